@@ -27,6 +27,8 @@ type ClusterConfig struct {
 	Config
 	Cluster  host.Cluster
 	Listener net.Listener // for the other nodes; Close closes it
+
+	Observers []Observer
 }
 
 // ClusterNode runs the log groups that this process owns in a cluster, and forwards requests
@@ -77,6 +79,7 @@ func Join(ctx context.Context, c ClusterConfig) (*ClusterNode, error) {
 	if err := n.assemble(); err != nil {
 		return nil, err
 	}
+	n.notify(func(o Observer) { o.Joined(c.Cluster) })
 	n.follow(&directory)
 	n.tasks.Go(n.beat)
 	if err := n.waitForOwners(ctx); err != nil {
@@ -165,6 +168,7 @@ func (n *ClusterNode) fail(err error) {
 // follow starts the tasks that follow from the directory.
 func (n *ClusterNode) follow(d *host.Directory) {
 	n.mesh.SetNodes(d.Nodes)
+	n.notify(func(o Observer) { o.Beat(d) })
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.alone = true

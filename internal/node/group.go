@@ -79,6 +79,7 @@ type group struct {
 	prompt     map[string]bool     // kinds whose turns run on the loop
 	first      []*partition.Output // by loop: its output of before the first turn
 	suspects   []suspects.Suspect
+	recovered  map[msg.Partition]msg.Index // the last record of each partition before this epoch
 
 	broken  chan struct{} // closed when the log has failed
 	failure error         // set before broken is closed
@@ -129,7 +130,10 @@ func (g *group) open(ctx context.Context, yield func(context.Context) error) err
 	}
 	g.logCensus(recovered)
 	identity := c.Host.Identity()
-	g.epoch = epoch
+	g.epoch, g.recovered = epoch, map[msg.Partition]msg.Index{}
+	for _, r := range recovered {
+		g.recovered[r.ID] = r.Engine.Index()
+	}
 	g.buffer = driver.NewBuffer(partition.NewCommitter(epoch, last, c.Host.Capabilities().FrameBytesMax))
 	g.loops = partition.NewLoops(partition.Config{
 		Buffer: g.buffer, CheckpointBytes: c.CheckpointBytes, Foreign: func(p msg.Partition) bool { return !identity.Owns(p) },

@@ -36,6 +36,7 @@ func (n *ClusterNode) openGroup(a member.Action) {
 		}
 		return
 	}
+	n.notify(func(o Observer) { o.GroupOpened(a.Group, g.epoch, g.recovered) })
 	g.run(func() {
 		n.relay.Open(a.Group, g.epoch, g.command) // before stopGroup can find the group, and close the route
 		n.mu.Lock()
@@ -195,6 +196,7 @@ func (n *ClusterNode) stopGroup(number uint16) bool {
 	if g == nil {
 		return false
 	}
+	n.notify(func(o Observer) { o.GroupStopped(number, g.epoch) })
 	n.relay.Close(number)
 	late := time.AfterFunc(appendMax, func() { _ = g.config.Host.Close() }) // ends an append that waits
 	defer late.Stop()

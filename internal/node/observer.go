@@ -1,0 +1,28 @@
+package node
+
+import (
+	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// Observer follows a ClusterNode and its log groups. Any goroutine may call its methods, which
+// must not wait.
+type Observer interface {
+	// Joined is the first call for a node. A process that joins again calls it again.
+	Joined(c host.Cluster)
+	// Beat receives the directory after each beat. It must not change it.
+	Beat(d *host.Directory)
+	// GroupOpened is called before the first activity of a log group runs. Recovered has the
+	// index of the last record that earlier owners have written, for each partition.
+	GroupOpened(number uint16, epoch msg.Epoch, recovered map[msg.Partition]msg.Index)
+	// GroupStopped is called before the activities of a log group are interrupted for its next
+	// owner. It is not called for log groups that the last node of a cluster closes.
+	GroupStopped(number uint16, epoch msg.Epoch)
+}
+
+// notify calls a function with each observer.
+func (n *ClusterNode) notify(call func(Observer)) {
+	for _, o := range n.config.Observers {
+		call(o)
+	}
+}
