@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/world"
+	"github.com/holdfast-io/holdfast/internal/world/fault"
 )
 
 // Run simulates an app with its server, disk and clients, in one goroutine and in
@@ -78,7 +79,7 @@ type Option func(*options)
 
 type options struct {
 	seeds      int
-	rates      world.Rates
+	rates      fault.Rates
 	everywhere bool
 	memory     bool
 	fakes      []holdfast.Part
@@ -92,8 +93,8 @@ type options struct {
 func Upgrades(next ...*holdfast.App) Option {
 	return func(o *options) {
 		o.upgrades = append(o.upgrades, next...)
-		if o.rates[world.FaultUpgrade] < upgradeRate {
-			o.rates[world.FaultUpgrade] = upgradeRate
+		if o.rates[fault.Upgrade] < upgradeRate {
+			o.rates[fault.Upgrade] = upgradeRate
 		}
 	}
 }
@@ -117,9 +118,9 @@ func Seeds(n int) Option { return func(o *options) { o.seeds = n } }
 // they get holdfast.ErrUnavailable.
 func AllFaults() Option {
 	return func(o *options) {
-		upgrades := o.rates[world.FaultUpgrade]
-		o.rates = world.AllFaults()
-		o.rates[world.FaultUpgrade] = max(upgrades, o.rates[world.FaultUpgrade])
+		upgrades := o.rates[fault.Upgrade]
+		o.rates = fault.All()
+		o.rates[fault.Upgrade] = max(upgrades, o.rates[fault.Upgrade])
 	}
 }
 
@@ -270,24 +271,24 @@ func (r *runner) seed(seed uint64) {
 	if !r.options.everywhere {
 		return
 	}
-	r.crashEverywhere(c, world.FaultCrash, &result)
+	r.crashEverywhere(c, fault.Crash, &result)
 	if len(r.options.upgrades) > 0 {
-		r.crashEverywhere(c, world.FaultUpgrade, &result)
+		r.crashEverywhere(c, fault.Upgrade, &result)
 	}
 }
 
 // crashEverywhere runs a world again with a crash before each of its events.
-func (r *runner) crashEverywhere(c world.Config, kind world.FaultKind, result *world.Result) {
+func (r *runner) crashEverywhere(c world.Config, kind fault.Kind, result *world.Result) {
 	r.t.Helper()
 	others := result.Faults
-	if kind == world.FaultUpgrade {
-		others = slices.DeleteFunc(slices.Clone(others), func(f world.Fault) bool { return f.Kind == kind })
+	if kind == fault.Upgrade {
+		others = slices.DeleteFunc(slices.Clone(others), func(f fault.Fault) bool { return f.Kind == kind })
 	}
 	runs := max(crashRunsMin, crashRunsMax/r.options.seeds)
 	stride := max(1, (result.CrashPoint+runs-1)/runs)
 	for point := 1 + int(c.Seed)%stride; point <= result.CrashPoint; point += stride {
 		crash := c
-		crash.Scheduled, crash.Only = true, append(slices.Clone(others), world.Fault{Kind: kind, Number: point})
+		crash.Scheduled, crash.Only = true, append(slices.Clone(others), fault.Fault{Kind: kind, Number: point})
 		if result := r.run(crash); result.Violation != "" {
 			r.fail(crash, result)
 		}
@@ -328,10 +329,10 @@ func (r *runner) fail(c world.Config, result world.Result) {
 
 // command returns the command that repeats a world. Without a schedule, the seed decides
 // the faults.
-func (r *runner) command(c world.Config, faults []world.Fault) string {
+func (r *runner) command(c world.Config, faults []fault.Fault) string {
 	text := fmt.Sprintf("%s=%d ", seedVariable, c.Seed)
 	if c.Scheduled {
-		text += fmt.Sprintf("%s=%s ", faultsVariable, world.FormatFaults(faults))
+		text += fmt.Sprintf("%s=%s ", faultsVariable, fault.Format(faults))
 	}
 	return text + fmt.Sprintf("go test -run '^%s$' .", r.t.Name())
 }
@@ -358,7 +359,7 @@ func (r *runner) repeat(seed string) {
 	c := r.config(number)
 	if text, ok := os.LookupEnv(faultsVariable); ok {
 		c.Scheduled = true
-		if c.Only, err = world.ParseFaults(text); err != nil {
+		if c.Only, err = fault.Parse(text); err != nil {
 			r.t.Fatalf("%s: %v", faultsVariable, err)
 		}
 	}

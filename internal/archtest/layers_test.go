@@ -27,6 +27,7 @@ var layers = []struct {
 	{"internal/remote/launcher", 0},
 	{"internal/remote/remotetest", 0},
 	{"internal/retry", 0},
+	{"internal/world/fault", 0},
 	{"internal/world/sim", 0},
 	{"crdt", 0},
 	{"ui", 0},
@@ -74,6 +75,7 @@ var layers = []struct {
 	{"internal/kar/sidecar", 6},
 	{"internal/node", 6}, // the composition of host, loops, executors and ingress
 	{"internal/recovery/replay", 6},
+	{"internal/world/*", 6},
 	{"internal/world", 7},
 	{"server", 7},
 	{"holdfasttest", 8},

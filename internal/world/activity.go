@@ -6,6 +6,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/marks"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/world/fault"
 )
 
 // activities run attempts, as package activity does on goroutines. The code of an
@@ -78,15 +79,15 @@ func (a *activities) planOutcome(r *msg.TaskRun, one *attempt, outcome *msg.Task
 	if w.exits(p, took) {
 		return
 	}
-	if took = min(took, max(most-1, 1)); w.faults.happen(FaultExecutor) {
-		took = time.Duration(w.faults.details().Int64N(int64(delayMax)))
+	if took = min(took, max(most-1, 1)); w.faults.Happen(fault.Executor) {
+		took = w.faults.Time(delayMax)
 	}
 	if took >= most && (outcome.Err != nil || took > most+leaveAfter) {
 		took = min(took, most+leaveAfter)
 		outcome = &msg.TaskOutcome{Target: r.Target, Name: r.Task.Name(), Attempt: r.Task.Attempt, Retryable: true,
 			Err: msg.Errorf(msg.CodeDeadlineExceeded, "activity %s timed out: it had %v", r.Task.Activity, one.most)}
 	}
-	w.trace.line(w.clock, "attempt %d of activity %s for %s takes %v: %s", r.Task.Attempt, r.Task.Activity, r.Target, took, result(outcome))
+	w.trace.Line(w.clock, "attempt %d of activity %s for %s takes %v: %s", r.Task.Attempt, r.Task.Activity, r.Target, took, result(outcome))
 	w.after(took, p, func() {
 		one.clear()
 		a.running--

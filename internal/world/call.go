@@ -6,6 +6,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/ingress"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/world/fault"
 )
 
 // call is a request in progress, with the client that waits for the reply.
@@ -45,16 +46,16 @@ const cutMax = 5 * time.Second
 
 // cut cuts the network in one direction for some time.
 func (w *World) cut() {
-	details := w.faults.details()
+	details := w.faults.Details()
 	direction := details.IntN(len(w.cuts))
 	w.cuts[direction] = w.clock + time.Duration(details.Int64N(int64(cutMax)))
-	w.trace.line(w.clock, "fault: nothing arrives at the %s until %v", [...]string{"process", "clients"}[direction], w.cuts[direction])
+	w.trace.Line(w.clock, "fault: nothing arrives at the %s until %v", [...]string{"process", "clients"}[direction], w.cuts[direction])
 }
 
 // networkTime returns how long a request or a reply takes.
 func (w *World) networkTime() time.Duration {
-	if w.faults.happen(FaultDelay) {
-		return time.Duration(w.faults.details().Int64N(int64(cutMax)))
+	if w.faults.Happen(fault.Delay) {
+		return w.faults.Time(cutMax)
 	}
 	return w.brief(networkMax)
 }
@@ -62,24 +63,24 @@ func (w *World) networkTime() time.Duration {
 // send sends a request to the process, with all that faults do to it.
 func (w *World) send(c *call) {
 	w.calls = append(w.calls, c)
-	if w.trace.on() {
-		w.trace.line(w.clock, "%s: request %d, %s %s %s", c.client.Name, c.number, c.request.Target, c.request.Handler, c.request.Payload.Body)
+	if w.trace.On() {
+		w.trace.Line(w.clock, "%s: request %d, %s %s %s", c.client.Name, c.number, c.request.Target, c.request.Handler, c.request.Payload.Body)
 	}
-	if w.faults.happen(FaultRepeat) {
+	if w.faults.Happen(fault.Repeat) {
 		again := *c.request
-		w.after(w.brief(time.Duration(w.faults.details().Int64N(int64(breakMax)))+1), nil, func() {
-			w.trace.line(w.clock, "fault: request %d arrives twice", c.number)
+		w.after(w.brief(w.faults.Time(breakMax)+1), nil, func() {
+			w.trace.Line(w.clock, "fault: request %d arrives twice", c.number)
 			w.arrive(&again, discard{})
 		})
 	}
-	if !c.client.Stays && w.faults.happen(FaultVanish) {
-		w.after(time.Duration(w.faults.details().Int64N(int64(5*time.Millisecond))), nil, func() { c.giveUp(errGone) })
+	if !c.client.Stays && w.faults.Happen(fault.Vanish) {
+		w.after(w.faults.Time(5*time.Millisecond), nil, func() { c.giveUp(errGone) })
 	}
-	if w.faults.happen(FaultCut) {
+	if w.faults.Happen(fault.Cut) {
 		w.cut()
 	}
-	if w.faults.happen(FaultLostRequest) || w.clock < w.cuts[toProcess] {
-		w.trace.line(w.clock, "fault: request %d is lost", c.number)
+	if w.faults.Happen(fault.LostRequest) || w.clock < w.cuts[toProcess] {
+		w.trace.Line(w.clock, "fault: request %d is lost", c.number)
 		w.after(w.brief(breakMax), nil, func() { c.end(msg.Reply{Err: errBroken}) })
 		return
 	}
@@ -128,8 +129,8 @@ func (c *call) Answer(r msg.Reply) {
 	if r.Err == ingress.ErrStopped {
 		r.Err = errClosed // ErrStopped is for clients in the same process
 	}
-	if w.faults.happen(FaultLostAnswer) || w.clock < w.cuts[toClient] {
-		w.trace.line(w.clock, "fault: the answer to request %d is lost", c.number)
+	if w.faults.Happen(fault.LostAnswer) || w.clock < w.cuts[toClient] {
+		w.trace.Line(w.clock, "fault: the answer to request %d is lost", c.number)
 		w.after(w.brief(breakMax), nil, func() { c.end(msg.Reply{Err: errBroken}) })
 		return
 	}
@@ -147,8 +148,8 @@ func (c *call) end(r msg.Reply) {
 	if r.Err == nil {
 		w.result.Answers++
 	}
-	if w.trace.on() {
-		w.trace.line(w.clock, "%s: answer %d, %s", c.client.Name, c.number, described(&r))
+	if w.trace.On() {
+		w.trace.Line(w.clock, "%s: answer %d, %s", c.client.Name, c.number, described(&r))
 	}
 	c.client.resume()
 }

@@ -19,7 +19,7 @@ import (
 type Client struct {
 	Name   string
 	Random *rand.Rand // random numbers of its own
-	Stays  bool       // FaultVanish does not make it give up requests
+	Stays  bool       // fault.Vanish does not make it give up requests
 
 	world   *World
 	number  uint64
@@ -40,7 +40,7 @@ func (w *World) Go(name string, run func(*Client)) *Client {
 		w.fail(ByClient, "the check %q adds a client: add clients before the world begins, or in another client", w.checking)
 	}
 	c := w.newClient(name, uint64(len(w.clients)), run)
-	c.ended = func() { w.trace.line(w.clock, "%s has ended", c.Name) }
+	c.ended = func() { w.trace.Line(w.clock, "%s has ended", c.Name) }
 	w.clients = append(w.clients, c)
 	if w.begun {
 		w.after(w.brief(time.Millisecond), nil, c.resume)

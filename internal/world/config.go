@@ -6,6 +6,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/engine"
 	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/world/fault"
 )
 
 // Config configures a World. Only Program is required.
@@ -23,9 +24,9 @@ type Config struct {
 	DiskBytes int64
 
 	// Rates are the probabilities of the faults, each time that they could happen.
-	Rates Rates
+	Rates fault.Rates
 	// Only lists the faults that happen if Scheduled is set; Rates do not count then.
-	Only      []Fault
+	Only      []fault.Fault
 	Scheduled bool
 
 	// Steps ends the world after so many events, with faults up to the end, and

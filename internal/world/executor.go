@@ -11,13 +11,14 @@ import (
 	"github.com/holdfast-io/holdfast/internal/marks/suspects"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/world/fault"
 )
 
 // The times of package executor.
 const (
 	writeOffAfter = 10 * time.Millisecond
 	abandonAfter  = time.Minute
-	delayMax      = 30 * time.Second // of a handler that FaultExecutor delays
+	delayMax      = 30 * time.Second // of a handler that fault.Executor delays
 	// panicsMax is the last attempt in which a fault makes a handler panic: faults
 	// must not use up the attempts of an input.
 	panicsMax = 2
@@ -85,13 +86,13 @@ func (e *executors) run(t *msg.Turn) {
 // turnTime returns how long a handler takes.
 func (w *World) turnTime(t *msg.Turn) time.Duration {
 	took := w.brief(200 * time.Microsecond)
-	if w.faults.happen(FaultExecutor) {
-		took = time.Duration(w.faults.details().Int64N(int64(delayMax)))
-		w.trace.line(w.clock, "fault: run %d of partition %d takes %v", t.Run, t.Partition, took)
+	if w.faults.Happen(fault.Executor) {
+		took = w.faults.Time(delayMax)
+		w.trace.Line(w.clock, "fault: run %d of partition %d takes %v", t.Run, t.Partition, took)
 	}
-	if w.faults.happen(FaultHang) {
-		took = abandonAfter + time.Duration(w.faults.details().Int64N(int64(abandonAfter)))
-		w.trace.line(w.clock, "fault: run %d of partition %d hangs for %v", t.Run, t.Partition, took)
+	if w.faults.Happen(fault.Hang) {
+		took = abandonAfter + w.faults.Time(abandonAfter)
+		w.trace.Line(w.clock, "fault: run %d of partition %d hangs for %v", t.Run, t.Partition, took)
 	}
 	return took
 }
@@ -112,22 +113,22 @@ func (e *executors) idle() bool { return e.running == 0 && e.queue.Len() == 0 }
 
 // runHandler runs the handler of a turn. A fault may replace the outcome by a panic.
 func (w *World) runHandler(ctx context.Context, t *msg.Turn) *msg.Outcome {
-	if t.Mode == msg.ModeWorkflow && w.faults.happen(FaultEvict) {
-		w.trace.line(w.clock, "fault: the program forgets its workflows")
+	if t.Mode == msg.ModeWorkflow && w.faults.Happen(fault.Evict) {
+		w.trace.Line(w.clock, "fault: the program forgets its workflows")
 		w.evictWorkflows()
 	}
 	before := w.setWorking(&work{turn: t})
 	o := w.program.Turn(ctx, t)
 	w.working.Store(before)
-	m, kind := t.Message, FaultPanic
+	m, kind := t.Message, fault.Panic
 	if hasCaller := m == nil || m.ID.Number == 0 && m.Kind != msg.MessageTimer || !m.ReplyTo.IsZero(); hasCaller {
-		kind = FaultCallPanic
+		kind = fault.CallPanic
 	}
-	w.trace.line(w.clock, "run %d: %s, attempt %d: %s", t.Run, handlerOf(t), t.Attempt, ending(o))
-	if t.Attempt > panicsMax || t.Mode == msg.ModeWorkflow || !w.faults.happen(kind) {
+	w.trace.Line(w.clock, "run %d: %s, attempt %d: %s", t.Run, handlerOf(t), t.Attempt, ending(o))
+	if t.Attempt > panicsMax || t.Mode == msg.ModeWorkflow || !w.faults.Happen(kind) {
 		return o
 	}
-	w.trace.line(w.clock, "fault: the handler of run %d panics", t.Run)
+	w.trace.Line(w.clock, "fault: the handler of run %d panics", t.Run)
 	return &msg.Outcome{Run: t.Run, Panicked: true, Err: msg.Errorf(msg.CodePanic, "simulated panic")}
 }
 

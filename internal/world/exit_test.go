@@ -8,6 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/internal/engine"
 	"github.com/holdfast-io/holdfast/internal/world"
+	"github.com/holdfast-io/holdfast/internal/world/fault"
 )
 
 type shed struct{ Done int }
@@ -45,7 +46,7 @@ func TestOnlyInputsThatEndTheProcessAreGivenUp(t *testing.T) {
 	)
 	for seed := range uint64(20) {
 		w = world.New(world.Config{Seed: seed, Program: app.Program(), Executors: 8, Limits: engine.Limits{AttemptsMax: 5},
-			Rates: world.Rates{world.FaultExecutor: 0.5}})
+			Rates: fault.Rates{fault.Executor: 0.5}})
 		w.Go("owner", func(c *world.Client) {
 			door := holdfast.NewClient(c.Conn()).With(c.Context())
 			for n := range 10 {

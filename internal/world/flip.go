@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/host/embedded"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/world/fault"
 	"github.com/holdfast-io/holdfast/internal/world/sim"
 )
 
@@ -37,10 +38,10 @@ func (f *flipped) String() string {
 // flip returns a damaged copy of the disk if the fault happens, and nil otherwise.
 func (w *World) flip() *flipped {
 	s, disk := w.storage.(*diskStorage)
-	if !disk || !w.faults.happen(FaultFlip) {
+	if !disk || !w.faults.Happen(fault.Flip) {
 		return nil
 	}
-	details := w.faults.details()
+	details := w.faults.Details()
 	copied := &diskStorage{world: w, identity: s.identity, disk: s.disk.Clone(), salt: rand.New(rand.NewPCG(details.Uint64(), 2))}
 	copied.disk.SetCapacity(0)
 	var files []sim.FileSize
@@ -115,5 +116,5 @@ func (f *flipped) checkStart(last host.Frame) {
 		}
 		outcome = "cuts off the end of the log"
 	}
-	w.trace.line(w.clock, "fault: %v, which %s", f, outcome)
+	w.trace.Line(w.clock, "fault: %v, which %s", f, outcome)
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/fulltest"
 	"github.com/holdfast-io/holdfast/internal/invariant"
 	"github.com/holdfast-io/holdfast/internal/world"
+	"github.com/holdfast-io/holdfast/internal/world/fault"
 )
 
 // traced runs the world of a seed and returns its trace.
@@ -71,8 +72,8 @@ func TestWorldsHaveEveryFault(t *testing.T) {
 // missing lists the faults and events that have not happened yet.
 func (s *tally) missing() (list []string) {
 	for kind, n := range s.faults {
-		if n == 0 && (invariant.Enabled || world.FaultKind(kind) != world.FaultBuggify) {
-			list = append(list, world.FaultKind(kind).String())
+		if n == 0 && (invariant.Enabled || fault.Kind(kind) != fault.Buggify) {
+			list = append(list, fault.Kind(kind).String())
 		}
 	}
 	for name, n := range map[string]int{"checkpoint": s.Published, "split record": s.Split, "accepted message": s.Accepted,
@@ -95,7 +96,7 @@ func TestScheduledFaultsRepeatAWorld(t *testing.T) {
 	for seed := uint64(60); seed < 66; seed++ {
 		c, clients, operations := sorts(seed)
 		first := run(c, clients, operations)
-		list, err := world.ParseFaults(world.FormatFaults(first.Faults))
+		list, err := fault.Parse(fault.Format(first.Faults))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -108,7 +109,7 @@ func TestScheduledFaultsRepeatAWorld(t *testing.T) {
 
 func TestParseFaultsErrorListsTheKinds(t *testing.T) {
 	for _, text := range []string{"crash", "crash:x", "flood:1"} {
-		if _, err := world.ParseFaults(text); err == nil || !strings.Contains(err.Error(), "power-cut") {
+		if _, err := fault.Parse(text); err == nil || !strings.Contains(err.Error(), "power-cut") {
 			t.Errorf("%q: got %v, want the names of all kinds", text, err)
 		}
 	}
@@ -130,7 +131,7 @@ func TestSafetyHoldsUnderEndlessFaults(t *testing.T) {
 
 func TestWorldWithoutFaultsEndsSoon(t *testing.T) {
 	c, clients, operations := sorts(2)
-	c.Rates = world.Rates{}
+	c.Rates = fault.Rates{}
 	r := run(c, clients, operations)
 	if r.Violation != "" || len(r.Faults) > 0 || r.Starts != 2 || r.Virtual > 10*time.Second {
 		t.Errorf("got %+v", r)
@@ -170,9 +171,9 @@ func TestClientThatNeverEndsIsAViolation(t *testing.T) {
 // TestShrinkKeepsOnlyNeededFaultsAndOperations shrinks a schedule that fails if it has two
 // particular faults and five operations.
 func TestShrinkKeepsOnlyNeededFaultsAndOperations(t *testing.T) {
-	var all []world.Fault
+	var all []fault.Fault
 	for n := range 60 {
-		all = append(all, world.Fault{Kind: world.FaultKind(n % int(world.FaultCount)), Number: n})
+		all = append(all, fault.Fault{Kind: fault.Kind(n % int(fault.Count)), Number: n})
 	}
 	runs := 0
 	small := world.Shrink(world.Schedule{Faults: all, Operations: 300}, func(s world.Schedule) bool {
@@ -187,7 +188,7 @@ func TestShrinkKeepsOnlyNeededFaultsAndOperations(t *testing.T) {
 // TestDeadlinesUseVirtualTime waits for a minute of virtual time.
 func TestDeadlinesUseVirtualTime(t *testing.T) {
 	c, _, _ := sorts(1)
-	c.Program, c.Rates = app(outside{}).Program(), world.Rates{}
+	c.Program, c.Rates = app(outside{}).Program(), fault.Rates{}
 	w := world.New(c)
 	w.Go("client", func(c *world.Client) {
 		begun := w.Clock()

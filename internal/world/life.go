@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/world/fault"
 	"github.com/holdfast-io/holdfast/internal/world/sim"
 )
 
@@ -23,7 +24,7 @@ func (endless) Value(any) any               { return nil }
 const (
 	// downMax bounds the time between the death of a process and the next start.
 	downMax = 2 * time.Second
-	// relapseMax bounds the time between that start and the power cut of FaultRelapse.
+	// relapseMax bounds the time between that start and the power cut of fault.Relapse.
 	relapseMax = 20 * time.Millisecond
 )
 
@@ -33,7 +34,7 @@ func (w *World) start() {
 		return
 	}
 	w.result.Starts++
-	before := len(w.faults.done)
+	before := len(w.faults.Done())
 	p, err := w.boot()
 	if w.storage.doomed() {
 		w.endProcess(w.storage.doom())
@@ -42,10 +43,10 @@ func (w *World) start() {
 	switch {
 	case err == nil:
 		w.process = p
-		w.trace.line(w.clock, "process %d serves: epoch %d, %d records", p.number, p.epoch, p.committer.Stats().Durable)
+		w.trace.Line(w.clock, "process %d serves: epoch %d, %d records", p.number, p.epoch, p.committer.Stats().Durable)
 	case w.excused(err, before):
-		w.trace.line(w.clock, "the process cannot start: %v", err)
-		w.endProcess(FaultCrash)
+		w.trace.Line(w.clock, "the process cannot start: %v", err)
+		w.endProcess(fault.Crash)
 	default:
 		w.fail(ByStart, "the process cannot start: %v", err)
 	}
@@ -60,20 +61,20 @@ func (w *World) excused(err error, before int) bool {
 	case errors.Is(err, host.ErrFull):
 		return !w.calm
 	}
-	return len(w.faults.done) > before || errors.Is(err, sim.ErrStopped)
+	return len(w.faults.Done()) > before || errors.Is(err, sim.ErrStopped)
 }
 
 // crash ends the process by a fault.
-func (w *World) crash(kind FaultKind) {
+func (w *World) crash(kind fault.Kind) {
 	w.result.Crashes++
-	w.trace.line(w.clock, "fault: %v", kind)
-	if kind == FaultRelapse {
-		relapse := time.Duration(w.faults.details().Int64N(int64(relapseMax)))
-		w.endProcess(FaultCrash)
+	w.trace.Line(w.clock, "fault: %v", kind)
+	if kind == fault.Relapse {
+		relapse := w.faults.Time(relapseMax)
+		w.endProcess(fault.Crash)
 		w.after(downMax+relapse, nil, func() {
 			if w.process != nil && !w.calm {
-				w.trace.line(w.clock, "fault: a power cut follows the crash")
-				w.endProcess(FaultPowerCut)
+				w.trace.Line(w.clock, "fault: a power cut follows the crash")
+				w.endProcess(fault.PowerCut)
 			}
 		})
 		return
@@ -82,7 +83,7 @@ func (w *World) crash(kind FaultKind) {
 }
 
 // endProcess ends the process, if there is one, and plans the next start.
-func (w *World) endProcess(kind FaultKind) {
+func (w *World) endProcess(kind fault.Kind) {
 	if w.process != nil {
 		w.process.stopGuests()
 	}
@@ -123,7 +124,7 @@ func (w *World) restartInOrder() {
 	w.process = nil
 	w.evictWorkflows()
 	w.program, w.upgrades = w.config.last(), len(w.config.Upgrades)
-	w.storage.crash(FaultPowerCut) // an orderly end must have synced everything
-	w.trace.line(w.clock, "the process has closed")
+	w.storage.crash(fault.PowerCut) // an orderly end must have synced everything
+	w.trace.Line(w.clock, "the process has closed")
 	w.start()
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/invariant"
 	"github.com/holdfast-io/holdfast/internal/world"
+	"github.com/holdfast-io/holdfast/internal/world/fault"
 )
 
 // Goal: the checkers find bugs. Method: planted bugs, one at a time. The checks of the
@@ -24,9 +25,9 @@ const seedsMax = 400
 // mutants lists the planted bugs that worlds with one node can find.
 var mutants = []struct {
 	mutant invariant.Mutant
-	unseen string            // why clients alone cannot find it; empty: they can
-	luck   []world.FaultKind // faults that it needs: they happen ten times as often
-	deed   deed              // the operation that it needs; nil: any
+	unseen string       // why clients alone cannot find it; empty: they can
+	luck   []fault.Kind // faults that it needs: they happen ten times as often
+	deed   deed         // the operation that it needs; nil: any
 }{
 	{invariant.SkipDeduplication, "", nil, nil},
 	{invariant.HighWaterMark, "", nil, nil},
@@ -43,7 +44,7 @@ var mutants = []struct {
 	{invariant.EventWithoutAbort, "", nil, (*ledger).room},
 	{invariant.IgnoreDeadlocks, "", nil, (*ledger).tangle},
 	{invariant.ReverseDeferred, "", nil, nil},
-	{invariant.TrustCache, "", []world.FaultKind{world.FaultTornDisk, world.FaultPowerCut}, nil},
+	{invariant.TrustCache, "", []fault.Kind{fault.TornDisk, fault.PowerCut}, nil},
 	{invariant.SplitGroups, "", nil, nil},
 	{invariant.SkipChecksum, "the bit flips in a copy of the disk, which no client uses", nil, nil},
 }
@@ -83,7 +84,7 @@ func TestWorldsWithoutAMutantPass(t *testing.T) {
 }
 
 // kill runs worlds until one fails.
-func kill(do deed, blind bool, most uint64, luck []world.FaultKind) (by world.Checker, seeds int) {
+func kill(do deed, blind bool, most uint64, luck []fault.Kind) (by world.Checker, seeds int) {
 	if do == nil {
 		do = (*ledger).act
 	}
@@ -129,7 +130,7 @@ func TestFailurePrintsACommandThatRepeatsIt(t *testing.T) {
 	if command == nil || !strings.Contains(text, "shrunk from") || !strings.Contains(text, "VIOLATION") {
 		t.Fatalf("got %s", text)
 	}
-	list, err := world.ParseFaults(strings.TrimPrefix(command[1], "-"))
+	list, err := fault.Parse(strings.TrimPrefix(command[1], "-"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/partition"
 	"github.com/holdfast-io/holdfast/internal/recovery"
+	"github.com/holdfast-io/holdfast/internal/world/fault"
 )
 
 // process is a running node. It does with events what a live node does with
@@ -300,11 +301,11 @@ func (p *process) wakeAt(loop int, at time.Duration) {
 func (p *process) noteReports(reports []msg.Reply) {
 	for n := range reports {
 		for _, parked := range reports[n].Parked {
-			p.world.trace.line(p.world.clock, "%s is parked: %s", parked.Target, parked.Reason)
+			p.world.trace.Line(p.world.clock, "%s is parked: %s", parked.Target, parked.Reason)
 			p.stopped = fmt.Sprintf("; %s is parked: %s", parked.Target, parked.Reason)
 		}
 		for _, letter := range reports[n].DeadLetters {
-			p.world.trace.line(p.world.clock, "%s %s is a dead letter: %s", letter.Message.Target, letter.Message.Handler, letter.Reason)
+			p.world.trace.Line(p.world.clock, "%s %s is a dead letter: %s", letter.Message.Target, letter.Message.Handler, letter.Reason)
 		}
 	}
 }
@@ -394,17 +395,17 @@ func (p *process) commit() {
 
 // writeTime returns how long writing a frame takes.
 func (w *World) writeTime() time.Duration {
-	if w.faults.happen(FaultFullDisk) {
-		w.trace.line(w.clock, "fault: the disk is full")
+	if w.faults.Happen(fault.FullDisk) {
+		w.trace.Line(w.clock, "fault: the disk is full")
 		w.storage.fill()
 	}
 	took := 50*time.Microsecond + w.brief(100*time.Microsecond)
-	if w.faults.happen(FaultSlowDisk) {
+	if w.faults.Happen(fault.SlowDisk) {
 		took *= 100
 	}
-	if w.faults.happen(FaultStalledDisk) {
-		took += time.Duration(w.faults.details().Int64N(int64(10 * time.Second)))
-		w.trace.line(w.clock, "fault: the disk stalls for %v", took)
+	if w.faults.Happen(fault.StalledDisk) {
+		took += w.faults.Time(10 * time.Second)
+		w.trace.Line(w.clock, "fault: the disk stalls for %v", took)
 	}
 	return took
 }
@@ -447,10 +448,10 @@ func (p *process) fail(err error) {
 		return
 	}
 	p.failed = true
-	p.world.trace.line(p.world.clock, "the process has failed: %v", err)
+	p.world.trace.Line(p.world.clock, "the process has failed: %v", err)
 	p.tellAll(partition.Input{Kind: partition.InputPoisoned, Err: err})
 	p.ingress.Fail(err)
-	p.world.after(p.world.brief(10*time.Millisecond), p, func() { p.world.crash(FaultCrash) })
+	p.world.after(p.world.brief(10*time.Millisecond), p, func() { p.world.crash(fault.Crash) })
 }
 
 // saveSoon plans the next job of the saver, unless it is planned.
@@ -475,7 +476,7 @@ func (p *process) save() {
 	default:
 		p.saver.Publish(j.loop, *j.published)
 		p.world.result.Published++
-		p.world.trace.line(p.world.clock, "checkpoint of partition %d from %d to %d", j.published.Partition, j.published.Start, j.published.End)
+		p.world.trace.Line(p.world.clock, "checkpoint of partition %d from %d to %d", j.published.Partition, j.published.Start, j.published.End)
 	}
 	p.saveSoon()
 }

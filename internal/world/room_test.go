@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/internal/world"
+	"github.com/holdfast-io/holdfast/internal/world/fault"
 )
 
 // Rooms test locks and events. A workflow stays in several rooms and holds their locks.
@@ -234,7 +235,7 @@ func TestPausesExceedNoDeadline(t *testing.T) {
 	pauses := 0
 	for seed := uint64(1); seed <= 20; seed++ {
 		c, clients, _ := sorts(seed)
-		c.Rates, c.Patience = world.Rates{world.FaultPause: 0.01, world.FaultClockJump: 0.01}, time.Hour
+		c.Rates, c.Patience = fault.Rates{fault.Pause: 0.01, fault.ClockJump: 0.01}, time.Hour
 		r := runOf((*ledger).room, c, clients, 10)
 		if r.Violation != "" {
 			t.Fatalf("seed %d: %s", seed, r.Violation)

@@ -6,6 +6,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/marks"
 	"github.com/holdfast-io/holdfast/internal/marks/suspects"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/world/fault"
 )
 
 // search passes runs through a gate, as a node does: while some inputs may have
@@ -90,8 +91,8 @@ func (w *World) exits(p *process, took time.Duration) bool {
 	}
 	w.exiting = false
 	w.after(took, p, func() {
-		w.trace.line(w.clock, "the program ends its process")
-		w.endProcess(FaultCrash)
+		w.trace.Line(w.clock, "the program ends its process")
+		w.endProcess(fault.Crash)
 	})
 	return true
 }

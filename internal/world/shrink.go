@@ -4,12 +4,14 @@ import (
 	"slices"
 	"strings"
 	"unicode"
+
+	"github.com/holdfast-io/holdfast/internal/world/fault"
 )
 
 // Schedule has the parts of a world that can be left out: faults, and operations of
 // clients.
 type Schedule struct {
-	Faults     []Fault
+	Faults     []fault.Fault
 	Operations int // of all clients together; 0: all
 }
 
@@ -85,7 +87,7 @@ func (r *shrinker) fewerFaults() {
 	for size := max(len(r.best.Faults)/2, 1); size > 0; size /= 2 {
 		for at := 0; at < len(r.best.Faults); {
 			end := min(at+size, len(r.best.Faults))
-			fewer := append(append([]Fault(nil), r.best.Faults[:at]...), r.best.Faults[end:]...)
+			fewer := append(append([]fault.Fault(nil), r.best.Faults[:at]...), r.best.Faults[end:]...)
 			if !r.try(Schedule{fewer, r.best.Operations}) {
 				at = end
 			}

@@ -3,7 +3,7 @@ package world_test
 import (
 	"testing"
 
-	"github.com/holdfast-io/holdfast/internal/world"
+	"github.com/holdfast-io/holdfast/internal/world/fault"
 )
 
 // TestSmallDiskIsEnough runs worlds that write more than their disk holds. Only the
@@ -13,9 +13,9 @@ func TestSmallDiskIsEnough(t *testing.T) {
 	for seed := uint64(1); seed <= 4; seed++ {
 		c, clients, operations := sorts(seed)
 		c.Memory, c.DiskBytes = false, smallDisk
-		for _, kind := range []world.FaultKind{
-			world.FaultCheckpoint, world.FaultFlush, world.FaultCrash, world.FaultPowerCut, world.FaultRelapse,
-			world.FaultTornDisk, world.FaultTornPower, world.FaultSync, world.FaultUpgrade, world.FaultFullDisk,
+		for _, kind := range []fault.Kind{
+			fault.Checkpoint, fault.Flush, fault.Crash, fault.PowerCut, fault.Relapse,
+			fault.TornDisk, fault.TornPower, fault.Sync, fault.Upgrade, fault.FullDisk,
 		} {
 			c.Rates[kind] = 0
 		}

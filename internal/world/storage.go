@@ -9,17 +9,18 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/host/embedded"
 	"github.com/holdfast-io/holdfast/host/memory"
+	"github.com/holdfast-io/holdfast/internal/world/fault"
 	"github.com/holdfast-io/holdfast/internal/world/sim"
 )
 
 // storage is the host of a process, with the faults of its disk.
 type storage interface {
 	open() (host.Host, error)
-	crash(kind FaultKind) // ends the process
-	doomed() bool         // reports whether the process has died in an operation
-	doom() FaultKind      // returns how it died
-	fill()                // fills the disk for a while
-	heal()                // frees the disk
+	crash(kind fault.Kind) // ends the process
+	doomed() bool          // reports whether the process has died in an operation
+	doom() fault.Kind      // returns how it died
+	fill()                 // fills the disk for a while
+	heal()                 // frees the disk
 }
 
 func newStorage(w *World) storage {
@@ -48,8 +49,8 @@ type diskStorage struct {
 	identity host.Identity
 	disk     *sim.Disk
 	salt     *rand.Rand
-	dying    FaultKind // how the process dies after this operation; FaultCrash: it lives
-	boot     string    // id of the machine's boot when the current process opened the disk
+	dying    fault.Kind // how the process dies after this operation; fault.Crash: it lives
+	boot     string     // id of the machine's boot when the current process opened the disk
 }
 
 func (s *diskStorage) open() (host.Host, error) {
@@ -65,20 +66,20 @@ func (s *diskStorage) open() (host.Host, error) {
 	return h, nil
 }
 
-func (s *diskStorage) crash(kind FaultKind) {
-	s.dying = FaultCrash
-	if kind == FaultPowerCut || kind == FaultTornPower {
+func (s *diskStorage) crash(kind fault.Kind) {
+	s.dying = fault.Crash
+	if kind == fault.PowerCut || kind == fault.TornPower {
 		s.disk.PowerCut(nil)
 		return
 	}
 	s.disk.Crash()
 }
 
-func (s *diskStorage) doomed() bool    { return s.dying != FaultCrash }
-func (s *diskStorage) doom() FaultKind { return s.dying }
+func (s *diskStorage) doomed() bool     { return s.dying != fault.Crash }
+func (s *diskStorage) doom() fault.Kind { return s.dying }
 
 func (s *diskStorage) fill() {
-	details := s.world.faults.details()
+	details := s.world.faults.Details()
 	free, _ := s.disk.Free("") // never fails
 	s.disk.SetCapacity(s.disk.Used() + min(free, details.Int64N(4)*sim.PageBytes))
 	s.world.after(time.Duration(details.Int64N(int64(fullDiskMax))), nil, s.heal)
@@ -95,22 +96,22 @@ func (s *diskStorage) intercept(op sim.Op) sim.Fault {
 	case sim.OpOpen, sim.OpRead, sim.OpReadDir, sim.OpSize, sim.OpLock, sim.OpMap:
 		return sim.Fault{}
 	case sim.OpSync, sim.OpSyncDir:
-		if s.world.faults.happen(FaultSync) {
-			s.world.trace.line(s.world.clock, "fault: %v fails", op)
+		if s.world.faults.Happen(fault.Sync) {
+			s.world.trace.Line(s.world.clock, "fault: %v fails", op)
 			return sim.Fault{Err: syscall.EIO}
 		}
 	}
-	torn, power := s.world.faults.happen(FaultTornDisk), s.world.faults.happen(FaultTornPower)
+	torn, power := s.world.faults.Happen(fault.TornDisk), s.world.faults.Happen(fault.TornPower)
 	if !torn && !power {
 		return sim.Fault{}
 	}
-	if s.dying = FaultTornDisk; power {
-		s.dying = FaultTornPower
+	if s.dying = fault.TornDisk; power {
+		s.dying = fault.TornPower
 	}
-	s.world.trace.line(s.world.clock, "fault: the process dies at %v (%v)", op, s.dying)
+	s.world.trace.Line(s.world.clock, "fault: the process dies at %v (%v)", op, s.dying)
 	s.disk.StopAfter(0)
 	if op.Kind == sim.OpWrite {
-		return sim.Fault{Err: sim.ErrStopped, Bytes: s.world.faults.details().Int64N(op.Bytes + 1)}
+		return sim.Fault{Err: sim.ErrStopped, Bytes: s.world.faults.Details().Int64N(op.Bytes + 1)}
 	}
 	return sim.Fault{}
 }
@@ -144,19 +145,19 @@ func (s *memoryStorage) open() (host.Host, error) {
 	return h, nil
 }
 
-func (s *memoryStorage) crash(FaultKind) { s.store.Crash() }
-func (s *memoryStorage) doomed() bool    { return false }
-func (s *memoryStorage) doom() FaultKind { return FaultCrash }
-func (s *memoryStorage) heal()           { s.store.SetRoom(nil) }
+func (s *memoryStorage) crash(fault.Kind) { s.store.Crash() }
+func (s *memoryStorage) doomed() bool     { return false }
+func (s *memoryStorage) doom() fault.Kind { return fault.Crash }
+func (s *memoryStorage) heal()            { s.store.SetRoom(nil) }
 
 func (s *memoryStorage) fill() {
 	s.store.SetRoom(errFull)
-	s.world.after(time.Duration(s.world.faults.details().Int64N(int64(fullDiskMax))), nil, s.heal)
+	s.world.after(s.world.faults.Time(fullDiskMax), nil, s.heal)
 }
 
-// failAppend makes the next frame fail if FaultSync happens.
+// failAppend makes the next frame fail if fault.Sync happens.
 func (s *memoryStorage) failAppend() {
-	if s.world.faults.happen(FaultSync) {
-		s.store.FailAppend(errSync, s.world.faults.details().IntN(2) == 0)
+	if s.world.faults.Happen(fault.Sync) {
+		s.store.FailAppend(errSync, s.world.faults.Details().IntN(2) == 0)
 	}
 }

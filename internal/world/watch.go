@@ -7,6 +7,7 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/partition"
+	"github.com/holdfast-io/holdfast/internal/world/trace"
 )
 
 // watch follows the log and the output of the loops, and checks these claims, for
@@ -78,8 +79,8 @@ func (o *watch) append(position msg.Position, encoded []byte) {
 		w.fail(ByLog, "a new record cannot be decoded: %v", err)
 	}
 	o.count(r, len(encoded))
-	if w.trace.on() {
-		w.trace.line(w.clock, "record %d is %s", position, describe(r))
+	if w.trace.On() {
+		w.trace.Line(w.clock, "record %d is %s", position, trace.Record(r))
 	}
 	e := &entry{position: position, record: r, before: o.last[r.Partition]}
 	o.open = append(o.open, e)
@@ -121,23 +122,23 @@ func (o *watch) checkMessages(e *entry) {
 	w, r := o.world, e.record
 	for _, m := range r.Outbox {
 		if _, known := o.sent[m.ID]; known {
-			w.fail(ByMessages, "message %s is sent twice", describeID(m.ID))
+			w.fail(ByMessages, "message %s is sent twice", trace.ID(m.ID))
 		}
 		note(e, o.sent, m.ID, e.position)
 	}
 	for _, id := range r.Consumed {
 		sent, known := o.sent[id]
 		if !known || sent >= e.position {
-			w.fail(ByMessages, "message %s is consumed at %d, but was sent at %d", describeID(id), e.position, sent)
+			w.fail(ByMessages, "message %s is consumed at %d, but was sent at %d", trace.ID(id), e.position, sent)
 		}
 		if at, twice := o.consumed[id]; twice {
-			w.fail(ByMessages, "message %s is consumed twice, at %d and %d", describeID(id), at, e.position)
+			w.fail(ByMessages, "message %s is consumed twice, at %d and %d", trace.ID(id), at, e.position)
 		}
 		note(e, o.consumed, id, e.position)
 	}
 	for _, id := range r.Acked {
 		if _, done := o.consumed[id]; !done {
-			w.fail(ByMessages, "message %s leaves the outbox at %d, but was not consumed", describeID(id), e.position)
+			w.fail(ByMessages, "message %s leaves the outbox at %d, but was not consumed", trace.ID(id), e.position)
 		}
 	}
 }
@@ -216,7 +217,7 @@ func (o *watch) turn(t *msg.Turn) {
 		return
 	}
 	if id := m.ID; id.Number > 0 && o.sent[id] == 0 {
-		w.fail(ByOrder, "message %s runs, but is not in the log", describeID(id))
+		w.fail(ByOrder, "message %s runs, but is not in the log", trace.ID(id))
 	}
 	if m.NotBefore > t.Now {
 		w.fail(ByTimers, "%s for %s runs at %v, which is before %v", m.Handler, m.Target, t.Now.Std(), m.NotBefore.Std())
@@ -261,11 +262,11 @@ func (o *watch) routed(r *partition.Routed) {
 	switch r.Command.Kind {
 	case msg.CommandDeliver:
 		if at := o.sent[r.Command.Message.ID]; at == 0 || at > cause {
-			o.world.fail(ByOrder, "message %s leaves its loop at %d, but is in the log at %d", describeID(r.Command.Message.ID), r.Cause, at)
+			o.world.fail(ByOrder, "message %s leaves its loop at %d, but is in the log at %d", trace.ID(r.Command.Message.ID), r.Cause, at)
 		}
 	case msg.CommandAck:
 		if at := o.consumed[r.Command.Ack]; at == 0 || at > cause {
-			o.world.fail(ByOrder, "the acknowledgement of %s leaves its loop at %d, but is in the log at %d", describeID(r.Command.Ack), r.Cause, at)
+			o.world.fail(ByOrder, "the acknowledgement of %s leaves its loop at %d, but is in the log at %d", trace.ID(r.Command.Ack), r.Cause, at)
 		}
 	}
 }
@@ -283,8 +284,8 @@ func (o *watch) checkpoint(c *host.Checkpoint) {
 // must always hold.
 func (o *watch) durable(position msg.Position) {
 	o.foldDurable(position)
-	if o.world.trace.on() {
-		o.world.trace.line(o.world.clock, "the log is durable up to %d", position)
+	if o.world.trace.On() {
+		o.world.trace.Line(o.world.clock, "the log is durable up to %d", position)
 	}
 	o.world.checkAlways()
 }

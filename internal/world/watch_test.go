@@ -189,21 +189,3 @@ func TestAgendaReturnsEventsInOrder(t *testing.T) {
 		}
 	}
 }
-
-func TestFaultsHappenAtTheirRate(t *testing.T) {
-	c := Config{Seed: 1}
-	c.Rates[FaultCrash], c.Rates[FaultSync] = 0.1, 0
-	f := newFaults(&c)
-	crashes := 0
-	for range 100_000 {
-		if f.happen(FaultCrash) {
-			crashes++
-		}
-		if f.happen(FaultSync) {
-			t.Fatal("a fault with rate 0 has happened")
-		}
-	}
-	if crashes < 9_000 || crashes > 11_000 {
-		t.Errorf("got %d crashes in 100,000, want about a tenth", crashes)
-	}
-}

@@ -10,6 +10,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/invariant"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/world/fault"
+	"github.com/holdfast-io/holdfast/internal/world/trace"
 )
 
 // beginning is when virtual time begins: 2026-01-01 in UTC.
@@ -26,7 +28,7 @@ type World struct {
 	drift    float64          // 0.1: the clock of the node goes a tenth too fast
 	cuts     [2]time.Duration // when the network works again, by direction
 	random   *rand.Rand       // for durations without faults
-	faults   *faults
+	faults   *fault.Source
 	storage  storage
 	program  program.Program // the current version
 	process  *process        // nil: none runs
@@ -44,7 +46,7 @@ type World struct {
 	begun    bool
 	checking string // name of the running check; empty: none
 	working  atomic.Pointer[work]
-	trace    trace
+	trace    trace.Writer
 	result   Result
 }
 
@@ -52,7 +54,7 @@ type World struct {
 type Result struct {
 	Violation  string  // empty: none
 	Checker    Checker // of the violation
-	Faults     []Fault
+	Faults     []fault.Fault
 	CrashPoint int // events before which the process could have crashed
 	Crashes    int
 	Starts     int
@@ -81,7 +83,8 @@ type check struct {
 // New returns a world. Its node starts with Run.
 func New(c Config) *World {
 	c = c.withDefaults()
-	w := &World{config: c, program: c.Program, random: rand.New(rand.NewPCG(c.Seed, 1)), faults: newFaults(&c), trace: trace{to: c.Trace}}
+	w := &World{config: c, program: c.Program, random: rand.New(rand.NewPCG(c.Seed, 1)), trace: trace.Writer{To: c.Trace}}
+	w.faults = fault.NewSource(c.Seed, c.Rates, c.Scheduled, c.Only)
 	w.storage = newStorage(w)
 	w.watch.init(w)
 	for p := range c.Partitions {
@@ -131,10 +134,10 @@ func (w *World) Run() Result { return w.guarded(w.run) }
 
 func (w *World) run() (result Result) {
 	invariant.Buggify(func(s invariant.Site) bool {
-		if !w.faults.happen(FaultBuggify) {
+		if !w.faults.Happen(fault.Buggify) {
 			return false
 		}
-		w.trace.line(w.clock, "fault: %v", s)
+		w.trace.Line(w.clock, "fault: %v", s)
 		return true
 	})
 	defer func() {
@@ -142,8 +145,8 @@ func (w *World) run() (result Result) {
 		w.stopClients()
 		w.evictWorkflows()
 		result = w.result
-		result.Faults, result.Virtual = w.faults.done, w.clock
-		result.CrashPoint = w.faults.could(FaultCrash)
+		result.Faults, result.Virtual = w.faults.Done(), w.clock
+		result.CrashPoint = w.faults.Could(fault.Crash)
 	}()
 	w.catch(w.live)
 	return w.result
@@ -160,7 +163,7 @@ func (w *World) catch(run func()) {
 		default:
 			w.result.Checker, w.result.Violation = ByInvariant, fmt.Sprintf("%v\n%s", r, debug.Stack())
 		}
-		w.trace.line(w.clock, "VIOLATION %s", w.result.Violation)
+		w.trace.Line(w.clock, "VIOLATION %s", w.result.Violation)
 	}()
 	run()
 }
@@ -215,7 +218,7 @@ func (w *World) liveWithFaults() {
 	}
 	w.endFaults()
 	if w.process != nil {
-		w.crash(FaultPowerCut)
+		w.crash(fault.PowerCut)
 	}
 	for w.process == nil {
 		w.step()
@@ -231,7 +234,7 @@ func (w *World) step() {
 	at := 0
 	if w.config.script != nil {
 		if at = w.config.script.choose(w); at < 0 {
-			w.crash(FaultPowerCut)
+			w.crash(fault.PowerCut)
 			return
 		}
 	}
@@ -284,32 +287,32 @@ func (w *World) afterEvent() {
 // processFaults makes the faults happen that can happen before any event of the process.
 // It reports whether the process has died.
 func (w *World) processFaults() (died bool) {
-	if w.faults.happen(FaultClockJump) {
+	if w.faults.Happen(fault.ClockJump) {
 		w.jumpClock()
 	}
-	if w.faults.happen(FaultDrift) {
+	if w.faults.Happen(fault.Drift) {
 		w.driftClock()
 	}
-	if w.faults.happen(FaultPause) {
-		pause := time.Duration(w.faults.details().Int64N(int64(pauseMax)))
+	if w.faults.Happen(fault.Pause) {
+		pause := w.faults.Time(pauseMax)
 		w.process.paused = w.clock + pause
-		w.trace.line(w.clock, "fault: the process pauses for %v", pause)
+		w.trace.Line(w.clock, "fault: the process pauses for %v", pause)
 	}
-	if w.faults.happen(FaultCheckpoint) {
-		w.process.tell(w.faults.details().IntN(w.config.Loops), inputCheckpoint)
+	if w.faults.Happen(fault.Checkpoint) {
+		w.process.tell(w.faults.Details().IntN(w.config.Loops), inputCheckpoint)
 	}
-	if w.faults.happen(FaultFlush) {
-		w.process.tell(w.faults.details().IntN(w.config.Loops), inputFlush)
+	if w.faults.Happen(fault.Flush) {
+		w.process.tell(w.faults.Details().IntN(w.config.Loops), inputFlush)
 	}
 	switch {
-	case w.faults.happen(FaultCrash):
-		w.crash(FaultCrash)
-	case w.faults.happen(FaultPowerCut):
-		w.crash(FaultPowerCut)
-	case w.faults.happen(FaultRelapse):
-		w.crash(FaultRelapse)
-	case w.upgrades < len(w.config.Upgrades) && w.faults.happen(FaultUpgrade):
-		w.crash(FaultUpgrade)
+	case w.faults.Happen(fault.Crash):
+		w.crash(fault.Crash)
+	case w.faults.Happen(fault.PowerCut):
+		w.crash(fault.PowerCut)
+	case w.faults.Happen(fault.Relapse):
+		w.crash(fault.Relapse)
+	case w.upgrades < len(w.config.Upgrades) && w.faults.Happen(fault.Upgrade):
+		w.crash(fault.Upgrade)
 		w.program = w.config.Upgrades[w.upgrades]
 		w.upgrades++
 	default:
@@ -323,7 +326,7 @@ const jumpMax = time.Hour
 
 // jumpClock sets the node's clock forwards or backwards.
 func (w *World) jumpClock() {
-	details := w.faults.details()
+	details := w.faults.Details()
 	by := time.Duration(details.Int64N(int64(10 * time.Second)))
 	if details.IntN(4) == 0 {
 		by = time.Duration(details.Int64N(int64(jumpMax)))
@@ -333,7 +336,7 @@ func (w *World) jumpClock() {
 	}
 	w.skew += by
 	w.skewMax = max(w.skewMax, w.skew)
-	w.trace.line(w.clock, "fault: the clock jumps by %v", by)
+	w.trace.Line(w.clock, "fault: the clock jumps by %v", by)
 	w.process.clockChanged()
 }
 
@@ -345,17 +348,18 @@ const (
 
 // driftClock makes the node's clock go too fast or too slowly for a while.
 func (w *World) driftClock() {
-	details := w.faults.details()
+	details := w.faults.Details()
 	w.drift = driftMax * (2*details.Float64() - 1)
-	w.trace.line(w.clock, "fault: the clock drifts by %.3f", w.drift)
+	w.trace.Line(w.clock, "fault: the clock drifts by %.3f", w.drift)
 	w.after(time.Duration(details.Int64N(int64(driftFor))), nil, func() { w.drift = 0 })
 }
 
 // endFaults ends all faults. It sets the node's clock to its largest lead, so that the
 // clock does not go back.
 func (w *World) endFaults() {
-	w.calm, w.faults.over = true, true
-	w.trace.line(w.clock, "no more faults")
+	w.calm = true
+	w.faults.End()
+	w.trace.Line(w.clock, "no more faults")
 	w.storage.heal()
 	w.skew, w.drift, w.cuts = w.skewMax, 0, [2]time.Duration{}
 	if w.process != nil {

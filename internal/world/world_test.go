@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/fulltest"
 	"github.com/holdfast-io/holdfast/internal/world"
+	"github.com/holdfast-io/holdfast/internal/world/fault"
 )
 
 var (
@@ -29,10 +30,10 @@ var _ = fulltest.Spacious()
 func sorts(seed uint64) (c world.Config, clients, operations int) {
 	c = world.Config{
 		Seed: seed, Partitions: 1 + int(seed%5), Loops: 1 + int(seed%3), Executors: 1 + int(seed%4), Memory: seed%4 == 3,
-		Rates: world.AllFaults(), Patience: time.Minute, Calm: 10 * time.Minute,
+		Rates: fault.All(), Patience: time.Minute, Calm: 10 * time.Minute,
 	}
-	c.Rates[world.FaultVanish], c.Rates[world.FaultCallPanic], c.Rates[world.FaultHang] = 0.02, 0.01, 0.002
-	c.Rates[world.FaultFlip] = 0.2
+	c.Rates[fault.Vanish], c.Rates[fault.CallPanic], c.Rates[fault.Hang] = 0.02, 0.01, 0.002
+	c.Rates[fault.Flip] = 0.2
 	c.Limits.AcceptAfter = time.Duration(50+seed%3*400) * time.Millisecond
 	return c, 3 + int(seed%4), 25
 }
@@ -86,7 +87,7 @@ func explain(seed uint64, result world.Result) string {
 	c = scheduled(c, small)
 	c.Trace = &trace
 	violation := run(c, clients, operations).Violation
-	only := cmp.Or(world.FormatFaults(small.Faults), "-")
+	only := cmp.Or(fault.Format(small.Faults), "-")
 	return fmt.Sprintf("%s\nshrunk from %d to %d faults and from %d to %d operations: %s\n%s\nrepeat with: go test ./internal/world -run 'TestSeeds$' -seed=%d -only=%s -operations=%d -events",
 		result.Violation, len(whole.Faults), len(small.Faults), whole.Operations, small.Operations, violation, tail(trace.String(), 40), seed, only, small.Operations)
 }
@@ -122,7 +123,7 @@ func TestSeeds(t *testing.T) {
 func testSeed(t *testing.T, seed uint64) {
 	c, clients, operations := sorts(seed)
 	if *onlyFlag != "" {
-		list, err := world.ParseFaults(strings.TrimPrefix(*onlyFlag, "-"))
+		list, err := fault.Parse(strings.TrimPrefix(*onlyFlag, "-"))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -144,7 +145,7 @@ func testSeed(t *testing.T, seed uint64) {
 // tally sums results.
 type tally struct {
 	world.Result
-	faults [world.FaultCount]int
+	faults [fault.Count]int
 }
 
 func (s *tally) add(r *world.Result) {
@@ -178,7 +179,7 @@ func (s *tally) String() string {
 	fmt.Fprintf(&b, "%d events, %d requests, %d answers, %d starts, %d checkpoints, %d partitions compared, %d records (%d split, %d acceptances, %d attempts, %d deletions); faults:",
 		s.Events, s.Requests, s.Answers, s.Starts, s.Published, s.Rebuilt, s.Records, s.Split, s.Accepted, s.Attempts, s.Deleted)
 	for kind, n := range s.faults {
-		fmt.Fprintf(&b, " %v %d", world.FaultKind(kind), n)
+		fmt.Fprintf(&b, " %v %d", fault.Kind(kind), n)
 	}
 	return b.String()
 }

@@ -1,4 +1,9 @@
-package world
+// Package trace writes the events of a simulated world as lines of text.
+//
+// Invariants:
+//
+//  1. A line depends only on its arguments, so equal worlds have equal traces.
+package trace
 
 import (
 	"fmt"
@@ -9,30 +14,30 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// trace writes a line for each thing that happens in a world. Without a writer it does
+// Writer writes a line for each thing that happens in a world. Without To it does
 // nothing.
-type trace struct{ to io.Writer }
+type Writer struct{ To io.Writer }
 
-// line writes a line with the virtual time.
-func (t *trace) line(at time.Duration, format string, args ...any) {
-	if t.to == nil {
+// Line writes a line with the virtual time.
+func (t *Writer) Line(at time.Duration, format string, args ...any) {
+	if t.To == nil {
 		return
 	}
-	_, _ = fmt.Fprintf(t.to, "%12.6fs  %s\n", at.Seconds(), fmt.Sprintf(format, args...))
+	_, _ = fmt.Fprintf(t.To, "%12.6fs  %s\n", at.Seconds(), fmt.Sprintf(format, args...))
 }
 
-// on reports whether the trace has a writer.
-func (t *trace) on() bool { return t.to != nil }
+// On reports whether the trace has a writer.
+func (t *Writer) On() bool { return t.To != nil }
 
-// describe returns a record as one line.
-func describe(r *msg.Record) string {
+// Record returns a record as one line.
+func Record(r *msg.Record) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%d/%d", r.Partition, r.Index)
 	if r.Instance.Kind != "" {
 		fmt.Fprintf(&b, " %s", r.Instance)
 	}
 	for _, id := range r.Consumed {
-		fmt.Fprintf(&b, ", consumes %s", describeID(id))
+		fmt.Fprintf(&b, ", consumes %s", ID(id))
 	}
 	if r.Accepted != nil {
 		fmt.Fprintf(&b, ", accepts %s for %s", r.Accepted.Handler, r.Accepted.Target)
@@ -44,13 +49,13 @@ func describe(r *msg.Record) string {
 		describeChange(&b, &r.Changes[i])
 	}
 	for _, m := range r.Outbox {
-		fmt.Fprintf(&b, ", sends %s %s to %s %s", describeID(m.ID), m.Handler, m.Target, excerpt(m.Payload.Body))
+		fmt.Fprintf(&b, ", sends %s %s to %s %s", ID(m.ID), m.Handler, m.Target, excerpt(m.Payload.Body))
 		if m.NotBefore > 0 {
 			fmt.Fprintf(&b, " not before %v", m.NotBefore.Std().Format("15:04:05.000"))
 		}
 	}
 	for _, id := range r.Acked {
-		fmt.Fprintf(&b, ", forgets %s", describeID(id))
+		fmt.Fprintf(&b, ", forgets %s", ID(id))
 	}
 	for i := range r.Remind {
 		fmt.Fprintf(&b, ", reminder %s at %v", r.Remind[i].Name, r.Remind[i].Due.Std().Format("15:04:05.000"))
@@ -99,6 +104,7 @@ func excerpt(value []byte) string {
 	return fmt.Sprintf("%s… (%d bytes)", strings.ToValidUTF8(string(value[:excerptMax]), "?"), len(value))
 }
 
-func describeID(id msg.MessageID) string {
+// ID returns the id of a message as text.
+func ID(id msg.MessageID) string {
 	return fmt.Sprintf("%d>%d#%d", id.Source, id.Destination, id.Number)
 }

@@ -1,4 +1,11 @@
-package world
+// Package standstill finds code that blocks in real time: on a channel, a lock or a
+// connection of its own. A simulated world runs one thing at a time, so while such code
+// blocks, nothing can wake it.
+//
+// Invariants:
+//
+//  1. Code that runs, however slowly, is not reported.
+package standstill
 
 import (
 	"fmt"
@@ -6,21 +13,9 @@ import (
 	"runtime"
 	"strings"
 	"time"
-
-	"github.com/holdfast-io/holdfast/internal/invariant"
-	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file finds code that blocks in real time: on a channel, a lock or a connection
-// of its own. A world runs one thing at a time, so while such code blocks, nothing can
-// wake it.
-
 const (
-	// blockedAfter is how long a handler, a workflow or a check may block.
-	blockedAfter = time.Second
-	// blockedOutside is how long an activity or a client may block: it may wait
-	// for something real.
-	blockedOutside = 10 * time.Second
 	// lookEvery is the time between two looks. Code counts as blocked after
 	// blockedLooks looks that find it blocked in the same place: on a busy machine,
 	// code that makes progress blocks now and then.
@@ -28,47 +23,23 @@ const (
 	blockedLooks = 3
 )
 
-// work is the code of the program or its test that runs now; one field is set.
-type work struct {
-	turn   *msg.Turn
-	client *Client
-	check  string
+// Work is the code that a world runs at one moment. Values are comparable.
+type Work interface {
+	fmt.Stringer
+	Patience() time.Duration // how long it may block
 }
 
-// setWorking sets the work that runs now, and returns the one before.
-func (w *World) setWorking(now *work) (before *work) { return w.working.Swap(now) }
-
-func (k *work) String() string {
-	switch {
-	case k.turn != nil && k.turn.Mode == msg.ModeWorkflow:
-		return "workflow " + k.turn.Message.Target.String()
-	case k.turn != nil:
-		return handlerOf(k.turn)
-	case k.client != nil:
-		return k.client.Name
-	}
-	return fmt.Sprintf("the check %q", k.check)
-}
-
-// patience returns how long the work may block.
-func (k *work) patience() time.Duration {
-	if k.client != nil {
-		return blockedOutside
-	}
-	return blockedAfter
-}
-
-// guarded runs a world on a goroutine of its own. If the world blocks, it returns a
-// violation and leaves the goroutine behind.
-func (w *World) guarded(run func() Result) (result Result) {
+// Guard runs a world on a goroutine of its own. If the world blocks, it returns a
+// violation and leaves the goroutine behind. Working returns the current work, or nil.
+func Guard(run func(), working func() Work) (violation string) {
 	ended, returned, id := make(chan struct{}), false, make(chan string, 1)
 	go func() {
 		defer close(ended)
 		id <- goroutineID()
-		result = run()
+		run()
 		returned = true
 	}()
-	g := guard{world: w, goroutines: []string{<-id, goroutineID()}}
+	g := guard{working: working, goroutines: []string{<-id, goroutineID()}}
 	ticker := time.NewTicker(lookEvery)
 	defer ticker.Stop()
 	for {
@@ -77,11 +48,10 @@ func (w *World) guarded(run func() Result) (result Result) {
 			if !returned {
 				runtime.Goexit() // a client has called FailNow
 			}
-			return result
+			return ""
 		case <-ticker.C:
 			if violation := g.look(time.Now()); violation != "" {
-				invariant.Buggify(nil)
-				return Result{Violation: violation, Checker: ByStandstill, Faults: w.faults.done, Virtual: w.clock}
+				return violation
 			}
 		}
 	}
@@ -89,9 +59,9 @@ func (w *World) guarded(run func() Result) (result Result) {
 
 // guard watches whether the code in a world blocks.
 type guard struct {
-	world      *World
+	working    func() Work
 	goroutines []string // of the world and its caller, which make the coroutines
-	work       *work    // at the last look
+	work       Work     // at the last look
 	since      time.Time
 	place      string
 	looks      int // in a row that found the work blocked at the place
@@ -100,12 +70,12 @@ type guard struct {
 // look returns the violation if code has blocked for too long, and an empty string
 // otherwise.
 func (g *guard) look(now time.Time) string {
-	current := g.world.working.Load()
+	current := g.working()
 	if current == nil || current != g.work {
 		g.work, g.since, g.place, g.looks = current, now, "", 0
 		return ""
 	}
-	if now.Sub(g.since) < current.patience() {
+	if now.Sub(g.since) < current.Patience() {
 		return ""
 	}
 	state, place := blocked(stacks(), g.goroutines)
@@ -116,7 +86,7 @@ func (g *guard) look(now time.Time) string {
 		return ""
 	}
 	return fmt.Sprintf("%v blocks for %v of real time at %s (%s): a world runs one thing at a time, so nothing can wake it; "+
-		"wait with the context that it is given, or replace the activity with Fakes", current, current.patience(), place, state)
+		"wait with the context that it is given, or replace the activity with Fakes", current, current.Patience(), place, state)
 }
 
 // goroutineHeader is the first line of a goroutine in a dump of stacks.
