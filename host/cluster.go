@@ -10,7 +10,7 @@ import (
 )
 
 // ErrDead reports that the other nodes of a cluster have taken over from this one. Its
-// process has to start again, as a new node.
+// process has to join again, as a new node.
 var ErrDead = errors.New("this node counts as dead")
 
 // NodeID names a process of a cluster. It is new for each start, and zero for no node.
@@ -23,9 +23,11 @@ func (id NodeID) String() string { return hex.EncodeToString(id[:4]) }
 type Node struct {
 	ID        NodeID
 	Address   string // for other nodes
+	URL       string // for clients
 	Version   string // of its code
 	Beat      uint64 // changes while the node lives
 	Leaving   bool   // the node gives its log groups away and takes none
+	Drained   bool   // an operator wants no log groups at the node
 	Connected bool   // the node has a session with the database
 }
 
@@ -33,6 +35,7 @@ type Node struct {
 type Ownership struct {
 	Epoch   msg.Epoch
 	Owner   NodeID // zero: none
+	Pinned  NodeID // the owner that an operator wants; it counts while that node lives
 	Crashes uint32 // owners in a row that died within a minute
 }
 
@@ -67,6 +70,12 @@ type Cluster interface {
 
 	// Leave marks this node as leaving.
 	Leave(ctx context.Context) error
+
+	// Drain sets Node.Drained of a node. It does nothing if the node is dead.
+	Drain(ctx context.Context, id NodeID, drained bool) error
+
+	// Pin sets Ownership.Pinned of a log group.
+	Pin(ctx context.Context, group uint16, id NodeID) error
 
 	// Close ends the session. Other nodes notice within two seconds.
 	Close() error

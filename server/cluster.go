@@ -32,7 +32,7 @@ func (s *Server) join(ctx context.Context) (running, *storage, error) {
 	}
 	cluster, err := postgres.Open(ctx, postgres.Config{
 		URL: s.config.Cluster, Partitions: s.config.Partitions, Groups: s.config.Groups,
-		Address: address, Version: s.program.Describe().CodeVersion, Logger: s.config.Logger,
+		Address: address, NodeURL: s.nodeURL(address), Version: s.program.Describe().CodeVersion, Logger: s.config.Logger,
 	})
 	if err != nil {
 		return nil, nil, explain("join the cluster", errors.Join(err, listener.Close()))
@@ -55,6 +55,16 @@ func (s *Server) join(ctx context.Context) (running, *storage, error) {
 
 // Door implements running.
 func (n clusterNode) Door() httpapi.Door { return n.ClusterNode.Door() }
+
+// nodeURL returns the URL of this node for clients. A server that listens on all interfaces
+// has the host under which other nodes know it.
+func (s *Server) nodeURL(advertised string) string {
+	name, port, _ := net.SplitHostPort(s.Addr()) // the address of a listener
+	if net.ParseIP(name).IsUnspecified() {
+		name, _, _ = net.SplitHostPort(advertised)
+	}
+	return "http://" + net.JoinHostPort(name, port)
+}
 
 // listenForNodes opens the port for other nodes. It prefers ClusterPort.
 func (s *Server) listenForNodes(ctx context.Context) (net.Listener, error) {

@@ -24,6 +24,7 @@ var clusterCases = []struct {
 	run  func(c *cluster)
 }{
 	{"the directory lists nodes and owners", directoryLists},
+	{"all nodes see pinned groups and drained nodes", pinsAndDrains},
 	{"the last node to acquire a group is its only writer", lastWins},
 	{"a node that knows an old epoch acquires nothing", staleAcquire},
 	{"a deposed owner publishes and trims nothing", deposedPublishes},
@@ -213,6 +214,24 @@ func directoryLists(c *cluster) {
 	}
 	if d.Now == 0 {
 		c.Error("the directory has no time")
+	}
+}
+
+func pinsAndDrains(c *cluster) {
+	a, b := c.node("a"), c.node("b")
+	for _, want := range []host.NodeID{b.Self(), {}} {
+		if err := errors.Join(a.Pin(c.Context(), 1, want), a.Drain(c.Context(), b.Self(), want == b.Self())); err != nil {
+			c.Fatal(err)
+		}
+		d := b.beat()
+		if d.Groups[0].Pinned != (host.NodeID{}) || d.Groups[1].Pinned != want {
+			c.Errorf("got groups %+v, want the second one pinned to %v", d.Groups, want)
+		}
+		for _, node := range d.Nodes {
+			if node.Drained != (node.ID == want) {
+				c.Errorf("got node %+v, want only %v drained", node, want)
+			}
+		}
 	}
 }
 

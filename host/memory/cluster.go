@@ -24,7 +24,8 @@ type Cluster struct {
 	mu     sync.Mutex
 	config ClusterConfig
 	groups []*Store
-	counts []uint32 // crashes, by group
+	counts []uint32      // crashes, by group
+	pinned []host.NodeID // by group
 	nodes  map[host.NodeID]*host.Node
 
 	authority func() authority.Authority
@@ -34,6 +35,7 @@ type Cluster struct {
 func NewCluster(config ClusterConfig) *Cluster {
 	groups := max(config.Identity.Groups, 1)
 	c := &Cluster{config: config, counts: make([]uint32, groups), nodes: map[host.NodeID]*host.Node{}, authority: sync.OnceValue(newAuthority)}
+	c.pinned = make([]host.NodeID, groups)
 	for number := range groups {
 		config.Identity.Group = uint16(number)
 		group := New(config.Config)
@@ -119,7 +121,7 @@ func (m *Member) Beat(context.Context) (host.Directory, error) {
 	}
 	slices.SortFunc(d.Nodes, func(a, b host.Node) int { return cmp.Compare(string(a.ID[:]), string(b.ID[:])) })
 	for number, group := range c.groups {
-		d.Groups = append(d.Groups, host.Ownership{Epoch: group.epoch, Owner: group.owner, Crashes: c.counts[number]})
+		d.Groups = append(d.Groups, host.Ownership{Epoch: group.epoch, Owner: group.owner, Pinned: c.pinned[number], Crashes: c.counts[number]})
 	}
 	return d, nil
 }
@@ -143,6 +145,24 @@ func (m *Member) Leave(context.Context) error {
 		return fmt.Errorf("leave the cluster: %w", fs.ErrClosed)
 	}
 	m.cluster.nodes[m.id].Leaving = true
+	return nil
+}
+
+// Drain implements host.Cluster.
+func (m *Member) Drain(_ context.Context, id host.NodeID, drained bool) error {
+	m.cluster.mu.Lock()
+	defer m.cluster.mu.Unlock()
+	if node := m.cluster.nodes[id]; node != nil {
+		node.Drained = drained
+	}
+	return nil
+}
+
+// Pin implements host.Cluster.
+func (m *Member) Pin(_ context.Context, group uint16, id host.NodeID) error {
+	m.cluster.mu.Lock()
+	defer m.cluster.mu.Unlock()
+	m.cluster.pinned[group] = id
 	return nil
 }
 

@@ -55,8 +55,8 @@ func Open(ctx context.Context, config Config) (*Cluster, error) {
 		return nil, fmt.Errorf("connect to the database: %w", err)
 	}
 	if err = c.prepare(ctx, schema); err == nil {
-		_, err = c.pool.Exec(ctx, `INSERT INTO node (id, lock, address, version) VALUES ($1, $2, $3, $4)`,
-			c.self[:], lockKey(c.self), config.Address, config.Version)
+		_, err = c.pool.Exec(ctx, `INSERT INTO node (id, lock, address, url, version) VALUES ($1, $2, $3, $4, $5)`,
+			c.self[:], lockKey(c.self), config.Address, config.NodeURL, config.Version)
 	}
 	if err != nil {
 		c.pool.Close()

@@ -25,6 +25,7 @@ type Config struct {
 	Partitions, Groups int
 
 	Address string // of this node, for other nodes
+	NodeURL string // of this node, for clients
 	Version string // of its code
 
 	FrameBytesMax int // largest payload of a frame; default 16 MiB

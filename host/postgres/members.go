@@ -25,12 +25,12 @@ const (
 	// nodesSQL finds out by its lock whether a node has a session. A lock with a key of 64 bits
 	// is listed as two halves.
 	nodesSQL = `
-SELECT n.id, n.address, n.version, n.beat, n.leaving, l.pid IS NOT NULL FROM node n
+SELECT n.id, n.address, n.url, n.version, n.beat, n.leaving, n.drained, l.pid IS NOT NULL FROM node n
 LEFT JOIN pg_locks l ON l.locktype = 'advisory' AND l.objsubid = 1 AND l.granted
 	AND l.database = (SELECT oid FROM pg_database WHERE datname = current_database())
 	AND (l.classid::bigint << 32 | l.objid::bigint) = n.lock
 ORDER BY n.id`
-	groupsSQL = `SELECT epoch, owner, crashes FROM log_group ORDER BY id`
+	groupsSQL = `SELECT epoch, owner, pinned, crashes FROM log_group ORDER BY id`
 )
 
 // Beat implements host.Cluster.
@@ -95,7 +95,7 @@ func (c *Cluster) hangUp() {
 func scanNode(row pgx.CollectableRow) (n host.Node, err error) {
 	var id []byte
 	var beat int64
-	err = row.Scan(&id, &n.Address, &n.Version, &beat, &n.Leaving, &n.Connected)
+	err = row.Scan(&id, &n.Address, &n.URL, &n.Version, &beat, &n.Leaving, &n.Drained, &n.Connected)
 	copy(n.ID[:], id)
 	n.Beat = uint64(beat)
 	return n, err
@@ -103,10 +103,11 @@ func scanNode(row pgx.CollectableRow) (n host.Node, err error) {
 
 func scanOwnership(row pgx.CollectableRow) (o host.Ownership, err error) {
 	var epoch int64
-	var owner []byte
-	err = row.Scan(&epoch, &owner, &o.Crashes)
+	var owner, pinned []byte
+	err = row.Scan(&epoch, &owner, &pinned, &o.Crashes)
 	o.Epoch = msg.Epoch(epoch)
 	copy(o.Owner[:], owner)
+	copy(o.Pinned[:], pinned)
 	return o, err
 }
 
@@ -133,6 +134,22 @@ UPDATE log_group SET owner = NULL, crashes = crashes + $2 WHERE owner = $1 AND N
 func (c *Cluster) Leave(ctx context.Context) error {
 	if _, err := c.pool.Exec(ctx, `UPDATE node SET leaving = true WHERE id = $1`, c.self[:]); err != nil {
 		return fmt.Errorf("leave the cluster: %w", err)
+	}
+	return nil
+}
+
+// Drain implements host.Cluster.
+func (c *Cluster) Drain(ctx context.Context, id host.NodeID, drained bool) error {
+	if _, err := c.pool.Exec(ctx, `UPDATE node SET drained = $2 WHERE id = $1`, id[:], drained); err != nil {
+		return fmt.Errorf("drain node %v: %w", id, err)
+	}
+	return nil
+}
+
+// Pin implements host.Cluster.
+func (c *Cluster) Pin(ctx context.Context, group uint16, id host.NodeID) error {
+	if _, err := c.pool.Exec(ctx, `UPDATE log_group SET pinned = $2 WHERE id = $1`, int(group), id[:]); err != nil {
+		return fmt.Errorf("pin log group %d: %w", group, err)
 	}
 	return nil
 }

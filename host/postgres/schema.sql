@@ -12,8 +12,10 @@ CREATE TABLE node (                       -- those that live
 	id      bytea   PRIMARY KEY,          -- random, new for each start of a process
 	lock    bigint  NOT NULL,             -- of its session
 	address text    NOT NULL,
+	url     text    NOT NULL,
 	version text    NOT NULL,
 	beat    bigint  NOT NULL DEFAULT 0,
+	drained boolean NOT NULL DEFAULT false,
 	leaving boolean NOT NULL DEFAULT false
 ) WITH (fillfactor = 50);
 
@@ -21,6 +23,7 @@ CREATE TABLE log_group (
 	id      integer PRIMARY KEY,
 	epoch   bigint  NOT NULL DEFAULT 0,
 	owner   bytea,                        -- a node; null: none
+	pinned  bytea,                        -- the owner that an operator wants
 	oldest  bigint  NOT NULL DEFAULT 1,   -- frames below it are trimmed
 	crashes integer NOT NULL DEFAULT 0,   -- takeovers from dead nodes in a row
 	writes  bigint  NOT NULL DEFAULT 0    -- counts commits that only prove that the database commits

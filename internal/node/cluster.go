@@ -34,15 +34,16 @@ type ClusterConfig struct {
 // ClusterNode runs the log groups that this process owns in a cluster, and forwards requests
 // for all others. It is safe for concurrent use.
 type ClusterNode struct {
-	config  ClusterConfig
-	ingress *ingress.Ingress
-	relay   *relay.Relay
-	mesh    *link.Mesh
-	clock   clusterClock
-	lease   lease
-	failed  chan error
-	dead    atomic.Bool   // others have taken over from this node
-	hurry   chan struct{} // makes the next beat come at once
+	config    ClusterConfig
+	ingress   *ingress.Ingress
+	relay     *relay.Relay
+	mesh      *link.Mesh
+	clock     clusterClock
+	lease     lease
+	directory atomic.Pointer[host.Directory] // of the last beat
+	failed    chan error
+	dead      atomic.Bool   // others have taken over from this node
+	hurry     chan struct{} // makes the next beat come at once
 
 	running context.Context // until the last log group is closed
 	stop    context.CancelFunc
@@ -167,6 +168,7 @@ func (n *ClusterNode) fail(err error) {
 
 // follow starts the tasks that follow from the directory.
 func (n *ClusterNode) follow(d *host.Directory) {
+	n.directory.Store(d)
 	n.mesh.SetNodes(d.Nodes)
 	n.notify(func(o Observer) { o.Beat(d) })
 	n.mu.Lock()
@@ -220,6 +222,9 @@ func (n *ClusterNode) Door() *ingress.Ingress { return n.ingress }
 
 // Failed returns a channel that receives the error if this node cannot continue.
 func (n *ClusterNode) Failed() <-chan error { return n.failed }
+
+// Directory returns the cluster as the last beat has found it. The caller must not change it.
+func (n *ClusterNode) Directory() host.Directory { return *n.directory.Load() }
 
 // Groups returns the numbers of the log groups at this node, in order.
 func (n *ClusterNode) Groups() []uint16 {

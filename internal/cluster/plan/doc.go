@@ -7,7 +7,10 @@
 //  1. A group without an owner is given to exactly one node that lives and stays.
 //  2. Moves end: after a bounded number of them the nodes have equal shares, up to one
 //     group, and there are no further moves.
-//  3. A leaving node gets no group and gives away all that it has.
+//  3. A leaving node gets no group and gives away all that it has. So does a drained node,
+//     unless all nodes that stay are drained.
+//  4. A group that is pinned to a node that may own groups moves there and stays. Only pinned
+//     groups make a share larger than invariant 2 allows.
 //
 // The package does not know how a group is taken over.
 package plan

@@ -22,10 +22,12 @@ type share struct {
 // shares returns the nodes that may own groups, ordered by id, and all others that own some.
 func shares(d *host.Directory) (staying, others []*share) {
 	byID := map[host.NodeID]*share{}
+	// Drained nodes own groups only if no other node can.
+	drains := slices.ContainsFunc(d.Nodes, func(n host.Node) bool { return !n.Leaving && !n.Drained })
 	for _, node := range d.Nodes {
 		s := &share{id: node.ID}
 		byID[node.ID] = s
-		if node.Leaving {
+		if node.Leaving || node.Drained && drains {
 			others = append(others, s)
 		} else {
 			staying = append(staying, s)
@@ -64,12 +66,18 @@ func Vacant(d *host.Directory, self host.NodeID) []uint16 {
 	return mine
 }
 
-// Next returns the next move, if the cluster needs one. A leaving node gives its groups away
-// first. Among the groups of a node, prefer returns the one that is easiest to move.
+// Next returns the next move, if the cluster needs one. Pinned groups move first, then those of
+// leaving nodes. Among the groups of a node, prefer returns the one that is easiest to move.
 func Next(d *host.Directory, prefer func(groups []uint16) uint16) (Move, bool) {
 	staying, leaving := shares(d)
 	if len(staying) == 0 {
 		return Move{}, false
+	}
+	for number, group := range d.Groups {
+		stays := slices.ContainsFunc(staying, func(s *share) bool { return s.id == group.Pinned })
+		if stays && group.Owner != group.Pinned && group.Owner != (host.NodeID{}) {
+			return Move{uint16(number), group.Owner, group.Pinned}, true
+		}
 	}
 	least := slices.MinFunc(staying, compareLoad)
 	for _, s := range leaving {
@@ -77,9 +85,22 @@ func Next(d *host.Directory, prefer func(groups []uint16) uint16) (Move, bool) {
 			return Move{prefer(s.groups), s.id, least.id}, true
 		}
 	}
-	most := slices.MaxFunc(staying, compareLoad)
-	if len(most.groups) <= len(least.groups)+1 {
-		return Move{}, false
+	slices.SortStableFunc(staying, func(a, b *share) int { return compareLoad(b, a) })
+	for _, s := range staying {
+		free := slices.DeleteFunc(slices.Clone(s.groups), func(number uint16) bool { return d.Groups[number].Pinned == s.id })
+		if len(s.groups) > len(least.groups)+1 && len(free) > 0 {
+			return Move{prefer(free), s.id, least.id}, true
+		}
 	}
-	return Move{prefer(most.groups), most.id, least.id}, true
+	return Move{}, false
+}
+
+// Moves returns all moves that Next plans if nothing else changes, in order.
+func Moves(d host.Directory, prefer func(groups []uint16) uint16) (moves []Move) {
+	d.Groups = slices.Clone(d.Groups)
+	for move, ok := Next(&d, prefer); ok; move, ok = Next(&d, prefer) {
+		d.Groups[move.Group].Owner = move.To
+		moves = append(moves, move)
+	}
+	return moves
 }

@@ -99,3 +99,38 @@ func TestMovesEndWithEqualShares(t *testing.T) {
 		}
 	})
 }
+
+func TestMovesFollowPinsAndDrains(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		d := anyDirectory(t)
+		takeVacant(d)
+		mayOwn := map[host.NodeID]bool{}
+		for n := range d.Nodes {
+			node := &d.Nodes[n]
+			node.Drained = n > 0 && rapid.Bool().Draw(t, "drained")
+			mayOwn[node.ID] = !node.Drained && !node.Leaving
+		}
+		for n := range d.Groups {
+			d.Groups[n].Pinned = nodeID(rapid.IntRange(-1, 20).Draw(t, "pinned"))
+		}
+		moved := map[uint16]bool{}
+		for _, move := range Moves(*d, first) {
+			if moved[move.Group] {
+				t.Fatalf("group %d moves twice", move.Group)
+			}
+			d.Groups[move.Group].Owner, moved[move.Group] = move.To, true
+		}
+		for number, g := range d.Groups {
+			if !mayOwn[g.Owner] || mayOwn[g.Pinned] && g.Owner != g.Pinned {
+				t.Fatalf("group %d ends as %+v with nodes %+v", number, g, d.Nodes)
+			}
+		}
+	})
+}
+
+func TestDrainedNodeTakesGroupsIfItIsTheLast(t *testing.T) {
+	d := &host.Directory{Nodes: []host.Node{{ID: nodeID(0), Drained: true}}, Groups: make([]host.Ownership, 2)}
+	if got := Vacant(d, nodeID(0)); len(got) != 2 {
+		t.Errorf("got groups %v, want both", got)
+	}
+}
