@@ -32,6 +32,9 @@ const (
 	loseEvery = 20
 	// rememberedMax is the number of requests that a client repeats after a kill.
 	rememberedMax = 5
+	// transfersMin is the least number of transfers of a client, so that a short drill on a
+	// busy machine has something to check.
+	transfersMin = 8
 )
 
 // accountPath is the path of accounts, under /v1.
@@ -92,14 +95,16 @@ func (d *drill) newClient(name string, number uint64) *client {
 	}
 }
 
-// work makes transfers until stop is closed. It stops between two transfers, so that each
-// has a result.
+// work makes transfers until stop is closed, and at least transfersMin. It stops between
+// two transfers, so that each has a result.
 func (c *client) work(ctx context.Context, stop <-chan struct{}) error {
 	defer c.web.CloseIdleConnections()
 	for {
 		select {
 		case <-stop:
-			return nil
+			if len(c.done) >= transfersMin {
+				return nil
+			}
 		default:
 		}
 		if err := c.transfer(ctx); err != nil {

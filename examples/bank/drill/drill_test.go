@@ -107,16 +107,17 @@ func TestCorrectBankPasses(t *testing.T) {
 // TestAFaultyBankFails runs the drill without deduplication, and with mistakes in the
 // handlers.
 func TestAFaultyBankFails(t *testing.T) {
-	for _, c := range []struct{ name, fault, kills, flag, says string }{
-		{"repeats are not recognised", "", "1", "--fresh-keys", `doubled=[1-9].*answered differently`},
-		{"deposits are lost", "loses", "0", "--keep=false", `lost=[1-9]\d* doubled=0.*accounts are wrong`},
-		{"deposits are done twice", "doubles", "0", "--keep=false", `lost=0 doubled=[1-9].*accounts are wrong`},
-		{"money is made", "makes", "0", "--keep=false", `in a way that no transfer explains`},
-		{"the server ends by itself", "dies", "1", "--keep=false", `ended by itself: exit status 3`},
+	for _, c := range []struct{ name, fault, kills, duration, flag, says string }{
+		{"repeats are not recognised", "", "1", "500ms", "--fresh-keys", `doubled=[1-9].*answered differently`},
+		{"deposits are lost", "loses", "0", "1ns", "--keep=false", `lost=[1-9]\d* doubled=0.*accounts are wrong`},
+		{"deposits are done twice", "doubles", "0", "1ns", "--keep=false", `lost=0 doubled=[1-9].*accounts are wrong`},
+		{"money is made", "makes", "0", "1ns", "--keep=false", `in a way that no transfer explains`},
+		{"the server ends by itself", "dies", "1", "10m", "--keep=false", `ended by itself: exit status 3`},
+		{"the server ends during the last transfers", "dies", "0", "1ns", "--keep=false", `ended by itself: exit status 3`},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			code, stdout, stderr := runDrill(t, t.Context(), c.fault,
-				"--accounts", "100", "--kills", c.kills, "--duration", "500ms", "--seed", "7", c.flag)
+				"--accounts", "100", "--kills", c.kills, "--duration", c.duration, "--seed", "7", c.flag)
 			want := regexp.MustCompile(`^drill: FAILED transfers=\d+ kills=[01] .*` + c.says + `.*\n$`)
 			if code != 1 || !want.MatchString(stdout) {
 				t.Errorf("got exit code %d and %q, want 1 and %v", code, stdout, want)
@@ -130,7 +131,7 @@ func TestAFaultyBankFails(t *testing.T) {
 
 // TestAnInterruptedDrillCleansUp cancels the context, as Ctrl-C does.
 func TestAnInterruptedDrillCleansUp(t *testing.T) {
-	why := errors.New("somebody was tired of it")
+	why := errors.New("interrupted by the test")
 	ctx, cancel := context.WithCancelCause(t.Context())
 	time.AfterFunc(500*time.Millisecond, func() { cancel(why) })
 	code, stdout, _ := runDrill(t, ctx, "", "--duration", "1m")

@@ -32,6 +32,8 @@ type drill struct {
 	counts   counts
 	log      child.Log
 	server   *child.Server
+	abort    context.CancelCauseFunc
+	unwatch  func() // called before the drill ends the server
 	clients  []*client
 	report   report
 	recovery []*life // one for each restart
@@ -48,12 +50,16 @@ func (d *drill) run(ctx context.Context) (*report, error) {
 	}
 	defer d.leave(directory)
 	d.door = newDoor()
+	ctx, d.abort = context.WithCancelCause(ctx)
+	defer d.abort(nil)
 	defer func() {
 		if d.server != nil && d.server.Running() {
 			d.server.Kill()
 		}
 	}()
-	err = d.work(ctx, directory)
+	if err = d.work(ctx, directory); err != nil && ctx.Err() != nil {
+		err = context.Cause(ctx)
+	}
 	for _, l := range d.recovery {
 		select {
 		case <-l.first:
@@ -96,6 +102,7 @@ func (d *drill) work(ctx context.Context, directory string) error {
 		return nil
 	}
 	d.progress.say("restart", "stop in order and look again")
+	d.unwatch()
 	if err := stopServer(d.server); err != nil {
 		return err
 	}
@@ -110,8 +117,27 @@ func (d *drill) work(ctx context.Context, directory string) error {
 func (d *drill) start(ctx context.Context, directory string) (err error) {
 	if d.server, err = startServer(ctx, directory, &d.log); err == nil {
 		d.door.open(d.server.Address(), d.server.Began())
+		d.unwatch = d.watchServer(ctx, d.server)
 	}
 	return err
+}
+
+// watchServer aborts the drill if the server ends before a call of unwatch. Clients would
+// repeat their requests in vain.
+func (d *drill) watchServer(ctx context.Context, server *child.Server) (unwatch func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var watching sync.WaitGroup
+	watching.Go(func() {
+		select {
+		case <-server.Exited():
+			d.abort(fmt.Errorf("the server ended by itself: %w", server.Err()))
+		case <-ctx.Done():
+		}
+	})
+	return func() {
+		cancel()
+		watching.Wait()
+	}
 }
 
 // openAccounts pays the opening balance into each account, twice with the same key.
@@ -203,8 +229,6 @@ func (d *drill) pause(ctx context.Context, howLong time.Duration) error {
 		case <-timer.C:
 			return nil
 		case <-tick.C:
-		case <-d.server.Exited():
-			return fmt.Errorf("the server ended by itself: %w", d.server.Err())
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}
@@ -218,6 +242,7 @@ func (d *drill) kill(ctx context.Context, directory string) error {
 			return err
 		}
 	}
+	d.unwatch()
 	d.server.Kill()
 	d.door.shut()
 	d.report.kills++
@@ -232,8 +257,6 @@ func (d *drill) kill(ctx context.Context, directory string) error {
 	select {
 	case <-l.first:
 		return nil
-	case <-d.server.Exited():
-		return fmt.Errorf("the server ended by itself: %w", d.server.Err())
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
@@ -256,7 +279,7 @@ func (d *drill) settle(ctx context.Context) error {
 			d.report.wrong("%d messages have not arrived after %v", under, settleTimeMax)
 			break
 		}
-		if err := d.pauseQuietly(ctx); err != nil {
+		if err := sleep(ctx, settlePause); err != nil {
 			return err
 		}
 	}
@@ -266,15 +289,6 @@ func (d *drill) settle(ctx context.Context) error {
 	}
 	d.ledger().compare(balances, &d.report)
 	return nil
-}
-
-func (d *drill) pauseQuietly(ctx context.Context) error {
-	select {
-	case <-time.After(settlePause):
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
 }
 
 func (d *drill) ledger() *ledger {
@@ -328,7 +342,7 @@ func (d *drill) underWay(ctx context.Context, c *client) (int64, error) {
 		sum, found = sum+n, found+1
 	}
 	if found != 2 {
-		return 0, errors.New("the metrics do not say what is under way")
+		return 0, errors.New("read the metrics: holdfast_outbox_messages or holdfast_queue_inputs is missing")
 	}
 	return int64(sum), nil
 }
