@@ -172,9 +172,10 @@ func TestEntitiesRecoverAfterAKill(t *testing.T) {
 }
 
 // A call of fanout counts as a thousand activities, and one of pingpong as a hundred messages.
+// Each caller makes a call, however short the time is.
 func TestCallCountsAsItsOperations(t *testing.T) {
 	stdout, stderr, err := runBench(t, t.Context(),
-		"--workload", "fanout,pingpong", "--concurrency", "2", "--keys", "10", "--duration", "40ms", "--json")
+		"--workload", "fanout,pingpong", "--concurrency", "2", "--keys", "10", "--duration", "1ns", "--json")
 	if err != nil || stderr != "" {
 		t.Fatalf("got error %v and %q, want none", err, stderr)
 	}

@@ -354,13 +354,13 @@ func (w *watcher) watch(done <-chan struct{}) {
 	tick := time.NewTicker(watchEvery)
 	defer tick.Stop()
 	for p := w.first; ; p = (p + 1) % partitions {
+		if err := w.pauses.time(w.snaps, func() error { return w.look(p) }); err != nil {
+			w.err = err
+			return
+		}
 		select {
 		case <-tick.C:
 		case <-done:
-			return
-		}
-		if err := w.pauses.time(w.snaps, func() error { return w.look(p) }); err != nil {
-			w.err = err
 			return
 		}
 	}

@@ -31,9 +31,10 @@ func (h *watchedHost) Snapshots() host.Snapshots { return h.snapshots }
 // watchedLog counts and times appends.
 type watchedLog struct {
 	host.Log
-	mu    sync.Mutex
-	total written
-	times histogram
+	appending atomic.Bool
+	mu        sync.Mutex
+	total     written
+	times     histogram
 }
 
 // written is the amount of data in a log.
@@ -45,6 +46,8 @@ func (w written) minus(o written) written {
 
 // Append implements host.Log.
 func (l *watchedLog) Append(f *host.Frame) error {
+	l.appending.Store(true)
+	defer l.appending.Store(false)
 	began := time.Now()
 	err := l.Log.Append(f)
 	took := time.Since(began)

@@ -77,9 +77,10 @@ func measure(ctx context.Context, log *watchedLog, operations []operation, howLo
 // failuresMax is the number of errors after which a caller stops.
 const failuresMax = 100
 
-// repeat repeats an operation until stop is true.
+// repeat repeats an operation until stop is true. It runs it at least once: on a busy
+// machine a short slice may end before the goroutine starts.
 func (m *measured) repeat(ctx context.Context, do operation, stop *atomic.Bool) {
-	for !stop.Load() && ctx.Err() == nil && m.failures < failuresMax {
+	for first := true; (first || !stop.Load()) && ctx.Err() == nil && m.failures < failuresMax; first = false {
 		began := time.Now()
 		if err := do(); err != nil {
 			if m.failures++; m.failure == nil {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast"
+	"github.com/holdfast-io/holdfast/internal/retry"
 )
 
 // sleepResult is the line of the workload sleep.
@@ -98,21 +99,25 @@ func (e *environment) putToSleep(ctx context.Context, n int) error {
 		return err
 	}
 	// A workflow sleeps when its first turn is in the log, which is after the answer to its
-	// start. All of them sleep when the log has not grown for quietTime.
-	for last := e.host.log.written(); ; {
-		if err := pause(ctx, quietTime); err != nil {
+	// start. All of them sleep when the log has been idle at quietChecks checks in a row.
+	for last, quiet := e.host.log.written(), 0; quiet < quietChecks; {
+		if err := pause(ctx, quietPause); err != nil {
 			return err
 		}
-		now := e.host.log.written()
-		if now == last {
-			return nil
+		quiet++
+		if appending, now := e.host.log.appending.Load(), e.host.log.written(); appending || now != last {
+			last, quiet = now, 0
 		}
-		last = now
 	}
+	return nil
 }
 
-// quietTime is long enough for hundreds of syncs.
-const quietTime = 100 * time.Millisecond
+// The checks take long enough for hundreds of syncs. One long pause could pass while a busy
+// machine does not run the process at all.
+const (
+	quietChecks = 20
+	quietPause  = 5 * time.Millisecond
+)
 
 // idleness has the resources that a server used without requests.
 type idleness struct {
@@ -132,14 +137,8 @@ func (e *environment) watchIdle(ctx context.Context, howLong time.Duration) (*id
 
 // pause waits for a time, or until ctx ends.
 func pause(ctx context.Context, howLong time.Duration) error {
-	timer := time.NewTimer(howLong)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
+	retry.Sleep(ctx, howLong)
+	return context.Cause(ctx)
 }
 
 // memoryInUse returns the size of heap and stacks after two garbage collections, which also
