@@ -9,16 +9,14 @@ import (
 	"net"
 	"net/http"
 	"strings"
-	"time"
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/retry"
 )
 
 const (
-	// retryPause is the pause between attempts to reach a server.
-	retryPause = 100 * time.Millisecond
 	// answerBytesMax is more than a server puts into a page: 16 MiB of inputs and one of
 	// the largest inputs, in base64.
 	answerBytesMax = 256 << 20
@@ -48,24 +46,25 @@ func (c *commands) sendHTTP(ctx context.Context, r httpRequest) (body []byte, er
 	ctx, cancel := c.bounded(ctx)
 	defer cancel()
 	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true}
-	for began := time.Now(); ; {
+	policy := retry.Policy{Limit: retryFor}.WithDefaults()
+	var failed *client.Error
+	var result retry.Result
+	policy.Repeat(ctx, func() retry.Result {
 		body, err = r.attempt(ctx, transport, c.server)
-		var failed *client.Error
-		if err == nil || !errors.As(err, &failed) {
-			return body, err
+		if !errors.As(err, &failed) {
+			return retry.Result{}
 		}
-		if r.repeatable {
-			failed.Unknown = false
-		}
-		if !failed.Retryable || failed.Unknown || time.Since(began) > retryFor {
-			return nil, r.advise(failed)
-		}
-		select {
-		case <-ctx.Done():
-			return nil, fmt.Errorf("wait for the answer to %s %s: %w; last attempt: %w", r.method, r.path, ctx.Err(), failed)
-		case <-time.After(retryPause):
-		}
+		failed.Unknown = failed.Unknown && !r.repeatable
+		result.Retryable = failed.Retryable && !failed.Unknown
+		return result
+	})
+	switch {
+	case !errors.As(err, &failed):
+		return body, err
+	case result.Retryable && ctx.Err() != nil:
+		return nil, fmt.Errorf("wait for the answer to %s %s: %w; last attempt: %w", r.method, r.path, ctx.Err(), failed)
 	}
+	return nil, r.advise(failed)
 }
 
 // advise adds the advice of the request to an error about its target.
