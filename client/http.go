@@ -161,17 +161,17 @@ func (c *httpConn) attempt(ctx context.Context, call *call) (Reply, *Error) {
 	}
 	response, err := c.http.Do(request)
 	if err != nil {
-		c.servers.leave(used)
+		c.servers.useNext(used)
 		return Reply{}, connectionError(err)
 	}
 	defer response.Body.Close()
 	body, err := io.ReadAll(io.LimitReader(response.Body, answerBytesMax+1))
 	if err != nil {
-		c.servers.leave(used)
+		c.servers.useNext(used)
 		return Reply{}, connectionError(err)
 	}
 	if response.StatusCode == http.StatusServiceUnavailable {
-		c.servers.leave(used) // it is starting or stopping
+		c.servers.useNext(used) // it is starting or stopping
 	}
 	if len(body) > answerBytesMax {
 		return Reply{}, invalid(fmt.Errorf("the answer has more than %d bytes", answerBytesMax))

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"github.com/holdfast-io/holdfast/internal/retry"
 )
 
 // servers are the nodes to which a connection can send requests. It uses one at a time.
@@ -35,14 +37,14 @@ func parseServers(address string) (urls []string, err error) {
 	return urls, nil
 }
 
-// current returns the URL of the node in use, and its number for leave.
+// current returns the URL of the node in use, and its number for useNext.
 func (s *servers) current() (base string, used uint32) {
 	used = s.used.Load()
 	return s.urls[int(used)%len(s.urls)], used
 }
 
-// leave makes the connection use the next node, unless another request has done so.
-func (s *servers) leave(used uint32) { s.used.CompareAndSwap(used, used+1) }
+// useNext makes the connection use the next node, unless another request has done so.
+func (s *servers) useNext(used uint32) { s.used.CompareAndSwap(used, used+1) }
 
 const (
 	// silentAfter is the time without an answer after which a connection to several nodes
@@ -62,14 +64,13 @@ func (c *httpConn) watch(ctx context.Context, base string) (watched context.Cont
 		return ctx, func() {}
 	}
 	watched, cancel := context.WithCancelCause(ctx)
-	var timer *time.Timer
-	timer = time.AfterFunc(silentAfter, func() {
-		if watched.Err() == nil && !c.isAlive(watched, base) {
-			cancel(errSilent)
+	timer := time.AfterFunc(silentAfter, func() {
+		for c.isAlive(watched, base) {
+			if !retry.Sleep(watched, silentAfter) {
+				return
+			}
 		}
-		if watched.Err() == nil {
-			timer.Reset(silentAfter)
-		}
+		cancel(errSilent)
 	})
 	return watched, func() {
 		timer.Stop()
