@@ -68,12 +68,12 @@ func TestMachineSurvivesCrashes(t *testing.T) {
 	shows(`{"stack":["closed"],"data":{"Passed":null}}`)
 	m = m.again(dir)
 	shows(`{"stack":["closed"],"data":{"Passed":null}}`)
-	m.expect("POST", path+"/ring/send", "", 202, "") // ignored in this state
+	m.expect("POST", path+"/ring/send", "", 202, "") // a dead letter in this state
 	m.expect("POST", path+"/open/send", "", 202, "")
 	shows(`{"stack":["opened"],"data":{"Passed":["ann","bob","cyd"]}}`)
 	m = m.again(dir)
 	shows(`{"stack":["opened"],"data":{"Passed":["ann","bob","cyd"]}}`)
-	m.expect("POST", path+"/ring/send", "", 202, "")
+	m.expect("POST", path+"/ring/send", "", 202, "") // ignored in this state
 	_, letters := m.ask("GET", "/v1/dead-letters", "")
 	for _, part := range []string{`"handler":"ring"`, "machine gate has no reaction to ring in state [closed]", `"state":{"stack":["closed"],"data":{"Passed":null}}`} {
 		if strings.Count(letters, part) == 0 {

@@ -47,23 +47,36 @@ func fallOnce(_ context.Context, mark string) (int64, error) {
 	if err := os.WriteFile(mark, nil, 0o600); err != nil {
 		return 0, err
 	}
-	os.Exit(deadly)
+	exitWhenAllowed()
 	return 0, nil
 }
+
+// exitWhenAllowed ends the process after the test has called [mortal.dies]. Until then the
+// test needs the process for its requests.
+func exitWhenAllowed() {
+	for ; ; time.Sleep(time.Millisecond) {
+		if _, err := os.Stat(os.Getenv(childVariable) + mayExit); err == nil {
+			os.Exit(deadly)
+		}
+	}
+}
+
+// mayExit is the suffix of the file, beside the data directory, that allows an exit.
+const mayExit = ".may-exit"
 
 // mortalApp has a handler that ends the process for inputs above one.
 func mortalApp() *holdfast.App {
 	return holdfast.NewApp("mortal", tallyApp(), gateParts(), die.Handle(func(ctx *holdfast.UpdateContext[tally], n int64) (int64, error) {
 		if n > 1 {
-			os.Exit(deadly)
+			exitWhenAllowed()
 		}
 		ctx.State.N += n
 		return ctx.State.N, nil
 	}), doom.Handle(func(ctx *holdfast.UpdateContext[tally], _ holdfast.Void) (holdfast.Void, error) {
-		jump.Send(ctx, holdfast.None, holdfast.After(100*time.Millisecond)) // after the caller has its answer
+		jump.Send(ctx, holdfast.None, holdfast.After(100*time.Millisecond))
 		return holdfast.None, nil
 	}), jump.Handle(func(context.Context, holdfast.Void) (holdfast.Void, error) {
-		os.Exit(deadly)
+		exitWhenAllowed()
 		return holdfast.None, nil
 	}), fall.Handle(fallOnce), heirs.Options(holdfast.EntityOptions[heir]{OnCreate: create}),
 		inherit.Handle(func(ctx *holdfast.UpdateContext[heir], n int64) (int64, error) {
@@ -77,12 +90,13 @@ type mortal struct {
 	runningServer
 	*child.Server
 	log *child.Log
+	dir string
 }
 
 // startMortal starts a process and waits until it serves or has ended.
 func startMortal(t *testing.T, dir string) *mortal {
 	t.Helper()
-	m := &mortal{log: new(child.Log)}
+	m := &mortal{log: new(child.Log), dir: dir}
 	process, err := child.Start(child.Config{Command: launcher.Self(), Environment: []string{childVariable + "=" + dir}, Log: m.log})
 	if err != nil {
 		t.Fatal(err)
@@ -157,9 +171,12 @@ func TestActivityThatCrashesTheProcessBecomesADeadLetter(t *testing.T) {
 	}
 }
 
-// dies waits until a handler has ended the process, or there is a dead letter.
+// dies lets handlers end the process. It waits until one has, or there is a dead letter.
 func (m *mortal) dies() bool {
 	m.t.Helper()
+	if err := os.WriteFile(m.dir+mayExit, nil, 0o600); err != nil {
+		m.t.Fatal(err)
+	}
 	for end := time.Now().Add(20 * time.Second); time.Now().Before(end); {
 		select {
 		case <-m.Exited():

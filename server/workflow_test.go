@@ -450,11 +450,7 @@ func TestWaitingRequestsDoNotDelayAShutdown(t *testing.T) {
 		status, _ := s.ask("GET", "/v1/workflows/approval/1?wait=5m", "")
 		answered <- status
 	}()
-	for s.gate.inside.Load() == 0 {
-		if t.Context().Err() != nil {
-			t.Fatal("no request arrives")
-		}
-	}
+	waitUntil(t, "the request arrives", func() bool { return s.gate.inside.Load() != 0 })
 	if err := s.end(); err != nil {
 		t.Errorf("Run: %v", err)
 	}
