@@ -76,6 +76,9 @@ func TestKilledMarketIsInOrder(t *testing.T) {
 		<-time.After(aliveMin + time.Duration(random.Int64N(int64(aliveMax-aliveMin))))
 		d.server.Kill()
 	}
+	for end := time.Now().Add(settleMax); !d.sawEverything() && time.Now().Before(end); {
+		<-time.After(5 * time.Millisecond) // a busy machine does little between the kills
+	}
 	close(d.stop)
 	d.users.Wait()
 	d.settle()
@@ -84,9 +87,16 @@ func TestKilledMarketIsInOrder(t *testing.T) {
 	}
 	t.Logf("market: %d kills, %d orders completed and %d not, %d exchanges applied and %d refused, %d censuses, %d audits, %d locks taken away",
 		d.kills, len(d.completed), len(d.failed), len(d.applied), len(d.refused), d.diary.Censuses.Len(), d.audits, d.sittings)
-	if len(d.completed) == 0 || len(d.failed) == 0 || len(d.applied) == 0 || d.audits == 0 {
-		t.Error("some of it did not happen at all")
+	if !d.sawEverything() {
+		t.Error("want at least one completed order, failed order, applied exchange and audit")
 	}
+}
+
+// sawEverything reports whether the users have had each kind of result.
+func (d *drill) sawEverything() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return len(d.completed) > 0 && len(d.failed) > 0 && len(d.applied) > 0 && d.audits > 0
 }
 
 // begin starts a server, and opens wallets and shops.
@@ -305,7 +315,7 @@ func (d *drill) settle() {
 		d.must(Close.Submit(d.client, string(shop), holdfast.None))
 		d.must(second(Supplies.Result(d.client, string(shop))))
 	}
-	d.server.Wait("all orders have begun, ended and are told of", func() bool {
+	d.server.Wait("the desk has counted the start and the end of each order", func() bool {
 		desk, _, err := Desks.Inspect(d.client, deskName)
 		all := len(d.completed) + len(d.failed)
 		return err == nil && desk.Begun == all && desk.Ended == all

@@ -19,17 +19,22 @@ import (
 // World is a directory, which survives the process. The first request with an effect returns
 // an error after the effect, as if its reply was lost.
 
-const directoryVariable = "HOLDFAST_SHOP_WORLD"
+// The environment of the process that serves.
+const (
+	directoryVariable = "HOLDFAST_SHOP_WORLD"
+	patienceVariable  = "HOLDFAST_SHOP_PATIENCE"
+)
 
 func TestMain(m *testing.M) {
-	crashtest.Main(m, shopIn(os.Getenv(directoryVariable)).App())
+	s := shopIn(os.Getenv(directoryVariable))
+	if patience, err := time.ParseDuration(os.Getenv(patienceVariable)); err == nil {
+		s.Patience = patience
+	}
+	crashtest.Main(m, s.App())
 }
 
-// patience is longer than a restart of the process on a busy machine.
-const patience = 3 * time.Second
-
 func shopIn(directory string) *Shop {
-	return &Shop{World: world(directory), Prices: map[string]int64{"anvil": 25_000, "rope": 900, "unicorn": 50_000}, Patience: patience}
+	return &Shop{World: world(directory), Prices: map[string]int64{"anvil": 25_000, "rope": 900, "unicorn": 50_000}, Patience: PatienceDefault}
 }
 
 // world has a file for each effect, named after the request and its token.
@@ -107,10 +112,6 @@ func (w world) Ask(ctx context.Context, q Question) error {
 	return err
 }
 
-var kinds = []string{"approved", "declined", "unanswered", "cancelled", "soldout", "small", "unknown"}
-
-func orderName(n int) string { return fmt.Sprintf("%s %d", kinds[n%len(kinds)], n) }
-
 func kind(order string) (kind string) {
 	fmt.Sscan(order, &kind) // an empty name has an empty kind
 	return kind
@@ -146,12 +147,24 @@ func TestPriceComesFromThePriceList(t *testing.T) {
 	}
 }
 
-// TestOrdersAreFulfilledOrUndoneThroughCrashes kills the process during all kinds of orders.
+// TestOrdersAreFulfilledOrUndoneThroughCrashes has a shop that waits for a day, so that no
+// answer is late on a busy machine.
 func TestOrdersAreFulfilledOrUndoneThroughCrashes(t *testing.T) {
+	orderThroughCrashes(t, 2, "approved", "declined", "cancelled", "soldout", "small", "unknown")
+}
+
+func TestUnansweredOrdersAreUndoneThroughCrashes(t *testing.T) {
+	t.Setenv(patienceVariable, "100ms")
+	orderThroughCrashes(t, 1, "unanswered", "small")
+}
+
+// orderThroughCrashes kills the process during orders of some kinds, and checks their effects.
+func orderThroughCrashes(t *testing.T, rounds int, kinds ...string) {
+	orderName := func(n int) string { return fmt.Sprintf("%s %d", kinds[n%len(kinds)], n) }
 	// An activity that was in progress alone at five ends of the process is given up. The
 	// activity ask is slow after a crash, because it calls its own server. So all orders end
 	// after each four kills.
-	const rounds, kills, each = 2, 4, 7
+	const kills, each = 4, 7
 	directory := t.TempDir()
 	t.Setenv(directoryVariable, directory)
 	s := crashtest.Start(t, 1)
