@@ -24,7 +24,7 @@ func linkRules() []rule {
 }
 
 // codePath matches a path of this module in code type.
-var codePath = regexp.MustCompile("`((?:internal|host|cmd|client|server|holdfasttest|replica)/[a-z0-9_./]*[a-z0-9_])`")
+var codePath = regexp.MustCompile("`((?:internal|host|cmd|client|server|holdfasttest)/[a-z0-9_./]*[a-z0-9_])`")
 
 func checkPaths(m *module) (found []violation) {
 	exists := map[string]bool{}

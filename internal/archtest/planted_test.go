@@ -132,7 +132,7 @@ var planted = map[string][]plant{
 		{"an engine with atomics", one("internal/engine/x.go", "package engine\nimport _ \"sync/atomic\"\n"), "imports sync/atomic"},
 		{"messages that read files", one("internal/msg/x.go", "package msg\nimport _ \"os\"\n"), "imports os"},
 		{"a partition with a network", one("internal/partition/x.go", "package partition\nimport _ \"net\"\n"), "imports net"},
-		{"a replica that logs", one("replica/raft/x.go", "package raft\nimport _ \"log/slog\"\n"), "imports log/slog"},
+		{"a table of the engine that logs", one("internal/engine/table/x.go", "package table\nimport _ \"log/slog\"\n"), "imports log/slog"},
 		{"an engine with the old random source", one("internal/engine/x.go", "package engine\nimport _ \"math/rand\"\n"), "imports math/rand"},
 		{"a partition that imports the driver", importing("internal/partition/x.go", "partition", "internal/partition/driver"), "partition/driver"},
 		{"a driver with locks", one("internal/partition/driver/x.go", "package driver\nimport _ \"sync\"\n"), ""},

@@ -12,7 +12,7 @@ import (
 // pure lists the stepped packages, whose output depends only on their input. The packages
 // in impure are in their directories, but run them.
 var (
-	pure   = []string{"internal/msg", "internal/codec", "internal/engine", "internal/partition", "internal/remote", "replica"}
+	pure   = []string{"internal/msg", "internal/codec", "internal/engine", "internal/partition", "internal/remote"}
 	impure = []string{"internal/partition/driver", "internal/partition/share", "internal/remote/hold", "internal/remote/session", "internal/remote/pool", "internal/remote/worker", "internal/remote/launcher", "internal/remote/remotetest"}
 )
 
@@ -27,7 +27,6 @@ var pureImports = []string{
 	"github.com/tidwall/btree", // an ordered map; its lock is switched off by an option
 	modulePath + "/internal/invariant", modulePath + "/internal/msg", modulePath + "/internal/engine",
 	modulePath + "/internal/program", modulePath + "/internal/partition", modulePath + "/host",
-	modulePath + "/replica", modulePath + "/crdt",
 }
 
 // forbidden has the names that a pure package must not use of the packages in pureImports.
