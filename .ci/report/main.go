@@ -70,7 +70,7 @@ func appendLine(file, line string) error {
 	return err
 }
 
-// run reads events and prints the report. ok says that nothing failed.
+// run reads events and prints the report. It reports whether all tests passed.
 func run(in io.Reader, out io.Writer) (totals string, ok bool, err error) {
 	r := &report{
 		out: out, output: map[name]*strings.Builder{}, parents: map[name]bool{},
@@ -84,7 +84,7 @@ func run(in io.Reader, out io.Writer) (totals string, ok bool, err error) {
 			fmt.Fprintln(out, lines.Text()) // the go command itself says something
 			continue
 		}
-		r.take(e)
+		r.countEvent(e)
 	}
 	if err := lines.Err(); err != nil {
 		return "", false, fmt.Errorf("read the output of go test: %w", err)
@@ -93,7 +93,7 @@ func run(in io.Reader, out io.Writer) (totals string, ok bool, err error) {
 	return totals, ok, nil
 }
 
-func (r *report) take(e event) {
+func (r *report) countEvent(e event) {
 	n := name{e.Package, e.Test}
 	switch e.Action {
 	case "build-output":

@@ -89,10 +89,10 @@ func (c *conn) Invoke(ctx context.Context, r client.Request) (client.Reply, erro
 	request.Traceparent = client.Traceparent(ctx)
 	if r.Wait && isStart(&request) {
 		reply, unknown := c.startAndWait(ctx, request)
-		return c.answer(ctx, &r, &request, &reply, unknown)
+		return c.convertReply(ctx, &r, &request, &reply, unknown)
 	}
 	reply, unknown := c.send(ctx, &request)
-	return c.answer(ctx, &r, &request, &reply, unknown)
+	return c.convertReply(ctx, &r, &request, &reply, unknown)
 }
 
 // startAndWait starts a workflow and waits until its run has ended.
@@ -183,8 +183,8 @@ func clientError(e *msg.Error, unknown bool) *client.Error {
 	}
 }
 
-// answer converts a reply for the caller. If ctx is done, the error wraps its error.
-func (c *conn) answer(ctx context.Context, r *client.Request, request *msg.Request, reply *msg.Reply, unknown bool) (client.Reply, error) {
+// convertReply converts a reply for the caller. If ctx is done, the error wraps its error.
+func (c *conn) convertReply(ctx context.Context, r *client.Request, request *msg.Request, reply *msg.Reply, unknown bool) (client.Reply, error) {
 	err := failure(request.Operation, reply)
 	var answered client.Reply
 	if err == nil {

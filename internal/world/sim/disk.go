@@ -165,7 +165,7 @@ func (d *Disk) OpenFile(name string, flag int) (*File, error) {
 	if flag&(os.O_CREATE|os.O_TRUNC) != 0 {
 		kind = OpCreate
 	}
-	fault, err := d.begin(process, Op{Kind: kind, Name: name})
+	fault, err := d.beginOp(process, Op{Kind: kind, Name: name})
 	if err != nil || fault.Err != nil {
 		return nil, faultOf("open", name, err, fault)
 	}
@@ -212,7 +212,7 @@ func faultOf(operation, name string, err error, fault Fault) error {
 
 // MkdirAll creates a directory and its parents.
 func (d *Disk) MkdirAll(name string) error {
-	fault, err := d.begin(d.current(), Op{Kind: OpMakeDir, Name: name})
+	fault, err := d.beginOp(d.current(), Op{Kind: OpMakeDir, Name: name})
 	if err := faultOf("mkdir", name, err, fault); err != nil {
 		return err
 	}
@@ -226,7 +226,7 @@ func (d *Disk) MkdirAll(name string) error {
 
 // ReadDir lists the names in a directory, sorted.
 func (d *Disk) ReadDir(name string) ([]string, error) {
-	fault, err := d.begin(d.current(), Op{Kind: OpReadDir, Name: name})
+	fault, err := d.beginOp(d.current(), Op{Kind: OpReadDir, Name: name})
 	if err := faultOf("readdir", name, err, fault); err != nil {
 		return nil, err
 	}
@@ -249,7 +249,7 @@ func (d *Disk) ReadDir(name string) ([]string, error) {
 
 // Size returns the length of a file in bytes.
 func (d *Disk) Size(name string) (int64, error) {
-	fault, err := d.begin(d.current(), Op{Kind: OpSize, Name: name})
+	fault, err := d.beginOp(d.current(), Op{Kind: OpSize, Name: name})
 	if err := faultOf("stat", name, err, fault); err != nil {
 		return 0, err
 	}
@@ -282,7 +282,7 @@ func (d *Disk) Boot() string {
 
 // Rename renames a file within its directory.
 func (d *Disk) Rename(from, to string) error {
-	fault, err := d.begin(d.current(), Op{Kind: OpRename, Name: from, To: to})
+	fault, err := d.beginOp(d.current(), Op{Kind: OpRename, Name: from, To: to})
 	if err := faultOf("rename", from, err, fault); err != nil {
 		return err
 	}
@@ -305,7 +305,7 @@ func (d *Disk) Rename(from, to string) error {
 
 // Remove deletes a file.
 func (d *Disk) Remove(name string) error {
-	fault, err := d.begin(d.current(), Op{Kind: OpRemove, Name: name})
+	fault, err := d.beginOp(d.current(), Op{Kind: OpRemove, Name: name})
 	if err := faultOf("remove", name, err, fault); err != nil {
 		return err
 	}
@@ -324,7 +324,7 @@ func (d *Disk) Remove(name string) error {
 
 // SyncDir makes the names in a directory durable.
 func (d *Disk) SyncDir(name string) error {
-	fault, err := d.begin(d.current(), Op{Kind: OpSyncDir, Name: name})
+	fault, err := d.beginOp(d.current(), Op{Kind: OpSyncDir, Name: name})
 	if err := faultOf("sync", name, err, fault); err != nil {
 		return err
 	}
@@ -345,7 +345,7 @@ func (d *Disk) SyncDir(name string) error {
 // ErrLocked if the lock is held.
 func (d *Disk) Lock(name string) (*Lock, error) {
 	process := d.current()
-	fault, err := d.begin(process, Op{Kind: OpLock, Name: name})
+	fault, err := d.beginOp(process, Op{Kind: OpLock, Name: name})
 	if err := faultOf("lock", name, err, fault); err != nil {
 		return nil, err
 	}

@@ -112,9 +112,9 @@ func (d *Disk) Operations() int64 {
 	return d.operations
 }
 
-// begin counts an operation, and returns its fault from the hook, or ErrStopped if its
+// beginOp counts an operation, and returns its fault from the hook, or ErrStopped if its
 // process has ended.
-func (d *Disk) begin(process int, op Op) (Fault, error) {
+func (d *Disk) beginOp(process int, op Op) (Fault, error) {
 	d.mu.Lock()
 	if process != d.process {
 		d.mu.Unlock()

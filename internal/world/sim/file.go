@@ -17,8 +17,8 @@ type File struct {
 	closed   bool
 }
 
-// begin is Disk.begin for an operation on the file.
-func (f *File) begin(op Op) (Fault, error) {
+// beginOp is Disk.beginOp for an operation on the file.
+func (f *File) beginOp(op Op) (Fault, error) {
 	if f.closed {
 		return Fault{}, &fs.PathError{Op: op.Kind.String(), Path: f.name, Err: fs.ErrClosed}
 	}
@@ -26,12 +26,12 @@ func (f *File) begin(op Op) (Fault, error) {
 		return Fault{}, &fs.PathError{Op: op.Kind.String(), Path: f.name, Err: syscall.EBADF}
 	}
 	op.Name = f.name
-	return f.disk.begin(f.process, op)
+	return f.disk.beginOp(f.process, op)
 }
 
 // ReadAt reads from the page cache.
 func (f *File) ReadAt(b []byte, offset int64) (int, error) {
-	fault, err := f.begin(Op{Kind: OpRead, Offset: offset, Bytes: int64(len(b))})
+	fault, err := f.beginOp(Op{Kind: OpRead, Offset: offset, Bytes: int64(len(b))})
 	if err != nil {
 		return 0, err
 	}
@@ -53,7 +53,7 @@ func (f *File) ReadAt(b []byte, offset int64) (int, error) {
 
 // WriteAt writes to the page cache. On a full disk, it writes only the pages that fit.
 func (f *File) WriteAt(b []byte, offset int64) (int, error) {
-	fault, err := f.begin(Op{Kind: OpWrite, Offset: offset, Bytes: int64(len(b))})
+	fault, err := f.beginOp(Op{Kind: OpWrite, Offset: offset, Bytes: int64(len(b))})
 	if err != nil {
 		return 0, err
 	}
@@ -92,7 +92,7 @@ func (f *File) room(bytes int, offset int64) int {
 
 // Datasync makes the content and the size of the file durable.
 func (f *File) Datasync() error {
-	fault, err := f.begin(Op{Kind: OpSync})
+	fault, err := f.beginOp(Op{Kind: OpSync})
 	if err != nil {
 		return err
 	}
@@ -108,7 +108,7 @@ func (f *File) Datasync() error {
 
 // Truncate sets the size of the file.
 func (f *File) Truncate(bytes int64) error {
-	fault, err := f.begin(Op{Kind: OpTruncate, Bytes: bytes})
+	fault, err := f.beginOp(Op{Kind: OpTruncate, Bytes: bytes})
 	if err := faultOf("truncate", f.name, err, fault); err != nil {
 		return err
 	}
@@ -121,7 +121,7 @@ func (f *File) Truncate(bytes int64) error {
 // Allocate reserves space for the first bytes of the file, and extends the file if it is
 // shorter. It fails if the disk has not enough space for all of them.
 func (f *File) Allocate(bytes int64) error {
-	fault, err := f.begin(Op{Kind: OpAllocate, Bytes: bytes})
+	fault, err := f.beginOp(Op{Kind: OpAllocate, Bytes: bytes})
 	if err := faultOf("allocate", f.name, err, fault); err != nil {
 		return err
 	}
@@ -146,7 +146,7 @@ func (f *File) Allocate(bytes int64) error {
 
 // Size returns the length of the file in bytes.
 func (f *File) Size() (int64, error) {
-	fault, err := f.begin(Op{Kind: OpSize})
+	fault, err := f.beginOp(Op{Kind: OpSize})
 	if err := faultOf("stat", f.name, err, fault); err != nil {
 		return 0, err
 	}
@@ -177,7 +177,7 @@ type Mapping struct {
 // Map maps the first bytes of a file.
 func (d *Disk) Map(name string, bytes int) (*Mapping, error) {
 	process := d.current()
-	fault, err := d.begin(process, Op{Kind: OpMap, Name: name})
+	fault, err := d.beginOp(process, Op{Kind: OpMap, Name: name})
 	if err := faultOf("map", name, err, fault); err != nil {
 		return nil, err
 	}
@@ -201,7 +201,7 @@ func (m *Mapping) Bytes() []byte { return m.bytes }
 
 // Sync makes the content of the memory durable.
 func (m *Mapping) Sync() error {
-	fault, err := m.disk.begin(m.process, Op{Kind: OpSyncMap, Name: m.name})
+	fault, err := m.disk.beginOp(m.process, Op{Kind: OpSyncMap, Name: m.name})
 	if err := faultOf("sync", m.name, err, fault); err != nil {
 		return err
 	}
