@@ -34,7 +34,7 @@ func TestTransfersSurviveAllFaults(t *testing.T) {
 				}
 			})
 		}
-		w.Always("nobody has less than nothing", func(s holdfasttest.State) bool { return least(s) >= 0 })
+		w.Always("no balance is negative", func(s holdfasttest.State) bool { return least(s) >= 0 })
 		w.Always("money is paid in, and never made", func(s holdfasttest.State) bool {
 			return money(s)%salary == 0 && money(s) <= salary*int64(len(everybody))
 		})
