@@ -68,6 +68,13 @@ type Cluster interface {
 	// reports false if the beat has changed.
 	Bury(ctx context.Context, id NodeID, beat uint64) (bool, error)
 
+	// Mark replaces the marks of this node. If the node is buried, Host.Marks returns them to
+	// the next owner of each of its log groups. They need not survive a crash of the storage.
+	Mark(ctx context.Context, marks []byte) error
+
+	// Calm removes the marks of this node, and sets Ownership.Crashes of its log groups to 0.
+	Calm(ctx context.Context) error
+
 	// Leave marks this node as leaving.
 	Leave(ctx context.Context) error
 

@@ -85,7 +85,7 @@ type Host interface {
 	Snapshots() Snapshots
 	// Marks returns memory that outlives a crash of the process, but not of the
 	// machine; nil if the host has none. The node notes there which user code runs.
-	// Close zeroes it.
+	// Close zeroes it. A shared host returns the marks of its last owner; see Cluster.Mark.
 	Marks() []byte
 	// Close seals the log, unless it is poisoned, and closes the host.
 	Close() error

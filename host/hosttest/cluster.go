@@ -30,6 +30,8 @@ var clusterCases = []struct {
 	{"a deposed owner publishes and trims nothing", deposedPublishes},
 	{"groups are independent", independentGroups},
 	{"a dead node loses its groups and changes nothing", deadNode},
+	{"the next owner gets the marks of a dead node, once", marksTravel},
+	{"a calm node has no marks and its groups no crashes", calmNode},
 	{"a node that closes frees its groups", closedNode},
 	{"a reader follows the log of another node", follower},
 	{"of writers that race, each keeps what was confirmed", racingWriters},
@@ -326,6 +328,67 @@ func deadNode(c *cluster) {
 		c.Errorf("acquire of a dead node: got %v, want ErrFenced", err)
 	}
 	a.own(1).want("1")
+}
+
+// bury declares another node dead.
+func (m *member) bury(other *member) {
+	m.Helper()
+	for _, node := range m.beat().Nodes {
+		if node.ID != other.Self() {
+			continue
+		}
+		if buried, err := m.Bury(m.Context(), node.ID, node.Beat); err != nil || !buried {
+			m.Fatalf("bury: got %v, %v, want true", buried, err)
+		}
+	}
+}
+
+func (m *member) mark(marks string) {
+	m.Helper()
+	if err := m.Mark(m.Context(), []byte(marks)); err != nil {
+		m.Fatal(err)
+	}
+}
+
+func (w *writer) wantMarks(want string) {
+	w.Helper()
+	if got := w.host.Marks(); string(got) != want {
+		w.Errorf("group %d: got marks %q, want %q", w.group, got, want)
+	}
+}
+
+func marksTravel(c *cluster) {
+	a, b := c.node("a"), c.node("b")
+	a.own(0)
+	a.own(1)
+	a.mark("first")
+	a.mark("last")
+	b.bury(a)
+	b.own(0).wantMarks("last")
+	b.own(0).wantMarks("")
+	b.own(1).wantMarks("last")
+	b.mark("no crash")
+	if err := b.Close(); err != nil {
+		c.Fatal(err)
+	}
+	c.node("c").own(0).wantMarks("")
+}
+
+func calmNode(c *cluster) {
+	a, b, last := c.node("a"), c.node("b"), c.node("c")
+	a.own(0)
+	a.own(1)
+	b.bury(a)
+	b.own(0)
+	b.mark("old")
+	if err := b.Calm(c.Context()); err != nil {
+		c.Fatal(err)
+	}
+	if d := b.beat(); d.Groups[0].Crashes != 0 || d.Groups[1].Crashes != 1 {
+		c.Errorf("got groups %+v, want a crash only for the second one", d.Groups)
+	}
+	last.bury(b)
+	last.own(0).wantMarks("")
 }
 
 func closedNode(c *cluster) {

@@ -27,6 +27,7 @@ type Cluster struct {
 	counts []uint32      // crashes, by group
 	pinned []host.NodeID // by group
 	nodes  map[host.NodeID]*host.Node
+	marks  map[host.NodeID][]byte
 
 	authority func() authority.Authority
 }
@@ -36,10 +37,11 @@ func NewCluster(config ClusterConfig) *Cluster {
 	groups := max(config.Identity.Groups, 1)
 	c := &Cluster{config: config, counts: make([]uint32, groups), nodes: map[host.NodeID]*host.Node{}, authority: sync.OnceValue(newAuthority)}
 	c.pinned = make([]host.NodeID, groups)
+	c.marks = map[host.NodeID][]byte{}
 	for number := range groups {
 		config.Identity.Group = uint16(number)
 		group := New(config.Config)
-		group.mu = &c.mu
+		group.mu, group.marks = &c.mu, nil
 		c.groups = append(c.groups, group)
 	}
 	return c
@@ -68,8 +70,10 @@ func (c *Cluster) remove(id host.NodeID, crashes uint32) {
 		if group.owner == id {
 			group.owner = host.NodeID{}
 			c.counts[number] += crashes
+			group.marks = c.marks[id]
 		}
 	}
+	delete(c.marks, id)
 }
 
 // Member is a node of a Cluster.
@@ -103,7 +107,7 @@ func (m *Member) Host(_ context.Context, number uint16, last msg.Epoch) (host.Ho
 	if group.epoch != last {
 		return nil, fmt.Errorf("open log group %d after epoch %d: %w by epoch %d", number, last, host.ErrFenced, group.epoch)
 	}
-	return &Host{store: group, member: m, epoch: group.epoch, owner: group.owner}, nil
+	return &Host{store: group, member: m, epoch: group.epoch, owner: group.owner, marks: slices.Clone(group.marks)}, nil
 }
 
 // Beat implements host.Cluster.
@@ -135,6 +139,29 @@ func (m *Member) Bury(_ context.Context, id host.NodeID, beat uint64) (bool, err
 	}
 	m.cluster.remove(id, 1)
 	return true, nil
+}
+
+// Mark implements host.Cluster.
+func (m *Member) Mark(_ context.Context, marks []byte) error {
+	m.cluster.mu.Lock()
+	defer m.cluster.mu.Unlock()
+	if m.lives() {
+		m.cluster.marks[m.id] = slices.Clone(marks)
+	}
+	return nil
+}
+
+// Calm implements host.Cluster.
+func (m *Member) Calm(context.Context) error {
+	m.cluster.mu.Lock()
+	defer m.cluster.mu.Unlock()
+	delete(m.cluster.marks, m.id)
+	for number, group := range m.cluster.groups {
+		if group.owner == m.id {
+			m.cluster.counts[number] = 0
+		}
+	}
+	return nil
 }
 
 // Leave implements host.Cluster.
@@ -179,6 +206,7 @@ func (m *Member) Disconnect() {
 func (m *Member) Close() error {
 	m.cluster.mu.Lock()
 	defer m.cluster.mu.Unlock()
+	delete(m.cluster.marks, m.id)
 	m.cluster.remove(m.id, 0)
 	return nil
 }

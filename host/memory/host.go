@@ -17,6 +17,7 @@ type Host struct {
 	// Of a member's host: what it knows of its log group.
 	epoch  msg.Epoch
 	owner  host.NodeID
+	marks  []byte
 	closed bool
 }
 
@@ -41,7 +42,12 @@ func (h *Host) Log() host.Log { return (*log)(h) }
 func (h *Host) Snapshots() host.Snapshots { return (*snapshots)(h) }
 
 // Marks implements host.Host.
-func (h *Host) Marks() []byte { return h.store.marks }
+func (h *Host) Marks() []byte {
+	if h.member != nil {
+		return h.marks
+	}
+	return h.store.marks
+}
 
 // Close closes the host, so that the store can be opened again. Later calls do
 // nothing.
@@ -82,7 +88,7 @@ func (h *Host) acquire() error {
 	h.store.epoch++
 	if h.epoch = h.store.epoch; h.member != nil {
 		h.owner = h.member.id
-		h.store.owner = h.owner
+		h.store.owner, h.store.marks = h.owner, nil
 	}
 	return nil
 }

@@ -152,7 +152,7 @@ func (c *Cluster) Authority() authority.Authority { return c.authority }
 func (c *Cluster) Host(ctx context.Context, number uint16, last msg.Epoch) (host.Host, error) {
 	g := &group{cluster: c, number: number, epoch: last}
 	var epoch, oldest int64
-	err := c.pool.QueryRow(ctx, `SELECT epoch, owner, oldest FROM log_group WHERE id = $1`, int(number)).Scan(&epoch, &g.owner, &oldest)
+	err := c.pool.QueryRow(ctx, `SELECT epoch, owner, oldest, marks FROM log_group WHERE id = $1`, int(number)).Scan(&epoch, &g.owner, &oldest, &g.marks)
 	switch {
 	case errors.Is(err, pgx.ErrNoRows):
 		return nil, fmt.Errorf("log group %d does not exist: the cluster has %d", number, c.identity.Groups)

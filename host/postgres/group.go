@@ -15,6 +15,7 @@ import (
 type group struct {
 	cluster *Cluster
 	number  uint16
+	marks   []byte          // of the last owner
 	ctx     context.Context // until Close
 	cancel  context.CancelFunc
 
@@ -60,8 +61,8 @@ func (g *group) Log() host.Log { return g }
 // Snapshots implements host.Host.
 func (g *group) Snapshots() host.Snapshots { return g }
 
-// Marks implements host.Host: a database has no memory that a crash leaves behind.
-func (g *group) Marks() []byte { return nil }
+// Marks implements host.Host.
+func (g *group) Marks() []byte { return g.marks }
 
 // Close ends an Append that waits for the database.
 func (g *group) Close() error {

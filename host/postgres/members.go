@@ -126,9 +126,12 @@ func (c *Cluster) Bury(ctx context.Context, id host.NodeID, beat uint64) (buried
 	return buried, nil
 }
 
-// freeSQL frees the groups of a node that is not a member any more.
+// freeSQL frees the groups of a node that is not a member any more. After a crash, they get
+// its marks.
 const freeSQL = `
-UPDATE log_group SET owner = NULL, crashes = crashes + $2 WHERE owner = $1 AND NOT EXISTS (SELECT FROM node WHERE id = $1)`
+WITH gone AS (DELETE FROM mark WHERE node NOT IN (SELECT id FROM node) RETURNING node, marks)
+UPDATE log_group SET owner = NULL, crashes = crashes + $2, marks = (SELECT marks FROM gone WHERE node = $1 AND $2 > 0)
+WHERE owner = $1 AND NOT EXISTS (SELECT FROM node WHERE id = $1)`
 
 // Leave implements host.Cluster.
 func (c *Cluster) Leave(ctx context.Context) error {

@@ -19,6 +19,11 @@ CREATE TABLE node (                       -- those that live
 	leaving boolean NOT NULL DEFAULT false
 ) WITH (fillfactor = 50);
 
+CREATE UNLOGGED TABLE mark (              -- unlogged: a run that waits for its mark waits for no disk
+	node  bytea PRIMARY KEY,
+	marks bytea
+);
+
 CREATE TABLE log_group (
 	id      integer PRIMARY KEY,
 	epoch   bigint  NOT NULL DEFAULT 0,
@@ -26,6 +31,7 @@ CREATE TABLE log_group (
 	pinned  bytea,                        -- the owner that an operator wants
 	oldest  bigint  NOT NULL DEFAULT 1,   -- frames below it are trimmed
 	crashes integer NOT NULL DEFAULT 0,   -- takeovers from dead nodes in a row
+	marks   bytea,                        -- of the last owner, from its death to the next epoch
 	writes  bigint  NOT NULL DEFAULT 0    -- counts commits that only prove that the database commits
 ) WITH (fillfactor = 50);
 
