@@ -242,6 +242,14 @@ func (k *Mark) SetTask(r *msg.TaskRun, began msg.Time) {
 	k.write(r.Partition, r.Trial, began, func(to []byte) byte { return putFingerprint(to, r.Fingerprint()) })
 }
 
+// Append appends the mark of a run to marks that are stored elsewhere.
+func Append(memory []byte, p msg.Partition, input msg.Fingerprint, trial msg.Trial, began msg.Time) []byte {
+	memory = append(memory, make([]byte, Bytes)...)
+	k := Mark{memory: memory[len(memory)-Bytes:]}
+	k.write(p, trial, began, func(to []byte) byte { return putFingerprint(to, input) })
+	return memory
+}
+
 func putFingerprint(to []byte, f msg.Fingerprint) (flag byte) {
 	copy(to, f[:])
 	return markFingerprint

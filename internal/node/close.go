@@ -18,7 +18,6 @@ func (g *group) close(ctx, work context.Context) error {
 	unfinished := g.activities.Close(work)
 	g.waitForRest(ctx) // the result of an activity becomes durable when its workflow receives it
 	unfinished = errors.Join(unfinished, g.executors.Close(ctx))
-	g.search.stop()
 	if err := g.flush(ctx); unfinished == nil {
 		unfinished = err
 	}

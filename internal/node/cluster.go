@@ -38,6 +38,7 @@ type ClusterNode struct {
 	ingress   *ingress.Ingress
 	relay     *relay.Relay
 	mesh      *link.Mesh
+	ledger    *ledger
 	clock     clusterClock
 	lease     lease
 	directory atomic.Pointer[host.Directory] // of the last beat
@@ -83,6 +84,7 @@ func Join(ctx context.Context, c ClusterConfig) (*ClusterNode, error) {
 	n.notify(func(o Observer) { o.Joined(c.Cluster) })
 	n.follow(&directory)
 	n.tasks.Go(n.beat)
+	n.tasks.Go(func() { n.ledger.store(n.running, c.Cluster, n.config.Logger) })
 	if err := n.waitForOwners(ctx); err != nil {
 		return nil, errors.Join(err, n.Close(ctx))
 	}
@@ -94,6 +96,7 @@ func Join(ctx context.Context, c ClusterConfig) (*ClusterNode, error) {
 func (n *ClusterNode) assemble() (err error) {
 	identity, description := n.config.Cluster.Identity(), n.config.Program.Describe()
 	n.config.Now = n.clock.now
+	n.ledger = newLedger(n.config.Program, newSearch(n.config.Program, nil))
 	n.relay = relay.New(relay.Config{
 		Partitions: identity.Partitions, Groups: identity.Groups,
 		Send:    func(to host.NodeID, f *wire.Frame) bool { return n.mesh.Send(to, f) },
@@ -178,6 +181,9 @@ func (n *ClusterNode) follow(d *host.Directory) {
 		n.alone = n.alone && (node.Leaving || node.ID == n.config.Cluster.Self())
 	}
 	for _, a := range n.member.Observe(sinceBoot(), d) {
+		if a.Kind == member.Open || a.Kind == member.Take {
+			n.ledger.takeOver(d.Groups[a.Group].Crashes)
+		}
 		n.tasks.Go(func() { n.carryOut(a) })
 	}
 }
@@ -264,6 +270,7 @@ func (n *ClusterNode) close(ctx context.Context) error {
 		rest.Go(func() { n.stopGroup(number) })
 	}
 	rest.Wait()
+	n.ledger.search.stop()
 	n.ingress.Fail(errStopped)
 	return err
 }

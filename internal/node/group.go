@@ -71,7 +71,8 @@ type group struct {
 	driver     *driver.Driver
 	executors  *executor.Pool
 	activities *activity.Pool
-	search     *search
+	search     *search         // set before run
+	pooled     program.Program // as executors and activities call it
 	saver      *saver
 	observed   []observed // by loop
 	problems   []problems // by loop
@@ -107,7 +108,7 @@ func (r Recovery) add(o Recovery) Recovery {
 func newGroup(c Config) *group {
 	g := &group{
 		config: c, broken: make(chan struct{}), flushed: make(chan int, c.Loops), stopped: make(chan struct{}), prompt: map[string]bool{},
-		observed: make([]observed, c.Loops), problems: make([]problems, c.Loops),
+		observed: make([]observed, c.Loops), problems: make([]problems, c.Loops), pooled: c.Program,
 	}
 	for _, k := range c.Program.Describe().Kinds {
 		g.prompt[k.Name] = k.Prompt
@@ -157,12 +158,12 @@ func (g *group) run(opened func()) {
 	handlers, activities := divide(c.Host.Marks())
 	g.saver = newSaver(recovery.NewSaver(c.Host, c.Loops, g.driver.Tell, c.Logger))
 	g.executors = executor.New(executor.Config{
-		Program: c.Program, Executors: c.Executors, WrittenOffMax: c.WrittenOffMax, AbandonAfter: c.AbandonAfter,
+		Program: g.pooled, Executors: c.Executors, WrittenOffMax: c.WrittenOffMax, AbandonAfter: c.AbandonAfter,
 		Marks: marks.New(handlers), Logger: c.Logger,
 		Done: g.turnEnded, Abandon: func(t *msg.Turn) { g.driver.Command(t.Partition, t.GivenUp()) },
 	})
 	g.activities = activity.New(activity.Config{
-		Program: c.Program, Marks: marks.New(activities), RunningMax: c.ActivitiesMax, LeaveAfter: c.LeaveAfter, Now: c.Now, Logger: c.Logger,
+		Program: g.pooled, Marks: marks.New(activities), RunningMax: c.ActivitiesMax, LeaveAfter: c.LeaveAfter, Now: c.Now, Logger: c.Logger,
 		Done: func(p msg.Partition, o *msg.TaskOutcome) {
 			g.search.taskEnded(o)
 			g.driver.Command(p, msg.Command{Kind: msg.CommandTask, Task: o})
@@ -171,7 +172,6 @@ func (g *group) run(opened func()) {
 			g.driver.Command(p, msg.Command{Kind: msg.CommandHeartbeat, Task: o})
 		},
 	})
-	g.search = newSearch(g, g.suspects)
 	opened()
 	g.driver.Start()
 }
@@ -210,10 +210,10 @@ func (g *group) handleOutput(loop int, o *partition.Output) {
 		g.startTurns(o.Turns)
 	}
 	if len(o.Tasks) > 0 {
-		g.search.submitTasks(o.Tasks)
+		g.search.submitTasks(g, o.Tasks)
 	}
 	for _, r := range o.Interrupts {
-		g.search.interrupt(r)
+		g.search.interrupt(g, r)
 	}
 	for _, r := range o.Departing {
 		g.depart(r.Partition, r.Command)
@@ -247,7 +247,7 @@ func (g *group) startTurns(turns []*msg.Turn) {
 			others = append(others, t)
 		}
 	}
-	g.search.submitTurns(others)
+	g.search.submitTurns(g, others)
 }
 
 // runPrompt runs a prompt turn in the goroutine of its loop. The outcome is the next command of the

@@ -37,6 +37,8 @@ func (n *ClusterNode) openGroup(a member.Action) {
 		return
 	}
 	n.notify(func(o Observer) { o.GroupOpened(a.Group, g.epoch, g.recovered) })
+	g.search, g.pooled = n.ledger.search, n.ledger
+	g.search.inherit(g)
 	g.run(func() {
 		n.relay.Open(a.Group, g.epoch, g.command) // before stopGroup can find the group, and close the route
 		n.mu.Lock()
@@ -214,7 +216,6 @@ func (g *group) abandon() {
 	ctx, cancel = context.WithTimeout(context.Background(), leaveHandlers)
 	defer cancel()
 	_ = g.executors.Close(ctx)
-	g.search.stop()
 	g.stop()
 	if !g.hasFailed() {
 		_ = g.writeBuffer() // the next owner runs their handlers again

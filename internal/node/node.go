@@ -33,7 +33,7 @@ func Start(ctx context.Context, c Config) (*Node, error) {
 		Command: n.command,
 		Now:     n.now, Nonce: nonce(), BodyBytesMax: c.BodyBytesMax,
 	})
-	n.fails = n.fail
+	n.fails, n.search = n.fail, newSearch(c.Program, n.suspects)
 	n.run(func() {})
 	if err := n.ingress.RunStartup(ctx, c.Host.Identity().Owns); err != nil {
 		return nil, errors.Join(err, n.Close(ctx))
@@ -87,6 +87,7 @@ func (n *Node) close(ctx context.Context) error {
 	unfinished := drain(work, n.ingress, n.now(), n.idle)
 	unfinished = errors.Join(unfinished, n.group.close(ctx, work))
 	end()
+	n.search.stop()
 	if n.hasFailed() {
 		return n.failure // also if requests were not answered because of it
 	}

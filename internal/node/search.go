@@ -9,12 +9,13 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/marks/suspects"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program"
 )
 
 // search submits turns and attempts of activities to their pools. If inputs may have ended the
-// last process, a suspects.Gate first tries these and delays all others.
+// last process, a suspects.Gate first tries these and delays all others. The log groups of a
+// node share one.
 type search struct {
-	group  *group
 	remote map[string]bool // activities that run in other processes
 	began  time.Time
 	view   atomic.Pointer[view]
@@ -26,7 +27,17 @@ type search struct {
 	timer *time.Timer
 
 	mu   sync.Mutex
-	gate *suspects.Gate[suspects.Local]
+	gate *suspects.Gate[localRun]
+}
+
+// localRun is a turn or an attempt of an activity with its log group.
+type localRun struct {
+	suspects.Local
+	group *group
+}
+
+func (g *group) runOf(r suspects.Run[suspects.Local]) suspects.Run[localRun] {
+	return suspects.Run[localRun]{Input: r.Input, Task: r.Task, Value: localRun{r.Value, g}}
 }
 
 // view is a copy of the state of the gate, so that most runs can pass it without a lock.
@@ -45,10 +56,10 @@ func (v *view) passes(input func() msg.Fingerprint) bool {
 	return !suspect
 }
 
-func newSearch(g *group, found []suspects.Suspect) *search {
-	s := &search{group: g, began: time.Now(), remote: map[string]bool{}}
-	s.gate = suspects.NewGate[suspects.Local](s.now(), found)
-	for _, a := range g.config.Program.Describe().Activities {
+func newSearch(p program.Program, found []suspects.Suspect) *search {
+	s := &search{began: time.Now(), remote: map[string]bool{}}
+	s.gate = suspects.NewGate[localRun](s.now(), found)
+	for _, a := range p.Describe().Activities {
 		s.remote[a.Name] = a.Remote
 	}
 	s.timer = time.AfterFunc(math.MaxInt64, s.onTimer)
@@ -56,43 +67,53 @@ func newSearch(g *group, found []suspects.Suspect) *search {
 	return s
 }
 
+// inherit adds the suspects of a log group that the node has taken over.
+func (s *search) inherit(g *group) {
+	s.order.Lock()
+	defer s.order.Unlock()
+	s.mu.Lock()
+	s.gate.Inherit(s.now(), g.suspects, g.config.Host.Identity().Owns)
+	s.mu.Unlock()
+	s.startRuns()
+}
+
 // now returns a monotonic time. If the gate used the system clock, a change of the clock could
 // keep it closed.
 func (s *search) now() msg.Time { return 1 + msg.Time(time.Since(s.began)) }
 
 // submitTurns submits turns. It changes the slice but does not keep it.
-func (s *search) submitTurns(list []*msg.Turn) {
+func (s *search) submitTurns(g *group, list []*msg.Turn) {
 	v, passed := s.view.Load(), list[:0]
-	var held []suspects.Run[suspects.Local]
+	var held []suspects.Run[localRun]
 	for _, t := range list {
 		if v.passes(t.Fingerprint) {
 			t.Trial = v.trial
 			passed = append(passed, t)
 		} else {
-			held = append(held, suspects.OfTurn(t))
+			held = append(held, g.runOf(suspects.OfTurn(t)))
 		}
 	}
-	s.group.executors.Submit(passed)
+	g.executors.Submit(passed)
 	s.submitToGate(held)
 }
 
 // submitTasks submits attempts of activities. It changes the slice but does not keep it.
-func (s *search) submitTasks(list []*msg.TaskRun) {
+func (s *search) submitTasks(g *group, list []*msg.TaskRun) {
 	v, passed := s.view.Load(), list[:0]
-	var held []suspects.Run[suspects.Local]
+	var held []suspects.Run[localRun]
 	for _, r := range list {
 		if s.remote[r.Task.Activity] || v.passes(r.Fingerprint) {
 			r.Trial = v.trial
 			passed = append(passed, r)
 		} else {
-			held = append(held, suspects.OfTask(r))
+			held = append(held, g.runOf(suspects.OfTask(r)))
 		}
 	}
-	s.group.activities.Submit(passed)
+	g.activities.Submit(passed)
 	s.submitToGate(held)
 }
 
-func (s *search) submitToGate(held []suspects.Run[suspects.Local]) {
+func (s *search) submitToGate(held []suspects.Run[localRun]) {
 	if len(held) == 0 {
 		return
 	}
@@ -107,7 +128,7 @@ func (s *search) submitToGate(held []suspects.Run[suspects.Local]) {
 }
 
 // interrupt stops an attempt of an activity.
-func (s *search) interrupt(r *msg.TaskRun) {
+func (s *search) interrupt(g *group, r *msg.TaskRun) {
 	if !s.view.Load().open {
 		s.order.Lock()
 		defer s.order.Unlock()
@@ -115,7 +136,7 @@ func (s *search) interrupt(r *msg.TaskRun) {
 		s.gate.Withdraw(r.Fingerprint())
 		s.mu.Unlock()
 	}
-	s.group.activities.Interrupt(r.ID())
+	g.activities.Interrupt(r.ID())
 }
 
 // ended tells the gate that a run has ended. It is safe to call from a pool.
@@ -152,20 +173,16 @@ func (s *search) startRuns() {
 	s.mu.Lock()
 	begun := s.gate.Begin(s.now())
 	s.mu.Unlock()
-	var turns []*msg.Turn
-	var tasks []*msg.TaskRun
 	for _, r := range begun {
 		s.logSuspect(&r)
 		if r.Task {
 			r.Value.Task.Trial = r.Trial
-			tasks = append(tasks, r.Value.Task)
+			r.Value.group.activities.Submit([]*msg.TaskRun{r.Value.Task})
 		} else {
 			r.Value.Turn.Trial = r.Trial
-			turns = append(turns, r.Value.Turn)
+			r.Value.group.executors.Submit([]*msg.Turn{r.Value.Turn})
 		}
 	}
-	s.group.executors.Submit(turns)
-	s.group.activities.Submit(tasks)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.update()
@@ -174,7 +191,7 @@ func (s *search) startRuns() {
 // logSuspect writes a suspect to the log before it starts. If it crashes the process, this is the
 // last line. After only one death, it writes nothing: the process may have been ended from
 // outside.
-func (s *search) logSuspect(r *suspects.Run[suspects.Local]) {
+func (s *search) logSuspect(r *suspects.Run[localRun]) {
 	if r.Trial.Deaths < 2 {
 		return
 	}
@@ -186,7 +203,7 @@ func (s *search) logSuspect(r *suspects.Run[suspects.Local]) {
 		m := r.Value.Turn.Message
 		target, what = m.Target, slog.String("handler", m.Handler)
 	}
-	s.group.config.Logger.Warn("starting an input that may have crashed the last processes",
+	r.Value.group.config.Logger.Warn("starting an input that may have crashed the last processes",
 		"kind", target.Kind, "key", target.Key, what, "processes", r.Trial.Deaths)
 }
 

@@ -4,7 +4,7 @@
 // only if it was the only one; otherwise, all their inputs are suspects. In the next process,
 // a Gate starts the suspects in small groups while all other runs wait. If the process
 // crashes again, fewer suspects are in progress. docs/adr/0020 has the reasons and the
-// measurements.
+// measurements. In a cluster, a Ledger takes the marks to the next owner (docs/adr/0028).
 //
 // Invariants:
 //

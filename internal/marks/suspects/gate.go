@@ -146,6 +146,22 @@ func (g *Gate[R]) Accuse(now msg.Time, suspects []Suspect) {
 	}
 }
 
+// Inherit adds the suspects of a dead node that belong to a log group which this node takes
+// over. All log groups of a node share a gate, because they share the process.
+func (g *Gate[R]) Inherit(now msg.Time, suspects []Suspect, owns func(msg.Partition) bool) {
+	if !slices.ContainsFunc(suspects, func(s Suspect) bool { return owns(s.Partition) }) {
+		return
+	}
+	absent := g.suspects
+	g.Accuse(now, suspects)
+	for _, s := range suspects {
+		if owns(s.Partition) {
+			absent[s.Input] = g.suspects[s.Input]
+		}
+	}
+	g.suspects = absent
+}
+
 func after(t msg.Time, d time.Duration) msg.Time { return t + msg.Time(d) }
 
 // Open reports whether runs that are not suspects may start.
