@@ -22,6 +22,8 @@ FOR SHARE OF g`
 
 // Append stores a frame. While the database is away, Append waits and tries again.
 func (g *group) Append(f *host.Frame) error {
+	g.writing.Lock()
+	defer g.writing.Unlock()
 	if err := g.accepts(f); err != nil {
 		return fmt.Errorf("append frame %d to log group %d: %w", f.Number, g.number, err)
 	}

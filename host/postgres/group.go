@@ -19,7 +19,8 @@ type group struct {
 	ctx     context.Context // until Close
 	cancel  context.CancelFunc
 
-	writer *session // of Acquire and Append; nil: not connected
+	writing sync.Mutex // held by Acquire and Append
+	writer  *session   // of Acquire and Append; nil: not connected
 
 	mu      sync.Mutex
 	epoch   msg.Epoch // the newest that this node knows, and its owner
@@ -64,9 +65,12 @@ func (g *group) Snapshots() host.Snapshots { return g }
 // Marks implements host.Host.
 func (g *group) Marks() []byte { return g.marks }
 
-// Close ends an Append that waits for the database.
+// Close ends an Append that waits for the database, and closes the connection.
 func (g *group) Close() error {
 	g.cancel()
+	g.writing.Lock()
+	defer g.writing.Unlock()
+	g.disconnect()
 	return nil
 }
 

@@ -27,6 +27,8 @@ SELECT number, epoch, first, count, previous, hash, payload FROM frame WHERE grp
 // Acquire makes this node the owner. It returns host.ErrFenced if another node has acquired
 // the group since this host knows its epoch.
 func (g *group) Acquire(ctx context.Context) (msg.Epoch, host.Frame, error) {
+	g.writing.Lock()
+	defer g.writing.Unlock()
 	if err := errors.Join(g.usable(), ctx.Err()); err != nil {
 		return 0, host.Frame{}, fmt.Errorf("acquire log group %d: %w", g.number, err)
 	}

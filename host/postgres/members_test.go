@@ -41,3 +41,15 @@ func TestNodeWithoutSessionIsNotConnected(t *testing.T) {
 		}
 	}
 }
+
+func TestClosedLogGroupKeepsNoConnection(t *testing.T) {
+	w := join(t, newURL(t))
+	if err := w.acquire(); err != nil {
+		t.Fatal(err)
+	}
+	g := w.log.(*group)
+	connection := g.writer
+	if g.Close(); !connection.IsClosed() {
+		t.Error("the connection of the writer is open after Close")
+	}
+}

@@ -183,31 +183,25 @@ func TestOnlyTheOwnerOfTheNewestEpochWrites(t *testing.T) {
 	}
 	ended := make(chan error)
 	for i, w := range writers {
-		go func() { ended <- w.compete(rand.New(rand.NewPCG(1, uint64(i))), appends) }()
+		go func() { ended <- w.compete(rand.New(rand.NewPCG(1, uint64(i))), appends, p) }()
 	}
 	for range nodes {
-		for waiting := true; waiting; {
-			select {
-			case err := <-ended:
-				if err != nil {
-					t.Error(err)
-				}
-				waiting = false
-			case <-time.After(30 * time.Millisecond):
-				p.cut()
-			}
+		if err := <-ended; err != nil {
+			t.Error(err)
 		}
 	}
 	check(t, join(t, database).log, writers...)
 }
 
 // compete appends, and acquires the group when another node has it.
-func (w *writer) compete(random *rand.Rand, appends int) error {
+func (w *writer) compete(random *rand.Rand, appends int, p *proxy) error {
 	for n := 0; n < appends; {
 		err := w.append(random.Uint64())
 		switch {
 		case err == nil:
-			n++
+			if n++; n%15 == 0 { // not by the clock: a busy machine would never finish connecting
+				go p.cut()
+			}
 		case errors.Is(err, host.ErrFenced), errors.Is(err, host.ErrConflict):
 			time.Sleep(time.Duration(random.IntN(5)) * time.Millisecond)
 			if w.open() == nil {
