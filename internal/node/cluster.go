@@ -138,6 +138,7 @@ func (n *ClusterNode) beat() {
 		case <-n.hurry:
 		}
 		n.relay.Expire()
+		n.relay.BeginBeat()
 		began := sinceBoot()
 		directory, err := n.config.Cluster.Beat(n.running)
 		switch {

@@ -35,6 +35,7 @@ type call struct {
 	number uint64     // in the order of sending; Frame.Call
 	route  *route     // on which it was sent; nil: it waits for one
 	held   *msg.Reply // until Relay.Confirm
+	beats  uint64     // Relay.beats when the reply came
 }
 
 // caller identifies a call for CommandLeave. A waiter alone may wait for several requests, and
@@ -65,7 +66,8 @@ func (o origin) Answer(r msg.Reply) {
 // one gets the request, too. Without a lease, it holds the reply: another node may own the
 // group, and may have changed what the reply shows.
 func (k *call) Answer(r msg.Reply) {
-	g, lease := k.group, k.group.relay.config.Lease()
+	g := k.group
+	beats, lease := g.relay.beats.Load(), g.relay.config.Lease()
 	g.mu.Lock()
 	counts := k.route == g.route && !k.ended
 	switch {
@@ -74,7 +76,7 @@ func (k *call) Answer(r msg.Reply) {
 		g.remove(k)
 	default:
 		held := r
-		k.held, g.holding, counts = &held, true, false
+		k.held, k.beats, g.holding, counts = &held, beats, true, false
 	}
 	g.mu.Unlock()
 	if counts {
@@ -268,13 +270,18 @@ func (k *call) leaving() msg.Command {
 	return msg.Command{Kind: msg.CommandLeave, Request: k.request, Waiter: k}
 }
 
-// confirm releases the replies that were held.
+// confirm releases held replies; see Relay.Confirm.
 func (g *group) confirm() {
 	var held []*call
 	g.mu.Lock()
 	if g.holding {
-		held = g.take(func(k *call) bool { return k.held != nil && k.route == g.route })
+		beats, lease := g.relay.beats.Load(), g.relay.config.Lease()
 		g.holding = false
+		held = g.take(func(k *call) bool {
+			waits, confirmed := k.held != nil && k.route == g.route, lease || k.beats < beats
+			g.holding = g.holding || waits && !confirmed
+			return waits && confirmed
+		})
 	}
 	g.mu.Unlock()
 	for _, k := range held {

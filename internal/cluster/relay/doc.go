@@ -15,7 +15,7 @@
 //  3. A route has the highest epoch that the relay knows for its group. A route whose epoch
 //     was closed does not come back. So frames may overtake each other when they are sent.
 //  4. A request is for one opening. A reply of a local group counts only while that opening is
-//     the route, and leaves only while the node has a lease.
+//     the route, and leaves only while the node has a lease, or after a later beat.
 //  5. Each node that gets KindOpened for an opening later gets KindClosed for it, or its
 //     connection breaks. So it sends its requests again, and frames for a group that is not
 //     here are dropped.

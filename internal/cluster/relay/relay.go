@@ -41,7 +41,8 @@ type Config struct {
 type Relay struct {
 	config Config
 	groups []*group
-	now    atomic.Int64 // time of the last Expire: precise enough, and cheaper than a clock
+	now    atomic.Int64  // time of the last Expire: precise enough, and cheaper than a clock
+	beats  atomic.Uint64 // that have begun
 
 	mu    sync.Mutex
 	peers []host.NodeID // connected nodes; replaced, never modified
@@ -166,11 +167,24 @@ func (r *Relay) Expire() {
 	}
 }
 
-// Confirm releases the replies that have waited for the lease. The caller calls it after it has
-// extended the lease: this node still owns its groups then.
+// BeginBeat notes that the node sends a beat now.
+func (r *Relay) BeginBeat() { r.beats.Add(1) }
+
+// Confirm releases replies after a successful beat: all if the node has a lease, and otherwise
+// those from before the beat. The process may have stood still for any time since the beat.
 func (r *Relay) Confirm() {
 	for _, g := range r.groups {
 		g.confirm()
+	}
+}
+
+// ForgetEpochs accepts openings with any epoch again, because storage that has lost commits
+// repeats epochs. The caller has closed all groups and connections.
+func (r *Relay) ForgetEpochs() {
+	for _, g := range r.groups {
+		g.mu.Lock()
+		g.least = 0
+		g.mu.Unlock()
 	}
 }
 

@@ -245,3 +245,28 @@ func (b *bench) pass(d time.Duration) {
 	b.now += msg.Time(d)
 	b.Expire()
 }
+
+// TestAReplyWithoutALeaseWaitsForALaterBeat: the process stands still during a beat, and others
+// may take over meanwhile.
+func TestAReplyWithoutALeaseWaitsForALaterBeat(t *testing.T) {
+	b := newBench(t)
+	b.Open(1, 1, b.command)
+	b.BeginBeat()
+	b.expired = true
+	b.ask(msg.OperationPeek)
+	one(t, b.takeCommands(msg.CommandRequest)).Waiter.Answer(msg.Reply{})
+	b.Confirm()
+	b.wantReplies(0, "")
+	b.BeginBeat()
+	b.Confirm()
+	b.wantReplies(1, "")
+}
+
+func TestEarlierEpochsCountAfterForgetEpochs(t *testing.T) {
+	b := newBench(t)
+	b.closed(there, 5)
+	b.ask(msg.OperationCall)
+	b.ForgetEpochs()
+	b.opened(there, 2)
+	one(t, b.takeFrames(wire.KindRequest))
+}
