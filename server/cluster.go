@@ -1,11 +1,13 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net"
 	"strconv"
 
+	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/host/postgres"
 	"github.com/holdfast-io/holdfast/internal/engine"
 	"github.com/holdfast-io/holdfast/internal/httpapi"
@@ -22,35 +24,58 @@ var _ running = clusterNode{}
 
 // join joins the cluster and starts a node.
 func (s *Server) join(ctx context.Context) (running, *storage, error) {
-	listener, err := s.listenForNodes(ctx)
+	m := &membership{server: s, partitions: s.config.Partitions, groups: s.config.Groups}
+	cluster, listener, err := m.open(ctx)
 	if err != nil {
 		return nil, nil, explain("join the cluster", err)
 	}
-	address := s.config.Advertise
-	if address == "" {
-		address = listener.Addr().String()
-	}
-	cluster, err := postgres.Open(ctx, postgres.Config{
-		URL: s.config.Cluster, Partitions: s.config.Partitions, Groups: s.config.Groups,
-		Address: address, NodeURL: s.nodeURL(address), Version: s.program.Describe().CodeVersion, Logger: s.config.Logger,
-	})
-	if err != nil {
-		return nil, nil, explain("join the cluster", errors.Join(err, listener.Close()))
-	}
-	s.config.Logger.Info("joined the cluster", "node", cluster.Self().String(), "address", address,
-		"partitions", cluster.Identity().Partitions, "groups", cluster.Identity().Groups)
 	n, err := node.Join(ctx, node.ClusterConfig{
 		Config: node.Config{
 			Program: withClient{s.program, s.conn}, Logger: s.config.Logger,
 			Limits:    engine.Limits{Retention: s.config.Retention, RetentionMin: s.config.RetentionMin},
 			Executors: s.config.Executors, BodyBytesMax: int(s.config.BodyBytesMax),
 		},
-		Cluster: cluster, Listener: listener,
+		Cluster: cluster, Listener: listener, Rejoin: m.open, ConfirmReplies: s.config.ConfirmReplies,
 	})
 	if err != nil {
-		return nil, nil, errors.Join(explain("join the cluster", err), cluster.Close())
+		return nil, nil, errors.Join(explain("join the cluster", err), m.close())
 	}
-	return clusterNode{n}, &storage{name: "cluster", room: n.Room, close: cluster.Close}, nil
+	return clusterNode{n}, &storage{name: "cluster", room: n.Room, close: m.close}, nil
+}
+
+// membership is the connection of a server to the database of its cluster.
+type membership struct {
+	server             *Server
+	partitions, groups int
+	cluster            host.Cluster // nil: not connected
+}
+
+// open joins the cluster as a new node, in place of the last one.
+func (m *membership) open(ctx context.Context) (host.Cluster, net.Listener, error) {
+	_ = m.close() // the other nodes find out by themselves
+	s := m.server
+	listener, err := s.listenForNodes(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	address := cmp.Or(s.config.Advertise, listener.Addr().String())
+	cluster, err := postgres.Open(ctx, postgres.Config{
+		URL: s.config.Cluster, Partitions: m.partitions, Groups: m.groups,
+		Address: address, NodeURL: s.nodeURL(address), Version: s.program.Describe().CodeVersion, Logger: s.config.Logger,
+	})
+	if err != nil {
+		return nil, nil, errors.Join(err, listener.Close())
+	}
+	m.cluster, m.partitions, m.groups = cluster, cluster.Identity().Partitions, cluster.Identity().Groups
+	s.config.Logger.Info("joined the cluster", "node", cluster.Self().String(), "address", address, "partitions", m.partitions, "groups", m.groups)
+	return cluster, listener, nil
+}
+
+func (m *membership) close() (err error) {
+	if m.cluster != nil {
+		err, m.cluster = m.cluster.Close(), nil
+	}
+	return err
 }
 
 // Door implements running.

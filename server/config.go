@@ -66,6 +66,10 @@ type Config struct {
 	// address from which this node reaches the database, with port 7071 or, if that is in use,
 	// a free one.
 	Advertise string
+	// ConfirmReplies makes each reply of a node wait for a commit of the database, which proves
+	// that the node still owns the data. Otherwise a lease of one second proves it, and a
+	// virtual machine that was frozen with its clocks may answer stale reads for that long.
+	ConfirmReplies bool
 
 	// Listen is the address of the HTTP interface; default 127.0.0.1:7070. Port 0 selects
 	// a free port, which [Server.Addr] returns.
@@ -149,8 +153,8 @@ func (c Config) Validate() error {
 	mistake(c.DataDir == "" || c.Host == nil, "Config.DataDir and Config.Host are both set: use one of them")
 	mistake(c.Cluster == "" || c.DataDir == "" && c.Host == nil,
 		"Config.Cluster (--cluster) is set together with Config.DataDir (--data) or Config.Host: a cluster stores its data in the database")
-	mistake(c.Cluster != "" || c.Groups == 0 && c.Advertise == "",
-		"Config.Groups (--groups) or Config.Advertise (--advertise) is set without Config.Cluster (--cluster)")
+	mistake(c.Cluster != "" || c.Groups == 0 && c.Advertise == "" && !c.ConfirmReplies,
+		"Config.Groups (--groups), Advertise (--advertise) or ConfirmReplies (--confirm-replies) is set without Config.Cluster (--cluster)")
 	mistake(c.Advertise == "" || isAddress(c.Advertise), "Config.Advertise (--advertise) is %q: it must be host:port", c.Advertise)
 	mistake(c.Groups >= 0 && c.Groups <= partitionsMax, "Config.Groups (--groups) is %d: it must be from 1 to the number of partitions", c.Groups)
 	mistake(c.Partitions >= 0 && c.Partitions <= partitionsMax,

@@ -28,6 +28,13 @@ type ClusterConfig struct {
 	Cluster  host.Cluster
 	Listener net.Listener // for the other nodes; Close closes it
 
+	// Rejoin replaces Cluster and Listener after the node was declared dead. Without it, the
+	// node fails then.
+	Rejoin func(context.Context) (host.Cluster, net.Listener, error)
+
+	// ConfirmReplies makes each reply wait for a beat, so that nothing depends on clocks.
+	ConfirmReplies bool
+
 	Observers []Observer
 }
 
@@ -37,7 +44,7 @@ type ClusterNode struct {
 	config    ClusterConfig
 	ingress   *ingress.Ingress
 	relay     *relay.Relay
-	mesh      *link.Mesh
+	mesh      atomic.Pointer[link.Mesh]
 	ledger    *ledger
 	clock     clusterClock
 	lease     lease
@@ -46,6 +53,10 @@ type ClusterNode struct {
 	dead      atomic.Bool   // others have taken over from this node
 	hurry     chan struct{} // makes the next beat come at once
 
+	died          chan struct{} // gets a token when dead is set
+	stopRejoining func()        // returns when the node cannot join again
+
+	// These are new each time that the node joins.
 	running context.Context // until the last log group is closed
 	stop    context.CancelFunc
 	tasks   sync.WaitGroup // goroutines of the node
@@ -65,26 +76,17 @@ type ClusterNode struct {
 func Join(ctx context.Context, c ClusterConfig) (*ClusterNode, error) {
 	n := &ClusterNode{
 		config: c, failed: make(chan error, 1), hurry: make(chan struct{}, 1), groups: map[uint16]*group{}, yields: map[uint16]chan msg.Epoch{},
-		member: member.New(c.Cluster.Self(), c.Cluster.Identity().Groups),
+		died: make(chan struct{}, 1),
 	}
-	n.running, n.stop = context.WithCancel(context.Background())
 	if n.config.Logger == nil {
 		n.config.Logger = slog.Default()
 	}
-	began := sinceBoot()
-	directory, err := c.Cluster.Beat(ctx)
-	if err != nil {
-		return nil, fmt.Errorf("join the cluster: %w", err)
-	}
-	n.clock.set(directory.Now)
-	n.lease.extend(began)
-	if err := n.assemble(); err != nil {
+	n.clock.set(msg.TimeOf(time.Now())) // until the first beat
+	n.assemble()
+	if err := n.enter(ctx, c.Cluster, c.Listener); err != nil {
 		return nil, err
 	}
-	n.notify(func(o Observer) { o.Joined(c.Cluster) })
-	n.follow(&directory)
-	n.tasks.Go(n.beat)
-	n.tasks.Go(func() { n.ledger.store(n.running, c.Cluster, n.config.Logger) })
+	n.startRejoining()
 	if err := n.waitForOwners(ctx); err != nil {
 		return nil, errors.Join(err, n.Close(ctx))
 	}
@@ -93,27 +95,31 @@ func Join(ctx context.Context, c ClusterConfig) (*ClusterNode, error) {
 }
 
 // assemble creates the parts that forward requests and messages.
-func (n *ClusterNode) assemble() (err error) {
+func (n *ClusterNode) assemble() {
 	identity, description := n.config.Cluster.Identity(), n.config.Program.Describe()
 	n.config.Now = n.clock.now
 	n.ledger = newLedger(n.config.Program, newSearch(n.config.Program, nil))
 	n.relay = relay.New(relay.Config{
 		Partitions: identity.Partitions, Groups: identity.Groups,
-		Send:    func(to host.NodeID, f *wire.Frame) bool { return n.mesh.Send(to, f) },
+		Send:    func(to host.NodeID, f *wire.Frame) bool { return n.mesh.Load().Send(to, f) },
 		Admit:   func(r *msg.Request) *msg.Error { return n.ingress.AdmitForwarded(r) },
 		Changes: ingress.Changes(description),
-		Lease:   n.lease.lasts,
+		Lease:   n.hasLease,
 		Now:     n.now,
 	})
 	n.ingress = ingress.New(ingress.Config{
 		Description: description, Partitions: identity.Partitions, Room: n.Room, Command: n.relay.Command,
 		Now: n.now, Nonce: nonce(), BodyBytesMax: n.config.BodyBytesMax,
 	})
-	n.mesh, err = link.New(link.Config{
-		Self: n.config.Cluster.Self(), Listener: n.config.Listener, Authority: n.config.Cluster.Authority(), Logger: n.config.Logger,
-		Connected: n.relay.Connected, Disconnected: n.relay.Disconnected, Receive: n.receive, Resend: n.relay.Resend,
-	})
-	return err
+}
+
+// hasLease reports whether a reply may leave without a beat.
+func (n *ClusterNode) hasLease() bool {
+	if n.config.ConfirmReplies {
+		n.hurryBeat()
+		return false
+	}
+	return n.lease.lasts()
 }
 
 func (n *ClusterNode) now() msg.Time { return msg.TimeOf(n.clock.now()) }
@@ -143,7 +149,8 @@ func (n *ClusterNode) beat() {
 		directory, err := n.config.Cluster.Beat(n.running)
 		switch {
 		case errors.Is(err, host.ErrDead):
-			n.fail(err)
+			n.dead.Store(true)
+			n.died <- struct{}{}
 			return
 		case err != nil:
 			if !away && n.running.Err() == nil {
@@ -163,17 +170,10 @@ func (n *ClusterNode) beat() {
 	}
 }
 
-// fail reports that this process cannot continue.
-func (n *ClusterNode) fail(err error) {
-	n.dead.Store(true)
-	n.ingress.Fail(err)
-	n.failed <- err
-}
-
 // follow starts the tasks that follow from the directory.
 func (n *ClusterNode) follow(d *host.Directory) {
 	n.directory.Store(d)
-	n.mesh.SetNodes(d.Nodes)
+	n.mesh.Load().SetNodes(d.Nodes)
 	n.notify(func(o Observer) { o.Beat(d) })
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -259,18 +259,12 @@ func (n *ClusterNode) Close(ctx context.Context) error {
 
 func (n *ClusterNode) close(ctx context.Context) error {
 	n.ingress.Stop()
+	n.stopRejoining()
 	var err error
 	if !n.dead.Load() {
 		err = n.leave(ctx)
 	}
-	n.stop()
-	n.mesh.Close()
-	n.tasks.Wait()
-	var rest sync.WaitGroup // all groups of a dead node, and those that were opened too late to be given away
-	for _, number := range n.Groups() {
-		rest.Go(func() { n.stopGroup(number) })
-	}
-	rest.Wait()
+	n.exit()
 	n.ledger.search.stop()
 	n.ingress.Fail(errStopped)
 	return err

@@ -110,7 +110,7 @@ func newClusterRig(t *testing.T) *clusterRig {
 	return r
 }
 
-func (r *clusterRig) join() *clusterMember {
+func (r *clusterRig) join(options ...func(*node.ClusterConfig)) *clusterMember {
 	r.t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -118,11 +118,14 @@ func (r *clusterRig) join() *clusterMember {
 	}
 	r.names++
 	m := &clusterMember{storage: &mortal{Member: r.store.Join(host.NodeID{r.names}, l.Addr().String())}}
-	m.ClusterNode, err = node.Join(r.t.Context(), node.ClusterConfig{
+	config := node.ClusterConfig{
 		Config:  node.Config{Program: r.script, Logger: slog.New(slog.NewTextHandler(r.log, nil)).With("self", r.names)},
 		Cluster: m.storage, Listener: l,
-	})
-	if err != nil {
+	}
+	for _, option := range options {
+		option(&config)
+	}
+	if m.ClusterNode, err = node.Join(r.t.Context(), config); err != nil {
 		r.t.Fatal(err)
 	}
 	r.mu.Lock()

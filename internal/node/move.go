@@ -46,6 +46,7 @@ func (n *ClusterNode) openGroup(a member.Action) {
 		n.member.Opened(a.Group, g.epoch)
 		n.groups[a.Group] = g
 	})
+	n.tasks.Go(func() { n.watchGroup(a.Group, g) })
 	r := g.recovery
 	n.config.Logger.Info("log group opened", "group", a.Group, "epoch", uint64(g.epoch), "from", a.From.String(),
 		"took_ms", time.Since(began).Milliseconds(), "entities", r.Entities, "frames", r.Frames, "records", r.Records)
@@ -64,10 +65,7 @@ func (n *ClusterNode) loadGroup(a *member.Action) (*group, error) {
 	c.Host, c.Now = h, n.clock.now
 	g := newGroup(c.withDefaults())
 	g.depart = n.relay.Command
-	g.fails = func(err error) {
-		n.closeRoute(a.Group, g)
-		n.tasks.Go(func() { n.groupFailed(a.Group, g, err) })
-	}
+	g.fails = func(error) { n.closeRoute(a.Group, g) }
 	var yield func(context.Context) error
 	if a.Kind == member.Take {
 		yield = func(ctx context.Context) error { return n.askToYield(ctx, a) }
@@ -100,7 +98,7 @@ func (n *ClusterNode) askToYield(ctx context.Context, a *member.Action) error {
 	ctx, cancel := context.WithTimeout(ctx, yieldWait)
 	defer cancel()
 	asked := waitUntil(ctx, func() bool {
-		return n.mesh.Send(a.From, &wire.Frame{Kind: wire.KindYield, Group: a.Group, Epoch: a.Epoch})
+		return n.mesh.Load().Send(a.From, &wire.Frame{Kind: wire.KindYield, Group: a.Group, Epoch: a.Epoch})
 	})
 	if !asked {
 		return fmt.Errorf("node %v owns log group %d and is not connected", a.From, a.Group)
@@ -129,6 +127,9 @@ func (n *ClusterNode) receive(peer host.NodeID, f *wire.Frame) {
 			yielded <- f.Epoch
 			delete(n.yields, f.Group)
 		}
+	case wire.KindOpened:
+		n.relay.Receive(peer, f)
+		n.hurryBeat() // the next move may be one to this node
 	default:
 		n.relay.Receive(peer, f)
 	}
@@ -149,7 +150,7 @@ func (n *ClusterNode) yieldGroup(to host.NodeID, number uint16, epoch msg.Epoch)
 	n.mu.Lock()
 	n.member.Yielded(number, sinceBoot())
 	n.mu.Unlock()
-	n.mesh.Send(to, &wire.Frame{Kind: wire.KindYielded, Group: number, Epoch: epoch})
+	n.mesh.Load().Send(to, &wire.Frame{Kind: wire.KindYielded, Group: number, Epoch: epoch})
 	n.config.Logger.Info("log group yielded", "group", number, "to", to.String(), "took_ms", time.Since(began).Milliseconds())
 }
 
@@ -171,16 +172,23 @@ func (n *ClusterNode) closeRoute(number uint16, g *group) {
 	}
 }
 
-// groupFailed stops a log group whose log has failed. Another node may own it, or it is opened
+// watchGroup stops a log group if its log fails. Another node may own it, or it is opened
 // again.
-func (n *ClusterNode) groupFailed(number uint16, g *group, cause error) {
+func (n *ClusterNode) watchGroup(number uint16, g *group) {
+	select {
+	case <-g.broken:
+	case <-g.stopped:
+		return
+	case <-n.running.Done():
+		return
+	}
 	n.mu.Lock()
 	current := n.groups[number] == g
 	n.mu.Unlock()
 	if !current {
 		return // it is being stopped
 	}
-	n.config.Logger.Warn("log group failed: stopping it here", "group", number, "error", cause)
+	n.config.Logger.Warn("log group failed: stopping it here", "group", number, "error", g.failure)
 	if n.stopGroup(number) {
 		n.mu.Lock()
 		defer n.mu.Unlock()
@@ -234,8 +242,11 @@ func (n *ClusterNode) leave(ctx context.Context) error {
 	waitUntil(work, func() bool {
 		n.mu.Lock()
 		defer n.mu.Unlock()
-		return len(n.groups) == 0 || n.alone
+		return len(n.groups) == 0 || n.alone || n.dead.Load()
 	})
+	if n.dead.Load() {
+		return nil // other nodes have the log groups
+	}
 	unfinished := drain(work, n.ingress, n.now(), n.idle)
 	n.mu.Lock()
 	rest := n.groups
@@ -243,7 +254,10 @@ func (n *ClusterNode) leave(ctx context.Context) error {
 	n.mu.Unlock()
 	results := make(chan error, len(rest))
 	for _, g := range rest {
-		go func() { results <- errors.Join(g.close(ctx, work), g.config.Host.Close()) }()
+		go func() {
+			defer context.AfterFunc(ctx, func() { _ = g.config.Host.Close() })() // ends an append that waits
+			results <- errors.Join(g.close(ctx, work), g.config.Host.Close())
+		}()
 	}
 	for range rest {
 		unfinished = errors.Join(unfinished, <-results)

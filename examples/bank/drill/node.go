@@ -66,6 +66,7 @@ type node struct {
 	listen string // after the first start, the address of the first
 	server *child.Server
 	log    child.Log
+	joins  atomic.Int64 // of all its processes
 	moves  atomic.Int64 // log groups that it has given to other nodes
 }
 
@@ -75,8 +76,11 @@ func (n *node) start(ctx context.Context, database string) (err error) {
 		Command:     launcher.Self("serve", "--cluster", database, "--listen", n.listen, "--log-format", "json"),
 		Environment: []string{serverVariable + "=1"}, Log: &n.log,
 		Message: func(message string) {
-			if message == "log group yielded" {
+			switch message {
+			case "log group yielded":
 				n.moves.Add(1)
+			case "joined the cluster":
+				n.joins.Add(1)
 			}
 		},
 	})
@@ -118,8 +122,6 @@ const (
 	disturbEvery = 3 * time.Second
 	// frozenTime is longer than every lease: the other nodes take over.
 	frozenTime = 7 * time.Second
-	// fencedTime bounds the time in which a node notices that others have taken over.
-	fencedTime = 15 * time.Second
 )
 
 // disturb disturbs one node after another until the end, and the database once.
@@ -161,31 +163,18 @@ func (d *clusterDrill) disturbNode(ctx context.Context, n *node, how int) error 
 		}
 	case 2:
 		d.progress.say(fmt.Sprintf("freeze node %d", n.number), "")
-		if err := d.freeze(ctx, n); err != nil {
-			return err
-		}
+		return d.freeze(ctx, n)
 	}
 	return n.start(ctx, d.database.url)
 }
 
-// freeze stops the process of a node for longer than its leases. Then it must end by itself.
+// freeze stops the process of a node for longer than its leases. It joins again by itself.
 func (d *clusterDrill) freeze(ctx context.Context, n *node) error {
 	if err := syscall.Kill(n.server.Pid(), syscall.SIGSTOP); err != nil {
 		return fmt.Errorf("freeze node %d: %w", n.number, err)
 	}
-	err := sleep(ctx, frozenTime)
-	_ = syscall.Kill(n.server.Pid(), syscall.SIGCONT) // or it has ended
-	if err != nil {
-		return err
-	}
-	select {
-	case <-n.server.Exited():
-		return nil
-	case <-time.After(fencedTime):
-		return fmt.Errorf("node %d goes on %v after others have taken over", n.number, fencedTime)
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
+	defer syscall.Kill(n.server.Pid(), syscall.SIGCONT)
+	return sleep(ctx, frozenTime)
 }
 
 func sleep(ctx context.Context, d time.Duration) error {

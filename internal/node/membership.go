@@ -1,0 +1,108 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"sync"
+	"time"
+
+	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/cluster/link"
+	"github.com/holdfast-io/holdfast/internal/cluster/member"
+	"github.com/holdfast-io/holdfast/internal/retry"
+)
+
+// enter makes the node a member of the cluster, until exit. The ingress and the relay outlive
+// a membership, and so do the requests that wait in them.
+func (n *ClusterNode) enter(ctx context.Context, cluster host.Cluster, listener net.Listener) error {
+	began := sinceBoot()
+	directory, err := cluster.Beat(ctx)
+	if err != nil {
+		return errors.Join(fmt.Errorf("send the first beat: %w", err), listener.Close())
+	}
+	mesh, err := link.New(link.Config{
+		Self: cluster.Self(), Listener: listener, Authority: cluster.Authority(), Logger: n.config.Logger,
+		Connected: n.relay.Connected, Disconnected: n.relay.Disconnected, Receive: n.receive, Resend: n.relay.Resend,
+	})
+	if err != nil {
+		return errors.Join(err, listener.Close())
+	}
+	n.mesh.Store(mesh)
+	n.clock.set(directory.Now)
+	n.lease.extend(began)
+	n.dead.Store(false)
+	n.running, n.stop = context.WithCancel(context.Background())
+	n.mu.Lock()
+	n.config.Cluster, n.member = cluster, member.New(cluster.Self(), cluster.Identity().Groups)
+	n.mu.Unlock()
+	n.tasks.Go(func() { n.ledger.store(n.running, cluster, n.config.Logger) })
+	n.notify(func(o Observer) { o.Joined(cluster) })
+	n.follow(&directory)
+	n.tasks.Go(n.beat)
+	return nil
+}
+
+// exit ends the connections and goroutines of a membership, and stops the log groups that are
+// left. A second call does nothing.
+func (n *ClusterNode) exit() {
+	n.stop()
+	n.mesh.Load().Close()
+	n.tasks.Wait()
+	var rest sync.WaitGroup
+	for _, number := range n.Groups() {
+		rest.Go(func() { n.stopGroup(number) })
+	}
+	rest.Wait()
+}
+
+// startRejoining lets the node join again after each death, until stopRejoining.
+func (n *ClusterNode) startRejoining() {
+	ctx, cancel := context.WithCancel(context.Background())
+	var ended sync.WaitGroup
+	n.stopRejoining = func() { cancel(); ended.Wait() }
+	ended.Go(func() {
+		for {
+			select {
+			case <-ctx.Done():
+				return
+			case <-n.died:
+			}
+			if err := n.rejoin(ctx); err != nil {
+				n.failed <- err
+				return
+			}
+		}
+	})
+}
+
+// rejoinPause is the time between two attempts to join again.
+const rejoinPause = time.Second
+
+// rejoin drops all state of a dead node and joins as a new one. It retries until ctx ends, and
+// returns an error only if no retry can succeed.
+func (n *ClusterNode) rejoin(ctx context.Context) error {
+	if n.config.Rejoin == nil {
+		return host.ErrDead
+	}
+	n.config.Logger.Warn("this node was declared dead: joining again as a new node", "node", n.config.Cluster.Self().String())
+	n.exit()
+	n.relay.ForgetEpochs()
+	for logged := ""; ; n.relay.Expire() {
+		cluster, listener, err := n.config.Rejoin(ctx)
+		if err == nil {
+			err = n.enter(ctx, cluster, listener)
+		}
+		if err == nil || errors.Is(err, host.ErrIncompatible) {
+			return err
+		}
+		if ctx.Err() == nil && err.Error() != logged {
+			logged = err.Error()
+			n.config.Logger.Warn("cannot join the cluster: trying again every second", "error", err)
+		}
+		if !retry.Sleep(ctx, rejoinPause) {
+			return nil
+		}
+	}
+}

@@ -1,0 +1,49 @@
+package node_test
+
+import (
+	"context"
+	"net"
+	"testing"
+	"time"
+
+	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/node"
+)
+
+func TestDeadNodeJoinsAgainAndKeepsItsRequests(t *testing.T) {
+	r := newClusterRig(t)
+	attempts := 0
+	m := r.join(func(c *node.ClusterConfig) {
+		c.Rejoin = func(context.Context) (host.Cluster, net.Listener, error) {
+			if attempts++; attempts == 1 {
+				return nil, nil, errCrashed
+			}
+			l, err := net.Listen("tcp", "127.0.0.1:0")
+			if err != nil {
+				return nil, nil, err
+			}
+			return r.store.Join(host.NodeID{99}, l.Addr().String()), l, nil
+		}
+	})
+	r.do(m, "a", order{Write: "x"})
+	_ = m.storage.Member.Close() // as another node that buries it
+	r.do(m, "a", order{Write: "y"})
+	r.check(map[string]int{"a": 2})
+	r.join()
+	r.waitShares(2, 2)
+}
+
+func TestConfirmedRepliesNeedABeat(t *testing.T) {
+	r := newClusterRig(t)
+	m := r.join(func(c *node.ClusterConfig) { c.ConfirmReplies = true })
+	r.do(m, "a", order{Write: "x"})
+	m.storage.dead.Store(true)
+	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond) // within the lease
+	defer cancel()
+	if reply := m.Door().Do(ctx, &msg.Request{Target: msg.Ref{Kind: "cell", Key: "a"}, Handler: "look"}); reply.Err == nil {
+		t.Error("a read was answered without the storage")
+	}
+	m.storage.dead.Store(false)
+	r.check(map[string]int{"a": 1})
+}
