@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/host/postgres"
 	"github.com/holdfast-io/holdfast/internal/engine"
 	"github.com/holdfast-io/holdfast/internal/httpapi"
+	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node"
 )
 
@@ -40,7 +41,21 @@ func (s *Server) join(ctx context.Context) (running, *storage, error) {
 	if err != nil {
 		return nil, nil, errors.Join(explain("join the cluster", err), m.close())
 	}
+	s.joined.Store(n)
 	return clusterNode{n}, &storage{name: "cluster", room: n.Room, close: m.close}, nil
+}
+
+// operated returns httpapi.Config.Cluster.
+func (s *Server) operated() func() (httpapi.Cluster, *msg.Error) {
+	if s.config.Cluster == "" {
+		return nil
+	}
+	return func() (httpapi.Cluster, *msg.Error) {
+		if n := s.joined.Load(); n != nil {
+			return n, nil
+		}
+		return nil, refusals[phaseStarting]
+	}
 }
 
 // membership is the connection of a server to the database of its cluster.

@@ -18,6 +18,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/httpapi/web"
 	"github.com/holdfast-io/holdfast/internal/ingress"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/node"
 	"github.com/holdfast-io/holdfast/internal/program"
 )
 
@@ -30,6 +31,7 @@ type Server struct {
 	metrics *metrics
 	client  *holdfast.Client
 	address atomic.Pointer[string]
+	joined  atomic.Pointer[node.ClusterNode] // nil without a cluster, and before the node has joined
 	ready   chan struct{}
 	ran     atomic.Bool
 	start   func(ctx context.Context, h host.Host) (running, error) // replaced in tests
@@ -209,6 +211,7 @@ func (s *Server) publicDoor(address net.Addr) httpapi.Door {
 func (s *Server) serveHTTP(l net.Listener) *interfaces {
 	handler := httpapi.New(httpapi.Config{
 		Door:         s.publicDoor(l.Addr()),
+		Cluster:      s.operated(),
 		Metrics:      s.metrics.handler(),
 		Observe:      s.metrics.httpRequest,
 		BodyBytesMax: s.config.BodyBytesMax,

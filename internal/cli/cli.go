@@ -113,7 +113,7 @@ func (c *commands) root() *cobra.Command {
 		address = ServerDefault
 	}
 	flags := root.PersistentFlags()
-	flags.StringVar(&c.server, "server", address, "`address` of the server (environment: HOLDFAST_SERVER)")
+	flags.StringVar(&c.server, "server", address, "`address` of the server, or several of a cluster with commas (environment: HOLDFAST_SERVER)")
 	flags.DurationVar(&c.timeout, "timeout", 0, "time limit of the whole command (default: no limit, but 5s while the server is unreachable)")
 	flags.BoolVar(&c.json, "json", false, "print JSON, one object on each line")
 	version := root.Flags().Bool("version", false, "print the version of this program")
@@ -138,7 +138,7 @@ func (c *commands) addCommands(root *cobra.Command) {
 	}
 	add(groupEntities, "Entities of a server:", c.call(), c.send(), c.get(), c.list(), c.delete(), c.reminders(), c.result())
 	add(groupWorkflow, "Workflows of a server:", c.workflow(), c.promise())
-	add(groupOperator, "Repairing a server:", c.parked(), c.deadLetters(), c.locks())
+	add(groupOperator, "Operating a server:", c.parked(), c.deadLetters(), c.locks(), c.cluster())
 	add(groupLocal, "This machine:", local(c.serve()), local(c.log()), local(c.version()))
 	root.SetHelpCommandGroupID(groupLocal)
 	root.SetCompletionCommandGroupID(groupLocal)

@@ -49,8 +49,10 @@ func (c *commands) sendHTTP(ctx context.Context, r httpRequest) (body []byte, er
 	policy := retry.Policy{Limit: retryFor}.WithDefaults()
 	var failed *client.Error
 	var result retry.Result
+	servers := strings.Split(c.server, ",")
 	policy.Repeat(ctx, func() retry.Result {
-		body, err = r.attempt(ctx, transport, c.server)
+		body, err = r.attempt(ctx, transport, strings.TrimSpace(servers[0]))
+		servers = append(servers[1:], servers[0])
 		if !errors.As(err, &failed) {
 			return retry.Result{}
 		}

@@ -19,6 +19,7 @@ const (
 // Config configures a Handler. Door is required.
 type Config struct {
 	Door         Door
+	Cluster      func() (Cluster, *msg.Error)                   // returns the node once it has joined; default: there is no cluster
 	Metrics      http.Handler                                   // serves /metrics; default: the path does not exist
 	Observe      func(route Route, status int, d time.Duration) // called after each request
 	BodyBytesMax int64                                          // limit of a request's body; default BodyBytesMaxDefault
@@ -30,6 +31,7 @@ type Config struct {
 // Handler serves the HTTP interface. It is safe for concurrent use.
 type Handler struct {
 	door         Door
+	cluster      func() (Cluster, *msg.Error)
 	metrics      http.Handler
 	observe      func(route Route, status int, d time.Duration)
 	bodyBytesMax int64
@@ -44,6 +46,7 @@ var _ http.Handler = (*Handler)(nil)
 func New(c Config) *Handler {
 	h := &Handler{
 		door:         c.Door,
+		cluster:      c.Cluster,
 		metrics:      c.Metrics,
 		observe:      c.Observe,
 		bodyBytesMax: c.BodyBytesMax,
@@ -56,6 +59,9 @@ func New(c Config) *Handler {
 	}
 	if h.waitMax == 0 {
 		h.waitMax = WaitMaxDefault
+	}
+	if h.cluster == nil {
+		h.cluster = noCluster
 	}
 	if h.now == nil {
 		h.now = time.Now
@@ -138,9 +144,15 @@ func (h *Handler) serve(w http.ResponseWriter, r *http.Request) (Route, int) {
 	return h.serveOperator(w, r, path)
 }
 
-// serveOperator serves the paths for operators: locks, parked entities and dead
+// serveOperator serves the paths for operators: the cluster, locks, parked entities and dead
 // letters.
 func (h *Handler) serveOperator(w http.ResponseWriter, r *http.Request, path string) (Route, int) {
+	if path == "/v1/cluster" {
+		return RouteOperator, h.serveCluster(w, r)
+	}
+	if rest, ok := strings.CutPrefix(path, "/v1/cluster/"); ok {
+		return RouteOperator, h.changeCluster(w, r, cutPath(rest))
+	}
 	if path == "/v1/locks" {
 		return RouteOperator, h.list(w, r, client.Request{Operation: ingress.ListLocks})
 	}

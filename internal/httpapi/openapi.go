@@ -137,7 +137,15 @@ func serverPaths() object {
 	}
 	done := object{"204": emptyResponse("Done")}
 	id, promise, kind := invocationParameter, promiseParameter, pathParameter("kind")
+	planned, group, node := object{"202": emptyResponse("The nodes follow the change")}, pathParameter("group"), pathParameter("node")
 	return object{
+		"/v1/cluster": object{"get": operation("cluster", "Return the nodes, log groups and moves of the cluster",
+			object{"200": jsonResponse("The cluster as this node sees it", reference("Cluster"))})},
+		"/v1/cluster/groups/{group}/move": object{"post": operation("move", "Move a log group to a node, and pin it there", planned,
+			group, object{"name": "node", "in": "query", "required": true, "schema": nameSchema})},
+		"/v1/cluster/groups/{group}/unpin": object{"post": operation("unpin", "Let the cluster choose the owner of a log group", planned, group)},
+		"/v1/cluster/nodes/{node}/drain":   object{"post": operation("drain", "Move all log groups away from a node", planned, node)},
+		"/v1/cluster/nodes/{node}/undrain": object{"post": operation("undrain", "Let a drained node own log groups again", planned, node)},
 		"/v1/invocations/{id}": object{"get": operation("invocation", "Return the status and result of a sent request",
 			object{"200": jsonResponse("The status, and the result or error", reference("Invocation"))}, id, queryParameter("wait", durationSchema))},
 		"/v1/promises/{id}/resolve": object{"post": withBody(operation("resolve", "Resolve a promise of a workflow with the body",

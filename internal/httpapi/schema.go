@@ -20,6 +20,7 @@ var schemaNames = map[reflect.Type]string{
 	reflect.TypeFor[answer.Submitted]():                       "Submitted",
 	reflect.TypeFor[answer.Invocation]():                      "Invocation",
 	reflect.TypeFor[answer.ParkedPage]():                      "ParkedPage",
+	reflect.TypeFor[answer.Cluster]():                         "Cluster",
 	reflect.TypeFor[answer.LockPage]():                        "LockPage",
 	reflect.TypeFor[answer.DeadLetterPage]():                  "DeadLetterPage",
 	reflect.TypeFor[answer.Reminders]():                       "Reminders",

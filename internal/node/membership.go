@@ -41,6 +41,7 @@ func (n *ClusterNode) enter(ctx context.Context, cluster host.Cluster, listener 
 	n.notify(func(o Observer) { o.Joined(cluster) })
 	n.follow(&directory)
 	n.tasks.Go(n.beat)
+	n.tasks.Go(n.shareLoads)
 	return nil
 }
 

@@ -127,6 +127,8 @@ func (n *ClusterNode) receive(peer host.NodeID, f *wire.Frame) {
 			yielded <- f.Epoch
 			delete(n.yields, f.Group)
 		}
+	case wire.KindLoad:
+		n.setLoad(f.Group, f.Load)
 	case wire.KindOpened:
 		n.relay.Receive(peer, f)
 		n.hurryBeat() // the next move may be one to this node

@@ -113,6 +113,14 @@ func (m *Mesh) Send(to host.NodeID, f *wire.Frame) bool {
 	return p != nil && p.send(f)
 }
 
+// Connected reports whether there is a connection to a peer.
+func (m *Mesh) Connected(to host.NodeID) bool {
+	m.mu.Lock()
+	p := m.peers[to]
+	m.mu.Unlock()
+	return p != nil && p.current() != nil
+}
+
 // Close ends all connections after their frames are written.
 func (m *Mesh) Close() {
 	m.mu.Lock()

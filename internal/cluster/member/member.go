@@ -6,6 +6,7 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/cluster/plan"
 	"github.com/holdfast-io/holdfast/internal/cluster/watch"
+	"github.com/holdfast-io/holdfast/internal/cluster/wire"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -58,11 +59,12 @@ type Member struct {
 	self   host.NodeID
 	watch  watch.Watch
 	groups []group
+	loads  []wire.Load // by log group
 }
 
 // New returns a node without log groups.
 func New(self host.NodeID, groups int) *Member {
-	return &Member{self: self, groups: make([]group, groups)}
+	return &Member{self: self, groups: make([]group, groups), loads: make([]wire.Load, groups)}
 }
 
 // Observe takes the directory that a beat has returned and a monotonic time. It returns the
@@ -121,9 +123,29 @@ func (m *Member) nextMove(now time.Duration, d *host.Directory) (move plan.Move,
 			return move, false
 		}
 	}
-	move, ok = plan.Next(d, func(groups []uint16) uint16 { return groups[len(groups)-1] })
+	move, ok = plan.Next(d, m.easiest)
 	return move, ok && move.To == m.self && m.mayOpen(now, move.Group)
 }
+
+// easiest returns the last of the log groups with the fewest activities, which a move interrupts.
+func (m *Member) easiest(groups []uint16) uint16 {
+	best := groups[0]
+	for _, number := range groups {
+		if m.loads[number].Activities <= m.loads[best].Activities {
+			best = number
+		}
+	}
+	return best
+}
+
+// Moves returns the moves that the nodes have to make.
+func (m *Member) Moves(d *host.Directory) []plan.Move { return plan.Moves(*d, m.easiest) }
+
+// SetLoad notes the load that the owner of a log group has reported.
+func (m *Member) SetLoad(number uint16, l wire.Load) { m.loads[number] = l }
+
+// Load returns the last load of a log group.
+func (m *Member) Load(number uint16) wire.Load { return m.loads[number] }
 
 // Opened notes that this node runs a log group with an epoch.
 func (m *Member) Opened(number uint16, epoch msg.Epoch) {

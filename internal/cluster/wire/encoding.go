@@ -60,4 +60,14 @@ func (f *frame) Fields(v *codec.Visitor) {
 	codec.Stored(v, 8, &f.Message, codec.Pointer(msg.AppendMessageField), (*msg.Decoder).Message)
 	codec.Stored(v, 9, &f.Ack, msg.AppendMessageIDField, (*msg.Decoder).MessageID)
 	codec.OptionalAs(v, 10, &f.Probe, func(p *msg.Probe) codec.Noun { return (*probe)(p) })
+	codec.OptionalAs(v, 11, &f.Load, func(l *Load) codec.Noun { return (*load)(l) })
+}
+
+type load Load
+
+func (l *load) Fields(v *codec.Visitor) {
+	codec.Number(v, 1, 64, &l.Entities)
+	codec.Number(v, 2, 64, &l.Activities)
+	codec.Number(v, 3, 64, &l.Records)
+	codec.Number(v, 4, 64, &l.Messages)
 }

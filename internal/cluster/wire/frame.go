@@ -17,6 +17,7 @@ const (
 	KindProbe                   // Probe, to Probe.To
 	KindYield                   // Group, Epoch: the sender is ready to own the log group after that epoch
 	KindYielded                 // Group, Epoch: the sender has stopped the log group, and the other node may acquire it
+	KindLoad                    // Group, Epoch, Load: of a log group at the sender
 )
 
 // Frame is a message from one node of a cluster to another.
@@ -31,4 +32,13 @@ type Frame struct {
 	Message   *msg.Message
 	Ack       msg.MessageID
 	Probe     *msg.Probe
+	Load      *Load
+}
+
+// Load is the work of a log group at one moment.
+type Load struct {
+	Entities   int
+	Activities int // without an outcome
+	Records    int // that are not durable
+	Messages   int // without an acknowledgement
 }

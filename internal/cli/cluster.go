@@ -1,0 +1,169 @@
+package cli
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"text/tabwriter"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
+	"github.com/holdfast-io/holdfast/internal/retry"
+)
+
+func (c *commands) cluster() *cobra.Command {
+	status := func(cmd *cobra.Command, _ []string) error { return c.printCluster(cmd.Context()) }
+	cmd := &cobra.Command{
+		Use:   "cluster",
+		Short: "Show a cluster, and move its data",
+		Long: "Show a cluster, and move its data. Without a command, show the status.\n\n" +
+			"NODE is the id of a node, or its address for clients. Commands that move log groups\n" +
+			"wait until the moves are done; the moves continue if the command is interrupted.",
+		Example: "  holdfast cluster status\n  holdfast cluster move 3 127.0.0.1:7080\n  holdfast cluster drain 9f3c01aa",
+		Args:    positional(0),
+		RunE:    status,
+	}
+	cmd.AddCommand(
+		&cobra.Command{Use: "status", Short: "Show nodes, log groups, owners, lag and moves", Args: positional(0), RunE: status},
+		c.clusterChange("move", "Move a log group to a node, and pin it there while that node lives", "GROUP", "NODE"),
+		c.clusterChange("unpin", "Let the cluster choose the owner of a log group again", "GROUP"),
+		c.clusterChange("drain", "Move all log groups away from a node, which still forwards requests", "NODE"),
+		c.clusterChange("undrain", "Let a drained node own log groups again", "NODE"),
+	)
+	return cmd
+}
+
+// clusterChange returns a command whose arguments are a log group, a node, or both.
+func (c *commands) clusterChange(verb, short string, names ...string) *cobra.Command {
+	cmd := &cobra.Command{Use: verb, Short: short, Args: positional(len(names), names...)}
+	for _, name := range names {
+		cmd.Use += " " + name
+	}
+	cmd.RunE = func(cmd *cobra.Command, arguments []string) error {
+		if _, err := strconv.ParseUint(arguments[0], 10, 16); err != nil && names[0] == "GROUP" {
+			return usagef("GROUP is %q, want the number of a log group", arguments[0])
+		}
+		status, err := c.clusterStatus(cmd.Context())
+		if err != nil {
+			return err
+		}
+		node := nodeID(status, arguments[len(arguments)-1])
+		path := "groups/" + arguments[0] + "/" + verb
+		switch slices.Index(names, "NODE") {
+		case 0:
+			path = "nodes/" + url.PathEscape(node) + "/" + verb
+		case 1:
+			path += "?node=" + url.QueryEscape(node)
+		}
+		r := httpRequest{method: http.MethodPost, path: "/v1/cluster/" + path, repeatable: true, advice: "holdfast cluster status lists nodes and log groups"}
+		if _, err := c.sendHTTP(cmd.Context(), r); err != nil {
+			return err
+		}
+		if err := c.waitForMoves(cmd.Context()); err != nil {
+			return err
+		}
+		return c.printCluster(cmd.Context())
+	}
+	return cmd
+}
+
+// nodeID returns the id of the only node with an address for clients. It returns other names
+// unchanged.
+func nodeID(status *answer.Cluster, name string) string {
+	found := slices.DeleteFunc(slices.Clone(status.Nodes), func(n answer.ClusterNode) bool { return n.URL != name && n.URL != "http://"+name })
+	if len(found) == 1 {
+		return found[0].ID
+	}
+	return name
+}
+
+func (c *commands) clusterStatus(ctx context.Context) (*answer.Cluster, error) {
+	body, err := c.sendHTTP(ctx, httpRequest{method: http.MethodGet, path: "/v1/cluster", repeatable: true})
+	if err != nil {
+		return nil, err
+	}
+	status := new(answer.Cluster)
+	if err := json.Unmarshal(body, status); err != nil || len(status.Groups) == 0 {
+		return nil, fmt.Errorf("the server's answer is not the status of a cluster: %.100q", body)
+	}
+	return status, nil
+}
+
+// statusEvery is the time between two requests of a command that waits for moves.
+const statusEvery = 100 * time.Millisecond
+
+// waitForMoves waits until all log groups are served and none has to move. It writes the
+// progress to standard error.
+func (c *commands) waitForMoves(ctx context.Context) error {
+	ctx, cancel := c.bounded(ctx)
+	defer cancel()
+	for shown := ""; ; {
+		status, err := c.clusterStatus(ctx)
+		if err != nil {
+			return err
+		}
+		pending := pendingWork(status)
+		if pending == "" {
+			return nil
+		}
+		if pending != shown && !c.json {
+			shown = pending
+			fmt.Fprintln(c.process.Stderr, pending)
+		}
+		if !retry.Sleep(ctx, statusEvery) {
+			return fmt.Errorf("%s: %w", pending, ctx.Err())
+		}
+	}
+}
+
+// pendingWork describes the next step of the cluster, or returns an empty string.
+func pendingWork(status *answer.Cluster) string {
+	if len(status.Moves) > 0 {
+		m := status.Moves[0]
+		return fmt.Sprintf("moving log group %d from %s to %s, %d more after it", m.Group, m.From, m.To, len(status.Moves)-1)
+	}
+	for _, g := range status.Groups {
+		if g.State != answer.StateServing {
+			return fmt.Sprintf("log group %d is %s", g.Group, g.State)
+		}
+	}
+	return ""
+}
+
+// beatAgeWarning is the age of a beat at which a node has lost its lease.
+const beatAgeWarning = time.Second
+
+func (c *commands) printCluster(ctx context.Context) error {
+	status, err := c.clusterStatus(ctx)
+	if err != nil {
+		return err
+	}
+	if c.json {
+		return c.printValue(status)
+	}
+	var text bytes.Buffer
+	if age := time.Duration(status.BeatAgeMS) * time.Millisecond; age > beatAgeWarning {
+		fmt.Fprintf(&text, "node %s has not reached the database for %v: nodes and owners are that old\n\n", status.Node, age.Round(time.Second))
+	}
+	table := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(table, "NODE\tSTATE\tGROUPS\tURL\tADDRESS\tVERSION")
+	for _, n := range status.Nodes {
+		fmt.Fprintf(table, "%s\t%s\t%d\t%s\t%s\t%s\n", n.ID, n.State, n.Groups, n.URL, n.Address, cmp.Or(cell(n.Version), "-"))
+	}
+	fmt.Fprintln(table, "\nGROUP\tSTATE\tOWNER\tPINNED\tEPOCH\tCRASHES\tENTITIES\tACTIVITIES\tLAG")
+	for _, g := range status.Groups {
+		fmt.Fprintf(table, "%d\t%s\t%s\t%s\t%d\t%d\t%d\t%d\t%d records, %d messages\n", g.Group, g.State,
+			cmp.Or(g.Owner, "-"), cmp.Or(g.Pinned, "-"), g.Epoch, g.Crashes, g.Entities, g.Activities, g.LagRecords, g.LagMessages)
+	}
+	_ = table.Flush() // writes to memory
+	fmt.Fprintf(&text, "\n%s\n", cmp.Or(pendingWork(status), "all log groups are served, and none has to move"))
+	return c.print(text.Bytes())
+}

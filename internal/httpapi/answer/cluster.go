@@ -1,0 +1,53 @@
+package answer
+
+// Cluster is a cluster as one of its nodes sees it.
+type Cluster struct {
+	Node       string         `json:"node"`        // that answers
+	BeatAgeMS  int64          `json:"beat_age_ms"` // time since it has read nodes and owners from the database
+	Partitions int            `json:"partitions"`
+	Nodes      []ClusterNode  `json:"nodes"`
+	Groups     []ClusterGroup `json:"groups"`
+	Moves      []ClusterMove  `json:"moves"` // the first is under way
+}
+
+// ClusterNode is a node that has not been declared dead.
+type ClusterNode struct {
+	ID      string `json:"id"`
+	State   string `json:"state"`
+	URL     string `json:"url"`     // for clients
+	Address string `json:"address"` // for other nodes
+	Version string `json:"version"`
+	Groups  int    `json:"groups"`
+}
+
+// States of a ClusterNode and of a ClusterGroup.
+const (
+	StateServing      = "serving"
+	StateUnreachable  = "unreachable"  // the node that answers has no connection to the node, or to the owner
+	StateDisconnected = "disconnected" // a node without a session with the database
+	StateLeaving      = "leaving"      // a node
+	StateDrained      = "drained"      // a node
+	StateVacant       = "vacant"       // a log group without an owner
+	StateLoading      = "loading"      // a log group whose owner takes no requests yet
+)
+
+// ClusterGroup is a log group. Its owner reports the last four numbers every second.
+type ClusterGroup struct {
+	Group       int    `json:"group"`
+	State       string `json:"state"`
+	Owner       string `json:"owner,omitempty"`
+	Pinned      string `json:"pinned,omitempty"` // the owner that an operator wants
+	Epoch       uint64 `json:"epoch"`
+	Crashes     int    `json:"crashes"` // owners in a row that died
+	Entities    int    `json:"entities"`
+	Activities  int    `json:"activities"`   // without an outcome
+	LagRecords  int    `json:"lag_records"`  // that are not durable
+	LagMessages int    `json:"lag_messages"` // without an acknowledgement
+}
+
+// ClusterMove is a planned move of a log group.
+type ClusterMove struct {
+	Group int    `json:"group"`
+	From  string `json:"from"`
+	To    string `json:"to"`
+}
