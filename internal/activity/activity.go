@@ -52,6 +52,7 @@ func (c Config) withDefaults() Config {
 // Pool runs attempts. It is safe for concurrent use.
 type Pool struct {
 	config Config
+	own    *Scope          // with the callbacks of config
 	base   context.Context // parent of the attempts' contexts; never ends
 	empty  chan struct{}   // closed when the pool is closed and has nothing to wait for
 
@@ -79,7 +80,7 @@ func New(c Config) *Pool {
 		config: c, base: program.WithLogger(context.Background(), c.Logger), empty: make(chan struct{}),
 		lines: map[string]*line{}, others: &line{}, attempts: map[msg.TaskID]*attempt{}, left: map[*attempt]struct{}{},
 	}
-	p.work.L = &p.mu
+	p.work.L, p.own = &p.mu, p.NewScope(c.Done, c.Heartbeat)
 	for _, a := range c.Program.Describe().Activities {
 		p.lines[a.Name] = &line{limit: a.Concurrency, remote: a.Remote, stats: ActivityStats{Name: a.Name}}
 	}
@@ -89,31 +90,18 @@ func New(c Config) *Pool {
 // Submit queues attempts in their order, without waiting. An attempt interrupts an
 // older one of the same task. After Close, Submit does nothing. The caller may reuse
 // the slice.
-func (p *Pool) Submit(runs []*msg.TaskRun) {
-	if len(runs) == 0 {
-		return
-	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.closed {
-		return
-	}
-	for _, r := range runs {
-		p.interrupt(p.attempts[r.ID()])
-		p.queue(r)
-	}
-	p.wake()
-}
+func (p *Pool) Submit(runs []*msg.TaskRun) { p.own.Submit(runs) }
 
 // queue puts an attempt into its line. The caller holds the lock.
-func (p *Pool) queue(r *msg.TaskRun) {
+func (p *Pool) queue(s *Scope, r *msg.TaskRun) {
 	l := p.lines[r.Task.Activity]
 	if l == nil {
 		l = p.others
 	}
-	a := &attempt{pool: p, line: l, run: r}
+	a := &attempt{pool: p, scope: s, line: l, run: r}
 	a.beats.known = r.Task.Detail
 	p.attempts[r.ID()] = a
+	s.attempts++
 	l.waiting.push(a)
 	p.listReady(l)
 }
@@ -152,6 +140,8 @@ func (p *Pool) interrupt(a *attempt) {
 func (p *Pool) forget(a *attempt) {
 	if p.attempts[a.run.ID()] == a {
 		delete(p.attempts, a.run.ID())
+		a.scope.attempts--
+		a.scope.noteEmpty()
 	}
 }
 
@@ -270,30 +260,6 @@ type ActivityStats struct {
 	Retried                                             uint64 // attempts that were not the first of their task
 }
 
-// Add returns the numbers of two pools of the same program together.
-func (s Stats) Add(o Stats) Stats {
-	s.Running += o.Running
-	s.Queued += o.Queued
-	s.LeftBehind += o.LeftBehind
-	if len(s.Activities) == 0 {
-		s.Activities = slices.Clone(o.Activities)
-		return s
-	}
-	for i := range o.Activities {
-		sum, one := &s.Activities[i], &o.Activities[i]
-		sum.Running += one.Running
-		sum.Queued += one.Queued
-		sum.LeftBehind += one.LeftBehind
-		sum.Succeeded += one.Succeeded
-		sum.Failed += one.Failed
-		sum.TimedOut += one.TimedOut
-		sum.NotServed += one.NotServed
-		sum.Interrupted += one.Interrupted
-		sum.Retried += one.Retried
-	}
-	return s
-}
-
 // Stats returns the numbers of the pool.
 func (p *Pool) Stats() Stats {
 	p.mu.Lock()
@@ -306,3 +272,6 @@ func (p *Pool) Stats() Stats {
 	}
 	return s
 }
+
+// Idle reports whether no attempt from Submit waits or runs.
+func (p *Pool) Idle() bool { return p.own.Idle() }

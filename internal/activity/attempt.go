@@ -33,9 +33,10 @@ const (
 
 // attempt is one attempt of an activity.
 type attempt struct {
-	pool *Pool
-	line *line
-	run  *msg.TaskRun
+	pool  *Pool
+	scope *Scope
+	line  *line
+	run   *msg.TaskRun
 
 	// Under the pool's lock. But ctx and cancel do not change once the attempt runs.
 	before, after *attempt // in its list
@@ -267,7 +268,7 @@ func (a *attempt) passOnOutcome(o *msg.TaskOutcome) {
 	}
 	a.passOnHeartbeat()
 	a.silenceLocked(everything)
-	a.pool.config.Done(a.run.Partition, o)
+	a.scope.done(a.run.Partition, o)
 }
 
 // silence stops passing on results of the attempt. It waits for one that is being

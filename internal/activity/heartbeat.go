@@ -67,6 +67,6 @@ func (a *attempt) passOnHeartbeat() {
 		return
 	}
 	b.fresh, b.passed, b.known = false, time.Now(), b.detail
-	a.pool.config.Heartbeat(a.run.Partition, &msg.TaskOutcome{
+	a.scope.heartbeat(a.run.Partition, &msg.TaskOutcome{
 		Target: a.run.Target, Name: a.run.Task.Name(), Attempt: a.run.Task.Attempt, Output: b.detail})
 }

@@ -138,7 +138,7 @@ func (g *group) idle(ctx context.Context, end msg.Time) bool {
 	if !idle {
 		return false
 	}
-	if s := g.activities.Stats(); s.Running+s.Queued > 0 {
+	if !g.activities.Idle() {
 		return false
 	}
 	after, idle := g.checkIdle(ctx, end)

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/activity"
 	"github.com/holdfast-io/holdfast/internal/cluster/link"
 	"github.com/holdfast-io/holdfast/internal/cluster/member"
 	"github.com/holdfast-io/holdfast/internal/cluster/relay"
@@ -41,17 +42,18 @@ type ClusterConfig struct {
 // ClusterNode runs the log groups that this process owns in a cluster, and forwards requests
 // for all others. It is safe for concurrent use.
 type ClusterNode struct {
-	config    ClusterConfig
-	ingress   *ingress.Ingress
-	relay     *relay.Relay
-	mesh      atomic.Pointer[link.Mesh]
-	ledger    *ledger
-	clock     clusterClock
-	lease     lease
-	directory atomic.Pointer[host.Directory] // of the last beat
-	failed    chan error
-	dead      atomic.Bool   // others have taken over from this node
-	hurry     chan struct{} // makes the next beat come at once
+	config     ClusterConfig
+	ingress    *ingress.Ingress
+	relay      *relay.Relay
+	mesh       atomic.Pointer[link.Mesh]
+	ledger     *ledger
+	activities *activity.Pool // of all log groups
+	clock      clusterClock
+	lease      lease
+	directory  atomic.Pointer[host.Directory] // of the last beat
+	failed     chan error
+	dead       atomic.Bool   // others have taken over from this node
+	hurry      chan struct{} // makes the next beat come at once
 
 	died          chan struct{} // gets a token when dead is set
 	stopRejoining func()        // returns when the node cannot join again
@@ -99,6 +101,7 @@ func (n *ClusterNode) assemble() {
 	identity, description := n.config.Cluster.Identity(), n.config.Program.Describe()
 	n.config.Now = n.clock.now
 	n.ledger = newLedger(n.config.Program, newSearch(n.config.Program, nil))
+	n.activities = activity.New(n.config.activityConfig(n.ledger))
 	n.relay = relay.New(relay.Config{
 		Partitions: identity.Partitions, Groups: identity.Groups,
 		Send:    func(to host.NodeID, f *wire.Frame) bool { return n.mesh.Load().Send(to, f) },
@@ -246,7 +249,7 @@ func (n *ClusterNode) Stats(ctx context.Context) Stats {
 	for _, g := range n.local() {
 		sum.add(g.stats(ctx))
 	}
-	sum.Inflight = n.ingress.Inflight()
+	sum.Inflight, sum.Activities = n.ingress.Inflight(), n.activities.Stats()
 	return sum
 }
 
@@ -265,6 +268,7 @@ func (n *ClusterNode) close(ctx context.Context) error {
 		err = n.leave(ctx)
 	}
 	n.exit()
+	_ = n.activities.Close(ctx) // the log groups have reported their unfinished attempts
 	n.ledger.search.stop()
 	n.ingress.Fail(errStopped)
 	return err

@@ -39,7 +39,7 @@ type Config struct {
 }
 
 func (c Config) withDefaults() Config {
-	partitions := c.Host.Identity().Partitions
+	partitions := len(c.Host.Identity().Owned())
 	if c.Loops == 0 {
 		c.Loops = (runtime.GOMAXPROCS(0) + 1) / 2 // the other half is for handlers, callers and the committer
 	}
@@ -70,9 +70,9 @@ type group struct {
 	buffer     *driver.Buffer
 	driver     *driver.Driver
 	executors  *executor.Pool
-	activities *activity.Pool
+	activities activities      // set before run
 	search     *search         // set before run
-	pooled     program.Program // as executors and activities call it
+	pooled     program.Program // as executors call it
 	saver      *saver
 	observed   []observed // by loop
 	problems   []problems // by loop
@@ -86,6 +86,19 @@ type group struct {
 	failure error         // set before broken is closed
 	flushed chan int      // receives each loop that has taken its last checkpoints
 	stopped chan struct{} // closed when the loops have ended
+}
+
+// activities runs the attempts of a log group: a whole activity.Pool, or a scope of one.
+type activities interface {
+	Submit([]*msg.TaskRun)
+	Interrupt(msg.TaskID)
+	Idle() bool
+	Close(context.Context) error
+}
+
+// activityConfig returns the configuration of a node's pool, without callbacks and marks.
+func (c *Config) activityConfig(p program.Program) activity.Config {
+	return activity.Config{Program: p, RunningMax: c.ActivitiesMax, LeaveAfter: c.LeaveAfter, Now: c.Now, Logger: c.Logger}
 }
 
 // Recovery holds the counters of a recovery.
@@ -146,7 +159,7 @@ func (g *group) open(ctx context.Context, yield func(context.Context) error) err
 	return err
 }
 
-// run starts the goroutines. The executors and activities are started before the loops, which
+// run starts the goroutines. The executors are started before the loops, which
 // submit work to them at once. When the group takes commands, and before the loops start, run
 // calls opened.
 func (g *group) run(opened func()) {
@@ -155,22 +168,12 @@ func (g *group) run(opened func()) {
 		Partitions: c.Host.Identity().Partitions, Loops: g.loops, Buffer: g.buffer, Log: c.Host.Log(),
 		Now: g.now, First: g.first, Take: g.handleOutput, Failed: g.fail,
 	})
-	handlers, activities := divide(c.Host.Marks())
+	handlers, _ := divide(c.Host.Marks())
 	g.saver = newSaver(recovery.NewSaver(c.Host, c.Loops, g.driver.Tell, c.Logger))
 	g.executors = executor.New(executor.Config{
 		Program: g.pooled, Executors: c.Executors, WrittenOffMax: c.WrittenOffMax, AbandonAfter: c.AbandonAfter,
 		Marks: marks.New(handlers), Logger: c.Logger,
 		Done: g.turnEnded, Abandon: func(t *msg.Turn) { g.driver.Command(t.Partition, t.GivenUp()) },
-	})
-	g.activities = activity.New(activity.Config{
-		Program: g.pooled, Marks: marks.New(activities), RunningMax: c.ActivitiesMax, LeaveAfter: c.LeaveAfter, Now: c.Now, Logger: c.Logger,
-		Done: func(p msg.Partition, o *msg.TaskOutcome) {
-			g.search.taskEnded(o)
-			g.driver.Command(p, msg.Command{Kind: msg.CommandTask, Task: o})
-		},
-		Heartbeat: func(p msg.Partition, o *msg.TaskOutcome) {
-			g.driver.Command(p, msg.Command{Kind: msg.CommandHeartbeat, Task: o})
-		},
 	})
 	opened()
 	g.driver.Start()
@@ -200,6 +203,16 @@ func (g *group) turnEnded(t *msg.Turn, o *msg.Outcome, late bool) {
 	default:
 		g.driver.Drive(t.Partition, t.Ended(o)) // the executor is idle, so it runs the loop itself
 	}
+}
+
+// taskEnded processes the outcome of an activity's attempt.
+func (g *group) taskEnded(p msg.Partition, o *msg.TaskOutcome) {
+	g.search.taskEnded(o)
+	g.driver.Command(p, msg.Command{Kind: msg.CommandTask, Task: o})
+}
+
+func (g *group) heartbeat(p msg.Partition, o *msg.TaskOutcome) {
+	g.driver.Command(p, msg.Command{Kind: msg.CommandHeartbeat, Task: o})
 }
 
 func (g *group) now() msg.Time { return msg.TimeOf(g.config.Now()) }

@@ -38,6 +38,7 @@ func (n *ClusterNode) openGroup(a member.Action) {
 	}
 	n.notify(func(o Observer) { o.GroupOpened(a.Group, g.epoch, g.recovered) })
 	g.search, g.pooled = n.ledger.search, n.ledger
+	g.activities = n.activities.NewScope(g.taskEnded, g.heartbeat)
 	g.search.inherit(g)
 	g.run(func() {
 		n.relay.Open(a.Group, g.epoch, g.command) // before stopGroup can find the group, and close the route

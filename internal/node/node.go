@@ -8,12 +8,15 @@ import (
 	"fmt"
 	"sync"
 
+	"github.com/holdfast-io/holdfast/internal/activity"
 	"github.com/holdfast-io/holdfast/internal/ingress"
+	"github.com/holdfast-io/holdfast/internal/marks"
 )
 
 // Node runs one log group that has all partitions.
 type Node struct {
 	*group
+	pool    *activity.Pool
 	ingress *ingress.Ingress
 	failed  chan error // receives the failure of the log
 	closing sync.Once
@@ -34,6 +37,11 @@ func Start(ctx context.Context, c Config) (*Node, error) {
 		Now:     n.now, Nonce: nonce(), BodyBytesMax: c.BodyBytesMax,
 	})
 	n.fails, n.search = n.fail, newSearch(c.Program, n.suspects)
+	pool := c.activityConfig(c.Program)
+	_, memory := divide(c.Host.Marks())
+	pool.Marks, pool.Done, pool.Heartbeat = marks.New(memory), n.taskEnded, n.heartbeat
+	n.pool = activity.New(pool)
+	n.activities = n.pool
 	n.run(func() {})
 	if err := n.ingress.RunStartup(ctx, c.Host.Identity().Owns); err != nil {
 		return nil, errors.Join(err, n.Close(ctx))
@@ -67,7 +75,7 @@ func (n *Node) Recovery() Recovery { return n.recovery }
 // Stats returns the current counters; see group.stats.
 func (n *Node) Stats(ctx context.Context) Stats {
 	s := n.stats(ctx)
-	s.Inflight = n.ingress.Inflight()
+	s.Inflight, s.Activities = n.ingress.Inflight(), n.pool.Stats()
 	return s
 }
 

@@ -29,14 +29,13 @@ func (s *Stats) add(o Stats) {
 	s.Loops = s.Loops.Add(o.Loops)
 	s.Log = s.Log.Add(o.Log)
 	s.Executors = s.Executors.Add(o.Executors)
-	s.Activities = s.Activities.Add(o.Activities)
 	s.Recovery = s.Recovery.add(o.Recovery)
 }
 
-// stats returns the current counters, without those of the ingress. If ctx ends or the node is closed before a loop has
+// stats returns the current counters, without those of ingress and activities. If ctx ends or the node is closed before a loop has
 // reported, stats returns the last report of that loop.
 func (g *group) stats(ctx context.Context) Stats {
-	s := Stats{Executors: g.executors.Stats(), Activities: g.activities.Stats(), Recovery: g.recovery}
+	s := Stats{Executors: g.executors.Stats(), Recovery: g.recovery}
 	g.buffer.With(func(c *partition.Committer) { s.Log = c.Stats() })
 	for i := range g.observed {
 		g.requestReport(ctx, i)

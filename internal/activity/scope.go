@@ -1,0 +1,92 @@
+package activity
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// Scope is the part of a pool that one log group uses. All scopes share the limits of their
+// pool. It is safe for concurrent use.
+type Scope struct {
+	pool            *Pool
+	done, heartbeat func(msg.Partition, *msg.TaskOutcome)
+	empty           chan struct{} // closed when the scope is closed and has no attempts
+
+	// Under the pool's lock.
+	attempts int // in Pool.attempts
+	closed   bool
+}
+
+// NewScope returns a scope with its own Config.Done and Config.Heartbeat.
+func (p *Pool) NewScope(done, heartbeat func(msg.Partition, *msg.TaskOutcome)) *Scope {
+	return &Scope{pool: p, done: done, heartbeat: heartbeat, empty: make(chan struct{})}
+}
+
+// Submit is Pool.Submit for attempts of the scope.
+func (s *Scope) Submit(runs []*msg.TaskRun) {
+	p := s.pool
+	if len(runs) == 0 {
+		return
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.closed || s.closed {
+		return
+	}
+	for _, r := range runs {
+		p.interrupt(p.attempts[r.ID()])
+		p.queue(s, r)
+	}
+	p.wake()
+}
+
+// Interrupt is Pool.Interrupt.
+func (s *Scope) Interrupt(task msg.TaskID) { s.pool.Interrupt(task) }
+
+// Idle reports whether no attempt of the scope waits or runs.
+func (s *Scope) Idle() bool {
+	s.pool.mu.Lock()
+	defer s.pool.mu.Unlock()
+	return s.attempts == 0
+}
+
+// Close drops waiting attempts and lets others run until ctx ends. Then it interrupts them, and
+// returns an error if there were any. Call it once.
+func (s *Scope) Close(ctx context.Context) error {
+	p := s.pool
+	p.mu.Lock()
+	s.closed = true
+	s.noteEmpty()
+	s.interrupt(func(a *attempt) bool { return a.state == stateWaiting })
+	p.mu.Unlock()
+	select {
+	case <-s.empty:
+	case <-ctx.Done():
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	left := s.attempts
+	if left == 0 {
+		return nil
+	}
+	s.interrupt(func(*attempt) bool { return true })
+	return fmt.Errorf("stop with %d unfinished activities: the next owner runs them again", left)
+}
+
+// interrupt interrupts some attempts of the scope. The caller holds the lock.
+func (s *Scope) interrupt(chosen func(*attempt) bool) {
+	for _, a := range s.pool.attempts {
+		if a.scope == s && chosen(a) {
+			s.pool.interrupt(a)
+		}
+	}
+}
+
+// noteEmpty closes empty if the scope is closed and has no attempts. The caller holds the lock.
+func (s *Scope) noteEmpty() {
+	if s.closed && s.attempts == 0 {
+		close(s.empty)
+	}
+}
