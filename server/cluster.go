@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"os"
 	"strconv"
 
 	"github.com/holdfast-io/holdfast/host"
@@ -13,6 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/httpapi"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node"
+	"github.com/holdfast-io/holdfast/internal/node/spill"
 )
 
 // ClusterPort is the usual port for connections between nodes.
@@ -36,6 +38,7 @@ func (s *Server) join(ctx context.Context) (running, *storage, error) {
 			Limits:    engine.Limits{Retention: s.config.Retention, RetentionMin: s.config.RetentionMin},
 			Executors: s.config.Executors, BodyBytesMax: int(s.config.BodyBytesMax),
 		},
+		Files:   spill.New(os.TempDir(), s.config.FinishedBytesMax, s.config.Logger),
 		Cluster: cluster, Listener: listener, Rejoin: m.open, ConfirmReplies: s.config.ConfirmReplies,
 	})
 	if err != nil {

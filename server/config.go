@@ -97,7 +97,8 @@ type Config struct {
 	// default 256 MiB. Above the limit, the server moves the oldest workflows, and messages
 	// of at least 4 KiB, to the data directory until they are needed. The same limit
 	// applies to idempotency keys and results: above it, the server deletes the oldest
-	// after RetentionMin. A server with a Host has neither limit.
+	// after RetentionMin. A server with a Host has neither limit. A node of a cluster uses
+	// the directory for temporary files.
 	FinishedBytesMax int64
 
 	// Executors is the number of handlers that run at the same time; default the number of

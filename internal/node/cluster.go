@@ -21,13 +21,18 @@ import (
 	"github.com/holdfast-io/holdfast/internal/cluster/wire"
 	"github.com/holdfast-io/holdfast/internal/ingress"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/node/spill"
 )
 
-// ClusterConfig configures a ClusterNode. Config.Host and Config.Now are not used.
+// ClusterConfig configures a ClusterNode. Config.Host, Archive and Now are not used.
 type ClusterConfig struct {
 	Config
 	Cluster  host.Cluster
 	Listener net.Listener // for the other nodes; Close closes it
+
+	// Files has the limit for finished workflows in memory. Each log group gets a sibling. It
+	// may be nil.
+	Files *spill.Store
 
 	// Rejoin replaces Cluster and Listener after the node was declared dead. Without it, the
 	// node fails then.

@@ -66,6 +66,7 @@ type group struct {
 	epoch      msg.Epoch
 	depart     func(msg.Partition, msg.Command) // sends a command to another log group; nil: there is none
 	fails      func(error)                      // called once when the log has failed; may be nil
+	release    func() error                     // closes the host and the archive of a cluster's group
 	loops      []*partition.Loop
 	buffer     *driver.Buffer
 	driver     *driver.Driver

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,6 +19,9 @@ const (
 	leaveHandlers = 100 * time.Millisecond
 	// appendMax is how long a log group that stops waits for the storage.
 	appendMax = 2 * time.Second
+	// groupCheckpointBytes bounds the log that the next owner of a log group reads: with 16
+	// groups, twice that of a single server in all.
+	groupCheckpointBytes = 16 << 20
 	// yieldWait is how long a node waits for the owner of a log group to yield it.
 	yieldWait = 3 * time.Second
 )
@@ -64,7 +68,14 @@ func (n *ClusterNode) loadGroup(a *member.Action) (*group, error) {
 	}
 	c := n.config.Config
 	c.Host, c.Now = h, n.clock.now
+	release := h.Close
+	if n.config.Files != nil {
+		files := n.config.Files.Sibling()
+		c.Archive, release = files, func() error { return errors.Join(h.Close(), files.Close()) }
+	}
+	c.CheckpointBytes = cmp.Or(c.CheckpointBytes, groupCheckpointBytes)
 	g := newGroup(c.withDefaults())
+	g.release = release
 	g.depart = n.relay.Command
 	g.fails = func(error) { n.closeRoute(a.Group, g) }
 	var yield func(context.Context) error
@@ -72,7 +83,7 @@ func (n *ClusterNode) loadGroup(a *member.Action) (*group, error) {
 		yield = func(ctx context.Context) error { return n.askToYield(ctx, a) }
 	}
 	if err := g.open(n.running, yield); err != nil {
-		return nil, errors.Join(err, h.Close())
+		return nil, errors.Join(err, release())
 	}
 	return g, nil
 }
@@ -214,7 +225,7 @@ func (n *ClusterNode) stopGroup(number uint16) bool {
 	late := time.AfterFunc(appendMax, func() { _ = g.config.Host.Close() }) // ends an append that waits
 	defer late.Stop()
 	g.abandon()
-	_ = g.config.Host.Close()
+	_ = g.release()
 	return true
 }
 
@@ -259,7 +270,7 @@ func (n *ClusterNode) leave(ctx context.Context) error {
 	for _, g := range rest {
 		go func() {
 			defer context.AfterFunc(ctx, func() { _ = g.config.Host.Close() })() // ends an append that waits
-			results <- errors.Join(g.close(ctx, work), g.config.Host.Close())
+			results <- errors.Join(g.close(ctx, work), g.release())
 		}()
 	}
 	for range rest {

@@ -38,6 +38,7 @@ type Store struct {
 	logger    *slog.Logger
 	held      atomic.Int64 // bytes of finished workflows and delayed messages in memory
 	answers   atomic.Int64 // bytes of remembered answers in memory
+	all       *budget      // of this store and its siblings
 	failedAt  atomic.Int64 // time of the last write in nanoseconds, if it failed; otherwise 0
 
 	mutex    sync.Mutex
@@ -57,7 +58,17 @@ type segment struct {
 // New returns a store in a directory that exists. The process may hold bytesMax bytes
 // in memory before values are moved to the store.
 func New(directory string, bytesMax int64, logger *slog.Logger) *Store {
-	return &Store{directory: directory, bytesMax: bytesMax, logger: logger, segments: map[uint64]*segment{}}
+	return &Store{directory: directory, bytesMax: bytesMax, logger: logger, all: new(budget), segments: map[uint64]*segment{}}
+}
+
+// budget is the sum of Store.held and Store.answers of stores that share a limit.
+type budget struct{ held, answers atomic.Int64 }
+
+// Sibling returns a store with its own files, which shares the limit until it is closed.
+func (s *Store) Sibling() *Store {
+	sibling := New(s.directory, s.bytesMax, s.logger)
+	sibling.all = s.all
+	return sibling
 }
 
 // retryAfter is how long a store accepts no values after a failed write, so that the
@@ -65,7 +76,9 @@ func New(directory string, bytesMax int64, logger *slog.Logger) *Store {
 const retryAfter = time.Second
 
 // AddRunBytes implements archive.Store.
-func (s *Store) AddRunBytes(bytes int) bool { return add(&s.held, bytes) > s.bytesMax && s.mayWrite() }
+func (s *Store) AddRunBytes(bytes int) bool {
+	return add(&s.held, &s.all.held, bytes) > s.bytesMax && s.mayWrite()
+}
 
 // mayWrite reports whether no write has failed within retryAfter.
 func (s *Store) mayWrite() bool {
@@ -74,14 +87,17 @@ func (s *Store) mayWrite() bool {
 }
 
 // AddAnswerBytes implements archive.Store.
-func (s *Store) AddAnswerBytes(bytes int) bool { return add(&s.answers, bytes) > s.bytesMax }
+func (s *Store) AddAnswerBytes(bytes int) bool {
+	return add(&s.answers, &s.all.answers, bytes) > s.bytesMax
+}
 
-// add adds bytes to sum and returns the result. It is fast if bytes is 0, because all
+// add adds bytes to own and sum, and returns sum. It is fast if bytes is 0, because all
 // partitions call it after every command.
-func add(sum *atomic.Int64, bytes int) int64 {
+func add(own, sum *atomic.Int64, bytes int) int64 {
 	if bytes == 0 {
 		return sum.Load()
 	}
+	own.Add(int64(bytes))
 	return sum.Add(int64(bytes))
 }
 
@@ -188,5 +204,7 @@ func (s *Store) Close() error {
 		errs = append(errs, one.file.Close())
 	}
 	clear(s.segments)
+	s.all.held.Add(-s.held.Swap(0))
+	s.all.answers.Add(-s.answers.Swap(0))
 	return errors.Join(errs...)
 }

@@ -84,3 +84,14 @@ func TestStoreLeavesNoFilesAndLogsAFullDiskOnce(t *testing.T) {
 		t.Error("AddRunBytes does not compare the sum with the bound")
 	}
 }
+
+func TestSiblingsShareTheLimitUntilTheyClose(t *testing.T) {
+	a := spill.New(t.TempDir(), 100, nil)
+	b := a.Sibling()
+	if a.AddRunBytes(60) || a.AddAnswerBytes(60) || !b.AddRunBytes(60) || !b.AddAnswerBytes(60) {
+		t.Error("want the limit exceeded by the second store")
+	}
+	if err := b.Close(); err != nil || a.AddRunBytes(0) || a.AddAnswerBytes(0) {
+		t.Errorf("got error %v, want room after the second store is closed", err)
+	}
+}
