@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"strconv"
+	"sync/atomic"
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/host/postgres"
@@ -86,7 +87,19 @@ func (m *membership) open(ctx context.Context) (host.Cluster, net.Listener, erro
 	}
 	m.cluster, m.partitions, m.groups = cluster, cluster.Identity().Partitions, cluster.Identity().Groups
 	s.config.Logger.Info("joined the cluster", "node", cluster.Self().String(), "address", address, "partitions", m.partitions, "groups", m.groups)
-	return cluster, listener, nil
+	return watchedCluster{cluster, &s.metrics.node.checkpoint}, listener, nil
+}
+
+// watchedCluster opens each log group as a watchedHost.
+type watchedCluster struct {
+	host.Cluster
+	published *atomic.Int64
+}
+
+// Host implements host.Cluster.
+func (c watchedCluster) Host(ctx context.Context, group uint16, last msg.Epoch) (host.Host, error) {
+	h, err := c.Cluster.Host(ctx, group, last)
+	return watchedHost{h, c.published}, err
 }
 
 func (m *membership) close() (err error) {

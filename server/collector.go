@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/holdfast-io/holdfast/internal/activity"
+	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
 	"github.com/holdfast-io/holdfast/internal/node"
 )
 
@@ -60,6 +61,7 @@ func newNodeCollector() *nodeCollector {
 	c.addHeld()
 	c.addExecutors()
 	c.addActivities()
+	c.addCluster()
 	return c
 }
 
@@ -133,6 +135,27 @@ func horizon(s *node.Stats) float64 {
 		return 0
 	}
 	return time.Since(s.Partitions.OldestAnswer.Std()).Seconds()
+}
+
+func (c *nodeCollector) addCluster() {
+	groups := func(name, help string, counts func(c *answer.Cluster, g *answer.ClusterGroup) bool) {
+		c.gauge(name, help, func(s *node.Stats) (count float64) {
+			for i := range s.Cluster.Groups {
+				if counts(&s.Cluster, &s.Cluster.Groups[i]) {
+					count++
+				}
+			}
+			return count
+		})
+	}
+	groups("holdfast_cluster_owned_groups", "Log groups of this node.",
+		func(c *answer.Cluster, g *answer.ClusterGroup) bool { return g.Owner == c.Node })
+	groups("holdfast_cluster_unserved_groups", "Log groups for which requests to this node wait.",
+		func(_ *answer.Cluster, g *answer.ClusterGroup) bool { return g.State != answer.StateServing })
+	c.gauge("holdfast_cluster_nodes", "Nodes of the cluster; 0 for a single server.", func(s *node.Stats) float64 { return float64(len(s.Cluster.Nodes)) })
+	c.gauge("holdfast_cluster_planned_moves", "Log groups that have to move.", func(s *node.Stats) float64 { return float64(len(s.Cluster.Moves)) })
+	c.gauge("holdfast_cluster_beat_age_seconds", "Time since the database has confirmed a beat of this node.",
+		func(s *node.Stats) float64 { return float64(s.Cluster.BeatAgeMS) / 1e3 })
 }
 
 func (c *nodeCollector) addExecutors() {
@@ -219,18 +242,22 @@ func (c *nodeCollector) Collect(to chan<- prometheus.Metric) {
 	ctx, cancel := context.WithTimeout(context.Background(), collectTime)
 	defer cancel()
 	s := n.Stats(ctx)
+	totals := s.Totals()
 	for i := range c.rows {
-		row := &c.rows[i]
-		to <- prometheus.MustNewConstMetric(row.desc, row.kind, row.value(&s))
+		row, from := &c.rows[i], &s
+		if row.kind == prometheus.CounterValue {
+			from = &totals
+		}
+		to <- prometheus.MustNewConstMetric(row.desc, row.kind, row.value(from))
 	}
 	c.collectActivities(&s.Activities, to)
-	buckets, count := syncBuckets(&s)
+	buckets, count := syncBuckets(&totals)
 	full := 0.0
 	if n.room() != nil {
 		full = 1
 	}
 	to <- prometheus.MustNewConstMetric(c.full, prometheus.GaugeValue, full)
-	to <- prometheus.MustNewConstHistogram(c.syncs, count, s.Log.SyncSeconds, buckets)
+	to <- prometheus.MustNewConstHistogram(c.syncs, count, totals.Log.SyncSeconds, buckets)
 }
 
 // syncBuckets returns the sync times of the log as cumulative buckets in seconds.

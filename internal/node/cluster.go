@@ -68,11 +68,13 @@ type ClusterNode struct {
 	stop    context.CancelFunc
 	tasks   sync.WaitGroup // goroutines of the node
 
-	mu     sync.Mutex
-	member *member.Member
-	groups map[uint16]*group
-	yields map[uint16]chan msg.Epoch // by log group: gets the epoch that another node has yielded
-	alone  bool                      // no other node stays
+	mu      sync.Mutex
+	member  *member.Member
+	groups  map[uint16]*group
+	counted []*group                  // groups, and those that are stopping
+	past    Stats                     // of groups that are not in counted any more
+	yields  map[uint16]chan msg.Epoch // by log group: gets the epoch that another node has yielded
+	alone   bool                      // no other node stays
 
 	closing sync.Once
 	result  error // of Close
@@ -250,8 +252,11 @@ func (n *ClusterNode) Groups() []uint16 {
 
 // Stats returns the sum of the counters of all log groups at this node.
 func (n *ClusterNode) Stats(ctx context.Context) Stats {
-	var sum Stats
-	for _, g := range n.local() {
+	n.mu.Lock()
+	past, groups := n.past, slices.Clone(n.counted)
+	n.mu.Unlock()
+	sum := Stats{Cluster: n.Status(), Past: &past}
+	for _, g := range groups {
 		sum.add(g.stats(ctx))
 	}
 	sum.Inflight, sum.Activities = n.ingress.Inflight(), n.activities.Stats()

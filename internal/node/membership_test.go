@@ -47,3 +47,18 @@ func TestConfirmedRepliesNeedABeat(t *testing.T) {
 	m.storage.dead.Store(false)
 	r.check(map[string]int{"a": 1})
 }
+
+func TestCountersStayWhenLogGroupsLeave(t *testing.T) {
+	r := newClusterRig(t)
+	m := r.join()
+	r.do(m, "a", order{Write: "x"})
+	other := r.join()
+	if err := other.Drain(t.Context(), m.Status().Node, true); err != nil {
+		t.Fatal(err)
+	}
+	r.waitShares(0, clusterGroups)
+	s := m.Stats(t.Context())
+	if turns := s.Totals().Partitions.Turns; turns != 1 || s.Partitions.Entities != 0 {
+		t.Errorf("got %d turns and %d entities, want 1 and 0", turns, s.Partitions.Entities)
+	}
+}

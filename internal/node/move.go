@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/holdfast-io/holdfast/host"
@@ -49,7 +50,7 @@ func (n *ClusterNode) openGroup(a member.Action) {
 		n.mu.Lock()
 		defer n.mu.Unlock()
 		n.member.Opened(a.Group, g.epoch)
-		n.groups[a.Group] = g
+		n.groups[a.Group], n.counted = g, append(n.counted, g)
 	})
 	n.tasks.Go(func() { n.watchGroup(a.Group, g) })
 	r := g.recovery
@@ -226,6 +227,11 @@ func (n *ClusterNode) stopGroup(number uint16) bool {
 	defer late.Stop()
 	g.abandon()
 	_ = g.release()
+	last := g.stats(context.Background())
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.past.add(last)
+	n.counted = slices.DeleteFunc(n.counted, func(other *group) bool { return other == g })
 	return true
 }
 

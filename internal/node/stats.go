@@ -8,6 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/activity"
 	"github.com/holdfast-io/holdfast/internal/engine/stats"
 	"github.com/holdfast-io/holdfast/internal/executor"
+	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/partition"
 )
@@ -21,6 +22,18 @@ type Stats struct {
 	Activities activity.Stats
 	Inflight   int
 	Recovery   Recovery
+
+	// Of a ClusterNode.
+	Cluster answer.Cluster
+	Past    *Stats // sum of the log groups that have left, at their end
+}
+
+// Totals returns numbers whose counters do not fall when a log group leaves.
+func (s Stats) Totals() Stats {
+	if s.Past != nil {
+		s.add(*s.Past)
+	}
+	return s
 }
 
 // add adds the counters of another log group.
