@@ -40,6 +40,9 @@ var (
 	// ErrRewound reports that durable frames are gone, because the storage went back to an
 	// older copy. Partitions have to be loaded again.
 	ErrRewound = errors.New("durable frames are gone")
+	// ErrTrimmed reports that the owner of a log group has removed data that another node was
+	// about to read. The reader has to begin again with the newest checkpoints.
+	ErrTrimmed = errors.New("trimmed by the owner")
 	// ErrIncompatible reports data of another version, host or partition count.
 	ErrIncompatible = errors.New("incompatible data")
 )

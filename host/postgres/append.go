@@ -12,13 +12,12 @@ import (
 )
 
 // insertSQL stores a frame if its writer owns the group and the frame before it is there.
-// It is one statement, so that it commits or fails as a whole.
+// It is one statement, so that it commits or fails as a whole. Its callers add the lock of g.
 const insertSQL = `
 INSERT INTO frame (grp, number, epoch, first, count, previous, hash, payload)
 SELECT g.id, $2::bigint, $3::bigint, $4, $5, $6, $7, $8 FROM log_group g
 WHERE g.id = $1 AND g.epoch = $3::bigint AND g.owner = $9
-	AND ($2::bigint = 1 OR EXISTS (SELECT 1 FROM frame p WHERE p.grp = $1 AND p.number = $2::bigint - 1 AND p.hash = $6))
-FOR SHARE OF g`
+	AND ($2::bigint = 1 OR EXISTS (SELECT 1 FROM frame p WHERE p.grp = $1 AND p.number = $2::bigint - 1 AND p.hash = $6))`
 
 // Append stores a frame. While the database is away, Append waits and tries again.
 func (g *group) Append(f *host.Frame) error {
@@ -27,10 +26,11 @@ func (g *group) Append(f *host.Frame) error {
 	if err := g.accepts(f); err != nil {
 		return fmt.Errorf("append frame %d to log group %d: %w", f.Number, g.number, err)
 	}
+	defer g.noteFull(false)
 	hash := f.Hash()
 	stored, err := g.insert(f, hash)
 	for pause := (backoff{}); err != nil && isTransient(err); {
-		g.noteFull(err)
+		g.noteFull(g.full || hasCode(err, diskFull))
 		if pause == (backoff{}) { // once for each outage
 			g.cluster.config.Logger.Warn("database did not confirm a frame", "group", g.number, "frame", f.Number, "error", err)
 		}
@@ -48,7 +48,7 @@ func (g *group) Append(f *host.Frame) error {
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.last, g.full = place{f.Number, hash}, nil
+	g.last = place{f.Number, hash}
 	return nil
 }
 
@@ -84,12 +84,12 @@ func payloadOf(f *host.Frame) []byte {
 
 // insert reports whether the frame was stored. After an error it may have been stored.
 func (g *group) insert(f *host.Frame, hash host.FrameHash) (stored bool, err error) {
-	ctx, cancel := context.WithTimeout(g.ctx, answerTimeout)
+	ctx, cancel := context.WithTimeout(g.ctx, g.cluster.config.answerTimeout)
 	defer cancel()
 	if err := g.connect(ctx); err != nil {
 		return false, err
 	}
-	tag, err := g.writer.Exec(ctx, insertSQL, g.arguments(f, hash)...)
+	tag, err := g.writer.Exec(ctx, insertSQL+` FOR SHARE OF g`, g.arguments(f, hash)...)
 	if err != nil {
 		return false, err
 	}
@@ -99,15 +99,15 @@ func (g *group) insert(f *host.Frame, hash host.FrameHash) (stored bool, err err
 // settle finds out whether a frame was stored whose answer was lost, and stores it if not.
 // The lock waits for the session that may still store it. The update makes the commit write
 // something: only the confirmation of a later write proves that the frame is durable, too.
+// No lock comes before the payload, because this node may stop in the middle of sending it.
 func (g *group) settle(f *host.Frame, hash host.FrameHash) (stored bool, err error) {
-	ctx, cancel := context.WithTimeout(g.ctx, answerTimeout)
+	ctx, cancel := context.WithTimeout(g.ctx, g.cluster.config.answerTimeout)
 	defer cancel()
 	if err := g.connect(ctx); err != nil {
 		return false, err
 	}
 	batch := &pgx.Batch{} // one transaction
-	batch.Queue(`SELECT 1 FROM log_group WHERE id = $1 FOR UPDATE`, int(g.number))
-	batch.Queue(insertSQL+` ON CONFLICT DO NOTHING`, g.arguments(f, hash)...)
+	batch.Queue(insertSQL+` FOR UPDATE OF g ON CONFLICT DO NOTHING`, g.arguments(f, hash)...)
 	batch.Queue(`UPDATE log_group SET writes = writes + 1 WHERE id = $1`, int(g.number))
 	batch.Queue(`SELECT hash FROM frame WHERE grp = $1 AND number = $2`, int(g.number), int64(f.Number)).QueryRow(func(row pgx.Row) error {
 		var found []byte
@@ -122,13 +122,16 @@ func (g *group) settle(f *host.Frame, hash host.FrameHash) (stored bool, err err
 	return stored, errors.Join(err, g.writer.confirmed())
 }
 
-// noteFull notes whether the database has no space, for Room.
-func (g *group) noteFull(err error) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if g.full = nil; hasCode(err, diskFull) {
-		g.full = err
+// noteFull notes whether an append waits for space, for Room.
+func (g *group) noteFull(full bool) {
+	switch c := g.cluster; {
+	case full == g.full:
+	case full && c.full.Add(1) == 1:
+		c.config.Logger.Error("the disk of the database is full: new work is refused until there is space")
+	case !full && c.full.Add(-1) == 0 && g.usable() == nil:
+		c.config.Logger.Info("the database has space again")
 	}
+	g.full = full
 }
 
 // refusal returns the reason why the database has not stored a frame.

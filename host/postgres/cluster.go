@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -30,6 +31,8 @@ type Cluster struct {
 	pool       *pgxpool.Pool // for all but appends, which have a connection for each group
 	identity   host.Identity
 	authority  authority.Authority
+	readers    chan struct{} // has an element for each long result that is being read
+	full       atomic.Int32  // appends that wait for space
 
 	mu      sync.Mutex // of Beat
 	session *session   // has the lock of this node; nil: not connected
@@ -50,7 +53,7 @@ func Open(ctx context.Context, config Config) (*Cluster, error) {
 	if err != nil {
 		return nil, fmt.Errorf("database address: %w", err)
 	}
-	pool.ConnConfig = connection
+	pool.ConnConfig, pool.MaxConns, c.readers = connection, pooledMax, make(chan struct{}, readersMax)
 	if c.pool, err = pgxpool.NewWithConfig(ctx, pool); err != nil {
 		return nil, fmt.Errorf("connect to the database: %w", err)
 	}
@@ -150,6 +153,8 @@ func (c *Cluster) Authority() authority.Authority { return c.authority }
 // Host opens a log group for reading. Acquire on its log makes this node the owner, unless
 // the group has had another owner since the last epoch that the caller knows.
 func (c *Cluster) Host(ctx context.Context, number uint16, last msg.Epoch) (host.Host, error) {
+	ctx, cancel := context.WithTimeout(ctx, c.config.answerTimeout)
+	defer cancel()
 	g := &group{cluster: c, number: number, epoch: last}
 	var epoch, oldest int64
 	err := c.pool.QueryRow(ctx, `SELECT epoch, owner, oldest, marks FROM log_group WHERE id = $1`, int(number)).Scan(&epoch, &g.owner, &oldest, &g.marks)

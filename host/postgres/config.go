@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -31,6 +32,10 @@ type Config struct {
 	FrameBytesMax int // largest payload of a frame; default 16 MiB
 	Logger        *slog.Logger
 	Now           func() time.Time // default time.Now
+
+	// Tests shorten these times.
+	answerTimeout time.Duration // after which an answer of the database counts as lost
+	sweepEvery    time.Duration // between two searches for garbage
 }
 
 const (
@@ -50,16 +55,21 @@ func (c Config) withDefaults() Config {
 	if c.Logger == nil {
 		c.Logger = slog.Default()
 	}
+	c.answerTimeout, c.sweepEvery = cmp.Or(c.answerTimeout, 5*time.Second), cmp.Or(c.sweepEvery, garbageAge/4)
 	return c
 }
 
 // settings are parameters of each session. A session that stops in the middle of a
 // transaction must not keep the locks of its group, and a commit must be as safe as the
-// database can make it.
+// database can make it. The others override defaults of the role or the database.
 var settings = map[string]string{
 	"application_name":                    "holdfast",
 	"idle_in_transaction_session_timeout": "1000", // ms
 	"synchronous_commit":                  "on",
+	"client_min_messages":                 "warning",        // see session.warned
+	"default_transaction_isolation":       "read committed", // a statement sees the commits that it has waited for
+	"statement_timeout":                   "0",              // loading may take minutes
+	"lock_timeout":                        "0",
 }
 
 // connectTimeout bounds the connection to one server of the database.

@@ -16,8 +16,6 @@ func TestAppendIsConfirmedOnlyIfTheStandbyHasTheFrame(t *testing.T) {
 	if server == nil {
 		t.Skip(database.ErrMissing)
 	}
-	defer func(before time.Duration) { answerTimeout = before }(answerTimeout)
-	answerTimeout = 300 * time.Millisecond
 	primary, standby := replicated(t)
 
 	first, second := address(t, primary), address(t, standby)
@@ -34,7 +32,7 @@ func TestAppendIsConfirmedOnlyIfTheStandbyHasTheFrame(t *testing.T) {
 	select {
 	case err := <-appended:
 		t.Fatalf("append without the standby: got %v, want it to wait", err)
-	case <-time.After(4 * answerTimeout):
+	case <-time.After(time.Second):
 	}
 	primary.Kill()
 	if err := errors.Join(standby.Start(t.Context()), standby.Promote()); err != nil {

@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/retry"
 )
 
 // garbage lists data that no node needs. It stays for garbageAge, because another node may be
@@ -43,6 +45,15 @@ func (r *garbage) take(now time.Time) (before msg.FrameNumber, names []name, ear
 	earlier = !r.cleaned && !r.began.IsZero() && now.Sub(r.began) >= garbageAge
 	r.cleaned = r.cleaned || earlier
 	return before, names, earlier
+}
+
+// putBack undoes take.
+func (r *garbage) putBack(before msg.FrameNumber, names []name, earlier bool) {
+	r.frames = slices.Insert(r.frames, 0, trimmed{before: before})
+	for _, n := range names {
+		r.slices = slices.Insert(r.slices, 0, discarded{name: n})
+	}
+	r.cleaned = r.cleaned && !earlier
 }
 
 // replace notes that checkpoints were published, and discards the slices of those before.
@@ -103,15 +114,24 @@ const (
 	deleteFramesSQL = `DELETE FROM frame WHERE grp = $1 AND number IN (
 		SELECT number FROM frame WHERE grp = $1 AND number < least($2, (SELECT oldest FROM log_group WHERE id = $1))
 		ORDER BY number LIMIT $3)`
-	deleteSlicesSQL = `DELETE FROM slice WHERE ctid IN (
-		SELECT s.ctid FROM slice s WHERE s.grp = $1 AND s.epoch = $2 AND s.id = $4
+	deleteSlicesSQL = `DELETE FROM slice WHERE grp = $1 AND (epoch, id, n) IN (
+		SELECT s.epoch, s.id, s.n FROM slice s WHERE s.grp = $1 AND s.epoch = $2 AND s.id = $4
 			AND NOT EXISTS (SELECT FROM checkpoint c WHERE c.grp = s.grp AND c.epoch = s.epoch AND c.id = s.id) LIMIT $3)`
-	deleteEarlierSQL = `DELETE FROM slice WHERE ctid IN (
-		SELECT s.ctid FROM slice s WHERE s.grp = $1 AND s.epoch < $2 AND s.id <> ALL ($4)
+	deleteEarlierSQL = `DELETE FROM slice WHERE grp = $1 AND (epoch, id, n) IN (
+		SELECT s.epoch, s.id, s.n FROM slice s WHERE s.grp = $1 AND s.epoch < $2 AND s.id <> ALL ($4)
 			AND NOT EXISTS (SELECT FROM checkpoint c WHERE c.grp = s.grp AND c.epoch = s.epoch AND c.id = s.id) LIMIT $3)`
 )
 
-// sweep deletes garbage that is old enough. Trim calls it after each round of checkpoints.
+// sweepRegularly deletes garbage until Close, also while the log does not grow.
+func (g *group) sweepRegularly() {
+	for retry.Sleep(g.ctx, g.cluster.config.sweepEvery) {
+		if err := g.sweep(); err != nil && g.usable() == nil {
+			g.cluster.config.Logger.Warn("old data was not deleted: trying again later", "error", err)
+		}
+	}
+}
+
+// sweep deletes garbage that is old enough.
 func (g *group) sweep() error {
 	g.mu.Lock()
 	epoch := int64(g.epoch)
@@ -130,6 +150,11 @@ func (g *group) sweep() error {
 	}
 	if earlier {
 		err = errors.Join(err, g.delete(deleteEarlierSQL, epoch, kept))
+	}
+	if err != nil {
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		g.garbage.putBack(before, names, earlier)
 	}
 	return err
 }

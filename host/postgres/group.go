@@ -21,13 +21,14 @@ type group struct {
 
 	writing sync.Mutex // held by Acquire and Append
 	writer  *session   // of Acquire and Append; nil: not connected
+	full    bool       // Append waits for space
+	sweeper sync.WaitGroup
 
 	mu      sync.Mutex
 	epoch   msg.Epoch // the newest that this node knows, and its owner
 	owner   []byte
 	last    place // of the last frame that this node has acquired or appended
 	oldest  msg.FrameNumber
-	full    error // why the database stores no more frames
 	current map[msg.Partition]published
 	garbage garbage
 }
@@ -71,6 +72,7 @@ func (g *group) Close() error {
 	g.writing.Lock()
 	defer g.writing.Unlock()
 	g.disconnect()
+	g.sweeper.Wait()
 	return nil
 }
 

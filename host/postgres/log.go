@@ -56,7 +56,7 @@ func (g *group) acquire(ctx context.Context) (msg.Epoch, host.Frame, error) {
 	if err := g.connect(ctx); err != nil {
 		return 0, host.Frame{}, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+	ctx, cancel := context.WithTimeout(ctx, g.cluster.config.answerTimeout)
 	defer cancel()
 	var epoch, oldest int64
 	err := g.writer.QueryRow(ctx, acquireSQL, int(g.number), known, me).Scan(&epoch, &oldest)
@@ -76,7 +76,11 @@ func (g *group) acquire(ctx context.Context) (msg.Epoch, host.Frame, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.epoch, g.owner, g.oldest, g.last = msg.Epoch(epoch), me, msg.FrameNumber(oldest), place{}
+	if g.garbage.began.IsZero() {
+		g.sweeper.Go(g.sweepRegularly)
+	}
 	g.garbage.began, g.garbage.cleaned = g.cluster.config.Now(), false
+	g.garbage.frames = append(g.garbage.frames, trimmed{g.oldest, g.garbage.began}) // of earlier owners
 	if last.Number > 0 {
 		g.last = place{last.Number, last.Hash()}
 	}
@@ -86,7 +90,7 @@ func (g *group) acquire(ctx context.Context) (msg.Epoch, host.Frame, error) {
 // refresh reads the epoch of a group after the answer to Acquire was lost. If another node
 // is the owner now, the next attempt fails.
 func (g *group) refresh(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+	ctx, cancel := context.WithTimeout(ctx, g.cluster.config.answerTimeout)
 	defer cancel()
 	var epoch int64
 	err := g.cluster.pool.QueryRow(ctx, `SELECT epoch FROM log_group WHERE id = $1 AND owner = $2`, int(g.number), g.cluster.self[:]).Scan(&epoch)
@@ -149,27 +153,18 @@ func (g *group) Frames(from msg.FrameNumber) iter.Seq2[host.Frame, error] {
 
 // readFrames calls yield for each frame until it returns false.
 func (g *group) readFrames(from msg.FrameNumber, yield func(host.Frame) bool) error {
-	if err := g.usable(); err != nil {
-		return err
-	}
-	rows, err := g.cluster.pool.Query(g.ctx, framesSQL, int(g.number), int64(from))
-	if err != nil {
-		return err
-	}
-	defer rows.Close()
-	for before := msg.FrameNumber(0); rows.Next(); {
-		f, err := readFrame(rows, g.number)
+	var before msg.FrameNumber
+	return g.stream(func(row pgx.Row) (bool, error) {
+		f, err := readFrame(row, g.number)
 		if err != nil {
-			return err
+			return false, err
 		}
 		if before > 0 && f.Number != before+1 {
-			return fmt.Errorf("%w: frame %d follows frame %d", host.ErrCorrupt, f.Number, before)
+			return false, fmt.Errorf("%w: frame %d follows frame %d", host.ErrCorrupt, f.Number, before)
 		}
-		if before = f.Number; !yield(f) {
-			return nil
-		}
-	}
-	return rows.Err()
+		before = f.Number
+		return yield(f), nil
+	}, framesSQL, int(g.number), int64(from))
 }
 
 // readFrame reads a row and checks its hash.
@@ -201,25 +196,30 @@ func (g *group) Seal() error { return g.usable() }
 // Shortages implements host.Log.
 func (g *group) Shortages() uint64 { return 0 }
 
-// Room returns host.ErrFull while the database has no space for frames.
+// Room returns host.ErrFull while any log group of this node waits for space.
 func (g *group) Room() error {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if g.full != nil {
-		return fmt.Errorf("%w: %w", host.ErrFull, g.full)
+	if g.cluster.full.Load() > 0 {
+		return errFull
 	}
 	return nil
 }
+
+var errFull = fmt.Errorf("%w: the disk of the database is full", host.ErrFull)
 
 // Confirm commits a write, because a server that was replaced as the primary still answers
 // reads.
 func (g *group) Confirm(epoch msg.Epoch) error {
 	_, owner := g.known()
-	ctx, cancel := context.WithTimeout(g.ctx, answerTimeout)
+	ctx, cancel := context.WithTimeout(g.ctx, g.cluster.config.answerTimeout)
 	defer cancel()
-	tag, err := g.cluster.pool.Exec(ctx, `UPDATE log_group SET writes = writes + 1
+	s, err := g.cluster.connect(ctx) // the pool does not notice warnings
+	if err != nil {
+		return fmt.Errorf("confirm epoch %d of log group %d: %w", epoch, g.number, err)
+	}
+	defer s.hangUp()
+	tag, err := s.Exec(ctx, `UPDATE log_group SET writes = writes + 1
 		WHERE id = $1 AND epoch = $2 AND owner IS NOT DISTINCT FROM $3`, int(g.number), int64(epoch), owner)
-	switch {
+	switch err = errors.Join(err, s.confirmed()); {
 	case err != nil:
 		return fmt.Errorf("confirm epoch %d of log group %d: %w", epoch, g.number, err)
 	case tag.RowsAffected() == 0:

@@ -12,9 +12,7 @@ INSERT INTO mark (node, marks) SELECT id, $2 FROM node WHERE id = $1 ON CONFLICT
 
 // Mark implements host.Cluster.
 func (c *Cluster) Mark(ctx context.Context, marks []byte) error {
-	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
-	defer cancel()
-	if _, err := c.pool.Exec(ctx, markSQL, c.self[:], marks); err != nil {
+	if err := c.exec(ctx, markSQL, c.self[:], marks); err != nil {
 		return fmt.Errorf("store the marks: %w", err)
 	}
 	return nil
@@ -22,12 +20,10 @@ func (c *Cluster) Mark(ctx context.Context, marks []byte) error {
 
 // Calm implements host.Cluster.
 func (c *Cluster) Calm(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
-	defer cancel()
 	batch := &pgx.Batch{}
 	batch.Queue(`UPDATE log_group SET crashes = 0 WHERE owner = $1 AND crashes > 0`, c.self[:])
 	batch.Queue(`DELETE FROM mark WHERE node = $1`, c.self[:])
-	if err := c.pool.SendBatch(ctx, batch).Close(); err != nil {
+	if err := c.send(ctx, batch); err != nil {
 		return fmt.Errorf("reset the counts of crashes: %w", err)
 	}
 	return nil

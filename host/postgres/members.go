@@ -37,7 +37,7 @@ ORDER BY n.id`
 func (c *Cluster) Beat(ctx context.Context) (d host.Directory, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+	ctx, cancel := context.WithTimeout(ctx, c.config.answerTimeout)
 	defer cancel()
 	if err := c.attend(ctx); err != nil {
 		c.hangUp()
@@ -120,7 +120,7 @@ func (c *Cluster) Bury(ctx context.Context, id host.NodeID, beat uint64) (buried
 		return nil
 	})
 	batch.Queue(freeSQL, id[:], 1)
-	if err := c.pool.SendBatch(ctx, batch).Close(); err != nil {
+	if err := c.send(ctx, batch); err != nil {
 		return false, fmt.Errorf("declare node %v dead: %w", id, err)
 	}
 	return buried, nil
@@ -135,7 +135,7 @@ WHERE owner = $1 AND NOT EXISTS (SELECT FROM node WHERE id = $1)`
 
 // Leave implements host.Cluster.
 func (c *Cluster) Leave(ctx context.Context) error {
-	if _, err := c.pool.Exec(ctx, `UPDATE node SET leaving = true WHERE id = $1`, c.self[:]); err != nil {
+	if err := c.exec(ctx, `UPDATE node SET leaving = true WHERE id = $1`, c.self[:]); err != nil {
 		return fmt.Errorf("leave the cluster: %w", err)
 	}
 	return nil
@@ -143,7 +143,7 @@ func (c *Cluster) Leave(ctx context.Context) error {
 
 // Drain implements host.Cluster.
 func (c *Cluster) Drain(ctx context.Context, id host.NodeID, drained bool) error {
-	if _, err := c.pool.Exec(ctx, `UPDATE node SET drained = $2 WHERE id = $1`, id[:], drained); err != nil {
+	if err := c.exec(ctx, `UPDATE node SET drained = $2 WHERE id = $1`, id[:], drained); err != nil {
 		return fmt.Errorf("drain node %v: %w", id, err)
 	}
 	return nil
@@ -151,7 +151,7 @@ func (c *Cluster) Drain(ctx context.Context, id host.NodeID, drained bool) error
 
 // Pin implements host.Cluster.
 func (c *Cluster) Pin(ctx context.Context, group uint16, id host.NodeID) error {
-	if _, err := c.pool.Exec(ctx, `UPDATE log_group SET pinned = $2 WHERE id = $1`, int(group), id[:]); err != nil {
+	if err := c.exec(ctx, `UPDATE log_group SET pinned = $2 WHERE id = $1`, int(group), id[:]); err != nil {
 		return fmt.Errorf("pin log group %d: %w", group, err)
 	}
 	return nil
@@ -161,12 +161,10 @@ func (c *Cluster) Pin(ctx context.Context, group uint16, id host.NodeID) error {
 func (c *Cluster) Close() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	ctx, cancel := context.WithTimeout(context.Background(), answerTimeout)
-	defer cancel()
 	batch := &pgx.Batch{}
 	batch.Queue(`DELETE FROM node WHERE id = $1`, c.self[:])
 	batch.Queue(freeSQL, c.self[:], 0)
-	err := c.pool.SendBatch(ctx, batch).Close()
+	err := c.send(context.Background(), batch)
 	c.hangUp()
 	c.pool.Close()
 	if err != nil {

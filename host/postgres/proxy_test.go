@@ -12,9 +12,11 @@ type proxy struct {
 	listener net.Listener
 	target   string
 
-	mu     sync.Mutex
-	links  map[net.Conn]struct{}
-	losing bool // the next answer
+	mu      sync.Mutex
+	links   map[net.Conn]struct{}
+	losing  bool // the next answer
+	passed  int  // bytes of requests that still pass, if limited
+	limited bool
 }
 
 func newProxy(tb testing.TB, database string) (p *proxy, address string) {
@@ -27,13 +29,15 @@ func newProxy(tb testing.TB, database string) (p *proxy, address string) {
 	if p.listener, err = net.Listen("tcp", "127.0.0.1:0"); err != nil {
 		tb.Fatal(err)
 	}
-	tb.Cleanup(func() {
-		p.listener.Close()
-		p.cut()
-	})
+	tb.Cleanup(p.close)
 	go p.accept()
 	u.Host = p.listener.Addr().String()
 	return p, u.String()
+}
+
+func (p *proxy) close() {
+	p.listener.Close()
+	p.cut()
 }
 
 func (p *proxy) accept() {
@@ -69,6 +73,10 @@ func (p *proxy) forward(to, from net.Conn, answers bool) {
 		p.mu.Lock()
 		drop := answers && p.losing
 		p.losing = p.losing && !drop
+		if p.limited && !answers {
+			n = min(n, p.passed)
+			p.passed -= n
+		}
 		p.mu.Unlock()
 		if drop {
 			return // the request arrived, and its answer is lost
@@ -84,6 +92,19 @@ func (p *proxy) loseAnswer() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.losing = true
+}
+
+// stallAfter lets some more bytes reach the database, as from a node that is paused then.
+func (p *proxy) stallAfter(bytes int) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.passed, p.limited = bytes, true
+}
+
+func (p *proxy) stalled() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.passed == 0
 }
 
 // cut closes all connections.

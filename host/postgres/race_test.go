@@ -8,6 +8,7 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"log/slog"
 	"math/rand/v2"
 	"testing"
 	"time"
@@ -22,13 +23,18 @@ type writer struct {
 	log       host.Log
 	epoch     msg.Epoch
 	last      host.Frame
+	padding   int // bytes after the number
 	confirmed map[msg.FrameNumber]uint64
 }
 
 // join returns a writer that is a node of its own.
-func join(tb testing.TB, address string) *writer {
+func join(tb testing.TB, address string, changes ...func(*Config)) *writer {
 	tb.Helper()
-	c, err := Open(tb.Context(), Config{URL: address, Partitions: 1, Groups: 1})
+	config := Config{URL: address, Partitions: 1, Groups: 1, Logger: quiet}
+	for _, change := range changes {
+		change(&config)
+	}
+	c, err := Open(tb.Context(), config)
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -37,7 +43,58 @@ func join(tb testing.TB, address string) *writer {
 	if err := w.open(); err != nil {
 		tb.Fatal(err)
 	}
+	tb.Cleanup(func() { w.group().Close() })
 	return w
+}
+
+var quiet = slog.New(slog.DiscardHandler)
+
+// own returns a writer that has acquired the group and appended a frame.
+func own(tb testing.TB, address string, changes ...func(*Config)) *writer {
+	tb.Helper()
+	w := join(tb, address, changes...)
+	must(tb, w.acquire())
+	must(tb, w.append(0))
+	return w
+}
+
+func must(tb testing.TB, err error) {
+	tb.Helper()
+	if err != nil {
+		tb.Fatal(err)
+	}
+}
+
+func (w *writer) group() *group { return w.log.(*group) }
+
+// number returns the result of a query.
+func (w *writer) number(tb testing.TB, sql string) (n int) {
+	tb.Helper()
+	must(tb, w.cluster.pool.QueryRow(tb.Context(), sql).Scan(&n))
+	return n
+}
+
+// run runs statements without a time limit.
+func (w *writer) run(tb testing.TB, sql string) {
+	tb.Helper()
+	_, err := w.cluster.pool.Exec(tb.Context(), sql)
+	must(tb, err)
+}
+
+func eventually(tb testing.TB, what string, holds func() bool) {
+	tb.Helper()
+	for end := time.Now().Add(time.Minute); !holds(); time.Sleep(10 * time.Millisecond) {
+		if time.Now().After(end) {
+			tb.Fatalf("timeout: want that %s", what)
+		}
+	}
+}
+
+// start runs a function in a goroutine.
+func start(work func() error) <-chan error {
+	done := make(chan error, 1)
+	go func() { done <- work() }()
+	return done
 }
 
 // openGroup opens the first log group as it is now.
@@ -72,7 +129,7 @@ func (w *writer) acquire() error {
 
 func (w *writer) append(value uint64) error {
 	f := host.Frame{Epoch: w.epoch, Number: w.last.Number + 1, First: w.last.First + msg.Position(w.last.Count), Count: 1,
-		Payload: binary.BigEndian.AppendUint64(nil, value)}
+		Payload: append(binary.BigEndian.AppendUint64(nil, value), make([]byte, w.padding)...)}
 	if w.last.Number > 0 {
 		f.Previous = w.last.Hash()
 	}

@@ -6,7 +6,6 @@ import (
 	"io/fs"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -20,10 +19,6 @@ type session struct {
 	warned bool // a commit was confirmed before a synchronous standby had it
 }
 
-// answerTimeout bounds the wait for one answer of the database. After it, the answer counts
-// as lost.
-var answerTimeout = 5 * time.Second // tests wait less
-
 func (c *Cluster) connect(ctx context.Context) (*session, error) {
 	s := &session{}
 	config := c.connection.Copy()
@@ -34,6 +29,7 @@ func (c *Cluster) connect(ctx context.Context) (*session, error) {
 	if s.Conn, err = pgx.ConnectConfig(ctx, config); err != nil {
 		return nil, err
 	}
+	s.warned = false // a warning at login is about settings or collations
 	return s, nil
 }
 
@@ -62,10 +58,10 @@ func (s *session) hangUp() {
 
 // transient are classes and codes of errors after which the same request may succeed: the
 // connection, the resources or the role of the server failed.
-var transient = []string{"08", "40", "53", "57", "58", "25006"}
+var transient = []string{"08", "40", "53", "57", "58", "25006", "25P03"}
 
 // final are errors that do not come from the connection.
-var final = []error{host.ErrFenced, host.ErrCorrupt, fs.ErrClosed, pgx.ErrNoRows, context.Canceled}
+var final = []error{host.ErrFenced, host.ErrDead, host.ErrCorrupt, fs.ErrClosed, pgx.ErrNoRows, context.Canceled}
 
 // diskFull is the code of an error for lack of space.
 const diskFull = "53100"

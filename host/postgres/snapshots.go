@@ -7,7 +7,10 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"maps"
 	"slices"
+
+	"github.com/jackc/pgx/v5"
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -47,7 +50,9 @@ func (g *group) readCurrent() (map[msg.Partition]published, error) {
 	if err := g.usable(); err != nil {
 		return nil, err
 	}
-	rows, err := g.cluster.pool.Query(g.ctx, currentSQL, int(g.number))
+	ctx, cancel := context.WithTimeout(g.ctx, g.cluster.config.answerTimeout)
+	defer cancel()
+	rows, err := g.cluster.pool.Query(ctx, currentSQL, int(g.number))
 	if err != nil {
 		return nil, err
 	}
@@ -69,17 +74,13 @@ func (g *group) readCurrent() (map[msg.Partition]published, error) {
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.current = current
+	g.current = maps.Clone(current)
 	return current, nil
 }
 
-// slicesSQL reads a checkpoint and its slices in one snapshot. A checkpoint without slices
-// gives one row.
-const slicesSQL = `
-SELECT c.slices, s.n, s.body FROM checkpoint c
-LEFT JOIN slice s ON s.grp = c.grp AND s.epoch = c.epoch AND s.id = c.id
-WHERE c.grp = $1 AND c.partition = $2 AND c.start = $3 AND c."end" = $4 AND c.frame = $5
-ORDER BY s.n`
+// slicesSQL reads slices by their name, so that a follower can load a checkpoint that the owner
+// has replaced since it was listed.
+const slicesSQL = `SELECT n, body FROM slice WHERE grp = $1 AND epoch = $2 AND id = $3 ORDER BY n`
 
 // Slices implements host.Snapshots.
 func (g *group) Slices(c host.Checkpoint) iter.Seq2[[]byte, error] {
@@ -91,40 +92,33 @@ func (g *group) Slices(c host.Checkpoint) iter.Seq2[[]byte, error] {
 }
 
 func (g *group) eachSlice(c host.Checkpoint, yield func([]byte) bool) error {
-	if err := g.usable(); err != nil {
-		return err
+	g.mu.Lock()
+	listed, ok := g.current[c.Partition]
+	g.mu.Unlock()
+	if c.Bytes = listed.Bytes; !ok || c != listed.Checkpoint {
+		return fmt.Errorf("%w: it is not current", host.ErrTrimmed)
 	}
-	rows, err := g.cluster.pool.Query(g.ctx, slicesSQL, int(g.number), int(c.Partition), int64(c.Start), int64(c.End), int64(c.Frame))
-	if err != nil {
-		return err
-	}
-	defer rows.Close()
-	count, want := 0, -1
-	for rows.Next() {
-		var n *int
+	count, stopped := 0, false
+	err := g.stream(func(row pgx.Row) (bool, error) {
+		var n int
 		var body []byte
-		if err := rows.Scan(&want, &n, &body); err != nil {
-			return err
+		if err := row.Scan(&n, &body); err != nil || n != count {
+			return false, err
 		}
-		if n == nil {
-			break
-		}
-		if *n != count {
-			return fmt.Errorf("%w: slice %d is missing", host.ErrCorrupt, count)
-		}
-		if count++; !yield(body) {
-			return nil
-		}
+		count++
+		stopped = !yield(body)
+		return !stopped, nil
+	}, slicesSQL, int(g.number), int64(listed.epoch), listed.id)
+	if err != nil || stopped || count == listed.slices {
+		return err
 	}
-	switch err := rows.Err(); {
+	switch current, err := g.readCurrent(); {
 	case err != nil:
 		return err
-	case want < 0:
-		return errors.New("it is not current")
-	case count != want:
-		return fmt.Errorf("%w: it has %d slices, want %d", host.ErrCorrupt, count, want)
+	case current[c.Partition].name != listed.name:
+		return fmt.Errorf("%w: the owner has replaced it", host.ErrTrimmed)
 	}
-	return nil
+	return fmt.Errorf("%w: slice %d of %d is missing", host.ErrCorrupt, count, listed.slices)
 }
 
 // Create implements host.Snapshots.
@@ -297,7 +291,7 @@ func columns(list []published) []any {
 // repeat calls a request that may run twice until the database answers.
 func (g *group) repeat(request func(ctx context.Context) error) error {
 	for pause := (backoff{}); ; {
-		ctx, cancel := context.WithTimeout(g.ctx, answerTimeout)
+		ctx, cancel := context.WithTimeout(g.ctx, g.cluster.config.answerTimeout)
 		err := request(ctx)
 		cancel()
 		if err == nil || !isTransient(err) {

@@ -1,0 +1,152 @@
+package postgres
+
+// Goal: each order of an append, the loss of its answer, and an acquire keeps the log whole.
+// Method: a trigger stops the append before its commit, while the test holds a lock.
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/holdfast-io/holdfast/host"
+)
+
+// onInsert runs a statement after each new frame, until the result is called.
+func (w *writer) onInsert(t *testing.T, statement string) (remove func()) {
+	t.Helper()
+	const function = `CREATE OR REPLACE FUNCTION disturb() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN %s; RETURN NULL; END';`
+	w.run(t, fmt.Sprintf(function, statement)+`CREATE TRIGGER disturb AFTER INSERT ON frame FOR EACH ROW EXECUTE FUNCTION disturb()`)
+	return func() { w.run(t, fmt.Sprintf(function, "NULL")) }
+}
+
+func TestEachOrderOfCommitLostAnswerAndAcquireKeepsTheLogWhole(t *testing.T) {
+	for _, order := range []string{
+		"acquire commit", "acquire abort", "cut commit acquire", "cut abort acquire",
+		"cut acquire commit", "cut acquire abort", "acquire cut commit", "acquire cut abort", "commit cut acquire", "abort cut acquire",
+	} {
+		t.Run(order, func(t *testing.T) { runOrder(t, strings.Fields(order)) })
+	}
+}
+
+func runOrder(t *testing.T, steps []string) {
+	patient := func(c *Config) { c.answerTimeout = time.Minute }
+	database := newURL(t)
+	p, address := newProxy(t, database)
+	old := own(t, address, patient)
+	next := join(t, database, patient)
+	// The cancel request of a broken connection must not end the append: it may come too late.
+	next.onInsert(t, `LOOP BEGIN PERFORM pg_advisory_xact_lock(1); EXIT; EXCEPTION WHEN query_canceled THEN END; END LOOP`)
+	holder, err := next.cluster.connect(t.Context())
+	must(t, err)
+	defer holder.hangUp()
+	_, err = holder.Exec(t.Context(), `SELECT pg_advisory_lock(1)`)
+	must(t, err)
+	waiting, process := 0, old.group().writer.PgConn().PID()
+	oneMoreWaits := func() {
+		waiting++
+		eventually(t, "one more statement waits for a lock", func() bool {
+			return holder.IsClosed() || next.number(t, `SELECT count(*) FROM pg_locks WHERE NOT granted`) >= waiting
+		})
+	}
+	appended := start(func() error { return old.append(1) })
+	oneMoreWaits()
+	var acquired <-chan error
+	for _, step := range steps {
+		switch step {
+		case "acquire":
+			acquired = start(next.acquire)
+		case "cut":
+			p.cut()
+		case "abort":
+			next.run(t, fmt.Sprintf(`SELECT pg_terminate_backend(%d)`, process))
+			fallthrough
+		case "commit":
+			holder.hangUp()
+		}
+		oneMoreWaits()
+	}
+	must(t, <-acquired)
+	err = <-appended
+	if stored := next.last.Number == 2; stored && err != nil || !stored && !errors.Is(err, host.ErrFenced) {
+		t.Errorf("append returned %v, and the next owner begins after frame %d", err, next.last.Number)
+	}
+	must(t, next.append(2))
+	check(t, next.log, old, next)
+}
+
+func TestAcquireSucceedsAfterALostAnswer(t *testing.T) {
+	p, address := newProxy(t, newURL(t))
+	w := own(t, address) // the statement is prepared now
+	p.loseAnswer()
+	must(t, w.acquire())
+	must(t, w.append(1))
+	check(t, w.log, w)
+}
+
+func TestAppendNoticesThatTheFrameBeforeItIsGone(t *testing.T) {
+	w := own(t, newURL(t))
+	must(t, w.append(1))
+	w.run(t, `DELETE FROM frame WHERE number = 2`)
+	if err := w.append(2); !errors.Is(err, host.ErrRewound) {
+		t.Errorf("got %v, want ErrRewound", err)
+	}
+}
+
+// TestNodeThatStopsInTheMiddleOfAFrameHoldsNoLock stops the repeat of an append.
+func TestNodeThatStopsInTheMiddleOfAFrameHoldsNoLock(t *testing.T) {
+	database := newURL(t)
+	p, address := newProxy(t, database)
+	old := own(t, address, func(c *Config) { c.answerTimeout = time.Hour })
+	next := join(t, database)
+	old.padding = 1 << 20
+	p.cut()
+	p.stallAfter(old.padding / 2)
+	start(func() error { return old.append(1) })
+	defer p.close()
+	eventually(t, "half of the frame is sent", p.stalled)
+	acquired := start(next.acquire)
+	eventually(t, "the next owner acquires the group", func() bool { return len(acquired) > 0 })
+	must(t, <-acquired)
+}
+
+func TestNoCallWaitsForEverForASilentDatabase(t *testing.T) {
+	p, address := newProxy(t, newURL(t))
+	w := join(t, address)
+	c, ctx := w.cluster, t.Context()
+	c.config.answerTimeout = 20 * time.Millisecond
+	p.stallAfter(0)
+	defer p.close()
+	if err := w.group().readFrames(1, nil); !errors.Is(err, errStalled) {
+		t.Errorf("read frames: got %v, want %v", err, errStalled)
+	}
+	_, bury := c.Bury(ctx, c.self, 0)
+	_, open := c.Host(ctx, 0, 0)
+	_, list := w.group().Current()
+	for n, err := range []error{bury, open, list, c.Leave(ctx), c.Mark(ctx, nil)} {
+		if err == nil {
+			t.Errorf("call %d: got no error", n)
+		}
+	}
+}
+
+func TestWarningAtLoginIsNotALostAnswer(t *testing.T) {
+	address := newURL(t)
+	role := fmt.Sprint("warned", schemas.Add(1))
+	join(t, address).run(t, fmt.Sprintf(`CREATE ROLE %s LOGIN SUPERUSER; ALTER ROLE %[1]s SET default_tablespace = missing`, role))
+	beat(t, join(t, address+"&user="+role).cluster)
+}
+
+func TestFullDiskRefusesWorkInAllLogGroupsUntilThereIsSpace(t *testing.T) {
+	w := own(t, newURL(t), func(c *Config) { c.Partitions, c.Groups = 2, 2 })
+	other, err := w.cluster.Host(t.Context(), 1, 0)
+	must(t, err)
+	defer other.Close()
+	free := w.onInsert(t, `RAISE disk_full`)
+	appended := start(func() error { return w.append(1) })
+	eventually(t, "the other log group has no room", func() bool { return errors.Is(other.Log().Room(), host.ErrFull) })
+	free()
+	must(t, <-appended)
+	must(t, other.Log().Room())
+}

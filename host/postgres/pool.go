@@ -1,0 +1,67 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+)
+
+// A node has a connection for its beat, one for each of its log groups, and a pool.
+const (
+	pooledMax  = 6 // connections of the pool
+	readersMax = 4 // of them load log groups; the others stay free for short statements
+)
+
+// exec runs a statement once.
+func (c *Cluster) exec(ctx context.Context, sql string, arguments ...any) error {
+	batch := &pgx.Batch{}
+	batch.Queue(sql, arguments...)
+	return c.send(ctx, batch)
+}
+
+// send runs statements once, as one transaction.
+func (c *Cluster) send(ctx context.Context, batch *pgx.Batch) error {
+	ctx, cancel := context.WithTimeout(ctx, c.config.answerTimeout)
+	defer cancel()
+	return c.pool.SendBatch(ctx, batch).Close()
+}
+
+// rowAnswers is the time for one row of a long result, in units of the time for an answer. A
+// row may have 16 MiB.
+const rowAnswers = 4
+
+var errStalled = errors.New("the database has stopped sending rows")
+
+// stream calls each for the rows of a long result until it returns false or an error. Only the
+// wait for each row is bounded.
+func (g *group) stream(each func(pgx.Row) (bool, error), sql string, arguments ...any) (err error) {
+	if err := g.usable(); err != nil {
+		return err
+	}
+	select {
+	case g.cluster.readers <- struct{}{}:
+		defer func() { <-g.cluster.readers }()
+	case <-g.ctx.Done():
+		return g.usable()
+	}
+	ctx, cancel := context.WithCancelCause(g.ctx)
+	defer cancel(nil)
+	limit := rowAnswers * g.cluster.config.answerTimeout
+	stalled := time.AfterFunc(limit, func() { cancel(errStalled) })
+	defer stalled.Stop()
+	rows, _ := g.cluster.pool.Query(ctx, sql, arguments...) // rows.Err returns the error
+	defer rows.Close()
+	for rows.Next() {
+		stalled.Stop()
+		more, err := each(rows)
+		if stalled.Reset(limit); !more || err != nil {
+			return err
+		}
+	}
+	if rows.Err() != nil && ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	return rows.Err()
+}
