@@ -164,9 +164,10 @@ func (n *ClusterNode) beat() {
 			return
 		case err != nil:
 			if !away && n.running.Err() == nil {
-				n.config.Logger.Warn("the database does not answer: requests wait until it does", "error", err)
+				n.config.Logger.Warn("the database does not answer: requests wait for 30 s, and are then refused until it does", "error", err)
 			}
 			away = true
+			n.relay.BeatFailed()
 			continue
 		}
 		if away {

@@ -116,6 +116,10 @@ func (k *call) from() host.NodeID {
 func (g *group) request(p msg.Partition, c *msg.Command) {
 	k := &call{group: g, partition: p, caller: caller{c.Waiter, c.Request.Invocation}, request: c.Request,
 		began: msg.Time(g.relay.now.Load())}
+	if g.relay.suspended() {
+		k.fail(noDatabase)
+		return
+	}
 	if c.Request.Identity.IsZero() && g.relay.config.Changes(c.Request) {
 		k.session = g.sessions.Take()
 		c.Request.Identity.Session, c.Request.Identity.SessionNumber = k.session.ID, k.session.Number
@@ -299,5 +303,24 @@ func (g *group) expire(now msg.Time) {
 	g.mu.Unlock()
 	for _, k := range late {
 		k.fail("had no reachable owner for 30 s")
+	}
+}
+
+const noDatabase = "has had no database for 30 s"
+
+// giveUp ends the calls of this node's callers, and tells the group.
+func (g *group) giveUp() {
+	g.mu.Lock()
+	t, own := g.route, g.take(func(k *call) bool { return k.from() == host.NodeID{} })
+	g.mu.Unlock()
+	for _, k := range own {
+		switch {
+		case t == nil || k.route != t:
+		case t.command != nil:
+			t.command(k.partition, k.leaving())
+		default:
+			g.relay.config.Send(t.node, &wire.Frame{Kind: wire.KindLeave, Call: k.number})
+		}
+		k.fail(noDatabase)
 	}
 }

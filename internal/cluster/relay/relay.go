@@ -43,6 +43,7 @@ type Relay struct {
 	groups []*group
 	now    atomic.Int64  // time of the last Expire: precise enough, and cheaper than a clock
 	beats  atomic.Uint64 // that have begun
+	away   atomic.Int64  // time of the first of the beats that have failed in a row; 0: none
 
 	mu    sync.Mutex
 	peers []host.NodeID // connected nodes; replaced, never modified
@@ -170,9 +171,26 @@ func (r *Relay) Expire() {
 // BeginBeat notes that the node sends a beat now.
 func (r *Relay) BeginBeat() { r.beats.Add(1) }
 
+// BeatFailed notes that the database has not answered. After routeWaitMax of such beats, the
+// requests of this node's callers are given up, and new ones are refused until Confirm.
+func (r *Relay) BeatFailed() {
+	if r.away.CompareAndSwap(0, r.now.Load()); r.suspended() {
+		for _, g := range r.groups {
+			g.giveUp()
+		}
+	}
+}
+
+// suspended reports whether the database has been away for too long.
+func (r *Relay) suspended() bool {
+	since := r.away.Load()
+	return since != 0 && msg.Time(r.now.Load()-since) >= routeWaitMax
+}
+
 // Confirm releases replies after a successful beat: all if the node has a lease, and otherwise
 // those from before the beat. The process may have stood still for any time since the beat.
 func (r *Relay) Confirm() {
+	r.away.Store(0)
 	for _, g := range r.groups {
 		g.confirm()
 	}

@@ -270,3 +270,23 @@ func TestEarlierEpochsCountAfterForgetEpochs(t *testing.T) {
 	b.opened(there, 2)
 	one(t, b.takeFrames(wire.KindRequest))
 }
+
+func TestRequestsAreUnavailableDuringALongOutageOfTheDatabase(t *testing.T) {
+	b := newBench(t)
+	b.Open(1, 1, b.command)
+	b.ask(msg.OperationCall)
+	b.BeatFailed()
+	b.pass(29 * time.Second)
+	b.BeatFailed()
+	b.wantReplies(0, "")
+	b.pass(time.Second)
+	b.BeatFailed()
+	b.wantReplies(1, msg.CodeUnavailable)
+	one(t, b.takeCommands(msg.CommandLeave))
+	b.ask(msg.OperationCall)
+	b.wantReplies(2, msg.CodeUnavailable)
+	b.Confirm()
+	b.ask(msg.OperationCall)
+	one(t, b.takeCommands(msg.CommandRequest)).Waiter.Answer(msg.Reply{})
+	b.wantReplies(3, "")
+}
