@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"net"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -192,4 +193,21 @@ func TestMessagesForANodeThatDoesNotReadAreSentAgain(t *testing.T) {
 	}
 	two.mu.Unlock()
 	eventually(t, func() bool { one.SetNodes(nodes); return one.resend > 0 })
+}
+
+func TestNodesConnectOnlyIfTheyShareAVersionOfTheProtocol(t *testing.T) {
+	a := newAuthority(t)
+	newer, old := join(t, 1, a), join(t, 2, a)
+	old.SetNodes([]host.Node{newer.node, old.node})
+	to := &peer{node: old.node, listed: t.Context()}
+	newer.tls.NextProtos = []string{"holdfast/2"}
+	if _, err := newer.connect(to); err == nil || !strings.Contains(err.Error(), "no application protocol") {
+		t.Errorf("got %v, want an error about the protocol", err)
+	}
+	newer.tls.NextProtos = []string{"holdfast/2", "holdfast/1"}
+	conn, err := newer.connect(to)
+	if err != nil {
+		t.Fatal(err)
+	}
+	conn.Close()
 }

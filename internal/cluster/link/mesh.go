@@ -44,12 +44,18 @@ type Mesh struct {
 	peers map[host.NodeID]*peer
 }
 
+// protocols are the versions of package wire that this node speaks, the newest first. The TLS
+// handshake fails unless two nodes have one in common. A new field or kind of frame that older
+// nodes may ignore needs no new version.
+var protocols = []string{"holdfast/1"}
+
 // New accepts connections from other nodes until Close, which closes the listener.
 func New(c Config) (*Mesh, error) {
 	config, err := c.Authority.Config(nameOf(c.Self))
 	if err != nil {
 		return nil, err
 	}
+	config.NextProtos = protocols
 	m := &Mesh{config: c, tls: config, peers: map[host.NodeID]*peer{}}
 	m.running, m.stop = context.WithCancel(context.Background())
 	m.tasks.Go(m.accept)
