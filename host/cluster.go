@@ -25,6 +25,7 @@ type Node struct {
 	Address   string // for other nodes
 	URL       string // for clients
 	Version   string // of its code
+	Rank      uint32 // of Version, in the order in which the cluster has first seen versions
 	Beat      uint64 // changes while the node lives
 	Leaving   bool   // the node gives its log groups away and takes none
 	Drained   bool   // an operator wants no log groups at the node
@@ -36,6 +37,7 @@ type Ownership struct {
 	Epoch   msg.Epoch
 	Owner   NodeID // zero: none
 	Pinned  NodeID // the owner that an operator wants; it counts while that node lives
+	Rank    uint32 // Node.Rank of the last owner
 	Crashes uint32 // owners in a row that died within a minute
 }
 

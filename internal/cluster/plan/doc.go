@@ -11,6 +11,8 @@
 //     unless all nodes that stay are drained.
 //  4. A group that is pinned to a node that may own groups moves there and stays. Only pinned
 //     groups make a share larger than invariant 2 allows.
+//  5. A group goes to an older version than its last owner had only if it is pinned there, or if
+//     no newer node may own groups. Invariant 2 holds among the nodes of one version.
 //
 // The package does not know how a group is taken over.
 package plan

@@ -2,6 +2,7 @@ package plan
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 
 	"github.com/holdfast-io/holdfast/host"
@@ -16,6 +17,7 @@ type Move struct {
 // share is a node with the groups that it owns or is about to own.
 type share struct {
 	id     host.NodeID
+	rank   uint32
 	groups []uint16
 }
 
@@ -25,7 +27,7 @@ func shares(d *host.Directory) (staying, others []*share) {
 	// Drained nodes own groups only if no other node can.
 	drains := slices.ContainsFunc(d.Nodes, func(n host.Node) bool { return !n.Leaving && !n.Drained })
 	for _, node := range d.Nodes {
-		s := &share{id: node.ID}
+		s := &share{id: node.ID, rank: node.Rank}
 		byID[node.ID] = s
 		if node.Leaving || node.Drained && drains {
 			others = append(others, s)
@@ -46,6 +48,13 @@ func shares(d *host.Directory) (staying, others []*share) {
 
 func compareLoad(a, b *share) int { return len(a.groups) - len(b.groups) }
 
+// receiver returns the node with the fewest groups among those that have at least a rank, or
+// else the highest one. An older version may not be able to read the state of a newer one.
+func receiver(staying []*share, rank uint32) *share {
+	rank = min(rank, slices.MaxFunc(staying, func(a, b *share) int { return cmp.Compare(a.rank, b.rank) }).rank)
+	return slices.MinFunc(slices.DeleteFunc(slices.Clone(staying), func(s *share) bool { return s.rank < rank }), compareLoad)
+}
+
 // Vacant returns the groups without an owner that a node has to take.
 func Vacant(d *host.Directory, self host.NodeID) []uint16 {
 	staying, _ := shares(d)
@@ -57,7 +66,7 @@ func Vacant(d *host.Directory, self host.NodeID) []uint16 {
 		if group.Owner != (host.NodeID{}) {
 			continue
 		}
-		least := slices.MinFunc(staying, compareLoad)
+		least := receiver(staying, group.Rank)
 		least.groups = append(least.groups, uint16(number))
 		if least.id == self {
 			mine = append(mine, uint16(number))
@@ -79,16 +88,15 @@ func Next(d *host.Directory, prefer func(groups []uint16) uint16) (Move, bool) {
 			return Move{uint16(number), group.Owner, group.Pinned}, true
 		}
 	}
-	least := slices.MinFunc(staying, compareLoad)
 	for _, s := range leaving {
-		if len(s.groups) > 0 {
+		if least := receiver(staying, s.rank); len(s.groups) > 0 {
 			return Move{prefer(s.groups), s.id, least.id}, true
 		}
 	}
 	slices.SortStableFunc(staying, func(a, b *share) int { return compareLoad(b, a) })
 	for _, s := range staying {
 		free := slices.DeleteFunc(slices.Clone(s.groups), func(number uint16) bool { return d.Groups[number].Pinned == s.id })
-		if len(s.groups) > len(least.groups)+1 && len(free) > 0 {
+		if least := receiver(staying, s.rank); len(s.groups) > len(least.groups)+1 && len(free) > 0 {
 			return Move{prefer(free), s.id, least.id}, true
 		}
 	}

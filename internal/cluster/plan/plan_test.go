@@ -134,3 +134,32 @@ func TestDrainedNodeTakesGroupsIfItIsTheLast(t *testing.T) {
 		t.Errorf("got groups %v, want both", got)
 	}
 }
+
+func TestGroupsGoToAnOlderVersionOnlyIfNoNewerOneStays(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		d := anyDirectory(t)
+		nodes, newest := map[host.NodeID]host.Node{}, uint32(0)
+		for n := range d.Nodes {
+			node := &d.Nodes[n]
+			if node.Rank = rapid.Uint32Max(2).Draw(t, "rank"); !node.Leaving {
+				newest = max(newest, node.Rank)
+			}
+			nodes[node.ID] = *node
+		}
+		for n := range d.Groups {
+			g := &d.Groups[n]
+			if g.Rank = nodes[g.Owner].Rank; g.Owner == (host.NodeID{}) {
+				g.Rank = rapid.Uint32Max(3).Draw(t, "rank of the dead")
+			}
+		}
+		takeVacant(d)
+		for _, move := range Moves(*d, first) {
+			d.Groups[move.Group].Owner = move.To
+		}
+		for number, g := range d.Groups {
+			if owner, ok := nodes[g.Owner]; !ok || owner.Leaving || owner.Rank < min(g.Rank, newest) {
+				t.Fatalf("group %d of rank %d ends at %+v, the newest rank is %d", number, g.Rank, owner, newest)
+			}
+		}
+	})
+}
