@@ -298,3 +298,19 @@ func TestRunThatAQueryMadeFromAnOlderJournalIsNotUsed(t *testing.T) {
 	e.Run()
 	ended(t, i, "[A B C]")
 }
+
+// TestRunThatAQueryMadeFromALostJournalIsNotUsed: a log group that returns to a node may have
+// other records in the place of those that were not durable.
+func TestRunThatAQueryMadeFromALostJournalIsNotUsed(t *testing.T) {
+	s := serve(t, func(x *workflow.Context, input string) (string, *msg.Error) {
+		return input + get(x, activity(x, "!")), nil
+	})
+	lost, stored := s.engine(), s.engine()
+	before, after := lost.Start("w", "1", "lost"), stored.Start("w", "1", "stored")
+	lost.Do()
+	stored.Do()
+	s.runtime.Evict()
+	lost.Query(before, "", "")
+	stored.Run()
+	ended(t, after, "stored!")
+}

@@ -1,6 +1,7 @@
 package workflow
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -33,9 +34,10 @@ type run struct {
 	held       *holding     // nil: no locks
 
 	// The journal that it has processed.
-	entries int            // the number
-	last    uint64         // Run of the turn that made the last one; 0: it was executed from the journal
-	steps   msg.StepNumber // the number
+	entries  int            // the number
+	last     uint64         // Run of the turn that made the last one; 0: it was executed from the journal
+	executed []byte         // the last one that was executed from the journal
+	steps    msg.StepNumber // the number
 
 	// The current turn.
 	context   context.Context
@@ -92,12 +94,24 @@ func (r *run) logger() *slog.Logger {
 
 // fits reports whether the run has processed exactly the journal of a turn: all entries
 // of this run, the last one made by its own last turn. A run that has only executed the
-// journal fits if no entry was added.
+// journal fits if the last entry, which has its time, is the same: in a cluster, the process
+// outlives entries that were not durable.
 func (r *run) fits(t *msg.Turn) bool {
 	if r.number != t.Workflow.Run || r.entries != journalLen(t) {
 		return false
 	}
-	return r.last == 0 || r.last == t.Previous
+	if r.last != 0 {
+		return r.last == t.Previous
+	}
+	return r.entries == 0 || bytes.Equal(r.executed, lastEntry(t.State.Fields))
+}
+
+func lastEntry(journal msg.Fields) (last []byte) {
+	journal.Items(msg.JournalField, func(_ int, item []byte) bool {
+		last = item
+		return true
+	})
+	return last
 }
 
 // ahead reports whether r has processed a later turn than another state of the run.
@@ -194,6 +208,7 @@ func (r *run) execute(fields msg.Fields) {
 	defer func() { r.replaying = false }()
 	var entry msg.Entry
 	for i, item := range items {
+		r.executed = item
 		if err := entry.Decode(item); err != nil {
 			r.failure = fmt.Errorf("read entry %d of the journal of workflow %v: %w", i+1, r.target, err)
 			return
