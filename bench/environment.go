@@ -22,7 +22,8 @@ import (
 // environment is a running server with the data that callers need.
 type environment struct {
 	app    *application
-	host   *watchedHost
+	host   *watchedHost // nil in a cluster
+	log    meter
 	server *server.Server
 	typed  *holdfast.Client
 	base   string   // of URLs
@@ -49,8 +50,15 @@ func startEnvironment(ctx context.Context, directory string, keys, chains, calle
 	if err != nil {
 		return nil, fmt.Errorf("open the data directory: %w", err)
 	}
+	e := newEnvironment(newApplication(chains, partitions), keys, callers)
+	e.host = watch(data)
+	e.log = e.host.log
+	return e, e.start(ctx, server.Config{Host: e.host, Logger: logger})
+}
+
+func newEnvironment(app *application, keys, callers int) *environment {
 	e := &environment{
-		app: newApplication(chains, partitions), host: watch(data), keys: make([]string, keys), ended: make(chan error, 1),
+		app: app, keys: make([]string, keys), ended: make(chan error, 1),
 		web: &http.Client{Transport: &http.Transport{
 			DialContext:         (&net.Dialer{}).DialContext,
 			MaxIdleConnsPerHost: callers,
@@ -60,12 +68,14 @@ func startEnvironment(ctx context.Context, directory string, keys, chains, calle
 	for i := range e.keys {
 		e.keys[i] = "key-" + strconv.Itoa(i)
 	}
-	e.server, err = server.New(server.Config{
-		App: e.app.app, Host: e.host, Partitions: partitions, Listen: "127.0.0.1:0",
-		Logger: logger,
-	})
-	if err != nil {
-		return nil, fmt.Errorf("make the server: %w", err)
+	return e
+}
+
+// start starts a server with some storage and waits until it serves.
+func (e *environment) start(ctx context.Context, c server.Config) (err error) {
+	c.App, c.Partitions, c.Listen = e.app.app, partitions, "127.0.0.1:0"
+	if e.server, err = server.New(c); err != nil {
+		return fmt.Errorf("make the server: %w", err)
 	}
 	e.typed = e.server.Client()
 	// Only stop ends the server, so that an interrupted run shuts it down in order.
@@ -75,10 +85,10 @@ func startEnvironment(ctx context.Context, directory string, keys, chains, calle
 	select {
 	case <-e.server.Ready():
 		e.base = "http://" + e.server.Addr()
-		return e, nil
+		return nil
 	case err := <-e.ended:
 		stop()
-		return nil, fmt.Errorf("start the server: %w", err)
+		return fmt.Errorf("start the server: %w", err)
 	}
 }
 

@@ -285,8 +285,8 @@ func runKARSession(ctx context.Context, b *bench, callers int) error {
 		}
 	}
 	b.progress.show("kar-session, %d callers", callers)
-	measure(ctx, nil, operations, min(warmUpMax, b.options.Duration/4), nil)
-	m := measure(ctx, nil, operations, b.options.Duration, nil)
+	measure(ctx, noMeter{}, operations, min(warmUpMax, b.options.Duration/4), nil)
+	m := measure(ctx, noMeter{}, operations, b.options.Duration, nil)
 	b.progress.clear()
 	r := &sessionResult{Workload: "kar-session", Concurrency: callers, OpsPerSecond: round(m.perSecond(m.operations), 0), P50: microseconds(m.times.quantile(0.5)),
 		P99: microseconds(m.times.quantile(0.99)), CPUPerOp: round(per(float64(m.cpu.Nanoseconds())/1e3, m.operations), 2), GOMAXPROCS: runtime.GOMAXPROCS(0),

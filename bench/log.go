@@ -28,6 +28,12 @@ func (h *watchedHost) Log() host.Log { return h.log }
 // Snapshots implements host.Host.
 func (h *watchedHost) Snapshots() host.Snapshots { return h.snapshots }
 
+// meter counts and times the appends of a server or a cluster.
+type meter interface {
+	written() written
+	takeTimes() histogram
+}
+
 // watchedLog counts and times appends.
 type watchedLog struct {
 	host.Log
@@ -36,6 +42,12 @@ type watchedLog struct {
 	total     written
 	times     histogram
 }
+
+// noMeter is the meter of a log that another process has.
+type noMeter struct{}
+
+func (noMeter) written() written     { return written{} }
+func (noMeter) takeTimes() histogram { return histogram{} }
 
 // written is the amount of data in a log.
 type written struct{ frames, records, bytes uint64 }
@@ -61,9 +73,6 @@ func (l *watchedLog) Append(f *host.Frame) error {
 }
 
 func (l *watchedLog) written() written {
-	if l == nil { // another process has the log
-		return written{}
-	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.total

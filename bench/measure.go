@@ -48,12 +48,12 @@ func (m *measured) perSecond(n uint64) float64 { return float64(n) / m.elapsed.S
 
 // measure runs the operations for a time, each in a goroutine of its own. If waitDone is not
 // nil, it waits for the work that continues after the answers.
-func measure(ctx context.Context, log *watchedLog, operations []operation, howLong time.Duration, waitDone func(accepted uint64) error) *measured {
+func measure(ctx context.Context, log meter, operations []operation, howLong time.Duration, waitDone func(accepted uint64) error) *measured {
 	total := new(measured)
 	parts := make([]*measured, len(operations))
 	var stop atomic.Bool
 	var working sync.WaitGroup
-	before, writtenBefore, began := usageNow(), log.written(), time.Now()
+	writtenBefore, before, began := log.written(), usageNow(), time.Now()
 	timer := time.AfterFunc(howLong, func() { stop.Store(true) })
 	defer timer.Stop()
 	for i, do := range operations {
@@ -131,6 +131,15 @@ func (b *bench) line(ctx context.Context, w *workload, callers int) (r *result, 
 	if w.beside {
 		l.updates = newOperations(callers, func(random *rand.Rand) operation { return newUpdateCaller(ctx, e, random) })
 	}
+	if b.options.Cluster != "" {
+		if l.cluster, err = b.newCluster(ctx, entities, chains, callers); err != nil {
+			return nil, err
+		}
+		defer func() { err = errors.Join(err, l.cluster.close()) }()
+		if err := l.useCluster(ctx); err != nil {
+			return nil, err
+		}
+	}
 	if err := l.run(ctx); err != nil {
 		return nil, err
 	}
@@ -155,6 +164,9 @@ type lineRun struct {
 	echoes      []operation
 	updates     []operation
 
+	cluster  *cluster // nil without --cluster
+	embedded *lineRun // with --cluster: the same work on a data directory
+
 	work, echo, update measured
 	appends            histogram
 }
@@ -170,7 +182,7 @@ func (l *lineRun) run(ctx context.Context) error {
 	if err := l.probe.run(size, min(probeTime, warm)); err != nil {
 		return err
 	}
-	l.environment.host.log.takeTimes()
+	l.environment.log.takeTimes()
 	if err := l.bench.profiles.startCPU(); err != nil {
 		return err
 	}
@@ -178,7 +190,7 @@ func (l *lineRun) run(ctx context.Context) error {
 		l.bench.progress.show("%s, %d callers: %d of %d", l.workload.name, len(l.operations), i+1, slices)
 		m := l.slice(ctx, each)
 		l.work.merge(m)
-		appends := l.environment.host.log.takeTimes()
+		appends := l.environment.log.takeTimes()
 		l.appends.merge(&appends)
 		if err := ctx.Err(); err != nil {
 			return context.Cause(ctx)
@@ -190,6 +202,9 @@ func (l *lineRun) run(ctx context.Context) error {
 			continue
 		}
 		l.compare(ctx, each, &l.echo, &l.update)
+		if err := l.compareCluster(ctx, l.frameBytes(m), each); err != nil {
+			return err
+		}
 		if err := l.probe.run(l.frameBytes(m), min(probeTime, each)); err != nil {
 			return err
 		}
@@ -200,12 +215,12 @@ func (l *lineRun) run(ctx context.Context) error {
 // compare measures the echo server and updates, for comparison with the work.
 func (l *lineRun) compare(ctx context.Context, howLong time.Duration, echo, update *measured) {
 	if l.echoes != nil {
-		echo.merge(measure(ctx, l.environment.host.log, l.echoes, howLong, nil))
+		echo.merge(measure(ctx, l.environment.log, l.echoes, howLong, nil))
 	}
 	if l.updates != nil {
-		update.merge(measure(ctx, l.environment.host.log, l.updates, howLong, nil))
+		update.merge(measure(ctx, l.environment.log, l.updates, howLong, nil))
 	}
-	l.environment.host.log.takeTimes() // the work did not make these appends
+	l.environment.log.takeTimes() // the work did not make these appends
 }
 
 func (l *lineRun) slice(ctx context.Context, howLong time.Duration) *measured {
@@ -214,7 +229,7 @@ func (l *lineRun) slice(ctx context.Context, howLong time.Duration) *measured {
 		before := l.environment.app.done.Load()
 		waitDone = func(accepted uint64) error { return l.environment.drain(before + accepted) }
 	}
-	m := measure(ctx, l.environment.host.log, l.operations, howLong, waitDone)
+	m := measure(ctx, l.environment.log, l.operations, howLong, waitDone)
 	m.operations *= max(1, l.workload.operations)
 	return m
 }

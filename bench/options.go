@@ -23,11 +23,14 @@ const (
 
 // Options has the options of the command bench.
 type Options struct {
-	Workload    string        // list of names; "all" has all except sleep, entities and those of KAR
+	Workload    string        // list of names; "all" has all except sleep, entities, and those of KAR and of clusters
 	Concurrency string        // list of numbers of callers; empty: the default of the workload
 	Keys        int           // number of entities; 0: the default of the workload
 	Duration    time.Duration // of each line, without warm-up and comparisons
 	Data        string        // directory for the log; empty: the working directory
+	Cluster     string        // URL of a PostgreSQL database for the log instead
+	Nodes       int           // of the cluster, all in this process; 0: 1
+	Groups      int           // log groups of the cluster; 0: the default of servers
 	CPUProfile  string        // file for a CPU profile of the work
 	KARApp      string        // command of an application for kar-actor, kar-service and kar-tell; empty: one in Go
 	Allocations string        // file for a profile of the allocations
@@ -39,11 +42,14 @@ type Options struct {
 
 // Register defines the flags, except for that of JSON, which all commands of holdfast have.
 func (o *Options) Register(set *flag.FlagSet) {
-	set.StringVar(&o.Workload, "workload", "update", "`LIST` of "+strings.Join(workloadNames(), ", ")+"; all has all except sleep, entities and those of KAR")
+	set.StringVar(&o.Workload, "workload", "update", "`LIST` of "+strings.Join(workloadNames(), ", ")+"; all has all except sleep, entities, and those of KAR and of clusters")
 	set.StringVar(&o.Concurrency, "concurrency", "", fmt.Sprintf("`LIST` of numbers of callers (default 1,64,256; for fanout and pingpong 1,%d; for sleep and entities 64)", fanOutMany))
 	set.IntVar(&o.Keys, "keys", 0, fmt.Sprintf("`number` of entities (default %d, for the workload entities %d); for sleep the number of workflows (default %d)", keysDefault, keysDefaultMany, sleepers))
 	set.DurationVar(&o.Duration, "duration", durationDefault, "`time` of each measurement")
 	set.StringVar(&o.Data, "data", "", "`directory` on the disk to measure, for temporary data (default the working directory)")
+	set.StringVar(&o.Cluster, "cluster", "", "`URL` of a PostgreSQL database: measure a cluster, in a temporary schema")
+	set.IntVar(&o.Nodes, "nodes", 0, "`number` of nodes of the cluster, all in this process; callers use the first (default 1)")
+	set.IntVar(&o.Groups, "groups", 0, "`number` of log groups of the cluster (default 16)")
 	set.StringVar(&o.KARApp, "kar-app", "", "`command` of an application for the workloads of KAR, instead of one in Go; it gets KAR_RUNTIME_PORT and KAR_APP_PORT")
 	set.StringVar(&o.CPUProfile, "cpu-profile", "", "`file` for a CPU profile of the work, or for entities of the recovery, for go tool pprof; without comparisons")
 	set.StringVar(&o.Allocations, "allocation-profile", "", "`file` for a profile of allocations, for go tool pprof -sample_index=alloc_objects")
@@ -64,6 +70,12 @@ func (o *Options) Validate() error {
 	mistakes = append(mistakes, err)
 	mistake(o.Keys >= 0 && o.Keys <= keysMax, "--keys is %d, want 1 to %d, or 0 for the default", o.Keys, keysMax)
 	mistake(o.Duration > 0 && o.Duration <= durationMax, "--duration is %v, want more than 0 and up to %v", o.Duration, durationMax)
+	mistake(o.Nodes >= 0 && o.Nodes <= partitions && o.Groups >= 0 && o.Groups <= partitions, "--nodes is %d and --groups is %d, want 1 to %d", o.Nodes, o.Groups, partitions)
+	mistake(o.Cluster != "" || o.Nodes+o.Groups == 0, "--nodes and --groups need --cluster")
+	for _, w := range o.workloads {
+		mistake(o.Cluster != "" || !w.cluster, "the workload %s needs --cluster", w.name)
+		mistake(o.Cluster == "" || w.cluster || w.special == nil, "the workload %s measures a data directory: remove --cluster", w.name)
+	}
 	return errors.Join(mistakes...)
 }
 
@@ -72,7 +84,7 @@ func parseWorkloads(list string) (chosen []*workload, err error) {
 		name = strings.TrimSpace(name)
 		found := false
 		for _, w := range workloads() {
-			if w.name != name && (name != "all" || w.special != nil) {
+			if w.name != name && (name != "all" || w.special != nil || w.cluster) {
 				continue
 			}
 			found = true

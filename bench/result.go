@@ -27,7 +27,7 @@ type result struct {
 	Seconds         float64 `json:"seconds"`
 	P999            float64 `json:"p999_us"`
 	Max             float64 `json:"max_us"`
-	AppendP50       float64 `json:"append_p50_us"` // time of the log for one frame
+	AppendP50       float64 `json:"append_p50_us"` // time of the log for one frame; 0 in a cluster
 	FrameBytesMean  float64 `json:"frame_bytes_mean"`
 	FdatasyncP99    float64 `json:"fdatasync_p99_us"`
 	FdatasyncCPU    float64 `json:"fdatasync_cpu_us"` // CPU time of one sync, which each frame has
@@ -41,6 +41,13 @@ type result struct {
 	UpdateP50       float64 `json:"update_p50_us,omitempty"`
 	UpdateCPU       float64 `json:"update_cpu_us_per_op,omitempty"`
 	UpdatesInP50    float64 `json:"p50_in_updates,omitempty"`
+
+	// With --cluster. CPU times are without those of the database.
+	Nodes           int     `json:"nodes,omitempty"`
+	CommitP50       float64 `json:"commit_p50_us,omitempty"` // of a row with the mean size of the frames
+	Embedded        float64 `json:"embedded_ops_per_second,omitempty"`
+	EmbeddedCPU     float64 `json:"embedded_cpu_us_per_op,omitempty"`
+	ShareOfEmbedded float64 `json:"share_of_embedded,omitempty"`
 }
 
 // round rounds to a number of decimal places. It returns 0 for infinity and NaN.
@@ -101,6 +108,13 @@ func (l *lineRun) result(keys int) *result {
 		r.UpdateCPU = round(per(float64(u.cpu.Nanoseconds())/1e3, u.operations), 2)
 		r.UpdatesInP50 = round(r.P50/r.UpdateP50, 2)
 	}
+	if l.cluster != nil {
+		e := &l.embedded.work
+		r.Nodes, r.CommitP50 = len(l.cluster.nodes), microseconds(l.cluster.commits.quantile(0.5))
+		r.Embedded = round(e.perSecond(e.operations), 1)
+		r.EmbeddedCPU = round(per(float64(e.cpu.Nanoseconds())/1e3, e.operations), 2)
+		r.ShareOfEmbedded = round(r.OpsPerSecond/r.Embedded, 3)
+	}
 	return r
 }
 
@@ -127,6 +141,10 @@ func (t *table) row(r *result) error {
 	if err == nil && r.UpdateP50 > 0 {
 		_, err = fmt.Fprintf(t.to, "%-10s %8d %9s %11s %10.1f %10s %9.2f   (an update; a call is %.2f of them)\n", "  update", r.Concurrency, "",
 			"", r.UpdateP50, "", r.UpdateCPU, r.UpdatesInP50)
+	}
+	if err == nil && r.Embedded > 0 {
+		_, err = fmt.Fprintf(t.to, "%-10s %8d %9s %11.0f %10s %10s %9.2f   (a data directory; %.0f %% of it; a commit takes %.0f µs)\n", "  embedded", r.Concurrency, "",
+			r.Embedded, "", "", r.EmbeddedCPU, 100*r.ShareOfEmbedded, r.CommitP50)
 	}
 	return err
 }

@@ -37,6 +37,7 @@ type workload struct {
 	oneWay     bool // the work continues after the answer
 	beside     bool // measure updates for comparison
 	http       bool
+	cluster    bool // it needs one
 	hidden     bool
 
 	special func(ctx context.Context, b *bench, callers int) error // runs the workload in place of bench.line; may be nil
@@ -58,6 +59,10 @@ func workloads() []*workload {
 		{name: "pingpong", newCaller: newRallyCaller, operations: rallyHits},
 		{name: "lock2", newCaller: newPairCaller(lockPair), beside: true},
 		{name: "event2", newCaller: newPairCaller(raisePair), beside: true},
+		{name: workloadForward, newCaller: newUpdateCaller, beside: true, cluster: true},
+		{name: "move", special: runMoves, cluster: true},
+		{name: "takeover", special: runTakeovers, cluster: true},
+		{name: workloadNode, special: runNode, cluster: true, hidden: true},
 		{name: "sleep", special: runSleep},
 		{name: "entities", special: runEntities},
 		{name: "kar-actor", special: runKAR("kar-actor", karActor, false)},

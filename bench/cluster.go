@@ -1,0 +1,228 @@
+package bench
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"math/rand/v2"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
+	"github.com/holdfast-io/holdfast/server"
+)
+
+// workloadForward has updates through a node without log groups, beside updates at the owner.
+const workloadForward = "forward"
+
+// cluster is a cluster in a temporary schema, with nodes in this process.
+type cluster struct {
+	config        server.Config
+	app           *application
+	keys, callers int
+	schema        string
+	database      *pgx.Conn
+	nodes         []*environment
+	commits       histogram
+	failure       error // of reading metrics
+}
+
+var _ meter = (*cluster)(nil)
+
+// newCluster returns a cluster without nodes.
+func (b *bench) newCluster(ctx context.Context, keys, chains, callers int) (*cluster, error) {
+	u, err := url.Parse(b.options.Cluster)
+	if err != nil {
+		return nil, errors.New("--cluster is not a URL: want postgres://USER@HOST/DATABASE")
+	}
+	c := &cluster{app: newApplication(chains, partitions), keys: keys, callers: callers, schema: fmt.Sprintf("holdfast_bench_%x", rand.Uint32())}
+	query := u.Query()
+	query.Del("schema")
+	query.Set("target_session_attrs", "read-write")
+	u.RawQuery = query.Encode()
+	if c.database, err = pgx.Connect(ctx, u.String()); err != nil {
+		return nil, fmt.Errorf("connect to the database: %w", err)
+	}
+	query.Set("schema", c.schema)
+	u.RawQuery = query.Encode()
+	c.config = b.nodeConfig(u.String())
+	if _, err := c.database.Exec(ctx, fmt.Sprintf(probeSQL, c.schema)); err != nil {
+		return nil, errors.Join(fmt.Errorf("create a schema for the measurement: %w", err), c.close())
+	}
+	return c, nil
+}
+
+// nodeConfig returns the configuration of a node. It logs no warnings, because workloads cause
+// them on purpose.
+func (b *bench) nodeConfig(address string) server.Config {
+	logger := slog.New(slog.NewTextHandler(b.stderr, &slog.HandlerOptions{Level: slog.LevelError}))
+	return server.Config{Cluster: address, Groups: b.options.Groups, Logger: logger}
+}
+
+const probeSQL = `
+CREATE SCHEMA %[1]s; SET search_path = %[1]s; SET synchronous_commit = on;
+CREATE TABLE probe (body bytea); ALTER TABLE probe ALTER body SET STORAGE EXTERNAL`
+
+// start starts nodes, and waits until they have their log groups.
+func (c *cluster) start(ctx context.Context, count int) error {
+	for range count {
+		e := newEnvironment(c.app, c.keys, c.callers)
+		e.log = c
+		if err := e.start(ctx, c.config); err != nil {
+			return err
+		}
+		c.nodes = append(c.nodes, e)
+	}
+	_, err := c.waitForMoves(ctx, count)
+	return err
+}
+
+// close stops the nodes and removes the schema.
+func (c *cluster) close() error {
+	err, ended := c.failure, make(chan error)
+	for _, e := range c.nodes {
+		go func() { ended <- e.close() }() // at once, so that no log group moves
+	}
+	for range c.nodes {
+		err = errors.Join(err, <-ended)
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	if _, dropped := c.database.Exec(ctx, "DROP SCHEMA IF EXISTS "+c.schema+" CASCADE"); dropped != nil {
+		err = errors.Join(err, fmt.Errorf("remove the schema %s: %w", c.schema, dropped))
+	}
+	return errors.Join(err, c.database.Close(ctx))
+}
+
+// request sends a request without a body to the server, and returns the body of the answer.
+func (e *environment) request(ctx context.Context, method, path string) ([]byte, error) {
+	request, err := http.NewRequestWithContext(ctx, method, e.base+path, nil)
+	if err != nil {
+		return nil, err
+	}
+	response, err := e.web.Do(request)
+	if err != nil {
+		return nil, err
+	}
+	defer response.Body.Close()
+	body, err := io.ReadAll(response.Body)
+	if err == nil && response.StatusCode >= http.StatusMultipleChoices {
+		err = fmt.Errorf("%s %s: %s: %.200s", method, path, response.Status, body)
+	}
+	return body, err
+}
+
+const (
+	statusEvery = 50 * time.Millisecond
+	movesMax    = 5 * time.Minute // bounds the wait for all moves
+)
+
+// waitForMoves waits until a number of nodes serve all log groups and none has to move. It
+// returns the status of the first node.
+func (c *cluster) waitForMoves(ctx context.Context, nodes int) (status answer.Cluster, err error) {
+	ctx, cancel := context.WithTimeout(ctx, movesMax)
+	defer cancel()
+	for ; err == nil; err = errors.Join(err, pause(ctx, statusEvery)) {
+		var body []byte
+		if body, err = c.nodes[0].request(ctx, http.MethodGet, "/v1/cluster"); err == nil {
+			err = json.Unmarshal(body, &status)
+		}
+		waits := slices.ContainsFunc(status.Groups, func(g answer.ClusterGroup) bool { return g.State != answer.StateServing })
+		if err == nil && len(status.Nodes) == nodes && len(status.Moves) == 0 && !waits {
+			return status, nil
+		}
+	}
+	return status, fmt.Errorf("wait until %d nodes serve all log groups: %w", nodes, err)
+}
+
+// operateFirst drains or undrains the first node, and waits for the moves.
+func (c *cluster) operateFirst(ctx context.Context, verb string) error {
+	status, err := c.waitForMoves(ctx, len(c.nodes))
+	if err == nil {
+		_, err = c.nodes[0].request(ctx, http.MethodPost, "/v1/cluster/nodes/"+status.Node+"/"+verb)
+	}
+	if err == nil {
+		_, err = c.waitForMoves(ctx, len(c.nodes))
+	}
+	return err
+}
+
+// written implements meter with the metrics of the nodes.
+func (c *cluster) written() (w written) {
+	sums := map[string]*uint64{"holdfast_log_frames_total": &w.frames, "holdfast_log_records_total": &w.records, "holdfast_log_frame_bytes_total": &w.bytes}
+	for _, e := range c.nodes {
+		text, err := e.request(context.Background(), http.MethodGet, "/metrics")
+		c.failure = errors.Join(c.failure, err)
+		for line := range strings.SplitSeq(string(text), "\n") {
+			if name, value, _ := strings.Cut(line, " "); sums[name] != nil {
+				number, err := strconv.ParseFloat(value, 64)
+				*sums[name], c.failure = *sums[name]+uint64(number), errors.Join(c.failure, err)
+			}
+		}
+	}
+	return w
+}
+
+// takeTimes implements meter. The times in the metrics are too coarse for it.
+func (c *cluster) takeTimes() histogram { return histogram{} }
+
+// probe commits rows of a size for a time. It has no context: pgx would close the connection,
+// which close still needs.
+func (c *cluster) probe(size int, howLong time.Duration) error {
+	row := make([]byte, size)
+	for end := time.Now().Add(howLong); ; {
+		began := time.Now()
+		if _, err := c.database.Exec(context.Background(), `INSERT INTO probe VALUES ($1)`, row); err != nil {
+			return fmt.Errorf("measure commits: %w", err)
+		}
+		if c.commits.add(time.Since(began)); began.After(end) {
+			return nil
+		}
+	}
+}
+
+// useCluster starts the nodes and gives them the work. The server on a data directory remains
+// for comparison.
+func (l *lineRun) useCluster(ctx context.Context) error {
+	c, w, forward := l.cluster, l.workload, l.workload.name == workloadForward
+	count := max(1, l.bench.options.Nodes)
+	if forward {
+		count = 2
+	}
+	if err := c.start(ctx, count); err != nil {
+		return err
+	}
+	first, beside := c.nodes[0], c.nodes[0]
+	if forward {
+		beside = c.nodes[1]
+		if err := c.operateFirst(ctx, "drain"); err != nil {
+			return err
+		}
+	}
+	l.embedded = &lineRun{workload: w, environment: l.environment, operations: l.operations}
+	l.environment = first
+	l.operations = newOperations(c.callers, func(random *rand.Rand) operation { return w.newCaller(ctx, first, random) })
+	if w.beside {
+		l.updates = newOperations(c.callers, func(random *rand.Rand) operation { return newUpdateCaller(ctx, beside, random) })
+	}
+	return w.fill(ctx, first)
+}
+
+// compareCluster measures a data directory and commits, for comparison with a cluster.
+func (l *lineRun) compareCluster(ctx context.Context, frameBytes int, howLong time.Duration) error {
+	if l.cluster == nil {
+		return nil
+	}
+	err := l.cluster.probe(frameBytes, min(probeTime, howLong))
+	l.embedded.work.merge(l.embedded.slice(ctx, howLong))
+	return errors.Join(err, l.embedded.work.failure)
+}

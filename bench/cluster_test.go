@@ -1,0 +1,59 @@
+package bench
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/holdfast-io/holdfast/internal/crashtest/database"
+	"github.com/holdfast-io/holdfast/internal/fulltest"
+)
+
+func TestClusterLinesHaveComparisonsAndLeaveNoSchema(t *testing.T) {
+	directory := t.TempDir()
+	if inMemory(directory) {
+		t.Skip("the directory for temporary files is in memory: set TMPDIR to a directory on a disk")
+	}
+	db, err := database.New(t.Context(), "fsync=off")
+	if errors.Is(err, database.ErrMissing) {
+		t.Skip(err)
+	} else if err != nil {
+		t.Fatal(err)
+	}
+	defer db.Remove()
+	cases := [][]string{
+		{"forward", "ops_per_second", "syncs_per_second", "commit_p50_us", "share_of_embedded", "update_p50_us"},
+		{"move", "moves", "pause_p99_ms"},
+		{"takeover", "moves", "pause_max_ms"},
+	}
+	for _, c := range cases[:fulltest.Count(2, 3)] {
+		var out bytes.Buffer
+		arguments := strings.Fields("--groups 4 --concurrency 4 --keys 200 --duration 400ms --json --workload " + c[0])
+		if err := command(t.Context(), append(arguments, "--cluster", db.URL(), "--data", directory), &out, os.Stderr); err != nil {
+			t.Fatal(err)
+		}
+		var fields map[string]any
+		if err := json.NewDecoder(&out).Decode(&fields); err != nil {
+			t.Fatal(err)
+		}
+		for _, name := range c[1:] {
+			if got, _ := fields[name].(float64); got <= 0 {
+				t.Errorf("%s: %s is %v, want above zero", c[0], name, fields[name])
+			}
+		}
+	}
+	conn, err := pgx.Connect(t.Context(), db.URL())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close(t.Context())
+	var left int
+	if err := conn.QueryRow(t.Context(), `SELECT count(*) FROM pg_namespace WHERE nspname LIKE 'holdfast%'`).Scan(&left); err != nil || left != 0 {
+		t.Errorf("got %d schemas and error %v, want none", left, err)
+	}
+}
