@@ -9,14 +9,12 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"net/http"
-	"net/url"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
-	"github.com/jackc/pgx/v5"
-
+	"github.com/holdfast-io/holdfast/internal/crashtest/database"
 	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
 	"github.com/holdfast-io/holdfast/server"
 )
@@ -29,8 +27,7 @@ type cluster struct {
 	config        server.Config
 	app           *application
 	keys, callers int
-	schema        string
-	database      *pgx.Conn
+	schema        *database.Schema
 	nodes         []*environment
 	commits       histogram
 	failure       error // of reading metrics
@@ -40,25 +37,11 @@ var _ meter = (*cluster)(nil)
 
 // newCluster returns a cluster without nodes.
 func (b *bench) newCluster(ctx context.Context, keys, chains, callers int) (*cluster, error) {
-	u, err := url.Parse(b.options.Cluster)
+	schema, err := database.NewSchema(ctx, b.options.Cluster, "holdfast_bench")
 	if err != nil {
-		return nil, errors.New("--cluster is not a URL: want postgres://USER@HOST/DATABASE")
+		return nil, err
 	}
-	c := &cluster{app: newApplication(chains, partitions), keys: keys, callers: callers, schema: fmt.Sprintf("holdfast_bench_%x", rand.Uint32())}
-	query := u.Query()
-	query.Del("schema")
-	query.Set("target_session_attrs", "read-write")
-	u.RawQuery = query.Encode()
-	if c.database, err = pgx.Connect(ctx, u.String()); err != nil {
-		return nil, fmt.Errorf("connect to the database: %w", err)
-	}
-	query.Set("schema", c.schema)
-	u.RawQuery = query.Encode()
-	c.config = b.nodeConfig(u.String())
-	if _, err := c.database.Exec(ctx, fmt.Sprintf(probeSQL, c.schema)); err != nil {
-		return nil, errors.Join(fmt.Errorf("create a schema for the measurement: %w", err), c.close())
-	}
-	return c, nil
+	return &cluster{config: b.nodeConfig(schema.URL), app: newApplication(chains, partitions), keys: keys, callers: callers, schema: schema}, nil
 }
 
 // nodeConfig returns the configuration of a node. It logs no warnings, because workloads cause
@@ -67,10 +50,6 @@ func (b *bench) nodeConfig(address string) server.Config {
 	logger := slog.New(slog.NewTextHandler(b.stderr, &slog.HandlerOptions{Level: slog.LevelError}))
 	return server.Config{Cluster: address, Groups: b.options.Groups, Logger: logger}
 }
-
-const probeSQL = `
-CREATE SCHEMA %[1]s; SET search_path = %[1]s; SET synchronous_commit = on;
-CREATE TABLE probe (body bytea); ALTER TABLE probe ALTER body SET STORAGE EXTERNAL`
 
 // start starts nodes, and waits until they have their log groups.
 func (c *cluster) start(ctx context.Context, count int) error {
@@ -95,12 +74,7 @@ func (c *cluster) close() error {
 	for range c.nodes {
 		err = errors.Join(err, <-ended)
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
-	defer cancel()
-	if _, dropped := c.database.Exec(ctx, "DROP SCHEMA IF EXISTS "+c.schema+" CASCADE"); dropped != nil {
-		err = errors.Join(err, fmt.Errorf("remove the schema %s: %w", c.schema, dropped))
-	}
-	return errors.Join(err, c.database.Close(ctx))
+	return errors.Join(err, c.schema.Remove())
 }
 
 // request sends a request without a body to the server, and returns the body of the answer.
@@ -175,13 +149,23 @@ func (c *cluster) written() (w written) {
 // takeTimes implements meter. The times in the metrics are too coarse for it.
 func (c *cluster) takeTimes() histogram { return histogram{} }
 
-// probe commits rows of a size for a time. It has no context: pgx would close the connection,
-// which close still needs.
-func (c *cluster) probe(size int, howLong time.Duration) error {
+const probeSQL = `SET synchronous_commit = on;
+CREATE TABLE IF NOT EXISTS probe (body bytea); ALTER TABLE probe ALTER body SET STORAGE EXTERNAL`
+
+// probe commits rows of a size for a time.
+func (c *cluster) probe(ctx context.Context, size int, howLong time.Duration) error {
+	conn, err := c.schema.Connect(ctx)
+	if err == nil {
+		defer conn.Close(ctx)
+		_, err = conn.Exec(ctx, probeSQL)
+	}
+	if err != nil {
+		return fmt.Errorf("prepare a table to measure commits: %w", err)
+	}
 	row := make([]byte, size)
 	for end := time.Now().Add(howLong); ; {
 		began := time.Now()
-		if _, err := c.database.Exec(context.Background(), `INSERT INTO probe VALUES ($1)`, row); err != nil {
+		if _, err := conn.Exec(ctx, `INSERT INTO probe VALUES ($1)`, row); err != nil {
 			return fmt.Errorf("measure commits: %w", err)
 		}
 		if c.commits.add(time.Since(began)); began.After(end) {
@@ -222,7 +206,7 @@ func (l *lineRun) compareCluster(ctx context.Context, frameBytes int, howLong ti
 	if l.cluster == nil {
 		return nil
 	}
-	err := l.cluster.probe(frameBytes, min(probeTime, howLong))
+	err := l.cluster.probe(ctx, frameBytes, min(probeTime, howLong))
 	l.embedded.work.merge(l.embedded.slice(ctx, howLong))
 	return errors.Join(err, l.embedded.work.failure)
 }

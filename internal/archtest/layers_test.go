@@ -30,6 +30,7 @@ var layers = []struct {
 	{"internal/world/fault", 0},
 	{"internal/world/sim", 0},
 	{"internal/crashtest/child", 1},
+	{"internal/crashtest/database", 1},
 	{"internal/msg", 1},
 	{"internal/codec", 2},
 	{"internal/engine/*", 2},
@@ -79,7 +80,6 @@ var layers = []struct {
 	{"internal/cli", 8},
 	{"internal/kar/karcli", 8},
 	{"internal/crashtest", 8},
-	{"internal/crashtest/database", 8},
 	{"internal/vet", 8}, // imports no package of the module; only commands import it
 	{"bench", 8},
 	{"cmd/*", 9},

@@ -1,0 +1,61 @@
+package database
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net/url"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+)
+
+// Schema is a temporary schema in a database that may have other data.
+type Schema struct {
+	URL string // for nodes
+
+	name    string
+	address string // for pgx
+}
+
+// NewSchema creates a schema whose name begins with a prefix.
+func NewSchema(ctx context.Context, address, prefix string) (*Schema, error) {
+	u, err := url.Parse(address)
+	if err != nil || u.Scheme == "" {
+		return nil, errors.New("invalid database address: want postgres://USER@HOST/DATABASE")
+	}
+	s := &Schema{name: fmt.Sprintf("%s_%x", prefix, rand.Uint32())}
+	query := u.Query()
+	query.Set("schema", s.name)
+	u.RawQuery = query.Encode()
+	s.URL = u.String()
+	query.Del("schema")
+	query.Set("search_path", s.name)
+	query.Set("target_session_attrs", "read-write")
+	u.RawQuery = query.Encode()
+	s.address = u.String()
+	return s, s.execute(ctx, "CREATE SCHEMA "+s.name)
+}
+
+// Connect returns a connection that uses the schema.
+func (s *Schema) Connect(ctx context.Context) (*pgx.Conn, error) { return pgx.Connect(ctx, s.address) }
+
+// Remove deletes the schema with its tables.
+func (s *Schema) Remove() error {
+	return s.execute(context.Background(), "DROP SCHEMA "+s.name+" CASCADE")
+}
+
+func (s *Schema) execute(ctx context.Context, sql string) error {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	conn, err := s.Connect(ctx)
+	if err == nil {
+		defer conn.Close(ctx)
+		_, err = conn.Exec(ctx, sql)
+	}
+	if err != nil {
+		return fmt.Errorf("%s: %w", sql, err)
+	}
+	return nil
+}
