@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/signal"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -22,35 +23,15 @@ const nodesMax = 20
 
 // clusterConfig has the values of the flags of a cluster drill.
 type clusterConfig struct {
-	database                 string
-	nodes, accounts, clients int
-	duration                 time.Duration
-	seed                     uint64
+	load
+	database string
+	nodes    int
 }
 
 func (c *clusterConfig) register(set *flag.FlagSet) {
-	set.StringVar(&c.database, "database", "", "`URL` of an empty PostgreSQL database; by default the drill starts two servers, and lets the second replace the first")
+	set.StringVar(&c.database, "database", "", "`URL` of a PostgreSQL database, for a temporary schema; by default the drill starts two servers, and lets the second replace the first")
 	set.IntVar(&c.nodes, "nodes", 3, "`number` of nodes")
-	set.IntVar(&c.accounts, "accounts", 200, "`number` of accounts")
-	set.IntVar(&c.clients, "clients", 16, "`number` of clients that transfer at the same time")
-	set.DurationVar(&c.duration, "duration", time.Minute, "how long the clients work")
-	set.Uint64Var(&c.seed, "seed", 0, "`number` that decides amounts, accounts and disturbances; 0 draws one")
-}
-
-func (c *clusterConfig) validate() error {
-	var mistakes []error
-	bound := func(name string, value, least, most int) {
-		if value < least || value > most {
-			mistakes = append(mistakes, fmt.Errorf("--%s is %d, want %d to %d", name, value, least, most))
-		}
-	}
-	bound("nodes", c.nodes, 2, nodesMax)
-	bound("accounts", c.accounts, 2, accountsMax)
-	bound("clients", c.clients, 1, clientsMax)
-	if c.duration <= 0 || c.duration > durationMax {
-		mistakes = append(mistakes, fmt.Errorf("--duration is %v, want up to %v", c.duration, durationMax))
-	}
-	return errors.Join(mistakes...)
+	c.load.register(set, time.Minute)
 }
 
 // ClusterMain runs the drill of a cluster and returns the exit code, as Main does. The last
@@ -60,15 +41,9 @@ func (c *clusterConfig) validate() error {
 func ClusterMain(ctx context.Context, arguments []string, stdout, stderr io.Writer) (code int) {
 	var c clusterConfig
 	set := flag.NewFlagSet("cluster", flag.ContinueOnError)
-	set.SetOutput(io.Discard)
 	c.register(set)
-	err := set.Parse(arguments)
-	if err == nil && set.NArg() > 0 {
-		err = fmt.Errorf("%q is not a flag", set.Arg(0))
-	}
-	if err == nil {
-		err = c.validate()
-	}
+	err := c.parse(set, arguments)
+	err = errors.Join(err, checkBounds("nodes", c.nodes, 2, nodesMax))
 	switch {
 	case errors.Is(err, flag.ErrHelp):
 		fmt.Fprint(stdout, "The drill disturbs the nodes of a cluster at work and checks every transfer.\n\nFlags:\n")
@@ -78,9 +53,6 @@ func ClusterMain(ctx context.Context, arguments []string, stdout, stderr io.Writ
 	case err != nil:
 		fmt.Fprintf(stderr, "drill: %v; --help lists the flags\n", err)
 		return 2
-	}
-	if c.seed == 0 {
-		c.seed = rand.Uint64N(1_000_000_000) + 1
 	}
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -143,7 +115,7 @@ func (d *clusterDrill) run(ctx context.Context) (err error) {
 	if d.database, err = openStorage(ctx, d.config.database); err != nil {
 		return err
 	}
-	defer d.database.close()
+	defer func() { err = errors.Join(err, d.database.close()) }()
 	defer d.killAll()
 	if err := d.startAll(ctx); err != nil {
 		return err
@@ -165,12 +137,12 @@ func (d *clusterDrill) run(ctx context.Context) (err error) {
 func (d *clusterDrill) work(ctx context.Context) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	end := time.Now().Add(d.config.duration)
+	var stop atomic.Bool
 	var working sync.WaitGroup
 	for i := range d.config.clients {
 		p := &payer{drill: d, bank: d.bank.With(ctx), name: fmt.Sprintf("client-%d", i), random: rand.New(rand.NewPCG(d.config.seed, uint64(i)+1))}
 		working.Go(func() {
-			for time.Now().Before(end) {
+			for !stop.Load() {
 				if err := p.pay(); err != nil {
 					cancel(fmt.Errorf("a client got an error: %w", err))
 					return
@@ -178,7 +150,8 @@ func (d *clusterDrill) work(ctx context.Context) error {
 			}
 		})
 	}
-	err := d.disturb(ctx, end)
+	err := d.disturb(ctx)
+	stop.Store(true)
 	if err != nil {
 		cancel(err)
 	}

@@ -47,43 +47,63 @@ func (c *config) timeMax() time.Duration {
 	return c.duration + time.Duration(c.kills+2)*child.StartTimeMax + settleTimeMax + time.Minute
 }
 
-// config has the values of the flags.
+// load has the values of the flags that both drills have.
+type load struct {
+	accounts, clients int
+	duration          time.Duration
+	seed              uint64
+}
+
+func (l *load) register(set *flag.FlagSet, duration time.Duration) {
+	set.IntVar(&l.accounts, "accounts", 200, "`number` of accounts")
+	set.IntVar(&l.clients, "clients", 16, "`number` of clients that transfer at the same time")
+	set.DurationVar(&l.duration, "duration", duration, "how long the clients work")
+	set.Uint64Var(&l.seed, "seed", 0, "`number` that decides amounts, accounts and pauses; 0 draws one")
+}
+
+// parse parses the arguments, checks the load, and draws a seed if there is none.
+func (l *load) parse(set *flag.FlagSet, arguments []string) error {
+	set.SetOutput(io.Discard)
+	if err := set.Parse(arguments); err != nil {
+		return err
+	}
+	if set.NArg() > 0 {
+		return fmt.Errorf("%q is not a flag", set.Arg(0))
+	}
+	if l.seed == 0 {
+		l.seed = rand.Uint64N(1_000_000_000) + 1 // short enough to type
+	}
+	err := errors.Join(checkBounds("accounts", l.accounts, 2, accountsMax), checkBounds("clients", l.clients, 1, clientsMax))
+	if l.duration <= 0 || l.duration > durationMax {
+		err = errors.Join(err, fmt.Errorf("--duration is %v, want up to %v", l.duration, durationMax))
+	}
+	return err
+}
+
+func checkBounds(name string, value, least, most int) error {
+	if value < least || value > most {
+		return fmt.Errorf("--%s is %d, want %d to %d", name, value, least, most)
+	}
+	return nil
+}
+
+// config has the values of the flags. The duration is without restarts.
 type config struct {
-	accounts, clients, kills int
-	duration                 time.Duration // of the work, without restarts
-	seed                     uint64
-	keep                     bool
-	freshKeys                bool // a planted fault of the clients, which the drill must find
+	load
+	kills     int
+	keep      bool
+	freshKeys bool // a planted fault of the clients, which the drill must find
 }
 
 func (c *config) register(set *flag.FlagSet) {
-	set.IntVar(&c.accounts, "accounts", 200, "`number` of accounts")
-	set.IntVar(&c.clients, "clients", 16, "`number` of clients that transfer at the same time")
+	c.load.register(set, 8*time.Second)
 	set.IntVar(&c.kills, "kills", 3, "how many `times` the server is killed")
-	set.DurationVar(&c.duration, "duration", 8*time.Second, "how long the clients work, restarts not counted")
-	set.Uint64Var(&c.seed, "seed", 0, "`number` that decides amounts, accounts and pauses; 0 draws one")
 	set.BoolVar(&c.keep, "keep", false, "leave the data directory behind and say where it is")
 }
 
 // hiddenFlag gives each repetition of a request a new key, as if the server had no
 // deduplication. The drill must fail.
 const hiddenFlag = "fresh-keys"
-
-func (c *config) validate() error {
-	var mistakes []error
-	bound := func(name string, value, least, most int) {
-		if value < least || value > most {
-			mistakes = append(mistakes, fmt.Errorf("--%s is %d, want %d to %d", name, value, least, most))
-		}
-	}
-	bound("accounts", c.accounts, 2, accountsMax)
-	bound("clients", c.clients, 1, clientsMax)
-	bound("kills", c.kills, 0, killsMax)
-	if c.duration <= 0 || c.duration > durationMax {
-		mistakes = append(mistakes, fmt.Errorf("--duration is %v, want up to %v", c.duration, durationMax))
-	}
-	return errors.Join(mistakes...)
-}
 
 // Main runs the drill and returns the exit code. The last line of stdout is
 // "drill: ok transfers=N kills=N lost=0 doubled=0 recovery_ms=N
@@ -95,16 +115,10 @@ func (c *config) validate() error {
 func Main(ctx context.Context, arguments []string, stdout, stderr io.Writer) (code int) {
 	var c config
 	set := flag.NewFlagSet("drill", flag.ContinueOnError)
-	set.SetOutput(io.Discard)
 	c.register(set)
 	set.BoolVar(&c.freshKeys, hiddenFlag, false, "")
-	err := set.Parse(arguments)
-	if err == nil && set.NArg() > 0 {
-		err = fmt.Errorf("%q is not a flag", set.Arg(0))
-	}
-	if err == nil {
-		err = c.validate()
-	}
+	err := c.parse(set, arguments)
+	err = errors.Join(err, checkBounds("kills", c.kills, 0, killsMax))
 	switch {
 	case errors.Is(err, flag.ErrHelp):
 		usage(stdout)
@@ -112,9 +126,6 @@ func Main(ctx context.Context, arguments []string, stdout, stderr io.Writer) (co
 	case err != nil:
 		fmt.Fprintf(stderr, "drill: %v; --help lists the flags\n", err)
 		return 2
-	}
-	if c.seed == 0 {
-		c.seed = rand.Uint64N(1_000_000_000) + 1 // short enough to type
 	}
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 	defer stop()

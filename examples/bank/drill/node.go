@@ -2,6 +2,7 @@ package drill
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net/url"
@@ -14,19 +15,25 @@ import (
 	"github.com/holdfast-io/holdfast/internal/crashtest/child"
 	"github.com/holdfast-io/holdfast/internal/crashtest/database"
 	"github.com/holdfast-io/holdfast/internal/remote/launcher"
+	"github.com/holdfast-io/holdfast/internal/retry"
 )
 
 // storage is the database of the cluster.
 type storage struct {
 	url              string
 	primary, standby *database.Server // nil: the user has given the URL
+	schema           *database.Schema // in the user's database
 }
 
 // openStorage starts two servers of PostgreSQL, unless there is a URL. All commits of the
 // first wait for the second.
 func openStorage(ctx context.Context, address string) (*storage, error) {
 	if address != "" {
-		return &storage{url: address}, nil
+		schema, err := database.NewSchema(ctx, address, "holdfast_drill")
+		if err != nil {
+			return nil, err
+		}
+		return &storage{url: schema.URL, schema: schema}, nil
 	}
 	s := &storage{}
 	var err error
@@ -36,8 +43,7 @@ func openStorage(ctx context.Context, address string) (*storage, error) {
 		}
 	}
 	if err != nil {
-		s.close()
-		return nil, fmt.Errorf("start a database: %w", err)
+		return nil, fmt.Errorf("start a database: %w", errors.Join(err, s.close()))
 	}
 	first, _ := url.Parse(s.primary.URL()) // package database has made it
 	second, _ := url.Parse(s.standby.URL())
@@ -46,18 +52,16 @@ func openStorage(ctx context.Context, address string) (*storage, error) {
 	return s, nil
 }
 
-// failOver kills the first server, and lets the second replace it.
-func (s *storage) failOver() error {
-	s.primary.Kill()
-	return s.standby.Promote()
-}
-
-func (s *storage) close() {
+func (s *storage) close() (err error) {
+	if s.schema != nil {
+		return s.schema.Remove()
+	}
 	for _, server := range []*database.Server{s.primary, s.standby} {
 		if server != nil {
-			_ = server.Remove() // what is left is in the temporary directory
+			err = errors.Join(err, server.Remove())
 		}
 	}
+	return err
 }
 
 // node is a place for one process of the bank after another.
@@ -66,7 +70,6 @@ type node struct {
 	listen string // after the first start, the address of the first
 	server *child.Server
 	log    child.Log
-	joins  atomic.Int64 // of all its processes
 	moves  atomic.Int64 // log groups that it has given to other nodes
 }
 
@@ -76,11 +79,8 @@ func (n *node) start(ctx context.Context, database string) (err error) {
 		Command:     launcher.Self("serve", "--cluster", database, "--listen", n.listen, "--log-format", "json"),
 		Environment: []string{serverVariable + "=1"}, Log: &n.log,
 		Message: func(message string) {
-			switch message {
-			case "log group yielded":
+			if message == "log group yielded" {
 				n.moves.Add(1)
-			case "joined the cluster":
-				n.joins.Add(1)
 			}
 		},
 	})
@@ -124,64 +124,86 @@ const (
 	frozenTime = 7 * time.Second
 )
 
-// disturb disturbs one node after another until the end, and the database once.
-func (d *clusterDrill) disturb(ctx context.Context, end time.Time) error {
-	random := rand.New(rand.NewPCG(d.config.seed, 1<<32))
-	failover := d.database.standby != nil
-	for round := 0; time.Now().Before(end); round++ {
-		d.progress.say(fmt.Sprintf("work, %d disturbances", round), "")
-		if err := sleep(ctx, min(time.Until(end), rand64(random, disturbEvery))); err != nil {
-			return err
+// disturbance harms a node or the database, and ends when that runs again.
+type disturbance func(ctx context.Context, n *node) error
+
+// disturb makes disturbances for the duration of the drill. They come in rounds: a kill, and
+// then each other kind in random order. The database fails over once, after half of the time.
+func (d *clusterDrill) disturb(ctx context.Context) error {
+	random, end := rand.New(rand.NewPCG(d.config.seed, 1<<32)), time.Now().Add(d.config.duration)
+	var round []disturbance
+	retry.Sleep(ctx, min(d.config.duration, disturbEvery)/2)
+	for last := false; !last; round = round[1:] {
+		if len(round) == 0 {
+			round = d.newRound(random)
 		}
-		if failover && time.Until(end) < d.config.duration/2 {
-			failover = false
-			d.progress.say("the database fails over", "")
-			if err := d.database.failOver(); err != nil {
-				return err
-			}
-			continue
+		err := round[0](ctx, d.nodes[random.IntN(len(d.nodes))])
+		retry.Sleep(ctx, min(time.Until(end), rand64(random, disturbEvery)))
+		left := time.Until(end)
+		if last = left <= 0; err == nil && d.database.standby != nil && left < d.config.duration/2 {
+			err = d.failOver()
 		}
-		n := d.nodes[random.IntN(len(d.nodes))]
-		if err := d.disturbNode(ctx, n, round%3); err != nil {
+		if err = errors.Join(err, ctx.Err(), d.checkRunning()); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// disturbNode kills, stops or freezes the process of a node, and starts the next one.
-func (d *clusterDrill) disturbNode(ctx context.Context, n *node, how int) error {
-	switch how {
-	case 0:
-		d.progress.say(fmt.Sprintf("kill node %d", n.number), "")
-		n.server.Kill()
-		d.report.kills++
-	case 1:
-		d.progress.say(fmt.Sprintf("stop node %d", n.number), "")
-		if err := stopServer(n.server); err != nil {
-			return err
+func (d *clusterDrill) newRound(random *rand.Rand) []disturbance {
+	others := []disturbance{d.stop, d.freeze}
+	if d.database.primary != nil {
+		others = append(others, d.restartDatabase)
+	}
+	random.Shuffle(len(others), func(i, j int) { others[i], others[j] = others[j], others[i] })
+	return append([]disturbance{d.kill}, others...)
+}
+
+// checkRunning returns an error if a process has ended: no disturbance may end one by itself.
+func (d *clusterDrill) checkRunning() error {
+	for _, n := range d.nodes {
+		if n.server != nil && !n.server.Running() {
+			return errors.Join(fmt.Errorf("node %d has ended", n.number), n.server.Err())
 		}
-	case 2:
-		d.progress.say(fmt.Sprintf("freeze node %d", n.number), "")
-		return d.freeze(ctx, n)
+	}
+	return nil
+}
+
+func (d *clusterDrill) kill(ctx context.Context, n *node) error {
+	d.progress.say(fmt.Sprintf("kill node %d", n.number), "SIGKILL")
+	n.server.Kill()
+	d.report.kills++
+	return n.start(ctx, d.database.url)
+}
+
+func (d *clusterDrill) stop(ctx context.Context, n *node) error {
+	d.progress.say(fmt.Sprintf("stop node %d", n.number), "SIGTERM")
+	if err := stopServer(n.server); err != nil {
+		return fmt.Errorf("node %d: %w", n.number, err)
 	}
 	return n.start(ctx, d.database.url)
 }
 
 // freeze stops the process of a node for longer than its leases. It joins again by itself.
 func (d *clusterDrill) freeze(ctx context.Context, n *node) error {
+	d.progress.say(fmt.Sprintf("freeze node %d", n.number), "SIGSTOP for %v", frozenTime)
 	if err := syscall.Kill(n.server.Pid(), syscall.SIGSTOP); err != nil {
 		return fmt.Errorf("freeze node %d: %w", n.number, err)
 	}
-	defer syscall.Kill(n.server.Pid(), syscall.SIGCONT)
-	return sleep(ctx, frozenTime)
+	retry.Sleep(ctx, frozenTime)
+	return syscall.Kill(n.server.Pid(), syscall.SIGCONT)
 }
 
-func sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
+func (d *clusterDrill) restartDatabase(ctx context.Context, _ *node) error {
+	d.progress.say("restart the database", "without a shutdown")
+	d.database.primary.Kill()
+	return d.database.primary.Start(ctx)
+}
+
+// failOver removes the primary server of the database, and lets the standby replace it.
+func (d *clusterDrill) failOver() error {
+	d.progress.say("fail over", "the standby of the database becomes the primary")
+	s, old := d.database, d.database.primary
+	s.primary, s.standby = s.standby, nil
+	return errors.Join(old.Remove(), s.primary.Promote())
 }

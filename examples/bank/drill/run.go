@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/crashtest/child"
+	"github.com/holdfast-io/holdfast/internal/retry"
 )
 
 const (
@@ -279,8 +280,8 @@ func (d *drill) settle(ctx context.Context) error {
 			d.report.wrong("%d messages have not arrived after %v", under, settleTimeMax)
 			break
 		}
-		if err := sleep(ctx, settlePause); err != nil {
-			return err
+		if !retry.Sleep(ctx, settlePause) {
+			return context.Cause(ctx)
 		}
 	}
 	balances, err := d.balances(ctx, c)
