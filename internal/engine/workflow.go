@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/holdfast-io/holdfast/internal/engine/answers"
 	"github.com/holdfast-io/holdfast/internal/engine/binding"
 	"github.com/holdfast-io/holdfast/internal/invariant"
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -344,8 +345,11 @@ func (g *group) handleFault(reason string, park bool) {
 func (g *group) completeTurn(o *msg.Outcome) {
 	p, i, r := g.p, g.i, g.p.recordOf(g.i)
 	for _, in := range g.inputs {
-		p.consumeInput(r, in, o)
+		if p.consumeInput(r, in, o); in.mode() == msg.ModeSignal {
+			p.answers.Complete(r, answerOf(in.message.Invocation, msg.Payload{}, nil))
+		}
 	}
+	signals := r.Answers
 	if p.attempts.Of(g.fingerprint, p.now) > 0 {
 		r.Attempts = append(r.Attempts, msg.AttemptCount{Input: g.fingerprint})
 	}
@@ -382,6 +386,9 @@ func (g *group) completeTurn(o *msg.Outcome) {
 	}
 	p.commit(r)
 	i.owned.previous = g.run.id
+	for n := range signals {
+		p.replyWaiting(signals[n].Invocation, r.Index, answers.ReplyOf(&signals[n]))
+	}
 	p.replyEnd(i, end, r.Index)
 }
 

@@ -474,3 +474,17 @@ func TestSignalWithoutHandlerBecomesADeadLetter(t *testing.T) {
 		t.Errorf("got %d dead letters, want 2", got)
 	}
 }
+
+func TestInvocationOfSignalEndsWhenItIsDelivered(t *testing.T) {
+	r := newFlowRig(t, Limits{})
+	id := r.signal("w", "early").Invocation
+	waiting := r.request(msg.Request{Operation: msg.OperationResult, Invocation: id, Wait: true})
+	r.submitFlow("w", action{Do: "await"})
+	if pending := r.partitions[id.Partition()].answers.Pending.Len; pending != 0 {
+		t.Fatalf("got %d pending invocations, want none: they are never pruned", pending)
+	}
+	if got := waiting.reply(t).Status; got != msg.StatusCompleted {
+		t.Errorf("got status %s, want completed", got)
+	}
+	r.sameAfterReplay()
+}
