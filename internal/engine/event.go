@@ -293,7 +293,7 @@ func (q request) raise() {
 	if q.isRepeat(id, body) || !q.admit(id) || !r.Wait && !q.admitSubmission() {
 		return
 	}
-	answer := msg.Answer{Invocation: r.Invocation, Status: msg.StatusPending, Body: body, Submitted: !r.Wait}
+	answer := msg.Answer{Invocation: r.Invocation, Status: msg.StatusPending, Body: body, Submitted: !r.Wait, Target: r.Target}
 	record := p.record(msg.RecordStep)
 	if ok {
 		p.channels.Send(record, &m, to)

@@ -192,7 +192,7 @@ func (p *Partition) commitAndReply(r *msg.Record, in *input, o *msg.Outcome) {
 	case waits:
 		p.postponeReply(r, in)
 	case in.external:
-		answer.Body = in.flight.Body
+		answer.Body, answer.Target = in.flight.Body, in.target.ref
 		p.answers.Remember(r, answer, in.flight.Identity)
 	case wantsReply(in.message):
 		p.sendReply(r, in.target.ref, &in.message.ReplyTo, &answer, in.message.Traceparent)
@@ -235,7 +235,7 @@ func (p *Partition) postponeReply(r *msg.Record, in *input) msg.ReplyTo {
 	case p.answers.IsPending(id):
 		return p.replyHere(id)
 	case in.external:
-		p.answers.Remember(r, msg.Answer{Invocation: id, Status: msg.StatusPending, Body: in.flight.Body}, in.flight.Identity)
+		p.answers.Remember(r, msg.Answer{Invocation: id, Status: msg.StatusPending, Body: in.flight.Body, Target: in.target.ref}, in.flight.Identity)
 	}
 	return in.message.ReplyTo
 }

@@ -124,7 +124,7 @@ func (q request) submit() {
 	m := messageOf(q.Request, h, msg.MessageSend)
 	record.Accepted = &m
 	record.Answers = append(record.Answers, answers.Identified(msg.Answer{
-		Invocation: q.Invocation, Status: msg.StatusPending, Submitted: true, Body: body}, id))
+		Invocation: q.Invocation, Status: msg.StatusPending, Submitted: true, Body: body, Target: q.Target}, id))
 	p.commit(record)
 	if h.Mode == msg.ModeWorkflow {
 		p.queueAccepted(record)

@@ -225,6 +225,8 @@ func (a *Answer) decode(d *Decoder) {
 			a.Body = d.Fixed16()
 		case 9:
 			a.Submitted = d.Bool()
+		case 10:
+			a.Target = d.Ref()
 		default:
 			d.Unknown()
 		}

@@ -135,7 +135,10 @@ func AppendAnswer(b []byte, a *Answer) []byte {
 	b = AppendUvarintField(b, 6, a.SessionNumber)
 	b = AppendFixed16Field(b, 7, a.Idempotency)
 	b = AppendFixed16Field(b, 8, a.Body)
-	return AppendBoolField(b, 9, a.Submitted)
+	if b = AppendBoolField(b, 9, a.Submitted); a.Target == (Ref{}) {
+		return b
+	}
+	return AppendRefField(b, 10, &a.Target)
 }
 
 // AppendAnswerField appends an answer as a sub-message.

@@ -47,6 +47,8 @@ func goldenRecords() []goldenRecord {
 			Changes: []Change{{Kind: ChangePatch, Value: []byte("200"), StateVersion: 1, Base: 1, Offset: 11, Remove: 3}},
 			Answers: []Answer{answer},
 		}},
+		{"answer-target", &Record{Kind: RecordStep, Partition: 17, Index: 3, Time: 1_760_000_000_000_000_003, Instance: account,
+			Answers: []Answer{{Invocation: answer.Invocation, Status: StatusCompleted, Idempotency: Fingerprint{3, 15: 3}, Target: account}}}},
 		{"step-sub-state", goldenSubState(account)},
 		{"step-messages", goldenMessages(account)},
 		{"step-reminders", goldenReminders(account)},

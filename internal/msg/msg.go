@@ -440,6 +440,10 @@ type Answer struct {
 	Idempotency   Fingerprint // of target, handler and Idempotency-Key
 	Body          Fingerprint // of the body of the request
 	Submitted     bool        // OperationResult can read it
+
+	// Target is the target of a request that has an idempotency key or has not ended. The answer
+	// follows it to another partition. Earlier versions did not store it.
+	Target Ref
 }
 
 // ChangeKind is the type of a change. The numbers are stored.

@@ -241,7 +241,8 @@ func (t *Table) Complete(r *msg.Record, a msg.Answer) {
 		return
 	}
 	a.Session, a.SessionNumber = known.Session, known.SessionNumber
-	a.Idempotency, a.Body, a.Submitted = known.Idempotency, known.Body, known.Submitted
+	a.Idempotency, a.Body, a.Submitted, a.Target = known.Idempotency, known.Body, known.Submitted, known.Target
+	trimTarget(&a)
 	r.Answers = append(r.Answers, a)
 }
 
@@ -272,5 +273,5 @@ func (t *Table) Check(index msg.Index) {
 
 func answerBytes(a *msg.Answer) int {
 	const fixed = 400 // the entry and its places in the maps
-	return fixed + len(a.Payload.Body) + a.Err.Size()
+	return fixed + len(a.Target.Key) + len(a.Payload.Body) + a.Err.Size()
 }

@@ -50,7 +50,16 @@ func Identified(a msg.Answer, id Identity) msg.Answer {
 	} else {
 		a.Idempotency = id.ID
 	}
+	trimTarget(&a)
 	return a
+}
+
+// trimTarget removes the target of an ended request without an idempotency key. Most answers are
+// of this sort, and the next request of their session replaces them.
+func trimTarget(a *msg.Answer) {
+	if a.Status != msg.StatusPending && a.Idempotency.IsZero() {
+		a.Target = msg.Ref{}
+	}
 }
 
 // CompletionOf returns the fingerprint of the result or error that completes a promise.
