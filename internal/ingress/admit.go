@@ -22,14 +22,10 @@ func (i *Ingress) admit(r *msg.Request) *msg.Error {
 		return i.admitRaise(r)
 	case msg.OperationRelease:
 		return i.admitRelease(r)
-	case msg.OperationResult, msg.OperationRedeliver, msg.OperationDiscard:
-		if int(r.Invocation.Partition()) >= i.config.Partitions {
-			return msg.NotFound("unknown invocation %s", r.Invocation)
-		}
-		if r.Operation == msg.OperationRedeliver {
-			return i.checkRoom()
-		}
+	case msg.OperationResult, msg.OperationDiscard:
 		return nil
+	case msg.OperationRedeliver:
+		return i.checkRoom()
 	}
 	if i.hasUnknownPlace(r) {
 		return checkKey(r)

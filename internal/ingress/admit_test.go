@@ -23,7 +23,6 @@ func TestInvalidRequestsAreRefused(t *testing.T) {
 		return r
 	}
 	key := func(key string) *msg.Request { return call(func(r *msg.Request) { r.Target.Key = key }) }
-	elsewhere := msg.NewInvocationID(partitionCount, 1, 1)
 	for _, c := range []struct {
 		name     string
 		request  *msg.Request
@@ -58,12 +57,6 @@ func TestInvalidRequestsAreRefused(t *testing.T) {
 			msg.CodeInvalidArgument, msg.ClassInvalidArgument, []string{"100 years"}},
 		{"a list of nothing", &msg.Request{Operation: msg.OperationList, Target: msg.Ref{Kind: "account"}},
 			msg.CodeInvalidArgument, msg.ClassInvalidArgument, []string{"limit", "0"}},
-		{"the result of an invocation of a partition that does not exist", &msg.Request{Operation: msg.OperationResult, Invocation: elsewhere},
-			msg.CodeNotFound, msg.ClassNotFound, []string{elsewhere.String()}},
-		{"a dead letter of a partition that does not exist", &msg.Request{Operation: msg.OperationRedeliver, Invocation: elsewhere},
-			msg.CodeNotFound, msg.ClassNotFound, []string{elsewhere.String()}},
-		{"forgetting a dead letter of a partition that does not exist", &msg.Request{Operation: msg.OperationDiscard, Invocation: elsewhere},
-			msg.CodeNotFound, msg.ClassNotFound, []string{elsewhere.String()}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			p := now(msg.Reply{})

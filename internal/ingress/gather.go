@@ -120,7 +120,7 @@ func mergePlaces(replies []msg.Reply, limit int) msg.Reply {
 func chooseSuccess(replies []msg.Reply) msg.Reply {
 	best := replies[0]
 	for _, reply := range replies {
-		if reply.Err == nil {
+		if reply.Err == nil || reply.Status != msg.StatusUnknown {
 			return reply
 		}
 		if reply.Err.Code != msg.CodeNotFound {

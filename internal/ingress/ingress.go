@@ -173,6 +173,9 @@ func (i *Ingress) Do(ctx context.Context, r *msg.Request) msg.Reply {
 			return msg.Reply{Err: err}
 		}
 	}
+	if namesInvocation(r) {
+		return i.findInvocation(ctx, r)
+	}
 	if !i.isForAll(r) {
 		return i.sendAndWait(ctx, r)
 	}
@@ -343,9 +346,8 @@ func errorAfter(ctx context.Context) *msg.Error {
 
 // partition returns the partition of a request.
 func (i *Ingress) partition(r *msg.Request) msg.Partition {
-	switch r.Operation {
-	case msg.OperationResult, msg.OperationRedeliver, msg.OperationDiscard:
-		return r.Invocation.Partition()
+	if namesInvocation(r) {
+		return r.Invocation.Partition().Within(i.config.Partitions)
 	}
 	affinity := ""
 	if k := i.kinds[r.Target.Kind]; k != nil {

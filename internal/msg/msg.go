@@ -12,6 +12,10 @@ import (
 // Partition numbers a partition of the deployment, from 0.
 type Partition uint16
 
+// Within returns the partition that stands for p in a deployment that may have fewer partitions
+// than when p was stored.
+func (p Partition) Within(partitions int) Partition { return Partition(int(p) % partitions) }
+
 // Index numbers the records of a partition, from 1 and without gaps. 0 means before the
 // first record.
 type Index uint64
@@ -85,7 +89,7 @@ type Payload struct {
 type Header struct{ Name, Value string }
 
 // InvocationID names an invocation. Its first two bytes are the partition that stores the
-// result.
+// result, unless the entities were placed anew since.
 type InvocationID [16]byte
 
 // NewInvocationID returns an id for a nonce of the process and a counter.
