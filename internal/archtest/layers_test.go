@@ -33,6 +33,7 @@ var layers = []struct {
 	{"internal/crashtest/database", 1},
 	{"internal/msg", 1},
 	{"internal/codec", 2},
+	{"internal/engine/repartition", 4}, // works on whole partitions
 	{"internal/engine/*", 2},
 	{"internal/service/entries", 2},
 	{"internal/engine", 3},
@@ -74,6 +75,7 @@ var layers = []struct {
 	{"internal/node", 6}, // the composition of host, loops, executors and ingress
 	{"internal/recovery/replay", 6},
 	{"internal/world/*", 6},
+	{"internal/transfer", 6},
 	{"internal/world", 7},
 	{"server", 7},
 	{"holdfasttest", 8},

@@ -5,7 +5,6 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/engine/answers"
 	"github.com/holdfast-io/holdfast/internal/engine/change"
-	"github.com/holdfast-io/holdfast/internal/invariant"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -275,7 +274,7 @@ func (p *Partition) sendReply(r *msg.Record, sender msg.Ref, to *msg.ReplyTo, a 
 func (p *Partition) writeLateReplies(r *msg.Record, sender msg.Ref, replies []msg.LateReply) {
 	for n := range replies {
 		to, a := &replies[n].To, lateAnswer(&replies[n])
-		invariant.Check(int(to.Origin) < p.config.Partitions, "%s replies to partition %d", sender, to.Origin)
+		to.Origin = to.Origin.Within(p.config.Partitions) // the program may have stored it when there were more
 		switch {
 		case to.IsZero():
 		case p.isHere(to):

@@ -33,6 +33,13 @@ func New(own msg.Partition, partitions int, l *limits.Limits) *Table {
 	}
 }
 
+// BeginAfter lets all channels of a new table begin after a number. The other ends must do the same.
+func (t *Table) BeginAfter(last msg.Number) {
+	for n := range t.Outboxes {
+		t.Outboxes[n], t.Consumed[n] = Outbox{Base: last, Next: last, Delivered: last}, Consumed{Low: last, High: last}
+	}
+}
+
 // Send numbers a message and adds it to a record. Fold stores it.
 func (t *Table) Send(r *msg.Record, m *msg.Message, destination msg.Partition) {
 	m.ID = msg.MessageID{Source: t.own, Destination: destination, Number: t.Outboxes[destination].Assign()}

@@ -1,0 +1,90 @@
+package engine
+
+import (
+	"github.com/tidwall/btree"
+
+	"github.com/holdfast-io/holdfast/internal/engine/answers"
+	"github.com/holdfast-io/holdfast/internal/engine/attempts"
+	"github.com/holdfast-io/holdfast/internal/engine/channel"
+	"github.com/holdfast-io/holdfast/internal/engine/deadletter"
+	"github.com/holdfast-io/holdfast/internal/engine/lock"
+	"github.com/holdfast-io/holdfast/internal/engine/ordered"
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// This file lets package repartition take partitions apart and put others together. They have no
+// archive and never run: their only use is a checkpoint.
+
+// Tables is the durable state of a partition without its instances.
+type Tables struct {
+	Time        msg.Time
+	Channels    *channel.Table
+	Answers     *answers.Table
+	Attempts    *attempts.Table
+	DeadLetters *deadletter.Table
+	Rules       *btree.Map[string, msg.KindRule]
+	Locks       *lock.Table
+}
+
+// Tables returns the tables of the partition, not copies.
+func (p *Partition) Tables() Tables {
+	return Tables{p.time, p.channels, p.answers, &p.attempts, &p.deadLetters, &p.rules, p.locks}
+}
+
+// NewAfter returns an empty partition whose records follow an index and a time.
+func NewAfter(c Config, index msg.Index, time msg.Time) *Partition {
+	p := New(c)
+	p.index, p.time = index, time
+	return p
+}
+
+// Instance is an instance that another partition can adopt.
+type Instance struct{ i *instance }
+
+// Instances yields all instances but tombstones, in order.
+func (p *Partition) Instances(yield func(Instance) bool) {
+	c := checkpoint{p: p, start: p.index}
+	p.instances.order.Scan(func(i *instance) bool { return c.isForgotten(i) || yield(Instance{i}) })
+}
+
+// Ref returns the name of the instance.
+func (x Instance) Ref() msg.Ref { return x.i.ref }
+
+// Workflow returns the header of its workflow, or nil. The caller may change it.
+func (x Instance) Workflow() *msg.Workflow { return x.i.workflow() }
+
+// Inbox yields the accepted messages with their ids, in order.
+func (x Instance) Inbox(yield func(msg.Index, *msg.Message) bool) {
+	if x.i.owned == nil {
+		return
+	}
+	for a := range x.i.owned.inbox.All() {
+		if !yield(a.id, a.message) {
+			return
+		}
+	}
+}
+
+// Fingerprints returns the fingerprints of the activities and of the next turn of the workflow.
+func (x Instance) Fingerprints() (list []msg.Fingerprint) {
+	if x.i.owned == nil {
+		return nil
+	}
+	for t := range x.i.owned.tasks.All() {
+		list = append(list, activity{t, x.i, nil}.fingerprint())
+	}
+	if w := x.i.workflow(); w != nil {
+		list = append(list, turnFingerprint(x.i, w))
+	}
+	return list
+}
+
+// Adopt adds an instance of another partition, with its state, reminders, workflow and tasks. It
+// empties the inbox, whose ids belong to the other partition.
+func (p *Partition) Adopt(x Instance) {
+	if x.i.owned != nil {
+		x.i.owned.inbox = ordered.Table[msg.Index, *accepted]{}
+	}
+	p.instances.byRef[x.i.ref] = x.i
+	p.instances.order.Set(x.i)
+}

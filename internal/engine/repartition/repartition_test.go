@@ -1,0 +1,204 @@
+package repartition
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/holdfast-io/holdfast/internal/engine"
+	"github.com/holdfast-io/holdfast/internal/engine/answers"
+	"github.com/holdfast-io/holdfast/internal/engine/attempts"
+	"github.com/holdfast-io/holdfast/internal/fulltest"
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// Goal: placing entities anew changes no result. Method: the same requests run with and without
+// it, at random moments, and clients repeat their requests afterwards.
+
+func keyed(q msg.Request, text string) msg.Request {
+	q.Payload, q.Identity.IdempotencyKey = body(text), text
+	return q
+}
+
+// workload returns requests of every sort. The result of a call is its input.
+func workload() (list []msg.Request) {
+	for n, key := range []string{"abcd", "dcb", "cad", "bda"} {
+		list = append(list,
+			keyed(msg.Request{Target: flow(key), Handler: msg.HandlerRun}, key),
+			keyed(msg.Request{Target: note("fan"), Handler: "fan", Operation: msg.OperationSubmit}, fmt.Sprint("fan", n)),
+			keyed(msg.Request{Target: note(key), Handler: "forward"}, "tail "+key),
+			msg.Request{Target: note(key), Handler: "forward", Payload: body("session " + key), Identity: msg.Identity{Session: msg.SessionID{1, byte(n)}, SessionNumber: 1}},
+			keyed(msg.Request{Operation: msg.OperationRaise, Target: account(key[:1]), Handler: "paid", Wait: true,
+				Refs: []msg.Ref{account(key[:1]), account(key[1:2]), note("x"), note("y")}}, "event "+key),
+		)
+	}
+	return list
+}
+
+// play runs the workload, and calls between at random moments.
+func (r *rig) play(between func()) string {
+	for _, q := range workload() {
+		r.request(q)
+		if r.work(r.random.IntN(20)); r.random.IntN(4) == 0 {
+			between()
+		}
+	}
+	var callers []*caller
+	for _, q := range workload() {
+		callers = append(callers, r.request(q))
+	}
+	r.work(3000)
+	for n, q := range workload() {
+		got := callers[n].reply
+		if got == nil || got.Err != nil || q.Operation == msg.OperationCall && string(got.Payload.Body) != string(q.Payload.Body) {
+			r.Errorf("repeat of %q: got %+v", q.Payload.Body, got)
+		}
+	}
+	if got := r.items(note("ordered")); len(got) != 8 || !slices.IsSorted(got) {
+		r.Errorf("got messages %q, want 8 in order", got)
+	}
+	return r.summary()
+}
+
+func TestResultsDoNotDependOnPlacingAnew(t *testing.T) {
+	want := newRig(t, 0, 4).play(func() {})
+	for seed := range uint64(fulltest.Count(100, 2000)) {
+		r := newRig(t, seed, 4)
+		got := r.play(func() {
+			r.affinity = []string{"", "", "desk"}[r.random.IntN(3)]
+			r.move(1 + r.random.IntN(8))
+		})
+		if got != want || t.Failed() {
+			t.Fatalf("seed %d: got\n%s\nwant\n%s", seed, got, want)
+		}
+	}
+}
+
+func TestPromiseLockAndHistoryFollowTheirWorkflow(t *testing.T) {
+	r, ref := newRig(t, 1, 4), flow("ab?")
+	id := r.request(msg.Request{Operation: msg.OperationSubmit, Target: ref, Handler: msg.HandlerRun}).reply.Invocation
+	r.work(100)
+	run := r.request(msg.Request{Operation: msg.OperationDescribe, Target: ref}).reply.Workflow.Run
+	r.move(7)
+	blocked := r.request(msg.Request{Target: account("b"), Handler: "add"})
+	if r.work(100); blocked.reply != nil {
+		t.Fatal("an update has passed the lock")
+	}
+	r.request(msg.Request{Operation: msg.OperationResolve, Target: ref, Promise: msg.PromiseID{Target: ref, Run: run, Step: 4}})
+	result := r.request(msg.Request{Operation: msg.OperationResult, Target: ref, Invocation: id, Wait: true})
+	if r.work(100); blocked.reply == nil || result.reply == nil || string(result.reply.Payload.Body) != ref.Key {
+		t.Fatalf("got %+v and the result %+v, want both to succeed", blocked.reply, result.reply)
+	}
+	r.move(3)
+	got := r.request(msg.Request{Operation: msg.OperationHistory, Target: ref}).reply
+	if got.Workflow.Status != msg.WorkflowCompleted || got.State.Fields.Len(msg.JournalField) != 5 {
+		t.Errorf("got %+v, want a completed run with 5 turns", got.Workflow)
+	}
+}
+
+func TestAnswersOfEarlierVersionsPreventSecondEffects(t *testing.T) {
+	want := newRig(t, 0, 4).play(func() {})
+	for partitions := 1; partitions <= 8; partitions++ {
+		r := newRig(t, 1, 4)
+		for _, q := range workload() {
+			r.request(q)
+			r.work(5)
+		}
+		for _, p := range r.partitions {
+			for _, l := range []*answers.List{&p.Tables().Answers.Ended, &p.Tables().Answers.Pending} {
+				for a := l.Front(); a != nil; a = l.After(a) {
+					a.Target = msg.Ref{}
+				}
+			}
+		}
+		r.move(12)
+		r.move(partitions)
+		for _, q := range workload() {
+			r.request(q)
+		}
+		if r.work(3000); r.summary() != want {
+			t.Errorf("%d partitions: got\n%s\nwant\n%s", partitions, r.summary(), want)
+		}
+	}
+}
+
+func TestAddressInTheStateOfAProgramStaysValid(t *testing.T) {
+	r := newRig(t, 1, 16)
+	for n := range 8 {
+		r.request(keyed(msg.Request{Target: note(fmt.Sprint(n)), Handler: "keep"}, "key"))
+	}
+	r.work(100)
+	r.move(3)
+	for n := range 8 {
+		r.request(msg.Request{Target: note(fmt.Sprint(n)), Handler: "answer"})
+	}
+	r.work(200)
+	r.summary() // no answer is pending
+}
+
+func TestInputThatEndsProcessesKeepsItsAttempts(t *testing.T) {
+	r, ref := newRig(t, 1, 4), note("poison")
+	r.request(msg.Request{Operation: msg.OperationSubmit, Target: ref, Handler: "add"})
+	input := attempts.OfAccepted(r.place(ref), r.partitions[r.place(ref)].Index())
+	for range 5 {
+		r.start(r.partitions, input)
+	}
+	r.move(7)
+	if r.work(100); !strings.HasPrefix(r.summary(), "dead letter") {
+		t.Errorf("got %s, want a dead letter", r.summary())
+	}
+}
+
+func TestEachLogGroupGetsTheRules(t *testing.T) {
+	r := newRig(t, 1, 4)
+	next, err := Run(r.reload(r.partitions, engine.Config{}), Config{Partitions: 4, Groups: 3})
+	if err != nil || next.Anew {
+		t.Fatalf("got %v and anew %v, want neither", err, next.Anew)
+	}
+	r.affinity = "desk"
+	for n, p := range next.Partitions[:3] {
+		if _, err := p.CheckKinds(r.kinds()); err == nil || !strings.Contains(err.Error(), "cluster import") {
+			t.Errorf("log group %d: got %v for another affinity, want an error with the way out", n, err)
+		}
+	}
+}
+
+func TestRefusalNamesTheObstacle(t *testing.T) {
+	for want, prepare := range map[string]func(r *rig){
+		"workflow flow/a? holds it": func(r *rig) {
+			r.request(msg.Request{Target: flow("a?"), Handler: msg.HandlerRun})
+			r.affinity = "customer"
+		},
+		"1001 dead letters": func(r *rig) {
+			for n := range 1001 {
+				r.request(msg.Request{Operation: msg.OperationSubmit, Target: note(fmt.Sprint(n)), Handler: "reject"})
+				r.work(1)
+			}
+		},
+		"is not recorded": func(r *rig) {
+			r.play(func() {})
+			r.partitions[0].Tables().Rules.Delete("account")
+		},
+		"two placements": func(r *rig) { r.partitions[1].Tables().Rules.Set("note", msg.KindRule{Kind: "note", Affinity: "desk"}) },
+	} {
+		r := newRig(t, 1, 4)
+		prepare(r)
+		r.work(200)
+		if err := r.tryMove(1); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want an error with %q", err, want)
+		}
+	}
+}
+
+func TestCopiesDoNotReplaceAResultAtTheNextMove(t *testing.T) {
+	r := newRig(t, 1, 1)
+	id := r.request(msg.Request{Operation: msg.OperationSubmit, Target: note("a"), Handler: "add",
+		Identity: msg.Identity{Session: msg.SessionID{1}, SessionNumber: 1}}).reply.Invocation
+	r.work(10)
+	r.move(4)
+	r.move(1)
+	if got := r.request(msg.Request{Operation: msg.OperationResult, Invocation: id}).reply; got.Status != msg.StatusCompleted {
+		t.Errorf("got %v, want the result", got.Err)
+	}
+}

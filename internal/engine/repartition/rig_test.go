@@ -1,0 +1,258 @@
+package repartition
+
+import (
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/engine"
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// rig runs partitions one command at a time, in an order that a seed decides.
+type rig struct {
+	*testing.T
+	random     *rand.Rand
+	affinity   string // of the kind "note"
+	now        msg.Time
+	partitions []*engine.Partition
+	commands   []command
+	requests   uint64
+	handled    map[msg.InvocationID]string // inputs of the handler "add"
+}
+
+type command struct {
+	to msg.Partition
+	msg.Command
+}
+
+// caller keeps the reply to a request.
+type caller struct{ reply *msg.Reply }
+
+func (c *caller) Answer(r msg.Reply) { c.reply = &r }
+
+func account(key string) msg.Ref   { return msg.Ref{Kind: "account", Key: key} }
+func note(key string) msg.Ref      { return msg.Ref{Kind: "note", Key: key} }
+func flow(key string) msg.Ref      { return msg.Ref{Kind: "flow", Key: key} }
+func body(text string) msg.Payload { return msg.Payload{Body: []byte(text)} }
+
+func (r *rig) kinds() []msg.Kind {
+	var handlers []msg.Handler
+	for _, name := range []string{"add", "answer", "fan", "forward", "keep", "reject"} {
+		handlers = append(handlers, msg.Handler{Name: name, Mode: msg.ModeUpdate})
+	}
+	return []msg.Kind{
+		{Name: "account", Affinity: "customer", Handlers: handlers},
+		{Name: "flow", Form: msg.FormWorkflow, Handlers: []msg.Handler{{Name: msg.HandlerRun, Mode: msg.ModeWorkflow}}},
+		{Name: "note", Affinity: r.affinity, Handlers: handlers},
+	}
+}
+
+func newRig(t *testing.T, seed uint64, partitions int) *rig {
+	r := &rig{T: t, random: rand.New(rand.NewPCG(seed, 1)), now: msg.Time(1_700_000_000 * time.Second), handled: map[msg.InvocationID]string{}}
+	r.start(make([]*engine.Partition, partitions))
+	rules, _ := r.partitions[0].CheckKinds(r.kinds())
+	r.partitions[0].AddKinds(r.now, rules, new(engine.Output))
+	return r
+}
+
+// reload returns partitions that are loaded from checkpoints of others, or empty in place of nil.
+func (r *rig) reload(all []*engine.Partition, c engine.Config) (list []*engine.Partition) {
+	for n, p := range all {
+		c.Partition, c.Partitions = msg.Partition(n), len(all)
+		if list = append(list, engine.New(c)); p == nil {
+			continue
+		}
+		p.BeginCheckpoint()
+		slice, _ := p.Slice(nil, 1<<30)
+		if err := list[n].Load(slice); err != nil {
+			r.Fatal(err)
+		}
+	}
+	return list
+}
+
+// start starts copies of partitions, as a new process does.
+func (r *rig) start(all []*engine.Partition, interrupted ...msg.Fingerprint) {
+	events := []msg.Event{{Name: "paid", Subscribers: []msg.Subscriber{{Kind: "account"}, {Kind: "note"}}}}
+	r.partitions, r.commands = r.reload(all, engine.Config{Kinds: r.kinds(), Events: events}), nil
+	for n, p := range r.partitions {
+		var out engine.Output
+		p.Recover(r.now, 1, interrupted, &out)
+		r.dispatch(msg.Partition(n), &out)
+	}
+}
+
+// tryMove ends the process at once, places the entities anew, and starts another.
+func (r *rig) tryMove(partitions int) error {
+	next, err := Run(r.reload(r.partitions, engine.Config{}), Config{Partitions: partitions, Groups: 1, Kinds: r.kinds()})
+	if err == nil {
+		r.start(next.Partitions)
+	}
+	return err
+}
+
+func (r *rig) move(partitions int) {
+	r.Helper()
+	if err := r.tryMove(partitions); err != nil {
+		r.Fatal(err)
+	}
+}
+
+func (r *rig) place(ref msg.Ref) msg.Partition { return r.partitions[0].Tables().Locks.Place(ref, "") }
+
+// request gives a request to the partition of its target.
+func (r *rig) request(q msg.Request) *caller {
+	to, c := r.place(q.Target), new(caller)
+	if r.requests++; q.Invocation.IsZero() {
+		q.Invocation = msg.NewInvocationID(to, 1<<16, r.requests)
+	}
+	r.step(command{to, msg.Command{Kind: msg.CommandRequest, Request: &q, Waiter: c}})
+	return c
+}
+
+func (r *rig) step(c command) {
+	var out engine.Output
+	c.Now = r.now
+	r.partitions[c.to].Step(&c.Command, &out)
+	r.dispatch(c.to, &out)
+}
+
+// dispatch carries out effects. It drops probes, so that a deadlock between runs stays.
+func (r *rig) dispatch(at msg.Partition, out *engine.Output) {
+	for _, e := range out.Effects {
+		switch e.Kind {
+		case msg.EffectDeliver:
+			r.commands = append(r.commands, command{e.Message.ID.Destination, msg.Command{Kind: msg.CommandDeliver, Message: e.Message}})
+		case msg.EffectAck:
+			r.commands = append(r.commands, command{e.Ack.Source, msg.Command{Kind: msg.CommandAck, Ack: e.Ack}})
+		case msg.EffectReply:
+			e.Waiter.Answer(e.Reply)
+		case msg.EffectRun:
+			o := r.turn(e.Turn)
+			o.Run = e.Turn.Run
+			r.commands = append(r.commands, command{at, e.Turn.Ended(o)})
+		case msg.EffectPerform:
+			done := &msg.TaskOutcome{Target: e.Task.Target, Name: e.Task.Task.Name(), Attempt: e.Task.Task.Attempt}
+			r.commands = append(r.commands, command{at, msg.Command{Kind: msg.CommandTask, Task: done}})
+		}
+	}
+}
+
+// work performs a number of commands and ticks.
+func (r *rig) work(steps int) {
+	for range steps {
+		if len(r.commands) > 0 && r.random.IntN(30) > 0 {
+			n := r.random.IntN(len(r.commands))
+			c := r.commands[n]
+			r.commands = slices.Delete(r.commands, n, n+1)
+			r.step(c)
+			continue
+		}
+		r.now += msg.Time(500 * time.Millisecond)
+		for n, p := range r.partitions {
+			if due := p.NextDue(); due > 0 && due <= r.now {
+				r.step(command{msg.Partition(n), msg.Command{Kind: msg.CommandTick}})
+			}
+		}
+	}
+}
+
+// items returns the inputs that an entity has added, in order.
+func (r *rig) items(ref msg.Ref) (list []string) {
+	if fields := r.partitions[r.place(ref)].State(ref).Fields; fields != nil {
+		fields.Items("list", func(_ int, item []byte) bool {
+			if _, ok := fields.Entry("map", string(item)); ok {
+				list = append(list, string(item))
+			}
+			return true
+		})
+	}
+	return list
+}
+
+func add(to msg.Ref, text string) msg.Outgoing {
+	return msg.Outgoing{Target: to, Handler: "add", Payload: body(text)}
+}
+
+// turn is the program. Each handler adds its input to a list and a map.
+func (r *rig) turn(t *msg.Turn) *msg.Outcome {
+	if t.Mode == msg.ModeWorkflow {
+		return workflowTurn(t)
+	}
+	m, text := t.Message, string(t.Message.Payload.Body)
+	o := &msg.Outcome{Output: m.Payload, Changes: []msg.Change{
+		{Kind: msg.ChangeAppend, Field: "list", Value: m.Payload.Body}, {Kind: msg.ChangePut, Field: "map", Key: text}}}
+	switch m.Handler {
+	case "add":
+		if other, known := r.handled[m.Invocation]; known && other != text {
+			r.Errorf("inputs %q and %q have the invocation id %s", other, text, m.Invocation)
+		}
+		r.handled[m.Invocation] = text
+	case "paid":
+		o.Sends = []msg.Outgoing{add(note("receipts"), text+" at "+m.Target.String())}
+	case "forward":
+		o.Tail = new(add(account("a"), text))
+	case "fan":
+		delayed := add(note("delayed"), text)
+		delayed.NotBefore = t.Now + msg.Time(5*time.Second)
+		o.Sends = []msg.Outgoing{add(note("ordered"), text), add(note("ordered"), text), delayed, {Target: note(text), Handler: "reject"}}
+		o.Remind = []msg.Reminder{{Name: text, Handler: "add", Payload: body("reminder"), Due: delayed.NotBefore}}
+	case "reject":
+		o.DeadLetter = "rejected"
+	case "keep":
+		address, _ := json.Marshal(m.ReplyTo)
+		o.Later, o.Root = true, &msg.Payload{Body: address}
+	case "answer":
+		o.Replies = []msg.LateReply{{Payload: m.Payload}}
+		_ = json.Unmarshal(t.State.Root.Body, &o.Replies[0].To)
+	}
+	return o
+}
+
+// workflowTurn locks the accounts that are the letters of its key, calls the first one, runs an
+// activity and sleeps. If the key ends with "?", it waits for a promise instead of sleeping.
+func workflowTurn(t *msg.Turn) *msg.Outcome {
+	key, d := t.Message.Target.Key, t.Deliveries[0]
+	switch {
+	case d.Err != nil || d.Step == 4:
+		return &msg.Outcome{Ended: true, Output: body(key), Err: d.Err}
+	case d.Step == 0:
+		want := &msg.LockKeys{Step: 1}
+		for _, letter := range key {
+			want.Keys = append(want.Keys, msg.LockKey{Ref: account(string(letter))})
+		}
+		return &msg.Outcome{Lock: want}
+	case d.Step == 1:
+		call := add(account(key[:1]), key)
+		call.Step, call.Hold = 2, true
+		return &msg.Outcome{Sends: []msg.Outgoing{call}}
+	case d.Step == 2:
+		return &msg.Outcome{Tasks: []msg.Task{{Step: 3, Activity: "work"}}}
+	case strings.HasSuffix(key, "?"):
+		return &msg.Outcome{Promises: []msg.StepNumber{4}}
+	}
+	return &msg.Outcome{Remind: []msg.Reminder{{Name: "4", Due: t.Now + 1}}}
+}
+
+// summary describes the state in a way that does not depend on the order of independent inputs.
+func (r *rig) summary() string {
+	var lines []string
+	for _, p := range r.partitions {
+		for ref := range p.Entities {
+			lines = append(lines, fmt.Sprintf("%s: %q", ref, slices.Sorted(slices.Values(r.items(ref)))))
+		}
+		for _, d := range p.Tables().DeadLetters.Values() {
+			lines = append(lines, fmt.Sprint("dead letter ", d.Message.Target, r.partitions[r.place(d.Message.Target)] == p))
+		}
+		if s := p.Stats(); s.Locked+s.Prepared+s.Workflows+s.Queued+s.OutboxMessages+p.Tables().Answers.Pending.Len > 0 {
+			r.Errorf("work is left: %+v", s)
+		}
+	}
+	slices.Sort(lines)
+	return strings.Join(lines, "\n")
+}
