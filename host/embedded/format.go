@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/holdfast-io/holdfast/host"
@@ -91,7 +92,8 @@ func checkIdentity(directory string, found, wanted host.Identity) error {
 	if found == wanted {
 		return nil
 	}
-	return fmt.Errorf("%s: %w: the directory has %d partitions, the configuration %d: set %d, because the number cannot change, or choose another directory",
+	return fmt.Errorf("%s: %w: the directory has %d partitions, the configuration %d: set %d, "+
+		"or place the entities anew with cluster import --partitions (docs/guide/moving.md)",
 		filepath.Join(directory, formatName), host.ErrIncompatible, found.Partitions, wanted.Partitions, found.Partitions)
 }
 
@@ -141,7 +143,7 @@ func replaceFile(files FS, name string, content []byte) (renamed bool, err error
 // a data directory.
 func isOwnName(name string) bool {
 	switch strings.TrimSuffix(name, newSuffix) {
-	case lockName, formatName, marksName, logDirectory, checkpointDirectory, "lost+found":
+	case lockName, formatName, marksName, transferName, logDirectory, checkpointDirectory, "lost+found":
 		return true
 	}
 	return false
@@ -154,6 +156,9 @@ func checkEmpty(config *Config) error {
 	names, err := files.ReadDir(directory)
 	if err != nil {
 		return err
+	}
+	if slices.Contains(names, transferName) {
+		return refuseTransferred(config)
 	}
 	for _, name := range names {
 		if !isOwnName(name) {

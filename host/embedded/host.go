@@ -78,7 +78,9 @@ func (h *Host) open() error {
 	h.recovered.New = errors.Is(err, fs.ErrNotExist)
 	switch {
 	case h.recovered.New:
-		err = h.createLayout()
+		if err = checkEmpty(&h.config); err == nil {
+			err = h.createLayout()
+		}
 	case err == nil:
 		err = h.checkExisting(found)
 	}
@@ -91,8 +93,12 @@ func (h *Host) open() error {
 	if !h.recovered.New {
 		return nil
 	}
-	// FORMAT is written last: if it exists, the directory is complete.
-	if _, err := replaceFile(files, filepath.Join(directory, formatName), formatText(h.config.Identity)); err != nil {
+	return writeFormat(files, directory, h.config.Identity)
+}
+
+// writeFormat writes FORMAT. It is written last: if it exists, the directory is complete.
+func writeFormat(files FS, directory string, identity host.Identity) error {
+	if _, err := replaceFile(files, filepath.Join(directory, formatName), formatText(identity)); err != nil {
 		return err
 	}
 	return files.SyncDir(filepath.Dir(directory))
@@ -112,9 +118,6 @@ func (h *Host) checkExisting(found host.Identity) error {
 // createLayout creates the directories and the manifest of a new data directory.
 func (h *Host) createLayout() error {
 	files, directory := h.config.FS, h.config.Dir
-	if err := checkEmpty(&h.config); err != nil {
-		return err
-	}
 	for _, name := range []string{logDirectory, checkpointDirectory} {
 		if err := files.MkdirAll(filepath.Join(directory, name)); err != nil {
 			return err

@@ -28,6 +28,7 @@ type Cluster struct {
 	config     Config
 	self       host.NodeID
 	connection *pgx.ConnConfig
+	schema     string
 	pool       *pgxpool.Pool // for all but appends, which have a connection for each group
 	identity   host.Identity
 	authority  authority.Authority
@@ -42,12 +43,25 @@ type Cluster struct {
 // Open connects to the database and joins the cluster as a new node. The first node creates
 // the tables.
 func Open(ctx context.Context, config Config) (*Cluster, error) {
+	c, err := newCluster(ctx, config)
+	if err != nil {
+		return nil, err
+	}
+	if err := c.prepare(ctx); err != nil {
+		c.pool.Close()
+		return nil, err
+	}
+	return c, nil
+}
+
+// newCluster returns a Cluster that has not connected yet.
+func newCluster(ctx context.Context, config Config) (*Cluster, error) {
 	config = config.withDefaults()
 	connection, schema, err := parse(config.URL)
 	if err != nil {
 		return nil, err
 	}
-	c := &Cluster{config: config, connection: connection}
+	c := &Cluster{config: config, connection: connection, schema: schema}
 	_, _ = rand.Read(c.self[:]) // never fails
 	pool, err := pgxpool.ParseConfig(connection.ConnString())
 	if err != nil {
@@ -57,22 +71,16 @@ func Open(ctx context.Context, config Config) (*Cluster, error) {
 	if c.pool, err = pgxpool.NewWithConfig(ctx, pool); err != nil {
 		return nil, fmt.Errorf("connect to the database: %w", err)
 	}
-	if err = c.prepare(ctx, schema); err == nil {
-		_, err = c.pool.Exec(ctx, `INSERT INTO node (id, lock, address, url, version) VALUES ($1, $2, $3, $4, $5)`,
-			c.self[:], lockKey(c.self), config.Address, config.NodeURL, config.Version)
-	}
-	if err != nil {
-		c.pool.Close()
-		return nil, err
-	}
 	return c, nil
 }
 
-// schemaLock is the advisory lock under which tables are created.
+// schemaLock is the advisory lock under which tables are created, nodes join, and transfers
+// change their stage.
 const schemaLock = 0x686f6c64 // "hold"
 
-// prepare creates the tables unless they exist, and reads what the cluster was made for.
-func (c *Cluster) prepare(ctx context.Context, schema string) error {
+// prepare creates the tables unless they exist, reads what the cluster was made for, and adds this
+// node.
+func (c *Cluster) prepare(ctx context.Context) error {
 	tx, err := c.pool.Begin(ctx)
 	if err != nil {
 		return fmt.Errorf("connect to the database: %w", err)
@@ -86,12 +94,19 @@ func (c *Cluster) prepare(ctx context.Context, schema string) error {
 		return fmt.Errorf("look for the tables: %w", err)
 	}
 	if !exists {
-		if err := c.create(ctx, tx, schema); err != nil {
+		if err := c.create(ctx, tx, c.schema); err != nil {
 			return err
 		}
 	}
 	if err := c.identify(ctx, tx); err != nil {
 		return err
+	}
+	if err := refuseTransferred(ctx, tx); err != nil {
+		return err
+	}
+	if _, err := tx.Exec(ctx, `INSERT INTO node (id, lock, address, url, version) VALUES ($1, $2, $3, $4, $5)`,
+		c.self[:], lockKey(c.self), c.config.Address, c.config.NodeURL, c.config.Version); err != nil {
+		return fmt.Errorf("add this node: %w", err)
 	}
 	return tx.Commit(ctx)
 }
@@ -137,9 +152,9 @@ func (c *Cluster) identify(ctx context.Context, tx pgx.Tx) error {
 	case found != format:
 		return fmt.Errorf("%w: the tables have format %d, this version reads format %d", host.ErrIncompatible, found, format)
 	case c.config.Partitions != 0 && c.config.Partitions != c.identity.Partitions:
-		return fmt.Errorf("%w: the cluster has %d partitions, not %d", host.ErrIncompatible, c.identity.Partitions, c.config.Partitions)
+		return fmt.Errorf("%w: the cluster has %d partitions, not %d: "+otherNumbers, host.ErrIncompatible, c.identity.Partitions, c.config.Partitions)
 	case c.config.Groups != 0 && c.config.Groups != c.identity.Groups:
-		return fmt.Errorf("%w: the cluster has %d log groups, not %d", host.ErrIncompatible, c.identity.Groups, c.config.Groups)
+		return fmt.Errorf("%w: the cluster has %d log groups, not %d: "+otherNumbers, host.ErrIncompatible, c.identity.Groups, c.config.Groups)
 	}
 	return nil
 }

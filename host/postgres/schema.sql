@@ -70,3 +70,11 @@ CREATE TABLE slice (
 	PRIMARY KEY (grp, epoch, id, n)
 );
 ALTER TABLE slice ALTER body SET STORAGE EXTERNAL;
+
+CREATE TABLE transfer (                   -- the last import or export; at most one row
+	stage      text    NOT NULL,          -- incoming, live or moved; nodes join only if it is live
+	id         text    NOT NULL,
+	peer       text    NOT NULL,          -- the data directory
+	partitions integer NOT NULL,          -- with groups: of the target
+	groups     integer NOT NULL
+);
