@@ -1,0 +1,150 @@
+package transfer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"math"
+
+	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/engine"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/recovery"
+)
+
+// sliceBytes is the size of a slice. Each one is a commit of a database, and no request waits
+// for it, so it is 16 times that of a running node.
+const sliceBytes = 1 << 20
+
+// eachGroup opens a site and calls work for each log group, until the first error. Work calls
+// next before each partition, which reports the progress and returns the error of ctx.
+func (c *Config) eachGroup(ctx context.Context, s host.Site, phase string, work func(h host.Host, next func() error) error) error {
+	hosts, err := s.Hosts(ctx)
+	done := 0
+	for _, h := range hosts {
+		if err == nil {
+			err = work(h, func() error {
+				c.Progress(phase, done, h.Identity().Partitions)
+				done++
+				return ctx.Err()
+			})
+		}
+		err = errors.Join(err, h.Close())
+	}
+	return err
+}
+
+// load returns all partitions of the source: their checkpoints with the rest of the log.
+func (c *Config) load(ctx context.Context) (all []*engine.Partition, err error) {
+	err = c.eachGroup(ctx, c.Source, "reading", func(h host.Host, next func() error) error {
+		r, err := recovery.Begin(recovery.Config{Host: h})
+		if err != nil {
+			return err
+		}
+		for _, p := range h.Identity().Owned() {
+			if err := errors.Join(next(), r.Load(p)); err != nil {
+				return err
+			}
+		}
+		if err := foldLog(ctx, r); err != nil {
+			return err
+		}
+		if all == nil {
+			all = make([]*engine.Partition, h.Identity().Partitions)
+		}
+		list, err := r.Done()
+		for _, p := range list {
+			all[p.ID] = p.Engine
+		}
+		return err
+	})
+	return all, err
+}
+
+// foldLog applies the records after the checkpoints.
+func foldLog(ctx context.Context, r *recovery.Recovery) error {
+	from, err := r.From(math.MaxUint64 - 1) // only the owner of a log knows its last frame
+	if err != nil {
+		return err
+	}
+	return r.Read(from, func(_ msg.Position, record []byte) error { return r.Fold(record) }, func(*host.Frame) error { return ctx.Err() })
+}
+
+// digest describes the slices of a checkpoint.
+type digest struct {
+	bytes    int64
+	checksum uint32
+}
+
+func (d *digest) add(slice []byte) {
+	d.bytes, d.checksum = d.bytes+int64(len(slice)), crc32.Update(d.checksum, crc32.IEEETable, slice)
+}
+
+// store publishes a checkpoint of each partition at the target, and reads it back. It returns
+// the size of all.
+func (c *Config) store(ctx context.Context, all []*engine.Partition) (bytes int64, err error) {
+	written := make([]digest, len(all))
+	err = c.eachGroup(ctx, c.Target, "writing", func(h host.Host, next func() error) error {
+		for _, p := range h.Identity().Owned() {
+			if err := errors.Join(next(), write(h.Snapshots(), p, all[p], &written[p])); err != nil {
+				return err
+			}
+			bytes += written[p].bytes
+		}
+		return nil
+	})
+	if err != nil {
+		return 0, err
+	}
+	return bytes, c.eachGroup(ctx, c.Target, "verifying", func(h host.Host, next func() error) error { return verify(h, written, next) })
+}
+
+// write publishes the checkpoint of a partition, which precedes the first frame.
+func write(s host.Snapshots, id msg.Partition, p *engine.Partition, d *digest) error {
+	w, err := s.Create(id)
+	if err != nil {
+		return err
+	}
+	defer w.Abort()
+	index := p.BeginCheckpoint()
+	var slice []byte
+	for done := false; !done; {
+		slice, done = p.Slice(slice[:0], sliceBytes)
+		d.add(slice)
+		if err := w.Write(slice); err != nil {
+			return err
+		}
+	}
+	if err := w.Sync(); err != nil {
+		return err
+	}
+	return s.Publish([]host.Published{{Checkpoint: host.Checkpoint{Partition: id, Start: index, End: index, Frame: 1}, Writer: w}})
+}
+
+// verify compares the checkpoints of a log group with those that were written.
+func verify(h host.Host, written []digest, next func() error) error {
+	list, err := h.Snapshots().Current()
+	if err != nil {
+		return err
+	}
+	if want := len(h.Identity().Owned()); len(list) != want {
+		return fmt.Errorf("%w: log group %d has %d checkpoints, want %d", host.ErrCorrupt, h.Identity().Group, len(list), want)
+	}
+	for _, c := range list {
+		if err := next(); err != nil {
+			return err
+		}
+		var read digest
+		for slice, err := range h.Snapshots().Slices(c) {
+			if err != nil {
+				return err
+			}
+			read.add(slice)
+		}
+		if read != written[c.Partition] {
+			return fmt.Errorf("%w: the checkpoint of partition %d differs from the written one", host.ErrCorrupt, c.Partition)
+		}
+	}
+	return nil
+}
