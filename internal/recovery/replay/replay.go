@@ -29,8 +29,9 @@ type Replay struct {
 	scratch    string
 	host       *embedded.Host
 	records    []place
-	first      int // records at the front that checkpoints contain only together
-	at         int // records that are folded
+	first      int  // records at the front that checkpoints contain only together
+	whole      bool // the log has all records
+	at         int  // records that are folded
 	recovery   *recovery.Recovery
 	partitions []partition.Recovered
 }
@@ -73,7 +74,10 @@ func (r *Replay) Close() error {
 
 // read indexes the records of the log. A checkpoint is taken in slices while its
 // partition works, so its state is known only after the last record that it has seen.
-func (r *Replay) read() error {
+func (r *Replay) read() (err error) {
+	if r.whole, err = isWhole(r.host); err != nil {
+		return err
+	}
 	if err := r.rewind(); err != nil {
 		return err
 	}
@@ -95,11 +99,32 @@ func (r *Replay) read() error {
 	})
 }
 
+// isWhole reports whether the log has all records. It has not after it was trimmed, or if it
+// follows the checkpoints of an export.
+func isWhole(h host.Host) (bool, error) {
+	checkpoints, err := h.Snapshots().Current()
+	if err != nil || h.Log().Oldest() > 1 {
+		return false, err
+	}
+	scan, err := recovery.Begin(recovery.Config{Host: h, LogOnly: true})
+	if err != nil {
+		return false, err
+	}
+	begun := map[msg.Partition]bool{}
+	err = scan.Read(h.Log().Oldest(), func(_ msg.Position, bytes []byte) error {
+		if record, err := msg.DecodeRecord(bytes); err == nil && record.Index == 1 { // read reports the error
+			begun[record.Partition] = true
+		}
+		return nil
+	}, func(*host.Frame) error { return nil })
+	return !slices.ContainsFunc(checkpoints, func(c host.Checkpoint) bool { return c.Start > 0 && !begun[c.Partition] }), err
+}
+
 // rewind moves to the front: to empty partitions if the log has all records, to the
 // checkpoints otherwise.
 func (r *Replay) rewind() (err error) {
 	r.at = 0
-	r.recovery, err = recovery.Begin(recovery.Config{Host: r.host, LogOnly: r.host.Log().Oldest() <= 1})
+	r.recovery, err = recovery.Begin(recovery.Config{Host: r.host, LogOnly: r.whole})
 	if err != nil {
 		return err
 	}
