@@ -26,7 +26,8 @@ import (
 const DataDirDefault = "holdfast-data"
 
 // Main is the main function of a program that serves app. It runs the command in os.Args:
-// "serve", which is the default, "workflow check", "version" or "help".
+// "serve", which is the default, "workflow check", "cluster import", "cluster export",
+// "version" or "help".
 //
 // The first SIGINT or SIGTERM starts a shutdown, the second ends the process at once. Main
 // does not return. The exit code is 0 after a complete shutdown, 2 for an invalid command
@@ -46,6 +47,8 @@ func run(ctx context.Context, app *holdfast.App, arguments []string, stdout, std
 		return 0
 	case "workflow":
 		return runWorkflow(ctx, app, name, rest, stdout, stderr)
+	case "cluster":
+		return runTransfer(ctx, app, name, rest, stdout, stderr)
 	case "help":
 		usage(stdout, app, name)
 		return 0
@@ -75,10 +78,11 @@ func cutCommand(arguments []string) (name, command string, rest []string) {
 
 func usage(to io.Writer, app *holdfast.App, name string) {
 	fmt.Fprintf(to, "%s serves the application %s over HTTP until SIGINT or SIGTERM.\n\n"+
-		"Usage:\n  %s [serve] [flags]\n  %s "+checkUsage+"\n  %s version\n  %s help\n\n"+
-		"workflow check prints the running workflows that could not continue with this program.\n\n"+
+		"Usage:\n  %s [serve] [flags]\n  %s "+checkUsage+"\n  %s "+transferUsage+"\n  %s version\n  %s help\n\n"+
+		"workflow check prints the running workflows that could not continue with this program.\n"+
+		"cluster import and export move the data, and place it by the affinities of this program.\n\n"+
 		"Exit codes: 0 success, 1 failure, 2 invalid command line or application.\n\nFlags:\n",
-		name, app.Name(), name, name, name, name)
+		name, app.Name(), name, name, name, name, name)
 	var line CommandLine
 	set := flag.NewFlagSet(name, flag.ContinueOnError)
 	set.SetOutput(to)

@@ -104,7 +104,7 @@ func TestNumberOfPartitionsIsReadFromTheDirectory(t *testing.T) {
 			t.Errorf("made for %d: FORMAT is %q, %v; want %d partitions", made, format, err, want)
 		}
 		err = startServer(t, Config{DataDir: dir, Partitions: want + 1}).wait()
-		if !errors.Is(err, ErrIncompatible) || !strings.Contains(err.Error(), "the number cannot change") {
+		if !errors.Is(err, ErrIncompatible) || !strings.Contains(err.Error(), "place the entities anew") {
 			t.Errorf("another number: got %v, want ErrIncompatible", err)
 		}
 	}

@@ -117,6 +117,17 @@ func (s *Server) Kill() {
 	s.waitServing()
 }
 
+// Move kills the process, and starts another on a new directory that move has filled.
+func (s *Server) Move(move func(from, to string)) {
+	s.t.Helper()
+	s.process.Kill()
+	from := s.dir
+	s.dir = s.t.TempDir()
+	move(from, s.dir)
+	s.startProcess()
+	s.waitServing()
+}
+
 // Supervise starts a process whenever one ends by itself, until the condition
 // holds. It returns the number of processes that have ended.
 func (s *Server) Supervise(what string, holds func() bool) (ended int) {

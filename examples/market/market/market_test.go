@@ -5,6 +5,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"net/http"
 	"strings"
@@ -14,6 +15,8 @@ import (
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/internal/crashtest"
+	"github.com/holdfast-io/holdfast/internal/crashtest/database"
+	"github.com/holdfast-io/holdfast/server"
 )
 
 // Goal: the market is correct after crashes. Method: customers, a desk, auditors and
@@ -62,6 +65,33 @@ type drill struct {
 }
 
 func TestKilledMarketIsInOrder(t *testing.T) {
+	runDrill(t, func(s *crashtest.Server, _ *rand.Rand) { s.Kill() })
+}
+
+// After each kill the data goes into a cluster and back, each time to other partitions.
+func TestMovedMarketIsInOrder(t *testing.T) {
+	postgres, err := database.New(t.Context(), "fsync=off")
+	if errors.Is(err, database.ErrMissing) {
+		t.Skip(err)
+	} else if err != nil {
+		t.Fatal(err)
+	}
+	defer postgres.Remove()
+	runDrill(t, func(s *crashtest.Server, r *rand.Rand) {
+		url := fmt.Sprintf("%s?schema=s%d", postgres.URL(), r.Uint64())
+		s.Move(func(from, to string) {
+			for _, step := range []server.Transfer{{DataDir: from}, {DataDir: to, Export: true}} {
+				step.Cluster, step.Partitions = url, r.IntN(12)
+				if err := step.Run(t.Context(), App(), io.Discard, io.Discard); err != nil {
+					t.Fatal(err)
+				}
+			}
+		})
+	})
+}
+
+// runDrill lets the users work while kill replaces the process again and again.
+func runDrill(t *testing.T, kill func(*crashtest.Server, *rand.Rand)) {
 	seed := *killSeed
 	if seed == 0 {
 		seed = rand.Uint64()
@@ -74,7 +104,7 @@ func TestKilledMarketIsInOrder(t *testing.T) {
 	random := rand.New(rand.NewPCG(seed, 1<<32))
 	for end := time.Now().Add(*killFor); time.Now().Before(end); d.kills++ {
 		<-time.After(aliveMin + time.Duration(random.Int64N(int64(aliveMax-aliveMin))))
-		d.server.Kill()
+		kill(d.server, random)
 	}
 	for end := time.Now().Add(settleMax); !d.sawEverything() && time.Now().Before(end); {
 		<-time.After(5 * time.Millisecond) // a busy machine does little between the kills

@@ -1,0 +1,126 @@
+package server
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/holdfast-io/holdfast"
+	"github.com/holdfast-io/holdfast/internal/crashtest/database"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/recovery/replay"
+)
+
+// Goal: a user moves to a cluster, with other partitions and another affinity, and back. Method:
+// the commands of an application's program, with real servers and a real database between them.
+
+// jarApp is a version of an application whose kind has an affinity.
+type jarApp struct {
+	*holdfast.App
+	add    func(c *holdfast.ClientContext, key, idempotency string) (int, error)
+	submit func(c *holdfast.ClientContext, key string) (holdfast.Invocation[int], error)
+}
+
+func newJarApp(affinity string) jarApp {
+	add := holdfast.NewUpdate[int, int](holdfast.NewEntityIn[int](holdfast.NewAffinity[string](affinity), "jar"), "add")
+	return jarApp{
+		App: holdfast.NewApp("jars", add.Handle(func(ctx *holdfast.UpdateContext[int], n int) (int, error) {
+			ctx.State += n
+			return ctx.State, nil
+		})),
+		add: func(c *holdfast.ClientContext, key, idempotency string) (int, error) {
+			return add.Call(c, key, 1, holdfast.IdempotencyKey(idempotency))
+		},
+		submit: func(c *holdfast.ClientContext, key string) (holdfast.Invocation[int], error) {
+			return add.Submit(c, key, 0)
+		},
+	}
+}
+
+// serve repeats the requests of earlier rounds, asks for their results, and makes new ones.
+func (a jarApp) serve(t *testing.T, config Config, round int, results map[string]int) {
+	t.Helper()
+	config.App = a.App
+	s := startServer(t, config).waitReady()
+	c := s.Client().With(t.Context())
+	for _, key := range strings.Split("abcdefgh", "") {
+		for want := round; want > 0; want-- {
+			if got, err := a.add(c, key, fmt.Sprint(want)); got != want {
+				t.Fatalf("round %d, jar %s: got %d, %v, want %d", round, key, got, err, want)
+			}
+		}
+		submitted, err := a.submit(c, key)
+		if results[submitted.ID] = round; err != nil {
+			t.Fatal(err)
+		}
+	}
+	for id, want := range results {
+		if got, err := (holdfast.Invocation[int]{ID: id}).Await(c); got != want {
+			t.Fatalf("round %d, invocation %s: got %d, %v, want %d", round, id, got, err, want)
+		}
+	}
+	if err := s.end(); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func (a jarApp) command(t *testing.T, code int, want string, arguments ...string) {
+	t.Helper()
+	var out strings.Builder
+	if got := run(t.Context(), a.App, append([]string{"jars", "cluster"}, arguments...), &out, &out); got != code || !strings.Contains(out.String(), want) {
+		t.Fatalf("%q: got exit code %d and %q, want %d and %q", arguments, got, &out, code, want)
+	}
+}
+
+func (a jarApp) refused(t *testing.T, config Config, want string) {
+	t.Helper()
+	config.App = a.App
+	if err := startServer(t, config).wait(); !errors.Is(err, ErrIncompatible) || !strings.Contains(err.Error(), want) {
+		t.Fatalf("got %v, want %v with %q", err, ErrIncompatible, want)
+	}
+}
+
+func TestDataMovesToAClusterAndBack(t *testing.T) {
+	db, err := database.New(t.Context(), "fsync=off")
+	if errors.Is(err, database.ErrMissing) {
+		t.Skip(err)
+	} else if err != nil {
+		t.Fatal(err)
+	}
+	defer db.Remove()
+	old, changed, results := newJarApp("shelf"), newJarApp("cellar"), map[string]int{}
+	first, last, url := t.TempDir(), filepath.Join(t.TempDir(), "new"), db.URL()
+	old.serve(t, Config{DataDir: first, Partitions: 8}, 1, results)
+	changed.refused(t, Config{DataDir: first}, "cluster import")
+	old.refused(t, Config{DataDir: first, Partitions: 5}, "cluster import --partitions")
+
+	changed.command(t, 0, "new affinity: jar", "import", "--cluster", url, "--data", first, "--partitions=5", "--groups=2")
+	changed.command(t, 0, `"repeated":true`, "import", "--cluster", url, "--data", first, "--json")
+	old.refused(t, Config{DataDir: first}, "was moved to postgres://127.0.0.1")
+	changed.refused(t, Config{Cluster: url, Partitions: 8}, "cluster export and import")
+	changed.serve(t, Config{Cluster: url}, 2, results)
+
+	changed.command(t, 1, "is not empty", "export", "--cluster", url, "--data", first)
+	changed.command(t, 0, `"placed_anew":false,"entities":8`, "export", "--cluster", url, "--data", last, "--json")
+	changed.refused(t, Config{Cluster: url}, "was moved to "+last)
+	past, err := replay.Open(last)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer past.Close()
+	if !past.Look(msg.Ref{Kind: "jar", Key: "a"}).Found {
+		t.Error("a replay of the exported directory lacks its entities")
+	}
+	changed.serve(t, Config{DataDir: last}, 3, results)
+}
+
+func TestTransferRefusesInvalidCommandLines(t *testing.T) {
+	a := newJarApp("shelf")
+	a.command(t, 2, "usage")
+	a.command(t, 2, "usage", "export", "--groups=2")
+	a.command(t, 2, "--cluster", "import", "--data=d")
+	a.command(t, 2, "1 to 1024", "import", "--data=d", "--cluster=c", "--partitions=2000")
+	a.command(t, 1, "no such file", "import", "--data=missing", "--cluster=c")
+}
