@@ -168,6 +168,7 @@ func (h *Hello) Fields(v *codec.Visitor) {
 	v.Text(9, &h.Run)
 	v.Bool(10, &h.More)
 	v.Bool(1000, &h.Keeps)
+	v.Text(1001, &h.Address)
 }
 
 // Fields implements Noun.
@@ -188,6 +189,31 @@ func (w *Welcome) Fields(v *codec.Visitor) {
 	v.Text(7, &w.Run)
 	v.Bool(8, &w.Stale)
 	v.Bool(1000, &w.Takes)
+	codec.Optional(v, 1001, &w.View)
+	v.Bool(1002, &w.Balances)
+}
+
+// Fields implements Noun.
+func (w *View) Fields(v *codec.Visitor) {
+	v.Text(1, &w.Cluster)
+	codec.Number(v, 2, 32, &w.Groups)
+	v.Text(3, &w.Self)
+	v.Texts(4, &w.Nodes)
+	codec.Repeated(v, 5, &w.Claims)
+}
+
+// Fields implements Noun.
+func (c *Claim) Fields(v *codec.Visitor) {
+	codec.Number(v, 1, 16, &c.Group)
+	codec.Number(v, 2, 64, &c.Epoch)
+}
+
+// Fields implements Noun.
+func (r *Report) Fields(v *codec.Visitor) {
+	v.Sub(1, &r.Claim)
+	codec.Repeated(v, 2, &r.Live)
+	codec.Repeated(v, 3, &r.Actors)
+	v.Bool(4, &r.More)
 }
 
 // Fields implements Noun.
@@ -200,4 +226,14 @@ func (g *Goodbye) Fields(v *codec.Visitor) { v.Text(1, &g.Reason) }
 func (t *Taken) Fields(v *codec.Visitor) { v.Numbers(1, &t.Tokens) }
 
 // Fields implements Noun.
-func (i *Inactive) Fields(v *codec.Visitor) { v.Sub(1, &i.Actor) }
+func (i *Inactive) Fields(v *codec.Visitor) {
+	v.Sub(1, &i.Actor)
+	codec.Number(v, 1000, 64, &i.Token)
+	v.Bool(1001, &i.Busy)
+}
+
+// Fields implements Noun.
+func (e *Eviction) Fields(v *codec.Visitor) {
+	v.Sub(1, &e.Actor)
+	codec.Number(v, 2, 64, &e.Token)
+}

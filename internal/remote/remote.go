@@ -2,6 +2,7 @@ package remote
 
 import (
 	"fmt"
+	"math"
 	"strings"
 	"time"
 
@@ -207,7 +208,7 @@ type Request struct {
 	Target     Target
 	Invocation *Invocation
 	Name       string
-	Token      uint64
+	Token      uint64 // not 0: the request is for the owner of the log group of this token, and concerns only that group
 	Attempt    uint32
 	Sends      []Outgoing
 	Changes    []Change
@@ -264,6 +265,7 @@ type Hello struct {
 	Run      string    // Welcome.Run of the last connection; empty: this is the first
 	More     bool      // another Hello follows, with more of Live and Actors and nothing else
 	Keeps    bool      // the process keeps each completion until the server sends Taken
+	Address  string    // host:port that the process has dialled; empty: it cannot work with a cluster
 }
 
 // Attempt names an attempt.
@@ -284,6 +286,40 @@ type Welcome struct {
 	Run      string        // name of this run of the server
 	Stale    bool          // the session ended before it was resumed, and its attempts are superseded
 	Takes    bool          // the server sends Taken; without it, a process keeps completions for a minute
+	View     *View         // of a node of a cluster; if its Self is not Hello.Address, there is no session and the connection ends
+	Balances bool          // the server moves actors between processes that ask for it
+}
+
+// View is a cluster as one of its nodes sees it.
+type View struct {
+	Cluster string   // name, the same at all nodes
+	Groups  uint32   // number of log groups; a token modulo this number is its log group
+	Self    string   // host:port of this node
+	Nodes   []string // host:port of all nodes
+	Claims  []Claim  // log groups of this node
+}
+
+// GroupOf returns the log group of a token.
+func GroupOf(token uint64, groups int) uint16 { return uint16(token % uint64(groups)) }
+
+// TokenIn returns a token of a log group that is close to a number, and not 0.
+func TokenIn(group uint16, groups int, near uint64) uint64 {
+	n := uint64(groups)
+	return min(max(near/n, 1), math.MaxUint64/n-1)*n + uint64(group)
+}
+
+// Claim says that a node owns a log group. The claim with the highest epoch is valid.
+type Claim struct {
+	Group uint16
+	Epoch uint64
+}
+
+// Report tells the owner of a log group which of its actors and attempts a process has.
+type Report struct {
+	Claim  Claim
+	Live   []Attempt // as in Hello
+	Actors []Target  // as in Hello
+	More   bool      // another Report follows, with more of Live and Actors
 }
 
 // Credit allows the other side to send more bytes.
@@ -297,4 +333,15 @@ type Taken struct{ Tokens []uint64 }
 
 // Inactive reports that the application has deactivated an actor: the server may place
 // it at another process.
-type Inactive struct{ Actor Target }
+type Inactive struct {
+	Actor Target
+	Token uint64 // of any attempt of the actor
+	Busy  bool   // answers an Eviction: the actor stays, because an attempt is in progress
+}
+
+// Eviction asks a process to deactivate an actor, which moves to another process. The answer is
+// Inactive.
+type Eviction struct {
+	Actor Target
+	Token uint64 // of the attempt that waits for the move
+}

@@ -32,7 +32,8 @@ import (
 const schemaPath = "../../proto/holdfast/session/v1/session.proto"
 
 // messages has a value of each message of the protocol.
-var messages = []codec.Noun{&Hello{}, &Welcome{}, &Request{}, &Answer{}, &Assignment{}, &Completion{}, &Attempt{}, &Credit{}, &Goodbye{}, &Inactive{}, &Taken{}}
+var messages = []codec.Noun{&Hello{}, &Welcome{}, &Request{}, &Answer{}, &Assignment{}, &Completion{}, &Attempt{}, &Credit{}, &Goodbye{}, &Inactive{}, &Taken{},
+	&View{}, &Report{}, &Claim{}, &Eviction{}}
 
 // source has the names and comments of the source code.
 type source struct {
@@ -359,6 +360,13 @@ const schemaHead = `// The session between a server and a program in another pro
 //	10    Goodbye     both: ends the session
 //	11    Inactive    program: has deactivated an actor
 //	12    Taken       server: completions are durable
+//	13                reserved
+//	14    View        node: the nodes of the cluster, or its own log groups, have changed
+//	15    Report      program: accepts a node as the owner of a log group
+//	16    Claim       node: actors of the program may have run elsewhere; it must end
+//	17    Attempt     node: asks to try a suspect; program: the node may assign it now
+//	18    none        program: actors may move to and from it; only after Welcome.balances
+//	19    Eviction    server: asks to deactivate an actor; only after frame 18
 //
 // Rules:
 //
@@ -377,6 +385,19 @@ const schemaHead = `// The session between a server and a program in another pro
 //     stop.
 //  6. A connection starts with a Hello, within ten seconds. A frame with a Hello has at
 //     most 64 KiB. Longer lists continue in further frames: see Hello.more.
+//
+// Rules for a cluster, whose nodes set Welcome.view:
+//
+//  7. A program connects to each address in View.nodes, with the same Hello.session. It
+//     tries all of them before its first Report. Nodes ignore Hello.live and Hello.actors.
+//  8. The owner of a log group is the node whose claim has the highest epoch that the
+//     program has seen. For each new epoch, and on each new connection to the owner, the
+//     program sends a Report, and then its unanswered requests with tokens of the group.
+//  9. A program ignores frames of the types 5, 7, 16, 17 and 19 from other nodes than the
+//     owner, and sends all frames with a token to the owner. Other nodes ignore them.
+// 10. Any node takes a request without a token. Lanes are the same at all nodes.
+// 11. A program answers a frame of type 17 when the attempt of its last such answer has
+//     ended, or after ten seconds.
 //
 // A test generates this file from internal/remote and compares the two.
 syntax = "proto3";
