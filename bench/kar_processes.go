@@ -217,18 +217,15 @@ type sessionResult struct {
 }
 
 // echoing completes each assignment at once.
-type echoing struct{ client *session.Client }
-
-func (e *echoing) Hello() *remote.Hello { return &remote.Hello{App: "bench", Session: "bench"} }
-
-func (e *echoing) Assigned(a *remote.Assignment) {
-	_ = e.client.SendFrame(session.FrameCompletion, &remote.Completion{Token: a.Token, Attempt: a.Attempt, Request: a.Invocation.Request,
-		Result: remote.Result{Status: 200, ContentType: a.Invocation.ContentType, Body: a.Invocation.Body}})
+type echoing struct {
+	session.Idle
+	client *session.Client
 }
 
-func (e *echoing) Stale(remote.Attempt) {}
-func (e *echoing) Taken([]uint64)       {}
-func (e *echoing) Expired()             {}
+func (e *echoing) Assigned(a *remote.Assignment) {
+	_ = e.client.SendFrame(a.Token, session.FrameCompletion, &remote.Completion{Token: a.Token, Attempt: a.Attempt, Request: a.Invocation.Request,
+		Result: remote.Result{Status: 200, ContentType: a.Invocation.ContentType, Body: a.Invocation.Body}})
+}
 
 // runKARSession measures a session alone: assignments and their completions.
 func runKARSession(ctx context.Context, b *bench, callers int) error {
@@ -261,7 +258,7 @@ func runKARSession(ctx context.Context, b *bench, callers int) error {
 	})}
 	go func() { _ = web.Serve(l) }()
 	defer web.Close()
-	end := &echoing{}
+	end := &echoing{Idle: session.Idle{App: "bench", Session: "bench"}}
 	end.client = session.NewClient(session.ClientConfig{Server: l.Addr().String(), Handler: end, Logger: warnings(b.stderr)})
 	running, stop := context.WithCancel(ctx)
 	ended := make(chan error, 1)

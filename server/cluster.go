@@ -41,6 +41,7 @@ func (s *Server) join(ctx context.Context) (running, *storage, error) {
 		},
 		Files:   spill.New(os.TempDir(), s.config.FinishedBytesMax, s.config.Logger),
 		Cluster: cluster, Listener: listener, Rejoin: m.open, ConfirmReplies: s.config.ConfirmReplies,
+		Observers: observers(s.config.Frontends),
 	})
 	if err != nil {
 		return nil, nil, errors.Join(explain("join the cluster", err), m.close())

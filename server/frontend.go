@@ -7,6 +7,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/httpapi"
 	"github.com/holdfast-io/holdfast/internal/kar/frontend"
+	"github.com/holdfast-io/holdfast/internal/node"
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/remote/pool"
 	"github.com/holdfast-io/holdfast/internal/remote/session"
@@ -16,11 +17,14 @@ import (
 // from clients, and a path of the HTTP interface. A Frontend belongs to one Server.
 type Frontend interface {
 	http.Handler
+	// Observer follows the log groups, if the server is a node of a cluster.
+	node.Observer
 	// Path returns the path of the HTTP interface that the Frontend serves.
 	Path() string
 	// Program returns the program of the hidden kinds.
 	Program() program.Program
-	// Open starts to accept programs. The server calls it once, after recovery.
+	// Open starts to accept programs. The server calls it after recovery, and each time that it
+	// has joined a cluster.
 	Open(d pool.Door, logger *slog.Logger)
 	// Close closes the connections of programs.
 	Close()
@@ -70,6 +74,14 @@ func openFrontends(list []Frontend, d httpapi.Door, logger *slog.Logger) {
 			f.Open(door, logger)
 		}
 	}
+}
+
+// observers returns the frontends as the observers of a node.
+func observers(list []Frontend) (found []node.Observer) {
+	for _, f := range list {
+		found = append(found, f)
+	}
+	return found
 }
 
 // routed returns a handler that sends the paths of the frontends to them.

@@ -77,7 +77,7 @@ func (f *Frontend) HandleRequest(s *pool.Session, r *remote.Request) {
 	case remote.RequestPublish:
 		s.Forward(r, request(kar.KindTopic, r.Name, kar.HandlerPublish, codec.Append(nil, &kar.Event{Topic: r.Name, Body: r.Body})), true)
 	default:
-		go func() { s.Answer(r, f.answerOperator(s.App(), r)) }() // it reads many entities
+		go s.AnswerAsOwner(r, func() *remote.Answer { return f.answerOperator(s.App(), r) }) // it reads many entities
 	}
 }
 
@@ -98,17 +98,21 @@ func (f *Frontend) answerOperator(app string, r *remote.Request) *remote.Answer 
 	case remote.RequestSidecars:
 		v = f.sidecars(app)
 	case remote.RequestActors:
-		v = idsByType(f.Placed(), app, r.Target.Type)
+		v = idsByType(f.Placed(r.Token), app, r.Target.Type)
 	case remote.RequestInstances:
-		v = f.instances(app, r.Target.Type)
+		stored, err := f.keys(kar.KindActor, app)
+		if err != nil {
+			return incomplete(err)
+		}
+		v = idsByType(append(stored, f.Placed(r.Token)...), app, r.Target.Type) // an active actor may have nothing to store
 	case remote.RequestQuarantined:
-		v = f.Quarantined(app)
+		v = f.Quarantined(app, r.Token)
 	case remote.RequestRelease, remote.RequestDrop:
-		return &remote.Answer{Found: f.Decide(r.Name, r.Kind == remote.RequestRelease)}
+		return &remote.Answer{Found: f.Decide(r.Name, r.Token, r.Kind == remote.RequestRelease)}
 	case remote.RequestPurge:
-		return &remote.Answer{Count: f.callAll(app, kar.HandlerPurge)}
+		return f.callAll(app, kar.HandlerPurge)
 	case remote.RequestDrain:
-		return &remote.Answer{Count: f.callAll(app, kar.HandlerDrain)}
+		return f.callAll(app, kar.HandlerDrain)
 	default:
 		return &remote.Answer{Result: remote.Failed(400, "unknown kind of request %d", r.Kind)}
 	}

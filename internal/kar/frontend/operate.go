@@ -45,27 +45,29 @@ func idsByType(keys []string, app, kind string) map[string][]string {
 	return found
 }
 
-// instances returns all actors of an application: those that the server stores, and
-// those that are active and have nothing to store.
-func (f *Frontend) instances(app, kind string) map[string][]string {
-	return idsByType(append(f.keys(kar.KindActor, app), f.Placed()...), app, kind)
+// incomplete returns the answer to a request that has not reached all entities.
+func incomplete(err error) *remote.Answer {
+	return &remote.Answer{Result: remote.Failed(503, "not all actors were reached: %v", err)}
 }
 
 // pageKeys is the number of keys in one request.
 const pageKeys = 1000
 
 // keys returns the keys of a kind that belong to an application.
-func (f *Frontend) keys(kind, app string) (found []string) {
+func (f *Frontend) keys(kind, app string) (found []string, err error) {
 	prefix := app + "/"
 	for after := ""; ; {
 		reply := f.DoRequest(context.Background(), &msg.Request{Operation: msg.OperationList, Target: msg.Ref{Kind: kind}, After: after, Limit: pageKeys})
+		if reply.Err != nil {
+			return nil, reply.Err
+		}
 		for _, key := range reply.Keys {
 			if strings.HasPrefix(key, prefix) {
 				found = append(found, key)
 			}
 		}
-		if len(reply.Keys) < pageKeys || reply.Err != nil {
-			return found
+		if len(reply.Keys) < pageKeys {
+			return found, nil
 		}
 		after = reply.Keys[len(reply.Keys)-1]
 	}
@@ -73,16 +75,24 @@ func (f *Frontend) keys(kind, app string) (found []string) {
 
 // callAll calls a handler of all entities of an application: purge or drain. It
 // returns the number of entities that were purged, or of inputs that were drained.
-func (f *Frontend) callAll(app, handler string) (count uint64) {
+func (f *Frontend) callAll(app, handler string) *remote.Answer {
+	var count uint64
 	kinds := []string{kar.KindActor}
 	if handler == kar.HandlerPurge {
 		kinds = append(kinds, kar.KindService)
 	}
 	for _, kind := range kinds {
-		for _, key := range f.keys(kind, app) {
+		keys, err := f.keys(kind, app)
+		if err != nil {
+			return incomplete(err)
+		}
+		for _, key := range keys {
 			reply := f.DoRequest(context.Background(), &msg.Request{Operation: msg.OperationCall, Target: msg.Ref{Kind: kind, Key: key}, Handler: handler})
+			if reply.Err != nil {
+				return incomplete(reply.Err)
+			}
 			var a remote.Answer
-			if reply.Err == nil && codec.Decode("Answer", reply.Payload.Body, &a) == nil {
+			if codec.Decode("Answer", reply.Payload.Body, &a) == nil {
 				count += a.Count
 			}
 			if handler == kar.HandlerPurge {
@@ -90,5 +100,5 @@ func (f *Frontend) callAll(app, handler string) (count uint64) {
 			}
 		}
 	}
-	return count
+	return &remote.Answer{Count: count}
 }

@@ -163,7 +163,7 @@ func (s *settings) env(name, otherwise string) string {
 
 func (s *settings) globalFlags() {
 	f := s.set
-	f.StringVar(&s.server, "server", s.env("HOLDFAST_SERVER", server.ListenDefault), "`address` of the Holdfast server (environment: HOLDFAST_SERVER)")
+	f.StringVar(&s.server, "server", s.env("HOLDFAST_SERVER", server.ListenDefault), "`address` of the Holdfast server, or of nodes of a cluster, separated by commas (environment: HOLDFAST_SERVER)")
 	f.StringVar(&s.app, "app", "", "`name` of the application (required)")
 	f.StringVar(&s.verbosity, "v", "error", "`level` of the log: error, warning, info or debug")
 	f.DurationVar(&s.retryLimit, "request_retry_limit", -time.Second, "timeout of the application's requests, which gets it as KAR_REQUEST_TIMEOUT; below zero: none")

@@ -1,6 +1,7 @@
 package karcli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -103,7 +104,7 @@ func run(ctx context.Context, s *settings) int {
 	case <-ctx.Done():
 		return 0
 	case <-time.After(connectWait):
-		return s.fail(noServer, s.server)
+		return s.fail(noServer+": %[2]v", s.server, cmp.Or(side.Failure(), context.DeadlineExceeded))
 	}
 	if s.set.NArg() == 0 {
 		s.logger().Info("ready", "runtime_port", side.Port())

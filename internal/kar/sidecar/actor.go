@@ -10,15 +10,15 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/remote"
 	"github.com/holdfast-io/holdfast/internal/remote/hold"
-	"github.com/holdfast-io/holdfast/internal/remote/session"
 )
 
 // actor is an actor that is placed at this process.
 type actor struct {
 	target  remote.Target
-	active  bool // the application has an instance; guarded by Sidecar.mu, as the next three
-	running int  // attempts
-	entered int  // attempts that have entered the hold
+	token   uint64 // of its first attempt here, which names its log group
+	active  bool   // the application has an instance; guarded by Sidecar.mu, as the next three
+	running int    // attempts
+	entered int    // attempts that have entered the hold
 	used    time.Time
 
 	activation sync.Mutex // held while the application creates or forgets the instance
@@ -108,26 +108,37 @@ func (s *Sidecar) collectActors(ctx context.Context, since time.Time) {
 		if ctx.Err() != nil {
 			return
 		}
-		s.collectActor(a)
+		s.collectActor(a, false)
 	}
 }
 
-func (s *Sidecar) collectActor(a *actor) {
+// Evict implements worker.Application.
+func (s *Sidecar) Evict(e remote.Eviction) {
+	if a := s.actorOf(e.Actor); a != nil {
+		go s.collectActor(a, true)
+		return
+	}
+	s.client.Inactive(remote.Inactive{Actor: e.Actor, Token: e.Token})
+}
+
+// collectActor deactivates an actor and gives it back to the server, unless an attempt of it is in
+// progress. An eviction gets an answer in any case.
+func (s *Sidecar) collectActor(a *actor, evicted bool) {
 	a.activation.Lock()
 	defer a.activation.Unlock()
 	s.mu.Lock()
-	busy, active := a.running > 0, a.active
+	idle := a.running == 0 && a.active
 	s.mu.Unlock()
-	if busy {
-		return
-	}
-	if active {
+	if idle {
 		s.deactivate(a)
 	}
 	s.mu.Lock()
-	if a.running == 0 {
-		delete(s.actors, a.target.Key())
+	defer s.mu.Unlock()
+	key := a.target.Key()
+	if s.actors[key] == a && a.running == 0 && !a.active {
+		delete(s.actors, key)
 	}
-	s.mu.Unlock()
-	_ = s.client.SendFrame(session.FrameInactive, &remote.Inactive{Actor: a.target})
+	if busy := s.actors[key] != nil; !busy || evicted {
+		s.client.Inactive(remote.Inactive{Actor: a.target, Token: a.token, Busy: busy})
+	}
 }

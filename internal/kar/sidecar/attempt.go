@@ -42,7 +42,7 @@ func (s *Sidecar) newAttempt(a *remote.Assignment) *attempt {
 	if !a.Invocation.Target.IsService() {
 		key := a.Invocation.Target.Key()
 		if s.actors[key] == nil {
-			s.actors[key] = &actor{target: a.Invocation.Target}
+			s.actors[key] = &actor{target: a.Invocation.Target, token: a.Token}
 		}
 		at.actor = s.actors[key]
 		at.actor.running++

@@ -1,6 +1,7 @@
 package sidecar
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -32,7 +33,7 @@ type Caller struct {
 func Call(ctx context.Context, c CallerConfig) (*Caller, error) {
 	run, end := context.WithCancel(context.WithoutCancel(ctx))
 	k := &Caller{config: c, end: end, ended: make(chan error, 1)}
-	k.client = session.NewClient(session.ClientConfig{Server: c.Server, Handler: idle{c.App, "cli-" + random()}, Logger: c.Logger})
+	k.client = session.NewClient(session.ClientConfig{Server: c.Server, Handler: session.Idle{App: c.App, Session: "cli-" + random()}, Logger: c.Logger})
 	go func() { k.ended <- k.client.Run(run) }()
 	select {
 	case <-k.client.Connected():
@@ -44,7 +45,7 @@ func Call(ctx context.Context, c CallerConfig) (*Caller, error) {
 	case <-time.After(c.Wait):
 	}
 	end()
-	return nil, fmt.Errorf("no connection within %v", c.Wait)
+	return nil, fmt.Errorf("no connection within %v: %w", c.Wait, cmp.Or(k.client.Failure(), ctx.Err(), context.DeadlineExceeded))
 }
 
 // Close disconnects.
@@ -55,7 +56,7 @@ func (c *Caller) Close() {
 
 // DoRequest makes a request and waits for the answer.
 func (c *Caller) DoRequest(ctx context.Context, r *remote.Request) (*remote.Answer, error) {
-	return c.client.DoRequest(ctx, r)
+	return doRequest(ctx, c.client, r)
 }
 
 // Invoke makes an invocation in a flow of its own, and waits for its result.
@@ -79,12 +80,3 @@ func (c *Caller) State(ctx context.Context, t remote.Target) ([]byte, error) {
 	}
 	return json.Marshal(stateOf(a.Entries))
 }
-
-// idle is the handler of a session that offers nothing.
-type idle struct{ app, name string }
-
-func (h idle) Hello() *remote.Hello      { return &remote.Hello{App: h.app, Session: h.name} }
-func (idle) Assigned(*remote.Assignment) {}
-func (idle) Stale(remote.Attempt)        {}
-func (idle) Taken([]uint64)              {}
-func (idle) Expired()                    {}

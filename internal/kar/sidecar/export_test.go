@@ -9,4 +9,4 @@ func (s *Sidecar) InProgress() int {
 
 // Reported returns the number of attempts in the next Hello: those in progress, and
 // those whose completions may not be durable.
-func (s *Sidecar) Reported() int { return len(s.client.Hello().Live) }
+func (s *Sidecar) Reported() int { return len(s.client.Report(func(uint64) bool { return true }).Live) }

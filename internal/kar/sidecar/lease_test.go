@@ -22,6 +22,7 @@ type wire struct {
 
 	mu      sync.Mutex
 	isCut   bool
+	barred  string // name of a session whose Hello does not pass; empty: none
 	conns   []net.Conn
 	refused int // connections since the test has called waitRefused
 }
@@ -67,13 +68,29 @@ func (w *wire) carry(c net.Conn) {
 	w.mu.Unlock()
 	done := make(chan struct{})
 	go func() {
-		_, _ = io.Copy(s, c)
+		_, _ = io.Copy(io.MultiWriter(w, s), c)
 		_ = s.Close()
 		close(done)
 	}()
 	_, _ = io.Copy(c, s)
 	_ = c.Close()
 	<-done
+}
+
+// Write fails for the Hello of the barred session.
+func (w *wire) Write(p []byte) (int, error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.barred != "" && strings.Contains(string(p), w.barred) {
+		return 0, net.ErrClosed
+	}
+	return len(p), nil
+}
+
+func (w *wire) bar(session string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.barred = session
 }
 
 func (w *wire) cut() {
@@ -138,6 +155,29 @@ func TestASessionSurvivesBrokenConnections(t *testing.T) {
 	if ran.Load() != 1 {
 		t.Errorf("the method ran %d times, want once", ran.Load())
 	}
+}
+
+// The process has kept the completion of the first attempt, which was lost.
+func TestASecondAttemptSurvivesABrokenConnection(t *testing.T) {
+	r := newRig(t, server.KARConfig{})
+	w := newWire(t, r.address)
+	g := newGate()
+	p := r.join(&app{methods: map[string]method{"slow": func(c *call) any {
+		if c.header.Get("X-Holdfast-Attempt") == "1" {
+			return breakOff()
+		}
+		g.pass()
+		return 1
+	}}}, func(c *sidecar.Config) { c.Server = w.address() })
+	got := later(func() response { return p.invoke("x", "slow", "[]") })
+	g.wait(t)
+	w.cut()
+	w.mend()
+	if got := p.ask("GET", "/kar/v1/system/information/sidecars", ""); got.status != 200 { // the sidecar has connected again
+		t.Error(got)
+	}
+	close(g.open)
+	want(t, <-got, 200, actorJSON, value(1))
 }
 
 // The process must end, and its requests have no effect.

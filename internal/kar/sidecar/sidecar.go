@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/remote"
+	"github.com/holdfast-io/holdfast/internal/remote/session"
 	"github.com/holdfast-io/holdfast/internal/remote/worker"
 )
 
@@ -21,7 +22,7 @@ type Config struct {
 	App             string
 	Service         string   // that the application offers; empty: none
 	Types           []string // of actors that the application offers
-	Server          string   // host:port
+	Server          string   // host:port; for a cluster, of one or more nodes, separated by commas
 	Listen          string   // host:port of the REST interface; port 0 takes a free one
 	Hosts           []string // names of the REST interface, beside localhost
 	Application     string   // host:port where the application listens
@@ -29,7 +30,7 @@ type Config struct {
 	Cancel          bool     // do not start calls from outside after this process has ended
 	BusyTimeout     time.Duration
 	StartWithin     time.Duration
-	CollectInterval time.Duration // 0: actors are never deactivated
+	CollectInterval time.Duration // 0: actors are never deactivated, and so do not move for load
 	AwayMax         time.Duration // bound for the absence of the server; 0: none
 	BodyBytesMax    int64         // of a request; 0: worker.RecordBytesMax
 	Logger          *slog.Logger
@@ -102,9 +103,12 @@ func (s *Sidecar) Port() int { return s.listener.Addr().(*net.TCPAddr).Port }
 // server.
 func (s *Sidecar) Connected() <-chan struct{} { return s.client.Connected() }
 
+// Failure returns why the last connection to a server broke or was not made, or nil.
+func (s *Sidecar) Failure() error { return s.client.Failure() }
+
 // ErrStale is the error of Run when the application must end because another process
 // does its work.
-var ErrStale = errors.New("lease expired: another process has taken over this application's actors")
+var ErrStale = session.ErrExpired
 
 // Run serves until ctx ends, the application asks for a shutdown, or the session
 // fails. It does not end the application.
@@ -118,7 +122,12 @@ func (s *Sidecar) Run(ctx context.Context) error {
 			ended <- err
 		}
 	}()
-	go s.checkTypes(ctx)
+	go func() {
+		s.checkTypes(ctx) // waits until the application answers
+		if s.config.CollectInterval > 0 {
+			s.client.Balance()
+		}
+	}()
 	go s.collect(ctx)
 	var err error
 	select {
@@ -140,18 +149,23 @@ func (s *Sidecar) Run(ctx context.Context) error {
 
 // Hello implements worker.Application.
 func (s *Sidecar) Hello() *remote.Hello {
-	s.mu.Lock()
-	defer s.mu.Unlock()
 	h := &remote.Hello{Session: s.name, App: s.config.App, Types: s.config.Types, Port: uint32(s.Port())}
 	if s.config.Service != "" {
 		h.Services = []string{s.config.Service}
 	}
+	return h
+}
+
+// Actors implements worker.Application.
+func (s *Sidecar) Actors(chosen func(token uint64) bool) (found []remote.Target) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	for _, a := range s.actors {
-		if a.active {
-			h.Actors = append(h.Actors, a.target)
+		if chosen(a.token) {
+			found = append(found, a.target)
 		}
 	}
-	return h
+	return found
 }
 
 // Start implements worker.Application.

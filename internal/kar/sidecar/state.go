@@ -104,7 +104,7 @@ func (e *refusal) Error() string { return e.result.Failure }
 
 func (d direct) request(ctx context.Context, r *remote.Request) (*remote.Answer, error) {
 	r.Target = d.target
-	a, err := d.s.client.DoRequest(ctx, r)
+	a, err := doRequest(ctx, d.s.client.Client, r)
 	if err == nil && a.Result.Failure != "" {
 		err = &refusal{a.Result}
 	}

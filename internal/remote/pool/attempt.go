@@ -15,14 +15,17 @@ import (
 // attempt is an attempt of an invocation.
 type attempt struct {
 	remote.Assignment
-	target msg.Ref // entity of the task
-	at     *Session
-	input  []byte           // the assignment as the task has it, without token and attempt; nil: it has changed
-	ended  chan *completion // receives one; nil: the attempt is lost
-	over   bool
+	target    msg.Ref // entity of the task
+	group     *group
+	at        *Session
+	placement *placement       // of its actor, once it is assigned; nil for a service
+	input     []byte           // the assignment as the task has it, without token and attempt; nil: it has changed
+	ended     chan *completion // receives one; nil: the attempt is lost
+	over      bool
 
 	fingerprint msg.Fingerprint // of the invocation, the same in all attempts
 	gate        *Session        // whose gate holds or has admitted the attempt; nil: no gate was asked
+	asked       *Session        // for a trial; nil: none
 	admitted    bool
 	trial       msg.Trial
 	began       msg.Time
@@ -46,10 +49,9 @@ func (a *attempt) end(c *completion) {
 // forgetState makes the process read the state from the server.
 func (a *attempt) forgetState() { a.State, a.Whole, a.input = nil, false, nil }
 
-// tokenOf returns the token of an invocation.
-func tokenOf(t *msg.TaskRun) uint64 {
-	f := t.Fingerprint()
-	return max(binary.BigEndian.Uint64(f[:]), 1)
+// name returns the name of the attempt for its process.
+func (a *attempt) name() *remote.Attempt {
+	return &remote.Attempt{Token: a.Token, Attempt: a.Attempt, Request: a.Invocation.Request}
 }
 
 var (
@@ -68,7 +70,7 @@ func (p *Pool) Perform(ctx context.Context, t *msg.TaskRun, heartbeat func(detai
 		o.Fault = err.Error()
 		return o
 	}
-	a.Token, a.Attempt = tokenOf(t), t.Task.Attempt
+	a.Attempt = t.Task.Attempt
 	if a.Attempt > 1 {
 		a.forgetState() // it may have changed since the first attempt
 	}
@@ -95,10 +97,61 @@ func (p *Pool) Perform(ctx context.Context, t *msg.TaskRun, heartbeat func(detai
 }
 
 func (p *Pool) perform(ctx context.Context, t *msg.TaskRun, a *attempt) (*completion, error) {
-	if _, err := p.waitFor(ctx, time.Time{}, func() bool { return p.door != nil }); err != nil {
+	inherited, err := p.waitReports(ctx, t, a)
+	if err != nil {
 		return nil, err
 	}
-	if a.Attempt > 1 {
+	if a.at == nil {
+		defer p.leaveGate(a)
+		if refusal, err := p.start(ctx, a, inherited); refusal != nil || err != nil {
+			return refusal, err
+		}
+	}
+	select {
+	case c := <-a.ended:
+		if c == nil || c.Lost != "" {
+			return nil, p.lost(a, c)
+		}
+		return c, nil
+	case <-ctx.Done(): // the invocation was purged, or its log group moves
+	case <-p.closed.Done():
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.attempts[a.Token] == a {
+		p.forget(a)
+	}
+	return nil, errStopping
+}
+
+// waitReports gives an attempt its log group and token, and waits until the pool knows whether a
+// process has its actor. It reports whether an earlier server may have assigned the attempt. If a
+// process reports such an attempt, the pool adopts it.
+func (p *Pool) waitReports(ctx context.Context, t *msg.TaskRun, a *attempt) (inherited bool, err error) {
+	_, err = p.waitFor(ctx, time.Time{}, func() bool {
+		g := p.groups[p.identity.GroupOf(t.Partition)]
+		if p.door == nil || g == nil || ctx.Err() != nil { // after the end of ctx, g may be a later epoch
+			return false
+		}
+		a.group, a.Token = g, remote.TokenIn(g.Group, p.groupCount(), binary.BigEndian.Uint64(a.fingerprint[:]))
+		if !p.inCluster() {
+			inherited = t.Task.Asked < msg.TimeOf(p.opened)
+			return !inherited || p.adopt(a) || p.isComplete(g)
+		}
+		inherited = t.Task.Run <= g.recovered[t.Partition]
+		if inherited && p.adopt(a) || p.isComplete(g) || g.placed[a.Invocation.Target.Key()] != nil {
+			return true
+		}
+		a.forgetState() // a process may deactivate the actor meanwhile, and write its state
+		return !inherited && a.Invocation.Target.IsService()
+	})
+	return inherited, err
+}
+
+// start assigns an attempt that no process has. It returns a completion if none will get it.
+func (p *Pool) start(ctx context.Context, a *attempt, inherited bool) (*completion, error) {
+	if a.Attempt > 1 || inherited { // a process may have made calls and changes before it ended
+		a.forgetState()
 		again, err := p.waitRetry(ctx, a)
 		if err != nil {
 			return nil, err
@@ -110,26 +163,15 @@ func (p *Pool) perform(ctx context.Context, t *msg.TaskRun, a *attempt) (*comple
 	if p.isCancelled(&a.Invocation) && a.Attempt == 1 {
 		return refused(500, "%s was cancelled: the process that called is gone", a.Invocation.Request), nil
 	}
-	defer p.leaveGate(a)
-	refusal, err := p.place(ctx, a, msg.TimeOf(p.openedAt()) > t.Task.Asked)
-	if refusal != nil || err != nil {
-		return refusal, err
+	return p.place(ctx, a)
+}
+
+// forget removes an attempt that was assigned. It is called with mu held.
+func (p *Pool) forget(a *attempt) {
+	delete(p.attempts, a.Token)
+	if a.placement != nil {
+		a.placement.attempts--
 	}
-	select {
-	case c := <-a.ended:
-		if c == nil || c.Lost != "" {
-			return nil, p.lost(a, c)
-		}
-		return c, nil
-	case <-ctx.Done(): // the invocation was purged
-	case <-p.closed.Done():
-	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.attempts[a.Token] == a {
-		delete(p.attempts, a.Token)
-	}
-	return nil, errStopping
 }
 
 func (p *Pool) lost(a *attempt, c *completion) error {
@@ -151,12 +193,6 @@ func (p *Pool) lost(a *attempt, c *completion) error {
 // refused returns the completion of an invocation that no process gets.
 func refused(status uint16, format string, args ...any) *completion {
 	return &completion{Completion: remote.Completion{Result: remote.Failed(status, format, args...)}}
-}
-
-func (p *Pool) openedAt() time.Time {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.opened
 }
 
 // isCancelled reports whether the session has ended without which an invocation

@@ -2,10 +2,10 @@
 // their sessions, forwards their requests to entities, and lets them attempt
 // invocations.
 //
-// An actor is placed at a process that offers its type, chosen at random, and stays
-// there while the process lives. The placement is not durable: after a restart of
-// the server, the processes report in their Hello what they run, and have the time
-// of a lease for that.
+// An actor is placed at a process that offers its type, chosen at random. It stays there
+// until the process deactivates it, ends, or has far more actors than another one. The
+// placement is not durable: the processes report what they run to a restarted server, and
+// to each new owner of a log group in a cluster.
 //
 // Invariants:
 //
@@ -15,6 +15,10 @@
 //  2. Requests of an attempt reach its entity only while the attempt is current.
 //  3. A process may resume its session within a lease after its connection broke, but not
 //     after a Goodbye.
+//  4. An actor moves to another process only after the first has deactivated it, has ended
+//     or has lost its lease.
+//  5. A node places no actor of a log group before each process has reported on the group,
+//     or has been out of reach for a lease.
 //
 // A Model decides which entity gets a request, and what an invocation does to it.
 package pool

@@ -1,6 +1,7 @@
 package pool
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"time"
@@ -8,6 +9,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/marks"
 	"github.com/holdfast-io/holdfast/internal/marks/suspects"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/remote"
+	"github.com/holdfast-io/holdfast/internal/remote/session"
 )
 
 // This file finds the invocation that ends its process, as a node does for its own
@@ -46,6 +49,28 @@ func (s *Session) admits(a *attempt) bool {
 	}
 	s.checkGate()
 	return a.admitted
+}
+
+// allowsTrial reports whether an attempt may start that was blamed for the end of a process. The
+// gate does not see the suspects of other nodes, so in a cluster the process has to agree.
+func (s *Session) allowsTrial(a *attempt) bool {
+	if !s.inCluster || a.blame == 0 {
+		return true
+	}
+	allowed, asked := s.trials[a.Token]
+	if a.asked = s; !asked {
+		s.trials[a.Token] = false
+		s.send(session.FrameTrial, a.name())
+	}
+	return allowed
+}
+
+// handleTrial notes that the process lets a suspect start.
+func (s *Session) handleTrial(a *remote.Attempt) {
+	if _, asked := s.trials[a.Token]; asked {
+		s.trials[a.Token] = true
+		s.pool.wake()
+	}
 }
 
 // runsFlow reports whether the process makes an attempt of a flow.
@@ -96,17 +121,22 @@ func (p *Pool) leaveGate(a *attempt) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	a.leaveGate()
+	if a.asked != nil && !a.group.stopped {
+		delete(a.asked.trials, a.Token)
+	}
 }
 
 // heldAgain is how often place checks whether a process still exists whose gate
 // holds an attempt for longer than the attempt may wait for a process.
 const heldAgain = time.Second
 
-// isHeld reports whether the gate of a process holds an attempt.
+// isHeld reports whether an attempt waits for something else than a process: for a gate, a trial,
+// or the move of its actor or its log group.
 func (p *Pool) isHeld(a *attempt) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return a.gate != nil && !a.gate.dead
+	s := cmp.Or(a.gate, a.asked)
+	return s != nil && !s.dead || a.group.stopped || a.group.placed[a.Invocation.Target.Key()] != nil
 }
 
 // acquit removes an invocation that has returned from the suspects.

@@ -1,6 +1,7 @@
 package pool
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"math/rand/v2"
@@ -11,29 +12,20 @@ import (
 	"github.com/holdfast-io/holdfast/internal/remote/session"
 )
 
-// place assigns an attempt to a process. If the attempt may be in progress since
-// before the server started, place first gives its process the time of a lease to
-// report it. It returns a completion if no process offers to run the invocation in
-// time.
-func (p *Pool) place(ctx context.Context, a *attempt, adoptable bool) (*completion, error) {
+// place assigns an attempt to a process. It returns a completion if no process offers to run the
+// invocation in time.
+func (p *Pool) place(ctx context.Context, a *attempt) (*completion, error) {
 	i := &a.Invocation
-	if adoptable {
-		late, err := p.waitFor(ctx, p.openedAt().Add(p.config.Lease), func() bool { return p.adopt(a) })
-		if err != nil || !late {
-			return nil, err
-		}
-		if err := p.waitSettled(ctx, a); err != nil { // the process may have made calls before it ended
-			return nil, err
-		}
-		a.forgetState()
-	}
 	var until time.Time
 	if i.StartBy > 0 && i.IsAwaited() {
 		until = i.StartBy.Std()
 	}
 	var unneeded bool
 	assigned := func() bool {
-		if i.Kind == remote.InvocationDelete && p.placed[i.Target.Key()] == nil {
+		if a.group.stopped {
+			return false
+		}
+		if i.Kind == remote.InvocationDelete && a.group.placed[i.Target.Key()] == nil {
 			unneeded = true // the actor is active in no process
 			return true
 		}
@@ -68,11 +60,10 @@ func (p *Pool) notOffered(i *remote.Invocation) *completion {
 	return refused(404, "no component offers %s: none did for %v", i.Target, i.StartWithin)
 }
 
-// adopt accepts an attempt that a process reports in its Hello. It is called with mu
-// held.
+// adopt accepts an attempt that a process has reported. It is called with mu held.
 func (p *Pool) adopt(a *attempt) bool {
 	for _, s := range p.sessions {
-		if number, ok := s.live[a.Token]; ok && number == a.Attempt && s.conn != nil {
+		if u := s.live[a.Token]; u != nil && u.attempt == a.Attempt {
 			p.assignTo(a, s)
 			return true
 		}
@@ -83,11 +74,11 @@ func (p *Pool) adopt(a *attempt) bool {
 // assign assigns an attempt if there is a process for it, whose gate admits it. It
 // is called with mu held.
 func (p *Pool) assign(a *attempt) bool {
-	s := a.gate
-	if s == nil || s.dead || s.goodbye {
-		s = p.choose(a.Invocation.Target)
+	s := cmp.Or(a.gate, a.asked)
+	if s == nil || s.dead || s.goodbye || !a.Invocation.Target.IsService() {
+		s = p.choose(a)
 	}
-	if s == nil || !s.admits(a) {
+	if s == nil || s.expired || !s.admits(a) || !s.allowsTrial(a) {
 		return false
 	}
 	p.assignTo(a, s)
@@ -99,38 +90,49 @@ func (p *Pool) assign(a *attempt) bool {
 func (p *Pool) assignTo(a *attempt, s *Session) {
 	a.at = s
 	p.attempts[a.Token] = a
-	if !a.Invocation.Target.IsService() && a.Invocation.Kind != remote.InvocationDelete {
-		p.placed[a.Invocation.Target.Key()] = s
-	}
-	for _, other := range p.sessions {
-		if _, has := other.live[a.Token]; has && other != s {
-			other.send(session.FrameStale, &remote.Attempt{Token: a.Token, Attempt: a.Attempt, Request: a.Invocation.Request})
-			delete(other.live, a.Token)
-		}
+	if t := a.Invocation.Target; !t.IsService() {
+		a.placement = a.group.place(t, s)
+		a.placement.attempts++
 	}
 	s.sendAssignment(a)
+	for _, other := range p.sessions {
+		if other.live[a.Token] != nil && other != s {
+			other.send(session.FrameStale, a.name())
+		}
+		other.stopWaiting(a.Token)
+	}
 }
 
-// choose returns the process for an invocation, or nil if there is none now. It is
-// called with mu held.
-func (p *Pool) choose(t remote.Target) *Session {
-	if at := p.placed[t.Key()]; !t.IsService() && at != nil {
-		return at
-	}
-	var candidates []*Session
-	for _, s := range p.sessions {
-		if s.conn != nil && !s.goodbye && s.offers(t) {
-			candidates = append(candidates, s)
+// choose returns the process for an attempt, or nil if there is none now. It is called with mu
+// held.
+func (p *Pool) choose(a *attempt) *Session {
+	t := a.Invocation.Target
+	if m := a.group.placed[t.Key()]; m != nil {
+		if p.balance(a, m); m.to != nil {
+			a.forgetState() // the deactivation may write it
+			return nil
 		}
+		return m.at
 	}
+	candidates := p.candidates(a)
 	if len(candidates) == 0 {
 		return nil
 	}
 	s := candidates[rand.IntN(len(candidates))]
 	if !t.IsService() {
-		p.placed[t.Key()] = s
+		a.group.place(t, s)
 	}
 	return s
+}
+
+// candidates returns the processes that could make an attempt now. It is called with mu held.
+func (p *Pool) candidates(a *attempt) (found []*Session) {
+	for _, s := range p.sessions {
+		if s.conn != nil && !s.goodbye && !s.expired && s.offers(a.Invocation.Target) && a.group.hasReport(s) {
+			found = append(found, s)
+		}
+	}
+	return found
 }
 
 // offers reports whether a process can run an invocation of a target.
@@ -157,9 +159,12 @@ func (p *Pool) Processes(app string) map[string]*remote.Hello {
 	return found
 }
 
-// Placed returns the keys of all actors that are active in a process.
-func (p *Pool) Placed() []string {
+// Placed returns the keys of the actors that are active in a process, in the log group of a token.
+func (p *Pool) Placed(token uint64) []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return slices.Collect(maps.Keys(p.placed))
+	if g := p.groupOf(token); g != nil {
+		return slices.Collect(maps.Keys(g.placed))
+	}
+	return nil
 }

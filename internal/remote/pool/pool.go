@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/marks/suspects"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/remote"
@@ -57,10 +58,16 @@ type Pool struct {
 	closing     bool
 	sessions    map[string]*Session           // by name
 	offered     map[remote.Target]struct{}    // all types and services that a process has offered
-	placed      map[string]*Session           // by key of the actor
+	groups      map[uint16]*group             // that this server owns, by number
 	attempts    map[uint64]*attempt           // by token
 	quarantined map[string]*quarantine        // by request
 	suspects    map[string][]suspects.Suspect // that have not returned, by application
+
+	view     *remote.View // nil: the server is not a node of a cluster
+	self     host.NodeID
+	identity host.Identity
+	beat     time.Time     // of the last Beat, or of Open
+	listed   time.Duration // see noteListed
 
 	name   string // of this run of the server
 	began  time.Time
@@ -78,7 +85,7 @@ func New(c Config) *Pool {
 	}
 	p := &Pool{
 		config: c, changed: make(chan struct{}), sessions: map[string]*Session{}, offered: map[remote.Target]struct{}{},
-		placed: map[string]*Session{}, attempts: map[uint64]*attempt{}, quarantined: map[string]*quarantine{},
+		groups: map[uint16]*group{0: newGroup(remote.Claim{})}, attempts: map[uint64]*attempt{}, quarantined: map[string]*quarantine{},
 		suspects: map[string][]suspects.Suspect{}, began: time.Now(),
 	}
 	p.closed, p.close = context.WithCancel(context.Background())
@@ -86,12 +93,20 @@ func New(c Config) *Pool {
 	return p
 }
 
-// Open starts to accept sessions. Call it once, when the door answers. Perform may
+// Open starts to accept sessions. Call it when the door answers, once for each node. Perform may
 // be called before, and waits.
 func (p *Pool) Open(d Door, logger *slog.Logger) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.door, p.logger, p.opened = d, logger, time.Now()
+	if p.logger == nil {
+		p.logger = logger
+	}
+	p.door, p.opened, p.beat, p.listed = d, time.Now(), time.Now(), 0
+	time.AfterFunc(p.config.Lease, func() { // see isComplete
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.wake()
+	})
 	p.wake()
 }
 
@@ -149,6 +164,9 @@ func (p *Pool) DoRequest(ctx context.Context, r *msg.Request) msg.Reply {
 	p.mu.Lock()
 	door := p.door
 	p.mu.Unlock()
+	if door == nil {
+		return msg.Reply{Err: msg.Errorf(msg.CodeUnavailable, "%v", errRejoined)}
+	}
 	w := make(waiter, 1)
 	leave := door.SendHidden(r, w)
 	select {
@@ -179,32 +197,59 @@ func (p *Pool) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		p.logger.Debug("no session", "from", r.RemoteAddr, "error", err)
 		return
 	}
-	s, welcome := p.join(conn, hello)
-	if err := conn.Send(session.FrameWelcome, welcome); err != nil || s == nil {
+	s := p.welcome(conn, hello)
+	if s == nil {
 		conn.End()
 		return
 	}
 	conn.StartHeartbeat(p.config.Lease)
-	s.resume(conn)
-	p.disconnected(s, conn, conn.Receive(s.handleFrame))
+	var reports session.ReportReader
+	p.disconnected(s, conn, conn.Receive(func(t session.FrameType, body []byte) error { return s.handleFrame(&reports, t, body) }))
 }
 
-// join finds or makes the session of a Hello.
-func (p *Pool) join(conn *session.Conn, h *remote.Hello) (*Session, *remote.Welcome) {
-	welcome := &remote.Welcome{Version: session.Version, Server: p.config.Version, Run: p.name, Lease: p.config.Lease, BytesMax: session.BytesMax, Window: session.Window, Takes: true}
-	if h.Version != session.Version {
-		welcome.Refused = "this server speaks another version of the protocol: use programs of the same version"
-		return nil, welcome
-	}
-	if h.App == "" || h.Session == "" {
-		welcome.Refused = "an application and a session must be named"
-		return nil, welcome
-	}
+// welcome answers a Hello, and returns its session or nil.
+func (p *Pool) welcome(conn *session.Conn, h *remote.Hello) *Session {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if p.door == nil || p.closing {
+		return nil
+	}
+	w := &remote.Welcome{
+		Version: session.Version, Server: p.config.Version, Run: p.name, Lease: p.config.Lease, BytesMax: session.BytesMax, Window: session.Window,
+		Refused: p.refusal(h), Takes: true, View: p.view, Balances: true,
+		Stale: !p.inCluster() && p.sessions[h.Session] == nil && h.Run == p.name, // a node judges each report instead
+	}
+	conn.Post(session.FrameWelcome, w) // before the session can send other frames
+	if w.Refused != "" || p.inCluster() && h.Address != p.view.Self {
+		return nil // two addresses of one node would replace each other's connections
+	}
+	s := p.join(conn, h)
+	if w.Stale {
+		h.Live = nil
+	}
+	if !p.inCluster() {
+		s.handleReport(&remote.Report{Live: h.Live, Actors: h.Actors})
+	}
+	return s
+}
+
+// refusal returns why a process can never have a session, or nothing.
+func (p *Pool) refusal(h *remote.Hello) string {
+	switch {
+	case h.Version != session.Version:
+		return "this server speaks another version of the protocol: use programs of the same version"
+	case h.App == "" || h.Session == "":
+		return "an application and a session must be named"
+	case p.inCluster() && h.Address == "":
+		return "this program is too old for a cluster: use programs of the same version"
+	}
+	return ""
+}
+
+// join finds or makes the session of a Hello. It is called with mu held.
+func (p *Pool) join(conn *session.Conn, h *remote.Hello) *Session {
 	s := p.sessions[h.Session]
-	resumed := s != nil
-	if !resumed {
+	if s == nil {
 		s = newSession(p, h)
 		p.sessions[h.Session] = s
 		p.logger.Log(context.Background(), levelOf(h), "a process has joined", "app", h.App, "session", h.Session, "types", h.Types, "services", h.Services)
@@ -214,33 +259,21 @@ func (p *Pool) join(conn *session.Conn, h *remote.Hello) (*Session, *remote.Welc
 	}
 	s.hello, s.left = h, time.Time{}
 	s.setConnection(conn)
-	s.live = map[uint64]uint32{}
-	for _, a := range h.Live {
-		s.live[a.Token] = a.Attempt
-	}
 	for _, t := range h.Types {
 		p.offered[remote.Target{App: h.App, Type: t, ID: "*"}] = struct{}{}
 	}
 	for _, name := range h.Services {
 		p.offered[remote.Target{App: h.App, Type: name}] = struct{}{}
 	}
-	for _, t := range h.Actors {
-		if p.placed[t.Key()] == nil {
-			p.placed[t.Key()] = s
-		}
-	}
-	if !resumed && h.Run == p.name {
-		welcome.Stale = true // its lease has expired
-		s.live = nil
-	}
-	p.wake()
-	return s, welcome
+	return s
 }
+
+func offersAnything(h *remote.Hello) bool { return len(h.Types)+len(h.Services) > 0 }
 
 // levelOf returns the level at which the log reports that a process joins or leaves.
 // A process that offers nothing, such as a command line, is of little interest.
 func levelOf(h *remote.Hello) slog.Level {
-	if len(h.Types)+len(h.Services) == 0 {
+	if !offersAnything(h) {
 		return slog.LevelDebug
 	}
 	return slog.LevelInfo
@@ -277,18 +310,21 @@ func (p *Pool) remove(s *Session, why string) {
 		s.blameAttempts()
 	}
 	s.dead = true
-	for token, a := range p.attempts {
+	for _, a := range p.attempts {
 		if a.at == s {
 			a.end(nil)
-			delete(p.attempts, token)
+			p.forget(a)
 		}
 	}
-	for key, at := range p.placed {
-		if at == s {
-			delete(p.placed, key)
+	for _, g := range p.groups {
+		delete(g.reported, s)
+		for key, m := range g.placed {
+			if m.at == s {
+				g.unplace(key)
+			}
 		}
 	}
-	s.abandonRequests()
+	s.abandonRequests(func(uint64) bool { return true })
 	if !p.closing {
 		p.logger.Log(context.Background(), levelOf(s.hello), "a process has left", "app", s.app, "session", s.name, "reason", why)
 	}

@@ -12,6 +12,7 @@ import (
 // quarantine is an invocation that waits for the decision of an operator.
 type quarantine struct {
 	invocation remote.Invocation
+	group      *group
 	attempts   uint32
 	since      time.Time
 	decided    chan bool // true: attempt it again; false: drop it
@@ -20,7 +21,7 @@ type quarantine struct {
 // waitDecision puts an invocation in quarantine until an operator decides. It
 // returns whether to attempt the invocation again.
 func (p *Pool) waitDecision(ctx context.Context, a *attempt) (again bool, err error) {
-	q := &quarantine{invocation: a.Invocation, attempts: a.blame, since: time.Now(), decided: make(chan bool, 1)}
+	q := &quarantine{invocation: a.Invocation, group: a.group, attempts: a.blame, since: time.Now(), decided: make(chan bool, 1)}
 	p.mu.Lock()
 	p.quarantined[a.Invocation.Request] = q
 	p.mu.Unlock()
@@ -28,7 +29,9 @@ func (p *Pool) waitDecision(ctx context.Context, a *attempt) (again bool, err er
 		"app", a.Invocation.Target.App, "request", a.Invocation.Request, "target", a.Invocation.Target.String(), "path", a.Invocation.Path, "attempts", q.attempts)
 	defer func() {
 		p.mu.Lock()
-		delete(p.quarantined, a.Invocation.Request)
+		if p.quarantined[a.Invocation.Request] == q { // the log group may have come back
+			delete(p.quarantined, a.Invocation.Request)
+		}
 		p.mu.Unlock()
 	}()
 	decided := false
@@ -52,14 +55,14 @@ type Quarantined struct {
 	Since    time.Time `json:"since"`
 }
 
-// Quarantined returns the invocations of an application that are in quarantine, in
-// the order of their names.
-func (p *Pool) Quarantined(app string) []Quarantined {
+// Quarantined returns the invocations of an application that are in quarantine in the log
+// group of a token, in the order of their names.
+func (p *Pool) Quarantined(app string, token uint64) []Quarantined {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	found := []Quarantined{}
 	for name, q := range p.quarantined {
-		if q.invocation.Target.App == app {
+		if q.invocation.Target.App == app && q.group == p.groupOf(token) {
 			found = append(found, Quarantined{name, q.invocation.Target.String(), q.invocation.Path, q.attempts, q.since})
 		}
 	}
@@ -68,12 +71,12 @@ func (p *Pool) Quarantined(app string) []Quarantined {
 }
 
 // Decide ends the quarantine of an invocation: the pool attempts it again, or drops
-// it. Decide reports whether the invocation was in quarantine.
-func (p *Pool) Decide(request string, again bool) bool {
+// it. Decide reports whether the invocation was in quarantine in the log group of a token.
+func (p *Pool) Decide(request string, token uint64, again bool) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	q := p.quarantined[request]
-	if q == nil {
+	if q == nil || q.group != p.groupOf(token) {
 		return false
 	}
 	select {

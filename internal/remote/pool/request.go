@@ -31,20 +31,22 @@ func (s *Session) handleRequest(r *remote.Request) {
 // Check and forwarding are one step, so that WaitSettled, which follows the end of an
 // attempt, comes after all its requests.
 func (s *Session) ForwardOfAttempt(r *remote.Request, translate func(entity msg.Ref) *msg.Request) {
+	s.pool.mu.Lock()
+	defer s.pool.mu.Unlock()
+	s.forwardOfAttempt(r, translate)
+}
+
+// forwardOfAttempt is called with mu held.
+func (s *Session) forwardOfAttempt(r *remote.Request, translate func(entity msg.Ref) *msg.Request) {
 	p := s.pool
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.closing {
-		return // the process repeats the request at the next server
+	if p.closing || !p.groupOf(r.Token).hasReport(s) {
+		return // the process repeats the request at the next owner
 	}
-	a := p.attempts[r.Token]
-	if until := p.opened.Add(p.config.Lease); a == nil && s.live[r.Token] == r.Attempt && time.Now().Before(until) {
-		go func() { // the server has restarted and has not adopted the attempt yet
-			_, _ = p.waitFor(p.closed, until, func() bool { return p.attempts[r.Token] != nil })
-			s.ForwardOfAttempt(r, translate)
-		}()
+	if u := s.live[r.Token]; u != nil && u.attempt == r.Attempt {
+		u.requests = append(u.requests, func() { s.forwardOfAttempt(r, translate) })
 		return
 	}
+	a := p.attempts[r.Token]
 	if a == nil || a.at != s || a.Attempt != r.Attempt {
 		s.Answer(r, &remote.Answer{Result: remote.Failed(409, "attempt %d was superseded by a newer attempt", r.Attempt)})
 		return
@@ -60,14 +62,18 @@ func (s *Session) Forward(r *remote.Request, q *msg.Request, changes bool) {
 	if changes {
 		q.Identity = msg.Identity{Session: s.laneSession(r.Lane), SessionNumber: r.Number}
 	}
-	entry := &requestOfLane{number: r.Number, abandon: func() {}}
+	entry := &requestOfLane{number: r.Number, token: r.Token, abandon: func() {}}
 	s.requestsMu.Lock()
 	if before := s.requests[r.Lane]; before != nil {
+		if before.number > r.Number {
+			s.requestsMu.Unlock()
+			return // a late repeat: the process has its answer
+		}
 		before.abandon() // the same request, from before the connection broke
 	}
 	s.requests[r.Lane] = entry
 	s.requestsMu.Unlock()
-	abandon := s.pool.door.SendHidden(q, replier{s, r})
+	abandon := s.door.SendHidden(q, replier{s, r})
 	s.requestsMu.Lock()
 	if s.requests[r.Lane] == entry {
 		entry.abandon = abandon
@@ -80,11 +86,16 @@ func (s *Session) laneSession(lane uint32) msg.SessionID {
 	return msg.SessionID(msg.FingerprintOf("lane", s.name, fmt.Sprint(lane)))
 }
 
-// abandonRequests stops the wait for replies to a process that has left.
-func (s *Session) abandonRequests() {
+// abandonRequests stops the wait for the replies to requests with chosen tokens.
+func (s *Session) abandonRequests(chosen func(token uint64) bool) {
+	var all []*requestOfLane
 	s.requestsMu.Lock()
-	all := s.requests
-	s.requests = map[uint32]*requestOfLane{}
+	for lane, r := range s.requests {
+		if chosen(r.token) {
+			all = append(all, r)
+			delete(s.requests, lane)
+		}
+	}
 	s.requestsMu.Unlock()
 	for _, r := range all {
 		r.abandon()
@@ -105,22 +116,28 @@ func (w replier) Answer(reply msg.Reply) {
 		delete(s.requests, w.r.Lane)
 	}
 	s.requestsMu.Unlock()
-	if w.r.Kind == remote.RequestOperate && isRefusal(reply.Err) {
-		time.AfterFunc(refusedPause, func() { s.handleRequest(w.r) })
+	if s.mustRepeat(w.r, reply.Err) {
+		conn := s.current.Load()
+		time.AfterFunc(refusedPause, func() {
+			if conn != nil && conn == s.current.Load() { // after a break, the process repeats it
+				s.handleRequest(w.r)
+			}
+		})
 		return
 	}
 	s.Answer(w.r, answerOf(w.r.Kind, reply))
 }
 
-// refusedPause is the pause before a request of an attempt is made again that an
-// overloaded server has refused.
+// refusedPause is the pause before a refused request is made again.
 const refusedPause = 50 * time.Millisecond
 
-// isRefusal reports whether a request has had no effect and may succeed later. The
-// process has acknowledged sends that a RequestOperate carries, so they must not be
-// lost.
-func isRefusal(err *msg.Error) bool {
-	return err != nil && (err.Code == msg.CodeResourceExhausted || err.Code == msg.CodeUnavailable)
+// mustRepeat reports whether the server repeats a request instead of returning its error. The
+// process has acknowledged sends that a RequestOperate carries, so they must not be lost. In a
+// cluster an unavailable request may have taken effect, and the retry of an application would be
+// another request.
+func (s *Session) mustRepeat(r *remote.Request, err *msg.Error) bool {
+	operates := r.Kind == remote.RequestOperate
+	return err != nil && (err.Code == msg.CodeResourceExhausted && operates || err.Code == msg.CodeUnavailable && (operates || s.inCluster))
 }
 
 // answerOf decodes a reply. Entities reply with a Result to requests for one, and
@@ -165,6 +182,21 @@ func (s *Session) Answer(r *remote.Request, a *remote.Answer) {
 	}
 	a.Lane, a.Number = r.Lane, r.Number
 	s.send(session.FrameAnswer, a)
+}
+
+// AnswerAsOwner answers a request with the result of a function. If the request has a token, the
+// server must own its log group during the call; otherwise the process repeats the request at the
+// next owner.
+func (s *Session) AnswerAsOwner(r *remote.Request, answer func() *remote.Answer) {
+	owned := func() *group {
+		s.pool.mu.Lock()
+		defer s.pool.mu.Unlock()
+		return s.pool.groupOf(r.Token)
+	}
+	g := owned()
+	if a := answer(); r.Token == 0 || g != nil && g == owned() {
+		s.Answer(r, a)
+	}
 }
 
 // bytesOf returns an upper bound of the size of an answer.

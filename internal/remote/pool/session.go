@@ -19,14 +19,21 @@ import (
 // other lock.
 type Session struct {
 	pool      *Pool
-	app, name string                       // never change
+	app, name string // never change
+	door      Door   // never changes, as the next
+	inCluster bool
 	conn      *session.Conn                // nil: broken
 	current   atomic.Pointer[session.Conn] // the same, for sending without mu
 	hello     *remote.Hello
 	left      time.Time // when the connection broke
 	goodbye   bool
 	dead      bool
-	live      map[uint64]uint32 // attempts in the Hello of the process, by token
+	expired   bool                  // the process must end
+	balances  bool                  // actors may move to and from the process
+	load      map[string]int        // number of actors, by type
+	live      map[uint64]*unadopted // by token
+	trials    map[uint64]bool       // by token of a suspect that the process was asked for: whether it may start
+	delayed   atomic.Int64          // frames that wait for credit
 	gate      *suspects.Gate[*attempt]
 	planned   msg.Time // the next time at which the gate is checked; 0: none
 
@@ -40,11 +47,13 @@ type Session struct {
 // requestOfLane is the last request of a lane.
 type requestOfLane struct {
 	number  uint64
+	token   uint64
 	abandon func()
 }
 
 func newSession(p *Pool, h *remote.Hello) *Session {
 	return &Session{pool: p, app: h.App, name: h.Session, hello: h, requests: map[uint32]*requestOfLane{},
+		door: p.door, inCluster: p.inCluster(), load: map[string]int{}, live: map[uint64]*unadopted{}, trials: map[uint64]bool{},
 		gate: suspects.NewGate[*attempt](p.now(), p.suspects[h.App])}
 }
 
@@ -62,7 +71,11 @@ func (s *Session) setConnection(conn *session.Conn) {
 // credit is sent by a goroutine, in any order.
 func (s *Session) send(t session.FrameType, n codec.Noun) {
 	if conn := s.current.Load(); conn != nil && !conn.Post(t, n) {
-		go func() { _ = conn.Send(t, n) }() // an error ends the connection, too
+		s.delayed.Add(1)
+		go func() {
+			defer s.delayed.Add(-1)
+			_ = conn.Send(t, n) // an error ends the connection, too
+		}()
 	}
 }
 
@@ -84,40 +97,10 @@ func (s *Session) end(reason string) {
 	}
 }
 
-// resume sends the assignments of a process again after it has connected: the
-// process recognises those that it has started. Attempts in its Hello that another
-// process makes are stale.
-func (s *Session) resume(conn *session.Conn) {
-	s.pool.mu.Lock()
-	defer s.pool.mu.Unlock()
-	if s.conn != conn {
-		return
-	}
-	for _, a := range s.pool.attempts {
-		if a.at == s {
-			s.sendAssignment(a)
-		}
-	}
-	var unknown []uint64
-	for _, l := range s.hello.Live {
-		switch a := s.pool.attempts[l.Token]; {
-		case a == nil:
-			unknown = append(unknown, l.Token)
-		case a.at != s || a.Attempt != l.Attempt:
-			s.send(session.FrameStale, &l)
-		}
-	}
-	s.addTakenLater(unknown)
-}
-
-func (s *Session) handleFrame(t session.FrameType, body []byte) error {
+func (s *Session) handleFrame(reports *session.ReportReader, t session.FrameType, body []byte) error {
 	switch t {
 	case session.FrameRequest:
-		r := new(remote.Request)
-		if err := codec.Decode("Request", body, r); err != nil {
-			return err
-		}
-		s.handleRequest(r)
+		return session.Decode("Request", body, s.handleRequest)
 	case session.FrameCompletion:
 		done := new(completion)
 		if err := codec.Decode("Completion", body, &done.Completion); err != nil {
@@ -127,36 +110,29 @@ func (s *Session) handleFrame(t session.FrameType, body []byte) error {
 			done.encoded = slices.Clone(body)
 		}
 		s.handleCompletion(done)
+		return nil
+	}
+	s.pool.mu.Lock()
+	defer s.pool.mu.Unlock()
+	switch t {
+	case session.FrameReport:
+		r, err := reports.Read(body)
+		if r != nil {
+			s.handleReport(r)
+		}
+		return err
 	case session.FrameInactive:
-		var i remote.Inactive
-		if err := codec.Decode("Inactive", body, &i); err != nil {
-			return err
-		}
-		s.pool.mu.Lock()
-		if key := i.Actor.Key(); s.pool.placed[key] == s && !s.runs(key) {
-			delete(s.pool.placed, key)
-		}
-		s.pool.mu.Unlock()
+		return session.Decode("Inactive", body, s.handleInactive)
+	case session.FrameTrial:
+		return session.Decode("Attempt", body, s.handleTrial)
+	case session.FrameBalance:
+		s.balances = true
+		return nil
 	case session.FrameGoodbye:
-		s.pool.mu.Lock()
 		s.goodbye = true
-		s.pool.mu.Unlock()
 		return errors.New("the process has ended the session")
-	default:
-		return fmt.Errorf("unknown type of frame %d", t)
 	}
-	return nil
-}
-
-// runs reports whether the process makes an attempt for an actor. It is called with
-// mu held.
-func (s *Session) runs(key string) bool {
-	for _, a := range s.pool.attempts {
-		if a.at == s && a.Invocation.Target.Key() == key {
-			return true
-		}
-	}
-	return false
+	return fmt.Errorf("unknown type of frame %d", t)
 }
 
 // handleCompletion ends an attempt, if it is current.
@@ -166,17 +142,17 @@ func (s *Session) handleCompletion(done *completion) {
 	defer p.mu.Unlock()
 	a := p.attempts[done.Token]
 	if a == nil { // the invocation has ended, or the server has not assigned the attempt again yet
-		s.addTakenLater([]uint64{done.Token})
+		s.addTakenLater(p.groupOf(done.Token), []uint64{done.Token})
 		return
 	}
 	if a.at != s || a.Attempt != done.Attempt {
 		s.send(session.FrameStale, &remote.Attempt{Token: done.Token, Attempt: done.Attempt, Request: done.Request})
 		return
 	}
-	delete(p.attempts, done.Token)
+	p.forget(a)
 	p.acquit(a)
-	if a.Invocation.Kind == remote.InvocationDelete && p.placed[a.Invocation.Target.Key()] == s {
-		delete(p.placed, a.Invocation.Target.Key())
+	if a.Invocation.Kind == remote.InvocationDelete && a.placement != nil {
+		a.group.unplace(a.Invocation.Target.Key())
 	}
 	done.by = s
 	a.end(done)

@@ -1,7 +1,6 @@
 package pool
 
 import (
-	"slices"
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -60,14 +59,18 @@ func (s *Session) sendTaken() {
 // are durable and the Taken was lost with a connection, or their invocations were
 // purged. A server that has just started may still assign their attempts again, so
 // the process keeps them for a while.
-func (s *Session) addTakenLater(tokens []uint64) {
-	if len(tokens) == 0 {
+func (s *Session) addTakenLater(g *group, tokens []uint64) {
+	if len(tokens) == 0 || g == nil {
 		return
 	}
 	time.AfterFunc(unknownLeases*s.pool.config.Lease, func() {
 		s.pool.mu.Lock()
-		tokens = slices.DeleteFunc(tokens, func(token uint64) bool { return s.pool.attempts[token] != nil })
-		s.pool.mu.Unlock()
-		s.addTaken(tokens...)
+		defer s.pool.mu.Unlock()
+		for _, token := range tokens {
+			if !g.stopped && s.pool.attempts[token] == nil {
+				s.stopWaiting(token)
+				s.addTaken(token)
+			}
+		}
 	})
 }

@@ -131,6 +131,37 @@ func (c *Conn) sendHello(hello *remote.Hello) error {
 	return nil
 }
 
+// sendReport sends a Report, divided as a Hello is. An error ends the connection.
+func (c *Conn) sendReport(r *remote.Report) {
+	for _, part := range helloFrames(&remote.Hello{Live: r.Live, Actors: r.Actors}) {
+		c.Post(FrameReport, &remote.Report{Claim: r.Claim, Live: part.Live, Actors: part.Actors, More: part.More})
+	}
+}
+
+// ReportReader puts the frames of the reports on one connection together. Its zero value is ready
+// to use.
+type ReportReader struct {
+	report remote.Report
+	bytes  int
+}
+
+// Read reads a frame. It returns the report after its last frame, and nil before.
+func (r *ReportReader) Read(body []byte) (*remote.Report, error) {
+	if r.bytes += len(body); r.bytes > helloFramesMax*helloBytesMax {
+		return nil, fmt.Errorf("a Report has more than %d bytes", helloFramesMax*helloBytesMax)
+	}
+	var next remote.Report
+	if err := codec.Decode("Report", body, &next); err != nil {
+		return nil, err
+	}
+	next.Live, next.Actors = append(r.report.Live, next.Live...), append(r.report.Actors, next.Actors...)
+	if r.report = next; next.More {
+		return nil, nil
+	}
+	*r = ReportReader{}
+	return &next, nil
+}
+
 func helloFrames(hello *remote.Hello) (frames []*remote.Hello) {
 	first := *hello
 	first.Live, first.Actors = nil, nil

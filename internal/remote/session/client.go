@@ -3,8 +3,9 @@ package session
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
+	"math/rand/v2"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -17,6 +18,8 @@ import (
 type Handler interface {
 	// Hello returns a description of the process, for a new connection.
 	Hello() *remote.Hello
+	// Report returns the attempts and the actors whose tokens are chosen.
+	Report(chosen func(token uint64) bool) *remote.Report
 	// Assigned starts an attempt. After the connection broke, the server may assign the
 	// same attempt again: then Assigned sends its completion again, or does nothing if the
 	// attempt is in progress.
@@ -28,35 +31,77 @@ type Handler interface {
 	// Expired reports that the session ended before the client resumed it. The attempts in
 	// the last Hello are superseded.
 	Expired()
+	// Trial asks for a FrameTrial when no other suspect is on trial in the process.
+	Trial(a remote.Attempt)
+	// Evict asks for the deactivation of an actor, and for a FrameInactive.
+	Evict(e remote.Eviction)
 }
+
+// Idle is the Handler of a process that offers nothing.
+type Idle struct{ App, Session string }
+
+var _ Handler = Idle{}
+
+// Hello implements Handler.
+func (h Idle) Hello() *remote.Hello { return &remote.Hello{App: h.App, Session: h.Session} }
+
+// Report implements Handler.
+func (Idle) Report(func(uint64) bool) *remote.Report { return new(remote.Report) }
+
+// Assigned implements Handler.
+func (Idle) Assigned(*remote.Assignment) {}
+
+// Stale implements Handler.
+func (Idle) Stale(remote.Attempt) {}
+
+// Taken implements Handler.
+func (Idle) Taken([]uint64) {}
+
+// Expired implements Handler.
+func (Idle) Expired() {}
+
+// Trial implements Handler.
+func (Idle) Trial(remote.Attempt) {}
+
+// Evict implements Handler.
+func (Idle) Evict(remote.Eviction) {}
 
 // ClientConfig configures a Client.
 type ClientConfig struct {
-	Server  string // host:port
+	Server  string // host:port; for a cluster, of one or more nodes, separated by commas
 	Handler Handler
 	Logger  *slog.Logger
-	AwayMax time.Duration // bound for the time without a connection; 0: none
+	AwayMax time.Duration // bound for the time without a connection, or without the owner of a log group; 0: none
 }
-
-// The pauses between attempts to connect.
-const (
-	connectFirst = 5 * time.Millisecond
-	connectMax   = 300 * time.Millisecond
-)
 
 // Client is the client of a session. It repeats requests until they are answered, however
 // often the connection breaks. It is safe for concurrent use.
 type Client struct {
 	config    ClientConfig
-	connected chan struct{} // closed at the first connection
-	takes     atomic.Bool   // the server sends Taken
+	seeds     []string       // the addresses in the configuration
+	homeToken uint64         // random; see chooseHome
+	connected chan struct{}  // closed when requests have a route for the first time
+	takes     atomic.Bool    // the server sends Taken
+	failed    chan error     // ends Run
+	tasks     sync.WaitGroup // goroutines of Run
 
-	mu      sync.Mutex
-	conn    *Conn
-	lanes   []*lane // all
-	free    []*lane
-	stopped error
-	once    sync.Once
+	handling sync.Mutex // held while the handler is called, or owners change; taken before mu
+
+	mu       sync.Mutex
+	links    map[string]*link // by address
+	first    *remote.View     // of the first Welcome; nil: there was none
+	joinBy   time.Time        // end of the wait for all nodes
+	joined   bool             // see hasReachedAll
+	owners   []owner          // by log group
+	home     *route           // of requests without a token; nil: none
+	lost     time.Time        // when the last connection broke
+	failure  error            // of the last connection or attempt to connect
+	balances bool             // Balance was called
+	lanes    []*lane          // all
+	free     []*lane
+	requests uint64 // counts them
+	stopped  error
+	once     sync.Once
 }
 
 // lane has at most one request at a time.
@@ -64,12 +109,17 @@ type lane struct {
 	id      uint32
 	number  uint64
 	request *remote.Request // waits for its answer; nil: none
+	order   uint64          // of the request among all
+	route   *route          // on which the request was sent last; nil: none
 	answer  chan *remote.Answer
 }
 
 // NewClient returns a Client, which does nothing before Run.
 func NewClient(c ClientConfig) *Client {
-	return &Client{config: c, connected: make(chan struct{})}
+	return &Client{
+		config: c, seeds: strings.Split(strings.ReplaceAll(c.Server, " ", ""), ","), homeToken: rand.Uint64(),
+		connected: make(chan struct{}), failed: make(chan error, 1), links: map[string]*link{}, owners: make([]owner, 1),
+	}
 }
 
 // Connected returns a channel that is closed at the first connection.
@@ -78,11 +128,21 @@ func (c *Client) Connected() <-chan struct{} { return c.connected }
 // ReportsTaken reports whether the server sends Taken. Older servers do not.
 func (c *Client) ReportsTaken() bool { return c.takes.Load() }
 
+// Failure returns why the last connection broke or was not made, or nil.
+func (c *Client) Failure() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.failure
+}
+
 // ErrRefused is the error of Run if the server refuses the session for good.
 var ErrRefused = errors.New("the server refuses the session")
 
 // ErrAway is the error of Run if there was no connection for ClientConfig.AwayMax.
 var ErrAway = errors.New("the server was away for too long")
+
+// ErrExpired is the error of Run if a node has given actors of this process to others.
+var ErrExpired = errors.New("lease expired: another process has taken over this application's actors")
 
 // Run connects to the server, again after each break, until ctx ends, the server refuses
 // the session or ClientConfig.AwayMax passes. Then all requests return the error.
@@ -103,124 +163,79 @@ func (c *Client) Run(ctx context.Context) error {
 	return err
 }
 
+// checkEvery is how often Run checks its time limits.
+const checkEvery = 250 * time.Millisecond
+
 func (c *Client) run(ctx context.Context) error {
-	away, pause, run := time.Now(), connectFirst, ""
-	for ctx.Err() == nil {
-		hello := c.config.Handler.Hello()
-		hello.Version, hello.Run = Version, run
-		conn, welcome, err := dial(ctx, c.config.Server, hello)
-		if err == nil && welcome.Refused != "" {
-			conn.Fail(errEnded)
-			return fmt.Errorf("%w: %s", ErrRefused, welcome.Refused)
-		}
-		if errors.Is(err, ErrRefused) {
-			return err
-		}
-		if err == nil {
-			run = welcome.Run
-			c.takes.Store(welcome.Takes)
-			if welcome.Stale {
-				c.config.Handler.Expired()
-			}
-			err = c.serve(ctx, conn)
-			away, pause = time.Now(), connectFirst
-		}
-		if ctx.Err() != nil {
-			break
-		}
-		c.config.Logger.Debug("no connection to the server", "server", c.config.Server, "error", err)
-		if c.config.AwayMax > 0 && time.Since(away) > c.config.AwayMax {
-			return fmt.Errorf("%w: %v: %w", ErrAway, c.config.AwayMax, err)
-		}
+	defer c.tasks.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	c.mu.Lock()
+	c.lost = time.Now()
+	c.addLinks(ctx, c.seeds)
+	c.mu.Unlock()
+	tick := time.NewTicker(checkEvery)
+	defer tick.Stop()
+	for {
 		select {
 		case <-ctx.Done():
-		case <-time.After(pause):
+			return nil
+		case err := <-c.failed:
+			return err
+		case <-tick.C:
 		}
-		pause = min(2*pause, connectMax)
-	}
-	return nil
-}
-
-// serve handles a connection until it ends.
-func (c *Client) serve(ctx context.Context, conn *Conn) error {
-	stop := context.AfterFunc(ctx, func() {
-		_ = conn.Send(FrameGoodbye, &remote.Goodbye{Reason: "the process ends"})
-		conn.End()
-	})
-	defer stop()
-	c.mu.Lock()
-	c.conn = conn
-	var again []*remote.Request
-	for _, l := range c.lanes {
-		if l.request != nil {
-			again = append(again, l.request)
+		if err := c.checkAway(); err != nil {
+			return err
+		}
+		select {
+		case <-c.connected:
+		default:
+			c.follow() // joinBy may have passed
 		}
 	}
-	c.mu.Unlock()
-	c.once.Do(func() { close(c.connected) })
-	go func() {
-		for _, r := range again { // Receive runs at the same time, because it gets the credit
-			_ = conn.Send(FrameRequest, r)
-		}
-	}()
-	err := conn.Receive(c.handleFrame)
-	c.mu.Lock()
-	c.conn = nil
-	c.mu.Unlock()
-	return err
 }
 
-// handleFrame handles a frame of the server.
-func (c *Client) handleFrame(t FrameType, body []byte) error {
-	switch t {
-	case FrameAnswer:
-		a := new(remote.Answer)
-		if err := codec.Decode("Answer", body, a); err != nil {
-			return err
-		}
-		c.handleAnswer(a)
-	case FrameAssignment:
-		a := new(remote.Assignment)
-		if err := codec.Decode("Assignment", body, a); err != nil {
-			return err
-		}
-		c.config.Handler.Assigned(a)
-	case FrameStale:
-		var a remote.Attempt
-		if err := codec.Decode("Attempt", body, &a); err != nil {
-			return err
-		}
-		c.config.Handler.Stale(a)
-	case FrameTaken:
-		var t remote.Taken
-		if err := codec.Decode("Taken", body, &t); err != nil {
-			return err
-		}
-		c.config.Handler.Taken(t.Tokens)
-	case FrameGoodbye:
-		return errors.New("the server has ended the session")
+// stop ends Run with an error, unless another one does.
+func (c *Client) stop(err error) {
+	select {
+	case c.failed <- err:
 	default:
-		return fmt.Errorf("unknown frame type %d", t)
 	}
-	return nil
 }
 
-func (c *Client) handleAnswer(a *remote.Answer) {
+// Balance lets servers move actors to this process, and away from it with Handler.Evict.
+func (c *Client) Balance() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.balances = true
+	for l := range c.connectedLinks {
+		c.sendBalance(l)
+	}
+}
+
+// sendBalance is called with mu held.
+func (c *Client) sendBalance(l *link) {
+	if c.balances && l.welcome.Balances {
+		l.route.conn.Post(FrameBalance, nil)
+	}
+}
+
+func (c *Client) handleAnswer(from *Conn, a *remote.Answer) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if int(a.Lane) > len(c.lanes) || a.Lane == 0 {
 		return
 	}
 	l := c.lanes[a.Lane-1]
-	if l.request == nil || l.number != a.Number {
-		return // the second answer, from after the connection broke
+	if l.request == nil || l.number != a.Number || l.route == nil || l.route.conn != from {
+		return // only the answer to the last repeat counts
 	}
 	l.request = nil
 	l.answer <- a
 }
 
 // assignLane puts a request on a free lane.
-func (c *Client) assignLane(r *remote.Request) (*lane, *Conn, error) {
+func (c *Client) assignLane(r *remote.Request) (*lane, *route, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.stopped != nil {
@@ -235,8 +250,9 @@ func (c *Client) assignLane(r *remote.Request) (*lane, *Conn, error) {
 	}
 	l.number++
 	r.Lane, r.Number = l.id, l.number
-	l.request = r
-	return l, c.conn, nil
+	c.requests++
+	l.request, l.order, l.route = r, c.requests, c.routeOf(r)
+	return l, l.route, nil
 }
 
 // Pending is a request without an answer.
@@ -245,14 +261,15 @@ type Pending struct {
 	l *lane
 }
 
-// StartRequest makes a request. The requests of one goroutine reach the server in order.
+// StartRequest makes a request. The requests of one goroutine with the same token reach the
+// server in order.
 func (c *Client) StartRequest(r *remote.Request) (*Pending, error) {
-	l, conn, err := c.assignLane(r)
+	l, to, err := c.assignLane(r)
 	if err != nil {
 		return nil, err
 	}
-	if conn != nil {
-		if err := conn.Send(FrameRequest, r); err != nil && conn.alive() {
+	if to != nil {
+		if err := to.conn.Send(FrameRequest, r); err != nil && to.conn.alive() {
 			c.freeLane(l) // the request is too large and was not sent
 			return nil, err
 		}
@@ -289,6 +306,24 @@ func (c *Client) DoRequest(ctx context.Context, r *remote.Request) (*remote.Answ
 	return p.Wait(ctx)
 }
 
+// DoForGroups makes a request of the owner of each log group, and returns all answers. The client
+// must have been connected.
+func (c *Client) DoForGroups(ctx context.Context, r remote.Request) (answers []*remote.Answer, err error) {
+	c.mu.Lock()
+	groups := len(c.owners)
+	c.mu.Unlock()
+	for group := range groups {
+		one := r
+		one.Token = remote.TokenIn(uint16(group), groups, 0)
+		a, err := c.DoRequest(ctx, &one)
+		if err != nil {
+			return nil, err
+		}
+		answers = append(answers, a)
+	}
+	return answers, nil
+}
+
 func (c *Client) stopReason() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -302,16 +337,16 @@ func (c *Client) freeLane(l *lane) {
 	c.free = append(c.free, l)
 }
 
-// SendFrame sends a frame that has no answer. Without a connection it does nothing: the
-// caller must send again what the server needs, at the next connection.
-func (c *Client) SendFrame(t FrameType, n codec.Noun) error {
+// SendFrame sends a frame that has no answer to the owner of the log group of a token. Without a
+// connection it does nothing: the next report must have what the server needs.
+func (c *Client) SendFrame(token uint64, t FrameType, n codec.Noun) error {
 	c.mu.Lock()
-	conn := c.conn
+	to := c.ownerOf(token).route
 	c.mu.Unlock()
-	if conn == nil {
+	if to == nil {
 		return nil
 	}
-	return conn.Send(t, n)
+	return to.conn.Send(t, n)
 }
 
 func (c *Conn) alive() bool {

@@ -53,6 +53,12 @@ const (
 	FrameInactive             // to the server
 	FrameTaken                // to the client
 	FrameNode                 // between nodes of a cluster, of package cluster/wire
+	FrameView                 // to the client
+	FrameReport               // to the owner of a log group
+	FrameExpired              // Claim of a log group whose actors may have run elsewhere, to the client
+	FrameTrial                // Attempt of a suspect: to the client, which sends it back when it may start
+	FrameBalance              // without a message, to the server: actors may move to and from the process
+	FrameEviction             // to the client
 )
 
 // limited reports whether frames of a type need credit.

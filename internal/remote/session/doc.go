@@ -15,6 +15,8 @@
 //     lease has ended.
 //  4. A Client repeats a request, with the same lane and number, at each new connection
 //     until it has the answer.
+//  5. In a cluster, a Client has a connection to each node. For each log group it obeys the
+//     node with the highest epoch that it has seen, and only after it has reported to it.
 //
 // Packages pool and worker handle the messages.
 package session

@@ -95,18 +95,21 @@ func (h *host) cut() {
 }
 
 type handler struct {
+	session.Idle
 	assigned func(a *remote.Assignment)
 	live     []remote.Attempt
 	actors   []remote.Target
 }
 
 func (h *handler) Hello() *remote.Hello {
-	return &remote.Hello{App: "a", Session: "s", Live: h.live, Actors: h.actors}
+	return &remote.Hello{App: "a", Session: "s"}
 }
+
+func (h *handler) Report(func(uint64) bool) *remote.Report {
+	return &remote.Report{Live: h.live, Actors: h.actors}
+}
+
 func (h *handler) Assigned(a *remote.Assignment) { h.assigned(a) }
-func (h *handler) Stale(remote.Attempt)          {}
-func (h *handler) Taken([]uint64)                {}
-func (h *handler) Expired()                      {}
 
 func (h *host) client(with *handler) *session.Client {
 	c := session.NewClient(session.ClientConfig{Server: h.address(), Handler: with, Logger: slog.New(slog.DiscardHandler)})

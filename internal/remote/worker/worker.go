@@ -12,8 +12,13 @@ import (
 // Application runs attempts. The worker calls its methods one after the other, and
 // reads nothing from the server before they return.
 type Application interface {
-	// Hello returns a description of the process. The worker adds its attempts.
+	// Hello returns a description of the process.
 	Hello() *remote.Hello
+	// Actors returns the actors in the process whose attempts had chosen tokens.
+	Actors(chosen func(token uint64) bool) []remote.Target
+	// Evict deactivates an actor, unless an attempt of it is in progress. It must not wait. The
+	// application calls Worker.Inactive in both cases. Evict is called only after Balance.
+	Evict(e remote.Eviction)
 	// Start starts an attempt. It must not wait. The application calls
 	// Worker.Complete when the attempt has ended.
 	Start(a *remote.Assignment)
@@ -31,7 +36,7 @@ type Application interface {
 // Config configures a Worker.
 type Config struct {
 	Application Application
-	Server      string // host:port
+	Server      string // see session.ClientConfig
 	Logger      *slog.Logger
 	AwayMax     time.Duration // see session.ClientConfig
 }
@@ -44,6 +49,7 @@ type Worker struct {
 	mu        sync.Mutex
 	running   map[uint64]remote.Attempt // by token
 	completed map[uint64]*completed     // by token
+	trials    []remote.Attempt          // the first is on trial, and the others wait; one for each suspect
 }
 
 var _ session.Handler = (*Worker)(nil)
@@ -66,15 +72,34 @@ func New(c Config) *Worker {
 func (w *Worker) Hello() *remote.Hello {
 	h := w.config.Application.Hello()
 	h.Keeps = true
+	return h
+}
+
+// Report implements session.Handler.
+func (w *Worker) Report(chosen func(token uint64) bool) *remote.Report {
+	r := &remote.Report{Actors: w.config.Application.Actors(chosen)}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for _, a := range w.running {
-		h.Live = append(h.Live, a)
+	for token, a := range w.running {
+		if chosen(token) {
+			r.Live = append(r.Live, a)
+		}
 	}
 	for token, c := range w.completed {
-		h.Live = append(h.Live, remote.Attempt{Token: token, Attempt: c.completion.Attempt, Request: c.completion.Request})
+		if chosen(token) {
+			r.Live = append(r.Live, remote.Attempt{Token: token, Attempt: c.completion.Attempt, Request: c.completion.Request})
+		}
 	}
-	return h
+	return r
+}
+
+// Evict implements session.Handler.
+func (w *Worker) Evict(e remote.Eviction) { w.config.Application.Evict(e) }
+
+// Inactive reports that an actor was deactivated, or answers an eviction. It does not wait. No
+// attempt of the actor may start between the deactivation and this call.
+func (w *Worker) Inactive(i remote.Inactive) {
+	_ = w.SendFrame(i.Token, session.FrameInactive, &i) // if it is lost, the actor comes back here
 }
 
 // Assigned implements session.Handler.
@@ -84,6 +109,7 @@ func (w *Worker) Assigned(a *remote.Assignment) {
 	c := w.completed[a.Token]
 	again := c != nil && c.completion.Attempt == a.Attempt
 	if !runs && !again {
+		delete(w.completed, a.Token) // of an earlier attempt, which was lost
 		w.running[a.Token] = remote.Attempt{Token: a.Token, Attempt: a.Attempt, Request: a.Invocation.Request}
 	}
 	w.mu.Unlock()
@@ -92,19 +118,21 @@ func (w *Worker) Assigned(a *remote.Assignment) {
 		w.config.Application.Superseded(before.Request)
 	case runs:
 	case again:
-		go func() { _ = w.SendFrame(session.FrameCompletion, c.completion) }()
+		go func() { _ = w.SendFrame(a.Token, session.FrameCompletion, c.completion) }()
 	default:
 		w.config.Application.Start(a)
 	}
 }
 
-// Stale implements session.Handler.
+// Stale implements session.Handler. Later attempts of the invocation are not stale.
 func (w *Worker) Stale(a remote.Attempt) {
 	w.mu.Lock()
-	delete(w.completed, a.Token)
-	_, runs := w.running[a.Token]
+	if c := w.completed[a.Token]; c != nil && c.completion.Attempt <= a.Attempt {
+		delete(w.completed, a.Token)
+	}
+	running, runs := w.running[a.Token]
 	w.mu.Unlock()
-	if runs {
+	if runs && running.Attempt <= a.Attempt {
 		w.config.Application.Superseded(a.Request)
 	}
 }
@@ -138,10 +166,11 @@ func (w *Worker) Complete(a *remote.Assignment, c *remote.Completion) {
 	i := &a.Invocation
 	c.Token, c.Attempt, c.Request = a.Token, a.Attempt, i.Request
 	w.mu.Lock()
+	w.endTrial(w.running[a.Token])
 	delete(w.running, a.Token)
 	w.completed[a.Token] = &completed{c, remote.Invocation{Target: i.Target, Request: i.Request, Sequence: i.Sequence}, time.Now()}
 	w.mu.Unlock()
-	if err := w.SendFrame(session.FrameCompletion, c); err != nil {
+	if err := w.SendFrame(a.Token, session.FrameCompletion, c); err != nil {
 		w.config.Logger.Debug("a completion waits for a connection", "request", c.Request, "error", err)
 	}
 }

@@ -1,0 +1,205 @@
+package session
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/remote"
+)
+
+// This file follows the log groups of a cluster from node to node. A single server is a node
+// with one log group.
+
+// route is a way to a node. A request is sent once on each route that it gets.
+type route struct{ conn *Conn }
+
+// owner is the node that has claimed a log group with the highest epoch.
+type owner struct {
+	epoch uint64
+	route *route    // nil: the node is not connected, or has stopped the group
+	lost  time.Time // when route became nil; zero: the group never had one
+}
+
+func (o *owner) isAt(conn *Conn) bool { return o.route != nil && o.route.conn == conn }
+
+func (o *owner) lose() { o.route, o.lost = nil, time.Now() }
+
+// ownerOf returns the owner of the log group of a token. It is called with mu held.
+func (c *Client) ownerOf(token uint64) *owner {
+	return &c.owners[remote.GroupOf(token, len(c.owners))]
+}
+
+// isOwner reports whether a connection leads to the owner of the log group of a token.
+func (c *Client) isOwner(conn *Conn, token uint64) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.ownerOf(token).isAt(conn)
+}
+
+// routeOf returns the route of a request, or nil. It is called with mu held.
+func (c *Client) routeOf(r *remote.Request) *route {
+	if r.Token == 0 {
+		return c.home
+	}
+	return c.ownerOf(r.Token).route
+}
+
+// single is the view of a server that is not a node of a cluster.
+var single = &remote.View{Groups: 1, Claims: []remote.Claim{{}}}
+
+// groupsMax bounds the log groups of a view: their numbers have 16 bits.
+const groupsMax = 1 << 16
+
+// acceptView returns an error unless a view is of the same cluster as the first one. It is
+// called with mu held.
+func (c *Client) acceptView(v *remote.View) error {
+	switch {
+	case v.Groups == 0 || v.Groups > groupsMax || slices.ContainsFunc(v.Claims, func(k remote.Claim) bool { return uint32(k.Group) >= v.Groups }):
+		return fmt.Errorf("malformed view: it has %d log groups and claims %v", v.Groups, v.Claims)
+	case v == single && c.first == nil && len(c.seeds) > 1:
+		return fmt.Errorf("%w: it is not a node of a cluster: name one server only", ErrRefused)
+	case c.first == nil:
+		c.first, c.owners, c.joinBy = v, make([]owner, v.Groups), time.Now().Add(LeaseDefault)
+	case v.Cluster != c.first.Cluster || v.Groups != c.first.Groups:
+		return errors.New("the server belongs to another cluster than the first one: restart this process to use it")
+	}
+	return nil
+}
+
+// follow makes the routes match the views of the nodes. It reports to each new owner of a log
+// group, and repeats the requests that have a new route. Between the two steps the group has no
+// route, so its last owner hears nothing that is newer than the report.
+func (c *Client) follow() {
+	c.handling.Lock()
+	defer c.handling.Unlock()
+	claimed := c.takeClaims()
+	for _, k := range claimed {
+		if k.view != single { // a single server has the report in the Hello
+			r := c.config.Handler.Report(func(token uint64) bool { return remote.GroupOf(token, int(k.view.Groups)) == k.Group })
+			r.Claim = k.Claim
+			k.conn.sendReport(r)
+		}
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, k := range claimed {
+		c.owners[k.Group].route = &route{k.conn}
+	}
+	if c.joined {
+		c.chooseHome()
+		c.repeat()
+		c.once.Do(func() { close(c.connected) })
+	}
+}
+
+// claim is the claim of a connected node.
+type claim struct {
+	remote.Claim
+	conn *Conn
+	view *remote.View
+}
+
+// takeClaims removes the routes that are over, and returns the claims of new owners.
+func (c *Client) takeClaims() (claimed []claim) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.joined = c.joined || c.hasReachedAll(); !c.joined {
+		return nil
+	}
+	highest := make([]claim, len(c.owners))
+	for l := range c.connectedLinks {
+		for _, k := range l.view.Claims {
+			if k.Epoch >= max(highest[k.Group].Epoch, c.owners[k.Group].epoch) {
+				highest[k.Group] = claim{k, l.route.conn, l.view}
+			}
+		}
+	}
+	for group, k := range highest {
+		o := &c.owners[group]
+		if o.isAt(k.conn) && o.epoch == k.Epoch {
+			continue
+		}
+		if o.route != nil {
+			o.lose()
+		}
+		if k.conn != nil {
+			o.epoch, claimed = k.Epoch, append(claimed, k)
+		}
+	}
+	return claimed
+}
+
+// hasReachedAll reports whether the client has a connection, and has tried all nodes. Before
+// that it takes no actors: their log group could move to a node that does not know the process.
+// It is called with mu held.
+func (c *Client) hasReachedAll() bool {
+	for _, l := range c.links {
+		if !l.tried && c.isListed(l.address) && time.Now().Before(c.joinBy) {
+			return false
+		}
+	}
+	return c.hasConnection()
+}
+
+// chooseHome chooses the node for requests without a token. It prefers the owner of one log
+// group, because a node that is cut off from the others loses its groups. It is called with mu
+// held.
+func (c *Client) chooseHome() {
+	var chosen *route
+	for l := range c.connectedLinks {
+		if c.ownerOf(c.homeToken).isAt(l.route.conn) {
+			chosen = l.route
+			break
+		}
+		if chosen == nil || l.route == c.home {
+			chosen = l.route
+		}
+	}
+	c.home = chosen
+}
+
+// repeat sends the requests that have a new route, in the order in which they were made. It is
+// called with mu held.
+func (c *Client) repeat() {
+	again := map[*Conn][]lane{}
+	for _, l := range c.lanes {
+		if l.request == nil {
+			continue
+		}
+		if to := c.routeOf(l.request); to != nil && to != l.route {
+			l.route = to
+			again[to.conn] = append(again[to.conn], *l)
+		}
+	}
+	for conn, lanes := range again {
+		slices.SortFunc(lanes, func(a, b lane) int { return cmp.Compare(a.order, b.order) })
+		c.tasks.Go(func() { // Receive runs at the same time, because it gets the credit
+			for _, l := range lanes {
+				_ = conn.Send(FrameRequest, l.request)
+			}
+		})
+	}
+}
+
+// checkAway returns ErrAway if all servers, or the owner of a log group, have been out of reach
+// for too long. Other processes may have taken over the actors of this one.
+func (c *Client) checkAway() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	limit := c.config.AwayMax
+	if limit == 0 {
+		return nil
+	}
+	if !c.hasConnection() && c.failure != nil && time.Since(c.lost) > limit {
+		return fmt.Errorf("%w: %v: %w", ErrAway, limit, c.failure)
+	}
+	for group, o := range c.owners {
+		if o.route == nil && !o.lost.IsZero() && time.Since(o.lost) > limit {
+			return fmt.Errorf("%w: %v: no connected node owns log group %d: check that this process reaches all nodes", ErrAway, limit, group)
+		}
+	}
+	return nil
+}
