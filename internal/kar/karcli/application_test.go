@@ -15,9 +15,11 @@ import (
 func serveApplication() {
 	_ = os.WriteFile(os.Getenv("KAR_DRILL_PID"), fmt.Append(nil, os.Getpid()), 0o600)
 	base := "http://127.0.0.1:" + os.Getenv("KAR_RUNTIME_PORT") + "/kar/v1/actor/Counter/"
+	active := &instances{dir: os.Getenv("KAR_DRILL_LOCKS")}
 	err := http.ListenAndServe("127.0.0.1:"+os.Getenv("KAR_APP_PORT"), http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		id, method, isCall := strings.Cut(strings.TrimPrefix(r.URL.Path, "/kar/impl/v1/actor/Counter/"), "/")
 		if !isCall {
+			active.note(r.Method, id)
 			return
 		}
 		a := &counter{base: base, id: id, session: r.URL.Query().Get("session")}

@@ -72,6 +72,9 @@ type drill struct {
 	server   *supervised
 	replicas []*replica
 	kills    map[string]int
+	locks    string // directory for the locks of active actors; empty: none
+
+	invocations atomic.Int64
 }
 
 // replica is an application with its sidecar.
@@ -98,20 +101,29 @@ func freePort(t *testing.T) int {
 	return l.Addr().(*net.TCPAddr).Port
 }
 
-func startDrill(t *testing.T, replicas int, types string, command ...string) *drill {
+func newDrill(t *testing.T) *drill {
 	if runtime.GOOS != "linux" {
 		t.Skip("only Linux kills applications with their sidecar")
 	}
-	d := &drill{t: t, dir: t.TempDir(), address: fmt.Sprintf("127.0.0.1:%d", freePort(t)), kills: map[string]int{}}
+	return &drill{t: t, dir: t.TempDir(), kills: map[string]int{}}
+}
+
+func startDrill(t *testing.T, replicas int, types string, command ...string) *drill {
+	d := newDrill(t)
+	d.address = fmt.Sprintf("127.0.0.1:%d", freePort(t))
 	d.server = d.supervise("server", launcher.Config{Command: launcher.Self("serve", "--data", filepath.Join(d.dir, "data"), "--listen", d.address, "--partitions", "8")})
+	d.startReplicas(replicas, types, command...)
+	return d
+}
+
+func (d *drill) startReplicas(replicas int, types string, command ...string) {
 	for n := range replicas {
 		r := &replica{pidFile: filepath.Join(d.dir, fmt.Sprintf("app%d.pid", n))}
-		arguments := []string{"kar", "run", "-app", "drill", "-actors", types, "-app_port", strconv.Itoa(freePort(t)), "-v", "warning", "--"}
+		arguments := []string{"kar", "run", "-app", "drill", "-actors", types, "-app_port", strconv.Itoa(freePort(d.t)), "-v", "warning", "--"}
 		r.sidecar = d.supervise(fmt.Sprintf("replica%d", n), launcher.Config{Command: launcher.Self(append(arguments, command...)...),
-			Environment: []string{"HOLDFAST_SERVER=" + d.address, "KAR_DRILL_APP=1", "KAR_DRILL_PID=" + r.pidFile}})
+			Environment: []string{"HOLDFAST_SERVER=" + d.address, "KAR_DRILL_APP=1", "KAR_DRILL_PID=" + r.pidFile, "KAR_DRILL_LOCKS=" + d.locks}})
 		d.replicas = append(d.replicas, r)
 	}
-	return d
 }
 
 // supervise runs a process, again after each end, until the end of the test.
@@ -174,13 +186,18 @@ func (k *supervised) stop() {
 
 // kill kills one or two processes, chosen at random.
 func (d *drill) kill() {
-	r := d.replicas[rand.IntN(len(d.replicas))]
 	victim := []string{"application", "sidecar", "both", "server"}[rand.IntN(4)]
 	d.kills[victim]++
 	if victim == "server" {
 		d.server.kill()
 		return
 	}
+	d.killReplica(victim)
+}
+
+// killReplica kills an "application", a "sidecar", or "both".
+func (d *drill) killReplica(victim string) {
+	r := d.replicas[rand.IntN(len(d.replicas))]
 	if victim != "sidecar" {
 		if b, err := os.ReadFile(r.pidFile); err == nil {
 			if pid, err := strconv.Atoi(strings.TrimSpace(string(b))); err == nil && pid > 1 {
@@ -249,7 +266,6 @@ func (d *drill) startCallers(clients int, stop <-chan struct{}) (counts map[stri
 	for n := range drillActors {
 		counts[fmt.Sprint("c", n)] = &atomic.Int64{}
 	}
-	var invocations atomic.Int64
 	var running sync.WaitGroup
 	for range clients {
 		c := d.caller()
@@ -260,7 +276,7 @@ func (d *drill) startCallers(clients int, stop <-chan struct{}) (counts map[stri
 					return
 				default:
 				}
-				invocations.Add(1)
+				d.invocations.Add(1)
 				n := rand.IntN(drillActors)
 				id, other := fmt.Sprint("c", n), fmt.Sprint("c", n+rand.IntN(drillActors-n)) // calls go one way: two actors that call each other deadlock
 				switch rand.IntN(6) {
@@ -290,18 +306,26 @@ func (d *drill) startCallers(clients int, stop <-chan struct{}) (counts map[stri
 			}
 		})
 	}
-	return counts, func() int64 { running.Wait(); return invocations.Load() }
+	return counts, func() int64 { running.Wait(); return d.invocations.Load() }
 }
 
 func (d *drill) run(clients int) {
-	stop := make(chan struct{})
-	counts, wait := d.startCallers(clients, stop)
-	end := time.Now().Add(*killFor)
-	for time.Now().Before(end) {
-		time.Sleep(time.Duration(200+rand.IntN(1300)) * time.Millisecond)
-		d.kill()
-	}
-	close(stop)
+	d.runWith(clients, func() {
+		for end := time.Now().Add(*killFor); time.Now().Before(end); {
+			time.Sleep(time.Duration(200+rand.IntN(1300)) * time.Millisecond)
+			d.kill()
+		}
+	})
+}
+
+// runWith calls actors while a function kills processes, and then checks their counts.
+func (d *drill) runWith(clients int, kill func()) {
+	calling, stop := context.WithCancel(context.Background())
+	counts, wait := d.startCallers(clients, calling.Done())
+	defer wait() // also if kill ends the test
+	defer stop()
+	kill()
+	stop()
 	invocations := wait()
 	c := d.caller()
 	for _, id := range []string{"sink", "listener", "alarm"} { // their callers did not wait
