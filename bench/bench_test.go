@@ -132,6 +132,15 @@ func TestTableHasALineForEachWorkload(t *testing.T) {
 	}
 }
 
+func TestSessionWorkloadRuns(t *testing.T) {
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	stdout, _, err := runBench(t, ctx, "--workload", "kar-session", "--concurrency", "2", "--duration", "20ms")
+	if err != nil || !strings.Contains(stdout, "kar-session") {
+		t.Errorf("got error %v and\n%s", err, stdout)
+	}
+}
+
 func TestProfilesAreWritten(t *testing.T) {
 	directory := t.TempDir()
 	cpu, allocations := filepath.Join(directory, "cpu"), filepath.Join(directory, "allocations")

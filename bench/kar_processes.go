@@ -244,7 +244,7 @@ func runKARSession(ctx context.Context, b *bench, callers int) error {
 		if err != nil {
 			return
 		}
-		_ = conn.Send(session.FrameWelcome, &remote.Welcome{Version: session.Version, Lease: session.LeaseDefault})
+		_ = conn.Send(session.FrameWelcome, &remote.Welcome{Version: session.Version, Lease: session.LeaseDefault, Window: session.Window})
 		conn.StartHeartbeat(session.LeaseDefault)
 		inside <- conn
 		_ = conn.Receive(func(_ session.FrameType, body []byte) error {
