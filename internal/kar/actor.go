@@ -356,7 +356,7 @@ func (a *actorTurn) handleOperate() error {
 		return err
 	}
 	n := a.root.Find(r.Name)
-	if n < 0 {
+	if n < 0 || r.Invocation != nil && r.Invocation.Sequence != a.root.Active[n].Sequence { // a tail call has the same name
 		stale := remote.Failed(409, "request %s is not active at %s: it has ended", r.Name, a.self)
 		a.o.Output = result(&stale)
 		return nil

@@ -61,6 +61,18 @@ func outcomeOf(t *testing.T, turn *msg.Turn) *msg.Outcome {
 	return o
 }
 
+// A deposed node may forward the request of an attempt after a tail call has taken its place.
+func TestRequestFromBeforeATailCallSendsNothing(t *testing.T) {
+	actor := &kar.Actor{Flow: "f", Active: []kar.Active{{Request: "r", Sequence: 1}}}
+	for sequence, want := range []int{0, 1} {
+		r := &remote.Request{Kind: remote.RequestOperate, Name: "r", Invocation: &remote.Invocation{Request: "r", Sequence: uint32(sequence)},
+			Sends: []remote.Outgoing{{Invocation: invocation(remote.InvocationTell, "y", "/m")}}}
+		if o := outcomeOf(t, turnOf(kar.HandlerOperate, msg.MessageCall, actor, r, fields{})); len(o.Sends) != want {
+			t.Errorf("sequence %d: got %d messages, want %d", sequence, len(o.Sends), want)
+		}
+	}
+}
+
 func TestFullQueueRefusesInvocationsFromOutside(t *testing.T) {
 	full := &kar.Actor{Flow: "f", Active: []kar.Active{{Request: "r"}}, Next: 100_000, Waiting: 100_000}
 	i := invocation(remote.InvocationTell, "x", "/m")

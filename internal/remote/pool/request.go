@@ -26,7 +26,7 @@ func (s *Session) handleRequest(r *remote.Request) {
 
 // ForwardOfAttempt forwards a request that belongs to an attempt to the entity of
 // that attempt, if the attempt is current. It sets r.Name to the name of the
-// invocation before it calls translate.
+// invocation, and r.Invocation to its kind and sequence, before it calls translate.
 //
 // Check and forwarding are one step, so that WaitSettled, which follows the end of an
 // attempt, comes after all its requests.
@@ -51,7 +51,7 @@ func (s *Session) forwardOfAttempt(r *remote.Request, translate func(entity msg.
 		s.Answer(r, &remote.Answer{Result: remote.Failed(409, "attempt %d was superseded by a newer attempt", r.Attempt)})
 		return
 	}
-	r.Name = a.Invocation.Request
+	r.Name, r.Invocation = a.Invocation.Request, &remote.Invocation{Kind: a.Invocation.Kind, Sequence: a.Invocation.Sequence}
 	s.Forward(r, translate(a.target), true)
 }
 
