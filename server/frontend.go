@@ -23,8 +23,7 @@ type Frontend interface {
 	Path() string
 	// Program returns the program of the hidden kinds.
 	Program() program.Program
-	// Open starts to accept programs. The server calls it after recovery, and each time that it
-	// has joined a cluster.
+	// Open starts to accept programs. The server calls it once, after recovery.
 	Open(d pool.Door, logger *slog.Logger)
 	// Close closes the connections of programs.
 	Close()

@@ -29,7 +29,7 @@ type cluster struct {
 	config frontend.Config
 	store  *memory.Cluster
 	urls   sync.Map // by host.NodeID
-	names  byte
+	names  atomic.Int32
 	barred string // session that cannot reach new nodes
 	nodes  []*member
 }
@@ -37,7 +37,7 @@ type cluster struct {
 // member is a node with its frontend. Processes reach it through a wire.
 type member struct {
 	*node.ClusterNode
-	storage  *storage
+	storage  atomic.Pointer[storage]
 	frontend *frontend.Frontend
 	wire     *wire
 }
@@ -97,29 +97,31 @@ func (c *cluster) addNode() *member {
 	c.t.Cleanup(web.Close)
 	m.wire = newWire(c.t, web.Listener.Addr().String())
 	m.wire.bar(c.barred)
-	c.startNode(m)
-	return m
-}
-
-// startNode lets a member join with a new id.
-func (c *cluster) startNode(m *member) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		c.t.Fatal(err)
+	logger := slog.New(slog.NewTextHandler(c.log, nil)).With("self", m.wire.address())
+	enter := func(context.Context) (host.Cluster, net.Listener, error) {
+		l, err := net.Listen("tcp", "127.0.0.1:0")
+		if err != nil {
+			return nil, nil, err
+		}
+		id := host.NodeID{byte(c.names.Add(1))}
+		c.urls.Store(id, "http://"+m.wire.address())
+		m.storage.Store(&storage{Member: c.store.Join(id, l.Addr().String()), urls: &c.urls})
+		return m.storage.Load(), l, nil
 	}
-	c.names++
-	id, logger := host.NodeID{c.names}, slog.New(slog.NewTextHandler(c.log, nil)).With("self", c.names)
-	c.urls.Store(id, "http://"+m.wire.address())
-	m.storage = &storage{Member: c.store.Join(id, l.Addr().String()), urls: &c.urls}
-	m.ClusterNode, err = node.Join(c.t.Context(), node.ClusterConfig{
-		Config: node.Config{Program: m.frontend.Program(), Logger: logger}, Cluster: m.storage, Listener: l, Observers: []node.Observer{m.frontend},
-	})
+	first, l, err := enter(c.t.Context())
+	if err == nil {
+		m.ClusterNode, err = node.Join(c.t.Context(), node.ClusterConfig{
+			Config:  node.Config{Program: m.frontend.Program(), Logger: logger},
+			Cluster: first, Listener: l, Rejoin: enter, Observers: []node.Observer{m.frontend},
+		})
+	}
 	if err != nil {
 		c.t.Fatal(err)
 	}
 	m.frontend.Open(m.Door(), logger)
 	c.nodes = append(c.nodes, m)
 	c.waitShares()
+	return m
 }
 
 // waitShares waits until the nodes have all log groups, in equal shares.
@@ -146,7 +148,7 @@ func (c *cluster) stopNode(m *member) {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	m.frontend.Close()
-	if err := errors.Join(m.Close(ctx), m.storage.Close()); err != nil {
+	if err := errors.Join(m.Close(ctx), m.storage.Load().Close()); err != nil {
 		c.t.Error(err)
 	}
 }
@@ -154,8 +156,14 @@ func (c *cluster) stopNode(m *member) {
 // cutOff makes the others declare a node dead. It keeps its sessions and claims its log groups.
 func (c *cluster) cutOff(m *member) {
 	c.remove(m)
-	m.storage.cut.Store(true)
-	m.storage.Disconnect()
+	m.storage.Load().cut.Store(true)
+	m.storage.Load().Disconnect()
+}
+
+// restore lets a node that was cut off learn that it is dead, and join again.
+func (c *cluster) restore(m *member) {
+	m.storage.Load().cut.Store(false)
+	c.nodes = append(c.nodes, m)
 }
 
 // crash ends a node without a word to the other nodes and the processes.
@@ -163,10 +171,6 @@ func (c *cluster) crash(m *member) {
 	m.wire.cut()
 	c.cutOff(m)
 	m.frontend.Close()
-	m.abort()
-}
-
-func (m *member) abort() {
 	gone, cancel := context.WithCancel(context.Background())
 	cancel()
 	_ = m.Close(gone)

@@ -97,8 +97,7 @@ func (c *cluster) disturb(after func()) {
 			c.cutOff(m)
 			c.waitShares()
 			after()
-			m.abort()
-			c.startNode(m)
+			c.restore(m)
 		},
 	}[:fulltest.Count(3, 4)] {
 		change()
@@ -134,7 +133,7 @@ func TestMethodsContinueWhileNodesComeAndGo(t *testing.T) {
 		}
 		return nil
 	}
-	front := c.join(&app{}, offersNothing)
+	front := c.join(&app{}, offersNothing, patient)
 	c.join(a, patient)
 	c.join(a, patient)
 	front.ask("PUT", "/kar/v1/actor/A/listener/events/t", `{"path":"/add","topic":"t"}`)

@@ -200,7 +200,7 @@ func refused(status uint16, format string, args ...any) *completion {
 func (p *Pool) isCancelled(i *remote.Invocation) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return i.CancelWith != "" && p.sessions[i.CancelWith] == nil && time.Since(p.opened) > p.config.Lease
+	return i.CancelWith != "" && p.sessions[i.CancelWith] == nil && p.isKnown()
 }
 
 // waitRetry waits until an invocation may be attempted again: no call of earlier

@@ -49,25 +49,17 @@ func (g *group) hasReport(s *Session) bool {
 	return ok
 }
 
-var errRejoined = errors.New("the node joins the cluster again")
-
-// Joined implements node.Observer. It makes the pool that of a new node, without log groups and
-// sessions, until the next Open.
+// Joined implements node.Observer. It makes the pool that of a new node. Processes may have
+// forgotten a node that was declared dead, so they get another lease to find it.
 func (p *Pool) Joined(c host.Cluster) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, g := range p.groups {
 		p.stopGroup(g)
 	}
-	for _, s := range p.sessions {
-		if s.conn != nil {
-			s.conn.Fail(errRejoined) // the process repeats the requests that the old node has
-			s.setConnection(nil)
-		}
-		p.remove(s, errRejoined.Error())
-	}
+	p.beat, p.listed = time.Now(), 0
 	name := sha256.Sum256(c.Authority().Certificate)
-	p.door, p.self, p.identity = nil, c.Self(), c.Identity()
+	p.self, p.identity = c.Self(), c.Identity()
 	p.view = &remote.View{Cluster: fmt.Sprintf("%x", name[:16]), Groups: uint32(p.groupCount())}
 }
 
@@ -156,10 +148,18 @@ func (p *Pool) sendView() {
 	}
 }
 
-// isComplete reports whether the pool knows all actors and attempts of a log group: all processes
-// have had a lease to find this server, and each one with a session has reported.
+// isKnown reports whether all processes have had a lease to find this server.
+func (p *Pool) isKnown() bool {
+	if p.inCluster() {
+		return p.listed >= p.config.Lease
+	}
+	return time.Since(p.opened) >= p.config.Lease
+}
+
+// isComplete reports whether the pool knows all actors and attempts of a log group: the server is
+// known, and each process with a session has reported.
 func (p *Pool) isComplete(g *group) bool {
-	if g.complete || time.Since(p.opened) < p.config.Lease || p.inCluster() && p.listed < p.config.Lease {
+	if g.complete || !p.isKnown() {
 		return g.complete
 	}
 	for _, s := range p.sessions {

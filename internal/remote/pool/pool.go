@@ -93,16 +93,14 @@ func New(c Config) *Pool {
 	return p
 }
 
-// Open starts to accept sessions. Call it when the door answers, once for each node. Perform may
+// Open starts to accept sessions. Call it once, when the door answers. Perform may
 // be called before, and waits.
 func (p *Pool) Open(d Door, logger *slog.Logger) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.logger == nil {
-		p.logger = logger
-	}
-	p.door, p.opened, p.beat, p.listed = d, time.Now(), time.Now(), 0
-	time.AfterFunc(p.config.Lease, func() { // see isComplete
+	p.door, p.logger = d, logger
+	p.opened, p.beat, p.listed = time.Now(), time.Now(), 0
+	time.AfterFunc(p.config.Lease, func() { // see isKnown
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		p.wake()
@@ -164,9 +162,6 @@ func (p *Pool) DoRequest(ctx context.Context, r *msg.Request) msg.Reply {
 	p.mu.Lock()
 	door := p.door
 	p.mu.Unlock()
-	if door == nil {
-		return msg.Reply{Err: msg.Errorf(msg.CodeUnavailable, "%v", errRejoined)}
-	}
 	w := make(waiter, 1)
 	leave := door.SendHidden(r, w)
 	select {
@@ -211,7 +206,7 @@ func (p *Pool) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (p *Pool) welcome(conn *session.Conn, h *remote.Hello) *Session {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.door == nil || p.closing {
+	if p.closing {
 		return nil
 	}
 	w := &remote.Welcome{

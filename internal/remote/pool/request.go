@@ -73,7 +73,7 @@ func (s *Session) Forward(r *remote.Request, q *msg.Request, changes bool) {
 	}
 	s.requests[r.Lane] = entry
 	s.requestsMu.Unlock()
-	abandon := s.door.SendHidden(q, replier{s, r})
+	abandon := s.pool.door.SendHidden(q, replier{s, r})
 	s.requestsMu.Lock()
 	if s.requests[r.Lane] == entry {
 		entry.abandon = abandon

@@ -19,9 +19,8 @@ import (
 // other lock.
 type Session struct {
 	pool      *Pool
-	app, name string // never change
-	door      Door   // never changes, as the next
-	inCluster bool
+	app, name string                       // never change
+	inCluster bool                         // never changes
 	conn      *session.Conn                // nil: broken
 	current   atomic.Pointer[session.Conn] // the same, for sending without mu
 	hello     *remote.Hello
@@ -53,7 +52,7 @@ type requestOfLane struct {
 
 func newSession(p *Pool, h *remote.Hello) *Session {
 	return &Session{pool: p, app: h.App, name: h.Session, hello: h, requests: map[uint32]*requestOfLane{},
-		door: p.door, inCluster: p.inCluster(), load: map[string]int{}, live: map[uint64]*unadopted{}, trials: map[uint64]bool{},
+		inCluster: p.inCluster(), load: map[string]int{}, live: map[uint64]*unadopted{}, trials: map[uint64]bool{},
 		gate: suspects.NewGate[*attempt](p.now(), p.suspects[h.App])}
 }
 
