@@ -246,6 +246,18 @@ func TestAProcessEndsThatHasMissedAnOwner(t *testing.T) {
 	})
 }
 
+// An application would retry after a 503, and its request could take effect twice.
+func TestARequestWaitsWhileItsNodeIsUnavailable(t *testing.T) {
+	c := newCluster(t, 1, frontend.Config{})
+	p := c.join(&app{})
+	c.nodes[0].Door().Stop()
+	got := later(func() response { return p.ask("PUT", "/kar/v1/actor/A/x/state/n", "1") })
+	c.addNode()
+	information[any](p, "actors") // the process knows the new node
+	c.stopNode(c.nodes[0])
+	want(t, <-got, 201, "", "")
+}
+
 func TestOperatorsSeeAllNodes(t *testing.T) {
 	c := newCluster(t, fulltest.Count(2, 3), frontend.Config{AttemptsMax: 1})
 	p := c.join(&app{methods: map[string]method{"poison": func(*call) any { return breakOff() }}})
