@@ -1,0 +1,44 @@
+package cli
+
+import (
+	"flag"
+	"fmt"
+	"os/exec"
+
+	"github.com/spf13/cobra"
+
+	"github.com/holdfast-io/holdfast/server"
+)
+
+// clusterTransfer returns the command "cluster import" or "cluster export". With --app it runs the
+// command of the same name in the application's program, which has the affinities.
+func (c *commands) clusterTransfer(verb, short string) *cobra.Command {
+	t, app := server.Transfer{Export: verb == "export"}, ""
+	set := flag.NewFlagSet(verb, flag.ContinueOnError)
+	t.Register(set)
+	cmd := &cobra.Command{
+		Use:   verb + " --cluster URL --data DIR",
+		Short: short,
+		Long: short + ".\n\n" +
+			"Stop all servers first. The source is marked as moved, and no server starts on it again.\n" +
+			"If the command is interrupted, repeat it. With another number of partitions, or with a\n" +
+			"program whose affinities have changed, every entity is placed anew.",
+		Example: "  holdfast cluster " + verb + " --cluster postgres://holdfast@db/prod --data holdfast-data",
+		Args:    positional(0),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if t.JSON = c.json; app == "" {
+				return t.Run(cmd.Context(), nil, c.process.Stdout, c.process.Stderr)
+			}
+			program := exec.CommandContext(cmd.Context(), app, "cluster", verb, fmt.Sprint("--json=", c.json))
+			set.VisitAll(func(f *flag.Flag) { program.Args = append(program.Args, "--"+f.Name+"="+f.Value.String()) })
+			program.Stdout, program.Stderr = c.process.Stdout, c.process.Stderr
+			if err := program.Run(); err != nil {
+				return fmt.Errorf("%s with %s: %w", verb, app, err)
+			}
+			return nil
+		},
+	}
+	cmd.Flags().AddGoFlagSet(set)
+	cmd.Flags().StringVar(&app, "app", "", "place the entities by the affinities of this `program` (default: the recorded ones)")
+	return local(cmd)
+}
