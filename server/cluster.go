@@ -67,6 +67,7 @@ func (s *Server) operated() func() (httpapi.Cluster, *msg.Error) {
 type membership struct {
 	server             *Server
 	partitions, groups int
+	lineage            postgres.Lineage
 	cluster            host.Cluster // nil: not connected
 }
 
@@ -82,10 +83,12 @@ func (m *membership) open(ctx context.Context) (host.Cluster, net.Listener, erro
 	cluster, err := postgres.Open(ctx, postgres.Config{
 		URL: s.config.Cluster, Partitions: m.partitions, Groups: m.groups,
 		Address: address, NodeURL: s.nodeURL(address), Version: s.program.Describe().CodeVersion, Logger: s.config.Logger,
+		App: s.program.Describe().App, Kinds: s.program.Describe().Kinds, Lineage: m.lineage,
 	})
 	if err != nil {
 		return nil, nil, errors.Join(err, listener.Close())
 	}
+	m.lineage = cluster.Lineage()
 	m.cluster, m.partitions, m.groups = cluster, cluster.Identity().Partitions, cluster.Identity().Groups
 	s.config.Logger.Info("joined the cluster", "node", cluster.Self().String(), "address", address, "partitions", m.partitions, "groups", m.groups)
 	return watchedCluster{cluster, &s.metrics.node.checkpoint}, listener, nil

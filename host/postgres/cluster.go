@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -29,15 +30,18 @@ type Cluster struct {
 	self       host.NodeID
 	connection *pgx.ConnConfig
 	schema     string
+	engine     engine
+	history    history
 	pool       *pgxpool.Pool // for all but appends, which have a connection for each group
 	identity   host.Identity
 	authority  authority.Authority
 	readers    chan struct{} // has an element for each long result that is being read
 	full       atomic.Int32  // appends that wait for space
 
-	mu      sync.Mutex // of Beat
-	session *session   // has the lock of this node; nil: not connected
-	locked  bool
+	mu          sync.Mutex // of Beat
+	session     *session   // has the lock of this node; nil: not connected
+	locked      bool
+	clockWarned time.Time
 }
 
 // Open connects to the database and joins the cluster as a new node. The first node creates
@@ -49,45 +53,57 @@ func Open(ctx context.Context, config Config) (*Cluster, error) {
 	}
 	if err := c.prepare(ctx); err != nil {
 		c.pool.Close()
-		return nil, err
+		return nil, c.advise(err)
 	}
 	return c, nil
 }
 
-// newCluster returns a Cluster that has not connected yet.
+// newCluster returns a Cluster that has found its primary, and is not a node yet.
 func newCluster(ctx context.Context, config Config) (*Cluster, error) {
 	config = config.withDefaults()
 	connection, schema, err := parse(config.URL)
 	if err != nil {
 		return nil, err
 	}
-	c := &Cluster{config: config, connection: connection, schema: schema}
+	c := &Cluster{config: config, connection: connection, schema: schema, engine: postgreSQL{}}
 	_, _ = rand.Read(c.self[:]) // never fails
 	pool, err := pgxpool.ParseConfig(connection.ConnString())
 	if err != nil {
 		return nil, fmt.Errorf("database address: %w", err)
 	}
 	pool.ConnConfig, pool.MaxConns, c.readers = connection, pooledMax, make(chan struct{}, readersMax)
+	pool.AfterConnect = c.checkHistory
+	pool.BeforeConnect = func(_ context.Context, config *pgx.ConnConfig) error {
+		*config = *c.history.primary.Load().Copy()
+		return nil
+	}
+	if c.history.timeline, err = c.findPrimary(ctx); err != nil {
+		return nil, fmt.Errorf("connect to the database: %w", err)
+	}
 	if c.pool, err = pgxpool.NewWithConfig(ctx, pool); err != nil {
 		return nil, fmt.Errorf("connect to the database: %w", err)
 	}
 	return c, nil
 }
 
-// schemaLock is the advisory lock under which tables are created, nodes join, and transfers
-// change their stage.
-const schemaLock = 0x686f6c64 // "hold"
+// joinTimeout is longer than a paused node can keep the tables locked.
+const joinTimeout = time.Minute
 
 // prepare creates the tables unless they exist, reads what the cluster was made for, and adds this
 // node.
 func (c *Cluster) prepare(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
+	defer cancel()
 	tx, err := c.pool.Begin(ctx)
 	if err != nil {
 		return fmt.Errorf("connect to the database: %w", err)
 	}
-	defer tx.Rollback(context.WithoutCancel(ctx))
-	if _, err := tx.Exec(ctx, `SELECT pg_advisory_xact_lock($1)`, schemaLock); err != nil {
+	defer tx.Rollback(ctx)
+	if err := c.engine.lockTables(ctx, tx); err != nil {
 		return fmt.Errorf("lock the tables: %w", err)
+	}
+	if err := c.inspect(ctx, tx); err != nil {
+		return err
 	}
 	var exists bool
 	if err := tx.QueryRow(ctx, `SELECT to_regclass('cluster') IS NOT NULL`).Scan(&exists); err != nil {
@@ -104,9 +120,8 @@ func (c *Cluster) prepare(ctx context.Context) error {
 	if err := refuseTransferred(ctx, tx); err != nil {
 		return err
 	}
-	if _, err := tx.Exec(ctx, `INSERT INTO node (id, lock, address, url, version) VALUES ($1, $2, $3, $4, $5)`,
-		c.self[:], lockKey(c.self), c.config.Address, c.config.NodeURL, c.config.Version); err != nil {
-		return fmt.Errorf("add this node: %w", err)
+	if err := c.admit(ctx, tx); err != nil {
+		return err
 	}
 	return tx.Commit(ctx)
 }
@@ -122,7 +137,12 @@ func (c *Cluster) create(ctx context.Context, tx pgx.Tx, schema string) error {
 	if groups > partitions {
 		return fmt.Errorf("%d groups for %d partitions: each group needs a partition", groups, partitions)
 	}
-	if _, err := tx.Exec(ctx, `CREATE SCHEMA IF NOT EXISTS `+pgx.Identifier{schema}.Sanitize()); err != nil {
+	// CREATE SCHEMA IF NOT EXISTS wants the right to create schemas also if there is one.
+	found, err := tx.Exec(ctx, `SELECT FROM pg_namespace WHERE nspname = $1`, schema)
+	if err == nil && found.RowsAffected() == 0 {
+		_, err = tx.Exec(ctx, `CREATE SCHEMA `+pgx.Identifier{schema}.Sanitize())
+	}
+	if err != nil {
 		return fmt.Errorf("create schema %s: %w", schema, err)
 	}
 	if _, err := tx.Conn().PgConn().Exec(ctx, schemaSQL).ReadAll(); err != nil {
@@ -150,7 +170,7 @@ func (c *Cluster) identify(ctx context.Context, tx pgx.Tx) error {
 	case err != nil:
 		return fmt.Errorf("read the cluster: %w", err)
 	case found != format:
-		return fmt.Errorf("%w: the tables have format %d, this version reads format %d", host.ErrIncompatible, found, format)
+		return fmt.Errorf("%w: the tables have format %d, this version reads format %d: use a newer Holdfast", host.ErrIncompatible, found, format)
 	case c.config.Partitions != 0 && c.config.Partitions != c.identity.Partitions:
 		return fmt.Errorf("%w: the cluster has %d partitions, not %d: "+otherNumbers, host.ErrIncompatible, c.identity.Partitions, c.config.Partitions)
 	case c.config.Groups != 0 && c.config.Groups != c.identity.Groups:

@@ -8,11 +8,14 @@ import (
 	"log/slog"
 	"net"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
 // Config describes the connection of a node to its cluster.
@@ -28,6 +31,10 @@ type Config struct {
 	Address string // of this node, for other nodes
 	NodeURL string // of this node, for clients
 	Version string // of its code
+
+	App     string     // all nodes must have the same, unless it is empty
+	Kinds   []msg.Kind // must keep the form and the affinity with which the cluster knows them
+	Lineage Lineage    // of the last node of this process
 
 	FrameBytesMax int // largest payload of a frame; default 16 MiB
 	Logger        *slog.Logger
@@ -101,21 +108,17 @@ func parse(address string) (config *pgx.ConnConfig, schema string, err error) {
 		config.RuntimeParams[name] = value
 	}
 	config.RuntimeParams["search_path"] = pgx.Identifier{schema}.Sanitize()
-	config.ConnectTimeout = connectTimeout
+	config.ConnectTimeout = cmp.Or(config.ConnectTimeout, connectTimeout)
 	return config, schema, nil
 }
 
 // encrypt removes connections to other machines without TLS, which sslmode=prefer allows.
 func encrypt(config *pgx.ConnConfig) error {
-	servers := append([]*pgconn.FallbackConfig{{Host: config.Host, Port: config.Port, TLSConfig: config.TLSConfig}}, config.Fallbacks...)
-	var allowed []*pgconn.FallbackConfig
-	for _, server := range servers {
-		if server.TLSConfig != nil || isLocal(server.Host) {
-			allowed = append(allowed, server)
+	allowed := slices.DeleteFunc(waysOf(config), func(w *pgconn.FallbackConfig) bool { return w.TLSConfig == nil && !isLocal(w.Host) })
+	for _, way := range waysOf(config) {
+		if !slices.ContainsFunc(allowed, func(w *pgconn.FallbackConfig) bool { return w.Host == way.Host }) {
+			return fmt.Errorf("%s is another machine: connect with TLS (sslmode=require or verify-full)", way.Host)
 		}
-	}
-	if len(allowed) == 0 {
-		return fmt.Errorf("%s is another machine: connect with TLS (sslmode=require or verify-full)", config.Host)
 	}
 	config.Host, config.Port, config.TLSConfig = allowed[0].Host, allowed[0].Port, allowed[0].TLSConfig
 	config.Fallbacks = allowed[1:]

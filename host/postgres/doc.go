@@ -14,6 +14,7 @@
 //  4. Rows are locked in the order node, log_group, frame.
 //  5. An error of the connection does not poison a log: the log connects again and finds out
 //     whether the frame was stored.
+//  6. A node uses one timeline. At a server with a later one it is dead, and only removes itself.
 //
 // The package does not decide who owns a group.
 package postgres

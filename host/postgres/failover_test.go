@@ -2,75 +2,128 @@ package postgres
 
 import (
 	"errors"
+	"net"
 	"net/url"
+	"strings"
 	"testing"
-	"time"
 
+	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/crashtest/database"
 )
 
 // TestAppendIsConfirmedOnlyIfTheStandbyHasTheFrame stops the synchronous standby of a server,
 // which then stores a frame that its standby lacks. PostgreSQL confirms the frame after the
-// request is cancelled, and again after a restart. Then the standby takes over.
+// request is cancelled, and shows it after a restart. Then the standby takes over.
 func TestAppendIsConfirmedOnlyIfTheStandbyHasTheFrame(t *testing.T) {
-	if server == nil {
-		t.Skip(database.ErrMissing)
-	}
-	primary, standby := replicated(t)
-
-	first, second := address(t, primary), address(t, standby)
-	w := join(t, "postgres://holdfast@"+first+","+second+"/postgres")
-	if err := w.acquire(); err != nil {
-		t.Fatal(err)
-	}
-	if err := w.append(1); err != nil {
-		t.Fatal(err)
-	}
+	t.Parallel()
+	primary := newServer(t)
+	standby := newStandby(t, primary)
+	must(t, primary.WaitForStandby(t.Context()))
+	both := urlOf(address(t, primary), address(t, standby))
+	w := join(t, both)
+	eventually(t, "the standby is synchronous", func() bool {
+		return w.number(t, `SELECT count(*) FROM pg_stat_replication WHERE sync_state = 'sync'`) == 1
+	})
+	w.run(t, `CHECKPOINT`) // the process that makes commits wait has read the setting then
+	must(t, errors.Join(w.acquire(), w.append(1)))
 	standby.Kill()
-	appended := make(chan error, 1)
-	go func() { appended <- w.append(2) }()
-	select {
-	case err := <-appended:
-		t.Fatalf("append without the standby: got %v, want it to wait", err)
-	case <-time.After(time.Second):
+	appended := start(func() error { return w.append(2) })
+	cancelWait := func() {
+		eventually(t, "the append waits for the standby", func() bool {
+			return len(appended) > 0 || w.number(t, `SELECT count(pg_cancel_backend(pid)) FROM pg_stat_activity WHERE wait_event = 'SyncRep'`) > 0
+		})
 	}
+	cancelWait()
+	cancelWait()
 	primary.Kill()
-	if err := errors.Join(standby.Start(t.Context()), standby.Promote()); err != nil {
-		t.Fatal(err)
+	must(t, primary.Start(t.Context()))
+	w.cluster.pool.Reset()
+	cancelWait()
+	primary.Kill()
+	must(t, errors.Join(standby.Start(t.Context()), standby.Promote()))
+	if err := <-appended; !errors.Is(err, host.ErrDead) {
+		t.Fatalf("append: got %v, want ErrDead", err)
 	}
-	if err := <-appended; err != nil {
-		t.Fatalf("append after the standby took over: %v", err)
-	}
-	if err := w.append(3); err != nil {
-		t.Fatal(err)
-	}
-	check(t, w.log, w)
+	next := own(t, both)
+	check(t, next.log, w, next)
 }
 
-// replicated starts a server with a synchronous standby.
-func replicated(t *testing.T) (primary, standby *database.Server) {
+// TestFailoverEndsEveryNode has a node whose own frames are all at the standby. It may still have
+// got a message from a lost frame of another log group.
+func TestFailoverEndsEveryNode(t *testing.T) {
+	t.Parallel()
+	primary := newServer(t)
+	w := own(t, primary.URL())
+	standby := newStandby(t, primary)
+	both := urlOf(address(t, primary), address(t, standby))
+	w.cluster.connection, _, _ = parse(both)
+	primary.Kill()
+	must(t, standby.Promote())
+	if err := w.append(1); !errors.Is(err, host.ErrDead) {
+		t.Fatalf("append: got %v, want ErrDead", err)
+	}
+	if _, err := w.cluster.Beat(t.Context()); !errors.Is(err, host.ErrDead) {
+		t.Errorf("beat: got %v, want ErrDead", err)
+	}
+	if err := w.group().repeat(w.cluster.Leave); !errors.Is(err, host.ErrDead) {
+		t.Errorf("statement of the pool: got %v, want ErrDead", err)
+	}
+	must(t, w.cluster.Close())
+
+	must(t, primary.Start(t.Context())) // by mistake
+	next := join(t, both, func(c *Config) { c.Lineage = w.cluster.Lineage() })
+	if d := beat(t, next.cluster); d.Timeline != 2 || len(d.Nodes) != 1 || d.Groups[0] != (host.Ownership{Epoch: 1}) {
+		t.Errorf("got %+v, want timeline 2, one node, and a free group without a crash", d)
+	}
+	standby.Kill()
+	eventually(t, "the node refuses the old primary", func() bool {
+		_, err := next.cluster.Beat(t.Context())
+		return err != nil && strings.Contains(err.Error(), "replaced primary")
+	})
+	wantRefusal(t, Config{URL: both, Lineage: next.cluster.Lineage()}, "replaced primary")
+}
+
+func TestOlderCopyWithTheSameTimelineEndsANode(t *testing.T) {
+	w := own(t, newURL(t))
+	beat(t, w.cluster)
+	w.run(t, `UPDATE node SET beat = 0`)
+	w.group().disconnect()
+	if err := w.append(1); !errors.Is(err, host.ErrDead) {
+		t.Errorf("got %v, want ErrDead", err)
+	}
+}
+
+// TestSilentServersDoNotHideThePrimary lists more of them than could be asked one after the
+// other in the time for an answer.
+func TestSilentServersDoNotHideThePrimary(t *testing.T) {
+	t.Parallel()
+	_, query, _ := strings.Cut(newURL(t), "?")
+	var servers []string
+	for range 3 {
+		l, err := net.Listen("tcp", "127.0.0.1:0")
+		must(t, err)
+		defer l.Close()
+		servers = append(servers, l.Addr().String())
+	}
+	beat(t, join(t, urlOf(append(servers, address(t, server))...)+"?"+query).cluster)
+}
+
+func newStandby(t *testing.T, primary *database.Server) *database.Server {
 	t.Helper()
-	primary, err := database.New(t.Context(), "fsync=off")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { primary.Remove() })
-	if standby, err = primary.NewStandby(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	standby, err := primary.NewStandby(t.Context())
+	must(t, err)
 	t.Cleanup(func() { standby.Remove() })
-	if err := primary.WaitForStandby(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	return primary, standby
+	return standby
+}
+
+func urlOf(servers ...string) string {
+	return "postgres://holdfast@" + strings.Join(servers, ",") + "/postgres"
 }
 
 // address returns host and port of a server.
 func address(t *testing.T, s *database.Server) string {
 	t.Helper()
 	u, err := url.Parse(s.URL())
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	return u.Host
 }

@@ -17,7 +17,7 @@ import (
 // acquireSQL gives a group to a living node. It compares the epoch and not the owner,
 // because the same node can be the owner again.
 const acquireSQL = `
-UPDATE log_group SET epoch = epoch + 1, owner = $3, marks = NULL
+UPDATE log_group SET epoch = epoch + 1, owner = $3, marks = NULL, rank = (SELECT rank FROM node WHERE id = $3)
 WHERE id = $1 AND epoch = $2 AND EXISTS (SELECT 1 FROM node WHERE id = $3 FOR SHARE)
 RETURNING epoch, oldest`
 

@@ -21,16 +21,9 @@ func (c *Cluster) Self() host.NodeID { return c.self }
 func lockKey(id host.NodeID) int64 { return int64(binary.BigEndian.Uint64(id[:8])) }
 
 const (
-	beatSQL = `UPDATE node SET beat = beat + 1 WHERE id = $1`
-	// nodesSQL finds out by its lock whether a node has a session. A lock with a key of 64 bits
-	// is listed as two halves.
-	nodesSQL = `
-SELECT n.id, n.address, n.url, n.version, n.beat, n.leaving, n.drained, l.pid IS NOT NULL FROM node n
-LEFT JOIN pg_locks l ON l.locktype = 'advisory' AND l.objsubid = 1 AND l.granted
-	AND l.database = (SELECT oid FROM pg_database WHERE datname = current_database())
-	AND (l.classid::bigint << 32 | l.objid::bigint) = n.lock
-ORDER BY n.id`
-	groupsSQL = `SELECT epoch, owner, pinned, crashes FROM log_group ORDER BY id`
+	beatSQL     = `UPDATE node SET beat = beat + 1 WHERE id = $1`
+	nodeColumns = `n.id, n.address, n.url, n.version, n.rank, n.beat, n.leaving, n.drained`
+	groupsSQL   = `SELECT epoch, owner, pinned, rank, crashes FROM log_group ORDER BY id`
 )
 
 // Beat implements host.Cluster.
@@ -43,13 +36,13 @@ func (c *Cluster) Beat(ctx context.Context) (d host.Directory, err error) {
 		c.hangUp()
 		return d, fmt.Errorf("connect to the database: %w", err)
 	}
-	lives := false
+	lives, asked := false, c.config.Now()
 	batch := &pgx.Batch{}
 	batch.Queue(beatSQL, c.self[:]).Exec(func(tag commandTag) error {
 		lives = tag.RowsAffected() == 1
 		return nil
 	})
-	batch.Queue(nodesSQL).Query(func(rows pgx.Rows) (err error) {
+	batch.Queue(c.engine.nodesSQL()).Query(func(rows pgx.Rows) (err error) {
 		d.Nodes, err = pgx.CollectRows(rows, scanNode)
 		return err
 	})
@@ -58,7 +51,7 @@ func (c *Cluster) Beat(ctx context.Context) (d host.Directory, err error) {
 		return err
 	})
 	batch.Queue(clockSQL).QueryRow(func(row pgx.Row) error {
-		return row.Scan(&d.Now, &d.Timeline)
+		return row.Scan(&d.Now)
 	})
 	err = errors.Join(c.session.SendBatch(ctx, batch).Close(), c.session.confirmed())
 	switch {
@@ -68,12 +61,22 @@ func (c *Cluster) Beat(ctx context.Context) (d host.Directory, err error) {
 	case !lives:
 		return d, host.ErrDead
 	}
+	for _, n := range d.Nodes {
+		if n.ID == c.self {
+			c.history.beat.Store(int64(n.Beat))
+		}
+	}
+	c.watchClock(asked, d.Now)
+	d.Timeline = c.history.timeline
 	return d, nil
 }
 
 // attend gives this node a session with its lock. The lock may still belong to a session that
 // the database believes to be alive; then a later beat gets it.
 func (c *Cluster) attend(ctx context.Context) (err error) {
+	if err := c.history.err(); err != nil {
+		return err
+	}
 	if c.session == nil {
 		if c.session, err = c.connect(ctx); err != nil {
 			return err
@@ -81,7 +84,7 @@ func (c *Cluster) attend(ctx context.Context) (err error) {
 		c.locked = false
 	}
 	if !c.locked {
-		err = c.session.QueryRow(ctx, `SELECT pg_try_advisory_lock($1)`, lockKey(c.self)).Scan(&c.locked)
+		c.locked, err = c.engine.lockSession(ctx, c.session.Conn, lockKey(c.self))
 	}
 	return err
 }
@@ -95,7 +98,7 @@ func (c *Cluster) hangUp() {
 func scanNode(row pgx.CollectableRow) (n host.Node, err error) {
 	var id []byte
 	var beat int64
-	err = row.Scan(&id, &n.Address, &n.URL, &n.Version, &beat, &n.Leaving, &n.Drained, &n.Connected)
+	err = row.Scan(&id, &n.Address, &n.URL, &n.Version, &n.Rank, &beat, &n.Leaving, &n.Drained, &n.Connected)
 	copy(n.ID[:], id)
 	n.Beat = uint64(beat)
 	return n, err
@@ -104,7 +107,7 @@ func scanNode(row pgx.CollectableRow) (n host.Node, err error) {
 func scanOwnership(row pgx.CollectableRow) (o host.Ownership, err error) {
 	var epoch int64
 	var owner, pinned []byte
-	err = row.Scan(&epoch, &owner, &pinned, &o.Crashes)
+	err = row.Scan(&epoch, &owner, &pinned, &o.Rank, &o.Crashes)
 	o.Epoch = msg.Epoch(epoch)
 	copy(o.Owner[:], owner)
 	copy(o.Pinned[:], pinned)
@@ -164,7 +167,11 @@ func (c *Cluster) Close() error {
 	batch := &pgx.Batch{}
 	batch.Queue(`DELETE FROM node WHERE id = $1`, c.self[:])
 	batch.Queue(freeSQL, c.self[:], 0)
-	err := c.send(context.Background(), batch)
+	send := c.send
+	if c.history.err() != nil {
+		send = c.sendToCopy // so that the others need not wait for this node's death
+	}
+	err := send(context.Background(), batch)
 	c.hangUp()
 	c.pool.Close()
 	if err != nil {

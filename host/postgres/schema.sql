@@ -8,12 +8,27 @@ CREATE TABLE cluster (
 );
 CREATE UNIQUE INDEX one_cluster ON cluster ((true));
 
+CREATE TABLE kind (
+	name     text    PRIMARY KEY,
+	affinity text    NOT NULL,
+	form     integer NOT NULL,
+	hash     integer NOT NULL             -- version of the hash that places its entities
+);
+
+CREATE TABLE program (
+	version text    PRIMARY KEY,
+	app     text    NOT NULL,
+	rank    integer NOT NULL              -- versions that were first started later have higher ones
+);
+
 CREATE TABLE node (                       -- those that live
 	id      bytea   PRIMARY KEY,          -- random, new for each start of a process
 	lock    bigint  NOT NULL,             -- of its session
 	address text    NOT NULL,
 	url     text    NOT NULL,
+	format  integer NOT NULL,             -- the newest that it knows; cluster.format must not exceed it
 	version text    NOT NULL,
+	rank    integer NOT NULL,             -- of its program
 	beat    bigint  NOT NULL DEFAULT 0,
 	drained boolean NOT NULL DEFAULT false,
 	leaving boolean NOT NULL DEFAULT false
@@ -29,6 +44,7 @@ CREATE TABLE log_group (
 	epoch   bigint  NOT NULL DEFAULT 0,
 	owner   bytea,                        -- a node; null: none
 	pinned  bytea,                        -- the owner that an operator wants
+	rank    integer NOT NULL DEFAULT 0,   -- of the last owner
 	oldest  bigint  NOT NULL DEFAULT 1,   -- frames below it are trimmed
 	crashes integer NOT NULL DEFAULT 0,   -- takeovers from dead nodes in a row
 	marks   bytea,                        -- of the last owner, from its death to the next epoch

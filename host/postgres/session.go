@@ -19,9 +19,10 @@ type session struct {
 	warned bool // a commit was confirmed before a synchronous standby had it
 }
 
-func (c *Cluster) connect(ctx context.Context) (*session, error) {
+// dial opens a session with one server.
+func dial(ctx context.Context, server *pgx.ConnConfig) (*session, error) {
 	s := &session{}
-	config := c.connection.Copy()
+	config := server.Copy()
 	config.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) {
 		s.warned = s.warned || n.SeverityUnlocalized == "WARNING"
 	}

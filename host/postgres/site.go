@@ -57,9 +57,7 @@ func (s *Site) change(ctx context.Context, work func(pgx.Tx, host.Transfer) erro
 	}
 	defer session.hangUp()
 	err = pgx.BeginFunc(ctx, session, func(tx pgx.Tx) error {
-		// A process with all data in its memory may pause for longer than a node.
-		const lockSQL = `SELECT set_config('idle_in_transaction_session_timeout', '30s', true), pg_advisory_xact_lock($1)`
-		if _, err := tx.Exec(ctx, lockSQL, schemaLock); err != nil {
+		if err := s.cluster.engine.lockTables(ctx, tx); err != nil {
 			return err
 		}
 		t, err := s.read(ctx, tx)
@@ -119,8 +117,8 @@ func (s *Site) Transfer(ctx context.Context) (t host.Transfer, err error) {
 }
 
 // readMembers reads the nodes and the log groups.
-func readMembers(ctx context.Context, tx pgx.Tx) (d host.Directory, err error) {
-	rows, _ := tx.Query(ctx, nodesSQL) // CollectRows returns the error
+func (s *Site) readMembers(ctx context.Context, tx pgx.Tx) (d host.Directory, err error) {
+	rows, _ := tx.Query(ctx, s.cluster.engine.nodesSQL()) // CollectRows returns the error
 	if d.Nodes, err = pgx.CollectRows(rows, scanNode); err != nil {
 		return d, err
 	}
@@ -134,7 +132,7 @@ func readMembers(ctx context.Context, tx pgx.Tx) (d host.Directory, err error) {
 func (s *Site) Hosts(ctx context.Context) (list []host.Host, err error) {
 	var d host.Directory
 	err = s.change(ctx, func(tx pgx.Tx, _ host.Transfer) (err error) {
-		if d, err = readMembers(ctx, tx); err == nil && len(d.Nodes) == 0 {
+		if d, err = s.readMembers(ctx, tx); err == nil && len(d.Nodes) == 0 {
 			_, err = tx.Exec(ctx, `UPDATE log_group SET writes = writes + 1`)
 		}
 		return err
@@ -219,7 +217,7 @@ func (s *Site) Finish(ctx context.Context, t host.Transfer) error {
 // Retire implements host.Site. A node that has written anything since Hosts has raised an epoch.
 func (s *Site) Retire(ctx context.Context, t host.Transfer) error {
 	return s.change(ctx, func(tx pgx.Tx, found host.Transfer) error {
-		d, err := readMembers(ctx, tx)
+		d, err := s.readMembers(ctx, tx)
 		if err := errors.Join(err, found.Refuse()); err != nil {
 			return err
 		}

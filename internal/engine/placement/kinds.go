@@ -16,9 +16,12 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
+// Rules holds recorded rules by the names of their kinds.
+type Rules = btree.Map[string, msg.KindRule]
+
 // Check compares the kinds of a program with the recorded rules. It returns the rules of new
 // kinds, or an error that names the rule that has changed.
-func Check(rules *btree.Map[string, msg.KindRule], partitions int, kinds []msg.Kind) ([]msg.KindRule, error) {
+func Check(rules *Rules, partitions int, kinds []msg.Kind) ([]msg.KindRule, error) {
 	var added []msg.KindRule
 	for _, k := range kinds {
 		rule := msg.KindRule{Kind: k.Name, Affinity: k.Affinity, HashKind: hashKind, Partition: uint32(partitions), Form: k.Form}

@@ -1,0 +1,178 @@
+package postgres
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/engine/placement"
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// Lineage identifies the data that a node has worked on. The zero value is that of a new process.
+type Lineage struct {
+	cluster  [sha256.Size]byte // hash of its certificate
+	timeline int64
+}
+
+// Lineage returns Config.Lineage for the next node of this process.
+func (c *Cluster) Lineage() Lineage {
+	return Lineage{sha256.Sum256(c.authority.Certificate), c.history.timeline}
+}
+
+// admit adds this node to the cluster, unless it does not fit. The tables are locked.
+func (c *Cluster) admit(ctx context.Context, tx pgx.Tx) error {
+	for _, step := range []func(context.Context, pgx.Tx) error{
+		c.checkRights, c.checkLineage, c.checkClock, c.forgetUnused, c.checkApp, c.addKinds, c.addNode,
+	} {
+		if err := step(ctx, tx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// inspect refuses an unfit server and logs warnings about its settings.
+func (c *Cluster) inspect(ctx context.Context, tx pgx.Tx) error {
+	warnings, err := c.engine.inspect(ctx, tx.Conn())
+	for _, warning := range warnings {
+		c.config.Logger.Warn(warning)
+	}
+	return err
+}
+
+var errDenied = errors.New("permission denied")
+
+// checkRights finds missing rights now, and not when the first frame is deleted.
+func (c *Cluster) checkRights(ctx context.Context, tx pgx.Tx) error {
+	var tables *string
+	err := tx.QueryRow(ctx, `SELECT string_agg(DISTINCT name, ', ')
+		FROM unnest('{cluster,node,mark,log_group,frame,checkpoint,slice,kind,program}'::text[]) name,
+			unnest('{SELECT,INSERT,UPDATE,DELETE}'::text[]) action
+		WHERE NOT has_table_privilege(name, action)`).Scan(&tables)
+	if err == nil && tables != nil {
+		err = fmt.Errorf("%w for tables %s", errDenied, *tables)
+	}
+	return err
+}
+
+// advise adds the remedy to an error for missing rights.
+func (c *Cluster) advise(err error) error {
+	const insufficientPrivilege, noUsableSchema = "42501", "3F000"
+	if errors.Is(err, errDenied) || hasCode(err, insufficientPrivilege) || hasCode(err, noUsableSchema) {
+		return fmt.Errorf("role %s lacks rights: %w; make it the owner of schema %s and its tables", c.connection.User, err, c.schema)
+	}
+	return err
+}
+
+// checkLineage keeps a running process from joining or creating another cluster.
+func (c *Cluster) checkLineage(context.Context, pgx.Tx) error {
+	switch before, now := c.config.Lineage, c.Lineage(); {
+	case before == Lineage{}:
+	case before.cluster != now.cluster:
+		return fmt.Errorf("%w: the database has another cluster than before, or none: restore it, or restart this node", host.ErrIncompatible)
+	case before.timeline > now.timeline:
+		return replacedError(now.timeline, before.timeline)
+	}
+	return nil
+}
+
+// clockSQL returns the time of the database in nanoseconds.
+const clockSQL = `SELECT (extract(epoch FROM clock_timestamp()) * 1000000)::bigint * 1000`
+
+// offsetMax is how far the clock of a node may be from that of the database. Partitions use the
+// time of the database, but a node computes the deadlines and delays of requests with its own.
+const offsetMax = time.Second
+
+// offset returns how far this node's clock is off at least, by an answer that has just come.
+func (c *Cluster) offset(asked time.Time, database msg.Time) time.Duration {
+	return max(asked.Sub(database.Std()), database.Std().Sub(c.config.Now())).Round(time.Millisecond)
+}
+
+// checkClock refuses a new process whose clock is off. A running one only gets the warning of
+// watchClock: else a failover to a server with a wrong clock would end the whole cluster.
+func (c *Cluster) checkClock(ctx context.Context, tx pgx.Tx) error {
+	asked, now := c.config.Now(), msg.Time(0)
+	if err := tx.QueryRow(ctx, clockSQL).Scan(&now); err != nil {
+		return fmt.Errorf("read the clock of the database: %w", err)
+	}
+	if offset := c.offset(asked, now); offset > offsetMax && c.config.Lineage == (Lineage{}) {
+		return fmt.Errorf("the clocks of this machine and of the database differ by %v: set both with NTP", offset)
+	}
+	return nil
+}
+
+// watchClock warns once a minute while the clock is off. The caller holds c.mu.
+func (c *Cluster) watchClock(asked time.Time, database msg.Time) {
+	if offset := c.offset(asked, database); offset > offsetMax && time.Since(c.clockWarned) > time.Minute {
+		c.clockWarned = time.Now()
+		c.config.Logger.Warn("the clocks of this machine and of the database differ: set both with NTP", "offset", offset.String())
+	}
+}
+
+// forgetUnused forgets the programs that have ended before any frame was written. Otherwise a
+// wrong program that is started first, also on imported checkpoints, would lock the right one out.
+func (c *Cluster) forgetUnused(ctx context.Context, tx pgx.Tx) error {
+	rows, _ := tx.Query(ctx, c.engine.nodesSQL()) // CollectRows returns the error
+	nodes, err := pgx.CollectRows(rows, scanNode)
+	if err != nil || slices.ContainsFunc(nodes, func(n host.Node) bool { return n.Connected || n.Beat == 0 }) {
+		return err
+	}
+	_, err = tx.Exec(ctx, `DELETE FROM kind WHERE NOT EXISTS (SELECT FROM frame); DELETE FROM program WHERE NOT EXISTS (SELECT FROM frame)`)
+	return err
+}
+
+// checkApp refuses a second application.
+func (c *Cluster) checkApp(ctx context.Context, tx pgx.Tx) error {
+	var other string
+	switch err := tx.QueryRow(ctx, `SELECT app FROM program WHERE app <> $1 AND '' NOT IN (app, $1) LIMIT 1`, c.config.App).Scan(&other); {
+	case errors.Is(err, pgx.ErrNoRows):
+		return nil
+	case err != nil:
+		return fmt.Errorf("read the programs: %w", err)
+	}
+	return fmt.Errorf("%w: the cluster belongs to application %q, not %q: use another database, or add ?schema=NAME to the address",
+		host.ErrIncompatible, other, c.config.App)
+}
+
+// addKinds compares the kinds of the program with those of the cluster, and adds the new ones.
+// The copies in the log groups are not enough: two programs could place a new kind in two ways.
+func (c *Cluster) addKinds(ctx context.Context, tx pgx.Tx) error {
+	var rules placement.Rules
+	r := msg.KindRule{Partition: uint32(c.identity.Partitions)}
+	rows, _ := tx.Query(ctx, `SELECT name, affinity, form, hash FROM kind`) // ForEachRow returns the error
+	if _, err := pgx.ForEachRow(rows, []any{&r.Kind, &r.Affinity, &r.Form, &r.HashKind}, func() error {
+		rules.Set(r.Kind, r)
+		return nil
+	}); err != nil {
+		return fmt.Errorf("read the kinds: %w", err)
+	}
+	added, err := placement.Check(&rules, c.identity.Partitions, c.config.Kinds)
+	if err != nil {
+		return fmt.Errorf("%w: %w", host.ErrIncompatible, err)
+	}
+	for _, r := range added {
+		if _, err := tx.Exec(ctx, `INSERT INTO kind VALUES ($1, $2, $3, $4)`, r.Kind, r.Affinity, int(r.Form), int(r.HashKind)); err != nil {
+			return fmt.Errorf("add kind %s: %w", r.Kind, err)
+		}
+	}
+	return nil
+}
+
+// addNode adds this node, and its version if that is new.
+func (c *Cluster) addNode(ctx context.Context, tx pgx.Tx) error {
+	batch := &pgx.Batch{}
+	batch.Queue(`INSERT INTO program SELECT $1, $2, coalesce(max(rank) + 1, 0) FROM program ON CONFLICT DO NOTHING`, c.config.Version, c.config.App)
+	batch.Queue(`INSERT INTO node (id, lock, address, url, format, version, rank) SELECT $1, $2, $3, $4, $5, version, rank FROM program WHERE version = $6`,
+		c.self[:], lockKey(c.self), c.config.Address, c.config.NodeURL, format, c.config.Version)
+	if err := tx.SendBatch(ctx, batch).Close(); err != nil {
+		return fmt.Errorf("add this node: %w", err)
+	}
+	return nil
+}

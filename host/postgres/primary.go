@@ -1,0 +1,144 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/holdfast-io/holdfast/host"
+)
+
+// history ties a node to the commits that it has seen. A server that took the place of the
+// primary may lack some of them, while the node has their effects in memory (docs/adr/0028).
+type history struct {
+	primary  atomic.Pointer[pgx.ConnConfig] // the server that new connections go to
+	timeline int64                          // at the start of the node
+	beat     atomic.Int64                   // the last confirmed one
+	broken   atomic.Pointer[error]          // why this node must not use the database any more
+}
+
+// serversOf returns a configuration for each server of a database.
+func serversOf(config *pgx.ConnConfig) (servers []*pgx.ConnConfig) {
+	for _, way := range waysOf(config) {
+		n := slices.IndexFunc(servers, func(s *pgx.ConnConfig) bool { return s.Host == way.Host && s.Port == way.Port })
+		if n >= 0 {
+			servers[n].Fallbacks = append(servers[n].Fallbacks, way)
+			continue
+		}
+		server := config.Copy()
+		server.Host, server.Port, server.TLSConfig, server.Fallbacks = way.Host, way.Port, way.TLSConfig, nil
+		servers = append(servers, server)
+	}
+	return servers
+}
+
+// waysOf lists the ways to connect. A server may have one with TLS and one without.
+func waysOf(config *pgx.ConnConfig) []*pgconn.FallbackConfig {
+	return append([]*pgconn.FallbackConfig{{Host: config.Host, Port: config.Port, TLSConfig: config.TLSConfig}}, config.Fallbacks...)
+}
+
+// findPrimary asks all servers at once, and chooses the one with the newest timeline among
+// those that accept writes: a replaced primary may have been started again.
+func (c *Cluster) findPrimary(ctx context.Context) (timeline int64, err error) {
+	ctx, cancel := context.WithTimeout(ctx, c.config.answerTimeout)
+	defer cancel()
+	servers := serversOf(c.connection)
+	timelines, errs := make([]int64, len(servers)), make([]error, len(servers))
+	var asking sync.WaitGroup
+	for n, server := range servers {
+		asking.Go(func() {
+			var s *session
+			if s, errs[n] = dial(ctx, server); errs[n] == nil {
+				timelines[n], errs[n] = c.engine.timeline(ctx, s.Conn)
+				_ = s.Close(ctx)
+			}
+		})
+	}
+	asking.Wait()
+	if timeline = slices.Max(timelines); timeline == 0 {
+		return 0, errors.Join(errs...)
+	}
+	c.history.primary.Store(servers[slices.Index(timelines, timeline)])
+	return timeline, nil
+}
+
+// connect opens a session with the primary. If that fails, it searches the primary for the next
+// attempt.
+func (c *Cluster) connect(ctx context.Context) (*session, error) {
+	s, err := dial(ctx, c.history.primary.Load())
+	if err == nil {
+		if err = c.checkHistory(ctx, s.Conn); err == nil {
+			return s, nil
+		}
+		s.hangUp()
+	}
+	if c.history.err() == nil && len(serversOf(c.connection)) > 1 {
+		_, _ = c.findPrimary(ctx) // err has the reason
+	}
+	return nil, err
+}
+
+// checkHistory returns an error if this node must not use a new connection. It is host.ErrDead
+// if the server may have lost commits.
+func (c *Cluster) checkHistory(ctx context.Context, conn *pgx.Conn) error {
+	ctx, cancel := context.WithTimeout(ctx, c.config.answerTimeout)
+	defer cancel()
+	h := &c.history
+	switch timeline, err := c.engine.timeline(ctx, conn); {
+	case err != nil:
+		return err
+	case timeline < h.timeline:
+		return replacedError(timeline, h.timeline)
+	case timeline > h.timeline:
+		return c.breakHistory(fmt.Sprintf("its timeline has changed from %d to %d", h.timeline, timeline))
+	}
+	// A copy of the files or a dump has the same timeline. Without a row, the node is dead anyway.
+	confirmed, behind := h.beat.Load(), false
+	if confirmed > 0 {
+		if err := conn.QueryRow(ctx, `SELECT EXISTS (SELECT FROM node WHERE id = $1 AND beat < $2)`, c.self[:], confirmed).Scan(&behind); err != nil {
+			return err
+		}
+	}
+	if behind {
+		return c.breakHistory("it has lost commits")
+	}
+	return h.err()
+}
+
+func replacedError(timeline, known int64) error {
+	return fmt.Errorf("the server has timeline %d, want %d: it is a replaced primary; if it was restored on purpose, restart all nodes", timeline, known)
+}
+
+// breakHistory ends this node.
+func (c *Cluster) breakHistory(reason string) error {
+	err := fmt.Errorf("%w: a copy has replaced the database: %s", host.ErrDead, reason)
+	if c.history.broken.CompareAndSwap(nil, &err) {
+		c.config.Logger.Warn("a copy has replaced the database: all nodes load their log groups again", "reason", reason)
+	}
+	return err
+}
+
+func (h *history) err() error {
+	if err := h.broken.Load(); err != nil {
+		return *err
+	}
+	return nil
+}
+
+// sendToCopy runs statements at the server that has ended this node.
+func (c *Cluster) sendToCopy(ctx context.Context, batch *pgx.Batch) error {
+	ctx, cancel := context.WithTimeout(ctx, c.config.answerTimeout)
+	defer cancel()
+	s, err := dial(ctx, c.history.primary.Load())
+	if err != nil {
+		return err
+	}
+	defer s.Close(ctx)
+	return s.SendBatch(ctx, batch).Close()
+}
