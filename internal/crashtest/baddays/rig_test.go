@@ -1,6 +1,7 @@
 package baddays_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,9 +20,11 @@ import (
 )
 
 const (
-	urlVariable = "HOLDFAST_TEST_CLUSTER" // makes the process a node
-	deadly      = 7                       // exit code of a process that an input has ended
-	patience    = 3 * time.Minute
+	urlVariable     = "HOLDFAST_TEST_CLUSTER" // makes the process a node
+	nameVariable    = "HOLDFAST_TEST_APP"
+	versionVariable = "HOLDFAST_TEST_VERSION"
+	deadly          = 7 // exit code of a process that an input has ended
+	patience        = 3 * time.Minute
 )
 
 func TestMain(m *testing.M) {
@@ -51,7 +54,9 @@ var (
 )
 
 func app() *holdfast.App {
-	return holdfast.NewApp("baddays",
+	version := cmp.Or(os.Getenv(versionVariable), "1")
+	parts := []holdfast.Part{
+		holdfast.Version(version),
 		add.Handle(func(ctx *update, n int) (int, error) {
 			if n < 0 {
 				os.Exit(deadly)
@@ -69,7 +74,16 @@ func app() *holdfast.App {
 			}
 			<-ctx.Done()
 			return 0, ctx.Err()
+		}),
+	}
+	if version != "1" {
+		double := holdfast.NewUpdate[holdfast.Void, int](tallies, "double")
+		parts = append(parts, double.Handle(func(ctx *update, _ holdfast.Void) (int, error) {
+			ctx.State.N *= 2
+			return ctx.State.N, nil
 		}))
+	}
+	return holdfast.NewApp(cmp.Or(os.Getenv(nameVariable), "baddays"), parts...)
 }
 
 func newDatabase(t *testing.T) *database.Server {
