@@ -77,6 +77,8 @@ var settings = map[string]string{
 	"default_transaction_isolation":       "read committed", // a statement sees the commits that it has waited for
 	"statement_timeout":                   "0",              // loading may take minutes
 	"lock_timeout":                        "0",
+	"enable_seqscan":                      "off", // a plan that is made for a small table stays while the table grows
+	"jit":                                 "off", // a scan that cannot be avoided would count as expensive enough to compile
 }
 
 // connectTimeout bounds the connection to one server of the database.
