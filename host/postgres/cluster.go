@@ -201,6 +201,10 @@ func (c *Cluster) Host(ctx context.Context, number uint16, last msg.Epoch) (host
 	case msg.Epoch(epoch) != last:
 		return nil, fmt.Errorf("open log group %d after epoch %d: %w by epoch %d", number, last, host.ErrFenced, epoch)
 	}
+	// Acquire would connect, too, but by then the old owner has stopped the group.
+	if err := g.connect(ctx); err != nil {
+		return nil, fmt.Errorf("open log group %d: %w", number, err)
+	}
 	g.oldest = msg.FrameNumber(oldest)
 	g.ctx, g.cancel = context.WithCancel(context.Background())
 	return g, nil
