@@ -50,6 +50,17 @@ func (s *Server) join(ctx context.Context) (running, *storage, error) {
 	return clusterNode{n}, &storage{name: "cluster", room: n.Room, close: m.close}, nil
 }
 
+// handOver moves the log groups of a cluster's node away while it still serves, for up to half of
+// the time of a shutdown. Requests in progress then cannot delay the moves, and actors need not
+// wait for them.
+func (s *Server) handOver(ctx context.Context) {
+	if n := s.joined.Load(); n != nil {
+		ctx, cancel := context.WithTimeout(ctx, s.config.ShutdownTimeout/2)
+		defer cancel()
+		_ = n.HandOver(ctx) // Close tries again, and returns the error
+	}
+}
+
 // operated returns httpapi.Config.Cluster.
 func (s *Server) operated() func() (httpapi.Cluster, *msg.Error) {
 	if s.config.Cluster == "" {

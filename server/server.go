@@ -171,6 +171,7 @@ func (s *Server) shutdown(n running, data *storage) error {
 	logger.Info("shutting down")
 	ctx, cancel := context.WithTimeout(context.Background(), s.config.ShutdownTimeout)
 	defer cancel()
+	s.handOver(ctx)
 	for _, f := range s.config.Frontends {
 		f.Close()
 	}

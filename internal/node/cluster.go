@@ -273,11 +273,7 @@ func (n *ClusterNode) Close(ctx context.Context) error {
 
 func (n *ClusterNode) close(ctx context.Context) error {
 	n.ingress.Stop()
-	n.stopRejoining()
-	var err error
-	if !n.dead.Load() {
-		err = n.leave(ctx)
-	}
+	err := n.leaveCluster(ctx)
 	n.exit()
 	_ = n.activities.Close(ctx) // the log groups have reported their unfinished attempts
 	n.ledger.search.stop()

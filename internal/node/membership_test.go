@@ -62,3 +62,14 @@ func TestCountersStayWhenLogGroupsLeave(t *testing.T) {
 		t.Errorf("got %d turns and %d entities, want 1 and 0", turns, s.Partitions.Entities)
 	}
 }
+
+func TestNodeForwardsRequestsAfterItsHandOver(t *testing.T) {
+	r := newClusterRig(t)
+	m := r.join()
+	r.join()
+	if err := m.HandOver(t.Context()); err != nil || len(m.Groups()) > 0 {
+		t.Fatalf("got error %v and log groups %v, want none", err, m.Groups())
+	}
+	r.do(m, "a", order{Write: "x"})
+	r.check(map[string]int{"a": 1})
+}

@@ -250,20 +250,34 @@ func (g *group) abandon() {
 	}
 }
 
-// leave gives the log groups of this node to others. Without others, it stops them in order.
-func (n *ClusterNode) leave(ctx context.Context) error {
-	work, cancel := earlier(ctx)
-	defer cancel()
+// HandOver begins the end of the node: it waits until other nodes have its log groups, there
+// are no others, or ctx ends. The node still admits requests. Close calls it, too.
+func (n *ClusterNode) HandOver(ctx context.Context) error {
+	if n.stopRejoining(); n.dead.Load() {
+		return nil
+	}
+	var err error
+	waitUntil(ctx, func() bool { // the database may be restarting
+		err = n.config.Cluster.Leave(ctx)
+		return err == nil || n.dead.Load()
+	})
 	n.mu.Lock()
 	n.alone = false // until the next beat
 	n.mu.Unlock()
-	err := n.config.Cluster.Leave(work)
 	n.hurryBeat()
-	waitUntil(work, func() bool {
+	waitUntil(ctx, func() bool {
 		n.mu.Lock()
 		defer n.mu.Unlock()
 		return len(n.groups) == 0 || n.alone || n.dead.Load()
 	})
+	return err
+}
+
+// leaveCluster gives the log groups of this node to others, and stops the rest in order.
+func (n *ClusterNode) leaveCluster(ctx context.Context) error {
+	work, cancel := earlier(ctx)
+	defer cancel()
+	err := n.HandOver(work)
 	if n.dead.Load() {
 		return nil // other nodes have the log groups
 	}
