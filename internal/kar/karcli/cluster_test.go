@@ -42,10 +42,10 @@ func TestClusterDrill(t *testing.T) {
 	d.address, d.locks = strings.Join(addresses[:2], ","), t.TempDir() // processes learn the third
 	d.startReplicas(3, "Counter", os.Args[0])
 	d.runWith(4, func() {
-		victims := []string{"node", "application", "leaving node", "sidecar", "paused node", "both"}[:fulltest.Count(2, 6)]
+		victims := []string{"node", "application", "leaving node", "sidecar", "paused node", "both", "database"}[:fulltest.Count(2, 7)]
 		for n, end := 0, time.Now().Add(*killFor); n < len(victims) || time.Now().Before(end); n++ {
 			d.waitProgress()
-			d.disturb(victims[n%len(victims)], nodes[rand.IntN(len(nodes))])
+			d.disturb(victims[n%len(victims)], nodes[rand.IntN(len(nodes))], db)
 		}
 		d.waitProgress()
 	})
@@ -64,11 +64,16 @@ func (d *drill) waitProgress() {
 
 // disturb kills a victim, or lets a node leave or pause. A pause lasts until the callers get
 // answers without the node.
-func (d *drill) disturb(victim string, node *supervised) {
+func (d *drill) disturb(victim string, node *supervised, db *database.Server) {
 	d.kills[victim]++
 	switch victim {
 	case "node":
 		node.kill()
+	case "database":
+		db.Kill()
+		if err := db.Start(d.t.Context()); err != nil {
+			d.t.Error(err)
+		}
 	case "leaving node":
 		node.signal(syscall.SIGTERM)
 	case "paused node":
