@@ -1,9 +1,6 @@
 package engine
 
-import (
-	"github.com/holdfast-io/holdfast/internal/engine/answers"
-	"github.com/holdfast-io/holdfast/internal/msg"
-)
+import "github.com/holdfast-io/holdfast/internal/msg"
 
 // This file handles failures: runs without an outcome, inputs that are given up, parked
 // instances and dead letters.
@@ -115,7 +112,7 @@ func (p *Partition) unpark(i *instance) {
 func (p *Partition) giveUpInput(in *input, code, reason string) {
 	err := msg.Errorf(code, "%s of %s was given up after %d attempts: %s",
 		in.message.Handler, in.message.Target, in.attempts, reason)
-	if in.external && in.flight.Identity == (answers.Identity{}) {
+	if in.external && in.isAnonymous() {
 		in.recorded = false // the count stays, and refuses the next request with this content
 	}
 	p.buryInput(in, err, err.Message)

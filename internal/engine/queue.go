@@ -25,10 +25,11 @@ type input struct {
 
 	// The place from which the input comes again after a crash. If all are zero, that is
 	// the outbox of its sender, or the reminder that made it.
-	external bool           // it is a request from outside, which no record contains
-	flight   answers.Flight // the callers of such a request
-	inbox    msg.Index      // the record that accepted it; 0: none
-	task     msg.TaskName   // the task whose outcome it is
+	external  bool           // it is a request from outside, which no record contains
+	anonymous bool           // msg.Request.Anonymous of such a request
+	flight    answers.Flight // the callers of such a request
+	inbox     msg.Index      // the record that accepted it; 0: none
+	task      msg.TaskName   // the task whose outcome it is
 
 	arrived   msg.Time
 	order     uint64     // of its arrival in a queue
@@ -120,7 +121,7 @@ func (p *Partition) initialiseInput(in *input, m *msg.Message) {
 func (p *Partition) externalInput(r *msg.Request, h *handler) *input {
 	e := &external{message: messageOf(r, h, msg.MessageCall)}
 	e.message.ReplyTo = msg.ReplyTo{Origin: p.config.Partition, Invocation: r.Invocation}
-	e.input = input{message: &e.message, target: p.instance(r.Target), handler: h, arrived: p.now, external: true}
+	e.input = input{message: &e.message, target: p.instance(r.Target), handler: h, arrived: p.now, external: true, anonymous: r.Anonymous}
 	return &e.input
 }
 
@@ -183,6 +184,7 @@ func (p *Partition) fingerprint(in *input) msg.Fingerprint {
 		return attempts.OfMessage(m.ID)
 	case in.inbox > 0:
 		return attempts.OfAccepted(p.config.Partition, in.inbox)
+	case in.anonymous:
 	case in.flight.Identity.Number > 0:
 		f := msg.Fingerprint(in.flight.Identity.ID)
 		binary.BigEndian.PutUint64(f[8:], binary.BigEndian.Uint64(f[8:])^in.flight.Identity.Number)
@@ -197,7 +199,7 @@ func (p *Partition) fingerprint(in *input) msg.Fingerprint {
 
 // isAnonymous reports whether the fingerprint is made from the content.
 func (in *input) isAnonymous() bool {
-	return in.message.ID.Number == 0 && in.inbox == 0 && in.flight.Identity == (answers.Identity{}) && in.message.Kind != msg.MessageTimer
+	return in.message.ID.Number == 0 && in.inbox == 0 && (in.anonymous || in.flight.Identity == answers.Identity{}) && in.message.Kind != msg.MessageTimer
 }
 
 // queues changes the queues of all instances, and counts their inputs.

@@ -198,6 +198,7 @@ type Request struct {
 	Holder      Holder         // OperationRelease, OperationPending
 	Steps       []StepNumber   // OperationPending
 	Exact       bool           // refuse an input with unknown fields
+	Anonymous   bool           // a node has made Identity: a repeat by the caller gets another one
 }
 
 // Reply is the reply to a request. The operation determines the fields that are set.

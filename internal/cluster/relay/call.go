@@ -121,7 +121,7 @@ func (g *group) request(p msg.Partition, c *msg.Command) {
 		return
 	}
 	if c.Request.Identity.IsZero() && g.relay.config.Changes(c.Request) {
-		k.session = g.sessions.Take()
+		k.session, c.Request.Anonymous = g.sessions.Take(), true
 		c.Request.Identity.Session, c.Request.Identity.SessionNumber = k.session.ID, k.session.Number
 	}
 	g.mu.Lock()

@@ -31,6 +31,7 @@ func (r *request) Fields(v *codec.Visitor) {
 	codec.Stored(v, 21, &r.Holder, msg.AppendHolderField, (*msg.Decoder).Holder)
 	codec.Packed(v, 22, &r.Steps)
 	v.Bool(23, &r.Exact)
+	v.Bool(24, &r.Anonymous)
 }
 
 type promiseID msg.PromiseID

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/host/postgres"
+	"github.com/holdfast-io/holdfast/internal/fulltest"
 )
 
 // TestInputThatKillsNodeAfterNodeIsGivenUp replaces each node that dies. Innocent activities
@@ -16,9 +17,9 @@ func TestInputThatKillsNodeAfterNodeIsGivenUp(t *testing.T) {
 	t.Parallel()
 	server := newDatabase(t)
 	for _, c := range []struct{ name, handler, body, want string }{
-		{"handler", "add", "-1", "add of tally/culprit was given up after 5 attempts"},
 		{"activity", "start", "true", "activity work was given up"},
-	} {
+		{"handler", "add", "-1", "add of tally/culprit was given up after 5 attempts"},
+	}[:fulltest.Count(1, 2)] {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
 			url := server.URL() + "?schema=" + c.name
@@ -29,13 +30,7 @@ func TestInputThatKillsNodeAfterNodeIsGivenUp(t *testing.T) {
 			t.Log(nodes[0].ask(patience, "POST", "entities/tally/culprit/"+c.handler+"/send?delay=1s", c.body)) // the node may die first
 			deaths := 0
 			letters := awaitText(t, c.want, func() string {
-				for i, n := range nodes {
-					if !n.Running() {
-						deaths++
-						buryDisconnected(t, url)
-						nodes[i] = startNode(t, url)
-					}
-				}
+				deaths += replaceDead(t, url, nodes)
 				return nodes[0].ask(time.Second, "GET", "dead-letters", "")
 			})
 			t.Logf("%d nodes have died", deaths)
@@ -45,6 +40,33 @@ func TestInputThatKillsNodeAfterNodeIsGivenUp(t *testing.T) {
 			nodes[0].await("POST", "entities/tally/culprit/add", "0", "status 200")
 		})
 	}
+}
+
+// TestRequestWithoutAKeyIsCountedByItsContent repeats a request, as a load balancer does. Each
+// repeat gets another identity from its node.
+func TestRequestWithoutAKeyIsCountedByItsContent(t *testing.T) {
+	t.Parallel()
+	url := newDatabase(t).URL()
+	nodes := []*node{startNode(t, url)}
+	awaitText(t, "quarantined", func() string {
+		replaceDead(t, url, nodes)
+		return nodes[0].ask(patience, "POST", "entities/tally/culprit/add", "-1")
+	})
+	nodes[0].expect("POST", "entities/tally/culprit/add", "-1", "quarantined")
+	nodes[0].expect("POST", "entities/tally/culprit/add", "1", "status 200 1")
+}
+
+// replaceDead starts a node for each one that has ended, and returns their number.
+func replaceDead(t *testing.T, url string, nodes []*node) (deaths int) {
+	t.Helper()
+	for i, n := range nodes {
+		if !n.Running() {
+			deaths++
+			buryDisconnected(t, url)
+			nodes[i] = startNode(t, url)
+		}
+	}
+	return deaths
 }
 
 // buryDisconnected saves the seconds that nodes wait before they declare another one dead.
