@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -110,7 +111,7 @@ func runDrill(t *testing.T, kill func(*crashtest.Server, *rand.Rand)) {
 		<-time.After(5 * time.Millisecond) // a busy machine does little between the kills
 	}
 	close(d.stop)
-	d.users.Wait()
+	d.answerUntilUsersEnd(random)
 	d.settle()
 	for _, fault := range d.faults() {
 		t.Error(fault)
@@ -119,6 +120,18 @@ func runDrill(t *testing.T, kill func(*crashtest.Server, *rand.Rand)) {
 		d.kills, len(d.completed), len(d.failed), len(d.applied), len(d.refused), d.diary.Censuses.Len(), d.audits, d.sittings)
 	if !d.sawEverything() {
 		t.Error("want at least one completed order, failed order, applied exchange and audit")
+	}
+}
+
+// answerUntilUsersEnd keeps the desk open. Otherwise the last large orders wait for approvalTime.
+func (d *drill) answerUntilUsersEnd(r *rand.Rand) {
+	var ended atomic.Bool
+	go func() {
+		d.users.Wait()
+		ended.Store(true)
+	}()
+	for n := 0; !ended.Load(); n++ {
+		d.answer(r, fmt.Sprint("last-", n))
 	}
 }
 
