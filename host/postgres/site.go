@@ -149,6 +149,7 @@ func (s *Site) Hosts(ctx context.Context) (list []host.Host, err error) {
 		if err != nil {
 			return nil, err // the other hosts have no connection yet
 		}
+		context.AfterFunc(ctx, func() { _ = h.Close() }) // a host waits for a database that is away
 		list = append(list, h)
 	}
 	return list, nil
