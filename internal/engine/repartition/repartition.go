@@ -20,7 +20,6 @@ type Config struct {
 // Result is the new deployment.
 type Result struct {
 	Partitions []*engine.Partition // for checkpoints; they cannot run
-	Rules      []msg.KindRule      // by kind
 	Changed    []string            // kinds with another affinity
 	Anew       bool                // the entities were placed anew
 }
@@ -36,7 +35,7 @@ func Run(old []*engine.Partition, c Config) (Result, error) {
 	for _, p := range old {
 		p.Tables().Channels.EndReplay()
 	}
-	r := Result{Partitions: old, Rules: k.rules.Values(), Changed: k.changed, Anew: c.Partitions != len(old) || len(k.changed) > 0}
+	r := Result{Partitions: old, Changed: k.changed, Anew: c.Partitions != len(old) || len(k.changed) > 0}
 	if r.Anew {
 		j := newJob(old, k, c.Partitions)
 		if err := j.run(); err != nil {
