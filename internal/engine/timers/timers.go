@@ -26,6 +26,7 @@ type Timer[S any] struct {
 type Set[S any] struct {
 	timers *btree.BTreeG[*Timer[S]]
 	order  uint64
+	first  *Timer[S] // nil: the set is empty. Each step asks for it.
 }
 
 // New returns an empty set.
@@ -47,30 +48,37 @@ func (s *Set[S]) Arm(due msg.Time, fire func(S)) *Timer[S] {
 	s.order++
 	t := &Timer[S]{Due: due, order: s.order, Fire: fire}
 	s.timers.Set(t)
+	if s.first == nil || due < s.first.Due {
+		s.first = t
+	}
 	return t
 }
 
 // Disarm removes a timer, if it is in the set. It ignores nil.
 func (s *Set[S]) Disarm(t *Timer[S]) {
-	if t != nil {
-		s.timers.Delete(t)
+	if t == nil {
+		return
+	}
+	if s.timers.Delete(t); t == s.first {
+		s.first, _ = s.timers.Min()
 	}
 }
 
 // Next returns the time of the first timer, or 0.
 func (s *Set[S]) Next() msg.Time {
-	if first, ok := s.timers.Min(); ok {
-		return first.Due
+	if s.first != nil {
+		return s.first.Due
 	}
 	return 0
 }
 
 // Pop removes and returns the first timer if it is due, and otherwise returns nil.
 func (s *Set[S]) Pop(now msg.Time) *Timer[S] {
-	first, ok := s.timers.Min()
-	if !ok || first.Due > now {
+	first := s.first
+	if first == nil || first.Due > now {
 		return nil
 	}
 	s.timers.PopMin()
+	s.first, _ = s.timers.Min()
 	return first
 }
