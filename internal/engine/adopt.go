@@ -86,5 +86,5 @@ func (p *Partition) Adopt(x Instance) {
 		x.i.owned.inbox = ordered.Table[msg.Index, *accepted]{}
 	}
 	p.instances.byRef[x.i.ref] = x.i
-	p.instances.order.Set(x.i)
+	p.instances.order.Add(x.i)
 }

@@ -3,9 +3,8 @@ package engine
 import (
 	"strings"
 
-	"github.com/tidwall/btree"
-
 	"github.com/holdfast-io/holdfast/internal/engine/fifo"
+	"github.com/holdfast-io/holdfast/internal/engine/ordered"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -19,7 +18,7 @@ import (
 //  3. A live part belongs to one instance, or is spare and empty.
 type instances struct {
 	byRef  map[msg.Ref]*instance
-	order  *btree.BTreeG[*instance] // the same, by ref
+	order  *ordered.Tree[*instance] // the same, by ref
 	recent *instance                // the last one that was found, or whose run ended: a step looks for the same ref several times
 	loaded *instance                // the last instance that Load has read; its entries follow
 	spare  []*live                  // empty, for the next busy instances
@@ -29,8 +28,8 @@ type instances struct {
 const spareMax = 64
 
 func newInstances() instances {
-	less := func(a, b *instance) bool { return a.ref.Compare(b.ref) < 0 }
-	return instances{byRef: map[msg.Ref]*instance{}, order: btree.NewBTreeGOptions(less, btree.Options{NoLocks: true})}
+	compare := func(a, b *instance) int { return a.ref.Compare(b.ref) }
+	return instances{byRef: map[msg.Ref]*instance{}, order: ordered.NewTree(compare)}
 }
 
 // get returns the instance of a ref, or nil.
@@ -53,7 +52,7 @@ func (s *instances) add(ref msg.Ref, k *kind) *instance {
 		i.ref.Kind = k.Name
 	}
 	s.byRef[i.ref] = i
-	s.order.Set(i)
+	s.order.Add(i)
 	s.recent = i
 	return i
 }

@@ -1,12 +1,12 @@
 // Package ordered implements a sorted table that needs little memory for a few entries
-// and is fast for many.
+// and is fast for many, and a tree that inserts in batches.
 //
 // Invariants:
 //
 //  1. Entries are in the order of their keys, and no two have the same key.
 //  2. Put, Get and Remove take logarithmic time.
 //
-// A table is not safe for concurrent use.
+// Tables and trees are not safe for concurrent use.
 package ordered
 
 import (
