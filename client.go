@@ -8,6 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/service/plain"
 	"github.com/holdfast-io/holdfast/internal/service/shape"
 )
 
@@ -77,10 +78,28 @@ func (r Invocation[Out]) status(c *ClientContext) (a answer.Invocation, err erro
 		}
 		body = reply.Body
 	}
+	if result, ok := completedResult(body); ok {
+		return answer.Invocation{Status: msg.StatusCompleted.String(), Result: result}, nil
+	}
 	if err = json.Unmarshal(body, &a); err != nil {
 		err = fmt.Errorf("decode the status of invocation %s: %w", r.ID, err)
 	}
 	return a, err
+}
+
+// completedResult returns the result in the status of an invocation that has completed. It is
+// the fast path of status.
+func completedResult(status []byte) (result json.RawMessage, ok bool) {
+	completed := false
+	whole := plain.Members(status, func(name, value []byte) {
+		switch string(name) {
+		case "status":
+			completed = string(value) == `"completed"`
+		case "result":
+			result = value
+		}
+	})
+	return result, whole && completed
 }
 
 // Await waits for the result until the context ends. [ErrNotFound] if the server does

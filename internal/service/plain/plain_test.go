@@ -408,3 +408,15 @@ func BenchmarkValid(b *testing.B) {
 		})
 	}
 }
+
+func TestMembersAreThoseOfEncodingJSON(t *testing.T) {
+	const whole = `{"id":"a\"}", "st\u0061tus" : "completed" ,"result":{"status":[1,null]},"run":-1.5}`
+	for n := range len(whole) + 1 {
+		text := []byte(whole[:n] + whole[min(n+1, len(whole)):]) // without one character; the last text is whole
+		got, want := map[string]json.RawMessage{}, map[string]json.RawMessage{}
+		ok := Members(text, func(name, value []byte) { got[string(name)] = value })
+		if err := json.Unmarshal(text, &want); ok != (err == nil) || ok && !reflect.DeepEqual(got, want) {
+			t.Errorf("%s: got %s, %v, want %s, %v", text, got, ok, want, err)
+		}
+	}
+}

@@ -19,6 +19,32 @@ func Valid(text []byte) bool {
 	return json.Valid(text)
 }
 
+// Members yields the names and the texts of the members of a JSON object. It reports whether it
+// has yielded all of them; it may report false for a valid object, too.
+func Members(object []byte, yield func(name, value []byte)) bool {
+	s := scanner{rest: object}
+	if !s.skip('{') {
+		return false
+	}
+	for first := true; !s.skip('}'); first = false {
+		if !first && !s.skip(',') {
+			return false
+		}
+		name, ok := s.text()
+		if !ok || !s.skip(':') {
+			return false
+		}
+		s.space()
+		value := s.rest
+		if !s.skipValue(depthMax) {
+			return false
+		}
+		yield(name, value[:len(value)-len(s.rest)])
+	}
+	s.space()
+	return len(s.rest) == 0
+}
+
 // skipValue skips a valid value. It may report false for a valid one, too.
 func (s *scanner) skipValue(depth int) bool {
 	s.space()
