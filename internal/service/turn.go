@@ -283,8 +283,7 @@ func (t *Turn) conclude(steps steps, err error) {
 		t.rejectFailed(t.failure)
 		return
 	}
-	var kept *Kept
-	keep := errors.As(err, &kept)
+	_, keep := errors.AsType[*Kept](err)
 	switch tail := t.outcome.Tail; {
 	case tail != nil && err == ErrTailed:
 		err = nil
