@@ -25,7 +25,7 @@ type Door interface {
 // set the others.
 type ConnConfig struct {
 	Door     Door
-	Sessions *client.Sessions                                 // default client.NewSessions
+	Sessions *client.Sessions                                 // for all requests; default sessionPools new pools
 	Now      func() time.Time                                 // default time.Now
 	Sleep    func(ctx context.Context, d time.Duration) bool  // reports false if ctx ended first; default retry.Sleep
 	Jitter   func(below time.Duration) (random time.Duration) // default rand.N
@@ -41,21 +41,34 @@ func NewConn(d Door) client.Conn { return NewConnWith(ConnConfig{Door: d}) }
 
 // NewConnWith returns a connection with the given configuration.
 func NewConnWith(c ConnConfig) client.Conn {
-	if c.Sessions == nil {
-		c.Sessions = client.NewSessions()
+	var sessions [sessionPools]*client.Sessions
+	for n := range sessions {
+		if sessions[n] = c.Sessions; c.Sessions == nil {
+			sessions[n] = client.NewSessions()
+		}
+	}
+	affinities := map[string]string{}
+	for _, k := range c.Door.Describe().Kinds {
+		affinities[k.Name] = k.Affinity
 	}
 	return &conn{
-		door: c.Door, sessions: c.Sessions, changes: Changes(c.Door.Describe()),
+		door: c.Door, sessions: sessions, affinities: affinities, changes: Changes(c.Door.Describe()),
 		retry: retry.Policy{Now: c.Now, Sleep: c.Sleep, Jitter: c.Jitter}.WithDefaults(),
 	}
 }
 
+// sessionPools is the default number of partitions. A partition remembers an answer for each
+// session that it has seen, so a session is used for one partition only. With another number
+// of partitions, it reaches several, or a partition has several pools.
+const sessionPools = 64
+
 // conn is safe for concurrent use.
 type conn struct {
-	door     Door
-	sessions *client.Sessions
-	changes  func(*msg.Request) bool
-	retry    retry.Policy
+	door       Door
+	sessions   [sessionPools]*client.Sessions
+	affinities map[string]string // by kind
+	changes    func(*msg.Request) bool
+	retry      retry.Policy
 }
 
 var _ client.Conn = (*conn)(nil)
@@ -119,7 +132,7 @@ func (c *conn) send(ctx context.Context, request *msg.Request) (reply msg.Reply,
 		reply, known := c.repeat(ctx, request)
 		return reply, !known
 	}
-	session := c.sessions.Take()
+	session := c.sessions[msg.PartitionOf(request.Target, c.affinities[request.Target.Kind], sessionPools)].Take()
 	request.Identity.Session, request.Identity.SessionNumber = msg.SessionID(session.ID), session.Number
 	reply, known := c.repeat(ctx, request)
 	if known {

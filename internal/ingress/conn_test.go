@@ -359,3 +359,24 @@ func BenchmarkConn(b *testing.B) {
 type discard struct{ *scriptedDoor }
 
 func (d discard) Do(ctx context.Context, r *msg.Request) msg.Reply { return d.answer(ctx, r) }
+
+func TestEachSessionReachesOnePartition(t *testing.T) {
+	seen := map[msg.SessionID]msg.Partition{}
+	conn := ingress.NewConn(openIngress(&partitions{answer: func(p msg.Partition, c msg.Command) (msg.Reply, bool) {
+		if before, ok := seen[c.Request.Identity.Session]; ok && before != p {
+			t.Fatalf("a session has reached the partitions %d and %d", before, p)
+		}
+		seen[c.Request.Identity.Session] = p
+		return msg.Reply{}, true
+	}}))
+	for n := range 200 {
+		for kind, handler := range map[string]string{"account": "deposit", "cart": "add"} {
+			if _, err := conn.Invoke(t.Context(), client.Request{Kind: kind, Key: strings.Repeat("k", n+1), Handler: handler}); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	if len(seen) > 64 {
+		t.Errorf("one caller has used %d sessions, want at most 64", len(seen))
+	}
+}
