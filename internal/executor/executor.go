@@ -13,6 +13,7 @@
 //  4. Running turns are marked in memory that outlives the process. Nothing is
 //     written to that memory once Close has returned.
 //  5. An outcome is late if the turn was abandoned before.
+//  6. The pool does not read a turn after it has passed on an outcome that is not late.
 //
 // The engine decides what to do with a late outcome.
 package executor
@@ -95,6 +96,7 @@ type executor struct {
 	mark   *marks.Mark
 	began  atomic.Uint32 // tick at which the current handler began, plus one; 0: none runs
 	over   atomic.Bool   // the current turn has returned or was abandoned
+	ending sync.Mutex    // held to clear began, and by the watchdog to read the turn of a running handler
 
 	// Under the pool's lock.
 	turn   *msg.Turn // the current or last one
@@ -275,7 +277,9 @@ func (e *executor) beginTurn(t *msg.Turn, tick uint32) {
 func (e *executor) endTurn() (late bool) {
 	late = !e.claimEnd()
 	e.mark.Clear()
+	e.ending.Lock()
 	e.began.Store(0)
+	e.ending.Unlock()
 	return late
 }
 

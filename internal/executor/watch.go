@@ -83,7 +83,8 @@ func (p *Pool) wakeWatchdog() {
 // slow is a turn whose handler has not returned, as findSlow saw it.
 type slow struct {
 	executor      *executor
-	turn          *msg.Turn
+	turn          *msg.Turn   // valid if abandon is set
+	message       msg.Message // a copy, because the handler may return at any time
 	age           time.Duration
 	warn, abandon bool
 }
@@ -98,7 +99,7 @@ func (p *Pool) look(interval time.Duration) {
 	}
 	for _, s := range found {
 		if s.warn {
-			p.warn(s.turn, s.age)
+			p.warn(&s.message, s.age)
 		}
 		if s.abandon {
 			s.executor.cancel()
@@ -135,7 +136,12 @@ func (p *Pool) findSlow(now uint32, interval time.Duration) (found []slow, refus
 // abandoned. An executor with an abandoned turn takes no other, as its context ends.
 // The caller holds the lock.
 func (p *Pool) judgeTurn(e *executor, age time.Duration, found []slow) []slow {
-	s := slow{e, e.turn, age, age > p.config.WarnAfter && !e.warned, age > p.config.AbandonAfter && !e.gone && e.claimEnd()}
+	e.ending.Lock()
+	defer e.ending.Unlock()
+	if !e.runs() {
+		return found
+	}
+	s := slow{e, e.turn, *e.turn.Message, age, age > p.config.WarnAfter && !e.warned, age > p.config.AbandonAfter && !e.gone && e.claimEnd()}
 	if !s.warn && !s.abandon {
 		return found
 	}
@@ -169,8 +175,7 @@ func (p *Pool) writeOff(e *executor) {
 	p.startExecutor()
 }
 
-func (p *Pool) warn(t *msg.Turn, age time.Duration) {
-	m := t.Message
+func (p *Pool) warn(m *msg.Message, age time.Duration) {
 	p.config.Logger.Warn("a handler has not returned: only its own entity waits; handlers must not wait, put waiting and long work into an activity",
 		"kind", m.Target.Kind, "key", m.Target.Key, "handler", m.Handler, "invocation", m.Invocation.String(), "after_ms", age.Milliseconds())
 }
