@@ -49,6 +49,7 @@ type Partition struct {
 	checkpoint *checkpoint // nil: none is being taken
 	scratch    []byte      // for the encoding of journal entries
 	groups     []*group    // free
+	externals  externals
 	stats      stats.Partition
 	verified   msg.Index // see verifySome
 

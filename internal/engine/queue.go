@@ -48,13 +48,8 @@ type input struct {
 	// Memory for the first run.
 	run  run
 	turn msg.Turn
-}
 
-// external is an input from outside, a request or the outcome of an activity, with its
-// message.
-type external struct {
-	input   input
-	message msg.Message
+	memory *external // contains the input; nil: its message has memory of its own
 }
 
 // mode returns the mode of the input's handler, or 0 if there is none.
@@ -119,9 +114,11 @@ func (p *Partition) initialiseInput(in *input, m *msg.Message) {
 
 // externalInput returns an input for a request from outside.
 func (p *Partition) externalInput(r *msg.Request, h *handler) *input {
-	e := &external{message: messageOf(r, h, msg.MessageCall)}
+	e := p.externals.take()
+	e.message = messageOf(r, h, msg.MessageCall)
 	e.message.ReplyTo = msg.ReplyTo{Origin: p.config.Partition, Invocation: r.Invocation}
-	e.input = input{message: &e.message, target: p.instance(r.Target), handler: h, arrived: p.now, external: true, anonymous: r.Anonymous}
+	e.input = input{message: &e.message, target: p.instance(r.Target), handler: h, arrived: p.now, external: true, anonymous: r.Anonymous,
+		memory: e}
 	return &e.input
 }
 

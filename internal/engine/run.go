@@ -21,6 +21,14 @@ type run struct {
 	backlog bool   // the input comes from an inbox or a timer
 }
 
+// firstInput returns the input whose memory the turn may have, or nil.
+func (r *run) firstInput() *input {
+	if r.group != nil && len(r.group.inputs) > 0 {
+		return r.group.inputs[0]
+	}
+	return r.input
+}
+
 // runTable holds the running handlers.
 //
 // Invariants:
@@ -194,7 +202,7 @@ func (p *Partition) stepOutcome(c *msg.Command) {
 	if entry == nil {
 		return
 	}
-	i := entry.target
+	i, first := entry.target, entry.firstInput()
 	p.instances.recent = i // the fold of its record looks for it
 	if entry.group != nil {
 		p.endTurn(entry.group, c.Outcome)
@@ -203,6 +211,7 @@ func (p *Partition) stepOutcome(c *msg.Command) {
 	}
 	p.startNext(i)
 	p.resumeLockRequest(i)
+	p.externals.free(first, c.Turn)
 }
 
 // stepAbandon ends a run whose handler does not return.

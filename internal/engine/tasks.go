@@ -247,10 +247,11 @@ func (a activity) endTask(output msg.Payload, err *msg.Error) {
 // at once, so that the activity does not run again after a crash.
 func (a activity) deliverOutcome(output msg.Payload, err *msg.Error) {
 	p, i := a.p, a.i
-	e := &external{message: msg.Message{
+	e := p.externals.take()
+	e.message = msg.Message{
 		Kind: msg.MessageActivityOutcome, Target: i.ref, Handler: cmp.Or(a.Handler, msg.HandlerRun), Payload: output, Err: err, Traceparent: a.Traceparent,
 		ReplyTo: msg.ReplyTo{Target: i.ref, Run: a.Run, Step: a.Step},
-	}}
+	}
 	if a.Handler != "" {
 		id := p.derivedInvocation(a.fingerprint()) // names its dead letter, if it becomes one
 		if e.message.Invocation = id; a.waiter != nil {
@@ -259,7 +260,7 @@ func (a activity) deliverOutcome(output msg.Payload, err *msg.Error) {
 	}
 	in := &e.input
 	p.initialiseInput(in, &e.message)
-	in.task = a.Name()
+	in.task, in.memory = a.Name(), e
 	p.enqueue(in)
 	if l := i.live; l != nil && !in.consumed && (l.parked != nil || i.workflow() != nil && i.workflow().Paused) {
 		p.acceptOutcome(in)

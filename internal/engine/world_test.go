@@ -392,7 +392,7 @@ func (w *world) execute() {
 		w.stats.bounced++
 	}
 	before := len(w.log)
-	w.step(r.partition, r.turn.Ended(o))
+	w.step(r.partition, r.turn.Returned(o))
 	if r.abandoned && len(w.log) != before {
 		w.violate("the late outcome of run %d of %s wrote %d records", r.turn.Run, r.turn.Message.Target, len(w.log)-before)
 	}

@@ -617,6 +617,14 @@ func (t *Turn) Ended(o *Outcome) Command {
 	return Command{Kind: CommandOutcome, Outcome: o}
 }
 
+// Returned is Ended for a caller that is the last user of the turn and its message. The
+// partition may use their memory again.
+func (t *Turn) Returned(o *Outcome) Command {
+	c := t.Ended(o)
+	c.Turn = t
+	return c
+}
+
 // GivenUp returns the command that reports a turn that has not ended in time.
 func (t *Turn) GivenUp() Command {
 	if t.Waiter != nil {
@@ -714,7 +722,7 @@ const (
 	CommandRequest   CommandKind = iota // Request, Waiter
 	CommandDeliver                      // Message, from any partition
 	CommandAck                          // Ack
-	CommandOutcome                      // Outcome
+	CommandOutcome                      // Outcome; Turn, if its memory is free
 	CommandAbandon                      // Run: the turn has not ended in time
 	CommandTick                         // for timers
 	CommandLeave                        // Waiter no longer waits

@@ -199,10 +199,12 @@ func (g *group) turnEnded(t *msg.Turn, o *msg.Outcome, late bool) {
 	case t.Direct && o.Fault == "" && !o.Panicked && !late:
 		t.Waiter.Answer(t.Answer(o))
 	case t.Waiter != nil && late:
+	case late:
+		g.driver.Command(t.Partition, t.Ended(o)) // the watchdog may still use the turn
 	case g.executors.HasWork():
-		g.driver.Command(t.Partition, t.Ended(o))
+		g.driver.Command(t.Partition, t.Returned(o))
 	default:
-		g.driver.Drive(t.Partition, t.Ended(o)) // the executor is idle, so it runs the loop itself
+		g.driver.Drive(t.Partition, t.Returned(o)) // the executor is idle, so it runs the loop itself
 	}
 }
 

@@ -9,6 +9,8 @@
 //     any other way, so an abandoned turn has no effect.
 //  2. Turn may be called from any goroutine, for many instances at once. Calls for one
 //     instance do not overlap, except for reads.
+//  3. A program keeps no pointer to a turn or its message after Turn has returned: their
+//     memory is used again. Bodies, lists and strings in them stay valid.
 //
 // Packages executor and activity call programs.
 package program

@@ -133,7 +133,7 @@ func (t *Table) AddFirstWaiter(id msg.InvocationID, w msg.Waiter) { t.add(id, Wa
 
 // MoveWaiters moves the waiters of a flight to an invocation that another input completes.
 func (t *Table) MoveWaiters(f *Flight, id msg.InvocationID) {
-	for _, w := range f.waiting {
+	for _, w := range t.TakeFlightWaiters(f) {
 		t.add(id, w)
 	}
 }
