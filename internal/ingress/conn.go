@@ -15,7 +15,8 @@ import (
 // Door processes requests.
 type Door interface {
 	// Do admits a request and returns its reply, or an error when ctx is done; see
-	// Ingress.Do. The caller must not use the request afterwards.
+	// Ingress.Do. The Door may change the request, and keep it if the reply has an error.
+	// Otherwise the caller may use its memory again.
 	Do(ctx context.Context, r *msg.Request) msg.Reply
 	// Describe returns the description of the program.
 	Describe() program.Description
@@ -94,26 +95,27 @@ func readsOf(d program.Description) map[handlerName]bool {
 
 // Invoke implements client.Conn.
 func (c *conn) Invoke(ctx context.Context, r client.Request) (client.Reply, error) {
-	var request msg.Request
+	request := newRequest()
+	defer freeRequest(request)   // the Door gets copies
 	r.Body = bytes.Clone(r.Body) // the caller may write to it while the request is processed
-	if err := Translate(&request, &r, c.retry.Now); err != nil {
+	if err := Translate(request, &r, c.retry.Now); err != nil {
 		return client.Reply{}, clientError(err, false)
 	}
 	request.Traceparent = client.Traceparent(ctx)
-	if r.Wait && isStart(&request) {
+	if r.Wait && isStart(request) {
 		reply, unknown := c.startAndWait(ctx, request)
-		return c.convertReply(ctx, &r, &request, &reply, unknown)
+		return c.convertReply(ctx, &r, request, &reply, unknown)
 	}
-	reply, unknown := c.send(ctx, &request)
-	return c.convertReply(ctx, &r, &request, &reply, unknown)
+	reply, unknown := c.send(ctx, request)
+	return c.convertReply(ctx, &r, request, &reply, unknown)
 }
 
 // startAndWait starts a workflow and waits until its run has ended.
-func (c *conn) startAndWait(ctx context.Context, start msg.Request) (reply msg.Reply, unknown bool) {
+func (c *conn) startAndWait(ctx context.Context, start *msg.Request) (reply msg.Reply, unknown bool) {
 	reply = StartAndWait(ctx, ctx, c.door, func(ctx context.Context, r *msg.Request) (reply msg.Reply) {
 		reply, unknown = c.send(ctx, r)
 		return reply
-	}, &start)
+	}, start)
 	if reply.Err == nil && reply.Workflow == nil {
 		reply.Err = NeverBegun(start.Target)
 	}
@@ -147,8 +149,7 @@ func (c *conn) send(ctx context.Context, request *msg.Request) (reply msg.Reply,
 // request is known.
 func (c *conn) repeat(ctx context.Context, request *msg.Request) (reply msg.Reply, known bool) {
 	known = c.retry.Repeat(ctx, func() retry.Result {
-		attempt := *request // the Door owns it
-		reply = c.door.Do(ctx, &attempt)
+		reply = doCopy(ctx, c.door, request)
 		switch failed := failure(request.Operation, &reply); failed {
 		case nil:
 			return retry.Result{}

@@ -27,16 +27,19 @@ const BodyBytesMaxDefault = 8 << 20
 
 // Ingress admits requests. It is safe for concurrent use.
 type Ingress struct {
-	config   Config
-	kinds    map[string]*served
-	spaces   map[string]bool // affinities
-	events   map[string]*program.Event
+	config  Config
+	kinds   map[string]*served
+	spaces  map[string]bool // affinities
+	events  map[string]*program.Event
+	waiters sync.Pool
+	state   atomic.Int32
+	broken  chan struct{} // closed by Fail
+	failure *msg.Error    // set before broken is closed
+
+	// Each request changes these, so they share no cache line with the fields above.
+	_        [64]byte
 	counter  atomic.Uint64
-	waiters  sync.Pool
-	state    atomic.Int32
 	inflight atomic.Int64
-	broken   chan struct{} // closed by Fail
-	failure  *msg.Error    // set before broken is closed
 }
 
 // served is a kind or a workflow of the program.
@@ -145,6 +148,7 @@ func (i *Ingress) Describe() program.Description { return i.config.Description }
 type waiter struct {
 	reply msg.Reply
 	ready chan struct{}
+	read  *msg.Turn // memory for reads; nil: there is none yet
 }
 
 var _ msg.Waiter = (*waiter)(nil)
@@ -271,7 +275,7 @@ func (i *Ingress) sendTo(p msg.Partition, r *msg.Request, w msg.Waiter) sent {
 	if r.Invocation.IsZero() {
 		r.Invocation = msg.NewInvocationID(p, i.config.Nonce, i.counter.Add(1))
 	}
-	i.config.Command(p, msg.Command{Kind: msg.CommandRequest, Request: r, Waiter: w})
+	i.config.Command(p, msg.Command{Kind: msg.CommandRequest, Request: r, Waiter: w, Turn: i.readMemory(r, w)})
 	return sent{p, r.Invocation, w}
 }
 
@@ -301,6 +305,7 @@ func (i *Ingress) wait(ctx context.Context, w *waiter, invocation msg.Invocation
 // recycle returns the reply of a waiter, and the waiter to the pool.
 func (i *Ingress) recycle(w *waiter) msg.Reply {
 	reply := w.reply
+	w.freeRead()
 	w.reply = msg.Reply{}
 	i.waiters.Put(w)
 	return reply

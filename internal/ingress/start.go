@@ -43,7 +43,7 @@ func StartAndWait(ctx, waiting context.Context, d Door, send Send, start *msg.Re
 func startAndWaitOnce(ctx context.Context, d Door, start *msg.Request) msg.Reply {
 	call := *start
 	call.Operation, call.Wait = msg.OperationCall, true
-	reply := d.Do(ctx, &call)
+	reply := doCopy(ctx, d, &call)
 	return msg.Reply{Found: true, Workflow: reply.Workflow}
 }
 

@@ -588,6 +588,17 @@ type Turn struct {
 	Direct bool   // Seen is durable, so the executor may call Waiter; otherwise it sends CommandRead
 }
 
+// NewRead returns memory for the turn of a read and its message. After a reply without an
+// error, the memory may be used for another read.
+func NewRead() *Turn {
+	read := new(struct {
+		turn    Turn
+		message Message
+	})
+	read.turn.Message = &read.message
+	return &read.turn
+}
+
 // Trial describes the start of a turn or activity for package suspects. It is zero in a
 // process without suspects.
 type Trial struct {
@@ -719,7 +730,7 @@ type CommandKind uint8
 
 // The command kinds.
 const (
-	CommandRequest   CommandKind = iota // Request, Waiter
+	CommandRequest   CommandKind = iota // Request, Waiter; Turn: nil, or from NewRead for a read of an entity
 	CommandDeliver                      // Message, from any partition
 	CommandAck                          // Ack
 	CommandOutcome                      // Outcome; Turn, if its memory is free

@@ -114,22 +114,28 @@ func (k *call) from() host.NodeID {
 
 // request sends a request of a caller of this node, or lets it wait for a route.
 func (g *group) request(p msg.Partition, c *msg.Command) {
-	k := &call{group: g, partition: p, caller: caller{c.Waiter, c.Request.Invocation}, request: c.Request,
+	r := *c.Request
+	k := &call{group: g, partition: p, caller: caller{c.Waiter, r.Invocation}, request: &r,
 		began: msg.Time(g.relay.now.Load())}
 	if g.relay.suspended() {
 		k.fail(noDatabase)
 		return
 	}
-	if c.Request.Identity.IsZero() && g.relay.config.Changes(c.Request) {
-		k.session, c.Request.Anonymous = g.sessions.Take(), true
-		c.Request.Identity.Session, c.Request.Identity.SessionNumber = k.session.ID, k.session.Number
+	if r.Identity.IsZero() && g.relay.config.Changes(&r) {
+		k.session, r.Anonymous = g.sessions.Take(), true
+		r.Identity.Session, r.Identity.SessionNumber = k.session.ID, k.session.Number
 	}
 	g.mu.Lock()
 	t := g.send(k)
 	g.mu.Unlock()
-	if t != nil {
-		t.command(p, msg.Command{Kind: msg.CommandRequest, Request: c.Request, Waiter: k})
+	if t == nil {
+		return
 	}
+	local := msg.Command{Kind: msg.CommandRequest, Request: k.request, Waiter: k}
+	if c.Turn != nil {
+		local.Turn = msg.NewRead()
+	}
+	t.command(p, local)
 }
 
 // serve gives a request of another node to the opening for which it was sent, if that is the

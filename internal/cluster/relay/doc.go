@@ -20,6 +20,8 @@
 //     connection breaks. So it sends its requests again, and frames for a group that is not
 //     here are dropped.
 //  6. The relay keeps nothing for a request without a waiting caller, and no messages.
+//  7. No group gets the memory of a caller, who uses it again after the reply: an opening that
+//     is over may still hold a request when the next one has replied.
 //
 // # Why a dropped message is always sent again
 //

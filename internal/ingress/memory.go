@@ -1,0 +1,72 @@
+package ingress
+
+import (
+	"context"
+	"sync"
+
+	"github.com/holdfast-io/holdfast/internal/invariant"
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// freeRequests holds empty requests. The garbage collector bounds it.
+var freeRequests = sync.Pool{New: func() any { return new(msg.Request) }}
+
+// newRequest returns an empty request.
+func newRequest() *msg.Request { return freeRequests.Get().(*msg.Request) }
+
+// freeRequest ends the use of a request. Its body and lists stay valid.
+func freeRequest(r *msg.Request) {
+	if invariant.Enabled {
+		*r = msg.Request{Operation: msg.OperationCount} // a partition that gets it panics
+		return
+	}
+	*r = msg.Request{}
+	freeRequests.Put(r)
+}
+
+// doCopy gives a Door a copy of a request, and returns the reply.
+func doCopy(ctx context.Context, d Door, r *msg.Request) (reply msg.Reply) {
+	attempt := newRequest()
+	*attempt = *r
+	if reply = d.Do(ctx, attempt); reply.Err == nil { // after an error it may still be in a queue
+		freeRequest(attempt)
+	}
+	return reply
+}
+
+// readMemory returns memory for the turn of a request, if it reads an entity and Do waits for it.
+func (i *Ingress) readMemory(r *msg.Request, to msg.Waiter) *msg.Turn {
+	w, waits := to.(*waiter)
+	if !waits || !i.isRead(r) {
+		return nil
+	}
+	if w.read == nil {
+		w.read = msg.NewRead()
+	}
+	return w.read
+}
+
+// isRead reports whether a request runs a read of an entity.
+func (i *Ingress) isRead(r *msg.Request) bool {
+	k := i.kinds[r.Target.Kind]
+	if k == nil || r.Operation != msg.OperationCall && r.Operation != msg.OperationPeek {
+		return false
+	}
+	h := k.handlers[r.Handler]
+	return h != nil && h.Mode == msg.ModeRead
+}
+
+// freeRead ends the use of the turn of a read, when the waiter has its reply.
+func (w *waiter) freeRead() {
+	if w.reply.Err != nil {
+		w.read = nil // an abandoned handler may still run
+	}
+	if w.read == nil || w.read.Waiter == nil {
+		return
+	}
+	*w.read.Message = msg.Message{}
+	*w.read = msg.Turn{Message: w.read.Message}
+	if invariant.Enabled { // a later use finds nil
+		w.read.Message, w.read = nil, nil
+	}
+}
