@@ -10,12 +10,6 @@ import (
 // the waiter itself (msg.Turn.Direct). Otherwise, and after a fault or a panic, the outcome
 // comes back as CommandRead.
 
-// reading holds the turn and the message of a read in one piece of memory.
-type reading struct {
-	turn    msg.Turn
-	message msg.Message
-}
-
 // read requests a run of a read on the present state. A call waits if the entity is locked;
 // a peek does not.
 func (q request) read() {
@@ -43,19 +37,44 @@ func (q request) read() {
 		q.reply(p.replyIndex(target), msg.Reply{Err: notCreatedError(q.Target)})
 		return
 	}
-	read := &reading{message: messageOf(q.Request, h, msg.MessageCall)}
-	counting := p.attempts.Len() > 0
-	if counting {
-		if count := p.attempts.Of(read.message.ContentFingerprint(), p.now); count >= p.config.Limits.AttemptsMax {
+	if p.attempts.Len() > 0 {
+		m := messageOf(q.Request, h, msg.MessageCall)
+		if count := p.attempts.Of(m.ContentFingerprint(), p.now); count >= p.config.Limits.AttemptsMax {
 			q.refuse(msg.Errorf(msg.CodeQuarantined, "%s of %s ended the process %d times", h.Name, q.Target, count))
 			return
 		}
 	}
+	p.out.Run(q.beginRead(target, h))
+}
+
+// beginRead returns the turn of a read.
+func (q request) beginRead(target *instance, h *handler) *msg.Turn {
+	p, turn := q.p, q.memory
+	if turn == nil {
+		turn = msg.NewRead()
+	}
 	p.stats.Reads++
 	target.noteUse(p.now)
-	read.turn = msg.Turn{Mode: msg.ModeRead, Message: &read.message, State: target.snapshot(), Now: p.now, Attempt: 1,
-		Waiter: q.waiter, Seen: p.replyIndex(target), Direct: !counting} // a count is deleted when the read returns
-	p.out.Run(&read.turn)
+	*turn.Message = messageOf(q.Request, h, msg.MessageCall)
+	*turn = msg.Turn{Mode: msg.ModeRead, Message: turn.Message, State: target.snapshot(), Now: p.now, Attempt: 1,
+		Waiter: q.waiter, Seen: p.replyIndex(target), Direct: p.attempts.Len() == 0} // a count is deleted when the read returns
+	return turn
+}
+
+// Read is Step for a call or a peek of a read whose only effect is a turn, and returns that
+// turn. If the request may have to wait or be refused, Read does nothing and returns nil.
+func (p *Partition) Read(c *msg.Command) *msg.Turn {
+	r := c.Request
+	target := p.instances.get(r.Target)
+	if target == nil || !target.exists || target.kind == nil || p.attempts.Len() > 0 || p.locks.IsClosed(r.Target) {
+		return nil
+	}
+	p.beginStep(c.Now, nil)
+	h := target.kind.handlers[r.Handler]
+	if h == nil || h.Mode != msg.ModeRead || r.Deadline > 0 && p.now > r.Deadline {
+		return nil
+	}
+	return request{r, p, c.Waiter, c.Turn}.beginRead(target, h)
 }
 
 // queueRead adds a read to the queue of its target. A query of a workflow runs between two

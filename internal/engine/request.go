@@ -12,6 +12,7 @@ type request struct {
 	*msg.Request
 	p      *Partition
 	waiter msg.Waiter
+	memory *msg.Turn // for a read; may be nil
 }
 
 // operations holds the method of each operation.
@@ -46,7 +47,7 @@ var operations = [...]func(request){
 
 // stepRequest calls the method of the requested operation.
 func (p *Partition) stepRequest(c *msg.Command) {
-	operations[c.Request.Operation](request{c.Request, p, c.Waiter})
+	operations[c.Request.Operation](request{c.Request, p, c.Waiter, c.Turn})
 }
 
 // reply sends a reply, which leaves when the record with the index is durable.

@@ -262,12 +262,25 @@ func (w *world) step(to msg.Partition, c msg.Command) {
 		f(w, p, &c)
 	}
 	w.out.Reset()
-	p.Step(&c, &w.out)
+	if turn := shortRead(p, &c); turn != nil {
+		w.out.Run(turn)
+	} else {
+		p.Step(&c, &w.out)
+	}
 	w.dispatch(p)
 	if f := w.options.mutation.after; f != nil {
 		f(w, p)
 	}
 	w.check(p)
+}
+
+// shortRead gives half of the calls and peeks to Partition.Read first, as a node does.
+func shortRead(p *Partition, c *msg.Command) *msg.Turn {
+	if c.Kind != msg.CommandRequest || c.Request.Invocation[15]%2 == 0 ||
+		c.Request.Operation != msg.OperationCall && c.Request.Operation != msg.OperationPeek {
+		return nil
+	}
+	return p.Read(c)
 }
 
 // dispatch appends the records of a step to the log, and then carries out its effects.

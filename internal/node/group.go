@@ -181,7 +181,13 @@ func (g *group) run(opened func()) {
 }
 
 // command sends a command to a partition of the group.
-func (g *group) command(p msg.Partition, c msg.Command) { g.driver.Command(p, c) }
+func (g *group) command(p msg.Partition, c msg.Command) {
+	if c.Kind == msg.CommandRequest && c.Turn != nil {
+		g.driver.Read(p, c, func(t *msg.Turn) { g.startTurns([]*msg.Turn{t}) })
+		return
+	}
+	g.driver.Command(p, c)
+}
 
 // divide divides the memory for marks into halves for handlers and activities, so that neither can
 // use up the marks of the other.

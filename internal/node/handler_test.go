@@ -119,6 +119,31 @@ func TestAbandonedReadIsAnsweredOnce(t *testing.T) {
 	r.stop()
 }
 
+func TestAbandonedReadRunsOnceAndKeepsItsTurn(t *testing.T) {
+	r := newRig(t).start()
+	r.must(r.do("stuck", order{Write: "x"})) // only an entity that exists has the short path
+	r.stop()
+	r.config.AbandonAfter = 30 * time.Millisecond
+	r.start()
+	let, keys := make(chan struct{}), make(chan string, 2)
+	r.script.hook("look", func(_ context.Context, t *msg.Turn) {
+		if t.Message.Target.Key == "stuck" {
+			<-let
+			keys <- t.Message.Target.Key
+		}
+	})
+	r.wantCode(r.request(&msg.Request{Target: msg.Ref{Kind: "cell", Key: "stuck"}, Handler: "look"}), msg.CodeUnavailable)
+	for range 10 {
+		r.request(&msg.Request{Target: msg.Ref{Kind: "cell", Key: "other"}, Handler: "look"})
+	}
+	close(let)
+	r.until("the handler returns", func() bool { return r.Stats(context.Background()).Executors.WrittenOff == 0 })
+	if key := <-keys; key != "stuck" || len(keys) > 0 {
+		t.Errorf("got the key %q and %d more runs, want one run with the key stuck", key, len(keys))
+	}
+	r.stop()
+}
+
 func TestPanicIsReturnedAsAnErrorAndChangesNothing(t *testing.T) {
 	r := newRig(t).start()
 	r.must(r.do("a", order{Write: "x"}))

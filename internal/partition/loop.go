@@ -119,6 +119,12 @@ func (m *member) mayShow(index msg.Index) bool {
 	return index <= m.durable || invariant.Mutated(invariant.ReleaseEarly)
 }
 
+// releaseTurn prepares a turn of the partition for an executor.
+func (m *member) releaseTurn(t *msg.Turn) {
+	t.Partition = m.id
+	t.Direct = t.Direct && m.mayShow(t.Seen)
+}
+
 // Loop steps the partitions that it owns. It is not safe for concurrent use.
 type Loop struct {
 	config   Config
@@ -257,6 +263,22 @@ func (l *Loop) Push(in Input) {
 	l.control.Push(in)
 }
 
+// Read returns the turn of a read without a turn of the loop. It returns nil if inputs wait, or
+// if the read needs a step: then the caller pushes the command. See engine.Partition.Read.
+func (l *Loop) Read(p msg.Partition, c msg.Command, now msg.Time) *msg.Turn {
+	if l.control.Len() > 0 || l.commands.Len() > 0 || l.poisoned != nil {
+		return nil
+	}
+	c.Now = now
+	m := l.members[p]
+	t := m.engine.Read(&c)
+	if t != nil {
+		l.stats.Steps++
+		m.releaseTurn(t)
+	}
+	return t
+}
+
 // stepRoom is the most that a step appends: a record of the largest turn, and
 // small ones beside it.
 const stepRoom = 9 << 20
@@ -383,8 +405,7 @@ func (l *Loop) releaseEffects(m *member) {
 func (l *Loop) releaseEffect(m *member, e *msg.Effect) (held int) {
 	switch e.Kind {
 	case msg.EffectRun:
-		e.Turn.Partition = m.id
-		e.Turn.Direct = e.Turn.Direct && m.mayShow(e.Turn.Seen)
+		m.releaseTurn(e.Turn)
 		l.out.Turns = append(l.out.Turns, e.Turn)
 	case msg.EffectDeliver:
 		return l.routeCommand(e.Message.ID.Destination, msg.Command{Kind: msg.CommandDeliver, Message: e.Message})

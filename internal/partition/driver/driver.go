@@ -92,6 +92,23 @@ func (d *Driver) Drive(p msg.Partition, c msg.Command) {
 	d.desks[d.owner[p]].Drive(partition.Input{Kind: partition.InputCommand, Partition: p, Command: c})
 }
 
+// Read is Command for a read of an entity. If the loop is idle, the caller makes the turn
+// itself, and calls start with it in place of Config.Take. It does no other work of the loop.
+func (d *Driver) Read(p msg.Partition, c msg.Command, start func(*msg.Turn)) {
+	var t *msg.Turn
+	d.desks[d.owner[p]].IfIdle(func() {
+		if d.stopped() {
+			return
+		}
+		if t = d.config.Loops[d.owner[p]].Read(p, c, d.config.Now()); t != nil {
+			start(t)
+		}
+	})
+	if t == nil {
+		d.Command(p, c)
+	}
+}
+
 // Tell sends an input to a loop.
 func (d *Driver) Tell(loop int, in partition.Input) { d.desks[loop].Put(in) }
 

@@ -34,6 +34,15 @@ func (d *Desk[T]) Exclude(do func()) {
 	do()
 }
 
+// IfIdle is Exclude if no turn runs and the mailbox is empty. Otherwise it does nothing.
+func (d *Desk[T]) IfIdle(do func()) {
+	if d.filled.Load() || !d.working.TryLock() {
+		return
+	}
+	defer d.working.Unlock()
+	do()
+}
+
 // Turn runs a turn on the desk's own goroutine, after those of others. It returns
 // the results of the turn function.
 func (d *Desk[T]) Turn() (ready bool, wait time.Duration) {
@@ -52,9 +61,7 @@ const drivenMax = 4
 // Drive adds an item and runs turns, unless one is running. It wakes the desk's own
 // goroutine if work is left, or due before that goroutine wakes up by itself.
 func (d *Desk[T]) Drive(item T) {
-	d.mu.Lock()
-	d.items = append(d.items, item) // without a signal: the item is taken here, or Set is called below
-	d.mu.Unlock()
+	d.add(item) // without a signal: the item is taken here, or Set is called below
 	if !d.working.TryLock() {
 		d.Set()
 		return

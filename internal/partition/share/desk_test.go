@@ -168,3 +168,17 @@ func TestNoTurnRunsDuringExclude(t *testing.T) {
 		w.stop()
 	})
 }
+
+func TestIfIdleOvertakesNoItemAndNoTurn(t *testing.T) {
+	w, calls := newWorker(1), 0
+	try := func() { w.desk.IfIdle(func() { calls++ }) }
+	w.took = try
+	w.desk.Put(item{0, 1})
+	try()
+	if w.desk.Turn(); calls != 0 {
+		t.Fatalf("got %d calls at a busy desk, want none", calls)
+	}
+	if try(); calls != 1 {
+		t.Errorf("got %d calls at an idle desk, want 1", calls)
+	}
+}

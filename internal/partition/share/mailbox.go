@@ -3,6 +3,7 @@ package share
 import (
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -11,9 +12,10 @@ import (
 type Mailbox[T any] struct {
 	Signal // set when an item is put into an empty mailbox
 
-	mu    sync.Mutex
-	items []T
-	spare []T // the memory of items that were taken
+	mu     sync.Mutex
+	items  []T
+	filled atomic.Bool // items is not empty; readable without the lock
+	spare  []T         // the memory of items that were taken
 }
 
 // NewMailbox returns an empty mailbox.
@@ -21,13 +23,20 @@ func NewMailbox[T any]() *Mailbox[T] { return &Mailbox[T]{Signal: NewSignal()} }
 
 // Put adds an item. It is safe for concurrent use and does not wait for Take.
 func (m *Mailbox[T]) Put(item T) {
-	m.mu.Lock()
-	first := len(m.items) == 0
-	m.items = append(m.items, item)
-	m.mu.Unlock()
-	if first {
+	if first := m.add(item); first {
 		m.Set()
 	}
+}
+
+// add adds an item, and reports whether the mailbox was empty.
+func (m *Mailbox[T]) add(item T) (first bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if first = len(m.items) == 0; first {
+		m.filled.Store(true)
+	}
+	m.items = append(m.items, item)
+	return first
 }
 
 // Take removes all items and calls a function with each, in order. Calls of Take
@@ -40,6 +49,7 @@ func (m *Mailbox[T]) Take(take func(T)) {
 		return
 	}
 	m.items, m.spare = m.spare[:0], nil
+	m.filled.Store(false)
 	m.mu.Unlock()
 	for i := range items {
 		take(items[i])
