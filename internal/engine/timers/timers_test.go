@@ -16,6 +16,7 @@ func TestTimersFireInOrderOfTimeAndArming(t *testing.T) {
 	s.Arm(10, note(2))
 	s.Arm(30, note(4))
 	s.Disarm(taken)
+	s.Disarm(s.Arm(5, note(8))) // the first one
 	s.Disarm(nil)
 	var fired []int
 	for now := range msg.Time(26) {
