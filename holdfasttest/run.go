@@ -304,13 +304,13 @@ func (r *runner) fail(c world.Config, result world.Result) {
 	// Print it now: a test that times out prints no log.
 	fmt.Fprintf(os.Stderr, "%s: seed %d: %s\nlooking for a failure with fewer faults; to repeat this one, run:\n%s\n",
 		r.t.Name(), c.Seed, result.Violation, r.command(c, result.Faults))
-	schedule := func(s world.Schedule) world.Config {
+	schedule := func(s fault.Schedule) world.Config {
 		c := c
 		c.Scheduled, c.Only = true, s.Faults
 		return c
 	}
-	whole := world.Schedule{Faults: result.Faults}
-	fails := func(s world.Schedule) bool {
+	whole := fault.Schedule{Faults: result.Faults}
+	fails := func(s fault.Schedule) bool {
 		again := r.run(schedule(s))
 		return again.Resembles(&result)
 	}
@@ -318,7 +318,7 @@ func (r *runner) fail(c world.Config, result world.Result) {
 		r.t.Fatalf("seed %d: %s\nthe same world did not fail again: a handler or client depends on something else than the seed, "+
 			"such as a clock, randomness, a goroutine, or the order of a map", c.Seed, result.Violation)
 	}
-	small := world.Shrink(whole, fails)
+	small := fault.Shrink(whole, fails)
 	var trace bytes.Buffer
 	c = schedule(small)
 	c.Trace = &trace

@@ -1,6 +1,11 @@
 package world
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"unicode"
+)
 
 // Checker identifies the group of claims that a violation breaks.
 type Checker uint8
@@ -58,4 +63,24 @@ func (w *World) fail(by Checker, format string, args ...any) {
 		return
 	}
 	panic(violation{by, fmt.Sprintf(format, args...)})
+}
+
+// wordsAlike is how many words of two violations are compared.
+const wordsAlike = 5
+
+// Resembles reports whether two worlds fail in the same way: the checker is the same,
+// and the violations begin with the same words, except for numbers.
+func (r *Result) Resembles(other *Result) bool {
+	return r.Violation != "" && other.Violation != "" && r.Checker == other.Checker &&
+		slices.Equal(gist(r.Violation), gist(other.Violation))
+}
+
+func gist(violation string) []string {
+	words := strings.Fields(strings.Map(func(c rune) rune {
+		if unicode.IsDigit(c) {
+			return -1
+		}
+		return c
+	}, violation))
+	return words[:min(len(words), wordsAlike)]
 }

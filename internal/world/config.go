@@ -6,6 +6,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/engine"
 	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/world/explore"
 	"github.com/holdfast-io/holdfast/internal/world/fault"
 )
 
@@ -48,7 +49,7 @@ type Config struct {
 	// violations.
 	Blind bool
 
-	script *script // picks the next event, for Explore; nil: the earliest is next
+	script *explore.Script // picks the next event, for Explore; nil: the earliest is next
 
 	Trace io.Writer // gets a line for each thing that happens; nil: no trace
 }

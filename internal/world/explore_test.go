@@ -8,6 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/internal/fulltest"
 	"github.com/holdfast-io/holdfast/internal/world"
+	"github.com/holdfast-io/holdfast/internal/world/explore"
 )
 
 // Goal: test a small system completely. Method: two clients, two partitions and one
@@ -46,7 +47,7 @@ func TestSmallSystemUnderEveryOrderAndEveryCrash(t *testing.T) {
 	if schedules < 0 {
 		schedules = fulltest.Count(1000, 4000)
 	}
-	seen := world.Explore(world.Exploration{Deviations: *deviationsFlag, Crashes: *crashesFlag, Schedules: schedules}, smallConfig(), smallWorld)
+	seen := world.Explore(explore.Bounds{Deviations: *deviationsFlag, Crashes: *crashesFlag, Schedules: schedules}, smallConfig(), smallWorld)
 	fmt.Printf("explored: %d schedules, %d states, complete=%v\n", seen.Schedules, seen.States, seen.Complete)
 	if seen.Violation != "" {
 		t.Fatalf("choices %v: %s", seen.Choices, seen.Violation)
@@ -57,7 +58,7 @@ func TestSmallSystemUnderEveryOrderAndEveryCrash(t *testing.T) {
 }
 
 func TestExplorationIsDeterministic(t *testing.T) {
-	x := world.Exploration{Deviations: 1, Crashes: 1, Schedules: 300}
+	x := explore.Bounds{Deviations: 1, Crashes: 1, Schedules: 300}
 	first, second := world.Explore(x, smallConfig(), smallWorld), world.Explore(x, smallConfig(), smallWorld)
 	if first.States != second.States || first.Schedules != second.Schedules {
 		t.Errorf("got %+v and then %+v", first, second)
@@ -65,7 +66,7 @@ func TestExplorationIsDeterministic(t *testing.T) {
 }
 
 func TestWithoutDeviationsAndCrashesThereIsOneSchedule(t *testing.T) {
-	seen := world.Explore(world.Exploration{}, smallConfig(), smallWorld)
+	seen := world.Explore(explore.Bounds{}, smallConfig(), smallWorld)
 	if seen.Schedules != 1 || !seen.Complete || seen.Violation != "" {
 		t.Errorf("got %+v", seen)
 	}

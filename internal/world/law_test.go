@@ -100,7 +100,7 @@ func TestScheduledFaultsRepeatAWorld(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		again := run(scheduled(c, world.Schedule{Faults: list}), clients, operations)
+		again := run(scheduled(c, fault.Schedule{Faults: list}), clients, operations)
 		if !slices.Equal(again.Faults, first.Faults) || again.Records != first.Records || again.Virtual != first.Virtual {
 			t.Errorf("seed %d: got %d records in %v, want %d in %v", seed, again.Records, again.Virtual, first.Records, first.Virtual)
 		}
@@ -165,23 +165,6 @@ func TestClientThatNeverEndsIsAViolation(t *testing.T) {
 	})
 	if r := w.Run(); !strings.Contains(r.Violation, "sleeper waits") {
 		t.Errorf("got %q", r.Violation)
-	}
-}
-
-// TestShrinkKeepsOnlyNeededFaultsAndOperations shrinks a schedule that fails if it has two
-// particular faults and five operations.
-func TestShrinkKeepsOnlyNeededFaultsAndOperations(t *testing.T) {
-	var all []fault.Fault
-	for n := range 60 {
-		all = append(all, fault.Fault{Kind: fault.Kind(n % int(fault.Count)), Number: n})
-	}
-	runs := 0
-	small := world.Shrink(world.Schedule{Faults: all, Operations: 300}, func(s world.Schedule) bool {
-		runs++
-		return s.Operations >= 5 && slices.Contains(s.Faults, all[17]) && slices.Contains(s.Faults, all[44])
-	})
-	if len(small.Faults) != 2 || small.Operations != 5 {
-		t.Errorf("got %+v after %d runs", small, runs)
 	}
 }
 

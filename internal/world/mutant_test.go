@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/invariant"
 	"github.com/holdfast-io/holdfast/internal/world"
+	"github.com/holdfast-io/holdfast/internal/world/explore"
 	"github.com/holdfast-io/holdfast/internal/world/fault"
 )
 
@@ -111,7 +112,7 @@ func TestExplorationFindsPlantedBugs(t *testing.T) {
 		invariant.Plant(m)
 		c := smallConfig()
 		c.Blind = true
-		seen := world.Explore(world.Exploration{Deviations: 1, Crashes: 1}, c, smallWorld)
+		seen := world.Explore(explore.Bounds{Deviations: 1, Crashes: 1}, c, smallWorld)
 		if seen.Violation == "" {
 			t.Errorf("%v: not found in %d schedules", m, seen.Schedules)
 		}
@@ -136,7 +137,7 @@ func TestFailurePrintsACommandThatRepeatsIt(t *testing.T) {
 	}
 	operations, _ := strconv.Atoi(command[2])
 	c, clients, each := sorts(1)
-	if again := run(scheduled(c, world.Schedule{Faults: list, Operations: operations}), clients, each); again.Violation == "" {
+	if again := run(scheduled(c, fault.Schedule{Faults: list, Operations: operations}), clients, each); again.Violation == "" {
 		t.Errorf("the shrunk schedule, %s with %d operations, does not fail", command[1], operations)
 	}
 	if len(list) > 2 || len(list) >= len(result.Faults) {

@@ -7,6 +7,7 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/partition"
+	"github.com/holdfast-io/holdfast/internal/world/explore"
 	"github.com/holdfast-io/holdfast/internal/world/trace"
 )
 
@@ -90,7 +91,7 @@ func (o *watch) append(position msg.Position, encoded []byte) {
 	o.last[r.Partition] = recorded{r.Index, r.Time}
 	if hash := &o.hashes[r.Partition]; w.config.script != nil {
 		before := *hash
-		*hash = mix(before, hashOf(r))
+		*hash = explore.Mix(before, hashOf(r))
 		e.undo = append(e.undo, func() { *hash = before })
 	}
 	o.checkMessages(e)

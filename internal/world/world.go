@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/invariant"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/world/agenda"
 	"github.com/holdfast-io/holdfast/internal/world/fault"
 	"github.com/holdfast-io/holdfast/internal/world/trace"
 )
@@ -21,7 +22,7 @@ const beginning = msg.Time(1_767_225_600 * 1_000_000_000)
 // it once.
 type World struct {
 	config   Config
-	agenda   agenda
+	agenda   agenda.Agenda[*process]
 	clock    time.Duration // since the beginning; never goes back
 	skew     time.Duration // of the clock that the node sees
 	skewMax  time.Duration
@@ -233,37 +234,37 @@ const eventsMax = 5_000_000
 func (w *World) step() {
 	at := 0
 	if w.config.script != nil {
-		if at = w.config.script.choose(w); at < 0 {
+		if at = w.choose(); at < 0 {
 			w.crash(fault.PowerCut)
 			return
 		}
 	}
-	e, ok := w.agenda.nth(at)
+	e, ok := w.agenda.Take(at)
 	if !ok {
 		w.fail(ByLiveness, "no event is planned, but the world has not ended: %s", w.unfinished())
 	}
-	w.advance(e.at)
+	w.advance(e.At)
 	if w.result.Events > eventsMax {
 		w.fail(ByLiveness, "the world has not ended after %d events: %s", eventsMax, w.unfinished())
 	}
-	if e.process == nil {
-		e.do()
+	if e.Owner == nil {
+		e.Do()
 		w.afterEvent()
 		return
 	}
-	if e.process != w.process {
+	if e.Owner != w.process {
 		return // the process has died
 	}
-	if w.clock < e.process.paused {
-		e.at = e.process.paused
-		w.agenda.put(e)
+	if w.clock < e.Owner.paused {
+		e.At = e.Owner.paused
+		w.agenda.Put(e)
 		return
 	}
 	w.result.Events++
 	if w.processFaults() {
 		return
 	}
-	e.do()
+	e.Do()
 	w.afterEvent()
 }
 
@@ -368,7 +369,7 @@ func (w *World) endFaults() {
 }
 
 // after plans an event. If p is not nil, the event is dropped when that process dies.
-func (w *World) after(d time.Duration, p *process, do func()) { w.agenda.plan(w.clock+d, p, do) }
+func (w *World) after(d time.Duration, p *process, do func()) { w.agenda.Plan(w.clock+d, p, do) }
 
 // brief returns a random time of at most a bound, and mostly much less.
 func (w *World) brief(most time.Duration) time.Duration {

@@ -69,7 +69,7 @@ func runOf(do deed, c world.Config, clients, operations int) world.Result {
 }
 
 // scheduled returns the configuration with the faults and operations of a schedule.
-func scheduled(c world.Config, s world.Schedule) world.Config {
+func scheduled(c world.Config, s fault.Schedule) world.Config {
 	c.Scheduled, c.Only, c.Operations = true, s.Faults, s.Operations
 	return c
 }
@@ -78,8 +78,8 @@ func scheduled(c world.Config, s world.Schedule) world.Config {
 // the command that repeats it.
 func explain(seed uint64, result world.Result) string {
 	c, clients, operations := sorts(seed)
-	whole := world.Schedule{Faults: result.Faults, Operations: result.Operations}
-	small := world.Shrink(whole, func(s world.Schedule) bool {
+	whole := fault.Schedule{Faults: result.Faults, Operations: result.Operations}
+	small := fault.Shrink(whole, func(s fault.Schedule) bool {
 		again := run(scheduled(c, s), clients, operations)
 		return again.Resembles(&result)
 	})

@@ -1,42 +1,14 @@
-package world
-
-import (
-	"slices"
-	"strings"
-	"unicode"
-
-	"github.com/holdfast-io/holdfast/internal/world/fault"
-)
+package fault
 
 // Schedule has the parts of a world that can be left out: faults, and operations of
 // clients.
 type Schedule struct {
-	Faults     []fault.Fault
+	Faults     []Fault
 	Operations int // of all clients together; 0: all
 }
 
 // shrinkRuns bounds the worlds that Shrink runs, which take a few seconds.
 const shrinkRuns = 600
-
-// wordsAlike is how many words of two violations are compared.
-const wordsAlike = 5
-
-// Resembles reports whether two worlds fail in the same way: the checker is the same,
-// and the violations begin with the same words, except for numbers.
-func (r *Result) Resembles(other *Result) bool {
-	return r.Violation != "" && other.Violation != "" && r.Checker == other.Checker &&
-		slices.Equal(gist(r.Violation), gist(other.Violation))
-}
-
-func gist(violation string) []string {
-	words := strings.Fields(strings.Map(func(c rune) rune {
-		if unicode.IsDigit(c) {
-			return -1
-		}
-		return c
-	}, violation))
-	return words[:min(len(words), wordsAlike)]
-}
 
 // Shrink returns a smaller schedule that still fails, with fewer operations and
 // faults. Fails runs the world of a schedule and reports whether it fails.
@@ -87,7 +59,7 @@ func (r *shrinker) fewerFaults() {
 	for size := max(len(r.best.Faults)/2, 1); size > 0; size /= 2 {
 		for at := 0; at < len(r.best.Faults); {
 			end := min(at+size, len(r.best.Faults))
-			fewer := append(append([]fault.Fault(nil), r.best.Faults[:at]...), r.best.Faults[end:]...)
+			fewer := append(append([]Fault(nil), r.best.Faults[:at]...), r.best.Faults[end:]...)
 			if !r.try(Schedule{fewer, r.best.Operations}) {
 				at = end
 			}
