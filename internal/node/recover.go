@@ -18,7 +18,7 @@ import (
 // recover acquires the log and rebuilds every partition from its checkpoint and the records
 // after it. See open for yield.
 func (g *group) recover(ctx context.Context, yield func(context.Context) error) (epoch msg.Epoch, last host.Frame, list []partition.Recovered, err error) {
-	var f *follower
+	var f *recovery.Follower
 	if yield != nil {
 		if f, err = g.follow(ctx); err == nil {
 			err = yield(ctx)
@@ -32,8 +32,6 @@ func (g *group) recover(ctx context.Context, yield func(context.Context) error) 
 	}
 	if f == nil {
 		f, err = g.begin(last.Number)
-	} else {
-		err = f.checkLast(&last)
 	}
 	if err == nil {
 		err = g.readLog(ctx, f)
@@ -41,22 +39,15 @@ func (g *group) recover(ctx context.Context, yield func(context.Context) error) 
 	if err != nil {
 		return 0, last, nil, err
 	}
-	list, err = f.Done()
+	list, err = f.DoneAt(&last)
 	for _, one := range list {
 		g.recovery.Entities += one.Engine.Stats().Entities
 	}
 	return epoch, last, list, err
 }
 
-// follower rebuilds partitions while their log grows.
-type follower struct {
-	*recovery.Recovery
-	next msg.FrameNumber // to read
-	hash host.FrameHash  // of the frame before it; zero if it was not read
-}
-
 // begin loads the checkpoints. Last is the last frame of the log.
-func (g *group) begin(last msg.FrameNumber) (*follower, error) {
+func (g *group) begin(last msg.FrameNumber) (*recovery.Follower, error) {
 	r, err := recovery.Begin(recovery.Config{
 		Host: g.config.Host, Description: g.config.Program.Describe(), Limits: g.config.Limits, Archive: g.config.Archive,
 	})
@@ -66,8 +57,7 @@ func (g *group) begin(last msg.FrameNumber) (*follower, error) {
 	if err := g.load(r); err != nil {
 		return nil, err
 	}
-	next, err := r.From(last)
-	return &follower{Recovery: r, next: next}, err
+	return r.Follow(last)
 }
 
 const (
@@ -79,28 +69,18 @@ const (
 )
 
 // follow loads the checkpoints and reads the log of another node until it is close to its end.
-func (g *group) follow(ctx context.Context) (*follower, error) {
+func (g *group) follow(ctx context.Context) (*recovery.Follower, error) {
 	f, err := g.begin(math.MaxUint64 - 1) // the last frame changes
+	if err != nil {
+		return nil, err
+	}
 	for range followRounds {
-		from := f.next
-		if err == nil {
-			err = g.readLog(ctx, f)
-		}
-		if err != nil || f.next-from <= followedMax {
+		from := f.Next()
+		if err := g.readLog(ctx, f); err != nil || f.Next()-from <= followedMax {
 			return f, err
 		}
 	}
 	return f, nil
-}
-
-// checkLast compares the last frame of the log with the frames that were read. They differ if
-// the storage has gone back to an older copy.
-func (f *follower) checkLast(last *host.Frame) error {
-	read := f.next - 1
-	if last.Number < read || last.Number == read && f.hash != (host.FrameHash{}) && last.Hash() != f.hash {
-		return fmt.Errorf("%w: the last frame is %d, frame %d was read before", host.ErrRewound, last.Number, read)
-	}
-	return nil
 }
 
 // load loads the checkpoints in parallel.
@@ -188,18 +168,11 @@ func (g *group) writeBuffer() error {
 const progressEvery = 2 * time.Second
 
 // readLog reads the rest of the log and folds its records.
-func (g *group) readLog(ctx context.Context, f *follower) (err error) {
+func (g *group) readLog(ctx context.Context, f *recovery.Follower) (err error) {
 	folders := newFolders(f.Recovery, g.config.Loops)
 	defer func() { err = errors.Join(err, folders.close()) }()
-	logged, shared := time.Now(), g.config.Host.Capabilities().Shared
-	return f.Read(f.next, folders.add, func(frame *host.Frame) error {
-		if shared {
-			if f.hash != (host.FrameHash{}) && frame.Previous != f.hash {
-				return fmt.Errorf("%w: frame %d does not follow the one that was read before", host.ErrRewound, frame.Number)
-			}
-			f.hash = frame.Hash()
-		}
-		f.next = frame.Number + 1
+	logged := time.Now()
+	return f.ReadOn(folders.add, func(frame *host.Frame) error {
 		g.recovery.Frames++
 		g.recovery.Records += uint64(frame.Count)
 		if time.Since(logged) <= progressEvery {
