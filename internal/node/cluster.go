@@ -168,6 +168,9 @@ func (n *ClusterNode) beat() {
 			}
 			away = true
 			n.relay.BeatFailed()
+			n.mu.Lock()
+			n.member.Miss()
+			n.mu.Unlock()
 			continue
 		}
 		if away {

@@ -92,6 +92,9 @@ func (m *Member) Observe(now time.Duration, d *host.Directory) (actions []Action
 	return actions
 }
 
+// Miss notes that a beat has failed.
+func (m *Member) Miss() { m.watch.Miss() }
+
 // follow compares a log group at this node with its entry in the directory, which may be
 // older.
 func (m *Member) follow(now time.Duration, number uint16, entry *host.Ownership) (Action, bool) {

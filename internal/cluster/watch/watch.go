@@ -58,6 +58,12 @@ func (w *Watch) Observe(now time.Duration, d *host.Directory, self host.NodeID) 
 	return dead
 }
 
+// Miss notes that a beat of this node has failed. The database may have ended all sessions,
+// however soon it is back, and other nodes may need longer to connect.
+func (w *Watch) Miss() {
+	w.seen = nil
+}
+
 // patience returns the time without a beat after which a node is dead. The lack of a session
 // counts only for a node that has lived since this node's beats are whole: when the database
 // restarts, all sessions are gone.

@@ -81,3 +81,14 @@ func TestOutageOfTheDatabaseKillsNoNode(t *testing.T) {
 		}
 	}
 }
+
+func TestShortRestartOfTheDatabaseKillsNoNode(t *testing.T) {
+	o := newObserver()
+	o.look(time.Minute, true)
+	o.now += BeatEvery
+	o.Miss()
+	o.node.Connected = false
+	if at := o.look(Silent-BeatEvery, false); at != 0 {
+		t.Errorf("a node that needs longer to connect was dead at %v", at)
+	}
+}
