@@ -358,3 +358,28 @@ func (r *clusterRig) checkWords(prefix string, cells int, want map[string]int) {
 		}
 	}
 }
+
+// slowStarter is a program whose startup request fails once.
+type slowStarter struct {
+	*script
+	failed atomic.Bool
+}
+
+func (s *slowStarter) Describe() program.Description {
+	d := s.script.Describe()
+	d.Startup = []msg.Request{{Operation: msg.OperationCall, Target: msg.Ref{Kind: "cell", Key: "a"}, Handler: "do", Payload: payload(order{Write: "begun"})}}
+	return d
+}
+
+func (s *slowStarter) Turn(ctx context.Context, t *msg.Turn) *msg.Outcome {
+	if t.Message.Handler == "do" && s.failed.CompareAndSwap(false, true) {
+		return &msg.Outcome{Run: t.Run, Err: msg.Errorf(msg.CodeFailed, "not yet")}
+	}
+	return s.script.Turn(ctx, t)
+}
+
+func TestFailedStartupRequestIsRepeated(t *testing.T) {
+	r := newClusterRig(t)
+	m := r.join(func(c *node.ClusterConfig) { c.Program = &slowStarter{script: r.script} })
+	(&rig{t: t, log: r.log}).until("the startup request has run", func() bool { return len(r.look(m, "a")) == 1 })
+}

@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/cluster/member"
 	"github.com/holdfast-io/holdfast/internal/cluster/wire"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/retry"
 )
 
 const (
@@ -57,8 +58,24 @@ func (n *ClusterNode) openGroup(a member.Action) {
 	n.config.Logger.Info("log group opened", "group", a.Group, "epoch", uint64(g.epoch), "from", a.From.String(),
 		"took_ms", time.Since(began).Milliseconds(), "entities", r.Entities, "frames", r.Frames, "records", r.Records)
 	n.hurryBeat()
-	if err := n.ingress.RunStartup(n.running, g.config.Host.Identity().Owns); err != nil && n.running.Err() == nil {
-		n.config.Logger.Error("startup request failed", "group", a.Group, "error", err)
+	n.runStartup(g)
+}
+
+// startupPause is the time between two attempts of the startup requests of a log group.
+const startupPause = time.Second
+
+// runStartup makes the startup requests of a log group until they succeed or the group stops.
+// They fail in a long outage of the database, and schedules would not begin without them.
+func (n *ClusterNode) runStartup(g *group) {
+	identity := g.config.Host.Identity()
+	for first := true; slices.Contains(n.local(), g); first = false {
+		err := n.ingress.RunStartup(n.running, identity.Owns)
+		if err == nil || !retry.Sleep(n.running, startupPause) {
+			return
+		}
+		if first {
+			n.config.Logger.Error("startup request failed: trying again every second", "group", identity.Group, "error", err)
+		}
 	}
 }
 
