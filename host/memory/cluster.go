@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io/fs"
+	"maps"
 	"slices"
 	"sync"
 
@@ -53,6 +54,26 @@ func newAuthority() authority.Authority {
 		panic(err) // the machine cannot make keys
 	}
 	return a
+}
+
+// Copy returns the cluster as a standby has it at this moment: with all data and nodes, but
+// without their sessions.
+func (c *Cluster) Copy() *Cluster {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	standby := NewCluster(c.config)
+	standby.counts, standby.pinned, standby.authority = slices.Clone(c.counts), slices.Clone(c.pinned), c.authority
+	for number, group := range c.groups {
+		copied := *group
+		copied.mu, copied.frames, copied.current = &standby.mu, slices.Clone(group.frames), maps.Clone(group.current)
+		standby.groups[number] = &copied
+	}
+	for id, node := range c.nodes {
+		copied := *node
+		copied.Connected = false
+		standby.nodes[id] = &copied
+	}
+	return standby
 }
 
 // Join adds a node.
@@ -194,11 +215,16 @@ func (m *Member) Pin(_ context.Context, group uint16, id host.NodeID) error {
 }
 
 // Disconnect ends the session of the node, as the crash of its process does.
-func (m *Member) Disconnect() {
+func (m *Member) Disconnect() { m.setConnected(false) }
+
+// Reconnect gives the node a new session after Disconnect.
+func (m *Member) Reconnect() { m.setConnected(true) }
+
+func (m *Member) setConnected(connected bool) {
 	m.cluster.mu.Lock()
 	defer m.cluster.mu.Unlock()
 	if m.lives() {
-		m.cluster.nodes[m.id].Connected = false
+		m.cluster.nodes[m.id].Connected = connected
 	}
 }
 

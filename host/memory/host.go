@@ -5,6 +5,7 @@ import (
 	"io/fs"
 
 	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/invariant"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -82,6 +83,9 @@ func (h *Host) checkOwner() error {
 
 // acquire makes the caller the owner of the newest epoch.
 func (h *Host) acquire() error {
+	if invariant.Mutated(invariant.ShareEpoch) && h.member != nil && h.member.lives() {
+		h.store.epoch = h.epoch
+	}
 	if h.member != nil && (h.epoch != h.store.epoch || !h.member.lives()) {
 		return fmt.Errorf("acquire memory log after epoch %d: %w", h.epoch, host.ErrFenced)
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/invariant"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -68,7 +69,7 @@ func (s *snapshots) Publish(list []host.Published) error {
 	if err := (*Host)(s).checkOpen(); err != nil {
 		return err
 	}
-	if err := (*Host)(s).checkOwner(); err != nil {
+	if err := (*Host)(s).checkOwner(); err != nil && !invariant.Mutated(invariant.PublishDeposed) {
 		return fmt.Errorf("publish checkpoints: %w", err)
 	}
 	next := make(map[msg.Partition]stored, len(list))

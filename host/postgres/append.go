@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/invariant"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -105,6 +106,9 @@ func (g *group) settle(f *host.Frame, hash host.FrameHash) (stored bool, err err
 	defer cancel()
 	if err := g.connect(ctx); err != nil {
 		return false, err
+	}
+	if invariant.Mutated(invariant.TrustVisibleFrame) && g.writer.QueryRow(ctx, `SELECT true FROM frame WHERE hash = $1`, hash[:]).Scan(&stored) == nil {
+		return true, nil
 	}
 	batch := &pgx.Batch{} // one transaction
 	batch.Queue(insertSQL+` FOR UPDATE OF g ON CONFLICT DO NOTHING`, g.arguments(f, hash)...)

@@ -16,6 +16,17 @@ import (
 // request is cancelled, and shows it after a restart. Then the standby takes over.
 func TestAppendIsConfirmedOnlyIfTheStandbyHasTheFrame(t *testing.T) {
 	t.Parallel()
+	w, both, err := appendWithoutStandby(t)
+	if !errors.Is(err, host.ErrDead) {
+		t.Fatalf("append: got %v, want ErrDead", err)
+	}
+	next := own(t, both)
+	check(t, next.log, w, next)
+}
+
+// appendWithoutStandby returns the writer, the address of both servers, and the result of the
+// append that the standby lacks.
+func appendWithoutStandby(t *testing.T) (*writer, string, error) {
 	primary := newServer(t)
 	standby := newStandby(t, primary)
 	must(t, primary.WaitForStandby(t.Context()))
@@ -41,11 +52,7 @@ func TestAppendIsConfirmedOnlyIfTheStandbyHasTheFrame(t *testing.T) {
 	cancelWait()
 	primary.Kill()
 	must(t, errors.Join(standby.Start(t.Context()), standby.Promote()))
-	if err := <-appended; !errors.Is(err, host.ErrDead) {
-		t.Fatalf("append: got %v, want ErrDead", err)
-	}
-	next := own(t, both)
-	check(t, next.log, w, next)
+	return w, both, <-appended
 }
 
 // TestFailoverEndsEveryNode has a node whose own frames are all at the standby. It may still have

@@ -74,8 +74,9 @@ var layers = []struct {
 	{"internal/kar/sidecar", 6},
 	{"internal/node", 6}, // the composition of host, loops, executors and ingress
 	{"internal/recovery/replay", 6},
-	{"internal/world/*", 6},
 	{"internal/transfer", 6},
+	{"internal/world/datacenter", 6},
+	{"internal/world/*", 2},
 	{"internal/world", 7},
 	{"server", 7},
 	{"holdfasttest", 8},

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -101,15 +102,14 @@ func (i *Ingress) RunStartup(ctx context.Context, owned func(msg.Partition) bool
 	return nil
 }
 
-// SendStartup sends startup request n, from 0, and returns without waiting for its
-// reply. It reports false if the program has fewer startup requests.
-func (i *Ingress) SendStartup(n int, w msg.Waiter) bool {
-	list := i.config.Description.Startup
+// SendStartup sends startup request n of some partitions, from 0, and returns without waiting
+// for its reply. It reports false if they have fewer startup requests.
+func (i *Ingress) SendStartup(n int, owned func(msg.Partition) bool, w msg.Waiter) bool {
+	list := slices.DeleteFunc(slices.Clone(i.config.Description.Startup), func(r msg.Request) bool { return !owned(i.partition(&r)) })
 	if n >= len(list) {
 		return false
 	}
-	r := list[n]
-	i.sendTo(i.partition(&r), &r, w)
+	i.sendTo(i.partition(&list[n]), &list[n], w)
 	return true
 }
 

@@ -35,6 +35,23 @@ const (
 	KeepMarks                  // embedded: an orderly end does not zero the marks
 	SkipNotes                  // embedded: the newest durable frame is not noted
 	PublishOneByOne            // embedded: a list of checkpoints is not published at once
+	DepartEarly                // loop: a message leaves for another log group before it is durable
+	AckEarly                   // loop: the same with an acknowledgement
+	SkipWant                   // loop: the committer does not know that a message waits for its frame
+	SkipResend                 // relay: messages are not sent again to a new owner
+	KeepRoute                  // relay: nothing is sent again after a connection broke
+	ForgetDropped              // relay: messages that a full link has dropped are not sent again
+	IgnoreLease                // relay: replies leave without a lease
+	TrustLateBeat              // relay: a beat releases held replies although its lease has ended
+	SkipIdentity               // relay: a request is repeated at the next owner without an identity
+	KeepEpochs                 // relay: epochs that the database has lost are remembered
+	SkipYield                  // member: a log group is taken from a living owner without asking
+	CountOutage                // watch: an outage of the database counts as silence of other nodes
+	ForgetCrashes              // suspects: the deaths of earlier owners are ignored
+	SkipTrim                   // recovery: the log is not trimmed
+	ShareEpoch                 // memory: a log group is acquired without comparing its epoch
+	PublishDeposed             // memory: an earlier owner may publish checkpoints
+	TrustVisibleFrame          // postgres: after a lost answer, a frame that can be read counts as durable
 	MutantCount                // number of mutants
 )
 
@@ -68,6 +85,23 @@ var mutantNames = [MutantCount]string{
 	KeepMarks:           "keep marks at an orderly end",
 	SkipNotes:           "skip the note of the newest durable frame",
 	PublishOneByOne:     "publish checkpoints one by one",
+	DepartEarly:         "send to another log group before durable",
+	AckEarly:            "acknowledge to another log group early",
+	SkipWant:            "let a held message wait for more records",
+	SkipResend:          "no resend to a new owner",
+	KeepRoute:           "no resend after a broken connection",
+	ForgetDropped:       "no resend after a full link",
+	IgnoreLease:         "reply without a lease",
+	TrustLateBeat:       "reply after a late beat",
+	SkipIdentity:        "repeat a request without an identity",
+	KeepEpochs:          "remember lost epochs",
+	SkipYield:           "take a log group without asking",
+	CountOutage:         "count an outage as silence",
+	ForgetCrashes:       "forget the deaths of owners",
+	SkipTrim:            "never trim the log",
+	ShareEpoch:          "acquire without comparing the epoch",
+	PublishDeposed:      "publish as a deposed owner",
+	TrustVisibleFrame:   "trust a visible frame after a lost answer",
 }
 
 // String returns a short description of the bug.

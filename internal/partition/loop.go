@@ -435,8 +435,12 @@ func (l *Loop) routeCommand(p msg.Partition, c msg.Command) (held int) {
 		l.commands.Push(Input{Kind: InputCommand, Partition: p, Command: c, Cause: l.position})
 	case l.config.Foreign == nil || !l.config.Foreign(p):
 		l.out.Routed = append(l.out.Routed, routed)
-	case l.position <= l.durable:
+	case l.position <= l.durable,
+		invariant.Mutated(invariant.DepartEarly) && c.Kind == msg.CommandDeliver,
+		invariant.Mutated(invariant.AckEarly) && c.Kind == msg.CommandAck:
 		l.out.Departing = append(l.out.Departing, routed)
+	case invariant.Mutated(invariant.SkipWant):
+		l.abroad.Push(routed)
 	default:
 		l.abroad.Push(routed)
 		return 1

@@ -147,6 +147,9 @@ func (s *Saver) makeCurrent(list []host.Published) error {
 	for _, p := range list {
 		s.current[p.Checkpoint.Partition] = p.Checkpoint
 	}
+	if invariant.Mutated(invariant.SkipTrim) {
+		return nil
+	}
 	if err := s.host.Log().Trim(before); err != nil {
 		s.logger.Warn("the log was not trimmed: it is repeated after the next checkpoint", "before", before, "error", err)
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/holdfast-io/holdfast/internal/marks"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/world/fault"
 )
@@ -14,7 +13,7 @@ import (
 // outcome follows later. Only an attempt that a fault or a request delays can exceed
 // its deadline.
 type activities struct {
-	process *process
+	group   *group
 	current map[msg.TaskID]*attempt // whose outcome counts
 	running int
 }
@@ -36,8 +35,8 @@ const (
 	leaveAfter = time.Second
 )
 
-func (a *activities) init(p *process) {
-	a.process, a.current = p, map[msg.TaskID]*attempt{}
+func (a *activities) init(g *group) {
+	a.group, a.current = g, map[msg.TaskID]*attempt{}
 }
 
 // submit plans an attempt. It interrupts an older one of the same task.
@@ -46,26 +45,31 @@ func (a *activities) submit(r *msg.TaskRun) {
 	one := &attempt{}
 	a.current[r.ID()] = one
 	a.running++
-	a.process.world.after(a.process.world.brief(time.Millisecond), a.process, func() { a.run(r, one) })
+	a.group.after(a.group.world.brief(time.Millisecond), func() {
+		a.group.process.markTask(a.group, r, func(clear func()) {
+			one.clear = clear
+			a.run(r, one)
+		})
+	})
 }
 
 // run runs the code of an attempt, unless the attempt was interrupted.
 func (a *activities) run(r *msg.TaskRun, one *attempt) {
-	w, p := a.process.world, a.process
+	w, g := a.group.world, a.group
 	if one.silent {
+		one.clear()
 		a.running--
 		return
 	}
-	one.clear = p.mark(func(m *marks.Mark) { m.SetTask(r, w.now()) })
 	one.begun, one.most = w.clock, a.timeLimit(&r.Task)
 	deadline := time.Duration(0)
 	if one.most < forever {
 		deadline = one.begun + max(one.most, 1)
 	}
 	var outcome *msg.TaskOutcome
-	one.code = p.newGuest("activity "+r.Task.Activity+" of "+r.Target.String(), deadline, func(ctx context.Context) {
-		outcome = w.program.Perform(ctx, r, func(detail msg.Payload) {
-			p.command(r.Partition, msg.Command{Kind: msg.CommandHeartbeat, Task: &msg.TaskOutcome{
+	one.code = newGuest(g, "activity "+r.Task.Activity+" of "+r.Target.String(), deadline, func(ctx context.Context) {
+		outcome = g.process.program.Perform(ctx, r, func(detail msg.Payload) {
+			g.command(r.Partition, msg.Command{Kind: msg.CommandHeartbeat, Task: &msg.TaskOutcome{
 				Target: r.Target, Name: r.Task.Name(), Attempt: r.Task.Attempt, Output: detail}})
 		})
 	}, func() { a.planOutcome(r, one, outcome) })
@@ -74,9 +78,9 @@ func (a *activities) run(r *msg.TaskRun, one *attempt) {
 
 // planOutcome plans the end of an attempt whose code has returned.
 func (a *activities) planOutcome(r *msg.TaskRun, one *attempt, outcome *msg.TaskOutcome) {
-	w, p := a.process.world, a.process
+	w, g := a.group.world, a.group
 	took, most := w.brief(attemptMax), max(one.most-(w.clock-one.begun), 0)
-	if w.exits(p, took) {
+	if w.exits(g.process, took) {
 		return
 	}
 	if took = min(took, max(most-1, 1)); w.faults.Happen(fault.Executor) {
@@ -88,15 +92,15 @@ func (a *activities) planOutcome(r *msg.TaskRun, one *attempt, outcome *msg.Task
 			Err: msg.Errorf(msg.CodeDeadlineExceeded, "activity %s timed out: it had %v", r.Task.Activity, one.most)}
 	}
 	w.trace.Line(w.clock, "attempt %d of activity %s for %s takes %v: %s", r.Task.Attempt, r.Task.Activity, r.Target, took, result(outcome))
-	w.after(took, p, func() {
+	g.after(took, func() {
 		one.clear()
 		a.running--
 		if one.silent {
 			return
 		}
-		p.search.ended(r.Fingerprint())
+		g.process.search.ended(r.Fingerprint())
 		delete(a.current, r.ID())
-		p.command(r.Partition, msg.Command{Kind: msg.CommandTask, Task: outcome})
+		g.command(r.Partition, msg.Command{Kind: msg.CommandTask, Task: outcome})
 	})
 }
 
@@ -111,7 +115,7 @@ func (a *activities) timeLimit(t *msg.Task) time.Duration {
 		most = min(most, t.Heartbeat)
 	}
 	if t.Deadline > 0 {
-		most = min(most, time.Duration(t.Deadline-a.process.world.now()))
+		most = min(most, time.Duration(t.Deadline-a.group.now()))
 	}
 	return max(most, 0)
 }

@@ -15,7 +15,10 @@ type call struct {
 	client  *Client
 	request *msg.Request
 	number  int
-	leave   func() // tells the node that the client has gone; nil: the request has not arrived
+	sent    time.Duration
+	bare    bool     // it has no identity, so its client must not retry
+	process *process // that has the request; nil: none
+	leave   func()   // tells that process that the client has gone
 	reply   msg.Reply
 	ended   bool
 }
@@ -62,15 +65,17 @@ func (w *World) networkTime() time.Duration {
 
 // send sends a request to the process, with all that faults do to it.
 func (w *World) send(c *call) {
-	w.calls = append(w.calls, c)
+	w.calls, c.sent = append(w.calls, c), w.clock
 	if w.trace.On() {
 		w.trace.Line(w.clock, "%s: request %d, %s %s %s", c.client.Name, c.number, c.request.Target, c.request.Handler, c.request.Payload.Body)
 	}
-	if w.faults.Happen(fault.Repeat) {
+	if !c.bare && w.faults.Happen(fault.Repeat) {
 		again := *c.request
 		w.after(w.brief(w.faults.Time(breakMax)+1), nil, func() {
 			w.trace.Line(w.clock, "fault: request %d arrives twice", c.number)
-			w.arrive(&again, discard{})
+			if p := w.anyProcess(); p != nil {
+				p.accept(func() { p.ingress.Send(&again, discard{}) })
+			}
 		})
 	}
 	if !c.client.Stays && w.faults.Happen(fault.Vanish) {
@@ -85,28 +90,48 @@ func (w *World) send(c *call) {
 		return
 	}
 	w.after(w.networkTime(), nil, func() {
-		if c.ended {
-			return
+		if !c.ended {
+			c.arrive()
 		}
-		if leave := w.arrive(c.request, c); leave != nil {
-			c.leave = leave
-			return
-		}
-		c.end(msg.Reply{Err: errClosed})
 	})
 }
 
-// arrive gives a request to the process. It returns nil if there is none.
-func (w *World) arrive(r *msg.Request, to msg.Waiter) (leave func()) {
-	p := w.process
+// arrive gives a request to the process of any machine.
+func (c *call) arrive() {
+	p := c.world.anyProcess()
 	if p == nil {
-		return nil
+		c.end(msg.Reply{Err: errClosed})
+		return
 	}
-	left := p.ingress.Send(r, to)
-	return func() {
-		if w.process == p {
-			left()
-		}
+	c.process = p
+	p.accept(func() { c.leave = p.ingress.Send(c.request, c) })
+}
+
+// anyProcess returns the process of a random machine, or nil if that has none.
+func (w *World) anyProcess() *process {
+	if len(w.machines) == 1 {
+		return w.machines[0].process
+	}
+	return w.machines[w.random.IntN(len(w.machines))].process
+}
+
+// accept runs code of the ingress. A node that pauses must not forward anything, so it runs the
+// code later.
+func (p *process) accept(do func()) {
+	if p.node == nil {
+		do()
+		return
+	}
+	p.quiet.after(0, do)
+}
+
+// strip removes the session from the first attempt of a request if fault.Bare happens.
+func (c *call) strip() {
+	id, client := c.request.Identity, c.client
+	first := id != client.last && id.SessionNumber > 0
+	client.last = id
+	if c.bare = c.world.center != nil && first && !client.Stays && c.world.faults.Happen(fault.Bare); c.bare {
+		c.request.Identity = msg.Identity{}
 	}
 }
 
@@ -123,8 +148,11 @@ var _ msg.Waiter = (*call)(nil)
 // faults do to it.
 func (c *call) Answer(r msg.Reply) {
 	w := c.world
-	if w.storage.doomed() || c.ended {
+	if w.doomed() || c.ended {
 		return
+	}
+	if r.Err == nil && r.Invocation == c.request.Invocation {
+		w.watch.replied(r.Invocation, c.sent)
 	}
 	if r.Err == ingress.ErrStopped {
 		r.Err = errClosed // ErrStopped is for clients in the same process
@@ -141,6 +169,9 @@ func (c *call) Answer(r msg.Reply) {
 func (c *call) end(r msg.Reply) {
 	if c.ended {
 		return
+	}
+	if c.bare && r.Err != nil && r.Err.Retryable() {
+		r.Err = errGone
 	}
 	c.ended, c.reply = true, r
 	w := c.world
@@ -166,18 +197,18 @@ func (c *call) giveUp(err *msg.Error) {
 	if c.ended {
 		return
 	}
-	if c.leave != nil {
-		c.leave()
+	if c.process != nil {
+		c.process.accept(func() { c.leave() })
 	}
 	c.end(msg.Reply{Err: err})
 }
 
 // breakCalls gives an error to every client whose request was in the process that
 // has died.
-func (w *World) breakCalls() {
+func (w *World) breakCalls(p *process) {
 	for _, c := range w.calls {
-		if c.leave != nil {
-			c.leave = nil
+		if c.process == p {
+			c.process = nil
 			w.after(w.brief(10*time.Millisecond), nil, func() { c.end(msg.Reply{Err: errBroken}) })
 		}
 	}

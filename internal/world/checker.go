@@ -28,6 +28,10 @@ const (
 	ByLiveness                  // every request and workflow ends, and the checks of Eventually hold
 	ByBounds                    // queues are empty at rest, and bookkeeping is bounded
 	ByStandstill                // code of the program or of a client does not block in real time
+	ByRelease                   // nothing reaches another log group before it is durable
+	ByOwnership                 // an epoch has one owner, and only the newest one writes or has a lease
+	ByFreshness                 // no reply is older than a write that was durable before its request
+	ByMembership                // only a node with a fault of its own is declared dead
 	CheckerCount                // number of checkers
 )
 
@@ -35,7 +39,7 @@ var checkerNames = [CheckerCount]string{
 	ByClient: "clients", ByInvariant: "invariants", ByLog: "log", ByMessages: "messages", ByInboxes: "inboxes",
 	ByTimers: "timers", ByOrder: "order", ByDurability: "durability", ByCheckpoint: "checkpoints", ByRebuild: "rebuild",
 	ByStart: "start", ByAlways: "always", ByFinally: "finally", ByLiveness: "liveness", ByBounds: "bounds",
-	ByStandstill: "standstill",
+	ByStandstill: "standstill", ByRelease: "release", ByOwnership: "ownership", ByFreshness: "freshness", ByMembership: "membership",
 }
 
 // String returns the name of the checker.
@@ -44,7 +48,8 @@ func (c Checker) String() string { return checkerNames[c] }
 // looksInside reports whether the checker looks into the node, which clients cannot.
 func (c Checker) looksInside() bool {
 	switch c {
-	case ByLog, ByMessages, ByInboxes, ByTimers, ByOrder, ByDurability, ByCheckpoint, ByRebuild, ByBounds:
+	case ByLog, ByMessages, ByInboxes, ByTimers, ByOrder, ByDurability, ByCheckpoint, ByRebuild, ByBounds,
+		ByRelease, ByOwnership, ByFreshness, ByMembership:
 		return true
 	}
 	return false

@@ -29,8 +29,9 @@ type Client struct {
 	stop    func()
 	yield   func(struct{}) bool
 	done    bool
-	ended   func() // called when the function has returned; may be nil
-	asleep  bool   // in a call of Sleep that is longer than Config.Bound
+	last    msg.Identity // of its last request
+	ended   func()       // called when the function has returned; may be nil
+	asleep  bool         // in a call of Sleep that is longer than Config.Bound
 }
 
 // Go adds a client. Its function begins with the world, or soon if that has begun.
@@ -162,8 +163,8 @@ func (c *Client) resume() {
 }
 
 func (w *World) stopClients() {
-	if w.process != nil {
-		w.process.stopGuests()
+	for p := range w.processes {
+		p.end()
 	}
 	for _, c := range w.clients {
 		c.stop()
@@ -201,6 +202,7 @@ func (d door) Do(ctx context.Context, r *msg.Request) msg.Reply {
 	w := d.client.world
 	call := &call{world: w, client: d.client, request: r, number: w.result.Requests}
 	w.result.Requests++
+	call.strip()
 	w.send(call)
 	if deadline, ok := ctx.Deadline(); ok {
 		w.after(max(deadline.Sub(w.Now()), 1), nil, func() { call.giveUp(errLate) })

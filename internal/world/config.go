@@ -4,6 +4,7 @@ import (
 	"io"
 	"time"
 
+	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/engine"
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/world/explore"
@@ -20,6 +21,13 @@ type Config struct {
 	Executors  int               // default 3
 	Limits     engine.Limits
 	Memory     bool // use the host in memory, not a simulated disk: faster, without most faults of disks
+
+	// Nodes is the number of machines of a cluster; 0: one node alone, on its disk. Groups is
+	// the number of its log groups; default Partitions.
+	Nodes, Groups int
+	// NewProgram returns a copy of Program (0) or of an upgrade (from 1) that shares no memory
+	// with others. A cluster requires it.
+	NewProgram func(version int) program.Program
 
 	// DiskBytes is the size of the simulated disk; 0: no bound.
 	DiskBytes int64
@@ -67,6 +75,9 @@ const (
 
 func (c Config) withDefaults() Config {
 	set(&c.Partitions, 4)
+	if set(&c.Groups, c.Partitions); c.Nodes == 0 {
+		c.Groups = 1
+	}
 	set(&c.Loops, 2)
 	c.Loops = min(c.Loops, c.Partitions)
 	set(&c.Executors, 3)
@@ -75,6 +86,10 @@ func (c Config) withDefaults() Config {
 	set(&c.Calm, FaultsMax)
 	set(&c.Limits.AttemptsMax, attemptsMax)
 	return c
+}
+
+func (c *Config) identity() host.Identity {
+	return host.Identity{Partitions: c.Partitions, Groups: c.Groups}
 }
 
 // last returns the last version of the program.

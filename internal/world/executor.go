@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/engine/fifo"
-	"github.com/holdfast-io/holdfast/internal/marks"
 	"github.com/holdfast-io/holdfast/internal/marks/suspects"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
@@ -28,17 +27,17 @@ const (
 // handler runs at the beginning of its turn, as its state does not change meanwhile;
 // the outcome follows later.
 type executors struct {
-	process *process
+	group   *group
 	context context.Context
 	queue   fifo.Queue[*msg.Turn]
 	free    int
 	running int // handlers that have not returned
 }
 
-func (e *executors) init(p *process) {
-	e.process, e.free = p, p.world.config.Executors
+func (e *executors) init(g *group) {
+	e.group, e.free = g, g.world.config.Executors
 	e.context = program.WithLogger(context.Background(), slog.New(slog.DiscardHandler))
-	e.context = program.WithRandom(e.context, randomBytes{rand.New(rand.NewPCG(p.world.config.Seed, 1<<37+uint64(p.number)))})
+	e.context = program.WithRandom(e.context, randomBytes{rand.New(rand.NewPCG(g.world.config.Seed, 1<<37+uint64(g.process.number)+uint64(g.process.openings-1)<<40))})
 }
 
 func (e *executors) submit(t *msg.Turn) {
@@ -52,33 +51,34 @@ func (e *executors) dispatch() {
 		t := e.queue.Pop()
 		e.free--
 		e.running++
-		e.process.world.after(e.process.world.brief(50*time.Microsecond), e.process, func() { e.run(t) })
+		e.group.after(e.group.world.brief(50*time.Microsecond), func() {
+			e.group.process.markTurn(e.group, t, func(clear func()) { e.run(t, clear) })
+		})
 	}
 }
 
-// run runs the handler of a turn and plans its outcome.
-func (e *executors) run(t *msg.Turn) {
-	w, p := e.process.world, e.process
-	clear := p.mark(func(m *marks.Mark) { m.SetTurn(t) })
-	outcome := w.runHandler(e.context, t)
+// run runs the handler of a turn and plans its outcome. Clear clears its mark.
+func (e *executors) run(t *msg.Turn, clear func()) {
+	w, g := e.group.world, e.group
+	outcome := g.process.runHandler(e.context, t)
 	took := w.turnTime(t)
-	if w.exits(p, took) {
+	if w.exits(g.process, took) {
 		return
 	}
-	w.after(min(took, writeOffAfter), p, func() {
+	g.after(min(took, writeOffAfter), func() {
 		e.free++ // the handler has returned, or its executor was replaced
 		e.dispatch()
 	})
 	late := took > abandonAfter
 	if late {
-		w.after(abandonAfter, p, func() { p.command(t.Partition, t.GivenUp()) })
+		g.after(abandonAfter, func() { g.command(t.Partition, t.GivenUp()) })
 	}
-	w.after(took, p, func() {
+	g.process.after(took, func() {
 		clear()
 		e.running--
-		p.turnDone(t, outcome, late)
+		g.turnDone(t, outcome, late)
 		if suspects.OnTrial(t.Trial) {
-			p.search.ended(t.Fingerprint())
+			g.process.search.ended(t.Fingerprint())
 		}
 	})
 }
@@ -99,26 +99,27 @@ func (w *World) turnTime(t *msg.Turn) time.Duration {
 
 // turnDone passes on the outcome of a handler, as a node does: it replies to a read
 // at once if the state that it saw was durable.
-func (p *process) turnDone(t *msg.Turn, o *msg.Outcome, late bool) {
+func (g *group) turnDone(t *msg.Turn, o *msg.Outcome, late bool) {
 	switch {
 	case t.Direct && o.Fault == "" && !o.Panicked && !late:
-		t.Waiter.Answer(t.Answer(o))
+		g.answer(t.Waiter, t.Answer(o))
 	case t.Waiter != nil && late:
 	default:
-		p.command(t.Partition, t.Ended(o))
+		g.command(t.Partition, t.Ended(o))
 	}
 }
 
 func (e *executors) idle() bool { return e.running == 0 && e.queue.Len() == 0 }
 
 // runHandler runs the handler of a turn. A fault may replace the outcome by a panic.
-func (w *World) runHandler(ctx context.Context, t *msg.Turn) *msg.Outcome {
+func (p *process) runHandler(ctx context.Context, t *msg.Turn) *msg.Outcome {
+	w := p.world
 	if t.Mode == msg.ModeWorkflow && w.faults.Happen(fault.Evict) {
 		w.trace.Line(w.clock, "fault: the program forgets its workflows")
-		w.evictWorkflows()
+		evictWorkflows(p.program)
 	}
 	before := w.setWorking(&work{turn: t})
-	o := w.program.Turn(ctx, t)
+	o := p.program.Turn(ctx, t)
 	w.working.Store(before)
 	m, kind := t.Message, fault.Panic
 	if hasCaller := m == nil || m.ID.Number == 0 && m.Kind != msg.MessageTimer || !m.ReplyTo.IsZero(); hasCaller {

@@ -29,20 +29,20 @@ func Explore(x explore.Bounds, c Config, build func(Config) *World) explore.Resu
 
 // choose returns the number of the event that happens next, or -1 for a crash.
 func (w *World) choose() int {
-	return w.config.script.Choose(w.agenda.Choices(optionsMax, concurrent), w.process != nil && !w.calm, w.fingerprint)
+	return w.config.script.Choose(w.agenda.Choices(optionsMax, concurrent), w.Settled() && !w.calm, w.fingerprint)
 }
 
 // fingerprint returns a hash of the state that is likely to be equal for states with
 // the same future: of the log without its times, of the events that are planned, and
 // of the requests and inputs in progress.
 func (w *World) fingerprint() uint64 {
-	h := explore.Mix(uint64(w.watch.stored), uint64(w.result.Starts))
+	h := explore.Mix(uint64(w.watch.logs[0].stored), uint64(w.result.Starts))
 	for _, records := range w.watch.hashes {
 		h = explore.Mix(h, records)
 	}
 	var pending uint64
 	for _, e := range w.agenda.All() {
-		if e.Owner == nil || e.Owner == w.process {
+		if e.Owner == nil || e.Owner.lasts() {
 			pending += explore.Mix(uint64(reflect.ValueOf(e.Do).Pointer()), 1)
 		}
 	}
@@ -50,16 +50,16 @@ func (w *World) fingerprint() uint64 {
 	for _, c := range w.calls {
 		h = explore.Mix(h, explore.Mix(uint64(c.request.Operation), uint64(len(c.request.Payload.Body))))
 	}
-	if w.process == nil {
-		return h
-	}
-	for i := range w.process.boxes {
-		for n := range w.process.boxes[i].inputs {
-			in := &w.process.boxes[i].inputs[n]
-			h = explore.Mix(h, uint64(in.Kind)<<16|uint64(in.Partition)<<8|uint64(in.Command.Kind))
+	for g := range w.groups {
+		for i := range g.boxes {
+			for n := range g.boxes[i].inputs {
+				in := &g.boxes[i].inputs[n]
+				h = explore.Mix(h, uint64(in.Kind)<<16|uint64(in.Partition)<<8|uint64(in.Command.Kind))
+			}
 		}
+		h = explore.Mix(h, uint64(g.executors.queue.Len())<<8|uint64(g.executors.running))
 	}
-	return explore.Mix(h, uint64(w.process.executors.queue.Len())<<8|uint64(w.process.executors.running))
+	return h
 }
 
 // hashOf returns the hash of a record without its time.

@@ -59,7 +59,7 @@ func (w *World) flip() *flipped {
 	}
 	file := files[details.IntN(len(files))]
 	f := &flipped{world: w, storage: copied, file: file.Name, newest: newest, offset: details.Int64N(file.Bytes), cut: s.disk.Boot() != s.boot,
-		durable: w.watch.stored}
+		durable: w.watch.logs[0].stored}
 	mask := byte(1) << details.IntN(8)
 	var err error
 	if f.blank = details.IntN(2) == 0; f.blank {

@@ -11,10 +11,10 @@ import (
 
 // guest runs the code of an activity as a coroutine, so that the world goes on while
 // the code waits for requests that it makes with holdfast.ClientFrom. A guest ends
-// with its process.
+// with its log group.
 type guest struct {
 	*Client
-	process  *process
+	group    *group
 	deadline time.Duration // of the attempt, in virtual time; 0: none
 	left     bool          // the attempt was interrupted
 	returned func()        // called when the code has returned
@@ -24,20 +24,20 @@ type guest struct {
 // each has its own random numbers.
 const firstGuest = 1 << 24
 
-func (p *process) newGuest(name string, deadline time.Duration, run func(context.Context), returned func()) *guest {
-	w := p.world
+func newGuest(in *group, name string, deadline time.Duration, run func(context.Context), returned func()) *guest {
+	w := in.world
 	w.guests++
-	g := &guest{process: p, deadline: deadline, returned: returned}
-	g.Client = w.newClient(name, firstGuest+w.guests, func(*Client) { run(client.NewContext(p.executors.context, g)) })
+	g := &guest{group: in, deadline: deadline, returned: returned}
+	g.Client = w.newClient(name, firstGuest+w.guests, func(*Client) { run(client.NewContext(in.executors.context, g)) })
 	g.Stays = true
-	p.guests = append(p.guests, g)
+	in.guests = append(in.guests, g)
 	return g
 }
 
 // start runs the code until it waits or returns.
 func (g *guest) start() {
 	g.ended = func() {
-		g.process.guests = slices.DeleteFunc(g.process.guests, func(o *guest) bool { return o == g })
+		g.group.guests = slices.DeleteFunc(g.group.guests, func(o *guest) bool { return o == g })
 		g.returned()
 	}
 	g.resume()
@@ -61,14 +61,14 @@ func (g *guest) interrupt() {
 	}
 }
 
-// stopGuests stops the guests of a process that has died. Their deferred functions
+// stopGuests stops the guests of a log group that has ended. Their deferred functions
 // run, but cannot make requests.
-func (p *process) stopGuests() {
-	for _, g := range p.guests {
-		g.done = true
-		g.stop()
+func (g *group) stopGuests() {
+	for _, one := range g.guests {
+		one.done = true
+		one.stop()
 	}
-	p.guests = nil
+	g.guests = nil
 }
 
 // newRandom returns the random numbers of a client or guest, for one purpose.

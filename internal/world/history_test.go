@@ -1,7 +1,9 @@
 package world_test
 
 import (
+	"errors"
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/anishathalye/porcupine"
@@ -61,7 +63,9 @@ func (h *history) act(w *world.World, c *world.Client, door *holdfast.ClientCont
 	} else {
 		a.value, err = look.Call(door, q.key, holdfast.Void{})
 	}
-	expect(w, err)
+	if _, limited := door.Deadline(); !limited || !errors.Is(err, holdfast.ErrDeadline) {
+		expect(w, err)
+	}
 	ended := int64(w.Clock())
 	if err != nil {
 		if !q.write {
@@ -73,8 +77,16 @@ func (h *history) act(w *world.World, c *world.Client, door *holdfast.ClientCont
 	h.operations = append(h.operations, porcupine.Operation{Input: q, Call: int64(begun), Output: a, Return: ended})
 }
 
-// check checks that the history is linearizable.
+// check checks that the history is linearizable. It leaves out the writes without a result
+// whose value no client saw: they fit at the end, but each would double the search.
 func (h *history) check() error {
+	seen := map[string]bool{}
+	for _, o := range h.operations {
+		seen[o.Output.(answer).value] = true
+	}
+	h.operations = slices.DeleteFunc(h.operations, func(o porcupine.Operation) bool {
+		return o.Output.(answer).unknown && !seen[o.Input.(question).value]
+	})
 	if !porcupine.CheckOperations(registerModel, h.operations) {
 		return fmt.Errorf("the %d operations on registers are not linearizable", len(h.operations))
 	}

@@ -20,8 +20,8 @@ import (
 )
 
 // traced runs the world of a seed and returns its trace.
-func traced(seed uint64) string {
-	c, clients, operations := sorts(seed)
+func traced(seed uint64, nodes int) string {
+	c, clients, operations := onNodes(seed, nodes)
 	var trace bytes.Buffer
 	c.Trace = &trace
 	run(c, clients, operations)
@@ -30,12 +30,12 @@ func traced(seed uint64) string {
 
 func TestTraceDependsOnlyOnTheSeed(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
-	for seed := uint64(50); seed < 50+uint64(fulltest.Count(1, 3)); seed++ {
+	for seed := uint64(50); seed < 50+uint64(fulltest.Count(2, 4)); seed++ {
 		runtime.GOMAXPROCS(1)
-		want := traced(seed)
+		want := traced(seed, int(seed%2*3))
 		for _, processors := range []int{1, 4} {
 			runtime.GOMAXPROCS(processors)
-			if got := traced(seed); got != want {
+			if got := traced(seed, int(seed%2*3)); got != want {
 				t.Fatalf("seed %d with %d processors: %s", seed, processors, firstDifference(got, want))
 			}
 		}
@@ -69,15 +69,16 @@ func TestWorldsHaveEveryFault(t *testing.T) {
 	t.Errorf("%d worlds had no %v: %v", most, sum.missing(), &sum)
 }
 
-// missing lists the faults and events that have not happened yet.
+// missing lists the faults and events that have not happened yet. Rewinds lose
+// acknowledged requests, and have a test of their own.
 func (s *tally) missing() (list []string) {
 	for kind, n := range s.faults {
-		if n == 0 && (invariant.Enabled || fault.Kind(kind) != fault.Buggify) {
+		if n == 0 && fault.Kind(kind) != fault.Rewind && (invariant.Enabled || fault.Kind(kind) != fault.Buggify) {
 			list = append(list, fault.Kind(kind).String())
 		}
 	}
 	for name, n := range map[string]int{"checkpoint": s.Published, "split record": s.Split, "accepted message": s.Accepted,
-		"repeated attempt": s.Attempts, "deletion": s.Deleted} {
+		"repeated attempt": s.Attempts, "deletion": s.Deleted, "hand-over": s.Moved, "buried node": s.Buried} {
 		if n == 0 {
 			list = append(list, name)
 		}
@@ -86,7 +87,7 @@ func (s *tally) missing() (list []string) {
 }
 
 func TestDifferentSeedsHaveDifferentTraces(t *testing.T) {
-	if traced(50) == traced(54) {
+	if traced(50, 0) == traced(54, 0) {
 		t.Error("seeds 50 and 54 have the same trace")
 	}
 }
@@ -94,7 +95,7 @@ func TestDifferentSeedsHaveDifferentTraces(t *testing.T) {
 // TestScheduledFaultsRepeatAWorld runs a world again with the list of its faults.
 func TestScheduledFaultsRepeatAWorld(t *testing.T) {
 	for seed := uint64(60); seed < 66; seed++ {
-		c, clients, operations := sorts(seed)
+		c, clients, operations := mixed(seed)
 		first := run(c, clients, operations)
 		list, err := fault.Parse(fault.Format(first.Faults))
 		if err != nil {
@@ -117,7 +118,7 @@ func TestParseFaultsErrorListsTheKinds(t *testing.T) {
 
 func TestSafetyHoldsUnderEndlessFaults(t *testing.T) {
 	for seed := uint64(1); seed <= 6; seed++ {
-		c, _, _ := sorts(seed)
+		c, _, _ := mixed(seed)
 		c.Steps = 4000
 		for kind := range c.Rates {
 			c.Rates[kind] *= 4

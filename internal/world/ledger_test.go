@@ -25,6 +25,7 @@ type ledger struct {
 	tours     []tour
 	deadlocks int // runs that failed with would_deadlock
 	outside   outside
+	lost      error // that a client may get because its acknowledged run is lost; nil: none
 }
 
 // token is a token that a client has made. It has to exist once, however often the client
@@ -63,6 +64,7 @@ func newWorldOf(do deed, c world.Config, clients, operations int) (*world.World,
 	l := &ledger{outside: outside{}}
 	first, second := versions(l.outside)
 	c.Program, c.Upgrades = first.Program(), []program.Program{second.Program()}
+	c.NewProgram = func(version int) program.Program { return []*holdfast.App{first, second}[version].Program() }
 	w := world.New(c)
 	for n := range clients {
 		w.Go(fmt.Sprint("client ", n), func(c *world.Client) {
@@ -77,6 +79,7 @@ func newWorldOf(do deed, c world.Config, clients, operations int) (*world.World,
 	w.Always("money is conserved", conserved)
 	w.Eventually("every acknowledged token exists", l.checkAcked)
 	w.Eventually("every gate is open", checkOpen)
+	w.Eventually("every stay has ended", checkLeft)
 	w.Finally("activities ran only for workflows that exist", l.outside.check)
 	w.Finally("visits and events are atomic and have one order", l.checkRooms)
 	w.Finally("each scheduled run began once", checkChimes)

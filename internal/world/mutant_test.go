@@ -75,6 +75,51 @@ func TestEveryMutantIsKilled(t *testing.T) {
 	fmt.Print(table.String())
 }
 
+// clusterMutants lists the planted bugs of clusters, each with the worlds that find it.
+var clusterMutants = []struct {
+	mutant invariant.Mutant
+	ordeal ordeal
+	by     world.Checker
+	alone  bool // also check that clients alone find it
+}{
+	{invariant.DepartEarly, kills, world.ByRelease, true},
+	{invariant.AckEarly, kills, world.ByRelease, true},
+	{invariant.SkipWant, hops, world.ByClient, false},
+	{invariant.SkipResend, kills, world.ByLiveness, false},
+	{invariant.KeepRoute, resets, world.ByLiveness, false},
+	{invariant.ForgetDropped, drops, world.ByLiveness, false},
+	{invariant.IgnoreLease, depositions, world.ByFreshness, true},
+	{invariant.TrustLateBeat, depositions, world.ByFreshness, false},
+	{invariant.KeepEpochs, rewinds, world.ByLiveness, false},
+	{invariant.PublishDeposed, checkpoints, world.ByOwnership, false},
+	{invariant.ForgetCrashes, poisons, world.ByLiveness, false},
+	{invariant.CountOutage, outages, world.ByMembership, false},
+	{invariant.SkipTrim, checkpoints, world.ByBounds, false},
+	{invariant.SkipIdentity, handOvers, world.ByFinally, false},
+	{invariant.SkipYield, handOvers, world.ByOwnership, false},
+	{invariant.ShareEpoch, handOvers, world.ByOwnership, false},
+}
+
+// TestEveryMutantOfAClusterIsKilled prints after how many seeds the checker of each bug finds it.
+func TestEveryMutantOfAClusterIsKilled(t *testing.T) {
+	defer invariant.Plant(invariant.None)
+	for _, m := range clusterMutants {
+		invariant.Plant(m.mutant)
+		find := func(blind bool) {
+			for seed := uint64(1); seed <= seedsMax; seed++ {
+				if r := m.ordeal(seed, blind); r.Violation != "" && (blind || r.Checker == m.by) {
+					t.Logf("%-42v blind=%-5v %v, %d seeds", m.mutant, blind, r.Checker, seed)
+					return
+				}
+			}
+			t.Errorf("%v, blind %v: not found in %d worlds", m.mutant, blind, seedsMax)
+		}
+		if find(false); m.alone {
+			find(true)
+		}
+	}
+}
+
 // TestWorldsWithoutAMutantPass shows that the violations come from the mutants.
 func TestWorldsWithoutAMutantPass(t *testing.T) {
 	for _, blind := range []bool{false, true} {

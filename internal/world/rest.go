@@ -6,21 +6,24 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// busy describes the work that the process still has.
+// busy describes the work that the processes still have.
 func (w *World) busy() string {
-	p := w.process
-	if p == nil {
-		return "the process does not start"
-	}
-	for i, l := range p.loops {
-		if !l.Idle(w.now()) {
-			return fmt.Sprintf("loop %d: %+v, %+v", i, l.Stats(), l.PartitionStats())
+	running, jobs := 0, 0
+	for g := range w.groups {
+		running, jobs = running+g.executors.running, jobs+len(g.jobs)
+		for i, l := range g.loops {
+			if !l.Idle(g.now()) {
+				return fmt.Sprintf("loop %d of log group %d: %+v, %+v", i, g.number, l.Stats(), l.PartitionStats())
+			}
 		}
+	}
+	if !w.Settled() {
+		return "a process does not start, or a log group has no lasting owner"
 	}
 	if late, kept := w.leftOver(); late+kept > 0 {
 		return fmt.Sprintf("%d messages and reminders are due and do not run, %d consumed messages are in outboxes", late, kept)
 	}
-	return fmt.Sprintf("%d handlers run, %d jobs of the saver", p.executors.running, len(p.jobs))
+	return fmt.Sprintf("%d handlers run, %d jobs of the saver", running, jobs)
 }
 
 // leftOver counts the messages and reminders that are due but have not run, and the
@@ -50,9 +53,11 @@ func (w *World) leftOver() (late, kept int) {
 // remembered than there were requests. Messages of a schedule that has just fired may
 // not be acknowledged yet.
 func (w *World) checkBounds() {
-	for i, l := range w.process.loops {
-		if s := l.Stats(); s.Held+s.Pending+s.Inputs > 0 {
-			w.fail(ByBounds, "loop %d holds at rest: %+v", i, s)
+	for g := range w.groups {
+		for i, l := range g.loops {
+			if s := l.Stats(); s.Held+s.Pending+s.Inputs > 0 {
+				w.fail(ByBounds, "loop %d holds at rest: %+v", i, s)
+			}
 		}
 	}
 	_, kept := w.leftOver()
@@ -62,5 +67,17 @@ func (w *World) checkBounds() {
 		if most := w.result.Requests + w.result.Records; s.Queued > waiting || s.OutboxMessages > waiting || s.Answers > most {
 			w.fail(ByBounds, "partition %d holds at rest, with %d messages under way and at most %d answers: %+v", p, waiting, most, s)
 		}
+	}
+}
+
+// checkTrimmed checks that the log has only frames that a checkpoint needs.
+func (g *group) checkTrimmed() {
+	needed := g.committer.Frame()
+	for _, l := range g.loops {
+		oldest, _ := l.Needs()
+		needed = min(needed, oldest)
+	}
+	if oldest := g.host.Log().Oldest(); oldest < needed {
+		g.world.fail(ByBounds, "log group %d keeps the frames from %d on, but needs only those from %d on", g.number, oldest, needed)
 	}
 }

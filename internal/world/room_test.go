@@ -155,7 +155,7 @@ func (l *ledger) room(w *world.World, c *world.Client, door *holdfast.ClientCont
 			l.occasions = append(l.occasions, &occasion{name: "bell of " + o.name, rooms: o.rooms})
 		}
 		_, err := stays.Call(door, o.name, s)
-		expect(w, err)
+		expect(w, err, l.lost)
 		o.acked = err == nil
 		return
 	}
@@ -166,6 +166,17 @@ func (l *ledger) room(w *world.World, c *world.Client, door *holdfast.ClientCont
 	err := rings.Raise(door, b)
 	expect(w, err, errRefused, holdfast.ErrQuarantined) // a fault may make a handler hang
 	o.acked = err == nil
+}
+
+// checkLeft checks that no room has a holder. A stay may still sleep when its client has given up.
+func checkLeft(s world.State) error {
+	for _, k := range s.Keys("room") {
+		var r room
+		if _ = json.Unmarshal(s.Entity("room", k).Root.Body, &r); r.Holder != "" {
+			return fmt.Errorf("room %s has the holder %q", k, r.Holder)
+		}
+	}
+	return nil
 }
 
 // checkRooms checks that every occasion was in all of its rooms or in none, and that all

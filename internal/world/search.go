@@ -13,41 +13,50 @@ import (
 // ended the last process, other inputs wait.
 type search struct {
 	process *process
-	gate    *suspects.Gate[suspects.Local]
+	gate    *suspects.Gate[localRun]
 	lookAt  msg.Time // when begin is planned; 0: it is not
+}
+
+// localRun is a turn or an attempt of an activity with its log group.
+type localRun struct {
+	suspects.Local
+	group *group
+}
+
+func (s *search) submit(g *group, r suspects.Run[suspects.Local]) {
+	s.gate.Submit(suspects.Run[localRun]{Input: r.Input, Task: r.Task, Value: localRun{r.Value, g}})
+	s.begin()
 }
 
 func (s *search) init(p *process, found []suspects.Suspect) {
 	s.process = p
-	s.gate = suspects.NewGate[suspects.Local](s.now(), found)
+	s.gate = suspects.NewGate[localRun](s.now(), found)
 }
 
 // now is never 0, which has a meaning of its own for a gate.
 func (s *search) now() msg.Time { return 1 + msg.Time(s.process.world.clock) }
 
-func (s *search) submitTurn(t *msg.Turn) {
+func (s *search) submitTurn(g *group, t *msg.Turn) {
 	if s.gate.Passes(t.Fingerprint) {
 		t.Trial = s.gate.Trial()
-		s.process.executors.submit(t)
+		g.executors.submit(t)
 		return
 	}
-	s.gate.Submit(suspects.OfTurn(t))
-	s.begin()
+	s.submit(g, suspects.OfTurn(t))
 }
 
-func (s *search) submitTask(r *msg.TaskRun) {
+func (s *search) submitTask(g *group, r *msg.TaskRun) {
 	if s.gate.Passes(r.Fingerprint) {
 		r.Trial = s.gate.Trial()
-		s.process.activities.submit(r)
+		g.activities.submit(r)
 		return
 	}
-	s.gate.Submit(suspects.OfTask(r))
-	s.begin()
+	s.submit(g, suspects.OfTask(r))
 }
 
-func (s *search) interrupt(r *msg.TaskRun) {
+func (s *search) interrupt(g *group, r *msg.TaskRun) {
 	s.gate.Withdraw(r.Fingerprint())
-	s.process.activities.interrupt(r)
+	g.activities.interrupt(r)
 }
 
 func (s *search) ended(input msg.Fingerprint) {
@@ -61,10 +70,10 @@ func (s *search) begin() {
 	for _, r := range s.gate.Begin(s.now()) {
 		if r.Task {
 			r.Value.Task.Trial = r.Trial
-			s.process.activities.submit(r.Value.Task)
+			r.Value.group.activities.submit(r.Value.Task)
 		} else {
 			r.Value.Turn.Trial = r.Trial
-			s.process.executors.submit(r.Value.Turn)
+			r.Value.group.executors.submit(r.Value.Turn)
 		}
 	}
 	next := s.gate.Next()
@@ -72,7 +81,7 @@ func (s *search) begin() {
 		return
 	}
 	s.lookAt = next
-	s.process.world.after(max(0, time.Duration(next-s.now())), s.process, func() {
+	s.process.after(max(0, time.Duration(next-s.now())), func() {
 		if s.lookAt == next {
 			s.lookAt = 0
 		}
@@ -90,14 +99,32 @@ func (w *World) exits(p *process, took time.Duration) bool {
 		return false
 	}
 	w.exiting = false
-	w.after(took, p, func() {
+	p.after(took, func() {
 		w.trace.Line(w.clock, "the program ends its process")
-		w.endProcess(fault.Crash)
+		p.machine.endProcess(fault.Crash)
 	})
 	return true
 }
 
-// mark marks a run, until clear is called.
+// markTurn marks a turn and then calls run, which clears the mark when the turn has ended.
+func (p *process) markTurn(g *group, t *msg.Turn, run func(clear func())) {
+	if p.node != nil {
+		p.ledger.begin(g, t.Partition, t.Fingerprint, t.Trial, run)
+		return
+	}
+	run(p.mark(func(m *marks.Mark) { m.SetTurn(t) }))
+}
+
+// markTask is markTurn for an attempt of an activity.
+func (p *process) markTask(g *group, r *msg.TaskRun, run func(clear func())) {
+	if p.node != nil {
+		p.ledger.begin(g, r.Partition, r.Fingerprint, r.Trial, run)
+		return
+	}
+	run(p.mark(func(m *marks.Mark) { m.SetTask(r, p.now()) }))
+}
+
+// mark marks a run in memory, until clear is called.
 func (p *process) mark(set func(*marks.Mark)) (clear func()) {
 	place := p.marks.Take()
 	set(place)

@@ -9,8 +9,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// State is the durable state of all partitions at one position of the log. In a blind
-// world it is the current state of the process.
+// State is the durable state of all partitions at one position of each log. In a blind
+// world with a node alone it is the current state of the process.
 type State struct {
 	world  *World
 	reader bool // it shows only what a read would see; see AlwaysRead
@@ -52,10 +52,14 @@ func (s State) deciding() (list []*msg.Message) {
 	return list
 }
 
+// hasTwins reports whether checks read the twins. The memory of several nodes is no consistent
+// state, so a blind cluster has twins, too.
+func (w *World) hasTwins() bool { return !w.config.Blind || w.center != nil }
+
 // engine returns the engine of a partition.
 func (s State) engine(p msg.Partition) *engine.Partition {
-	if s.world.config.Blind && s.world.process != nil {
-		return s.world.process.engines[p].Engine
+	if live := s.world.machines[0].process; !s.world.hasTwins() && live != nil {
+		return live.groups[0].engines[p].Engine
 	}
 	return s.world.twins[p].engine
 }
@@ -121,7 +125,7 @@ func (w *World) runCheck(c *check) error {
 
 // checkAlways runs the checks of Always and AlwaysRead.
 func (w *World) checkAlways() {
-	if w.config.Blind && w.process == nil {
+	if !w.hasTwins() && !w.Settled() {
 		return // the process is starting
 	}
 	for i := range w.checks {
@@ -156,9 +160,19 @@ func (w *World) checkFinally() {
 	}
 }
 
+// idle reports whether each log group is where it will stay, and has no work.
+func (w *World) idle() bool {
+	for g := range w.groups {
+		if g.flushing > 0 || !g.idle() {
+			return false
+		}
+	}
+	return w.Settled()
+}
+
 // atRest reports whether no client, request or message is in progress.
 func (w *World) atRest() bool {
-	if w.process == nil || !w.clientsDone() || !w.process.idle() {
+	if !w.clientsDone() || !w.idle() {
 		return false
 	}
 	late, kept := w.leftOver()
@@ -191,9 +205,9 @@ func (w *World) unfinished() string {
 }
 
 // stopped describes the entity that was parked last, as it may be the reason.
-func (w *World) stopped() string {
-	if w.process == nil {
-		return ""
+func (w *World) stopped() (text string) {
+	for p := range w.processes {
+		text += p.stopped
 	}
-	return w.process.stopped
+	return text
 }

@@ -165,7 +165,7 @@ func TestWorkflowsWithConflictingLocksEnd(t *testing.T) {
 	deadlocks := 0
 	seeds := fulltest.Count(10, 200)
 	for seed := uint64(1); seed <= uint64(seeds); seed++ {
-		c, clients, _ := sorts(seed)
+		c, clients, _ := mixed(seed)
 		w, l := newWorldOf((*ledger).tangle, c, clients, 10)
 		if r := w.Run(); r.Violation != "" {
 			t.Fatalf("seed %d: %s", seed, r.Violation)
@@ -192,7 +192,7 @@ func TestLocksInOrderNeverDeadlock(t *testing.T) {
 		expect(w, err, holdfast.ErrQuarantined)
 	}
 	for seed := uint64(1); seed <= uint64(fulltest.Count(5, 100)); seed++ {
-		if r := runOf(orderly, first(sorts(seed)), 6, 10); r.Violation != "" {
+		if r := runOf(orderly, first(mixed(seed)), 6, 10); r.Violation != "" {
 			t.Fatalf("seed %d: %s", seed, r.Violation)
 		}
 	}

@@ -32,10 +32,10 @@ func (t *twin) fold(r *msg.Record) {
 
 // compareTwins checks that each partition is the fold of its durable records.
 func (w *World) compareTwins(how string, list []partition.Recovered) {
-	for p := range list {
+	for _, one := range list {
 		w.result.Rebuilt++
-		if text := difference(list[p].Engine.Dump(), w.twins[p].engine.Dump()); text != "" {
-			w.fail(ByRebuild, "partition %d %s, with its last checkpoint at record %d, and %s", p, how, list[p].Checkpoint.Start, text)
+		if text := difference(one.Engine.Dump(), w.twins[one.ID].engine.Dump()); text != "" {
+			w.fail(ByRebuild, "partition %d %s, with its last checkpoint at record %d, and %s", one.ID, how, one.Checkpoint.Start, text)
 		}
 	}
 }

@@ -30,13 +30,25 @@ type watch struct {
 	sent      map[msg.MessageID]msg.Position
 	consumed  map[msg.MessageID]msg.Position
 	inbox     map[inboxID]bool
-	reminders map[reminderID]msg.Time // when they are due
-	last      []recorded              // by partition
-	hashes    []uint64                // by partition: hash of its records, for Explore
-	open      []*entry                // records that are not durable
-	stored    msg.Position            // the log is durable up to it
-	base      msg.Position            // where the log ended when the process started
+	reminders map[reminderID]msg.Time        // when they are due
+	last      []recorded                     // by partition
+	hashes    []uint64                       // by partition: hash of its records, for Explore
+	logs      []watchedLog                   // by log group
+	answers   map[msg.InvocationID]msg.Epoch // the newest epoch that has answered
+	kept      []*entry                       // of a cluster: all durable records, in the order in which they became so
 }
+
+// watchedLog is the log of a log group.
+type watchedLog struct {
+	epoch  msg.Epoch    // the newest
+	open   []*entry     // records of that epoch that are not durable
+	stored msg.Position // the log is durable up to it
+	base   msg.Position // where the log ended when the epoch began
+	writes []firstWrite // by epoch
+}
+
+// logOf returns the log of a partition.
+func (o *watch) logOf(p msg.Partition) *watchedLog { return &o.logs[int(p)%len(o.logs)] }
 
 // inboxID identifies a message in an inbox.
 type inboxID struct {
@@ -65,10 +77,14 @@ type entry struct {
 }
 
 func (o *watch) init(w *World) {
+	w.twins = nil
+	for p := range w.config.Partitions {
+		w.twins = append(w.twins, newTwin(w, msg.Partition(p)))
+	}
 	*o = watch{
 		world: w, sent: map[msg.MessageID]msg.Position{}, consumed: map[msg.MessageID]msg.Position{},
 		inbox: map[inboxID]bool{}, reminders: map[reminderID]msg.Time{}, last: make([]recorded, w.config.Partitions),
-		hashes: make([]uint64, w.config.Partitions),
+		hashes: make([]uint64, w.config.Partitions), logs: make([]watchedLog, w.config.Groups), answers: map[msg.InvocationID]msg.Epoch{},
 	}
 }
 
@@ -84,7 +100,8 @@ func (o *watch) append(position msg.Position, encoded []byte) {
 		w.trace.Line(w.clock, "record %d is %s", position, trace.Record(r))
 	}
 	e := &entry{position: position, record: r, before: o.last[r.Partition]}
-	o.open = append(o.open, e)
+	l := o.logOf(r.Partition)
+	l.open = append(l.open, e)
 	if before := e.before; r.Index != before.index+1 || r.Time < before.time {
 		w.fail(ByLog, "record %d of partition %d at %d follows record %d at %d", r.Index, r.Partition, r.Time, before.index, before.time)
 	}
@@ -129,7 +146,7 @@ func (o *watch) checkMessages(e *entry) {
 	}
 	for _, id := range r.Consumed {
 		sent, known := o.sent[id]
-		if !known || sent >= e.position {
+		if !known || sent >= e.position && o.logOf(id.Source) == o.logOf(r.Partition) {
 			w.fail(ByMessages, "message %s is consumed at %d, but was sent at %d", trace.ID(id), e.position, sent)
 		}
 		if at, twice := o.consumed[id]; twice {
@@ -207,6 +224,22 @@ func forget[K comparable, V any](e *entry, from map[K]V, key K) {
 	}
 }
 
+// output checks the output of a loop before it is carried out.
+func (o *watch) output(out *partition.Output) {
+	for n := range out.Routed {
+		o.routed(&out.Routed[n])
+	}
+	for _, t := range out.Turns {
+		o.turn(t)
+	}
+	for _, r := range out.Tasks {
+		o.task(r)
+	}
+	for n := range out.Published {
+		o.checkpoint(&out.Published[n])
+	}
+}
+
 // turn checks a turn before it runs: its message was sent, its time has come, and a
 // direct read sees only durable records.
 func (o *watch) turn(t *msg.Turn) {
@@ -237,7 +270,7 @@ func (o *watch) turn(t *msg.Turn) {
 
 // checkSeen checks that a partition's records up to an index are durable.
 func (o *watch) checkSeen(p msg.Partition, index msg.Index) {
-	for _, e := range o.open {
+	for _, e := range o.logOf(p).open {
 		if e.record.Partition == p && e.record.Index <= index {
 			o.world.fail(ByDurability, "record %d of partition %d is visible to a client, but is not durable", e.record.Index, p)
 		}
@@ -247,7 +280,7 @@ func (o *watch) checkSeen(p msg.Partition, index msg.Index) {
 // task checks an attempt of an activity before it begins: the record that asks for it
 // is durable.
 func (o *watch) task(r *msg.TaskRun) {
-	for _, e := range o.open {
+	for _, e := range o.logOf(r.Partition).open {
 		for i := range e.record.Tasks {
 			asked := &e.record.Tasks[i]
 			if e.record.Instance == r.Target && asked.Step == r.Task.Step && asked.Attempt == r.Task.Attempt {
@@ -259,7 +292,7 @@ func (o *watch) task(r *msg.TaskRun) {
 
 // routed checks a command for another loop: the record that causes it is in the log.
 func (o *watch) routed(r *partition.Routed) {
-	cause := max(r.Cause, o.base)
+	cause := max(r.Cause, o.logOf(r.Partition).base)
 	switch r.Command.Kind {
 	case msg.CommandDeliver:
 		if at := o.sent[r.Command.Message.ID]; at == 0 || at > cause {
@@ -274,7 +307,7 @@ func (o *watch) routed(r *partition.Routed) {
 
 // checkpoint checks a checkpoint before it is published: its records are durable.
 func (o *watch) checkpoint(c *host.Checkpoint) {
-	for _, e := range o.open {
+	for _, e := range o.logOf(c.Partition).open {
 		if e.record.Partition == c.Partition && e.record.Index <= c.End {
 			o.world.fail(ByCheckpoint, "a checkpoint of partition %d contains record %d, which is not durable", c.Partition, e.record.Index)
 		}
@@ -283,40 +316,48 @@ func (o *watch) checkpoint(c *host.Checkpoint) {
 
 // durable notes that the log is durable up to a position, and runs the checks that
 // must always hold.
-func (o *watch) durable(position msg.Position) {
-	o.foldDurable(position)
-	if o.world.trace.On() {
+func (o *watch) durable(group uint16, position msg.Position) {
+	o.foldDurable(&o.logs[group], position)
+	switch {
+	case !o.world.trace.On():
+	case len(o.logs) > 1:
+		o.world.trace.Line(o.world.clock, "log group %d is durable up to %d", group, position)
+	default:
 		o.world.trace.Line(o.world.clock, "the log is durable up to %d", position)
 	}
 	o.world.checkAlways()
 }
 
 // foldDurable gives the records up to a position to the twins.
-func (o *watch) foldDurable(position msg.Position) {
+func (o *watch) foldDurable(l *watchedLog, position msg.Position) {
 	n := 0
-	for ; n < len(o.open) && o.open[n].position <= position; n++ {
-		if !o.world.config.Blind {
-			o.world.twins[o.open[n].record.Partition].fold(o.open[n].record)
-			o.world.checkOwed(o.open[n].record)
+	for ; n < len(l.open) && l.open[n].position <= position; n++ {
+		if o.world.hasTwins() {
+			o.world.twins[l.open[n].record.Partition].fold(l.open[n].record)
+			o.world.checkOwed(l.open[n].record)
 		}
 	}
-	o.open = o.open[n:]
-	o.stored = position
+	if o.world.center != nil {
+		o.kept = append(o.kept, l.open[:n]...)
+	}
+	l.open = l.open[n:]
+	l.stored = position
 }
 
 // recovered checks that the log still has every durable record after a start, and
 // forgets the lost ones.
-func (o *watch) recovered(position msg.Position) {
-	if position < o.stored {
-		o.world.fail(ByDurability, "the log was durable up to %d, but ends at %d", o.stored, position)
+func (o *watch) recovered(group uint16, epoch msg.Epoch, position msg.Position) {
+	l := &o.logs[group]
+	if position < l.stored {
+		o.world.fail(ByDurability, "the log was durable up to %d, but ends at %d", l.stored, position)
 	}
-	o.foldDurable(position)
-	for _, e := range slices.Backward(o.open) {
+	o.foldDurable(l, position)
+	for _, e := range slices.Backward(l.open) {
 		for _, undo := range slices.Backward(e.undo) {
 			undo()
 		}
 		o.last[e.record.Partition] = e.before
 	}
-	o.open = nil
-	o.base = position
+	l.open = nil
+	l.epoch, l.base = epoch, position
 }

@@ -96,14 +96,14 @@ var wrongs = []struct {
 	}, func(l *logbook) { l.write(sends); l.write(consumes) }},
 	{"a checkpoint includes a record that is not durable", ByCheckpoint, func(l *logbook) { l.watch.checkpoint(&host.Checkpoint{End: 2}) }, func(l *logbook) {
 		l.write(msg.Record{})
-		l.watch.durable(1)
+		l.watch.durable(0, 1)
 		l.watch.checkpoint(&host.Checkpoint{End: 1})
 		l.write(msg.Record{})
 	}},
-	{"a durable record is lost", ByDurability, func(l *logbook) { l.watch.recovered(1) }, func(l *logbook) {
+	{"a durable record is lost", ByDurability, func(l *logbook) { l.watch.recovered(0, 1, 1) }, func(l *logbook) {
 		l.write(msg.Record{})
 		l.write(msg.Record{})
-		l.watch.durable(2)
+		l.watch.durable(0, 2)
 	}},
 }
 
@@ -136,7 +136,7 @@ func TestLostRecordsAreForgotten(t *testing.T) {
 	l := newLogbook()
 	l.catch(func() {
 		l.write(msg.Record{})
-		l.watch.durable(1)
+		l.watch.durable(0, 1)
 		for range 2 {
 			l.write(sends)
 			l.write(consumes)
@@ -146,7 +146,7 @@ func TestLostRecordsAreForgotten(t *testing.T) {
 			l.write(msg.Record{Accepted: &msg.Message{Kind: msg.MessageSend, Target: anEntity}})
 			l.write(msg.Record{Finished: []msg.Index{l.watch.last[0].index}})
 			l.write(msg.Record{Instance: anEntity, Forget: []string{"r"}})
-			l.watch.recovered(1)
+			l.watch.recovered(0, 1, 1)
 			l.position = 1
 		}
 	})
@@ -163,7 +163,7 @@ func TestTwinsFindWrongRecovery(t *testing.T) {
 	l := newLogbook()
 	l.catch(func() {
 		l.write(msg.Record{})
-		l.watch.durable(1)
+		l.watch.durable(0, 1)
 	})
 	other := newTwin(l.World, 0)
 	l.catch(func() { l.compareTwins("lives", []partition.Recovered{{Engine: other.engine}}) })

@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/world/agenda"
+	"github.com/holdfast-io/holdfast/internal/world/datacenter"
 	"github.com/holdfast-io/holdfast/internal/world/fault"
 	"github.com/holdfast-io/holdfast/internal/world/trace"
 )
@@ -22,20 +23,22 @@ const beginning = msg.Time(1_767_225_600 * 1_000_000_000)
 // it once.
 type World struct {
 	config   Config
-	agenda   agenda.Agenda[*process]
+	agenda   agenda.Agenda[*life]
 	clock    time.Duration // since the beginning; never goes back
-	skew     time.Duration // of the clock that the node sees
+	skew     time.Duration // of the clock of a node that is alone, or of the database
 	skewMax  time.Duration
 	drift    float64          // 0.1: the clock of the node goes a tenth too fast
 	cuts     [2]time.Duration // when the network works again, by direction
 	random   *rand.Rand       // for durations without faults
 	faults   *fault.Source
-	storage  storage
-	program  program.Program // the current version
-	process  *process        // nil: none runs
-	exiting  bool            // the running code has called Exit
+	storage  storage                // of a process that is alone; nil in a cluster
+	center   *datacenter.Datacenter // of a cluster, or nil
+	program  program.Program        // the current version
+	machines []*machine
+	exiting  bool // the running code has called Exit
 	watch    watch
 	upgrades int     // versions that were deployed after the first
+	rewinds  int     // failovers that have lost commits
 	twins    []*twin // by partition
 	clients  []*Client
 	guests   uint64  // so far
@@ -70,6 +73,8 @@ type Result struct {
 	Published  int // checkpoints
 	Rebuilt    int // partitions that were compared after a start
 	Operations int // calls of More that returned true
+	Moved      int // log groups that a living node has handed over
+	Buried     int // nodes that were declared dead
 	Virtual    time.Duration
 }
 
@@ -81,16 +86,20 @@ type check struct {
 	owed   bool // its last run ended where a read would wait
 }
 
-// New returns a world. Its node starts with Run.
+// New returns a world. Its nodes start with Run.
 func New(c Config) *World {
 	c = c.withDefaults()
 	w := &World{config: c, program: c.Program, random: rand.New(rand.NewPCG(c.Seed, 1)), trace: trace.Writer{To: c.Trace}}
 	w.faults = fault.NewSource(c.Seed, c.Rates, c.Scheduled, c.Only)
-	w.storage = newStorage(w)
-	w.watch.init(w)
-	for p := range c.Partitions {
-		w.twins = append(w.twins, newTwin(w, msg.Partition(p)))
+	if c.Nodes > 0 {
+		w.center = newDatacenter(w)
+	} else {
+		w.storage = newStorage(w)
 	}
+	for n := range max(c.Nodes, 1) {
+		w.machines = append(w.machines, &machine{world: w, shown: time.Duration(1 + w.newRandom(uint64(n), 1<<39).Int64N(int64(jumpMax)))})
+	}
+	w.watch.init(w)
 	return w
 }
 
@@ -120,7 +129,13 @@ func (w *World) Eventually(name string, holds func(State) error) {
 // Clock returns the virtual time since the beginning.
 func (w *World) Clock() time.Duration { return w.clock }
 
-// now returns the time on the clock of the node.
+// TakeTraffic returns the work of a cluster's network and database since the last call.
+func (w *World) TakeTraffic() (t datacenter.Traffic) {
+	t, w.center.Traffic = w.center.Traffic, t
+	return t
+}
+
+// now returns the time on the clock of a node that is alone, or of the database.
 func (w *World) now() msg.Time { return beginning + msg.Time(w.clock+w.skew) }
 
 // Now returns the true virtual time.
@@ -144,7 +159,7 @@ func (w *World) run() (result Result) {
 	defer func() {
 		invariant.Buggify(nil)
 		w.stopClients()
-		w.evictWorkflows()
+		evictWorkflows(w.program)
 		result = w.result
 		result.Faults, result.Virtual = w.faults.Done(), w.clock
 		result.CrashPoint = w.faults.Could(fault.Crash)
@@ -172,7 +187,9 @@ func (w *World) catch(run func()) {
 // live runs the world from its beginning to its end.
 func (w *World) live() {
 	w.begun = true
-	w.start()
+	for _, m := range w.machines {
+		m.start()
+	}
 	for _, c := range w.clients {
 		w.after(w.brief(time.Millisecond), nil, c.resume)
 	}
@@ -208,6 +225,10 @@ func (w *World) comeToRest() {
 		if w.clock > busy+w.config.Bound || hopesEnd > 0 && w.clock > hopesEnd {
 			w.fail(ByLiveness, "something has not ended %v after the last fault: %s", w.config.Bound, w.unfinished())
 		}
+		if rested && w.center != nil { // beats alone change no check
+			events, end := w.result.Events, w.clock+w.config.Bound/2
+			w.stepUntil(func() bool { return w.result.Events > events || w.clock > end })
+		}
 	}
 }
 
@@ -218,12 +239,8 @@ func (w *World) liveWithFaults() {
 		w.step()
 	}
 	w.endFaults()
-	if w.process != nil {
-		w.crash(fault.PowerCut)
-	}
-	for w.process == nil {
-		w.step()
-	}
+	w.crashAll(fault.PowerCut)
+	w.stepUntil(w.Settled)
 }
 
 // eventsMax bounds the events of a world, whose virtual time may stop: a thousand times
@@ -235,7 +252,7 @@ func (w *World) step() {
 	at := 0
 	if w.config.script != nil {
 		if at = w.choose(); at < 0 {
-			w.crash(fault.PowerCut)
+			w.crashAll(fault.PowerCut)
 			return
 		}
 	}
@@ -252,17 +269,18 @@ func (w *World) step() {
 		w.afterEvent()
 		return
 	}
-	if e.Owner != w.process {
-		return // the process has died
+	if !e.Owner.lasts() {
+		return
 	}
-	if w.clock < e.Owner.paused {
-		e.At = e.Owner.paused
+	if w.clock < e.Owner.process.paused {
+		e.At = e.Owner.process.paused
 		w.agenda.Put(e)
 		return
 	}
-	w.result.Events++
-	if w.processFaults() {
-		return
+	if !e.Owner.uncounted {
+		if w.result.Events++; w.processFaults(e.Owner.process) {
+			return
+		}
 	}
 	e.Do()
 	w.afterEvent()
@@ -280,40 +298,49 @@ func (w *World) advance(to time.Duration) {
 
 // afterEvent ends the process if it has died in the event.
 func (w *World) afterEvent() {
-	if w.process != nil && w.storage.doomed() {
-		w.crash(w.storage.doom())
+	if w.doomed() {
+		w.crashAll(w.storage.doom())
 	}
 }
 
 // processFaults makes the faults happen that can happen before any event of the process.
 // It reports whether the process has died.
-func (w *World) processFaults() (died bool) {
+func (w *World) processFaults(p *process) (died bool) {
 	if w.faults.Happen(fault.ClockJump) {
 		w.jumpClock()
+		p.clockChanged()
 	}
 	if w.faults.Happen(fault.Drift) {
-		w.driftClock()
+		w.driftClock(p.machine)
 	}
 	if w.faults.Happen(fault.Pause) {
 		pause := w.faults.Time(pauseMax)
-		w.process.paused = w.clock + pause
+		p.paused = w.clock + pause
 		w.trace.Line(w.clock, "fault: the process pauses for %v", pause)
+		if n := p.node; n != nil {
+			n.line("pauses")
+			n.mesh.Pause(pause)
+			n.session.Hinder(pause)
+		}
+	}
+	if p.node != nil {
+		p.node.disturb()
 	}
 	if w.faults.Happen(fault.Checkpoint) {
-		w.process.tell(w.faults.Details().IntN(w.config.Loops), inputCheckpoint)
+		p.tellAny(inputCheckpoint)
 	}
 	if w.faults.Happen(fault.Flush) {
-		w.process.tell(w.faults.Details().IntN(w.config.Loops), inputFlush)
+		p.tellAny(inputFlush)
 	}
 	switch {
 	case w.faults.Happen(fault.Crash):
-		w.crash(fault.Crash)
+		p.machine.crash(fault.Crash)
 	case w.faults.Happen(fault.PowerCut):
-		w.crash(fault.PowerCut)
+		p.machine.crash(fault.PowerCut)
 	case w.faults.Happen(fault.Relapse):
-		w.crash(fault.Relapse)
+		p.machine.crash(fault.Relapse)
 	case w.upgrades < len(w.config.Upgrades) && w.faults.Happen(fault.Upgrade):
-		w.crash(fault.Upgrade)
+		w.crashAll(fault.Upgrade)
 		w.program = w.config.Upgrades[w.upgrades]
 		w.upgrades++
 	default:
@@ -338,18 +365,25 @@ func (w *World) jumpClock() {
 	w.skew += by
 	w.skewMax = max(w.skewMax, w.skew)
 	w.trace.Line(w.clock, "fault: the clock jumps by %v", by)
-	w.process.clockChanged()
 }
 
 const (
 	driftMax = 0.5              // clocks go up to 1.5 times as fast, or half as fast
 	driftFor = 20 * time.Second // bounds the time of a drift
 	pauseMax = 2 * time.Minute  // bounds a pause; longer than the timeouts of clients
+
+	// nodeDriftMax keeps the rates of two nodes within the quarter that leases need: 1.11 / 0.89.
+	nodeDriftMax = 0.11
 )
 
 // driftClock makes the node's clock go too fast or too slowly for a while.
-func (w *World) driftClock() {
+func (w *World) driftClock(m *machine) {
 	details := w.faults.Details()
+	if w.center != nil {
+		m.setDrift(nodeDriftMax * (2*details.Float64() - 1))
+		m.process.node.line("has a clock that drifts by %.3f from now on", m.drift)
+		return
+	}
 	w.drift = driftMax * (2*details.Float64() - 1)
 	w.trace.Line(w.clock, "fault: the clock drifts by %.3f", w.drift)
 	w.after(time.Duration(details.Int64N(int64(driftFor))), nil, func() { w.drift = 0 })
@@ -361,15 +395,22 @@ func (w *World) endFaults() {
 	w.calm = true
 	w.faults.End()
 	w.trace.Line(w.clock, "no more faults")
-	w.storage.heal()
+	if w.center != nil {
+		w.center.Heal()
+	} else {
+		w.storage.heal()
+	}
 	w.skew, w.drift, w.cuts = w.skewMax, 0, [2]time.Duration{}
-	if w.process != nil {
-		w.process.clockChanged()
+	for _, m := range w.machines {
+		m.setDrift(0)
+	}
+	for p := range w.processes {
+		p.clockChanged()
 	}
 }
 
-// after plans an event. If p is not nil, the event is dropped when that process dies.
-func (w *World) after(d time.Duration, p *process, do func()) { w.agenda.Plan(w.clock+d, p, do) }
+// after plans an event. If l is not nil, the event is dropped when that life is over.
+func (w *World) after(d time.Duration, l *life, do func()) { w.agenda.Plan(w.clock+d, l, do) }
 
 // brief returns a random time of at most a bound, and mostly much less.
 func (w *World) brief(most time.Duration) time.Duration {

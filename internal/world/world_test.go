@@ -21,6 +21,7 @@ var (
 	seedFlag       = flag.Uint64("seed", 0, "run the world of this seed only")
 	onlyFlag       = flag.String("only", "", "faults for the world of the seed, in place of random ones, as in crash:17,sync:3; - is none")
 	operationsFlag = flag.Int("operations", 0, "operations of clients in the world of the seed; 0 is all")
+	nodesFlag      = flag.Int("nodes", -1, "nodes of the cluster; 0 is a node alone on its disk; -1 lets the seed decide")
 	eventsFlag     = flag.Bool("events", false, "print the events in the world of the seed")
 )
 
@@ -38,6 +39,33 @@ func sorts(seed uint64) (c world.Config, clients, operations int) {
 	return c, 3 + int(seed%4), 25
 }
 
+// onNodes returns the configuration of a seed for a cluster; for 0 nodes, that of sorts.
+func onNodes(seed uint64, nodes int) (c world.Config, clients, operations int) {
+	c, clients, operations = sorts(seed)
+	if nodes == 0 {
+		return c, clients, operations
+	}
+	c.Nodes, c.Groups, c.Calm = nodes, 2+int(seed/7%5), 3*time.Minute
+	c.Partitions = c.Groups + int(seed/11%4)
+	c.Rates[fault.Bare], c.Rates[fault.Drift] = 0.2, 0.002
+	for _, kind := range []fault.Kind{fault.Crash, fault.PowerCut, fault.Relapse} {
+		c.Rates[kind] /= float64(1 + seed/3%8) // some nodes must live long enough to get a log group back
+	}
+	return c, clients, operations
+}
+
+// mixed returns the configuration of a seed in TestSeeds. Every third one has a cluster, of 1 to
+// 5 nodes.
+func mixed(seed uint64) (c world.Config, clients, operations int) {
+	switch {
+	case *nodesFlag >= 0:
+		return onNodes(seed, *nodesFlag)
+	case (seed+seed/3)%3 == 0: // independent of the number of loops
+		return onNodes(seed, 1+int(seed/3%5))
+	}
+	return sorts(seed)
+}
+
 // run runs a world with random operations.
 func run(c world.Config, clients, operations int) world.Result {
 	return runOf((*ledger).act, c, clients, operations)
@@ -50,7 +78,7 @@ var lived = map[uint64]world.Result{}
 func live(seed uint64) world.Result {
 	result, known := lived[seed]
 	if !known {
-		result = run(sorts(seed))
+		result = run(mixed(seed))
 		lived[seed] = result
 	}
 	return result
@@ -77,7 +105,7 @@ func scheduled(c world.Config, s fault.Schedule) world.Config {
 // explain shrinks a failing world, and returns its violation, the end of its trace and
 // the command that repeats it.
 func explain(seed uint64, result world.Result) string {
-	c, clients, operations := sorts(seed)
+	c, clients, operations := mixed(seed)
 	whole := fault.Schedule{Faults: result.Faults, Operations: result.Operations}
 	small := fault.Shrink(whole, func(s fault.Schedule) bool {
 		again := run(scheduled(c, s), clients, operations)
@@ -88,8 +116,8 @@ func explain(seed uint64, result world.Result) string {
 	c.Trace = &trace
 	violation := run(c, clients, operations).Violation
 	only := cmp.Or(fault.Format(small.Faults), "-")
-	return fmt.Sprintf("%s\nshrunk from %d to %d faults and from %d to %d operations: %s\n%s\nrepeat with: go test ./internal/world -run 'TestSeeds$' -seed=%d -only=%s -operations=%d -events",
-		result.Violation, len(whole.Faults), len(small.Faults), whole.Operations, small.Operations, violation, tail(trace.String(), 40), seed, only, small.Operations)
+	return fmt.Sprintf("%s\nshrunk from %d to %d faults and from %d to %d operations: %s\n%s\nrepeat with: go test ./internal/world -run 'TestSeeds$' -seed=%d -only=%s -operations=%d -events -nodes=%d",
+		result.Violation, len(whole.Faults), len(small.Faults), whole.Operations, small.Operations, violation, tail(trace.String(), 40), seed, only, small.Operations, c.Nodes)
 }
 
 // tail returns the last lines of a text.
@@ -121,7 +149,7 @@ func TestSeeds(t *testing.T) {
 
 // testSeed runs the world of a seed, with the schedule of the flags.
 func testSeed(t *testing.T, seed uint64) {
-	c, clients, operations := sorts(seed)
+	c, clients, operations := mixed(seed)
 	if *onlyFlag != "" {
 		list, err := fault.Parse(strings.TrimPrefix(*onlyFlag, "-"))
 		if err != nil {
@@ -165,6 +193,8 @@ func (s *tally) add(r *world.Result) {
 	s.Accepted += r.Accepted
 	s.Attempts += r.Attempts
 	s.Deleted += r.Deleted
+	s.Moved += r.Moved
+	s.Buried += r.Buried
 }
 
 func (s *tally) faultCount() (count int) {
@@ -176,8 +206,8 @@ func (s *tally) faultCount() (count int) {
 
 func (s *tally) String() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%d events, %d requests, %d answers, %d starts, %d checkpoints, %d partitions compared, %d records (%d split, %d acceptances, %d attempts, %d deletions); faults:",
-		s.Events, s.Requests, s.Answers, s.Starts, s.Published, s.Rebuilt, s.Records, s.Split, s.Accepted, s.Attempts, s.Deleted)
+	fmt.Fprintf(&b, "%d events, %d requests, %d answers, %d starts, %d checkpoints, %d partitions compared, %d records (%d split, %d acceptances, %d attempts, %d deletions), %d hand-overs, %d buried nodes; faults:",
+		s.Events, s.Requests, s.Answers, s.Starts, s.Published, s.Rebuilt, s.Records, s.Split, s.Accepted, s.Attempts, s.Deleted, s.Moved, s.Buried)
 	for kind, n := range s.faults {
 		fmt.Fprintf(&b, " %v %d", fault.Kind(kind), n)
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/cluster/plan"
 	"github.com/holdfast-io/holdfast/internal/cluster/watch"
 	"github.com/holdfast-io/holdfast/internal/cluster/wire"
+	"github.com/holdfast-io/holdfast/internal/invariant"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -88,6 +89,9 @@ func (m *Member) Observe(now time.Duration, d *host.Directory) (actions []Action
 	if move, ok := m.nextMove(now, d); ok && len(dead) == 0 {
 		m.groups[move.Group] = group{state: opening}
 		actions = append(actions, Action{Kind: Take, Group: move.Group, Epoch: d.Groups[move.Group].Epoch, From: move.From})
+		if invariant.Mutated(invariant.SkipYield) {
+			actions[len(actions)-1].Kind = Open
+		}
 	}
 	return actions
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/cluster/wire"
+	"github.com/holdfast-io/holdfast/internal/invariant"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -72,7 +73,7 @@ func (k *call) Answer(r msg.Reply) {
 	counts := k.route == g.route && !k.ended
 	switch {
 	case !counts:
-	case lease || g.relay.config.Lease(): // Confirm may have come since the first look
+	case invariant.Mutated(invariant.IgnoreLease), lease || g.relay.config.Lease(): // Confirm may have come since the first look
 		g.remove(k)
 	default:
 		held := r
@@ -121,7 +122,7 @@ func (g *group) request(p msg.Partition, c *msg.Command) {
 		k.fail(noDatabase)
 		return
 	}
-	if r.Identity.IsZero() && g.relay.config.Changes(&r) {
+	if r.Identity.IsZero() && g.relay.config.Changes(&r) && !invariant.Mutated(invariant.SkipIdentity) {
 		k.session, r.Anonymous = g.sessions.Take(), true
 		r.Identity.Session, r.Identity.SessionNumber = k.session.ID, k.session.Number
 	}
@@ -288,7 +289,7 @@ func (g *group) confirm() {
 		beats, lease := g.relay.beats.Load(), g.relay.config.Lease()
 		g.holding = false
 		held = g.take(func(k *call) bool {
-			waits, confirmed := k.held != nil && k.route == g.route, lease || k.beats < beats
+			waits, confirmed := k.held != nil && k.route == g.route, lease || k.beats < beats || invariant.Mutated(invariant.TrustLateBeat)
 			g.holding = g.holding || waits && !confirmed
 			return waits && confirmed
 		})

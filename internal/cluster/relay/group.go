@@ -6,6 +6,7 @@ import (
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/cluster/wire"
+	"github.com/holdfast-io/holdfast/internal/invariant"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -70,7 +71,7 @@ func (g *group) open(next *route) {
 		g.relay.broadcast(wire.Frame{Kind: wire.KindOpened, Group: g.number, Epoch: next.epoch})
 	}
 	for _, other := range g.relay.groups {
-		if other != g {
+		if other != g && !invariant.Mutated(invariant.SkipResend) {
 			other.resend(g)
 		}
 	}
@@ -108,7 +109,7 @@ func (g *group) announceClosed(last *route) {
 // disconnect forgets a route through a node, and the requests that it has sent.
 func (g *group) disconnect(peer host.NodeID) {
 	g.mu.Lock()
-	if g.route != nil && g.route.node == peer {
+	if g.route != nil && g.route.node == peer && !invariant.Mutated(invariant.KeepRoute) {
 		g.replace(nil) // the same opening may be announced again on the next connection
 	}
 	gone := g.take(func(k *call) bool { return k.from() == peer })

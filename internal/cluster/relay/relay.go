@@ -127,7 +127,7 @@ func (r *Relay) Disconnected(peer host.NodeID) {
 // has dropped messages.
 func (r *Relay) Resend(peer host.NodeID) {
 	for _, to := range r.groups {
-		if t := to.current(); t == nil || t.command != nil || t.node != peer {
+		if t := to.current(); t == nil || t.command != nil || t.node != peer || invariant.Mutated(invariant.ForgetDropped) {
 			continue
 		}
 		for _, g := range r.groups {
@@ -201,7 +201,9 @@ func (r *Relay) Confirm() {
 func (r *Relay) ForgetEpochs() {
 	for _, g := range r.groups {
 		g.mu.Lock()
-		g.least = 0
+		if !invariant.Mutated(invariant.KeepEpochs) {
+			g.least = 0
+		}
 		g.mu.Unlock()
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/invariant"
 )
 
 const (
@@ -39,7 +40,7 @@ type beat struct {
 // Observe takes the directory that a beat of this node returned. It returns the nodes that
 // are dead.
 func (w *Watch) Observe(now time.Duration, d *host.Directory, self host.NodeID) (dead []host.Node) {
-	whole := w.seen != nil && now-w.last <= gapMax
+	whole := w.seen != nil && now-w.last <= gapMax || invariant.Mutated(invariant.CountOutage)
 	before := w.seen
 	w.last, w.seen = now, make(map[host.NodeID]beat, len(d.Nodes))
 	for _, node := range d.Nodes {
@@ -61,7 +62,9 @@ func (w *Watch) Observe(now time.Duration, d *host.Directory, self host.NodeID) 
 // Miss notes that a beat of this node has failed. The database may have ended all sessions,
 // however soon it is back, and other nodes may need longer to connect.
 func (w *Watch) Miss() {
-	w.seen = nil
+	if !invariant.Mutated(invariant.CountOutage) {
+		w.seen = nil
+	}
 }
 
 // patience returns the time without a beat after which a node is dead. The lack of a session

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/invariant"
 	"github.com/holdfast-io/holdfast/internal/marks"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
@@ -51,7 +52,7 @@ type noted struct {
 
 // TakeOver notes host.Ownership.Crashes of a log group that the node is about to acquire.
 func (l *Ledger) TakeOver(now msg.Time, crashes uint32) {
-	if crashes > 0 {
+	if crashes > 0 && !invariant.Mutated(invariant.ForgetCrashes) {
 		l.crashes, l.since = max(l.crashes, crashes), now
 	}
 }

@@ -51,7 +51,23 @@ const (
 	Delay                   // any request or reply: it takes seconds
 	Cut                     // any request: the network is cut in one direction for a while
 	Buggify                 // at any invariant.Site, with the build tag invariants: the rare path is taken
-	Count                   // number of kinds
+
+	// Only clusters have the faults from Leave on.
+	Leave      // before any event of a node: it gives its log groups away and stops
+	Move       // the same: an operator moves a log group
+	Bare       // any request: it has no identity, and its client does not retry
+	LinkDelay  // any frame between nodes: it takes up to seconds, and later ones wait for it
+	LinkReset  // the same: the connection breaks, and frames under way are lost
+	LinkCut    // the same: nothing arrives in one direction for a while
+	LinkFull   // any message between nodes: the link drops messages until the next beat
+	Outage     // any commit: the database is away for a while, and ends all sessions
+	Failover   // the same, and a synchronous standby takes its place
+	Rewind     // the same with a standby that lacks the last commits: acknowledged requests are lost
+	Isolation  // any commit: its node cannot reach the database for a while
+	LateCommit // any commit: it takes effect seconds later, or is answered then
+	LostCommit // any commit: it is not answered, with or without effect
+	LateBeat   // any beat: it takes effect seconds later, or is answered then
+	Count      // number of kinds
 )
 
 var names = [Count]string{
@@ -61,6 +77,8 @@ var names = [Count]string{
 	CallPanic: "call-panic", LostRequest: "lost-request", LostAnswer: "lost-answer",
 	Repeat: "repeat", Vanish: "vanish", Evict: "evict", Checkpoint: "checkpoint", Flush: "flush", Upgrade: "upgrade", Flip: "flip",
 	Pause: "pause", Drift: "drift", Delay: "delay", Cut: "cut", Buggify: "buggify",
+	Leave: "leave", Move: "move", Bare: "bare", LinkDelay: "link-delay", LinkReset: "link-reset", LinkCut: "link-cut", LinkFull: "link-full",
+	Outage: "outage", Failover: "failover", Rewind: "rewind", Isolation: "isolation", LateCommit: "late-commit", LostCommit: "lost-commit", LateBeat: "late-beat",
 }
 
 // Kinds returns all kinds.
@@ -91,6 +109,8 @@ func All() Rates {
 		ClockJump: 0.0005, Executor: 0.003, Panic: 0.02, LostRequest: 0.01, LostAnswer: 0.02,
 		Repeat: 0.03, Evict: 0.05, Checkpoint: 0.005, Flush: 0.0005, Upgrade: 0.001,
 		Pause: 0.0001, Drift: 0.0002, Delay: 0.005, Cut: 0.001, Buggify: 0.01,
+		Leave: 0.0005, Move: 0.002, LinkDelay: 0.002, LinkReset: 0.002, LinkCut: 0.0005, LinkFull: 0.002, Outage: 0.001,
+		Failover: 0.0005, Isolation: 0.001, LateCommit: 0.002, LostCommit: 0.003, LateBeat: 0.002,
 	}
 }
 

@@ -1,0 +1,216 @@
+package world
+
+import (
+	"errors"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/cluster/member"
+	"github.com/holdfast-io/holdfast/internal/cluster/wire"
+	"github.com/holdfast-io/holdfast/internal/marks"
+	"github.com/holdfast-io/holdfast/internal/marks/suspects"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/partition"
+	"github.com/holdfast-io/holdfast/internal/recovery"
+)
+
+// opening is a log group that a node is about to own.
+type opening struct {
+	member.Action
+	recovered
+	node     *node
+	follower *recovery.Follower // nil: nothing is loaded
+}
+
+// begin opens the host. If the log group has an owner, it loads the group and asks that node to
+// yield it.
+func (o *opening) begin() {
+	n := o.node
+	o.commit(func() (err error) {
+		if o.host, err = n.session.Host(endless{}, o.Group, o.Epoch); err == nil && o.Kind == member.Take {
+			o.load(math.MaxUint64 - 1)
+		}
+		return err
+	}, func() {
+		if o.Kind == member.Open {
+			o.commit(o.acquire, o.run)
+			return
+		}
+		n.yields[o.Group] = o
+		ask := func() bool {
+			return n.mesh.Send(o.From, &wire.Frame{Kind: wire.KindYield, Group: o.Group, Epoch: o.Epoch})
+		}
+		n.waitUntil(yieldWait, ask, func() {})
+		n.after(yieldWait, func() { o.yielded(false) })
+	})
+}
+
+// commit calls do at the database, and then next at the node, unless do has failed.
+func (o *opening) commit(do func() error, next func()) {
+	var err error
+	o.node.session.Commit(o.node.after, func() { err = do() }, func() {
+		if err != nil {
+			o.fail(err)
+			return
+		}
+		next()
+	})
+}
+
+func (o *opening) fail(err error) {
+	o.node.line("does not open log group %d: %v", o.Group, err)
+	o.node.member.Failed(o.Group, o.node.clock())
+}
+
+func (o *opening) load(last msg.FrameNumber) {
+	var err error
+	if o.follower, err = o.node.world.load(o.node.process.program, o.host, last); err != nil {
+		o.node.world.fail(ByStart, "log group %d cannot be loaded: %v", o.Group, err)
+	}
+}
+
+// yielded ends the wait for the owner, unless it has ended.
+func (o *opening) yielded(agreed bool) {
+	if o.node.yields[o.Group] != o {
+		return
+	}
+	delete(o.node.yields, o.Group)
+	if !agreed {
+		o.fail(errors.New("its owner has not yielded it"))
+		return
+	}
+	o.commit(o.acquire, o.run)
+}
+
+// acquire takes the next epoch, and reads the rest of the log.
+func (o *opening) acquire() (err error) {
+	w := o.node.world
+	if o.epoch, o.last, err = o.host.Log().Acquire(endless{}); err != nil {
+		return err
+	}
+	o.node.line("acquires epoch %d of log group %d, with %d records", o.epoch, o.Group, endOf(&o.last))
+	w.watch.acquired(o.epoch, &o.last)
+	for p := range w.processes {
+		if n := p.node; n.open[o.Group] != nil && n.clock() < n.lease && !n.rewound() {
+			w.fail(ByOwnership, "log group %d gets a new owner while node %v serves it with a lease", o.Group, n.id)
+		}
+	}
+	if o.follower == nil {
+		o.load(o.last.Number)
+	}
+	if err := readOn(o.follower); err != nil {
+		return err
+	}
+	o.engines, err = o.follower.DoneAt(&o.last)
+	w.compareTwins("was rebuilt", o.engines)
+	return err
+}
+
+// run starts the log group, after the attempts of blamed inputs are durable.
+func (o *opening) run() {
+	n, p := o.node, o.node.process
+	g := p.newGroup(&o.recovered)
+	suspected, blamed := suspects.Judge(marks.Read(g.host.Marks()))
+	first, err := g.startLoops(blamed)
+	if err != nil {
+		n.world.fail(ByStart, "log group %d cannot start: %v", o.Group, err)
+	}
+	n.waitUntil(forever, func() bool { return len(blamed) == 0 || g.writeBuffer() }, func() {
+		if g.failed {
+			n.endGroup(g)
+			o.fail(host.ErrPoisoned)
+			return
+		}
+		if o.Kind == member.Take {
+			n.world.result.Moved++
+		}
+		n.line("opens log group %d", o.Group)
+		p.search.gate.Inherit(p.search.now(), suspected, g.host.Identity().Owns)
+		p.search.begin()
+		n.open[o.Group] = g
+		n.Open(o.Group, g.epoch, g.command)
+		n.member.Opened(o.Group, g.epoch)
+		g.run(first)
+		n.beat()
+	})
+}
+
+// writeBuffer hurries the committer, and reports whether it has finished or failed.
+func (g *group) writeBuffer() bool {
+	g.committer.Want(g.committer.Stats().Appended, 1)
+	g.commit()
+	return g.failed || g.committer.Empty()
+}
+
+// pollEvery is the time between two looks of waitUntil.
+const pollEvery = 4 * time.Millisecond
+
+// waitUntil calls next when a condition holds, or when the time is over.
+func (n *node) waitUntil(most time.Duration, holds func() bool, next func()) {
+	if most <= 0 || holds() {
+		next()
+		return
+	}
+	n.quiet.after(pollEvery, func() { n.waitUntil(most-pollEvery, holds, next) })
+}
+
+// Receive implements datacenter.Receiver.
+func (n *node) Receive(peer host.NodeID, f *wire.Frame) {
+	switch {
+	case f.Kind == wire.KindYield && n.member.Yield(f.Group, f.Epoch):
+		n.stopGroup(f.Group, func() {
+			n.member.Yielded(f.Group, n.clock())
+			n.mesh.Send(peer, &wire.Frame{Kind: wire.KindYielded, Group: f.Group, Epoch: f.Epoch})
+		})
+	case f.Kind == wire.KindYielded && n.yields[f.Group] != nil:
+		o := n.yields[f.Group]
+		o.yielded(f.Epoch == o.Epoch)
+	case f.Kind == wire.KindOpened:
+		n.Relay.Receive(peer, f)
+		n.beat()
+	default:
+		n.Relay.Receive(peer, f)
+	}
+}
+
+// groupFailed stops a log group whose log has failed.
+func (n *node) groupFailed(g *group, err error) {
+	if g.failed {
+		return
+	}
+	g.failed = true
+	n.line("cannot write log group %d: %v", g.number, err)
+	g.tellAll(partition.Input{Kind: partition.InputPoisoned, Err: err})
+	if n.open[g.number] == g {
+		n.stopGroup(g.number, func() { n.member.Failed(g.number, n.clock()) })
+	}
+}
+
+// stopGroup stops a log group and calls stopped, unless it is being stopped already. It waits
+// a short time for handlers, and then for their records.
+func (n *node) stopGroup(number uint16, stopped func()) {
+	g := n.open[number]
+	if g == nil {
+		return
+	}
+	n.line("stops log group %d", number)
+	n.open[number] = nil
+	n.Close(number)
+	n.waitUntil(leaveHandlers, g.executors.idle, func() {
+		g.halted = true
+		n.waitUntil(appendMax, g.writeBuffer, func() {
+			n.endGroup(g)
+			stopped()
+		})
+	})
+}
+
+func (n *node) endGroup(g *group) {
+	g.end()
+	for _, ticket := range g.tickets {
+		n.process.ledger.End(ticket)
+	}
+	n.process.groups = slices.DeleteFunc(n.process.groups, func(o *group) bool { return o == g })
+}
