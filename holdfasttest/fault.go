@@ -41,6 +41,22 @@ const (
 	Upgraded    = Fault(fault.Upgrade)     // the process ends, and the next app of Upgrades starts
 )
 
+// The faults of a cluster; see [Nodes]. [AllFaults] has all of them.
+const (
+	Leave      = Fault(fault.Leave)      // a node gives its log groups away and stops
+	Move       = Fault(fault.Move)       // an operator moves a log group
+	LinkDelay  = Fault(fault.LinkDelay)  // frames between two nodes take seconds
+	LinkReset  = Fault(fault.LinkReset)  // the connection of two nodes breaks, and frames under way are lost
+	LinkCut    = Fault(fault.LinkCut)    // nothing from one node arrives at another for a while
+	LinkFull   = Fault(fault.LinkFull)   // a full link drops messages
+	Outage     = Fault(fault.Outage)     // the database is away for a while
+	Failover   = Fault(fault.Failover)   // a synchronous standby replaces the database
+	Isolation  = Fault(fault.Isolation)  // one node does not reach the database for a while
+	LateCommit = Fault(fault.LateCommit) // a commit takes effect or is answered seconds later
+	LostCommit = Fault(fault.LostCommit) // a commit is not answered
+	LateBeat   = Fault(fault.LateBeat)   // a beat takes effect or is answered seconds later
+)
+
 // String returns the name of the fault in failures.
 func (f Fault) String() string { return fault.Kind(f).String() }
 

@@ -69,3 +69,21 @@ func TestInvalidFaultsPanic(t *testing.T) {
 		}()
 	}
 }
+
+func TestAppRunsOnACluster(t *testing.T) {
+	test := func(w *holdfasttest.World) {
+		w.Do(func(c *holdfast.ClientContext) {
+			for want := 1; want <= 30; want++ {
+				if got, err := count.Call(w.UntilAnswered(c), "a", holdfast.None); err != nil || got != want {
+					w.Fatalf("got %d, %v, want %d", got, err, want)
+				}
+			}
+		})
+	}
+	holdfasttest.Run(t, counting(doCount), test, holdfasttest.Nodes(3), holdfasttest.AllFaults())
+	t.Setenv("HOLDFAST_SEED", "1")
+	r := recorded(t, counting(doCount), test, holdfasttest.Nodes(3))
+	if joins := strings.Count(r.logs.String(), " joins"); joins != 2*3 {
+		t.Errorf("%d nodes have joined, want 3 before and 3 after the last restart", joins)
+	}
+}

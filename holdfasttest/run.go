@@ -14,6 +14,7 @@ import (
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/world"
 	"github.com/holdfast-io/holdfast/internal/world/fault"
 )
@@ -79,6 +80,7 @@ type Option func(*options)
 
 type options struct {
 	seeds      int
+	nodes      int
 	rates      fault.Rates
 	everywhere bool
 	memory     bool
@@ -131,6 +133,16 @@ func CrashEverywhere() Option { return func(o *options) { o.everywhere = true } 
 // InMemory stores data in memory instead of on a simulated disk. Such worlds are twice
 // as fast, and have no faults of the disk.
 func InMemory() Option { return func(o *options) { o.memory = true } }
+
+// Nodes runs the app on a cluster of n nodes, with a simulated network and database in place
+// of the disk. Each request goes to any node. Nodes beat three times in a virtual second, so a
+// virtual day takes some seconds.
+func Nodes(n int) Option {
+	if n < 1 {
+		panic(fmt.Sprintf("holdfasttest: the cluster has %d nodes, want at least 1", n))
+	}
+	return func(o *options) { o.nodes = n }
+}
 
 // World is a simulated world.
 type World struct {
@@ -238,16 +250,18 @@ type runner struct {
 
 // config returns the configuration of a seed's world.
 func (r *runner) config(seed uint64) world.Config {
-	c := world.Config{Seed: seed, Rates: r.options.rates, Memory: r.options.memory}
-	c.Partitions, c.Loops = 1+int(seed%5), 1+int(seed%3)
+	c := world.Config{Seed: seed, Rates: r.options.rates, Memory: r.options.memory, Nodes: r.options.nodes}
+	c.Partitions, c.Loops = max(c.Nodes, 1)+int(seed%5), 1+int(seed%3)
 	return c
 }
 
 // run runs one world.
 func (r *runner) run(c world.Config) world.Result {
-	c.Program, c.Upgrades = withFakes(r.app.Program(), r.options.fakes), nil
-	for _, next := range r.options.upgrades {
-		c.Upgrades = append(c.Upgrades, withFakes(next.Program(), r.options.fakes))
+	versions := append([]*holdfast.App{r.app}, r.options.upgrades...)
+	c.NewProgram = func(n int) program.Program { return withFakes(versions[n].Program(), r.options.fakes) }
+	c.Program, c.Upgrades = c.NewProgram(0), nil
+	for n := range r.options.upgrades {
+		c.Upgrades = append(c.Upgrades, c.NewProgram(n+1))
 	}
 	inner := world.New(c)
 	w := &World{world: inner, random: rand.New(rand.NewPCG(c.Seed, 1<<36))}
