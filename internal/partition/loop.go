@@ -263,10 +263,13 @@ func (l *Loop) Push(in Input) {
 	l.control.Push(in)
 }
 
-// Read returns the turn of a read without a turn of the loop. It returns nil if inputs wait, or
+// Read returns the turn of a read without a turn of the loop. It returns nil if work waits, or
 // if the read needs a step: then the caller pushes the command. See engine.Partition.Read.
 func (l *Loop) Read(p msg.Partition, c msg.Command, now msg.Time) *msg.Turn {
 	if l.control.Len() > 0 || l.commands.Len() > 0 || l.poisoned != nil {
+		return nil
+	}
+	if due := l.Due(); due > 0 && due <= now { // after a jump of the clock, the command wakes the loop
 		return nil
 	}
 	c.Now = now

@@ -25,6 +25,7 @@ func TestShortReadLeavesOtherCasesToTheLoop(t *testing.T) {
 		"a command waits":         func(b *bench, _ *Input) { b.loop.Push(b.request("two", "append", "two")) },
 		"a failure waits":         func(b *bench, _ *Input) { b.loop.Push(Input{Kind: InputPoisoned}) },
 		"the log has failed":      func(b *bench, _ *Input) { b.turn(Input{Kind: InputPoisoned, Err: errors.New("broken")}) },
+		"a timer is due":          func(b *bench, _ *Input) { b.loop.soonest = b.now },
 		"there is no entity":      func(_ *bench, in *Input) { in.Command.Request.Target.Key = "other" },
 		"it is an update":         func(_ *bench, in *Input) { in.Command.Request.Handler = "append" },
 		"the deadline has passed": func(_ *bench, in *Input) { in.Command.Request.Deadline = 1 },
