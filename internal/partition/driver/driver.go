@@ -70,7 +70,7 @@ func (d *Driver) Stop() {
 	d.stop()
 	d.ended.Wait()
 	for _, desk := range d.desks {
-		desk.Turn() // waits for the turn of another goroutine, and does nothing else
+		desk.Exclude(func() {}) // waits for the turn of another goroutine
 	}
 }
 
@@ -121,7 +121,6 @@ func (d *Driver) tellAll(in partition.Input) {
 func (d *Driver) runLoop(i int) {
 	defer d.ended.Done()
 	desk, timer := d.desks[i], time.NewTimer(time.Hour)
-	desk.Exclude(func() { d.carryOut(i, d.config.First[i]) })
 	for !d.stopped() {
 		if ready, wait := desk.Turn(); !ready {
 			desk.Wait(d.running.Done(), timer, wait)
@@ -135,6 +134,10 @@ func (d *Driver) turn(i int, now msg.Time) (ready bool, wait time.Duration) {
 	l := d.config.Loops[i]
 	if d.stopped() {
 		return false, 0
+	}
+	if first := d.config.First[i]; first != nil { // Drive may come before the loop's own goroutine
+		d.config.First[i] = nil
+		d.carryOut(i, first)
 	}
 	d.desks[i].Take(l.Push)
 	if ready, wait = l.Ready(now); ready {

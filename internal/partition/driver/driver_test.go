@@ -46,6 +46,12 @@ type rig struct {
 // run starts the rig. The caller may set fields before.
 func (r *rig) run(t *testing.T, loops int) {
 	t.Helper()
+	r.Driver = driver.New(r.configure(t, loops))
+	r.Start()
+}
+
+func (r *rig) configure(t *testing.T, loops int) driver.Config {
+	t.Helper()
 	r.store = memory.New(memory.Config{Identity: host.Identity{Partitions: partitions}})
 	h, err := r.store.Open()
 	if err != nil {
@@ -82,8 +88,7 @@ func (r *rig) run(t *testing.T, loops int) {
 		c.Loops = append(c.Loops, l)
 		c.First = append(c.First, l.Recover(r.now(), epoch, nil))
 	}
-	r.Driver = driver.New(c)
-	r.Start()
+	return c
 }
 
 // take runs handlers at once. Each appends a byte to the state of its entity, and sends
@@ -265,4 +270,20 @@ func TestFailedSealFailsTheLog(t *testing.T) {
 		t.Errorf("got %v, want ErrPoisoned", err)
 	}
 	r.Stop()
+}
+
+// TestFirstOutputComesBeforeADrivenTurn: a turn overwrites the output of its loop. In a cluster,
+// a read can end before the loop's goroutine has begun.
+func TestFirstOutputComesBeforeADrivenTurn(t *testing.T) {
+	c := new(rig).configure(t, 1)
+	c.First[0].Tasks = append(c.First[0].Tasks, &msg.TaskRun{})
+	tasks := 0
+	c.Take = func(_ int, o *partition.Output) { tasks += len(o.Tasks) }
+	d := driver.New(c)
+	d.Drive(0, msg.Command{Kind: msg.CommandTick})
+	d.Start()
+	d.Stop()
+	if tasks != 1 {
+		t.Errorf("the recovered activity was started %d times, want 1", tasks)
+	}
 }
