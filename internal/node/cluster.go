@@ -58,6 +58,7 @@ type ClusterNode struct {
 	directory  atomic.Pointer[host.Directory] // of the last beat
 	failed     chan error
 	dead       atomic.Bool   // others have taken over from this node
+	yielding   atomic.Int32  // calls of yieldGroup in progress
 	hurry      chan struct{} // makes the next beat come at once
 
 	died          chan struct{} // gets a token when dead is set

@@ -169,6 +169,8 @@ func (n *ClusterNode) receive(peer host.NodeID, f *wire.Frame) {
 
 // yieldGroup stops a log group for another node.
 func (n *ClusterNode) yieldGroup(to host.NodeID, number uint16, epoch msg.Epoch) {
+	n.yielding.Add(1)
+	defer n.yielding.Add(-1)
 	began := time.Now()
 	n.mu.Lock()
 	agreed := n.member.Yield(number, epoch)
@@ -285,7 +287,7 @@ func (n *ClusterNode) HandOver(ctx context.Context) error {
 	waitUntil(ctx, func() bool {
 		n.mu.Lock()
 		defer n.mu.Unlock()
-		return len(n.groups) == 0 || n.alone || n.dead.Load()
+		return len(n.groups) == 0 && n.yielding.Load() == 0 || n.alone || n.dead.Load()
 	})
 	return err
 }
