@@ -57,5 +57,5 @@ func (f *Follower) DoneAt(last *host.Frame) ([]partition.Recovered, error) {
 }
 
 func (f *Follower) trimmed() error {
-	return fmt.Errorf("frame %d was trimmed before it was read: load the newest checkpoints", f.next)
+	return fmt.Errorf("frame %d was %w before it was read: load the newest checkpoints", f.next, host.ErrTrimmed)
 }
