@@ -143,7 +143,9 @@ func (g *group) open(ctx context.Context, yield func(context.Context) error) err
 	if err != nil {
 		return err
 	}
-	g.logCensus(recovered)
+	if yield == nil { // else follow has done it
+		g.logCensus(recovered)
+	}
 	identity := c.Host.Identity()
 	g.epoch, g.recovered = epoch, map[msg.Partition]msg.Index{}
 	for _, r := range recovered {

@@ -74,10 +74,13 @@ func (g *group) follow(ctx context.Context) (*recovery.Follower, error) {
 	if err != nil {
 		return nil, err
 	}
-	for range followRounds {
+	for round := range followRounds {
 		from := f.Next()
-		if err := g.readLog(ctx, f); err != nil || f.Next()-from <= followedMax {
+		if err := g.readLog(ctx, f); err != nil || round > 0 && f.Next()-from <= followedMax {
 			return f, err
+		}
+		if list, err := f.Done(); err == nil && round == 0 {
+			g.logCensus(list) // it decodes thousands of states, which must not be part of the pause
 		}
 	}
 	return f, nil
