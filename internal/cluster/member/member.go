@@ -1,6 +1,7 @@
 package member
 
 import (
+	"slices"
 	"time"
 
 	"github.com/holdfast-io/holdfast/host"
@@ -123,7 +124,8 @@ func (m *Member) mayOpen(now time.Duration, number uint16) bool {
 }
 
 // nextMove returns the next move of the plan if this node receives the log group. A node takes
-// over one group at a time.
+// over one group at a time, and none of an owner that may be dead: waiting for that one would
+// delay the takeover.
 func (m *Member) nextMove(now time.Duration, d *host.Directory) (move plan.Move, ok bool) {
 	for number := range d.Groups {
 		if d.Groups[number].Owner == (host.NodeID{}) || m.groups[number].state == opening {
@@ -131,7 +133,8 @@ func (m *Member) nextMove(now time.Duration, d *host.Directory) (move plan.Move,
 		}
 	}
 	move, ok = plan.Next(d, m.easiest)
-	return move, ok && move.To == m.self && m.mayOpen(now, move.Group)
+	connected := slices.ContainsFunc(d.Nodes, func(n host.Node) bool { return n.ID == move.From && n.Connected })
+	return move, ok && connected && move.To == m.self && m.mayOpen(now, move.Group)
 }
 
 // easiest returns the last of the log groups with the fewest activities, which a move interrupts.
