@@ -199,7 +199,7 @@ func (m *Mesh) accept() {
 	for {
 		raw, err := m.config.Listener.Accept()
 		switch {
-		case m.running.Err() != nil || errors.Is(err, net.ErrClosed):
+		case err != nil && m.running.Err() != nil, errors.Is(err, net.ErrClosed):
 			return
 		case err != nil:
 			m.config.Logger.Warn("cannot accept connections of other nodes", "error", err)
