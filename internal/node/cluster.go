@@ -137,7 +137,9 @@ func (n *ClusterNode) now() msg.Time { return msg.TimeOf(n.clock.now()) }
 
 // Room returns an error if the storage has no room for new work. All log groups share it.
 func (n *ClusterNode) Room() error {
-	for _, g := range n.local() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for _, g := range n.groups {
 		return g.saver.Room()
 	}
 	return nil
