@@ -177,8 +177,9 @@ func TestAClusterKeepsEveryTransfer(t *testing.T) {
 	}
 }
 
+// TestAFaultyClusterFails opens so many accounts that the nodes make their mistake at any speed.
 func TestAFaultyClusterFails(t *testing.T) {
-	code, stdout, _ := drillCluster(t, "loses", "--duration", "500ms", "--seed", "7")
+	code, stdout, _ := drillCluster(t, "loses", "--accounts", "500", "--duration", "500ms", "--seed", "7")
 	if want := regexp.MustCompile(`^drill: FAILED .*accounts are wrong`); code != 1 || !want.MatchString(stdout) {
 		t.Errorf("got exit code %d and %q, want 1 and %v", code, stdout, want)
 	}
