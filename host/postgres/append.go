@@ -39,7 +39,7 @@ func (g *group) Append(f *host.Frame) error {
 		if !pause.wait(g.ctx) {
 			return fmt.Errorf("append frame %d to log group %d: %w: %w", f.Number, g.number, host.ErrPoisoned, err)
 		}
-		stored, err = g.settle(f, hash)
+		stored, err = g.resolveAppend(f, hash)
 	}
 	if err == nil && !stored || hasCode(err, uniqueViolation) {
 		err = g.refusal(f)
@@ -97,11 +97,11 @@ func (g *group) insert(f *host.Frame, hash host.FrameHash) (stored bool, err err
 	return tag.RowsAffected() == 1, g.writer.confirmed()
 }
 
-// settle finds out whether a frame was stored whose answer was lost, and stores it if not.
+// resolveAppend finds out whether a frame was stored whose answer was lost, and stores it if not.
 // The lock waits for the session that may still store it. The update makes the commit write
 // something: only the confirmation of a later write proves that the frame is durable, too.
 // No lock comes before the payload, because this node may stop in the middle of sending it.
-func (g *group) settle(f *host.Frame, hash host.FrameHash) (stored bool, err error) {
+func (g *group) resolveAppend(f *host.Frame, hash host.FrameHash) (stored bool, err error) {
 	ctx, cancel := context.WithTimeout(g.ctx, g.cluster.config.answerTimeout)
 	defer cancel()
 	if err := g.connect(ctx); err != nil {

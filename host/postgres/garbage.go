@@ -33,9 +33,9 @@ type discarded struct {
 
 const garbageAge = time.Minute
 
-// take removes and returns what is old enough to be deleted: frames below a number, and
+// takeExpired removes and returns what is old enough to be deleted: frames below a number, and
 // slices. It reports whether slices of earlier owners may be deleted, too.
-func (r *garbage) take(now time.Time) (before msg.FrameNumber, names []name, earlier bool) {
+func (r *garbage) takeExpired(now time.Time) (before msg.FrameNumber, names []name, earlier bool) {
 	for len(r.frames) > 0 && now.Sub(r.frames[0].at) >= garbageAge {
 		before, r.frames = r.frames[0].before, r.frames[1:]
 	}
@@ -135,7 +135,7 @@ func (g *group) sweepRegularly() {
 func (g *group) sweep() error {
 	g.mu.Lock()
 	epoch := int64(g.epoch)
-	before, names, earlier := g.garbage.take(g.cluster.config.Now())
+	before, names, earlier := g.garbage.takeExpired(g.cluster.config.Now())
 	kept := make([]int64, 0, len(g.garbage.slices))
 	for _, d := range g.garbage.slices {
 		kept = append(kept, d.id)

@@ -45,7 +45,7 @@ func (l *ledger) takeOver(crashes uint32) {
 // Turn implements program.Program.
 func (l *ledger) Turn(ctx context.Context, t *msg.Turn) *msg.Outcome {
 	if l.active.Load() {
-		defer l.end(l.begin(ctx, t.Partition, t.Fingerprint(), t.Trial))
+		defer l.end(l.beginRun(ctx, t.Partition, t.Fingerprint(), t.Trial))
 	}
 	return l.Program.Turn(ctx, t)
 }
@@ -53,13 +53,13 @@ func (l *ledger) Turn(ctx context.Context, t *msg.Turn) *msg.Outcome {
 // Perform implements program.Program.
 func (l *ledger) Perform(ctx context.Context, r *msg.TaskRun, heartbeat func(msg.Payload)) *msg.TaskOutcome {
 	if l.active.Load() && !l.search.remote[r.Task.Activity] {
-		defer l.end(l.begin(ctx, r.Partition, r.Fingerprint(), r.Trial))
+		defer l.end(l.beginRun(ctx, r.Partition, r.Fingerprint(), r.Trial))
 	}
 	return l.Program.Perform(ctx, r, heartbeat)
 }
 
-// begin notes a run, and waits until it may start.
-func (l *ledger) begin(ctx context.Context, p msg.Partition, input msg.Fingerprint, trial msg.Trial) suspects.Ticket {
+// beginRun notes a run, and waits until it may start.
+func (l *ledger) beginRun(ctx context.Context, p msg.Partition, input msg.Fingerprint, trial msg.Trial) suspects.Ticket {
 	l.mu.Lock()
 	ticket, wait := l.runs.Begin(l.search.now(), p, input, trial)
 	if !wait {

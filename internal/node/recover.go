@@ -31,7 +31,7 @@ func (g *group) recover(ctx context.Context, yield func(context.Context) error) 
 		return 0, last, nil, fmt.Errorf("acquire the log: %w", err)
 	}
 	if f == nil {
-		f, err = g.begin(last.Number)
+		f, err = g.beginRecovery(last.Number)
 	}
 	if err == nil {
 		err = g.readLog(ctx, f)
@@ -46,8 +46,8 @@ func (g *group) recover(ctx context.Context, yield func(context.Context) error) 
 	return epoch, last, list, err
 }
 
-// begin loads the checkpoints. Last is the last frame of the log.
-func (g *group) begin(last msg.FrameNumber) (*recovery.Follower, error) {
+// beginRecovery loads the checkpoints. Last is the last frame of the log.
+func (g *group) beginRecovery(last msg.FrameNumber) (*recovery.Follower, error) {
 	r, err := recovery.Begin(recovery.Config{
 		Host: g.config.Host, Description: g.config.Program.Describe(), Limits: g.config.Limits, Archive: g.config.Archive,
 	})
@@ -70,7 +70,7 @@ const (
 
 // follow loads the checkpoints and reads the log of another node until it is close to its end.
 func (g *group) follow(ctx context.Context) (*recovery.Follower, error) {
-	f, err := g.begin(math.MaxUint64 - 1) // the last frame changes
+	f, err := g.beginRecovery(math.MaxUint64 - 1) // the last frame changes
 	if err != nil {
 		return nil, err
 	}

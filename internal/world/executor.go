@@ -102,7 +102,7 @@ func (w *World) turnTime(t *msg.Turn) time.Duration {
 func (g *group) turnDone(t *msg.Turn, o *msg.Outcome, late bool) {
 	switch {
 	case t.Direct && o.Fault == "" && !o.Panicked && !late:
-		g.answer(t.Waiter, t.Answer(o))
+		g.answerWaiter(t.Waiter, t.Answer(o))
 	case t.Waiter != nil && late:
 	default:
 		g.command(t.Partition, t.Ended(o))

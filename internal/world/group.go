@@ -226,12 +226,12 @@ func (g *group) carryOut(i int, out *partition.Output) {
 	}
 	g.saveSoon()
 	for _, a := range out.Answers {
-		g.answer(a.Waiter, a.Reply)
+		g.answerWaiter(a.Waiter, a.Reply)
 	}
 }
 
-// answer gives a waiter its reply.
-func (g *group) answer(to msg.Waiter, r msg.Reply) {
+// answerWaiter gives a waiter its reply.
+func (g *group) answerWaiter(to msg.Waiter, r msg.Reply) {
 	if n := g.process.node; n != nil && !n.rewound() {
 		g.world.watch.answered(r.Invocation, g.epoch)
 	}

@@ -19,8 +19,8 @@ type waitingRun struct {
 	start  func()
 }
 
-// begin notes a run, and calls run when it may start.
-func (l *ledger) begin(g *group, p msg.Partition, input func() msg.Fingerprint, trial msg.Trial, run func(clear func())) {
+// beginRun notes a run, and calls run when it may start.
+func (l *ledger) beginRun(g *group, p msg.Partition, input func() msg.Fingerprint, trial msg.Trial, run func(clear func())) {
 	if !l.Active() {
 		run(func() {})
 		return

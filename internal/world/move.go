@@ -24,9 +24,9 @@ type opening struct {
 	follower *recovery.Follower // nil: nothing is loaded
 }
 
-// begin opens the host. If the log group has an owner, it loads the group and asks that node to
+// beginOpening opens the host. If the log group has an owner, it loads the group and asks that node to
 // yield it.
-func (o *opening) begin() {
+func (o *opening) beginOpening() {
 	n := o.node
 	o.commit(func() (err error) {
 		if o.host, err = n.session.Host(endless{}, o.Group, o.Epoch); err == nil && o.Kind == member.Take {
@@ -128,7 +128,7 @@ func (o *opening) run() {
 		}
 		n.line("opens log group %d", o.Group)
 		p.search.gate.Inherit(p.search.now(), suspected, g.host.Identity().Owns)
-		p.search.begin()
+		p.search.startRuns()
 		n.open[o.Group] = g
 		n.Open(o.Group, g.epoch, g.command)
 		n.member.Opened(o.Group, g.epoch)

@@ -174,7 +174,7 @@ func (n *node) follow(d *host.Directory) {
 			n.bury(a.Node)
 		case member.Open, member.Take:
 			n.process.ledger.TakeOver(n.process.search.now(), d.Groups[a.Group].Crashes)
-			(&opening{Action: a, node: n}).begin()
+			(&opening{Action: a, node: n}).beginOpening()
 		case member.Close:
 			n.stopGroup(a.Group, func() { n.member.Closed(a.Group) })
 		}
@@ -203,7 +203,7 @@ func (n *node) bury(dead host.Node) {
 func (n *node) disturb() {
 	w := n.world
 	if n.left == 0 && w.faults.Happen(fault.Leave) {
-		n.leave()
+		n.leaveCluster()
 	}
 	if w.faults.Happen(fault.Move) && len(n.directory.Nodes) > 0 {
 		details := w.faults.Details()
@@ -213,8 +213,8 @@ func (n *node) disturb() {
 	}
 }
 
-// leave lets other nodes take over the log groups, as SIGTERM does.
-func (n *node) leave() {
+// leaveCluster lets other nodes take over the log groups, as SIGTERM does.
+func (n *node) leaveCluster() {
 	n.line("leaves")
 	n.left = n.clock()
 	n.process.ingress.Stop()

@@ -25,7 +25,7 @@ type localRun struct {
 
 func (s *search) submit(g *group, r suspects.Run[suspects.Local]) {
 	s.gate.Submit(suspects.Run[localRun]{Input: r.Input, Task: r.Task, Value: localRun{r.Value, g}})
-	s.begin()
+	s.startRuns()
 }
 
 func (s *search) init(p *process, found []suspects.Suspect) {
@@ -61,12 +61,12 @@ func (s *search) interrupt(g *group, r *msg.TaskRun) {
 
 func (s *search) ended(input msg.Fingerprint) {
 	if s.gate.Ended(input) {
-		s.begin()
+		s.startRuns()
 	}
 }
 
-// begin submits the runs that the gate lets begin now, and plans its next call.
-func (s *search) begin() {
+// startRuns submits the runs that the gate lets begin now, and plans its next call.
+func (s *search) startRuns() {
 	for _, r := range s.gate.Begin(s.now()) {
 		if r.Task {
 			r.Value.Task.Trial = r.Trial
@@ -85,7 +85,7 @@ func (s *search) begin() {
 		if s.lookAt == next {
 			s.lookAt = 0
 		}
-		s.begin()
+		s.startRuns()
 	})
 }
 
@@ -109,7 +109,7 @@ func (w *World) exits(p *process, took time.Duration) bool {
 // markTurn marks a turn and then calls run, which clears the mark when the turn has ended.
 func (p *process) markTurn(g *group, t *msg.Turn, run func(clear func())) {
 	if p.node != nil {
-		p.ledger.begin(g, t.Partition, t.Fingerprint, t.Trial, run)
+		p.ledger.beginRun(g, t.Partition, t.Fingerprint, t.Trial, run)
 		return
 	}
 	run(p.mark(func(m *marks.Mark) { m.SetTurn(t) }))
@@ -118,7 +118,7 @@ func (p *process) markTurn(g *group, t *msg.Turn, run func(clear func())) {
 // markTask is markTurn for an attempt of an activity.
 func (p *process) markTask(g *group, r *msg.TaskRun, run func(clear func())) {
 	if p.node != nil {
-		p.ledger.begin(g, r.Partition, r.Fingerprint, r.Trial, run)
+		p.ledger.beginRun(g, r.Partition, r.Fingerprint, r.Trial, run)
 		return
 	}
 	run(p.mark(func(m *marks.Mark) { m.SetTask(r, p.now()) }))

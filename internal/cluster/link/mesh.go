@@ -253,7 +253,7 @@ func (m *Mesh) serve(p *peer, c net.Conn) error {
 	p.serving.Lock()
 	defer p.serving.Unlock()
 	conn := session.NewConn(c, wire.BytesMax, lease)
-	if !p.begin(conn) {
+	if !p.setConn(conn) {
 		conn.End()
 		return context.Canceled
 	}

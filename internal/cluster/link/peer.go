@@ -21,8 +21,8 @@ type peer struct {
 	dropped bool          // messages, because the node does not read
 }
 
-// begin makes a connection the current one, unless the node is gone.
-func (p *peer) begin(c *session.Conn) bool {
+// setConn makes a connection the current one, unless the node is gone.
+func (p *peer) setConn(c *session.Conn) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.listed.Err() != nil {

@@ -81,12 +81,12 @@ func (k *call) Answer(r msg.Reply) {
 	}
 	g.mu.Unlock()
 	if counts {
-		k.answer(&r)
+		k.answerCaller(&r)
 	}
 }
 
-// answer gives the caller of a removed call its reply.
-func (k *call) answer(r *msg.Reply) {
+// answerCaller gives the caller of a removed call its reply.
+func (k *call) answerCaller(r *msg.Reply) {
 	switch {
 	case k.session == nil:
 	case r.Err != nil && r.Err.Unknown():
@@ -103,7 +103,7 @@ func (k *call) fail(reason string) {
 	if k.route != nil {
 		fate = "may have been processed"
 	}
-	k.answer(&msg.Reply{Invocation: k.request.Invocation, Err: msg.Errorf(msg.CodeUnavailable,
+	k.answerCaller(&msg.Reply{Invocation: k.request.Invocation, Err: msg.Errorf(msg.CodeUnavailable,
 		"partition %d %s: the request %s; try again later", k.partition, reason, fate)})
 }
 
@@ -141,7 +141,7 @@ func (g *group) request(p msg.Partition, c *msg.Command) {
 
 // serve gives a request of another node to the opening for which it was sent, if that is the
 // route. Otherwise the other node sends the request again: in a later opening, this one could
-// take effect after the reply to the repeat.
+// takeCalls effect after the reply to the repeat.
 func (g *group) serve(peer host.NodeID, f *wire.Frame) {
 	k := &call{group: g, partition: f.Partition, caller: caller{waiter: origin{g.relay, peer, f.Call}}, request: f.Request}
 	g.mu.Lock()
@@ -185,8 +185,8 @@ func (g *group) remove(k *call) {
 	delete(g.sent, k.number)
 }
 
-// take removes and returns some calls, in the order of their numbers. The caller holds the lock.
-func (g *group) take(chosen func(*call) bool) (list []*call) {
+// takeCalls removes and returns some calls, in the order of their numbers. The caller holds the lock.
+func (g *group) takeCalls(chosen func(*call) bool) (list []*call) {
 	for _, k := range g.calls {
 		if chosen(k) {
 			list = append(list, k)
@@ -208,7 +208,7 @@ func (g *group) repeat(t *route) {
 		return
 	}
 	now := g.relay.config.Now()
-	for _, k := range g.take(func(k *call) bool { return k.route != t }) {
+	for _, k := range g.takeCalls(func(k *call) bool { return k.route != t }) {
 		if k.route != nil && !k.request.Identity.IsZero() && now-k.began > repeatAgeMax {
 			old = append(old, k)
 			continue
@@ -247,12 +247,12 @@ func (g *group) replied(number uint64, r *msg.Reply) {
 	}
 	g.mu.Unlock()
 	if k != nil {
-		k.answer(r)
+		k.answerCaller(r)
 	}
 }
 
-// leave ends a call whose caller has stopped waiting, and tells the group.
-func (g *group) leave(c caller) {
+// abandonCall ends a call whose caller has stopped waiting, and tells the group.
+func (g *group) abandonCall(c caller) {
 	g.mu.Lock()
 	k := g.calls[c]
 	if k == nil {
@@ -288,7 +288,7 @@ func (g *group) confirm() {
 	if g.holding {
 		beats, lease := g.relay.beats.Load(), g.relay.config.Lease()
 		g.holding = false
-		held = g.take(func(k *call) bool {
+		held = g.takeCalls(func(k *call) bool {
 			waits, confirmed := k.held != nil && k.route == g.route, lease || k.beats < beats || invariant.Mutated(invariant.TrustLateBeat)
 			g.holding = g.holding || waits && !confirmed
 			return waits && confirmed
@@ -296,7 +296,7 @@ func (g *group) confirm() {
 	}
 	g.mu.Unlock()
 	for _, k := range held {
-		k.answer(k.held)
+		k.answerCaller(k.held)
 	}
 }
 
@@ -305,7 +305,7 @@ func (g *group) expire(now msg.Time) {
 	var late []*call
 	g.mu.Lock()
 	if g.route == nil {
-		late = g.take(func(k *call) bool { return now-max(k.began, g.lost) >= routeWaitMax })
+		late = g.takeCalls(func(k *call) bool { return now-max(k.began, g.lost) >= routeWaitMax })
 	}
 	g.mu.Unlock()
 	for _, k := range late {
@@ -318,7 +318,7 @@ const noDatabase = "has had no database for 30 s"
 // giveUp ends the calls of this node's callers, and tells the group.
 func (g *group) giveUp() {
 	g.mu.Lock()
-	t, own := g.route, g.take(func(k *call) bool { return k.from() == host.NodeID{} })
+	t, own := g.route, g.takeCalls(func(k *call) bool { return k.from() == host.NodeID{} })
 	g.mu.Unlock()
 	for _, k := range own {
 		switch {

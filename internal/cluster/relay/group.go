@@ -94,7 +94,7 @@ func (g *group) close(epoch msg.Epoch) {
 func (g *group) replace(next *route) (last *route) {
 	last, g.route = g.route, next
 	g.lost = g.relay.config.Now()
-	g.take(func(k *call) bool { return k.from() != host.NodeID{} }) // their nodes send them to the next owner
+	g.takeCalls(func(k *call) bool { return k.from() != host.NodeID{} }) // their nodes send them to the next owner
 	return last
 }
 
@@ -112,7 +112,7 @@ func (g *group) disconnect(peer host.NodeID) {
 	if g.route != nil && g.route.node == peer && !invariant.Mutated(invariant.KeepRoute) {
 		g.replace(nil) // the same opening may be announced again on the next connection
 	}
-	gone := g.take(func(k *call) bool { return k.from() == peer })
+	gone := g.takeCalls(func(k *call) bool { return k.from() == peer })
 	g.mu.Unlock()
 	for _, k := range gone {
 		k.route.command(k.partition, k.leaving())

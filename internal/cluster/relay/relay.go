@@ -91,7 +91,7 @@ func (r *Relay) Command(p msg.Partition, c msg.Command) {
 	case msg.CommandRequest:
 		g.request(p, &c)
 	case msg.CommandLeave:
-		g.leave(caller{c.Waiter, c.Request.Invocation})
+		g.abandonCall(caller{c.Waiter, c.Request.Invocation})
 	default:
 		g.forward(p, &c)
 	}
@@ -148,7 +148,7 @@ func (r *Relay) Receive(peer host.NodeID, f *wire.Frame) {
 	case wire.KindReply:
 		r.groupOfCall(f.Call).replied(f.Call, f.Reply)
 	case wire.KindLeave:
-		r.groupOfCall(f.Call).leave(caller{waiter: origin{r, peer, f.Call}})
+		r.groupOfCall(f.Call).abandonCall(caller{waiter: origin{r, peer, f.Call}})
 	case wire.KindDeliver:
 		r.deliver(f.Message.ID.Destination, msg.Command{Kind: msg.CommandDeliver, Message: f.Message})
 	case wire.KindAck:
