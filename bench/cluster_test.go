@@ -15,6 +15,7 @@ import (
 )
 
 func TestClusterLinesHaveComparisonsAndLeaveNoSchema(t *testing.T) {
+	fulltest.Drill(t)
 	directory := t.TempDir()
 	if inMemory(directory) {
 		t.Skip("the directory for temporary files is in memory: set TMPDIR to a directory on a disk")

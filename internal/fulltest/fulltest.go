@@ -6,10 +6,10 @@
 //
 // Invariants:
 //
-//  1. Each check runs: only the number of its repetitions differs.
+//  1. Each check but a Drill runs: only the number of its repetitions differs.
 //
-//  2. -short takes precedence over HOLDFAST_FULL_TEST, because the race detector makes
-//     each repetition ten times as slow.
+//  2. -short takes precedence over HOLDFAST_FULL_TEST for counts, because the race detector
+//     makes each repetition ten times as slow.
 //
 // Only tests import the package.
 package fulltest
@@ -29,6 +29,15 @@ func Count(few, all int) int {
 		return all
 	}
 	return few
+}
+
+// Drill skips a test that waits for many seconds of real time, unless HOLDFAST_FULL_TEST is 1.
+// With -short, it then runs with the small counts.
+func Drill(t testing.TB) {
+	t.Helper()
+	if os.Getenv(variable) != "1" {
+		t.Skipf("a drill in real time: %s=1 runs it, as .ci/run does", variable)
+	}
 }
 
 // Spacious makes garbage collections less frequent. Simulations have little live memory and

@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/examples/bank/bank"
 	"github.com/holdfast-io/holdfast/internal/crashtest/database"
+	"github.com/holdfast-io/holdfast/internal/fulltest"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -179,6 +180,7 @@ func TestAClusterKeepsEveryTransfer(t *testing.T) {
 
 // TestAFaultyClusterFails opens so many accounts that the nodes make their mistake at any speed.
 func TestAFaultyClusterFails(t *testing.T) {
+	fulltest.Drill(t)
 	code, stdout, _ := drillCluster(t, "loses", "--accounts", "500", "--duration", "500ms", "--seed", "7")
 	if want := regexp.MustCompile(`^drill: FAILED .*accounts are wrong`); code != 1 || !want.MatchString(stdout) {
 		t.Errorf("got exit code %d and %q, want 1 and %v", code, stdout, want)

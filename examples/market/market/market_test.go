@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/internal/crashtest"
 	"github.com/holdfast-io/holdfast/internal/crashtest/database"
+	"github.com/holdfast-io/holdfast/internal/fulltest"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -71,6 +72,7 @@ func TestKilledMarketIsInOrder(t *testing.T) {
 
 // After each kill the data goes into a cluster and back, each time to other partitions.
 func TestMovedMarketIsInOrder(t *testing.T) {
+	fulltest.Drill(t)
 	postgres, err := database.New(t.Context(), "fsync=off")
 	if errors.Is(err, database.ErrMissing) {
 		t.Skip(err)

@@ -50,6 +50,7 @@ func (n *node) addToAll(want int) {
 // TestNodesOutliveAnOutageOfTheDatabase waits for refusals only in the full test: they begin
 // after 30 s.
 func TestNodesOutliveAnOutageOfTheDatabase(t *testing.T) {
+	fulltest.Drill(t)
 	t.Parallel()
 	server := newDatabase(t)
 	nodes := []*node{startNode(t, server.URL()), startNode(t, server.URL())}
@@ -73,6 +74,7 @@ func TestNodesOutliveAnOutageOfTheDatabase(t *testing.T) {
 
 // TestNodesForgetTheCommitsThatAFailoverHasLost promotes a standby that was stopped for a while.
 func TestNodesForgetTheCommitsThatAFailoverHasLost(t *testing.T) {
+	fulltest.Drill(t)
 	t.Parallel()
 	primary := newDatabase(t)
 	standby, err := primary.NewStandby(t.Context())
@@ -99,6 +101,7 @@ func TestNodesForgetTheCommitsThatAFailoverHasLost(t *testing.T) {
 
 // TestFullDiskRefusesWorkWhileReadsGoOn lets a trigger raise the error of a full disk.
 func TestFullDiskRefusesWorkWhileReadsGoOn(t *testing.T) {
+	fulltest.Drill(t)
 	t.Parallel()
 	url := newDatabase(t).URL()
 	n := startNode(t, url)
@@ -117,6 +120,7 @@ func TestFullDiskRefusesWorkWhileReadsGoOn(t *testing.T) {
 
 // TestUpgradeNodeByNode adds a handler, and calls it too early.
 func TestUpgradeNodeByNode(t *testing.T) {
+	fulltest.Drill(t)
 	t.Parallel()
 	url := newDatabase(t).URL()
 	old := startNode(t, url)

@@ -14,6 +14,7 @@ import (
 // TestInputThatKillsNodeAfterNodeIsGivenUp replaces each node that dies. Innocent activities
 // run in all log groups meanwhile.
 func TestInputThatKillsNodeAfterNodeIsGivenUp(t *testing.T) {
+	fulltest.Drill(t)
 	t.Parallel()
 	server := newDatabase(t)
 	for _, c := range []struct{ name, handler, body, want string }{
@@ -45,6 +46,7 @@ func TestInputThatKillsNodeAfterNodeIsGivenUp(t *testing.T) {
 // TestRequestWithoutAKeyIsCountedByItsContent repeats a request, as a load balancer does. Each
 // repeat gets another identity from its node.
 func TestRequestWithoutAKeyIsCountedByItsContent(t *testing.T) {
+	fulltest.Drill(t)
 	t.Parallel()
 	url := newDatabase(t).URL()
 	nodes := []*node{startNode(t, url)}

@@ -24,6 +24,7 @@ import (
 // each active actor, and the kernel releases the locks of a killed process.
 
 func TestClusterDrill(t *testing.T) {
+	fulltest.Drill(t)
 	d := newDrill(t)
 	db, err := database.New(t.Context(), "fsync=off")
 	if errors.Is(err, database.ErrMissing) {

@@ -353,6 +353,7 @@ func TestInvocationsTakeEffectOnce(t *testing.T) {
 
 // TestInvocationsTakeEffectOnceWithTheSDK runs an application with the npm package kar-sdk.
 func TestInvocationsTakeEffectOnceWithTheSDK(t *testing.T) {
+	fulltest.Drill(t)
 	script, err := filepath.Abs("testdata/node/app.js")
 	if err != nil {
 		t.Fatal(err)

@@ -110,6 +110,7 @@ func (c *cluster) disturb(after func()) {
 // second attempt. The method calls itself through another actor, tells, publishes, sets a reminder
 // and calls a service, over and over.
 func TestMethodsContinueWhileNodesComeAndGo(t *testing.T) {
+	fulltest.Drill(t)
 	c := newCluster(t, 2, frontend.Config{})
 	var rounds [clusterActors / 2]atomic.Int64
 	var ran, served atomic.Int64
@@ -297,6 +298,7 @@ func TestOperatorsSeeAllNodes(t *testing.T) {
 // Otherwise an innocent invocation would be blamed each time that a suspect of another node ends
 // the process.
 func TestSuspectsOfAllNodesTakeTurns(t *testing.T) {
+	fulltest.Drill(t)
 	c := newCluster(t, 2, frontend.Config{})
 	var running atomic.Int64
 	p := c.join(&app{methods: map[string]method{"suspect": func(c *call) any {
