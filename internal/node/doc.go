@@ -11,5 +11,5 @@
 //     result of an activity is durable before the handlers stop, and each loop takes a
 //     last checkpoint.
 //
-// The package does not listen on the network.
+// The package opens no port: a ClusterNode gets its listener from the caller.
 package node

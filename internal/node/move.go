@@ -100,6 +100,7 @@ func (n *ClusterNode) loadGroup(a *member.Action) (*group, error) {
 	if a.Kind == member.Take {
 		yield = func(ctx context.Context) error { return n.askToYield(ctx, a) }
 	}
+	defer context.AfterFunc(n.running, func() { _ = h.Close() })() // ends a read that waits
 	if err := g.open(n.running, yield); err != nil {
 		return nil, errors.Join(err, release())
 	}

@@ -1,0 +1,56 @@
+package node_test
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/node"
+)
+
+// stalledCluster has hosts that read no checkpoint until they are closed, as a database that
+// is away.
+type stalledCluster struct {
+	host.Cluster
+	released context.Context // ends all waits
+	stalled  func()
+}
+
+func (c stalledCluster) Host(ctx context.Context, group uint16, last msg.Epoch) (host.Host, error) {
+	h, err := c.Cluster.Host(ctx, group, last)
+	open, cancel := context.WithCancel(c.released)
+	return stalledHost{h, open, cancel, c.stalled}, err
+}
+
+type stalledHost struct {
+	host.Host
+	open            context.Context
+	cancel, stalled func()
+}
+
+func (h stalledHost) Snapshots() host.Snapshots {
+	h.stalled()
+	<-h.open.Done()
+	return h.Host.Snapshots()
+}
+
+func (h stalledHost) Close() error {
+	defer h.cancel()
+	return h.Host.Close()
+}
+
+func TestCloseEndsTheLoadingOfALogGroup(t *testing.T) {
+	r := newClusterRig(t)
+	r.join()
+	released, release := context.WithCancel(t.Context())
+	defer release()
+	waiting, stalled := context.WithCancel(t.Context())
+	m := r.join(func(c *node.ClusterConfig) { c.Cluster = stalledCluster{c.Cluster, released, stalled} })
+	<-waiting.Done()
+	late := time.AfterFunc(patience, release)
+	if r.stop(m); !late.Stop() {
+		t.Errorf("Close has waited %v for the storage", patience)
+	}
+}
