@@ -24,6 +24,7 @@ var budget = []struct {
 	{"github.com/jackc/pgx/v5", []string{"host/postgres", "internal/crashtest/database"}},
 	{"google.golang.org/protobuf", []string{"internal/cloudstate"}},
 	{"google.golang.org/grpc", []string{"internal/cloudstate"}},
+	{"google.golang.org/genproto/googleapis/api", []string{"internal/cloudstate"}}, // the option google.api.http
 	{"pgregory.net/rapid", nil},
 	{"github.com/cockroachdb/datadriven", nil},
 	{"github.com/anishathalye/porcupine", nil},
@@ -37,6 +38,7 @@ var underneath = []string{
 	"github.com/prometheus/procfs", "go.yaml.in/yaml/v2", "github.com/kylelemons/godebug",
 	"golang.org/x/mod", "golang.org/x/sync", // under golang.org/x/tools
 	"github.com/jackc/pgpassfile", "github.com/jackc/pgservicefile", "github.com/jackc/puddle/v2", "golang.org/x/text", // under pgx
+	"golang.org/x/net", "google.golang.org/genproto/googleapis/rpc", // under grpc
 }
 
 // analyzer is the package with the rules of holdfast-vet. Only analyzerUser may be

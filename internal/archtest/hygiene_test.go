@@ -52,7 +52,7 @@ func isTestPackage(dir string) bool { return strings.HasSuffix(path.Base(dir), "
 func checkImplicitWiring(m *module) (found []violation) {
 	for _, s := range m.production() {
 		for _, spec := range s.file.Imports {
-			if spec.Name == nil || importPath(spec) == "embed" {
+			if spec.Name == nil || importPath(spec) == "embed" || s.generated {
 				continue
 			}
 			if name := spec.Name.Name; name == "_" || name == "." {

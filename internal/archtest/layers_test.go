@@ -29,6 +29,8 @@ var layers = []struct {
 	{"internal/retry", 0},
 	{"internal/world/fault", 0},
 	{"internal/world/sim", 0},
+	{"internal/cloudstate/wire", 0},
+	{"internal/cloudstate/wire/*", 1},
 	{"internal/crashtest/child", 1},
 	{"internal/crashtest/database", 1},
 	{"internal/msg", 1},

@@ -1,0 +1,2 @@
+// Package crdtmodel has the generated messages of the conformance kit for CRDT entities.
+package crdtmodel

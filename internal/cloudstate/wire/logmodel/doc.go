@@ -1,0 +1,2 @@
+// Package logmodel has the generated messages of the conformance kit for event logs.
+package logmodel

@@ -1,0 +1,2 @@
+// Package sourcedmodel has the generated messages of the conformance kit for event-sourced entities.
+package sourcedmodel
