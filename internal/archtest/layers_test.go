@@ -34,6 +34,7 @@ var layers = []struct {
 	{"internal/crashtest/child", 1},
 	{"internal/crashtest/database", 1},
 	{"internal/msg", 1},
+	{"internal/cloudstate/model", 2},
 	{"internal/codec", 2},
 	{"internal/engine/repartition", 4}, // works on whole partitions
 	{"internal/engine/*", 2},
