@@ -196,7 +196,8 @@ const (
 	RequestPurge                              // delete everything of Target.App
 	RequestDrain                              // delete the queues and subscriptions of Target.App, and keep its state
 	RequestEnded                              // wait until Invocation, of which Target, Request and Sequence are set, has ended
-	requestKindLast    = RequestEnded
+	RequestCall                               // call handler Name of key Target.ID of the hidden kind Target.Type with Body; Invocation may have Headers, and an idempotency key as Request
+	requestKindLast    = RequestCall
 )
 
 // Request is a request of a process. Lane and Number identify it: the requests of a

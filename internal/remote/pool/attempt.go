@@ -213,6 +213,9 @@ func (p *Pool) waitRetry(ctx context.Context, a *attempt) (bool, error) {
 	if a.blame < p.config.AttemptsMax {
 		return true, nil
 	}
+	if p.config.Quarantine == "" {
+		return false, nil
+	}
 	again, err := p.waitDecision(ctx, a)
 	if again {
 		a.blame = p.config.AttemptsMax - 1 // one more end of a process, and it is back
@@ -222,10 +225,14 @@ func (p *Pool) waitRetry(ctx context.Context, a *attempt) (bool, error) {
 
 // waitSettled waits until the calls of earlier attempts have ended.
 func (p *Pool) waitSettled(ctx context.Context, a *attempt) error {
+	settled := p.config.Model.WaitSettled(a.target, a.Invocation.Request)
+	if settled == nil {
+		return nil
+	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(p.closed, cancel)()
-	if reply := p.DoRequest(ctx, p.config.Model.WaitSettled(a.target, a.Invocation.Request)); reply.Err != nil {
+	if reply := p.DoRequest(ctx, settled); reply.Err != nil {
 		return fmt.Errorf("wait for the calls of %s: %w", a.Invocation.Request, reply.Err)
 	}
 	return nil

@@ -29,7 +29,7 @@ type Model interface {
 	// calls Session.Answer.
 	HandleRequest(s *Session, r *remote.Request)
 	// WaitSettled returns a request that an entity answers when no call of an
-	// invocation is in progress.
+	// invocation is in progress, or nil if attempts make no calls.
 	WaitSettled(entity msg.Ref, invocation string) *msg.Request
 }
 
@@ -39,7 +39,7 @@ type Config struct {
 	Version     string        // of the server
 	Lease       time.Duration // of a process whose connection broke; 0: session.LeaseDefault
 	AttemptsMax uint32        // of an invocation whose attempts end their process, before it is quarantined; 0: AttemptsMaxDefault
-	Quarantine  string        // command line that releases invocations from quarantine, for the log
+	Quarantine  string        // command line that releases invocations from quarantine, for the log; empty: they are dropped at once
 }
 
 // AttemptsMaxDefault is the default of Config.AttemptsMax.

@@ -134,10 +134,10 @@ const refusedPause = 50 * time.Millisecond
 // mustRepeat reports whether the server repeats a request instead of returning its error. The
 // process has acknowledged sends that a RequestOperate carries, so they must not be lost. In a
 // cluster an unavailable request may have taken effect, and the retry of an application would be
-// another request.
+// another request. A RequestCall waits for a server that restarts.
 func (s *Session) mustRepeat(r *remote.Request, err *msg.Error) bool {
 	operates := r.Kind == remote.RequestOperate
-	return err != nil && (err.Code == msg.CodeResourceExhausted && operates || err.Code == msg.CodeUnavailable && (operates || s.inCluster))
+	return err != nil && (err.Code == msg.CodeResourceExhausted && operates || err.Code == msg.CodeUnavailable && (operates || s.inCluster || r.Kind == remote.RequestCall))
 }
 
 // answerOf decodes a reply. Entities reply with a Result to requests for one, and
@@ -148,6 +148,8 @@ func answerOf(kind remote.RequestKind, reply msg.Reply) *remote.Answer {
 	switch {
 	case reply.Err != nil:
 		a.Result = failedResult(reply.Err)
+	case kind == remote.RequestCall:
+		a.Result.Body = reply.Payload.Body
 	case slices.Contains([]remote.RequestKind{remote.RequestInvoke, remote.RequestOperate, remote.RequestAwait, remote.RequestEnded}, kind):
 		err = codec.Decode("Result", reply.Payload.Body, &a.Result)
 	default:
@@ -165,7 +167,7 @@ func failedResult(e *msg.Error) remote.Result {
 		return remote.Failed(503, "%v", e)
 	case msg.CodePayloadTooLarge:
 		return remote.Failed(413, "%v", e)
-	case msg.CodeInvalidArgument:
+	case msg.CodeInvalidArgument, msg.CodeUnprocessable:
 		return remote.Failed(400, "%v", e)
 	}
 	return remote.Failed(500, "%v", e)

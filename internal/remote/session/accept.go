@@ -212,7 +212,7 @@ func (c *Conn) expect(want FrameType, name string, n noun) error {
 }
 
 // dial connects to a server and exchanges Hello and Welcome.
-func dial(ctx context.Context, server string, hello *remote.Hello) (*Conn, *remote.Welcome, error) {
+func dial(ctx context.Context, server, path string, hello *remote.Hello) (*Conn, *remote.Welcome, error) {
 	var d net.Dialer
 	c, err := d.DialContext(ctx, "tcp", server)
 	if err != nil {
@@ -221,7 +221,7 @@ func dial(ctx context.Context, server string, hello *remote.Hello) (*Conn, *remo
 	stop := context.AfterFunc(ctx, func() { _ = c.Close() })
 	defer stop()
 	_ = c.SetDeadline(time.Now().Add(10 * time.Second))
-	request := "GET " + Path + " HTTP/1.1\r\nHost: " + server + "\r\nConnection: Upgrade\r\nUpgrade: " + Protocol + "\r\n\r\n"
+	request := "GET " + path + " HTTP/1.1\r\nHost: " + server + "\r\nConnection: Upgrade\r\nUpgrade: " + Protocol + "\r\n\r\n"
 	if _, err := c.Write([]byte(request)); err != nil {
 		return nil, nil, closeWith(c, err)
 	}

@@ -69,6 +69,7 @@ func (Idle) Evict(remote.Eviction) {}
 // ClientConfig configures a Client.
 type ClientConfig struct {
 	Server  string // host:port; for a cluster, of one or more nodes, separated by commas
+	Path    string // empty: Path
 	Handler Handler
 	Logger  *slog.Logger
 	AwayMax time.Duration // bound for the time without a connection, or without the owner of a log group; 0: none
@@ -124,6 +125,26 @@ func NewClient(c ClientConfig) *Client {
 
 // Connected returns a channel that is closed at the first connection.
 func (c *Client) Connected() <-chan struct{} { return c.connected }
+
+// IsConnected reports whether requests have a route now.
+func (c *Client) IsConnected() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.home != nil && c.stopped == nil
+}
+
+var errOutdated = errors.New("the process has a new Hello")
+
+// Reintroduce makes new connections, because Handler.Hello has changed. The session continues.
+func (c *Client) Reintroduce() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, l := range c.links {
+		if l.outdated = true; l.route != nil {
+			l.route.conn.Fail(errOutdated)
+		}
+	}
+}
 
 // ReportsTaken reports whether the server sends Taken. Older servers do not.
 func (c *Client) ReportsTaken() bool { return c.takes.Load() }

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,11 +23,12 @@ const (
 
 // link is the series of connections to one address. Client.mu guards its fields.
 type link struct {
-	address string
-	tried   bool            // the first attempt to connect has ended
-	welcome *remote.Welcome // of the last connection; nil: there was none
-	route   *route          // nil: not connected
-	view    *remote.View    // the last one on route
+	address  string
+	tried    bool            // the first attempt to connect has ended
+	outdated bool            // Reintroduce was called after the last Hello was made
+	welcome  *remote.Welcome // of the last connection; nil: there was none
+	route    *route          // nil: not connected
+	view     *remote.View    // the last one on route
 }
 
 // connectedLinks yields the links that have a connection. It is called with mu held, as the next
@@ -99,7 +101,7 @@ func (c *Client) keep(ctx context.Context, l *link) {
 
 // connect makes a connection with a session.
 func (c *Client) connect(ctx context.Context, l *link) (*Conn, error) {
-	conn, welcome, err := dial(ctx, l.address, c.hello(l))
+	conn, welcome, err := dial(ctx, l.address, cmp.Or(c.config.Path, Path), c.hello(l))
 	if err != nil {
 		return nil, err
 	}
@@ -118,6 +120,9 @@ func (c *Client) connect(ctx context.Context, l *link) (*Conn, error) {
 func (c *Client) hello(l *link) *remote.Hello {
 	c.handling.Lock()
 	defer c.handling.Unlock()
+	c.mu.Lock()
+	l.outdated = false
+	c.mu.Unlock()
 	h := c.config.Handler.Hello()
 	h.Version, h.Address = Version, l.address
 	c.mu.Lock()
@@ -153,6 +158,9 @@ func (c *Client) welcomed(ctx context.Context, l *link, conn *Conn, w *remote.We
 	l.tried, l.welcome, l.route = true, w, &route{conn}
 	c.takes.Store(w.Takes)
 	c.sendBalance(l)
+	if l.outdated {
+		conn.Fail(errOutdated)
+	}
 	return nil
 }
 

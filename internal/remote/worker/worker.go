@@ -37,6 +37,8 @@ type Application interface {
 type Config struct {
 	Application Application
 	Server      string // see session.ClientConfig
+	Path        string // see session.ClientConfig
+	Overlaps    bool   // an attempt may start while one that it supersedes is in progress
 	Logger      *slog.Logger
 	AwayMax     time.Duration // see session.ClientConfig
 }
@@ -64,7 +66,7 @@ type completed struct {
 // New returns a Worker, which does nothing before Run.
 func New(c Config) *Worker {
 	w := &Worker{config: c, running: map[uint64]remote.Attempt{}, completed: map[uint64]*completed{}}
-	w.Client = session.NewClient(session.ClientConfig{Server: c.Server, Handler: w, Logger: c.Logger, AwayMax: c.AwayMax})
+	w.Client = session.NewClient(session.ClientConfig{Server: c.Server, Path: c.Path, Handler: w, Logger: c.Logger, AwayMax: c.AwayMax})
 	return w
 }
 
@@ -106,6 +108,9 @@ func (w *Worker) Inactive(i remote.Inactive) {
 func (w *Worker) Assigned(a *remote.Assignment) {
 	w.mu.Lock()
 	before, runs := w.running[a.Token]
+	if runs && w.config.Overlaps && before.Attempt < a.Attempt {
+		runs = false
+	}
 	c := w.completed[a.Token]
 	again := c != nil && c.completion.Attempt == a.Attempt
 	if !runs && !again {
@@ -166,6 +171,10 @@ func (w *Worker) Complete(a *remote.Assignment, c *remote.Completion) {
 	i := &a.Invocation
 	c.Token, c.Attempt, c.Request = a.Token, a.Attempt, i.Request
 	w.mu.Lock()
+	if w.running[a.Token].Attempt != a.Attempt { // see Config.Overlaps
+		w.mu.Unlock()
+		return
+	}
 	w.endTrial(w.running[a.Token])
 	delete(w.running, a.Token)
 	w.completed[a.Token] = &completed{c, remote.Invocation{Target: i.Target, Request: i.Request, Sequence: i.Sequence}, time.Now()}
