@@ -2,6 +2,8 @@ package ingress
 
 import (
 	"errors"
+	"maps"
+	"slices"
 	"sort"
 	"strings"
 	"time"
@@ -110,6 +112,9 @@ func (i *Ingress) names(workflows bool) string {
 		if workflows == (kind.kind.Form == msg.FormWorkflow) {
 			names = append(names, name)
 		}
+	}
+	if !workflows {
+		names = slices.AppendSeq(names, maps.Keys(i.views))
 	}
 	return joinSorted(names)
 }

@@ -30,7 +30,8 @@ const BodyBytesMaxDefault = 8 << 20
 type Ingress struct {
 	config  Config
 	kinds   map[string]*served
-	spaces  map[string]bool // affinities
+	views   map[string]*program.View // by name
+	spaces  map[string]bool          // affinities
 	events  map[string]*program.Event
 	waiters sync.Pool
 	state   atomic.Int32
@@ -69,6 +70,10 @@ func New(c Config) *Ingress {
 		}
 		i.kinds[k.Name] = newServed(k)
 		i.spaces[k.Affinity] = k.Affinity != ""
+	}
+	i.views = map[string]*program.View{}
+	for _, v := range c.Description.Views {
+		i.views[v.Name()] = &v
 	}
 	for n := range c.Description.Events {
 		i.events[c.Description.Events[n].Name] = &c.Description.Events[n]
@@ -169,6 +174,9 @@ func (i *Ingress) Do(ctx context.Context, r *msg.Request) msg.Reply {
 	if ctx.Err() != nil {
 		return msg.Reply{Err: errorBefore(ctx)}
 	}
+	if v := i.viewOf(r); v != nil {
+		return i.doView(ctx, v, r)
+	}
 	if err := i.admit(r); err != nil {
 		return msg.Reply{Err: err}
 	}
@@ -183,6 +191,11 @@ func (i *Ingress) Do(ctx context.Context, r *msg.Request) msg.Reply {
 	if !i.isForAll(r) {
 		return i.sendAndWait(ctx, r)
 	}
+	return i.gather(ctx, r)
+}
+
+// gather sends a request to all partitions and waits for the merged reply.
+func (i *Ingress) gather(ctx context.Context, r *msg.Request) msg.Reply {
 	w := i.waiters.Get().(*waiter)
 	all := i.route(r, w)
 	return i.wait(ctx, w, msg.InvocationID{}, func() { i.abandonAll(all) })

@@ -44,6 +44,7 @@ func Join(first Program, more ...Program) Program {
 			j.description.Kinds = append(j.description.Kinds, d.Kinds...)
 			j.description.Activities = append(j.description.Activities, d.Activities...)
 			j.description.Events = append(slices.Clone(j.description.Events), d.Events...)
+			j.description.Views = append(slices.Clone(j.description.Views), d.Views...)
 			j.description.Startup = append(slices.Clone(j.description.Startup), d.Startup...)
 		}
 	}

@@ -1,7 +1,7 @@
 // Package program defines the interface between the engine and user code.
 //
-// The Go SDK implements Program, and so does package kar, for applications in other
-// processes.
+// The Go SDK implements Program, and so do packages kar and cloudstate, for applications in
+// other processes.
 //
 // Invariants:
 //
@@ -17,6 +17,7 @@ package program
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
@@ -41,10 +42,33 @@ type Program interface {
 	// workflow again from the journal. The result is the same.
 	Turn(ctx context.Context, t *msg.Turn) *msg.Outcome
 
+	Performer
+}
+
+// Performer runs activities.
+type Performer interface {
 	// Perform runs one attempt of an activity and returns the outcome. It may take any
 	// time, and returns panics of user code as errors. ctx ends when the attempt times
 	// out or is not needed any more. Perform may call heartbeat at any rate.
 	Perform(ctx context.Context, t *msg.TaskRun, heartbeat func(detail msg.Payload)) *msg.TaskOutcome
+}
+
+// RunOwn runs a turn of a hidden kind, which has no user code. An error or a panic is a bug or
+// damaged data: it becomes a fault, which parks the entity.
+func RunOwn(t *msg.Turn, run func(*msg.Outcome) error) (o *msg.Outcome) {
+	fault := func(err error) *msg.Outcome {
+		return &msg.Outcome{Run: t.Run, Fault: fmt.Sprintf("%s of %v: %v", t.Message.Handler, t.Message.Target, err)}
+	}
+	defer func() {
+		if p := recover(); p != nil {
+			o = fault(fmt.Errorf("panic: %v", p))
+		}
+	}()
+	o = &msg.Outcome{Run: t.Run}
+	if err := run(o); err != nil {
+		return fault(err)
+	}
+	return o
 }
 
 // Ended returns the outcome of a turn whose handler has ended its goroutine.
@@ -68,6 +92,7 @@ type Description struct {
 	Kinds       []msg.Kind // sorted by name
 	Activities  []Activity // sorted by name
 	Events      []Event    // sorted by name
+	Views       []View
 
 	// Refuse returns an error if the input of a request does not fit its handler or
 	// event. It runs before the request is accepted, and does not panic. If the caller
@@ -83,6 +108,16 @@ type Description struct {
 	// others are admitted, and may address hidden kinds.
 	Startup []msg.Request
 }
+
+// View lets operators list and inspect the entities of a hidden kind.
+type View struct {
+	Kind string
+	// Show returns the state of an entity as JSON.
+	Show func(of msg.Ref, s *msg.Snapshot) ([]byte, error)
+}
+
+// Name returns the kind as operators write it: without its backslash.
+func (v *View) Name() string { return v.Kind[1:] }
 
 // Unknown is the sort of a name that stored data uses and the code does not define.
 type Unknown string
