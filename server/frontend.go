@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"time"
 
+	proxies "github.com/holdfast-io/holdfast/internal/cloudstate/frontend"
 	"github.com/holdfast-io/holdfast/internal/httpapi"
 	"github.com/holdfast-io/holdfast/internal/kar/frontend"
 	"github.com/holdfast-io/holdfast/internal/node"
@@ -52,6 +53,20 @@ type karFrontend struct{ *frontend.Frontend }
 
 // Path implements Frontend.
 func (karFrontend) Path() string { return session.Path }
+
+// CloudstateConfig configures a Cloudstate frontend. The zero value is valid.
+type CloudstateConfig struct {
+	// Lease is the time after which other proxies take over the queued commands of an
+	// unreachable proxy; default 3 seconds.
+	Lease time.Duration
+	// AttemptsMax is the number of proxies that a queued command may crash before it is given
+	// up; default 5.
+	AttemptsMax uint32
+}
+
+// Cloudstate returns a Frontend for user functions that are written for Cloudstate. Their
+// proxy is "holdfast cloudstate run".
+func Cloudstate(c CloudstateConfig) Frontend { return proxies.New(Version(), c.Lease, c.AttemptsMax) }
 
 // withFrontends returns a program that also has the kinds of the frontends.
 func withFrontends(p program.Program, list []Frontend) program.Program {

@@ -74,6 +74,8 @@ var layers = []struct {
 	{"internal/recovery", 5},
 	{"internal/httpapi", 6},
 	{"internal/kar/frontend", 6},
+	{"internal/cloudstate", 5},
+	{"internal/cloudstate/frontend", 6},
 	{"internal/kar/sidecar", 6},
 	{"internal/node", 6}, // the composition of host, loops, executors and ingress
 	{"internal/recovery/replay", 6},

@@ -23,7 +23,7 @@ func (c *commands) serve() *cobra.Command {
 			"serve.",
 		Args: positional(0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			line.Config.Frontends = []server.Frontend{server.KAR(remote)}
+			line.Config.Frontends = []server.Frontend{server.KAR(remote), server.Cloudstate(server.CloudstateConfig{Lease: remote.Lease, AttemptsMax: remote.AttemptsMax})}
 			return line.Serve(cmd.Context(), nil, c.process.Stderr)
 		},
 	}

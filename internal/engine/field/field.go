@@ -116,6 +116,9 @@ func (v *View) Items(name string, yield func(int, []byte) bool) {
 	}
 }
 
+// Item returns an item of a list. It must exist.
+func (v *View) Item(name string, index int) []byte { return v.find(name).Items[index] }
+
 // Len returns the number of entries or items of a field.
 func (v *View) Len(name string) int {
 	if f := v.find(name); f != nil {

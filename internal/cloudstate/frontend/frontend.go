@@ -1,0 +1,54 @@
+// Package frontend connects proxies for Cloudstate, whose sessions a pool of package
+// internal/remote/pool holds, with the entities of package internal/cloudstate.
+//
+// Invariants:
+//
+//  1. A request of a proxy becomes one request of one entity of a hidden kind.
+//
+// Package cloudstate decides what a request does; package pool decides which proxy attempts a
+// queued command.
+package frontend
+
+import (
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/cloudstate"
+	"github.com/holdfast-io/holdfast/internal/codec"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/remote"
+	"github.com/holdfast-io/holdfast/internal/remote/pool"
+)
+
+// Frontend serves proxies. It is safe for concurrent use.
+type Frontend struct{ *pool.Pool }
+
+var _ pool.Model = Frontend{}
+
+// New returns a Frontend. The arguments are those of pool.Config.
+func New(version string, lease time.Duration, attemptsMax uint32) Frontend {
+	return Frontend{pool.New(pool.Config{Model: Frontend{}, Version: version, Lease: lease, AttemptsMax: attemptsMax})}
+}
+
+// Path returns the path at which proxies connect.
+func (Frontend) Path() string { return cloudstate.SessionPath }
+
+// Program returns the program of the entities.
+func (f Frontend) Program() program.Program { return cloudstate.Program{Performer: f.Pool} }
+
+// WaitSettled implements pool.Model. An attempt sends nothing before its commit.
+func (Frontend) WaitSettled(msg.Ref, string) *msg.Request { return nil }
+
+// HandleRequest implements pool.Model.
+func (Frontend) HandleRequest(s *pool.Session, r *remote.Request) {
+	if kind := (msg.Kind{Name: r.Target.Type}); r.Kind != remote.RequestCall || !kind.Hidden() {
+		s.Answer(r, &remote.Answer{Result: remote.Failed(400, "a proxy cannot make request %d of kind %q", r.Kind, kind.Name)})
+		return
+	}
+	q := &msg.Request{Operation: msg.OperationCall, Target: msg.Ref{Kind: r.Target.Type, Key: r.Target.ID}, Handler: r.Name,
+		Payload: msg.Payload{ContentType: codec.ContentType, Body: r.Body}}
+	if i := r.Invocation; i != nil {
+		q.Identity.IdempotencyKey, q.Headers = i.Request, i.Headers
+	}
+	s.Forward(r, q, q.Identity.IsZero() && !cloudstate.IsRead(r.Name))
+}
