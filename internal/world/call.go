@@ -74,7 +74,7 @@ func (w *World) send(c *call) {
 		w.after(w.brief(w.faults.Time(breakMax)+1), nil, func() {
 			w.trace.Line(w.clock, "fault: request %d arrives twice", c.number)
 			if p := w.anyProcess(); p != nil {
-				p.accept(func() { p.ingress.Send(&again, discard{}) })
+				p.accept(func() { c.enter(p, &again, discard{}) })
 			}
 		})
 	}
@@ -104,7 +104,15 @@ func (c *call) arrive() {
 		return
 	}
 	c.process = p
-	p.accept(func() { c.leave = p.ingress.Send(c.request, c) })
+	p.accept(func() { c.leave = c.enter(p, c.request, c) })
+}
+
+// enter gives the request or its repeat to the ingress of a process.
+func (c *call) enter(p *process, r *msg.Request, w msg.Waiter) (leave func()) {
+	if c.client.frontend {
+		return p.ingress.SendHidden(r, w)
+	}
+	return p.ingress.Send(r, w)
 }
 
 // anyProcess returns the process of a random machine, or nil if that has none.

@@ -21,17 +21,18 @@ type Client struct {
 	Random *rand.Rand // random numbers of its own
 	Stays  bool       // fault.Vanish does not make it give up requests
 
-	world   *World
-	number  uint64
-	context context.Context
-	conn    client.Conn // nil before the first call of Conn
-	next    func() (struct{}, bool)
-	stop    func()
-	yield   func(struct{}) bool
-	done    bool
-	last    msg.Identity // of its last request
-	ended   func()       // called when the function has returned; may be nil
-	asleep  bool         // in a call of Sleep that is longer than Config.Bound
+	world    *World
+	number   uint64
+	context  context.Context
+	conn     client.Conn // nil before the first call of Conn
+	next     func() (struct{}, bool)
+	stop     func()
+	yield    func(struct{}) bool
+	done     bool
+	last     msg.Identity // of its last request
+	ended    func()       // called when the function has returned; may be nil
+	frontend bool         // its requests are for hidden kinds
+	asleep   bool         // in a call of Sleep that is longer than Config.Bound
 }
 
 // Go adds a client. Its function begins with the world, or soon if that has begun.
@@ -78,6 +79,13 @@ func (c *Client) Conn() client.Conn {
 		})
 	}
 	return c.conn
+}
+
+// DoHidden makes one request of a hidden kind, as a frontend does for a program in another
+// process. It does not repeat the request.
+func (c *Client) DoHidden(r msg.Request) msg.Reply {
+	c.frontend = true
+	return door{c}.Do(c.context, &r)
 }
 
 // Context returns a context of the world, which never ends.
