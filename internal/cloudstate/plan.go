@@ -12,8 +12,8 @@ import (
 // forwards and synchronous effects may form circles.
 
 // awaitWithin is how long an entity keeps a result for a proxy that has not asked for it. A proxy
-// asks at once, unless it has died.
-const awaitWithin = 10 * time.Minute
+// asks at once, unless it has died. The time is that of stored answers, and outlasts a jump of the clock.
+const awaitWithin = 24 * time.Hour
 
 // startPlan takes the first steps of a plan. It returns the name of the plan if a step waits.
 func (t *turn) startPlan(p *Plan) (name string) {
