@@ -3,7 +3,6 @@ package cloudstate
 import (
 	"encoding/base64"
 	"fmt"
-	"time"
 
 	"github.com/holdfast-io/holdfast/internal/codec"
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -85,16 +84,13 @@ func GiveUp(code uint32, problem string) *Commit {
 	return &Commit{Problem: problem, Steps: []Step{{Kind: StepResult, Result: Result{Code: code, Failure: problem}}}}
 }
 
-// attemptsRetry has the pauses between attempts that were lost with their proxies.
-var attemptsRetry = msg.Retry{First: time.Millisecond, Max: 5 * time.Second, FactorPercent: 200}
-
 // start asks for an attempt of the first command of the queue.
 func (t *turn) start(c *Command) {
 	t.root.Queued = t.newName()
 	a := remote.Assignment{Invocation: remote.Invocation{
 		Request: t.root.Queued, Flow: t.root.Queued, Kind: remote.InvocationTell, Target: c.Placement(), Path: "/" + c.Method, Body: codec.Append(nil, c),
 	}}
-	t.outcome.Tasks = append(t.outcome.Tasks, msg.Task{Activity: Activity, Handler: HandlerDone, Retry: attemptsRetry, Input: payload(&a)})
+	t.outcome.Tasks = append(t.outcome.Tasks, msg.Task{Activity: Activity, Handler: HandlerDone, Retry: remote.AttemptsRetry, Input: payload(&a)})
 }
 
 // startFirst starts the first command of the queue, if there is one.

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/holdfast-io/holdfast/internal/codec"
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -163,9 +162,6 @@ func (a *actorTurn) accept(i *remote.Invocation) {
 	}
 }
 
-// attemptsRetry has the pauses between attempts that were lost with their processes.
-var attemptsRetry = msg.Retry{First: time.Millisecond, Max: 5 * time.Second, FactorPercent: 200}
-
 // start makes an invocation active and asks for its first attempt.
 func (a *actorTurn) start(i *remote.Invocation) {
 	a.root.Flow = i.Flow
@@ -179,7 +175,7 @@ func (a *actorTurn) start(i *remote.Invocation) {
 	if len(a.root.Active) == 1 {
 		begin.State, begin.Whole = a.state.small(stateBytesMax)
 	}
-	a.o.Tasks = append(a.o.Tasks, msg.Task{Activity: Activity, Handler: HandlerDone, Retry: attemptsRetry, Input: payload(codec.Append(nil, &begin))})
+	a.o.Tasks = append(a.o.Tasks, msg.Task{Activity: Activity, Handler: HandlerDone, Retry: remote.AttemptsRetry, Input: payload(codec.Append(nil, &begin))})
 }
 
 // stateBytesMax bounds the state in an assignment. It saves the process a request, and is

@@ -50,18 +50,12 @@ const (
 // ContentType is the content type of the arguments and results of methods.
 const ContentType = "application/kar+json"
 
-// Attempts makes attempts of invocations in other processes. It implements
-// program.Program.Perform for Activity.
-type Attempts interface {
-	Perform(ctx context.Context, t *msg.TaskRun, heartbeat func(detail msg.Payload)) *msg.TaskOutcome
-}
-
 // Config configures a Program.
 type Config struct {
-	Attempts    Attempts
-	Retention   time.Duration // of the results of promises; 0: RetentionDefault
-	EventsMax   uint64        // number of events that a topic keeps; 0: 1,000
-	EventsBytes uint64        // size of the events that a topic keeps; 0: 64 MiB
+	Attempts    program.Performer // of Activity
+	Retention   time.Duration     // of the results of promises; 0: RetentionDefault
+	EventsMax   uint64            // number of events that a topic keeps; 0: 1,000
+	EventsBytes uint64            // size of the events that a topic keeps; 0: 64 MiB
 }
 
 // RetentionDefault is the default of Config.Retention.
@@ -120,30 +114,19 @@ func (p *Program) Perform(ctx context.Context, t *msg.TaskRun, heartbeat func(de
 	return p.config.Attempts.Perform(ctx, t, heartbeat)
 }
 
-// Turn implements program.Program. A panic is a bug of this package: it becomes a fault,
-// which parks the entity.
-func (p *Program) Turn(_ context.Context, t *msg.Turn) (o *msg.Outcome) {
-	defer func() {
-		if p := recover(); p != nil {
-			o = &msg.Outcome{Run: t.Run, Fault: fmt.Sprintf("%s of %v: panic: %v", t.Message.Handler, t.Message.Target, p)}
+// Turn implements program.Program.
+func (p *Program) Turn(_ context.Context, t *msg.Turn) *msg.Outcome {
+	return program.RunOwn(t, func(o *msg.Outcome) error {
+		switch t.Message.Target.Kind {
+		case KindActor, KindService:
+			return p.actorTurn(t, o)
+		case KindPromise:
+			return p.promiseTurn(t, o)
+		case KindTopic:
+			return p.topicTurn(t, o)
 		}
-	}()
-	o = &msg.Outcome{Run: t.Run}
-	var err error
-	switch t.Message.Target.Kind {
-	case KindActor, KindService:
-		err = p.actorTurn(t, o)
-	case KindPromise:
-		err = p.promiseTurn(t, o)
-	case KindTopic:
-		err = p.topicTurn(t, o)
-	default:
-		err = fmt.Errorf("unknown kind %s", t.Message.Target.Kind)
-	}
-	if err != nil {
-		return &msg.Outcome{Run: t.Run, Fault: fmt.Sprintf("%s of %v: %v", t.Message.Handler, t.Message.Target, err)}
-	}
-	return o
+		return fmt.Errorf("unknown kind %s", t.Message.Target.Kind)
+	})
 }
 
 // errNoHandler returns the error for an input of a newer version.

@@ -161,6 +161,9 @@ type Assignment struct {
 	Whole      bool    // State is complete
 }
 
+// AttemptsRetry has the pauses between attempts that were lost with their processes.
+var AttemptsRetry = msg.Retry{First: time.Millisecond, Max: 5 * time.Second, FactorPercent: 200}
+
 // Completion reports the end of an attempt.
 type Completion struct {
 	Token   uint64

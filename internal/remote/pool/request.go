@@ -134,10 +134,10 @@ const refusedPause = 50 * time.Millisecond
 // mustRepeat reports whether the server repeats a request instead of returning its error. The
 // process has acknowledged sends that a RequestOperate carries, so they must not be lost. In a
 // cluster an unavailable request may have taken effect, and the retry of an application would be
-// another request. A RequestCall waits for a server that restarts.
+// another request. A refused RequestCall may be the repeat of one that has taken effect.
 func (s *Session) mustRepeat(r *remote.Request, err *msg.Error) bool {
-	operates := r.Kind == remote.RequestOperate
-	return err != nil && (err.Code == msg.CodeResourceExhausted && operates || err.Code == msg.CodeUnavailable && (operates || s.inCluster || r.Kind == remote.RequestCall))
+	waits := r.Kind == remote.RequestOperate || r.Kind == remote.RequestCall
+	return err != nil && (err.Code == msg.CodeResourceExhausted && waits || err.Code == msg.CodeUnavailable && (waits || s.inCluster))
 }
 
 // answerOf decodes a reply. Entities reply with a Result to requests for one, and

@@ -130,7 +130,7 @@ func (c *Client) Connected() <-chan struct{} { return c.connected }
 func (c *Client) IsConnected() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.home != nil && c.stopped == nil
+	return c.home != nil && c.home.conn.alive() && c.stopped == nil
 }
 
 var errOutdated = errors.New("the process has a new Hello")
