@@ -16,7 +16,7 @@ var budget = []struct {
 }{
 	{"github.com/spf13/cobra", []string{"internal/cli", "cmd"}},
 	{"github.com/spf13/pflag", []string{"internal/cli", "cmd"}},
-	{"github.com/prometheus/client_golang", []string{"internal/ingress", "internal/httpapi", "internal/node", "server", "internal/cli", "internal/kar/sidecar"}},
+	{"github.com/prometheus/client_golang", []string{"internal/ingress", "internal/httpapi", "internal/node", "server", "internal/cli", "internal/kar/sidecar", "internal/cloudstate/proxy"}},
 	{"github.com/prometheus/client_model", nil},
 	{"github.com/tidwall/btree", []string{"internal/engine", "internal/partition", "internal/world"}},
 	{"golang.org/x/sys", []string{"host/embedded", "internal/executor", "internal/node", "internal/cli", "bench"}},

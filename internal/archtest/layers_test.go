@@ -76,6 +76,8 @@ var layers = []struct {
 	{"internal/kar/frontend", 6},
 	{"internal/cloudstate", 5},
 	{"internal/cloudstate/frontend", 6},
+	{"internal/cloudstate/proxy", 6},
+	{"internal/cloudstate/spec", 1},
 	{"internal/kar/sidecar", 6},
 	{"internal/node", 6}, // the composition of host, loops, executors and ingress
 	{"internal/recovery/replay", 6},
