@@ -1,0 +1,19 @@
+// Package proxy connects a user function that is written for Cloudstate with its entities in a
+// server (docs/adr/0030).
+//
+// To follow a command, read serve (command.go), runEntity (entity.go), and then commit and deliver
+// (commit.go). A queued command begins at attempt (queued.go) instead of serve.
+//
+// Invariants:
+//
+//  1. A client gets a reply only after the entity has accepted the commit of its command, and
+//     that commit is durable.
+//  2. The stream of an entity stays open only while the user function has a state that was
+//     committed. After any doubt the proxy closes it, and the next command opens another one.
+//  3. The proxy discovers the user function once for each connection to it, and sends it nothing
+//     without a cause.
+//  4. A command waits only for its own entity. The numbers of commands, of their bytes and of
+//     their attempts are bounded.
+//
+// The proxy stores nothing, and may die at any time. Package gateway serves its clients.
+package proxy

@@ -1,0 +1,86 @@
+package proxy
+
+import (
+	"errors"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/codec"
+	"github.com/holdfast-io/holdfast/internal/remote"
+	"github.com/holdfast-io/holdfast/internal/remote/worker"
+	"github.com/holdfast-io/holdfast/internal/retry"
+)
+
+// application takes queued commands from the pool of the server. The placement of an entity only
+// saves replays: versions keep it correct. So the proxy reports no actors, and survives its lease.
+type application struct{ *Proxy }
+
+var _ worker.Application = application{}
+
+// Hello implements worker.Application.
+func (a application) Hello() *remote.Hello {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return &remote.Hello{Session: a.name, App: a.config.App, Services: a.offers, Types: a.offers}
+}
+
+// Start implements worker.Application.
+func (a application) Start(assigned *remote.Assignment) { a.spawn(func() { a.attempt(assigned) }) }
+
+func (application) Actors(func(uint64) bool) []remote.Target { return nil }
+func (application) Evict(remote.Eviction)                    {}
+func (application) Durable(*remote.Invocation)               {}
+func (application) Superseded(string)                        {}
+func (application) Expired(bool)                             {}
+
+// offer tells the pool the services whose queued commands the proxy takes.
+func (p *Proxy) offer(services []string) {
+	p.mu.Lock()
+	same := slices.Equal(p.offers, services)
+	p.offers = services
+	p.mu.Unlock()
+	if !same {
+		p.worker.Reintroduce()
+	}
+}
+
+// handBackPause is the pause before a command is handed back. The same proxy may get it again.
+const handBackPause = 200 * time.Millisecond
+
+// attempt runs a queued command.
+func (p *Proxy) attempt(a *remote.Assignment) {
+	if a.Attempt > 1 && !retry.Sleep(p.life, pauseAfter(int(a.Attempt-1))) {
+		return
+	}
+	j := &job{queued: a.Invocation.Request, token: a.Token}
+	err := codec.Decode("Command", a.Invocation.Body, &j.Command)
+	if err == nil {
+		err = p.admit(j)
+	}
+	if err != nil {
+		p.worker.Complete(a, &remote.Completion{Result: remote.Failed(http.StatusBadRequest, "%v: use a proxy and a server of the same version", err)})
+		return
+	}
+	defer p.release(j)
+	j.startBy = j.began.Add(awayAfter)
+	if err = p.run(p.life, j); err == nil || errors.Is(err, errStale) {
+		p.worker.Complete(a, &remote.Completion{})
+		return
+	}
+	if retry.Sleep(p.life, handBackPause) {
+		p.handBack(a, j, err)
+	}
+}
+
+// handBack ends an attempt without a commit, so that any proxy may make the next one. If the command
+// may have ended the user function, the pool counts the attempt.
+func (p *Proxy) handBack(a *remote.Assignment, j *job, why error) {
+	p.config.Logger.Debug("a queued command is handed back", "service", j.Service, "entity", j.entity.id, "error", why)
+	c := new(remote.Completion)
+	if j.breaks > 0 {
+		c.Lost = why.Error()
+	}
+	p.worker.Complete(a, c)
+	p.worker.Inactive(remote.Inactive{Actor: a.Invocation.Target, Token: a.Token})
+}
