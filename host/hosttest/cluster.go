@@ -89,7 +89,11 @@ type writer struct {
 // open opens a group without acquiring it.
 func (m *member) open(group uint16) *writer {
 	m.Helper()
-	h, err := m.Host(m.Context(), group, m.beat().Groups[group].Epoch)
+	epoch := m.beat().Groups[group].Epoch
+	h, err := m.Host(m.Context(), group, epoch)
+	if errors.Is(err, host.ErrFenced) && m.beat().Groups[group].Epoch > epoch { // acquired since the beat
+		return m.open(group)
+	}
 	if err != nil {
 		m.Fatalf("open group %d: %v", group, err)
 	}
