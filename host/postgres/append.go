@@ -29,13 +29,12 @@ func (g *group) Append(f *host.Frame) error {
 	}
 	defer g.noteFull(false)
 	hash := f.Hash()
-	stored, err := g.insert(f, hash)
+	stored, err := g.store(f, hash)
 	for pause := (backoff{}); err != nil && isTransient(err); {
 		g.noteFull(g.full || hasCode(err, diskFull))
 		if pause == (backoff{}) { // once for each outage
 			g.cluster.config.Logger.Warn("database did not confirm a frame", "group", g.number, "frame", f.Number, "error", err)
 		}
-		g.disconnect()
 		if !pause.wait(g.ctx) {
 			return fmt.Errorf("append frame %d to log group %d: %w: %w", f.Number, g.number, host.ErrPoisoned, err)
 		}
@@ -83,18 +82,14 @@ func payloadOf(f *host.Frame) []byte {
 	return f.Payload
 }
 
-// insert reports whether the frame was stored. After an error it may have been stored.
+// insert is store with a commit for this frame alone.
 func (g *group) insert(f *host.Frame, hash host.FrameHash) (stored bool, err error) {
-	ctx, cancel := context.WithTimeout(g.ctx, g.cluster.config.answerTimeout)
-	defer cancel()
-	if err := g.connect(ctx); err != nil {
-		return false, err
-	}
-	tag, err := g.writer.Exec(ctx, insertSQL+` FOR SHARE OF g`, g.arguments(f, hash)...)
-	if err != nil {
-		return false, err
-	}
-	return tag.RowsAffected() == 1, g.writer.confirmed()
+	err = g.cluster.write(g.ctx, func(ctx context.Context, s *session) error {
+		tag, err := s.Exec(ctx, insertSQL+` FOR SHARE OF g`, g.arguments(f, hash)...)
+		stored = tag.RowsAffected() == 1
+		return err
+	})
+	return stored, err
 }
 
 // resolveAppend finds out whether a frame was stored whose answer was lost, and stores it if not.
@@ -102,14 +97,6 @@ func (g *group) insert(f *host.Frame, hash host.FrameHash) (stored bool, err err
 // something: only the confirmation of a later write proves that the frame is durable, too.
 // No lock comes before the payload, because this node may stop in the middle of sending it.
 func (g *group) resolveAppend(f *host.Frame, hash host.FrameHash) (stored bool, err error) {
-	ctx, cancel := context.WithTimeout(g.ctx, g.cluster.config.answerTimeout)
-	defer cancel()
-	if err := g.connect(ctx); err != nil {
-		return false, err
-	}
-	if invariant.Mutated(invariant.TrustVisibleFrame) && g.writer.QueryRow(ctx, `SELECT true FROM frame WHERE hash = $1`, hash[:]).Scan(&stored) == nil {
-		return true, nil
-	}
 	batch := &pgx.Batch{} // one transaction
 	batch.Queue(insertSQL+` FOR UPDATE OF g ON CONFLICT DO NOTHING`, g.arguments(f, hash)...)
 	batch.Queue(`UPDATE log_group SET writes = writes + 1 WHERE id = $1`, int(g.number))
@@ -122,8 +109,13 @@ func (g *group) resolveAppend(f *host.Frame, hash host.FrameHash) (stored bool, 
 		stored = string(found) == string(hash[:])
 		return err
 	})
-	err = g.writer.SendBatch(ctx, batch).Close()
-	return stored, errors.Join(err, g.writer.confirmed())
+	err = g.cluster.write(g.ctx, func(ctx context.Context, s *session) error {
+		if invariant.Mutated(invariant.TrustVisibleFrame) && s.QueryRow(ctx, `SELECT true FROM frame WHERE hash = $1`, hash[:]).Scan(&stored) == nil {
+			return nil
+		}
+		return s.SendBatch(ctx, batch).Close()
+	})
+	return stored, err
 }
 
 // noteFull notes whether an append waits for space, for Room.

@@ -32,7 +32,9 @@ type Cluster struct {
 	schema     string
 	engine     engine
 	history    history
-	pool       *pgxpool.Pool // for all but appends, which have a connection for each group
+	pool       *pgxpool.Pool // for all but Acquire and Append
+	writers    writers
+	commits    commits
 	identity   host.Identity
 	authority  authority.Authority
 	readers    chan struct{} // has an element for each long result that is being read
@@ -202,9 +204,11 @@ func (c *Cluster) Host(ctx context.Context, number uint16, last msg.Epoch) (host
 		return nil, fmt.Errorf("open log group %d after epoch %d: %w by epoch %d", number, last, host.ErrFenced, epoch)
 	}
 	// Acquire would connect, too, but by then the old owner has stopped the group.
-	if err := g.connect(ctx); err != nil {
+	s, err := c.connect(ctx)
+	if err != nil {
 		return nil, fmt.Errorf("open log group %d: %w", number, err)
 	}
+	c.writers.addGroup(s)
 	g.oldest = msg.FrameNumber(oldest)
 	g.ctx, g.cancel = context.WithCancel(context.Background())
 	return g, nil

@@ -40,8 +40,9 @@ type Config struct {
 	Logger        *slog.Logger
 	Now           func() time.Time // default time.Now
 
-	// Tests shorten these times.
+	// Tests change these times.
 	answerTimeout time.Duration // after which an answer of the database counts as lost
+	gatherTime    time.Duration // for which a commit waits for the one before it
 	sweepEvery    time.Duration // between two searches for garbage
 }
 
@@ -63,6 +64,7 @@ func (c Config) withDefaults() Config {
 		c.Logger = slog.Default()
 	}
 	c.answerTimeout, c.sweepEvery = cmp.Or(c.answerTimeout, 5*time.Second), cmp.Or(c.sweepEvery, garbageAge/4)
+	c.gatherTime = cmp.Or(c.gatherTime, gatherTimeDefault)
 	return c
 }
 

@@ -15,6 +15,8 @@
 //  5. An error of the connection does not poison a log: the log connects again and finds out
 //     whether the frame was stored.
 //  6. A node uses one timeline. At a server with a later one it is dead, and only removes itself.
+//  7. Log groups of a node share commits, but a frame that is refused or waits for a lock neither
+//     fails nor blocks the others.
 //
 // The package does not decide who owns a group.
 package postgres

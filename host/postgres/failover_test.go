@@ -94,7 +94,7 @@ func TestOlderCopyWithTheSameTimelineEndsANode(t *testing.T) {
 	w := own(t, newURL(t))
 	beat(t, w.cluster)
 	w.run(t, `UPDATE node SET beat = 0`)
-	w.group().disconnect()
+	w.cluster.writers.closeIdle()
 	if err := w.append(1); !errors.Is(err, host.ErrDead) {
 		t.Errorf("got %v, want ErrDead", err)
 	}

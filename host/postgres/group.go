@@ -20,8 +20,8 @@ type group struct {
 	cancel  context.CancelFunc
 
 	writing sync.Mutex // held by Acquire and Append
-	writer  *session   // of Acquire and Append; nil: not connected
-	full    bool       // Append waits for space
+	closed  sync.Once
+	full    bool // Append waits for space
 	sweeper sync.WaitGroup
 
 	mu      sync.Mutex
@@ -66,12 +66,12 @@ func (g *group) Snapshots() host.Snapshots { return g }
 // Marks implements host.Host.
 func (g *group) Marks() []byte { return g.marks }
 
-// Close ends an Append that waits for the database, and closes the connection.
+// Close ends an Append that waits for the database, and closes a connection.
 func (g *group) Close() error {
 	g.cancel()
 	g.writing.Lock()
 	defer g.writing.Unlock()
-	g.disconnect()
+	g.closed.Do(g.cluster.writers.removeGroup)
 	g.sweeper.Wait()
 	return nil
 }

@@ -40,7 +40,6 @@ func (g *group) Acquire(ctx context.Context) (msg.Epoch, host.Frame, error) {
 		if err == nil || !isTransient(err) {
 			return epoch, last, err
 		}
-		g.disconnect()
 		if !pause.wait(ctx) {
 			return 0, host.Frame{}, fmt.Errorf("acquire log group %d: %w: %w", g.number, ctx.Err(), err)
 		}
@@ -53,23 +52,21 @@ func (g *group) Acquire(ctx context.Context) (msg.Epoch, host.Frame, error) {
 func (g *group) acquire(ctx context.Context) (msg.Epoch, host.Frame, error) {
 	known, _ := g.known()
 	me := g.cluster.self[:]
-	if err := g.connect(ctx); err != nil {
-		return 0, host.Frame{}, err
-	}
-	ctx, cancel := context.WithTimeout(ctx, g.cluster.config.answerTimeout)
-	defer cancel()
 	var epoch, oldest int64
-	err := g.writer.QueryRow(ctx, acquireSQL, int(g.number), known, me).Scan(&epoch, &oldest)
-	if errors.Is(err, pgx.ErrNoRows) {
-		return 0, host.Frame{}, fmt.Errorf("acquire log group %d after epoch %d: %w, or this node counts as dead", g.number, known, host.ErrFenced)
-	}
-	if err = errors.Join(err, g.writer.confirmed()); err != nil {
-		return 0, host.Frame{}, err
-	}
-	last, err := readFrame(g.writer.QueryRow(ctx, lastFrameSQL, int(g.number)), g.number)
-	if errors.Is(err, pgx.ErrNoRows) {
-		last, err = host.Frame{Group: g.number}, nil
-	}
+	var last host.Frame
+	err := g.cluster.write(ctx, func(ctx context.Context, s *session) error {
+		err := s.QueryRow(ctx, acquireSQL, int(g.number), known, me).Scan(&epoch, &oldest)
+		if errors.Is(err, pgx.ErrNoRows) {
+			return fmt.Errorf("acquire log group %d after epoch %d: %w, or this node counts as dead", g.number, known, host.ErrFenced)
+		}
+		if err != nil {
+			return err
+		}
+		if last, err = readFrame(s.QueryRow(ctx, lastFrameSQL, int(g.number)), g.number); errors.Is(err, pgx.ErrNoRows) {
+			last, err = host.Frame{Group: g.number}, nil
+		}
+		return err
+	})
 	if err != nil {
 		return 0, host.Frame{}, err
 	}
@@ -103,19 +100,6 @@ func (g *group) refresh(ctx context.Context) error {
 		g.mu.Unlock()
 	}
 	return err
-}
-
-// connect connects the writer unless it is connected.
-func (g *group) connect(ctx context.Context) (err error) {
-	if g.writer == nil {
-		g.writer, err = g.cluster.connect(ctx)
-	}
-	return err
-}
-
-func (g *group) disconnect() {
-	g.writer.hangUp()
-	g.writer = nil
 }
 
 // backoff is the pause before the next attempt to reach the database, which doubles.

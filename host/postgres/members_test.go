@@ -48,7 +48,7 @@ func TestClosedLogGroupKeepsNoConnection(t *testing.T) {
 		t.Fatal(err)
 	}
 	g := w.log.(*group)
-	connection := g.writer
+	connection := g.cluster.writers.idle[0]
 	if g.Close(); !connection.IsClosed() {
 		t.Error("the connection of the writer is open after Close")
 	}

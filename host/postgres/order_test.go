@@ -43,7 +43,7 @@ func runOrder(t *testing.T, steps []string) {
 	defer holder.hangUp()
 	_, err = holder.Exec(t.Context(), `SELECT pg_advisory_lock(1)`)
 	must(t, err)
-	waiting, process := 0, old.group().writer.PgConn().PID()
+	waiting, process := 0, old.cluster.writers.idle[0].PgConn().PID()
 	oneMoreWaits := func() {
 		waiting++
 		eventually(t, "one more statement waits for a lock", func() bool {

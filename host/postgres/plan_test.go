@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -11,10 +12,14 @@ func TestAppendUsesTheIndexOfASmallTable(t *testing.T) {
 	w := own(t, newURL(t))
 	must(t, w.append(1))
 	w.run(t, `ANALYZE frame`)
-	var plan string
-	none := []byte{}
-	must(t, w.group().writer.QueryRow(t.Context(), `EXPLAIN (FORMAT YAML) `+insertSQL, 0, 2, 1, 2, 1, none, none, none, none).Scan(&plan))
-	if !strings.Contains(plan, "frame_pkey") {
-		t.Errorf("got a plan without the index of frames:\n%s", plan)
+	for name, sql := range map[string]string{"one": insertSQL, "several": insertAllSQL} {
+		s := w.cluster.writers.idle[0]
+		_, err := s.Prepare(t.Context(), name, sql)
+		must(t, err)
+		var plan string
+		must(t, s.QueryRow(t.Context(), `EXPLAIN (FORMAT YAML) EXECUTE `+name+`(NULL`+strings.Repeat(", NULL", 8)+`)`).Scan(&plan))
+		if !regexp.MustCompile(`Index Cond: .*grp = .* AND \(number = `).MatchString(plan) {
+			t.Errorf("%s: got a plan without the index of frames:\n%s", name, plan)
+		}
 	}
 }

@@ -128,7 +128,7 @@ func (w *writer) acquire() error {
 }
 
 func (w *writer) append(value uint64) error {
-	f := host.Frame{Epoch: w.epoch, Number: w.last.Number + 1, First: w.last.First + msg.Position(w.last.Count), Count: 1,
+	f := host.Frame{Group: w.group().number, Epoch: w.epoch, Number: w.last.Number + 1, First: w.last.First + msg.Position(w.last.Count), Count: 1,
 		Payload: append(binary.BigEndian.AppendUint64(nil, value), make([]byte, w.padding)...)}
 	if w.last.Number > 0 {
 		f.Previous = w.last.Hash()

@@ -61,7 +61,7 @@ CREATE TABLE frame (
 	hash     bytea   NOT NULL,
 	payload  bytea   NOT NULL,
 	PRIMARY KEY (grp, number)
-);
+) WITH (toast_tuple_target = 8160);       -- a payload that fits into a page needs no second table
 ALTER TABLE frame ALTER payload SET STORAGE EXTERNAL; -- compression would cost the writer more than it saves
 
 CREATE TABLE checkpoint (

@@ -23,6 +23,7 @@ type session struct {
 func dial(ctx context.Context, server *pgx.ConnConfig) (*session, error) {
 	s := &session{}
 	config := server.Copy()
+	config.RuntimeParams["plan_cache_mode"] = "force_generic_plan" // or each array would get a new plan
 	config.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) {
 		s.warned = s.warned || n.SeverityUnlocalized == "WARNING"
 	}
