@@ -41,6 +41,7 @@ type Config struct {
 	Done          func(t *msg.Turn, o *msg.Outcome, late bool)
 	Abandon       func(*msg.Turn) // called when a turn has exceeded AbandonAfter
 	Executors     int
+	NoSpin        bool          // for one of many pools, whose next turn rarely comes in time
 	WrittenOffMax int           // default 1,000
 	WriteOffAfter time.Duration // in a handler; default 10 ms
 	WarnAfter     time.Duration // in a handler; default 1 s
@@ -326,7 +327,7 @@ const spins = 64
 // spin lets one executor at a time look for work for a moment, without the lock,
 // which the caller holds. It reports whether there is a reason not to sleep.
 func (p *Pool) spin(e *executor) bool {
-	if p.spinning {
+	if p.spinning || p.config.NoSpin {
 		return false
 	}
 	p.spinning = true

@@ -175,7 +175,7 @@ func (g *group) run(opened func()) {
 	g.saver = newSaver(recovery.NewSaver(c.Host, c.Loops, g.driver.Tell, c.Logger))
 	g.executors = executor.New(executor.Config{
 		Program: g.pooled, Executors: c.Executors, WrittenOffMax: c.WrittenOffMax, AbandonAfter: c.AbandonAfter,
-		Marks: marks.New(handlers), Logger: c.Logger,
+		Marks: marks.New(handlers), Logger: c.Logger, NoSpin: c.Host.Identity().Groups > 1,
 		Done: g.turnEnded, Abandon: func(t *msg.Turn) { g.driver.Command(t.Partition, t.GivenUp()) },
 	})
 	opened()
