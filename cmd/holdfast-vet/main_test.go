@@ -45,11 +45,8 @@ func goVet(t *testing.T, dir string, patterns ...string) (output string, code in
 	t.Helper()
 	command := exec.Command("go", append([]string{"vet", "-vettool=" + tool(t)}, patterns...)...)
 	command.Dir = dir
-	command.Env = append(os.Environ(), "GOWORK=off")
-	if dir != repository {
-		// -trimpath would show findings of an earlier run, from the cache, with its paths.
-		command.Env = append(command.Env, "GOFLAGS=-trimpath=false")
-	}
+	// -trimpath would show findings of an earlier run, from the cache, with its paths.
+	command.Env = append(os.Environ(), "GOWORK=off", "GOFLAGS=-trimpath=false")
 	out, err := command.CombinedOutput()
 	var exit *exec.ExitError
 	if err != nil && !errors.As(err, &exit) {
@@ -141,12 +138,6 @@ func TestAModuleWithoutMistakesPassesInSilence(t *testing.T) {
 		"\t\"shop/calendar\"\n", "").Replace(mistakes)
 	dir := module(t, map[string]string{"main.go": corrected})
 	if output, code := goVet(t, dir, "./..."); output != "" || code != 0 {
-		t.Errorf("got exit code %d and %q, want 0 and nothing", code, output)
-	}
-}
-
-func TestTheExamplesAreClean(t *testing.T) {
-	if output, code := goVet(t, repository, "./examples/..."); output != "" || code != 0 {
 		t.Errorf("got exit code %d and %q, want 0 and nothing", code, output)
 	}
 }

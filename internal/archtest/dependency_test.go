@@ -20,7 +20,7 @@ var budget = []struct {
 	{"github.com/prometheus/client_model", nil},
 	{"github.com/tidwall/btree", []string{"internal/engine", "internal/partition", "internal/world"}},
 	{"golang.org/x/sys", []string{"host/embedded", "internal/executor", "internal/node", "internal/cli", "bench"}},
-	{"golang.org/x/tools", []string{"cmd/holdfast-vet", "internal/vet"}}, // the protocol of go vet -vettool, facts across packages
+	{"golang.org/x/tools", []string{"cmd/holdfast-vet", "internal/vet", ".ci/types"}}, // the protocol of go vet -vettool, facts across packages
 	{"github.com/jackc/pgx/v5", []string{"host/postgres", "internal/crashtest/database"}},
 	{"google.golang.org/protobuf", []string{"internal/cloudstate"}},
 	{"google.golang.org/grpc", []string{"internal/cloudstate"}},

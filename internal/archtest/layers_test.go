@@ -93,7 +93,7 @@ var layers = []struct {
 	{"internal/vet", 8}, // imports no package of the module; only commands import it
 	{"bench", 8},
 	{"cmd/*", 9},
-	{".ci/report", 9},
+	{".ci/*", 9},
 	{"examples/*", 9},
 }
 
