@@ -3,7 +3,6 @@ package bench
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
 	"os"
 	"strings"
 	"testing"
@@ -20,13 +19,7 @@ func TestClusterLinesHaveComparisonsAndLeaveNoSchema(t *testing.T) {
 	if inMemory(directory) {
 		t.Skip("the directory for temporary files is in memory: set TMPDIR to a directory on a disk")
 	}
-	db, err := database.New(t.Context(), "fsync=off")
-	if errors.Is(err, database.ErrMissing) {
-		t.Skip(err)
-	} else if err != nil {
-		t.Fatal(err)
-	}
-	defer db.Remove()
+	db := database.ForTest(t)
 	cases := [][]string{
 		{"forward", "ops_per_second", "syncs_per_second", "commit_p50_us", "share_of_embedded", "update_p50_us"},
 		{"move", "moves", "pause_p99_ms"},

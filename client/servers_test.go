@@ -10,6 +10,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/holdfast-io/holdfast/internal/fulltest"
 )
 
 // node is a server that counts its requests.
@@ -44,6 +46,7 @@ func TestConnectionLeavesANodeThatRefuses(t *testing.T) {
 }
 
 func TestConnectionLeavesANodeThatIsSilent(t *testing.T) {
+	fulltest.Drill(t)
 	var first, second atomic.Int32
 	hung := make(chan struct{})
 	silent := node(t, &first, func(http.ResponseWriter, *http.Request) { <-hung })

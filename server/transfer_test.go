@@ -83,13 +83,7 @@ func (a jarApp) refused(t *testing.T, config Config, want string) {
 }
 
 func TestDataMovesToAClusterAndBack(t *testing.T) {
-	db, err := database.New(t.Context(), "fsync=off")
-	if errors.Is(err, database.ErrMissing) {
-		t.Skip(err)
-	} else if err != nil {
-		t.Fatal(err)
-	}
-	defer db.Remove()
+	db := database.ForTest(t)
 	old, changed, results := newJarApp("shelf"), newJarApp("cellar"), map[string]int{}
 	first, last, url := t.TempDir(), filepath.Join(t.TempDir(), "new"), db.URL()
 	old.serve(t, Config{DataDir: first, Partitions: 8}, 1, results)

@@ -88,15 +88,3 @@ func TestClusterConformance(t *testing.T) {
 		},
 	})
 }
-
-// newServer starts a server for one test.
-func newServer(t *testing.T, settings ...string) *database.Server {
-	t.Helper()
-	if server == nil {
-		t.Skip(database.ErrMissing)
-	}
-	s, err := database.New(t.Context(), append(settings, "fsync=off")...)
-	must(t, err)
-	t.Cleanup(func() { s.Remove() })
-	return s
-}

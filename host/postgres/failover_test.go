@@ -27,7 +27,7 @@ func TestAppendIsConfirmedOnlyIfTheStandbyHasTheFrame(t *testing.T) {
 // appendWithoutStandby returns the writer, the address of both servers, and the result of the
 // append that the standby lacks.
 func appendWithoutStandby(t *testing.T) (*writer, string, error) {
-	primary := newServer(t)
+	primary := database.ForTest(t)
 	standby := newStandby(t, primary)
 	must(t, primary.WaitForStandby(t.Context()))
 	both := urlOf(address(t, primary), address(t, standby))
@@ -59,7 +59,7 @@ func appendWithoutStandby(t *testing.T) (*writer, string, error) {
 // got a message from a lost frame of another log group.
 func TestFailoverEndsEveryNode(t *testing.T) {
 	t.Parallel()
-	primary := newServer(t)
+	primary := database.ForTest(t)
 	w := own(t, primary.URL())
 	standby := newStandby(t, primary)
 	both := urlOf(address(t, primary), address(t, standby))

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/crashtest/database"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -84,7 +85,7 @@ func (w *writer) load(c host.Checkpoint) error {
 func TestTablesDoNotGrowWithTheAgeOfALog(t *testing.T) {
 	t.Parallel()
 	var clock clock
-	w := own(t, newServer(t, "autovacuum=off").URL(), clock.set)
+	w := own(t, database.ForTest(t, "autovacuum=off").URL(), clock.set)
 	w.padding = 8 << 10
 	const rounds, frames = 6, deletedAtOnce + 10
 	for range rounds {

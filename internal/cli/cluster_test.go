@@ -3,7 +3,6 @@ package cli
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"log/slog"
 	"strings"
 	"testing"
@@ -18,13 +17,7 @@ import (
 
 func startNodes(t *testing.T, count int) (nodes []*server.Server) {
 	t.Helper()
-	db, err := database.New(t.Context(), "fsync=off")
-	if errors.Is(err, database.ErrMissing) {
-		t.Skip(err)
-	} else if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = db.Remove() })
+	db := database.ForTest(t)
 	for range count {
 		s, err := server.New(server.Config{App: newNotes(), Cluster: db.URL(), Groups: 4, Listen: "127.0.0.1:0", Logger: slog.New(slog.NewTextHandler(t.Output(), nil))})
 		if err != nil {

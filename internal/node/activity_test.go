@@ -17,6 +17,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/activity"
+	"github.com/holdfast-io/holdfast/internal/fulltest"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
 )
@@ -355,6 +356,7 @@ func TestCloseAnswersCallersOfAWorkflowWithRunningActivities(t *testing.T) {
 }
 
 func TestCloseStopsActivitiesThatTakeTooLong(t *testing.T) {
+	fulltest.Drill(t)
 	for _, deaf := range []bool{false, true} {
 		let := make(chan struct{})
 		f := newFlows(map[string]attemptFunc{"pay": func(ctx context.Context, t *msg.TaskRun, beat func(string)) (string, error) {

@@ -171,6 +171,7 @@ func TestHelpHidesTheFault(t *testing.T) {
 
 // TestAClusterKeepsEveryTransfer needs PostgreSQL.
 func TestAClusterKeepsEveryTransfer(t *testing.T) {
+	fulltest.Drill(t)
 	code, stdout, stderr := drillCluster(t, "", "--accounts", "40", "--duration", "2s", "--seed", "7")
 	want := regexp.MustCompile(`^drill: ok transfers=[1-9]\d* kills=[1-9]\d* moves=\d+ lost=0 doubled=0 pause_ms=\d+\n$`)
 	if code != 0 || !want.MatchString(stdout) {

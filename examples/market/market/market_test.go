@@ -73,13 +73,7 @@ func TestKilledMarketIsInOrder(t *testing.T) {
 // After each kill the data goes into a cluster and back, each time to other partitions.
 func TestMovedMarketIsInOrder(t *testing.T) {
 	fulltest.Drill(t)
-	postgres, err := database.New(t.Context(), "fsync=off")
-	if errors.Is(err, database.ErrMissing) {
-		t.Skip(err)
-	} else if err != nil {
-		t.Fatal(err)
-	}
-	defer postgres.Remove()
+	postgres := database.ForTest(t)
 	runDrill(t, func(s *crashtest.Server, r *rand.Rand) {
 		url := fmt.Sprintf("%s?schema=s%d", postgres.URL(), r.Uint64())
 		s.Move(func(from, to string) {

@@ -3,7 +3,6 @@ package baddays_test
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -88,13 +87,7 @@ func app() *holdfast.App {
 
 func newDatabase(t *testing.T) *database.Server {
 	t.Helper()
-	s, err := database.New(t.Context(), "fsync=off")
-	if errors.Is(err, database.ErrMissing) {
-		t.Skip(err)
-	} else if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { s.Remove() })
+	s := database.ForTest(t)
 	return s
 }
 

@@ -1,7 +1,6 @@
 package karcli_test
 
 import (
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
@@ -26,13 +25,7 @@ import (
 func TestClusterDrill(t *testing.T) {
 	fulltest.Drill(t)
 	d := newDrill(t)
-	db, err := database.New(t.Context(), "fsync=off")
-	if errors.Is(err, database.ErrMissing) {
-		t.Skip(err)
-	} else if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = db.Remove() })
+	db := database.ForTest(t)
 	var nodes []*supervised
 	var addresses []string
 	for n := range 3 {

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/fulltest"
 	"github.com/holdfast-io/holdfast/internal/kar/karcli"
 	"github.com/holdfast-io/holdfast/server"
 )
@@ -118,6 +119,7 @@ func TestInvalidCommandLinesAreUsageErrors(t *testing.T) {
 }
 
 func TestMissingServerIsAnError(t *testing.T) {
+	fulltest.Drill(t)
 	address := fmt.Sprintf("127.0.0.1:%d", freePort(t))
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/crashtest"
+	"github.com/holdfast-io/holdfast/internal/fulltest"
 	"github.com/holdfast-io/holdfast/internal/kar/sidecar"
 	"github.com/holdfast-io/holdfast/server"
 )
@@ -67,6 +68,7 @@ func TestAcknowledgedWritesAreVisibleWhileAMethodEnds(t *testing.T) {
 // The call waits until the actor is deactivated. Its first attempt ends with its
 // process.
 func TestWritesOfADeactivationSurviveTheProcess(t *testing.T) {
+	fulltest.Drill(t)
 	for _, protocol := range []string{"http1", "h2c"} {
 		t.Run(protocol, func(t *testing.T) {
 			r := newRig(t, server.KARConfig{})

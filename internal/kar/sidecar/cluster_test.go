@@ -260,6 +260,7 @@ func TestARequestWaitsWhileItsNodeIsUnavailable(t *testing.T) {
 }
 
 func TestOperatorsSeeAllNodes(t *testing.T) {
+	fulltest.Drill(t)
 	c := newCluster(t, fulltest.Count(2, 3), frontend.Config{AttemptsMax: 1})
 	p := c.join(&app{methods: map[string]method{"poison": func(*call) any { return breakOff() }}})
 	for n := range clusterActors {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/crashtest"
+	"github.com/holdfast-io/holdfast/internal/fulltest"
 	"github.com/holdfast-io/holdfast/internal/kar/sidecar"
 	"github.com/holdfast-io/holdfast/server"
 )
@@ -386,6 +387,7 @@ func TestAnotherProcessMayWriteStateDuringAnAttempt(t *testing.T) {
 
 // The server may not have adopted the attempt yet that calls.
 func TestCallsSurviveRestartsOfTheServer(t *testing.T) {
+	fulltest.Drill(t)
 	r := newRig(t, server.KARConfig{})
 	var asked, ran atomic.Int64
 	stop := make(chan struct{})

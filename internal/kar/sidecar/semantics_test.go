@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/crashtest"
+	"github.com/holdfast-io/holdfast/internal/fulltest"
 	"github.com/holdfast-io/holdfast/internal/kar/sidecar"
 	"github.com/holdfast-io/holdfast/server"
 )
@@ -251,6 +252,7 @@ func TestCallsTimeOutWithoutAComponent(t *testing.T) {
 }
 
 func TestIdleActorsAreDeactivated(t *testing.T) {
+	fulltest.Drill(t)
 	r := newRig(t, server.KARConfig{})
 	p := r.join(&app{methods: map[string]method{"a": func(*call) any { return nil }}}, func(c *sidecar.Config) { c.CollectInterval = time.Second })
 	p.invoke("x", "a", "[]")

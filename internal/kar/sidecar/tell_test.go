@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/crashtest"
+	"github.com/holdfast-io/holdfast/internal/fulltest"
 	"github.com/holdfast-io/holdfast/internal/kar/sidecar"
 	"github.com/holdfast-io/holdfast/server"
 )
@@ -26,6 +27,7 @@ func counting() *app {
 }
 
 func TestTellsWaitUntilThereIsAnApplication(t *testing.T) {
+	fulltest.Drill(t)
 	r := newRig(t, server.KARConfig{})
 	front := r.join(&app{}, func(c *sidecar.Config) { c.Types = nil }, impatient)
 	for range 5 {
