@@ -15,6 +15,7 @@ var layers = []struct {
 }{
 	{"internal/invariant", 0},
 	{"internal/fulltest", 0},
+	{"crdt", 0},
 	{"internal/engine/field", 0},
 	{"internal/engine/fifo", 0},
 	{"internal/engine/limits", 0},
