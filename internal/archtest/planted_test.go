@@ -111,7 +111,7 @@ var planted = map[string][]plant{
 	"packages import strictly lower layers": {
 		{"an engine that imports the layer above", importing("internal/engine/x.go", "engine", "internal/partition"), "(layer 3) imports internal/partition (layer 4)"},
 		{"an engine that imports its own layer", importing("internal/engine/x.go", "engine", "internal/program"), "(layer 3) imports internal/program (layer 3)"},
-		{"a server that imports the command line", importing("server/x.go", "server", "internal/cli"), "imports internal/cli (layer 8)"},
+		{"a server that imports the command line", importing("server/x.go", "server", "internal/cli"), "imports internal/cli (layer 9)"},
 		{"two examples that know each other", importing("examples/bank/x.go", "main", "examples/counter/counter"), "imports examples/counter/counter"},
 		{"a package without a layer", importing("internal/util/x.go", "util"), "not in the table"},
 		{"an import of a package without a layer", importing("server/x.go", "server", "internal/util"), "not in the table"},

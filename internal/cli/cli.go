@@ -39,7 +39,7 @@ func Run(ctx context.Context, p Process, extra ...*cobra.Command) (code int) {
 		command.GroupID = groupLocal
 		root.AddCommand(local(command))
 	}
-	root.SetArgs(p.Arguments)
+	root.SetArgs(append([]string{}, p.Arguments...)) // for nil, cobra would read os.Args
 	root.SetIn(p.Stdin)
 	root.SetOut(p.Stdout)
 	root.SetErr(p.Stderr)
@@ -139,7 +139,7 @@ func (c *commands) addCommands(root *cobra.Command) {
 	add(groupEntities, "Entities of a server:", c.call(), c.send(), c.get(), c.list(), c.delete(), c.reminders(), c.result())
 	add(groupWorkflow, "Workflows of a server:", c.workflow(), c.promise())
 	add(groupOperator, "Operating a server:", c.parked(), c.deadLetters(), c.locks(), c.cluster())
-	add(groupLocal, "This machine:", local(c.serve()), local(c.log()), local(c.version()))
+	add(groupLocal, "This machine:", local(c.serve()), c.cloudstate(), local(c.log()), local(c.version()))
 	root.SetHelpCommandGroupID(groupLocal)
 	root.SetCompletionCommandGroupID(groupLocal)
 }

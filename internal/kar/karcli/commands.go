@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/kar"
 	"github.com/holdfast-io/holdfast/internal/kar/sidecar"
 	"github.com/holdfast-io/holdfast/internal/remote"
+	"github.com/holdfast-io/holdfast/internal/remote/runner"
 )
 
 func getFlags(s *settings) {
@@ -33,9 +34,9 @@ func restFlags(s *settings) {
 func (s *settings) withCaller(ctx context.Context, do func(ctx context.Context, c *sidecar.Caller) int) int {
 	ctx, stop := signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
-	c, err := sidecar.Call(ctx, sidecar.CallerConfig{App: s.app, Server: s.server, Wait: connectWait, Logger: s.logger()})
+	c, err := sidecar.Call(ctx, sidecar.CallerConfig{App: s.app, Server: s.server, Wait: runner.ConnectWait, Logger: s.logger()})
 	if err != nil {
-		return s.fail(noServer+": %[2]v", s.server, err)
+		return s.fail("kar: %v", runner.NoServer(s.server, err))
 	}
 	defer c.Close()
 	return do(ctx, c)

@@ -53,7 +53,7 @@ type settings struct {
 	ignored map[string]bool
 
 	server, app, service, actors         string
-	verbosity, hostname                  string
+	verbosity, hostname, data            string
 	hosts                                web.Hosts
 	appPort, runtimePort                 int
 	kubernetes, h2c, sidecarMode, cancel bool

@@ -1,25 +1,23 @@
 package karcli
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net"
-	"os/signal"
 	"strconv"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/kar/sidecar"
-	"github.com/holdfast-io/holdfast/internal/node/heap"
 	"github.com/holdfast-io/holdfast/internal/remote/launcher"
+	"github.com/holdfast-io/holdfast/internal/remote/runner"
 )
 
 func runFlags(s *settings) {
 	f := s.set
 	timeFlags(s)
+	f.StringVar(&s.data, "data", "", "`directory` for a server in this process, which listens at -server")
 	f.StringVar(&s.service, "service", "", "`name` of the service that the application offers")
 	f.StringVar(&s.actors, "actors", "", "`types` of actors that the application offers, separated by commas")
 	f.DurationVar(&s.collect, "actor_collector_interval", 10*time.Second, "deactivate actors after this idle time; 0: never")
@@ -50,15 +48,6 @@ func (s *settings) envPort(name string, otherwise int) int {
 	return otherwise
 }
 
-const (
-	connectWait  = 5 * time.Second        // for the server
-	stopGrace    = 500 * time.Millisecond // between SIGTERM and SIGKILL for the application
-	shutdownWait = 10 * time.Second       // for an application that has requested the shutdown
-)
-
-// noServer is the format of the error for the address of a server that does not answer.
-const noServer = "kar: no server answers at %s: start one with 'holdfast serve --data DIR --listen %[1]s', or set -server or HOLDFAST_SERVER"
-
 // names splits a list at its commas.
 func names(list string) (found []string) {
 	for _, name := range strings.Split(list, ",") {
@@ -71,107 +60,42 @@ func names(list string) (found []string) {
 
 // run runs the sidecar in this process, and the application in a child process.
 func run(ctx context.Context, s *settings) int {
-	types := names(s.actors)
-	for _, name := range append(types, s.service) {
+	for _, name := range append(names(s.actors), s.service) {
 		if strings.Contains(name, "/") {
 			return s.usageError("%q: want the name of a service or a type without a slash", name)
 		}
 	}
-	heap.Keep()
-	ctx, stop := signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM)
-	defer stop()
+	code, err := runner.Server{Address: s.server, Data: s.data, Logger: s.logger()}.With(ctx, s.runSidecar)
+	if err != nil {
+		return s.fail("kar: %v", err)
+	}
+	return code
+}
+
+// runSidecar returns the exit code of the application.
+func (s *settings) runSidecar(ctx context.Context, address string) (code int, err error) {
 	host := "127.0.0.1"
 	if s.kubernetes {
 		host = ""
 	}
 	exited := make(chan struct{})
 	side, err := sidecar.New(sidecar.Config{
-		App: s.app, Service: s.service, Types: types, Server: s.server, Listen: net.JoinHostPort(host, strconv.Itoa(s.runtimePort)),
+		App: s.app, Service: s.service, Types: names(s.actors), Server: address, Listen: net.JoinHostPort(host, strconv.Itoa(s.runtimePort)),
 		Hosts: s.hosts, Application: net.JoinHostPort(s.hostname, strconv.Itoa(s.appPort)), H2C: s.h2c, Cancel: s.cancel, BusyTimeout: max(s.busy, 0), StartWithin: max(s.missing, 0),
 		CollectInterval: s.collect, AwayMax: s.away, Logger: s.logger(), Exited: exited,
 	})
 	if err != nil {
-		return s.fail("kar: listen on port %d (-runtime_port): %v", s.runtimePort, err)
+		return 0, fmt.Errorf("listen on port %d (-runtime_port): %w", s.runtimePort, err)
 	}
-	served, end := context.WithCancel(context.WithoutCancel(ctx))
-	defer end()
-	ended := make(chan error, 1)
-	go func() { ended <- side.Run(served) }()
-	select {
-	case <-side.Connected():
-	case err := <-ended:
-		return s.fail("kar: %v", err)
-	case <-ctx.Done():
-		return 0
-	case <-time.After(connectWait):
-		return s.fail(noServer+": %[2]v", s.server, cmp.Or(side.Failure(), context.DeadlineExceeded))
-	}
-	if s.set.NArg() == 0 {
-		s.logger().Info("ready", "runtime_port", side.Port())
-		return s.runSidecar(ctx, ended, end)
-	}
-	return s.runApplication(ctx, side, ended, end, exited)
-}
-
-// runSidecar waits for the end of the sidecar, without an application.
-func (s *settings) runSidecar(ctx context.Context, ended <-chan error, end func()) int {
-	select {
-	case <-ctx.Done():
-		end()
-		<-ended
-		return 0
-	case err := <-ended:
-		if err != nil {
-			return s.fail("kar: %v", err)
-		}
-		return 0
-	}
-}
-
-// runApplication runs the application and returns its exit code. The application and the
-// sidecar end together.
-func (s *settings) runApplication(ctx context.Context, side *sidecar.Sidecar, ended <-chan error, end func(), exited chan struct{}) int {
 	stdout, stderr := output(s.process.Stdout, s.process.Stderr)
-	child, err := launcher.Start(launcher.Config{
-		Command: s.set.Args(), Stdout: stdout, Stderr: stderr,
-		Environment: []string{
+	return runner.Run(ctx, runner.Config{
+		Worker: side, Server: address,
+		Application: launcher.Config{Command: s.set.Args(), Stdout: stdout, Stderr: stderr, Environment: []string{
 			fmt.Sprintf("KAR_RUNTIME_PORT=%d", side.Port()), fmt.Sprintf("KAR_APP_PORT=%d", s.appPort),
 			fmt.Sprintf("KAR_REQUEST_TIMEOUT=%d", s.retryLimit.Milliseconds()),
-		},
+		}},
+		Ready:  func() { s.logger().Info("ready", "runtime_port", side.Port()) },
+		Exited: func() { close(exited) },
+		Fenced: func(err error) bool { return errors.Is(err, sidecar.ErrStale) },
 	})
-	if err != nil {
-		end()
-		<-ended
-		return s.fail("kar: start the application: %v", err)
-	}
-	var reason error
-	over := false
-	select {
-	case <-child.Exited():
-	case <-ctx.Done():
-		child.Stop(stopGrace)
-	case reason = <-ended:
-		over = true
-		switch {
-		case errors.Is(reason, sidecar.ErrStale):
-			child.Kill()
-		case reason == nil: // the application has requested the shutdown, and ends by itself
-			select {
-			case <-child.Exited():
-			case <-time.After(shutdownWait):
-				child.Stop(stopGrace)
-			}
-		default:
-			child.Stop(stopGrace)
-		}
-	}
-	close(exited)
-	end()
-	if !over {
-		reason = <-ended
-	}
-	if reason != nil {
-		return s.fail("kar: %v", reason)
-	}
-	return child.Code()
 }

@@ -1,0 +1,134 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"log/slog"
+	"net"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/holdfast-io/holdfast/internal/cloudstate/gateway"
+	"github.com/holdfast-io/holdfast/internal/cloudstate/proxy"
+	"github.com/holdfast-io/holdfast/internal/cloudstate/spec"
+	"github.com/holdfast-io/holdfast/internal/httpapi/web"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/remote/launcher"
+	"github.com/holdfast-io/holdfast/internal/remote/runner"
+	"github.com/holdfast-io/holdfast/server"
+)
+
+// proxyLine is the command line of the proxy for Cloudstate.
+type proxyLine struct {
+	proxy        proxy.Config
+	gateway      gateway.Config
+	function     launcher.Config
+	listen, data string
+	level        slog.Level
+}
+
+func (c *commands) cloudstate() *cobra.Command {
+	var l proxyLine
+	run := &cobra.Command{
+		Use:   "run [flags] [-- COMMAND...]",
+		Short: "Run the proxy of a user function",
+		Long: "Run the proxy of a user function, until SIGINT or SIGTERM. The state is in the server at\n" +
+			"--server. With --data, that server runs in this process.\n\n" +
+			"COMMAND starts the user function, with HOST, PORT and USER_FUNCTION_PORT. Each of the\n" +
+			"two ends with the other.",
+		Example: "  holdfast cloudstate run --data data -- node index.js",
+		RunE:    func(cmd *cobra.Command, arguments []string) error { return c.runProxy(cmd.Context(), &l, arguments) },
+	}
+	l.register(run, c.process.Getenv)
+	cmd := &cobra.Command{Use: "cloudstate", Short: "Run user functions that are written for Cloudstate", Args: positional(0),
+		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() }}
+	cmd.AddCommand(run)
+	return cmd
+}
+
+func (l *proxyLine) register(cmd *cobra.Command, getenv func(string) string) {
+	f, p := cmd.Flags(), &l.proxy
+	f.SetInterspersed(false)
+	function := net.JoinHostPort(cmp.Or(getenv("USER_FUNCTION_HOST"), "127.0.0.1"), cmp.Or(getenv("USER_FUNCTION_PORT"), "8080"))
+	f.StringVar(&p.UserFunction, "user-function", function, "`address` of the user function (environment: USER_FUNCTION_HOST, USER_FUNCTION_PORT)")
+	f.StringVar(&l.listen, "listen", "127.0.0.1:"+cmp.Or(getenv("HTTP_PORT"), "9000"), "`address` of the public port (environment: HTTP_PORT)")
+	f.StringVar(&l.data, "data", "", "`directory` for a server in this process, which listens at --server")
+	f.StringVar(&p.App, "app", proxy.AppDefault, "`name` under which proxies share their entities")
+	f.StringSliceVar(&p.ForwardHeaders, "forward-header", nil, "`names` of headers that entities get as metadata")
+	f.BoolVar(&p.RestartOnFailure, "restart-on-failure", false, "load an entity again after each failed command")
+	f.DurationVar(&p.CommandTimeout, "command-timeout", proxy.CommandTimeoutDefault, "time for which a command waits for the user function")
+	f.DurationVar(&p.PassivateAfter, "passivate-after", proxy.PassivateAfterDefault, "idle time of an entity whose service sets none")
+	f.DurationVar(&p.AwayMax, "server-away-limit", time.Minute, "end after this time without a server; 0: never")
+	f.IntVar(&p.QueueMax, "queue", proxy.QueueMaxDefault, "`number` of commands in progress for one entity")
+	f.StringSliceVar(&l.gateway.Hosts, "host", nil, "other `names` than localhost for the public port")
+	f.StringSliceVar(&l.gateway.Origins, "allow-origin", nil, "`origins` of web pages that may call, such as https://shop.example, or *")
+	f.TextVar(&l.level, "log-level", slog.LevelInfo, "`level` of the log: debug, info, warn or error")
+}
+
+func (l *proxyLine) check() error {
+	for flag, address := range map[string]string{"--user-function": l.proxy.UserFunction, "--listen": l.listen} {
+		if _, port, err := net.SplitHostPort(address); err != nil || port == "" {
+			return usagef("%s is %q, want HOST:PORT", flag, address)
+		}
+	}
+	for _, name := range l.gateway.Hosts {
+		if err := web.ValidHost(name); err != nil {
+			return usagef("--host: %v", err)
+		}
+	}
+	if err := msg.ValidName(l.proxy.App); err != nil {
+		return usagef("--app: %v", err)
+	}
+	if p := l.proxy; p.CommandTimeout <= 0 || p.PassivateAfter <= 0 || p.QueueMax <= 0 || p.AwayMax < 0 {
+		return usagef("--command-timeout, --passivate-after and --queue must be above 0, and --server-away-limit at least 0")
+	}
+	return nil
+}
+
+func (c *commands) runProxy(ctx context.Context, l *proxyLine, command []string) error {
+	if err := l.check(); err != nil {
+		return err
+	}
+	options := &slog.HandlerOptions{Level: l.level}
+	if l.proxy.Logger = slog.New(slog.NewTextHandler(c.process.Stderr, options)); c.json {
+		l.proxy.Logger = slog.New(slog.NewJSONHandler(c.process.Stderr, options))
+	}
+	host, port, _ := net.SplitHostPort(l.proxy.UserFunction)
+	l.function = launcher.Config{Command: command, Stdout: c.process.Stdout, Stderr: c.process.Stderr,
+		Environment: []string{"HOST=" + host, "PORT=" + port, "USER_FUNCTION_PORT=" + port}}
+	code, err := runner.Server{Address: c.server, Data: l.data, Logger: l.proxy.Logger}.With(ctx, l.serve)
+	if err == nil && code != 0 {
+		return fmt.Errorf("the user function has ended with exit code %d", code)
+	}
+	return err
+}
+
+// serve runs the proxy and its port. It returns the exit code of a user function that ends first.
+func (l *proxyLine) serve(ctx context.Context, address string) (code int, err error) {
+	listener, err := net.Listen("tcp", l.listen)
+	if err != nil {
+		return 0, fmt.Errorf("open the public port: %w: choose another with --listen", err)
+	}
+	var port *gateway.Gateway
+	l.proxy.Server, l.proxy.Version, l.proxy.Discovered = address, server.Version(), func(s *spec.Spec) { port.SetSpec(s) }
+	p, logger := proxy.New(l.proxy), l.proxy.Logger
+	l.gateway.Backend, l.gateway.Listener, l.gateway.Logger, l.gateway.DiscoveryWait = p, listener, logger, l.proxy.CommandTimeout
+	port = gateway.New(l.gateway)
+	ctx, cancel := context.WithCancel(ctx)
+	served := make(chan error, 1)
+	go func() {
+		served <- port.Serve()
+		cancel()
+	}()
+	code, err = runner.Run(ctx, runner.Config{Worker: p, Server: address, Application: l.function, Drain: port.Shutdown, Ready: func() {
+		logger.Info("proxy is serving", "listen", listener.Addr().String(), "user_function", l.proxy.UserFunction, "server", address)
+	}})
+	if ctx.Err() != nil {
+		code = 0
+	}
+	cancel()
+	port.Shutdown(ctx)
+	return code, cmp.Or(err, <-served)
+}
