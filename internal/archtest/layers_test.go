@@ -36,6 +36,13 @@ var layers = []struct {
 	{"internal/crashtest/database", 1},
 	{"internal/msg", 1},
 	{"internal/cloudstate/model", 2},
+	{"replica/codec", 0},
+	{"replica", 1},
+	{"replica/recording", 2},
+	{"replica/sim", 2},
+	{"replica/transfer", 2},
+	{"replica/vr", 2},
+	{"replica/live", 5},
 	{"internal/codec", 2},
 	{"internal/engine/repartition", 4}, // works on whole partitions
 	{"internal/engine/*", 2},

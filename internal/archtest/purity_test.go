@@ -12,8 +12,8 @@ import (
 // pure lists the stepped packages, whose output depends only on their input. The packages
 // in impure are in their directories, but run them.
 var (
-	pure   = []string{"internal/msg", "internal/codec", "internal/engine", "internal/partition", "internal/remote"}
-	impure = []string{"internal/partition/driver", "internal/partition/share", "internal/remote/hold", "internal/remote/session", "internal/remote/pool", "internal/remote/worker", "internal/remote/launcher", "internal/remote/runner", "internal/remote/remotetest"}
+	pure   = []string{"replica", "internal/msg", "internal/codec", "internal/engine", "internal/partition", "internal/remote"}
+	impure = []string{"replica/codec", "replica/live", "internal/partition/driver", "internal/partition/share", "internal/remote/hold", "internal/remote/session", "internal/remote/pool", "internal/remote/worker", "internal/remote/launcher", "internal/remote/runner", "internal/remote/remotetest"}
 )
 
 // pureImports has the packages that a pure package may import. A package may be added if
@@ -24,7 +24,9 @@ var pureImports = []string{
 	"encoding/base64", "encoding/binary", "encoding/hex", "encoding/json", "errors", "fmt", "hash",
 	"hash/crc32", "hash/fnv", "io", "iter", "maps", "math", "math/bits", "math/rand/v2", "slices", "sort",
 	"strconv", "strings", "time", "unicode", "unicode/utf8",
-	"github.com/tidwall/btree", // an ordered map; its lock is switched off by an option
+	"runtime/debug",               // for the stack of a panic
+	modulePath + "/replica/codec", // its caches do not show, and it sorts maps
+	"github.com/tidwall/btree",    // an ordered map; its lock is switched off by an option
 	modulePath + "/internal/invariant", modulePath + "/internal/msg", modulePath + "/internal/engine",
 	modulePath + "/internal/program", modulePath + "/internal/partition", modulePath + "/host",
 }
