@@ -1,0 +1,225 @@
+package live
+
+import (
+	"context"
+	"encoding/binary"
+	"fmt"
+
+	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+const (
+	// frameBytesMax is the largest payload of a frame. A larger batch takes several frames.
+	frameBytesMax = 4 << 20
+	// slackBytes is the size of dead records that is never worth a compaction: a start reads
+	// it in milliseconds.
+	slackBytes = 16 << 20
+	// frameCostBytes is about the size of a frame without its payload.
+	frameCostBytes = 64
+)
+
+// The first byte of a frame has flags. The rest is a piece of a batch, which is a list of
+// entries: a kind, the path of a store, and a record.
+const (
+	frameFirst = 1 << iota // of its batch
+	frameLast
+)
+
+// The kinds of entries.
+const (
+	entryAppend = 1 + iota
+	entryClear
+)
+
+// disk keeps all stores of a node in one log.
+type disk struct {
+	log        host.Log
+	frameBytes int
+	slackBytes int64
+
+	next    host.Frame // without its payload
+	written int64      // bytes of all frames, from the oldest at the start
+	stores  map[string]*store
+	live    int64 // bytes of the entries of all stores
+	kept    place // the log is trimmed up to here
+
+	batch []byte // one byte for flags, and the entries that are not durable yet
+}
+
+// place is the start of a batch in the log.
+type place struct {
+	frame  msg.FrameNumber
+	offset int64
+}
+
+// store has the live entries of a path. They stay in memory for compaction, because a log
+// cannot be read once it is written.
+type store struct {
+	entries []byte
+	since   place
+}
+
+// openDisk becomes the writer of a log and reads its stores.
+func openDisk(log host.Log) (*disk, error) {
+	epoch, last, err := log.Acquire(context.Background())
+	if err != nil {
+		return nil, err
+	}
+	d := &disk{log: log, frameBytes: frameBytesMax, slackBytes: slackBytes, stores: map[string]*store{}, batch: []byte{0}}
+	d.next = host.Frame{Group: last.Group, Epoch: epoch, Number: last.Number + 1, First: 1}
+	if last.Number > 0 {
+		d.next.Previous = last.Hash()
+	}
+	return d, d.read()
+}
+
+// read applies the whole batches of the log. A crash may have taken the end of a batch, and
+// a trim its start.
+func (d *disk) read() error {
+	var batch []byte
+	var start place
+	for f, err := range d.log.Frames(d.log.Oldest()) {
+		if err != nil {
+			return err
+		}
+		if f.Count != 0 || len(f.Payload) == 0 || f.Payload[0] > frameFirst|frameLast {
+			return fmt.Errorf("read frame %d: %w: it is not from a replica's log", f.Number, host.ErrIncompatible)
+		}
+		if f.Payload[0]&frameFirst != 0 {
+			batch, start = batch[:0], place{f.Number, d.written}
+		}
+		batch = append(batch, f.Payload[1:]...)
+		d.written += int64(frameCostBytes + len(f.Payload))
+		if f.Payload[0]&frameLast != 0 && start.frame != 0 && !d.apply(batch, start) {
+			return fmt.Errorf("read frame %d: %w: it has an entry of an unknown form", f.Number, host.ErrIncompatible)
+		}
+	}
+	return nil
+}
+
+// apply applies a batch to the stores, and reports whether it is well-formed.
+func (d *disk) apply(batch []byte, start place) bool {
+	for len(batch) > 0 {
+		path, _, rest, ok := cutEntry(batch)
+		if !ok {
+			return false
+		}
+		s := d.stores[string(path)]
+		switch {
+		case batch[0] == entryAppend:
+			if s == nil {
+				s = &store{since: start}
+				d.stores[string(path)] = s
+			}
+			s.entries = append(s.entries, batch[:len(batch)-len(rest)]...)
+			d.live += int64(len(batch) - len(rest))
+		case s != nil:
+			delete(d.stores, string(path))
+			d.live -= int64(len(s.entries))
+		}
+		batch = rest
+	}
+	return true
+}
+
+// records returns the durable records of all stores, by path.
+func (d *disk) records() map[string][][]byte {
+	all := map[string][][]byte{}
+	for path, s := range d.stores {
+		for rest := s.entries; len(rest) > 0; {
+			var record []byte
+			_, record, rest, _ = cutEntry(rest)
+			all[path] = append(all[path], record)
+		}
+	}
+	return all
+}
+
+// add adds an entry to the batch.
+func (d *disk) add(kind byte, path string, record []byte) {
+	start := len(d.batch)
+	d.batch = appendField(appendField(append(d.batch, kind), path), record)
+	d.apply(d.batch[start:], d.end())
+}
+
+// end returns the place of the batch.
+func (d *disk) end() place { return place{d.next.Number, d.written} }
+
+// pendingBytes returns the size of the entries that are not durable yet.
+func (d *disk) pendingBytes() int { return len(d.batch) - 1 }
+
+// sync makes the batch durable, whole or not at all.
+func (d *disk) sync() error {
+	keep := d.compact()
+	for rest, flags := d.batch, byte(frameFirst); flags&frameLast == 0; flags &^= frameFirst {
+		f := d.next
+		f.Payload = rest[:min(len(rest), d.frameBytes)]
+		if len(f.Payload) == len(rest) {
+			flags |= frameLast
+		}
+		f.Payload[0] = flags
+		if err := d.log.Append(&f); err != nil {
+			return err
+		}
+		d.next.Number, d.next.Previous = f.Number+1, f.Hash()
+		d.written += int64(frameCostBytes + len(f.Payload))
+		rest = rest[len(f.Payload)-1:] // the next flags replace a byte that is written
+	}
+	d.batch = append(reuse(d.batch), 0)
+	if keep == d.kept {
+		return nil
+	}
+	d.kept = keep
+	return d.log.Trim(keep.frame)
+}
+
+// compact returns the place from which the log is needed after this batch. If more than half
+// of the log is dead, it first adds the stores from its older part to the batch.
+func (d *disk) compact() place {
+	limit := 2*d.live + d.slackBytes
+	if d.written-d.kept.offset <= limit {
+		return d.kept
+	}
+	keep := d.end()
+	for path, s := range d.stores {
+		if d.written-s.since.offset > limit/4*3 {
+			d.batch = append(appendField(appendField(append(d.batch, entryClear), path), ""), s.entries...)
+			s.since = d.end()
+		}
+		if s.since.frame < keep.frame {
+			keep = s.since
+		}
+	}
+	return keep
+}
+
+// cutEntry splits the first entry from a list that is not empty.
+func cutEntry(list []byte) (path, record, rest []byte, ok bool) {
+	path, rest, _ = cutField(list[1:])
+	record, rest, ok = cutField(rest)
+	return path, record, rest, ok && (list[0] == entryAppend || list[0] == entryClear)
+}
+
+// appendField appends a length and as many bytes.
+func appendField[T string | []byte](b []byte, field T) []byte {
+	return append(binary.AppendUvarint(b, uint64(len(field))), field...)
+}
+
+// cutField is the inverse of appendField.
+func cutField(b []byte) (field, rest []byte, ok bool) {
+	length, n := binary.Uvarint(b)
+	if n <= 0 || length > uint64(len(b)-n) {
+		return nil, nil, false
+	}
+	end := n + int(length)
+	return b[n:end:end], b[end:], true
+}
+
+// reuse empties a buffer. It gives up one that a rare large value has grown.
+func reuse(buffer []byte) []byte {
+	if cap(buffer) > 2*frameBytesMax {
+		return nil
+	}
+	return buffer[:0]
+}

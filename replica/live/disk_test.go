@@ -1,0 +1,121 @@
+package live
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"reflect"
+	"slices"
+	"testing"
+
+	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/host/memory"
+	"github.com/holdfast-io/holdfast/internal/fulltest"
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+var errCrash = errors.New("crash")
+
+func must[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return value
+}
+
+// crashingLog fails before or after any append, and trims less than it may.
+type crashingLog struct {
+	host.Log
+	random *rand.Rand
+}
+
+func (l crashingLog) Append(f *host.Frame) error {
+	switch l.random.IntN(60) {
+	case 0:
+		return errCrash
+	case 1:
+		return errors.Join(errCrash, l.Log.Append(f))
+	}
+	return l.Log.Append(f)
+}
+
+func (l crashingLog) Trim(before msg.FrameNumber) error {
+	return l.Log.Trim(before - msg.FrameNumber(l.random.IntN(min(int(before), 5))))
+}
+
+// TestCrashKeepsWholeBatches compares a disk with a map. Frames and slack are tiny, so crashes
+// and trims fall inside of batches and compactions.
+func TestCrashKeepsWholeBatches(t *testing.T) {
+	for seed := range fulltest.Count(20, 200) {
+		random, store := rand.New(rand.NewPCG(uint64(seed), 0)), memory.New(memory.Config{})
+		durable, written := map[string][][]byte{}, map[string][][]byte{}
+		for range 30 {
+			store.Crash()
+			d := must(openDisk(crashingLog{must(store.Open()).Log(), random}))
+			d.frameBytes, d.slackBytes = 40, 300
+			if got := d.records(); !reflect.DeepEqual(got, durable) && !reflect.DeepEqual(got, written) {
+				t.Fatalf("seed %d: got %q, want %q or %q", seed, got, durable, written)
+			}
+			written = d.records()
+			for err := error(nil); !errors.Is(err, errCrash); err = d.sync() {
+				must(0, err)
+				durable = maps.Clone(written)
+				for range 1 + random.IntN(4) {
+					path := fmt.Sprint(random.IntN(1 + random.IntN(8)))
+					if record := fmt.Append(nil, random.Int()); random.IntN(4) > 0 {
+						d.add(entryAppend, path, record)
+						written[path] = append(slices.Clip(written[path]), record)
+					} else {
+						d.add(entryClear, path, nil)
+						delete(written, path)
+					}
+				}
+			}
+		}
+	}
+}
+
+func TestCompactionBoundsTheLogAndItsWrites(t *testing.T) {
+	log := must(memory.New(memory.Config{}).Open()).Log()
+	d := must(openDisk(log))
+	d.slackBytes = 10_000
+	d.add(entryAppend, "idle", bytes.Repeat([]byte("x"), 20_000))
+	const batches, recordBytes = 1000, 1000
+	for range batches {
+		d.add(entryClear, "busy", nil)
+		d.add(entryAppend, "busy", make([]byte, recordBytes))
+		must(0, d.sync())
+		if frames := d.next.Number - log.Oldest(); frames > 55 {
+			t.Fatalf("the log has %d frames, want at most 55: twice the live records and the slack", frames)
+		}
+	}
+	if d.written > 2*batches*recordBytes {
+		t.Errorf("wrote %d bytes, want at most twice the records", d.written)
+	}
+}
+
+// TestStoredFormatStaysReadable has the frames of the first version. They never change.
+func TestStoredFormatStaysReadable(t *testing.T) {
+	read := func(payloads ...string) (*disk, error) {
+		store := memory.New(memory.Config{})
+		d := must(openDisk(must(store.Open()).Log()))
+		for f := d.next; len(payloads) > 0; payloads = payloads[1:] {
+			f.Payload = []byte(payloads[0])
+			must(0, d.log.Append(&f))
+			f.Number, f.Previous = f.Number+1, f.Hash()
+		}
+		store.Crash()
+		return openDisk(must(store.Open()).Log())
+	}
+	d := must(read("\x03\x01\x01a\x03old", "\x01\x02\x01a\x00\x01\x01a\x03n", "\x00e", "\x02w", "\x01\x02\x01a\x00"))
+	if got := fmt.Sprintf("%s", d.records()); got != "map[a:[new]]" {
+		t.Errorf("got %s, want map[a:[new]]", got)
+	}
+	for _, payload := range []string{"\x04", "\x03\x09\x01a\x00", "\x03\x01\x05a"} {
+		if _, err := read(payload); !errors.Is(err, host.ErrIncompatible) {
+			t.Errorf("frame %q: got %v, want ErrIncompatible", payload, err)
+		}
+	}
+}

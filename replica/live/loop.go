@@ -1,0 +1,185 @@
+package live
+
+import (
+	"container/heap"
+	"errors"
+	"fmt"
+	"math/bits"
+	"sync/atomic"
+	"time"
+
+	"github.com/holdfast-io/holdfast/replica"
+	"github.com/holdfast-io/holdfast/replica/codec"
+	"github.com/holdfast-io/holdfast/replica/recording"
+)
+
+// inputsMax bounds the waiting requests, the waiting messages, and each of them in a batch. So
+// many steps take a few milliseconds.
+const inputsMax = 4096
+
+// loop steps a node and performs its effects.
+type loop struct {
+	network
+	node      *replica.Node
+	disk      *disk
+	recording *recording.Writer // or nil
+	requests  chan any
+	deliver   func(any)
+	started   time.Time
+	now       time.Duration // of the last step
+	alarms    alarms
+	buffer    []byte // for encoding a message
+	warnings  map[string]uint64
+
+	steps, syncs, lost, dropped atomic.Uint64
+}
+
+func (l *loop) run() {
+	timer := time.NewTimer(0)
+	defer timer.Stop()
+	var wakeAt time.Duration // of timer
+	for l.batch(); l.ctx.Err() == nil; l.batch() {
+		next := l.alarms.next()
+		if l.node.Unsynced() || next <= l.now {
+			continue
+		}
+		if next < wakeAt {
+			wakeAt = next
+			timer.Reset(next - time.Since(l.started))
+		}
+		select {
+		case a := <-l.inbox:
+			l.arrive(a)
+		case request := <-l.requests:
+			l.step(replica.Input{Kind: replica.Request, Value: request})
+		case <-timer.C:
+			wakeAt = never
+		case <-l.ctx.Done():
+		}
+	}
+}
+
+// batch steps through the waiting inputs and the timers that are due, and syncs once.
+func (l *loop) batch() {
+	for i := len(l.inbox); i > 0; i-- {
+		l.arrive(<-l.inbox)
+	}
+	for i := len(l.requests); i > 0; i-- {
+		l.step(replica.Input{Kind: replica.Request, Value: <-l.requests})
+		if l.disk.pendingBytes() > frameBytesMax {
+			break
+		}
+	}
+	l.now = time.Since(l.started)
+	for i, now := l.alarms.Len(), l.now; i > 0 && l.alarms.next() <= now; i-- {
+		l.step(replica.Input{Kind: replica.Fire, Path: heap.Pop(&l.alarms).(*alarm).path})
+	}
+	l.flushRecording()
+	l.flush()
+	if !l.node.Unsynced() || l.ctx.Err() != nil {
+		return
+	}
+	if err := l.disk.sync(); err != nil {
+		l.stop(fmt.Errorf("write the log of %v: %w", l.config.Self, err))
+	}
+	l.syncs.Add(1)
+	l.step(replica.Input{Kind: replica.Synced})
+	l.flushRecording()
+	l.flush()
+}
+
+func (l *loop) arrive(a arrival) {
+	a.release()
+	l.step(replica.Input{Kind: replica.Receive, From: a.from.id, Cause: a.cause, Path: a.path, Body: a.body})
+}
+
+// step runs one input, unless the node has stopped.
+func (l *loop) step(in replica.Input) {
+	if l.ctx.Err() != nil {
+		return
+	}
+	l.now = time.Since(l.started)
+	in.At = l.now
+	e, bug := l.node.Step(in)
+	l.steps.Add(1)
+	if l.recording != nil {
+		l.recording.Add(e)
+	}
+	if bug != nil {
+		l.stop(bug)
+		return
+	}
+	l.perform(e)
+	l.report(e)
+}
+
+func (l *loop) perform(e *replica.Effects) {
+	for _, w := range e.Writes {
+		if w.Clear {
+			l.disk.add(entryClear, w.Path, nil)
+		} else {
+			l.disk.add(entryAppend, w.Path, w.Body)
+		}
+	}
+	for _, r := range e.Reaches {
+		if err := l.reach(r.ID, r.Address); err != nil {
+			l.warn("address refused", "peer", r.ID, "error", err)
+		}
+	}
+	for _, m := range e.Sends {
+		if err := l.send(m); err != nil {
+			l.stop(&replica.Bug{Node: l.config.Self, Path: m.Path, Text: err.Error(), Input: e.Input})
+			return
+		}
+	}
+	for _, a := range e.Alarms {
+		l.alarms.change(a, l.now)
+	}
+	for _, out := range e.Delivers {
+		l.deliver(out)
+	}
+}
+
+func (l *loop) send(m replica.Message) (err error) {
+	if l.buffer, err = codec.Append(reuse(l.buffer), m.Value); err != nil {
+		return err
+	}
+	if len(l.buffer) > MessageBytesMax {
+		return fmt.Errorf("a message has %d bytes, want at most %d: use package transfer", len(l.buffer), MessageBytesMax)
+	}
+	if p := l.peers()[m.To]; p == nil || !p.send(message{forComponent, m.Cause, m.Path, l.buffer}) {
+		l.lost.Add(1)
+	}
+	return nil
+}
+
+func (l *loop) report(e *replica.Effects) {
+	if e.Dropped != nil {
+		if l.dropped.Add(1); !errors.Is(e.Dropped, replica.ErrNoLink) {
+			l.warn("message dropped", "peer", e.Input.From, "path", e.Input.Path, "error", e.Dropped)
+		}
+	}
+	for _, a := range e.Accusations {
+		l.warn("peer accused", "peer", a.Accused, "path", a.Path, "reason", a.Why)
+	}
+}
+
+// warn logs a warning when its count has doubled, so that a peer cannot flood the log.
+func (l *loop) warn(text string, attributes ...any) {
+	if l.warnings == nil {
+		l.warnings = map[string]uint64{}
+	}
+	if l.warnings[text]++; bits.OnesCount64(l.warnings[text]) == 1 {
+		l.config.Logger.Warn(text, append(attributes, "count", l.warnings[text])...)
+	}
+}
+
+func (l *loop) flushRecording() {
+	if l.recording == nil {
+		return
+	}
+	if err := l.recording.Flush(); err != nil {
+		l.warn("recording ended", "error", err)
+		l.recording = nil
+	}
+}
