@@ -43,6 +43,8 @@ var layers = []struct {
 	{"replica/transfer", 2},
 	{"replica/vr", 2},
 	{"replica/live", 5},
+	{"replica/object", 4},
+	{"replica/lab", 6},
 	{"internal/codec", 2},
 	{"internal/engine/repartition", 4}, // works on whole partitions
 	{"internal/engine/*", 2},

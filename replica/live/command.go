@@ -1,0 +1,104 @@
+package live
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"os"
+
+	"github.com/holdfast-io/holdfast/replica"
+)
+
+// Command runs a node from the flags of a command line until the context ends; --help prints
+// them. Each line of the input is a request, and each line of the output a delivery, in JSON.
+// The node goes on after the end of the input. A read that waits may outlive Command.
+func Command[In, Out any](ctx context.Context, system replica.System[In, Out], args []string, input io.Reader, output io.Writer) error {
+	config, record, err := parseFlags(args, output)
+	if errors.Is(err, flag.ErrHelp) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	if record != "" {
+		file, err := os.OpenFile(record, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+		if err != nil {
+			return fmt.Errorf("--record needs a new file for each start: %w", err)
+		}
+		defer file.Close()
+		config.Recording = file
+	}
+	lines := json.NewEncoder(output)
+	n, err := Start(system, config, func(out Out) {
+		if err := lines.Encode(out); err != nil {
+			config.withDefaults().Logger.Warn("delivery not printed", "error", err)
+		}
+	})
+	if err != nil {
+		return err
+	}
+	n.loop.config.Logger.Info("node started", "address", n.loop.config.Listener.Addr(), "dir", config.Dir)
+	go n.askLines(ctx, input)
+	select {
+	case <-ctx.Done():
+	case <-n.Done():
+	}
+	return n.Close()
+}
+
+// parseFlags returns flag.ErrHelp if it has printed all that the flags ask for.
+func parseFlags(args []string, output io.Writer) (config Config, record string, err error) {
+	flags := flag.NewFlagSet("live", flag.ContinueOnError)
+	flags.SetOutput(output)
+	id := flags.Uint("id", 1, "`number` of this node in --peers")
+	peers := flags.String("peers", "127.0.0.1:7071,127.0.0.1:7072,127.0.0.1:7073", "`addresses` of all nodes, each as [ID=][KEY@]HOST:PORT")
+	flags.StringVar(&config.Dir, "data", "", "`directory` of this node (default n1 for --id 1)")
+	flags.StringVar(&record, "record", "", "write a recording to this `file`")
+	printKey := flags.Bool("key", false, "print the key of this node, for --peers, and end")
+	if err := flags.Parse(args); err != nil {
+		return config, "", err
+	}
+	if flags.NArg() > 0 {
+		return config, "", fmt.Errorf("unexpected argument %q: see live --help", flags.Arg(0))
+	}
+	if config.Self = replica.ID(*id); config.Dir == "" {
+		config.Dir = config.Self.String()
+	}
+	if *printKey {
+		key, err := Key(config.Dir)
+		if err != nil {
+			return config, "", err
+		}
+		fmt.Fprintln(output, key)
+		return config, "", flag.ErrHelp
+	}
+	if config.Peers, err = ParsePeers(*peers); err == nil && config.Peers[config.Self] == "" {
+		err = fmt.Errorf("--id %d has no address: add one to --peers %s", *id, *peers)
+	}
+	return config, record, err
+}
+
+func (n *Node[In]) askLines(ctx context.Context, input io.Reader) {
+	lines := bufio.NewScanner(input)
+	lines.Buffer(nil, MessageBytesMax)
+	for lines.Scan() {
+		var request In
+		decoder := json.NewDecoder(bytes.NewReader(lines.Bytes()))
+		decoder.DisallowUnknownFields()
+		switch err := decoder.Decode(&request); {
+		case err == io.EOF: // an empty line
+		case err != nil:
+			form, _ := json.Marshal(new(In)) // only a hint
+			n.loop.config.Logger.Warn("request refused", "error", err, "want", string(form))
+		case n.Ask(ctx, request) != nil:
+			return
+		}
+	}
+	if err := lines.Err(); err != nil {
+		n.loop.config.Logger.Warn("no more requests are read", "error", err)
+	}
+}
