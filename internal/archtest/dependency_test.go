@@ -22,7 +22,8 @@ var budget = []struct {
 	{"golang.org/x/sys", []string{"host/embedded", "internal/executor", "internal/node", "internal/cli", "bench"}},
 	{"golang.org/x/tools", []string{"cmd/holdfast-vet", "internal/vet", ".ci/types"}}, // the protocol of go vet -vettool, facts across packages
 	{"github.com/jackc/pgx/v5", []string{"host/postgres", "internal/crashtest/database"}},
-	{"google.golang.org/protobuf", []string{"internal/cloudstate"}},
+	{"google.golang.org/protobuf", []string{"internal/cloudstate", "replica/raft"}},
+	{"go.etcd.io/raft/v3", []string{"replica/raft"}},
 	{"google.golang.org/grpc", []string{"internal/cloudstate"}},
 	{"google.golang.org/genproto/googleapis/api", []string{"internal/cloudstate"}}, // the option google.api.http
 	{"pgregory.net/rapid", nil},

@@ -38,6 +38,7 @@ var layers = []struct {
 	{"internal/cloudstate/model", 2},
 	{"replica/codec", 0},
 	{"replica", 1},
+	{"replica/raft", 2},
 	{"replica/recording", 2},
 	{"replica/sim", 2},
 	{"replica/transfer", 2},

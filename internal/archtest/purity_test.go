@@ -27,6 +27,8 @@ var pureImports = []string{
 	"runtime/debug",               // for the stack of a panic
 	modulePath + "/replica/codec", // its caches do not show, and it sorts maps
 	"github.com/tidwall/btree",    // an ordered map; its lock is switched off by an option
+	// Only replica/raft may import these. It keeps the library's random timeouts from showing.
+	"go.etcd.io/raft/v3", "go.etcd.io/raft/v3/raftpb", "go.etcd.io/raft/v3/tracker", "google.golang.org/protobuf/proto",
 	modulePath + "/internal/invariant", modulePath + "/internal/msg", modulePath + "/internal/engine",
 	modulePath + "/internal/program", modulePath + "/internal/partition", modulePath + "/host",
 }

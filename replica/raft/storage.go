@@ -1,0 +1,112 @@
+package raft
+
+import (
+	"math"
+
+	etcd "go.etcd.io/raft/v3"
+	"go.etcd.io/raft/v3/raftpb"
+
+	"github.com/holdfast-io/holdfast/replica"
+)
+
+// firstIndex is the index of the snapshot with which the first voters begin. It has no state.
+const firstIndex = 1
+
+// ballot is the library's hard state. The stored Commit may be too small.
+type ballot struct{ Term, Vote, Commit uint64 }
+
+// record is one write. Its entries replace those with the same and higher indexes.
+type record struct {
+	Starts   uint64
+	Ballot   ballot
+	Entries  []entry
+	Snapshot *snapshot // only in the first record
+}
+
+// storage keeps the log on the disk, and in memory for the library.
+type storage struct {
+	store    *replica.Store[record]
+	memory   *etcd.MemoryStorage
+	starts   uint64 // of this node, with the current one
+	ballot   ballot
+	snapshot snapshot
+
+	intervalStart uint64 // index from which entries count for the next snapshot
+	intervalBytes int
+}
+
+// open reads the disk. If it is empty, the log begins with a snapshot.
+func (s *storage) open(c *replica.Context, first snapshot) {
+	s.memory = etcd.NewMemoryStorage()
+	s.store = replica.NewStore(c, func(r record) {
+		s.starts, s.ballot = r.Starts, r.Ballot
+		if r.Snapshot != nil {
+			s.load(*r.Snapshot)
+		}
+		must(s.memory.Append(libraryEntries(r.Entries)))
+	})
+	if s.starts++; s.starts == 1 {
+		s.ballot = ballot{Term: first.Term, Commit: first.Index}
+		s.install(first)
+	} else {
+		s.append(nil)
+	}
+	b := s.ballot
+	must(s.memory.SetHardState(&raftpb.HardState{Term: &b.Term, Vote: &b.Vote, Commit: &b.Commit}))
+}
+
+// append writes entries and the ballot.
+func (s *storage) append(entries []*raftpb.Entry) {
+	must(s.memory.Append(entries))
+	s.store.Append(record{Starts: s.starts, Ballot: s.ballot, Entries: entriesOf(entries)})
+}
+
+// load replaces all entries in memory with a snapshot.
+func (s *storage) load(from snapshot) {
+	s.snapshot, s.intervalStart, s.intervalBytes = from, from.Index, 0
+	must(s.memory.ApplySnapshot(from.toLibrary()))
+}
+
+// install replaces all entries with a snapshot.
+func (s *storage) install(from snapshot) {
+	s.load(from)
+	s.rewrite()
+}
+
+// compact stores a snapshot of this node, and drops the entries up to an index from memory.
+func (s *storage) compact(own snapshot, drop uint64) {
+	if own.Index > s.snapshot.Index {
+		_, err := s.memory.CreateSnapshot(own.Index, own.toLibrary().Metadata.ConfState, nil)
+		must(err)
+		s.snapshot = own
+		s.rewrite()
+	}
+	if drop >= s.first() {
+		must(s.memory.Compact(drop))
+	}
+}
+
+// rewrite replaces all records with the snapshot and the entries after it.
+func (s *storage) rewrite() {
+	s.store.Replace(record{Starts: s.starts, Ballot: s.ballot, Snapshot: new(s.snapshot), Entries: s.after(s.snapshot.Index)})
+}
+
+// after returns the entries after an index.
+func (s *storage) after(index uint64) []entry {
+	if index == s.last() {
+		return nil
+	}
+	entries, err := s.memory.Entries(index+1, s.last()+1, math.MaxUint64)
+	must(err)
+	return entriesOf(entries)
+}
+
+func (s *storage) first() uint64 {
+	index, _ := s.memory.FirstIndex() // never fails
+	return index
+}
+
+func (s *storage) last() uint64 {
+	index, _ := s.memory.LastIndex() // never fails
+	return index
+}
