@@ -60,6 +60,9 @@ type Config struct {
 	// Background runs work beside the caller; default in a new goroutine. It may also
 	// run the work before it returns.
 	Background func(work func())
+
+	copied bool        // see OpenCopy
+	first  *host.Frame // of a new copy; may be nil
 }
 
 // withDefaults returns the configuration with all defaults applied.

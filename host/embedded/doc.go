@@ -8,7 +8,8 @@
 //  2. A frame is written only after the sync of the previous frame has returned, so
 //     only the last frame can be torn. Any other invalid bytes are damage, and Open
 //     fails. The number of the newest durable frame is noted outside the log; a log
-//     that ends before it is damaged too.
+//     that ends before it is damaged too. A [Copy] is the exception: it syncs
+//     several frames together.
 //  3. Open writes the last frame again, to a new file, before a caller can read it:
 //     until then the frame may exist only in the page cache.
 //  4. A file gets its final name after its content is durable. The name is durable

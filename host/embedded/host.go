@@ -135,6 +135,9 @@ func (h *Host) openParts() error {
 	if errors.Is(err, fs.ErrNotExist) || err == nil && len(segments) == 0 && !h.recovered.New {
 		return missingLog(h.config.Dir)
 	}
+	if err == nil {
+		err = syncTail(&h.config, segments)
+	}
 	if err != nil {
 		return err
 	}

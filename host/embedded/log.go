@@ -140,14 +140,18 @@ func (l *log) Append(f *host.Frame) error {
 		copied.Payload = l.buffer[len(l.buffer)-len(f.Payload):]
 		l.hash.start(copied) // beside what the caller does next
 	}
-	l.unsealed = true
-	l.offset = at + bytes
+	l.appended(f.Number, at+bytes)
+	return nil
+}
+
+// appended makes the durable frames up to a number visible. They end at an offset.
+func (l *log) appended(number msg.FrameNumber, end int64) {
+	l.unsealed, l.offset = true, end
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.lastNumber, l.idle = f.Number, false
+	l.lastNumber, l.idle = number, false
 	last := &l.segments[len(l.segments)-1]
-	last.end, last.last = l.offset, f.Number
-	return nil
+	last.end, last.last = end, number
 }
 
 // checkNext returns the current segment, and an error unless f is the next frame of the

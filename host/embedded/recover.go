@@ -111,7 +111,7 @@ func (t *tail) checkLoss(config *Config, known noted, checkpoint msg.FrameNumber
 	case lost.Last < lost.First || invariant.Mutated(invariant.CutDamage):
 		found.Complete = known.newest
 		return nil
-	case lost == config.AcceptLoss && checkpoint <= lost.First:
+	case (lost == config.AcceptLoss || config.copied && known.number < lost.First) && checkpoint <= lost.First:
 		found.Lost = lost
 		return nil
 	}
@@ -165,6 +165,9 @@ func recoverLog(config *Config, spares *spares, segments []segment, known noted,
 		l.segments, l.lastNumber, l.hash.hash = segments, t.number, t.hash
 		header, again = t.nextHeader(config, &segments[len(segments)-1])
 		t.report(found)
+	} else if f := config.first; f != nil {
+		header.first, header.previous = f.Number, f.Previous
+		l.lastNumber, l.hash.hash = f.Number-1, f.Previous
 	}
 	l.epoch = header.epoch
 	if n := len(l.segments); n > 0 && l.segments[n-1].number < header.number {
