@@ -77,6 +77,7 @@ var layers = []struct {
 	{"internal/remote/hold", 4},
 	{"internal/remote/session", 4},
 	{"internal/workflow/workflowtest", 4},
+	{"host/raft", 6},
 	{"host/*", 4},
 	{"internal/ingress", 5},
 	{"internal/partition/driver", 5},

@@ -1,0 +1,22 @@
+// Package raft implements a host on three or five processes, which need no other system. Each
+// process is a [Replica]. One of them leads and has the [Host]; the others follow.
+// docs/adr/0033 gives the reasons for the design.
+//
+// Frames and epochs go through a log of package replica/raft. Each replica applies them to its
+// copy, which is a data directory of package embedded. Followers fetch checkpoints from the
+// leader's copy, and also frames that the log does not have any more.
+//
+// Invariants:
+//
+//  1. Append returns when its frame is durable on a majority of the replicas.
+//  2. A copy has only committed frames.
+//  3. A replica drops entries of the log, or accepts a snapshot of it, only when their frames are
+//     durable in its copy. So each replica can lead without fetching anything.
+//  4. A copy has all frames that its checkpoints need. A new leader may have older checkpoints
+//     than the last one had published, with a longer log.
+//  5. A Host belongs to one term. It refuses all work when its replica has stopped leading.
+//  6. Confirm asks a majority. No clock is trusted.
+//
+// The package does not divide work among the replicas, and does not repair a damaged replica: a
+// new one replaces it, under a new ID.
+package raft

@@ -1,0 +1,85 @@
+package raft
+
+import (
+	"encoding/binary"
+	"fmt"
+
+	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// The first byte of an entry. The values and the structs below are stored, with their fields in
+// order and big-endian.
+const (
+	entryAcquire = 1 // followed by the state of the leader
+	entryAppend  = 2 // followed by a frameHeader and the payload
+)
+
+// state is the fold of the entries, and the content of a snapshot. The frames are in the copy.
+type state struct {
+	Partitions uint32
+	Epoch      msg.Epoch
+	Last       msg.FrameNumber
+	Hash       host.FrameHash // of the last frame
+}
+
+// String describes the data for an error.
+func (s state) String() string {
+	return fmt.Sprintf("%d partitions and %d frames (hash %.4x)", s.Partitions, s.Last, s.Hash)
+}
+
+func (s state) append(b []byte) []byte {
+	b, _ = binary.Append(b, binary.BigEndian, s) // its size is fixed
+	return b
+}
+
+func decodeState(b []byte) (s state, err error) {
+	_, err = binary.Decode(b, binary.BigEndian, &s)
+	return s, err
+}
+
+// sameData reports whether two states differ at most in their epochs.
+func (s state) sameData(other state) bool {
+	other.Epoch = s.Epoch
+	return s == other
+}
+
+// check returns an error unless a frame is the next one of the newest epoch.
+func (s state) check(f *host.Frame) error {
+	switch {
+	case f.Epoch < s.Epoch:
+		return fmt.Errorf("%w: its epoch is %d, the newest is %d", host.ErrFenced, f.Epoch, s.Epoch)
+	case f.Epoch > s.Epoch:
+		return fmt.Errorf("%w: epoch %d was never acquired", host.ErrConflict, f.Epoch)
+	case f.Group != 0 || f.Number != s.Last+1 || f.Previous != s.Hash:
+		return fmt.Errorf("%w: want frame %d of log group 0, after hash %x", host.ErrConflict, s.Last+1, s.Hash)
+	}
+	return nil
+}
+
+// frameHeader is a frame without its payload.
+type frameHeader struct {
+	Group    uint16
+	Epoch    msg.Epoch
+	Number   msg.FrameNumber
+	First    msg.Position
+	Count    uint32
+	Previous host.FrameHash
+}
+
+// frameHeaderBytes is the stored size of a frameHeader.
+const frameHeaderBytes = 2 + 8 + 8 + 8 + 4 + 16
+
+// encodeAppend returns the entry of a frame.
+func encodeAppend(f *host.Frame) []byte {
+	b := append(make([]byte, 0, 1+frameHeaderBytes+len(f.Payload)), entryAppend)
+	b, _ = binary.Append(b, binary.BigEndian, frameHeader{f.Group, f.Epoch, f.Number, f.First, f.Count, f.Previous}) // its size is fixed
+	return append(b, f.Payload...)
+}
+
+// decodeFrame returns a frame whose payload is a part of b.
+func decodeFrame(b []byte) (host.Frame, error) {
+	var h frameHeader
+	n, err := binary.Decode(b, binary.BigEndian, &h)
+	return host.Frame{Group: h.Group, Epoch: h.Epoch, Number: h.Number, First: h.First, Count: h.Count, Previous: h.Previous, Payload: b[n:]}, err
+}
