@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -54,6 +55,16 @@ type Config struct {
 	// Host stores the data instead of a directory. Run closes it.
 	Host host.Host
 
+	// Replicas makes the server one of three or five replicas, which each keep all data in their
+	// DataDir. It has their addresses, such as a:7071,b:7071,c:7071; see raft.Config. One replica
+	// runs the application, and the others forward their requests to it.
+	Replicas string
+	// Heartbeat is the time between two heartbeats of the replicas' leader; default 50 ms. The
+	// leader is replaced after 7 to 10 missing ones.
+	Heartbeat time.Duration
+	// ListenForReplicas opens the port for the other replicas; default that of package net.
+	ListenForReplicas func(ctx context.Context, network, address string) (net.Listener, error)
+
 	// Cluster is the address of a PostgreSQL database that the nodes of a cluster share, such
 	// as postgres://holdfast@db1,db2/prod. It stores the data instead of a directory. The
 	// server joins the cluster, or creates it if it is the first node; then Partitions and
@@ -64,7 +75,8 @@ type Config struct {
 	Groups int
 	// Advertise is the address at which other nodes reach this one. By default, it is the
 	// address from which this node reaches the database, with port 7071 or, if that is in use,
-	// a free one.
+	// a free one. For a replica, it is by default the first address in Replicas that this
+	// machine has.
 	Advertise string
 	// ConfirmReplies makes each reply of a node wait for a commit of the database, which proves
 	// that the node still owns the data. Otherwise a lease of one second proves it, and a
@@ -154,8 +166,16 @@ func (c Config) Validate() error {
 	mistake(c.DataDir == "" || c.Host == nil, "Config.DataDir and Config.Host are both set: use one of them")
 	mistake(c.Cluster == "" || c.DataDir == "" && c.Host == nil,
 		"Config.Cluster (--cluster) is set together with Config.DataDir (--data) or Config.Host: a cluster stores its data in the database")
-	mistake(c.Cluster != "" || c.Groups == 0 && c.Advertise == "" && !c.ConfirmReplies,
+	mistake(c.Cluster != "" || c.Groups == 0 && (c.Advertise == "" || c.Replicas != "") && !c.ConfirmReplies,
 		"Config.Groups (--groups), Advertise (--advertise) or ConfirmReplies (--confirm-replies) is set without Config.Cluster (--cluster)")
+	mistake(c.Replicas == "" || c.Cluster == "" && c.Host == nil,
+		"Config.Replicas (--replicas) is set together with Config.Cluster (--cluster) or Config.Host: use one of them")
+	mistake(c.Replicas == "" || c.AcceptLoss == host.Loss{}, "Config.AcceptLoss (--accept-loss) is set for a replica: replace a damaged one instead")
+	mistake(c.Replicas != "" || c.Heartbeat == 0, "Config.Heartbeat (--heartbeat) is set without Config.Replicas (--replicas)")
+	if c.Replicas != "" && c.DataDir != "" {
+		err := c.replicaConfig().Validate()
+		mistake(err == nil, "Config.Replicas (--replicas): %w", err)
+	}
 	mistake(c.Advertise == "" || isAddress(c.Advertise), "Config.Advertise (--advertise) is %q: it must be host:port", c.Advertise)
 	mistake(c.Groups >= 0 && c.Groups <= partitionsMax, "Config.Groups (--groups) is %d: it must be from 1 to the number of partitions", c.Groups)
 	mistake(c.Partitions >= 0 && c.Partitions <= partitionsMax,

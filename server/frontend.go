@@ -6,7 +6,6 @@ import (
 	"time"
 
 	proxies "github.com/holdfast-io/holdfast/internal/cloudstate/frontend"
-	"github.com/holdfast-io/holdfast/internal/httpapi"
 	"github.com/holdfast-io/holdfast/internal/kar/frontend"
 	"github.com/holdfast-io/holdfast/internal/node"
 	"github.com/holdfast-io/holdfast/internal/program"
@@ -28,6 +27,9 @@ type Frontend interface {
 	Open(d pool.Door, logger *slog.Logger)
 	// Close closes the connections of programs.
 	Close()
+	// Renew returns a new Frontend with the same configuration. A replica needs one each time
+	// that it begins to lead.
+	Renew() Frontend
 }
 
 // KARConfig configures a KAR frontend. The zero value is valid.
@@ -46,10 +48,16 @@ type KARConfig struct {
 // KAR returns a Frontend for applications that are written for KAR. Their processes run
 // under "holdfast kar run".
 func KAR(c KARConfig) Frontend {
-	return karFrontend{frontend.New(frontend.Config{Version: Version(), Lease: c.Lease, AttemptsMax: c.AttemptsMax, Retention: c.PromiseRetention})}
+	return karFrontend{frontend.New(frontend.Config{Version: Version(), Lease: c.Lease, AttemptsMax: c.AttemptsMax, Retention: c.PromiseRetention}), c}
 }
 
-type karFrontend struct{ *frontend.Frontend }
+type karFrontend struct {
+	*frontend.Frontend
+	config KARConfig
+}
+
+// Renew implements Frontend.
+func (f karFrontend) Renew() Frontend { return KAR(f.config) }
 
 // Path implements Frontend.
 func (karFrontend) Path() string { return session.Path }
@@ -66,7 +74,17 @@ type CloudstateConfig struct {
 
 // Cloudstate returns a Frontend for user functions that are written for Cloudstate. Their
 // proxy is "holdfast cloudstate run".
-func Cloudstate(c CloudstateConfig) Frontend { return proxies.New(Version(), c.Lease, c.AttemptsMax) }
+func Cloudstate(c CloudstateConfig) Frontend {
+	return cloudstateFrontend{proxies.New(Version(), c.Lease, c.AttemptsMax), c}
+}
+
+type cloudstateFrontend struct {
+	proxies.Frontend
+	config CloudstateConfig
+}
+
+// Renew implements Frontend.
+func (f cloudstateFrontend) Renew() Frontend { return Cloudstate(f.config) }
 
 // withFrontends returns a program that also has the kinds of the frontends.
 func withFrontends(p program.Program, list []Frontend) program.Program {
@@ -80,13 +98,9 @@ func withFrontends(p program.Program, list []Frontend) program.Program {
 	return program.Join(p, more...)
 }
 
-// openFrontends opens the frontends, unless the Door is a fake without support for them.
-func openFrontends(list []Frontend, d httpapi.Door, logger *slog.Logger) {
-	door, ok := d.(pool.Door)
+func openFrontends(list []Frontend, d pool.Door, logger *slog.Logger) {
 	for _, f := range list {
-		if ok {
-			f.Open(door, logger)
-		}
+		f.Open(d, logger)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/host/embedded"
+	"github.com/holdfast-io/holdfast/host/raft"
 	"github.com/holdfast-io/holdfast/internal/engine"
 	"github.com/holdfast-io/holdfast/internal/engine/archive"
 	"github.com/holdfast-io/holdfast/internal/httpapi"
@@ -57,7 +58,10 @@ func (s *Server) open(ctx context.Context) (running, *storage, error) {
 	if s.config.Cluster != "" {
 		return s.join(ctx)
 	}
-	data, err := s.openHost()
+	if s.config.Replicas != "" {
+		return s.replicate(ctx)
+	}
+	data, err := s.openHost(ctx)
 	if err != nil {
 		return nil, nil, explain("", err)
 	}
@@ -69,9 +73,14 @@ func (s *Server) open(ctx context.Context) (running, *storage, error) {
 }
 
 // openHost returns the host of the configuration, or opens the data directory.
-func (s *Server) openHost() (host.Host, error) {
+func (s *Server) openHost(ctx context.Context) (host.Host, error) {
 	if s.config.Host != nil {
 		return s.config.Host, nil
+	}
+	if detached, err := raft.Detach(ctx, s.config.DataDir); err != nil {
+		return nil, err
+	} else if detached {
+		s.config.Logger.Warn("the data was the copy of a replica, which cannot start again", "data", s.config.DataDir)
 	}
 	identity, err := s.identity()
 	if err != nil {

@@ -20,6 +20,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node"
 	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/remote/pool"
 )
 
 // Server serves an application. Make it with [New].
@@ -32,6 +33,7 @@ type Server struct {
 	client  *holdfast.Client
 	address atomic.Pointer[string]
 	joined  atomic.Pointer[node.ClusterNode] // nil without a cluster, and before the node has joined
+	replica atomic.Pointer[replicaNode]      // nil without replicas, and before the replica runs
 	ready   chan struct{}
 	ran     atomic.Bool
 	start   func(ctx context.Context, h host.Host) (running, error) // replaced in tests
@@ -45,19 +47,23 @@ func New(c Config) (*Server, error) {
 	}
 	s := &Server{
 		config:  c.withDefaults(),
-		program: noProgram{},
+		program: c.newProgram(),
 		metrics: newMetrics(),
 		ready:   make(chan struct{}),
 	}
-	if c.App != nil {
-		s.program = c.App.Program()
-	}
-	s.program = withFrontends(s.program, c.Frontends)
 	s.start = s.startNode
 	s.gate = newGate(s.program.Describe(), s.metrics.request)
 	s.conn = ingress.NewConn(s.gate)
 	s.client = holdfast.NewClient(s.conn)
 	return s, nil
+}
+
+// newProgram returns the program of the application and the frontends.
+func (c Config) newProgram() program.Program {
+	if c.App == nil {
+		return withFrontends(noProgram{}, c.Frontends)
+	}
+	return withFrontends(c.App.Program(), c.Frontends)
 }
 
 // withClient adds the client that holdfast.ClientFrom returns to the contexts of activities.
@@ -76,7 +82,7 @@ func (p withClient) Perform(ctx context.Context, t *msg.TaskRun, heartbeat func(
 func (s *Server) Client() *holdfast.Client { return s.client }
 
 // Ready returns a channel that is closed when recovery has finished and the server admits
-// requests.
+// requests. A replica admits them before there is a leader; they wait for one.
 func (s *Server) Ready() <-chan struct{} { return s.ready }
 
 // Addr returns the address of the HTTP interface, or an empty string before Run listens.
@@ -135,7 +141,9 @@ func (s *Server) runNode(ctx context.Context, interfaces *interfaces) error {
 		return err
 	}
 	s.metrics.node.watch(n, data.room)
-	openFrontends(s.config.Frontends, n.Door(), s.config.Logger)
+	if door, ok := n.Door().(pool.Door); ok { // not that of a replica, or a fake
+		openFrontends(s.config.Frontends, door, s.config.Logger)
+	}
 	s.gate.open(n.Door())
 	close(s.ready)
 	s.config.Logger.Info("serving", "address", s.Addr(), "app", s.program.Describe().App,
@@ -157,6 +165,9 @@ func (s *Server) wait(ctx context.Context, n running, interfaces *interfaces) er
 	case <-ctx.Done():
 		return nil
 	case err := <-n.Failed():
+		if s.config.Replicas != "" {
+			return explainReplica(err)
+		}
 		return explain("", err)
 	case <-interfaces.ended:
 		return explain("serve HTTP", interfaces.err)
@@ -213,6 +224,7 @@ func (s *Server) serveHTTP(l net.Listener) *interfaces {
 	handler := httpapi.New(httpapi.Config{
 		Door:         s.publicDoor(l.Addr()),
 		Cluster:      s.operated(),
+		Replicas:     s.operatedReplicas(),
 		Metrics:      s.metrics.handler(),
 		Observe:      s.metrics.httpRequest,
 		BodyBytesMax: s.config.BodyBytesMax,
@@ -220,7 +232,7 @@ func (s *Server) serveHTTP(l net.Listener) *interfaces {
 	})
 	w := &interfaces{
 		server: web.NewServer(web.Config{
-			Handler:  routed(handler, s.config.Frontends),
+			Handler:  s.routeFrontends(handler),
 			Refuse:   handler.Refuse,
 			Address:  l.Addr(),
 			Hosts:    s.config.Hosts,

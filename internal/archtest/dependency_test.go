@@ -65,6 +65,7 @@ var reach = []struct {
 		"github.com/munnerz/goautoneg", "google.golang.org/protobuf", // underneath prometheus
 		"github.com/jackc/pgx/v5", "github.com/jackc/pgpassfile", "github.com/jackc/pgservicefile", "github.com/jackc/puddle/v2",
 		"golang.org/x/sync", "golang.org/x/text", // for clusters
+		"go.etcd.io/raft/v3", // for replicas
 	}},
 }
 

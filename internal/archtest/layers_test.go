@@ -85,6 +85,7 @@ var layers = []struct {
 	{"internal/remote/worker", 5},
 	{"internal/recovery", 5},
 	{"internal/httpapi", 6},
+	{"internal/leader", 6},
 	{"internal/kar/frontend", 6},
 	{"internal/cloudstate", 5},
 	{"internal/cloudstate/frontend", 6},

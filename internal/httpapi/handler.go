@@ -20,6 +20,7 @@ const (
 type Config struct {
 	Door         Door
 	Cluster      func() (Cluster, *msg.Error)                   // returns the node once it has joined; default: there is no cluster
+	Replicas     func() (Replicas, *msg.Error)                  // returns the replica once it runs; default: there are none
 	Metrics      http.Handler                                   // serves /metrics; default: the path does not exist
 	Observe      func(route Route, status int, d time.Duration) // called after each request
 	BodyBytesMax int64                                          // limit of a request's body; default BodyBytesMaxDefault
@@ -32,6 +33,7 @@ type Config struct {
 type Handler struct {
 	door         Door
 	cluster      func() (Cluster, *msg.Error)
+	replicas     func() (Replicas, *msg.Error)
 	metrics      http.Handler
 	observe      func(route Route, status int, d time.Duration)
 	bodyBytesMax int64
@@ -47,6 +49,7 @@ func New(c Config) *Handler {
 	h := &Handler{
 		door:         c.Door,
 		cluster:      c.Cluster,
+		replicas:     c.Replicas,
 		metrics:      c.Metrics,
 		observe:      c.Observe,
 		bodyBytesMax: c.BodyBytesMax,
@@ -62,6 +65,9 @@ func New(c Config) *Handler {
 	}
 	if h.cluster == nil {
 		h.cluster = noCluster
+	}
+	if h.replicas == nil {
+		h.replicas = noReplicas
 	}
 	if h.now == nil {
 		h.now = time.Now
@@ -144,9 +150,15 @@ func (h *Handler) serve(w http.ResponseWriter, r *http.Request) (Route, int) {
 	return h.serveOperator(w, r, path)
 }
 
-// serveOperator serves the paths for operators: the cluster, locks, parked entities and dead
+// serveOperator serves the paths for operators: replicas, the cluster, locks, parked entities and dead
 // letters.
 func (h *Handler) serveOperator(w http.ResponseWriter, r *http.Request, path string) (Route, int) {
+	if path == "/v1/replicas" {
+		return RouteOperator, h.serveReplicas(w, r)
+	}
+	if rest, ok := strings.CutPrefix(path, "/v1/replicas/"); ok {
+		return RouteOperator, h.changeReplicas(w, r, cutPath(rest))
+	}
 	if path == "/v1/cluster" {
 		return RouteOperator, h.serveCluster(w, r)
 	}

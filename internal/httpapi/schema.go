@@ -21,6 +21,7 @@ var schemaNames = map[reflect.Type]string{
 	reflect.TypeFor[answer.Invocation]():                      "Invocation",
 	reflect.TypeFor[answer.ParkedPage]():                      "ParkedPage",
 	reflect.TypeFor[answer.Cluster]():                         "Cluster",
+	reflect.TypeFor[answer.Replicas]():                        "Replicas",
 	reflect.TypeFor[answer.LockPage]():                        "LockPage",
 	reflect.TypeFor[answer.DeadLetterPage]():                  "DeadLetterPage",
 	reflect.TypeFor[answer.Reminders]():                       "Reminders",
