@@ -22,7 +22,8 @@ import (
 // workloadForward has updates through a node without log groups, beside updates at the owner.
 const workloadForward = "forward"
 
-// cluster is a cluster in a temporary schema, with nodes in this process.
+// cluster is a cluster in a temporary schema, with nodes in this process. Without a schema, the
+// nodes are replicas.
 type cluster struct {
 	config        server.Config
 	app           *application
@@ -73,6 +74,9 @@ func (c *cluster) close() error {
 	}
 	for range c.nodes {
 		err = errors.Join(err, <-ended)
+	}
+	if c.schema == nil {
+		return err
 	}
 	return errors.Join(err, c.schema.Remove())
 }
@@ -154,6 +158,9 @@ CREATE TABLE IF NOT EXISTS probe (body bytea); ALTER TABLE probe ALTER body SET 
 
 // probe commits rows of a size for a time.
 func (c *cluster) probe(ctx context.Context, size int, howLong time.Duration) error {
+	if c.schema == nil {
+		return nil
+	}
 	conn, err := c.schema.Connect(ctx)
 	if err == nil {
 		defer conn.Close(ctx)
@@ -177,7 +184,7 @@ func (c *cluster) probe(ctx context.Context, size int, howLong time.Duration) er
 // useCluster starts the nodes and gives them the work. The server on a data directory remains
 // for comparison.
 func (l *lineRun) useCluster(ctx context.Context) error {
-	c, w, forward := l.cluster, l.workload, l.workload.name == workloadForward
+	c, forward := l.cluster, l.workload.name == workloadForward
 	count := max(1, l.bench.options.Nodes)
 	if forward {
 		count = 2
@@ -192,6 +199,12 @@ func (l *lineRun) useCluster(ctx context.Context) error {
 			return err
 		}
 	}
+	return l.moveWork(ctx, first, beside)
+}
+
+// moveWork gives the work to one node, and the updates beside it to another.
+func (l *lineRun) moveWork(ctx context.Context, first, beside *environment) error {
+	c, w := l.cluster, l.workload
 	l.embedded = &lineRun{workload: w, environment: l.environment, operations: l.operations}
 	l.environment = first
 	l.operations = newOperations(c.callers, func(random *rand.Rand) operation { return w.newCaller(ctx, first, random) })

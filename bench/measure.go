@@ -140,6 +140,13 @@ func (b *bench) line(ctx context.Context, w *workload, callers int) (r *result, 
 			return nil, err
 		}
 	}
+	if b.options.Replicas > 0 {
+		l.cluster = &cluster{config: b.nodeConfig(""), app: newApplication(chains, partitions), keys: entities, callers: callers}
+		defer func() { err = errors.Join(err, l.cluster.close()) }()
+		if err := l.useReplicas(ctx, directory); err != nil {
+			return nil, err
+		}
+	}
 	if err := l.run(ctx); err != nil {
 		return nil, err
 	}
@@ -164,8 +171,8 @@ type lineRun struct {
 	echoes      []operation
 	updates     []operation
 
-	cluster  *cluster // nil without --cluster
-	embedded *lineRun // with --cluster: the same work on a data directory
+	cluster  *cluster // nil without --cluster and --replicas
+	embedded *lineRun // with a cluster: the same work on a data directory
 
 	work, echo, update measured
 	appends            histogram

@@ -29,6 +29,7 @@ type Options struct {
 	Duration    time.Duration // of each line, without warm-up and comparisons
 	Data        string        // directory for the log; empty: the working directory
 	Cluster     string        // URL of a PostgreSQL database for the log instead
+	Replicas    int           // in this process, for the log instead; 0: none
 	Nodes       int           // of the cluster, all in this process; 0: 1
 	Groups      int           // log groups of the cluster; 0: the default of servers
 	CPUProfile  string        // file for a CPU profile of the work
@@ -48,6 +49,7 @@ func (o *Options) Register(set *flag.FlagSet) {
 	set.DurationVar(&o.Duration, "duration", durationDefault, "`time` of each measurement")
 	set.StringVar(&o.Data, "data", "", "`directory` on the disk to measure, for temporary data (default the working directory)")
 	set.StringVar(&o.Cluster, "cluster", "", "`URL` of a PostgreSQL database: measure a cluster, in a temporary schema")
+	set.IntVar(&o.Replicas, "replicas", 0, "measure this `number` of replicas, 3 or 5, all in this process and on one disk; callers use the leader")
 	set.IntVar(&o.Nodes, "nodes", 0, "`number` of nodes of the cluster, all in this process; callers use the first (default 1)")
 	set.IntVar(&o.Groups, "groups", 0, "`number` of log groups of the cluster (default 16)")
 	set.StringVar(&o.KARApp, "kar-app", "", "`command` of an application for the workloads of KAR, instead of one in Go; it gets KAR_RUNTIME_PORT and KAR_APP_PORT")
@@ -71,9 +73,11 @@ func (o *Options) Validate() error {
 	mistake(o.Keys >= 0 && o.Keys <= keysMax, "--keys is %d, want 1 to %d, or 0 for the default", o.Keys, keysMax)
 	mistake(o.Duration > 0 && o.Duration <= durationMax, "--duration is %v, want more than 0 and up to %v", o.Duration, durationMax)
 	mistake(o.Nodes >= 0 && o.Nodes <= partitions && o.Groups >= 0 && o.Groups <= partitions, "--nodes is %d and --groups is %d, want 1 to %d", o.Nodes, o.Groups, partitions)
+	mistake(o.Replicas == 0 || (o.Replicas == 3 || o.Replicas == 5) && o.Cluster == "", "--replicas is %d: want 3 or 5, without --cluster", o.Replicas)
 	mistake(o.Cluster != "" || o.Nodes+o.Groups == 0, "--nodes and --groups need --cluster")
 	for _, w := range o.workloads {
 		mistake(o.Cluster != "" || !w.cluster, "the workload %s needs --cluster", w.name)
+		mistake(o.Replicas == 0 || w.special == nil, "the workload %s does not measure replicas: remove --replicas", w.name)
 		mistake(o.Cluster == "" || w.cluster || w.special == nil, "the workload %s measures a data directory: remove --cluster", w.name)
 	}
 	return errors.Join(mistakes...)

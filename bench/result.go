@@ -42,7 +42,7 @@ type result struct {
 	UpdateCPU       float64 `json:"update_cpu_us_per_op,omitempty"`
 	UpdatesInP50    float64 `json:"p50_in_updates,omitempty"`
 
-	// With --cluster. CPU times are without those of the database.
+	// With --cluster or --replicas. CPU times are without those of the database.
 	Nodes           int     `json:"nodes,omitempty"`
 	CommitP50       float64 `json:"commit_p50_us,omitempty"` // of a row with the mean size of the frames
 	Embedded        float64 `json:"embedded_ops_per_second,omitempty"`
@@ -143,8 +143,12 @@ func (t *table) row(r *result) error {
 			"", r.UpdateP50, "", r.UpdateCPU, r.UpdatesInP50)
 	}
 	if err == nil && r.Embedded > 0 {
-		_, err = fmt.Fprintf(t.to, "%-10s %8d %9s %11.0f %10s %10s %9.2f   (a data directory; %.0f %% of it; a commit takes %.0f µs)\n", "  embedded", r.Concurrency, "",
-			r.Embedded, "", "", r.EmbeddedCPU, 100*r.ShareOfEmbedded, r.CommitP50)
+		commit := ""
+		if r.CommitP50 > 0 {
+			commit = fmt.Sprintf("; a commit takes %.0f µs", r.CommitP50)
+		}
+		_, err = fmt.Fprintf(t.to, "%-10s %8d %9s %11.0f %10s %10s %9.2f   (a data directory; %.0f %% of it%s)\n", "  embedded", r.Concurrency, "",
+			r.Embedded, "", "", r.EmbeddedCPU, 100*r.ShareOfEmbedded, commit)
 	}
 	return err
 }
