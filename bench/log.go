@@ -53,6 +53,9 @@ func (noMeter) takeTimes() histogram { return histogram{} }
 type written struct{ frames, records, bytes uint64 }
 
 func (w written) minus(o written) written {
+	if w.frames < o.frames || w.records < o.records || w.bytes < o.bytes {
+		return w // a new leader of the replicas counts from zero
+	}
 	return written{w.frames - o.frames, w.records - o.records, w.bytes - o.bytes}
 }
 

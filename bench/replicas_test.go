@@ -1,0 +1,28 @@
+package bench
+
+import (
+	"bytes"
+	"encoding/json"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/holdfast-io/holdfast/internal/fulltest"
+)
+
+func TestReplicasAreMeasuredBesideADataDirectory(t *testing.T) {
+	fulltest.Drill(t)
+	directory := t.TempDir()
+	if inMemory(directory) {
+		t.Skip("the directory for temporary files is in memory: set TMPDIR to a directory on a disk")
+	}
+	var out bytes.Buffer
+	arguments := strings.Fields("--replicas 3 --concurrency 4 --keys 200 --duration 400ms --json --data")
+	if err := command(t.Context(), append(arguments, directory), &out, os.Stderr); err != nil {
+		t.Fatal(err)
+	}
+	var r result
+	if err := json.NewDecoder(&out).Decode(&r); err != nil || r.Nodes != 3 || r.Errors != 0 || r.OpsPerSecond == 0 || r.Embedded == 0 {
+		t.Errorf("got %+v, %v; want updates without errors on three nodes, and on a data directory", r, err)
+	}
+}
