@@ -35,8 +35,6 @@ type counter struct{ Count int64 }
 var (
 	counters = holdfast.NewEntity[counter]("counter")
 	add      = holdfast.NewUpdate[int64, int64](counters, "add")
-
-	kills = flag.Int("kills", 0, "number of leaders that the drill kills; 0 is the default")
 )
 
 func TestMain(m *testing.M) {
@@ -249,7 +247,7 @@ func TestKilledLeaderLosesAndRepeatsNothing(t *testing.T) {
 		d.start(id)
 	}
 	d.underLoad(func() {
-		for range max(*kills, fulltest.Count(1, 4)) {
+		for range fulltest.Count(1, 4) {
 			leader := d.healthy(1)
 			d.kill(leader)
 			t.Logf("killed replica %d: the longest call took %v", leader, d.progress())
