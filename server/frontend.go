@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/remote/pool"
 	"github.com/holdfast-io/holdfast/internal/remote/session"
+	"github.com/holdfast-io/holdfast/internal/topic"
 )
 
 // Frontend serves programs in other processes. It has kinds of its own, which are hidden
@@ -86,12 +87,9 @@ type cloudstateFrontend struct {
 // Renew implements Frontend.
 func (f cloudstateFrontend) Renew() Frontend { return Cloudstate(f.config) }
 
-// withFrontends returns a program that also has the kinds of the frontends.
+// withFrontends returns a program that also has topics and the kinds of the frontends.
 func withFrontends(p program.Program, list []Frontend) program.Program {
-	if len(list) == 0 {
-		return p
-	}
-	var more []program.Program
+	more := []program.Program{topic.New(topic.Config{Kinds: p.Describe().Kinds})}
 	for _, f := range list {
 		more = append(more, f.Program())
 	}

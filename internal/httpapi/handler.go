@@ -102,6 +102,7 @@ const (
 	RouteControl
 	RoutePromise
 	RouteEvent
+	RouteTopic
 	RouteOperator
 	RouteHealth
 	RouteMetrics
@@ -112,7 +113,7 @@ const (
 var routeNames = [RouteCount]string{
 	"other", "call", "peek", "submit", "inspect", "exists", "delete", "list",
 	"reminders", "invocation", "start", "describe", "history", "runs", "signal", "query",
-	"control", "promise", "event", "operator", "health", "metrics", "openapi",
+	"control", "promise", "event", "topic", "operator", "health", "metrics", "openapi",
 }
 
 func (r Route) String() string { return routeNames[r] }
@@ -146,6 +147,9 @@ func (h *Handler) serve(w http.ResponseWriter, r *http.Request) (Route, int) {
 	}
 	if rest, ok := strings.CutPrefix(path, "/v1/events/"); ok {
 		return RouteEvent, h.serveEvent(w, r, cutPath(rest))
+	}
+	if rest, ok := strings.CutPrefix(path, "/v1/topics/"); ok {
+		return RouteTopic, h.serveTopic(w, r, cutPath(rest))
 	}
 	return h.serveOperator(w, r, path)
 }

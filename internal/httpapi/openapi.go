@@ -18,6 +18,7 @@ type object = map[string]any
 // and those of the server.
 func OpenAPI(d program.Description, version string) []byte {
 	paths := serverPaths()
+	addTopics(paths)
 	tags := []object{}
 	for i := range d.Kinds {
 		kind := &d.Kinds[i]
@@ -124,13 +125,15 @@ func outputResponse(handler *msg.Handler) object {
 	return jsonResponse("The handler's output", json.RawMessage(handler.Output))
 }
 
+func serverOperation(id, summary string, responses object, parameters ...object) object {
+	return withParameters(object{
+		"operationId": id, "tags": []string{"server"}, "summary": summary, "responses": withErrors(responses),
+	}, parameters)
+}
+
 // serverPaths returns the paths that every server has.
 func serverPaths() object {
-	operation := func(id, summary string, responses object, parameters ...object) object {
-		return withParameters(object{
-			"operationId": id, "tags": []string{"server"}, "summary": summary, "responses": withErrors(responses),
-		}, parameters)
-	}
+	operation := serverOperation
 	withBody := func(o object, text string) object {
 		o["requestBody"] = described(object{"content": jsonContent(object{})}, text)
 		return o

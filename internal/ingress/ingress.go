@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -177,7 +178,11 @@ func (i *Ingress) Do(ctx context.Context, r *msg.Request) msg.Reply {
 	if v := i.viewOf(r); v != nil {
 		return i.doView(ctx, v, r)
 	}
-	if err := i.admit(r); err != nil {
+	admit := i.admit
+	if strings.HasPrefix(r.Target.Kind, `\`) && ctx.Value(hiddenKey{}) != nil {
+		admit = i.admitHidden
+	}
+	if err := admit(r); err != nil {
 		return msg.Reply{Err: err}
 	}
 	if r.Operation == msg.OperationResolve && r.Err == nil && i.config.Description.Refuse != nil {
@@ -226,13 +231,24 @@ func (i *Ingress) Send(r *msg.Request, w msg.Waiter) (abandon func()) {
 // SendHidden is Send for a hidden kind of the program. The caller knows that the kind has
 // the handler.
 func (i *Ingress) SendHidden(r *msg.Request, w msg.Waiter) (abandon func()) {
+	return i.sendAdmitted(r, w, i.admitHidden(r))
+}
+
+type hiddenKey struct{}
+
+// WithHidden returns a context with which Do admits a request as SendHidden does.
+func WithHidden(ctx context.Context) context.Context {
+	return context.WithValue(ctx, hiddenKey{}, true)
+}
+
+func (i *Ingress) admitHidden(r *msg.Request) *msg.Error {
 	err := i.checkReady()
 	if err == nil && r.Operation != msg.OperationList {
 		if err = checkKey(r); err == nil {
 			err = i.checkRoom()
 		}
 	}
-	return i.sendAdmitted(r, w, err)
+	return err
 }
 
 // sendAdmitted sends a request unless refused is an error.

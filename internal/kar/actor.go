@@ -9,6 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/codec"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/remote"
+	"github.com/holdfast-io/holdfast/internal/topic"
 )
 
 // The fields of an actor that only this package uses.
@@ -317,7 +318,7 @@ func wrapValue(r *remote.Result) {
 		return
 	}
 	value := r.Body
-	if !isJSON(r.ContentType) || !json.Valid(value) {
+	if !topic.IsJSON(r.ContentType) || !json.Valid(value) {
 		value, _ = json.Marshal(string(value)) // a string always has a JSON form
 	}
 	r.ContentType, r.Headers = ContentType, nil
@@ -414,8 +415,8 @@ const (
 func (a *actorTurn) sendNew(by *Active, s *remote.Outgoing) {
 	switch i := &s.Invocation; {
 	case s.Topic != "":
-		e := Event{Topic: s.Topic, ContentType: i.ContentType, Body: i.Body}
-		a.o.Sends = append(a.o.Sends, msg.Outgoing{Target: msg.Ref{Kind: KindTopic, Key: s.Topic}, Handler: HandlerPublish, Payload: payload(codec.Append(nil, &e))})
+		e := topic.Event{Topic: s.Topic, ContentType: i.ContentType, Body: i.Body}
+		a.o.Sends = append(a.o.Sends, msg.Outgoing{Target: topic.Ref(s.Topic), Handler: topic.HandlerPublish, Payload: payload(codec.Append(nil, &e))})
 	case len(s.Changes) > 0:
 		for n := range s.Changes {
 			a.apply(&s.Changes[n])

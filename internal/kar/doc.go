@@ -1,4 +1,4 @@
-// Package kar implements actors, services, promises and topics of KAR as entities of
+// Package kar implements actors, services and promises of KAR as entities of
 // hidden kinds.
 //
 // One flow at a time holds an actor. Invocations of other flows wait in its queue, in

@@ -9,14 +9,14 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/remote"
+	"github.com/holdfast-io/holdfast/internal/topic"
 )
 
 // The kinds of entities. The backslash keeps them apart from the kinds of applications.
 const (
-	KindActor   = `\kar-actor`   // key: app/type/id
-	KindService = `\kar-service` // key: app/service/request; exists as long as the request
-	KindPromise = `\kar-promise` // key: name of the request
-	KindTopic   = `\kar-topic`   // key: name of the topic
+	KindActor   = topic.ActorKind // key: app/type/id
+	KindService = `\kar-service`  // key: app/service/request; exists as long as the request
+	KindPromise = `\kar-promise`  // key: name of the request
 )
 
 // Activity is the activity that attempts an invocation in another process.
@@ -24,27 +24,22 @@ const Activity = `\kar-attempt`
 
 // The handlers, with their input and output.
 const (
-	HandlerInvoke      = "invoke"      // Invocation: Result, at the end if the caller waits
-	HandlerDone        = "done"        // Completion of a task
-	HandlerOperate     = "operate"     // Request: Result of the last send, if that is a call
-	HandlerResult      = "result"      // Told
-	HandlerSettled     = "settled"     // name of a request: Result when all its calls have returned
-	HandlerEnded       = "ended"       // Invocation: Result when it is not active
-	HandlerChange      = "change"      // Request: Answer with Counts
-	HandlerQuery       = "query"       // Query: Answer; reads
-	HandlerReminder    = "reminder"    // timer
-	HandlerTimeout     = "timeout"     // timer
-	HandlerEvent       = "event"       // Event
-	HandlerPurge       = "purge"       // deletes the entity
-	HandlerDrain       = "drain"       // deletes the queue and the subscriptions: Answer with Count
-	HandlerBegin       = "begin"       // Invocation whose result the promise keeps
-	HandlerAwait       = "await"       // Result
-	HandlerExpire      = "expire"      // timer
-	HandlerCreate      = "create"      // Answer with Found
-	HandlerDelete      = "delete"      // Answer with Found
-	HandlerPublish     = "publish"     // Event
-	HandlerSubscribe   = "subscribe"   // Subscriber
-	HandlerUnsubscribe = "unsubscribe" // Subscriber
+	HandlerInvoke   = "invoke"           // Invocation: Result, at the end if the caller waits
+	HandlerDone     = "done"             // Completion of a task
+	HandlerOperate  = "operate"          // Request: Result of the last send, if that is a call
+	HandlerResult   = "result"           // Told
+	HandlerSettled  = "settled"          // name of a request: Result when all its calls have returned
+	HandlerEnded    = "ended"            // Invocation: Result when it is not active
+	HandlerChange   = "change"           // Request: Answer with Counts
+	HandlerQuery    = "query"            // Query: Answer; reads
+	HandlerReminder = "reminder"         // timer
+	HandlerTimeout  = "timeout"          // timer
+	HandlerEvent    = topic.ActorHandler // topic.Event
+	HandlerPurge    = "purge"            // deletes the entity
+	HandlerDrain    = "drain"            // deletes the queue and the subscriptions: Answer with Count
+	HandlerBegin    = "begin"            // Invocation whose result the promise keeps
+	HandlerAwait    = "await"            // Result
+	HandlerExpire   = "expire"           // timer
 )
 
 // ContentType is the content type of the arguments and results of methods.
@@ -52,10 +47,8 @@ const ContentType = "application/kar+json"
 
 // Config configures a Program.
 type Config struct {
-	Attempts    program.Performer // of Activity
-	Retention   time.Duration     // of the results of promises; 0: RetentionDefault
-	EventsMax   uint64            // number of events that a topic keeps; 0: 1,000
-	EventsBytes uint64            // size of the events that a topic keeps; 0: 64 MiB
+	Attempts  program.Performer // of Activity
+	Retention time.Duration     // of the results of promises; 0: RetentionDefault
 }
 
 // RetentionDefault is the default of Config.Retention.
@@ -71,12 +64,6 @@ func New(c Config) *Program {
 	if c.Retention == 0 {
 		c.Retention = RetentionDefault
 	}
-	if c.EventsMax == 0 {
-		c.EventsMax = 1000
-	}
-	if c.EventsBytes == 0 {
-		c.EventsBytes = 64 << 20
-	}
 	return &Program{config: c}
 }
 
@@ -89,7 +76,6 @@ func (p *Program) Describe() program.Description {
 				HandlerPurge, HandlerQuery, HandlerReminder, HandlerResult, HandlerSettled, HandlerTimeout)},
 			{Name: KindPromise, Prompt: true, Handlers: updates(HandlerAwait, HandlerBegin, HandlerExpire, HandlerPurge, HandlerResult)},
 			{Name: KindService, Prompt: true, Handlers: updates(HandlerDone, HandlerInvoke, HandlerOperate, HandlerPurge, HandlerResult, HandlerSettled)},
-			{Name: KindTopic, Prompt: true, Handlers: updates(HandlerCreate, HandlerDelete, HandlerPublish, HandlerSubscribe, HandlerUnsubscribe)},
 		},
 		Activities: []program.Activity{{Name: Activity, Remote: true}},
 	}
@@ -122,8 +108,6 @@ func (p *Program) Turn(_ context.Context, t *msg.Turn) *msg.Outcome {
 			return p.actorTurn(t, o)
 		case KindPromise:
 			return p.promiseTurn(t, o)
-		case KindTopic:
-			return p.topicTurn(t, o)
 		}
 		return fmt.Errorf("unknown kind %s", t.Message.Target.Kind)
 	})

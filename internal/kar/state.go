@@ -8,6 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/codec"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/remote"
+	"github.com/holdfast-io/holdfast/internal/topic"
 )
 
 // overlay is the fields of an entity with the changes of a turn.
@@ -240,16 +241,16 @@ func (a *actorTurn) setSubscription(c *remote.Change, put bool) {
 		return
 	}
 	if value, known := a.state.entry(c.Field, c.Key); known && codec.Decode("Subscription", value, &before) == nil && before.Topic != next.Topic {
-		a.subscribe(HandlerUnsubscribe, c.Key, &before)
+		a.subscribe(topic.HandlerUnsubscribe, c.Key, &before)
 	}
 	if put {
-		a.subscribe(HandlerSubscribe, c.Key, &next)
+		a.subscribe(topic.HandlerSubscribe, c.Key, &next)
 	}
 }
 
 func (a *actorTurn) subscribe(handler, id string, s *Subscription) {
 	subscriber := Subscriber{Actor: a.t.Message.Target.Key, ID: id, Subscription: *s}
-	a.o.Sends = append(a.o.Sends, msg.Outgoing{Target: msg.Ref{Kind: KindTopic, Key: s.Topic}, Handler: handler,
+	a.o.Sends = append(a.o.Sends, msg.Outgoing{Target: topic.Ref(s.Topic), Handler: handler,
 		Payload: payload(codec.Append(nil, &subscriber))})
 }
 
@@ -313,7 +314,7 @@ func (a *actorTurn) handleReminder() error {
 
 // handleEvent calls the method of a subscription.
 func (a *actorTurn) handleEvent() error {
-	var e Event
+	var e topic.Event
 	if err := codec.Decode("Event", a.t.Message.Payload.Body, &e); err != nil {
 		return err
 	}
@@ -322,6 +323,6 @@ func (a *actorTurn) handleEvent() error {
 	if !known || codec.Decode("Subscription", value, &s) != nil || s.Topic != e.Topic {
 		return nil // the actor has unsubscribed
 	}
-	a.tellSelf("event", e.Topic+"/"+e.Subscription, msg.Time(e.Number), s.Path, eventArguments(s.ContentType, e.Body))
+	a.tellSelf("event", e.Topic+"/"+e.Subscription, msg.Time(e.Number), s.Path, eventArguments(s.ContentType, &e))
 	return nil
 }

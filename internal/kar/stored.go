@@ -76,25 +76,8 @@ type Promise struct {
 	Waiters []remote.Address // get the result
 }
 
-// Topic is the root of a topic.
-type Topic struct {
-	Next  uint64 // number of the next event
-	First uint64 // number of the oldest event that the topic keeps
-	Bytes uint64 // size of the events that the topic keeps
-
-	Deleted bool // only the subscribers are left: they get events that are published later
-}
-
-// Event is an event that a topic keeps or sends to a subscriber.
-type Event struct {
-	Topic        string
-	Subscription string // id of the subscription; empty: the topic keeps the event
-	Number       uint64
-	ContentType  string
-	Body         []byte
-}
-
-// Subscriber is the input with which an actor subscribes to a topic or unsubscribes.
+// Subscriber is the input with which an actor subscribes to a topic or unsubscribes. The
+// topic decodes it as a topic.Subscriber.
 type Subscriber struct {
 	Actor        string // key
 	ID           string // of the subscription
@@ -179,23 +162,6 @@ func (p *Promise) Fields(v *codec.Visitor) {
 	v.Bool(1, &p.Ended)
 	v.Sub(2, &p.Result)
 	codec.Repeated(v, 3, &p.Waiters)
-}
-
-// Fields implements codec.Noun.
-func (t *Topic) Fields(v *codec.Visitor) {
-	codec.Number(v, 1, 64, &t.Next)
-	codec.Number(v, 2, 64, &t.First)
-	codec.Number(v, 3, 64, &t.Bytes)
-	v.Bool(1000, &t.Deleted)
-}
-
-// Fields implements codec.Noun.
-func (e *Event) Fields(v *codec.Visitor) {
-	v.Text(1, &e.Topic)
-	v.Text(2, &e.Subscription)
-	codec.Number(v, 3, 64, &e.Number)
-	v.Text(4, &e.ContentType)
-	v.Bytes(5, &e.Body)
 }
 
 // Fields implements codec.Noun.

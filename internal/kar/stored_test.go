@@ -10,7 +10,7 @@ import (
 )
 
 func storedNouns() []codec.Noun {
-	return []codec.Noun{&kar.Actor{}, &kar.Active{}, &kar.Sent{}, &kar.Told{}, &kar.Promise{}, &kar.Topic{}, &kar.Event{}, &kar.Subscriber{},
+	return []codec.Noun{&kar.Actor{}, &kar.Active{}, &kar.Sent{}, &kar.Told{}, &kar.Promise{}, &kar.Subscriber{},
 		&kar.Reminder{}, &kar.Subscription{}}
 }
 

@@ -135,31 +135,3 @@ func TestMalformedInputIsAFault(t *testing.T) {
 		t.Errorf("got %+v, want a fault", o)
 	}
 }
-
-func TestTopicKeepsTheLastEvents(t *testing.T) {
-	root := kar.Topic{}
-	kept := fields{"l": {}}
-	p := kar.New(kar.Config{EventsMax: 3})
-	for n := range 10 {
-		turn := turnOf(kar.HandlerPublish, msg.MessageCall, &root, &kar.Event{Body: []byte{byte(n)}}, kept)
-		turn.Message.Target = msg.Ref{Kind: kar.KindTopic, Key: "t"}
-		o := p.Turn(context.Background(), turn)
-		if o.Fault != "" {
-			t.Fatal(o.Fault)
-		}
-		for _, c := range o.Changes {
-			if c.Kind == msg.ChangePut {
-				kept[c.Field][c.Key] = c.Value
-			} else {
-				delete(kept[c.Field], c.Key)
-			}
-		}
-		root = kar.Topic{}
-		if err := codec.Decode("Topic", o.Root.Body, &root); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if len(kept["l"]) != 3 || root.First != 7 || root.Next != 10 {
-		t.Errorf("the topic keeps %d events, from %d to %d, want 3, from 7 to 10", len(kept["l"]), root.First, root.Next)
-	}
-}

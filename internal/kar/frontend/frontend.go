@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/remote"
 	"github.com/holdfast-io/holdfast/internal/remote/pool"
+	"github.com/holdfast-io/holdfast/internal/topic"
 )
 
 // Config configures a Frontend. The zero value of a field is its default.
@@ -71,11 +72,11 @@ func (f *Frontend) HandleRequest(s *pool.Session, r *remote.Request) {
 	case remote.RequestQuery:
 		s.Forward(r, request(kar.KindActor, r.Target.Key(), kar.HandlerQuery, codec.Append(nil, &r.Query)), false)
 	case remote.RequestTopicCreate:
-		s.Forward(r, request(kar.KindTopic, r.Name, kar.HandlerCreate, nil), true)
+		s.Forward(r, request(topic.Kind, r.Name, topic.HandlerCreate, nil), true)
 	case remote.RequestTopicDelete:
-		s.Forward(r, request(kar.KindTopic, r.Name, kar.HandlerDelete, nil), true)
+		s.Forward(r, request(topic.Kind, r.Name, topic.HandlerDelete, nil), true)
 	case remote.RequestPublish:
-		s.Forward(r, request(kar.KindTopic, r.Name, kar.HandlerPublish, codec.Append(nil, &kar.Event{Topic: r.Name, Body: r.Body})), true)
+		s.Forward(r, request(topic.Kind, r.Name, topic.HandlerPublish, codec.Append(nil, &topic.Event{Topic: r.Name, Body: r.Body})), true)
 	default:
 		go s.AnswerAsOwner(r, func() *remote.Answer { return f.answerOperator(s.App(), r) }) // it reads many entities
 	}

@@ -1,0 +1,32 @@
+package httpapi
+
+import "github.com/holdfast-io/holdfast/internal/topic"
+
+// addTopics adds the paths of topics.
+func addTopics(paths object) {
+	withBody := func(o object, text string, content object) object {
+		o["requestBody"] = described(object{"required": true, "content": content}, text)
+		return o
+	}
+	event := object{"type": "object", "required": []string{"specversion", "id", "source", "type"}, "properties": object{
+		"specversion": object{"const": "1.0"}, "id": nameSchema, "source": nameSchema, "type": nameSchema, "subject": nameSchema,
+		"datacontenttype": nameSchema, "data": object{}, "data_base64": stringSchema,
+	}}
+	modes := object{topic.TypeStructured: object{"schema": event}, "*/*": object{},
+		topic.TypeBatch: object{"schema": object{"type": "array", "items": event, "maxItems": topic.BatchEventsMax}}}
+	name, done := pathParameter("topic"), object{"204": emptyResponse("The change is durable")}
+	from := described(queryParameter("from", object{"type": "integer", "minimum": 0}), "The number of the first event; 0 means the oldest that the topic keeps")
+	paths["/v1/topics/{topic}"] = object{
+		"post": withBody(serverOperation("publish", "Add CloudEvents to a topic", done, name, parameterRef("IdempotencyKey")),
+			"An event, a batch, or the data of an event whose attributes are ce- headers", modes),
+		"get":    serverOperation("topic", "Describe a topic", object{"200": jsonResponse("The topic and its subscriptions", reference("Topic"))}, name),
+		"delete": serverOperation("deleteTopic", "Delete the events of a topic; its subscriptions stay", done, name),
+	}
+	paths["/v1/topics/{topic}/events"] = object{"get": serverOperation("topicEvents", "Read the events that a topic keeps",
+		object{"200": jsonResponse("A page of CloudEvents; next is the parameter from of the next page", reference("EventPage"))}, name, from)}
+	paths["/v1/topics/{topic}/subscriptions/{name}"] = object{
+		"put": withBody(serverOperation("subscribe", "Deliver the events of a topic to a handler or a URL", done, name, pathParameter("name"), from),
+			"Either url, or kind and handler; key defaults to the subject of each event", jsonContent(reference("Receiver"))),
+		"delete": serverOperation("unsubscribe", "Delete a subscription", done, name, pathParameter("name")),
+	}
+}

@@ -1,0 +1,193 @@
+package httpapi
+
+import (
+	"bytes"
+	"encoding/json"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/codec"
+	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
+	"github.com/holdfast-io/holdfast/internal/ingress"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/topic"
+)
+
+// topicRequest is a request below /v1/topics/.
+type topicRequest struct {
+	*Handler
+	w    http.ResponseWriter
+	r    *http.Request
+	path segments
+	from *topic.Place // nil: the request has no ?from=
+}
+
+// topicRoute is a method of a path. Its function returns the JSON of the answer, or nothing.
+type topicRoute struct {
+	below, method string
+	parameters    []string
+	serve         func(*topicRequest) ([]byte, *msg.Error)
+}
+
+var topicRoutes = []topicRoute{
+	{"", http.MethodGet, nil, (*topicRequest).describe},
+	{"", http.MethodPost, nil, (*topicRequest).publish},
+	{"", http.MethodDelete, nil, (*topicRequest).delete},
+	{"/events", http.MethodGet, []string{"from"}, (*topicRequest).read},
+	{"/subscriptions/", http.MethodPut, []string{"from"}, (*topicRequest).subscribe},
+	{"/subscriptions/", http.MethodDelete, nil, (*topicRequest).unsubscribe},
+}
+
+// serveTopic serves the paths under /v1/topics/.
+func (h *Handler) serveTopic(w http.ResponseWriter, r *http.Request, path segments) int {
+	shape := path.escaped
+	shape[0], shape[2] = "", "" // the names
+	var allowed []string
+	for _, route := range topicRoutes {
+		if route.below != strings.Join(shape[:path.count], "/") {
+			continue
+		}
+		if route.method == r.Method {
+			return (&topicRequest{Handler: h, w: w, r: r, path: path}).serve(route)
+		}
+		allowed = append(allowed, route.method)
+	}
+	if allowed == nil {
+		return writeError(w, unknownPath(r.URL.EscapedPath()))
+	}
+	return refuseMethod(w, r, allowed...)
+}
+
+func (t *topicRequest) serve(route topicRoute) int {
+	values, err := parameters(t.r, route.parameters...)
+	if err != nil {
+		return writeError(t.w, err)
+	}
+	if values.Has("from") {
+		number, err := strconv.ParseUint(values.Get("from"), 10, 64)
+		if err != nil {
+			return writeError(t.w, queryError("from", values.Get("from"), "want the number of an event, or 0 for the oldest"))
+		}
+		t.from = &topic.Place{Number: number}
+	}
+	switch body, err := route.serve(t); {
+	case err != nil:
+		return writeError(t.w, err)
+	case route.method == http.MethodGet:
+		return writeJSON(t.w, http.StatusOK, body)
+	}
+	t.w.WriteHeader(http.StatusNoContent)
+	return http.StatusNoContent
+}
+
+// call calls a handler of the topic. The input may be nil.
+func (t *topicRequest) call(handler string, input codec.Noun) ([]byte, *msg.Error) {
+	request, err := t.translate(t.r, &client.Request{Operation: client.Call, Kind: "topic", Key: t.path.text(0), Handler: handler})
+	if err != nil {
+		return nil, err
+	}
+	if request.Target.Kind = topic.Kind; input != nil {
+		request.Payload = msg.Payload{ContentType: codec.ContentType, Body: codec.Append(nil, input)}
+	}
+	reply := t.do(ingress.WithHidden(t.r.Context()), request)
+	return reply.Payload.Body, reply.Err
+}
+
+func (t *topicRequest) describe() ([]byte, *msg.Error) { return t.call(topic.HandlerDescribe, nil) }
+
+func (t *topicRequest) delete() ([]byte, *msg.Error) { return t.call(topic.HandlerDelete, nil) }
+
+func (t *topicRequest) body(bytesMax int) ([]byte, *msg.Error) {
+	body, err := t.readBody(t.w, t.r)
+	if err == nil && len(body) > bytesMax {
+		return nil, msg.Errorf(msg.CodePayloadTooLarge, "the body has %d bytes: want at most %d", len(body), bytesMax)
+	}
+	return body, err
+}
+
+func (t *topicRequest) publish() ([]byte, *msg.Error) {
+	body, refused := t.body(topic.BatchBytesMax)
+	if refused != nil {
+		return nil, refused
+	}
+	events, err := topic.Parse(t.r.Header, body)
+	if err != nil {
+		return nil, msg.Invalid("%v", err)
+	}
+	return t.call(topic.HandlerBatch, &topic.Batch{Events: events})
+}
+
+func (t *topicRequest) read() ([]byte, *msg.Error) {
+	if t.from == nil {
+		t.from = new(topic.Place)
+	}
+	body, err := t.call(topic.HandlerRead, t.from)
+	if err != nil {
+		return nil, err
+	}
+	var batch topic.Batch
+	if err := codec.Decode("Batch", body, &batch); err != nil {
+		return nil, msg.Errorf(msg.CodeUnavailable, "%v: deploy one version to all nodes", err)
+	}
+	page := answer.EventPage{Events: []json.RawMessage{}, Next: t.from.Number}
+	for _, e := range batch.Events {
+		e.Complete()
+		page.Events, page.Next = append(page.Events, e.Structured()), e.Number+1
+	}
+	text, _ := answer.Encode(page) // the events are valid JSON
+	return text, nil
+}
+
+// receiverBytesMax bounds a receiver, which is stored again with each position.
+const receiverBytesMax = 2 << 10
+
+func (t *topicRequest) subscribe() ([]byte, *msg.Error) {
+	name := t.path.text(2)
+	if err := msg.ValidName(name); err != nil {
+		return nil, msg.Invalid("invalid name of a subscription: %v", err)
+	}
+	body, err := t.body(receiverBytesMax)
+	if err != nil {
+		return nil, err
+	}
+	var to answer.Receiver
+	decoder := json.NewDecoder(bytes.NewReader(body))
+	decoder.DisallowUnknownFields()
+	if decoder.Decode(&to) != nil || (to.URL == "") == (to.Kind+to.Key+to.Handler == "") {
+		return nil, msg.Invalid("invalid receiver: want a JSON object with url, or with kind, handler and maybe key")
+	}
+	if err := t.checkReceiver(&to); err != nil {
+		return nil, err
+	}
+	s := topic.Subscription{URL: to.URL, Target: msg.Ref{Kind: to.Kind, Key: to.Key}, Handler: to.Handler}
+	return t.call(topic.HandlerSubscribe, &topic.Subscriber{Name: name, Subscription: s, From: t.from})
+}
+
+func (t *topicRequest) checkReceiver(to *answer.Receiver) *msg.Error {
+	if to.URL != "" {
+		if u, err := url.Parse(to.URL); err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
+			return msg.Invalid("invalid url %q: want http://host/path or https://host/path", to.URL)
+		}
+		return nil
+	}
+	if err := msg.ValidKey(to.Key); err != nil && to.Key != "" {
+		return msg.Invalid("invalid key: %v", err)
+	}
+	for _, k := range t.door.Describe().Kinds {
+		if k.Name == to.Kind && !k.Hidden() && slices.ContainsFunc(k.Handlers, func(h msg.Handler) bool { return h.Name == to.Handler && h.Mode == msg.ModeUpdate }) {
+			return nil
+		}
+	}
+	return msg.NotFound("no update %q of kind %q: name an update of an entity, or a message of a machine", to.Handler, to.Kind)
+}
+
+func (t *topicRequest) unsubscribe() ([]byte, *msg.Error) {
+	if err := msg.ValidKey(t.path.text(2)); err != nil {
+		return nil, msg.Invalid("invalid name of a subscription: %v", err)
+	}
+	return t.call(topic.HandlerUnsubscribe, &topic.Subscriber{Name: t.path.text(2)})
+}

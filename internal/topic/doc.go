@@ -1,0 +1,13 @@
+// Package topic implements topics, which are durable streams of events, as entities of a hidden kind
+// (docs/adr/0031). The HTTP interface, KAR and Cloudstate share them.
+//
+// Invariants:
+//
+//  1. A topic numbers its events, and each subscription gets them in that order.
+//  2. An entity gets each event once. A URL gets it until it has accepted it.
+//  3. A topic keeps each event that a subscription still needs. If those are too many, it refuses
+//     new ones.
+//  4. A subscription that is behind waits for exactly one Ack. Other subscriptions do not wait for it.
+//
+// A topic is one entity, so it does not grow with the number of partitions.
+package topic

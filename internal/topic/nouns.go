@@ -1,0 +1,124 @@
+package topic
+
+import (
+	"github.com/holdfast-io/holdfast/internal/codec"
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// The numbers of fields are in the log, and never change.
+
+// Root is the root of a topic.
+type Root struct {
+	Next    uint64 // number of the next event, from 0
+	First   uint64 // number of the oldest event that the topic keeps
+	Bytes   uint64 // size of the events that the topic keeps
+	Deleted bool   // only the subscriptions are left: they get events that are published later
+}
+
+// Fields implements codec.Noun.
+func (r *Root) Fields(v *codec.Visitor) {
+	codec.Number(v, 1, 64, &r.Next)
+	codec.Number(v, 2, 64, &r.First)
+	codec.Number(v, 3, 64, &r.Bytes)
+	v.Bool(1000, &r.Deleted)
+}
+
+// Event is an event that a topic takes, keeps or delivers.
+type Event struct {
+	Topic        string // the topic sets it
+	Subscription string // of a delivery: the name, or the id at an actor
+	Number       uint64 // the topic sets it
+	ContentType  string
+	Body         []byte
+	Ticket       string       // of a delivery that needs an Ack
+	URL          string       // of a delivery to a URL
+	Attributes   []msg.Header // of CloudEvents, without "ce-"; see Complete
+}
+
+// Fields implements codec.Noun.
+func (e *Event) Fields(v *codec.Visitor) {
+	v.Text(1, &e.Topic)
+	v.Text(2, &e.Subscription)
+	codec.Number(v, 3, 64, &e.Number)
+	v.Text(4, &e.ContentType)
+	v.Bytes(5, &e.Body)
+	v.Text(6, &e.Ticket)
+	v.Text(7, &e.URL)
+	v.Headers(1000, &e.Attributes) // an older version may do without them
+}
+
+// Batch has events that are published together.
+type Batch struct{ Events []Event }
+
+// Fields implements codec.Noun.
+func (b *Batch) Fields(v *codec.Visitor) { codec.Repeated(v, 1, &b.Events) }
+
+// Subscription has a receiver and its position. Without URL and Target, the receiver is an actor of
+// KAR, whose own fields have the numbers 1 to 4.
+type Subscription struct {
+	Oldest bool // start with the oldest event that the topic keeps
+	URL    string
+	// Target gets the data of each event. Without a key, the subject of the event is the key. A hidden
+	// kind gets the Event instead, and answers with an Ack.
+	Target  msg.Ref
+	Handler string // of Target
+	Position
+}
+
+// Position is the progress of a subscription. It is zero while the receiver has all events, so such
+// a subscription is not written for each one.
+type Position struct {
+	Next     uint64 // number of the first event that the receiver does not have
+	Ticket   string // of the Ack for which the subscription waits
+	Failures uint32 // of the deliveries of that event
+	Problem  string // of the last one
+}
+
+// Fields implements codec.Noun.
+func (s *Subscription) Fields(v *codec.Visitor) {
+	v.Bool(5, &s.Oldest)
+	v.Text(6, &s.URL)
+	v.Text(7, &s.Target.Kind)
+	v.Text(8, &s.Target.Key)
+	v.Text(9, &s.Handler)
+	codec.Number(v, 10, 64, &s.Next)
+	v.Text(11, &s.Ticket)
+	codec.Number(v, 12, 32, &s.Failures)
+	v.Text(13, &s.Problem)
+}
+
+// Subscriber names a subscription, to set or remove it. One that exists keeps its position.
+type Subscriber struct {
+	Actor        string // key of an actor of KAR; may be empty
+	Name         string // has no slash, unless there is an actor
+	Subscription Subscription
+	From         *Place // moves the position; may be nil
+}
+
+// Fields implements codec.Noun.
+func (s *Subscriber) Fields(v *codec.Visitor) {
+	v.Text(1, &s.Actor)
+	v.Text(2, &s.Name)
+	v.Sub(3, &s.Subscription)
+	codec.Optional(v, 4, &s.From)
+}
+
+// Place is the number of an event.
+type Place struct{ Number uint64 }
+
+// Fields implements codec.Noun.
+func (p *Place) Fields(v *codec.Visitor) { codec.Number(v, 1, 64, &p.Number) }
+
+// Ack lets a subscription continue.
+type Ack struct {
+	Ticket    string
+	Delivered bool   // the receiver has the event
+	Problem   string // why the delivery has failed; with neither, a pause has ended
+}
+
+// Fields implements codec.Noun.
+func (a *Ack) Fields(v *codec.Visitor) {
+	v.Text(1, &a.Ticket)
+	v.Bool(2, &a.Delivered)
+	v.Text(3, &a.Problem)
+}

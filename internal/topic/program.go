@@ -1,0 +1,132 @@
+package topic
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+
+	"github.com/holdfast-io/holdfast/internal/codec"
+	"github.com/holdfast-io/holdfast/internal/engine/field"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program"
+)
+
+// Names in the log.
+const (
+	Kind         = `\kar-topic`  // of all topics; KAR had them first
+	Activity     = `\topic-post` // delivers an Event to its URL, and returns an Ack
+	ActorKind    = `\kar-actor`
+	ActorHandler = "event" // gets an Event
+)
+
+// The handlers, with their input and output.
+const (
+	HandlerCreate      = "create"      // remote.Answer with Found
+	HandlerDelete      = "delete"      // remote.Answer with Found
+	HandlerPublish     = "publish"     // Event
+	HandlerBatch       = "batch"       // Batch
+	HandlerSubscribe   = "subscribe"   // Subscriber
+	HandlerUnsubscribe = "unsubscribe" // Subscriber
+	HandlerAck         = "ack"         // Ack
+	HandlerDescribe    = "describe"    // answer.Topic as JSON; reads
+	HandlerRead        = "read"        // Place: Batch; reads
+)
+
+var handlers = map[string]func(*turn) error{
+	HandlerCreate:      (*turn).handleCreate,
+	HandlerDelete:      (*turn).handleDelete,
+	HandlerPublish:     decoding(func(t *turn, e *Event) error { return t.handleBatch(&Batch{[]Event{*e}}) }),
+	HandlerBatch:       decoding((*turn).handleBatch),
+	HandlerSubscribe:   decoding((*turn).handleSubscribe),
+	HandlerUnsubscribe: decoding((*turn).handleUnsubscribe),
+	HandlerAck:         decoding((*turn).handleAck),
+	HandlerDescribe:    (*turn).handleDescribe,
+	HandlerRead:        decoding((*turn).handleRead),
+}
+
+func modeOf(handler string) msg.Mode {
+	if handler == HandlerDescribe || handler == HandlerRead {
+		return msg.ModeRead
+	}
+	return msg.ModeUpdate
+}
+
+func decoding[T any, P interface {
+	*T
+	codec.Noun
+}](handle func(*turn, P) error) func(*turn) error {
+	return func(t *turn) error {
+		input := P(new(T))
+		if err := codec.DecodeKnown("input", t.Message.Payload.Body, input); err != nil {
+			return err
+		}
+		return handle(t, input)
+	}
+}
+
+// Ref returns the entity of a topic.
+func Ref(name string) msg.Ref { return msg.Ref{Kind: Kind, Key: name} }
+
+// Config configures a Program. The zero value is valid.
+type Config struct {
+	Kinds      []msg.Kind        // whose handlers may subscribe
+	Transport  http.RoundTripper // nil: http.DefaultTransport
+	EventsKept uint64            // newest events that a topic keeps for later subscriptions; 0: 1,000
+	EventsMax  uint64            // events that a topic keeps for subscriptions that are behind; 0: 100,000
+}
+
+// Program runs the topics. It has no state of its own.
+type Program struct {
+	config     Config
+	affinities map[string]string // by kind
+}
+
+var _ program.Program = (*Program)(nil)
+
+// New returns a Program.
+func New(c Config) *Program {
+	c.EventsKept, c.EventsMax = cmp.Or(c.EventsKept, 1000), cmp.Or(c.EventsMax, 100_000)
+	p := &Program{config: c, affinities: map[string]string{}}
+	for _, k := range c.Kinds {
+		p.affinities[k.Name] = k.Affinity
+	}
+	return p
+}
+
+// Describe implements program.Program.
+func (*Program) Describe() program.Description {
+	kind := msg.Kind{Name: Kind, Prompt: true}
+	for _, name := range slices.Sorted(maps.Keys(handlers)) {
+		kind.Handlers = append(kind.Handlers, msg.Handler{Name: name, Mode: modeOf(name)})
+	}
+	return program.Description{App: "topics", Kinds: []msg.Kind{kind}, Activities: []program.Activity{{Name: Activity, Remote: true}}}
+}
+
+// Turn implements program.Program.
+func (p *Program) Turn(_ context.Context, in *msg.Turn) *msg.Outcome {
+	return program.RunOwn(in, func(o *msg.Outcome) error {
+		handle, known := handlers[in.Message.Handler]
+		if !known {
+			return fmt.Errorf("no handler %q in this version", in.Message.Handler)
+		}
+		t := &turn{Turn: in, program: p, outcome: o, fields: in.State.Fields}
+		if t.fields == nil {
+			t.fields = new(field.View)
+		}
+		t.subscriptions = t.fields.Len(fieldSubscriptions)
+		if err := codec.Decode("Root", in.State.Root.Body, &t.root); err != nil {
+			return err
+		}
+		if err := handle(t); err != nil || o.Err != nil || modeOf(in.Message.Handler) == msg.ModeRead {
+			return err
+		}
+		return t.finish()
+	})
+}
+
+func payload(n codec.Noun) msg.Payload {
+	return msg.Payload{ContentType: codec.ContentType, Body: codec.Append(nil, n)}
+}

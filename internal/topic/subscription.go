@@ -1,0 +1,188 @@
+package topic
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/codec"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/remote"
+)
+
+const (
+	subscriptionsMax = 1000    // each event costs time for each; an actor cannot be refused, because it does not wait
+	turnBytesMax     = 2 << 20 // deliveries beyond it wait for another turn
+	deliveryBytes    = 512     // about, for the names and headers of a message
+)
+
+// PauseAfter returns the pause after a number of failed deliveries of an event, from 1.
+func PauseAfter(failures uint32) time.Duration {
+	return min(100*time.Millisecond<<min(failures-1, 10), 30*time.Second)
+}
+
+func (p *Position) isBehind() bool { return p.Ticket != "" }
+
+func (s *Subscription) isHidden() bool { return (&msg.Kind{Name: s.Target.Kind}).Hidden() }
+
+func (s *Subscriber) key() string {
+	if s.Actor == "" {
+		return s.Name
+	}
+	return s.Actor + "/" + s.Name
+}
+
+// eachSubscription visits the subscriptions as they were before the turn, up to an error.
+func (t *turn) eachSubscription(visit func(name string, s *Subscription) error) (err error) {
+	t.fields.Entries(fieldSubscriptions, func(name string, value []byte) bool {
+		var s Subscription
+		if err = codec.DecodeKnown("Subscription", value, &s); err == nil {
+			err = visit(name, &s)
+		}
+		return err == nil
+	})
+	return err
+}
+
+func (t *turn) subscription(name string) (s Subscription, found bool, err error) {
+	value, found := t.fields.Entry(fieldSubscriptions, name)
+	err = codec.DecodeKnown("Subscription", value, &s)
+	return s, found, err
+}
+
+func (t *turn) store(name string, s *Subscription) {
+	t.change(msg.ChangePut, fieldSubscriptions, name, codec.Append([]byte{}, s))
+	t.noteMove(name, s.Position)
+}
+
+func (t *turn) noteMove(name string, to Position) {
+	if t.moved == nil {
+		t.moved = map[string]Position{}
+	}
+	t.moved[name] = to
+}
+
+func (t *turn) handleSubscribe(by *Subscriber) error {
+	name, s := by.key(), &by.Subscription
+	before, found, err := t.subscription(name)
+	switch {
+	case err != nil:
+		return err
+	case !found && by.Actor == "" && t.subscriptions >= subscriptionsMax:
+		t.outcome.Err = msg.Errorf(msg.CodeConflict, "the topic has %d subscriptions: delete one", t.subscriptions)
+		return nil
+	case by.From != nil && by.From.Number > t.root.Next:
+		t.outcome.Err = msg.Invalid("the topic has no event %d: start at %d or earlier", by.From.Number, t.root.Next)
+		return nil
+	case by.From != nil:
+		s.Position = Position{Next: by.From.Number}
+		err = t.advance(name, s)
+	case found:
+		s.Position = before.Position
+	case s.Oldest:
+		err = t.advance(name, s)
+	}
+	if t.store(name, s); !found {
+		t.subscriptions++
+	}
+	return err
+}
+
+func (t *turn) handleUnsubscribe(by *Subscriber) error {
+	if _, found := t.fields.Entry(fieldSubscriptions, by.key()); found {
+		t.change(msg.ChangeRemove, fieldSubscriptions, by.key(), nil)
+		t.noteMove(by.key(), Position{})
+		t.subscriptions--
+	} else if by.Actor == "" {
+		t.outcome.Err = msg.NotFound("topic %q has no subscription %q", t.Message.Target.Key, by.Name)
+	}
+	return nil
+}
+
+// newTicket returns the name of a subscription, after a word that no other turn makes.
+func (t *turn) newTicket(name string) string {
+	return fmt.Sprintf("%x %s", msg.FingerprintOf(fmt.Sprint(t.Message.ID, t.Message.Invocation, t.State.Version, t.Now)), name)
+}
+
+func (t *turn) handleAck(a *Ack) error {
+	_, name, _ := strings.Cut(a.Ticket, " ")
+	s, found, err := t.subscription(name)
+	switch {
+	case err != nil || !found || s.Ticket != a.Ticket: // it was removed or moved
+		t.root.Deleted = t.root.Deleted || !t.State.Exists
+		return err
+	case a.Problem != "":
+		s.Failures, s.Problem = s.Failures+1, a.Problem
+		t.outcome.Unheard = []string{fmt.Sprintf("subscription %s, event %d: %s", name, s.Next, a.Problem)}
+		t.pause(name, &s, t.Now+msg.Time(PauseAfter(s.Failures)))
+	case a.Delivered:
+		s.Position = Position{Next: s.Next + 1}
+		fallthrough
+	default:
+		err = t.advance(name, &s)
+	}
+	t.store(name, &s)
+	return err
+}
+
+// pause lets a subscription continue in a later turn.
+func (t *turn) pause(name string, s *Subscription, until msg.Time) {
+	s.Ticket = t.newTicket(name)
+	t.outcome.Sends = append(t.outcome.Sends, msg.Outgoing{Target: t.Message.Target, Handler: HandlerAck, Payload: payload(&Ack{Ticket: s.Ticket}), NotBefore: until})
+}
+
+// advance delivers the events from s.Next on, until the subscription has to wait.
+func (t *turn) advance(name string, s *Subscription) error {
+	for s.Next, s.Ticket = max(s.Next, t.root.First), ""; s.Next < t.root.Next; s.Next++ {
+		encoded := t.event(s.Next)
+		if t.bytes > 0 && t.bytes+len(encoded) > turnBytesMax {
+			t.pause(name, s, 0)
+			return nil
+		}
+		t.bytes += len(encoded) + deliveryBytes
+		var e Event
+		if err := codec.Decode("Event", encoded, &e); err != nil {
+			return err
+		}
+		if t.deliver(name, s, &e); s.isBehind() {
+			return nil
+		}
+	}
+	s.Position = Position{}
+	return nil
+}
+
+// deliver sends an event. It gives the subscription a ticket if the receiver will send an Ack.
+func (t *turn) deliver(name string, s *Subscription, e *Event) {
+	if s.URL != "" || s.isHidden() {
+		s.Ticket = t.newTicket(name)
+	}
+	e.Subscription, e.Ticket, e.URL = name, s.Ticket, s.URL
+	switch o := t.outcome; {
+	case s.URL != "":
+		o.Tasks = append(o.Tasks, msg.Task{Activity: Activity, Handler: HandlerAck, Retry: remote.AttemptsRetry, Input: payload(e)})
+	case s.isHidden():
+		o.Sends = append(o.Sends, msg.Outgoing{Target: s.Target, Handler: s.Handler, Payload: payload(e)})
+	case s.Target.Kind != "":
+		o.Sends = append(o.Sends, t.toHandler(s, e))
+	default:
+		parts := strings.SplitN(name, "/", 4) // the key of an actor has three
+		e.Subscription = parts[3]
+		o.Sends = append(o.Sends, msg.Outgoing{Target: msg.Ref{Kind: ActorKind, Key: strings.Join(parts[:3], "/")}, Handler: ActorHandler, Payload: payload(e)})
+	}
+}
+
+// toHandler returns the message for a handler of the application.
+func (t *turn) toHandler(s *Subscription, e *Event) msg.Outgoing {
+	e.Complete()
+	m := msg.Outgoing{Target: s.Target, Affinity: t.program.affinities[s.Target.Kind], Handler: s.Handler, Headers: e.Headers()}
+	m.Payload.ContentType = typeJSON
+	if len(e.Body) > 0 {
+		_, m.Payload.Body = e.data()
+	}
+	if m.Target.Key = cmp.Or(m.Target.Key, e.Attribute("subject")); msg.ValidKey(m.Target.Key) != nil {
+		m.Target.Key = e.Topic
+	}
+	return m
+}

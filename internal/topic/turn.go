@@ -1,0 +1,180 @@
+package topic
+
+import (
+	"fmt"
+
+	"github.com/holdfast-io/holdfast/internal/codec"
+	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/remote"
+)
+
+// The fields of a topic.
+const (
+	fieldSubscriptions = "u" // Subscription by name
+	fieldEvents        = "l" // Event by number
+)
+
+// Bounds of a topic, whose events are in memory, and of a turn, whose record has 8 MiB.
+const (
+	bytesKept      = 64 << 20  // beside Config.EventsKept
+	bytesMax       = 256 << 20 // beside Config.EventsMax
+	BatchEventsMax = 1000      // of a request, and of a page
+	BatchBytesMax  = 1 << 20   // of a request; the last event of a page may exceed it
+)
+
+// turn is the state of one turn of a topic.
+type turn struct {
+	*msg.Turn
+	program *Program
+	outcome *msg.Outcome
+	root    Root
+	fields  msg.Fields // without the changes of the turn
+
+	added         [][]byte            // the events of this turn, encoded
+	moved         map[string]Position // of the subscriptions that this turn has changed
+	subscriptions int                 // their number after the turn
+	bytes         int                 // of the events that the turn has added or delivered
+}
+
+func (t *turn) change(kind msg.ChangeKind, field, key string, value []byte) {
+	t.outcome.Changes = append(t.outcome.Changes, msg.Change{Kind: kind, Field: field, Key: key, Value: value})
+}
+
+func eventKey(number uint64) string { return fmt.Sprintf("%016x", number) }
+
+// event returns an event that the topic keeps, encoded.
+func (t *turn) event(number uint64) []byte {
+	if first := t.root.Next - uint64(len(t.added)); number >= first {
+		return t.added[number-first]
+	}
+	value, _ := t.fields.Entry(fieldEvents, eventKey(number))
+	return value
+}
+
+func (t *turn) handleCreate() error {
+	t.outcome.Output = payload(&remote.Answer{Found: t.State.Exists && !t.root.Deleted})
+	t.root.Deleted = false
+	return nil
+}
+
+func (t *turn) handleDelete() error {
+	t.outcome.Output = payload(&remote.Answer{Found: t.State.Exists && !t.root.Deleted})
+	t.change(msg.ChangeClear, fieldEvents, "", nil)
+	t.root = Root{Next: t.root.Next, First: t.root.Next, Deleted: true}
+	return nil
+}
+
+// handleBatch adds events, and starts the subscriptions that were not behind.
+func (t *turn) handleBatch(b *Batch) error {
+	first := t.root.Next
+	if kept := first - t.root.First; kept >= t.program.config.EventsMax || t.root.Bytes >= bytesMax {
+		name, _, err := t.slowest()
+		t.outcome.Err = msg.Errorf(msg.CodeConflict, "topic %q is full: subscription %q is %d events behind: repair its receiver, or delete it", t.Message.Target.Key, name, kept)
+		t.outcome.DeadLetter = t.outcome.Err.Message
+		return err
+	}
+	for _, e := range b.Events {
+		e.Topic, e.Number = t.Message.Target.Key, t.root.Next
+		encoded := codec.Append(nil, &e)
+		t.change(msg.ChangePut, fieldEvents, eventKey(e.Number), encoded)
+		t.added, t.bytes = append(t.added, encoded), t.bytes+len(encoded)
+		t.root.Next++
+	}
+	t.root.Bytes, t.root.Deleted = t.root.Bytes+uint64(t.bytes), false
+	return t.eachSubscription(func(name string, s *Subscription) error {
+		if s.isBehind() {
+			return nil
+		}
+		s.Next = first
+		err := t.advance(name, s)
+		if s.isBehind() {
+			t.store(name, s)
+		}
+		return err
+	})
+}
+
+// finish writes the root into the outcome. It deletes a topic of which nothing is left.
+func (t *turn) finish() error {
+	if t.root.Deleted && t.subscriptions == 0 {
+		t.outcome.Delete, t.outcome.Changes = t.State.Exists, nil
+		return nil
+	}
+	err := t.trim()
+	t.outcome.Root = new(payload(&t.root))
+	return err
+}
+
+// trim deletes old events that no subscription needs.
+func (t *turn) trim() error {
+	r := &t.root
+	keepsTooMuch := func() bool { return r.Next-r.First > t.program.config.EventsKept || r.Bytes > bytesKept }
+	if !keepsTooMuch() {
+		return nil
+	}
+	_, needed, err := t.slowest()
+	for ; r.First < needed && keepsTooMuch(); r.First++ {
+		r.Bytes -= uint64(len(t.event(r.First)))
+		t.change(msg.ChangeRemove, fieldEvents, eventKey(r.First), nil)
+	}
+	return err
+}
+
+// slowest returns the subscription that needs the oldest event, and the number of that event. It
+// returns the next number if no subscription is behind.
+func (t *turn) slowest() (slowest string, needed uint64, err error) {
+	needed = t.root.Next
+	compare := func(name string, p Position) {
+		if p.isBehind() && p.Next < needed {
+			slowest, needed = name, p.Next
+		}
+	}
+	for name, p := range t.moved {
+		compare(name, p)
+	}
+	err = t.eachSubscription(func(name string, s *Subscription) error {
+		if _, moved := t.moved[name]; !moved {
+			compare(name, s.Position)
+		}
+		return nil
+	})
+	return slowest, needed, err
+}
+
+func (t *turn) handleRead(from *Place) error {
+	var page Batch
+	for n := max(from.Number, t.root.First); n < t.root.Next && len(page.Events) < BatchEventsMax && t.bytes < BatchBytesMax; n++ {
+		var e Event
+		encoded := t.event(n)
+		if err := codec.Decode("Event", encoded, &e); err != nil {
+			return err
+		}
+		page.Events, t.bytes = append(page.Events, e), t.bytes+len(encoded)
+	}
+	t.outcome.Output = payload(&page)
+	return nil
+}
+
+func (t *turn) handleDescribe() error {
+	if !t.State.Exists {
+		t.outcome.Err = msg.NotFound("no topic %q: publish to it, or subscribe", t.Message.Target.Key)
+		return nil
+	}
+	a := answer.Topic{First: t.root.First, Next: t.root.Next, Bytes: t.root.Bytes, Subscriptions: []answer.Subscription{}}
+	err := t.eachSubscription(func(name string, s *Subscription) error {
+		shown := answer.Subscription{Name: name, Next: t.root.Next, Failures: s.Failures, Problem: s.Problem}
+		if s.isBehind() {
+			shown.Next = s.Next
+		}
+		if !s.isHidden() {
+			shown.Receiver = answer.Receiver{URL: redacted(s.URL), Kind: s.Target.Kind, Key: s.Target.Key, Handler: s.Handler}
+		}
+		a.Subscriptions = append(a.Subscriptions, shown)
+		return nil
+	})
+	if err == nil {
+		t.outcome.Output.Body, err = answer.Encode(a)
+	}
+	return err
+}
