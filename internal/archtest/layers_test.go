@@ -91,6 +91,7 @@ var layers = []struct {
 	{"internal/cloudstate", 5},
 	{"internal/cloudstate/frontend", 6},
 	{"internal/cloudstate/proxy", 6},
+	{"internal/cloudstate/replicated", 3},
 	{"internal/cloudstate/spec", 1},
 	{"internal/kar/sidecar", 6},
 	{"internal/node", 6}, // the composition of host, loops, executors and ingress

@@ -8,12 +8,14 @@
 //
 // Invariants:
 //
-//  1. An entity accepts a commit only if the user function has seen its present state.
+//  1. An entity accepts a commit only if the user function has seen its present state. A CRDT
+//     entity accepts it on any state (docs/adr/0031).
 //  2. The changes of a commit and its steps are in one record.
 //  3. A queued command is committed once, however many proxies attempt it. Queued commands are
 //     committed in the order of their arrival.
 //  4. Each step is taken once, and after the synchronous effects and forwards before it have ended.
 //  5. A turn depends on its input only, and its cost does not depend on the number of events.
+//  6. A consumer gets the events of an entity or topic in order, each as one queued command.
 //
 // The package does not parse payloads, and knows neither gRPC nor the services of a user function:
 // package proxy does.

@@ -10,10 +10,12 @@ import (
 
 // The fields of an entity.
 const (
-	fieldEvents   = "e" // list of Any
-	fieldSnapshot = "s" // list of one Any
-	fieldQueue    = "q" // Command by place
-	fieldPlans    = "p" // Plan by name
+	fieldEvents    = "e" // list of Any
+	fieldSnapshot  = "s" // list of one Any
+	fieldQueue     = "q" // Command by place
+	fieldPlans     = "p" // Plan by name
+	fieldDeltas    = "d" // Any by version
+	fieldFollowers = "f" // Follower by group
 )
 
 // stored reads an entity.
@@ -112,20 +114,32 @@ const (
 
 func (t *turn) handleLoad(l *Load) (err error) {
 	p := Page{Version: t.root.Version, Sequence: t.sequence(), After: l.After}
-	if l.After == 0 {
-		p.After = t.root.Snapshot
-		if p.Snapshot, err = t.snapshot(); err != nil {
+	if t.isCRDT() {
+		p, err = t.deltasAfter(l.After)
+	} else {
+		err = t.fill(&p, l.After == 0, t.event)
+	}
+	t.outcome.Output = payload(&p)
+	return err
+}
+
+func (t *turn) isCRDT() bool { return t.Message.Target.Kind == KindCRDT }
+
+// fill adds the events to a page, and maybe the snapshot before them.
+func (s *stored) fill(p *Page, withSnapshot bool, event func(sequence uint64) (Any, error)) (err error) {
+	if withSnapshot {
+		p.After = s.root.Snapshot
+		if p.Snapshot, err = s.snapshot(); err != nil {
 			return err
 		}
 	}
 	for n, bytes := p.After, 0; n < p.Sequence && len(p.Events) < pageEventsMax && bytes < pageBytesMax; n++ {
-		e, err := t.event(n + 1)
+		e, err := event(n + 1)
 		if err != nil {
 			return err
 		}
 		p.Events, bytes = append(p.Events, e), bytes+len(e.Type)+len(e.Value)
 	}
-	t.outcome.Output = payload(&p)
 	return nil
 }
 
@@ -148,6 +162,9 @@ func (t *turn) handleCommit(c *Commit) (err error) {
 		t.write(c)
 		err = t.endFirst(c)
 	}
+	if err == nil && !r.Stale && !r.Conflict {
+		err = t.follow(c.Consumers, t.sequence()+uint64(len(c.Events)))
+	}
 	r.Version = t.root.Version
 	t.outcome.Output = payload(&r)
 	return err
@@ -155,7 +172,7 @@ func (t *turn) handleCommit(c *Commit) (err error) {
 
 // conflicts reports whether the command of a commit has to run again.
 func (t *turn) conflicts(c *Commit) bool {
-	return c.Problem == "" && (c.Base != t.root.Version || t.root.Reserved && c.Queued == "")
+	return c.Problem == "" && !t.isCRDT() && (c.Base != t.root.Version || t.root.Reserved && c.Queued == "")
 }
 
 // problemMax bounds the characters of a problem in the root, which each turn decodes.
@@ -165,6 +182,10 @@ const problemMax = 500
 func (t *turn) write(c *Commit) {
 	if c.Problem != "" && t.Message.Target.Kind != KindAction {
 		t.root.Problem, t.root.ProblemTime = fmt.Sprintf("%.*s", problemMax, c.Problem), t.Now
+	}
+	if t.isCRDT() {
+		t.writeCRDT(c)
+		return
 	}
 	if !c.HasChanges() {
 		return
@@ -178,8 +199,12 @@ func (t *turn) write(c *Commit) {
 		t.change(msg.ChangeClear, fieldSnapshot, "", nil)
 		t.root.Version, t.root.Problem, t.root.ProblemTime = 0, "", 0
 	case c.Snapshot != nil:
-		t.change(msg.ChangeClear, fieldSnapshot, "", nil)
-		t.change(msg.ChangeAppend, fieldSnapshot, "", c.Snapshot)
+		t.setSnapshot(c.Snapshot)
 		t.root.Snapshot = t.sequence() + uint64(len(c.Events))
 	}
+}
+
+func (t *turn) setSnapshot(a *Any) {
+	t.change(msg.ChangeClear, fieldSnapshot, "", nil)
+	t.change(msg.ChangeAppend, fieldSnapshot, "", a)
 }

@@ -35,6 +35,31 @@ func (c *Command) Fields(v *codec.Visitor) {
 	codec.Number(v, 8, 32, &c.Depth)
 	v.Text(9, &c.Cause)
 	v.Text(10, &c.GivenUp)
+	v.Sub(11, &c.Consumer)
+	v.Bool(12, &c.Retried)
+	codec.Number(v, 13, 32, &c.Failures)
+	v.Texts(14, &c.Topics)
+}
+
+// Fields implements codec.Noun.
+func (c *Consumer) Fields(v *codec.Visitor) {
+	v.Text(1, &c.Service)
+	v.Text(2, &c.Group)
+	v.Text(3, &c.Topic)
+	v.Text(4, &c.EventLog)
+}
+
+// Fields implements codec.Noun.
+func (f *Follower) Fields(v *codec.Visitor) {
+	v.Sub(1, &f.Consumer)
+	codec.Number(v, 2, 64, &f.Sent)
+	codec.Number(v, 3, 64, &f.Until)
+	v.Bool(4, &f.Busy)
+}
+
+// Fields implements codec.Noun.
+func (n *Names) Fields(v *codec.Visitor) {
+	v.Texts(1, &n.Names)
 }
 
 // Fields implements codec.Noun.
@@ -61,6 +86,7 @@ func (c *Commit) Fields(v *codec.Visitor) {
 	v.Bool(6, &c.Delete)
 	codec.Repeated(v, 7, &c.Steps)
 	v.Text(8, &c.Problem)
+	codec.Repeated(v, 9, &c.Consumers)
 }
 
 // Fields implements codec.Noun.
@@ -83,6 +109,7 @@ func (p *Page) Fields(v *codec.Visitor) {
 	codec.Number(v, 3, 64, &p.After)
 	codec.Optional(v, 4, &p.Snapshot)
 	codec.Repeated(v, 5, &p.Events)
+	v.Bool(6, &p.Deleted)
 }
 
 // Fields implements codec.Noun.
@@ -107,6 +134,7 @@ func (r *Root) Fields(v *codec.Visitor) {
 	codec.Number(v, 7, 32, &r.Plans)
 	v.Text(8, &r.Problem)
 	v.Time(9, &r.ProblemTime)
+	v.Bool(10, &r.Deleted)
 }
 
 // Fields implements codec.Noun.

@@ -52,6 +52,30 @@ type Command struct {
 	Depth     uint32         // number of commands that wait for this one
 	Cause     string         // such as "a side effect of cart.Cart/Add", for errors
 	GivenUp   string         // reason of a dead letter
+
+	Consumer Consumer // of an event, whose type chooses the method; zero: the command is no event
+	Retried  bool     // an event or its forward: it runs again after a failure
+	Failures uint32   // so far, if Retried
+	Topics   []string // get the replies, for the methods that have forwarded to this one
+}
+
+// Consumer is the methods of a service that have the same source of events.
+type Consumer struct {
+	Service, Group  string
+	Topic, EventLog string // one of them is empty
+}
+
+// Follower is the position of a consumer in the events of one entity.
+type Follower struct {
+	Consumer Consumer
+	Sent     uint64 // sequence of the last event that has become a command
+	Until    uint64 // sequence of the last event that a proxy has asked for
+	Busy     bool   // a Told will come
+}
+
+// Names answers a request for keys or for proxies.
+type Names struct {
+	Names []string
 }
 
 // StepKind is a kind of step. The numbers are stored.
@@ -63,7 +87,8 @@ const (
 	StepSynchronous                     // send Command and wait for its end
 	StepForward                         // send Command and add its result to the result
 	StepResult                          // add Result to the result
-	stepKindLast    = StepResult
+	StepPublish                         // send the payload of Command, an encoded topic.Event, to its target
+	stepKindLast    = StepPublish
 )
 
 // Step is one thing that a user function wants done after a command.
@@ -100,6 +125,8 @@ type Commit struct {
 	Delete   bool // delete the value
 	Steps    []Step
 	Problem  string // why the command was given up; such a commit has no changes, and needs no Base
+
+	Consumers []Consumer // get the events
 }
 
 // HasChanges reports whether the commit changes the state.
@@ -125,6 +152,7 @@ type Page struct {
 	After    uint64 // sequence of the event before Events, and of Snapshot
 	Snapshot *Any
 	Events   []Any
+	Deleted  bool // of a CRDT entity
 }
 
 // Await requests the result of the steps of a direct command.
@@ -146,6 +174,7 @@ type Root struct {
 	Plans       uint32 // number of stored plans
 	Problem     string // of the last command that was given up
 	ProblemTime msg.Time
+	Deleted     bool // of a CRDT entity, for ever
 }
 
 // Plan has the steps of a command that are not done.

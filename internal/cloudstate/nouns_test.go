@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/holdfast-io/holdfast/internal/cloudstate/replicated"
 	"github.com/holdfast-io/holdfast/internal/codec"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/remote"
@@ -21,6 +22,7 @@ func samples() []codec.Noun {
 	to := remote.Address{Request: "request"}
 	c := Command{Target: msg.Ref{Kind: "kind", Key: "key"}, Service: "service", Method: "method", Message: m, To: to, HasCaller: true, Depth: 3, Cause: "cause", GivenUp: "why"}
 	steps := []Step{{Kind: StepForward, Command: c}, {Kind: StepResult, Result: r}}
+	consumer, entries := Consumer{"service", "group", "topic", "log"}, []replicated.Entry{{Key: []byte("key"), Delta: replicated.Delta{Type: replicated.Vote}}, {}}
 	return []codec.Noun{
 		&c, &Load{After: 1}, &Await{Name: "name"}, &Told{Request: "request", Result: r},
 		&Commit{Queued: "queued", Base: 2, Next: 3, Events: []Any{a, {}}, Snapshot: &Any{}, Delete: true, Steps: steps, Problem: "problem"},
@@ -28,6 +30,9 @@ func samples() []codec.Noun {
 		&Page{Version: 1, Sequence: 2, After: 3, Snapshot: &a, Events: []Any{{}}},
 		&Root{Version: 2, Snapshot: 3, First: 4, Next: 5, Queued: "queued", Reserved: true, Plans: 6, Problem: "problem", ProblemTime: 7},
 		&Plan{Steps: steps, Result: r, To: to, Awaited: true, Of: "of"},
+		&Command{Consumer: consumer, Retried: true, Failures: 2, Topics: []string{"topic"}}, &Follower{consumer, 2, 3, true},
+		&Commit{Consumers: []Consumer{consumer}, Steps: []Step{{Kind: StepPublish}}}, &Page{Deleted: true}, &Root{Deleted: true}, &Names{[]string{"name"}},
+		&replicated.Delta{Type: replicated.ORMap, Number: 2, Content: []byte("content"), Wins: true, Cleared: true, Removed: entries[1:], Updated: entries[:1], Added: entries},
 	}
 }
 

@@ -2,10 +2,13 @@ package cloudstate
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/codec"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/remote"
+	"github.com/holdfast-io/holdfast/internal/topic"
 )
 
 // This file takes the steps of commands. The entity runs other commands while a plan waits, so
@@ -33,6 +36,9 @@ func (t *turn) takeSteps(p *Plan) {
 		switch s := &p.Steps[0]; s.Kind {
 		case StepEffect:
 			t.invoke(&s.Command)
+		case StepPublish:
+			t.outcome.Sends = append(t.outcome.Sends, msg.Outgoing{Target: s.Command.Target, Handler: topic.HandlerPublish,
+				Payload: msg.Payload{ContentType: codec.ContentType, Body: s.Command.Message.Payload.Value}})
 		case StepResult:
 			p.Result.add(&s.Result)
 		default:
@@ -75,6 +81,8 @@ func (t *turn) respond(p *Plan) {
 	switch {
 	case !p.To.Reply.IsZero():
 		t.outcome.Replies = append(t.outcome.Replies, msg.LateReply{To: p.To.Reply, Payload: payload(&p.Result)})
+	case p.To.Entity.Kind == topic.Kind:
+		t.send(p.To.Entity, topic.HandlerAck, &topic.Ack{Ticket: p.To.Request, Delivered: true})
 	case !p.To.IsZero():
 		t.send(p.To.Entity, HandlerResult, &Told{Request: p.To.Request, Result: p.Result})
 	case !p.Awaited:
@@ -92,6 +100,9 @@ func (t *turn) reportFailure(of string, r *Result) {
 // handleResult continues a plan. As in Cloudstate, the failure of a side effect does not fail the
 // command.
 func (t *turn) handleResult(told *Told) error {
+	if group, ok := strings.CutPrefix(told.Request, followerPrefix); ok {
+		return t.sendNextEvent(group)
+	}
 	var p Plan
 	name := told.Request
 	if err := t.entry(fieldPlans, name, &p); err != nil {

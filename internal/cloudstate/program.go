@@ -37,6 +37,10 @@ const (
 	HandlerResult = "result" // Told
 	HandlerDone   = "done"   // remote.Completion of a task
 	HandlerExpire = "expire" // Await, from a timer
+
+	HandlerEvent      = "event"      // topic.Event
+	HandlerFollow     = "follow"     // Consumer, which gets the events so far
+	HandlerUnfollowed = "unfollowed" // Consumer: Page without events, whose After is Follower.Until; reads
 )
 
 // handler is a handler that all kinds have.
@@ -54,6 +58,10 @@ var handlers = map[string]handler{
 	HandlerResult: {msg.ModeUpdate, decoding((*turn).handleResult)},
 	HandlerDone:   {msg.ModeUpdate, decoding((*turn).handleDone)},
 	HandlerExpire: {msg.ModeUpdate, decoding((*turn).handleExpire)},
+
+	HandlerEvent:      {msg.ModeUpdate, decoding((*turn).handleEvent)},
+	HandlerFollow:     {msg.ModeUpdate, decoding((*turn).handleFollow)},
+	HandlerUnfollowed: {msg.ModeRead, decoding((*turn).handleUnfollowed)},
 }
 
 // decoding returns a function that decodes the input of a turn for a handler.

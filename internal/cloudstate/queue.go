@@ -3,6 +3,7 @@ package cloudstate
 import (
 	"encoding/base64"
 	"fmt"
+	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/codec"
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -41,8 +42,8 @@ func (c *Command) restoreMetadata(headers []msg.Header) error {
 	return err
 }
 
-// Name returns "service/method".
-func (c *Command) Name() string { return c.Service + "/" + c.Method }
+// Name returns "service/method", or the service of an event that has no method yet.
+func (c *Command) Name() string { return strings.TrimSuffix(c.Service+"/"+c.Method, "/") }
 
 // Placement returns the name under which a pool places the target of the command at a proxy.
 func (c *Command) Placement() remote.Target {
@@ -61,6 +62,10 @@ func (t *turn) handleInvoke(c *Command) error {
 	switch waiting := t.root.Next - t.root.First; {
 	case fromEntity && c.GivenUp != "":
 		t.outcome.DeadLetter = c.GivenUp
+		return nil
+	case c.Retried && c.Message.Size() > MessageBytesMax:
+		c.Failures = failuresMax
+		t.end(c, GiveUp(codeResourceExhausted, fmt.Sprintf("%s is too large for a consumer: %d bytes, want at most %d", c.Cause, c.Message.Size(), MessageBytesMax)))
 		return nil
 	case fromEntity && waiting >= queueMax:
 		t.end(c, GiveUp(codeResourceExhausted, fmt.Sprintf("the queue of the entity is full: %d commands wait", waiting)))
@@ -120,14 +125,22 @@ func (t *turn) endFirst(commit *Commit) error {
 	return t.startFirst()
 }
 
-// end takes the steps of a queued command. Only an input can become a dead letter, so the entity
-// sends itself a command that was given up.
+// end takes the steps of a queued command.
 func (t *turn) end(c *Command, commit *Commit) {
+	if c.Retried {
+		t.endRetried(c, commit)
+		return
+	}
 	t.startPlan(&Plan{Steps: commit.Steps, To: c.To, Of: c.Name()})
 	if commit.Problem != "" && !c.HasCaller {
-		c.To, c.GivenUp = remote.Address{}, c.Name()+": "+commit.Problem
-		t.send(t.Message.Target, HandlerInvoke, c)
+		t.bury(c, c.Name()+": "+commit.Problem)
 	}
+}
+
+// bury makes a dead letter of a command. Only an input can become one, so the entity sends it to itself.
+func (t *turn) bury(c *Command, why string) {
+	c.To, c.GivenUp = remote.Address{}, why
+	t.send(t.Message.Target, HandlerInvoke, c)
 }
 
 // handleDone handles the end of a task. As a rule its command is committed by then. If not, the

@@ -24,6 +24,10 @@ type view struct {
 	Next     string       `json:"next,omitempty"`    // the first queued command
 	Waiting  uint32       `json:"waiting,omitempty"` // commands that wait for a forward or a side effect
 	Problem  *problemView `json:"problem,omitempty"`
+
+	CRDT     *crdtView         `json:"crdt,omitempty"`
+	Deleted  bool              `json:"deleted,omitempty"`
+	Consumed map[string]uint64 `json:"consumed,omitempty"` // sequence of the last event that each group has begun
 }
 
 type problemView struct {
@@ -52,7 +56,7 @@ func show(of msg.Ref, state *msg.Snapshot) ([]byte, error) {
 	if err := s.open(state); err != nil {
 		return nil, err
 	}
-	v := view{Sequence: s.sequence(), Queued: s.root.Next - s.root.First, Waiting: s.root.Plans}
+	v := view{Sequence: s.sequence(), Queued: s.root.Next - s.root.First, Waiting: s.root.Plans, Deleted: s.root.Deleted}
 	if s.root.Problem != "" {
 		v.Problem = &problemView{s.root.ProblemTime.Std(), s.root.Problem}
 	}
@@ -67,6 +71,10 @@ func show(of msg.Ref, state *msg.Snapshot) ([]byte, error) {
 	switch {
 	case err != nil:
 		return nil, err
+	case of.Kind == KindCRDT:
+		if v.CRDT, err = s.showCRDT(); err != nil {
+			return nil, err
+		}
 	case snapshot == nil:
 	case of.Kind == KindEventSourced:
 		v.Snapshot = viewOf(s.root.Snapshot, snapshot)
@@ -76,7 +84,21 @@ func show(of msg.Ref, state *msg.Snapshot) ([]byte, error) {
 	if v.Events, err = s.newestEvents(); err != nil {
 		return nil, err
 	}
+	if v.Consumed, err = s.consumed(); err != nil {
+		return nil, err
+	}
 	return json.Marshal(v)
+}
+
+func (s *stored) consumed() (sequences map[string]uint64, err error) {
+	sequences = map[string]uint64{}
+	s.fields.Entries(fieldFollowers, func(group string, _ []byte) bool {
+		var f Follower
+		f, err = s.follower(group)
+		sequences[group] = f.Sent
+		return err == nil
+	})
+	return sequences, err
 }
 
 func (s *stored) newestEvents() (events []*anyView, err error) {

@@ -25,7 +25,8 @@ import (
 // Goal: each command, side effect and forward takes effect once, on the state that its user function
 // has seen. Method: the entities run in a simulated node or cluster with all faults. Simulated proxies
 // compete for them, die, and make overlapping attempts. Each run of a command chooses other steps at
-// random, and writes a note with their names. At the end the notes must form whole trees.
+// random, and writes a note with their names. At the end the notes must form whole trees, and a
+// consumer must have copied those of one entity into a CRDT, once and in order.
 
 var _ = fulltest.Spacious()
 
@@ -169,6 +170,9 @@ func (p *simulatedProxy) command(name string, targets int) cloudstate.Command {
 
 // decide is the user function. An action forwards its command to an entity.
 func (p *simulatedProxy) decide(c *cloudstate.Command) *cloudstate.Commit {
+	if c.Retried {
+		return p.consume(c)
+	}
 	if p.count(c.Target.Kind == cloudstate.KindAction, "action") {
 		return &cloudstate.Commit{Steps: []cloudstate.Step{{Kind: cloudstate.StepForward, Command: p.command(c.Method, simulatedEntities)}}}
 	}
@@ -191,10 +195,28 @@ func (p *simulatedProxy) decide(c *cloudstate.Command) *cloudstate.Commit {
 	if c.Target.Kind == cloudstate.KindEventSourced {
 		commit.Events = []cloudstate.Any{*anyOf(n)}
 	}
+	if c.Target == simulatedTargets[0] {
+		commit.Consumers = []cloudstate.Consumer{{Service: "s", Group: "g", EventLog: "log"}}
+	}
 	if commit.Events == nil || p.chance(3, "snapshot") {
 		commit.Snapshot = anyOf(append(notes, n)...)
 	}
 	return commit
+}
+
+// simulatedCopy gets each event of the first entity as a delta.
+var simulatedCopy = cloudstate.EntityRef(cloudstate.KindCRDT, "app", "copy", "a")
+
+// consume is the consumer of an event, or the target of its forward. Both may fail.
+func (p *simulatedProxy) consume(c *cloudstate.Command) *cloudstate.Commit {
+	forward := cloudstate.Step{Kind: cloudstate.StepForward, Command: cloudstate.Command{Target: simulatedCopy, Service: "s", Message: c.Message, Retried: true}}
+	switch {
+	case p.chance(6, "failure of a consumer"):
+		return &cloudstate.Commit{Steps: []cloudstate.Step{forward, {Kind: cloudstate.StepResult, Result: cloudstate.Result{Code: 2}}}}
+	case c.Target == simulatedCopy:
+		return &cloudstate.Commit{Events: []cloudstate.Any{c.Message.Payload}, Steps: []cloudstate.Step{{Kind: cloudstate.StepResult}}}
+	}
+	return &cloudstate.Commit{Steps: []cloudstate.Step{forward}}
 }
 
 func (p *simulatedProxy) run(c *cloudstate.Command, queued string) (*cloudstate.Receipt, []cloudstate.Step) {
@@ -239,19 +261,26 @@ func (p *simulatedProxy) checkResult(c *cloudstate.Command, encoded []byte) {
 	}
 }
 
+func (s *simulation) notes(state world.State, of msg.Ref) []note {
+	load := &msg.Turn{Message: &msg.Message{Target: of, Handler: cloudstate.HandlerLoad}, State: state.Entity(of.Kind, of.Key)}
+	return notesOf(decoded[cloudstate.Page](s.Program.Turn(state.Context(), load).Output.Body))
+}
+
 // check returns an error unless the entities are idle and have each note once.
 func (s *simulation) check(state world.State) error {
 	got, want := []string{}, slices.Clone(s.acknowledged)
 	for _, ref := range simulatedTargets[:simulatedEntities] {
-		load := &msg.Turn{Message: &msg.Message{Target: ref, Handler: cloudstate.HandlerLoad}, State: state.Entity(ref.Kind, ref.Key)}
-		if root := decoded[cloudstate.Root](load.State.Root.Body); root.Next > 0 || root.Plans > 0 || root.Reserved {
+		if root := decoded[cloudstate.Root](state.Entity(ref.Kind, ref.Key).Root.Body); root.Next > 0 || root.Plans > 0 || root.Reserved {
 			return fmt.Errorf("%s is not idle: %+v", ref, root)
 		}
-		for i, n := range notesOf(decoded[cloudstate.Page](s.Program.Turn(state.Context(), load).Output.Body)) {
+		for i, n := range s.notes(state, ref) {
 			if got, want = append(got, n.Name), append(want, n.Children...); n.Seen != i {
 				return fmt.Errorf("note %d of %s has seen %d notes", i, ref, n.Seen)
 			}
 		}
+	}
+	if got, want := fmt.Sprint(s.notes(state, simulatedCopy)), fmt.Sprint(s.notes(state, simulatedTargets[0])); got != want {
+		return fmt.Errorf("the consumer has copied %s, want %s", got, want)
 	}
 	slices.Sort(got)
 	slices.Sort(want)
@@ -289,8 +318,8 @@ func TestWorlds(t *testing.T) {
 		}
 		seen["crash"] += r.Crashes
 	}
-	if t.Log(seen); len(seen) < 10 || seen["crash"] == 0 {
-		t.Errorf("got the cases %v, want all ten", seen)
+	if t.Log(seen); len(seen) < 11 || seen["crash"] == 0 {
+		t.Errorf("got the cases %v, want all eleven", seen)
 	}
 }
 
@@ -331,6 +360,7 @@ func TestPlantedBugsAreFound(t *testing.T) {
 				c.Steps[0].Kind = cloudstate.StepEffect
 			}
 		}),
+		"a consumer misses events":                  inCommits(func(c *cloudstate.Commit, _ *cloudstate.Root) { c.Consumers = nil }),
 		"a step after a synchronous effect is lost": inOutcomes(cloudstate.HandlerResult, func(o *msg.Outcome) { o.Sends = o.Sends[len(o.Sends)/2:] }),
 		"a result without a proxy stays":            inOutcomes(cloudstate.HandlerResult, func(o *msg.Outcome) { o.Remind = nil }),
 		"a command that was handed back is lost":    inOutcomes(cloudstate.HandlerDone, func(o *msg.Outcome) { o.Tasks = nil }),

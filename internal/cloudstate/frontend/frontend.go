@@ -3,13 +3,16 @@
 //
 // Invariants:
 //
-//  1. A request of a proxy becomes one request of one entity of a hidden kind.
+//  1. A request of a proxy becomes one request of one entity of a hidden kind, or lists
+//     proxies or keys.
 //
 // Package cloudstate decides what a request does; package pool decides which proxy attempts a
 // queued command.
 package frontend
 
 import (
+	"context"
+	"slices"
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/cloudstate"
@@ -27,7 +30,9 @@ var _ pool.Model = Frontend{}
 
 // New returns a Frontend. The arguments are those of pool.Config.
 func New(version string, lease time.Duration, attemptsMax uint32) Frontend {
-	return Frontend{pool.New(pool.Config{Model: Frontend{}, Version: version, Lease: lease, AttemptsMax: attemptsMax})}
+	f := new(Frontend)
+	f.Pool = pool.New(pool.Config{Model: f, Version: version, Lease: lease, AttemptsMax: attemptsMax})
+	return *f
 }
 
 // Path returns the path at which proxies connect.
@@ -40,7 +45,50 @@ func (f Frontend) Program() program.Program { return cloudstate.Program{Performe
 func (Frontend) WaitSettled(msg.Ref, string) *msg.Request { return nil }
 
 // HandleRequest implements pool.Model.
-func (Frontend) HandleRequest(s *pool.Session, r *remote.Request) {
+func (f Frontend) HandleRequest(s *pool.Session, r *remote.Request) {
+	switch r.Kind {
+	case remote.RequestSidecars:
+		go func() { s.Answer(r, f.proxies(s.App(), r.Name)) }()
+	case remote.RequestInstances:
+		go func() { s.Answer(r, f.keysAfter(r.Name)) }()
+	default:
+		call(s, r)
+	}
+}
+
+// proxies answers with the proxies that have a service.
+func (f Frontend) proxies(app, service string) *remote.Answer {
+	var names []string
+	for name, hello := range f.Processes(app) {
+		if slices.Contains(hello.Services, service) {
+			names = append(names, name)
+		}
+	}
+	return answerWith(names)
+}
+
+// Bounds of one request for keys.
+const (
+	pageKeys    = 1000
+	pageTimeout = time.Minute
+)
+
+// keysAfter answers with the next keys of event-sourced entities.
+func (f Frontend) keysAfter(key string) *remote.Answer {
+	ctx, cancel := context.WithTimeout(context.Background(), pageTimeout)
+	defer cancel()
+	reply := f.DoRequest(ctx, &msg.Request{Operation: msg.OperationList, Target: msg.Ref{Kind: cloudstate.KindEventSourced}, After: key, Limit: pageKeys})
+	if reply.Err != nil {
+		return &remote.Answer{Result: remote.Failed(503, "list entities: %v", reply.Err)}
+	}
+	return answerWith(reply.Keys)
+}
+
+func answerWith(names []string) *remote.Answer {
+	return &remote.Answer{Result: remote.Result{Body: codec.Append(nil, &cloudstate.Names{Names: names})}}
+}
+
+func call(s *pool.Session, r *remote.Request) {
 	if kind := (msg.Kind{Name: r.Target.Type}); r.Kind != remote.RequestCall || !kind.Hidden() {
 		s.Answer(r, &remote.Answer{Result: remote.Failed(400, "a proxy cannot make request %d of kind %q", r.Kind, kind.Name)})
 		return

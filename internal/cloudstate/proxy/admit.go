@@ -44,8 +44,9 @@ type entity struct {
 	idle      *time.Timer      // calls passivate
 	placement *remote.Inactive // at the pool, after a queued command; nil: none
 
-	turn   chan struct{} // full while a command has the stream; the others wait in order
-	stream *stream       // nil: none
+	turn    chan struct{} // full while a command has the stream; the others wait in order
+	stream  *stream       // nil: none
+	replica *replica      // in place of stream, for a CRDT
 }
 
 // contendedFor is how long commands go through the queue after a conflict. The queue has one proxy,
@@ -143,6 +144,7 @@ func (p *Proxy) passivate(e *entity) {
 		return
 	}
 	p.closeStream(e)
+	e.closeReplica()
 	if e.placement != nil {
 		p.worker.Inactive(*e.placement)
 	}

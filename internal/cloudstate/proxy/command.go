@@ -89,13 +89,15 @@ func (j *job) mustQueue() bool { return j.key != "" || j.entity.isContended(j.be
 func (p *Proxy) run(ctx context.Context, j *job) (err error) {
 	m := j.entity.metrics
 	m.count(receivedCommands, 1)
-	switch j.Target.Kind {
-	case cloudstate.KindAction:
+	switch {
+	case j.Consumer != cloudstate.Consumer{}:
+		err = p.runEvent(ctx, j)
+	case j.Target.Kind == cloudstate.KindAction:
 		err = p.runAction(ctx, j)
-	case cloudstate.KindEventSourced, cloudstate.KindValue:
-		err = p.runEntity(ctx, j)
+	case j.Target.Kind == cloudstate.KindCRDT:
+		err = p.runCRDT(ctx, j)
 	default:
-		err = &problem{code: codes.Unimplemented, text: "this proxy does not serve entities of kind " + j.Target.Kind}
+		err = p.runEntity(ctx, j)
 	}
 	m.count(completedCommands, 1)
 	m.observe(totalTime, j.began)

@@ -45,6 +45,7 @@ func (p *Proxy) stepsOf(f *function, j *job, action *wire.ClientAction, effects 
 	case *wire.ClientAction_Reply:
 		p.checkType(f, j, a.Reply.GetPayload().GetTypeUrl())
 		last.Result.Replies = []cloudstate.Message{storedMessage(a.Reply.GetPayload(), a.Reply.GetMetadata())}
+		steps, err = j.withPublications(steps, last.Result.Replies[0])
 	}
 	return append(steps, last), err
 }
@@ -94,7 +95,9 @@ func (p *Proxy) commandAfter(f *function, j *job, kind cloudstate.StepKind, to c
 	if c.Depth > depthMax {
 		return c, violation("its %s to %s follows %d others: break the circle", what, c.Name(), depthMax)
 	}
-	c.HasCaller = j.HasCaller && kind == cloudstate.StepForward
+	if kind == cloudstate.StepForward {
+		c.HasCaller, c.Retried, c.Topics = j.HasCaller, j.Retried, j.topics()
+	}
 	c.Cause = strings.TrimSuffix(fmt.Sprintf("a %s of %s, %.*s", what, j.Name(), causeMax, j.Cause), ", ")
 	return c, nil
 }
@@ -128,6 +131,9 @@ func (p *Proxy) commit(j *job, c *cloudstate.Commit) (*committed, error) {
 		case isAction:
 			done.target.Key += rand.Text()
 		case len(c.Steps) == 0 && !c.HasChanges() && c.Problem == "":
+			if j.Target.Kind == cloudstate.KindCRDT { // it was loaded before the command
+				return done, nil
+			}
 			handler = cloudstate.HandlerCheck
 		}
 	}

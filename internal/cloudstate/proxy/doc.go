@@ -2,7 +2,8 @@
 // server (docs/adr/0030).
 //
 // To follow a command, read serve (command.go), runEntity (entity.go), and then commit and deliver
-// (commit.go). A queued command begins at attempt (queued.go) instead of serve.
+// (commit.go). A queued command begins at attempt (queued.go) instead of serve. A CRDT has runCRDT
+// (crdt.go) instead of runEntity, and an event has runEvent (consumer.go).
 //
 // Invariants:
 //

@@ -93,6 +93,9 @@ func (p *Proxy) runOnce(f *function, j *job) (*committed, error) {
 		return nil, err
 	}
 	c.Base, c.Next = e.stream.version, cloudstate.Version(rand.Uint64()|1)
+	if len(c.Events) > 0 {
+		c.Consumers = f.followersOf(j.method.Service)
+	}
 	done, err := p.commit(j, c)
 	if err != nil {
 		return nil, err
@@ -108,7 +111,7 @@ func (p *Proxy) runOnce(f *function, j *job) (*committed, error) {
 func (p *Proxy) exchange(s *stream, j *job) (r *reply, err error) {
 	defer j.entity.metrics.observe(processingTime, time.Now())
 	s.commands++
-	c := &wire.Command{EntityId: j.entity.id, Id: s.commands, Name: j.Method, Payload: wireAny(&j.Message.Payload), Metadata: s.function.wireMetadata(j.Message.Metadata)}
+	c := s.function.wireCommand(j, s.commands)
 	err = p.watch(s, func() (err error) {
 		if err = s.send(s.command(c)); err == nil {
 			r, err = s.receive(s.ClientStream)

@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/status"
 
+	"github.com/holdfast-io/holdfast/internal/cloudstate"
 	"github.com/holdfast-io/holdfast/internal/cloudstate/spec"
 	"github.com/holdfast-io/holdfast/internal/cloudstate/wire"
 	"github.com/holdfast-io/holdfast/internal/retry"
@@ -40,7 +41,7 @@ type function struct {
 	conn     *grpc.ClientConn // nil: there was no discovery yet
 	spec     *spec.Spec
 	replaced chan struct{} // closed when Proxy.latest is another function
-	warned   sync.Map      // methods that have replied with a wrong type
+	warned   sync.Map      // methods that have replied with a wrong type, and consumers that have skipped an event
 }
 
 func (f *function) isAlive() bool { return f.conn != nil && f.conn.GetState() == connectivity.Ready }
@@ -128,6 +129,9 @@ func (p *Proxy) adopt(f *function) {
 	p.setAbsence(errDisconnected)
 	close(p.latest.Swap(f).replaced)
 	p.config.Logger.Info("discovered the user function", "address", p.config.UserFunction, "services", names)
+	for _, c := range f.spec.Consumers {
+		p.spawn(func() { p.keepSubscribed(f, cloudstate.Consumer(c)) })
+	}
 	if p.config.Discovered != nil {
 		p.config.Discovered(f.spec)
 	}

@@ -27,6 +27,7 @@ const (
 	refusedCommands
 	repeatedCommands
 	conflicts
+	skippedEvents
 	failedPersists
 	persistedEvents
 	persistedEventBytes
@@ -51,6 +52,7 @@ var counters = [...]prometheus.Opts{
 	refusedCommands:        {Name: "refused_commands_total", Help: "Commands for which there was no room."},
 	repeatedCommands:       {Name: "repeated_commands_total", Help: "Commands that were sent again after their stream broke."},
 	conflicts:              {Name: "conflicts_total", Help: "Commits after a change by another proxy."},
+	skippedEvents:          {Name: "skipped_events_total", Help: "Events for whose type a consumer has no method."},
 	failedPersists:         {Name: "persist_failed_total", Help: "Commits that the server has refused."},
 	persistedEvents:        {Name: "persisted_events_total", Help: "Events that were stored."},
 	persistedEventBytes:    {Name: "persisted_event_bytes_total", Help: "Bytes of events that were stored."},

@@ -147,3 +147,7 @@ func (f *function) wireMetadata(entries []cloudstate.Metadatum) *wire.Metadata {
 	}
 	return wireMetadata(entries)
 }
+
+func (f *function) wireCommand(j *job, id int64) *wire.Command {
+	return &wire.Command{EntityId: j.entity.id, Id: id, Name: j.Method, Payload: wireAny(&j.Message.Payload), Metadata: f.wireMetadata(j.Message.Metadata)}
+}

@@ -65,6 +65,7 @@ type Proxy struct {
 	end     context.CancelCauseFunc
 	tasks   sync.WaitGroup
 	latest  atomic.Pointer[function] // never nil; it may have ended
+	polling atomic.Int64             // replicas that look for changes
 
 	mu       sync.Mutex
 	entities map[entityKey]*entity

@@ -28,7 +28,7 @@ type Method struct {
 func newMethod(s *Service, d protoreflect.MethodDescriptor) (*Method, error) {
 	m := &Method{Service: s, Name: string(d.Name()), Descriptor: d, InputType: "type.googleapis.com/" + string(d.Input().FullName()),
 		StreamsIn: d.IsStreamingClient(), StreamsOut: d.IsStreamingServer()}
-	m.Eventing, _ = proto.GetExtension(d.Options(), wire.E_Eventing).(*wire.Eventing)
+	m.Eventing = eventingOf(d.Options())
 	switch {
 	case d.Input().IsPlaceholder() || d.Output().IsPlaceholder():
 		return nil, fmt.Errorf("the descriptors lack %s or %s: add all imports", d.Input().FullName(), d.Output().FullName())

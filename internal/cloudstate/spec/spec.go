@@ -46,11 +46,13 @@ const MinorVersion = 2
 
 // Spec describes a user function.
 type Spec struct {
-	Info     *wire.ServiceInfo // may be nil
-	Legacy   bool
-	Files    *protoregistry.Files
-	Services []*Service // sorted by name
-	methods  map[[2]string]*Method
+	Info      *wire.ServiceInfo // may be nil
+	Legacy    bool
+	Files     *protoregistry.Files
+	Services  []*Service // sorted by name
+	Consumers []Consumer
+	handlers  map[Consumer]map[string]*Method // by the name of the input
+	methods   map[[2]string]*Method
 }
 
 // Service is a gRPC service of the user function.
@@ -78,7 +80,7 @@ func New(described *wire.EntitySpec) (*Spec, error) {
 	if err != nil {
 		return nil, fmt.Errorf("invalid descriptors: %w: send a FileDescriptorSet with all imports", err)
 	}
-	s := &Spec{Info: info, Legacy: minor < MinorVersion, Files: files, methods: map[[2]string]*Method{}}
+	s := &Spec{Info: info, Legacy: minor < MinorVersion, Files: files, methods: map[[2]string]*Method{}, handlers: map[Consumer]map[string]*Method{}}
 	for _, e := range described.Entities {
 		if err := s.addService(e); err != nil {
 			return nil, fmt.Errorf("service %s: %w", e.ServiceName, err)
@@ -137,6 +139,9 @@ func (s *Spec) addService(e *wire.Entity) error {
 	for n := range service.Descriptor.Methods().Len() {
 		d := service.Descriptor.Methods().Get(n)
 		m, err := newMethod(service, d)
+		if err == nil {
+			err = s.addEventing(m)
+		}
 		if err != nil {
 			return fmt.Errorf("method %s: %w", d.Name(), err)
 		}

@@ -19,6 +19,7 @@ const (
 			field {name: "user" number: 2 type: TYPE_STRING label: LABEL_OPTIONAL options {[cloudstate.entity_key]: true}}
 			field {name: "shop" number: 1 type: TYPE_INT32 label: LABEL_OPTIONAL}}
 		service {name: "Cart" method {name: "Add" input_type: ".In" output_type: ".google.protobuf.Empty"}}}`
+	fromLog    = `options {[cloudstate.eventing] {in {event_log: "log"}}}`
 	cartEntity = `entities {entity_type: "cloudstate.eventsourced.EventSourced" service_name: "Cart"}`
 )
 
@@ -47,6 +48,9 @@ func TestInvalidDiscoveryIsExplained(t *testing.T) {
 		{`"Add"`, `"Add" server_streaming: true`, "stream as output"},
 		{"true", "false", "service Cart: method Add: its input In has no entity key"},
 		{"OPTIONAL", "REPEATED", "is a list"},
+		{`"Add"`, `"Add" options {[cloudstate.eventing] {in {topic: "t"} out {topic: "t"}}}`, "its own source"},
+		{`"Add"`, `"Add" options {[cloudstate.eventing] {out {topic: ".."}}}`, "invalid topic"},
+		{`"Add"`, `"Put" input_type: ".In" output_type: ".In" ` + fromLog + `} method {name: "Add" ` + fromLog, "Put takes the same events"},
 	} {
 		if _, err := cart(t, c[0], c[1]); !strings.Contains(fmt.Sprint(err), c[2]) {
 			t.Errorf("got error %v, want %q", err, c[2])
