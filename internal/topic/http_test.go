@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/holdfast-io/holdfast"
@@ -32,13 +33,22 @@ func newApp() *holdfast.App {
 }
 
 type rig struct {
-	t   *testing.T
-	url string
+	t      *testing.T
+	url    string
+	logged atomic.Bool // a failure of the handler
+}
+
+func (r *rig) Write(line []byte) (int, error) {
+	if strings.Contains(string(line), "handler=take") {
+		r.logged.Store(true)
+	}
+	return len(line), nil
 }
 
 func newRig(t *testing.T) *rig {
 	t.Parallel()
-	s, err := server.New(server.Config{App: newApp(), DataDir: t.TempDir(), Partitions: 4, Listen: "127.0.0.1:0", Logger: slog.New(slog.DiscardHandler)})
+	r := &rig{t: t}
+	s, err := server.New(server.Config{App: newApp(), DataDir: t.TempDir(), Partitions: 4, Listen: "127.0.0.1:0", Logger: slog.New(slog.NewTextHandler(r, nil))})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -52,7 +62,8 @@ func newRig(t *testing.T) *rig {
 		close(ended)
 	}
 	t.Cleanup(func() { cancel(); <-ended })
-	return &rig{t, "http://" + s.Addr() + "/v1/"}
+	r.url = "http://" + s.Addr() + "/v1/"
+	return r
 }
 
 // do returns the status and the body of an answer. Headers are names and values.
@@ -102,7 +113,7 @@ func TestHandlerGetsEventsOfAllModes(t *testing.T) {
 	r.want("204", "POST topics/t", "["+structured("3", `"subject":"ann","data":"x"`)+","+structured("4", `"data_base64":"/w=="`)+"]", "Content-Type", topic.TypeBatch)
 	r.await(`["1","3"]`, "entities/inbox/ann")
 	r.await(`["4"]`, "entities/inbox/t")
-	r.await(`"take"`, "dead-letters")
+	crashtest.Eventually(t, "the event that does not fit is logged", r.logged.Load)
 	r.want(`{"events":[{"data_base64":"/w==","id":"4","source":"s","specversion":"1.0","type":"t"}],"next":5}`, "GET topics/t/events?from=4", "")
 	r.want("204", "DELETE topics/t/subscriptions/each", "")
 	r.want("204", "DELETE topics/t", "")
