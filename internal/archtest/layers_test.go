@@ -39,6 +39,8 @@ var layers = []struct {
 	{"replica/codec", 0},
 	{"replica", 1},
 	{"replica/raft", 2},
+	{"replica/draw", 3},
+	{"replica/explore", 3},
 	{"replica/recording", 2},
 	{"replica/sim", 2},
 	{"replica/transfer", 2},

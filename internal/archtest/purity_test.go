@@ -13,7 +13,7 @@ import (
 // in impure are in their directories, but run them.
 var (
 	pure   = []string{"replica", "internal/msg", "internal/codec", "internal/engine", "internal/partition", "internal/remote"}
-	impure = []string{"replica/codec", "replica/lab", "replica/live", "internal/partition/driver", "internal/partition/share", "internal/remote/hold", "internal/remote/session", "internal/remote/pool", "internal/remote/worker", "internal/remote/launcher", "internal/remote/runner", "internal/remote/remotetest"}
+	impure = []string{"replica/codec", "replica/explore", "replica/lab", "replica/live", "internal/partition/driver", "internal/partition/share", "internal/remote/hold", "internal/remote/session", "internal/remote/pool", "internal/remote/worker", "internal/remote/launcher", "internal/remote/runner", "internal/remote/remotetest"}
 )
 
 // pureImports has the packages that a pure package may import. A package may be added if

@@ -3,6 +3,7 @@ package sim
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -31,18 +32,37 @@ type Event struct {
 	Text    string
 }
 
-// String returns the lines of an event.
-func (e Event) String() string {
-	text, prefix := e.Text, fmt.Sprintf("%9.3fms %v ", e.At.Seconds()*1000, e.Node)
+// Clone returns a copy that stays valid after Config.Trace returns.
+func (e Event) Clone() Event {
+	if e.Effects != nil {
+		c := *e.Effects
+		c.Choices, c.Writes, c.Sends = slices.Clone(c.Choices), slices.Clone(c.Writes), slices.Clone(c.Sends)
+		c.Delivers, c.Alarms, e.Effects = slices.Clone(c.Delivers), slices.Clone(c.Alarms), &c
+	}
+	return e
+}
+
+// Lines returns the event without its time and node, and then its effects, indented.
+func (e Event) Lines() []string {
 	switch e.Kind {
 	case Stepped:
-		text = strings.Join(append([]string{e.Input.String()}, e.Effects.Lines()...), "\n"+prefix+"    ")
+		lines := []string{e.Input.String()}
+		for _, line := range e.Effects.Lines() {
+			lines = append(lines, "    "+line)
+		}
+		return lines
 	case Lost:
-		text = e.Input.String() + " LOST " + e.Text
+		return []string{strings.TrimSpace(e.Input.String() + " LOST " + e.Text)}
 	case Crashed:
-		text = "CRASHES"
+		return []string{"CRASHES"}
 	}
-	return prefix + text
+	return []string{e.Text}
+}
+
+// String returns the lines of an event, each with its time and node.
+func (e Event) String() string {
+	prefix := fmt.Sprintf("%9.3fms %v ", e.At.Seconds()*1000, e.Node)
+	return prefix + strings.Join(e.Lines(), "\n"+prefix)
 }
 
 // Print returns a function for Config.Trace that prints each event.
