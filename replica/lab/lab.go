@@ -3,8 +3,9 @@
 // Invariants:
 //
 //  1. All commands run the same system.
-//  2. The output of each command but live depends only on its arguments and files.
-//  3. The status is 1 after a violation or an error.
+//  2. The output of each command but live depends only on its arguments and files, apart from
+//     the speed that explore prints.
+//  3. The status is 1 after an error, and after a violation in sim or explore.
 package lab
 
 import (
@@ -18,6 +19,7 @@ import (
 	"syscall"
 
 	"github.com/holdfast-io/holdfast/replica"
+	"github.com/holdfast-io/holdfast/replica/explore"
 	"github.com/holdfast-io/holdfast/replica/live"
 	"github.com/holdfast-io/holdfast/replica/sim"
 )
@@ -26,6 +28,9 @@ import (
 // before Main.
 type Lab[In, Out any] struct {
 	sim.Scenario[In, Out]
+	// Limits are those of Explore. New allows two timer calls on each node.
+	Limits explore.Limits
+
 	requests     []forNode[In]
 	replacements []forNode[replica.System[In, Out]]
 	predicates   map[string]func(root any) bool
@@ -39,7 +44,11 @@ type forNode[T any] struct {
 // New returns a lab with three nodes and no faults. Check returns an error for a history that
 // violates a claim.
 func New[In, Out any](system replica.System[In, Out], check func(replica.History[Out]) error) *Lab[In, Out] {
-	return &Lab[In, Out]{Scenario: sim.Scenario[In, Out]{System: system, Check: check}, predicates: map[string]func(any) bool{}}
+	return &Lab[In, Out]{
+		Scenario:   sim.Scenario[In, Out]{System: system, Check: check},
+		Limits:     explore.Limits{States: explore.StatesDefault, Fires: 2},
+		predicates: map[string]func(any) bool{},
+	}
 }
 
 // Ask gives a node a request at the start of each run.
@@ -68,6 +77,8 @@ func (x *Lab[In, Out]) Run(ctx context.Context, args []string, in io.Reader, out
 		run           func(args []string, out io.Writer) error
 	}{
 		{"sim", "try seeds with faults, and print the trace of a violation", x.simulate},
+		{"explore", "try all schedules, and print the shortest trace of a violation", x.explore},
+		{"draw", "print a violation, or else the first seed, as a diagram in SVG", x.draw},
 		{"live", "run one node over TCP", func(args []string, out io.Writer) error {
 			ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 			defer stop()

@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/replica"
 	"github.com/holdfast-io/holdfast/replica/recording"
+	"github.com/holdfast-io/holdfast/replica/sim"
 )
 
 // adder sums the numbers that any node is asked.
@@ -52,6 +53,37 @@ func TestSimPrintsTheFaultsOfAViolation(t *testing.T) {
 	wantOutput(t, x, "sim", "n2     delivers 2\nfault: repetition of message 1 from n1 to n2\nseed ")
 	wantOutput(t, x, "swim", `unknown command "swim"`)
 	wantOutput(t, x, "live --id 4", "--id 4 has no address")
+}
+
+func TestCommandsShowAViolationInEachForm(t *testing.T) {
+	x := adders()
+	for command, want := range map[string]string{
+		"explore":              "^8 states, complete: true\n",
+		"explore --fires 0":    " states a second\n<nil>",
+		"explore --states 5":   "^5 states, complete: false\nnot complete: the limit of states is reached\n",
+		"sim --json --seeds 5": `^{"seeds":5}`,
+		"draw --seeds 1":       ">seed 0, no violation<",
+		"draw --explore":       "^no violation to draw",
+	} {
+		wantOutput(t, x, command, want)
+	}
+	x.Faults.Repetition = 0.5
+	for command, want := range map[string]string{
+		"explore":                     "^n1 is asked 1\n       delivers 1\nn2 ← n1 1\n       delivers 1\nn2 ← n1 1\n       delivers 2\n",
+		"explore --json":              `"cause":[1,1],"value":1,"delivers":[2]}` + "\n" + `{"complete":false,`,
+		"sim --json":                  `"violation":"seed `,
+		"draw":                        ": counted twice<",
+		"draw --explore":              ">counted twice<",
+		"draw --events 2 --until 1ns": "(2 earlier events",
+	} {
+		wantOutput(t, x, command, want)
+	}
+}
+
+func TestExplorationWithoutPrepareIsNotComplete(t *testing.T) {
+	x := adders()
+	x.Prepare = func(w *sim.World[int, int]) { w.Ask(1, 1) }
+	wantOutput(t, x, "explore", "complete: false\nnot complete: only the simulator")
 }
 
 func TestReplayStopsAtAStepOrAPredicate(t *testing.T) {

@@ -2,7 +2,6 @@ package lab
 
 import (
 	"bufio"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -12,7 +11,6 @@ import (
 	"strings"
 
 	"github.com/holdfast-io/holdfast/replica"
-	"github.com/holdfast-io/holdfast/replica/codec"
 	"github.com/holdfast-io/holdfast/replica/recording"
 	"github.com/holdfast-io/holdfast/replica/sim"
 )
@@ -27,7 +25,7 @@ func (x *Lab[In, Out]) replay(args []string, out io.Writer) error {
 	at := flags.Int("at", -1, "print only this `step`")
 	until := flags.String("until", "", fmt.Sprint("print only the first step with this `text`, or after which one of these holds: ", slices.Sorted(maps.Keys(x.predicates))))
 	back := flags.Int("back", 0, "also print this `number` of earlier steps")
-	asJSON := flags.Bool("json", false, "print a line of JSON for each step")
+	asJSON := jsonFlag(flags)
 	if err := flags.Parse(args); err != nil {
 		return err
 	}
@@ -105,59 +103,4 @@ func stepText(id replica.ID, e *replica.Effects, state fmt.Stringer) string {
 		text += fmt.Sprint("\nstate: ", state)
 	}
 	return text
-}
-
-type jsonStep struct {
-	Node     replica.ID        `json:"node"`
-	Step     uint64            `json:"step"`
-	At       string            `json:"at"`
-	Input    string            `json:"input"`
-	Path     string            `json:"path,omitempty"`
-	From     replica.ID        `json:"from,omitempty"`
-	Cause    []uint64          `json:"cause,omitempty"`
-	Value    json.RawMessage   `json:"value,omitempty"`
-	Writes   []jsonEffect      `json:"writes,omitempty"`
-	Sends    []jsonEffect      `json:"sends,omitempty"`
-	Delivers []json.RawMessage `json:"delivers,omitempty"`
-	State    string            `json:"state,omitempty"`
-}
-
-type jsonEffect struct {
-	Path  string          `json:"path"`
-	To    replica.ID      `json:"to,omitempty"`
-	Clear bool            `json:"clear,omitempty"`
-	Value json.RawMessage `json:"value,omitempty"`
-}
-
-func stepJSON(id replica.ID, e *replica.Effects, state fmt.Stringer) string {
-	in := e.Input
-	s := jsonStep{Node: id, Step: e.Step, At: in.At.String(), Input: in.Kind.String(), Path: in.Path, From: in.From, Value: jsonOf(in.Value)}
-	if in.Kind == replica.Receive {
-		s.Cause = []uint64{uint64(in.From), in.Cause}
-	}
-	for _, w := range e.Writes {
-		s.Writes = append(s.Writes, jsonEffect{Path: w.Path, Clear: w.Clear, Value: jsonOf(w.Value)})
-	}
-	for _, m := range e.Sends {
-		s.Sends = append(s.Sends, jsonEffect{Path: m.Path, To: m.To, Value: jsonOf(m.Value)})
-	}
-	for _, out := range e.Delivers {
-		s.Delivers = append(s.Delivers, jsonOf(out))
-	}
-	if state != nil {
-		s.State = state.String()
-	}
-	return string(jsonOf(s))
-}
-
-// jsonOf returns a value in JSON or, if it has no such form, its text.
-func jsonOf(value any) json.RawMessage {
-	if value == nil {
-		return nil
-	}
-	b, err := json.Marshal(value)
-	if err != nil {
-		return jsonOf(codec.Text(value))
-	}
-	return b
 }

@@ -2,6 +2,7 @@ package lab
 
 import (
 	"errors"
+	"flag"
 	"fmt"
 	"io"
 
@@ -31,23 +32,43 @@ func (x *Lab[In, Out]) Search(seeds int) error { return x.scenario().Search(seed
 // Repeat is that of sim.Scenario, with the requests and replacements.
 func (x *Lab[In, Out]) Repeat(f *sim.Failure) error { return x.scenario().Repeat(f) }
 
+func seedFlags(flags *flag.FlagSet, first *uint64) (seeds *int) {
+	flags.Uint64Var(first, "seed", *first, "the first `seed`")
+	return flags.Int("seeds", 1000, "`number` of seeds")
+}
+
+// traceViolation returns the first violation, if there is one, and passes its run to s.Trace.
+func traceViolation[In, Out any](s sim.Scenario[In, Out], seeds int) *sim.Failure {
+	failure, failed := errors.AsType[*sim.Failure](s.Search(seeds))
+	if failed {
+		_ = s.Repeat(failure) // the same failure
+	}
+	return failure
+}
+
 func (x *Lab[In, Out]) simulate(args []string, out io.Writer) error {
 	s, flags := x.scenario(), newFlags("sim", out)
-	flags.Uint64Var(&s.Seed, "seed", s.Seed, "the first `seed`")
-	seeds := flags.Int("seeds", 1000, "`number` of seeds")
+	seeds, asJSON := seedFlags(flags, &s.Seed), jsonFlag(flags)
 	trace := flags.Bool("trace", false, "print the run of the first seed, with all its faults")
 	if err := parse(flags, args); err != nil {
 		return err
 	}
-	if s.Trace = sim.Print(out); *trace {
+	if s.Trace = sim.Print(out); *asJSON {
+		s.Trace = printJSON(out)
+	}
+	if *trace {
 		return s.Run()
 	}
-	failure, failed := errors.AsType[*sim.Failure](s.Search(*seeds))
-	if !failed {
+	failure := traceViolation(s, *seeds)
+	switch {
+	case failure == nil && *asJSON:
+		return summarize(out, nil, map[string]any{"seeds": *seeds})
+	case failure == nil:
 		fmt.Fprintf(out, "%d seeds, no violation\n", *seeds)
 		return nil
+	case *asJSON:
+		return summarize(out, failure, map[string]any{"seed": failure.Seed, "faults": failure.Faults})
 	}
-	_ = s.Repeat(failure) // for its trace
 	for _, f := range failure.Faults {
 		fmt.Fprintln(out, "fault:", f)
 	}
