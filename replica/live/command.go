@@ -29,7 +29,12 @@ func Command[In, Out any](ctx context.Context, system replica.System[In, Out], a
 		if err != nil {
 			return fmt.Errorf("--record needs a new file for each start: %w", err)
 		}
-		defer file.Close()
+		defer func() {
+			size, err := file.Seek(0, io.SeekCurrent)
+			if file.Close() == nil && err == nil && size == 0 {
+				_ = os.Remove(record) // the start has failed, and the next one needs the name
+			}
+		}()
 		config.Recording = file
 	}
 	lines := json.NewEncoder(output)

@@ -1,6 +1,7 @@
 package live
 
 import (
+	"cmp"
 	"context"
 	"crypto/ed25519"
 	"encoding/hex"
@@ -13,6 +14,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/replica"
@@ -52,6 +54,8 @@ type Config struct {
 	Recording io.Writer
 	// Logger receives changes of connections and refusals; default slog.Default.
 	Logger *slog.Logger
+
+	silence time.Duration // default silenceMax
 }
 
 // Validate returns an error that names every invalid field.
@@ -76,6 +80,7 @@ func (c Config) Validate() error {
 }
 
 func (c Config) withDefaults() Config {
+	c.silence = cmp.Or(c.silence, silenceMax)
 	if c.Nodes == nil {
 		c.Nodes = slices.Sorted(maps.Keys(c.Peers))
 	}

@@ -1,6 +1,7 @@
 package live
 
 import (
+	"bytes"
 	"context"
 	"encoding/binary"
 	"fmt"
@@ -17,6 +18,8 @@ const (
 	slackBytes = 16 << 20
 	// frameCostBytes is about the size of a frame without its payload.
 	frameCostBytes = 64
+	// entryCostBytes is about the size of an entry without its path and record.
+	entryCostBytes = 4
 )
 
 // The first byte of a frame has flags. The rest is a piece of a batch, which is a list of
@@ -53,10 +56,11 @@ type place struct {
 	offset int64
 }
 
-// store has the live entries of a path. They stay in memory for compaction, because a log
+// store has the live records of a path. They stay in memory for compaction, because a log
 // cannot be read once it is written.
 type store struct {
-	entries []byte
+	records [][]byte
+	bytes   int64 // of their entries
 	since   place
 }
 
@@ -101,46 +105,49 @@ func (d *disk) read() error {
 // apply applies a batch to the stores, and reports whether it is well-formed.
 func (d *disk) apply(batch []byte, start place) bool {
 	for len(batch) > 0 {
-		path, _, rest, ok := cutEntry(batch)
+		path, record, rest, ok := cutEntry(batch)
 		if !ok {
 			return false
 		}
-		s := d.stores[string(path)]
-		switch {
-		case batch[0] == entryAppend:
-			if s == nil {
-				s = &store{since: start}
-				d.stores[string(path)] = s
-			}
-			s.entries = append(s.entries, batch[:len(batch)-len(rest)]...)
-			d.live += int64(len(batch) - len(rest))
-		case s != nil:
-			delete(d.stores, string(path))
-			d.live -= int64(len(s.entries))
-		}
+		d.fold(batch[0], string(path), bytes.Clone(record), start)
 		batch = rest
 	}
 	return true
 }
 
-// records returns the durable records of all stores, by path.
+// fold applies an entry to its store, which keeps the record.
+func (d *disk) fold(kind byte, path string, record []byte, batch place) {
+	switch s := d.stores[path]; {
+	case kind == entryAppend:
+		if s == nil {
+			s = &store{since: batch}
+			d.stores[path] = s
+		}
+		size := int64(entryCostBytes + len(path) + len(record))
+		s.records, s.bytes, d.live = append(s.records, record), s.bytes+size, d.live+size
+	case s != nil:
+		delete(d.stores, path)
+		d.live -= s.bytes
+	}
+}
+
+// records returns the records of all stores, by path.
 func (d *disk) records() map[string][][]byte {
 	all := map[string][][]byte{}
 	for path, s := range d.stores {
-		for rest := s.entries; len(rest) > 0; {
-			var record []byte
-			_, record, rest, _ = cutEntry(rest)
-			all[path] = append(all[path], record)
-		}
+		all[path] = s.records
 	}
 	return all
 }
 
-// add adds an entry to the batch.
+// add adds an entry to the batch. The record must not change afterwards.
 func (d *disk) add(kind byte, path string, record []byte) {
-	start := len(d.batch)
+	d.encode(kind, path, record)
+	d.fold(kind, path, record, d.end())
+}
+
+func (d *disk) encode(kind byte, path string, record []byte) {
 	d.batch = appendField(appendField(append(d.batch, kind), path), record)
-	d.apply(d.batch[start:], d.end())
 }
 
 // end returns the place of the batch.
@@ -184,7 +191,10 @@ func (d *disk) compact() place {
 	keep := d.end()
 	for path, s := range d.stores {
 		if d.written-s.since.offset > limit/4*3 {
-			d.batch = append(appendField(appendField(append(d.batch, entryClear), path), ""), s.entries...)
+			d.encode(entryClear, path, nil)
+			for _, record := range s.records {
+				d.encode(entryAppend, path, record)
+			}
 			s.since = d.end()
 		}
 		if s.since.frame < keep.frame {

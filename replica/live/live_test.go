@@ -14,6 +14,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -68,6 +69,7 @@ func (c *cluster) config(self replica.ID, others ...replica.ID) Config {
 	}
 	return Config{
 		Self: self, Peers: peers, Dir: c.t.TempDir(), Log: must(memory.New(memory.Config{}).Open()).Log(), Logger: slog.New(slog.DiscardHandler),
+		silence: time.Hour, // a slow machine must not cost a connection, and with it messages
 		Dial: func(ctx context.Context, network, address string) (net.Conn, error) {
 			port, ok := c.ports.Load(address)
 			if !ok {
@@ -352,6 +354,21 @@ func TestStalledPeerCostsMessagesButDoesNotStopTheSender(t *testing.T) {
 	for i := range sent - 1 {
 		n2.want(fmt.Sprintf("n1: %-20d", i))
 	}
+}
+
+func TestSilentConnectionIsReplaced(t *testing.T) {
+	c := &cluster{t: t}
+	config := c.config(1, 2)
+	config.silence = heartbeatPause / 2
+	dial, dials := config.Dial, new(atomic.Int64)
+	config.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
+		dials.Add(1)
+		return dial(ctx, network, address)
+	}
+	c.start(c.config(2, 1))
+	c.start(config).wantOutage(2, "<nil>")
+	before := dials.Load()
+	eventually(t, "another dial", func() bool { return dials.Load() > before })
 }
 
 func TestParsePeers(t *testing.T) {

@@ -192,7 +192,7 @@ func (n *network) listen() {
 		if greetings[i] != nil {
 			greetings[i]()
 		}
-		greeting, abort := context.WithTimeout(n.ctx, silenceMax)
+		greeting, abort := context.WithTimeout(n.ctx, n.config.silence)
 		greetings[i] = abort
 		n.running.Go(func() { n.serve(greeting, raw) })
 	}

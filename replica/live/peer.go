@@ -137,7 +137,7 @@ func (p *peer) connect(connected func()) error {
 	p.flush()
 	p.network.introduce()
 	for beat := make([]byte, 1); err == nil; _, err = c.Read(beat) {
-		_ = c.SetReadDeadline(time.Now().Add(silenceMax))
+		_ = c.SetReadDeadline(time.Now().Add(p.network.config.silence))
 	}
 	return err
 }
@@ -161,7 +161,7 @@ func (p *peer) outage() error {
 // dial returns a connection that the peer has accepted: for messages through an outlet, or
 // without one a stream.
 func (p *peer) dial(ctx context.Context, o *outlet) (*connection, error) {
-	ctx, cancel := context.WithTimeout(ctx, silenceMax)
+	ctx, cancel := context.WithTimeout(ctx, p.network.config.silence)
 	defer cancel()
 	raw, err := p.network.config.Dial(ctx, "tcp", p.endpoint)
 	if err != nil {
