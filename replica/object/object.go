@@ -1,0 +1,173 @@
+// Package object replicates a Go value with package raft, and runs each command on it once.
+//
+// Assumes: the same as package raft. Each client has a name of its own, and sends its next
+// command, with a higher number, only after the reply to the last one.
+//
+// Guarantees:
+//
+//  1. Commands and reads are linearizable, at any node.
+//  2. A client may repeat its last command at any node. It gets the first result again.
+//  3. A node that stays up replies as soon as it reaches a majority.
+//
+// Bounds: 65,536 names of clients, which are never forgotten; 4,096 pending commands at a node,
+// of 64 KiB each. The value and the last result of each client have to fit in a message.
+package object
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/holdfast-io/holdfast/replica"
+	"github.com/holdfast-io/holdfast/replica/codec"
+	"github.com/holdfast-io/holdfast/replica/raft"
+)
+
+const (
+	// These bounds keep the pending commands within 256 MiB, and the names within 4 MiB.
+	clientsMax      = 1 << 16
+	nameBytesMax    = 64
+	pendingMax      = 4096
+	commandBytesMax = 64 << 10
+	// retryPause is far longer than a commit takes. A new leader gets all commands at once.
+	retryPause = 200 * time.Millisecond
+)
+
+// Request is a command, or with Number 0 a read.
+type Request[C any] struct {
+	Client  string
+	Number  uint64
+	Command C
+}
+
+// Reply answers a request. With an Error, this request has not run.
+type Reply[R any] struct {
+	Client string `json:",omitempty"`
+	Number uint64 `json:",omitempty"`
+	Result R
+	Error  string `json:",omitempty"`
+}
+
+// Object is one node's copy of a value of type V, with commands C and results R. Package codec
+// must be able to encode all three.
+type Object[V, C, R any] struct {
+	context     *replica.Context
+	log         *raft.Log
+	change, see func(*V, C) R
+	deliver     func(Reply[R])
+	state       state[V, R]
+	pending     map[string]*pending // by client
+	timer       *replica.Timer
+}
+
+type state[V, R any] struct {
+	Value V
+	Last  map[string]Reply[R] // by client
+}
+
+type pending struct {
+	number uint64
+	entry  []byte
+	old    bool // it was pending at the last retry
+}
+
+// New returns an object with the zero value. All nodes call change for each command, and must
+// get the same result, which shares no memory with the value. One node calls see for a read.
+func New[V, C, R any](c *replica.Context, change, see func(*V, C) R, deliver func(Reply[R])) *Object[V, C, R] {
+	o := &Object[V, C, R]{context: c, change: change, see: see, deliver: deliver, pending: map[string]*pending{}}
+	o.must(codec.Check[state[V, R]]())
+	o.timer = replica.NewTimer(c, func() { o.retry(false) })
+	o.timer.Set(retryPause)
+	o.log = raft.New(c.In("raft"), raft.Config{
+		Apply:    o.apply,
+		Snapshot: func() []byte { return o.encode(o.state) },
+		Restore:  func(b []byte) { o.must(codec.Decode(slices.Clone(b), &o.state)) },
+		Changed:  func(raft.Status) { o.retry(true) },
+	})
+	c.Bound("clients", clientsMax, func() int { return len(o.state.Last) })
+	c.Bound("pending commands", pendingMax, func() int { return len(o.pending) })
+	return o
+}
+
+// Value returns this node's copy, which may be stale. The caller must not change it.
+func (o *Object[V, C, R]) Value() *V { return &o.state.Value }
+
+// Leader returns the leader that this node knows, or 0.
+func (o *Object[V, C, R]) Leader() replica.ID { return o.log.Leader() }
+
+// Offer proposes a command that has no client and no reply. It may run never, late or twice.
+func (o *Object[V, C, R]) Offer(command C) { o.log.Propose(o.encode(Request[C]{Command: command})) }
+
+// Ask runs a request and delivers its reply.
+func (o *Object[V, C, R]) Ask(r Request[C]) {
+	refuse := func(why string) { o.deliver(Reply[R]{Client: r.Client, Number: r.Number, Error: why}) }
+	switch entry, earlier := o.encode(r), o.pending[r.Client]; {
+	case len(entry) > commandBytesMax:
+		refuse("the request is too large: want at most 64 KiB")
+	case r.Number == 0:
+		if !o.log.Read(func() { o.deliver(Reply[R]{Client: r.Client, Result: o.see(o.Value(), r.Command)}) }) {
+			refuse("too many reads wait: try again later")
+		}
+	case r.Client == "" || len(r.Client) > nameBytesMax:
+		refuse("invalid Client: want a name of 1 to 64 bytes")
+	case earlier == nil && len(o.pending) == pendingMax:
+		refuse("too many commands wait: try again later")
+	case earlier != nil && earlier.number > r.Number:
+		refuse(superseded)
+	default:
+		o.pending[r.Client] = &pending{number: r.Number, entry: entry}
+		o.log.Propose(entry)
+	}
+}
+
+const superseded = "the client has used a higher Number: count up"
+
+// retry proposes the old pending commands again, or all.
+func (o *Object[V, C, R]) retry(all bool) {
+	for _, client := range slices.Sorted(maps.Keys(o.pending)) {
+		p := o.pending[client]
+		if p.old || all {
+			o.log.Propose(p.entry)
+		}
+		p.old = true
+	}
+	o.timer.Set(retryPause)
+}
+
+func (o *Object[V, C, R]) apply(_ uint64, entry []byte) {
+	var r Request[C]
+	o.must(codec.Decode(entry, &r))
+	reply := Reply[R]{Client: r.Client, Number: r.Number}
+	switch last, known := o.state.Last[r.Client]; {
+	case r.Number == 0:
+		o.change(o.Value(), r.Command)
+	case r.Number == last.Number:
+		reply = last
+	case r.Number < last.Number:
+		reply.Error = superseded
+	case !known && len(o.state.Last) == clientsMax:
+		reply.Error = "there are too many clients: use the name of an earlier one"
+	default:
+		if o.state.Last == nil {
+			o.state.Last = map[string]Reply[R]{}
+		}
+		reply.Result = o.change(o.Value(), r.Command)
+		o.state.Last[r.Client] = reply
+	}
+	if p := o.pending[r.Client]; p != nil && p.number == r.Number {
+		delete(o.pending, r.Client)
+		o.deliver(reply)
+	}
+}
+
+func (o *Object[V, C, R]) encode(value any) []byte {
+	b, err := codec.Encode(value)
+	o.must(err)
+	return b
+}
+
+func (o *Object[V, C, R]) must(err error) {
+	if err != nil {
+		o.context.Check(false, "%v", err)
+	}
+}

@@ -1,0 +1,62 @@
+package object
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/fulltest"
+	"github.com/holdfast-io/holdfast/replica"
+	"github.com/holdfast-io/holdfast/replica/sim"
+)
+
+type counter = Object[int, int, int]
+
+var counters = replica.NewSystem(func(c *replica.Context, deliver func(Reply[int])) *counter {
+	return New(c, func(sum *int, n int) int { *sum += n; return *sum }, func(sum *int, _ int) int { return *sum }, deliver)
+}, (*counter).Ask)
+
+// TestRepeatedCommandsRunOnceAndReadsSeeThem has a client that adds 1 and repeats at all nodes,
+// so each result must equal its number.
+func TestRepeatedCommandsRunOnceAndReadsSeeThem(t *testing.T) {
+	s := sim.Scenario[Request[int], Reply[int]]{System: counters, Calm: 3 * time.Second}
+	s.Faults = replica.Faults{Crashes: 3, PowerLosses: 1, Cuts: 3, Loss: 0.1, Repetition: 0.2, Reordering: 0.1}
+	s.Prepare = func(w *sim.World[Request[int], Reply[int]]) {
+		done, turn, floors := 0, replica.ID(0), map[string]int{}
+		w.Every(50*time.Millisecond, func() {
+			turn++
+			floors[turn.String()] = done
+			w.Ask(turn%3+1, Request[int]{Client: turn.String()})
+			w.Ask(turn%3+1, Request[int]{"writer", uint64(done + 1), 1})
+		})
+		w.OnDeliver = func(_ replica.ID, r Reply[int]) {
+			if r.Error == "" && r.Number > 0 && r.Result != int(r.Number) || r.Result < floors[r.Client] {
+				w.Fail(fmt.Errorf("got %+v after %d commands", r, done))
+			}
+			done = max(done, int(r.Number))
+		}
+		w.Check = func(h replica.History[Reply[int]]) error {
+			if h.Quiet && done < 20 {
+				return fmt.Errorf("%d commands are done, want 20", done)
+			}
+			return nil
+		}
+	}
+	if err := s.Search(fulltest.Count(5, 40)); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestInvalidRequestsGetAnError(t *testing.T) {
+	w := sim.New(counters, sim.Config{})
+	for i, c := range []struct {
+		request Request[int]
+		want    string
+	}{{Request[int]{"a", 2, 5}, "{a 2 5 }"}, {Request[int]{"a", 1, 5}, "higher Number"}, {Request[int]{"", 1, 5}, "invalid Client"}, {Request[int]{}, "{ 0 5 }"}} {
+		w.Ask(1, c.request)
+		if err := w.Run(time.Second); err != nil || !strings.Contains(fmt.Sprint(w.History().Delivered[0][i:]), c.want) {
+			t.Fatalf("%v: got %v, %v, want %q", c.request, w.History().Delivered[0], err, c.want)
+		}
+	}
+}
