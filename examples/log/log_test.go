@@ -1,0 +1,60 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/holdfast-io/holdfast/internal/fulltest"
+	"github.com/holdfast-io/holdfast/replica"
+	"github.com/holdfast-io/holdfast/replica/recording"
+)
+
+func TestMain(m *testing.M) {
+	if len(os.Args) == 2 && os.Args[1] == "child" {
+		main()
+		return
+	}
+	m.Run()
+}
+
+func TestDrillLosesNothingAndCanBeReplayed(t *testing.T) {
+	fulltest.Drill(t)
+	dir := t.TempDir()
+	var out strings.Builder
+	if err := drill([]string{"--data", dir, "--kills", "5", "--entries", "20"}, &out); err != nil || !strings.Contains(out.String(), "506 acknowledged, 0 lost") {
+		t.Fatalf("got %q, %v, want 506 acknowledged, 0 lost", &out, err)
+	}
+	file, _ := os.ReadFile(filepath.Join(dir, "n1.rec"))
+	rows, err := recording.Parse(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	length := 0
+	err = recording.Replay(system, rows, func(n *replica.Node, _ *replica.Effects) bool {
+		length = n.Root().(*node).Value().Length
+		return true
+	})
+	if err != nil || length != 506 {
+		t.Errorf("the replay ends with %d entries, %v, want 506", length, err)
+	}
+}
+
+func TestBenchPrintsAllMeasurements(t *testing.T) {
+	var out strings.Builder
+	if err := bench([]string{"--data", t.TempDir(), "--kills", "1", "--time", "10ms"}, &out); err != nil || strings.Count(out.String(), "p99") != 6 {
+		t.Errorf("got %s%v, want six measurements", &out, err)
+	}
+}
+
+func TestDrillNoticesLostAndDoubledEntries(t *testing.T) {
+	add := func(l *Log, text string) Entry { l.append(Command{Text: text}); return l.read(Command{}) }
+	var l Log
+	a := add(&l, "a")
+	rewound := l
+	b, c := add(&l, "b"), add(&rewound, "c")
+	if got := [...]int{countLost([]Entry{b, a}, b), countLost([]Entry{a, b, c}, c), countLost([]Entry{a, b}, a), countLost([]Entry{a, b}, add(&l, "b"))}; got != [...]int{0, 1, 1, 2} {
+		t.Errorf("got %v lost, want [0 1 1 2]", got)
+	}
+}
