@@ -1,0 +1,81 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/fulltest"
+	"github.com/holdfast-io/holdfast/replica"
+	"github.com/holdfast-io/holdfast/replica/sim"
+)
+
+// TestFormerLeaderIsFenced sends a command each second, to one node after the other.
+func TestFormerLeaderIsFenced(t *testing.T) {
+	w, got := sim.New(system, sim.Config{}), ""
+	w.OnDeliver = func(_ replica.ID, r Reply) { got = fmt.Sprint(r.Result) }
+	for i, step := range []struct {
+		Command
+		want string
+	}{
+		{Command{Do: "acquire", Name: "leader", Value: "ann", Seconds: 2}, "{{ann 1 1 2} }"},
+		{Command{Do: "acquire", Name: "leader", Value: "bob", Seconds: 9}, "{{ann 1 1 2} the name is taken"},
+		{Command{Do: "renew", Name: "leader", Token: 1}, "{{ann 2 1 2} }"},
+		{Command{Do: "set", Name: "mode", Value: "a", Fence: "leader", Token: 1}, "{{a 3 0 0} }"},
+		{Command{Name: "leader"}, "{{ann 2 1 2} }"},
+		{Command{Do: "acquire", Name: "leader", Value: "bob", Seconds: 9}, "{{bob 5 5 9} }"},
+		{Command{Do: "set", Name: "mode", Value: "b", Fence: "leader", Token: 1}, "{{a 3 0 0} the token is stale"},
+		{Command{Do: "release", Name: "leader", Token: 1}, "{{bob 5 5 9} the token is stale"},
+		{Command{Do: "set", Name: "mode", Value: "c", Version: new(uint64)}, "{{a 3 0 0} the entry has another version"},
+		{Command{Do: "release", Name: "leader", Token: 5}, "{{ 0 0 0} }"},
+	} {
+		request := Request{Client: "test", Command: step.Command}
+		if step.Do != "" {
+			request.Number = uint64(i + 1)
+		}
+		w.Ask(replica.ID(i%3+1), request)
+		if err := w.Run(time.Second); err != nil || !strings.HasPrefix(got, step.want) {
+			t.Fatalf("%+v: got %s, %v, want %s", step.Command, got, err, step.want)
+		}
+	}
+}
+
+// TestHoldersDoNotOverlapUnderFaults has clients that never release. Each may count on its lock
+// for a second from its request.
+func TestHoldersDoNotOverlapUnderFaults(t *testing.T) {
+	s := sim.Scenario[Request, Reply]{System: system}
+	s.Faults = replica.Faults{Crashes: 4, PowerLosses: 1, Cuts: 3, Loss: 0.1, Repetition: 0.1, Reordering: 0.1}
+	s.Prepare = func(w *sim.World[Request, Reply]) {
+		type hold struct {
+			token       uint64
+			from, until time.Duration
+		}
+		var holds []hold
+		w.Every(100*time.Millisecond, func() {
+			w.Ask(replica.ID(w.Now()%3+1), Request{Client: w.Now().String(), Number: uint64(w.Now()), Command: Command{Do: "acquire", Name: "lock", Seconds: 1}})
+		})
+		w.OnDeliver = func(_ replica.ID, r Reply) {
+			if r.Result.Refused == "" {
+				holds = append(holds, hold{r.Result.Token, w.Now(), time.Duration(r.Number) + time.Second})
+			}
+		}
+		w.Check = func(h replica.History[Reply]) error {
+			for i, a := range holds {
+				for j, b := range holds {
+					if i != j && a.token <= b.token && a.until > b.from {
+						return fmt.Errorf("%v overlaps %v", a, b)
+					}
+				}
+			}
+			if h.Quiet && len(holds) < 2 {
+				return errors.New("the lock does not expire")
+			}
+			return nil
+		}
+	}
+	if err := s.Search(fulltest.Count(5, 40)); err != nil {
+		t.Error(err)
+	}
+}
