@@ -1,15 +1,22 @@
 package sim
 
 import (
+	"bytes"
+	"errors"
+	"fmt"
 	"slices"
 	"time"
 
 	"github.com/holdfast-io/holdfast/replica"
+	"github.com/holdfast-io/holdfast/replica/codec"
 )
 
 // lateFactor times Config.Delay is the longest way of a reordered or repeated message. By
 // default it is longer than an election.
 const lateFactor = 100
+
+// ErrChangedMessage reports that the sender or a receiver has written to the memory of a message.
+var ErrChangedMessage = errors.New("the message has changed after it was sent: copy its slices, maps and pointers")
 
 // cut reports whether it loses the messages from one node to another.
 type cut func(from, to replica.ID) bool
@@ -49,7 +56,7 @@ func (w *World[In, Out]) send(from *node, m replica.Message) {
 // carry lets a message arrive. A fragile one is lost if its sender crashes before that.
 func (w *World[In, Out]) carry(from *node, m replica.Message, delay time.Duration, lost, fragile bool) {
 	sent, crashes := w.now, from.crashes
-	w.After(delay, func() {
+	w.After(delay, w.guard(from.id, m, func() {
 		in := replica.Input{Kind: replica.Receive, From: from.id, Cause: m.Cause, Path: m.Path, Value: m.Value}
 		var why string
 		switch {
@@ -64,5 +71,28 @@ func (w *World[In, Out]) carry(from *node, m replica.Message, delay time.Duratio
 			return
 		}
 		w.trace(Event{Kind: Lost, Node: m.To, Input: in, Sent: sent, Text: why})
-	})
+	}))
+}
+
+// guard makes each 64th seed check that a message is unchanged before and after its arrival.
+// Simulated nodes share its memory, which live nodes do not.
+func (w *World[In, Out]) guard(from replica.ID, m replica.Message, arrive func()) func() {
+	if w.config.Seed%repeatEvery != 0 {
+		return arrive
+	}
+	sent, _ := codec.Encode(m.Value) // check reports the error
+	check := func() {
+		now, err := codec.Encode(m.Value)
+		if err == nil && !bytes.Equal(now, sent) {
+			err = ErrChangedMessage
+		}
+		if err != nil {
+			w.Fail(fmt.Errorf("%v %v: %w", m.To, replica.Input{Kind: replica.Receive, From: from, Path: m.Path, Value: m.Value}, err))
+		}
+	}
+	return func() {
+		check()
+		arrive()
+		check()
+	}
 }
