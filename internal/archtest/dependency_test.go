@@ -57,6 +57,8 @@ var reach = []struct {
 }{
 	{"", nil},
 	{"client", nil},
+	{"replica/explore", nil}, // with replica, codec and sim
+	{"replica/lab", []string{"golang.org/x/sys"}},                              // for the disk of its command live
 	{"holdfasttest", []string{"github.com/tidwall/btree", "golang.org/x/sys"}}, // it simulates a server
 	{"server", []string{
 		"github.com/tidwall/btree", "golang.org/x/sys",
