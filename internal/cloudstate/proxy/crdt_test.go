@@ -250,3 +250,25 @@ func TestAnotherProxyGetsTheDifferenceOfEachType(t *testing.T) {
 		t.Error("the user function keeps a write that has lost")
 	}
 }
+
+// The library for JavaScript streams a change before the reply that has it.
+func TestWatcherSeesNoChangeBeforeItsCommit(t *testing.T) {
+	p := newRig(t).join(proxy.Config{})
+	on(p.f, func(_ context.Context, m *wire.CrdtStreamOut) error {
+		if reply := m.GetReply(); reply.GetCommandId() == 2 {
+			m.Message = &wire.CrdtStreamOut_StreamedMessage{StreamedMessage: &wire.CrdtStreamedMessage{CommandId: 1, ClientAction: reply.ClientAction}}
+		} else if reply == nil {
+			parsed(m, `failure {description: "boom"}`)
+		}
+		return nil
+	})
+	var got []string
+	err := p.serveCRDT(t.Context(), "ProcessStreamed", &crdtmodel.StreamedRequest{Id: "c"}, func(state string) {
+		if got = append(got, state); len(got) == 1 {
+			p.wantCRDT("boom", "c", addOne)
+		}
+	})
+	if len(got) != 1 || status.Code(err) != codes.Unavailable {
+		t.Errorf("got %v and error %v, want the first state and Unavailable", got, err)
+	}
+}
