@@ -15,8 +15,10 @@
 package fulltest
 
 import (
+	"flag"
 	"os"
 	"runtime/debug"
+	"strings"
 	"testing"
 )
 
@@ -49,3 +51,7 @@ func Spacious() (percentBefore int) { return debug.SetGCPercent(400) }
 
 // On reports whether HOLDFAST_FULL_TEST is 1 and -short is not set.
 func On() bool { return os.Getenv(variable) == "1" && !testing.Short() }
+
+// Named reports whether the flag -run contains a word. A test that is asked for by its name may
+// take longer.
+func Named(word string) bool { return strings.Contains(flag.Lookup("test.run").Value.String(), word) }
