@@ -24,6 +24,7 @@ var pureImports = []string{
 	"encoding/base64", "encoding/binary", "encoding/hex", "encoding/json", "errors", "fmt", "hash",
 	"hash/crc32", "hash/fnv", "io", "iter", "maps", "math", "math/bits", "math/rand/v2", "slices", "sort",
 	"strconv", "strings", "time", "unicode", "unicode/utf8",
+	"crypto/ed25519",              // its signatures are deterministic
 	"runtime/debug",               // for the stack of a panic
 	modulePath + "/replica/codec", // its caches do not show, and it sorts maps
 	"github.com/tidwall/btree",    // an ordered map; its lock is switched off by an option
@@ -39,6 +40,8 @@ var forbidden = map[string][]string{
 		"Ticker", "Local", "LoadLocation"},
 	"fmt":  {"Print", "Printf", "Println", "Scan", "Scanf", "Scanln"},
 	"iter": {"Pull", "Pull2"}, // they start a coroutine
+
+	"crypto/ed25519": {"GenerateKey"},
 }
 
 // seeded has the names of math/rand/v2 that depend only on a seed.

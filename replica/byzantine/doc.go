@@ -1,0 +1,20 @@
+// Package byzantine has components that work although some nodes lie: the broadcasts Bracha and
+// All, and a Log with or without a trusted Counter.
+//
+// Assumes: at most f of the n nodes lie or stay down, where n > 3f, or n > 2f with a Counter. A
+// liar may send anything, but not under the ID of an honest node. The nodes do not change.
+//
+// Guarantees:
+//
+//  1. Honest nodes never deliver different values in the same place, with any delays.
+//  2. No message makes an honest node stop or exceed its bounds.
+//  3. No honest node is accused.
+//
+// Each type has its further assumptions, guarantees and bounds.
+package byzantine
+
+// liarsAmong returns the largest f with n > 3f.
+func liarsAmong(n int) int { return (n - 1) / 3 }
+
+// quorumOf returns the smallest size at which any two sets of nodes share an honest one.
+func quorumOf(n int) int { return (n+liarsAmong(n))/2 + 1 }
