@@ -139,7 +139,7 @@ func (c *commands) addCommands(root *cobra.Command) {
 	add(groupEntities, "Entities of a server:", c.call(), c.send(), c.get(), c.list(), c.delete(), c.reminders(), c.result())
 	add(groupWorkflow, "Workflows of a server:", c.workflow(), c.promise())
 	add(groupOperator, "Operating a server:", c.parked(), c.deadLetters(), c.locks(), c.cluster(), c.replicas())
-	add(groupLocal, "This machine:", local(c.serve()), c.cloudstate(), local(c.log()), local(c.version()))
+	add(groupLocal, "This machine:", local(c.serve()), c.cloudstate(), local(c.log()), local(c.catalogue()), local(c.version()))
 	root.SetHelpCommandGroupID(groupLocal)
 	root.SetCompletionCommandGroupID(groupLocal)
 }

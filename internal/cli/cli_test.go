@@ -329,6 +329,23 @@ func TestHelpListsEveryCommand(t *testing.T) {
 	}
 }
 
+func TestReplicaRunsTheLabOfAComponent(t *testing.T) {
+	for command, want := range map[string]struct {
+		code int
+		text string
+	}{
+		"replica":                     {0, "\n  pbft "},
+		"replica paxos sim --seeds 3": {0, "3 seeds, no violation"},
+		"replica raft explore":        {1, "use sim"},
+		"replica nothing sim":         {2, "nothing"},
+	} {
+		got := runCommand(t, always(msg.Reply{}), "", strings.Fields(command)...)
+		if got.code != want.code || !strings.Contains(got.stdout+got.stderr, want.text) {
+			t.Errorf("%s: got %+v, want %+v", command, got, want)
+		}
+	}
+}
+
 func TestCompletionScriptIsPrinted(t *testing.T) {
 	if got := runCommand(t, always(msg.Reply{}), "", "completion", "bash"); got.code != 0 || !strings.Contains(got.stdout, "holdfast") {
 		t.Errorf("got %+v", got)

@@ -169,6 +169,7 @@ func TestAMistakeInACommandIsFound(t *testing.T) {
 		"go get " + modulePath, "go mod edit -replace elsewhere=../holdfast",
 		"go run ./examples/counter serve --dada x", "holdfast frobnicate", "holdfast call --frobnicate", ".ci/walk",
 		"curl http://elsewhere.example.com/", "npm ci --prefix elsewhere", "npm install something",
+		"holdfast replica missing sim", "holdfast replica paxos walk", "holdfast replica paxos sim --dada",
 	} {
 		words, err := split(text)
 		if err != nil {
@@ -297,12 +298,19 @@ func (s *shell) checkHoldfast(words []string) error {
 	if len(words) > 1 && !strings.HasPrefix(words[1], "-") {
 		command = words[:2]
 	}
+	ofLab := words[0] == "replica" && len(words) > 2 // a component and a command, with a help of its own
+	if ofLab {
+		command = words[:3]
+	}
 	out, err := exec.Command(file, append(slices.Clone(command), "--help")...).CombinedOutput()
 	if err != nil {
 		return fmt.Errorf("holdfast %s --help: %w\n%s", words[0], err, out)
 	}
-	if !regexp.MustCompile(`holdfast ` + regexp.QuoteMeta(words[0]) + `\b`).Match(out) {
-		return fmt.Errorf("holdfast has no command %s", words[0])
+	if ofLab && strings.HasPrefix(string(out), "Usage of ") {
+		return checkFlags(string(out), words[3:])
+	}
+	if ofLab || !regexp.MustCompile(`holdfast `+regexp.QuoteMeta(words[0])+`\b`).Match(out) {
+		return fmt.Errorf("holdfast has no command %s", strings.Join(command, " "))
 	}
 	return checkFlags(string(out), words[1:])
 }
