@@ -34,6 +34,9 @@ const StatesDefault = 2_000_000
 // ErrHiddenState reports a component whose fields do not decide its behaviour.
 var ErrHiddenState = errors.New("equal fields give different results: keep all state and all children in fields, and use no order of a map")
 
+// ErrLargeState reports a component with too many values, or too many paths of pointers to them.
+var ErrLargeState = errors.New("the state of a node is too large to compare: simulate this system")
+
 // Limits make an exploration end.
 type Limits struct {
 	States int // of the system; default StatesDefault
@@ -73,13 +76,21 @@ func (m *Model[In, Out]) Replace(id replica.ID, system replica.System[In, Out]) 
 	m.replacements = append(m.replacements, forNode[replica.System[In, Out]]{id, system})
 }
 
-// Run explores the model. Its error is that of Check, a *replica.Bug or ErrHiddenState.
-func (m *Model[In, Out]) Run() (Result, error) {
+// Run explores the model. Its error is that of Check, a *replica.Bug, ErrHiddenState or
+// ErrLargeState.
+func (m *Model[In, Out]) Run() (result Result, err error) {
+	defer func() {
+		if cause := recover(); cause == ErrLargeState {
+			result, err = Result{Gaps: []string{"a state is too large"}}, ErrLargeState
+		} else if cause != nil {
+			panic(cause)
+		}
+	}()
 	nodes := make([]node, cmp.Or(m.Nodes, 3))
 	for i := range nodes {
 		nodes[i].boot = m.System.Boot
 	}
-	err := errors.Join(
+	err = errors.Join(
 		assign(nodes, m.requests, func(n *node, in In) { n.requests = append(n.requests, in) }),
 		assign(nodes, m.replacements, func(n *node, s replica.System[In, Out]) { n.boot, n.replaced = s.Boot, true }))
 	if err != nil {

@@ -167,6 +167,17 @@ func TestStateOutsideOfFieldsIsReported(t *testing.T) {
 	}, 1, 2, 3), "complete: false", "\nn2 toy ← n1 ", ErrHiddenState.Error())
 }
 
+func TestWebOfPointersIsRefused(t *testing.T) {
+	type peer struct{ others [20]*peer }
+	wantResult(t, &Model[int, int]{System: replica.NewSystem(func(*replica.Context, func(int)) []peer {
+		peers := make([]peer, 20)
+		for i := range 20 * 20 {
+			peers[i/20].others[i%20] = &peers[i%20]
+		}
+		return peers
+	}, func([]peer, int) {})}, "complete: false", ErrLargeState.Error())
+}
+
 func TestFingerprintsDependOnContentsOnly(t *testing.T) {
 	type ring struct {
 		next  *ring
