@@ -20,7 +20,8 @@ const modulePath = "github.com/holdfast-io/holdfast"
 var wellKnown = map[string]string{
 	"holdfast": modulePath, "client": modulePath + "/client", "server": modulePath + "/server",
 	"holdfasttest": modulePath + "/holdfasttest",
-	"context":      "context", "errors": "errors", "fmt": "fmt", "json": "encoding/json", "log": "log", "os": "os",
+	"replica":      modulePath + "/replica", "lab": modulePath + "/replica/lab", "sim": modulePath + "/replica/sim",
+	"context": "context", "errors": "errors", "fmt": "fmt", "json": "encoding/json", "log": "log", "os": "os",
 	"slog": "log/slog", "strings": "strings", "testing": "testing", "time": "time",
 }
 

@@ -1,0 +1,82 @@
+package doctest
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+const replicaGuide = "docs/guide/replica.md"
+
+// contents returns the text of the files of the module that match a pattern.
+func contents(t *testing.T, pattern string) (all string) {
+	t.Helper()
+	files, _ := filepath.Glob(filepath.Join(moduleRoot(t), pattern))
+	for _, file := range files {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		all += string(text)
+	}
+	return all
+}
+
+// output runs a command of the module, and returns all that it prints, and its status.
+func output(t *testing.T, dir string, args ...string) string {
+	t.Helper()
+	file, err := program(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	out, err := exec.Command(file, args...).CombinedOutput()
+	return fmt.Sprint(string(out), err)
+}
+
+// The test deletes the line as the reader does, and compares the results with the guide.
+func TestBroadcastBreaksAsTheGuideShows(t *testing.T) {
+	shown := map[string][]string{}
+	for _, b := range blocks(replicaGuide, contents(t, replicaGuide)) {
+		shown[b.language] = append(shown[b.language], b.text)
+	}
+	broken := filepath.Join(t.TempDir(), "broken.go")
+	write(t, broken, strings.Replace(shown["go"][0], "b.link.Broadcast(m)", "", 1))
+	for _, c := range []struct{ got, want string }{
+		{contents(t, "examples/broadcast/main.go"), shown["go"][0]},
+		{output(t, "./examples/broadcast", "explore"), shown["text"][0]},
+		{output(t, "./examples/broadcast", "sim"), "no violation\n<nil>"},
+		{output(t, broken, "explore"), shown["text"][1] + "exit status 1"},
+		{output(t, broken, "sim"), shown["text"][2] + "exit status 1"},
+		{output(t, broken, "draw", "--explore"), contents(t, "docs/guide/replica-broadcast.svg") + "<nil>"},
+		{output(t, "./examples/forgetful", "explore"), strings.ReplaceAll(shown["text"][1], "Message{From:n3 Number:1 Text:hello}", "hello") + "exit status 1"},
+	} {
+		if !strings.Contains(c.got, c.want) {
+			t.Errorf("got\n%s\nwant\n%s", c.got, c.want)
+		}
+	}
+}
+
+func TestEachGoalOfReplicaHasACommandThatExists(t *testing.T) {
+	guide, s := contents(t, replicaGuide), newShell(t)
+	for goal := 1; goal <= 31; goal++ {
+		row := regexp.MustCompile(fmt.Sprintf(`(?m)^\| R%d .*`, goal)).FindString(guide)
+		commands := regexp.MustCompile("`((?:go|holdfast) [^`]+)`").FindAllStringSubmatch(row, -1)
+		if len(commands) == 0 {
+			t.Errorf("R%d has no command", goal)
+		}
+		for _, c := range commands {
+			words := strings.Fields(c[1])
+			if err := s.check(words); err != nil {
+				t.Errorf("R%d: %v", goal, err)
+			}
+			if i := slices.Index(words, "-run"); i > 0 && !regexp.MustCompile(`func Test\w*`+words[i+1]).MatchString(contents(t, words[i-1]+"/*_test.go")) {
+				t.Errorf("R%d: %s runs no test", goal, c[1])
+			}
+		}
+	}
+}
