@@ -51,6 +51,7 @@ func startCluster(dir string, customize func(*setup)) *cluster {
 	}
 	c.ctx, c.release = signal.NotifyContext(context.Background(), os.Interrupt)
 	c.ctx, c.fail = context.WithCancelCause(c.ctx)
+	c.ok(os.MkdirAll(dir, 0o700))
 	var err error
 	c.dir, err = os.MkdirTemp(dir, "holdfast-log-")
 	c.ok(err)
