@@ -1,6 +1,6 @@
 //go:build generate
 
-// Generate writes the Go code of the schemas in proto/cloudstate:
+// Generate writes the Go code of the schemas in proto/cloudstate and examples/cloudstate-cart:
 //
 //	go run -C proto/generate main.go
 //
@@ -38,12 +38,14 @@ type job struct {
 	plugin    string
 	directory string // of the schemas, from the root
 	pattern   string // of their names in the directory
+	options   string // of the plugin, each after a comma
 }
 
 var jobs = []job{
-	{"protoc-gen-go", "proto", "cloudstate/*.proto"},
-	{"protoc-gen-go-grpc", "proto", "cloudstate/*.proto"},
-	{"protoc-gen-go", "proto", "cloudstate/tck/*.proto"},
+	{"protoc-gen-go", "proto", "cloudstate/*.proto", ""},
+	{"protoc-gen-go-grpc", "proto", "cloudstate/*.proto", ""},
+	{"protoc-gen-go", "proto", "cloudstate/tck/*.proto", ""},
+	{"protoc-gen-go", "examples/cloudstate-cart", "cart.proto", ",Mcloudstate/entity_key.proto=github.com/cloudstateio/go-support/cloudstate"},
 }
 
 func main() {
@@ -64,7 +66,7 @@ func (j job) run() error {
 	if err != nil {
 		return err
 	}
-	response, err := call(j.plugin, &pluginpb.CodeGeneratorRequest{FileToGenerate: names, ProtoFile: files, Parameter: new("module=" + module)})
+	response, err := call(j.plugin, &pluginpb.CodeGeneratorRequest{FileToGenerate: names, ProtoFile: files, Parameter: new("module=" + module + j.options)})
 	if err != nil {
 		return err
 	}
@@ -81,7 +83,7 @@ func compile(directory string, names []string) (sorted []*descriptorpb.FileDescr
 	compiler := protocompile.Compiler{
 		SourceInfoMode: protocompile.SourceInfoStandard,
 		Resolver: protocompile.CompositeResolver{
-			&protocompile.SourceResolver{ImportPaths: []string{directory}},
+			&protocompile.SourceResolver{ImportPaths: []string{directory, filepath.Join(root, "proto")}},
 			protocompile.ResolverFunc(func(name string) (protocompile.SearchResult, error) {
 				file, err := protoregistry.GlobalFiles.FindFileByPath(name)
 				return protocompile.SearchResult{Desc: file}, err
