@@ -127,7 +127,7 @@ var layers = []struct {
 
 // testOnly has the packages that consist of tests. No package imports them, and their other
 // files import no package of the module.
-var testOnly = []string{"internal/archtest", "internal/compiletest", "internal/crashtest/baddays", "internal/doctest"}
+var testOnly = []string{"internal/archtest", "internal/cloudstate/tck", "internal/compiletest", "internal/crashtest/baddays", "internal/doctest"}
 
 func layerRules() []rule {
 	return []rule{{
