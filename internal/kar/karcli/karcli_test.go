@@ -176,3 +176,13 @@ func TestCommandsForARunningApplication(t *testing.T) {
 		t.Fatal("the run has not ended after " + patience.String())
 	}
 }
+
+// The second run needs the lock of the directory, which the first one must release.
+func TestRunWithDataNeedsNoOtherServer(t *testing.T) {
+	dir := t.TempDir()
+	for range 2 {
+		if code, _, errors := runKAR(t.Context(), "127.0.0.1:0", "run", "-app", "a", "--data", dir, "--", "sh", "-c", "exit 3"); code != 3 {
+			t.Errorf("got exit code %d and %q, want that of the application", code, errors)
+		}
+	}
+}
