@@ -23,7 +23,7 @@ func Run(ctx context.Context, options Options, stdout, stderr io.Writer) (err er
 	heap.Keep() // as every program that serves
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	b := &bench{options: options, stdout: stdout, stderr: stderr, progress: newProgress(stderr)}
+	b := &bench{options: options, stdout: stdout, stderr: &lockedWriter{to: stderr}, progress: newProgress(stderr)}
 	b.table.to = stdout
 	defer b.progress.end()
 	if b.profiles, err = startProfiles(&options); err != nil {

@@ -141,6 +141,13 @@ func TestSessionWorkloadRuns(t *testing.T) {
 	}
 }
 
+func TestSidecarAndProxyAreMeasuredBesideNullVersions(t *testing.T) {
+	stdout, _, err := runBench(t, t.Context(), "--workload", "cloudstate,kar-tell", "--concurrency", "2", "--duration", "20ms")
+	if err != nil || !strings.Contains(stdout, "null proxy") || !strings.Contains(stdout, "null sidecar") {
+		t.Errorf("got error %v and\n%s", err, stdout)
+	}
+}
+
 func TestProfilesAreWritten(t *testing.T) {
 	directory := t.TempDir()
 	cpu, allocations := filepath.Join(directory, "cpu"), filepath.Join(directory, "allocations")
@@ -265,7 +272,7 @@ func TestInvalidOptionsAreErrors(t *testing.T) {
 	for _, c := range []struct{ flags, says string }{
 		{"--workload dance", `has "dance", want a list of update, hot,`},
 		{"--workload update,", `has ""`},
-		{"--workload entities-load,dance", "kar-session, or all"},
+		{"--workload entities-load,dance", "cloudstate, or all"},
 		{"--concurrency 1,0", `--concurrency has "0"`},
 		{"--concurrency x", `--concurrency has "x"`},
 		{"--keys -1", "--keys is -1"},

@@ -128,3 +128,15 @@ func (l *recoveryLog) recovered() recovered {
 		RecoveredFrames: l.attributes["frames"], Checkpoints: l.attributes["checkpoints"],
 	}
 }
+
+// lockedWriter lets several children write to one writer.
+type lockedWriter struct {
+	mu sync.Mutex
+	to io.Writer
+}
+
+func (w *lockedWriter) Write(b []byte) (int, error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.to.Write(b)
+}

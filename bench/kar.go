@@ -2,17 +2,12 @@ package bench
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
-	"path/filepath"
-	"runtime"
 	"strconv"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"time"
 )
 
@@ -38,35 +33,6 @@ const (
 // karKeys is the default number of actors.
 const karKeys = 1000
 
-// karResult is the line of a workload of KAR.
-type karResult struct {
-	Workload     string  `json:"workload"`
-	Concurrency  int     `json:"concurrency"`
-	Keys         int     `json:"keys"`
-	App          string  `json:"app"`
-	OpsPerSecond float64 `json:"ops_per_second"`
-	P50          float64 `json:"p50_us"`
-	P99          float64 `json:"p99_us"`
-	CPUPerOp     float64 `json:"cpu_us_per_op"` // of server and sidecar
-	FdatasyncP50 float64 `json:"fdatasync_p50_us"`
-	GOMAXPROCS   int     `json:"gomaxprocs"`
-	Operations   uint64  `json:"operations"`
-	Errors       uint64  `json:"errors"`
-	Seconds      float64 `json:"seconds"`
-	NullOps      float64 `json:"null_ops_per_second"`
-	NullP50      float64 `json:"null_p50_us"`
-	NullCPU      float64 `json:"null_cpu_us_per_op"`
-	CPUInNull    float64 `json:"cpu_in_null"` // CPUPerOp divided by NullCPU
-	// P50Limit is the goal for the p50 of one caller: one and a half times that of the null
-	// sidecar, and two fdatasyncs.
-	P50Limit float64 `json:"p50_limit_us"`
-}
-
-// started is the first line of a process: the port on which it listens.
-type started struct {
-	Port int `json:"port"`
-}
-
 // karProcess is a sidecar or a null sidecar, with its application.
 type karProcess struct {
 	side, app *child
@@ -83,16 +49,11 @@ func (b *bench) startKAR(ctx context.Context, kind, directory string, callers in
 	}
 	p = &karProcess{appBase: fmt.Sprintf("http://127.0.0.1:%d", port), web: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: callers, DisableCompression: true}}}
 	appPort := fmt.Sprintf("%s=%d", karAppPort, port)
-	if p.side, err = startChild(b.stderr, []string{"bench", "--workload", kind, "--data", directory}, appPort); err != nil {
+	if p.side, port, err = b.startListener(ctx, kind, directory, appPort); err != nil {
 		return nil, err
 	}
-	var at started
-	if err := p.side.line(ctx, &at); err != nil {
-		p.close()
-		return nil, err
-	}
-	p.base = fmt.Sprintf("http://127.0.0.1:%d", at.Port)
-	environment := []string{appPort, fmt.Sprintf("%s=%d", karRuntimePort, at.Port)}
+	p.base = fmt.Sprintf("http://127.0.0.1:%d", port)
+	environment := []string{appPort, fmt.Sprintf("%s=%d", karRuntimePort, port)}
 	if b.options.KARApp == "" {
 		p.app, err = startChild(b.stderr, []string{"bench", "--workload", workloadKARApp}, environment...)
 	} else {
@@ -196,51 +157,37 @@ func (p *karProcess) noted(ctx context.Context) (n uint64, err error) {
 // slice runs callers for a time. With oneWay, it also waits until the application has handled
 // all calls.
 func (p *karProcess) slice(ctx context.Context, do karOperation, callers, keys int, oneWay bool, howLong time.Duration) (*measured, error) {
-	total := new(measured)
-	parts := make([]*measured, callers)
-	var before uint64
-	var err error
-	if oneWay {
-		if before, err = p.noted(ctx); err != nil {
-			return nil, err
-		}
-	}
-	var stop atomic.Bool
-	var working sync.WaitGroup
-	cpu, began := processCPU(p.side.Pid()), time.Now()
-	timer := time.AfterFunc(howLong, func() { stop.Store(true) })
-	defer timer.Stop()
-	for i := range callers {
-		parts[i] = new(measured)
+	operations := make([]operation, callers)
+	for i := range operations {
 		next := i
-		working.Go(func() {
-			parts[i].repeat(ctx, func() error {
-				next += callers
-				return do(ctx, p, "key-"+strconv.Itoa(next%keys))
-			}, &stop)
-		})
-	}
-	working.Wait()
-	for _, part := range parts {
-		total.merge(part)
-	}
-	for end := time.Now().Add(drainTimeMax); oneWay; {
-		now, err := p.noted(ctx)
-		if err != nil {
-			return nil, err
+		operations[i] = func() error {
+			next += callers
+			return do(ctx, p, "key-"+strconv.Itoa(next%keys))
 		}
-		if now >= before+total.operations {
-			break
+	}
+	if !oneWay {
+		return p.side.measure(ctx, operations, howLong, nil)
+	}
+	before, err := p.noted(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return p.side.measure(ctx, operations, howLong, func(accepted uint64) error { return p.waitNoted(ctx, before+accepted) })
+}
+
+func (p *karProcess) waitNoted(ctx context.Context, want uint64) error {
+	for end := time.Now().Add(drainTimeMax); ; {
+		now, err := p.noted(ctx)
+		if err != nil || now >= want {
+			return err
 		}
 		if time.Now().After(end) {
-			return nil, fmt.Errorf("%d of %d accepted calls are not done after %v", before+total.operations-now, total.operations, drainTimeMax)
+			return fmt.Errorf("%d accepted calls are not done after %v", want-now, drainTimeMax)
 		}
 		if err := pause(ctx, time.Millisecond); err != nil {
-			return nil, err
+			return err
 		}
 	}
-	total.elapsed, total.cpu = time.Since(began), processCPU(p.side.Pid())-cpu
-	return total, total.failure
 }
 
 // runKAR returns the function of a workload of KAR.
@@ -250,77 +197,20 @@ func runKAR(name string, do karOperation, oneWay bool) func(ctx context.Context,
 		if keys == 0 {
 			keys = karKeys
 		}
-		directory, err := makeDirectory(b.options.Data)
+		r, err := b.compareWithNull(name, callers, workloadKARSide, workloadKARNull, func(workload, directory string) (*contender, error) {
+			p, err := b.startKAR(ctx, workload, directory, callers)
+			slice := func(howLong time.Duration) (*measured, error) {
+				return p.slice(ctx, do, callers, keys, oneWay, howLong)
+			}
+			return &contender{slice, p.close}, err
+		})
 		if err != nil {
 			return err
 		}
-		defer func() { err = errors.Join(err, removeDirectory(directory)) }()
-		probe, err := newProbe(directory)
-		if err != nil {
-			return err
-		}
-		defer probe.close()
-		b.progress.show("%s, %d callers: prepare", name, callers)
-		real, err := b.startKAR(ctx, workloadKARSide, filepath.Join(directory, "data"), callers)
-		if err != nil {
-			return err
-		}
-		defer real.close()
-		null, err := b.startKAR(ctx, workloadKARNull, directory, callers)
-		if err != nil {
-			return err
-		}
-		defer null.close()
-		var work, bare measured
-		slices := max(2, int(b.options.Duration/sliceTime))
-		each := b.options.Duration / time.Duration(slices)
-		for i := range slices + 1 {
-			b.progress.show("%s, %d callers: %d of %d", name, callers, i, slices)
-			m, err := real.slice(ctx, do, callers, keys, oneWay, each)
-			if err != nil {
-				return err
-			}
-			n, err := null.slice(ctx, do, callers, keys, oneWay, each)
-			if err != nil {
-				return err
-			}
-			if i == 0 {
-				continue // warm-up: actors are activated
-			}
-			work.merge(m)
-			bare.merge(n)
-			if err := probe.run(frameBytesSome, min(probeTime, each)); err != nil {
-				return err
-			}
-		}
-		b.progress.clear()
-		r := karLine(name, callers, keys, &work, &bare, probe)
+		r.Keys, r.P50Limit = keys, round(1.5*r.NullP50+2*r.FdatasyncP50, 1)
 		if r.App = b.options.KARApp; r.App == "" {
 			r.App = "go"
 		}
-		return b.print(r, func() error { return b.karTable(r) })
+		return b.print(r, func() error { return b.printComparison(r, "sidecar") })
 	}
-}
-
-func karLine(name string, callers, keys int, work, bare *measured, probe *probe) *karResult {
-	r := &karResult{
-		Workload: name, Concurrency: callers, Keys: keys, GOMAXPROCS: runtime.GOMAXPROCS(0),
-		OpsPerSecond: round(work.perSecond(work.operations), 1), P50: microseconds(work.times.quantile(0.5)), P99: microseconds(work.times.quantile(0.99)),
-		CPUPerOp:     round(per(float64(work.cpu.Nanoseconds())/1e3, work.operations), 1),
-		FdatasyncP50: microseconds(probe.times.quantile(0.5)),
-		Operations:   work.operations, Errors: work.failures, Seconds: round(work.elapsed.Seconds(), 3),
-		NullOps: round(bare.perSecond(bare.operations), 1), NullP50: microseconds(bare.times.quantile(0.5)),
-		NullCPU: round(per(float64(bare.cpu.Nanoseconds())/1e3, bare.operations), 1),
-	}
-	if r.NullCPU > 0 {
-		r.CPUInNull = round(r.CPUPerOp/r.NullCPU, 2)
-	}
-	r.P50Limit = round(1.5*r.NullP50+2*r.FdatasyncP50, 1)
-	return r
-}
-
-func (b *bench) karTable(r *karResult) error {
-	_, err := fmt.Fprintf(b.stdout, "%-11s %6d callers %9.0f ops/s  p50 %8.1f µs  p99 %9.1f µs  CPU %7.1f µs   null sidecar: %9.0f ops/s  p50 %8.1f µs  CPU %7.1f µs (%.2f times)  fdatasync %.1f µs\n",
-		r.Workload, r.Concurrency, r.OpsPerSecond, r.P50, r.P99, r.CPUPerOp, r.NullOps, r.NullP50, r.NullCPU, r.CPUInNull, r.FdatasyncP50)
-	return err
 }

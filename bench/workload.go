@@ -19,6 +19,8 @@ func (w *workload) callers(numbers []int) []int {
 	switch {
 	case len(numbers) > 0:
 		return numbers
+	case w.name == workloadCloudstate:
+		return []int{1, 64}
 	case w.special != nil:
 		return []int{64}
 	case w.operations > 1:
@@ -69,6 +71,10 @@ func workloads() []*workload {
 		{name: "kar-service", special: runKAR("kar-service", karService, false)},
 		{name: "kar-tell", special: runKAR("kar-tell", karTell, true)},
 		{name: "kar-session", special: runKARSession},
+		{name: workloadCloudstate, special: runCloudstate},
+		{name: workloadProxy, special: runProxy, hidden: true},
+		{name: workloadNullProxy, special: runNullProxy, hidden: true},
+		{name: workloadFunction, special: runFunction, hidden: true},
 		{name: workloadKARSide, special: runKARSide, hidden: true},
 		{name: workloadKARNull, special: runKARNull, hidden: true},
 		{name: workloadKARApp, special: runKARApp, hidden: true},

@@ -112,6 +112,7 @@ var layers = []struct {
 	{"internal/world", 7},
 	{"internal/cloudstate/transcode", 2},
 	{"internal/cloudstate/gateway", 7},
+	{"internal/cloudstate/baseline", 7},
 	{"server", 7},
 	{"holdfasttest", 8},
 	{"internal/remote/runner", 8},
@@ -119,7 +120,7 @@ var layers = []struct {
 	{"internal/kar/karcli", 9},
 	{"internal/crashtest", 8},
 	{"internal/vet", 8}, // imports no package of the module; only commands import it
-	{"bench", 8},
+	{"bench", 9},
 	{"cmd/*", 10},
 	{".ci/*", 9},
 	{"examples/*", 9},

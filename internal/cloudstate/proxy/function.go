@@ -73,7 +73,7 @@ var errDisconnected = errors.New("the connection has ended")
 
 // useConnection connects, discovers the user function, and waits for the end of the connection.
 func (p *Proxy) useConnection() (reached bool, err error) {
-	conn, err := dialOnce(p.config.UserFunction)
+	conn, err := DialOnce(p.config.UserFunction)
 	if err != nil {
 		return false, err
 	}
@@ -100,8 +100,8 @@ func (p *Proxy) useConnection() (reached bool, err error) {
 	return true, errDisconnected
 }
 
-// dialOnce returns a client that never makes a second connection.
-func dialOnce(address string) (*grpc.ClientConn, error) {
+// DialOnce returns a client that never makes a second connection.
+func DialOnce(address string) (*grpc.ClientConn, error) {
 	var used atomic.Bool
 	dial := func(ctx context.Context, _ string) (net.Conn, error) {
 		if used.Swap(true) {

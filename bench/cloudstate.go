@@ -1,0 +1,132 @@
+package bench
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"strconv"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/cloudstate/baseline"
+	"github.com/holdfast-io/holdfast/internal/cloudstate/gateway"
+	"github.com/holdfast-io/holdfast/internal/cloudstate/model"
+	"github.com/holdfast-io/holdfast/internal/cloudstate/proxy"
+	"github.com/holdfast-io/holdfast/internal/cloudstate/spec"
+	"github.com/holdfast-io/holdfast/internal/node/heap"
+	"github.com/holdfast-io/holdfast/internal/remote/runner"
+)
+
+// In the workload cloudstate, each caller sends commands to its own event-sourced entity. The proxy
+// with its server, the user function and the callers are three processes. For comparison, the same
+// commands go through a null proxy, which has the same port and stores nothing.
+const (
+	workloadCloudstate = "cloudstate"
+	workloadProxy      = "cloudstate-proxy"
+	workloadNullProxy  = "cloudstate-null"
+	workloadFunction   = "cloudstate-function"
+
+	functionPort = "USER_FUNCTION_PORT"
+)
+
+// cloudstateResult is the line of the workload cloudstate.
+type cloudstateResult struct {
+	nullComparison
+	ShareOfNull float64 `json:"share_of_null"` // of its operations per second
+}
+
+// proxyTime is the goal for the time that the proxy adds to one fdatasync, in µs.
+const proxyTime = 200
+
+func runCloudstate(ctx context.Context, b *bench, callers int) error {
+	function, port, err := b.startListener(ctx, workloadFunction, "")
+	if err != nil {
+		return err
+	}
+	defer function.Kill()
+	c, err := b.compareWithNull(workloadCloudstate, callers, workloadProxy, workloadNullProxy, func(workload, directory string) (*contender, error) {
+		return b.startProxy(ctx, workload, directory, port, callers)
+	})
+	if err != nil {
+		return err
+	}
+	r := &cloudstateResult{*c, round(c.OpsPerSecond/c.NullOps, 3)}
+	r.Keys, r.App, r.P50Limit = callers, "go", round(r.NullP50+r.FdatasyncP50+proxyTime, 1)
+	return b.print(r, func() error { return b.printComparison(c, "proxy") })
+}
+
+func (b *bench) startProxy(ctx context.Context, workload, directory string, function, callers int) (*contender, error) {
+	process, port, err := b.startListener(ctx, workload, directory, fmt.Sprintf("%s=%d", functionPort, function))
+	if err != nil {
+		return nil, err
+	}
+	conn, err := proxy.DialOnce(fmt.Sprint("127.0.0.1:", port))
+	if err != nil {
+		process.Kill()
+		return nil, err
+	}
+	operations := make([]operation, callers)
+	for i := range operations {
+		operations[i] = baseline.Emitter(ctx, conn, strconv.Itoa(i))
+	}
+	return &contender{
+		slice: func(howLong time.Duration) (*measured, error) { return process.measure(ctx, operations, howLong, nil) },
+		close: func() {
+			_ = conn.Close()
+			process.Kill()
+		},
+	}, nil
+}
+
+// listen opens a port and announces it.
+func (b *bench) listen() (net.Listener, error) {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		return nil, err
+	}
+	return listener, b.announce(listener.Addr().(*net.TCPAddr).Port)
+}
+
+// runFunction is the process of the user function.
+func runFunction(_ context.Context, b *bench, _ int) error {
+	listener, err := b.listen()
+	if err != nil {
+		return err
+	}
+	return model.NewServer().Serve(listener)
+}
+
+// runProxy is the process with the server and the proxy.
+func runProxy(ctx context.Context, b *bench, _ int) error {
+	own := runner.Server{Address: "127.0.0.1:0", Data: filepath.Join(b.options.Data, "cloudstate"), Logger: warnings(b.stderr)}
+	_, err := own.With(ctx, func(ctx context.Context, address string) (int, error) {
+		p, ended := proxy.New(proxy.Config{Server: address, UserFunction: "127.0.0.1:" + os.Getenv(functionPort), Logger: own.Logger}), make(chan error, 2)
+		go func() { ended <- p.Run(ctx) }()
+		go func() { ended <- b.servePort(p) }()
+		return 0, <-ended
+	})
+	return err
+}
+
+// runNullProxy is the process of the null proxy.
+func runNullProxy(_ context.Context, b *bench, _ int) error {
+	heap.Keep() // as the proxy does
+	conn, err := proxy.DialOnce("127.0.0.1:" + os.Getenv(functionPort))
+	if err != nil {
+		return err
+	}
+	return b.servePort(&baseline.Proxy{Function: conn})
+}
+
+func (b *bench) servePort(backend gateway.Backend) error {
+	services, invalid := spec.New(model.Spec())
+	listener, err := b.listen()
+	if err = errors.Join(err, invalid); err != nil {
+		return err
+	}
+	port := gateway.New(gateway.Config{Backend: backend, Listener: listener})
+	port.SetSpec(services)
+	return port.Serve()
+}
