@@ -121,6 +121,9 @@ func (l *Log) setLeader(id replica.ID) {
 	if id == l.leader {
 		return
 	}
+	if l.leader == l.context.Self() {
+		l.dropBatch() // the library would forward it, see Propose
+	}
 	l.leader, l.changed = id, true
 	if id != 0 {
 		l.clock.silent, l.clock.failures = 0, 0

@@ -126,6 +126,7 @@ func New(c *replica.Context, config Config) *Log {
 //
 // A proposal may be lost. On a node that does not lead it may also be applied twice, because links
 // repeat messages. To apply it once, number it, repeat it, and ignore known numbers in Apply.
+// A leader's proposal is never applied after an entry of a later leader.
 func (l *Log) Propose(data []byte) bool {
 	if len(data) == 0 || len(data) > EntryBytesMax {
 		l.context.Check(false, "a proposal has %d bytes, want 1 to %d", len(data), EntryBytesMax)
@@ -145,12 +146,19 @@ func (l *Log) Propose(data []byte) bool {
 func (l *Log) submit() {
 	if len(l.batch) > 0 {
 		if err := l.node.Step(&raftpb.Message{Type: raftpb.MsgProp.Enum(), From: new(uint64(l.context.Self())), Entries: l.batch}); err != nil {
-			l.context.Note("drops %d proposals", len(l.batch))
+			l.dropBatch()
 		}
 		l.batch, l.batchBytes = nil, 0
 	}
 	l.beginRound()
 	l.advance(nil)
+}
+
+func (l *Log) dropBatch() {
+	if len(l.batch) > 0 {
+		l.context.Note("drops %d proposals", len(l.batch))
+	}
+	l.batch, l.batchBytes = nil, 0
 }
 
 // receive passes a message to the library.
