@@ -57,6 +57,7 @@ func (m *machine) propose(v *view, entry []byte, done func(error)) {
 }
 
 func (m *machine) apply(_ uint64, entry []byte) {
+	m.replica.behind.Store(false) // a refused snapshot was not needed, and may not be offered again
 	var result error
 	switch {
 	case m.detached:

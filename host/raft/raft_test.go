@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"context"
 	"encoding/hex"
 	"errors"
 	"os"
@@ -8,6 +9,7 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/holdfast-io/holdfast/host"
@@ -90,6 +92,54 @@ func TestCutOffLeaderConfirmsAndCommitsNothing(t *testing.T) {
 		r.isolate(0)
 		r.settle()
 		r.verifyCopy(id, 0)
+	})
+}
+
+// The leader stands still between a proposal and the end of its batch, which then has the messages
+// of the next leader, who would take the result of the entry for the result of its own.
+func TestProposalOfAFrozenLeaderDoesNotReachTheNextOne(t *testing.T) {
+	simulate(t, func(r *rig) {
+		r.start(1, 2, 3)
+		id := r.lead()
+		r.append(1)
+		r.settle()
+		old := r.host
+		frozen, thaw := context.WithCancel(r.Context())
+		defer thaw()
+		synctest.Wait()
+		r.must(old.replica.call(r.Context(), func(m *machine, done func(error)) {
+			m.propose(old.view, m.state.append([]byte{entryAcquire}), func(error) {})
+			done(nil)
+			<-frozen.Done()
+		}))
+		delete(r.replicas, id)
+		r.lead()
+		r.replicas[id] = old.replica
+		r.append(1)
+		time.Sleep(2 * time.Second)
+		thaw()
+		time.Sleep(time.Second)
+		r.append(1)
+		r.must(old.Close())
+		r.settle()
+	})
+}
+
+// The offer may be a late message of an earlier leader, while the current one has all entries.
+func TestFollowerTrimsAfterASnapshotThatItDidNotNeed(t *testing.T) {
+	simulate(t, func(r *rig) {
+		r.start(1, 2, 3)
+		follower := r.lead()%3 + 1
+		r.append(1)
+		r.settle()
+		r.must(r.replicas[follower].do(r.Context(), func(m *machine) error {
+			m.accept(0, state{Last: 2}.append(nil))
+			return nil
+		}))
+		r.append(2)
+		r.checkpoint()
+		r.settle()
+		r.verifyCopy(follower, 2)
 	})
 }
 
