@@ -101,8 +101,8 @@ func runFunction(_ context.Context, b *bench, _ int) error {
 // runProxy is the process with the server and the proxy.
 func runProxy(ctx context.Context, b *bench, _ int) error {
 	own := runner.Server{Address: "127.0.0.1:0", Data: filepath.Join(b.options.Data, "cloudstate"), Logger: warnings(b.stderr)}
-	_, err := own.With(ctx, func(ctx context.Context, address string) (int, error) {
-		p, ended := proxy.New(proxy.Config{Server: address, UserFunction: "127.0.0.1:" + os.Getenv(functionPort), Logger: own.Logger}), make(chan error, 2)
+	_, err := own.With(ctx, func(ctx context.Context, to runner.Access) (int, error) {
+		p, ended := proxy.New(proxy.Config{Server: to.Address, Local: to.Proxies, UserFunction: "127.0.0.1:" + os.Getenv(functionPort), Logger: own.Logger}), make(chan error, 2)
 		go func() { ended <- p.Run(ctx) }()
 		go func() { ended <- b.servePort(p) }()
 		return 0, <-ended

@@ -106,13 +106,14 @@ func (c *commands) runProxy(ctx context.Context, l *proxyLine, command []string)
 }
 
 // serve runs the proxy and its port. It returns the exit code of a user function that ends first.
-func (l *proxyLine) serve(ctx context.Context, address string) (code int, err error) {
+func (l *proxyLine) serve(ctx context.Context, to runner.Access) (code int, err error) {
 	listener, err := net.Listen("tcp", l.listen)
 	if err != nil {
 		return 0, fmt.Errorf("open the public port: %w: choose another with --listen", err)
 	}
 	var port *gateway.Gateway
-	l.proxy.Server, l.proxy.Version, l.proxy.Discovered = address, server.Version(), func(s *spec.Spec) { port.SetSpec(s) }
+	l.proxy.Server, l.proxy.Local = to.Address, to.Proxies
+	l.proxy.Version, l.proxy.Discovered = server.Version(), func(s *spec.Spec) { port.SetSpec(s) }
 	p, logger := proxy.New(l.proxy), l.proxy.Logger
 	l.gateway.Backend, l.gateway.Listener, l.gateway.Logger, l.gateway.DiscoveryWait = p, listener, logger, l.proxy.CommandTimeout
 	port = gateway.New(l.gateway)
@@ -122,8 +123,8 @@ func (l *proxyLine) serve(ctx context.Context, address string) (code int, err er
 		served <- port.Serve()
 		cancel()
 	}()
-	code, err = runner.Run(ctx, runner.Config{Worker: p, Server: address, Application: l.function, Drain: port.Shutdown, Ready: func() {
-		logger.Info("proxy is serving", "listen", listener.Addr().String(), "user_function", l.proxy.UserFunction, "server", address)
+	code, err = runner.Run(ctx, runner.Config{Worker: p, Server: to.Address, Application: l.function, Drain: port.Shutdown, Ready: func() {
+		logger.Info("proxy is serving", "listen", listener.Addr().String(), "user_function", l.proxy.UserFunction, "server", to.Address)
 	}})
 	if ctx.Err() != nil {
 		code = 0

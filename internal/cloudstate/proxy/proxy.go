@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net/http"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -26,6 +27,7 @@ import (
 type Config struct {
 	App              string        // proxies with the same name share their entities; empty: AppDefault
 	Server           string        // host:port; for a cluster, of one or more nodes, separated by commas
+	Local            http.Handler  // see session.ClientConfig
 	UserFunction     string        // host:port
 	Version          string        // of this program
 	ForwardHeaders   []string      // names of the headers that entities get as metadata; actions get all
@@ -79,7 +81,7 @@ func New(c Config) *Proxy {
 	c = c.withDefaults()
 	p := &Proxy{config: c, name: "proxy-" + rand.Text(), metrics: newMetrics(), entities: map[entityKey]*entity{}, absence: errors.New("the proxy is starting")}
 	p.life, p.end = context.WithCancelCause(context.Background())
-	p.worker = worker.New(worker.Config{Application: application{p}, Server: c.Server, Path: cloudstate.SessionPath, Overlaps: true, Logger: c.Logger, AwayMax: c.AwayMax})
+	p.worker = worker.New(worker.Config{Application: application{p}, Server: c.Server, Local: c.Local, Path: cloudstate.SessionPath, Overlaps: true, Logger: c.Logger, AwayMax: c.AwayMax})
 	p.latest.Store(&function{replaced: make(chan struct{})})
 	return p
 }

@@ -73,14 +73,14 @@ func run(ctx context.Context, s *settings) int {
 }
 
 // runSidecar returns the exit code of the application.
-func (s *settings) runSidecar(ctx context.Context, address string) (code int, err error) {
+func (s *settings) runSidecar(ctx context.Context, to runner.Access) (code int, err error) {
 	host := "127.0.0.1"
 	if s.kubernetes {
 		host = ""
 	}
 	exited := make(chan struct{})
 	side, err := sidecar.New(sidecar.Config{
-		App: s.app, Service: s.service, Types: names(s.actors), Server: address, Listen: net.JoinHostPort(host, strconv.Itoa(s.runtimePort)),
+		App: s.app, Service: s.service, Types: names(s.actors), Server: to.Address, Listen: net.JoinHostPort(host, strconv.Itoa(s.runtimePort)),
 		Hosts: s.hosts, Application: net.JoinHostPort(s.hostname, strconv.Itoa(s.appPort)), H2C: s.h2c, Cancel: s.cancel, BusyTimeout: max(s.busy, 0), StartWithin: max(s.missing, 0),
 		CollectInterval: s.collect, AwayMax: s.away, Logger: s.logger(), Exited: exited,
 	})
@@ -89,7 +89,7 @@ func (s *settings) runSidecar(ctx context.Context, address string) (code int, er
 	}
 	stdout, stderr := output(s.process.Stdout, s.process.Stderr)
 	return runner.Run(ctx, runner.Config{
-		Worker: side, Server: address,
+		Worker: side, Server: to.Address,
 		Application: launcher.Config{Command: s.set.Args(), Stdout: stdout, Stderr: stderr, Environment: []string{
 			fmt.Sprintf("KAR_RUNTIME_PORT=%d", side.Port()), fmt.Sprintf("KAR_APP_PORT=%d", s.appPort),
 			fmt.Sprintf("KAR_REQUEST_TIMEOUT=%d", s.retryLimit.Milliseconds()),

@@ -5,6 +5,7 @@ import (
 	"context"
 	"log/slog"
 	"net"
+	"net/http"
 	"os/signal"
 	"syscall"
 
@@ -19,18 +20,25 @@ type Server struct {
 	Logger  *slog.Logger
 }
 
-// With calls run with the address of the server. The context of run ends at SIGINT or SIGTERM, and
+// Access is the way to a server.
+type Access struct {
+	Address string
+	Proxies http.Handler // of their sessions, if the server is in this process
+}
+
+// With calls run while the server runs. The context of run ends at SIGINT or SIGTERM, and
 // if the server of this process fails.
-func (s Server) With(ctx context.Context, run func(ctx context.Context, address string) (code int, err error)) (code int, err error) {
+func (s Server) With(ctx context.Context, run func(context.Context, Access) (code int, err error)) (code int, err error) {
 	heap.Keep()
 	ctx, stop := signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
 	context.AfterFunc(ctx, stop) // the second signal ends the process
 	if s.Data == "" {
-		return run(ctx, s.Address)
+		return run(ctx, Access{Address: s.Address})
 	}
+	proxies := server.Cloudstate(server.CloudstateConfig{})
 	own, err := server.New(server.Config{WithoutApp: true, DataDir: s.Data, Listen: s.listen(), Logger: s.Logger,
-		Frontends: []server.Frontend{server.KAR(server.KARConfig{}), server.Cloudstate(server.CloudstateConfig{})}})
+		Frontends: []server.Frontend{server.KAR(server.KARConfig{}), proxies}})
 	if err != nil {
 		return 0, err
 	}
@@ -40,7 +48,7 @@ func (s Server) With(ctx context.Context, run func(ctx context.Context, address 
 	})
 	select {
 	case <-own.Ready():
-		code, err = run(ctx, own.Addr())
+		code, err = run(ctx, Access{own.Addr(), proxies})
 	case <-ctx.Done():
 	}
 	return code, cmp.Or(serving.stop(), err)

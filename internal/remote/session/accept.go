@@ -3,6 +3,7 @@ package session
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -212,16 +213,15 @@ func (c *Conn) expect(want FrameType, name string, n noun) error {
 }
 
 // dial connects to a server and exchanges Hello and Welcome.
-func dial(ctx context.Context, server, path string, hello *remote.Hello) (*Conn, *remote.Welcome, error) {
-	var d net.Dialer
-	c, err := d.DialContext(ctx, "tcp", server)
+func dial(ctx context.Context, config *ClientConfig, server string, hello *remote.Hello) (*Conn, *remote.Welcome, error) {
+	c, err := config.open(ctx, server)
 	if err != nil {
 		return nil, nil, err
 	}
 	stop := context.AfterFunc(ctx, func() { _ = c.Close() })
 	defer stop()
 	_ = c.SetDeadline(time.Now().Add(10 * time.Second))
-	request := "GET " + path + " HTTP/1.1\r\nHost: " + server + "\r\nConnection: Upgrade\r\nUpgrade: " + Protocol + "\r\n\r\n"
+	request := "GET " + cmp.Or(config.Path, Path) + " HTTP/1.1\r\nHost: " + server + "\r\nConnection: Upgrade\r\nUpgrade: " + Protocol + "\r\n\r\n"
 	if _, err := c.Write([]byte(request)); err != nil {
 		return nil, nil, closeWith(c, err)
 	}

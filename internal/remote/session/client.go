@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"math/rand/v2"
+	"net/http"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -68,8 +69,9 @@ func (Idle) Evict(remote.Eviction) {}
 
 // ClientConfig configures a Client.
 type ClientConfig struct {
-	Server  string // host:port; for a cluster, of one or more nodes, separated by commas
-	Path    string // empty: Path
+	Server  string       // host:port; for a cluster, of one or more nodes, separated by commas
+	Path    string       // empty: Path
+	Local   http.Handler // of the sessions of a single server in this process; nil: use TCP
 	Handler Handler
 	Logger  *slog.Logger
 	AwayMax time.Duration // bound for the time without a connection, or without the owner of a log group; 0: none

@@ -72,8 +72,8 @@ type noun = codec.Noun
 // Conn is one connection. One goroutine may call Receive; the other methods are safe for
 // concurrent use.
 type Conn struct {
-	conn net.Conn
-	raw  syscall.RawConn // nil: the connection has none
+	conn     net.Conn
+	tryWrite func([]byte) int // writes without waiting; nil: only writeBuffer writes
 
 	lease    time.Duration // of the reader, as the next two
 	in       *bufio.Reader
@@ -109,8 +109,13 @@ func NewConn(c net.Conn, bytesMax uint32, lease time.Duration) *Conn {
 func newConn(c net.Conn, r *bufio.Reader, lease time.Duration) *Conn {
 	k := &Conn{conn: c, in: r, lease: lease, bytesMax: BytesMax, outMax: BytesMax, credit: Window, window: Window, done: make(chan struct{})}
 	k.ready.L, k.room.L = &k.mu, &k.mu
-	if tcp, ok := c.(*net.TCPConn); ok {
-		k.raw, _ = tcp.SyscallConn() // without it, only writeBuffer writes
+	switch c := c.(type) {
+	case *pipe:
+		k.tryWrite = c.tryWrite
+	case *net.TCPConn:
+		if raw, err := c.SyscallConn(); err == nil {
+			k.tryWrite = func(b []byte) int { return tryWrite(raw, b) }
+		}
 	}
 	go k.writeBuffer()
 	return k
@@ -205,7 +210,7 @@ const directPause = 100 * time.Microsecond
 // while it writes.
 func (c *Conn) flush() {
 	now := time.Now()
-	if c.busy || c.raw == nil || now.Sub(c.wrote) < directPause {
+	if c.busy || c.tryWrite == nil || now.Sub(c.wrote) < directPause {
 		c.ready.Signal()
 		return
 	}
@@ -223,8 +228,8 @@ func (c *Conn) flush() {
 }
 
 // tryWrite writes as many bytes as it can without waiting.
-func (c *Conn) tryWrite(b []byte) (n int) {
-	_ = c.raw.Write(func(fd uintptr) bool { // writeBuffer gets an error, too
+func tryWrite(raw syscall.RawConn, b []byte) (n int) {
+	_ = raw.Write(func(fd uintptr) bool { // writeBuffer gets an error, too
 		n = writeNow(fd, b)
 		return true
 	})

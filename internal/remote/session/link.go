@@ -1,7 +1,6 @@
 package session
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -101,7 +100,7 @@ func (c *Client) keep(ctx context.Context, l *link) {
 
 // connect makes a connection with a session.
 func (c *Client) connect(ctx context.Context, l *link) (*Conn, error) {
-	conn, welcome, err := dial(ctx, l.address, cmp.Or(c.config.Path, Path), c.hello(l))
+	conn, welcome, err := dial(ctx, &c.config, l.address, c.hello(l))
 	if err != nil {
 		return nil, err
 	}

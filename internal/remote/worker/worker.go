@@ -2,6 +2,7 @@ package worker
 
 import (
 	"log/slog"
+	"net/http"
 	"sync"
 	"time"
 
@@ -36,9 +37,10 @@ type Application interface {
 // Config configures a Worker.
 type Config struct {
 	Application Application
-	Server      string // see session.ClientConfig
-	Path        string // see session.ClientConfig
-	Overlaps    bool   // an attempt may start while one that it supersedes is in progress
+	Server      string       // see session.ClientConfig
+	Path        string       // see session.ClientConfig
+	Local       http.Handler // see session.ClientConfig
+	Overlaps    bool         // an attempt may start while one that it supersedes is in progress
 	Logger      *slog.Logger
 	AwayMax     time.Duration // see session.ClientConfig
 }
@@ -66,7 +68,7 @@ type completed struct {
 // New returns a Worker, which does nothing before Run.
 func New(c Config) *Worker {
 	w := &Worker{config: c, running: map[uint64]remote.Attempt{}, completed: map[uint64]*completed{}}
-	w.Client = session.NewClient(session.ClientConfig{Server: c.Server, Path: c.Path, Handler: w, Logger: c.Logger, AwayMax: c.AwayMax})
+	w.Client = session.NewClient(session.ClientConfig{Server: c.Server, Path: c.Path, Local: c.Local, Handler: w, Logger: c.Logger, AwayMax: c.AwayMax})
 	return w
 }
 
