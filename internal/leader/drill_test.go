@@ -261,6 +261,8 @@ func TestKilledLeaderLosesAndRepeatsNothing(t *testing.T) {
 		d.command(id, "kar", "get", "-app", "drill", "-s", "sidecars") // opens a session
 	}
 
+	d.command(1, "kar", "get", "-app", "drill", "-s", "sidecars", "-server", d.machines[1].process.Load().Address()+","+d.machines[2].process.Load().Address())
+
 	// A leader without followers has the state in its memory, but must not answer.
 	var leader int
 	d.await("equal copies", func() bool {

@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"sync"
 	"time"
+
+	"github.com/holdfast-io/holdfast/internal/remote/session"
 )
 
 // trustFor is how long a confirmation is enough for the writes of a session. It is less than an
@@ -15,6 +17,7 @@ const trustFor = 100 * time.Millisecond
 // serveFrontend serves the session of a process. Each write renews the lease of the process, and
 // the next leader waits for only one lease. So a leader without a majority must fall silent at once.
 func (t *Term) serveFrontend(w http.ResponseWriter, r *http.Request) {
+	w.Header().Set(session.ReplicaHeader, "true")
 	t.Frontends.ServeHTTP(sessionWriter{w, t.Host.Confirm}, r)
 }
 

@@ -47,13 +47,17 @@ func (a *Acceptor) Accept(w http.ResponseWriter, r *http.Request, lease time.Dur
 		http.Error(w, "this path accepts sessions only: use HTTP/1.1 and Upgrade: "+Protocol, http.StatusUpgradeRequired)
 		return nil, nil, fmt.Errorf("%s %s does not upgrade to %s", r.Method, r.URL.Path, Protocol)
 	}
+	headers := "Connection: Upgrade\r\nUpgrade: " + Protocol
+	if w.Header().Get(ReplicaHeader) != "" {
+		headers += "\r\n" + ReplicaHeader + ": true"
+	}
 	c, buffered, err := http.NewResponseController(w).Hijack()
 	if err != nil {
 		http.Error(w, "a session needs HTTP/1.1", http.StatusHTTPVersionNotSupported)
 		return nil, nil, err
 	}
 	_ = c.SetDeadline(time.Time{})
-	if _, err := fmt.Fprintf(c, "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: %s\r\n\r\n", Protocol); err != nil {
+	if _, err := fmt.Fprintf(c, "HTTP/1.1 101 Switching Protocols\r\n%s\r\n\r\n", headers); err != nil {
 		return nil, nil, closeWith(c, err)
 	}
 	conn := newConn(c, buffered.Reader, lease)
@@ -213,7 +217,7 @@ func (c *Conn) expect(want FrameType, name string, n noun) error {
 }
 
 // dial connects to a server and exchanges Hello and Welcome.
-func dial(ctx context.Context, config *ClientConfig, server string, hello *remote.Hello) (*Conn, *remote.Welcome, error) {
+func dial(ctx context.Context, config *ClientConfig, server string, greet func(replica bool) (*remote.Hello, error)) (*Conn, *remote.Welcome, error) {
 	c, err := config.open(ctx, server)
 	if err != nil {
 		return nil, nil, err
@@ -237,6 +241,10 @@ func dial(ctx context.Context, config *ClientConfig, server string, hello *remot
 		}
 		return nil, nil, closeWith(c, fmt.Errorf("%s refuses the session with %s: check that it is a holdfast server of this version: %s",
 			server, answer.Status, bytes.TrimSpace(text)))
+	}
+	hello, err := greet(answer.Header.Get(ReplicaHeader) != "")
+	if err != nil {
+		return nil, nil, closeWith(c, err)
 	}
 	_ = c.SetDeadline(time.Time{})
 	conn := newConn(c, in, LeaseDefault)

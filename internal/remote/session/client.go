@@ -88,11 +88,14 @@ type Client struct {
 	failed    chan error     // ends Run
 	tasks     sync.WaitGroup // goroutines of Run
 
+	replica atomic.Pointer[link] // the one link that may have a session through a replica; nil: none
+
 	handling sync.Mutex // held while the handler is called, or owners change; taken before mu
 
 	mu       sync.Mutex
 	links    map[string]*link // by address
 	first    *remote.View     // of the first Welcome; nil: there was none
+	lastRun  string           // of the last Welcome
 	joinBy   time.Time        // end of the wait for all nodes
 	joined   bool             // see hasReachedAll
 	owners   []owner          // by log group

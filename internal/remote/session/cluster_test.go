@@ -115,3 +115,30 @@ func TestSeveralSingleServersAreRefused(t *testing.T) {
 		t.Errorf("got %v, want ErrRefused", err)
 	}
 }
+
+func TestSessionGoesThroughOneReplicaAtATime(t *testing.T) {
+	asked := make(chan *host, 100)
+	a, b := newHost(t), newHost(t)
+	for _, h := range []*host{a, b} {
+		h.replica, h.welcome.Run = true, "leader"
+		h.handle = func(*session.Conn, session.FrameType, []byte) error { asked <- h; return nil }
+	}
+	c := session.NewClient(session.ClientConfig{Server: a.address() + "," + b.address(), Handler: &handler{}, Logger: slog.New(slog.DiscardHandler)})
+	ended := make(chan error, 1)
+	go func() { ended <- c.Run(t.Context()) }()
+	t.Cleanup(func() { <-ended })
+	if _, err := c.StartRequest(&remote.Request{Kind: remote.RequestOperate}); err != nil {
+		t.Fatal(err)
+	}
+	first := next(t, asked)
+	first.web.Close()
+	second := first
+	for ; second == first; second = next(t, asked) {
+		first.cut()
+	}
+	second.mu.Lock()
+	defer second.mu.Unlock()
+	if got := second.hellos[0].Run; got != "leader" {
+		t.Errorf("the first Hello at the second replica has the run %q, want that of the session at the first", got)
+	}
+}

@@ -18,6 +18,11 @@ import (
 // Protocol is the value of the header Upgrade.
 const Protocol = "holdfast-session/1"
 
+// ReplicaHeader is "true" in the answer of a replica to an upgrade. All replicas lead to one server,
+// where two connections of a process would replace each other. Accept takes it from its
+// ResponseWriter.
+const ReplicaHeader = "Holdfast-Replica"
+
 // Version is the version of the protocol.
 const Version = 1
 

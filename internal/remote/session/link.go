@@ -82,6 +82,7 @@ func (c *Client) keep(ctx context.Context, l *link) {
 		}
 		needed := c.disconnected(ctx, l, err)
 		c.follow()
+		c.replica.CompareAndSwap(l, nil)
 		if !needed {
 			return
 		}
@@ -100,7 +101,12 @@ func (c *Client) keep(ctx context.Context, l *link) {
 
 // connect makes a connection with a session.
 func (c *Client) connect(ctx context.Context, l *link) (*Conn, error) {
-	conn, welcome, err := dial(ctx, &c.config, l.address, c.hello(l))
+	conn, welcome, err := dial(ctx, &c.config, l.address, func(replica bool) (*remote.Hello, error) {
+		if replica && !c.replica.CompareAndSwap(nil, l) {
+			return nil, errors.New("another replica has answered first")
+		}
+		return c.hello(l), nil
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -125,10 +131,12 @@ func (c *Client) hello(l *link) *remote.Hello {
 	h := c.config.Handler.Hello()
 	h.Version, h.Address = Version, l.address
 	c.mu.Lock()
-	if l.welcome != nil {
+	if c.replica.Load() == l {
+		h.Run = c.lastRun
+	} else if l.welcome != nil {
 		h.Run = l.welcome.Run
 	}
-	inCluster := c.first != nil && c.first != single
+	inCluster := c.inCluster()
 	c.mu.Unlock()
 	if !inCluster {
 		r := c.config.Handler.Report(func(uint64) bool { return true })
@@ -148,6 +156,9 @@ func (c *Client) welcomed(ctx context.Context, l *link, conn *Conn, w *remote.We
 	if v == nil {
 		v = single
 	}
+	if v == single && !c.inCluster() && len(c.seeds) > 1 && c.replica.Load() != l {
+		return fmt.Errorf("%w: it is neither a replica nor a node of a cluster: name one server only", ErrRefused)
+	}
 	if err := c.setView(ctx, l, v); err != nil {
 		return err
 	}
@@ -155,6 +166,7 @@ func (c *Client) welcomed(ctx context.Context, l *link, conn *Conn, w *remote.We
 		return fmt.Errorf("the node at %s accepts sessions at %s: check that this process reaches that address", l.address, v.Self)
 	}
 	l.tried, l.welcome, l.route = true, w, &route{conn}
+	c.lastRun = w.Run
 	c.takes.Store(w.Takes)
 	c.sendBalance(l)
 	if l.outdated {

@@ -50,6 +50,9 @@ func (c *Client) routeOf(r *remote.Request) *route {
 // single is the view of a server that is not a node of a cluster.
 var single = &remote.View{Groups: 1, Claims: []remote.Claim{{}}}
 
+// inCluster reports whether the first Welcome was that of a cluster. It is called with mu held.
+func (c *Client) inCluster() bool { return c.first != nil && c.first != single }
+
 // groupsMax bounds the log groups of a view: their numbers have 16 bits.
 const groupsMax = 1 << 16
 
@@ -59,8 +62,6 @@ func (c *Client) acceptView(v *remote.View) error {
 	switch {
 	case v.Groups == 0 || v.Groups > groupsMax || slices.ContainsFunc(v.Claims, func(k remote.Claim) bool { return uint32(k.Group) >= v.Groups }):
 		return fmt.Errorf("malformed view: it has %d log groups and claims %v", v.Groups, v.Claims)
-	case v == single && c.first == nil && len(c.seeds) > 1:
-		return fmt.Errorf("%w: it is not a node of a cluster: name one server only", ErrRefused)
 	case c.first == nil:
 		c.first, c.owners, c.joinBy = v, make([]owner, v.Groups), time.Now().Add(LeaseDefault)
 	case v.Cluster != c.first.Cluster || v.Groups != c.first.Groups:

@@ -39,6 +39,7 @@ type host struct {
 	t       *testing.T
 	web     *httptest.Server
 	welcome remote.Welcome
+	replica bool
 	handle  func(c *session.Conn, t session.FrameType, body []byte) error
 
 	mu     sync.Mutex
@@ -51,6 +52,9 @@ func newHost(t *testing.T) *host {
 	h := &host{t: t, welcome: remote.Welcome{Version: session.Version, Lease: session.LeaseDefault, Window: session.Window}}
 	var acceptor session.Acceptor
 	h.web = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if h.replica {
+			w.Header().Set(session.ReplicaHeader, "true")
+		}
 		c, hello, err := acceptor.Accept(w, r, session.LeaseDefault)
 		if err != nil {
 			return
