@@ -25,6 +25,12 @@ var ErrInvalidChange = errors.New("the change is refused")
 // answerWaitMax is the time in which a replica that works answers an operator.
 const answerWaitMax = 2 * time.Second
 
+// stallChecks is the number of waits of answerWaitMax after which a leader stops. They are counted,
+// because a process that was frozen as a whole can continue.
+const stallChecks = 15
+
+var errStalled = errors.New("the replica stands still: check its disk and its load")
+
 // Status describes all replicas, as one of them sees them.
 type Status struct {
 	Self    replica.ID
@@ -87,7 +93,7 @@ func (r *Replica) Status(ctx context.Context) (Status, error) {
 }
 
 func (r *Replica) logStatus(ctx context.Context) (raft.Status, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, answerWaitMax, errors.New("the replica stands still: check its disk and its load"))
+	ctx, cancel := context.WithTimeoutCause(ctx, answerWaitMax, errStalled)
 	defer cancel()
 	var s raft.Status
 	if err := r.do(ctx, func(m *machine) error { s = m.log.Status(); return nil }); err != nil {
@@ -124,6 +130,20 @@ func (r *Replica) keepWarning() {
 		}
 		if s, err := r.Status(r.context); err == nil && s.Problem != "" {
 			r.config.Logger.Warn("requests are not served", "replica", uint32(s.Self), "reason", s.Problem)
+		}
+	}
+}
+
+// keepWatching stops a leader whose node stands still, as with a disk that hangs. It cannot learn of
+// the next leader, and would look healthy to its clients for good.
+func (r *Replica) keepWatching() {
+	for retry.Sleep(r.context, answerWaitMax) {
+		for checks := 1; r.view.Load().leading; checks++ {
+			if _, err := r.logStatus(r.context); err == nil || r.Err() != nil {
+				break
+			} else if checks == stallChecks {
+				r.end(err)
+			}
 		}
 	}
 }

@@ -125,6 +125,18 @@ func TestProposalOfAFrozenLeaderDoesNotReachTheNextOne(t *testing.T) {
 	})
 }
 
+func TestLeaderWithAHangingDiskStops(t *testing.T) {
+	simulate(t, func(r *rig) {
+		r.start(1, 2, 3)
+		leader := r.replicas[r.lead()]
+		time.Sleep(2 * stallChecks * answerWaitMax)
+		hanging, end := context.WithTimeout(r.Context(), time.Minute)
+		defer end()
+		r.must(leader.call(r.Context(), func(_ *machine, done func(error)) { done(nil); <-hanging.Done() }))
+		r.wantError(r.host.Confirm(), errStalled, "check its disk")
+	})
+}
+
 // The offer may be a late message of an earlier leader, while the current one has all entries.
 func TestFollowerTrimsAfterASnapshotThatItDidNotNeed(t *testing.T) {
 	simulate(t, func(r *rig) {
