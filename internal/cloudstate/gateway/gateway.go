@@ -135,7 +135,11 @@ func (g *Gateway) call(ctx context.Context, c *proxy.Call) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(g.open, cancel)()
-	err := g.config.Backend.Serve(ctx, c)
+	return g.endOfStream(g.config.Backend.Serve(ctx, c))
+}
+
+// endOfStream returns the error for the client of a stream, which Shutdown may have ended.
+func (g *Gateway) endOfStream(err error) error {
 	if err != nil && g.open.Err() != nil {
 		return errStopping
 	}
@@ -150,7 +154,7 @@ func (g *Gateway) route(w http.ResponseWriter, r *http.Request) {
 	case r.Header.Get("K-Network-Probe") == "queue": // of Knative
 		g.serveReady(w, "queue")
 	case gets("/healthz"):
-		writeText(w, http.StatusOK, "ok\n")
+		g.serveAlive(w)
 	case gets("/readyz"):
 		g.serveReady(w, "ok\n")
 	case gets("/metrics"):
@@ -160,6 +164,15 @@ func (g *Gateway) route(w http.ResponseWriter, r *http.Request) {
 	default:
 		g.serveJSON(w, r)
 	}
+}
+
+// serveAlive names what is missing, but does not fail: a restart of the proxy would not bring it back.
+func (g *Gateway) serveAlive(w http.ResponseWriter) {
+	text := "ok"
+	if err := g.config.Backend.Ready(); err != nil {
+		text = "running, but not ready: " + statusOf(err).Message()
+	}
+	writeText(w, http.StatusOK, text+"\n")
 }
 
 func (g *Gateway) serveReady(w http.ResponseWriter, text string) {

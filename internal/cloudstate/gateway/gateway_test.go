@@ -10,6 +10,7 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/encoding/gzip"
 	health "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/metadata"
@@ -100,6 +101,25 @@ func TestUnaryCallsOfGRPCPassWithTheirMetadata(t *testing.T) {
 	}
 }
 
+func TestLongFailureFitsTheHeadersOfClients(t *testing.T) {
+	client, err := grpc.NewClient(newRig(t).client.Target(), grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy(), grpc.WithMaxHeaderListSize(8<<10))
+	must(t, err)
+	defer client.Close()
+	got := status.Convert(client.Invoke(t.Context(), "/shop.Shop/One", text("lengthy"), text("")))
+	if got.Code() != codes.Unknown || !strings.HasSuffix(got.Message(), "😀...") {
+		t.Errorf("got %.200v, want the beginning of the failure", got)
+	}
+}
+
+func TestShutdownEndsReflection(t *testing.T) {
+	r := newRig(t)
+	s := r.stream(t, "/"+reflectionV1+"/ServerReflectionInfo")
+	request, response := &reflection.ServerReflectionRequest{MessageRequest: &reflection.ServerReflectionRequest_ListServices{}}, &reflection.ServerReflectionResponse{}
+	must(t, errors.Join(s.SendMsg(request), s.RecvMsg(response)))
+	go r.Shutdown(t.Context())
+	wantCode(t, s.RecvMsg(response), codes.Unavailable)
+}
+
 func wantCode(t *testing.T, err error, want codes.Code) {
 	if t.Helper(); status.Code(err) != want {
 		t.Errorf("got %v, want %v", err, want)
@@ -169,7 +189,7 @@ func TestHealthFollowsTheBackend(t *testing.T) {
 	wantCode(t, err, codes.NotFound)
 	watch, err := client.Watch(t.Context(), &health.HealthCheckRequest{Service: "shop.Shop"})
 	must(t, err)
-	for _, want := range []string{"SERVING 200 ok\n200 ok\n", "NOT_SERVING 503 away\n200 ok\n"} {
+	for _, want := range []string{"SERVING 200 ok\n200 ok\n", "NOT_SERVING 503 away\n200 running, but not ready: away\n"} {
 		now, err := watch.Recv()
 		must(t, err)
 		ready, _ := r.ask(t, "GET /readyz")

@@ -90,7 +90,8 @@ func (g *Gateway) dispatch(ctx context.Context, s *stream, r *http.Request) erro
 		return err
 	}
 	if (service == reflectionV1 || service == reflectionV1Alpha) && name == "ServerReflectionInfo" {
-		return services.serveReflection(s, service)
+		defer context.AfterFunc(g.open, func() { _ = r.Body.Close() })() // ends the wait for a question
+		return g.endOfStream(services.serveReflection(s, service))
 	}
 	c := &proxy.Call{Method: services.Method(service, name), Headers: r.Header, Send: s.reply}
 	switch {
@@ -214,9 +215,25 @@ func (s *stream) send(flags byte, message []byte) error {
 	return web.Write(s.w, frame)
 }
 
+// failureBytesMax bounds the header with a failure. Many clients take 8 KiB of headers, and some
+// answer more by closing the connection with all of its calls.
+const failureBytesMax = 7000
+
+// encodeFailure returns the header for a description, or for its beginning.
+func encodeFailure(description string) string {
+	var header strings.Builder
+	for _, c := range description {
+		if header.Len() >= failureBytesMax {
+			return header.String() + "..."
+		}
+		header.WriteString(strings.ReplaceAll(url.QueryEscape(string(c)), "+", "%20"))
+	}
+	return header.String()
+}
+
 // finish sends the status of the call.
 func (s *stream) finish(end *status.Status) {
-	code, text := strconv.Itoa(int(end.Code())), strings.ReplaceAll(url.QueryEscape(end.Message()), "+", "%20")
+	code, text := strconv.Itoa(int(end.Code())), encodeFailure(end.Message())
 	if s.contentType != typeGRPC {
 		_ = s.send(flagTrailers, fmt.Appendf(nil, "grpc-status:%s\r\ngrpc-message:%s\r\n", code, text)) // the client may have left
 		return

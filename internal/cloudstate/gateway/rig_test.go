@@ -129,6 +129,8 @@ func (r *rig) echo(ctx context.Context, c *proxy.Call, input []byte) error {
 	switch text := string(input); {
 	case strings.Contains(text, "fail"):
 		return status.Error(codes.Unknown, failure)
+	case strings.Contains(text, "lengthy"):
+		return status.Error(codes.Unknown, strings.Repeat("😀", 10_000))
 	case strings.Contains(text, "wait"):
 		r.waiting <- struct{}{}
 		select {
