@@ -20,6 +20,7 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/httpapi/web"
 	"github.com/holdfast-io/holdfast/internal/node/heap"
+	"github.com/holdfast-io/holdfast/internal/topic"
 )
 
 // DataDirDefault is the default data directory of the command serve.
@@ -144,6 +145,7 @@ func (l *CommandLine) Register(set *flag.FlagSet) {
 	set.BoolVar(&c.ConfirmReplies, "confirm-replies", false, "let each reply of a cluster wait for a commit, for virtual machines that may be frozen with their clocks")
 	set.StringVar(&c.Listen, "listen", ListenDefault, "`address` of the HTTP interface; port 0 selects a free port")
 	set.Var((*web.Hosts)(&c.Hosts), "host", "`name` of the server in its clients' URLs, in addition to localhost; may be repeated")
+	set.Var((*topic.Prefixes)(&c.AllowedURLs), "allow-url", topic.PrefixesHelp)
 	set.BoolFunc("verbose-errors", "send the texts of panics and plain errors to callers over HTTP (default on a loopback address)", func(text string) error {
 		verbose, err := strconv.ParseBool(text)
 		c.VerboseErrors = &verbose

@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/httpapi"
 	"github.com/holdfast-io/holdfast/internal/httpapi/web"
+	"github.com/holdfast-io/holdfast/internal/topic"
 )
 
 // Defaults of Config.
@@ -91,6 +92,10 @@ type Config struct {
 	// a web page could reach it through a name of its own. On another address it accepts
 	// all names if Hosts is empty.
 	Hosts []string
+	// AllowedURLs are the prefixes of the URLs that may subscribe to topics, such as
+	// https://hooks.example/shop/. If there are none, a server on a loopback address allows
+	// loopback addresses, and another server allows no URL.
+	AllowedURLs []string
 	// VerboseErrors sends the texts of panics and plain errors to callers over HTTP.
 	// Otherwise, callers get an id, and the log has the text with this id. The default is
 	// true only on a loopback address.
@@ -187,6 +192,10 @@ func (c Config) Validate() error {
 		if err := web.ValidHost(name); err != nil {
 			mistakes = append(mistakes, fmt.Errorf("Config.Hosts (--host) has %q: %w", name, err))
 		}
+	}
+	for _, prefix := range c.AllowedURLs {
+		err := new(topic.Prefixes).Set(prefix)
+		mistake(err == nil, "Config.AllowedURLs (--allow-url) has %q: %v", prefix, err)
 	}
 	mistake(c.BodyBytesMax >= 0, "Config.BodyBytesMax is %d: it must not be negative", c.BodyBytesMax)
 	mistake(c.FinishedBytesMax >= 0, "Config.FinishedBytesMax (--finished-bytes) is %d: it must not be negative", c.FinishedBytesMax)

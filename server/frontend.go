@@ -1,7 +1,9 @@
 package server
 
 import (
+	"cmp"
 	"log/slog"
+	"net"
 	"net/http"
 	"time"
 
@@ -88,12 +90,18 @@ type cloudstateFrontend struct {
 func (f cloudstateFrontend) Renew() Frontend { return Cloudstate(f.config) }
 
 // withFrontends returns a program that also has topics and the kinds of the frontends.
-func withFrontends(p program.Program, list []Frontend) program.Program {
-	more := []program.Program{topic.New(topic.Config{Kinds: p.Describe().Kinds})}
-	for _, f := range list {
+func (c Config) withFrontends(p program.Program) program.Program {
+	more := []program.Program{topic.New(c.topics(p))}
+	for _, f := range c.Frontends {
 		more = append(more, f.Program())
 	}
 	return program.Join(p, more...)
+}
+
+// topics returns the configuration of the topics of a program.
+func (c Config) topics(p program.Program) topic.Config {
+	name, _, _ := net.SplitHostPort(cmp.Or(c.Listen, ListenDefault))
+	return topic.Config{Kinds: p.Describe().Kinds, Prefixes: c.AllowedURLs, Loopback: len(c.AllowedURLs) == 0 && topic.IsLoopback(name)}
 }
 
 func openFrontends(list []Frontend, d pool.Door, logger *slog.Logger) {

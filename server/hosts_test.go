@@ -38,3 +38,11 @@ func TestServerRefusesUnknownHosts(t *testing.T) {
 		t.Errorf("got %v for a URL as host, want ErrInvalid that names --host", err)
 	}
 }
+
+func TestOnlyALoopbackServerPostsToLoopbackByDefault(t *testing.T) {
+	for listen, want := range map[string]bool{"": true, "[::1]:1": true, "localhost:1": true, ":1": false, "10.0.0.1:1": false} {
+		if got := (Config{Listen: listen}).topics(noProgram{}).Loopback; got != want {
+			t.Errorf("%s: got %v, want %v", listen, got, want)
+		}
+	}
+}

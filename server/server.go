@@ -61,9 +61,9 @@ func New(c Config) (*Server, error) {
 // newProgram returns the program of the application and the frontends.
 func (c Config) newProgram() program.Program {
 	if c.App == nil {
-		return withFrontends(noProgram{}, c.Frontends)
+		return c.withFrontends(noProgram{})
 	}
-	return withFrontends(c.App.Program(), c.Frontends)
+	return c.withFrontends(c.App.Program())
 }
 
 // withClient adds the client that holdfast.ClientFrom returns to the contexts of activities.

@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/remote/launcher"
 	"github.com/holdfast-io/holdfast/internal/remote/runner"
+	"github.com/holdfast-io/holdfast/internal/topic"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -26,6 +27,7 @@ type proxyLine struct {
 	gateway      gateway.Config
 	function     launcher.Config
 	listen, data string
+	allowed      topic.Prefixes
 	level        slog.Level
 }
 
@@ -55,6 +57,7 @@ func (l *proxyLine) register(cmd *cobra.Command, getenv func(string) string) {
 	f.StringVar(&p.UserFunction, "user-function", function, "`address` of the user function (environment: USER_FUNCTION_HOST, USER_FUNCTION_PORT)")
 	f.StringVar(&l.listen, "listen", "127.0.0.1:"+cmp.Or(getenv("HTTP_PORT"), "9000"), "`address` of the public port (environment: HTTP_PORT)")
 	f.StringVar(&l.data, "data", "", "`directory` for a server in this process, which listens at --server")
+	f.Var(&l.allowed, "allow-url", "with --data: "+topic.PrefixesHelp)
 	f.StringVar(&p.App, "app", proxy.AppDefault, "`name` under which proxies share their entities")
 	f.StringSliceVar(&p.ForwardHeaders, "forward-header", nil, "`names` of headers that entities get as metadata")
 	f.BoolVar(&p.RestartOnFailure, "restart-on-failure", false, "load an entity again after each failed command")
@@ -98,7 +101,7 @@ func (c *commands) runProxy(ctx context.Context, l *proxyLine, command []string)
 	host, port, _ := net.SplitHostPort(l.proxy.UserFunction)
 	l.function = launcher.Config{Command: command, Stdout: c.process.Stdout, Stderr: c.process.Stderr,
 		Environment: []string{"HOST=" + host, "PORT=" + port, "USER_FUNCTION_PORT=" + port}}
-	code, err := runner.Server{Address: c.server, Data: l.data, Logger: l.proxy.Logger}.With(ctx, l.serve)
+	code, err := runner.Server{Address: c.server, Data: l.data, AllowedURLs: l.allowed, Logger: l.proxy.Logger}.With(ctx, l.serve)
 	if err == nil && code != 0 {
 		return fmt.Errorf("the user function has ended with exit code %d", code)
 	}

@@ -8,6 +8,7 @@
 //  3. A topic keeps each event that a subscription still needs. If those are too many, it refuses
 //     new ones.
 //  4. A subscription that is behind waits for exactly one Ack. Other subscriptions do not wait for it.
+//  5. Events go only to URLs that the operator allows.
 //
 // A topic is one entity, so it does not grow with the number of partitions.
 package topic

@@ -103,6 +103,9 @@ func (p *Program) Perform(ctx context.Context, t *msg.TaskRun, _ func(msg.Payloa
 
 // post sends an event in the binary mode. It follows no redirect, which could turn it into a GET.
 func (p *Program) post(ctx context.Context, e *Event) error {
+	if err := p.config.checkURL(e.URL); err != nil {
+		return err
+	}
 	ctx, cancel := context.WithTimeout(ctx, postTimeout)
 	defer cancel()
 	e.Complete()

@@ -45,10 +45,10 @@ func (r *rig) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-func newRig(t *testing.T) *rig {
+func newRig(t *testing.T, allowed ...string) *rig {
 	t.Parallel()
 	r := &rig{t: t}
-	s, err := server.New(server.Config{App: newApp(), DataDir: t.TempDir(), Partitions: 4, Listen: "127.0.0.1:0", Logger: slog.New(slog.NewTextHandler(r, nil))})
+	s, err := server.New(server.Config{App: newApp(), AllowedURLs: allowed, DataDir: t.TempDir(), Partitions: 4, Listen: "127.0.0.1:0", Logger: slog.New(slog.NewTextHandler(r, nil))})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -154,6 +154,12 @@ func TestURLGetsAnEventUntilItIsSkipped(t *testing.T) {
 	}
 }
 
+func TestPrefixesReplaceTheLoopbackDefault(t *testing.T) {
+	r := newRig(t, "https://hooks.example/shop")
+	r.want("204", "PUT topics/t/subscriptions/s", `{"url":"https://hooks.example/shop/1"}`)
+	r.want("--allow-url", "PUT topics/t/subscriptions/s", `{"url":"http://127.0.0.1:1"}`)
+}
+
 func TestInvalidRequestsAreExplained(t *testing.T) {
 	r := newRig(t)
 	r.want("set the header ce-specversion", "POST topics/t", "{}")
@@ -164,7 +170,8 @@ func TestInvalidRequestsAreExplained(t *testing.T) {
 	r.want("invalid receiver", "PUT topics/t/subscriptions/s", `{"url":"http://a","kind":"inbox"}`)
 	r.want("invalid url", "PUT topics/t/subscriptions/s", `{"url":"file:///a"}`)
 	r.want("no update", "PUT topics/t/subscriptions/s", `{"kind":"\\kar-topic","handler":"delete"}`)
-	r.want("start at 0", "PUT topics/t/subscriptions/s?from=7", `{"url":"http://a"}`)
+	r.want("start at 0", "PUT topics/t/subscriptions/s?from=7", `{"url":"http://localhost"}`)
+	r.want("--allow-url", "PUT topics/t/subscriptions/s", `{"url":"http://169.254.169.254/"}`)
 	r.want("no subscription", "DELETE topics/t/subscriptions/s", "")
 	r.want("405", "PUT topics/t", "")
 	r.want("404", "GET topics/t/events/1", "")

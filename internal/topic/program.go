@@ -73,6 +73,8 @@ func Ref(name string) msg.Ref { return msg.Ref{Kind: Kind, Key: name} }
 // Config configures a Program. The zero value is valid.
 type Config struct {
 	Kinds      []msg.Kind        // whose handlers may subscribe
+	Prefixes   Prefixes          // of the URLs that may subscribe
+	Loopback   bool              // URLs of this machine may also subscribe
 	Transport  http.RoundTripper // nil: http.DefaultTransport
 	EventsKept uint64            // newest events that a topic keeps for later subscriptions; 0: 1,000
 	EventsMax  uint64            // events that a topic keeps for subscriptions that are behind; 0: 100,000

@@ -65,6 +65,12 @@ func (t *turn) noteMove(name string, to Position) {
 
 func (t *turn) handleSubscribe(by *Subscriber) error {
 	name, s := by.key(), &by.Subscription
+	if s.URL != "" {
+		if err := t.program.config.checkURL(s.URL); err != nil {
+			t.outcome.Err = msg.Invalid("%v", err)
+			return nil
+		}
+	}
 	before, found, err := t.subscription(name)
 	switch {
 	case err != nil:

@@ -53,6 +53,7 @@ type settings struct {
 	ignored map[string]bool
 
 	server, app, service, actors         string
+	allowed                              []string // prefixes of URLs
 	verbosity, hostname, data            string
 	hosts                                web.Hosts
 	appPort, runtimePort                 int

@@ -12,12 +12,14 @@ import (
 	"github.com/holdfast-io/holdfast/internal/kar/sidecar"
 	"github.com/holdfast-io/holdfast/internal/remote/launcher"
 	"github.com/holdfast-io/holdfast/internal/remote/runner"
+	"github.com/holdfast-io/holdfast/internal/topic"
 )
 
 func runFlags(s *settings) {
 	f := s.set
 	timeFlags(s)
 	f.StringVar(&s.data, "data", "", "`directory` for a server in this process, which listens at -server")
+	f.Var((*topic.Prefixes)(&s.allowed), "allow-url", "with -data: "+topic.PrefixesHelp)
 	f.StringVar(&s.service, "service", "", "`name` of the service that the application offers")
 	f.StringVar(&s.actors, "actors", "", "`types` of actors that the application offers, separated by commas")
 	f.DurationVar(&s.collect, "actor_collector_interval", 10*time.Second, "deactivate actors after this idle time; 0: never")
@@ -65,7 +67,7 @@ func run(ctx context.Context, s *settings) int {
 			return s.usageError("%q: want the name of a service or a type without a slash", name)
 		}
 	}
-	code, err := runner.Server{Address: s.server, Data: s.data, Logger: s.logger()}.With(ctx, s.runSidecar)
+	code, err := runner.Server{Address: s.server, Data: s.data, AllowedURLs: s.allowed, Logger: s.logger()}.With(ctx, s.runSidecar)
 	if err != nil {
 		return s.fail("kar: %v", err)
 	}

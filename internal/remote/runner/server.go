@@ -3,6 +3,7 @@ package runner
 import (
 	"cmp"
 	"context"
+	"errors"
 	"log/slog"
 	"net"
 	"net/http"
@@ -18,6 +19,8 @@ type Server struct {
 	Address string
 	Data    string // not empty: the server runs in this process, on this directory, and listens at Address
 	Logger  *slog.Logger
+
+	AllowedURLs []string // with Data: see server.Config
 }
 
 // Access is the way to a server.
@@ -34,10 +37,13 @@ func (s Server) With(ctx context.Context, run func(context.Context, Access) (cod
 	defer stop()
 	context.AfterFunc(ctx, stop) // the second signal ends the process
 	if s.Data == "" {
+		if len(s.AllowedURLs) > 0 {
+			return 0, errors.New("--allow-url has no effect without --data: give it to the server")
+		}
 		return run(ctx, Access{Address: s.Address})
 	}
 	proxies := server.Cloudstate(server.CloudstateConfig{})
-	own, err := server.New(server.Config{WithoutApp: true, DataDir: s.Data, Listen: s.listen(), Logger: s.Logger,
+	own, err := server.New(server.Config{WithoutApp: true, DataDir: s.Data, Listen: s.listen(), Logger: s.Logger, AllowedURLs: s.AllowedURLs,
 		Frontends: []server.Frontend{server.KAR(server.KARConfig{}), proxies}})
 	if err != nil {
 		return 0, err
