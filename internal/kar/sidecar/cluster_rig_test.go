@@ -18,6 +18,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/kar/frontend"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node"
+	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/topic"
 )
 
 const clusterGroups = 4
@@ -111,7 +113,7 @@ func (c *cluster) addNode() *member {
 	first, l, err := enter(c.t.Context())
 	if err == nil {
 		m.ClusterNode, err = node.Join(c.t.Context(), node.ClusterConfig{
-			Config:  node.Config{Program: m.frontend.Program(), Logger: logger},
+			Config:  node.Config{Program: program.Join(m.frontend.Program(), topic.New(topic.Config{})), Logger: logger},
 			Cluster: first, Listener: l, Rejoin: enter, Observers: []node.Observer{m.frontend},
 		})
 	}
