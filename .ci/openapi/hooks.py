@@ -30,6 +30,11 @@ RULES = [
     "is not the id of a promise",
     "want the pending_next of the previous page",
     "have a meaning of their own in URLs",
+    "set the header ce-",  # the binary mode of CloudEvents
+    "invalid (attribute|data_base64|content type)",
+    "the attributes have",
+    "invalid (receiver|url|name of a subscription)",
+    "--allow-url",
     r"\.0+, want an integer",  # an integer in JSON Schema, and none in encoding/json
 ]
 

@@ -1,6 +1,10 @@
 package httpapi
 
-import "github.com/holdfast-io/holdfast/internal/topic"
+import (
+	"math"
+
+	"github.com/holdfast-io/holdfast/internal/topic"
+)
 
 // addTopics adds the paths of topics.
 func addTopics(paths object) {
@@ -8,14 +12,15 @@ func addTopics(paths object) {
 		o["requestBody"] = described(object{"required": true, "content": content}, text)
 		return o
 	}
+	text, optional := object{"type": "string", "minLength": 1}, object{"type": []string{"string", "null"}}
 	event := object{"type": "object", "required": []string{"specversion", "id", "source", "type"}, "properties": object{
-		"specversion": object{"const": "1.0"}, "id": nameSchema, "source": nameSchema, "type": nameSchema, "subject": nameSchema,
-		"datacontenttype": nameSchema, "data": object{}, "data_base64": stringSchema,
+		"specversion": object{"const": "1.0"}, "id": text, "source": text, "type": text, "subject": optional,
+		"datacontenttype": optional, "data": object{}, "data_base64": optional,
 	}}
 	modes := object{topic.TypeStructured: object{"schema": event}, "*/*": object{},
 		topic.TypeBatch: object{"schema": object{"type": "array", "items": event, "maxItems": topic.BatchEventsMax}}}
 	name, done := pathParameter("topic"), object{"204": emptyResponse("The change is durable")}
-	from := described(queryParameter("from", object{"type": "integer", "minimum": 0}), "The number of the first event; 0 means the oldest that the topic keeps")
+	from := described(queryParameter("from", object{"type": "integer", "minimum": 0, "maximum": uint64(math.MaxUint64)}), "The number of the first event; 0 means the oldest that the topic keeps")
 	paths["/v1/topics/{topic}"] = object{
 		"post": withBody(serverOperation("publish", "Add CloudEvents to a topic", done, name, parameterRef("IdempotencyKey")),
 			"An event, a batch, or the data of an event whose attributes are ce- headers", modes),

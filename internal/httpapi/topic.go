@@ -175,7 +175,7 @@ func (t *topicRequest) checkReceiver(to *answer.Receiver) *msg.Error {
 		return nil
 	}
 	if err := msg.ValidKey(to.Key); err != nil && to.Key != "" {
-		return msg.Invalid("invalid key: %v", err)
+		return msg.Invalid("invalid receiver: its key: %v", err)
 	}
 	for _, k := range t.door.Describe().Kinds {
 		if k.Name == to.Kind && !k.Hidden() && slices.ContainsFunc(k.Handlers, func(h msg.Handler) bool { return h.Name == to.Handler && h.Mode == msg.ModeUpdate }) {

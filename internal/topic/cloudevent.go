@@ -145,6 +145,9 @@ func (e *Event) Structured() []byte {
 	return jsonOf(members)
 }
 
+// textMembers are the members of the JSON format that must be strings.
+var textMembers = []string{"specversion", "id", "source", "type", "subject", "datacontenttype", "data_base64"}
+
 func parseStructured(text []byte) (e Event, err error) {
 	var members map[string]json.RawMessage
 	if json.Unmarshal(text, &members) != nil {
@@ -153,6 +156,8 @@ func parseStructured(text []byte) (e Event, err error) {
 	maps.DeleteFunc(members, func(name string, value json.RawMessage) bool { return name != "data" && string(value) == "null" })
 	for _, name := range slices.Sorted(maps.Keys(members)) {
 		switch value := members[name]; {
+		case value[0] != '"' && slices.Contains(textMembers, name):
+			return e, fmt.Errorf("%s is %.64s: want a string", name, value)
 		case name == "data" || name == "data_base64":
 		case value[0] == '{' || value[0] == '[':
 			return e, fmt.Errorf("invalid attribute %.64q: want a string, a number or a bool", name)

@@ -40,7 +40,7 @@ func Parse(header http.Header, body []byte) ([]Event, error) {
 
 func parseBatch(body []byte) (events []Event, err error) {
 	var list []json.RawMessage
-	if json.Unmarshal(body, &list) != nil || len(list) > BatchEventsMax {
+	if json.Unmarshal(body, &list) != nil || list == nil || len(list) > BatchEventsMax {
 		return nil, fmt.Errorf("malformed batch: want a JSON array of at most %d events", BatchEventsMax)
 	}
 	events = make([]Event, len(list))

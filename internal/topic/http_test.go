@@ -166,6 +166,8 @@ func TestInvalidRequestsAreExplained(t *testing.T) {
 	r.want("want 1.0", "POST topics/t", "", binary("1", "ce-specversion", "0.3")...)
 	r.want("invalid attribute", "POST topics/t", "", binary("1", "ce-a-b", "c")...)
 	r.want("event 1 of the batch", "POST topics/t", "["+structured("1", `"n":1`)+",{}]", "Content-Type", topic.TypeBatch)
+	r.want("malformed batch", "POST topics/t", "null", "Content-Type", topic.TypeBatch)
+	r.want("subject is 7: want a string", "POST topics/t", structured("1", `"subject":7`), "Content-Type", topic.TypeStructured)
 	r.want("413", "POST topics/t", strings.Repeat("x", topic.BatchBytesMax+1), binary("1")...)
 	r.want("invalid receiver", "PUT topics/t/subscriptions/s", `{"url":"http://a","kind":"inbox"}`)
 	r.want("invalid url", "PUT topics/t/subscriptions/s", `{"url":"file:///a"}`)
