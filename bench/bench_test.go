@@ -50,13 +50,20 @@ func command(ctx context.Context, arguments []string, stdout, stderr io.Writer) 
 	return Run(ctx, o, stdout, stderr)
 }
 
-// runBench runs the command with a temporary directory, which must be empty afterwards.
-func runBench(t *testing.T, ctx context.Context, arguments ...string) (stdout, stderr string, err error) {
+// diskDirectory returns a temporary directory on a disk, or skips the test.
+func diskDirectory(t *testing.T) string {
 	t.Helper()
 	directory := t.TempDir()
 	if inMemory(directory) {
 		t.Skip("the directory for temporary files is in memory: set TMPDIR to a directory on a disk")
 	}
+	return directory
+}
+
+// runBench runs the command with a temporary directory, which must be empty afterwards.
+func runBench(t *testing.T, ctx context.Context, arguments ...string) (stdout, stderr string, err error) {
+	t.Helper()
+	directory := diskDirectory(t)
 	var out, messages bytes.Buffer
 	err = command(ctx, append(arguments, "--data", directory), &out, &messages)
 	left, listErr := os.ReadDir(directory)

@@ -15,10 +15,7 @@ import (
 
 func TestClusterLinesHaveComparisonsAndLeaveNoSchema(t *testing.T) {
 	fulltest.Drill(t)
-	directory := t.TempDir()
-	if inMemory(directory) {
-		t.Skip("the directory for temporary files is in memory: set TMPDIR to a directory on a disk")
-	}
+	directory := diskDirectory(t)
 	db := database.ForTest(t)
 	cases := [][]string{
 		{"forward", "ops_per_second", "syncs_per_second", "commit_p50_us", "share_of_embedded", "update_p50_us"},

@@ -12,10 +12,7 @@ import (
 
 func TestReplicasAreMeasuredBesideADataDirectory(t *testing.T) {
 	fulltest.Drill(t)
-	directory := t.TempDir()
-	if inMemory(directory) {
-		t.Skip("the directory for temporary files is in memory: set TMPDIR to a directory on a disk")
-	}
+	directory := diskDirectory(t)
 	var out bytes.Buffer
 	arguments := strings.Fields("--replicas 3 --concurrency 4 --keys 200 --duration 400ms --json --data")
 	if err := command(t.Context(), append(arguments, directory), &out, os.Stderr); err != nil {
