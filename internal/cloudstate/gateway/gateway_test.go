@@ -101,13 +101,18 @@ func TestUnaryCallsOfGRPCPassWithTheirMetadata(t *testing.T) {
 	}
 }
 
-func TestLongFailureFitsTheHeadersOfClients(t *testing.T) {
+func TestLongFailureAndMetadataFitTheHeadersOfClients(t *testing.T) {
 	client, err := grpc.NewClient(newRig(t).client.Target(), grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy(), grpc.WithMaxHeaderListSize(8<<10))
 	must(t, err)
 	defer client.Close()
 	got := status.Convert(client.Invoke(t.Context(), "/shop.Shop/One", text("lengthy"), text("")))
 	if got.Code() != codes.Unknown || !strings.HasSuffix(got.Message(), "😀...") {
 		t.Errorf("got %.200v, want the beginning of the failure", got)
+	}
+	ctx := metadata.AppendToOutgoingContext(t.Context(), "echoed", strings.Repeat("x", 20<<10))
+	got = status.Convert(client.Invoke(ctx, "/shop.Shop/One", text("a"), text("")))
+	if got.Code() != codes.Internal || !strings.Contains(got.Message(), "the command has run") {
+		t.Errorf("got %.200v, want an error of this call alone", got)
 	}
 }
 

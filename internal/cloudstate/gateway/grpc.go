@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"math"
 	"net/http"
 	"net/url"
@@ -197,7 +198,12 @@ func (s *stream) receiveOne() ([]byte, error) {
 
 func (s *stream) reply(m *cloudstate.Message) error {
 	if !s.replied {
-		addMetadata(s.w.Header(), m.Metadata)
+		h := http.Header{}
+		addMetadata(h, m.Metadata)
+		if size := headerBytes(h); size > headerBytesMax && s.contentType == typeGRPC {
+			return status.Errorf(codes.Internal, "the command has run, but its reply has too much metadata: %d bytes, want at most %d", size, headerBytesMax)
+		}
+		maps.Copy(s.w.Header(), h)
 	}
 	return s.send(0, m.Payload.Value)
 }
@@ -215,15 +221,15 @@ func (s *stream) send(flags byte, message []byte) error {
 	return web.Write(s.w, frame)
 }
 
-// failureBytesMax bounds the header with a failure. Many clients take 8 KiB of headers, and some
+// headerBytesMax bounds a failure, and metadata. Many clients take 8 KiB of headers, and some
 // answer more by closing the connection with all of its calls.
-const failureBytesMax = 7000
+const headerBytesMax = 7000
 
 // encodeFailure returns the header for a description, or for its beginning.
 func encodeFailure(description string) string {
 	var header strings.Builder
 	for _, c := range description {
-		if header.Len() >= failureBytesMax {
+		if header.Len() >= headerBytesMax {
 			return header.String() + "..."
 		}
 		header.WriteString(strings.ReplaceAll(url.QueryEscape(string(c)), "+", "%20"))

@@ -34,6 +34,17 @@ func addMetadata(h http.Header, entries []cloudstate.Metadatum) {
 	}
 }
 
+// headerBytes returns the size of headers as HTTP/2 counts it.
+func headerBytes(h http.Header) (size int) {
+	const overhead = 32 // of each field: RFC 9113, section 6.5.2
+	for name, values := range h {
+		for _, value := range values {
+			size += len(name) + len(value) + overhead
+		}
+	}
+	return size
+}
+
 // decodeBinary decodes the headers of a request whose names end in -bin.
 func decodeBinary(h http.Header) error {
 	for name, values := range h {
