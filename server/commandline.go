@@ -26,6 +26,10 @@ import (
 // DataDirDefault is the default data directory of the command serve.
 const DataDirDefault = "holdfast-data"
 
+// Option changes the configuration of [Main], before the flags are read. Packages that are large to
+// compile return one, so that only the programs that use them contain them.
+type Option func(*Config)
+
 // Main is the main function of a program that serves app. It runs the command in os.Args:
 // "serve", which is the default, "workflow check", "cluster import", "cluster export",
 // "version" or "help".
@@ -33,16 +37,16 @@ const DataDirDefault = "holdfast-data"
 // The first SIGINT or SIGTERM starts a shutdown, the second ends the process at once. Main
 // does not return. The exit code is 0 after a complete shutdown, 2 for an invalid command
 // line or application, and 1 for other errors.
-func Main(app *holdfast.App) {
-	os.Exit(run(context.Background(), app, os.Args, os.Stdout, os.Stderr))
+func Main(app *holdfast.App, options ...Option) {
+	os.Exit(run(context.Background(), app, os.Args, os.Stdout, os.Stderr, options...))
 }
 
 // run runs a command line and returns the exit code.
-func run(ctx context.Context, app *holdfast.App, arguments []string, stdout, stderr io.Writer) (code int) {
+func run(ctx context.Context, app *holdfast.App, arguments []string, stdout, stderr io.Writer, options ...Option) (code int) {
 	name, command, rest := cutCommand(arguments)
 	switch command {
 	case "serve":
-		return runServe(ctx, app, name, rest, stdout, stderr)
+		return runServe(ctx, app, name, rest, stdout, stderr, options...)
 	case "version":
 		fmt.Fprintf(stdout, "%s version %s, holdfast %s, %s\n", app.Name(), app.Program().Describe().CodeVersion, Version(), runtime.Version())
 		return 0
@@ -91,11 +95,14 @@ func usage(to io.Writer, app *holdfast.App, name string) {
 	set.PrintDefaults()
 }
 
-func runServe(ctx context.Context, app *holdfast.App, name string, arguments []string, stdout, stderr io.Writer) (code int) {
+func runServe(ctx context.Context, app *holdfast.App, name string, arguments []string, stdout, stderr io.Writer, options ...Option) (code int) {
 	var line CommandLine
 	set := flag.NewFlagSet(name, flag.ContinueOnError)
 	set.SetOutput(io.Discard)
 	line.Register(set)
+	for _, option := range options {
+		option(&line.Config)
+	}
 	err := set.Parse(arguments)
 	if err == nil && set.NArg() > 0 {
 		err = fmt.Errorf("%q is not a flag", set.Arg(0))
