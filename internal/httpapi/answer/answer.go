@@ -59,8 +59,9 @@ type Invocation struct {
 
 // KeyPage is a page of the keys of a kind.
 type KeyPage struct {
-	Entities []string `json:"entities"`
-	Next     string   `json:"next"` // the last key; empty on the last page
+	Entities []string        `json:"entities"`
+	Details  []EntitySummary `json:"details,omitzero"` // one for each key, if requested
+	Next     string          `json:"next"`             // the last key; empty on the last page
 }
 
 // Entity is the committed state of an entity, including its maps and lists.

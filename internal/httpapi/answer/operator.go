@@ -8,7 +8,9 @@ import (
 // ParkedPage is a page of the parked entities.
 type ParkedPage struct {
 	Parked []ParkedEntity `json:"parked"`
-	Next   string         `json:"next"` // a cursor; empty on the last page
+	Total  int            `json:"total,omitempty"` // on all pages
+	AsOf   time.Time      `json:"as_of,omitzero"`  // the until of an action on them
+	Next   string         `json:"next"`            // a cursor; empty on the last page
 }
 
 // ParkedEntity is an entity that processes no inputs until it is resumed.
@@ -16,6 +18,10 @@ type ParkedEntity struct {
 	Kind string `json:"kind"`
 	Key  string `json:"key"`
 	Parked
+	Workflow bool       `json:"workflow,omitempty"` // Kind is a workflow
+	Cause    string     `json:"cause,omitempty"`
+	Attempts int        `json:"attempts,omitempty"` // that failed in a row, in this process
+	Message  *StoppedAt `json:"message,omitempty"`
 }
 
 // Parked describes why an entity or a run processes no inputs.
@@ -51,7 +57,9 @@ type LockHolder struct {
 // DeadLetterPage is a page of the dead letters.
 type DeadLetterPage struct {
 	DeadLetters []DeadLetter `json:"dead_letters"`
-	Next        string       `json:"next"` // a cursor; empty on the last page
+	Total       int          `json:"total,omitempty"` // on all pages
+	AsOf        time.Time    `json:"as_of,omitzero"`  // the until of an action on them
+	Next        string       `json:"next"`            // a cursor; empty on the last page
 }
 
 // DeadLetter is a message that the server does not retry.
@@ -63,5 +71,7 @@ type DeadLetter struct {
 	Input   json.RawMessage `json:"input"`
 	Reason  string          `json:"reason"`
 	Time    time.Time       `json:"time"`
-	State   json.RawMessage `json:"state,omitempty"` // of a machine, at Time
+	State   json.RawMessage `json:"state,omitempty"`  // of a machine, at Time
+	Sender  string          `json:"sender,omitempty"` // kind/key; empty for a client
+	Cause   string          `json:"cause,omitempty"`
 }

@@ -1,0 +1,240 @@
+package answer
+
+import (
+	"encoding/json"
+	"time"
+)
+
+// Conditions of a run. Each run has one: the first of these that applies.
+const (
+	IsCompleted  = "completed"
+	IsFailed     = "failed"
+	IsCancelled  = "cancelled"
+	IsTerminated = "terminated"
+	IsParked     = "parked"
+	IsPaused     = "paused"
+	IsRetrying   = "retrying" // an activity has failed and has no outcome yet
+	IsAwaiting   = "awaiting" // it has an open promise, or waits for a signal
+	IsSleeping   = "sleeping" // it waits only for timers
+	IsRunning    = "running"
+)
+
+// Sets of conditions, for filters.
+const (
+	IsActive = "active" // all runs that have not ended
+	IsEnded  = "ended"
+)
+
+// RunPage is a page of the runs of all workflows.
+type RunPage struct {
+	Workflows []Run      `json:"workflows"`
+	Total     int        `json:"total"`  // runs that match, on all pages
+	Counts    []RunCount `json:"counts"` // runs that match all filters but name and is
+	AsOf      time.Time  `json:"as_of"`  // the until of an action on these runs
+	Next      string     `json:"next"`   // a cursor; empty on the last page
+}
+
+// Run is the summary of a run. Long texts are shortened.
+type Run struct {
+	Name       string    `json:"name"`
+	ID         string    `json:"id"`
+	Run        uint64    `json:"run"`
+	Status     string    `json:"status"`
+	Condition  string    `json:"condition"`
+	Cancelling bool      `json:"cancelling,omitempty"`
+	StartedAt  time.Time `json:"started_at,omitzero"`
+	EndedAt    time.Time `json:"ended_at,omitzero"`
+	Input      string    `json:"input,omitempty"`     // the beginning of its text
+	WaitsFor   []Wait    `json:"waits_for,omitempty"` // the first few
+	Error      *Error    `json:"error,omitempty"`     // of the run or of Activity, or the reason why it is parked
+	Cause      string    `json:"cause,omitempty"`
+	Activity   string    `json:"activity,omitempty"` // that is retried
+	Attempts   int       `json:"attempts,omitempty"` // failed attempts of Activity
+	NextTry    time.Time `json:"next_try,omitzero"`  // zero while an attempt runs
+}
+
+// Wait is a step or a signal for which a run waits.
+type Wait struct {
+	Kind string    `json:"kind"` // of the step, or "signal"
+	Name string    `json:"name,omitempty"`
+	Due  time.Time `json:"due,omitzero"` // of a timer
+}
+
+// RunCount is the number of runs of one workflow in one condition.
+type RunCount struct {
+	Name      string    `json:"name"`
+	Condition string    `json:"condition"`
+	Count     int       `json:"count"`
+	Oldest    time.Time `json:"oldest,omitzero"` // the earliest start
+}
+
+// Overview is the summary of a deployment.
+type Overview struct {
+	App         string    `json:"app"`
+	CodeVersion string    `json:"code_version"`
+	Version     string    `json:"version"`    // of Holdfast
+	StartedAt   time.Time `json:"started_at"` // of the node that answers
+	AsOf        time.Time `json:"as_of"`
+	DiskBytes   int64     `json:"disk_bytes"`   // of that node's data directory; 0 if it has none
+	MemoryBytes int64     `json:"memory_bytes"` // of that node's heap
+
+	Counters      Counters     `json:"counters"`
+	Entities      int          `json:"entities"`
+	Waiting       int          `json:"waiting"` // inputs in queues
+	OldestWaiting *OldestInput `json:"oldest_waiting,omitempty"`
+	Workflows     []RunCount   `json:"workflows"`
+	Troubles      []Trouble    `json:"troubles"` // in the order of their types, then the largest first
+}
+
+// Counters count events in all partitions. They decrease when a partition is loaded again.
+type Counters struct {
+	Turns      uint64 `json:"turns"`
+	Reads      uint64 `json:"reads"`
+	Activities uint64 `json:"activities"` // attempts
+	Records    uint64 `json:"records"`
+}
+
+// OldestInput is the input that has waited longest at the front of a queue.
+type OldestInput struct {
+	Kind    string    `json:"kind"`
+	Key     string    `json:"key"`
+	Handler string    `json:"handler"`
+	Since   time.Time `json:"since"`
+}
+
+// Types of a Trouble, the worst first.
+const (
+	TroubleParked     = "parked"
+	TroubleDeadLetter = "dead_letter"
+	TroubleRetrying   = "retrying"
+	TroubleFailed     = "failed"
+)
+
+// Trouble is a group of failures with one cause: their type, kind, handler and code are
+// equal, and their messages differ only in ids and numbers.
+type Trouble struct {
+	Cause    string    `json:"cause"` // for the filters of lists and actions
+	Type     string    `json:"type"`
+	Kind     string    `json:"kind"`               // or the name of a workflow
+	Workflow bool      `json:"workflow,omitempty"` // Kind is a workflow
+	Handler  string    `json:"handler,omitempty"`  // of a dead letter, or the activity that is retried
+	Count    int       `json:"count"`              // of dead letters, or else of entities or runs
+	First    time.Time `json:"first"`
+	Last     time.Time `json:"last"`
+	Key      string    `json:"key"`                // of the last one
+	Error    Error     `json:"error"`              // of the last one
+	Waiting  int       `json:"waiting,omitempty"`  // inputs of the parked ones
+	Attempts int       `json:"attempts,omitempty"` // failed attempts of the retrying ones
+	NextTry  time.Time `json:"next_try,omitzero"`  // the earliest
+}
+
+// Kinds lists the kinds and workflows of a program, and others that have data.
+type Kinds struct {
+	Kinds []Kind `json:"kinds"`
+}
+
+// Kind describes a kind or a workflow.
+type Kind struct {
+	Name     string    `json:"name"`
+	Form     string    `json:"form"` // entity, machine or workflow; unknown if the program lacks it
+	Doc      string    `json:"doc,omitempty"`
+	Keys     int       `json:"keys"`
+	Bytes    int64     `json:"bytes"` // of the states or journals
+	Handlers []Handler `json:"handlers"`
+}
+
+// Handler describes a handler of a kind.
+type Handler struct {
+	Name     string          `json:"name"`
+	Mode     string          `json:"mode"` // update, read, event, run, signal or query
+	ReadOnly bool            `json:"read_only"`
+	Doc      string          `json:"doc,omitempty"`
+	Input    json.RawMessage `json:"input,omitempty"`  // a JSON schema
+	Output   json.RawMessage `json:"output,omitempty"` // a JSON schema
+}
+
+// EntitySummary is the summary of an entity.
+type EntitySummary struct {
+	Key       string    `json:"key"`
+	Version   uint64    `json:"version"`
+	Bytes     int64     `json:"bytes"`
+	TouchedAt time.Time `json:"touched_at,omitzero"` // time of the last recorded turn
+	Waiting   int       `json:"waiting,omitempty"`   // inputs in its queue
+	Parked    bool      `json:"parked,omitempty"`
+	Fields    []Field   `json:"fields"` // the numbers, booleans and strings of its state, in order
+}
+
+// Field is a member of a state. Long strings are shortened.
+type Field struct {
+	Name  string          `json:"name"`
+	Value json.RawMessage `json:"value"`
+}
+
+// StoppedAt is the input at which an entity was parked.
+type StoppedAt struct {
+	Handler string `json:"handler"`
+	Sender  string `json:"sender,omitempty"` // kind/key; empty for a client
+	Input   string `json:"input,omitempty"`  // the beginning of its text
+}
+
+// TimerPage is a page of the timers, the earliest first.
+type TimerPage struct {
+	Timers []Timer `json:"timers"`
+	Total  int     `json:"total"`
+	Next   string  `json:"next"` // a cursor; empty on the last page
+}
+
+// Types of a Timer.
+const (
+	TimerReminder = "reminder" // of an entity
+	TimerStep     = "timer"    // of a workflow
+	TimerMessage  = "message"  // a delayed message or start
+)
+
+// Timer is a reminder, a timer of a workflow, or a delayed message.
+type Timer struct {
+	Type     string    `json:"type"`
+	Kind     string    `json:"kind"`
+	Key      string    `json:"key"`
+	Workflow bool      `json:"workflow,omitempty"` // Kind is a workflow
+	Name     string    `json:"name"`               // of a reminder; the number of a step or of a message
+	Handler  string    `json:"handler,omitempty"`
+	Due      time.Time `json:"due"`
+	Every    string    `json:"every,omitempty"` // a Go duration
+	Cron     string    `json:"cron,omitempty"`
+}
+
+// Bulk is the result of an action on everything that matches a filter.
+type Bulk struct {
+	Matched  int           `json:"matched"`
+	Done     int           `json:"done"`
+	Failed   int           `json:"failed"`
+	Failures []BulkFailure `json:"failures"` // the first 100
+}
+
+// BulkFailure is the error of an action on one run, entity or dead letter.
+type BulkFailure struct {
+	Kind  string `json:"kind"`
+	Key   string `json:"key"`
+	ID    string `json:"id,omitempty"` // of a dead letter
+	Error Error  `json:"error"`
+}
+
+// Rows is the result of an SQL query.
+type Rows struct {
+	Columns   []string            `json:"columns"`
+	Rows      [][]json.RawMessage `json:"rows"`
+	Truncated bool                `json:"truncated,omitempty"` // the query has more rows than the limit
+}
+
+// Tables lists the tables of SQL queries.
+type Tables struct {
+	Tables []Table `json:"tables"`
+}
+
+// Table describes a table of SQL queries.
+type Table struct {
+	Name    string   `json:"name"`
+	Doc     string   `json:"doc"`
+	Columns []string `json:"columns"`
+}
