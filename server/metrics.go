@@ -47,6 +47,7 @@ var operationNames = [msg.OperationCount]string{
 	msg.OperationRestart:     "restart",
 	msg.OperationResolve:     "resolve",
 	msg.OperationRaise:       "raise",
+	msg.OperationSurvey:      "survey",
 	msg.OperationLocks:       "locks",
 	msg.OperationRelease:     "release",
 	msg.OperationPending:     "pending",

@@ -5,6 +5,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/engine/archive"
 	"github.com/holdfast-io/holdfast/internal/engine/fifo"
+	"github.com/holdfast-io/holdfast/internal/engine/scan"
 	"github.com/holdfast-io/holdfast/internal/invariant"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
@@ -88,7 +89,10 @@ func (p *Partition) archiveRun(i *instance) bool {
 		rest.view = i.view
 	}
 	encoded, _ := rest.save(saveInstance(nil, i, p.locks), math.MaxInt)
-	if !p.archive.Put(archive.Run{Ref: i.ref, Due: p.retainedUntil(i), Status: o.workflow.Status}, encoded) {
+	w := o.workflow
+	entry := archive.Run{Ref: i.ref, Due: p.retainedUntil(i), Status: w.Status,
+		Bytes: uint32(i.bytes()), StartedAt: w.StartedAt, EndedAt: w.EndedAt, Cause: scan.RunCause(i.ref, w)}
+	if !p.archive.Put(entry, encoded) {
 		return false
 	}
 	p.archive.uncount(i)

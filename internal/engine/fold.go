@@ -74,6 +74,9 @@ func (p *Partition) foldInstances(r *msg.Record) {
 			own = nil
 		}
 	}
+	if len(p.views) > 0 {
+		p.showChanging(own, target)
+	}
 	if r.Kind == msg.RecordStep && r.Instance.Kind != "" { // a turn, which counts for the TTL
 		touched := own
 		if touched == nil {
@@ -232,11 +235,11 @@ var changes = [...]func(folding, *msg.Change){
 		if c.Field != msg.PromisesField { // promises are not the state of an entity
 			f.createEntity()
 		}
-		f.i.mapField(c.Field).Entries.Set(c.Key, c.Value)
+		f.i.mapField(c.Field).Put(c.Key, c.Value)
 	},
 	msg.ChangeRemove: func(f folding, c *msg.Change) {
 		if _, known := f.i.field(c.Field); known != nil && !known.List {
-			if known.Entries.Delete(c.Key); known.Len() == 0 {
+			if known.Remove(c.Key); known.Len() == 0 {
 				f.i.clear(c.Field)
 			}
 		}
@@ -246,8 +249,7 @@ var changes = [...]func(folding, *msg.Change){
 		if c.Field != msg.JournalField { // a journal is not the state of an entity
 			f.createEntity()
 		}
-		list := f.i.listField(c.Field)
-		list.Items = append(list.Items, c.Value)
+		f.i.listField(c.Field).Append(c.Value)
 	},
 	msg.ChangeDelete: func(f folding, _ *msg.Change) { f.deleteInstance() },
 }

@@ -204,9 +204,8 @@ func (l *loader) entry(i *instance, kind msg.FieldNumber) {
 	case f != nil && f.List != (kind == sliceItem):
 		l.Fail(fmt.Errorf("field %s of %s is a map and a list", field, i.ref))
 	case kind == sliceItem:
-		f = i.listField(field)
-		f.Items = append(f.Items, value)
+		i.listField(field).Append(value)
 	default:
-		i.mapField(field).Entries.Set(key, value)
+		i.mapField(field).Put(key, value)
 	}
 }

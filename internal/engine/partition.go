@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/fifo"
 	"github.com/holdfast-io/holdfast/internal/engine/lock"
 	"github.com/holdfast-io/holdfast/internal/engine/output"
+	"github.com/holdfast-io/holdfast/internal/engine/scan"
 	"github.com/holdfast-io/holdfast/internal/engine/stats"
 	"github.com/holdfast-io/holdfast/internal/engine/timers"
 	"github.com/holdfast-io/holdfast/internal/invariant"
@@ -44,6 +45,7 @@ type Partition struct {
 	aging      chain.List[*input] // inputs whose messages are only in the outboxes of their senders, oldest first
 	parked     btree.Map[string, *instance]
 	deadlocks  deadlocks
+	views      scan.Views
 	archive    runArchive
 	leftovers  fifo.Queue[leftover]
 	checkpoint *checkpoint // nil: none is being taken

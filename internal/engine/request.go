@@ -40,6 +40,7 @@ var operations = [...]func(request){
 	msg.OperationRestart:     request.restart,
 	msg.OperationResolve:     request.resolvePromise,
 	msg.OperationRaise:       request.raise,
+	msg.OperationSurvey:      request.survey,
 	msg.OperationLocks:       request.listLocks,
 	msg.OperationRelease:     request.releaseLock,
 	msg.OperationPending:     request.listPending,

@@ -20,6 +20,11 @@ func (i *Ingress) admit(r *msg.Request) *msg.Error {
 	switch r.Operation {
 	case msg.OperationParked, msg.OperationDeadLetters, msg.OperationLocks, msg.OperationPending:
 		return nil
+	case msg.OperationSurvey:
+		if r.Survey == nil || int(r.Survey.Partition) >= i.config.Partitions {
+			return msg.Invalid("the survey names none of the %d partitions", i.config.Partitions)
+		}
+		return nil
 	case msg.OperationRaise:
 		return i.admitRaise(r)
 	case msg.OperationRelease:

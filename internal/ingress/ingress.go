@@ -383,6 +383,9 @@ func (i *Ingress) partition(r *msg.Request) msg.Partition {
 	if namesInvocation(r) {
 		return r.Invocation.Partition().Within(i.config.Partitions)
 	}
+	if r.Survey != nil {
+		return r.Survey.Partition
+	}
 	affinity := ""
 	if k := i.kinds[r.Target.Kind]; k != nil {
 		affinity = k.kind.Affinity

@@ -172,6 +172,9 @@ func entityOf(target msg.Ref, reply *msg.Reply) (client.Reply, *msg.Error) {
 	return answered, err
 }
 
+// StateJSON returns the state of an entity as answers show it.
+func StateJSON(s *msg.Snapshot) (json.RawMessage, *msg.Error) { return appendSnapshot(nil, s) }
+
 // appendSnapshot appends the state of an entity or, for a machine, its stack and data.
 // The functions below do not use encoding/json, because the names of maps and lists
 // differ from kind to kind, and large ones are not copied.

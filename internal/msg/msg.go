@@ -170,6 +170,7 @@ const (
 	OperationLocks                        // list the held locks; Reply.Locks
 	OperationRelease                      // release the lock of Holder on Target, or all locks on it
 	OperationPending                      // return the state of Steps of the run Holder at Target; Reply.Pending
+	OperationSurvey                       // return a slice of Survey; Reply.Findings
 	OperationCount                        // number of operations
 )
 
@@ -194,6 +195,7 @@ type Request struct {
 	Err         *Error         // OperationResolve: rejects the promise
 	Status      WorkflowStatus // OperationList: only runs with this status; WorkflowNone means all
 	Parked      bool           // OperationList: only parked runs
+	Survey      *Survey        // OperationSurvey
 	Refs        []Ref          // OperationRaise
 	Holder      Holder         // OperationRelease, OperationPending
 	Steps       []StepNumber   // OperationPending
@@ -217,6 +219,7 @@ type Reply struct {
 	Reminders   []Reminder
 	Parked      []Parked
 	DeadLetters []DeadLetter
+	Findings    *Findings
 	Locks       []Lock
 	Failing     []Failing // EffectReport
 	Pending     []Pending // OperationPending: the steps that Target knows, in order

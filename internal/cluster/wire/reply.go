@@ -26,6 +26,7 @@ func (r *reply) Fields(v *codec.Visitor) {
 	codec.RepeatedAs(v, 16, &r.Failing, func(f *msg.Failing) codec.Noun { return (*failing)(f) })
 	codec.RepeatedAs(v, 17, &r.Pending, func(p *msg.Pending) codec.Noun { return (*pending)(p) })
 	codec.OptionalAs(v, 18, &r.Unheard, func(u *msg.Unheard) codec.Noun { return (*unheard)(u) })
+	codec.OptionalAs(v, 40, &r.Findings, func(f *msg.Findings) codec.Noun { return (*findings)(f) })
 }
 
 type parked msg.Parked

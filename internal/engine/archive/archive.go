@@ -48,7 +48,13 @@ type Run struct {
 	Ref    msg.Ref
 	Due    msg.Time // end of its retention
 	Status msg.WorkflowStatus
-	place  Place
+
+	// Surveys count, order and group runs without reading them.
+	Bytes              uint32
+	StartedAt, EndedAt msg.Time
+	Cause              msg.Cause
+
+	place Place
 }
 
 // Table holds the entries of one partition. It belongs to one goroutine.
@@ -147,6 +153,32 @@ func (t *Table) After(ref msg.Ref, yield func(*Run) bool) {
 		return
 	}
 	t.runs.Ascend(Run{Ref: ref}, func(r Run) bool { return r.Ref == ref || yield(&r) })
+}
+
+// Cursor is a position among the runs. It is valid until the table changes.
+type Cursor struct {
+	Run   Run
+	runs  btree.IterG[Run]
+	valid bool
+}
+
+// From returns a cursor at the first run that is not before ref.
+func (t *Table) From(ref msg.Ref) *Cursor {
+	c := &Cursor{runs: t.runs.Iter()}
+	c.valid = c.runs.Seek(Run{Ref: ref})
+	c.Run = c.runs.Item()
+	return c
+}
+
+// IsBefore reports whether the cursor is at a run before ref or, for nil, at any run.
+func (c *Cursor) IsBefore(ref *msg.Ref) bool {
+	return c.valid && (ref == nil || c.Run.Ref.Compare(*ref) < 0)
+}
+
+// Next moves the cursor to the next run.
+func (c *Cursor) Next() {
+	c.valid = c.runs.Next()
+	c.Run = c.runs.Item()
 }
 
 // Next returns the end of the earliest retention, or 0.

@@ -12,6 +12,7 @@ type Field struct {
 	List    bool
 	Entries *btree.Map[string, []byte]
 	Items   [][]byte
+	Bytes   int // of the keys and values
 }
 
 // Map returns an empty map.
@@ -28,6 +29,27 @@ func (f *Field) Len() int {
 		return len(f.Items)
 	}
 	return f.Entries.Len()
+}
+
+// Put sets an entry of a map.
+func (f *Field) Put(key string, value []byte) {
+	if old, found := f.Entries.Set(key, value); found {
+		f.Bytes -= len(key) + len(old)
+	}
+	f.Bytes += len(key) + len(value)
+}
+
+// Remove deletes an entry of a map.
+func (f *Field) Remove(key string) {
+	if old, found := f.Entries.Delete(key); found {
+		f.Bytes -= len(key) + len(old)
+	}
+}
+
+// Append adds an item to a list.
+func (f *Field) Append(item []byte) {
+	f.Items = append(f.Items, item)
+	f.Bytes += len(item)
 }
 
 func (f *Field) copyOf(of *Field) {

@@ -1,0 +1,15 @@
+// Package scan answers surveys: it filters, counts and orders the instances that a partition
+// shows to it.
+//
+// Invariants:
+//
+//  1. A slice does a bounded amount of work, plus that for one instance. Other commands run
+//     between two slices.
+//  2. The slices of a survey visit each instance at most once, and every instance that exists
+//     from the first slice to the last.
+//  3. The slices of a view show the durable state at the first one, or the view fails.
+//  4. A survey changes nothing. An archived run stays in the archive, and is read only if the
+//     survey needs more than its entry.
+//
+// The package keeps no index, so it costs nothing between surveys.
+package scan

@@ -1,0 +1,266 @@
+package scan
+
+import (
+	"strconv"
+	"strings"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// The unit of work is a look at one instance, about 0.1 µs.
+const (
+	sliceWork    = 4096 // of one slice
+	loadWork     = 32   // of reading an archived run from the page cache
+	textWork     = 4    // of hashing or searching a text, or making a row
+	bytesPerWork = 256  // so that a slice has about 1 MiB
+)
+
+// FindBytesMax is the length of the beginning of a text in which Survey.Find is searched.
+const FindBytesMax = 1024
+
+// Scan computes one slice of a survey.
+type Scan struct {
+	Sum
+	now   msg.Time
+	index msg.Index // of the state that a view shows
+	work  int
+}
+
+// Start returns the ref at which the slice begins.
+func (s *Scan) Start() msg.Ref {
+	if s.From.Kind != "" || s.Kind == "" || s.Counted {
+		return s.From
+	}
+	start := msg.Ref{Kind: s.Kind, Key: max(s.Key, s.Prefix)}
+	if s.Subject == msg.SubjectEntities {
+		start.Key = max(start.Key, s.After.Ref.Key)
+	}
+	return start
+}
+
+// WantsRuns reports whether the survey is about archived runs, too.
+func (s *Scan) WantsRuns() bool {
+	return s.Subject == msg.SubjectRuns || s.Subject == msg.SubjectOverview
+}
+
+// Visit examines the next instance in the order of refs. It reports false if the slice ends
+// before this instance.
+func (s *Scan) Visit(i *Instance) bool {
+	switch {
+	case s.Kind != "" && !s.Counted && (i.Ref.Kind != s.Kind || !s.matchesKey(i.Ref.Key)):
+		return false
+	case s.Subject == msg.SubjectEntities && s.Limit > 0 && len(s.Rows) >= s.Limit:
+		return false
+	case s.work >= sliceWork:
+		s.Next = i.Ref
+		return false
+	}
+	s.work++
+	s.Examined++
+	s.examine(i)
+	return true
+}
+
+// subjects holds the method that examines an instance for each subject.
+var subjects = [...]func(*Scan, *Instance){
+	msg.SubjectOverview:    (*Scan).overview,
+	msg.SubjectRuns:        (*Scan).run,
+	msg.SubjectEntities:    (*Scan).entity,
+	msg.SubjectActivities:  (*Scan).activities,
+	msg.SubjectTimers:      (*Scan).timers,
+	msg.SubjectParked:      (*Scan).parked,
+	msg.SubjectDeadLetters: func(*Scan, *Instance) {},
+}
+
+func (s *Scan) examine(i *Instance) {
+	if !s.matchesKey(i.Ref.Key) {
+		return
+	}
+	if s.View != 0 {
+		if s.load(i); i.Index > s.index { // Views.Before has examined it
+			return
+		}
+	}
+	subjects[s.Subject](s, i)
+}
+
+func (s *Scan) matchesKey(key string) bool {
+	return (s.Key == "" || key == s.Key) && strings.HasPrefix(key, s.Prefix)
+}
+
+// matches reports whether a row passes the filters of time and cause.
+func (s *Scan) matches(r *msg.Row) bool {
+	return r.Time >= s.Since && (s.Until == 0 || r.Time <= s.Until) && (s.Cause == 0 || r.Cause == s.Cause)
+}
+
+// finds reports whether a key, an input or an error has the text that the survey searches.
+func (s *Scan) finds(key string, input msg.Payload, err *msg.Error) bool {
+	has := func(text string) bool {
+		text = text[:min(len(text), FindBytesMax)]
+		s.work += 1 + len(text)/32
+		return strings.Contains(strings.ToLower(text), s.Find)
+	}
+	return s.Find == "" || has(key) || has(string(input.Body[:min(len(input.Body), FindBytesMax)])) || err != nil && (has(err.Code) || has(err.Message))
+}
+
+// count counts a row if it passes the filters of kind and condition, and reports whether it may
+// belong to the page.
+func (s *Scan) count(r *msg.Row) bool {
+	if s.Kind != "" && r.Ref.Kind != s.Kind || s.Conditions != 0 && s.Conditions&(1<<r.Condition) == 0 {
+		return false
+	}
+	s.Total++
+	r.Partition = s.Partition
+	return s.wants(&r.Place)
+}
+
+func (s *Scan) overview(i *Instance) {
+	trouble := s.trouble(i)
+	if trouble.Cause != 0 {
+		if i.Load != nil && !s.has(&trouble) { // it becomes the example
+			s.load(i)
+			trouble.Err = i.Workflow.Err
+		}
+		s.tally(&trouble)
+	}
+	switch w := i.Workflow; {
+	case w != nil:
+		s.tally(&msg.Tally{Kind: i.Ref.Kind, Condition: s.condition(i, trouble.Condition), Count: 1, Bytes: i.Bytes, First: w.StartedAt})
+	case i.Exists:
+		s.tally(&msg.Tally{Kind: i.Ref.Kind, Count: 1, Bytes: i.Bytes})
+	}
+	s.Waiting += i.Waiting
+	if i.Workflow == nil || !i.Workflow.Paused {
+		s.noteWaiting(&i.First)
+	}
+}
+
+func (s *Scan) run(i *Instance) {
+	if i.Workflow == nil {
+		return
+	}
+	trouble := s.trouble(i)
+	r := msg.Row{Place: msg.Place{Time: i.Workflow.StartedAt, Ref: i.Ref}, Condition: s.condition(i, trouble.Condition), Cause: trouble.Cause}
+	if !s.matches(&r) || s.Find != "" && !s.findsRun(i, trouble.Err) {
+		return
+	}
+	if s.Counted {
+		s.tally(&msg.Tally{Kind: i.Ref.Kind, Condition: r.Condition, Count: 1, First: r.Time})
+	}
+	if !s.matchesOnlyLater(max(trouble.First, i.Workflow.EndedAt)) && s.count(&r) {
+		r.Bytes, r.Detail = i.Bytes, s.detail(i)
+		s.keep(&r)
+	}
+}
+
+// matchesOnlyLater reports whether the survey selects runs by a trouble or an end that a run did
+// not have yet at Until.
+func (s *Scan) matchesOnlyLater(since msg.Time) bool {
+	return s.Until > 0 && since > s.Until && (s.Cause != 0 || s.Conditions != 0 && s.Conditions&(1<<msg.ConditionRunning) == 0)
+}
+
+func (s *Scan) findsRun(i *Instance, err *msg.Error) bool {
+	if s.load(i); err == nil {
+		err = i.Workflow.Err
+	}
+	return s.finds(i.Ref.Key, s.input(i), err)
+}
+
+func (s *Scan) entity(i *Instance) {
+	if i.Exists {
+		s.list(i)
+	}
+}
+
+func (s *Scan) activities(i *Instance) {
+	if i.HasTasks {
+		s.list(i)
+	}
+}
+
+// list adds the row of an instance.
+func (s *Scan) list(i *Instance) {
+	if r := (msg.Row{Place: msg.Place{Ref: i.Ref}, Bytes: i.Bytes}); s.count(&r) {
+		r.Detail = s.detail(i)
+		s.keep(&r)
+	}
+}
+
+func (s *Scan) timers(i *Instance) {
+	if kind := (msg.Kind{Name: i.Ref.Kind}); kind.Hidden() {
+		return
+	}
+	if i.HasReminders {
+		condition := msg.ConditionReminder
+		if i.Workflow != nil {
+			condition = msg.ConditionTimer
+		}
+		for r := range i.Parts.Reminders {
+			s.timer(i, condition, msg.Reminder{Name: r.Name, Handler: r.Handler, Due: r.Due, Schedule: r.Schedule})
+		}
+	}
+	if i.HasInbox {
+		for id, m := range i.Parts.Inbox {
+			if s.work++; m.NotBefore > s.now {
+				s.timer(i, msg.ConditionMessage, msg.Reminder{Name: strconv.FormatUint(uint64(id), 10), Handler: m.Handler, Due: m.NotBefore})
+			}
+		}
+	}
+}
+
+func (s *Scan) timer(i *Instance, condition msg.Condition, timer msg.Reminder) {
+	s.work++
+	if r := (msg.Row{Place: msg.Place{Time: timer.Due, Ref: i.Ref, Name: timer.Name}, Condition: condition}); s.matches(&r) && s.count(&r) {
+		r.Detail = &msg.Detail{Reminders: []msg.Reminder{timer}}
+		s.keep(&r)
+	}
+}
+
+func (s *Scan) parked(i *Instance) {
+	if i.Parked == nil {
+		return
+	}
+	s.work += 2 * textWork
+	err, d := reasonError(i.Parked.Reason), &msg.Detail{Parked: i.Parked, Waiting: i.Waiting, Faults: i.Faults}
+	if m := i.Culprit; m != nil {
+		d.Sender, d.Handler, d.Input = m.Sender, m.Handler, m.Payload
+	}
+	r := msg.Row{Place: msg.Place{Time: i.Parked.Since, Ref: i.Ref}, Cause: CauseOf(msg.ConditionParked, i.Ref, "", err), Bytes: len(d.Input.Body)}
+	if s.matches(&r) && s.finds(i.Ref.Key, d.Input, err) && s.count(&r) {
+		if s.Depth != msg.DepthPlace {
+			r.Detail = d
+		}
+		s.keep(&r)
+	}
+}
+
+// WantsDeadLetters reports whether the slice examines the dead letters. One slice does for all:
+// a partition has at most Limits.DeadLettersMax.
+func (s *Scan) WantsDeadLetters() bool {
+	return s.Subject == msg.SubjectDeadLetters || s.Subject == msg.SubjectOverview && s.From.Kind == ""
+}
+
+// DeadLetter examines the next dead letter in the order of ids, from Name on. It reports whether
+// the survey wants more.
+func (s *Scan) DeadLetter(id string, d *msg.DeadLetter) bool {
+	if s.Name != "" && id != s.Name {
+		return false
+	}
+	s.work += textWork
+	s.Examined++
+	m, err := &d.Message, reasonError(d.Reason)
+	r := msg.Row{
+		Place: msg.Place{Time: d.Time, Ref: m.Target, Name: id}, Condition: msg.ConditionDeadLetter,
+		Cause: CauseOf(msg.ConditionDeadLetter, m.Target, m.Handler, err), Bytes: len(m.Payload.Body),
+	}
+	switch {
+	case s.Subject == msg.SubjectOverview:
+		s.tally(&msg.Tally{Kind: m.Target.Kind, Condition: r.Condition, Cause: r.Cause, Count: 1, First: d.Time, Last: d.Time, Key: m.Target.Key, Handler: m.Handler, Err: err})
+	case s.matchesKey(m.Target.Key) && s.matches(&r) && s.finds(m.Target.Key, m.Payload, err) && s.count(&r):
+		if s.Depth != msg.DepthPlace {
+			r.Detail = &msg.Detail{DeadLetter: d}
+		}
+		s.keep(&r)
+	}
+	return true
+}

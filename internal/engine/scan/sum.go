@@ -1,0 +1,118 @@
+package scan
+
+import (
+	"slices"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// causesMax bounds the tallies with a cause, in case each failure has a text of its own.
+const causesMax = 10_000
+
+// Sum collects the findings of a survey: those of one slice, or of all slices of all partitions.
+// It holds at most twice Limit rows.
+type Sum struct {
+	msg.Survey
+	msg.Findings
+	Omitted int // failures that are in no tally, because there are too many causes
+
+	last    msg.Place // of a full page; later rows do not belong to it
+	tallies map[tallyKey]int
+}
+
+type tallyKey struct {
+	kind      string
+	condition msg.Condition
+	cause     msg.Cause
+}
+
+// Add adds the findings of a slice.
+func (s *Sum) Add(f *msg.Findings) {
+	s.Examined += f.Examined
+	s.Total += f.Total
+	s.Waiting += f.Waiting
+	s.Turns += f.Turns
+	s.Reads += f.Reads
+	s.Activities += f.Activities
+	s.Records += f.Records
+	s.noteWaiting(&f.Oldest)
+	for n := range f.Rows {
+		if s.wants(&f.Rows[n].Place) {
+			s.keep(&f.Rows[n])
+		}
+	}
+	for n := range f.Tallies {
+		s.tally(&f.Tallies[n])
+	}
+}
+
+// compare orders places as the survey wants.
+func (s *Sum) compare(a, b *msg.Place) int {
+	if s.Descending {
+		return b.Compare(a)
+	}
+	return a.Compare(b)
+}
+
+// wants reports whether a row may belong to the page.
+func (s *Sum) wants(p *msg.Place) bool {
+	return (s.After.Ref.Kind == "" || s.compare(p, &s.After) > 0) && (s.last.Ref.Kind == "" || s.compare(p, &s.last) < 0)
+}
+
+func (s *Sum) keep(r *msg.Row) {
+	if s.Rows = append(s.Rows, *r); len(s.Rows) == 2*s.Limit {
+		s.Cut()
+	}
+}
+
+// Cut sorts the rows and drops those after Limit. Without a limit it does nothing.
+func (s *Sum) Cut() {
+	if s.Limit == 0 {
+		return
+	}
+	slices.SortFunc(s.Rows, func(a, b msg.Row) int { return s.compare(&a.Place, &b.Place) })
+	if len(s.Rows) >= s.Limit {
+		s.Rows, s.last = s.Rows[:s.Limit], s.Rows[s.Limit-1].Place
+	}
+}
+
+func (s *Sum) noteWaiting(p *msg.Place) {
+	if p.Time > 0 && (s.Oldest.Time == 0 || p.Compare(&s.Oldest) < 0) {
+		s.Oldest = *p
+	}
+}
+
+func (s *Sum) has(t *msg.Tally) bool {
+	_, found := s.tallies[tallyKey{t.Kind, t.Condition, t.Cause}]
+	return found
+}
+
+// tally adds a tally. The example of a cause is the one with the smallest key, so that it seldom
+// changes.
+func (s *Sum) tally(t *msg.Tally) {
+	key := tallyKey{t.Kind, t.Condition, t.Cause}
+	n, found := s.tallies[key]
+	switch {
+	case !found && t.Cause != 0 && len(s.Tallies) >= causesMax:
+		s.Omitted += t.Count
+		return
+	case !found:
+		if s.tallies == nil {
+			s.tallies = map[tallyKey]int{}
+		}
+		s.tallies[key], s.Tallies = len(s.Tallies), append(s.Tallies, *t)
+		return
+	}
+	sum := &s.Tallies[n]
+	sum.Count += t.Count
+	sum.Bytes += t.Bytes
+	sum.Waiting += t.Waiting
+	sum.Attempts += t.Attempts
+	sum.First, sum.Last = min(sum.First, t.First), max(sum.Last, t.Last)
+	if t.Due > 0 && (sum.Due == 0 || t.Due < sum.Due) {
+		sum.Due = t.Due
+	}
+	if t.Key < sum.Key {
+		sum.Key, sum.Err = t.Key, t.Err
+	}
+}

@@ -1,0 +1,137 @@
+package engine
+
+import (
+	"github.com/holdfast-io/holdfast/internal/engine/archive"
+	"github.com/holdfast-io/holdfast/internal/engine/scan"
+	"github.com/holdfast-io/holdfast/internal/invariant"
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// survey replies with a slice of a survey. It shows instances to package scan, and changes none.
+func (q request) survey() {
+	p := q.p
+	s, err := p.views.Begin(q.Survey, p.index, p.now)
+	if err != nil {
+		q.refuse(err)
+		return
+	}
+	if s.WantsDeadLetters() {
+		p.deadLetters.Ascend(s.Name, s.DeadLetter)
+	}
+	if s.Subject == msg.SubjectParked {
+		from, shown := msg.Parked{Target: s.Start()}, new(scan.Instance)
+		p.parked.Ascend(from.Place(), func(_ string, i *instance) bool { return s.Visit(i.show(shown)) })
+	} else if s.Subject != msg.SubjectDeadLetters {
+		p.visitInstances(s)
+	}
+	f := p.views.End(s)
+	if f.Partitions = p.config.Partitions; f.Next.Kind == "" {
+		f.Turns, f.Reads, f.Activities, f.Records = p.stats.Turns, p.stats.Reads, p.stats.TasksAsked, uint64(p.index)
+	}
+	q.reply(p.index, msg.Reply{Found: true, Findings: f})
+}
+
+// visitInstances visits the instances in memory and in the archive, in the order of their refs.
+func (p *Partition) visitInstances(s *scan.Scan) {
+	runs, shown, header := p.archive.From(s.Start()), new(scan.Instance), new(msg.Workflow)
+	load := func(whole *scan.Instance) { p.readRun(&runs.Run).show(whole) }
+	visitArchived := func(before *msg.Ref) bool {
+		for r := &runs.Run; s.WantsRuns() && runs.IsBefore(before); runs.Next() {
+			header.Status, header.StartedAt, header.EndedAt = r.Status, r.StartedAt, r.EndedAt
+			if *shown = (scan.Instance{Ref: r.Ref, Bytes: int(r.Bytes), Workflow: header, Cause: r.Cause, Load: load}); !s.Visit(shown) {
+				return false
+			}
+		}
+		return true
+	}
+	more := true
+	for from, skips := s.Start(), true; more && skips; {
+		skips = false
+		p.instances.order.Ascend(&instance{ref: from}, func(i *instance) bool {
+			if skips = s.Subject == msg.SubjectRuns && i.kind != nil && !i.kind.isWorkflow(); skips {
+				from = msg.Ref{Namespace: i.ref.Namespace, Kind: i.ref.Kind + "\x00"} // the next kind
+			} else {
+				more = visitArchived(&i.ref) && s.Visit(i.show(shown))
+			}
+			return more && !skips
+		})
+	}
+	if more {
+		visitArchived(nil)
+	}
+}
+
+// readRun returns a copy of an archived run.
+func (p *Partition) readRun(r *archive.Run) *instance {
+	i, l := &instance{}, loader{p, msg.NewDecoder("archived run", p.archive.Read(r))}
+	for l.Next() {
+		if l.Field() == sliceInstance {
+			i.decode(&l.Decoder, p.locks)
+		} else {
+			l.entry(i, l.Field())
+		}
+	}
+	invariant.Check(l.Err() == nil && i.workflow() != nil, "an archived run is damaged: %v", l.Err())
+	return i
+}
+
+// showChanging shows the instances that a record is about to change to the open views.
+func (p *Partition) showChanging(own, target *instance) {
+	if own != nil {
+		p.views.Before(own.show(new(scan.Instance)), p.now)
+	}
+	if target != nil && target != own {
+		p.views.Before(target.show(new(scan.Instance)), p.now)
+	}
+}
+
+// bytes returns the size of the state or journal.
+func (i *instance) bytes() int {
+	bytes := len(i.root.Body)
+	for _, f := range i.fields {
+		bytes += f.Bytes
+	}
+	return bytes
+}
+
+// show sets s to the instance, and returns it.
+func (i *instance) show(s *scan.Instance) *scan.Instance {
+	*s = scan.Instance{Ref: i.ref, Index: i.index, Version: i.version, Touched: i.touched, Exists: i.exists, Root: i.root, Bytes: i.bytes(), Parts: parts{i}}
+	if o := i.owned; o != nil {
+		s.HasTasks, s.HasReminders, s.HasInbox = o.tasks.Len() > 0, o.reminders.Len() > 0, o.inbox.Len() > 0
+		if i.kind == nil || i.kind.isWorkflow() {
+			s.Workflow, s.HasPromises = o.workflow, len(i.fields) > 1 && i.fieldNamed(msg.PromisesField) != nil
+		}
+		if f := i.fieldNamed(msg.JournalField); f != nil {
+			s.Journal = f.Items
+		}
+	}
+	if l := i.live; l != nil {
+		if s.Waiting, s.Faults, s.Parked = l.waiting(), l.faults, l.parked; l.culprit != nil {
+			s.Culprit = l.culprit.message
+		}
+		if l.queue.Len() > 0 {
+			first := *l.queue.At(0)
+			s.First = msg.Place{Time: first.arrived, Ref: i.ref, Name: first.message.Handler}
+		}
+	}
+	return s
+}
+
+// parts implements scan.Parts.
+type parts struct{ *instance }
+
+func (i parts) Header() *msg.Workflow { return i.shownWorkflow() }
+func (i parts) State() msg.Snapshot   { return i.snapshot() }
+
+func (i parts) Tasks(yield func(*msg.Task, bool) bool) {
+	i.owned.tasks.All()(func(t *task) bool { return yield(&t.Task, t.running) })
+}
+
+func (i parts) Reminders(yield func(*msg.Reminder) bool) {
+	i.owned.reminders.All()(func(r *reminder) bool { return yield(&r.Reminder) })
+}
+
+func (i parts) Inbox(yield func(msg.Index, *msg.Message) bool) {
+	i.owned.inbox.All()(func(a *accepted) bool { return yield(a.id, a.message) })
+}

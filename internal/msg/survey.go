@@ -1,0 +1,181 @@
+package msg
+
+import (
+	"cmp"
+	"strings"
+)
+
+// This file defines the nouns of surveys: reads of many instances, for operators. None of them
+// is stored.
+
+// Subject is the type of the rows of a survey.
+type Subject uint8
+
+// The subjects.
+const (
+	SubjectOverview    Subject = iota // no rows, but tallies of everything
+	SubjectRuns                       // by their start
+	SubjectEntities                   // by key
+	SubjectActivities                 // the instances that have tasks
+	SubjectTimers                     // by the time at which they are due
+	SubjectParked                     // by the time at which they were parked
+	SubjectDeadLetters                // by their time
+)
+
+// Condition is the status of a run in more detail, or the type of a timer or of a trouble.
+type Condition uint8
+
+// The conditions. Those up to ConditionTerminated have the numbers of their WorkflowStatus.
+const (
+	ConditionNone Condition = iota // an entity
+	ConditionRunning
+	ConditionCompleted
+	ConditionFailed
+	ConditionCancelled
+	ConditionTerminated
+	ConditionParked
+	ConditionPaused
+	ConditionRetrying
+	ConditionAwaiting
+	ConditionSleeping
+	ConditionDeadLetter
+	ConditionReminder
+	ConditionTimer
+	ConditionMessage
+)
+
+// String returns the word for the condition in answers.
+func (c Condition) String() string {
+	return [...]string{"", "running", "completed", "failed", "cancelled", "terminated", "parked", "paused", "retrying",
+		"awaiting", "sleeping", "dead_letter", "reminder", "timer", "message"}[c]
+}
+
+// Cause identifies the failures whose texts differ only in ids and numbers. 0 means no failure.
+type Cause uint64
+
+// Depth is the amount of detail in the rows of a survey.
+type Depth uint8
+
+// The depths.
+const (
+	DepthPlace   Depth = iota // no Detail, except for timers
+	DepthSummary              // the first tasks and timers, the root, and a short journal or its last entry
+	DepthHeader               // all tasks, timers and promises, but no state and no journal
+	DepthAll
+)
+
+// Survey asks one partition for a slice of its rows. Filters with a zero value match all rows.
+type Survey struct {
+	Partition Partition
+	Subject   Subject
+	Depth     Depth
+	From      Ref    // Findings.Next of the previous slice
+	View      uint64 // not 0: all slices with this number show the state at the first one
+
+	Kind, Key    string
+	Name         string // Place.Name
+	Prefix       string // of the key
+	Conditions   uint32 // a bit for each Condition
+	Cause        Cause
+	Find         string // in lower case
+	Since, Until Time   // of Place.Time, both included
+	Counted      bool   // tally the runs that match all filters but Kind and Conditions
+
+	Limit      int // return only the first rows; 0 means all, in any order
+	Descending bool
+	After      Place // return only rows after it
+}
+
+// Place is the position of a row in a list.
+type Place struct {
+	Time Time
+	Ref  Ref
+	Name string // of a timer, or the id of a dead letter
+}
+
+// Compare orders places by time, ref and name.
+func (p *Place) Compare(o *Place) int {
+	if p.Time != o.Time {
+		return cmp.Compare(p.Time, o.Time)
+	}
+	return cmp.Or(p.Ref.Compare(o.Ref), strings.Compare(p.Name, o.Name))
+}
+
+// Findings is the reply to a Survey.
+type Findings struct {
+	Partitions int // of the deployment
+	Next       Ref // zero after the last slice
+	Examined   int
+	Total      int // rows that match, before Limit and After
+	Rows       []Row
+	Tallies    []Tally
+
+	// SubjectOverview.
+	Oldest                            Place // of the inputs that wait; Name is the handler
+	Waiting                           int
+	Turns, Reads, Activities, Records uint64 // in the last slice
+}
+
+// Row is an instance, a timer or a dead letter that a survey has found.
+type Row struct {
+	Place
+	Partition Partition
+	Condition Condition
+	Cause     Cause
+	Bytes     int
+	*Detail
+}
+
+// Detail describes a row. Its memory must not be modified.
+type Detail struct {
+	Version    Index
+	Touched    Time
+	Waiting    int
+	Faults     uint32
+	Parked     *Parked
+	Sender     Ref     // of the input at which it is parked
+	Handler    string  // of that input
+	Input      Payload // of a run, or else that input
+	Workflow   *Workflow
+	State      *Snapshot // with the journal
+	Partial    bool      // the state is too large: it is missing, or has only the last entry of the journal
+	Tasks      []Task    // Due is 0 while an attempt runs
+	Reminders  []Reminder
+	DeadLetter *DeadLetter
+}
+
+// Tally counts the rows with one kind, condition and cause.
+type Tally struct {
+	Kind        string
+	Condition   Condition
+	Cause       Cause
+	Count       int
+	Bytes       int
+	First, Last Time
+
+	// With a Cause.
+	Key, Handler string // of an example
+	Err          *Error // of the example
+	Waiting      int
+	Attempts     int
+	Due          Time // of the earliest next attempt
+}
+
+// EntryAwaits reports whether an encoded Entry has AwaitsSignals and AwaitsSteps. It allocates
+// nothing.
+func EntryAwaits(entry []byte) (signals, steps bool) {
+	for d := NewDecoder("Entry", entry); d.Next(); {
+		signals, steps = signals || d.Field() == 1000, steps || d.Field() == 4
+	}
+	return signals, steps
+}
+
+// EntryInput returns the payload of the first delivery of an encoded Entry.
+func EntryInput(entry []byte) Payload {
+	for d := NewDecoder("Entry", entry); d.Next(); {
+		if d.Field() == 2 {
+			return d.delivery().Payload
+		}
+	}
+	return Payload{}
+}
