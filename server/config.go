@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/httpapi"
 	"github.com/holdfast-io/holdfast/internal/httpapi/web"
+	"github.com/holdfast-io/holdfast/internal/survey"
 	"github.com/holdfast-io/holdfast/internal/topic"
 )
 
@@ -38,6 +39,8 @@ type Config struct {
 
 	// Frontends serve programs in other processes, in addition to App. See [KAR].
 	Frontends []Frontend
+	// SQL runs the queries of POST /v1/query. The option query.SQL sets it.
+	SQL survey.SQL
 
 	// DataDir is the directory of the log and the checkpoints. Run creates it if it does
 	// not exist.

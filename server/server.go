@@ -225,6 +225,8 @@ func (s *Server) serveHTTP(l net.Listener) *interfaces {
 		Door:         s.publicDoor(l.Addr()),
 		Cluster:      s.operated(),
 		Replicas:     s.operatedReplicas(),
+		SQL:          s.config.SQL,
+		DescribeNode: s.describeNode(),
 		Metrics:      s.metrics.handler(),
 		Observe:      s.metrics.httpRequest,
 		BodyBytesMax: s.config.BodyBytesMax,

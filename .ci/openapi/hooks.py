@@ -15,6 +15,9 @@ def unpadded(data: bytes) -> str:
 durations = st.tuples(st.integers(1, 10**6), st.sampled_from(["", "ms", "s", "m"]))
 schemathesis.openapi.format("go-duration", durations.map(lambda d: f"{d[0]}{d[1]}"))
 schemathesis.openapi.format("cursor", st.binary(max_size=20).map(unpadded))
+schemathesis.openapi.format("place", st.sampled_from([b"", b'1 "a" "b" ""']).map(unpadded))
+schemathesis.openapi.format("past-time", st.sampled_from(["0s", "1h", "2020-01-31T08:00:00Z", "9999-01-31T08:00:00+01:00"]))
+schemathesis.openapi.format("sql", st.sampled_from(["SELECT * FROM workflows", "SELECT * FROM entities"]))
 schemathesis.openapi.format("key", st.text(min_size=1, max_size=200).filter(lambda key: key not in (".", "..")))
 
 # Rules between parameters, and values that only a server can judge. A request that
@@ -35,6 +38,7 @@ RULES = [
     "the attributes have",
     "invalid (receiver|url|name of a subscription)",
     "--allow-url",
+    "invalid SQL",
     r"\.0+, want an integer",  # an integer in JSON Schema, and none in encoding/json
 ]
 

@@ -91,6 +91,7 @@ var layers = []struct {
 	{"host/raft", 6},
 	{"host/*", 4},
 	{"internal/ingress", 5},
+	{"internal/survey", 5},
 	{"internal/partition/driver", 5},
 	{"internal/remote/pool", 5},
 	{"internal/remote/worker", 5},

@@ -16,7 +16,7 @@ import (
 func (h *Handler) serveEntities(w http.ResponseWriter, r *http.Request, path segments) (Route, int) {
 	switch {
 	case path.count == 1:
-		return RouteList, h.list(w, r, client.Request{Operation: client.List, Kind: path.text(0)})
+		return RouteList, h.listEntities(w, r, path.text(0))
 	case path.count == 2:
 		return h.serveEntity(w, r, &path)
 	case path.count == 3 && path.escaped[2] == "reminders":

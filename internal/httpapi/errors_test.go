@@ -143,7 +143,7 @@ var badRequests = []struct {
 	{"two timeouts", callRoute, "1", []string{"Request-Timeout", "1s", "Request-Timeout", "1h"}, "2 values"},
 	{"two sessions", callRoute, "1", []string{"Holdfast-Session", aSession, "Holdfast-Session", aSession}, "2 values"},
 	{"parameter of an entity", "GET /v1/entities/account/alice?x=1", "", nil, "takes no parameters"},
-	{"parameter of a list", "GET /v1/parked?page=1", "", nil, "takes only limit, after"},
+	{"parameter of a list", "GET /v1/locks?page=1", "", nil, "takes only limit, after"},
 	{"limit of a list", "GET /v1/dead-letters?limit=0", "", nil, "want a number from 1 to 1000"},
 	{"cursor of another list", "GET /v1/parked?after=account/alice", "", nil, "want the next of the previous page"},
 	{"incomplete holder", "POST /v1/locks/a/b/release?workflow=transfer", "", nil, "name a holder together"},

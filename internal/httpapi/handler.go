@@ -6,8 +6,10 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
 	"github.com/holdfast-io/holdfast/internal/ingress"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/survey"
 )
 
 // Defaults of Config.
@@ -21,6 +23,8 @@ type Config struct {
 	Door         Door
 	Cluster      func() (Cluster, *msg.Error)                   // returns the node once it has joined; default: there is no cluster
 	Replicas     func() (Replicas, *msg.Error)                  // returns the replica once it runs; default: there are none
+	SQL          survey.SQL                                     // serves /v1/query; default: the answer says how to get it
+	DescribeNode func(*answer.Overview)                         // sets the members about the process
 	Metrics      http.Handler                                   // serves /metrics; default: the path does not exist
 	Observe      func(route Route, status int, d time.Duration) // called after each request
 	BodyBytesMax int64                                          // limit of a request's body; default BodyBytesMaxDefault
@@ -34,6 +38,9 @@ type Handler struct {
 	door         Door
 	cluster      func() (Cluster, *msg.Error)
 	replicas     func() (Replicas, *msg.Error)
+	survey       *survey.Reader
+	sql          survey.SQL
+	describeNode func(*answer.Overview)
 	metrics      http.Handler
 	observe      func(route Route, status int, d time.Duration)
 	bodyBytesMax int64
@@ -50,6 +57,8 @@ func New(c Config) *Handler {
 		door:         c.Door,
 		cluster:      c.Cluster,
 		replicas:     c.Replicas,
+		sql:          c.SQL,
+		describeNode: c.DescribeNode,
 		metrics:      c.Metrics,
 		observe:      c.Observe,
 		bodyBytesMax: c.BodyBytesMax,
@@ -75,6 +84,7 @@ func New(c Config) *Handler {
 	if h.observe == nil {
 		h.observe = func(Route, int, time.Duration) {}
 	}
+	h.survey = survey.New(survey.Config{Door: c.Door, Now: h.now, State: ingress.StateJSON})
 	return h
 }
 
@@ -103,6 +113,7 @@ const (
 	RoutePromise
 	RouteEvent
 	RouteTopic
+	RouteSurvey
 	RouteOperator
 	RouteHealth
 	RouteMetrics
@@ -113,7 +124,7 @@ const (
 var routeNames = [RouteCount]string{
 	"other", "call", "peek", "submit", "inspect", "exists", "delete", "list",
 	"reminders", "invocation", "start", "describe", "history", "runs", "signal", "query",
-	"control", "promise", "event", "topic", "operator", "health", "metrics", "openapi",
+	"control", "promise", "event", "topic", "survey", "operator", "health", "metrics", "openapi",
 }
 
 func (r Route) String() string { return routeNames[r] }
@@ -151,7 +162,7 @@ func (h *Handler) serve(w http.ResponseWriter, r *http.Request) (Route, int) {
 	if rest, ok := strings.CutPrefix(path, "/v1/topics/"); ok {
 		return RouteTopic, h.serveTopic(w, r, cutPath(rest))
 	}
-	return h.serveOperator(w, r, path)
+	return h.serveSurvey(w, r, path)
 }
 
 // serveOperator serves the paths for operators: replicas, the cluster, locks, parked entities and dead

@@ -18,6 +18,7 @@ type object = map[string]any
 // and those of the server.
 func OpenAPI(d program.Description, version string) []byte {
 	paths := serverPaths()
+	addSurveys(paths)
 	addTopics(paths)
 	tags := []object{}
 	for i := range d.Kinds {
@@ -68,7 +69,7 @@ func addKind(paths object, kind *msg.Kind) {
 	}
 	paths[root] = object{
 		"get": operation("_list", "List keys in order",
-			[]object{limitParameter, queryParameter("after", stringSchema)},
+			[]object{limitParameter, queryParameter("after", stringSchema), queryParameter("prefix", nameSchema), queryParameter("details", object{"type": "boolean"})},
 			object{"200": jsonResponse("A page of keys; next is empty after the last", reference("Page"))}),
 	}
 	paths[root+"/{key}"] = object{
@@ -160,8 +161,6 @@ func serverPaths() object {
 			object{"202": emptyResponse("The promise is completed")}, promise, parameterRef("IdempotencyKey")), "The result")},
 		"/v1/promises/{id}/reject": object{"post": withBody(operation("reject", "Reject a promise of a workflow with the error in the body",
 			object{"202": emptyResponse("The promise is completed")}, promise, parameterRef("IdempotencyKey")), "The error: code, class, message, detail")},
-		"/v1/parked": object{"get": operation("parked", "List parked entities, which process no inputs",
-			object{"200": jsonResponse("A page of entities; next is empty after the last", reference("ParkedPage"))}, limitParameter, cursorParameter)},
 		"/v1/parked/{kind}/{key}/resume": object{"post": operation("resume", "Retry the input at which an entity is parked", done, kind, keyParameter)},
 		"/v1/parked/{kind}/{key}/skip":   object{"post": operation("skip", "Move the input at which an entity is parked to the dead letters", done, kind, keyParameter)},
 		"/v1/events/{name}": object{"post": withBody(operation("raise", "Apply an event to every entity that it names, or to none",
@@ -172,8 +171,6 @@ func serverPaths() object {
 			object{"200": jsonResponse("A page of keys; next is empty after the last", reference("LockPage"))}, limitParameter, cursorParameter)},
 		"/v1/locks/{kind}/{key}/release": object{"post": operation("release", "Release a lock; later requests of its holders to the key are refused", done,
 			kind, keyParameter, queryParameter("workflow", nameSchema), queryParameter("id", nameSchema), queryParameter("run", object{"type": "integer", "minimum": 1}))},
-		"/v1/dead-letters": object{"get": operation("deadLetters", "List dead letters: messages that are not retried",
-			object{"200": jsonResponse("A page of messages; next is empty after the last", reference("DeadLetterPage"))}, limitParameter, cursorParameter)},
 		"/v1/dead-letters/{id}":           object{"delete": operation("discard", "Delete a dead letter", done, id)},
 		"/v1/dead-letters/{id}/redeliver": object{"post": operation("redeliver", "Send a dead letter to its entity again", done, id)},
 		"/healthz":                        object{"get": operation("health", "Report whether the process answers", object{"200": emptyResponse("The process answers")})},

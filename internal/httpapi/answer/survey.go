@@ -83,7 +83,8 @@ type Overview struct {
 	Waiting       int          `json:"waiting"` // inputs in queues
 	OldestWaiting *OldestInput `json:"oldest_waiting,omitempty"`
 	Workflows     []RunCount   `json:"workflows"`
-	Troubles      []Trouble    `json:"troubles"` // in the order of their types, then the largest first
+	Troubles      []Trouble    `json:"troubles"`          // in the order of their types, then the largest first
+	Omitted       int          `json:"omitted,omitempty"` // failures in smaller troubles than the 50 largest of their type
 }
 
 // Counters count events in all partitions. They decrease when a partition is loaded again.
@@ -121,8 +122,8 @@ type Trouble struct {
 	Count    int       `json:"count"`              // of dead letters, or else of entities or runs
 	First    time.Time `json:"first"`
 	Last     time.Time `json:"last"`
-	Key      string    `json:"key"`                // of the last one
-	Error    Error     `json:"error"`              // of the last one
+	Key      string    `json:"key"`                // of an example
+	Error    Error     `json:"error"`              // of an example
 	Waiting  int       `json:"waiting,omitempty"`  // inputs of the parked ones
 	Attempts int       `json:"attempts,omitempty"` // failed attempts of the retrying ones
 	NextTry  time.Time `json:"next_try,omitzero"`  // the earliest

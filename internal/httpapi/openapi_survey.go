@@ -1,0 +1,64 @@
+package httpapi
+
+import (
+	"maps"
+	"slices"
+	"strings"
+)
+
+// addSurveys adds the paths that read across partitions.
+func addSurveys(paths object) {
+	get := func(id, summary, schema string, filters ...[]string) object {
+		return object{"get": serverOperation(id, summary, object{"200": jsonResponse(summary, reference(schema))}, filterParameters(slices.Concat(filters...))...)}
+	}
+	paths["/v1/overview"] = get("overview", "Return the counts of runs, and the failures by cause", "Overview")
+	paths["/v1/kinds"] = get("kinds", "List the kinds and workflows with their handlers and sizes", "Kinds")
+	paths["/v1/workflows"] = get("runs", "List the runs of all workflows by their start", "RunPage", runFilters, pageFilters)
+	paths["/v1/timers"] = get("timers", "List reminders, timers and delayed messages, the earliest first", "TimerPage", timerFilters)
+	paths["/v1/parked"] = get("parked", "List parked entities, which process no inputs", "ParkedPage", stuckFilters, pageFilters)
+	paths["/v1/dead-letters"] = get("deadLetters", "List dead letters: messages that are not retried", "DeadLetterPage", stuckFilters, pageFilters)
+
+	tables := get("tables", "List the tables of SQL queries", "Tables")
+	query := serverOperation("sql", "Run a read-only SQL query", object{"200": jsonResponse("The rows", reference("Rows"))})
+	query["requestBody"] = object{"required": true, "content": jsonContent(object{
+		"type": "object", "required": []string{"sql"}, "properties": object{"sql": object{"type": "string", "format": "sql", "minLength": 1}},
+	})}
+	tables["post"], paths["/v1/query"] = query, tables
+
+	for name, list := range bulkLists {
+		filters := filterParameters(list.filters)
+		filters[slices.Index(list.filters, "until")]["required"] = true
+		for action := range list.actions {
+			paths["/v1/bulk/"+name+"/"+action] = object{"post": serverOperation("bulk."+name+"."+action,
+				"Apply "+action+" to all rows of /v1/"+name+" that match", object{"200": jsonResponse("The counts and failures", reference("Bulk"))}, filters...)}
+		}
+	}
+}
+
+func filterParameters(names []string) (list []object) {
+	for _, name := range names {
+		list = append(list, filterParameter(name))
+	}
+	return list
+}
+
+func filterParameter(name string) object {
+	switch name {
+	case "limit":
+		return limitParameter
+	case "after":
+		return described(queryParameter(name, object{"type": "string", "format": "place"}), "The member next of the previous page, unchanged")
+	case "order":
+		return queryParameter(name, object{"type": "string", "enum": []string{"newest", "oldest"}})
+	case "since", "until":
+		return described(queryParameter(name, object{"type": "string", "format": "past-time", "minLength": 1}), "An RFC 3339 time, or a Go duration before now")
+	case "cause":
+		return described(queryParameter(name, object{"type": "string", "pattern": "^[0-9a-fA-F]{16}$"}), "A cause from /v1/overview")
+	case "find":
+		return described(queryParameter(name, nameSchema), "A text in the key, the input or the error, in any case")
+	case "is", "type":
+		word := "(" + strings.Join(slices.Sorted(maps.Keys(conditionWords(name))), "|") + ")"
+		return queryParameter(name, object{"type": "string", "pattern": "^" + word + "(," + word + ")*$"})
+	}
+	return queryParameter(name, nameSchema)
+}

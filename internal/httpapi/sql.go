@@ -1,0 +1,89 @@
+package httpapi
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"net/http"
+	"strconv"
+
+	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/survey"
+)
+
+// serveSQL serves /v1/query: POST runs a query, and GET lists the tables.
+func (h *Handler) serveSQL(w http.ResponseWriter, r *http.Request) int {
+	if !isGet(r) && r.Method != http.MethodPost {
+		return refuseMethod(w, r, http.MethodGet, http.MethodHead, http.MethodPost)
+	}
+	if _, err := parameters(r); err != nil {
+		return writeError(w, err)
+	}
+	if h.sql == nil {
+		return writeError(w, msg.NotFound("this program has no SQL: import github.com/holdfast-io/holdfast/query and call server.Main(app, query.SQL())"))
+	}
+	if isGet(r) {
+		var list answer.Tables
+		for _, t := range h.tables(r) {
+			list.Tables = append(list.Tables, answer.Table{Name: t.Name, Doc: t.Doc, Columns: t.Names()})
+		}
+		return writeSurveyed(w, &list, nil)
+	}
+	body, err := h.readBody(w, r)
+	if err != nil {
+		return writeError(w, err)
+	}
+	var asked struct{ SQL string }
+	if json.Unmarshal(body, &asked) != nil || asked.SQL == "" {
+		return writeError(w, msg.Invalid(`the body has no query: want {"sql": "SELECT …"}`))
+	}
+	rows, err := h.sql(r.Context(), h.tables(r), asked.SQL)
+	return writeSurveyed(w, rows, err)
+}
+
+// tables returns the tables of a query.
+func (h *Handler) tables(r *http.Request) []survey.Table {
+	return append(h.survey.Tables(), survey.Table{
+		Name: "nodes", Doc: "The nodes of the cluster, the replicas, or the one server", Columns: "id role state address version log_groups# self#",
+		Rows: func(ctx context.Context, _ survey.Selection, yield survey.Yield) *msg.Error {
+			return h.nodeRows(ctx, r.Host, yield)
+		},
+	})
+}
+
+func (h *Handler) nodeRows(ctx context.Context, address string, yield survey.Yield) *msg.Error {
+	cluster, err := h.cluster()
+	if err == nil {
+		status := cluster.Status()
+		for _, n := range status.Nodes {
+			if !yield(n.ID, "node", n.State, n.Address, n.Version, int64(n.Groups), survey.Bool(n.ID == status.Node)) {
+				break
+			}
+		}
+		return nil
+	} else if err.Code != msg.CodeNotFound {
+		return err
+	}
+	replicas, err := h.replicas()
+	if err == nil {
+		return replicaRows(ctx, replicas, yield)
+	} else if err.Code != msg.CodeNotFound {
+		return err
+	}
+	yield("1", "server", answer.StateServing, address, h.version, nil, survey.Bool(true))
+	return nil
+}
+
+func replicaRows(ctx context.Context, replicas Replicas, yield survey.Yield) *msg.Error {
+	status, err := replicas.Status(ctx)
+	for _, m := range status.Members {
+		if m.ID == status.Leader {
+			m.Role = "leader"
+		}
+		if !yield(strconv.Itoa(m.ID), m.Role, cmp.Or(m.Problem, answer.StateServing), m.Address, nil, nil, survey.Bool(m.ID == status.Replica)) {
+			break
+		}
+	}
+	return err
+}

@@ -1,0 +1,60 @@
+package survey
+
+import (
+	"context"
+	"fmt"
+	"sync"
+
+	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+const (
+	// targetsMax bounds the targets of one action, which are held in memory: about 25 MB.
+	targetsMax = 250_000
+	// failuresMax bounds the failures that an answer describes.
+	failuresMax = 100
+)
+
+// Act sends a request with the operation for each row of a survey, the oldest first. The action is
+// not atomic: a row that fails does not stop the others, and the end of ctx stops the rest.
+func (r *Reader) Act(ctx context.Context, q msg.Survey, operation msg.Operation) (*answer.Bulk, *msg.Error) {
+	q.Limit, q.Descending = targetsMax, false
+	sum, err := r.gather(ctx, q)
+	if err != nil {
+		return nil, err
+	}
+	if sum.Total > targetsMax {
+		return nil, msg.Errorf(msg.CodeUnprocessable, "%d match, the limit is %d: divide them by since and until", sum.Total, targetsMax)
+	}
+	defer r.acted.Store(true)
+	var mutex sync.Mutex
+	result := &answer.Bulk{Matched: sum.Total, Failures: []answer.BulkFailure{}}
+	return result, inParallel(len(sum.Rows), requestsMax, func(n int) *msg.Error {
+		row := &sum.Rows[n]
+		reply := r.config.Door.Do(ctx, requestFor(row, q.Subject, operation))
+		mutex.Lock()
+		defer mutex.Unlock()
+		if reply.Err == nil {
+			result.Done++
+		} else if result.Failed++; result.Failed <= failuresMax {
+			result.Failures = append(result.Failures, answer.BulkFailure{Kind: row.Ref.Kind, Key: row.Ref.Key, ID: fmt.Sprintf("%x", row.Name), Error: errorOf(reply.Err)})
+		}
+		return nil
+	})
+}
+
+func requestFor(row *msg.Row, subject msg.Subject, operation msg.Operation) *msg.Request {
+	r := &msg.Request{Operation: operation, Target: row.Ref}
+	switch subject {
+	case msg.SubjectDeadLetters:
+		r.Target = msg.Ref{}
+		copy(r.Invocation[:], row.Name)
+	case msg.SubjectRuns:
+		r.Mode = msg.ModeWorkflow
+	}
+	if operation == msg.OperationRestart { // two actions at the same time restart a run once
+		r.Identity.IdempotencyKey = fmt.Sprint("bulk-", row.Time)
+	}
+	return r
+}

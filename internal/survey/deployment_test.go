@@ -1,0 +1,50 @@
+package survey_test
+
+import (
+	"context"
+	"net"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/crashtest/database"
+	"github.com/holdfast-io/holdfast/internal/fulltest"
+	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
+	"github.com/holdfast-io/holdfast/server"
+)
+
+func TestEachNodeOfAClusterShowsAllPartitions(t *testing.T) {
+	fulltest.Drill(t)
+	c := server.Config{Cluster: database.ForTest(t).URL(), Groups: 2, Partitions: 4, Advertise: "127.0.0.1:0"}
+	a, b := start(t, c), start(t, c)
+	a.await("1, 1", func() any {
+		return list(get[answer.Cluster](a, "/v1/cluster").Nodes, func(n answer.ClusterNode) []any { return []any{n.Groups} })
+	})
+	a.fill().checkAll()
+	b.checkAll()
+	b.want(b.bulk("workflows/terminate?is=retrying&until=0s"), "2 2 0")
+}
+
+func TestEachReplicaShowsAllPartitions(t *testing.T) {
+	fulltest.Drill(t)
+	var listeners []net.Listener
+	var addresses []string
+	for range 3 {
+		l, err := net.Listen("tcp", "127.0.0.1:0")
+		if err != nil {
+			t.Fatal(err)
+		}
+		listeners, addresses = append(listeners, l), append(addresses, l.Addr().String())
+	}
+	var replicas []*shop
+	for n, l := range listeners {
+		replicas = append(replicas, start(t, server.Config{
+			DataDir: t.TempDir(), Partitions: 4, Replicas: strings.Join(addresses, ","), Advertise: addresses[n], Heartbeat: 200 * time.Millisecond,
+			ListenForReplicas: func(context.Context, string, string) (net.Listener, error) { return l, nil },
+		}))
+	}
+	replicas[0].fill()
+	for _, s := range replicas {
+		s.checkAll()
+	}
+}

@@ -1,0 +1,342 @@
+package survey
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/engine/scan"
+	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+const (
+	// pageBytesMax ends a page of dead letters early: it has their whole inputs.
+	pageBytesMax = 16 << 20
+	// The longest texts in a row. The description of a run or entity has the whole ones.
+	inputBytesMax   = 200
+	messageBytesMax = 1000
+	// fieldsMax bounds the fields in the summary of an entity, which are the columns of a table.
+	fieldsMax = 32
+)
+
+// page is a page of a list.
+type page struct {
+	*scan.Sum
+	asOf time.Time
+	last msg.Place // zero on the last page
+}
+
+// page returns the first Limit rows of a survey, with their details unless Depth is DepthPlace.
+func (r *Reader) page(ctx context.Context, q msg.Survey) (p page, err *msg.Error) {
+	places := q
+	places.Depth = msg.DepthPlace
+	places.Limit++ // shows whether another page follows
+	if p.asOf = r.config.Now().UTC(); q.Until > 0 {
+		p.asOf = min(q.Until, msg.TimeOf(p.asOf)).Std()
+	}
+	if p.Sum, err = r.gather(ctx, places); err != nil {
+		return p, err
+	}
+	for n, size := 0, 0; n < len(p.Rows); n++ {
+		if size += p.Rows[n].Bytes; n == q.Limit || n > 0 && size > pageBytesMax && q.Subject == msg.SubjectDeadLetters {
+			p.Rows, p.last = p.Rows[:n], p.Rows[n-1].Place
+		}
+	}
+	if q.Depth != msg.DepthPlace {
+		p.Rows, err = r.describe(ctx, q, p.Rows)
+	}
+	return p, err
+}
+
+// next returns the cursor of the next page, or an empty one.
+func (p *page) next() string {
+	if p.last.Ref.Kind == "" {
+		return ""
+	}
+	return base64.RawURLEncoding.EncodeToString(fmt.Appendf(nil, cursorFormat, p.last.Time, p.last.Ref.Kind, p.last.Ref.Key, p.last.Name))
+}
+
+const cursorFormat = "%d %q %q %q"
+
+// ParseCursor returns the place after which a page begins, and reports whether the text is a cursor.
+func ParseCursor(text string) (p msg.Place, ok bool) {
+	raw, err := base64.RawURLEncoding.DecodeString(text)
+	if err == nil && text != "" {
+		_, err = fmt.Sscanf(string(raw), cursorFormat, &p.Time, &p.Ref.Kind, &p.Ref.Key, &p.Name)
+	}
+	return p, err == nil
+}
+
+// Runs returns a page of the runs of all workflows.
+func (r *Reader) Runs(ctx context.Context, q msg.Survey) (*answer.RunPage, *msg.Error) {
+	q.Subject, q.Depth, q.Counted = msg.SubjectRuns, msg.DepthSummary, true
+	p, err := r.page(ctx, q)
+	if err != nil {
+		return nil, err
+	}
+	return &answer.RunPage{Workflows: each(p.Rows, r.runOf), Total: p.Total, Counts: runCounts(p.Tallies), AsOf: p.asOf, Next: p.next()}, nil
+}
+
+func (r *Reader) runOf(row *msg.Row) answer.Run {
+	w := row.Workflow
+	run := answer.Run{
+		Name: row.Ref.Kind, ID: row.Ref.Key, Run: uint64(w.Run), Status: w.Status.String(), Condition: row.Condition.String(),
+		StartedAt: timeOf(w.StartedAt), EndedAt: timeOf(w.EndedAt), Input: r.short(row.Input), Cause: causeText(row.Cause),
+	}
+	if !w.Status.Ended() {
+		run.Cancelling, run.WaitsFor = w.Cancelling, waitsOf(row)
+	}
+	failure, task := failureOf(row)
+	if failure != nil {
+		run.Error = new(errorOf(failure))
+	}
+	if task != nil {
+		run.Activity, run.Attempts, run.NextTry = task.Activity, int(task.Attempt)-1, timeOf(task.Due)
+	}
+	return run
+}
+
+// failureOf returns the last error of a run, and the task that has it. Both may be nil.
+func failureOf(row *msg.Row) (*msg.Error, *msg.Task) {
+	if row.Workflow.Status.Ended() {
+		return row.Workflow.Err, nil
+	}
+	if row.Parked != nil {
+		return msg.Errorf(msg.CodeFailed, "%s", row.Parked.Reason), nil
+	}
+	for n := range row.Tasks {
+		if t := &row.Tasks[n]; t.Err != nil {
+			return t.Err, t
+		}
+	}
+	return nil, nil
+}
+
+// runCounts returns the tallies of runs, by name and condition.
+func runCounts(tallies []msg.Tally) []answer.RunCount {
+	counts := []answer.RunCount{}
+	for _, t := range tallies {
+		if t.Cause == 0 && t.Condition != msg.ConditionNone {
+			counts = append(counts, answer.RunCount{Name: t.Kind, Condition: t.Condition.String(), Count: t.Count, Oldest: timeOf(t.First)})
+		}
+	}
+	slices.SortFunc(counts, func(a, b answer.RunCount) int {
+		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Condition, b.Condition))
+	})
+	return counts
+}
+
+// Parked returns a page of the parked entities and runs.
+func (r *Reader) Parked(ctx context.Context, q msg.Survey) (*answer.ParkedPage, *msg.Error) {
+	q.Subject, q.Depth = msg.SubjectParked, msg.DepthSummary
+	p, err := r.page(ctx, q)
+	if err != nil {
+		return nil, err
+	}
+	return &answer.ParkedPage{Total: p.Total, AsOf: p.asOf, Next: p.next(), Parked: each(p.Rows, func(row *msg.Row) answer.ParkedEntity {
+		e := answer.ParkedEntity{
+			Kind: row.Ref.Kind, Key: row.Ref.Key, Workflow: r.isWorkflow(row.Ref.Kind), Cause: causeText(row.Cause), Attempts: int(row.Faults),
+			Parked: answer.Parked{Reason: row.Parked.Reason, Since: row.Time.Std(), Waiting: row.Waiting},
+		}
+		if row.Handler != "" {
+			e.Message = &answer.StoppedAt{Handler: row.Handler, Sender: refText(row.Sender), Input: r.short(row.Input)}
+		}
+		return e
+	})}, nil
+}
+
+// DeadLetters returns a page of the dead letters.
+func (r *Reader) DeadLetters(ctx context.Context, q msg.Survey) (*answer.DeadLetterPage, *msg.Error) {
+	q.Subject, q.Depth = msg.SubjectDeadLetters, msg.DepthSummary
+	p, err := r.page(ctx, q)
+	if err != nil {
+		return nil, err
+	}
+	return &answer.DeadLetterPage{Total: p.Total, AsOf: p.asOf, Next: p.next(), DeadLetters: each(p.Rows, func(row *msg.Row) answer.DeadLetter {
+		d, m := row.DeadLetter, &row.DeadLetter.Message
+		letter := answer.DeadLetter{
+			ID: d.ID.String(), Kind: row.Ref.Kind, Key: row.Ref.Key, Handler: m.Handler, Input: r.value(m.Payload),
+			Reason: d.Reason, Time: d.Time.Std(), Sender: refText(m.Sender), Cause: causeText(row.Cause),
+		}
+		if len(d.State.Body) > 0 {
+			letter.State = r.value(d.State)
+		}
+		return letter
+	})}, nil
+}
+
+// Timers returns a page of the reminders, timers and delayed messages.
+func (r *Reader) Timers(ctx context.Context, q msg.Survey) (*answer.TimerPage, *msg.Error) {
+	q.Subject, q.Descending = msg.SubjectTimers, false
+	p, err := r.page(ctx, q)
+	if err != nil {
+		return nil, err
+	}
+	return &answer.TimerPage{Total: p.Total, Next: p.next(), Timers: each(p.Rows, func(row *msg.Row) answer.Timer {
+		reminder := &row.Reminders[0]
+		t := answer.Timer{
+			Type: row.Condition.String(), Kind: row.Ref.Kind, Key: row.Ref.Key, Workflow: r.isWorkflow(row.Ref.Kind),
+			Name: row.Name, Handler: reminder.Handler, Due: row.Time.Std(), Cron: reminder.Schedule.Cron,
+		}
+		if reminder.Schedule.Every > 0 {
+			t.Every = reminder.Schedule.Every.String()
+		}
+		return t
+	})}, nil
+}
+
+// Entities returns a page of the keys of a kind that have a prefix and follow a key.
+func (r *Reader) Entities(ctx context.Context, kind, prefix, after string, limit int, details bool) (*answer.KeyPage, *msg.Error) {
+	q := msg.Survey{Subject: msg.SubjectEntities, Kind: r.storedKind(kind), Prefix: prefix, Limit: limit}
+	if r.kind(q.Kind) == nil || r.isWorkflow(q.Kind) || r.shownKind(q.Kind) != kind {
+		return nil, msg.NotFound("%.100q is not a kind of entities: /v1/kinds lists them", kind)
+	}
+	if q.After.Ref = (msg.Ref{Kind: q.Kind, Key: after}); details {
+		q.Depth = msg.DepthSummary
+	}
+	p, err := r.page(ctx, q)
+	if err != nil {
+		return nil, err
+	}
+	keys := &answer.KeyPage{Entities: each(p.Rows, func(row *msg.Row) string { return row.Ref.Key }), Next: p.last.Ref.Key}
+	if details {
+		keys.Details = each(p.Rows, r.summaryOf)
+	}
+	return keys, nil
+}
+
+func (r *Reader) summaryOf(row *msg.Row) answer.EntitySummary {
+	state, _ := r.state(row) // then it has no fields, and its own page has the error
+	if k := r.kind(row.Ref.Kind); k.Form == msg.FormMachine {
+		var machine struct{ Data json.RawMessage }
+		_ = json.Unmarshal(state, &machine) // likewise
+		state = machine.Data
+	}
+	return answer.EntitySummary{
+		Key: row.Ref.Key, Version: uint64(row.Version), Bytes: int64(row.Bytes), TouchedAt: timeOf(row.Touched),
+		Waiting: row.Waiting, Parked: row.Parked != nil, Fields: scalarsOf(state),
+	}
+}
+
+// state returns the state of an entity as JSON.
+func (r *Reader) state(row *msg.Row) (json.RawMessage, *msg.Error) {
+	v := r.view(row.Ref.Kind)
+	switch {
+	case row.State == nil, v != nil && row.Partial:
+		return nil, tooLarge(row)
+	case v == nil:
+		return r.config.State(row.State)
+	}
+	state, err := v.Show(row.Ref, row.State)
+	if err != nil {
+		return nil, msg.Errorf(msg.CodeFailed, "show %s: %v", row.Ref, err)
+	}
+	return state, nil
+}
+
+func tooLarge(row *msg.Row) *msg.Error {
+	return msg.Errorf(msg.CodePayloadTooLarge, "%s has %d bytes, the limit is %d: select others by = on the first two columns", row.Ref, row.Bytes, scan.StateBytesMax)
+}
+
+// scalarsOf returns the numbers, booleans and strings among the members of a state. A state that
+// is one of these itself has the name "value".
+func scalarsOf(state json.RawMessage) []answer.Field {
+	fields := []answer.Field{}
+	decoder := json.NewDecoder(bytes.NewReader(state))
+	if first, err := decoder.Token(); err != nil {
+		return fields
+	} else if first != json.Delim('{') {
+		return appendScalar(fields, "value", bytes.TrimSpace(state))
+	}
+	for decoder.More() && len(fields) < fieldsMax {
+		var value json.RawMessage
+		name, err := decoder.Token()
+		if err != nil || decoder.Decode(&value) != nil {
+			break
+		}
+		fields = appendScalar(fields, fmt.Sprint(name), value)
+	}
+	return fields
+}
+
+func appendScalar(fields []answer.Field, name string, value json.RawMessage) []answer.Field {
+	if value[0] == '{' || value[0] == '[' || value[0] == 'n' {
+		return fields
+	}
+	if text := ""; len(value) > inputBytesMax && json.Unmarshal(value, &text) == nil {
+		value = answer.AppendString(nil, shorten(text, inputBytesMax))
+	}
+	return append(fields, answer.Field{Name: name, Value: value})
+}
+
+// value returns a payload as JSON.
+func (r *Reader) value(p msg.Payload) json.RawMessage {
+	value, _ := r.config.State(&msg.Snapshot{Root: p}) // only maps and lists can be too large
+	return value
+}
+
+// short returns the beginning of the JSON text of a payload.
+func (r *Reader) short(p msg.Payload) string {
+	if len(p.Body) == 0 {
+		return ""
+	}
+	return shorten(string(r.value(p)), inputBytesMax)
+}
+
+func shorten(text string, bytesMax int) string {
+	if len(text) <= bytesMax {
+		return text
+	}
+	return strings.ToValidUTF8(text[:bytesMax], "") + "…"
+}
+
+func errorOf(e *msg.Error) answer.Error {
+	if e == nil {
+		return answer.Error{Code: msg.CodeFailed, Message: "the retention of the run has ended"}
+	}
+	return answer.Error{Code: e.Code, Message: shorten(e.Message, messageBytesMax)}
+}
+
+func causeText(c msg.Cause) string {
+	if c == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%016x", uint64(c))
+}
+
+// ParseCause returns the cause with a text, and reports whether the text is valid.
+func ParseCause(text string) (msg.Cause, bool) {
+	c, err := strconv.ParseUint(text, 16, 64)
+	return msg.Cause(cmp.Or(c, 2)), err == nil && len(text) == 16 // 0 would match all; causes are odd
+}
+
+func refText(ref msg.Ref) string {
+	if ref.Kind == "" {
+		return ""
+	}
+	return ref.String()
+}
+
+func timeOf(t msg.Time) time.Time {
+	if t == 0 {
+		return time.Time{}
+	}
+	return t.Std()
+}
+
+// each converts the elements of a list. The result is never nil, which JSON has as null.
+func each[From, To any](list []From, convert func(*From) To) []To {
+	converted := make([]To, len(list))
+	for n := range list {
+		converted[n] = convert(&list[n])
+	}
+	return converted
+}

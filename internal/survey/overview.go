@@ -1,0 +1,129 @@
+package survey
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/engine/scan"
+	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+const (
+	// A census of more than censusFreshMax instances is used again for censusAge per instance:
+	// 1 s for 100,000. Taking it needs under 0.5 µs for each, so any number of callers together
+	// use at most 5 % of a processor.
+	censusFreshMax = 10_000
+	censusAge      = 10 * time.Microsecond
+	// troublesMax bounds the troubles of one type in the overview.
+	troublesMax = 50
+)
+
+// census has the tallies of everything. It must not be modified.
+type census struct {
+	*scan.Sum
+	asOf time.Time
+}
+
+// takeCensus returns a new census, or a recent one of a large deployment.
+func (r *Reader) takeCensus(ctx context.Context) (c *census, err *msg.Error) {
+	select {
+	case c = <-r.census:
+	case <-ctx.Done():
+		return nil, msg.Errorf(msg.CodeCancelled, "the caller stopped waiting")
+	}
+	defer func() { r.census <- c }()
+	now := r.config.Now()
+	if !r.acted.Swap(false) && c != nil && c.Examined > censusFreshMax && now.Sub(c.asOf) < time.Duration(c.Examined)*censusAge {
+		return c, nil
+	}
+	sum, err := r.gather(ctx, msg.Survey{Subject: msg.SubjectOverview})
+	if err != nil {
+		return nil, err
+	}
+	return &census{sum, now}, nil
+}
+
+// Overview returns the overview, without the members about the node.
+func (r *Reader) Overview(ctx context.Context) (*answer.Overview, *msg.Error) {
+	c, err := r.takeCensus(ctx)
+	if err != nil {
+		return nil, err
+	}
+	d := r.config.Door.Describe()
+	o := &answer.Overview{
+		App: d.App, CodeVersion: d.CodeVersion, AsOf: c.asOf.UTC(), Waiting: c.Waiting, Workflows: runCounts(c.Tallies),
+		Counters: answer.Counters{Turns: c.Turns, Reads: c.Reads, Activities: c.Activities, Records: c.Records},
+		Troubles: []answer.Trouble{}, Omitted: c.Omitted,
+	}
+	if c.Oldest.Time > 0 {
+		o.OldestWaiting = &answer.OldestInput{Kind: c.Oldest.Ref.Kind, Key: c.Oldest.Ref.Key, Handler: c.Oldest.Name, Since: c.Oldest.Time.Std()}
+	}
+	for _, t := range c.Tallies {
+		if t.Condition == msg.ConditionNone && r.shownKind(t.Kind) != "" {
+			o.Entities += t.Count
+		}
+	}
+	for _, condition := range []msg.Condition{msg.ConditionParked, msg.ConditionDeadLetter, msg.ConditionRetrying, msg.ConditionFailed} {
+		r.addTroubles(o, c.Tallies, condition)
+	}
+	return o, nil
+}
+
+// addTroubles adds the largest troubles of one type.
+func (r *Reader) addTroubles(o *answer.Overview, all []msg.Tally, condition msg.Condition) {
+	tallies := slices.DeleteFunc(slices.Clone(all), func(t msg.Tally) bool { return t.Cause == 0 || t.Condition != condition })
+	slices.SortFunc(tallies, func(a, b msg.Tally) int { return cmp.Or(cmp.Compare(b.Count, a.Count), cmp.Compare(a.Cause, b.Cause)) })
+	for n, t := range tallies {
+		if n >= troublesMax {
+			o.Omitted += t.Count
+			continue
+		}
+		o.Troubles = append(o.Troubles, answer.Trouble{
+			Cause: causeText(t.Cause), Type: condition.String(), Kind: t.Kind, Workflow: condition == msg.ConditionFailed || r.isWorkflow(t.Kind),
+			Handler: t.Handler, Count: t.Count, First: t.First.Std(), Last: t.Last.Std(), Key: t.Key, Error: errorOf(t.Err),
+			Waiting: t.Waiting, Attempts: t.Attempts, NextTry: timeOf(t.Due),
+		})
+	}
+}
+
+var (
+	formNames = map[msg.Form]string{msg.FormEntity: "entity", msg.FormWorkflow: "workflow", msg.FormMachine: "machine"}
+	modeNames = map[msg.Mode]string{
+		msg.ModeUpdate: "update", msg.ModeRead: "read", msg.ModeWorkflow: "run", msg.ModeSignal: "signal", msg.ModeQuery: "query", msg.ModeEvent: "event",
+	}
+)
+
+// Kinds returns the kinds and workflows, by name.
+func (r *Reader) Kinds(ctx context.Context) (*answer.Kinds, *msg.Error) {
+	c, err := r.takeCensus(ctx)
+	if err != nil {
+		return nil, err
+	}
+	kinds := map[string]*answer.Kind{}
+	for _, k := range r.config.Door.Describe().Kinds {
+		if k.Hidden() {
+			k.Handlers = nil // clients cannot call them
+		}
+		name := r.shownKind(k.Name)
+		kinds[name] = &answer.Kind{Name: name, Form: formNames[k.Form], Doc: k.Doc, Handlers: each(k.Handlers, handlerOf)}
+	}
+	for _, t := range c.Tallies {
+		if name := r.shownKind(t.Kind); t.Cause == 0 {
+			kinds[name] = cmp.Or(kinds[name], &answer.Kind{Name: name, Form: "unknown", Handlers: []answer.Handler{}})
+			kinds[name].Keys += t.Count
+			kinds[name].Bytes += int64(t.Bytes)
+		}
+	}
+	delete(kinds, "")
+	return &answer.Kinds{Kinds: each(slices.Sorted(maps.Keys(kinds)), func(name *string) answer.Kind { return *kinds[*name] })}, nil
+}
+
+func handlerOf(h *msg.Handler) answer.Handler {
+	return answer.Handler{
+		Name: h.Name, Mode: modeNames[h.Mode], ReadOnly: h.Mode == msg.ModeRead || h.Mode == msg.ModeQuery, Doc: h.Doc, Input: h.Input, Output: h.Output,
+	}
+}

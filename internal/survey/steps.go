@@ -1,0 +1,83 @@
+package survey
+
+import (
+	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// waitsMax bounds the waits in the summary of a run.
+const waitsMax = 8
+
+// step is a step of a run. Its outcome is in Output and Err.
+type step struct {
+	msg.Step
+	began, ended msg.Time // ended is 0 without an outcome
+}
+
+// journal is the decoded journal of a run.
+type journal struct {
+	steps   []step   // in order; of a partial journal, those of the last entry
+	signals []string // for which the run waits
+}
+
+func journalOf(row *msg.Row) (j journal, failure *msg.Error) {
+	if row.State == nil || row.State.Fields == nil {
+		return j, nil
+	}
+	var entry msg.Entry
+	row.State.Fields.Items(msg.JournalField, func(n int, item []byte) bool {
+		if err := entry.Decode(item); err != nil {
+			failure = msg.Errorf(msg.CodeFailed, "entry %d of the journal of %s: %v", n, row.Ref, err)
+			return false
+		}
+		j.add(&entry)
+		return true
+	})
+	return j, failure
+}
+
+// add adds an entry. Of two outcomes of a step, the first counts.
+func (j *journal) add(e *msg.Entry) {
+	for _, d := range e.Deliveries {
+		if d.Kind == msg.DeliveryOutcome && d.Step > 0 && int(d.Step) <= len(j.steps) && j.steps[d.Step-1].ended == 0 {
+			s := &j.steps[d.Step-1]
+			s.ended, s.Output, s.Err = e.Time, d.Payload, d.Err
+		}
+	}
+	for _, s := range e.Steps {
+		added := step{Step: s, began: e.Time}
+		if s.Kind == msg.StepLocal || s.Kind == msg.StepPatch || s.Kind == msg.StepCancel {
+			added.ended = e.Time
+		}
+		j.steps = append(j.steps, added)
+	}
+	j.signals = e.AwaitsSignals
+}
+
+// waitsOf returns the first things for which a run waits: work, then people, then time.
+func waitsOf(row *msg.Row) (waits []answer.Wait) {
+	add := func(kind, name string, due msg.Time) {
+		if len(waits) < waitsMax {
+			waits = append(waits, answer.Wait{Kind: kind, Name: name, Due: timeOf(due)})
+		}
+	}
+	for n := range row.Tasks {
+		add(msg.StepActivity.String(), row.Tasks[n].Activity, 0)
+	}
+	j, _ := journalOf(row) // the history of the run has the error
+	for _, s := range j.steps {
+		if s.ended == 0 && (s.Kind == msg.StepCall || s.Kind == msg.StepChild || s.Kind == msg.StepEvent || s.Kind == msg.StepLock) {
+			add(s.Kind.String(), s.Name, 0)
+		}
+	}
+	for range row.Workflow.Promises {
+		add(msg.StepPromise.String(), "", 0)
+	}
+	for _, name := range j.signals {
+		add("signal", name, 0)
+	}
+	for _, timer := range row.Reminders {
+		add(msg.StepTimer.String(), "", timer.Due)
+	}
+	return waits
+}

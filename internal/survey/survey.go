@@ -1,0 +1,171 @@
+package survey
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/engine/scan"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program"
+)
+
+const (
+	// slicesMax is the number of partitions that a survey reads at once. Partitions share
+	// goroutines, so another request may wait for that many slices.
+	slicesMax = 8
+	// requestsMax is the number of requests about single rows that are in progress at once. They
+	// share a sync of the log.
+	requestsMax = 64
+)
+
+// Door processes requests.
+type Door interface {
+	Describe() program.Description
+	Do(ctx context.Context, r *msg.Request) msg.Reply
+}
+
+// Config configures a Reader. All fields are required.
+type Config struct {
+	Door  Door
+	Now   func() time.Time
+	State func(*msg.Snapshot) (json.RawMessage, *msg.Error) // returns a state as answers show it
+}
+
+// Reader reads across partitions. It is safe for concurrent use.
+type Reader struct {
+	config Config
+	census chan *census // has the last one, or nil; empty while one is taken
+	acted  atomic.Bool  // an action has ended since the last census began
+}
+
+// New returns a Reader.
+func New(c Config) *Reader {
+	r := &Reader{config: c, census: make(chan *census, 1)}
+	r.census <- nil
+	return r
+}
+
+// slices yields the findings of one partition, until yield returns false.
+func (r *Reader) slices(ctx context.Context, q msg.Survey, yield func(*msg.Findings) bool) *msg.Error {
+	for { // each slice begins at a later instance
+		reply := r.config.Door.Do(ctx, &msg.Request{Operation: msg.OperationSurvey, Survey: new(q)})
+		switch f := reply.Findings; {
+		case reply.Err != nil:
+			return reply.Err
+		case f == nil:
+			return msg.Errorf(msg.CodeUnavailable, "partition %d cannot be surveyed: deploy the version to all nodes", q.Partition)
+		case !yield(f) || f.Next.Kind == "":
+			return nil
+		default:
+			q.From = f.Next
+		}
+	}
+}
+
+// gather returns the sum of the findings of all partitions. The first one reports their number.
+func (r *Reader) gather(ctx context.Context, q msg.Survey) (*scan.Sum, *msg.Error) {
+	var mutex sync.Mutex
+	sum := &scan.Sum{Survey: q}
+	read := func(partition int) *msg.Error {
+		one := q
+		one.Partition = msg.Partition(partition)
+		return r.slices(ctx, one, func(f *msg.Findings) bool {
+			mutex.Lock()
+			defer mutex.Unlock()
+			sum.Partitions = f.Partitions
+			sum.Add(f)
+			return true
+		})
+	}
+	err := read(0)
+	if err == nil {
+		err = inParallel(sum.Partitions-1, slicesMax, func(n int) *msg.Error { return read(n + 1) })
+	}
+	sum.Cut()
+	return sum, err
+}
+
+// inParallel calls do with the numbers below count on some goroutines, until one call fails.
+func inParallel(count, goroutines int, do func(n int) *msg.Error) *msg.Error {
+	var next atomic.Int64
+	var failed atomic.Pointer[msg.Error]
+	var all sync.WaitGroup
+	for range min(count, goroutines) {
+		all.Go(func() {
+			for n := int(next.Add(1)) - 1; n < count && failed.Load() == nil; n = int(next.Add(1)) - 1 {
+				failed.CompareAndSwap(nil, do(n))
+			}
+		})
+	}
+	all.Wait()
+	return failed.Load()
+}
+
+// describe returns rows with their details, except those that no longer match. Only the rows of a
+// page are described, because the partitions together offer many more.
+func (r *Reader) describe(ctx context.Context, q msg.Survey, rows []msg.Row) ([]msg.Row, *msg.Error) {
+	err := inParallel(len(rows), requestsMax, func(n int) *msg.Error {
+		row := &rows[n]
+		one := msg.Survey{
+			Partition: row.Partition, Subject: q.Subject, Depth: q.Depth,
+			Kind: row.Ref.Kind, Key: row.Ref.Key, Name: row.Name, Conditions: q.Conditions, Cause: q.Cause, Until: q.Until,
+		}
+		return r.slices(ctx, one, func(f *msg.Findings) bool {
+			if len(f.Rows) > 0 {
+				*row = f.Rows[0]
+			}
+			return false
+		})
+	})
+	return slices.DeleteFunc(rows, func(row msg.Row) bool { return row.Detail == nil }), err
+}
+
+// kind returns a kind of the program, or nil.
+func (r *Reader) kind(name string) *msg.Kind {
+	kinds := r.config.Door.Describe().Kinds
+	for n := range kinds {
+		if kinds[n].Name == name {
+			return &kinds[n]
+		}
+	}
+	return nil
+}
+
+func (r *Reader) isWorkflow(name string) bool {
+	k := r.kind(name)
+	return k != nil && k.Form == msg.FormWorkflow
+}
+
+// view returns the view of a hidden kind, or nil. A kind of the program hides a view with its name.
+func (r *Reader) view(kind string) *program.View {
+	views := r.config.Door.Describe().Views
+	for n := range views {
+		if views[n].Kind == kind && r.kind(views[n].Name()) == nil {
+			return &views[n]
+		}
+	}
+	return nil
+}
+
+// storedKind returns the kind that operators mean by a name.
+func (r *Reader) storedKind(name string) string {
+	if v := r.view(`\` + name); v != nil {
+		return v.Kind
+	}
+	return name
+}
+
+// shownKind returns the name of a kind for operators. It is empty for a hidden kind without a view.
+func (r *Reader) shownKind(kind string) string {
+	if k := (msg.Kind{Name: kind}); !k.Hidden() {
+		return kind
+	}
+	if v := r.view(kind); v != nil {
+		return v.Name()
+	}
+	return ""
+}

@@ -1,0 +1,292 @@
+package survey
+
+import (
+	"context"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// SQL runs a query over tables. Package query implements it.
+type SQL func(ctx context.Context, tables []Table, text string) (*answer.Rows, *msg.Error)
+
+// Table is a table of SQL queries.
+type Table struct {
+	Name, Doc string
+	// Columns has the names of the columns, with spaces between them. Those of integers end with #;
+	// the others have texts.
+	Columns string
+	// Rows yields rows until yield returns false. A value is nil, an int64 or a string.
+	Rows func(ctx context.Context, s Selection, yield Yield) *msg.Error
+}
+
+// Yield receives the values of a row, and reports whether it wants more.
+type Yield func(values ...any) bool
+
+// Names returns the names of the columns.
+func (t *Table) Names() []string { return strings.Fields(strings.ReplaceAll(t.Columns, "#", "")) }
+
+// Selection describes the part of a table that a query needs. A table may yield more.
+type Selection struct {
+	Kind, Key string   // the values of the first two columns; empty means all
+	Columns   []string // that are used
+}
+
+// Tables returns the tables of the state of the partitions.
+func (r *Reader) Tables() []Table {
+	return []Table{
+		{"workflows", "The latest run of each workflow and id, until its retention ends",
+			"name id run# status condition started_at ended_at duration_ms# code_version input result error_code error cause activity attempts# next_try bytes#", r.workflowRows},
+		{"steps", "The steps of these runs",
+			"workflow id number# kind name status started_at ended_at duration_ms# attempts# result error_code error", r.stepRows},
+		{"activities", "The activities of workflows and entities that have no outcome yet",
+			"kind key step# name status attempts# started_at next_try deadline error_code error", r.activityRows},
+		{"entities", "The entities, with their state as JSON", "kind key version# bytes# touched_at waiting# parked state", r.entityRows},
+		{"promises", "The promises that are neither resolved nor rejected", "workflow id step# promise created_at", r.promiseRows},
+		{"locks", "The locks, with a row for each holder", "kind key workflow id run# shared# since waiting#", r.lockRows},
+		{"dead_letters", "The messages that are not retried", "kind key id handler sender input reason cause time", r.deadLetterRows},
+		{"timers", "The reminders, timers of workflows and delayed messages", "kind key type name handler due", r.timerRows},
+	}
+}
+
+// errEnough ends a walk without an error.
+var errEnough = msg.Errorf(msg.CodeCancelled, "the query needs no more rows")
+
+// row yields a row, and returns errEnough if it is the last one that is wanted.
+func (y Yield) row(values ...any) *msg.Error {
+	if !y(values...) {
+		return errEnough
+	}
+	return nil
+}
+
+// walk visits the rows of one partition after the other, each in a view.
+func (r *Reader) walk(ctx context.Context, s Selection, q msg.Survey, visit func(*msg.Row) *msg.Error) (stopped *msg.Error) {
+	q.Kind, q.Key, q.View = s.Kind, s.Key, rand.Uint64()|1
+	for partitions := 1; int(q.Partition) < partitions && stopped == nil; q.Partition++ {
+		err := r.slices(ctx, q, func(f *msg.Findings) bool {
+			partitions = f.Partitions
+			for n := 0; n < len(f.Rows) && stopped == nil; n++ {
+				stopped = visit(&f.Rows[n])
+			}
+			return stopped == nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	if stopped == errEnough {
+		return nil
+	}
+	return stopped
+}
+
+func (r *Reader) workflowRows(ctx context.Context, s Selection, y Yield) *msg.Error {
+	return r.walk(ctx, s, msg.Survey{Subject: msg.SubjectRuns, Depth: msg.DepthHeader}, func(row *msg.Row) *msg.Error {
+		w := row.Workflow
+		var activity, attempts, next any
+		failure, task := failureOf(row)
+		if task != nil {
+			activity, attempts, next = task.Activity, int64(task.Attempt)-1, instant(task.Due)
+		}
+		code, message := errorValues(failure)
+		return y.row(row.Ref.Kind, row.Ref.Key, int64(w.Run), w.Status.String(), row.Condition.String(),
+			instant(w.StartedAt), instant(w.EndedAt), milliseconds(w.StartedAt, w.EndedAt), Text(w.CodeVersion), r.payload(row.Input), r.payload(w.Output),
+			code, message, Text(causeText(row.Cause)), activity, attempts, next, int64(row.Bytes))
+	})
+}
+
+// walkJournals visits the runs in some conditions with their journals.
+func (r *Reader) walkJournals(ctx context.Context, s Selection, conditions uint32, visit func(*msg.Row, []step) *msg.Error) *msg.Error {
+	return r.walk(ctx, s, msg.Survey{Subject: msg.SubjectRuns, Depth: msg.DepthAll, Conditions: conditions}, func(row *msg.Row) *msg.Error {
+		if row.Partial {
+			return tooLarge(row)
+		}
+		j, err := journalOf(row)
+		if err != nil {
+			return err
+		}
+		return visit(row, j.steps)
+	})
+}
+
+func (r *Reader) stepRows(ctx context.Context, s Selection, y Yield) *msg.Error {
+	return r.walkJournals(ctx, s, 0, func(row *msg.Row, steps []step) (err *msg.Error) {
+		tasks := map[msg.StepNumber]*msg.Task{}
+		for n := range row.Tasks {
+			if t := &row.Tasks[n]; t.Run == row.Workflow.Run {
+				tasks[t.Step] = t
+			}
+		}
+		for n := 0; n < len(steps) && err == nil; n++ {
+			x := &steps[n]
+			var attempts any
+			code, message := errorValues(x.Err)
+			if t := tasks[msg.StepNumber(n+1)]; t != nil {
+				attempts = int64(t.Attempt) - 1
+				code, message = errorValues(t.Err)
+			}
+			err = y.row(row.Ref.Kind, row.Ref.Key, int64(n+1), x.Kind.String(), Text(x.Name), x.status(row.Workflow),
+				instant(x.began), instant(x.ended), milliseconds(x.began, x.ended), attempts, r.payload(x.Output), code, message)
+		}
+		return err
+	})
+}
+
+func (s *step) status(w *msg.Workflow) string {
+	switch {
+	case s.Err != nil:
+		return "failed"
+	case s.ended > 0:
+		return "completed"
+	case s.Kind == msg.StepSend:
+		return "sent"
+	case w.Status.Ended():
+		return "abandoned"
+	}
+	return "pending"
+}
+
+func (r *Reader) promiseRows(ctx context.Context, s Selection, y Yield) *msg.Error {
+	return r.walkJournals(ctx, s, Active, func(row *msg.Row, steps []step) (err *msg.Error) {
+		for _, number := range row.Workflow.Promises {
+			if id := (msg.PromiseID{Target: row.Ref, Run: row.Workflow.Run, Step: number}); err == nil && int(number) <= len(steps) {
+				err = y.row(row.Ref.Kind, row.Ref.Key, int64(number), id.String(), instant(steps[number-1].began))
+			}
+		}
+		return err
+	})
+}
+
+// Sets of conditions, as in msg.Survey.
+const (
+	Ended  = 1<<msg.ConditionCompleted | 1<<msg.ConditionFailed | 1<<msg.ConditionCancelled | 1<<msg.ConditionTerminated
+	Active = 1<<msg.ConditionRunning | 1<<msg.ConditionParked | 1<<msg.ConditionPaused | 1<<msg.ConditionRetrying |
+		1<<msg.ConditionAwaiting | 1<<msg.ConditionSleeping
+)
+
+func (r *Reader) activityRows(ctx context.Context, s Selection, y Yield) *msg.Error {
+	return r.walk(ctx, s, msg.Survey{Subject: msg.SubjectActivities, Depth: msg.DepthHeader}, func(row *msg.Row) (err *msg.Error) {
+		for n := 0; n < len(row.Tasks) && err == nil; n++ {
+			t, status := &row.Tasks[n], msg.ConditionRunning
+			if t.Err != nil {
+				status = msg.ConditionRetrying
+			}
+			code, message := errorValues(t.Err)
+			err = y.row(row.Ref.Kind, row.Ref.Key, int64(t.Step), t.Activity, status.String(), int64(t.Attempt)-1,
+				instant(t.Asked), instant(t.Due), instant(t.Deadline), code, message)
+		}
+		return err
+	})
+}
+
+func (r *Reader) entityRows(ctx context.Context, s Selection, y Yield) *msg.Error {
+	q := msg.Survey{Subject: msg.SubjectEntities, Depth: msg.DepthHeader}
+	if s.Kind = r.storedKind(s.Kind); slices.Contains(s.Columns, "state") {
+		q.Depth = msg.DepthAll
+	}
+	return r.walk(ctx, s, q, func(row *msg.Row) *msg.Error {
+		var parked, state any
+		kind := r.shownKind(row.Ref.Kind)
+		if kind == "" {
+			return nil
+		}
+		if row.Parked != nil {
+			parked = row.Parked.Reason
+		}
+		if q.Depth == msg.DepthAll {
+			text, err := r.state(row)
+			if err != nil {
+				return err
+			}
+			state = string(text)
+		}
+		return y.row(kind, row.Ref.Key, int64(row.Version), int64(row.Bytes), instant(row.Touched), int64(row.Waiting), parked, state)
+	})
+}
+
+// lockPage is the number of locks that one request reads.
+const lockPage = 1000
+
+func (r *Reader) lockRows(ctx context.Context, _ Selection, y Yield) *msg.Error {
+	for after := ""; ; { // each page begins at a later key
+		reply := r.config.Door.Do(ctx, &msg.Request{Operation: msg.OperationLocks, After: after, Limit: lockPage})
+		for _, l := range reply.Locks {
+			after = l.Place()
+			for _, h := range l.Holders {
+				run := h.Holder
+				if !y(l.Key.Kind, l.Key.Key, run.Workflow.Kind, run.Workflow.Key, int64(run.Run), Bool(h.Shared), instant(h.Since), int64(l.Waiting)) {
+					return nil
+				}
+			}
+		}
+		if len(reply.Locks) < lockPage {
+			return reply.Err
+		}
+	}
+}
+
+func (r *Reader) deadLetterRows(ctx context.Context, s Selection, y Yield) *msg.Error {
+	return r.walk(ctx, s, msg.Survey{Subject: msg.SubjectDeadLetters, Depth: msg.DepthAll}, func(row *msg.Row) *msg.Error {
+		d, m := row.DeadLetter, &row.DeadLetter.Message
+		return y.row(row.Ref.Kind, row.Ref.Key, d.ID.String(), m.Handler, Text(refText(m.Sender)), r.payload(m.Payload), d.Reason, causeText(row.Cause), instant(d.Time))
+	})
+}
+
+func (r *Reader) timerRows(ctx context.Context, s Selection, y Yield) *msg.Error {
+	return r.walk(ctx, s, msg.Survey{Subject: msg.SubjectTimers}, func(row *msg.Row) *msg.Error {
+		return y.row(row.Ref.Kind, row.Ref.Key, row.Condition.String(), row.Name, Text(row.Reminders[0].Handler), instant(row.Time))
+	})
+}
+
+func (r *Reader) payload(p msg.Payload) any {
+	if len(p.Body) == 0 {
+		return nil
+	}
+	return string(r.value(p))
+}
+
+func errorValues(e *msg.Error) (code, message any) {
+	if e == nil {
+		return nil, nil
+	}
+	return e.Code, e.Message
+}
+
+func milliseconds(from, to msg.Time) any {
+	if from == 0 || to == 0 {
+		return nil
+	}
+	return time.Duration(to - from).Milliseconds()
+}
+
+func instant(t msg.Time) any { return Time(timeOf(t)) }
+
+// Time returns the value of a time in a table, or nil for the zero time. It has the form of
+// SQLite's datetime, so that the two can be compared.
+func Time(t time.Time) any {
+	if t.IsZero() {
+		return nil
+	}
+	return t.UTC().Format("2006-01-02 15:04:05.000")
+}
+
+// Text returns the value of a text in a table, or nil if it is empty.
+func Text(text string) any {
+	if text == "" {
+		return nil
+	}
+	return text
+}
+
+// Bool returns the value of a boolean in a table.
+func Bool(is bool) int64 {
+	if is {
+		return 1
+	}
+	return 0
+}

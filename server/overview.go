@@ -1,0 +1,37 @@
+package server
+
+import (
+	"io/fs"
+	"os"
+	runtimemetrics "runtime/metrics"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
+)
+
+// describeNode returns a function that adds the figures of this process to an overview.
+func (s *Server) describeNode() func(*answer.Overview) {
+	started := time.Now().UTC()
+	return func(o *answer.Overview) {
+		heap := []runtimemetrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
+		runtimemetrics.Read(heap)
+		o.StartedAt, o.MemoryBytes = started, int64(heap[0].Value.Uint64())
+		if s.config.DataDir != "" && s.config.Cluster == "" {
+			o.DiskBytes = directoryBytes(s.config.DataDir)
+		}
+	}
+}
+
+// directoryBytes returns the size of the files in a directory. It skips those that are deleted
+// meanwhile.
+func directoryBytes(directory string) (bytes int64) {
+	_ = fs.WalkDir(os.DirFS(directory), ".", func(_ string, entry fs.DirEntry, err error) error { // the function returns no error
+		if err == nil && entry.Type().IsRegular() {
+			if info, err := entry.Info(); err == nil {
+				bytes += info.Size()
+			}
+		}
+		return nil
+	})
+	return bytes
+}
