@@ -85,6 +85,7 @@ func usagef(format string, arguments ...any) error {
 
 // Groups of commands in the help text.
 const (
+	groupSurvey   = "survey"
 	groupEntities = "entities"
 	groupWorkflow = "workflows"
 	groupOperator = "operator"
@@ -136,6 +137,7 @@ func (c *commands) addCommands(root *cobra.Command) {
 		}
 		root.AddCommand(commands...)
 	}
+	add(groupSurvey, "Everything in a server:", c.surveyCommands()...)
 	add(groupEntities, "Entities of a server:", c.call(), c.send(), c.get(), c.list(), c.delete(), c.reminders(), c.result())
 	add(groupWorkflow, "Workflows of a server:", c.workflow(), c.promise())
 	add(groupOperator, "Operating a server:", c.parked(), c.deadLetters(), c.locks(), c.cluster(), c.replicas())

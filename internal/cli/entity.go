@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"strings"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
+	"github.com/holdfast-io/holdfast/internal/ingress"
 )
 
 // requestFlags are the flags of commands that run a handler.
@@ -145,7 +147,7 @@ func (c *commands) delete() *cobra.Command {
 func (c *commands) list() *cobra.Command {
 	var after string
 	var limit int
-	var all bool
+	var all, details bool
 	cmd := &cobra.Command{
 		Use:   "list KIND",
 		Short: "Print the keys of a kind, in order",
@@ -154,6 +156,9 @@ func (c *commands) list() *cobra.Command {
 		RunE: func(cmd *cobra.Command, arguments []string) error {
 			if limit < 0 {
 				return usagef("--limit is %d, it must not be negative", limit)
+			}
+			if details || cmd.Flags().Changed("prefix") {
+				return c.printPages(cmd, entityList(arguments[0], details), &pages{after, cmp.Or(limit, ingress.ListLimitDefault), all})
 			}
 			for {
 				next, err := c.page(cmd, client.Request{Operation: client.List, Kind: arguments[0], After: after, Limit: limit})
@@ -170,6 +175,8 @@ func (c *commands) list() *cobra.Command {
 	cmd.Flags().StringVar(&after, "after", "", "print the keys after this `key`")
 	cmd.Flags().IntVar(&limit, "limit", 0, "maximum `number` of keys in a page, up to 1000 (default 100)")
 	cmd.Flags().BoolVar(&all, "all", false, "print all pages")
+	cmd.Flags().BoolVar(&details, "details", false, "also print the version, the size, and the numbers and texts of the state")
+	addFilters(cmd, []string{"prefix"})
 	return cmd
 }
 

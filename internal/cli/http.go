@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -27,6 +28,7 @@ const (
 // httpRequest is a request for which package client has no operation.
 type httpRequest struct {
 	method, path string
+	body         []byte
 	repeatable   bool   // two requests have the same effect as one
 	advice       string // for a target that does not exist
 }
@@ -82,7 +84,7 @@ func (r *httpRequest) attempt(ctx context.Context, transport http.RoundTripper, 
 	if !strings.Contains(server, "://") {
 		server = "http://" + server
 	}
-	request, err := http.NewRequestWithContext(ctx, r.method, strings.TrimRight(server, "/")+r.path, http.NoBody)
+	request, err := http.NewRequestWithContext(ctx, r.method, strings.TrimRight(server, "/")+r.path, bytes.NewReader(r.body))
 	if err != nil {
 		return nil, &client.Error{Code: msg.CodeInvalidArgument, Message: err.Error()}
 	}

@@ -29,14 +29,16 @@ const (
 
 // operatorList is a list of the HTTP interface for operators.
 type operatorList struct {
-	path   string
-	header string // of the table
-	empty  string // message for an empty list
-	rows   func(page []byte) (rows []string, next string, err error)
+	path    string
+	header  string   // of the table
+	empty   string   // message for an empty list
+	filters []string // flags that become parameters
+	rows    func(page []byte) (rows []string, next string, err error)
 }
 
 var parkedList = operatorList{
 	path: "/v1/parked", header: "KIND\tKEY\tWAITING\tSINCE\tREASON", empty: "no entity is parked",
+	filters: append([]string{"order"}, stuckFilters...),
 	rows: func(page []byte) ([]string, string, error) {
 		return decodeRows(page, func(p *answer.ParkedPage) ([]answer.ParkedEntity, string) { return p.Parked, p.Next }, parkedRow)
 	},
@@ -44,6 +46,7 @@ var parkedList = operatorList{
 
 var deadLetterList = operatorList{
 	path: "/v1/dead-letters", header: "ID\tKIND\tKEY\tHANDLER\tINPUT\tTIME\tREASON", empty: "there are no dead letters",
+	filters: append([]string{"order"}, stuckFilters...),
 	rows: func(page []byte) ([]string, string, error) {
 		return decodeRows(page, func(p *answer.DeadLetterPage) ([]answer.DeadLetter, string) { return p.DeadLetters, p.Next }, deadLetterRow)
 	},
@@ -192,6 +195,8 @@ func (c *commands) operatorCommand(l operatorList, cmd *cobra.Command, names str
 	}
 	p.register(cmd)
 	p.register(list)
+	addFilters(cmd, l.filters)
+	addFilters(list, l.filters)
 	cmd.AddCommand(list)
 	return cmd
 }
@@ -215,7 +220,8 @@ func (c *commands) printPages(cmd *cobra.Command, l operatorList, p *pages) erro
 
 // printPage prints one page and returns the cursor of the next page, if there is one.
 func (c *commands) printPage(cmd *cobra.Command, l operatorList, p *pages, first bool) (next string, err error) {
-	query := url.Values{"limit": {strconv.Itoa(p.limit)}}
+	query := filtersOf(cmd, l.filters)
+	query.Set("limit", strconv.Itoa(p.limit))
 	if p.after != "" {
 		query.Set("after", p.after)
 	}
@@ -234,7 +240,7 @@ func (c *commands) printPage(cmd *cobra.Command, l operatorList, p *pages, first
 	case first && len(rows) == 0:
 		fmt.Fprintln(c.process.Stderr, l.empty)
 		return "", nil
-	case first:
+	case first && l.header != "":
 		rows = append([]string{l.header}, rows...)
 	}
 	table := tabwriter.NewWriter(c.process.Stdout, 0, 0, 2, ' ', 0)

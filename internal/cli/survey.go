@@ -1,0 +1,244 @@
+package cli
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"text/tabwriter"
+
+	"github.com/spf13/cobra"
+
+	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
+)
+
+// The filters of lists. Each flag has the name of its parameter in the HTTP interface.
+var (
+	runFilters   = []string{"name", "is", "find", "since", "until", "cause"}
+	stuckFilters = []string{"kind", "key", "find", "since", "until", "cause"}
+
+	filterHelp = map[string]string{
+		"name": "only runs of this `workflow`",
+		"is": "only runs in these `conditions`, with commas: running, retrying, awaiting, sleeping, paused, parked,\n" +
+			"completed, failed, cancelled, terminated; or active, ended",
+		"kind":   "only those of this `kind` or workflow",
+		"key":    "only those of this `key` or id",
+		"prefix": "only keys that begin with this `text`",
+		"type":   "only these `types`, with commas: reminder, timer, message",
+		"find":   "only those with this `text` in their key, input or error",
+		"since":  "only those from this `time` on: RFC 3339, or a duration before now such as 1h",
+		"until":  "only those up to this `time`",
+		"cause":  "only those with this `cause`, which holdfast overview prints",
+		"order":  "`newest` or oldest first",
+	}
+)
+
+func addFilters(cmd *cobra.Command, names []string) {
+	for _, name := range names {
+		cmd.Flags().String(name, "", filterHelp[name])
+	}
+}
+
+// filtersOf returns the flags that are set as parameters. It includes empty ones, which the server
+// refuses: an unset variable of a shell must not select everything.
+func filtersOf(cmd *cobra.Command, names []string) url.Values {
+	values := url.Values{}
+	for _, name := range names {
+		if flag := cmd.Flags().Lookup(name); flag.Changed {
+			values.Set(name, flag.Value.String())
+		}
+	}
+	return values
+}
+
+// surveyCommands returns the commands that read across partitions.
+func (c *commands) surveyCommands() []*cobra.Command {
+	return []*cobra.Command{
+		summaryCommand(c, "overview", "Print the counts of runs, and the failures by cause", printOverview),
+		summaryCommand(c, "kinds", "List the kinds and workflows with their sizes and handlers", printKinds),
+		c.listCommand(runList, &cobra.Command{
+			Use: "workflows", Short: "List the runs of all workflows, the newest first",
+			Example: "  holdfast workflows --is retrying,parked\n  holdfast workflows --name order --is failed --since 1h --find refused",
+		}),
+		c.listCommand(timerList, &cobra.Command{Use: "timers", Short: "List reminders, timers and delayed messages, the earliest first"}),
+		c.bulk(),
+		c.sql(),
+	}
+}
+
+func (c *commands) listCommand(l operatorList, cmd *cobra.Command) *cobra.Command {
+	p := &pages{}
+	cmd.Args = positional(0)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error { return c.printPages(cmd, l, p) }
+	p.register(cmd)
+	addFilters(cmd, l.filters)
+	return cmd
+}
+
+var runList = operatorList{
+	path: "/v1/workflows", header: "WORKFLOW\tID\tCONDITION\tSTARTED\tWAITS FOR\tERROR", empty: "no run matches",
+	filters: append([]string{"order"}, runFilters...),
+	rows: func(page []byte) ([]string, string, error) {
+		return decodeRows(page, func(p *answer.RunPage) ([]answer.Run, string) { return p.Workflows, p.Next }, summaryRow)
+	},
+}
+
+func summaryRow(r *answer.Run) string {
+	var waits []string
+	for _, w := range r.WaitsFor {
+		waits = append(waits, strings.TrimSpace(w.Kind+" "+w.Name))
+	}
+	failure := ""
+	if r.Attempts > 0 {
+		failure = fmt.Sprintf("attempt %d: ", r.Attempts)
+	}
+	if r.Error != nil {
+		failure += cell(r.Error.Message)
+	}
+	return strings.Join([]string{r.Name, printable(r.ID), r.Condition, clock(r.StartedAt), cell(strings.Join(waits, ", ")), failure}, "\t")
+}
+
+var timerList = operatorList{
+	path: "/v1/timers", header: "DUE\tTYPE\tKIND\tKEY\tNAME\tHANDLER\tREPEATS", empty: "there are no timers", filters: []string{"type", "kind", "key"},
+	rows: func(page []byte) ([]string, string, error) {
+		return decodeRows(page, func(p *answer.TimerPage) ([]answer.Timer, string) { return p.Timers, p.Next }, func(t *answer.Timer) string {
+			return strings.Join([]string{clock(t.Due), t.Type, t.Kind, printable(t.Key), printable(t.Name), t.Handler, t.Every + t.Cron}, "\t")
+		})
+	},
+}
+
+// entityList returns the list of the keys of a kind, with a prefix or with details.
+func entityList(kind string, details bool) operatorList {
+	l := operatorList{path: "/v1/entities/" + url.PathEscape(kind), empty: "no key matches", filters: []string{"prefix", "details"}}
+	if details {
+		l.header = "KEY\tVERSION\tBYTES\tWAITING\tSTATE"
+	}
+	l.rows = func(page []byte) ([]string, string, error) {
+		if details {
+			return decodeRows(page, func(p *answer.KeyPage) ([]answer.EntitySummary, string) { return p.Details, p.Next }, entityRow)
+		}
+		return decodeRows(page, func(p *answer.KeyPage) ([]string, string) { return p.Entities, p.Next }, func(key *string) string { return printable(*key) })
+	}
+	return l
+}
+
+func entityRow(e *answer.EntitySummary) string {
+	var fields []string
+	for _, f := range e.Fields {
+		fields = append(fields, f.Name+"="+string(f.Value))
+	}
+	return fmt.Sprintf("%s\t%d\t%d\t%d\t%s", printable(e.Key), e.Version, e.Bytes, e.Waiting, reason(strings.Join(fields, " ")))
+}
+
+// printTable sends a request, and prints its answer as JSON or as a table.
+func printTable[A any](c *commands, cmd *cobra.Command, r httpRequest, print func(io.Writer, *A)) (*A, error) {
+	body, err := c.sendHTTP(cmd.Context(), r)
+	if err != nil {
+		return nil, err
+	}
+	a := new(A)
+	if err := json.Unmarshal(body, a); err != nil {
+		return nil, fmt.Errorf("read the server's answer: %w", err)
+	}
+	if c.json {
+		return a, c.print([]byte(compact(body)))
+	}
+	table := tabwriter.NewWriter(c.process.Stdout, 0, 0, 2, ' ', 0)
+	print(table, a)
+	return a, table.Flush()
+}
+
+// summaryCommand returns a command that prints the answer to GET /v1/{name}.
+func summaryCommand[A any](c *commands, name, short string, print func(io.Writer, *A)) *cobra.Command {
+	return &cobra.Command{Use: name, Short: short, Args: positional(0), RunE: func(cmd *cobra.Command, _ []string) error {
+		_, err := printTable(c, cmd, httpRequest{method: http.MethodGet, path: "/v1/" + name, repeatable: true}, print)
+		return err
+	}}
+}
+
+func printOverview(w io.Writer, o *answer.Overview) {
+	fmt.Fprintf(w, "app\t%s %s\nholdfast\t%s\nstarted\t%s\ndisk bytes\t%d\nentities\t%d\nwaiting inputs\t%d\n",
+		o.App, o.CodeVersion, o.Version, clock(o.StartedAt), o.DiskBytes, o.Entities, o.Waiting)
+	if x := o.OldestWaiting; x != nil {
+		fmt.Fprintf(w, "oldest\t%s at %s/%s since %s\n", x.Handler, x.Kind, printable(x.Key), clock(x.Since))
+	}
+	if len(o.Workflows) > 0 {
+		fmt.Fprintln(w, "\nWORKFLOW\tCONDITION\tRUNS\tOLDEST")
+	}
+	for _, count := range o.Workflows {
+		fmt.Fprintf(w, "%s\t%s\t%d\t%s\n", count.Name, count.Condition, count.Count, clock(count.Oldest))
+	}
+	if len(o.Troubles) > 0 {
+		fmt.Fprintln(w, "\nCAUSE\tTYPE\tCOUNT\tKIND\tHANDLER\tSINCE\tEXAMPLE")
+	}
+	for _, t := range o.Troubles {
+		fmt.Fprintf(w, "%s\t%s\t%d\t%s\t%s\t%s\t%s: %s\n", t.Cause, t.Type, t.Count, t.Kind, t.Handler, clock(t.First), printable(t.Key), cell(t.Error.Message))
+	}
+	if o.Omitted > 0 {
+		fmt.Fprintf(w, "and %d failures with other causes\n", o.Omitted)
+	}
+}
+
+func printKinds(w io.Writer, list *answer.Kinds) {
+	fmt.Fprintln(w, "NAME\tFORM\tKEYS\tBYTES\tHANDLERS")
+	for _, k := range list.Kinds {
+		var handlers []string
+		for _, h := range k.Handlers {
+			handlers = append(handlers, h.Name)
+		}
+		fmt.Fprintf(w, "%s\t%s\t%d\t%d\t%s\n", k.Name, k.Form, k.Keys, k.Bytes, strings.Join(handlers, " "))
+	}
+}
+
+func (c *commands) bulk() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "bulk",
+		Short: "Act on all runs, dead letters or parked entities that match",
+		Long: "Act on all runs, dead letters or parked entities that match. The command without \"bulk\"\n" +
+			"and the action lists them first. At least one filter is required; --until 0s selects all.\n" +
+			"The exit code is 1 if the action has failed for one of them.",
+		Example: "  holdfast bulk workflows restart --name order --is failed --since 2h\n  holdfast bulk dead-letters redeliver --kind wallet",
+		Args:    positional(1, "workflows, dead-letters or parked", "ACTION"),
+		RunE: func(_ *cobra.Command, arguments []string) error {
+			return usagef("%q is not a list: workflows, dead-letters or parked", arguments[0])
+		},
+	}
+	cmd.AddCommand(
+		c.bulkList("workflows", runFilters, "pause", "resume", "cancel", "terminate", "restart"),
+		c.bulkList("dead-letters", stuckFilters, "redeliver", "discard"),
+		c.bulkList("parked", stuckFilters, "resume"))
+	return cmd
+}
+
+func (c *commands) bulkList(list string, filters []string, actions ...string) *cobra.Command {
+	names := strings.Join(actions, ", ")
+	cmd := &cobra.Command{Use: list + " ACTION", Short: "Act on the rows of holdfast " + list + ": " + names, Args: positional(1, "ACTION")}
+	addFilters(cmd, filters)
+	cmd.RunE = func(cmd *cobra.Command, arguments []string) error {
+		values := filtersOf(cmd, filters)
+		switch {
+		case !slices.Contains(actions, arguments[0]):
+			return usagef("%q is not an action: %s", arguments[0], names)
+		case len(values) == 0:
+			return usagef("there is no filter: --until 0s selects all")
+		case !values.Has("until"):
+			values.Set("until", "0s")
+		}
+		result, err := printTable(c, cmd, httpRequest{method: http.MethodPost, path: "/v1/bulk/" + list + "/" + arguments[0] + "?" + values.Encode()}, printBulk)
+		if err == nil && result.Failed > 0 {
+			return fmt.Errorf("%s has failed for %d of %d", arguments[0], result.Failed, result.Matched)
+		}
+		return err
+	}
+	return cmd
+}
+
+func printBulk(w io.Writer, b *answer.Bulk) {
+	fmt.Fprintf(w, "%d matched, %d done, %d failed\n", b.Matched, b.Done, b.Failed)
+	for _, f := range b.Failures {
+		fmt.Fprintf(w, "%s/%s\t%s\t%s\n", f.Kind, printable(f.Key), f.ID, reason(f.Error.Message))
+	}
+}
