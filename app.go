@@ -85,10 +85,14 @@ type InvocationInfo struct {
 	Handler string
 	Attempt int               // from 1
 	Header  map[string]string // by name in lower case
+
+	// Caller is the name under which the client has logged in. It is "" without a login, and for
+	// the program's own messages, reminders and activities.
+	Caller string
 }
 
 func infoOf(i service.Info) InvocationInfo {
-	return InvocationInfo{ID: i.ID, Target: refOf(i.Target), Handler: i.Handler, Attempt: i.Attempt, Header: i.Header}
+	return InvocationInfo{ID: i.ID, Target: refOf(i.Target), Handler: i.Handler, Attempt: i.Attempt, Header: i.Header, Caller: i.Caller}
 }
 
 func refOf(r msg.Ref) Ref { return Ref{Kind: r.Kind, Key: r.Key} }

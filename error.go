@@ -34,6 +34,7 @@ var (
 	ErrUnprocessable     = systemError(msg.CodeUnprocessable)     // the idempotency key was used with another input
 	ErrTooLarge          = systemError(msg.CodePayloadTooLarge)   // a body or state exceeds its limit
 	ErrDenied            = systemError(msg.CodeDenied)            // the caller has no permission
+	ErrUnauthenticated   = systemError(msg.CodeUnauthenticated)   // the login is missing or invalid
 	ErrFailed            = systemError(msg.CodeFailed)            // the handler returned an error without a code
 	ErrPanic             = systemError(msg.CodePanic)             // the handler panicked
 	ErrQuarantined       = systemError(msg.CodeQuarantined)       // the input has ended its process too often

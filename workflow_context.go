@@ -37,6 +37,9 @@ func (c *WorkflowContext) on(x *workflow.Context) *WorkflowContext {
 // ID returns the id of the run.
 func (c *WorkflowContext) ID() string { return c.run.Target().Key }
 
+// Caller returns the name of the client that has started the workflow. See [InvocationInfo].
+func (c *WorkflowContext) Caller() string { return c.run.Caller() }
+
 // Now returns the time of the latest recorded event. It advances only while the workflow
 // waits.
 func (c *WorkflowContext) Now() time.Time { return c.run.Now().Std() }

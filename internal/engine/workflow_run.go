@@ -88,7 +88,7 @@ func (p *Partition) beginRun(in *input) {
 	}
 	r.Workflow = &msg.Workflow{
 		Run: p.index + 1, Status: msg.WorkflowRunning, Input: bodyFingerprint(m.Payload),
-		Begin:       []msg.Delivery{{Kind: msg.DeliveryStart, Payload: m.Payload}},
+		Begin:       []msg.Delivery{{Kind: msg.DeliveryStart, Name: msg.CallerOf(m.Headers), Payload: m.Payload}},
 		CodeVersion: p.config.CodeVersion, StartedAt: p.now, Chain: m.Chain, Hold: m.Hold,
 	}
 	if to := p.postponeReply(r, in); !to.IsZero() {
@@ -168,7 +168,8 @@ func (f runRecord) finishRun(o *msg.Outcome) *ending {
 			p.unlockKeys(f.Record, f.i, w)
 			f.Changes = []msg.Change{{Kind: msg.ChangeClear, Field: msg.JournalField}}
 			w.Run, w.Promises, w.CodeVersion = p.index+1, nil, p.config.CodeVersion
-			w.Begin = append([]msg.Delivery{{Kind: msg.DeliveryStart, Payload: o.Tail.Payload}}, o.Begin...)
+			first, _ := f.i.firstDelivery()
+			w.Begin = append([]msg.Delivery{{Kind: msg.DeliveryStart, Name: first.Name, Payload: o.Tail.Payload}}, o.Begin...)
 			return nil
 		}
 		f.sendTail(o.Tail)

@@ -206,10 +206,8 @@ func deliveryOf(d *msg.Delivery) answer.Delivery {
 	switch d.Kind {
 	case msg.DeliveryOutcome:
 		shown.Step = uint64(d.Step)
-	case msg.DeliverySignal:
+	case msg.DeliverySignal, msg.DeliveryStart:
 		shown.Name, shown.Payload = d.Name, valueOf(d.Payload)
-	case msg.DeliveryStart:
-		shown.Payload = valueOf(d.Payload)
 	}
 	return shown
 }

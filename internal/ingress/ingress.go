@@ -302,7 +302,7 @@ func (i *Ingress) sendToAll(r *msg.Request, w msg.Waiter, merge func([]msg.Reply
 // sendTo sends a request to a partition, with a new invocation id if it has none.
 func (i *Ingress) sendTo(p msg.Partition, r *msg.Request, w msg.Waiter) sent {
 	if r.Invocation.IsZero() {
-		r.Invocation = msg.NewInvocationID(p, i.config.Nonce, i.counter.Add(1))
+		r.Invocation = forCaller(msg.NewInvocationID(p, i.config.Nonce, i.counter.Add(1)), r)
 	}
 	i.config.Command(p, msg.Command{Kind: msg.CommandRequest, Request: r, Waiter: w, Turn: i.readMemory(r, w)})
 	return sent{p, r.Invocation, w}

@@ -28,6 +28,7 @@ const (
 	CodePanic             = "panic"
 	CodeQuarantined       = "quarantined"
 	CodeDenied            = "denied"
+	CodeUnauthenticated   = "unauthenticated"
 	CodeMethodNotAllowed  = "method_not_allowed"
 	CodeCancelled         = "cancelled"
 	CodeResourceExhausted = "resource_exhausted"
@@ -62,6 +63,7 @@ var traits = [...]trait{
 	{CodeWouldDeadlock, ClassConflict, 409, false, false},
 	{CodeCancelled, ClassConflict, 409, false, true},
 	{CodeDenied, ClassDenied, 403, false, false},
+	{CodeUnauthenticated, ClassDenied, 401, false, false},
 	{CodeResourceExhausted, ClassExhausted, 429, true, false},
 	{CodeUnavailable, ClassUnavailable, 503, true, true},
 	{CodeDeadlineExceeded, ClassUnavailable, 504, false, true},
@@ -147,10 +149,7 @@ func ClassOfStatus(status int) Class {
 			return traits[i].class
 		}
 	}
-	switch status {
-	case 401: // of a proxy
-		return ClassDenied
-	case 502: // of a proxy
+	if status == 502 { // of a proxy
 		return ClassUnavailable
 	}
 	return ClassFailed

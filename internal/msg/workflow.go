@@ -99,7 +99,7 @@ type DeliveryKind uint8
 
 // The delivery kinds.
 const (
-	DeliveryStart   DeliveryKind = iota + 1 // Payload is the input
+	DeliveryStart   DeliveryKind = iota + 1 // Payload is the input, and Name that of the caller
 	DeliveryOutcome                         // Payload or Err is the result of Step
 	DeliverySignal                          // the signal Name, with Payload
 	DeliveryCancel                          // a request to stop

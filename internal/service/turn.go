@@ -142,6 +142,7 @@ type Info struct {
 	Handler string
 	Attempt int               // from 1
 	Header  map[string]string // by name in lower case
+	Caller  string
 }
 
 // Info describes the turn.
@@ -149,8 +150,9 @@ func (t *Turn) Info() Info {
 	m := t.live().turn.Message
 	info := Info{
 		Target: m.Target, Handler: t.handler.declaration.Name,
-		Attempt: int(t.turn.Attempt), Header: headerMap(m.Headers),
+		Attempt: int(t.turn.Attempt), Header: headerMap(m.Headers), Caller: msg.CallerOf(m.Headers),
 	}
+	delete(info.Header, msg.HeaderCaller)
 	if !m.Invocation.IsZero() {
 		info.ID = m.Invocation.String()
 	}

@@ -36,6 +36,9 @@ func (x *Context) live() *run {
 	return r
 }
 
+// Caller returns the name of the client that has started the run, or "".
+func (x *Context) Caller() string { return x.live().caller }
+
 // Target returns the kind and id of the workflow.
 func (x *Context) Target() msg.Ref { return x.live().target }
 

@@ -28,6 +28,7 @@ type run struct {
 	definition *Definition
 	target     msg.Ref
 	number     msg.Index    // of the run
+	caller     string       // that has started it
 	base       *slog.Logger // of the turn that has created the run
 	own        *slog.Logger // see logger; nil: not needed yet
 	inherits   bool         // it works under the locks of its parent
@@ -254,6 +255,7 @@ func (r *run) deliverOne(d *msg.Delivery) {
 	case msg.DeliveryStart:
 		x := &Context{run: r}
 		input := d.Payload
+		r.caller = d.Name
 		r.spawn(func() { r.conclude(r.definition.Run(x, input)) })
 	case msg.DeliveryOutcome:
 		r.completeStep(d.Step, d.Payload, d.Err)
