@@ -19,7 +19,9 @@ type Client struct{ conn client.Conn }
 func NewClient(c client.Conn) *Client { return &Client{c} }
 
 // Dial returns a client over HTTP. It connects with the first request.
-func Dial(url string) *Client { return NewClient(client.HTTP(url)) }
+func Dial(url string, options ...client.HTTPOption) *Client {
+	return NewClient(client.HTTP(url, options...))
+}
 
 // Conn returns the untyped connection.
 func (c *Client) Conn() client.Conn { return c.conn }

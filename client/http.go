@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/access/login"
 	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/retry"
@@ -35,7 +37,7 @@ type HTTPOption func(*httpConn)
 // is a minute.
 func RetryFor(d time.Duration) HTTPOption { return func(c *httpConn) { c.retry.Limit = d } }
 
-// WithHTTPClient sends requests through h, for example for TLS.
+// WithHTTPClient sends requests through h.
 func WithHTTPClient(h *http.Client) HTTPOption { return func(c *httpConn) { c.http = h } }
 
 // httpConn sends requests to the HTTP interface of a server, or of the nodes of a cluster.
@@ -43,6 +45,7 @@ type httpConn struct {
 	servers  servers
 	invalid  error // of the address
 	http     *http.Client
+	login    login.Login
 	sessions *Sessions
 	retry    retry.Policy
 }
@@ -65,18 +68,19 @@ var _ Conn = (*httpConn)(nil)
 // The connection is also an [io.Closer]; Close closes idle connections.
 func HTTP(address string, options ...HTTPOption) Conn {
 	c := &httpConn{sessions: NewSessions()}
-	c.servers.urls, c.invalid = parseServers(address)
 	for _, o := range options {
 		o(c)
 	}
+	c.servers.urls, c.invalid = parseServers(c.login.Addresses(address))
 	c.retry = c.retry.WithDefaults()
 	if c.http == nil {
-		c.http = &http.Client{Transport: newTransport()}
+		c.http = &http.Client{Transport: newTransport(c.login.TLS)}
 	}
+	c.http = c.login.Wrap(c.http)
 	return c
 }
 
-func newTransport() *http.Transport {
+func newTransport(secure *tls.Config) *http.Transport {
 	dialer := &net.Dialer{Timeout: 5 * time.Second, KeepAlive: 15 * time.Second}
 	return &http.Transport{
 		Proxy:               http.ProxyFromEnvironment,
@@ -84,6 +88,7 @@ func newTransport() *http.Transport {
 		MaxIdleConnsPerHost: idleConnectionsMax,
 		IdleConnTimeout:     90 * time.Second,
 		DisableCompression:  true,
+		TLSClientConfig:     secure,
 		TLSHandshakeTimeout: 5 * time.Second,
 	}
 }
@@ -136,6 +141,7 @@ func (c *httpConn) send(ctx context.Context, call *call) (reply Reply, known boo
 	known = c.retry.Repeat(ctx, func() (result retry.Result) {
 		if reply, failure = c.attempt(ctx, call); failure != nil {
 			result.Retryable, result.Unknown = failure.Retryable, failure.Unknown
+			result.Refused = failure.Code == msg.CodeUnauthenticated || failure.Code == msg.CodeDenied // says nothing about earlier attempts
 		}
 		return result
 	})
@@ -192,6 +198,9 @@ func invalid(err error) *Error { return errorOf(msg.Invalid("%v", err)) }
 // connectionError returns the error of an attempt without an answer. If dialling has
 // failed, the server has not received the request.
 func connectionError(err error) *Error {
+	if login.IsRejected(err) {
+		return errorOf(msg.Errorf(msg.CodeUnauthenticated, "%v", err))
+	}
 	e := errorOf(msg.Errorf(msg.CodeUnavailable, "%v", err))
 	var operation *net.OpError
 	if errors.As(err, &operation) && operation.Op == "dial" {

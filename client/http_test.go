@@ -366,7 +366,7 @@ func TestRetryEndsWithTheLimitOrTheContext(t *testing.T) {
 	conn := serve(t, func(w http.ResponseWriter, r *http.Request) {
 		calls++
 		w.WriteHeader(http.StatusServiceUnavailable)
-	}, RetryFor(50*time.Millisecond), WithHTTPClient(&http.Client{Transport: newTransport()}))
+	}, RetryFor(50*time.Millisecond), WithHTTPClient(&http.Client{Transport: newTransport(nil)}))
 	_, err := conn.Invoke(context.Background(), Request{Kind: "k", Key: "k", Handler: "h"})
 	var e *Error
 	if !errors.As(err, &e) || e.Code != "unavailable" || !e.Unknown || calls < 2 {

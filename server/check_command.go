@@ -10,11 +10,18 @@ import (
 	"slices"
 
 	"github.com/holdfast-io/holdfast"
+	"github.com/holdfast-io/holdfast/internal/access/login"
 	"github.com/holdfast-io/holdfast/internal/node/census"
 )
 
 // checkUsage is the usage of the command "workflow check".
 const checkUsage = "workflow check (--data DIR | --server ADDRESS) [--json]"
+
+// CheckWorkflows runs the command "workflow check" of [Main], for a program with a main function of
+// its own. It takes the arguments after these two words, and returns the exit code.
+func CheckWorkflows(ctx context.Context, app *holdfast.App, arguments []string, stdout, stderr io.Writer) (code int) {
+	return runWorkflow(ctx, app, app.Name(), append([]string{"check"}, arguments...), stdout, stderr)
+}
 
 // runWorkflow is the command "workflow check". It executes the journals of all running
 // workflows with this program and prints the runs that could not continue. The exit code
@@ -27,6 +34,8 @@ func runWorkflow(ctx context.Context, app *holdfast.App, name string, arguments 
 	set.StringVar(&dir, "data", "", "")
 	set.StringVar(&address, "server", "", "")
 	set.BoolVar(&lines, "json", false, "")
+	var credentials login.Flags
+	credentials.Register(set)
 	if len(arguments) == 0 || arguments[0] != "check" || set.Parse(arguments[1:]) != nil || set.NArg() > 0 || (dir == "") == (address == "") {
 		fmt.Fprintf(stderr, "usage: %s %s\n", name, checkUsage)
 		return 2
@@ -43,7 +52,7 @@ func runWorkflow(ctx context.Context, app *holdfast.App, name string, arguments 
 	if dir != "" {
 		err = c.checkDirectory(ctx, dir)
 	} else {
-		err = c.checkServer(ctx, address)
+		err = c.checkServer(ctx, address, credentials)
 	}
 	if err != nil {
 		return exitCode(stderr, name, err)

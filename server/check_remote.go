@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"os"
 	"slices"
 	"strings"
 
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/access/login"
 	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node/census"
@@ -17,11 +19,16 @@ import (
 
 // checkServer checks the runs of a running server. It requests the list of workflows, the
 // running ones of each, and their journals, and ignores runs that end in the meantime.
-func (c *check) checkServer(ctx context.Context, address string) error {
-	if !strings.Contains(address, "://") {
+func (c *check) checkServer(ctx context.Context, address string, credentials login.Flags) error {
+	l, err := credentials.Login(os.Getenv)
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrInvalid, err)
+	}
+	if address = l.Addresses(address); !strings.Contains(address, "://") {
 		address = "http://" + address
 	}
-	remote := remote{strings.TrimSuffix(address, "/")}
+	remote := remote{strings.TrimSuffix(address, "/"), l.Client()}
+	defer remote.client.CloseIdleConnections()
 	names, err := remote.names(ctx, "/v1/workflows/")
 	if err != nil {
 		return err
@@ -97,14 +104,17 @@ func (c *check) checkRemoteRuns(ctx context.Context, r remote, name string) erro
 }
 
 // remote sends requests to a server over HTTP.
-type remote struct{ address string }
+type remote struct {
+	address string
+	client  *http.Client
+}
 
 func (r remote) get(ctx context.Context, path string, into any) error {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, r.address+path, nil)
 	if err != nil {
 		return fmt.Errorf("%w: address %q: %w", ErrInvalid, r.address, err)
 	}
-	response, err := http.DefaultClient.Do(request)
+	response, err := r.client.Do(request)
 	if err != nil {
 		return fmt.Errorf("send a request to the server: %w", err)
 	}

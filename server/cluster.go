@@ -130,9 +130,15 @@ func (n clusterNode) Door() httpapi.Door { return n.ClusterNode.Door() }
 // nodeURL returns the URL of this node for clients. A server that listens on all interfaces
 // has the host under which other nodes know it.
 func (s *Server) nodeURL(advertised string) string {
+	if s.config.Listen == ListenOff {
+		return ""
+	}
 	name, port, _ := net.SplitHostPort(s.Addr()) // the address of a listener
 	if net.ParseIP(name).IsUnspecified() {
 		name, _, _ = net.SplitHostPort(advertised)
+	}
+	if s.config.Access.config().HasTLS() {
+		return "https://" + net.JoinHostPort(name, port)
 	}
 	return "http://" + net.JoinHostPort(name, port)
 }

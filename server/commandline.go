@@ -151,6 +151,7 @@ func (l *CommandLine) Register(set *flag.FlagSet) {
 	set.StringVar(&c.Advertise, "advertise", "", "`address` at which other nodes or replicas reach this one (default found by itself, port 7071)")
 	set.BoolVar(&c.ConfirmReplies, "confirm-replies", false, "let each reply of a cluster wait for a commit, for virtual machines that may be frozen with their clocks")
 	set.StringVar(&c.Listen, "listen", ListenDefault, "`address` of the HTTP interface; port 0 selects a free port")
+	c.Access.config().Register(set)
 	set.Var((*web.Hosts)(&c.Hosts), "host", "`name` of the server in its clients' URLs, in addition to localhost; may be repeated")
 	set.Var((*topic.Prefixes)(&c.AllowedURLs), "allow-url", topic.PrefixesHelp)
 	set.BoolFunc("verbose-errors", "send the texts of panics and plain errors to callers over HTTP (default on a loopback address)", func(text string) error {

@@ -88,8 +88,10 @@ type Config struct {
 	ConfirmReplies bool
 
 	// Listen is the address of the HTTP interface; default 127.0.0.1:7070. Port 0 selects
-	// a free port, which [Server.Addr] returns.
+	// a free port, which [Server.Addr] returns; [ListenOff] opens none.
 	Listen string
+	// Access has TLS and the logins, which an address beyond loopback needs.
+	Access Access
 	// Hosts are the names of the server in its clients' URLs. On a loopback address, the
 	// HTTP interface accepts only these names, localhost and loopback addresses: otherwise
 	// a web page could reach it through a name of its own. On another address it accepts
@@ -182,13 +184,17 @@ func (c Config) Validate() error {
 	mistake(c.Replicas != "" || c.Heartbeat == 0, "Config.Heartbeat (--heartbeat) is set without Config.Replicas (--replicas)")
 	if c.Replicas != "" && c.DataDir != "" {
 		err := c.replicaConfig().Validate()
+		if err == nil && !c.Access.Insecure {
+			err = checkKeys(c.Replicas)
+		}
 		mistake(err == nil, "Config.Replicas (--replicas): %w", err)
 	}
 	mistake(c.Advertise == "" || isAddress(c.Advertise), "Config.Advertise (--advertise) is %q: it must be host:port", c.Advertise)
 	mistake(c.Groups >= 0 && c.Groups <= partitionsMax, "Config.Groups (--groups) is %d: it must be from 1 to the number of partitions", c.Groups)
 	mistake(c.Partitions >= 0 && c.Partitions <= partitionsMax,
 		"Config.Partitions (--partitions) is %d: it must be from 1 to %d, or 0 for an existing directory", c.Partitions, partitionsMax)
-	if c.Listen != "" {
+	mistakes = append(mistakes, c.Access.config().Validate())
+	if c.Listen != "" && c.Listen != ListenOff {
 		mistake(isAddress(c.Listen), "Config.Listen (--listen) is %q: it must be host:port, such as %s", c.Listen, ListenDefault)
 	}
 	for _, name := range c.Hosts {

@@ -53,6 +53,9 @@ func (c Config) replicaConfig() raft.Config {
 
 // replicate starts a replica. It does not wait for a leader.
 func (s *Server) replicate(ctx context.Context) (running, *storage, error) {
+	if checkKeys(s.config.Replicas) != nil {
+		s.config.Logger.Warn("--insecure: replicas without a key in --replicas are trusted at their first connection")
+	}
 	r, err := raft.Open(ctx, s.config.replicaConfig())
 	if err != nil {
 		return nil, nil, explainReplica(err)

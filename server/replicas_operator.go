@@ -31,6 +31,9 @@ func (n *replicaNode) Status(ctx context.Context) (answer.Replicas, *msg.Error) 
 
 // Add implements httpapi.Replicas.
 func (n *replicaNode) Add(ctx context.Context, id uint32, address string) *msg.Error {
+	if err := checkKeys(address); err != nil && !n.server.config.Access.Insecure {
+		return msg.Invalid("%v", err)
+	}
 	ctx, cancel := context.WithTimeout(ctx, changeMax)
 	defer cancel()
 	return operatorError(n.replica.Add(ctx, replica.ID(id), address))

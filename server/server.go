@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/access"
 	"github.com/holdfast-io/holdfast/internal/httpapi"
 	"github.com/holdfast-io/holdfast/internal/httpapi/web"
 	"github.com/holdfast-io/holdfast/internal/ingress"
@@ -29,6 +30,7 @@ type Server struct {
 	program program.Program
 	conn    client.Conn // for activities
 	gate    *gate
+	guard   *access.Guard
 	metrics *metrics
 	client  *holdfast.Client
 	address atomic.Pointer[string]
@@ -52,6 +54,7 @@ func New(c Config) (*Server, error) {
 		ready:   make(chan struct{}),
 	}
 	s.start = s.startNode
+	s.guard = access.New(access.Config(c.Access), s.config.Logger)
 	s.gate = newGate(s.program.Describe(), s.metrics.request)
 	s.conn = ingress.NewConn(s.gate)
 	s.client = holdfast.NewClient(s.conn)
@@ -85,7 +88,7 @@ func (s *Server) Client() *holdfast.Client { return s.client }
 // requests. A replica admits them before there is a leader; they wait for one.
 func (s *Server) Ready() <-chan struct{} { return s.ready }
 
-// Addr returns the address of the HTTP interface, or an empty string before Run listens.
+// Addr returns the address of the HTTP interface, or an empty string unless Run listens.
 func (s *Server) Addr() string {
 	if address := s.address.Load(); address != nil {
 		return *address
@@ -104,12 +107,11 @@ func (s *Server) Run(ctx context.Context) error {
 		return fmt.Errorf("%w: Run was called before: make another server with New", ErrInvalid)
 	}
 	defer s.gate.stop()
-	listener, err := listen(ctx, s.config.Listen)
+	defer s.guard.Flush()
+	listener, err := s.openPort(ctx)
 	if err != nil {
-		return errors.Join(explain("", err), closeHost(s.config.Host))
+		return errors.Join(err, closeHost(s.config.Host))
 	}
-	address := listener.Addr().String()
-	s.address.Store(&address)
 	interfaces := s.serveHTTP(listener)
 	err = s.runNode(ctx, interfaces)
 	if closer, ok := s.program.(io.Closer); ok {
@@ -209,8 +211,8 @@ type interfaces struct {
 const httpGrace = time.Second
 
 // publicDoor returns the gate for callers over HTTP, which may conceal errors.
-func (s *Server) publicDoor(address net.Addr) httpapi.Door {
-	verbose := web.IsLoopback(address)
+func (s *Server) publicDoor(loopback bool) httpapi.Door {
+	verbose := loopback
 	if s.config.VerboseErrors != nil {
 		verbose = *s.config.VerboseErrors
 	}
@@ -220,9 +222,10 @@ func (s *Server) publicDoor(address net.Addr) httpapi.Door {
 	return newConcealing(s.gate, s.config.Logger)
 }
 
-func (s *Server) serveHTTP(l net.Listener) *interfaces {
+// webConfig returns everything that is served over HTTP. It has no address.
+func (s *Server) webConfig(loopback bool) web.Config {
 	handler := httpapi.New(httpapi.Config{
-		Door:         s.publicDoor(l.Addr()),
+		Door:         s.publicDoor(loopback),
 		Cluster:      s.operated(),
 		Replicas:     s.operatedReplicas(),
 		SQL:          s.config.SQL,
@@ -232,17 +235,23 @@ func (s *Server) serveHTTP(l net.Listener) *interfaces {
 		BodyBytesMax: s.config.BodyBytesMax,
 		Version:      Version(),
 	})
-	w := &interfaces{
-		server: web.NewServer(web.Config{
-			Handler:  s.routeFrontends(handler),
-			Refuse:   handler.Refuse,
-			Address:  l.Addr(),
-			Hosts:    s.config.Hosts,
-			Links:    true,
-			ErrorLog: slog.NewLogLogger(s.config.Logger.Handler(), slog.LevelDebug),
-		}),
-		ended: make(chan struct{}),
+	return web.Config{
+		Handler:  s.guarded(handler),
+		Refuse:   s.refuse(handler),
+		Hosts:    s.config.Hosts,
+		Links:    true,
+		ErrorLog: slog.NewLogLogger(s.config.Logger.Handler(), slog.LevelDebug),
 	}
+}
+
+// serveHTTP serves a listener, or nothing for nil.
+func (s *Server) serveHTTP(l net.Listener) *interfaces {
+	if l == nil {
+		return new(interfaces)
+	}
+	config := s.webConfig(web.IsLoopback(l.Addr()))
+	config.Address = l.Addr()
+	w := &interfaces{server: web.NewServer(config), ended: make(chan struct{})}
 	go func() {
 		defer close(w.ended)
 		w.err = w.server.Serve(l)
@@ -252,6 +261,9 @@ func (s *Server) serveHTTP(l net.Listener) *interfaces {
 
 // close stops the HTTP server and waits for its goroutine.
 func (w *interfaces) close() error {
+	if w.server == nil {
+		return nil
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), httpGrace)
 	defer cancel()
 	err := w.server.Shutdown(ctx)

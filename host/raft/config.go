@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"maps"
 	"net"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -70,6 +71,15 @@ func (c Config) withDefaults() Config {
 func (c Config) Validate() error {
 	_, err := c.peers()
 	return err
+}
+
+// Key returns the public key of the replica in a directory, and creates it if there is none. With the
+// address KEY@HOST:PORT, no other process can take the place of the replica at its first start.
+func Key(dir string) (string, error) {
+	if _, err := findLabel(dir); err != nil {
+		return "", err
+	}
+	return live.Key(filepath.Join(dir, raftName))
 }
 
 // peers returns the list of a valid configuration.

@@ -18,6 +18,8 @@ var budget = []struct {
 	{"github.com/spf13/pflag", []string{"internal/cli", "cmd"}},
 	{"github.com/prometheus/client_golang", []string{"internal/ingress", "internal/httpapi", "internal/node", "server", "internal/cli", "internal/kar/sidecar", "internal/cloudstate/proxy"}},
 	{"github.com/prometheus/client_model", nil},
+	{"github.com/coreos/go-oidc/v3", []string{"internal/access"}},
+	{"golang.org/x/oauth2", []string{"internal/access"}},
 	{"github.com/tidwall/btree", []string{"internal/engine", "internal/partition", "internal/world"}},
 	{"golang.org/x/sys", []string{"host/embedded", "internal/executor", "internal/node", "internal/cli", "bench"}},
 	{"golang.org/x/tools", []string{"cmd/holdfast-vet", "internal/vet", ".ci/types"}}, // the protocol of go vet -vettool, facts across packages
@@ -38,6 +40,7 @@ var underneath = []string{
 	"github.com/munnerz/goautoneg", "github.com/pmezard/go-difflib", "github.com/prometheus/common",
 	"github.com/prometheus/procfs", "go.yaml.in/yaml/v2", "github.com/kylelemons/godebug",
 	"golang.org/x/mod", "golang.org/x/sync", // under golang.org/x/tools
+	"github.com/go-jose/go-jose/v4",                                                                                    // under go-oidc
 	"github.com/jackc/pgpassfile", "github.com/jackc/pgservicefile", "github.com/jackc/puddle/v2", "golang.org/x/text", // under pgx
 	"golang.org/x/net", "google.golang.org/genproto/googleapis/rpc", // under grpc
 }
@@ -67,7 +70,8 @@ var reach = []struct {
 		"github.com/munnerz/goautoneg", "google.golang.org/protobuf", // underneath prometheus
 		"github.com/jackc/pgx/v5", "github.com/jackc/pgpassfile", "github.com/jackc/pgservicefile", "github.com/jackc/puddle/v2",
 		"golang.org/x/sync", "golang.org/x/text", // for clusters
-		"go.etcd.io/raft/v3", // for replicas
+		"go.etcd.io/raft/v3",                                                                   // for replicas
+		"github.com/coreos/go-oidc/v3", "github.com/go-jose/go-jose/v4", "golang.org/x/oauth2", // for OpenID Connect
 	}},
 }
 

@@ -5,11 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/access/login"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -70,8 +72,10 @@ type commands struct {
 	parsed  bool   // cobra has accepted the command line
 	command string // name of the command that has failed
 
-	conn     client.Conn // nil before the first request
-	deadline time.Time   // end of the timeout; zero without one, and before the first request
+	login    login.Login
+	http     *http.Client // with the login
+	conn     client.Conn  // nil before the first request
+	deadline time.Time    // end of the timeout; zero without one, and before the first request
 }
 
 // usageError is an error in the command line.
@@ -105,9 +109,6 @@ func (c *commands) root() *cobra.Command {
 			"  holdfast log verify --data holdfast-data",
 		SilenceErrors: true,
 		SilenceUsage:  true,
-		PersistentPreRun: func(*cobra.Command, []string) {
-			c.parsed = true
-		},
 	}
 	address := c.process.Getenv("HOLDFAST_SERVER")
 	if address == "" {
@@ -124,6 +125,7 @@ func (c *commands) root() *cobra.Command {
 		}
 		return cmd.Help()
 	}
+	c.addLogin(root)
 	c.addCommands(root)
 	return root
 }
@@ -140,8 +142,8 @@ func (c *commands) addCommands(root *cobra.Command) {
 	add(groupSurvey, "Everything in a server:", c.surveyCommands()...)
 	add(groupEntities, "Entities of a server:", c.call(), c.send(), c.get(), c.list(), c.delete(), c.reminders(), c.result())
 	add(groupWorkflow, "Workflows of a server:", c.workflow(), c.promise())
-	add(groupOperator, "Operating a server:", c.parked(), c.deadLetters(), c.locks(), c.cluster(), c.replicas())
-	add(groupLocal, "This machine:", local(c.serve()), c.cloudstate(), local(c.log()), local(c.catalogue()), local(c.version()))
+	add(groupOperator, "Operating a server:", c.parked(), c.deadLetters(), c.locks(), c.cluster(), c.replicas(), c.whoami())
+	add(groupLocal, "This machine:", local(c.serve()), c.cloudstate(), local(c.token()), local(c.log()), local(c.catalogue()), local(c.version()))
 	root.SetHelpCommandGroupID(groupLocal)
 	root.SetCompletionCommandGroupID(groupLocal)
 }
@@ -149,7 +151,7 @@ func (c *commands) addCommands(root *cobra.Command) {
 // local changes a command that sends no requests: its help omits the flags for them.
 func local(cmd *cobra.Command) *cobra.Command {
 	cmd.SetHelpFunc(func(cmd *cobra.Command, arguments []string) {
-		for _, name := range []string{"server", "timeout"} {
+		for _, name := range connectionFlags {
 			if flag := cmd.InheritedFlags().Lookup(name); flag != nil {
 				flag.Hidden = true
 			}
@@ -162,7 +164,7 @@ func local(cmd *cobra.Command) *cobra.Command {
 // invoke sends a request to the server and returns the reply.
 func (c *commands) invoke(ctx context.Context, r client.Request) (client.Reply, error) {
 	if c.conn == nil {
-		c.conn = client.HTTP(c.server, client.RetryFor(retryFor))
+		c.conn = client.HTTP(c.server, client.RetryFor(retryFor), client.WithHTTPClient(c.http))
 	}
 	ctx, cancel := c.bounded(ctx)
 	defer cancel()
@@ -184,8 +186,8 @@ func (c *commands) bounded(ctx context.Context) (context.Context, context.Cancel
 
 // disconnect closes the connections to the server.
 func (c *commands) disconnect() {
-	if closer, ok := c.conn.(io.Closer); ok {
-		_ = closer.Close() // closes idle connections, which cannot fail
+	if c.http != nil {
+		c.http.CloseIdleConnections()
 	}
 }
 

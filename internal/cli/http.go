@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/access/login"
 	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/retry"
@@ -47,13 +48,12 @@ func (e *advisedError) Unwrap() error { return e.error }
 func (c *commands) sendHTTP(ctx context.Context, r httpRequest) (body []byte, err error) {
 	ctx, cancel := c.bounded(ctx)
 	defer cancel()
-	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true}
 	policy := retry.Policy{Limit: retryFor}.WithDefaults()
 	var failed *client.Error
 	var result retry.Result
 	servers := strings.Split(c.server, ",")
 	policy.Repeat(ctx, func() retry.Result {
-		body, err = r.attempt(ctx, transport, strings.TrimSpace(servers[0]))
+		body, err = r.attempt(ctx, c.http, strings.TrimSpace(servers[0]))
 		servers = append(servers[1:], servers[0])
 		if !errors.As(err, &failed) {
 			return retry.Result{}
@@ -80,7 +80,7 @@ func (r *httpRequest) advise(failed *client.Error) error {
 }
 
 // attempt sends the request once.
-func (r *httpRequest) attempt(ctx context.Context, transport http.RoundTripper, server string) ([]byte, error) {
+func (r *httpRequest) attempt(ctx context.Context, through *http.Client, server string) ([]byte, error) {
 	if !strings.Contains(server, "://") {
 		server = "http://" + server
 	}
@@ -88,7 +88,11 @@ func (r *httpRequest) attempt(ctx context.Context, transport http.RoundTripper, 
 	if err != nil {
 		return nil, &client.Error{Code: msg.CodeInvalidArgument, Message: err.Error()}
 	}
-	response, err := (&http.Client{Transport: transport}).Do(request)
+	request.Close = true // on a new connection, a failure to dial proves that nothing was sent
+	response, err := through.Do(request)
+	if login.IsRejected(err) {
+		return nil, &client.Error{Code: msg.CodeUnauthenticated, Message: err.Error()}
+	}
 	if err != nil {
 		var operation *net.OpError
 		dialling := errors.As(err, &operation) && operation.Op == "dial"

@@ -152,6 +152,10 @@ func (c *commands) hint(err error) string {
 		return fmt.Sprintf("is a server running at %s? If it is, the result of the request is unknown; holdfast parked lists parked entities", c.server)
 	case failed.Code == msg.CodeUnavailable:
 		return fmt.Sprintf("is a server running at %s? Start one, or set --server or HOLDFAST_SERVER", c.server)
+	case failed.Code == msg.CodeUnauthenticated:
+		return "set HOLDFAST_TOKEN to a token of holdfast token add; for a private certificate authority, set --tls-ca"
+	case strings.Contains(failed.Message, "HTTP request to an HTTPS server"):
+		return "write the address of the server with https://"
 	case failed.Code == msg.CodeResourceExhausted:
 		return "the server has reached a limit: try again later"
 	case errors.Is(err, context.DeadlineExceeded):

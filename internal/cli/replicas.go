@@ -27,7 +27,7 @@ func (c *commands) replicas() *cobra.Command {
 		Args:    positional(0),
 		RunE:    func(cmd *cobra.Command, _ []string) error { return c.printReplicas(cmd.Context()) },
 	}
-	cmd.AddCommand(&cobra.Command{
+	cmd.AddCommand(c.replicaKey(), &cobra.Command{
 		Use: "add ID=ADDRESS", Short: "Add a replica under a new ID; it votes when it has all data", Args: positional(1, "ID=ADDRESS"),
 		RunE: func(cmd *cobra.Command, arguments []string) error {
 			id, address, ok := strings.Cut(arguments[0], "=")

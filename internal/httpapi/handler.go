@@ -208,6 +208,8 @@ func (h *Handler) serveProcess(w http.ResponseWriter, r *http.Request, path stri
 		return RouteHealth, h.serveHealth(w, r)
 	case path == "/readyz":
 		return RouteHealth, h.serveReady(w, r)
+	case path == "/v1/whoami":
+		return RouteOther, h.serveCaller(w, r)
 	case path == "/openapi.json":
 		return RouteOpenAPI, h.serveOpenAPI(w, r)
 	case path == "/metrics" && h.metrics != nil:

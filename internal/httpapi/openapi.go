@@ -173,6 +173,7 @@ func serverPaths() object {
 			kind, keyParameter, queryParameter("workflow", nameSchema), queryParameter("id", nameSchema), queryParameter("run", object{"type": "integer", "minimum": 1}))},
 		"/v1/dead-letters/{id}":           object{"delete": operation("discard", "Delete a dead letter", done, id)},
 		"/v1/dead-letters/{id}/redeliver": object{"post": operation("redeliver", "Send a dead letter to its entity again", done, id)},
+		"/v1/whoami":                      object{"get": operation("whoami", "Return the name and role of the caller", object{"200": jsonResponse("The caller", reference("Caller"))})},
 		"/healthz":                        object{"get": operation("health", "Report whether the process answers", object{"200": emptyResponse("The process answers")})},
 		"/readyz":                         object{"get": operation("ready", "Report whether the server admits requests", object{"200": emptyResponse("The server admits requests")})},
 		"/metrics":                        object{"get": operation("metrics", "Return metrics in the Prometheus text format", object{"200": emptyResponse("The metrics")})},
@@ -246,7 +247,7 @@ func withErrors(responses object) object {
 func components() object {
 	return object{
 		"responses": object{"Error": jsonResponse(
-			"400 invalid_argument, 403 denied, 404 not_found, 405 method_not_allowed, 409 conflict or cancelled, "+
+			"400 invalid_argument, 401 unauthenticated, 403 denied, 404 not_found, 405 method_not_allowed, 409 conflict or cancelled, "+
 				"413 payload_too_large, 422 unprocessable, 429 resource_exhausted, 500 failed or panic, 503 unavailable, "+
 				"504 deadline_exceeded; or a handler's own code with the status of its class",
 			reference("Error"))},
@@ -261,6 +262,7 @@ func components() object {
 				"description": "If true, an input with unknown fields is refused; by default they are ignored",
 				"schema":      object{"type": "boolean"}},
 		},
-		"schemas": answerSchemas(),
+		"schemas":         answerSchemas(),
+		"securitySchemes": object{"token": object{"type": "http", "scheme": "bearer", "description": "Needed if the server has a login"}},
 	}
 }

@@ -32,6 +32,7 @@ type identity struct {
 	session     msg.SessionID
 	number      uint64
 	traceparent string
+	caller      string
 }
 
 // servePost serves a POST without parameters. A request that succeeds has the given
@@ -69,7 +70,7 @@ func (h *Handler) serveHeader(w http.ResponseWriter, r *http.Request, status int
 
 // translate adds the headers to a request and returns its form for the Door.
 func (h *Handler) translate(r *http.Request, asked *client.Request) (*msg.Request, *msg.Error) {
-	var i identity
+	i := identity{caller: callerName(r)}
 	if err := h.readHeader(r.Header, asked, &i); err != nil {
 		return nil, err
 	}
@@ -80,7 +81,7 @@ func (h *Handler) translate(r *http.Request, asked *client.Request) (*msg.Reques
 // translateBody adds the headers and the body to a request and returns its form for the
 // Door.
 func (h *Handler) translateBody(w http.ResponseWriter, r *http.Request, asked *client.Request) (*msg.Request, *msg.Error) {
-	var i identity
+	i := identity{caller: callerName(r)}
 	err := h.readHeader(r.Header, asked, &i)
 	if err == nil {
 		asked.Body, err = h.readBody(w, r)
@@ -97,6 +98,7 @@ func (h *Handler) newRequest(asked *client.Request, i *identity) (*msg.Request, 
 		return nil, err
 	}
 	request.Identity.Session, request.Identity.SessionNumber, request.Traceparent = i.session, i.number, i.traceparent
+	ingress.SetCaller(request, i.caller)
 	return request, nil
 }
 

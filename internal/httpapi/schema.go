@@ -31,6 +31,7 @@ var schemaNames = map[reflect.Type]string{
 	reflect.TypeFor[answer.Replicas]():                        "Replicas",
 	reflect.TypeFor[answer.LockPage]():                        "LockPage",
 	reflect.TypeFor[answer.DeadLetterPage]():                  "DeadLetterPage",
+	reflect.TypeFor[answer.Caller]():                          "Caller",
 	reflect.TypeFor[answer.Topic]():                           "Topic",
 	reflect.TypeFor[answer.Receiver]():                        "Receiver",
 	reflect.TypeFor[answer.EventPage]():                       "EventPage",

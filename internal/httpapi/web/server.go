@@ -4,6 +4,8 @@ import (
 	"log"
 	"net"
 	"net/http"
+	"net/url"
+	"strings"
 	"time"
 )
 
@@ -39,7 +41,7 @@ type Config struct {
 	ErrorLog   *log.Logger
 }
 
-// NewServer returns a server for HTTP/1.1 and unencrypted HTTP/2 on one port. It has no
+// NewServer returns a server for HTTP/1.1 and HTTP/2, with or without TLS. It has no
 // timeout for a whole request, because a call may wait for as long as its caller.
 func NewServer(c Config) *http.Server {
 	if c.StreamsMax == 0 {
@@ -47,9 +49,10 @@ func NewServer(c Config) *http.Server {
 	}
 	protocols := new(http.Protocols)
 	protocols.SetHTTP1(true)
+	protocols.SetHTTP2(true)
 	protocols.SetUnencryptedHTTP2(true)
 	return &http.Server{
-		Handler:           &guard{hosts: newHosts(c.Address, c.Hosts), links: c.Links, refuse: c.Refuse, next: c.Handler},
+		Handler:           NewHandler(c),
 		Protocols:         protocols,
 		HTTP2:             &http.HTTP2Config{MaxConcurrentStreams: c.StreamsMax},
 		ReadHeaderTimeout: headerTime,
@@ -58,6 +61,23 @@ func NewServer(c Config) *http.Server {
 		MaxHeaderBytes:    headerBytesMax,
 		ErrorLog:          c.ErrorLog,
 	}
+}
+
+// NewHandler returns the handler of NewServer, for a server of the user's own.
+func NewHandler(c Config) http.Handler {
+	return &guard{hosts: newHosts(c.Address, c.Hosts), links: c.Links, refuse: c.Refuse, next: c.Handler}
+}
+
+// Prefix returns the path that http.StripPrefix has removed from a request, or "".
+func Prefix(r *http.Request) string {
+	whole, err := url.ParseRequestURI(r.RequestURI)
+	if err != nil {
+		return ""
+	}
+	if prefix, ok := strings.CutSuffix(whole.EscapedPath(), r.URL.EscapedPath()); ok && !strings.HasPrefix(prefix, "//") {
+		return prefix
+	}
+	return ""
 }
 
 // guard refuses requests before they reach the handler.

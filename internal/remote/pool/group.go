@@ -70,7 +70,7 @@ func (p *Pool) Beat(d *host.Directory) {
 	p.noteListed()
 	var addresses []string
 	for _, node := range d.Nodes {
-		address, serves := strings.CutPrefix(node.URL, "http://")
+		_, address, serves := strings.Cut(node.URL, "://")
 		if !serves {
 			continue
 		}

@@ -1,0 +1,164 @@
+package access
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"net/url"
+	"os"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/access/login"
+)
+
+// headerVia names the tool through which an operator acts.
+const headerVia = "Holdfast-Via"
+
+// Limits of the audit log. With them, strangers write at most about 1 MB in a window.
+const (
+	window      = time.Minute
+	refusalsMax = 300  // lines in a window, for each caller and for all strangers together
+	readsMax    = 1    // lines in a window, for each caller, host and resource: a follower polls
+	sourcesMax  = 1024 // that have a count of their own in a window
+	textMax     = 512  // characters of a text that a client chooses
+)
+
+// audit is the audit log. It has each change by an operator; it counts the refusals and reads above
+// their limits.
+type audit struct {
+	file   string // empty: the lines go to logger
+	logger *slog.Logger
+
+	mu     sync.Mutex
+	counts map[source]int // of the current window; nil: there is none
+	timer  *time.Timer    // ends it
+}
+
+// source is a group of similar lines.
+type source struct {
+	outcome, caller, host, path string
+	linesMax                    int
+}
+
+func isRead(r *http.Request) bool { return r.Method == http.MethodGet || r.Method == http.MethodHead }
+
+// isAudited reports whether the audit log has a request that is allowed.
+func isAudited(r *http.Request, n Need) bool {
+	return n.Audited || !isRead(r) && (cmp.Or(n.Role, Operate) == Operate || r.Header[headerVia] != nil || r.Header[login.HeaderReason] != nil)
+}
+
+func (a *audit) allowed(r *http.Request, c *Caller, status int) {
+	if isRead(r) {
+		host, _, _ := net.SplitHostPort(r.RemoteAddr)
+		segments := strings.SplitN(short(r.URL.Path), "/", 4)
+		if !a.count(source{"allowed", nameOf(c), host, strings.Join(segments[:min(3, len(segments))], "/"), readsMax}) {
+			return
+		}
+	}
+	reason, err := url.PathUnescape(r.Header.Get(login.HeaderReason))
+	if err != nil {
+		reason = r.Header.Get(login.HeaderReason)
+	}
+	a.write(slog.LevelInfo, describe("allowed", r, c, status, "query", queryOf(r), "via", r.Header.Get(headerVia), "reason", reason))
+}
+
+// refused omits the query, in which a confused client may have sent its token.
+func (a *audit) refused(r *http.Request, c *Caller, status int, why string) {
+	if a.count(source{outcome: "refused", caller: nameOf(c), linesMax: refusalsMax}) {
+		a.write(slog.LevelWarn, describe("refused", r, c, status, "via", r.Header.Get(headerVia), "error", why))
+	}
+}
+
+func nameOf(c *Caller) string {
+	if c == nil {
+		return ""
+	}
+	return c.Name
+}
+
+func short(text string) string { return fmt.Sprintf("%.*s", textMax, text) }
+
+// queryOf returns the query without the text that an operator searches in payloads.
+func queryOf(r *http.Request) string {
+	values := r.URL.Query()
+	if values.Has("find") {
+		values.Set("find", "omitted")
+	}
+	return values.Encode()
+}
+
+// describe returns the attributes of a line. More has names and values; empty values are left out.
+func describe(outcome string, r *http.Request, c *Caller, status int, more ...string) []any {
+	line := []any{"outcome", outcome, "caller", nameOf(c), "from", r.RemoteAddr, "method", short(r.Method), "status", status}
+	if more = append([]string{"path", r.URL.EscapedPath()}, more...); c != nil {
+		more = append(more, "role", string(c.Role))
+	}
+	for i := 0; i < len(more); i += 2 {
+		if more[i+1] != "" {
+			line = append(line, more[i], short(more[i+1]))
+		}
+	}
+	return line
+}
+
+// count counts a line and reports whether it is within the limit of its source.
+func (a *audit) count(s source) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.counts == nil {
+		a.counts, a.timer = map[source]int{}, time.AfterFunc(window, a.endWindow)
+	}
+	if a.counts[s] == 0 && len(a.counts) >= sourcesMax {
+		s = source{outcome: s.outcome, linesMax: refusalsMax}
+	}
+	a.counts[s]++
+	return a.counts[s] <= s.linesMax
+}
+
+func (a *audit) endWindow() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for s, n := range a.counts {
+		if n > s.linesMax {
+			a.write(slog.LevelInfo, []any{"outcome", s.outcome, "caller", s.caller, "from", s.host, "path", s.path, "omitted", n - s.linesMax})
+		}
+	}
+	if a.counts != nil {
+		a.timer.Stop()
+		a.counts = nil
+	}
+}
+
+// Flush writes the numbers of the lines that the audit log has omitted. Call it at a shutdown.
+func (g *Guard) Flush() { g.audit.endWindow() }
+
+func (a *audit) write(level slog.Level, line []any) {
+	ctx := context.Background()
+	if a.file == "" {
+		a.logger.Log(ctx, level, "audit", line...)
+		return
+	}
+	record := slog.NewRecord(time.Now(), level, "audit", 0)
+	record.Add(line...)
+	if err := slog.NewJSONHandler(appender(a.file), nil).Handle(ctx, record); err != nil {
+		a.logger.Error("audit", append(line, "write_error", err)...)
+	}
+}
+
+// appender opens its file for each line, so a rotation needs no signal.
+type appender string
+
+func (name appender) Write(line []byte) (int, error) {
+	file, err := os.OpenFile(string(name), os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o600)
+	if err != nil {
+		return 0, err
+	}
+	n, err := file.Write(line)
+	return n, errors.Join(err, file.Close())
+}

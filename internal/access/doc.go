@@ -1,0 +1,17 @@
+// Package access guards the HTTP ports of this module: TLS, logins, roles and the audit log.
+//
+// A [Guard] finds the [Caller] of a request by a token, a client certificate or OpenID Connect, and
+// compares it with the [Need] of the request. Each port has its own table of needs.
+//
+// Invariants:
+//
+//  1. A port beyond loopback has TLS and a login, unless Config.Insecure is set.
+//  2. The zero Need is the strictest: the role operate, without limits.
+//  3. A request that begins after a change of a file sees the change. While the tokens file is
+//     invalid, none of its tokens is accepted.
+//  4. A request in progress is cancelled when its caller loses the right to make it.
+//  5. No token is stored, logged or passed to a handler. The audit log has no body.
+//  6. The audit log has the line of a request before its client has the answer.
+//
+// Package login is the client's side. SECURITY.md has the threat model.
+package access

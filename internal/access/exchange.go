@@ -1,0 +1,131 @@
+package access
+
+import (
+	"bufio"
+	"context"
+	"net"
+	"net/http"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// recheckEvery is the longest time for which a request outlives the right of its caller.
+const recheckEvery = time.Second
+
+// exchange is the http.ResponseWriter of a request that has a caller or is audited.
+type exchange struct {
+	http.ResponseWriter
+	guard    *Guard
+	request  *http.Request
+	need     Need
+	caller   *Caller // nil without a login
+	cancel   context.CancelFunc
+	answered bool
+	revoked  atomic.Bool
+
+	mu    sync.Mutex
+	timer *time.Timer // nil: the handler has returned
+	conn  net.Conn    // of a session
+}
+
+func (x *exchange) serve(h http.Handler, r *http.Request) {
+	status := http.StatusInternalServerError // of a panic
+	defer func() { x.answer(status) }()
+	h.ServeHTTP(x, r)
+	status = http.StatusOK
+}
+
+// answer writes the line of the audit log when the status is known.
+func (x *exchange) answer(status int) {
+	switch {
+	case x.answered:
+	case status == http.StatusForbidden:
+		x.guard.audit.refused(x.request, x.caller, status, "denied by the application") // its text may have a payload
+	case isAudited(x.request, x.need), status == http.StatusSwitchingProtocols:
+		x.guard.audit.allowed(x.request, x.caller, status)
+	}
+	if x.answered = true; x.revoked.Load() && x.request.ProtoMajor == 1 {
+		x.Header().Set("Connection", "close") // after the deadline of recheck, net/http cancels its later requests
+	}
+}
+
+// WriteHeader implements http.ResponseWriter.
+func (x *exchange) WriteHeader(status int) {
+	x.answer(status)
+	x.ResponseWriter.WriteHeader(status)
+}
+
+func (x *exchange) Write(b []byte) (int, error) {
+	x.answer(http.StatusOK)
+	return x.ResponseWriter.Write(b)
+}
+
+// Unwrap serves http.ResponseController.
+func (x *exchange) Unwrap() http.ResponseWriter { return x.ResponseWriter }
+
+// Hijack implements http.Hijacker. The handler must not return before the connection has ended.
+func (x *exchange) Hijack() (conn net.Conn, buffered *bufio.ReadWriter, err error) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if x.revoked.Load() {
+		return nil, nil, errUnknown
+	}
+	if x.conn, buffered, err = http.NewResponseController(x.ResponseWriter).Hijack(); err == nil {
+		x.answer(http.StatusSwitchingProtocols)
+	}
+	return x.conn, buffered, err
+}
+
+func (x *exchange) watch() {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.timer = time.AfterFunc(recheckEvery, x.recheck)
+}
+
+func (x *exchange) unwatch() {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.timer.Stop()
+	x.timer = nil
+}
+
+// recheck ends the request if its caller may no longer make it.
+func (x *exchange) recheck() {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if x.timer == nil {
+		return
+	}
+	refused := x.readmit()
+	if refused == nil {
+		x.timer.Reset(recheckEvery)
+		return
+	}
+	x.guard.audit.refused(x.request, x.caller, refused.HTTPStatus(), "ended in progress: "+refused.Message)
+	x.revoked.Store(true)
+	x.cancel()
+	if x.conn != nil {
+		_ = x.conn.Close()
+		return
+	}
+	// A handler does not look at its context while it reads the body or writes a long answer. It has
+	// a moment to write its error.
+	controller := http.NewResponseController(x.ResponseWriter)
+	_ = controller.SetWriteDeadline(time.Now().Add(recheckEvery)) // fails for response writers without deadlines
+	if x.request.ContentLength != 0 {
+		_ = controller.SetReadDeadline(time.Now())
+	}
+}
+
+func (x *exchange) readmit() (refused *msg.Error) {
+	switch {
+	case x.caller.isExpired():
+		return errExpired
+	case x.caller.Login != loginOIDC: // those claims do not change
+		_, refused = x.guard.admit(x.request, x.need)
+	}
+	return refused
+}

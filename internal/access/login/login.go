@@ -1,0 +1,172 @@
+// Package login has the credentials of clients: the command line, workers and package client.
+//
+// Invariants:
+//
+//  1. A token leaves the machine without TLS only for an address that begins with http://.
+//  2. A token does not follow a redirect.
+//  3. The files of a token and of a client certificate are read each time that they are needed.
+package login
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"flag"
+	"fmt"
+	"net/http"
+	"net/netip"
+	"net/url"
+	"os"
+	"strings"
+)
+
+// HeaderReason has an operator's reason for a request, percent-encoded.
+const HeaderReason = "Holdfast-Reason"
+
+// Login has the credentials of a client. Each field may be empty.
+type Login struct {
+	Token  func(context.Context) (string, error)
+	TLS    *tls.Config
+	Reason string // for the audit log
+}
+
+// IsLoopback reports whether a host, which may have a port, is localhost or a loopback address.
+func IsLoopback(host string) bool {
+	name := (&url.URL{Host: host}).Hostname()
+	address, _ := netip.ParseAddr(name)
+	return name == "localhost" || address.Unmap().IsLoopback()
+}
+
+// Addresses adds https:// to the addresses without a scheme that need it. Commas separate them.
+func (l Login) Addresses(list string) string {
+	addresses := strings.Split(list, ",")
+	for i, address := range addresses {
+		address = strings.TrimSpace(address)
+		host, _, _ := strings.Cut(address, "/")
+		if !strings.Contains(address, "://") && (l.TLS != nil || l.Token != nil && !IsLoopback(host)) {
+			addresses[i] = "https://" + address
+		}
+	}
+	return strings.Join(addresses, ",")
+}
+
+// ErrToken reports that a request was not sent, because there was no token.
+var ErrToken = errors.New("get the token")
+
+// AddTo adds the token and the reason to the header of a request.
+func (l Login) AddTo(ctx context.Context, h http.Header) error {
+	if l.Reason != "" {
+		h.Set(HeaderReason, url.PathEscape(l.Reason))
+	}
+	if l.Token == nil {
+		return nil
+	}
+	token, err := l.Token(ctx)
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrToken, err)
+	}
+	h.Set("Authorization", "Bearer "+strings.TrimSpace(token))
+	return nil
+}
+
+// IsRejected reports whether a request was not sent, for a reason that a retry does not change.
+func IsRejected(err error) bool {
+	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
+	return untrusted || errors.Is(err, ErrToken) || errors.Is(err, http.ErrSchemeMismatch)
+}
+
+// Client returns an HTTP client with the credentials.
+func (l Login) Client() *http.Client {
+	return l.Wrap(&http.Client{Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: l.TLS, DisableCompression: true}})
+}
+
+// Wrap returns an HTTP client that is like c and sends the token and the reason.
+func (l Login) Wrap(c *http.Client) *http.Client {
+	if l.Token == nil && l.Reason == "" {
+		return c
+	}
+	wrapped := *c
+	wrapped.Transport = &transport{l, c}
+	return &wrapped
+}
+
+type transport struct {
+	login Login
+	inner *http.Client
+}
+
+// RoundTrip implements http.RoundTripper.
+func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
+	if r.Response == nil { // not a redirect
+		r = r.Clone(r.Context())
+		if err := t.login.AddTo(r.Context(), r.Header); err != nil {
+			return nil, err
+		}
+	}
+	return cmp.Or(t.inner.Transport, http.DefaultTransport).RoundTrip(r)
+}
+
+// CloseIdleConnections serves http.Client.
+func (t *transport) CloseIdleConnections() { t.inner.CloseIdleConnections() }
+
+// Flags are the flags of a Login.
+type Flags struct{ token, tokenFile, ca, cert, key string }
+
+// Register adds the flags to a set.
+func (f *Flags) Register(set *flag.FlagSet) {
+	set.StringVar(&f.token, "token", "", "`token` for the server; other users see a flag, so prefer HOLDFAST_TOKEN")
+	set.StringVar(&f.tokenFile, "token-file", "", "`file` with the token (environment: HOLDFAST_TOKEN_FILE)")
+	set.StringVar(&f.ca, "tls-ca", "", "`file` with the authority of the server's certificate (environment: HOLDFAST_TLS_CA)")
+	set.StringVar(&f.cert, "client-cert", "", "`file` with a client certificate (environment: HOLDFAST_CLIENT_CERT)")
+	set.StringVar(&f.key, "client-key", "", "`file` with the key of --client-cert (environment: HOLDFAST_CLIENT_KEY)")
+}
+
+// Login returns the credentials of the flags and, for missing ones, of the environment.
+func (f Flags) Login(getenv func(string) string) (l Login, err error) {
+	if f.token+f.tokenFile == "" {
+		f.token, f.tokenFile = getenv("HOLDFAST_TOKEN"), getenv("HOLDFAST_TOKEN_FILE")
+	}
+	f.ca = cmp.Or(f.ca, getenv("HOLDFAST_TLS_CA"))
+	f.cert = cmp.Or(f.cert, getenv("HOLDFAST_CLIENT_CERT"))
+	f.key = cmp.Or(f.key, getenv("HOLDFAST_CLIENT_KEY"), f.cert)
+	if f.token+f.tokenFile != "" {
+		l.Token = f.readToken
+	}
+	if f.ca+f.key != "" {
+		l.TLS, err = f.tlsConfig()
+	}
+	return l, err
+}
+
+func (f Flags) readToken(context.Context) (string, error) {
+	if f.token != "" {
+		return f.token, nil
+	}
+	text, err := os.ReadFile(f.tokenFile)
+	return string(text), err
+}
+
+func (f Flags) tlsConfig() (c *tls.Config, err error) {
+	c = new(tls.Config)
+	if f.ca != "" {
+		text, err := os.ReadFile(f.ca)
+		if c.RootCAs = x509.NewCertPool(); !c.RootCAs.AppendCertsFromPEM(text) {
+			return nil, fmt.Errorf("--tls-ca: %w", cmp.Or(err, errors.New("the file has no certificate in PEM")))
+		}
+	}
+	if f.key != "" {
+		c.GetClientCertificate = f.readCertificate
+		_, err = f.readCertificate(nil)
+	}
+	return c, err
+}
+
+func (f Flags) readCertificate(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
+	pair, err := tls.LoadX509KeyPair(f.cert, f.key)
+	if err != nil {
+		return nil, fmt.Errorf("--client-cert and --client-key: %w", err)
+	}
+	return &pair, nil
+}

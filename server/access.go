@@ -1,0 +1,128 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"strings"
+	"sync"
+
+	"github.com/holdfast-io/holdfast/internal/access"
+	"github.com/holdfast-io/holdfast/internal/access/login"
+	"github.com/holdfast-io/holdfast/internal/httpapi"
+	"github.com/holdfast-io/holdfast/internal/httpapi/web"
+	"github.com/holdfast-io/holdfast/replica/live"
+)
+
+// ListenOff is the Config.Listen of a server without a port of its own. See [Server.Handler].
+const ListenOff = "off"
+
+// Access configures TLS, logins and the audit log. The zero value lets every caller do everything,
+// and is valid only on a loopback address. Files are read again when they change. See
+// docs/guide/access.md.
+type Access struct {
+	// TLSCert and TLSKey are the files with the certificate chain and its key, in PEM.
+	TLSCert, TLSKey string
+	// TLSClientCA is the file with the authorities of client certificates. Tokens has the role for
+	// the common name of a certificate.
+	TLSClientCA string
+	// Tokens is the file of the command "holdfast token".
+	Tokens string
+
+	// OIDCIssuer is the URL of an OpenID Connect provider.
+	OIDCIssuer string
+	// OIDCAudience is the audience that its tokens must have, and the client id of the console.
+	OIDCAudience string
+	// OIDCGrants give roles for values of OIDCRoleClaim, such as "admins=operate" or
+	// "shop=call:cart,order/run". The first match counts. By default, the values are the roles.
+	OIDCGrants []string
+	// OIDCRoleClaim is the claim that determines the role; default "roles".
+	OIDCRoleClaim string
+	// OIDCNameClaim is the claim with the caller's name; default "sub".
+	OIDCNameClaim string
+	// OIDCClientSecretFile has the client secret of the console, if the provider wants one.
+	OIDCClientSecretFile string
+
+	// AuditLog is the file for the actions of operators and for refused requests; default
+	// Config.Logger.
+	AuditLog string
+	// Insecure allows addresses beyond loopback without TLS or without a login, and replicas
+	// without keys. The server logs a warning.
+	Insecure bool
+}
+
+func (a *Access) config() *access.Config { return (*access.Config)(a) }
+
+// openPort returns the listener of the HTTP interface, or nil for ListenOff.
+func (s *Server) openPort(ctx context.Context) (l net.Listener, err error) {
+	if s.config.Listen == ListenOff {
+		err = s.guard.CheckFiles()
+	} else if l, err = listen(ctx, s.config.Listen); err != nil {
+		return nil, explain("", err)
+	} else if l, err = s.guard.Secure(l); err == nil {
+		s.address.Store(new(l.Addr().String()))
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrInvalid, err)
+	}
+	return l, nil
+}
+
+// guarded returns the HTTP interface with the frontends, behind the login.
+func (s *Server) guarded(api *httpapi.Handler) http.Handler {
+	return s.guard.Wrap(access.Port{Handler: s.routeFrontends(api), Need: httpapi.Need, Refuse: api.Deny})
+}
+
+// refuse returns web.Config.Refuse.
+func (s *Server) refuse(api *httpapi.Handler) func(http.ResponseWriter, *http.Request, error) {
+	return func(w http.ResponseWriter, r *http.Request, reason error) {
+		s.guard.Refused(r, http.StatusForbidden, reason)
+		api.Refuse(w, r, reason)
+	}
+}
+
+var errExposed = errors.New("a request beyond loopback needs TLS and a login: set Config.Access, or its field Insecure")
+
+// Handler returns the HTTP interface for a server of the program's own. To mount it below a
+// prefix, use [http.StripPrefix]. It answers with status 503 before [Server.Ready] and after Run.
+//
+// The logins of Config.Access and Config.Hosts apply; TLS is the task of that server. The handler
+// refuses requests that arrive at an address beyond loopback without TLS or while there is no
+// login, unless Access.Insecure is set. The default of Config.VerboseErrors is false.
+func (s *Server) Handler() http.Handler {
+	config := s.webConfig(false)
+	config.Address = &net.TCPAddr{IP: net.IPv6loopback}
+	local := web.NewHandler(config)
+	config.Address = new(net.TCPAddr)
+	other := web.NewHandler(config)
+	warn := sync.OnceFunc(func() {
+		s.config.Logger.Warn("Access.Insecure: the handler serves the network without TLS or without a login")
+	})
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch address, isTCP := r.Context().Value(http.LocalAddrContextKey).(*net.TCPAddr); {
+		case isTCP && web.IsLoopback(address):
+			local.ServeHTTP(w, r)
+		case !isTCP, r.TLS != nil && s.config.Access.config().HasLogin():
+			other.ServeHTTP(w, r)
+		case s.config.Access.Insecure:
+			warn()
+			other.ServeHTTP(w, r)
+		default:
+			config.Refuse(w, r, errExposed)
+		}
+	})
+}
+
+// checkKeys returns an error if a replica beyond loopback has no key in a list of addresses. The
+// first process that answers there would get all data.
+func checkKeys(list string) error {
+	peers, _ := live.ParsePeers(list) // package raft reports an invalid list
+	for _, address := range peers {
+		if !strings.Contains(address, "@") && !login.IsLoopback(address) {
+			return errors.New("a replica beyond loopback needs its key: write KEY@HOST:PORT with the result of holdfast replicas key, or use --insecure")
+		}
+	}
+	return nil
+}
