@@ -9,7 +9,12 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/cli"
 	"github.com/holdfast-io/holdfast/internal/kar/karcli"
+	"github.com/holdfast-io/holdfast/query"
+	"github.com/holdfast-io/holdfast/server"
 )
+
+// options are the parts of its servers that are large to compile.
+var options = []server.Option{query.SQL()}
 
 func main() {
 	if arguments, ok := karcli.Arguments(os.Args); ok {
@@ -21,11 +26,12 @@ func main() {
 		Stdin:     os.Stdin,
 		Stdout:    os.Stdout,
 		Stderr:    os.Stderr,
+		Options:   options,
 	}, benchCommand(), karCommand()))
 }
 
 func runKAR(arguments []string) (code int) {
-	return karcli.Run(context.Background(), karcli.Process{Arguments: arguments, Getenv: os.Getenv, Stdout: os.Stdout, Stderr: os.Stderr})
+	return karcli.Run(context.Background(), karcli.Process{Arguments: arguments, Getenv: os.Getenv, Stdout: os.Stdout, Stderr: os.Stderr, Options: options})
 }
 
 // karCommand shows KAR's command line in the help. Its flags are read by package

@@ -8,7 +8,8 @@ package main
 
 import (
 	"github.com/holdfast-io/holdfast/examples/market/market"
+	"github.com/holdfast-io/holdfast/query"
 	"github.com/holdfast-io/holdfast/server"
 )
 
-func main() { server.Main(market.App()) }
+func main() { server.Main(market.App(), query.SQL()) }

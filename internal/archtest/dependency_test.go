@@ -25,6 +25,8 @@ var budget = []struct {
 	{"golang.org/x/tools", []string{"cmd/holdfast-vet", "internal/vet", ".ci/types"}}, // the protocol of go vet -vettool, facts across packages
 	{"github.com/jackc/pgx/v5", []string{"host/postgres", "internal/crashtest/database"}},
 	{"google.golang.org/protobuf", []string{"internal/cloudstate", "replica/raft"}},
+	{"modernc.org/sqlite", []string{"query"}},
+	{"modernc.org/libc", []string{"query"}}, // to limit the memory of SQLite
 	{"go.etcd.io/raft/v3", []string{"replica/raft"}},
 	{"google.golang.org/grpc", []string{"internal/cloudstate"}},
 	{"google.golang.org/genproto/googleapis/api", []string{"internal/cloudstate"}}, // the option google.api.http
@@ -40,7 +42,9 @@ var underneath = []string{
 	"github.com/munnerz/goautoneg", "github.com/pmezard/go-difflib", "github.com/prometheus/common",
 	"github.com/prometheus/procfs", "go.yaml.in/yaml/v2", "github.com/kylelemons/godebug",
 	"golang.org/x/mod", "golang.org/x/sync", // under golang.org/x/tools
-	"github.com/go-jose/go-jose/v4",                                                                                    // under go-oidc
+	"github.com/go-jose/go-jose/v4",                                                                                           // under go-oidc
+	"github.com/dustin/go-humanize", "github.com/google/uuid", "github.com/mattn/go-isatty", "github.com/ncruces/go-strftime", // under sqlite
+	"github.com/remyoudompheng/bigfft", "modernc.org/mathutil", "modernc.org/memory",
 	"github.com/jackc/pgpassfile", "github.com/jackc/pgservicefile", "github.com/jackc/puddle/v2", "golang.org/x/text", // under pgx
 	"golang.org/x/net", "google.golang.org/genproto/googleapis/rpc", // under grpc
 }

@@ -119,6 +119,7 @@ var layers = []struct {
 	{"internal/cloudstate/baseline", 7},
 	{"server", 7},
 	{"holdfasttest", 8},
+	{"query", 8},
 	{"internal/remote/runner", 8},
 	{"internal/cli", 9},
 	{"internal/kar/karcli", 9},

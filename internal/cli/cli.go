@@ -29,6 +29,7 @@ type Process struct {
 	Stdin     io.Reader
 	Stdout    io.Writer
 	Stderr    io.Writer
+	Options   []server.Option // of a server in this process
 }
 
 // Run runs the command line and returns the exit code. It adds extra commands to those

@@ -101,7 +101,7 @@ func (c *commands) runProxy(ctx context.Context, l *proxyLine, command []string)
 	host, port, _ := net.SplitHostPort(l.proxy.UserFunction)
 	l.function = launcher.Config{Command: command, Stdout: c.process.Stdout, Stderr: c.process.Stderr,
 		Environment: []string{"HOST=" + host, "PORT=" + port, "USER_FUNCTION_PORT=" + port}}
-	code, err := runner.Server{Address: c.server, Data: l.data, AllowedURLs: l.allowed, Logger: l.proxy.Logger}.With(ctx, l.serve)
+	code, err := runner.Server{Address: c.server, Data: l.data, Options: c.process.Options, AllowedURLs: l.allowed, Logger: l.proxy.Logger}.With(ctx, l.serve)
 	if err == nil && code != 0 {
 		return fmt.Errorf("the user function has ended with exit code %d", code)
 	}

@@ -27,6 +27,9 @@ func (c *commands) serve() *cobra.Command {
 			return line.Serve(cmd.Context(), nil, c.process.Stderr)
 		},
 	}
+	for _, option := range c.process.Options {
+		option(&line.Config)
+	}
 	set := flag.NewFlagSet("serve", flag.ContinueOnError)
 	line.Register(set)
 	cmd.Flags().AddGoFlagSet(set)

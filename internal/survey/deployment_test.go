@@ -15,13 +15,14 @@ import (
 
 func TestEachNodeOfAClusterShowsAllPartitions(t *testing.T) {
 	fulltest.Drill(t)
-	c := server.Config{Cluster: database.ForTest(t).URL(), Groups: 2, Partitions: 4, Advertise: "127.0.0.1:0"}
+	c := server.Config{Cluster: database.ForTest(t).URL(), Groups: 2, Partitions: 4}
 	a, b := start(t, c), start(t, c)
 	a.await("1, 1", func() any {
 		return list(get[answer.Cluster](a, "/v1/cluster").Nodes, func(n answer.ClusterNode) []any { return []any{n.Groups} })
 	})
 	a.fill().checkAll()
 	b.checkAll()
+	b.want(b.sql("SELECT role FROM nodes"), "[[node] [node]]")
 	b.want(b.bulk("workflows/terminate?is=retrying&until=0s"), "2 2 0")
 }
 
@@ -46,5 +47,6 @@ func TestEachReplicaShowsAllPartitions(t *testing.T) {
 	replicas[0].fill()
 	for _, s := range replicas {
 		s.checkAll()
+		s.want(s.sql("SELECT id FROM nodes ORDER BY 1"), "[[1] [2] [3]]")
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/host/memory"
 	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
+	"github.com/holdfast-io/holdfast/query"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -91,6 +92,7 @@ func inMemory(t testing.TB, partitions int) server.Config {
 func start(t testing.TB, c server.Config) *shop {
 	s := &shop{TB: t}
 	c.App, c.Listen, c.Logger = s.app(), "127.0.0.1:0", slog.New(slog.DiscardHandler)
+	query.SQL()(&c)
 	var err error
 	if s.Server, err = server.New(c); err != nil {
 		t.Fatal(err)

@@ -22,6 +22,7 @@ func (s *shop) checkAll() {
 	s.checkPages()
 	s.checkTroubles()
 	s.checkEntities()
+	s.checkTables()
 }
 
 // ids returns the ids of the runs that match, sorted.

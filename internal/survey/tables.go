@@ -20,6 +20,8 @@ type Table struct {
 	// Columns has the names of the columns, with spaces between them. Those of integers end with #;
 	// the others have texts.
 	Columns string
+	// Identity is the number of first columns that identify a row.
+	Identity int
 	// Rows yields rows until yield returns false. A value is nil, an int64 or a string.
 	Rows func(ctx context.Context, s Selection, yield Yield) *msg.Error
 }
@@ -40,16 +42,16 @@ type Selection struct {
 func (r *Reader) Tables() []Table {
 	return []Table{
 		{"workflows", "The latest run of each workflow and id, until its retention ends",
-			"name id run# status condition started_at ended_at duration_ms# code_version input result error_code error cause activity attempts# next_try bytes#", r.workflowRows},
+			"name id run# status condition started_at ended_at duration_ms# code_version input result error_code error cause activity attempts# next_try bytes#", 2, r.workflowRows},
 		{"steps", "The steps of these runs",
-			"workflow id number# kind name status started_at ended_at duration_ms# attempts# result error_code error", r.stepRows},
+			"workflow id number# kind name status started_at ended_at duration_ms# attempts# result error_code error", 3, r.stepRows},
 		{"activities", "The activities of workflows and entities that have no outcome yet",
-			"kind key step# name status attempts# started_at next_try deadline error_code error", r.activityRows},
-		{"entities", "The entities, with their state as JSON", "kind key version# bytes# touched_at waiting# parked state", r.entityRows},
-		{"promises", "The promises that are neither resolved nor rejected", "workflow id step# promise created_at", r.promiseRows},
-		{"locks", "The locks, with a row for each holder", "kind key workflow id run# shared# since waiting#", r.lockRows},
-		{"dead_letters", "The messages that are not retried", "kind key id handler sender input reason cause time", r.deadLetterRows},
-		{"timers", "The reminders, timers of workflows and delayed messages", "kind key type name handler due", r.timerRows},
+			"kind key run# step# name status attempts# started_at next_try deadline error_code error", 4, r.activityRows},
+		{"entities", "The entities, with their state as JSON", "kind key version# bytes# touched_at waiting# parked state", 2, r.entityRows},
+		{"promises", "The promises that are neither resolved nor rejected", "workflow id step# promise created_at", 3, r.promiseRows},
+		{"locks", "The locks, with a row for each holder", "kind key workflow id run# shared# since waiting#", 5, r.lockRows},
+		{"dead_letters", "The messages that are not retried", "kind key id handler sender input reason cause time", 3, r.deadLetterRows},
+		{"timers", "The reminders, timers of workflows and delayed messages", "kind key type name handler due", 4, r.timerRows},
 	}
 }
 
@@ -177,7 +179,7 @@ func (r *Reader) activityRows(ctx context.Context, s Selection, y Yield) *msg.Er
 				status = msg.ConditionRetrying
 			}
 			code, message := errorValues(t.Err)
-			err = y.row(row.Ref.Kind, row.Ref.Key, int64(t.Step), t.Activity, status.String(), int64(t.Attempt)-1,
+			err = y.row(row.Ref.Kind, row.Ref.Key, int64(t.Run), int64(t.Step), t.Activity, status.String(), int64(t.Attempt)-1,
 				instant(t.Asked), instant(t.Due), instant(t.Deadline), code, message)
 		}
 		return err

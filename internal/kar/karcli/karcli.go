@@ -23,6 +23,7 @@ type Process struct {
 	Getenv    func(name string) string
 	Stdout    io.Writer
 	Stderr    io.Writer
+	Options   []server.Option // of a server in this process
 }
 
 // Arguments returns the arguments of KAR's command line from those of a process, which begin

@@ -67,7 +67,7 @@ func run(ctx context.Context, s *settings) int {
 			return s.usageError("%q: want the name of a service or a type without a slash", name)
 		}
 	}
-	code, err := runner.Server{Address: s.server, Data: s.data, AllowedURLs: s.allowed, Logger: s.logger()}.With(ctx, s.runSidecar)
+	code, err := runner.Server{Address: s.server, Data: s.data, Options: s.process.Options, AllowedURLs: s.allowed, Logger: s.logger()}.With(ctx, s.runSidecar)
 	if err != nil {
 		return s.fail("kar: %v", err)
 	}

@@ -20,7 +20,8 @@ type Server struct {
 	Data    string // not empty: the server runs in this process, on this directory, and listens at Address
 	Logger  *slog.Logger
 
-	AllowedURLs []string // with Data: see server.Config
+	AllowedURLs []string        // with Data: see server.Config
+	Options     []server.Option // with Data
 }
 
 // Access is the way to a server.
@@ -43,8 +44,12 @@ func (s Server) With(ctx context.Context, run func(context.Context, Access) (cod
 		return run(ctx, Access{Address: s.Address})
 	}
 	proxies := server.Cloudstate(server.CloudstateConfig{})
-	own, err := server.New(server.Config{WithoutApp: true, DataDir: s.Data, Listen: s.listen(), Logger: s.Logger, AllowedURLs: s.AllowedURLs,
-		Frontends: []server.Frontend{server.KAR(server.KARConfig{}), proxies}})
+	config := server.Config{WithoutApp: true, DataDir: s.Data, Listen: s.listen(), Logger: s.Logger, AllowedURLs: s.AllowedURLs,
+		Frontends: []server.Frontend{server.KAR(server.KARConfig{}), proxies}}
+	for _, option := range s.Options {
+		option(&config)
+	}
+	own, err := server.New(config)
 	if err != nil {
 		return 0, err
 	}

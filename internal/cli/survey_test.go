@@ -1,0 +1,69 @@
+package cli
+
+import (
+	"context"
+	"encoding/json"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"github.com/holdfast-io/holdfast"
+	"github.com/holdfast-io/holdfast/internal/httpapi"
+	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/survey"
+)
+
+func TestCommandsFindAndMendAcrossPartitions(t *testing.T) {
+	type meter struct{ Level int }
+	set := holdfast.NewUpdate[int, holdfast.Void](holdfast.NewEntity[meter]("meter"), "set")
+	s, stop := serve(t, t.TempDir(), holdfast.NewApp("meters",
+		set.Handle(holdfast.NoResult(func(ctx *holdfast.UpdateContext[meter], n int) error { ctx.State.Level = n; return nil })),
+		holdfast.NewWorkflow[int, int]("check").Handle(func(_ *holdfast.WorkflowContext, n int) (int, error) {
+			return 0, holdfast.NewError("low", holdfast.Conflict).Withf("level %d", n)
+		})))
+	defer stop()
+	for _, c := range []struct {
+		line string
+		code int
+		want string
+	}{
+		{"call meter gas set 4", 0, ""},
+		{"send meter water set 5 --delay 1h", 0, ""},
+		{"workflow start check c1 3 --wait", 1, "level 3"},
+		{"overview", 0, "failed 1 check"},
+		{"kinds", 0, "meter entity 1 11 set"},
+		{"workflows --is failed --since 1h", 0, "check c1 failed"},
+		{"workflows --is active", 0, "no run matches"},
+		{"workflows --json", 0, `"total":1`},
+		{"timers", 0, "message meter water"},
+		{"list meter --prefix g --details", 0, "11 0 Level=4"},
+		{"list meter --prefix x", 0, "no key matches"},
+		{"dead-letters --cause 1", 1, "want a cause"},
+		{"bulk workflows restart", 2, "no filter"},
+		{"bulk workflows restart --name=", 1, "has no value"},
+		{"bulk workflows pause --is failed", 1, "1 matched, 0 done, 1 failed check/c1"},
+		{"bulk workflows restart --is failed", 0, "1 matched, 1 done, 0 failed"},
+		{"sql --tables", 1, "server.Main(app, query.SQL())"},
+	} {
+		got := runAt(t, s.Addr(), "", strings.Fields(c.line)...)
+		if got.code != c.code || !strings.Contains(strings.Join(strings.Fields(got.stdout+got.stderr), " "), c.want) {
+			t.Errorf("%s: got %+v, want code %d and %q", c.line, got, c.code, c.want)
+		}
+	}
+}
+
+func TestSQLPrintsRowsAndSaysIfTheyAreCut(t *testing.T) {
+	s := httptest.NewServer(httpapi.New(httpapi.Config{Door: always(msg.Reply{}), SQL: func(_ context.Context, _ []survey.Table, text string) (*answer.Rows, *msg.Error) {
+		row := []json.RawMessage{answer.AppendString(nil, text), []byte("1.5"), []byte("null")}
+		return &answer.Rows{Columns: []string{"a", "b", "c"}, Rows: [][]json.RawMessage{row}, Truncated: true}, nil
+	}}))
+	defer s.Close()
+	got := runAt(t, s.URL, "SELECT\n1", "sql", "-")
+	if want := "a         b    c\nSELECT 1  1.5  NULL\n"; got.stdout != want || !strings.Contains(got.stderr, "only the first 1 rows") {
+		t.Errorf("got %+v, want %q and a warning", got, want)
+	}
+	if got := runAt(t, s.URL, "", "sql", "--tables"); !strings.Contains(got.stdout, "kind, key, version, bytes") {
+		t.Errorf("got %+v, want the columns of entities", got)
+	}
+}

@@ -1,0 +1,94 @@
+package survey_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
+	"github.com/holdfast-io/holdfast/server"
+)
+
+func (s *shop) rows(text string) answer.Rows {
+	s.Helper()
+	body, _ := json.Marshal(map[string]string{"sql": text})
+	return ask[answer.Rows](s, "POST /v1/query", string(body))
+}
+
+func (s *shop) sql(text string) string {
+	s.Helper()
+	return strings.ReplaceAll(fmt.Sprintf("%s", s.rows(text).Rows), `"`, "")
+}
+
+func (s *shop) checkTables() {
+	promise := get[answer.Workflow](s, "/v1/workflows/hold/h").Promises[0].ID
+	for _, c := range [][2]string{
+		{"SELECT count(*) FROM workflows WHERE started_at BETWEEN datetime('now', '-1 hour') AND datetime('now', '+1 hour')", "[[14]]"},
+		{"SELECT status, input->>'$', result, error FROM workflows WHERE name = 'order' AND id = 'fail-2'", "[[failed fail null card of fail-2 was Declined]]"},
+		{"SELECT result->>'$', duration_ms >= 0 FROM workflows WHERE id = 'done-1'", "[[ok 1]]"},
+		{"SELECT s.id, s.name, s.status, s.attempts FROM workflows w JOIN steps s ON s.workflow = w.name AND s.id = w.id WHERE condition = 'retrying' ORDER BY 1",
+			"[[label-1 label pending 1] [label-2 label pending 1]]"},
+		{"SELECT number, kind, status FROM steps WHERE id IN ('h', 'late-1') ORDER BY id, 1", "[[1 lock completed] [2 promise pending] [1 send sent] [2 send sent]]"},
+		{"SELECT name, status, attempts, error FROM activities WHERE key = 'label-2'", "[[label retrying 1 printer label-2 is off]]"},
+		{"SELECT kind, count(*), sum(state->>'balance'), sum(bytes), min(version) > 0 FROM entities GROUP BY 1", "[[wallet 3 42 79 1]]"},
+		{"SELECT workflow, id, promise FROM promises", "[[hold h " + promise + "]]"},
+		{"SELECT kind, key, workflow, id, shared FROM locks", "[[wallet oak hold h 0]]"},
+		{"SELECT key, handler, sender FROM dead_letters ORDER BY 1", "[[done-1 nudge order/late-1] [done-2 nudge order/late-1]]"},
+		{"SELECT type FROM timers ORDER BY due", "[[timer] [reminder] [message]]"},
+		{"SELECT sum(self) FROM nodes", "[[1]]"},
+	} {
+		s.want(s.sql(c[0]), c[1])
+	}
+	for _, table := range get[answer.Tables](s, "/v1/query").Tables {
+		rows := s.rows("SELECT * FROM " + table.Name + " LIMIT 1")
+		s.want([]any{rows.Columns, len(rows.Rows)}, fmt.Sprint([]any{table.Columns, 1}))
+	}
+}
+
+// BenchmarkLargeDeployment measures answers about 100,000 runs, of which a tenth has failed and
+// a tenth sleeps, and 200,000 entities.
+func BenchmarkLargeDeployment(b *testing.B) {
+	for place, bytes := range map[string]int64{"memory": 1 << 30, "disk": 1} {
+		b.Run(place, func(b *testing.B) {
+			s := start(b, server.Config{DataDir: b.TempDir(), FinishedBytesMax: bytes})
+			s.crowd()
+			for _, c := range [][3]string{
+				{"first page", "GET /v1/workflows"},
+				{"find", "GET /v1/workflows?find=declined"},
+				{"overview", "GET /v1/overview"},
+				{"sum of entities", "POST /v1/query", `{"sql": "SELECT sum(state->>'balance') FROM entities"}`},
+				{"groups of runs", "POST /v1/query", `{"sql": "SELECT status, count(*) FROM workflows GROUP BY 1"}`},
+			} {
+				b.Run(c[0], func(b *testing.B) {
+					for b.Loop() {
+						s.bulk("parked/resume?until=0s") // the next overview is a new one
+						ask[json.RawMessage](s, c[1], c[2])
+					}
+				})
+			}
+		})
+	}
+}
+
+func (s *shop) crowd() {
+	var all sync.WaitGroup
+	for first := range 500 {
+		all.Go(func() {
+			c := s.Client().With(s.Context())
+			for n := first; n < 200_000; n += 500 {
+				_, err := pay.Call(c, fmt.Sprint(n), 1)
+				if err == nil && n < 100_000 {
+					_, err = order.Submit(c, fmt.Sprintf("o-%06d", n), []string{"fail", "sleep", "done"}[min(n%10, 2)])
+				}
+				if err != nil {
+					s.Error(err)
+					return
+				}
+			}
+		})
+	}
+	all.Wait()
+	s.awaitCounts("order completed 80000, order failed 10000, order sleeping 10000")
+}

@@ -1,0 +1,148 @@
+package query
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/survey"
+)
+
+// Goal: SQLite reads tables correctly, within limits, and can do nothing else. Method: a table of
+// 300 rows that obeys selections. Package survey tests the real tables.
+
+type fixture struct {
+	limits
+	reads []survey.Selection
+}
+
+func newFixture() *fixture {
+	f := &fixture{limits: defaults}
+	f.time = time.Minute
+	return f
+}
+
+func (f *fixture) things(_ context.Context, s survey.Selection, yield survey.Yield) *msg.Error {
+	f.reads = append(f.reads, s)
+	for n := range 300 {
+		kind, key := string(rune('a'+n%3)), fmt.Sprint(n/3)
+		if (s.Kind == "" || s.Kind == kind) && (s.Key == "" || s.Key == key) && !yield(kind, key, int64(n), fmt.Sprintf(`{"n":%d}`, n)) {
+			break
+		}
+	}
+	return nil
+}
+
+// ask returns the rows of a query, or its error.
+func (f *fixture) ask(text string) string {
+	rows, err := f.run(context.Background(), []survey.Table{
+		{Name: "things", Identity: 2, Columns: "kind key n# state", Rows: f.things},
+		{Name: "broken", Identity: 1, Columns: "n#", Rows: func(_ context.Context, _ survey.Selection, yield survey.Yield) *msg.Error {
+			yield(int64(1))
+			return msg.Errorf(msg.CodeUnavailable, "moved")
+		}},
+	}, text)
+	if err != nil {
+		return err.Code + ": " + err.Message
+	}
+	return strings.TrimSuffix(fmt.Sprintf("%s %v", rows.Rows, rows.Truncated), " false")
+}
+
+func (f *fixture) want(t *testing.T, text, prefix string) {
+	t.Helper()
+	if got := f.ask(text); !strings.HasPrefix(got, prefix) {
+		t.Errorf("%s: got %.200s, want %s", text, got, prefix)
+	}
+}
+
+func TestQueriesReturnTheirRows(t *testing.T) {
+	var all sync.WaitGroup // more than there are slots
+	for text, want := range map[string]string{
+		"select sum(state->>'n') from things; -- all":       "[[44850]]",
+		"/* ; */ SELECT ';''', 1.5, NULL, x'ff', 1e999, ''": `[[";'" 1.5 null "/w==" "+Inf" ""]]`,
+		"SELECT n FROM things WHERE n < 3 ORDER BY n DESC":  "[[2] [1] [0]]",
+		"SELECT n FROM things LIMIT 2 OFFSET 5":             "[[5] [6]]",
+		"SELECT n FROM things WHERE kind = 'z'":             "[]",
+		"SELECT count(*) FROM pragma_table_info('things')":  "[[4]]",
+		"SELECT nothing_ FROM things":                       "invalid_argument: invalid SQL: no such column: nothing_",
+		"SELECT * FROM holdfast":                            "invalid_argument",
+		"SELECT count(*) FROM broken":                       "unavailable: moved",
+	} {
+		all.Go(func() { newFixture().want(t, text, want) })
+	}
+	all.Wait()
+}
+
+// TestSelectionsAndIndexesChangeNoResult compares the virtual table with SQLite's own copy of it.
+func TestSelectionsAndIndexesChangeNoResult(t *testing.T) {
+	for _, from := range []string{
+		"things a WHERE kind = 'b' AND key = '7'",
+		"things a WHERE key = 7",
+		"things a WHERE kind = 'B' COLLATE NOCASE",
+		"things a WHERE key IN ('1', '2', '3', '4', 5, NULL)",
+		"things a WHERE kind = 'a' OR key = '7'",
+		"things a JOIN things b ON a.key = b.key AND b.kind = 'c'",
+		"things a JOIN things b ON b.key = a.n",
+		"things b RIGHT JOIN things a ON a.key = b.key AND b.n < 9",
+		"things a WHERE EXISTS (SELECT 1 FROM things b WHERE b.state = a.state AND b.n > 9)",
+	} {
+		f, text := newFixture(), "SELECT count(*), sum(a.n) FROM "+from
+		want := newFixture().ask("WITH things AS MATERIALIZED (SELECT * FROM main.things) " + text)
+		if got := f.ask(text); got != want || !strings.HasPrefix(got, "[[") || len(f.reads) > 5 {
+			t.Errorf("%s: got %s in %d reads, want %s in at most 5", text, got, len(f.reads), want)
+		}
+	}
+}
+
+func TestTableIsAskedOnlyForWhatTheQueryNeeds(t *testing.T) {
+	f := newFixture()
+	f.want(t, "SELECT n FROM things WHERE key = '7' AND kind = 'b'", "[[22]]")
+	if got, want := fmt.Sprint(f.reads), "[{b 7 [kind key n]}]"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+func TestQueriesChangeNothingAndOpenNoFile(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for _, text := range []string{
+		"DELETE FROM things", "DROP TABLE things", "CREATE TABLE t(a)", "ATTACH 'f' AS f", "VACUUM INTO 'f'", "PRAGMA hard_heap_limit=1", "-- nothing",
+		"EXPLAIN PRAGMA hard_heap_limit=1", "WITH a AS (SELECT 1) DELETE FROM things", "WITH a AS (SELECT 1) INSERT INTO things(n) VALUES (1)",
+		"SELECT 1; ATTACH 'f' AS f", "SELECT 1)) SELECT 1; VACUUM INTO 'f'; --", "SELECT $a(') ; ATTACH 'f' AS f --')", "SELECT 1\x00; VACUUM INTO 'f'",
+		"SELECT 1 -- '\n; ATTACH 'f' AS f --'", "SELECT load_extension('f')", "SELECT writefile('f', 'a')", "SELECT readfile('/etc/passwd')",
+		"SELECT * FROM pragma_hard_heap_limit(1)", "SELECT * FROM pragma_temp_store_directory('.')",
+	} {
+		newFixture().want(t, text, "invalid_argument")
+	}
+	if files, err := os.ReadDir("."); len(files) > 0 || err != nil {
+		t.Errorf("got the files %v and %v, want none", files, err)
+	}
+}
+
+const endless = "WITH RECURSIVE r(n) AS (SELECT 1 UNION ALL SELECT n+1 FROM r) "
+
+func TestQueriesStayWithinTheirLimits(t *testing.T) {
+	f := newFixture()
+	f.rows, f.answerBytes, f.heapBytes, f.joinBytes = 3, 20, 4<<20, 1000
+	f.want(t, endless+"SELECT n FROM r", "[[1] [2] [3]] true")
+	f.want(t, endless+"SELECT 'ten letters' FROM r", `[["ten letters"]] true`)
+	f.want(t, endless+"SELECT hex(zeroblob(9999)) || n FROM (SELECT n FROM r LIMIT 1000) GROUP BY 1", "unprocessable: the running queries need")
+	f.want(t, "SELECT count(*) FROM things a JOIN things b USING (key)", "unprocessable: joining things")
+	newFixture().want(t, "SELECT length(hex(zeroblob(3000000)))", "[[6000000]]")
+}
+
+// TestEndlessQueryEndsAndFreesItsSlot lets the time end before, around and after the first row.
+func TestEndlessQueryEndsAndFreesItsSlot(t *testing.T) {
+	f := newFixture()
+	for f.time = 50 * time.Microsecond; f.time < 20*time.Millisecond; f.time += f.time / 4 {
+		f.want(t, endless+"SELECT n FROM r WHERE n = 1", "deadline_exceeded")
+	}
+	for range queriesMax {
+		s := <-slots()
+		defer func() { slots() <- s }()
+	}
+}

@@ -1,0 +1,214 @@
+package query
+
+import (
+	"fmt"
+	"hash/maphash"
+	"iter"
+	"slices"
+	"strings"
+
+	"modernc.org/sqlite/vtab"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/survey"
+)
+
+const moduleName = "holdfast"
+
+// streamsMax is the number of times that one use of a table reads the partitions. After that it is
+// the inner loop of a join or a long IN: its rows are read once more, and kept with an index.
+const streamsMax = 2
+
+// module makes the virtual tables of the query of a slot.
+type module struct{ slot *slot }
+
+// Create implements vtab.Module.
+func (m module) Create(ctx vtab.Context, arguments []string) (vtab.Table, error) {
+	return m.Connect(ctx, arguments)
+}
+
+// Connect implements vtab.Module. The third argument is the name of the table.
+func (m module) Connect(ctx vtab.Context, arguments []string) (vtab.Table, error) {
+	q := m.slot.query
+	n := slices.IndexFunc(q.tables, func(t survey.Table) bool { return t.Name == arguments[2] })
+	if n < 0 {
+		return nil, fmt.Errorf("no such table: %s", arguments[2])
+	}
+	// The driver does not show the collation of a comparison, so only the default one may occur.
+	t := &table{Table: q.tables[n], query: q, exact: !strings.Contains(strings.ToUpper(q.text), "COLLATE")}
+	var columns []string
+	for column := range strings.FieldsSeq(t.Columns) {
+		name, integer := strings.CutSuffix(column, "#")
+		kind := "TEXT"
+		if integer {
+			kind = "INTEGER"
+		}
+		columns, t.isText = append(columns, fmt.Sprintf("%q %s", name, kind)), append(t.isText, !integer)
+	}
+	return t, ctx.Declare("CREATE TABLE t(" + strings.Join(columns, ",") + ")")
+}
+
+// table is a virtual table.
+type table struct {
+	survey.Table
+	query  *query
+	isText []bool
+	exact  bool // = compares texts byte by byte
+	plans  []*plan
+}
+
+// plan is one use of a table in a query. It may yield too many rows: SQLite checks each.
+type plan struct {
+	*table
+	equal   []int    // columns whose values are the arguments
+	used    []string // names of columns
+	streams int
+	kept    [][]any
+	index   map[string][][]any // of kept, by the columns in equal
+}
+
+// BestIndex implements vtab.Table.
+func (t *table) BestIndex(info *vtab.IndexInfo) error {
+	p := &plan{table: t}
+	for n, name := range t.Names() {
+		if info.ColUsed&(1<<n) != 0 {
+			p.used = append(p.used, name)
+		}
+	}
+	info.EstimatedRows = 1_000_000
+	for n := range info.Constraints {
+		if c := &info.Constraints[n]; c.Usable && c.Op == vtab.OpEQ && c.Column >= 0 && t.isText[c.Column] && t.exact {
+			c.ArgIndex, p.equal = len(p.equal), append(p.equal, c.Column)
+			info.EstimatedRows = info.EstimatedRows/100 + 1
+		}
+	}
+	info.IdxNum, info.EstimatedCost, t.plans = int64(len(t.plans)), float64(info.EstimatedRows), append(t.plans, p)
+	return nil
+}
+
+// Open implements vtab.Table.
+func (t *table) Open() (vtab.Cursor, error) { return &cursor{table: t, stop: func() {}}, nil }
+
+// Disconnect implements vtab.Table.
+func (t *table) Disconnect() error { return nil }
+
+// Destroy implements vtab.Table.
+func (t *table) Destroy() error { return nil }
+
+// rows returns the rows that may have the values.
+func (p *plan) rows(values []any) iter.Seq[[]any] {
+	if slices.Contains(values, nil) {
+		return slices.Values([][]any(nil))
+	}
+	if p.streams++; p.streams <= streamsMax {
+		return p.stream(values)
+	}
+	if p.index == nil {
+		p.keep()
+	}
+	if key, ok := indexKey(values); ok {
+		return slices.Values(p.index[key])
+	}
+	return slices.Values(p.kept)
+}
+
+// stream reads rows from the partitions. An error becomes the failure of the query.
+func (p *plan) stream(values []any) iter.Seq[[]any] {
+	var first [2]string
+	for n, value := range values {
+		if text, ok := value.(string); ok && p.equal[n] < len(first) {
+			first[p.equal[n]] = text
+		}
+	}
+	return func(yield func([]any) bool) {
+		s := survey.Selection{Kind: first[0], Key: first[1], Columns: p.used}
+		if err := p.Rows(p.query.ctx, s, func(row ...any) bool { return yield(row) }); err != nil {
+			p.query.failure = err
+		}
+	}
+}
+
+// keep reads all rows into memory.
+func (p *plan) keep() {
+	const valueBytes = 32 // an interface and its value, without a text
+	q, values := p.query, make([]any, len(p.equal))
+	p.index = map[string][][]any{}
+	for row := range p.stream(nil) {
+		for _, value := range row {
+			text, _ := value.(string)
+			q.keptBytes += valueBytes + len(text)
+		}
+		if q.keptBytes > q.joinBytes {
+			q.failure = msg.Errorf(msg.CodeUnprocessable,
+				"joining %s needs more than %d MiB of memory: select its rows first, in WITH … AS MATERIALIZED", p.Name, q.joinBytes>>20)
+			return
+		}
+		for n, column := range p.equal {
+			values[n] = row[column]
+		}
+		if key, ok := indexKey(values); ok {
+			p.index[key] = append(p.index[key], row)
+		}
+		p.kept = append(p.kept, row)
+	}
+}
+
+// indexKey returns the key of some values in an index, and reports whether all are texts. SQLite
+// has its own rules for comparing others with a text.
+func indexKey(values []any) (key string, ok bool) {
+	for _, value := range values {
+		text, ok := value.(string)
+		if !ok {
+			return "", false
+		}
+		key += text + "\x00"
+	}
+	return key, true
+}
+
+// cursor is a position in a table.
+type cursor struct {
+	table *table
+	next  func() ([]any, bool)
+	stop  func()
+	row   []any // nil after the last
+}
+
+// Filter implements vtab.Cursor.
+func (c *cursor) Filter(plan int, _ string, arguments []vtab.Value) error {
+	values := make([]any, len(arguments))
+	for n := range arguments {
+		values[n] = arguments[n]
+	}
+	c.stop()
+	c.next, c.stop = iter.Pull(c.table.plans[plan].rows(values))
+	return c.Next()
+}
+
+// Next implements vtab.Cursor.
+func (c *cursor) Next() error {
+	if c.row, _ = c.next(); c.table.query.failure != nil {
+		return c.table.query.failure
+	}
+	return nil
+}
+
+// Eof implements vtab.Cursor.
+func (c *cursor) Eof() bool { return c.row == nil }
+
+// Column implements vtab.Cursor.
+func (c *cursor) Column(n int) (vtab.Value, error) { return c.row[n], nil }
+
+// Rowid implements vtab.Cursor. For OR and RIGHT JOIN, SQLite recognises a row by it in another
+// pass, so it is a hash of the columns that identify the row.
+func (c *cursor) Rowid() (int64, error) {
+	return int64(maphash.String(seed, fmt.Sprintf("%#v", c.row[:c.table.Identity]))), nil
+}
+
+var seed = maphash.MakeSeed()
+
+// Close implements vtab.Cursor.
+func (c *cursor) Close() error {
+	c.stop()
+	return nil
+}
