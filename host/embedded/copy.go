@@ -23,6 +23,14 @@ func OpenCopy(config Config, first *host.Frame) (Copy, error) {
 	return Copy{h}, err
 }
 
+// OpenCopy opens the directory as a Copy. Closing that does not unlock the directory.
+func (s *Site) OpenCopy(identity host.Identity) (Copy, error) {
+	h := s.newHost(identity)
+	h.config.copied = true
+	h, err := opened(h)
+	return Copy{h}, err
+}
+
 // Last returns the last frame; the zero value if there is none.
 func (c Copy) Last() (host.Frame, error) { return c.log.readLast() }
 

@@ -56,10 +56,14 @@ func Open(config Config) (*Host, error) {
 	if err := config.Validate(); err != nil {
 		return nil, fmt.Errorf("open data directory: %w", err)
 	}
-	h := &Host{config: config.withDefaults()}
+	return opened(&Host{config: config.withDefaults()})
+}
+
+// opened opens a host and returns it.
+func opened(h *Host) (*Host, error) {
 	if err := h.open(); err != nil {
 		h.closeParts()
-		return nil, fmt.Errorf("open data directory %s: %w", config.Dir, withRemedy(err))
+		return nil, fmt.Errorf("open data directory %s: %w", h.config.Dir, withRemedy(err))
 	}
 	return h, nil
 }
@@ -71,8 +75,10 @@ func (h *Host) open() error {
 		return err
 	}
 	var err error
-	if h.lock, err = lockDirectory(&h.config); err != nil {
-		return err
+	if h.lock == nil { // a Site has it already
+		if h.lock, err = lockDirectory(&h.config); err != nil {
+			return err
+		}
 	}
 	found, err := readFormat(files, directory)
 	h.recovered.New = errors.Is(err, fs.ErrNotExist)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io/fs"
-	"iter"
 	"os"
 	"sync"
 
@@ -29,7 +28,8 @@ type log struct {
 	notes    *notes  // of the newest durable frame
 
 	mu         sync.Mutex
-	segments   []segment // oldest first; the log appends to the last
+	segments   []segment  // oldest first; the log appends to the last
+	bookmarks  []bookmark // oldest first
 	lastNumber msg.FrameNumber
 	epoch      msg.Epoch // newest
 	poison     error     // returned by all methods after a failed write or close
@@ -91,14 +91,6 @@ func (l *log) readLast() (host.Frame, error) {
 		return f, nil
 	}
 	return host.Frame{}, fmt.Errorf("read frame %d: %w: the frame is missing: %s", number, host.ErrCorrupt, restore)
-}
-
-// Frames implements host.Log.
-func (l *log) Frames(from msg.FrameNumber) iter.Seq2[host.Frame, error] {
-	l.mu.Lock()
-	segments := append([]segment(nil), l.segments...)
-	l.mu.Unlock()
-	return readFrames(l.config, segments, from)
 }
 
 // Oldest implements host.Log. It returns the first frame of the oldest segment.

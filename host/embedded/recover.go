@@ -317,6 +317,9 @@ func readSegment(config *Config, s *segment, from msg.FrameNumber, yield func(ho
 		return false
 	}
 	defer r.close()
+	if b := s.resume; b.offset > 0 {
+		r.offset, r.number, r.hash = b.offset, b.number, b.hash
+	}
 	for r.offset < s.end {
 		i, f, err := r.next()
 		if errors.Is(err, errBad) {

@@ -33,6 +33,8 @@ type segment struct {
 	size int64           // of the file
 	end  int64           // offset after the last item that is read
 	last msg.FrameNumber // first-1 if there is no frame
+
+	resume bookmark // where reading begins; default at the first item
 }
 
 // segmentName returns the path of a segment.

@@ -72,6 +72,9 @@ func (h *Host) Log() host.Log { return log{h.data.Log(), h} }
 // Snapshots implements host.Host.
 func (h *Host) Snapshots() host.Snapshots { return snapshots{h.data.Snapshots(), h} }
 
+// LogBytes is embedded.Host.LogBytes of this replica's copy.
+func (h *Host) LogBytes(from, before msg.FrameNumber) int64 { return h.data.LogBytes(from, before) }
+
 // Marks implements host.Host. Each replica has its own.
 func (h *Host) Marks() []byte { return h.data.Marks() }
 
