@@ -111,6 +111,10 @@ var layers = []struct {
 	{"internal/node", 6}, // the composition of host, loops, executors and ingress
 	{"internal/recovery/replay", 6},
 	{"internal/transfer", 6},
+	{"internal/backup/feed", 4},
+	{"internal/backup", 5},
+	{"internal/cli/backupcli", 8},
+	{"internal/backup/s3", 9}, // only commands import it
 	{"internal/world/datacenter", 6},
 	{"internal/world/*", 2},
 	{"internal/world", 7},

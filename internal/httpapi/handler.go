@@ -25,6 +25,7 @@ type Config struct {
 	Replicas     func() (Replicas, *msg.Error)                  // returns the replica once it runs; default: there are none
 	SQL          survey.SQL                                     // serves /v1/query; default: the answer says how to get it
 	DescribeNode func(*answer.Overview)                         // sets the members about the process
+	Backups      Backups                                        // default: the paths do not exist
 	Metrics      http.Handler                                   // serves /metrics; default: the path does not exist
 	Observe      func(route Route, status int, d time.Duration) // called after each request
 	BodyBytesMax int64                                          // limit of a request's body; default BodyBytesMaxDefault
@@ -41,6 +42,7 @@ type Handler struct {
 	survey       *survey.Reader
 	sql          survey.SQL
 	describeNode func(*answer.Overview)
+	backups      Backups
 	metrics      http.Handler
 	observe      func(route Route, status int, d time.Duration)
 	bodyBytesMax int64
@@ -59,6 +61,7 @@ func New(c Config) *Handler {
 		replicas:     c.Replicas,
 		sql:          c.SQL,
 		describeNode: c.DescribeNode,
+		backups:      c.Backups,
 		metrics:      c.Metrics,
 		observe:      c.Observe,
 		bodyBytesMax: c.BodyBytesMax,
@@ -210,6 +213,8 @@ func (h *Handler) serveProcess(w http.ResponseWriter, r *http.Request, path stri
 		return RouteHealth, h.serveReady(w, r)
 	case path == "/v1/whoami":
 		return RouteOther, h.serveCaller(w, r)
+	case IsBackupPath(path):
+		return RouteOperator, h.backups.serve(w, r)
 	case path == "/openapi.json":
 		return RouteOpenAPI, h.serveOpenAPI(w, r)
 	case path == "/metrics" && h.metrics != nil:

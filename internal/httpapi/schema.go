@@ -29,6 +29,7 @@ var schemaNames = map[reflect.Type]string{
 	reflect.TypeFor[answer.Tables]():                          "Tables",
 	reflect.TypeFor[answer.Cluster]():                         "Cluster",
 	reflect.TypeFor[answer.Replicas]():                        "Replicas",
+	reflect.TypeFor[answer.Backups]():                         "Backups",
 	reflect.TypeFor[answer.LockPage]():                        "LockPage",
 	reflect.TypeFor[answer.DeadLetterPage]():                  "DeadLetterPage",
 	reflect.TypeFor[answer.Caller]():                          "Caller",

@@ -1,0 +1,222 @@
+// Package feed is the server's side of backups. It sends the frames and checkpoints of a running
+// node, and keeps the log that the targets of backups have not copied yet.
+//
+// Invariants:
+//
+//  1. Only durable frames are sent. Status.Last covers all that was acknowledged before Status.Time.
+//  2. The log is kept for a target only up to Config.LogBytesMax, and only while the disk has room.
+//  3. Status.Known is true only if the last frame of the target is part of this history.
+//
+// The package never makes Append wait, and writes no file before the first backup.
+package feed
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/hex"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// Path is the root of the HTTP paths of a feed.
+const Path = "/v1/backups"
+
+// ErrNotOpen is the error of requests while no node runs.
+var ErrNotOpen = msg.Errorf(msg.CodeUnavailable, "the server is starting or stopping: try again")
+
+// Host is a host whose frames and checkpoints can be read while a node writes.
+type Host interface {
+	host.Host
+	// LogBytes returns the size of the files that Trim(before) removes and Trim(from) keeps.
+	LogBytes(from, before msg.FrameNumber) int64
+}
+
+// Config configures a Feed. All fields are required.
+type Config struct {
+	Host        Host
+	Dir         string // for the file with the targets
+	LogBytesMax int64  // kept for a target, beyond the log that the node needs
+	Logger      *slog.Logger
+}
+
+// Feed serves backups from one run of a node. It is safe for concurrent use.
+type Feed struct {
+	config   Config
+	timeline string
+	last     atomic.Uint64 // number of the last durable frame
+
+	mu        sync.Mutex
+	epoch     msg.Epoch       // 0 before the node has acquired the log, and after Close
+	trimmed   msg.FrameNumber // the node needs no frame below it
+	ready     Moment          // see Status.Ready
+	shortages uint64          // of the log, at the last trim
+	registry  registry
+	saved     time.Time // of registry
+}
+
+// Moment is a time, with the last frame that was durable then.
+type Moment struct {
+	Frame msg.FrameNumber
+	Time  msg.Time
+}
+
+// Report is the progress of a target.
+type Report struct {
+	Target   string
+	Timeline string // from which the target has copied last
+	Last     msg.FrameNumber
+	Until    msg.Time // the target has all that was acknowledged before; 0: unchanged
+}
+
+// Status describes the data of a server.
+type Status struct {
+	Timeline    string // random name of this run of the node
+	Known       bool   // the timeline and frame of the report are part of this history
+	Partitions  int
+	Time        msg.Time
+	Oldest      msg.FrameNumber // in the log
+	Needed      msg.FrameNumber // recovery from the checkpoints reads no earlier frame
+	Last        msg.FrameNumber
+	Ready       Moment // the checkpoints have seen no later frame
+	Checkpoints []host.Checkpoint
+}
+
+// New returns a feed. It serves when a node has acquired the log of Feed.Host.
+func New(c Config) *Feed { return &Feed{config: c, timeline: NewID()} }
+
+// NewID returns a random name for a target or a timeline.
+func NewID() string {
+	var b [8]byte
+	_, _ = rand.Read(b[:]) // never fails
+	return hex.EncodeToString(b[:])
+}
+
+// Host returns the host for the node.
+func (f *Feed) Host() host.Host {
+	return watchedHost{f.config.Host, &watchedLog{f.config.Host.Log(), f}}
+}
+
+// Close saves the progress of the targets, and refuses later reports. It does not close the host.
+func (f *Feed) Close() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.epoch != 0 && len(f.registry.Targets) > 0 {
+		f.save()
+	}
+	f.epoch = 0
+}
+
+// CheckTimeline returns an error unless this feed has the timeline.
+func (f *Feed) CheckTimeline(timeline string) *msg.Error {
+	if timeline != f.timeline {
+		return msg.NotFound("the server has started again since timeline %.20q: register the target again", timeline)
+	}
+	return nil
+}
+
+// Register stores the report of a target, which may be new, and returns the status.
+func (f *Feed) Register(r Report) (Status, *msg.Error) { return f.report(r, true) }
+
+// Poll is Register for a target that has registered in this timeline. It rarely writes to the disk.
+func (f *Feed) Poll(r Report) (Status, *msg.Error) {
+	if err := f.CheckTimeline(r.Timeline); err != nil {
+		return Status{}, err
+	}
+	return f.report(r, false)
+}
+
+func (f *Feed) report(r Report, register bool) (Status, *msg.Error) {
+	h, now := f.config.Host, time.Now()
+	s := Status{Timeline: f.timeline, Partitions: h.Identity().Partitions, Time: msg.TimeOf(now)}
+	epoch, refused := f.note(r, register, now, &s)
+	if refused != nil {
+		return s, refused
+	}
+	err := h.Log().Confirm(epoch) // a replica that no longer leads lacks acknowledged frames
+	if err == nil {
+		s.Checkpoints, s.Ready, err = f.checkpoints()
+	}
+	if err != nil {
+		return s, msg.Errorf(msg.CodeUnavailable, "%v", err)
+	}
+	s.Last = f.now().Frame
+	if len(s.Checkpoints) == s.Partitions {
+		s.Needed = s.Last + 1
+	}
+	for _, c := range s.Checkpoints {
+		s.Needed = min(s.Needed, c.Frame)
+	}
+	s.Needed = max(min(s.Needed, s.Last), 1)
+	return s, nil
+}
+
+// checkpoints reads the moment after the list, so that a concurrent publication only makes it later.
+func (f *Feed) checkpoints() ([]host.Checkpoint, Moment, error) {
+	list, err := f.config.Host.Snapshots().Current()
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return list, f.ready, err
+}
+
+func (f *Feed) now() Moment { return Moment{msg.FrameNumber(f.last.Load()), msg.TimeOf(time.Now())} }
+
+type watchedHost struct {
+	host.Host
+	log *watchedLog
+}
+
+// Log implements host.Host.
+func (h watchedHost) Log() host.Log { return h.log }
+
+// Snapshots implements host.Host.
+func (h watchedHost) Snapshots() host.Snapshots {
+	return watchedSnapshots{h.Host.Snapshots(), h.log.feed}
+}
+
+type watchedLog struct {
+	host.Log
+	feed *Feed
+}
+
+// Acquire implements host.Log.
+func (l *watchedLog) Acquire(ctx context.Context) (msg.Epoch, host.Frame, error) {
+	epoch, last, err := l.Log.Acquire(ctx)
+	if f := l.feed; err == nil {
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		f.last.Store(uint64(last.Number))
+		f.epoch, f.ready = epoch, f.now()
+		f.load(last.Number)
+	}
+	return epoch, last, err
+}
+
+// Append implements host.Log.
+func (l *watchedLog) Append(f *host.Frame) error {
+	err := l.Log.Append(f)
+	if err == nil {
+		l.feed.last.Store(uint64(f.Number))
+	}
+	return err
+}
+
+// Trim implements host.Log.
+func (l *watchedLog) Trim(before msg.FrameNumber) error { return l.Log.Trim(l.feed.keep(before)) }
+
+type watchedSnapshots struct {
+	host.Snapshots
+	feed *Feed
+}
+
+// Publish implements host.Snapshots.
+func (s watchedSnapshots) Publish(list []host.Published) error {
+	s.feed.mu.Lock()
+	s.feed.ready = s.feed.now()
+	s.feed.mu.Unlock()
+	return s.Snapshots.Publish(list)
+}
