@@ -163,6 +163,7 @@ func (l *CommandLine) Register(set *flag.FlagSet) {
 	set.TextVar(&c.AcceptLoss, "accept-loss", host.Loss{}, "start without these lost `frames` at the end of the log, such as 35-60; the error of a refused start names them")
 	set.DurationVar(&c.Retention, "retention", RetentionDefault, "time for which idempotency keys and results of sent requests are kept")
 	set.Int64Var(&c.FinishedBytesMax, "finished-bytes", FinishedBytesMaxDefault, "maximum `bytes` of finished workflows and delayed messages in memory; others are on disk")
+	set.Int64Var(&c.BackupLogBytesMax, "backup-log-bytes", BackupLogBytesMaxDefault, "maximum `bytes` of the log that are kept for the next backup")
 	set.DurationVar(&c.ShutdownTimeout, "shutdown-timeout", ShutdownTimeoutDefault, "time for which a shutdown waits for requests and handlers")
 	set.IntVar(&c.Executors, "executors", 0, "`number` of handlers that run at the same time (default the number of processors)")
 	set.StringVar(&l.LogFormat, "log-format", "auto", "`format` of the log: text, json, or auto, which is text on a terminal and json otherwise")

@@ -123,6 +123,11 @@ type Config struct {
 	// the directory for temporary files.
 	FinishedBytesMax int64
 
+	// BackupLogBytesMax limits the log that the server keeps for the next backup; default 1 GiB.
+	// Above the limit, that backup has a gap in its points in time. A server that never had a
+	// backup keeps nothing.
+	BackupLogBytesMax int64
+
 	// Executors is the number of handlers that run at the same time; default the number of
 	// processors. Handlers that run for long do not count, because the server replaces
 	// their executors.
@@ -208,6 +213,7 @@ func (c Config) Validate() error {
 	}
 	mistake(c.BodyBytesMax >= 0, "Config.BodyBytesMax is %d: it must not be negative", c.BodyBytesMax)
 	mistake(c.FinishedBytesMax >= 0, "Config.FinishedBytesMax (--finished-bytes) is %d: it must not be negative", c.FinishedBytesMax)
+	mistake(c.BackupLogBytesMax >= 0, "Config.BackupLogBytesMax (--backup-log-bytes) is %d: it must not be negative", c.BackupLogBytesMax)
 	mistake(c.Executors >= 0, "Config.Executors (--executors) is %d: it must not be negative", c.Executors)
 	mistake(c.Retention >= 0 && c.RetentionMin >= 0 && c.ShutdownTimeout >= 0,
 		"Config has a negative time: Retention (--retention) %v, RetentionMin %v, ShutdownTimeout (--shutdown-timeout) %v", c.Retention, c.RetentionMin, c.ShutdownTimeout)

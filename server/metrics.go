@@ -62,10 +62,12 @@ type metrics struct {
 	httpTime    [httpapi.RouteCount]prometheus.Observer
 	http        statusCounter
 	node        *nodeCollector
+	backups     backupCollector
 }
 
 func newMetrics() *metrics {
 	m := &metrics{registry: prometheus.NewRegistry(), node: newNodeCollector()}
+	m.registry.MustRegister(&m.backups)
 	requestTime := prometheus.NewHistogramVec(prometheus.HistogramOpts{
 		Name:    "holdfast_request_duration_seconds",
 		Help:    "Time from the admission of a request, over HTTP or in process, until its answer.",

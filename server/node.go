@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/host/embedded"
 	"github.com/holdfast-io/holdfast/host/raft"
+	"github.com/holdfast-io/holdfast/internal/backup"
 	"github.com/holdfast-io/holdfast/internal/engine"
 	"github.com/holdfast-io/holdfast/internal/engine/archive"
 	"github.com/holdfast-io/holdfast/internal/httpapi"
@@ -65,11 +66,16 @@ func (s *Server) open(ctx context.Context) (running, *storage, error) {
 	if err != nil {
 		return nil, nil, explain("", err)
 	}
-	n, err := s.start(ctx, watchedHost{data, &s.metrics.node.checkpoint})
+	fed, endFeed := s.openFeed(data)
+	n, err := s.start(ctx, watchedHost{fed, &s.metrics.node.checkpoint})
 	if err != nil {
+		endFeed()
 		return nil, nil, errors.Join(explain("start", err), closeHost(data))
 	}
-	return n, &storage{name: s.config.DataDir, room: data.Log().Room, close: data.Close}, nil
+	return n, &storage{name: s.config.DataDir, room: data.Log().Room, close: func() error {
+		endFeed()
+		return data.Close()
+	}}, nil
 }
 
 // openHost returns the host of the configuration, or opens the data directory.
@@ -81,6 +87,11 @@ func (s *Server) openHost(ctx context.Context) (host.Host, error) {
 		return nil, err
 	} else if detached {
 		s.config.Logger.Warn("the data was the copy of a replica, which cannot start again", "data", s.config.DataDir)
+	}
+	if promoted, err := backup.Promote(s.config.DataDir, s.config.LockWait); err != nil {
+		return nil, err
+	} else if promoted {
+		s.config.Logger.Warn("the data was a follower, which cannot follow again; the first server must not run any more", "data", s.config.DataDir)
 	}
 	identity, err := s.identity()
 	if err != nil {

@@ -106,11 +106,13 @@ func (n *replicaNode) serveTerm(ctx context.Context, h *raft.Host) error {
 	if closer, ok := s.program.(io.Closer); ok {
 		defer closer.Close()
 	}
-	started, err := s.startNode(ctx, watchedHost{h, &n.server.metrics.node.checkpoint})
+	fed, endFeed := n.server.openFeed(h)
+	defer endFeed()
+	started, err := s.startNode(ctx, watchedHost{fed, &n.server.metrics.node.checkpoint})
 	if err != nil {
 		return err
 	}
-	t := &leader.Term{Host: h, Ingress: started.Door().(*ingress.Ingress), Frontends: routed(http.NotFoundHandler(), config.Frontends)}
+	t := &leader.Term{Host: h, Ingress: started.Door().(*ingress.Ingress), Frontends: routed(http.HandlerFunc(n.server.serveForwarded), config.Frontends)}
 	openFrontends(config.Frontends, t, config.Logger)
 	n.term.Store(&term{started, h})
 	n.door.Open(t)

@@ -230,6 +230,7 @@ func (s *Server) webConfig(loopback bool) web.Config {
 		Replicas:     s.operatedReplicas(),
 		SQL:          s.config.SQL,
 		DescribeNode: s.describeNode(),
+		Backups:      s.backups,
 		Metrics:      s.metrics.handler(),
 		Observe:      s.metrics.httpRequest,
 		BodyBytesMax: s.config.BodyBytesMax,

@@ -1,0 +1,311 @@
+package backup
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+	"time"
+
+	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/backup/feed"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/partition"
+)
+
+// The format of archives, as specified by docs/rfc/backups.md. The names of the fields are stored.
+const (
+	catalogName   = "CATALOG"
+	catalogFormat = 1
+	objectFormat  = "%08d-%08d.%s" // writer, number, kind
+)
+
+// catalog is the only object of an archive that changes.
+type catalog struct {
+	Format int
+	label
+	Writer int    // number of the last process that has written
+	Nonce  string // makes the catalogs of two processes differ that begin at once
+	Spans  []span
+}
+
+// span is a log without gaps. It can be restored from its first base on.
+type span struct {
+	First, Last msg.FrameNumber
+	Hash        host.FrameHash // of Last
+	Until       msg.Time       // it has all that was acknowledged before
+	Bases       []base
+	Log         []extent
+}
+
+// base is a set of checkpoints. Its object is a list of storedCheckpoint.
+type base struct {
+	object
+	Needed msg.FrameNumber
+	Ready  feed.Moment
+}
+
+type storedCheckpoint struct {
+	host.Checkpoint
+	Parts []object
+}
+
+// extent is an object with consecutive frames.
+type extent struct {
+	object
+	First, Last msg.FrameNumber
+	Time        msg.Time // of its latest record
+}
+
+type object struct {
+	Name   string
+	Bytes  int64
+	SHA256 string
+}
+
+func sum(content []byte) string { return fmt.Sprintf("%x", sha256.Sum256(content)) }
+
+// archive reads an archive.
+type archive struct {
+	catalog
+	store   Store
+	version string                        // of catalog
+	lists   map[string][]storedCheckpoint // of the bases that were read
+}
+
+// openArchive reads the catalog. If there is none, it returns an empty archive and fs.ErrNotExist.
+func openArchive(ctx context.Context, l Location) (*archive, error) {
+	a := &archive{store: l.Store, lists: map[string][]storedCheckpoint{}}
+	if a.store == nil {
+		a.store = files(l.Name)
+	}
+	content, version, err := a.store.Get(ctx, catalogName)
+	if errors.Is(err, fs.ErrNotExist) {
+		return a, fmt.Errorf("%s has no archive: %w", l.Name, err)
+	}
+	if err != nil {
+		return nil, err
+	}
+	text, checksum, _ := bytes.Cut(content, []byte("\n"))
+	if string(checksum) != sum(text)+"\n" {
+		return nil, fmt.Errorf("%w: the checksum of %s does not match", host.ErrCorrupt, catalogName)
+	}
+	if err := json.Unmarshal(text, &a.catalog); err != nil || a.Format != catalogFormat {
+		return nil, fmt.Errorf("%w: the archive has format %d: use the version of holdfast that wrote it", host.ErrIncompatible, a.Format)
+	}
+	a.version = version
+	return a, nil
+}
+
+// get returns the checked content of an object.
+func (a *archive) get(ctx context.Context, o object) ([]byte, error) {
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	content, _, err := a.store.Get(ctx, o.Name)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("%w: the archive lacks %s: %w", host.ErrCorrupt, o.Name, err)
+	}
+	if err == nil && sum(content) != o.SHA256 {
+		return nil, fmt.Errorf("%w: the checksum of %s does not match", host.ErrCorrupt, o.Name)
+	}
+	return content, err
+}
+
+// items calls take with each item of an object.
+func (a *archive) items(ctx context.Context, o object, take func([]byte) error) error {
+	content, err := a.get(ctx, o)
+	for r := bytes.NewReader(content); err == nil && r.Len() > 0; {
+		var item []byte
+		if item, err = feed.ReadItem(r); err == nil {
+			err = take(item)
+		}
+	}
+	return err
+}
+
+func (a *archive) checkpoints(ctx context.Context, b base) (list []storedCheckpoint, err error) {
+	if list, ok := a.lists[b.Name]; ok {
+		return list, nil
+	}
+	content, err := a.get(ctx, b.object)
+	if err == nil {
+		err = json.Unmarshal(content, &list)
+	}
+	if err == nil {
+		a.lists[b.Name] = list
+	}
+	return list, err
+}
+
+// frames calls take with the frames of a range. They stay valid.
+func (a *archive) frames(ctx context.Context, next, last msg.FrameNumber, take func(*host.Frame) error) error {
+	for next <= last {
+		e, before := a.extentOf(next), next
+		if e.Name == "" {
+			return fmt.Errorf("%w: the archive lacks frame %d", host.ErrCorrupt, next)
+		}
+		err := a.items(ctx, e.object, func(item []byte) error {
+			f, err := feed.DecodeFrame(item)
+			if err != nil || f.Number != next || next > last {
+				return err
+			}
+			next++
+			return take(&f)
+		})
+		if errors.Is(err, fs.ErrNotExist) && next == before { // a running backup may have merged it
+			if newer, failed := openArchive(ctx, Location{Store: a.store}); failed == nil && newer.extentOf(next) != e {
+				a.catalog = newer.catalog
+				continue
+			}
+		}
+		if err == nil && next == before {
+			err = fmt.Errorf("%w: %s lacks frame %d", host.ErrCorrupt, e.Name, next)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// extentOf returns the extent with a frame, or the zero value.
+func (c *catalog) extentOf(n msg.FrameNumber) extent {
+	for _, s := range c.Spans {
+		if i := slices.IndexFunc(s.Log, func(e extent) bool { return e.First <= n && n <= e.Last }); i >= 0 {
+			return s.Log[i]
+		}
+	}
+	return extent{}
+}
+
+// objects returns all objects that the catalog names, directly or not.
+func (a *archive) objects(ctx context.Context) (map[string]object, error) {
+	all := map[string]object{}
+	for _, s := range a.Spans {
+		for _, e := range s.Log {
+			all[e.Name] = e.object
+		}
+		for _, b := range s.Bases {
+			list, err := a.checkpoints(ctx, b)
+			if err != nil {
+				return nil, err
+			}
+			all[b.Name] = b.object
+			for _, c := range list {
+				for _, part := range c.Parts {
+					all[part.Name] = part
+				}
+			}
+		}
+	}
+	return all, nil
+}
+
+// complete returns the spans that can be restored.
+func (c *catalog) complete() []span {
+	return slices.DeleteFunc(slices.Clone(c.Spans), func(s span) bool { return len(s.Bases) == 0 })
+}
+
+// head has the first fields of a record.
+type head struct {
+	partition msg.Partition
+	index     msg.Index
+	time      msg.Time
+}
+
+// readHeads calls take for each record that ends in a frame.
+func readHeads(r *partition.Reader, f *host.Frame, take func(head)) error {
+	return r.Read(f, func(_ msg.Position, record []byte) error {
+		var h head
+		d := msg.NewDecoder("Record", record)
+		for d.Next() && d.Field() <= 4 {
+			switch d.Field() {
+			case 2:
+				h.partition = msg.Partition(d.Uint16())
+			case 3:
+				h.index = msg.Index(d.Uvarint())
+			case 4:
+				h.time = d.Time()
+			}
+		}
+		take(h)
+		return d.Err()
+	})
+}
+
+// Contents describes an archive.
+type Contents struct {
+	Target  string   `json:"target"`
+	Periods []Period `json:"periods"` // oldest first, with gaps between them
+	Objects int      `json:"objects"`
+	Bytes   int64    `json:"bytes"`
+}
+
+// Period is a time of which each moment can be restored.
+type Period struct {
+	From  time.Time `json:"from"`
+	Until time.Time `json:"until"`
+}
+
+// String returns both times in RFC 3339.
+func (p Period) String() string {
+	return p.From.Format(time.RFC3339Nano) + " to " + p.Until.Format(time.RFC3339Nano)
+}
+
+func (s *span) period() Period {
+	from := s.Bases[0].Ready.Time
+	return Period{from.Std(), max(from, s.Until).Std()}
+}
+
+// List describes an archive. With verify, it reads all objects, and returns host.ErrCorrupt if one
+// is damaged or missing.
+func List(ctx context.Context, l Location, verify bool) (Contents, error) {
+	if l.Store == nil && exists(l.Name, followerName) {
+		return Contents{}, fmt.Errorf("%s is a follower, not an archive: use holdfast log verify --data %[1]s", l.Name)
+	}
+	a, err := openArchive(ctx, l)
+	if err != nil {
+		return Contents{}, err
+	}
+	all, err := a.objects(ctx)
+	c := Contents{Target: a.ID, Periods: []Period{}, Objects: len(all)}
+	for _, o := range all {
+		c.Bytes += o.Bytes
+	}
+	for _, s := range a.complete() {
+		c.Periods = append(c.Periods, s.period())
+	}
+	if err == nil && verify {
+		err = a.verify(ctx, all)
+	}
+	return c, err
+}
+
+func (a *archive) verify(ctx context.Context, all map[string]object) error {
+	for _, s := range a.Spans {
+		for _, e := range s.Log {
+			delete(all, e.Name)
+		}
+		chain := batch{write: func([]host.Frame) error { return nil }}
+		err := a.frames(ctx, s.First, s.Last, func(f *host.Frame) error {
+			if f.Number == s.First {
+				chain.hash = f.Previous
+			}
+			return chain.add(f)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	for _, o := range all {
+		if _, err := a.get(ctx, o); err != nil {
+			return err
+		}
+	}
+	return nil
+}

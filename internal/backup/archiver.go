@@ -1,0 +1,375 @@
+package backup
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+	"sync/atomic"
+	"time"
+
+	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/backup/feed"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/partition"
+)
+
+const (
+	// archiveEvery is the time between two rounds. Each one with new frames writes two objects.
+	archiveEvery = 500 * time.Millisecond
+	// idleEvery is the time after which the catalog is written although there is no new frame.
+	idleEvery = time.Minute
+	// baseBytesMin is the least log between two bases, which a server reads in about a second.
+	// Above it, a base is due when the log has grown by the size of the checkpoints.
+	baseBytesMin = 64 << 20
+	// baseEvery is the time after which changed checkpoints are copied anyway, so that Config.Keep
+	// can remove the log before them.
+	baseEvery = 24 * time.Hour
+	// mergeCount small extents in a row become one, until that has mergeBytes. Otherwise, following
+	// would add 170,000 objects a day.
+	mergeCount = 32
+	mergeBytes = 2 << 20
+	// deletesMax is the number of merged extents that a round deletes. It adds at most one.
+	deletesMax = 2
+)
+
+// archiver is a target that is an archive.
+type archiver struct {
+	*archive
+	config  Config
+	unlock  func() error
+	claimed bool
+	changed bool         // the catalog has frames that are not saved
+	numbers atomic.Int64 // of objects
+
+	small      []byte   // content of the last extents, which will be merged
+	smallCount int      // number of these extents
+	merged     []string // objects to delete after the next save
+
+	reader partition.Reader
+	began  msg.Time               // of frame 1, if this process has copied it
+	firsts map[msg.Partition]bool // partitions whose first record it has copied
+}
+
+var _ target = (*archiver)(nil)
+
+func openArchiver(ctx context.Context, c Config) (_ *archiver, err error) {
+	a := &archiver{config: c, unlock: func() error { return nil }, firsts: map[msg.Partition]bool{}}
+	if c.To.Store == nil {
+		if !exists(c.To.Name, catalogName) {
+			if err := checkEmpty(c.To.Name, catalogName); err != nil {
+				return nil, err
+			}
+		}
+		d, err := lockDirectory(c.To.Name, 0)
+		if err != nil {
+			return nil, err
+		}
+		a.unlock = d.Close
+	}
+	if a.archive, err = openArchive(ctx, c.To); errors.Is(err, fs.ErrNotExist) {
+		a.Format, a.ID, err = catalogFormat, feed.NewID(), nil
+	}
+	if err == nil {
+		err = a.checkObjects(ctx)
+	}
+	if err != nil {
+		return nil, errors.Join(err, a.close())
+	}
+	return a, nil
+}
+
+// checkObjects returns an error if an object of an earlier backup is gone, or the catalog is.
+func (a *archiver) checkObjects(ctx context.Context) error {
+	stored, err := a.store.List(ctx)
+	if err != nil {
+		return err
+	}
+	for name := range stored {
+		if _, ours := writerOf(name); ours && a.Writer == 0 {
+			return fmt.Errorf("%w: the archive has %s, but no %s: choose a new target", host.ErrCorrupt, name, catalogName)
+		}
+	}
+	all, err := a.objects(ctx)
+	for name, o := range all {
+		if stored[name] != o.Bytes {
+			return fmt.Errorf("%w: %s has %d bytes, want %d: choose a new target", host.ErrCorrupt, name, stored[name], o.Bytes)
+		}
+	}
+	return err
+}
+
+// writerOf returns the writer in a name, and reports whether it is that of an object.
+func writerOf(name string) (writer int, ours bool) {
+	found := objectPattern.FindStringSubmatch(name)
+	if found == nil {
+		return 0, false
+	}
+	writer, err := strconv.Atoi(found[1])
+	return writer, err == nil
+}
+
+var objectPattern = regexp.MustCompile(`^(\d{8,})-\d{8,}\.(frames|slices|base)(\.new)?$`)
+
+func (a *archiver) close() error { return a.unlock() }
+
+func (*archiver) pause() time.Duration { return archiveEvery }
+
+// span returns the last span, or an empty one.
+func (a *archiver) span() *span {
+	if len(a.Spans) == 0 {
+		return new(span)
+	}
+	return &a.Spans[len(a.Spans)-1]
+}
+
+// newest returns the last base of the last span, or the zero value.
+func (a *archiver) newest() base {
+	if bases := a.span().Bases; len(bases) > 0 {
+		return bases[len(bases)-1]
+	}
+	return base{}
+}
+
+func (a *archiver) position() position {
+	s := a.span()
+	p := position{label: a.label, first: s.First, last: s.Last, hash: s.Hash, complete: len(s.Bases) > 0}
+	for _, c := range a.lists[a.newest().Name] {
+		p.checkpoints = append(p.checkpoints, c.Checkpoint)
+	}
+	return p
+}
+
+// claim also fences earlier writers: their next save fails.
+func (a *archiver) claim(ctx context.Context, s *feed.Status) error {
+	if a.Timeline, a.Partitions = s.Timeline, s.Partitions; !a.claimed {
+		a.Writer, a.Nonce = a.Writer+1, feed.NewID()
+	}
+	a.claimed = true
+	return a.tidy(ctx, s.Time)
+}
+
+// save writes the catalog.
+func (a *archiver) save(ctx context.Context) error {
+	text, _ := json.Marshal(a.catalog) // texts and numbers have a JSON form
+	text = fmt.Appendf(text, "\n%s\n", sum(text))
+	version, err := a.store.Replace(ctx, catalogName, text, a.version)
+	if errors.Is(err, host.ErrInUse) { // the store may have repeated a write whose answer was lost
+		var found []byte
+		if found, version, err = a.store.Get(ctx, catalogName); err == nil && !bytes.Equal(found, text) {
+			err = fmt.Errorf("the archive is %w: a later backup has taken over", host.ErrInUse)
+		}
+	}
+	a.version, a.changed = version, false
+	return err
+}
+
+// put writes a new object and reads it back. It is safe for concurrent use.
+func (a *archiver) put(ctx context.Context, kind string, content []byte) (object, error) {
+	o := object{fmt.Sprintf(objectFormat, a.Writer, a.numbers.Add(1), kind), int64(len(content)), sum(content)}
+	if err := a.store.Put(ctx, o.Name, content); err != nil {
+		return o, err
+	}
+	found, _, err := a.store.Get(ctx, o.Name)
+	if err == nil && !bytes.Equal(found, content) {
+		err = fmt.Errorf("%w: %s differs from the bytes that were written", host.ErrCorrupt, o.Name)
+	}
+	return o, err
+}
+
+func (a *archiver) begin(first *host.Frame) error {
+	a.Spans = append(a.complete(), span{First: first.Number, Last: first.Number - 1, Hash: first.Previous})
+	a.small, a.smallCount, a.reader = nil, 0, partition.Reader{}
+	return nil
+}
+
+func (a *archiver) append(ctx context.Context, frames []host.Frame) (err error) {
+	s, last := a.span(), &frames[len(frames)-1]
+	e := extent{First: frames[0].Number, Last: last.Number}
+	if e.Time, err = a.scan(frames); err != nil {
+		return err
+	}
+	begin := len(a.small)
+	for i := range frames {
+		a.small = feed.AppendFrame(a.small, &frames[i])
+	}
+	if a.smallCount+1 >= mergeCount || len(a.small) >= mergeBytes {
+		kept := len(s.Log) - a.smallCount
+		for _, old := range s.Log[kept:] {
+			e.First, e.Time, a.merged = min(e.First, old.First), max(e.Time, old.Time), append(a.merged, old.Name)
+		}
+		s.Log, a.smallCount, begin = s.Log[:kept], 0, 0
+	}
+	if e.object, err = a.put(ctx, "frames", a.small[begin:]); err != nil {
+		return err
+	}
+	s.Log, s.Last, s.Hash, a.changed = append(s.Log, e), last.Number, last.Hash(), true
+	if a.smallCount++; len(a.small) < mergeBytes {
+		return nil
+	}
+	a.small, a.smallCount = nil, 0
+	return a.save(ctx) // an interrupted backup continues here
+}
+
+// scan returns the time of the latest record in frames, and notes how the history begins.
+func (a *archiver) scan(frames []host.Frame) (latest msg.Time, err error) {
+	for i := 0; i < len(frames) && err == nil; i++ {
+		err = readHeads(&a.reader, &frames[i], func(h head) {
+			if latest = max(latest, h.time); h.index == 1 {
+				a.firsts[h.partition] = true
+			}
+		})
+		if frames[i].Number == 1 {
+			a.began = latest
+		}
+	}
+	return latest, err
+}
+
+func (a *archiver) commit(ctx context.Context, until msg.Time) error {
+	s := a.span()
+	if a.changed || !a.config.Follow || time.Duration(until-s.Until) >= idleEvery {
+		s.Until = max(s.Until, until)
+		if err := a.save(ctx); err != nil {
+			return err
+		}
+	}
+	for n := 0; len(a.merged) > 0 && (n < deletesMax || !a.config.Follow); n++ {
+		if err := a.store.Delete(ctx, a.merged[0]); err != nil {
+			return err
+		}
+		a.merged = a.merged[1:]
+	}
+	return nil
+}
+
+func (a *archiver) due(s *feed.Status) bool {
+	newest := a.newest()
+	var state, log int64
+	for _, c := range s.Checkpoints {
+		state += c.Bytes
+	}
+	for _, e := range a.span().Log {
+		if e.Last >= newest.Needed && e.First < s.Needed {
+			log += e.Bytes
+		}
+	}
+	grown := log >= cmp.Or(a.config.baseBytes, max(state, baseBytesMin))
+	return s.Needed > newest.Needed && (grown || time.Duration(s.Time-newest.Ready.Time) >= baseEvery)
+}
+
+func (a *archiver) publish(ctx context.Context, f *fetch) error {
+	s, before := a.span(), a.lists[a.newest().Name]
+	// A log that has the first record of each partition needs no checkpoints. Imported data lacks it.
+	whole := len(s.Bases) == 0 && s.First == 1 && a.began != 0 && len(f.list) > 0
+	var list []storedCheckpoint
+	for _, p := range f.list {
+		c := storedCheckpoint{Checkpoint: p.Checkpoint}
+		if w, ok := p.Writer.(*partWriter); ok {
+			c.Parts = w.parts
+		} else {
+			c.Parts = before[slices.IndexFunc(before, func(old storedCheckpoint) bool { return old.Partition == c.Partition })].Parts
+		}
+		list, whole = append(list, c), whole && (c.Start == 0 || a.firsts[c.Partition])
+	}
+	if len(list) == 0 && f.needed == 1 && a.began != 0 {
+		f.ready = feed.Moment{Time: min(a.began, f.ready.Time)}
+	}
+	if whole {
+		if err := a.addBase(ctx, nil, base{Needed: 1, Ready: feed.Moment{Time: a.began}}); err != nil {
+			return err
+		}
+	}
+	if err := a.addBase(ctx, list, base{Needed: f.needed, Ready: f.ready}); err != nil {
+		return err
+	}
+	return a.tidy(ctx, s.Until)
+}
+
+func (a *archiver) addBase(ctx context.Context, list []storedCheckpoint, b base) (err error) {
+	text, _ := json.Marshal(list) // texts and numbers have a JSON form
+	b.object, err = a.put(ctx, "base", text)
+	a.lists[b.Name], a.span().Bases = list, append(a.span().Bases, b)
+	return err
+}
+
+// tidy prunes and saves the catalog. Then it deletes the objects that the catalog does not name,
+// except those of later writers. No fetch may be in progress.
+func (a *archiver) tidy(ctx context.Context, now msg.Time) error {
+	if a.config.Keep > 0 {
+		a.prune(now - msg.Time(a.config.Keep))
+	}
+	a.small, a.smallCount, a.merged = nil, 0, nil
+	if err := a.save(ctx); err != nil {
+		return err
+	}
+	all, err := a.objects(ctx)
+	if err != nil {
+		return err
+	}
+	maps.DeleteFunc(a.lists, func(name string, _ []storedCheckpoint) bool { return all[name].Name == "" })
+	stored, err := a.store.List(ctx)
+	for name := range stored {
+		if writer, ours := writerOf(name); err == nil && ours && writer <= a.Writer && all[name].Name == "" {
+			err = a.store.Delete(ctx, name)
+		}
+	}
+	return err
+}
+
+// prune removes the bases and frames that only moments before a time need. The newest base stays.
+func (c *catalog) prune(before msg.Time) {
+	for len(c.Spans) > 1 && len(c.Spans[1].Bases) > 0 && c.Spans[0].Until < before {
+		c.Spans = c.Spans[1:]
+	}
+	if len(c.Spans) == 0 || len(c.Spans[0].Bases) == 0 {
+		return
+	}
+	s := &c.Spans[0]
+	for len(s.Bases) > 1 && s.Bases[1].Ready.Time <= before {
+		s.Bases = s.Bases[1:]
+	}
+	for len(s.Log) > 1 && s.Log[0].Last < min(s.Bases[0].Needed, s.Bases[0].Ready.Frame) {
+		s.Log, s.First = s.Log[1:], s.Log[1].First
+	}
+}
+
+func (a *archiver) creator(ctx context.Context) func(msg.Partition) (host.SnapshotWriter, error) {
+	put := func(content []byte) (object, error) { return a.put(ctx, "slices", content) }
+	return func(msg.Partition) (host.SnapshotWriter, error) { return &partWriter{put: put}, nil }
+}
+
+// partWriter writes a checkpoint as objects of batchBytes.
+type partWriter struct {
+	put    func([]byte) (object, error)
+	buffer []byte
+	parts  []object
+}
+
+// Write implements host.SnapshotWriter.
+func (w *partWriter) Write(slice []byte) error {
+	if w.buffer = feed.AppendSlice(w.buffer, slice); len(w.buffer) < batchBytes {
+		return nil
+	}
+	return w.Sync()
+}
+
+// Sync implements host.SnapshotWriter.
+func (w *partWriter) Sync() error {
+	if len(w.buffer) == 0 {
+		return nil
+	}
+	part, err := w.put(w.buffer)
+	w.parts, w.buffer = append(w.parts, part), nil
+	return err
+}
+
+// Abort implements host.SnapshotWriter. The next tidy deletes the objects.
+func (*partWriter) Abort() {}

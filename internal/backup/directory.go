@@ -1,0 +1,134 @@
+package backup
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/host/embedded"
+	"github.com/holdfast-io/holdfast/internal/backup/feed"
+)
+
+// Names in a data directory. New data is built inside it, because it may be a mount point.
+const (
+	formatName     = "FORMAT" // of package embedded: the directory is complete
+	lockName       = "LOCK"
+	followerName   = "FOLLOWER"
+	unfinishedName = "unfinished-copy" // is being written
+	finishedName   = "finished-copy"   // is being moved up
+)
+
+func exists(dir, name string) bool {
+	_, err := os.Lstat(filepath.Join(dir, name))
+	return err == nil
+}
+
+// checkEmpty returns an error if a directory has other names than the allowed ones.
+func checkEmpty(dir string, allowed ...string) error {
+	entries, err := os.ReadDir(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if exists(dir, formatName) {
+		return fmt.Errorf("%w: %s has the data of a server: choose an empty or a new directory", host.ErrIncompatible, dir)
+	}
+	for _, e := range entries {
+		if !slices.Contains(append(allowed, lockName, "lost+found"), strings.TrimSuffix(e.Name(), ".new")) {
+			return fmt.Errorf("%w: %s contains %q: choose an empty or a new directory", host.ErrIncompatible, dir, e.Name())
+		}
+	}
+	return err
+}
+
+// directory is a locked directory.
+type directory struct{ *embedded.Site }
+
+// lockDirectory creates and locks a directory. It waits as embedded.Config.LockWait says.
+func lockDirectory(name string, wait time.Duration) (directory, error) {
+	site, err := embedded.OpenSite(dataConfig(name, wait))
+	if err != nil {
+		return directory{}, err
+	}
+	if err := feed.SyncDir(filepath.Dir(filepath.Clean(name))); err != nil {
+		return directory{}, errors.Join(err, site.Close())
+	}
+	return directory{site}, nil
+}
+
+// sizes has smaller sizes of files in tests.
+var sizes embedded.Config
+
+func dataConfig(dir string, wait time.Duration) embedded.Config {
+	c := sizes
+	c.Dir, c.LockWait = dir, wait
+	return c
+}
+
+func (d directory) path(names ...string) string {
+	return filepath.Join(d.Name(), filepath.Join(names...))
+}
+
+// create returns new, unfinished data whose log begins with a frame.
+func (d directory) create(partitions int, first *host.Frame) (embedded.Copy, error) {
+	config := dataConfig(d.path(unfinishedName), 0)
+	if err := os.RemoveAll(config.Dir); err != nil {
+		return embedded.Copy{}, err
+	}
+	config.Identity.Partitions = partitions
+	return embedded.OpenCopy(config, first)
+}
+
+// finish closes the data of create, and puts it in the place of the directory's own.
+func (d directory) finish(data embedded.Copy) error {
+	if err := errors.Join(data.Close(), os.RemoveAll(d.path(finishedName))); err != nil {
+		return err
+	}
+	if err := os.Rename(d.path(unfinishedName), d.path(finishedName)); err != nil {
+		return err
+	}
+	return d.settle()
+}
+
+// settle moves finished data up, and removes unfinished data. It can be repeated after a crash.
+func (d directory) settle() error {
+	steps, err := d.moves()
+	for _, step := range steps {
+		if err == nil {
+			err = feed.SyncDir(d.Name())
+		}
+		if err == nil {
+			err = step()
+		}
+	}
+	return err
+}
+
+// moves returns the remaining steps of settle. FORMAT leaves first and arrives last, so no server
+// starts on a mixture.
+func (d directory) moves() (steps []func() error, err error) {
+	remove := func(name string) { steps = append(steps, func() error { return os.RemoveAll(d.path(name)) }) }
+	move := func(name string) {
+		steps = append(steps, func() error { return os.Rename(d.path(finishedName, name), d.path(name)) })
+	}
+	if exists(d.path(finishedName), formatName) {
+		var entries []os.DirEntry
+		entries, err = os.ReadDir(d.path(finishedName))
+		remove(formatName)
+		for _, e := range entries {
+			if name := e.Name(); name != formatName && name != lockName {
+				remove(name)
+				move(name)
+			}
+		}
+		move(formatName)
+	}
+	remove(finishedName)
+	remove(unfinishedName)
+	return steps, err
+}

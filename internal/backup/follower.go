@@ -1,0 +1,188 @@
+package backup
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/host/embedded"
+	"github.com/holdfast-io/holdfast/internal/backup/feed"
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// followEvery is the time between two rounds of a follower, each with one sync.
+const followEvery = 100 * time.Millisecond
+
+// follower is a target that is a data directory. The file FOLLOWER has its label.
+type follower struct {
+	directory
+	data embedded.Copy // the unfinished data while at is not complete; no Host: none
+	at   position
+}
+
+var _ target = (*follower)(nil)
+
+// openFollower opens a follower, or an empty directory as one.
+func openFollower(dir string, wait time.Duration) (*follower, error) {
+	if !exists(dir, followerName) {
+		if err := checkEmpty(dir, followerName); err != nil {
+			return nil, err
+		}
+	}
+	d, err := lockDirectory(dir, wait)
+	if err != nil {
+		return nil, err
+	}
+	f := &follower{directory: d}
+	if err := f.load(); err != nil {
+		return nil, errors.Join(err, f.close())
+	}
+	return f, nil
+}
+
+func (f *follower) load() error {
+	text, err := os.ReadFile(f.path(followerName))
+	if errors.Is(err, fs.ErrNotExist) {
+		f.at.ID = feed.NewID()
+		return checkEmpty(f.Name(), followerName) // a server may have had the lock
+	}
+	if err == nil {
+		err = json.Unmarshal(text, &f.at.label)
+	}
+	if err != nil {
+		return fmt.Errorf("read %s: %w", f.path(followerName), err)
+	}
+	if err := f.settle(); err != nil || !exists(f.Name(), formatName) {
+		return err
+	}
+	return f.openData()
+}
+
+func (f *follower) openData() (err error) {
+	if f.data, err = f.OpenCopy(host.Identity{Partitions: f.at.Partitions}); err != nil {
+		return err
+	}
+	last, err := f.data.Last()
+	if err != nil {
+		return err
+	}
+	if f.at.first, f.at.last, f.at.complete = f.data.Log().Oldest(), last.Number, true; last.Number > 0 {
+		f.at.hash = last.Hash()
+	}
+	f.at.checkpoints, err = f.data.Snapshots().Current()
+	return err
+}
+
+func (f *follower) position() position { return f.at }
+
+func (*follower) pause() time.Duration { return followEvery }
+
+func (f *follower) claim(_ context.Context, s *feed.Status) error {
+	f.at.Timeline, f.at.Partitions = s.Timeline, s.Partitions
+	text, _ := json.Marshal(f.at.label) // texts and numbers have a JSON form
+	return feed.WriteFile(f.path(followerName), text)
+}
+
+// begin keeps the old data until the new one is complete.
+func (f *follower) begin(first *host.Frame) (err error) {
+	if err := f.closeData(); err != nil {
+		return err
+	}
+	f.at = position{label: f.at.label, first: first.Number, last: first.Number - 1, hash: first.Previous}
+	f.data, err = f.create(f.at.Partitions, first)
+	return err
+}
+
+func (f *follower) append(_ context.Context, frames []host.Frame) error {
+	last := &frames[len(frames)-1]
+	f.at.last, f.at.hash = last.Number, last.Hash()
+	return f.data.Append(frames)
+}
+
+func (f *follower) due(s *feed.Status) bool {
+	return s.Needed > f.at.first || slices.ContainsFunc(s.Checkpoints, func(c host.Checkpoint) bool { return !f.at.has(c) })
+}
+
+func (f *follower) creator(context.Context) func(msg.Partition) (host.SnapshotWriter, error) {
+	return f.data.Snapshots().Create
+}
+
+func (f *follower) publish(_ context.Context, fetched *fetch) error {
+	list := slices.Clone(fetched.list)
+	for _, own := range f.at.checkpoints {
+		// A new leader may lack the checkpoint. The partition then has no record before needed.
+		if !slices.ContainsFunc(list, func(p host.Published) bool { return p.Checkpoint.Partition == own.Partition }) {
+			own.Frame = max(own.Frame, fetched.needed)
+			list = append(list, host.Published{Checkpoint: own})
+		}
+	}
+	err := publishAt(f.data, list, f.at.last)
+	if err != nil {
+		return err
+	}
+	if f.at.complete {
+		f.at.checkpoints, err = f.data.Snapshots().Current()
+	} else if err = f.finish(f.data); err == nil {
+		err = f.openData()
+	}
+	if err != nil {
+		return err
+	}
+	f.at.first = fetched.needed
+	return f.data.Log().Trim(fetched.needed)
+}
+
+// publishAt publishes checkpoints for a log that ends with a frame. The checkpoint of an unchanged
+// partition may name a later one.
+func publishAt(data embedded.Copy, list []host.Published, last msg.FrameNumber) error {
+	for i := range list {
+		list[i].Checkpoint.Frame = min(list[i].Checkpoint.Frame, last+1)
+	}
+	return data.Snapshots().Publish(list)
+}
+
+// commit does nothing, because append syncs.
+func (*follower) commit(context.Context, msg.Time) error { return nil }
+
+func (f *follower) closeData() error {
+	if f.data.Host == nil {
+		return nil
+	}
+	return f.data.Close()
+}
+
+func (f *follower) close() error { return errors.Join(f.closeData(), f.Close()) }
+
+// openComplete opens a follower that has finished its first copy.
+func openComplete(dir string, wait time.Duration) (*follower, error) {
+	f, err := openFollower(dir, wait)
+	if errors.Is(err, host.ErrInUse) {
+		return nil, fmt.Errorf("the directory is a follower: stop holdfast backup --follow first: %w", err)
+	}
+	if err == nil && !f.at.complete {
+		return nil, errors.Join(fmt.Errorf("%w: the follower %s has not finished its first copy", host.ErrIncompatible, dir), f.close())
+	}
+	return f, err
+}
+
+// Promote prepares a directory for a server, and reports whether it was a follower. It cannot
+// follow again afterwards. Promote leaves other data directories as they are, and refuses an archive.
+func Promote(dir string, lockWait time.Duration) (promoted bool, err error) {
+	if exists(dir, catalogName) {
+		return false, fmt.Errorf("%w: %s is an archive: run holdfast restore --from %[2]s --data DIR", host.ErrIncompatible, dir)
+	}
+	if !exists(dir, followerName) {
+		return false, nil
+	}
+	f, err := openComplete(dir, lockWait) // also cuts a write that a power cut has torn
+	if err != nil {
+		return false, err
+	}
+	return true, errors.Join(os.Remove(f.path(followerName)), feed.SyncDir(dir), f.close())
+}

@@ -1,0 +1,260 @@
+package backup
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/host/embedded"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/partition"
+)
+
+// ErrMoment reports a time that a target cannot restore.
+var ErrMoment = errors.New("the backup does not have this moment")
+
+// Restore describes a restore from an archive, or from a follower that is stopped.
+type Restore struct {
+	From  Location
+	Dir   string       // must be empty or new
+	At    time.Time    // zero or after the end of the backup: its end
+	Bytes atomic.Int64 // written so far
+}
+
+// Restored is the result of a restore.
+type Restored struct {
+	Until time.Time       `json:"until"` // the directory has all that was acknowledged before
+	Frame msg.FrameNumber `json:"frame"` // last one in the directory
+	Bytes int64           `json:"bytes"`
+}
+
+// cut is the data of one moment.
+type cut struct {
+	partitions  int
+	first, last msg.FrameNumber
+	until       msg.Time
+	checkpoints []storedCheckpoint
+	frames      func(ctx context.Context, first, last msg.FrameNumber, take func(*host.Frame) error) error
+	slices      func(c storedCheckpoint, take func([]byte) error) error
+}
+
+// Run writes a data directory with the log before the first frame that has a record after r.At. No
+// server starts on a part of the data, and Run can be repeated after a crash.
+//
+// Errors: ErrMoment; host.ErrCorrupt; host.ErrIncompatible if the directory is not empty.
+func (r *Restore) Run(ctx context.Context) (_ Restored, err error) {
+	if err := r.checkDirectory(); err != nil {
+		return Restored{}, err
+	}
+	at := msg.Time(math.MaxInt64)
+	if !r.At.IsZero() {
+		at = msg.Time(r.At.Sub(time.Unix(0, 0))) // does not overflow
+	}
+	var c cut
+	if r.From.Store == nil && exists(r.From.Name, followerName) {
+		var f *follower
+		if f, err = openComplete(r.From.Name, 0); err != nil {
+			return Restored{}, err
+		}
+		defer func() { err = errors.Join(err, f.close()) }()
+		c, err = f.cut(ctx, at)
+	} else {
+		c, err = cutArchive(ctx, r.From, at)
+	}
+	if err == nil {
+		err = r.write(ctx, &c)
+	}
+	return Restored{c.until.Std(), c.last, r.Bytes.Load()}, err
+}
+
+func (r *Restore) checkDirectory() error {
+	if exists(r.Dir, finishedName) && !exists(r.Dir, formatName) && !exists(r.Dir, followerName) {
+		return nil // a restore was killed while it moved the files
+	}
+	return checkEmpty(r.Dir, unfinishedName)
+}
+
+func (r *Restore) write(ctx context.Context, c *cut) (err error) {
+	d, err := lockDirectory(r.Dir, 0)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, d.Close()) }()
+	if err := r.checkDirectory(); err != nil { // a server may have had the lock
+		return err
+	}
+	data, err := r.writeLog(ctx, d, c)
+	if err == nil {
+		err = r.writeCheckpoints(data, c)
+	}
+	if err == nil {
+		return d.finish(data)
+	}
+	if data.Host != nil {
+		// The unfinished copy stays, so that no server takes the directory for a new one.
+		err = errors.Join(err, data.Close())
+	}
+	return err
+}
+
+// writeLog returns new data with the frames of a cut. The data may be open after an error, too.
+func (r *Restore) writeLog(ctx context.Context, d directory, c *cut) (data embedded.Copy, err error) {
+	if c.last == 0 {
+		return d.create(c.partitions, nil)
+	}
+	var b batch
+	err = c.frames(ctx, min(c.first, c.last), c.last, func(f *host.Frame) (err error) {
+		if data.Host == nil {
+			if data, err = d.create(c.partitions, f); err != nil {
+				return err
+			}
+			b = batch{hash: f.Previous, write: data.Append}
+		}
+		r.Bytes.Add(int64(len(f.Payload)))
+		return b.add(f)
+	})
+	if err != nil {
+		return data, err
+	}
+	return data, b.flush()
+}
+
+func (r *Restore) writeCheckpoints(data embedded.Copy, c *cut) error {
+	var list []host.Published
+	for _, stored := range c.checkpoints {
+		w, err := data.Snapshots().Create(stored.Partition)
+		if err != nil {
+			return err
+		}
+		defer w.Abort()
+		err = c.slices(stored, func(slice []byte) error {
+			r.Bytes.Add(int64(len(slice)))
+			return w.Write(slice)
+		})
+		if err == nil {
+			err = w.Sync()
+		}
+		if err != nil {
+			return err
+		}
+		list = append(list, host.Published{Checkpoint: stored.Checkpoint, Writer: w})
+	}
+	return publishAt(data, list, c.last)
+}
+
+// shorten reads a range of frames, and ends the cut before the first one with a record after a time.
+// It returns the time of the latest record, and for each partition the first index after the cut.
+func (c *cut) shorten(ctx context.Context, first, last msg.FrameNumber, at msg.Time) (latest msg.Time, after map[msg.Partition]msg.Index, err error) {
+	var r partition.Reader
+	var heads []head
+	after = map[msg.Partition]msg.Index{}
+	err = c.frames(ctx, first, last, func(f *host.Frame) error {
+		heads = heads[:0]
+		err := readHeads(&r, f, func(h head) { heads, latest = append(heads, h), max(latest, h.time) })
+		if latest > at {
+			c.last = min(c.last, f.Number-1)
+			for _, h := range heads {
+				after[h.partition] = cmp.Or(after[h.partition], h.index)
+			}
+		}
+		return err
+	})
+	return latest, after, err
+}
+
+func cutArchive(ctx context.Context, l Location, at msg.Time) (cut, error) {
+	a, err := openArchive(ctx, l)
+	if err != nil {
+		return cut{}, err
+	}
+	s, err := a.spanAt(at)
+	if err != nil {
+		return cut{}, err
+	}
+	c := cut{partitions: a.Partitions, last: s.Last, until: min(at, s.Until), frames: a.frames}
+	c.slices = func(stored storedCheckpoint, take func([]byte) error) (err error) {
+		for i := 0; i < len(stored.Parts) && err == nil; i++ {
+			err = a.items(ctx, stored.Parts[i], take)
+		}
+		return err
+	}
+	if i := slices.IndexFunc(s.Log, func(e extent) bool { return e.Time > at }); i >= 0 {
+		// The first record may begin in the frame before.
+		if _, _, err := c.shorten(ctx, max(s.Log[i].First-1, s.First), s.Log[i].Last, at); err != nil {
+			return c, err
+		}
+	}
+	for _, b := range slices.Backward(s.Bases) {
+		if b.Ready.Frame <= c.last && b.Needed <= c.last+1 {
+			c.first = b.Needed
+			c.checkpoints, err = a.checkpoints(ctx, b)
+			return c, err
+		}
+	}
+	return c, fmt.Errorf("%w: its checkpoints are newer: choose a later time", ErrMoment)
+}
+
+// spanAt returns the span with a moment. The last one also stands for all later moments.
+func (c *catalog) spanAt(at msg.Time) (span, error) {
+	spans := c.complete()
+	if len(spans) == 0 {
+		return span{}, fmt.Errorf("%w: the first backup has not finished", ErrMoment)
+	}
+	var periods []string
+	for i, s := range spans {
+		p := s.period()
+		if at >= msg.TimeOf(p.From) && (at <= msg.TimeOf(p.Until) || i == len(spans)-1) {
+			return s, nil
+		}
+		periods = append(periods, p.String())
+	}
+	return span{}, fmt.Errorf("%w: it has %s", ErrMoment, strings.Join(periods, ", "))
+}
+
+func (f *follower) cut(ctx context.Context, at msg.Time) (cut, error) {
+	c := cut{partitions: f.at.Partitions, first: f.at.first, last: f.at.last, frames: f.frames}
+	c.slices = func(stored storedCheckpoint, take func([]byte) error) error {
+		for slice, err := range f.data.Snapshots().Slices(stored.Checkpoint) {
+			if err = cmp.Or(err, ctx.Err()); err == nil {
+				err = take(slice)
+			}
+			if err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	latest, after, err := c.shorten(ctx, c.first, c.last, at)
+	c.until = min(at, latest)
+	early := latest > at && c.last < c.first
+	for _, own := range f.at.checkpoints {
+		c.checkpoints = append(c.checkpoints, storedCheckpoint{Checkpoint: own})
+		early = early || after[own.Partition] != 0 && after[own.Partition] <= own.End
+	}
+	if err == nil && early {
+		err = fmt.Errorf("%w: a follower has only the time since its last checkpoint: use an archive", ErrMoment)
+	}
+	return c, err
+}
+
+// frames is like archive.frames.
+func (f *follower) frames(ctx context.Context, first, last msg.FrameNumber, take func(*host.Frame) error) error {
+	for frame, err := range f.data.Log().Frames(first) {
+		if err = cmp.Or(err, ctx.Err()); err != nil || frame.Number > last {
+			return err
+		}
+		frame.Payload = bytes.Clone(frame.Payload)
+		if err := take(&frame); err != nil {
+			return err
+		}
+	}
+	return nil
+}

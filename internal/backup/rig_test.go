@@ -1,0 +1,242 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"math"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/holdfast-io/holdfast"
+	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/host/embedded"
+	"github.com/holdfast-io/holdfast/internal/backup/feed"
+	"github.com/holdfast-io/holdfast/internal/httpapi"
+	"github.com/holdfast-io/holdfast/internal/ingress"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/node"
+	"github.com/holdfast-io/holdfast/internal/recovery"
+)
+
+// The workload writes the numbers 1, 2, 3… one after the other to cells in several partitions. So a
+// state is a consistent cut only if its cells have consecutive numbers.
+
+const cellCount = 6
+
+type cell struct {
+	Number  int
+	Padding string
+}
+
+var (
+	cells = holdfast.NewEntity[cell]("cell")
+	put   = holdfast.NewUpdate[cell, int](cells, "put")
+	app   = holdfast.NewApp("cells", put.Handle(func(ctx *holdfast.UpdateContext[cell], c cell) (int, error) {
+		if c.Number > ctx.State.Number {
+			ctx.State.Number, ctx.State.Padding = c.Number, c.Padding
+		}
+		return ctx.State.Number, nil
+	}))
+)
+
+func TestMain(m *testing.M) {
+	sizes = embedded.Config{FrameBytesMax: 64 << 10, SegmentBytes: 128 << 10, FirstSegmentBytes: 16 << 10}
+	if len(os.Args) > 2 && os.Args[1] == "child" {
+		runChild(os.Args[2:])
+	}
+	m.Run()
+}
+
+func must[T any](value T, err error) T {
+	check(err)
+	return value
+}
+
+func check(err error) {
+	if err != nil {
+		panic(err)
+	}
+}
+
+func eventually(t *testing.T, what string, holds func() bool) {
+	t.Helper()
+	for tick, end := time.Tick(2*time.Millisecond), time.Now().Add(2*time.Minute); !holds(); <-tick {
+		if time.Now().After(end) {
+			t.Fatalf("not within two minutes: %s", what)
+		}
+	}
+}
+
+func openData(dir string) (*embedded.Host, error) {
+	if _, err := Promote(dir, 0); err != nil {
+		return nil, err
+	}
+	c := dataConfig(dir, 0)
+	c.Identity.Partitions, c.Background = 2, func(work func()) { work() } // trims at once
+	return embedded.Open(c)
+}
+
+// machine is a node with small files. Each stop writes checkpoints and trims the log.
+type machine struct {
+	dir      string
+	logBytes int64 // default no limit
+	padding  int
+	number   int // last one that was acknowledged
+	feed     atomic.Pointer[feed.Feed]
+	client   *holdfast.ClientContext
+	door     *ingress.Ingress
+	stop     func()
+}
+
+func startMachine(t *testing.T, dir string, logBytes int64) *machine {
+	m := &machine{dir: dir, logBytes: logBytes}
+	m.start()
+	t.Cleanup(func() { m.stop() })
+	return m
+}
+
+func (m *machine) start() {
+	ctx, logger, data := context.Background(), slog.New(slog.DiscardHandler), must(openData(m.dir))
+	f := feed.New(feed.Config{Host: data, Dir: m.dir, LogBytesMax: cmp.Or(m.logBytes, math.MaxInt64), Logger: logger})
+	n := must(node.Start(ctx, node.Config{Host: f.Host(), Program: app.Program(), Logger: logger, CheckpointBytes: 1, Loops: 1}))
+	m.feed.Store(f)
+	m.door, m.client = n.Door(), holdfast.NewClient(ingress.NewConn(n.Door())).With(ctx)
+	m.stop = func() {
+		m.stop = func() {}
+		check(n.Close(ctx))
+		f.Close()
+		check(data.Close())
+	}
+}
+
+// advance writes and restarts twice. The node then needs no earlier frame.
+func (m *machine) advance() {
+	for range 2 {
+		m.write(cellCount)
+		m.stop()
+		m.start()
+	}
+}
+
+func write(c *holdfast.ClientContext, number, padding int) error {
+	_, err := put.Call(c, fmt.Sprint(number%cellCount), cell{number, strings.Repeat(fmt.Sprint(number%7), padding)})
+	return err
+}
+
+func (m *machine) write(count int) {
+	for range count {
+		m.number++
+		check(write(m.client, m.number, m.padding))
+	}
+}
+
+func (m *machine) backups() (*feed.Feed, http.Handler, *msg.Error) { return m.feed.Load(), nil, nil }
+
+func (m *machine) serve(ctx context.Context, method, path string) (io.ReadCloser, error) {
+	w := httptest.NewRecorder()
+	httpapi.Backups(m.backups).ServeHTTP(w, httptest.NewRequestWithContext(ctx, method, path, nil))
+	return bodyOf(w.Result(), nil)
+}
+
+func bodyOf(r *http.Response, err error) (io.ReadCloser, error) {
+	if err != nil {
+		return nil, err
+	}
+	if r.StatusCode >= 300 {
+		return nil, errors.Join(errors.New(r.Status), r.Body.Close())
+	}
+	return r.Body, nil
+}
+
+func (m *machine) backUp(c Config) (Progress, error) {
+	if c.pause = time.Millisecond; c.Server == nil {
+		c.Server = m.serve
+	}
+	b := New(c)
+	err := b.Run(context.Background())
+	return b.Progress(), err
+}
+
+// follow follows until stop. caughtUp waits until the target has all that is acknowledged.
+func (m *machine) follow(t *testing.T, to Location) (caughtUp func() Progress, stop func()) {
+	ctx, cancel := context.WithCancel(t.Context())
+	b, done := New(Config{Server: m.serve, To: to, Follow: true, pause: time.Millisecond}), make(chan error, 1)
+	go func() { done <- b.Run(ctx) }()
+	return func() Progress {
+			now := time.Now()
+			eventually(t, "the target catches up", func() bool { return len(done) > 0 || b.Progress().Until.After(now) })
+			if len(done) > 0 {
+				t.Fatal(<-done)
+			}
+			return b.Progress()
+		}, func() {
+			cancel()
+			check(<-done)
+		}
+}
+
+func directoryFor(t *testing.T) Location { return Location{Name: t.TempDir()} }
+
+func restore(t *testing.T, from Location, at time.Time) (dir string, err error) {
+	r := &Restore{From: from, Dir: t.TempDir(), At: at}
+	_, err = r.Run(t.Context())
+	return r.Dir, err
+}
+
+// numberIn starts a node, checks that its state is a consistent cut, and returns its last number.
+func numberIn(t *testing.T, dir string) int {
+	t.Helper()
+	m := startMachine(t, dir, 0)
+	defer m.stop()
+	var numbers []int
+	for i := range cellCount {
+		numbers = append(numbers, must(put.Call(m.client, fmt.Sprint(i), cell{})))
+	}
+	slices.Sort(numbers)
+	last := numbers[cellCount-1]
+	for i, n := range numbers {
+		if n != max(0, last-(cellCount-1-i)) {
+			t.Fatalf("the cells have %v, want consecutive numbers", numbers)
+		}
+	}
+	return last
+}
+
+func wantRestored(t *testing.T, from Location, at time.Time, want int) {
+	t.Helper()
+	if got := numberIn(t, must(restore(t, from, at))); got != want {
+		t.Fatalf("restored number %d at %v, want %d", got, at, want)
+	}
+}
+
+func wantError(t *testing.T, got, want error) {
+	t.Helper()
+	if !errors.Is(got, want) {
+		t.Fatalf("got %v, want %v", got, want)
+	}
+}
+
+// dump returns the whole durable state of a directory.
+func dump(dir string) (text string) {
+	data := must(openData(dir))
+	defer data.Close()
+	r := must(recovery.Begin(recovery.Config{Host: data}))
+	for _, p := range data.Identity().Owned() {
+		check(r.Load(p))
+	}
+	check(r.Read(must(r.From(math.MaxInt64)), func(_ msg.Position, record []byte) error { return r.Fold(record) }, func(*host.Frame) error { return nil }))
+	for _, p := range must(r.Done()) {
+		text += p.Engine.Dump()
+	}
+	return text
+}

@@ -1,0 +1,87 @@
+package server
+
+import (
+	"cmp"
+	"net/http"
+	"sync/atomic"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/backup/feed"
+	"github.com/holdfast-io/holdfast/internal/httpapi"
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// BackupLogBytesMaxDefault is the default of Config.BackupLogBytesMax.
+const BackupLogBytesMaxDefault = 1 << 30
+
+// openFeed returns the host on which a node must run so that backups can read its data, and a
+// function to call before the data is closed.
+func (s *Server) openFeed(data host.Host) (_ host.Host, end func()) {
+	readable, ok := data.(feed.Host)
+	if !ok || s.config.Host != nil {
+		return data, func() {}
+	}
+	f := feed.New(feed.Config{
+		Host: readable, Dir: s.config.DataDir, Logger: s.config.Logger, LogBytesMax: cmp.Or(s.config.BackupLogBytesMax, BackupLogBytesMaxDefault),
+	})
+	s.metrics.backups.feed.Store(f)
+	return f.Host(), func() {
+		s.metrics.backups.feed.Store(nil)
+		f.Close()
+	}
+}
+
+// backups is httpapi.Config.Backups.
+func (s *Server) backups() (*feed.Feed, http.Handler, *msg.Error) {
+	switch n := s.replica.Load(); {
+	case s.config.Cluster != "":
+		return nil, nil, msg.NotFound("a cluster has its data in PostgreSQL: back up the database (docs/guide/operating.md)")
+	case s.config.Host != nil:
+		return nil, nil, msg.NotFound("this server has no data directory: back up the storage of its Config.Host")
+	case n != nil && n.term.Load() == nil:
+		return nil, n.door, nil
+	}
+	return s.ownBackups()
+}
+
+func (s *Server) ownBackups() (*feed.Feed, http.Handler, *msg.Error) {
+	if f := s.metrics.backups.feed.Load(); f != nil {
+		return f, nil, nil
+	}
+	return nil, nil, feed.ErrNotOpen
+}
+
+// serveForwarded serves the requests of backups that other replicas forward to the leader.
+func (s *Server) serveForwarded(w http.ResponseWriter, r *http.Request) {
+	if !httpapi.IsBackupPath(r.URL.EscapedPath()) {
+		http.NotFound(w, r)
+		return
+	}
+	httpapi.Backups(s.ownBackups).ServeHTTP(w, r)
+}
+
+// backupCollector has the metrics of backups.
+type backupCollector struct {
+	feed atomic.Pointer[feed.Feed] // nil while no node runs
+}
+
+var backupBehind = prometheus.NewDesc("holdfast_backup_behind_seconds",
+	"Time since the moment until which a backup or a follower has everything.", []string{"target"}, nil)
+
+// Describe implements prometheus.Collector.
+func (*backupCollector) Describe(to chan<- *prometheus.Desc) { to <- backupBehind }
+
+// Collect implements prometheus.Collector.
+func (c *backupCollector) Collect(to chan<- prometheus.Metric) {
+	f := c.feed.Load()
+	if f == nil {
+		return
+	}
+	for _, t := range f.Targets() {
+		if !t.Until.IsZero() {
+			to <- prometheus.MustNewConstMetric(backupBehind, prometheus.GaugeValue, t.BehindSeconds, t.ID)
+		}
+	}
+}
