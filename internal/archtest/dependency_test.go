@@ -27,6 +27,7 @@ var budget = []struct {
 	{"google.golang.org/protobuf", []string{"internal/cloudstate", "replica/raft"}},
 	{"modernc.org/sqlite", []string{"query"}},
 	{"modernc.org/libc", []string{"query"}}, // to limit the memory of SQLite
+	{"github.com/minio/minio-go/v7", []string{"internal/backup/s3"}},
 	{"go.etcd.io/raft/v3", []string{"replica/raft"}},
 	{"google.golang.org/grpc", []string{"internal/cloudstate"}},
 	{"google.golang.org/genproto/googleapis/api", []string{"internal/cloudstate"}}, // the option google.api.http
@@ -45,6 +46,9 @@ var underneath = []string{
 	"github.com/go-jose/go-jose/v4",                                                                                           // under go-oidc
 	"github.com/dustin/go-humanize", "github.com/google/uuid", "github.com/mattn/go-isatty", "github.com/ncruces/go-strftime", // under sqlite
 	"github.com/remyoudompheng/bigfft", "modernc.org/mathutil", "modernc.org/memory",
+	"github.com/dustin/go-humanize", "github.com/go-ini/ini", "github.com/google/uuid", "github.com/klauspost/compress", "github.com/rs/xid",
+	"github.com/klauspost/cpuid/v2", "github.com/klauspost/crc32", "github.com/minio/crc64nvme", "github.com/minio/md5-simd",
+	"github.com/philhofer/fwd", "github.com/tinylib/msgp", "go.yaml.in/yaml/v3", "golang.org/x/crypto", // under minio-go
 	"github.com/jackc/pgpassfile", "github.com/jackc/pgservicefile", "github.com/jackc/puddle/v2", "golang.org/x/text", // under pgx
 	"golang.org/x/net", "google.golang.org/genproto/googleapis/rpc", // under grpc
 }
