@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/holdfast-io/holdfast/internal/backup/s3"
 	"github.com/holdfast-io/holdfast/internal/cli"
 	"github.com/holdfast-io/holdfast/internal/kar/karcli"
 	"github.com/holdfast-io/holdfast/query"
@@ -23,6 +24,7 @@ func main() {
 	os.Exit(cli.Run(context.Background(), cli.Process{
 		Arguments: os.Args[1:],
 		Getenv:    os.Getenv,
+		S3:        s3.Open,
 		Stdin:     os.Stdin,
 		Stdout:    os.Stdout,
 		Stderr:    os.Stderr,

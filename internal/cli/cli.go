@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/access/login"
+	"github.com/holdfast-io/holdfast/internal/cli/backupcli"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -29,7 +30,8 @@ type Process struct {
 	Stdin     io.Reader
 	Stdout    io.Writer
 	Stderr    io.Writer
-	Options   []server.Option // of a server in this process
+	Options   []server.Option  // of a server in this process
+	S3        backupcli.OpenS3 // for backups; may be nil
 }
 
 // Run runs the command line and returns the exit code. It adds extra commands to those
@@ -94,6 +96,7 @@ const (
 	groupEntities = "entities"
 	groupWorkflow = "workflows"
 	groupOperator = "operator"
+	groupBackup   = "backup"
 	groupLocal    = "local"
 )
 
@@ -144,6 +147,7 @@ func (c *commands) addCommands(root *cobra.Command) {
 	add(groupEntities, "Entities of a server:", c.call(), c.send(), c.get(), c.list(), c.delete(), c.reminders(), c.result())
 	add(groupWorkflow, "Workflows of a server:", c.workflow(), c.promise())
 	add(groupOperator, "Operating a server:", c.parked(), c.deadLetters(), c.locks(), c.cluster(), c.replicas(), c.whoami())
+	add(groupBackup, "A second copy:", c.backups().Backup(), local(c.backups().Restore()))
 	add(groupLocal, "This machine:", local(c.serve()), c.cloudstate(), local(c.token()), local(c.log()), local(c.catalogue()), local(c.version()))
 	root.SetHelpCommandGroupID(groupLocal)
 	root.SetCompletionCommandGroupID(groupLocal)

@@ -81,6 +81,20 @@ func (r *httpRequest) advise(failed *client.Error) error {
 
 // attempt sends the request once.
 func (r *httpRequest) attempt(ctx context.Context, through *http.Client, server string) ([]byte, error) {
+	stream, err := r.open(ctx, through, server)
+	if err != nil {
+		return nil, err
+	}
+	defer stream.Close()
+	body, err := io.ReadAll(io.LimitReader(stream, answerBytesMax))
+	if err != nil {
+		return nil, fmt.Errorf("read the answer to %s %s: %w", r.method, r.path, err)
+	}
+	return body, nil
+}
+
+// open sends the request once, and returns the body of a successful answer.
+func (r *httpRequest) open(ctx context.Context, through *http.Client, server string) (io.ReadCloser, error) {
 	if !strings.Contains(server, "://") {
 		server = "http://" + server
 	}
@@ -98,15 +112,11 @@ func (r *httpRequest) attempt(ctx context.Context, through *http.Client, server 
 		dialling := errors.As(err, &operation) && operation.Op == "dial"
 		return nil, &client.Error{Code: msg.CodeUnavailable, Message: err.Error(), Retryable: true, Unknown: !dialling}
 	}
-	defer response.Body.Close()
 	if response.StatusCode < 200 || response.StatusCode > 299 {
+		defer response.Body.Close()
 		return nil, failureOf(response)
 	}
-	body, err := io.ReadAll(io.LimitReader(response.Body, answerBytesMax))
-	if err != nil {
-		return nil, fmt.Errorf("read the answer to %s %s: %w", r.method, r.path, err)
-	}
-	return body, nil
+	return response.Body, nil
 }
 
 // failureOf returns the error in an answer of a server or of a proxy.

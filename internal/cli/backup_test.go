@@ -1,0 +1,133 @@
+package cli
+
+import (
+	"context"
+	"encoding/json"
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/holdfast-io/holdfast"
+	"github.com/holdfast-io/holdfast/internal/backup"
+	"github.com/holdfast-io/holdfast/internal/fulltest"
+	"github.com/holdfast-io/holdfast/server"
+)
+
+// serveTally starts a server with the handler "tally KEY add", and returns its address.
+func serveTally(t *testing.T, c server.Config) (address string, stop func()) {
+	t.Helper()
+	type tally struct{ Sum int }
+	add := holdfast.NewUpdate[int, int](holdfast.NewEntity[tally]("tally"), "add")
+	c.App = holdfast.NewApp("tally", add.Handle(func(ctx *holdfast.UpdateContext[tally], n int) (int, error) {
+		ctx.State.Sum += n
+		return ctx.State.Sum, nil
+	}))
+	c.Listen, c.Partitions, c.Logger = "127.0.0.1:0", 2, slog.New(slog.DiscardHandler)
+	s, err := server.New(c)
+	if err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	t.Cleanup(cancel)
+	done := make(chan error, 1)
+	go func() { done <- s.Run(ctx) }()
+	select {
+	case <-s.Ready():
+	case err := <-done:
+		t.Fatal(err)
+	}
+	stop = sync.OnceFunc(func() { cancel(); <-done })
+	t.Cleanup(stop)
+	return s.Addr(), stop
+}
+
+func wantBackupOutput(t *testing.T, address string, code int, text string, arguments ...string) string {
+	t.Helper()
+	got := runAt(t, address, "", arguments...)
+	if got.code != code || !strings.Contains(got.stdout+got.stderr, text) {
+		t.Fatalf("%q: got %+v, want code %d and %q", arguments, got, code, text)
+	}
+	return got.stdout
+}
+
+func TestBackupCommandsRestoreAMomentOfAServer(t *testing.T) {
+	t.Parallel()
+	data, to, restored := t.TempDir(), t.TempDir(), t.TempDir()
+	address, _ := serveTally(t, server.Config{DataDir: data})
+	run := func(code int, text string, arguments ...string) string {
+		t.Helper()
+		return wantBackupOutput(t, address, code, text, arguments...)
+	}
+	run(0, "100", "call", "tally", "a", "add", "100")
+	at := time.Now().Format(time.RFC3339Nano)
+	run(0, "120", "call", "tally", "a", "add", "20")
+	var p backup.Progress
+	if err := json.Unmarshal([]byte(run(0, `"until"`, "backup", "--to", to, "--json")), &p); err != nil {
+		t.Fatal(err)
+	}
+	response, err := http.Get("http://" + address + "/metrics")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer response.Body.Close()
+	if text, _ := io.ReadAll(response.Body); !strings.Contains(string(text), `holdfast_backup_behind_seconds{target="`+p.Target) {
+		t.Error("the metric of the target is missing")
+	}
+	run(0, p.Target, "backup", "status")
+	run(0, "forgotten", "backup", "forget", p.Target)
+	run(1, "no target", "backup", "forget", p.Target)
+	run(0, "restores 20", "backup", "list", "--from", to)
+	run(0, "intact", "backup", "verify", "--from", to)
+	run(2, "--to is missing", "backup")
+	run(2, "unknown scheme", "backup", "--to", "gs://bucket")
+	run(1, "data of a server", "backup", "--to", data)
+	run(1, "data of a server", "restore", "--from", to, "--data", data)
+	run(1, "no archive", "restore", "--from", data, "--data", restored)
+	run(2, "--at", "restore", "--from", to, "--data", restored, "--at", "")
+	run(0, "has everything until", "restore", "--from", to, "--data", restored, "--at", at)
+	address, _ = serveTally(t, server.Config{DataDir: restored})
+	run(0, "103", "call", "tally", "a", "add", "3")
+	run(1, "another history", "backup", "--to", to)
+}
+
+func TestEachReplicaServesTheSameBackup(t *testing.T) {
+	fulltest.Drill(t)
+	t.Parallel()
+	var listeners []net.Listener
+	var peers, addresses []string
+	for range 3 {
+		l, err := net.Listen("tcp", "127.0.0.1:0")
+		if err != nil {
+			t.Fatal(err)
+		}
+		listeners, peers = append(listeners, l), append(peers, l.Addr().String())
+	}
+	var stops []func()
+	for i, l := range listeners {
+		address, stop := serveTally(t, server.Config{
+			DataDir: t.TempDir(), Replicas: strings.Join(peers, ","), Advertise: peers[i],
+			ListenForReplicas: func(context.Context, string, string) (net.Listener, error) { return l, nil },
+		})
+		addresses, stops = append(addresses, address), append(stops, stop)
+	}
+	to, restored := t.TempDir(), t.TempDir()
+	addAndBackUp := func(address string) {
+		wantBackupOutput(t, address, 0, "", "call", "tally", "a", "add", "100", "--timeout", "2m")
+		wantBackupOutput(t, address, 0, "verified", "backup", "--to", to, "--timeout", "2m")
+	}
+	for _, address := range addresses {
+		addAndBackUp(address)
+	}
+	var status struct{ Leader int }
+	_ = json.Unmarshal([]byte(wantBackupOutput(t, addresses[0], 0, "leader", "replicas", "--json")), &status)
+	stops[max(status.Leader, 1)-1]()
+	addAndBackUp(strings.Join(addresses, ","))
+	wantBackupOutput(t, "", 0, "", "restore", "--from", to, "--data", restored)
+	address, _ := serveTally(t, server.Config{DataDir: restored})
+	wantBackupOutput(t, address, 0, "401", "call", "tally", "a", "add", "1")
+}
