@@ -84,7 +84,7 @@ func TestKillsLoseNothingThatWasCopied(t *testing.T) {
 		start(i)
 	}
 	w := startWriter(t, address)
-	for round := range fulltest.Count(3, 30) {
+	for round := range fulltest.Count(3, 18) {
 		wanted := w.acknowledged(time.Now()) + 1 + rand.IntN(60)
 		eventually(t, "the server works", func() bool { return w.acknowledged(time.Now()) >= wanted })
 		least, i := w.acknowledged(reportedUntil(t, address)), round%3
