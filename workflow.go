@@ -219,6 +219,14 @@ func (w Workflow[In, Out]) Restart(c *ClientContext, id string) error {
 	return w.control(c, client.Restart, id)
 }
 
+// RestartFrom is like Restart, but the new run keeps the results of the steps before step, also of
+// those that a compensation has undone. Steps are numbered from 1, as in the history. The error is
+// [ErrConflict] if an earlier step is a lock, or has an effect and no result.
+func (w Workflow[In, Out]) RestartFrom(c *ClientContext, id string, step uint64) error {
+	_, err := c.invoke(client.Request{Operation: client.Restart, Kind: w.declaration.Kind.Name, Key: id, Step: step})
+	return err
+}
+
 func (w Workflow[In, Out]) control(c *ClientContext, op client.Operation, id string) error {
 	_, err := c.invoke(client.Request{Operation: op, Kind: w.declaration.Kind.Name, Key: id})
 	return err

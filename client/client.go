@@ -48,7 +48,7 @@ const (
 	Terminate Operation = "terminate" // ends the run at once; no body
 	Pause     Operation = "pause"     // prevents new steps until Resume; no body
 	Resume    Operation = "resume"    // ends a pause; no body
-	Restart   Operation = "restart"   // ends the run and starts another one with the same input; no body
+	Restart   Operation = "restart"   // ends the run and starts another one: from Step, or with Body, or with the same input
 	Resolve   Operation = "resolve"   // completes Promise with Body; no body
 	Reject    Operation = "reject"    // fails Promise with the error in Body, {"code","class","message","detail"}, each optional; no body
 )
@@ -86,6 +86,7 @@ type Request struct {
 	OnConflict     string // Start, if a run with the id exists: "attach" (default), "reject" or "replace"
 	Status         string // ListRuns: only runs with this status; default all
 	ParentClose    string // Start by a workflow, when that ends: "cancel" (default), "abandon" or "wait"
+	Step           uint64 // Restart: keep the results of the steps before this one
 	Promise        string // Resolve, Reject: id of the promise
 	Refs           []Ref  // Raise: entities of the event; default computed by the server from Body
 	Exact          bool   // refuse a Body with unknown fields instead of ignoring them

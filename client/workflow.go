@@ -24,7 +24,7 @@ var workflowCalls = map[Operation]func(to *call, r Request) error{
 	Terminate: (*call).control,
 	Pause:     (*call).control,
 	Resume:    (*call).control,
-	Restart:   (*call).control,
+	Restart:   (*call).restart,
 	Resolve:   (*call).promise,
 	Reject:    (*call).promise,
 	Raise:     (*call).raise,
@@ -135,6 +135,17 @@ func (to *call) control(r Request) error {
 	}
 	to.method, to.path, to.changes = http.MethodPost, to.path+"/"+string(to.operation), true
 	return to.setHeaders(r)
+}
+
+func (to *call) restart(r Request) error {
+	if err := to.workflow(r); err != nil {
+		return err
+	}
+	to.path, to.changes = to.path+"/restart", true
+	if r.Step > 0 {
+		to.setQuery(url.Values{"from": {fmt.Sprint(r.Step)}})
+	}
+	return to.setBody(r)
 }
 
 func (to *call) promise(r Request) error {

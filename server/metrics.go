@@ -48,6 +48,8 @@ var operationNames = [msg.OperationCount]string{
 	msg.OperationResolve:     "resolve",
 	msg.OperationRaise:       "raise",
 	msg.OperationSurvey:      "survey",
+	msg.OperationRetryStep:   "retry_step",
+	msg.OperationFailStep:    "fail_step",
 	msg.OperationLocks:       "locks",
 	msg.OperationRelease:     "release",
 	msg.OperationPending:     "pending",

@@ -64,6 +64,7 @@ func (c *commands) surveyCommands() []*cobra.Command {
 			Example: "  holdfast workflows --is retrying,parked\n  holdfast workflows --name order --is failed --since 1h --find refused",
 		}),
 		c.listCommand(timerList, &cobra.Command{Use: "timers", Short: "List reminders, timers and delayed messages, the earliest first"}),
+		c.schedules(),
 		c.bulk(),
 		c.sql(),
 	}

@@ -43,8 +43,10 @@ func (c *commands) workflow() *cobra.Command {
 		c.control(client.Terminate, "terminated", "End a run at once", "The run cannot clean up. Use cancel to ask it to stop."),
 		c.control(client.Pause, "paused", "Pause a run until it is resumed", "Messages to the run wait."),
 		c.control(client.Resume, "resumed", "Resume a paused or parked run", ""),
-		c.control(client.Restart, "restarted", "End a run and start another with the same input", "The effects of the first run remain."))
-	cmd.RunE = needsCommand("start, list, describe, history, signal, query, cancel, terminate, pause, resume, restart or check")
+		c.workflowRestart(), c.workflowSteps(),
+		c.changeStep("retry", "Begin the next attempt of a pending activity now"),
+		c.changeStep("fail", "End a pending activity with its last error"))
+	cmd.RunE = needsCommand("start, list, describe, history, signal, query, cancel, terminate, pause, resume, restart, steps, retry, fail or check")
 	return cmd
 }
 

@@ -14,6 +14,9 @@ import (
 // each. Steps further behind are not shown.
 const lookMax = 10_000
 
+// inputBytesShown keeps a reply about 1,000 activities at 4 MB.
+const inputBytesShown = 4 << 10
+
 // listPending replies with the pending steps of a run that wait at an instance. At the
 // run's own instance these are activities and timers, at others the messages that the run
 // has sent.
@@ -43,6 +46,10 @@ func (i *instance) showOwn(x *msg.Pending, run msg.Index) bool {
 		return true
 	case t == nil:
 		return false
+	}
+	x.Task = &msg.Task{Retry: t.Retry, Deadline: t.Deadline, FailedAt: t.FailedAt}
+	if len(t.Input.Body) <= inputBytesShown {
+		x.Task.Input = t.Input
 	}
 	switch x.Attempt, x.Err = t.Attempt, t.Err; {
 	case t.faults > 0:

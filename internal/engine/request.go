@@ -40,6 +40,8 @@ var operations = [...]func(request){
 	msg.OperationRestart:     request.restart,
 	msg.OperationResolve:     request.resolvePromise,
 	msg.OperationRaise:       request.raise,
+	msg.OperationRetryStep:   request.retryStep,
+	msg.OperationFailStep:    request.failStep,
 	msg.OperationSurvey:      request.survey,
 	msg.OperationLocks:       request.listLocks,
 	msg.OperationRelease:     request.releaseLock,

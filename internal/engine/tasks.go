@@ -41,6 +41,9 @@ type activity struct {
 // It grows with each attempt.
 const notServedPause = time.Second
 
+// failuresKept is the number of failed attempts whose times a task keeps, in 9 bytes each.
+const failuresKept = 16
+
 // setTask stores a task. It replaces the one with the same name. IsNew is false if only the
 // heartbeat of the current attempt has changed.
 func (p *Partition) setTask(i *instance, t msg.Task) (entry *task, isNew bool) {
@@ -155,6 +158,7 @@ func (p *Partition) stepTask(c *msg.Command) {
 		p.stats.TaskRetries++
 		next := a.Task
 		next.Attempt, next.Due, next.Err = a.Attempt+1, p.now+msg.Time(pause), o.Err
+		next.FailedAt = append(slices.Clip(a.FailedAt[max(len(a.FailedAt)-failuresKept+1, 0):]), p.now)
 		a.recordTask(next)
 		if isReported(a.Attempt) {
 			p.out.Report(msg.Reply{Failing: []msg.Failing{{Target: a.i.ref, Activity: a.Activity, Attempt: a.Attempt, Err: o.Err, Next: next.Due}}})

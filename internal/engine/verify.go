@@ -90,7 +90,7 @@ func (v *verifier) verifyState(i *instance) {
 // verifyWorkflow checks that the tasks and callers of a workflow belong to its run, and
 // that an ended run has none.
 func verifyWorkflow(i *instance, w *msg.Workflow) {
-	begins := len(w.Begin) == 0 || w.Status == msg.WorkflowTerminated && len(w.Begin) == 1 && i.entries() == 0
+	begins := len(w.Begin) == 0 || w.Status == msg.WorkflowTerminated && (len(w.Begin) == 1 && i.entries() == 0 || w.Begin[len(w.Begin)-1].Kind == msg.DeliveryRestart)
 	invariant.Check(!w.Status.Ended() || i.owned.tasks.Len() == 0 && len(w.Callers) == 0 && begins,
 		"%s is %s and has %d tasks and %d callers", i.ref, w.Status, i.owned.tasks.Len(), len(w.Callers))
 	for t := range i.owned.tasks.All() {

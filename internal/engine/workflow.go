@@ -59,12 +59,7 @@ func (i *instance) isWorkflow() bool {
 }
 
 // entries returns the number of entries in the journal.
-func (i *instance) entries() int {
-	if _, f := i.field(msg.JournalField); f != nil {
-		return f.Len()
-	}
-	return 0
-}
+func (i *instance) entries() int { return len(i.journal()) }
 
 // startNextTurn starts the next turn of a workflow, unless one runs or there is no input
 // for it. Before that it processes inputs that need no turn.
@@ -210,7 +205,11 @@ func isForWorkflow(m *msg.Message) bool {
 func (in *input) delivery() msg.Delivery {
 	switch m := in.message; m.Kind {
 	case msg.MessageReply, msg.MessageActivityOutcome:
-		return msg.Delivery{Kind: msg.DeliveryOutcome, Step: m.ReplyTo.Step, Payload: m.Payload, Err: m.Err}
+		d := msg.Delivery{Kind: msg.DeliveryOutcome, Step: m.ReplyTo.Step, Payload: m.Payload, Err: m.Err}
+		if t := in.target.task(in.task); t != nil && t.Attempt > 1 {
+			d.Retries = &msg.Retries{Count: t.Attempt - 1, FailedAt: t.FailedAt, Err: t.Err}
+		}
+		return d
 	case msg.MessageTimer:
 		step, _ := strconv.ParseUint(m.Reminder, 10, 64) // there is no step 0
 		return msg.Delivery{Kind: msg.DeliveryOutcome, Step: msg.StepNumber(step)}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/holdfast-io/holdfast/internal/engine/answers"
+	"github.com/holdfast-io/holdfast/internal/engine/rewind"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -227,47 +228,10 @@ func (q request) resumeWorkflow() {
 	q.reply(index, msg.Reply{Found: true})
 }
 
-// restart ends the run of a workflow and begins another one with the same input. The
-// callers of the workflow wait for the new run.
-func (q request) restart() {
-	p := q.p
-	id, body := q.identityOf(" restart"), answers.BodyOf(q.Request)
-	if q.isRepeat(id, body) || !q.admit(id) {
-		return
-	}
-	i := p.findInstance(q.Target)
-	if i == nil || i.workflow() == nil {
-		q.reply(p.index, msg.Reply{Err: notBegunError(q.Target)})
-		return
-	}
-	begin, ok := i.firstDelivery()
-	if !ok {
-		q.reply(i.index, msg.Reply{Err: msg.Errorf(msg.CodeConflict, "the journal of %s does not contain its input", q.Target)})
-		return
-	}
-	p.stopTurn(i)
-	known := *i.workflow()
-	record := p.recordOf(i)
-	runRecord{record, p, i, &known}.cancelChildren()
-	p.unlockKeys(record, i, &known)
-	if i.entries() > 0 {
-		record.Changes = append(record.Changes, msg.Change{Kind: msg.ChangeClear, Field: msg.JournalField})
-	}
-	record.Workflow = &msg.Workflow{
-		Run: p.index + 1, Status: msg.WorkflowRunning, Input: known.Input, Begin: []msg.Delivery{begin},
-		Callers: known.Callers, CodeVersion: p.config.CodeVersion, StartedAt: p.now,
-		Chain: known.Chain, Hold: known.Hold, Joined: known.Joined,
-	}
-	q.rememberReply(record, id, body)
-	p.commit(record)
-	q.reply(record.Index, msg.Reply{Found: true})
-	p.startNext(i)
-}
-
 // firstDelivery returns the delivery that started a run, which contains the run's input. It
 // reports false if there is none, or if a newer version has written it.
 func (i *instance) firstDelivery() (d msg.Delivery, ok bool) {
-	if list := i.workflow().Begin; len(list) > 0 {
+	if list := i.workflow().Begin; len(list) > 0 && list[0].Kind == msg.DeliveryStart {
 		return list[0], true
 	}
 	_, f := i.field(msg.JournalField)
@@ -296,7 +260,7 @@ func (q request) resolvePromise() {
 	record := p.record(msg.RecordAccept)
 	record.Instance = i.ref
 	switch known := i.workflow(); {
-	case known.Run != q.Promise.Run || known.Status.Ended():
+	case known.Status.Ended() || known.Run != q.Promise.Run && !rewind.Kept(q.Promise.Step, q.Promise.Run, i.journal()):
 		q.reply(i.index, msg.Reply{Err: msg.Errorf(msg.CodeConflict, "the run of %s that made the promise has ended", q.Target)})
 		return
 	case !i.closePromise(record, q.Promise.Step):
@@ -305,7 +269,7 @@ func (q request) resolvePromise() {
 	}
 	record.Accepted = &msg.Message{
 		Kind: msg.MessageReply, Target: q.Target, Payload: q.Payload, Err: q.Err, Traceparent: q.Traceparent,
-		ReplyTo: msg.ReplyTo{Target: q.Target, Run: q.Promise.Run, Step: q.Promise.Step}, Invocation: q.Invocation,
+		ReplyTo: msg.ReplyTo{Target: q.Target, Run: i.workflow().Run, Step: q.Promise.Step}, Invocation: q.Invocation,
 	}
 	q.rememberReply(record, id, body)
 	p.commit(record)

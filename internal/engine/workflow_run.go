@@ -226,7 +226,9 @@ func (f runRecord) endRun(status msg.WorkflowStatus, output msg.Payload, err *ms
 	p.unlockKeys(f.Record, f.i, w)
 	w.Status, w.Output, w.Err, w.EndedAt = status, answer.Payload, err, p.now
 	w.Callers, w.Promises, w.Paused = nil, nil, false
-	w.Begin = w.Begin[:min(len(w.Begin), 1)] // the input of a run without any turn, for a restart
+	if f.i.entries() == 0 { // a restart needs the input of a run without any turn, or all that follows a cut
+		w.Begin = w.Begin[:min(len(w.Begin), 1)]
+	}
 	w.Chain, w.Hold = nil, msg.Holder{}
 	return end
 }

@@ -48,6 +48,9 @@ var rights = []right{
 
 	newRight("DELETE entities/{kind}/*", needOperate),
 	newRight("POST workflows/{kind}/*/*", needOperate),
+	newRight("GET workflows/{kind}/*/steps", needOperate),
+	newRight("POST workflows/{kind}/*/steps/*/*", needOperate),
+	newRight("POST schedules/{kind}/*/*", needOperate),
 	newRight("POST parked/{kind}/*/*", needOperate),
 	newRight("POST locks/{kind}/*/release", needOperate),
 }

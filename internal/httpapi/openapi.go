@@ -19,6 +19,7 @@ type object = map[string]any
 func OpenAPI(d program.Description, version string) []byte {
 	paths := serverPaths()
 	addSurveys(paths)
+	addSchedules(paths)
 	addBackups(paths)
 	addTopics(paths)
 	tags := []object{}

@@ -32,10 +32,23 @@ func addWorkflow(paths object, kind *msg.Kind) {
 	accepted := object{"202": emptyResponse("The request is durable")}
 	for name, summary := range map[string]string{
 		"cancel": "Ask a run to stop", "terminate": "End a run at once", "pause": "Pause a run until it is resumed",
-		"resume": "Resume a paused or parked run", "restart": "End a run and start another with the same input",
+		"resume": "Resume a paused or parked run",
 	} {
 		paths[one+"/"+name] = object{"parameters": []object{id},
 			"post": operation("_"+name, summary, []object{parameterRef("IdempotencyKey")}, accepted)}
+	}
+	number := object{"type": "integer", "minimum": 1, "format": "int64"}
+	run := described(queryParameter("run", number), "Refuse the request unless this is the present run")
+	paths[one+"/steps"] = object{"parameters": []object{id},
+		"get": operation("_steps", "Return the last steps of a run, with their times and attempts", []object{queryParameter("before", number), limitParameter},
+			object{"200": jsonResponse("A page of steps", reference("StepPage"))})}
+	restart := operation("_restart", "End a run and start another", []object{
+		parameterRef("IdempotencyKey"), run, described(queryParameter("from", number), "Keep the results of the steps before this one")}, accepted)
+	restart["requestBody"] = described(object{"content": jsonContent(object{})}, "Another input; by default the same")
+	paths[one+"/restart"] = object{"parameters": []object{id}, "post": restart}
+	for name, summary := range map[string]string{"retry": "Begin the next attempt of an activity now", "fail": "End an activity with its last error"} {
+		paths[one+"/steps/{step}/"+name] = object{"parameters": []object{id, {"name": "step", "in": "path", "required": true, "schema": number}},
+			"post": operation("_"+name, summary, []object{parameterRef("IdempotencyKey"), run}, object{"202": emptyResponse("The request is accepted")})}
 	}
 	for i := range kind.Handlers {
 		addWorkflowHandler(paths, root, kind, &kind.Handlers[i])

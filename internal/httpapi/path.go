@@ -7,7 +7,7 @@ import (
 
 // segmentsMax is one more than the number of segments that the longest route has
 // after its prefix.
-const segmentsMax = 5
+const segmentsMax = 6
 
 // segments is an escaped path, split at its slashes. A path with more segments than
 // segmentsMax has that count, which no route matches.

@@ -50,6 +50,8 @@ func (h *Handler) serveSurvey(w http.ResponseWriter, r *http.Request, path strin
 		return RouteSurvey, serveList(h, w, r, nil, func(ctx context.Context, _ msg.Survey) (*answer.Kinds, *msg.Error) { return h.survey.Kinds(ctx) })
 	case path == "/v1/workflows":
 		return RouteSurvey, serveList(h, w, r, slices.Concat(runFilters, pageFilters), h.survey.Runs)
+	case path == "/v1/schedules":
+		return RouteSurvey, serveList(h, w, r, nil, h.schedules)
 	case path == "/v1/timers":
 		return RouteSurvey, serveList(h, w, r, timerFilters, h.survey.Timers)
 	case path == "/v1/parked" && isFiltered(r):
@@ -58,6 +60,9 @@ func (h *Handler) serveSurvey(w http.ResponseWriter, r *http.Request, path strin
 		return RouteSurvey, serveList(h, w, r, slices.Concat(stuckFilters, pageFilters), h.survey.DeadLetters)
 	case path == "/v1/query":
 		return RouteSurvey, h.serveSQL(w, r)
+	}
+	if rest, ok := strings.CutPrefix(path, "/v1/schedules/"); ok {
+		return RouteOperator, h.changeSchedule(w, r, cutPath(rest))
 	}
 	if rest, ok := strings.CutPrefix(path, "/v1/bulk/"); ok {
 		return RouteOperator, h.serveBulk(w, r, cutPath(rest))

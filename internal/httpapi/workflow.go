@@ -12,7 +12,7 @@ import (
 )
 
 // controls lists the operations that are the last segment of their path.
-var controls = []client.Operation{client.Cancel, client.Terminate, client.Pause, client.Resume, client.Restart}
+var controls = []client.Operation{client.Cancel, client.Terminate, client.Pause, client.Resume}
 
 // serveWorkflows serves the paths under /v1/workflows/.
 func (h *Handler) serveWorkflows(w http.ResponseWriter, r *http.Request, path segments) (Route, int) {
@@ -24,6 +24,13 @@ func (h *Handler) serveWorkflows(w http.ResponseWriter, r *http.Request, path se
 	case path.count == 3 && last == client.History:
 		asked.Operation = client.History
 		return RouteHistory, h.history(w, r, asked)
+	case path.count == 3 && last == "steps":
+		return RouteHistory, h.steps(w, r, asked)
+	case path.count == 5 && last == "steps" && stepActions[path.escaped[4]] != "":
+		asked.Operation = stepActions[path.escaped[4]]
+		return RouteControl, h.changeStep(w, r, asked, path.text(3))
+	case path.count == 3 && last == client.Restart:
+		return RouteControl, h.restart(w, r, asked)
 	case path.count == 3 && slices.Contains(controls, last):
 		asked.Operation = last
 		return RouteControl, h.control(w, r, asked)

@@ -178,7 +178,7 @@ func Changes(d program.Description) func(*msg.Request) bool {
 	return func(r *msg.Request) bool {
 		switch r.Operation {
 		case msg.OperationDelete, msg.OperationRaise, msg.OperationCancel, msg.OperationTerminate, msg.OperationPause,
-			msg.OperationResume, msg.OperationRestart, msg.OperationResolve:
+			msg.OperationResume, msg.OperationRestart, msg.OperationResolve, msg.OperationFailStep:
 			return true
 		case msg.OperationSubmit:
 			return r.Mode != msg.ModeWorkflow || r.OnConflict != msg.ConflictAttach

@@ -204,7 +204,7 @@ func outcomeOf(at msg.Time, result msg.Payload, err *msg.Error) *answer.Outcome 
 func deliveryOf(d *msg.Delivery) answer.Delivery {
 	shown := answer.Delivery{Kind: d.Kind.String()}
 	switch d.Kind {
-	case msg.DeliveryOutcome:
+	case msg.DeliveryOutcome, msg.DeliveryRestart:
 		shown.Step = uint64(d.Step)
 	case msg.DeliverySignal, msg.DeliveryStart:
 		shown.Name, shown.Payload = d.Name, valueOf(d.Payload)

@@ -29,6 +29,8 @@ const (
 	Redeliver       client.Operation = "redeliver" // the dead letter InvocationID
 	Discard         client.Operation = "discard"   // the dead letter InvocationID
 	ReleaseLock     client.Operation = "release_locks"
+	RetryStep       client.Operation = "retry_step"
+	FailStep        client.Operation = "fail_step"
 )
 
 // operation is the form of a client.Operation in a msg.Request.
@@ -71,6 +73,8 @@ var operations = map[client.Operation]operation{
 	Redeliver:       {msg.OperationRedeliver, 0},
 	Discard:         {msg.OperationDiscard, 0},
 	ReleaseLock:     {msg.OperationRelease, 0},
+	RetryStep:       {msg.OperationRetryStep, msg.ModeWorkflow},
+	FailStep:        {msg.OperationFailStep, msg.ModeWorkflow},
 }
 
 // Translate sets the fields of an empty request from the request of a client, and checks
@@ -132,6 +136,8 @@ func setSubject(request *msg.Request, r *client.Request) (err *msg.Error) {
 		if _, err := PendingPage(r.After, r.Limit); err != nil {
 			return err
 		}
+	case msg.OperationRestart, msg.OperationRetryStep, msg.OperationFailStep:
+		err = setStep(request, r)
 	case msg.OperationSubmit:
 		if isStart(request) {
 			err = setStart(request, r)
@@ -141,6 +147,22 @@ func setSubject(request *msg.Request, r *client.Request) (err *msg.Error) {
 		return err
 	}
 	return checkKey(request)
+}
+
+// setStep sets the step of a request, or the handler that checks the new input of a restart.
+func setStep(request *msg.Request, r *client.Request) *msg.Error {
+	if isNothing(request.Payload) { // as some tools send with each POST
+		request.Payload = msg.Payload{}
+	}
+	switch input := len(request.Payload.Body) > 0; {
+	case r.Step > 0 && input:
+		return msg.Errorf(msg.CodeConflict, "a restart from a step keeps the input: leave out the step or the new input")
+	case r.Step > 0:
+		request.Steps = []msg.StepNumber{msg.StepNumber(r.Step)}
+	case input:
+		request.Handler = msg.HandlerRun
+	}
+	return nil
 }
 
 // setPromise sets the promise of a request, and the error that rejects it.

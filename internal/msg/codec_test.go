@@ -367,7 +367,7 @@ func TestSchemaAndGoStructsHaveTheSameFields(t *testing.T) {
 	for _, v := range []any{
 		Record{}, Ref{}, Payload{}, Header{}, Error{}, MessageID{}, ReplyTo{}, Identity{}, Message{}, Reminder{},
 		Answer{}, AttemptCount{}, DeadLetter{}, Change{}, KindRule{},
-		Workflow{}, Delivery{}, Step{}, Entry{}, Task{}, Retry{}, TaskName{},
+		Workflow{}, Delivery{}, Step{}, Entry{}, Task{}, Retry{}, Retries{}, TaskName{},
 		Holder{}, LockKey{}, LockChange{}, LockHolder{}, Prepared{},
 	} {
 		owner := reflect.TypeOf(v)
@@ -416,7 +416,7 @@ var subMessages = map[string][]FieldNumber{
 	"Record": {}, "Ref": {5}, "MessageIDs": {6}, "Message": {7}, "Change": {9}, "Reminder": {12}, "Answer": {14},
 	"AttemptCount": {15}, "DeadLetter": {16}, "KindRule": {19}, "MessageID": {7, 1}, "Payload": {7, 6}, "Header": {7, 7},
 	"ReplyTo": {7, 11}, "Error": {7, 12}, "Identity": {7, 13},
-	"Workflow": {32}, "Delivery": {32, 6}, "Task": {33}, "Retry": {33, 10}, "TaskName": {34},
+	"Workflow": {32}, "Delivery": {32, 6}, "Retries": {32, 6, 6}, "Task": {33}, "Retry": {33, 10}, "TaskName": {34},
 	"Holder": {7, 17}, "LockKey": {7, 19}, "LockChange": {35}, "Prepared": {36},
 }
 

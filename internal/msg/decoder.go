@@ -185,7 +185,7 @@ func (d *Decoder) Sub(message string) Decoder { return NewDecoder(message, d.Vie
 
 // DecodePacked appends the numbers in the current field to list. The field may also
 // hold a single number that is not packed.
-func DecodePacked[T ~uint16 | ~uint32 | ~uint64](d *Decoder, list []T) []T {
+func DecodePacked[T ~uint16 | ~uint32 | ~uint64 | ~int64](d *Decoder, list []T) []T {
 	if d.wire == wireVarint {
 		return appendNarrow(d, list, d.number)
 	}
@@ -202,7 +202,7 @@ func DecodePacked[T ~uint16 | ~uint32 | ~uint64](d *Decoder, list []T) []T {
 	return list
 }
 
-func appendNarrow[T ~uint16 | ~uint32 | ~uint64](d *Decoder, list []T, v uint64) []T {
+func appendNarrow[T ~uint16 | ~uint32 | ~uint64 | ~int64](d *Decoder, list []T, v uint64) []T {
 	if uint64(T(v)) != v {
 		d.malformed("%d is too large", v)
 		return list

@@ -69,6 +69,11 @@ func goldenRecords() []goldenRecord {
 		{"workflow-awaits", &Record{Kind: RecordStep, Partition: 17, Index: 17, Time: 1_760_000_000_000_000_017, Instance: Ref{Kind: "order", Key: "o-1"},
 			Changes: []Change{{Kind: ChangeAppend, Field: JournalField, Value: AppendEntry(nil, &Entry{
 				Time: 1_760_000_000_000_000_017, Deliveries: []Delivery{{Kind: DeliveryStart}}, AwaitsSignals: []string{"approve", "decline"}})}}}},
+		{"workflow-restarted", &Record{Kind: RecordStep, Partition: 17, Index: 18, Time: 18, Instance: Ref{Kind: "order", Key: "o-1"},
+			Changes: []Change{{Kind: ChangeAppend, Field: JournalField, Value: AppendEntry(nil, &Entry{Time: 17, Cut: 12})}},
+			Tasks:   []Task{{Run: 18, Step: 2, Activity: "ship", Attempt: 3, FailedAt: []Time{15, 16}}},
+			Workflow: &Workflow{Run: 18, Status: WorkflowRunning, Begin: []Delivery{
+				{Kind: DeliveryOutcome, Step: 1, Retries: &Retries{Count: 1, FailedAt: []Time{14}, Err: &Error{Code: CodeFailed}}}, {Kind: DeliveryRestart, Step: 2}}}}},
 		{"task", goldenTask()},
 		{"task-of-entity", &Record{Kind: RecordStep, Partition: 17, Index: 15, Time: 1_760_000_000_000_000_015, Instance: account,
 			Consumed: []MessageID{{3, 17, 45}}, Tasks: []Task{{Run: 15, Step: 1, Activity: "score", Handler: "scored", Attempt: 1}}}},

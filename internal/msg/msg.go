@@ -164,13 +164,15 @@ const (
 	OperationCancel                       // ask a workflow to stop
 	OperationTerminate                    // end a workflow at once
 	OperationPause                        // prevent new steps of a workflow until OperationResume
-	OperationRestart                      // end the run of a workflow and start another one with the same input
+	OperationRestart                      // end the run of a workflow and start another one: from the step in Steps, or with Payload, or with the same input
 	OperationResolve                      // complete Promise with Payload or Err
 	OperationRaise                        // apply the event Handler to Refs; Target is the first one
 	OperationLocks                        // list the held locks; Reply.Locks
 	OperationRelease                      // release the lock of Holder on Target, or all locks on it
 	OperationPending                      // return the state of Steps of the run Holder at Target; Reply.Pending
 	OperationSurvey                       // return a slice of Survey; Reply.Findings
+	OperationRetryStep                    // begin the next attempt of the activity in Steps now
+	OperationFailStep                     // end the activity in Steps with an error
 	OperationCount                        // number of operations
 )
 
@@ -197,8 +199,8 @@ type Request struct {
 	Parked      bool           // OperationList: only parked runs
 	Survey      *Survey        // OperationSurvey
 	Refs        []Ref          // OperationRaise
-	Holder      Holder         // OperationRelease, OperationPending
-	Steps       []StepNumber   // OperationPending
+	Holder      Holder         // OperationRelease, OperationPending; with Steps of Target, a Run that is not 0 must be the present one
+	Steps       []StepNumber   // OperationPending, OperationRestart, OperationRetryStep, OperationFailStep
 	Exact       bool           // refuse an input with unknown fields
 	Anonymous   bool           // a node has made Identity: a repeat by the caller gets another one
 }

@@ -101,7 +101,7 @@ func AppendStringElement(b []byte, field FieldNumber, v string) []byte {
 
 // AppendPackedField appends a list of numbers; in the schema repeated uint32 or
 // uint64, packed.
-func AppendPackedField[T ~uint16 | ~uint32 | ~uint64](b []byte, field FieldNumber, list []T) []byte {
+func AppendPackedField[T ~uint16 | ~uint32 | ~uint64 | ~int64](b []byte, field FieldNumber, list []T) []byte {
 	if len(list) == 0 {
 		return b
 	}

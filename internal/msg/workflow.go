@@ -103,11 +103,12 @@ const (
 	DeliveryOutcome                         // Payload or Err is the result of Step
 	DeliverySignal                          // the signal Name, with Payload
 	DeliveryCancel                          // a request to stop
+	DeliveryRestart                         // the journal before Step is that of an earlier run, and this run continues it
 )
 
 // String returns the word for the kind in histories.
 func (k DeliveryKind) String() string {
-	return [...]string{"", "start", "outcome", "signal", "cancel"}[k]
+	return [...]string{"", "start", "outcome", "signal", "cancel", "restart"}[k]
 }
 
 // Delivery is an input of a run.
@@ -117,6 +118,14 @@ type Delivery struct {
 	Name    string
 	Payload Payload
 	Err     *Error
+	Retries *Retries // of an activity whose first attempt has failed; only shown
+}
+
+// Retries describes the failed attempts of an activity before its last one.
+type Retries struct {
+	Count    uint32
+	FailedAt []Time // of the last ones
+	Err      *Error // of the last one
 }
 
 // StepKind is the type of a step. The numbers are stored.
@@ -162,6 +171,7 @@ type Entry struct {
 	Steps         []Step
 	AwaitsSignals []string     // signals for which the workflow waits after the turn, sorted; for histories
 	AwaitsSteps   []StepNumber // results for which the run waits after the turn; empty means that other inputs continue it, too
+	Cut           Index        // not 0: a restart has cut the turn after Steps; the run that made the entries since the previous cut
 }
 
 // Obstacle is the reason why a step has no result yet.
@@ -196,6 +206,7 @@ type Pending struct {
 	Attempt  uint32       // of an activity: the current or next one
 	Err      *Error       // of the previous attempt
 	Due      Time         // of the timer or the next attempt; 0 means none
+	Task     *Task        // of an activity: only Retry, Deadline, FailedAt and a small Input
 }
 
 // Journal holds the encoded entries of a journal. It implements Fields for an instance
@@ -271,6 +282,7 @@ type Task struct {
 	Asked       Time   // time of the task's creation
 	Detail      Payload
 	Err         *Error // of the last attempt; may be nil
+	FailedAt    []Time // of the last attempts; only shown
 	Silent      bool   // the outcome has no receiver
 	Handler     string // of the entity that receives the outcome; empty if a workflow does, or none
 }

@@ -88,6 +88,8 @@ func (e *Entry) Decode(b []byte) error {
 			e.Steps = append(e.Steps, d.step())
 		case 4:
 			e.AwaitsSteps = DecodePacked(&d, e.AwaitsSteps)
+		case 5:
+			e.Cut = Index(d.Uvarint())
 		case 1000:
 			e.AwaitsSignals = append(e.AwaitsSignals, d.Text())
 		default:
@@ -97,12 +99,25 @@ func (e *Entry) Decode(b []byte) error {
 	return d.Err()
 }
 
+// RunOf returns the run that made the first of some entries: the one in the next Entry.Cut, or else
+// the present run.
+func RunOf(entries [][]byte, present Index) Index {
+	for _, entry := range entries {
+		for d := NewDecoder("Entry", entry); d.Next(); {
+			if d.Field() == 5 {
+				return Index(d.Uvarint())
+			}
+		}
+	}
+	return present
+}
+
 func (d *Decoder) delivery() (v Delivery) {
 	s := d.Sub("Delivery")
 	for s.Next() {
 		switch s.Field() {
 		case 1:
-			v.Kind = DeliveryKind(s.Enum(uint8(DeliveryCancel)))
+			v.Kind = DeliveryKind(s.Enum(uint8(DeliveryRestart)))
 		case 2:
 			v.Step = StepNumber(s.Uvarint())
 		case 3:
@@ -110,6 +125,26 @@ func (d *Decoder) delivery() (v Delivery) {
 		case 4:
 			v.Payload = s.Payload()
 		case 5:
+			v.Err = s.ErrorValue()
+		case 6:
+			v.Retries = s.retries()
+		default:
+			s.Unknown()
+		}
+	}
+	d.Fail(s.Err())
+	return v
+}
+
+func (d *Decoder) retries() *Retries {
+	s, v := d.Sub("Retries"), new(Retries)
+	for s.Next() {
+		switch s.Field() {
+		case 1:
+			v.Count = s.Uint32()
+		case 2:
+			v.FailedAt = DecodePacked(&s, v.FailedAt)
+		case 3:
 			v.Err = s.ErrorValue()
 		default:
 			s.Unknown()
@@ -195,6 +230,8 @@ func (t *Task) decodeProgress(d *Decoder) {
 		t.Silent = d.Bool()
 	case 17:
 		t.Handler = d.Text()
+	case 18:
+		t.FailedAt = DecodePacked(d, t.FailedAt)
 	default:
 		d.Unknown()
 	}

@@ -48,6 +48,7 @@ func AppendEntry(b []byte, e *Entry) []byte {
 		b = appendStepField(b, 3, &e.Steps[i])
 	}
 	b = AppendPackedField(b, 4, e.AwaitsSteps)
+	b = AppendUvarintField(b, 5, uint64(e.Cut))
 	for _, signal := range e.AwaitsSignals {
 		b = AppendStringElement(b, 1000, signal)
 	}
@@ -61,6 +62,17 @@ func appendDeliveryField(b []byte, field FieldNumber, d *Delivery) []byte {
 	b = AppendStringField(b, 3, d.Name)
 	b = AppendPayloadField(b, 4, &d.Payload)
 	b = AppendErrorField(b, 5, d.Err)
+	if d.Retries != nil {
+		b = appendRetriesField(b, 6, d.Retries)
+	}
+	return CloseMessage(b, mark)
+}
+
+func appendRetriesField(b []byte, field FieldNumber, r *Retries) []byte {
+	b, mark := OpenMessage(b, field, 0)
+	b = AppendUvarintField(b, 1, uint64(r.Count))
+	b = AppendPackedField(b, 2, r.FailedAt)
+	b = AppendErrorField(b, 3, r.Err)
 	return CloseMessage(b, mark)
 }
 
@@ -94,7 +106,8 @@ func AppendTask(b []byte, t *Task) []byte {
 	b = AppendPayloadField(b, 14, &t.Detail)
 	b = AppendErrorField(b, 15, t.Err)
 	b = AppendBoolField(b, 16, t.Silent)
-	return AppendStringField(b, 17, t.Handler)
+	b = AppendStringField(b, 17, t.Handler)
+	return AppendPackedField(b, 18, t.FailedAt)
 }
 
 // AppendTaskField appends a task as a sub-message.

@@ -170,3 +170,14 @@ type Activity struct {
 	// do not count for the limit of this process, and are not suspected if it dies.
 	Remote bool
 }
+
+// ScheduleKind is the hidden kind of schedules. A key is the workflow, a slash and the schedule's id.
+// Description.Startup has a request for each.
+const ScheduleKind = `\schedule`
+
+// The handlers of a schedule for operators.
+const (
+	ScheduleRun    = "run"
+	SchedulePause  = "pause"
+	ScheduleResume = "resume"
+)

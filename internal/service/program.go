@@ -133,7 +133,7 @@ func (p *Program) Describe() program.Description { return p.description }
 // Turn implements program.Program.
 func (p *Program) Turn(ctx context.Context, t *msg.Turn) *msg.Outcome {
 	m := t.Message
-	if m.Target.Kind == kindSchedule && p.schedules != nil {
+	if m.Target.Kind == program.ScheduleKind && p.schedules != nil {
 		return p.scheduleTurn(t)
 	}
 	k := p.kinds[m.Target.Kind]

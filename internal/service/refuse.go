@@ -28,7 +28,7 @@ func (p *Program) refuse(r *msg.Request) *msg.Error {
 // unknown is program.Description.Unknown. Of the entries of a Map or List it looks at
 // the first.
 func (p *Program) unknown(of msg.Ref, s *msg.Snapshot, yield func(what program.Unknown, name string)) {
-	if of.Kind == kindSchedule && p.schedules[of.Key] == nil {
+	if of.Kind == program.ScheduleKind && p.schedules[of.Key] == nil {
 		yield(program.UnknownSchedule, of.Key)
 	}
 	k := p.kinds[of.Kind]

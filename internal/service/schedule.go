@@ -7,16 +7,14 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program"
 )
 
 // This file starts runs of workflows by schedules. Each schedule is an entity of a
-// kind that no app can declare. Its state is the rule by which its reminder was set;
+// kind that no app can declare. Its state has the rule by which its reminder was set;
 // the input of the run is in the code. Each schedule of the code has a turn at every
 // start, and sets its reminder anew if the rule has changed. A schedule that is gone
 // from the code deletes its entity when the reminder fires.
-
-// kindSchedule is the kind of schedules. It is hidden: msg.Kind.Hidden.
-const kindSchedule = `\schedule`
 
 // Handlers of a schedule, and its reminder.
 const (
@@ -38,10 +36,12 @@ func (s *RunSchedule) runID(due msg.Time) string {
 	return s.ID + "@" + due.Std().Format(time.RFC3339Nano)
 }
 
-// rule returns the state of the schedule.
-func (s *RunSchedule) rule() []byte {
-	text, _ := json.Marshal(map[string]string{"schedule": s.When.text()}) // a string always has a JSON form
-	return text
+// scheduleState is the state of a schedule. Its members are also those of answer.Schedule.
+type scheduleState struct {
+	Rule    string   `json:"schedule"`
+	Paused  bool     `json:"paused,omitempty"`
+	LastRun string   `json:"last_run,omitempty"`
+	Missed  msg.Time `json:"missed,omitempty"` // the only time of a schedule, if it has passed during the pause
 }
 
 // first returns when a new schedule is first due.
@@ -83,14 +83,15 @@ func (s *boundSchedule) key() string { return s.workflow + "/" + s.ID }
 func (p *Program) addSchedules(workflow string, list []*RunSchedule) {
 	if p.schedules == nil { // the first workflow: older code may have had schedules that have to end
 		p.schedules = map[string]*boundSchedule{}
-		p.description.Kinds = append(p.description.Kinds, msg.Kind{Name: kindSchedule, Handlers: []msg.Handler{
-			{Name: scheduleKeep, Mode: msg.ModeUpdate}, {Name: scheduleTick, Mode: msg.ModeUpdate}}})
+		p.description.Kinds = append(p.description.Kinds, msg.Kind{Name: program.ScheduleKind, Handlers: []msg.Handler{
+			{Name: scheduleKeep, Mode: msg.ModeUpdate}, {Name: scheduleTick, Mode: msg.ModeUpdate}, {Name: program.ScheduleRun, Mode: msg.ModeUpdate},
+			{Name: program.SchedulePause, Mode: msg.ModeUpdate}, {Name: program.ScheduleResume, Mode: msg.ModeUpdate}}})
 	}
 	for _, s := range list {
 		bound := &boundSchedule{s, workflow}
 		p.schedules[bound.key()] = bound
 		p.description.Startup = append(p.description.Startup, msg.Request{Operation: msg.OperationCall,
-			Target: msg.Ref{Kind: kindSchedule, Key: bound.key()}, Handler: scheduleKeep})
+			Target: msg.Ref{Kind: program.ScheduleKind, Key: bound.key()}, Handler: scheduleKeep})
 	}
 }
 
@@ -98,13 +99,33 @@ func (p *Program) addSchedules(workflow string, list []*RunSchedule) {
 func (p *Program) scheduleTurn(t *msg.Turn) *msg.Outcome {
 	o := &msg.Outcome{Run: t.Run}
 	s := p.schedules[t.Message.Target.Key]
-	switch {
-	case s == nil:
+	if s == nil {
 		o.Delete = true
-	case string(t.State.Root.Body) != string(s.rule()):
+		return o
+	}
+	var state scheduleState
+	_ = json.Unmarshal(t.State.Root.Body, &state) // it is empty before the first turn
+	before := state
+	if state.Rule != s.When.text() {
+		state.Rule, state.Missed = s.When.text(), 0
 		s.replaceReminder(t.Now, o)
-	case t.Message.Handler == scheduleTick:
-		s.startRun(t, o)
+	} else if t.Message.Handler == scheduleTick {
+		s.tick(t, &state, o)
+	}
+	switch t.Message.Handler {
+	case program.ScheduleRun:
+		s.startRun(t.Now, &state, o)
+	case program.SchedulePause:
+		state.Paused = true
+	case program.ScheduleResume:
+		if state.Missed != 0 {
+			s.startRun(state.Missed, &state, o)
+		}
+		state.Paused, state.Missed = false, 0
+	}
+	if state != before {
+		o.Root = new(msg.Payload)
+		o.Root.Body, _ = json.Marshal(state) // texts and numbers have a JSON form
 	}
 	return o
 }
@@ -116,17 +137,25 @@ func (s *boundSchedule) replaceReminder(now msg.Time, o *msg.Outcome) {
 		o.Fault = fmt.Sprintf("schedule %s of workflow %s: %v", s.ID, s.workflow, err)
 		return
 	}
-	o.Root = &msg.Payload{Body: s.rule()}
 	o.Remind = []msg.Reminder{{Name: scheduleNext, Handler: scheduleTick, Due: due, Schedule: repeat}}
 }
 
-// startRun starts the run that is due. If several times of a repeated schedule have
+// tick starts the run that is due. If several times of a repeated schedule have
 // passed, only the latest counts; the reminder is set to the next.
-func (s *boundSchedule) startRun(t *msg.Turn, o *msg.Outcome) {
+func (s *boundSchedule) tick(t *msg.Turn, state *scheduleState, o *msg.Outcome) {
 	due := t.Message.NotBefore
 	if repeat := s.When.Repeat; repeat != nil {
 		due = repeat.Last(t.Now, due)
 		o.Remind = []msg.Reminder{{Name: scheduleNext, Handler: scheduleTick, Due: repeat.Next(t.Now, due), Schedule: *repeat}}
 	}
-	o.Sends = []msg.Outgoing{{Target: msg.Ref{Kind: s.workflow, Key: s.runID(due)}, Handler: msg.HandlerRun, Payload: s.Input}}
+	if !state.Paused {
+		s.startRun(due, state, o)
+	} else if s.When.Repeat == nil {
+		state.Missed = due
+	}
+}
+
+func (s *boundSchedule) startRun(due msg.Time, state *scheduleState, o *msg.Outcome) {
+	state.LastRun = s.runID(due)
+	o.Sends = []msg.Outgoing{{Target: msg.Ref{Kind: s.workflow, Key: state.LastRun}, Handler: msg.HandlerRun, Payload: s.Input}}
 }

@@ -118,7 +118,7 @@ func (x *Context) Outstanding() (list []string) {
 // conclude runs on the coroutine of the workflow's function after that has returned:
 // compensations if it has failed, clean-up, and the wait for children.
 func (r *run) conclude(output msg.Payload, err *msg.Error) {
-	if r.closing {
+	if r.stopAtCut(); r.closing {
 		return // a panic elsewhere has ended the workflow
 	}
 	r.closing = true
@@ -134,6 +134,7 @@ func (r *run) conclude(output msg.Payload, err *msg.Error) {
 	}
 	r.awaitChildren(&Context{run: r, shielded: true})
 	r.awaitHeld()
+	r.stopAtCut()
 	r.finish(output, err)
 }
 

@@ -33,6 +33,7 @@ func (x *Context) live() *run {
 		panic("holdfast: the context of workflow " + r.target.String() + " was used inside of step " + r.inside +
 			", whose code runs once; use the context of the step")
 	}
+	r.stopAtCut()
 	return r
 }
 
@@ -60,7 +61,7 @@ func (x *Context) NewID() string {
 func (r *run) nextID() msg.Fingerprint {
 	r.ids++
 	h := hashing(nil).text(r.target.Namespace).text(r.target.Kind).text(r.target.Key)
-	return h.number(uint64(r.number)).number(r.ids).sum()
+	return h.number(uint64(r.maker)).number(r.ids).sum()
 }
 
 // Rand returns a source of random numbers, which are the same in every execution.
@@ -211,7 +212,7 @@ func (x *Context) Promise(refuse func(value msg.Payload, exact bool) *msg.Error)
 		r.promises = map[string]func(msg.Payload, bool) *msg.Error{}
 	}
 	r.promises[fmt.Sprint(step)] = refuse
-	return f, msg.PromiseID{Target: r.target, Run: r.number, Step: step}.String()
+	return f, msg.PromiseID{Target: r.target, Run: r.maker, Step: step}.String()
 }
 
 // Activity starts an activity.

@@ -124,7 +124,7 @@ func (r *run) proceed() {
 		}
 	}
 	r.forgetDone()
-	if !r.waitsForSomething() {
+	if !r.cut && !r.waitsForSomething() {
 		r.failure = r.stuck()
 	}
 }

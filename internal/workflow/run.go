@@ -29,6 +29,7 @@ type run struct {
 	target     msg.Ref
 	number     msg.Index    // of the run
 	caller     string       // that has started it
+	maker      msg.Index    // the run that made the current entry, for ids: number, or an earlier run before a restart
 	base       *slog.Logger // of the turn that has created the run
 	own        *slog.Logger // see logger; nil: not needed yet
 	inherits   bool         // it works under the locks of its parent
@@ -47,6 +48,7 @@ type run struct {
 	memory    *msg.Outcome // of the last turn; see newOutcome
 	replaying bool
 	recorded  []msg.Step // steps of the executed entry that the code has not requested yet
+	cut       bool       // the run stops after recorded, until a restart is delivered
 
 	coroutines []*coroutine
 	ready      int        // the number of coroutines with a reason to resume
@@ -80,7 +82,7 @@ type run struct {
 
 func newRun(of *Runtime, d *Definition, target msg.Ref, number msg.Index, logger *slog.Logger) *run {
 	return &run{
-		runtime: of, definition: d, target: target, number: number, base: logger,
+		runtime: of, definition: d, target: target, number: number, maker: number, base: logger,
 		open: map[msg.StepNumber]*Future{},
 	}
 }
@@ -172,7 +174,7 @@ func (r *run) newOutcome(t *msg.Turn) *msg.Outcome {
 
 // turn delivers the events of a turn and runs the workflow.
 func (r *run) turn(t *msg.Turn, outcome *msg.Outcome) {
-	r.outcome, r.now = outcome, t.Now
+	r.outcome, r.now, r.cut = outcome, t.Now, false
 	r.deliver(t.Deliveries)
 	r.entries++
 	r.last = t.Run
@@ -208,6 +210,7 @@ func (r *run) execute(fields msg.Fields) {
 	r.replaying = true
 	defer func() { r.replaying = false }()
 	var entry msg.Entry
+	r.maker = msg.RunOf(items, r.number)
 	for i, item := range items {
 		r.executed = item
 		if err := entry.Decode(item); err != nil {
@@ -217,12 +220,15 @@ func (r *run) execute(fields msg.Fields) {
 		if r.replay(&entry); r.failure != nil {
 			return
 		}
+		if r.cut {
+			r.maker = msg.RunOf(items[i+1:], r.number)
+		}
 	}
 }
 
 // replay runs the workflow through one entry.
 func (r *run) replay(e *msg.Entry) {
-	r.now, r.recorded = e.Time, e.Steps
+	r.now, r.recorded, r.cut = e.Time, e.Steps, e.Cut != 0
 	if r.ended {
 		r.failure = &Mismatch{Workflow: r.target, Step: r.steps + 1, Recorded: "that it goes on", Asked: "to end"}
 		return
@@ -264,7 +270,33 @@ func (r *run) deliverOne(d *msg.Delivery) {
 		r.signalled++
 	case msg.DeliveryCancel:
 		r.cancel()
+	case msg.DeliveryRestart:
+		r.restart()
 	}
+}
+
+// stopAtCut lets the current coroutine wait for the next turn if the run has made all steps that a
+// restart has kept. The code after them thus gets a new time and new ids.
+func (r *run) stopAtCut() {
+	for r.cut && len(r.recorded) == 0 {
+		r.current.block()
+	}
+}
+
+// restart continues a run that has stopped at a cut. Open timers and promises have ended with the
+// earlier run, and it gets the acknowledgements of sent messages.
+func (r *run) restart() {
+	for _, step := range sorted(r.open) {
+		switch f := r.open[step]; f.kind {
+		case msg.StepTimer:
+			r.emit(func(o *msg.Outcome) { o.Remind = append(o.Remind, msg.Reminder{Name: timerName(step), Due: f.due}) })
+		case msg.StepPromise:
+			r.emit(func(o *msg.Outcome) { o.Promises = append(o.Promises, step) })
+		case msg.StepSend:
+			r.completeStep(step, msg.Payload{}, nil)
+		}
+	}
+	wakeAll(r.coroutines)
 }
 
 // completeStep sets the outcome of a step. It ignores steps that are not pending.

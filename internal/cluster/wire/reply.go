@@ -68,6 +68,12 @@ func (p *pending) Fields(v *codec.Visitor) {
 	codec.Number(v, 6, 32, &p.Attempt)
 	errorField(v, 7, &p.Err)
 	v.Time(8, &p.Due)
+	codec.Stored(v, 9, &p.Task, func(b []byte, field msg.FieldNumber, t **msg.Task) []byte {
+		if *t == nil {
+			return b
+		}
+		return msg.AppendTaskField(b, field, *t)
+	}, func(d *msg.Decoder) *msg.Task { return new(d.Task()) })
 }
 
 type unheard msg.Unheard

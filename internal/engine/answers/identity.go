@@ -35,6 +35,9 @@ func BodyOf(r *msg.Request) msg.Fingerprint {
 	for n := range r.Refs {
 		parts = append(parts, msg.AppendRefField(nil, 1, &r.Refs[n]))
 	}
+	if len(r.Steps) > 0 {
+		parts = append(parts, msg.AppendPackedField(nil, 2, r.Steps))
+	}
 	return msg.FingerprintOf(parts...)
 }
 

@@ -20,8 +20,9 @@ type Page struct {
 // List is a page of steps that have no outcome yet.
 type List struct {
 	Steps []client.PendingStep
-	Total int            // on all pages
-	Next  msg.StepNumber // Page.After of the next page; 0 on the last page
+	Tasks map[msg.StepNumber]msg.Pending // of the activities and timers in Steps
+	Total int                            // on all pages
+	Next  msg.StepNumber                 // Page.After of the next page; 0 on the last page
 }
 
 // Server answers requests about the steps.
@@ -45,7 +46,8 @@ func Of(ctx context.Context, server Server, target msg.Ref, w *msg.Workflow, jou
 	}
 	q := &query{run: msg.Holder{Workflow: target, Run: w.Run}, locks: w.Locks,
 		do: func(r *msg.Request) msg.Reply { return server.Do(ctx, r) }}
-	list.Steps = q.describe(open[from:to])
+	list.Tasks = q.tasks(open[from:to])
+	list.Steps = q.describe(open[from:to], list.Tasks)
 	list.Total -= to - from - len(list.Steps)
 	if len(journal) == 0 {
 		return list
@@ -101,6 +103,9 @@ func openSteps(journal []msg.Entry, signals map[signal]bool) (open []step) {
 				open = append(open, step{s, number, journal[e].Time})
 			}
 		}
+		if journal[e].Cut != 0 { // the earlier run gets their acknowledgements
+			open = slices.DeleteFunc(open, func(s step) bool { return s.Kind == msg.StepSend })
+		}
 	}
 	return open
 }
@@ -113,15 +118,15 @@ func hasOutcome(s *msg.Step, signals map[signal]bool) bool {
 	case msg.StepLocal, msg.StepPatch, msg.StepCancel:
 		return false
 	case msg.StepSend:
-		target, handler := addressee(s)
+		target, handler := Addressee(s)
 		return target.Kind != "" && !signals[signal{target.Kind, handler}]
 	}
 	return true
 }
 
-// addressee returns the target and the handler in the name of a step. A key may contain
+// Addressee returns the target and the handler in the name of a step. A key may contain
 // spaces, a handler may not.
-func addressee(s *msg.Step) (msg.Ref, string) {
+func Addressee(s *msg.Step) (msg.Ref, string) {
 	last := strings.LastIndexByte(s.Name, ' ')
 	if s.Kind == msg.StepChild || last < 0 {
 		return msg.ParseRef(s.Name), ""
@@ -138,8 +143,7 @@ type query struct {
 
 // describe returns the descriptions of steps. It omits activities and timers that the
 // run no longer has, because it was cancelled.
-func (q *query) describe(open []step) (list []client.PendingStep) {
-	tasks := q.tasks(open)
+func (q *query) describe(open []step, tasks map[msg.StepNumber]msg.Pending) (list []client.PendingStep) {
 	for n := range open {
 		s := &open[n]
 		shown := client.PendingStep{Step: uint64(s.number), Kind: s.Kind.String(), Name: s.Name, Since: s.since.Std()}
@@ -187,7 +191,7 @@ func (q *query) statesAt(target msg.Ref, steps ...msg.StepNumber) []msg.Pending 
 
 // addMessage adds the state of a step that waits for an entity or another workflow.
 func (q *query) addMessage(shown *client.PendingStep, s *step) {
-	target, handler := addressee(s.Step)
+	target, handler := Addressee(s.Step)
 	shown.Target, shown.Name = &client.Ref{Kind: target.Kind, Key: target.Key}, handler
 	for _, x := range q.statesAt(target, s.number) {
 		addState(shown, &x)

@@ -1,0 +1,160 @@
+package engine
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/holdfast-io/holdfast/internal/engine/answers"
+	"github.com/holdfast-io/holdfast/internal/engine/rewind"
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// This file serves the requests that get a run past a failure.
+
+// namedRun returns the target of the request, or replies with an error and returns nil.
+func (q request) namedRun() *instance {
+	switch i := q.p.findInstance(q.Target); {
+	case i == nil || i.workflow() == nil:
+		q.reply(q.p.index, msg.Reply{Err: notBegunError(q.Target)})
+	case q.Holder.Run != 0 && q.Holder.Run != i.workflow().Run:
+		q.reply(i.index, msg.Reply{Err: msg.Errorf(msg.CodeConflict, "run %d of %s was replaced: look at run %d first", q.Holder.Run, q.Target, i.workflow().Run)})
+	default:
+		return i
+	}
+	return nil
+}
+
+// restart ends the run of a workflow and begins another one. The callers of the workflow wait for
+// the new run.
+func (q request) restart() {
+	p, id, body := q.p, q.identityOf(" restart"), answers.BodyOf(q.Request)
+	if q.isRepeat(id, body) || !q.admit(id) {
+		return
+	}
+	i := q.namedRun()
+	if i == nil {
+		return
+	}
+	cut, err := q.beginning(i)
+	if err != nil {
+		q.reply(i.index, msg.Reply{Err: err})
+		return
+	}
+	p.stopTurn(i)
+	known, record := *i.workflow(), p.recordOf(i)
+	runRecord{record, p, i, &known}.cancelChildren()
+	p.unlockKeys(record, i, &known)
+	if i.entries() > 0 {
+		record.Changes = append(record.Changes, msg.Change{Kind: msg.ChangeClear, Field: msg.JournalField})
+	}
+	for _, entry := range cut.Journal {
+		record.Changes = append(record.Changes, msg.Change{Kind: msg.ChangeAppend, Field: msg.JournalField, Value: entry})
+	}
+	record.Workflow = &msg.Workflow{ // Input stays, so that a late repeat of the first start finds this run
+		Run: p.index + 1, Status: msg.WorkflowRunning, Input: known.Input, Begin: cut.Begin, Cancelling: cut.Cancelling,
+		Callers: known.Callers, CodeVersion: p.config.CodeVersion, StartedAt: p.now,
+		Chain: known.Chain, Hold: known.Hold, Joined: known.Joined,
+	}
+	q.rememberReply(record, id, body)
+	p.commit(record)
+	q.reply(record.Index, msg.Reply{Found: true})
+	p.startNext(i)
+}
+
+// beginning returns the journal and the first deliveries of the run after a restart.
+func (q request) beginning(i *instance) (cut rewind.Cut, err *msg.Error) {
+	begin, ok := i.firstDelivery()
+	switch {
+	case !ok:
+		return cut, msg.Errorf(msg.CodeConflict, "the journal of %s does not contain its input", q.Target)
+	case len(q.Steps) > 0:
+		cut, err = rewind.Before(q.Steps[0], i.workflow().Run, i.journal(), i.undelivered())
+		if limit := q.p.config.Limits.RecordBytesMax; cut.Size() > limit {
+			err = msg.Errorf(msg.CodePayloadTooLarge, "the kept steps have %d bytes, the limit is %d: restart from an earlier step", cut.Size(), limit)
+		}
+		return cut, err
+	case len(q.Payload.Body) > 0:
+		begin.Payload = q.Payload
+	}
+	return rewind.Cut{Begin: []msg.Delivery{begin}}, nil
+}
+
+// journal returns the encoded entries of a run.
+func (i *instance) journal() [][]byte {
+	if f := i.fieldNamed(msg.JournalField); f != nil {
+		return f.Items
+	}
+	return nil
+}
+
+// undelivered returns the deliveries of a run that are not in its journal, and that another run
+// would not get.
+func (i *instance) undelivered() []msg.Delivery {
+	w, l := i.workflow(), i.live
+	list := slices.Clone(w.Begin)
+	add := func(in *input) {
+		if kind := in.message.Kind; (kind == msg.MessageReply || kind == msg.MessageActivityOutcome) && !in.isStale(w) {
+			list = append(list, in.delivery())
+		}
+	}
+	if l != nil && l.running != nil && l.running.group != nil {
+		for _, in := range l.running.group.inputs {
+			add(in)
+		}
+	}
+	for n := 0; l != nil && n < l.queue.Len(); n++ {
+		add(*l.queue.At(n))
+	}
+	return list
+}
+
+// pendingActivity returns the activity that the request names, or replies with an error.
+func (q request) pendingActivity() (a activity, ok bool) {
+	i := q.namedRun()
+	if i == nil {
+		return a, false
+	}
+	step := cmp.Or(q.Steps...)
+	t := i.task(msg.TaskName{Run: i.workflow().Run, Step: step})
+	if ok = t != nil && !t.Silent && (t.running || t.timer != nil); !ok {
+		q.reply(i.index, msg.Reply{Err: msg.Errorf(msg.CodeConflict, "step %d of %s is no pending activity", step, q.Target)})
+	}
+	return activity{t, i, q.p}, ok
+}
+
+// retryStep ends the pause before the next attempt of an activity. It records nothing: after a crash,
+// the attempt begins at its time.
+func (q request) retryStep() {
+	if a, ok := q.pendingActivity(); ok {
+		if !a.running {
+			q.p.timers.Disarm(a.timer)
+			a.scheduleAt(atOnce)
+		}
+		q.reply(a.i.index, msg.Reply{Found: true})
+	}
+}
+
+// failStep ends an activity with the error of its last attempt, and interrupts a running one.
+func (q request) failStep() {
+	id := q.identityOf(fmt.Sprint(" fail ", q.Steps))
+	if q.isRepeat(id, msg.Fingerprint{}) {
+		return
+	}
+	a, ok := q.pendingActivity()
+	if !ok {
+		return
+	}
+	record := q.p.record(msg.RecordAccept)
+	record.Instance, record.TasksEnded = q.Target, []msg.TaskName{a.Name()}
+	record.Accepted = &msg.Message{
+		Kind: msg.MessageActivityOutcome, Target: q.Target, Handler: msg.HandlerRun, Traceparent: a.Traceparent,
+		Err:     cmp.Or(a.Err, msg.Errorf(msg.CodeFailed, "an operator has ended activity %s", a.Activity)),
+		ReplyTo: msg.ReplyTo{Target: q.Target, Run: a.Run, Step: a.Step},
+	}
+	q.rememberReply(record, id, msg.Fingerprint{})
+	q.p.commit(record)
+	q.reply(record.Index, msg.Reply{Found: true})
+	q.p.queueAccepted(record)
+	a.noteBinding()
+}

@@ -1,0 +1,65 @@
+package answer
+
+import (
+	"encoding/json"
+	"time"
+)
+
+// StepPage describes a run with a page of its steps. Pending is always client.PendingStep.
+type StepPage[Pending any] struct {
+	Workflow
+	Input         json.RawMessage       `json:"input,omitempty"`
+	Parent        *Target               `json:"parent,omitempty"` // a run that waits for this one
+	Steps         []StepDetail[Pending] `json:"steps"`            // in their order
+	Total         uint64                `json:"total"`
+	Before        uint64                `json:"before,omitempty"` // parameter for the page of earlier steps
+	Events        []RunEvent            `json:"events"`           // the last ones between the steps of the page
+	AwaitsSignals []string              `json:"awaits_signals,omitempty"`
+	FailedStep    uint64                `json:"failed_step,omitempty"` // the probable cause of the run's error
+	RestartMax    uint64                `json:"restart_max"`           // the last step from which a restart is possible
+}
+
+// Target names an entity or a run.
+type Target struct {
+	Kind string `json:"kind"`
+	Key  string `json:"key"`
+}
+
+// StepDetail is a step with its times and attempts.
+type StepDetail[Pending any] struct {
+	Number      uint64          `json:"number"`
+	Kind        string          `json:"kind"`
+	Name        string          `json:"name,omitempty"` // of the activity, handler or event; the time of a timer
+	Target      *Target         `json:"target,omitempty"`
+	StartedAt   time.Time       `json:"started_at"`
+	Outcome     *Outcome        `json:"outcome,omitempty"`
+	Pending     *Pending        `json:"pending,omitempty"`
+	Retries     uint32          `json:"retries,omitempty"`      // failed attempts before the last or present one
+	FailedAt    []time.Time     `json:"failed_at,omitempty"`    // of the last retries
+	LastError   *Error          `json:"last_error,omitempty"`   // of the retries
+	Input       json.RawMessage `json:"input,omitempty"`        // of a pending activity, up to 4 KiB
+	AttemptsMax uint32          `json:"attempts_max,omitempty"` // of a pending activity
+	Deadline    time.Time       `json:"deadline,omitzero"`      // of all its attempts
+}
+
+// RunEvent is a signal, a request to stop, or a restart from a step.
+type RunEvent struct {
+	Delivery
+	Time  time.Time `json:"time"`
+	After uint64    `json:"after"` // number of the steps before it
+}
+
+// Schedules lists the schedules of a program.
+type Schedules struct {
+	Schedules []Schedule `json:"schedules"`
+}
+
+// Schedule starts runs of a workflow by the clock.
+type Schedule struct {
+	Workflow string    `json:"workflow"`
+	ID       string    `json:"id"`
+	Rule     string    `json:"schedule"` // such as "every 1h0m0s" or "cron 0 3 * * *"
+	Paused   bool      `json:"paused,omitempty"`
+	LastRun  string    `json:"last_run,omitempty"` // its id
+	Next     time.Time `json:"next,omitzero"`
+}

@@ -1,0 +1,77 @@
+package httpapi
+
+import (
+	"cmp"
+	"net/http"
+	"net/url"
+	"strconv"
+
+	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/ingress"
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// stepActions has the operations on a pending activity by the last segment of their path.
+var stepActions = map[string]client.Operation{"retry": ingress.RetryStep, "fail": ingress.FailStep}
+
+// positive parses a parameter with the number of a step or run. It returns 0 if the parameter is absent.
+func positive(values url.Values, name string) (uint64, *msg.Error) {
+	number, err := strconv.ParseUint(values.Get(name), 10, 63)
+	if values.Has(name) && (err != nil || number == 0) {
+		return 0, queryError(name, values.Get(name), "want a number from 1")
+	}
+	return number, nil
+}
+
+// steps serves GET /v1/workflows/{name}/{id}/steps[?before=&limit=].
+func (h *Handler) steps(w http.ResponseWriter, r *http.Request, asked client.Request) int {
+	if !isGet(r) {
+		return refuseMethod(w, r, http.MethodGet, http.MethodHead)
+	}
+	asked.Operation = client.History
+	values, badName := parameters(r, "before", "limit")
+	before, badStep := positive(values, "before")
+	limit, badLimit := pageLimit(values)
+	request, badRequest := h.translate(r, &asked)
+	if err := cmp.Or(badName, badStep, badLimit, badRequest); err != nil {
+		return writeError(w, err)
+	}
+	reply := h.send(r.Context(), request)
+	if reply.Err != nil {
+		return writeError(w, reply.Err)
+	}
+	page, err := ingress.Steps(r.Context(), h.door, request.Target, &reply, before, cmp.Or(limit, ingress.ListLimitDefault))
+	return writeSurveyed(w, page, err)
+}
+
+// restart serves POST /v1/workflows/{name}/{id}/restart[?from=&run=].
+func (h *Handler) restart(w http.ResponseWriter, r *http.Request, asked client.Request) int {
+	values, badName := parameters(r, "from", "run")
+	from, badStep := positive(values, "from")
+	asked.Operation, asked.Step = client.Restart, from
+	return h.changeRun(w, r, asked, values, cmp.Or(badName, badStep))
+}
+
+// changeStep serves POST /v1/workflows/{name}/{id}/steps/{step}/retry[?run=] and …/fail.
+func (h *Handler) changeStep(w http.ResponseWriter, r *http.Request, asked client.Request, step string) int {
+	values, err := parameters(r, "run")
+	if asked.Step, _ = positive(url.Values{"step": {step}}, "step"); asked.Step == 0 {
+		err = msg.Invalid("the step is %.100q: want a number from 1", step)
+	}
+	return h.changeRun(w, r, asked, values, err)
+}
+
+// changeRun serves a POST for the run in the parameter "run", or for the present run, unless
+// the caller has found a mistake.
+func (h *Handler) changeRun(w http.ResponseWriter, r *http.Request, asked client.Request, values url.Values, mistake *msg.Error) int {
+	if r.Method != http.MethodPost {
+		return refuseMethod(w, r, http.MethodPost)
+	}
+	run, badRun := positive(values, "run")
+	request, badRequest := h.translateBody(w, r, &asked)
+	if err := cmp.Or(mistake, badRun, badRequest); err != nil {
+		return writeError(w, err)
+	}
+	request.Holder.Run = msg.Index(run)
+	return h.exchange(w, r, request, http.StatusAccepted)
+}

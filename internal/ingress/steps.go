@@ -1,0 +1,169 @@
+package ingress
+
+import (
+	"context"
+	"math"
+	"strings"
+	"time"
+
+	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/engine/rewind"
+	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
+	"github.com/holdfast-io/holdfast/internal/ingress/pending"
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+type (
+	stepPage   = answer.StepPage[client.PendingStep]
+	stepDetail = answer.StepDetail[client.PendingStep]
+)
+
+// Steps returns the last steps of a run that come before a step; 0 stands for the end. The reply is
+// that to a History request.
+func Steps(ctx context.Context, d Door, target msg.Ref, reply *msg.Reply, before uint64, limit int) (*stepPage, *msg.Error) {
+	w := reply.Workflow
+	if w == nil {
+		return nil, NeverBegun(target)
+	}
+	stored, _ := storedEntries(reply.State)
+	journal, err := decodeJournal(stored)
+	if err != nil {
+		return nil, err
+	}
+	all := recordedSteps(journal)
+	to := int(min(before-1, uint64(len(all))))
+	from := max(to-limit, 0)
+	page := &stepPage{
+		Workflow: describe(target, reply), Total: uint64(len(all)), Steps: each(all[from:to], (*recordedStep).detail),
+		FailedStep: failedStep(all, w.Err), RestartMax: restartMax(all),
+	}
+	page.Promises = nil // the steps have them
+	if from > 0 {
+		page.Before = uint64(from + 1)
+	}
+	if to == len(all) {
+		to = math.MaxInt // with the events after the last step
+	}
+	addEvents(page, append(journal, msg.Entry{Time: w.StartedAt, Deliveries: w.Begin}), from, to, limit)
+	for _, caller := range w.Callers {
+		if caller.Workflow() && page.Parent == nil {
+			page.Parent = &answer.Target{Kind: caller.Target.Kind, Key: caller.Target.Key}
+		}
+	}
+	if len(journal) > 0 && !w.Status.Ended() {
+		page.AwaitsSignals = journal[len(journal)-1].AwaitsSignals
+	}
+	addPending(page, from, pending.Of(ctx, d, target, w, journal, pending.Page{After: msg.StepNumber(from), Limit: limit}))
+	return page, nil
+}
+
+// recordedStep is a step of a journal with its outcome.
+type recordedStep struct {
+	*msg.Step
+	number         uint64
+	started, ended msg.Time
+	outcome        *msg.Delivery // may be nil
+}
+
+func recordedSteps(journal []msg.Entry) []recordedStep {
+	all := make([]recordedStep, 0, len(journal))
+	for e := range journal {
+		entry := &journal[e]
+		for i := range entry.Deliveries {
+			if d := &entry.Deliveries[i]; d.Kind == msg.DeliveryOutcome && d.Step > 0 && int(d.Step) <= len(all) && all[d.Step-1].outcome == nil {
+				all[d.Step-1].outcome, all[d.Step-1].ended = d, entry.Time
+			}
+		}
+		for i := range entry.Steps {
+			s := recordedStep{Step: &entry.Steps[i], number: uint64(len(all) + 1), started: entry.Time}
+			if s.Kind == msg.StepLocal || s.Kind == msg.StepPatch {
+				s.outcome, s.ended = &msg.Delivery{Payload: s.Output, Err: s.Err}, entry.Time
+			}
+			all = append(all, s)
+		}
+	}
+	return all
+}
+
+func (s *recordedStep) detail() stepDetail {
+	shown := stepDetail{Number: s.number, Kind: s.Kind.String(), Name: s.Name, StartedAt: s.started.Std()}
+	if to, handler := pending.Addressee(s.Step); to.Kind != "" && (s.Kind == msg.StepCall || s.Kind == msg.StepSend || s.Kind == msg.StepChild) {
+		shown.Target, shown.Name = &answer.Target{Kind: to.Kind, Key: to.Key}, handler
+	}
+	if s.outcome != nil {
+		shown.Outcome = outcomeOf(s.ended, s.outcome.Payload, s.outcome.Err)
+		addRetries(&shown, s.outcome.Retries)
+	}
+	return shown
+}
+
+func addRetries(shown *stepDetail, r *msg.Retries) {
+	if r != nil && r.Err != nil {
+		shown.Retries, shown.LastError = r.Count, failureOf(r.Err)
+		shown.FailedAt = each(r.FailedAt, func(t *msg.Time) time.Time { return t.Std() })
+	}
+}
+
+// failedStep returns the last step whose error is in that of its run, or else the last that has
+// failed. A compensation adds its error at the end of the text, so an earlier place there wins.
+func failedStep(all []recordedStep, failure *msg.Error) (number uint64) {
+	best := uint(math.MaxUint)
+	for _, s := range all {
+		if failure != nil && s.outcome != nil && s.outcome.Err != nil {
+			if place := uint(strings.Index(failure.Message, s.outcome.Err.Message)); place <= best {
+				number, best = s.number, place
+			}
+		}
+	}
+	return number
+}
+
+func restartMax(all []recordedStep) uint64 {
+	for _, s := range all {
+		if !rewind.CanKeep(s.Kind, s.outcome != nil) {
+			return s.number
+		}
+	}
+	return uint64(len(all))
+}
+
+// addEvents adds the input, and the last events that follow at least from and less than to steps.
+func addEvents(page *stepPage, journal []msg.Entry, from, to, limit int) {
+	page.Events = []answer.RunEvent{}
+	steps := 0
+	for e := range journal {
+		for i := range journal[e].Deliveries {
+			switch d := &journal[e].Deliveries[i]; {
+			case d.Kind == msg.DeliveryStart:
+				page.Input = valueOf(d.Payload)
+			case d.Kind != msg.DeliveryOutcome && from <= steps && steps < to:
+				event := answer.RunEvent{Delivery: deliveryOf(d), Time: journal[e].Time.Std(), After: uint64(steps)}
+				page.Events = append(page.Events[max(len(page.Events)-limit+1, 0):], event)
+			}
+		}
+		steps += len(journal[e].Steps)
+	}
+}
+
+// addPending adds the states of the pending steps to a page that follows a number of steps.
+func addPending(page *stepPage, from int, list pending.List) {
+	for _, s := range list.Steps {
+		if i := int(s.Step) - from - 1; i >= 0 && i < len(page.Steps) {
+			shown := &page.Steps[i]
+			shown.Pending = &s
+			if x := list.Tasks[msg.StepNumber(s.Step)]; x.Task != nil {
+				addTask(shown, &x)
+			}
+		}
+	}
+}
+
+func addTask(shown *stepDetail, x *msg.Pending) {
+	addRetries(shown, &msg.Retries{Count: x.Attempt - 1, FailedAt: x.Task.FailedAt, Err: x.Err})
+	if shown.AttemptsMax = x.Task.Retry.Attempts; x.Task.Deadline > 0 {
+		shown.Deadline = x.Task.Deadline.Std()
+	}
+	if len(x.Task.Input.Body) > 0 {
+		shown.Input = valueOf(x.Task.Input)
+	}
+}
