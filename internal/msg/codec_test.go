@@ -380,7 +380,7 @@ func TestSchemaAndGoStructsHaveTheSameFields(t *testing.T) {
 			t.Errorf("message %s of the schema has %d fields, the Go struct has %d", owner.Name(), got, want)
 		}
 	}
-	if got, want := messages.Len(), 28; got != want { // MessageIDs has no struct of its own
+	if got, want := messages.Len(), 29; got != want { // MessageIDs has no struct of its own
 		t.Errorf("the schema has %d messages, this test knows %d", got, want)
 	}
 }
