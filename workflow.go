@@ -256,15 +256,19 @@ func (w Workflow[In, Out]) Status(c *ClientContext, id string) (s WorkflowStatus
 	if err := json.Unmarshal(reply.Body, &run); err != nil {
 		return s, fmt.Errorf("decode the status of workflow %s/%s: %w", w.declaration.Kind.Name, id, err)
 	}
-	s = WorkflowStatus{ID: run.ID, Name: run.Name, Status: run.Status, StartedAt: run.StartedAt, EndedAt: run.EndedAt,
-		Paused: run.Paused, Pending: run.PendingSteps, PendingTotal: run.PendingTotal}
+	return statusOfRun(&run.Workflow, run.PendingSteps, run.PendingTotal), nil
+}
+
+func statusOfRun(run *answer.Workflow, pending []client.PendingStep, total int) WorkflowStatus {
+	s := WorkflowStatus{ID: run.ID, Name: run.Name, Status: run.Status, StartedAt: run.StartedAt, EndedAt: run.EndedAt,
+		Paused: run.Paused, Pending: pending, PendingTotal: total}
 	if run.Parked != nil {
 		s.Parked = run.Parked.Reason
 	}
 	if run.Error != nil {
 		s.Error = failureOf(run.Error)
 	}
-	return s, nil
+	return s
 }
 
 // ConflictPolicy decides about a start whose id has a run; see [OnConflict].

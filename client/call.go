@@ -60,6 +60,8 @@ func (c *httpConn) translate(r Request) (*call, error) {
 		return to, to.run(r)
 	case Inspect:
 		to.method = http.MethodGet
+	case Next:
+		return to, to.next(r)
 	case Exists:
 		to.method = http.MethodHead
 	case Delete:

@@ -87,6 +87,7 @@ type Request struct {
 	Status         string // ListRuns: only runs with this status; default all
 	ParentClose    string // Start by a workflow, when that ends: "cancel" (default), "abandon" or "wait"
 	Step           uint64 // Restart: keep the results of the steps before this one
+	Version        uint64 // Next, NextOfRun: the last one seen, or AnyVersion
 	Promise        string // Resolve, Reject: id of the promise
 	Refs           []Ref  // Raise: entities of the event; default computed by the server from Body
 	Exact          bool   // refuse a Body with unknown fields instead of ignoring them
@@ -103,7 +104,7 @@ type Reply struct {
 	InvocationID string // Submit, Result, and Start if it made an invocation
 	Body         []byte
 	ContentType  string
-	Version      uint64 // Inspect
+	Version      uint64 // Inspect, Watch
 }
 
 // Error is the error of a handler, or of Holdfast itself. Its Code is stable.

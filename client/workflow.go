@@ -18,6 +18,7 @@ var workflowCalls = map[Operation]func(to *call, r Request) error{
 	Signal:    (*call).signal,
 	Query:     (*call).query,
 	Describe:  (*call).describe,
+	NextOfRun: (*call).nextOfRun,
 	History:   (*call).history,
 	ListRuns:  (*call).runs,
 	Cancel:    (*call).control,

@@ -49,7 +49,7 @@ func (c *concealing) Do(ctx context.Context, r *msg.Request) msg.Reply {
 		shown.Err = c.conceal(w.Err, target, msg.HandlerRun)
 		reply.Workflow = &shown
 	}
-	if operation == msg.OperationDescribe {
+	if operation == msg.OperationDescribe || operation == msg.OperationWatch {
 		reply.Parked = c.concealParked(reply.Parked)
 	}
 	c.concealPending(reply.Pending, r)

@@ -84,7 +84,9 @@ func (g *gate) Do(ctx context.Context, r *msg.Request) msg.Reply {
 	if operation == msg.OperationResult && reply.Status != msg.StatusUnknown {
 		failed = nil // it is the error of the invocation, not of this request
 	}
-	g.observe(operation, failed, time.Since(began))
+	if operation != msg.OperationWatch { // it ends with a timeout unless something changes
+		g.observe(operation, failed, time.Since(began))
+	}
 	return reply
 }
 

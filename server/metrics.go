@@ -50,6 +50,8 @@ var operationNames = [msg.OperationCount]string{
 	msg.OperationSurvey:      "survey",
 	msg.OperationRetryStep:   "retry_step",
 	msg.OperationFailStep:    "fail_step",
+	msg.OperationWatch:       "watch",
+	msg.OperationDetails:     "details",
 	msg.OperationLocks:       "locks",
 	msg.OperationRelease:     "release",
 	msg.OperationPending:     "pending",

@@ -144,7 +144,7 @@ func (c *commands) addCommands(root *cobra.Command) {
 		root.AddCommand(commands...)
 	}
 	add(groupSurvey, "Everything in a server:", c.surveyCommands()...)
-	add(groupEntities, "Entities of a server:", c.call(), c.send(), c.get(), c.list(), c.delete(), c.reminders(), c.result())
+	add(groupEntities, "Entities of a server:", c.call(), c.send(), c.get(), c.details(), c.watch(client.Next, "an entity", "KIND", "KEY"), c.list(), c.delete(), c.reminders(), c.result())
 	add(groupWorkflow, "Workflows of a server:", c.workflow(), c.promise())
 	add(groupOperator, "Operating a server:", c.parked(), c.deadLetters(), c.locks(), c.cluster(), c.replicas(), c.whoami())
 	add(groupBackup, "A second copy:", c.backups().Backup(), local(c.backups().Restore()))
@@ -168,13 +168,17 @@ func local(cmd *cobra.Command) *cobra.Command {
 
 // invoke sends a request to the server and returns the reply.
 func (c *commands) invoke(ctx context.Context, r client.Request) (client.Reply, error) {
-	if c.conn == nil {
-		c.conn = client.HTTP(c.server, client.RetryFor(retryFor), client.WithHTTPClient(c.http))
-	}
 	ctx, cancel := c.bounded(ctx)
 	defer cancel()
 	r.Exact = true // otherwise the server would ignore a misspelt field
-	return c.conn.Invoke(ctx, r)
+	return c.connection().Invoke(ctx, r)
+}
+
+func (c *commands) connection() client.Conn {
+	if c.conn == nil {
+		c.conn = client.HTTP(c.server, client.RetryFor(retryFor), client.WithHTTPClient(c.http))
+	}
+	return c.conn
 }
 
 // bounded returns a context that ends with the timeout of the command. The timeout

@@ -74,10 +74,7 @@ func (c *commands) workflowSteps() *cobra.Command {
 func printSteps(to io.Writer, page *answer.StepPage[client.PendingStep]) {
 	fmt.Fprintln(to, "STEP\tKIND\tNAME\tSTARTED\tRETRIES\tOUTCOME")
 	for _, s := range page.Steps {
-		name, state := s.Name, ""
-		if s.Target != nil {
-			name = line(s.Target.Kind+"/"+s.Target.Key, name)
-		}
+		name, state := line(targetText(s.Target), s.Name), ""
 		if s.Outcome != nil {
 			state = outcomeText(s.Outcome)
 		} else if s.Pending != nil {

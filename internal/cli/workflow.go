@@ -43,10 +43,10 @@ func (c *commands) workflow() *cobra.Command {
 		c.control(client.Terminate, "terminated", "End a run at once", "The run cannot clean up. Use cancel to ask it to stop."),
 		c.control(client.Pause, "paused", "Pause a run until it is resumed", "Messages to the run wait."),
 		c.control(client.Resume, "resumed", "Resume a paused or parked run", ""),
-		c.workflowRestart(), c.workflowSteps(),
+		c.workflowRestart(), c.workflowSteps(), c.watch(client.NextOfRun, "a run with its last steps", "NAME", "ID"),
 		c.changeStep("retry", "Begin the next attempt of a pending activity now"),
 		c.changeStep("fail", "End a pending activity with its last error"))
-	cmd.RunE = needsCommand("start, list, describe, history, signal, query, cancel, terminate, pause, resume, restart, steps, retry, fail or check")
+	cmd.RunE = needsCommand("start, list, describe, history, signal, query, cancel, terminate, pause, resume, restart, steps, watch, retry, fail or check")
 	return cmd
 }
 

@@ -127,12 +127,15 @@ func (f folding) apply() {
 			p.inboxes.remove(i, id, p.checkpoint != nil)
 		}
 	}
+	before, existed := i.root, i.exists
 	for n := range r.Changes {
 		c := &r.Changes[n]
 		changes[c.Kind](f, c)
 	}
 	if len(r.Changes) > 0 {
-		i.version, i.view = r.Index, nil
+		if i.version, i.view = r.Index, nil; existed || i.exists {
+			p.revisions.Add(r, before, i.root)
+		}
 	}
 	for _, name := range r.Forget {
 		f.forgetReminder(name)

@@ -200,6 +200,7 @@ func (p *Partition) commitAndReply(r *msg.Record, in *input, o *msg.Outcome) {
 	}
 	if !isEmpty(r) {
 		p.commit(r)
+		p.revisions.Explain(r.Index, in.message)
 	}
 	in.target.noteUse(p.now)
 	index := p.replyIndex(in.target)

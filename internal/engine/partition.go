@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/scan"
 	"github.com/holdfast-io/holdfast/internal/engine/stats"
 	"github.com/holdfast-io/holdfast/internal/engine/timers"
+	"github.com/holdfast-io/holdfast/internal/engine/watch"
 	"github.com/holdfast-io/holdfast/internal/invariant"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
@@ -46,6 +47,8 @@ type Partition struct {
 	parked     btree.Map[string, *instance]
 	deadlocks  deadlocks
 	views      scan.Views
+	watchers   watch.Watchers
+	revisions  watch.Revisions
 	archive    runArchive
 	leftovers  fifo.Queue[leftover]
 	checkpoint *checkpoint // nil: none is being taken
@@ -199,6 +202,9 @@ func (p *Partition) commit(r *msg.Record) {
 	r.Index = p.index + 1
 	p.fold(r)
 	p.out.Records = append(p.out.Records, r)
+	if p.watchers.Has(r.Instance) {
+		p.replyWatchers(r)
+	}
 	for _, id := range r.Consumed {
 		p.acknowledge(id)
 		p.channels.NoteGap(id.Source)

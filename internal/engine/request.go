@@ -42,6 +42,8 @@ var operations = [...]func(request){
 	msg.OperationRaise:       request.raise,
 	msg.OperationRetryStep:   request.retryStep,
 	msg.OperationFailStep:    request.failStep,
+	msg.OperationWatch:       request.watch,
+	msg.OperationDetails:     request.details,
 	msg.OperationSurvey:      request.survey,
 	msg.OperationLocks:       request.listLocks,
 	msg.OperationRelease:     request.releaseLock,
@@ -189,7 +191,10 @@ func (q request) waitFor(id msg.InvocationID) {
 }
 
 // stepLeave removes a waiter that does not want its reply any more. The request continues.
-func (p *Partition) stepLeave(c *msg.Command) { p.answers.RemoveWaiter(c.Request.Invocation, c.Waiter) }
+func (p *Partition) stepLeave(c *msg.Command) {
+	p.answers.RemoveWaiter(c.Request.Invocation, c.Waiter)
+	p.watchers.Remove(c.Waiter)
+}
 
 // admit reports whether there is room for the request. If not, it refuses the request.
 func (q request) admit(id answers.Identity) bool {

@@ -51,6 +51,7 @@ var rights = []right{
 	newRight("GET workflows/{kind}/*/steps", needOperate),
 	newRight("POST workflows/{kind}/*/steps/*/*", needOperate),
 	newRight("POST schedules/{kind}/*/*", needOperate),
+	newRight("GET entities/{kind}/*/_details", needOperate),
 	newRight("POST parked/{kind}/*/*", needOperate),
 	newRight("POST locks/{kind}/*/release", needOperate),
 }

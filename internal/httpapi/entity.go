@@ -17,10 +17,17 @@ func (h *Handler) serveEntities(w http.ResponseWriter, r *http.Request, path seg
 	switch {
 	case path.count == 1:
 		return RouteList, h.listEntities(w, r, path.text(0))
+	case path.count == 2 && isWatch(r):
+		return RouteWatch, h.watch(w, r, client.Request{Operation: client.Next, Kind: path.text(0), Key: path.text(1)})
 	case path.count == 2:
 		return h.serveEntity(w, r, &path)
 	case path.count == 3 && path.escaped[2] == "reminders":
 		return RouteReminders, h.reminders(w, r, &path)
+	case path.count == 3 && path.escaped[2] == "_details":
+		if !isGet(r) {
+			return RouteOperator, refuseMethod(w, r, http.MethodGet, http.MethodHead)
+		}
+		return RouteOperator, h.serveHeader(w, r, http.StatusOK, client.Request{Operation: ingress.EntityDetails, Kind: path.text(0), Key: path.text(1)})
 	case path.count == 3:
 		return h.call(w, r, &path)
 	case path.count == 4 && path.escaped[3] == "send":

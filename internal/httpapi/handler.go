@@ -117,6 +117,7 @@ const (
 	RouteEvent
 	RouteTopic
 	RouteSurvey
+	RouteWatch
 	RouteOperator
 	RouteHealth
 	RouteMetrics
@@ -127,7 +128,7 @@ const (
 var routeNames = [RouteCount]string{
 	"other", "call", "peek", "submit", "inspect", "exists", "delete", "list",
 	"reminders", "invocation", "start", "describe", "history", "runs", "signal", "query",
-	"control", "promise", "event", "topic", "survey", "operator", "health", "metrics", "openapi",
+	"control", "promise", "event", "topic", "survey", "watch", "operator", "health", "metrics", "openapi",
 }
 
 func (r Route) String() string { return routeNames[r] }

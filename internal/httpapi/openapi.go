@@ -74,9 +74,13 @@ func addKind(paths object, kind *msg.Kind) {
 			[]object{limitParameter, queryParameter("after", stringSchema), queryParameter("prefix", nameSchema), queryParameter("details", object{"type": "boolean"})},
 			object{"200": jsonResponse("A page of keys; next is empty after the last", reference("Page"))}),
 	}
+	paths[root+"/{key}/_details"] = object{
+		"parameters": []object{keyParameter},
+		"get":        operation("_details", "Return the queue, lock and last changes", nil, object{"200": jsonResponse("The details", reference("EntityDetails"))}),
+	}
 	paths[root+"/{key}"] = object{
 		"parameters": []object{keyParameter},
-		"get":        operation("_inspect", "Return the committed state", nil, object{"200": jsonResponse("The state", reference("Entity"))}),
+		"get":        operation("_inspect", "Return the committed state", nil, object{"200": jsonResponse("The state. "+watchDoc, reference("Entity"))}),
 		"head":       operation("_exists", "Report whether an entity exists", nil, object{"200": emptyResponse("It exists")}),
 		"delete":     operation("_delete", "Delete an entity", []object{parameterRef("IdempotencyKey")}, object{"204": emptyResponse("The entity is deleted")}),
 	}

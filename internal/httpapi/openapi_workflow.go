@@ -24,7 +24,7 @@ func addWorkflow(paths object, kind *msg.Kind) {
 	paths[one] = object{
 		"parameters": []object{id},
 		"get": operation("_describe", "Describe a run", []object{queryParameter("wait", durationSchema), limitParameter, cursorParameter},
-			object{"200": jsonResponse("The status, and the result or error of a run that has ended", reference("Workflow"))}),
+			object{"200": jsonResponse("The status, and the result or error of a run that has ended. "+watchDoc, reference("Workflow"))}),
 	}
 	paths[one+"/history"] = object{"parameters": []object{id},
 		"get": operation("_history", "Return the deliveries and steps of a run", []object{queryParameter("journal", object{"type": "boolean"})},

@@ -39,6 +39,7 @@ var schemaNames = map[reflect.Type]string{
 	reflect.TypeFor[answer.Schedules]():                       "Schedules",
 	reflect.TypeFor[answer.Schedule]():                        "Schedule",
 	reflect.TypeFor[answer.StepPage[client.PendingStep]]():    "StepPage",
+	reflect.TypeFor[answer.EntityDetails]():                   "EntityDetails",
 	reflect.TypeFor[answer.Reminders]():                       "Reminders",
 	reflect.TypeFor[answer.Description[client.PendingStep]](): "Workflow",
 	reflect.TypeFor[client.PendingStep]():                     "PendingStep",

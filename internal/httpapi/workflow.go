@@ -19,6 +19,9 @@ func (h *Handler) serveWorkflows(w http.ResponseWriter, r *http.Request, path se
 	asked := client.Request{Kind: path.text(0), Key: path.text(1)}
 	last := client.Operation(path.escaped[2])
 	switch {
+	case path.count == 2 && isWatch(r):
+		asked.Operation = client.NextOfRun
+		return RouteWatch, h.watch(w, r, asked)
 	case path.count <= 2:
 		return h.serveWorkflow(w, r, asked, path.count == 1)
 	case path.count == 3 && last == client.History:

@@ -201,7 +201,9 @@ func clientError(e *msg.Error, unknown bool) *client.Error {
 func (c *conn) convertReply(ctx context.Context, r *client.Request, request *msg.Request, reply *msg.Reply, unknown bool) (client.Reply, error) {
 	err := failure(request.Operation, reply)
 	var answered client.Reply
-	if err == nil {
+	if err == nil && request.Operation == msg.OperationWatch {
+		answered, err = Watched(ctx, c.door, request, reply)
+	} else if err == nil {
 		answered, err = c.translateReply(ctx, r, request, reply)
 	}
 	if err == nil {

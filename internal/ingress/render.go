@@ -48,6 +48,8 @@ func Answer(r *msg.Request, reply *msg.Reply, details Details) (client.Reply, *m
 		return submitted(reply), nil
 	case msg.OperationInspect:
 		return entityOf(r.Target, reply)
+	case msg.OperationDetails:
+		return encode(detailsOf(reply))
 	case msg.OperationExists:
 		return client.Reply{Body: strconv.AppendBool(nil, reply.Found), ContentType: ContentTypeJSON}, nil
 	case msg.OperationReminders:

@@ -47,7 +47,7 @@ func startAndWaitOnce(ctx context.Context, d Door, start *msg.Request) msg.Reply
 	return msg.Reply{Found: true, Workflow: reply.Workflow}
 }
 
-// Await sends a Describe or Result request that waits for the end of a run or invocation.
+// Await sends a request that waits for the end of a run or invocation, or for a change.
 // If waiting is done earlier, but ctx is not, the reply shows the current state.
 func Await(ctx, waiting context.Context, send Send, question *msg.Request) msg.Reply {
 	question.Wait = true

@@ -163,7 +163,5 @@ func addTask(shown *stepDetail, x *msg.Pending) {
 	if shown.AttemptsMax = x.Task.Retry.Attempts; x.Task.Deadline > 0 {
 		shown.Deadline = x.Task.Deadline.Std()
 	}
-	if len(x.Task.Input.Body) > 0 {
-		shown.Input = valueOf(x.Task.Input)
-	}
+	shown.Input = valueOrNil(x.Task.Input)
 }

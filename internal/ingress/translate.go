@@ -31,6 +31,7 @@ const (
 	ReleaseLock     client.Operation = "release_locks"
 	RetryStep       client.Operation = "retry_step"
 	FailStep        client.Operation = "fail_step"
+	EntityDetails   client.Operation = "details"
 )
 
 // operation is the form of a client.Operation in a msg.Request.
@@ -49,12 +50,14 @@ var operations = map[client.Operation]operation{
 	client.Reminders: {msg.OperationReminders, 0},
 	client.List:      {msg.OperationList, 0},
 	client.Result:    {msg.OperationResult, 0},
+	client.Next:      {msg.OperationWatch, 0},
 	client.Raise:     {msg.OperationRaise, 0},
 
 	client.Start:     {msg.OperationSubmit, msg.ModeWorkflow},
 	client.Signal:    {msg.OperationSubmit, msg.ModeSignal},
 	client.Query:     {msg.OperationCall, msg.ModeQuery},
 	client.Describe:  {msg.OperationDescribe, msg.ModeWorkflow},
+	client.NextOfRun: {msg.OperationWatch, msg.ModeWorkflow},
 	client.History:   {msg.OperationHistory, msg.ModeWorkflow},
 	client.ListRuns:  {msg.OperationList, msg.ModeWorkflow},
 	client.Cancel:    {msg.OperationCancel, msg.ModeWorkflow},
@@ -72,6 +75,7 @@ var operations = map[client.Operation]operation{
 	SkipInput:       {msg.OperationSkip, 0},
 	Redeliver:       {msg.OperationRedeliver, 0},
 	Discard:         {msg.OperationDiscard, 0},
+	EntityDetails:   {msg.OperationDetails, 0},
 	ReleaseLock:     {msg.OperationRelease, 0},
 	RetryStep:       {msg.OperationRetryStep, msg.ModeWorkflow},
 	FailStep:        {msg.OperationFailStep, msg.ModeWorkflow},
@@ -136,6 +140,8 @@ func setSubject(request *msg.Request, r *client.Request) (err *msg.Error) {
 		if _, err := PendingPage(r.After, r.Limit); err != nil {
 			return err
 		}
+	case msg.OperationWatch:
+		request.Wait, request.Version = true, msg.Index(r.Version)
 	case msg.OperationRestart, msg.OperationRetryStep, msg.OperationFailStep:
 		err = setStep(request, r)
 	case msg.OperationSubmit:

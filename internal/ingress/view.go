@@ -26,7 +26,7 @@ func (i *Ingress) doView(ctx context.Context, v *program.View, r *msg.Request) m
 	switch r.Operation {
 	case msg.OperationList:
 		return i.gather(ctx, &hidden)
-	case msg.OperationInspect, msg.OperationExists:
+	case msg.OperationInspect, msg.OperationExists, msg.OperationWatch:
 	default:
 		return msg.Reply{Err: msg.Invalid("entities of kind %s can only be listed and inspected: change them through their application", r.Target.Kind)}
 	}

@@ -173,6 +173,8 @@ const (
 	OperationSurvey                       // return a slice of Survey; Reply.Findings
 	OperationRetryStep                    // begin the next attempt of the activity in Steps now
 	OperationFailStep                     // end the activity in Steps with an error
+	OperationWatch                        // return the version of an entity or run, and its state unless that is Version
+	OperationDetails                      // return the queue and last changes of an entity; Reply.Details, Locks, Parked
 	OperationCount                        // number of operations
 )
 
@@ -190,13 +192,14 @@ type Request struct {
 	Invocation  InvocationID
 	After       string // of lists: only keys after this one or, for parked instances, dead letters and locks, places after it
 	Limit       int    // of lists: maximum number of entries; 0 means no limit, except for OperationList
-	Wait        bool   // OperationResult, OperationDescribe, OperationRaise: reply after the end
+	Wait        bool   // OperationResult, OperationDescribe, OperationRaise: reply after the end; OperationWatch: after a change
 	Mode        Mode   // not 0: Target must be a workflow, and Handler must have this mode
 	OnConflict  ConflictPolicy
 	Promise     PromiseID      // OperationResolve; Target is its workflow
 	Err         *Error         // OperationResolve: rejects the promise
 	Status      WorkflowStatus // OperationList: only runs with this status; WorkflowNone means all
 	Parked      bool           // OperationList: only parked runs
+	Version     Index          // OperationWatch: the last one seen; 0 means that the target did not exist
 	Survey      *Survey        // OperationSurvey
 	Refs        []Ref          // OperationRaise
 	Holder      Holder         // OperationRelease, OperationPending; with Steps of Target, a Run that is not 0 must be the present one
@@ -222,6 +225,7 @@ type Reply struct {
 	Parked      []Parked
 	DeadLetters []DeadLetter
 	Findings    *Findings
+	Details     *Details
 	Locks       []Lock
 	Failing     []Failing // EffectReport
 	Pending     []Pending // OperationPending: the steps that Target knows, in order

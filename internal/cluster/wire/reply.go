@@ -26,6 +26,7 @@ func (r *reply) Fields(v *codec.Visitor) {
 	codec.RepeatedAs(v, 16, &r.Failing, func(f *msg.Failing) codec.Noun { return (*failing)(f) })
 	codec.RepeatedAs(v, 17, &r.Pending, func(p *msg.Pending) codec.Noun { return (*pending)(p) })
 	codec.OptionalAs(v, 18, &r.Unheard, func(u *msg.Unheard) codec.Noun { return (*unheard)(u) })
+	codec.OptionalAs(v, 19, &r.Details, func(d *msg.Details) codec.Noun { return (*details)(d) })
 	codec.OptionalAs(v, 40, &r.Findings, func(f *msg.Findings) codec.Noun { return (*findings)(f) })
 }
 
@@ -82,4 +83,37 @@ func (u *unheard) Fields(v *codec.Visitor) {
 	codec.Stored(v, 1, &u.Target, msg.AppendRefField, (*msg.Decoder).Ref)
 	v.Text(2, &u.Handler)
 	v.Text(3, &u.Reason)
+}
+
+type details msg.Details
+
+func (d *details) Fields(v *codec.Visitor) {
+	v.Time(1, &d.Touched)
+	codec.Number(v, 2, 64, &d.Waiting)
+	codec.RepeatedAs(v, 3, &d.Queue, func(q *msg.Queued) codec.Noun { return (*queued)(q) })
+	codec.RepeatedAs(v, 4, &d.Revisions, func(r *msg.Revision) codec.Noun { return (*revision)(r) })
+}
+
+type queued msg.Queued
+
+func (q *queued) Fields(v *codec.Visitor) {
+	codec.Number(v, 1, 8, &q.Kind)
+	v.Text(2, &q.Handler)
+	codec.Stored(v, 3, &q.Sender, msg.AppendRefField, (*msg.Decoder).Ref)
+	v.Time(4, &q.Since)
+	codec.Number(v, 5, 32, &q.Attempts)
+	codec.Enum(v, 6, "Obstacle", msg.ObstacleTold, &q.Obstacle)
+}
+
+type revision msg.Revision
+
+func (r *revision) Fields(v *codec.Visitor) {
+	codec.Number(v, 1, 64, &r.Version)
+	v.Time(2, &r.Time)
+	v.Text(3, &r.Handler)
+	codec.Stored(v, 4, &r.Sender, msg.AppendRefField, (*msg.Decoder).Ref)
+	codec.Stored(v, 5, &r.Before, msg.AppendPayloadField, (*msg.Decoder).Payload)
+	codec.Stored(v, 6, &r.After, msg.AppendPayloadField, (*msg.Decoder).Payload)
+	codec.StoredList(v, 7, &r.Changes, msg.AppendChangeField, (*msg.Decoder).Change)
+	v.Bool(8, &r.Partial)
 }

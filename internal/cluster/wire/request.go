@@ -32,6 +32,7 @@ func (r *request) Fields(v *codec.Visitor) {
 	codec.Packed(v, 22, &r.Steps)
 	v.Bool(23, &r.Exact)
 	v.Bool(24, &r.Anonymous)
+	codec.Number(v, 25, 64, &r.Version)
 	codec.OptionalAs(v, 40, &r.Survey, func(s *msg.Survey) codec.Noun { return (*survey)(s) })
 }
 

@@ -8,6 +8,7 @@ import (
 // StepPage describes a run with a page of its steps. Pending is always client.PendingStep.
 type StepPage[Pending any] struct {
 	Workflow
+	Version       uint64                `json:"version,omitempty"` // for a watcher
 	Input         json.RawMessage       `json:"input,omitempty"`
 	Parent        *Target               `json:"parent,omitempty"` // a run that waits for this one
 	Steps         []StepDetail[Pending] `json:"steps"`            // in their order

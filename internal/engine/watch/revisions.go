@@ -1,0 +1,86 @@
+package watch
+
+import (
+	"slices"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// The limits keep the revisions of 64 partitions at 12 MB.
+const (
+	revisionsMax = 256
+	bytesMax     = 128 << 10
+	// revisionBytesMax and changesMax limit one revision.
+	revisionBytesMax = 16 << 10
+	changesMax       = 8
+)
+
+// Revisions has the last changes of the entities of a partition. It shares their values with the
+// state, and allocates nothing once it is full. The zero value is empty.
+type Revisions struct {
+	ring        []slot
+	first, next int // numbers of revisions; modulo revisionsMax, their places
+	bytes       int
+}
+
+type slot struct {
+	msg.Revision
+	target msg.Ref
+	bytes  int
+}
+
+func (t *Revisions) at(number int) *slot { return &t.ring[number%revisionsMax] }
+
+// Add adds the changes of a record, with the roots before and after it.
+func (t *Revisions) Add(r *msg.Record, before, after msg.Payload) {
+	for ; t.next-t.first == revisionsMax || t.bytes > bytesMax; t.first++ {
+		old := t.at(t.first)
+		t.bytes -= old.bytes
+		clear(old.Changes)
+		*old = slot{Revision: msg.Revision{Changes: old.Changes[:0]}}
+	}
+	if len(t.ring) < revisionsMax {
+		t.ring = append(t.ring, slot{})
+	}
+	s := t.at(t.next)
+	s.target, s.Version, s.Time = r.Instance, r.Index, r.Time
+	if s.fits(len(before.Body) + len(after.Body)) {
+		s.Before, s.After = before, after
+	}
+	for n := range r.Changes {
+		if c := &r.Changes[n]; c.Kind != msg.ChangeRoot && c.Kind != msg.ChangePatch && s.fits(len(c.Key)+len(c.Value)) {
+			s.Changes = append(s.Changes, *c)
+		}
+	}
+	t.next, t.bytes = t.next+1, t.bytes+s.bytes
+}
+
+// fits counts a value if the revision has room for it, and marks the revision otherwise.
+func (s *slot) fits(bytes int) bool {
+	if s.bytes+bytes > revisionBytesMax || len(s.Changes) == changesMax {
+		s.Partial = true
+		return false
+	}
+	s.bytes += bytes
+	return true
+}
+
+// Explain adds the message that has caused a record to its revision, if that is the last one.
+func (t *Revisions) Explain(record msg.Index, m *msg.Message) {
+	if t.next > t.first {
+		if s := t.at(t.next - 1); s.Version == record {
+			s.Handler, s.Sender = m.Handler, m.Sender
+		}
+	}
+}
+
+// Of returns the last revisions of an entity, the newest first.
+func (t *Revisions) Of(target msg.Ref, limit int) (list []msg.Revision) {
+	for n := t.next - 1; n >= t.first && len(list) < limit; n-- {
+		if s := *t.at(n); s.target == target {
+			s.Changes = slices.Clone(s.Changes)
+			list = append(list, s.Revision)
+		}
+	}
+	return list
+}
