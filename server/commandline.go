@@ -165,6 +165,7 @@ func (l *CommandLine) Register(set *flag.FlagSet) {
 	set.Int64Var(&c.FinishedBytesMax, "finished-bytes", FinishedBytesMaxDefault, "maximum `bytes` of finished workflows and delayed messages in memory; others are on disk")
 	set.Int64Var(&c.BackupLogBytesMax, "backup-log-bytes", BackupLogBytesMaxDefault, "maximum `bytes` of the log that are kept for the next backup")
 	set.DurationVar(&c.ShutdownTimeout, "shutdown-timeout", ShutdownTimeoutDefault, "time for which a shutdown waits for requests and handlers")
+	set.StringVar(&c.Console, "console", ConsoleFull, "`mode` of the web console at /ui/: off, read or full")
 	set.IntVar(&c.Executors, "executors", 0, "`number` of handlers that run at the same time (default the number of processors)")
 	set.StringVar(&l.LogFormat, "log-format", "auto", "`format` of the log: text, json, or auto, which is text on a terminal and json otherwise")
 	set.TextVar(&l.LogLevel, "log-level", slog.LevelInfo, "`level` of the log: debug, info, warn or error")

@@ -105,6 +105,9 @@ type Config struct {
 	// Otherwise, callers get an id, and the log has the text with this id. The default is
 	// true only on a loopback address.
 	VerboseErrors *bool
+	// Console is the mode of the web console at /ui/: ConsoleFull, the default, ConsoleRead or
+	// ConsoleOff. It does not limit the HTTP interface.
+	Console string
 	// BodyBytesMax limits the body of a request; default 8 MiB.
 	BodyBytesMax int64
 
@@ -214,6 +217,8 @@ func (c Config) Validate() error {
 	mistake(c.BodyBytesMax >= 0, "Config.BodyBytesMax is %d: it must not be negative", c.BodyBytesMax)
 	mistake(c.FinishedBytesMax >= 0, "Config.FinishedBytesMax (--finished-bytes) is %d: it must not be negative", c.FinishedBytesMax)
 	mistake(c.BackupLogBytesMax >= 0, "Config.BackupLogBytesMax (--backup-log-bytes) is %d: it must not be negative", c.BackupLogBytesMax)
+	mistake(c.Console == "" || c.Console == ConsoleFull || c.Console == ConsoleRead || c.Console == ConsoleOff,
+		"Config.Console (--console) is %q: it must be off, read or full", c.Console)
 	mistake(c.Executors >= 0, "Config.Executors (--executors) is %d: it must not be negative", c.Executors)
 	mistake(c.Retention >= 0 && c.RetentionMin >= 0 && c.ShutdownTimeout >= 0,
 		"Config has a negative time: Retention (--retention) %v, RetentionMin %v, ShutdownTimeout (--shutdown-timeout) %v", c.Retention, c.RetentionMin, c.ShutdownTimeout)

@@ -149,7 +149,7 @@ func (s *Server) runNode(ctx context.Context, interfaces *interfaces) error {
 	s.gate.open(n.Door())
 	close(s.ready)
 	s.config.Logger.Info("serving", "address", s.Addr(), "app", s.program.Describe().App,
-		"data", data.name, "started_ms", time.Since(began).Milliseconds())
+		"data", data.name, "started_ms", time.Since(began).Milliseconds(), "console", s.consoleURL())
 	if s.config.WithoutApp && len(s.config.Frontends) == 0 {
 		s.config.Logger.Warn("this server has no application: run the program of an application instead, which includes a server")
 	}
@@ -237,7 +237,7 @@ func (s *Server) webConfig(loopback bool) web.Config {
 		Version:      Version(),
 	})
 	return web.Config{
-		Handler:  s.guarded(handler),
+		Handler:  s.withConsole(s.guarded(handler)),
 		Refuse:   s.refuse(handler),
 		Hosts:    s.config.Hosts,
 		Links:    true,

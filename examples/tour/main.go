@@ -1,0 +1,54 @@
+// Command tour shows the console with a shop in which some orders fail.
+//
+//	go run ./examples/tour
+//
+// Invariant 1: this package only starts the server and opens the shop.
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"os/signal"
+	"syscall"
+
+	"github.com/holdfast-io/holdfast/examples/tour/shop"
+	"github.com/holdfast-io/holdfast/query"
+	"github.com/holdfast-io/holdfast/server"
+)
+
+func main() {
+	config := server.Config{App: shop.App()}
+	query.SQL()(&config)
+	flag.StringVar(&config.DataDir, "data", "tour-data", "`directory` for the data; remove it to begin again")
+	flag.StringVar(&config.Listen, "listen", server.ListenDefault, "`address` of the console")
+	flag.Parse()
+	if err := serve(config); err != nil {
+		fmt.Fprintln(os.Stderr, "tour:", err)
+		os.Exit(1)
+	}
+}
+
+func serve(config server.Config) error {
+	s, err := server.New(config)
+	if err != nil {
+		return err
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	ended := make(chan error, 1)
+	go func() { ended <- s.Run(ctx) }()
+	select {
+	case err := <-ended:
+		return err
+	case <-s.Ready():
+	}
+	if err := shop.Open(s.Client().With(ctx)); err != nil {
+		stop()
+		return errors.Join(err, <-ended)
+	}
+	fmt.Printf("\nOpen http://%s/ in a browser. Ctrl-C ends the tour.\n\n", s.Addr())
+	return <-ended
+}

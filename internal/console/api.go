@@ -1,0 +1,139 @@
+package console
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
+)
+
+// readTimeout limits a read. The console must show an error where a request would hang.
+const readTimeout = 20 * time.Second
+
+// problem is an error with an HTTP status.
+type problem struct {
+	Status  int    `json:"-"`
+	Code    string `json:"code,omitempty"`
+	Message string `json:"message"`
+}
+
+func (p *problem) Error() string { return p.Message }
+
+func refuse(status int, format string, args ...any) error {
+	return &problem{Status: status, Message: fmt.Sprintf(format, args...)}
+}
+
+// problemOf returns nil for nil.
+func problemOf(err error) *problem {
+	if p, ok := errors.AsType[*problem](err); ok || err == nil {
+		return p
+	}
+	return &problem{Status: http.StatusInternalServerError, Message: err.Error()}
+}
+
+func hasStatus(err error, status int) bool { return err != nil && problemOf(err).Status == status }
+
+// optional drops the error that something does not exist.
+func optional(err error) error {
+	if hasStatus(err, http.StatusNotFound) {
+		return nil
+	}
+	return err
+}
+
+// api calls the HTTP interface in this process, on behalf of a browser.
+type api struct {
+	handler       http.Handler
+	browser       *http.Request
+	authorization string
+}
+
+func newAPI(handler http.Handler, browser *http.Request) *api {
+	return &api{handler: handler, browser: browser, authorization: authorizationOf(browser)}
+}
+
+// call is a request to the HTTP interface.
+type call struct {
+	method  string
+	address string
+	body    []byte
+	header  http.Header
+}
+
+func post(address string, body []byte) call {
+	return call{method: http.MethodPost, address: address, body: body}
+}
+
+// get decodes the answer to a GET request.
+func (a *api) get(address string, into any) error {
+	return a.read(call{method: http.MethodGet, address: address}, into)
+}
+
+// read decodes the answer to a request that changes nothing.
+func (a *api) read(c call, into any) error {
+	ctx, cancel := context.WithTimeout(a.browser.Context(), readTimeout)
+	defer cancel()
+	body, err := a.send(ctx, c)
+	if err != nil || len(body) == 0 {
+		return err
+	}
+	if err := json.Unmarshal(body, into); err != nil {
+		return fmt.Errorf("decode the answer of %s: %w", c.address, err)
+	}
+	return nil
+}
+
+// send returns the body of an answer, or its error as a *problem.
+func (a *api) send(ctx context.Context, c call) ([]byte, error) {
+	var body bytes.Buffer
+	status, err := a.serve(ctx, c, &body)
+	if err != nil || status < http.StatusBadRequest {
+		return body.Bytes(), err
+	}
+	var failure answer.Failure
+	if json.Unmarshal(body.Bytes(), &failure) != nil {
+		return nil, refuse(status, "%s", &body)
+	}
+	return nil, &problem{Status: status, Code: failure.Error.Code, Message: failure.Error.Message}
+}
+
+// serve writes the body of an answer while it is made.
+func (a *api) serve(ctx context.Context, c call, body io.Writer) (status int, err error) {
+	r, err := http.NewRequestWithContext(ctx, c.method, c.address, bytes.NewReader(c.body))
+	if err != nil {
+		return 0, err
+	}
+	r.Host, r.RemoteAddr, r.TLS, r.RequestURI = a.browser.Host, a.browser.RemoteAddr, a.browser.TLS, c.address
+	r.Header = http.Header{"Holdfast-Via": {"console"}, "Holdfast-Exact": {"true"}, "Content-Type": {"application/json"}}
+	maps.Copy(r.Header, c.header)
+	if a.authorization != "" {
+		r.Header.Set("Authorization", a.authorization)
+	}
+	w := &response{Writer: body, header: http.Header{}, status: http.StatusOK}
+	a.handler.ServeHTTP(w, r)
+	return w.status, nil
+}
+
+type response struct {
+	io.Writer
+	header http.Header
+	status int
+}
+
+var _ http.ResponseWriter = (*response)(nil)
+
+// Header implements http.ResponseWriter.
+func (r *response) Header() http.Header { return r.header }
+
+// WriteHeader implements http.ResponseWriter.
+func (r *response) WriteHeader(status int) { r.status = status }
+
+// Flush implements http.Flusher.
+func (r *response) Flush() {}

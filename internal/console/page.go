@@ -1,0 +1,171 @@
+package console
+
+import (
+	"encoding/json"
+	"errors"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
+	"github.com/holdfast-io/holdfast/internal/httpapi/web"
+)
+
+// rowsPerPage is the length of a page of a list.
+const rowsPerPage = 50
+
+// page is the argument of a template.
+type page struct {
+	Screen   string // name of the template
+	Section  string // entry of the navigation
+	Title    string
+	Address  string
+	Query    url.Values
+	Server   string // URL for commands
+	LoggedIn bool
+	Overview answer.Overview
+	Outcome  *outcome // of the action before this page
+	Live     string   // address whose live parts replace those of this page; empty if it has none
+	Data     any      // of the screen
+
+	watch   string // address of the stream that announces changes of Data
+	forward string // address of the page to show instead
+}
+
+// Stuck returns the number of causes that stop something until an operator acts.
+func (p *page) Stuck() int {
+	return len(troublesOf(p.Overview, answer.TroubleParked, answer.TroubleDeadLetter))
+}
+
+func (v *visit) newPage(screen, title string) *page {
+	p := &page{Screen: screen, Title: title, Address: root, Server: "http://" + v.r.Host + v.prefix}
+	if v.secure() {
+		p.Server = "https://" + v.r.Host + v.prefix
+	}
+	p.LoggedIn = len(v.r.CookiesNamed(tokenCookie)) > 0
+	return p
+}
+
+// screen is a kind of page.
+type screen struct {
+	pattern string // of the path; * is any segment
+	name    string
+	title   string
+	load    func(v *visit, p *page, wildcards []string) error
+}
+
+// screens has the screens. The first matching pattern counts.
+var screens = []screen{
+	{"", "now", "Now", (*visit).now},
+	{"workflows", "workflows", "Workflows", (*visit).workflows},
+	{"workflows/new", "start", "Start a workflow", (*visit).start},
+	{"workflows/*", "workflows", "Workflows", (*visit).workflowsOf},
+	{"workflows/*/*", "workflow", "", (*visit).workflow},
+	{"entities", "entities", "Entities", (*visit).entities},
+	{"entities/*", "entities", "Entities", (*visit).entities},
+	{"entities/*/*", "entity", "", (*visit).entity},
+	{"stuck", "stuck", "Stuck", (*visit).stuck},
+	{"schedules", "schedules", "Schedules", (*visit).schedules},
+	{"query", "query", "Query", (*visit).query},
+	{"goto", "goto", "Go to", (*visit).search},
+}
+
+// match returns the segments of a path at the wildcards of the pattern.
+func (s screen) match(segments []string) (wildcards []string, ok bool) {
+	pattern := strings.Split(s.pattern, "/")
+	if len(pattern) != len(segments) {
+		return nil, false
+	}
+	for i, segment := range segments {
+		if pattern[i] == "*" {
+			wildcards = append(wildcards, segment)
+		} else if pattern[i] != segment {
+			return nil, false
+		}
+	}
+	return wildcards, true
+}
+
+// load returns the page at an address.
+func (v *visit) load(address string) (*page, error) {
+	path, query, _ := strings.Cut(address, "?")
+	values, err := url.ParseQuery(query)
+	if err != nil {
+		return nil, refuse(http.StatusBadRequest, "read the address: %v", err)
+	}
+	segments := split(strings.TrimSuffix(strings.TrimPrefix(path, root), "/"))
+	for _, s := range screens {
+		if wildcards, ok := s.match(segments); ok {
+			p := v.newPage(s.name, s.title)
+			p.Section, p.Address, p.Query = root+segments[0], set(address, "done", ""), values
+			if err := v.api.get(v1("overview"), &p.Overview); err != nil {
+				return nil, err
+			}
+			v.rates.add(p.Overview)
+			return p, s.load(v, p, wildcards)
+		}
+	}
+	return nil, refuse(http.StatusNotFound, "the console has no page at %s", path)
+}
+
+// show serves a screen, or its data.
+func (v *visit) show() error {
+	path, data := strings.CutSuffix(v.r.URL.EscapedPath(), dataSuffix)
+	if path == root+"query.csv" {
+		return v.download()
+	}
+	p, err := v.load(path + "?" + v.r.URL.RawQuery)
+	switch {
+	case data && err != nil:
+		return v.writeJSON(problemOf(err).Status, map[string]any{"error": problemOf(err)})
+	case data:
+		return v.writeJSON(http.StatusOK, p.Data)
+	case err != nil:
+		return err
+	case p.forward != "":
+		return v.redirect(p.forward)
+	}
+	p.Outcome = v.outcomes.find(v.api.authorization, p.Query.Get("done"))
+	return v.render(http.StatusOK, p)
+}
+
+// fail shows an error, or asks for a login.
+func (v *visit) fail(cause error) {
+	back := v.r.Form.Get("back")
+	if v.r.Method == http.MethodGet {
+		back = v.r.URL.RequestURI()
+	}
+	var err error
+	if reason := problemOf(cause); reason.Status == http.StatusUnauthorized {
+		err = v.askLogin(back, reason)
+	} else {
+		p := v.newPage("error", http.StatusText(reason.Status))
+		p.Data, p.Address = reason, within(v.r.Form.Get("back"))
+		err = v.render(reason.Status, p)
+	}
+	if err != nil {
+		http.Error(v.w, errors.Join(cause, err).Error(), http.StatusInternalServerError)
+	}
+}
+
+func (v *visit) render(status int, p *page) error {
+	html, err := v.execute("layout", p)
+	if err == nil {
+		v.write(status, "text/html; charset=utf-8", []byte(html))
+	}
+	return err
+}
+
+func (v *visit) writeJSON(status int, value any) error {
+	body, err := json.Marshal(value)
+	if err == nil {
+		v.write(status, "application/json", append(body, '\n'))
+	}
+	return err
+}
+
+func (v *visit) write(status int, contentType string, body []byte) {
+	v.w.Header().Set("Content-Type", contentType)
+	v.w.WriteHeader(status)
+	_ = web.Write(v.w, body) // fails only if the browser has gone
+}

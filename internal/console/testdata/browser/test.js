@@ -1,0 +1,176 @@
+// Uses the console in Chromium. TestInABrowser starts the server. With SCREENSHOTS=DIRECTORY, the
+// script saves a picture of each page.
+import assert from 'node:assert/strict';
+import net from 'node:net';
+import { once } from 'node:events';
+import axe from 'axe-core';
+import { chromium } from 'playwright-core';
+
+const [server, executablePath] = process.argv.slice(2);
+const browser = await chromium.launch({ executablePath, chromiumSandbox: process.getuid() !== 0, args: ['--disable-gpu'] });
+const problems = [];
+const api = async (path, body) => (await fetch(`${server}/v1/${path}`, { method: body ? 'POST' : 'GET', body, headers: { 'Content-Type': 'application/json' } })).json();
+
+async function newPage(options) {
+  const page = await browser.newPage({ baseURL: `${server}/ui/`, ...options });
+  page.setDefaultTimeout(60_000);
+  page.on('console', (message) => message.type() === 'error' && problems.push(`${page.url()}: ${message.text()}`));
+  page.on('pageerror', (error) => problems.push(`${page.url()}: ${error}`));
+  page.on('dialog', () => assert.fail('a script from the data has run'));
+  return page;
+}
+const see = (page, text) => page.getByText(text).filter({ visible: true }).first().waitFor();
+const button = (page, name) => page.getByRole('button', { name }).first();
+
+// inspect checks the width, the contrast and the other rules of accessibility.
+async function inspect(page, name) {
+  await page.evaluate(axe.source);
+  for (const [width, colorScheme] of [[390, 'light'], [390, 'dark'], [1440, 'dark'], [1440, 'light']]) {
+    await page.setViewportSize({ width, height: 900 });
+    await page.emulateMedia({ colorScheme });
+    const found = await page.evaluate(async () => {
+      const { violations } = await axe.run({ runOnly: ['wcag2a', 'wcag2aa', 'wcag21a', 'wcag21aa', 'wcag22aa'], resultTypes: ['violations'], preload: false });
+      const wide = [document.documentElement, ...document.querySelectorAll('.sheet:not(.scroll)')].filter((e) => e.scrollWidth > e.clientWidth + 1);
+      return [...violations.map((v) => `${v.id}: ${v.nodes[0].html.slice(0, 150)}`), ...wide.map((e) => `too wide: ${e.outerHTML.slice(0, 90)}`)];
+    });
+    problems.push(...found.map((text) => `${name}, ${width} px, ${colorScheme}: ${text}`));
+    if (process.env.SCREENSHOTS) await page.screenshot({ path: `${process.env.SCREENSHOTS}/${name.replace(/\W/g, '_')}-${width}-${colorScheme}.png`, caret: 'initial' });
+  }
+}
+
+async function screens() {
+  const page = await newPage(), long = 'k'.repeat(1024);
+  await page.addInitScript(() => { window.EventSource = class extends EventTarget {}; }); // parts stay while they are checked
+  for (const address of ['./', 'workflows', 'workflows/new?name=order', ...[1, 2, 3, 4].map((n) => `workflows/order/o-${n}`), `workflows/visit/${long}`,
+    'entities/desk', 'entities/till/front?handler=count', 'entities/desk/front', `entities/desk/${long}`, 'stuck', 'schedules',
+    'query?sql=SELECT * FROM workflows', 'goto?q=o-']) {
+    assert.equal((await page.goto(address)).status(), 200, address);
+    await inspect(page, address.slice(0, 24));
+  }
+  await page.goto('workflows/order/o-3');
+  await button(page, 'Cancel…').click();
+  await see(page, 'Cancel order/o-3?');
+  await inspect(page, 'question');
+  await page.close();
+}
+
+async function keyboard() {
+  const page = await newPage(), keys = async (...list) => { for (const key of list) await page.keyboard.press(key); };
+  const focused = () => page.evaluate(() => document.activeElement.textContent);
+  await page.goto('./');
+  await keys('?');
+  await see(page, 'next and previous row');
+  await keys('Escape', 'g', 'q');
+  await page.waitForURL('**/query');
+  await page.getByLabel('SQL').press('Control+Enter');
+  await page.waitForURL(/sql=/);
+  await keys('/', 'o', '-', '4', 'Enter');
+  await page.waitForURL('**/order/o-4');
+  await page.goto('workflows?find=o-4');
+  await keys('j', 'x', 'Tab', 'Tab', 'Enter');
+  await see(page, 'Pause order/o-4?');
+  await keys('Escape');
+  assert.equal(await focused(), 'Pause…');
+  await keys('Enter');
+  await see(page, 'Pause order/o-4?');
+  await keys('Enter');
+  await see(page, 'Paused order/o-4');
+  await page.close();
+}
+
+async function withoutScript() {
+  const page = await newPage({ javaScriptEnabled: false });
+  await page.goto('workflows');
+  await page.getByLabel('In id, input or error').fill('script');
+  await button(page, 'Filter').click();
+  await page.waitForURL(/find=script/);
+  await page.getByRole('link', { name: '<script>' }).click();
+  await button(page, 'Cancel…').click();
+  await button(page, 'Cancel visit/').click();
+  await see(page, 'to stop.');
+  await api(`${new URL(page.url()).pathname.slice(4)}?wait=1m`);
+  await page.reload();
+  await see(page, 'It was cancelled');
+  await page.close();
+}
+
+// live cuts the connection at a proxy.
+async function live() {
+  let sockets = [], cut = false;
+  const proxy = net.createServer((socket) => {
+    if (cut) return socket.destroy();
+    const upstream = net.connect(new URL(server).port, '127.0.0.1').on('error', () => {});
+    socket.on('error', () => {}).pipe(upstream).pipe(socket);
+    sockets.push(socket, upstream);
+  }).listen(0, '127.0.0.1');
+  await once(proxy, 'listening');
+  const page = (await newPage()).removeAllListeners('console');
+  await api('entities/till/live/pay', '1');
+  await page.goto(`http://127.0.0.1:${proxy.address().port}/ui/entities/till/live`);
+  await see(page, /^Live$/);
+  await page.getByText('All as JSON').focus();
+  await api('entities/till/live/pay', '10');
+  await see(page, 'Cents 1 11');
+  assert.equal(await page.getByText('Cents: 11').count(), 0, 'the part with the focus was replaced');
+  await page.locator('h1').click();
+  await see(page, 'Cents: 11');
+  cut = true;
+  sockets.forEach((socket) => socket.destroy());
+  await see(page, 'The server cannot be reached');
+  await api('entities/till/live/pay', '100');
+  cut = false;
+  await see(page, 'Cents: 111');
+  await see(page, /^Live$/);
+  await page.close();
+}
+
+async function actions() {
+  const page = await newPage();
+  const fill = (name, value) => page.locator(`[name="${name}"]:visible`).fill(value);
+  const handler = (name, value) => async () => { await page.locator(`summary code:text-is("${name}")`).click(); await fill('in.input', value); };
+  const chooseAll = () => page.locator('[data-all]').check();
+  for (const [address, label, result, before, within] of [
+    ['entities/printer/labels', 'Call refill…', 'Sheets: 5', handler('refill', '5')],
+    ['workflows/order/o-2', 'Restart from step 3…', 'shipped with label 2'],
+    ['workflows/order/o-4', 'Resume', 'It waits for an answer'],
+    ['workflows/order/o-4', 'Reject…', 'It failed'],
+    ['workflows/order/o-4', 'Run again…', 'It waits for an answer'],
+    ['workflows/order/o-4', 'Answer…', 'It completed', () => fill('json', 'true')],
+    ['workflows/order/o-3', 'Try now', 'Started an attempt'],
+    ['workflows/order/o-3', 'Let it fail…', 'It failed'],
+    ['workflows/new?name=march', 'Start march…', 'It completed', () => fill('in.input', '3')],
+    ['entities/desk/front', 'Take the lock from front…', 'by visit/second'],
+    ['workflows/visit/second', 'Send leave…', 'It completed', handler('leave', 'bye')],
+    ['workflows?name=visit&is=active', 'Cancel…', 'Terminated 2 workflows', chooseAll, async () => { await button(page, 'Or terminate…').click(); await see(page, 'Terminate 2 workflows?'); }],
+    ['entities/till/live', 'Delete…', 'Deleted till/live', null, () => fill('typed', 'live')],
+    ['stuck', 'Send 3 again…', '3 dead letters'],
+    ['stuck', 'Discard…', 'Discarded 3 messages', chooseAll],
+    ['stuck', 'Try again', 'jammed: 1 parked'],
+    ['stuck', 'Give up the message…', 'jammed: 1 dead letter'],
+    ['schedules', 'Run now…', ', completed'],
+    ['schedules', 'Pause…', 'Paused report/hourly'],
+    ['schedules', 'Resume', 'Resumed report/hourly'],
+  ]) {
+    console.log(address, label);
+    await page.goto(address);
+    if (await page.locator('[data-events]').count()) await see(page, /^Live$/);
+    await before?.();
+    await button(page, label).click();
+    await within?.();
+    if (label.endsWith('…')) await page.locator('#question button.main').click();
+    await page.locator('#outcome.note').waitFor();
+    await see(page, result);
+  }
+}
+
+try {
+  for (const test of [screens, keyboard, withoutScript, live, actions]) {
+    console.log(test.name);
+    await test();
+  }
+} catch (error) {
+  problems.push(error.stack);
+}
+await browser.close();
+console.log(problems.join('\n'));
+process.exit(problems.length > 0 ? 1 : 0);

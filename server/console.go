@@ -1,0 +1,40 @@
+package server
+
+import (
+	"net/http"
+
+	"github.com/holdfast-io/holdfast/internal/console"
+)
+
+// The values of Config.Console.
+const (
+	ConsoleFull = "full"
+	ConsoleRead = "read" // it has no actions
+	ConsoleOff  = "off"
+)
+
+// withConsole adds the paths of the console to the guarded HTTP interface.
+func (s *Server) withConsole(api http.Handler) http.Handler {
+	if s.config.Console == ConsoleOff {
+		return api
+	}
+	pages := console.New(console.Config{API: api, ReadOnly: s.config.Console == ConsoleRead, Stopping: s.gate.waiting.Done()})
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if console.Serves(r.URL.Path) {
+			pages.ServeHTTP(w, r)
+		} else {
+			api.ServeHTTP(w, r)
+		}
+	})
+}
+
+// consoleURL returns the address of the console for the log.
+func (s *Server) consoleURL() string {
+	switch {
+	case s.config.Console == ConsoleOff || s.Addr() == "":
+		return ConsoleOff
+	case s.config.Access.TLSCert != "":
+		return "https://" + s.Addr() + "/ui/"
+	}
+	return "http://" + s.Addr() + "/ui/"
+}
