@@ -19,6 +19,7 @@ func TestWatcherSeesOnlyDurableStatesInOrderAndTheLastOne(t *testing.T) {
 			ctx.State = append(ctx.State, fmt.Sprint(ctx.Now()))
 			return 0, nil
 		}),
+		readNotes.Handle(func(ctx *holdfast.ReadContext[[]string], _ holdfast.Void) ([]string, error) { return ctx.State, nil }),
 		restarted.Handle(func(ctx *holdfast.WorkflowContext, _ int) (string, error) {
 			for range notes {
 				noteDown.Send(ctx, "a", "")

@@ -8,10 +8,13 @@ import (
 	"net"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/httpapi"
 	"github.com/holdfast-io/holdfast/internal/httpapi/web"
+	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/survey"
 	"github.com/holdfast-io/holdfast/internal/topic"
 )
@@ -139,6 +142,12 @@ type Config struct {
 	// ShutdownTimeout is the time for which a shutdown waits for requests and handlers;
 	// default 30 seconds.
 	ShutdownTimeout time.Duration
+
+	// Trace returns a program that reports the work of another one, and a function that flushes the
+	// reports. Package tracing sets it.
+	Trace func(program.Program) (traced program.Program, flush func(context.Context) error, err error)
+	// Registerer also gets the metrics of Holdfast, until Run returns. /metrics stays as it is.
+	Registerer prometheus.Registerer
 
 	// Logger gets messages for operators; default slog.Default().
 	Logger *slog.Logger

@@ -96,13 +96,14 @@ func newMetrics() *metrics {
 	for route := range httpapi.RouteCount {
 		m.httpTime[route] = httpTime.WithLabelValues(route.String())
 	}
-	m.registry.MustRegister(requestTime, httpTime, m.errors.counters, m.http.counters, m.node,
-		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	m.registry.MustRegister(requestTime, httpTime, m.errors.counters, m.http.counters, m.node)
 	return m
 }
 
 func (m *metrics) handler() http.Handler {
-	return promhttp.HandlerFor(m.registry, promhttp.HandlerOpts{Registry: m.registry})
+	process := prometheus.NewRegistry() // Config.Registerer may have these already
+	process.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	return promhttp.HandlerFor(prometheus.Gatherers{m.registry, process}, promhttp.HandlerOpts{Registry: process})
 }
 
 // request records a request that the gate has admitted.

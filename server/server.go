@@ -28,7 +28,8 @@ import (
 type Server struct {
 	config  Config
 	program program.Program
-	conn    client.Conn // for activities
+	traced  program.Program // program, with Config.Trace during Run
+	conn    client.Conn     // for activities
 	gate    *gate
 	guard   *access.Guard
 	metrics *metrics
@@ -53,7 +54,7 @@ func New(c Config) (*Server, error) {
 		metrics: newMetrics(),
 		ready:   make(chan struct{}),
 	}
-	s.start = s.startNode
+	s.start, s.traced = s.startNode, s.program
 	s.guard = access.New(access.Config(c.Access), s.config.Logger)
 	s.gate = newGate(s.program.Describe(), s.metrics.request)
 	s.conn = ingress.NewConn(s.gate)
@@ -107,6 +108,11 @@ func (s *Server) Run(ctx context.Context) error {
 		return fmt.Errorf("%w: Run was called before: make another server with New", ErrInvalid)
 	}
 	defer s.gate.stop()
+	end, err := s.observe()
+	if err != nil {
+		return errors.Join(fmt.Errorf("%w: %w", ErrInvalid, err), closeHost(s.config.Host))
+	}
+	defer end()
 	defer s.guard.Flush()
 	listener, err := s.openPort(ctx)
 	if err != nil {

@@ -12,10 +12,11 @@ import (
 	"github.com/holdfast-io/holdfast/internal/kar/karcli"
 	"github.com/holdfast-io/holdfast/query"
 	"github.com/holdfast-io/holdfast/server"
+	"github.com/holdfast-io/holdfast/tracing"
 )
 
 // options are the parts of its servers that are large to compile.
-var options = []server.Option{query.SQL()}
+var options = []server.Option{query.SQL(), tracing.OpenTelemetry()}
 
 func main() {
 	if arguments, ok := karcli.Arguments(os.Args); ok {

@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/examples/market/market"
 	"github.com/holdfast-io/holdfast/query"
 	"github.com/holdfast-io/holdfast/server"
+	"github.com/holdfast-io/holdfast/tracing"
 )
 
-func main() { server.Main(market.App(), query.SQL()) }
+func main() { server.Main(market.App(), query.SQL(), tracing.OpenTelemetry()) }

@@ -17,11 +17,13 @@ import (
 	"github.com/holdfast-io/holdfast/examples/tour/shop"
 	"github.com/holdfast-io/holdfast/query"
 	"github.com/holdfast-io/holdfast/server"
+	"github.com/holdfast-io/holdfast/tracing"
 )
 
 func main() {
 	config := server.Config{App: shop.App()}
 	query.SQL()(&config)
+	tracing.OpenTelemetry()(&config)
 	flag.StringVar(&config.DataDir, "data", "tour-data", "`directory` for the data; remove it to begin again")
 	flag.StringVar(&config.Listen, "listen", server.ListenDefault, "`address` of the console")
 	flag.Parse()

@@ -31,6 +31,7 @@ var budget = []struct {
 	{"go.etcd.io/raft/v3", []string{"replica/raft"}},
 	{"google.golang.org/grpc", []string{"internal/cloudstate"}},
 	{"google.golang.org/genproto/googleapis/api", []string{"internal/cloudstate"}}, // the option google.api.http
+	{"go.opentelemetry.io/otel", []string{"tracing"}},
 	{"pgregory.net/rapid", nil},
 	{"github.com/cockroachdb/datadriven", nil},
 	{"github.com/anishathalye/porcupine", nil},
@@ -51,6 +52,11 @@ var underneath = []string{
 	"github.com/philhofer/fwd", "github.com/tinylib/msgp", "go.yaml.in/yaml/v3", "golang.org/x/crypto", // under minio-go
 	"github.com/jackc/pgpassfile", "github.com/jackc/pgservicefile", "github.com/jackc/puddle/v2", "golang.org/x/text", // under pgx
 	"golang.org/x/net", "google.golang.org/genproto/googleapis/rpc", // under grpc
+	"go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracegrpc",
+	"go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracehttp", "go.opentelemetry.io/otel/sdk",
+	"go.opentelemetry.io/otel/trace", "github.com/cenkalti/backoff/v5", "github.com/go-logr/logr", "github.com/go-logr/stdr",
+	"github.com/grpc-ecosystem/grpc-gateway/v2", "go.opentelemetry.io/auto/sdk", "go.opentelemetry.io/otel/exporters/otlp/otlptrace",
+	"go.opentelemetry.io/otel/log", "go.opentelemetry.io/otel/metric", "go.opentelemetry.io/proto/otlp", // under OpenTelemetry
 }
 
 // analyzer is the package with the rules of holdfast-vet. Only analyzerUser may be

@@ -125,6 +125,7 @@ var layers = []struct {
 	{"internal/cloudstate/gateway", 7},
 	{"internal/cloudstate/baseline", 7},
 	{"server", 7},
+	{"tracing", 8},
 	{"holdfasttest", 8},
 	{"query", 8},
 	{"internal/remote/runner", 8},

@@ -82,6 +82,7 @@ func printSteps(to io.Writer, page *answer.StepPage[client.PendingStep]) {
 		}
 		fmt.Fprintf(to, "%d\t%s\t%s\t%s\t%d\t%s\n", s.Number, s.Kind, cell(name), clock(s.StartedAt), s.Retries, cell(state))
 	}
+	fmt.Fprintf(to, "\ntrace %s\n", page.TraceID)
 	if page.Before > 0 {
 		fmt.Fprintf(to, "\nfor earlier steps: --before %d\n", page.Before)
 	}

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/engine/answers"
@@ -174,7 +175,7 @@ func (i *instance) writeChanges(r *msg.Record, o *msg.Outcome) {
 func messageTo(sender msg.Ref, out *msg.Outgoing, kind msg.MessageKind, to msg.ReplyTo, traceparent string) *msg.Message {
 	return &msg.Message{
 		Kind: kind, Sender: sender, Target: out.Target, Handler: out.Handler, Payload: out.Payload,
-		Headers: out.Headers, Traceparent: traceparent, Deadline: out.Deadline,
+		Headers: out.Headers, Traceparent: cmp.Or(out.Traceparent, traceparent), Deadline: out.Deadline,
 		NotBefore: out.NotBefore, ReplyTo: to, Identity: out.Identity, OnConflict: out.OnConflict,
 	}
 }

@@ -54,7 +54,7 @@ func (q request) restart() {
 	record.Workflow = &msg.Workflow{ // Input stays, so that a late repeat of the first start finds this run
 		Run: p.index + 1, Status: msg.WorkflowRunning, Input: known.Input, Begin: cut.Begin, Cancelling: cut.Cancelling,
 		Callers: known.Callers, CodeVersion: p.config.CodeVersion, StartedAt: p.now,
-		Chain: known.Chain, Hold: known.Hold, Joined: known.Joined,
+		Chain: known.Chain, Hold: known.Hold, Joined: known.Joined, Traceparent: known.TraceparentOfRestart(i.ref),
 	}
 	q.rememberReply(record, id, body)
 	p.commit(record)

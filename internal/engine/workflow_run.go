@@ -89,7 +89,7 @@ func (p *Partition) beginRun(in *input) {
 	r.Workflow = &msg.Workflow{
 		Run: p.index + 1, Status: msg.WorkflowRunning, Input: bodyFingerprint(m.Payload),
 		Begin:       []msg.Delivery{{Kind: msg.DeliveryStart, Name: msg.CallerOf(m.Headers), Payload: m.Payload}},
-		CodeVersion: p.config.CodeVersion, StartedAt: p.now, Chain: m.Chain, Hold: m.Hold,
+		CodeVersion: p.config.CodeVersion, StartedAt: p.now, Chain: m.Chain, Hold: m.Hold, Traceparent: m.Traceparent,
 	}
 	if to := p.postponeReply(r, in); !to.IsZero() {
 		r.Workflow.Callers = append(r.Workflow.Callers, to)

@@ -37,6 +37,7 @@ func Steps(ctx context.Context, d Door, target msg.Ref, reply *msg.Reply, before
 		Workflow: describe(target, reply), Total: uint64(len(all)), Steps: each(all[from:to], (*recordedStep).detail),
 		FailedStep: failedStep(all, w.Err), RestartMax: restartMax(all),
 	}
+	page.TraceID, _ = w.Trace(target)
 	page.Promises = nil // the steps have them
 	if from > 0 {
 		page.Before = uint64(from + 1)

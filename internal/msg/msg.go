@@ -669,6 +669,8 @@ type Outgoing struct {
 	Deadline  Time
 	Identity  Identity
 
+	Traceparent string // empty means that of the input
+
 	// Of workflows.
 	Kind       MessageKind // 0 means MessageCall with a Step, and MessageSend without one
 	Step       StepNumber  // that gets the reply; 0 means none

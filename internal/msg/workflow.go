@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"strconv"
+	"strings"
 	"time"
 )
 
@@ -91,7 +92,24 @@ type Workflow struct {
 	Chain       []Holder  // the runs that hold locks and wait for this run, directly or not
 	Hold        Holder    // the run under whose locks this run was started; may be zero
 	Tombstone   bool      // its retention time has passed; only its id and status are stored
+	Traceparent string    // of the message that started it, or of the run that it restarts
 	Joined      bool      // a workflow that has not started it waits for it
+}
+
+// Trace returns the ids of the trace and the span of a run, in hexadecimal. They follow from stored
+// fields, so that all processes and nodes compute the same.
+func (w *Workflow) Trace(of Ref) (traceID, spanID string) {
+	own := FingerprintOf("trace", of.Kind, of.Key, strconv.FormatUint(uint64(w.Run), 10), strconv.FormatInt(int64(w.StartedAt), 10))
+	if parts := strings.Split(w.Traceparent, "-"); len(parts) >= 4 {
+		return parts[1], hex.EncodeToString(own[:8])
+	}
+	return hex.EncodeToString(own[:]), hex.EncodeToString(own[:8])
+}
+
+// TraceparentOfRestart returns a Traceparent that keeps a restarted run in the trace of this one.
+func (w *Workflow) TraceparentOfRestart(of Ref) string {
+	traceID, spanID := w.Trace(of)
+	return cmp.Or(w.Traceparent, "00-"+traceID+"-"+spanID+"-01")
 }
 
 // DeliveryKind is the type of a delivery. The numbers are stored.

@@ -62,6 +62,8 @@ func (w *Workflow) decodeLocks(d *Decoder) {
 		w.Tombstone = d.Bool()
 	case 18:
 		w.Joined = d.Bool()
+	case 19:
+		w.Traceparent = d.Text()
 	default:
 		d.Unknown()
 	}

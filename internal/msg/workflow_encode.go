@@ -29,7 +29,8 @@ func AppendWorkflow(b []byte, w *Workflow) []byte {
 	}
 	b = AppendHolderField(b, 16, &w.Hold)
 	b = AppendBoolField(b, 17, w.Tombstone)
-	return AppendBoolField(b, 18, w.Joined)
+	b = AppendBoolField(b, 18, w.Joined)
+	return AppendStringField(b, 19, w.Traceparent)
 }
 
 // AppendWorkflowField appends the state of a workflow as a sub-message.

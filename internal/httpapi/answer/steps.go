@@ -9,6 +9,7 @@ import (
 type StepPage[Pending any] struct {
 	Workflow
 	Version       uint64                `json:"version,omitempty"` // for a watcher
+	TraceID       string                `json:"trace_id"`
 	Input         json.RawMessage       `json:"input,omitempty"`
 	Parent        *Target               `json:"parent,omitempty"` // a run that waits for this one
 	Steps         []StepDetail[Pending] `json:"steps"`            // in their order

@@ -40,7 +40,7 @@ async function inspect(page, name) {
 
 async function screens() {
   const page = await newPage(), long = 'k'.repeat(1024);
-  await page.addInitScript(() => { window.EventSource = class extends EventTarget {}; }); // parts stay while they are checked
+  await page.addInitScript(() => { window.EventSource = class extends EventTarget { close() {} }; }); // parts stay while they are checked
   for (const address of ['./', 'workflows', 'workflows/new?name=order', ...[1, 2, 3, 4].map((n) => `workflows/order/o-${n}`), `workflows/visit/${long}`,
     'entities/desk', 'entities/till/front?handler=count', 'entities/desk/front', `entities/desk/${long}`, 'stuck', 'schedules',
     'query?sql=SELECT * FROM workflows', 'goto?q=o-']) {

@@ -1,0 +1,58 @@
+# Alerting rules for Prometheus. See docs/guide/observing.md.
+groups:
+  - name: holdfast
+    rules:
+      - alert: HoldfastDown
+        expr: max by (job) (max_over_time(holdfast_entities[1d])) unless max by (job) (holdfast_entities)
+        for: 3m
+        labels: {severity: page}
+        annotations:
+          summary: No server of the job reports. Read the end of its log.
+      - alert: HoldfastLogFull
+        expr: holdfast_log_full > 0
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: New work is refused. Make room on the disk.
+      - alert: HoldfastUnavailable
+        expr: sum by (job) (rate(holdfast_request_errors_total{code="unavailable"}[2m])) > 0
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: Requests fail. Read /readyz and the log of each node.
+      - alert: HoldfastGroupsUnserved
+        expr: holdfast_cluster_unserved_groups > 0
+        for: 2m
+        labels: {severity: page}
+        annotations:
+          summary: A part of the data has no node. Check the database and the nodes.
+      - alert: HoldfastParked
+        expr: holdfast_parked_entities > 0
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: Entities or workflows have stopped. Open Stuck in the console.
+      - alert: HoldfastDeadLetters
+        expr: increase(holdfast_dead_letters_total[15m]) > 0
+        for: 0m
+        labels: {severity: ticket}
+        annotations:
+          summary: Messages were given up. Open Stuck in the console.
+      - alert: HoldfastCheckpointsFail
+        expr: increase(holdfast_checkpoint_failures_total[15m]) > 0
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: The log grows until the disk is full. Read the log of the server.
+      - alert: HoldfastHandlersHang
+        expr: holdfast_executors_written_off + holdfast_activity_left_behind_attempts > 0
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: A handler or an activity does not return. The log names it.
+      - alert: HoldfastBackupBehind
+        expr: holdfast_backup_behind_seconds > 90000
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: A backup is older than 25 hours. For a follower, lower the limit to a minute.

@@ -1,0 +1,53 @@
+package server
+
+import (
+	"encoding/json"
+	"fmt"
+	"log/slog"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/collectors"
+
+	"github.com/holdfast-io/holdfast"
+)
+
+func TestDashboardAndAlertsUseMetricsThatExist(t *testing.T) {
+	names := exported(t)
+	for _, file := range []string{"dashboard.json", "alerts.yaml"} {
+		text, err := os.ReadFile("../deploy/monitoring/" + file)
+		used := regexp.MustCompile(`(holdfast_[a-z_]+?)(_bucket|_count)?\b`).FindAllStringSubmatch(string(text), -1)
+		if err != nil || len(used) < 10 || strings.HasSuffix(file, ".json") && !json.Valid(text) {
+			t.Fatalf("%s is invalid, or has only %d metrics: %v", file, len(used), err)
+		}
+		for _, name := range used {
+			if !slices.Contains(names, name[1]) {
+				t.Errorf("%s uses %s, which is not exported", file, name[0])
+			}
+		}
+	}
+}
+
+func TestOwnRegistryAndLoggerSeeATurn(t *testing.T) {
+	registry, log := prometheus.NewRegistry(), &watchedBuffer{seen: func() {}}
+	registry.MustRegister(collectors.NewGoCollector())
+	app := holdfast.NewApp("gauges", setGauge.Handle(func(ctx *holdfast.UpdateContext[int], n int) (int, error) {
+		ctx.Log().Info("setting", "to", n)
+		return n, nil
+	}))
+	s := startServer(t, Config{App: app, Host: openMemory(t), Registerer: registry, Logger: slog.New(slog.NewTextHandler(log, nil))}).waitReady()
+	s.ask("POST", "/v1/entities/gauge/a/set", "7")
+	if want := "msg=setting kind=gauge key=a handler=set to=7"; !strings.Contains(log.String(), want) {
+		t.Errorf("the log lacks %q: %s", want, log)
+	}
+	if during := fmt.Sprint(registry.Gather()); !strings.Contains(during, "holdfast_turns_total") {
+		t.Errorf("the registry lacks the metrics: %.300s", during)
+	}
+	if err := s.end(); err != nil || strings.Contains(fmt.Sprint(registry.Gather()), "holdfast_") {
+		t.Errorf("the metrics outlast the server, which ended with %v", err)
+	}
+}

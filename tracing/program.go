@@ -1,0 +1,125 @@
+package tracing
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"go.opentelemetry.io/otel/attribute"
+	"go.opentelemetry.io/otel/codes"
+	"go.opentelemetry.io/otel/propagation"
+	"go.opentelemetry.io/otel/trace"
+
+	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program"
+)
+
+// traced is a program that makes spans around the turns and attempts of another one.
+type traced struct {
+	program.Program
+	tracer trace.Tracer
+	waits  waitCache
+}
+
+// Turn implements program.Program.
+func (p *traced) Turn(ctx context.Context, t *msg.Turn) *msg.Outcome {
+	switch m := t.Message; {
+	case strings.HasPrefix(m.Target.Kind, `\`): // no user code; its messages keep the trace of its input
+		return p.Program.Turn(ctx, t)
+	case t.Mode == msg.ModeWorkflow:
+		return p.turnOfRun(ctx, t)
+	default:
+		return p.turn(withParent(ctx, m.Traceparent), m.Target.Kind+" "+m.Handler, about(m.Target, 0), t)
+	}
+}
+
+// turn runs a turn in a span, which is linked to that of its message.
+func (p *traced) turn(ctx context.Context, name string, subject trace.SpanStartOption, t *msg.Turn) *msg.Outcome {
+	sender := trace.LinkFromContext(withParent(context.Background(), t.Message.Traceparent))
+	options := []trace.SpanStartOption{subject, numbered(t.Attempt), trace.WithSpanKind(trace.SpanKindConsumer), trace.WithLinks(sender)}
+	p.reportDeath(ctx, name, t.Trial, t.Now, options)
+	ctx, span := p.tracer.Start(ctx, name, options...)
+	defer span.End()
+	o := p.Program.Turn(ctx, t)
+	setStatus(span, o.Err, o.Fault)
+	parent := traceparent(span)
+	for i := range o.Sends {
+		o.Sends[i].Traceparent = parent
+	}
+	for i := range o.Tasks {
+		o.Tasks[i].Traceparent = parent
+	}
+	if o.Tail != nil {
+		o.Tail.Traceparent = parent
+	}
+	return o
+}
+
+// Perform implements program.Program.
+func (p *traced) Perform(ctx context.Context, r *msg.TaskRun, heartbeat func(msg.Payload)) *msg.TaskOutcome {
+	task := &r.Task
+	ctx, name := withParent(ctx, task.Traceparent), "activity "+task.Activity
+	options := []trace.SpanStartOption{about(r.Target, task.Run), numbered(task.Attempt), atStep(task.Step)}
+	p.reportDeath(ctx, name, r.Trial, max(task.Asked, task.Due), options)
+	ctx, span := p.tracer.Start(ctx, name, options...)
+	defer span.End()
+	o := p.Program.Perform(client.WithTraceparent(ctx, traceparent(span)), r, heartbeat)
+	setStatus(span, o.Err, o.Fault)
+	return o
+}
+
+// reportDeath makes the span of an attempt that has ended with the last process. Its real end is unknown.
+func (p *traced) reportDeath(ctx context.Context, name string, trial msg.Trial, began msg.Time, options []trace.SpanStartOption) {
+	if trial.Deaths > 0 {
+		died := trace.WithAttributes(attribute.Bool("holdfast.interrupted", true))
+		p.report(ctx, name, began, msg.Errorf("interrupted", "the process ended during this attempt"), append(options, died)...)
+	}
+}
+
+// report makes a span from a time until now.
+func (p *traced) report(ctx context.Context, name string, began msg.Time, failure *msg.Error, options ...trace.SpanStartOption) {
+	_, span := p.tracer.Start(ctx, name, append(options, trace.WithTimestamp(began.Std()))...)
+	setStatus(span, failure, "")
+	span.End(trace.WithTimestamp(max(began, msg.TimeOf(time.Now())).Std()))
+}
+
+func about(target msg.Ref, run msg.Index) trace.SpanStartOption {
+	list := []attribute.KeyValue{attribute.String("holdfast.kind", target.Kind), attribute.String("holdfast.key", target.Key)}
+	if run > 0 {
+		list = append(list, attribute.Int64("holdfast.run", int64(run)))
+	}
+	return trace.WithAttributes(list...)
+}
+
+func numbered(attempt uint32) trace.SpanStartOption {
+	return trace.WithAttributes(attribute.Int("holdfast.attempt", int(max(attempt, 1))))
+}
+
+func atStep(step msg.StepNumber) trace.SpanStartOption {
+	return trace.WithAttributes(attribute.Int64("holdfast.step", int64(step)))
+}
+
+// setStatus shortens the text, and makes it valid UTF-8: an exporter would drop its whole batch.
+func setStatus(span trace.Span, failure *msg.Error, fault string) {
+	if fault != "" {
+		failure = &msg.Error{Code: "fault", Message: fault}
+	}
+	if failure != nil {
+		span.SetAttributes(attribute.String("error.type", strings.ToValidUTF8(failure.Code, "?")))
+		span.SetStatus(codes.Error, strings.ToValidUTF8(fmt.Sprintf("%.2000s", failure.Error()), "?"))
+	}
+}
+
+func withParent(ctx context.Context, traceparent string) context.Context {
+	if traceparent == "" {
+		return ctx
+	}
+	return propagation.TraceContext{}.Extract(ctx, propagation.MapCarrier{"traceparent": traceparent})
+}
+
+func traceparent(span trace.Span) string {
+	c := span.SpanContext()
+	return "00-" + c.TraceID().String() + "-" + c.SpanID().String() + "-" + c.TraceFlags().String()
+}

@@ -1,0 +1,151 @@
+package tracing
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"sync"
+
+	"go.opentelemetry.io/otel/trace"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// turnOfRun runs a turn of a workflow below the span of its run. The first turn reports that span,
+// so that the trace has its root while the run lasts; later turns only need its id and whether it
+// is sampled.
+func (p *traced) turnOfRun(ctx context.Context, t *msg.Turn) *msg.Outcome {
+	target, w := t.Message.Target, t.Workflow
+	subject := about(target, w.Run)
+	_, root := p.tracer.Start(withIDsOf(withParent(ctx, w.Traceparent), target, w), "workflow "+target.Kind, subject)
+	if len(w.Begin) > 0 && t.Attempt <= 1 {
+		defer root.End()
+	}
+	ctx = trace.ContextWithSpanContext(ctx, root.SpanContext())
+	o := p.turn(ctx, "turn "+target.Kind, subject, t)
+	if o.Fault != "" || !root.IsRecording() {
+		return o
+	}
+	open := p.waits.take(t)
+	open.add(&msg.Entry{Time: t.Now, Deliveries: t.Deliveries, Steps: o.Steps, AwaitsSignals: o.AwaitsSignals}, func(ended wait, d *msg.Delivery) {
+		p.report(ctx, "wait "+ended.name, ended.since, d.Err, subject, atStep(d.Step))
+	})
+	if o.Ended {
+		p.report(ctx, "run "+target.Kind, w.StartedAt, o.Err, subject)
+	} else {
+		p.waits.put(t, open)
+	}
+	return o
+}
+
+// ids makes random ids, or those that a context has.
+type ids struct {
+	trace trace.TraceID
+	span  trace.SpanID
+}
+
+func withIDsOf(ctx context.Context, target msg.Ref, w *msg.Workflow) context.Context {
+	var own ids
+	traceID, spanID := w.Trace(target)
+	own.trace, _ = trace.TraceIDFromHex(traceID) // NewIDs replaces an invalid one
+	own.span, _ = trace.SpanIDFromHex(spanID)
+	return context.WithValue(ctx, ids{}, own)
+}
+
+// NewIDs implements the IDGenerator of the SDK.
+func (ids) NewIDs(ctx context.Context) (trace.TraceID, trace.SpanID) {
+	own, _ := ctx.Value(ids{}).(ids)
+	if !own.trace.IsValid() {
+		rand.Read(own.trace[:])
+		rand.Read(own.span[:])
+	}
+	return own.trace, own.span
+}
+
+// NewSpanID implements the IDGenerator of the SDK.
+func (g ids) NewSpanID(ctx context.Context, _ trace.TraceID) trace.SpanID {
+	_, id := g.NewIDs(ctx)
+	return id
+}
+
+type wait struct {
+	name  string
+	since msg.Time
+}
+
+// waits has the open waits of a run after one of its turns.
+type waits struct {
+	run     msg.Index
+	turn    uint64
+	entries int
+	steps   msg.StepNumber
+	byStep  map[msg.StepNumber]wait
+	signals map[string]msg.Time
+}
+
+// add applies an entry of the journal, and calls ended for each wait that it ends.
+func (w *waits) add(e *msg.Entry, ended func(wait, *msg.Delivery)) {
+	w.entries++
+	for i := range e.Deliveries {
+		d := &e.Deliveries[i]
+		if open, ok := w.byStep[d.Step]; ok && d.Kind == msg.DeliveryOutcome {
+			ended(open, d)
+			delete(w.byStep, d.Step)
+		} else if d.Kind == msg.DeliverySignal {
+			ended(wait{"signal " + d.Name, cmp.Or(w.signals[d.Name], e.Time)}, d)
+			delete(w.signals, d.Name)
+		}
+	}
+	for _, s := range e.Steps {
+		if w.steps++; s.Kind == msg.StepTimer || s.Kind == msg.StepPromise || s.Kind == msg.StepLock {
+			w.byStep[w.steps] = wait{s.Kind.String(), e.Time}
+		}
+	}
+	signals := map[string]msg.Time{}
+	for _, name := range e.AwaitsSignals {
+		signals[name] = cmp.Or(w.signals[name], e.Time)
+	}
+	w.signals = signals
+}
+
+// runsCached is twice the number of runs that a program keeps in memory.
+const runsCached = 8192
+
+// waitCache keeps a turn from reading the whole journal.
+type waitCache struct {
+	mutex sync.Mutex
+	runs  map[msg.Ref]*waits
+}
+
+// take returns the waits before a turn.
+func (c *waitCache) take(t *msg.Turn) *waits {
+	c.mutex.Lock()
+	w := c.runs[t.Message.Target]
+	delete(c.runs, t.Message.Target)
+	c.mutex.Unlock()
+	journal := t.State.Fields
+	if journal == nil {
+		journal = msg.Journal{}
+	}
+	if w != nil && w.run == t.Workflow.Run && w.turn == t.Previous && w.entries == journal.Len(msg.JournalField) {
+		return w
+	}
+	w = &waits{run: t.Workflow.Run, byStep: map[msg.StepNumber]wait{}}
+	var entry msg.Entry
+	journal.Items(msg.JournalField, func(_ int, item []byte) bool {
+		_ = entry.Decode(item) // the turn has read it
+		w.add(&entry, func(wait, *msg.Delivery) {})
+		return true
+	})
+	return w
+}
+
+// put keeps the waits after a turn.
+func (c *waitCache) put(t *msg.Turn, w *waits) {
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	if c.runs == nil || len(c.runs) >= runsCached {
+		c.runs = map[msg.Ref]*waits{}
+	}
+	w.turn, c.runs[t.Message.Target] = t.Run, w
+}
