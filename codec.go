@@ -3,6 +3,7 @@ package holdfast
 import (
 	"reflect"
 
+	"github.com/holdfast-io/holdfast/internal/keyring"
 	"github.com/holdfast-io/holdfast/internal/service"
 	"github.com/holdfast-io/holdfast/internal/service/entries"
 	"github.com/holdfast-io/holdfast/internal/service/shape"
@@ -23,6 +24,30 @@ type Codec interface {
 	ContentType() string
 	Marshal(v any) ([]byte, error)
 	Unmarshal(b []byte, v any) error
+}
+
+// CodecOption is the result of [WithCodec].
+type CodecOption struct{ codec Codec }
+
+// WithCodec encodes the input and output of a handler, or the state of an entity, with
+// c instead of JSON. Handlers accept JSON as well.
+//
+// With an [EncryptingCodec] it is a part of an app instead, and encrypts everything that the app
+// stores: states, messages, journals, keys and errors.
+func WithCodec(c Codec) CodecOption { return CodecOption{c} }
+
+func (o CodecOption) declare(to *service.Contract) { to.Codec = o.codec }
+func (o CodecOption) addTo(a *service.App)         { a.Codecs = append(a.Codecs, o.codec) }
+
+// EncryptingCodec returns a codec that encrypts with AES-256-GCM. Keys is the content of a file of the
+// command "holdfast key": lines with an id and 32 bytes in base64. The last key encrypts, and all
+// decrypt. See docs/guide/encryption.md.
+func EncryptingCodec(keys []byte) (Codec, error) {
+	ring, err := keyring.Parse(keys)
+	if err != nil {
+		return nil, ErrInvalidArgument.Withf("%v", err)
+	}
+	return ring, nil
 }
 
 // fieldOf is the service.FieldOf of this package.

@@ -109,12 +109,6 @@ func contractOf(opts []HandleOption) (c service.Contract) {
 	return c
 }
 
-// WithCodec encodes the input and output of a handler, or the state of an entity, with
-// c instead of JSON. Handlers accept JSON as well.
-func WithCodec(c Codec) HandleOption {
-	return handleOption(func(to *service.Contract) { to.Codec = c })
-}
-
 // Doc sets the description in the OpenAPI document.
 func Doc(text string) HandleOption {
 	return handleOption(func(to *service.Contract) { to.Doc = text })

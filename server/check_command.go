@@ -11,11 +11,12 @@ import (
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/internal/access/login"
+	"github.com/holdfast-io/holdfast/internal/keyring"
 	"github.com/holdfast-io/holdfast/internal/node/census"
 )
 
 // checkUsage is the usage of the command "workflow check".
-const checkUsage = "workflow check (--data DIR | --server ADDRESS) [--json]"
+const checkUsage = "workflow check (--data DIR [--encryption-keys FILE] | --server ADDRESS) [--json]"
 
 // CheckWorkflows runs the command "workflow check" of [Main], for a program with a main function of
 // its own. It takes the arguments after these two words, and returns the exit code.
@@ -34,21 +35,22 @@ func runWorkflow(ctx context.Context, app *holdfast.App, name string, arguments 
 	set.StringVar(&dir, "data", "", "")
 	set.StringVar(&address, "server", "", "")
 	set.BoolVar(&lines, "json", false, "")
+	keyFile := set.String("encryption-keys", "", "")
 	var credentials login.Flags
 	credentials.Register(set)
 	if len(arguments) == 0 || arguments[0] != "check" || set.Parse(arguments[1:]) != nil || set.NArg() > 0 || (dir == "") == (address == "") {
 		fmt.Fprintf(stderr, "usage: %s %s\n", name, checkUsage)
 		return 2
 	}
-	if err := app.Validate(); err != nil {
+	keys, err := keyring.Read(*keyFile)
+	if err := errors.Join(app.Validate(), err); err != nil {
 		return exitCode(stderr, name, fmt.Errorf("%w: %w", ErrInvalid, err))
 	}
 	p := app.Program()
 	if closer, ok := p.(io.Closer); ok {
 		defer func() { _ = closer.Close() }() // a check writes nothing, so this cannot fail
 	}
-	c := newCheck(p)
-	var err error
+	c := newCheck(withKeys{p, keys})
 	if dir != "" {
 		err = c.checkDirectory(ctx, dir)
 	} else {

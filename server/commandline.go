@@ -19,6 +19,7 @@ import (
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/httpapi/web"
+	"github.com/holdfast-io/holdfast/internal/keyring"
 	"github.com/holdfast-io/holdfast/internal/node/heap"
 	"github.com/holdfast-io/holdfast/internal/topic"
 )
@@ -159,6 +160,7 @@ func (l *CommandLine) Register(set *flag.FlagSet) {
 		c.VerboseErrors = &verbose
 		return err
 	})
+	set.StringVar(&c.EncryptionKeys, "encryption-keys", "", keyring.FlagHelp)
 	set.IntVar(&c.Partitions, "partitions", 0, fmt.Sprintf("`number` of partitions, fixed when the data directory is created (default %d)", PartitionsDefault))
 	set.TextVar(&c.AcceptLoss, "accept-loss", host.Loss{}, "start without these lost `frames` at the end of the log, such as 35-60; the error of a refused start names them")
 	set.DurationVar(&c.Retention, "retention", RetentionDefault, "time for which idempotency keys and results of sent requests are kept")

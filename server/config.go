@@ -59,6 +59,9 @@ type Config struct {
 	// A start without it returns a *host.LossError with the frames. The field may stay
 	// set, because other losses are still refused.
 	AcceptLoss host.Loss
+	// EncryptionKeys is the file of the command "holdfast key". It encrypts all data, and replaces
+	// the keys of a holdfast.EncryptingCodec in App.
+	EncryptionKeys string
 	// Host stores the data instead of a directory. Run closes it.
 	Host host.Host
 

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,6 +19,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/httpapi"
 	"github.com/holdfast-io/holdfast/internal/httpapi/web"
 	"github.com/holdfast-io/holdfast/internal/ingress"
+	"github.com/holdfast-io/holdfast/internal/keyring"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node"
 	"github.com/holdfast-io/holdfast/internal/program"
@@ -29,6 +31,7 @@ type Server struct {
 	config  Config
 	program program.Program
 	traced  program.Program // program, with Config.Trace during Run
+	keys    *keyring.Ring   // of Config.EncryptionKeys
 	conn    client.Conn     // for activities
 	gate    *gate
 	guard   *access.Guard
@@ -43,14 +46,16 @@ type Server struct {
 }
 
 // New returns a server. If the configuration is invalid, New returns an ErrInvalid with all
-// mistakes. It opens neither files nor ports.
+// mistakes. It opens no port, and no file but Config.EncryptionKeys.
 func New(c Config) (*Server, error) {
-	if err := c.Validate(); err != nil {
+	keys, err := keyring.Read(c.EncryptionKeys)
+	if err := errors.Join(c.Validate(), err); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrInvalid, err)
 	}
 	s := &Server{
 		config:  c.withDefaults(),
 		program: c.newProgram(),
+		keys:    keys,
 		metrics: newMetrics(),
 		ready:   make(chan struct{}),
 	}
@@ -68,6 +73,19 @@ func (c Config) newProgram() program.Program {
 		return c.withFrontends(noProgram{})
 	}
 	return c.withFrontends(c.App.Program())
+}
+
+// withKeys replaces the encryption keys of a program, unless its own are nil.
+type withKeys struct {
+	program.Program
+	keys *keyring.Ring
+}
+
+// Describe implements program.Program.
+func (p withKeys) Describe() program.Description {
+	d := p.Program.Describe()
+	d.Keys = cmp.Or(p.keys, d.Keys)
+	return d
 }
 
 // withClient adds the client that holdfast.ClientFrom returns to the contexts of activities.

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -15,6 +16,7 @@ import (
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/host/embedded"
 	"github.com/holdfast-io/holdfast/host/postgres"
+	"github.com/holdfast-io/holdfast/internal/keyring"
 	"github.com/holdfast-io/holdfast/internal/transfer"
 )
 
@@ -24,18 +26,20 @@ const transferUsage = "cluster (import [--groups G] | export) --cluster URL --da
 // Transfer moves the data of stopped servers from a data directory to a new cluster, or back. It
 // is the command "cluster import" or "cluster export". See docs/guide/moving.md.
 type Transfer struct {
-	Export     bool   // move from the cluster to the directory
-	Cluster    string // as in Config
-	DataDir    string
-	Partitions int  // of the target; default those of the source
-	Groups     int  // of a new cluster; default 16
-	JSON       bool // print the result as JSON, and no progress
+	Export         bool   // move from the cluster to the directory
+	Cluster        string // as in Config
+	DataDir        string
+	EncryptionKeys string // as in Config
+	Partitions     int    // of the target; default those of the source
+	Groups         int    // of a new cluster; default 16
+	JSON           bool   // print the result as JSON, and no progress
 }
 
 // Register adds the flags to a set, except --json. They depend on Export.
 func (t *Transfer) Register(set *flag.FlagSet) {
 	set.StringVar(&t.Cluster, "cluster", t.Cluster, "`URL` of the PostgreSQL database of the cluster")
 	set.StringVar(&t.DataDir, "data", "", "the data `directory`")
+	set.StringVar(&t.EncryptionKeys, "encryption-keys", "", keyring.FlagHelp)
 	set.IntVar(&t.Partitions, "partitions", 0, "`number` of partitions; another one places every entity anew (default that of the source)")
 	if !t.Export {
 		set.IntVar(&t.Groups, "groups", 0, "`number` of log groups (default 16)")
@@ -52,9 +56,14 @@ func (t *Transfer) Run(ctx context.Context, app *holdfast.App, stdout, stderr io
 	if err := t.validate(app); err != nil {
 		return fmt.Errorf("%w: %w", ErrInvalid, err)
 	}
-	c := transfer.Config{Partitions: t.Partitions, Groups: t.Groups}
+	keys, err := keyring.Read(t.EncryptionKeys)
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrInvalid, err)
+	}
+	c := transfer.Config{Keys: keys, Partitions: t.Partitions, Groups: t.Groups}
 	if app != nil {
-		c.Kinds = app.Program().Describe().Kinds
+		d := app.Program().Describe()
+		c.Kinds, c.Keys = d.Kinds, cmp.Or(keys, d.Keys)
 	}
 	line := progress{to: stderr, terminal: isTerminal(stderr)}
 	if !t.JSON {

@@ -27,6 +27,7 @@ var layers = []struct {
 	{"internal/node/heap", 0},
 	{"internal/remote/launcher", 0},
 	{"internal/remote/remotetest", 0},
+	{"internal/keyring", 0},
 	{"internal/retry", 0},
 	{"internal/access/login", 0},
 	{"internal/access", 2},
@@ -150,7 +151,7 @@ func layerRules() []rule {
 			"replaced alone; where a layer is in the way, add a small interface below",
 		check: checkLayers,
 	}, {
-		name: "the root imports the standard library, answer, client, msg, program, service and workflow",
+		name: "the root imports the standard library, answer, client, keyring, msg, program, service and workflow",
 		reason: "package holdfast is compiled into every service; the fewer internal packages it imports, the longer " +
 			"its promises hold and the less its users compile; service and workflow are the half of the SDK that needs no types",
 		check: checkRootImports,
@@ -226,7 +227,7 @@ func sameExample(a, b string) bool {
 
 // rootImports are packages that the root may import, beside internal/service and the
 // packages in it.
-var rootImports = []string{"client", "internal/httpapi/answer", "internal/msg", "internal/program", "internal/workflow"}
+var rootImports = []string{"client", "internal/httpapi/answer", "internal/keyring", "internal/msg", "internal/program", "internal/workflow"}
 
 func checkRootImports(m *module) (found []violation) {
 	for _, s := range m.production() {

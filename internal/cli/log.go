@@ -11,8 +11,10 @@ import (
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/host/embedded"
+	"github.com/holdfast-io/holdfast/internal/keyring"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/partition"
+	"github.com/holdfast-io/holdfast/internal/recovery"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -31,6 +33,7 @@ func (c *commands) log() *cobra.Command {
 	}
 	var dir string
 	cmd.PersistentFlags().StringVar(&dir, "data", server.DataDirDefault, "the data `directory`")
+	cmd.PersistentFlags().StringVar(&c.keyFile, "encryption-keys", "", keyring.FlagHelp)
 	cmd.AddCommand(c.logVerify(&dir), c.logDump(&dir), c.logReplay(&dir))
 	return cmd
 }
@@ -63,7 +66,8 @@ func (c *commands) decodeAll(dir string) error {
 			return err
 		}
 		err := reader.Read(&frame, func(position msg.Position, record []byte) error {
-			if _, err := msg.DecodeRecord(record); err != nil {
+			_, encrypted := keyring.PartitionOf(record) // the hashes of the frames cover it
+			if _, err := msg.DecodeRecord(record); err != nil && !encrypted {
 				return fmt.Errorf("record at position %d: %w", position, err)
 			}
 			return nil
@@ -167,7 +171,7 @@ func (c *commands) logDump(dir *string) *cobra.Command {
 		Args: positional(0),
 		RunE: func(*cobra.Command, []string) error {
 			w := bufio.NewWriter(c.process.Stdout)
-			err := dump(*dir, &flags, json.NewEncoder(w))
+			err := c.dump(*dir, &flags, json.NewEncoder(w))
 			return errors.Join(err, w.Flush())
 		},
 	}
@@ -183,16 +187,20 @@ func (c *commands) logDump(dir *string) *cobra.Command {
 // errLimit ends a dump at its limit.
 var errLimit = errors.New("limit reached")
 
-func dump(dir string, flags *dumpFlags, to *json.Encoder) error {
+func (c *commands) dump(dir string, flags *dumpFlags, to *json.Encoder) error {
 	to.SetEscapeHTML(false)
 	var reader partition.Reader
 	shown := 0
+	keys, err := keyring.Read(c.keyFile)
+	if err != nil {
+		return err
+	}
 	for frame, err := range embedded.Frames(dir) {
 		if err != nil {
 			return err
 		}
 		err := reader.Read(&frame, func(position msg.Position, bytes []byte) error {
-			record, err := msg.DecodeRecord(bytes)
+			record, err := recovery.Decode(keys, bytes)
 			if err != nil {
 				return fmt.Errorf("record at position %d: %w", position, err)
 			}

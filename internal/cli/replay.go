@@ -14,6 +14,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/ingress"
+	"github.com/holdfast-io/holdfast/internal/keyring"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/recovery/replay"
 )
@@ -52,7 +53,11 @@ func (c *commands) logReplay(dir *string) *cobra.Command {
 // replay runs the commands in the list or, if it is empty, from standard input. An error
 // ends only the commands of a list.
 func (c *commands) replay(dir string, list []string) (err error) {
-	r, err := replay.Open(dir)
+	keys, err := keyring.Read(c.keyFile)
+	if err != nil {
+		return err
+	}
+	r, err := replay.Open(dir, keys)
 	if err != nil {
 		return err
 	}

@@ -152,9 +152,13 @@ func (g *group) open(ctx context.Context, yield func(context.Context) error) err
 		g.recovered[r.ID] = r.Engine.Index()
 	}
 	g.buffer = driver.NewBuffer(partition.NewCommitter(epoch, last, c.Host.Capabilities().FrameBytesMax))
-	g.loops = partition.NewLoops(partition.Config{
+	loop := partition.Config{
 		Buffer: g.buffer, CheckpointBytes: c.CheckpointBytes, Foreign: func(p msg.Partition) bool { return !identity.Owns(p) },
-	}, c.Loops, identity.Partitions, recovered)
+	}
+	if keys := c.Program.Describe().Keys; keys != nil {
+		loop.Encrypt = keys.Encrypt
+	}
+	g.loops = partition.NewLoops(loop, c.Loops, identity.Partitions, recovered)
 	found, blamed := suspects.Judge(marks.Read(c.Host.Marks()))
 	g.suspects, g.recovery.Interrupted = found, len(found)
 	g.first, err = g.startLoops(epoch, kinds, blamed)
@@ -172,7 +176,9 @@ func (g *group) run(opened func()) {
 		Now: g.now, First: g.first, Take: g.handleOutput, Failed: g.fail,
 	})
 	handlers, _ := divide(c.Host.Marks())
-	g.saver = newSaver(recovery.NewSaver(c.Host, c.Loops, g.driver.Tell, c.Logger))
+	checkpoints := recovery.NewSaver(c.Host, c.Loops, g.driver.Tell, c.Logger)
+	checkpoints.Keys = c.Program.Describe().Keys
+	g.saver = newSaver(checkpoints)
 	g.executors = executor.New(executor.Config{
 		Program: g.pooled, Executors: c.Executors, WrittenOffMax: c.WrittenOffMax, AbandonAfter: c.AbandonAfter,
 		Marks: marks.New(handlers), Logger: c.Logger, NoSpin: c.Host.Identity().Groups > 1,

@@ -29,6 +29,8 @@ type Config struct {
 
 	// Foreign reports whether a partition belongs to another log group. Nil: none does.
 	Foreign func(msg.Partition) bool
+	// Encrypt returns the stored form of a record, in the memory of buffer. Nil: records are plain.
+	Encrypt func(buffer []byte, partition uint16, record []byte) []byte
 }
 
 // InputKind is the kind of an Input.
@@ -141,6 +143,7 @@ type Loop struct {
 	soonest  msg.Time // earliest time at which a partition is due; 0: none is
 	step     engine.Output
 	scratch  []byte
+	spare    []byte // for Config.Encrypt
 	out      Output
 	input    Input // the current command
 	poisoned error // why the log has failed
@@ -380,6 +383,9 @@ func (l *Loop) finishStep(m *member, now msg.Time, cause msg.Position) {
 func (l *Loop) appendRecords(m *member, now msg.Time, cause msg.Position) {
 	for _, r := range l.step.Records {
 		l.scratch = msg.AppendRecord(l.scratch[:0], r)
+		if l.config.Encrypt != nil {
+			l.scratch, l.spare = l.config.Encrypt(l.spare, uint16(r.Partition), l.scratch), l.scratch
+		}
 		l.position = l.config.Buffer.Append(now, l.scratch)
 		if l.position <= cause { // Check alone would allocate its arguments each time
 			invariant.Check(false, "record at position %d is not after its cause at %d", l.position, cause)

@@ -19,6 +19,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/holdfast-io/holdfast/internal/keyring"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -93,6 +94,7 @@ type Description struct {
 	Activities  []Activity // sorted by name
 	Events      []Event    // sorted by name
 	Views       []View
+	Keys        *keyring.Ring // encrypt the data; may be nil
 
 	// Refuse returns an error if the input of a request does not fit its handler or
 	// event. It runs before the request is accepted, and does not panic. If the caller

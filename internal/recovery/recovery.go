@@ -7,6 +7,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine"
 	"github.com/holdfast-io/holdfast/internal/engine/archive"
 	"github.com/holdfast-io/holdfast/internal/invariant"
+	"github.com/holdfast-io/holdfast/internal/keyring"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/partition"
 	"github.com/holdfast-io/holdfast/internal/program"
@@ -26,6 +27,7 @@ type Config struct {
 // may run at the same time for different partitions.
 type Recovery struct {
 	host     host.Host
+	keys     *keyring.Ring
 	identity host.Identity
 	list     []partition.Recovered // of the log group
 	reader   partition.Reader
@@ -34,7 +36,7 @@ type Recovery struct {
 // Begin creates empty partitions and lists their checkpoints.
 func Begin(c Config) (*Recovery, error) {
 	activities := c.Description.EngineActivities() // shared: engines only read it
-	r := &Recovery{host: c.Host, identity: c.Host.Identity()}
+	r := &Recovery{host: c.Host, keys: c.Description.Keys, identity: c.Host.Identity()}
 	for _, p := range r.identity.Owned() {
 		r.list = append(r.list, partition.Recovered{ID: p, Engine: engine.New(engine.Config{
 			Partition: p, Partitions: r.identity.Partitions, Kinds: c.Description.Kinds, Events: c.Description.EngineEvents(),
@@ -75,6 +77,9 @@ func (r *Recovery) Load(p msg.Partition) error {
 	for slice, err := range r.host.Snapshots().Slices(one.Checkpoint) {
 		if err != nil {
 			return fmt.Errorf("read the checkpoint of partition %d: %w", p, err)
+		}
+		if slice, err = r.keys.Decrypt(slice); err != nil {
+			return fmt.Errorf("%w: %w", host.ErrIncompatible, err)
 		}
 		if err := one.Engine.Load(slice); err != nil {
 			return fmt.Errorf("%w: %w", host.ErrCorrupt, err)
@@ -127,6 +132,9 @@ func (r *Recovery) Read(from msg.FrameNumber, record func(msg.Position, []byte) 
 // PartitionOf returns the partition of an encoded record. It fails if the partition
 // does not belong to the log group.
 func (r *Recovery) PartitionOf(record []byte) (msg.Partition, error) {
+	if p, encrypted := keyring.PartitionOf(record); encrypted {
+		return msg.Partition(p), r.checkPartition(msg.Partition(p))
+	}
 	p, err := msg.PartitionOfRecord(record)
 	if err != nil {
 		return 0, fmt.Errorf("%w: %w", host.ErrCorrupt, err)
@@ -144,6 +152,10 @@ func (r *Recovery) checkPartition(p msg.Partition) error {
 // Fold applies an encoded record to its partition, unless the checkpoint contains
 // the record.
 func (r *Recovery) Fold(record []byte) error {
+	record, err := r.keys.Decrypt(record)
+	if err != nil {
+		return fmt.Errorf("%w: %w", host.ErrIncompatible, err)
+	}
 	decoded, err := msg.DecodeRecord(record)
 	if err != nil {
 		return fmt.Errorf("%w: %w", host.ErrCorrupt, err)
@@ -159,6 +171,15 @@ func (r *Recovery) Fold(record []byte) error {
 		return fmt.Errorf("%w: %w", host.ErrCorrupt, err)
 	}
 	return nil
+}
+
+// Decode returns a record of the log.
+func Decode(keys *keyring.Ring, stored []byte) (*msg.Record, error) {
+	plain, err := keys.Decrypt(stored)
+	if err != nil {
+		return nil, err
+	}
+	return msg.DecodeRecord(plain)
 }
 
 // Done returns the partitions after the last Fold. It fails if the log has ended

@@ -7,6 +7,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/invariant"
+	"github.com/holdfast-io/holdfast/internal/keyring"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/partition"
 )
@@ -15,6 +16,8 @@ import (
 // One goroutine at a time may call its methods; Report and Room are safe for concurrent
 // use.
 type Saver struct {
+	Keys *keyring.Ring // set before the first call; may be nil
+
 	host   host.Host
 	send   func(loop int, in partition.Input)
 	logger *slog.Logger
@@ -88,7 +91,7 @@ func (s *Saver) write(slice partition.Slice) error {
 		return err
 	}
 	w := s.writers[p]
-	if err := w.Write(slice.Bytes); err != nil {
+	if err := w.Write(s.Keys.Encrypt(nil, uint16(p), slice.Bytes)); err != nil {
 		return s.abandon(p, err)
 	}
 	if slice.Last {

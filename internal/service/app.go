@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/service/shape"
 )
 
 // Part is something an App is made of.
@@ -15,8 +16,9 @@ type Part interface{ AddTo(*App) }
 type App struct {
 	Name     string
 	At       string
-	Exact    bool // inputs may have no unknown fields
-	NilParts int  // Validate reports them
+	Exact    bool          // inputs may have no unknown fields
+	Codecs   []shape.Codec // at most one, which encrypts
+	NilParts int           // Validate reports them
 	Errors   Errors
 
 	bindings     []*Binding
@@ -36,6 +38,7 @@ func (a *App) AddTo(to *App) {
 	addAll(to, a.events)
 	addAll(to, a.options)
 	addAll(to, a.interceptors)
+	to.Codecs = append(to.Codecs, a.Codecs...)
 	to.NilParts += a.NilParts
 	to.Exact = to.Exact || a.Exact
 }

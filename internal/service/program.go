@@ -38,7 +38,7 @@ type servedKind struct {
 func (a *App) Program() *Program {
 	p := &Program{kinds: map[string]*servedKind{}, activities: map[string]*ActivityBinding{}, inputs: map[[2]string]*shape.Input{},
 		exact: a.Exact, interceptors: a.interceptors, errors: a.Errors, runtime: workflow.New(workflow.Config{Logger: program.Logger})}
-	p.description = program.Description{App: a.Name, CodeVersion: a.codeVersion(), Refuse: p.refuse, Unknown: p.unknown}
+	p.description = program.Description{App: a.Name, CodeVersion: a.codeVersion(), Keys: a.keys(), Refuse: p.refuse, Unknown: p.unknown}
 	for _, b := range a.activities {
 		if d := b.Activity; p.activities[d.Name] == nil {
 			p.activities[d.Name] = b

@@ -45,6 +45,7 @@ func (v *validation) checkApp() {
 	if err := msg.ValidName(a.Name); err != nil {
 		v.mistake(a.At, "app %q: %s", a.Name, messageOf(err))
 	}
+	v.checkEncryption()
 	if a.NilParts > 0 {
 		v.mistake(a.At, "app %s: %d of its parts are nil", a.Name, a.NilParts)
 	}
@@ -228,6 +229,7 @@ func (v *validation) checkShapes(at, name string, input, output *shape.Shape) {
 			v.mistake(at, "%s: %s %s", name, [...]string{"input", "output"}[i], problem)
 		}
 	}
+	v.checkPlain(at, name, input.Codec)
 	if c := input.Codec; c != nil && shape.IsJSON(c.ContentType()) {
 		v.mistake(at, "%s: the codec's content type is %q, which is reserved for JSON as Holdfast writes it", name, c.ContentType())
 	}

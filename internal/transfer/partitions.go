@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/engine"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/recovery"
 )
 
@@ -38,7 +39,7 @@ func (c *Config) eachGroup(ctx context.Context, s host.Site, phase string, work 
 // load returns all partitions of the source: their checkpoints with the rest of the log.
 func (c *Config) load(ctx context.Context) (all []*engine.Partition, err error) {
 	err = c.eachGroup(ctx, c.Source, "reading", func(h host.Host, next func() error) error {
-		r, err := recovery.Begin(recovery.Config{Host: h})
+		r, err := recovery.Begin(recovery.Config{Host: h, Description: program.Description{Keys: c.Keys}})
 		if err != nil {
 			return err
 		}
@@ -87,7 +88,7 @@ func (c *Config) store(ctx context.Context, all []*engine.Partition) (bytes int6
 	written := make([]digest, len(all))
 	err = c.eachGroup(ctx, c.Target, "writing", func(h host.Host, next func() error) error {
 		for _, p := range h.Identity().Owned() {
-			if err := errors.Join(next(), write(h.Snapshots(), p, all[p], &written[p])); err != nil {
+			if err := errors.Join(next(), c.write(h.Snapshots(), p, all[p], &written[p])); err != nil {
 				return err
 			}
 			bytes += written[p].bytes
@@ -101,7 +102,7 @@ func (c *Config) store(ctx context.Context, all []*engine.Partition) (bytes int6
 }
 
 // write publishes the checkpoint of a partition, which precedes the first frame.
-func write(s host.Snapshots, id msg.Partition, p *engine.Partition, d *digest) error {
+func (c *Config) write(s host.Snapshots, id msg.Partition, p *engine.Partition, d *digest) error {
 	w, err := s.Create(id)
 	if err != nil {
 		return err
@@ -111,8 +112,9 @@ func write(s host.Snapshots, id msg.Partition, p *engine.Partition, d *digest) e
 	var slice []byte
 	for done := false; !done; {
 		slice, done = p.Slice(slice[:0], sliceBytes)
-		d.add(slice)
-		if err := w.Write(slice); err != nil {
+		stored := c.Keys.Encrypt(nil, uint16(id), slice)
+		d.add(stored)
+		if err := w.Write(stored); err != nil {
 			return err
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/engine/repartition"
+	"github.com/holdfast-io/holdfast/internal/keyring"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -17,6 +18,9 @@ type Config struct {
 	Partitions     int        // of the target; default those of the source
 	Groups         int        // of the target; default 16, or one for each partition if they are fewer
 	Kinds          []msg.Kind // of the program; other kinds keep their affinity
+
+	// Keys decrypt the source and encrypt the target. They may be nil.
+	Keys *keyring.Ring
 
 	// Progress is called with the number of partitions that a phase has done. It may be nil.
 	Progress func(phase string, done, all int)

@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/engine/archive"
+	"github.com/holdfast-io/holdfast/internal/keyring"
 )
 
 // segmentBytes is the size at which a segment is full. The values in a segment have about
@@ -34,6 +35,7 @@ const offsetBits = 32
 // Store is an archive.Store in files. It is safe for concurrent use.
 type Store struct {
 	directory string
+	keys      *keyring.Ring // random, because no other process reads the files
 	bytesMax  int64
 	logger    *slog.Logger
 	held      atomic.Int64 // bytes of finished workflows and delayed messages in memory
@@ -58,7 +60,7 @@ type segment struct {
 // New returns a store in a directory that exists. The process may hold bytesMax bytes
 // in memory before values are moved to the store.
 func New(directory string, bytesMax int64, logger *slog.Logger) *Store {
-	return &Store{directory: directory, bytesMax: bytesMax, logger: logger, all: new(budget), segments: map[uint64]*segment{}}
+	return &Store{directory: directory, keys: keyring.Random(), bytesMax: bytesMax, logger: logger, all: new(budget), segments: map[uint64]*segment{}}
 }
 
 // budget is the sum of Store.held and Store.answers of stores that share a limit.
@@ -138,11 +140,12 @@ func (s *Store) write(value []byte) (uint64, error) {
 			return 0, err
 		}
 	}
-	if _, err := to.file.WriteAt(value, to.next); err != nil {
+	stored := s.keys.Encrypt(nil, 0, value)
+	if _, err := to.file.WriteAt(stored, to.next); err != nil {
 		return 0, err
 	}
 	place := s.current<<offsetBits | uint64(to.next)
-	to.next += int64(len(value))
+	to.next += int64(len(stored))
 	to.live += int64(len(value))
 	return place, nil
 }
@@ -179,9 +182,11 @@ func (s *Store) Read(place uint64, length int) ([]byte, error) {
 	if from == nil {
 		return nil, fmt.Errorf("read a value that is not stored: segment %d is free", place>>offsetBits)
 	}
-	value := make([]byte, length)
-	_, err := from.file.ReadAt(value, int64(place&(1<<offsetBits-1)))
-	return value, err
+	stored := make([]byte, length+keyring.RandomOverhead)
+	if _, err := from.file.ReadAt(stored, int64(place&(1<<offsetBits-1))); err != nil {
+		return nil, err
+	}
+	return s.keys.Decrypt(stored)
 }
 
 // Free implements archive.Store.

@@ -8,8 +8,10 @@ import (
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/host/embedded"
+	"github.com/holdfast-io/holdfast/internal/keyring"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/partition"
+	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/recovery"
 )
 
@@ -26,6 +28,7 @@ type Record struct {
 // Replay is a cursor in a log, with the state of all partitions at its position. It
 // is not safe for concurrent use.
 type Replay struct {
+	keys       *keyring.Ring
 	scratch    string
 	host       *embedded.Host
 	records    []place
@@ -46,8 +49,8 @@ type place struct {
 
 // Open copies a data directory to a temporary one and returns a Replay at the end
 // of its log. Close removes the copy.
-func Open(dir string) (r *Replay, err error) {
-	r = new(Replay)
+func Open(dir string, keys *keyring.Ring) (r *Replay, err error) {
+	r = &Replay{keys: keys}
 	if r.scratch, err = os.MkdirTemp("", "holdfast-replay-"); err != nil {
 		return nil, err
 	}
@@ -75,14 +78,14 @@ func (r *Replay) Close() error {
 // read indexes the records of the log. A checkpoint is taken in slices while its
 // partition works, so its state is known only after the last record that it has seen.
 func (r *Replay) read() (err error) {
-	if r.whole, err = isWhole(r.host); err != nil {
+	if r.whole, err = r.isWhole(r.host); err != nil {
 		return err
 	}
 	if err := r.rewind(); err != nil {
 		return err
 	}
 	return r.recovery.Read(r.host.Log().Oldest(), func(position msg.Position, bytes []byte) error {
-		record, err := msg.DecodeRecord(bytes)
+		record, err := recovery.Decode(r.keys, bytes)
 		if err != nil {
 			return fmt.Errorf("record at position %d: %w", position, err)
 		}
@@ -101,7 +104,7 @@ func (r *Replay) read() (err error) {
 
 // isWhole reports whether the log has all records. It has not after it was trimmed, or if it
 // follows the checkpoints of an export.
-func isWhole(h host.Host) (bool, error) {
+func (r *Replay) isWhole(h host.Host) (bool, error) {
 	checkpoints, err := h.Snapshots().Current()
 	if err != nil || h.Log().Oldest() > 1 {
 		return false, err
@@ -112,7 +115,7 @@ func isWhole(h host.Host) (bool, error) {
 	}
 	begun := map[msg.Partition]bool{}
 	err = scan.Read(h.Log().Oldest(), func(_ msg.Position, bytes []byte) error {
-		if record, err := msg.DecodeRecord(bytes); err == nil && record.Index == 1 { // read reports the error
+		if record, err := recovery.Decode(r.keys, bytes); err == nil && record.Index == 1 { // read reports the error
 			begun[record.Partition] = true
 		}
 		return nil
@@ -124,7 +127,7 @@ func isWhole(h host.Host) (bool, error) {
 // checkpoints otherwise.
 func (r *Replay) rewind() (err error) {
 	r.at = 0
-	r.recovery, err = recovery.Begin(recovery.Config{Host: r.host, LogOnly: r.whole})
+	r.recovery, err = recovery.Begin(recovery.Config{Host: r.host, Description: program.Description{Keys: r.keys}, LogOnly: r.whole})
 	if err != nil {
 		return err
 	}
@@ -155,7 +158,7 @@ func (r *Replay) seek(n int) (err error) {
 
 func (r *Replay) record(n int) (Record, error) {
 	p := &r.records[n]
-	record, err := msg.DecodeRecord(p.bytes)
+	record, err := recovery.Decode(r.keys, p.bytes)
 	return Record{record, p.position, p.frame}, err
 }
 

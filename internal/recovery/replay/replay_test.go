@@ -76,7 +76,7 @@ func increase(t *testing.T, c *holdfast.ClientContext, key string, times int) {
 
 func open(t *testing.T, dir string) *replay.Replay {
 	t.Helper()
-	r, err := replay.Open(dir)
+	r, err := replay.Open(dir, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -227,7 +227,7 @@ func TestOpenWorksWhileAServerUsesTheDirectory(t *testing.T) {
 		}()
 		last := 0
 		for range 5 {
-			r, err := replay.Open(dir)
+			r, err := replay.Open(dir, nil)
 			if err != nil {
 				t.Error(err)
 				break
@@ -251,7 +251,7 @@ func TestOpenWorksWhileAServerUsesTheDirectory(t *testing.T) {
 func TestOpenRefusesOtherDirectories(t *testing.T) {
 	empty := t.TempDir()
 	for _, dir := range []string{empty, filepath.Join(empty, "nowhere")} {
-		if r, err := replay.Open(dir); err == nil {
+		if r, err := replay.Open(dir, nil); err == nil {
 			t.Errorf("%s was opened", dir)
 			_ = r.Close()
 		}
