@@ -34,9 +34,10 @@ func (q request) survey() {
 // visitInstances visits the instances in memory and in the archive, in the order of their refs.
 func (p *Partition) visitInstances(s *scan.Scan) {
 	runs, shown, header := p.archive.From(s.Start()), new(scan.Instance), new(msg.Workflow)
-	load := func(whole *scan.Instance) { p.readRun(&runs.Run).show(whole) }
+	load := func(whole *scan.Instance) { p.readRun(runs.Run).show(whole) }
 	visitArchived := func(before *msg.Ref) bool {
-		for r := &runs.Run; s.WantsRuns() && runs.IsBefore(before); runs.Next() {
+		for ; s.WantsRuns() && runs.IsBefore(before); runs.Next() {
+			r := runs.Run
 			header.Status, header.StartedAt, header.EndedAt = r.Status, r.StartedAt, r.EndedAt
 			if *shown = (scan.Instance{Ref: r.Ref, Bytes: int(r.Bytes), Workflow: header, Cause: r.Cause, Load: load}); !s.Visit(shown) {
 				return false

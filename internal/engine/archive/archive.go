@@ -60,21 +60,16 @@ type Run struct {
 // Table holds the entries of one partition. It belongs to one goroutine.
 type Table struct {
 	store Store
-	runs  *btree.BTreeG[Run]
-	due   *btree.BTreeG[deadline]
-}
-
-// deadline orders runs by the end of their retention.
-type deadline struct {
-	due msg.Time
-	ref msg.Ref
+	runs  *btree.BTreeG[*Run] // by ref
+	due   *btree.BTreeG[*Run] // the same, by the end of their retention
+	probe Run                 // for searches without an allocation
 }
 
 // New returns an empty table. If store is nil, Put and Write always report false.
 func New(store Store) *Table {
-	byRef := func(a, b Run) bool { return a.Ref.Compare(b.Ref) < 0 }
-	byTime := func(a, b deadline) bool {
-		return a.due < b.due || a.due == b.due && a.ref.Compare(b.ref) < 0
+	byRef := func(a, b *Run) bool { return a.Ref.Compare(b.Ref) < 0 }
+	byTime := func(a, b *Run) bool {
+		return a.Due < b.Due || a.Due == b.Due && byRef(a, b)
 	}
 	options := btree.Options{NoLocks: true}
 	return &Table{store: store, runs: btree.NewBTreeGOptions(byRef, options), due: btree.NewBTreeGOptions(byTime, options)}
@@ -101,8 +96,8 @@ func (t *Table) Put(r Run, encoded []byte) bool {
 	place, ok := t.Write(encoded)
 	if ok {
 		r.place = place
-		t.runs.Set(r)
-		t.due.Set(deadline{r.Due, r.Ref})
+		t.runs.Set(&r)
+		t.due.Set(&r)
 	}
 	return ok
 }
@@ -112,11 +107,12 @@ func (t *Table) Remove(ref msg.Ref) []byte {
 	if t.runs.Len() == 0 {
 		return nil
 	}
-	r, found := t.runs.Delete(Run{Ref: ref})
+	t.probe.Ref = ref
+	r, found := t.runs.Delete(&t.probe)
 	if !found {
 		return nil
 	}
-	t.due.Delete(deadline{r.Due, r.Ref})
+	t.due.Delete(r)
 	encoded := t.ReadAt(r.place)
 	t.Free(r.place)
 	return encoded
@@ -152,20 +148,21 @@ func (t *Table) After(ref msg.Ref, yield func(*Run) bool) {
 	if t.runs.Len() == 0 {
 		return
 	}
-	t.runs.Ascend(Run{Ref: ref}, func(r Run) bool { return r.Ref == ref || yield(&r) })
+	t.probe.Ref = ref
+	t.runs.Ascend(&t.probe, func(r *Run) bool { return r.Ref == ref || yield(r) })
 }
 
 // Cursor is a position among the runs. It is valid until the table changes.
 type Cursor struct {
-	Run   Run
-	runs  btree.IterG[Run]
+	Run   *Run
+	runs  btree.IterG[*Run]
 	valid bool
 }
 
 // From returns a cursor at the first run that is not before ref.
 func (t *Table) From(ref msg.Ref) *Cursor {
 	c := &Cursor{runs: t.runs.Iter()}
-	c.valid = c.runs.Seek(Run{Ref: ref})
+	c.valid = c.runs.Seek(&Run{Ref: ref})
 	c.Run = c.runs.Item()
 	return c
 }
@@ -183,15 +180,17 @@ func (c *Cursor) Next() {
 
 // Next returns the end of the earliest retention, or 0.
 func (t *Table) Next() msg.Time {
-	first, _ := t.due.Min()
-	return first.due
+	if first, found := t.due.Min(); found {
+		return first.Due
+	}
+	return 0
 }
 
 // Due returns the first run whose retention has ended.
 func (t *Table) Due(now msg.Time) (ref msg.Ref, ok bool) {
 	first, found := t.due.Min()
-	if !found || first.due > now {
+	if !found || first.Due > now {
 		return ref, false
 	}
-	return first.ref, true
+	return first.Ref, true
 }
