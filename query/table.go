@@ -144,7 +144,7 @@ func (p *plan) keep() {
 			return
 		}
 		for n, column := range p.equal {
-			values[n] = row[column]
+			values[n] = valueOf(row[column])
 		}
 		if key, ok := indexKey(values); ok {
 			p.index[key] = append(p.index[key], row)
@@ -197,7 +197,16 @@ func (c *cursor) Next() error {
 func (c *cursor) Eof() bool { return c.row == nil }
 
 // Column implements vtab.Cursor.
-func (c *cursor) Column(n int) (vtab.Value, error) { return c.row[n], nil }
+func (c *cursor) Column(n int) (vtab.Value, error) { return valueOf(c.row[n]), nil }
+
+// valueOf returns a value of a table for SQLite. A time gets the form of SQLite's datetime, so that
+// the two can be compared.
+func valueOf(value any) any {
+	if t, ok := value.(msg.Time); ok {
+		return t.Std().Format("2006-01-02 15:04:05.000")
+	}
+	return value
+}
 
 // Rowid implements vtab.Cursor. For OR and RIGHT JOIN, SQLite recognises a row by it in another
 // pass, so it is a hash of the columns that identify the row.

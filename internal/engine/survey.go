@@ -52,7 +52,7 @@ func (p *Partition) visitInstances(s *scan.Scan) {
 			if skips = s.Subject == msg.SubjectRuns && i.kind != nil && !i.kind.isWorkflow(); skips {
 				from = msg.Ref{Namespace: i.ref.Namespace, Kind: i.ref.Kind + "\x00"} // the next kind
 			} else {
-				more = visitArchived(&i.ref) && s.Visit(i.show(shown))
+				more = visitArchived(&i.ref) && s.Visit(i.showTo(s, shown))
 			}
 			return more && !skips
 		})
@@ -93,6 +93,16 @@ func (i *instance) bytes() int {
 		bytes += f.Bytes
 	}
 	return bytes
+}
+
+// showTo is show, but it leaves out the journal of an ended run if only its place is wanted. That
+// saves half of the cache misses of a list.
+func (i *instance) showTo(to *scan.Scan, s *scan.Instance) *scan.Instance {
+	if w := i.workflow(); w != nil && to.WantsPlacesOfRuns() && w.Status.Ended() {
+		*s = scan.Instance{Ref: i.ref, Index: i.index, Workflow: w}
+		return s
+	}
+	return i.show(s)
 }
 
 // show sets s to the instance, and returns it.

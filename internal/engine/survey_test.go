@@ -20,7 +20,7 @@ func (r *rig) survey(q msg.Survey) msg.Reply {
 func newCrowdedRig(t *testing.T) (r *rig, roots map[string]string) {
 	r, roots = newRig(t, 1, Limits{}, thing("add")), map[string]string{}
 	r.program["add"] = add
-	for n := range 2000 {
+	for n := range 3000 {
 		r.mustCall(fmt.Sprint(2*n), "add")
 		roots[fmt.Sprint(2*n)] = "1"
 	}
@@ -40,8 +40,8 @@ func TestViewShowsTheStateAtItsFirstSlice(t *testing.T) {
 		}
 		q.From = f.Next
 		for range 300 {
-			r.mustCall(fmt.Sprint(random.IntN(4000)), "add")
-			r.call(msg.Request{Operation: msg.OperationDelete, Target: ref(fmt.Sprint(random.IntN(4000)))})
+			r.mustCall(fmt.Sprint(random.IntN(6000)), "add")
+			r.call(msg.Request{Operation: msg.OperationDelete, Target: ref(fmt.Sprint(random.IntN(6000)))})
 		}
 		r.checkpoint(r.partitions[0]) // removes tombstones
 	}
@@ -74,7 +74,7 @@ func TestViewThatCannotContinueFails(t *testing.T) {
 
 func TestSurveyFindsEachRunOnceAndLeavesItInTheArchive(t *testing.T) {
 	r := newFlowRig(t, Limits{WorkflowRetention: time.Hour})
-	const runs = 600
+	const runs = 1200
 	for n := range runs {
 		r.startFlow(fmt.Sprint("w", n), action{Do: []string{"call", "fail", "await"}[n%3], Name: "x"})
 	}

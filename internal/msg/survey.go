@@ -84,6 +84,7 @@ type Survey struct {
 	Limit      int // return only the first rows; 0 means all, in any order
 	Descending bool
 	After      Place // return only rows after it
+	Before     Place // and before it: other slices have filled the page up to here
 }
 
 // Place is the position of a row in a list.

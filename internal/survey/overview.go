@@ -14,8 +14,8 @@ import (
 
 const (
 	// A census of more than censusFreshMax instances is used again for censusAge per instance:
-	// 1 s for 100,000. Taking it needs under 0.5 µs for each, so any number of callers together
-	// use at most 5 % of a processor.
+	// 1 s for 100,000. Taking it needs about 1 µs for each, so any number of callers together
+	// use about a tenth of a processor.
 	censusFreshMax = 10_000
 	censusAge      = 10 * time.Microsecond
 	// troublesMax bounds the troubles of one type in the overview.

@@ -16,7 +16,7 @@ import (
 const (
 	// slicesMax is the number of partitions that a survey reads at once. Partitions share
 	// goroutines, so another request may wait for that many slices.
-	slicesMax = 8
+	slicesMax = 4
 	// requestsMax is the number of requests about single rows that are in progress at once. They
 	// share a sync of the log.
 	requestsMax = 64
@@ -49,10 +49,10 @@ func New(c Config) *Reader {
 	return r
 }
 
-// slices yields the findings of one partition, until yield returns false.
-func (r *Reader) slices(ctx context.Context, q msg.Survey, yield func(*msg.Findings) bool) *msg.Error {
+// slices yields the findings of one partition, until yield returns false. It advances q.From.
+func (r *Reader) slices(ctx context.Context, q *msg.Survey, yield func(*msg.Findings) bool) *msg.Error {
 	for { // each slice begins at a later instance
-		reply := r.config.Door.Do(ctx, &msg.Request{Operation: msg.OperationSurvey, Survey: new(q)})
+		reply := r.config.Door.Do(ctx, &msg.Request{Operation: msg.OperationSurvey, Survey: new(*q)})
 		switch f := reply.Findings; {
 		case reply.Err != nil:
 			return reply.Err
@@ -71,13 +71,16 @@ func (r *Reader) gather(ctx context.Context, q msg.Survey) (*scan.Sum, *msg.Erro
 	var mutex sync.Mutex
 	sum := &scan.Sum{Survey: q}
 	read := func(partition int) *msg.Error {
-		one := q
+		mutex.Lock()
+		one := sum.Survey
+		mutex.Unlock()
 		one.Partition = msg.Partition(partition)
-		return r.slices(ctx, one, func(f *msg.Findings) bool {
+		return r.slices(ctx, &one, func(f *msg.Findings) bool {
 			mutex.Lock()
 			defer mutex.Unlock()
 			sum.Partitions = f.Partitions
 			sum.Add(f)
+			one.Before = sum.Before
 			return true
 		})
 	}
@@ -114,7 +117,7 @@ func (r *Reader) describe(ctx context.Context, q msg.Survey, rows []msg.Row) ([]
 			Partition: row.Partition, Subject: q.Subject, Depth: q.Depth,
 			Kind: row.Ref.Kind, Key: row.Ref.Key, Name: row.Name, Conditions: q.Conditions, Cause: q.Cause, Until: q.Until,
 		}
-		return r.slices(ctx, one, func(f *msg.Findings) bool {
+		return r.slices(ctx, &one, func(f *msg.Findings) bool {
 			if len(f.Rows) > 0 {
 				*row = f.Rows[0]
 			}

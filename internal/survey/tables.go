@@ -22,7 +22,7 @@ type Table struct {
 	Columns string
 	// Identity is the number of first columns that identify a row.
 	Identity int
-	// Rows yields rows until yield returns false. A value is nil, an int64 or a string.
+	// Rows yields rows until yield returns false. A value is nil, an int64, a string or a msg.Time.
 	Rows func(ctx context.Context, s Selection, yield Yield) *msg.Error
 }
 
@@ -70,7 +70,7 @@ func (y Yield) row(values ...any) *msg.Error {
 func (r *Reader) walk(ctx context.Context, s Selection, q msg.Survey, visit func(*msg.Row) *msg.Error) (stopped *msg.Error) {
 	q.Kind, q.Key, q.View = s.Kind, s.Key, rand.Uint64()|1
 	for partitions := 1; int(q.Partition) < partitions && stopped == nil; q.Partition++ {
-		err := r.slices(ctx, q, func(f *msg.Findings) bool {
+		err := r.slices(ctx, new(q), func(f *msg.Findings) bool {
 			partitions = f.Partitions
 			for n := 0; n < len(f.Rows) && stopped == nil; n++ {
 				stopped = visit(&f.Rows[n])
@@ -266,15 +266,11 @@ func milliseconds(from, to msg.Time) any {
 	return time.Duration(to - from).Milliseconds()
 }
 
-func instant(t msg.Time) any { return Time(timeOf(t)) }
-
-// Time returns the value of a time in a table, or nil for the zero time. It has the form of
-// SQLite's datetime, so that the two can be compared.
-func Time(t time.Time) any {
-	if t.IsZero() {
+func instant(t msg.Time) any {
+	if t == 0 {
 		return nil
 	}
-	return t.UTC().Format("2006-01-02 15:04:05.000")
+	return t
 }
 
 // Text returns the value of a text in a table, or nil if it is empty.

@@ -26,6 +26,7 @@ func (s *survey) Fields(v *codec.Visitor) {
 	codec.Number(v, 16, 64, &s.Limit)
 	v.Bool(17, &s.Descending)
 	v.Sub(18, (*rowPlace)(&s.After))
+	v.Sub(19, (*rowPlace)(&s.Before))
 }
 
 type rowPlace msg.Place

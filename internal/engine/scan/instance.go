@@ -94,7 +94,8 @@ func (s *Scan) failing(i *Instance) *msg.Task {
 }
 
 // trouble returns the tally of one instance that has failed, is parked, or retries an activity.
-// For other instances its Cause is 0. An archived run has no Err.
+// For other instances it is zero. Cause is computed only if the survey needs it. An archived run
+// has no Err.
 func (s *Scan) trouble(i *Instance) (t msg.Tally) {
 	switch w := i.Workflow; {
 	case w != nil && w.Status == msg.WorkflowFailed:
@@ -111,7 +112,7 @@ func (s *Scan) trouble(i *Instance) (t msg.Tally) {
 		t = msg.Tally{Condition: msg.ConditionRetrying, Handler: task.Activity, Err: task.Err, First: task.Asked, Attempts: int(task.Attempt) - 1, Due: task.Due}
 	}
 	t.Kind, t.Key, t.Count, t.Last = i.Ref.Kind, i.Ref.Key, 1, t.First
-	if t.Cause == 0 {
+	if t.Cause == 0 && (s.Cause != 0 || s.Depth != msg.DepthPlace || s.Subject == msg.SubjectOverview) {
 		s.work += textWork
 		t.Cause = CauseOf(t.Condition, i.Ref, t.Handler, t.Err)
 	}

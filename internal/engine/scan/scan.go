@@ -7,12 +7,12 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// The unit of work is a look at one instance, about 0.1 µs.
+// The unit of work is a look at one instance, 0.5 to 1 µs: it is seldom in the cache.
 const (
-	sliceWork    = 4096 // of one slice
-	loadWork     = 32   // of reading an archived run from the page cache
-	textWork     = 4    // of hashing or searching a text, or making a row
-	bytesPerWork = 256  // so that a slice has about 1 MiB
+	sliceWork    = 2048 // of one slice
+	loadWork     = 8    // of reading an archived run from the page cache
+	textWork     = 1    // of hashing or searching a text, or making a row
+	bytesPerWork = 512  // so that a slice has about 1 MiB
 )
 
 // FindBytesMax is the length of the beginning of a text in which Survey.Find is searched.
@@ -43,13 +43,18 @@ func (s *Scan) WantsRuns() bool {
 	return s.Subject == msg.SubjectRuns || s.Subject == msg.SubjectOverview
 }
 
+// WantsPlacesOfRuns reports whether the header of an ended run is enough for the survey.
+func (s *Scan) WantsPlacesOfRuns() bool {
+	return s.Subject == msg.SubjectRuns && s.Depth == msg.DepthPlace && s.Find == ""
+}
+
 // Visit examines the next instance in the order of refs. It reports false if the slice ends
 // before this instance.
 func (s *Scan) Visit(i *Instance) bool {
 	switch {
 	case s.Kind != "" && !s.Counted && (i.Ref.Kind != s.Kind || !s.matchesKey(i.Ref.Key)):
 		return false
-	case s.Subject == msg.SubjectEntities && s.Limit > 0 && len(s.Rows) >= s.Limit:
+	case s.Subject == msg.SubjectEntities && s.Limit > 0 && (len(s.Rows) >= s.Limit || s.Before.Ref.Kind != "" && i.Ref.Key > s.Before.Ref.Key):
 		return false
 	case s.work >= sliceWork:
 		s.Next = i.Ref
@@ -97,7 +102,7 @@ func (s *Scan) matches(r *msg.Row) bool {
 func (s *Scan) finds(key string, input msg.Payload, err *msg.Error) bool {
 	has := func(text string) bool {
 		text = text[:min(len(text), FindBytesMax)]
-		s.work += 1 + len(text)/32
+		s.work += len(text) / 64
 		return strings.Contains(strings.ToLower(text), s.Find)
 	}
 	return s.Find == "" || has(key) || has(string(input.Body[:min(len(input.Body), FindBytesMax)])) || err != nil && (has(err.Code) || has(err.Message))

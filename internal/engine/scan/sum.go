@@ -16,7 +16,6 @@ type Sum struct {
 	msg.Findings
 	Omitted int // failures that are in no tally, because there are too many causes
 
-	last    msg.Place // of a full page; later rows do not belong to it
 	tallies map[tallyKey]int
 }
 
@@ -56,7 +55,7 @@ func (s *Sum) compare(a, b *msg.Place) int {
 
 // wants reports whether a row may belong to the page.
 func (s *Sum) wants(p *msg.Place) bool {
-	return (s.After.Ref.Kind == "" || s.compare(p, &s.After) > 0) && (s.last.Ref.Kind == "" || s.compare(p, &s.last) < 0)
+	return (s.After.Ref.Kind == "" || s.compare(p, &s.After) > 0) && (s.Before.Ref.Kind == "" || s.compare(p, &s.Before) < 0)
 }
 
 func (s *Sum) keep(r *msg.Row) {
@@ -72,7 +71,7 @@ func (s *Sum) Cut() {
 	}
 	slices.SortFunc(s.Rows, func(a, b msg.Row) int { return s.compare(&a.Place, &b.Place) })
 	if len(s.Rows) >= s.Limit {
-		s.Rows, s.last = s.Rows[:s.Limit], s.Rows[s.Limit-1].Place
+		s.Rows, s.Before = s.Rows[:s.Limit], s.Rows[s.Limit-1].Place
 	}
 }
 
