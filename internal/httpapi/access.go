@@ -54,6 +54,13 @@ var rights = []right{
 	newRight("GET entities/{kind}/*/_details", needOperate),
 	newRight("POST parked/{kind}/*/*", needOperate),
 	newRight("POST locks/{kind}/*/release", needOperate),
+	newRight("GET workflows?name", needOperate),
+	newRight("GET timers?kind", needOperate),
+	newRight("GET parked?kind", needOperate),
+	newRight("GET dead-letters?kind", needOperate),
+	newRight("POST bulk/workflows/*?name", needOperate),
+	newRight("POST bulk/parked/*?kind", needOperate),
+	newRight("POST bulk/dead-letters/*?kind", needOperate),
 }
 
 // right is the need of the requests that match a pattern.
