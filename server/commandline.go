@@ -145,7 +145,7 @@ type CommandLine struct {
 func (l *CommandLine) Register(set *flag.FlagSet) {
 	c := &l.Config
 	set.StringVar(&c.DataDir, "data", DataDirDefault, "`directory` for the data; created if it does not exist")
-	set.StringVar(&c.Replicas, "replicas", "", "`addresses` of three or five replicas that keep the data, this one included, such as a:7071,b:7071,c:7071")
+	set.StringVar(&c.Replicas, "replicas", "", "`addresses` of three or five replicas that keep the data, this one included, such as KEY@a:7071,KEY@b:7071,KEY@c:7071; see holdfast replicas key")
 	set.DurationVar(&c.Heartbeat, "heartbeat", 0, "time between heartbeats of the replicas' leader, which is replaced after 7 to 10 missing ones (default 50ms)")
 	set.StringVar(&c.Cluster, "cluster", "", "`URL` of the PostgreSQL database of a cluster, such as postgres://holdfast@db1,db2/prod; used instead of --data")
 	set.IntVar(&c.Groups, "groups", 0, "`number` of log groups, fixed when the cluster is created (default 16)")

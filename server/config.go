@@ -67,7 +67,8 @@ type Config struct {
 
 	// Replicas makes the server one of three or five replicas, which each keep all data in their
 	// DataDir. It has their addresses, such as a:7071,b:7071,c:7071; see raft.Config. One replica
-	// runs the application, and the others forward their requests to it.
+	// runs the application, and the others forward their requests to it. Addresses beyond loopback
+	// need the form KEY@a:7071, with the result of raft.Key, or Access.Insecure.
 	Replicas string
 	// Heartbeat is the time between two heartbeats of the replicas' leader; default 50 ms. The
 	// leader is replaced after 7 to 10 missing ones.

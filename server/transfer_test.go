@@ -99,7 +99,7 @@ func TestDataMovesToAClusterAndBack(t *testing.T) {
 	changed.command(t, 1, "is not empty", "export", "--cluster", url, "--data", first)
 	changed.command(t, 0, `"placed_anew":false,"entities":8`, "export", "--cluster", url, "--data", last, "--json")
 	changed.refused(t, Config{Cluster: url}, "was moved to "+last)
-	past, err := replay.Open(last)
+	past, err := replay.Open(last, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/holdfast-io/holdfast/internal/access"
 	"github.com/holdfast-io/holdfast/internal/cloudstate/gateway"
 	"github.com/holdfast-io/holdfast/internal/cloudstate/proxy"
 	"github.com/holdfast-io/holdfast/internal/cloudstate/spec"
@@ -25,6 +26,7 @@ import (
 type proxyLine struct {
 	proxy        proxy.Config
 	gateway      gateway.Config
+	access       access.Config
 	function     launcher.Config
 	listen, data string
 	allowed      topic.Prefixes
@@ -53,6 +55,7 @@ func (c *commands) cloudstate() *cobra.Command {
 func (l *proxyLine) register(cmd *cobra.Command, getenv func(string) string) {
 	f, p := cmd.Flags(), &l.proxy
 	f.SetInterspersed(false)
+	f.AddGoFlagSet(flagSet(l.access.Register))
 	function := net.JoinHostPort(cmp.Or(getenv("USER_FUNCTION_HOST"), "127.0.0.1"), cmp.Or(getenv("USER_FUNCTION_PORT"), "8080"))
 	f.StringVar(&p.UserFunction, "user-function", function, "`address` of the user function (environment: USER_FUNCTION_HOST, USER_FUNCTION_PORT)")
 	f.StringVar(&l.listen, "listen", "127.0.0.1:"+cmp.Or(getenv("HTTP_PORT"), "9000"), "`address` of the public port (environment: HTTP_PORT)")
@@ -81,6 +84,9 @@ func (l *proxyLine) check() error {
 			return usagef("--host: %v", err)
 		}
 	}
+	if err := l.access.Validate(); err != nil {
+		return usagef("%v", err)
+	}
 	if err := msg.ValidName(l.proxy.App); err != nil {
 		return usagef("--app: %v", err)
 	}
@@ -101,7 +107,8 @@ func (c *commands) runProxy(ctx context.Context, l *proxyLine, command []string)
 	host, port, _ := net.SplitHostPort(l.proxy.UserFunction)
 	l.function = launcher.Config{Command: command, Stdout: c.process.Stdout, Stderr: c.process.Stderr,
 		Environment: []string{"HOST=" + host, "PORT=" + port, "USER_FUNCTION_PORT=" + port}}
-	code, err := runner.Server{Address: c.server, Data: l.data, Options: c.process.Options, AllowedURLs: l.allowed, Logger: l.proxy.Logger}.With(ctx, l.serve)
+	l.proxy.Login = c.login
+	code, err := runner.Server{Address: c.server, Data: l.data, Options: c.process.Options, AllowedURLs: l.allowed, Guard: l.access, Logger: l.proxy.Logger}.With(ctx, l.serve)
 	if err == nil && code != 0 {
 		return fmt.Errorf("the user function has ended with exit code %d", code)
 	}
@@ -113,6 +120,14 @@ func (l *proxyLine) serve(ctx context.Context, to runner.Access) (code int, err 
 	listener, err := net.Listen("tcp", l.listen)
 	if err != nil {
 		return 0, fmt.Errorf("open the public port: %w: choose another with --listen", err)
+	}
+	guard := access.New(l.access, l.proxy.Logger)
+	defer guard.Flush()
+	if listener, err = guard.Secure(listener); err != nil {
+		return 0, usagef("%v", err)
+	}
+	if l.access.HasLogin() {
+		l.gateway.Guard = guard
 	}
 	var port *gateway.Gateway
 	l.proxy.Server, l.proxy.Local = to.Address, to.Proxies

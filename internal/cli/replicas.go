@@ -23,7 +23,7 @@ func (c *commands) replicas() *cobra.Command {
 		Short: "Show, add and remove the replicas of a server",
 		Long: "Show, add and remove the replicas of a server that runs with --replicas. Without a\n" +
 			"command, show which one leads, or why none does. Every replica answers.",
-		Example: "  holdfast replicas\n  holdfast replicas remove 3\n  holdfast replicas add 4=d:7071",
+		Example: "  holdfast replicas\n  holdfast replicas remove 3\n  holdfast replicas add 4=KEY@d:7071",
 		Args:    positional(0),
 		RunE:    func(cmd *cobra.Command, _ []string) error { return c.printReplicas(cmd.Context()) },
 	}

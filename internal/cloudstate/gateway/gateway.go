@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/holdfast-io/holdfast/internal/access"
 	"github.com/holdfast-io/holdfast/internal/cloudstate/proxy"
 	"github.com/holdfast-io/holdfast/internal/cloudstate/spec"
 	"github.com/holdfast-io/holdfast/internal/cloudstate/transcode"
@@ -33,6 +34,7 @@ type Backend interface {
 type Config struct {
 	Backend       Backend
 	Listener      net.Listener
+	Guard         *access.Guard // nil: there is no login
 	Hosts         []string      // see web.Config
 	Origins       []string      // of web pages that may call; "*": all
 	DiscoveryWait time.Duration // bound for the wait of a call for the first discovery; 0: a minute
@@ -70,7 +72,7 @@ func New(c Config) *Gateway {
 	g := &Gateway{config: c, discovered: make(chan struct{})}
 	g.open, g.close = context.WithCancel(context.Background())
 	g.server = web.NewServer(web.Config{
-		Handler: http.HandlerFunc(g.route), Address: c.Listener.Addr(), Hosts: c.Hosts, StreamsMax: streamsMax,
+		Handler: g.guarded(), Address: c.Listener.Addr(), Hosts: c.Hosts, StreamsMax: streamsMax,
 		ErrorLog: slog.NewLogLogger(c.Logger.Handler(), slog.LevelWarn),
 		Refuse: func(w http.ResponseWriter, _ *http.Request, reason error) {
 			writeText(w, http.StatusForbidden, reason.Error()+" (see --host and --allow-origin)")

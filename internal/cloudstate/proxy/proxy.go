@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/holdfast-io/holdfast/internal/access/login"
 	"github.com/holdfast-io/holdfast/internal/cloudstate"
 	"github.com/holdfast-io/holdfast/internal/cloudstate/spec"
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -23,10 +24,14 @@ import (
 	"github.com/holdfast-io/holdfast/internal/retry"
 )
 
+// HeaderCaller has the name of the client that has logged in. Entities always get it as metadata.
+const HeaderCaller = "Holdfast-Caller"
+
 // Config configures a Proxy. Server and UserFunction are required.
 type Config struct {
-	App              string        // proxies with the same name share their entities; empty: AppDefault
-	Server           string        // host:port; for a cluster, of one or more nodes, separated by commas
+	App              string // proxies with the same name share their entities; empty: AppDefault
+	Server           string // host:port; for a cluster, of one or more nodes, separated by commas
+	Login            login.Login
 	Local            http.Handler  // see session.ClientConfig
 	UserFunction     string        // host:port
 	Version          string        // of this program
@@ -53,7 +58,7 @@ func (c Config) withDefaults() Config {
 	c.CommandTimeout = cmp.Or(c.CommandTimeout, CommandTimeoutDefault)
 	c.PassivateAfter = cmp.Or(c.PassivateAfter, PassivateAfterDefault)
 	c.QueueMax = cmp.Or(c.QueueMax, QueueMaxDefault)
-	c.ForwardHeaders = strings.Fields(strings.ToLower(strings.Join(c.ForwardHeaders, " ")))
+	c.ForwardHeaders = strings.Fields(strings.ToLower(strings.Join(c.ForwardHeaders, " ") + " " + HeaderCaller))
 	return c
 }
 
@@ -81,7 +86,7 @@ func New(c Config) *Proxy {
 	c = c.withDefaults()
 	p := &Proxy{config: c, name: "proxy-" + rand.Text(), metrics: newMetrics(), entities: map[entityKey]*entity{}, absence: errors.New("the proxy is starting")}
 	p.life, p.end = context.WithCancelCause(context.Background())
-	p.worker = worker.New(worker.Config{Application: application{p}, Server: c.Server, Local: c.Local, Path: cloudstate.SessionPath, Overlaps: true, Logger: c.Logger, AwayMax: c.AwayMax})
+	p.worker = worker.New(worker.Config{Application: application{p}, Server: c.Server, Login: c.Login, Local: c.Local, Path: cloudstate.SessionPath, Overlaps: true, Logger: c.Logger, AwayMax: c.AwayMax})
 	p.latest.Store(&function{replaced: make(chan struct{})})
 	return p
 }

@@ -3,6 +3,7 @@ package karcli
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"os/signal"
@@ -15,6 +16,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/kar/sidecar"
 	"github.com/holdfast-io/holdfast/internal/remote"
 	"github.com/holdfast-io/holdfast/internal/remote/runner"
+	"github.com/holdfast-io/holdfast/internal/remote/session"
 )
 
 func getFlags(s *settings) {
@@ -34,7 +36,10 @@ func restFlags(s *settings) {
 func (s *settings) withCaller(ctx context.Context, do func(ctx context.Context, c *sidecar.Caller) int) int {
 	ctx, stop := signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
-	c, err := sidecar.Call(ctx, sidecar.CallerConfig{App: s.app, Server: s.server, Wait: runner.ConnectWait, Logger: s.logger()})
+	c, err := sidecar.Call(ctx, sidecar.CallerConfig{App: s.app, Server: s.server, Login: s.login, Wait: runner.ConnectWait, Logger: s.logger()})
+	if errors.Is(err, session.ErrRefused) {
+		return s.fail("kar: %v", err)
+	}
 	if err != nil {
 		return s.fail("kar: %v", runner.NoServer(s.server, err))
 	}

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/access"
+	"github.com/holdfast-io/holdfast/internal/access/login"
 	"github.com/holdfast-io/holdfast/internal/httpapi/web"
 	"github.com/holdfast-io/holdfast/server"
 )
@@ -52,6 +54,10 @@ type settings struct {
 	process Process
 	set     *flag.FlagSet
 	ignored map[string]bool
+
+	credentials login.Flags
+	login       login.Login
+	access      access.Config
 
 	server, app, service, actors         string
 	allowed                              []string // prefixes of URLs
@@ -138,6 +144,10 @@ func (c *command) do(ctx context.Context, p Process, arguments []string) int {
 	case strings.Contains(s.app, "/"):
 		return s.usageError("-app %q: want a name without a slash", s.app)
 	}
+	s.login, err = s.credentials.Login(p.Getenv)
+	if err = errors.Join(err, s.access.Validate()); err != nil {
+		return s.usageError("%v", err)
+	}
 	s.warnIgnored()
 	return c.run(ctx, s)
 }
@@ -166,6 +176,7 @@ func (s *settings) env(name, otherwise string) string {
 func (s *settings) globalFlags() {
 	f := s.set
 	f.StringVar(&s.server, "server", s.env("HOLDFAST_SERVER", server.ListenDefault), "`address` of the Holdfast server, or of nodes of a cluster, separated by commas (environment: HOLDFAST_SERVER)")
+	s.credentials.Register(f)
 	f.StringVar(&s.app, "app", "", "`name` of the application (required)")
 	f.StringVar(&s.verbosity, "v", "error", "`level` of the log: error, warning, info or debug")
 	f.DurationVar(&s.retryLimit, "request_retry_limit", -time.Second, "timeout of the application's requests, which gets it as KAR_REQUEST_TIMEOUT; below zero: none")

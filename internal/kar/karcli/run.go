@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/access/login"
 	"github.com/holdfast-io/holdfast/internal/kar/sidecar"
 	"github.com/holdfast-io/holdfast/internal/remote/launcher"
 	"github.com/holdfast-io/holdfast/internal/remote/runner"
@@ -18,6 +19,7 @@ import (
 func runFlags(s *settings) {
 	f := s.set
 	timeFlags(s)
+	s.access.Register(f)
 	f.StringVar(&s.data, "data", "", "`directory` for a server in this process, which listens at -server")
 	f.Var((*topic.Prefixes)(&s.allowed), "allow-url", "with -data: "+topic.PrefixesHelp)
 	f.StringVar(&s.service, "service", "", "`name` of the service that the application offers")
@@ -29,7 +31,7 @@ func runFlags(s *settings) {
 	f.IntVar(&s.runtimePort, "runtime_port", s.envPort("KAR_RUNTIME_PORT", 0), "`port` of the REST interface for the application; 0: any")
 	f.Var(&s.hosts, "host", "another `name` than localhost for the REST interface; may be repeated")
 	f.BoolVar(&s.sidecarMode, "sidecar_mode", false, "run only the sidecar")
-	f.BoolVar(&s.kubernetes, "kubernetes_mode", false, "listen on all interfaces")
+	f.BoolVar(&s.kubernetes, "kubernetes_mode", false, "listen on all interfaces; other hosts get only the health, unless they log in")
 	f.BoolVar(&s.h2c, "h2c", false, "call the application with HTTP/2")
 	f.StringVar(&s.hostname, "hostname", "localhost", "`host` of the application")
 	f.BoolVar(&s.cancel, "cancel", false, "cancel calls from outside that have not started when this process ends")
@@ -67,7 +69,10 @@ func run(ctx context.Context, s *settings) int {
 			return s.usageError("%q: want the name of a service or a type without a slash", name)
 		}
 	}
-	code, err := runner.Server{Address: s.server, Data: s.data, Options: s.process.Options, AllowedURLs: s.allowed, Logger: s.logger()}.With(ctx, s.runSidecar)
+	if s.access.Insecure {
+		fmt.Fprintln(s.process.Stderr, "kar: warning: with -insecure, ports beyond loopback need neither TLS nor a login")
+	}
+	code, err := runner.Server{Address: s.server, Data: s.data, Options: s.process.Options, AllowedURLs: s.allowed, Guard: s.access, Logger: s.logger()}.With(ctx, s.runSidecar)
 	if err != nil {
 		return s.fail("kar: %v", err)
 	}
@@ -80,11 +85,14 @@ func (s *settings) runSidecar(ctx context.Context, to runner.Access) (code int, 
 	if s.kubernetes {
 		host = ""
 	}
+	if s.data != "" {
+		s.login = login.Login{} // the environment may have that of another server
+	}
 	exited := make(chan struct{})
 	side, err := sidecar.New(sidecar.Config{
 		App: s.app, Service: s.service, Types: names(s.actors), Server: to.Address, Listen: net.JoinHostPort(host, strconv.Itoa(s.runtimePort)),
 		Hosts: s.hosts, Application: net.JoinHostPort(s.hostname, strconv.Itoa(s.appPort)), H2C: s.h2c, Cancel: s.cancel, BusyTimeout: max(s.busy, 0), StartWithin: max(s.missing, 0),
-		CollectInterval: s.collect, AwayMax: s.away, Logger: s.logger(), Exited: exited,
+		CollectInterval: s.collect, AwayMax: s.away, Logger: s.logger(), Exited: exited, Login: s.login, Local: to.Sidecars, Access: s.access,
 	})
 	if err != nil {
 		return 0, fmt.Errorf("listen on port %d (-runtime_port): %w", s.runtimePort, err)

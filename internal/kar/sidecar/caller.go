@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/access/login"
 	"github.com/holdfast-io/holdfast/internal/remote"
 	"github.com/holdfast-io/holdfast/internal/remote/session"
 )
@@ -16,6 +17,7 @@ import (
 type CallerConfig struct {
 	App    string
 	Server string
+	Login  login.Login
 	Wait   time.Duration // for the connection
 	Logger *slog.Logger
 }
@@ -33,7 +35,7 @@ type Caller struct {
 func Call(ctx context.Context, c CallerConfig) (*Caller, error) {
 	run, end := context.WithCancel(context.WithoutCancel(ctx))
 	k := &Caller{config: c, end: end, ended: make(chan error, 1)}
-	k.client = session.NewClient(session.ClientConfig{Server: c.Server, Handler: session.Idle{App: c.App, Session: "cli-" + random()}, Logger: c.Logger})
+	k.client = session.NewClient(session.ClientConfig{Server: c.Server, Login: c.Login, Handler: session.Idle{App: c.App, Session: "cli-" + random()}, Logger: c.Logger})
 	go func() { k.ended <- k.client.Run(run) }()
 	select {
 	case <-k.client.Connected():

@@ -26,7 +26,7 @@ const base = "/kar/v1"
 // newServer returns the server of the REST interface.
 func (s *Sidecar) newServer() *http.Server {
 	return web.NewServer(web.Config{
-		Handler: s.routes(), Address: s.listener.Addr(), Hosts: s.config.Hosts, StreamsMax: streamsMax,
+		Handler: s.guarded(s.routes()), Address: s.listener.Addr(), Hosts: s.config.Hosts, StreamsMax: streamsMax,
 		Refuse: func(w http.ResponseWriter, _ *http.Request, reason error) {
 			http.Error(w, reason.Error(), http.StatusForbidden)
 		},

@@ -12,6 +12,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/access"
+	"github.com/holdfast-io/holdfast/internal/access/login"
 	"github.com/holdfast-io/holdfast/internal/remote"
 	"github.com/holdfast-io/holdfast/internal/remote/session"
 	"github.com/holdfast-io/holdfast/internal/remote/worker"
@@ -35,6 +37,10 @@ type Config struct {
 	BodyBytesMax    int64         // of a request; 0: worker.RecordBytesMax
 	Logger          *slog.Logger
 	Exited          <-chan struct{} // closed when the application has ended; nil: this process does not run it
+
+	Login  login.Login   // at the server
+	Local  http.Handler  // see session.ClientConfig
+	Access access.Config // of other hosts to the REST interface
 }
 
 // Sidecar serves one application. It is safe for concurrent use.
@@ -44,6 +50,7 @@ type Sidecar struct {
 	client   *worker.Worker
 	web      *http.Server
 	listener net.Listener
+	guard    *access.Guard
 	callback *http.Client // with HTTP/2; nil: use wires
 	wires    wires
 	base     string // of the application
@@ -80,7 +87,10 @@ func New(c Config) (*Sidecar, error) {
 		shutdown: make(chan struct{}), stale: make(chan struct{}),
 		attempts: map[string]*attempt{}, actors: map[string]*actor{}, recent: map[string]*recent{}, promised: map[string]*attempt{},
 	}
-	s.client = worker.New(worker.Config{Server: c.Server, Application: s, Logger: c.Logger, AwayMax: c.AwayMax})
+	if err := s.secure(); err != nil {
+		return nil, err
+	}
+	s.client = worker.New(worker.Config{Server: c.Server, Login: c.Login, Local: c.Local, Application: s, Logger: c.Logger, AwayMax: c.AwayMax})
 	if s.wires.address = c.Application; c.H2C {
 		s.callback = newCallback()
 	}
@@ -144,6 +154,7 @@ func (s *Sidecar) Run(ctx context.Context) error {
 		_ = s.web.Close()
 	}
 	s.wires.close()
+	s.guard.Flush()
 	return err
 }
 

@@ -8,8 +8,10 @@ import (
 	"net"
 	"net/http"
 	"os/signal"
+	"strings"
 	"syscall"
 
+	"github.com/holdfast-io/holdfast/internal/access"
 	"github.com/holdfast-io/holdfast/internal/node/heap"
 	"github.com/holdfast-io/holdfast/server"
 )
@@ -22,12 +24,14 @@ type Server struct {
 
 	AllowedURLs []string        // with Data: see server.Config
 	Options     []server.Option // with Data
+	Guard       access.Config   // with Data: of the port of the server
 }
 
 // Access is the way to a server.
 type Access struct {
-	Address string
-	Proxies http.Handler // of their sessions, if the server is in this process
+	Address  string
+	Proxies  http.Handler // of their sessions, if the server is in this process
+	Sidecars http.Handler // the same, if its port would also need credentials
 }
 
 // With calls run while the server runs. The context of run ends at SIGINT or SIGTERM, and
@@ -43,9 +47,9 @@ func (s Server) With(ctx context.Context, run func(context.Context, Access) (cod
 		}
 		return run(ctx, Access{Address: s.Address})
 	}
-	proxies := server.Cloudstate(server.CloudstateConfig{})
+	sidecars, proxies := server.KAR(server.KARConfig{}), server.Cloudstate(server.CloudstateConfig{})
 	config := server.Config{WithoutApp: true, DataDir: s.Data, Listen: s.listen(), Logger: s.Logger, AllowedURLs: s.AllowedURLs,
-		Frontends: []server.Frontend{server.KAR(server.KARConfig{}), proxies}}
+		Access: server.Access(s.Guard), Frontends: []server.Frontend{sidecars, proxies}}
 	for _, option := range s.Options {
 		option(&config)
 	}
@@ -59,7 +63,11 @@ func (s Server) With(ctx context.Context, run func(context.Context, Access) (cod
 	})
 	select {
 	case <-own.Ready():
-		code, err = run(ctx, Access{own.Addr(), proxies})
+		to := Access{Address: own.Addr(), Proxies: proxies}
+		if s.Guard.HasTLS() || s.Guard.HasLogin() {
+			to.Sidecars = sidecars
+		}
+		code, err = run(ctx, to)
 	case <-ctx.Done():
 	}
 	return code, cmp.Or(serving.stop(), err)
@@ -68,6 +76,7 @@ func (s Server) With(ctx context.Context, run func(context.Context, Access) (cod
 // listen returns the address for the server of this process. The default one gives way to
 // another server.
 func (s Server) listen() string {
+	s.Address = strings.TrimPrefix(s.Address, "https://")
 	if s.Address == server.ListenDefault {
 		if conn, err := net.DialTimeout("tcp", s.Address, ConnectWait); err == nil {
 			_ = conn.Close()

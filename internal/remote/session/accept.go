@@ -3,7 +3,6 @@ package session
 import (
 	"bufio"
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -225,8 +224,7 @@ func dial(ctx context.Context, config *ClientConfig, server string, greet func(r
 	stop := context.AfterFunc(ctx, func() { _ = c.Close() })
 	defer stop()
 	_ = c.SetDeadline(time.Now().Add(10 * time.Second))
-	request := "GET " + cmp.Or(config.Path, Path) + " HTTP/1.1\r\nHost: " + server + "\r\nConnection: Upgrade\r\nUpgrade: " + Protocol + "\r\n\r\n"
-	if _, err := c.Write([]byte(request)); err != nil {
+	if err := config.requestUpgrade(ctx, c, server); err != nil {
 		return nil, nil, closeWith(c, err)
 	}
 	in := bufio.NewReaderSize(c, 64<<10)
@@ -236,7 +234,7 @@ func dial(ctx context.Context, config *ClientConfig, server string, greet func(r
 	}
 	if answer.StatusCode != http.StatusSwitchingProtocols {
 		text, _ := io.ReadAll(io.LimitReader(answer.Body, 500)) // the reason, from a Holdfast server
-		if answer.StatusCode == http.StatusForbidden {
+		if answer.StatusCode == http.StatusForbidden || answer.StatusCode == http.StatusUnauthorized {
 			return nil, nil, closeWith(c, fmt.Errorf("%w: %s: %s", ErrRefused, server, bytes.TrimSpace(text)))
 		}
 		return nil, nil, closeWith(c, fmt.Errorf("%s refuses the session with %s: check that it is a holdfast server of this version: %s",

@@ -6,11 +6,11 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"net/http"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/access/login"
 	"github.com/holdfast-io/holdfast/internal/codec"
 	"github.com/holdfast-io/holdfast/internal/remote"
 )
@@ -69,12 +69,16 @@ func (Idle) Evict(remote.Eviction) {}
 
 // ClientConfig configures a Client.
 type ClientConfig struct {
-	Server  string       // host:port; for a cluster, of one or more nodes, separated by commas
+	Server  string // host:port or URL; for a cluster, of one or more nodes, separated by commas
+	Login   login.Login
 	Path    string       // empty: Path
 	Local   http.Handler // of the sessions of a single server in this process; nil: use TCP
 	Handler Handler
 	Logger  *slog.Logger
 	AwayMax time.Duration // bound for the time without a connection, or without the owner of a log group; 0: none
+
+	prefixes   map[string]string // the paths of the URLs in Server, by host:port
+	serverName string            // the first host in Server with TLS; empty: no TLS
 }
 
 // Client is the client of a session. It repeats requests until they are answered, however
@@ -122,8 +126,9 @@ type lane struct {
 
 // NewClient returns a Client, which does nothing before Run.
 func NewClient(c ClientConfig) *Client {
+	seeds := c.parseServers()
 	return &Client{
-		config: c, seeds: strings.Split(strings.ReplaceAll(c.Server, " ", ""), ","), homeToken: rand.Uint64(),
+		config: c, seeds: seeds, homeToken: rand.Uint64(),
 		connected: make(chan struct{}), failed: make(chan error, 1), links: map[string]*link{}, owners: make([]owner, 1),
 	}
 }

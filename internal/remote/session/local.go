@@ -14,7 +14,7 @@ import (
 // open connects to a server, through memory if it is in this process.
 func (c *ClientConfig) open(ctx context.Context, address string) (net.Conn, error) {
 	if c.Local == nil {
-		return new(net.Dialer).DialContext(ctx, "tcp", address)
+		return c.dialNetwork(ctx, address)
 	}
 	up, down := newBuffer(), newBuffer()
 	go serveLocal(c.Local, &pipe{in: up, out: down})

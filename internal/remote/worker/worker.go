@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/access/login"
 	"github.com/holdfast-io/holdfast/internal/remote"
 	"github.com/holdfast-io/holdfast/internal/remote/session"
 )
@@ -37,8 +38,9 @@ type Application interface {
 // Config configures a Worker.
 type Config struct {
 	Application Application
-	Server      string       // see session.ClientConfig
-	Path        string       // see session.ClientConfig
+	Server      string // see session.ClientConfig
+	Path        string // see session.ClientConfig
+	Login       login.Login
 	Local       http.Handler // see session.ClientConfig
 	Overlaps    bool         // an attempt may start while one that it supersedes is in progress
 	Logger      *slog.Logger
@@ -68,7 +70,7 @@ type completed struct {
 // New returns a Worker, which does nothing before Run.
 func New(c Config) *Worker {
 	w := &Worker{config: c, running: map[uint64]remote.Attempt{}, completed: map[uint64]*completed{}}
-	w.Client = session.NewClient(session.ClientConfig{Server: c.Server, Path: c.Path, Local: c.Local, Handler: w, Logger: c.Logger, AwayMax: c.AwayMax})
+	w.Client = session.NewClient(session.ClientConfig{Server: c.Server, Login: c.Login, Path: c.Path, Local: c.Local, Handler: w, Logger: c.Logger, AwayMax: c.AwayMax})
 	return w
 }
 

@@ -1,0 +1,73 @@
+package sidecar
+
+import (
+	"crypto/tls"
+	"errors"
+	"net"
+	"net/http"
+
+	"github.com/holdfast-io/holdfast/internal/access"
+	"github.com/holdfast-io/holdfast/internal/access/login"
+	"github.com/holdfast-io/holdfast/internal/httpapi/web"
+)
+
+// The SDKs of KAR know neither TLS nor tokens, so connections from loopback addresses need none.
+// Other hosts need the role worker. Without any access configured, they get only the health, for
+// the probes of Kubernetes.
+
+// isPrivate reports whether only this machine may use the REST interface.
+func isPrivate(c *access.Config) bool { return !c.Insecure && !c.HasTLS() && !c.HasLogin() }
+
+// secure sets up TLS for other hosts. It closes the listener if it fails.
+func (s *Sidecar) secure() error {
+	s.guard = access.New(s.config.Access, s.config.Logger)
+	if isPrivate(&s.config.Access) {
+		return nil
+	}
+	secured, err := s.guard.Secure(s.listener)
+	s.listener = plainLoopback{secured}
+	return err
+}
+
+// plainLoopback is a listener without TLS for connections from loopback addresses.
+type plainLoopback struct{ net.Listener }
+
+// Accept implements net.Listener.
+func (l plainLoopback) Accept() (net.Conn, error) {
+	conn, err := l.Listener.Accept()
+	if secured, ok := conn.(*tls.Conn); ok && web.IsLoopback(conn.RemoteAddr()) {
+		return secured.NetConn(), nil // the handshake begins with the first read
+	}
+	return conn, err
+}
+
+// guarded returns a handler that checks the requests of other hosts.
+func (s *Sidecar) guarded(routes http.Handler) http.Handler {
+	if web.IsLoopback(s.listener.Addr()) {
+		return routes
+	}
+	checked := s.guard.Wrap(access.Port{Handler: routes, Need: need})
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch {
+		case login.IsLoopback(r.RemoteAddr), need(r).Public:
+			routes.ServeHTTP(w, r)
+		case isPrivate(&s.config.Access):
+			s.guard.Refused(r, http.StatusUnauthorized, errPrivate)
+			http.Error(w, errPrivate.Error(), http.StatusUnauthorized)
+		default:
+			checked.ServeHTTP(w, r)
+		}
+	})
+}
+
+var errPrivate = errors.New("other hosts need TLS and a login: start the sidecar with -tls-cert, -tls-key and -tokens, or with -insecure")
+
+func need(r *http.Request) access.Need {
+	switch r.URL.EscapedPath() {
+	case base + "/system/health":
+		return access.Need{Public: true}
+	case "/metrics":
+		return access.Need{Role: access.Call, Subject: access.Metrics}
+	}
+	return access.Need{Role: access.Worker}
+}

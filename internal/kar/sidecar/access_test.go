@@ -1,0 +1,43 @@
+package sidecar
+
+import (
+	"fmt"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"testing"
+
+	"github.com/holdfast-io/holdfast/internal/access"
+	"github.com/holdfast-io/holdfast/internal/access/accesstest"
+)
+
+func TestOtherHostsNeedALoginAndTheApplicationDoesNot(t *testing.T) {
+	site := accesstest.NewSite(t)
+	for _, c := range []struct {
+		access      access.Config
+		path, token string
+		want        int
+	}{
+		{access.Config{}, "/system/health", "", 200},
+		{access.Config{}, "/unknown", "", 401},
+		{access.Config{Insecure: true}, "/unknown", "", 404},
+		{site.Config, "/unknown", "", 401},
+		{site.Config, "/unknown", site.Token("ada", access.Call), 403},
+		{site.Config, "/unknown", site.Token("w1", access.Worker), 404},
+	} {
+		s, err := New(Config{Listen: ":0", Access: c.access, Logger: slog.New(slog.DiscardHandler)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		go s.web.Serve(s.listener)
+		defer s.web.Close()
+		r, w := httptest.NewRequest("GET", base+c.path, nil), httptest.NewRecorder() // from 192.0.2.1
+		r.Header.Set("Authorization", "Bearer "+c.token)
+		if s.web.Handler.ServeHTTP(w, r); w.Code != c.want {
+			t.Errorf("%+v: got %d %s", c, w.Code, w.Body)
+		}
+		if response, err := http.Head(fmt.Sprintf("http://127.0.0.1:%d/unknown", s.Port())); err != nil || response.StatusCode != 404 {
+			t.Errorf("%+v: the application got %v, %v", c, response, err)
+		}
+	}
+}

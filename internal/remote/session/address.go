@@ -1,0 +1,63 @@
+package session
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/tls"
+	"net"
+	"net/http"
+	"net/url"
+	"strings"
+)
+
+// parseServers returns the host:port of each address in Server. The client uses TLS with all nodes if
+// one address has https://.
+func (c *ClientConfig) parseServers() (seeds []string) {
+	c.prefixes = map[string]string{}
+	for text := range strings.SplitSeq(c.Login.Addresses(strings.ReplaceAll(c.Server, " ", "")), ",") {
+		if !strings.Contains(text, "://") {
+			text = "http://" + text
+		}
+		u, err := url.Parse(text)
+		if err != nil {
+			seeds = append(seeds, text) // the dialer reports it
+			continue
+		}
+		port := "80"
+		if u.Scheme == "https" {
+			c.serverName, port = cmp.Or(c.serverName, u.Hostname(), "localhost"), "443"
+		}
+		address := net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), port))
+		seeds, c.prefixes[address] = append(seeds, address), strings.TrimRight(u.EscapedPath(), "/")
+	}
+	return seeds
+}
+
+// dialNetwork connects to another process. Nodes that list each other by IP address share the
+// certificate for the name in Server.
+func (c *ClientConfig) dialNetwork(ctx context.Context, address string) (net.Conn, error) {
+	conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+	if err != nil || c.serverName == "" {
+		return conn, err
+	}
+	config := cmp.Or(c.Login.TLS, new(tls.Config)).Clone()
+	config.ServerName, _, _ = net.SplitHostPort(address)
+	if net.ParseIP(config.ServerName) != nil && net.ParseIP(c.serverName) == nil {
+		config.ServerName = c.serverName
+	}
+	return tls.Client(conn, config), nil
+}
+
+// requestUpgrade writes the HTTP request that begins a connection.
+func (c *ClientConfig) requestUpgrade(ctx context.Context, conn net.Conn, address string) error {
+	header := http.Header{"Host": {address}, "Connection": {"Upgrade"}, "Upgrade": {Protocol}}
+	if err := c.Login.AddTo(ctx, header); err != nil {
+		return err
+	}
+	request := bytes.NewBufferString("GET " + c.prefixes[address] + cmp.Or(c.Path, Path) + " HTTP/1.1\r\n")
+	_ = header.Write(request) // writes to memory
+	request.WriteString("\r\n")
+	_, err := request.WriteTo(conn)
+	return err
+}
