@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/holdfast-io/holdfast/internal/access"
 	"github.com/holdfast-io/holdfast/internal/httpapi"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
@@ -34,11 +35,11 @@ func newConcealing(d httpapi.Door, logger *slog.Logger) *concealing {
 }
 
 // Do implements httpapi.Door. It does not change inputs, states, histories and the lists
-// for operators.
+// for operators, or anything for an operator who has logged in.
 func (c *concealing) Do(ctx context.Context, r *msg.Request) msg.Reply {
 	operation, target, handler := r.Operation, r.Target, r.Handler
 	reply := c.Door.Do(ctx, r)
-	if operation == msg.OperationHistory && reply.Err == nil {
+	if caller := access.CallerFrom(ctx); caller != nil && caller.Role == access.Operate || operation == msg.OperationHistory && reply.Err == nil {
 		return reply
 	}
 	if quotes(reply.Err, reply.Status == msg.StatusFailed) {

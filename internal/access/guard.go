@@ -173,3 +173,6 @@ func (g *Guard) find(missing *msg.Error, choose func(callers) *Caller) (*Caller,
 func (g *Guard) Refused(r *http.Request, status int, reason error) {
 	g.audit.refused(r, nil, status, reason.Error())
 }
+
+// Issuer returns the OpenID Connect provider, or nil.
+func (g *Guard) Issuer() *Issuer { return g.issuer }

@@ -32,6 +32,7 @@ var budget = []struct {
 	{"google.golang.org/grpc", []string{"internal/cloudstate"}},
 	{"google.golang.org/genproto/googleapis/api", []string{"internal/cloudstate"}}, // the option google.api.http
 	{"go.opentelemetry.io/otel", []string{"tracing"}},
+	{"golang.org/x/oauth2", []string{"internal/access"}},
 	{"pgregory.net/rapid", nil},
 	{"github.com/cockroachdb/datadriven", nil},
 	{"github.com/anishathalye/porcupine", nil},

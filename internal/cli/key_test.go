@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast"
+	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/host/memory"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -140,4 +142,24 @@ func TestEncryptedDataHasNoPlainTextThroughRotationsAndRewrites(t *testing.T) {
 		}
 	}
 	visit(withKey("new", words[3]), "c", "", "retired", false)
+}
+func TestEncryptedLogIsRecoveredAfterACrash(t *testing.T) {
+	t.Parallel()
+	codec, _ := holdfast.EncryptingCodec([]byte("a " + strings.Repeat("A", 43) + "="))
+	store := memory.New(memory.Config{Identity: host.Identity{Partitions: 2}})
+	visit := func(id string, during func(), parts ...holdfast.Part) error {
+		h, err := store.Open()
+		if err != nil {
+			t.Fatal(err)
+		}
+		return visitVault(t, server.Config{App: vaultApp(parts...), Host: h, ShutdownTimeout: time.Second}, id, during)
+	}
+	_ = visit("first", store.Crash, holdfast.WithCodec(codec)) // it cannot write its checkpoints
+	if err := visit("thief", func() {}); !errors.Is(err, server.ErrIncompatible) {
+		t.Errorf("without the key: got %v", err)
+	}
+	served := false
+	if err := visit("second", func() { served = true }, holdfast.WithCodec(codec)); !served {
+		t.Error(err)
+	}
 }

@@ -20,6 +20,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/access"
 	"github.com/holdfast-io/holdfast/internal/httpapi/web"
 )
 
@@ -32,6 +33,7 @@ const root = "/ui/"
 // Config configures a Console. API is required.
 type Config struct {
 	API      http.Handler     // the HTTP interface, including its access control
+	Issuer   *access.Issuer   // for logins by OpenID Connect; may be nil
 	ReadOnly bool             // there are no actions
 	Stopping <-chan struct{}  // closed at shutdown, which ends the streams of live pages
 	Now      func() time.Time // default time.Now
@@ -97,6 +99,10 @@ func (v *visit) serve() error {
 	case strings.HasPrefix(path, "static/"):
 		http.ServeFileFS(v.w, v.r, files, path)
 		return nil
+	case path == "sign-on" && v.config.Issuer != nil:
+		return v.signOn()
+	case path == "callback" && v.config.Issuer != nil:
+		return v.callback()
 	case path == "events":
 		return v.stream()
 	}
@@ -113,7 +119,7 @@ func (v *visit) submit(path string) error {
 	}
 	switch path {
 	case "login":
-		return v.login()
+		return v.login(strings.TrimSpace(v.r.PostForm.Get("token")), v.r.Form.Get("back"))
 	case "logout":
 		return v.logout()
 	case "ask":

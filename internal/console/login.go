@@ -1,13 +1,22 @@
 package console
 
 import (
+	"cmp"
+	"crypto/rand"
 	"net/http"
-	"strings"
+	"net/url"
 )
 
 // tokenCookie has the user's bearer token until the browser is closed. The console stores no
 // logins, so that all nodes accept it, and a removed token ends the login at once.
 const tokenCookie = "holdfast-token"
+
+const (
+	// signOnCookie ties the answer of an OpenID Connect provider to the browser that has asked for it.
+	signOnCookie   = "holdfast-sign-on"
+	signOnSeconds  = 600
+	cookieBytesMax = 4000
+)
 
 // authorizationOf returns the header Authorization for the requests on behalf of a browser.
 func authorizationOf(r *http.Request) string {
@@ -18,24 +27,26 @@ func authorizationOf(r *http.Request) string {
 }
 
 // login stores a token that may use the console.
-func (v *visit) login() error {
-	token, back := strings.TrimSpace(v.r.PostForm.Get("token")), v.r.Form.Get("back")
+func (v *visit) login(token, back string) error {
+	if len(token) > cookieBytesMax {
+		return refuse(http.StatusBadRequest, "the token has %d bytes, a cookie at most %d: send fewer claims", len(token), cookieBytesMax)
+	}
 	v.api.authorization = "Bearer " + token
 	if err := v.api.get(v1("overview"), new(struct{})); err != nil {
 		return v.askLogin(back, problemOf(err))
 	}
-	v.setToken(token, 0)
+	v.setCookie(tokenCookie, token, 0)
 	return v.redirect(back)
 }
 
 func (v *visit) logout() error {
-	v.setToken("", -1)
+	v.setCookie(tokenCookie, "", -1)
 	return v.redirect(root)
 }
 
-func (v *visit) setToken(token string, maxAge int) {
+func (v *visit) setCookie(name, value string, maxAge int) {
 	http.SetCookie(v.w, &http.Cookie{
-		Name: tokenCookie, Value: token, Path: v.prefix + root, MaxAge: maxAge,
+		Name: name, Value: value, Path: v.prefix + root, MaxAge: maxAge,
 		HttpOnly: true, Secure: v.secure(), SameSite: http.SameSiteLaxMode,
 	})
 }
@@ -54,4 +65,37 @@ func (v *visit) askLogin(back string, reason *problem) error {
 	}
 	v.w.Header().Set("WWW-Authenticate", `Bearer realm="holdfast"`)
 	return v.render(reason.Status, p)
+}
+
+// signOn sends the browser to the OpenID Connect provider.
+func (v *visit) signOn() error {
+	state, verifier := rand.Text(), rand.Text()+rand.Text()
+	address, err := v.config.Issuer.LoginURL(v.server()+root+"callback", state, verifier)
+	if err != nil {
+		return refuse(http.StatusBadGateway, "%v", err)
+	}
+	v.setCookie(signOnCookie, url.Values{"state": {state}, "verifier": {verifier}, "back": {v.r.FormValue("back")}}.Encode(), signOnSeconds)
+	http.Redirect(v.w, v.r, address, http.StatusSeeOther)
+	return nil
+}
+
+// callback logs in a browser that returns from the provider.
+func (v *visit) callback() error {
+	answer := v.r.URL.Query()
+	var asked url.Values
+	if cookie, err := v.r.Cookie(signOnCookie); err == nil {
+		asked, _ = url.ParseQuery(cookie.Value) // an invalid one has no state
+	}
+	switch {
+	case !asked.Has("state") || asked.Get("state") != answer.Get("state"):
+		return refuse(http.StatusBadRequest, "this login has expired, or began in another browser: log in again")
+	case answer.Has("error"):
+		return refuse(http.StatusForbidden, "the provider has refused the login: %s", cmp.Or(answer.Get("error_description"), answer.Get("error")))
+	}
+	v.setCookie(signOnCookie, "", -1)
+	token, err := v.config.Issuer.Exchange(v.r.Context(), v.server()+root+"callback", answer.Get("code"), asked.Get("verifier"))
+	if err != nil {
+		return refuse(http.StatusBadGateway, "%v", err)
+	}
+	return v.login(token, asked.Get("back"))
 }

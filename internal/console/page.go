@@ -38,12 +38,15 @@ func (p *page) Stuck() int {
 }
 
 func (v *visit) newPage(screen, title string) *page {
-	p := &page{Screen: screen, Title: title, Address: root, Server: "http://" + v.r.Host + v.prefix}
+	return &page{Screen: screen, Title: title, Address: root, Server: v.server(), LoggedIn: len(v.r.CookiesNamed(tokenCookie)) > 0}
+}
+
+// server returns the URL of the server, as the browser sees it.
+func (v *visit) server() string {
 	if v.secure() {
-		p.Server = "https://" + v.r.Host + v.prefix
+		return "https://" + v.r.Host + v.prefix
 	}
-	p.LoggedIn = len(v.r.CookiesNamed(tokenCookie)) > 0
-	return p
+	return "http://" + v.r.Host + v.prefix
 }
 
 // screen is a kind of page.

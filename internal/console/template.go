@@ -28,6 +28,7 @@ func (c *Console) functions() template.FuncMap {
 	now := c.config.Now
 	return template.FuncMap{
 		"acts":     func() bool { return !c.config.ReadOnly },
+		"signOn":   func() bool { return c.config.Issuer != nil },
 		"now":      func() string { return show.Instant(now()) },
 		"relative": func(t time.Time) template.HTML { return show.Relative(t, now()) },
 		"age":      func(t time.Time) template.HTML { return show.Age(t, now()) },

@@ -1,0 +1,61 @@
+package access
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"golang.org/x/oauth2"
+)
+
+// client returns the console as a client of the provider, for the authorization code flow with PKCE.
+func (i *Issuer) client(redirect string) (*oauth2.Config, error) {
+	if !i.discover() {
+		return nil, errIssuer
+	}
+	c := &oauth2.Config{ClientID: i.config.OIDCAudience, Endpoint: i.provider.Endpoint(), RedirectURL: redirect, Scopes: []string{"openid"}}
+	var supported struct {
+		Scopes []string `json:"scopes_supported"`
+	}
+	_ = i.provider.Claims(&supported) // the member is optional
+	for _, scope := range []string{"profile", "email", "groups", "roles"} {
+		if slices.Contains(supported.Scopes, scope) {
+			c.Scopes = append(c.Scopes, scope)
+		}
+	}
+	if i.config.OIDCClientSecretFile == "" {
+		c.Endpoint.AuthStyle = oauth2.AuthStyleInParams
+		return c, nil
+	}
+	secret, err := os.ReadFile(i.config.OIDCClientSecretFile)
+	c.ClientSecret = strings.TrimSpace(string(secret))
+	return c, err
+}
+
+// LoginURL returns the page of the provider at which a browser logs in.
+func (i *Issuer) LoginURL(redirect, state, verifier string) (string, error) {
+	c, err := i.client(redirect)
+	if err != nil {
+		return "", err
+	}
+	return c.AuthCodeURL(state, oauth2.S256ChallengeOption(verifier)), nil
+}
+
+// Exchange returns the ID token for the code with which a browser has returned. It is not verified yet.
+func (i *Issuer) Exchange(ctx context.Context, redirect, code, verifier string) (string, error) {
+	c, err := i.client(redirect)
+	if err != nil {
+		return "", err
+	}
+	tokens, err := c.Exchange(i.withClient(ctx), code, oauth2.VerifierOption(verifier))
+	if err != nil {
+		return "", fmt.Errorf("the provider has refused the login: %w", err)
+	}
+	if token, ok := tokens.Extra("id_token").(string); ok {
+		return token, nil
+	}
+	return "", errors.New("the provider has sent no ID token")
+}
