@@ -30,7 +30,7 @@ func main() {
 		Stdout:    os.Stdout,
 		Stderr:    os.Stderr,
 		Options:   options,
-	}, benchCommand(), karCommand()))
+	}, benchCommand(), karCommand(), mcpCommand()))
 }
 
 func runKAR(arguments []string) (code int) {

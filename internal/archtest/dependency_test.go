@@ -33,6 +33,7 @@ var budget = []struct {
 	{"google.golang.org/genproto/googleapis/api", []string{"internal/cloudstate"}}, // the option google.api.http
 	{"go.opentelemetry.io/otel", []string{"tracing"}},
 	{"golang.org/x/oauth2", []string{"internal/access"}},
+	{"github.com/modelcontextprotocol/go-sdk", []string{"internal/mcp"}},
 	{"pgregory.net/rapid", nil},
 	{"github.com/cockroachdb/datadriven", nil},
 	{"github.com/anishathalye/porcupine", nil},
@@ -58,6 +59,8 @@ var underneath = []string{
 	"go.opentelemetry.io/otel/trace", "github.com/cenkalti/backoff/v5", "github.com/go-logr/logr", "github.com/go-logr/stdr",
 	"github.com/grpc-ecosystem/grpc-gateway/v2", "go.opentelemetry.io/auto/sdk", "go.opentelemetry.io/otel/exporters/otlp/otlptrace",
 	"go.opentelemetry.io/otel/log", "go.opentelemetry.io/otel/metric", "go.opentelemetry.io/proto/otlp", // under OpenTelemetry
+	"github.com/google/jsonschema-go", "github.com/segmentio/asm", "github.com/segmentio/encoding",
+	"github.com/yosida95/uritemplate/v3", "golang.org/x/time", // under the SDK of MCP
 }
 
 // analyzer is the package with the rules of holdfast-vet. Only analyzerUser may be

@@ -1,0 +1,97 @@
+package mcp
+
+import (
+	"encoding/json"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// tool is one request of the HTTP interface.
+type tool struct {
+	name, doc string
+	request   string // the method, and the path below /v1/ with required arguments in braces
+	more      string // the other arguments
+}
+
+const keyArgument = "idempotency_key"
+
+var tools = []tool{
+	{"overview", "Return the counts of workflows, and all failures grouped by cause.", "GET overview", ""},
+	{"kinds", "List the kinds of entities and the workflows, with their handlers and the schemas of their inputs.", "GET kinds", ""},
+	{"list_workflows", "List runs of workflows, the newest first.", "GET workflows", "name is find since cause limit after"},
+	{"list_entities", "List the keys of a kind of entities.", "GET entities/{kind}", "prefix limit after"},
+	{"describe_workflow", "Return the status, result or error of a run, its open promises and its pending steps.", "GET workflows/{name}/{id}", "wait"},
+	{"describe_entity", "Return the state of an entity.", "GET entities/{kind}/{key}", ""},
+	{"history", "Return the last steps of a run, with their results and attempts.", "GET workflows/{name}/{id}/steps", "before limit"},
+	{"read", "Run a read-only handler of an entity.", "POST entities/{kind}/{key}/{handler}?peek=true", "input"},
+	{"call", "Run a handler of an entity, which may change it.", "POST entities/{kind}/{key}/{handler}", "input " + keyArgument},
+	{"start", "Start a workflow.", "POST workflows/{name}/{id}", "input wait " + keyArgument},
+	{"signal", "Send a signal to a run.", "POST workflows/{name}/{id}/signals/{signal}", "input " + keyArgument},
+	{"complete_promise", `Resolve a promise with the input, or reject it with {"code","message"}.`, "POST promises/{promise}/{outcome}", "input " + keyArgument},
+}
+
+type object = map[string]any
+
+func text(doc string) object { return object{"type": "string", "minLength": 1, "description": doc} }
+
+// schemas describes the arguments.
+var schemas = map[string]object{
+	"name": text("of the workflow"), "id": text("of the run"), "signal": text("its name"),
+	"kind": text("of the entity"), "key": text("of the entity"), "handler": text("its name"),
+	"is":        text("active, running, retrying, awaiting, sleeping, paused, parked, completed, failed, cancelled or terminated"),
+	"find":      text("a text in the id, input or error"),
+	"since":     text("a duration before now, such as 1h"),
+	"cause":     text("from the overview"),
+	"prefix":    text("the beginning of the keys"),
+	"after":     text("the member next of the previous page"),
+	"wait":      text("the time to wait for the end of the run, such as 10s"),
+	"promise":   text("the id from describe_workflow"),
+	keyArgument: text("a new unique text for each intended change; the same text to repeat a call safely"),
+	"outcome":   {"type": "string", "enum": []string{"resolve", "reject"}},
+	"limit":     {"type": "integer", "description": "the length of a page; default 100"},
+	"before":    {"type": "integer", "description": "only steps before this one"},
+	"input":     {"description": "a JSON value, with the schema that the tool kinds shows"},
+}
+
+var placeholder = regexp.MustCompile(`\{(\w+)\}`)
+
+func (t tool) changes() bool { return strings.Contains(t.more, keyArgument) }
+
+func (t tool) schema() object {
+	required, properties := []string{}, object{}
+	for _, match := range placeholder.FindAllStringSubmatch(t.request, -1) {
+		required = append(required, match[1])
+	}
+	if t.changes() {
+		required = append(required, keyArgument)
+	}
+	for _, name := range slices.Concat(required, strings.Fields(t.more)) {
+		properties[name] = schemas[name]
+	}
+	return object{"type": "object", "required": required, "properties": properties, "additionalProperties": false}
+}
+
+type arguments map[string]json.RawMessage
+
+// text returns a string without its quotes, or a number.
+func (a arguments) text(name string) (text string) {
+	if json.Unmarshal(a[name], &text) != nil {
+		return string(a[name])
+	}
+	return text
+}
+
+// fill returns the request for some arguments.
+func (t tool) fill(given arguments) (method, path string) {
+	method, path, _ = strings.Cut(t.request, " ")
+	path = placeholder.ReplaceAllStringFunc(path, func(name string) string { return url.PathEscape(given.text(strings.Trim(name, "{}"))) })
+	query := url.Values{}
+	for name := range strings.FieldsSeq(t.more) {
+		if given[name] != nil && name != "input" && name != keyArgument {
+			query.Set(name, given.text(name))
+		}
+	}
+	return method, strings.TrimSuffix(path+"?"+query.Encode(), "?")
+}
