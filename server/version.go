@@ -5,9 +5,15 @@ import (
 	"strings"
 )
 
+// release is the version of a released binary. The linker sets it.
+var release string
+
 // Version returns the version of Holdfast in this program: that of the module, or the
 // revision from which it was built.
 func Version() string {
+	if release != "" {
+		return release
+	}
 	info, ok := debug.ReadBuildInfo()
 	if !ok {
 		return "unknown"

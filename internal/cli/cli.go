@@ -149,7 +149,7 @@ func (c *commands) addCommands(root *cobra.Command) {
 	add(groupWorkflow, "Workflows of a server:", c.workflow(), c.promise())
 	add(groupOperator, "Operating a server:", c.parked(), c.deadLetters(), c.locks(), c.cluster(), c.replicas(), c.whoami())
 	add(groupBackup, "A second copy:", c.backups().Backup(), local(c.backups().Restore()))
-	add(groupLocal, "This machine:", local(c.serve()), c.cloudstate(), local(c.token()), local(c.key()), local(c.log()), local(c.catalogue()), local(c.version()))
+	add(groupLocal, "This machine:", local(c.newProject()), local(c.serve()), c.cloudstate(), local(c.token()), local(c.key()), local(c.log()), local(c.catalogue()), local(c.version()))
 	root.SetHelpCommandGroupID(groupLocal)
 	root.SetCompletionCommandGroupID(groupLocal)
 }

@@ -1,0 +1,15 @@
+# The context has a static binary named holdfast: the command, or your own program.
+FROM --platform=$BUILDPLATFORM alpine:3.22 AS files
+RUN mkdir /empty
+
+FROM scratch
+COPY --from=files /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
+COPY --from=files --chown=65532:65532 /empty /data
+COPY --from=files --chown=65532:65532 /empty /tmp
+COPY holdfast /holdfast
+USER 65532:65532
+WORKDIR /data
+VOLUME /data
+EXPOSE 7070 7071
+ENTRYPOINT ["/holdfast"]
+CMD ["serve", "--listen", ":7070"]

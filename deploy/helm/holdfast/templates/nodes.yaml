@@ -1,0 +1,109 @@
+{{- $cluster := .Values.databaseSecret }}
+{{- $secrets := dict "tls" .Values.tlsSecret "tokens" .Values.tokensSecret "encryption" .Values.encryptionSecret }}
+{{- $scheme := ternary "HTTP" "HTTPS" (empty .Values.tlsSecret) }}
+{{- if not (or .Values.insecure (and .Values.tlsSecret .Values.tokensSecret)) }}
+{{- fail "set tlsSecret and tokensSecret, or insecure=true" }}
+{{- end }}
+{{- if and (not $cluster) (gt (int .Values.nodes) 1) }}
+{{- fail "several nodes need PostgreSQL: set databaseSecret" }}
+{{- end }}
+apiVersion: apps/v1
+kind: {{ ternary "StatefulSet" "Deployment" (empty $cluster) }}
+metadata:
+  name: {{ .Release.Name }}
+  labels: {{ include "holdfast.labels" . }}
+spec:
+  {{- if not (kindIs "invalid" .Values.nodes) }}
+  replicas: {{ .Values.nodes }}
+  {{- end }}
+  selector:
+    matchLabels: {{ include "holdfast.labels" . }}
+  {{- if $cluster }}
+  strategy:
+    rollingUpdate: {maxSurge: 1, maxUnavailable: 0}
+  {{- else }}
+  serviceName: {{ .Release.Name }}
+  volumeClaimTemplates:
+    - metadata: {name: data}
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .Values.storage.class }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+        resources:
+          requests:
+            storage: {{ .Values.storage.size }}
+  {{- end }}
+  template:
+    metadata:
+      labels: {{ include "holdfast.labels" . }}
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      terminationGracePeriodSeconds: 45
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65532
+        fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: {type: RuntimeDefault}
+      containers:
+        - name: holdfast
+          image: {{ quote .Values.image }}
+          args:
+            - serve
+            - --listen=:7070
+            - {{ if $cluster }}--cluster=$(DATABASE_URL){{ else }}--data=/data/holdfast-data{{ end }}
+            {{- if .Values.tlsSecret }}
+            - --tls-cert=/secrets/tls/tls.crt
+            - --tls-key=/secrets/tls/tls.key
+            {{- end }}
+            {{- if .Values.tokensSecret }}
+            - --tokens=/secrets/tokens/tokens
+            {{- end }}
+            {{- if .Values.encryptionSecret }}
+            - --encryption-keys=/secrets/encryption/keys
+            {{- end }}
+            {{- if .Values.insecure }}
+            - --insecure
+            {{- end }}
+            {{- range .Values.args }}
+            - {{ quote . }}
+            {{- end }}
+          env:
+            {{- with $cluster }}
+            - name: DATABASE_URL
+              valueFrom:
+                secretKeyRef: {name: {{ quote . }}, key: url}
+            {{- end }}
+            {{- range .Values.env }}
+            - {{ toJson . }}
+            {{- end }}
+          ports:
+            - {name: api, containerPort: 7070}
+          readinessProbe:
+            httpGet: {scheme: {{ $scheme }}, path: /readyz, port: api}
+            periodSeconds: 2
+          livenessProbe:
+            httpGet: {scheme: {{ $scheme }}, path: /healthz, port: api}
+            timeoutSeconds: 5
+            failureThreshold: 6
+          resources: {{ toJson .Values.resources }}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          volumeMounts:
+            - {name: tmp, mountPath: /tmp}
+            {{- if not $cluster }}
+            - {name: data, mountPath: /data}
+            {{- end }}
+            {{- range $name, $secret := $secrets }}{{ if $secret }}
+            - {name: {{ $name }}, mountPath: /secrets/{{ $name }}, readOnly: true}
+            {{- end }}{{ end }}
+      volumes:
+        - {name: tmp, emptyDir: {}}
+        {{- range $name, $secret := $secrets }}{{ if $secret }}
+        - name: {{ $name }}
+          secret: {secretName: {{ quote $secret }}, defaultMode: 0440}
+        {{- end }}{{ end }}

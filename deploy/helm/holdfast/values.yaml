@@ -1,0 +1,27 @@
+# The image of your program, or the command holdfast for KAR and Cloudstate.
+image: ghcr.io/holdfast-io/holdfast:0.1.0
+
+# Names of Secrets.
+tlsSecret: ""         # with tls.crt and tls.key
+tokensSecret: ""      # with tokens, the file of "holdfast token"
+encryptionSecret: ""  # with keys, the file of "holdfast key"
+databaseSecret: ""    # with url, that of PostgreSQL; it makes a cluster
+
+# Serve without TLS and tokens. Each pod in the network can then change everything.
+insecure: false
+
+# More than one needs databaseSecret. Set null if an autoscaler decides.
+nodes: 1
+
+# The volume of a single node.
+storage:
+  size: 10Gi
+  class: ""
+
+# All state is in memory: set a request that it fits into.
+resources:
+  requests: {cpu: 500m, memory: 512Mi}
+
+# Further flags of the command serve, and its environment.
+args: []
+env: []
