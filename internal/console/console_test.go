@@ -165,6 +165,20 @@ func TestConsoleNeedsTheRoleOperate(t *testing.T) {
 	s.post("/ui/logout", nil).has("Log in")
 }
 
+func TestEachTableAndEachQueryOfTheGuideHasRows(t *testing.T) {
+	t.Parallel()
+	s, guide := serve(t, query.SQL()).troubled(), string(must(os.ReadFile("../../docs/guide/query.md")))
+	queries := regexp.MustCompile(`(?m)^SELECT .*;`).FindAllString(guide, -1)
+	for _, table := range regexp.MustCompile("(?m)^\\| `(\\w+)` \\|.*\\| (.*) \\|$").FindAllStringSubmatch(guide, -1) {
+		queries = append(queries, "SELECT "+table[2]+" FROM "+table[1])
+	}
+	for _, sql := range queries {
+		if got := s.open("/ui/query.json?sql=" + url.QueryEscape(sql)).has(`"rows":[[`).html; strings.Contains(got, "[[null") || len(queries) < 15 {
+			t.Errorf("%s, one of %d queries: got %s", sql, len(queries), got)
+		}
+	}
+}
+
 func TestMissingPartsAreExplained(t *testing.T) {
 	t.Parallel()
 	serve(t).open("/ui/query").has("server.Main(app, query.SQL())")

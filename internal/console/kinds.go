@@ -67,7 +67,7 @@ func readInput(schema json.RawMessage, form url.Values) (json.RawMessage, error)
 	return value, nil
 }
 
-// handlerForm is the form that calls a handler. That of a read or query submits to its own page,
+// handlerForm is the form that calls a handler. The form of a read or query submits to its own page,
 // which then has the result.
 type handlerForm struct {
 	answer.Handler
