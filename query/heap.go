@@ -18,7 +18,7 @@ type heapLimit struct {
 	hard, soft int64 // the limits before the first of them
 }
 
-// heap is made when the program starts, because SQLite counts memory only if it is told so before
+// heap is made when the program starts, because SQLite counts memory only if this is set before
 // its first use.
 var heap = newHeapLimit()
 

@@ -200,7 +200,7 @@ func mention(line string) string {
 		return "names a directory of one machine: " + strings.TrimSpace(line)
 	case privateHost.MatchString(line):
 		return "names a private host: " + strings.TrimSpace(line)
-	case proxy.MatchString(line):
+	case proxy.MatchString(line) && !strings.Contains(line, "=file://$scratch/"): // a script may make its own
 		return "sets up a module proxy: " + strings.TrimSpace(line)
 	}
 	return ""

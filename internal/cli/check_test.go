@@ -23,8 +23,8 @@ func TestCheckRunsTheProgramOfTheApplication(t *testing.T) {
 		{"workflow check --app " + program + " --data d --json", "workflow check --data d --json", 0},
 		{"workflow check --app " + program + " --data broken", "workflow check --data broken", 1},
 		{"workflow check", "--app", 2},
-		{"cluster import --app " + program + " --cluster u --data d --groups 2", "cluster import --json=false --cluster=u --data=d --groups=2 --partitions=0", 0},
-		{"cluster export --app " + program + " --cluster u --data broken --json", "cluster export --json=true --cluster=u --data=broken --partitions=0", 1},
+		{"cluster import --app " + program + " --cluster u --data d --groups 2", "cluster import --json=false --cluster=u --data=d --encryption-keys= --groups=2 --partitions=0", 0},
+		{"cluster export --app " + program + " --cluster u --data broken --json", "cluster export --json=true --cluster=u --data=broken --encryption-keys= --partitions=0", 1},
 		{"cluster export --data d", "--cluster", 2},
 		{"workflow check --app " + program + ".none", "no such file", 1},
 	} {

@@ -95,7 +95,7 @@ func (i *instance) bytes() int {
 	return bytes
 }
 
-// showTo is show, but it leaves out the journal of an ended run if only its place is wanted. That
+// showTo is show, but it leaves out the journal of an ended run if only its place is wanted. This
 // saves half of the cache misses of a list.
 func (i *instance) showTo(to *scan.Scan, s *scan.Instance) *scan.Instance {
 	if w := i.workflow(); w != nil && to.WantsPlacesOfRuns() && w.Status.Ended() {
