@@ -35,7 +35,7 @@ func (s *Server) join(ctx context.Context) (running, *storage, error) {
 	}
 	n, err := node.Join(ctx, node.ClusterConfig{
 		Config: node.Config{
-			Program: withClient{withKeys{s.traced, s.keys}, s.conn}, Logger: s.config.Logger,
+			Program: withClient{s.wrap(s.program), s.conn}, Logger: s.config.Logger,
 			Limits:    engine.Limits{Retention: s.config.Retention, RetentionMin: s.config.RetentionMin},
 			Executors: s.config.Executors, BodyBytesMax: int(s.config.BodyBytesMax),
 		},

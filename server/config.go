@@ -147,9 +147,9 @@ type Config struct {
 	// default 30 seconds.
 	ShutdownTimeout time.Duration
 
-	// Trace returns a program that reports the work of another one, and a function that flushes the
+	// Trace returns a function that makes programs report their work, and one that flushes the
 	// reports. Package tracing sets it.
-	Trace func(program.Program) (traced program.Program, flush func(context.Context) error, err error)
+	Trace func(program.Description) (wrap func(program.Program) program.Program, flush func(context.Context) error, err error)
 	// Registerer also gets the metrics of Holdfast, until Run returns. /metrics stays as it is.
 	Registerer prometheus.Registerer
 

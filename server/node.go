@@ -156,7 +156,7 @@ func (s *Server) startNode(ctx context.Context, h host.Host) (running, error) {
 	n, err := node.Start(ctx, node.Config{
 		Archive:      finished,
 		Host:         h,
-		Program:      withClient{withKeys{s.traced, s.keys}, s.conn},
+		Program:      withClient{s.wrap(s.program), s.conn},
 		Logger:       s.config.Logger,
 		Limits:       engine.Limits{Retention: s.config.Retention, RetentionMin: s.config.RetentionMin},
 		Executors:    s.config.Executors,

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/holdfast-io/holdfast/internal/program"
 )
 
 // flushTimeout limits the time for which a collector of traces delays a shutdown.
@@ -21,10 +23,13 @@ func (s *Server) observe() (end func(), err error) {
 		return nil, fmt.Errorf("Config.Registerer: %w; give each server a label with prometheus.WrapRegistererWith", err)
 	}
 	if s.config.Trace != nil {
-		if s.traced, flush, err = s.config.Trace(s.program); err != nil {
+		inner := s.wrap
+		var traced func(program.Program) program.Program
+		if traced, flush, err = s.config.Trace(s.program.Describe()); err != nil {
 			registerer.Unregister(s.metrics.registry)
 			return nil, err
 		}
+		s.wrap = func(p program.Program) program.Program { return traced(inner(p)) }
 	}
 	return func() {
 		registerer.Unregister(s.metrics.registry)

@@ -30,9 +30,8 @@ import (
 type Server struct {
 	config  Config
 	program program.Program
-	traced  program.Program // program, with Config.Trace during Run
-	keys    *keyring.Ring   // of Config.EncryptionKeys
-	conn    client.Conn     // for activities
+	wrap    func(program.Program) program.Program // adds Config.EncryptionKeys and Trace
+	conn    client.Conn                           // for activities
 	gate    *gate
 	guard   *access.Guard
 	metrics *metrics
@@ -55,11 +54,11 @@ func New(c Config) (*Server, error) {
 	s := &Server{
 		config:  c.withDefaults(),
 		program: c.newProgram(),
-		keys:    keys,
+		wrap:    func(p program.Program) program.Program { return withKeys{p, keys} },
 		metrics: newMetrics(),
 		ready:   make(chan struct{}),
 	}
-	s.start, s.traced = s.startNode, s.program
+	s.start = s.startNode
 	s.guard = access.New(access.Config(c.Access), s.config.Logger)
 	s.gate = newGate(s.program.Describe(), s.metrics.request)
 	s.conn = ingress.NewConn(s.gate)

@@ -26,7 +26,7 @@ type traced struct {
 // Turn implements program.Program.
 func (p *traced) Turn(ctx context.Context, t *msg.Turn) *msg.Outcome {
 	switch m := t.Message; {
-	case strings.HasPrefix(m.Target.Kind, `\`): // no user code; its messages keep the trace of its input
+	case strings.HasPrefix(m.Target.Kind, `\`) || m.Handler == msg.HandlerPromise: // no user code; its messages keep the trace of its input
 		return p.Program.Turn(ctx, t)
 	case t.Mode == msg.ModeWorkflow:
 		return p.turnOfRun(ctx, t)

@@ -33,12 +33,13 @@ import (
 // OTEL_EXPORTER_OTLP_ENDPOINT or OTEL_TRACES_EXPORTER, tracing is off.
 func OpenTelemetry(options ...sdk.TracerProviderOption) server.Option {
 	return func(c *server.Config) {
-		c.Trace = func(p program.Program) (program.Program, func(context.Context) error, error) {
-			provider, err := newProvider(p.Describe(), options)
+		c.Trace = func(d program.Description) (func(program.Program) program.Program, func(context.Context) error, error) {
+			provider, err := newProvider(d, options)
 			if provider == nil {
-				return p, func(context.Context) error { return nil }, err
+				return func(p program.Program) program.Program { return p }, func(context.Context) error { return nil }, err
 			}
-			return &traced{Program: p, tracer: provider.Tracer("github.com/holdfast-io/holdfast")}, provider.Shutdown, nil
+			tracer := provider.Tracer("github.com/holdfast-io/holdfast")
+			return func(p program.Program) program.Program { return &traced{Program: p, tracer: tracer} }, provider.Shutdown, nil
 		}
 	}
 }

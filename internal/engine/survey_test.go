@@ -19,7 +19,7 @@ func (r *rig) survey(q msg.Survey) msg.Reply {
 // newCrowdedRig returns one partition with more things than a slice has.
 func newCrowdedRig(t *testing.T) (r *rig, roots map[string]string) {
 	r, roots = newRig(t, 1, Limits{}, thing("add")), map[string]string{}
-	r.program["add"] = add
+	r.program["add"], r.unverified = add, true // a check after each call would read all entities
 	for n := range 3000 {
 		r.mustCall(fmt.Sprint(2*n), "add")
 		roots[fmt.Sprint(2*n)] = "1"

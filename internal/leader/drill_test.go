@@ -1,6 +1,7 @@
 package leader_test
 
 import (
+"io/fs"
 	"bytes"
 	"context"
 	"encoding/json"
@@ -28,6 +29,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/kar/karcli"
 	"github.com/holdfast-io/holdfast/internal/remote/session"
 	"github.com/holdfast-io/holdfast/server"
+"github.com/holdfast-io/holdfast/internal/keyring"
 )
 
 type counter struct{ Count int64 }
@@ -156,6 +158,11 @@ func (d *drill) shutDown(id int) {
 func (d *drill) await(what string, holds func() bool) {
 	d.Helper()
 	for ; !holds(); time.Sleep(20 * time.Millisecond) {
+		for id := range d.machines {
+			if p := d.machines[id].process.Load(); p != nil && !p.Running() {
+				d.Errorf("replica %d has ended by itself: %v", id, p.Err())
+			}
+		}
 		if d.ctx.Err() != nil || d.Failed() {
 			d.Fatalf("stopped waiting for %s", what)
 		}
@@ -238,6 +245,27 @@ func (d *drill) progress() (longest time.Duration) {
 		longest = max(longest, time.Duration(d.longest[caller].Swap(0)))
 	}
 	return longest.Round(time.Millisecond)
+}
+
+func TestEncryptedReplicasStoreNoPlainTextAndServeTheConsole(t *testing.T) {
+	d, keys := newDrill(t), filepath.Join(t.TempDir(), "keys")
+	d.must(keyring.Add(keys, "first"))
+	for id := 1; id <= 3; id++ {
+		d.run(id, "--data", filepath.Join(d.dir, fmt.Sprint(id)), "--replicas", d.list, "--advertise", d.machines[id].address, "--encryption-keys", keys)
+	}
+	d.call(d.ctx, 0)
+	leader := d.healthy(1)
+	d.kill(leader)
+	d.call(d.ctx, 0)
+	for _, id := range []int{leader%3 + 1, (leader+1)%3 + 1} {
+		d.await("the console", func() bool { return d.get(id, "/ui/entities/counter/0", nil) == http.StatusOK })
+	}
+	d.must(filepath.WalkDir(d.dir, func(path string, _ fs.DirEntry, _ error) error {
+		if content, _ := os.ReadFile(path); bytes.Contains(content, []byte(`"Count"`)) {
+			t.Errorf("%s has plain text", path)
+		}
+		return nil
+	}))
 }
 
 // With -v, the test prints the pause of the callers for each kill.
