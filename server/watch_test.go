@@ -70,6 +70,9 @@ func TestEventsResumeByVersionAfterARestart(t *testing.T) {
 	expect("3")
 	s.ask(http.MethodDelete, "/v1/entities/gauge/a", "")
 	expect("null")
+	if err := s.end(); err != nil {
+		t.Error(err)
+	}
 }
 
 func TestSlowWatcherGetsTheNewestState(t *testing.T) {
@@ -83,5 +86,8 @@ func TestSlowWatcherGetsTheNewestState(t *testing.T) {
 		set(1)
 		set(2)
 		set(3)
+	}
+	if err := s.end(); err != nil {
+		t.Error(err)
 	}
 }

@@ -47,6 +47,8 @@ RULES = [
 def documented_requests_are_accepted(ctx, response, case):
     if 400 <= response.status_code < 500 and case.method != "HEAD":
         error = response.json()["error"]
+        if case.path.endswith("/restart") and re.search("as input|takes no input|the run has no step", error["message"]):
+            return None  # the body is optional, so the document gives it no schema
         if error["code"] != "invalid_argument" or any(re.search(rule, error["message"]) for rule in RULES):
             return None  # a handler's own code, or a state in which the request cannot be done
     return positive_data_acceptance(ctx, response, case)

@@ -143,6 +143,15 @@ func TestEncryptedDataHasNoPlainTextThroughRotationsAndRewrites(t *testing.T) {
 	}
 	visit(withKey("new", words[3]), "c", "", "retired", false)
 }
+func TestEncryptingCodecIsRefusedForOneHandle(t *testing.T) {
+	codec, _ := holdfast.EncryptingCodec([]byte("a " + strings.Repeat("A", 43) + "="))
+	put := holdfast.NewUpdate[int, int](holdfast.NewEntity[int]("a", holdfast.WithCodec(codec)), "put", holdfast.WithCodec(codec))
+	err := holdfast.NewApp("a", put.Handle(func(*holdfast.UpdateContext[int], int) (int, error) { return 0, nil })).Validate()
+	if err == nil || strings.Count(err.Error(), "pass WithCodec to NewApp") != 2 {
+		t.Errorf("got %v, want advice for the kind and the handler", err)
+	}
+}
+
 func TestEncryptedLogIsRecoveredAfterACrash(t *testing.T) {
 	t.Parallel()
 	codec, _ := holdfast.EncryptingCodec([]byte("a " + strings.Repeat("A", 43) + "="))

@@ -60,14 +60,18 @@ func (c *commands) logVerify(dir *string) *cobra.Command {
 
 // decodeAll checks that every record decodes. embedded.Verify compares only hashes.
 func (c *commands) decodeAll(dir string) error {
+	keys, err := keyring.Read(c.keyFile)
+	if err != nil {
+		return err
+	}
 	var reader partition.Reader
 	for frame, err := range embedded.Frames(dir) {
 		if err != nil {
 			return err
 		}
 		err := reader.Read(&frame, func(position msg.Position, record []byte) error {
-			_, encrypted := keyring.PartitionOf(record) // the hashes of the frames cover it
-			if _, err := msg.DecodeRecord(record); err != nil && !encrypted {
+			_, encrypted := keyring.PartitionOf(record) // without keys, only the hashes cover it
+			if _, err := recovery.Decode(keys, record); err != nil && (keys != nil || !encrypted) {
 				return fmt.Errorf("record at position %d: %w", position, err)
 			}
 			return nil

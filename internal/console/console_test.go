@@ -58,7 +58,7 @@ func TestEachActionHasItsEffect(t *testing.T) {
 		{retrying, "Run again…", "", `json={"cents":99000}`, retrying, "waits for an answer"},
 		{retrying, "Reject…", "", "reason=too dear", retrying, "rejected too dear"},
 		{awaiting, "Answer…", "json=false", "", awaiting, "declined"},
-		{"/ui/workflows/new?name=march", "Start march…", "id=m&in.input=150", "", "/ui/workflows/march/m", "100 of 150 steps"},
+		{"/ui/workflows/new?name=march", "Start march…", "id=m&in.input=150", "", "/ui/workflows/march/m", "It completed"},
 		{"/ui/entities/desk/front", "Take the lock from front…", "", "", "/ui/entities/desk/front", "by visit/second"},
 		{"/ui/workflows/visit/second", "Send leave…", "handler=leave&in.input=bye", "", "/ui/workflows/visit/second", "It completed"},
 		{"/ui/workflows", "Pause…", "target=visit/front", "", "/ui/workflows?is=paused", "visit/front"},

@@ -122,6 +122,7 @@ func (s *site) troubled() *site {
 	}
 	must(visits.Submit(s.client, "second", "front"))
 	s.until("/v1/workflows/visit/second", `"state":"locked"`)
+	s.until("/v1/workflows/order/o-4", `"kind":"promise"`)
 	s.until("/ui/", "1 entity has stopped, 3 messages were given up, 1 workflow cannot get past book-flight, and 1 workflow has failed.")
 	return s
 }

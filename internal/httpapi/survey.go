@@ -49,7 +49,7 @@ func (h *Handler) serveSurvey(w http.ResponseWriter, r *http.Request, path strin
 	case path == "/v1/kinds":
 		return RouteSurvey, serveList(h, w, r, nil, func(ctx context.Context, _ msg.Survey) (*answer.Kinds, *msg.Error) { return h.survey.Kinds(ctx) })
 	case path == "/v1/workflows":
-		return RouteSurvey, serveList(h, w, r, slices.Concat(runFilters, pageFilters), h.survey.Runs)
+		return RouteSurvey, serveList(h, w, r, slices.Concat(runFilters, pageFilters), h.runs)
 	case path == "/v1/schedules":
 		return RouteSurvey, serveList(h, w, r, nil, h.schedules)
 	case path == "/v1/timers":
@@ -102,6 +102,15 @@ func writeSurveyed(w http.ResponseWriter, body any, failure *msg.Error) int {
 		return writeError(w, msg.Errorf(msg.CodeFailed, "%v", err))
 	}
 	return writeJSON(w, http.StatusOK, text)
+}
+
+// runs lists runs. With a name, it omits the counts of other workflows, which the caller may not see.
+func (h *Handler) runs(ctx context.Context, q msg.Survey) (*answer.RunPage, *msg.Error) {
+	page, err := h.survey.Runs(ctx, q)
+	if err == nil && q.Kind != "" {
+		page.Counts = slices.DeleteFunc(page.Counts, func(c answer.RunCount) bool { return c.Name != q.Kind })
+	}
+	return page, err
 }
 
 func (h *Handler) overview(ctx context.Context, _ msg.Survey) (*answer.Overview, *msg.Error) {

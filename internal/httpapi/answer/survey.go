@@ -29,7 +29,7 @@ const (
 type RunPage struct {
 	Workflows []Run      `json:"workflows"`
 	Total     int        `json:"total"`  // runs that match, on all pages
-	Counts    []RunCount `json:"counts"` // runs that match all filters but name and is
+	Counts    []RunCount `json:"counts"` // runs that match all filters but "is"
 	AsOf      time.Time  `json:"as_of"`  // the until of an action on these runs
 	Next      string     `json:"next"`   // a cursor; empty on the last page
 }

@@ -67,6 +67,7 @@ async function keyboard() {
   await keys('/', 'o', '-', '4', 'Enter');
   await page.waitForURL('**/order/o-4');
   await page.goto('workflows?find=o-4');
+  await see(page, /^Live$/);
   await keys('j', 'x', 'Tab', 'Tab', 'Enter');
   await see(page, 'Pause order/o-4?');
   await keys('Escape');
