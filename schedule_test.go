@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program"
 )
 
 // Goal: a run starts once for each time of its schedule, despite crashes, and a change of
@@ -143,6 +144,26 @@ func TestScheduleFollowsTheCode(t *testing.T) {
 }
 
 // TestRunScheduledForOneTimeStartsOnce also has a time in the past, and restarts.
+func TestPausedScheduleSkipsRepeatedRunsAndDelaysItsOnlyOne(t *testing.T) {
+	both := func(w *holdfast.WorkflowBinding[string]) {
+		hourly(w.Schedule("at", holdfast.At(clock(t, "26 11:15").Std()), "a"))
+	}
+	a, p := newAgencyPlant(t, 0, "26 10:30")
+	all := func(handler string) {
+		for _, r := range p.program.Describe().Startup {
+			r.Handler = handler
+			p.sendRequest(&r, &reply{})
+		}
+	}
+	a.start(p, both)
+	all(program.SchedulePause)
+	a.wants(p, "26 11:30")
+	a.start(p, both) // the pause outlasts a restart
+	a.wants(p, "26 12:30")
+	all(program.ScheduleResume)
+	a.wants(p, "26 13:30", "a at@2026-11-26T11:15:00Z", "in h@2026-11-26T13:00:00Z")
+}
+
 func TestRunScheduledForOneTimeStartsOnce(t *testing.T) {
 	once := func(w *holdfast.WorkflowBinding[string]) {
 		w.Schedule("at", holdfast.At(clock(t, "26 12:00").Std()), "a")

@@ -1,12 +1,12 @@
 package leader_test
 
 import (
-"io/fs"
 	"bytes"
 	"context"
 	"encoding/json"
 	"flag"
 	"fmt"
+	"io/fs"
 	"net"
 	"net/http"
 	"net/url"
@@ -27,9 +27,9 @@ import (
 	"github.com/holdfast-io/holdfast/internal/fulltest"
 	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
 	"github.com/holdfast-io/holdfast/internal/kar/karcli"
+	"github.com/holdfast-io/holdfast/internal/keyring"
 	"github.com/holdfast-io/holdfast/internal/remote/session"
 	"github.com/holdfast-io/holdfast/server"
-"github.com/holdfast-io/holdfast/internal/keyring"
 )
 
 type counter struct{ Count int64 }

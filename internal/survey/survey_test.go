@@ -60,7 +60,7 @@ func (s *shop) checkRuns() {
 			return []any{r.Condition, r.Input, waits, r.Activity, r.Attempts, r.NextTry.After(r.StartedAt)}
 		}), want)
 	}
-	s.want(list(get[answer.RunPage](s, "/v1/workflows?is=failed&name=order").Counts, func(c answer.RunCount) []any { return []any{c.Name, c.Condition, c.Count} }), filled)
+	s.want(list(get[answer.RunPage](s, "/v1/workflows?is=failed").Counts, func(c answer.RunCount) []any { return []any{c.Name, c.Condition, c.Count} }), filled)
 }
 
 func (s *shop) checkPages() {
