@@ -39,7 +39,7 @@ func runRestarts(t *testing.T, workflow holdfast.Part, test func(w *holdfasttest
 		echoed.Handle(func(_ context.Context, in string) (string, error) { return in, nil }, holdfast.Within(time.Hour)),
 		hopeless.Handle(holdfast.Plain(func(context.Context) error { return errors.New("down") })))
 	world := func(w *holdfasttest.World) { w.Do(func(c *holdfast.ClientContext) { test(w, w.UntilAnswered(c)) }) }
-	holdfasttest.Run(t, app, world, holdfasttest.Seeds(fulltest.Count(8, 100)))
+	holdfasttest.Run(t, app, world, holdfasttest.AllFaults(), holdfasttest.Seeds(fulltest.Count(8, 100)))
 }
 
 func TestRestartsRepeatExactlyTheStepsFromTheCut(t *testing.T) {
@@ -63,7 +63,7 @@ func TestRestartsRepeatExactlyTheStepsFromTheCut(t *testing.T) {
 		_, err := restarted.Call(c, "r", 0)
 		for range 4 {
 			w.Sleep(c, 2*time.Hour) // the old deadlines pass
-			from, want := w.Rand().IntN(len(done)), ""
+			from, want := w.Rand().IntN(len(done)+1), ""
 			for step := range done {
 				if step >= from {
 					done[step]++
@@ -106,14 +106,16 @@ func TestRestartKeepsSignalsTimersAndPromises(t *testing.T) {
 		if _, err := restarted.Result(c, "r"); !errors.Is(err, errFirst) {
 			w.Fatalf("the first run: %v", errors.Join(started, signalled, err))
 		}
-		err := restarted.RestartFrom(c, "r", 4)
-		w.Sleep(c, time.Hour)
 		ids, _ := readNotes.Call(c, "promises", holdfast.None)
-		if err = errors.Join(err, holdfast.PromiseRef[string]{ID: ids[0]}.Resolve(c, "value")); err != nil || len(ids) != 1 {
-			w.Fatalf("got %v and the promises %q, want one", err, ids)
+		err := restarted.RestartFrom(c, "r", 4) // the promise may be resolved before the first turn
+		if err = errors.Join(err, holdfast.PromiseRef[string]{ID: ids[0]}.Resolve(c, "value")); err != nil {
+			w.Fatalf("restart and resolve: %v", err)
 		}
 		if got, err := restarted.Result(c, "r"); got != "signal value" {
 			w.Fatalf("got %q, %v", got, err)
+		}
+		if ids, _ = readNotes.Call(c, "promises", holdfast.None); len(ids) != 1 {
+			w.Fatalf("got the promises %q, want one", ids)
 		}
 	})
 }

@@ -79,24 +79,27 @@ func (v *visit) ask() error {
 	return v.render(http.StatusOK, p)
 }
 
-// do performs an action, and redirects to a page that shows its outcome. An action without a
-// question has no field "once", and can be repeated without harm.
+// do performs an action, and redirects to a page that shows its outcome. It shows a failure itself,
+// because another node may serve that page.
 func (v *visit) do() error {
-	form := v.r.Form
-	once := cmp.Or(form.Get("once"), rand.Text())
-	form.Set("once", once)
+	form, once := v.r.Form, v.r.Form.Get("once")
 	action, err := v.plan()
 	if err != nil {
 		return err
 	}
+	if once == "" {
+		return v.ask()
+	}
 	if form.Get("typed") != action.Type {
 		return refuse(http.StatusBadRequest, "nothing was done: you typed %q, want %q", form.Get("typed"), action.Type)
 	}
-	next := form.Get("back")
-	if v.outcomes.once(v.api.authorization, once, func() *outcome { return v.perform(action, once, form.Get("reason")) }).Failed == 0 {
-		next = cmp.Or(action.then, next)
+	o := v.outcomes.once(v.api.authorization, once, func() *outcome { return v.perform(action, once, form.Get("reason")) })
+	if o.Failed > 0 {
+		p := v.newPage("error", "The action has failed")
+		p.Outcome, p.Address = o, within(form.Get("back"))
+		return v.render(http.StatusConflict, p)
 	}
-	return v.redirect(set(within(next), "done", once))
+	return v.redirect(set(within(cmp.Or(action.then, form.Get("back"))), "done", once))
 }
 
 // outcome is the result of an action.

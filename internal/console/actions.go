@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -30,14 +31,14 @@ var actions = map[string]planner{
 	"signal":       signal,
 	"resolve":      resolve,
 	"reject":       reject,
-	"retry-step":   onStep("retry", plan{Command: "Try %s now", done: "Started an attempt of %s"}),
+	"retry-step":   onStep("retry", plan{Command: "Try %s now", done: "Started an attempt of %s", Effect: "The next attempt begins without its pause."}),
 	"fail-step": onStep("fail", plan{Command: "Let %s fail", done: "Let %s fail", Harmful: true,
 		Effect: "The activity is not tried again. The workflow gets an error, and its code decides how to continue."}),
 
 	"update": update,
 	"delete": deleteEntity,
 	"unlock": unlock,
-	"unpark": parked.action("resume", plan{Command: "Try %s again", done: "Tried %s again"}),
+	"unpark": parked.action("resume", plan{Command: "Try %s again", done: "Tried %s again", Effect: "If the cause is still there, it stops again, and nothing is lost."}),
 	"skip": parked.action("skip", plan{Command: "Give up the message to %s", done: "Gave up the message to %s", Harmful: true,
 		Effect: "The entity continues with its next message. A caller that waits gets an error, and a message that was sent is kept as a dead letter."}),
 	"redeliver": letters.action("redeliver", plan{Command: "Send %s again", done: "Sent %s again", Effect: "Each goes to the end of its entity’s queue."}),
@@ -45,7 +46,7 @@ var actions = map[string]planner{
 
 	"run-schedule":    schedules.action("run", plan{Command: "Run %s now", done: "Started a run of %s", Effect: "The time of the next run does not change."}),
 	"pause-schedule":  schedules.action("pause", plan{Command: "Pause %s", done: "Paused %s", Effect: "It starts no run until it is resumed. Runs that have started continue."}),
-	"resume-schedule": schedules.action("resume", plan{Command: "Resume %s", done: "Resumed %s"}),
+	"resume-schedule": schedules.action("resume", plan{Command: "Resume %s", done: "Resumed %s", Effect: "It starts runs again, from its next time on."}),
 }
 
 // about returns the plan for a subject.
@@ -153,19 +154,29 @@ const namesShown = 5
 func restartWarning(last *stepPage, number string) (warning string) {
 	from, _ := strconv.ParseUint(number, 10, 64) // the server refuses an invalid one
 	var later []string
+	var child, timer string
 	for _, s := range last.Steps {
-		if s.Number == from && s.Kind == "child" {
-			warning = "A child with the same id returns its old result: restart the child first. "
+		switch {
+		case s.Kind == "timer" && s.Number < from && !endsBefore(s, last.Steps, from):
+			timer = "An earlier timer keeps its time: if that has passed, the timer may now win against an answer. "
+		case s.Kind == "child" && s.Number >= from:
+			child = "A running child is cancelled, and a child with the same id returns its old result or error. "
 		}
 		if s.Number > from && from > 1 && s.Kind != "timer" && s.Kind != "promise" {
 			later = append(later, cmp.Or(s.Name, s.Kind))
 		}
 	}
+	warning = timer + child
 	if len(later) == 0 {
 		return warning
 	}
 	return warning + fmt.Sprintf("The run has taken later steps, the last: %s. If one has undone an earlier step, as a refund does, restart from that earlier step.",
 		strings.Join(later[max(len(later)-namesShown, 0):], ", "))
+}
+
+// endsBefore reports whether a step had its outcome when another one began.
+func endsBefore(s step, all []step, number uint64) bool {
+	return s.Outcome != nil && slices.ContainsFunc(all, func(other step) bool { return other.Number == number && !other.StartedAt.Before(s.Outcome.Time) })
 }
 
 func onStep(verb string, texts plan) planner {

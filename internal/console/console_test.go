@@ -73,10 +73,7 @@ func TestEachActionHasItsEffect(t *testing.T) {
 		{"/ui/schedules", "Run now…", "", "", "/ui/schedules", ", completed"},
 		{"/ui/schedules", "Resume", "", "", "/v1/schedules", `"next":`},
 	} {
-		v := s.open(c.page).press(c.button, c.fields)
-		if strings.HasSuffix(c.button, "…") {
-			v = v.has("Why?").confirm(c.answer)
-		}
+		v := s.open(c.page).press(c.button, c.fields).has("Why?").confirm(c.answer)
 		if !strings.Contains(v.html, `class="notice note" id="outcome"`) {
 			t.Fatalf("%s at %s: %.1000s", c.button, c.page, v.text())
 		}

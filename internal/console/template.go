@@ -38,7 +38,6 @@ func (c *Console) functions() template.FuncMap {
 		"value": show.Value, "brief": show.Brief, "text": show.Text, "numeric": show.IsNumber,
 		"join": join, "ui": ui, "v1": v1, "set": set, "pageOf": pageOf, "link": link, "mark": mark,
 		"ask":  func(action string, pairs ...any) string { return set(root+"ask?do="+action, pairs...) },
-		"do":   func(action string, pairs ...any) string { return set(root+"do?do="+action, pairs...) },
 		"list": func(items ...any) []any { return items },
 	}
 }

@@ -263,6 +263,9 @@ func (q request) resolvePromise() {
 	case known.Status.Ended() || known.Run != q.Promise.Run && !rewind.Kept(q.Promise.Step, q.Promise.Run, i.journal()):
 		q.reply(i.index, msg.Reply{Err: msg.Errorf(msg.CodeConflict, "the run of %s that made the promise has ended", q.Target)})
 		return
+	case len(known.Begin) > 0: // the first turn after a restart opens the kept promises
+		q.reply(i.index, msg.Reply{Err: msg.Errorf(msg.CodeUnavailable, "%s has not continued since its restart: try again later", q.Target)})
+		return
 	case !i.closePromise(record, q.Promise.Step):
 		q.reply(i.index, msg.Reply{Err: msg.Errorf(msg.CodeConflict, "the promise is already completed")})
 		return

@@ -1,6 +1,7 @@
 package ingress
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"strings"
@@ -35,7 +36,7 @@ func Steps(ctx context.Context, d Door, target msg.Ref, reply *msg.Reply, before
 	from := max(to-limit, 0)
 	page := &stepPage{
 		Workflow: describe(target, reply), Total: uint64(len(all)), Steps: each(all[from:to], (*recordedStep).detail),
-		FailedStep: failedStep(all, w.Err), RestartMax: restartMax(all),
+		FailedStep: failedStep(all, w), RestartMax: restartMax(all),
 	}
 	page.TraceID, _ = w.Trace(target)
 	page.Promises = nil // the steps have them
@@ -105,15 +106,18 @@ func addRetries(shown *stepDetail, r *msg.Retries) {
 	}
 }
 
-// failedStep returns the last step whose error is in that of its run, or else the last that has
-// failed. A compensation adds its error at the end of the text, so an earlier place there wins.
-func failedStep(all []recordedStep, failure *msg.Error) (number uint64) {
-	best := uint(math.MaxUint)
-	for _, s := range all {
-		if failure != nil && s.outcome != nil && s.outcome.Err != nil {
-			if place := uint(strings.Index(failure.Message, s.outcome.Err.Message)); place <= best {
-				number, best = s.number, place
-			}
+// failedStep returns the last step whose error is in that of its failed run, or else the last of all
+// steps if it has failed. A compensation adds its error at the end of the text, so an earlier place
+// there wins.
+func failedStep(all []recordedStep, w *msg.Workflow) (number uint64) {
+	best := math.MaxInt
+	for i, s := range all {
+		if w.Status != msg.WorkflowFailed || s.outcome == nil || s.outcome.Err == nil {
+			continue
+		}
+		place := strings.Index(w.Err.Code+" "+w.Err.Message, cmp.Or(s.outcome.Err.Message, s.outcome.Err.Code))
+		if place >= 0 && place <= best || number == 0 && i == len(all)-1 {
+			number, best = s.number, place
 		}
 	}
 	return number
@@ -125,7 +129,7 @@ func restartMax(all []recordedStep) uint64 {
 			return s.number
 		}
 	}
-	return uint64(len(all))
+	return uint64(len(all) + 1)
 }
 
 // addEvents adds the input, and the last events that follow at least from and less than to steps.

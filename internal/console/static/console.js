@@ -64,7 +64,12 @@
     events = new EventSource(document.body.dataset.events);
     events.addEventListener('put', (e) => { for (const part of parse(e.data).children) parts.set(part.id, part); refresh(); });
     events.addEventListener('status', (e) => status(e.data));
-    events.onerror = () => { status('The server cannot be reached.'); events.close(); retry = setTimeout(connect, 2000); };
+    events.onerror = () => {
+      const refused = events.readyState === EventSource.CLOSED;
+      status(refused ? 'The server is not ready, or the login has expired: reload to see why.' : 'The server cannot be reached.');
+      events.close();
+      retry = setTimeout(connect, refused ? 10000 : 2000);
+    };
   };
   on('visibilitychange', connect);
   connect();

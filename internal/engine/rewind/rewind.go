@@ -32,7 +32,7 @@ func Before(step msg.StepNumber, run msg.Index, journal [][]byte, waiting []msg.
 		if err := entry.Decode(item); err != nil {
 			return Cut{}, msg.Errorf(msg.CodeFailed, "entry %d of the journal: %v", n, err)
 		}
-		if c.deliver(entry.Deliveries); c.Journal == nil && c.keep(&entry) {
+		if c.deliver(entry.Deliveries); c.Journal == nil && c.keep(&entry, n == len(journal)-1) {
 			entry.Cut, entry.AwaitsSignals, entry.AwaitsSteps = msg.RunOf(journal[n:], run), nil, nil
 			c.Journal = append(slices.Clip(journal[:n]), msg.AppendEntry(nil, &entry))
 		}
@@ -57,8 +57,8 @@ type keptStep struct {
 }
 
 // keep counts the steps of an entry. If the entry has the step of the cut, keep removes that one and
-// the later ones, and returns true. An entry that is cut already may end just before the step.
-func (c *cutter) keep(e *msg.Entry) bool {
+// the later ones, and returns true. The last entry, or one that is cut, may end just before the step.
+func (c *cutter) keep(e *msg.Entry, last bool) bool {
 	for n := range e.Steps {
 		if len(c.kept)+1 == int(c.step) {
 			e.Steps = e.Steps[:n]
@@ -66,7 +66,7 @@ func (c *cutter) keep(e *msg.Entry) bool {
 		}
 		c.kept = append(c.kept, keptStep{kind: e.Steps[n].Kind})
 	}
-	return e.Cut != 0 && len(c.kept)+1 == int(c.step)
+	return (last || e.Cut != 0) && len(c.kept)+1 == int(c.step)
 }
 
 // deliver notes the outcomes of kept steps. After the cut, it passes them and all signals to the new run.

@@ -158,7 +158,7 @@ async function actions() {
     await before?.();
     await button(page, label).click();
     await within?.();
-    if (label.endsWith('…')) await page.locator('#question button.main').click();
+    await page.locator('#question button.main').click();
     await page.locator('#outcome.note').waitFor();
     await see(page, result);
   }
