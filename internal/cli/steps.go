@@ -88,6 +88,9 @@ func printSteps(to io.Writer, page *answer.StepPage[client.PendingStep]) {
 	}
 	if page.FailedStep > 0 {
 		fmt.Fprintf(to, "\nstep %d has failed; to do it again, restart with --from %d\n", page.FailedStep, min(page.FailedStep, page.RestartMax))
+		if page.FailedStep < page.Total {
+			fmt.Fprintln(to, "if a later step has undone an earlier one, restart from that earlier step")
+		}
 	}
 }
 
