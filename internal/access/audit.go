@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"net"
 	"net/http"
@@ -26,7 +25,7 @@ const (
 	refusalsMax = 300  // lines in a window, for each caller and for all strangers together
 	readsMax    = 1    // lines in a window, for each caller, host and resource: a follower polls
 	sourcesMax  = 1024 // that have a count of their own in a window
-	textMax     = 512  // characters of a text that a client chooses
+	textMax     = 512  // bytes of a text that a client chooses
 )
 
 // audit is the audit log. It has each change by an operator; it counts the refusals and reads above
@@ -82,7 +81,13 @@ func nameOf(c *Caller) string {
 	return c.Name
 }
 
-func short(text string) string { return fmt.Sprintf("%.*s", textMax, text) }
+// short cuts the middle out of a long text. The end of a path names its action.
+func short(text string) string {
+	if len(text) <= textMax {
+		return text
+	}
+	return strings.ToValidUTF8(text[:textMax*3/4]+"…"+text[len(text)-textMax/4:], "")
+}
 
 // queryOf returns the query without the text that an operator searches in payloads.
 func queryOf(r *http.Request) string {

@@ -132,6 +132,10 @@ func (i *Issuer) identify(ctx context.Context, text string) (*Caller, *msg.Error
 	if err == nil {
 		err = token.Claims(&claims)
 	}
+	if err != nil && strings.HasPrefix(err.Error(), "failed to verify signature: fetching keys") { // the library has no type for it
+		i.logger.Error("the keys of the OpenID Connect provider were not fetched", "error", err)
+		return nil, errIssuer
+	}
 	if err != nil {
 		return nil, msg.Errorf(msg.CodeUnauthenticated, "invalid token: %.200v", err)
 	}

@@ -8,6 +8,7 @@ import (
 	"flag"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"text/tabwriter"
 	"time"
@@ -160,11 +161,11 @@ func (l *tokenLine) entry(name string) (access.Entry, error) {
 			e.Only = append(e.Only, prefix+name+suffix)
 		}
 	}
-	whole := l.kinds
+	whole := slices.Clone(l.kinds)
 	for _, handler := range l.handlers {
-		switch {
-		case strings.Contains(handler, "/"):
-			e.Only = append(e.Only, handler)
+		switch kind, _, named := strings.Cut(handler, "/"); {
+		case named:
+			e.Only, whole = append(e.Only, handler), slices.DeleteFunc(whole, func(other string) bool { return other == kind })
 		case len(l.kinds) == 0:
 			return e, fmt.Errorf("--handler is %q, want KIND/HANDLER, or --kind with it", handler)
 		default:

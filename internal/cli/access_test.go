@@ -59,3 +59,10 @@ func TestTokensOfTheCommandLineLogInAtARunningServer(t *testing.T) {
 	want(0, "connected", proxy+" --listen 127.0.0.1:0 -- echo connected")
 	want(2, "or --insecure", proxy+" --listen 0.0.0.0:0")
 }
+
+func TestHandlerNarrowsItsKind(t *testing.T) {
+	e, err := (&tokenLine{role: "call", kinds: []string{"cart", "wallet"}, handlers: []string{"wallet/open"}}).entry("ada")
+	if got := strings.Join(e.Only, " "); got != "wallet/open cart" {
+		t.Errorf("got %q, %v", got, err)
+	}
+}

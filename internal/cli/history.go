@@ -55,7 +55,7 @@ func writeHistory(to io.Writer, entries []answer.Entry) error {
 		fmt.Fprintf(w, "\n%s\n", e.Time.UTC().Format("2006-01-02T15:04:05.000Z"))
 		for _, d := range e.Deliveries {
 			text := compact(d.Payload)
-			if o := outcomes[d.Step]; o != nil {
+			if o := outcomes[d.Step]; o != nil && d.Kind == "outcome" {
 				text = outcomeText(o)
 			}
 			fmt.Fprintf(w, "  < %s\n", line(d.Kind, stepName(d.Step), d.Name, text))

@@ -56,7 +56,7 @@ func (v *visit) plan() (*plan, error) {
 	if v.config.ReadOnly {
 		return nil, errReadOnly
 	}
-	if err := v.api.get(v1("overview"), new(struct{})); hasStatus(err, http.StatusUnauthorized) || hasStatus(err, http.StatusForbidden) {
+	if err := v.api.get(v1("overview"), new(struct{})); isRefusal(err) {
 		return nil, err
 	}
 	name := v.r.Form.Get("do")

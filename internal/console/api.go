@@ -40,6 +40,11 @@ func problemOf(err error) *problem {
 
 func hasStatus(err error, status int) bool { return err != nil && problemOf(err).Status == status }
 
+// isRefusal reports whether the user lacks a login or a right.
+func isRefusal(err error) bool {
+	return hasStatus(err, http.StatusUnauthorized) || hasStatus(err, http.StatusForbidden)
+}
+
 // optional drops the error that something does not exist.
 func optional(err error) error {
 	if hasStatus(err, http.StatusNotFound) {

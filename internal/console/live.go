@@ -47,7 +47,7 @@ func (v *visit) stream() error {
 	v.w.Header().Set("Content-Type", "text/event-stream")
 	v.w.Header().Set("X-Accel-Buffering", "no")
 	sent := map[string]string{}
-	for began := time.Now(); v.update(p, err, sent) == nil && !hasStatus(err, http.StatusUnauthorized); {
+	for began := time.Now(); v.update(p, err, sent) == nil && !isRefusal(err); {
 		rest := min(max(restPerWork*time.Since(began), restMin), restMax)
 		if !v.wait(rest, nil) || !v.wait(refreshEvery-rest, changed) {
 			break

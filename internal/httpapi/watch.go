@@ -66,8 +66,8 @@ func withoutLineEnds(r rune) rune {
 func (h *Handler) parseWatch(r *http.Request, asked client.Request) (*msg.Request, time.Duration, *msg.Error) {
 	values := r.URL.Query()
 	for name := range values {
-		if name != "version" && name != "wait" && (name != "watch" || values.Get(name) == "false") {
-			return nil, 0, queryError(name, values.Get(name), "a watch has the parameters watch, version and wait")
+		if name != "version" && name != "wait" && (name != "watch" || cmp.Or(values.Get(name), "true") != "true" && values.Get(name) != "1") {
+			return nil, 0, queryError(name, values.Get(name), "want ?watch without a value, and besides it only version and wait")
 		}
 	}
 	asked.Version = client.AnyVersion

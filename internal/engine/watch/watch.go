@@ -3,7 +3,7 @@
 //
 // Invariants:
 //
-//  1. All watchers of an instance have seen the same version, and get one reply when it changes.
+//  1. A watcher gets one reply, after the first record about its instance that changes the version.
 //  2. Both tables are volatile and bounded, and decide nothing that is recorded.
 package watch
 
