@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/backup/feed"
+	"github.com/holdfast-io/holdfast/internal/keyring"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/partition"
 )
@@ -221,6 +222,11 @@ type head struct {
 // readHeads calls take for each record that ends in a frame.
 func readHeads(r *partition.Reader, f *host.Frame, take func(head)) error {
 	return r.Read(f, func(_ msg.Position, record []byte) error {
+		if p, encrypted := keyring.PartitionOf(record); encrypted {
+			index, at, err := keyring.StampOf(record)
+			take(head{msg.Partition(p), msg.Index(index), msg.Time(at)})
+			return err
+		}
 		var h head
 		d := msg.NewDecoder("Record", record)
 		for d.Next() && d.Field() <= 4 {

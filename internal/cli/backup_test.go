@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -93,6 +94,23 @@ func TestBackupCommandsRestoreAMomentOfAServer(t *testing.T) {
 	address, _ = serveTally(t, server.Config{DataDir: restored})
 	run(0, "103", "call", "tally", "a", "add", "3")
 	run(1, "another history", "backup", "--to", to)
+}
+
+func TestEncryptedServerIsBackedUpAndRestoredWithoutKeys(t *testing.T) {
+	t.Parallel()
+	keys, to, restored := filepath.Join(t.TempDir(), "keys"), t.TempDir(), t.TempDir()
+	wantBackupOutput(t, "", 0, "", "key", "add", "a", "--encryption-keys", keys)
+	address, _ := serveTally(t, server.Config{DataDir: t.TempDir(), EncryptionKeys: keys})
+	wantBackupOutput(t, address, 0, "100", "call", "tally", classified, "add", "100")
+	at := time.Now().Format(time.RFC3339Nano)
+	wantBackupOutput(t, address, 0, "120", "call", "tally", classified, "add", "20")
+	wantBackupOutput(t, address, 0, "verified", "backup", "--to", to)
+	if hasPlainText(t, to) {
+		t.Error("the archive has plain text")
+	}
+	wantBackupOutput(t, "", 0, "", "restore", "--from", to, "--data", restored, "--at", at)
+	address, _ = serveTally(t, server.Config{DataDir: restored, EncryptionKeys: keys})
+	wantBackupOutput(t, address, 0, "103", "call", "tally", classified, "add", "3")
 }
 
 func TestEachReplicaServesTheSameBackup(t *testing.T) {

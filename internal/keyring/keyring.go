@@ -3,6 +3,8 @@
 // An encrypted value is a header, a random nonce, the ciphertext and its tag. The header is
 // authenticated: a zero byte, the partition in two bytes, the length of the key's id in one, the
 // id, and a salt. The cipher's key is derived from the salt and the named key by HKDF-SHA256.
+// If the top bit of the partition is set, the header ends with a stamp: the index and the time of a
+// record, in eight bytes each.
 //
 // Invariants:
 //
@@ -26,9 +28,11 @@ import (
 )
 
 const (
-	keyBytes  = 32
-	saltBytes = 16
-	idOffset  = 4
+	keyBytes   = 32
+	saltBytes  = 16
+	idOffset   = 4
+	stampBit   = 1 << 15
+	stampBytes = 16
 	// usesMax keeps the probability of two equal nonces below 2^-40.
 	usesMax = 1 << 28
 	// ciphersMax limits the cache of derived keys. Each start of a process makes one.
@@ -72,6 +76,18 @@ func derive(key, salt []byte) cipher.AEAD {
 
 // Encrypt returns a value of a partition in its stored form. It may use the memory of buffer.
 func (r *Ring) Encrypt(buffer []byte, partition uint16, plain []byte) []byte {
+	return r.encrypt(buffer, partition, nil, plain)
+}
+
+// EncryptRecord is Encrypt for a record. Its index and time stay readable, because backups have no keys.
+func (r *Ring) EncryptRecord(buffer []byte, partition uint16, index uint64, time int64, plain []byte) []byte {
+	var stamp [stampBytes]byte
+	binary.BigEndian.PutUint64(stamp[:], index)
+	binary.BigEndian.PutUint64(stamp[8:], uint64(time))
+	return r.encrypt(buffer, partition|stampBit, stamp[:], plain)
+}
+
+func (r *Ring) encrypt(buffer []byte, partition uint16, stamp, plain []byte) []byte {
 	if r == nil {
 		return plain
 	}
@@ -82,6 +98,7 @@ func (r *Ring) Encrypt(buffer []byte, partition uint16, plain []byte) []byte {
 		r.current.Store(d)
 	}
 	header := append(append(buffer[:0], 0, byte(partition>>8), byte(partition), byte(len(r.last))), d.name...)
+	header = append(header, stamp...)
 	return d.Seal(header, nil, plain, header)
 }
 
@@ -90,7 +107,25 @@ func PartitionOf(stored []byte) (partition uint16, encrypted bool) {
 	if len(stored) < idOffset || stored[0] != 0 {
 		return 0, false
 	}
-	return binary.BigEndian.Uint16(stored[1:]), true
+	return binary.BigEndian.Uint16(stored[1:]) &^ stampBit, true
+}
+
+// offsets returns the ends of the salt and of the header of an encrypted value.
+func offsets(stored []byte) (saltEnd, end int) {
+	saltEnd = idOffset + int(stored[idOffset-1]) + saltBytes
+	if binary.BigEndian.Uint16(stored[1:])&stampBit == 0 {
+		return saltEnd, saltEnd
+	}
+	return saltEnd, saltEnd + stampBytes
+}
+
+// StampOf returns the index and the time of a record that PartitionOf reports as encrypted.
+func StampOf(stored []byte) (index uint64, time int64, err error) {
+	begin, end := offsets(stored)
+	if begin == end || len(stored) < end {
+		return 0, 0, errors.New("an encrypted record has no readable time: move the data with holdfast key rewrite")
+	}
+	return binary.BigEndian.Uint64(stored[begin:]), int64(binary.BigEndian.Uint64(stored[begin+8:])), nil
 }
 
 // Decrypt returns the plain form of a stored value.
@@ -98,15 +133,15 @@ func (r *Ring) Decrypt(stored []byte) ([]byte, error) {
 	if _, encrypted := PartitionOf(stored); !encrypted {
 		return stored, nil
 	}
-	end := idOffset + int(stored[idOffset-1]) + saltBytes
+	saltEnd, end := offsets(stored)
 	if len(stored) < end {
 		return nil, errors.New("an encrypted value is shorter than its header")
 	}
-	id := string(stored[idOffset : end-saltBytes])
+	id := string(stored[idOffset : saltEnd-saltBytes])
 	if r == nil || r.keys[id] == nil {
 		return nil, fmt.Errorf("the data is encrypted with the key %q: name a file that has it (--encryption-keys)", id)
 	}
-	plain, err := r.cipher(id, stored[idOffset:end]).Open(nil, nil, stored[end:], stored[:end])
+	plain, err := r.cipher(id, stored[idOffset:saltEnd]).Open(nil, nil, stored[end:], stored[:end])
 	if err != nil {
 		return nil, fmt.Errorf("the key %q does not decrypt the data: use the file that was used for it", id)
 	}

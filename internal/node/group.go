@@ -156,7 +156,7 @@ func (g *group) open(ctx context.Context, yield func(context.Context) error) err
 		Buffer: g.buffer, CheckpointBytes: c.CheckpointBytes, Foreign: func(p msg.Partition) bool { return !identity.Owns(p) },
 	}
 	if keys := c.Program.Describe().Keys; keys != nil {
-		loop.Encrypt = keys.Encrypt
+		loop.Encrypt = keys.EncryptRecord
 	}
 	g.loops = partition.NewLoops(loop, c.Loops, identity.Partitions, recovered)
 	found, blamed := suspects.Judge(marks.Read(c.Host.Marks()))

@@ -30,7 +30,7 @@ type Config struct {
 	// Foreign reports whether a partition belongs to another log group. Nil: none does.
 	Foreign func(msg.Partition) bool
 	// Encrypt returns the stored form of a record, in the memory of buffer. Nil: records are plain.
-	Encrypt func(buffer []byte, partition uint16, record []byte) []byte
+	Encrypt func(buffer []byte, partition uint16, index uint64, time int64, record []byte) []byte
 }
 
 // InputKind is the kind of an Input.
@@ -384,7 +384,7 @@ func (l *Loop) appendRecords(m *member, now msg.Time, cause msg.Position) {
 	for _, r := range l.step.Records {
 		l.scratch = msg.AppendRecord(l.scratch[:0], r)
 		if l.config.Encrypt != nil {
-			l.scratch, l.spare = l.config.Encrypt(l.spare, uint16(r.Partition), l.scratch), l.scratch
+			l.scratch, l.spare = l.config.Encrypt(l.spare, uint16(r.Partition), uint64(r.Index), int64(r.Time), l.scratch), l.scratch
 		}
 		l.position = l.config.Buffer.Append(now, l.scratch)
 		if l.position <= cause { // Check alone would allocate its arguments each time
