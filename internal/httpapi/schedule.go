@@ -10,7 +10,6 @@ import (
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
-	"github.com/holdfast-io/holdfast/internal/ingress"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
 )
@@ -46,7 +45,7 @@ func (h *Handler) schedules(ctx context.Context, _ msg.Survey) (*answer.Schedule
 
 func (h *Handler) schedule(ctx context.Context, key string) (*answer.Schedule, *msg.Error) {
 	read := func(operation msg.Operation) msg.Reply {
-		return h.do(ingress.WithHidden(ctx), &msg.Request{Operation: operation, Target: msg.Ref{Kind: program.ScheduleKind, Key: key}})
+		return h.do(ctx, &msg.Request{Operation: operation, Hidden: true, Target: msg.Ref{Kind: program.ScheduleKind, Key: key}})
 	}
 	s, state, reminders := new(answer.Schedule), read(msg.OperationInspect), read(msg.OperationReminders)
 	if state.State != nil {
@@ -75,7 +74,8 @@ func (h *Handler) changeSchedule(w http.ResponseWriter, r *http.Request, path se
 	if err := cmp.Or(badName, badRequest); err != nil {
 		return writeError(w, err)
 	}
-	if reply := h.send(ingress.WithHidden(r.Context()), request); reply.Err != nil {
+	request.Hidden = true
+	if reply := h.send(r.Context(), request); reply.Err != nil {
 		return writeError(w, reply.Err)
 	}
 	s, err := h.schedule(r.Context(), key)

@@ -12,7 +12,6 @@ import (
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/codec"
 	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
-	"github.com/holdfast-io/holdfast/internal/ingress"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/topic"
 )
@@ -90,10 +89,10 @@ func (t *topicRequest) call(handler string, input codec.Noun) ([]byte, *msg.Erro
 	if err != nil {
 		return nil, err
 	}
-	if request.Target.Kind = topic.Kind; input != nil {
+	if request.Target.Kind, request.Hidden = topic.Kind, true; input != nil {
 		request.Payload = msg.Payload{ContentType: codec.ContentType, Body: codec.Append(nil, input)}
 	}
-	reply := t.do(ingress.WithHidden(t.r.Context()), request)
+	reply := t.do(t.r.Context(), request)
 	return reply.Payload.Body, reply.Err
 }
 

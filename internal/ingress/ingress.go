@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -173,13 +172,13 @@ func (i *Ingress) Do(ctx context.Context, r *msg.Request) msg.Reply {
 	i.inflight.Add(1)
 	defer i.inflight.Add(-1)
 	if ctx.Err() != nil {
-		return msg.Reply{Err: errorBefore(ctx)}
+		return msg.Reply{Err: ErrorBefore(ctx)}
 	}
 	if v := i.viewOf(r); v != nil {
 		return i.doView(ctx, v, r)
 	}
 	admit := i.admit
-	if strings.HasPrefix(r.Target.Kind, `\`) && ctx.Value(hiddenKey{}) != nil {
+	if r.Hidden {
 		admit = i.admitHidden
 	}
 	if err := admit(r); err != nil {
@@ -232,13 +231,6 @@ func (i *Ingress) Send(r *msg.Request, w msg.Waiter) (abandon func()) {
 // the handler.
 func (i *Ingress) SendHidden(r *msg.Request, w msg.Waiter) (abandon func()) {
 	return i.sendAdmitted(r, w, i.admitHidden(r))
-}
-
-type hiddenKey struct{}
-
-// WithHidden returns a context with which Do admits a request as SendHidden does.
-func WithHidden(ctx context.Context) context.Context {
-	return context.WithValue(ctx, hiddenKey{}, true)
 }
 
 func (i *Ingress) admitHidden(r *msg.Request) *msg.Error {
@@ -362,8 +354,8 @@ var (
 	errCancelled = msg.Errorf(msg.CodeCancelled, "the context was cancelled before the request was sent")
 )
 
-// errorBefore returns the error of a request that was not sent because ctx was done.
-func errorBefore(ctx context.Context) *msg.Error {
+// ErrorBefore returns the error of a request that was not sent because ctx was done.
+func ErrorBefore(ctx context.Context) *msg.Error {
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		return errLate
 	}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/cluster/wire"
 	"github.com/holdfast-io/holdfast/internal/httpapi/web"
+	"github.com/holdfast-io/holdfast/internal/ingress"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/replica"
@@ -125,6 +126,9 @@ func (d *Door) Ready() error {
 func (d *Door) Do(ctx context.Context, r *msg.Request) msg.Reply {
 	if t := d.opening.Load().current(); t != nil {
 		return t.do(ctx, r)
+	}
+	if ctx.Err() != nil {
+		return msg.Reply{Err: ingress.ErrorBefore(ctx)}
 	}
 	conn, err := d.connect(ctx)
 	if err != nil {

@@ -206,6 +206,7 @@ type Request struct {
 	Steps       []StepNumber   // OperationPending, OperationRestart, OperationRetryStep, OperationFailStep
 	Exact       bool           // refuse an input with unknown fields
 	Anonymous   bool           // a node has made Identity: a repeat by the caller gets another one
+	Hidden      bool           // a node has chosen Target, whose kind is hidden from callers
 }
 
 // Reply is the reply to a request. The operation determines the fields that are set.

@@ -48,5 +48,9 @@ func TestEachReplicaShowsAllPartitions(t *testing.T) {
 	for _, s := range replicas {
 		s.checkAll()
 		s.want(s.sql("SELECT id FROM nodes ORDER BY 1"), "[[1] [2] [3]]")
+		ask[any](s, "PUT /v1/topics/news/subscriptions/ash", `{"kind": "wallet", "key": "ash", "handler": "pay"}`)
+		s.want(len(get[answer.Topic](s, "/v1/topics/news").Subscriptions), "1")
+		ask[any](s, "DELETE /v1/topics/news", "")
+		s.want(ask[answer.Schedule](s, "POST /v1/schedules/order/later/resume", "").Paused, "false")
 	}
 }

@@ -33,6 +33,7 @@ func (r *request) Fields(v *codec.Visitor) {
 	v.Bool(23, &r.Exact)
 	v.Bool(24, &r.Anonymous)
 	codec.Number(v, 25, 64, &r.Version)
+	v.Bool(26, &r.Hidden)
 	codec.OptionalAs(v, 40, &r.Survey, func(s *msg.Survey) codec.Noun { return (*survey)(s) })
 }
 
