@@ -18,19 +18,18 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/remote/launcher"
 	"github.com/holdfast-io/holdfast/internal/remote/runner"
-	"github.com/holdfast-io/holdfast/internal/topic"
 	"github.com/holdfast-io/holdfast/server"
 )
 
 // proxyLine is the command line of the proxy for Cloudstate.
 type proxyLine struct {
-	proxy        proxy.Config
-	gateway      gateway.Config
-	access       access.Config
-	function     launcher.Config
-	listen, data string
-	allowed      topic.Prefixes
-	level        slog.Level
+	proxy    proxy.Config
+	gateway  gateway.Config
+	access   access.Config
+	function launcher.Config
+	server   runner.Server
+	listen   string
+	level    slog.Level
 }
 
 func (c *commands) cloudstate() *cobra.Command {
@@ -59,11 +58,10 @@ func (l *proxyLine) register(cmd *cobra.Command, getenv func(string) string) {
 	function := net.JoinHostPort(cmp.Or(getenv("USER_FUNCTION_HOST"), "127.0.0.1"), cmp.Or(getenv("USER_FUNCTION_PORT"), "8080"))
 	f.StringVar(&p.UserFunction, "user-function", function, "`address` of the user function (environment: USER_FUNCTION_HOST, USER_FUNCTION_PORT)")
 	f.StringVar(&l.listen, "listen", "127.0.0.1:"+cmp.Or(getenv("HTTP_PORT"), "9000"), "`address` of the public port (environment: HTTP_PORT)")
-	f.StringVar(&l.data, "data", "", "`directory` for a server in this process, which listens at --server")
-	f.Var(&l.allowed, "allow-url", "with --data: "+topic.PrefixesHelp)
+	f.AddGoFlagSet(flagSet(l.server.Register))
 	f.StringVar(&p.App, "app", proxy.AppDefault, "`name` under which proxies share their entities")
 	f.StringSliceVar(&p.ForwardHeaders, "forward-header", nil, "`names` of headers that entities get as metadata")
-	f.BoolVar(&p.RestartOnFailure, "restart-on-failure", false, "load an entity again after each failed command")
+	f.BoolVar(&p.RestartOnFailure, "restart-on-failure", false, "load an event-sourced or value entity again after each failed command")
 	f.DurationVar(&p.CommandTimeout, "command-timeout", proxy.CommandTimeoutDefault, "time for which a command waits for the user function")
 	f.DurationVar(&p.PassivateAfter, "passivate-after", proxy.PassivateAfterDefault, "idle time of an entity whose service sets none")
 	f.DurationVar(&p.AwayMax, "server-away-limit", time.Minute, "end after this time without a server; 0: never")
@@ -108,7 +106,8 @@ func (c *commands) runProxy(ctx context.Context, l *proxyLine, command []string)
 	l.function = launcher.Config{Command: command, Stdout: c.process.Stdout, Stderr: c.process.Stderr,
 		Environment: []string{"HOST=" + host, "PORT=" + port, "USER_FUNCTION_PORT=" + port}}
 	l.proxy.Login = c.login
-	code, err := runner.Server{Address: c.server, Data: l.data, Options: c.process.Options, AllowedURLs: l.allowed, Guard: l.access, Logger: l.proxy.Logger}.With(ctx, l.serve)
+	l.server.Address, l.server.Options, l.server.Guard, l.server.Logger = c.server, c.process.Options, l.access, l.proxy.Logger
+	code, err := l.server.With(ctx, l.serve)
 	if err == nil && code != 0 {
 		return fmt.Errorf("the user function has ended with exit code %d", code)
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/access"
 	"github.com/holdfast-io/holdfast/internal/access/login"
 	"github.com/holdfast-io/holdfast/internal/httpapi/web"
+	"github.com/holdfast-io/holdfast/internal/remote/runner"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -58,10 +59,10 @@ type settings struct {
 	credentials login.Flags
 	login       login.Login
 	access      access.Config
+	own         runner.Server
 
 	server, app, service, actors         string
-	allowed                              []string // prefixes of URLs
-	verbosity, hostname, data            string
+	verbosity, hostname                  string
 	hosts                                web.Hosts
 	appPort, runtimePort                 int
 	kubernetes, h2c, sidecarMode, cancel bool

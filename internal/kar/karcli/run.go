@@ -13,15 +13,13 @@ import (
 	"github.com/holdfast-io/holdfast/internal/kar/sidecar"
 	"github.com/holdfast-io/holdfast/internal/remote/launcher"
 	"github.com/holdfast-io/holdfast/internal/remote/runner"
-	"github.com/holdfast-io/holdfast/internal/topic"
 )
 
 func runFlags(s *settings) {
 	f := s.set
 	timeFlags(s)
 	s.access.Register(f)
-	f.StringVar(&s.data, "data", "", "`directory` for a server in this process, which listens at -server")
-	f.Var((*topic.Prefixes)(&s.allowed), "allow-url", "with -data: "+topic.PrefixesHelp)
+	s.own.Register(f)
 	f.StringVar(&s.service, "service", "", "`name` of the service that the application offers")
 	f.StringVar(&s.actors, "actors", "", "`types` of actors that the application offers, separated by commas")
 	f.DurationVar(&s.collect, "actor_collector_interval", 10*time.Second, "deactivate actors after this idle time; 0: never")
@@ -72,7 +70,8 @@ func run(ctx context.Context, s *settings) int {
 	if s.access.Insecure {
 		fmt.Fprintln(s.process.Stderr, "kar: warning: with -insecure, ports beyond loopback need neither TLS nor a login")
 	}
-	code, err := runner.Server{Address: s.server, Data: s.data, Options: s.process.Options, AllowedURLs: s.allowed, Guard: s.access, Logger: s.logger()}.With(ctx, s.runSidecar)
+	s.own.Address, s.own.Options, s.own.Guard, s.own.Logger = s.server, s.process.Options, s.access, s.logger()
+	code, err := s.own.With(ctx, s.runSidecar)
 	if err != nil {
 		return s.fail("kar: %v", err)
 	}
@@ -85,7 +84,7 @@ func (s *settings) runSidecar(ctx context.Context, to runner.Access) (code int, 
 	if s.kubernetes {
 		host = ""
 	}
-	if s.data != "" {
+	if s.own.Data != "" {
 		s.login = login.Login{} // the environment may have that of another server
 	}
 	exited := make(chan struct{})

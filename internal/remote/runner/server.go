@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"flag"
 	"log/slog"
 	"net"
 	"net/http"
@@ -12,7 +13,9 @@ import (
 	"syscall"
 
 	"github.com/holdfast-io/holdfast/internal/access"
+	"github.com/holdfast-io/holdfast/internal/keyring"
 	"github.com/holdfast-io/holdfast/internal/node/heap"
+	"github.com/holdfast-io/holdfast/internal/topic"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -22,9 +25,17 @@ type Server struct {
 	Data    string // not empty: the server runs in this process, on this directory, and listens at Address
 	Logger  *slog.Logger
 
-	AllowedURLs []string        // with Data: see server.Config
-	Options     []server.Option // with Data
-	Guard       access.Config   // with Data: of the port of the server
+	AllowedURLs    []string        // with Data: see server.Config
+	EncryptionKeys string          // with Data: see server.Config
+	Options        []server.Option // with Data
+	Guard          access.Config   // with Data: of the port of the server
+}
+
+// Register defines the flags for a server in this process.
+func (s *Server) Register(set *flag.FlagSet) {
+	set.StringVar(&s.Data, "data", "", "`directory` for a server in this process, which listens at --server")
+	set.Var((*topic.Prefixes)(&s.AllowedURLs), "allow-url", "with --data: "+topic.PrefixesHelp)
+	set.StringVar(&s.EncryptionKeys, "encryption-keys", "", "with --data: "+keyring.FlagHelp)
 }
 
 // Access is the way to a server.
@@ -42,14 +53,14 @@ func (s Server) With(ctx context.Context, run func(context.Context, Access) (cod
 	defer stop()
 	context.AfterFunc(ctx, stop) // the second signal ends the process
 	if s.Data == "" {
-		if len(s.AllowedURLs) > 0 {
-			return 0, errors.New("--allow-url has no effect without --data: give it to the server")
+		if len(s.AllowedURLs) > 0 || s.EncryptionKeys != "" {
+			return 0, errors.New("--allow-url and --encryption-keys have no effect without --data: give them to the server")
 		}
 		return run(ctx, Access{Address: s.Address})
 	}
 	sidecars, proxies := server.KAR(server.KARConfig{}), server.Cloudstate(server.CloudstateConfig{})
 	config := server.Config{WithoutApp: true, DataDir: s.Data, Listen: s.listen(), Logger: s.Logger, AllowedURLs: s.AllowedURLs,
-		Access: server.Access(s.Guard), Frontends: []server.Frontend{sidecars, proxies}}
+		EncryptionKeys: s.EncryptionKeys, Access: server.Access(s.Guard), Frontends: []server.Frontend{sidecars, proxies}}
 	for _, option := range s.Options {
 		option(&config)
 	}
