@@ -288,6 +288,19 @@ func TestServerEndsRevokedSessions(t *testing.T) {
 	checkNodes(t, site, serveGuests(t, site, memoryConfig(t)))
 }
 
+func TestRevokedWatcherLearnsTheReason(t *testing.T) {
+	site := accesstest.NewSite(t)
+	conn := client.HTTP(serveGuests(t, site, memoryConfig(t)).Addr(), client.WithTLS(site.ClientTLS()), client.WithToken(site.Token("ada", access.Operate)))
+	defer conn.(io.Closer).Close()
+	for _, err := range client.Watch(t.Context(), conn, client.Request{Operation: client.Next, Kind: "book", Key: "a", Version: client.AnyVersion}) {
+		if err == nil {
+			defer time.AfterFunc(100*time.Millisecond, func() { site.Revoke("ada") }).Stop() // during the next request
+		} else if failure, ok := errors.AsType[*client.Error](err); !ok || failure.Code != msg.CodeUnauthenticated {
+			t.Errorf("got %v, want unauthenticated", err)
+		}
+	}
+}
+
 func TestReplicasWithKeysKeepCallersAndEndRevokedSessions(t *testing.T) {
 	fulltest.Drill(t)
 	site := accesstest.NewSite(t)

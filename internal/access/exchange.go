@@ -22,7 +22,7 @@ type exchange struct {
 	request  *http.Request
 	need     Need
 	caller   *Caller // nil without a login
-	cancel   context.CancelFunc
+	cancel   context.CancelCauseFunc
 	answered bool
 	revoked  atomic.Bool
 
@@ -106,7 +106,7 @@ func (x *exchange) recheck() {
 	}
 	x.guard.audit.refused(x.request, x.caller, refused.HTTPStatus(), "ended in progress: "+refused.Message)
 	x.revoked.Store(true)
-	x.cancel()
+	x.cancel(refused)
 	if x.conn != nil {
 		_ = x.conn.Close()
 		return

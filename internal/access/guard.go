@@ -111,8 +111,8 @@ func (g *Guard) serveLogin(w http.ResponseWriter, r *http.Request, p *Port, need
 		p.Refuse(w, refused)
 		return
 	}
-	ctx, cancel := context.WithCancel(context.WithValue(r.Context(), callerKey{}, caller))
-	defer cancel()
+	ctx, cancel := context.WithCancelCause(context.WithValue(r.Context(), callerKey{}, caller))
+	defer cancel(nil)
 	inner := r.WithContext(ctx)
 	inner.Header = maps.Clone(r.Header)
 	delete(inner.Header, "Authorization")

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"strconv"
@@ -87,6 +88,9 @@ func (h *Handler) parseWatch(r *http.Request, asked client.Request) (*msg.Reques
 func (h *Handler) next(ctx context.Context, request *msg.Request, wait time.Duration) ([]byte, *msg.Error) {
 	request.Wait = false // await sets it if there is time
 	reply := h.await(ctx, request, wait)
+	if revoked, ok := errors.AsType[*msg.Error](context.Cause(ctx)); ok {
+		return nil, revoked
+	}
 	if reply.Err != nil {
 		return nil, reply.Err
 	}
