@@ -20,4 +20,7 @@
 //
 // The package does no I/O and reads no clock. Values are not safe for concurrent use; copy them
 // with [Clone].
+//
+// Replicas trust each other. Well-formed bytes from a liar can remove any value, or use up the
+// numbers of another replica.
 package crdt

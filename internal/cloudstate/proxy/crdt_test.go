@@ -167,6 +167,19 @@ func TestVotesEndWithTheirCommandFunctionOrProxy(t *testing.T) {
 	watcher("0/1")
 }
 
+func TestCancellationFollowsAcknowledgedChanges(t *testing.T) {
+	r := newRig(t)
+	a, b := r.join(proxy.Config{}), r.join(proxy.Config{})
+	watcher, cancel := a.watch(`id: "c"`)
+	watcher("0")
+	b.wantCRDT("1", "c", addOne)
+	cancel()
+	got := seen[*wire.CrdtStreamIn](a.f)
+	if last := got[len(got)-2:]; last[0].GetDelta() == nil || last[1].GetStreamCancelled() == nil {
+		t.Errorf("got %v, want the change and then the cancellation", last)
+	}
+}
+
 func TestWatcherThatDoesNotReadDelaysNoCommand(t *testing.T) {
 	p := newRig(t).join(proxy.Config{})
 	on(p.f, func(_ context.Context, m *wire.CrdtStreamOut) error {
@@ -211,7 +224,7 @@ func TestInvalidReplyOfCRDTChangesNothing(t *testing.T) {
 	}
 	once(p.f, func(m *wire.CrdtStreamOut) {
 		updating("gset {added {}}")(m)
-		m.GetReply().StateAction.GetUpdate().GetGset().Added[0].Value = make([]byte, 4<<20)
+		m.GetReply().StateAction.GetUpdate().GetGset().Added[0].Value = make([]byte, 4<<20-32) // too large only with the rest of an Init
 	})
 	wantIn(t, p.crdt("large", ""), "lets the CRDT grow")
 }

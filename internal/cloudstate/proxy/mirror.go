@@ -25,10 +25,10 @@ type mirror struct {
 }
 
 const (
-	valueBytesMax      = 4 << 20 // of a CRDT, whose snapshot must fit into a commit
-	deltaOverheadBytes = 64      // about, of an entry at the server
-	compactBytesMin    = 8 << 10 // of the deltas that a snapshot replaces
-	votesKept          = 100     // a Vote with more loses those of absent proxies
+	valueBytesMax      = 4_000_000 // of a CRDT, whose Init must fit into the 4 MiB that gRPC servers accept
+	deltaOverheadBytes = 64        // about, of an entry at the server
+	compactBytesMin    = 8 << 10   // of the deltas that a snapshot replaces
+	votesKept          = 100       // a Vote with more loses those of absent proxies
 )
 
 // load brings the stored value and the voters up to date.

@@ -292,6 +292,9 @@ func (r *replica) cancel(w *watcher) error {
 	if r.watchers[w.id] == nil {
 		return nil
 	}
+	if err := r.catchUp(); err != nil { // a cancellation may change the value
+		return err
+	}
 	got, err := r.exchange(&wire.CrdtStreamIn{Message: &wire.CrdtStreamIn_StreamCancelled{StreamCancelled: &wire.StreamCancelled{EntityId: r.entity.id, Id: w.id}}},
 		func(m *wire.CrdtStreamOut) bool { return m.GetStreamCancelledResponse().GetCommandId() == w.id })
 	if err != nil {

@@ -64,7 +64,7 @@ func (m *Method) EntityID(input []byte) (string, error) {
 		}
 	}
 	decoded := dynamicpb.NewMessage(m.Descriptor.Input())
-	if err := proto.Unmarshal(input, decoded); err != nil {
+	if err := (proto.UnmarshalOptions{AllowPartial: true}).Unmarshal(m.scalarsOf(input), decoded); err != nil {
 		return "", fmt.Errorf("decode %s: %w", m.Descriptor.Input().FullName(), err)
 	}
 	var parts []string
@@ -72,6 +72,26 @@ func (m *Method) EntityID(input []byte) (string, error) {
 		parts = append(parts, keyText(k, decoded.Get(k)))
 	}
 	return strings.Join(parts, "-"), nil
+}
+
+// scalarsOf returns an input without its lists and the content of its messages, which take a hundred
+// times their size when decoded. It keeps malformed bytes.
+func (m *Method) scalarsOf(input []byte) (kept []byte) {
+	for len(input) > 0 {
+		number, wireType, size := protowire.ConsumeField(input)
+		if size < 0 {
+			return append(kept, input...)
+		}
+		switch f := m.Descriptor.Input().Fields().ByNumber(number); {
+		case f == nil || f.Cardinality() == protoreflect.Repeated:
+		case f.Message() == nil:
+			kept = append(kept, input[:size]...)
+		case wireType == protowire.BytesType: // it may replace a key in its oneof
+			kept = protowire.AppendBytes(protowire.AppendTag(kept, number, wireType), nil)
+		}
+		input = input[size:]
+	}
+	return kept
 }
 
 // lastString finds a field without decoding the others. It reports false if the field is missing or

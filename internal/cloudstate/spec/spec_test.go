@@ -79,3 +79,14 @@ func TestEntityIDIsTextOfKeys(t *testing.T) {
 		}
 	}
 }
+
+func TestEntityIDDoesNotDecodeLists(t *testing.T) {
+	s, err := cart(t, "1 type: TYPE_INT32 label: LABEL_OPTIONAL", `3 type: TYPE_MESSAGE type_name: ".In" label: LABEL_REPEATED`)
+	if err != nil {
+		t.Fatal(err)
+	}
+	input := []byte(strings.Repeat("\x1a\x00", 1000))
+	if got := testing.AllocsPerRun(1, func() { _, err = s.Method("Cart", "Add").EntityID(input) }); got > 100 || err != nil {
+		t.Errorf("got %v allocations and error %v, want few for 1,000 parts", got, err)
+	}
+}

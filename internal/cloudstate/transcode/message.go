@@ -32,6 +32,7 @@ const (
 const (
 	inputsMax      = 100_000
 	inputsBytesMax = 64 << 20
+	objectsMax     = 250_000 // in one input; they take about 50 MB when decoded
 )
 
 // Inputs returns the encoded inputs in a request of this route. There is exactly one, unless the
@@ -50,9 +51,13 @@ func (r *Route) Inputs(request *http.Request, body []byte) (inputs [][]byte, err
 		case errors.Is(err, io.EOF) && (len(inputs) == 1 || r.Method.StreamsIn):
 			return inputs, nil
 		case errors.Is(err, io.EOF):
-			return nil, fmt.Errorf("the body has %d JSON values, want one", len(inputs))
+			return nil, errors.New("the body has no JSON value, want one")
 		case err != nil:
 			return nil, fmt.Errorf("the body is not JSON: %w", err)
+		case len(inputs) == 1 && !r.Method.StreamsIn:
+			return nil, errors.New("the body has several JSON values, want one")
+		case objectsIn(value) > objectsMax:
+			return nil, fmt.Errorf("an input has more than %d objects: use gRPC", objectsMax)
 		case len(inputs) == inputsMax || size > inputsBytesMax:
 			return nil, fmt.Errorf("the body has more than %d inputs or %d bytes of them: send several requests", inputsMax, inputsBytesMax)
 		}
@@ -60,8 +65,23 @@ func (r *Route) Inputs(request *http.Request, body []byte) (inputs [][]byte, err
 		if err != nil {
 			return nil, err
 		}
-		inputs, size = append(inputs, input), size+len(input)
+		inputs, size = append(inputs, input), size+max(len(input), len(request.URL.Path)+len(request.URL.RawQuery))
 	}
+}
+
+// objectsIn counts the objects in valid JSON.
+func objectsIn(text []byte) (count int) {
+	for i, quoted := 0, false; i < len(text); i++ {
+		switch {
+		case text[i] == '\\':
+			i++
+		case text[i] == '"':
+			quoted = !quoted
+		case text[i] == '{' && !quoted:
+			count++
+		}
+	}
+	return count
 }
 
 func (r *Route) input(request *http.Request, body json.RawMessage) (_ []byte, err error) {
