@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"bytes"
 	"strconv"
 	"time"
 
@@ -103,7 +102,7 @@ func NewStore[R any](c *Context, restore func(R)) *Store[R] {
 	delete(c.node.unread, c.path)
 	for _, body := range records {
 		var r R
-		c.must("restore a record", codec.Decode(bytes.Clone(body), &r))
+		c.must("restore a record", codec.Decode(body, &r))
 		restore(r)
 	}
 	return &Store[R]{c}

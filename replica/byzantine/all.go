@@ -70,7 +70,7 @@ func NewAll[V comparable](c *replica.Context, deliver func(sender replica.ID, va
 	return a
 }
 
-// Send broadcasts a value. It sends nothing and reports false while 64 are pending.
+// Send broadcasts a value as Bracha.Send does. It sends nothing and reports false while 64 are pending.
 func (a *All[V]) Send(value V) bool {
 	s := a.senders[a.context.Self()]
 	for number := s.next; number < s.next+openMax; number++ {

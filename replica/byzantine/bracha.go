@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/holdfast-io/holdfast/replica"
+	"github.com/holdfast-io/holdfast/replica/codec"
 )
 
 // Phase is the kind of a Message.
@@ -32,7 +33,7 @@ type Bracha[V comparable] struct {
 	broadcast func(Message[V])
 	deliver   func(V)
 	sent      map[Phase]V
-	votes     map[Phase]map[replica.ID]V // of the phases that still matter
+	votes     map[Phase]map[replica.ID]string // encoded, of the phases that still matter
 }
 
 // NewBracha returns a node's part in the broadcast of a sender.
@@ -44,11 +45,22 @@ func NewBracha[V comparable](c *replica.Context, sender replica.ID, deliver func
 }
 
 func newBracha[V comparable](nodes []replica.ID, sender replica.ID, deliver func(V)) *Bracha[V] {
-	return &Bracha[V]{nodes, sender, nil, deliver, map[Phase]V{}, map[Phase]map[replica.ID]V{Echo: {}, Ready: {}}}
+	return &Bracha[V]{nodes, sender, nil, deliver, map[Phase]V{}, map[Phase]map[replica.ID]string{Echo: {}, Ready: {}}}
 }
 
-// Send broadcasts the value. Only the first call at the sender has an effect.
-func (b *Bracha[V]) Send(value V) { b.sendOnce(Initial, value) }
+// Send broadcasts the value. Only the first call at the sender has an effect. The node stops if the
+// encoded value is larger than EntryBytesMax.
+func (b *Bracha[V]) Send(value V) {
+	if _, fits := encode(value); !fits {
+		panic("the value is larger than byzantine.EntryBytesMax: broadcast its hash")
+	}
+	b.sendOnce(Initial, value)
+}
+
+func encode(value any) (text string, fits bool) {
+	encoded, err := codec.Append(nil, value)
+	return string(encoded), err == nil && len(encoded) <= EntryBytesMax
+}
 
 func (b *Bracha[V]) sendOnce(phase Phase, value V) {
 	if _, sent := b.sent[phase]; !sent {
@@ -58,6 +70,10 @@ func (b *Bracha[V]) sendOnce(phase Phase, value V) {
 }
 
 func (b *Bracha[V]) receive(from replica.ID, m Message[V]) {
+	vote, fits := encode(m.Value)
+	if !fits {
+		return // from a liar
+	}
 	if m.Phase == Initial && from == b.sender {
 		b.sendOnce(Echo, m.Value)
 	}
@@ -65,9 +81,9 @@ func (b *Bracha[V]) receive(from replica.ID, m Message[V]) {
 	if _, voted := votes[from]; voted || votes == nil || !slices.Contains(b.nodes, from) {
 		return
 	}
-	votes[from] = m.Value
-	for _, value := range votes {
-		if value == m.Value {
+	votes[from] = vote
+	for _, other := range votes {
+		if other == vote {
 			count++
 		}
 	}

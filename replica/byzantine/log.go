@@ -9,8 +9,8 @@ import (
 )
 
 const (
-	// EntryBytesMax bounds an entry, and one node's entries in a batch. A new view has a batch
-	// from each node of a quorum, and has to fit in a message.
+	// EntryBytesMax bounds a broadcast value, an entry, and one node's entries in a batch. A new
+	// view has a batch from each node of a quorum, and has to fit in a message.
 	EntryBytesMax = 64 << 10
 	// pendingMax bounds the requests of one node that are not applied: 16 MiB at most.
 	pendingMax = 256

@@ -142,3 +142,16 @@ func TestAllEchoesNoSecondValueAfterARestart(t *testing.T) {
 		s.restart()
 	}
 }
+
+func TestBrachaIgnoresLargeValuesAndComparesContents(t *testing.T) {
+	s := newScript(t, replica.NewSystem(func(c *replica.Context, deliver func(*string)) *Bracha[*string] {
+		return NewBracha(c, 1, deliver)
+	}, (*Bracha[*string]).Send).Boot)
+	if sent := s.tell(1, Message[*string]{Initial, new(string(make([]byte, EntryBytesMax)))}); len(sent) > 0 {
+		t.Error("the large value is repeated")
+	}
+	s.tell(2, Message[*string]{Ready, new("a")})
+	if sent := s.tell(3, Message[*string]{Ready, new("a")}); len(sent) == 0 {
+		t.Error("two equal votes are counted apart")
+	}
+}

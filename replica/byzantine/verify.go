@@ -63,6 +63,9 @@ func (c certificate) zero() bool { return c.Statement == statement{} && len(c.Si
 func (l *Log) certifies(c certificate, k kind) bool { return c.zero() || l.signedBy(c, k, l.needed(k)) }
 
 func (l *Log) validBatch(batch []request) bool {
+	if len(batch) == 0 || len(batch) > pendingMax*len(l.nodes) {
+		return false
+	}
 	bytes := map[replica.ID]int{}
 	for _, r := range batch {
 		bytes[r.Node] += len(r.Data)
@@ -70,7 +73,7 @@ func (l *Log) validBatch(batch []request) bool {
 			return false
 		}
 	}
-	return len(batch) > 0 && len(batch) <= pendingMax*len(l.nodes)
+	return true
 }
 
 // justified reports whether a proposal follows a decided slot, and obeys the opening of its view.

@@ -88,3 +88,11 @@ func TestWellSignedLiesAreRejected(t *testing.T) {
 		}
 	}
 }
+
+func TestOverlongBatchIsRejectedBeforeItsSignatures(t *testing.T) {
+	l := afterTwoViews(t, rigs[0])
+	l.config.Keys = nil // a check of a signature panics
+	if l.validBatch(slices.Repeat(proposalOf(Position{0, 1}, 0).Batch, 10*pendingMax)) {
+		t.Error("the batch is accepted")
+	}
+}

@@ -54,6 +54,15 @@ func TestDecodeInvertsEncode(t *testing.T) {
 	}
 }
 
+func TestDecodedValueDoesNotKeepItsInput(t *testing.T) {
+	var got []byte
+	input := []byte{1, 'a'}
+	err := Decode(input, &got)
+	if clear(input); string(got) != "a" || err != nil {
+		t.Errorf("got %q, %v; want a copy", got, err)
+	}
+}
+
 func TestStructsMayGainFields(t *testing.T) {
 	type old struct{ Yes bool }
 	if got, err := convert[[]old](t, []sample{full, full}); fmt.Sprint(got) != "[{true} {true}]" {

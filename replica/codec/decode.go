@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"math"
 	"reflect"
+	"slices"
 )
 
-// Decode replaces a value with that of the bytes. Its slices of bytes share their memory.
+// Decode replaces a value with that of the bytes. It copies them, so a small part of a message does not
+// keep the whole one in memory.
 func Decode[T any](b []byte, value *T) error {
 	p, err := planOf(reflect.TypeFor[T]())
 	if err != nil {
@@ -66,7 +68,7 @@ func (d *decoder) decode(p *plan, v reflect.Value, depth int) {
 	case p.bytes && p.kind == reflect.Array:
 		copy(v.Bytes(), d.take(number))
 	case p.bytes:
-		v.SetBytes(d.take(number))
+		v.SetBytes(slices.Clone(d.take(number)))
 	case p.kind == reflect.String:
 		v.SetString(string(d.take(number)))
 	case p.kind == reflect.Struct:

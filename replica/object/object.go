@@ -81,7 +81,7 @@ func New[V, C, R any](c *replica.Context, change, see func(*V, C) R, deliver fun
 	o.log = raft.New(c.In("raft"), raft.Config{
 		Apply:    o.apply,
 		Snapshot: func() []byte { return o.encode(o.state) },
-		Restore:  func(b []byte) { o.must(codec.Decode(slices.Clone(b), &o.state)) },
+		Restore:  func(b []byte) { o.must(codec.Decode(b, &o.state)) },
 		Changed:  func(raft.Status) { o.retry(true) },
 	})
 	c.Bound("clients", clientsMax, func() int { return len(o.state.Last) })

@@ -40,9 +40,10 @@ type Config struct {
 	// Apply receives the committed entries, from index 1 on without gaps. After a start it
 	// continues after the last snapshot. It must not change the data.
 	Apply func(index uint64, data []byte)
-	// Snapshot returns the result of all applied entries. It has to fit in a message.
+	// Snapshot returns the result of all applied entries. The log keeps the bytes. They have to fit
+	// in a message beside the entries: 32 MiB do with package live.
 	Snapshot func() []byte
-	// Restore continues from the result of Snapshot on any node.
+	// Restore continues from the result of Snapshot on any node. It must not change the bytes.
 	Restore func(state []byte)
 
 	// Heartbeat is the pause between two messages of an idle leader; default 50 ms.
