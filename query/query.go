@@ -206,6 +206,10 @@ func (q *query) collect(rows *sql.Rows, result *answer.Rows) error {
 		}
 		row := make([]json.RawMessage, len(values))
 		for n, value := range values {
+			if text, _ := (*value.(*any)).(string); len(text) > q.answerBytes { // its JSON may be six times as large
+				result.Truncated = true
+				return nil
+			}
 			row[n] = jsonOf(*value.(*any))
 			if size += len(row[n]) + 1; size > q.answerBytes || len(result.Rows) == q.rows {
 				result.Truncated = true

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -93,17 +94,26 @@ func TestSelectionsAndIndexesChangeNoResult(t *testing.T) {
 	} {
 		f, text := newFixture(), "SELECT count(*), sum(a.n) FROM "+from
 		want := newFixture().ask("WITH things AS MATERIALIZED (SELECT * FROM main.things) " + text)
-		if got := f.ask(text); got != want || !strings.HasPrefix(got, "[[") || len(f.reads) > 5 {
-			t.Errorf("%s: got %s in %d reads, want %s in at most 5", text, got, len(f.reads), want)
+		got := f.ask(text)
+		scans := slices.DeleteFunc(f.reads, func(s survey.Selection) bool { return s.Kind != "" && s.Key != "" })
+		if got != want || !strings.HasPrefix(got, "[[") || len(scans) > 5 || len(f.reads) > 5+lookupsMax {
+			t.Errorf("%s: got %s in %d reads and %d scans, want %s in at most 5 scans", text, got, len(f.reads), len(scans), want)
 		}
 	}
 }
 
 func TestTableIsAskedOnlyForWhatTheQueryNeeds(t *testing.T) {
-	f := newFixture()
-	f.want(t, "SELECT n FROM things WHERE key = '7' AND kind = 'b'", "[[22]]")
-	if got, want := fmt.Sprint(f.reads), "[{b 7 [kind key n]}]"; got != want {
-		t.Errorf("got %s, want %s", got, want)
+	for _, c := range [][3]string{
+		{"key = '7' AND kind = 'b'", "[[22]]", "[{b 7 [kind key n]}]"},
+		{"key IN ('1', '2', '3') AND kind = 'a'", "[[3] [6] [9]]", "[{a 1 [kind key n]} {a 2 [kind key n]} {a 3 [kind key n]}]"},
+		{"key = '7' || char(0)", "[]", "[{ 7\x00 [key n]}]"},
+		{`state IN ('{"n":1}', '{"n":2}')`, "[[1] [2]]", "[{  [n state]}]"}, // at one moment
+	} {
+		f := newFixture()
+		f.want(t, "SELECT n FROM things WHERE "+c[0], c[1])
+		if got := fmt.Sprint(f.reads); got != c[2] {
+			t.Errorf("%s: got %q, want %q", c[0], got, c[2])
+		}
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"hash/maphash"
 	"iter"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -19,8 +20,17 @@ const moduleName = "holdfast"
 // the inner loop of a join or a long IN: its rows are read once more, and kept with an index.
 const streamsMax = 2
 
+// lookupsMax replaces streamsMax if each read is for one key.
+const lookupsMax = 64
+
+// alternatives finds the operators for which SQLite reads a table once for each value.
+var alternatives = regexp.MustCompile(`(?i)\b(IN|OR)\b`)
+
 // module makes the virtual tables of the query of a slot.
 type module struct{ slot *slot }
+
+// VolatileArgs implements vtab.VolatileArgsOpter. Otherwise the driver cuts texts at a zero byte.
+func (module) VolatileArgs() bool { return true }
 
 // Create implements vtab.Module.
 func (m module) Create(ctx vtab.Context, arguments []string) (vtab.Table, error) {
@@ -34,8 +44,14 @@ func (m module) Connect(ctx vtab.Context, arguments []string) (vtab.Table, error
 	if n < 0 {
 		return nil, fmt.Errorf("no such table: %s", arguments[2])
 	}
-	// The driver does not show the collation of a comparison, so only the default one may occur.
-	t := &table{Table: q.tables[n], query: q, exact: !strings.Contains(strings.ToUpper(q.text), "COLLATE")}
+	t := &table{Table: q.tables[n], query: q}
+	switch {
+	case strings.Contains(strings.ToUpper(q.text), "COLLATE"): // the driver does not show the collation of a comparison
+	case alternatives.MatchString(q.text): // a row that changes between two reads could match both, or neither
+		t.indexed = t.Identity
+	default:
+		t.indexed = len(t.Names())
+	}
 	var columns []string
 	for column := range strings.FieldsSeq(t.Columns) {
 		name, integer := strings.CutSuffix(column, "#")
@@ -51,10 +67,10 @@ func (m module) Connect(ctx vtab.Context, arguments []string) (vtab.Table, error
 // table is a virtual table.
 type table struct {
 	survey.Table
-	query  *query
-	isText []bool
-	exact  bool // = compares texts byte by byte
-	plans  []*plan
+	query   *query
+	isText  []bool
+	indexed int // number of first columns by which plans select rows
+	plans   []*plan
 }
 
 // plan is one use of a table in a query. It may yield too many rows: SQLite checks each.
@@ -77,7 +93,7 @@ func (t *table) BestIndex(info *vtab.IndexInfo) error {
 	}
 	info.EstimatedRows = 1_000_000
 	for n := range info.Constraints {
-		if c := &info.Constraints[n]; c.Usable && c.Op == vtab.OpEQ && c.Column >= 0 && t.isText[c.Column] && t.exact {
+		if c := &info.Constraints[n]; c.Usable && c.Op == vtab.OpEQ && c.Column >= 0 && t.isText[c.Column] && c.Column < t.indexed {
 			c.ArgIndex, p.equal = len(p.equal), append(p.equal, c.Column)
 			info.EstimatedRows = info.EstimatedRows/100 + 1
 		}
@@ -100,8 +116,9 @@ func (p *plan) rows(values []any) iter.Seq[[]any] {
 	if slices.Contains(values, nil) {
 		return slices.Values([][]any(nil))
 	}
-	if p.streams++; p.streams <= streamsMax {
-		return p.stream(values)
+	s := p.selection(values)
+	if p.streams++; p.streams <= streamsMax || p.streams <= lookupsMax && s.Kind != "" && s.Key != "" {
+		return p.stream(s)
 	}
 	if p.index == nil {
 		p.keep()
@@ -112,16 +129,19 @@ func (p *plan) rows(values []any) iter.Seq[[]any] {
 	return slices.Values(p.kept)
 }
 
-// stream reads rows from the partitions. An error becomes the failure of the query.
-func (p *plan) stream(values []any) iter.Seq[[]any] {
+func (p *plan) selection(values []any) survey.Selection {
 	var first [2]string
 	for n, value := range values {
 		if text, ok := value.(string); ok && p.equal[n] < len(first) {
 			first[p.equal[n]] = text
 		}
 	}
+	return survey.Selection{Kind: first[0], Key: first[1], Columns: p.used}
+}
+
+// stream reads rows from the partitions. An error becomes the failure of the query.
+func (p *plan) stream(s survey.Selection) iter.Seq[[]any] {
 	return func(yield func([]any) bool) {
-		s := survey.Selection{Kind: first[0], Key: first[1], Columns: p.used}
 		if err := p.Rows(p.query.ctx, s, func(row ...any) bool { return yield(row) }); err != nil {
 			p.query.failure = err
 		}
@@ -133,7 +153,7 @@ func (p *plan) keep() {
 	const valueBytes = 32 // an interface and its value, without a text
 	q, values := p.query, make([]any, len(p.equal))
 	p.index = map[string][][]any{}
-	for row := range p.stream(nil) {
+	for row := range p.stream(p.selection(nil)) {
 		for _, value := range row {
 			text, _ := value.(string)
 			q.keptBytes += valueBytes + len(text)
@@ -148,6 +168,7 @@ func (p *plan) keep() {
 		}
 		if key, ok := indexKey(values); ok {
 			p.index[key] = append(p.index[key], row)
+			q.keptBytes += len(key)
 		}
 		p.kept = append(p.kept, row)
 	}
@@ -179,6 +200,9 @@ func (c *cursor) Filter(plan int, _ string, arguments []vtab.Value) error {
 	values := make([]any, len(arguments))
 	for n := range arguments {
 		values[n] = arguments[n]
+		if text, ok := values[n].(string); ok {
+			values[n] = strings.Clone(text) // see VolatileArgs; blobs are never read
+		}
 	}
 	c.stop()
 	c.next, c.stop = iter.Pull(c.table.plans[plan].rows(values))

@@ -51,7 +51,7 @@ func TestEachActionHasItsEffect(t *testing.T) {
 	s := serve(t).troubled()
 	const retrying, awaiting = "/ui/workflows/order/o-3", "/ui/workflows/order/o-4"
 	for _, c := range []struct{ page, button, fields, answer, then, want string }{
-		{retrying, "Try now", "", "", retrying, "times"},
+		{retrying, "Try now", "", "", retrying, "times and is tried again"},
 		{retrying, "Pause…", "", "", retrying, "Paused:"},
 		{retrying, "Resume", "", "", retrying, "Under way"},
 		{retrying, "Let it fail…", "", "", retrying, "It failed"},

@@ -32,16 +32,34 @@ func (r *Reader) Act(ctx context.Context, q msg.Survey, operation msg.Operation)
 	result := &answer.Bulk{Matched: sum.Total, Failures: []answer.BulkFailure{}}
 	return result, inParallel(len(sum.Rows), requestsMax, func(n int) *msg.Error {
 		row := &sum.Rows[n]
-		reply := r.config.Door.Do(ctx, requestFor(row, q.Subject, operation))
+		err := r.actOn(ctx, row, q.Subject, operation)
 		mutex.Lock()
 		defer mutex.Unlock()
-		if reply.Err == nil {
+		if err == nil {
 			result.Done++
 		} else if result.Failed++; result.Failed <= failuresMax {
-			result.Failures = append(result.Failures, answer.BulkFailure{Kind: row.Ref.Kind, Key: row.Ref.Key, ID: fmt.Sprintf("%x", row.Name), Error: errorOf(reply.Err)})
+			result.Failures = append(result.Failures, answer.BulkFailure{Kind: row.Ref.Kind, Key: row.Ref.Key, ID: fmt.Sprintf("%x", row.Name), Error: errorOf(err)})
 		}
 		return nil
 	})
+}
+
+// actOn sends the request for a row. A long action spares a run that has replaced the selected one.
+func (r *Reader) actOn(ctx context.Context, row *msg.Row, subject msg.Subject, operation msg.Operation) *msg.Error {
+	request := requestFor(row, subject, operation)
+	if subject == msg.SubjectRuns {
+		now, err := r.describe(ctx, msg.Survey{Subject: subject, Depth: msg.DepthHeader}, []msg.Row{*row})
+		if err != nil {
+			return err
+		}
+		if len(now) == 0 || now[0].Time != row.Time {
+			return msg.Errorf(msg.CodeConflict, "the run of %s was replaced or has expired during the action", row.Ref)
+		}
+		if operation == msg.OperationRestart {
+			request.Holder.Run = now[0].Workflow.Run
+		}
+	}
+	return r.config.Door.Do(ctx, request).Err
 }
 
 func requestFor(row *msg.Row, subject msg.Subject, operation msg.Operation) *msg.Request {
@@ -52,9 +70,6 @@ func requestFor(row *msg.Row, subject msg.Subject, operation msg.Operation) *msg
 		copy(r.Invocation[:], row.Name)
 	case msg.SubjectRuns:
 		r.Mode = msg.ModeWorkflow
-	}
-	if operation == msg.OperationRestart { // two actions at the same time restart a run once
-		r.Identity.IdempotencyKey = fmt.Sprint("bulk-", row.Time)
 	}
 	return r
 }
