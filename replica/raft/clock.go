@@ -22,6 +22,9 @@ const (
 	// snapshotTickBytes, which is 5 MiB a second by default.
 	snapshotTicks     = 6
 	snapshotTickBytes = 256 << 10
+	// askingTicks is the time for which a follower with a request learns each commit at once. After
+	// that, the wait for a heartbeat at most doubles the time of the request.
+	askingTicks = 2
 	// departureTicks is the time for which a removed node can still learn of its removal.
 	departureTicks = 100
 	// failuresMax limits the doubling of the pause between elections, to 5 s by default.
@@ -38,9 +41,13 @@ type clock struct {
 
 // peer holds the facts about a member that the library does not keep.
 type peer struct {
-	silent       int  // ticks since its last message
-	snapshotLeft int  // ticks until its snapshot has failed; 0: none is on its way
-	asks         bool // it has forwarded a proposal or a read
+	silent       int // ticks since its last message
+	snapshotLeft int // ticks until its snapshot has failed; 0: none is on its way
+	askingLeft   int // ticks for which it may wait for a proposal or a read that it has forwarded
+
+	late      bool    // its last acknowledgement came after the commit
+	held      message // until the end of the pause; zero: none
+	heldBytes int
 }
 
 func (l *Log) startClock() {
@@ -71,7 +78,7 @@ func (l *Log) tickPeers() {
 		if p.snapshotLeft == 1 {
 			l.node.ReportSnapshot(uint64(m.ID), etcd.SnapshotFailure)
 		}
-		p.silent, p.snapshotLeft = p.silent+1, max(p.snapshotLeft-1, 0)
+		p.silent, p.snapshotLeft, p.askingLeft = p.silent+1, max(p.snapshotLeft-1, 0), max(p.askingLeft-1, 0)
 	}
 }
 
@@ -108,7 +115,9 @@ func (l *Log) campaign() {
 // heard notes a message that the library has processed.
 func (l *Log) heard(from replica.ID, m *message) {
 	if p := l.peers[from]; p != nil {
-		p.silent, p.asks = 0, p.asks || m.Kind == raftpb.MsgProp || m.Kind == raftpb.MsgReadIndex
+		if p.silent = 0; m.Kind == raftpb.MsgProp || m.Kind == raftpb.MsgReadIndex {
+			p.askingLeft = askingTicks
+		}
 	}
 	fromLeader := from == l.leader && (m.Kind == raftpb.MsgApp || m.Kind == raftpb.MsgHeartbeat)
 	voted := m.Kind == raftpb.MsgVote && l.storage.ballot.Vote == uint64(from)

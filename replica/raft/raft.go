@@ -31,9 +31,11 @@ type Config struct {
 	// Apply receives the committed entries in order; their indexes have gaps. After a restart it
 	// receives those after the last snapshot again. It must not change the data.
 	Apply func(index uint64, data []byte)
-	// Snapshot returns the state after the last applied entry. The state travels in one message.
+	// Snapshot returns the state after the last applied entry. The log keeps the bytes, which travel
+	// in one message.
 	Snapshot func() []byte
-	// Restore replaces the state with a result of Snapshot, of this node or of the leader.
+	// Restore replaces the state with a result of Snapshot, of this node or of the leader. It must
+	// not change the bytes.
 	Restore func(state []byte)
 	// Accept reports whether the node can restore a snapshot of the leader now. It is for large
 	// state that the snapshot only names: fetch the state, and return false until it is durable.
@@ -79,6 +81,7 @@ type Log struct {
 	storage storage
 	clock   clock
 	reads   reads
+	pace    pace
 
 	batch      []*raftpb.Entry // proposals that wait for batchTimer
 	batchBytes int
@@ -102,6 +105,7 @@ func New(c *replica.Context, config Config) *Log {
 	l.link = replica.NewLink(c, l.receive)
 	l.batchTimer = replica.NewTimer(c.In("batch"), l.submit)
 	l.departure = replica.NewTimer(c.In("departure"), l.disconnect)
+	l.pace.timer = replica.NewTimer(c.In("pace"), l.endPause)
 	l.storage.open(c, l.firstSnapshot())
 	l.restore(l.storage.snapshot)
 	var err error
@@ -185,6 +189,8 @@ func (l *Log) admit(from replica.ID, m *message) bool {
 		if m.Term >= l.storage.ballot.Term && m.Commit > l.storage.last() {
 			l.context.Check(false, "entry %d was acknowledged and is gone: empty this node, and add it under a new ID", m.Commit)
 		}
+	case raftpb.MsgAppResp:
+		l.noteAcknowledgement(from, m)
 	case raftpb.MsgSnap:
 		return m.Snapshot.Index <= l.applied || l.config.Accept(from, m.Snapshot.State)
 	case raftpb.MsgReadIndex:
@@ -239,7 +245,7 @@ func (l *Log) canWait(m *raftpb.Message, cause *message) bool {
 		return false
 	}
 	p := l.peers[replica.ID(m.GetTo())]
-	return m.GetType() == raftpb.MsgApp && len(m.Entries) == 0 && p != nil && !p.asks
+	return m.GetType() == raftpb.MsgApp && len(m.Entries) == 0 && p != nil && p.askingLeft == 0
 }
 
 // route sends a message of the library. Votes and acknowledgements wait for the disk, also those to
@@ -256,7 +262,9 @@ func (l *Log) route(m *raftpb.Message) {
 		must(l.node.Step(m))
 	case raftpb.MsgSnap:
 		l.offerSnapshot(to, messageOf(m))
-	case raftpb.MsgApp, raftpb.MsgHeartbeat, raftpb.MsgHeartbeatResp, raftpb.MsgProp, raftpb.MsgReadIndexResp:
+	case raftpb.MsgApp:
+		l.sendEntries(to, messageOf(m))
+	case raftpb.MsgHeartbeat, raftpb.MsgHeartbeatResp, raftpb.MsgProp, raftpb.MsgReadIndexResp:
 		l.link.SendNow(to, messageOf(m))
 	default:
 		l.link.Send(to, messageOf(m))

@@ -72,7 +72,7 @@ func (l *list) read() {
 type options struct {
 	nodes, joiners int
 	loss           float64 // also the share of repeated messages, and of late ones
-	sync           time.Duration
+	sync, delay    time.Duration
 	faults         replica.Faults // within 5 s, in place of loss
 }
 
@@ -93,7 +93,7 @@ type world struct {
 
 func newWorld(t *testing.T, seed uint64, o options) *world {
 	w := &world{T: t, random: rand.New(rand.NewPCG(seed, 1)), lists: map[replica.ID]*list{}}
-	config := sim.Config{Seed: seed, Nodes: o.nodes, Sync: o.sync, Faults: cmp.Or(o.faults, replica.Faults{Loss: o.loss, Repetition: o.loss, Reordering: o.loss})}
+	config := sim.Config{Seed: seed, Nodes: o.nodes, Sync: o.sync, Delay: o.delay, Faults: cmp.Or(o.faults, replica.Faults{Loss: o.loss, Repetition: o.loss, Reordering: o.loss})}
 	if o.loss > 0 {
 		config.Storm = time.Hour
 	}
