@@ -20,6 +20,10 @@ const inputsMax = 4096
 // loop steps a node and performs its effects.
 type loop struct {
 	network
+	busy      atomic.Bool   // a goroutine runs a batch, and owns the node
+	wake      signal        // for run
+	timer     *time.Timer   // for run
+	wakeAt    time.Duration // of timer; not after the next alarm
 	node      *replica.Node
 	disk      *disk
 	recording *recording.Writer // or nil
@@ -34,28 +38,39 @@ type loop struct {
 	steps, syncs, lost, dropped atomic.Uint64
 }
 
+// run runs the batches that no receiver runs.
 func (l *loop) run() {
-	timer := time.NewTimer(0)
-	defer timer.Stop()
-	var wakeAt time.Duration // of timer
-	for l.batch(); l.ctx.Err() == nil; l.batch() {
-		next := l.alarms.next()
-		if l.node.Unsynced() || next <= l.now {
-			continue
-		}
-		if next < wakeAt {
-			wakeAt = next
-			timer.Reset(next - time.Since(l.started))
-		}
+	for l.drive(); l.ctx.Err() == nil; l.drive() {
 		select {
-		case a := <-l.inbox:
-			l.arrive(a)
-		case request := <-l.requests:
-			l.step(replica.Input{Kind: replica.Request, Value: request})
-		case <-timer.C:
-			wakeAt = never
+		case <-l.wake:
+		case <-l.timer.C:
 		case <-l.ctx.Done():
 		}
+	}
+}
+
+// notify makes sure that a batch takes the waiting inputs.
+func (l *loop) notify() {
+	if !l.busy.Load() {
+		l.wake.raise()
+	}
+}
+
+// drive runs a batch in the caller's goroutine, unless one is running. It leaves further work to run.
+func (l *loop) drive() {
+	if l.busy.Swap(true) {
+		return
+	}
+	l.batch()
+	next, unsynced := l.alarms.next(), l.node.Unsynced()
+	if now := time.Since(l.started); next < l.wakeAt || l.wakeAt <= now {
+		l.wakeAt = next
+		l.timer.Reset(next - now)
+	}
+	wakeAt := l.wakeAt
+	l.busy.Store(false) // before the look at the inputs and the clock, whose wake-ups it has hidden
+	if unsynced || len(l.inbox)+len(l.requests) > 0 || wakeAt <= time.Since(l.started) {
+		l.wake.raise()
 	}
 }
 

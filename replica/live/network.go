@@ -29,14 +29,15 @@ const (
 
 // network connects a node with its peers.
 type network struct {
-	config  Config
-	keys    *keyring
-	ctx     context.Context
-	stop    context.CancelCauseFunc // stops the node
-	inbox   chan arrival
-	ready   signal // closed when the node has started
-	running sync.WaitGroup
-	refused atomic.Uint64
+	config   Config
+	keys     *keyring
+	ctx      context.Context
+	stop     context.CancelCauseFunc // stops the node
+	inbox    chan arrival
+	consumer consumer // of inbox
+	ready    signal   // closed when the node has started
+	running  sync.WaitGroup
+	refused  atomic.Uint64
 
 	mu    sync.Mutex // held to replace the map of peers, which never changes
 	known atomic.Pointer[map[replica.ID]*peer]
@@ -201,7 +202,8 @@ func (n *network) listen() {
 // serve receives the messages of an accepted connection, if it has proved the key of a peer
 // before the greeting ends.
 func (n *network) serve(greeting context.Context, raw net.Conn) {
-	c := own(n.ctx, tls.Server(raw, n.keys.tls))
+	in := &inlet{Conn: raw, consumer: n.consumer}
+	c := own(n.ctx, tls.Server(in, n.keys.tls))
 	ctx, cancel := c.ctx, c.cancel
 	inTime := context.AfterFunc(greeting, cancel)
 	p, stream := n.admit(c.Conn)
@@ -229,7 +231,7 @@ func (n *network) serve(greeting context.Context, raw net.Conn) {
 			}
 		}
 	})
-	n.config.Logger.Debug("connection of a peer ended", "peer", p.id, "error", n.receive(ctx, p, c.Conn))
+	n.config.Logger.Debug("connection of a peer ended", "peer", p.id, "error", n.receive(ctx, p, c.Conn, in))
 }
 
 // admit returns the peer at the other end of a connection, or refuses it and returns nil.
@@ -260,10 +262,12 @@ func (n *network) admit(c *tls.Conn) (p *peer, stream bool) {
 
 // receive moves messages to the inbox. While that is full it reads nothing, so the sender's
 // queue fills, and the sender loses messages.
-func (n *network) receive(ctx context.Context, p *peer, c *tls.Conn) error {
+func (n *network) receive(ctx context.Context, p *peer, c *tls.Conn, in *inlet) error {
+	defer n.consumer.notify()
 	r := bufio.NewReaderSize(c, readBufferBytes)
 	for ctx.Err() == nil {
 		if p.inboxBytes.Load() > queueBytesMax {
+			n.consumer.notify()
 			p.inboxRoom.wait(ctx)
 			continue
 		}
@@ -277,6 +281,7 @@ func (n *network) receive(ctx context.Context, p *peer, c *tls.Conn) error {
 			p.inboxBytes.Add(int64(m.bytes()))
 			select {
 			case n.inbox <- arrival{p, m}:
+				in.queued(len(n.inbox) == 1 && m.bytes() <= readBufferBytes)
 			case <-ctx.Done():
 				arrival{p, m}.release()
 			}

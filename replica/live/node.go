@@ -1,7 +1,7 @@
 // Package live runs a node of a replica.System on a real disk and over TCP.
 //
-// One goroutine steps the node. It takes all inputs that wait as a batch, fires the timers that
-// are due, and makes the writes of all components durable with one sync.
+// One goroutine at a time steps the node. It takes all inputs that wait as a batch, fires the timers
+// that are due, and makes the writes of all components durable with one sync.
 //
 // Invariants:
 //
@@ -56,6 +56,7 @@ func Start[In, Out any](system replica.System[In, Out], config Config, deliver f
 	l := &n.loop
 	l.config, l.inbox, l.requests = config.withDefaults(), make(chan arrival, inputsMax), make(chan any, inputsMax)
 	l.ctx, l.stop = context.WithCancelCause(context.Background())
+	l.consumer, l.wake, l.timer = l, newSignal(), time.NewTimer(never)
 	l.deliver = func(value any) {
 		out, _ := value.(Out) // fails only for a nil interface
 		deliver(out)
@@ -137,11 +138,11 @@ func (n *Node[In]) openHost() error {
 
 // release frees all that a stopped node has opened.
 func (n *Node[In]) release() {
-	n.loop.flushRecording()
 	if listener := n.loop.config.Listener; listener != nil {
 		_ = listener.Close() // its owner may have closed it
 	}
 	n.loop.running.Wait()
+	n.loop.flushRecording()
 	if n.host != nil {
 		n.err = n.host.Close()
 	}
@@ -156,6 +157,7 @@ func (n *Node[In]) Ask(ctx context.Context, request In) error {
 	}
 	select {
 	case n.loop.requests <- request:
+		n.loop.notify()
 	case <-n.loop.ctx.Done():
 	case <-ctx.Done():
 		return ctx.Err()
@@ -170,6 +172,7 @@ func (n *Node[In]) TryAsk(request In) bool {
 	}
 	select {
 	case n.loop.requests <- request:
+		n.loop.notify()
 		return true
 	default:
 		return false
