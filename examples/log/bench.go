@@ -18,7 +18,10 @@ import (
 const (
 	entryBytes = 100
 	// probeBytes is the size of the file for measuring syncs. It is written first, as a log is.
-	probeBytes = 4 << 20
+	probeBytes = 1 << 20
+	// rounds is the number of times that entries and probes alternate. The speed of a shared machine
+	// changes within seconds.
+	rounds = 9
 )
 
 // bench answers three questions: how much longer than its sync and its round trip does an entry
@@ -41,12 +44,18 @@ func bench(args []string, out io.Writer) error {
 		}
 		return m.Median
 	}
-	c.leader()
-	trip := row("round trip", c.roundTrips(*each/4))
-	row("fdatasync, 3 at once", c.syncs(3, *each/2))
-	disk := row("fdatasync", c.syncs(1, *each/2))
-	one := row("1 in flight", c.load(1, *each))
-	row("256 in flight", c.load(256, *each))
+	leader := c.leader()
+	var trips, crowded, syncs, entries []measured
+	for range rounds {
+		trips = append(trips, c.roundTrips(*each/4/rounds))
+		crowded = append(crowded, c.syncs(3, *each/4/rounds))
+		syncs = append(syncs, c.syncs(1, *each/2/rounds))
+		entries = append(entries, c.load(leader, 1, *each/rounds))
+	}
+	trip := row("round trip", middle(trips))
+	row("fdatasync, 3 at once", middle(crowded))
+	disk, one := row("fdatasync", middle(syncs)), row("1 in flight", middle(entries))
+	row("256 in flight", c.load(leader, 256, *each))
 	row("failover", c.failovers(*kills))
 	if c.ok(nil) {
 		fmt.Fprintf(out, "one entry of %d bytes takes a round trip and %.1f fdatasyncs\n", entryBytes, float64(one-trip)/float64(disk))
@@ -69,6 +78,12 @@ func summarize(times []time.Duration, total time.Duration) measured {
 	return measured{len(times), float64(len(times)) / total.Seconds(), percentile(50), percentile(99)}
 }
 
+// middle returns the round with the middle median.
+func middle(all []measured) measured {
+	slices.SortFunc(all, func(a, b measured) int { return cmp.Compare(a.Median, b.Median) })
+	return all[len(all)/2]
+}
+
 // repeat measures a function again and again, at least once.
 func (c *cluster) repeat(d time.Duration, f func() error) measured {
 	var times []time.Duration
@@ -87,8 +102,8 @@ func (c *cluster) leader() (leader replica.ID) {
 	return leader
 }
 
-func (c *cluster) load(clients int, d time.Duration) measured {
-	return *cmp.Or(c.call(c.leader(), order{Load: &load{Clients: clients, For: d}}).Measured, &measured{})
+func (c *cluster) load(at replica.ID, clients int, d time.Duration) measured {
+	return *cmp.Or(c.call(at, order{Load: &load{Clients: clients, For: d}}).Measured, &measured{})
 }
 
 // failovers measures from the kill of a leader to the reply for a new entry.
