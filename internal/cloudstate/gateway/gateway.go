@@ -79,8 +79,25 @@ func New(c Config) *Gateway {
 		},
 	})
 	g.server.HTTP2.MaxReceiveBufferPerStream, g.server.HTTP2.MaxReceiveBufferPerConnection = streamWindowBytes, streamsMax*streamWindowBytes
-	g.server.Handler = g.allowOrigins(g.server.Handler)
+	g.server.Handler = withStack(g.allowOrigins(g.server.Handler))
 	return g
+}
+
+// withStack grows the stack of a call while it is almost empty. HTTP/2 gives each call a new goroutine,
+// whose stack would be copied twice in the middle of a command.
+func withStack(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		useStack(0)
+		next.ServeHTTP(w, r)
+	})
+}
+
+// useStack needs a stack of 16 KiB, as a command does.
+//
+//go:noinline
+func useStack(at int) byte {
+	var room [10 << 10]byte
+	return room[at]
 }
 
 // SetSpec replaces the services.
