@@ -8,18 +8,23 @@ import (
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/client"
-	"github.com/holdfast-io/holdfast/internal/world"
 )
+
+// simulatedClient is a client of a simulation.
+type simulatedClient interface {
+	Conn() client.Conn
+	Sleep(time.Duration)
+}
 
 // clientContext is the context of a client, with which World finds the client.
 type clientContext struct {
 	context.Context
-	client *world.Client
+	client simulatedClient
 }
 
 // clientOf returns the client of a context that Do has made. It panics for any other
 // context.
-func clientOf(c *holdfast.ClientContext, method string) *world.Client {
+func clientOf(c *holdfast.ClientContext, method string) simulatedClient {
 	own, ok := c.Context.(clientContext)
 	if !ok {
 		panic("holdfasttest: " + method + " needs the context that Do passes to its function")
@@ -44,7 +49,7 @@ func (w *World) UntilAnswered(c *holdfast.ClientContext) *holdfast.ClientContext
 // persistent is a connection that repeats requests until the server replies.
 type persistent struct {
 	world  *World
-	client *world.Client
+	client simulatedClient
 }
 
 var _ client.Conn = (*persistent)(nil)

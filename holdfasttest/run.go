@@ -14,6 +14,7 @@ import (
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/world"
 	"github.com/holdfast-io/holdfast/internal/world/fault"
@@ -146,7 +147,7 @@ func Nodes(n int) Option {
 
 // World is a simulated world.
 type World struct {
-	world   *world.World
+	world   simulation
 	clients int
 	keys    int // the number of idempotency keys
 	random  *rand.Rand
@@ -156,22 +157,20 @@ type World struct {
 // virtual time passes and others run. A client may add clients; a check may not.
 func (w *World) Do(client func(c *holdfast.ClientContext)) {
 	w.clients++
-	w.world.Go("client "+strconv.Itoa(w.clients), func(c *world.Client) {
-		client(holdfast.NewClient(c.Conn()).With(clientContext{c.Context(), c}))
-	})
+	w.world.start("client "+strconv.Itoa(w.clients), client)
 }
 
 // Always adds a check that must hold at every moment for the durable state. It runs
 // whenever something becomes durable. A check whose read would have to wait, for an
 // event or a lock, is skipped.
 func (w *World) Always(name string, holds func(s State) bool) {
-	w.world.AlwaysRead(name, checked(holds))
+	w.world.always(name, holds)
 }
 
 // Eventually adds a check that must hold at some time after the last fault. The world
 // waits for it for a day of virtual time.
 func (w *World) Eventually(name string, holds func(s State) bool) {
-	w.world.Eventually(name, checked(holds))
+	w.world.eventually(name, holds)
 }
 
 // Cools adds a check of progress. A state is hot while some work is due, such as an
@@ -195,7 +194,7 @@ func (w *World) Cools(name string, within time.Duration, hot func(s State) bool)
 
 // Finally adds a check that must hold when nothing is pending, and again after a last
 // restart.
-func (w *World) Finally(name string, holds func(s State) bool) { w.world.Finally(name, checked(holds)) }
+func (w *World) Finally(name string, holds func(s State) bool) { w.world.finally(name, holds) }
 
 // Now returns the virtual time. It begins with the year 2026.
 func (w *World) Now() time.Time { return w.world.Now() }
@@ -211,7 +210,7 @@ func (w *World) Fatalf(format string, args ...any) { w.world.Fail(format, args..
 // Inspect and List.
 type State struct {
 	*holdfast.ClientContext
-	state world.State
+	state interface{ UnderWay() []*msg.Message }
 }
 
 // UnderWay returns the messages that were sent and not handled yet.
@@ -227,6 +226,31 @@ func (s State) UnderWay() (list []client.Request) {
 	}
 	return list
 }
+
+// simulation hides the types of the engine from importers, which would compile its generic code again
+// (docs/adr/0042).
+type simulation interface {
+	start(name string, client func(*holdfast.ClientContext))
+	always(name string, holds func(State) bool)
+	eventually(name string, holds func(State) bool)
+	finally(name string, holds func(State) bool)
+	Now() time.Time
+	Fail(format string, args ...any)
+}
+
+type simulated struct{ *world.World }
+
+func (w simulated) start(name string, client func(*holdfast.ClientContext)) {
+	w.Go(name, func(c *world.Client) { client(holdfast.NewClient(c.Conn()).With(clientContext{c.Context(), c})) })
+}
+
+func (w simulated) always(name string, holds func(State) bool) { w.AlwaysRead(name, checked(holds)) }
+
+func (w simulated) eventually(name string, holds func(State) bool) {
+	w.Eventually(name, checked(holds))
+}
+
+func (w simulated) finally(name string, holds func(State) bool) { w.Finally(name, checked(holds)) }
 
 // checked converts a check for package world.
 func checked(holds func(State) bool) func(world.State) error {
@@ -264,7 +288,7 @@ func (r *runner) run(c world.Config) world.Result {
 		c.Upgrades = append(c.Upgrades, c.NewProgram(n+1))
 	}
 	inner := world.New(c)
-	w := &World{world: inner, random: rand.New(rand.NewPCG(c.Seed, 1<<36))}
+	w := &World{world: simulated{inner}, random: rand.New(rand.NewPCG(c.Seed, 1<<36))}
 	if r.test(w); w.clients == 0 {
 		r.t.Fatal("the world has no clients; add one with Do")
 	}

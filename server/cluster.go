@@ -26,6 +26,13 @@ type clusterNode struct{ *node.ClusterNode }
 
 var _ running = clusterNode{}
 
+// clusterMember is the part of a clusterNode that a Server keeps. It hides the types of the engine
+// from importers, which would compile its generic code again (docs/adr/0042).
+type clusterMember struct {
+	httpapi.Cluster
+	handOver func(context.Context) error
+}
+
 // join joins the cluster and starts a node.
 func (s *Server) join(ctx context.Context) (running, *storage, error) {
 	m := &membership{server: s, partitions: s.config.Partitions, groups: s.config.Groups}
@@ -46,7 +53,7 @@ func (s *Server) join(ctx context.Context) (running, *storage, error) {
 	if err != nil {
 		return nil, nil, errors.Join(explain("join the cluster", err), m.close())
 	}
-	s.joined.Store(n)
+	s.joined.Store(&clusterMember{n, n.HandOver})
 	return clusterNode{n}, &storage{name: "cluster", room: n.Room, close: m.close}, nil
 }
 
@@ -57,7 +64,7 @@ func (s *Server) handOver(ctx context.Context) {
 	if n := s.joined.Load(); n != nil {
 		ctx, cancel := context.WithTimeout(ctx, s.config.ShutdownTimeout/2)
 		defer cancel()
-		_ = n.HandOver(ctx) // Close tries again, and returns the error
+		_ = n.handOver(ctx) // Close tries again, and returns the error
 	}
 }
 

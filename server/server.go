@@ -21,7 +21,6 @@ import (
 	"github.com/holdfast-io/holdfast/internal/ingress"
 	"github.com/holdfast-io/holdfast/internal/keyring"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/node"
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/remote/pool"
 )
@@ -37,8 +36,8 @@ type Server struct {
 	metrics *metrics
 	client  *holdfast.Client
 	address atomic.Pointer[string]
-	joined  atomic.Pointer[node.ClusterNode] // nil without a cluster, and before the node has joined
-	replica atomic.Pointer[replicaNode]      // nil without replicas, and before the replica runs
+	joined  atomic.Pointer[clusterMember] // nil without a cluster, and before the node has joined
+	replica atomic.Pointer[replicaNode]   // nil without replicas, and before the replica runs
 	ready   chan struct{}
 	ran     atomic.Bool
 	start   func(ctx context.Context, h host.Host) (running, error) // replaced in tests

@@ -45,8 +45,7 @@ func goVet(t *testing.T, dir string, patterns ...string) (output string, code in
 	t.Helper()
 	command := exec.Command("go", append([]string{"vet", "-vettool=" + tool(t)}, patterns...)...)
 	command.Dir = dir
-	// -trimpath would show findings of an earlier run, from the cache, with its paths.
-	command.Env = append(os.Environ(), "GOWORK=off", "GOFLAGS=-trimpath=false")
+	command.Env = append(os.Environ(), "GOWORK=off")
 	out, err := command.CombinedOutput()
 	var exit *exec.ExitError
 	if err != nil && !errors.As(err, &exit) {
@@ -75,7 +74,8 @@ func module(t *testing.T, files map[string]string) (dir string) {
 	write(t, filepath.Join(dir, "go.mod"), fmt.Sprintf(
 		"module shop\n\ngo 1.26.0\n\nrequire %[1]s v0.0.0\n\nreplace %[1]s => ./stub\n", path))
 	for name, text := range files {
-		write(t, filepath.Join(dir, filepath.FromSlash(name)), text)
+		// With -trimpath, the same text would get the findings of an earlier run, with its paths.
+		write(t, filepath.Join(dir, filepath.FromSlash(name)), text+"\n// "+dir+"\n")
 	}
 	return dir
 }

@@ -106,3 +106,13 @@ func TestMisuseDoesNotCompileWithAHelpfulError(t *testing.T) {
 		t.Log(output)
 	}
 }
+
+func TestImportersDoNotCompileTheEngineAgain(t *testing.T) {
+	name, err := exec.Command("go", "list", "-export", "-f", "{{.Export}}", "./testdata/importer").Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if object, err := os.ReadFile(strings.TrimSpace(string(name))); err != nil || strings.Contains(string(object), "btree.(*") {
+		t.Errorf("a public type leads to the trees of the engine: see docs/adr/0042 (error: %v)", err)
+	}
+}

@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -111,7 +112,8 @@ func importsOf(file *ast.File) (text string) {
 	return text
 }
 
-// newModule writes programs into a new module that requires this one.
+// newModule writes programs into a new module in a workspace with this one. If it required this one,
+// -trimpath would compile all packages again.
 func newModule(t *testing.T, list []snippets) (dir string) {
 	t.Helper()
 	root, dir := moduleRoot(t), t.TempDir()
@@ -119,14 +121,9 @@ func newModule(t *testing.T, list []snippets) (dir string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	sums, err := os.ReadFile(filepath.Join(root, "go.sum"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	own := strings.Replace(string(gomod), "module "+modulePath, "module snippets", 1)
-	own += fmt.Sprintf("\nrequire %[1]s v0.0.0\n\nreplace %[1]s => %[2]s\n", modulePath, root)
-	write(t, filepath.Join(dir, "go.mod"), own)
-	write(t, filepath.Join(dir, "go.sum"), string(sums))
+	version := regexp.MustCompile(`(?m)^go .*`).Find(gomod)
+	write(t, filepath.Join(dir, "go.mod"), fmt.Sprintf("module snippets\n%s\n", version))
+	write(t, filepath.Join(dir, "go.work"), fmt.Sprintf("%s\nuse .\nuse %q\n", version, root))
 	for _, program := range list {
 		for name, text := range program.files {
 			write(t, filepath.Join(dir, program.dir, name), text)

@@ -37,7 +37,7 @@ func (c *Config) eachGroup(ctx context.Context, s host.Site, phase string, work 
 }
 
 // load returns all partitions of the source: their checkpoints with the rest of the log.
-func (c *Config) load(ctx context.Context) (all []*engine.Partition, err error) {
+func load(ctx context.Context, c *Config) (all []*engine.Partition, err error) {
 	err = c.eachGroup(ctx, c.Source, "reading", func(h host.Host, next func() error) error {
 		r, err := recovery.Begin(recovery.Config{Host: h, Description: program.Description{Keys: c.Keys}})
 		if err != nil {
@@ -84,11 +84,11 @@ func (d *digest) add(slice []byte) {
 
 // store publishes a checkpoint of each partition at the target, and reads it back. It returns
 // the size of all.
-func (c *Config) store(ctx context.Context, all []*engine.Partition) (bytes int64, err error) {
+func store(ctx context.Context, c *Config, all []*engine.Partition) (bytes int64, err error) {
 	written := make([]digest, len(all))
 	err = c.eachGroup(ctx, c.Target, "writing", func(h host.Host, next func() error) error {
 		for _, p := range h.Identity().Owned() {
-			if err := errors.Join(next(), c.write(h.Snapshots(), p, all[p], &written[p])); err != nil {
+			if err := errors.Join(next(), write(c, h.Snapshots(), p, all[p], &written[p])); err != nil {
 				return err
 			}
 			bytes += written[p].bytes
@@ -102,7 +102,7 @@ func (c *Config) store(ctx context.Context, all []*engine.Partition) (bytes int6
 }
 
 // write publishes the checkpoint of a partition, which precedes the first frame.
-func (c *Config) write(s host.Snapshots, id msg.Partition, p *engine.Partition, d *digest) error {
+func write(c *Config, s host.Snapshots, id msg.Partition, p *engine.Partition, d *digest) error {
 	w, err := s.Create(id)
 	if err != nil {
 		return err

@@ -119,7 +119,7 @@ func fill(t testing.TB, s host.Site, partitions, entities int) {
 	}
 	entry := host.Transfer{Stage: host.StageIncoming, ID: "first", Partitions: partitions, Groups: 1}
 	must(t, s.Begin(t.Context(), entry))
-	_, err := (&Config{Target: s, Progress: quiet}).store(t.Context(), all)
+	_, err := store(t.Context(), &Config{Target: s, Progress: quiet}, all)
 	must(t, errors.Join(err, s.Finish(t.Context(), entry)))
 }
 
@@ -129,7 +129,7 @@ func wantFilled(t *testing.T, s host.Site, entities int) {
 	if entry, err := s.Transfer(t.Context()); entry.Stage != host.StageLive {
 		t.Fatalf("%s is %q, want live: %v", s.Name(), entry.Stage, err)
 	}
-	all, err := (&Config{Source: s, Progress: quiet}).load(t.Context())
+	all, err := load(t.Context(), &Config{Source: s, Progress: quiet})
 	must(t, err)
 	for n := range entities {
 		ref := msg.Ref{Kind: "cell", Key: fmt.Sprint("key-", n)}
