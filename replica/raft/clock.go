@@ -43,7 +43,7 @@ type clock struct {
 type peer struct {
 	silent       int // ticks since its last message
 	snapshotLeft int // ticks until its snapshot has failed; 0: none is on its way
-	askingLeft   int // ticks for which it may wait for a proposal or a read that it has forwarded
+	askingLeft   int // ticks for which it may wait for a forwarded request or a change of members
 
 	late      bool    // its last acknowledgement came after the commit
 	held      message // until the end of the pause; zero: none

@@ -45,6 +45,9 @@ func (l *Log) sendEntries(to replica.ID, m message) {
 	}
 	for _, e := range m.Entries {
 		p.heldBytes += len(e.Data)
+		if e.Change {
+			p.askingLeft = askingTicks // it may be removed, and then gets nothing more
+		}
 	}
 	switch {
 	case !p.late || p.askingLeft > 0 || len(m.Entries) == 0 || p.heldBytes >= heldBytesMax:

@@ -74,6 +74,16 @@ func TestLateFollowerDoesNotWaitForItsOwnEntries(t *testing.T) {
 	}
 }
 
+func TestLateLearnerLearnsOfItsRemoval(t *testing.T) {
+	w := newWorld(t, 1, options{nodes: 3, joiners: 1, sync: fast, delay: fast})
+	w.change(Member{ID: 4, Role: Learner})
+	w.converge(w.ids...)
+	w.run(time.Second)
+	w.oneByOne(w.leader(), 0)
+	w.sim.Ask(w.leader(), func(l *list) { _ = l.log.Change(Member{ID: 4, Role: Removed}) })
+	w.await("the removal", func() bool { return w.lists[4].status.Role == Removed })
+}
+
 func TestHeldEntriesKeepTheOrderUnderAllFaults(t *testing.T) {
 	faults := replica.Faults{Loss: 0.02, Repetition: 0.02, Reordering: 0.02, Crashes: 6, PowerLosses: 1, Cuts: 4}
 	for seed := range seeds(2, 12) {
