@@ -156,3 +156,13 @@ func TestEndlessQueryEndsAndFreesItsSlot(t *testing.T) {
 		defer func() { slots() <- s }()
 	}
 }
+
+func TestOnlyAColumnWithAlternativesLosesItsIndex(t *testing.T) {
+	for text, want := range map[string]bool{
+		`"state" in ('a', 'b')`: true, "state = 'a' or\nstate = 'b'": true, "a.state = b.state where key in ('a') or n = 1": false,
+	} {
+		if hasAlternatives(text, "state") != want {
+			t.Errorf("%s: want %t", text, want)
+		}
+	}
+}

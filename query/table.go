@@ -23,8 +23,11 @@ const streamsMax = 2
 // lookupsMax replaces streamsMax if each read is for one key.
 const lookupsMax = 64
 
-// alternatives finds the operators for which SQLite reads a table once for each value.
-var alternatives = regexp.MustCompile(`(?i)\b(IN|OR)\b`)
+// hasAlternatives reports whether a query may compare a column with several values. SQLite would read
+// the table once for each, and a row that changes meanwhile could match twice, or never.
+func hasAlternatives(text, column string) bool {
+	return strings.Contains(text, column) && regexp.MustCompile(fmt.Sprintf(`(?s)\b%s\b(\W+in\b|.*\bor\b.*\b%[1]s\b)`, column)).MatchString(text)
+}
 
 // module makes the virtual tables of the query of a slot.
 type module struct{ slot *slot }
@@ -45,13 +48,9 @@ func (m module) Connect(ctx vtab.Context, arguments []string) (vtab.Table, error
 		return nil, fmt.Errorf("no such table: %s", arguments[2])
 	}
 	t := &table{Table: q.tables[n], query: q}
-	switch {
-	case strings.Contains(strings.ToUpper(q.text), "COLLATE"): // the driver does not show the collation of a comparison
-	case alternatives.MatchString(q.text): // a row that changes between two reads could match both, or neither
-		t.indexed = t.Identity
-	default:
-		t.indexed = len(t.Names())
-	}
+	// The driver does not show the collation of a comparison, so only the default one may occur.
+	text := strings.ToLower(q.text)
+	exact := !strings.Contains(text, "collate")
 	var columns []string
 	for column := range strings.FieldsSeq(t.Columns) {
 		name, integer := strings.CutSuffix(column, "#")
@@ -59,7 +58,8 @@ func (m module) Connect(ctx vtab.Context, arguments []string) (vtab.Table, error
 		if integer {
 			kind = "INTEGER"
 		}
-		columns, t.isText = append(columns, fmt.Sprintf("%q %s", name, kind)), append(t.isText, !integer)
+		t.selects = append(t.selects, exact && !integer && (len(columns) < t.Identity || !hasAlternatives(text, name)))
+		columns = append(columns, fmt.Sprintf("%q %s", name, kind))
 	}
 	return t, ctx.Declare("CREATE TABLE t(" + strings.Join(columns, ",") + ")")
 }
@@ -68,8 +68,7 @@ func (m module) Connect(ctx vtab.Context, arguments []string) (vtab.Table, error
 type table struct {
 	survey.Table
 	query   *query
-	isText  []bool
-	indexed int // number of first columns by which plans select rows
+	selects []bool // by column: plans may select rows by its value
 	plans   []*plan
 }
 
@@ -93,7 +92,7 @@ func (t *table) BestIndex(info *vtab.IndexInfo) error {
 	}
 	info.EstimatedRows = 1_000_000
 	for n := range info.Constraints {
-		if c := &info.Constraints[n]; c.Usable && c.Op == vtab.OpEQ && c.Column >= 0 && t.isText[c.Column] && c.Column < t.indexed {
+		if c := &info.Constraints[n]; c.Usable && c.Op == vtab.OpEQ && c.Column >= 0 && t.selects[c.Column] {
 			c.ArgIndex, p.equal = len(p.equal), append(p.equal, c.Column)
 			info.EstimatedRows = info.EstimatedRows/100 + 1
 		}
