@@ -210,6 +210,9 @@ func (c *conn) convertReply(ctx context.Context, r *client.Request, request *msg
 		return answered, nil
 	}
 	failed := clientError(err, unknown)
+	if err == ErrStopped && request.Operation == msg.OperationWatch {
+		failed.Retryable = false // a watcher would wait for a restart that never comes
+	}
 	if ctx.Err() != nil && err.Unknown() {
 		return client.Reply{}, fmt.Errorf("wait for the reply of %s: %w; last attempt: %w", request.Target, ctx.Err(), failed)
 	}

@@ -380,3 +380,15 @@ func TestEachSessionReachesOnePartition(t *testing.T) {
 		t.Errorf("one caller has used %d sessions, want at most 64", len(seen))
 	}
 }
+
+func TestWatchEndsWhenItsServerHasStopped(t *testing.T) {
+	i := openIngress(never())
+	i.Stop()
+	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	defer cancel()
+	for _, err := range client.Watch(ctx, ingress.NewConn(i), client.Request{Operation: client.Next, Kind: alice.Kind, Key: alice.Key}) {
+		if failed, ok := errors.AsType[*client.Error](err); !ok || failed.Code != msg.CodeUnavailable || ctx.Err() != nil {
+			t.Errorf("got %v, want unavailable at once", err)
+		}
+	}
+}
