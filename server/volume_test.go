@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/host"
@@ -42,16 +43,19 @@ func TestLogDoesNotFillASmallVolume(t *testing.T) {
 	refused := 0
 	for n := range 600 {
 		text := `"` + strings.Repeat(string(rune('a'+n/8%26)), 125_000) + `"` // a patch of the previous state would be as long
-		switch status, body := s.ask("POST", fmt.Sprintf("/v1/entities/page/%d/write", n%8), text); status {
-		case http.StatusOK:
-		case http.StatusTooManyRequests:
-			refused++
-			t.Logf("after %d updates: %s", n, body)
-		default:
+		path := fmt.Sprintf("/v1/entities/page/%d/write", n%8)
+		status, body := s.ask("POST", path, text)
+		if status == http.StatusTooManyRequests {
+			refused++ // once, however long the checkpoint takes
+		}
+		for end := time.Now().Add(time.Minute); status == http.StatusTooManyRequests && time.Now().Before(end); {
+			status, body = s.ask("POST", path, text)
+		}
+		if status != http.StatusOK {
 			t.Fatalf("after %d updates: got %d %s", n, status, body)
 		}
 	}
-	if refused > 60 {
+	if refused > 20 {
 		t.Errorf("%d of 600 updates were refused, %d bytes of the disk are used", refused, disk.Used())
 	}
 	if err := s.end(); err != nil {
