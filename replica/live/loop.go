@@ -57,11 +57,12 @@ func (l *loop) notify() {
 }
 
 // drive runs a batch in the caller's goroutine, unless one is running. It leaves further work to run.
-func (l *loop) drive() {
+// It reports whether the batch has synced, after which peers usually answer.
+func (l *loop) drive() (synced bool) {
 	if l.busy.Swap(true) {
-		return
+		return false
 	}
-	l.batch()
+	synced = l.batch()
 	next, unsynced := l.alarms.next(), l.node.Unsynced()
 	if now := time.Since(l.started); next < l.wakeAt || l.wakeAt <= now {
 		l.wakeAt = next
@@ -72,10 +73,11 @@ func (l *loop) drive() {
 	if unsynced || len(l.inbox)+len(l.requests) > 0 || wakeAt <= time.Since(l.started) {
 		l.wake.raise()
 	}
+	return synced
 }
 
 // batch steps through the waiting inputs and the timers that are due, and syncs once.
-func (l *loop) batch() {
+func (l *loop) batch() (synced bool) {
 	for i := len(l.inbox); i > 0; i-- {
 		l.arrive(<-l.inbox)
 	}
@@ -92,7 +94,7 @@ func (l *loop) batch() {
 	l.flushRecording()
 	l.flush()
 	if !l.node.Unsynced() || l.ctx.Err() != nil {
-		return
+		return false
 	}
 	if err := l.disk.sync(); err != nil {
 		l.stop(fmt.Errorf("write the log of %v: %w", l.config.Self, err))
@@ -101,6 +103,7 @@ func (l *loop) batch() {
 	l.step(replica.Input{Kind: replica.Synced})
 	l.flushRecording()
 	l.flush()
+	return true
 }
 
 func (l *loop) arrive(a arrival) {
