@@ -61,7 +61,7 @@ func newProbe(directory string) (*probe, error) {
 		return nil, fmt.Errorf("create a file to measure syncs: %w", err)
 	}
 	p := &probe{file: file}
-	zeros := make([]byte, 1<<20)
+	zeros := make([]byte, 128<<10) // as for a log; larger writes leave larger pages, whose syncs cost more
 	for offset := int64(0); offset < probeFileBytes && err == nil; offset += int64(len(zeros)) {
 		_, err = file.WriteAt(zeros, offset)
 	}
@@ -101,6 +101,20 @@ func (p *probe) run(size int, howLong time.Duration) error {
 			return nil
 		}
 	}
+}
+
+// runPaced is run with work of some length before each entry. A disk that has been idle answers later.
+func (p *probe) runPaced(size int, howLong, work time.Duration, times *histogram) error {
+	paced := probe{file: p.file, times: *times}
+	defer func() { *times = paced.times }()
+	for end := time.Now().Add(howLong); time.Now().Before(end); {
+		for began := time.Now(); time.Since(began) < work; { // a sleep would take a millisecond
+		}
+		if err := paced.run(size, 0); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (p *probe) close() { _ = p.file.Close() } // removeDirectory removes the file

@@ -27,6 +27,8 @@ type nullComparison struct {
 	NullP50      float64 `json:"null_p50_us"`
 	NullCPU      float64 `json:"null_cpu_us_per_op"`
 	CPUInNull    float64 `json:"cpu_in_null"` // CPUPerOp divided by NullCPU
+	// PacedP50 is the time of an fdatasync that follows the last one after NullP50; only for one caller.
+	PacedP50 float64 `json:"paced_fdatasync_p50_us,omitempty"`
 	// P50Limit is the goal for the p50 of one caller.
 	P50Limit float64 `json:"p50_limit_us"`
 }
@@ -95,6 +97,7 @@ func (b *bench) compareWithNull(name string, callers int, realWorkload, nullWork
 	}
 	defer null.close()
 	var work, bare measured
+	var paced histogram
 	slices := max(2, int(b.options.Duration/sliceTime))
 	each := b.options.Duration / time.Duration(slices)
 	for i := range slices + 1 {
@@ -112,12 +115,17 @@ func (b *bench) compareWithNull(name string, callers int, realWorkload, nullWork
 		}
 		work.merge(m)
 		bare.merge(n)
-		if err := probe.run(frameBytesSome, min(probeTime, each)); err != nil {
+		if err = probe.run(frameBytesSome, min(probeTime, each)); err == nil && callers == 1 {
+			err = probe.runPaced(frameBytesSome, min(probeTime, each), n.times.quantile(0.5), &paced)
+		}
+		if err != nil {
 			return nil, err
 		}
 	}
 	b.progress.clear()
-	return newComparison(name, callers, &work, &bare, probe), nil
+	r := newComparison(name, callers, &work, &bare, probe)
+	r.PacedP50 = microseconds(paced.quantile(0.5))
+	return r, nil
 }
 
 func newComparison(name string, callers int, work, bare *measured, probe *probe) *nullComparison {
@@ -137,7 +145,11 @@ func newComparison(name string, callers int, work, bare *measured, probe *probe)
 }
 
 func (b *bench) printComparison(r *nullComparison, null string) error {
-	_, err := fmt.Fprintf(b.stdout, "%-11s %6d callers %9.0f ops/s  p50 %8.1f µs  p99 %9.1f µs  CPU %7.1f µs   null %s: %9.0f ops/s  p50 %8.1f µs  CPU %7.1f µs (%.2f times)  fdatasync %.1f µs\n",
-		r.Workload, r.Concurrency, r.OpsPerSecond, r.P50, r.P99, r.CPUPerOp, null, r.NullOps, r.NullP50, r.NullCPU, r.CPUInNull, r.FdatasyncP50)
+	var paced string
+	if r.PacedP50 > 0 {
+		paced = fmt.Sprintf(", at this pace %.1f µs", r.PacedP50)
+	}
+	_, err := fmt.Fprintf(b.stdout, "%-11s %6d callers %9.0f ops/s  p50 %8.1f µs  p99 %9.1f µs  CPU %7.1f µs   null %s: %9.0f ops/s  p50 %8.1f µs  CPU %7.1f µs (%.2f times)  fdatasync %.1f µs%s\n",
+		r.Workload, r.Concurrency, r.OpsPerSecond, r.P50, r.P99, r.CPUPerOp, null, r.NullOps, r.NullP50, r.NullCPU, r.CPUInNull, r.FdatasyncP50, paced)
 	return err
 }
