@@ -16,8 +16,6 @@ type Mailbox[T any] struct {
 	items  []T
 	filled atomic.Bool // items is not empty; readable without the lock
 	spare  []T         // the memory of items that were taken
-
-	misses uint // calls of spin since one has found the signal
 }
 
 // NewMailbox returns an empty mailbox.
@@ -66,30 +64,13 @@ func (m *Mailbox[T]) Take(take func(T)) {
 // 10 µs, which is the cost of waking it.
 const spins = 64
 
-// After missesMax spins in a row without work, only one wait in probeEvery spins. It is a prime, so
-// that probes do not always meet the same wait of a request.
-const (
-	missesMax  = 8
-	probeEvery = 17
-)
-
-// Wait is Signal.Wait, but spins for a moment before it sleeps, if that has paid lately. Calls must
-// not overlap.
+// Wait is Signal.Wait, but spins for a moment before it sleeps.
 func (m *Mailbox[T]) Wait(done <-chan struct{}, timer *time.Timer, limit time.Duration) bool {
-	if len(m.Signal) == 0 {
-		m.spin()
+	for range spins {
+		if len(m.Signal) > 0 {
+			break
+		}
+		runtime.Gosched()
 	}
 	return m.Signal.Wait(done, timer, limit)
-}
-
-func (m *Mailbox[T]) spin() {
-	if m.misses++; m.misses > missesMax && m.misses%probeEvery != 0 {
-		return
-	}
-	for range spins {
-		if runtime.Gosched(); len(m.Signal) > 0 {
-			m.misses = 0
-			return
-		}
-	}
 }
