@@ -9,16 +9,21 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"log/slog"
+	"maps"
 	"os"
+	"slices"
 
+	"github.com/holdfast-io/holdfast/internal/access/login"
 	"github.com/holdfast-io/holdfast/replica"
 )
 
 // Command runs a node from the flags of a command line until the context ends; --help prints
 // them. Each line of the input is a request, and each line of the output a delivery, in JSON.
 // The node goes on after the end of the input. A read that waits may outlive Command.
+// An address beyond loopback needs its key, or the flag --insecure.
 func Command[In, Out any](ctx context.Context, system replica.System[In, Out], args []string, input io.Reader, output io.Writer) error {
-	config, record, err := parseFlags(args, output)
+	config, record, err := parseFlags(args, output, slog.Default())
 	if errors.Is(err, flag.ErrHelp) {
 		return nil
 	} else if err != nil {
@@ -56,7 +61,7 @@ func Command[In, Out any](ctx context.Context, system replica.System[In, Out], a
 }
 
 // parseFlags returns flag.ErrHelp if it has printed all that the flags ask for.
-func parseFlags(args []string, output io.Writer) (config Config, record string, err error) {
+func parseFlags(args []string, output io.Writer, logger *slog.Logger) (config Config, record string, err error) {
 	flags := flag.NewFlagSet("live", flag.ContinueOnError)
 	flags.SetOutput(output)
 	id := flags.Uint("id", 1, "`number` of this node in --peers")
@@ -64,6 +69,7 @@ func parseFlags(args []string, output io.Writer) (config Config, record string, 
 	flags.StringVar(&config.Dir, "data", "", "`directory` of this node (default n1 for --id 1)")
 	flags.StringVar(&record, "record", "", "write a recording to this `file`")
 	printKey := flags.Bool("key", false, "print the key of this node, for --peers, and end")
+	insecure := flags.Bool("insecure", false, "allow addresses beyond loopback without a key")
 	if err := flags.Parse(args); err != nil {
 		return config, "", err
 	}
@@ -81,10 +87,28 @@ func parseFlags(args []string, output io.Writer) (config Config, record string, 
 		fmt.Fprintln(output, key)
 		return config, "", flag.ErrHelp
 	}
-	if config.Peers, err = ParsePeers(*peers); err == nil && config.Peers[config.Self] == "" {
-		err = fmt.Errorf("--id %d has no address: add one to --peers %s", *id, *peers)
+	if config.Peers, err = ParsePeers(*peers); err != nil {
+		return config, "", err
+	}
+	if config.Peers[config.Self] == "" {
+		return config, "", fmt.Errorf("--id %d has no address: add one to --peers %s", *id, *peers)
+	}
+	if err = checkKeys(config.Peers); err != nil && *insecure {
+		logger.Warn("--insecure: nodes without a key in --peers are trusted at their first connection")
+		err = nil
 	}
 	return config, record, err
+}
+
+// checkKeys returns an error if a valid address beyond loopback has no key. The first process that
+// answers there would take the ID.
+func checkKeys(peers map[replica.ID]string) error {
+	for _, id := range slices.Sorted(maps.Keys(peers)) {
+		if key, endpoint, _ := splitAddress(peers[id]); key == "" && !login.IsLoopback(endpoint) {
+			return fmt.Errorf("%s is beyond loopback and needs its key: write KEY@HOST:PORT with the result of live --key, or use --insecure", endpoint)
+		}
+	}
+	return nil
 }
 
 func (n *Node[In]) askLines(ctx context.Context, input io.Reader) {

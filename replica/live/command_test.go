@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"context"
 	"io"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
@@ -25,5 +26,28 @@ func TestCommandAnswersLinesAndRecordsThem(t *testing.T) {
 	must(io.ReadAll(r))
 	if rows := must(recording.Parse(must(os.ReadFile(args[5])))); len(rows) != 4 || !strings.HasPrefix(line, `"0 `) {
 		t.Errorf("got %q and %d rows, want a sum of 0 and the rows start, request, fire, synced", line, len(rows))
+	}
+}
+
+func TestCommandNeedsKeysBeyondLoopback(t *testing.T) {
+	var log strings.Builder
+	logger := slog.New(slog.NewTextHandler(&log, nil))
+	key := must(Key(t.TempDir()))
+	for _, c := range []struct {
+		flags           string
+		refused, warned bool
+	}{
+		{"--peers 127.0.0.1:0,localhost:1,[::1]:1", false, false},
+		{"--peers 127.0.0.1:0," + key + "@b:1", false, false},
+		{"--peers 127.0.0.1:0,b:1", true, false},
+		{"--peers :0", true, false},
+		{"--peers 127.0.0.1:0,b:1 --insecure", false, true},
+		{"--peers 127.0.0.1:0 --insecure", false, false},
+	} {
+		log.Reset()
+		_, _, err := parseFlags(strings.Fields(c.flags), io.Discard, logger)
+		if warned := strings.Contains(log.String(), "--insecure"); (err != nil) != c.refused || warned != c.warned {
+			t.Errorf("%s: got error %v and warning %t, want refused %t and warning %t", c.flags, err, warned, c.refused, c.warned)
+		}
 	}
 }
