@@ -53,7 +53,8 @@ func vaultApp(parts ...holdfast.Part) *holdfast.App {
 		}))
 }
 
-// visitVault runs a workflow with plain JSON over HTTP, reads the first one, and calls during.
+// visitVault runs a workflow with plain JSON over HTTP, reads the first one, updates a vault, and
+// calls during.
 func visitVault(t *testing.T, c server.Config, id string, during func()) error {
 	t.Helper()
 	c.Partitions, c.Listen, c.FinishedBytesMax, c.Logger = 2, server.ListenOff, 1, slog.New(slog.DiscardHandler)
@@ -77,6 +78,12 @@ func visitVault(t *testing.T, c server.Config, id string, during func()) error {
 	}
 	if !strings.Contains(answer.Body.String(), `"result":"`+classified) {
 		t.Errorf("after the visit %s, the first is %s", id, answer.Body)
+	}
+	// A short request without identity is the only one whose mark could have the input itself.
+	answer = httptest.NewRecorder()
+	s.Handler().ServeHTTP(answer, httptest.NewRequest(http.MethodPost, "/v1/entities/vault/"+classified+"/put", strings.NewReader(`"`+classified+`"`)))
+	if answer.Code != http.StatusOK {
+		t.Errorf("after the visit %s, a call returns %s", id, answer.Body)
 	}
 	during()
 	stop()

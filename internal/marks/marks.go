@@ -6,6 +6,7 @@
 //  1. An incomplete mark is ignored: the flag is written last.
 //  2. Read accepts any bytes.
 //  3. Nothing is written to the memory after Close has returned.
+//  4. A Memory from NewHashing holds only fingerprints of inputs.
 //
 // The package does not interpret the marks; package suspects does.
 package marks
@@ -55,6 +56,7 @@ type Memory struct {
 	free   []*Mark
 	all    []*Mark
 	taken  uint64 // number of allocations
+	hashes bool   // see NewHashing
 }
 
 // Mark is a place for a mark. All methods of a nil Mark do nothing. The lock is needed
@@ -63,12 +65,21 @@ type Mark struct {
 	mu     sync.Mutex
 	memory []byte // nil: the Memory is closed, or a later run has the place
 	number uint64 // value of Memory.taken at the allocation; guarded by Memory.mu
+	hashes bool   // Memory.hashes
 }
 
 // New clears the memory and returns a Memory that uses it.
 func New(memory []byte) *Memory {
 	clear(memory)
 	return &Memory{memory: memory}
+}
+
+// NewHashing is New for encrypted data. The memory is a file, so each input is hashed, although
+// a short one is faster to copy.
+func NewHashing(memory []byte) *Memory {
+	m := New(memory)
+	m.hashes = true
+	return m
 }
 
 // Read returns the marked runs in the order of their places.
@@ -158,7 +169,7 @@ func (m *Memory) TakeLatest() *Mark {
 		}
 	}
 	m.taken++
-	place := &Mark{memory: m.all[oldest].detach(), number: m.taken}
+	place := &Mark{memory: m.all[oldest].detach(), number: m.taken, hashes: m.hashes}
 	m.all[oldest] = place
 	return place
 }
@@ -187,7 +198,7 @@ func (m *Memory) takeLocked() *Mark {
 	if used+Bytes > len(m.memory) {
 		return nil
 	}
-	place := &Mark{memory: m.memory[used : used+Bytes], number: m.taken}
+	place := &Mark{memory: m.memory[used : used+Bytes], number: m.taken, hashes: m.hashes}
 	m.all = append(m.all, place)
 	return place
 }
@@ -230,7 +241,7 @@ func (m *Memory) Close() {
 // SetTurn marks the input of a turn.
 func (k *Mark) SetTurn(t *msg.Turn) {
 	k.write(t.Partition, t.Trial, t.Now, func(to []byte) byte {
-		if t.Input == (msg.Fingerprint{}) && putRequest(to, t.Message) {
+		if !k.hashes && t.Input == (msg.Fingerprint{}) && putRequest(to, t.Message) {
 			return markRequest
 		}
 		return putFingerprint(to, t.Fingerprint())

@@ -93,3 +93,16 @@ func TestReadAcceptsAnyBytes(t *testing.T) {
 		Read(memory) // must not panic
 	}
 }
+
+func TestHashingMemoryFindsTheSameInputWithoutItsText(t *testing.T) {
+	turn := &msg.Turn{Message: &msg.Message{Target: msg.Ref{Kind: "vault", Key: "secret"}, Handler: "put"}}
+	turn.Message.Payload.Body = []byte("secret")
+	memory := make([]byte, Bytes)
+	m := NewHashing(memory)
+	for _, take := range []func() *Mark{m.Take, m.TakeLatest} {
+		take().SetTurn(turn)
+		if got, want := Read(memory), []Found{{Input: turn.Fingerprint()}}; !reflect.DeepEqual(got, want) || bytes.Contains(memory, []byte("secret")) {
+			t.Errorf("got %v in %q, want %v and no plain text", got, memory, want)
+		}
+	}
+}

@@ -176,12 +176,16 @@ func (g *group) run(opened func()) {
 		Now: g.now, First: g.first, Take: g.handleOutput, Failed: g.fail,
 	})
 	handlers, _ := divide(c.Host.Marks())
+	keys, newMarks := c.Program.Describe().Keys, marks.New
+	if keys != nil {
+		newMarks = marks.NewHashing
+	}
 	checkpoints := recovery.NewSaver(c.Host, c.Loops, g.driver.Tell, c.Logger)
-	checkpoints.Keys = c.Program.Describe().Keys
+	checkpoints.Keys = keys
 	g.saver = newSaver(checkpoints)
 	g.executors = executor.New(executor.Config{
 		Program: g.pooled, Executors: c.Executors, WrittenOffMax: c.WrittenOffMax, AbandonAfter: c.AbandonAfter,
-		Marks: marks.New(handlers), Logger: c.Logger, NoSpin: c.Host.Identity().Groups > 1,
+		Marks: newMarks(handlers), Logger: c.Logger, NoSpin: c.Host.Identity().Groups > 1,
 		Done: g.turnEnded, Abandon: func(t *msg.Turn) { g.driver.Command(t.Partition, t.GivenUp()) },
 	})
 	opened()
