@@ -223,6 +223,9 @@ func (w Workflow[In, Out]) Restart(c *ClientContext, id string) error {
 // those that a compensation has undone. Steps are numbered from 1, as in the history. The error is
 // [ErrConflict] if an earlier step is a lock, or has an effect and no result.
 func (w Workflow[In, Out]) RestartFrom(c *ClientContext, id string, step uint64) error {
+	if step == 0 { // in a request, 0 means that all steps are done again
+		return ErrInvalidArgument.Withf("cannot restart from step 0: steps are numbered from 1")
+	}
 	_, err := c.invoke(client.Request{Operation: client.Restart, Kind: w.declaration.Kind.Name, Key: id, Step: step})
 	return err
 }

@@ -150,8 +150,10 @@ func TestRestartIsRefusedAfterALockOrAStepWithoutResult(t *testing.T) {
 			if err := restarted.RestartFrom(c, id, 2); !errors.Is(err, holdfast.ErrConflict) || !strings.Contains(err.Error(), want) {
 				w.Fatalf("got %v, want %q", err, want)
 			}
-			if err := restarted.RestartFrom(c, id, 9); !errors.Is(err, holdfast.ErrInvalidArgument) {
-				w.Fatalf("from an unknown step: got %v", err)
+			for _, unknown := range []uint64{0, 9} {
+				if err := restarted.RestartFrom(c, id, unknown); !errors.Is(err, holdfast.ErrInvalidArgument) {
+					w.Fatalf("from step %d: got %v, want invalid_argument", unknown, err)
+				}
 			}
 			if err := errors.Join(restarted.RestartFrom(c, id, 1), restarted.Terminate(c, id)); err != nil {
 				w.Fatalf("from step 1: %v", err)

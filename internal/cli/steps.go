@@ -24,6 +24,9 @@ func (c *commands) workflowRestart() *cobra.Command {
 		Example: "  holdfast workflow restart order 7\n  holdfast workflow restart order 7 --from 3",
 		Args:    positional(2, "NAME", "ID", "INPUT"),
 		RunE: func(cmd *cobra.Command, arguments []string) (err error) {
+			if cmd.Flags().Changed("from") && request.Step == 0 {
+				return usagef("--from is 0: steps are numbered from 1")
+			}
 			request.Kind, request.Key = arguments[0], arguments[1]
 			if request.Body, err = c.input(arguments[2:]); err == nil {
 				_, err = c.invoke(cmd.Context(), request)

@@ -40,6 +40,7 @@ func TestCommandsFindAndMendAcrossPartitions(t *testing.T) {
 		{"list meter --prefix g --details", 0, "11 0 Level=4"},
 		{"list meter --prefix x", 0, "no key matches"},
 		{"dead-letters --cause 1", 1, "want a cause"},
+		{"workflow restart order 7 --from 0", 2, "steps are numbered from 1"},
 		{"bulk workflows restart", 2, "no filter"},
 		{"bulk workflows restart --name=", 1, "has no value"},
 		{"bulk workflows pause --is failed", 1, "1 matched, 0 done, 1 failed check/c1"},
