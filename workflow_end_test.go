@@ -369,6 +369,20 @@ func TestStepsAndLocalActivitiesAreRecordedOnce(t *testing.T) {
 	}
 }
 
+func TestAttemptsOfAStepAreNumberedAndShareTheirID(t *testing.T) {
+	steps(t, func(ctx *holdfast.WorkflowContext, _ void) (string, error) {
+		var numbers []int
+		ids := map[string]bool{}
+		return holdfast.Step(ctx, "rate", func(ctx context.Context) (string, error) {
+			attempt := holdfast.AttemptFrom(ctx)
+			if numbers, ids[attempt.ID] = append(numbers, attempt.Number), true; len(numbers) < 3 {
+				return "", errors.New("not yet")
+			}
+			return fmt.Sprint(numbers, len(ids)), nil
+		}, holdfast.Retry{First: time.Nanosecond, Max: time.Nanosecond})
+	}, `"[1 2 3] 1"`)
+}
+
 func TestContextCarriesValuesAndLogsOnce(t *testing.T) {
 	type key struct{}
 	steps(t, func(ctx *holdfast.WorkflowContext, _ void) (string, error) {

@@ -172,7 +172,7 @@ func (r *Runtime) attempt(ctx context.Context, name string, target msg.Ref, inpu
 
 // inline runs code within a turn. It retries after a retryable error as the policy says,
 // until the timeout. Without a policy it runs the code once.
-func (r *Runtime) inline(ctx context.Context, name string, target msg.Ref, input msg.Payload, o *Options, code Code) (msg.Payload, *msg.Error) {
+func (r *Runtime) inline(ctx context.Context, name string, attempt Attempt, input msg.Payload, o *Options, code Code) (msg.Payload, *msg.Error) {
 	limit := localTimeout
 	if o.Timeout > 0 {
 		limit = o.Timeout
@@ -185,7 +185,8 @@ func (r *Runtime) inline(ctx context.Context, name string, target msg.Ref, input
 	}
 	pause := policy.First
 	for n := uint32(1); ; n++ {
-		v := r.attempt(ctx, name, target, input, code)
+		attempt.Number = int(n)
+		v := r.attempt(&attemptContext{ctx, attempt}, name, attempt.target, input, code)
 		final := v.Err == nil || !v.Retryable || n == policy.Attempts || slices.Contains(policy.Never, v.Err.Code)
 		if final || !retry.Sleep(ctx, pause) {
 			return v.Output, v.Err

@@ -264,8 +264,8 @@ func (x *Context) Local(name string, input msg.Payload, options *Options, code C
 	r.inside = name
 	place := len(r.outcome.Steps) - 1
 	defer func() { r.inside = "" }()
-	ctx := &attemptContext{r.context, Attempt{Number: 1, target: r.target, task: msg.TaskName{Run: r.number, Step: number}}}
-	output, err := r.runtime.inline(ctx, name, r.target, input, options, code)
+	attempt := Attempt{target: r.target, task: msg.TaskName{Run: r.number, Step: number}}
+	output, err := r.runtime.inline(r.context, name, attempt, input, options, code)
 	made := &r.outcome.Steps[place]
 	made.Output, made.Err = output, err
 	r.delivered += len(output.Body)
