@@ -8,7 +8,9 @@ import (
 
 	"go.opentelemetry.io/otel/trace"
 
+	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/workflow"
 )
 
 // turnOfRun runs a turn of a workflow below the span of its run. The first turn reports that span,
@@ -22,7 +24,7 @@ func (p *traced) turnOfRun(ctx context.Context, t *msg.Turn) *msg.Outcome {
 		defer root.End()
 	}
 	ctx = trace.ContextWithSpanContext(ctx, root.SpanContext())
-	o := p.turn(ctx, "turn "+target.Kind, subject, t)
+	o := p.turn(workflow.WithObserver(ctx, p.localAttempts(subject)), "turn "+target.Kind, subject, t)
 	if o.Fault != "" || !root.IsRecording() {
 		return o
 	}
@@ -36,6 +38,17 @@ func (p *traced) turnOfRun(ctx context.Context, t *msg.Turn) *msg.Outcome {
 		p.waits.put(t, open)
 	}
 	return o
+}
+
+// localAttempts makes a span for each attempt of a local step, below that of its turn.
+func (p *traced) localAttempts(subject trace.SpanStartOption) workflow.Observer {
+	return func(ctx context.Context, name string, step msg.StepNumber, attempt uint32) (context.Context, func(*msg.Error)) {
+		ctx, span := p.tracer.Start(ctx, "activity "+name, subject, numbered(attempt), atStep(step))
+		return client.WithTraceparent(ctx, traceparent(span)), func(failure *msg.Error) {
+			setStatus(span, failure, "")
+			span.End()
+		}
+	}
 }
 
 // ids makes random ids, or those that a context has.

@@ -19,6 +19,7 @@ import (
 	"go.opentelemetry.io/otel/attribute"
 	sdk "go.opentelemetry.io/otel/sdk/trace"
 	"go.opentelemetry.io/otel/sdk/trace/tracetest"
+	"go.opentelemetry.io/otel/trace"
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/client"
@@ -51,11 +52,23 @@ func app() *holdfast.App {
 		}, holdfast.Retry{First: time.Millisecond}),
 		orders.Handle(func(ctx *holdfast.WorkflowContext, _ int) (int, error) {
 			_, _ = ship.Call(ctx, 0)
+			_, _ = holdfast.Step(ctx, "weigh", weigh, holdfast.Retry{First: time.Millisecond, Attempts: 2})
 			_ = ctx.Sleep(time.Millisecond)
 			_, _ = holdfast.NewPromise[int](ctx).Await(ctx)
 			_, _ = goOn.Receive(ctx).Await(ctx)
 			return pay.Call(ctx, "front", 0)
 		}).Locks(func(int) []holdfast.Ref { return []holdfast.Ref{tills.Ref("front")} }))
+}
+
+// weigh panics in its first attempt, and fails without a span in its context.
+func weigh(ctx context.Context) (int, error) {
+	if holdfast.AttemptFrom(ctx).Number == 1 {
+		panic("no scales")
+	}
+	if span, ok := trace.SpanFromContext(ctx).(sdk.ReadOnlySpan); !ok || span.Name() != "activity weigh" {
+		return 0, errors.New("no span")
+	}
+	return 0, nil
 }
 
 // serve runs a server while use runs, and returns its spans.
@@ -130,7 +143,7 @@ func TestRunIsOneTraceAcrossARestartAndReplayReportsNothing(t *testing.T) {
 		s.Handler().ServeHTTP(steps, httptest.NewRequest(http.MethodGet, "/v1/workflows/order/o-1/steps", nil))
 		return errors.Join(err, failure)
 	})...)
-	expect(t, spans, "activity ship 1 failed", "activity ship 2", "run order 0", "till pay 1",
+	expect(t, spans, "activity ship 1 failed", "activity ship 2", "activity weigh 1 panic", "activity weigh 2", "run order 0", "till pay 1",
 		"wait lock 0", "wait promise 0", "wait signal go 0", "wait timer 0", "workflow order 0")
 	for _, s := range spans {
 		hasParent := slices.ContainsFunc(spans, func(other sdk.ReadOnlySpan) bool { return other.SpanContext().SpanID() == s.Parent().SpanID() })
@@ -153,7 +166,8 @@ func TestAttemptThatDiedIsReportedAtRecovery(t *testing.T) {
 	if out, err := child.CombinedOutput(); child.ProcessState.ExitCode() != -1 {
 		t.Fatalf("the process was not killed: %v: %s", err, out)
 	}
-	expect(t, serve(t, dir, begin), "activity ship 1 failed", "activity ship 1 interrupted", "activity ship 2", "wait timer 0")
+	expect(t, serve(t, dir, begin), "activity ship 1 failed", "activity ship 1 interrupted", "activity ship 2",
+		"activity weigh 1 panic", "activity weigh 2", "wait timer 0")
 }
 
 func TestEnvironmentChoosesCollectorNameAndSampler(t *testing.T) {

@@ -186,13 +186,34 @@ func (r *Runtime) inline(ctx context.Context, name string, attempt Attempt, inpu
 	pause := policy.First
 	for n := uint32(1); ; n++ {
 		attempt.Number = int(n)
-		v := r.attempt(&attemptContext{ctx, attempt}, name, attempt.target, input, code)
+		v := r.localAttempt(ctx, name, attempt, input, code)
 		final := v.Err == nil || !v.Retryable || n == policy.Attempts || slices.Contains(policy.Never, v.Err.Code)
 		if final || !retry.Sleep(ctx, pause) {
 			return v.Output, v.Err
 		}
 		pause = min(policy.Max, pause*time.Duration(policy.FactorPercent)/100)
 	}
+}
+
+// Observer is called before each attempt of a local step. It returns the context of the attempt,
+// and a function that gets its error, or nil.
+type Observer func(ctx context.Context, name string, step msg.StepNumber, attempt uint32) (context.Context, func(*msg.Error))
+
+type observerKey struct{}
+
+// WithObserver returns a context with an observer, for Turn.
+func WithObserver(ctx context.Context, o Observer) context.Context {
+	return context.WithValue(ctx, observerKey{}, o)
+}
+
+// localAttempt runs code once within a turn, and reports it to the observer of the turn.
+func (r *Runtime) localAttempt(ctx context.Context, name string, attempt Attempt, input msg.Payload, code Code) (v Verdict) {
+	if observe, ok := ctx.Value(observerKey{}).(Observer); ok {
+		var end func(*msg.Error)
+		ctx, end = observe(ctx, name, attempt.task.Step, uint32(attempt.Number))
+		defer func() { end(v.Err) }()
+	}
+	return r.attempt(&attemptContext{ctx, attempt}, name, attempt.target, input, code)
 }
 
 // Beat sends a heartbeat. An error means that the attempt should stop.
