@@ -153,7 +153,7 @@ func (q request) failStep() {
 		ReplyTo: msg.ReplyTo{Target: q.Target, Run: a.Run, Step: a.Step},
 	}
 	q.rememberReply(record, id, msg.Fingerprint{})
-	q.p.commit(record)
+	q.p.commitOutcome(a.i, record)
 	q.reply(record.Index, msg.Reply{Found: true})
 	q.p.queueAccepted(record)
 	a.noteBinding()

@@ -287,7 +287,23 @@ func (p *Partition) acceptOutcome(in *input) {
 	r := p.record(msg.RecordAccept)
 	r.Instance, r.TasksEnded = in.target.ref, []msg.TaskName{in.task}
 	r.Accepted = in.message
+	p.commitOutcome(in.target, r)
+}
+
+// commitOutcome commits a record that ends a task and accepts its outcome. The inbox keeps the
+// failed attempts for the journal, because the record deletes the task.
+func (p *Partition) commitOutcome(i *instance, r *msg.Record) {
+	retries := i.task(r.TasksEnded[0]).retries()
 	p.commit(r)
+	i.owned.inbox.Get(r.Index).retries = retries
+}
+
+// retries returns the failed attempts before the present one, or nil. The task may be nil.
+func (t *task) retries() *msg.Retries {
+	if t == nil || t.Attempt <= 1 {
+		return nil
+	}
+	return &msg.Retries{Count: t.Attempt - 1, FailedAt: t.FailedAt, Err: t.Err}
 }
 
 // endsWithRun reports whether a task belongs to a run of a workflow, and ends with it.

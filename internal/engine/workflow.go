@@ -206,8 +206,10 @@ func (in *input) delivery() msg.Delivery {
 	switch m := in.message; m.Kind {
 	case msg.MessageReply, msg.MessageActivityOutcome:
 		d := msg.Delivery{Kind: msg.DeliveryOutcome, Step: m.ReplyTo.Step, Payload: m.Payload, Err: m.Err}
-		if t := in.target.task(in.task); t != nil && t.Attempt > 1 {
-			d.Retries = &msg.Retries{Count: t.Attempt - 1, FailedAt: t.FailedAt, Err: t.Err}
+		if in.inbox == 0 {
+			d.Retries = in.target.task(in.task).retries()
+		} else if a := in.target.owned.inbox.Get(in.inbox); a != nil {
+			d.Retries = a.retries
 		}
 		return d
 	case msg.MessageTimer:

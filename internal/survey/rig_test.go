@@ -52,7 +52,12 @@ func (s *shop) app() *holdfast.App {
 			return ctx.State.Balance, nil
 		}),
 		balance.Handle(holdfast.NoInput(func(ctx *holdfast.ReadContext[wallet]) (int, error) { return ctx.State.Balance, nil })),
-		label.Handle(func(_ context.Context, id string) (string, error) { return "", fmt.Errorf("printer %s is off", id) }, holdfast.Retry{First: time.Hour, Max: time.Hour}),
+		label.Handle(func(_ context.Context, id string) (string, error) {
+			if s.mended.Load() {
+				return "ok", nil
+			}
+			return "", fmt.Errorf("printer %s is off", id)
+		}, holdfast.Retry{First: time.Hour, Max: time.Hour}),
 		order.Handle(s.order).Schedule("later", holdfast.Every(1000*time.Hour), ""),
 		hold.Handle(func(ctx *holdfast.WorkflowContext, _ string) (string, error) {
 			return holdfast.NewPromise[string](ctx).Await(ctx)

@@ -12,6 +12,7 @@ const waitsMax = 8
 type step struct {
 	msg.Step
 	began, ended msg.Time // ended is 0 without an outcome
+	retries      uint32   // of an activity that has an outcome
 }
 
 // journal is the decoded journal of a run.
@@ -42,6 +43,9 @@ func (j *journal) add(e *msg.Entry) {
 		if d.Kind == msg.DeliveryOutcome && d.Step > 0 && int(d.Step) <= len(j.steps) && j.steps[d.Step-1].ended == 0 {
 			s := &j.steps[d.Step-1]
 			s.ended, s.Output, s.Err = e.Time, d.Payload, d.Err
+			if d.Retries != nil {
+				s.retries = d.Retries.Count
+			}
 		}
 	}
 	for _, s := range e.Steps {

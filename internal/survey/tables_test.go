@@ -47,6 +47,23 @@ func (s *shop) checkTables() {
 	}
 }
 
+func TestStepKeepsItsAttemptsWhenItHasEnded(t *testing.T) {
+	s := start(t, inMemory(t, 1))
+	steps := func() any { return s.sql("SELECT id, status, attempts FROM steps ORDER BY id") }
+	post := func(path string) { ask[any](s, "POST /v1/workflows/order/"+path, "") }
+	s.begin("label-1", "label-2", "label-3")
+	s.await("[[label-1 pending 1] [label-2 pending 1] [label-3 pending 1]]", steps)
+	s.mended.Store(true)
+	post("label-1/steps/1/retry")
+	post("label-2/steps/1/fail")
+	post("label-3/pause")
+	post("label-3/steps/1/retry")
+	s.await("[[0]]", func() any { return s.sql("SELECT count(*) FROM activities") })
+	post("label-3/resume")
+	s.awaitCounts("order completed 2, order failed 1")
+	s.want(steps(), "[[label-1 completed 1] [label-2 failed 1] [label-3 completed 1]]")
+}
+
 // BenchmarkLargeDeployment measures answers about 100,000 runs, of which a tenth has failed and
 // a tenth sleeps, and 200,000 entities.
 func BenchmarkLargeDeployment(b *testing.B) {
