@@ -2,8 +2,10 @@ package server
 
 import (
 	"bufio"
+	"fmt"
 	"iter"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
@@ -72,6 +74,28 @@ func TestEventsResumeByVersionAfterARestart(t *testing.T) {
 	expect("null")
 	if err := s.end(); err != nil {
 		t.Error(err)
+	}
+}
+
+// After any status but 200, the EventSource of a browser never connects again.
+func TestEventSourceGetsAnEmptyStreamWhileTheServerIsUnavailable(t *testing.T) {
+	s, _ := serveGauges(t, t.TempDir())
+	if err := s.end(); err != nil {
+		t.Fatal(err)
+	}
+	const stream = "text/event-stream"
+	for _, c := range []struct{ path, accept, want string }{
+		{"entities/gauge/a?watch", stream, `200 text/event-stream : "unavailable`},
+		{"entities/gauge/a?watch", "*/*", "503 application/json"},
+		{"entities/gauge/a?watch&wait=1s", stream, "503 application/json"},
+		{"entities/gauge/a?watch&version=x", stream, "400 application/json"},
+	} {
+		w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, "/v1/"+c.path, nil)
+		r.Header.Set("Accept", c.accept)
+		s.Handler().ServeHTTP(w, r)
+		if got := fmt.Sprintln(w.Code, w.Header().Get("Content-Type"), w.Body); !strings.HasPrefix(got, c.want) {
+			t.Errorf("%s, Accept %s: got %s, want %s", c.path, c.accept, got, c.want)
+		}
 	}
 }
 

@@ -26,6 +26,11 @@ func isWatch(r *http.Request) bool {
 	return r.URL.RawQuery != "" && r.Method == http.MethodGet && r.URL.Query().Has("watch")
 }
 
+// isEventSource reports whether a watcher asks for a stream as the EventSource of a browser does.
+func isEventSource(r *http.Request) bool {
+	return r.Header.Get("Accept") == "text/event-stream" && !r.URL.Query().Has("wait")
+}
+
 // watch serves GET …?watch[&version=][&wait=] of an entity or a run.
 func (h *Handler) watch(w http.ResponseWriter, r *http.Request, asked client.Request) int {
 	request, wait, err := h.parseWatch(r, asked)
@@ -35,6 +40,8 @@ func (h *Handler) watch(w http.ResponseWriter, r *http.Request, asked client.Req
 	seen := request.Version
 	body, err := h.next(r.Context(), request, wait)
 	switch {
+	case err != nil && err.Retryable() && isEventSource(r):
+		// After an error status it would never connect again. After an empty stream it does.
 	case err != nil:
 		return writeError(w, err)
 	case r.URL.Query().Has("wait"):
@@ -52,7 +59,7 @@ func (h *Handler) watch(w http.ResponseWriter, r *http.Request, asked client.Req
 			return http.StatusOK
 		}
 	}
-	_ = web.Write(w, fmt.Appendf(nil, ": %q\n\n", err.Error())) // the client connects again, and gets the error if it lasts
+	_ = web.Write(w, fmt.Appendf(nil, ": %q\n\n", err.Error())) // the client connects again
 	return http.StatusOK
 }
 
