@@ -35,6 +35,7 @@ var (
 	ship   = holdfast.NewActivity[int, int]("ship")
 	orders = holdfast.NewWorkflow[int, int]("order")
 	goOn   = holdfast.NewSignal[int](orders, "go")
+	nested = holdfast.NewWorkflow[int, int]("nested")
 )
 
 func app() *holdfast.App {
@@ -50,6 +51,12 @@ func app() *holdfast.App {
 			}
 			return 0, nil
 		}, holdfast.Retry{First: time.Millisecond}),
+		nested.Handle(func(ctx *holdfast.WorkflowContext, depth int) (int, error) {
+			if depth == 0 {
+				return 0, nil
+			}
+			return nested.Call(ctx, "child", depth-1)
+		}),
 		orders.Handle(func(ctx *holdfast.WorkflowContext, _ int) (int, error) {
 			_, _ = ship.Call(ctx, 0)
 			_, _ = holdfast.Step(ctx, "weigh", weigh, holdfast.Retry{First: time.Millisecond, Attempts: 2})
@@ -153,6 +160,18 @@ func TestRunIsOneTraceAcrossARestartAndReplayReportsNothing(t *testing.T) {
 	}
 	if id := spans[0].SpanContext().TraceID().String(); !strings.Contains(steps.Body.String(), id) {
 		t.Errorf("the steps lack the trace %s: %s", id, steps.Body)
+	}
+}
+
+func TestResultOfAChildLinksToTheTurnThatStartedIt(t *testing.T) {
+	spans := serve(t, t.TempDir(), func(_ *server.Server, c *holdfast.ClientContext) error {
+		_, err := nested.Call(c, "parent", 1)
+		return err
+	})
+	turns := slices.DeleteFunc(spans, func(s sdk.ReadOnlySpan) bool { return s.Name() != "turn nested" })
+	first, links := turns[0].SpanContext().SpanID(), turns[len(turns)-1].Links()
+	if len(links) != 1 || links[0].SpanContext.SpanID() != first {
+		t.Errorf("the last turn has the links %v, want one to %v", links, first)
 	}
 }
 

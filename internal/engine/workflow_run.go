@@ -217,7 +217,7 @@ func (f runRecord) endRun(status msg.WorkflowStatus, output msg.Payload, err *ms
 		to := &w.Callers[n]
 		answer.Invocation = to.Invocation
 		if !p.isHere(to) {
-			p.sendReply(f.Record, f.i.ref, to, &answer, "")
+			p.sendReply(f.Record, f.i.ref, to, &answer, w.Traceparent)
 			continue
 		}
 		p.answers.Complete(f.Record, answer)
