@@ -26,7 +26,6 @@ func (p *Partition) startInitialiser(in *input) {
 // endInitialiser records the first state of an entity. If the initialiser has failed, the
 // first update in the queue gets the error, and the next one starts the initialiser again.
 func (p *Partition) endInitialiser(r *msg.Record, i *instance, o *msg.Outcome) {
-	r.Tasks = withoutSteps(r.Tasks)
 	r.Workflow = &msg.Workflow{} // deletes the header
 	r.Changes = []msg.Change{{Kind: msg.ChangeClear, Field: msg.JournalField}}
 	err := o.Err
