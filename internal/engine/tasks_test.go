@@ -159,6 +159,37 @@ func TestEntityCanSendActivitiesAndFailedOnesBecomeDeadLetters(t *testing.T) {
 	r.sameAfterReplay()
 }
 
+func TestSentActivityOutlivesItsRun(t *testing.T) {
+	mail, await := action{Do: "activity", Name: "mail", Start: true, Task: msg.Task{Silent: true}}, action{Do: "await"}
+	for name, end := range map[string]func(*rig){
+		"the run completes in the same turn": func(r *rig) { r.submitFlow("w", mail) },
+		"the run fails later":                func(r *rig) { r.submitFlow("w", mail, await, action{Do: "fail"}); r.signal("w", "go") },
+		"the run is terminated":              func(r *rig) { r.submitFlow("w", mail, await); r.operate(msg.OperationTerminate, "w") },
+		"another run follows":                func(r *rig) { r.submitFlow("w", mail, action{Do: "again", Sub: []action{await}}) },
+		"the run is deleted":                 func(r *rig) { r.submitFlow("w", mail); r.advance(2 * time.Hour) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newFlowRig(t, Limits{WorkflowRetention: time.Hour})
+			end(r)
+			r.restart(nil)
+			r.advance(time.Second)
+			r.partitions[r.place(flowRef("w"))].verify()
+			r.performed("mail", msg.TaskOutcome{Err: &msg.Error{Code: "bounced", Class: msg.ClassFailed, Message: "no such address"}})
+			letters := r.call(msg.Request{Operation: msg.OperationDeadLetters, Target: flowRef("w")}).DeadLetters
+			if len(letters) != 1 {
+				t.Fatalf("got dead letters %+v, want the mail", letters)
+			}
+			want(t, r.call(msg.Request{Operation: msg.OperationRedeliver, Invocation: letters[0].ID}), "")
+			p := r.partitions[r.place(flowRef("w"))]
+			p.verify()
+			if r.performed("mail", msg.TaskOutcome{}); p.stats.Tasks != 0 {
+				t.Errorf("got %d tasks, want none", p.stats.Tasks)
+			}
+			r.sameAfterReplay()
+		})
+	}
+}
+
 func TestWorkflowCanStopAnActivity(t *testing.T) {
 	r := newFlowRig(t, Limits{})
 	stop := false

@@ -88,13 +88,14 @@ func (v *verifier) verifyState(i *instance) {
 }
 
 // verifyWorkflow checks that the tasks and callers of a workflow belong to its run, and
-// that an ended run has none.
+// that an ended run has none. A sent activity belongs to no run.
 func verifyWorkflow(i *instance, w *msg.Workflow) {
 	begins := len(w.Begin) == 0 || w.Status == msg.WorkflowTerminated && (len(w.Begin) == 1 && i.entries() == 0 || w.Begin[len(w.Begin)-1].Kind == msg.DeliveryRestart)
-	invariant.Check(!w.Status.Ended() || i.owned.tasks.Len() == 0 && len(w.Callers) == 0 && begins,
-		"%s is %s and has %d tasks and %d callers", i.ref, w.Status, i.owned.tasks.Len(), len(w.Callers))
+	invariant.Check(!w.Status.Ended() || len(w.Callers) == 0 && begins,
+		"%s is %s and has %d callers and %d first deliveries", i.ref, w.Status, len(w.Callers), len(w.Begin))
 	for t := range i.owned.tasks.All() {
-		invariant.Check(t.Run == w.Run, "%s has a task of run %d in run %d", i.ref, t.Run, w.Run)
+		invariant.Check(!endsWithRun(&t.Task) || t.Run == w.Run && !w.Status.Ended(),
+			"%s has a task of run %d, and run %d is %s", i.ref, t.Run, w.Run, w.Status)
 		invariant.Check(t.running || t.timer != nil || i.live != nil, "activity %s of %s neither runs nor is due", t.Activity, i.ref)
 	}
 }
