@@ -101,7 +101,7 @@ func (m *membership) open(ctx context.Context) (host.Cluster, net.Listener, erro
 	cluster, err := postgres.Open(ctx, postgres.Config{
 		URL: s.config.Cluster, Partitions: m.partitions, Groups: m.groups,
 		Address: address, NodeURL: s.nodeURL(address), Version: s.program.Describe().CodeVersion, Logger: s.config.Logger,
-		App: s.program.Describe().App, Kinds: s.program.Describe().Kinds, Lineage: m.lineage,
+		App: s.program.Describe().App, Kinds: s.program.Describe().Kinds, Lineage: m.lineage, KeyCheck: s.keyCheck(),
 	})
 	if err != nil {
 		return nil, nil, errors.Join(err, listener.Close())

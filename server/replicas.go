@@ -56,7 +56,9 @@ func (s *Server) replicate(ctx context.Context) (running, *storage, error) {
 	if checkKeys(s.config.Replicas) != nil {
 		s.config.Logger.Warn("--insecure: replicas without a key in --replicas are trusted at their first connection")
 	}
-	r, err := raft.Open(ctx, s.config.replicaConfig())
+	config := s.config.replicaConfig()
+	config.KeyCheck = s.keyCheck()
+	r, err := raft.Open(ctx, config)
 	if err != nil {
 		return nil, nil, explainReplica(err)
 	}

@@ -22,6 +22,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/keyring"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/recovery"
 	"github.com/holdfast-io/holdfast/internal/remote/pool"
 )
 
@@ -84,6 +85,11 @@ func (p withKeys) Describe() program.Description {
 	d := p.Program.Describe()
 	d.Keys = cmp.Or(p.keys, d.Keys)
 	return d
+}
+
+// keyCheck returns the check of stored data against the encryption keys of the server.
+func (s *Server) keyCheck() host.KeyCheck {
+	return recovery.KeyCheck{Keys: s.wrap(s.program).Describe().Keys}
 }
 
 // withClient adds the client that holdfast.ClientFrom returns to the contexts of activities.

@@ -29,7 +29,7 @@ func (c *Cluster) Lineage() Lineage {
 // admit adds this node to the cluster, unless it does not fit. The tables are locked.
 func (c *Cluster) admit(ctx context.Context, tx pgx.Tx) error {
 	for _, step := range []func(context.Context, pgx.Tx) error{
-		c.checkRights, c.checkLineage, c.checkClock, c.forgetUnused, c.checkApp, c.addKinds, c.addNode,
+		c.checkRights, c.checkLineage, c.checkClock, c.forgetUnused, c.checkApp, c.checkKeys, c.addKinds, c.addNode,
 	} {
 		if err := step(ctx, tx); err != nil {
 			return err

@@ -15,6 +15,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -35,6 +36,8 @@ type Config struct {
 	App     string     // all nodes must have the same, unless it is empty
 	Kinds   []msg.Kind // must keep the form and the affinity with which the cluster knows them
 	Lineage Lineage    // of the last node of this process
+
+	KeyCheck host.KeyCheck // must accept the stored data; may be nil
 
 	FrameBytesMax int // largest payload of a frame; default 16 MiB
 	Logger        *slog.Logger

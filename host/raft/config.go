@@ -44,6 +44,9 @@ type Config struct {
 	Heartbeat time.Duration
 	// LockWait is that of embedded.Config.
 	LockWait time.Duration
+	// KeyCheck must accept the data in Dir, or Open fails. For later data, see Replica.KeyErr. It may
+	// be nil.
+	KeyCheck host.KeyCheck
 	// Logger gets messages for operators; default slog.Default().
 	Logger *slog.Logger
 

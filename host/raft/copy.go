@@ -27,6 +27,7 @@ const (
 // localCopy is the copy of a replica, with the frames that are not written to it yet.
 type localCopy struct {
 	config embedded.Config
+	keys   *keyWatch
 	full   chan struct{} // has a token if flushBytes are pending
 
 	writing sync.Mutex // held while the log of data is written; taken before mu
@@ -52,6 +53,7 @@ func openCopy(config Config) (*localCopy, error) {
 	}
 	c := &localCopy{config: config.copy, full: make(chan struct{}, 1), pins: map[*sender]msg.FrameNumber{}}
 	c.config.Dir = filepath.Join(config.Dir, CopyName)
+	c.keys = &keyWatch{check: config.KeyCheck, logger: config.Logger}
 	found, _, err := embedded.IdentityOf(c.config.Dir)
 	if err == nil {
 		err = c.open(cmp.Or(config.Partitions, found.Partitions, partitionsDefault))
@@ -93,7 +95,7 @@ func (c *localCopy) createIncoming(partitions int, first host.Frame) (*localCopy
 	if err != nil {
 		return nil, err
 	}
-	return &localCopy{data: data, last: host.Frame{Number: first.Number - 1}, hash: first.Previous, trimmed: first.Number}, nil
+	return &localCopy{keys: c.keys, data: data, last: host.Frame{Number: first.Number - 1}, hash: first.Previous, trimmed: first.Number}, nil
 }
 
 // replace puts the incoming copy, which must be complete and closed, in the place of this one. It
@@ -159,6 +161,7 @@ func (c *localCopy) enqueue(f host.Frame, hash host.FrameHash) (pendingBytes int
 	if f.Number != c.last.Number+1 || f.Previous != c.hash {
 		return 0, fmt.Errorf("%w: frame %d of the replicas does not follow frame %d of the copy: %s", host.ErrIncompatible, f.Number, c.last.Number, replaceIt)
 	}
+	c.keys.note(c.keys.frame(&f))
 	c.last, c.hash, c.pending = f, hash, append(c.pending, f)
 	c.pendingBytes += frameHeaderBytes + len(f.Payload)
 	return c.pendingBytes, nil

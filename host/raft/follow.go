@@ -272,7 +272,14 @@ func (f *follower) fetchCheckpoint(c *localCopy, wanted host.Checkpoint) (host.S
 	if err != nil {
 		return nil, err
 	}
-	if _, err = f.ask(request{Checkpoint: &wanted}, func(p *piece) error { return w.Write(p.Slice) }); err == nil {
+	first := true
+	if _, err = f.ask(request{Checkpoint: &wanted}, func(p *piece) error {
+		if first {
+			first = false
+			c.keys.note(c.keys.slice(p.Slice))
+		}
+		return w.Write(p.Slice)
+	}); err == nil {
 		err = w.Sync()
 	}
 	if err != nil {

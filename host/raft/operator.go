@@ -231,7 +231,9 @@ func (r *Replica) answer(conn net.Conn) {
 
 func (m *machine) answer(q question) report {
 	answer := report{Frame: m.state.Last}
-	if failure := m.replica.copyFailure.Load(); failure != nil {
+	if err := m.replica.KeyErr(); err != nil {
+		answer.Problem = err.Error()
+	} else if failure := m.replica.copyFailure.Load(); failure != nil {
 		answer.Problem = "cannot copy the leader's data: " + *failure
 	} else if m.replica.behind.Load() {
 		answer.Problem = fmt.Sprintf("copying the leader's data: %d MiB so far", m.replica.fetched.Load()>>20)

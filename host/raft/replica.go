@@ -89,6 +89,9 @@ func (r *Replica) open(ctx context.Context) (err error) {
 	if r.copy, err = openCopy(r.config); err != nil {
 		return err
 	}
+	if err := r.copy.keys.stored(r.copy.data); err != nil {
+		return err
+	}
 	id, listener, err := r.config.listen(ctx, r.peers, r.label.id)
 	if err != nil {
 		return err

@@ -35,11 +35,12 @@ const (
 	timeoutHeader = "Holdfast-Timeout"
 )
 
-// Replica is the part of a Replica of package host/raft that finds the leader.
+// Replica is the part of a Replica of package host/raft that a Door needs.
 type Replica interface {
 	Leader() (id replica.ID, self bool)
 	DialLeader(ctx context.Context) (net.Conn, error)
 	Listener() net.Listener
+	KeyErr() error
 }
 
 // Door takes the requests of one replica. It is safe for concurrent use.
@@ -113,6 +114,9 @@ func (d *Door) Describe() program.Description { return d.description }
 
 // Ready implements httpapi.Door.
 func (d *Door) Ready() error {
+	if err := d.replica.KeyErr(); err != nil {
+		return err
+	}
 	switch id, self := d.replica.Leader(); {
 	case id == 0:
 		return errNoLeader
