@@ -3,6 +3,7 @@ package tracing
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -35,10 +36,9 @@ func (p *traced) Turn(ctx context.Context, t *msg.Turn) *msg.Outcome {
 	}
 }
 
-// turn runs a turn in a span, which is linked to that of its message.
+// turn runs a turn in a span, which is linked to those of its messages.
 func (p *traced) turn(ctx context.Context, name string, subject trace.SpanStartOption, t *msg.Turn) *msg.Outcome {
-	sender := trace.LinkFromContext(withParent(context.Background(), t.Message.Traceparent))
-	options := []trace.SpanStartOption{subject, numbered(t.Attempt), trace.WithSpanKind(trace.SpanKindConsumer), trace.WithLinks(sender)}
+	options := []trace.SpanStartOption{subject, numbered(t.Attempt), trace.WithSpanKind(trace.SpanKindConsumer), linkedTo(append([]string{t.Message.Traceparent}, t.Senders...)...)}
 	p.reportDeath(ctx, name, t.Trial, t.Now, options)
 	ctx, span := p.tracer.Start(ctx, name, options...)
 	defer span.End()
@@ -91,6 +91,17 @@ func about(target msg.Ref, run msg.Index) trace.SpanStartOption {
 		list = append(list, attribute.Int64("holdfast.run", int64(run)))
 	}
 	return trace.WithAttributes(list...)
+}
+
+// linkedTo returns one link for each span that the traceparents name.
+func linkedTo(traceparents ...string) trace.SpanStartOption {
+	var links []trace.Link
+	for n, parent := range traceparents {
+		if parent != "" && !slices.Contains(traceparents[:n], parent) {
+			links = append(links, trace.LinkFromContext(withParent(context.Background(), parent)))
+		}
+	}
+	return trace.WithLinks(links...)
 }
 
 func numbered(attempt uint32) trace.SpanStartOption {

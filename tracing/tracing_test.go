@@ -79,11 +79,13 @@ func weigh(ctx context.Context) (int, error) {
 }
 
 // serve runs a server while use runs, and returns its spans.
-func serve(t *testing.T, dir string, use func(*server.Server, *holdfast.ClientContext) error) []sdk.ReadOnlySpan {
+func serve(t *testing.T, dir string, use func(*server.Server, *holdfast.ClientContext) error, options ...server.Option) []sdk.ReadOnlySpan {
 	t.Helper()
 	recorder := tracetest.NewSpanRecorder()
 	config := server.Config{App: app(), DataDir: dir, Partitions: 2, Listen: server.ListenOff, Logger: slog.New(slog.DiscardHandler)}
-	OpenTelemetry(sdk.WithSpanProcessor(recorder))(&config)
+	for _, option := range append(options, OpenTelemetry(sdk.WithSpanProcessor(recorder))) {
+		option(&config)
+	}
 	s, err := server.New(config)
 	if err != nil {
 		t.Fatal(err)

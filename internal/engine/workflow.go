@@ -242,7 +242,7 @@ func (g *group) requestRun() {
 	*turn = msg.Turn{
 		Run: g.run.id, Mode: msg.ModeWorkflow, Message: g.shownMessage(), State: i.snapshot(), Now: p.now,
 		Attempt: attempts + i.live.faults + 1, Input: g.fingerprint,
-		Workflow: w, Deliveries: g.deliveries, Previous: i.owned.previous,
+		Workflow: w, Deliveries: g.deliveries, Previous: i.owned.previous, Senders: g.senders(),
 	}
 	p.out.Run(turn)
 }
@@ -282,6 +282,16 @@ func (g *group) traceparent() string {
 		return ""
 	}
 	return g.inputs[0].message.Traceparent
+}
+
+// senders returns the traces of the inputs after the first.
+func (g *group) senders() (list []string) {
+	for n := 1; n < len(g.inputs); n++ {
+		if parent := g.inputs[n].message.Traceparent; parent != "" {
+			list = append(list, parent)
+		}
+	}
+	return list
 }
 
 // turnFingerprint returns a value that is the same if the next turn of a run comes again

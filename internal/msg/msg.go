@@ -591,6 +591,7 @@ type Turn struct {
 	Workflow   *Workflow
 	Deliveries []Delivery // new inputs of the workflow; ModeWorkflow
 	Previous   uint64     // Run of the turn that made the last entry of the journal; 0 means unknown
+	Senders    []string   // Traceparent of each input after Message that has one; ModeWorkflow
 
 	// Only for reads. The outcome of an update is a CommandOutcome instead.
 	Waiter Waiter // gets the reply
