@@ -1,10 +1,12 @@
 package tracing
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"testing"
+	"time"
 
 	sdk "go.opentelemetry.io/otel/sdk/trace"
 
@@ -64,4 +66,46 @@ func TestTurnLinksToEachOfItsMessages(t *testing.T) {
 	})))
 	turns := named(t, spans, "turn poll")
 	expectLinks(t, turns[len(turns)-1], voters...)
+}
+
+func TestTimerAndLockLinkToTheTurnThatAskedForThem(t *testing.T) {
+	naps := holdfast.NewWorkflow[int, int]("nap")
+	spans := serve(t, t.TempDir(), func(_ *server.Server, c *holdfast.ClientContext) error {
+		_, err := naps.Call(c, "n", 0)
+		return err
+	}, with(pay.Handle(func(*holdfast.UpdateContext[int], int) (int, error) { return 0, nil }),
+		naps.Handle(func(ctx *holdfast.WorkflowContext, _ int) (int, error) {
+			return 0, ctx.Sleep(time.Millisecond)
+		}).Locks(func(int) []holdfast.Ref { return []holdfast.Ref{tills.Ref("front")} })))
+	turns := named(t, spans, "turn nap")
+	if len(turns) != 3 {
+		t.Fatalf("got %d turns, want 3", len(turns))
+	}
+	expectLinks(t, turns[1], idOf(turns[0]))
+	expectLinks(t, turns[2], idOf(turns[1]))
+}
+
+func TestReminderBeginsATraceAndLinksToTheTurnThatSetIt(t *testing.T) {
+	clocks := holdfast.NewEntity[int]("clock")
+	set, ring := holdfast.NewUpdate[int, int](clocks, "set"), holdfast.NewUpdate[int, int](clocks, "ring")
+	rung, done := context.WithCancel(t.Context())
+	defer done()
+	spans := serve(t, t.TempDir(), func(_ *server.Server, c *holdfast.ClientContext) error {
+		_, err := set.Call(c, "c", 0)
+		select {
+		case <-rung.Done():
+		case <-c.Done():
+		}
+		return err
+	}, with(set.Handle(func(ctx *holdfast.UpdateContext[int], _ int) (int, error) {
+		ring.Remind(ctx, "alarm", holdfast.After(time.Millisecond), 0)
+		return 0, nil
+	}), ring.Handle(func(*holdfast.UpdateContext[int], int) (int, error) {
+		done()
+		return 0, nil
+	})))
+	turn := named(t, spans, "clock ring")[0]
+	if expectLinks(t, turn, idOf(named(t, spans, "clock set")[0])); turn.Parent().IsValid() {
+		t.Errorf("the reminder has the parent %v", turn.Parent().SpanID())
+	}
 }

@@ -32,8 +32,19 @@ func (p *traced) Turn(ctx context.Context, t *msg.Turn) *msg.Outcome {
 	case t.Mode == msg.ModeWorkflow:
 		return p.turnOfRun(ctx, t)
 	default:
-		return p.turn(withParent(ctx, m.Traceparent), m.Target.Kind+" "+m.Handler, about(m.Target, 0), t)
+		return p.turnOfEntity(ctx, t)
 	}
+}
+
+// turnOfEntity runs a turn in the trace of its message. A reminder begins a trace, because it may
+// repeat for ever.
+func (p *traced) turnOfEntity(ctx context.Context, t *msg.Turn) *msg.Outcome {
+	m := t.Message
+	parent := m.Traceparent
+	if m.Kind == msg.MessageTimer {
+		parent = ""
+	}
+	return p.turn(withParent(ctx, parent), m.Target.Kind+" "+m.Handler, about(m.Target, 0), t)
 }
 
 // turn runs a turn in a span, which is linked to those of its messages.
@@ -44,7 +55,12 @@ func (p *traced) turn(ctx context.Context, name string, subject trace.SpanStartO
 	defer span.End()
 	o := p.Program.Turn(ctx, t)
 	setStatus(span, o.Err, o.Fault)
-	parent := traceparent(span)
+	setSender(o, traceparent(span))
+	return o
+}
+
+// setSender writes the span of a turn into everything that leads to another turn or an attempt.
+func setSender(o *msg.Outcome, parent string) {
 	for i := range o.Sends {
 		o.Sends[i].Traceparent = parent
 	}
@@ -54,7 +70,12 @@ func (p *traced) turn(ctx context.Context, name string, subject trace.SpanStartO
 	if o.Tail != nil {
 		o.Tail.Traceparent = parent
 	}
-	return o
+	for i := range o.Remind {
+		o.Remind[i].Traceparent = parent
+	}
+	if o.Lock != nil {
+		o.Lock.Traceparent = parent
+	}
 }
 
 // Perform implements program.Program.

@@ -104,6 +104,8 @@ type reminderLine struct {
 	Due     *string    `json:"due,omitempty"`
 	Every   string     `json:"every,omitempty"`
 	Cron    string     `json:"cron,omitempty"`
+
+	Traceparent string `json:"traceparent,omitempty"`
 }
 
 type answerLine struct {
@@ -264,7 +266,7 @@ func changeOf(c msg.Change) changeLine {
 }
 
 func reminderOf(r msg.Reminder) reminderLine {
-	line := reminderLine{Name: r.Name, Handler: r.Handler, Payload: valueOf(r.Payload.Body), Due: timeOf(r.Due), Cron: r.Schedule.Cron}
+	line := reminderLine{Name: r.Name, Handler: r.Handler, Payload: valueOf(r.Payload.Body), Due: timeOf(r.Due), Cron: r.Schedule.Cron, Traceparent: r.Traceparent}
 	if r.Schedule.Every > 0 {
 		line.Every = r.Schedule.Every.String()
 	}

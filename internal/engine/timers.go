@@ -82,7 +82,7 @@ func (p *Partition) fireReminder(i *instance, r *reminder) {
 	r.queued = true
 	due := binary.BigEndian.AppendUint64(nil, uint64(r.Due))
 	m := &msg.Message{
-		Kind: msg.MessageTimer, Target: i.ref, Handler: r.Handler, Payload: r.Payload, Reminder: r.Name, NotBefore: r.Due,
+		Kind: msg.MessageTimer, Target: i.ref, Handler: r.Handler, Payload: r.Payload, Reminder: r.Name, NotBefore: r.Due, Traceparent: r.Traceparent,
 		Invocation: p.derivedInvocation(msg.FingerprintOf([]byte("reminder"), []byte(i.ref.Namespace), []byte(i.ref.Kind),
 			[]byte(i.ref.Key), []byte(r.Name), due)),
 	}

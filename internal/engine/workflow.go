@@ -2,6 +2,7 @@ package engine
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -376,7 +377,7 @@ func (g *group) completeTurn(o *msg.Outcome) {
 		f.sendStep(&o.Sends[n], g.traceparent())
 	}
 	if o.Lock != nil {
-		changed = p.lockKeys(r, i, w, o.Lock, g.traceparent()) || changed
+		changed = p.lockKeys(r, i, w, o.Lock, cmp.Or(o.Lock.Traceparent, g.traceparent())) || changed
 	}
 	if changed {
 		r.Workflow = w

@@ -190,6 +190,8 @@ func (r *Reminder) decode(d *Decoder) {
 			r.Schedule.Every = time.Duration(d.Varint())
 		case 6:
 			r.Schedule.Cron = d.Text()
+		case 7:
+			r.Traceparent = d.Text()
 		default:
 			d.Unknown()
 		}

@@ -116,7 +116,8 @@ func AppendReminder(b []byte, r *Reminder) []byte {
 	b = AppendPayloadField(b, 3, &r.Payload)
 	b = AppendTimeField(b, 4, r.Due)
 	b = AppendVarintField(b, 5, int64(r.Schedule.Every))
-	return AppendStringField(b, 6, r.Schedule.Cron)
+	b = AppendStringField(b, 6, r.Schedule.Cron)
+	return AppendStringField(b, 7, r.Traceparent)
 }
 
 // AppendReminderField appends a reminder as a sub-message.

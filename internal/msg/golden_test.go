@@ -75,6 +75,7 @@ func goldenRecords() []goldenRecord {
 			Workflow: &Workflow{Run: 18, Status: WorkflowRunning, Begin: []Delivery{
 				{Kind: DeliveryOutcome, Step: 1, Retries: &Retries{Count: 1, FailedAt: []Time{14}, Err: &Error{Code: CodeFailed}}}, {Kind: DeliveryRestart, Step: 2}}}}},
 		{"workflow-traced", &Record{Kind: RecordStep, Index: 19, Instance: account, Workflow: &Workflow{Run: 19, Traceparent: "00-a-b-01"}}},
+		{"reminder-traced", &Record{Kind: RecordStep, Index: 20, Instance: account, Remind: []Reminder{{Name: "once", Due: 21, Traceparent: "00-a-b-01"}}}},
 		{"task", goldenTask()},
 		{"task-of-entity", &Record{Kind: RecordStep, Partition: 17, Index: 15, Time: 1_760_000_000_000_000_015, Instance: account,
 			Consumed: []MessageID{{3, 17, 45}}, Tasks: []Task{{Run: 15, Step: 1, Activity: "score", Handler: "scored", Attempt: 1}}}},

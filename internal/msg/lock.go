@@ -31,6 +31,8 @@ type LockKeys struct {
 	Step     StepNumber // that ends when the run holds all locks
 	Keys     []LockKey  // in any order
 	Deadline Time       // of the step; 0 means none
+
+	Traceparent string // empty means that of the input
 }
 
 // LockChange is one change of the lock of an instance.

@@ -374,6 +374,8 @@ type Reminder struct {
 	Payload  Payload
 	Due      Time     // time of the next message
 	Schedule Schedule // zero means once
+
+	Traceparent string // of the turn that has set it; empty without tracing
 }
 
 // Schedule repeats a reminder. At most one field is set.

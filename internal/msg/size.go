@@ -36,7 +36,7 @@ func (o *Outcome) Size() int {
 		total += o.Tail.size()
 	}
 	for n := range o.Remind {
-		total += changeBytes + len(o.Remind[n].Name) + len(o.Remind[n].Payload.Body)
+		total += changeBytes + len(o.Remind[n].Name) + len(o.Remind[n].Payload.Body) + len(o.Remind[n].Traceparent)
 	}
 	for _, name := range o.Forget {
 		total += changeBytes + len(name)
