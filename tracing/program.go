@@ -27,7 +27,7 @@ type traced struct {
 // Turn implements program.Program.
 func (p *traced) Turn(ctx context.Context, t *msg.Turn) *msg.Outcome {
 	switch m := t.Message; {
-	case strings.HasPrefix(m.Target.Kind, `\`) || m.Handler == msg.HandlerPromise: // no user code; its messages keep the trace of its input
+	case strings.HasPrefix(m.Target.Kind, `\`) && !ofFrontend(m.Target.Kind) || m.Handler == msg.HandlerPromise: // no user code; its messages keep the trace of its input
 		return p.Program.Turn(ctx, t)
 	case t.Mode == msg.ModeWorkflow:
 		return p.turnOfRun(ctx, t)
@@ -44,7 +44,11 @@ func (p *traced) turnOfEntity(ctx context.Context, t *msg.Turn) *msg.Outcome {
 	if m.Kind == msg.MessageTimer {
 		parent = ""
 	}
-	return p.turn(withParent(ctx, parent), m.Target.Kind+" "+m.Handler, about(m.Target, 0), t)
+	o := p.turn(withParent(ctx, parent), nameOf(m.Target.Kind, m.Handler), about(m.Target, 0), t)
+	if takesFromQueue(m) {
+		p.beginTraces(ctx, m.Target, o.Tasks)
+	}
+	return o
 }
 
 // turn runs a turn in a span, which is linked to those of its messages.

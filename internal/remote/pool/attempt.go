@@ -23,6 +23,8 @@ type attempt struct {
 	ended     chan *completion // receives one; nil: the attempt is lost
 	over      bool
 
+	traceparent string // of the task, for the requests of the attempt
+
 	fingerprint msg.Fingerprint // of the invocation, the same in all attempts
 	gate        *Session        // whose gate holds or has admitted the attempt; nil: no gate was asked
 	asked       *Session        // for a trial; nil: none
@@ -64,7 +66,7 @@ var (
 // implements program.Program.Perform.
 func (p *Pool) Perform(ctx context.Context, t *msg.TaskRun, heartbeat func(detail msg.Payload)) *msg.TaskOutcome {
 	a := &attempt{target: t.Target, ended: make(chan *completion, 1), input: t.Task.Input.Body,
-		fingerprint: t.Fingerprint(), blame: blameOf(t.Task.Detail)}
+		fingerprint: t.Fingerprint(), blame: blameOf(t.Task.Detail), traceparent: t.Task.Traceparent}
 	o := &msg.TaskOutcome{Target: t.Target, Name: t.Task.Name(), Attempt: t.Task.Attempt}
 	if err := codec.Decode("Assignment", t.Task.Input.Body, &a.Assignment); err != nil {
 		o.Fault = err.Error()

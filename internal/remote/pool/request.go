@@ -52,7 +52,9 @@ func (s *Session) forwardOfAttempt(r *remote.Request, translate func(entity msg.
 		return
 	}
 	r.Name, r.Invocation = a.Invocation.Request, &remote.Invocation{Kind: a.Invocation.Kind, Sequence: a.Invocation.Sequence}
-	s.Forward(r, translate(a.target), true)
+	q := translate(a.target)
+	q.Traceparent = a.traceparent
+	s.Forward(r, q, true)
 }
 
 // Forward makes a request of an entity, and answers the process with the reply. A

@@ -1,0 +1,37 @@
+package tracing
+
+import (
+	"context"
+	"strings"
+
+	"go.opentelemetry.io/otel/trace"
+
+	"github.com/holdfast-io/holdfast/internal/cloudstate"
+	"github.com/holdfast-io/holdfast/internal/kar"
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// ofFrontend reports whether a kind belongs to KAR or Cloudstate. Other hidden kinds have no spans.
+func ofFrontend(kind string) bool {
+	return strings.HasPrefix(kind, `\kar-`) || strings.HasPrefix(kind, `\cloudstate-`)
+}
+
+// takesFromQueue reports whether the tasks of a turn are calls that have waited for an earlier one.
+func takesFromQueue(m *msg.Message) bool {
+	if strings.HasPrefix(m.Target.Kind, `\kar-`) {
+		return m.Handler == kar.HandlerDone
+	}
+	return ofFrontend(m.Target.Kind) && (m.Handler == cloudstate.HandlerDone || m.Handler == cloudstate.HandlerCommit)
+}
+
+// beginTraces begins a trace for each task, with a link to its turn. A queue does not store the
+// traces of its calls, and a busy entity would add all of them to the trace of the first.
+func (p *traced) beginTraces(ctx context.Context, target msg.Ref, tasks []msg.Task) {
+	for i := range tasks {
+		_, span := p.tracer.Start(ctx, nameOf(target.Kind, "next"), trace.WithNewRoot(), about(target, 0), linkedTo(tasks[i].Traceparent))
+		tasks[i].Traceparent = traceparent(span)
+		span.End()
+	}
+}
+
+func nameOf(kind, handler string) string { return strings.TrimPrefix(kind, `\`) + " " + handler }
