@@ -28,7 +28,7 @@ func takesFromQueue(m *msg.Message) bool {
 // traces of its calls, and a busy entity would add all of them to the trace of the first.
 func (p *traced) beginTraces(ctx context.Context, target msg.Ref, tasks []msg.Task) {
 	for i := range tasks {
-		_, span := p.tracer.Start(ctx, nameOf(target.Kind, "next"), trace.WithNewRoot(), about(target, 0), linkedTo(tasks[i].Traceparent))
+		_, span := p.tracer.Start(ctx, nameOf(target.Kind, "next"), trace.WithNewRoot(), about(target, origin{}), linkedTo(tasks[i].Traceparent))
 		tasks[i].Traceparent = traceparent(span)
 		span.End()
 	}

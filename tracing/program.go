@@ -44,7 +44,11 @@ func (p *traced) turnOfEntity(ctx context.Context, t *msg.Turn) *msg.Outcome {
 	if m.Kind == msg.MessageTimer {
 		parent = ""
 	}
-	o := p.turn(withParent(ctx, parent), nameOf(m.Target.Kind, m.Handler), about(m.Target, 0), t)
+	from := originOf(parent)
+	if t.Workflow != nil { // a query
+		from = origin{m.Target, t.Workflow.Run}
+	}
+	o := p.turn(withParent(ctx, parent), nameOf(m.Target.Kind, m.Handler), from, t)
 	if takesFromQueue(m) {
 		p.beginTraces(ctx, m.Target, o.Tasks)
 	}
@@ -52,14 +56,14 @@ func (p *traced) turnOfEntity(ctx context.Context, t *msg.Turn) *msg.Outcome {
 }
 
 // turn runs a turn in a span, which is linked to those of its messages.
-func (p *traced) turn(ctx context.Context, name string, subject trace.SpanStartOption, t *msg.Turn) *msg.Outcome {
-	options := []trace.SpanStartOption{subject, numbered(t.Attempt), trace.WithSpanKind(trace.SpanKindConsumer), linkedTo(append([]string{t.Message.Traceparent}, t.Senders...)...)}
+func (p *traced) turn(ctx context.Context, name string, from origin, t *msg.Turn) *msg.Outcome {
+	options := []trace.SpanStartOption{about(t.Message.Target, from), numbered(t.Attempt), trace.WithSpanKind(trace.SpanKindConsumer), linkedTo(append([]string{t.Message.Traceparent}, t.Senders...)...)}
 	p.reportDeath(ctx, name, t.Trial, t.Now, options)
 	ctx, span := p.tracer.Start(ctx, name, options...)
 	defer span.End()
 	o := p.Program.Turn(ctx, t)
 	setStatus(span, o.Err, o.Fault)
-	setSender(o, traceparent(span))
+	setSender(o, from.stored(span))
 	return o
 }
 
@@ -86,7 +90,7 @@ func setSender(o *msg.Outcome, parent string) {
 func (p *traced) Perform(ctx context.Context, r *msg.TaskRun, heartbeat func(msg.Payload)) *msg.TaskOutcome {
 	task := &r.Task
 	ctx, name := withParent(ctx, task.Traceparent), "activity "+task.Activity
-	options := []trace.SpanStartOption{about(r.Target, task.Run), numbered(task.Attempt), atStep(task.Step)}
+	options := []trace.SpanStartOption{about(r.Target, originOfTask(r)), numbered(task.Attempt), atStep(task.Step)}
 	p.reportDeath(ctx, name, r.Trial, max(task.Asked, task.Due), options)
 	ctx, span := p.tracer.Start(ctx, name, options...)
 	defer span.End()
@@ -108,14 +112,6 @@ func (p *traced) report(ctx context.Context, name string, began msg.Time, failur
 	_, span := p.tracer.Start(ctx, name, append(options, trace.WithTimestamp(began.Std()))...)
 	setStatus(span, failure, "")
 	span.End(trace.WithTimestamp(max(began, msg.TimeOf(time.Now())).Std()))
-}
-
-func about(target msg.Ref, run msg.Index) trace.SpanStartOption {
-	list := []attribute.KeyValue{attribute.String("holdfast.kind", target.Kind), attribute.String("holdfast.key", target.Key)}
-	if run > 0 {
-		list = append(list, attribute.Int64("holdfast.run", int64(run)))
-	}
-	return trace.WithAttributes(list...)
 }
 
 // linkedTo returns one link for each span that the traceparents name.
@@ -152,6 +148,7 @@ func withParent(ctx context.Context, traceparent string) context.Context {
 	if traceparent == "" {
 		return ctx
 	}
+	traceparent, _, _ = strings.Cut(traceparent, originMark)
 	return propagation.TraceContext{}.Extract(ctx, propagation.MapCarrier{"traceparent": traceparent})
 }
 

@@ -18,13 +18,14 @@ import (
 // is sampled.
 func (p *traced) turnOfRun(ctx context.Context, t *msg.Turn) *msg.Outcome {
 	target, w := t.Message.Target, t.Workflow
-	subject := about(target, w.Run)
+	from := origin{target, w.Run}
+	subject := about(target, from)
 	_, root := p.tracer.Start(withIDsOf(withParent(ctx, w.Traceparent), target, w), "workflow "+target.Kind, subject)
 	if len(w.Begin) > 0 && t.Attempt <= 1 {
 		defer root.End()
 	}
 	ctx = trace.ContextWithSpanContext(ctx, root.SpanContext())
-	o := p.turn(workflow.WithObserver(ctx, p.localAttempts(subject)), "turn "+target.Kind, subject, t)
+	o := p.turn(workflow.WithObserver(ctx, p.localAttempts(subject)), "turn "+target.Kind, from, t)
 	if o.Fault != "" || !root.IsRecording() {
 		return o
 	}

@@ -3,7 +3,7 @@ package msg
 // Size returns the bytes that a message counts for against bounds.
 func (m *Message) Size() int {
 	const fixed = 256 // the struct and its place in a queue
-	n := fixed + len(m.Target.Kind) + len(m.Target.Key) + len(m.Handler) + len(m.Payload.Body) + m.Err.Size()
+	n := fixed + len(m.Target.Kind) + len(m.Target.Key) + len(m.Handler) + len(m.Payload.Body) + len(m.Traceparent) + m.Err.Size()
 	for _, h := range m.Headers {
 		n += len(h.Name) + len(h.Value)
 	}
@@ -48,7 +48,7 @@ func (o *Outcome) Size() int {
 		total += sendBytes + len(o.Replies[n].Payload.Body) + o.Replies[n].Err.Size()
 	}
 	for n := range o.Tasks {
-		total += sendBytes + len(o.Tasks[n].Activity) + len(o.Tasks[n].Input.Body)
+		total += sendBytes + len(o.Tasks[n].Activity) + len(o.Tasks[n].Input.Body) + len(o.Tasks[n].Traceparent)
 	}
 	return total
 }
@@ -61,7 +61,7 @@ const (
 )
 
 func (o *Outgoing) size() int {
-	total := sendBytes + len(o.Target.Kind) + len(o.Target.Key) + len(o.Handler) + len(o.Payload.Body)
+	total := sendBytes + len(o.Target.Kind) + len(o.Target.Key) + len(o.Handler) + len(o.Payload.Body) + len(o.Traceparent)
 	for _, h := range o.Headers {
 		total += len(h.Name) + len(h.Value)
 	}
