@@ -92,6 +92,10 @@ func (p *traced) Perform(ctx context.Context, r *msg.TaskRun, heartbeat func(msg
 	ctx, name := withParent(ctx, task.Traceparent), "activity "+task.Activity
 	options := []trace.SpanStartOption{about(r.Target, originOfTask(r)), numbered(task.Attempt), atStep(task.Step)}
 	p.reportDeath(ctx, name, r.Trial, max(task.Asked, task.Due), options)
+	if r.Inherited && r.Trial.Deaths == 0 {
+		unknown := msg.Errorf("outcome_unknown", "the attempt was due before a takeover: the last node may have begun it")
+		p.report(ctx, name, max(task.Asked, task.Due), unknown, options...)
+	}
 	ctx, span := p.tracer.Start(ctx, name, options...)
 	defer span.End()
 	o := p.Program.Perform(client.WithTraceparent(ctx, traceparent(span)), r, heartbeat)

@@ -7,7 +7,7 @@
 //
 //  1. All spans of a run are in one trace, across restarts of processes and moves between nodes.
 //  2. A span reports a turn or an attempt that has run, or a wait that a turn has ended. Replay and
-//     recovery report nothing but the attempts that ended with their process.
+//     recovery report nothing but the attempts that ended with their process, or may have.
 //  3. Spans have keys, names and error texts, but no inputs, results or states.
 package tracing
 

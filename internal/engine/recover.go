@@ -74,6 +74,7 @@ func (p *Partition) recoverInstance(i *instance) {
 		p.armReminder(i, r)
 	}
 	for t := range i.owned.tasks.All() {
+		t.inherited = t.Due <= p.now
 		activity{t, i, p}.scheduleAt(max(t.Due, atOnce))
 	}
 	w := i.owned.workflow

@@ -18,10 +18,11 @@ import (
 type task struct {
 	msg.Task
 
-	timer   *timer     // of the next attempt
-	waiter  msg.Waiter // of the outcome
-	running bool       // an attempt was requested and has no outcome
-	faults  uint32     // number of attempts in a row that found no bound activity
+	timer     *timer     // of the next attempt
+	waiter    msg.Waiter // of the outcome
+	running   bool       // an attempt was requested and has no outcome
+	inherited bool       // see msg.TaskRun; until an attempt is requested
+	faults    uint32     // number of attempts in a row that found no bound activity
 }
 
 // activity is a task with its instance and its partition.
@@ -123,7 +124,8 @@ func (a activity) requestAttempt(index msg.Index) {
 	}
 	a.running = true
 	a.p.stats.TasksAsked++
-	a.p.out.Perform(&msg.TaskRun{Target: a.i.ref, Task: attempt}, index)
+	a.p.out.Perform(&msg.TaskRun{Target: a.i.ref, Task: attempt, Inherited: a.inherited}, index)
+	a.inherited = false
 }
 
 // runningTask returns the task of an attempt. It reports false if a newer attempt has

@@ -325,6 +325,7 @@ type TaskRun struct {
 	Task      Task
 	Partition Partition // of the target; its loop sets it
 	Trial     Trial     // set before the activity runs
+	Inherited bool      // it was due when its partition was recovered, so an earlier owner may have begun it
 }
 
 // TaskID identifies a task. All attempts have the same id.

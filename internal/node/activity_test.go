@@ -182,7 +182,7 @@ func TestActivityIsRepeatedAfterACrash(t *testing.T) {
 	r.with(again)
 	r.wantOutput(r.flow("w", plan{Activities: []string{"pay"}}), `["paid"]`)
 	first, second := f.tried("pay"), again.tried("pay")
-	if len(second) != 1 || second[0].Token() != first[0].Token() || second[0].Task.Attempt != 1 {
+	if len(second) != 1 || second[0].Token() != first[0].Token() || second[0].Task.Attempt != 1 || second[0].Inherited {
 		t.Errorf("got %+v, want the first attempt again", second)
 	}
 	r.stop()

@@ -254,6 +254,51 @@ func TestNodesShareTheWork(t *testing.T) {
 	r.check(want)
 }
 
+func TestOnlyTheAttemptThatWasDueAtATakeoverIsInherited(t *testing.T) {
+	t.Run("crash", func(t *testing.T) {
+		fulltest.Drill(t) // the takeover takes seconds
+		checkInherited(t, true)
+	})
+	t.Run("handover", func(t *testing.T) { checkInherited(t, false) })
+}
+
+func checkInherited(t *testing.T, crashes bool) {
+	r, begun := newClusterRig(t), make(chan struct{})
+	dying := newFlows(map[string]attemptFunc{"pay": func(ctx context.Context, run *msg.TaskRun, beat func(string)) (string, error) {
+		close(begun)
+		return waitForEnd(ctx, run, beat)
+	}})
+	heir := newFlows(map[string]attemptFunc{"pay": func(context.Context, *msg.TaskRun, func(string)) (string, error) { return "paid", nil }})
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	run := func(m *clusterMember, operation msg.Operation) {
+		if reply := m.Door().Do(ctx, flow(operation, "w", plan{Activities: []string{"pay"}})); reply.Err != nil {
+			t.Fatal(reply.Err)
+		}
+	}
+	first := r.join(func(c *node.ClusterConfig) { c.Program = dying })
+	run(first, msg.OperationSubmit)
+	select {
+	case <-begun:
+	case <-ctx.Done():
+	}
+	if crashes {
+		r.crash(first)
+	}
+	second := r.join(func(c *node.ClusterConfig) { c.Program = heir })
+	if !crashes {
+		r.waitShares(2, 2)
+		r.stop(first)
+	}
+	run(second, msg.OperationCall)
+	if reply := second.Door().Do(ctx, flow(msg.OperationCall, "later", plan{Activities: []string{"pay"}})); reply.Err != nil {
+		t.Fatal(reply.Err)
+	}
+	if got := heir.tried("pay"); len(got) != 2 || got[0].Inherited != crashes || got[1].Inherited {
+		t.Errorf("got %+v, want two attempts, and the first inherited only after a crash", got)
+	}
+}
+
 // TestRequestsOutliveAFailureOfTheLog: the log group is opened again, and gets them then.
 func TestRequestsOutliveAFailureOfTheLog(t *testing.T) {
 	r := newClusterRig(t)

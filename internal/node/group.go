@@ -35,6 +35,7 @@ type Config struct {
 	LeaveAfter      time.Duration // time in which an activity must return after its context has ended; default 1 s
 	CheckpointBytes int64         // largest part of the log between two checkpoints of a partition; default 128 MiB
 	BodyBytesMax    int           // default 8 MiB
+	Shared          bool          // other nodes may have owned the log before, and their marks may be missing
 	Now             func() time.Time
 }
 
@@ -81,6 +82,7 @@ type group struct {
 	prompt     map[string]bool     // kinds whose turns run on the loop
 	first      []*partition.Output // by loop: its output of before the first turn
 	suspects   []suspects.Suspect
+	seized     bool                        // the last owner may have died without leaving marks; if not, no attempt is Inherited
 	recovered  map[msg.Partition]msg.Index // the last record of each partition before this epoch
 
 	broken  chan struct{} // closed when the log has failed
@@ -161,6 +163,7 @@ func (g *group) open(ctx context.Context, yield func(context.Context) error) err
 	g.loops = partition.NewLoops(loop, c.Loops, identity.Partitions, recovered)
 	found, blamed := suspects.Judge(marks.Read(c.Host.Marks()))
 	g.suspects, g.recovery.Interrupted = found, len(found)
+	g.seized = c.Shared && yield == nil
 	g.first, err = g.startLoops(epoch, kinds, blamed)
 	g.recovery.Took = time.Since(begun)
 	return err

@@ -85,7 +85,7 @@ func (n *ClusterNode) loadGroup(a *member.Action) (*group, error) {
 		return nil, err
 	}
 	c := n.config.Config
-	c.Host, c.Now = h, n.clock.now
+	c.Host, c.Now, c.Shared = h, n.clock.now, true
 	release := h.Close
 	if n.config.Files != nil {
 		files := n.config.Files.Sibling()

@@ -102,6 +102,7 @@ func (s *search) submitTasks(g *group, list []*msg.TaskRun) {
 	v, passed := s.view.Load(), list[:0]
 	var held []suspects.Run[localRun]
 	for _, r := range list {
+		r.Inherited = r.Inherited && g.seized
 		if s.remote[r.Task.Activity] || v.passes(r.Fingerprint) {
 			r.Trial = v.trial
 			passed = append(passed, r)
