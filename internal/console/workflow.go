@@ -129,6 +129,9 @@ func rowOf(s step, axis *timeline.Axis) *row {
 	default:
 		r.To, r.Took = axis.At(s.Outcome.Time), show.Duration(s.Outcome.Time.Sub(s.StartedAt))
 	}
+	if s.Kind == "local" && s.Retries > 0 { // its attempts have no times, so the line cannot show them
+		r.Took = show.Count(s.Retries, "retry", "retries")
+	}
 	r.Class += " " + r.Colour()
 	return r
 }

@@ -69,13 +69,10 @@ func goldenRecords() []goldenRecord {
 		{"workflow-awaits", &Record{Kind: RecordStep, Partition: 17, Index: 17, Time: 1_760_000_000_000_000_017, Instance: Ref{Kind: "order", Key: "o-1"},
 			Changes: []Change{{Kind: ChangeAppend, Field: JournalField, Value: AppendEntry(nil, &Entry{
 				Time: 1_760_000_000_000_000_017, Deliveries: []Delivery{{Kind: DeliveryStart}}, AwaitsSignals: []string{"approve", "decline"}})}}}},
-		{"workflow-restarted", &Record{Kind: RecordStep, Partition: 17, Index: 18, Time: 18, Instance: Ref{Kind: "order", Key: "o-1"},
-			Changes: []Change{{Kind: ChangeAppend, Field: JournalField, Value: AppendEntry(nil, &Entry{Time: 17, Cut: 12})}},
-			Tasks:   []Task{{Run: 18, Step: 2, Activity: "ship", Attempt: 3, FailedAt: []Time{15, 16}}},
-			Workflow: &Workflow{Run: 18, Status: WorkflowRunning, Begin: []Delivery{
-				{Kind: DeliveryOutcome, Step: 1, Retries: &Retries{Count: 1, FailedAt: []Time{14}, Err: &Error{Code: CodeFailed}}}, {Kind: DeliveryRestart, Step: 2}}}}},
+		{"workflow-restarted", goldenRestarted()},
 		{"workflow-traced", &Record{Kind: RecordStep, Index: 19, Instance: account, Workflow: &Workflow{Run: 19, Traceparent: "00-a-b-01"}}},
 		{"reminder-traced", &Record{Kind: RecordStep, Index: 20, Instance: account, Remind: []Reminder{{Name: "once", Due: 21, Traceparent: "00-a-b-01"}}}},
+		{"workflow-local-retries", goldenLocalRetries()},
 		{"task", goldenTask()},
 		{"task-of-entity", &Record{Kind: RecordStep, Partition: 17, Index: 15, Time: 1_760_000_000_000_000_015, Instance: account,
 			Consumed: []MessageID{{3, 17, 45}}, Tasks: []Task{{Run: 15, Step: 1, Activity: "score", Handler: "scored", Attempt: 1}}}},
@@ -194,6 +191,20 @@ func goldenPrepared(account Ref) *Record {
 		},
 		Decided: InvocationID{0, 17, 15: 4},
 	}
+}
+
+func goldenRestarted() *Record {
+	return &Record{Kind: RecordStep, Partition: 17, Index: 18, Time: 18, Instance: Ref{Kind: "order", Key: "o-1"},
+		Changes: []Change{{Kind: ChangeAppend, Field: JournalField, Value: AppendEntry(nil, &Entry{Time: 17, Cut: 12})}},
+		Tasks:   []Task{{Run: 18, Step: 2, Activity: "ship", Attempt: 3, FailedAt: []Time{15, 16}}},
+		Workflow: &Workflow{Run: 18, Status: WorkflowRunning, Begin: []Delivery{
+			{Kind: DeliveryOutcome, Step: 1, Retries: &Retries{Count: 1, FailedAt: []Time{14}, Err: &Error{Code: CodeFailed}}}, {Kind: DeliveryRestart, Step: 2}}}}
+}
+
+func goldenLocalRetries() *Record {
+	step := Step{Kind: StepLocal, Name: "weigh", Retries: &Retries{Count: 2, Err: &Error{Code: CodeFailed}}}
+	return &Record{Kind: RecordStep, Index: 21, Instance: Ref{Kind: "order", Key: "o-1"},
+		Changes: []Change{{Kind: ChangeAppend, Field: JournalField, Value: AppendEntry(nil, &Entry{Time: 21, Steps: []Step{step}})}}}
 }
 
 func goldenTask() *Record {

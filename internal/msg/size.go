@@ -43,6 +43,9 @@ func (o *Outcome) Size() int {
 	}
 	for n := range o.Steps {
 		total += changeBytes + len(o.Steps[n].Name) + len(o.Steps[n].Output.Body) + o.Steps[n].Err.Size()
+		if r := o.Steps[n].Retries; r != nil {
+			total += changeBytes + r.Err.Size()
+		}
 	}
 	for n := range o.Replies {
 		total += sendBytes + len(o.Replies[n].Payload.Body) + o.Replies[n].Err.Size()

@@ -173,11 +173,12 @@ func (k StepKind) String() string {
 
 // Step is a step of a workflow. Its number is its position in the run.
 type Step struct {
-	Kind   StepKind
-	Name   string      // description for users
-	Hash   Fingerprint // of all parameters
-	Output Payload     // StepLocal and StepPatch
-	Err    *Error      // StepLocal
+	Kind    StepKind
+	Name    string      // description for users
+	Hash    Fingerprint // of all parameters
+	Output  Payload     // StepLocal and StepPatch
+	Err     *Error      // StepLocal
+	Retries *Retries    // StepLocal, if its first attempt has failed; without times, and only shown
 }
 
 // Entry is the entry of one turn in the journal. To execute a run again, the program

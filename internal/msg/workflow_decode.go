@@ -170,6 +170,8 @@ func (d *Decoder) step() (v Step) {
 			v.Output = s.Payload()
 		case 5:
 			v.Err = s.ErrorValue()
+		case 6:
+			v.Retries = s.retries()
 		default:
 			s.Unknown()
 		}

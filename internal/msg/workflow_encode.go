@@ -84,6 +84,9 @@ func appendStepField(b []byte, field FieldNumber, s *Step) []byte {
 	b = AppendFixed16Field(b, 3, s.Hash)
 	b = AppendPayloadField(b, 4, &s.Output)
 	b = AppendErrorField(b, 5, s.Err)
+	if s.Retries != nil {
+		b = appendRetriesField(b, 6, s.Retries)
+	}
 	return CloseMessage(b, mark)
 }
 

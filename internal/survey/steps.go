@@ -53,6 +53,9 @@ func (j *journal) add(e *msg.Entry) {
 		if s.Kind == msg.StepLocal || s.Kind == msg.StepPatch || s.Kind == msg.StepCancel {
 			added.ended = e.Time
 		}
+		if s.Retries != nil {
+			added.retries = s.Retries.Count
+		}
 		j.steps = append(j.steps, added)
 	}
 	j.signals = e.AwaitsSignals

@@ -131,7 +131,7 @@ func (r *Reader) stepRows(ctx context.Context, s Selection, y Yield) *msg.Error 
 			if t := tasks[msg.StepNumber(n+1)]; t != nil {
 				attempts = int64(t.Attempt) - 1
 				code, message = errorValues(t.Err)
-			} else if x.Kind == msg.StepActivity && x.ended > 0 {
+			} else if (x.Kind == msg.StepActivity || x.Kind == msg.StepLocal) && x.ended > 0 {
 				attempts = int64(x.retries)
 			}
 			err = y.row(row.Ref.Kind, row.Ref.Key, int64(n+1), x.Kind.String(), Text(x.Name), x.status(row.Workflow),

@@ -171,8 +171,9 @@ func (r *Runtime) attempt(ctx context.Context, name string, target msg.Ref, inpu
 }
 
 // inline runs code within a turn. It retries after a retryable error as the policy says,
-// until the timeout. Without a policy it runs the code once.
-func (r *Runtime) inline(ctx context.Context, name string, attempt Attempt, input msg.Payload, o *Options, code Code) (msg.Payload, *msg.Error) {
+// until the timeout. Without a policy it runs the code once. It returns the last attempt, and the
+// earlier ones if there are any.
+func (r *Runtime) inline(ctx context.Context, name string, attempt Attempt, input msg.Payload, o *Options, code Code) (last Verdict, retries *msg.Retries) {
 	limit := localTimeout
 	if o.Timeout > 0 {
 		limit = o.Timeout
@@ -189,8 +190,9 @@ func (r *Runtime) inline(ctx context.Context, name string, attempt Attempt, inpu
 		v := r.localAttempt(ctx, name, attempt, input, code)
 		final := v.Err == nil || !v.Retryable || n == policy.Attempts || slices.Contains(policy.Never, v.Err.Code)
 		if final || !retry.Sleep(ctx, pause) {
-			return v.Output, v.Err
+			return v, retries
 		}
+		retries = &msg.Retries{Count: n, Err: v.Err}
 		pause = min(policy.Max, pause*time.Duration(policy.FactorPercent)/100)
 	}
 }

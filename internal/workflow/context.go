@@ -265,11 +265,11 @@ func (x *Context) Local(name string, input msg.Payload, options *Options, code C
 	place := len(r.outcome.Steps) - 1
 	defer func() { r.inside = "" }()
 	attempt := Attempt{target: r.target, task: msg.TaskName{Run: r.number, Step: number}}
-	output, err := r.runtime.inline(r.context, name, attempt, input, options, code)
+	last, retries := r.runtime.inline(r.context, name, attempt, input, options, code)
 	made := &r.outcome.Steps[place]
-	made.Output, made.Err = output, err
-	r.delivered += len(output.Body)
-	return output, err
+	made.Output, made.Err, made.Retries = last.Output, last.Err, retries
+	r.delivered += len(last.Output.Body)
+	return last.Output, last.Err
 }
 
 // Patch reports whether the run takes the new way at a change of its code.
