@@ -582,6 +582,7 @@ type Turn struct {
 	Run       uint64    // identifies the turn in its partition until the process ends
 	Partition Partition // of the target; its loop sets it
 	Mode      Mode
+	Direct    bool // of a read: Seen is durable, so the executor may call Waiter; otherwise it sends CommandRead
 	Message   *Message
 	State     Snapshot
 	Now       Time
@@ -598,7 +599,6 @@ type Turn struct {
 	// Only for reads. The outcome of an update is a CommandOutcome instead.
 	Waiter Waiter // gets the reply
 	Seen   Index  // index of the last change in State, which must be durable before the reply
-	Direct bool   // Seen is durable, so the executor may call Waiter; otherwise it sends CommandRead
 }
 
 // NewRead returns memory for the turn of a read and its message. After a reply without an
