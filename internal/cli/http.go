@@ -31,6 +31,7 @@ type httpRequest struct {
 	method, path string
 	body         []byte
 	repeatable   bool   // two requests have the same effect as one
+	partial      bool   // the answer may leave out unavailable log groups
 	advice       string // for a target that does not exist
 }
 
@@ -101,6 +102,9 @@ func (r *httpRequest) open(ctx context.Context, through *http.Client, server str
 	request, err := http.NewRequestWithContext(ctx, r.method, strings.TrimRight(server, "/")+r.path, bytes.NewReader(r.body))
 	if err != nil {
 		return nil, &client.Error{Code: msg.CodeInvalidArgument, Message: err.Error()}
+	}
+	if r.partial {
+		request.Header.Set("Holdfast-Partial", "true")
 	}
 	request.Close = true // on a new connection, a failure to dial proves that nothing was sent
 	response, err := through.Do(request)

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -57,7 +58,7 @@ func filtersOf(cmd *cobra.Command, names []string) url.Values {
 // surveyCommands returns the commands that read across partitions.
 func (c *commands) surveyCommands() []*cobra.Command {
 	return []*cobra.Command{
-		summaryCommand(c, "overview", "Print the counts of runs, and the failures by cause", printOverview),
+		c.overview(),
 		summaryCommand(c, "kinds", "List the kinds and workflows with their sizes and handlers", printKinds),
 		c.listCommand(runList, &cobra.Command{
 			Use: "workflows", Short: "List the runs of all workflows, the newest first",
@@ -160,7 +161,30 @@ func summaryCommand[A any](c *commands, name, short string, print func(io.Writer
 	}}
 }
 
+func (c *commands) overview() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "overview", Short: "Print the counts of runs, and the failures by cause", Args: positional(0),
+		Long: "Print the counts of runs, and the failures by cause. If log groups of a cluster are unavailable,\n" +
+			"it names them first and counts only the others, and the exit code is 1.",
+	}
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		o, err := printTable(c, cmd, httpRequest{method: http.MethodGet, path: "/v1/overview", repeatable: true, partial: true}, printOverview)
+		if err == nil && len(o.Unavailable) > 0 {
+			return errors.New("the overview leaves out unavailable log groups: see holdfast cluster status")
+		}
+		return err
+	}
+	return cmd
+}
+
 func printOverview(w io.Writer, o *answer.Overview) {
+	for _, g := range o.Unavailable {
+		fmt.Fprintf(w, "left out\tlog group %d, %s", g.Group, g.State)
+		if !g.Since.IsZero() {
+			fmt.Fprintf(w, " since %s", clock(g.Since))
+		}
+		fmt.Fprintln(w)
+	}
 	fmt.Fprintf(w, "app\t%s %s\nholdfast\t%s\nstarted\t%s\ndisk bytes\t%d\nentities\t%d\nwaiting inputs\t%d\n",
 		o.App, o.CodeVersion, o.Version, clock(o.StartedAt), o.DiskBytes, o.Entities, o.Waiting)
 	if x := o.OldestWaiting; x != nil {

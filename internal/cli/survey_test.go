@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"encoding/json"
+	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
@@ -66,5 +67,18 @@ func TestSQLPrintsRowsAndSaysIfTheyAreCut(t *testing.T) {
 	}
 	if got := runAt(t, s.URL, "", "sql", "--tables"); !strings.Contains(got.stdout, "kind, key, version, bytes") {
 		t.Errorf("got %+v, want the columns of entities", got)
+	}
+}
+
+func TestOverviewNamesUnavailableLogGroupsFirstAndFails(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Header.Get("Holdfast-Partial") == "true" {
+			_, _ = w.Write([]byte(`{"unavailable":[{"group":3,"state":"vacant"}],"entities":7}`))
+		}
+	}))
+	defer server.Close()
+	got := runAt(t, server.URL, "", "overview")
+	if text := strings.Join(strings.Fields(got.stdout), " "); got.code != 1 || !strings.HasPrefix(text, "left out log group 3, vacant app") || !strings.Contains(text, "entities 7") {
+		t.Errorf("got %+v, want log group 3, the entities of the others, and code 1", got)
 	}
 }

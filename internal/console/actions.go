@@ -80,6 +80,9 @@ func (c *collection) action(verb string, texts plan) planner {
 		}
 		var matching struct{ Total int }
 		err := v.api.get(pass(set(v1(c.path), "limit", 1, "order", "newest"), form, filters...), &matching)
+		if len(v.api.unavailable) > 0 {
+			return nil, refuse(http.StatusConflict, "an action on all that match needs all log groups: wait, or choose single rows")
+		}
 		p := texts.about(c.count(matching.Total), post(pass(v1("bulk", c.path, verb), form, filters...), nil))
 		p.bulk = c
 		return p, err

@@ -9,6 +9,8 @@ import (
 	"io"
 	"maps"
 	"net/http"
+	"slices"
+	"strconv"
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
@@ -58,6 +60,8 @@ type api struct {
 	handler       http.Handler
 	browser       *http.Request
 	authorization string
+	complete      bool                      // an answer must cover all log groups
+	unavailable   []answer.UnavailableGroup // that the answers so far have left out, in order
 }
 
 func newAPI(handler http.Handler, browser *http.Request) *api {
@@ -76,9 +80,37 @@ func post(address string, body []byte) call {
 	return call{method: http.MethodPost, address: address, body: body}
 }
 
-// get decodes the answer to a GET request.
+// get decodes the answer to a GET request, and notes the log groups that it leaves out.
 func (a *api) get(address string, into any) error {
-	return a.read(call{method: http.MethodGet, address: address}, into)
+	c := call{method: http.MethodGet, address: address, header: http.Header{"Holdfast-Partial": {strconv.FormatBool(!a.complete)}}}
+	return a.read(c, &covered{a, into})
+}
+
+// covered decodes an answer and its answer.Coverage.
+type covered struct {
+	api  *api
+	into any
+}
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (c *covered) UnmarshalJSON(body []byte) error {
+	var coverage answer.Coverage
+	if err := json.Unmarshal(body, &coverage); err != nil {
+		return err
+	}
+	all := append(coverage.Unavailable, c.api.unavailable...)
+	slices.SortStableFunc(all, func(a, b answer.UnavailableGroup) int { return a.Group - b.Group })
+	c.api.unavailable = slices.CompactFunc(all, func(a, b answer.UnavailableGroup) bool { return a.Group == b.Group })
+	return json.Unmarshal(body, c.into)
+}
+
+// ifAvailable drops the error that something does not exist, or is in a log group that the page
+// names as unavailable.
+func (a *api) ifAvailable(err error) error {
+	if len(a.unavailable) > 0 && hasStatus(err, http.StatusServiceUnavailable) {
+		return nil
+	}
+	return optional(err)
 }
 
 // read decodes the answer to a request that changes nothing.

@@ -122,6 +122,7 @@ type rates struct {
 	mutex     sync.Mutex
 	at        time.Time
 	handled   uint64
+	missing   int // log groups that are not in handled
 	perSecond []float64
 }
 
@@ -132,12 +133,12 @@ func (r *rates) add(o answer.Overview) {
 	switch {
 	case elapsed < refreshEvery/2:
 		return
-	case elapsed > time.Minute:
+	case elapsed > time.Minute, len(o.Unavailable) != r.missing:
 		r.perSecond = nil
 	case handled >= r.handled:
 		r.perSecond = append(r.perSecond[max(len(r.perSecond)-ratesKept+1, 0):], float64(handled-r.handled)/elapsed.Seconds())
 	}
-	r.at, r.handled = o.AsOf, handled
+	r.at, r.handled, r.missing = o.AsOf, handled, len(o.Unavailable)
 }
 
 // draw returns the last rate, and a path in a box of 100 by 31 that is empty before the first rate.

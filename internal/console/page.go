@@ -28,6 +28,7 @@ type page struct {
 	Live     string   // address whose live parts replace those of this page; empty if it has none
 	Data     any      // of the screen
 
+	api     *api   // that has read Overview and Data
 	watch   string // address of the stream that announces changes of Data
 	forward string // address of the page to show instead
 }
@@ -37,8 +38,19 @@ func (p *page) Stuck() int {
 	return len(troublesOf(p.Overview, answer.TroubleParked, answer.TroubleDeadLetter))
 }
 
+// Unavailable returns the log groups whose data is missing in the page.
+func (p *page) Unavailable() []answer.UnavailableGroup { return p.api.unavailable }
+
+// Missing returns the number of the partitions of these log groups.
+func (p *page) Missing() (partitions int) {
+	for _, g := range p.Unavailable() {
+		partitions += g.Partitions
+	}
+	return partitions
+}
+
 func (v *visit) newPage(screen, title string) *page {
-	return &page{Screen: screen, Title: title, Address: root, Server: v.server(), LoggedIn: len(v.r.CookiesNamed(tokenCookie)) > 0}
+	return &page{api: v.api, Screen: screen, Title: title, Address: root, Server: v.server(), LoggedIn: len(v.r.CookiesNamed(tokenCookie)) > 0}
 }
 
 // server returns the URL of the server, as the browser sees it.
@@ -91,6 +103,7 @@ func (s screen) match(segments []string) (wildcards []string, ok bool) {
 
 // load returns the page at an address.
 func (v *visit) load(address string) (*page, error) {
+	v.api.unavailable = nil // a live page is loaded again
 	path, query, _ := strings.Cut(address, "?")
 	values, err := url.ParseQuery(query)
 	if err != nil {
@@ -117,6 +130,7 @@ func (v *visit) show() error {
 	if path == root+"query.csv" {
 		return v.download()
 	}
+	v.api.complete = data // not all data has a member that could name missing log groups
 	p, err := v.load(path + "?" + v.r.URL.RawQuery)
 	switch {
 	case data && err != nil:

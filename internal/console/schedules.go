@@ -33,7 +33,7 @@ func (v *visit) schedules(p *page, _ []string) error {
 		if s.LastRun == "" {
 			continue
 		}
-		if err := v.api.get(set(v1("workflows", s.Workflow, s.LastRun), "limit", 1), &a.Schedules[i].Last); optional(err) != nil {
+		if err := v.api.get(set(v1("workflows", s.Workflow, s.LastRun, "steps"), "limit", 1), &a.Schedules[i].Last); v.api.ifAvailable(err) != nil {
 			return err
 		}
 	}

@@ -34,7 +34,7 @@ func (v *visit) search(p *page, _ []string) error {
 	if exact := slices.DeleteFunc(slices.Clone(matches), func(m match) bool { return m.Key != text }); len(exact) > 0 {
 		matches = exact
 	}
-	if len(matches) == 1 {
+	if len(matches) == 1 && (matches[0].Key == text || len(v.api.unavailable) == 0) {
 		p.forward = pageOf(matches[0].Workflow, matches[0].Kind, matches[0].Key)
 	}
 	p.Data = matches
@@ -45,7 +45,7 @@ func (v *visit) search(p *page, _ []string) error {
 func (v *visit) matches(all kinds, text string) (matches []match, err error) {
 	for _, kind := range all {
 		keys, err := v.keysLike(kind.Name, all.IsWorkflow(kind.Name), text)
-		if optional(err) != nil && !hasStatus(err, http.StatusBadRequest) { // the text may be no valid key
+		if v.api.ifAvailable(err) != nil && !hasStatus(err, http.StatusBadRequest) { // the text may be no valid key
 			return nil, err
 		}
 		for _, key := range keys {
@@ -68,7 +68,7 @@ func (v *visit) keysLike(kind string, workflow bool, text string) ([]string, err
 		err := v.api.get(set(v1("entities", kind), "prefix", text, "limit", matchesPerList), &keys)
 		return keys.Entities, err
 	}
-	if err := v.api.get(set(v1("workflows", kind, text), "limit", 1), new(answer.Workflow)); err != nil {
+	if err := v.api.get(set(v1("workflows", kind, text, "steps"), "limit", 1), new(answer.Workflow)); err != nil {
 		return nil, err
 	}
 	return []string{text}, nil

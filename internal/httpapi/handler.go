@@ -136,7 +136,11 @@ func (r Route) String() string { return routeNames[r] }
 // ServeHTTP implements http.Handler.
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	began := h.now()
-	route, status := h.serve(w, r)
+	serve := (*Handler).serve
+	if allowsPartial(r) {
+		serve = (*Handler).servePartial
+	}
+	route, status := serve(h, w, r)
 	if r.Context().Err() != nil {
 		status = statusClientClosed
 	}

@@ -71,7 +71,7 @@ func addKind(paths object, kind *msg.Kind) {
 	}
 	paths[root] = object{
 		"get": operation("_list", "List keys in order",
-			[]object{limitParameter, queryParameter("after", stringSchema), queryParameter("prefix", nameSchema), queryParameter("details", object{"type": "boolean"})},
+			[]object{limitParameter, queryParameter("after", stringSchema), queryParameter("prefix", nameSchema), queryParameter("details", object{"type": "boolean"}), parameterRef("Partial")},
 			object{"200": jsonResponse("A page of keys; next is empty after the last", reference("Page"))}),
 	}
 	paths[root+"/{key}/_details"] = object{
@@ -264,6 +264,9 @@ func components() object {
 			"RequestTimeout": object{"name": headerRequestTimeout, "in": "header",
 				"description": "Above zero; after this time the request neither starts nor waits",
 				"schema":      durationSchema},
+			"Partial": object{"name": headerPartial, "in": "header",
+				"description": "If true, the answer leaves out the log groups without a node, and names them in unavailable",
+				"schema":      object{"type": "boolean"}},
 			"Exact": object{"name": headerExact, "in": "header",
 				"description": "If true, an input with unknown fields is refused; by default they are ignored",
 				"schema":      object{"type": "boolean"}},

@@ -9,7 +9,8 @@ import (
 // addSurveys adds the paths that read across partitions.
 func addSurveys(paths object) {
 	get := func(id, summary, schema string, filters ...[]string) object {
-		return object{"get": serverOperation(id, summary, object{"200": jsonResponse(summary, reference(schema))}, filterParameters(slices.Concat(filters...))...)}
+		parameters := append(filterParameters(slices.Concat(filters...)), parameterRef("Partial"))
+		return object{"get": serverOperation(id, summary, object{"200": jsonResponse(summary, reference(schema))}, parameters...)}
 	}
 	paths["/v1/overview"] = get("overview", "Return the counts of runs, and the failures by cause", "Overview")
 	paths["/v1/kinds"] = get("kinds", "List the kinds and workflows with their handlers and sizes", "Kinds")
@@ -18,7 +19,7 @@ func addSurveys(paths object) {
 	paths["/v1/parked"] = get("parked", "List parked entities, which process no inputs", "ParkedPage", stuckFilters, pageFilters)
 	paths["/v1/dead-letters"] = get("deadLetters", "List dead letters: messages that are not retried", "DeadLetterPage", stuckFilters, pageFilters)
 
-	tables := get("tables", "List the tables of SQL queries", "Tables")
+	tables := object{"get": serverOperation("tables", "List the tables of SQL queries", object{"200": jsonResponse("The tables", reference("Tables"))})}
 	query := serverOperation("sql", "Run a read-only SQL query", object{"200": jsonResponse("The rows", reference("Rows"))})
 	query["requestBody"] = object{"required": true, "content": jsonContent(object{
 		"type": "object", "required": []string{"sql"}, "properties": object{"sql": object{"type": "string", "format": "sql", "minLength": 1}},

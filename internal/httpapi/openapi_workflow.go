@@ -40,7 +40,7 @@ func addWorkflow(paths object, kind *msg.Kind) {
 	number := object{"type": "integer", "minimum": 1, "format": "int64"}
 	run := described(queryParameter("run", number), "Refuse the request unless this is the present run")
 	paths[one+"/steps"] = object{"parameters": []object{id},
-		"get": operation("_steps", "Return the last steps of a run, with their times and attempts", []object{queryParameter("before", number), limitParameter},
+		"get": operation("_steps", "Return the last steps of a run, with their times and attempts", []object{queryParameter("before", number), limitParameter, parameterRef("Partial")},
 			object{"200": jsonResponse("A page of steps", reference("StepPage"))})}
 	restart := operation("_restart", "End a run and start another", []object{
 		parameterRef("IdempotencyKey"), run, described(queryParameter("from", number), "Keep the results of the steps before this one")}, accepted)

@@ -24,6 +24,7 @@ const (
 	headerRequestTimeout = "Request-Timeout"
 	headerTraceparent    = "Traceparent"
 	headerExact          = "Holdfast-Exact"
+	headerPartial        = "Holdfast-Partial"
 	headerPrefix         = "X-Holdfast-Header-"
 )
 

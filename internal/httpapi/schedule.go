@@ -35,11 +35,13 @@ func (h *Handler) schedules(ctx context.Context, _ msg.Survey) (*answer.Schedule
 	list := &answer.Schedules{Schedules: []answer.Schedule{}}
 	for _, key := range h.scheduleKeys() {
 		s, err := h.schedule(ctx, key)
-		if err != nil {
+		if err == nil {
+			list.Schedules = append(list.Schedules, *s)
+		} else if !h.survey.LeavesOut(msg.Ref{Kind: program.ScheduleKind, Key: key}) {
 			return nil, err
 		}
-		list.Schedules = append(list.Schedules, *s)
 	}
+	list.Coverage = h.survey.Coverage()
 	return list, nil
 }
 
@@ -84,7 +86,7 @@ func (h *Handler) changeSchedule(w http.ResponseWriter, r *http.Request, path se
 
 // addSchedules adds the paths of schedules to the OpenAPI document.
 func addSchedules(paths object) {
-	paths["/v1/schedules"] = object{"get": serverOperation("schedules", "List the schedules", object{"200": jsonResponse("All schedules", reference("Schedules"))})}
+	paths["/v1/schedules"] = object{"get": serverOperation("schedules", "List the schedules", object{"200": jsonResponse("All schedules", reference("Schedules"))}, parameterRef("Partial"))}
 	for action, summary := range scheduleActions {
 		paths["/v1/schedules/{workflow}/{id}/"+action] = object{"post": serverOperation("schedule."+action, summary,
 			object{"200": jsonResponse("The schedule", reference("Schedule"))}, pathParameter("workflow"), pathParameter("id"), parameterRef("IdempotencyKey"))}

@@ -41,6 +41,9 @@ func (h *Handler) steps(w http.ResponseWriter, r *http.Request, asked client.Req
 		return writeError(w, reply.Err)
 	}
 	page, err := ingress.Steps(r.Context(), h.door, request.Target, &reply, before, cmp.Or(limit, ingress.ListLimitDefault))
+	if err == nil {
+		page.Coverage = h.survey.Coverage() // the states of pending steps may be missing
+	}
 	return writeSurveyed(w, page, err)
 }
 

@@ -2,10 +2,12 @@ package node_test
 
 import (
 	"context"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/fulltest"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node"
 )
@@ -53,4 +55,39 @@ func TestCloseEndsTheLoadingOfALogGroup(t *testing.T) {
 	if r.stop(m); !late.Stop() {
 		t.Errorf("Close has waited %v for the storage", patience)
 	}
+}
+
+// refusingCluster opens no log group while refuses is set.
+type refusingCluster struct {
+	host.Cluster
+	refuses *atomic.Bool
+}
+
+func (c refusingCluster) Host(ctx context.Context, group uint16, last msg.Epoch) (host.Host, error) {
+	if c.refuses.Load() {
+		return nil, errCrashed
+	}
+	return c.Cluster.Host(ctx, group, last)
+}
+
+func TestStatusHasTheTimeAtWhichALogGroupWasLost(t *testing.T) {
+	fulltest.Drill(t)
+	r, refuses := newClusterRig(t), new(atomic.Bool)
+	stays := r.join(func(c *node.ClusterConfig) { c.Cluster = refusingCluster{c.Cluster, refuses} })
+	dies := r.join()
+	r.waitShares(2, 2)
+	lost, kept := dies.Groups()[0], stays.Groups()[0]
+	refuses.Store(true)
+	r.crash(dies)
+	for end := time.Now().Add(patience); ; time.Sleep(10 * time.Millisecond) {
+		groups := stays.Status().Groups
+		if g := groups[lost]; g.State != "serving" && !g.Since.IsZero() && groups[kept].Since.IsZero() {
+			break
+		}
+		if time.Now().After(end) {
+			t.Fatalf("got %+v, want a time for log group %d and none for %d", groups, lost, kept)
+		}
+	}
+	refuses.Store(false)
+	r.waitShares(clusterGroups)
 }

@@ -70,6 +70,9 @@ func (n *ClusterNode) Status() answer.Cluster {
 			Owner: names[g.Owner], Pinned: names[g.Pinned], Epoch: uint64(g.Epoch), Crashes: int(g.Crashes),
 			Entities: l.Entities, Activities: l.Activities, LagRecords: l.Records, LagMessages: l.Messages,
 		})
+		if lost := n.relay.Lost(uint16(number)); lost > 0 {
+			c.Groups[number].Since = lost.Std()
+		}
 	}
 	for _, move := range n.member.Moves(d) {
 		c.Moves = append(c.Moves, answer.ClusterMove{Group: int(move.Group), From: move.From.String(), To: move.To.String()})

@@ -27,7 +27,8 @@ func (r *Reader) Act(ctx context.Context, q msg.Survey, operation msg.Operation)
 	if sum.Total > targetsMax {
 		return nil, msg.Errorf(msg.CodeUnprocessable, "%d match, the limit is %d: divide them by since and until", sum.Total, targetsMax)
 	}
-	defer r.acted.Store(true)
+	defer r.census.stale.Store(true)
+	defer r.partialCensus.stale.Store(true)
 	var mutex sync.Mutex
 	result := &answer.Bulk{Matched: sum.Total, Failures: []answer.BulkFailure{}}
 	return result, inParallel(len(sum.Rows), requestsMax, func(n int) *msg.Error {

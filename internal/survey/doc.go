@@ -5,7 +5,8 @@
 //
 //  1. Everything goes through the Door as a request to one partition, so it works alike on a
 //     node, a cluster and replicas, and shows only durable state.
-//  2. An answer covers all partitions, or is an error.
+//  2. An answer covers all partitions, or is an error. Only a Reader from Reader.Partial leaves out
+//     log groups, and its answers name them.
 //  3. The pages of a list have each row once, unless the row changes its place meanwhile.
 //  4. An action selects all its targets before it changes the first one.
 //

@@ -82,7 +82,7 @@ func (r *Reader) Runs(ctx context.Context, q msg.Survey) (*answer.RunPage, *msg.
 	if err != nil {
 		return nil, err
 	}
-	return &answer.RunPage{Workflows: each(p.Rows, r.runOf), Total: p.Total, Counts: runCounts(p.Tallies), AsOf: p.asOf, Next: p.next()}, nil
+	return &answer.RunPage{Coverage: r.Coverage(), Workflows: each(p.Rows, r.runOf), Total: p.Total, Counts: runCounts(p.Tallies), AsOf: p.asOf, Next: p.next()}, nil
 }
 
 func (r *Reader) runOf(row *msg.Row) answer.Run {
@@ -141,7 +141,7 @@ func (r *Reader) Parked(ctx context.Context, q msg.Survey) (*answer.ParkedPage, 
 	if err != nil {
 		return nil, err
 	}
-	return &answer.ParkedPage{Total: p.Total, AsOf: p.asOf, Next: p.next(), Parked: each(p.Rows, func(row *msg.Row) answer.ParkedEntity {
+	return &answer.ParkedPage{Coverage: r.Coverage(), Total: p.Total, AsOf: p.asOf, Next: p.next(), Parked: each(p.Rows, func(row *msg.Row) answer.ParkedEntity {
 		e := answer.ParkedEntity{
 			Kind: row.Ref.Kind, Key: row.Ref.Key, Workflow: r.isWorkflow(row.Ref.Kind), Cause: causeText(row.Cause), Attempts: int(row.Faults),
 			Parked: answer.Parked{Reason: row.Parked.Reason, Since: row.Time.Std(), Waiting: row.Waiting},
@@ -160,7 +160,7 @@ func (r *Reader) DeadLetters(ctx context.Context, q msg.Survey) (*answer.DeadLet
 	if err != nil {
 		return nil, err
 	}
-	return &answer.DeadLetterPage{Total: p.Total, AsOf: p.asOf, Next: p.next(), DeadLetters: each(p.Rows, func(row *msg.Row) answer.DeadLetter {
+	return &answer.DeadLetterPage{Coverage: r.Coverage(), Total: p.Total, AsOf: p.asOf, Next: p.next(), DeadLetters: each(p.Rows, func(row *msg.Row) answer.DeadLetter {
 		d, m := row.DeadLetter, &row.DeadLetter.Message
 		letter := answer.DeadLetter{
 			ID: d.ID.String(), Kind: row.Ref.Kind, Key: row.Ref.Key, Handler: m.Handler, Input: r.value(m.Payload),
@@ -180,7 +180,7 @@ func (r *Reader) Timers(ctx context.Context, q msg.Survey) (*answer.TimerPage, *
 	if err != nil {
 		return nil, err
 	}
-	return &answer.TimerPage{Total: p.Total, Next: p.next(), Timers: each(p.Rows, func(row *msg.Row) answer.Timer {
+	return &answer.TimerPage{Coverage: r.Coverage(), Total: p.Total, Next: p.next(), Timers: each(p.Rows, func(row *msg.Row) answer.Timer {
 		reminder := &row.Reminders[0]
 		t := answer.Timer{
 			Type: row.Condition.String(), Kind: row.Ref.Kind, Key: row.Ref.Key, Workflow: r.isWorkflow(row.Ref.Kind),
@@ -206,7 +206,7 @@ func (r *Reader) Entities(ctx context.Context, kind, prefix, after string, limit
 	if err != nil {
 		return nil, err
 	}
-	keys := &answer.KeyPage{Entities: each(p.Rows, func(row *msg.Row) string { return row.Ref.Key }), Next: p.last.Ref.Key}
+	keys := &answer.KeyPage{Coverage: r.Coverage(), Entities: each(p.Rows, func(row *msg.Row) string { return row.Ref.Key }), Next: p.last.Ref.Key}
 	if details {
 		keys.Details = each(p.Rows, r.summaryOf)
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/engine/scan"
@@ -25,26 +26,40 @@ const (
 // census has the tallies of everything. It must not be modified.
 type census struct {
 	*scan.Sum
-	asOf time.Time
+	asOf     time.Time
+	coverage answer.Coverage
+}
+
+// lastCensus keeps a census for later callers.
+type lastCensus struct {
+	slot  chan *census // has the last one, or nil; empty while one is taken
+	stale atomic.Bool  // an action has ended since the last census began
+}
+
+func newLastCensus() *lastCensus {
+	last := &lastCensus{slot: make(chan *census, 1)}
+	last.slot <- nil
+	return last
 }
 
 // takeCensus returns a new census, or a recent one of a large deployment.
 func (r *Reader) takeCensus(ctx context.Context) (c *census, err *msg.Error) {
 	select {
-	case c = <-r.census:
+	case c = <-r.census.slot:
 	case <-ctx.Done():
 		return nil, msg.Errorf(msg.CodeCancelled, "the caller stopped waiting")
 	}
-	defer func() { r.census <- c }()
+	defer func() { r.census.slot <- c }()
 	now := r.config.Now()
-	if !r.acted.Swap(false) && c != nil && c.Examined > censusFreshMax && now.Sub(c.asOf) < time.Duration(c.Examined)*censusAge {
+	if !r.census.stale.Swap(false) && c != nil && c.Examined > censusFreshMax && now.Sub(c.asOf) < time.Duration(c.Examined)*censusAge &&
+		slices.Equal(c.coverage.Unavailable, r.Coverage().Unavailable) {
 		return c, nil
 	}
 	sum, err := r.gather(ctx, msg.Survey{Subject: msg.SubjectOverview})
 	if err != nil {
 		return nil, err
 	}
-	return &census{sum, now}, nil
+	return &census{sum, now, r.Coverage()}, nil
 }
 
 // Overview returns the overview, without the members about the node.
@@ -57,7 +72,7 @@ func (r *Reader) Overview(ctx context.Context) (*answer.Overview, *msg.Error) {
 	o := &answer.Overview{
 		App: d.App, CodeVersion: d.CodeVersion, AsOf: c.asOf.UTC(), Waiting: c.Waiting, Workflows: runCounts(c.Tallies),
 		Counters: answer.Counters{Turns: c.Turns, Reads: c.Reads, Activities: c.Activities, Records: c.Records},
-		Troubles: []answer.Trouble{}, Omitted: c.Omitted,
+		Troubles: []answer.Trouble{}, Omitted: c.Omitted, Coverage: c.coverage, Partitions: c.Partitions,
 	}
 	if c.Oldest.Time > 0 {
 		o.OldestWaiting = &answer.OldestInput{Kind: c.Oldest.Ref.Kind, Key: c.Oldest.Ref.Key, Handler: c.Oldest.Name, Since: c.Oldest.Time.Std()}
@@ -119,7 +134,7 @@ func (r *Reader) Kinds(ctx context.Context) (*answer.Kinds, *msg.Error) {
 		}
 	}
 	delete(kinds, "")
-	return &answer.Kinds{Kinds: each(slices.Sorted(maps.Keys(kinds)), func(name *string) answer.Kind { return *kinds[*name] })}, nil
+	return &answer.Kinds{Coverage: c.coverage, Kinds: each(slices.Sorted(maps.Keys(kinds)), func(name *string) answer.Kind { return *kinds[*name] })}, nil
 }
 
 func handlerOf(h *msg.Handler) answer.Handler {

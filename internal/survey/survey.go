@@ -38,22 +38,24 @@ type Config struct {
 // Reader reads across partitions. It is safe for concurrent use.
 type Reader struct {
 	config Config
-	census chan *census // has the last one, or nil; empty while one is taken
-	acted  atomic.Bool  // an action has ended since the last census began
+	census *lastCensus
+	// partialCensus is the census of partial Readers, which must not wait for a complete one.
+	partialCensus *lastCensus
+	outage        *outage // nil: the Reader is not partial
 }
 
 // New returns a Reader.
 func New(c Config) *Reader {
-	r := &Reader{config: c, census: make(chan *census, 1)}
-	r.census <- nil
-	return r
+	return &Reader{config: c, census: newLastCensus(), partialCensus: newLastCensus()}
 }
 
 // slices yields the findings of one partition, until yield returns false. It advances q.From.
 func (r *Reader) slices(ctx context.Context, q *msg.Survey, yield func(*msg.Findings) bool) *msg.Error {
 	for { // each slice begins at a later instance
-		reply := r.config.Door.Do(ctx, &msg.Request{Operation: msg.OperationSurvey, Survey: new(*q)})
+		reply := r.Do(ctx, &msg.Request{Operation: msg.OperationSurvey, Survey: new(*q)})
 		switch f := reply.Findings; {
+		case reply.Err != nil && r.outage.leavesOut(q.Partition):
+			return nil
 		case reply.Err != nil:
 			return reply.Err
 		case f == nil:
@@ -83,6 +85,9 @@ func (r *Reader) gather(ctx context.Context, q msg.Survey) (*scan.Sum, *msg.Erro
 			one.Before = sum.Before
 			return true
 		})
+	}
+	if r.outage != nil {
+		sum.Partitions = r.outage.partitions // the first one may be left out
 	}
 	err := read(0)
 	if err == nil {

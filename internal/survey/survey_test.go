@@ -99,7 +99,7 @@ func (s *shop) checkEntities() {
 	s.want(list(kinds, func(k answer.Kind) []any { return []any{k.Name, k.Form, k.Keys, k.Bytes > 0, k.Doc} }),
 		"hold workflow 1 true, order workflow 13 true, wallet entity 3 true The money of a customer.")
 	s.want(list(kinds[2].Handlers, func(h answer.Handler) []any { return []any{h.Name, h.ReadOnly, h.Input != nil} }), "balance true false, pay false true")
-	s.want(get[answer.KeyPage](s, "/v1/entities/wallet?prefix=as&limit=1"), "{[ash] [] ash}")
+	s.want(get[answer.KeyPage](s, "/v1/entities/wallet?prefix=as&limit=1"), "{{[]} [ash] [] ash}")
 	s.want(list(get[answer.KeyPage](s, "/v1/entities/wallet?prefix=as&after=ash&details=true").Details, func(e answer.EntitySummary) []any {
 		return []any{e.Key, e.Bytes, fmt.Sprintf("%s", e.Fields)}
 	}), "aspen 26 [{balance 7}]")

@@ -218,6 +218,17 @@ func (r *Relay) Missing() (list []uint16) {
 	return list
 }
 
+// Lost returns the time at which a log group lost its route. It is 0 if the group has one, or never had.
+func (r *Relay) Lost(group uint16) msg.Time {
+	g := r.groups[group]
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.route != nil {
+		return 0
+	}
+	return g.lost
+}
+
 func (r *Relay) groupOf(p msg.Partition) *group { return r.groups[int(p)%len(r.groups)] }
 
 // groupOfCall returns the group of a request that travels under a number. See group.send.

@@ -290,3 +290,16 @@ func TestRequestsAreUnavailableDuringALongOutageOfTheDatabase(t *testing.T) {
 	one(t, b.takeCommands(msg.CommandRequest)).Waiter.Answer(msg.Reply{})
 	b.wantReplies(3, "")
 }
+
+func TestLostReturnsTheTimeOfTheLastRoute(t *testing.T) {
+	b := newBench(t)
+	never := b.Lost(1)
+	b.opened(there, 1)
+	routed := b.Lost(1)
+	b.now += 5
+	b.closed(there, 1)
+	b.now += 5
+	if got := b.Lost(1); never != 0 || routed != 0 || got != b.now-5 {
+		t.Errorf("got %d before the route, %d with it and %d after it, want 0, 0 and %d", never, routed, got, b.now-5)
+	}
+}

@@ -59,6 +59,7 @@ type Invocation struct {
 
 // KeyPage is a page of the keys of a kind.
 type KeyPage struct {
+	Coverage
 	Entities []string        `json:"entities"`
 	Details  []EntitySummary `json:"details,omitzero"` // one for each key, if requested
 	Next     string          `json:"next"`             // the last key; empty on the last page

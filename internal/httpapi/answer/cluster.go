@@ -1,5 +1,7 @@
 package answer
 
+import "time"
+
 // Cluster is a cluster as one of its nodes sees it.
 type Cluster struct {
 	Node       string         `json:"node"`        // that answers
@@ -33,16 +35,17 @@ const (
 
 // ClusterGroup is a log group. Its owner reports the last four numbers every second.
 type ClusterGroup struct {
-	Group       int    `json:"group"`
-	State       string `json:"state"`
-	Owner       string `json:"owner,omitempty"`
-	Pinned      string `json:"pinned,omitempty"` // the owner that an operator wants
-	Epoch       uint64 `json:"epoch"`
-	Crashes     int    `json:"crashes"` // owners in a row that died
-	Entities    int    `json:"entities"`
-	Activities  int    `json:"activities"`   // without an outcome
-	LagRecords  int    `json:"lag_records"`  // that are not durable
-	LagMessages int    `json:"lag_messages"` // without an acknowledgement
+	Group       int       `json:"group"`
+	State       string    `json:"state"`
+	Since       time.Time `json:"since,omitzero"` // when the node that answers lost its route; zero if it has one, or never had
+	Owner       string    `json:"owner,omitempty"`
+	Pinned      string    `json:"pinned,omitempty"` // the owner that an operator wants
+	Epoch       uint64    `json:"epoch"`
+	Crashes     int       `json:"crashes"` // owners in a row that died
+	Entities    int       `json:"entities"`
+	Activities  int       `json:"activities"`   // without an outcome
+	LagRecords  int       `json:"lag_records"`  // that are not durable
+	LagMessages int       `json:"lag_messages"` // without an acknowledgement
 }
 
 // ClusterMove is a planned move of a log group.
@@ -50,4 +53,18 @@ type ClusterMove struct {
 	Group int    `json:"group"`
 	From  string `json:"from"`
 	To    string `json:"to"`
+}
+
+// Coverage is a part of the answers that may leave out log groups, if the request allows that.
+type Coverage struct {
+	Unavailable []UnavailableGroup `json:"unavailable,omitempty"` // empty if the answer is complete
+}
+
+// UnavailableGroup is a log group whose data is missing in an answer.
+type UnavailableGroup struct {
+	Group      int       `json:"group"`
+	Partitions int       `json:"partitions"` // that it has
+	State      string    `json:"state"`
+	Owner      string    `json:"owner,omitempty"`
+	Since      time.Time `json:"since,omitzero"`
 }

@@ -7,6 +7,7 @@ import (
 
 // ParkedPage is a page of the parked entities.
 type ParkedPage struct {
+	Coverage
 	Parked []ParkedEntity `json:"parked"`
 	Total  int            `json:"total,omitempty"` // on all pages
 	AsOf   time.Time      `json:"as_of,omitzero"`  // the until of an action on them
@@ -56,6 +57,7 @@ type LockHolder struct {
 
 // DeadLetterPage is a page of the dead letters.
 type DeadLetterPage struct {
+	Coverage
 	DeadLetters []DeadLetter `json:"dead_letters"`
 	Total       int          `json:"total,omitempty"` // on all pages
 	AsOf        time.Time    `json:"as_of,omitzero"`  // the until of an action on them

@@ -7,6 +7,7 @@ import (
 
 // StepPage describes a run with a page of its steps. Pending is always client.PendingStep.
 type StepPage[Pending any] struct {
+	Coverage
 	Workflow
 	Version       uint64                `json:"version,omitempty"` // for a watcher
 	TraceID       string                `json:"trace_id"`
@@ -53,6 +54,7 @@ type RunEvent struct {
 
 // Schedules lists the schedules of a program.
 type Schedules struct {
+	Coverage
 	Schedules []Schedule `json:"schedules"`
 }
 

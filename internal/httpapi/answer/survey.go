@@ -27,6 +27,7 @@ const (
 
 // RunPage is a page of the runs of all workflows.
 type RunPage struct {
+	Coverage
 	Workflows []Run      `json:"workflows"`
 	Total     int        `json:"total"`  // runs that match, on all pages
 	Counts    []RunCount `json:"counts"` // runs that match all filters but "is"
@@ -70,6 +71,7 @@ type RunCount struct {
 
 // Overview is the summary of a deployment.
 type Overview struct {
+	Coverage
 	App         string    `json:"app"`
 	CodeVersion string    `json:"code_version"`
 	Version     string    `json:"version"`    // of Holdfast
@@ -78,6 +80,7 @@ type Overview struct {
 	DiskBytes   int64     `json:"disk_bytes"`   // of that node's data directory; 0 if it has none
 	MemoryBytes int64     `json:"memory_bytes"` // of that node's heap
 
+	Partitions    int          `json:"partitions"`
 	Counters      Counters     `json:"counters"`
 	Entities      int          `json:"entities"`
 	Waiting       int          `json:"waiting"` // inputs in queues
@@ -131,6 +134,7 @@ type Trouble struct {
 
 // Kinds lists the kinds and workflows of a program, and others that have data.
 type Kinds struct {
+	Coverage
 	Kinds []Kind `json:"kinds"`
 }
 
@@ -180,6 +184,7 @@ type StoppedAt struct {
 
 // TimerPage is a page of the timers, the earliest first.
 type TimerPage struct {
+	Coverage
 	Timers []Timer `json:"timers"`
 	Total  int     `json:"total"`
 	Next   string  `json:"next"` // a cursor; empty on the last page

@@ -1,0 +1,43 @@
+package httpapi
+
+import (
+	"context"
+	"net/http"
+	"strings"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/survey"
+)
+
+// allowsPartial reports whether a request allows an answer without the unavailable log groups. Other
+// answers about a run than its steps have no member that could name these.
+func allowsPartial(r *http.Request) bool {
+	if !isGet(r) || r.Header.Get(headerPartial) != "true" || isWatch(r) {
+		return false
+	}
+	rest, ofRun := strings.CutPrefix(r.URL.EscapedPath(), "/v1/workflows/")
+	path := cutPath(rest)
+	return !ofRun || path.count == 3 && path.escaped[2] == "steps"
+}
+
+// servePartial serves a request without waiting for the log groups that are unavailable.
+func (h *Handler) servePartial(w http.ResponseWriter, r *http.Request) (Route, int) {
+	cluster, err := h.cluster()
+	if err != nil { // a single server has all partitions, and a starting node refuses the request
+		return h.serve(w, r)
+	}
+	reader, stop := h.survey.Partial(cluster.Status)
+	defer stop()
+	partial := *h
+	partial.survey, partial.door = reader, partialDoor{h.door, reader}
+	return partial.serve(w, r)
+}
+
+// partialDoor refuses requests for unavailable log groups.
+type partialDoor struct {
+	Door
+	reader *survey.Reader
+}
+
+// Do implements Door.
+func (d partialDoor) Do(ctx context.Context, r *msg.Request) msg.Reply { return d.reader.Do(ctx, r) }
