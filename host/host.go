@@ -128,8 +128,8 @@ func (f *Frame) Hash() (h FrameHash) {
 
 // Log is a fenced, totally ordered log of frames.
 //
-// One goroutine at a time may call Append, Seal and Acquire. Frames must be called
-// before the first Append. Room, Confirm and Trim are safe for concurrent use.
+// One goroutine at a time may call Append, Seal and Acquire. Room, Confirm, Trim, Oldest
+// and Frames are safe for concurrent use. Frames may fail if its frames are trimmed meanwhile.
 type Log interface {
 	// Acquire makes the caller the writer. It returns a new epoch and the last
 	// durable frame; if there is none, a frame with only the number of the group. From then on, writers of older

@@ -13,6 +13,7 @@ import (
 var logCases = []Case{
 	{Name: "an empty log has nothing and says so", Run: emptyLog},
 	{Name: "frames are read in order, whole, and from any number", Run: framesInOrder},
+	{Name: "frames can be read between appends", Run: framesBetweenAppends},
 	{Name: "a frame may be empty and may be of the largest size, not larger", Run: frameSizes},
 	{Name: "only the next frame is accepted", Run: onlyTheNext},
 	{Name: "every epoch is newer than all before, also without a write", Run: epochsGrow},
@@ -76,6 +77,25 @@ func framesInOrder(tb testing.TB, h Harness) {
 	}
 	for range m.host.Log().Frames(1) {
 		break // must not panic
+	}
+	m.close()
+}
+
+func framesBetweenAppends(tb testing.TB, h Harness) {
+	m := start(tb, h)
+	m.acquire()
+	for n := range 3 {
+		m.append(100 + n)
+		var got []string
+		for f, err := range m.host.Log().Frames(msg.FrameNumber(n + 1)) {
+			if err != nil || !equal(f, m.kept[n]) {
+				tb.Fatalf("frames from %d: got %s, %v, want %s", n+1, describe(f), err, describe(m.kept[n]))
+			}
+			got = append(got, describe(f))
+		}
+		if len(got) != 1 {
+			tb.Fatalf("frames from %d: got %q, want one", n+1, got)
+		}
 	}
 	m.close()
 }

@@ -57,6 +57,7 @@ func (g *group) stream(each func(pgx.Row) (bool, error), sql string, arguments .
 		stalled.Stop()
 		more, err := each(rows)
 		if stalled.Reset(limit); !more || err != nil {
+			cancel(nil) // rows.Close would read the rest
 			return err
 		}
 	}
