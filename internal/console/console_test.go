@@ -19,6 +19,7 @@ import (
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/examples/tour/shop"
 	"github.com/holdfast-io/holdfast/internal/access"
+	"github.com/holdfast-io/holdfast/internal/keyring"
 	"github.com/holdfast-io/holdfast/query"
 	"github.com/holdfast-io/holdfast/server"
 )
@@ -174,6 +175,19 @@ func TestEachTableAndEachQueryOfTheGuideHasRows(t *testing.T) {
 			t.Errorf("%s, one of %d queries: got %s", sql, len(queries), got)
 		}
 	}
+}
+
+func TestEntityShowsItsLastChangesAfterACleanRestart(t *testing.T) {
+	t.Parallel()
+	data, keys := t.TempDir(), filepath.Join(t.TempDir(), "keys")
+	must(0, keyring.Add(keys, "first"))
+	same := func(c *server.Config) { c.DataDir, c.EncryptionKeys = data, keys }
+	t.Run("before", func(t *testing.T) {
+		s := serve(t, same)
+		must(shop.Pay.Call(s.client, "a", 5))
+		must(shop.Pay.Call(s.client, "a", 7))
+	})
+	serve(t, same).open("/ui/entities/till/a").has("Cents 5 12")
 }
 
 func TestMissingPartsAreExplained(t *testing.T) {

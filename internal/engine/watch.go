@@ -4,12 +4,13 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/holdfast-io/holdfast/internal/engine/watch"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
 // This file shows the changes of instances. It changes nothing.
 
-// detailsMax limits the inputs and the revisions in the details of an entity.
+// detailsMax limits the inputs in the details of an entity.
 const detailsMax = 30
 
 // watchedVersion returns 0 if there is no entity or run. The version of a run also changes with its
@@ -58,7 +59,7 @@ func (p *Partition) replyWatchers(r *msg.Record) {
 
 // details replies with the inputs, the lock and the last changes of an entity.
 func (q request) details() {
-	p, d := q.p, &msg.Details{Revisions: q.p.revisions.Of(q.Target, detailsMax)}
+	p, d := q.p, &msg.Details{Revisions: q.p.revisions.Of(q.Target, watch.ShownMax)}
 	reply := msg.Reply{Details: d}
 	if i := p.findInstance(q.Target); i != nil {
 		d.Touched, reply.Parked = i.touched, descriptionOf(i).Parked

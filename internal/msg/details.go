@@ -26,5 +26,5 @@ type Revision struct {
 	Sender        Ref
 	Before, After Payload  // the root
 	Changes       []Change // of maps and lists, and a deletion
-	Partial       bool     // large values or further changes are left out
+	Partial       bool     // large values, further changes, or a patch of a trimmed root are left out
 }

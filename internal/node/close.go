@@ -30,6 +30,7 @@ func (g *group) close(ctx, work context.Context) error {
 
 // stop ends the loops and the committer.
 func (g *group) stop() {
+	g.revisions.stop()
 	g.driver.Stop()
 	for i := range g.loops {
 		g.report(i) // for later calls of Stats

@@ -76,6 +76,7 @@ type group struct {
 	search     *search         // set before run
 	pooled     program.Program // as executors call it
 	saver      *saver
+	revisions  *revisions
 	observed   []observed // by loop
 	problems   []problems // by loop
 	recovery   Recovery
@@ -185,7 +186,7 @@ func (g *group) run(opened func()) {
 	}
 	checkpoints := recovery.NewSaver(c.Host, c.Loops, g.driver.Tell, c.Logger)
 	checkpoints.Keys = keys
-	g.saver = newSaver(checkpoints)
+	g.saver, g.revisions = newSaver(checkpoints), newRevisions(g)
 	g.executors = executor.New(executor.Config{
 		Program: g.pooled, Executors: c.Executors, WrittenOffMax: c.WrittenOffMax, AbandonAfter: c.AbandonAfter,
 		Marks: newMarks(handlers), Logger: c.Logger, NoSpin: c.Host.Identity().Groups > 1,
@@ -197,6 +198,9 @@ func (g *group) run(opened func()) {
 
 // command sends a command to a partition of the group.
 func (g *group) command(p msg.Partition, c msg.Command) {
+	if c.Kind == msg.CommandRequest && c.Request.Operation == msg.OperationDetails {
+		c.Waiter = &lookup{g.revisions, p, c.Request.Target, c.Waiter}
+	}
 	if c.Kind == msg.CommandRequest && c.Turn != nil {
 		g.driver.Read(p, c, func(t *msg.Turn) { g.startTurns([]*msg.Turn{t}) })
 		return

@@ -1,6 +1,7 @@
 // Package recovery rebuilds partitions when a process starts. While it runs, a
 // Saver writes their checkpoints to the host and trims the log; at the next start,
-// a Recovery loads the checkpoints and folds the records that follow them.
+// a Recovery loads the checkpoints and folds the records that follow them. Revisions
+// reads the last changes of an entity from the log, for operators.
 //
 // Invariants:
 //

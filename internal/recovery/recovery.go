@@ -132,14 +132,18 @@ func (r *Recovery) Read(from msg.FrameNumber, record func(msg.Position, []byte) 
 // PartitionOf returns the partition of an encoded record. It fails if the partition
 // does not belong to the log group.
 func (r *Recovery) PartitionOf(record []byte) (msg.Partition, error) {
-	if p, encrypted := keyring.PartitionOf(record); encrypted {
-		return msg.Partition(p), r.checkPartition(msg.Partition(p))
-	}
-	p, err := msg.PartitionOfRecord(record)
+	p, err := partitionOf(record)
 	if err != nil {
 		return 0, fmt.Errorf("%w: %w", host.ErrCorrupt, err)
 	}
 	return p, r.checkPartition(p)
+}
+
+func partitionOf(stored []byte) (msg.Partition, error) {
+	if p, encrypted := keyring.PartitionOf(stored); encrypted {
+		return msg.Partition(p), nil
+	}
+	return msg.PartitionOfRecord(stored)
 }
 
 func (r *Recovery) checkPartition(p msg.Partition) error {

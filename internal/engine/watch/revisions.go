@@ -6,6 +6,9 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
+// ShownMax limits the revisions in the details of an entity.
+const ShownMax = 30
+
 // The limits keep the revisions of 64 partitions at 12 MB.
 const (
 	revisionsMax = 256
@@ -64,6 +67,9 @@ func (s *slot) fits(bytes int) bool {
 	s.bytes += bytes
 	return true
 }
+
+// MarkPartial notes that the last revision lacks a part of its change.
+func (t *Revisions) MarkPartial() { t.at(t.next - 1).Partial = true }
 
 // Explain adds the message that has caused a record to its revision, if that is the last one.
 func (t *Revisions) Explain(record msg.Index, m *msg.Message) {

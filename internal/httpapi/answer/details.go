@@ -12,7 +12,7 @@ type EntityDetails struct {
 	Lock      *Lock      `json:"lock,omitempty"`
 	Waiting   int        `json:"waiting"`
 	Queue     []Queued   `json:"queue"`   // the first inputs
-	Revisions []Revision `json:"changes"` // the newest first, as far as its partition has them in memory
+	Revisions []Revision `json:"changes"` // the newest first, as far as the memory or the log has them
 }
 
 // Queued is an input of an entity.
@@ -28,10 +28,10 @@ type Queued struct {
 type Revision struct {
 	Version uint64        `json:"version"`
 	Time    time.Time     `json:"time"`
-	Handler string        `json:"handler,omitempty"` // absent for an event, and after a restart
+	Handler string        `json:"handler,omitempty"` // absent for an event, and if it was read from the log
 	Sender  *Target       `json:"sender,omitempty"`
 	Fields  []FieldChange `json:"fields"`
-	Partial bool          `json:"partial,omitempty"` // large values or further fields are left out
+	Partial bool          `json:"partial,omitempty"` // large values, further fields, or a patch of a trimmed state are left out
 }
 
 // FieldChange is the change of a part of a state. Without After, the part was removed.
