@@ -190,6 +190,23 @@ func TestEntityShowsItsLastChangesAfterACleanRestart(t *testing.T) {
 	serve(t, same).open("/ui/entities/till/a").has("Cents 5 12")
 }
 
+func TestWaitForASignalIsALine(t *testing.T) {
+	t.Parallel()
+	s := serve(t)
+	wantLine := func(v *view) {
+		t.Helper()
+		line := regexp.MustCompile(`(?s)signal <code>leave.*?<line class="wait[^"]*" x1="([^"]*)" x2="([^"]*)"`).FindStringSubmatch(v.html)
+		if line == nil || line[1] == line[2] {
+			t.Errorf("want a thin line for the signal: %s", v.html)
+		}
+	}
+	must(visits.Submit(s.client, "v", "a"))
+	waiting := s.until("/ui/workflows/visit/v", "waits for the signal leave")
+	wantLine(waiting)
+	waiting.press("Send leave", "handler=leave&in.input=bye").confirm("")
+	wantLine(s.until(waiting.address, "It completed"))
+}
+
 func TestMissingPartsAreExplained(t *testing.T) {
 	t.Parallel()
 	serve(t).open("/ui/query").has("server.Main(app, query.SQL())")

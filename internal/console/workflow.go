@@ -31,10 +31,11 @@ type run struct {
 	Handlers []handlerForm  `json:"-"`
 }
 
-// row is a line of the timeline: a step, or else an event.
+// row is a line of the timeline: a step, an event, or a wait for a signal that has not come.
 type row struct {
 	step
 	Event     *answer.RunEvent
+	Wait      *answer.SignalWait
 	Condition string // empty if the step has no error and is not pending
 	Class     string // of its line
 	From, To  timeline.Percent
@@ -92,7 +93,12 @@ func (r *run) layOut(now time.Time, even bool) {
 		}
 	}
 	for _, e := range r.Events {
-		times = append(times, e.Time)
+		times = append(times, e.AwaitedSince, e.Time)
+	}
+	for _, w := range r.SignalWaits {
+		if times = append(times, w.Since); r.Later() == 0 {
+			times = append(times, w.Until)
+		}
 	}
 	if r.Later() == 0 {
 		times = append(times, cmp.Or(r.EndedAt, now))
@@ -101,10 +107,29 @@ func (r *run) layOut(now time.Time, even bool) {
 	for _, s := range r.Steps {
 		r.Rows = append(r.Rows, rowOf(s, r.Axis))
 	}
+	for _, w := range r.SignalWaits {
+		r.Rows = append(r.Rows, rowOfWait(w, r.Axis))
+	}
 	for _, e := range r.Events {
-		r.Rows = append(r.Rows, &row{step: step{Number: e.After}, Event: &e, Class: "work go", From: r.Axis.At(e.Time), To: r.Axis.At(e.Time)})
+		r.Rows = append(r.Rows, rowOfEvent(e, r.Axis))
 	}
 	slices.SortStableFunc(r.Rows, func(a, b *row) int { return cmp.Compare(a.Number, b.Number) })
+}
+
+func rowOfEvent(e answer.RunEvent, axis *timeline.Axis) *row {
+	r := &row{step: step{Number: e.After}, Event: &e, Class: "work go", From: axis.At(e.Time), To: axis.At(e.Time)}
+	if !e.AwaitedSince.IsZero() {
+		r.Class, r.From, r.Took = "wait soft", axis.At(e.AwaitedSince), show.Duration(e.Time.Sub(e.AwaitedSince))
+	}
+	return r
+}
+
+func rowOfWait(w answer.SignalWait, axis *timeline.Axis) *row {
+	r := &row{step: step{Number: w.After}, Wait: &w, Class: "wait soft", From: axis.At(w.Since), To: timeline.Future, Took: "waits"}
+	if !w.Until.IsZero() {
+		r.To, r.Took = axis.At(w.Until), "none came"
+	}
+	return r
 }
 
 func rowOf(s step, axis *timeline.Axis) *row {
@@ -177,7 +202,7 @@ var urgency = []string{answer.IsSleeping, answer.IsRunning, answer.IsAwaiting, a
 func (r *run) choose(number uint64) {
 	highest := -1
 	for _, row := range r.Rows {
-		if row.Event != nil {
+		if row.Event != nil || row.Wait != nil {
 			continue
 		}
 		if rank := slices.Index(urgency, row.Condition); rank > highest || row.Number == r.FailedStep {

@@ -46,7 +46,7 @@ func Steps(ctx context.Context, d Door, target msg.Ref, reply *msg.Reply, before
 	if to == len(all) {
 		to = math.MaxInt // with the events after the last step
 	}
-	addEvents(page, append(journal, msg.Entry{Time: w.StartedAt, Deliveries: w.Begin}), from, to, limit)
+	addEvents(page, journal, w, from, to, limit)
 	for _, caller := range w.Callers {
 		if caller.Workflow() && page.Parent == nil {
 			page.Parent = &answer.Target{Kind: caller.Target.Kind, Key: caller.Target.Key}
@@ -132,22 +132,41 @@ func restartMax(all []recordedStep) uint64 {
 	return uint64(len(all) + 1)
 }
 
-// addEvents adds the input, and the last events that follow at least from and less than to steps.
-func addEvents(page *stepPage, journal []msg.Entry, from, to, limit int) {
+// addEvents adds the input, and the last events and waits for signals that follow at least from and less
+// than to steps. The deliveries that begin a run are not in its journal before its first turn.
+func addEvents(page *stepPage, journal []msg.Entry, w *msg.Workflow, from, to, limit int) {
 	page.Events = []answer.RunEvent{}
-	steps := 0
-	for e := range journal {
-		for i := range journal[e].Deliveries {
-			switch d := &journal[e].Deliveries[i]; {
+	steps, open := 0, signalWaits{}
+	addWaits := func(ended []answer.SignalWait) {
+		for _, wait := range ended {
+			if from <= steps && int(wait.After) < to {
+				page.SignalWaits = append(page.SignalWaits[max(len(page.SignalWaits)-limit+1, 0):], wait)
+			}
+		}
+	}
+	addDeliveries := func(deliveries []msg.Delivery, at msg.Time) {
+		for i := range deliveries {
+			d := &deliveries[i]
+			switch wait := open.receive(d); {
 			case d.Kind == msg.DeliveryStart:
 				page.Input = valueOf(d.Payload)
 			case d.Kind != msg.DeliveryOutcome && from <= steps && steps < to:
-				event := answer.RunEvent{Delivery: deliveryOf(d), Time: journal[e].Time.Std(), After: uint64(steps)}
+				event := answer.RunEvent{Delivery: deliveryOf(d), Time: at.Std(), After: uint64(steps), AwaitedSince: wait.Since}
 				page.Events = append(page.Events[max(len(page.Events)-limit+1, 0):], event)
 			}
 		}
-		steps += len(journal[e].Steps)
 	}
+	for e := range journal {
+		entry := &journal[e]
+		addDeliveries(entry.Deliveries, entry.Time)
+		addWaits(open.follow(entry, steps+len(entry.Steps)))
+		steps += len(entry.Steps)
+	}
+	addDeliveries(w.Begin, w.StartedAt)
+	if w.Status.Ended() { // a run that is terminated has no last turn
+		open = open.follow(&msg.Entry{Time: w.EndedAt}, steps)
+	}
+	addWaits(open)
 }
 
 // addPending adds the states of the pending steps to a page that follows a number of steps.

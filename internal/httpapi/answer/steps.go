@@ -18,8 +18,9 @@ type StepPage[Pending any] struct {
 	Before        uint64                `json:"before,omitempty"` // parameter for the page of earlier steps
 	Events        []RunEvent            `json:"events"`           // the last ones between the steps of the page
 	AwaitsSignals []string              `json:"awaits_signals,omitempty"`
-	FailedStep    uint64                `json:"failed_step,omitempty"` // the probable cause of the run's error
-	RestartMax    uint64                `json:"restart_max"`           // the last step from which a restart is possible
+	SignalWaits   []SignalWait          `json:"signal_waits,omitempty"` // the last ones during the steps of the page
+	FailedStep    uint64                `json:"failed_step,omitempty"`  // the probable cause of the run's error
+	RestartMax    uint64                `json:"restart_max"`            // the last step from which a restart is possible
 }
 
 // Target names an entity or a run.
@@ -48,8 +49,17 @@ type StepDetail[Pending any] struct {
 // RunEvent is a signal, a request to stop, or a restart from a step.
 type RunEvent struct {
 	Delivery
-	Time  time.Time `json:"time"`
-	After uint64    `json:"after"` // number of the steps before it
+	Time         time.Time `json:"time"`
+	After        uint64    `json:"after"`                  // number of the steps before it
+	AwaitedSince time.Time `json:"awaited_since,omitzero"` // of a signal for which the run was waiting
+}
+
+// SignalWait is a wait for a signal that has not come. A wait that a signal has ended is in its RunEvent.
+type SignalWait struct {
+	Name  string    `json:"name"`
+	Since time.Time `json:"since"`
+	Until time.Time `json:"until,omitzero"` // zero while the run waits
+	After uint64    `json:"after"`          // number of the steps before its beginning
 }
 
 // Schedules lists the schedules of a program.
