@@ -21,6 +21,7 @@ const collectTime = time.Second
 type nodeCollector struct {
 	node       atomic.Pointer[watched] // nil before recovery has finished, and after shutdown
 	checkpoint atomic.Int64            // time of the last published checkpoint, in nanoseconds since 1970
+	recovered  atomic.Int64            // likewise, of the end of recovery
 	rows       []collectorRow
 	activities []activityRow
 	syncs      *prometheus.Desc
@@ -103,7 +104,9 @@ func (c *nodeCollector) addLog() {
 	c.counter("holdfast_checkpoint_failures_total", "Failed checkpoints of partitions.", func(s *node.Stats) float64 { return float64(s.Loops.CheckpointFailures) })
 	c.rows = append(c.rows, collectorRow{
 		prometheus.NewDesc("holdfast_checkpoint_age_seconds", "Time since this process published a checkpoint, or since it recovered.", nil, nil),
-		prometheus.GaugeValue, func(*node.Stats) float64 { return time.Since(time.Unix(0, c.checkpoint.Load())).Seconds() },
+		prometheus.GaugeValue, func(*node.Stats) float64 {
+			return time.Since(time.Unix(0, cmp.Or(c.checkpoint.Load(), c.recovered.Load()))).Seconds()
+		},
 	})
 	c.gauge("holdfast_recovery_duration_seconds", "Duration of this process's recovery.", func(s *node.Stats) float64 { return s.Recovery.Took.Seconds() })
 	c.gauge("holdfast_recovery_records", "Records that this process's recovery has read.", func(s *node.Stats) float64 { return float64(s.Recovery.Records) })
@@ -214,7 +217,7 @@ func (c *nodeCollector) collectActivities(s *activity.Stats, to chan<- prometheu
 
 // watch starts the collection from a node. room returns an error if its log is full.
 func (c *nodeCollector) watch(n running, room func() error) {
-	c.checkpoint.CompareAndSwap(0, time.Now().UnixNano())
+	c.recovered.Store(time.Now().UnixNano())
 	c.node.Store(&watched{n, room})
 }
 

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"io/fs"
 	"os"
 	runtimemetrics "runtime/metrics"
@@ -16,9 +17,23 @@ func (s *Server) describeNode() func(*answer.Overview) {
 		heap := []runtimemetrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
 		runtimemetrics.Read(heap)
 		o.StartedAt, o.MemoryBytes = started, int64(heap[0].Value.Uint64())
+		s.metrics.node.describeWrites(o)
 		if s.config.DataDir != "" && s.config.Cluster == "" {
 			o.DiskBytes = directoryBytes(s.config.DataDir)
 		}
+	}
+}
+
+// describeWrites adds the writes of the log and the time of the last checkpoint to an overview.
+func (c *nodeCollector) describeWrites(o *answer.Overview) {
+	if saved := c.checkpoint.Load(); saved > 0 {
+		o.SavedAt = time.Unix(0, saved).UTC()
+	}
+	if n := c.node.Load(); n != nil {
+		ctx, cancel := context.WithTimeout(context.Background(), collectTime)
+		defer cancel()
+		log := n.Stats(ctx).Totals().Log
+		o.Writes, o.WriteMicroseconds = log.Frames, uint64(log.SyncSeconds*1e6)
 	}
 }
 

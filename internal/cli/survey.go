@@ -187,6 +187,12 @@ func printOverview(w io.Writer, o *answer.Overview) {
 	}
 	fmt.Fprintf(w, "app\t%s %s\nholdfast\t%s\nstarted\t%s\ndisk bytes\t%d\nentities\t%d\nwaiting inputs\t%d\n",
 		o.App, o.CodeVersion, o.Version, clock(o.StartedAt), o.DiskBytes, o.Entities, o.Waiting)
+	if o.Writes > 0 {
+		fmt.Fprintf(w, "writes\t%d, %d µs each\n", o.Writes, o.WriteMicroseconds/o.Writes)
+	}
+	if !o.SavedAt.IsZero() {
+		fmt.Fprintf(w, "last checkpoint\t%s\n", clock(o.SavedAt))
+	}
 	if x := o.OldestWaiting; x != nil {
 		fmt.Fprintf(w, "oldest\t%s at %s/%s since %s\n", x.Handler, x.Kind, printable(x.Key), clock(x.Since))
 	}

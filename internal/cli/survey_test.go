@@ -33,6 +33,7 @@ func TestCommandsFindAndMendAcrossPartitions(t *testing.T) {
 		{"send meter water set 5 --delay 1h", 0, ""},
 		{"workflow start check c1 3 --wait", 1, "level 3"},
 		{"overview", 0, "failed 1 check"},
+		{"overview", 0, "µs each"},
 		{"kinds", 0, "meter entity 1 11 set"},
 		{"workflows --is failed --since 1h", 0, "check c1 failed"},
 		{"workflows --is active", 0, "no run matches"},

@@ -28,6 +28,7 @@ type summary struct {
 	Shares   []share          `json:"-"`
 	Rate     int              `json:"-"`
 	Spark    string           `json:"-"` // SVG path of the last rates
+	Disk     disk             `json:"-"`
 }
 
 // clause is a part of the headline: all troubles of one type.
@@ -55,6 +56,7 @@ func (v *visit) now(p *page, _ []string) error {
 	s.Needs, s.Failures = first(troublesShown, current.Troubles), first(troublesShown, s.Failures)
 	s.Hidden = len(current.Troubles) - len(s.Needs)
 	s.Rate, s.Spark = v.rates.draw()
+	s.Disk = v.rates.lastDisk()
 	p.Data, p.Live = s, p.Address
 	return nil
 }
@@ -124,6 +126,36 @@ type rates struct {
 	handled   uint64
 	missing   int // log groups that are not in handled
 	perSecond []float64
+
+	writes, writeMicroseconds uint64
+	disk                      disk
+}
+
+// disk describes the writes of the log between two overviews, or else since the start of the node.
+type disk struct {
+	Mean      time.Duration // of the last writes, if there were none between the overviews
+	Known     bool          // Mean is measured
+	PerSecond int
+	Recent    bool // PerSecond is known
+}
+
+// addWrites measures the writes since the last overview, if that was recent.
+func (r *rates) addWrites(o answer.Overview, elapsed time.Duration) {
+	if r.disk.Recent = elapsed <= time.Minute && o.Writes >= r.writes && o.WriteMicroseconds >= r.writeMicroseconds; !r.disk.Recent {
+		r.writes, r.writeMicroseconds = 0, 0
+	}
+	writes := o.Writes - r.writes
+	if writes > 0 {
+		r.disk.Mean, r.disk.Known = time.Duration((o.WriteMicroseconds-r.writeMicroseconds)/writes)*time.Microsecond, true
+	}
+	r.disk.PerSecond = int(float64(writes)/elapsed.Seconds() + 0.5)
+	r.writes, r.writeMicroseconds = o.Writes, o.WriteMicroseconds
+}
+
+func (r *rates) lastDisk() disk {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	return r.disk
 }
 
 func (r *rates) add(o answer.Overview) {
@@ -138,6 +170,7 @@ func (r *rates) add(o answer.Overview) {
 	case handled >= r.handled:
 		r.perSecond = append(r.perSecond[max(len(r.perSecond)-ratesKept+1, 0):], float64(handled-r.handled)/elapsed.Seconds())
 	}
+	r.addWrites(o, elapsed)
 	r.at, r.handled, r.missing = o.AsOf, handled, len(o.Unavailable)
 }
 

@@ -80,6 +80,10 @@ type Overview struct {
 	DiskBytes   int64     `json:"disk_bytes"`   // of that node's data directory; 0 if it has none
 	MemoryBytes int64     `json:"memory_bytes"` // of that node's heap
 
+	Writes            uint64    `json:"writes"`            // frames that that node has written and synced since its start
+	WriteMicroseconds uint64    `json:"write_us"`          // that they took together
+	SavedAt           time.Time `json:"saved_at,omitzero"` // of its last checkpoint; zero if it has taken none since its start
+
 	Partitions    int          `json:"partitions"`
 	Counters      Counters     `json:"counters"`
 	Entities      int          `json:"entities"`

@@ -1,0 +1,29 @@
+package server
+
+import (
+	"testing"
+
+	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
+	"github.com/holdfast-io/holdfast/internal/node"
+	"github.com/holdfast-io/holdfast/internal/partition"
+)
+
+// publishing is a Snapshots whose Publish succeeds.
+type publishing struct{ host.Snapshots }
+
+func (publishing) Publish([]host.Published) error { return nil }
+
+func TestOverviewHasTheWritesAndTheLastCheckpoint(t *testing.T) {
+	c, o := newNodeCollector(), new(answer.Overview)
+	describe := (&Server{metrics: &metrics{node: c}}).describeNode()
+	stats := node.Stats{Log: partition.CommitterStats{Frames: 3, SyncSeconds: 0.25}, Past: &node.Stats{Log: partition.CommitterStats{Frames: 1, SyncSeconds: 0.25}}}
+	c.watch(counted{stats: stats}, nil)
+	if describe(o); o.Writes != 4 || o.WriteMicroseconds != 500_000 || !o.SavedAt.IsZero() {
+		t.Errorf("got %+v, want 4 writes in 0.5 s, and no checkpoint", o)
+	}
+	err := watchedSnapshots{publishing{}, &c.checkpoint}.Publish(nil)
+	if describe(o); err != nil || o.SavedAt.IsZero() {
+		t.Errorf("got %+v, %v, want the time of the checkpoint", o, err)
+	}
+}
