@@ -2,12 +2,17 @@ package node_test
 
 import (
 	"context"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/fulltest"
+	"github.com/holdfast-io/holdfast/internal/httpapi"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node"
 )
@@ -70,7 +75,7 @@ func (c refusingCluster) Host(ctx context.Context, group uint16, last msg.Epoch)
 	return c.Cluster.Host(ctx, group, last)
 }
 
-func TestStatusHasTheTimeAtWhichALogGroupWasLost(t *testing.T) {
+func TestNodeNamesALostLogGroupAndAnswersForTheOthers(t *testing.T) {
 	fulltest.Drill(t)
 	r, refuses := newClusterRig(t), new(atomic.Bool)
 	stays := r.join(func(c *node.ClusterConfig) { c.Cluster = refusingCluster{c.Cluster, refuses} })
@@ -87,6 +92,12 @@ func TestStatusHasTheTimeAtWhichALogGroupWasLost(t *testing.T) {
 		if time.Now().After(end) {
 			t.Fatalf("got %+v, want a time for log group %d and none for %d", groups, lost, kept)
 		}
+	}
+	api := httpapi.New(httpapi.Config{Door: stays.Door(), Cluster: func() (httpapi.Cluster, *msg.Error) { return stays, nil }})
+	request, w := httptest.NewRequest(http.MethodGet, "/v1/overview", nil), httptest.NewRecorder()
+	request.Header.Set("Holdfast-Partial", "true")
+	if api.ServeHTTP(w, request); w.Code != http.StatusOK || !strings.Contains(w.Body.String(), fmt.Sprintf(`{"group":%d,"partitions":2,`, lost)) {
+		t.Errorf("got %d %s, want an overview without log group %d", w.Code, w.Body, lost)
 	}
 	refuses.Store(false)
 	r.waitShares(clusterGroups)
