@@ -140,6 +140,7 @@ var badRequests = []struct {
 	{"empty conflict policy", startRoute + "?on_conflict=", "1", nil, "?on_conflict= has no value"},
 	{"peek that is a number", callRoute + "?peek=1", "1", nil, "want true or false"},
 	{"journal that is a number", "GET /v1/workflows/transfer/7/history?journal=1.0", "", nil, "want true or false"},
+	{"partial that is neither true nor false", "GET /v1/overview", "", []string{"Holdfast-Partial", "yes"}, "want true or false"},
 	{"two timeouts", callRoute, "1", []string{"Request-Timeout", "1s", "Request-Timeout", "1h"}, "2 values"},
 	{"two sessions", callRoute, "1", []string{"Holdfast-Session", aSession, "Holdfast-Session", aSession}, "2 values"},
 	{"parameter of an entity", "GET /v1/entities/account/alice?x=1", "", nil, "takes no parameters"},

@@ -137,7 +137,7 @@ func (r Route) String() string { return routeNames[r] }
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	began := h.now()
 	serve := (*Handler).serve
-	if allowsPartial(r) {
+	if len(r.Header[headerPartial]) > 0 {
 		serve = (*Handler).servePartial
 	}
 	route, status := serve(h, w, r)

@@ -9,10 +9,10 @@ import (
 	"github.com/holdfast-io/holdfast/internal/survey"
 )
 
-// allowsPartial reports whether a request allows an answer without the unavailable log groups. Other
+// mayBePartial reports whether the answer to a request may leave out unavailable log groups. Other
 // answers about a run than its steps have no member that could name these.
-func allowsPartial(r *http.Request) bool {
-	if !isGet(r) || r.Header.Get(headerPartial) != "true" || isWatch(r) {
+func mayBePartial(r *http.Request) bool {
+	if !isGet(r) || isWatch(r) {
 		return false
 	}
 	rest, ofRun := strings.CutPrefix(r.URL.EscapedPath(), "/v1/workflows/")
@@ -20,8 +20,16 @@ func allowsPartial(r *http.Request) bool {
 	return !ofRun || path.count == 3 && path.escaped[2] == "steps"
 }
 
-// servePartial serves a request without waiting for the log groups that are unavailable.
+// servePartial serves a request that has headerPartial. If that is true, it does not wait for the log
+// groups that are unavailable.
 func (h *Handler) servePartial(w http.ResponseWriter, r *http.Request) (Route, int) {
+	allowed, err := booleanHeader(headerPartial, r.Header[headerPartial])
+	if err != nil {
+		return RouteOther, writeError(w, err)
+	}
+	if !allowed || !mayBePartial(r) {
+		return h.serve(w, r)
+	}
 	cluster, err := h.cluster()
 	if err != nil { // a single server has all partitions, and a starting node refuses the request
 		return h.serve(w, r)

@@ -121,7 +121,7 @@ func (h *Handler) readHeader(header http.Header, asked *client.Request, i *ident
 		case headerRequestTimeout:
 			asked.Deadline, err = deadline(values, h.now())
 		case headerExact:
-			asked.Exact, err = exact(values)
+			asked.Exact, err = booleanHeader(name, values)
 		default:
 			addHeader(asked, name, values)
 		}
@@ -135,12 +135,12 @@ func (h *Handler) readHeader(header http.Header, asked *client.Request, i *ident
 	return nil
 }
 
-func exact(values []string) (bool, *msg.Error) {
+func booleanHeader(name string, values []string) (bool, *msg.Error) {
 	if len(values) != 1 {
-		return false, repeated(headerExact, values)
+		return false, repeated(name, values)
 	}
 	if values[0] != "true" && values[0] != "false" {
-		return false, msg.Invalid("%s is %.100q, want true or false", headerExact, values[0])
+		return false, msg.Invalid("%s is %.100q, want true or false", name, values[0])
 	}
 	return values[0] == "true", nil
 }
