@@ -149,8 +149,9 @@ func TestSessionWorkloadRuns(t *testing.T) {
 }
 
 func TestSidecarAndProxyAreMeasuredBesideNullVersions(t *testing.T) {
-	stdout, _, err := runBench(t, t.Context(), "--workload", "cloudstate,kar-tell", "--concurrency", "2", "--duration", "20ms")
-	if err != nil || !strings.Contains(stdout, "null proxy") || !strings.Contains(stdout, "null sidecar") {
+	stdout, _, err := runBench(t, t.Context(), "--workload", "cloudstate,kar-tell", "--concurrency", "1,2", "--duration", "20ms")
+	if err != nil || strings.Count(stdout, "null proxy:") != 2 || strings.Count(stdout, "null proxy with one fdatasync") != 1 ||
+		!strings.Contains(stdout, "null sidecar") {
 		t.Errorf("got error %v and\n%s", err, stdout)
 	}
 }

@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -21,11 +22,13 @@ import (
 
 // In the workload cloudstate, each caller sends commands to its own event-sourced entity. The proxy
 // with its server, the user function and the callers are three processes. For comparison, the same
-// commands go through a null proxy, which has the same port and stores nothing.
+// commands go through a null proxy, which has the same port and stores nothing. With one caller,
+// they also go through a null proxy that syncs a file before each reply.
 const (
 	workloadCloudstate = "cloudstate"
 	workloadProxy      = "cloudstate-proxy"
 	workloadNullProxy  = "cloudstate-null"
+	workloadSyncProxy  = "cloudstate-syncing"
 	workloadFunction   = "cloudstate-function"
 
 	functionPort = "USER_FUNCTION_PORT"
@@ -46,7 +49,11 @@ func runCloudstate(ctx context.Context, b *bench, callers int) error {
 		return err
 	}
 	defer function.Kill()
-	c, err := b.compareWithNull(workloadCloudstate, callers, workloadProxy, workloadNullProxy, func(workload, directory string) (*contender, error) {
+	workloads := []string{workloadProxy, workloadNullProxy}
+	if callers == 1 {
+		workloads = append(workloads, workloadSyncProxy)
+	}
+	c, err := b.compareWithNull(workloadCloudstate, callers, workloads, func(workload, directory string) (*contender, error) {
 		return b.startProxy(ctx, workload, directory, port, callers)
 	})
 	if err != nil {
@@ -111,13 +118,31 @@ func runProxy(ctx context.Context, b *bench, _ int) error {
 }
 
 // runNullProxy is the process of the null proxy.
-func runNullProxy(_ context.Context, b *bench, _ int) error {
+func runNullProxy(_ context.Context, b *bench, _ int) error { return b.serveNull(nil) }
+
+// runSyncingProxy is the process of the null proxy that syncs, for one caller. Its parent removes the
+// directory.
+func runSyncingProxy(_ context.Context, b *bench, _ int) error {
+	directory, err := makeDirectory(b.options.Data)
+	if err != nil {
+		return err
+	}
+	file, err := newProbe(directory)
+	if err != nil {
+		return err
+	}
+	defer file.close()
+	entry := bytes.Repeat([]byte{1}, frameBytesSome+probeHeader)
+	return b.serveNull(func() error { return file.append(entry) })
+}
+
+func (b *bench) serveNull(sync func() error) error {
 	heap.Keep() // as the proxy does
 	conn, err := proxy.DialOnce("127.0.0.1:" + os.Getenv(functionPort))
 	if err != nil {
 		return err
 	}
-	return b.servePort(&baseline.Proxy{Function: conn})
+	return b.servePort(&baseline.Proxy{Function: conn, Sync: sync})
 }
 
 func (b *bench) servePort(backend gateway.Backend) error {

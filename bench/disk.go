@@ -84,36 +84,31 @@ func (p *probe) run(size int, howLong time.Duration) error {
 	before := usageNow()
 	defer func() { p.cpu += usageNow().cpu - before.cpu }()
 	for end := time.Now().Add(howLong); ; {
-		if p.offset+int64(len(entry)) > probeFileBytes {
-			p.offset = 0
-		}
 		began := time.Now()
-		if _, err := p.file.WriteAt(entry, p.offset); err != nil {
-			return fmt.Errorf("measure syncs: %w", err)
-		}
-		if err := datasync(p.file); err != nil {
-			return fmt.Errorf("measure syncs: %w", err)
+		if err := p.append(entry); err != nil {
+			return err
 		}
 		now := time.Now()
 		p.times.add(now.Sub(began))
-		p.offset += int64(len(entry))
 		if now.After(end) {
 			return nil
 		}
 	}
 }
 
-// runPaced is run with work of some length before each entry. A disk that has been idle answers later.
-func (p *probe) runPaced(size int, howLong, work time.Duration, times *histogram) error {
-	paced := probe{file: p.file, times: *times}
-	defer func() { *times = paced.times }()
-	for end := time.Now().Add(howLong); time.Now().Before(end); {
-		for began := time.Now(); time.Since(began) < work; { // a sleep would take a millisecond
-		}
-		if err := paced.run(size, 0); err != nil {
-			return err
-		}
+// append writes an entry and syncs it.
+func (p *probe) append(entry []byte) error {
+	if p.offset+int64(len(entry)) > probeFileBytes {
+		p.offset = 0
 	}
+	_, err := p.file.WriteAt(entry, p.offset)
+	if err == nil {
+		err = datasync(p.file)
+	}
+	if err != nil {
+		return fmt.Errorf("measure syncs: %w", err)
+	}
+	p.offset += int64(len(entry))
 	return nil
 }
 

@@ -197,7 +197,7 @@ func runKAR(name string, do karOperation, oneWay bool) func(ctx context.Context,
 		if keys == 0 {
 			keys = karKeys
 		}
-		r, err := b.compareWithNull(name, callers, workloadKARSide, workloadKARNull, func(workload, directory string) (*contender, error) {
+		r, err := b.compareWithNull(name, callers, []string{workloadKARSide, workloadKARNull}, func(workload, directory string) (*contender, error) {
 			p, err := b.startKAR(ctx, workload, directory, callers)
 			slice := func(howLong time.Duration) (*measured, error) {
 				return p.slice(ctx, do, callers, keys, oneWay, howLong)

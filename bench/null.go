@@ -27,8 +27,8 @@ type nullComparison struct {
 	NullP50      float64 `json:"null_p50_us"`
 	NullCPU      float64 `json:"null_cpu_us_per_op"`
 	CPUInNull    float64 `json:"cpu_in_null"` // CPUPerOp divided by NullCPU
-	// PacedP50 is the time of an fdatasync that follows the last one after NullP50; only for one caller.
-	PacedP50 float64 `json:"paced_fdatasync_p50_us,omitempty"`
+	// SyncingP50 is NullP50 with one write and fdatasync before each reply: the least that durability costs.
+	SyncingP50 float64 `json:"syncing_null_p50_us,omitempty"`
 	// P50Limit is the goal for the p50 of one caller.
 	P50Limit float64 `json:"p50_limit_us"`
 }
@@ -72,8 +72,9 @@ type contender struct {
 	close func()
 }
 
-// compareWithNull measures two hidden workloads and the disk in turn.
-func (b *bench) compareWithNull(name string, callers int, realWorkload, nullWorkload string,
+// compareWithNull measures hidden workloads and the disk in turn. The first workload is the real one,
+// the second its null version. A third is a null version that syncs.
+func (b *bench) compareWithNull(name string, callers int, workloads []string,
 	start func(workload, directory string) (*contender, error)) (_ *nullComparison, err error) {
 	directory, err := makeDirectory(b.options.Data)
 	if err != nil {
@@ -86,45 +87,37 @@ func (b *bench) compareWithNull(name string, callers int, realWorkload, nullWork
 	}
 	defer probe.close()
 	b.progress.show("%s, %d callers: prepare", name, callers)
-	real, err := start(realWorkload, directory)
-	if err != nil {
-		return nil, err
+	contenders := make([]*contender, len(workloads))
+	for n, workload := range workloads {
+		if contenders[n], err = start(workload, directory); err != nil {
+			return nil, err
+		}
+		defer contenders[n].close()
 	}
-	defer real.close()
-	null, err := start(nullWorkload, directory)
-	if err != nil {
-		return nil, err
-	}
-	defer null.close()
-	var work, bare measured
-	var paced histogram
+	var sums [3]measured
 	slices := max(2, int(b.options.Duration/sliceTime))
 	each := b.options.Duration / time.Duration(slices)
 	for i := range slices + 1 {
 		b.progress.show("%s, %d callers: %d of %d", name, callers, i, slices)
-		m, err := real.slice(each)
-		if err != nil {
-			return nil, err
-		}
-		n, err := null.slice(each)
-		if err != nil {
-			return nil, err
+		for n, c := range contenders {
+			m, err := c.slice(each)
+			if err != nil {
+				return nil, err
+			}
+			if i > 0 { // the first slice activates the entities
+				sums[n].merge(m)
+			}
 		}
 		if i == 0 {
-			continue // warm-up: entities are activated
+			continue
 		}
-		work.merge(m)
-		bare.merge(n)
-		if err = probe.run(frameBytesSome, min(probeTime, each)); err == nil && callers == 1 {
-			err = probe.runPaced(frameBytesSome, min(probeTime, each), n.times.quantile(0.5), &paced)
-		}
-		if err != nil {
+		if err := probe.run(frameBytesSome, min(probeTime, each)); err != nil {
 			return nil, err
 		}
 	}
 	b.progress.clear()
-	r := newComparison(name, callers, &work, &bare, probe)
-	r.PacedP50 = microseconds(paced.quantile(0.5))
+	r := newComparison(name, callers, &sums[0], &sums[1], probe)
+	r.SyncingP50 = microseconds(sums[2].times.quantile(0.5))
 	return r, nil
 }
 
@@ -145,11 +138,11 @@ func newComparison(name string, callers int, work, bare *measured, probe *probe)
 }
 
 func (b *bench) printComparison(r *nullComparison, null string) error {
-	var paced string
-	if r.PacedP50 > 0 {
-		paced = fmt.Sprintf(", at this pace %.1f µs", r.PacedP50)
+	var syncing string
+	if r.SyncingP50 > 0 {
+		syncing = fmt.Sprintf("   null %s with one fdatasync: p50 %.1f µs", null, r.SyncingP50)
 	}
 	_, err := fmt.Fprintf(b.stdout, "%-11s %6d callers %9.0f ops/s  p50 %8.1f µs  p99 %9.1f µs  CPU %7.1f µs   null %s: %9.0f ops/s  p50 %8.1f µs  CPU %7.1f µs (%.2f times)  fdatasync %.1f µs%s\n",
-		r.Workload, r.Concurrency, r.OpsPerSecond, r.P50, r.P99, r.CPUPerOp, null, r.NullOps, r.NullP50, r.NullCPU, r.CPUInNull, r.FdatasyncP50, paced)
+		r.Workload, r.Concurrency, r.OpsPerSecond, r.P50, r.P99, r.CPUPerOp, null, r.NullOps, r.NullP50, r.NullCPU, r.CPUInNull, r.FdatasyncP50, syncing)
 	return err
 }

@@ -74,6 +74,7 @@ func workloads() []*workload {
 		{name: workloadCloudstate, special: runCloudstate},
 		{name: workloadProxy, special: runProxy, hidden: true},
 		{name: workloadNullProxy, special: runNullProxy, hidden: true},
+		{name: workloadSyncProxy, special: runSyncingProxy, hidden: true},
 		{name: workloadFunction, special: runFunction, hidden: true},
 		{name: workloadKARSide, special: runKARSide, hidden: true},
 		{name: workloadKARNull, special: runKARNull, hidden: true},

@@ -31,7 +31,8 @@ func Emitter(ctx context.Context, port *grpc.ClientConn, id string) func() error
 // Proxy passes commands on. It never closes the stream of an entity.
 type Proxy struct {
 	Function *grpc.ClientConn
-	entities sync.Map // by id
+	Sync     func() error // called before each reply; may be nil
+	entities sync.Map     // by id
 }
 
 type entity struct {
@@ -61,6 +62,9 @@ func (p *Proxy) Serve(_ context.Context, c *proxy.Call) error {
 	command := &wire.Command{EntityId: id, Id: e.commands, Name: c.Method.Name, Payload: &anypb.Any{TypeUrl: c.Method.InputType, Value: c.Input}}
 	_ = e.stream.Send(&wire.EventSourcedStreamIn{Message: &wire.EventSourcedStreamIn_Command{Command: command}}) // Recv returns the error
 	out, err := e.stream.Recv()
+	if err == nil && p.Sync != nil {
+		err = p.Sync()
+	}
 	if err != nil {
 		return err
 	}
