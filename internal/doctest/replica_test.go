@@ -6,7 +6,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 )
@@ -70,12 +69,8 @@ func TestEachGoalOfReplicaHasACommandThatExists(t *testing.T) {
 			t.Errorf("R%d has no command", goal)
 		}
 		for _, c := range commands {
-			words := strings.Fields(c[1])
-			if err := s.check(words); err != nil {
+			if err := s.check(strings.Fields(c[1])); err != nil {
 				t.Errorf("R%d: %v", goal, err)
-			}
-			if i := slices.Index(words, "-run"); i > 0 && !regexp.MustCompile(`func Test\w*`+words[i+1]).MatchString(contents(t, words[i-1]+"/*_test.go")) {
-				t.Errorf("R%d: %s runs no test", goal, c[1])
 			}
 		}
 	}

@@ -131,10 +131,22 @@ func program(pattern string) (file string, err error) {
 
 var programsBuilt sync.Map // from pattern to func() (string, error)
 
-// shell checks the commands of documents.
-type shell struct{ root string }
+// help returns the help of a command of a program, which it runs once.
+func help(file string, command ...string) ([]byte, error) {
+	run := exec.Command(file, append(slices.Clone(command), "--help")...)
+	output, _ := helps.LoadOrStore(run.String(), sync.OnceValues(run.CombinedOutput))
+	return output.(func() ([]byte, error))()
+}
 
-func newShell(t *testing.T) *shell { return &shell{root: moduleRoot(t)} }
+var helps sync.Map // from command line to func() ([]byte, error)
+
+// shell checks the commands of documents.
+type shell struct {
+	t    *testing.T
+	root string
+}
+
+func newShell(t *testing.T) *shell { return &shell{t, moduleRoot(t)} }
 
 // TestShellCommandsOfTheDocumentsExist looks for the programs, packages, subcommands and
 // flags that documents name.
@@ -165,7 +177,7 @@ func TestAMistakeInACommandIsFound(t *testing.T) {
 	s := newShell(t)
 	for _, text := range []string{
 		"frobnicate", "HOLDFAST_FROBNICATE=1 go test", "HOLDFAST_UPDATE=1 frobnicate", "go frobnicate", "go run ./examples/missing", "go run ./internal/msg", "go test ./missing/...",
-		"go vet -vettool=./frobnicate ./...",
+		"go vet -vettool=./frobnicate ./...", "go test ./internal/msg -run Frobnicate",
 		"go get " + modulePath, "go mod edit -replace elsewhere=../holdfast",
 		"go run ./examples/counter serve --dada x", "holdfast frobnicate", "holdfast call --frobnicate", ".ci/walk",
 		"curl http://elsewhere.example.com/", "npm ci --prefix elsewhere", "npm install something",
@@ -259,17 +271,20 @@ func (s *shell) checkRun(dir string, args []string) error {
 	if err != nil {
 		return err
 	}
-	out, _ := exec.Command(file, args[0], "--help").CombinedOutput() // the exit status of --help may be an error
+	out, _ := help(file, args[0]) // the exit status of --help may be an error
 	return checkFlags(string(out), args[1:])
 }
 
 func (s *shell) checkPackages(words []string) error {
+	var dirs []string
+	var pattern string
 	for i := 0; i < len(words); i++ {
 		switch {
 		case words[i] == "-race", words[i] == "-v", strings.HasPrefix(words[i], "-seeds="), strings.HasPrefix(words[i], "-kill-for="):
 		case words[i] == "-scale", strings.HasPrefix(words[i], "-nodes="): // of simulated clusters
 		case words[i] == "-run" && i+1 < len(words):
 			i++
+			pattern = words[i]
 		case words[i] == "-tags" && i+1 < len(words) && words[i+1] == "invariants":
 			i++
 		case strings.HasPrefix(words[i], "-vettool=./"):
@@ -281,11 +296,34 @@ func (s *shell) checkPackages(words []string) error {
 			if _, err := os.Stat(filepath.Join(s.root, dir)); err != nil {
 				return err
 			}
+			dirs = append(dirs, dir)
 		default:
 			return fmt.Errorf("%s is unknown to this test", words[i])
 		}
 	}
-	return nil
+	if pattern == "" || len(dirs) == 0 { // without a directory, the tests are those of the reader
+		return nil
+	}
+	return s.checkTests(dirs, pattern)
+}
+
+var testName = regexp.MustCompile(`(?m)^func ((?:Test|Example|Fuzz)\w*)\(`)
+
+// checkTests returns an error unless a pattern of -run matches a test: go test passes without one.
+func (s *shell) checkTests(dirs []string, pattern string) error {
+	top, _, _ := strings.Cut(pattern, "/")
+	wanted, err := regexp.Compile(top)
+	if err != nil {
+		return err
+	}
+	for _, dir := range dirs {
+		for _, name := range testName.FindAllStringSubmatch(contents(s.t, dir+"/*_test.go"), -1) {
+			if wanted.MatchString(name[1]) {
+				return nil
+			}
+		}
+	}
+	return fmt.Errorf("-run %s matches no test in %v", pattern, dirs)
 }
 
 // checkHoldfast looks for a subcommand and its flags in the help of the program.
@@ -302,7 +340,7 @@ func (s *shell) checkHoldfast(words []string) error {
 	if ofLab {
 		command = words[:3]
 	}
-	out, err := exec.Command(file, append(slices.Clone(command), "--help")...).CombinedOutput()
+	out, err := help(file, command...)
 	if err != nil {
 		return fmt.Errorf("holdfast %s --help: %w\n%s", words[0], err, out)
 	}
@@ -316,15 +354,15 @@ func (s *shell) checkHoldfast(words []string) error {
 }
 
 // checkFlags returns an error if a help text lacks one of the flags.
-func checkFlags(help string, words []string) error {
+func checkFlags(text string, words []string) error {
 	for _, word := range words {
 		name, isFlag := strings.CutPrefix(word, "--")
 		if !isFlag {
 			continue
 		}
 		name, _, _ = strings.Cut(name, "=")
-		if !regexp.MustCompile(`(?m)(?:^|\s)--?` + regexp.QuoteMeta(name) + `\b`).MatchString(help) {
-			return fmt.Errorf("there is no flag --%s in\n%s", name, help)
+		if !regexp.MustCompile(`(?m)(?:^|\s)--?` + regexp.QuoteMeta(name) + `\b`).MatchString(text) {
+			return fmt.Errorf("there is no flag --%s in\n%s", name, text)
 		}
 	}
 	return nil
