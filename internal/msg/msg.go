@@ -541,7 +541,7 @@ type Kind struct {
 }
 
 // Hidden reports whether a kind is internal: its name begins with a backslash. Clients
-// cannot use it, and no document shows it.
+// cannot use it, no document shows it, and it has no affinity.
 func (k *Kind) Hidden() bool { return strings.HasPrefix(k.Name, `\`) }
 
 // Handler describes a handler of a kind.

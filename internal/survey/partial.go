@@ -123,9 +123,5 @@ func (r *Reader) partitionOf(request *msg.Request) (p msg.Partition, known bool)
 	if kind == nil || target.Key == "" {
 		return 0, false
 	}
-	affinity := kind.Affinity
-	if kind.Hidden() {
-		affinity = "" // as in package ingress
-	}
-	return msg.PartitionOf(target, affinity, r.outage.partitions), true
+	return msg.PartitionOf(target, kind.Affinity, r.outage.partitions), true
 }
