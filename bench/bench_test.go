@@ -241,7 +241,7 @@ func TestSleepingWorkflowsWriteNothing(t *testing.T) {
 }
 
 func TestInterruptedRunLeavesNoFiles(t *testing.T) {
-	for _, workload := range []string{"entities", "sleep", "http", "workflow5", "update", "send", "pingpong"}[:fulltest.Count(4, 7)] {
+	for _, workload := range []string{"entities", "sleep", "http", "workflow5", "update", "send", "pingpong"}[:fulltest.Count(2, 7)] {
 		why := errors.New("interrupted")
 		ctx, cancel := context.WithCancelCause(t.Context())
 		timer := time.AfterFunc(400*time.Millisecond, func() { cancel(why) })

@@ -246,6 +246,7 @@ func TestAnswerOfAnotherServerIsAnError(t *testing.T) {
 // TestCallIsProcessedOnceAlthoughAnswersAreLost uses a server that recognises repeats by
 // their session, as a Holdfast server does, and loses answers in many ways.
 func TestCallIsProcessedOnceAlthoughAnswersAreLost(t *testing.T) {
+	t.Parallel()
 	var (
 		mu       sync.Mutex
 		answered = map[string]string{} // by session and number

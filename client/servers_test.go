@@ -62,6 +62,7 @@ func TestConnectionLeavesANodeThatIsSilent(t *testing.T) {
 }
 
 func TestSlowRequestAtALivingNodeGoesOn(t *testing.T) {
+	t.Parallel()
 	var first, second atomic.Int32
 	slow := node(t, &first, func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/healthz" {

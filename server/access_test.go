@@ -164,6 +164,7 @@ func TestRolesAndLimitsAllowExactlyTheirRequests(t *testing.T) {
 
 // The table of rights relies on these filters.
 func TestFilteredListsShowNothingOfOtherKinds(t *testing.T) {
+	t.Parallel()
 	c := memoryConfig(t)
 	c.App = holdfast.NewApp("guests",
 		signBook.Handle(holdfast.NoInput(func(*holdfast.UpdateContext[tally]) (string, error) { panic("torn") })),
@@ -284,11 +285,13 @@ func checkNodes(t *testing.T, site *accesstest.Site, nodes ...*runningServer) {
 }
 
 func TestServerEndsRevokedSessions(t *testing.T) {
+	t.Parallel()
 	site := accesstest.NewSite(t)
 	checkNodes(t, site, serveGuests(t, site, memoryConfig(t)))
 }
 
 func TestRevokedWatcherLearnsTheReason(t *testing.T) {
+	t.Parallel()
 	site := accesstest.NewSite(t)
 	conn := client.HTTP(serveGuests(t, site, memoryConfig(t)).Addr(), client.WithTLS(site.ClientTLS()), client.WithToken(site.Token("ada", access.Operate)))
 	defer conn.(io.Closer).Close()

@@ -122,6 +122,7 @@ func openRuns(t *testing.T, s *runningServer) {
 }
 
 func TestCheckReportsTheRunsThatWouldBreak(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	s := startServer(t, Config{DataDir: dir, App: newShop(true).first(), ShutdownTimeout: 200 * time.Millisecond}).waitReady()
 	openRuns(t, s)

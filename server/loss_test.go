@@ -73,6 +73,7 @@ func refused(t *testing.T, c Config) host.Loss {
 // TestStartWithLostFramesNeedsTheirAcceptance also checks that the error names the frames, and
 // that the acceptance of others has no effect.
 func TestStartWithLostFramesNeedsTheirAcceptance(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	killAndBlank(t, dir)
 

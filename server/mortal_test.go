@@ -114,6 +114,7 @@ func startMortal(t *testing.T, dir string) *mortal {
 // TestInputThatCrashesTheProcessBecomesADeadLetter restarts the process after each crash, and
 // checks that later messages are processed.
 func TestInputThatCrashesTheProcessBecomesADeadLetter(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	m := startMortal(t, dir)
 	m.expect("POST", "/v1/entities/mortal/a/die/send?delay=100ms", "2", 202, "")
@@ -155,6 +156,7 @@ func TestInitialiserRunsAgainAfterACrash(t *testing.T) {
 }
 
 func TestActivityThatCrashesTheProcessBecomesADeadLetter(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	m := startMortal(t, dir)
 	m.expect("POST", "/v1/entities/mortal/a/doom", "", 200, "")

@@ -12,6 +12,7 @@ import (
 // TestScheduleStartsEachRunOnce restarts the server, and checks that the kind of schedules is
 // hidden.
 func TestScheduleStartsEachRunOnce(t *testing.T) {
+	t.Parallel()
 	work := holdfast.NewWorkflow[string, string]("job")
 	app := holdfast.NewApp("agency", work.Handle(func(ctx *holdfast.WorkflowContext, in string) (string, error) { return in, nil }).
 		Schedule("soon", holdfast.After(time.Millisecond), "in").

@@ -290,6 +290,7 @@ func TestRequestsDuringRecoveryAreRefused(t *testing.T) {
 // TestShutdownFinishesAdmittedRequests also checks that it refuses new requests, and those that
 // wait for the end of another one.
 func TestShutdownFinishesAdmittedRequests(t *testing.T) {
+	t.Parallel()
 	n := newFakeNode()
 	s := startServer(t, memoryConfig(t), withNode(n)).waitReady()
 	var answers sync.WaitGroup
@@ -318,6 +319,7 @@ func TestShutdownFinishesAdmittedRequests(t *testing.T) {
 }
 
 func TestShutdownEndsAfterItsTimeout(t *testing.T) {
+	t.Parallel()
 	n := newFakeNode()
 	config := memoryConfig(t)
 	config.ShutdownTimeout = 10 * time.Millisecond

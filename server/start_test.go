@@ -18,7 +18,10 @@ import (
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/fulltest"
 )
+
+var _ = fulltest.Waiting()
 
 // Goal: the error of a failed start has the cause and the remedy, and a restart needs no flags
 // of the first start. Method: real directories, ports and processes.
@@ -90,6 +93,7 @@ func TestLockIsWaitedFor(t *testing.T) {
 }
 
 func TestNumberOfPartitionsIsReadFromTheDirectory(t *testing.T) {
+	t.Parallel()
 	for made, want := range map[int]int{3: 3, 0: PartitionsDefault} {
 		dir := filepath.Join(t.TempDir(), "data")
 		for _, partitions := range []int{made, 0, want} {

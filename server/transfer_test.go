@@ -83,6 +83,7 @@ func (a jarApp) refused(t *testing.T, config Config, want string) {
 }
 
 func TestDataMovesToAClusterAndBack(t *testing.T) {
+	t.Parallel()
 	db := database.ForTest(t)
 	old, changed, results := newJarApp("shelf"), newJarApp("cellar"), map[string]int{}
 	first, last, url := t.TempDir(), filepath.Join(t.TempDir(), "new"), db.URL()

@@ -30,6 +30,7 @@ func pageApp() *holdfast.App {
 // server must delete old segments in time: it may refuse a few updates while it writes a
 // checkpoint. The volume has 15 MB instead of 120 MB, and all sizes are an eighth of the defaults.
 func TestLogDoesNotFillASmallVolume(t *testing.T) {
+	t.Parallel()
 	disk := sim.NewDisk(1)
 	disk.SetCapacity(15_000_000)
 	h, err := embedded.Open(embedded.Config{

@@ -9,12 +9,14 @@ import (
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/crashtest/database"
+	"github.com/holdfast-io/holdfast/internal/fulltest"
 )
 
 // TestAppendIsConfirmedOnlyIfTheStandbyHasTheFrame stops the synchronous standby of a server,
 // which then stores a frame that its standby lacks. PostgreSQL confirms the frame after the
 // request is cancelled, and shows it after a restart. Then the standby takes over.
 func TestAppendIsConfirmedOnlyIfTheStandbyHasTheFrame(t *testing.T) {
+	fulltest.Drill(t)
 	t.Parallel()
 	w, both, err := appendWithoutStandby(t)
 	if !errors.Is(err, host.ErrDead) {
@@ -58,6 +60,7 @@ func appendWithoutStandby(t *testing.T) (*writer, string, error) {
 // TestFailoverEndsEveryNode has a node whose own frames are all at the standby. It may still have
 // got a message from a lost frame of another log group.
 func TestFailoverEndsEveryNode(t *testing.T) {
+	fulltest.Drill(t)
 	t.Parallel()
 	primary := database.ForTest(t)
 	w := own(t, primary.URL())

@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/crashtest/database"
+	"github.com/holdfast-io/holdfast/internal/fulltest"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -83,6 +84,7 @@ func (w *writer) load(c host.Checkpoint) error {
 // TestTablesDoNotGrowWithTheAgeOfALog runs VACUUM where autovacuum would. The server is its own,
 // because the transactions of other tests would keep deleted rows.
 func TestTablesDoNotGrowWithTheAgeOfALog(t *testing.T) {
+	fulltest.Drill(t)
 	t.Parallel()
 	var clock clock
 	w := own(t, database.ForTest(t, "autovacuum=off").URL(), clock.set)

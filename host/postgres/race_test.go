@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/fulltest"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -233,7 +234,8 @@ func TestAppendWaitsForAServerThatRestarts(t *testing.T) {
 func TestOnlyTheOwnerOfTheNewestEpochWrites(t *testing.T) {
 	database := newURL(t)
 	p, address := newProxy(t, database)
-	const nodes, appends = 3, 150
+	const nodes = 3
+	appends := fulltest.Count(50, 150)
 	writers := make([]*writer, nodes)
 	for i := range writers {
 		writers[i] = join(t, address)

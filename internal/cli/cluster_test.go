@@ -43,6 +43,7 @@ func startNodes(t *testing.T, count int) (nodes []*server.Server) {
 }
 
 func TestOperatorMovesLogGroupsAndDrainsNodes(t *testing.T) {
+	t.Parallel()
 	nodes := startNodes(t, 2)
 	a, b := nodes[0].Addr(), nodes[1].Addr()
 	wantAtFirst := func(want int, arguments ...string) {

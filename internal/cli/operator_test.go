@@ -192,6 +192,7 @@ func TestListsAreRetriedWhileTheServerStarts(t *testing.T) {
 
 // TestAnswersOfOtherServersAreErrors also checks a proxy, and an address without a server.
 func TestAnswersOfOtherServersAreErrors(t *testing.T) {
+	t.Parallel()
 	for body, says := range map[string]string{
 		`{"other":[]}`: "read the server's list", `[1]`: "read the server's list", `{"parked":[{`: "read the server's list", "": "read the server's list",
 		`{"parked":[]}`: "read the server's list", `{"parked":[{"since":"soon"}],"next":""}`: "read the server's list",
@@ -273,6 +274,7 @@ func newNotes() *holdfast.App {
 // TestFailingEntitiesAreRepaired deploys code that cannot decode a stored state and that
 // panics for one input, and then code without these faults.
 func TestFailingEntitiesAreRepaired(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	s, stop := serve(t, dir, oldNotes())
 	mustRun(t, s, "call", "note", "old", "put", `"a"`)

@@ -13,7 +13,10 @@ import (
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/internal/crashtest"
+	"github.com/holdfast-io/holdfast/internal/fulltest"
 )
+
+var _ = fulltest.Waiting()
 
 type tally struct{ N, Process int }
 

@@ -17,7 +17,9 @@ package fulltest
 import (
 	"flag"
 	"os"
+	"runtime"
 	"runtime/debug"
+	"strconv"
 	"strings"
 	"testing"
 )
@@ -48,6 +50,20 @@ func Drill(t testing.TB) {
 //
 //	var _ = fulltest.Spacious()
 func Spacious() (percentBefore int) { return debug.SetGCPercent(400) }
+
+// waitingTests is the number of parallel tests that keep two processors about half busy.
+const waitingTests = 4
+
+// Waiting runs more tests in parallel than a small machine has processors. A package whose tests
+// mostly wait calls it in a variable, as with Spacious. The flag -parallel takes precedence. Waiting
+// does nothing if HOLDFAST_FULL_TEST is 1, because drills and the race detector need the processors.
+func Waiting() error {
+	if os.Getenv(variable) == "1" {
+		return nil
+	}
+	testing.Init() // registers the flag
+	return flag.Set("test.parallel", strconv.Itoa(max(waitingTests, runtime.GOMAXPROCS(0))))
+}
 
 // On reports whether HOLDFAST_FULL_TEST is 1 and -short is not set.
 func On() bool { return os.Getenv(variable) == "1" && !testing.Short() }

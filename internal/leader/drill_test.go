@@ -248,6 +248,7 @@ func (d *drill) progress() (longest time.Duration) {
 }
 
 func TestEncryptedReplicasStoreNoPlainTextAndServeTheConsole(t *testing.T) {
+	t.Parallel()
 	d, keys := newDrill(t), filepath.Join(t.TempDir(), "keys")
 	d.must(keyring.Add(keys, "first"))
 	for id := 1; id <= 3; id++ {
@@ -270,6 +271,7 @@ func TestEncryptedReplicasStoreNoPlainTextAndServeTheConsole(t *testing.T) {
 
 // With -v, the test prints the pause of the callers for each kill.
 func TestKilledLeaderLosesAndRepeatsNothing(t *testing.T) {
+	t.Parallel()
 	d := newDrill(t)
 	for id := 1; id <= 3; id++ {
 		d.start(id)

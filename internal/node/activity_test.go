@@ -197,6 +197,7 @@ func TestActivityIsRepeatedAfterACrash(t *testing.T) {
 // activity has just started. If a crash could lose the request of a started activity, the
 // workflow would later request it with another token, and there would be too many tokens.
 func TestCrashDoesNotLoseTheRequestOfAStartedActivity(t *testing.T) {
+	t.Parallel()
 	const workflows, asked = 10, 9
 	var mu sync.Mutex
 	tokens, attempts := map[string]bool{}, 0

@@ -96,6 +96,7 @@ func TestCloseWithAnEndedContextReturnsAtOnce(t *testing.T) {
 }
 
 func TestCloseDoesNotWaitForAStuckMessage(t *testing.T) {
+	t.Parallel()
 	r := newRig(t).start()
 	began, release := r.blockKey("stuck")
 	r.must(r.do("a", order{Send: map[string]string{"stuck": "x"}}))
@@ -116,6 +117,7 @@ func TestCloseDoesNotWaitForAStuckMessage(t *testing.T) {
 // TestCloseStopsEndlessMessages closes a node with two entities that endlessly send to each
 // other.
 func TestCloseStopsEndlessMessages(t *testing.T) {
+	t.Parallel()
 	r := newRig(t)
 	endless := &endless{script: r.script, turns: make(chan struct{}, 1)}
 	if err := r.startAs(endless); err != nil {

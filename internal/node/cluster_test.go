@@ -223,6 +223,7 @@ func (r *clusterRig) check(want map[string]int) {
 }
 
 func TestNodesShareTheWork(t *testing.T) {
+	t.Parallel()
 	r := newClusterRig(t)
 	want := map[string]int{}
 	write := func(m *clusterMember) {
@@ -255,6 +256,7 @@ func TestNodesShareTheWork(t *testing.T) {
 }
 
 func TestOnlyTheAttemptThatWasDueAtATakeoverIsInherited(t *testing.T) {
+	t.Parallel()
 	t.Run("crash", func(t *testing.T) {
 		fulltest.Drill(t) // the takeover takes seconds
 		checkInherited(t, true)
@@ -301,6 +303,7 @@ func checkInherited(t *testing.T, crashes bool) {
 
 // TestRequestsOutliveAFailureOfTheLog: the log group is opened again, and gets them then.
 func TestRequestsOutliveAFailureOfTheLog(t *testing.T) {
+	t.Parallel()
 	r := newClusterRig(t)
 	m := r.join()
 	want := map[string]int{}
@@ -328,6 +331,7 @@ func (a anyNode) Do(ctx context.Context, r *msg.Request) msg.Reply {
 // TestDisturbedClusterLosesNothing writes words from several clients while nodes join, leave and
 // crash. Each cell sends its words on to another one.
 func TestDisturbedClusterLosesNothing(t *testing.T) {
+	t.Parallel()
 	r := newClusterRig(t)
 	r.join()
 	r.join()
@@ -424,6 +428,7 @@ func (s *slowStarter) Turn(ctx context.Context, t *msg.Turn) *msg.Outcome {
 }
 
 func TestFailedStartupRequestIsRepeated(t *testing.T) {
+	t.Parallel()
 	r := newClusterRig(t)
 	m := r.join(func(c *node.ClusterConfig) { c.Program = &slowStarter{script: r.script} })
 	(&rig{t: t, log: r.log}).until("the startup request has run", func() bool { return len(r.look(m, "a")) == 1 })

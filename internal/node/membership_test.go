@@ -12,6 +12,7 @@ import (
 )
 
 func TestDeadNodeJoinsAgainAndKeepsItsRequests(t *testing.T) {
+	t.Parallel()
 	r := newClusterRig(t)
 	attempts := 0
 	m := r.join(func(c *node.ClusterConfig) {
@@ -64,6 +65,7 @@ func TestCountersStayWhenLogGroupsLeave(t *testing.T) {
 }
 
 func TestNodeForwardsRequestsAfterItsHandOver(t *testing.T) {
+	t.Parallel()
 	r := newClusterRig(t)
 	m := r.join()
 	r.join()

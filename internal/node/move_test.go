@@ -35,6 +35,7 @@ type unlistedSnapshots struct{ host.Snapshots }
 func (unlistedSnapshots) Current() ([]host.Checkpoint, error) { return nil, errCrashed }
 
 func TestMoveIsRepeatedIfCheckpointsCannotBeRead(t *testing.T) {
+	t.Parallel()
 	r := newClusterRig(t)
 	r.join()
 	r.join(func(c *node.ClusterConfig) { c.Cluster = &unlisted{Cluster: c.Cluster} })
@@ -55,6 +56,7 @@ func (slowStops) GroupStopped(uint16, msg.Epoch) {
 // TestHandOverWaitsUntilTheLastGroupIsYielded: a node that closed its connections before would
 // let the next owner wait for seconds.
 func TestHandOverWaitsUntilTheLastGroupIsYielded(t *testing.T) {
+	t.Parallel()
 	r := newClusterRig(t)
 	m := r.join(func(c *node.ClusterConfig) { c.Observers = []node.Observer{slowStops{}} })
 	r.join()

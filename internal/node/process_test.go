@@ -251,6 +251,7 @@ func untilQuarantined(t *testing.T, dir string, q question) (p *process, a answe
 // TestInputThatEndsTheProcessIsQuarantined checks that the input is given up after its last
 // attempt, and that its entity and all others continue.
 func TestInputThatEndsTheProcessIsQuarantined(t *testing.T) {
+	t.Parallel()
 	for name, q := range map[string]question{
 		"in a session":     {Handler: "do", Key: "bomb", Order: order{Exit: true}, Session: 1, Number: 1},
 		"without identity": {Handler: "do", Key: "bomb", Order: order{Exit: true}},

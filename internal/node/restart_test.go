@@ -95,6 +95,7 @@ func (w *worker) work(count int) error {
 }
 
 func TestCrashesLoseNoAcknowledgedWriteAndRepeatNone(t *testing.T) {
+	t.Parallel()
 	t.Run("and the log is trimmed", func(t *testing.T) { crashes(t, newRig(t)) })
 	t.Run("and the log is kept", func(t *testing.T) {
 		r := newRig(t)

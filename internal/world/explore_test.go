@@ -58,7 +58,7 @@ func TestSmallSystemUnderEveryOrderAndEveryCrash(t *testing.T) {
 }
 
 func TestExplorationIsDeterministic(t *testing.T) {
-	x := explore.Bounds{Deviations: 1, Crashes: 1, Schedules: 300}
+	x := explore.Bounds{Deviations: 1, Crashes: 1, Schedules: fulltest.Count(100, 300)}
 	first, second := world.Explore(x, smallConfig(), smallWorld), world.Explore(x, smallConfig(), smallWorld)
 	if first.States != second.States || first.Schedules != second.Schedules {
 		t.Errorf("got %+v and then %+v", first, second)

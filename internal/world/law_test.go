@@ -94,7 +94,7 @@ func TestDifferentSeedsHaveDifferentTraces(t *testing.T) {
 
 // TestScheduledFaultsRepeatAWorld runs a world again with the list of its faults.
 func TestScheduledFaultsRepeatAWorld(t *testing.T) {
-	for seed := uint64(60); seed < 66; seed++ {
+	for seed := uint64(60); seed < 60+uint64(fulltest.Count(2, 6)); seed++ {
 		c, clients, operations := mixed(seed)
 		first := run(c, clients, operations)
 		list, err := fault.Parse(fault.Format(first.Faults))
@@ -117,7 +117,7 @@ func TestParseFaultsErrorListsTheKinds(t *testing.T) {
 }
 
 func TestSafetyHoldsUnderEndlessFaults(t *testing.T) {
-	for seed := uint64(1); seed <= 6; seed++ {
+	for seed := uint64(1); seed <= uint64(fulltest.Count(2, 6)); seed++ {
 		c, _, _ := mixed(seed)
 		c.Steps = 4000
 		for kind := range c.Rates {

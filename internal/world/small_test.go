@@ -3,6 +3,7 @@ package world_test
 import (
 	"testing"
 
+	"github.com/holdfast-io/holdfast/internal/fulltest"
 	"github.com/holdfast-io/holdfast/internal/world/fault"
 )
 
@@ -10,7 +11,7 @@ import (
 // shortage causes checkpoints. The process does not die, as each start needs room, which
 // is little on a real disk and much on this one.
 func TestSmallDiskIsEnough(t *testing.T) {
-	for seed := uint64(1); seed <= 4; seed++ {
+	for seed := uint64(1); seed <= uint64(fulltest.Count(1, 4)); seed++ {
 		c, clients, operations := sorts(seed)
 		c.Memory, c.DiskBytes = false, smallDisk
 		for _, kind := range []fault.Kind{

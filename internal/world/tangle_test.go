@@ -191,7 +191,7 @@ func TestLocksInOrderNeverDeadlock(t *testing.T) {
 		_, err := grips.Call(door, fmt.Sprint("g", l.tokens), g)
 		expect(w, err, holdfast.ErrQuarantined)
 	}
-	for seed := uint64(1); seed <= uint64(fulltest.Count(5, 100)); seed++ {
+	for seed := uint64(1); seed <= uint64(fulltest.Count(2, 100)); seed++ {
 		if r := runOf(orderly, first(mixed(seed)), 6, 10); r.Violation != "" {
 			t.Fatalf("seed %d: %s", seed, r.Violation)
 		}

@@ -21,6 +21,7 @@ type simulated struct {
 }
 
 func TestMarketSurvivesAllFaults(t *testing.T) {
+	t.Parallel()
 	holdfasttest.Run(t, App(), func(w *holdfasttest.World) {
 		m := &simulated{World: w, ledger: newLedger()}
 		for n := range 3 {

@@ -29,8 +29,11 @@ import (
 	"github.com/holdfast-io/holdfast/internal/cloudstate/wire"
 	"github.com/holdfast-io/holdfast/internal/cloudstate/wire/sourcedmodel"
 	"github.com/holdfast-io/holdfast/internal/crashtest"
+	"github.com/holdfast-io/holdfast/internal/fulltest"
 	"github.com/holdfast-io/holdfast/server"
 )
+
+var _ = fulltest.Waiting()
 
 // relay passes connections on to an address that may change. It lets a server or a user function
 // come back without binding a port twice.

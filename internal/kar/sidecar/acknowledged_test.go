@@ -48,6 +48,7 @@ func TestAcknowledgedWritesAreVisibleAfterTheMethod(t *testing.T) {
 }
 
 func TestAcknowledgedWritesAreVisibleWhileAMethodEnds(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, server.KARConfig{})
 	p := r.join(&app{methods: map[string]method{"touch": func(c *call) any { return c.add("n") }}})
 	for n := range 300 {

@@ -18,6 +18,7 @@ import (
 func breakOff() any { panic(http.ErrAbortHandler) }
 
 func TestALostAttemptWritesNoState(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, server.KARConfig{})
 	var attempts atomic.Int64
 	var names [3]string
@@ -44,6 +45,7 @@ func TestALostAttemptWritesNoState(t *testing.T) {
 }
 
 func TestAReentrantCallCommitsEarlierWrites(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, server.KARConfig{})
 	var outer, inner atomic.Int64
 	p := r.join(&app{methods: map[string]method{
@@ -69,6 +71,7 @@ func TestAReentrantCallCommitsEarlierWrites(t *testing.T) {
 // Caller and callee share the hold of the actor, and the first attempt of the callee is
 // lost.
 func TestALostReentrantCallKeepsTheWritesOfItsCaller(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, server.KARConfig{})
 	var inner atomic.Int64
 	p := r.join(&app{methods: map[string]method{
@@ -92,6 +95,7 @@ func TestALostReentrantCallKeepsTheWritesOfItsCaller(t *testing.T) {
 }
 
 func TestARepeatedAttemptGetsRecordedResultsAndSendsNothingTwice(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, server.KARConfig{})
 	var outer, calls, tells atomic.Int64
 	p := r.join(&app{methods: map[string]method{
@@ -233,6 +237,7 @@ func TestACompletionReachesTheNextServer(t *testing.T) {
 }
 
 func TestAnInvocationThatEndsItsProcessesIsQuarantined(t *testing.T) {
+	t.Parallel()
 	for _, decision := range []string{"release", "drop"} {
 		t.Run(decision, func(t *testing.T) {
 			r := newRig(t, server.KARConfig{AttemptsMax: 2})
@@ -278,6 +283,7 @@ func TestAnInvocationThatEndsItsProcessesIsQuarantined(t *testing.T) {
 }
 
 func TestRemindersFireOnce(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, server.KARConfig{})
 	var once, often atomic.Int64
 	a := &app{methods: map[string]method{

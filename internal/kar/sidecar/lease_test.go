@@ -159,6 +159,7 @@ func TestASessionSurvivesBrokenConnections(t *testing.T) {
 
 // The process has kept the completion of the first attempt, which was lost.
 func TestASecondAttemptSurvivesABrokenConnection(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, server.KARConfig{})
 	w := newWire(t, r.address)
 	g := newGate()
@@ -243,6 +244,7 @@ func TestAProcessEndsWhenTheServerIsAwayForTooLong(t *testing.T) {
 
 // Otherwise results would fill the memory of the process, and their names every Hello.
 func TestDurableCompletionsAreForgotten(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, server.KARConfig{Lease: 200 * time.Millisecond})
 	w := newWire(t, r.address)
 	p := r.join(&app{methods: map[string]method{"large": func(c *call) any { c.add("n"); return strings.Repeat("x", 100<<10) }}},

@@ -85,6 +85,7 @@ func restApp() *app {
 // The transcripts have every row of KAR's REST tables. HOLDFAST_UPDATE=1 writes the
 // responses into them.
 func TestRESTInterfaceRespondsAsKARDoes(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]*http.Client{"http1": client, "h2c": h2c} {
 		for _, path := range []string{"testdata/actors.txt", "testdata/state.txt", "testdata/reminders.txt", "testdata/events.txt", "testdata/services.txt", "testdata/system.txt"} {
 			t.Run(name+"/"+filepath.Base(path), func(t *testing.T) {

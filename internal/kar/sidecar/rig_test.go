@@ -17,10 +17,13 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/holdfast-io/holdfast/internal/fulltest"
 	"github.com/holdfast-io/holdfast/internal/kar/sidecar"
 	"github.com/holdfast-io/holdfast/internal/remote"
 	"github.com/holdfast-io/holdfast/server"
 )
+
+var _ = fulltest.Waiting()
 
 // Goal: an application that is written for KAR sees what KAR would show it, and its
 // actors survive the end of processes. Method: a real server on a directory; sidecars

@@ -90,6 +90,7 @@ func TestCallsOfTheFlowThatHoldsAnActorEnterIt(t *testing.T) {
 }
 
 func TestACallTimesOutWaitingForABusyActor(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, server.KARConfig{})
 	g := newGate()
 	p := r.join(&app{methods: map[string]method{
@@ -234,6 +235,7 @@ func TestTellsOfAMethodArriveInOrderBeforeItsCalls(t *testing.T) {
 }
 
 func TestCallsTimeOutWithoutAComponent(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, server.KARConfig{})
 	p := r.join(&app{methods: map[string]method{"a": func(*call) any { return 1 }}}, func(c *sidecar.Config) { c.StartWithin = 200 * time.Millisecond; c.Types = nil })
 	if got := p.ask("POST", "/kar/v1/actor/A/x/call/a", "[]"); got.status != 404 {
@@ -289,6 +291,7 @@ func TestDeletingAnActorDeletesItsStateRemindersAndSubscriptions(t *testing.T) {
 }
 
 func TestBodiesHaveALimit(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, server.KARConfig{})
 	p := r.join(&app{methods: map[string]method{"a": func(c *call) any { return strings.Repeat("x", 9<<20) }, "b": func(c *call) any { return len(c.body) }}})
 	if got := p.invoke("x", "b", strings.Repeat(" ", 9<<20)+"[]"); got.status != 413 {
@@ -310,6 +313,7 @@ func TestBodiesHaveALimit(t *testing.T) {
 
 // The call waits in the queue of its actor when its caller leaves.
 func TestACallIsCancelledWithItsCallerIfConfigured(t *testing.T) {
+	t.Parallel()
 	for _, cancel := range []bool{true, false} {
 		r := newRig(t, server.KARConfig{Lease: 500 * time.Millisecond})
 		g := newGate()

@@ -12,6 +12,7 @@ import (
 // Five other methods, which take a second, are in progress in the process whenever it
 // ends. All of them must return.
 func TestOnlyTheMethodThatEndsItsProcessIsQuarantined(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, server.KARConfig{AttemptsMax: 3})
 	ends := make(chan *process, 100)
 	hold, slowly := make(chan struct{}), make(chan struct{}, 100)

@@ -44,6 +44,7 @@ func TestTellsWaitUntilThereIsAnApplication(t *testing.T) {
 }
 
 func TestTellsWaitBehindAnInvocationInQuarantine(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, server.KARConfig{AttemptsMax: 1})
 	p := r.join(counting(), impatient)
 	c, err := sidecar.Call(t.Context(), sidecar.CallerConfig{App: "app", Server: r.address, Wait: patience, Logger: discard})
@@ -89,6 +90,7 @@ func (r *rig) logged(texts ...string) bool {
 
 // Together, the tells are too large for a completion and for a call.
 func TestLargeTellsOfOneMethodArrive(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, server.KARConfig{})
 	body := "[" + strings.Repeat(" ", 5<<20) + "]"
 	p := r.join(&app{methods: map[string]method{
