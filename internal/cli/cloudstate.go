@@ -140,7 +140,12 @@ func (l *proxyLine) serve(ctx context.Context, to runner.Access) (code int, err 
 		served <- port.Serve()
 		cancel()
 	}()
-	code, err = runner.Run(ctx, runner.Config{Worker: p, Server: to.Address, Application: l.function, Drain: port.Shutdown, Ready: func() {
+	exited := func() {
+		if ctx.Err() == nil { // the user function has ended by itself
+			p.FunctionEnded()
+		}
+	}
+	code, err = runner.Run(ctx, runner.Config{Worker: p, Server: to.Address, Application: l.function, Drain: port.Shutdown, Exited: exited, Ready: func() {
 		logger.Info("proxy is serving", "listen", listener.Addr().String(), "user_function", l.proxy.UserFunction, "server", to.Address)
 	}})
 	if ctx.Err() != nil {

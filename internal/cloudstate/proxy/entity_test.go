@@ -160,6 +160,24 @@ func TestSideEffectThatEndsUserFunctionIsGivenUp(t *testing.T) {
 	crashtest.Eventually(t, "there is a dead letter", func() bool { return strings.Contains(r.http(http.MethodGet, "/v1/dead-letters"), "given up") })
 }
 
+// The pool blames no attempt for the end of a proxy that had several. With --data it also forgets its
+// suspects, so these side effects would end each later proxy.
+func TestSideEffectsThatEndUserFunctionAndProxyAreGivenUp(t *testing.T) {
+	t.Parallel()
+	r := startRig(t, server.CloudstateConfig{AttemptsMax: 1})
+	p := r.join(proxy.Config{})
+	on(p.f, func(ctx context.Context, _ *wire.ValueEntityStreamOut) error { <-ctx.Done(); return ctx.Err() })
+	p.want("", sourced("a", "effect "+model.Route(model.Value, "b", "1"), "effect "+model.Route(model.Value, "c", "1")))
+	crashtest.Eventually(t, "both side effects run", func() bool { return len(seen[*wire.ValueEntityStreamOut](p.f)) == 2 })
+	p.f.switchTo("")
+	p.FunctionEnded()
+	p.stop()
+	crashtest.Eventually(t, "there are two dead letters", func() bool {
+		letters := r.http(http.MethodGet, "/v1/dead-letters")
+		return strings.Contains(letters, "tck-model/b") && strings.Contains(letters, "tck-model/c")
+	})
+}
+
 func TestProxySurvivesItsLease(t *testing.T) {
 	t.Parallel()
 	r := startRig(t, server.CloudstateConfig{Lease: time.Second})

@@ -158,6 +158,8 @@ func (p *Proxy) function(ctx context.Context, until time.Time) (*function, error
 		}
 		select {
 		case <-f.replaced:
+		case <-p.gone:
+			return nil, status.Error(codes.Unavailable, p.noFunction().Error())
 		case <-time.After(time.Until(until)):
 			return nil, status.Error(codes.Unavailable, p.noFunction().Error())
 		case <-ctx.Done():

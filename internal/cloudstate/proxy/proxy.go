@@ -74,6 +74,9 @@ type Proxy struct {
 	latest  atomic.Pointer[function] // never nil; it may have ended
 	polling atomic.Int64             // replicas that look for changes
 
+	attempts atomic.Int64  // queued commands in progress
+	gone     chan struct{} // closed by FunctionEnded
+
 	mu       sync.Mutex
 	entities map[entityKey]*entity
 	load     load     // of all entities
@@ -86,6 +89,7 @@ func New(c Config) *Proxy {
 	c = c.withDefaults()
 	p := &Proxy{config: c, name: "proxy-" + rand.Text(), metrics: newMetrics(), entities: map[entityKey]*entity{}, absence: errors.New("the proxy is starting")}
 	p.life, p.end = context.WithCancelCause(context.Background())
+	p.gone = make(chan struct{})
 	p.worker = worker.New(worker.Config{Application: application{p}, Server: c.Server, Login: c.Login, Local: c.Local, Path: cloudstate.SessionPath, Overlaps: true, Logger: c.Logger, AwayMax: c.AwayMax})
 	p.latest.Store(&function{replaced: make(chan struct{})})
 	return p

@@ -50,6 +50,8 @@ const handBackPause = 200 * time.Millisecond
 
 // attempt runs a queued command.
 func (p *Proxy) attempt(a *remote.Assignment) {
+	p.attempts.Add(1)
+	defer p.attempts.Add(-1)
 	if a.Attempt > 1 && !retry.Sleep(p.life, pauseAfter(int(a.Attempt-1))) {
 		return
 	}
@@ -83,4 +85,20 @@ func (p *Proxy) handBack(a *remote.Assignment, j *job, why error) {
 	}
 	p.worker.Complete(a, c)
 	p.worker.Inactive(remote.Inactive{Actor: a.Invocation.Target, Token: a.Token})
+}
+
+// handBackMax bounds the wait of FunctionEnded. It is longer than the pauses of an attempt.
+const handBackMax = 3 * time.Second
+
+// FunctionEnded hands the queued commands back, because the user function has ended for good. The
+// pool then counts their attempts, and gives up a command that ends each user function. Call it
+// at most once, before the end of Run.
+func (p *Proxy) FunctionEnded() {
+	p.offer(nil)
+	close(p.gone)
+	until := time.Now().Add(handBackMax)
+	for busy := p.attempts.Load() > 0; busy && time.Now().Before(until); {
+		busy = p.attempts.Load() > 0 // after the last attempt, the server has one pause to store the counts
+		retry.Sleep(p.life, handBackPause)
+	}
 }
