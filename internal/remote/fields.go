@@ -112,6 +112,7 @@ func (c *Completion) Fields(v *codec.Visitor) {
 	codec.Repeated(v, 7, &c.Changes)
 	codec.Repeated(v, 8, &c.Sends)
 	v.Text(9, &c.Lost)
+	v.Bool(10, &c.Unsent)
 }
 
 // Fields implements Noun.

@@ -174,7 +174,8 @@ type Completion struct {
 	Release bool        // other flows may enter the actor before the tail call does
 	Changes []Change    // state that the attempt has written and no other completion contains
 	Sends   []Outgoing  // messages that the attempt has not sent yet, in order
-	Lost    string      // not empty: why the attempt broke off; the server ignores the other fields and starts another attempt
+	Lost    string      // not empty: why the attempt broke off; the server ignores the fields above and starts another attempt
+	Unsent  bool        // with Lost: the application has not seen the attempt, so it does not count
 }
 
 // RequestKind is a kind of request. The numbers are on the wire.

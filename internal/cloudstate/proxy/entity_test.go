@@ -178,6 +178,40 @@ func TestSideEffectsThatEndUserFunctionAndProxyAreGivenUp(t *testing.T) {
 	})
 }
 
+// A side effect ends two user functions. Between them, it waits at a third proxy behind another command.
+func TestAttemptThatIsNotSentDoesNotChangeTheCount(t *testing.T) {
+	t.Parallel()
+	r := startRig(t, server.CloudstateConfig{AttemptsMax: 2})
+	join := func() *process {
+		f := newFunction(t)
+		f.stall("b")
+		return startProxy(t, r.address, f, proxy.Config{})
+	}
+	awaitCommand := func(p *process) {
+		crashtest.Eventually(t, "a command of b runs", func() bool { return len(p.f.commands("b")) > 0 })
+	}
+	crash := func(p *process) {
+		awaitCommand(p)
+		p.f.switchTo("")
+		crashtest.Eventually(t, "the user function is away", func() bool { return p.Ready() != nil })
+		p.FunctionEnded()
+		p.stop()
+	}
+	first := join()
+	first.want("", sourced("a", "effect "+to("b", "1")))
+	awaitCommand(first)
+	busy := join()
+	var caller sync.WaitGroup
+	caller.Go(func() { busy.wantError(codes.Unavailable, "no user function", sourced("b")) })
+	awaitCommand(busy)
+	crash(first)
+	crashtest.Eventually(t, "the side effect waits", func() bool { return busy.hasMetric("eventsourced_stashed_commands_total", 1) })
+	crash(busy)
+	caller.Wait()
+	crash(join())
+	crashtest.Eventually(t, "there is a dead letter", func() bool { return strings.Contains(r.http(http.MethodGet, "/v1/dead-letters"), "after 2 attempts") })
+}
+
 func TestProxySurvivesItsLease(t *testing.T) {
 	t.Parallel()
 	r := startRig(t, server.CloudstateConfig{Lease: time.Second})

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"google.golang.org/grpc/status"
+
 	"github.com/holdfast-io/holdfast/internal/codec"
 	"github.com/holdfast-io/holdfast/internal/remote"
 	"github.com/holdfast-io/holdfast/internal/remote/worker"
@@ -76,12 +78,13 @@ func (p *Proxy) attempt(a *remote.Assignment) {
 }
 
 // handBack ends an attempt without a commit, so that any proxy may make the next one. If the command
-// may have ended the user function, the pool counts the attempt.
+// may have ended the user function, the pool counts the attempt. A completion without Lost starts a
+// new task, which would forget the earlier attempts.
 func (p *Proxy) handBack(a *remote.Assignment, j *job, why error) {
 	p.config.Logger.Debug("a queued command is handed back", "service", j.Service, "entity", j.entity.id, "error", why)
 	c := new(remote.Completion)
-	if j.breaks > 0 {
-		c.Lost = why.Error()
+	if j.breaks > 0 || a.Attempt > 1 {
+		c.Lost, c.Unsent = status.Convert(why).Message(), j.breaks == 0
 	}
 	p.worker.Complete(a, c)
 	p.worker.Inactive(remote.Inactive{Actor: a.Invocation.Target, Token: a.Token})

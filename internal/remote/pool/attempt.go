@@ -184,8 +184,9 @@ func (p *Pool) lost(a *attempt, c *completion) error {
 	}
 	why := "its process has ended"
 	if c != nil {
-		why = c.Lost
-		a.blame++
+		if why = c.Lost; !c.Unsent {
+			a.blame++
+		}
 	}
 	p.logger.Warn("an attempt is lost, and made again", "request", a.Invocation.Request, "target", a.Invocation.Target.String(),
 		"path", a.Invocation.Path, "attempt", a.Attempt, "reason", why)
