@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"path"
+	"slices"
 	"strings"
 	"testing"
 
@@ -113,4 +114,19 @@ func TestLegacyDialectHasEntitiesAndStatelessFunctions(t *testing.T) {
 			t.Errorf("got %q and error %v, want %q", got, err, want)
 		}
 	}
+}
+
+func TestSideEffectsOfAStalledActionLeaveRoomForOtherEntities(t *testing.T) {
+	p := newRig(t).join(proxy.Config{QueueMax: 1})
+	const effects = 40 // the proxy has room for 32 commands
+	on(p.f, func(ctx context.Context, m *wire.ActionCommand) error {
+		if m.ServiceName == model.ActionTwo {
+			<-ctx.Done()
+		}
+		return ctx.Err()
+	})
+	effect := &step{Step: &actionmodel.ProcessStep_Effect{Effect: &actionmodel.SideEffect{Id: "mail"}}}
+	p.want("x", action(append(slices.Repeat([]*step{effect}, effects), reply("x"))...))
+	crashtest.Eventually(t, "all side effects run", func() bool { return p.hasMetric("commands_in_progress", effects) })
+	p.want("x", sourced("other", "emit x"))
 }

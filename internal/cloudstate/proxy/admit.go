@@ -104,9 +104,18 @@ func (p *Proxy) refusal(e *entity) error {
 }
 
 func (p *Proxy) count(j *job, commands int) {
+	before := p.shareOf(j.entity)
 	j.entity.load.add(commands, j.bytes)
-	p.load.add(commands, j.bytes)
-	p.metrics.commands.Set(float64(p.load.commands))
+	after := p.shareOf(j.entity)
+	p.load.commands += after.commands - before.commands
+	p.load.bytes += after.bytes - before.bytes
+	p.metrics.commands.Add(float64(commands))
+}
+
+// shareOf returns the load of an entity, up to its own bounds. Queued commands may exceed them, and
+// the side effects of one stalled action would otherwise take the room of all entities.
+func (p *Proxy) shareOf(e *entity) load {
+	return load{min(e.load.commands, p.config.QueueMax), min(e.load.bytes, queueBytesMax)}
 }
 
 // retain lets an admitted job count until one more call of release.

@@ -79,7 +79,7 @@ type Proxy struct {
 
 	mu       sync.Mutex
 	entities map[entityKey]*entity
-	load     load     // of all entities
+	load     load     // the sum of shareOf for all entities
 	offers   []string // services whose queued commands the proxy takes
 	absence  error    // why there is no user function
 }
