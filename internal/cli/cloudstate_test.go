@@ -1,8 +1,12 @@
 package cli
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
+	"time"
 )
 
 func TestProxyEndsWithItsUserFunction(t *testing.T) {
@@ -24,5 +28,26 @@ func TestProxyNamesMistakesInItsCommandLine(t *testing.T) {
 		if got := runAt(t, "", "", strings.Fields("cloudstate "+line)...); got.code != 2 || !strings.Contains(got.stderr, want) {
 			t.Errorf("%s: got %+v, want exit code 2 and %q", line, got, want)
 		}
+	}
+}
+
+// A command such as "npm start" runs the user function as its child. Ctrl-C reaches the whole process
+// group of the proxy, and would end the user function before the calls in progress.
+func TestProxyEndsTheProcessGroupOfItsUserFunction(t *testing.T) {
+	alive := filepath.Join(t.TempDir(), "alive")
+	if err := syscall.Mkfifo(alive, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	ended := make(chan error, 1)
+	go func() { _, err := os.ReadFile(alive); ended <- err }()
+	got := runAt(t, "127.0.0.1:0", "", "cloudstate", "run", "--data", t.TempDir(), "--listen", "127.0.0.1:0", "--user-function", "localhost:1",
+		"--log-level", "error+1", "--", "sh", "-c", `exec >"$0" 2>&1; sleep 60 & kill -s 0 -- -$$`, alive)
+	if got.code != 0 {
+		t.Errorf("got %+v, want a user function that leads a process group", got)
+	}
+	select {
+	case <-ended:
+	case <-time.After(20 * time.Second):
+		t.Error("the child of the user function still runs")
 	}
 }

@@ -18,6 +18,7 @@ type Config struct {
 	Stdout      io.Writer // nil: discard; a *Lines also gets a last line without end
 	Stderr      io.Writer
 	OwnGroup    bool                // Ctrl-C at the terminal does not reach the process
+	WholeGroup  bool                // as OwnGroup, and the children of the process end with it: call Stop or Kill in any case
 	Credential  *syscall.Credential // user of the process; nil: that of this process
 }
 
@@ -36,6 +37,7 @@ type Process struct {
 	began   time.Time
 	exited  chan struct{}
 	err     error
+	group   *group // nil without Config.WholeGroup
 }
 
 // outputGrace bounds the wait for output after the process has ended: its own
@@ -48,7 +50,7 @@ func Start(c Config) (*Process, error) {
 	p := &Process{command: exec.Command(c.Command[0], c.Command[1:]...), exited: make(chan struct{})}
 	p.command.Env = append(os.Environ(), c.Environment...)
 	p.command.Stdin, p.command.Stdout, p.command.Stderr = c.Stdin, c.Stdout, c.Stderr
-	p.command.SysProcAttr = &syscall.SysProcAttr{Setpgid: c.OwnGroup, Credential: c.Credential}
+	p.command.SysProcAttr = &syscall.SysProcAttr{Setpgid: c.OwnGroup || c.WholeGroup, Credential: c.Credential}
 	dieWithParent(p.command.SysProcAttr)
 	p.command.WaitDelay = outputGrace
 	started := make(chan error)
@@ -73,6 +75,9 @@ func Start(c Config) (*Process, error) {
 	}()
 	if err := <-started; err != nil {
 		return nil, err
+	}
+	if c.WholeGroup {
+		p.group = newGroup(p.Pid())
 	}
 	return p, nil
 }
@@ -109,7 +114,12 @@ func (p *Process) Pid() int { return p.command.Process.Pid }
 // Stop sends SIGTERM, waits for the end of the process, and kills it after the
 // grace period. It reports whether the process ended without being killed.
 func (p *Process) Stop(grace time.Duration) bool {
-	_ = p.command.Process.Signal(syscall.SIGTERM) // it may have ended
+	if p.group != nil {
+		defer p.group.killAt(time.Now().Add(grace))
+		p.group.signal(syscall.SIGTERM)
+	} else {
+		_ = p.command.Process.Signal(syscall.SIGTERM) // it may have ended
+	}
 	timer := time.NewTimer(grace)
 	defer timer.Stop()
 	select {
@@ -124,5 +134,8 @@ func (p *Process) Stop(grace time.Duration) bool {
 // Kill kills the process and waits for its end.
 func (p *Process) Kill() {
 	_ = p.command.Process.Kill() // it may have ended
+	if p.group != nil {
+		p.group.killAt(time.Now())
+	}
 	<-p.exited
 }

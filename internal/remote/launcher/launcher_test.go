@@ -31,6 +31,15 @@ func TestMain(m *testing.M) {
 		<-p.Exited()
 		os.Exit(1)
 	}
+	if file := os.Getenv("LAUNCHER_TEST_GRANDPARENT"); file != "" {
+		p, err := Start(Config{Command: []string{"sh", "-c", "read line; " + withChild, file}, Stdin: os.Stdin, WholeGroup: true})
+		if err != nil {
+			os.Exit(1)
+		}
+		_, _ = os.Stdout.WriteString("started")
+		<-p.Exited()
+		os.Exit(1)
+	}
 	goleak.VerifyTestMain(m)
 }
 
@@ -128,6 +137,47 @@ func TestProcessDiesWithAKilledParent(t *testing.T) {
 		pid, _ = strconv.Atoi(string(b))
 		return pid > 0
 	})
+	parent.Kill()
+	wait(t, func() bool { return gone(pid) })
+}
+
+// withChild starts a child that ignores SIGTERM, and writes its id to the file $0.
+const withChild = `trap '' TERM; sleep 60 & trap - TERM; echo $! >"$0"; wait`
+
+func childIn(t *testing.T, file string) (pid int) {
+	wait(t, func() bool {
+		b, _ := os.ReadFile(file)
+		pid, _ = strconv.Atoi(strings.TrimSpace(string(b)))
+		return pid > 0
+	})
+	return pid
+}
+
+func TestStopEndsTheWholeGroup(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "pid")
+	p, err := Start(Config{Command: []string{"sh", "-c", withChild, file}, WholeGroup: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	pid := childIn(t, file)
+	p.Stop(50 * time.Millisecond)
+	wait(t, func() bool { return gone(pid) })
+}
+
+func TestWholeGroupDiesWithAKilledParent(t *testing.T) {
+	file, out := filepath.Join(t.TempDir(), "pid"), new(buffer)
+	input, line, err := os.Pipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer input.Close()
+	parent, err := Start(Config{Command: Self(), Environment: []string{"LAUNCHER_TEST_GRANDPARENT=" + file}, Stdin: input, Stdout: out})
+	if err != nil {
+		t.Fatal(err)
+	}
+	wait(t, func() bool { return out.String() == "started" })
+	_ = line.Close() // the shell continues
+	pid := childIn(t, file)
 	parent.Kill()
 	wait(t, func() bool { return gone(pid) })
 }
