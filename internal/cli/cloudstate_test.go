@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -49,5 +50,17 @@ func TestProxyEndsTheProcessGroupOfItsUserFunction(t *testing.T) {
 	case <-ended:
 	case <-time.After(20 * time.Second):
 		t.Error("the child of the user function still runs")
+	}
+}
+
+func TestProxyNamesTheFlagOfAnOccupiedAddress(t *testing.T) {
+	taken, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer taken.Close()
+	got := runAt(t, taken.Addr().String(), "", "cloudstate", "run", "--data", t.TempDir())
+	if got.code != 1 || !strings.Contains(got.stderr, "--server") || strings.Contains(got.stderr, "--listen") {
+		t.Errorf("got %+v, want advice about --server, and none about --listen", got)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"flag"
+	"fmt"
 	"log/slog"
 	"net"
 	"net/http"
@@ -66,7 +67,7 @@ func (s Server) With(ctx context.Context, run func(context.Context, Access) (cod
 	}
 	own, err := server.New(config)
 	if err != nil {
-		return 0, err
+		return 0, withOwnFlag(err)
 	}
 	serving := begin(ctx, func(ctx context.Context) error {
 		defer stop()
@@ -81,7 +82,16 @@ func (s Server) With(ctx context.Context, run func(context.Context, Access) (cod
 		code, err = run(ctx, to)
 	case <-ctx.Done():
 	}
-	return code, cmp.Or(serving.stop(), err)
+	return code, cmp.Or(withOwnFlag(serving.stop()), err)
+}
+
+// withOwnFlag replaces the advice of a server that cannot listen. It names --listen, which is
+// another port here.
+func withOwnFlag(err error) error {
+	if failed, ok := errors.AsType[*net.OpError](err); ok && failed.Op == "listen" {
+		return fmt.Errorf("open the port of the server: %w: choose another with --server", failed)
+	}
+	return err
 }
 
 // listen returns the address for the server of this process. The default one gives way to
