@@ -131,7 +131,7 @@ func actionError(ctx context.Context, err error) error {
 		return status.FromContextError(cause).Err()
 	case cause != nil:
 		return cause
-	case s.Code() == codes.Unavailable, s.Code() == codes.Canceled, s.Code() == codes.ResourceExhausted:
+	case s.Code() == codes.Unavailable, s.Code() == codes.Canceled, isReplyTooLarge(s):
 		return streamError(err)
 	default:
 		return &problem{code: s.Code(), text: "the action has failed: " + s.Message(), public: s.Message()}

@@ -80,6 +80,10 @@ func TestActionIsSentAgainOnlyIfThatIsInvisible(t *testing.T) {
 	}
 	on(p.f, func(context.Context, *wire.ActionResponse) error { return status.Error(codes.NotFound, "no such cart") })
 	p.wantError(codes.NotFound, "desc = no such cart", action(reply("x")))
+	on(p.f, func(context.Context, *wire.ActionResponse) error {
+		return status.Error(codes.ResourceExhausted, "slow down")
+	})
+	p.wantError(codes.ResourceExhausted, "desc = slow down", action(reply("x")))
 }
 
 // statelessFunction replies with the name of the method of the protocol.

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/protobuf/types/known/anypb"
 
@@ -272,6 +273,13 @@ func TestInvalidReplyHarmsOneCommand(t *testing.T) {
 	if last := p.f.commands("other")[n-1]; last.Id != int64(n) || !p.hasMetric("eventsourced_failed_entities_total", n) {
 		t.Errorf("got command %v of another entity, want id %d on its first stream, and as many failures in the metrics", last, n)
 	}
+}
+
+func TestMessageThatUserFunctionRefusesIsNoInvalidReply(t *testing.T) {
+	r := newRig(t)
+	p := startProxy(t, r.address, newFunction(t, grpc.MaxRecvMsgSize(1000)), proxy.Config{})
+	p.wantError(codes.Unknown, "the user function has refused a message", sourced("a", "emit "+strings.Repeat("x", 1000)))
+	p.want("x", sourced("a", "emit x"))
 }
 
 func TestFailureOfEntityIsHiddenFromClient(t *testing.T) {

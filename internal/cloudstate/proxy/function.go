@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -185,10 +187,19 @@ var errBroken = errors.New("the stream has ended without a reply")
 // streamError returns the meaning of the error of a stream to the user function.
 func streamError(err error) error {
 	s := status.Convert(err)
-	if s.Code() == codes.ResourceExhausted {
+	switch {
+	case isReplyTooLarge(s):
 		return violation("a message is too large: %s", s.Message())
+	case s.Code() == codes.ResourceExhausted:
+		return &problem{code: codes.Unknown, text: "the user function has refused a message: " + s.Message() + ": raise its limit"}
 	}
 	return fmt.Errorf("%w: %s", errBroken, s.Message())
+}
+
+// isReplyTooLarge reports whether a message has exceeded replyBytesMax. The limits of the user
+// function have the same code, so only the text tells them apart.
+func isReplyTooLarge(s *status.Status) bool {
+	return s.Code() == codes.ResourceExhausted && strings.Contains(s.Message(), strconv.Itoa(replyBytesMax))
 }
 
 const (
