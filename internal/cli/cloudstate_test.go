@@ -8,6 +8,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/spf13/cobra"
 )
 
 func TestProxyEndsWithItsUserFunction(t *testing.T) {
@@ -62,5 +64,20 @@ func TestProxyNamesTheFlagOfAnOccupiedAddress(t *testing.T) {
 	got := runAt(t, taken.Addr().String(), "", "cloudstate", "run", "--data", t.TempDir())
 	if got.code != 1 || !strings.Contains(got.stderr, "--server") || strings.Contains(got.stderr, "--listen") {
 		t.Errorf("got %+v, want advice about --server, and none about --listen", got)
+	}
+}
+
+func TestProxyTakesItsAddressesFromTheEnvironment(t *testing.T) {
+	for _, c := range []struct {
+		environment      map[string]string
+		function, listen string
+	}{
+		{nil, "127.0.0.1:8080", "127.0.0.1:9000"},
+		{map[string]string{"USER_FUNCTION_HOST": "::1", "USER_FUNCTION_PORT": "1", "HTTP_PORT": "2"}, "[::1]:1", "127.0.0.1:2"},
+	} {
+		var l proxyLine
+		if l.register(new(cobra.Command), func(name string) string { return c.environment[name] }); l.proxy.UserFunction != c.function || l.listen != c.listen {
+			t.Errorf("%v: got %s and %s, want %s and %s", c.environment, l.proxy.UserFunction, l.listen, c.function, c.listen)
+		}
 	}
 }
