@@ -245,7 +245,7 @@ func (a *attempt) fault(code, format string, args ...any) *msg.TaskOutcome {
 func (a *attempt) count(o *msg.TaskOutcome) {
 	s := &a.line.stats
 	switch {
-	case a.interrupted:
+	case a.interrupted, o.Stopped:
 		s.Interrupted++
 	case o.Fault != "":
 		s.NotServed++
@@ -259,11 +259,11 @@ func (a *attempt) count(o *msg.TaskOutcome) {
 }
 
 // passOnOutcome passes on the last heartbeat and then the outcome, unless the
-// attempt is silenced.
+// attempt is silenced or stopped.
 func (a *attempt) passOnOutcome(o *msg.TaskOutcome) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.silenced == everything || a.silenced == failures && (o.Err != nil || o.Fault != "") {
+	if o.Stopped || a.silenced == everything || a.silenced == failures && (o.Err != nil || o.Fault != "") {
 		return
 	}
 	a.passOnHeartbeat()

@@ -359,6 +359,7 @@ type TaskOutcome struct {
 	Err       *Error // nil after success
 	Retryable bool   // another attempt may succeed
 	Fault     string // reason why the attempt did not run; empty if it did
+	Stopped   bool   // with Fault: the server is stopping, and its next start repeats the attempt
 	Waiter    Waiter // of a task with a handler: receives a reply when the turn with the outcome is durable; may be nil
 }
 

@@ -217,6 +217,9 @@ func TestARestartedServerAdoptsTheAttempt(t *testing.T) {
 		t.Errorf("the method ran %d times, want once", ran.Load())
 	}
 	want(t, p.invoke("other", "tell", "[]"), 200, actorJSON, value(2))
+	if strings.Contains(r.log.String(), "not bound") {
+		t.Error("the log of a stop warns of an activity that is not bound")
+	}
 }
 
 func TestACompletionReachesTheNextServer(t *testing.T) {

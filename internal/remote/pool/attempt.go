@@ -93,7 +93,7 @@ func (p *Pool) Perform(ctx context.Context, t *msg.TaskRun, heartbeat func(detai
 		}
 		o.Err, o.Retryable = msg.Errorf(msg.CodeUnavailable, "%v", err), true
 	default:
-		o.Fault = err.Error()
+		o.Fault, o.Stopped = err.Error(), p.closed.Err() != nil
 	}
 	return o
 }
