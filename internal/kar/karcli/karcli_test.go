@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -184,5 +186,23 @@ func TestRunWithDataNeedsNoOtherServer(t *testing.T) {
 		if code, _, errors := runKAR(t.Context(), "127.0.0.1:0", "run", "-app", "a", "--data", dir, "--", "sh", "-c", "exit 3"); code != 3 {
 			t.Errorf("got exit code %d and %q, want that of the application", code, errors)
 		}
+	}
+}
+
+// A command such as "npm start" runs the application as its child, which must not outlive the sidecar.
+func TestRunEndsTheChildrenOfItsApplication(t *testing.T) {
+	alive := filepath.Join(t.TempDir(), "alive")
+	if err := syscall.Mkfifo(alive, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	ended := make(chan error, 1)
+	go func() { _, err := os.ReadFile(alive); ended <- err }()
+	if code, _, errors := runKAR(t.Context(), serve(t), "run", "-app", "x", "--", "sh", "-c", `exec >"$0" 2>&1; sleep 60 &`, alive); code != 0 {
+		t.Fatalf("got exit code %d: %s", code, errors)
+	}
+	select {
+	case <-ended:
+	case <-time.After(20 * time.Second):
+		t.Error("the child of the application still runs")
 	}
 }
