@@ -26,17 +26,16 @@ func (g *Gateway) guarded() http.Handler {
 
 // need has the cases of route, in the same order. A service is a kind, and a method a handler.
 func (g *Gateway) need(r *http.Request) access.Need {
-	gets := func(path string) bool { return r.URL.Path == path && r.Method == http.MethodGet }
 	need := access.Need{Role: access.Call}
 	switch services := g.latest.Load(); {
 	case strings.HasPrefix(r.Header.Get("Content-Type"), typeGRPC):
 		need.Subject, need.Handler, _ = strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/")
 		need.Public = need.Subject == healthService && need.Handler == "Check"
-	case r.Header.Get("K-Network-Probe") == "queue", gets("/healthz"), gets("/readyz"):
+	case r.Header.Get("K-Network-Probe") == "queue", gets(r, "/healthz"), gets(r, "/readyz"):
 		need.Public = true
-	case gets("/metrics"):
+	case gets(r, "/metrics"):
 		need.Subject = access.Metrics
-	case gets("/openapi.json"), services == nil:
+	case gets(r, "/openapi.json"), services == nil:
 	default:
 		if route := services.routes.Find(r); route != nil {
 			need.Subject, need.Handler = route.Method.Service.Name, route.Method.Name

@@ -166,23 +166,27 @@ func (g *Gateway) endOfStream(err error) error {
 }
 
 func (g *Gateway) route(w http.ResponseWriter, r *http.Request) {
-	gets := func(path string) bool { return r.URL.Path == path && r.Method == http.MethodGet }
 	switch {
 	case strings.HasPrefix(r.Header.Get("Content-Type"), typeGRPC):
 		g.serveGRPC(w, r)
 	case r.Header.Get("K-Network-Probe") == "queue": // of Knative
 		g.serveReady(w, "queue")
-	case gets("/healthz"):
+	case gets(r, "/healthz"):
 		g.serveAlive(w)
-	case gets("/readyz"):
+	case gets(r, "/readyz"):
 		g.serveReady(w, "ok\n")
-	case gets("/metrics"):
+	case gets(r, "/metrics"):
 		g.config.Backend.Metrics().ServeHTTP(w, r)
-	case gets("/openapi.json"):
+	case gets(r, "/openapi.json"):
 		g.serveOpenAPI(w, r)
 	default:
 		g.serveJSON(w, r)
 	}
+}
+
+// gets reports whether a request is a GET or a HEAD of a path.
+func gets(r *http.Request, path string) bool {
+	return r.URL.Path == path && (r.Method == http.MethodGet || r.Method == http.MethodHead)
 }
 
 // serveAlive names what is missing, but does not fail: a restart of the proxy would not bring it back.

@@ -206,6 +206,9 @@ func TestHealthFollowsTheBackend(t *testing.T) {
 		}
 		r.away.Store(true)
 	}
+	if got, _ := r.ask(t, "HEAD /readyz"); got != "503 " {
+		t.Errorf("HEAD: got %q, want the status of GET", got)
+	}
 }
 
 func TestReflectionDescribesTheUserFunction(t *testing.T) {
