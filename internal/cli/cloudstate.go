@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"net/url"
+	"strconv"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -73,8 +75,14 @@ func (l *proxyLine) register(cmd *cobra.Command, getenv func(string) string) {
 
 func (l *proxyLine) check() error {
 	for flag, address := range map[string]string{"--user-function": l.proxy.UserFunction, "--listen": l.listen} {
-		if _, port, err := net.SplitHostPort(address); err != nil || port == "" {
-			return usagef("%s is %q, want HOST:PORT", flag, address)
+		_, port, _ := net.SplitHostPort(address) // the port is empty after an error
+		if _, err := strconv.ParseUint(port, 10, 16); err != nil {
+			return usagef("%s is %q, want HOST:PORT with a port up to 65535", flag, address)
+		}
+	}
+	for _, origin := range l.gateway.Origins {
+		if u, err := url.Parse(origin); origin != "*" && origin != "null" && (err != nil || u.Host == "" || origin != u.Scheme+"://"+u.Host) {
+			return usagef("--allow-origin is %q, want * or an origin without a path, such as https://shop.example", origin)
 		}
 	}
 	for _, name := range l.gateway.Hosts {

@@ -22,11 +22,14 @@ func TestProxyEndsWithItsUserFunction(t *testing.T) {
 
 func TestProxyNamesMistakesInItsCommandLine(t *testing.T) {
 	for line, want := range map[string]string{
-		"run --user-function 8080":  `--user-function is "8080", want HOST:PORT`,
-		"run --app a/b":             "--app: ",
-		"run --queue 0":             "must be above 0",
-		"run --allow-url a.example": "want http:// or https://",
-		"walk":                      `unexpected argument "walk"`,
+		"run --user-function 8080":                 `--user-function is "8080", want HOST:PORT`,
+		"run --user-function a:99999":              `--user-function is "a:99999", want HOST:PORT`,
+		"run --allow-origin shop.example":          `--allow-origin is "shop.example", want`,
+		"run --allow-origin https://shop.example/": "without a path",
+		"run --app a/b":                            "--app: ",
+		"run --queue 0":                            "must be above 0",
+		"run --allow-url a.example":                "want http:// or https://",
+		"walk":                                     `unexpected argument "walk"`,
 	} {
 		if got := runAt(t, "", "", strings.Fields("cloudstate "+line)...); got.code != 2 || !strings.Contains(got.stderr, want) {
 			t.Errorf("%s: got %+v, want exit code 2 and %q", line, got, want)
