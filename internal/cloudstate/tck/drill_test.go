@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"net/http"
 	"slices"
 	"strings"
 	"sync"
@@ -260,6 +261,38 @@ func TestCommandsTakeEffectOnceWhenAProxyWithDataIsKilled(t *testing.T) {
 	t.Parallel()
 	proxy := startProxy(t, startModel(t).address, "--server", "127.0.0.1:0", "--data", t.TempDir())
 	mixedDrill(t, proxy, []*process{proxy})
+}
+
+// TestSideEffectsThatEndTheProxyAreGivenUp starts a proxy with --data again each time that its user
+// function has ended it.
+func TestSideEffectsThatEndTheProxyAreGivenUp(t *testing.T) {
+	fulltest.Drill(t)
+	t.Parallel()
+	const startsMax = 15 // five or six are usual
+	server, path := newAddress(t), "/"+model.Sourced+"/Process"
+	proxy := startProxy(t, newAddress(t), append([]string{"--server", server, "--data", t.TempDir(), "--"}, launcher.Self("model", "fragile")...)...)
+	effects := each("actions {effect {id: %q}}", model.Route(model.Value, "b", "1"), model.Route(model.Value, "c", "1"))
+	if _, err := (&drill{proxy: dial(t, proxy.address)}).invoke(t.Context(), path, parse(methodOf(path).Input(), `id: "a" `+effects)); err != nil {
+		t.Fatal(err)
+	}
+	for start := 1; start <= startsMax; start++ {
+		var ended bool
+		crashtest.Eventually(t, "the proxy ends, or has two dead letters", func() bool {
+			select {
+			case <-proxy.Exited():
+				ended = true
+			default:
+			}
+			letters := fetch(http.MethodGet, server+"/v1/dead-letters", "")
+			return ended || strings.Contains(letters, "tck-model/b") && strings.Contains(letters, "tck-model/c")
+		})
+		if !ended {
+			t.Logf("start %d has two dead letters", start)
+			return
+		}
+		proxy.start()
+	}
+	t.Errorf("the proxy has ended %d times, want two dead letters before", startsMax)
 }
 
 // TestFiftyCallersSeeEachChangeWhenTheFunctionIsKilled gives each caller an entity. Without

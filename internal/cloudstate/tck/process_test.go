@@ -10,6 +10,7 @@ import (
 	"net"
 	"os"
 	"runtime"
+	"slices"
 	"testing"
 	"time"
 
@@ -19,6 +20,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/cli"
 	"github.com/holdfast-io/holdfast/internal/cloudstate/model"
+	"github.com/holdfast-io/holdfast/internal/cloudstate/wire"
 	"github.com/holdfast-io/holdfast/internal/crashtest"
 	"github.com/holdfast-io/holdfast/internal/remote/launcher"
 )
@@ -37,9 +39,23 @@ func TestMain(m *testing.M) {
 		if err != nil {
 			log.Fatal(err)
 		}
-		log.Fatal(model.NewServer().Serve(listener))
+		var options []grpc.ServerOption
+		if slices.Contains(os.Args, "fragile") {
+			options = append(options, grpc.StreamInterceptor(exitAtValueEntities))
+		}
+		log.Fatal(model.NewServer(options...).Serve(listener))
 	}
 	m.Run()
+}
+
+// exitAtValueEntities ends the process soon after the start of a value entity, so that several
+// commands are in progress then.
+func exitAtValueEntities(server any, s grpc.ServerStream, info *grpc.StreamServerInfo, handle grpc.StreamHandler) error {
+	if info.FullMethod == wire.ValueEntity_Handle_FullMethodName {
+		time.Sleep(200 * time.Millisecond)
+		os.Exit(3)
+	}
+	return handle(server, s)
 }
 
 // newAddress returns an address that stays free while its process restarts. Linux has 16
