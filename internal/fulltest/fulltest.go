@@ -51,7 +51,7 @@ func Drill(t testing.TB) {
 //	var _ = fulltest.Spacious()
 func Spacious() (percentBefore int) { return debug.SetGCPercent(400) }
 
-// waitingTests is the number of parallel tests that keep two processors about half busy.
+// waitingTests is the least number of parallel tests after Waiting: twice that of two processors.
 const waitingTests = 4
 
 // Waiting runs more tests in parallel than a small machine has processors. A package whose tests
