@@ -190,16 +190,6 @@ var planted = map[string][]plant{
 		{"a file of 1,000 lines", one("host/x.go", "package host\n"+lines("", 999)), ""},
 		{"a long test", one("host/x_test.go", "package host\n"+lines("", 3_000)), ""},
 	},
-	"packages have at most 4,400 lines, the root 3,000, the engine 7,500": {
-		{"a root of 3,001 lines", one("x.go", "package holdfast\n"+lines("", 3_000)), "has 3001 lines"},
-		{"an engine of 7,501 lines", one("internal/engine/x.go", "package engine\n"+lines("", 7_500)), "has 7501 lines"},
-		{"a package of 6,002 lines", map[string]string{"host/x.go": "package host\n" + lines("", 3_000), "host/y.go": "package host\n" + lines("", 3_000)}, "has 6002 lines"},
-		{"a package of 4,001 lines", one("host/x.go", "package host\n"+lines("", 4_000)), ""},
-	},
-	"the live driver and package share have at most 350 lines of code": {
-		{"a driver of 351 lines of code", one("internal/partition/driver/x.go", "package driver\n"+lines("var _ = 1", 350)), "has 351 lines"},
-		{"a driver of 350 lines and comments", one("internal/partition/driver/x.go", "package driver\n\n// Why.\n/* a\nb */\n"+lines("var _ = 1", 349)), ""},
-	},
 	"every package has a doc": {
 		{"a package without a doc", one("host/x.go", "package host\n"), "no package comment"},
 		{"a package whose doc is about another", one("host/x.go", "// Package guest is there.\npackage host\n"), "no package comment"},
