@@ -55,6 +55,8 @@ var operationNames = [msg.OperationCount]string{
 	msg.OperationLocks:       "locks",
 	msg.OperationRelease:     "release",
 	msg.OperationPending:     "pending",
+	msg.OperationCheck:       "check",
+	msg.OperationAccept:      "accept",
 }
 
 // metrics has the metrics of a server. They are in a separate registry, so that their names

@@ -1,5 +1,7 @@
 package msg
 
+import "github.com/holdfast-io/holdfast/internal/value"
+
 // This file defines the nouns of locks and events. A lock is on a key in a space, which is
 // the affinity of a kind or, without one, the kind. A workflow holds its locks until the
 // end of its run. An event changes several instances: the changes to each are stored but
@@ -74,7 +76,8 @@ type Prepared struct {
 type Event struct {
 	Name        string
 	Doc         string
-	Input       []byte // JSON schema
+	Input       []byte      // JSON schema
+	Type        *value.Type // of the input; see Handler
 	Subscribers []Subscriber
 }
 

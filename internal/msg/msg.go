@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/holdfast-io/holdfast/internal/value"
 )
 
 // Partition numbers a partition of the deployment, from 0.
@@ -175,6 +177,8 @@ const (
 	OperationFailStep                     // end the activity in Steps with an error
 	OperationWatch                        // return the version of an entity or run, and its state unless that is Version
 	OperationDetails                      // return the queue and last changes of an entity; Reply.Details, Locks, Parked
+	OperationCheck                        // execute the journal of the partition's next open run, and park the run if it is unfit; Reply.Found if there was one, Parked
+	OperationAccept                       // let an unfit run continue with the steps that it has recorded; Reply.Found if it was unfit
 	OperationCount                        // number of operations
 )
 
@@ -260,7 +264,8 @@ type Parked struct {
 	Target  Ref
 	Reason  string
 	Since   Time
-	Waiting int // inputs in its queue
+	Waiting int  // inputs in its queue
+	Unfit   bool // it is a run whose journal does not fit the code
 }
 
 // Place returns the sort key of a parked instance in lists: its namespace, kind and key.
@@ -551,8 +556,9 @@ type Handler struct {
 	Mode    Mode
 	Creates bool
 	Doc     string
-	Input   []byte // JSON schema; nil means no input
-	Output  []byte // JSON schema; nil means no output
+	Input   []byte      // JSON schema; nil means no input
+	Output  []byte      // JSON schema; nil means no output
+	Type    *value.Type // of the input, to compare inputs by value; may be nil
 }
 
 // Snapshot is the state of an instance at one index. It does not change when the instance
@@ -723,6 +729,8 @@ type Outcome struct {
 	AwaitsSignals []string     // for which the run waits, sorted
 	AwaitsSteps   []StepNumber // results for which the run waits; empty means that other inputs continue it, too
 	Begin         []Delivery   // with Tail to itself: inputs of the new run after the first
+	Unfit         bool         // with Fault: the journal does not fit the code
+	Accept        *Delivery    // with Unfit: lets the run continue all the same; nil if nothing does
 }
 
 // LateReply is the reply to an input whose turn has set Outcome.Later.

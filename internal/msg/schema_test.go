@@ -202,8 +202,13 @@ func TestSchemaReaderRefusesUnknownStatements(t *testing.T) {
 	}
 }
 
-// shown are fields that no decision depends on: a reader may skip them.
-var shown = map[protoreflect.FullName]bool{"holdfast.log.v1.Entry.awaits_signals": true}
+// shown are fields that no decision depends on: a reader may skip them. Without the input of a
+// step it compares hashes alone, which lets no other step pass.
+var shown = map[protoreflect.FullName]bool{
+	"holdfast.log.v1.Entry.awaits_signals": true,
+	"holdfast.log.v1.Step.input":           true,
+	"holdfast.log.v1.Step.input_bytes":     true,
+}
 
 func TestSchemaNumbersAllFieldsAsCritical(t *testing.T) {
 	messages := readSchema(t).Messages()

@@ -42,7 +42,7 @@ func (o *Outcome) Size() int {
 		total += changeBytes + len(name)
 	}
 	for n := range o.Steps {
-		total += changeBytes + len(o.Steps[n].Name) + len(o.Steps[n].Output.Body) + o.Steps[n].Err.Size()
+		total += changeBytes + len(o.Steps[n].Name) + len(o.Steps[n].Input.Body) + len(o.Steps[n].Output.Body) + o.Steps[n].Err.Size()
 		if r := o.Steps[n].Retries; r != nil {
 			total += changeBytes + r.Err.Size()
 		}

@@ -115,6 +115,8 @@ type Findings struct {
 	Oldest                            Place // of the inputs that wait; Name is the handler
 	Waiting                           int
 	Turns, Reads, Activities, Records uint64 // in the last slice
+	Unfit                             int    // in the last slice: runs that are parked because their journals do not fit the code
+	Checking                          bool   // in the last slice: OperationCheck has not seen all open runs yet
 }
 
 // Row is an instance, a timer or a dead letter that a survey has found.

@@ -79,7 +79,7 @@ type Workflow struct {
 	Status      WorkflowStatus
 	Paused      bool         // it has no new steps until OperationResume
 	Cancelling  bool         // it has received a request to stop
-	Input       Fingerprint  // of the input of the run, to recognise a repeated start
+	Input       Fingerprint  // of the input of the start, to recognise a repeat; of its canonical text once the journal has lost it
 	Begin       []Delivery   // first inputs of the run; empty after they were delivered
 	Callers     []ReplyTo    // receivers of the result
 	Promises    []StepNumber // open ones; only in answers and in records of older versions
@@ -122,11 +122,12 @@ const (
 	DeliverySignal                          // the signal Name, with Payload
 	DeliveryCancel                          // a request to stop
 	DeliveryRestart                         // the journal before Step is that of an earlier run, and this run continues it
+	DeliveryAccept                          // an operator has accepted the differences in Payload between the code and the journal so far
 )
 
 // String returns the word for the kind in histories.
 func (k DeliveryKind) String() string {
-	return [...]string{"", "start", "outcome", "signal", "cancel", "restart"}[k]
+	return [...]string{"", "start", "outcome", "signal", "cancel", "restart", "accept"}[k]
 }
 
 // Delivery is an input of a run.
@@ -179,7 +180,14 @@ type Step struct {
 	Output  Payload     // StepLocal and StepPatch
 	Err     *Error      // StepLocal
 	Retries *Retries    // StepLocal, if its first attempt has failed; without times, and only shown
+
+	Input      Payload // if it has more than StepInputMax bytes, an outline of JSON, and nothing of other types
+	InputBytes uint64  // of the whole input; 0 if there is none, and in steps of versions that kept no input
 }
+
+// StepInputMax is the size in bytes up to which a step keeps its input. Most orders and commands
+// fit, and a journal of a thousand steps grows by a megabyte at most.
+const StepInputMax = 1 << 10
 
 // Entry is the entry of one turn in the journal. To execute a run again, the program
 // delivers the inputs of an entry, runs until the workflow is blocked, and compares the

@@ -119,7 +119,7 @@ func (d *Decoder) delivery() (v Delivery) {
 	for s.Next() {
 		switch s.Field() {
 		case 1:
-			v.Kind = DeliveryKind(s.Enum(uint8(DeliveryRestart)))
+			v.Kind = DeliveryKind(s.Enum(uint8(DeliveryAccept)))
 		case 2:
 			v.Step = StepNumber(s.Uvarint())
 		case 3:
@@ -172,6 +172,10 @@ func (d *Decoder) step() (v Step) {
 			v.Err = s.ErrorValue()
 		case 6:
 			v.Retries = s.retries()
+		case 1000:
+			v.Input = s.Payload()
+		case 1001:
+			v.InputBytes = s.Uvarint()
 		default:
 			s.Unknown()
 		}

@@ -78,7 +78,7 @@ func appendRetriesField(b []byte, field FieldNumber, r *Retries) []byte {
 }
 
 func appendStepField(b []byte, field FieldNumber, s *Step) []byte {
-	b, mark := OpenMessage(b, field, len(s.Output.Body))
+	b, mark := OpenMessage(b, field, len(s.Output.Body)+len(s.Input.Body))
 	b = AppendUvarintField(b, 1, uint64(s.Kind))
 	b = AppendStringField(b, 2, s.Name)
 	b = AppendFixed16Field(b, 3, s.Hash)
@@ -87,6 +87,8 @@ func appendStepField(b []byte, field FieldNumber, s *Step) []byte {
 	if s.Retries != nil {
 		b = appendRetriesField(b, 6, s.Retries)
 	}
+	b = AppendPayloadField(b, 1000, &s.Input)
+	b = AppendUvarintField(b, 1001, s.InputBytes)
 	return CloseMessage(b, mark)
 }
 

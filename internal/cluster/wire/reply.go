@@ -37,6 +37,7 @@ func (p *parked) Fields(v *codec.Visitor) {
 	v.Text(2, &p.Reason)
 	v.Time(3, &p.Since)
 	codec.Number(v, 4, 64, &p.Waiting)
+	v.Bool(1000, &p.Unfit)
 }
 
 type lock msg.Lock

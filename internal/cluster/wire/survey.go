@@ -52,6 +52,8 @@ func (f *findings) Fields(v *codec.Visitor) {
 	codec.Number(v, 10, 64, &f.Reads)
 	codec.Number(v, 11, 64, &f.Activities)
 	codec.Number(v, 12, 64, &f.Records)
+	codec.Number(v, 1000, 64, &f.Unfit)
+	v.Bool(1001, &f.Checking)
 }
 
 type row msg.Row

@@ -34,6 +34,8 @@ func (s *Sum) Add(f *msg.Findings) {
 	s.Reads += f.Reads
 	s.Activities += f.Activities
 	s.Records += f.Records
+	s.Unfit += f.Unfit
+	s.Checking = s.Checking || f.Checking
 	s.noteWaiting(&f.Oldest)
 	for n := range f.Rows {
 		if s.wants(&f.Rows[n].Place) {

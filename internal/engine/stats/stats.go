@@ -25,6 +25,7 @@ type Partition struct {
 	Aside                       int // deferred inputs
 	Running                     int // handlers that run
 	Parked, Entities            int
+	Unfit                       int // parked runs whose journals do not fit the code
 	AnswerBytes, Answers        int
 	OldestAnswer                msg.Time
 	Timers                      int
@@ -50,6 +51,7 @@ func (s Partition) Add(o Partition) Partition {
 	s.Queued += o.Queued
 	s.Running += o.Running
 	s.Parked += o.Parked
+	s.Unfit += o.Unfit
 	s.Entities += o.Entities
 	s.AnswerBytes += o.AnswerBytes
 	s.Answers += o.Answers

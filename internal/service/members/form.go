@@ -30,6 +30,7 @@ const (
 // field is a known member.
 type field struct {
 	name    string
+	source  reflect.StructField
 	lead    string // name and colon, as encoding/json writes them
 	form    *Form
 	entries *Form // of the entries of a Map or List, which are stored separately
@@ -193,7 +194,7 @@ func (m *maker) candidate(f reflect.StructField) (c candidate, ok bool) {
 	if c.tagged = name != "" && tag != "-"; !c.tagged {
 		name = f.Name
 	}
-	c.name, c.lead, c.dropped = name, lead(name), isVolatile(f)
+	c.name, c.source, c.lead, c.dropped = name, f, lead(name), isVolatile(f)
 	element, isList, stored := m.stored(f.Type)
 	switch {
 	case stored:

@@ -1,0 +1,165 @@
+package value
+
+import (
+	"iter"
+	"slices"
+)
+
+// Layout is a guess at how an earlier type spelt a value. It serves where only the hash of that
+// spelling is left. The zero Layout is that of the present type.
+type Layout struct {
+	added []*Field // the earlier type had none of these
+	moved *Type    // the earlier type had the fields of this struct in another order
+	order []*Field // that order
+}
+
+// These bound a search, which takes about 30 ms if it fails.
+const (
+	layoutsMax     = 1 << 12 // of added fields, and four times as many of orders
+	layoutBytesMax = 8 << 20 // of either
+	permutedMax    = 6       // fields of a struct of which each order is tried
+)
+
+// FindLayout returns a layout in which a text of encoding/json fits. It tries the known layouts
+// first. Then it leaves out fields that are zero, the fewest first. At last it orders the fields of
+// one struct anew, and leaves out at most one.
+func FindLayout(text []byte, t *Type, known []Layout, fits func([]byte) bool) (found Layout, ok bool) {
+	v, _ := parse(text, t)
+	s := search{zero: map[*Field]bool{}, seen: map[*Type][]*Field{}}
+	s.visit(&v)
+	zeros := slices.DeleteFunc(s.fields, func(f *Field) bool { return !s.zero[f] })
+	var spelt []byte
+	try := func(layouts iter.Seq[Layout], limit int) bool {
+		limit = min(limit, max(layoutBytesMax/(len(text)+1), len(zeros)+1))
+		for found = range layouts {
+			lossless := !slices.ContainsFunc(found.added, func(f *Field) bool { zero, occurs := s.zero[f]; return occurs && !zero })
+			if spelt = found.spell(&v, spelt[:0]); lossless && fits(spelt) {
+				return true
+			}
+			if limit--; limit == 0 {
+				break
+			}
+		}
+		return false
+	}
+	ok = try(slices.Values(known), layoutsMax) || try(additions(zeros), layoutsMax) || try(s.moves(zeros), 4*layoutsMax)
+	return found, ok
+}
+
+// search has the fields that occur in a value.
+type search struct {
+	fields  []*Field
+	zero    map[*Field]bool // wherever it occurs
+	structs []*Type
+	seen    map[*Type][]*Field // in the order of the text
+}
+
+func (s *search) visit(v *Value) {
+	for n := range v.items {
+		m := &v.items[n]
+		if s.visit(m); m.field == nil {
+			continue
+		}
+		zero, occurred := s.zero[m.field]
+		if !occurred {
+			if s.seen[v.typ] == nil {
+				s.structs = append(s.structs, v.typ)
+			}
+			s.fields, s.seen[v.typ] = append(s.fields, m.field), append(s.seen[v.typ], m.field)
+		}
+		s.zero[m.field] = (zero || !occurred) && string(Canonical(m.text, m.typ)) == m.field.Zero
+	}
+}
+
+// additions yields a layout for each set of fields, the smallest first.
+func additions(fields []*Field) iter.Seq[Layout] {
+	return func(yield func(Layout) bool) {
+		var choose func(chosen, rest []*Field, missing int) bool
+		choose = func(chosen, rest []*Field, missing int) bool {
+			if missing == 0 {
+				return yield(Layout{added: slices.Clone(chosen)})
+			}
+			for n := len(rest) - 1; n >= missing-1; n-- { // new fields are mostly the last ones
+				if !choose(append(chosen, rest[n]), rest[:n], missing-1) {
+					return false
+				}
+			}
+			return true
+		}
+		for size := 1; size <= len(fields) && choose(nil, fields, size); size++ {
+		}
+	}
+}
+
+// moves yields the layouts with another order of one struct: without an added field, then with each.
+func (s *search) moves(zeros []*Field) iter.Seq[Layout] {
+	return func(yield func(Layout) bool) {
+		for n := len(zeros); n >= 0; n-- {
+			for _, t := range s.structs {
+				for order := range orders(s.seen[t]) {
+					if !yield(Layout{added: zeros[n:min(n+1, len(zeros))], moved: t, order: order}) {
+						return
+					}
+				}
+			}
+		}
+	}
+}
+
+// orders yields each order of a few fields. Of more, it yields those in which one has moved, or two
+// have changed places.
+func orders(fields []*Field) iter.Seq[[]*Field] {
+	return func(yield func([]*Field) bool) {
+		if len(fields) <= permutedMax {
+			permute(nil, fields, yield)
+			return
+		}
+		for from, f := range fields {
+			for to := range fields {
+				swapped := slices.Clone(fields)
+				swapped[from], swapped[to] = fields[to], f
+				if !yield(slices.Insert(without(fields, from), to, f)) || to > from && !yield(swapped) {
+					return
+				}
+			}
+		}
+	}
+}
+
+func permute(first, rest []*Field, yield func([]*Field) bool) bool {
+	for n, f := range rest {
+		if !permute(append(slices.Clip(first), f), without(rest, n), yield) {
+			return false
+		}
+	}
+	return len(rest) > 0 || yield(first)
+}
+
+func without(fields []*Field, n int) []*Field { return slices.Concat(fields[:n], fields[n+1:]) }
+
+// spell appends a value in the layout. Only structs are spelt anew, and the names in maps of them.
+func (l *Layout) spell(v *Value, b []byte) []byte {
+	if v.typ == nil || v.isScalar() {
+		return append(b, v.text...)
+	}
+	items := v.items
+	if v.typ == l.moved {
+		items = slices.Clone(items)
+		slices.SortStableFunc(items, func(x, y Value) int { return slices.Index(l.order, x.field) - slices.Index(l.order, y.field) })
+	}
+	b = append(b, v.lead())
+	start := len(b)
+	for n := range items {
+		if slices.Contains(l.added, items[n].field) {
+			continue
+		}
+		if len(b) > start {
+			b = append(b, ',')
+		}
+		if v.lead() == '{' {
+			b = append(append(b, items[n].quoted...), ':')
+		}
+		b = l.spell(&items[n], b)
+	}
+	return append(b, v.text[len(v.text)-1])
+}

@@ -1,0 +1,49 @@
+package value
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"unicode/utf8"
+)
+
+// markBytes is the room that Outline needs to stand for a value.
+const markBytes = 80
+
+// Outline returns JSON of at most size bytes, which is at least 80. It is the canonical text, in
+// which strings stand for the largest parts, with their beginning, size and checksum. Outlines of
+// different values differ, so that they show where the values do.
+func Outline(v Value, size int) []byte {
+	text := v.append(nil)
+	if len(text) <= size {
+		return text
+	}
+	if share := v.share(size - len(text)); share >= markBytes {
+		return v.appendWith(nil, func(item *Value, b []byte) []byte { return append(b, Outline(*item, share)...) })
+	}
+	const shown = 16
+	begin, sum := bytes.TrimPrefix(text, []byte(`"`))[:shown], sha256.Sum256(text)
+	for !utf8.Valid(begin) {
+		begin = begin[:len(begin)-1]
+	}
+	return appendString(nil, fmt.Sprintf("%s… (%d bytes, %x)", begin, len(text), sum[:4]))
+}
+
+// share returns the size to which the largest items have to shrink so that the value grows by
+// change bytes, which is negative.
+func (v *Value) share(change int) int {
+	sizes, room := make([]int, len(v.items)), change
+	for n := range v.items {
+		sizes[n] = len(v.items[n].append(nil))
+		room += sizes[n]
+	}
+	slices.Sort(sizes)
+	for n, size := range sizes {
+		if share := room / (len(sizes) - n); size > share {
+			return share
+		}
+		room -= size
+	}
+	return 0
+}
