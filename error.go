@@ -45,6 +45,12 @@ var (
 	ErrWouldDeadlock     = systemError(msg.CodeWouldDeadlock)     // the request would wait for itself
 )
 
+// ErrAlreadyExists matches the [ErrConflict] of a start whose id is taken, and of a promise
+// that is complete.
+//
+// Deprecated: Use [ErrConflict].
+var ErrAlreadyExists = NewError("already_exists", Conflict)
+
 // Error is an error with a stable code. Handlers return it to refuse a request; a plain
 // error has the code "failed". errors.Is compares codes, so that it matches in other
 // processes, too.
@@ -77,7 +83,11 @@ func (e *Error) Error() string {
 // Is reports whether target is an Error with the same code.
 func (e *Error) Is(target error) bool {
 	other, ok := target.(*Error)
-	return ok && e != nil && other != nil && other.Code == e.Code
+	if !ok || e == nil || other == nil {
+		return false
+	}
+	conflicts := func(code string) bool { return code == msg.CodeConflict || code == "already_exists" }
+	return other.Code == e.Code || conflicts(other.Code) && conflicts(e.Code)
 }
 
 // Unwrap returns the error that Withf has wrapped with %w. At a client that is a
