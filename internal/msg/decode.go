@@ -370,6 +370,8 @@ func (d *Decoder) ErrorValue() *Error {
 			e.Message = s.Text()
 		case 4:
 			e.Detail = s.Bytes()
+		case 5:
+			e.Also = append(e.Also, s.Text())
 		default:
 			s.Unknown()
 		}

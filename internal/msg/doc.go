@@ -17,6 +17,8 @@
 //     the bytes, regardless of the lengths that the bytes contain.
 //  4. The package reads no clock, uses no random numbers, starts no goroutines and does no
 //     I/O.
+//  5. No Time wraps around: [TimeOf] and [Time.Add] saturate. Other packages add a
+//     duration to a Time only with Time.Add.
 //
 // The package does not apply records; package engine does.
 package msg

@@ -225,11 +225,14 @@ func AppendErrorField(b []byte, field FieldNumber, e *Error) []byte {
 	if e == nil {
 		return b
 	}
-	b, mark := OpenMessage(b, field, len(e.Message)+len(e.Detail))
+	b, mark := OpenMessage(b, field, e.Size())
 	b = AppendStringField(b, 1, e.Code)
 	b = AppendUvarintField(b, 2, uint64(e.Class))
 	b = AppendStringField(b, 3, e.Message)
 	b = AppendBytesField(b, 4, e.Detail)
+	for _, code := range e.Also {
+		b = AppendStringElement(b, 5, code)
+	}
 	return CloseMessage(b, mark)
 }
 

@@ -1,6 +1,9 @@
 package msg
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // Class tells transports how to present an error.
 type Class uint8
@@ -37,6 +40,10 @@ const (
 	CodeUnhandled         = "unhandled" // a machine has no reaction to the message
 	CodeWouldDeadlock     = "would_deadlock"
 )
+
+// CodeAlreadyExists is a special case of CodeConflict. The system adds it to Error.Also; old
+// journals have it as Error.Code.
+const CodeAlreadyExists = "already_exists"
 
 // trait is what follows from the code of an error.
 type trait struct {
@@ -93,6 +100,37 @@ type Error struct {
 	Class   Class
 	Message string
 	Detail  []byte
+	Also    []string // codes of the errors that it wraps or is joined with; they decide nothing
+}
+
+// AlsoMax bounds Error.Also. Its codes differ from each other, and few programs declare as many.
+const AlsoMax = 32
+
+// Has reports whether code is the code of the error, or one of its further codes.
+func (e *Error) Has(code string) bool { return e.Code == code || slices.Contains(e.Also, code) }
+
+// With returns a copy that has further codes, as many as AlsoMax allows.
+func (e *Error) With(codes ...string) *Error {
+	with := *e
+	with.Also = slices.Clip(e.Also)
+	for _, code := range codes {
+		if code != "" && !with.Has(code) && len(with.Also) < AlsoMax {
+			with.Also = append(with.Also, code)
+		}
+	}
+	return &with
+}
+
+// Wrapping returns a copy that also has the codes of cause, which may be nil. It leaves out
+// CodeFailed, the code of errors without one.
+func (e *Error) Wrapping(cause *Error) *Error {
+	if cause == nil {
+		return e
+	}
+	if cause.Code != CodeFailed {
+		e = e.With(cause.Code)
+	}
+	return e.With(cause.Also...)
 }
 
 // Errorf returns an Error with a code of the system. Its class follows from the

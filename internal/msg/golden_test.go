@@ -77,6 +77,8 @@ func goldenRecords() []goldenRecord {
 			Value: AppendEntry(nil, &Entry{Deliveries: []Delivery{{Kind: DeliveryAccept, Payload: Payload{Body: []byte(`["timer"]`)}}},
 				Steps: []Step{{Kind: StepActivity, Name: "book", Hash: Fingerprint{8}, Input: Payload{Body: []byte("7")}, InputBytes: 1}}})}}}},
 		{"task", goldenTask()},
+		{"error-tree", &Record{Kind: RecordStep, Index: 21, Instance: account,
+			Answers: []Answer{{Status: StatusFailed, Err: &Error{Code: "declined", Class: ClassDenied, Also: []string{"expired", CodeNotFound}}}}}},
 		{"task-of-entity", &Record{Kind: RecordStep, Partition: 17, Index: 15, Time: 1_760_000_000_000_000_015, Instance: account,
 			Consumed: []MessageID{{3, 17, 45}}, Tasks: []Task{{Run: 15, Step: 1, Activity: "score", Handler: "scored", Attempt: 1}}}},
 		{"tombstone", &Record{Kind: RecordStep, Partition: 17, Index: 16, Time: 1_760_000_000_000_000_016, Instance: Ref{Kind: "order", Key: "o-1"},

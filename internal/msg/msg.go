@@ -43,9 +43,6 @@ type Number uint64
 // Time is a number of nanoseconds since 1970 in UTC. 0 means no time.
 type Time int64
 
-// TimeOf converts a wall-clock time.
-func TimeOf(t time.Time) Time { return Time(t.UnixNano()) }
-
 // Std returns the time as a time.Time in UTC.
 func (t Time) Std() time.Time { return time.Unix(0, int64(t)).UTC() }
 
@@ -686,6 +683,9 @@ type Outgoing struct {
 	Step       StepNumber  // that gets the reply; 0 means none
 	OnConflict ConflictPolicy
 	Hold       bool // processed under the locks of the run, or those of its parent
+	// The deadline in the hash of the step: its nanoseconds since 1970, modulo 2^64. Journals
+	// have this number also for a deadline outside the range of Time.
+	HashedDeadline uint64
 
 	// MessageEventPrepare: Handler is the event.
 	Refs []Ref // entities of the event

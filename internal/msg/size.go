@@ -16,7 +16,11 @@ func (e *Error) Size() int {
 	if e == nil {
 		return 0
 	}
-	return len(e.Code) + len(e.Message) + len(e.Detail)
+	n := len(e.Code) + len(e.Message) + len(e.Detail)
+	for _, code := range e.Also {
+		n += len(code)
+	}
+	return n
 }
 
 // Size returns about how many bytes a turn writes.

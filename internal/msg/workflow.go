@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"encoding/hex"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -287,10 +288,17 @@ func (r *Retry) Pause(attempt uint32) time.Duration {
 	pause := cmp.Or(r.First, retryFirst)
 	limit, factor := cmp.Or(r.Max, retryMax), cmp.Or(r.FactorPercent, retryFactorPercent)
 	for n := uint32(1); n < attempt && pause < limit && factor > 100; n++ {
-		pause = time.Duration(min(float64(pause)*float64(factor)/100, float64(limit)))
+		next := float64(pause) * float64(factor) / 100
+		if next >= float64(limit) { // it may not fit into a Duration
+			return limit
+		}
+		pause = time.Duration(next)
 	}
 	return min(pause, limit)
 }
+
+// Excludes reports whether an error has a code that is not retried.
+func (r *Retry) Excludes(err *Error) bool { return slices.ContainsFunc(r.Never, err.Has) }
 
 // Task is an unfinished activity of an instance.
 type Task struct {
