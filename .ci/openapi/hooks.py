@@ -2,10 +2,11 @@
 
 import base64
 import re
+from urllib.parse import parse_qsl, urlsplit
 
 import schemathesis
 from hypothesis import strategies as st
-from schemathesis.specs.openapi.checks import positive_data_acceptance
+from schemathesis.specs.openapi.checks import negative_data_rejection, positive_data_acceptance
 
 
 def unpadded(data: bytes) -> str:
@@ -52,3 +53,22 @@ def documented_requests_are_accepted(ctx, response, case):
         if error["code"] != "invalid_argument" or any(re.search(rule, error["message"]) for rule in RULES):
             return None  # a handler's own code, or a state in which the request cannot be done
     return positive_data_acceptance(ctx, response, case)
+
+
+# Values that the schemas do not offer, and that work because a release has accepted them.
+TOLERATED = {
+    "peek": "[01tTfF]|TRUE|True|FALSE|False",
+    "details": "[01tTfF]|TRUE|True|FALSE|False",
+    "journal": "(?!(true|false)$)(?s:.*)",
+    "limit": r"|\+\d+|0*(?!1000$)[1-9]\d{3,}",
+    "status": "",
+    "on_conflict": "",
+}
+
+
+@schemathesis.check
+def other_requests_are_refused(ctx, response, case):
+    for name, value in parse_qsl(urlsplit(response.request.url).query, keep_blank_values=True):
+        if name in TOLERATED and re.fullmatch(TOLERATED[name], value):
+            return None
+    return negative_data_rejection(ctx, response, case)

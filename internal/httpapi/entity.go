@@ -23,7 +23,7 @@ func (h *Handler) serveEntities(w http.ResponseWriter, r *http.Request, path seg
 		return h.serveEntity(w, r, &path)
 	case path.count == 3 && path.escaped[2] == "reminders":
 		return RouteReminders, h.reminders(w, r, &path)
-	case path.count == 3 && path.escaped[2] == "_details":
+	case path.count == 3 && path.escaped[2] == "_details" && r.Method != http.MethodPost: // a handler may have this name
 		if !isGet(r) {
 			return RouteOperator, refuseMethod(w, r, http.MethodGet, http.MethodHead)
 		}
@@ -177,18 +177,18 @@ func (h *Handler) list(w http.ResponseWriter, r *http.Request, asked client.Requ
 	return h.exchange(w, r, request, http.StatusOK)
 }
 
-// setPage parses ?limit= and ?after=.
+// setPage parses ?limit= and ?after=. A limit above the maximum means the maximum.
 func setPage(asked *client.Request, values url.Values) *msg.Error {
 	asked.After = values.Get("after")
 	text := values.Get("limit")
 	if text == "" {
 		return nil
 	}
-	limit, err := strconv.ParseUint(text, 10, 31) // rejects signs
-	if err != nil || limit == 0 {
+	limit, err := strconv.Atoi(text)
+	if err != nil || limit < 1 {
 		return queryError("limit", text, "want a number from 1 to %d", ingress.ListLimitMax)
 	}
-	asked.Limit = int(limit)
+	asked.Limit = min(limit, ingress.ListLimitMax)
 	return nil
 }
 

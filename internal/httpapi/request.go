@@ -117,9 +117,9 @@ func (h *Handler) readHeader(header http.Header, asked *client.Request, i *ident
 		case headerIdempotencyKey:
 			asked.IdempotencyKey, err = idempotencyKey(values)
 		case headerSession:
-			i.session, i.number, err = session(values)
+			i.session, i.number, err = session(values[0])
 		case headerRequestTimeout:
-			asked.Deadline, err = deadline(values, h.now())
+			asked.Deadline, err = deadline(values[0], h.now())
 		case headerExact:
 			asked.Exact, err = booleanHeader(name, values)
 		default:
@@ -137,7 +137,7 @@ func (h *Handler) readHeader(header http.Header, asked *client.Request, i *ident
 
 func booleanHeader(name string, values []string) (bool, *msg.Error) {
 	if len(values) != 1 {
-		return false, repeated(name, values)
+		return false, msg.Invalid("%s has %d values, want one", name, len(values))
 	}
 	if values[0] != "true" && values[0] != "false" {
 		return false, msg.Invalid("%s is %.100q, want true or false", name, values[0])
@@ -175,17 +175,14 @@ func idempotencyKey(values []string) (string, *msg.Error) {
 }
 
 // session parses 32 hexadecimal digits, a hyphen and a number from 1.
-func session(values []string) (id msg.SessionID, number uint64, err *msg.Error) {
-	if len(values) != 1 {
-		return id, 0, repeated(headerSession, values)
-	}
-	text, count, _ := strings.Cut(values[0], "-")
+func session(value string) (id msg.SessionID, number uint64, err *msg.Error) {
+	text, count, _ := strings.Cut(value, "-")
 	number, parseErr := strconv.ParseUint(count, 10, 64)
 	if len(text) != hex.EncodedLen(len(id)) || parseErr != nil || number == 0 {
-		return id, 0, invalidSession(values[0])
+		return id, 0, invalidSession(value)
 	}
 	if _, decodeErr := hex.Decode(id[:], []byte(text)); decodeErr != nil || id.IsZero() {
-		return id, 0, invalidSession(values[0])
+		return id, 0, invalidSession(value)
 	}
 	return id, number, nil
 }
@@ -194,18 +191,10 @@ func invalidSession(text string) *msg.Error {
 	return msg.Invalid("%s is %.100q, want 32 hexadecimal digits that are not all zero, a hyphen and a number from 1", headerSession, text)
 }
 
-// repeated returns the error for a header that may have only one value.
-func repeated(name string, values []string) *msg.Error {
-	return msg.Invalid("%s has %d values, want one", name, len(values))
-}
-
-func deadline(values []string, now time.Time) (at time.Time, err *msg.Error) {
-	if len(values) != 1 {
-		return at, repeated(headerRequestTimeout, values)
-	}
-	timeout, ok := duration(values[0])
+func deadline(value string, now time.Time) (at time.Time, err *msg.Error) {
+	timeout, ok := duration(value)
 	if !ok || timeout <= 0 {
-		return at, msg.Invalid("%s is %.100q, want a duration above zero such as 500ms, or seconds", headerRequestTimeout, values[0])
+		return at, msg.Invalid("%s is %.100q, want a duration above zero such as 500ms, or seconds", headerRequestTimeout, value)
 	}
 	return now.Add(timeout), nil
 }
@@ -219,9 +208,12 @@ func duration(text string) (time.Duration, bool) {
 	return d, err == nil
 }
 
+// mayBeEmpty has the parameters whose empty value means the default. Others need a value: an
+// empty filter of a bulk action, for example, would select everything.
+var mayBeEmpty = []string{"after", "limit", "status", "on_conflict", "journal"}
+
 // parameters parses the query. Unknown parameters are errors: otherwise a misspelt
-// ?delay= would be ignored. Each parameter has one value, which is empty only for
-// ?after=.
+// ?delay= would be ignored. Each parameter has one value.
 func parameters(r *http.Request, known ...string) (url.Values, *msg.Error) {
 	if r.URL.RawQuery == "" {
 		return nil, nil
@@ -240,23 +232,23 @@ func parameters(r *http.Request, known ...string) (url.Values, *msg.Error) {
 		if len(list) > 1 {
 			return nil, msg.Invalid("the query has ?%.100s= %d times, want one value", name, len(list))
 		}
-		if list[0] == "" && name != "after" {
+		if list[0] == "" && !slices.Contains(mayBeEmpty, name) {
 			return nil, msg.Invalid("?%s= has no value", name)
 		}
 	}
 	return values, nil
 }
 
-// boolean parses a parameter that is true or false. The default is false.
+// boolean parses a truth value, in the spellings of strconv.ParseBool. The default is false.
 func boolean(values url.Values, name string) (bool, *msg.Error) {
-	switch value := values.Get(name); value {
-	case "true":
-		return true, nil
-	case "false", "":
+	if !values.Has(name) {
 		return false, nil
-	default:
-		return false, queryError(name, value, "want true or false")
 	}
+	value, err := strconv.ParseBool(values.Get(name))
+	if err != nil {
+		return false, queryError(name, values.Get(name), "want true or false")
+	}
+	return value, nil
 }
 
 // readBody returns the whole body.

@@ -168,10 +168,8 @@ func (h *Handler) serveBulk(w http.ResponseWriter, r *http.Request, path segment
 
 func pageLimit(values url.Values) (int, *msg.Error) {
 	page := client.Request{Limit: ingress.ListLimitDefault}
-	if setPage(&page, values) != nil || page.Limit > ingress.ListLimitMax {
-		return 0, queryError("limit", values.Get("limit"), "want a number from 1 to %d", ingress.ListLimitMax)
-	}
-	return page.Limit, nil
+	err := setPage(&page, values)
+	return page.Limit, err
 }
 
 // parseSurvey parses the parameters of a list.

@@ -151,10 +151,7 @@ func (h *Handler) history(w http.ResponseWriter, r *http.Request, asked client.R
 	if err != nil {
 		return writeError(w, err)
 	}
-	withJournal, err := boolean(values, "journal")
-	if err != nil {
-		return writeError(w, err)
-	}
+	withJournal, _ := boolean(values, "journal") // a release has taken any other value for false
 	request, err := h.translate(r, &asked)
 	if err != nil {
 		return writeError(w, err)

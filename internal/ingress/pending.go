@@ -13,12 +13,8 @@ import (
 // PendingPage returns the page of pending steps for the parameters of a request. Both
 // may be zero.
 func PendingPage(after string, limit int) (page pending.Page, err *msg.Error) {
-	if err := checkLimit(limit); err != nil {
+	if page.Limit, err = pageLimit(limit); err != nil {
 		return page, err
-	}
-	page.Limit = limit
-	if limit == 0 {
-		page.Limit = ListLimitDefault
 	}
 	if after == "" {
 		return page, nil

@@ -1,6 +1,7 @@
 package ingress
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/holdfast-io/holdfast/client"
@@ -187,13 +188,11 @@ func setPromise(request *msg.Request, r *client.Request) (err *msg.Error) {
 
 // setPage sets the page of a list.
 func setPage(request *msg.Request, r *client.Request) (err *msg.Error) {
-	if err := checkLimit(r.Limit); err != nil {
+	limit, err := pageLimit(r.Limit)
+	if err != nil {
 		return err
 	}
-	request.Limit = r.Limit + 1 // the additional entry shows whether another page follows
-	if r.Limit == 0 {
-		request.Limit = ListLimitDefault + 1
-	}
+	request.Limit = limit + 1 // the additional entry shows whether another page follows
 	if r.Operation == client.List {
 		request.After = r.After
 		return nil
@@ -204,11 +203,12 @@ func setPage(request *msg.Request, r *client.Request) (err *msg.Error) {
 	return err
 }
 
-func checkLimit(limit int) *msg.Error {
-	if limit < 0 || limit > ListLimitMax {
-		return msg.Invalid("the limit is %d, want a number from 1 to %d", limit, ListLimitMax)
+// pageLimit returns the size of a page: the default for 0, and at most ListLimitMax.
+func pageLimit(limit int) (int, *msg.Error) {
+	if limit < 0 {
+		return 0, msg.Invalid("the limit is %d, want a number from 1 to %d", limit, ListLimitMax)
 	}
-	return nil
+	return min(cmp.Or(limit, ListLimitDefault), ListLimitMax), nil
 }
 
 // setStart sets the fields of a start.
