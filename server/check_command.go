@@ -32,12 +32,15 @@ func runWorkflow(ctx context.Context, app *holdfast.App, name string, arguments 
 	var lines bool
 	set := flag.NewFlagSet(name, flag.ContinueOnError)
 	set.SetOutput(io.Discard)
-	set.StringVar(&dir, "data", "", "")
-	set.StringVar(&address, "server", "", "")
-	set.BoolVar(&lines, "json", false, "")
-	keyFile := set.String("encryption-keys", "", "")
+	set.StringVar(&dir, "data", "", "the data `directory` with the runs")
+	set.StringVar(&address, "server", "", "`address` of the server with the runs")
+	set.BoolVar(&lines, "json", false, "print JSON, one object on each line")
+	keyFile := set.String("encryption-keys", "", keyring.FlagHelp)
 	var credentials login.Flags
 	credentials.Register(set)
+	if printHelp(stdout, set, checkUsage, arguments) {
+		return 0
+	}
 	if len(arguments) == 0 || arguments[0] != "check" || set.Parse(arguments[1:]) != nil || set.NArg() > 0 || (dir == "") == (address == "") {
 		fmt.Fprintf(stderr, "usage: %s %s\n", name, checkUsage)
 		return 2

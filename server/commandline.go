@@ -12,6 +12,7 @@ import (
 	"os/signal"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -72,7 +73,7 @@ func cutCommand(arguments []string) (name, command string, rest []string) {
 	switch {
 	case len(rest) == 0:
 		return name, "serve", nil
-	case rest[0] == "-h" || rest[0] == "--help" || rest[0] == "-help":
+	case isHelp(rest[0]):
 		return name, "help", nil
 	case rest[0] == "--version" || rest[0] == "-version":
 		return name, "version", nil
@@ -80,6 +81,22 @@ func cutCommand(arguments []string) (name, command string, rest []string) {
 		return name, "serve", rest
 	}
 	return name, rest[0], rest[1:]
+}
+
+func isHelp(argument string) bool {
+	return argument == "-h" || argument == "--help" || argument == "-help"
+}
+
+// printHelp prints the usage and the flags of a command if its first or second argument asks for
+// them, and reports whether it did.
+func printHelp(to io.Writer, set *flag.FlagSet, usage string, arguments []string) bool {
+	if !slices.ContainsFunc(arguments[:min(2, len(arguments))], isHelp) {
+		return false
+	}
+	fmt.Fprintf(to, "Usage:\n  %s %s\n\nFlags:\n", set.Name(), usage)
+	set.SetOutput(to)
+	set.PrintDefaults()
+	return true
 }
 
 func usage(to io.Writer, app *holdfast.App, name string) {

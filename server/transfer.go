@@ -178,7 +178,10 @@ func runTransfer(ctx context.Context, app *holdfast.App, name string, arguments 
 	set.SetOutput(io.Discard)
 	t.Export = len(arguments) > 0 && arguments[0] == "export"
 	t.Register(set)
-	set.BoolVar(&t.JSON, "json", false, "")
+	set.BoolVar(&t.JSON, "json", false, "print the result as JSON, and no progress")
+	if printHelp(stdout, set, transferUsage, arguments) {
+		return 0
+	}
 	if len(arguments) == 0 || arguments[0] != "import" && !t.Export || set.Parse(arguments[1:]) != nil || set.NArg() > 0 {
 		fmt.Fprintf(stderr, "usage: %s %s\n", name, transferUsage)
 		return 2
