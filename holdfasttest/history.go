@@ -55,12 +55,16 @@ func executeAgain(p program.Program, file string) error {
 	if err := json.Unmarshal(text, &history); err != nil || history.Name == "" || history.Journal == nil {
 		return fmt.Errorf("the file has no journal (%v): request the history with ?journal=true", err)
 	}
+	status := msg.WorkflowRunning
+	if history.Status != status.String() {
+		status = msg.WorkflowCompleted // a check only asks whether it has ended
+	}
 	for _, kind := range p.Describe().Kinds {
 		if kind.Name == history.Name && kind.Form == msg.FormWorkflow {
 			o := p.Turn(program.WithLogger(context.Background(), slog.New(slog.DiscardHandler)), &msg.Turn{
 				Mode: msg.ModeQuery, Message: &msg.Message{Target: msg.Ref{Kind: history.Name, Key: history.ID}},
 				State:    msg.Snapshot{Fields: msg.Journal(history.Journal)},
-				Workflow: &msg.Workflow{Run: msg.Index(history.Run), Status: msg.WorkflowRunning},
+				Workflow: &msg.Workflow{Run: msg.Index(history.Run), Status: status},
 			})
 			if o.Fault != "" {
 				return fmt.Errorf("%s", o.Fault)

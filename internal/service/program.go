@@ -13,15 +13,16 @@ import (
 
 // Program runs the turns of an app.
 type Program struct {
-	description  program.Description
-	kinds        map[string]*servedKind
-	activities   map[string]*ActivityBinding
-	inputs       map[[2]string]*shape.Input // by kind and handler; of an event the kind is empty
-	exact        bool
-	interceptors []*Interceptor
-	errors       Errors
-	runtime      *workflow.Runtime
-	schedules    map[string]*boundSchedule // by key; nil: no workflow is served
+	description    program.Description
+	kinds          map[string]*servedKind
+	activities     map[string]*ActivityBinding
+	inputs         map[[2]string]*shape.Input // by kind and handler; of an event the kind is empty
+	activityInputs map[string]*shape.Input
+	exact          bool
+	interceptors   []*Interceptor
+	errors         Errors
+	runtime        *workflow.Runtime
+	schedules      map[string]*boundSchedule // by key; nil: no workflow is served
 }
 
 var _ program.Program = (*Program)(nil)
@@ -37,11 +38,12 @@ type servedKind struct {
 // Program returns the program of an app that Validate accepts.
 func (a *App) Program() *Program {
 	p := &Program{kinds: map[string]*servedKind{}, activities: map[string]*ActivityBinding{}, inputs: map[[2]string]*shape.Input{},
-		exact: a.Exact, interceptors: a.interceptors, errors: a.Errors, runtime: workflow.New(workflow.Config{Logger: program.Logger})}
+		activityInputs: map[string]*shape.Input{}, exact: a.Exact, interceptors: a.interceptors, errors: a.Errors}
+	p.runtime = workflow.New(workflow.Config{Logger: program.Logger, InputType: p.inputType})
 	p.description = program.Description{App: a.Name, CodeVersion: a.codeVersion(), Keys: a.keys(), Refuse: p.refuse, Unknown: p.unknown}
 	for _, b := range a.activities {
 		if d := b.Activity; p.activities[d.Name] == nil {
-			p.activities[d.Name] = b
+			p.activities[d.Name], p.activityInputs[d.Name] = b, shape.NewInput("activity "+d.Name, &d.Input)
 			p.description.Activities = append(p.description.Activities,
 				program.Activity{Name: d.Name, Doc: d.Doc, Concurrency: b.Options.Concurrency})
 		}
@@ -55,6 +57,10 @@ func (a *App) Program() *Program {
 		p.inputs[[2]string{"", b.Event.Name}] = shape.NewInput("event "+b.Event.Name, &b.Event.Shape)
 	}
 	p.description.Events = a.describeEvents()
+	for n := range p.description.Events {
+		e := &p.description.Events[n]
+		e.Type = p.inputs[[2]string{"", e.Name}].Type()
+	}
 	slices.SortFunc(p.description.Events, func(x, y program.Event) int { return strings.Compare(x.Name, y.Name) })
 	slices.SortFunc(p.description.Kinds, func(x, y msg.Kind) int { return strings.Compare(x.Name, y.Name) })
 	slices.SortFunc(p.description.Activities, func(x, y program.Activity) int { return strings.Compare(x.Name, y.Name) })
@@ -77,7 +83,25 @@ func (p *Program) addKind(bound *boundKind) {
 			p.inputs[[2]string{d.Name, name}] = in
 		}
 	}
-	p.description.Kinds = append(p.description.Kinds, k.describe())
+	kind := k.describe()
+	for n := range kind.Handlers {
+		if in := p.inputs[[2]string{d.Name, kind.Handlers[n].Name}]; in != nil {
+			kind.Handlers[n].Type = in.Type()
+		}
+	}
+	p.description.Kinds = append(p.description.Kinds, kind)
+}
+
+// inputType is workflow.Config.InputType.
+func (p *Program) inputType(to workflow.Receiver) workflow.InputType {
+	in := p.inputs[[2]string{to.Kind, to.Name}]
+	if to.Activity {
+		in = p.activityInputs[to.Name]
+	}
+	if in == nil {
+		return nil
+	}
+	return in
 }
 
 // addHandlers makes the handlers of an entity or machine ready to run.

@@ -5,35 +5,42 @@ import (
 	"slices"
 )
 
-// Layout is a guess at how an earlier type spelt a value. It serves where only the hash of that
-// spelling is left. The zero Layout is that of the present type.
-type Layout struct {
+// layout is a guess at how an earlier type spelt a value. It serves where only the hash of that
+// spelling is left.
+type layout struct {
 	added []*Field // the earlier type had none of these
 	moved *Type    // the earlier type had the fields of this struct in another order
 	order []*Field // that order
 }
 
-// These bound a search, which takes about 30 ms if it fails.
+// These bound a search that fails.
 const (
 	layoutsMax     = 1 << 12 // of added fields, and four times as many of orders
 	layoutBytesMax = 8 << 20 // of either
 	permutedMax    = 6       // fields of a struct of which each order is tried
 )
 
-// FindLayout returns a layout in which a text of encoding/json fits. It tries the known layouts
+// Layouts has the layouts that Find has found. The zero value is ready to use.
+type Layouts struct{ known []layout }
+
+// knownMax bounds the layouts that are remembered. A run uses few types.
+const knownMax = 64
+
+// Find reports whether a text of encoding/json fits in some layout. It tries the known ones
 // first. Then it leaves out fields that are zero, the fewest first. At last it orders the fields of
 // one struct anew, and leaves out at most one.
-func FindLayout(text []byte, t *Type, known []Layout, fits func([]byte) bool) (found Layout, ok bool) {
+func (l *Layouts) Find(text []byte, t *Type, fits func([]byte) bool) bool {
 	v, _ := parse(text, t)
 	s := search{zero: map[*Field]bool{}, seen: map[*Type][]*Field{}}
 	s.visit(&v)
 	zeros := slices.DeleteFunc(s.fields, func(f *Field) bool { return !s.zero[f] })
+	hasValue := func(f *Field) bool { zero, occurs := s.zero[f]; return occurs && !zero }
 	var spelt []byte
-	try := func(layouts iter.Seq[Layout], limit int) bool {
+	var found layout
+	try := func(layouts iter.Seq[layout], limit int) bool {
 		limit = min(limit, max(layoutBytesMax/(len(text)+1), len(zeros)+1))
 		for found = range layouts {
-			lossless := !slices.ContainsFunc(found.added, func(f *Field) bool { zero, occurs := s.zero[f]; return occurs && !zero })
-			if spelt = found.spell(&v, spelt[:0]); lossless && fits(spelt) {
+			if spelt = found.spell(&v, spelt[:0]); !slices.ContainsFunc(found.added, hasValue) && fits(spelt) {
 				return true
 			}
 			if limit--; limit == 0 {
@@ -42,8 +49,14 @@ func FindLayout(text []byte, t *Type, known []Layout, fits func([]byte) bool) (f
 		}
 		return false
 	}
-	ok = try(slices.Values(known), layoutsMax) || try(additions(zeros), layoutsMax) || try(s.moves(zeros), 4*layoutsMax)
-	return found, ok
+	if try(slices.Values(l.known), knownMax) {
+		return true
+	}
+	ok := try(additions(zeros), layoutsMax) || try(s.moves(zeros), 4*layoutsMax)
+	if ok && len(l.known) < knownMax {
+		l.known = append(l.known, found)
+	}
+	return ok
 }
 
 // search has the fields that occur in a value.
@@ -72,12 +85,12 @@ func (s *search) visit(v *Value) {
 }
 
 // additions yields a layout for each set of fields, the smallest first.
-func additions(fields []*Field) iter.Seq[Layout] {
-	return func(yield func(Layout) bool) {
+func additions(fields []*Field) iter.Seq[layout] {
+	return func(yield func(layout) bool) {
 		var choose func(chosen, rest []*Field, missing int) bool
 		choose = func(chosen, rest []*Field, missing int) bool {
 			if missing == 0 {
-				return yield(Layout{added: slices.Clone(chosen)})
+				return yield(layout{added: slices.Clone(chosen)})
 			}
 			for n := len(rest) - 1; n >= missing-1; n-- { // new fields are mostly the last ones
 				if !choose(append(chosen, rest[n]), rest[:n], missing-1) {
@@ -92,12 +105,12 @@ func additions(fields []*Field) iter.Seq[Layout] {
 }
 
 // moves yields the layouts with another order of one struct: without an added field, then with each.
-func (s *search) moves(zeros []*Field) iter.Seq[Layout] {
-	return func(yield func(Layout) bool) {
+func (s *search) moves(zeros []*Field) iter.Seq[layout] {
+	return func(yield func(layout) bool) {
 		for n := len(zeros); n >= 0; n-- {
 			for _, t := range s.structs {
 				for order := range orders(s.seen[t]) {
-					if !yield(Layout{added: zeros[n:min(n+1, len(zeros))], moved: t, order: order}) {
+					if !yield(layout{added: zeros[n:min(n+1, len(zeros))], moved: t, order: order}) {
 						return
 					}
 				}
@@ -138,7 +151,7 @@ func permute(first, rest []*Field, yield func([]*Field) bool) bool {
 func without(fields []*Field, n int) []*Field { return slices.Concat(fields[:n], fields[n+1:]) }
 
 // spell appends a value in the layout. Only structs are spelt anew, and the names in maps of them.
-func (l *Layout) spell(v *Value, b []byte) []byte {
+func (l *layout) spell(v *Value, b []byte) []byte {
 	if v.typ == nil || v.isScalar() {
 		return append(b, v.text...)
 	}

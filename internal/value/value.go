@@ -74,11 +74,14 @@ func Canonical(text []byte, t *Type) []byte {
 	if !ok {
 		return text
 	}
-	return v.append(make([]byte, 0, len(text)))
+	return v.Bytes()
 }
 
+// Bytes returns the canonical text.
+func (v *Value) Bytes() []byte { return v.append(make([]byte, 0, len(v.text))) }
+
 // String returns the canonical text.
-func (v *Value) String() string { return string(v.append(nil)) }
+func (v *Value) String() string { return string(v.Bytes()) }
 
 // lead returns the first byte of the text, which tells the kinds of values apart.
 func (v *Value) lead() byte {

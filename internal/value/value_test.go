@@ -171,7 +171,7 @@ func TestOutlineKeepsSmallFieldsBesideLargeOnes(t *testing.T) {
 	}
 }
 
-func TestFindLayoutFindsTheSpellingsOfEarlierTypes(t *testing.T) {
+func TestLayoutsFindTheSpellingsOfEarlierTypes(t *testing.T) {
 	type parcel struct {
 		To, Note, Coupon string
 		Kilos            int
@@ -191,14 +191,12 @@ func TestFindLayoutFindsTheSpellingsOfEarlierTypes(t *testing.T) {
 	} {
 		of, tries := typeOf[parcel](), 0
 		fits := func(text []byte) bool { tries++; return string(text) == old }
-		found, got := value.FindLayout(now, of, nil, fits)
-		if got != want {
+		var layouts value.Layouts
+		if got := layouts.Find(now, of, fits); got != want {
 			t.Errorf("%s: found is %v, want %v", old, got, want)
 		}
-		if tries = 0; got {
-			if _, again := value.FindLayout(now, of, []value.Layout{found}, fits); !again || tries != 1 {
-				t.Errorf("%s: with its layout known, found is %v after %d tries, want one", old, again, tries)
-			}
+		if tries = 0; want && (!layouts.Find(now, of, fits) || tries != 1) {
+			t.Errorf("%s: with its layout known, the search took %d tries, want one", old, tries)
 		}
 	}
 }

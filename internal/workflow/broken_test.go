@@ -288,7 +288,7 @@ func TestRunThatWaitsOnlyForADistantTimeIsNotKept(t *testing.T) {
 			if got := s.runtime.Stats().Hot; got != c.kept {
 				t.Errorf("%d runs are in memory, want %d", got, c.kept)
 			}
-			e.Query(i, "", "")
+			e.Query(i, "any", "")
 			if got := s.runtime.Stats().Hot; got != 1 {
 				t.Errorf("%d runs are in memory after a question, want 1", got)
 			}

@@ -135,6 +135,7 @@ func (r *run) conclude(output msg.Payload, err *msg.Error) {
 	r.awaitChildren(&Context{run: r, shielded: true})
 	r.awaitHeld()
 	r.stopAtCut()
+	r.stopBeforeEnd()
 	r.finish(output, err)
 }
 

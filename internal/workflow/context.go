@@ -17,7 +17,7 @@ import (
 type Context struct {
 	run      *run
 	shielded bool // from cancellation
-	values   *value
+	values   *keyValue
 }
 
 // live returns the run if the current code may use it, and panics otherwise.
@@ -103,30 +103,39 @@ func (x *Context) isCancelled(r *run) bool { return r.cancelled && !x.shielded }
 // startStep adds a step whose outcome comes later.
 func (x *Context) startStep(r *run, w stepRequest) (msg.StepNumber, *Future) {
 	step, _ := r.addStep(w)
-	f := &Future{kind: w.kind, step: step, shielded: x.shielded}
-	r.open[step] = f
-	return step, f
+	return step, x.openStep(w.kind, step)
 }
 
-func messageRequest(kind msg.StepKind, o *msg.Outgoing) stepRequest {
-	var room [512]byte
-	h := hashing(room[:0]).number(uint64(kind)).number(uint64(o.Kind))
-	h = h.text(o.Target.Kind).text(o.Target.Key).text(o.Handler).payload(&o.Payload)
-	h = h.number(uint64(o.NotBefore)).number(uint64(o.Deadline)).text(o.Identity.IdempotencyKey).number(uint64(o.OnConflict))
-	for i := range o.Headers {
-		h = h.text(o.Headers[i].Name).text(o.Headers[i].Value)
-	}
-	for i := range o.Refs {
-		h = h.text(o.Refs[i].Kind).text(o.Refs[i].Key)
-	}
-	w := stepRequest{kind: kind, name: [3]string{o.Target.Kind, o.Target.Key, o.Handler}, hash: h.sum()}
+// openStep returns the future of a step that was just added.
+func (x *Context) openStep(kind msg.StepKind, step msg.StepNumber) *Future {
+	f := &Future{kind: kind, step: step, shielded: x.shielded}
+	x.run.open[step] = f
+	return f
+}
+
+// addMessage adds the step of a message.
+func (r *run) addMessage(kind msg.StepKind, o *msg.Outgoing) msg.StepNumber {
+	w := stepRequest{kind: kind, name: [3]string{o.Target.Kind, o.Target.Key, o.Handler}}
 	switch {
 	case kind == msg.StepChild:
 		w.name[2] = "" // the name of a child's step is its ref, which the engine reads
 	case o.Kind == msg.MessageEventPrepare:
 		w.name = [3]string{o.Handler}
 	}
-	return w
+	step, _ := r.addStepWith(w, Receiver{Kind: o.Target.Kind, Name: o.Handler}, o.Payload, func(input msg.Payload) msg.Fingerprint {
+		var room [512]byte
+		h := hashing(room[:0]).number(uint64(kind)).number(uint64(o.Kind))
+		h = h.text(o.Target.Kind).text(o.Target.Key).text(o.Handler).payload(&input)
+		h = h.number(uint64(o.NotBefore)).number(uint64(o.Deadline)).text(o.Identity.IdempotencyKey).number(uint64(o.OnConflict))
+		for i := range o.Headers {
+			h = h.text(o.Headers[i].Name).text(o.Headers[i].Value)
+		}
+		for i := range o.Refs {
+			h = h.text(o.Refs[i].Kind).text(o.Refs[i].Key)
+		}
+		return h.sum()
+	})
+	return step
 }
 
 // Call sends a message and returns the future of its reply.
@@ -145,10 +154,9 @@ func (x *Context) message(kind msg.StepKind, o msg.Outgoing) *Future {
 	if x.isCancelled(r) {
 		return Failed(errCancelled())
 	}
-	step, f := x.startStep(r, messageRequest(kind, &o))
-	o.Step = step
+	o.Step = r.addMessage(kind, &o)
 	r.emit(func(to *msg.Outcome) { to.Sends = append(to.Sends, o) })
-	return f
+	return x.openStep(kind, o.Step)
 }
 
 // Send sends a message without a future. The engine still reports when the message is
@@ -161,13 +169,9 @@ func (x *Context) Send(o msg.Outgoing) {
 	if o.Kind == msg.MessageEventPrepare && r.held != nil {
 		x.Fail(errUnderLocks("an event that is sent"))
 	}
-	w := messageRequest(msg.StepSend, &o)
-	if o.Kind == msg.MessageSend {
-		step, f := x.startStep(r, w)
-		o.Step, f.shielded = step, true
+	if step := r.addMessage(msg.StepSend, &o); o.Kind == msg.MessageSend {
+		o.Step, x.openStep(msg.StepSend, step).shielded = step, true
 		r.sent++
-	} else {
-		r.addStep(w)
 	}
 	r.emit(func(to *msg.Outcome) { to.Sends = append(to.Sends, o) })
 }
@@ -192,8 +196,12 @@ func (x *Context) Timer(due msg.Time) *Future {
 	case due <= r.now:
 		return Completed(msg.Payload{}, nil)
 	}
-	step, f := x.startStep(r, stepRequest{kind: msg.StepTimer, due: due, hash: hashing(nil).number(uint64(msg.StepTimer)).number(uint64(due)).sum()})
-	f.due = due
+	w := stepRequest{kind: msg.StepTimer, due: due, hash: hashing(nil).number(uint64(msg.StepTimer)).number(uint64(due)).sum()}
+	step, recorded := r.addStep(w)
+	f := x.openStep(msg.StepTimer, step)
+	if f.due = due; recorded.Hash != w.hash {
+		f.due = r.recordedTime(recorded, w)
+	}
 	r.emit(func(o *msg.Outcome) { o.Remind = append(o.Remind, msg.Reminder{Name: timerName(step), Due: due}) })
 	return f
 }
@@ -223,10 +231,9 @@ func (x *Context) Activity(name string, input msg.Payload, o *Options) *Future {
 	}
 	x.check(name, o)
 	task := o.Task(name, input, r.now)
-	step, f := x.startStep(r, activityRequest(msg.StepActivity, task.Activity, &task.Input))
-	task.Step = step
+	task.Step, _ = r.addActivity(msg.StepActivity, name, input)
 	r.emit(func(to *msg.Outcome) { to.Tasks = append(to.Tasks, task) })
-	return f
+	return x.openStep(msg.StepActivity, task.Step)
 }
 
 // check parks the run if options are invalid.
@@ -239,14 +246,17 @@ func (x *Context) check(name string, o *Options) {
 // SendActivity starts an activity whose outcome is lost.
 func (x *Context) SendActivity(task msg.Task) {
 	r := x.live()
-	task.Step, _ = r.addStep(activityRequest(msg.StepSend, task.Activity, &task.Input))
+	task.Step, _ = r.addActivity(msg.StepSend, task.Activity, task.Input)
 	task.Silent = true
 	r.emit(func(to *msg.Outcome) { to.Tasks = append(to.Tasks, task) })
 }
 
-func activityRequest(kind msg.StepKind, name string, input *msg.Payload) stepRequest {
-	var room [512]byte
-	return stepRequest{kind: kind, name: [3]string{name}, hash: hashing(room[:0]).number(uint64(kind)).text(name).payload(input).sum()}
+// addActivity adds the step of an activity, or of code that runs within the turn.
+func (r *run) addActivity(kind msg.StepKind, name string, input msg.Payload) (msg.StepNumber, *msg.Step) {
+	return r.addStepWith(stepRequest{kind: kind, name: [3]string{name}}, Receiver{Name: name, Activity: true}, input, func(input msg.Payload) msg.Fingerprint {
+		var room [512]byte
+		return hashing(room[:0]).number(uint64(kind)).text(name).payload(&input).sum()
+	})
 }
 
 // Local runs code now and records its result with the step. If the step is in the
@@ -257,7 +267,7 @@ func (x *Context) Local(name string, input msg.Payload, options *Options, code C
 		return msg.Payload{}, errCancelled()
 	}
 	x.check(name, options)
-	number, step := r.addStep(activityRequest(msg.StepLocal, name, &input))
+	number, step := r.addActivity(msg.StepLocal, name, input)
 	if r.replaying {
 		return step.Output, step.Err
 	}

@@ -124,7 +124,7 @@ func (r *run) proceed() {
 		}
 	}
 	r.forgetDone()
-	if !r.cut && !r.waitsForSomething() {
+	if !r.cut && !r.waitsForSomething() && r.difference(causeAhead) == nil {
 		r.failure = r.stuck()
 	}
 }

@@ -25,6 +25,8 @@
 //  6. The number of runs in memory and their estimated size are bounded.
 //  7. An outcome and its lists belong to the caller of Turn until it has recorded them and
 //     calls Turn again for the run. Their memory then holds the next outcome.
+//  8. Inputs of steps are compared by value. A run whose code differs from its journal, or ends before
+//     it, takes no step until an operator accepts that. It never waits for an input that it ignores.
 //
 // The package stores and sends nothing: an outcome is data.
 package workflow

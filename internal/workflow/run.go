@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/invariant"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/value"
 )
 
 // The estimated memory of a run that waits.
@@ -49,6 +50,10 @@ type run struct {
 	replaying bool
 	recorded  []msg.Step // steps of the executed entry that the code has not requested yet
 	cut       bool       // the run stops after recorded, until a restart is delivered
+	final     bool       // the executed entry is the last one of a run that has ended
+
+	differences []*Mismatch   // from the journal, which are not accepted; one for each cause
+	layouts     value.Layouts // of inputs that the journal has only hashes of
 
 	coroutines []*coroutine
 	ready      int        // the number of coroutines with a reason to resume
@@ -76,6 +81,7 @@ type run struct {
 	ended     bool
 	dead      bool  // discarded
 	failure   error // parks the run
+	unfit     bool  // the failure is in the execution of the journal
 	stack     string
 	kept      int // bytes, while it is in the cache
 }
@@ -198,7 +204,7 @@ func (r *run) awaitedSignals() (names []string) {
 }
 
 // execute runs the workflow through its journal.
-func (r *run) execute(fields msg.Fields) {
+func (r *run) execute(fields msg.Fields, ended bool) {
 	if fields == nil {
 		return
 	}
@@ -212,7 +218,7 @@ func (r *run) execute(fields msg.Fields) {
 	var entry msg.Entry
 	r.maker = msg.RunOf(items, r.number)
 	for i, item := range items {
-		r.executed = item
+		r.executed, r.final = item, ended && i == len(items)-1
 		if err := entry.Decode(item); err != nil {
 			r.failure = fmt.Errorf("read entry %d of the journal of workflow %v: %w", i+1, r.target, err)
 			return
@@ -229,10 +235,6 @@ func (r *run) execute(fields msg.Fields) {
 // replay runs the workflow through one entry.
 func (r *run) replay(e *msg.Entry) {
 	r.now, r.recorded, r.cut = e.Time, e.Steps, e.Cut != 0
-	if r.ended {
-		r.failure = &Mismatch{Workflow: r.target, Step: r.steps + 1, Recorded: "that it goes on", Asked: "to end"}
-		return
-	}
 	r.deliver(e.Deliveries)
 	r.entries++
 	if r.failure != nil {
@@ -241,6 +243,8 @@ func (r *run) replay(e *msg.Entry) {
 	r.skipPatches(nil)
 	if len(r.recorded) > 0 {
 		r.failure = r.missing(&r.recorded[0])
+	} else if r.ended && !r.final { // by a panic, which does not stop before the end
+		r.failure = r.endedEarly()
 	}
 }
 
@@ -272,6 +276,8 @@ func (r *run) deliverOne(d *msg.Delivery) {
 		r.cancel()
 	case msg.DeliveryRestart:
 		r.restart()
+	case msg.DeliveryAccept:
+		r.accept(d)
 	}
 }
 

@@ -17,6 +17,7 @@ type Config struct {
 	HotMax      int                                // runs; default 4,096
 	HotBytesMax int                                // estimated; default 128 MiB
 	Unwind      func(func())                       // unwinds a run; default: on another goroutine
+	InputType   func(Receiver) InputType           // may be nil, and return nil
 }
 
 func (c Config) withDefaults() Config {
@@ -94,7 +95,8 @@ func (r *Runtime) Evict() {
 	}
 }
 
-// Turn runs one turn of a workflow, or answers a query.
+// Turn runs one turn of a workflow, answers a query, or checks a journal. A check neither uses nor
+// keeps a run in memory.
 func (r *Runtime) Turn(ctx context.Context, d *Definition, t *msg.Turn) *msg.Outcome {
 	run, resumed := r.takeRun(ctx, d, t)
 	kept := false
@@ -105,11 +107,13 @@ func (r *Runtime) Turn(ctx context.Context, d *Definition, t *msg.Turn) *msg.Out
 	}()
 	run.context = ctx
 	if !resumed {
-		run.execute(t.State.Fields)
+		run.executeFor(t)
 	}
 	var outcome *msg.Outcome
 	switch {
 	case run.failure != nil:
+	case t.Checks():
+		outcome = &msg.Outcome{Run: t.Run}
 	case t.Mode == msg.ModeQuery:
 		outcome = &msg.Outcome{Run: t.Run}
 		run.answerQuery(t.Message, outcome)
@@ -121,15 +125,27 @@ func (r *Runtime) Turn(ctx context.Context, d *Definition, t *msg.Turn) *msg.Out
 	if run.failure != nil {
 		return r.parkRun(ctx, run, t)
 	}
-	if !run.ended && (t.Mode == msg.ModeQuery || run.resumesSoon()) {
+	if !run.ended && !t.Checks() && (t.Mode == msg.ModeQuery || run.resumesSoon()) {
 		kept = r.keepRun(run)
 	}
 	return outcome
 }
 
+// executeFor executes the journal of a turn, and stops the run if it does not fit. Differences do not
+// keep a run that has ended from answering queries.
+func (r *run) executeFor(t *msg.Turn) {
+	ended := t.Workflow.Status.Ended()
+	if r.execute(t.State.Fields, ended); r.failure != nil || !ended || t.Checks() {
+		r.failure = r.mismatch(t.Workflow.Begin)
+	}
+	r.unfit = r.failure != nil
+}
+
 // takeRun returns the run for a turn, which then owns it, and whether it was in memory.
 func (r *Runtime) takeRun(ctx context.Context, d *Definition, t *msg.Turn) (found *run, resumed bool) {
-	found = r.hot.takeRun(t.Message.Target)
+	if !t.Checks() {
+		found = r.hot.takeRun(t.Message.Target)
+	}
 	if found != nil && found.fits(t) {
 		r.counts.resumed.Add(1)
 		return found, true
@@ -161,11 +177,14 @@ func (r *Runtime) parkRun(ctx context.Context, run *run, t *msg.Turn) *msg.Outco
 	if run.stack != "" {
 		attributes = append(attributes, "stack", run.stack)
 	}
-	r.config.Logger(ctx).ErrorContext(ctx, "workflow cannot continue", attributes...)
-	o := &msg.Outcome{Run: t.Run, Fault: run.failure.Error(), Park: t.Mode != msg.ModeQuery}
+	if !t.Checks() { // the caller reports, and there may be millions
+		r.config.Logger(ctx).ErrorContext(ctx, "workflow cannot continue", attributes...)
+	}
+	o := &msg.Outcome{Run: t.Run, Fault: run.failure.Error(), Park: t.Mode != msg.ModeQuery, Unfit: run.unfit}
 	var m *Mismatch
-	if t.Mode == msg.ModeQuery && t.Message.Handler == "" && errors.As(run.failure, &m) {
+	if t.Checks() && errors.As(run.failure, &m) {
 		o.Output.Body, _ = json.Marshal(m) // strings and numbers always have a JSON form
+		o.Accept = m.acceptance()
 	}
 	return o
 }
@@ -192,9 +211,6 @@ func (r *Runtime) unwind(run *run) {
 // answerQuery answers a query. The user's function runs outside of all coroutines, so it
 // can make no requests.
 func (r *run) answerQuery(m *msg.Message, into *msg.Outcome) {
-	if m.Handler == "" { // a check of the journal only
-		return
-	}
 	fn := r.queries[m.Handler]
 	if m.Handler == msg.HandlerPromise {
 		fn = r.aboutPromise(m.Headers)

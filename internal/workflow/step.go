@@ -11,25 +11,6 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// Mismatch is the error of a workflow whose code does not request the steps in its
-// journal.
-type Mismatch struct {
-	Workflow msg.Ref
-	Step     msg.StepNumber
-	Recorded string // the step in the journal
-	Asked    string // the request of the code
-	Line     string // the source line of the request
-}
-
-func (m *Mismatch) Error() string {
-	at := ""
-	if m.Line != "" {
-		at = " at " + m.Line
-	}
-	return fmt.Sprintf("workflow %v does not match its journal: step %d was recorded as %s, and the code now asks%s for %s; "+
-		"deploy the earlier code, or keep the old way with Patch", m.Workflow, m.Step, m.Recorded, at, m.Asked)
-}
-
 // words has the names of the kinds of steps for people.
 var words = map[msg.StepKind]string{
 	msg.StepCall: "call", msg.StepSend: "send", msg.StepActivity: "activity", msg.StepLocal: "local step",
@@ -67,46 +48,32 @@ func (w *stepRequest) text() string {
 // addStep adds the next step and returns it. While the journal is executed, it returns
 // the recorded step; if that differs from the request, addStep does not return.
 func (r *run) addStep(w stepRequest) (msg.StepNumber, *msg.Step) {
-	if r.replaying {
-		r.skipPatches(&w)
-	}
-	r.steps++
-	if !r.replaying {
-		o := r.outcome
-		o.Steps = append(o.Steps, msg.Step{Kind: w.kind, Name: w.text(), Hash: w.hash})
-		return r.steps, &o.Steps[len(o.Steps)-1]
-	}
-	if len(r.recorded) == 0 {
-		r.failMismatch("nothing: there it waited", w)
-	}
-	step := &r.recorded[0]
-	if step.Kind != w.kind || step.Hash != w.hash {
+	number, step := r.nextStep(w)
+	if step.Hash != w.hash && (step.Kind != msg.StepTimer || w.kind != msg.StepTimer) { // see Timer
 		recorded := stepText(step.Kind, step.Name)
 		if recorded == stepText(w.kind, w.text()) {
 			recorded += " with another input"
 		}
 		r.failMismatch(recorded, w)
 	}
-	r.recorded = r.recorded[1:]
-	return r.steps, step
+	return number, step
 }
 
-// failMismatch stops the run at a request that differs from its journal.
-func (r *run) failMismatch(recorded string, w stepRequest) {
-	r.failure = &Mismatch{Workflow: r.target, Step: r.steps, Recorded: recorded, Asked: stepText(w.kind, w.text()), Line: userLine()}
-	for {
-		r.current.block()
+// nextStep returns a new step or, while the journal is executed, the next recorded one.
+func (r *run) nextStep(w stepRequest) (msg.StepNumber, *msg.Step) {
+	for r.replaying {
+		if r.skipPatches(&w); len(r.recorded) > 0 {
+			step := &r.recorded[0]
+			r.recorded = r.recorded[1:]
+			r.steps++
+			return r.steps, step
+		}
+		r.stopAhead(&Mismatch{Step: r.steps + 1, Recorded: "nothing: there it waited", Asked: stepText(w.kind, w.text())})
 	}
-}
-
-// missing returns the error of a run that waits or has ended, although the journal has
-// another step.
-func (r *run) missing(step *msg.Step) error {
-	m := &Mismatch{Workflow: r.target, Step: r.steps + 1, Recorded: stepText(step.Kind, step.Name), Asked: "nothing: it has ended"}
-	if !r.ended {
-		m.Asked, m.Line = "nothing: it waits", strings.Join(r.waiting(), " and ")
-	}
-	return m
+	r.steps++
+	o := r.outcome
+	o.Steps = append(o.Steps, msg.Step{Kind: w.kind, Name: w.text(), Hash: w.hash})
+	return r.steps, &o.Steps[len(o.Steps)-1]
 }
 
 // skipPatches skips recorded patches that are not in the code any more. Patch may be

@@ -1,9 +1,9 @@
 package workflow
 
-// value is a key of a context with its value.
-type value struct {
+// keyValue is a key of a context with its value.
+type keyValue struct {
 	key, value any
-	outer      *value
+	outer      *keyValue
 }
 
 // Value returns the value of WithValue, or nil.
@@ -19,6 +19,6 @@ func (x *Context) Value(key any) any {
 // WithValue returns a context that also has a value.
 func (x *Context) WithValue(key, v any) *Context {
 	with := *x
-	with.values = &value{key, v, x.values}
+	with.values = &keyValue{key, v, x.values}
 	return &with
 }

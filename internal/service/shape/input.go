@@ -1,6 +1,7 @@
 package shape
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"reflect"
@@ -10,6 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/service/form"
 	"github.com/holdfast-io/holdfast/internal/service/members"
+	"github.com/holdfast-io/holdfast/internal/value"
 )
 
 // String names the type for people.
@@ -34,11 +36,26 @@ type Input struct {
 	name    string // for people
 	shape   *Shape
 	members func() *members.Form
+	typ     func() *value.Type
 }
 
 // NewInput names the input of a handler.
 func NewInput(name string, s *Shape) *Input {
-	return &Input{name, s, sync.OnceValue(func() *members.Form { return members.Of(s.Value, members.Stored(s.stored)) })}
+	return &Input{name, s, sync.OnceValue(func() *members.Form { return members.Of(s.Value, members.Stored(s.stored)) }),
+		sync.OnceValue(func() *value.Type { return members.ValueType(s.Value, members.Stored(s.stored)) })}
+}
+
+// Type returns the type by which inputs are compared.
+func (in *Input) Type() *value.Type { return in.typ() }
+
+// JSON returns an input of a codec as JSON, for comparisons. It reports false if it cannot.
+func (in *Input) JSON(p msg.Payload) ([]byte, bool) {
+	pointer := reflect.New(in.shape.Value).Interface()
+	if in.shape.Decode(p, pointer) != nil {
+		return nil, false
+	}
+	text, err := json.Marshal(pointer)
+	return text, err == nil
 }
 
 // Refuse returns why a payload is no such input, or nil. If exact is set, it may have

@@ -1,0 +1,169 @@
+package workflow
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/value"
+)
+
+// This file records the inputs of steps, and compares them with those of later code. Equal bytes
+// are the usual case, and cost one hash. See docs/adr/0047-inputs-are-compared-by-value.md.
+
+// Receiver names the code that gets the input of a step: a handler of a kind, an event, which has
+// no kind, or an activity.
+type Receiver struct {
+	Kind, Name string
+	Activity   bool
+}
+
+// InputType is the type of a receiver's input.
+type InputType interface {
+	// Type returns the type by which its JSON is compared.
+	Type() *value.Type
+	// JSON returns an input that has another encoding as JSON, or false if it cannot.
+	JSON(msg.Payload) ([]byte, bool)
+}
+
+// untyped is the InputType of a receiver that the program does not know.
+type untyped struct{}
+
+func (untyped) Type() *value.Type               { return nil }
+func (untyped) JSON(msg.Payload) ([]byte, bool) { return nil, false }
+
+// hasher returns the hash of a step's request with an input.
+type hasher func(input msg.Payload) msg.Fingerprint
+
+// addStepWith is addStep for a request with an input.
+func (r *run) addStepWith(w stepRequest, to Receiver, input msg.Payload, hash hasher) (msg.StepNumber, *msg.Step) {
+	number, step := r.nextStep(w)
+	switch {
+	case !r.replaying:
+		r.keepInput(step, to, input, hash)
+	case step.Hash == hash(input):
+	case step.Kind != w.kind || step.Name != w.text():
+		r.failMismatch(stepText(step.Kind, step.Name), w)
+	default:
+		(&comparison{run: r, step: step, to: to, typ: r.runtime.inputType(to)}).inputs(input, hash)
+	}
+	return number, step
+}
+
+// keepInput sets the input and the hash of a new step.
+func (r *run) keepInput(step *msg.Step, to Receiver, input msg.Payload, hash hasher) {
+	step.InputBytes = uint64(len(input.Body))
+	if len(input.Body) <= msg.StepInputMax {
+		step.Input = input
+	} else if input.ContentType == "" {
+		if v, ok := value.Of(input.Body, r.runtime.inputType(to).Type()); ok {
+			step.Input.Body, input.Body = value.Outline(v, msg.StepInputMax), v.Bytes()
+		}
+	}
+	step.Hash = hash(input)
+}
+
+func (r *Runtime) inputType(to Receiver) InputType {
+	if r.config.InputType != nil {
+		if t := r.config.InputType(to); t != nil {
+			return t
+		}
+	}
+	return untyped{}
+}
+
+// comparison compares a recorded step with a request for it that has another hash.
+type comparison struct {
+	run  *run
+	step *msg.Step
+	to   Receiver
+	typ  InputType
+}
+
+func (c *comparison) inputs(input msg.Payload, hash hasher) {
+	step := c.step
+	now, readable := c.read(input)
+	old, kept := c.read(step.Input)
+	whole := step.Hash == hash(step.Input) // and the rest of the request is the same
+	switch {
+	case readable && step.Hash == hash(msg.Payload{Body: now.Bytes()}):
+	case step.InputBytes == 0 && len(input.Body) == 0:
+		c.options()
+	case step.InputBytes == 0 && whole && now.String() == "{}": // the first fields of an input
+	case !readable || !kept || len(step.Input.Body) == 0 && !whole:
+		c.hashes(input, now, hash)
+	case whole:
+		c.values(old, now)
+	case step.InputBytes <= msg.StepInputMax:
+		c.values(old, now)
+		c.options()
+	default:
+		if outline, _ := value.Of(value.Outline(now, msg.StepInputMax), c.typ.Type()); !c.values(old, outline) {
+			c.options()
+		}
+	}
+}
+
+func (c *comparison) read(p msg.Payload) (v value.Value, ok bool) {
+	if p.ContentType != "" {
+		if p.Body, ok = c.typ.JSON(p); !ok {
+			return v, false
+		}
+	}
+	return value.Of(p.Body, c.typ.Type())
+}
+
+// values notes the differences between two inputs, and reports whether there are any.
+func (c *comparison) values(old, now value.Value) (differ bool) {
+	for d := range value.Differences(old, now) {
+		m := c.mismatch("another input", cmp.Or(d.Field, "the input"))
+		m.Field, m.Old, m.New = cmp.Or(d.Path, "the input"), d.Old, d.New
+		c.run.differ(m)
+		differ = true
+	}
+	return differ
+}
+
+// hashes compares an input with a step that has only a hash.
+func (c *comparison) hashes(input msg.Payload, now value.Value, hash hasher) {
+	r, m := c.run, c.mismatch("another input", "the input")
+	if r.difference(m.Cause) != nil {
+		return
+	}
+	fits := func(body []byte) bool {
+		return c.step.Hash == hash(msg.Payload{ContentType: input.ContentType, Body: body})
+	}
+	if input.ContentType == "" && r.layouts.Find(input.Body, c.typ.Type(), fits) {
+		return
+	}
+	m.New = fmt.Sprintf("%d bytes", len(input.Body))
+	if outline := value.Outline(now, inputShownMax); len(outline) > 0 {
+		m.New = string(outline)
+	}
+	r.differ(m)
+}
+
+// inputShownMax bounds the bytes of an input in an error.
+const inputShownMax = 300
+
+func (c *comparison) options() {
+	c.run.differ(c.mismatch("another delay, deadline, header or other option", "an option"))
+}
+
+func (c *comparison) mismatch(with, what string) *Mismatch {
+	text, receiver := stepText(c.step.Kind, c.step.Name), strings.TrimSpace(c.to.Kind+" "+c.to.Name)
+	return &Mismatch{Step: c.run.steps, Recorded: text + " with " + with, Asked: text, Cause: what + " of " + stepText(c.step.Kind, receiver)}
+}
+
+// recordedTime returns the time of a recorded timer for which the code now names another.
+func (r *run) recordedTime(step *msg.Step, w stepRequest) msg.Time {
+	due, err := time.Parse(time.RFC3339Nano, step.Name)
+	if err != nil {
+		return w.due
+	}
+	r.differ(&Mismatch{Step: r.steps, Recorded: "a timer with another time", Asked: "a timer",
+		Field: "its time", Old: step.Name, New: w.text(), Cause: "the time of a timer"})
+	return msg.TimeOf(due)
+}
