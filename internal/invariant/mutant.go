@@ -52,6 +52,8 @@ const (
 	ShareEpoch                 // memory: a log group is acquired without comparing its epoch
 	PublishDeposed             // memory: an earlier owner may publish checkpoints
 	TrustVisibleFrame          // postgres: after a lost answer, a frame that can be read counts as durable
+	DropCancelAtTail           // engine: the run after a tail call does not know of a cancellation
+	HideDelayedStart           // engine: a run is unknown until the time of its delayed start
 	MutantCount                // number of mutants
 )
 
@@ -102,6 +104,8 @@ var mutantNames = [MutantCount]string{
 	ShareEpoch:          "acquire without comparing the epoch",
 	PublishDeposed:      "publish as a deposed owner",
 	TrustVisibleFrame:   "trust a visible frame after a lost answer",
+	DropCancelAtTail:    "drop a cancellation at a tail call",
+	HideDelayedStart:    "hide a delayed start until its time",
 }
 
 // String returns a short description of the bug.

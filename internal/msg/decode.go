@@ -162,6 +162,10 @@ func (m *Message) decodeLocks(d *Decoder) {
 		m.Detour = d.Uint32()
 	case 21:
 		m.Sent = d.Bool()
+	case 22:
+		m.Cancelling = d.Bool()
+	case 23:
+		m.Hops = d.Uint32()
 	default:
 		d.Unknown()
 	}

@@ -99,7 +99,9 @@ func AppendMessage(b []byte, m *Message) []byte {
 		b = appendLockKeyElement(b, 19, &m.Keys[i])
 	}
 	b = AppendUvarintField(b, 20, uint64(m.Detour))
-	return AppendBoolField(b, 21, m.Sent)
+	b = AppendBoolField(b, 21, m.Sent)
+	b = AppendBoolField(b, 22, m.Cancelling)
+	return AppendUvarintField(b, 23, uint64(m.Hops))
 }
 
 // AppendMessageField appends a message as a sub-message.

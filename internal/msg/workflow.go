@@ -56,8 +56,11 @@ const (
 	WorkflowTerminated
 )
 
+// WorkflowScheduled selects the runs in a list that are [Workflow.Scheduled]. It is not stored.
+const WorkflowScheduled = WorkflowTerminated + 1
+
 func (s WorkflowStatus) String() string {
-	return [...]string{"none", "running", "completed", "failed", "cancelled", "terminated"}[s]
+	return [...]string{"none", "running", "completed", "failed", "cancelled", "terminated", "scheduled"}[s]
 }
 
 // Ended reports whether the workflow has ended.
@@ -89,12 +92,39 @@ type Workflow struct {
 	EndedAt     Time
 	Output      Payload
 	Err         *Error
-	Locks       []LockKey // that the run holds or waits for, in locking order
-	Chain       []Holder  // the runs that hold locks and wait for this run, directly or not
-	Hold        Holder    // the run under whose locks this run was started; may be zero
-	Tombstone   bool      // its retention time has passed; only its id and status are stored
-	Traceparent string    // of the message that started it, or of the run that it restarts
-	Joined      bool      // a workflow that has not started it waits for it
+	Locks       []LockKey   // that the run holds or waits for, in locking order
+	Chain       []Holder    // the runs that hold locks and wait for this run, directly or not
+	Hold        Holder      // the run under whose locks this run was started; may be zero
+	Tombstone   bool        // its retention time has passed; only its id and status are stored
+	Traceparent string      // of the message that started it, or of the run that it restarts
+	Joined      bool        // a workflow that has not started it waits for it
+	Due         Time        // of a delayed start; 0 once the run has begun
+	Deadline    Time        // with Due: the run fails if it has not begun by then; 0 means none
+	Next        Ref         // the target of the tail call with which the function has returned; may be zero
+	NextCaller  Fingerprint // of the address to which Next replies; zero if Next is an entity, or was asked to stop
+}
+
+// Scheduled reports whether the run waits for the time of its delayed start.
+func (w *Workflow) Scheduled() bool { return w.Due > 0 && w.Status == WorkflowRunning }
+
+// HandedOver reports whether the function of the run has returned with a tail call of another
+// instance. The run may still wait for the result.
+func (w *Workflow) HandedOver() bool { return w.Next.Kind != "" }
+
+// ShownStatus returns the word for the status in answers.
+func (w *Workflow) ShownStatus() string {
+	if w.Scheduled() {
+		return WorkflowScheduled.String()
+	}
+	return w.Status.String()
+}
+
+// HasStatus reports whether a list selects the run.
+func (w *Workflow) HasStatus(status WorkflowStatus) bool {
+	if w.Scheduled() && status != WorkflowNone {
+		return status == WorkflowScheduled
+	}
+	return status == WorkflowNone || status == w.Status
 }
 
 // Trace returns the ids of the trace and the span of a run, in hexadecimal. They follow from stored

@@ -64,6 +64,14 @@ func (w *Workflow) decodeLocks(d *Decoder) {
 		w.Joined = d.Bool()
 	case 19:
 		w.Traceparent = d.Text()
+	case 20:
+		w.Due = d.Time()
+	case 21:
+		w.Deadline = d.Time()
+	case 22:
+		w.Next = d.Ref()
+	case 23:
+		w.NextCaller = d.Fixed16()
 	default:
 		d.Unknown()
 	}

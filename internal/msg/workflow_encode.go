@@ -30,7 +30,11 @@ func AppendWorkflow(b []byte, w *Workflow) []byte {
 	b = AppendHolderField(b, 16, &w.Hold)
 	b = AppendBoolField(b, 17, w.Tombstone)
 	b = AppendBoolField(b, 18, w.Joined)
-	return AppendStringField(b, 19, w.Traceparent)
+	b = AppendStringField(b, 19, w.Traceparent)
+	b = AppendTimeField(b, 20, w.Due)
+	b = AppendTimeField(b, 21, w.Deadline)
+	b = AppendRefField(b, 22, &w.Next)
+	return AppendFixed16Field(b, 23, w.NextCaller)
 }
 
 // AppendWorkflowField appends the state of a workflow as a sub-message.

@@ -25,7 +25,7 @@ func (r *request) Fields(v *codec.Visitor) {
 	codec.Enum(v, 15, "ConflictPolicy", msg.ConflictReplace, &r.OnConflict)
 	v.Sub(16, (*promiseID)(&r.Promise))
 	errorField(v, 17, &r.Err)
-	codec.Enum(v, 18, "WorkflowStatus", msg.WorkflowTerminated, &r.Status)
+	codec.Enum(v, 18, "WorkflowStatus", msg.WorkflowScheduled, &r.Status)
 	v.Bool(19, &r.Parked)
 	codec.StoredList(v, 20, &r.Refs, msg.AppendRefElement, (*msg.Decoder).Ref)
 	codec.Stored(v, 21, &r.Holder, msg.AppendHolderField, (*msg.Decoder).Holder)
