@@ -1,6 +1,6 @@
 // Package archtest checks the rules of the code base with ordinary tests: layers of
 // packages, purity, the length of functions, files and packages, doc comments, plain
-// words, and third-party modules.
+// words, third-party modules, and an API that only grows.
 //
 // A rule that is tested from the beginning costs nothing. A rule that comes later costs
 // a rewrite.
