@@ -5,11 +5,4 @@ package msg
 const HeaderCaller = ":caller"
 
 // CallerOf returns the value of HeaderCaller, or "".
-func CallerOf(headers []Header) string {
-	for _, h := range headers {
-		if h.Name == HeaderCaller {
-			return h.Value
-		}
-	}
-	return ""
-}
+func CallerOf(headers []Header) string { return HeaderOf(headers, HeaderCaller) }

@@ -76,6 +76,7 @@ func goldenRecords() []goldenRecord {
 		{"workflow-accepted", &Record{Kind: RecordStep, Index: 21, Instance: account, Changes: []Change{{Kind: ChangeAppend, Field: JournalField,
 			Value: AppendEntry(nil, &Entry{Deliveries: []Delivery{{Kind: DeliveryAccept, Payload: Payload{Body: []byte(`["timer"]`)}}},
 				Steps: []Step{{Kind: StepActivity, Name: "book", Hash: Fingerprint{8}, Input: Payload{Body: []byte("7")}, InputBytes: 1}}})}}}},
+		{"workflow-restarted-safely", goldenSafeRestart()},
 		{"task", goldenTask()},
 		{"error-tree", &Record{Kind: RecordStep, Index: 21, Instance: account,
 			Answers: []Answer{{Status: StatusFailed, Err: &Error{Code: "declined", Class: ClassDenied, Also: []string{"expired", CodeNotFound}}}}}},
@@ -366,4 +367,16 @@ func constantsOf(t *testing.T, path string) map[protoreflect.Name]map[string]int
 		found[protoreflect.Name(typeName.Name)] = numbers
 	}
 	return found
+}
+
+func goldenSafeRestart() *Record {
+	by, undo := &Origin{Caller: "ann", Sender: Ref{Kind: "desk", Key: "1"}, Reason: "mended"}, Undo{From: 1, Number: 2, Cleanup: true}
+	entry := &Entry{Deliveries: []Delivery{{Kind: DeliverySignal, Name: "approve", By: by}}, Steps: []Step{{Kind: StepCall, Undo: undo}}}
+	return &Record{Kind: RecordStep, Index: 22, Instance: Ref{Kind: "order", Key: "7"},
+		Changes: []Change{{Kind: ChangeRetire}, {Kind: ChangeAppend, Field: JournalField, Value: AppendEntry(nil, entry)}},
+		Workflow: &Workflow{Run: 22, Status: WorkflowRunning, Marked: true,
+			Begin: []Delivery{{Kind: DeliveryRestart, Step: 2, By: by,
+				Restart: &Restart{Options: RestartForce | RestartChildren, Undone: 1, Skipped: []Undo{undo}, Drops: []Drop{{Step: 2, Signals: 3}}}}},
+			Lineage: &Lineage{Earlier: 1, From: 2, Options: RestartForce | RestartChildren, RestartedBy: by, CancelledBy: by, TerminatedBy: by,
+				Renewal: "order/7 22", Superseded: true}}}
 }

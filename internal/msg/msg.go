@@ -159,7 +159,7 @@ const (
 	OperationRedeliver                    // process a dead letter again
 	OperationDiscard                      // delete a dead letter
 	OperationDescribe                     // return the state of a workflow; Reply.Workflow
-	OperationHistory                      // return the state and the journal of a workflow; Reply.Workflow, Reply.State
+	OperationHistory                      // return the state and the journal of a workflow, or of its earlier run Holder.Run; Reply.Workflow, State, Workflows
 	OperationCancel                       // ask a workflow to stop
 	OperationTerminate                    // end a workflow at once
 	OperationPause                        // prevent new steps of a workflow until OperationResume
@@ -205,6 +205,7 @@ type Request struct {
 	Refs        []Ref          // OperationRaise
 	Holder      Holder         // OperationRelease, OperationPending; with Steps of Target, a Run that is not 0 must be the present one
 	Steps       []StepNumber   // OperationPending, OperationRestart, OperationRetryStep, OperationFailStep
+	Restart     RestartOptions // OperationRestart
 	Exact       bool           // refuse an input with unknown fields
 	Anonymous   bool           // a node has made Identity: a repeat by the caller gets another one
 	Hidden      bool           // a node has chosen Target, whose kind is hidden from callers
@@ -222,7 +223,7 @@ type Reply struct {
 	Keys        []string
 	More        string      // OperationList: not empty if the partition stopped early; the last key that it has checked
 	Workflow    *Workflow   // OperationDescribe, OperationHistory; OperationCall of a workflow, after its end
-	Workflows   []*Workflow // OperationList of a workflow: one for each of Keys; Parked has the parked ones, too
+	Workflows   []*Workflow // OperationList of a workflow: one for each of Keys; Parked has the parked ones, too. OperationHistory: the kept runs of the id, oldest first, without outputs
 	Reminders   []Reminder
 	Parked      []Parked
 	DeadLetters []DeadLetter
@@ -479,6 +480,7 @@ const (
 	ChangeClear                        // map or list Field is empty
 	ChangeAppend                       // Value is appended to list Field
 	ChangeDelete                       // state, maps, lists and reminders are deleted
+	ChangeRetire                       // the header and the journal of a workflow become an earlier run; the record has the next header
 )
 
 // Change is one change to the state of an instance.
@@ -731,6 +733,7 @@ type Outcome struct {
 	AwaitsSignals []string     // for which the run waits, sorted
 	AwaitsSteps   []StepNumber // results for which the run waits; empty means that other inputs continue it, too
 	Begin         []Delivery   // with Tail to itself: inputs of the new run after the first
+	Unmarked      bool         // the journal has a step of a compensation without Step.Undo
 	Unfit         bool         // with Fault: the journal does not fit the code
 	Accept        *Delivery    // with Unfit: lets the run continue all the same; nil if nothing does
 }

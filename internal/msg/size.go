@@ -79,4 +79,4 @@ func (o *Outgoing) size() int {
 }
 
 // Size returns about how many bytes a delivery needs in a journal.
-func (d *Delivery) Size() int { return changeBytes + len(d.Payload.Body) + d.Err.Size() }
+func (d *Delivery) Size() int { return changeBytes + len(d.Payload.Body) + d.Err.Size() + d.By.Size() }

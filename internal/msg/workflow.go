@@ -98,6 +98,8 @@ type Workflow struct {
 	Tombstone   bool        // its retention time has passed; only its id and status are stored
 	Traceparent string      // of the message that started it, or of the run that it restarts
 	Joined      bool        // a workflow that has not started it waits for it
+	Marked      bool        // each step of a compensation in the journal has Step.Undo; earlier versions did not set it
+	Lineage     *Lineage    // may be nil; replaced and never changed
 	Due         Time        // of a delayed start; 0 once the run has begun
 	Deadline    Time        // with Due: the run fails if it has not begun by then; 0 means none
 	Next        Ref         // the target of the tail call with which the function has returned; may be zero
@@ -169,6 +171,8 @@ type Delivery struct {
 	Payload Payload
 	Err     *Error
 	Retries *Retries // of an activity whose first attempt has failed; only shown
+	By      *Origin  // of a signal, a request to stop, a restart, or an outcome from outside; may be nil
+	Restart *Restart // DeliveryRestart; nil in journals of earlier versions
 }
 
 // Retries describes the failed attempts of an activity before its last one.
@@ -203,6 +207,15 @@ func (k StepKind) String() string {
 	return [...]string{"", "call", "send", "activity", "local", "timer", "child", "promise", "patch", "cancel", "event", "lock", "finish"}[k]
 }
 
+// HasEffect reports whether a step of the kind may change something outside of its run.
+func (k StepKind) HasEffect() bool {
+	switch k {
+	case StepCall, StepSend, StepActivity, StepLocal, StepChild, StepEvent:
+		return true
+	}
+	return false
+}
+
 // Step is a step of a workflow. Its number is its position in the run.
 type Step struct {
 	Kind    StepKind
@@ -211,6 +224,7 @@ type Step struct {
 	Output  Payload     // StepLocal and StepPatch
 	Err     *Error      // StepLocal
 	Retries *Retries    // StepLocal, if its first attempt has failed; without times, and only shown
+	Undo    Undo        // the compensation that has started it; no part of Hash
 
 	Input      Payload // if it has more than StepInputMax bytes, an outline of JSON, and nothing of other types
 	InputBytes uint64  // of the whole input; 0 if there is none, and in steps of versions that kept no input

@@ -72,6 +72,10 @@ func (w *Workflow) decodeLocks(d *Decoder) {
 		w.Next = d.Ref()
 	case 23:
 		w.NextCaller = d.Fixed16()
+	case 24:
+		w.Marked = d.Bool()
+	case 25:
+		w.Lineage = d.lineage()
 	default:
 		d.Unknown()
 	}
@@ -138,6 +142,10 @@ func (d *Decoder) delivery() (v Delivery) {
 			v.Err = s.ErrorValue()
 		case 6:
 			v.Retries = s.retries()
+		case 7:
+			v.By = s.origin()
+		case 8:
+			v.Restart = s.restart()
 		default:
 			s.Unknown()
 		}
@@ -180,6 +188,8 @@ func (d *Decoder) step() (v Step) {
 			v.Err = s.ErrorValue()
 		case 6:
 			v.Retries = s.retries()
+		case 7:
+			v.Undo = s.undo()
 		case 1000:
 			v.Input = s.Payload()
 		case 1001:

@@ -34,7 +34,9 @@ func AppendWorkflow(b []byte, w *Workflow) []byte {
 	b = AppendTimeField(b, 20, w.Due)
 	b = AppendTimeField(b, 21, w.Deadline)
 	b = AppendRefField(b, 22, &w.Next)
-	return AppendFixed16Field(b, 23, w.NextCaller)
+	b = AppendFixed16Field(b, 23, w.NextCaller)
+	b = AppendBoolField(b, 24, w.Marked)
+	return appendLineageField(b, 25, w.Lineage)
 }
 
 // AppendWorkflowField appends the state of a workflow as a sub-message.
@@ -70,6 +72,8 @@ func appendDeliveryField(b []byte, field FieldNumber, d *Delivery) []byte {
 	if d.Retries != nil {
 		b = appendRetriesField(b, 6, d.Retries)
 	}
+	b = appendOriginField(b, 7, d.By)
+	b = appendRestartField(b, 8, d.Restart)
 	return CloseMessage(b, mark)
 }
 
@@ -90,6 +94,9 @@ func appendStepField(b []byte, field FieldNumber, s *Step) []byte {
 	b = AppendErrorField(b, 5, s.Err)
 	if s.Retries != nil {
 		b = appendRetriesField(b, 6, s.Retries)
+	}
+	if s.Undo != (Undo{}) {
+		b = appendUndoElement(b, 7, &s.Undo)
 	}
 	b = AppendPayloadField(b, 1000, &s.Input)
 	b = AppendUvarintField(b, 1001, s.InputBytes)

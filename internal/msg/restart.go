@@ -1,0 +1,131 @@
+package msg
+
+import (
+	"fmt"
+	"strings"
+)
+
+// This file defines the nouns of restarts: who has acted on a run, which steps are compensations, and
+// where earlier runs are kept. See docs/adr/0036-restart-from-a-step.md.
+
+// Headers that only the server sets; see HeaderCaller.
+const (
+	HeaderReason     = ":reason"     // of a request to a workflow: why the caller has sent it
+	HeaderRenewal    = ":renewal"    // of the start of a child: Workflow.Renewal of its parent
+	HeaderSuperseded = ":superseded" // of the cancellation of a child: another run replaces its parent
+)
+
+// ReasonBytesMax bounds the stored part of a reason. A few sentences fit.
+const ReasonBytesMax = 1 << 10
+
+// HeaderOf returns the value of a header, or "".
+func HeaderOf(headers []Header, name string) string {
+	for _, h := range headers {
+		if h.Name == name {
+			return h.Value
+		}
+	}
+	return ""
+}
+
+// Origin is the source of a request or message.
+type Origin struct {
+	Caller string // name of the client that has logged in
+	Sender Ref    // the entity or workflow that has sent it
+	Reason string
+}
+
+// OriginOf returns the origin of a message with a sender and headers, or nil if nothing is known.
+func OriginOf(sender Ref, headers []Header) *Origin {
+	caller, reason := CallerOf(headers), HeaderOf(headers, HeaderReason)
+	if caller == "" && reason == "" && sender.Kind == "" {
+		return nil
+	}
+	return &Origin{Caller: caller, Sender: sender, Reason: reason}
+}
+
+// Size returns about how many bytes an origin needs. It may be nil.
+func (o *Origin) Size() int {
+	if o == nil {
+		return 0
+	}
+	return changeBytes + len(o.Caller) + len(o.Sender.Kind) + len(o.Sender.Key) + len(o.Reason)
+}
+
+// Undo names a compensation of a run: a function of OnFailure or Cleanup. The zero value means none.
+type Undo struct {
+	From    StepNumber // the earliest step that it may undo; at least 1
+	Number  uint32     // in the order of registration, from 1
+	Cleanup bool
+}
+
+// RestartOptions is a set of options of a restart. The numbers are stored.
+type RestartOptions uint32
+
+// The options of restarts.
+const (
+	RestartForce       RestartOptions = 1 << iota // keep steps that were undone, and repeat compensations
+	RestartDropSignals                            // leave out the signals that were not received before the step
+	RestartChildren                               // start failed children anew
+
+)
+
+// Has reports whether the set has an option.
+func (o RestartOptions) Has(option RestartOptions) bool { return o&option != 0 }
+
+// Restart is the content of a DeliveryRestart. It includes that of the earlier ones that the cut has
+// removed.
+type Restart struct {
+	Options RestartOptions
+	Undone  StepNumber // the earliest kept step that an earlier run may have undone; 0 means none
+	Skipped []Undo     // compensations after the cut that have succeeded in an earlier run
+	Drops   []Drop
+}
+
+// Drop removes signals from a run.
+type Drop struct {
+	Step    StepNumber // they are removed when the run has started this step
+	Signals uint64     // the first ones of the run, unless it has received them
+}
+
+// Lineage is the part of a Workflow that tells how the run came about and who has stopped it.
+type Lineage struct {
+	Earlier      uint32         // number of runs that the id had before this one, without the rounds of Tail
+	From         StepNumber     // of the restart that began it; 0 means the beginning
+	Options      RestartOptions // of that restart
+	RestartedBy  *Origin        // of that restart, or of the start that has replaced a run
+	CancelledBy  *Origin
+	TerminatedBy *Origin
+	Renewal      string // names the restart with RestartChildren that began this run or an ancestor; empty means none
+	Superseded   bool   // it was cancelled because another run replaces its parent
+}
+
+// EarlierPrefix begins the names of the lists with the earlier runs of a workflow. The first item of
+// such a list is an encoded Workflow, and the others are its journal. The names sort by age, and after
+// those of the other fields.
+const EarlierPrefix = `\run `
+
+// EarlierField returns the name of the list with an earlier run.
+func EarlierField(run Index) string { return fmt.Sprintf("%s%020d", EarlierPrefix, run) }
+
+// IsEarlierField reports whether a field has an earlier run.
+func IsEarlierField(name string) bool { return strings.HasPrefix(name, EarlierPrefix) }
+
+// EarlierRunsMax bounds the earlier runs of an id that are kept, and so their memory. An operator
+// seldom needs more attempts.
+const EarlierRunsMax = 10
+
+// LineageOrZero returns a copy of the run's lineage, which is zero if it has none.
+func (w *Workflow) LineageOrZero() (l Lineage) {
+	if w.Lineage != nil {
+		l = *w.Lineage
+	}
+	return l
+}
+
+// SetLineage replaces the lineage. Most runs have none, and need no memory for it.
+func (w *Workflow) SetLineage(l Lineage) {
+	if w.Lineage = nil; l != (Lineage{}) {
+		w.Lineage = new(l)
+	}
+}
