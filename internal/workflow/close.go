@@ -64,13 +64,13 @@ func (r *run) cancelChild(step msg.StepNumber) {
 // OnFailure registers a compensation.
 func (x *Context) OnFailure(undo func(*Context) *msg.Error) {
 	r := x.live()
-	r.compensations = append(r.compensations, x.atEnd(undo))
+	r.compensations = append(r.compensations, compensation{r.newUndo(false), x.atEnd(undo)})
 }
 
 // Cleanup registers a function that runs at every end of the workflow.
 func (x *Context) Cleanup(fn func(*Context) *msg.Error) {
 	r := x.live()
-	r.cleanups = append(r.cleanups, x.atEnd(fn))
+	r.cleanups = append(r.cleanups, compensation{r.newUndo(true), x.atEnd(fn)})
 }
 
 // atEnd returns a function for the end of the workflow. It has the values of this
@@ -124,11 +124,11 @@ func (r *run) conclude(output msg.Payload, err *msg.Error) {
 	r.closing = true
 	if err != nil {
 		err = r.compensate(err)
+	} else {
+		r.checkSuccess()
 	}
 	for len(r.cleanups) > 0 {
-		cleanup := r.cleanups[len(r.cleanups)-1]
-		r.cleanups = r.cleanups[:len(r.cleanups)-1]
-		if failure := cleanup(); failure != nil && err == nil {
+		if failure := r.runLast(&r.cleanups); failure != nil && err == nil {
 			err = failure
 		}
 	}
@@ -142,9 +142,7 @@ func (r *run) conclude(output msg.Payload, err *msg.Error) {
 // compensate runs the compensations in reverse order. It adds their errors to err.
 func (r *run) compensate(err *msg.Error) *msg.Error {
 	for len(r.compensations) > 0 {
-		undo := r.compensations[len(r.compensations)-1]
-		r.compensations = r.compensations[:len(r.compensations)-1]
-		if failure := undo(); failure != nil {
+		if failure := r.runLast(&r.compensations); failure != nil {
 			with := *err
 			with.Message += "; compensation: " + failure.Error()
 			err = &with
@@ -198,7 +196,7 @@ func (r *run) unreceived() (list []msg.Delivery) {
 	}
 	slices.SortFunc(all, func(a, b arrived) int { return cmp.Compare(a.order, b.order) })
 	for _, a := range all {
-		list = append(list, msg.Delivery{Kind: msg.DeliverySignal, Name: a.name, Payload: a.payload})
+		list = append(list, msg.Delivery{Kind: msg.DeliverySignal, Name: a.name, Payload: a.payload, By: a.by})
 	}
 	return list
 }

@@ -75,8 +75,9 @@ func (x *Context) Rand() *rand.Rand {
 }
 
 // Fail parks the run because of a mistake in its code. It does not return.
-func (x *Context) Fail(err error) {
-	r := x.live()
+func (x *Context) Fail(err error) { x.live().fail(err) }
+
+func (r *run) fail(err error) {
 	r.failure = &mistake{r.target, userLine(), err}
 	for {
 		r.current.block()
@@ -110,6 +111,10 @@ func (x *Context) startStep(r *run, w stepRequest) (msg.StepNumber, *Future) {
 func (x *Context) openStep(kind msg.StepKind, step msg.StepNumber) *Future {
 	f := &Future{kind: kind, step: step, shielded: x.shielded}
 	x.run.open[step] = f
+	if isAwaitedEffect(kind) {
+		f.batch = x.run.batch
+		x.run.effects++
+	}
 	return f
 }
 
@@ -301,6 +306,6 @@ func (x *Context) Answer(query string, fn func(msg.Payload) (msg.Payload, *msg.E
 func (x *Context) Go(fn func(*Context) *msg.Error) *Future {
 	f := &Future{}
 	own := &Context{run: x.live(), shielded: x.shielded, values: x.values}
-	own.run.spawn(func() { f.complete(msg.Payload{}, fn(own)) })
+	own.run.spawn(func() { f.complete(msg.Payload{}, fn(own)) }).undo = own.run.current.undo
 	return f
 }

@@ -15,8 +15,10 @@ type coroutine struct {
 	body  func()
 	next  func() (struct{}, bool) // nil: it has not started
 	yield func(struct{}) bool
-	waits []*Future  // futures that it waits for
-	wait  [1]*Future // room for the usual one
+	waits []*Future      // futures that it waits for
+	wait  [1]*Future     // room for the usual one
+	undo  msg.Undo       // the compensation that it runs, or that has started it
+	batch msg.StepNumber // the last one that it has started or awaited; see undoing
 
 	ready   bool // resume has a reason
 	done    bool

@@ -27,6 +27,8 @@
 //     calls Turn again for the run. Their memory then holds the next outcome.
 //  8. Inputs of steps are compared by value. A run whose code differs from its journal, or ends before
 //     it, takes no step until an operator accepts that. It never waits for an input that it ignores.
+//  9. Each step of a compensation, or of a strand that it has started, is marked with the earliest step
+//     that the compensation may undo. Marks are no part of a step's hash.
 //
 // The package stores and sends nothing: an outcome is data.
 package workflow

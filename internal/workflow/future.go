@@ -15,14 +15,19 @@ type Future struct {
 	gone     bool // cancelled: there will be no result
 	payload  msg.Payload
 	err      *msg.Error
-	due      msg.Time // of a timer
-	signal   *signal  // poll takes a signal from it
+	by       *msg.Origin    // of a signal or a promise; may be nil
+	batch    msg.StepNumber // of a step with an effect; see undoing
+	due      msg.Time       // of a timer
+	signal   *signal        // poll takes a signal from it
 	waiters  []*coroutine
 	waiter   [1]*coroutine // room for the usual one
 }
 
 // Outcome returns the result of a future that is ready.
 func (f *Future) Outcome() (msg.Payload, *msg.Error) { return f.payload, f.err }
+
+// Origin returns the sender of a signal, or the client that has completed a promise. It may be nil.
+func (f *Future) Origin() *msg.Origin { return f.by }
 
 // Completed returns a future that has its outcome.
 func Completed(payload msg.Payload, err *msg.Error) *Future {
@@ -43,7 +48,8 @@ func (f *Future) complete(payload msg.Payload, err *msg.Error) {
 // now: a future that is not awaited takes none.
 func (f *Future) poll() bool {
 	if !f.done && f.signal != nil && len(f.signal.queue) > 0 {
-		f.done, f.payload = true, f.signal.dequeue()
+		q := f.signal.dequeue()
+		f.done, f.payload, f.by = true, q.payload, q.by
 	}
 	return f.done
 }
@@ -76,6 +82,7 @@ func (f *Future) removeWaiter(c *coroutine) {
 type queued struct {
 	order   uint64
 	payload msg.Payload
+	by      *msg.Origin
 }
 
 // signal has the signals of one name.
@@ -89,11 +96,11 @@ func (s *signal) enqueue(q queued) {
 	wakeAll(s.waiters)
 }
 
-func (s *signal) dequeue() msg.Payload {
-	p := s.queue[0].payload
+func (s *signal) dequeue() queued {
+	q := s.queue[0]
 	s.queue[0] = queued{}
 	s.queue = s.queue[1:]
-	return p
+	return q
 }
 
 func (r *run) signal(name string) *signal {
@@ -146,6 +153,7 @@ func (x *Context) waitOver(on []*Future, ready func() bool) (bool, *msg.Error) {
 	}
 	switch {
 	case ready():
+		x.run.current.noteAwaited(on)
 		return true, nil
 	case cancelled:
 		return true, errCancelled()

@@ -69,11 +69,13 @@ type run struct {
 	queries       map[string]func(msg.Payload) (msg.Payload, *msg.Error)
 	promises      map[string]func(msg.Payload, bool) *msg.Error // by step
 	patches       map[string]bool
-	compensations []func() *msg.Error
-	cleanups      []func() *msg.Error
+	compensations []compensation
+	cleanups      []compensation
 	ids           uint64 // the number of ids made by NewID and Rand
 	random        *rand.Rand
 	delivered     int // bytes
+
+	undoing
 
 	tail      *msg.Outgoing
 	cancelled bool
@@ -183,7 +185,7 @@ func (r *run) turn(t *msg.Turn, outcome *msg.Outcome) {
 	r.outcome, r.now, r.cut = outcome, t.Now, false
 	r.deliver(t.Deliveries)
 	r.entries++
-	r.last = t.Run
+	r.last, outcome.Unmarked = t.Run, r.unmarked
 	if !r.ended && r.failure == nil {
 		outcome.AwaitsSignals = r.awaitedSignals()
 	}
@@ -268,13 +270,17 @@ func (r *run) deliverOne(d *msg.Delivery) {
 		r.caller = d.Name
 		r.spawn(func() { r.conclude(r.definition.Run(x, input)) })
 	case msg.DeliveryOutcome:
+		if d.By != nil && r.open[d.Step] != nil {
+			r.open[d.Step].by = d.By
+		}
 		r.completeStep(d.Step, d.Payload, d.Err)
 	case msg.DeliverySignal:
-		r.signal(d.Name).enqueue(queued{r.signalled, d.Payload})
+		r.signal(d.Name).enqueue(queued{r.signalled, d.Payload, d.By})
 		r.signalled++
 	case msg.DeliveryCancel:
 		r.cancel()
 	case msg.DeliveryRestart:
+		r.follow(d.Restart)
 		r.restart()
 	case msg.DeliveryAccept:
 		r.accept(d)
@@ -314,6 +320,9 @@ func (r *run) completeStep(step msg.StepNumber, payload msg.Payload, err *msg.Er
 	}
 	delete(r.open, step)
 	f.complete(payload, err)
+	if isAwaitedEffect(f.kind) {
+		r.effects--
+	}
 	if f.kind != msg.StepSend {
 		return
 	}

@@ -66,6 +66,7 @@ func (r *run) nextStep(w stepRequest) (msg.StepNumber, *msg.Step) {
 			step := &r.recorded[0]
 			r.recorded = r.recorded[1:]
 			r.steps++
+			r.noteStep(w.kind, step)
 			return r.steps, step
 		}
 		r.stopAhead(&Mismatch{Step: r.steps + 1, Recorded: "nothing: there it waited", Asked: stepText(w.kind, w.text())})
@@ -73,7 +74,9 @@ func (r *run) nextStep(w stepRequest) (msg.StepNumber, *msg.Step) {
 	r.steps++
 	o := r.outcome
 	o.Steps = append(o.Steps, msg.Step{Kind: w.kind, Name: w.text(), Hash: w.hash})
-	return r.steps, &o.Steps[len(o.Steps)-1]
+	step := &o.Steps[len(o.Steps)-1]
+	r.noteStep(w.kind, step)
+	return r.steps, step
 }
 
 // skipPatches skips recorded patches that are not in the code any more. Patch may be

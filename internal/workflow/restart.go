@@ -1,0 +1,137 @@
+package workflow
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// This file marks the steps of compensations, so that a restart can tell what was undone, and follows
+// the instructions of a restart. See docs/adr/0036-restart-from-a-step.md.
+
+// undoing is the part of a run that concerns compensations and restarts. A batch is a series of
+// steps with an effect that were open together; its first step names it.
+type undoing struct {
+	batch    msg.StepNumber // of the last step with an effect; 0 means none
+	effects  int            // number of open steps with an effect, without sent messages
+	undos    []msg.Undo     // all that were registered
+	skipped  []msg.Undo     // those that have succeeded in an earlier run
+	drops    []msg.Drop     // that are not applied yet
+	unmarked bool           // an earlier version has recorded a step of a compensation
+}
+
+// compensation is a function of OnFailure or Cleanup.
+type compensation struct {
+	undo msg.Undo
+	fn   func() *msg.Error
+}
+
+// newUndo names a compensation that the current coroutine registers. Users register one before or
+// after the step that it undoes, so it may undo the last batch of the run, or the last one that the
+// coroutine has started or awaited, and all later steps.
+func (r *run) newUndo(cleanup bool) msg.Undo {
+	c := r.current
+	if c.undo.From > 0 { // part of the compensation that registers it
+		return c.undo
+	}
+	undo := msg.Undo{From: max(r.batch, 1), Number: uint32(len(r.undos) + 1), Cleanup: cleanup}
+	if c.batch > 0 {
+		undo.From = c.batch
+	}
+	r.undos = append(r.undos, undo)
+	return undo
+}
+
+// noteStep marks a new step, or checks the mark of a recorded one.
+func (r *run) noteStep(kind msg.StepKind, step *msg.Step) {
+	c := r.current
+	if kind.HasEffect() {
+		if r.effects == 0 {
+			r.batch = r.steps
+		}
+		c.batch = r.batch
+	}
+	switch {
+	case r.replaying:
+		r.unmarked = r.unmarked || c.undo.From > 0 && step.Undo.From == 0
+	case len(r.skipped) > 0 && !r.closing:
+		r.fail(errOtherEnd)
+	default:
+		step.Undo = c.undo
+	}
+	if len(r.drops) > 0 {
+		r.dropSignals()
+	}
+}
+
+// isAwaitedEffect reports whether a step of a kind has an effect, and a result to wait for.
+func isAwaitedEffect(kind msg.StepKind) bool { return kind.HasEffect() && kind != msg.StepSend }
+
+// noteAwaited notes the results that the coroutine has waited for.
+func (c *coroutine) noteAwaited(on []*Future) {
+	var first msg.StepNumber
+	for _, f := range on {
+		if f.done && f.batch > 0 && (first == 0 || f.batch < first) {
+			first = f.batch
+		}
+	}
+	if first > 0 {
+		c.batch = first
+	}
+}
+
+var errOtherEnd = errors.New("it was restarted at a compensation, but does not end with the same compensations: restart it from an earlier step")
+
+// runLast removes and runs the last compensation of a list, unless an earlier run has done so.
+func (r *run) runLast(list *[]compensation) *msg.Error {
+	r.stopAtCut()
+	r.checkSkipped()
+	last, c := (*list)[len(*list)-1], r.current
+	*list = (*list)[:len(*list)-1]
+	if slices.Contains(r.skipped, last.undo) {
+		return nil
+	}
+	c.undo = last.undo
+	failure := last.fn()
+	c.undo = msg.Undo{}
+	return failure
+}
+
+// checkSkipped parks the run if its code has not registered a compensation that it has to skip. With
+// another number, that one would run again.
+func (r *run) checkSkipped() {
+	for _, undo := range r.skipped {
+		if n := int(undo.Number); !r.replaying && (n > len(r.undos) || r.undos[n-1] != undo) {
+			r.fail(errOtherEnd)
+		}
+	}
+}
+
+// checkSuccess parks a run that succeeds although an earlier run has compensated its steps.
+func (r *run) checkSuccess() {
+	if !r.replaying && slices.ContainsFunc(r.skipped, func(u msg.Undo) bool { return !u.Cleanup }) {
+		r.fail(errOtherEnd)
+	}
+}
+
+// follow takes the instructions of a restart. They replace those of an earlier one.
+func (r *run) follow(restart *msg.Restart) {
+	if restart != nil {
+		r.skipped, r.drops = restart.Skipped, slices.Clone(restart.Drops)
+		r.dropSignals()
+	}
+}
+
+// dropSignals applies the drops whose step the run has started.
+func (r *run) dropSignals() {
+	r.drops = slices.DeleteFunc(r.drops, func(drop msg.Drop) bool {
+		if drop.Step > r.steps {
+			return false
+		}
+		for _, s := range r.signals {
+			s.queue = slices.DeleteFunc(s.queue, func(q queued) bool { return q.order < drop.Signals })
+		}
+		return true
+	})
+}
