@@ -54,6 +54,9 @@ const (
 	TrustVisibleFrame          // postgres: after a lost answer, a frame that can be read counts as durable
 	DropCancelAtTail           // engine: the run after a tail call does not know of a cancellation
 	HideDelayedStart           // engine: a run is unknown until the time of its delayed start
+	CountInputsOnly            // engine: the inputs of a turn are bounded by their number alone
+	PassLargeOutcome           // engine: an activity's outcome of any size goes to its run
+	NeverEndTurnEarly          // workflow: a turn takes steps of any total size
 	MutantCount                // number of mutants
 )
 
@@ -106,6 +109,9 @@ var mutantNames = [MutantCount]string{
 	TrustVisibleFrame:   "trust a visible frame after a lost answer",
 	DropCancelAtTail:    "drop a cancellation at a tail call",
 	HideDelayedStart:    "hide a delayed start until its time",
+	CountInputsOnly:     "bound the inputs of a turn by count alone",
+	PassLargeOutcome:    "pass on an outcome that is too large",
+	NeverEndTurnEarly:   "never end a full turn",
 }
 
 // String returns a short description of the bug.

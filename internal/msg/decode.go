@@ -299,7 +299,7 @@ func (d *Decoder) Change() (c Change) {
 	for s.Next() {
 		switch s.Field() {
 		case 1:
-			c.Kind = ChangeKind(s.Enum(uint8(ChangeRetire)))
+			c.Kind = ChangeKind(s.Enum(uint8(ChangeCarry)))
 		case 2:
 			c.Field = s.Text()
 		case 3:

@@ -481,6 +481,7 @@ const (
 	ChangeAppend                       // Value is appended to list Field
 	ChangeDelete                       // state, maps, lists and reminders are deleted
 	ChangeRetire                       // the header and the journal of a workflow become an earlier run; the record has the next header
+	ChangeCarry                        // the last Offset signals named Key in the journal come to the front of map Field
 )
 
 // Change is one change to the state of an instance.
@@ -598,10 +599,12 @@ type Turn struct {
 	Input     Fingerprint // identifies the input if it ends the process; see Fingerprint
 
 	// ModeWorkflow and ModeQuery. The journal is in State.
-	Workflow   *Workflow
-	Deliveries []Delivery // new inputs of the workflow; ModeWorkflow
-	Previous   uint64     // Run of the turn that made the last entry of the journal; 0 means unknown
-	Senders    []string   // Traceparent of each input after Message that has one; ModeWorkflow
+	Workflow       *Workflow
+	Deliveries     []Delivery // new inputs of the workflow; ModeWorkflow
+	Previous       uint64     // Run of the turn that made the last entry of the journal; 0 means unknown
+	BytesMax       int        // of a value; a turn ends once it has written BatchBytes of it; ModeWorkflow; 0 means no limit
+	ResultBytesMax int        // of the result of the run, or the first state of the entity
+	Senders        []string   // Traceparent of each input after Message that has one; ModeWorkflow
 
 	// Only for reads. The outcome of an update is a CommandOutcome instead.
 	Waiter Waiter // gets the reply
@@ -729,6 +732,7 @@ type Outcome struct {
 	Steps         []Step       // new steps for the journal
 	Promises      []StepNumber // new ones
 	Ended         bool         // the workflow has ended with Output or Err, or Tail begins a new run
+	Unfinished    bool         // see Entry
 	Lock          *LockKeys    // keys to lock; may be nil
 	AwaitsSignals []string     // for which the run waits, sorted
 	AwaitsSteps   []StepNumber // results for which the run waits; empty means that other inputs continue it, too

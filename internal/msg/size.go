@@ -1,5 +1,10 @@
 package msg
 
+import (
+	"fmt"
+	"strings"
+)
+
 // Size returns the bytes that a message counts for against bounds.
 func (m *Message) Size() int {
 	const fixed = 256 // the struct and its place in a queue
@@ -7,7 +12,14 @@ func (m *Message) Size() int {
 	for _, h := range m.Headers {
 		n += len(h.Name) + len(h.Value)
 	}
-	return n
+	return n + keysSize(m.Keys)
+}
+
+func keysSize(keys []LockKey) (total int) {
+	for n := range keys {
+		total += changeBytes + len(keys[n].Ref.Kind) + len(keys[n].Ref.Key)
+	}
+	return total
 }
 
 // Size returns the bytes that an error counts for against bounds. A nil error has
@@ -23,7 +35,7 @@ func (e *Error) Size() int {
 	return n
 }
 
-// Size returns about how many bytes a turn writes.
+// Size returns about how many bytes a turn writes, without Begin.
 func (o *Outcome) Size() int {
 	total := len(o.Output.Body) + o.Err.Size()
 	if o.Root != nil {
@@ -40,22 +52,22 @@ func (o *Outcome) Size() int {
 		total += o.Tail.size()
 	}
 	for n := range o.Remind {
-		total += changeBytes + len(o.Remind[n].Name) + len(o.Remind[n].Payload.Body) + len(o.Remind[n].Traceparent)
+		total += changeBytes + len(o.Remind[n].Name) + len(o.Remind[n].Handler) + len(o.Remind[n].Payload.Body) + len(o.Remind[n].Traceparent)
 	}
 	for _, name := range o.Forget {
 		total += changeBytes + len(name)
 	}
 	for n := range o.Steps {
-		total += changeBytes + len(o.Steps[n].Name) + len(o.Steps[n].Input.Body) + len(o.Steps[n].Output.Body) + o.Steps[n].Err.Size()
-		if r := o.Steps[n].Retries; r != nil {
-			total += changeBytes + r.Err.Size()
-		}
+		total += o.Steps[n].size()
+	}
+	if o.Lock != nil {
+		total += keysSize(o.Lock.Keys)
 	}
 	for n := range o.Replies {
 		total += sendBytes + len(o.Replies[n].Payload.Body) + o.Replies[n].Err.Size()
 	}
 	for n := range o.Tasks {
-		total += sendBytes + len(o.Tasks[n].Activity) + len(o.Tasks[n].Input.Body) + len(o.Tasks[n].Traceparent)
+		total += o.Tasks[n].size()
 	}
 	return total
 }
@@ -68,7 +80,8 @@ const (
 )
 
 func (o *Outgoing) size() int {
-	total := sendBytes + len(o.Target.Kind) + len(o.Target.Key) + len(o.Handler) + len(o.Payload.Body) + len(o.Traceparent)
+	total := sendBytes + len(o.Target.Kind) + len(o.Target.Key) + len(o.Handler) + len(o.Payload.Body) + len(o.Traceparent) +
+		len(o.Identity.IdempotencyKey)
 	for _, h := range o.Headers {
 		total += len(h.Name) + len(h.Value)
 	}
@@ -78,5 +91,110 @@ func (o *Outgoing) size() int {
 	return total
 }
 
+func (s *Step) size() int {
+	return 2*changeBytes + len(s.Name) + len(s.Input.Body) + len(s.Output.Body) + s.Err.Size() + s.Retries.size()
+}
+
+func (r *Retries) size() int {
+	if r == nil {
+		return 0
+	}
+	return changeBytes + 9*len(r.FailedAt) + r.Err.Size()
+}
+
+func (t *Task) size() int {
+	total := sendBytes + len(t.Activity) + len(t.Handler) + len(t.Input.Body) + len(t.Traceparent) + len(t.Detail.Body) + t.Err.Size()
+	for _, h := range t.Headers {
+		total += len(h.Name) + len(h.Value)
+	}
+	for _, code := range t.Retry.Never {
+		total += len(code)
+	}
+	return total
+}
+
 // Size returns about how many bytes a delivery needs in a journal.
-func (d *Delivery) Size() int { return changeBytes + len(d.Payload.Body) + d.Err.Size() + d.By.Size() }
+func (d *Delivery) Size() int {
+	return changeBytes + len(d.Name) + len(d.Payload.Body) + d.Err.Size() + d.Retries.size() + d.By.Size()
+}
+
+// SizeOf returns about how many bytes deliveries need in a journal.
+func SizeOf(deliveries []Delivery) (total int) {
+	for n := range deliveries {
+		total += deliveries[n].Size()
+	}
+	return total
+}
+
+// Size returns about how many bytes the values in a record have.
+func (r *Record) Size() int {
+	o := Outcome{Changes: r.Changes, Remind: r.Remind, Tasks: r.Tasks}
+	total := o.Size()
+	if r.Accepted != nil {
+		total += r.Accepted.Size()
+	}
+	for _, m := range r.Outbox {
+		total += m.Size()
+	}
+	for n := range r.Answers {
+		total += len(r.Answers[n].Payload.Body) + r.Answers[n].Err.Size()
+	}
+	for n := range r.DeadLetters {
+		total += r.DeadLetters[n].Message.Size() + len(r.DeadLetters[n].Reason)
+	}
+	if w := r.Workflow; w != nil {
+		total += SizeOf(w.Begin) + len(w.Output.Body) + w.Err.Size()
+	}
+	if e := r.Prepared; e != nil {
+		total += (&Record{Changes: e.Changes, Outbox: e.Sends, Remind: e.Remind, Tasks: e.Tasks}).Size()
+	}
+	return total
+}
+
+// BatchBytes returns the size at which a batch is full, for the limit of one value. The item that
+// fills a batch still belongs to it, so a batch takes any single value.
+func BatchBytes(bytesMax int) int { return bytesMax / 4 }
+
+// ShownBytes returns the size to which a text for operators is cut, for the limit of one value:
+// 128 KiB by default, which is more than the stack of a panic has.
+func ShownBytes(bytesMax int) int { return max(bytesMax/64, 1<<10) }
+
+// TooLarge returns the final error for a value that exceeds its limit.
+func TooLarge(what string, bytes, limit int) *Error {
+	return Errorf(CodePayloadTooLarge, "%s has %d bytes, the limit is %d: store the data elsewhere, and pass a reference", what, bytes, limit)
+}
+
+// Limited returns a result unchanged if it has at most limit bytes, and otherwise the error
+// that replaces it. Kind and name say whose result it is.
+func Limited(kind, name string, output Payload, err *Error, limit int) (Payload, *Error) {
+	switch {
+	case err.Size() > limit:
+		tooLarge := TooLarge("the error of "+kind+" "+name, err.Size(), limit)
+		tooLarge.Message += "; it was " + Shortened(err.Error(), 200)
+		return Payload{}, tooLarge
+	case len(output.Body)+err.Size() <= limit:
+		return output, err
+	case err != nil:
+		return Payload{}, err
+	}
+	return Payload{}, TooLarge("the result of "+kind+" "+name, len(output.Body), limit)
+}
+
+// Shortened cuts a text after limit bytes, and then adds its size.
+func Shortened(text string, limit int) string {
+	if len(text) <= limit {
+		return text
+	}
+	return fmt.Sprintf("%s… (%d bytes)", strings.ToValidUTF8(text[:limit], ""), len(text))
+}
+
+// Shortened returns an error for display. Above limit bytes it loses its detail and the rest of its
+// message. The error may be nil.
+func (e *Error) Shortened(limit int) *Error {
+	if e.Size() <= limit {
+		return e
+	}
+	short := *e
+	short.Message, short.Detail = Shortened(e.Message, limit), nil
+	return &short
+}

@@ -40,6 +40,10 @@ const JournalField = `\journal`
 // are not in Workflow, because each change to that writes all of it.
 const PromisesField = `\promises`
 
+// CarriedField is the name of the map with the signals that earlier runs have left to a run, if they were
+// too many for Workflow.Begin. Each value is an encoded Entry with one delivery, and the keys are in their order.
+const CarriedField = `\carried`
+
 // StepNumber numbers the steps of a run, from 1 and without gaps.
 type StepNumber uint64
 
@@ -104,6 +108,7 @@ type Workflow struct {
 	Deadline    Time        // with Due: the run fails if it has not begun by then; 0 means none
 	Next        Ref         // the target of the tail call with which the function has returned; may be zero
 	NextCaller  Fingerprint // of the address to which Next replies; zero if Next is an entity, or was asked to stop
+	Unfinished  bool        // as the last Entry: the next turn is due without an input
 }
 
 // Scheduled reports whether the run waits for the time of its delayed start.
@@ -244,6 +249,7 @@ type Entry struct {
 	AwaitsSignals []string     // signals for which the workflow waits after the turn, sorted; for histories
 	AwaitsSteps   []StepNumber // results for which the run waits after the turn; empty means that other inputs continue it, too
 	Cut           Index        // not 0: a restart has cut the turn after Steps; the run that made the entries since the previous cut
+	Unfinished    bool         // the turn was full after Steps; the next entry continues it, at the same place and time
 }
 
 // Obstacle is the reason why a step has no result yet.

@@ -76,6 +76,8 @@ func (w *Workflow) decodeLocks(d *Decoder) {
 		w.Marked = d.Bool()
 	case 25:
 		w.Lineage = d.lineage()
+	case 26:
+		w.Unfinished = d.Bool()
 	default:
 		d.Unknown()
 	}
@@ -104,6 +106,8 @@ func (e *Entry) Decode(b []byte) error {
 			e.AwaitsSteps = DecodePacked(&d, e.AwaitsSteps)
 		case 5:
 			e.Cut = Index(d.Uvarint())
+		case 6:
+			e.Unfinished = d.Bool()
 		case 1000:
 			e.AwaitsSignals = append(e.AwaitsSignals, d.Text())
 		default:

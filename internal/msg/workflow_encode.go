@@ -36,7 +36,8 @@ func AppendWorkflow(b []byte, w *Workflow) []byte {
 	b = AppendRefField(b, 22, &w.Next)
 	b = AppendFixed16Field(b, 23, w.NextCaller)
 	b = AppendBoolField(b, 24, w.Marked)
-	return appendLineageField(b, 25, w.Lineage)
+	b = appendLineageField(b, 25, w.Lineage)
+	return AppendBoolField(b, 26, w.Unfinished)
 }
 
 // AppendWorkflowField appends the state of a workflow as a sub-message.
@@ -56,6 +57,7 @@ func AppendEntry(b []byte, e *Entry) []byte {
 	}
 	b = AppendPackedField(b, 4, e.AwaitsSteps)
 	b = AppendUvarintField(b, 5, uint64(e.Cut))
+	b = AppendBoolField(b, 6, e.Unfinished)
 	for _, signal := range e.AwaitsSignals {
 		b = AppendStringElement(b, 1000, signal)
 	}
