@@ -122,6 +122,9 @@ func (r *run) conclude(output msg.Payload, err *msg.Error) {
 		return // a panic elsewhere has ended the workflow
 	}
 	r.closing = true
+	if err == nil {
+		err = r.checkResult(output)
+	}
 	if err != nil {
 		err = r.compensate(err)
 	} else {
@@ -133,6 +136,12 @@ func (r *run) conclude(output msg.Payload, err *msg.Error) {
 		}
 	}
 	r.awaitChildren(&Context{run: r, shielded: true})
+	if err == nil { // a journal of an earlier version has the steps above without the check
+		if err = r.checkResult(output); err != nil {
+			err = r.compensate(err)
+			r.awaitChildren(&Context{run: r, shielded: true})
+		}
+	}
 	r.awaitHeld()
 	r.stopAtCut()
 	r.stopBeforeEnd()

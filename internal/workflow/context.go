@@ -281,6 +281,7 @@ func (x *Context) Local(name string, input msg.Payload, options *Options, code C
 	defer func() { r.inside = "" }()
 	attempt := Attempt{target: r.target, task: msg.TaskName{Run: r.number, Step: number}}
 	last, retries := r.runtime.inline(r.context, name, attempt, input, options, code)
+	last.Output, last.Err = r.limited(name, last, retries)
 	made := &r.outcome.Steps[place]
 	made.Output, made.Err, made.Retries = last.Output, last.Err, retries
 	r.delivered += len(last.Output.Body)

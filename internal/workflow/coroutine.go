@@ -111,8 +111,10 @@ func (c *coroutine) wake() {
 // proceed runs the coroutines until all of them wait or the run is over: one at a time,
 // in the order of their creation.
 func (r *run) proceed() {
-	for r.ready > 0 {
-		for i := 0; i < len(r.coroutines); i++ {
+	first := r.place
+	r.place, r.suspended = 0, false
+	for ; r.ready > 0; first = 0 {
+		for i := first; i < len(r.coroutines); i++ {
 			c := r.coroutines[i]
 			if !c.ready {
 				continue
@@ -120,7 +122,10 @@ func (r *run) proceed() {
 			c.ready = false
 			r.ready--
 			c.resume()
-			if r.failure != nil || r.ended {
+			if r.suspended {
+				r.place = i
+			}
+			if r.failure != nil || r.ended || r.suspended {
 				return
 			}
 		}

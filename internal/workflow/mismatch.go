@@ -107,6 +107,10 @@ func (r *run) differ(m *Mismatch) {
 
 // stopAhead lets a coroutine that is ahead of its journal wait until that is accepted.
 func (r *run) stopAhead(m *Mismatch) {
+	if r.continues { // the code is past the entry's last step, a patch that it has left out
+		r.stopAtCut()
+		return
+	}
 	m.Cause = causeAhead
 	for r.differ(m); r.difference(causeAhead) != nil; {
 		r.current.block()

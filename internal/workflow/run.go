@@ -55,6 +55,14 @@ type run struct {
 	differences []*Mismatch   // from the journal, which are not accepted; one for each cause
 	layouts     value.Layouts // of inputs that the journal has only hashes of
 
+	// The bytes of a turn; see full.go.
+	bytesMax       int // see msg.Turn
+	resultBytesMax int
+	load           load
+	continues      bool // the next entry continues the current one
+	suspended      bool // a coroutine has ended the turn
+	place          int  // of that coroutine
+
 	coroutines []*coroutine
 	ready      int        // the number of coroutines with a reason to resume
 	current    *coroutine // the one that runs, or nil
@@ -144,6 +152,9 @@ const farAway = time.Minute
 // resumesSoon reports whether the run may continue soon. Runs that wait for nothing but
 // a distant time are executed again for signals and queries.
 func (r *run) resumesSoon() bool {
+	if r.continues {
+		return true
+	}
 	for _, f := range r.open {
 		if f.kind != msg.StepTimer || f.due < r.now+msg.Time(farAway) {
 			return true
@@ -182,10 +193,14 @@ func (r *run) newOutcome(t *msg.Turn) *msg.Outcome {
 
 // turn delivers the events of a turn and runs the workflow.
 func (r *run) turn(t *msg.Turn, outcome *msg.Outcome) {
-	r.outcome, r.now, r.cut = outcome, t.Now, false
+	r.outcome, r.cut = outcome, false
+	r.beginEntry(t.Now, false)
 	r.deliver(t.Deliveries)
 	r.entries++
 	r.last, outcome.Unmarked = t.Run, r.unmarked
+	if outcome.Unfinished = r.continues; r.continues {
+		return
+	}
 	if !r.ended && r.failure == nil {
 		outcome.AwaitsSignals = r.awaitedSignals()
 	}
@@ -236,7 +251,8 @@ func (r *run) execute(fields msg.Fields, ended bool) {
 
 // replay runs the workflow through one entry.
 func (r *run) replay(e *msg.Entry) {
-	r.now, r.recorded, r.cut = e.Time, e.Steps, e.Cut != 0
+	r.recorded, r.cut = e.Steps, e.Cut != 0
+	r.beginEntry(e.Time, e.Unfinished && !r.cut)
 	r.deliver(e.Deliveries)
 	r.entries++
 	if r.failure != nil {
@@ -288,8 +304,12 @@ func (r *run) deliverOne(d *msg.Delivery) {
 }
 
 // stopAtCut lets the current coroutine wait for the next turn if the run has made all steps that a
-// restart has kept. The code after them thus gets a new time and new ids.
+// restart has kept. The code after them thus gets a new time and new ids. Before that, it ends
+// a turn that is full.
 func (r *run) stopAtCut() {
+	for r.isFull() {
+		r.suspend()
+	}
 	for r.cut && len(r.recorded) == 0 {
 		r.current.block()
 	}

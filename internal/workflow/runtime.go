@@ -105,7 +105,7 @@ func (r *Runtime) Turn(ctx context.Context, d *Definition, t *msg.Turn) *msg.Out
 			r.unwind(run)
 		}
 	}()
-	run.context = ctx
+	run.context, run.bytesMax, run.resultBytesMax = ctx, t.BytesMax, t.ResultBytesMax
 	if !resumed {
 		run.executeFor(t)
 	}

@@ -1,0 +1,83 @@
+package workflow
+
+import (
+	"github.com/holdfast-io/holdfast/internal/invariant"
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// This file bounds the bytes that a turn writes. A turn that is full ends at the next use of the
+// context, and its entry is unfinished. The next turn continues the same coroutine, at the same time
+// and before any other, so user code cannot tell. See docs/adr/0053-bytes.md.
+
+// load is the part of a turn's outcome that was measured.
+type load struct {
+	steps, sends, tasks int // the numbers
+	bytes               int
+}
+
+// isFull reports whether the turn, or the executed entry, takes no further step.
+func (r *run) isFull() bool {
+	if r.replaying {
+		return r.continues && len(r.recorded) == 0
+	}
+	o, l := r.outcome, &r.load
+	if r.bytesMax == 0 || len(o.Steps) == l.steps {
+		return false
+	}
+	added := msg.Outcome{Steps: o.Steps[l.steps:], Sends: o.Sends[l.sends:], Tasks: o.Tasks[l.tasks:]}
+	named := 2 * (len(r.target.Kind) + len(r.target.Key)) // a message names its sender, and the receiver of its reply
+	*l = load{len(o.Steps), len(o.Sends), len(o.Tasks), l.bytes + added.Size() + named*len(added.Sends)}
+	return l.bytes >= msg.BatchBytes(r.bytesMax) && !invariant.Mutated(invariant.NeverEndTurnEarly)
+}
+
+// suspend ends the turn in the current coroutine, and returns in the next turn.
+func (r *run) suspend() {
+	r.continues, r.suspended = true, true
+	r.current.wake()
+	r.current.block()
+}
+
+// beginEntry sets the time of a turn or an executed entry, unless it continues the one before.
+func (r *run) beginEntry(now msg.Time, unfinished bool) {
+	if !r.continues {
+		r.now = now
+	}
+	r.continues, r.load = unfinished, load{}
+}
+
+// resultTooLarge is the name of the patch with which a run begins to compensate for a result that is too
+// large. The journal decides then, whatever the size and the limit are in a later execution.
+const resultTooLarge = "result too large"
+
+// checkResult returns an error if compensations must run because the result of the run, or the
+// input of its tail call, is too large. Without compensations the engine's check is enough.
+func (r *run) checkResult(output msg.Payload) *msg.Error {
+	if len(r.compensations) == 0 {
+		return nil
+	}
+	r.stopAtCut()
+	what, limit := "the result of ", r.resultBytesMax
+	if r.tail != nil {
+		what, limit, output = "the input of the tail call of ", r.bytesMax, r.tail.Payload
+	}
+	if r.replaying && len(r.recorded) == 0 || !r.replaying && (limit == 0 || len(output.Body) <= limit) {
+		return nil
+	}
+	w := stepRequest{kind: msg.StepPatch, name: [3]string{resultTooLarge}, hash: msg.FingerprintOf("limit", resultTooLarge)}
+	if r.replaying && !r.recordedPatch(&w) {
+		return nil
+	}
+	r.addStep(w)
+	return msg.TooLarge(what+r.target.String(), len(output.Body), limit)
+}
+
+// limited returns the result of a local step, or the error that replaces it if it is too large.
+func (r *run) limited(name string, v Verdict, retries *msg.Retries) (msg.Payload, *msg.Error) {
+	if r.bytesMax == 0 {
+		return v.Output, v.Err
+	}
+	if retries != nil {
+		retries.Err = retries.Err.Shortened(msg.ShownBytes(r.bytesMax))
+	}
+	return msg.Limited("step", name, v.Output, v.Err, r.bytesMax)
+}
