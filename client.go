@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/service/plain"
 	"github.com/holdfast-io/holdfast/internal/service/shape"
+	"github.com/holdfast-io/holdfast/internal/workflow"
 )
 
 // Client makes typed requests from outside. It is safe for concurrent use.
@@ -40,6 +41,10 @@ type ClientContext struct {
 
 func (c *ClientContext) invoke(r client.Request) (client.Reply, error) {
 	if c == nil || c.conn == nil {
+		if c != nil && c.Context != nil && workflow.AttemptOf(c.Context) != nil {
+			return client.Reply{}, ErrUnavailable.Withf("a Step or Local activity has no client: " +
+				"make the request in an activity without Local, or with the workflow's context")
+		}
 		return client.Reply{}, ErrUnavailable.Withf("the context has no connection; make it with Client.With")
 	}
 	reply, err := c.conn.Invoke(c.Context, r)
@@ -127,7 +132,7 @@ func (r Invocation[Out]) Await(c *ClientContext) (out Out, err error) {
 
 // failureOf returns the error of an invocation or a workflow.
 func failureOf(e *answer.Error) *Error {
-	failure := &Error{Code: e.Code, Message: e.Message, Detail: e.DetailBytes()}
+	failure := &Error{Code: e.Code, Message: e.Message, Detail: e.DetailBytes(), cause: errorsOf(e.Also)}
 	if e.Class != nil {
 		failure.Class = Class(*e.Class)
 	}

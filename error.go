@@ -49,11 +49,14 @@ var (
 // that is complete.
 //
 // Deprecated: Use [ErrConflict].
-var ErrAlreadyExists = NewError("already_exists", Conflict)
+var ErrAlreadyExists = NewError(msg.CodeAlreadyExists, Conflict)
 
 // Error is an error with a stable code. Handlers return it to refuse a request; a plain
 // error has the code "failed". errors.Is compares codes, so that it matches in other
 // processes, too.
+//
+// A returned error may wrap or join several Errors. The first one, in the order of errors.As,
+// decides code, class and detail. Of up to 32 others the receiver gets the codes, for errors.Is.
 type Error struct {
 	Code    string
 	Class   Class
@@ -86,12 +89,12 @@ func (e *Error) Is(target error) bool {
 	if !ok || e == nil || other == nil {
 		return false
 	}
-	conflicts := func(code string) bool { return code == msg.CodeConflict || code == "already_exists" }
-	return other.Code == e.Code || conflicts(other.Code) && conflicts(e.Code)
+	return other.Code == e.Code || other.Code == msg.CodeConflict && e.Code == msg.CodeAlreadyExists
 }
 
-// Unwrap returns the error that Withf has wrapped with %w. At a client that is a
-// *client.Error, which reports whether the request may have run.
+// Unwrap returns the errors that Withf has wrapped with %w, or the further errors of one that
+// was received. At a client errors.As finds a *client.Error in the result, which reports
+// whether the request may have run.
 func (e *Error) Unwrap() error {
 	if e == nil {
 		return nil
@@ -104,6 +107,9 @@ func (e *Error) Withf(format string, args ...any) *Error {
 	text := fmt.Errorf(format, args...)
 	with := *e
 	with.Message, with.cause = text.Error(), errors.Unwrap(text)
+	if several, ok := text.(interface{ Unwrap() []error }); ok {
+		with.cause = errors.Join(several.Unwrap()...)
+	}
 	return &with
 }
 
@@ -117,16 +123,56 @@ func Keep(err error) error {
 }
 
 // userErrors converts between the errors of users and those of the system.
-var userErrors = service.Errors{Encode: outcomeOf, Decode: func(e *msg.Error) error { return received(e) }}
+var userErrors = service.Errors{Encode: outcomeOf, Decode: func(e *msg.Error) error { return received(e) },
+	Declared: func(err error) error {
+		if e := declared(err); e != nil {
+			return e
+		}
+		return nil
+	}}
 
-// outcomeOf returns a handler's error as data. A wrapped Error keeps its code; the
-// message is the text of the whole chain.
+// declared returns the first Error in the tree of err, or nil.
+func declared(err error) (e *Error) {
+	errors.As(err, &e)
+	return e
+}
+
+// appendCodes appends the codes of all Errors in the tree of err, in the order of errors.As.
+func appendCodes(codes []string, err error) []string {
+	e, ok := err.(*Error)
+	if custom, has := err.(interface{ As(any) bool }); has && custom.As(&e) && e != nil {
+		codes = appendCodes(codes, e)
+	} else if ok && e != nil {
+		codes = append(codes, e.Code)
+	}
+	switch node := err.(type) {
+	case interface{ Unwrap() error }:
+		codes = appendCodes(codes, node.Unwrap())
+	case interface{ Unwrap() []error }:
+		for _, branch := range node.Unwrap() {
+			codes = appendCodes(codes, branch)
+		}
+	}
+	return codes
+}
+
+// errorsOf returns an error that matches each of the codes, or nil if there are none.
+func errorsOf(codes []string) error {
+	list := make([]error, len(codes))
+	for i, code := range codes {
+		list[i] = systemError(code)
+	}
+	return errors.Join(list...)
+}
+
+// outcomeOf returns a handler's error as data. Wrapped Errors keep their codes; the
+// message is the text of the whole tree.
 func outcomeOf(err error) *msg.Error {
 	if kept, ok := err.(*service.Kept); ok {
 		err = kept.Err
 	}
-	var e *Error
-	if !errors.As(err, &e) || e == nil {
+	e := declared(err)
+	if e == nil {
 		return &msg.Error{Code: msg.CodeFailed, Class: msg.ClassFailed, Message: service.ErrorText(err)}
 	}
 	out := &msg.Error{Code: e.Code, Class: msg.Class(e.Class), Message: e.Message, Detail: e.Detail}
@@ -139,7 +185,7 @@ func outcomeOf(err error) *msg.Error {
 	if out.Message == "" { // for callers that do not know the code
 		out.Message = strings.ReplaceAll(out.Code, "_", " ")
 	}
-	return out
+	return out.With(appendCodes(nil, err)...)
 }
 
 // received returns an error of the system as an [Error], and any other as it is.
@@ -151,7 +197,7 @@ func received(err error) error {
 	case e == nil:
 		return nil
 	}
-	return &Error{Code: e.Code, Class: Class(e.Class), Message: e.Message, Detail: e.Detail}
+	return &Error{Code: e.Code, Class: Class(e.Class), Message: e.Message, Detail: e.Detail, cause: errorsOf(e.Also)}
 }
 
 // arrived returns an error of a connection as an [Error], and any other as it is. If the
@@ -161,5 +207,5 @@ func arrived(err, ended error) error {
 	if !errors.As(err, &e) {
 		return err
 	}
-	return &Error{Code: e.Code, Class: Class(e.Class), Message: e.Message, Detail: e.Detail, cause: errors.Join(err, ended)}
+	return &Error{Code: e.Code, Class: Class(e.Class), Message: e.Message, Detail: e.Detail, cause: errors.Join(err, ended, errorsOf(e.Also))}
 }

@@ -171,12 +171,13 @@ type rejection struct {
 	Message      string          `json:"message"`
 	Detail       json.RawMessage `json:"detail,omitempty"`
 	DetailBase64 []byte          `json:"detail_base64,omitempty"`
+	Also         []string        `json:"also,omitempty"`
 }
 
 // Reject completes the promise with an error; see Resolve.
 func (r PromiseRef[T]) Reject(c *ClientContext, err error) error {
 	e := outcomeOf(err)
-	reason := rejection{Code: e.Code, Class: e.Class, Message: e.Message}
+	reason := rejection{Code: e.Code, Class: e.Class, Message: e.Message, Also: e.Also}
 	if reason.Detail = e.Detail; !json.Valid(e.Detail) {
 		reason.Detail, reason.DetailBase64 = nil, e.Detail
 	}

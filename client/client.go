@@ -50,7 +50,7 @@ const (
 	Resume    Operation = "resume"    // ends a pause; no body
 	Restart   Operation = "restart"   // ends the run and starts another one: from Step, or with Body, or with the same input
 	Resolve   Operation = "resolve"   // completes Promise with Body; no body
-	Reject    Operation = "reject"    // fails Promise with the error in Body, {"code","class","message","detail"}, each optional; no body
+	Reject    Operation = "reject"    // fails Promise with the error in Body, {"code","class","message","detail","also"}, each optional; no body
 )
 
 // Changes reports whether the operation may change something. A repeat of such a request
@@ -113,8 +113,9 @@ type Error struct {
 	Class     uint8 // a holdfast.Class
 	Message   string
 	Detail    []byte
-	Retryable bool // the same request may succeed later
-	Unknown   bool // the request may have been processed, or be in progress
+	Also      []string // codes of the errors that it wraps or is joined with
+	Retryable bool     // the same request may succeed later
+	Unknown   bool     // the request may have been processed, or be in progress
 }
 
 func (e *Error) Error() string {

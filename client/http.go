@@ -188,7 +188,7 @@ func (c *httpConn) attempt(ctx context.Context, call *call) (Reply, *Error) {
 // errorOf returns an error with the properties of its code.
 func errorOf(e *msg.Error) *Error {
 	return &Error{
-		Code: e.Code, Class: uint8(e.Class), Message: e.Message, Detail: e.Detail,
+		Code: e.Code, Class: uint8(e.Class), Message: e.Message, Detail: e.Detail, Also: e.Also,
 		Retryable: e.Retryable(), Unknown: e.Unknown(),
 	}
 }
@@ -214,7 +214,8 @@ func decodeError(response *http.Response, body []byte) *Error {
 	class := msg.ClassOfStatus(response.StatusCode)
 	var failure answer.Failure
 	if json.Unmarshal(body, &failure) == nil && failure.Error.Code != "" {
-		return errorOf(&msg.Error{Code: failure.Error.Code, Class: class, Message: failure.Error.Message, Detail: failure.Error.DetailBytes()})
+		e := &failure.Error
+		return errorOf(&msg.Error{Code: e.Code, Class: class, Message: e.Message, Detail: e.DetailBytes(), Also: e.Also})
 	}
 	// A proxy has answered.
 	e := &msg.Error{Code: msg.CodeFailed, Class: class, Message: fmt.Sprintf("HTTP %s: %.200s", response.Status, body)}

@@ -104,7 +104,7 @@ func (c *concealing) conceal(e *msg.Error, target msg.Ref, handler string) *msg.
 		c.logger.Warn("error concealed from an HTTP caller", "error_id", id, "code", e.Code,
 			"kind", target.Kind, "key", target.Key, "handler", handler, "error", e.Message)
 	}
-	return &msg.Error{Code: e.Code, Class: e.Class, Message: "the reason is in the server's log with error_id " + id}
+	return &msg.Error{Code: e.Code, Class: e.Class, Also: e.Also, Message: "the reason is in the server's log with error_id " + id}
 }
 
 // isNew adds an id to the list of logged failures. It returns false if the list has it.

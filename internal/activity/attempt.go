@@ -228,7 +228,9 @@ func (a *attempt) judge(o *msg.TaskOutcome) *msg.TaskOutcome {
 	if why == "" || o.Err == nil || !o.Retryable || o.Err.Code == msg.CodeDeadlineExceeded {
 		return o
 	}
-	return a.timedOut(why + ": " + o.Err.Error())
+	late := a.timedOut(why + ": " + o.Err.Error())
+	late.Err = late.Err.Wrapping(o.Err)
+	return late
 }
 
 func (a *attempt) timedOut(why string) *msg.TaskOutcome {

@@ -105,7 +105,7 @@ func (a activity) scheduleAt(due msg.Time) {
 		case a.i.task(a.Name()) != a.task: // its run has ended: see leftover
 		case a.isLate():
 			a.endTask(msg.Payload{}, msg.Errorf(msg.CodeDeadlineExceeded,
-				"activity %s had no time left for attempt %d", a.Activity, a.Attempt))
+				"activity %s had no time left for attempt %d", a.Activity, a.Attempt).Wrapping(a.Err))
 		case a.isDeadly():
 			a.endTask(msg.Payload{}, msg.Errorf(msg.CodeQuarantined,
 				"activity %s was given up: the process ended in each of %d attempts", a.Activity, p.config.Limits.AttemptsMax))
@@ -159,7 +159,7 @@ func (p *Partition) stepTask(c *msg.Command) {
 	if pause, again := a.pauseAfter(o); again {
 		p.stats.TaskRetries++
 		next := a.Task
-		next.Attempt, next.Due, next.Err = a.Attempt+1, p.now+msg.Time(pause), o.Err
+		next.Attempt, next.Due, next.Err = a.Attempt+1, p.now.Add(pause), o.Err
 		next.FailedAt = append(slices.Clip(a.FailedAt[max(len(a.FailedAt)-failuresKept+1, 0):]), p.now)
 		a.recordTask(next)
 		if isReported(a.Attempt) {
@@ -191,11 +191,11 @@ func (a activity) recordTask(next msg.Task) {
 // before it.
 func (a activity) pauseAfter(o *msg.TaskOutcome) (pause time.Duration, again bool) {
 	retry := &a.Retry
-	if o.Err == nil || !o.Retryable || slices.Contains(retry.Never, o.Err.Code) || retry.Attempts > 0 && a.Attempt >= retry.Attempts {
+	if o.Err == nil || !o.Retryable || retry.Excludes(o.Err) || retry.Attempts > 0 && a.Attempt >= retry.Attempts {
 		return 0, false
 	}
 	pause = retry.Pause(a.Attempt)
-	return pause, a.Deadline == 0 || a.p.now+msg.Time(pause) < a.Deadline
+	return pause, a.Deadline == 0 || a.p.now.Add(pause) < a.Deadline
 }
 
 // noteBinding resumes the instance if it is parked because this activity was not bound.
@@ -224,7 +224,7 @@ func (a activity) waitForBinding() {
 		p.park(i, nil, fmt.Sprintf("step %d cannot run: %s", a.Step, reason))
 		p.acceptOutcomes(i)
 	}
-	a.scheduleAt(p.now + msg.Time(min(time.Duration(a.faults)*notServedPause, p.config.Limits.RetryDelayMax)))
+	a.scheduleAt(p.now.Add(min(time.Duration(a.faults)*notServedPause, p.config.Limits.RetryDelayMax)))
 }
 
 // endTask ends a task. Its instance gets the outcome. The outcome of a silent task is

@@ -48,10 +48,10 @@ func conflictError(i *instance, input *msg.Payload) *msg.Error {
 	ref, w := i.ref, i.workflow()
 	if w.Tombstone {
 		return msg.Errorf(msg.CodeConflict,
-			"%s was %s at %s and its result has expired; use another id", ref, w.Status, w.EndedAt.Std().Format(time.RFC3339))
+			"%s was %s at %s and its result has expired; use another id", ref, w.Status, w.EndedAt.Std().Format(time.RFC3339)).With(msg.CodeAlreadyExists)
 	}
 	if input == nil || w.Input == bodyFingerprint(*input) {
-		return msg.Errorf(msg.CodeConflict, "%s already exists and is %s", ref, w.Status)
+		return msg.Errorf(msg.CodeConflict, "%s already exists and is %s", ref, w.Status).With(msg.CodeAlreadyExists)
 	}
 	present := "one that has expired"
 	if begin, ok := i.firstDelivery(); ok {

@@ -52,6 +52,7 @@ var schemaNames = map[reflect.Type]string{
 var schemaNotes = map[string]object{
 	"Error.class": described(object{}, "Of a failed invocation: 0 failed, 1 invalid argument, 2 not found, 3 conflict, "+
 		"4 denied, 5 exhausted, 6 unavailable"),
+	"Error.also":        described(object{}, "Codes of the errors that this one wraps or is joined with"),
 	"Invocation.status": {"enum": []string{"pending", "completed", "failed"}},
 	"Workflow.status": described(object{"enum": []string{"scheduled", "running", "completed", "failed", "cancelled", "terminated"}},
 		"A delayed start answers scheduled"),

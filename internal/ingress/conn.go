@@ -192,7 +192,7 @@ func Changes(d program.Description) func(*msg.Request) bool {
 // clientError converts an error for the caller.
 func clientError(e *msg.Error, unknown bool) *client.Error {
 	return &client.Error{
-		Code: e.Code, Class: uint8(e.Class), Message: e.Message, Detail: e.Detail,
+		Code: e.Code, Class: uint8(e.Class), Message: e.Message, Detail: e.Detail, Also: e.Also,
 		Retryable: e.Retryable(), Unknown: unknown,
 	}
 }

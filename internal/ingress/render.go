@@ -106,7 +106,7 @@ func Failure(e *msg.Error) *answer.Failure { return &answer.Failure{Error: error
 
 // errorOf returns an error without its class.
 func errorOf(e *msg.Error) answer.Error {
-	shown := answer.Error{Code: e.Code, Message: e.Message}
+	shown := answer.Error{Code: e.Code, Message: e.Message, Also: e.Also}
 	shown.SetDetail(e.Detail)
 	return shown
 }

@@ -68,14 +68,15 @@ var classes = [...]string{
 }
 
 // Rejection returns the error that rejects a promise. Its JSON is {"code","class",
-// "message","detail"}, or "detail_base64" for a detail that is not JSON. The class is a
-// name or a number. Each member is optional; the default code is failed.
+// "message","detail","also"}, or "detail_base64" for a detail that is not JSON. The class is
+// a name or a number. Each member is optional; the default code is failed.
 func Rejection(p msg.Payload) (*msg.Error, *msg.Error) {
 	var body struct {
 		Code, Message string
 		Class         json.RawMessage
 		Detail        json.RawMessage
 		DetailBase64  []byte `json:"detail_base64"`
+		Also          []string
 	}
 	if !isJSON(p.ContentType) {
 		return nil, msg.Invalid("the content type of a rejection is %.100s, want application/json", p.ContentType)
@@ -91,6 +92,9 @@ func Rejection(p msg.Payload) (*msg.Error, *msg.Error) {
 	if err != nil {
 		return nil, err
 	}
+	if len(body.Also) > msg.AlsoMax {
+		return nil, msg.Invalid(`"also" has %d codes, want at most %d`, len(body.Also), msg.AlsoMax)
+	}
 	rejection := &msg.Error{Code: body.Code, Class: class, Message: body.Message, Detail: body.Detail}
 	if rejection.Code == "" {
 		rejection.Code = msg.CodeFailed
@@ -98,7 +102,7 @@ func Rejection(p msg.Payload) (*msg.Error, *msg.Error) {
 	if body.DetailBase64 != nil {
 		rejection.Detail = body.DetailBase64
 	}
-	return rejection, nil
+	return rejection.With(body.Also...), nil
 }
 
 func parseClass(text json.RawMessage) (msg.Class, *msg.Error) {

@@ -56,9 +56,11 @@ func (e Errors) Verdict(output *shape.Shape, out any, err error) (v workflow.Ver
 	return v
 }
 
+// failed returns the result of an attempt with an error. An error without a code is a fault,
+// although it has the code "failed" as data. A declared error is judged by its class alone.
 func (e Errors) failed(err error) workflow.Verdict {
 	failure := e.Encode(err)
-	retryable := failure.Code == msg.CodeFailed || failure.Class == msg.ClassUnavailable || failure.Class == msg.ClassExhausted
+	retryable := e.Declared(err) == nil || failure.Class == msg.ClassUnavailable || failure.Class == msg.ClassExhausted
 	return workflow.Verdict{Err: failure, Retryable: retryable}
 }
 
@@ -75,15 +77,15 @@ func (t *Turn) SendActivity(a *Activity, input msg.Payload, r client.Request) {
 
 // newTask returns the task of an activity that is sent.
 func newTask(bound *ActivityBinding, name string, input msg.Payload, now msg.Time, r client.Request) (msg.Task, error) {
-	o := bound.defaults()
-	task := o.Task(name, input, now)
 	due, err := dueAt(now, r.Delay, r.NotBefore)
 	if err != nil {
-		return task, fmt.Errorf("send activity %s: %w", name, err)
+		return msg.Task{}, fmt.Errorf("send activity %s: %w", name, err)
 	}
+	o := bound.defaults()
+	task := o.Task(name, input, max(now, due)) // Within counts from the end of the delay
 	task.Due, task.Headers = due, headersOf(r.Header)
-	if !r.Deadline.IsZero() {
-		task.Deadline = msg.TimeOf(r.Deadline)
+	if deadline := msg.DeadlineOf(r.Deadline); deadline > 0 && (task.Deadline == 0 || deadline < task.Deadline) {
+		task.Deadline = deadline
 	}
 	return task, nil
 }

@@ -72,7 +72,11 @@ func (i *Interceptor) surroundAttempt(t *msg.TaskRun, errors Errors, inner workf
 		case err == failure:
 			return v
 		case err != nil:
-			return errors.failed(err)
+			own := errors.failed(err)
+			if failure != nil && errors.Declared(err) == failure { // a wrapped fault stays a fault
+				own.Retryable = v.Retryable
+			}
+			return own
 		}
 		return workflow.Verdict{}
 	}

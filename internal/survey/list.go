@@ -302,7 +302,7 @@ func errorOf(e *msg.Error) answer.Error {
 	if e == nil {
 		return answer.Error{Code: msg.CodeFailed, Message: "the retention of the run has ended"}
 	}
-	return answer.Error{Code: e.Code, Message: shorten(e.Message, messageBytesMax)}
+	return answer.Error{Code: e.Code, Message: shorten(e.Message, messageBytesMax), Also: e.Also}
 }
 
 func causeText(c msg.Cause) string {

@@ -71,7 +71,7 @@ const localTimeout = 10 * time.Second
 func (o *Options) Task(name string, input msg.Payload, now msg.Time) msg.Task {
 	t := msg.Task{Activity: name, Input: input, Timeout: o.Timeout, Heartbeat: o.Heartbeat, Retry: o.retry()}
 	if o.Within > 0 {
-		t.Deadline = now + msg.Time(o.Within)
+		t.Deadline = now.Add(o.Within)
 	}
 	return t
 }
@@ -165,7 +165,7 @@ func (r *Runtime) attempt(ctx context.Context, name string, target msg.Ref, inpu
 	}()
 	v = code(ctx, input)
 	if v.Err != nil && v.Retryable && errors.Is(ctx.Err(), context.DeadlineExceeded) {
-		v.Err = msg.Errorf(msg.CodeDeadlineExceeded, "activity %s timed out: %v", name, v.Err)
+		v.Err = msg.Errorf(msg.CodeDeadlineExceeded, "activity %s timed out: %v", name, v.Err).Wrapping(v.Err)
 	}
 	return v
 }
@@ -184,16 +184,14 @@ func (r *Runtime) inline(ctx context.Context, name string, attempt Attempt, inpu
 	if o.Retry == nil {
 		policy.Attempts = 1
 	}
-	pause := policy.First
 	for n := uint32(1); ; n++ {
 		attempt.Number = int(n)
 		v := r.localAttempt(ctx, name, attempt, input, code)
-		final := v.Err == nil || !v.Retryable || n == policy.Attempts || slices.Contains(policy.Never, v.Err.Code)
-		if final || !retry.Sleep(ctx, pause) {
+		final := v.Err == nil || !v.Retryable || n == policy.Attempts || policy.Excludes(v.Err)
+		if final || !retry.Sleep(ctx, policy.Pause(n)) {
 			return v, retries
 		}
 		retries = &msg.Retries{Count: n, Err: v.Err}
-		pause = min(policy.Max, pause*time.Duration(policy.FactorPercent)/100)
 	}
 }
 

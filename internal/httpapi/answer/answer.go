@@ -17,6 +17,7 @@ type Error struct {
 	Message      string          `json:"message"`
 	Detail       json.RawMessage `json:"detail,omitempty"`
 	DetailBase64 []byte          `json:"detail_base64,omitempty"` // a detail that is not JSON
+	Also         []string        `json:"also,omitempty"`
 }
 
 // SetDetail sets the detail from the bytes of a handler's error.

@@ -346,7 +346,7 @@ func (e *Engine) runActivity(i *Instance, n int) {
 	}
 	o := e.Program.Perform(e.context(), &msg.TaskRun{Target: i.Ref, Task: task}, func(detail msg.Payload) { task.Detail = detail })
 	tired := task.Retry.Attempts > 0 && task.Attempt >= task.Retry.Attempts
-	if o.Fault == "" && o.Err != nil && o.Retryable && !tired && !slices.Contains(task.Retry.Never, o.Err.Code) {
+	if o.Fault == "" && o.Err != nil && o.Retryable && !tired && !task.Retry.Excludes(o.Err) {
 		i.Tasks[n] = task
 		return
 	}
