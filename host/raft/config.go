@@ -22,6 +22,9 @@ import (
 const (
 	// HeartbeatDefault is the default of Config.Heartbeat.
 	HeartbeatDefault = 50 * time.Millisecond
+
+	// heartbeatMax bounds Config.Heartbeat, so that its multiples fit into a Duration.
+	heartbeatMax = 24 * time.Hour
 	// partitionsDefault is also the default of a single server.
 	partitionsDefault = 64
 )
@@ -101,6 +104,8 @@ func (c Config) peers() (peers, error) {
 		return nil, errors.New("the directory is empty: a replica needs one")
 	case c.Heartbeat != 0 && c.Heartbeat < time.Millisecond:
 		return nil, fmt.Errorf("the heartbeat is %v: want at least 1ms", c.Heartbeat)
+	case c.Heartbeat > heartbeatMax:
+		return nil, fmt.Errorf("the heartbeat is %v: want at most %v", c.Heartbeat, heartbeatMax)
 	}
 	return list, nil
 }

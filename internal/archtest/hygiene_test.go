@@ -43,6 +43,10 @@ func hygieneRules() []rule {
 		reason: "only it refuses requests that a web page sends through a browser, and sets a deadline for every body; " +
 			"benchmarks may compare with a bare server",
 		check: checkServers,
+	}, {
+		name:   "no time wraps around",
+		reason: "users give durations of up to 292 years, and msg.Time ends in 2262; msg.Time.Add and msg.TimeOf saturate",
+		check:  checkTimeSums,
 	}}
 }
 

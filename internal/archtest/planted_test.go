@@ -86,6 +86,13 @@ func importing(file, pkg string, dirs ...string) map[string]string {
 
 // planted holds the plants of each rule by its name.
 var planted = map[string][]plant{
+	"no time wraps around": {
+		{"a sum that saturates", one("adder/x.go", "package adder\nvar due = now.Add(d)\n"), ""},
+		{"a clock that begins at 1", one("adder/x.go", "package adder\nvar now = 1 + msg.Time(d)\n"), ""},
+		{"a plain sum", one("adder/x.go", "package adder\nvar due = now + msg.Time(d)\n"), "use Time.Add"},
+		{"a plain assignment", one("adder/x.go", "package adder\nfunc f() { due += msg.Time(d) }\n"), "use Time.Add"},
+		{"a plain conversion", one("adder/x.go", "package adder\nvar due = msg.Time(t.UnixNano())\n"), "use msg.TimeOf"},
+	},
 	"documents name paths that exist": {
 		{"a package", map[string]string{"x.md": "# X\n\nSee `internal/adder`.\n", "internal/adder/x.go": "package adder\n"}, ""},
 		{"a package that was moved", map[string]string{"x.md": "# X\n\nSee `internal/adder`.\n", "internal/sum/x.go": "package sum\n"}, "internal/adder does not exist"},

@@ -304,7 +304,7 @@ func (a *archiver) addBase(ctx context.Context, list []storedCheckpoint, b base)
 // except those of later writers. No fetch may be in progress.
 func (a *archiver) tidy(ctx context.Context, now msg.Time) error {
 	if a.config.Keep > 0 {
-		a.prune(now - msg.Time(a.config.Keep))
+		a.prune(now.Add(-a.config.Keep))
 	}
 	a.small, a.smallCount, a.merged = nil, 0, nil
 	if err := a.save(ctx); err != nil {

@@ -6,6 +6,7 @@ import (
 	"text/tabwriter"
 
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
 // printPending prints a table of the steps for which a run waits.
@@ -46,6 +47,8 @@ func stateOf(s *client.PendingStep) string {
 	switch {
 	case s.Kind == "activity" && s.State == "running":
 		add("attempt %d is running", s.Attempt)
+	case s.Due.Equal(msg.Never.Std()):
+		add("never due")
 	case s.Kind == "activity" && s.State == "retrying" && !s.Due.IsZero():
 		add("attempt %d starts at %s", s.Attempt, clock(s.Due))
 	case s.Kind == "timer":

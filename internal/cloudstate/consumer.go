@@ -112,5 +112,5 @@ func (t *turn) endRetried(c *Command, commit *Commit) {
 	}
 	t.outcome.Unheard = append(t.outcome.Unheard, why+": it runs again")
 	t.outcome.Sends = append(t.outcome.Sends, msg.Outgoing{Target: t.Message.Target, Handler: HandlerInvoke, Payload: payload(c),
-		NotBefore: t.Now + msg.Time(topic.PauseAfter(c.Failures))})
+		NotBefore: t.Now.Add(topic.PauseAfter(c.Failures))})
 }

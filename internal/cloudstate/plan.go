@@ -119,7 +119,7 @@ func (t *turn) handleResult(told *Told) error {
 		t.wait(name, &p)
 	case p.Awaited:
 		t.change(msg.ChangePut, fieldPlans, name, &p)
-		t.outcome.Remind = append(t.outcome.Remind, msg.Reminder{Name: name, Handler: HandlerExpire, Payload: payload(&Await{name}), Due: t.Now + msg.Time(awaitWithin)})
+		t.outcome.Remind = append(t.outcome.Remind, msg.Reminder{Name: name, Handler: HandlerExpire, Payload: payload(&Await{name}), Due: t.Now.Add(awaitWithin)})
 	default:
 		t.respond(&p)
 		t.removePlan(name)

@@ -157,7 +157,7 @@ func (p *Partition) acceptDue(in *input) msg.Time {
 	if invariant.Sometimes(invariant.AcceptAtOnce) {
 		return in.arrived
 	}
-	return in.arrived + msg.Time(p.config.Limits.AcceptAfter)
+	return in.arrived.Add(p.config.Limits.AcceptAfter)
 }
 
 // agingMessages yields the ids of the aging inputs' messages.

@@ -88,7 +88,7 @@ func (p *Partition) retryLater(i *instance, attempts uint32) {
 	if shift := attempts - 1; shift < 20 {
 		delay = min(delay, limits.RetryDelay<<shift)
 	}
-	i.live.retryAt = p.now + msg.Time(delay)
+	i.live.retryAt = p.now.Add(delay)
 	p.startNextAt(i, i.live.retryAt)
 }
 

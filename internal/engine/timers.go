@@ -46,7 +46,9 @@ func (p *Partition) NextDue() (due msg.Time) {
 	case len(p.channels.Blocked) > 0 || p.leftovers.Len() > 0 || p.inboxes.asleep.Len() > 0 && !full:
 		return atOnce
 	case !full: // otherwise the end of a run lets timers fire
-		due = earlier(p.timers.Next(), p.archive.Next())
+		if due = earlier(p.timers.Next(), p.archive.Next()); due == msg.Never {
+			due = 0
+		}
 	}
 	due = earlier(due, p.channels.AckDue())
 	if oldest := p.aging.First(); oldest != nil {
@@ -106,7 +108,7 @@ func (p *Partition) armTTL(i *instance) {
 	if i.kind == nil || i.kind.IdleTTL <= 0 || !i.exists || i.ensureOwned().ttl != nil {
 		return
 	}
-	p.armTTLAt(i, i.touched+msg.Time(i.kind.IdleTTL))
+	p.armTTLAt(i, i.touched.Add(i.kind.IdleTTL))
 }
 
 // armTTLAt arms the timer that deletes an idle entity.
@@ -122,10 +124,10 @@ func (p *Partition) armTTLAt(i *instance, due msg.Time) {
 func (p *Partition) expireEntity(i *instance) {
 	switch last := max(i.touched, i.owned.used); {
 	case !i.exists:
-	case last+msg.Time(i.kind.IdleTTL) > p.now:
-		p.armTTLAt(i, last+msg.Time(i.kind.IdleTTL))
+	case last.Add(i.kind.IdleTTL) > p.now:
+		p.armTTLAt(i, last.Add(i.kind.IdleTTL))
 	case i.owned.asleep || i.live != nil && (i.live.running != nil || i.live.waiting() > 0) || p.locks.IsHeld(i.ref):
-		p.armTTLAt(i, p.now+msg.Time(i.kind.IdleTTL))
+		p.armTTLAt(i, p.now.Add(i.kind.IdleTTL))
 	default:
 		r := p.recordOf(i)
 		r.Changes = append(r.Changes, msg.Change{Kind: msg.ChangeDelete})
@@ -155,7 +157,7 @@ func (p *Partition) retainedUntil(i *instance) msg.Time {
 	if i.kind != nil && i.kind.Retention > 0 {
 		retention = i.kind.Retention
 	}
-	return i.workflow().EndedAt + msg.Time(retention)
+	return i.workflow().EndedAt.Add(retention)
 }
 
 // forgetWorkflow deletes an ended workflow. If its kind has tombstones, the header stays,

@@ -107,7 +107,7 @@ func (v visit) armTimer() {
 		due = p.now + eventPatience
 	}
 	if m.Deadline > 0 {
-		due = earlier(due, m.Deadline+1)
+		due = earlier(due, m.Deadline.Add(1))
 	}
 	if due == 0 || v.timer != nil {
 		return

@@ -182,7 +182,7 @@ func (i *Ingress) admitHandler(kind *served, r *msg.Request) *msg.Error {
 	if err := i.checkBody(r); err != nil {
 		return err
 	}
-	if r.NotBefore > 0 && r.NotBefore > i.config.Now()+msg.Time(delayMax) {
+	if r.NotBefore > 0 && r.NotBefore > i.config.Now().Add(delayMax) {
 		return msg.Invalid("the request is delayed until %s, want at most 100 years", r.NotBefore.Std().Format(time.RFC3339))
 	}
 	if err := i.checkInput(r); err != nil || !writes {

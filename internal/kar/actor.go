@@ -141,7 +141,7 @@ func (a *actorTurn) handleInvoke() error {
 	case !i.IsAwaited():
 		i.BusyTimeout, i.StartWithin, i.StartBy = 0, 0, 0
 	case i.StartWithin > 0 && i.StartBy == 0:
-		i.StartBy = a.t.Now + msg.Time(i.StartWithin)
+		i.StartBy = a.t.Now.Add(i.StartWithin)
 	}
 	a.accept(&i)
 	return nil
@@ -159,7 +159,7 @@ func (a *actorTurn) accept(i *remote.Invocation) {
 	a.root.Waiting++
 	a.state.put(fieldQueue, place, codec.Append(nil, i))
 	if i.BusyTimeout > 0 {
-		a.timer(timerBusy+place, &msg.Reminder{Handler: HandlerTimeout, Due: a.t.Now + msg.Time(i.BusyTimeout)})
+		a.timer(timerBusy+place, &msg.Reminder{Handler: HandlerTimeout, Due: a.t.Now.Add(i.BusyTimeout)})
 	}
 }
 

@@ -15,7 +15,7 @@ func (p *Program) promiseTurn(t *msg.Turn, o *msg.Outcome) error {
 	if err := codec.Decode("Promise", t.State.Root.Body, &root); err != nil {
 		return err
 	}
-	expire := msg.Reminder{Name: timerExpire, Handler: HandlerExpire, Due: t.Now + msg.Time(p.config.Retention)}
+	expire := msg.Reminder{Name: timerExpire, Handler: HandlerExpire, Due: t.Now.Add(p.config.Retention)}
 	switch t.Message.Handler {
 	case HandlerBegin:
 		o.Output = result(&remote.Result{Status: 202})
@@ -27,7 +27,7 @@ func (p *Program) promiseTurn(t *msg.Turn, o *msg.Outcome) error {
 			return err
 		}
 		if i.StartWithin > 0 && i.StartBy == 0 {
-			i.StartBy = t.Now + msg.Time(i.StartWithin)
+			i.StartBy = t.Now.Add(i.StartWithin)
 		}
 		i.To = remote.Address{Entity: t.Message.Target}
 		o.Sends = []msg.Outgoing{invoke(&i)}

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/holdfast-io/holdfast/internal/codec"
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -305,8 +306,8 @@ func (a *actorTurn) handleReminder() error {
 		a.state.remove(FieldReminders, id)
 		return nil
 	}
-	period := msg.Time(r.Period)
-	r.Due += period * max(1, (a.t.Now-r.Due)/period+1)
+	last := r.Due.Add(time.Duration(max(a.t.Now-r.Due, 0)).Truncate(r.Period))
+	r.Due = last.Add(r.Period)
 	a.state.put(FieldReminders, id, codec.Append(nil, &r))
 	a.timer(timerReminder+id, &msg.Reminder{Handler: HandlerReminder, Due: r.Due})
 	return nil

@@ -93,7 +93,7 @@ func earlier(ctx context.Context) (context.Context, context.CancelFunc) {
 func drain(ctx context.Context, in *ingress.Ingress, now msg.Time, idle func(context.Context, msg.Time) bool) error {
 	end := msg.Time(math.MaxInt64)
 	if deadline, ok := ctx.Deadline(); ok {
-		end = now + msg.Time(time.Until(deadline))
+		end = now.Add(time.Until(deadline))
 	}
 	atRest := 0 // consecutive idle checks; one is not enough, because an admitted request may not have reached its loop
 	answered := func() bool {

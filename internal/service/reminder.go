@@ -22,7 +22,7 @@ func dueAt(now msg.Time, after time.Duration, at time.Time) (msg.Time, error) {
 	case after > delayMax, at.Sub(now.Std()) > delayMax:
 		return 0, errors.New("the time is more than a hundred years ahead")
 	case after > 0:
-		return now + msg.Time(after), nil
+		return now.Add(after), nil
 	case at.IsZero(), at.Before(now.Std()):
 		return 0, nil
 	default:
@@ -55,7 +55,7 @@ func (s *Schedule) next(now msg.Time) (due msg.Time, repeat msg.Schedule, err er
 	case repeat.Every > delayMax:
 		return 0, repeat, fmt.Errorf("period %v is more than a hundred years", repeat.Every)
 	case repeat.Every > 0:
-		return now + msg.Time(repeat.Every), repeat, nil
+		return now.Add(repeat.Every), repeat, nil
 	}
 	return repeat.Next(now, 0), repeat, nil
 }

@@ -184,13 +184,13 @@ func (r *Run) TailCall(request client.Request) {
 	r.Tail(out)
 }
 
-// Timer starts a timer; see dueAt.
+// Timer starts a timer that is due after a delay, or else at a time. One that is due after the
+// last msg.Time never fires.
 func (r *Run) Timer(after time.Duration, at time.Time) *workflow.Future {
-	due, err := dueAt(r.Now(), after, at)
-	if err != nil {
-		r.Fail(err)
+	if after > 0 {
+		return r.Context.Timer(r.Now().Add(after))
 	}
-	return r.Context.Timer(due)
+	return r.Context.Timer(msg.TimeOf(at))
 }
 
 // Start starts an activity. A local one has ended when Start returns.

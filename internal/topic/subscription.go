@@ -121,7 +121,7 @@ func (t *turn) handleAck(a *Ack) error {
 	case a.Problem != "":
 		s.Failures, s.Problem = s.Failures+1, a.Problem
 		t.outcome.Unheard = []string{fmt.Sprintf("subscription %s, event %d: %s", name, s.Next, a.Problem)}
-		t.pause(name, &s, t.Now+msg.Time(PauseAfter(s.Failures)))
+		t.pause(name, &s, t.Now.Add(PauseAfter(s.Failures)))
 	case a.Delivered:
 		s.Position = Position{Next: s.Next + 1}
 		fallthrough

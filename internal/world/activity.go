@@ -64,7 +64,7 @@ func (a *activities) run(r *msg.TaskRun, one *attempt) {
 	one.begun, one.most = w.clock, a.timeLimit(&r.Task)
 	deadline := time.Duration(0)
 	if one.most < forever {
-		deadline = one.begun + max(one.most, 1)
+		deadline = w.clockAfter(max(one.most, 1))
 	}
 	var outcome *msg.TaskOutcome
 	one.code = newGuest(g, "activity "+r.Task.Activity+" of "+r.Target.String(), deadline, func(ctx context.Context) {

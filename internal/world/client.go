@@ -93,7 +93,7 @@ func (c *Client) Context() context.Context { return c.context }
 
 // Within returns a context that ends after a virtual time.
 func (c *Client) Within(d time.Duration) context.Context {
-	return &until{Context: c.context, world: c.world, deadline: c.world.clock + d}
+	return &until{Context: c.context, world: c.world, deadline: c.world.clockAfter(d)}
 }
 
 // Sleep lets virtual time pass.
@@ -118,7 +118,7 @@ func (u *until) Deadline() (time.Time, bool) {
 	if u.deadline == 0 {
 		return time.Time{}, false
 	}
-	return (beginning + msg.Time(u.deadline)).Std(), true
+	return beginning.Add(u.deadline).Std(), true
 }
 
 func (u *until) Err() error {

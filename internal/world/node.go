@@ -120,7 +120,7 @@ func (n *node) line(format string, args ...any) {
 func (n *node) clock() time.Duration { return n.process.machine.clock() }
 
 // now returns the time of the database at the last beat, plus the time since.
-func (n *node) now() msg.Time { return n.directory.Now + msg.Time(n.clock()-n.read) }
+func (n *node) now() msg.Time { return n.directory.Now.Add(n.clock() - n.read) }
 
 // tick does the periodic work of the node.
 func (n *node) tick() {

@@ -136,10 +136,10 @@ func (w *World) TakeTraffic() (t datacenter.Traffic) {
 }
 
 // now returns the time on the clock of a node that is alone, or of the database.
-func (w *World) now() msg.Time { return beginning + msg.Time(w.clock+w.skew) }
+func (w *World) now() msg.Time { return beginning.Add(w.clock + w.skew) }
 
 // Now returns the true virtual time.
-func (w *World) Now() time.Time { return (beginning + msg.Time(w.clock)).Std() }
+func (w *World) Now() time.Time { return beginning.Add(w.clock).Std() }
 
 // Fail ends the run with a violation. Clients and checks may call it.
 func (w *World) Fail(format string, args ...any) { w.fail(ByClient, format, args...) }
@@ -291,6 +291,9 @@ func (w *World) advance(to time.Duration) {
 	if to <= w.clock {
 		return
 	}
+	if to >= clockMax {
+		w.fail(ByLiveness, "the next event is 230 or more years after the beginning, where the clock ends: %s", w.unfinished())
+	}
 	w.skew += time.Duration(w.drift * float64(to-w.clock))
 	w.skewMax = max(w.skewMax, w.skew)
 	w.clock = to
@@ -410,7 +413,14 @@ func (w *World) endFaults() {
 }
 
 // after plans an event. If l is not nil, the event is dropped when that life is over.
-func (w *World) after(d time.Duration, l *life, do func()) { w.agenda.Plan(w.clock+d, l, do) }
+func (w *World) after(d time.Duration, l *life, do func()) { w.agenda.Plan(w.clockAfter(d), l, do) }
+
+// clockMax bounds the world's clock: 230 years, which leaves the clocks of its machines room to
+// be ahead before msg.Never.
+const clockMax = 230 * 365 * 24 * time.Hour
+
+// clockAfter returns the time of the world's clock after d, and at most clockMax.
+func (w *World) clockAfter(d time.Duration) time.Duration { return w.clock + min(d, clockMax-w.clock) }
 
 // brief returns a random time of at most a bound, and mostly much less.
 func (w *World) brief(most time.Duration) time.Duration {

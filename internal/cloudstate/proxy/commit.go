@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"math"
 	"net/http"
 	"strings"
 	"time"
@@ -206,7 +207,7 @@ func (p *Proxy) awaitResult(ctx context.Context, j *job, r *remote.Request) (err
 	var result cloudstate.Result
 	answered := make(chan error, 1)
 	p.spawn(func() { answered <- p.do(p.life, r, &result) })
-	limit := 2 * p.config.CommandTimeout // for the user function, and for its reply
+	limit := 2 * min(p.config.CommandTimeout, math.MaxInt64/2) // for the user function, and for its reply
 	select {
 	case err := <-answered:
 		if err != nil {

@@ -169,7 +169,7 @@ func (t *Table) Acknowledged(id msg.MessageID, now msg.Time) (full bool) {
 		return false // a repeated acknowledgement
 	}
 	if len(t.Acks) == 0 {
-		t.ackDue = now + msg.Time(t.limits.AckAfter)
+		t.ackDue = now.Add(t.limits.AckAfter)
 	}
 	t.Acks = append(t.Acks, id)
 	return len(t.Acks) >= GapsMax || invariant.Sometimes(invariant.AckAlone)

@@ -256,10 +256,7 @@ func (s *Sidecar) putReminder(w http.ResponseWriter, r *request) {
 		http.Error(w, `the body must be a JSON object with path, targetTime (RFC 3339), and maybe period and data: `+err.Error(), http.StatusBadRequest)
 		return
 	}
-	m := kar.Reminder{Path: withSlash(b.Path), Due: msg.TimeOf(b.TargetTime), Data: b.Data}
-	if b.TargetTime.IsZero() || b.TargetTime.Year() < 1970 {
-		m.Due = 1
-	}
+	m := kar.Reminder{Path: withSlash(b.Path), Due: max(1, msg.TimeOf(b.TargetTime)), Data: b.Data}
 	if b.Period != "" {
 		period, err := time.ParseDuration(b.Period)
 		if err != nil || period < 0 {

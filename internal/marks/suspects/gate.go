@@ -162,7 +162,7 @@ func (g *Gate[R]) Inherit(now msg.Time, suspects []Suspect, owns func(msg.Partit
 	g.suspects = absent
 }
 
-func after(t msg.Time, d time.Duration) msg.Time { return t + msg.Time(d) }
+func after(t msg.Time, d time.Duration) msg.Time { return t.Add(d) }
 
 // Open reports whether runs that are not suspects may start.
 func (g *Gate[R]) Open() bool { return g.closedAt == 0 }

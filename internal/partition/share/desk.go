@@ -82,5 +82,5 @@ func after(now msg.Time, wait time.Duration) msg.Time {
 	if wait == 0 {
 		return 0
 	}
-	return now + msg.Time(wait)
+	return now.Add(wait)
 }

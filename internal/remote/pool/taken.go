@@ -1,6 +1,7 @@
 package pool
 
 import (
+	"math"
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -63,7 +64,7 @@ func (s *Session) addTakenLater(g *group, tokens []uint64) {
 	if len(tokens) == 0 || g == nil {
 		return
 	}
-	time.AfterFunc(unknownLeases*s.pool.config.Lease, func() {
+	time.AfterFunc(unknownLeases*min(s.pool.config.Lease, math.MaxInt64/unknownLeases), func() {
 		s.pool.mu.Lock()
 		defer s.pool.mu.Unlock()
 		for _, token := range tokens {
