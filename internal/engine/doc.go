@@ -46,6 +46,9 @@
 //  13. Locks and events visit keys in one order, so they do not deadlock among
 //     themselves. A request that would wait for its own caller is refused at once. Other
 //     deadlocks between runs are found, and one of the runs gets an error.
+//  14. A request to a run is kept until it is done. A run is known from the acknowledgement of
+//     its start on, also if that is delayed, and a tail call loses no cancellation, pause
+//     or caller.
 //
 // Under the build tag "invariants", Step compares everything that the partition keeps
 // twice (verify.go). The tests simulate partitions with crashes, and show that they find

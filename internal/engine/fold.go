@@ -186,11 +186,15 @@ func (f folding) replaceHeader(w *msg.Workflow) {
 	p, i := f.p, f.i
 	p.archive.uncount(i)
 	known := i.workflow()
-	if known != nil && (known.Run != w.Run || w.Status.Ended()) {
+	if known != nil && (known.Run != w.Run || w.Status.Ended() || w.HandedOver()) {
 		p.dropReminders(i)
 		p.dropTasks(i)
 		i.clear(msg.PromisesField)
 		i.view = nil
+	}
+	if known != nil && (known.Due > 0 || w.Due > 0) { // armTTL arms the timer of the new header
+		p.timers.Disarm(i.owned.ttl)
+		i.owned.ttl = nil
 	}
 	if i.live != nil {
 		i.live.passed = 0 // inputs that waited for another header may begin

@@ -28,6 +28,7 @@ type accepted struct {
 	size    int           // of the message, with its body
 	held    int           // bytes of the body that are counted as in memory
 	body    archive.Place // of the body, if it is in the archive
+	timer   *timer        // of a delayed message, until it is queued
 	retries *msg.Retries  // of the activity whose outcome it is; volatile, and only shown
 }
 

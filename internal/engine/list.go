@@ -79,7 +79,7 @@ func (q request) inMemory() (l listing.Part) {
 		case i.ref.Key <= q.After:
 		case !workflows && i.exists:
 			l.Keys = append(l.Keys, i.ref.Key)
-		case workflows && known != nil && (q.Status == msg.WorkflowNone || q.Status == known.Status):
+		case workflows && known != nil && known.HasStatus(q.Status):
 			l.Keys, l.Workflows = append(l.Keys, i.ref.Key), append(l.Workflows, known)
 		}
 		return true

@@ -141,7 +141,7 @@ func (p *Partition) Look(ref msg.Ref) (reply msg.Reply) {
 // that it fits the journal. The partition must not be running.
 func (p *Partition) Unended() (turns []*msg.Turn) {
 	p.instances.order.Scan(func(i *instance) bool {
-		if w := i.workflow(); w != nil && !w.Status.Ended() {
+		if w := i.workflow(); w != nil && !w.Status.Ended() && !w.HandedOver() {
 			turns = append(turns, &msg.Turn{Mode: msg.ModeQuery, Message: &msg.Message{Target: i.ref}, State: i.snapshot(), Now: p.now, Workflow: w})
 		}
 		return true

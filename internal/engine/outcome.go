@@ -248,7 +248,7 @@ func (p *Partition) sendTail(r *msg.Record, in *input, tail *msg.Outgoing) {
 		tail.Headers = in.message.Headers
 	}
 	m := messageTo(in.target.ref, tail, msg.MessageTailCall, to, in.message.Traceparent)
-	m.Chain = in.message.Chain
+	m.Chain, m.Cancelling = in.message.Chain, in.message.Cancelling
 	p.channels.Send(r, m, p.partitionOf(tail.Target, tail.Affinity))
 }
 

@@ -139,7 +139,7 @@ func (p *Partition) queueAccepted(r *msg.Record) {
 		invariant.Check(false, "inbox of %s ends with %d, want %d", i.ref, a.id, r.Index)
 	}
 	switch {
-	case a.message.NotBefore > p.now:
+	case a.message.NotBefore > p.now && !i.takesEarly(a):
 		p.armDelayed(a)
 	case a.message.NotBefore == 0 && i.owned.asleep:
 		p.queueInbox(i) // it is the last in the inbox

@@ -80,12 +80,17 @@ func (p *Partition) recoverInstance(i *instance) {
 	w := i.owned.workflow
 	sleeps := w != nil && !w.Status.Ended() && len(w.Begin) > 0 && !w.Paused // its first turn is due
 	p.deadlocks.watchCallers(i)
+	early := false
 	for a := range i.owned.inbox.All() {
 		if a.message.NotBefore > 0 {
 			p.armDelayed(a) // also if it is due: timers keep the order
+			early = early || i.takesEarly(a)
 		} else {
 			sleeps = true
 		}
+	}
+	if early {
+		p.timers.Arm(atOnce, func(p *Partition) { p.takeDelayedStart(i) })
 	}
 	if sleeps {
 		i.owned.asleep = true

@@ -134,7 +134,7 @@ func (q request) submit() {
 	p.commit(record)
 	if h.Mode == msg.ModeWorkflow {
 		p.queueAccepted(record)
-		q.reply(p.index, q.startReply())
+		q.reply(p.index, q.startReply(q.Invocation))
 		return
 	}
 	q.reply(record.Index, msg.Reply{Invocation: q.Invocation})
@@ -177,7 +177,11 @@ func messageOf(r *msg.Request, h *handler, kind msg.MessageKind) msg.Message {
 // reply to the earlier one, now or later.
 func (q request) isRepeat(id answers.Identity, body msg.Fingerprint) bool {
 	repeated, index, reply := q.p.answers.Repeat(q.Request, id, body, q.waiter)
-	if reply != nil {
+	switch {
+	case reply == nil:
+	case reply.Err == nil && q.Operation == msg.OperationSubmit && q.handler().Mode == msg.ModeWorkflow:
+		q.reply(q.p.index, q.startReply(reply.Invocation))
+	default:
 		q.reply(index, *reply)
 	}
 	return repeated

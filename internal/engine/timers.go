@@ -96,12 +96,16 @@ func (p *Partition) fireReminder(i *instance, r *reminder) {
 
 // armDelayed arms the timer of an accepted message that is not due yet.
 func (p *Partition) armDelayed(a *accepted) {
-	p.timers.Arm(a.message.NotBefore, func(p *Partition) { p.enqueue(p.acceptedInput(a)) })
+	a.timer = p.timers.Arm(a.message.NotBefore, func(p *Partition) { p.queueDelayed(a) })
 }
 
-// armTTL arms the timer that deletes an idle entity or an ended workflow.
+// armTTL arms the timer that deletes an idle entity or an ended workflow, or that begins a
+// scheduled run.
 func (p *Partition) armTTL(i *instance) {
-	if w := i.workflow(); w != nil {
+	if w := i.workflow(); w != nil && w.Scheduled() {
+		p.armStart(i, w.Due)
+		return
+	} else if w != nil {
 		p.armRetention(i, w)
 		return
 	}
@@ -173,6 +177,7 @@ func (p *Partition) forgetWorkflow(i *instance) {
 	}
 	p.commit(r)
 	p.releaseInstance(i)
+	p.takeDelayedStart(i)
 }
 
 // noteUse sets the time of the latest run at an instance, which restarts its TTL. The time

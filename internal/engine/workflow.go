@@ -82,21 +82,21 @@ func (p *Partition) startNextTurn(i *instance) {
 // there is nothing to do.
 func (p *Partition) startTurn(i *instance) bool {
 	w := i.workflow()
-	if w == nil || w.Status.Ended() {
+	if w == nil || w.Status.Ended() || w.HandedOver() {
 		return p.processWithoutRun(i, w)
 	}
-	g := p.newGroup(i, w)
+	g, held := p.newGroup(i, w), w.Paused || w.Due > 0
 	for n := i.live.passed; n < i.live.queue.Len() && len(g.inputs) < groupMax; {
 		in := *i.live.queue.At(n)
 		delivered := in.mode() != msg.ModeWorkflow && in.mode() != msg.ModeQuery && !in.isStale(w)
 		switch {
-		case delivered && w.Paused, i.initialising() && in.message.Kind != msg.MessageReply && !isForWorkflow(in.message):
-			n++ // it waits until the header changes: the workflow is resumed, or has created the entity
+		case delivered && held, i.initialising() && in.message.Kind != msg.MessageReply && !isForWorkflow(in.message):
+			n++ // it waits until the header changes: the workflow is resumed or due, or has created the entity
 			i.live.passed = n
 		case delivered:
 			g.inputs = append(g.inputs, p.queues.removeBehind(i, n))
 			g.deliveries = append(g.deliveries, in.delivery())
-		case len(g.inputs) > 0 || len(w.Begin) > 0 && !w.Paused && in.mode() == msg.ModeQuery:
+		case len(g.inputs) > 0 || len(w.Begin) > 0 && !held && in.mode() == msg.ModeQuery:
 			g.requestRun() // before this input, to keep the order
 			return true
 		default:
@@ -105,7 +105,7 @@ func (p *Partition) startTurn(i *instance) bool {
 			return true
 		}
 	}
-	if w.Paused || len(g.deliveries) == 0 {
+	if held || len(g.deliveries) == 0 {
 		g.free()
 		return false
 	}
@@ -157,8 +157,11 @@ func (p *Partition) processWithoutTurn(in *input) {
 		p.startWorkflow(in, w)
 	case mode == msg.ModeQuery && w == nil:
 		p.completeInput(in, &msg.Outcome{Err: notBegunError(m.Target)})
+	case mode == msg.ModeQuery && w.Due > 0:
+		p.completeInput(in, &msg.Outcome{Err: msg.NotFound("%s has not begun: it is %s", m.Target, w.ShownStatus())})
 	case mode == msg.ModeQuery:
 		p.runHandler(in)
+	case w != nil && w.HandedOver() && p.passOn(in):
 	case mode == msg.ModeSignal:
 		p.giveUpInput(in, msg.CodeConflict, "the workflow has ended")
 	case m.Kind == msg.MessageCall || m.Kind == msg.MessageSend || m.Kind == msg.MessageTailCall || m.Kind == msg.MessageSignal:
@@ -191,7 +194,7 @@ func (in *input) isStale(w *msg.Workflow) bool {
 	case msg.MessageTimer:
 		return !in.isReminderSet()
 	case msg.MessageCancel:
-		return false
+		return !cancels(m, w)
 	}
 	return in.mode() != msg.ModeSignal
 }
@@ -323,6 +326,9 @@ func (p *Partition) endTurn(g *group, o *msg.Outcome) {
 		g.handleFault(p.bound.Refuse(o).Message, true)
 	case p.checkEvents(o.Sends) != nil:
 		g.handleFault(p.checkEvents(o.Sends).Message, true)
+	case o.Tail != nil && o.Tail.Target != g.i.ref && g.i.workflow().Paused: // the target would not be paused
+		g.putBackInputs()
+		p.acceptOutcomes(g.i)
 	default:
 		g.i.live.faults = 0
 		g.completeTurn(o)

@@ -191,8 +191,8 @@ func TestStartReturnsTheStatusOfTheWorkflow(t *testing.T) {
 		return r.call(msg.Request{Operation: msg.OperationSubmit, Target: flowRef("w"), Handler: msg.HandlerRun, NotBefore: notBefore,
 			Payload: script(action{Do: "activity", Name: "pay"})})
 	}
-	if got := start(r.now + 1e9); got.Workflow != nil || got.Invocation.IsZero() {
-		t.Errorf("a delayed start: got %+v, want only an invocation", got)
+	if got := start(r.now + 1e9); got.Workflow == nil || !got.Workflow.Scheduled() || got.Invocation.IsZero() {
+		t.Errorf("a delayed start: got %+v, want that it is scheduled", got)
 	}
 	if got := start(0).Workflow; got == nil || got.Status != msg.WorkflowRunning || got.Run == 0 {
 		t.Errorf("got %+v, want that it runs", got)

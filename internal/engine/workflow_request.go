@@ -12,8 +12,9 @@ import (
 
 // runningWorkflow returns the target of the request if its run has not ended. Otherwise it
 // replies and returns nil. The reply is an error, unless the run has already ended with the
-// status that the request wants.
+// status that the request wants. A cancellation also reaches a run that can pass it on.
 func (q request) runningWorkflow(wanted msg.WorkflowStatus) *instance {
+	q.p.takeDelayedStart(q.p.findInstance(q.Target))
 	i := q.p.findInstance(q.Target)
 	switch {
 	case i == nil || i.workflow() == nil:
@@ -21,6 +22,10 @@ func (q request) runningWorkflow(wanted msg.WorkflowStatus) *instance {
 		return nil
 	case i.workflow().Status == wanted:
 		q.reply(i.index, msg.Reply{Found: true})
+		return nil
+	case wanted == msg.WorkflowCancelled && !i.workflow().NextCaller.IsZero():
+	case i.workflow().HandedOver() && (i.workflow().Status.Ended() || wanted == msg.WorkflowNone):
+		q.reply(i.index, msg.Reply{Err: handedOverError(i)})
 		return nil
 	case i.workflow().Status.Ended():
 		q.reply(i.index, msg.Reply{Err: msg.Errorf(msg.CodeConflict,
@@ -34,11 +39,16 @@ func (q request) runningWorkflow(wanted msg.WorkflowStatus) *instance {
 // whether it has refused it: a signal to an ended workflow, or a start that conflicts with
 // the present run.
 func (q request) refuseForWorkflow(h *handler) bool {
+	if h.Mode == msg.ModeSignal {
+		q.p.takeDelayedStart(q.p.findInstance(q.Target))
+	}
 	i := q.p.findInstance(q.Target)
 	if i == nil || i.workflow() == nil {
 		return false
 	}
 	switch known := i.workflow(); {
+	case h.Mode == msg.ModeSignal && known.HandedOver() && (known.Status.Ended() || !i.passesSignals()):
+		q.reply(i.index, msg.Reply{Err: handedOverError(i)})
 	case h.Mode == msg.ModeSignal && known.Status.Ended():
 		q.reply(i.index, msg.Reply{Err: msg.Errorf(msg.CodeConflict,
 			"%s has ended; it is %s and takes no signals", q.Target, known.Status)})
@@ -55,23 +65,26 @@ func (q request) refuseForWorkflow(h *handler) bool {
 }
 
 // replaceRun terminates the run that a start replaces. It does not wait for the run, which
-// may be parked or in the middle of a turn.
+// may be parked or in the middle of a turn. A scheduled run is neither, and leaves its signals to
+// the next one.
 func (q request) replaceRun(h *handler) {
 	i := q.p.findInstance(q.Target)
 	if h.Mode != msg.ModeWorkflow || q.OnConflict != msg.ConflictReplace || q.NotBefore > q.p.now || i == nil || i.workflow() == nil {
 		return
 	}
-	if known := i.workflow(); !known.Status.Ended() && known.Input != bodyFingerprint(q.Payload) {
+	if known := i.workflow(); !known.Status.Ended() && known.Due == 0 && known.Input != bodyFingerprint(q.Payload) {
 		q.p.terminateRun(i, "another run replaces it", nil)
 	}
 }
 
 // startReply returns the reply to a submitted start. It contains the header of the
-// workflow, unless the workflow begins later.
-func (q request) startReply() msg.Reply {
-	reply := msg.Reply{Invocation: q.Invocation}
-	if i := q.p.findInstance(q.Target); i != nil {
-		reply.Workflow = i.shownWorkflow()
+// workflow, unless the start replaces the present run later.
+func (q request) startReply(id msg.InvocationID) msg.Reply {
+	reply := msg.Reply{Invocation: id}
+	if i := q.p.findInstance(q.Target); i != nil && i.workflow() != nil {
+		if later := q.NotBefore > q.p.now && q.OnConflict == msg.ConflictReplace; !later || i.workflow().Input == bodyFingerprint(q.Payload) {
+			reply.Workflow = i.shownWorkflow()
+		}
 	}
 	return reply
 }
@@ -140,7 +153,8 @@ func (q request) commitIfAny(record *msg.Record, i *instance) msg.Index {
 	return record.Index
 }
 
-// cancel asks a workflow to stop. Its next turn gets the request as a delivery.
+// cancel asks a workflow to stop. Its next turn gets the request as a delivery. A scheduled run ends
+// at once.
 func (q request) cancel() {
 	id := q.identityOf(" cancel")
 	if q.isRepeat(id, msg.Fingerprint{}) {
@@ -151,7 +165,13 @@ func (q request) cancel() {
 		return
 	}
 	known := *i.workflow()
-	if known.Cancelling {
+	if known.Scheduled() {
+		index := q.p.stopRun(i, msg.WorkflowCancelled, cancelledError(i.ref), func(record *msg.Record) { q.rememberReply(record, id, msg.Fingerprint{}) })
+		q.reply(index, msg.Reply{Found: true})
+		q.p.startNext(i)
+		return
+	}
+	if i.knowsCancellation() {
 		record := q.p.recordOf(i)
 		q.rememberReply(record, id, msg.Fingerprint{})
 		q.reply(q.commitIfAny(record, i), msg.Reply{Found: true})

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -22,6 +23,7 @@ func (p *Partition) startWorkflow(in *input, w *msg.Workflow) {
 		p.beginRun(in)
 	case m.OnConflict == msg.ConflictReplace && !same:
 		if !w.Status.Ended() {
+			p.dropCancellations(in)
 			p.terminateRun(in.target, "another run replaces it", nil)
 		}
 		p.beginRun(in)
@@ -29,6 +31,8 @@ func (p *Partition) startWorkflow(in *input, w *msg.Workflow) {
 		p.completeInput(in, &msg.Outcome{Err: conflictError(in.target, &m.Payload)})
 	case w.Status.Ended():
 		p.completeInput(in, &msg.Outcome{Output: w.Output, Err: w.Err})
+	case in.target.isResultFor(&m.ReplyTo):
+		p.completeInput(in, &msg.Outcome{Err: msg.Errorf(msg.CodeConflict, "the tail calls of %s have led back to it: use another id", m.Target)})
 	case len(w.Callers) >= p.config.Limits.WaitersMax:
 		p.completeInput(in, &msg.Outcome{Err: msg.Errorf(msg.CodeResourceExhausted,
 			"%d callers wait for %s already", len(w.Callers), in.target.ref)})
@@ -51,7 +55,7 @@ func conflictError(i *instance, input *msg.Payload) *msg.Error {
 			"%s was %s at %s and its result has expired; use another id", ref, w.Status, w.EndedAt.Std().Format(time.RFC3339)).With(msg.CodeAlreadyExists)
 	}
 	if input == nil || w.Input == bodyFingerprint(*input) {
-		return msg.Errorf(msg.CodeConflict, "%s already exists and is %s", ref, w.Status).With(msg.CodeAlreadyExists)
+		return msg.Errorf(msg.CodeConflict, "%s already exists and is %s", ref, w.ShownStatus()).With(msg.CodeAlreadyExists)
 	}
 	present := "one that has expired"
 	if begin, ok := i.firstDelivery(); ok {
@@ -59,7 +63,7 @@ func conflictError(i *instance, input *msg.Payload) *msg.Error {
 	}
 	return msg.Errorf(msg.CodeConflict,
 		"%s already exists with another input and is %s: it has %s, the request has %s; use another id",
-		ref, w.Status, present, shortened(*input))
+		ref, w.ShownStatus(), present, shortened(*input))
 }
 
 // shownMax bounds the part of a value that an error shows: a line has room for two.
@@ -77,6 +81,17 @@ func shortened(v msg.Payload) string {
 	}
 }
 
+// dropCancellations drops the cancellations that a start has passed in the queue. They were meant
+// for the run that it replaces.
+func (p *Partition) dropCancellations(start *input) {
+	i := start.target
+	for n := i.live.queue.Len() - 1; n >= 0; n-- {
+		if in := *i.live.queue.At(n); in.message.Kind == msg.MessageCancel && in.order < start.order {
+			p.dropInput(p.queues.remove(i, n))
+		}
+	}
+}
+
 // beginRun records a new run. The index of that record is the id of the run, so the record
 // precedes the first turn.
 func (p *Partition) beginRun(in *input) {
@@ -88,9 +103,10 @@ func (p *Partition) beginRun(in *input) {
 	}
 	r.Workflow = &msg.Workflow{
 		Run: p.index + 1, Status: msg.WorkflowRunning, Input: bodyFingerprint(m.Payload),
-		Begin:       []msg.Delivery{{Kind: msg.DeliveryStart, Name: msg.CallerOf(m.Headers), Payload: m.Payload}},
-		CodeVersion: p.config.CodeVersion, StartedAt: p.now, Chain: m.Chain, Hold: m.Hold, Traceparent: m.Traceparent,
+		Begin:      beginning(msg.Delivery{Kind: msg.DeliveryStart, Name: msg.CallerOf(m.Headers), Payload: m.Payload}, m.Cancelling),
+		Cancelling: m.Cancelling, Chain: m.Chain, Hold: m.Hold, Traceparent: m.Traceparent,
 	}
+	p.setDue(r.Workflow, m)
 	if to := p.postponeReply(r, in); !to.IsZero() {
 		r.Workflow.Callers = append(r.Workflow.Callers, to)
 	}
@@ -98,7 +114,8 @@ func (p *Partition) beginRun(in *input) {
 	p.handOverFlight(in)
 }
 
-// joinRun lets the caller of a start wait for the end of the present run.
+// joinRun lets the caller of a start wait for the end of the present run. A scheduled run begins at
+// the earliest time that a start has asked for.
 func (p *Partition) joinRun(in *input, w *msg.Workflow) {
 	r := p.recordOf(in.target)
 	p.consumeInput(r, in, &msg.Outcome{})
@@ -107,6 +124,13 @@ func (p *Partition) joinRun(in *input, w *msg.Workflow) {
 		joined.Callers = append(slices.Clip(w.Callers), to)
 		joined.Joined = joined.Joined || in.message.ReplyTo.Workflow()
 		r.Workflow = &joined
+	}
+	if w.Scheduled() && in.message.NotBefore < w.Due {
+		r.Workflow = new(*cmp.Or(r.Workflow, w))
+		p.setDue(r.Workflow, in.message)
+	}
+	if in.message.Cancelling {
+		runRecord{r, p, in.target, w}.sendCancel(in.target.ref, msg.Payload{})
 	}
 	if !isEmpty(r) {
 		p.commit(r)
@@ -159,23 +183,23 @@ type ending struct {
 }
 
 // finishRun writes the end of a run whose function has returned. It returns nil if another
-// run of the same workflow follows.
+// run of the same workflow follows, or the run waits for the result of its tail call.
 func (f runRecord) finishRun(o *msg.Outcome) *ending {
 	f.Tasks = withoutSteps(f.Tasks)
 	p, w := f.p, f.w
 	if o.Tail != nil && o.Err == nil {
+		if f.ignoresCancellation() {
+			return f.endRun(msg.WorkflowCancelled, msg.Payload{}, cancelledError(f.i.ref))
+		}
 		if o.Tail.Target == f.i.ref { // the callers wait for the next run
 			p.unlockKeys(f.Record, f.i, w)
 			f.Changes = []msg.Change{{Kind: msg.ChangeClear, Field: msg.JournalField}}
 			w.Run, w.Promises, w.CodeVersion = p.index+1, nil, p.config.CodeVersion
 			first, _ := f.i.firstDelivery()
-			w.Begin = append([]msg.Delivery{{Kind: msg.DeliveryStart, Name: first.Name, Payload: o.Tail.Payload}}, o.Begin...)
+			w.Begin = append(beginning(msg.Delivery{Kind: msg.DeliveryStart, Name: first.Name, Payload: o.Tail.Payload}, w.Cancelling), o.Begin...)
 			return nil
 		}
-		f.sendTail(o.Tail)
-		p.unlockKeys(f.Record, f.i, w)
-		w.Status, w.EndedAt, w.Chain, w.Hold = msg.WorkflowCompleted, p.now, nil, msg.Holder{}
-		return &ending{workflow: w}
+		return f.handOver(o)
 	}
 	switch {
 	case o.Err == nil:
@@ -193,19 +217,8 @@ func withoutSteps(tasks []msg.Task) []msg.Task {
 	return slices.DeleteFunc(tasks, func(t msg.Task) bool { return endsWithRun(&t) })
 }
 
-// sendTail writes a tail call for each caller of the workflow into the record. The target
-// replies to the callers.
-func (f runRecord) sendTail(tail *msg.Outgoing) {
-	to := f.p.partitionOf(tail.Target, tail.Affinity)
-	for _, caller := range f.w.Callers {
-		m := messageTo(f.i.ref, tail, msg.MessageTailCall, caller, "")
-		m.Chain = f.w.Chain
-		f.p.channels.Send(f.Record, m, to)
-	}
-	if len(f.w.Callers) == 0 {
-		f.p.channels.Send(f.Record, messageTo(f.i.ref, tail, msg.MessageSend, msg.ReplyTo{}, ""), to)
-	}
-	f.w.Callers = nil
+func cancelledError(ref msg.Ref) *msg.Error {
+	return msg.Errorf(msg.CodeCancelled, "%s was cancelled", ref)
 }
 
 // endRun writes the end of a run into the record, with the replies to its callers. The
@@ -256,11 +269,16 @@ func (p *Partition) endOf(ref msg.Ref) msg.InvocationID {
 // terminateRun ends the run of a workflow at once, and returns the index of the record. If
 // note is not nil, it may add to the record.
 func (p *Partition) terminateRun(i *instance, why string, note func(*msg.Record)) msg.Index {
+	return p.stopRun(i, msg.WorkflowTerminated, msg.Errorf(msg.CodeCancelled, "%s was terminated: %s", i.ref, why), note)
+}
+
+// stopRun is terminateRun with any status and error.
+func (p *Partition) stopRun(i *instance, status msg.WorkflowStatus, err *msg.Error, note func(*msg.Record)) msg.Index {
 	p.stopTurn(i)
 	w := *i.workflow()
 	f := runRecord{p.recordOf(i), p, i, &w}
 	f.cancelChildren()
-	end := f.endRun(msg.WorkflowTerminated, msg.Payload{}, msg.Errorf(msg.CodeCancelled, "%s was terminated: %s", i.ref, why))
+	end := f.endRun(status, msg.Payload{}, err)
 	f.Workflow = &w
 	if note != nil {
 		note(f.Record)
@@ -293,9 +311,10 @@ func (p *Partition) stopTurn(i *instance) {
 // its parent ends.
 const childAbandoned = "abandon"
 
-// cancelChildren asks the children of a workflow to stop whose end the workflow awaits. It
-// reads the whole journal, which is slow but rare.
+// cancelChildren asks the children of a workflow to stop whose end the workflow awaits, or the
+// run to which it has handed over. It reads the whole journal, which is slow but rare.
 func (f runRecord) cancelChildren() {
+	f.cancelNext()
 	_, journal := f.i.field(msg.JournalField)
 	if journal == nil {
 		return
@@ -321,8 +340,7 @@ func (f runRecord) cancelChildren() {
 	}
 	for _, child := range children {
 		if child.Kind != "" {
-			m := messageTo(f.i.ref, &msg.Outgoing{Target: child}, msg.MessageCancel, msg.ReplyTo{}, "")
-			f.p.channels.Send(f.Record, m, f.p.partitionOf(child, ""))
+			f.sendCancel(child, msg.Payload{})
 		}
 	}
 }

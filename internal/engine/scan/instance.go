@@ -130,6 +130,8 @@ func (s *Scan) condition(i *Instance, trouble msg.Condition) msg.Condition {
 		return msg.ConditionPaused
 	case trouble != msg.ConditionNone:
 		return trouble
+	case w.Scheduled():
+		return msg.ConditionSleeping
 	case i.HasTasks || len(i.Journal) == 0:
 		return msg.ConditionRunning
 	}

@@ -135,7 +135,7 @@ func (s *Scan) overview(i *Instance) {
 		s.tally(&msg.Tally{Kind: i.Ref.Kind, Count: 1, Bytes: i.Bytes})
 	}
 	s.Waiting += i.Waiting
-	if i.Workflow == nil || !i.Workflow.Paused {
+	if i.Workflow == nil || !i.Workflow.Paused && !i.Workflow.Scheduled() {
 		s.noteWaiting(&i.First)
 	}
 }
@@ -203,6 +203,9 @@ func (s *Scan) timers(i *Instance) {
 		for r := range i.Parts.Reminders {
 			s.timer(i, condition, msg.Reminder{Name: r.Name, Handler: r.Handler, Due: r.Due, Schedule: r.Schedule})
 		}
+	}
+	if w := i.Workflow; w != nil && w.Scheduled() {
+		s.timer(i, msg.ConditionMessage, msg.Reminder{Name: strconv.FormatUint(uint64(w.Run), 10), Handler: msg.HandlerRun, Due: w.Due})
 	}
 	if i.HasInbox {
 		for id, m := range i.Parts.Inbox {

@@ -1,0 +1,93 @@
+package engine
+
+import (
+	"github.com/holdfast-io/holdfast/internal/invariant"
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// This file keeps delayed starts. Such a start makes the header of its run at once, with the time
+// in Due, so that all requests find the run. Until that time the run has no turn, as if it were
+// paused. Only while its id has a run that has begun does the start wait in the inbox, like any
+// delayed message.
+
+// takesEarly reports whether an accepted message is a start that the instance processes before
+// its time. A start that is older than the header was accepted by a version in which all of them
+// waited in the inbox.
+func (i *instance) takesEarly(a *accepted) bool {
+	w := i.workflow()
+	return i.isStart(a.message) && (w == nil || w.Due > 0 && a.id > w.Run) && !invariant.Mutated(invariant.HideDelayedStart)
+}
+
+// isStart reports whether a message starts a run of the instance.
+func (i *instance) isStart(m *msg.Message) bool {
+	return m.Handler == msg.HandlerRun && i.kind.isWorkflow()
+}
+
+// takeDelayedStart processes the earliest of the starts that wait in the inbox although no run is
+// in their way any more.
+func (p *Partition) takeDelayedStart(i *instance) {
+	if i == nil || i.owned == nil || invariant.Mutated(invariant.HideDelayedStart) {
+		return
+	}
+	var first *accepted
+	w := i.workflow()
+	if w != nil && w.Due == 0 && !w.Status.Ended() {
+		return
+	}
+	for a := range i.owned.inbox.All() {
+		replaces := w != nil && w.Status.Ended() && i.isStart(a.message) && a.message.OnConflict == msg.ConflictReplace
+		if a.timer != nil && (replaces || i.takesEarly(a)) && (first == nil || a.message.NotBefore < first.message.NotBefore) {
+			first = a
+		}
+	}
+	if first != nil {
+		p.queueDelayed(first)
+	}
+}
+
+// queueDelayed ends the wait of a delayed message.
+func (p *Partition) queueDelayed(a *accepted) {
+	p.timers.Disarm(a.timer)
+	a.timer = nil
+	p.enqueue(p.acceptedInput(a))
+}
+
+// setDue sets the time at which a run begins to that of a start.
+func (p *Partition) setDue(w *msg.Workflow, start *msg.Message) {
+	if start.NotBefore > p.now {
+		w.Due, w.Deadline = start.NotBefore, start.Deadline
+		return
+	}
+	p.clearDue(w)
+}
+
+// clearDue lets a run begin now.
+func (p *Partition) clearDue(w *msg.Workflow) {
+	w.Due, w.Deadline, w.StartedAt, w.CodeVersion = 0, 0, p.now, p.config.CodeVersion
+}
+
+// armStart arms the timer that begins a scheduled run.
+func (p *Partition) armStart(i *instance, due msg.Time) {
+	if i.owned.ttl != nil {
+		return
+	}
+	i.owned.ttl = p.timers.Arm(due, func(p *Partition) {
+		i.owned.ttl = nil
+		p.queueInbox(i)
+		p.beginScheduled(i)
+		p.startNext(i)
+	})
+}
+
+// beginScheduled records that the time of a scheduled run has come.
+func (p *Partition) beginScheduled(i *instance) {
+	w := *i.workflow()
+	if w.Deadline > 0 && p.now > w.Deadline {
+		p.stopRun(i, msg.WorkflowFailed, msg.Errorf(msg.CodeDeadlineExceeded, "the deadline passed before %s began", i.ref), nil)
+		return
+	}
+	r := p.recordOf(i)
+	p.clearDue(&w)
+	r.Workflow = &w
+	p.commit(r)
+}

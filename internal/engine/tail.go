@@ -1,0 +1,171 @@
+package engine
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/holdfast-io/holdfast/internal/invariant"
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// This file carries cancellations, signals and callers over the tail call of a workflow. See
+// docs/adr/0052.
+
+// inherited is the Name of a cancellation that an earlier run has received.
+const inherited = "inherited"
+
+// hopsMax bounds the runs that pass one signal on. Ended runs may name each other as their next.
+const hopsMax = 256
+
+// beginning returns the first deliveries of a run. If the run before it was asked to stop, the
+// run gets that request before its first step.
+func beginning(start msg.Delivery, cancelling bool) []msg.Delivery {
+	if cancelling && !invariant.Mutated(invariant.DropCancelAtTail) {
+		return []msg.Delivery{start, {Kind: msg.DeliveryCancel, Name: inherited}}
+	}
+	return []msg.Delivery{start}
+}
+
+// hasCancellation reports whether a run has got a request to stop that matches. It reads the whole
+// journal, which is slow but rare.
+func (i *instance) hasCancellation(matches func(name string) bool) bool {
+	is := func(d msg.Delivery) bool { return d.Kind == msg.DeliveryCancel && matches(d.Name) }
+	return slices.ContainsFunc(i.workflow().Begin, is) || slices.ContainsFunc(i.journal(), func(item []byte) bool {
+		entry, err := msg.DecodeEntry(item)
+		return err == nil && slices.ContainsFunc(entry.Deliveries, is)
+	})
+}
+
+// knowsCancellation reports whether a run has got a request to stop, or will get one. Cancelling
+// alone does not tell: earlier versions kept it over a tail call, and dropped the request.
+func (i *instance) knowsCancellation() bool {
+	if !i.workflow().Cancelling {
+		return false
+	}
+	for a := range i.owned.inbox.All() {
+		if a.message.Kind == msg.MessageCancel {
+			return true
+		}
+	}
+	return i.hasCancellation(func(string) bool { return true })
+}
+
+// ignoresCancellation reports whether a run that makes a tail call has inherited a cancellation.
+// None of its waits would block, so a loop that ignores errors would spin for ever.
+func (f runRecord) ignoresCancellation() bool {
+	return f.w.Cancelling && f.i.hasCancellation(func(name string) bool { return name == inherited })
+}
+
+// handOver writes the tail call of another instance, and the signals that the run has not
+// received. If one workflow waits for the run, the target replies to that, and the run ends: a
+// chain of tail calls thus keeps no runs open but its first. Otherwise the run waits for the
+// result, and handOver returns nil.
+func (f runRecord) handOver(o *msg.Outcome) *ending {
+	p, w, tail := f.p, f.w, o.Tail
+	kind, to := msg.MessageTailCall, msg.ReplyTo{Origin: p.config.Partition, Target: f.i.ref, Run: w.Run}
+	direct := len(w.Callers) == 1 && w.Callers[0].Workflow()
+	if direct {
+		to = w.Callers[0]
+	} else if len(w.Callers) == 0 {
+		kind = msg.MessageSend
+	}
+	m := messageTo(f.i.ref, tail, kind, to, "")
+	m.Chain, m.Cancelling = w.Chain, w.Cancelling
+	partition := p.partitionOf(tail.Target, tail.Affinity)
+	p.channels.Send(f.Record, m, partition)
+	for n := range o.Begin {
+		signal := &msg.Outgoing{Target: tail.Target, Handler: o.Begin[n].Name, Payload: o.Begin[n].Payload}
+		p.channels.Send(f.Record, messageTo(f.i.ref, signal, msg.MessageSignal, msg.ReplyTo{}, ""), partition)
+	}
+	p.unlockKeys(f.Record, f.i, w)
+	w.Next, w.Promises, w.Chain, w.Hold = tail.Target, nil, nil, msg.Holder{}
+	if tail.Handler == msg.HandlerRun && !w.Cancelling {
+		w.NextCaller = addressFingerprint(to)
+	}
+	if !direct {
+		return nil
+	}
+	w.Status, w.EndedAt, w.Callers = msg.WorkflowCompleted, p.now, nil
+	return &ending{workflow: w}
+}
+
+// addressFingerprint identifies a step that waits, whichever partition has it.
+func addressFingerprint(to msg.ReplyTo) msg.Fingerprint {
+	return msg.FingerprintOf(to.Target.Namespace, to.Target.Kind, to.Target.Key, fmt.Sprint(to.Run, " ", to.Step))
+}
+
+// isResultFor reports whether an address is that of a run that waits for the result of its own
+// tail call. No step has the number 0.
+func (i *instance) isResultFor(to *msg.ReplyTo) bool {
+	return to.Target == i.ref && to.Run == i.workflow().Run && to.Step == 0
+}
+
+// cancels reports whether a cancellation is meant for a run. One that follows a tail call names
+// the caller, because the target's id may belong to a run that has refused that call.
+func cancels(m *msg.Message, w *msg.Workflow) bool {
+	caller := m.Payload.Body
+	return len(caller) == 0 || bytes.Equal(caller, w.NextCaller[:]) || slices.ContainsFunc(w.Callers, func(to msg.ReplyTo) bool {
+		f := addressFingerprint(to)
+		return bytes.Equal(caller, f[:])
+	})
+}
+
+// cancelNext asks the run to stop to which this one has handed over. It does so once, so that a
+// cancellation does not circle.
+func (f runRecord) cancelNext() {
+	if caller := f.w.NextCaller; !caller.IsZero() {
+		f.sendCancel(f.w.Next, msg.Payload{Body: caller[:]})
+		f.w.NextCaller = msg.Fingerprint{}
+	}
+}
+
+// sendCancel writes a request to stop into the record.
+func (f runRecord) sendCancel(to msg.Ref, caller msg.Payload) {
+	m := messageTo(f.i.ref, &msg.Outgoing{Target: to, Payload: caller}, msg.MessageCancel, msg.ReplyTo{}, "")
+	f.p.channels.Send(f.Record, m, f.p.partitionOf(to, ""))
+}
+
+// passesSignals reports whether a run has handed over to a run of the same workflow.
+func (i *instance) passesSignals() bool {
+	w := i.workflow()
+	return w.Next.Kind == i.ref.Kind && !w.NextCaller.IsZero()
+}
+
+// passOn processes an input of a run that has handed over, if it is the result of the tail call, a
+// cancellation, or a signal for the next run. It reports whether it has.
+func (p *Partition) passOn(in *input) bool {
+	i, m := in.target, in.message
+	w := *i.workflow()
+	result := m.Kind == msg.MessageReply && !w.Status.Ended() && i.isResultFor(&m.ReplyTo)
+	cancel := m.Kind == msg.MessageCancel && !w.NextCaller.IsZero() && cancels(m, &w)
+	if !result && !cancel && (in.mode() != msg.ModeSignal || !i.passesSignals() || m.Hops >= hopsMax) {
+		return false
+	}
+	f := runRecord{p.recordOf(i), p, i, &w}
+	p.consumeInput(f.Record, in, &msg.Outcome{})
+	switch {
+	case result:
+		w.NextCaller, f.Workflow = msg.Fingerprint{}, &w
+		end := f.finishRun(&msg.Outcome{Output: m.Payload, Err: m.Err})
+		p.commit(f.Record)
+		p.replyEnd(i, end, f.Index)
+	case cancel:
+		f.cancelNext()
+		w.Cancelling, f.Workflow = true, &w
+		p.commit(f.Record)
+	default:
+		out := &msg.Outgoing{Target: w.Next, Handler: m.Handler, Payload: m.Payload, Headers: m.Headers}
+		signal := messageTo(cmp.Or(m.Sender, i.ref), out, msg.MessageSignal, msg.ReplyTo{}, m.Traceparent)
+		signal.Hops = m.Hops + 1
+		p.channels.Send(f.Record, signal, p.partitionOf(w.Next, ""))
+		p.commitAndReply(f.Record, in, &msg.Outcome{})
+	}
+	return true
+}
+
+// handedOverError returns the error of a request that only the next run could serve.
+func handedOverError(i *instance) *msg.Error {
+	return msg.Errorf(msg.CodeConflict, "%s has ended with a tail call: ask %s instead", i.ref, i.workflow().Next)
+}
