@@ -33,6 +33,7 @@ type Engine struct {
 	Before    func()                                          // runs before each turn, to evict runs; may be nil
 	Entity    func(m *msg.Outgoing) (msg.Payload, *msg.Error) // handles messages to entities; nil: an empty reply
 	Performed func(t *msg.Task)                               // runs at each attempt of an activity; may be nil
+	BytesMax  int                                             // see msg.Turn
 	Now       msg.Time
 	Turns     int
 
@@ -167,7 +168,8 @@ func (e *Engine) turn(i *Instance, mode msg.Mode, handler string) *msg.Turn {
 	e.runs++
 	header := i.Header
 	return &msg.Turn{Run: e.runs, Mode: mode, Message: &msg.Message{Target: i.Ref, Handler: handler}, Now: e.Now, Attempt: 1,
-		State: msg.Snapshot{Exists: true, Fields: msg.Journal(i.Journal)}, Workflow: &header, Previous: i.previous}
+		State: msg.Snapshot{Exists: true, Fields: msg.Journal(i.Journal)}, Workflow: &header, Previous: i.previous,
+		BytesMax: e.BytesMax, ResultBytesMax: e.BytesMax}
 }
 
 // Run runs until there is nothing left to do.
@@ -185,7 +187,7 @@ func (e *Engine) Do() bool {
 		}
 	}
 	for _, i := range e.sorted() {
-		if i.Parked == "" && len(i.Arrived) > 0 && i.Header.Status == msg.WorkflowRunning && !i.Header.Paused {
+		if i.Parked == "" && (len(i.Arrived) > 0 || i.Header.Unfinished) && i.Header.Status == msg.WorkflowRunning && !i.Header.Paused {
 			actions = append(actions, func() { e.runTurn(i) })
 		}
 		for n := range i.Tasks {
@@ -227,7 +229,9 @@ func (e *Engine) first(n int) bool {
 // runTurn runs a turn of a workflow with some of the events that have arrived.
 func (e *Engine) runTurn(i *Instance) {
 	group := len(i.Arrived)
-	if e.Choose != nil {
+	if i.Header.Unfinished {
+		group = 0
+	} else if e.Choose != nil {
 		group = 1 + e.Choose(group)
 	}
 	e.Deliver(i, group)
@@ -250,9 +254,9 @@ func (e *Engine) Deliver(i *Instance, group int) {
 		return
 	}
 	i.Arrived = slices.Clone(i.Arrived[group:])
-	entry := msg.Entry{Time: t.Now, Deliveries: t.Deliveries, Steps: o.Steps}
+	entry := msg.Entry{Time: t.Now, Deliveries: t.Deliveries, Unfinished: o.Unfinished, Steps: o.Steps}
 	i.Journal = append(i.Journal, msg.AppendEntry(nil, &entry))
-	i.previous = t.Run
+	i.previous, i.Header.Unfinished = t.Run, o.Unfinished
 	e.apply(i, o)
 }
 
