@@ -33,14 +33,15 @@ type checkpoint struct {
 // partial is the part of an instance that the next slices have to write. It does not change
 // with the instance: maps and lists stay as they were when the instance was written.
 type partial struct {
-	inboxes *inboxes
-	inbox   []*accepted
-	tasks   []*task
-	view    *field.View // nil: there is no field
-	field   int
-	key     string // the last key that was written of a map
-	begun   bool   // key is set; it may be empty
-	item    int    // the next item of a list
+	inboxes   *inboxes
+	inbox     []*accepted
+	tasks     []*task
+	reminders []*reminder
+	view      *field.View // nil: there is no field
+	field     int
+	key       string // the last key that was written of a map
+	begun     bool   // key is set; it may be empty
+	item      int    // the next item of a list
 }
 
 // Field numbers of a slice, which is encoded as one message with repeated fields.
@@ -58,11 +59,30 @@ const (
 	sliceItem
 	sliceAccepted
 	sliceTask
+	sliceReminder
 )
 
 // skipBytes is the number of bytes that an instance counts in a slice if nothing is written
 // of it, so that each slice takes a bounded time.
 const skipBytes = 16
+
+// reminderBytesMax bounds the reminders that are written in one piece with their instance: a quarter
+// of a slice.
+const reminderBytesMax = 16 << 10
+
+// hasManyReminders reports whether the reminders of an instance follow it one by one.
+func (i *instance) hasManyReminders() bool {
+	if i.owned == nil {
+		return false
+	}
+	bytes := 0
+	for r := range i.owned.reminders.All() {
+		if bytes += skipBytes + len(r.Name) + len(r.Handler) + len(r.Payload.Body) + len(r.Traceparent); bytes > reminderBytesMax {
+			return true
+		}
+	}
+	return false
+}
 
 // BeginCheckpoint begins a checkpoint and returns its start, the index of the last record
 // that the checkpoint contains for certain. It drops an unfinished checkpoint.
@@ -185,15 +205,19 @@ func (c *checkpoint) saveArchived(b []byte, limit int, before *msg.Ref) (_ []byt
 	return b, done
 }
 
-// saveContent writes the inbox, tasks and fields of an instance. If the slice is full, the
-// rest stays in c.partial.
+// saveContent writes the inbox, tasks, fields and many reminders of an instance. If the slice is
+// full, the rest stays in c.partial.
 func (c *checkpoint) saveContent(b []byte, i *instance, limit int) ([]byte, bool) {
-	if len(i.fields) == 0 && (i.owned == nil || i.owned.inbox.Len() == 0 && i.owned.tasks.Len() == 0) {
+	many := i.hasManyReminders()
+	if !many && len(i.fields) == 0 && (i.owned == nil || i.owned.inbox.Len() == 0 && i.owned.tasks.Len() == 0) {
 		return b, true
 	}
 	rest := &partial{inboxes: &c.p.inboxes}
 	if i.owned != nil {
 		rest.inbox, rest.tasks = slices.Collect(i.owned.inbox.All()), slices.Collect(i.owned.tasks.All())
+	}
+	if many {
+		rest.reminders = slices.Collect(i.owned.reminders.All())
 	}
 	if len(i.fields) > 0 {
 		i.snapshot()
@@ -214,7 +238,7 @@ func (c *checkpoint) isForgotten(i *instance) bool {
 			i.owned.workflow == nil && i.owned.tasks.Len() == 0)
 }
 
-// saveInstance writes an instance without its inbox, tasks and fields.
+// saveInstance writes an instance without the parts of saveContent.
 func saveInstance(b []byte, i *instance, locks *lock.Table) []byte {
 	b, mark := msg.OpenMessage(b, sliceInstance, 64+len(i.ref.Key)+len(i.root.Body))
 	b = msg.AppendRefField(b, 1, &i.ref)
@@ -225,13 +249,13 @@ func saveInstance(b []byte, i *instance, locks *lock.Table) []byte {
 	b = msg.AppendUvarintField(b, 6, uint64(i.stateVersion))
 	b = msg.AppendPayloadField(b, 7, &i.root)
 	b = msg.AppendUvarintField(b, 8, uint64(i.rootIndex))
-	if i.owned != nil {
+	if i.owned != nil && !i.hasManyReminders() {
 		for r := range i.owned.reminders.All() {
 			b = msg.AppendReminderField(b, 9, &r.Reminder)
 		}
-		if i.owned.workflow != nil {
-			b = msg.AppendWorkflowField(b, 10, i.owned.workflow)
-		}
+	}
+	if w := i.workflow(); w != nil {
+		b = msg.AppendWorkflowField(b, 10, w)
 	}
 	b = locks.Save(b, i.ref, 11, 12)
 	return msg.CloseMessage(b, mark)
@@ -251,6 +275,12 @@ func (s *partial) save(b []byte, limit int) ([]byte, bool) {
 			return b, false
 		}
 		b = msg.AppendTaskField(b, sliceTask, &s.tasks[0].Task)
+	}
+	for ; len(s.reminders) > 0; s.reminders = s.reminders[1:] {
+		if len(b) >= limit {
+			return b, false
+		}
+		b = msg.AppendReminderField(b, sliceReminder, &s.reminders[0].Reminder)
 	}
 	if s.view == nil {
 		return b, true
