@@ -192,7 +192,7 @@ func (i *Ingress) admitHandler(kind *served, r *msg.Request) *msg.Error {
 }
 
 func (i *Ingress) checkBody(r *msg.Request) *msg.Error {
-	if size := len(r.Payload.Body); size > i.config.BodyBytesMax {
+	if size := len(r.Payload.Body) + r.Err.Size(); size > i.config.BodyBytesMax {
 		return msg.Errorf(msg.CodePayloadTooLarge, "the body has %d bytes, want at most %d", size, i.config.BodyBytesMax)
 	}
 	return nil
