@@ -15,6 +15,7 @@ import (
 // every program:
 //
 //   - The records of a partition are dense, and their time does not go back.
+//   - No record is larger than recordBound.
 //   - A message is consumed once, after it was sent (I1).
 //   - A message leaves the outbox after its consumption is in the log (I2).
 //   - An inbox message is finished once, after it was accepted.
@@ -96,6 +97,9 @@ func (o *watch) append(position msg.Position, encoded []byte) {
 		w.fail(ByLog, "a new record cannot be decoded: %v", err)
 	}
 	o.count(r, len(encoded))
+	if bound := recordBound(w.config.Limits.WithDefaults().RecordBytesMax); len(encoded) > bound {
+		w.fail(ByBounds, "record %d of %s has %d bytes, the bound is %d", r.Index, r.Instance, len(encoded), bound)
+	}
 	if w.trace.On() {
 		w.trace.Line(w.clock, "record %d is %s", position, trace.Record(r))
 	}
@@ -115,6 +119,11 @@ func (o *watch) append(position msg.Position, encoded []byte) {
 	o.checkInboxes(e)
 	o.noteReminders(e)
 }
+
+// recordBound returns the size of the largest record, for the limit of one value. The last turn of
+// a run has 3.5 times that: a batch of inputs and one more, a batch of steps, the result, and replies.
+// The rest is for names and addresses.
+func recordBound(bytesMax int) int { return 4*bytesMax + 4<<10 }
 
 // count counts a record for the result.
 func (o *watch) count(r *msg.Record, bytes int) {
