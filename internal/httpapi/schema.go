@@ -55,7 +55,7 @@ var schemaNotes = map[string]object{
 	"Error.also":        described(object{}, "Codes of the errors that this one wraps or is joined with"),
 	"Invocation.status": {"enum": []string{"pending", "completed", "failed"}},
 	"Workflow.status": described(object{"enum": []string{"scheduled", "running", "completed", "failed", "cancelled", "terminated"}},
-		"A delayed start answers scheduled"),
+		"A run is scheduled until the time of its delayed start"),
 	"Workflow.tombstone":    described(object{}, "Its retention is over: result, error and history are deleted"),
 	"Promise.id":            described(object{}, "Resolves or rejects the promise"),
 	"Pending.pending":       described(object{}, "A page of the steps without an outcome"),

@@ -44,7 +44,7 @@ func FilterRuns(r *msg.Request, status string) (err *msg.Error) {
 // WorkflowStatus returns the status with a name. The default is all.
 func WorkflowStatus(name string) (msg.WorkflowStatus, *msg.Error) {
 	known := []string{Parked}
-	for status := msg.WorkflowRunning; status <= msg.WorkflowTerminated; status++ {
+	for status := msg.WorkflowRunning; status <= msg.WorkflowScheduled; status++ {
 		if name == status.String() {
 			return status, nil
 		}

@@ -88,7 +88,7 @@ func (r *Reader) Runs(ctx context.Context, q msg.Survey) (*answer.RunPage, *msg.
 func (r *Reader) runOf(row *msg.Row) answer.Run {
 	w := row.Workflow
 	run := answer.Run{
-		Name: row.Ref.Kind, ID: row.Ref.Key, Run: uint64(w.Run), Status: w.Status.String(), Condition: row.Condition.String(),
+		Name: row.Ref.Kind, ID: row.Ref.Key, Run: uint64(w.Run), Status: w.ShownStatus(), Condition: row.Condition.String(),
 		StartedAt: timeOf(w.StartedAt), EndedAt: timeOf(w.EndedAt), Input: r.short(row.Input), Cause: causeText(row.Cause),
 	}
 	if !w.Status.Ended() {

@@ -83,6 +83,9 @@ func waitsOf(row *msg.Row) (waits []answer.Wait) {
 	for _, name := range j.signals {
 		add("signal", name, 0)
 	}
+	if row.Workflow.Scheduled() {
+		add(msg.StepTimer.String(), "", row.Workflow.Due)
+	}
 	for _, timer := range row.Reminders {
 		add(msg.StepTimer.String(), "", timer.Due)
 	}

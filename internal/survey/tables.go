@@ -96,7 +96,7 @@ func (r *Reader) workflowRows(ctx context.Context, s Selection, y Yield) *msg.Er
 			activity, attempts, next = task.Activity, int64(task.Attempt)-1, instant(task.Due)
 		}
 		code, message := errorValues(failure)
-		return y.row(row.Ref.Kind, row.Ref.Key, int64(w.Run), w.Status.String(), row.Condition.String(),
+		return y.row(row.Ref.Kind, row.Ref.Key, int64(w.Run), w.ShownStatus(), row.Condition.String(),
 			instant(w.StartedAt), instant(w.EndedAt), milliseconds(w.StartedAt, w.EndedAt), Text(w.CodeVersion), r.payload(row.Input), r.payload(w.Output),
 			code, message, Text(causeText(row.Cause)), activity, attempts, next, int64(row.Bytes))
 	})

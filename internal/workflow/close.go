@@ -183,7 +183,7 @@ func (r *run) finish(output msg.Payload, err *msg.Error) {
 			o.Output = output
 		default:
 			o.Tail = r.tail
-			if r.tail.Target == r.target {
+			if r.tail.Target.Kind == r.target.Kind {
 				o.Begin = r.unreceived()
 			}
 		}
