@@ -1,27 +1,19 @@
 package server
 
 import (
-	"archive/zip"
-	"bytes"
 	"context"
 	"encoding/base64"
-	"encoding/pem"
 	"errors"
-	"flag"
 	"fmt"
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/holdfast-io/holdfast"
 )
 
-// Each release adds a data directory, which all later versions must open and continue. It has
-// plain checkpoints and an encrypted log after them. Never change one, or the application below.
-
-var addRelease = flag.String("add-release", "", "write the golden data directory of this `version`")
+// The cellar is a data directory with plain checkpoints and a log that an EncryptingCodec has written
+// after them. Never change it, or the application below.
 
 type cellar struct {
 	Bottles int
@@ -37,13 +29,9 @@ var (
 	taste   = holdfast.NewActivity[string, string]("taste")
 )
 
-func cellarApp(encrypted bool) *holdfast.App {
-	const ages = 90 * 365 * 24 * time.Hour
-	var encryption holdfast.Parts
-	if codec, _ := holdfast.EncryptingCodec([]byte("golden " + base64.StdEncoding.EncodeToString(make([]byte, 32)))); encrypted {
-		encryption = holdfast.Parts{holdfast.WithCodec(codec)}
-	}
-	return holdfast.NewApp("cellar", encryption,
+func cellarApp() *holdfast.App {
+	codec, _ := holdfast.EncryptingCodec([]byte("golden " + base64.StdEncoding.EncodeToString(make([]byte, 32))))
+	return holdfast.NewApp("cellar", holdfast.WithCodec(codec),
 		shelve.Handle(func(ctx *holdfast.UpdateContext[cellar], label string) (int, error) {
 			ctx.State.Bottles++
 			ctx.State.Labels.Put(label, ctx.State.Bottles)
@@ -68,54 +56,15 @@ func cellarApp(encrypted bool) *holdfast.App {
 		}).Locks(func(key string) []holdfast.Ref { return []holdfast.Ref{cellars.Ref(key)} }))
 }
 
-var cellarKeys = []string{"checkpoint", "log"}
-
-func writeRelease(t *testing.T, file string) {
-	var packed bytes.Buffer
-	dir := t.TempDir()
-	for _, key := range cellarKeys {
-		s := startServer(t, Config{App: cellarApp(key == "log"), DataDir: dir, Partitions: 4}).waitReady()
-		c := s.Client().With(t.Context())
-		_, started := ripen.Submit(c, key, key)
-		time.Sleep(time.Second)
-		_, queued := shelve.Submit(c, key, "white") // behind the lock
-		signalled := uncork.Submit(c, key, "early")
-		time.Sleep(3 * time.Second) // until the server writes no more
-		packed.Reset()
-		archive := zip.NewWriter(&packed)
-		if err := errors.Join(started, queued, signalled, archive.AddFS(os.DirFS(dir)), archive.Close(), s.end()); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if err := os.WriteFile(file, pem.EncodeToMemory(&pem.Block{Type: "ZIP", Bytes: packed.Bytes()}), 0o644); err != nil {
+func TestPartlyEncryptedDataOfAReleaseIsOpenedAndContinued(t *testing.T) {
+	golden, err := os.ReadFile("testdata/releases/0.1.0.txt")
+	if err != nil {
 		t.Fatal(err)
 	}
-}
-
-func TestDataOfEachReleaseIsOpenedAndContinued(t *testing.T) {
-	if *addRelease != "" {
-		writeRelease(t, "testdata/releases/"+*addRelease+".txt")
-	}
-	files, _ := filepath.Glob("testdata/releases/*.txt")
-	if len(files) == 0 {
-		t.Fatal("found no data directory")
-	}
-	for _, file := range files {
-		text, _ := os.ReadFile(file)
-		packed, _ := pem.Decode(text)
-		archive, _ := zip.NewReader(bytes.NewReader(packed.Bytes), int64(len(packed.Bytes)))
-		dir := t.TempDir()
-		if err := os.CopyFS(dir, archive); err != nil {
-			t.Fatal(err)
-		}
-		s := startServer(t, Config{App: cellarApp(true), DataDir: dir}).waitReady()
-		for _, key := range cellarKeys {
-			continueCellar(t, s, key)
-		}
-		if err := s.end(); err != nil {
-			t.Error(err)
-		}
-	}
+	s := startServer(t, Config{App: cellarApp(), DataDir: unpack(t, golden)}).waitReady()
+	continueCellar(t, s, "checkpoint")
+	continueCellar(t, s, "log")
+	endAll(t, s)
 }
 
 func continueCellar(t *testing.T, s *runningServer, key string) {

@@ -11,6 +11,7 @@ import (
 	"os/exec"
 	"os/user"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"sync"
@@ -118,6 +119,16 @@ func (s *Server) WaitForStandby(ctx context.Context) error {
 
 // Promote makes a standby a server that accepts writes.
 func (s *Server) Promote() error { return s.run("pg_ctl", "promote", "--pgdata", s.data()) }
+
+// Dump returns a schema as SQL that each supported version runs without psql.
+func (s *Server) Dump(schema string) ([]byte, error) {
+	text, err := exec.Command(filepath.Join(s.programs, "pg_dump"), "--dbname="+s.URL(), "--schema="+schema, "--inserts", "--no-owner").Output()
+	if err != nil {
+		return nil, fmt.Errorf("pg_dump: %w", err)
+	}
+	// Comments, commands of psql, and settings that depend on the version are left out.
+	return regexp.MustCompile(`(?m)^(--.*|\\.*|SET .*|)\n`).ReplaceAll(text, nil), nil
+}
 
 // create starts a server whose data a program writes into the directory that is its last
 // argument.
