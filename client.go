@@ -8,6 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/service"
 	"github.com/holdfast-io/holdfast/internal/service/plain"
 	"github.com/holdfast-io/holdfast/internal/service/shape"
 	"github.com/holdfast-io/holdfast/internal/workflow"
@@ -47,6 +48,7 @@ func (c *ClientContext) invoke(r client.Request) (client.Reply, error) {
 		}
 		return client.Reply{}, ErrUnavailable.Withf("the context has no connection; make it with Client.With")
 	}
+	service.ReportIgnored(c.Context, &r, false)
 	reply, err := c.conn.Invoke(c.Context, r)
 	if err != nil {
 		return reply, arrived(err, c.Err())

@@ -22,4 +22,9 @@
 //     and the maps and lists of its state panic.
 //  4. There is no global table: an app serves the parts that it was given.
 //  5. [App.Validate] reports all mistakes at once, each with its source line.
+//  6. An error keeps its meaning on its way: a final one is not retried, and errors.Is finds
+//     the declared errors in its tree; see [Error].
+//  7. No time or duration wraps around: it saturates, or is refused.
+//  8. An option has its effect wherever it compiles. Otherwise the request is refused, or the
+//     log says once that the option has no effect.
 package holdfast

@@ -71,6 +71,16 @@ func newForest() forest {
 		"local":    func(ctx wf) error { return errorOf(activity.Call(ctx, void{}, holdfast.Local())) },
 		"step":     func(ctx wf) error { return errorOf(holdfast.Step(ctx, "step", fails)) },
 		"child":    func(ctx wf) error { return errorOf(flow.Call(ctx, "", "itself")) },
+		"compensation": func(ctx wf) error {
+			ctx.OnFailure(func(wf) error { return errSecond })
+			ctx.Cleanup(func(wf) error { return errThird })
+			return errFirst
+		},
+		"cleanup": func(ctx wf) error {
+			ctx.Cleanup(func(wf) error { return errors.Join(errSecond, errThird) })
+			ctx.Cleanup(func(wf) error { return errFirst })
+			return nil
+		},
 		"promise": func(ctx wf) error {
 			p := holdfast.NewPromise[void](ctx)
 			reject.Send(ctx, p.Ref())

@@ -48,7 +48,7 @@ func (v Event[E]) Send(s Sender, e E, opts ...SendOption) {
 }
 
 // Submit raises the event from outside, and does not wait. The event is durable when
-// Submit returns without an error; it then ends as one of Send.
+// Submit returns without an error; it then ends as one of Send. A delay is refused.
 func (v Event[E]) Submit(c *ClientContext, e E, opts ...SendOption) error {
 	r, err := v.declaration.Request(&e)
 	r.OneWay = true

@@ -29,11 +29,13 @@ func (o option) forSend(r *client.Request) { o(r) }
 // IdempotencyKey makes all requests with the same target, handler and key one request:
 // it is done once, and all callers get its result, as long as the server keeps keys (24
 // hours unless configured). The same key with another input is [ErrUnprocessable].
+// It is an option of clients. In a handler or workflow it has no effect, and the log says so.
 func IdempotencyKey(key string) Option {
 	return option(func(r *client.Request) { r.IdempotencyKey = key })
 }
 
-// Header adds metadata for handlers; see ctx.Header. Case does not matter.
+// Header adds metadata for handlers; see ctx.Header. Case does not matter. Workflows
+// cannot read headers.
 func Header(name, value string) Option {
 	return option(func(r *client.Request) {
 		if r.Header == nil {
@@ -45,7 +47,7 @@ func Header(name, value string) Option {
 
 // Deadline makes a request that has not begun by t fail with [ErrDeadline]; a message
 // is dropped. A call may be retried with the same idempotency key, a message or an
-// event needs a new one.
+// event needs a new one. Signals have no deadline.
 func Deadline(t time.Time) Option {
 	return option(func(r *client.Request) { r.Deadline = t })
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/holdfasttest"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/workflow/workflowtest"
 )
 
 const year = 365 * 24 * time.Hour
@@ -107,4 +108,28 @@ func TestEntityWithTheLongestIdleTTLStays(t *testing.T) {
 			w.Sleep(c, year)
 		}
 	})
+}
+
+// firstTurn returns the turn that begins a run of a workflow without an input.
+func firstTurn(kind string) *msg.Turn {
+	e := &workflowtest.Engine{Now: 1e18}
+	return e.Next(e.Start(kind, "x", "null"))
+}
+
+// Journals have the hash of a deadline's nanoseconds, also where these wrap around.
+func TestExtremeDeadlineSaturatesAndKeepsItsHash(t *testing.T) {
+	call := func(deadline time.Time) *msg.Outcome {
+		flow := holdfast.NewWorkflow[void, int64]("flow")
+		return holdfast.NewApp("test", flow.Handle(func(ctx *holdfast.WorkflowContext, _ void) (int64, error) {
+			return wfWithdraw.Call(ctx, "a", 1, holdfast.Deadline(deadline))
+		})).Program().Turn(t.Context(), firstTurn("flow"))
+	}
+	for want, times := range map[msg.Time][]time.Time{msg.Never: farTimes, 1: pastTimes} {
+		for _, at := range times {
+			o, wrapped := call(at), call(time.Unix(0, at.UnixNano()))
+			if o.Sends[0].Deadline != want || o.Steps[0].Hash != wrapped.Steps[0].Hash {
+				t.Errorf("%v: got deadline %d and hash %x, want %d and %x", at, o.Sends[0].Deadline, o.Steps[0].Hash, want, wrapped.Steps[0].Hash)
+			}
+		}
+	}
 }

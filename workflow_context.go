@@ -81,7 +81,8 @@ func (c *WorkflowContext) Until(t time.Time) error {
 	return err
 }
 
-// Timer returns a future that is ready after d.
+// Timer returns a future that is ready after d. A timer that is due after April 2262, such
+// as one of math.MaxInt64, never fires.
 func (c *WorkflowContext) Timer(d time.Duration) *Future[Void] {
 	return c.timer(max(d, 0), time.Time{})
 }
@@ -110,7 +111,7 @@ func (c *WorkflowContext) OnFailure(undo func(ctx *WorkflowContext) error) {
 
 // Cleanup registers a function that runs at every end of the workflow but Terminate, in
 // reverse order; cancellation does not interrupt it. Its error fails a workflow that has
-// not failed.
+// not failed, and is joined to the error of one that has.
 func (c *WorkflowContext) Cleanup(fn func(ctx *WorkflowContext) error) {
 	c.run.Cleanup(c.atEnd(fn))
 }

@@ -1,7 +1,9 @@
 package service
 
 import (
+	"context"
 	"fmt"
+	"sync"
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -32,6 +34,9 @@ type ActivityBinding struct {
 	Unset    bool // the function is nil
 	Options  workflow.Options
 	Code     workflow.Code
+
+	room     chan struct{} // see localRoom
+	roomMade sync.Once
 }
 
 // AddTo implements Part.
@@ -66,7 +71,7 @@ func (e Errors) failed(err error) workflow.Verdict {
 
 // SendActivity adds a task to the outcome. Of the request only times and headers count.
 func (t *Turn) SendActivity(a *Activity, input msg.Payload, r client.Request) {
-	task, err := newTask(t.live().handler.activities[a.Name], a.Name, input, t.turn.Now, r)
+	task, err := newTask(t.live().context, t.handler.activities[a.Name], a.Name, input, t.turn.Now, r)
 	if err != nil {
 		t.Fail(err)
 		return
@@ -76,12 +81,16 @@ func (t *Turn) SendActivity(a *Activity, input msg.Payload, r client.Request) {
 }
 
 // newTask returns the task of an activity that is sent.
-func newTask(bound *ActivityBinding, name string, input msg.Payload, now msg.Time, r client.Request) (msg.Task, error) {
+func newTask(ctx context.Context, bound *ActivityBinding, name string, input msg.Payload, now msg.Time, r client.Request) (msg.Task, error) {
 	due, err := dueAt(now, r.Delay, r.NotBefore)
 	if err != nil {
 		return msg.Task{}, fmt.Errorf("send activity %s: %w", name, err)
 	}
 	o := bound.defaults()
+	r.Handler = name
+	if ReportIgnored(ctx, &r, true); o.Local {
+		reportIgnored(ctx, "Local", name, "an activity that is sent runs after the turn, and is retried: use Call")
+	}
 	task := o.Task(name, input, max(now, due)) // Within counts from the end of the delay
 	task.Due, task.Headers = due, headersOf(r.Header)
 	if deadline := msg.DeadlineOf(r.Deadline); deadline > 0 && (task.Deadline == 0 || deadline < task.Deadline) {

@@ -21,9 +21,7 @@ func outgoing(now msg.Time, r client.Request) (out msg.Outgoing, err error) {
 		Payload:  msg.Payload{ContentType: r.ContentType, Body: r.Body},
 		Identity: msg.Identity{IdempotencyKey: r.IdempotencyKey},
 	}
-	if !r.Deadline.IsZero() {
-		out.Deadline = msg.TimeOf(r.Deadline)
-	}
+	out.Deadline = msg.DeadlineOf(r.Deadline)
 	switch r.Operation {
 	case client.Signal:
 		out.Kind = msg.MessageSignal

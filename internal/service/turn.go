@@ -161,7 +161,8 @@ func (t *Turn) Info() Info {
 
 // Send adds a message to the outcome.
 func (t *Turn) Send(r client.Request) {
-	out, err := outgoing(t.live().turn.Now, r)
+	ReportIgnored(t.live().context, &r, true)
+	out, err := outgoing(t.turn.Now, r)
 	if err != nil {
 		t.Fail(fmt.Errorf("send to %s/%s %s: %w", r.Kind, r.Key, r.Handler, err))
 		return

@@ -114,7 +114,12 @@ func (r *Run) outgoing(request client.Request) (msg.Outgoing, error) {
 	if request.Operation == client.Start && request.Key == "" {
 		request.Key = r.NewID()
 	}
-	return outgoing(r.Now(), request)
+	ReportIgnored(r.Std(), &request, true)
+	out, err := outgoing(r.Now(), request)
+	if out.Deadline != 0 {
+		out.HashedDeadline = uint64(request.Deadline.UnixNano())
+	}
+	return out, err
 }
 
 // Request makes a request whose reply the workflow may wait for.
@@ -197,20 +202,23 @@ func (r *Run) Timer(after time.Duration, at time.Time) *workflow.Future {
 func (r *Run) Start(a *Activity, input msg.Payload, configure func(*workflow.Options)) *workflow.Future {
 	bound := r.program.activities[a.Name]
 	o := bound.defaults()
-	configure(&o)
+	concurrency := o.Concurrency
+	if configure(&o); o.Concurrency != concurrency {
+		reportIgnored(r.Std(), "Concurrency", a.Name, "it is an option of an activity's Handle: set it there")
+	}
 	switch {
 	case !o.Local:
 		return r.Activity(a.Name, input, &o)
 	case bound == nil:
 		return workflow.Failed(msg.NotFound("activity %s is Local and this app does not bind it", a.Name))
 	}
-	return workflow.Completed(r.Local(a.Name, input, &o, bound.Code))
+	return workflow.Completed(r.inline(a.Name, input, &o, r.program.localCode(bound)))
 }
 
 // SendActivity starts an activity whose outcome the workflow does not get. Of the
 // request only times and headers count.
 func (r *Run) SendActivity(a *Activity, input msg.Payload, request client.Request) {
-	task, err := newTask(r.program.activities[a.Name], a.Name, input, r.Now(), request)
+	task, err := newTask(r.Std(), r.program.activities[a.Name], a.Name, input, r.Now(), request)
 	if err != nil {
 		r.Fail(err)
 	}

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/retry"
 )
 
 // Options say how an activity runs. The zero value is valid.
@@ -63,10 +62,6 @@ const (
 	retryPercent = 200
 )
 
-// localTimeout bounds all attempts of code that runs within a turn: the node gives up a
-// turn after a minute.
-const localTimeout = 10 * time.Second
-
 // Task returns an activity as a task of the engine.
 func (o *Options) Task(name string, input msg.Payload, now msg.Time) msg.Task {
 	t := msg.Task{Activity: name, Input: input, Timeout: o.Timeout, Heartbeat: o.Heartbeat, Retry: o.retry()}
@@ -104,8 +99,11 @@ type Attempt struct {
 
 // ID returns an id that is the same for all attempts. It is not a field because most
 // code does not need it.
-func (a *Attempt) ID() string {
-	return (&msg.TaskRun{Target: a.target, Task: msg.Task{Run: a.task.Run, Step: a.task.Step}}).Token()
+func (a *Attempt) ID() string { return a.TaskRun("").Token() }
+
+// TaskRun returns the attempt as one of an activity with a name.
+func (a *Attempt) TaskRun(name string) *msg.TaskRun {
+	return &msg.TaskRun{Target: a.target, Task: msg.Task{Run: a.task.Run, Step: a.task.Step, Activity: name, Attempt: uint32(a.Number)}}
 }
 
 type attemptKey struct{}
@@ -164,35 +162,10 @@ func (r *Runtime) attempt(ctx context.Context, name string, target msg.Ref, inpu
 		}
 	}()
 	v = code(ctx, input)
-	if v.Err != nil && v.Retryable && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+	if v.Err != nil && v.Retryable && (errors.Is(ctx.Err(), context.DeadlineExceeded) || errors.Is(context.Cause(ctx), context.DeadlineExceeded)) {
 		v.Err = msg.Errorf(msg.CodeDeadlineExceeded, "activity %s timed out: %v", name, v.Err).Wrapping(v.Err)
 	}
 	return v
-}
-
-// inline runs code within a turn. It retries after a retryable error as the policy says,
-// until the timeout. Without a policy it runs the code once. It returns the last attempt, and the
-// earlier ones if there are any.
-func (r *Runtime) inline(ctx context.Context, name string, attempt Attempt, input msg.Payload, o *Options, code Code) (last Verdict, retries *msg.Retries) {
-	limit := localTimeout
-	if o.Timeout > 0 {
-		limit = o.Timeout
-	}
-	ctx, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
-	policy := o.retry()
-	if o.Retry == nil {
-		policy.Attempts = 1
-	}
-	for n := uint32(1); ; n++ {
-		attempt.Number = int(n)
-		v := r.localAttempt(ctx, name, attempt, input, code)
-		final := v.Err == nil || !v.Retryable || n == policy.Attempts || policy.Excludes(v.Err)
-		if final || !retry.Sleep(ctx, policy.Pause(n)) {
-			return v, retries
-		}
-		retries = &msg.Retries{Count: n, Err: v.Err}
-	}
 }
 
 // Observer is called before each attempt of a local step. It returns the context of the attempt,

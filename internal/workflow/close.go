@@ -131,9 +131,7 @@ func (r *run) conclude(output msg.Payload, err *msg.Error) {
 		r.checkSuccess()
 	}
 	for len(r.cleanups) > 0 {
-		if failure := r.runLast(&r.cleanups); failure != nil && err == nil {
-			err = failure
-		}
+		err = joined(err, "cleanup", r.runLast(&r.cleanups))
 	}
 	r.awaitChildren(&Context{run: r, shielded: true})
 	if err == nil { // a journal of an earlier version has the steps above without the check
@@ -151,13 +149,19 @@ func (r *run) conclude(output msg.Payload, err *msg.Error) {
 // compensate runs the compensations in reverse order. It adds their errors to err.
 func (r *run) compensate(err *msg.Error) *msg.Error {
 	for len(r.compensations) > 0 {
-		if failure := r.runLast(&r.compensations); failure != nil {
-			with := *err
-			with.Message += "; compensation: " + failure.Error()
-			err = &with
-		}
+		err = joined(err, "compensation", r.runLast(&r.compensations))
 	}
 	return err
+}
+
+// joined returns err with the text and the codes of a later error. Either may be nil.
+func joined(err *msg.Error, source string, later *msg.Error) *msg.Error {
+	if err == nil || later == nil {
+		return cmp.Or(err, later)
+	}
+	both := err.With(later.Code).With(later.Also...)
+	both.Message += "; " + source + ": " + later.Error()
+	return both
 }
 
 func (r *run) awaitChildren(x *Context) {

@@ -131,7 +131,7 @@ func (r *run) addMessage(kind msg.StepKind, o *msg.Outgoing) msg.StepNumber {
 		var room [512]byte
 		h := hashing(room[:0]).number(uint64(kind)).number(uint64(o.Kind))
 		h = h.text(o.Target.Kind).text(o.Target.Key).text(o.Handler).payload(&input)
-		h = h.number(uint64(o.NotBefore)).number(uint64(o.Deadline)).text(o.Identity.IdempotencyKey).number(uint64(o.OnConflict))
+		h = h.number(uint64(o.NotBefore)).number(o.HashedDeadline).text(o.Identity.IdempotencyKey).number(uint64(o.OnConflict))
 		for i := range o.Headers {
 			h = h.text(o.Headers[i].Name).text(o.Headers[i].Value)
 		}

@@ -36,7 +36,7 @@ type executors struct {
 
 func (e *executors) init(g *group) {
 	e.group, e.free = g, g.world.config.Executors
-	e.context = program.WithLogger(context.Background(), slog.New(slog.DiscardHandler))
+	e.context = program.WithLogger(program.WithAdvice(context.Background(), slog.Default()), slog.New(slog.DiscardHandler))
 	e.context = program.WithRandom(e.context, randomBytes{rand.New(rand.NewPCG(g.world.config.Seed, 1<<37+uint64(g.process.number)+uint64(g.process.openings-1)<<40))})
 }
 

@@ -1,0 +1,78 @@
+package workflow
+
+import (
+	"cmp"
+	"context"
+	"sync/atomic"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/retry"
+)
+
+// Bounds of all attempts of code that runs within a turn: the node gives up a turn after a minute.
+const (
+	localTimeout = 10 * time.Second // without options
+
+	// LocalWithinMax bounds Options.Within, which a binding may set for attempts outside of turns.
+	LocalWithinMax = 30 * time.Second
+)
+
+// localLimit returns the time for all attempts within a turn.
+func (o *Options) localLimit() time.Duration {
+	if o.Within > 0 {
+		return min(o.Within, cmp.Or(o.Timeout, LocalWithinMax))
+	}
+	return cmp.Or(o.Timeout, localTimeout)
+}
+
+// inline runs code within a turn. It retries after a retryable error as the policy says, if the
+// next attempt can begin within the limit. Without a policy it runs the code once. It returns the
+// last attempt, and the earlier ones if there are any.
+func (r *Runtime) inline(ctx context.Context, name string, attempt Attempt, input msg.Payload, o *Options, code Code) (last Verdict, retries *msg.Retries) {
+	end := time.Now().Add(o.localLimit())
+	ctx, cancel := context.WithDeadline(ctx, end)
+	defer cancel()
+	policy := o.retry()
+	if o.Retry == nil {
+		policy.Attempts = 1
+	}
+	for n := uint32(1); ; n++ {
+		attempt.Number = int(n)
+		var v Verdict
+		if o.Heartbeat > 0 || policy.Attempts != 1 {
+			v, attempt.Detail = r.beatingAttempt(ctx, name, attempt, input, o.Heartbeat, code)
+		} else {
+			v = r.localAttempt(ctx, name, attempt, input, code)
+		}
+		if v.Err == nil || !v.Retryable || n == policy.Attempts || policy.Excludes(v.Err) {
+			return v, retries
+		}
+		if pause := policy.Pause(n); pause >= time.Until(end) || !retry.Sleep(ctx, pause) {
+			return v, retries
+		}
+		retries = &msg.Retries{Count: n, Err: v.Err}
+	}
+}
+
+// beatingAttempt is localAttempt with heartbeats. The context of the attempt ends after a silence,
+// unless that is 0. It returns the last detail of this or an earlier attempt.
+func (r *Runtime) beatingAttempt(ctx context.Context, name string, attempt Attempt, input msg.Payload, silence time.Duration, code Code) (Verdict, msg.Payload) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	var timer *time.Timer
+	if silence > 0 {
+		timer = time.AfterFunc(silence, func() { cancel(context.DeadlineExceeded) })
+		defer timer.Stop()
+	}
+	var detail atomic.Value // the code may send heartbeats from other goroutines
+	detail.Store(attempt.Detail)
+	attempt.Heartbeat = func(p msg.Payload) {
+		if detail.Store(p); timer != nil {
+			timer.Reset(silence)
+		}
+	}
+	v := r.localAttempt(ctx, name, attempt, input, code)
+	last, _ := detail.Load().(msg.Payload)
+	return v, last
+}
