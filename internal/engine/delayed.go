@@ -54,14 +54,12 @@ func (p *Partition) queueDelayed(a *accepted) {
 
 // setDue sets the time at which a run begins to that of a start.
 func (p *Partition) setDue(w *msg.Workflow, start *msg.Message) {
-	if start.NotBefore > p.now {
+	if p.clearDue(w); start.NotBefore > p.now {
 		w.Due, w.Deadline = start.NotBefore, start.Deadline
-		return
 	}
-	p.clearDue(w)
 }
 
-// clearDue lets a run begin now.
+// clearDue lets a run begin now. While it is scheduled, StartedAt is the time of its start's arrival.
 func (p *Partition) clearDue(w *msg.Workflow) {
 	w.Due, w.Deadline, w.StartedAt, w.CodeVersion = 0, 0, p.now, p.config.CodeVersion
 }
