@@ -132,7 +132,7 @@ func TestRolesAndLimitsAllowExactlyTheirRequests(t *testing.T) {
 		"DELETE /v1/entities/book/a":                     "keeper",
 		"POST /v1/workflows/visit/a":                     "call keeper kind handler",
 		"POST /v1/workflows/visit/a?on_conflict=replace": "keeper",
-		"GET /v1/workflows/visit/a?watch":                "call keeper kind",
+		"GET /v1/workflows/visit/a?watch":                "call keeper kind handler",
 		"POST /v1/workflows/visit/a/signals/leave":       "call keeper kind",
 		"POST /v1/workflows/visit/a/terminate":           "keeper",
 		promise("visit"):                                 "call keeper kind",

@@ -48,7 +48,7 @@ func newPort(t *testing.T, c access.Config, need access.Need) *port {
 				<-r.Context().Done()
 			}
 			if c := access.CallerFrom(r.Context()); c != nil {
-				fmt.Fprintf(w, "%s %v%s.", c.Name, c.Grant, r.Header.Get("Authorization"))
+				fmt.Fprintf(w, "%s {%s %v}%s%s.", c.Name, c.Role, c.Only, c.Prefix, r.Header.Get("Authorization"))
 			}
 		})})}
 }
@@ -116,12 +116,16 @@ func TestStreamEndsWithTheRightOfItsCaller(t *testing.T) {
 			text, _ := os.ReadFile(s.Tokens)
 			s.Write("tokens", []byte(strings.Replace(string(text), "operate", "call", 1)))
 		},
+		"narrowed": func(s *accesstest.Site) {
+			text, _ := os.ReadFile(s.Tokens)
+			s.Write("tokens", []byte(strings.Replace(string(text), `"operate"`, `"operate","prefix":"a"`, 1)))
+		},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			s := accesstest.NewSite(t)
 			token, err := access.AddToken(s.Tokens, access.Entry{Name: "ada", Grant: access.Grant{Role: access.Operate}, Expires: time.Now().Add(time.Minute)})
 			must(t, err)
-			p, ended := newPort(t, s.Config, access.Need{}), make(chan bool, 1)
+			p, ended := newPort(t, s.Config, access.Need{Key: "a"}), make(chan bool, 1)
 			go func() {
 				p.want(request("GET /stream", token), "200")
 				ended <- true

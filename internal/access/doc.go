@@ -6,10 +6,11 @@
 // Invariants:
 //
 //  1. A port beyond loopback has TLS and a login, unless Config.Insecure is set.
-//  2. The zero Need is the strictest: the role operate, without limits.
+//  2. The zero Need is the strictest: the role operate, without limits or a prefix.
 //  3. A request that begins after a change of a file sees the change. While the tokens file is
 //     invalid, none of its tokens is accepted.
-//  4. A request in progress is cancelled when its caller loses the right to make it.
+//  4. A request in progress is cancelled when its caller loses the right to make it, or gets
+//     another grant.
 //  5. No token is stored, logged or passed to a handler. The audit log has no body.
 //  6. The audit log has the line of a request before its client has the answer.
 //

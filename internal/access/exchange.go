@@ -120,12 +120,16 @@ func (x *exchange) recheck() {
 	}
 }
 
-func (x *exchange) readmit() (refused *msg.Error) {
+func (x *exchange) readmit() *msg.Error {
 	switch {
 	case x.caller.isExpired():
 		return errExpired
-	case x.caller.Login != loginOIDC: // those claims do not change
-		_, refused = x.guard.admit(x.request, x.need)
+	case x.caller.Login == loginOIDC: // those claims do not change
+		return nil
+	}
+	caller, refused := x.guard.admit(x.request, x.need)
+	if refused == nil && !caller.equal(x.caller.Grant) {
+		return errChanged // the answer may depend on the grant
 	}
 	return refused
 }

@@ -28,6 +28,7 @@ var (
 	errUnknown     = msg.Errorf(msg.CodeUnauthenticated, "the token is unknown or was removed")
 	errExpired     = msg.Errorf(msg.CodeUnauthenticated, "the login has expired")
 	errCertificate = msg.Errorf(msg.CodeUnauthenticated, "the client certificate has expired or has no role: see holdfast token add --certificate")
+	errChanged     = msg.Errorf(msg.CodeUnavailable, "the rights of the login have changed: repeat the request")
 	errTokensFile  = msg.Errorf(msg.CodeUnavailable, "the server cannot read its tokens file: see its log")
 )
 

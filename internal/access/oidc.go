@@ -49,7 +49,7 @@ func parseRules(texts []string) (rules []rule, err error) {
 		role, limits, limited := strings.Cut(text[at+1:], ":")
 		grant := Grant{Role: Role(role)}
 		if limited {
-			grant.Only = strings.Split(limits, ",")
+			grant.setLimits(limits)
 		}
 		if err := grant.Validate(); err != nil {
 			return nil, fmt.Errorf("--oidc-grant %s: %w", text, err)
@@ -57,6 +57,18 @@ func parseRules(texts []string) (rules []rule, err error) {
 		rules = append(rules, rule{text[:at], grant})
 	}
 	return rules, nil
+}
+
+// setLimits sets the limits of a rule. A prefix ends with a wildcard, because a server that knows no
+// prefixes then rejects the rule. Validate rejects a second prefix as a limit with a wildcard.
+func (g *Grant) setLimits(list string) {
+	for limit := range strings.SplitSeq(list, ",") {
+		if prefix, ok := strings.CutPrefix(limit, prefixLimit); ok && g.Prefix == "" && len(prefix) > 1 && strings.HasSuffix(prefix, "*") {
+			g.Prefix = strings.TrimSuffix(prefix, "*")
+		} else {
+			g.Only = append(g.Only, limit)
+		}
+	}
 }
 
 // Issuer is an OpenID Connect provider. It is discovered with the first token, so a server starts

@@ -72,12 +72,18 @@ func (c *commands) whoami() *cobra.Command {
 			case caller.Name == "":
 				return c.print([]byte("the server has no login: every caller may do everything"))
 			}
-			return c.print(fmt.Appendf(nil, "%s has the role %s for %s", caller.Name, caller.Role, limitsText(caller.Only)))
+			return c.print(fmt.Appendf(nil, "%s has the role %s for %s", caller.Name, caller.Role, limitsText(caller.Only, caller.Prefix)))
 		},
 	}
 }
 
-func limitsText(only []string) string { return cmp.Or(strings.Join(only, ","), "everything") }
+func limitsText(only []string, prefix string) string {
+	text := cmp.Or(strings.Join(only, ","), "everything")
+	if prefix != "" {
+		text += fmt.Sprintf(" with the prefix %q", prefix)
+	}
+	return text
+}
 
 func (c *commands) token() *cobra.Command {
 	cmd := &cobra.Command{
@@ -115,7 +121,8 @@ func (c *commands) token() *cobra.Command {
 
 // tokenLine has the flags of the command "token add".
 type tokenLine struct {
-	role                            string
+	role, prefix                    string
+	cancels                         []string
 	kinds, handlers, topics, events []string
 	metrics, certificate            bool
 	expires                         time.Duration
@@ -127,7 +134,10 @@ func (c *commands) addToken(file *string) *cobra.Command {
 		Use: "add NAME --role call|operate|worker --tokens FILE", Short: "Print a new token, and store its hash", Args: positional(1, "NAME"),
 		Example: "  holdfast token add ada --role operate --tokens tokens\n" +
 			"  holdfast token add shop --role call --kind cart --handler order/run --tokens tokens",
-		RunE: func(_ *cobra.Command, arguments []string) error {
+		RunE: func(cmd *cobra.Command, arguments []string) error {
+			if l.prefix == "" && cmd.Flags().Changed("prefix") { // an unset variable of the shell
+				return usagef("--prefix is empty, which would allow all keys: name one, or leave the flag out")
+			}
 			entry, err := l.entry(arguments[0])
 			if err != nil {
 				return usagef("%v", err)
@@ -146,6 +156,8 @@ func (c *commands) addToken(file *string) *cobra.Command {
 	f.StringVar(&l.role, "role", "", "`role`: call, operate or worker (required)")
 	f.StringArrayVar(&l.kinds, "kind", nil, "limit the token to this `kind` of entities or workflows; limits may be repeated, and add up")
 	f.StringArrayVar(&l.handlers, "handler", nil, "limit it to `KIND/HANDLER`; a HANDLER alone narrows each --kind")
+	f.StringArrayVar(&l.cancels, "cancel", nil, "add the limit `WORKFLOW`/cancel, with which the role call cancels its runs")
+	f.StringVar(&l.prefix, "prefix", "", "narrow it to the keys and ids that begin with this `text`")
 	f.StringArrayVar(&l.topics, "topic", nil, "limit it to a topic: `NAME`, NAME/publish or NAME/read")
 	f.StringArrayVar(&l.events, "event", nil, "limit it to raising the event with this `name`")
 	f.BoolVar(&l.metrics, "metrics", false, "limit it to /metrics")
@@ -155,7 +167,7 @@ func (c *commands) addToken(file *string) *cobra.Command {
 }
 
 func (l *tokenLine) entry(name string) (access.Entry, error) {
-	e := access.Entry{Name: name, Grant: access.Grant{Role: access.Role(l.role)}, Certificate: l.certificate}
+	e := access.Entry{Name: name, Grant: access.Grant{Role: access.Role(l.role), Prefix: l.prefix}, Certificate: l.certificate}
 	add := func(prefix string, names []string, suffix string) {
 		for _, name := range names {
 			e.Only = append(e.Only, prefix+name+suffix)
@@ -174,6 +186,7 @@ func (l *tokenLine) entry(name string) (access.Entry, error) {
 		}
 	}
 	add("", whole, "")
+	add("", l.cancels, "/cancel")
 	add(access.TopicPrefix, l.topics, "")
 	add(access.EventPrefix, l.events, "")
 	if l.metrics {
@@ -210,7 +223,7 @@ func (c *commands) listTokens(file string) error {
 		if !e.Expires.IsZero() {
 			expires = e.Expires.Format(time.RFC3339)
 		}
-		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\n", e.Name, by, e.Role, limitsText(e.Only), expires)
+		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\n", e.Name, by, e.Role, limitsText(e.Only, e.Prefix), expires)
 	}
 	_ = table.Flush() // writes to memory
 	return c.print(text.Bytes())

@@ -49,6 +49,11 @@ func TestTokensOfTheCommandLineLogInAtARunningServer(t *testing.T) {
 	if !strings.Contains(site.Audit(), `"reason":"100%ü"`) {
 		t.Errorf("got %s, want the reason", site.Audit())
 	}
+	want(2, "--prefix is empty", "token add bob --role call --prefix=")
+	want(2, "has no keys", "token add bob --role call --prefix a --topic news")
+	want(2, "cannot have limits", "token add bob --role worker --prefix a")
+	acme := want(0, "holdfast_", "token add acme --role call --kind order --cancel order --prefix acme/")
+	want(0, `call for order,order/cancel with the prefix "acme/"`, "whoami --token "+acme)
 	want(0, "removed", "token remove ada")
 	want(1, "unauthenticated", "get cart a --token "+ada)
 

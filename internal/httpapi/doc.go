@@ -11,6 +11,10 @@
 //     limit and, unless it has another content type, valid JSON.
 //  3. An error is an answer.Failure. Its status follows from its code or its class.
 //  4. Handlers keep nothing between requests.
+//  5. The input, the signals and the ended steps of a run reach only a caller that has its whole
+//     kind, on every path. A caller that may read a status may watch it.
+//  6. A caller with a prefix changes and reads nothing under another key. A path that cannot keep
+//     to the prefix is refused.
 //
 // The Door decides which kinds, handlers and keys are valid. Package server opens the
 // port.

@@ -56,7 +56,7 @@ var _ http.Handler = (*Handler)(nil)
 // New returns a Handler.
 func New(c Config) *Handler {
 	h := &Handler{
-		door:         c.Door,
+		door:         limitedDoor{c.Door},
 		cluster:      c.Cluster,
 		replicas:     c.Replicas,
 		sql:          c.SQL,

@@ -103,5 +103,8 @@ func (h *Handler) next(ctx context.Context, request *msg.Request, wait time.Dura
 	}
 	request.Version = reply.Version
 	state, err := ingress.Watched(ctx, h.door, request, &reply)
+	if err == nil && reply.Found && request.Mode == msg.ModeWorkflow && !readsHistory(ctx, request.Target.Kind) {
+		return onlyStatus(state.Body)
+	}
 	return state.Body, err
 }
