@@ -13,10 +13,10 @@ import (
 func (c *commands) newProject() *cobra.Command {
 	project := scaffold.Project{Version: server.Version()}
 	cmd := &cobra.Command{
-		Use: "new NAME", Short: "Create a small project that runs, with its test", Example: "  holdfast new shop --workflow",
+		Use: "new NAME", Short: "Create a small project that runs, with its test", Example: "  holdfast new shop --workflow\n  holdfast new github.com/acme/orders",
 		Args: positional(1, "NAME"),
 		RunE: func(cmd *cobra.Command, arguments []string) error {
-			project.Dir = arguments[0]
+			project = project.Named(arguments[0])
 			readme, err := project.Write()
 			if err != nil {
 				return err
@@ -33,6 +33,7 @@ func (c *commands) newProject() *cobra.Command {
 		},
 	}
 	cmd.Flags().BoolVar(&project.Workflow, "workflow", false, "begin with a workflow instead of an entity")
+	cmd.Flags().StringVar(&project.Module, "module", "", "`path` of the module (default: NAME if it is such a path, otherwise example.com/NAME)")
 	cmd.Flags().StringVar(&project.Checkout, "checkout", "", "use the Holdfast in this `directory` instead of a release")
 	return cmd
 }

@@ -1,6 +1,7 @@
 package scaffold
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -18,6 +19,34 @@ func TestOnlyAnUnreleasedBuildReplacesTheModule(t *testing.T) {
 		}
 		if _, err := p.Write(); err == nil {
 			t.Error("an existing project was overwritten")
+		}
+	}
+}
+
+func TestBuildFromTheModuleCacheRequiresItsVersion(t *testing.T) {
+	const version = "v0.0.0-20261225080000-0123456789ab"
+	cache := filepath.Join(t.TempDir(), module+"@"+version)
+	if err := errors.Join(os.MkdirAll(cache, 0o700), os.WriteFile(filepath.Join(cache, "go.mod"), []byte("module "+module+"\n"), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	for source, replaces := range map[string]bool{filepath.Join(cache, "internal/scaffold/scaffold.go"): false, "scaffold.go": true} {
+		p := Project{Dir: filepath.Join(t.TempDir(), "shop"), Version: version, source: source}
+		readme, err := p.Write()
+		text, _ := os.ReadFile(filepath.Join(p.Dir, "go.mod"))
+		if err != nil || strings.Contains(string(text), version) == replaces || strings.Contains(readme, "points to the checkout") != replaces {
+			t.Errorf("%s: got %v, %s and %s", source, err, text, readme)
+		}
+	}
+}
+
+func TestModulePathNamesTheModuleAndTheDirectory(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for argument, want := range map[string][2]string{
+		"github.com/acme/orders": {"orders", "github.com/acme/orders"}, "acme.io/stock/v2": {"stock", "acme.io/stock/v2"}, "./shop": {"shop", "example.com/shop"},
+	} {
+		_, err := Project{Version: "v0.1.0"}.Named(argument).Write()
+		if text, _ := os.ReadFile(filepath.Join(want[0], "go.mod")); err != nil || !strings.HasPrefix(string(text), "module "+want[1]+"\n") {
+			t.Errorf("%s: got %v and %s, want %v", argument, err, text, want)
 		}
 	}
 }
