@@ -129,6 +129,9 @@ func (b *Backup) runOnce(ctx context.Context) (err error) {
 
 func (b *Backup) openTarget(ctx context.Context) (target, error) {
 	to := b.config.To
+	if data := dataDirectoryAbove(to.Name); to.Store == nil && data != "" {
+		return nil, fmt.Errorf("%w: the target is inside the data directory %s, and would be lost with it: move it, best to another disk", host.ErrIncompatible, data)
+	}
 	if to.Store != nil || !exists(to.Name, followerName) && (!b.config.Follow || exists(to.Name, catalogName)) {
 		return openArchiver(ctx, b.config)
 	}

@@ -17,7 +17,8 @@ import (
 
 // Names in a data directory. New data is built inside it, because it may be a mount point.
 const (
-	formatName     = "FORMAT" // of package embedded: the directory is complete
+	formatName     = "FORMAT"  // of package embedded: the directory is complete
+	replicaName    = "REPLICA" // of package raft
 	lockName       = "LOCK"
 	followerName   = "FOLLOWER"
 	unfinishedName = "unfinished-copy" // is being written
@@ -27,6 +28,20 @@ const (
 func exists(dir, name string) bool {
 	_, err := os.Lstat(filepath.Join(dir, name))
 	return err == nil
+}
+
+// dataDirectoryAbove returns the data directory of a server or a replica that contains dir, or "".
+func dataDirectoryAbove(dir string) string {
+	dir, _ = filepath.Abs(dir) // without a working directory, opening the target fails, too
+	for ; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		if target, err := filepath.EvalSymlinks(dir); err == nil {
+			dir = target
+		}
+		if above := filepath.Dir(dir); exists(above, formatName) || exists(above, replicaName) {
+			return above
+		}
+	}
+	return ""
 }
 
 // checkEmpty returns an error if a directory has other names than the allowed ones.
