@@ -214,6 +214,13 @@ func (w Workflow[In, Out]) Resume(c *ClientContext, id string) error {
 	return w.control(c, client.Resume, id)
 }
 
+// Accept lets a run continue that differs from its journal in the values of its steps, or in a wait
+// that the code has left out. The recorded steps stand. Accept does nothing to a run that fits. The
+// error is [ErrConflict] if the code asks for other steps.
+func (w Workflow[In, Out]) Accept(c *ClientContext, id string) error {
+	return w.control(c, client.Accept, id)
+}
+
 // Restart terminates a run and starts another with the same id and input.
 func (w Workflow[In, Out]) Restart(c *ClientContext, id string) error {
 	return w.control(c, client.Restart, id)

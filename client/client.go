@@ -47,6 +47,7 @@ const (
 	Cancel    Operation = "cancel"    // asks the run to stop; no body
 	Terminate Operation = "terminate" // ends the run at once; no body
 	Pause     Operation = "pause"     // prevents new steps until Resume; no body
+	Accept    Operation = "accept"    // lets a run continue that differs from its journal in values; no body
 	Resume    Operation = "resume"    // ends a pause; no body
 	Restart   Operation = "restart"   // ends the run and starts another one: from Step, or with Body, or with the same input
 	Resolve   Operation = "resolve"   // completes Promise with Body; no body
@@ -57,7 +58,7 @@ const (
 // needs the same idempotency key.
 func (o Operation) Changes() bool {
 	switch o {
-	case Call, Submit, Delete, Raise, Start, Signal, Cancel, Terminate, Pause, Resume, Restart, Resolve, Reject:
+	case Call, Submit, Delete, Raise, Start, Signal, Cancel, Terminate, Pause, Resume, Accept, Restart, Resolve, Reject:
 		return true
 	}
 	return false

@@ -25,6 +25,7 @@ var workflowCalls = map[Operation]func(to *call, r Request) error{
 	Terminate: (*call).control,
 	Pause:     (*call).control,
 	Resume:    (*call).control,
+	Accept:    (*call).control,
 	Restart:   (*call).restart,
 	Resolve:   (*call).promise,
 	Reject:    (*call).promise,

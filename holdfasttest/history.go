@@ -56,7 +56,7 @@ func executeAgain(p program.Program, file string) error {
 		return fmt.Errorf("the file has no journal (%v): request the history with ?journal=true", err)
 	}
 	status := msg.WorkflowRunning
-	if history.Status != status.String() {
+	if history.Status != status.String() || history.TailCall != nil {
 		status = msg.WorkflowCompleted // a check only asks whether it has ended
 	}
 	for _, kind := range p.Describe().Kinds {

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/holdfast-io/holdfast/host/embedded"
+	"github.com/holdfast-io/holdfast/internal/engine/scan"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node"
 	"github.com/holdfast-io/holdfast/internal/node/census"
@@ -18,13 +19,17 @@ import (
 
 // finding is a reason why a run could not continue with a program.
 type finding struct {
-	Workflow string         `json:"workflow"`
-	ID       string         `json:"id"`
-	Step     msg.StepNumber `json:"step,omitempty"`
-	Recorded string         `json:"recorded,omitempty"`
-	Asked    string         `json:"asked,omitempty"`
-	Line     string         `json:"line,omitempty"`
-	Problem  string         `json:"problem"`
+	Workflow   string         `json:"workflow"`
+	ID         string         `json:"id"`
+	Step       msg.StepNumber `json:"step,omitempty"`
+	Recorded   string         `json:"recorded,omitempty"`
+	Asked      string         `json:"asked,omitempty"`
+	Line       string         `json:"line,omitempty"`
+	Field      string         `json:"field,omitempty"` // with Old and New: the first difference
+	Old        string         `json:"old,omitempty"`
+	New        string         `json:"new,omitempty"`
+	Acceptable bool           `json:"acceptable,omitempty"`
+	Problem    string         `json:"problem"`
 }
 
 // check compares a program with the journals of running workflows.
@@ -110,8 +115,22 @@ func (c *check) addFault(t *msg.Turn, o *msg.Outcome) {
 	var m workflow.Mismatch
 	if len(o.Output.Body) > 0 && json.Unmarshal(o.Output.Body, &m) == nil {
 		f.Step, f.Recorded, f.Asked, f.Line = m.Step, m.Recorded, m.Asked, m.Line
+		f.Field, f.Old, f.New, f.Acceptable = m.Field, m.Old, m.New, o.Accept != nil
 	}
 	c.findings = append(c.findings, f)
+}
+
+// byCause groups the findings as the overview does, in the order of their first ones.
+func (c *check) byCause() (groups [][]finding) {
+	places := map[msg.Cause]int{}
+	for _, f := range c.findings {
+		cause := scan.CauseOf(msg.ConditionParked, msg.Ref{Kind: f.Workflow, Key: f.ID}, "", &msg.Error{Message: f.Problem})
+		if _, known := places[cause]; !known {
+			places[cause], groups = len(groups), append(groups, nil)
+		}
+		groups[places[cause]] = append(groups[places[cause]], f)
+	}
+	return groups
 }
 
 // checkNames finds pending activities and received signals in a journal that the program

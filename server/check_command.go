@@ -71,16 +71,21 @@ func runWorkflow(ctx context.Context, app *holdfast.App, name string, arguments 
 	return 0
 }
 
-// print writes a line for each finding: an object with --json, otherwise text, which ends
-// with the totals.
+// print writes an object for each finding with --json. Otherwise it writes a line for each cause,
+// and the totals.
 func (c *check) print(to io.Writer, lines bool) (err error) {
-	for i := range c.findings {
-		f := &c.findings[i]
+	for _, same := range c.byCause() {
 		if lines {
-			err = errors.Join(err, json.NewEncoder(to).Encode(f))
+			for _, f := range same {
+				err = errors.Join(err, json.NewEncoder(to).Encode(f))
+			}
 			continue
 		}
-		_, failed := fmt.Fprintf(to, "%s/%s: %s\n", f.Workflow, f.ID, f.Problem)
+		f, count := same[0], ""
+		if len(same) > 1 {
+			count = fmt.Sprintf("%d runs, such as ", len(same))
+		}
+		_, failed := fmt.Fprintf(to, "%s%s/%s: %s\n", count, f.Workflow, f.ID, f.Problem)
 		err = errors.Join(err, failed)
 	}
 	for _, f := range c.unknown {

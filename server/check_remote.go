@@ -150,7 +150,7 @@ func (r remote) turn(ctx context.Context, target msg.Ref) (*msg.Turn, error) {
 	if err := r.get(ctx, path, &history); err != nil {
 		return nil, err
 	}
-	if history.Status != msg.WorkflowRunning.String() {
+	if history.Status != msg.WorkflowRunning.String() || history.TailCall != nil {
 		return nil, nil
 	}
 	return &msg.Turn{Mode: msg.ModeQuery, Message: &msg.Message{Target: target},

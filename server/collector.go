@@ -121,6 +121,7 @@ func (c *nodeCollector) addHeld() {
 		func(s *node.Stats) float64 { return float64(s.Partitions.Deadlocks) })
 	c.gauge("holdfast_prepared_entities", "Entities with an event that is neither committed nor aborted.", func(s *node.Stats) float64 { return float64(s.Partitions.Prepared) })
 	c.gauge("holdfast_parked_entities", "Entities that process no inputs until they are resumed.", func(s *node.Stats) float64 { return float64(s.Partitions.Parked) })
+	c.gauge("holdfast_unfit_runs", "Parked runs whose journals do not fit the code.", func(s *node.Stats) float64 { return float64(s.Partitions.Unfit) })
 	c.gauge("holdfast_timers", "Pending reminders and delayed messages.", func(s *node.Stats) float64 { return float64(s.Partitions.Timers) })
 	c.gauge("holdfast_queue_inputs", "Inputs that wait for their entity.", func(s *node.Stats) float64 { return float64(s.Partitions.Queued) })
 	c.gauge("holdfast_deferred_inputs", "Inputs that machines have deferred.", func(s *node.Stats) float64 { return float64(s.Partitions.Aside) })

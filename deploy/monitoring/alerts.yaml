@@ -32,6 +32,12 @@ groups:
         labels: {severity: page}
         annotations:
           summary: Entities or workflows have stopped. Open Stuck in the console.
+      - alert: HoldfastUnfitRuns
+        expr: holdfast_unfit_runs > 0
+        for: 0m
+        labels: {severity: page}
+        annotations:
+          summary: Open runs do not fit the deployed code. Deploy the earlier code, or accept their differences.
       - alert: HoldfastDeadLetters
         expr: increase(holdfast_dead_letters_total[15m]) > 0
         for: 0m

@@ -2,9 +2,12 @@ package cli
 
 import (
 	"fmt"
+	"net/url"
 	"os/exec"
 
 	"github.com/spf13/cobra"
+
+	"github.com/holdfast-io/holdfast/client"
 )
 
 // workflowCheck returns the command "workflow check". It runs the command of the same
@@ -42,5 +45,27 @@ func (c *commands) workflowCheck() *cobra.Command {
 	}
 	cmd.Flags().StringVar(&app, "app", "", "the new `program` of the application")
 	cmd.Flags().StringVar(&dir, "data", "", "read this data `directory` instead of asking a server")
+	return cmd
+}
+
+// workflowAccept returns the command "workflow accept".
+func (c *commands) workflowAccept() *cobra.Command {
+	var all bool
+	cmd := c.control(client.Accept, "accepted", "Let runs continue that differ from the code in the values of their steps",
+		"The recorded steps stand, with their results; nothing is done again. A run that fits is left\n"+
+			"alone. A run whose code asks for other steps stays parked, and the exit code is 1.")
+	one := cmd.RunE
+	cmd.Use, cmd.Args = "accept NAME (ID | --all)", positional(1, "NAME", "ID")
+	cmd.Example += "\n  holdfast workflow accept order --all"
+	cmd.RunE = func(cmd *cobra.Command, arguments []string) error {
+		switch {
+		case all == (len(arguments) == 2):
+			return usagef("name one run by its ID, or all open runs with --all")
+		case all:
+			return c.actOnAll(cmd, "workflows", "accept", url.Values{"name": arguments[:1], "is": {"active"}, "until": {"0s"}})
+		}
+		return one(cmd, arguments)
+	}
+	cmd.Flags().BoolVar(&all, "all", false, "accept the differences of all open runs of the workflow")
 	return cmd
 }

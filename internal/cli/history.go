@@ -81,7 +81,7 @@ func outcomesByStep(entries []answer.Entry) map[uint64]*answer.Outcome {
 // stepLine returns the line of a step. It includes an outcome from the same turn; later
 // ones are in the lines of their deliveries.
 func stepLine(s *answer.Step, turn time.Time) string {
-	words := line(stepName(s.Number), s.Kind, s.Name, s.Promise)
+	words := line(stepName(s.Number), s.Kind, s.Name, s.Promise, compact(s.Input))
 	switch {
 	case s.Outcome == nil:
 		return words

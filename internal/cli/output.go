@@ -146,6 +146,8 @@ func (c *commands) hint(err error) string {
 		return advised.advice
 	case !errors.As(err, &failed):
 		return hintOfServer(err)
+	case strings.Contains(failed.Message, "does not match its journal"):
+		return "the run does not fit the deployed code: holdfast overview counts such runs by cause"
 	case failed.Code == msg.CodeUnavailable && failed.Unknown && errors.Is(err, context.DeadlineExceeded):
 		return fmt.Sprintf("is a server running at %s? If it is, use a longer --timeout", c.server)
 	case failed.Code == msg.CodeUnavailable && failed.Unknown:

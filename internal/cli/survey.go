@@ -196,6 +196,12 @@ func printOverview(w io.Writer, o *answer.Overview) {
 	if x := o.OldestWaiting; x != nil {
 		fmt.Fprintf(w, "oldest\t%s at %s/%s since %s\n", x.Handler, x.Kind, printable(x.Key), clock(x.Since))
 	}
+	if o.Unfit > 0 {
+		fmt.Fprintf(w, "unfit runs\t%d do not fit the code: see the causes below\n", o.Unfit)
+	}
+	if o.Checking {
+		fmt.Fprintln(w, "checking\topen runs are being compared with the code")
+	}
 	if len(o.Workflows) > 0 {
 		fmt.Fprintln(w, "\nWORKFLOW\tCONDITION\tRUNS\tOLDEST")
 	}
@@ -238,7 +244,7 @@ func (c *commands) bulk() *cobra.Command {
 		},
 	}
 	cmd.AddCommand(
-		c.bulkList("workflows", runFilters, "pause", "resume", "cancel", "terminate", "restart"),
+		c.bulkList("workflows", runFilters, "pause", "resume", "cancel", "terminate", "restart", "accept"),
 		c.bulkList("dead-letters", stuckFilters, "redeliver", "discard"),
 		c.bulkList("parked", stuckFilters, "resume"))
 	return cmd
@@ -258,13 +264,18 @@ func (c *commands) bulkList(list string, filters []string, actions ...string) *c
 		case !values.Has("until"):
 			values.Set("until", "0s")
 		}
-		result, err := printTable(c, cmd, httpRequest{method: http.MethodPost, path: "/v1/bulk/" + list + "/" + arguments[0] + "?" + values.Encode()}, printBulk)
-		if err == nil && result.Failed > 0 {
-			return fmt.Errorf("%s has failed for %d of %d", arguments[0], result.Failed, result.Matched)
-		}
-		return err
+		return c.actOnAll(cmd, list, arguments[0], values)
 	}
 	return cmd
+}
+
+// actOnAll applies an action to the rows of a list that match filters.
+func (c *commands) actOnAll(cmd *cobra.Command, list, action string, filters url.Values) error {
+	result, err := printTable(c, cmd, httpRequest{method: http.MethodPost, path: "/v1/bulk/" + list + "/" + action + "?" + filters.Encode()}, printBulk)
+	if err == nil && result.Failed > 0 {
+		return fmt.Errorf("%s has failed for %d of %d", action, result.Failed, result.Matched)
+	}
+	return err
 }
 
 func printBulk(w io.Writer, b *answer.Bulk) {

@@ -289,7 +289,7 @@ func (q request) raise() {
 		q.refuse(err)
 		return
 	}
-	id, body := answers.IdentityOf(r, r.Handler), answers.BodyOf(r)
+	id, body := answers.IdentityOf(r, r.Handler), q.body()
 	if q.isRepeat(id, body) || !q.admit(id) || !r.Wait && !q.admitSubmission() {
 		return
 	}

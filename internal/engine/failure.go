@@ -95,6 +95,9 @@ func (p *Partition) retryLater(i *instance, attempts uint32) {
 // park stops an instance until an operator resumes it or the server restarts. Its inputs
 // stay in the queue. Culprit is the input that is the reason, or nil.
 func (p *Partition) park(i *instance, culprit *input, reason string) {
+	if i.isUnfit() { // it is parked again for another reason
+		p.checks.unfit--
+	}
 	i.live.parked = &msg.Parked{Target: i.ref, Reason: reason, Since: p.now}
 	i.live.culprit = culprit
 	p.parked.Set(i.live.parked.Place(), i)
@@ -103,7 +106,9 @@ func (p *Partition) park(i *instance, culprit *input, reason string) {
 
 // unpark lets a parked instance run again. The caller starts it.
 func (p *Partition) unpark(i *instance) {
-	p.parked.Delete(i.live.parked.Place())
+	if p.parked.Delete(i.live.parked.Place()); i.live.parked.Unfit {
+		p.checks.unfit--
+	}
 	i.live.parked, i.live.culprit, i.live.missing, i.live.faults, i.live.retryAt = nil, nil, nil, 0, 0
 }
 

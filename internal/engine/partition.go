@@ -45,6 +45,7 @@ type Partition struct {
 	queues     queues
 	aging      chain.List[*input] // inputs whose messages are only in the outboxes of their senders, oldest first
 	parked     btree.Map[string, *instance]
+	checks     checks
 	deadlocks  deadlocks
 	views      scan.Views
 	watchers   watch.Watchers
@@ -126,7 +127,7 @@ func (p *Partition) Stats() stats.Partition {
 	s.Queued, s.Aside = p.queues.waiting, p.queues.aside
 	s.Locked, s.LockRequests = p.locks.Locked(), p.locks.Requests
 	s.Prepared, s.Archived = p.locks.Prepared(), p.archive.Len()
-	s.Parked, s.Timers = p.parked.Len(), p.timers.Len()
+	s.Parked, s.Unfit, s.Timers = p.parked.Len(), p.checks.unfit, p.timers.Len()
 	s.Answers = p.answers.Ended.Len + p.answers.Pending.Len
 	s.AnswerBytes = p.answers.Ended.Bytes + p.answers.Pending.Bytes
 	if oldest := p.answers.Ended.Front(); oldest != nil {

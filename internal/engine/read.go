@@ -92,6 +92,10 @@ func (q request) queueRead(h *handler) {
 // stepRead processes the outcome of a read to which the executor did not reply itself.
 // There is one outcome for each such read.
 func (p *Partition) stepRead(c *msg.Command) {
+	if c.Turn.Checks() {
+		p.endCheck(c.Turn, c.Outcome)
+		return
+	}
 	o, reply := c.Outcome, c.Turn.Answer(c.Outcome)
 	switch {
 	case o.Fault != "":

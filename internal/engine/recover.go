@@ -28,6 +28,7 @@ func (p *Partition) Recover(now msg.Time, epoch msg.Epoch, interrupted []msg.Fin
 	for _, i := range busy {
 		p.recoverInstance(i)
 	}
+	p.checks.done = p.stats.Workflows == 0
 	for i := range p.channels.Outboxes {
 		p.deliverOutbox(msg.Partition(i))
 	}

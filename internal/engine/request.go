@@ -48,6 +48,8 @@ var operations = [...]func(request){
 	msg.OperationLocks:       request.listLocks,
 	msg.OperationRelease:     request.releaseLock,
 	msg.OperationPending:     request.listPending,
+	msg.OperationCheck:       request.checkNext,
+	msg.OperationAccept:      request.accept,
 }
 
 // stepRequest calls the method of the requested operation.
@@ -99,7 +101,7 @@ func (q request) call() {
 		q.refuse(msg.Invalid("%s of %s is a signal and has no result; submit it", h.Name, q.Target.Kind))
 		return
 	}
-	id, body := q.identity(h), answers.BodyOf(q.Request)
+	id, body := q.identity(h), q.body()
 	if q.isRepeat(id, body) || !q.admit(id) {
 		return
 	}
@@ -121,7 +123,7 @@ func (q request) submit() {
 		q.refuse(msg.Invalid("%s of kind %s is a read, whose result a submission loses; call it", q.Handler, q.Target.Kind))
 		return
 	}
-	id, body := q.identity(h), answers.BodyOf(q.Request)
+	id, body := q.identity(h), q.body()
 	if q.isRepeat(id, body) || q.refuseForWorkflow(h) || !q.admit(id) || !q.admitSubmission() {
 		return
 	}

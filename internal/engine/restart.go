@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/holdfast-io/holdfast/internal/engine/answers"
 	"github.com/holdfast-io/holdfast/internal/engine/rewind"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
@@ -28,7 +27,7 @@ func (q request) namedRun() *instance {
 // restart ends the run of a workflow and begins another one. The callers of the workflow wait for
 // the new run.
 func (q request) restart() {
-	p, id, body := q.p, q.identityOf(" restart"), answers.BodyOf(q.Request)
+	p, id, body := q.p, q.identityOf(" restart"), q.body()
 	if q.isRepeat(id, body) || !q.admit(id) {
 		return
 	}
@@ -52,7 +51,7 @@ func (q request) restart() {
 		record.Changes = append(record.Changes, msg.Change{Kind: msg.ChangeAppend, Field: msg.JournalField, Value: entry})
 	}
 	record.Workflow = &msg.Workflow{ // Input stays, so that a late repeat of the first start finds this run
-		Run: p.index + 1, Status: msg.WorkflowRunning, Input: known.Input, Begin: cut.Begin, Cancelling: cut.Cancelling,
+		Run: p.index + 1, Status: msg.WorkflowRunning, Input: i.lastingInput(), Begin: cut.Begin, Cancelling: cut.Cancelling,
 		Callers: known.Callers, CodeVersion: p.config.CodeVersion, StartedAt: p.now,
 		Chain: known.Chain, Hold: known.Hold, Joined: known.Joined, Traceparent: known.TraceparentOfRestart(i.ref),
 	}

@@ -314,6 +314,10 @@ func (p *Partition) endTurn(g *group, o *msg.Outcome) {
 		size += g.deliveries[n].Size()
 	}
 	switch {
+	case o.Unfit:
+		p.stats.Faults++
+		g.putBackInputs()
+		p.parkRun(g.i, o.Fault, true)
 	case o.Fault != "":
 		g.handleFault(o.Fault, o.Park)
 	case o.Panicked:
@@ -351,8 +355,7 @@ func (g *group) handleFault(reason string, park bool) {
 	p.stats.Faults++
 	g.putBackInputs()
 	if park || l.faults >= p.config.Limits.AttemptsMax {
-		p.park(g.i, nil, reason)
-		p.acceptOutcomes(g.i)
+		p.parkRun(g.i, reason, false)
 		return
 	}
 	p.retryLater(g.i, l.faults)

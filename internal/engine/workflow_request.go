@@ -53,7 +53,7 @@ func (q request) refuseForWorkflow(h *handler) bool {
 		q.reply(i.index, msg.Reply{Err: msg.Errorf(msg.CodeConflict,
 			"%s has ended; it is %s and takes no signals", q.Target, known.Status)})
 	case h.Mode == msg.ModeWorkflow:
-		same := known.Input == bodyFingerprint(q.Payload)
+		same := i.wasStartedWith(q.Payload)
 		if q.OnConflict == msg.ConflictReplace || q.OnConflict == msg.ConflictAttach && same && !known.Tombstone {
 			return false
 		}
@@ -72,7 +72,7 @@ func (q request) replaceRun(h *handler) {
 	if h.Mode != msg.ModeWorkflow || q.OnConflict != msg.ConflictReplace || q.NotBefore > q.p.now || i == nil || i.workflow() == nil {
 		return
 	}
-	if known := i.workflow(); !known.Status.Ended() && known.Due == 0 && known.Input != bodyFingerprint(q.Payload) {
+	if known := i.workflow(); !known.Status.Ended() && known.Due == 0 && !i.wasStartedWith(q.Payload) {
 		q.p.terminateRun(i, "another run replaces it", nil)
 	}
 }
@@ -82,7 +82,7 @@ func (q request) replaceRun(h *handler) {
 func (q request) startReply(id msg.InvocationID) msg.Reply {
 	reply := msg.Reply{Invocation: id}
 	if i := q.p.findInstance(q.Target); i != nil && i.workflow() != nil {
-		if later := q.NotBefore > q.p.now && q.OnConflict == msg.ConflictReplace; !later || i.workflow().Input == bodyFingerprint(q.Payload) {
+		if later := q.NotBefore > q.p.now && q.OnConflict == msg.ConflictReplace; !later || i.wasStartedWith(q.Payload) {
 			reply.Workflow = i.shownWorkflow()
 		}
 	}
@@ -283,7 +283,7 @@ func (q request) resolvePromise() {
 	case known.Status.Ended() || known.Run != q.Promise.Run && !rewind.Kept(q.Promise.Step, q.Promise.Run, i.journal()):
 		q.reply(i.index, msg.Reply{Err: msg.Errorf(msg.CodeConflict, "the run of %s that made the promise has ended", q.Target)})
 		return
-	case len(known.Begin) > 0: // the first turn after a restart opens the kept promises
+	case len(known.Begin) > 0 && known.Begin[len(known.Begin)-1].Kind != msg.DeliveryAccept: // the first turn after a restart opens the kept promises
 		q.reply(i.index, msg.Reply{Err: msg.Errorf(msg.CodeUnavailable, "%s has not continued since its restart: try again later", q.Target)})
 		return
 	case !i.closePromise(record, q.Promise.Step):

@@ -18,7 +18,7 @@ import (
 // conflict policy of the message decides.
 func (p *Partition) startWorkflow(in *input, w *msg.Workflow) {
 	m := in.message
-	switch same := w != nil && w.Input == bodyFingerprint(m.Payload); {
+	switch same := w != nil && in.target.wasStartedWith(m.Payload); {
 	case w == nil:
 		p.beginRun(in)
 	case m.OnConflict == msg.ConflictReplace && !same:
@@ -41,11 +41,6 @@ func (p *Partition) startWorkflow(in *input, w *msg.Workflow) {
 	}
 }
 
-// bodyFingerprint returns the fingerprint by which a start recognises an equal input.
-func bodyFingerprint(b msg.Payload) msg.Fingerprint {
-	return msg.FingerprintOf([]byte(b.ContentType), b.Body)
-}
-
 // conflictError returns the error of a start that conflicts with the present run, or of a
 // request for a result that is not kept. Input is the input of the start, or nil.
 func conflictError(i *instance, input *msg.Payload) *msg.Error {
@@ -54,16 +49,11 @@ func conflictError(i *instance, input *msg.Payload) *msg.Error {
 		return msg.Errorf(msg.CodeConflict,
 			"%s was %s at %s and its result has expired; use another id", ref, w.Status, w.EndedAt.Std().Format(time.RFC3339)).With(msg.CodeAlreadyExists)
 	}
-	if input == nil || w.Input == bodyFingerprint(*input) {
+	if input == nil || i.wasStartedWith(*input) {
 		return msg.Errorf(msg.CodeConflict, "%s already exists and is %s", ref, w.ShownStatus()).With(msg.CodeAlreadyExists)
 	}
-	present := "one that has expired"
-	if begin, ok := i.firstDelivery(); ok {
-		present = shortened(begin.Payload)
-	}
 	return msg.Errorf(msg.CodeConflict,
-		"%s already exists with another input and is %s: it has %s, the request has %s; use another id",
-		ref, w.ShownStatus(), present, shortened(*input))
+		"%s already exists with another input and is %s: %s; use another id", ref, w.ShownStatus(), i.inputDifference(*input))
 }
 
 // shownMax bounds the part of a value that an error shows: a line has room for two.
@@ -194,7 +184,7 @@ func (f runRecord) finishRun(o *msg.Outcome) *ending {
 		if o.Tail.Target == f.i.ref { // the callers wait for the next run
 			p.unlockKeys(f.Record, f.i, w)
 			f.Changes = []msg.Change{{Kind: msg.ChangeClear, Field: msg.JournalField}}
-			w.Run, w.Promises, w.CodeVersion = p.index+1, nil, p.config.CodeVersion
+			w.Run, w.Input, w.Promises, w.CodeVersion = p.index+1, f.i.lastingInput(), nil, p.config.CodeVersion
 			first, _ := f.i.firstDelivery()
 			w.Begin = append(beginning(msg.Delivery{Kind: msg.DeliveryStart, Name: first.Name, Payload: o.Tail.Payload}, w.Cancelling), o.Begin...)
 			return nil

@@ -137,10 +137,8 @@ func TestStartsWithOneIDAndInputAreOneWorkflow(t *testing.T) {
 	first, second := r.startFlow("w", actions...), r.startFlow("w", actions...)
 	other := r.startFlow("w", action{Do: "fail"}).reply(t)
 	want(t, other, msg.CodeConflict)
-	for _, input := range []msg.Payload{script(actions...), script(action{Do: "fail"})} {
-		if !strings.Contains(other.Err.Message, string(input.Body[:min(len(input.Body), shownMax)])) {
-			t.Errorf("%q does not show the input %s", other.Err.Message, input.Body)
-		}
+	if place := `in [0]["Do"] it has "await", the request has "fail"`; !strings.Contains(other.Err.Message, place) {
+		t.Errorf("%q does not show the difference %s", other.Err.Message, place)
 	}
 	reject := msg.Request{Target: flowRef("w"), Handler: msg.HandlerRun, Payload: script(actions...), OnConflict: msg.ConflictReject}
 	want(t, r.call(reject), msg.CodeConflict)

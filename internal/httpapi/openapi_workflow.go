@@ -32,7 +32,7 @@ func addWorkflow(paths object, kind *msg.Kind) {
 	accepted := object{"202": emptyResponse("The request is durable")}
 	for name, summary := range map[string]string{
 		"cancel": "Ask a run to stop", "terminate": "End a run at once", "pause": "Pause a run until it is resumed",
-		"resume": "Resume a paused or parked run",
+		"resume": "Resume a paused or parked run", "accept": "Let a run continue whose recorded steps differ from the code in their values",
 	} {
 		paths[one+"/"+name] = object{"parameters": []object{id},
 			"post": operation("_"+name, summary, []object{parameterRef("IdempotencyKey")}, accepted)}

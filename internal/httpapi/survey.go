@@ -35,7 +35,7 @@ type bulkList struct {
 var bulkLists = map[string]bulkList{
 	"workflows": {msg.SubjectRuns, runFilters, map[string]msg.Operation{
 		"pause": msg.OperationPause, "resume": msg.OperationResume, "cancel": msg.OperationCancel,
-		"terminate": msg.OperationTerminate, "restart": msg.OperationRestart,
+		"terminate": msg.OperationTerminate, "restart": msg.OperationRestart, "accept": msg.OperationAccept,
 	}},
 	"dead-letters": {msg.SubjectDeadLetters, stuckFilters, map[string]msg.Operation{"redeliver": msg.OperationRedeliver, "discard": msg.OperationDiscard}},
 	"parked":       {msg.SubjectParked, stuckFilters, map[string]msg.Operation{"resume": msg.OperationResume}},

@@ -12,7 +12,7 @@ import (
 )
 
 // controls lists the operations that are the last segment of their path.
-var controls = []client.Operation{client.Cancel, client.Terminate, client.Pause, client.Resume}
+var controls = []client.Operation{client.Cancel, client.Terminate, client.Pause, client.Resume, client.Accept}
 
 // serveWorkflows serves the paths under /v1/workflows/.
 func (h *Handler) serveWorkflows(w http.ResponseWriter, r *http.Request, path segments) (Route, int) {

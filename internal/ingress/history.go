@@ -1,6 +1,8 @@
 package ingress
 
 import (
+	"encoding/json"
+
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -65,6 +67,9 @@ func startedRun(r *msg.Request, reply *msg.Reply) *answer.Workflow {
 func describe(target msg.Ref, reply *msg.Reply) answer.Workflow {
 	w := reply.Workflow
 	run := summarise(target, w)
+	if w.HandedOver() {
+		run.TailCall = &answer.Target{Kind: w.Next.Kind, Key: w.Next.Key}
+	}
 	for i := range reply.Parked {
 		parked := parkedOf(&reply.Parked[i])
 		run.Parked = &parked
@@ -136,6 +141,7 @@ func historyOf(target msg.Ref, reply *msg.Reply, details Details) (client.Reply,
 	stepOf := func(s *msg.Step) answer.Step {
 		id.Step++
 		step := answer.Step{Number: uint64(id.Step), Kind: s.Kind.String(), Name: s.Name, Outcome: outcomes[id.Step]}
+		step.Input, step.InputBytes = inputOf(s)
 		if s.Kind == msg.StepPromise {
 			step.Promise = id.String()
 		}
@@ -145,6 +151,14 @@ func historyOf(target msg.Ref, reply *msg.Reply, details Details) (client.Reply,
 		return answer.Entry{Time: e.Time.Std(), Deliveries: each(e.Deliveries, deliveryOf), Steps: each(e.Steps, stepOf)}
 	})
 	return encode(history)
+}
+
+// inputOf returns what a step has kept of its input, and the size of the input if that is not all.
+func inputOf(s *msg.Step) (json.RawMessage, uint64) {
+	if s.InputBytes > msg.StepInputMax {
+		return valueOrNil(s.Input), s.InputBytes
+	}
+	return valueOrNil(s.Input), 0
 }
 
 // storedEntries returns the journal of a run as it is stored, and its size.
@@ -206,7 +220,7 @@ func deliveryOf(d *msg.Delivery) answer.Delivery {
 	switch d.Kind {
 	case msg.DeliveryOutcome, msg.DeliveryRestart:
 		shown.Step = uint64(d.Step)
-	case msg.DeliverySignal, msg.DeliveryStart:
+	case msg.DeliverySignal, msg.DeliveryStart, msg.DeliveryAccept:
 		shown.Name, shown.Payload = d.Name, valueOf(d.Payload)
 	}
 	return shown

@@ -68,7 +68,7 @@ func parkedEntity(p *msg.Parked) answer.ParkedEntity {
 }
 
 func parkedOf(p *msg.Parked) answer.Parked {
-	return answer.Parked{Reason: p.Reason, Since: p.Since.Std(), Waiting: p.Waiting}
+	return answer.Parked{Reason: p.Reason, Since: p.Since.Std(), Waiting: p.Waiting, Unfit: p.Unfit}
 }
 
 func lockOf(l *msg.Lock) answer.Lock {

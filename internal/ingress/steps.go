@@ -89,6 +89,7 @@ func recordedSteps(journal []msg.Entry) []recordedStep {
 
 func (s *recordedStep) detail() stepDetail {
 	shown := stepDetail{Number: s.number, Kind: s.Kind.String(), Name: s.Name, StartedAt: s.started.Std()}
+	shown.Input, shown.InputBytes = inputOf(s.Step)
 	if to, handler := pending.Addressee(s.Step); to.Kind != "" && (s.Kind == msg.StepCall || s.Kind == msg.StepSend || s.Kind == msg.StepChild) {
 		shown.Target, shown.Name = &answer.Target{Kind: to.Kind, Key: to.Key}, handler
 	}
@@ -187,5 +188,7 @@ func addTask(shown *stepDetail, x *msg.Pending) {
 	if shown.AttemptsMax = x.Task.Retry.Attempts; x.Task.Deadline > 0 {
 		shown.Deadline = x.Task.Deadline.Std()
 	}
-	shown.Input = valueOrNil(x.Task.Input)
+	if len(x.Task.Input.Body) > 0 {
+		shown.Input, shown.InputBytes = valueOf(x.Task.Input), 0
+	}
 }

@@ -65,6 +65,7 @@ var operations = map[client.Operation]operation{
 	client.Terminate: {msg.OperationTerminate, msg.ModeWorkflow},
 	client.Pause:     {msg.OperationPause, msg.ModeWorkflow},
 	client.Resume:    {msg.OperationResume, msg.ModeWorkflow},
+	client.Accept:    {msg.OperationAccept, msg.ModeWorkflow},
 	client.Restart:   {msg.OperationRestart, msg.ModeWorkflow},
 	client.Resolve:   {msg.OperationResolve, msg.ModeWorkflow},
 	client.Reject:    {msg.OperationResolve, msg.ModeWorkflow},

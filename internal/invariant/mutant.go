@@ -23,6 +23,8 @@ const (
 	IgnoreDeadlocks            // engine: runs that wait for each other are not searched for
 	ReverseDeferred            // engine: deferred messages are offered in reverse order
 	SplitGroups                // workflow: re-execution delivers the entries of a group one by one
+	CompareBytes               // workflow: the inputs of steps are compared as bytes
+	MissEarlyEnd               // workflow: an end within the last entry of a journal is not noticed
 	TrustCache                 // embedded: bytes read from the page cache count as durable
 	SkipChecksum               // embedded: the checksums in a checkpoint are not checked
 	TrustSeal                  // embedded: a seal read from the page cache counts as durable
@@ -78,6 +80,8 @@ var mutantNames = [MutantCount]string{
 	IgnoreDeadlocks:     "ignore deadlocks",
 	ReverseDeferred:     "deferred messages in reverse order",
 	SplitGroups:         "re-execution without delivery groups",
+	CompareBytes:        "compare inputs as bytes",
+	MissEarlyEnd:        "miss an end before that of the journal",
 	TrustCache:          "trust the page cache at recovery",
 	SkipChecksum:        "skip the checksum of a slice",
 	TrustSeal:           "trust a seal in the page cache",

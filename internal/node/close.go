@@ -15,6 +15,7 @@ import (
 // close waits for running activities until work ends, and for handlers until ctx ends. Then it
 // takes a checkpoint of every partition, so that the next start is fast.
 func (g *group) close(ctx, work context.Context) error {
+	g.check.close()
 	unfinished := g.activities.Close(work)
 	g.waitForRest(ctx) // the result of an activity becomes durable when its workflow receives it
 	unfinished = errors.Join(unfinished, g.executors.Close(ctx))
@@ -30,6 +31,7 @@ func (g *group) close(ctx, work context.Context) error {
 
 // stop ends the loops and the committer.
 func (g *group) stop() {
+	g.check.close()
 	g.revisions.stop()
 	g.driver.Stop()
 	for i := range g.loops {

@@ -77,8 +77,10 @@ type group struct {
 	pooled     program.Program // as executors call it
 	saver      *saver
 	revisions  *revisions
-	observed   []observed // by loop
-	problems   []problems // by loop
+	check      *runCheck
+	checking   chan struct{} // has an element while a log group of the node checks runs
+	observed   []observed    // by loop
+	problems   []problems    // by loop
 	recovery   Recovery
 	prompt     map[string]bool     // kinds whose turns run on the loop
 	first      []*partition.Output // by loop: its output of before the first turn
@@ -125,7 +127,7 @@ func (r Recovery) add(o Recovery) Recovery {
 func newGroup(c Config) *group {
 	g := &group{
 		config: c, broken: make(chan struct{}), flushed: make(chan int, c.Loops), stopped: make(chan struct{}), prompt: map[string]bool{},
-		observed: make([]observed, c.Loops), problems: make([]problems, c.Loops), pooled: c.Program,
+		observed: make([]observed, c.Loops), problems: make([]problems, c.Loops), pooled: c.Program, checking: make(chan struct{}, 1),
 	}
 	for _, k := range c.Program.Describe().Kinds {
 		g.prompt[k.Name] = k.Prompt
@@ -192,6 +194,7 @@ func (g *group) run(opened func()) {
 		Marks: newMarks(handlers), Logger: c.Logger, NoSpin: c.Host.Identity().Groups > 1,
 		Done: g.turnEnded, Abandon: func(t *msg.Turn) { g.driver.Command(t.Partition, t.GivenUp()) },
 	})
+	g.check = startCheck(g)
 	opened()
 	g.driver.Start()
 }

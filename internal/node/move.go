@@ -93,7 +93,7 @@ func (n *ClusterNode) loadGroup(a *member.Action) (*group, error) {
 	}
 	c.CheckpointBytes = cmp.Or(c.CheckpointBytes, groupCheckpointBytes)
 	g := newGroup(c.withDefaults())
-	g.release = release
+	g.release, g.checking = release, n.checking
 	g.depart = n.relay.Command
 	g.fails = func(error) { n.closeRoute(a.Group, g) }
 	var yield func(context.Context) error

@@ -65,7 +65,7 @@ func (c *comparison) members(old, now *Value) bool {
 		default:
 			a, b = a[1:], b[1:]
 		}
-		path, field := "."+x.name, "."+x.name
+		path, field := "."+x.shownName(), "."+x.shownName()
 		if !now.isStruct() {
 			path, field = "["+strconv.Quote(x.name)+"]", "[]"
 		}
@@ -82,7 +82,7 @@ func (v *Value) absent() *Value {
 	if v.field != nil && !v.isZero() { // a zero beside a member of the same name differs from its absence
 		zero, _ = Of([]byte(v.field.Zero), v.typ)
 	}
-	zero.name = v.name
+	zero.name, zero.field = v.name, v.field
 	return &zero
 }
 
@@ -102,7 +102,7 @@ const (
 
 // shownBeside returns a short text of a value. Of a long one it has the place where the other differs.
 func (v *Value) shownBeside(other *Value) string {
-	text, beside := v.String(), other.String()
+	text, beside := string(v.show(nil)), string(other.show(nil))
 	same := 0
 	for same < min(len(text), len(beside)) && text[same] == beside[same] {
 		same++

@@ -15,15 +15,15 @@ const markBytes = 80
 // which strings stand for the largest parts, with their beginning, size and checksum. Outlines of
 // different values differ, so that they show where the values do.
 func Outline(v Value, size int) []byte {
-	text := v.append(nil)
+	text := v.show(nil)
 	if len(text) <= size {
 		return text
 	}
 	if share := v.share(size - len(text)); share >= markBytes {
-		return v.appendWith(nil, func(item *Value, b []byte) []byte { return append(b, Outline(*item, share)...) })
+		return v.appendWith(nil, true, func(item *Value, b []byte) []byte { return append(b, Outline(*item, share)...) })
 	}
 	const shown = 16
-	begin, sum := bytes.TrimPrefix(text, []byte(`"`))[:shown], sha256.Sum256(text)
+	begin, sum := bytes.TrimPrefix(text, []byte(`"`))[:shown], sha256.Sum256(v.Bytes())
 	for !utf8.Valid(begin) {
 		begin = begin[:len(begin)-1]
 	}
@@ -35,7 +35,7 @@ func Outline(v Value, size int) []byte {
 func (v *Value) share(change int) int {
 	sizes, room := make([]int, len(v.items)), change
 	for n := range v.items {
-		sizes[n] = len(v.items[n].append(nil))
+		sizes[n] = len(v.items[n].show(nil))
 		room += sizes[n]
 	}
 	slices.Sort(sizes)

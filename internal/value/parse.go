@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// parse returns a value as it is spelt, except that the fields of structs have their own names.
+// parse returns a value as it is spelt.
 func parse(text []byte, t *Type) (Value, bool) {
 	if len(text) == 0 || !json.Valid(text) { // which also bounds the depth
 		return Value{}, len(text) == 0
@@ -69,7 +69,7 @@ func (p *parser) item(of *Type, named bool) Value {
 	if of != nil {
 		t = of.Element
 		if field = of.field(name); field != nil {
-			name, t = field.Name, field.Type
+			name, t = field.Key, field.Type
 		}
 	}
 	v := p.value(t)

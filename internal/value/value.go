@@ -8,7 +8,7 @@
 //
 //  1. Two texts have the same canonical text exactly if Differences finds none.
 //  2. The canonical text of a value does not change when its type gains or loses fields that are
-//     zero, or orders them anew.
+//     zero, orders them anew, or changes the case of their names.
 //  3. The canonical text is stored, as a part of hashes. It never changes.
 //  4. Numbers keep all of their digits.
 package value
@@ -32,6 +32,7 @@ type Type struct {
 // Field is a field of a struct.
 type Field struct {
 	Name string
+	Key  string // its name in canonical texts: in lower case, unless another field has that name, too
 	Type *Type
 	Zero string // the canonical text of its zero value
 }
@@ -55,7 +56,7 @@ type Value struct {
 	typ   *Type
 
 	// Of a member of an object.
-	name   string
+	name   string // Field.Key, or the name itself
 	quoted []byte // the name as it was spelt
 	field  *Field // nil: an entry of a map, or unknown to its struct
 }
@@ -95,22 +96,32 @@ func (v *Value) isScalar() bool { return v.lead() != '{' && v.lead() != '[' }
 
 func (v *Value) isStruct() bool { return v.lead() == '{' && v.typ != nil && v.typ.Struct }
 
-func (v *Value) append(b []byte) []byte {
+func (v *Value) append(b []byte) []byte { return v.appendWith(b, false, (*Value).append) }
+
+// show is append with the names of fields in their own case, for people.
+func (v *Value) show(b []byte) []byte { return v.appendWith(b, true, (*Value).show) }
+
+func (v *Value) shownName() string {
+	if v.field != nil {
+		return v.field.Name
+	}
+	return v.name
+}
+
+// appendWith appends a value, and lets a function append its items.
+func (v *Value) appendWith(b []byte, shown bool, item func(*Value, []byte) []byte) []byte {
 	if v.isScalar() {
 		return append(b, v.text...)
 	}
-	return v.appendWith(b, (*Value).append)
-}
-
-// appendWith appends an object or a list, and lets a function append its items.
-func (v *Value) appendWith(b []byte, item func(*Value, []byte) []byte) []byte {
 	b = append(b, v.lead())
 	for n := range v.items {
 		if n > 0 {
 			b = append(b, ',')
 		}
-		if v.lead() == '{' {
-			b = append(appendString(b, v.items[n].name), ':')
+		if m := &v.items[n]; v.lead() == '{' && shown {
+			b = append(appendString(b, m.shownName()), ':')
+		} else if v.lead() == '{' {
+			b = append(appendString(b, m.name), ':')
 		}
 		b = item(&v.items[n], b)
 	}

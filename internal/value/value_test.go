@@ -34,6 +34,7 @@ type order struct {
 	Cents  int64
 	Rate   float64
 	ID     int64 `json:"id,string"`
+	Other  int   `json:"ID"`
 	VIP    bool  `json:",omitempty"`
 	State  state
 	At     time.Time
@@ -106,6 +107,7 @@ func TestDifferencesNameThePlaceAndBothValues(t *testing.T) {
 		{`{"Lines":[]}`, `{"Lines":[{}]}`, `Lines[0] (Lines[]): nothing, {}`},
 		{`{"Lost":"x"}`, `{}`, `Lost (Lost): "x", nothing`},
 		{`{"Cents":5}`, `{"Cents":5,"cents":0}`, `Cents (Cents): nothing, 0`},
+		{`{"ID":1}`, `{"ID":1,"id":"1"}`, `id (id): "0", "1"`},
 		{``, `null`, ` (): nothing, null`},
 		{`"` + long + `a"`, `"` + long + `b"`, ` (): …` + long[:40] + `a", …` + long[:40] + `b"`},
 	} {
@@ -118,7 +120,7 @@ func TestDifferencesNameThePlaceAndBothValues(t *testing.T) {
 // Hashes in journals cover these bytes.
 func TestCanonicalTextIsStable(t *testing.T) {
 	const text = `{"Rate":12.50e-1,"Item":"\u003c\"\\\n\t","Meta":[1e21,1e20,1e-22,-0.5,true,{"b":0,"a":null}],"At":"2026-01-02T03:04:05.10+01:00","Cents":0}`
-	const want = `{"At":"2026-01-02T03:04:05.1+01:00","Item":"<\"\\\n\u0009","Meta":[1e21,100000000000000000000,1e-22,-0.5,true,{"a":null,"b":0}],"Rate":1.25}`
+	const want = `{"at":"2026-01-02T03:04:05.1+01:00","item":"<\"\\\n\u0009","meta":[1e21,100000000000000000000,1e-22,-0.5,true,{"a":null,"b":0}],"rate":1.25}`
 	if got := value.Canonical([]byte(text), typeOf[order]()); string(got) != want {
 		t.Errorf("got %s, want %s", got, want)
 	}

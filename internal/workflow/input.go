@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/invariant"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/value"
 )
@@ -44,7 +45,7 @@ func (r *run) addStepWith(w stepRequest, to Receiver, input msg.Payload, hash ha
 	case !r.replaying:
 		r.keepInput(step, to, input, hash)
 	case step.Hash == hash(input):
-	case step.Kind != w.kind || step.Name != w.text():
+	case step.Kind != w.kind || step.Name != w.text() || invariant.Mutated(invariant.CompareBytes):
 		r.failMismatch(stepText(step.Kind, step.Name), w)
 	default:
 		(&comparison{run: r, step: step, to: to, typ: r.runtime.inputType(to)}).inputs(input, hash)

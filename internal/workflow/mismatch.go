@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/holdfast-io/holdfast/internal/invariant"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -120,7 +121,7 @@ func (r *run) stopAhead(m *Mismatch) {
 
 // stopBeforeEnd lets the run wait if it would end before its journal does.
 func (r *run) stopBeforeEnd() {
-	for r.replaying && !r.final {
+	for r.replaying && !r.final && !invariant.Mutated(invariant.MissEarlyEnd) {
 		if r.skipPatches(nil); len(r.recorded) > 0 {
 			return
 		}

@@ -261,7 +261,7 @@ func (r *run) replay(e *msg.Entry) {
 	r.skipPatches(nil)
 	if len(r.recorded) > 0 {
 		r.failure = r.missing(&r.recorded[0])
-	} else if r.ended && !r.final { // by a panic, which does not stop before the end
+	} else if r.ended && !r.final && !invariant.Mutated(invariant.MissEarlyEnd) { // by a panic, which does not stop before the end
 		r.failure = r.endedEarly()
 	}
 }

@@ -134,7 +134,7 @@ func (r *Runtime) Turn(ctx context.Context, d *Definition, t *msg.Turn) *msg.Out
 // executeFor executes the journal of a turn, and stops the run if it does not fit. Differences do not
 // keep a run that has ended from answering queries.
 func (r *run) executeFor(t *msg.Turn) {
-	ended := t.Workflow.Status.Ended()
+	ended := t.Workflow.Status.Ended() || t.Workflow.HandedOver()
 	if r.execute(t.State.Fields, ended); r.failure != nil || !ended || t.Checks() {
 		r.failure = r.mismatch(t.Workflow.Begin)
 	}

@@ -202,7 +202,7 @@ func doVisit(ctx *holdfast.UpdateContext[guest], _ holdfast.Void) (int, error) {
 
 // app is the program without schedules. Its activities change o.
 func app(o outside) *holdfast.App {
-	return holdfast.NewApp("world", holdfast.Version("1"), o.parts(), pass.Handle(doPass), flow.Handle(doFlow),
+	return holdfast.NewApp("world", holdfast.Version("1"), o.parts(), parcels.parts(doParcel), pass.Handle(doPass), flow.Handle(doFlow),
 		scratches.Options(holdfast.EntityOptions[scratch]{}))
 }
 

@@ -92,7 +92,9 @@ func newWorldOf(do deed, c world.Config, clients, operations int) (*world.World,
 
 // act does one random operation.
 func (l *ledger) act(w *world.World, c *world.Client, door *holdfast.ClientContext) {
-	switch n := c.Random.IntN(142); {
+	switch n := c.Random.IntN(145); {
+	case n >= 142:
+		l.parcel(w, c, door)
 	case n >= 138:
 		l.beat(w, c, door)
 	case n >= 134:

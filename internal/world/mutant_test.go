@@ -47,6 +47,8 @@ var mutants = []struct {
 	{invariant.ReverseDeferred, "", nil, nil},
 	{invariant.TrustCache, "", []fault.Kind{fault.TornDisk, fault.PowerCut}, nil},
 	{invariant.SplitGroups, "", nil, nil},
+	{invariant.CompareBytes, "", []fault.Kind{fault.Upgrade}, (*ledger).parcel},
+	{invariant.MissEarlyEnd, "", []fault.Kind{fault.Upgrade}, (*ledger).parcel},
 	{invariant.SkipChecksum, "the bit flips in a copy of the disk, which no client uses", nil, nil},
 }
 

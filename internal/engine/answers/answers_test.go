@@ -26,7 +26,7 @@ func keyed(key, body string) *msg.Request {
 
 // repeat makes a request and returns the code of the error in its reply.
 func repeat(t *Table, r *msg.Request, w msg.Waiter) (repeated bool, reply *msg.Reply, code string) {
-	repeated, _, reply = t.Repeat(r, IdentityOf(r, r.Handler), BodyOf(r), w)
+	repeated, _, reply = t.Repeat(r, IdentityOf(r, r.Handler), BodyOf(r, nil), w)
 	if reply != nil && reply.Err != nil {
 		code = reply.Err.Code
 	}
@@ -36,7 +36,7 @@ func repeat(t *Table, r *msg.Request, w msg.Waiter) (repeated bool, reply *msg.R
 // complete puts the answer to a request into the table.
 func complete(t *Table, r *msg.Request, output string, index msg.Index) {
 	var record msg.Record
-	t.Remember(&record, msg.Answer{Invocation: r.Invocation, Status: msg.StatusCompleted, Body: BodyOf(r),
+	t.Remember(&record, msg.Answer{Invocation: r.Invocation, Status: msg.StatusCompleted, Body: BodyOf(r, nil),
 		Payload: msg.Payload{Body: []byte(output)}}, IdentityOf(r, r.Handler))
 	for _, a := range record.Answers {
 		t.Put(a, index, msg.Time(index))
@@ -50,7 +50,7 @@ func TestRepeatWaitsWithTheFirstRequestAndThenGetsItsAnswer(t *testing.T) {
 		t.Fatal("the first request is a repeat")
 	}
 	var f Flight
-	table.BeginFlight(&f, IdentityOf(first, "h"), BodyOf(first), Waiting{&client{"first"}, first.Invocation})
+	table.BeginFlight(&f, IdentityOf(first, "h"), BodyOf(first, nil), Waiting{&client{"first"}, first.Invocation})
 	if repeated, reply, _ := repeat(table, keyed("k", "body"), &client{"second"}); !repeated || reply != nil {
 		t.Fatalf("got repeated %v with reply %+v, want a repeat that waits", repeated, reply)
 	}
@@ -77,7 +77,7 @@ func TestMoveWaitersKeepsThem(t *testing.T) {
 	table, first, second := newTable(limits.Limits{}), keyed("k", ""), keyed("k", "")
 	one, two := &client{"one"}, &client{"two"}
 	var f Flight
-	table.BeginFlight(&f, IdentityOf(first, "h"), BodyOf(first), Waiting{one, first.Invocation})
+	table.BeginFlight(&f, IdentityOf(first, "h"), BodyOf(first, nil), Waiting{one, first.Invocation})
 	repeat(table, second, two)
 	table.MoveWaiters(&f, first.Invocation)
 	table.EndFlight(&f)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/value"
 )
 
 // Identity recognises a repeated request. It is a session and its number, or the
@@ -27,11 +28,29 @@ func IdentityOf(r *msg.Request, handler string) Identity {
 
 // BodyOf returns the fingerprint that detects another body under the same idempotency
 // key. A session needs none, because it uses each number once.
-func BodyOf(r *msg.Request) msg.Fingerprint {
+func BodyOf(r *msg.Request, t *value.Type) msg.Fingerprint {
 	if r.Identity.IdempotencyKey == "" {
 		return msg.Fingerprint{}
 	}
-	parts := [][]byte{[]byte(r.Payload.ContentType), r.Payload.Body}
+	return fingerprintOf(r, Canonical(r.Payload, t))
+}
+
+// Canonical returns JSON in its canonical text, and any other payload as it is.
+func Canonical(p msg.Payload, t *value.Type) msg.Payload {
+	if p.ContentType == "" {
+		p.Body = value.Canonical(p.Body, t)
+	}
+	return p
+}
+
+// hasBody reports whether a remembered fingerprint is that of a request's body. Earlier versions have
+// remembered that of its bytes.
+func hasBody(r *msg.Request, body, remembered msg.Fingerprint) bool {
+	return body == remembered || r.Err == nil && fingerprintOf(r, r.Payload) == remembered
+}
+
+func fingerprintOf(r *msg.Request, body msg.Payload) msg.Fingerprint {
+	parts := [][]byte{[]byte(body.ContentType), body.Body}
 	for n := range r.Refs {
 		parts = append(parts, msg.AppendRefField(nil, 1, &r.Refs[n]))
 	}
@@ -68,7 +87,7 @@ func trimTarget(a *msg.Answer) {
 // CompletionOf returns the fingerprint of the result or error that completes a promise.
 func CompletionOf(r *msg.Request) msg.Fingerprint {
 	if r.Err == nil || r.Identity.IdempotencyKey == "" {
-		return BodyOf(r)
+		return BodyOf(r, nil)
 	}
 	return msg.FingerprintOf(r.Err.Code, fmt.Sprint(r.Err.Class), r.Err.Message, string(r.Err.Detail))
 }

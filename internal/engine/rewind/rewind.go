@@ -79,7 +79,7 @@ func (c *cutter) deliver(deliveries []msg.Delivery) {
 		switch {
 		case c.Journal == nil:
 			c.Cancelling = c.Cancelling || d.Kind == msg.DeliveryCancel
-		case kept || d.Kind == msg.DeliverySignal:
+		case kept || d.Kind == msg.DeliverySignal || d.Kind == msg.DeliveryAccept:
 			c.Begin = append(c.Begin, d)
 		}
 	}

@@ -29,7 +29,8 @@ type ParkedEntity struct {
 type Parked struct {
 	Reason  string    `json:"reason"`
 	Since   time.Time `json:"since"`
-	Waiting int       `json:"waiting"` // number of pending inputs
+	Waiting int       `json:"waiting"`         // number of pending inputs
+	Unfit   bool      `json:"unfit,omitempty"` // it is a run whose journal does not fit the code
 }
 
 // LockPage is a page of the keys that workflows hold.

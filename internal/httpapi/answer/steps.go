@@ -41,12 +41,13 @@ type StepDetail[Pending any] struct {
 	Retries     uint32          `json:"retries,omitempty"`      // failed attempts before the last or present one
 	FailedAt    []time.Time     `json:"failed_at,omitempty"`    // of the last retries
 	LastError   *Error          `json:"last_error,omitempty"`   // of the retries
-	Input       json.RawMessage `json:"input,omitempty"`        // of a pending activity, up to 4 KiB
+	Input       json.RawMessage `json:"input,omitempty"`        // up to 1 KiB, or 4 KiB while an activity is pending; an outline of a larger one in JSON
+	InputBytes  uint64          `json:"input_bytes,omitempty"`  // of the whole input, if Input does not have all of it
 	AttemptsMax uint32          `json:"attempts_max,omitempty"` // of a pending activity
 	Deadline    time.Time       `json:"deadline,omitzero"`      // of all its attempts
 }
 
-// RunEvent is a signal, a request to stop, or a restart from a step.
+// RunEvent is a signal, a request to stop, a restart from a step, or the acceptance of differences.
 type RunEvent struct {
 	Delivery
 	Time         time.Time `json:"time"`

@@ -89,6 +89,8 @@ type Overview struct {
 	Entities      int          `json:"entities"`
 	Waiting       int          `json:"waiting"` // inputs in queues
 	OldestWaiting *OldestInput `json:"oldest_waiting,omitempty"`
+	Unfit         int          `json:"unfit"`              // parked runs whose journals do not fit the code
+	Checking      bool         `json:"checking,omitempty"` // some open runs were not checked since the start, so Unfit may grow
 	Workflows     []RunCount   `json:"workflows"`
 	Troubles      []Trouble    `json:"troubles"`          // in the order of their types, then the largest first
 	Omitted       int          `json:"omitted,omitempty"` // failures in smaller troubles than the 50 largest of their type

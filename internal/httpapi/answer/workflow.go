@@ -18,6 +18,7 @@ type Workflow struct {
 	Tombstone    bool            `json:"tombstone,omitempty"`
 	Paused       bool            `json:"paused,omitempty"`
 	Cancelling   bool            `json:"cancelling,omitempty"`
+	TailCall     *Target         `json:"tail_call,omitempty"` // with which its function has returned; an open run waits for the result
 	Result       json.RawMessage `json:"result,omitempty"`
 	Error        *Error          `json:"error,omitempty"`
 	Parked       *Parked         `json:"parked,omitempty"`
@@ -78,11 +79,13 @@ type Delivery struct {
 
 // Step is a step that a run has started.
 type Step struct {
-	Number  uint64   `json:"number"`
-	Kind    string   `json:"kind"`
-	Name    string   `json:"name,omitempty"`
-	Promise string   `json:"promise,omitempty"`
-	Outcome *Outcome `json:"outcome,omitempty"`
+	Number     uint64          `json:"number"`
+	Kind       string          `json:"kind"`
+	Name       string          `json:"name,omitempty"`
+	Promise    string          `json:"promise,omitempty"`
+	Input      json.RawMessage `json:"input,omitempty"` // see StepDetail
+	InputBytes uint64          `json:"input_bytes,omitempty"`
+	Outcome    *Outcome        `json:"outcome,omitempty"`
 }
 
 // Outcome is the outcome of a step. Time is that of its delivery.

@@ -3,6 +3,7 @@ package members
 import (
 	"encoding/json"
 	"reflect"
+	"slices"
 	"strings"
 	"time"
 
@@ -56,7 +57,10 @@ func (m *typeMaker) addFields(to *value.Type, t reflect.Type) {
 	fields := m.fields(t)
 	to.Fields = make([]value.Field, len(fields))
 	for n, f := range fields {
-		to.Fields[n] = value.Field{Name: f.name, Type: m.valueType(f.source.Type)}
+		to.Fields[n] = value.Field{Name: f.name, Key: strings.ToLower(f.name), Type: m.valueType(f.source.Type)}
+		if slices.ContainsFunc(fields, func(other field) bool { return other.name != f.name && strings.EqualFold(other.name, f.name) }) {
+			to.Fields[n].Key = f.name
+		}
 		if field := &to.Fields[n]; field.Type != nil && field.Type.Struct && f.source.Type.Kind() == reflect.Struct {
 			field.Zero = "{}"
 		} else {

@@ -1,0 +1,142 @@
+package engine
+
+import (
+	"slices"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// This file finds the open runs whose journals do not fit the code, before an input wakes them,
+// and lets an operator accept their differences. A check is a read: it runs on a snapshot beside
+// the run's queue, and its result counts only if the journal is still the same.
+
+// checks is the volatile state of the check of all open runs.
+type checks struct {
+	from  msg.Ref // the next instance to look at
+	done  bool
+	unfit int // parked runs with Parked.Unfit
+}
+
+// checkBatch bounds the instances that one OperationCheck looks at.
+const checkBatch = 1024
+
+// checkDeathsMax is the number of processes that may end during the check of one run. The run is then
+// left alone, so that it does not end every later start.
+const checkDeathsMax = 2
+
+// needsCheck reports whether an instance is an open run whose journal no turn of this process has executed.
+func (i *instance) needsCheck() bool {
+	w := i.workflow()
+	return w != nil && !w.Status.Ended() && !w.HandedOver() && i.entries() > 0 && i.owned.previous == 0
+}
+
+// checkNext checks the next open run. The reply has the header of the run, if
+// there was one among the next instances.
+func (q request) checkNext() {
+	p, c := q.p, &q.p.checks
+	var found *instance
+	for seen := 0; !c.done && found == nil && seen < checkBatch; seen++ {
+		var i *instance
+		p.instances.order.Ascend(&instance{ref: c.from}, func(next *instance) bool { i = next; return false })
+		switch {
+		case i == nil:
+			c.done = true
+		case !i.kind.isWorkflow():
+			c.from = msg.Ref{Namespace: i.ref.Namespace, Kind: i.ref.Kind + "\x00"} // the next kind
+		default:
+			c.from = i.ref
+			if c.from.Key += "\x00"; i.needsCheck() {
+				found = i
+			}
+		}
+	}
+	if found == nil {
+		q.reply(0, msg.Reply{Found: !c.done})
+		return
+	}
+	q.beginCheck(found, msg.HandlerCheck)
+}
+
+// accept checks a run, and accepts the differences that the check finds. A repeat finds none.
+func (q request) accept() {
+	switch i := q.runningWorkflow(msg.WorkflowNone); {
+	case i == nil:
+	case i.needsCheck() || i.isUnfit():
+		q.beginCheck(i, msg.HandlerAccept)
+	default:
+		q.reply(i.index, msg.Reply{})
+	}
+}
+
+func (i *instance) isUnfit() bool {
+	return i.live != nil && i.live.parked != nil && i.live.parked.Unfit
+}
+
+func (q request) beginCheck(i *instance, handler string) {
+	p := q.p
+	t := &msg.Turn{Mode: msg.ModeQuery, Message: &msg.Message{Kind: msg.MessageCall, Target: i.ref, Handler: handler, Headers: q.Headers},
+		State: i.snapshot(), Now: p.now, Attempt: 1, Workflow: i.workflow(), Waiter: q.waiter, Seen: i.index}
+	if deaths := p.attempts.Of(t.Fingerprint(), p.now); deaths >= checkDeathsMax {
+		q.reply(0, msg.Reply{Found: true, Err: msg.Errorf(msg.CodeQuarantined, "the check of %s ended the process %d times", i.ref, deaths)})
+		return
+	}
+	p.out.Run(t)
+}
+
+// endCheck processes the outcome of a check.
+func (p *Partition) endCheck(t *msg.Turn, o *msg.Outcome) {
+	p.forgetAttempts(t.Fingerprint())
+	ref, accepts := t.Message.Target, t.Message.Handler == msg.HandlerAccept
+	i, reply := p.findInstance(ref), msg.Reply{Found: !accepts, Workflow: t.Workflow}
+	switch {
+	case o.Fault == "":
+	case !o.Unfit:
+		reply.Err = msg.Errorf(msg.CodeUnavailable, "%s: %s", ref, o.Fault)
+	case !i.isAsIn(t): // the next turn decides
+		if accepts {
+			reply.Err = msg.Errorf(msg.CodeUnavailable, "%s has changed during its check: try again", ref)
+		}
+	case accepts && o.Accept != nil:
+		reply.Found = true
+		o.Accept.By = msg.OriginOf(msg.Ref{}, t.Message.Headers)
+		p.acceptDifferences(i, *o.Accept)
+	default:
+		if p.instances.ensureLive(i).parked == nil {
+			p.parkRun(i, o.Fault, true)
+		}
+		if reply.Parked = []msg.Parked{*i.live.parked}; accepts {
+			reply.Err = msg.Errorf(msg.CodeConflict, "only other values and a left-out wait can be accepted: %s", o.Fault)
+		}
+	}
+	p.out.Reply(t.Waiter, p.index, reply)
+}
+
+// isAsIn reports whether an instance, which may be nil, is an open run that is as a check saw it,
+// and in no turn.
+func (i *instance) isAsIn(t *msg.Turn) bool {
+	if i == nil || i.workflow() == nil || i.live != nil && i.live.running != nil && i.live.running.group != nil {
+		return false
+	}
+	w := i.workflow()
+	return !w.Status.Ended() && w.Run == t.Workflow.Run && len(w.Begin) == len(t.Workflow.Begin) && i.entries() == t.State.Fields.Len(msg.JournalField)
+}
+
+// acceptDifferences makes an acceptance the next delivery of a run, and resumes the run if it is parked.
+func (p *Partition) acceptDifferences(i *instance, d msg.Delivery) {
+	w, r := *i.workflow(), p.recordOf(i)
+	w.Begin, r.Workflow = slices.Concat([]msg.Delivery{d}, w.Begin), &w
+	p.commit(r)
+	if i.live != nil && i.live.parked != nil {
+		p.unpark(i)
+	}
+	p.startNext(i)
+}
+
+// parkRun parks a workflow. Unfit says that its journal does not fit the code.
+func (p *Partition) parkRun(i *instance, reason string, unfit bool) {
+	p.park(i, nil, reason)
+	if i.live.parked.Unfit = unfit; unfit {
+		p.checks.unfit++
+	}
+	p.acceptOutcomes(i)
+}
