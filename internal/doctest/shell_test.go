@@ -280,7 +280,7 @@ func (s *shell) checkPackages(words []string) error {
 	var pattern string
 	for i := 0; i < len(words); i++ {
 		switch {
-		case words[i] == "-race", words[i] == "-v", strings.HasPrefix(words[i], "-seeds="), strings.HasPrefix(words[i], "-kill-for="):
+		case words[i] == "-race", words[i] == "-v", words[i] == "-append", strings.HasPrefix(words[i], "-seeds="), strings.HasPrefix(words[i], "-kill-for="):
 		case words[i] == "-scale", strings.HasPrefix(words[i], "-nodes="): // of simulated clusters
 		case words[i] == "-run" && i+1 < len(words):
 			i++
