@@ -21,6 +21,7 @@ var layers = []struct {
 	{"internal/engine/fifo", 0},
 	{"internal/engine/limits", 0},
 	{"internal/service/form", 0},
+	{"internal/service/loss", 0},
 	{"internal/service/members", 1},
 	{"internal/service/plain", 0},
 	{"internal/httpapi/answer", 0},

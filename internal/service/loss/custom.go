@@ -1,0 +1,205 @@
+package loss
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"reflect"
+	"strconv"
+	"time"
+)
+
+// custom checks a value whose type has methods for JSON or text.
+func (w walker) custom(p *Plan, v reflect.Value) *Error {
+	called := v.CanAddr() || writes(p.of) // a method of the pointer needs an address
+	switch {
+	case w.mode == arrived, w.mode == reply && p.style == writeOnly && called:
+		return nil
+	case w.mode == reply && (p.style != paired || !called):
+		return w.parts(p, v)
+	case !v.CanInterface(): // embedded and not exported: the outer struct has its methods
+		return nil
+	}
+	back, err := roundTrip(v)
+	switch {
+	case err != nil:
+		return lost("%v cannot read its own JSON (%v); %s", p.of, err, p.cure(called))
+	case reflect.DeepEqual(v.Interface(), back.Interface()):
+		return nil
+	case p.style == paired && called:
+		return checkPaired(v, back)
+	}
+	if p.style == promoted {
+		if e := (walker{mode: reply}).parts(p, v); e != nil && differs(v, back) != nil {
+			return e
+		}
+	}
+	e := differs(v, back)
+	if e != nil {
+		e.Reason = fmt.Sprintf("%v reads another value than it writes; %s", p.of, p.cure(called))
+	}
+	return e
+}
+
+// cure returns advice about a type whose methods do not match.
+func (p *Plan) cure(called bool) string {
+	switch {
+	case p.style != readOnly && !called:
+		return "its marshaler needs a pointer, so use pointers in a map"
+	case !reads(reflect.PointerTo(p.of)):
+		return "add an unmarshaler"
+	}
+	return "make its marshaler and its unmarshaler match"
+}
+
+// checkPaired checks a value whose methods define it, and what came back of it.
+func checkPaired(v, back reflect.Value) *Error {
+	t := v.Type()
+	if !sameText(v, back) || t.Kind() != reflect.Struct && isEmpty(back) && !isEmpty(v) {
+		return lost("%v reads another value than it writes; make its marshaler and its unmarshaler match", t)
+	}
+	for i := 0; t.Kind() == reflect.Struct && i < t.NumField(); i++ {
+		f := t.Field(i)
+		if !f.IsExported() || !isEmpty(back.Field(i)) || isEmpty(v.Field(i)) || isExempt(t, f) {
+			continue
+		}
+		without := reflect.New(t).Elem()
+		without.Set(v)
+		without.Field(i).SetZero()
+		if sameText(v, without) { // otherwise the text has it, and other fields have got it
+			return lost("the marshaler of %v does not write it; write it, or tag it `json:\"-\"` if it may be lost", t).below("." + f.Name)
+		}
+	}
+	return nil
+}
+
+// checkKeys checks the keys of a map whose key type has methods for text. A key must come
+// back equal, or its entry is not found any more.
+func checkKeys(v reflect.Value) *Error {
+	key := v.Type().Key()
+	keys := reflect.MakeMapWithSize(reflect.MapOf(key, reflect.TypeFor[bool]()), v.Len())
+	for entry := v.MapRange(); entry.Next(); {
+		keys.SetMapIndex(entry.Key(), reflect.ValueOf(true))
+	}
+	back, err := roundTrip(keys)
+	same := err == nil && back.Len() == keys.Len()
+	for entry := keys.MapRange(); same && entry.Next(); {
+		if key == timeType {
+			same = checkTime(entry.Key()) == nil
+		} else {
+			same = back.MapIndex(entry.Key()).IsValid()
+		}
+	}
+	if same {
+		return nil
+	}
+	return lost("its keys of type %v are read as other keys, or not at all; make MarshalText and UnmarshalText match, or use plain strings", key)
+}
+
+// marshal is json.Marshal of a part of a value. A panic of a method is an error.
+func marshal(v reflect.Value) (text []byte, err error) {
+	defer catch(&err)
+	if v.CanAddr() {
+		v = v.Addr()
+	}
+	return json.Marshal(v.Interface())
+}
+
+// roundTrip returns the value that comes back from the text of v. It is addressable.
+func roundTrip(v reflect.Value) (back reflect.Value, err error) {
+	defer catch(&err)
+	text, err := marshal(v)
+	if err != nil {
+		return back, err
+	}
+	pointer := reflect.New(v.Type())
+	return pointer.Elem(), json.Unmarshal(text, pointer.Interface())
+}
+
+func catch(err *error) {
+	if cause := recover(); cause != nil {
+		*err = fmt.Errorf("panic: %v", cause)
+	}
+}
+
+func sameText(a, b reflect.Value) bool {
+	one, err := marshal(a)
+	other, otherErr := marshal(b)
+	return err == nil && otherErr == nil && bytes.Equal(one, other)
+}
+
+// differs returns the place where a value and what came back of it differ by more than the
+// conventions, or nil. The error has no reason.
+func differs(v, back reflect.Value) *Error { return comparison{}.differs(v, back) }
+
+// comparison has the pairs of pointers that were compared. Methods may restore cycles.
+type comparison map[[2]any]bool
+
+func (c comparison) differs(v, back reflect.Value) *Error {
+	p, same := Of(v.Type()), false
+	switch kind := v.Kind(); {
+	case isEmpty(v) && isEmpty(back):
+		return nil
+	case p.style == instant && v.CanInterface():
+		same = v.Interface().(time.Time).Equal(back.Interface().(time.Time))
+	case (p.style == paired || p.style == raw || p.style == collection) && v.CanInterface():
+		same = reflect.DeepEqual(v.Interface(), back.Interface()) || checkPaired(v, back) == nil
+	case kind == reflect.Interface && v.CanInterface():
+		same = reflect.DeepEqual(v.Interface(), back.Interface()) || sameText(v, back) && walker{thorough: true}.dynamic(v) == nil
+	case kind == reflect.Pointer, kind == reflect.Interface:
+		if v.IsNil() || back.IsNil() || v.Elem().Type() != back.Elem().Type() {
+			break
+		}
+		if kind == reflect.Pointer {
+			pair := [2]any{v.UnsafePointer(), back.UnsafePointer()}
+			if c[pair] {
+				return nil
+			}
+			c[pair] = true
+		}
+		return c.differs(v.Elem(), back.Elem())
+	case kind == reflect.Struct:
+		return c.fieldsDiffer(v, back)
+	case kind == reflect.Slice, kind == reflect.Array, kind == reflect.Map:
+		return c.elementsDiffer(v, back)
+	default:
+		same = v.Comparable() && v.Equal(back)
+	}
+	if same {
+		return nil
+	}
+	return &Error{}
+}
+
+func (c comparison) fieldsDiffer(v, back reflect.Value) *Error {
+	for i := range v.NumField() {
+		f := v.Type().Field(i)
+		if isExempt(v.Type(), f) || !f.IsExported() && !f.Anonymous && isEmpty(v.Field(i)) { // an unmarshaler may fill a cache
+			continue
+		}
+		if e := c.differs(v.Field(i), back.Field(i)); e != nil {
+			return e.below("." + f.Name)
+		}
+	}
+	return nil
+}
+
+func (c comparison) elementsDiffer(v, back reflect.Value) *Error {
+	if v.Len() != back.Len() {
+		return &Error{}
+	}
+	if v.Kind() == reflect.Map {
+		for entry := v.MapRange(); entry.Next(); {
+			if other := back.MapIndex(entry.Key()); !other.IsValid() || c.differs(entry.Value(), other) != nil {
+				return &Error{}
+			}
+		}
+		return nil
+	}
+	for i := range v.Len() {
+		if e := c.differs(v.Index(i), back.Index(i)); e != nil {
+			return e.below("[" + strconv.Itoa(i) + "]")
+		}
+	}
+	return nil
+}

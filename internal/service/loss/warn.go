@@ -1,0 +1,68 @@
+package loss
+
+import (
+	"fmt"
+	"reflect"
+)
+
+// Warnings returns the fields of the type whose values Check may refuse because of how they
+// are declared, each with its reason. For a reply they are those of CheckReply.
+func (p *Plan) Warnings(ofReply bool) []*Error {
+	s := survey{reply: ofReply, visited: map[place]bool{}}
+	s.visit(p, "", true)
+	return s.found
+}
+
+// survey collects the warnings of a type. It names a type that occurs twice only once.
+type survey struct {
+	reply   bool
+	visited map[place]bool
+	found   []*Error
+}
+
+type place struct {
+	plan        *Plan
+	addressable bool
+}
+
+func (s *survey) warn(path, format string, args ...any) {
+	s.found = append(s.found, &Error{Path: path, Reason: fmt.Sprintf(format, args...)})
+}
+
+func (s *survey) visit(p *Plan, path string, addressable bool) {
+	if s.visited[place{p, addressable}] {
+		return
+	}
+	s.visited[place{p, addressable}] = true
+	switch t := p.of; {
+	case (p.style == paired || p.style == writeOnly) && !addressable && !writes(t):
+		s.warn(path, "the marshaler of %v needs a pointer, and is not called for the values of a map; use pointers there", t)
+	case p.style == writeOnly && !s.reply:
+		s.warn(path, "%v has a marshaler and no unmarshaler; add one", t)
+	case p.style == paired, p.style == writeOnly:
+	case t.Kind() == reflect.Map:
+		if key := t.Key(); !s.reply && key.Implements(textMarshaler) && key.Kind() != reflect.String && !reads(reflect.PointerTo(key)) {
+			s.warn(path, "its keys of type %v have MarshalText and no UnmarshalText; add it", key)
+		}
+		s.visit(p.element, path+"[]", false)
+	case t.Kind() == reflect.Pointer:
+		s.visit(p.element, path, true)
+	case p.element != nil:
+		s.visit(p.element, path+"[]", addressable || t.Kind() == reflect.Slice)
+	default:
+		s.visitFields(p, path, addressable)
+	}
+}
+
+func (s *survey) visitFields(p *Plan, path string, addressable bool) {
+	for i := range p.fields {
+		switch f := &p.fields[i]; {
+		case f.role == written:
+			s.visit(f.plan, path+"."+f.Name, addressable)
+		case f.role == flattened && (f.IsExported() || s.reply):
+		case isProtobuf(p.of) && (f.Name == "unknownFields" || f.Name == "extensionFields"): // every message has them, and few use them
+		default:
+			s.warn(path+"."+f.Name, "%s", f.dropped())
+		}
+	}
+}
