@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/service"
+	"github.com/holdfast-io/holdfast/internal/service/shape"
 	"github.com/holdfast-io/holdfast/internal/workflow"
 )
 
@@ -57,7 +58,7 @@ func (a Activity[In, Out]) Call(ctx Performer, in In, opts ...ActivityOption) (o
 // Start starts the activity and returns at once.
 func (a Activity[In, Out]) Start(ctx Performer, in In, opts ...ActivityOption) *Future[Out] {
 	input, err := a.declaration.EncodeInput(&in)
-	if err != nil {
+	if err := refusal(ctx.canPerform(), err); err != nil {
 		return failed[Out](err)
 	}
 	f := ctx.canPerform().run.Start(a.declaration, input, func(o *workflow.Options) { setOptions(o, opts) })
@@ -67,7 +68,7 @@ func (a Activity[In, Out]) Start(ctx Performer, in In, opts ...ActivityOption) *
 // Send starts the activity when the current turn commits. Its outcome is lost.
 func (a Activity[In, Out]) Send(s Sender, in In, opts ...SendOption) {
 	input, err := a.declaration.EncodeInput(&in)
-	if err != nil {
+	if err := refusal(s, err); err != nil {
 		s.fail(err)
 		return
 	}
@@ -179,9 +180,9 @@ func Heartbeat(ctx context.Context, detail any) error {
 	if a == nil {
 		return errors.New("heartbeat outside of an activity")
 	}
-	body, err := json.Marshal(detail)
+	body, err := shape.EncodeAny(detail, false)
 	if err != nil {
-		return fmt.Errorf("encode the detail of a heartbeat: %w", err)
+		return refusal(ctx, fmt.Errorf("encode the detail of a heartbeat: %w", err))
 	}
 	return a.Beat(ctx, msg.Payload{Body: body})
 }

@@ -53,6 +53,11 @@ func (a *App) Name() string { return a.app.Name }
 // holdfasttest call it.
 func (a *App) Validate() error { return a.app.Validate() }
 
+// Warnings names the fields of a valid app whose values may not come back from JSON, each with
+// its source line. A turn or request fails if it would lose such a value. Packages server and
+// holdfasttest log the warnings.
+func (a *App) Warnings() []string { return a.app.Warnings() }
+
 // Program returns a valid app in the form that package server runs.
 func (a *App) Program() program.Program { return a.app.Program() }
 

@@ -68,8 +68,8 @@ type Invocation[Out any] struct {
 	ID string // of a workflow, that of the run
 
 	workflow string       // "": an update
-	output   *shape.Shape // nil: JSON
-	answer   []byte       // the reply to Submit, or nil
+	output   *shape.Shape `holdfast:"volatile"` // nil: JSON
+	answer   []byte       `holdfast:"volatile"` // the reply to Submit, or nil
 }
 
 // status waits until the invocation has ended or the server stops waiting, and returns
@@ -155,7 +155,7 @@ func (r Invocation[Out]) decode(result json.RawMessage, out *Out) error {
 		payload, err = shape.Unwrap(result)
 	}
 	if err == nil {
-		err = form.Decode(payload, out)
+		err = form.DecodeReply(payload, out)
 	}
 	if err != nil {
 		return fmt.Errorf("decode the result of invocation %s as %v: %w", r.ID, form.Value, err)

@@ -6,6 +6,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/keyring"
 	"github.com/holdfast-io/holdfast/internal/service"
 	"github.com/holdfast-io/holdfast/internal/service/entries"
+	"github.com/holdfast-io/holdfast/internal/service/loss"
 	"github.com/holdfast-io/holdfast/internal/service/shape"
 )
 
@@ -67,3 +68,25 @@ func newShape(t reflect.Type, codec shape.Codec) shape.Shape {
 func shapeOf[T any]() shape.Shape { return newShape(reflect.TypeFor[T](), nil) }
 
 var voidShape = shapeOf[Void]()
+
+// encodeEntry encodes an entry of a Map or List.
+func encodeEntry[V any](v *V) ([]byte, error) {
+	return shape.EncodeState(nil, loss.Of(reflect.TypeFor[V]()), v)
+}
+
+// unlessRecorded returns the error of encoding or decoding a value in a context. It returns nil
+// for a loss that the journal of a workflow has accepted.
+func unlessRecorded(ctx any, err error) error {
+	if w, ok := ctx.(*WorkflowContext); ok && err != nil && loss.Is(err) && !w.run.RefuseValue() {
+		return nil
+	}
+	return err
+}
+
+// refusal is unlessRecorded for an input. A loss is ErrInvalidArgument, which is final.
+func refusal(ctx any, err error) error {
+	if err = unlessRecorded(ctx, err); err != nil && loss.Is(err) {
+		return ErrInvalidArgument.Withf("%w", err)
+	}
+	return err
+}

@@ -63,7 +63,7 @@ type Error struct {
 	Message string
 	Detail  []byte // for programs
 
-	cause error
+	cause error `holdfast:"volatile"` // an Error may be a field of a result
 }
 
 // NewError declares an error, usually as a package variable.

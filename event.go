@@ -32,7 +32,7 @@ func NewEvent[E any](name string, touches func(E) []Ref, opts ...HandleOption) E
 // handler undoes the event for all, and is returned.
 func (v Event[E]) Raise(c Caller, e E, opts ...CallOption) error {
 	r, err := v.declaration.Request(&e)
-	if err != nil {
+	if err := refusal(c, err); err != nil {
 		return err
 	}
 	_, err = c.canWait(withOptions(r, opts))

@@ -30,10 +30,10 @@ func (f *Future[T]) Await(ctx Performer) (v T, err error) {
 	if err := ctx.canPerform().run.Await(f.inner); err != nil {
 		return v, received(err)
 	}
-	return f.outcome()
+	return f.outcome(ctx.canPerform())
 }
 
-func (f *Future[T]) outcome() (v T, err error) {
+func (f *Future[T]) outcome(ctx *WorkflowContext) (v T, err error) {
 	if f.output == nil {
 		return f.value, f.err
 	}
@@ -41,7 +41,7 @@ func (f *Future[T]) outcome() (v T, err error) {
 	if failure != nil {
 		return v, received(failure)
 	}
-	if err := f.output.Decode(payload, &v); err != nil {
+	if err := unlessRecorded(ctx, f.output.DecodeReply(payload, &v)); err != nil {
 		return v, fmt.Errorf("decode an outcome as %v: %w", f.output.Value, err)
 	}
 	return v, nil
@@ -55,7 +55,7 @@ func failed[T any](err error) *Future[T] {
 // start makes a call in a workflow.
 func start[T any](ctx *WorkflowContext, h *service.Handler, op client.Operation, key string, input any, opts []CallOption) *Future[T] {
 	r, err := h.Request(key, input)
-	if err != nil {
+	if err := refusal(ctx, err); err != nil {
 		return failed[T](err)
 	}
 	r.Operation = op
@@ -92,13 +92,13 @@ func All[T any](ctx *WorkflowContext, of ...*Future[T]) ([]T, error) {
 		return nil, received(err)
 	}
 	if failed >= 0 {
-		_, err := of[failed].outcome()
+		_, err := of[failed].outcome(ctx)
 		return nil, err
 	}
 	results := make([]T, len(of))
 	for i, f := range of {
 		var err error
-		if results[i], err = f.outcome(); err != nil {
+		if results[i], err = f.outcome(ctx); err != nil {
 			return nil, err
 		}
 	}
@@ -112,11 +112,11 @@ func Any[T any](ctx *WorkflowContext, of ...*Future[T]) (v T, err error) {
 	case failure != nil:
 		return v, received(failure)
 	case first >= 0:
-		return of[first].outcome()
+		return of[first].outcome(ctx)
 	case len(of) == 0:
 		return v, ErrInvalidArgument.Withf("Any of nothing")
 	}
-	return of[len(of)-1].outcome()
+	return of[len(of)-1].outcome(ctx)
 }
 
 // Go runs fn as another strand of the workflow. Only one strand runs at a time.
@@ -158,7 +158,7 @@ func (r PromiseRef[T]) Resolve(c *ClientContext, v T) error {
 	form := shapeOf[T]()
 	payload, err := form.Encode(&v)
 	if err != nil {
-		return fmt.Errorf("encode the value of a promise, a %v: %w", form.Value, err)
+		return refusal(c, fmt.Errorf("encode the value of a promise, a %v: %w", form.Value, err))
 	}
 	_, err = c.invoke(client.Request{Operation: client.Resolve, Promise: r.ID, Body: payload.Body})
 	return err

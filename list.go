@@ -19,12 +19,9 @@ type List[V any] struct{ items *entries.List }
 func (l *List[V]) Append(v ...V) {
 	items := l.writable("List.Append")
 	for i := range v {
-		body, err := shape.Encode(nil, &v[i])
-		if err != nil {
-			items.Unwritable(err)
-			continue
+		if body, err := encodeEntry(&v[i]); err == nil || !items.Refuse(err) {
+			items.Append(body)
 		}
-		items.Append(body)
 	}
 }
 

@@ -40,15 +40,13 @@ func (m *Map[K, V]) decode(key string, body []byte, into *V) {
 // Put stores a copy of an entry. Like all changes it panics in a read.
 func (m *Map[K, V]) Put(k K, v V) {
 	e := m.writable("Map.Put")
-	body, err := shape.Encode(nil, &v)
-	if err == nil && !utf8.ValidString(string(k)) {
+	body, err := encodeEntry(&v)
+	if !utf8.ValidString(string(k)) {
 		err = errors.New("the key is not UTF-8")
 	}
-	if err != nil {
-		e.Unwritable(string(k), err)
-		return
+	if err == nil || !e.Refuse(string(k), err) {
+		e.Put(string(k), body)
 	}
-	e.Put(string(k), body)
 }
 
 // Delete removes an entry, if it exists.

@@ -6,6 +6,7 @@ import (
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/service"
+	"github.com/holdfast-io/holdfast/internal/service/loss"
 )
 
 // Sender is a context that may send messages. They leave when its turn commits, and
@@ -29,13 +30,14 @@ type Caller interface {
 func newHandler(k *service.Kind, mode msg.Mode, name, at string, in, out reflect.Type, opts []HandleOption) *service.Handler {
 	c := contractOf(opts)
 	h := &service.Handler{Contract: c, Kind: k, Name: name, At: at, Mode: mode, Input: newShape(in, c.Codec), Output: newShape(out, c.Codec)}
+	h.Output.Reply = true
 	return h.Declare()
 }
 
 // request makes a request, waits for its reply and decodes it.
 func request(c Caller, h *service.Handler, op client.Operation, key string, input, output any, opts []CallOption) error {
 	r, err := h.Request(key, input)
-	if err != nil {
+	if err := refusal(c, err); err != nil {
 		return err
 	}
 	r.Operation = op
@@ -46,7 +48,7 @@ func request(c Caller, h *service.Handler, op client.Operation, key string, inpu
 	if err != nil {
 		return err
 	}
-	return h.DecodeReply(body, output)
+	return unlessRecorded(c, h.DecodeReply(body, output))
 }
 
 // withOptions is apart so that a call without any, which is most, allocates no
@@ -61,7 +63,7 @@ func withOptions(r client.Request, opts []CallOption) client.Request {
 // submit makes a request from outside, unless err reports that it is invalid.
 func submit(c *ClientContext, r client.Request, err error, opts []SendOption) (client.Reply, error) {
 	if err != nil {
-		return client.Reply{}, err
+		return client.Reply{}, refusal(c, err)
 	}
 	for _, o := range opts {
 		o.forSend(&r)
@@ -78,7 +80,7 @@ func submitTo(c *ClientContext, h *service.Handler, key string, input any, opts 
 
 // send sends a request from a turn. An invalid one fails the turn.
 func send(s Sender, r client.Request, err error, opts []SendOption) {
-	if err != nil {
+	if err := refusal(s, err); err != nil {
 		s.fail(err)
 		return
 	}
@@ -90,8 +92,10 @@ func send(s Sender, r client.Request, err error, opts []SendOption) {
 
 // tail passes the caller on. The handler has to return the result.
 func tail(s Sender, r client.Request, err error) error {
-	if err != nil {
-		s.fail(err)
+	if err := refusal(s, err); err != nil {
+		if _, ok := s.(*WorkflowContext); !ok || !loss.Is(err) { // a workflow returns it, and is compensated
+			s.fail(err)
+		}
 		return err
 	}
 	s.tail(r)

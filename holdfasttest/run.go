@@ -44,6 +44,9 @@ func Run(t testing.TB, app *holdfast.App, test func(w *World), opts ...Option) {
 		if err := version.Validate(); err != nil {
 			t.Fatal(err)
 		}
+		for _, warning := range version.Warnings() {
+			t.Log("warning: " + warning)
+		}
 		if err := checkFakes(version.Program(), r.options.fakes); err != nil {
 			t.Fatal(err)
 		}

@@ -58,6 +58,11 @@ func New(c Config) (*Server, error) {
 		metrics: newMetrics(),
 		ready:   make(chan struct{}),
 	}
+	if c.App != nil {
+		for _, warning := range c.App.Warnings() {
+			s.config.Logger.Warn("a type can lose data: turns and requests that would lose it fail", "field", warning)
+		}
+	}
 	s.start = s.startNode
 	s.guard = access.New(access.Config(c.Access), s.config.Logger)
 	s.gate = newGate(s.program.Describe(), s.metrics.request)

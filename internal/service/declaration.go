@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"fmt"
 	"reflect"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/service/entries"
 	"github.com/holdfast-io/holdfast/internal/service/form"
+	"github.com/holdfast-io/holdfast/internal/service/loss"
 	"github.com/holdfast-io/holdfast/internal/service/members"
 	"github.com/holdfast-io/holdfast/internal/service/plain"
 	"github.com/holdfast-io/holdfast/internal/service/shape"
@@ -37,8 +39,10 @@ type Kind struct {
 
 	// Of the type of the state; nil for a workflow, and if no constructor made
 	// the declaration.
+	state   reflect.Type
 	plan    *form.Plan
 	plain   *plain.Plan   // the fast path for JSON; nil: there is none
+	loss    *loss.Plan    // nil: the kind has a codec
 	members *members.Form // nil: the type knows all members
 	fieldOf FieldOf
 
@@ -60,13 +64,14 @@ func (of FieldOf) Element(t reflect.Type) (element reflect.Type, list, ok bool) 
 // NewKind declares a kind whose state has type t.
 func NewKind(c Contract, name, at string, t reflect.Type, fieldOf FieldOf) *Kind {
 	k := &Kind{
-		Contract: c, Name: name, At: at, fieldOf: fieldOf,
+		Contract: c, Name: name, At: at, state: t, fieldOf: fieldOf,
 		plan: form.PlanState(t, c.Codec != nil, fieldOf.Element), plain: plain.PlanOf(t),
 	}
 	if k.plan.View != nil {
 		k.plain = plain.PlanOf(k.plan.View)
 	}
 	if c.Codec == nil {
+		k.loss = loss.Of(cmp.Or(k.plan.View, t))
 		k.members = members.Of(t, fieldOf.Element)
 	}
 	for _, path := range c.Drops {
@@ -147,7 +152,7 @@ func (h *Handler) word() string {
 }
 
 // Request returns a request to the handler. The error reports an input that cannot
-// be encoded; the request is then good for its target only.
+// be encoded; the request is then good for its target only, unless that is a *loss.Error.
 func (h *Handler) Request(key string, input any) (client.Request, error) {
 	payload, err := h.Input.Encode(input)
 	if err != nil {
@@ -168,7 +173,7 @@ func (h *Handler) DecodeReply(body []byte, output any) error {
 	if h.Output.Codec != nil {
 		payload.ContentType = h.Output.Codec.ContentType()
 	}
-	if err := h.Output.Decode(payload, output); err != nil {
+	if err := h.Output.DecodeReply(payload, output); err != nil {
 		return fmt.Errorf("decode the reply of %v as %v: %w", h, h.Output.Value, err)
 	}
 	return nil

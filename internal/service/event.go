@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -8,6 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/service/loss"
 	"github.com/holdfast-io/holdfast/internal/service/shape"
 )
 
@@ -22,21 +24,26 @@ type Event struct {
 	Touches func(payload msg.Payload) ([]msg.Ref, error)
 }
 
-// Request returns the request that raises an event.
+// Request returns the request that raises an event. With a *loss.Error it is complete.
 func (e *Event) Request(value any) (r client.Request, err error) {
 	payload, err := e.Shape.Encode(value)
 	r = client.Request{Operation: client.Raise, Handler: e.Name, Body: payload.Body, ContentType: payload.ContentType}
 	if err != nil {
-		return r, fmt.Errorf("encode event %s, a %v: %w", e.Name, e.Shape.Value, err)
+		if err = fmt.Errorf("encode event %s, a %v: %w", e.Name, e.Shape.Value, err); !loss.Is(err) {
+			return r, err
+		}
 	}
 	if e.Touches == nil {
 		return r, errors.New("event " + e.Name + " has no function that returns its keys")
 	}
-	refs, err := e.Touches(payload)
+	refs, unread := e.Touches(payload)
 	for _, ref := range refs {
 		r.Refs = append(r.Refs, client.Ref{Kind: ref.Kind, Key: ref.Key})
 	}
-	return r, err
+	if unread != nil && err != nil { // no journal can have recorded it
+		return r, errors.New(err.Error())
+	}
+	return r, cmp.Or(err, unread)
 }
 
 // keysOf is program.Event.Touches.

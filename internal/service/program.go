@@ -19,6 +19,7 @@ type Program struct {
 	inputs         map[[2]string]*shape.Input // by kind and handler; of an event the kind is empty
 	activityInputs map[string]*shape.Input
 	exact          bool
+	generic        bool // an input has interfaces
 	interceptors   []*Interceptor
 	errors         Errors
 	runtime        *workflow.Runtime
@@ -55,6 +56,9 @@ func (a *App) Program() *Program {
 	}
 	for _, b := range a.events {
 		p.inputs[[2]string{"", b.Event.Name}] = shape.NewInput("event "+b.Event.Name, &b.Event.Shape)
+	}
+	for _, in := range p.inputs {
+		p.generic = p.generic || in.IsGeneric()
 	}
 	p.description.Events = a.describeEvents()
 	for n := range p.description.Events {

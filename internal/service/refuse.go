@@ -12,14 +12,14 @@ import (
 func (p *Program) refuse(r *msg.Request) *msg.Error {
 	exact := r.Exact || p.exact
 	answered := (r.Operation == msg.OperationCall || r.Operation == msg.OperationPeek) && r.Mode != msg.ModeWorkflow
-	if answered && !exact {
+	if answered && !exact && !p.generic {
 		return nil // the handler refuses an input that it cannot decode, and nothing is stored
 	}
 	in := p.inputs[[2]string{r.Target.Kind, r.Handler}]
 	if r.Operation == msg.OperationRaise {
 		in = p.inputs[[2]string{"", r.Handler}]
 	}
-	if in == nil {
+	if in == nil || answered && !exact && !in.MayRound(r.Payload) {
 		return nil
 	}
 	return in.Refuse(r.Payload, exact)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"time"
+	"unicode/utf8"
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -89,6 +90,8 @@ func (t *Turn) Remind(h *Handler, name string, when *Schedule, r client.Request,
 	case err != nil:
 	case name == "":
 		err = errors.New("it has no name")
+	case !utf8.ValidString(name):
+		err = errors.New("its name is not UTF-8")
 	case when == nil:
 		err = errors.New("it has no schedule; use After, At, Every or Cron")
 	case kind != h.Kind.Name && kind != "": // no kind: holdfasttest runs the function alone

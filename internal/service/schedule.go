@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/service/loss"
 )
 
 // This file starts runs of workflows by schedules. Each schedule is an entity of a
@@ -28,7 +29,7 @@ type RunSchedule struct {
 	ID, At string
 	When   *Schedule // nil: Validate reports it
 	Input  msg.Payload
-	Err    error // of encoding the input
+	Err    error // of encoding the input; a *loss.Error is a warning, and fails each start
 }
 
 // runID returns the id of the run that is due at a time.
@@ -57,7 +58,7 @@ func (s *RunSchedule) check(workflow string) error {
 	switch {
 	case s.When == nil:
 		return errors.New("it has no time; use After, At, Every or Cron")
-	case s.Err != nil:
+	case s.Err != nil && !loss.Is(s.Err):
 		return fmt.Errorf("encode the input: %w", s.Err)
 	case s.ID == "":
 		return errors.New("the id is empty")
@@ -156,6 +157,10 @@ func (s *boundSchedule) tick(t *msg.Turn, state *scheduleState, o *msg.Outcome) 
 }
 
 func (s *boundSchedule) startRun(due msg.Time, state *scheduleState, o *msg.Outcome) {
+	if s.Err != nil {
+		o.Err, o.Keep = msg.Invalid("schedule %s of workflow %s: encode the input: %v", s.ID, s.workflow, s.Err), true
+		return
+	}
 	state.LastRun = s.runID(due)
 	o.Sends = []msg.Outgoing{{Target: msg.Ref{Kind: s.workflow, Key: state.LastRun}, Handler: msg.HandlerRun, Payload: s.Input}}
 }

@@ -1,7 +1,6 @@
 package service
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"reflect"
@@ -39,7 +38,7 @@ func (c *stateCodec) migrateEntry(version int, field string, entry []byte) ([]by
 	if err != nil {
 		return nil, err
 	}
-	return json.Marshal(v)
+	return shape.EncodeAny(v, true)
 }
 
 // load makes the state that a handler works on. An error is a fault: the stored
@@ -109,12 +108,19 @@ func (c *stateCodec) store(t *Turn, state any) error {
 
 func (c *stateCodec) encode(state any) (root msg.Payload, err error) {
 	if c.Codec == nil {
-		root.Body, err = shape.Encode(c.plain, c.view(state))
+		root.Body, err = shape.EncodeState(c.plain, c.loss, c.view(state))
 		return root, err
 	}
 	root.ContentType = c.Codec.ContentType()
 	root.Body, err = c.Codec.Marshal(reflect.ValueOf(state).Elem().Interface())
-	return root, err
+	if err != nil {
+		return root, err
+	}
+	// A state that its codec cannot read would stop the entity.
+	if err := c.Codec.Unmarshal(root.Body, reflect.New(reflect.TypeOf(state).Elem()).Interface()); err != nil {
+		return root, fmt.Errorf("its codec cannot read what it has written: %w", err)
+	}
+	return root, nil
 }
 
 // decode reads a root. It reports whether the root may have members that the type

@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/service/loss"
 	"github.com/holdfast-io/holdfast/internal/service/shape"
 	"github.com/holdfast-io/holdfast/internal/workflow"
 )
@@ -60,8 +61,13 @@ func (r *Run) End(output *shape.Shape, out any, err error) (p msg.Payload, failu
 	case err != nil:
 		return p, r.program.errors.Encode(err)
 	}
-	p, err = output.Encode(out)
-	if err != nil {
+	switch p, err = output.Encode(out); {
+	case err == nil:
+	case loss.Is(err):
+		if r.RefuseValue() {
+			return msg.Payload{}, msg.Errorf(msg.CodeFailed, "encode the output, a %v: %v", output.Value, err)
+		}
+	default:
 		r.Fail(fmt.Errorf("encode the output, a %v: %w", output.Value, err))
 	}
 	return p, nil

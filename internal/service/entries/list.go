@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/service/loss"
 )
 
 // List is the shared part of all copies of a list. The zero List is empty and in memory.
@@ -19,7 +20,10 @@ type List struct {
 	// again.
 	partial map[string][][]byte
 	cleared bool
+	lost    error // see Loss
 }
+
+var _ loss.Collection = (*List)(nil)
 
 // BindList does for lists what BindMap does for maps.
 func BindList(t Turn, site *Site, source msg.Fields, local *List) *List {
@@ -51,10 +55,13 @@ func (l *List) Unreadable(index int, err error) {
 	unreadable(l.turn, l.site, fmt.Sprintf("item %d", index), err)
 }
 
-// Unwritable fails the turn: an item has no JSON form.
-func (l *List) Unwritable(err error) {
-	unwritable(l.turn, fmt.Errorf("append to list %s: %w", l.where().Field, err))
+// Refuse does for lists what Map.Refuse does for maps.
+func (l *List) Refuse(err error) bool {
+	return refuse(l.turn, &l.lost, fmt.Errorf("append to list %s: %w", l.where().Field, err))
 }
+
+// Loss does for lists what Map.Loss does for maps.
+func (l *List) Loss() error { return l.lost }
 
 func (l *List) where() *Site {
 	if l.site == nil {
@@ -85,7 +92,7 @@ func (l *List) Append(item []byte) {
 
 // Clear removes all items of a writable list in one change.
 func (l *List) Clear() {
-	l.source, l.added, l.cleared = nil, nil, true
+	l.source, l.added, l.cleared, l.lost = nil, nil, true, nil
 	if l.turn != nil {
 		l.turn.Change(msg.Change{Kind: msg.ChangeClear, Field: l.site.Field})
 	}
@@ -164,6 +171,9 @@ func (l *List) JSON() []byte {
 
 // replace sets the items of l to those of by, and records the changes, except in a read.
 func (l *List) replace(by *List) {
+	if by.lost != nil && !l.turn.ReadOnly() {
+		l.turn.Fail(fmt.Errorf("field %s: %w", l.site.Field, by.lost))
+	}
 	var items [][]byte
 	by.Each(func(_ int, item []byte) bool { items = append(items, item); return true })
 	if l.isPrefixOf(items) {

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/service/loss"
 )
 
 // Map is the shared part of all copies of a map. The zero Map is empty and in memory.
@@ -16,7 +17,10 @@ type Map struct {
 	site    *Site
 	source  msg.Fields        // nil: nothing is stored
 	changed map[string][]byte // over source, without stamps; a nil value is a removed entry
+	lost    error             // see Loss
 }
+
+var _ loss.Collection = (*Map)(nil)
 
 // BindMap gives a map its stored entries. The entries in local replace them: they come
 // from Initial, from Migrate, or from a root that was written when the field was a Go
@@ -51,10 +55,15 @@ func (m *Map) Unreadable(key string, err error) {
 	unreadable(m.turn, m.site, fmt.Sprintf("entry %q", key), err)
 }
 
-// Unwritable fails the turn: an entry has no JSON form.
-func (m *Map) Unwritable(key string, err error) {
-	unwritable(m.turn, fmt.Errorf("put entry %q of map %s: %w", key, m.where().Field, err))
+// Refuse fails the turn: an entry has no JSON form, or would not come back from it. It
+// reports false if the map takes the entry all the same; see Loss.
+func (m *Map) Refuse(key string, err error) bool {
+	return refuse(m.turn, &m.lost, fmt.Errorf("put entry %q of map %s: %w", key, m.where().Field, err))
 }
+
+// Loss returns the error of the first entry that would not come back, of a map in memory.
+// It fails the turn that stores or sends the map.
+func (m *Map) Loss() error { return m.lost }
 
 func (m *Map) where() *Site {
 	if m.site == nil {
@@ -149,6 +158,7 @@ func (m *Map) isStored(key string) bool {
 // Clear removes all entries of a writable map in one change.
 func (m *Map) Clear() {
 	m.source = nil
+	m.lost = nil
 	clear(m.changed)
 	if m.turn != nil {
 		m.turn.Change(msg.Change{Kind: msg.ChangeClear, Field: m.site.Field})
@@ -239,6 +249,9 @@ func (m *Map) JSON() []byte {
 // read. If carry is set, a handler has made by, and may have lost members that its types
 // do not have.
 func (m *Map) replace(by *Map, carry bool) {
+	if by.lost != nil && !m.turn.ReadOnly() {
+		m.turn.Fail(fmt.Errorf("field %s: %w", m.site.Field, by.lost))
+	}
 	entries := make(map[string][]byte)
 	by.Each(func(key string, entry []byte) bool {
 		if carry && m.site.Form != nil {

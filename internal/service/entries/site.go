@@ -1,9 +1,11 @@
 package entries
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/service/loss"
 	"github.com/holdfast-io/holdfast/internal/service/members"
 )
 
@@ -32,12 +34,18 @@ func unreadable(t Turn, s *Site, entry string, err error) {
 	t.Undecodable(s.Field, entry, err)
 }
 
-// unwritable fails the turn because a value has no stored form.
-func unwritable(t Turn, err error) {
-	if t == nil {
-		panic("holdfast: " + err.Error())
+// refuse fails the turn because a value cannot be stored. Without a turn it keeps the error
+// of a loss for later, and reports false.
+func refuse(t Turn, lost *error, err error) bool {
+	switch {
+	case t != nil:
+		t.Fail(err)
+		return true
+	case loss.Is(err):
+		*lost = cmp.Or(*lost, err)
+		return false
 	}
-	t.Fail(err)
+	panic("holdfast: " + err.Error())
 }
 
 // Site describes the entries of a field, for all turns.

@@ -58,6 +58,14 @@ func (in *Input) JSON(p msg.Payload) ([]byte, bool) {
 	return text, err == nil
 }
 
+// IsGeneric reports whether the input has interfaces, in which decoding rounds long numbers.
+func (in *Input) IsGeneric() bool { return in.shape.loss != nil && in.shape.loss.IsGeneric() }
+
+// MayRound reports whether Refuse may find such a number in a payload. It is cheap.
+func (in *Input) MayRound(p msg.Payload) bool {
+	return in.IsGeneric() && in.shape.loss.MayRound(p.Body)
+}
+
 // Refuse returns why a payload is no such input, or nil. If exact is set, it may have
 // no members that the type does not have.
 func (in *Input) Refuse(p msg.Payload, exact bool) (failure *msg.Error) {
@@ -68,6 +76,11 @@ func (in *Input) Refuse(p msg.Payload, exact bool) (failure *msg.Error) {
 	}()
 	if err := in.shape.Decode(p, reflect.New(in.shape.Value).Interface()); err != nil {
 		return in.shape.Misfit(in.name, p, err)
+	}
+	if in.MayRound(p) {
+		if err := in.shape.loss.Rounds(p.Body); err != nil {
+			return msg.Invalid("the input of %s: %v", in.name, err)
+		}
 	}
 	if exact && IsJSON(p.ContentType) {
 		in.members().Unknown(p.Body, func(path string, known []string) {

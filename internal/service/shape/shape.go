@@ -5,6 +5,8 @@
 //  1. JSON from Encode is byte for byte that of encoding/json.
 //  2. Decode skips fields that the type does not have. Any other mismatch is an
 //     error.
+//  3. A value that would not come back from its JSON is a *loss.Error. The JSON is returned
+//     with that error, because a journal of an earlier release may have recorded it.
 //
 // The caller passes which types have no body, and which have entries that are stored
 // separately.
@@ -19,6 +21,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/service/form"
+	"github.com/holdfast-io/holdfast/internal/service/loss"
 	"github.com/holdfast-io/holdfast/internal/service/plain"
 )
 
@@ -42,15 +45,21 @@ type Shape struct {
 	Value    reflect.Type
 	Codec    Codec // nil: JSON
 	Void     bool
+	Reply    bool        // the values are results for callers, which may have other types
 	nullable bool        // null is a valid value of the type
 	plain    *plain.Plan // the fast path for JSON, or nil
+	loss     *loss.Plan  // nil: the type has a codec, or no body
 	stored   form.Stored
 }
 
 // New prepares a type. A nil codec means JSON. A void type has no body. The function
 // stored finds the element type of a field whose entries are stored on their own.
 func New(t reflect.Type, codec Codec, void bool, stored form.Stored) Shape {
-	return Shape{Value: t, Codec: codec, Void: void, nullable: form.Nullable(t), plain: plain.PlanOf(t), stored: stored}
+	s := Shape{Value: t, Codec: codec, Void: void, nullable: form.Nullable(t), plain: plain.PlanOf(t), stored: stored}
+	if codec == nil && !void {
+		s.loss = loss.Of(t)
+	}
+	return s
 }
 
 // Schema returns the JSON schema of the type, or nil if it has no body. A type with a
@@ -73,13 +82,28 @@ func (s *Shape) Problems() []string {
 	return form.Check(s.Value, s.stored)
 }
 
+// Warnings returns the fields whose values Encode may refuse.
+func (s *Shape) Warnings() []*loss.Error {
+	if s.loss == nil {
+		return nil
+	}
+	return s.loss.Warnings(s.Reply)
+}
+
 // Encode returns the payload of the value at pointer.
 func (s *Shape) Encode(pointer any) (p msg.Payload, err error) {
 	switch {
 	case s.Void:
 		return p, nil
-	case s.Codec == nil:
-		p.Body, err = Encode(s.plain, pointer)
+	case s.Codec == nil && s.Reply:
+		if p.Body, err = Encode(s.plain, pointer); err != nil {
+			return p, s.loss.Explain(pointer, err)
+		}
+		err = s.loss.CheckReply(pointer, p.Body)
+	case s.Codec == nil: // without Explain: workflows see this error, and may have recorded its text
+		if p.Body, err = Encode(s.plain, pointer); err == nil {
+			err = s.loss.Check(pointer, p.Body)
+		}
 	default:
 		p.ContentType = s.Codec.ContentType()
 		p.Body, err = s.Codec.Marshal(reflect.ValueOf(pointer).Elem().Interface())
@@ -105,6 +129,15 @@ func (s *Shape) Decode(p msg.Payload, pointer any) error {
 	return Decode(s.plain, p.Body, pointer)
 }
 
+// DecodeReply is Decode for the result of a handler, a workflow or a query. With a *loss.Error,
+// the value at pointer is complete, but it is not the one that was sent.
+func (s *Shape) DecodeReply(p msg.Payload, pointer any) error {
+	if err := s.Decode(p, pointer); err != nil || s.loss == nil || !s.Reply {
+		return err
+	}
+	return s.loss.Misread(pointer, p.Body)
+}
+
 // IsJSON reports whether a content type means JSON.
 func IsJSON(contentType string) bool {
 	return contentType == "" || strings.HasPrefix(contentType, contentJSON)
@@ -126,6 +159,28 @@ func Encode(short *plain.Plan, pointer any) ([]byte, error) {
 		return plain.AppendString(nil, *v), nil
 	}
 	return json.Marshal(pointer)
+}
+
+// EncodeState is Encode for a value that has to come back as its own type; see loss.Plan.Check.
+func EncodeState(short *plain.Plan, risks *loss.Plan, pointer any) ([]byte, error) {
+	body, err := Encode(short, pointer)
+	if err != nil {
+		return nil, risks.Explain(pointer, err)
+	}
+	return body, risks.Check(pointer, body)
+}
+
+// EncodeAny is Encode for a value whose type is not declared. If reply is set, it is read as
+// another type.
+func EncodeAny(v any, reply bool) ([]byte, error) {
+	if v == nil {
+		return []byte("null"), nil
+	}
+	t := reflect.TypeOf(v)
+	pointer := reflect.New(t)
+	pointer.Elem().Set(reflect.ValueOf(v))
+	p, err := (&Shape{Reply: reply, loss: loss.Of(t)}).Encode(pointer.Interface())
+	return p.Body, err
 }
 
 // Decode is json.Unmarshal with a fast path for integers, strings and plain structs.
