@@ -44,95 +44,101 @@ type forest struct {
 	doors map[string]func(c *holdfast.ClientContext) error
 }
 
+var (
+	trees        = holdfast.NewEntity[int]("tree")
+	treeUpdate   = holdfast.NewUpdate[void, void](trees, "update")
+	treeKept     = holdfast.NewUpdate[void, void](trees, "kept")
+	treePassed   = holdfast.NewUpdate[void, void](trees, "passed")
+	treeRead     = holdfast.NewRead[void, void](trees, "read")
+	treeEvent    = holdfast.NewEvent("felled", func(void) []holdfast.Ref { return []holdfast.Ref{trees.Ref("a"), trees.Ref("b")} })
+	treeActivity = holdfast.NewActivity[void, void]("activity")
+	treeRelay    = holdfast.NewActivity[void, void]("relay")
+	treeReject   = holdfast.NewActivity[holdfast.PromiseRef[void], void]("reject")
+	treeFlow     = holdfast.NewWorkflow[string, void]("flow")
+	treeQuery    = holdfast.NewQuery[void, void](treeFlow, "query")
+)
+
+func failWithTree(context.Context) (void, error) { return void{}, errorTree() }
+
+// treeWays are the ways in which a workflow gets errorTree.
+var treeWays = map[string]func(ctx *holdfast.WorkflowContext) error{
+	"itself":   func(*holdfast.WorkflowContext) error { return errorTree() },
+	"update":   func(ctx *holdfast.WorkflowContext) error { return errorOf(treeUpdate.Call(ctx, "a", void{})) },
+	"read":     func(ctx *holdfast.WorkflowContext) error { return errorOf(treeRead.Call(ctx, "a", void{})) },
+	"event":    func(ctx *holdfast.WorkflowContext) error { return treeEvent.Raise(ctx, void{}) },
+	"activity": func(ctx *holdfast.WorkflowContext) error { return errorOf(treeActivity.Call(ctx, void{})) },
+	"relay":    func(ctx *holdfast.WorkflowContext) error { return errorOf(treeRelay.Call(ctx, void{})) },
+	"local": func(ctx *holdfast.WorkflowContext) error {
+		return errorOf(treeActivity.Call(ctx, void{}, holdfast.Local()))
+	},
+	"step":  func(ctx *holdfast.WorkflowContext) error { return errorOf(holdfast.Step(ctx, "step", failWithTree)) },
+	"child": func(ctx *holdfast.WorkflowContext) error { return errorOf(treeFlow.Call(ctx, "", "itself")) },
+	"compensation": func(ctx *holdfast.WorkflowContext) error {
+		ctx.OnFailure(func(*holdfast.WorkflowContext) error { return errSecond })
+		ctx.Cleanup(func(*holdfast.WorkflowContext) error { return errThird })
+		return errFirst
+	},
+	"cleanup": func(ctx *holdfast.WorkflowContext) error {
+		ctx.Cleanup(func(*holdfast.WorkflowContext) error { return errors.Join(errSecond, errThird) })
+		ctx.Cleanup(func(*holdfast.WorkflowContext) error { return errFirst })
+		return nil
+	},
+	"promise": func(ctx *holdfast.WorkflowContext) error {
+		p := holdfast.NewPromise[void](ctx)
+		treeReject.Send(ctx, p.Ref())
+		return errorOf(p.Await(ctx))
+	},
+}
+
 func newForest() forest {
-	type wf = *holdfast.WorkflowContext
-	type outside = *holdfast.ClientContext
-	var (
-		trees    = holdfast.NewEntity[int]("tree")
-		update   = holdfast.NewUpdate[void, void](trees, "update")
-		kept     = holdfast.NewUpdate[void, void](trees, "kept")
-		passed   = holdfast.NewUpdate[void, void](trees, "passed")
-		read     = holdfast.NewRead[void, void](trees, "read")
-		event    = holdfast.NewEvent("felled", func(void) []holdfast.Ref { return []holdfast.Ref{trees.Ref("a"), trees.Ref("b")} })
-		activity = holdfast.NewActivity[void, void]("activity")
-		relay    = holdfast.NewActivity[void, void]("relay")
-		reject   = holdfast.NewActivity[holdfast.PromiseRef[void], void]("reject")
-		flow     = holdfast.NewWorkflow[string, void]("flow")
-		query    = holdfast.NewQuery[void, void](flow, "query")
-	)
-	fails := func(context.Context) (void, error) { return void{}, errorTree() }
-	ways := map[string]func(ctx wf) error{
-		"itself":   func(wf) error { return errorTree() },
-		"update":   func(ctx wf) error { return errorOf(update.Call(ctx, "a", void{})) },
-		"read":     func(ctx wf) error { return errorOf(read.Call(ctx, "a", void{})) },
-		"event":    func(ctx wf) error { return event.Raise(ctx, void{}) },
-		"activity": func(ctx wf) error { return errorOf(activity.Call(ctx, void{})) },
-		"relay":    func(ctx wf) error { return errorOf(relay.Call(ctx, void{})) },
-		"local":    func(ctx wf) error { return errorOf(activity.Call(ctx, void{}, holdfast.Local())) },
-		"step":     func(ctx wf) error { return errorOf(holdfast.Step(ctx, "step", fails)) },
-		"child":    func(ctx wf) error { return errorOf(flow.Call(ctx, "", "itself")) },
-		"compensation": func(ctx wf) error {
-			ctx.OnFailure(func(wf) error { return errSecond })
-			ctx.Cleanup(func(wf) error { return errThird })
-			return errFirst
-		},
-		"cleanup": func(ctx wf) error {
-			ctx.Cleanup(func(wf) error { return errors.Join(errSecond, errThird) })
-			ctx.Cleanup(func(wf) error { return errFirst })
-			return nil
-		},
-		"promise": func(ctx wf) error {
-			p := holdfast.NewPromise[void](ctx)
-			reject.Send(ctx, p.Ref())
-			return errorOf(p.Await(ctx))
-		},
-	}
 	f := forest{app: holdfast.NewApp("forest",
-		update.Handle(holdfast.Plain(func(*holdfast.UpdateContext[int]) error { return errorTree() })),
-		kept.Handle(holdfast.Plain(func(*holdfast.UpdateContext[int]) error { return holdfast.Keep(errorTree()) })),
-		passed.Handle(func(ctx *holdfast.UpdateContext[int], v void) (void, error) { return update.Tail(ctx, "b", v) }),
-		read.Handle(func(*holdfast.ReadContext[int], void) (void, error) { return void{}, errorTree() }),
-		holdfast.On(trees, event, func(*holdfast.EventContext[int], void) error { return errorTree() }),
-		activity.Handle(func(ctx context.Context, _ void) (void, error) { return fails(ctx) }),
-		relay.Handle(func(ctx context.Context, v void) (void, error) { return update.Call(holdfast.ClientFrom(ctx), "a", v) }),
-		reject.Handle(func(ctx context.Context, p holdfast.PromiseRef[void]) (void, error) {
+		treeUpdate.Handle(holdfast.Plain(func(*holdfast.UpdateContext[int]) error { return errorTree() })),
+		treeKept.Handle(holdfast.Plain(func(*holdfast.UpdateContext[int]) error { return holdfast.Keep(errorTree()) })),
+		treePassed.Handle(func(ctx *holdfast.UpdateContext[int], v void) (void, error) { return treeUpdate.Tail(ctx, "b", v) }),
+		treeRead.Handle(func(*holdfast.ReadContext[int], void) (void, error) { return void{}, errorTree() }),
+		holdfast.On(trees, treeEvent, func(*holdfast.EventContext[int], void) error { return errorTree() }),
+		treeActivity.Handle(func(ctx context.Context, _ void) (void, error) { return failWithTree(ctx) }),
+		treeRelay.Handle(func(ctx context.Context, v void) (void, error) {
+			return treeUpdate.Call(holdfast.ClientFrom(ctx), "a", v)
+		}),
+		treeReject.Handle(func(ctx context.Context, p holdfast.PromiseRef[void]) (void, error) {
 			return void{}, p.Reject(holdfast.ClientFrom(ctx), errorTree())
 		}),
-		flow.Handle(func(ctx wf, way string) (void, error) {
-			query.Answer(ctx, func(void) (void, error) { return void{}, errorTree() })
-			err := ways[way](ctx)
+		treeFlow.Handle(func(ctx *holdfast.WorkflowContext, way string) (void, error) {
+			treeQuery.Answer(ctx, func(void) (void, error) { return void{}, errorTree() })
+			err := treeWays[way](ctx)
 			return void{}, errors.Join(err, ctx.Sleep(time.Millisecond)) // the error is in the journal
 		}),
 	)}
-	f.doors = map[string]func(outside) error{
-		"update": func(c outside) error { return errorOf(update.Call(c, "a", void{})) },
-		"kept":   func(c outside) error { return errorOf(kept.Call(c, "a", void{})) },
-		"tail":   func(c outside) error { return errorOf(passed.Call(c, "a", void{})) },
-		"read":   func(c outside) error { return errorOf(read.Call(c, "a", void{})) },
-		"event":  func(c outside) error { return event.Raise(c, void{}) },
-		"stored answer": func(c outside) error {
-			_, _ = update.Call(c, "a", void{}, holdfast.IdempotencyKey("k"))
-			return errorOf(update.Call(c, "a", void{}, holdfast.IdempotencyKey("k")))
+	f.doors = map[string]func(*holdfast.ClientContext) error{
+		"update": func(c *holdfast.ClientContext) error { return errorOf(treeUpdate.Call(c, "a", void{})) },
+		"kept":   func(c *holdfast.ClientContext) error { return errorOf(treeKept.Call(c, "a", void{})) },
+		"tail":   func(c *holdfast.ClientContext) error { return errorOf(treePassed.Call(c, "a", void{})) },
+		"read":   func(c *holdfast.ClientContext) error { return errorOf(treeRead.Call(c, "a", void{})) },
+		"event":  func(c *holdfast.ClientContext) error { return treeEvent.Raise(c, void{}) },
+		"stored answer": func(c *holdfast.ClientContext) error {
+			_, _ = treeUpdate.Call(c, "a", void{}, holdfast.IdempotencyKey("k"))
+			return errorOf(treeUpdate.Call(c, "a", void{}, holdfast.IdempotencyKey("k")))
 		},
-		"invocation": func(c outside) error {
-			submitted, err := update.Submit(c, "a", void{})
+		"invocation": func(c *holdfast.ClientContext) error {
+			submitted, err := treeUpdate.Submit(c, "a", void{})
 			if err != nil {
 				return err
 			}
 			return errorOf(submitted.Await(c))
 		},
-		"status": func(c outside) error {
-			_, _ = flow.Call(c, "itself", "itself")
-			status, err := flow.Status(c, "itself")
+		"status": func(c *holdfast.ClientContext) error {
+			_, _ = treeFlow.Call(c, "itself", "itself")
+			status, err := treeFlow.Status(c, "itself")
 			return errors.Join(err, status.Error)
 		},
-		"query": func(c outside) error {
-			_, _ = flow.Call(c, "itself", "itself")
-			return errorOf(query.Call(c, "itself", void{}))
+		"query": func(c *holdfast.ClientContext) error {
+			_, _ = treeFlow.Call(c, "itself", "itself")
+			return errorOf(treeQuery.Call(c, "itself", void{}))
 		},
 	}
-	for way := range ways {
-		f.doors["workflow: "+way] = func(c outside) error { return errorOf(flow.Call(c, way, way)) }
+	for way := range treeWays {
+		f.doors["workflow: "+way] = func(c *holdfast.ClientContext) error { return errorOf(treeFlow.Call(c, way, way)) }
 	}
 	return f
 }
