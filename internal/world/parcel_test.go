@@ -91,22 +91,24 @@ func (l *ledger) parcel(w *world.World, c *world.Client, door *holdfast.ClientCo
 	t := l.newToken(key(c))
 	id := "p" + t.name
 	p := parcel{Token: t.name, Cell: t.cell, Change: c.Random.IntN(changes), Pad: strings.Repeat("x", c.Random.IntN(2)*2000)}
-	insist := func(do func() error, allowed ...error) {
-		for err := do(); err != nil && !isOneOf(err, allowed); err = do() {
+	insist := func(do func() error, allowed error) {
+		for err := do(); err != nil && !errors.Is(err, allowed); err = do() {
 			expect(w, err)
 			c.Sleep(50 * time.Millisecond)
 		}
 	}
-	insist(func() error { _, err := parcels.run.Submit(door, id, p); return err })
+	insist(func() error { _, err := parcels.run.Submit(door, id, p); return err }, nil)
 	t.acked = true
 	c.Sleep(time.Duration(c.Random.Int64N(int64(time.Second))))
 	insist(func() error { // the first version takes the new fields for unknown ones
 		_, err := newParcels.run.Submit(door, id, newParcel{Token: p.Token, Cell: p.Cell, Change: p.Change, Pad: p.Pad})
 		return err
-	})
+	}, nil)
 	insist(func() error { return parcels.release.Submit(door, id, holdfast.None) }, holdfast.ErrConflict)
-	for s := (holdfast.WorkflowStatus{}); s.Status != "completed"; c.Sleep(100 * time.Millisecond) {
-		insist(func() (err error) { s, err = parcels.run.Status(door, id); return err })
+	var s holdfast.WorkflowStatus
+	for pause := 20 * time.Millisecond; s.Status != "completed"; pause = min(2*pause, 10*time.Second) {
+		c.Sleep(pause)
+		insist(func() (err error) { s, err = parcels.run.Status(door, id); return err }, nil)
 		want := [changes]string{otherValue: "Express was false and is now true", endsEarlier: "recorded as that it goes on"}[p.Change]
 		if s.Parked != "" && (want == "" || !strings.Contains(s.Parked, want)) || s.Error != nil {
 			w.Fail("parcel %s with change %d is %s: %s", id, p.Change, s.Status, fmt.Sprint(s.Parked, s.Error))
@@ -116,13 +118,4 @@ func (l *ledger) parcel(w *world.World, c *world.Client, door *holdfast.ClientCo
 			insist(func() error { return parcels.run.Accept(door, id) }, holdfast.ErrConflict) // it may have ended
 		}
 	}
-}
-
-func isOneOf(err error, list []error) bool {
-	for _, e := range list {
-		if errors.Is(err, e) {
-			return true
-		}
-	}
-	return false
 }
