@@ -156,7 +156,7 @@ func (r *run) resumesSoon() bool {
 		return true
 	}
 	for _, f := range r.open {
-		if f.kind != msg.StepTimer || f.due < r.now+msg.Time(farAway) {
+		if f.kind != msg.StepTimer || f.due < r.now.Add(farAway) {
 			return true
 		}
 	}
