@@ -19,6 +19,7 @@ import (
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/days"
 	"github.com/holdfast-io/holdfast/internal/httpapi/web"
 	"github.com/holdfast-io/holdfast/internal/keyring"
 	"github.com/holdfast-io/holdfast/internal/node/heap"
@@ -158,12 +159,13 @@ type CommandLine struct {
 	LogLevel  slog.Level
 }
 
-// Register adds the flags to a set.
+// Register adds the flags to a set. Its durations then accept days, as in 7d.
 func (l *CommandLine) Register(set *flag.FlagSet) {
+	defer days.Allow(set)
 	c := &l.Config
 	set.StringVar(&c.DataDir, "data", DataDirDefault, "`directory` for the data; created if it does not exist")
 	set.StringVar(&c.Replicas, "replicas", "", "`addresses` of three or five replicas that keep the data, this one included, such as KEY@a:7071,KEY@b:7071,KEY@c:7071; see holdfast replicas key")
-	set.DurationVar(&c.Heartbeat, "heartbeat", 0, "time between heartbeats of the replicas' leader, which is replaced after 7 to 10 missing ones (default 50ms)")
+	set.DurationVar(&c.Heartbeat, "heartbeat", 0, "`time` between heartbeats of the replicas' leader, which is replaced after 7 to 10 missing ones (default 50ms)")
 	set.StringVar(&c.Cluster, "cluster", "", "`URL` of the PostgreSQL database of a cluster, such as postgres://holdfast@db1,db2/prod; used instead of --data")
 	set.IntVar(&c.Groups, "groups", 0, "`number` of log groups, fixed when the cluster is created (default 16)")
 	set.StringVar(&c.Advertise, "advertise", "", "`address` at which other nodes or replicas reach this one (default found by itself, port 7071)")
@@ -180,10 +182,10 @@ func (l *CommandLine) Register(set *flag.FlagSet) {
 	set.StringVar(&c.EncryptionKeys, "encryption-keys", "", keyring.FlagHelp)
 	set.IntVar(&c.Partitions, "partitions", 0, fmt.Sprintf("`number` of partitions, fixed when the data directory is created (default %d)", PartitionsDefault))
 	set.TextVar(&c.AcceptLoss, "accept-loss", host.Loss{}, "start without these lost `frames` at the end of the log, such as 35-60; the error of a refused start names them")
-	set.DurationVar(&c.Retention, "retention", RetentionDefault, "time for which idempotency keys and results of sent requests are kept")
+	set.DurationVar(&c.Retention, "retention", RetentionDefault, "`time` for which idempotency keys and results of sent requests are kept")
 	set.Int64Var(&c.FinishedBytesMax, "finished-bytes", FinishedBytesMaxDefault, "maximum `bytes` of finished workflows and delayed messages in memory; others are on disk")
 	set.Int64Var(&c.BackupLogBytesMax, "backup-log-bytes", BackupLogBytesMaxDefault, "maximum `bytes` of the log that are kept for the next backup")
-	set.DurationVar(&c.ShutdownTimeout, "shutdown-timeout", ShutdownTimeoutDefault, "time for which a shutdown waits for requests and handlers")
+	set.DurationVar(&c.ShutdownTimeout, "shutdown-timeout", ShutdownTimeoutDefault, "`time` for which a shutdown waits for requests and handlers")
 	set.StringVar(&c.Console, "console", ConsoleFull, "`mode` of the web console at /ui/: off, read or full")
 	set.IntVar(&c.Executors, "executors", 0, "`number` of handlers that run at the same time (default the number of processors)")
 	set.StringVar(&l.LogFormat, "log-format", "auto", "`format` of the log: text, json, or auto, which is text on a terminal and json otherwise")

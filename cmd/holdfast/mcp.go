@@ -24,5 +24,5 @@ func mcpCommand() *cobra.Command {
 		},
 	}
 	cmd.Flags().StringSliceVar(&config.Allow, "allow", nil, "`tools` that change something: call, start, signal, complete_promise, or all")
-	return cmd
+	return cli.WithoutTimeout(cmd, "it runs until its standard input ends")
 }

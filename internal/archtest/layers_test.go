@@ -32,6 +32,7 @@ var layers = []struct {
 	{"internal/keyring", 0},
 	{"internal/scaffold", 0},
 	{"internal/retry", 0},
+	{"internal/days", 0},
 	{"internal/access/login", 0},
 	{"internal/access", 2},
 	{"internal/access/accesstest", 3},

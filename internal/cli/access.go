@@ -39,7 +39,7 @@ func (c *commands) addLogin(root *cobra.Command) {
 		c.login.Reason = *reason
 		c.parsed, c.server, c.http = true, c.login.Addresses(c.server), c.login.Client()
 		cmd.SetContext(context.WithValue(cmd.Context(), commandsKey{}, c))
-		return nil
+		return c.startTimeout(cmd)
 	}
 }
 

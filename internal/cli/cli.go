@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -44,7 +45,9 @@ func Run(ctx context.Context, p Process, extra ...*cobra.Command) (code int) {
 		command.GroupID = groupLocal
 		root.AddCommand(local(command))
 	}
-	root.SetArgs(append([]string{}, p.Arguments...)) // for nil, cobra would read os.Args
+	allowDays(root)
+	root.SetFlagErrorFunc(explainFlag)
+	root.SetArgs(append([]string{}, protectNumbers(root, p.Arguments)...)) // for nil, cobra would read os.Args
 	root.SetIn(p.Stdin)
 	root.SetOut(p.Stdout)
 	root.SetErr(p.Stderr)
@@ -53,11 +56,19 @@ func Run(ctx context.Context, p Process, extra ...*cobra.Command) (code int) {
 		return 0
 	}
 	c.command = command.CommandPath()
-	c.report(err)
+	c.report(adviseOnTLS(err))
 	if c.isInvalid(err) {
 		return 2
 	}
 	return 1
+}
+
+// adviseOnTLS adds advice to the error about a server's certificate. Package client keeps only its text.
+func adviseOnTLS(err error) error {
+	if failed, ok := errors.AsType[*client.Error](err); ok && strings.Contains(failed.Message, "tls: failed to verify certificate") {
+		return &advisedError{err, "set --tls-ca to the authority of the server's certificate, and use a name that the certificate has"}
+	}
+	return err
 }
 
 // isInvalid reports whether the error is about the command line itself.
@@ -79,7 +90,9 @@ type commands struct {
 	login    login.Login
 	http     *http.Client // with the login
 	conn     client.Conn  // nil before the first request
-	deadline time.Time    // end of the timeout; zero without one, and before the first request
+	deadline time.Time    // end of the timeout; zero without one
+
+	stopTimeout context.CancelFunc // may be nil
 }
 
 // usageError is an error in the command line.
@@ -149,7 +162,10 @@ func (c *commands) addCommands(root *cobra.Command) {
 	add(groupWorkflow, "Workflows of a server:", c.workflow(), c.promise())
 	add(groupOperator, "Operating a server:", c.parked(), c.deadLetters(), c.locks(), c.cluster(), c.replicas(), c.whoami())
 	add(groupBackup, "A second copy:", c.backups().Backup(), local(c.backups().Restore()))
-	add(groupLocal, "This machine:", local(c.newProject()), local(c.serve()), c.cloudstate(), local(c.token()), local(c.key()), local(c.log()), local(c.catalogue()), local(c.version()))
+	add(groupLocal, "This machine:", local(c.newProject()), local(WithoutTimeout(c.serve(), "it runs until a signal; see --shutdown-timeout")),
+		WithoutTimeout(c.cloudstate(), "it runs until a signal; see --command-timeout"),
+		local(WithoutTimeout(c.token(), "it only uses a file")), local(c.key()),
+		local(WithoutTimeout(c.log(), "it only reads files")), local(c.catalogue()), local(c.version()))
 	root.SetHelpCommandGroupID(groupLocal)
 	root.SetCompletionCommandGroupID(groupLocal)
 }
@@ -194,8 +210,11 @@ func (c *commands) bounded(ctx context.Context) (context.Context, context.Cancel
 	return context.WithDeadline(ctx, c.deadline)
 }
 
-// disconnect closes the connections to the server.
+// disconnect closes the connections to the server, and stops the timeout.
 func (c *commands) disconnect() {
+	if c.stopTimeout != nil {
+		c.stopTimeout()
+	}
 	if c.http != nil {
 		c.http.CloseIdleConnections()
 	}

@@ -9,6 +9,9 @@
 //     line.
 //  3. A command changes something once, even if it repeats its request. Package client
 //     ensures that.
+//  4. An argument that is valid JSON is never taken for a flag.
+//  5. A command ends after --timeout, or refuses the flag.
+//  6. Each flag for a duration accepts days.
 //
 // The package does not use the globals of package os: Process has the arguments, the
 // environment and the standard streams, so that tests run commands as functions.

@@ -33,7 +33,6 @@ func (c *commands) serve() *cobra.Command {
 	set := flag.NewFlagSet("serve", flag.ContinueOnError)
 	line.Register(set)
 	cmd.Flags().AddGoFlagSet(set)
-	cmd.Flags().Lookup("heartbeat").DefValue = "0" // its text names the default
 	cmd.Flags().DurationVar(&remote.Lease, "kar-lease", 3*time.Second, "time after which other processes take over the work of an unreachable one")
 	cmd.Flags().Uint32Var(&remote.AttemptsMax, "kar-attempts", 5, "number of processes that an invocation may crash before it is quarantined")
 	cmd.Flags().DurationVar(&remote.PromiseRetention, "kar-promise-retention", 24*time.Hour, "time for which outcomes of promises are kept")

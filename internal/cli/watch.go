@@ -26,6 +26,9 @@ func (c *commands) watch(operation client.Operation, subject, kind, key string) 
 				if err == nil {
 					err = c.printValue(json.RawMessage(reply.Body))
 				}
+				if err != nil && cmd.Context().Err() != nil && c.timeout > 0 {
+					return nil // a watch has no other end
+				}
 				if err != nil {
 					return err
 				}

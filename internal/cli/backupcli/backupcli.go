@@ -59,7 +59,7 @@ func (c *Commands) Backup() *cobra.Command {
 			"With --follow, the command continues, and prints each second how far it is behind. An empty\n" +
 			"directory then becomes a follower: a data directory on which a server can start.\n\n" +
 			"S3 uses AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION and AWS_ENDPOINT_URL.",
-		Example: "  holdfast backup --to /mnt/backup --keep 168h\n  holdfast backup --to s3://backups/shop\n  holdfast backup --to /mnt/second --follow",
+		Example: "  holdfast backup --to /mnt/backup --keep 7d\n  holdfast backup --to s3://backups/shop\n  holdfast backup --to /mnt/second --follow",
 		Args:    c.Positional(0),
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
 			if config.Keep < 0 {
@@ -281,7 +281,7 @@ func (c *Commands) restore(cmd *cobra.Command, r *backup.Restore) error {
 	err := c.run(cmd, func(ctx context.Context) (err error) {
 		done, err = r.Run(ctx)
 		return err
-	}, func() { c.note(cmd, "%s restored", size(r.Bytes.Load())) })
+	}, func() { c.note(cmd, "%s written so far", size(r.Bytes.Load())) })
 	if err != nil {
 		return fmt.Errorf("restore from %s: %w", r.From.Name, err)
 	}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/access"
 	"github.com/holdfast-io/holdfast/internal/access/login"
+	"github.com/holdfast-io/holdfast/internal/days"
 	"github.com/holdfast-io/holdfast/internal/httpapi/web"
 	"github.com/holdfast-io/holdfast/internal/remote/runner"
 	"github.com/holdfast-io/holdfast/server"
@@ -134,6 +135,7 @@ func (c *command) do(ctx context.Context, p Process, arguments []string) int {
 	if c.flags != nil {
 		c.flags(s)
 	}
+	days.Allow(s.set)
 	err := s.set.Parse(arguments)
 	switch {
 	case errors.Is(err, flag.ErrHelp):
