@@ -128,8 +128,12 @@ func parseCron(expression string) (c cron, err error) {
 	}
 	fields := strings.Fields(expression)
 	if len(fields) != len(cronFields) {
-		return c, Invalid("cron %q has %d fields, want 5: minute, hour, day of the month, month, day of the week",
-			expression, len(fields))
+		noun := "fields"
+		if len(fields) == 1 {
+			noun = "field"
+		}
+		return c, Invalid("cron %q has %d %s, want 5: minute, hour, day of the month, month, day of the week",
+			expression, len(fields), noun)
 	}
 	for i, set := range [...]*uint64{&c.minute, &c.hour, &c.day, &c.month, &c.weekday} {
 		if *set, err = cronFields[i].parse(expression, fields[i]); err != nil {

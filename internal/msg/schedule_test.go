@@ -141,7 +141,7 @@ func TestValidateExplainsInvalidSchedules(t *testing.T) {
 		{Schedule{Every: 999 * time.Microsecond}, "repeats every 999µs; the shortest period is 1ms"},
 		{Schedule{Every: -time.Hour}, "the shortest period is 1ms"},
 		{Schedule{Cron: " "}, "has 0 fields, want 5: minute, hour, day of the month, month, day of the week"},
-		{Schedule{Cron: "@daily"}, "has 1 fields, want 5"},
+		{Schedule{Cron: "@daily"}, "has 1 field, want 5"},
 		{Schedule{Cron: "0 0 * * * *"}, "has 6 fields, want 5"},
 		{Schedule{Cron: "60 * * * *"}, `the minute "60" is not a number from 0 to 59`},
 		{Schedule{Cron: "* 24 * * *"}, `the hour "24" is not a number from 0 to 23`},
