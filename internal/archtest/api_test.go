@@ -51,7 +51,7 @@ func TestAPIOnlyGrows(t *testing.T) {
 	case *appendAPI:
 		appendLines(t, unreleasedFile, added)
 	default:
-		t.Logf("these are new:\n%s\nwhy: the next release promises them for ever. If that is intended, run: %s", strings.Join(added, "\n"), appendCommand)
+		t.Errorf("these are new:\n%s\nwhy: the next release promises them for ever. If that is intended, run: %s", strings.Join(added, "\n"), appendCommand)
 	}
 }
 
