@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/value"
 )
 
 // upper is a codec that is not JSON: it writes a string in upper case.
@@ -59,7 +60,8 @@ func TestDescription(t *testing.T) {
 			{Name: "a", Mode: msg.ModeRead, Output: []byte(`{"items":{"type":"string"},"type":"array"}`)},
 			{Name: "b", Mode: msg.ModeUpdate, Aliases: []string{"c"}, Creates: true, Doc: "does b",
 				Input:  []byte(`{"properties":{"Amount":{"format":"int64","type":"integer"},"To":{"type":"string"}},"type":"object"}`),
-				Output: []byte(`{"format":"int64","type":"integer"}`)},
+				Output: []byte(`{"format":"int64","type":"integer"}`),
+				Type:   &value.Type{Struct: true, Fields: []value.Field{{Name: "To", Key: "to", Zero: `""`}, {Name: "Amount", Key: "amount", Zero: "0"}}}},
 		}},
 	}
 	if got.App != "app" || got.CodeVersion != "v7" || !reflect.DeepEqual(got.Kinds, want) {

@@ -46,7 +46,12 @@ func NewInput(name string, s *Shape) *Input {
 }
 
 // Type returns the type by which inputs are compared.
-func (in *Input) Type() *value.Type { return in.typ() }
+func (in *Input) Type() *value.Type {
+	if in.shape.Void {
+		return nil
+	}
+	return in.typ()
+}
 
 // JSON returns an input of a codec as JSON, for comparisons. It reports false if it cannot.
 func (in *Input) JSON(p msg.Payload) ([]byte, bool) {
