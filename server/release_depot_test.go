@@ -21,25 +21,25 @@ const (
 	soon = time.Minute
 )
 
-type parcel struct {
+type crate struct {
 	Name  string
 	Grams int64
 	Tags  []string          `json:"tags,omitempty"`
 	Sizes map[string]uint16 `json:"sizes"`
 }
 
-func parcelOf(name string) parcel {
-	return parcel{Name: name, Grams: 1<<53 + 1, Tags: []string{"<é>"}, Sizes: map[string]uint16{"w": 2, "h": 3}}
+func crateOf(name string) crate {
+	return crate{Name: name, Grams: 1<<53 + 1, Tags: []string{"<é>"}, Sizes: map[string]uint16{"w": 2, "h": 3}}
 }
 
-// parcelText returns the JSON of parcelOf, but for the escapes of HTML.
-func parcelText(name string) string {
+// crateText returns the JSON of crateOf, but for the escapes of HTML.
+func crateText(name string) string {
 	return `{"Name":"` + name + `","Grams":9007199254740993,"tags":["<é>"],"sizes":{"h":3,"w":2}}`
 }
 
 type rack struct {
 	Count   int
-	Parcels holdfast.Map[string, parcel]
+	Parcels holdfast.Map[string, crate]
 	Arrived holdfast.List[string]
 }
 
@@ -47,41 +47,41 @@ type hatch struct{ Passed []string }
 
 var (
 	racks = holdfast.NewEntity[rack]("rack")
-	stow  = holdfast.NewUpdate[parcel, int](racks, "stow")
-	plan  = holdfast.NewUpdate[parcel, holdfast.Void](racks, "plan")
+	stow  = holdfast.NewUpdate[crate, int](racks, "stow")
+	plan  = holdfast.NewUpdate[crate, holdfast.Void](racks, "plan")
 
 	hatches              = holdfast.NewMachine[hatch]("hatch")
 	hatchShut, hatchOpen = hatches.State("shut"), hatches.State("open")
 	lift                 = holdfast.NewMessage[holdfast.Void](hatches, "lift")
-	slide                = holdfast.NewMessage[parcel](hatches, "slide")
-	shove                = holdfast.NewMessage[parcel](hatches, "shove")
+	slide                = holdfast.NewMessage[crate](hatches, "slide")
+	shove                = holdfast.NewMessage[crate](hatches, "shove")
 
-	ship     = holdfast.NewWorkflow[shipment, parcel]("ship")
-	dispatch = holdfast.NewSignal[parcel](ship, "dispatch")
-	audit    = holdfast.NewWorkflow[parcel, int]("audit")
-	wrap     = holdfast.NewActivity[parcel, parcel]("wrap")
+	ship     = holdfast.NewWorkflow[shipment, crate]("ship")
+	dispatch = holdfast.NewSignal[crate](ship, "dispatch")
+	audit    = holdfast.NewWorkflow[crate, int]("audit")
+	wrap     = holdfast.NewActivity[crate, crate]("wrap")
 	errLost  = holdfast.NewError("lost", holdfast.NotFound)
 )
 
 // shipment is the input of a run. Its id is Key-Wait.
 type shipment struct {
 	Key, Wait string
-	Parcel    parcel
+	Parcel    crate
 }
 
 func depotApp() *holdfast.App {
-	pass := func(m *holdfast.MachineContext[hatch], p parcel) error {
+	pass := func(m *holdfast.MachineContext[hatch], p crate) error {
 		m.Data.Passed = append(m.Data.Passed, p.Name)
 		return nil
 	}
 	return holdfast.NewApp("depot",
-		stow.Handle(func(ctx *holdfast.UpdateContext[rack], p parcel) (int, error) {
+		stow.Handle(func(ctx *holdfast.UpdateContext[rack], p crate) (int, error) {
 			ctx.State.Count++
 			ctx.State.Parcels.Put(p.Name, p)
 			ctx.State.Arrived.Append(p.Name)
 			return ctx.State.Count, nil
 		}),
-		plan.Handle(func(ctx *holdfast.UpdateContext[rack], p parcel) (holdfast.Void, error) {
+		plan.Handle(func(ctx *holdfast.UpdateContext[rack], p crate) (holdfast.Void, error) {
 			stow.Remind(ctx, "soon", holdfast.After(soon), p)
 			stow.Remind(ctx, "rarely", holdfast.Every(ages), p)
 			return holdfast.None, nil
@@ -92,7 +92,7 @@ func depotApp() *holdfast.App {
 				return nil
 			})),
 			hatchOpen.When(slide.Do(pass), shove.Do(pass))),
-		wrap.Handle(func(ctx context.Context, p parcel) (parcel, error) {
+		wrap.Handle(func(ctx context.Context, p crate) (crate, error) {
 			if p.Name == "torn" && holdfast.AttemptFrom(ctx).Number == 1 {
 				return p, errors.New("out of tape")
 			}
@@ -104,15 +104,15 @@ func depotApp() *holdfast.App {
 			}
 			return []holdfast.Ref{racks.Ref(s.Key + "-signal")}
 		}),
-		audit.Handle(func(ctx *holdfast.WorkflowContext, p parcel) (int, error) { return stow.Call(ctx, "audits", p) }).
-			Retain(ages).Schedule("once", holdfast.After(soon), parcelOf("audit")))
+		audit.Handle(func(ctx *holdfast.WorkflowContext, p crate) (int, error) { return stow.Call(ctx, "audits", p) }).
+			Retain(ages).Schedule("once", holdfast.After(soon), crateOf("audit")))
 }
 
 // runShipment takes some steps, and then waits as its input says.
-func runShipment(ctx *holdfast.WorkflowContext, s shipment) (parcel, error) {
+func runShipment(ctx *holdfast.WorkflowContext, s shipment) (crate, error) {
 	own := s.Key + "-" + s.Wait
 	ctx.OnFailure(func(ctx *holdfast.WorkflowContext) error {
-		_, err := stow.Call(ctx, own, parcelOf("undone"))
+		_, err := stow.Call(ctx, own, crateOf("undone"))
 		return err
 	})
 	p := s.Parcel
@@ -120,7 +120,7 @@ func runShipment(ctx *holdfast.WorkflowContext, s shipment) (parcel, error) {
 		return p, err
 	}
 	if s.Wait == "signal" {
-		id := parcelOf(ctx.NewID())
+		id := crateOf(ctx.NewID())
 		wrapped, remote := wrap.Call(ctx, id)
 		again, local := wrap.Call(ctx, wrapped, holdfast.Local())
 		if err := errors.Join(remote, local); err != nil || again.Name != id.Name {
@@ -133,15 +133,15 @@ func runShipment(ctx *holdfast.WorkflowContext, s shipment) (parcel, error) {
 	case "timer":
 		return p, ctx.Sleep(soon)
 	case "promise":
-		promise := holdfast.NewPromise[parcel](ctx)
-		if _, err := stow.Call(ctx, s.Key+"-promises", parcel{Name: promise.Ref().ID}); err != nil {
+		promise := holdfast.NewPromise[crate](ctx)
+		if _, err := stow.Call(ctx, s.Key+"-promises", crate{Name: promise.Ref().ID}); err != nil {
 			return p, err
 		}
 		return promise.Await(ctx)
 	case "child":
 		return ship.Call(ctx, s.Key+"-nested", shipment{s.Key, "nested", p})
 	case "retry":
-		return wrap.Call(ctx, parcelOf("torn"))
+		return wrap.Call(ctx, crateOf("torn"))
 	case "failed":
 		return p, errLost.Withf("fell off")
 	}
@@ -214,22 +214,22 @@ func (d depot) await(path string, texts ...string) {
 }
 
 func shipmentText(wait string) string {
-	return `{"Key":"KEY","Wait":"` + wait + `","Parcel":` + parcelText(wait) + `}`
+	return `{"Key":"KEY","Wait":"` + wait + `","Parcel":` + crateText(wait) + `}`
 }
 
 func eventText(name string) string {
-	return `{"specversion":"1.0","id":"` + name + `","source":"dock","type":"arrived","data":` + parcelText(name) + `}`
+	return `{"specversion":"1.0","id":"` + name + `","source":"dock","type":"arrived","data":` + crateText(name) + `}`
 }
 
 // fill stores something of each sort.
 func (d depot) fill() {
 	d.t.Helper()
-	d.do("POST entities/rack/KEY/stow", parcelText("first"), "KEY-first")
-	d.do("POST entities/rack/KEY/stow", parcelText("second"), "")
-	d.do("POST entities/rack/KEY-reminded/plan", parcelText("reminded"), "")
-	d.do("POST entities/rack/KEY-sent/stow/send?delay="+soon.String(), parcelText("sent"), "KEY-sent")
-	d.do("POST entities/hatch/KEY/slide/send", parcelText("deferred"), "")
-	d.do("POST entities/hatch/KEY/shove/send", parcelText("dead"), "")
+	d.do("POST entities/rack/KEY/stow", crateText("first"), "KEY-first")
+	d.do("POST entities/rack/KEY/stow", crateText("second"), "")
+	d.do("POST entities/rack/KEY-reminded/plan", crateText("reminded"), "")
+	d.do("POST entities/rack/KEY-sent/stow/send?delay="+soon.String(), crateText("sent"), "KEY-sent")
+	d.do("POST entities/hatch/KEY/slide/send", crateText("deferred"), "")
+	d.do("POST entities/hatch/KEY/shove/send", crateText("dead"), "")
 	d.await("dead-letters", `"key":"KEY"`)
 	for _, wait := range []string{"signal", "paused", "cancelled", "timer", "promise", "child", "retry", "failed", "completed"} {
 		d.do("POST workflows/ship/KEY-"+wait, shipmentText(wait), "")
@@ -238,9 +238,9 @@ func (d depot) fill() {
 	d.await("workflows/ship/KEY-retry", "out of tape")
 	d.await("entities/rack/KEY-promises", `"Count":1`)
 	time.Sleep(time.Second) // until each run waits
-	d.do("POST entities/rack/KEY-signal/stow/send", parcelText("behind the lock"), "")
+	d.do("POST entities/rack/KEY-signal/stow/send", crateText("behind the lock"), "")
 	d.do("POST workflows/ship/KEY-paused/pause", "", "")
-	d.do("POST workflows/ship/KEY-paused/signals/dispatch", parcelText("early"), "")
+	d.do("POST workflows/ship/KEY-paused/signals/dispatch", crateText("early"), "")
 }
 
 func (d depot) fillTopic() {
@@ -252,15 +252,15 @@ func (d depot) fillTopic() {
 // finishEntities checks the entities and the machine of fill, and continues them.
 func (d depot) finishEntities() {
 	d.t.Helper()
-	if got := d.do("POST entities/rack/KEY/stow", parcelText("first"), "KEY-first"); got != "1" {
+	if got := d.do("POST entities/rack/KEY/stow", crateText("first"), "KEY-first"); got != "1" {
 		d.t.Errorf("repeated request: got %s, want the first answer, 1", got)
 	}
-	d.do("POST entities/rack/KEY/stow", parcelText("third"), "KEY-third")
-	d.await("entities/rack/KEY", `"Count":3`, `"first":`+parcelText("first"), `"second":`+parcelText("second"), `["first","second","third"]`)
+	d.do("POST entities/rack/KEY/stow", crateText("third"), "KEY-third")
+	d.await("entities/rack/KEY", `"Count":3`, `"first":`+crateText("first"), `"second":`+crateText("second"), `["first","second","third"]`)
 	d.await("entities/rack/KEY-reminded", `["reminded"]`)
 	d.await("entities/rack/KEY-reminded/reminders", `"rarely"`)
 	d.await("entities/rack/KEY-sent", `["sent"]`)
-	d.await("dead-letters?kind=hatch&key=KEY", `"shove"`, parcelText("dead"))
+	d.await("dead-letters?kind=hatch&key=KEY", `"shove"`, crateText("dead"))
 	d.do("POST entities/hatch/KEY/lift/send", "", "KEY-lift")
 	d.await("entities/hatch/KEY", `"open"`, `["deferred"]`)
 	d.do("POST bulk/dead-letters/redeliver?kind=hatch&key=KEY&until=0s", "", "")
@@ -274,23 +274,23 @@ func (d depot) finishRuns() {
 	d.await("workflows/ship/KEY-paused", `"paused":true`)
 	d.do("POST workflows/ship/KEY-child", shipmentText("child"), "") // the same start attaches
 	for _, run := range []string{"signal", "nested"} {
-		d.do("POST workflows/ship/KEY-"+run+"/signals/dispatch", parcelText("late"), "KEY-"+run)
+		d.do("POST workflows/ship/KEY-"+run+"/signals/dispatch", crateText("late"), "KEY-"+run)
 	}
 	d.do("POST workflows/ship/KEY-paused/resume", "", "KEY-resume")
 	d.do("POST workflows/ship/KEY-cancelled/cancel", "", "KEY-cancel")
 	_, promise, _ := strings.Cut(d.do("GET entities/rack/KEY-promises", "", ""), `"Arrived":["`)
 	promise, _, _ = strings.Cut(promise, `"`)
-	d.do("POST promises/"+promise+"/resolve", parcelText("kept"), "KEY-resolve")
+	d.do("POST promises/"+promise+"/resolve", crateText("kept"), "KEY-resolve")
 	for _, run := range []struct{ wait, status, outcome, stowed string }{
-		{"signal", "completed", parcelText("late"), `["signal","behind the lock"]`},
-		{"paused", "completed", parcelText("early"), `["paused"]`},
-		{"timer", "completed", parcelText("timer"), `["timer"]`},
-		{"promise", "completed", parcelText("kept"), `["promise"]`},
-		{"nested", "completed", parcelText("late"), `["child"]`},
-		{"child", "completed", parcelText("late"), `["child"]`},
-		{"retry", "completed", parcelText("torn"), `["retry"]`},
-		{"delayed", "completed", parcelText("delayed"), `["delayed"]`},
-		{"completed", "completed", parcelText("completed"), `["completed"]`},
+		{"signal", "completed", crateText("late"), `["signal","behind the lock"]`},
+		{"paused", "completed", crateText("early"), `["paused"]`},
+		{"timer", "completed", crateText("timer"), `["timer"]`},
+		{"promise", "completed", crateText("kept"), `["promise"]`},
+		{"nested", "completed", crateText("late"), `["child"]`},
+		{"child", "completed", crateText("late"), `["child"]`},
+		{"retry", "completed", crateText("torn"), `["retry"]`},
+		{"delayed", "completed", crateText("delayed"), `["delayed"]`},
+		{"completed", "completed", crateText("completed"), `["completed"]`},
 		{"failed", "failed", `"code":"lost"`, `["failed","undone"]`},
 		{"cancelled", "cancelled", `"code":"cancelled"`, `["cancelled","undone"]`},
 	} {
@@ -305,6 +305,6 @@ func (d depot) finishTopic() {
 	d.t.Helper()
 	d.do("POST topics/KEY", eventText("old"), "KEY-old") // a repeat
 	d.do("POST topics/KEY", eventText("new"), "KEY-new")
-	d.await("topics/KEY/events?from=0", parcelText("old"), parcelText("new"))
+	d.await("topics/KEY/events?from=0", crateText("old"), crateText("new"))
 	d.await("entities/rack/KEY-topic", `["old","new"]`)
 }
