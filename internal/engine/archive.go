@@ -37,7 +37,7 @@ func newRunArchive(store archive.Store) runArchive { return runArchive{Table: ar
 // count adds an ended run to those that may be archived, and counts its bytes.
 func (a *runArchive) count(i *instance) {
 	w := i.workflow()
-	if !a.Enabled() || w == nil || !w.Status.Ended() || w.Tombstone || i.owned.held > 0 {
+	if !a.Enabled() || w == nil || !w.Status.Ended() || w.Tombstone || i.owned.held > 0 || i.owesMessages() {
 		return
 	}
 	bytes := runBytes + len(i.ref.Key) + len(w.Output.Body) + w.Err.Size()

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -92,10 +93,7 @@ func (v visit) endEvent(o *msg.Outcome) {
 		return
 	}
 	v.target.live.faults = 0
-	err := o.Err
-	if err == nil {
-		err = p.checkOutcome(v.target, o)
-	}
+	err := cmp.Or(p.checkOutcome(v.target, o), o.Err)
 	switch {
 	case o.Panicked:
 		p.stats.Panics++

@@ -28,7 +28,7 @@ func (p *Partition) Apply(r *msg.Record) error {
 // checkRecord returns an error if fold cannot apply a record.
 func (p *Partition) checkRecord(r *msg.Record) error {
 	for n := range r.Changes {
-		if kind := r.Changes[n].Kind; kind < msg.ChangeRoot || kind > msg.ChangeDelete {
+		if kind := r.Changes[n].Kind; kind < msg.ChangeRoot || kind > msg.ChangeCarry {
 			return fmt.Errorf("has a change of unknown kind %d", kind)
 		}
 	}
@@ -259,6 +259,7 @@ var changes = [...]func(folding, *msg.Change){
 		f.i.listField(c.Field).Append(c.Value)
 	},
 	msg.ChangeDelete: func(f folding, _ *msg.Change) { f.deleteInstance() },
+	msg.ChangeCarry:  folding.carrySignals,
 }
 
 // createEntity marks an entity as existing, and counts it.

@@ -45,6 +45,14 @@ func (q request) list() {
 	q.reply(p.index, reply)
 }
 
+// listed returns a header without its values. Lists do not show them, and a page of large ones would not
+// fit into a reply.
+func listed(w *msg.Workflow) *msg.Workflow {
+	bare := *w
+	bare.Begin, bare.Output, bare.Err = nil, msg.Payload{}, nil
+	return &bare
+}
+
 // start returns the ref after which the page begins.
 func (q request) start() msg.Ref {
 	return msg.Ref{Namespace: q.Target.Namespace, Kind: q.Target.Kind, Key: q.After}
@@ -55,7 +63,7 @@ func (q request) parkedWorkflows() (l listing.Part) {
 	from := msg.Parked{Target: q.start()}
 	q.p.parked.Ascend(from.Place(), func(_ string, i *instance) bool {
 		if i.ref.Key > q.After && i.ref.Kind == q.Target.Kind && i.workflow() != nil {
-			l.Keys, l.Workflows = append(l.Keys, i.ref.Key), append(l.Workflows, i.workflow())
+			l.Keys, l.Workflows = append(l.Keys, i.ref.Key), append(l.Workflows, listed(i.workflow()))
 		}
 		return i.ref.Kind == q.Target.Kind && i.ref.Namespace == q.Target.Namespace && len(l.Keys) < q.Limit
 	})
@@ -80,7 +88,7 @@ func (q request) inMemory() (l listing.Part) {
 		case !workflows && i.exists:
 			l.Keys = append(l.Keys, i.ref.Key)
 		case workflows && known != nil && known.HasStatus(q.Status):
-			l.Keys, l.Workflows = append(l.Keys, i.ref.Key), append(l.Workflows, known)
+			l.Keys, l.Workflows = append(l.Keys, i.ref.Key), append(l.Workflows, listed(known))
 		}
 		return true
 	})
@@ -100,7 +108,7 @@ func (q request) archived() (l listing.Part) {
 		}
 		scanned, last = scanned+1, run.Ref.Key
 		if q.Status == msg.WorkflowNone || q.Status == run.Status {
-			l.Keys, l.Workflows = append(l.Keys, run.Ref.Key), append(l.Workflows, headerOf(q.p.archive.Read(run), q.p.locks))
+			l.Keys, l.Workflows = append(l.Keys, run.Ref.Key), append(l.Workflows, listed(headerOf(q.p.archive.Read(run), q.p.locks)))
 		}
 		return true
 	})

@@ -60,8 +60,9 @@ type Partition struct {
 	verified   msg.Index // see verifySome
 
 	// Of the step in progress.
-	now msg.Time
-	out *Output // nil between steps, and while records are replayed
+	load stepLoad
+	now  msg.Time
+	out  *Output // nil between steps, and while records are replayed
 }
 
 // Output holds the records and effects that a step decided.
@@ -160,6 +161,7 @@ var steps = [msg.CommandCount]func(*Partition, *msg.Command){
 // the records that it depends on are durable.
 func (p *Partition) Step(c *msg.Command, out *Output) {
 	p.beginStep(c.Now, out)
+	p.load = stepLoad{records: len(out.Records)}
 	steps[c.Kind](p, c)
 	p.archiveRuns()
 	p.out = nil

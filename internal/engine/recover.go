@@ -78,8 +78,7 @@ func (p *Partition) recoverInstance(i *instance) {
 		t.inherited = t.Due <= p.now
 		activity{t, i, p}.scheduleAt(max(t.Due, atOnce))
 	}
-	w := i.owned.workflow
-	sleeps := w != nil && !w.Status.Ended() && len(w.Begin) > 0 && !w.Paused // its first turn is due
+	sleeps := i.isDue()
 	p.deadlocks.watchCallers(i)
 	early := false
 	for a := range i.owned.inbox.All() {

@@ -79,7 +79,7 @@ const startBatch = 256
 // that it completes inputs that need no handler.
 func (p *Partition) startNext(i *instance) {
 	for count := 0; i.live != nil && i.live.mayStart(p.now) && !i.isWorkflow(); count++ {
-		if count >= startBatch {
+		if count >= startBatch || count > 0 && p.isStepFull() {
 			p.startNextAt(i, p.now)
 			return
 		}
@@ -106,7 +106,7 @@ func (l *live) mayStart(now msg.Time) bool {
 // startNextAt calls startNext in a tick.
 func (p *Partition) startNextAt(i *instance, at msg.Time) {
 	p.timers.Arm(at, func(p *Partition) {
-		if i.live != nil {
+		if i.live != nil || i.isDue() {
 			p.startNext(i)
 		}
 	})
@@ -204,7 +204,7 @@ func (p *Partition) stepOutcome(c *msg.Command) {
 	}
 	i, first := entry.target, entry.firstInput()
 	p.instances.recent = i // the fold of its record looks for it
-	if entry.group != nil {
+	if p.shortenTexts(c.Outcome); entry.group != nil {
 		p.endTurn(entry.group, c.Outcome)
 	} else {
 		p.endRun(entry.input, c.Outcome)

@@ -73,12 +73,8 @@ func (f runRecord) handOver(o *msg.Outcome) *ending {
 	}
 	m := messageTo(f.i.ref, tail, kind, to, "")
 	m.Chain, m.Cancelling = w.Chain, w.Cancelling
-	partition := p.partitionOf(tail.Target, tail.Affinity)
-	p.channels.Send(f.Record, m, partition)
-	for n := range o.Begin {
-		signal := &msg.Outgoing{Target: tail.Target, Handler: o.Begin[n].Name, Payload: o.Begin[n].Payload}
-		p.channels.Send(f.Record, messageTo(f.i.ref, signal, msg.MessageSignal, msg.ReplyTo{}, ""), partition)
-	}
+	p.channels.Send(f.Record, m, p.partitionOf(tail.Target, tail.Affinity))
+	f.sendSignals(tail.Target, f.carry(o.Begin))
 	p.unlockKeys(f.Record, f.i, w)
 	w.Next, w.Promises, w.Chain, w.Hold = tail.Target, nil, nil, msg.Holder{}
 	if tail.Handler == msg.HandlerRun && !w.Cancelling {
@@ -89,6 +85,14 @@ func (f runRecord) handOver(o *msg.Outcome) *ending {
 	}
 	w.Status, w.EndedAt, w.Callers = msg.WorkflowCompleted, p.now, nil
 	return &ending{workflow: w}
+}
+
+// sendSignals writes signals for another run of the workflow into the record.
+func (f runRecord) sendSignals(to msg.Ref, signals []msg.Delivery) {
+	for n := range signals {
+		signal := &msg.Outgoing{Target: to, Handler: signals[n].Name, Payload: signals[n].Payload}
+		f.p.channels.Send(f.Record, messageTo(f.i.ref, signal, msg.MessageSignal, msg.ReplyTo{}, ""), f.p.partitionOf(to, ""))
+	}
 }
 
 // addressFingerprint identifies a step that waits, whichever partition has it.

@@ -156,6 +156,7 @@ func (p *Partition) stepTask(c *msg.Command) {
 		return
 	}
 	a.noteBinding()
+	a.limitOutcome(o)
 	if pause, again := a.pauseAfter(o); again {
 		p.stats.TaskRetries++
 		next := a.Task
@@ -173,7 +174,7 @@ func (p *Partition) stepTask(c *msg.Command) {
 
 // stepHeartbeat records the detail that an attempt reports for the next one.
 func (p *Partition) stepHeartbeat(c *msg.Command) {
-	if a, ok := p.runningTask(c.Task); ok {
+	if a, ok := p.runningTask(c.Task); ok && !a.refuseDetail(c.Task.Output) {
 		next := a.Task
 		next.Detail = c.Task.Output
 		a.recordTask(next)

@@ -21,10 +21,10 @@ const tickBatch = 64
 // acknowledgements that no other record contains.
 func (p *Partition) stepTick(*msg.Command) {
 	p.stopLeftovers()
-	for count := 0; count < tickBatch && !p.runs.isFull() && p.queueNextInbox(); count++ {
+	for count := 0; count < tickBatch && !p.runs.isFull() && !p.isStepFull() && p.queueNextInbox(); count++ {
 	}
 	p.restoreDue()
-	for count := 0; count < tickBatch && !p.runs.isFull(); count++ {
+	for count := 0; count < tickBatch && !p.runs.isFull() && !p.isStepFull(); count++ {
 		t := p.timers.Pop(p.now)
 		if t == nil {
 			break
@@ -142,7 +142,7 @@ func (p *Partition) expireEntity(i *instance) {
 
 // armRetention arms the timer that deletes an ended workflow.
 func (p *Partition) armRetention(i *instance, w *msg.Workflow) {
-	if !w.Status.Ended() || i.owned.ttl != nil || w.Tombstone {
+	if !w.Status.Ended() || i.owned.ttl != nil || w.Tombstone || i.owesMessages() {
 		return
 	}
 	i.owned.ttl = p.timers.Arm(p.retainedUntil(i), func(p *Partition) {
@@ -170,6 +170,7 @@ func (p *Partition) forgetWorkflow(i *instance) {
 	r := p.recordOf(i)
 	if w := i.workflow(); i.kind != nil && i.kind.Tombstones {
 		r.Changes = append(r.Changes, msg.Change{Kind: msg.ChangeClear, Field: msg.JournalField})
+		i.dropCarried(r)
 		r.Workflow = &msg.Workflow{Run: w.Run, Status: w.Status, Input: w.Input, CodeVersion: w.CodeVersion,
 			StartedAt: w.StartedAt, EndedAt: w.EndedAt, Tombstone: true}
 	} else {

@@ -88,11 +88,11 @@ func (v *verifier) verifyState(i *instance) {
 }
 
 // verifyWorkflow checks that the tasks and callers of a workflow belong to its run, and
-// that an ended run has none. A sent activity belongs to no run.
+// that an ended run has no tasks. A sent activity belongs to no run.
 func verifyWorkflow(i *instance, w *msg.Workflow) {
 	begins := len(w.Begin) == 0 || (w.Status == msg.WorkflowTerminated || w.Due > 0) && (len(w.Begin) == 1 && i.entries() == 0 || w.Begin[len(w.Begin)-1].Kind == msg.DeliveryRestart ||
 		w.Begin[0].Kind == msg.DeliveryAccept)
-	invariant.Check(!w.Status.Ended() || len(w.Callers) == 0 && begins,
+	invariant.Check(!w.Status.Ended() || (len(w.Callers) == 0 || w.Status != msg.WorkflowTerminated) && begins,
 		"%s is %s and has %d callers and %d first deliveries", i.ref, w.Status, len(w.Callers), len(w.Begin))
 	for t := range i.owned.tasks.All() {
 		invariant.Check(!endsWithRun(&t.Task) || t.Run == w.Run && !w.Status.Ended(),

@@ -18,8 +18,8 @@ import (
 // has started become one entry of the journal, in one record with everything else that the
 // turn causes.
 
-// groupMax bounds the inputs of one turn, and so the size of its record. The next turn gets
-// the rest.
+// groupMax bounds the number of inputs of one turn, as msg.BatchBytes does their size. The next turn
+// gets the rest.
 const groupMax = 256
 
 // group holds the inputs of one turn of a workflow.
@@ -28,8 +28,8 @@ const groupMax = 256
 //
 //  1. The inputs are in no queue while the turn runs. completeTurn consumes all of them in
 //     one record; otherwise putBackInputs returns all of them, in their order.
-//  2. The first turn of a run begins with the deliveries in the header, which belong to no
-//     input.
+//  2. The first turn of a run begins with the deliveries in the header. Carried signals
+//     come next, in as many turns as they need. Neither belong to an input.
 //  3. A partition uses the memory of a group again after free. No group is freed whose
 //     inputs return to the queue, and programs never see a group: they keep the deliveries.
 type group struct {
@@ -38,6 +38,8 @@ type group struct {
 	run         run
 	inputs      []*input // may be empty in the first turn of a run
 	deliveries  []msg.Delivery
+	bytes       int      // of the deliveries
+	carried     []string // keys of the deliveries that come from msg.CarriedField
 	now         msg.Time
 	fingerprint msg.Fingerprint
 	input       [1]*input // memory for the usual group
@@ -67,7 +69,7 @@ func (i *instance) entries() int { return len(i.journal()) }
 func (p *Partition) startNextTurn(i *instance) {
 	l := p.instances.ensureLive(i)
 	for count := 0; l.running == nil && l.parked == nil && p.now >= l.retryAt; count++ {
-		if count >= startBatch {
+		if count >= startBatch || count > 0 && p.isStepFull() {
 			p.startNextAt(i, p.now)
 			return
 		}
@@ -82,11 +84,22 @@ func (p *Partition) startNextTurn(i *instance) {
 // there is nothing to do.
 func (p *Partition) startTurn(i *instance) bool {
 	w := i.workflow()
+	if i.owesMessages() {
+		p.sendRest(i)
+		return true
+	}
 	if w == nil || w.Status.Ended() || w.HandedOver() {
 		return p.processWithoutRun(i, w)
 	}
 	g, held := p.newGroup(i, w), w.Paused || w.Due > 0
-	for n := i.live.passed; n < i.live.queue.Len() && len(g.inputs) < groupMax; {
+	if !held && (w.Unfinished || i.carries()) { // before all inputs
+		if !w.Unfinished {
+			g.addCarried()
+		}
+		g.requestRun()
+		return true
+	}
+	for n := i.live.passed; n < i.live.queue.Len() && (held || !g.isFull()); {
 		in := *i.live.queue.At(n)
 		delivered := in.mode() != msg.ModeWorkflow && in.mode() != msg.ModeQuery && !in.isStale(w)
 		switch {
@@ -95,7 +108,7 @@ func (p *Partition) startTurn(i *instance) bool {
 			i.live.passed = n
 		case delivered:
 			g.inputs = append(g.inputs, p.queues.removeBehind(i, n))
-			g.deliveries = append(g.deliveries, in.delivery())
+			g.add(in.delivery())
 		case len(g.inputs) > 0 || len(w.Begin) > 0 && !held && in.mode() == msg.ModeQuery:
 			g.requestRun() // before this input, to keep the order
 			return true
@@ -121,7 +134,7 @@ func (p *Partition) newGroup(i *instance, w *msg.Workflow) *group {
 	} else {
 		g = new(group)
 	}
-	*g = group{p: p, i: i, deliveries: slices.Clip(w.Begin)}
+	*g = group{p: p, i: i, deliveries: slices.Clip(w.Begin), bytes: msg.SizeOf(w.Begin)}
 	g.inputs = g.input[:0]
 	return g
 }
@@ -247,6 +260,7 @@ func (g *group) requestRun() {
 		Run: g.run.id, Mode: msg.ModeWorkflow, Message: g.shownMessage(), State: i.snapshot(), Now: p.now,
 		Attempt: attempts + i.live.faults + 1, Input: g.fingerprint,
 		Workflow: w, Deliveries: g.deliveries, Previous: i.owned.previous, Senders: g.senders(),
+		BytesMax: p.config.Limits.RecordBytesMax, ResultBytesMax: p.resultBytesMax(i),
 	}
 	p.out.Run(turn)
 }
@@ -306,13 +320,9 @@ func turnFingerprint(i *instance, w *msg.Workflow) msg.Fingerprint {
 		strconv.AppendUint(run[:0], uint64(w.Run), 10), strconv.AppendInt(entries[:0], int64(i.entries()), 10))
 }
 
-// endTurn processes the outcome of a turn. If the turn has failed or cannot be recorded,
-// the workflow is parked.
+// endTurn processes the outcome of a turn. If the turn has failed, or names something that is not
+// bound, the workflow is parked.
 func (p *Partition) endTurn(g *group, o *msg.Outcome) {
-	size := o.Size()
-	for n := range g.deliveries {
-		size += g.deliveries[n].Size()
-	}
 	switch {
 	case o.Unfit:
 		p.stats.Faults++
@@ -323,9 +333,6 @@ func (p *Partition) endTurn(g *group, o *msg.Outcome) {
 	case o.Panicked:
 		p.stats.Panics++
 		g.handleFault(o.Err.Message, true)
-	case size > p.config.Limits.RecordBytesMax:
-		g.handleFault(fmt.Sprintf("a turn would write %d bytes, the limit is %d; start fewer steps at once",
-			size, p.config.Limits.RecordBytesMax), true)
 	case p.bound.Refuse(o) != nil:
 		g.handleFault(p.bound.Refuse(o).Message, true)
 	case p.checkEvents(o.Sends) != nil:
@@ -374,12 +381,15 @@ func (g *group) completeTurn(o *msg.Outcome) {
 	if p.attempts.Of(g.fingerprint, p.now) > 0 {
 		r.Attempts = append(r.Attempts, msg.AttemptCount{Input: g.fingerprint})
 	}
-	journal := msg.Entry{Time: g.now, Deliveries: g.deliveries, Steps: o.Steps, AwaitsSignals: o.AwaitsSignals, AwaitsSteps: o.AwaitsSteps}
+	journal := msg.Entry{Time: g.now, Deliveries: g.deliveries, Steps: o.Steps, AwaitsSignals: o.AwaitsSignals, AwaitsSteps: o.AwaitsSteps,
+		Unfinished: o.Unfinished}
 	p.scratch = msg.AppendEntry(p.scratch[:0], &journal)
 	r.Changes = append(r.Changes, msg.Change{Kind: msg.ChangeAppend, Field: msg.JournalField, Value: bytes.Clone(p.scratch)})
+	g.consumeCarried(r)
 	for _, step := range o.Promises {
 		r.Changes = append(r.Changes, msg.Change{Kind: msg.ChangePut, Field: msg.PromisesField, Key: promiseKey(step)})
 	}
+	p.limitEnd(i, o)
 	w, changed := g.nextHeader(o)
 	f := runRecord{r, p, i, w}
 	for n := range o.Sends {
@@ -395,7 +405,7 @@ func (g *group) completeTurn(o *msg.Outcome) {
 		p.endInitialiser(r, i, o)
 		return
 	}
-	p.addTasks(r, w.Run, o.Tasks)
+	p.addTasks(r, w.Run, f.withoutRefused(o.Tasks))
 	var end *ending
 	if o.Ended {
 		end = f.finishRun(o)
@@ -418,11 +428,11 @@ func (g *group) completeTurn(o *msg.Outcome) {
 func (g *group) nextHeader(o *msg.Outcome) (next *msg.Workflow, changed bool) {
 	w := g.i.workflow()
 	cancelling := w.Cancelling || slices.ContainsFunc(g.deliveries, func(d msg.Delivery) bool { return d.Kind == msg.DeliveryCancel })
-	changed = len(w.Begin) > 0 || o.Ended || cancelling != w.Cancelling
+	changed = len(w.Begin) > 0 || o.Ended || cancelling != w.Cancelling || o.Unfinished != w.Unfinished
 	if !changed && o.Lock == nil {
 		return w, false
 	}
 	header := *w
-	header.Begin, header.Cancelling = nil, cancelling
+	header.Begin, header.Cancelling, header.Unfinished = nil, cancelling, o.Unfinished
 	return &header, changed
 }

@@ -91,6 +91,7 @@ func (p *Partition) beginRun(in *input) {
 	if i.entries() > 0 {
 		r.Changes = append(r.Changes, msg.Change{Kind: msg.ChangeClear, Field: msg.JournalField})
 	}
+	i.dropCarried(r)
 	r.Workflow = &msg.Workflow{
 		Run: p.index + 1, Status: msg.WorkflowRunning, Input: bodyFingerprint(m.Payload),
 		Begin:      beginning(msg.Delivery{Kind: msg.DeliveryStart, Name: msg.CallerOf(m.Headers), Payload: m.Payload}, m.Cancelling),
@@ -150,6 +151,9 @@ type runRecord struct {
 // sendStep writes a message of a workflow into the record. The reply goes to the step that
 // waits for it.
 func (f runRecord) sendStep(out *msg.Outgoing, traceparent string) {
+	if f.refuseMessage(out) {
+		return
+	}
 	kind, to := out.Kind, msg.ReplyTo{}
 	if out.Step > 0 {
 		to = msg.ReplyTo{Origin: f.p.config.Partition, Target: f.i.ref, Run: f.w.Run, Step: out.Step}
@@ -183,7 +187,8 @@ func (f runRecord) finishRun(o *msg.Outcome) *ending {
 		}
 		if o.Tail.Target == f.i.ref { // the callers wait for the next run
 			p.unlockKeys(f.Record, f.i, w)
-			f.Changes = []msg.Change{{Kind: msg.ChangeClear, Field: msg.JournalField}}
+			o.Begin = f.carry(o.Begin)
+			f.clearJournal()
 			w.Run, w.Input, w.Promises, w.CodeVersion = p.index+1, f.i.lastingInput(), nil, p.config.CodeVersion
 			first, _ := f.i.firstDelivery()
 			w.Begin = append(beginning(msg.Delivery{Kind: msg.DeliveryStart, Name: first.Name, Payload: o.Tail.Payload}, w.Cancelling), o.Begin...)
@@ -214,9 +219,28 @@ func cancelledError(ref msg.Ref) *msg.Error {
 // endRun writes the end of a run into the record, with the replies to its callers. The
 // result contains the callers that wait in this partition, for replyEnd.
 func (f runRecord) endRun(status msg.WorkflowStatus, output msg.Payload, err *msg.Error) *ending {
-	p, w, answer := f.p, f.w, answerOf(msg.InvocationID{}, output, err)
-	end := &ending{workflow: w, reply: answers.ReplyOf(&answer)}
-	for n := range w.Callers {
+	p, w := f.p, f.w
+	w.Status, w.Output, w.Err, w.EndedAt = status, answerOf(msg.InvocationID{}, output, err).Payload, err, p.now
+	end := f.replyCallers()
+	p.unlockKeys(f.Record, f.i, w)
+	w.Promises, w.Paused, w.Unfinished = nil, false, false
+	if f.i.entries() == 0 { // a restart needs the input of a run without any turn, or all that follows a cut
+		w.Begin = w.Begin[:min(len(w.Begin), 1)]
+	}
+	w.Chain, w.Hold = nil, msg.Holder{}
+	return end
+}
+
+// replyCallers writes the result of an ended run into the record, for as many callers as fit. The
+// others stay in the header, for sendRest. A termination, whose error is short, leaves none: another
+// run may follow it at once.
+func (f runRecord) replyCallers() *ending {
+	p, w, answer := f.p, f.w, answerOf(msg.InvocationID{}, f.w.Output, f.w.Err)
+	end, count := &ending{workflow: w, reply: answers.ReplyOf(&answer)}, len(w.Callers)
+	if bytes := len(w.Output.Body) + w.Err.Size(); bytes > 0 && w.Status != msg.WorkflowTerminated {
+		count = min(count, max(p.config.Limits.RecordBytesMax/bytes, 1))
+	}
+	for n := range count {
 		to := &w.Callers[n]
 		answer.Invocation = to.Invocation
 		if !p.isHere(to) {
@@ -226,13 +250,9 @@ func (f runRecord) endRun(status msg.WorkflowStatus, output msg.Payload, err *ms
 		p.answers.Complete(f.Record, answer)
 		end.waiting = append(end.waiting, to.Invocation)
 	}
-	p.unlockKeys(f.Record, f.i, w)
-	w.Status, w.Output, w.Err, w.EndedAt = status, answer.Payload, err, p.now
-	w.Callers, w.Promises, w.Paused = nil, nil, false
-	if f.i.entries() == 0 { // a restart needs the input of a run without any turn, or all that follows a cut
-		w.Begin = w.Begin[:min(len(w.Begin), 1)]
+	if w.Callers = w.Callers[count:]; len(w.Callers) == 0 {
+		w.Callers = nil
 	}
-	w.Chain, w.Hold = nil, msg.Holder{}
 	return end
 }
 

@@ -9,7 +9,7 @@ import "time"
 // Limits bounds the memory of a partition, and the number and the pauses of its attempts.
 type Limits struct {
 	StateBytesMax      int           // of an entity's root; a kind may set its own
-	RecordBytesMax     int           // of the record of one turn
+	RecordBytesMax     int           // of one value of a workflow, and of all that a turn of an entity writes
 	AttemptsMax        uint32        // of one input; after them it is given up, or its instance is parked
 	RetryDelay         time.Duration // before the second attempt; it doubles with each further attempt
 	RetryDelayMax      time.Duration

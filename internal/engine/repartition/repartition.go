@@ -112,8 +112,10 @@ func (j *job) survey() error {
 			if j.kinds.before.Place(x.Ref(), "") != msg.Partition(n) {
 				return fmt.Errorf("the affinity of %s is not recorded: first start a server with a program that has this kind", x.Ref())
 			}
-			if w := x.Workflow(); w != nil && !w.Status.Ended() {
-				j.running[msg.Holder{Workflow: x.Ref(), Run: w.Run}] = w
+			if w := x.Workflow(); w != nil {
+				if !w.Status.Ended() {
+					j.running[msg.Holder{Workflow: x.Ref(), Run: w.Run}] = w
+				}
 				for _, caller := range w.Callers {
 					j.awaited[caller.Invocation] = x.Ref()
 				}
