@@ -83,6 +83,20 @@ type exactPart struct{}
 
 func (exactPart) addTo(a *service.App) { a.Exact = true }
 
+// Expected names errors with which workflows end in the ordinary course of business, such as a
+// declined order. The overview and the console count such runs apart from troubles, unless a
+// compensation or a clean-up has failed, too. Only the codes count. The runs have still failed:
+// their compensations run, and their callers get the error.
+func Expected(errs ...*Error) Part {
+	e := &service.Expected{At: position(), Codes: make([]string, len(errs))}
+	for i, err := range errs {
+		if err != nil {
+			e.Codes[i] = err.Code
+		}
+	}
+	return part{e}
+}
+
 // InvocationInfo describes a run of a handler, or an attempt of an activity.
 type InvocationInfo struct {
 	ID      string // "" if the invocation cannot be looked up

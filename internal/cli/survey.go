@@ -214,6 +214,12 @@ func printOverview(w io.Writer, o *answer.Overview) {
 	for _, t := range o.Troubles {
 		fmt.Fprintf(w, "%s\t%s\t%d\t%s\t%s\t%s\t%s: %s\n", t.Cause, t.Type, t.Count, t.Kind, t.Handler, clock(t.First), printable(t.Key), cell(t.Error.Message))
 	}
+	if len(o.Expected) > 0 {
+		fmt.Fprintln(w, "\nCAUSE\tEXPECTED\tCOUNT\tWORKFLOW\tSINCE")
+	}
+	for _, t := range o.Expected {
+		fmt.Fprintf(w, "%s\t%s\t%d\t%s\t%s\n", t.Cause, cell(t.Error.Code), t.Count, t.Kind, clock(t.First))
+	}
 	if o.Omitted > 0 {
 		fmt.Fprintf(w, "and %d failures with other causes\n", o.Omitted)
 	}

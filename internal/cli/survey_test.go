@@ -18,7 +18,8 @@ import (
 func TestCommandsFindAndMendAcrossPartitions(t *testing.T) {
 	type meter struct{ Level int }
 	set := holdfast.NewUpdate[int, holdfast.Void](holdfast.NewEntity[meter]("meter"), "set")
-	s, stop := serve(t, t.TempDir(), holdfast.NewApp("meters",
+	s, stop := serve(t, t.TempDir(), holdfast.NewApp("meters", holdfast.Expected(holdfast.ErrNotFound),
+		holdfast.NewWorkflow[int, int]("find").Handle(func(*holdfast.WorkflowContext, int) (int, error) { return 0, holdfast.ErrNotFound }),
 		set.Handle(holdfast.NoResult(func(ctx *holdfast.UpdateContext[meter], n int) error { ctx.State.Level = n; return nil })),
 		holdfast.NewWorkflow[int, int]("check").Handle(func(_ *holdfast.WorkflowContext, n int) (int, error) {
 			return 0, holdfast.NewError("low", holdfast.Conflict).Withf("level %d", n)
@@ -47,6 +48,8 @@ func TestCommandsFindAndMendAcrossPartitions(t *testing.T) {
 		{"bulk workflows restart --name=", 1, "has no value"},
 		{"bulk workflows pause --is failed", 1, "1 matched, 0 done, 1 failed check/c1"},
 		{"bulk workflows restart --is failed", 0, "1 matched, 1 done, 0 failed"},
+		{"workflow start find f1 3 --wait", 1, "not_found"},
+		{"overview", 0, "not_found 1 find"},
 		{"sql --tables", 1, "server.Main(app, query.SQL())"},
 	} {
 		got := runAt(t, s.Addr(), "", strings.Fields(c.line)...)

@@ -94,6 +94,7 @@ type Description struct {
 	Activities  []Activity // sorted by name
 	Events      []Event    // sorted by name
 	Views       []View
+	Expected    []string      // codes of errors that are ordinary outcomes of runs
 	Keys        *keyring.Ring // encrypt the data; may be nil
 
 	// Refuse returns an error if the input of a request does not fit its handler or

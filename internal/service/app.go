@@ -28,6 +28,7 @@ type App struct {
 	options      []*Options
 	interceptors []*Interceptor
 	versions     []*Version
+	expected     []*Expected
 }
 
 // AddTo makes the app a part of another one, whose name and version count.
@@ -38,6 +39,7 @@ func (a *App) AddTo(to *App) {
 	addAll(to, a.events)
 	addAll(to, a.options)
 	addAll(to, a.interceptors)
+	addAll(to, a.expected)
 	to.Codecs = append(to.Codecs, a.Codecs...)
 	to.NilParts += a.NilParts
 	to.Exact = to.Exact || a.Exact
@@ -56,6 +58,15 @@ func appendNew[T comparable](list []T, part T) []T {
 	}
 	return append(list, part)
 }
+
+// Expected has codes of errors that are ordinary outcomes of runs.
+type Expected struct {
+	Codes []string
+	At    string
+}
+
+// AddTo implements Part.
+func (e *Expected) AddTo(a *App) { a.expected = appendNew(a.expected, e) }
 
 // Version is the code version of an app.
 type Version struct{ Version, At string }

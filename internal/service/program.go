@@ -42,6 +42,9 @@ func (a *App) Program() *Program {
 		activityInputs: map[string]*shape.Input{}, exact: a.Exact, interceptors: a.interceptors, errors: a.Errors}
 	p.runtime = workflow.New(workflow.Config{Logger: program.Logger, InputType: p.inputType})
 	p.description = program.Description{App: a.Name, CodeVersion: a.codeVersion(), Keys: a.keys(), Refuse: p.refuse, Unknown: p.unknown}
+	for _, e := range a.expected {
+		p.description.Expected = append(p.description.Expected, e.Codes...)
+	}
 	for _, b := range a.activities {
 		if d := b.Activity; p.activities[d.Name] == nil {
 			p.activities[d.Name], p.activityInputs[d.Name] = b, shape.NewInput("activity "+d.Name, &d.Input)

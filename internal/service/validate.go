@@ -60,6 +60,13 @@ func (v *validation) checkApp() {
 			v.mistake(version.At, "app %s: Version is set twice, first at %s", a.Name, a.versions[0].At)
 		}
 	}
+	for _, e := range a.expected {
+		for i, code := range e.Codes {
+			if code == "" {
+				v.mistake(e.At, "app %s: error %d of Expected is nil or has no code; declare it with NewError", a.Name, i+1)
+			}
+		}
+	}
 	for _, i := range a.interceptors {
 		if i.Fn == nil {
 			v.mistake(i.At, "app %s: the function of Intercept is nil", a.Name)

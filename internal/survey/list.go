@@ -97,6 +97,7 @@ func (r *Reader) runOf(row *msg.Row) answer.Run {
 	failure, task := failureOf(row)
 	if failure != nil {
 		run.Error = new(errorOf(failure))
+		run.Expected = w.Status == msg.WorkflowFailed && scan.IsExpected(r.config.Door.Describe().Expected, failure)
 	}
 	if task != nil {
 		run.Activity, run.Attempts, run.NextTry = task.Activity, int(task.Attempt)-1, timeOf(task.Due)
@@ -144,7 +145,7 @@ func (r *Reader) Parked(ctx context.Context, q msg.Survey) (*answer.ParkedPage, 
 	return &answer.ParkedPage{Coverage: r.Coverage(), Total: p.Total, AsOf: p.asOf, Next: p.next(), Parked: each(p.Rows, func(row *msg.Row) answer.ParkedEntity {
 		e := answer.ParkedEntity{
 			Kind: row.Ref.Kind, Key: row.Ref.Key, Workflow: r.isWorkflow(row.Ref.Kind), Cause: causeText(row.Cause), Attempts: int(row.Faults),
-			Parked: answer.Parked{Reason: row.Parked.Reason, Since: row.Time.Std(), Waiting: row.Waiting},
+			Parked: answer.Parked{Reason: row.Parked.Reason, Since: row.Time.Std(), Waiting: row.Waiting, Unfit: row.Parked.Unfit},
 		}
 		if row.Handler != "" {
 			e.Message = &answer.StoppedAt{Handler: row.Handler, Sender: refText(row.Sender), Input: r.short(row.Input)}

@@ -82,27 +82,32 @@ func (r *Reader) Overview(ctx context.Context) (*answer.Overview, *msg.Error) {
 			o.Entities += t.Count
 		}
 	}
-	for _, condition := range []msg.Condition{msg.ConditionParked, msg.ConditionDeadLetter, msg.ConditionRetrying, msg.ConditionFailed} {
-		r.addTroubles(o, c.Tallies, condition)
+	expected := func(t *msg.Tally) bool {
+		return t.Condition == msg.ConditionFailed && scan.IsExpected(d.Expected, t.Err)
 	}
+	for _, condition := range []msg.Condition{msg.ConditionParked, msg.ConditionDeadLetter, msg.ConditionRetrying, msg.ConditionFailed} {
+		o.Troubles = append(o.Troubles, r.largest(o, c.Tallies, func(t *msg.Tally) bool { return t.Condition == condition && !expected(t) })...)
+	}
+	o.Expected = r.largest(o, c.Tallies, expected)
 	return o, nil
 }
 
-// addTroubles adds the largest troubles of one type.
-func (r *Reader) addTroubles(o *answer.Overview, all []msg.Tally, condition msg.Condition) {
-	tallies := slices.DeleteFunc(slices.Clone(all), func(t msg.Tally) bool { return t.Cause == 0 || t.Condition != condition })
+// largest returns the largest of the selected causes, and counts the others as omitted.
+func (r *Reader) largest(o *answer.Overview, all []msg.Tally, selected func(*msg.Tally) bool) (troubles []answer.Trouble) {
+	tallies := slices.DeleteFunc(slices.Clone(all), func(t msg.Tally) bool { return t.Cause == 0 || !selected(&t) })
 	slices.SortFunc(tallies, func(a, b msg.Tally) int { return cmp.Or(cmp.Compare(b.Count, a.Count), cmp.Compare(a.Cause, b.Cause)) })
 	for n, t := range tallies {
 		if n >= troublesMax {
 			o.Omitted += t.Count
 			continue
 		}
-		o.Troubles = append(o.Troubles, answer.Trouble{
-			Cause: causeText(t.Cause), Type: condition.String(), Kind: t.Kind, Workflow: condition == msg.ConditionFailed || r.isWorkflow(t.Kind),
+		troubles = append(troubles, answer.Trouble{
+			Cause: causeText(t.Cause), Type: t.Condition.String(), Kind: t.Kind, Workflow: t.Condition == msg.ConditionFailed || r.isWorkflow(t.Kind),
 			Handler: t.Handler, Count: t.Count, First: t.First.Std(), Last: t.Last.Std(), Key: t.Key, Error: errorOf(t.Err),
 			Waiting: t.Waiting, Attempts: t.Attempts, NextTry: timeOf(t.Due),
 		})
 	}
+	return troubles
 }
 
 var (

@@ -94,9 +94,9 @@ func inMemory(t testing.TB, partitions int) server.Config {
 	return server.Config{Host: h}
 }
 
-func start(t testing.TB, c server.Config) *shop {
+func start(t testing.TB, c server.Config, more ...holdfast.Part) *shop {
 	s := &shop{TB: t}
-	c.App, c.Listen, c.Logger = s.app(), "127.0.0.1:0", slog.New(slog.DiscardHandler)
+	c.App, c.Listen, c.Logger = holdfast.NewApp(s.app().Name(), s.app(), holdfast.Parts(more)), "127.0.0.1:0", slog.New(slog.DiscardHandler)
 	query.SQL()(&c)
 	var err error
 	if s.Server, err = server.New(c); err != nil {

@@ -1,6 +1,7 @@
 package scan
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -16,7 +17,9 @@ func CauseOf(condition msg.Condition, at msg.Ref, handler string, err *msg.Error
 	if err == nil { // of a tombstone
 		return msg.Cause(h | 1)
 	}
-	h = h.add(err.Code)
+	if h = h.add(err.Code); failedAgain(err) {
+		h = h.add("again")
+	}
 	text, _, _ := strings.Cut(err.Message[:min(len(err.Message), causeBytesMax)], "\n")
 	if wordLength(at.Key) < len(at.Key) {
 		text = strings.ReplaceAll(text, at.Key, "")
@@ -45,6 +48,18 @@ func RunCause(ref msg.Ref, w *msg.Workflow) msg.Cause {
 		return 0
 	}
 	return CauseOf(msg.ConditionFailed, ref, "", w.Err)
+}
+
+// IsExpected reports whether the error of a failed run has one of the expected codes, and no
+// compensation or clean-up has failed after it. Runs with one cause have one answer.
+func IsExpected(codes []string, err *msg.Error) bool {
+	return err != nil && slices.Contains(codes, err.Code) && !failedAgain(err)
+}
+
+// failedAgain reports whether package workflow has joined a later error to that of a run. Only the
+// text shows that if both have one code.
+func failedAgain(err *msg.Error) bool {
+	return strings.Contains(err.Message, "; compensation: ") || strings.Contains(err.Message, "; cleanup: ")
 }
 
 func isDigit(r rune) bool { return '0' <= r && r <= '9' }

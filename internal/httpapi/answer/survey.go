@@ -48,6 +48,7 @@ type Run struct {
 	Input      string    `json:"input,omitempty"`     // the beginning of its text
 	WaitsFor   []Wait    `json:"waits_for,omitempty"` // the first few
 	Error      *Error    `json:"error,omitempty"`     // of the run or of Activity, or the reason why it is parked
+	Expected   bool      `json:"expected,omitempty"`  // it has failed with an error that the app expects
 	Cause      string    `json:"cause,omitempty"`
 	Activity   string    `json:"activity,omitempty"` // that is retried
 	Attempts   int       `json:"attempts,omitempty"` // failed attempts of Activity
@@ -92,8 +93,9 @@ type Overview struct {
 	Unfit         int          `json:"unfit"`              // parked runs whose journals do not fit the code
 	Checking      bool         `json:"checking,omitempty"` // some open runs were not checked since the start, so Unfit may grow
 	Workflows     []RunCount   `json:"workflows"`
-	Troubles      []Trouble    `json:"troubles"`          // in the order of their types, then the largest first
-	Omitted       int          `json:"omitted,omitempty"` // failures in smaller troubles than the 50 largest of their type
+	Troubles      []Trouble    `json:"troubles"`           // in the order of their types, then the largest first
+	Expected      []Trouble    `json:"expected,omitempty"` // failed runs with errors that the app expects, the largest group first
+	Omitted       int          `json:"omitted,omitempty"`  // failures in smaller troubles than the 50 largest of their type
 }
 
 // Counters count events in all partitions. They decrease when a partition is loaded again.
