@@ -181,8 +181,9 @@ func (w Workflow[In, Out]) invocation(id string) Invocation[Out] {
 
 // Tail ends the current handler or run and lets this run reply to its caller. The handler
 // must return the result as it is: return w.Tail(ctx, id, in). A run may continue as
-// itself, with its own id: it gets a new journal and keeps the signals that it has not
-// received. An empty id stands for a new one.
+// itself, with its own id, and gets a new journal then. A cancellation goes on to the next
+// run; so do the signals that were not received, if it is of the same workflow. An empty id
+// stands for a new one.
 func (w Workflow[In, Out]) Tail(s Sender, id string, in In) (out Out, err error) {
 	r, err := w.request(idFor(s, id), &in)
 	return out, tail(s, r, err)
@@ -245,15 +246,18 @@ func (w Workflow[In, Out]) control(c *ClientContext, op client.Operation, id str
 // WorkflowStatus describes a run.
 type WorkflowStatus struct {
 	ID, Name  string
-	Status    string // running, completed, failed, cancelled or terminated
-	Error     error  // of a run that has ended with one
-	StartedAt time.Time
+	Status    string    // scheduled, running, completed, failed, cancelled or terminated
+	Error     error     // of a run that has ended with one
+	StartedAt time.Time // zero while it is scheduled
 	EndedAt   time.Time // zero while it runs
 
 	Paused       bool
 	Parked       string               // the reason and what to do; "" if the run is not parked
 	Pending      []client.PendingStep // steps without an outcome, at most 100
 	PendingTotal int                  // the number of all such steps
+
+	StartsAt time.Time // of a scheduled run
+	Next     string    // "kind/key" of the target if the function has returned with a Tail to another id
 }
 
 // Status describes a run. [ErrNotFound] if there is none.
@@ -271,7 +275,7 @@ func (w Workflow[In, Out]) Status(c *ClientContext, id string) (s WorkflowStatus
 
 func statusOfRun(run *answer.Workflow, pending []client.PendingStep, total int) WorkflowStatus {
 	s := WorkflowStatus{ID: run.ID, Name: run.Name, Status: run.Status, StartedAt: run.StartedAt, EndedAt: run.EndedAt,
-		Paused: run.Paused, Pending: pending, PendingTotal: total}
+		StartsAt: run.StartsAt, Next: run.Next, Paused: run.Paused, Pending: pending, PendingTotal: total}
 	if run.Parked != nil {
 		s.Parked = run.Parked.Reason
 	}

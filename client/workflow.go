@@ -176,5 +176,5 @@ func (c *httpConn) awaitRun(ctx context.Context, r Request) (Reply, error) {
 // isRunning reports whether the answer describes a run that has not ended.
 func isRunning(reply Reply) bool {
 	var run answer.Workflow
-	return json.Unmarshal(reply.Body, &run) == nil && run.Status == "running"
+	return json.Unmarshal(reply.Body, &run) == nil && (run.Status == "running" || run.Status == "scheduled")
 }

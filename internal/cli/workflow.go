@@ -239,6 +239,12 @@ func statusText(r *answer.Workflow) string {
 	if r.Parked != nil {
 		words = append(words, "parked")
 	}
+	if !r.StartsAt.IsZero() {
+		words = append(words, "starts at "+r.StartsAt.Format(time.RFC3339))
+	}
+	if r.Next != "" {
+		words = append(words, "continued by "+r.Next)
+	}
 	return strings.Join(words, ", ")
 }
 
@@ -267,7 +273,7 @@ func (c *commands) workflowList() *cobra.Command {
 	cmd.Flags().StringVar(&r.After, "after", "", "print the page after this `cursor`, which the previous page has named")
 	cmd.Flags().IntVar(&r.Limit, "limit", 0, "maximum `number` of runs in a page, up to 1000 (default 100)")
 	cmd.Flags().BoolVar(&all, "all", false, "print all pages")
-	complete(cmd, "status", "running", "parked", "completed", "failed", "cancelled", "terminated")
+	complete(cmd, "status", "scheduled", "running", "parked", "completed", "failed", "cancelled", "terminated")
 	return cmd
 }
 

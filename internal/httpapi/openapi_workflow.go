@@ -17,7 +17,7 @@ func addWorkflow(paths object, kind *msg.Kind) {
 	}
 	paths[root] = object{"get": operation("_runs", "List runs, in an unspecified order",
 		[]object{
-			queryParameter("status", object{"enum": []string{"running", "parked", "completed", "failed", "cancelled", "terminated"}}),
+			queryParameter("status", object{"enum": []string{"scheduled", "running", "parked", "completed", "failed", "cancelled", "terminated"}}),
 			limitParameter, cursorParameter,
 		},
 		object{"200": jsonResponse("A page of runs; next is empty after the last", reference("Workflows"))})}

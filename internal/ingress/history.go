@@ -91,7 +91,15 @@ func describe(target msg.Ref, reply *msg.Reply) answer.Workflow {
 // summarise describes a run as lists do.
 func summarise(target msg.Ref, w *msg.Workflow) answer.Workflow {
 	run := answer.Workflow{
-		ID: target.Key, Name: target.Kind, Status: w.Status.String(), Run: uint64(w.Run), CodeVersion: w.CodeVersion, StartedAt: w.StartedAt.Std(),
+		ID: target.Key, Name: target.Kind, Status: w.ShownStatus(), Run: uint64(w.Run), CodeVersion: w.CodeVersion,
+	}
+	if w.Scheduled() {
+		run.StartsAt = w.Due.Std()
+	} else {
+		run.StartedAt = w.StartedAt.Std()
+	}
+	if w.HandedOver() {
+		run.Next = w.Next.String()
 	}
 	if w.Status.Ended() {
 		run.EndedAt, run.Tombstone = w.EndedAt.Std(), w.Tombstone

@@ -63,10 +63,14 @@ func (w *Workflow) appendTo(b []byte) []byte {
 		b = AppendString(append(b, `,"code_version":`...), w.CodeVersion)
 	}
 	b = appendTime(b, `,"started_at":"`, w.StartedAt)
+	b = appendTime(b, `,"starts_at":"`, w.StartsAt)
 	b = appendTime(b, `,"ended_at":"`, w.EndedAt)
 	b = appendTrue(b, `,"tombstone":true`, w.Tombstone)
 	b = appendTrue(b, `,"paused":true`, w.Paused)
 	b = appendTrue(b, `,"cancelling":true`, w.Cancelling)
+	if w.Next != "" {
+		b = AppendString(append(b, `,"tail":`...), w.Next)
+	}
 	b = appendValue(b, `,"result":`, w.Result)
 	if w.InvocationID != "" {
 		b = AppendString(append(b, `,"invocation_id":`...), w.InvocationID)

@@ -14,11 +14,13 @@ type Workflow struct {
 	Run          uint64          `json:"run,omitempty"`
 	CodeVersion  string          `json:"code_version,omitempty"`
 	StartedAt    time.Time       `json:"started_at,omitzero"` // zero before a delayed start
+	StartsAt     time.Time       `json:"starts_at,omitzero"`  // of a scheduled run
 	EndedAt      time.Time       `json:"ended_at,omitzero"`
 	Tombstone    bool            `json:"tombstone,omitempty"`
 	Paused       bool            `json:"paused,omitempty"`
 	Cancelling   bool            `json:"cancelling,omitempty"`
 	TailCall     *Target         `json:"tail_call,omitempty"` // with which its function has returned; an open run waits for the result
+	Next         string          `json:"tail,omitempty"`      // kind/key of the target of its tail call
 	Result       json.RawMessage `json:"result,omitempty"`
 	Error        *Error          `json:"error,omitempty"`
 	Parked       *Parked         `json:"parked,omitempty"`
