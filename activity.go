@@ -200,12 +200,13 @@ func HeartbeatDetail[T any](ctx context.Context) (v T, ok bool) {
 
 // ClientFrom returns a client for the activity that runs in ctx. Its idempotency keys
 // consist of the attempt's id and the number of the request: if attempts make the same
-// requests in the same order, each is done once. Outside of an activity every request
+// requests in the same order, each is done once, and a start without an id finds its run
+// again. Other requests need their own [IdempotencyKey]. Outside of an activity every request
 // is [ErrUnavailable].
 func ClientFrom(ctx context.Context) *ClientContext {
 	c := &ClientContext{Context: ctx, conn: client.FromContext(ctx)}
 	if a := workflow.AttemptOf(ctx); a != nil && c.conn != nil {
-		c.conn = &attemptConn{Conn: c.conn, id: a.ID()}
+		c.conn = &attemptConn{Conn: c.conn, id: a.ID(), keys: workflow.KeysOf(ctx)}
 	}
 	return c
 }
@@ -215,11 +216,19 @@ type attemptConn struct {
 	client.Conn
 	id     string
 	number atomic.Uint64
+	keys   *workflow.Keys
+}
+
+// addKey gives a request the next key, unless it has one or needs none. Each client of an attempt
+// counts by itself, so that goroutines with their own clients need no order.
+func (c *attemptConn) addKey(r *client.Request) {
+	if r.IdempotencyKey == "" && r.Operation.Changes() {
+		scope := [...]string{r.Kind, r.Key, r.Handler, r.Promise}
+		r.IdempotencyKey = c.keys.Unique(scope, fmt.Sprintf("%s-%d", c.id, c.number.Add(1)))
+	}
 }
 
 func (c *attemptConn) Invoke(ctx context.Context, r client.Request) (client.Reply, error) {
-	if r.IdempotencyKey == "" && r.Operation.Changes() {
-		r.IdempotencyKey = fmt.Sprintf("%s-%d", c.id, c.number.Add(1))
-	}
+	c.addKey(&r)
 	return c.Conn.Invoke(ctx, r)
 }

@@ -129,7 +129,7 @@ func (w Workflow[In, Out]) Start(ctx *WorkflowContext, id string, in In, opts ..
 // Send starts a run when the current turn commits, and does not wait. An empty id stands
 // for a new one.
 func (w Workflow[In, Out]) Send(s Sender, id string, in In, opts ...SendOption) {
-	r, err := w.request(idFor(s, id), &in)
+	r, err := w.request(id, &in)
 	send(s, r, err, opts)
 }
 
@@ -148,7 +148,8 @@ func idFor(s Sender, id string) string {
 }
 
 // Submit starts a run from outside. The run is durable when Submit returns without an
-// error. An empty id stands for a new one, which is that of the invocation.
+// error. An empty id stands for a new one, which is that of the invocation. With an
+// [IdempotencyKey] it follows from the key, also in Call, Start and Send.
 func (w Workflow[In, Out]) Submit(c *ClientContext, id string, in In, opts ...SendOption) (Invocation[Out], error) {
 	return w.submit(c, id, &in, func(r *client.Request) {
 		for _, o := range opts {
@@ -158,21 +159,35 @@ func (w Workflow[In, Out]) Submit(c *ClientContext, id string, in In, opts ...Se
 }
 
 func (w Workflow[In, Out]) submit(c *ClientContext, id string, in *In, options func(*client.Request)) (run Invocation[Out], err error) {
-	if id == "" {
-		id = program.NewID(c)
-	}
 	r, err := w.request(id, in)
 	if err != nil {
 		return run, err
 	}
-	options(&r)
+	if options(&r); id == "" {
+		r.Key = c.runID(&r)
+	}
 	reply, err := c.invoke(r)
 	if err != nil {
 		return run, err
 	}
-	run = w.invocation(id)
+	run = w.invocation(r.Key)
 	run.answer = reply.Body
 	return run, nil
+}
+
+// runID returns the id of a start that has none. It follows from the idempotency key, which the
+// request of an activity gets here.
+func (c *ClientContext) runID(r *client.Request) string {
+	if c == nil {
+		return "" // invoke reports it
+	}
+	if attempt, ok := c.conn.(*attemptConn); ok {
+		attempt.addKey(r)
+	}
+	if r.IdempotencyKey == "" {
+		return program.NewID(c)
+	}
+	return client.RunID(r.Kind, r.IdempotencyKey)
 }
 
 func (w Workflow[In, Out]) invocation(id string) Invocation[Out] {
@@ -257,7 +272,7 @@ type WorkflowStatus struct {
 	PendingTotal int                  // the number of all such steps
 
 	StartsAt time.Time // of a scheduled run
-	Next     string    // "kind/key" of the target if the function has returned with a Tail to another id
+	TailCall Ref       // the target, if the function has returned with a Tail to another id
 }
 
 // Status describes a run. [ErrNotFound] if there is none.
@@ -275,7 +290,10 @@ func (w Workflow[In, Out]) Status(c *ClientContext, id string) (s WorkflowStatus
 
 func statusOfRun(run *answer.Workflow, pending []client.PendingStep, total int) WorkflowStatus {
 	s := WorkflowStatus{ID: run.ID, Name: run.Name, Status: run.Status, StartedAt: run.StartedAt, EndedAt: run.EndedAt,
-		StartsAt: run.StartsAt, Next: run.Next, Paused: run.Paused, Pending: pending, PendingTotal: total}
+		StartsAt: run.StartsAt, Paused: run.Paused, Pending: pending, PendingTotal: total}
+	if to := run.TailCall; to != nil {
+		s.TailCall = Ref{Kind: to.Kind, Key: to.Key}
+	}
 	if run.Parked != nil {
 		s.Parked = run.Parked.Reason
 	}

@@ -242,8 +242,8 @@ func statusText(r *answer.Workflow) string {
 	if !r.StartsAt.IsZero() {
 		words = append(words, "starts at "+r.StartsAt.Format(time.RFC3339))
 	}
-	if r.Next != "" {
-		words = append(words, "continued by "+r.Next)
+	if r.TailCall != nil {
+		words = append(words, "continued by "+r.TailCall.Kind+"/"+r.TailCall.Key)
 	}
 	return strings.Join(words, ", ")
 }

@@ -98,9 +98,6 @@ func summarise(target msg.Ref, w *msg.Workflow) answer.Workflow {
 	} else {
 		run.StartedAt = w.StartedAt.Std()
 	}
-	if w.HandedOver() {
-		run.Next = w.Next.String()
-	}
 	if w.Status.Ended() {
 		run.EndedAt, run.Tombstone = w.EndedAt.Std(), w.Tombstone
 	} else {

@@ -159,8 +159,14 @@ func (t *Turn) Info() Info {
 	return info
 }
 
-// Send adds a message to the outcome.
+// Send adds a message to the outcome. A start without an id gets a new one, or that of its
+// idempotency key.
 func (t *Turn) Send(r client.Request) {
+	if r.Operation == client.Start && r.Key == "" {
+		if r.Key = t.NewID(); r.IdempotencyKey != "" {
+			r.Key = client.RunID(r.Kind, r.IdempotencyKey)
+		}
+	}
 	ReportIgnored(t.live().context, &r, true)
 	out, err := outgoing(t.turn.Now, r)
 	if err != nil {

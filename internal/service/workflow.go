@@ -115,10 +115,14 @@ func (p *Program) initialise(ctx context.Context, k *servedKind, t *msg.Turn) *m
 	return o
 }
 
-// outgoing returns a request as a message. A start without an id gets a new one.
+// outgoing returns a request as a message. A start without an id gets a new one, or that of its
+// idempotency key.
 func (r *Run) outgoing(request client.Request) (msg.Outgoing, error) {
 	if request.Operation == client.Start && request.Key == "" {
-		request.Key = r.NewID()
+		request.Key = r.NewID() // also with a key: later ids, and the journals of earlier versions, depend on it
+		if request.IdempotencyKey != "" && !r.Recorded(msg.Ref{Kind: request.Kind, Key: request.Key}) {
+			request.Key = client.RunID(request.Kind, request.IdempotencyKey)
+		}
 	}
 	ReportIgnored(r.Std(), &request, true)
 	out, err := outgoing(r.Now(), request)

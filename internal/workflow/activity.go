@@ -112,11 +112,15 @@ type attemptKey struct{}
 type attemptContext struct {
 	context.Context
 	attempt Attempt
+	keys    Keys
 }
 
 func (c *attemptContext) Value(key any) any {
 	if key == (attemptKey{}) {
 		return &c.attempt
+	}
+	if key == (keysKey{}) {
+		return &c.keys
 	}
 	return c.Context.Value(key)
 }
@@ -139,7 +143,7 @@ type Code func(ctx context.Context, input msg.Payload) Verdict
 
 // Perform runs an attempt of an activity. A panic is a retryable error.
 func (r *Runtime) Perform(ctx context.Context, t *msg.TaskRun, code Code, heartbeat func(msg.Payload)) *msg.TaskOutcome {
-	ctx = &attemptContext{ctx, Attempt{
+	ctx = &attemptContext{Context: ctx, attempt: Attempt{
 		Number: int(t.Task.Attempt), Detail: t.Task.Detail, Heartbeat: heartbeat, target: t.Target, task: t.Task.Name(),
 	}}
 	if t.Task.Timeout > 0 {
@@ -186,7 +190,7 @@ func (r *Runtime) localAttempt(ctx context.Context, name string, attempt Attempt
 		ctx, end = observe(ctx, name, attempt.task.Step, uint32(attempt.Number))
 		defer func() { end(v.Err) }()
 	}
-	return r.attempt(&attemptContext{ctx, attempt}, name, attempt.target, input, code)
+	return r.attempt(&attemptContext{Context: ctx, attempt: attempt}, name, attempt.target, input, code)
 }
 
 // Beat sends a heartbeat. An error means that the attempt should stop.

@@ -68,9 +68,6 @@ func (w *Workflow) appendTo(b []byte) []byte {
 	b = appendTrue(b, `,"tombstone":true`, w.Tombstone)
 	b = appendTrue(b, `,"paused":true`, w.Paused)
 	b = appendTrue(b, `,"cancelling":true`, w.Cancelling)
-	if w.Next != "" {
-		b = AppendString(append(b, `,"tail":`...), w.Next)
-	}
 	b = appendValue(b, `,"result":`, w.Result)
 	if w.InvocationID != "" {
 		b = AppendString(append(b, `,"invocation_id":`...), w.InvocationID)

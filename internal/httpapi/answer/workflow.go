@@ -20,7 +20,6 @@ type Workflow struct {
 	Paused       bool            `json:"paused,omitempty"`
 	Cancelling   bool            `json:"cancelling,omitempty"`
 	TailCall     *Target         `json:"tail_call,omitempty"` // with which its function has returned; an open run waits for the result
-	Next         string          `json:"tail,omitempty"`      // kind/key of the target of its tail call
 	Result       json.RawMessage `json:"result,omitempty"`
 	Error        *Error          `json:"error,omitempty"`
 	Parked       *Parked         `json:"parked,omitempty"`
