@@ -25,6 +25,8 @@ var actions = map[string]planner{
 		Effect: "A cancelled run is asked to stop, and its code decides how: it may undo its steps first."}),
 	"terminate": runs.action("terminate", plan{Command: "Terminate %s", done: "Terminated %s", Harmful: true,
 		Effect: "A terminated run ends at once. Its code is not asked, and nothing is undone."}),
+	"accept": runs.action("accept", plan{Command: "Accept the differences of %s", done: "Accepted the differences of %s",
+		Effect: "The recorded steps stand, with their old inputs and their results, and nothing is done again. The run continues with the present code."}),
 	"restart":      restart,
 	"restart-from": restartFrom,
 	"start":        startRun,

@@ -10,6 +10,7 @@
 //  2. GET changes nothing.
 //  3. A confirmation has one effect, however often it is submitted.
 //  4. Every page works without script, and has no inline script or style.
+//  5. A page says that all is well, or offers an action, only if the answers show that it holds.
 package console
 
 import (

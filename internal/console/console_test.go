@@ -32,7 +32,7 @@ func TestNewUserMendsAFailedOrderAndFindsItAgain(t *testing.T) {
 	order := s.until("/", "order/o-2 has failed").follow("1 workflow</a> has failed").follow("o-2").has("the printer has no paper")
 	s.until("/ui/workflows/order/o-3", "which has failed")
 	paid := must(shop.Count.Call(s.client, "front", holdfast.None))
-	order.follow("printer/labels").press("Call refill", "handler=refill&in.input=5").confirm("").has("Called refill").has("Sheets 0 5")
+	order.follow("printer/labels").press("Call refill", "handler=refill&in.sheets=").confirm("").has("Called refill").has("Sheets 0 500")
 	order.press("Restart from step 3", "").has("Restart order/o-2 from step 3?").confirm("reason=paper is back")
 	s.until(order.address, "shipped with label 2").has("restarted here")
 	if got := must(shop.Count.Call(s.client, "front", holdfast.None)); got != paid {
@@ -57,7 +57,7 @@ func TestEachActionHasItsEffect(t *testing.T) {
 		{retrying, "Resume", "", "", retrying, "Under way"},
 		{retrying, "Let it fail…", "", "", retrying, "It failed"},
 		{retrying, "Run again…", "", `json={"cents":99000}`, retrying, "waits for an answer"},
-		{retrying, "Reject…", "", "reason=too dear", retrying, "rejected too dear"},
+		{retrying, "Reject…", "", "reason=too dear", retrying, "rejected: too dear"},
 		{awaiting, "Answer…", "json=false", "", awaiting, "declined"},
 		{"/ui/workflows/new?name=march", "Start march…", "id=m&in.input=150", "", "/ui/workflows/march/m", "It completed"},
 		{"/ui/entities/desk/front", "Take the lock from front…", "", "", "/ui/entities/desk/front", "by visit/second"},
@@ -240,7 +240,8 @@ func TestInABrowser(t *testing.T) {
 	if !*browser {
 		t.Skip("needs Chromium and Node: -browser runs it, as .ci/run does")
 	}
-	s := serve(t, query.SQL()).troubled()
+	s := serve(t, query.SQL(), withErrands(1)).troubled()
+	s.errand("long", "It failed")
 	script := exec.CommandContext(t.Context(), "node", "testdata/browser/test.js", s.url, must(exec.LookPath("chromium")))
 	if out, err := script.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)

@@ -21,14 +21,16 @@ const (
 // summary is the data of the first screen.
 type summary struct {
 	answer.Overview
-	Headline []clause         `json:"-"`
-	Needs    []answer.Trouble `json:"-"`
-	Hidden   int              `json:"-"` // causes that do not fit into Needs
-	Failures []answer.Trouble `json:"-"`
-	Shares   []share          `json:"-"`
-	Rate     int              `json:"-"`
-	Spark    string           `json:"-"` // SVG path of the last rates
-	Disk     disk             `json:"-"`
+	Headline   []clause         `json:"-"`
+	Needs      []answer.Trouble `json:"-"`
+	Acceptable map[string]bool  `json:"-"` // by cause
+	Hidden     int              `json:"-"` // causes that do not fit into Needs
+	Failures   []answer.Trouble `json:"-"`
+	Ordinary   []answer.Trouble `json:"-"` // the first of Expected
+	Shares     []share          `json:"-"`
+	Rate       int              `json:"-"`
+	Spark      string           `json:"-"` // SVG path of the last rates
+	Disk       disk             `json:"-"`
 }
 
 // clause is a part of the headline: all troubles of one type.
@@ -46,7 +48,7 @@ type share struct {
 	X, Width  timeline.Percent
 }
 
-func (v *visit) now(p *page, _ []string) error {
+func (v *visit) now(p *page, _ []string) (err error) {
 	s := &summary{Overview: p.Overview, Failures: troublesOf(p.Overview, answer.TroubleFailed)}
 	current := p.Overview
 	current.Troubles = slices.DeleteFunc(slices.Clone(s.Troubles), func(t answer.Trouble) bool {
@@ -54,11 +56,13 @@ func (v *visit) now(p *page, _ []string) error {
 	})
 	s.Headline, s.Shares = headline(current), sharesOf(s.Workflows)
 	s.Needs, s.Failures = first(troublesShown, current.Troubles), first(troublesShown, s.Failures)
+	s.Ordinary = first(troublesShown, s.Expected)
 	s.Hidden = len(current.Troubles) - len(s.Needs)
 	s.Rate, s.Spark = v.rates.draw()
 	s.Disk = v.rates.lastDisk()
 	p.Data, p.Live = s, p.Address
-	return nil
+	s.Acceptable, err = v.acceptableCauses(s.Overview, s.Needs)
+	return err
 }
 
 func first[T any](n int, items []T) []T { return items[:min(n, len(items))] }

@@ -18,6 +18,7 @@ type group struct {
 	answer.Trouble
 	Parked      []answer.ParkedEntity `json:"parked,omitempty"`
 	DeadLetters []answer.DeadLetter   `json:"dead_letters,omitempty"`
+	Acceptable  bool                  `json:"-"`
 	Next        string                `json:"next"`
 }
 
@@ -42,6 +43,7 @@ func (v *visit) stuck(p *page, _ []string) error {
 		if err := v.api.get(set(v1(list), "cause", t.Cause, "order", "newest", "limit", rows, "after", p.Query.Get("after")), &groups[i]); err != nil {
 			return err
 		}
+		groups[i].Acceptable = len(groups[i].Parked) > 0 && isAcceptable(&groups[i].Parked[0].Parked)
 	}
 	p.Data, p.Live = groups, p.Address
 	return nil

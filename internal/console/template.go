@@ -35,6 +35,7 @@ func (c *Console) functions() template.FuncMap {
 		"clock":    func(t time.Time) template.HTML { return show.Clock(t, now()) },
 		"duration": show.Duration, "number": show.Number, "count": show.Count, "plural": show.Plural, "bytes": show.Bytes,
 		"id": show.ID, "cut": show.Cut, "quote": show.Quote, "rule": show.Rule,
+		"never": show.IsNever, "version": show.Version, "failure": show.Error, "members": show.Members,
 		"value": show.Value, "brief": show.Brief, "text": show.Text, "numeric": show.IsNumber,
 		"join": join, "ui": ui, "v1": v1, "set": set, "pageOf": pageOf, "link": link, "mark": mark,
 		"ask":  func(action string, pairs ...any) string { return set(root+"ask?do="+action, pairs...) },
@@ -66,6 +67,9 @@ func link(workflow bool, kind, key string) template.HTML {
 // symbol is a mark beside a text. Its colour, shape and label mean the same.
 type symbol struct{ colour, shape, label string }
 
+// isExpected stands for the condition of a run that has failed with an expected error.
+const isExpected = "expected"
+
 // symbols has the marks of conditions and types of troubles.
 var symbols = map[string]symbol{
 	answer.IsRunning:         {"go", "go", "running"},
@@ -76,6 +80,7 @@ var symbols = map[string]symbol{
 	answer.IsParked:          {"stop", "stop", "parked"},
 	answer.IsCompleted:       {"soft", "done", "completed"},
 	answer.IsFailed:          {"stop", "fail", "failed"},
+	isExpected:               {"soft", "fail", "ended with an expected error"},
 	answer.IsCancelled:       {"soft", "fail", "cancelled"},
 	answer.IsTerminated:      {"soft", "stop", "terminated"},
 	answer.TroubleDeadLetter: {"stop", "stop", "given up"},

@@ -51,6 +51,7 @@ func (v *visit) workflow(p *page, path []string) (err error) {
 	if err := v.api.get(pass(address, p.Query, "before"), &r.stepPage); err != nil {
 		return err
 	}
+	chosen = cmp.Or(chosen, unfitStep(r.Parked))
 	if wanted := cmp.Or(chosen, r.FailedStep); wanted > 0 && wanted < r.Before && !p.Query.Has("before") {
 		r.stepPage = stepPage{}
 		if err := v.api.get(set(address, "before", wanted+stepsPerPage/2), &r.stepPage); err != nil {
@@ -72,6 +73,9 @@ func (v *visit) workflow(p *page, path []string) (err error) {
 
 // Active reports whether the run has not ended.
 func (r *run) Active() bool { return r.EndedAt.IsZero() }
+
+// Acceptable reports whether the run is parked for a difference that an operator can accept.
+func (r *run) Acceptable() bool { return isAcceptable(r.Parked) }
 
 // Later returns the parameter "before" of the page with the next steps, or 0.
 func (r *run) Later() uint64 {
@@ -165,6 +169,8 @@ func pendingCondition(s step) (condition, text string) {
 	switch state := s.Pending.State; {
 	case s.Retries > 0:
 		return answer.IsRetrying, show.Number(s.Retries) + " failed"
+	case s.Kind == "timer" && show.IsNever(s.Pending.Due):
+		return answer.IsSleeping, "never fires"
 	case s.Kind == "promise":
 		return answer.IsAwaiting, "waits"
 	case symbols[state] != symbol{}:

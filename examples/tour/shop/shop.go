@@ -8,6 +8,7 @@
 package shop
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -29,6 +30,11 @@ type Till struct{ Cents, Payments int }
 // Printer prints the labels of parcels.
 type Printer struct{ Sheets, Printed int }
 
+// Paper is the input of Refill.
+type Paper struct {
+	Sheets int `json:"sheets"` // 0 means a ream
+}
+
 // The handles.
 var (
 	Orders = holdfast.NewWorkflow[Order, string]("order", holdfast.Doc("Takes the money, packs a parcel and ships it."))
@@ -43,7 +49,7 @@ var (
 
 	Printers = holdfast.NewEntity[Printer]("printer", holdfast.Doc("Prints the labels of parcels."))
 	Print    = holdfast.NewUpdate[string, int](Printers, "print", holdfast.Doc("Prints the label of an order."))
-	Refill   = holdfast.NewUpdate[int, int](Printers, "refill", holdfast.Doc("Adds sheets of paper."))
+	Refill   = holdfast.NewUpdate[Paper, int](Printers, "refill", holdfast.Doc("Adds sheets of paper, by default 500."))
 
 	// ErrNoPaper means that the printer needs Refill.
 	ErrNoPaper = holdfast.NewError("no_paper", holdfast.Conflict)
@@ -53,13 +59,14 @@ var (
 
 const (
 	approvalCents = 50_000
+	reamSheets    = 500
 	packingTime   = 150 * time.Millisecond
 	retention     = 30 * 24 * time.Hour
 )
 
 // App returns the application, with further parts.
 func App(parts ...holdfast.Part) *holdfast.App {
-	return holdfast.NewApp("shop", holdfast.Parts(parts),
+	return holdfast.NewApp("shop", holdfast.Parts(parts), holdfast.Expected(ErrDeclined),
 		Orders.Handle(fulfil).Retain(retention),
 		Pack.Handle(holdfast.NoResult(pack)),
 		Book.Handle(holdfast.NoInput(book), holdfast.Retry{First: 500 * time.Millisecond, Max: 30 * time.Second}),
@@ -126,8 +133,8 @@ func printLabel(ctx *holdfast.UpdateContext[Printer], _ string) (int, error) {
 	return ctx.State.Printed, nil
 }
 
-func refill(ctx *holdfast.UpdateContext[Printer], sheets int) (int, error) {
-	ctx.State.Sheets += sheets
+func refill(ctx *holdfast.UpdateContext[Printer], p Paper) (int, error) {
+	ctx.State.Sheets += cmp.Or(p.Sheets, reamSheets)
 	return ctx.State.Sheets, nil
 }
 
@@ -136,7 +143,7 @@ func Open(c *holdfast.ClientContext) error {
 	if till, err := Count.Call(c, "front", holdfast.None); err != nil || till.Payments > 0 {
 		return err
 	}
-	_, refilled := Refill.Call(c, "labels", 1)
+	_, refilled := Refill.Call(c, "labels", Paper{Sheets: 1})
 	_, shipped := Orders.Call(c, "o-1", Order{Article: "rope", Cents: 900})
 	_, failing := Orders.Submit(c, "o-2", Order{Article: "anvil", Cents: 25_000})
 	_, retrying := Orders.Submit(c, "o-3", Order{Article: "compass", Cents: 4_000, Abroad: true})

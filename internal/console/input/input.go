@@ -22,6 +22,7 @@ import (
 type Form struct {
 	Fields []Field
 	Whole  string // the parameter "json"
+	Number bool   // the input is one number, so its field is required and replaces Whole
 	None   bool   // the handler takes no input
 	object bool
 }
@@ -35,6 +36,18 @@ type Field struct {
 
 // Name returns the name of the field's parameter.
 func (f Field) Name() string { return "in." + f.Label }
+
+// Pattern returns the texts that a browser accepts in the field, or "" for all.
+func (f Field) Pattern() string {
+	const integer = `-?(0|[1-9]\d*)`
+	switch f.Type {
+	case "integer":
+		return `\s*` + integer + `\s*`
+	case "number":
+		return `\s*` + integer + `(\.\d+)?([eE][+\-]?\d+)?\s*`
+	}
+	return ""
+}
 
 type schema struct {
 	Type       string
@@ -64,6 +77,7 @@ func New(text json.RawMessage, values url.Values) Form {
 		field.Value = values.Get(field.Name())
 		form.Fields = append(form.Fields, field)
 	}
+	form.Number = !form.object && len(form.Fields) == 1 && form.Fields[0].Pattern() != ""
 	return form
 }
 

@@ -13,6 +13,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
 const (
@@ -90,10 +92,15 @@ func Rule(text string) string {
 	return text
 }
 
-// Relative returns an element such as "5 s ago" or "in 2 min".
+// IsNever reports whether no clock reaches a time.
+func IsNever(t time.Time) bool { return !t.Before(msg.Never.Std()) }
+
+// Relative returns an element such as "5 s ago" or "in 2 min", or the word "never".
 func Relative(t, now time.Time) template.HTML {
 	past := now.Sub(t).Round(time.Second)
 	switch {
+	case IsNever(t):
+		return "never"
 	case past < 0:
 		return element(t, "relative", "in "+Duration(t.Sub(now).Round(time.Second)))
 	case past < 2*time.Second:
@@ -126,6 +133,35 @@ var timeText = regexp.MustCompile(`>[^<]*</time>`)
 
 // WithoutTimes removes the texts of time elements, which change although their times do not.
 func WithoutTimes(html string) string { return timeText.ReplaceAllString(html, ">") }
+
+// Version returns the version of a program, or "" if its build has none.
+func Version(version string) string {
+	if version == "unknown" || version == "(devel)" {
+		return ""
+	}
+	return version
+}
+
+// Failure is the text of an error, in which no part repeats the other. One part may be empty.
+type Failure struct{ Code, Message string }
+
+// Error returns the text of an error. It leaves out the code of errors that have declared none.
+func Error(code, message string) Failure {
+	switch {
+	case message == "" || message == code || message == strings.ReplaceAll(code, "_", " "):
+		return Failure{Code: code}
+	case code == msg.CodeFailed:
+		return Failure{Message: message}
+	}
+	return Failure{code, strings.TrimPrefix(message, code+": ")}
+}
+
+func (f Failure) String() string {
+	if f.Code == "" || f.Message == "" {
+		return f.Code + f.Message
+	}
+	return f.Code + ": " + f.Message
+}
 
 // ID shortens a long id in the middle.
 func ID(id string) string {

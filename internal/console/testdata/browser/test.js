@@ -31,7 +31,13 @@ async function inspect(page, name) {
     const found = await page.evaluate(async () => {
       const { violations } = await axe.run({ runOnly: ['wcag2a', 'wcag2aa', 'wcag21a', 'wcag21aa', 'wcag22aa'], resultTypes: ['violations'], preload: false });
       const wide = [document.documentElement, ...document.querySelectorAll('.sheet:not(.scroll)')].filter((e) => e.scrollWidth > e.clientWidth + 1);
-      return [...violations.map((v) => `${v.id}: ${v.nodes[0].html.slice(0, 150)}`), ...wide.map((e) => `too wide: ${e.outerHTML.slice(0, 90)}`)];
+      const all = (selector) => [...document.querySelectorAll(selector)];
+      const cut = all('.bar nav a, .steps li > :first-child').filter((e) => e.scrollWidth > e.clientWidth + 1 || e.getBoundingClientRect().right > innerWidth);
+      const wrapped = all('.bar nav ul').filter((e) => e.offsetHeight > e.firstElementChild.offsetHeight);
+      const high = all('[aria-label=Result] tr').filter((e) => e.offsetHeight > 110);
+      const named = (problem, elements) => elements.map((e) => `${problem}: ${e.outerHTML.slice(0, 90)}`);
+      return [...violations.map((v) => `${v.id}: ${v.nodes[0].html.slice(0, 150)}`), 
+        ...named('too wide', wide), ...named('cut', cut), ...named('wrapped', wrapped), ...named('too high', high)];
     });
     problems.push(...found.map((text) => `${name}, ${width} px, ${colorScheme}: ${text}`));
     if (process.env.SCREENSHOTS) await page.screenshot({ path: `${process.env.SCREENSHOTS}/${name.replace(/\W/g, '_')}-${width}-${colorScheme}.png`, caret: 'initial' });
@@ -41,7 +47,7 @@ async function inspect(page, name) {
 async function screens() {
   const page = await newPage(), long = 'k'.repeat(1024);
   await page.addInitScript(() => { window.EventSource = class extends EventTarget { close() {} }; }); // parts stay while they are checked
-  for (const address of ['./', 'workflows', 'workflows/new?name=order', ...[1, 2, 3, 4].map((n) => `workflows/order/o-${n}`), `workflows/visit/${long}`,
+  for (const address of ['./', 'workflows', 'workflows/new?name=order', ...[1, 2, 3, 4].map((n) => `workflows/order/o-${n}`), `workflows/visit/${long}`, 'workflows/errand/long',
     'entities/desk', 'entities/till/front?handler=count', 'entities/desk/front', `entities/desk/${long}`, 'stuck', 'schedules',
     'query?sql=SELECT * FROM workflows', 'goto?q=o-']) {
     assert.equal((await page.goto(address)).status(), 200, address);
@@ -76,6 +82,21 @@ async function keyboard() {
   await see(page, 'Pause order/o-4?');
   await keys('Enter');
   await see(page, 'Paused order/o-4');
+  await page.close();
+}
+
+async function numbers() {
+  const page = await newPage(), field = page.locator('[name="in.input"]:visible');
+  await page.goto('entities/till/numbers');
+  await page.locator('summary code:text-is("pay")').click();
+  for (const text of ['', 'five', '1.5']) {
+    await field.fill(text);
+    await button(page, 'Call pay…').click();
+    assert.ok(await field.evaluate((e) => e === document.activeElement && e.validationMessage !== ''), `"${text}" has no message at its field`);
+  }
+  await field.fill('-5');
+  await button(page, 'Call pay…').click();
+  await see(page, 'Call pay of till/numbers?');
   await page.close();
 }
 
@@ -131,7 +152,7 @@ async function actions() {
   const handler = (name, value) => async () => { await page.locator(`summary code:text-is("${name}")`).click(); await fill('in.input', value); };
   const chooseAll = () => page.locator('[data-all]').check();
   for (const [address, label, result, before, within] of [
-    ['entities/printer/labels', 'Call refill…', 'Sheets: 5', handler('refill', '5')],
+    ['entities/printer/labels', 'Call refill…', 'Sheets: 500', () => page.locator('summary code:text-is("refill")').click()],
     ['workflows/order/o-2', 'Restart from step 3…', 'shipped with label 2'],
     ['workflows/order/o-4', 'Resume', 'It waits for an answer'],
     ['workflows/order/o-4', 'Reject…', 'It failed'],
@@ -165,7 +186,7 @@ async function actions() {
 }
 
 try {
-  for (const test of [screens, keyboard, withoutScript, live, actions]) {
+  for (const test of [screens, keyboard, numbers, withoutScript, live, actions]) {
     console.log(test.name);
     await test();
   }

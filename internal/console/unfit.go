@@ -1,0 +1,45 @@
+package console
+
+import (
+	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
+)
+
+// This file is about runs whose journals do not fit the code. Their reason is a workflow.Mismatch.
+
+// isAcceptable reports whether a run is parked for a difference that an operator can accept.
+func isAcceptable(p *answer.Parked) bool {
+	return p != nil && p.Unfit && !strings.HasSuffix(p.Reason, "with Patch")
+}
+
+var differingStep = regexp.MustCompile(`does not match its journal: step (\d+) `)
+
+// unfitStep returns the first step that does not fit the code, or 0.
+func unfitStep(p *answer.Parked) (number uint64) {
+	if p == nil || !p.Unfit {
+		return 0
+	}
+	if match := differingStep.FindStringSubmatch(p.Reason); match != nil {
+		number, _ = strconv.ParseUint(match[1], 10, 64) // it has only digits
+	}
+	return number
+}
+
+// acceptableCauses returns the causes whose example is acceptable.
+func (v *visit) acceptableCauses(o answer.Overview, troubles []answer.Trouble) (map[string]bool, error) {
+	causes := map[string]bool{}
+	for _, t := range troubles {
+		if o.Unfit == 0 || t.Type != answer.TroubleParked || !t.Workflow {
+			continue
+		}
+		var example answer.Workflow
+		if err := v.api.get(v1("workflows", t.Kind, t.Key), &example); v.api.ifAvailable(err) != nil {
+			return nil, err
+		}
+		causes[t.Cause] = isAcceptable(example.Parked)
+	}
+	return causes, nil
+}
