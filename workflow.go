@@ -242,9 +242,8 @@ func (w Workflow[In, Out]) Restart(c *ClientContext, id string) error {
 	return w.control(c, client.Restart, id)
 }
 
-// RestartFrom is like Restart, but the new run keeps the results of the steps before step, also of
-// those that a compensation has undone. Steps are numbered from 1, as in the history. The error is
-// [ErrConflict] if an earlier step is a lock, or has an effect and no result.
+// RestartFrom is like Restart, but the new run keeps the results of the steps before step.
+// Steps are numbered from 1, as in the history. See [Workflow.RestartWith] for the errors.
 func (w Workflow[In, Out]) RestartFrom(c *ClientContext, id string, step uint64) error {
 	if step == 0 { // in a request, 0 means that all steps are done again
 		return ErrInvalidArgument.Withf("cannot restart from step 0: steps are numbered from 1")

@@ -177,6 +177,9 @@ func (to *call) setHeaders(r Request) error {
 		}
 		to.header.Set("Idempotency-Key", r.IdempotencyKey)
 	}
+	if r.Reason != "" {
+		to.header.Set("Holdfast-Reason", url.PathEscape(r.Reason))
+	}
 	if r.Exact {
 		to.header.Set("Holdfast-Exact", "true")
 	}

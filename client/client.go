@@ -43,6 +43,7 @@ const (
 	Query     Operation = "query"     // runs the query Handler with Body and returns its output
 	Describe  Operation = "describe"  // returns {"id","name","status","result","error","started_at","ended_at","pending",…}
 	History   Operation = "history"   // returns the steps of the run
+	KeptRuns  Operation = "kept_runs" // returns {"runs":[{"run","run_count","status","error","restarted",…}]} of one id, oldest first
 	ListRuns  Operation = "list_runs" // returns {"workflows":[{"id","status",…}],"next":"…"}; Status filters
 	Cancel    Operation = "cancel"    // asks the run to stop; no body
 	Terminate Operation = "terminate" // ends the run at once; no body
@@ -92,6 +93,12 @@ type Request struct {
 	Promise        string // Resolve, Reject: id of the promise
 	Refs           []Ref  // Raise: entities of the event; default computed by the server from Body
 	Exact          bool   // refuse a Body with unknown fields instead of ignoring them
+
+	Reason          string // Cancel, Terminate, Restart, Signal, Resolve, Reject: shown in the history, up to 1 KiB
+	Run             uint64 // History: an earlier run, from KeptRuns; Restart: refuse unless this is the present run
+	Force           bool   // Restart: also keep steps that a compensation may have undone, and repeat compensations
+	DropSignals     bool   // Restart: leave out the signals that were not received before Step
+	RestartChildren bool   // Restart: start failed, cancelled and terminated children anew
 }
 
 // Ref names an entity.

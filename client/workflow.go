@@ -20,6 +20,7 @@ var workflowCalls = map[Operation]func(to *call, r Request) error{
 	Describe:  (*call).describe,
 	NextOfRun: (*call).nextOfRun,
 	History:   (*call).history,
+	KeptRuns:  (*call).keptRuns,
 	ListRuns:  (*call).runs,
 	Cancel:    (*call).control,
 	Terminate: (*call).control,
@@ -119,7 +120,25 @@ func (to *call) history(r Request) error {
 		return err
 	}
 	to.method, to.path = http.MethodGet, to.path+"/history"
+	to.setQuery(runParameters(r))
 	return to.setHeaders(r)
+}
+
+func (to *call) keptRuns(r Request) error {
+	if err := to.workflow(r); err != nil {
+		return err
+	}
+	to.method, to.path = http.MethodGet, to.path+"/runs"
+	return to.setHeaders(r)
+}
+
+// runParameters returns the parameters of a request that may name a run.
+func runParameters(r Request) url.Values {
+	query := url.Values{}
+	if r.Run > 0 {
+		query.Set("run", fmt.Sprint(r.Run))
+	}
+	return query
 }
 
 func (to *call) runs(r Request) error {
@@ -144,9 +163,16 @@ func (to *call) restart(r Request) error {
 		return err
 	}
 	to.path, to.changes = to.path+"/restart", true
+	query := runParameters(r)
 	if r.Step > 0 {
-		to.setQuery(url.Values{"from": {fmt.Sprint(r.Step)}})
+		query.Set("from", fmt.Sprint(r.Step))
 	}
+	for name, set := range map[string]bool{"force": r.Force, "drop_signals": r.DropSignals, "restart_children": r.RestartChildren} {
+		if set {
+			query.Set(name, "true")
+		}
+	}
+	to.setQuery(query)
 	return to.setBody(r)
 }
 

@@ -31,7 +31,7 @@ type commandsKey struct{}
 func (c *commands) addLogin(root *cobra.Command) {
 	var flags login.Flags
 	root.PersistentFlags().AddGoFlagSet(flagSet(flags.Register))
-	reason := root.PersistentFlags().String("reason", "", "`text` for the server's audit log")
+	reason := root.PersistentFlags().String("reason", "", "`text` for the server's audit log and the history of a run")
 	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) (err error) {
 		if c.login, err = flags.Login(c.process.Getenv); err != nil {
 			return err

@@ -22,7 +22,8 @@ func outcomeText(o *answer.Outcome) string {
 }
 
 func (c *commands) workflowHistory() *cobra.Command {
-	return &cobra.Command{
+	request := client.Request{Operation: client.History}
+	cmd := &cobra.Command{
 		Use:   "history NAME ID",
 		Short: "Print the deliveries and steps of a run",
 		Long: "Print the deliveries (<) and steps (>) of a run, turn by turn. Steps have their\n" +
@@ -30,7 +31,8 @@ func (c *commands) workflowHistory() *cobra.Command {
 		Example: "  holdfast workflow history order 7",
 		Args:    positional(2, "NAME", "ID"),
 		RunE: func(cmd *cobra.Command, arguments []string) error {
-			reply, run, err := c.invokeRun(cmd, client.Request{Operation: client.History, Kind: arguments[0], Key: arguments[1]})
+			request.Kind, request.Key = arguments[0], arguments[1]
+			reply, run, err := c.invokeRun(cmd, request)
 			if err != nil {
 				return err
 			}
@@ -40,9 +42,12 @@ func (c *commands) workflowHistory() *cobra.Command {
 			if err := c.printRun(&run); err != nil {
 				return err
 			}
+			printLineage(c.process.Stdout, &run.Lineage)
 			return writeHistory(c.process.Stdout, run.Entries)
 		},
 	}
+	cmd.Flags().Uint64Var(&request.Run, "run", 0, runUsage)
+	return cmd
 }
 
 // writeHistory writes the time of each turn, followed by a line for each delivery and
@@ -58,7 +63,7 @@ func writeHistory(to io.Writer, entries []answer.Entry) error {
 			if o := outcomes[d.Step]; o != nil && d.Kind == "outcome" {
 				text = outcomeText(o)
 			}
-			fmt.Fprintf(w, "  < %s\n", line(d.Kind, stepName(d.Step), d.Name, text))
+			fmt.Fprintf(w, "  < %s%s\n", line(d.Kind, stepName(d.Step), d.Name, text), originText(d.By))
 		}
 		for _, s := range e.Steps {
 			fmt.Fprintf(w, "  > %s\n", stepLine(&s, e.Time))
@@ -81,7 +86,7 @@ func outcomesByStep(entries []answer.Entry) map[uint64]*answer.Outcome {
 // stepLine returns the line of a step. It includes an outcome from the same turn; later
 // ones are in the lines of their deliveries.
 func stepLine(s *answer.Step, turn time.Time) string {
-	words := line(stepName(s.Number), s.Kind, s.Name, s.Promise, compact(s.Input))
+	words := line(stepName(s.Number), s.Kind, compensationText(s.Compensation), s.Name, s.Promise, compact(s.Input))
 	switch {
 	case s.Outcome == nil:
 		return words

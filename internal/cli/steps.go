@@ -1,42 +1,20 @@
 package cli
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
 	"net/url"
+	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
 )
-
-func (c *commands) workflowRestart() *cobra.Command {
-	request := client.Request{Operation: client.Restart}
-	cmd := &cobra.Command{
-		Use:   "restart NAME ID [INPUT]",
-		Short: "End a run and start another, from the beginning or from a step",
-		Long: "End a run and start another, by default with the same input. The effects of the first run remain.\n\n" +
-			"With --from, the new run keeps the results of the earlier steps, also of those that a\n" +
-			"compensation has undone. holdfast workflow steps prints the numbers.",
-		Example: "  holdfast workflow restart order 7\n  holdfast workflow restart order 7 --from 3",
-		Args:    positional(2, "NAME", "ID", "INPUT"),
-		RunE: func(cmd *cobra.Command, arguments []string) (err error) {
-			if cmd.Flags().Changed("from") && request.Step == 0 {
-				return usagef("--from is 0: steps are numbered from 1")
-			}
-			request.Kind, request.Key = arguments[0], arguments[1]
-			if request.Body, err = c.input(arguments[2:]); err == nil {
-				_, err = c.invoke(cmd.Context(), request)
-			}
-			return c.printDone(err, map[string]any{"name": request.Kind, "id": request.Key, "restarted": true})
-		},
-	}
-	cmd.Flags().Uint64Var(&request.Step, "from", 0, "first `step` to do again")
-	return cmd
-}
 
 // pathOf returns a path of the HTTP interface.
 func pathOf(segments ...string) string {
@@ -61,40 +39,78 @@ func (c *commands) changeStep(action, short string) *cobra.Command {
 
 func (c *commands) workflowSteps() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "steps NAME ID", Short: "Print the last steps of a run, with their times and attempts", Example: "  holdfast workflow steps order 7",
+		Use: "steps NAME ID", Short: "Print the last steps of a run, with their times and attempts, and its signals", Example: "  holdfast workflow steps order 7",
 		Args: positional(2, "NAME", "ID"),
 		RunE: func(cmd *cobra.Command, arguments []string) error {
-			path := pathOf("workflows", arguments[0], arguments[1], "steps") + "?" + filtersOf(cmd, []string{"before", "limit"}).Encode()
+			path := pathOf("workflows", arguments[0], arguments[1], "steps") + "?" + filtersOf(cmd, []string{"before", "limit", "run"}).Encode()
 			_, err := printTable(c, cmd, httpRequest{method: http.MethodGet, path: path, repeatable: true}, printSteps)
 			return err
 		},
 	}
+	cmd.Flags().Uint64("run", 0, runUsage)
 	cmd.Flags().Uint64("before", 0, "only steps before this `step`")
 	cmd.Flags().Int("limit", 100, "`number` of steps, at most 1000")
 	return cmd
 }
 
-func printSteps(to io.Writer, page *answer.StepPage[client.PendingStep]) {
-	fmt.Fprintln(to, "STEP\tKIND\tNAME\tSTARTED\tRETRIES\tOUTCOME")
-	for _, s := range page.Steps {
+// stepRow is a line of workflow steps. Rows with the same place keep the order in which they were added.
+type stepRow struct {
+	place uint64 // the step, or the number of steps before it
+	text  string
+}
+
+// stepRows returns the steps, the waits for signals and the events of a page, in the order of the console.
+func stepRows(page *answer.StepPage[client.PendingStep]) (rows []stepRow) {
+	for n := range page.Steps {
+		s := &page.Steps[n]
 		name, state := line(targetText(s.Target), s.Name), ""
 		if s.Outcome != nil {
-			state = outcomeText(s.Outcome)
+			state = cell(outcomeText(s.Outcome)) + originText(s.Outcome.By)
 		} else if s.Pending != nil {
-			state = line("pending", stateOf(s.Pending))
+			state = cell(line("pending", stateOf(s.Pending)))
 		}
-		fmt.Fprintf(to, "%d\t%s\t%s\t%s\t%d\t%s\n", s.Number, s.Kind, cell(name), clock(s.StartedAt), s.Retries, cell(state))
+		kind := line(s.Kind, compensationText(s.Compensation))
+		rows = append(rows, stepRow{s.Number, fmt.Sprintf("%d\t%s\t%s\t%s\t%d\t%s", s.Number, kind, cell(name), clock(s.StartedAt), s.Retries, state)})
 	}
+	for _, w := range page.SignalWaits {
+		state := "awaited"
+		if !w.Until.IsZero() {
+			state = "none came"
+		}
+		rows = append(rows, stepRow{w.After, fmt.Sprintf("\tsignal\t%s\t%s\t\t%s", cell(w.Name), clock(w.Since), state)})
+	}
+	for n := range page.Events {
+		e := &page.Events[n]
+		state := strings.TrimSpace(cell(compact(e.Payload)) + originText(e.By))
+		rows = append(rows, stepRow{e.After, fmt.Sprintf("\t%s\t%s\t%s\t\t%s", e.Kind, line(e.Name, stepName(e.Step)), clock(e.Time), state)})
+	}
+	slices.SortStableFunc(rows, func(a, b stepRow) int { return cmp.Compare(a.place, b.place) })
+	return rows
+}
+
+func printSteps(to io.Writer, page *answer.StepPage[client.PendingStep]) {
+	fmt.Fprintln(to, "STEP\tKIND\tNAME\tSTARTED\tRETRIES\tOUTCOME")
+	for _, row := range stepRows(page) {
+		fmt.Fprintln(to, row.text)
+	}
+	printLineage(to, &page.Lineage)
 	fmt.Fprintf(to, "\ntrace %s\n", page.TraceID)
 	if page.Before > 0 {
 		fmt.Fprintf(to, "\nfor earlier steps: --before %d\n", page.Before)
 	}
-	if page.FailedStep > 0 {
-		fmt.Fprintf(to, "\nstep %d has failed; to do it again, restart with --from %d\n", page.FailedStep, min(page.FailedStep, page.RestartMax))
-		if page.FailedStep < page.Total {
-			fmt.Fprintln(to, "if a later step has undone an earlier one, restart from that earlier step")
+	if page.FailedStep > 0 && !page.Earlier {
+		fmt.Fprintf(to, "\nstep %d has failed; to do it again, restart with --from %d\n", page.FailedStep, restartStep(page))
+	}
+}
+
+// restartStep returns the last step from which a restart does the failed step again without force.
+func restartStep(page *answer.StepPage[client.PendingStep]) uint64 {
+	for n := range page.Steps {
+		if s := &page.Steps[n]; s.Number == page.FailedStep && s.Number <= page.RestartMax && s.RestartHazard == "" {
+			return s.Number
 		}
 	}
+	return min(page.FailedStep, page.RestartSafe)
 }
 
 func (c *commands) schedules() *cobra.Command {

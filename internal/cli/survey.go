@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
 )
 
@@ -260,6 +261,9 @@ func (c *commands) bulkList(list string, filters []string, actions ...string) *c
 	names := strings.Join(actions, ", ")
 	cmd := &cobra.Command{Use: list + " ACTION", Short: "Act on the rows of holdfast " + list + ": " + names, Args: positional(1, "ACTION")}
 	addFilters(cmd, filters)
+	if slices.Contains(actions, "restart") {
+		addRestartFlags(cmd, new(client.Request))
+	}
 	cmd.RunE = func(cmd *cobra.Command, arguments []string) error {
 		values := filtersOf(cmd, filters)
 		switch {
@@ -269,6 +273,9 @@ func (c *commands) bulkList(list string, filters []string, actions ...string) *c
 			return usagef("there is no filter: --until 0s selects all")
 		case !values.Has("until"):
 			values.Set("until", "0s")
+		}
+		if err := addRestartParameters(cmd, arguments[0], values); err != nil {
+			return err
 		}
 		return c.actOnAll(cmd, list, arguments[0], values)
 	}

@@ -43,10 +43,10 @@ func (c *commands) workflow() *cobra.Command {
 		c.control(client.Terminate, "terminated", "End a run at once", "The run cannot clean up. Use cancel to ask it to stop."),
 		c.control(client.Pause, "paused", "Pause a run until it is resumed", "Messages to the run wait."),
 		c.control(client.Resume, "resumed", "Resume a paused or parked run", ""),
-		c.workflowRestart(), c.workflowSteps(), c.watch(client.NextOfRun, "a run with its last steps", "NAME", "ID"),
+		c.workflowRestart(), c.workflowRuns(), c.workflowSteps(), c.watch(client.NextOfRun, "a run with its last steps", "NAME", "ID"),
 		c.changeStep("retry", "Begin the next attempt of a pending activity now"),
 		c.changeStep("fail", "End a pending activity with its last error"))
-	cmd.RunE = needsCommand("start, list, describe, history, signal, query, cancel, terminate, pause, resume, restart, steps, watch, retry, fail, check or accept")
+	cmd.RunE = needsCommand("start, list, describe, history, signal, query, cancel, terminate, pause, resume, restart, runs, steps, watch, retry, fail, check or accept")
 	return cmd
 }
 
@@ -200,6 +200,9 @@ func (c *commands) printRun(r *history) error {
 	row := func(name, value string) { fmt.Fprintf(table, "%s\t%s\n", name, value) }
 	row("workflow", printable(r.Name)+" "+printable(r.ID))
 	row("status", statusText(&r.Workflow))
+	if r.RunCount > 1 {
+		row("runs", fmt.Sprint(r.RunCount))
+	}
 	row("started", clock(r.StartedAt))
 	if !r.EndedAt.IsZero() {
 		row("ended", clock(r.EndedAt))

@@ -36,7 +36,7 @@ const (
 
 const (
 	startedJSON   = `{"id":"7","name":"transfer","status":"running"}` + "\n"
-	completedJSON = `{"id":"7","name":"transfer","status":"completed","run":12,"started_at":"2026-03-01T12:00:00.000000123Z",` +
+	completedJSON = `{"id":"7","name":"transfer","status":"completed","run":12,"run_count":1,"started_at":"2026-03-01T12:00:00.000000123Z",` +
 		`"ended_at":"2026-03-01T12:00:01.000000123Z","result":{"n":5}}` + "\n"
 )
 

@@ -41,10 +41,8 @@ func (a *runArchive) count(i *instance) {
 		return
 	}
 	bytes := runBytes + len(i.ref.Key) + len(w.Output.Body) + w.Err.Size()
-	if _, f := i.field(msg.JournalField); f != nil {
-		for _, item := range f.Items {
-			bytes += len(item)
-		}
+	for _, f := range i.fields {
+		bytes += f.Bytes
 	}
 	i.owned.held = bytes
 	a.AddRunBytes(bytes)
@@ -85,8 +83,7 @@ func (p *Partition) archiveRun(i *instance) bool {
 	}
 	rest := partial{}
 	if len(i.fields) > 0 {
-		i.snapshot()
-		rest.view = i.view
+		rest.view = i.wholeView()
 	}
 	encoded, _ := rest.save(saveInstance(nil, i, p.locks), math.MaxInt)
 	w := o.workflow

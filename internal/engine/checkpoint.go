@@ -220,8 +220,7 @@ func (c *checkpoint) saveContent(b []byte, i *instance, limit int) ([]byte, bool
 		rest.reminders = slices.Collect(i.owned.reminders.All())
 	}
 	if len(i.fields) > 0 {
-		i.snapshot()
-		rest.view = i.view
+		rest.view = i.wholeView()
 	}
 	b, done := rest.save(b, limit)
 	if !done {

@@ -81,7 +81,7 @@ func (p *Partition) armStart(i *instance, due msg.Time) {
 func (p *Partition) beginScheduled(i *instance) {
 	w := *i.workflow()
 	if w.Deadline > 0 && p.now > w.Deadline {
-		p.stopRun(i, msg.WorkflowFailed, msg.Errorf(msg.CodeDeadlineExceeded, "the deadline passed before %s began", i.ref), nil)
+		p.stopRun(i, stop{status: msg.WorkflowFailed, err: msg.Errorf(msg.CodeDeadlineExceeded, "the deadline passed before %s began", i.ref)}, nil)
 		return
 	}
 	r := p.recordOf(i)

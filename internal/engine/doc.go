@@ -52,6 +52,8 @@
 //  15. An accepted input can be finished, whatever its size. The inputs of a turn, the replies
 //     of a record and the records of a tick are bounded by bytes, and the next batch takes
 //     the rest. A value that is too large becomes a final error where it is made.
+//  16. A run that a restart or a start replaces stays readable for its retention, with who has done
+//     that and why; an id keeps at most msg.EarlierRunsMax. Package rewind decides what a restart keeps.
 //
 // Under the build tag "invariants", Step compares everything that the partition keeps
 // twice (verify.go). The tests simulate partitions with crashes, and show that they find

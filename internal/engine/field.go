@@ -63,11 +63,12 @@ func (i *instance) before() change.Before {
 func (i *instance) snapshot() msg.Snapshot {
 	s := msg.Snapshot{Exists: i.exists, Version: i.version, StateVersion: i.stateVersion, Root: i.root,
 		Machine: i.kind.isMachine()}
-	if len(i.fields) == 0 {
+	present := i.fields[:len(i.fields)-len(i.earlierRuns())]
+	if len(present) == 0 {
 		return s
 	}
 	if i.view == nil {
-		i.view = field.ViewOf(i.fields)
+		i.view = field.ViewOf(present)
 	}
 	s.Fields = i.view
 	return s

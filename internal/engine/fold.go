@@ -259,6 +259,7 @@ var changes = [...]func(folding, *msg.Change){
 		f.i.listField(c.Field).Append(c.Value)
 	},
 	msg.ChangeDelete: func(f folding, _ *msg.Change) { f.deleteInstance() },
+	msg.ChangeRetire: folding.retire,
 	msg.ChangeCarry:  folding.carrySignals,
 }
 

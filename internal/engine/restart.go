@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/holdfast-io/holdfast/internal/engine/answers"
 	"github.com/holdfast-io/holdfast/internal/engine/rewind"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
@@ -35,30 +36,66 @@ func (q request) restart() {
 	if i == nil {
 		return
 	}
+	p.queueInbox(i) // it may have outcomes of kept steps
 	cut, err := q.beginning(i)
 	if err != nil {
 		q.reply(i.index, msg.Reply{Err: err})
+		p.startNext(i)
 		return
 	}
 	p.stopTurn(i)
 	known, record := *i.workflow(), p.recordOf(i)
-	runRecord{record, p, i, &known}.cancelChildren()
+	runRecord{record, p, i, &known}.cancelChildren(!known.Status.Ended())
 	p.unlockKeys(record, i, &known)
-	if i.entries() > 0 {
-		record.Changes = append(record.Changes, msg.Change{Kind: msg.ChangeClear, Field: msg.JournalField})
-	}
+	lineage := q.lineage(record, i)
 	for _, entry := range cut.Journal {
 		record.Changes = append(record.Changes, msg.Change{Kind: msg.ChangeAppend, Field: msg.JournalField, Value: entry})
 	}
 	record.Workflow = &msg.Workflow{ // Input stays, so that a late repeat of the first start finds this run
 		Run: p.index + 1, Status: msg.WorkflowRunning, Input: i.lastingInput(), Begin: cut.Begin, Cancelling: cut.Cancelling,
 		Callers: known.Callers, CodeVersion: p.config.CodeVersion, StartedAt: p.now,
-		Chain: known.Chain, Hold: known.Hold, Joined: known.Joined, Traceparent: known.TraceparentOfRestart(i.ref),
+		Chain: known.Chain, Hold: known.Hold, Joined: known.Joined, Marked: known.Marked, Traceparent: known.TraceparentOfRestart(i.ref),
 	}
+	record.Workflow.SetLineage(lineage)
+	dropped := q.dropSignals(record, i)
 	q.rememberReply(record, id, body)
 	p.commit(record)
+	for n := range dropped {
+		p.replyWaiting(dropped[n].Invocation, record.Index, answers.ReplyOf(&dropped[n]))
+	}
 	q.reply(record.Index, msg.Reply{Found: true})
 	p.startNext(i)
+}
+
+// lineage writes into a record that the present run becomes an earlier one, and returns the lineage
+// of the run after the restart.
+func (q request) lineage(r *msg.Record, i *instance) msg.Lineage {
+	l := i.retireRun(r, msg.Ref{}, q.Headers)
+	l.From, l.Options = cmp.Or(q.Steps...), q.Restart
+	if q.Restart.Has(msg.RestartChildren) {
+		l.Renewal = fmt.Sprint(i.ref, " ", q.p.index+1)
+	}
+	return l
+}
+
+// dropSignals writes into a record that the queued signals are consumed, if the restart asks for
+// that. It returns their answers.
+func (q request) dropSignals(r *msg.Record, i *instance) []msg.Answer {
+	if !q.Restart.Has(msg.RestartDropSignals) {
+		return nil
+	}
+	i.dropCarried(r)
+	first := len(r.Answers)
+	for n := 0; i.live != nil && n < i.live.queue.Len(); {
+		if (*i.live.queue.At(n)).mode() != msg.ModeSignal {
+			n++
+			continue
+		}
+		in := q.p.queues.remove(i, n)
+		q.p.consumeInput(r, in, &msg.Outcome{})
+		q.p.answers.Complete(r, answerOf(in.message.Invocation, msg.Payload{}, nil))
+	}
+	return r.Answers[first:]
 }
 
 // beginning returns the journal and the first deliveries of the run after a restart.
@@ -68,7 +105,10 @@ func (q request) beginning(i *instance) (cut rewind.Cut, err *msg.Error) {
 	case !ok:
 		return cut, msg.Errorf(msg.CodeConflict, "the journal of %s does not contain its input", q.Target)
 	case len(q.Steps) > 0:
-		cut, err = rewind.Before(q.Steps[0], i.workflow().Run, i.journal(), i.undelivered())
+		cut, err = rewind.Before(q.Steps[0], q.Restart, i.workflow(), i.journal(), i.undelivered())
+		if err == nil {
+			cut.Begin[len(cut.Begin)-1].By = q.origin()
+		}
 		if limit := q.p.config.Limits.RecordBytesMax; cut.Size() > limit {
 			err = msg.Errorf(msg.CodePayloadTooLarge, "the kept steps have %d bytes, the limit is %d: restart from an earlier step", cut.Size(), limit)
 		}
@@ -147,7 +187,7 @@ func (q request) failStep() {
 	record := q.p.record(msg.RecordAccept)
 	record.Instance, record.TasksEnded = q.Target, []msg.TaskName{a.Name()}
 	record.Accepted = &msg.Message{
-		Kind: msg.MessageActivityOutcome, Target: q.Target, Handler: msg.HandlerRun, Traceparent: a.Traceparent,
+		Kind: msg.MessageActivityOutcome, Target: q.Target, Handler: msg.HandlerRun, Headers: q.Headers, Traceparent: a.Traceparent,
 		Err:     cmp.Or(a.Err, msg.Errorf(msg.CodeFailed, "an operator has ended activity %s", a.Activity)),
 		ReplyTo: msg.ReplyTo{Target: q.Target, Run: a.Run, Step: a.Step},
 	}

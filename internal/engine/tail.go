@@ -2,7 +2,6 @@ package engine
 
 import (
 	"bytes"
-	"cmp"
 	"fmt"
 	"slices"
 
@@ -90,9 +89,18 @@ func (f runRecord) handOver(o *msg.Outcome) *ending {
 // sendSignals writes signals for another run of the workflow into the record.
 func (f runRecord) sendSignals(to msg.Ref, signals []msg.Delivery) {
 	for n := range signals {
-		signal := &msg.Outgoing{Target: to, Handler: signals[n].Name, Payload: signals[n].Payload}
-		f.p.channels.Send(f.Record, messageTo(f.i.ref, signal, msg.MessageSignal, msg.ReplyTo{}, ""), f.p.partitionOf(to, ""))
+		sender, headers := sentBy(signals[n].By)
+		signal := &msg.Outgoing{Target: to, Handler: signals[n].Name, Payload: signals[n].Payload, Headers: headers}
+		f.p.channels.Send(f.Record, messageTo(sender, signal, msg.MessageSignal, msg.ReplyTo{}, ""), f.p.partitionOf(to, ""))
 	}
+}
+
+// sentBy returns the sender and the headers of a message with an origin, which may be nil.
+func sentBy(o *msg.Origin) (sender msg.Ref, headers []msg.Header) {
+	if o == nil {
+		return sender, nil
+	}
+	return o.Sender, []msg.Header{{Name: msg.HeaderCaller, Value: o.Caller}, {Name: msg.HeaderReason, Value: o.Reason}}
 }
 
 // addressFingerprint identifies a step that waits, whichever partition has it.
@@ -126,8 +134,8 @@ func (f runRecord) cancelNext() {
 }
 
 // sendCancel writes a request to stop into the record.
-func (f runRecord) sendCancel(to msg.Ref, caller msg.Payload) {
-	m := messageTo(f.i.ref, &msg.Outgoing{Target: to, Payload: caller}, msg.MessageCancel, msg.ReplyTo{}, "")
+func (f runRecord) sendCancel(to msg.Ref, caller msg.Payload, headers ...msg.Header) {
+	m := messageTo(f.i.ref, &msg.Outgoing{Target: to, Payload: caller, Headers: headers}, msg.MessageCancel, msg.ReplyTo{}, "")
 	f.p.channels.Send(f.Record, m, f.p.partitionOf(to, ""))
 }
 
@@ -161,7 +169,7 @@ func (p *Partition) passOn(in *input) bool {
 		p.commit(f.Record)
 	default:
 		out := &msg.Outgoing{Target: w.Next, Handler: m.Handler, Payload: m.Payload, Headers: m.Headers}
-		signal := messageTo(cmp.Or(m.Sender, i.ref), out, msg.MessageSignal, msg.ReplyTo{}, m.Traceparent)
+		signal := messageTo(m.Sender, out, msg.MessageSignal, msg.ReplyTo{}, m.Traceparent)
 		signal.Hops = m.Hops + 1
 		p.channels.Send(f.Record, signal, p.partitionOf(w.Next, ""))
 		p.commitAndReply(f.Record, in, &msg.Outcome{})

@@ -102,11 +102,11 @@ func (p *Partition) armDelayed(a *accepted) {
 // armTTL arms the timer that deletes an idle entity or an ended workflow, or that begins a
 // scheduled run.
 func (p *Partition) armTTL(i *instance) {
-	if w := i.workflow(); w != nil && w.Scheduled() {
+	if w := i.workflow(); w != nil && w.Scheduled() && (!i.hasEndedRun() || w.Due <= p.retainedUntil(i)) {
 		p.armStart(i, w.Due)
 		return
 	} else if w != nil {
-		p.armRetention(i, w)
+		p.armRetention(i)
 		return
 	}
 	if i.kind == nil || i.kind.IdleTTL <= 0 || !i.exists || i.ensureOwned().ttl != nil {
@@ -140,28 +140,24 @@ func (p *Partition) expireEntity(i *instance) {
 	}
 }
 
-// armRetention arms the timer that deletes an ended workflow.
-func (p *Partition) armRetention(i *instance, w *msg.Workflow) {
-	if !w.Status.Ended() || i.owned.ttl != nil || w.Tombstone || i.owesMessages() {
+// armRetention arms the timer that deletes the oldest ended run of a workflow.
+func (p *Partition) armRetention(i *instance) {
+	if i.owned.ttl != nil || !i.hasEndedRun() || i.owesMessages() {
 		return
 	}
 	i.owned.ttl = p.timers.Arm(p.retainedUntil(i), func(p *Partition) {
 		i.owned.ttl = nil
-		if now := i.workflow(); now != w {
-			p.armTTL(i) // it has begun again since
-			return
-		}
-		p.forgetWorkflow(i)
+		p.expireRun(i)
 	})
 }
 
-// retainedUntil returns the time at which the retention of an ended workflow is over.
+// retainedUntil returns the time at which the retention of the oldest ended run is over.
 func (p *Partition) retainedUntil(i *instance) msg.Time {
 	retention := p.config.Limits.WorkflowRetention
 	if i.kind != nil && i.kind.Retention > 0 {
 		retention = i.kind.Retention
 	}
-	return i.workflow().EndedAt.Add(retention)
+	return i.oldestRun().EndedAt.Add(retention)
 }
 
 // forgetWorkflow deletes an ended workflow. If its kind has tombstones, the header stays,
@@ -173,6 +169,7 @@ func (p *Partition) forgetWorkflow(i *instance) {
 		i.dropCarried(r)
 		r.Workflow = &msg.Workflow{Run: w.Run, Status: w.Status, Input: w.Input, CodeVersion: w.CodeVersion,
 			StartedAt: w.StartedAt, EndedAt: w.EndedAt, Tombstone: true}
+		r.Workflow.SetLineage(msg.Lineage{Earlier: w.LineageOrZero().Earlier})
 	} else {
 		r.Changes = append(r.Changes, msg.Change{Kind: msg.ChangeDelete})
 	}

@@ -135,10 +135,10 @@ func (v *verifier) verifyLive(i *instance) {
 }
 
 // waitsForOthers reports whether the queue of an instance waits for a lock, an event or a
-// handler of another instance; or for a workflow that has not begun, is paused, or creates
+// handler of another instance; or for a workflow that has not begun, is paused, stops, or creates
 // an entity.
 func (v *verifier) waitsForOthers(i *instance) bool {
-	if w := i.workflow(); i.isWorkflow() && (w == nil || w.Paused || i.initialising()) {
+	if w := i.workflow(); i.isWorkflow() && (w == nil || w.Paused || w.Cancelling || i.initialising()) {
 		return true
 	}
 	p, f, first := v.p, v.p.fenceOf(i), *i.live.queue.At(0)

@@ -106,6 +106,9 @@ func (p *Partition) startTurn(i *instance) bool {
 		case delivered && held, i.initialising() && in.message.Kind != msg.MessageReply && !isForWorkflow(in.message):
 			n++ // it waits until the header changes: the workflow is resumed or due, or has created the entity
 			i.live.passed = n
+		case i.awaitsEnd(n, w):
+			n++
+			i.live.passed = n
 		case delivered:
 			g.inputs = append(g.inputs, p.queues.removeBehind(i, n))
 			g.add(in.delivery())
@@ -222,7 +225,7 @@ func isForWorkflow(m *msg.Message) bool {
 func (in *input) delivery() msg.Delivery {
 	switch m := in.message; m.Kind {
 	case msg.MessageReply, msg.MessageActivityOutcome:
-		d := msg.Delivery{Kind: msg.DeliveryOutcome, Step: m.ReplyTo.Step, Payload: m.Payload, Err: m.Err}
+		d := msg.Delivery{Kind: msg.DeliveryOutcome, Step: m.ReplyTo.Step, Payload: m.Payload, Err: m.Err, By: msg.OriginOf(msg.Ref{}, m.Headers)}
 		if in.inbox == 0 {
 			d.Retries = in.target.task(in.task).retries()
 		} else if a := in.target.owned.inbox.Get(in.inbox); a != nil {
@@ -233,9 +236,9 @@ func (in *input) delivery() msg.Delivery {
 		step, _ := strconv.ParseUint(m.Reminder, 10, 64) // there is no step 0
 		return msg.Delivery{Kind: msg.DeliveryOutcome, Step: msg.StepNumber(step)}
 	case msg.MessageCancel:
-		return msg.Delivery{Kind: msg.DeliveryCancel}
+		return msg.Delivery{Kind: msg.DeliveryCancel, By: msg.OriginOf(m.Sender, m.Headers)}
 	default:
-		return msg.Delivery{Kind: msg.DeliverySignal, Name: in.handler.Name, Payload: m.Payload}
+		return msg.Delivery{Kind: msg.DeliverySignal, Name: in.handler.Name, Payload: m.Payload, By: msg.OriginOf(m.Sender, m.Headers)}
 	}
 }
 
@@ -428,11 +431,14 @@ func (g *group) completeTurn(o *msg.Outcome) {
 func (g *group) nextHeader(o *msg.Outcome) (next *msg.Workflow, changed bool) {
 	w := g.i.workflow()
 	cancelling := w.Cancelling || slices.ContainsFunc(g.deliveries, func(d msg.Delivery) bool { return d.Kind == msg.DeliveryCancel })
-	changed = len(w.Begin) > 0 || o.Ended || cancelling != w.Cancelling || o.Unfinished != w.Unfinished
+	lineage := g.lineageAfter(w)
+	changed = len(w.Begin) > 0 || o.Ended || w.Marked == o.Unmarked || lineage != w.LineageOrZero() || cancelling != w.Cancelling || o.Unfinished != w.Unfinished
 	if !changed && o.Lock == nil {
 		return w, false
 	}
 	header := *w
 	header.Begin, header.Cancelling, header.Unfinished = nil, cancelling, o.Unfinished
+	header.Marked = !o.Unmarked
+	header.SetLineage(lineage)
 	return &header, changed
 }

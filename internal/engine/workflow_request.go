@@ -73,7 +73,7 @@ func (q request) replaceRun(h *handler) {
 		return
 	}
 	if known := i.workflow(); !known.Status.Ended() && known.Due == 0 && !i.wasStartedWith(q.Payload) {
-		q.p.terminateRun(i, "another run replaces it", nil)
+		q.p.terminateRun(i, q.origin(), replaced, nil)
 	}
 }
 
@@ -126,10 +126,17 @@ func (q request) history() {
 		q.reply(q.p.index, msg.Reply{})
 		return
 	}
+	if q.Holder.Run != 0 && q.Holder.Run != i.workflow().Run {
+		q.earlierHistory(i)
+		return
+	}
 	reply, state := descriptionOf(i), i.snapshot()
-	reply.State = &state
+	reply.State, reply.Workflows = &state, i.keptRuns()
 	q.reply(i.index, reply)
 }
+
+// origin returns the caller of the request and its reason, or nil if it has neither.
+func (q request) origin() *msg.Origin { return msg.OriginOf(msg.Ref{}, q.Headers) }
 
 // identityOf returns the identity of an operation on a workflow. No handler has the name of
 // an operation, because it begins with a space.
@@ -166,7 +173,8 @@ func (q request) cancel() {
 	}
 	known := *i.workflow()
 	if known.Scheduled() {
-		index := q.p.stopRun(i, msg.WorkflowCancelled, cancelledError(i.ref), func(record *msg.Record) { q.rememberReply(record, id, msg.Fingerprint{}) })
+		index := q.p.stopRun(i, stop{status: msg.WorkflowCancelled, err: cancelledError(i.ref), by: q.origin()},
+			func(record *msg.Record) { q.rememberReply(record, id, msg.Fingerprint{}) })
 		q.reply(index, msg.Reply{Found: true})
 		q.p.startNext(i)
 		return
@@ -177,10 +185,12 @@ func (q request) cancel() {
 		q.reply(q.commitIfAny(record, i), msg.Reply{Found: true})
 		return
 	}
-	known.Cancelling = true
+	lineage := known.LineageOrZero()
+	known.Cancelling, lineage.CancelledBy = true, q.origin()
+	known.SetLineage(lineage)
 	record := q.p.record(msg.RecordAccept)
 	record.Instance, record.Workflow = i.ref, &known
-	record.Accepted = &msg.Message{Kind: msg.MessageCancel, Target: q.Target, Traceparent: q.Traceparent, Invocation: q.Invocation}
+	record.Accepted = &msg.Message{Kind: msg.MessageCancel, Target: q.Target, Headers: q.Headers, Traceparent: q.Traceparent, Invocation: q.Invocation}
 	q.rememberReply(record, id, msg.Fingerprint{})
 	q.p.commit(record)
 	q.reply(record.Index, msg.Reply{Found: true})
@@ -194,7 +204,7 @@ func (q request) terminate() {
 		return
 	}
 	if i := q.runningWorkflow(msg.WorkflowTerminated); i != nil {
-		index := q.p.terminateRun(i, "by an operator", func(record *msg.Record) { q.rememberReply(record, id, msg.Fingerprint{}) })
+		index := q.p.terminateRun(i, q.origin(), byOperator, func(record *msg.Record) { q.rememberReply(record, id, msg.Fingerprint{}) })
 		q.reply(index, msg.Reply{Found: true})
 		q.p.startNext(i)
 	}
@@ -291,7 +301,7 @@ func (q request) resolvePromise() {
 		return
 	}
 	record.Accepted = &msg.Message{
-		Kind: msg.MessageReply, Target: q.Target, Payload: q.Payload, Err: q.Err, Traceparent: q.Traceparent,
+		Kind: msg.MessageReply, Target: q.Target, Payload: q.Payload, Err: q.Err, Headers: q.Headers, Traceparent: q.Traceparent,
 		ReplyTo: msg.ReplyTo{Target: q.Target, Run: i.workflow().Run, Step: q.Promise.Step}, Invocation: q.Invocation,
 	}
 	q.rememberReply(record, id, body)

@@ -19,12 +19,12 @@ import (
 func (p *Partition) startWorkflow(in *input, w *msg.Workflow) {
 	m := in.message
 	switch same := w != nil && in.target.wasStartedWith(m.Payload); {
-	case w == nil:
+	case w == nil, w.Status.Ended() && renews(m, w):
 		p.beginRun(in)
 	case m.OnConflict == msg.ConflictReplace && !same:
 		if !w.Status.Ended() {
 			p.dropCancellations(in)
-			p.terminateRun(in.target, "another run replaces it", nil)
+			p.terminateRun(in.target, msg.OriginOf(m.Sender, m.Headers), replaced, nil)
 		}
 		p.beginRun(in)
 	case m.OnConflict == msg.ConflictReject || !same || w.Tombstone:
@@ -88,9 +88,8 @@ func (p *Partition) beginRun(in *input) {
 	i, m := in.target, in.message
 	r := p.recordOf(i)
 	p.consumeInput(r, in, &msg.Outcome{})
-	if i.entries() > 0 {
-		r.Changes = append(r.Changes, msg.Change{Kind: msg.ChangeClear, Field: msg.JournalField})
-	}
+	lineage := i.retireRun(r, m.Sender, m.Headers)
+	lineage.Renewal = msg.HeaderOf(m.Headers, msg.HeaderRenewal)
 	i.dropCarried(r)
 	r.Workflow = &msg.Workflow{
 		Run: p.index + 1, Status: msg.WorkflowRunning, Input: bodyFingerprint(m.Payload),
@@ -98,6 +97,7 @@ func (p *Partition) beginRun(in *input) {
 		Cancelling: m.Cancelling, Chain: m.Chain, Hold: m.Hold, Traceparent: m.Traceparent,
 	}
 	p.setDue(r.Workflow, m)
+	r.Workflow.SetLineage(lineage)
 	if to := p.postponeReply(r, in); !to.IsZero() {
 		r.Workflow.Callers = append(r.Workflow.Callers, to)
 	}
@@ -165,6 +165,7 @@ func (f runRecord) sendStep(out *msg.Outgoing, traceparent string) {
 		kind = msg.MessageSend
 	}
 	m := messageTo(f.i.ref, out, kind, to, traceparent)
+	f.addLineage(m)
 	lock.SetLock(m, f.i.holder(f.w), f.w, out.Hold)
 	f.p.sendOrRaise(f.Record, m, out)
 }
@@ -276,19 +277,40 @@ func (p *Partition) endOf(ref msg.Ref) msg.InvocationID {
 	return p.derivedInvocation(msg.FingerprintOf("end", ref.Namespace, ref.Kind, ref.Key))
 }
 
+// The reasons for which a run is terminated.
+const (
+	byOperator = "by an operator"
+	replaced   = "another run replaces it"
+)
+
+// stop describes the end of a run from outside.
+type stop struct {
+	status   msg.WorkflowStatus
+	err      *msg.Error
+	by       *msg.Origin // may be nil
+	replaced bool        // another run of the id follows
+}
+
 // terminateRun ends the run of a workflow at once, and returns the index of the record. If
 // note is not nil, it may add to the record.
-func (p *Partition) terminateRun(i *instance, why string, note func(*msg.Record)) msg.Index {
-	return p.stopRun(i, msg.WorkflowTerminated, msg.Errorf(msg.CodeCancelled, "%s was terminated: %s", i.ref, why), note)
+func (p *Partition) terminateRun(i *instance, by *msg.Origin, why string, note func(*msg.Record)) msg.Index {
+	return p.stopRun(i, stop{msg.WorkflowTerminated, msg.Errorf(msg.CodeCancelled, "%s was terminated: %s", i.ref, why), by, why == replaced}, note)
 }
 
 // stopRun is terminateRun with any status and error.
-func (p *Partition) stopRun(i *instance, status msg.WorkflowStatus, err *msg.Error, note func(*msg.Record)) msg.Index {
+func (p *Partition) stopRun(i *instance, s stop, note func(*msg.Record)) msg.Index {
 	p.stopTurn(i)
 	w := *i.workflow()
 	f := runRecord{p.recordOf(i), p, i, &w}
-	f.cancelChildren()
-	end := f.endRun(status, msg.Payload{}, err)
+	f.cancelChildren(s.replaced)
+	lineage := w.LineageOrZero()
+	if s.status == msg.WorkflowCancelled {
+		lineage.CancelledBy = s.by
+	} else {
+		lineage.TerminatedBy = s.by
+	}
+	w.SetLineage(lineage)
+	end := f.endRun(s.status, msg.Payload{}, s.err)
 	f.Workflow = &w
 	if note != nil {
 		note(f.Record)
@@ -323,7 +345,12 @@ const childAbandoned = "abandon"
 
 // cancelChildren asks the children of a workflow to stop whose end the workflow awaits, or the
 // run to which it has handed over. It reads the whole journal, which is slow but rare.
-func (f runRecord) cancelChildren() {
+// Superseded is true if another run of the id follows.
+func (f runRecord) cancelChildren(superseded bool) {
+	var headers []msg.Header
+	if superseded {
+		headers = withHeader(nil, msg.HeaderSuperseded, "true")
+	}
 	f.cancelNext()
 	_, journal := f.i.field(msg.JournalField)
 	if journal == nil {
@@ -350,7 +377,7 @@ func (f runRecord) cancelChildren() {
 	}
 	for _, child := range children {
 		if child.Kind != "" {
-			f.sendCancel(child, msg.Payload{})
+			f.sendCancel(child, msg.Payload{}, headers...)
 		}
 	}
 }

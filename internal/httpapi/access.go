@@ -47,6 +47,7 @@ var rights = []right{
 	newRight("GET workflows/{kind}", needCall),
 	newRight("GET workflows/{kind}/{key}/history", needCall),
 	newRight("GET workflows/{kind}/{key}/steps", needCall),
+	newRight("GET workflows/{kind}/{key}/runs", needCall),
 
 	newRight("GET whoami", access.Need{Anyone: true}),
 	newRight("GET session", access.Need{Role: access.Worker}),

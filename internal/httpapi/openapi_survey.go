@@ -30,6 +30,10 @@ func addSurveys(paths object) {
 		filters := filterParameters(list.filters)
 		filters[slices.Index(list.filters, "until")]["required"] = true
 		for action := range list.actions {
+			filters := filters
+			if action == "restart" {
+				filters = slices.Concat(filters, restartOptions)
+			}
 			paths["/v1/bulk/"+name+"/"+action] = object{"post": serverOperation("bulk."+name+"."+action,
 				"Apply "+action+" to all rows of /v1/"+name+" that match", object{"200": jsonResponse("The counts and failures", reference("Bulk"))}, filters...)}
 		}

@@ -5,6 +5,17 @@ import "github.com/holdfast-io/holdfast/internal/msg"
 // runParameter is the id of a workflow, which has the form of a key.
 var runParameter = object{"name": "id", "in": "path", "required": true, "description": keyParameter["description"], "schema": keyParameter["schema"]}
 
+var reasonParameter = object{"name": headerReason, "in": "header", "schema": object{"type": "string"},
+	"description": "Why the request is sent, percent-encoded; the history keeps 1 KiB"}
+
+// restartOptions describes restartParameters.
+var restartOptions = []object{
+	described(queryParameter("from", object{"type": "integer", "minimum": 1, "format": "int64"}), "Keep the results of the steps before this one"),
+	described(queryParameter("force", object{"type": "boolean"}), "Also keep steps that a compensation may have undone, and repeat compensations"),
+	described(queryParameter("drop_signals", object{"type": "boolean"}), "Leave out the signals that were not received before the step"),
+	described(queryParameter("restart_children", object{"type": "boolean"}), "Start failed, cancelled and terminated children anew"),
+}
+
 // addWorkflow adds the paths of one workflow.
 func addWorkflow(paths object, kind *msg.Kind) {
 	root := "/v1/workflows/" + kind.Name
@@ -26,8 +37,13 @@ func addWorkflow(paths object, kind *msg.Kind) {
 		"get": operation("_describe", "Describe a run", []object{queryParameter("wait", durationSchema), limitParameter, cursorParameter},
 			object{"200": jsonResponse("The status, and the result or error of a run that has ended. "+watchDoc, reference("Workflow"))}),
 	}
+	number := object{"type": "integer", "minimum": 1, "format": "int64"}
+	earlier := described(queryParameter("run", number), "An earlier run of the id; by default the present one")
+	paths[one+"/runs"] = object{"parameters": []object{id},
+		"get": operation("_kept_runs", "List the runs of an id, with who has restarted or stopped them", nil,
+			object{"200": jsonResponse("The earlier runs that are kept, and the present one", reference("KeptRuns"))})}
 	paths[one+"/history"] = object{"parameters": []object{id},
-		"get": operation("_history", "Return the deliveries and steps of a run", []object{queryParameter("journal", object{"type": "boolean"})},
+		"get": operation("_history", "Return the deliveries and steps of a run", []object{queryParameter("journal", object{"type": "boolean"}), earlier},
 			object{"200": jsonResponse("The journal", reference("History"))})}
 	accepted := object{"202": emptyResponse("The request is durable")}
 	for name, summary := range map[string]string{
@@ -35,15 +51,13 @@ func addWorkflow(paths object, kind *msg.Kind) {
 		"resume": "Resume a paused or parked run", "accept": "Let a run continue whose recorded steps differ from the code in their values",
 	} {
 		paths[one+"/"+name] = object{"parameters": []object{id},
-			"post": operation("_"+name, summary, []object{parameterRef("IdempotencyKey")}, accepted)}
+			"post": operation("_"+name, summary, []object{parameterRef("IdempotencyKey"), reasonParameter}, accepted)}
 	}
-	number := object{"type": "integer", "minimum": 1, "format": "int64"}
 	run := described(queryParameter("run", number), "Refuse the request unless this is the present run")
 	paths[one+"/steps"] = object{"parameters": []object{id},
-		"get": operation("_steps", "Return the last steps of a run, with their times and attempts", []object{queryParameter("before", number), limitParameter, parameterRef("Partial")},
+		"get": operation("_steps", "Return the last steps of a run, with their times and attempts", []object{queryParameter("before", number), earlier, limitParameter, parameterRef("Partial")},
 			object{"200": jsonResponse("A page of steps", reference("StepPage"))})}
-	restart := operation("_restart", "End a run and start another", []object{
-		parameterRef("IdempotencyKey"), run, described(queryParameter("from", number), "Keep the results of the steps before this one")}, accepted)
+	restart := operation("_restart", "End a run and start another", append([]object{parameterRef("IdempotencyKey"), reasonParameter, run}, restartOptions...), accepted)
 	restart["requestBody"] = described(object{"content": jsonContent(object{})}, "Another input; by default the same")
 	paths[one+"/restart"] = object{"parameters": []object{id}, "post": restart}
 	for name, summary := range map[string]string{"retry": "Begin the next attempt of an activity now", "fail": "End an activity with its last error"} {

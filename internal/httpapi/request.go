@@ -25,6 +25,7 @@ const (
 	headerTraceparent    = "Traceparent"
 	headerExact          = "Holdfast-Exact"
 	headerPartial        = "Holdfast-Partial"
+	headerReason         = "Holdfast-Reason"
 	headerPrefix         = "X-Holdfast-Header-"
 )
 
@@ -120,6 +121,8 @@ func (h *Handler) readHeader(header http.Header, asked *client.Request, i *ident
 			i.session, i.number, err = session(values[0])
 		case headerRequestTimeout:
 			asked.Deadline, err = deadline(values[0], h.now())
+		case headerReason:
+			asked.Reason = reasonOf(values[0])
 		case headerExact:
 			asked.Exact, err = booleanHeader(name, values)
 		default:
@@ -133,6 +136,14 @@ func (h *Handler) readHeader(header http.Header, asked *client.Request, i *ident
 		return msg.Invalid("%s and %s exclude each other", headerIdempotencyKey, headerSession)
 	}
 	return nil
+}
+
+// reasonOf decodes a reason. One that is not percent-encoded stays as it is, as in the audit log.
+func reasonOf(value string) string {
+	if reason, err := url.PathUnescape(value); err == nil {
+		return reason
+	}
+	return value
 }
 
 func booleanHeader(name string, values []string) (bool, *msg.Error) {

@@ -43,6 +43,7 @@ var schemaNames = map[reflect.Type]string{
 	reflect.TypeFor[answer.Reminders]():                       "Reminders",
 	reflect.TypeFor[answer.Description[client.PendingStep]](): "Workflow",
 	reflect.TypeFor[client.PendingStep]():                     "PendingStep",
+	reflect.TypeFor[answer.KeptRuns]():                        "KeptRuns",
 	reflect.TypeFor[answer.WorkflowPage]():                    "Workflows",
 	reflect.TypeFor[answer.History[client.PendingStep]]():     "History",
 }
@@ -57,6 +58,9 @@ var schemaNotes = map[string]object{
 	"Workflow.status": described(object{"enum": []string{"scheduled", "running", "completed", "failed", "cancelled", "terminated"}},
 		"A run is scheduled until the time of its delayed start"),
 	"Workflow.tombstone":    described(object{}, "Its retention is over: result, error and history are deleted"),
+	"Workflow.run_count":    described(object{}, "The count of runs of this id up to this one; 1 for the first"),
+	"Compensation.kind":     {"enum": []string{"on_failure", "cleanup"}},
+	"Compensation.undoes":   described(object{}, "The earliest step that it may undo"),
 	"Promise.id":            described(object{}, "Resolves or rejects the promise"),
 	"Pending.pending":       described(object{}, "A page of the steps without an outcome"),
 	"Pending.pending_total": described(object{}, "Number of steps without an outcome, on all pages"),

@@ -23,17 +23,19 @@ func positive(values url.Values, name string) (uint64, *msg.Error) {
 	return number, nil
 }
 
-// steps serves GET /v1/workflows/{name}/{id}/steps[?before=&limit=].
+// steps serves GET /v1/workflows/{name}/{id}/steps[?before=&limit=&run=].
 func (h *Handler) steps(w http.ResponseWriter, r *http.Request, asked client.Request) int {
 	if !isGet(r) {
 		return refuseMethod(w, r, http.MethodGet, http.MethodHead)
 	}
 	asked.Operation = client.History
-	values, badName := parameters(r, "before", "limit")
+	values, badName := parameters(r, "before", "limit", "run")
+	run, badRun := positive(values, "run")
+	asked.Run = run
 	before, badStep := positive(values, "before")
 	limit, badLimit := pageLimit(values)
 	request, badRequest := h.translate(r, &asked)
-	if err := cmp.Or(badName, badStep, badLimit, badRequest); err != nil {
+	if err := cmp.Or(badName, badRun, badStep, badLimit, badRequest); err != nil {
 		return writeError(w, err)
 	}
 	reply := h.send(r.Context(), request)
@@ -47,12 +49,60 @@ func (h *Handler) steps(w http.ResponseWriter, r *http.Request, asked client.Req
 	return writeSurveyed(w, page, err)
 }
 
-// restart serves POST /v1/workflows/{name}/{id}/restart[?from=&run=].
+// keptRuns serves GET /v1/workflows/{name}/{id}/runs.
+func (h *Handler) keptRuns(w http.ResponseWriter, r *http.Request, asked client.Request) int {
+	if !isGet(r) {
+		return refuseMethod(w, r, http.MethodGet, http.MethodHead)
+	}
+	asked.Operation = client.KeptRuns
+	_, badName := parameters(r)
+	request, badRequest := h.translate(r, &asked)
+	if err := cmp.Or(badName, badRequest); err != nil {
+		return writeError(w, err)
+	}
+	reply := h.send(r.Context(), request)
+	if reply.Err != nil {
+		return writeError(w, reply.Err)
+	}
+	return writeAnswer(w, http.StatusOK, request, &reply, ingress.Details{Runs: true})
+}
+
+// restartParameters are the options of a restart, also of many runs.
+var restartParameters = []string{"from", "force", "drop_signals", "restart_children"}
+
+// setRestart parses restartParameters.
+func setRestart(asked *client.Request, values url.Values) *msg.Error {
+	var errs [4]*msg.Error
+	asked.Step, errs[0] = positive(values, "from")
+	asked.Force, errs[1] = boolean(values, "force")
+	asked.DropSignals, errs[2] = boolean(values, "drop_signals")
+	asked.RestartChildren, errs[3] = boolean(values, "restart_children")
+	return cmp.Or(errs[:]...)
+}
+
+// bulkRequest returns the part of a bulk action's requests that all rows share. It parses the
+// options of a restart.
+func bulkRequest(r *http.Request, subject msg.Subject, operation msg.Operation) (msg.Request, *msg.Error) {
+	var asked client.Request
+	err := setRestart(&asked, r.URL.Query())
+	request := msg.Request{Operation: operation, Restart: ingress.RestartOptions(&asked)}
+	if asked.Step > 0 {
+		request.Steps = []msg.StepNumber{msg.StepNumber(asked.Step)}
+	}
+	if subject == msg.SubjectRuns {
+		request.Mode = msg.ModeWorkflow
+		ingress.SetCaller(&request, callerName(r))
+		ingress.SetReason(&request, reasonOf(r.Header.Get(headerReason)))
+	}
+	return request, err
+}
+
+// restart serves POST /v1/workflows/{name}/{id}/restart with restartParameters and ?run=.
 func (h *Handler) restart(w http.ResponseWriter, r *http.Request, asked client.Request) int {
-	values, badName := parameters(r, "from", "run")
-	from, badStep := positive(values, "from")
-	asked.Operation, asked.Step = client.Restart, from
-	return h.changeRun(w, r, asked, values, cmp.Or(badName, badStep))
+	values, badName := parameters(r, append([]string{"run"}, restartParameters...)...)
+	asked.Operation = client.Restart
+	badOption := setRestart(&asked, values)
+	return h.changeRun(w, r, asked, values, cmp.Or(badName, badOption))
 }
 
 // changeStep serves POST /v1/workflows/{name}/{id}/steps/{step}/retry[?run=] and …/fail.

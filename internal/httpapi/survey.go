@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"net/http"
@@ -155,14 +156,19 @@ func (h *Handler) serveBulk(w http.ResponseWriter, r *http.Request, path segment
 	if r.Method != http.MethodPost {
 		return refuseMethod(w, r, http.MethodPost)
 	}
-	q, err := h.parseSurvey(r, list.filters)
-	if err != nil {
+	known := list.filters
+	if operation == msg.OperationRestart {
+		known = slices.Concat(known, restartParameters)
+	}
+	q, badFilter := h.parseSurvey(r, known)
+	shared, badOption := bulkRequest(r, list.subject, operation)
+	if err := cmp.Or(badFilter, badOption); err != nil {
 		return writeError(w, err)
 	}
 	if q.Subject = list.subject; q.Until == 0 {
 		return writeError(w, msg.Invalid("?until= is missing: pass the as_of of the list, or 0s for now"))
 	}
-	result, err := h.survey.Act(r.Context(), q, operation)
+	result, err := h.survey.Act(r.Context(), q, shared)
 	return writeSurveyed(w, result, err)
 }
 

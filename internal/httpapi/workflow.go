@@ -27,6 +27,8 @@ func (h *Handler) serveWorkflows(w http.ResponseWriter, r *http.Request, path se
 	case path.count == 3 && last == client.History:
 		asked.Operation = client.History
 		return RouteHistory, h.history(w, r, asked)
+	case path.count == 3 && last == "runs":
+		return RouteHistory, h.keptRuns(w, r, asked)
 	case path.count == 3 && last == "steps":
 		return RouteHistory, h.steps(w, r, asked)
 	case path.count == 5 && last == "steps" && stepActions[path.escaped[4]] != "":
@@ -142,12 +144,15 @@ func (h *Handler) writeRun(w http.ResponseWriter, r *http.Request, request *msg.
 	return writeAnswer(w, http.StatusOK, request, reply, ingress.Details{Pending: steps, Journal: journal})
 }
 
-// history serves GET /v1/workflows/{name}/{id}/history[?journal=true].
+// history serves GET /v1/workflows/{name}/{id}/history[?journal=true&run=].
 func (h *Handler) history(w http.ResponseWriter, r *http.Request, asked client.Request) int {
 	if !isGet(r) {
 		return refuseMethod(w, r, http.MethodGet, http.MethodHead)
 	}
-	values, err := parameters(r, "journal")
+	values, err := parameters(r, "journal", "run")
+	if err == nil {
+		asked.Run, err = positive(values, "run")
+	}
 	if err != nil {
 		return writeError(w, err)
 	}

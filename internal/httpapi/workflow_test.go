@@ -30,9 +30,9 @@ var (
 )
 
 const (
-	runningText   = `{"id":"7","name":"transfer","status":"running","run":12,"started_at":"2026-03-01T12:00:00Z"}`
-	completedText = `{"id":"7","name":"transfer","status":"completed","run":12,"started_at":"2026-03-01T12:00:00Z","ended_at":"2026-03-01T12:00:01Z","result":5}`
-	failedText    = `{"id":"7","name":"transfer","status":"failed","run":12,"started_at":"2026-03-01T12:00:00Z","ended_at":"2026-03-01T12:00:01Z",` +
+	runningText   = `{"id":"7","name":"transfer","status":"running","run":12,"run_count":1,"started_at":"2026-03-01T12:00:00Z"}`
+	completedText = `{"id":"7","name":"transfer","status":"completed","run":12,"run_count":1,"started_at":"2026-03-01T12:00:00Z","ended_at":"2026-03-01T12:00:01Z","result":5}`
+	failedText    = `{"id":"7","name":"transfer","status":"failed","run":12,"run_count":1,"started_at":"2026-03-01T12:00:00Z","ended_at":"2026-03-01T12:00:01Z",` +
 		`"error":{"class":4,"code":"declined","message":"no"}}`
 )
 

@@ -221,7 +221,7 @@ func (c *conn) convertReply(ctx context.Context, r *client.Request, request *msg
 
 // translateReply returns the answer for a reply without an error.
 func (c *conn) translateReply(ctx context.Context, r *client.Request, request *msg.Request, reply *msg.Reply) (client.Reply, *msg.Error) {
-	var details Details
+	details := Details{Runs: r.Operation == client.KeptRuns}
 	switch request.Operation {
 	case msg.OperationDescribe, msg.OperationHistory:
 		page, err := PendingPage(r.After, r.Limit)

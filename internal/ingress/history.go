@@ -37,6 +37,8 @@ func answerAboutRun(r *msg.Request, reply *msg.Reply, details Details) (client.R
 		return encode(runsOf(r, reply))
 	case reply.Workflow == nil:
 		return client.Reply{}, NeverBegun(r.Target)
+	case details.Runs:
+		return encode(&answer.KeptRuns{Runs: keptRuns(r.Target, reply)})
 	case r.Operation == msg.OperationHistory:
 		return historyOf(r.Target, reply, details)
 	}
@@ -91,7 +93,8 @@ func describe(target msg.Ref, reply *msg.Reply) answer.Workflow {
 // summarise describes a run as lists do.
 func summarise(target msg.Ref, w *msg.Workflow) answer.Workflow {
 	run := answer.Workflow{
-		ID: target.Key, Name: target.Kind, Status: w.ShownStatus(), Run: uint64(w.Run), CodeVersion: w.CodeVersion,
+		ID: target.Key, Name: target.Kind, Status: w.ShownStatus(), Run: uint64(w.Run), RunCount: uint64(w.LineageOrZero().Earlier) + 1,
+		CodeVersion: w.CodeVersion,
 	}
 	if w.Scheduled() {
 		run.StartsAt = w.Due.Std()
@@ -137,7 +140,7 @@ func historyOf(target msg.Ref, reply *msg.Reply, details Details) (client.Reply,
 	if err != nil {
 		return client.Reply{}, err
 	}
-	history := &answer.History[client.PendingStep]{Workflow: describe(target, reply), Pending: details.Pending}
+	history := &answer.History[client.PendingStep]{Workflow: describe(target, reply), Lineage: lineageOf(reply.Workflow), Pending: details.Pending}
 	if details.Journal {
 		history.Journal = stored
 	}
@@ -145,7 +148,7 @@ func historyOf(target msg.Ref, reply *msg.Reply, details Details) (client.Reply,
 	id := msg.PromiseID{Target: target, Run: reply.Workflow.Run}
 	stepOf := func(s *msg.Step) answer.Step {
 		id.Step++
-		step := answer.Step{Number: uint64(id.Step), Kind: s.Kind.String(), Name: s.Name, Outcome: outcomes[id.Step]}
+		step := answer.Step{Number: uint64(id.Step), Kind: s.Kind.String(), Name: s.Name, Outcome: outcomes[id.Step], Compensation: compensationOf(s)}
 		step.Input, step.InputBytes = inputOf(s)
 		if s.Kind == msg.StepPromise {
 			step.Promise = id.String()
@@ -201,6 +204,7 @@ func outcomesOf(journal []msg.Entry) map[msg.StepNumber]*answer.Outcome {
 			d := &entry.Deliveries[i]
 			if d.Kind == msg.DeliveryOutcome && outcomes[d.Step] == nil {
 				outcomes[d.Step] = outcomeOf(entry.Time, d.Payload, d.Err)
+				outcomes[d.Step].By = originOf(d.By)
 			}
 		}
 		for i := range entry.Steps {
@@ -221,7 +225,7 @@ func outcomeOf(at msg.Time, result msg.Payload, err *msg.Error) *answer.Outcome 
 }
 
 func deliveryOf(d *msg.Delivery) answer.Delivery {
-	shown := answer.Delivery{Kind: d.Kind.String()}
+	shown := answer.Delivery{Kind: d.Kind.String(), By: originOf(d.By)}
 	switch d.Kind {
 	case msg.DeliveryOutcome, msg.DeliveryRestart:
 		shown.Step = uint64(d.Step)

@@ -23,6 +23,7 @@ const InspectBytesMax = 64 << 20
 type Details struct {
 	Pending answer.Pending[client.PendingStep]
 	Journal bool // a history includes the entries in their stored form
+	Runs    bool // the kept runs in place of a history
 }
 
 // Answer returns the answer to a request whose reply has no error. The HTTP interface

@@ -36,7 +36,10 @@ func Steps(ctx context.Context, d Door, target msg.Ref, reply *msg.Reply, before
 	from := max(to-limit, 0)
 	page := &stepPage{
 		Workflow: describe(target, reply), Total: uint64(len(all)), Steps: each(all[from:to], (*recordedStep).detail),
-		FailedStep: failedStep(all, w), RestartMax: restartMax(all),
+		Lineage: lineageOf(w), Earlier: isEarlier(reply), FailedStep: failedStep(all, w),
+	}
+	if !page.Earlier {
+		addRestarts(page, rewind.Read(w, journal, w.Begin))
 	}
 	page.TraceID, _ = w.Trace(target)
 	page.Promises = nil // the steps have them
@@ -88,13 +91,14 @@ func recordedSteps(journal []msg.Entry) []recordedStep {
 }
 
 func (s *recordedStep) detail() stepDetail {
-	shown := stepDetail{Number: s.number, Kind: s.Kind.String(), Name: s.Name, StartedAt: s.started.Std()}
+	shown := stepDetail{Number: s.number, Kind: s.Kind.String(), Name: s.Name, StartedAt: s.started.Std(), Compensation: compensationOf(s.Step)}
 	shown.Input, shown.InputBytes = inputOf(s.Step)
 	if to, handler := pending.Addressee(s.Step); to.Kind != "" && (s.Kind == msg.StepCall || s.Kind == msg.StepSend || s.Kind == msg.StepChild) {
 		shown.Target, shown.Name = &answer.Target{Kind: to.Kind, Key: to.Key}, handler
 	}
 	if s.outcome != nil {
 		shown.Outcome = outcomeOf(s.ended, s.outcome.Payload, s.outcome.Err)
+		shown.Outcome.By = originOf(s.outcome.By)
 		addRetries(&shown, s.outcome.Retries)
 	}
 	return shown
@@ -124,13 +128,14 @@ func failedStep(all []recordedStep, w *msg.Workflow) (number uint64) {
 	return number
 }
 
-func restartMax(all []recordedStep) uint64 {
-	for _, s := range all {
-		if !rewind.CanKeep(s.Kind, s.outcome != nil) {
-			return s.number
+// addRestarts adds the steps from which the run can be restarted.
+func addRestarts(page *stepPage, l *rewind.Ledger) {
+	page.RestartMax, page.RestartSafe = uint64(l.Max()), uint64(l.Safe())
+	for n := range page.Steps {
+		if s := &page.Steps[n]; s.Number <= page.RestartMax {
+			s.RestartHazard = l.Hazard(msg.StepNumber(s.Number), 0)
 		}
 	}
-	return uint64(len(all) + 1)
 }
 
 // addEvents adds the input, and the last events and waits for signals that follow at least from and less

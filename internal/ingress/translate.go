@@ -60,6 +60,7 @@ var operations = map[client.Operation]operation{
 	client.Describe:  {msg.OperationDescribe, msg.ModeWorkflow},
 	client.NextOfRun: {msg.OperationWatch, msg.ModeWorkflow},
 	client.History:   {msg.OperationHistory, msg.ModeWorkflow},
+	client.KeptRuns:  {msg.OperationHistory, msg.ModeWorkflow},
 	client.ListRuns:  {msg.OperationList, msg.ModeWorkflow},
 	client.Cancel:    {msg.OperationCancel, msg.ModeWorkflow},
 	client.Terminate: {msg.OperationTerminate, msg.ModeWorkflow},
@@ -108,6 +109,7 @@ func Translate(request *msg.Request, r *client.Request, now func() time.Time) *m
 		request.Headers, err = headersOf(r.Header)
 	}
 	if err == nil {
+		SetReason(request, r.Reason)
 		err = setTimes(request, r, now)
 	}
 	if err == nil {
@@ -139,12 +141,14 @@ func setSubject(request *msg.Request, r *client.Request) (err *msg.Error) {
 		return setPromise(request, r)
 	case msg.OperationDescribe, msg.OperationHistory:
 		request.Wait = r.Wait && request.Operation == msg.OperationDescribe
+		request.Holder.Run = msg.Index(r.Run)
 		if _, err := PendingPage(r.After, r.Limit); err != nil {
 			return err
 		}
 	case msg.OperationWatch:
 		request.Wait, request.Version = true, msg.Index(r.Version)
 	case msg.OperationRestart, msg.OperationRetryStep, msg.OperationFailStep:
+		request.Holder.Run, request.Restart = msg.Index(r.Run), RestartOptions(r)
 		err = setStep(request, r)
 	case msg.OperationSubmit:
 		if isStart(request) {

@@ -236,19 +236,19 @@ func TestDescriptionsOfWorkflows(t *testing.T) {
 		reply msg.Reply
 		want  string
 	}{
-		{msg.Reply{Workflow: running()}, `"running","run":12,"started_at":"2026-03-01T12:00:00Z"}`},
+		{msg.Reply{Workflow: running()}, `"running","run":12,"run_count":1,"started_at":"2026-03-01T12:00:00Z"}`},
 		{msg.Reply{Workflow: busy, Parked: []msg.Parked{{Reason: "step 3 is another", Since: noon, Waiting: 2}}},
-			`"running","run":12,"code_version":"v7","started_at":"2026-03-01T12:00:00Z","paused":true,"cancelling":true,` +
+			`"running","run":12,"run_count":1,"code_version":"v7","started_at":"2026-03-01T12:00:00Z","paused":true,"cancelling":true,` +
 				`"parked":{"reason":"step 3 is another","since":"2026-03-01T12:00:00Z","waiting":2},` +
 				`"promises":[{"step":3,"id":"` + aPromise.String() + `"},{"step":4,"id":"` + msg.PromiseID{Target: seven, Run: 12, Step: 4}.String() + `"}]}`},
-		{msg.Reply{Workflow: completed()}, `"completed","run":12,"started_at":"2026-03-01T12:00:00Z","ended_at":"2026-03-01T12:00:01Z","result":"done"}`},
+		{msg.Reply{Workflow: completed()}, `"completed","run":12,"run_count":1,"started_at":"2026-03-01T12:00:00Z","ended_at":"2026-03-01T12:00:01Z","result":"done"}`},
 		{msg.Reply{Workflow: ended(msg.WorkflowFailed, refused)},
-			`"failed","run":12,"started_at":"2026-03-01T12:00:00Z","ended_at":"2026-03-01T12:00:01Z","error":{"class":3,"code":"insufficient_funds","message":"no"}}`},
+			`"failed","run":12,"run_count":1,"started_at":"2026-03-01T12:00:00Z","ended_at":"2026-03-01T12:00:01Z","error":{"class":3,"code":"insufficient_funds","message":"no"}}`},
 		{msg.Reply{Workflow: ended(msg.WorkflowCancelled, &msg.Error{Code: msg.CodeCancelled, Class: msg.ClassConflict})},
-			`"cancelled","run":12,"started_at":"2026-03-01T12:00:00Z","ended_at":"2026-03-01T12:00:01Z","error":{"class":3,"code":"cancelled","message":""}}`},
+			`"cancelled","run":12,"run_count":1,"started_at":"2026-03-01T12:00:00Z","ended_at":"2026-03-01T12:00:01Z","error":{"class":3,"code":"cancelled","message":""}}`},
 		{msg.Reply{Workflow: &msg.Workflow{Run: 12, Status: msg.WorkflowCompleted, StartedAt: noon, EndedAt: noon + 1e9, Tombstone: true}},
-			`"completed","run":12,"started_at":"2026-03-01T12:00:00Z","ended_at":"2026-03-01T12:00:01Z","tombstone":true}`},
-		{msg.Reply{Workflow: ended(msg.WorkflowTerminated, nil)}, `"terminated","run":12,"started_at":"2026-03-01T12:00:00Z","ended_at":"2026-03-01T12:00:01Z"}`},
+			`"completed","run":12,"run_count":1,"started_at":"2026-03-01T12:00:00Z","ended_at":"2026-03-01T12:00:01Z","tombstone":true}`},
+		{msg.Reply{Workflow: ended(msg.WorkflowTerminated, nil)}, `"terminated","run":12,"run_count":1,"started_at":"2026-03-01T12:00:00Z","ended_at":"2026-03-01T12:00:01Z"}`},
 	} {
 		if got, err := answerTo(msg.OperationDescribe, seven, &c.reply); err != nil || got != prefix+c.want {
 			t.Errorf("got\n%s, %v, want\n%s", got, err, prefix+c.want)
@@ -282,7 +282,7 @@ func TestHistoriesShowOutcomesAtTheirSteps(t *testing.T) {
 	)
 	got, err := answerTo(msg.OperationHistory, seven, &msg.Reply{Workflow: running(), State: state})
 	const t0, t1, t2 = `"time":"2026-03-01T12:00:00Z"`, `"time":"2026-03-01T12:00:01Z"`, `"time":"2026-03-01T12:00:02Z"`
-	want := `{"id":"7","name":"transfer","status":"running","run":12,"started_at":"2026-03-01T12:00:00Z","entries":[` +
+	want := `{"id":"7","name":"transfer","status":"running","run":12,"run_count":1,"started_at":"2026-03-01T12:00:00Z","entries":[` +
 		`{` + t0 + `,"deliveries":[{"kind":"start","payload":5}],"steps":[` +
 		`{"number":1,"kind":"activity","name":"charge","outcome":{` + t1 + `,"error":{"class":4,"code":"declined","message":"no"}}},` +
 		`{"number":2,"kind":"local","name":"price","outcome":{` + t0 + `,"result":9}},` +

@@ -24,7 +24,8 @@ var tools = []tool{
 	{"list_entities", "List the keys of a kind of entities.", "GET entities/{kind}", "prefix limit after"},
 	{"describe_workflow", "Return the status, result or error of a run, its open promises and its pending steps.", "GET workflows/{name}/{id}", "wait"},
 	{"describe_entity", "Return the state of an entity.", "GET entities/{kind}/{key}", ""},
-	{"history", "Return the last steps of a run, with their results and attempts.", "GET workflows/{name}/{id}/steps", "before limit"},
+	{"history", "Return the last steps of a run, with their results and attempts.", "GET workflows/{name}/{id}/steps", "before limit run"},
+	{"runs", "List the runs of an id, with who has restarted or stopped them.", "GET workflows/{name}/{id}/runs", ""},
 	{"read", "Run a read-only handler of an entity.", "POST entities/{kind}/{key}/{handler}?peek=true", "input"},
 	{"call", "Run a handler of an entity, which may change it.", "POST entities/{kind}/{key}/{handler}", "input " + keyArgument},
 	{"start", "Start a workflow.", "POST workflows/{name}/{id}", "input wait " + keyArgument},
@@ -52,6 +53,7 @@ var schemas = map[string]object{
 	"outcome":   {"type": "string", "enum": []string{"resolve", "reject"}},
 	"limit":     {"type": "integer", "description": "the length of a page; default 100"},
 	"before":    {"type": "integer", "description": "only steps before this one"},
+	"run":       {"type": "integer", "description": "an earlier run, from the tool runs"},
 	"input":     {"description": "a JSON value, with the schema that the tool kinds shows"},
 }
 

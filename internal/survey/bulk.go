@@ -16,9 +16,9 @@ const (
 	failuresMax = 100
 )
 
-// Act sends a request with the operation for each row of a survey, the oldest first. The action is
+// Act sends a copy of a request for each row of a survey, the oldest first. The action is
 // not atomic: a row that fails does not stop the others, and the end of ctx stops the rest.
-func (r *Reader) Act(ctx context.Context, q msg.Survey, operation msg.Operation) (*answer.Bulk, *msg.Error) {
+func (r *Reader) Act(ctx context.Context, q msg.Survey, shared msg.Request) (*answer.Bulk, *msg.Error) {
 	q.Limit, q.Descending = targetsMax, false
 	sum, err := r.gather(ctx, q)
 	if err != nil {
@@ -33,7 +33,7 @@ func (r *Reader) Act(ctx context.Context, q msg.Survey, operation msg.Operation)
 	result := &answer.Bulk{Matched: sum.Total, Failures: []answer.BulkFailure{}}
 	return result, inParallel(len(sum.Rows), requestsMax, func(n int) *msg.Error {
 		row := &sum.Rows[n]
-		err := r.actOn(ctx, row, q.Subject, operation)
+		err := r.actOn(ctx, row, q.Subject, shared)
 		mutex.Lock()
 		defer mutex.Unlock()
 		if err == nil {
@@ -46,8 +46,9 @@ func (r *Reader) Act(ctx context.Context, q msg.Survey, operation msg.Operation)
 }
 
 // actOn sends the request for a row. A long action spares a run that has replaced the selected one.
-func (r *Reader) actOn(ctx context.Context, row *msg.Row, subject msg.Subject, operation msg.Operation) *msg.Error {
-	request := requestFor(row, subject, operation)
+func (r *Reader) actOn(ctx context.Context, row *msg.Row, subject msg.Subject, shared msg.Request) *msg.Error {
+	request := requestFor(row, subject, shared.Operation)
+	request.Headers, request.Steps, request.Restart = shared.Headers, shared.Steps, shared.Restart
 	if subject == msg.SubjectRuns {
 		now, err := r.describe(ctx, msg.Survey{Subject: subject, Depth: msg.DepthHeader}, []msg.Row{*row})
 		if err != nil {
@@ -56,7 +57,7 @@ func (r *Reader) actOn(ctx context.Context, row *msg.Row, subject msg.Subject, o
 		if len(now) == 0 || now[0].Time != row.Time {
 			return msg.Errorf(msg.CodeConflict, "the run of %s was replaced or has expired during the action", row.Ref)
 		}
-		if operation == msg.OperationRestart {
+		if shared.Operation == msg.OperationRestart {
 			request.Holder.Run = now[0].Workflow.Run
 		}
 	}

@@ -42,6 +42,8 @@ type vigil struct {
 	want  string   // its status
 	sent  []string // all signals
 	must  []string // signals that the last run has to receive
+	gone  []string // signals that a restart has dropped
+	runs  uint64   // at least
 }
 
 // passing lists the errors after which a client may repeat its request.
@@ -71,7 +73,7 @@ func (v *vigil) insist(c *world.Client, what string, request func() error) {
 // vigil starts a vigil, does random operations on it, and ends it.
 func (l *ledger) vigil(w *world.World, c *world.Client, door *holdfast.ClientContext) {
 	l.tokens++
-	v := &vigil{world: w, door: door, id: fmt.Sprint("v", l.tokens), want: "running"}
+	v := &vigil{world: w, door: door, id: fmt.Sprint("v", l.tokens), want: "running", runs: 1}
 	v.insist(c, "start", func() error { _, err := vigils.Submit(door, v.id, "x"); return err })
 	for n := range c.Random.IntN(6) {
 		v.act(c, n)
@@ -95,8 +97,14 @@ func (l *ledger) vigil(w *world.World, c *world.Client, door *holdfast.ClientCon
 func (v *vigil) act(c *world.Client, n int) {
 	switch kind := c.Random.IntN(10); {
 	case v.want != "running" || kind == 0:
+		options := holdfast.RestartOptions{DropSignals: n%2 == 1, RestartChildren: n%3 == 1}
+		if options.DropSignals {
+			v.gone = append(v.gone, v.must...)
+		}
 		v.want, v.must = "running", nil
-		v.insist(c, "restart", func() error { return vigils.Restart(v.door, v.id) })
+		v.runs++
+		v.insist(c, "restart", func() error { return vigils.RestartWith(v.door.WithReason(v.id), v.id, options) })
+		v.insist(c, "runs", v.checkRuns)
 	case kind == 1:
 		v.want = "cancelled"
 		v.insist(c, "cancel", func() error { return vigils.Cancel(v.door, v.id) })
@@ -115,6 +123,18 @@ func (v *vigil) act(c *world.Client, n int) {
 			v.must = append(v.must, name)
 		}
 	}
+}
+
+// checkRuns checks the list of runs after a restart. A repeated restart may have made more.
+func (v *vigil) checkRuns() error {
+	runs, err := vigils.Runs(v.door, v.id)
+	if err != nil {
+		return err
+	}
+	if last := runs[len(runs)-1]; last.Count < v.runs || last.RestartedBy.Reason != v.id {
+		v.world.Fail("vigil %s has the runs %+v after %d restarts", v.id, runs, v.runs-1)
+	}
+	return nil
 }
 
 // ended waits for the end of the vigil and checks its status.
@@ -147,8 +167,8 @@ func (v *vigil) end(c *world.Client) {
 	v.insist(c, "result", func() (err error) { heard, err = vigils.Result(v.door, v.id); return err })
 	must, once := v.must, map[string]bool{}
 	for _, name := range heard {
-		if once[name] || !slices.Contains(v.sent, name) {
-			v.world.Fail("vigil %s received %v, but %v were sent", v.id, heard, v.sent)
+		if once[name] || slices.Contains(v.gone, name) || !slices.Contains(v.sent, name) {
+			v.world.Fail("vigil %s received %v, but %v were sent and %v dropped", v.id, heard, v.sent, v.gone)
 		}
 		once[name] = true
 		if len(must) > 0 && must[0] == name {

@@ -57,6 +57,9 @@ func fingerprintOf(r *msg.Request, body msg.Payload) msg.Fingerprint {
 	if len(r.Steps) > 0 {
 		parts = append(parts, msg.AppendPackedField(nil, 2, r.Steps))
 	}
+	if r.Restart != 0 {
+		parts = append(parts, msg.AppendUvarintField(nil, 3, uint64(r.Restart)))
+	}
 	return msg.FingerprintOf(parts...)
 }
 

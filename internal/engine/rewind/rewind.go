@@ -4,8 +4,11 @@
 //
 //  1. No kept step is done again, and each gets the outcome that it had. A cut after a step whose
 //     effect is unknown is refused.
-//  2. The new run gets all signals of the old one, in their order.
+//  2. The new run gets all signals of the old one, in their order, unless the restart drops those
+//     that were not received before the step. A dropped signal does not return with a later restart.
 //  3. A cut after a lock is refused: others may have changed the data that the kept steps have read.
+//  4. Without force, no restart keeps a step that a compensation may have undone, and none repeats a
+//     step of a compensation that has not failed. A journal without marks counts as undone.
 //
 // See docs/adr/0036-restart-from-a-step.md.
 package rewind
@@ -25,86 +28,71 @@ type Cut struct {
 
 // Before cuts the journal of a run before a step. Waiting has the deliveries that have arrived and
 // are not in the journal yet.
-func Before(step msg.StepNumber, run msg.Index, journal [][]byte, waiting []msg.Delivery) (Cut, *msg.Error) {
-	c := cutter{step: step}
-	var entry msg.Entry
-	for n, item := range journal {
-		if err := entry.Decode(item); err != nil {
+func Before(step msg.StepNumber, options msg.RestartOptions, w *msg.Workflow, stored [][]byte, waiting []msg.Delivery) (Cut, *msg.Error) {
+	journal := make([]msg.Entry, len(stored))
+	for n, item := range stored {
+		if err := journal[n].Decode(item); err != nil {
 			return Cut{}, msg.Errorf(msg.CodeFailed, "entry %d of the journal: %v", n, err)
 		}
-		if c.deliver(entry.Deliveries); c.Journal == nil && c.keep(&entry, n == len(journal)-1) {
-			entry.Cut, entry.AwaitsSignals, entry.AwaitsSteps = msg.RunOf(journal[n:], run), nil, nil
-			c.Journal = append(slices.Clip(journal[:n]), msg.AppendEntry(nil, &entry))
+	}
+	ledger := Read(w, journal, waiting)
+	c := cutter{step: step, drops: options.Has(msg.RestartDropSignals)}
+	for n, entry := range journal {
+		c.deliver(entry.Deliveries, c.steps >= step)
+		before := c.steps
+		c.steps += msg.StepNumber(len(entry.Steps))
+		// The last entry, or one that is cut, may end just before the step.
+		if c.Journal == nil && (c.steps >= step || c.steps+1 == step && (entry.Cut != 0 || n == len(journal)-1)) {
+			entry.Steps, entry.Cut, entry.AwaitsSignals, entry.AwaitsSteps = entry.Steps[:step-1-before], msg.RunOf(stored[n:], w.Run), nil, nil
+			c.Journal = append(slices.Clip(stored[:n]), msg.AppendEntry(nil, &entry))
 		}
 	}
 	if c.Journal == nil {
-		return Cut{}, msg.Invalid("the run has no step %d: it has %d steps", step, len(c.kept))
+		return Cut{}, msg.Invalid("the run has no step %d: it has %d steps", step, c.steps)
 	}
-	c.deliver(waiting)
-	c.Begin = append(c.Begin, msg.Delivery{Kind: msg.DeliveryRestart, Step: step})
-	return c.Cut, c.check()
+	c.deliver(waiting, true)
+	restart, err := ledger.restart(step, options)
+	if err != nil {
+		return Cut{}, err
+	}
+	restart.Drops = c.dropsAfter(ledger.earlier.Drops)
+	c.Begin = append(c.Begin, msg.Delivery{Kind: msg.DeliveryRestart, Step: step, Restart: restart})
+	return c.Cut, nil
 }
 
 type cutter struct {
 	Cut
-	step msg.StepNumber
-	kept []keptStep
+	step    msg.StepNumber
+	drops   bool           // the later signals
+	steps   msg.StepNumber // the number so far
+	signals uint64         // the number that the new run gets
 }
 
-type keptStep struct {
-	kind  msg.StepKind
-	ended bool
-}
-
-// keep counts the steps of an entry. If the entry has the step of the cut, keep removes that one and
-// the later ones, and returns true. The last entry, or one that is cut, may end just before the step.
-func (c *cutter) keep(e *msg.Entry, last bool) bool {
-	for n := range e.Steps {
-		if len(c.kept)+1 == int(c.step) {
-			e.Steps = e.Steps[:n]
-			return true
-		}
-		c.kept = append(c.kept, keptStep{kind: e.Steps[n].Kind})
-	}
-	return (last || e.Cut != 0) && len(c.kept)+1 == int(c.step)
-}
-
-// deliver notes the outcomes of kept steps. After the cut, it passes them and all signals to the new run.
-func (c *cutter) deliver(deliveries []msg.Delivery) {
+// deliver passes the deliveries after the cut to the new run: the outcomes of kept steps, accepted
+// differences, and signals. Late is true if they came after the step.
+func (c *cutter) deliver(deliveries []msg.Delivery, late bool) {
 	for _, d := range deliveries {
-		kept := d.Kind == msg.DeliveryOutcome && d.Step > 0 && int(d.Step) <= len(c.kept)
-		if kept {
-			c.kept[d.Step-1].ended = true
+		signal := d.Kind == msg.DeliverySignal && (!c.drops || !late)
+		if signal {
+			c.signals++
 		}
 		switch {
 		case c.Journal == nil:
 			c.Cancelling = c.Cancelling || d.Kind == msg.DeliveryCancel
-		case kept || d.Kind == msg.DeliverySignal || d.Kind == msg.DeliveryAccept:
+		case signal, d.Kind == msg.DeliveryAccept, d.Kind == msg.DeliveryOutcome && d.Step > 0 && d.Step < c.step:
 			c.Begin = append(c.Begin, d)
 		}
 	}
 }
 
-func (c *cutter) check() *msg.Error {
-	for n, s := range c.kept {
-		if !CanKeep(s.kind, s.ended) {
-			reason := "has no result"
-			if s.kind == msg.StepLock {
-				reason = "cannot be kept"
-			}
-			return msg.Errorf(msg.CodeConflict, "the %s in step %d %s: restart from step %[2]d", s.kind, n+1, reason)
-		}
+// dropsAfter returns the drops of the new run. Only the program knows which of the signals that came
+// before the step were received before it.
+func (c *cutter) dropsAfter(earlier []msg.Drop) []msg.Drop {
+	if !c.drops {
+		return earlier
 	}
-	return nil
-}
-
-// CanKeep reports whether a restart from a later step is possible.
-func CanKeep(kind msg.StepKind, ended bool) bool {
-	switch kind {
-	case msg.StepCall, msg.StepActivity, msg.StepChild, msg.StepEvent:
-		return ended
-	}
-	return kind != msg.StepLock
+	own := msg.Drop{Step: min(c.step, c.steps), Signals: c.signals}
+	return append(slices.DeleteFunc(slices.Clone(earlier), func(d msg.Drop) bool { return d.Step >= own.Step }), own)
 }
 
 // Size returns about the bytes of the record that begins the new run.

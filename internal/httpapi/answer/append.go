@@ -59,6 +59,9 @@ func (w *Workflow) appendTo(b []byte) []byte {
 	if w.Run > 0 {
 		b = strconv.AppendUint(append(b, `,"run":`...), w.Run, 10)
 	}
+	if w.RunCount > 0 {
+		b = strconv.AppendUint(append(b, `,"run_count":`...), w.RunCount, 10)
+	}
 	if w.CodeVersion != "" {
 		b = AppendString(append(b, `,"code_version":`...), w.CodeVersion)
 	}

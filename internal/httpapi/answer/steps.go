@@ -9,6 +9,8 @@ import (
 type StepPage[Pending any] struct {
 	Coverage
 	Workflow
+	Lineage
+	Earlier       bool                  `json:"earlier,omitempty"` // another run has replaced it, so it cannot be restarted
 	Version       uint64                `json:"version,omitempty"` // for a watcher
 	TraceID       string                `json:"trace_id"`
 	Input         json.RawMessage       `json:"input,omitempty"`
@@ -21,6 +23,7 @@ type StepPage[Pending any] struct {
 	SignalWaits   []SignalWait          `json:"signal_waits,omitempty"` // the last ones during the steps of the page
 	FailedStep    uint64                `json:"failed_step,omitempty"`  // the probable cause of the run's error
 	RestartMax    uint64                `json:"restart_max"`            // the last step from which a restart is possible
+	RestartSafe   uint64                `json:"restart_safe"`           // up to this step, no restart needs force
 }
 
 // Target names an entity or a run.
@@ -45,6 +48,9 @@ type StepDetail[Pending any] struct {
 	InputBytes  uint64          `json:"input_bytes,omitempty"`  // of the whole input, if Input does not have all of it
 	AttemptsMax uint32          `json:"attempts_max,omitempty"` // of a pending activity
 	Deadline    time.Time       `json:"deadline,omitzero"`      // of all its attempts
+
+	Compensation  *Compensation `json:"compensation,omitempty"`
+	RestartHazard string        `json:"restart_hazard,omitempty"` // why a restart from it needs force
 }
 
 // RunEvent is a signal, a request to stop, a restart from a step, or the acceptance of differences.

@@ -12,6 +12,7 @@ type Workflow struct {
 	Name         string          `json:"name"`
 	Status       string          `json:"status"`
 	Run          uint64          `json:"run,omitempty"`
+	RunCount     uint64          `json:"run_count,omitempty"` // of the runs of the id up to this one; 1 for the first
 	CodeVersion  string          `json:"code_version,omitempty"`
 	StartedAt    time.Time       `json:"started_at,omitzero"` // zero before a delayed start
 	StartsAt     time.Time       `json:"starts_at,omitzero"`  // of a scheduled run
@@ -57,6 +58,7 @@ type Pending[Step any] struct {
 // History describes a run with its journal.
 type History[Step any] struct {
 	Workflow
+	Lineage
 	Entries []Entry `json:"entries"`
 	Pending[Step]
 	Journal [][]byte `json:"journal,omitzero"` // the entries in their stored form, if requested
@@ -76,17 +78,19 @@ type Delivery struct {
 	Step    uint64          `json:"step,omitempty"`
 	Name    string          `json:"name,omitempty"`
 	Payload json.RawMessage `json:"payload,omitempty"`
+	By      *Origin         `json:"by,omitempty"`
 }
 
 // Step is a step that a run has started.
 type Step struct {
-	Number     uint64          `json:"number"`
-	Kind       string          `json:"kind"`
-	Name       string          `json:"name,omitempty"`
-	Promise    string          `json:"promise,omitempty"`
-	Input      json.RawMessage `json:"input,omitempty"` // see StepDetail
-	InputBytes uint64          `json:"input_bytes,omitempty"`
-	Outcome    *Outcome        `json:"outcome,omitempty"`
+	Number       uint64          `json:"number"`
+	Kind         string          `json:"kind"`
+	Name         string          `json:"name,omitempty"`
+	Promise      string          `json:"promise,omitempty"`
+	Input        json.RawMessage `json:"input,omitempty"` // see StepDetail
+	InputBytes   uint64          `json:"input_bytes,omitempty"`
+	Outcome      *Outcome        `json:"outcome,omitempty"`
+	Compensation *Compensation   `json:"compensation,omitempty"`
 }
 
 // Outcome is the outcome of a step. Time is that of its delivery.
@@ -94,4 +98,5 @@ type Outcome struct {
 	Time   time.Time       `json:"time"`
 	Result json.RawMessage `json:"result,omitempty"`
 	Error  *Error          `json:"error,omitempty"`
+	By     *Origin         `json:"by,omitempty"` // of a promise, or of an activity that an operator has ended
 }

@@ -81,6 +81,8 @@ func describeChange(b *strings.Builder, c *msg.Change) {
 		fmt.Fprintf(b, ", state from byte %d on %s in place of %d", c.Offset, excerpt(c.Value), c.Remove)
 	case msg.ChangeDelete:
 		b.WriteString(", deleted")
+	case msg.ChangeRetire:
+		b.WriteString(", run retired")
 	case msg.ChangeRemove:
 		fmt.Fprintf(b, ", no %s[%s]", c.Field, c.Key)
 	case msg.ChangeClear:

@@ -1,0 +1,148 @@
+package cli
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
+)
+
+// restartFlags are the options of a restart, also of many runs.
+var restartFlags = []string{"from", "force", "drop-signals", "restart-children"}
+
+// addRestartFlags adds restartFlags, which set the fields of a request.
+func addRestartFlags(cmd *cobra.Command, r *client.Request) {
+	set := cmd.Flags()
+	set.Uint64Var(&r.Step, "from", 0, "first `step` that a restart does again")
+	set.BoolVar(&r.Force, "force", false, "let a restart keep steps that a compensation may have undone, and repeat compensations")
+	set.BoolVar(&r.DropSignals, "drop-signals", false, "let a restart leave out the signals that were not received before its step")
+	set.BoolVar(&r.RestartChildren, "restart-children", false, "let a restart start failed, cancelled and terminated children anew")
+}
+
+// addRestartParameters adds the restartFlags that are set to the parameters of a bulk action.
+func addRestartParameters(cmd *cobra.Command, action string, values url.Values) error {
+	for _, name := range restartFlags {
+		flag := cmd.Flags().Lookup(name)
+		if flag == nil || !flag.Changed {
+			continue
+		}
+		if action != "restart" {
+			return usagef("--%s is only for the action restart", name)
+		}
+		values.Set(strings.ReplaceAll(name, "-", "_"), flag.Value.String())
+	}
+	return nil
+}
+
+func (c *commands) workflowRestart() *cobra.Command {
+	request := client.Request{Operation: client.Restart}
+	cmd := &cobra.Command{
+		Use:   "restart NAME ID [INPUT]",
+		Short: "End a run and start another, from the beginning or from a step",
+		Long: "End a run and start another, by default with the same input. The effects of the first run remain.\n\n" +
+			"With --from, the new run keeps the results of the earlier steps, and gets all signals again.\n" +
+			"It is refused if a compensation may have undone one of those steps. holdfast workflow steps\n" +
+			"prints the numbers, and holdfast workflow runs the earlier runs.",
+		Example: "  holdfast workflow restart order 7\n  holdfast workflow restart order 7 --from 3 --drop-signals --reason 'rejected by mistake'",
+		Args:    positional(2, "NAME", "ID", "INPUT"),
+		RunE: func(cmd *cobra.Command, arguments []string) (err error) {
+			if cmd.Flags().Changed("from") && request.Step == 0 {
+				return usagef("--from is 0: steps are numbered from 1")
+			}
+			request.Kind, request.Key = arguments[0], arguments[1]
+			if request.Body, err = c.input(arguments[2:]); err == nil {
+				_, err = c.invoke(cmd.Context(), request)
+			}
+			return c.printDone(err, map[string]any{"name": request.Kind, "id": request.Key, "restarted": true})
+		},
+	}
+	addRestartFlags(cmd, &request)
+	return cmd
+}
+
+// runUsage describes the flag that chooses an earlier run.
+const runUsage = "an earlier `run`, from the column RUN of holdfast workflow runs"
+
+func (c *commands) workflowRuns() *cobra.Command {
+	return &cobra.Command{
+		Use: "runs NAME ID", Short: "List the runs of an ID, with who has restarted or stopped them", Example: "  holdfast workflow runs order 7",
+		Long: "List the runs of an ID, oldest first. Up to ten earlier ones are kept, each for its retention.\n" +
+			"The commands steps and history print one with --run.",
+		Args: positional(2, "NAME", "ID"),
+		RunE: func(cmd *cobra.Command, arguments []string) error {
+			request := httpRequest{method: http.MethodGet, path: pathOf("workflows", arguments[0], arguments[1], "runs"), repeatable: true}
+			_, err := printTable(c, cmd, request, printKeptRuns)
+			return err
+		},
+	}
+}
+
+func printKeptRuns(to io.Writer, kept *answer.KeptRuns) {
+	fmt.Fprintln(to, "COUNT\tRUN\tSTATUS\tSTARTED\tNOTES")
+	for n := range kept.Runs {
+		run := &kept.Runs[n]
+		notes := lineageLines(&run.Lineage)
+		if run.Error != nil {
+			notes = append(notes, errorText(run.Error))
+		}
+		fmt.Fprintf(to, "%d\t%d\t%s\t%s\t%s\n", run.RunCount, run.Run, statusText(&run.Workflow), clock(run.StartedAt), reason(strings.Join(notes, "; ")))
+	}
+}
+
+// lineageLines tells how a run came about and who has stopped it.
+func lineageLines(l *answer.Lineage) (lines []string) {
+	if r := l.Restarted; r != nil {
+		words := []string{"restarted"}
+		if r.From > 0 {
+			words = append(words, fmt.Sprint("from step ", r.From))
+		}
+		for n, set := range []bool{r.Force, r.DropSignals, r.RestartChildren} {
+			if set {
+				words = append(words, "--"+restartFlags[n+1])
+			}
+		}
+		lines = append(lines, strings.Join(words, " ")+originText(r.By))
+	}
+	if l.CancelledBy != nil {
+		lines = append(lines, "cancelled"+originText(l.CancelledBy))
+	}
+	if l.TerminatedBy != nil {
+		lines = append(lines, "terminated"+originText(l.TerminatedBy))
+	}
+	return lines
+}
+
+// printLineage prints lineageLines after an empty line.
+func printLineage(to io.Writer, l *answer.Lineage) {
+	if lines := lineageLines(l); len(lines) > 0 {
+		fmt.Fprintf(to, "\n%s\n", strings.Join(lines, "\n"))
+	}
+}
+
+// originText returns " by NAME (REASON)", without the parts that are not known.
+func originText(o *answer.Origin) (text string) {
+	if o == nil {
+		return ""
+	}
+	if name := line(targetText(o.Sender), o.Caller); name != "" {
+		text = " by " + name
+	}
+	if o.Reason != "" {
+		text += " (" + reason(o.Reason) + ")"
+	}
+	return text
+}
+
+// compensationText returns the mark of a compensation's step, or "".
+func compensationText(c *answer.Compensation) string {
+	if c == nil {
+		return ""
+	}
+	return "[" + c.Kind + "]"
+}

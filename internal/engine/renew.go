@@ -1,0 +1,80 @@
+package engine
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// This file starts a child anew after a restart of its parent, which would otherwise attach to the
+// old outcome. There are two reasons: the restart asks for it, or has itself cancelled the child.
+// Both pass on to the children of the child. They travel in headers, which are no part of a step.
+
+// addLineage adds to a message of a run what its child has to know about restarts.
+func (f runRecord) addLineage(m *msg.Message) {
+	switch l := f.w.Lineage; {
+	case l == nil:
+	case l.Superseded && m.Kind == msg.MessageCancel:
+		m.Headers = withHeader(m.Headers, msg.HeaderSuperseded, "true")
+	case l.Renewal != "" && m.Kind == msg.MessageCall && m.Handler == msg.HandlerRun && f.p.kinds[m.Target.Kind].isWorkflow():
+		m.Headers = withHeader(m.Headers, msg.HeaderRenewal, l.Renewal)
+	}
+}
+
+// withHeader returns a copy of headers with one more.
+func withHeader(headers []msg.Header, name, value string) []msg.Header {
+	list := append(slices.Clone(headers), msg.Header{Name: name, Value: value})
+	slices.SortFunc(list, func(a, b msg.Header) int { return strings.Compare(a.Name, b.Name) })
+	return list
+}
+
+// supersedes reports whether a message cancels a child whose parent is replaced by another run.
+func supersedes(m *msg.Message) bool {
+	return m.Kind == msg.MessageCancel && msg.HeaderOf(m.Headers, msg.HeaderSuperseded) != ""
+}
+
+// renews reports whether a start begins a new run unless the present one completes. A restart renews
+// each run once.
+func renews(start *msg.Message, w *msg.Workflow) bool {
+	if !start.ReplyTo.Workflow() || w.Status == msg.WorkflowCompleted || w.Tombstone {
+		return false
+	}
+	l, renewal := w.LineageOrZero(), msg.HeaderOf(start.Headers, msg.HeaderRenewal)
+	return l.Superseded || renewal != "" && renewal != l.Renewal
+}
+
+// awaitsEnd reports whether the input at a place of the queue waits for the end of a run that was
+// asked to stop: it is a start that renews the run, or follows such a start from the same sender.
+func (i *instance) awaitsEnd(place int, w *msg.Workflow) bool {
+	in := *i.live.queue.At(place)
+	sender := in.message.Sender
+	if !w.Cancelling && !w.Paused || sender.Kind == "" || in.message.Kind == msg.MessageReply {
+		return false
+	}
+	stopping, superseded := w.Cancelling, false
+	for n := range place + 1 {
+		switch before := *i.live.queue.At(n); {
+		case before.message.Sender != sender:
+		case before.message.Kind == msg.MessageCancel: // it waits at a paused run
+			stopping, superseded = true, superseded || supersedes(before.message)
+		case stopping && before.mode() == msg.ModeWorkflow && (superseded || renews(before.message, w)):
+			return true
+		}
+	}
+	return false
+}
+
+// lineageAfter returns the lineage of a run after the requests to stop among the inputs of a turn.
+func (g *group) lineageAfter(w *msg.Workflow) msg.Lineage {
+	l := w.LineageOrZero()
+	for _, in := range g.inputs {
+		if m := in.message; m.Kind == msg.MessageCancel {
+			l.Superseded = l.Superseded || supersedes(m)
+			if l.CancelledBy == nil {
+				l.CancelledBy = msg.OriginOf(m.Sender, m.Headers)
+			}
+		}
+	}
+	return l
+}

@@ -1,0 +1,201 @@
+package rewind
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// Ledger knows which steps of a run may have been undone, and judges restarts by that.
+type Ledger struct {
+	steps     []ledgerStep
+	undoing   []msg.StepNumber // the steps of compensations that have an effect
+	cancelled []msg.StepNumber // children that have failed after the run was asked to stop
+	cancelAt  msg.StepNumber   // number of steps before that request
+	stopping  bool             // there was such a request
+	closeAt   msg.StepNumber   // the first step of a compensation; 0 means none
+	earlier   msg.Restart      // of the last restart
+	marked    bool
+	concluded bool // all compensations have returned
+
+	firstEffect, lastEffect msg.StepNumber // 0 means none
+	undone                  msg.StepNumber // the earliest effect that may have been undone; 0 means none
+}
+
+type ledgerStep struct {
+	kind          msg.StepKind
+	undo          msg.Undo
+	ended, failed bool
+}
+
+// Read returns the ledger of a run. Waiting has the deliveries that are not in the journal yet.
+func Read(w *msg.Workflow, journal []msg.Entry, waiting []msg.Delivery) *Ledger {
+	l := &Ledger{marked: w.Marked, concluded: w.Status.Ended() && w.Status != msg.WorkflowTerminated}
+	for e := range journal {
+		l.deliver(journal[e].Deliveries)
+		for n := range journal[e].Steps {
+			l.add(&journal[e].Steps[n])
+		}
+	}
+	l.deliver(waiting)
+	from := l.earlier.Undone
+	for _, number := range l.undoing {
+		from = earliest(from, l.steps[number-1].undo.From)
+	}
+	for _, undo := range l.earlier.Skipped {
+		from = earliest(from, undo.From)
+	}
+	for n := from; n > 0 && int(n) <= len(l.steps) && l.undone == 0; n++ {
+		if l.steps[n-1].kind.HasEffect() {
+			l.undone = n
+		}
+	}
+	return l
+}
+
+// earliest returns the lower of two steps. Zero means none.
+func earliest(a, b msg.StepNumber) msg.StepNumber {
+	if a == 0 || b != 0 && b < a {
+		return b
+	}
+	return a
+}
+
+func (l *Ledger) add(s *msg.Step) {
+	ended := s.Kind == msg.StepLocal || s.Kind == msg.StepSend
+	l.steps = append(l.steps, ledgerStep{kind: s.Kind, undo: s.Undo, ended: ended, failed: s.Err != nil})
+	number := msg.StepNumber(len(l.steps))
+	if s.Undo.From > 0 {
+		l.closeAt = earliest(l.closeAt, number)
+	}
+	if !s.Kind.HasEffect() {
+		return
+	}
+	l.firstEffect, l.lastEffect = earliest(l.firstEffect, number), number
+	if s.Undo.From > 0 {
+		l.undoing = append(l.undoing, number)
+	}
+}
+
+func (l *Ledger) deliver(deliveries []msg.Delivery) {
+	for n := range deliveries {
+		switch d := &deliveries[n]; {
+		case d.Kind == msg.DeliveryOutcome && d.Step > 0 && int(d.Step) <= len(l.steps):
+			s := &l.steps[d.Step-1]
+			s.ended, s.failed = true, d.Err != nil
+			if s.failed && s.kind == msg.StepChild && l.stopping && d.Step <= l.cancelAt {
+				l.cancelled = append(l.cancelled, d.Step)
+			}
+		case d.Kind == msg.DeliveryCancel && !l.stopping:
+			l.stopping, l.cancelAt = true, msg.StepNumber(len(l.steps))
+		case d.Kind == msg.DeliveryRestart && d.Restart != nil:
+			if l.earlier = *d.Restart; len(d.Restart.Skipped) > 0 {
+				l.closeAt = earliest(l.closeAt, d.Step)
+			}
+		}
+	}
+}
+
+// Max returns the last step from which a restart is possible, also by force.
+func (l *Ledger) Max() msg.StepNumber {
+	for n, s := range l.steps {
+		if s.kind.HasEffect() && !s.ended || s.kind == msg.StepLock {
+			return msg.StepNumber(n + 1)
+		}
+	}
+	return msg.StepNumber(len(l.steps) + 1)
+}
+
+// Safe returns the last step up to which every restart keeps nothing that may have been undone.
+func (l *Ledger) Safe() msg.StepNumber {
+	safe := earliest(l.Max(), l.undone)
+	for _, child := range l.cancelled {
+		safe = earliest(safe, child)
+	}
+	if !l.marked {
+		safe = earliest(safe, l.firstEffect)
+	}
+	return safe
+}
+
+// Hazard returns the reason why a restart from a step needs force, or "".
+func (l *Ledger) Hazard(step msg.StepNumber, options msg.RestartOptions) string {
+	if !l.marked && l.firstEffect < step && step <= l.lastEffect {
+		return fmt.Sprintf("an earlier version has written the journal, which does not show whether step %d was undone", l.firstEffect)
+	}
+	for _, child := range l.cancelled {
+		if child < step && step <= l.cancelAt {
+			return fmt.Sprintf("the child in step %d was cancelled with the run", child)
+		}
+	}
+	if l.isClosing(step, options) {
+		_, hazard := l.succeeded(step)
+		return hazard
+	}
+	if l.undone > 0 && l.undone < step {
+		return fmt.Sprintf("a compensation may have undone step %d, and would run again", l.undone)
+	}
+	return ""
+}
+
+// isClosing reports whether the function of the run returns again after a restart from a step, so
+// that only compensations follow.
+func (l *Ledger) isClosing(step msg.StepNumber, options msg.RestartOptions) bool {
+	return l.closeAt > 0 && (step > l.closeAt || step == l.closeAt && !options.Has(msg.RestartDropSignals))
+}
+
+// succeeded returns the compensations after a step that have succeeded as a whole, or the reason why a
+// restart from the step would repeat an effect.
+func (l *Ledger) succeeded(step msg.StepNumber) (list []msg.Undo, hazard string) {
+	partial := map[msg.Undo]bool{} // it has begun by the step, has failed, or may not have returned
+	if int(step) <= len(l.steps) {
+		partial[l.steps[step-1].undo] = true
+	}
+	if !l.concluded && len(l.undoing) > 0 {
+		partial[l.steps[l.undoing[len(l.undoing)-1]-1].undo] = true
+	}
+	for _, number := range l.undoing {
+		if s := &l.steps[number-1]; number < step || s.failed || !s.ended {
+			partial[s.undo] = true
+		}
+	}
+	list = slices.Clone(l.earlier.Skipped)
+	for _, number := range l.undoing {
+		switch s := &l.steps[number-1]; {
+		case number < step || s.failed:
+		case !s.ended:
+			return nil, fmt.Sprintf("the compensation in step %d may still be running", number)
+		case partial[s.undo]:
+			return nil, fmt.Sprintf("the compensation in step %d has succeeded, and would run again", number)
+		case len(list) == 0 || list[len(list)-1] != s.undo:
+			list = append(list, s.undo)
+		}
+	}
+	return list, ""
+}
+
+// restart returns what the new run has to know about compensations, or refuses the restart.
+func (l *Ledger) restart(step msg.StepNumber, options msg.RestartOptions) (*msg.Restart, *msg.Error) {
+	if last := l.Max(); step > last {
+		kind, reason := l.steps[last-1].kind, "has no result"
+		if kind == msg.StepLock {
+			reason = "cannot be kept"
+		}
+		return nil, msg.Errorf(msg.CodeConflict, "the %s in step %d %s: restart from step %d", kind, last, reason, l.Safe())
+	}
+	r, hazard := &msg.Restart{Options: options}, l.Hazard(step, options)
+	switch forced := options.Has(msg.RestartForce); {
+	case hazard != "" && !forced:
+		return nil, msg.Errorf(msg.CodeConflict, "%s: restart from step %d, or force the restart", hazard, l.Safe())
+	case hazard == "" && l.isClosing(step, options):
+		r.Skipped, _ = l.succeeded(step)
+	}
+	if r.Undone = l.undone; !l.marked && hazard != "" {
+		r.Undone = earliest(r.Undone, l.firstEffect)
+	}
+	if r.Undone >= step {
+		r.Undone = 0
+	}
+	return r, nil
+}

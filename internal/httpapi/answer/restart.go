@@ -1,0 +1,41 @@
+package answer
+
+// Origin is the source of a signal or a request. It has no caller if the server has no logins.
+type Origin struct {
+	Caller string  `json:"caller,omitempty"` // the login
+	Sender *Target `json:"sender,omitempty"` // the entity or workflow
+	Reason string  `json:"reason,omitempty"`
+}
+
+// Lineage tells how a run came about and who has stopped it.
+type Lineage struct {
+	Restarted    *Restart `json:"restarted,omitempty"` // absent for the first run of an id
+	CancelledBy  *Origin  `json:"cancelled_by,omitempty"`
+	TerminatedBy *Origin  `json:"terminated_by,omitempty"`
+}
+
+// Restart describes the restart, or the replacing start, that began a run.
+type Restart struct {
+	By              *Origin `json:"by,omitempty"`
+	From            uint64  `json:"from,omitempty"` // the step; absent for the beginning
+	Force           bool    `json:"force,omitempty"`
+	DropSignals     bool    `json:"drop_signals,omitempty"`
+	RestartChildren bool    `json:"restart_children,omitempty"`
+}
+
+// KeptRun is a run of an id, without its result.
+type KeptRun struct {
+	Workflow
+	Lineage
+}
+
+// KeptRuns lists the runs of an id that are kept.
+type KeptRuns struct {
+	Runs []KeptRun `json:"runs"` // oldest first; the last is the present one
+}
+
+// Compensation marks a step of a function of OnFailure or Cleanup.
+type Compensation struct {
+	Kind   string `json:"kind"`   // on_failure or cleanup
+	Undoes uint64 `json:"undoes"` // the earliest step that it may undo
+}

@@ -1,0 +1,84 @@
+package ingress
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// This file translates the options of restarts, and describes who has acted on a run.
+
+// RestartOptions returns the options of a restart.
+func RestartOptions(r *client.Request) (options msg.RestartOptions) {
+	if r.Force {
+		options |= msg.RestartForce
+	}
+	if r.DropSignals {
+		options |= msg.RestartDropSignals
+	}
+	if r.RestartChildren {
+		options |= msg.RestartChildren
+	}
+	return options
+}
+
+// SetReason adds a caller's reason to a request for a workflow, unless it is empty. It shortens a long one.
+func SetReason(r *msg.Request, reason string) {
+	if reason == "" || r.Mode == 0 || r.Mode == msg.ModeQuery {
+		return
+	}
+	if reason = strings.ToValidUTF8(reason, "\uFFFD"); len(reason) > msg.ReasonBytesMax {
+		reason = strings.ToValidUTF8(reason[:msg.ReasonBytesMax-len("…")], "") + "…"
+	}
+	at, _ := slices.BinarySearchFunc(r.Headers, msg.HeaderReason, func(h msg.Header, name string) int { return strings.Compare(h.Name, name) })
+	r.Headers = slices.Insert(r.Headers, at, msg.Header{Name: msg.HeaderReason, Value: reason})
+}
+
+func originOf(o *msg.Origin) *answer.Origin {
+	if o == nil {
+		return nil
+	}
+	return &answer.Origin{Caller: o.Caller, Sender: senderOf(o.Sender), Reason: o.Reason}
+}
+
+func lineageOf(w *msg.Workflow) answer.Lineage {
+	l := w.LineageOrZero()
+	shown := answer.Lineage{CancelledBy: originOf(l.CancelledBy), TerminatedBy: originOf(l.TerminatedBy)}
+	if l.Earlier > 0 && !w.Tombstone {
+		shown.Restarted = &answer.Restart{
+			By: originOf(l.RestartedBy), From: uint64(l.From), Force: l.Options.Has(msg.RestartForce),
+			DropSignals: l.Options.Has(msg.RestartDropSignals), RestartChildren: l.Options.Has(msg.RestartChildren),
+		}
+	}
+	return shown
+}
+
+// keptRuns describes the runs in the reply to a History request.
+func keptRuns(target msg.Ref, reply *msg.Reply) []answer.KeptRun {
+	return each(reply.Workflows, func(of **msg.Workflow) answer.KeptRun {
+		w := *of
+		run := answer.KeptRun{Workflow: summarise(target, w), Lineage: lineageOf(w)}
+		if w.Err != nil {
+			run.Error = failureOf(w.Err)
+		}
+		return run
+	})
+}
+
+// isEarlier reports whether the reply to a History request is about a run that another has replaced.
+func isEarlier(reply *msg.Reply) bool {
+	return len(reply.Workflows) > 0 && reply.Workflows[len(reply.Workflows)-1].Run != reply.Workflow.Run
+}
+
+func compensationOf(s *msg.Step) *answer.Compensation {
+	switch {
+	case s.Undo.From == 0:
+		return nil
+	case s.Undo.Cleanup:
+		return &answer.Compensation{Kind: "cleanup", Undoes: uint64(s.Undo.From)}
+	}
+	return &answer.Compensation{Kind: "on_failure", Undoes: uint64(s.Undo.From)}
+}
