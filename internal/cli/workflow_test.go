@@ -154,7 +154,7 @@ func TestStartThatWaitsFailsUnlessTheRunCompletes(t *testing.T) {
 	}{
 		{"workflow start transfer 7 --wait", failedRun, outcome{1, "failed\n", "holdfast: declined: no\n"}},
 		{"workflow start transfer 7 --wait", &terminated, outcome{1, "terminated\n", "holdfast: the run is terminated, not completed\n"}},
-		{"workflow start transfer 7 --wait --json", &terminated, outcome{1, `{"id":"7","name":"transfer","status":"terminated","run":12,` +
+		{"workflow start transfer 7 --wait --json", &terminated, outcome{1, `{"id":"7","name":"transfer","status":"terminated","run":12,"run_count":1,` +
 			`"started_at":"2026-03-01T12:00:00.000000123Z","ended_at":"2026-03-01T12:00:01.000000123Z"}` + "\n",
 			`{"error":{"code":"failed","message":"the run is terminated, not completed"}}` + "\n"}},
 		{"workflow describe transfer 7 --wait", &terminated, outcome{0, "workflow  transfer 7\nstatus    terminated\n" +
