@@ -41,6 +41,7 @@ type plan struct {
 	Input    json.RawMessage // of the call
 	Type     string          // a text that the user has to type
 	NewInput bool            // the question offers a field for another input
+	Options  []option        // of the question, and of each call
 	Instead  string          // a stronger action that the question offers
 	Form     url.Values      // the hidden fields of the question
 
@@ -50,6 +51,12 @@ type plan struct {
 	bulk    *collection // the only call acts on all its rows that match a filter
 	result  bool        // the only call returns a value for the user
 	then    string      // the next page; by default the previous one
+}
+
+// option is a checkbox of a question, and a parameter of the HTTP interface.
+type option struct {
+	Name, Label string
+	Required    bool // the server would refuse the action without it
 }
 
 func (v *visit) plan() (*plan, error) {
@@ -73,6 +80,9 @@ func (v *visit) ask() error {
 	action, err := v.plan()
 	if err != nil {
 		return err
+	}
+	for _, o := range action.Options {
+		v.r.Form.Del(o.Name) // only its checkbox sets it
 	}
 	p := v.newPage("confirm", action.Command+"?")
 	p.Data, p.Address, action.Form = action, within(v.r.Form.Get("back")), v.r.Form
@@ -120,6 +130,9 @@ func (v *visit) perform(action *plan, once, reason string) *outcome {
 	o := &outcome{Text: fmt.Sprintf(action.done, action.subject)}
 	for i, c := range action.calls {
 		c.header = http.Header{"Idempotency-Key": {fmt.Sprintf("console-%s-%d", once, i)}, "Holdfast-Reason": {url.PathEscape(reason)}}
+		for _, option := range action.Options {
+			c.address = pass(c.address, v.r.Form, option.Name)
+		}
 		if action.bulk == nil {
 			c.header.Set("Request-Timeout", callTimeout.String())
 		}

@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/console/show"
@@ -130,58 +128,6 @@ func startRun(v *visit, form url.Values) (*plan, error) {
 	input, err := v.inputOf(form, t.kind, "run")
 	p := plan{Command: "Start %s", done: "Started %s", Effect: "It begins at once, unless this id has a run already.", Input: input, then: ui("workflows", t.kind, t.key)}
 	return p.about(t.String(), post(set(v1("workflows", t.kind, t.key), "on_conflict", "reject"), input)), err
-}
-
-func restart(v *visit, form url.Values) (*plan, error) {
-	p, err := runs.action("restart", plan{Command: "Restart %s", done: "Restarted %s",
-		Effect: "The present run ends, and another one begins with the same input. It does all steps again."})(v, form)
-	if err == nil && len(p.Subjects) == 1 {
-		p.NewInput, p.calls[0].address = true, pass(p.calls[0].address, form, "run")
-		p.calls[0].body, err = readInput(nil, form)
-	}
-	return p, err
-}
-
-func restartFrom(v *visit, form url.Values) (*plan, error) {
-	t, number := targetOf(form), form.Get("step")
-	var last stepPage
-	err := v.api.get(v1("workflows", t.kind, t.key, "steps"), &last)
-	p := plan{Command: "Restart %s", done: "Restarted %s", then: ui("workflows", t.kind, t.key), Warning: restartWarning(&last, number),
-		Effect: "A new run keeps the results of the earlier steps, and does this step and all later ones again."}
-	address := set(v1("workflows", t.kind, t.key, "restart"), "from", cmp.Or(number, "0"), "run", form.Get("run"))
-	return p.about(t.String()+" from step "+number, post(address, nil)), err
-}
-
-// namesShown limits the steps that a warning names.
-const namesShown = 5
-
-// restartWarning names the steps whose effects may surprise after a restart from a step.
-func restartWarning(last *stepPage, number string) (warning string) {
-	from, _ := strconv.ParseUint(number, 10, 64) // the server refuses an invalid one
-	var later []string
-	var child, timer string
-	for _, s := range last.Steps {
-		switch {
-		case s.Kind == "timer" && s.Number < from && !endsBefore(s, last.Steps, from):
-			timer = "An earlier timer keeps its time: if that has passed, the timer may now win against an answer. "
-		case s.Kind == "child" && s.Number >= from:
-			child = "A running child is cancelled, and a child with the same id returns its old result or error. "
-		}
-		if s.Number > from && from > 1 && s.Kind != "timer" && s.Kind != "promise" {
-			later = append(later, cmp.Or(s.Name, s.Kind))
-		}
-	}
-	warning = timer + child
-	if len(later) == 0 {
-		return warning
-	}
-	return warning + fmt.Sprintf("The run has taken later steps, the last: %s. If one has undone an earlier step, as a refund does, restart from that earlier step.",
-		strings.Join(later[max(len(later)-namesShown, 0):], ", "))
-}
-
-// endsBefore reports whether a step had its outcome when another one began.
-func endsBefore(s step, all []step, number uint64) bool {
-	return s.Outcome != nil && slices.ContainsFunc(all, func(other step) bool { return other.Number == number && !other.StartedAt.Before(s.Outcome.Time) })
 }
 
 func onStep(verb string, texts plan) planner {

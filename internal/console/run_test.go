@@ -43,6 +43,16 @@ func withErrands(kilos int) server.Option {
 		case "long":
 			_, err := store.Call(ctx, strings.Repeat("acme/", 20), parcel{Note: strings.Repeat("x", 5000)})
 			return "", errors.Join(err, errMail.Withf("%s", strings.Repeat("a long text ", 50)))
+		case "undo":
+			if _, err := shop.Pay.Call(ctx, ctx.ID(), 5); err != nil {
+				return "", err
+			}
+			ctx.OnFailure(func(ctx *holdfast.WorkflowContext) error { _, err := shop.Pay.Call(ctx, ctx.ID(), -5); return err })
+			ctx.Cleanup(func(ctx *holdfast.WorkflowContext) error { _, err := store.Call(ctx, "tidy", parcel{}); return err })
+			_, err := mail.Call(ctx, "nobody")
+			return "", err
+		case "parent":
+			return errand.Call(ctx, "child", holdfast.None)
 		case "other":
 			if kilos > 1 {
 				return "", ctx.Sleep(time.Hour)
@@ -85,7 +95,7 @@ const red = `class="mark stop"`
 func TestExpectedErrorNeedsNobody(t *testing.T) {
 	t.Parallel()
 	s := serve(t, withErrands(1))
-	s.errand("declined", "It failed")
+	s.errand("declined", "with an error that the application expects").lacksHTML(red).lacksHTML(`"error notice">`)
 	s.until("/ui/", "All is well.").has("errand declined (expected)").lacksHTML(red).lacks("has failed")
 	s.open("/ui/workflows").has("failed as expected").lacksHTML(red).lacks("declined declined")
 	s.errand("plain", "It failed").lacks("Restart from step")

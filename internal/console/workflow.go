@@ -22,13 +22,14 @@ type (
 // run is the data of the screen of one workflow.
 type run struct {
 	stepPage
-	Kinds    kinds          `json:"-"`
-	Target   string         `json:"-"` // of actions
-	Axis     *timeline.Axis `json:"-"`
-	Rows     []*row         `json:"-"`
-	Notable  *row           `json:"-"` // the step that explains the run's condition; may be nil
-	Chosen   *row           `json:"-"`
-	Handlers []handlerForm  `json:"-"`
+	Runs     []answer.KeptRun `json:"runs,omitempty"` // of the id, the present one first; none if it has had only one
+	Kinds    kinds            `json:"-"`
+	Target   string           `json:"-"` // of actions
+	Axis     *timeline.Axis   `json:"-"`
+	Rows     []*row           `json:"-"`
+	Notable  *row             `json:"-"` // the step that explains the run's condition; may be nil
+	Chosen   *row             `json:"-"`
+	Handlers []handlerForm    `json:"-"`
 }
 
 // row is a line of the timeline: a step, an event, or a wait for a signal that has not come.
@@ -45,9 +46,9 @@ type row struct {
 func (v *visit) workflow(p *page, path []string) (err error) {
 	name, id := path[0], path[1]
 	r := &run{Target: join(name, id)}
-	p.Data, p.Title, p.Live, p.watch = r, name+"/"+show.ID(id), pass(ui("workflows", name, id), p.Query, "step", "before", "scale"), v1("workflows", name, id)+"?watch"
+	p.Data, p.Title, p.Live, p.watch = r, name+"/"+show.ID(id), pass(ui("workflows", name, id), p.Query, "run", "step", "before", "scale"), v1("workflows", name, id)+"?watch"
 	chosen, _ := strconv.ParseUint(p.Query.Get("step"), 10, 64) // 0 for none
-	address := set(v1("workflows", name, id, "steps"), "limit", stepsPerPage)
+	address := set(v1("workflows", name, id, "steps"), "limit", stepsPerPage, "run", p.Query.Get("run"))
 	if err := v.api.get(pass(address, p.Query, "before"), &r.stepPage); err != nil {
 		return err
 	}
@@ -60,7 +61,15 @@ func (v *visit) workflow(p *page, path []string) (err error) {
 	}
 	r.layOut(v.config.Now(), p.Query.Get("scale") == "even")
 	r.choose(chosen)
-	if r.Kinds, err = v.kinds(); err != nil || r.Tombstone {
+	if r.Earlier || r.RunCount > 1 && !r.Tombstone {
+		var kept answer.KeptRuns
+		if err := v.api.get(v1("workflows", name, id, "runs"), &kept); err != nil {
+			return err
+		}
+		r.Runs = kept.Runs
+		slices.Reverse(r.Runs)
+	}
+	if r.Kinds, err = v.kinds(); err != nil || r.Tombstone || r.Earlier {
 		return err
 	}
 	modes := []string{"query"}
@@ -85,8 +94,13 @@ func (r *run) Later() uint64 {
 	return r.Steps[len(r.Steps)-1].Number + stepsPerPage + 1
 }
 
-// RestartStep returns the last step from which a restart does a step again.
-func (r *run) RestartStep(number uint64) uint64 { return min(number, r.RestartMax) }
+// RestartStep returns the failed step, or an earlier one unless a restart from it is safe, or 0.
+func (r *run) RestartStep() uint64 {
+	if r.FailedStep <= r.RestartMax && slices.ContainsFunc(r.Steps, func(s step) bool { return s.Number == r.FailedStep && s.RestartHazard == "" }) {
+		return r.FailedStep
+	}
+	return min(r.FailedStep, r.RestartSafe)
+}
 
 // layOut makes the axis and the rows.
 func (r *run) layOut(now time.Time, even bool) {
@@ -109,7 +123,7 @@ func (r *run) layOut(now time.Time, even bool) {
 	}
 	r.Axis = timeline.New(times, slices.MaxFunc(times, time.Time.Compare), even)
 	for _, s := range r.Steps {
-		r.Rows = append(r.Rows, rowOf(s, r.Axis))
+		r.Rows = append(r.Rows, rowOf(s, r.Axis, r.Expected && s.Number == r.FailedStep))
 	}
 	for _, w := range r.SignalWaits {
 		r.Rows = append(r.Rows, rowOfWait(w, r.Axis))
@@ -136,7 +150,8 @@ func rowOfWait(w answer.SignalWait, axis *timeline.Axis) *row {
 	return r
 }
 
-func rowOf(s step, axis *timeline.Axis) *row {
+// rowOf returns the row of a step. Expected says that its error has ended the run, as the app expects.
+func rowOf(s step, axis *timeline.Axis, expected bool) *row {
 	r := &row{step: s, Class: "work", From: axis.At(s.StartedAt), To: axis.At(s.StartedAt)}
 	if s.Kind == "timer" || s.Kind == "promise" || s.Kind == "lock" || s.Retries > 0 {
 		r.Class = "wait"
@@ -151,6 +166,8 @@ func rowOf(s step, axis *timeline.Axis) *row {
 		r.Took = "sent"
 	case s.Outcome == nil:
 		r.Class, r.To, r.Took = "wait", timeline.End, "no result"
+	case expected:
+		r.Condition, r.To, r.Took = isExpected, axis.At(s.Outcome.Time), "failed"
 	case s.Outcome.Error != nil:
 		r.Condition, r.To, r.Took = answer.IsFailed, axis.At(s.Outcome.Time), "failed"
 	case s.Outcome.Time.Equal(s.StartedAt):

@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/engine/rewind"
+	"github.com/holdfast-io/holdfast/internal/engine/scan"
 	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
 	"github.com/holdfast-io/holdfast/internal/ingress/pending"
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -41,6 +42,7 @@ func Steps(ctx context.Context, d Door, target msg.Ref, reply *msg.Reply, before
 	if !page.Earlier {
 		addRestarts(page, rewind.Read(w, journal, w.Begin))
 	}
+	page.Expected = w.Status == msg.WorkflowFailed && scan.IsExpected(d.Describe().Expected, w.Err)
 	page.TraceID, _ = w.Trace(target)
 	page.Promises = nil // the steps have them
 	if from > 0 {

@@ -22,6 +22,7 @@ type StepPage[Pending any] struct {
 	AwaitsSignals []string              `json:"awaits_signals,omitempty"`
 	SignalWaits   []SignalWait          `json:"signal_waits,omitempty"` // the last ones during the steps of the page
 	FailedStep    uint64                `json:"failed_step,omitempty"`  // the probable cause of the run's error
+	Expected      bool                  `json:"expected,omitempty"`     // the run has failed with an error that the app expects
 	RestartMax    uint64                `json:"restart_max"`            // the last step from which a restart is possible
 	RestartSafe   uint64                `json:"restart_safe"`           // up to this step, no restart needs force
 }

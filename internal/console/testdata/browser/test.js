@@ -35,9 +35,10 @@ async function inspect(page, name) {
       const cut = all('.bar nav a, .steps li > :first-child').filter((e) => e.scrollWidth > e.clientWidth + 1 || e.getBoundingClientRect().right > innerWidth);
       const wrapped = all('.bar nav ul').filter((e) => e.offsetHeight > e.firstElementChild.offsetHeight);
       const high = all('[aria-label=Result] tr').filter((e) => e.offsetHeight > 110);
+      const flat = all('.steps li .lines').filter((e) => e.clientHeight < 10);
       const named = (problem, elements) => elements.map((e) => `${problem}: ${e.outerHTML.slice(0, 90)}`);
       return [...violations.map((v) => `${v.id}: ${v.nodes[0].html.slice(0, 150)}`), 
-        ...named('too wide', wide), ...named('cut', cut), ...named('wrapped', wrapped), ...named('too high', high)];
+        ...named('too wide', wide), ...named('cut', cut), ...named('wrapped', wrapped), ...named('too high', high), ...named('flat', flat)];
     });
     problems.push(...found.map((text) => `${name}, ${width} px, ${colorScheme}: ${text}`));
     if (process.env.SCREENSHOTS) await page.screenshot({ path: `${process.env.SCREENSHOTS}/${name.replace(/\W/g, '_')}-${width}-${colorScheme}.png`, caret: 'initial' });
@@ -97,6 +98,25 @@ async function numbers() {
   await field.fill('-5');
   await button(page, 'Call pay…').click();
   await see(page, 'Call pay of till/numbers?');
+  await page.close();
+}
+
+async function override() {
+  const page = await newPage(), confirm = page.locator('#question button.main'), box = page.getByLabel('Restart even if');
+  await page.goto('workflows/errand/undo');
+  await button(page, 'Force it from here…').click();
+  await confirm.click();
+  assert.ok(await box.evaluate((e) => e === document.activeElement), 'the question does not insist on the override');
+  await inspect(page, 'override');
+  await box.check();
+  await page.getByLabel('Why?').fill('The customer has paid again.');
+  await confirm.click();
+  await see(page, 'It failed');
+  await page.addInitScript(() => { window.EventSource = class extends EventTarget { close() {} }; });
+  await page.reload();
+  await inspect(page, 'restarted');
+  await page.getByRole('link', { name: 'Run 1' }).click();
+  await see(page, 'This is run 1');
   await page.close();
 }
 
@@ -186,7 +206,7 @@ async function actions() {
 }
 
 try {
-  for (const test of [screens, keyboard, numbers, withoutScript, live, actions]) {
+  for (const test of [screens, keyboard, numbers, override, withoutScript, live, actions]) {
     console.log(test.name);
     await test();
   }

@@ -1,0 +1,79 @@
+package console
+
+import (
+	"cmp"
+	"fmt"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+var (
+	dropSignals     = option{Name: "drop_signals", Label: "Leave out the signals that the run had not received before this step"}
+	restartChildren = option{Name: "restart_children", Label: "Start children anew that have failed or were stopped"}
+	force           = option{Name: "force", Label: "Restart even if a step that is kept was undone, or a compensation runs again"}
+)
+
+func restart(v *visit, form url.Values) (*plan, error) {
+	p, err := runs.action("restart", plan{Command: "Restart %s", done: "Restarted %s", Options: []option{restartChildren},
+		Effect: "The present run ends, and another one begins with the same input. It does all steps again, and gets none of the earlier signals."})(v, form)
+	if err == nil && len(p.Subjects) == 1 {
+		p.NewInput, p.calls[0].address = true, pass(p.calls[0].address, form, "run")
+		p.calls[0].body, err = readInput(nil, form)
+	}
+	return p, err
+}
+
+// restartFrom refuses nothing itself: the server judges the restart with its options, and a second
+// click plans it for the new run.
+func restartFrom(v *visit, form url.Values) (*plan, error) {
+	t := targetOf(form)
+	from, _ := strconv.ParseUint(form.Get("step"), 10, 64) // the server refuses 0
+	steps := v1("workflows", t.kind, t.key, "steps")
+	var last, at stepPage
+	err := cmp.Or(v.api.get(steps, &last), v.api.get(set(steps, "before", from+1, "limit", 1), &at))
+	p := plan{Command: "Restart %s", done: "Restarted %s", then: ui("workflows", t.kind, t.key), Warning: restartWarning(&last, from),
+		Options: []option{dropSignals, restartChildren},
+		Effect:  "A new run keeps the results of the earlier steps, and does this step and all later ones again. It gets the same signals."}
+	if from > last.RestartSafe {
+		p.Options = append(p.Options, force)
+		if len(at.Steps) > 0 && at.Steps[0].RestartHazard != "" {
+			p.Warning = fmt.Sprintf("This restart is not safe: %s. One from step %d is. %s", at.Steps[0].RestartHazard, last.RestartSafe, p.Warning)
+			p.Harmful, p.Options[len(p.Options)-1].Required = true, true
+		}
+	}
+	address := set(v1("workflows", t.kind, t.key, "restart"), "from", from, "run", form.Get("run"))
+	return p.about(fmt.Sprintf("%s from step %d", t, from), post(address, nil)), err
+}
+
+// namesShown limits the steps that a warning names.
+const namesShown = 5
+
+// restartWarning names the steps whose effects may surprise after a restart from a step.
+func restartWarning(last *stepPage, from uint64) (warning string) {
+	var later []string
+	var child, timer string
+	for _, s := range last.Steps {
+		switch {
+		case s.Kind == "timer" && s.Number < from && !endsBefore(s, last.Steps, from):
+			timer = "An earlier timer keeps its time: if that has passed, the timer may now win against an answer. "
+		case s.Kind == "child" && s.Number >= from:
+			child = "A running child is cancelled, and a child with the same id returns its old result or error, unless it is started anew. "
+		}
+		if s.Number > from && from > 1 && s.Compensation == nil && s.Kind != "timer" && s.Kind != "promise" {
+			later = append(later, cmp.Or(s.Name, s.Kind))
+		}
+	}
+	warning = timer + child
+	if len(later) == 0 {
+		return warning
+	}
+	return warning + fmt.Sprintf("The run has taken later steps, the last: %s. If one has undone an earlier step, as a refund does, restart from that earlier step.",
+		strings.Join(later[max(len(later)-namesShown, 0):], ", "))
+}
+
+// endsBefore reports whether a step had its outcome when another one began.
+func endsBefore(s step, all []step, number uint64) bool {
+	return s.Outcome != nil && slices.ContainsFunc(all, func(other step) bool { return other.Number == number && !other.StartedAt.Before(s.Outcome.Time) })
+}
