@@ -92,7 +92,7 @@ func (v *view) lacksHTML(html string) *view {
 // red is the beginning of a red mark.
 const red = `class="mark stop"`
 
-func TestExpectedErrorNeedsNobody(t *testing.T) {
+func TestExpectedErrorIsNoTrouble(t *testing.T) {
 	t.Parallel()
 	s := serve(t, withErrands(1))
 	s.errand("declined", "with an error that the application expects").lacksHTML(red).lacksHTML(`"error notice">`)

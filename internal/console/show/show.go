@@ -9,12 +9,11 @@ package show
 import (
 	"fmt"
 	"html/template"
+	"math"
 	"regexp"
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
 const (
@@ -92,8 +91,8 @@ func Rule(text string) string {
 	return text
 }
 
-// IsNever reports whether no clock reaches a time.
-func IsNever(t time.Time) bool { return !t.Before(msg.Never.Std()) }
+// IsNever reports whether a time is msg.Never, which no clock reaches.
+func IsNever(t time.Time) bool { return !t.Before(time.Unix(0, math.MaxInt64)) }
 
 // Relative returns an element such as "5 s ago" or "in 2 min", or the word "never".
 func Relative(t, now time.Time) template.HTML {
@@ -150,7 +149,7 @@ func Error(code, message string) Failure {
 	switch {
 	case message == "" || message == code || message == strings.ReplaceAll(code, "_", " "):
 		return Failure{Code: code}
-	case code == msg.CodeFailed:
+	case code == "failed":
 		return Failure{Message: message}
 	}
 	return Failure{code, strings.TrimPrefix(message, code+": ")}
