@@ -30,9 +30,9 @@ func (o option) forSend(r *client.Request) { o(r) }
 // it is done once, and all callers get its result, as long as the server keeps keys (24
 // hours unless configured). The same key with another input is [ErrUnprocessable].
 //
-// Updates and workflows deliver each message once without a key. There a key only gives its id to
-// a run that is started without one.
-// It is an option of clients. In a handler or workflow it has no effect, and the log says so.
+// Updates and workflows deliver each message once without a key. There a key joins a call,
+// message or signal with those of other turns and of clients, and gives its id to a run that is
+// started without one. It has no effect on their events and activities, and the log says so.
 func IdempotencyKey(key string) Option {
 	return option(func(r *client.Request) { r.IdempotencyKey = key })
 }

@@ -174,7 +174,9 @@ var requestOptions = []struct {
 }{
 	{"IdempotencyKey", holdfast.IdempotencyKey("k"),
 		func(x *targets, place string) bool { return len(x.hits) == 1 },
-		func(_, from string) bool { return from != "client" }},
+		func(place, from string) bool {
+			return from != "client" && (is(place, "Workflow") || is(place, "Event") || is(place, "Activity"))
+		}},
 	{"Header", holdfast.Header("H", "v"),
 		func(x *targets, _ string) bool { return len(x.hits) > 0 && x.hits[0].header == "v" },
 		func(place, _ string) bool { return is(place, "Workflow") || is(place, "Signal") }},

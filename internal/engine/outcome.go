@@ -199,6 +199,9 @@ func (p *Partition) commitAndReply(r *msg.Record, in *input, o *msg.Outcome) {
 	default:
 		p.answers.Complete(r, answer)
 	}
+	if in.ran && in.isKeyed() {
+		p.rememberKey(r, in, answer, waits)
+	}
 	if !isEmpty(r) {
 		p.commit(r)
 		p.revisions.Explain(r.Index, in.message)

@@ -124,7 +124,7 @@ func (q request) submit() {
 		return
 	}
 	id, body := q.identity(h), q.body()
-	if q.isRepeat(id, body) || q.refuseForWorkflow(h) || !q.admit(id) || !q.admitSubmission() {
+	if q.isRepeat(id, body) || q.refuseWhileRunning(id) || q.refuseForWorkflow(h) || !q.admit(id) || !q.admitSubmission() {
 		return
 	}
 	q.replaceRun(h)

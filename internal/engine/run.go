@@ -132,6 +132,8 @@ func (p *Partition) processInput(in *input) (givenUp bool) {
 	case in.attempts >= p.config.Limits.AttemptsMax:
 		p.giveUpInput(in, msg.CodeQuarantined, "the process ended or the handler failed in each of its attempts")
 		return true
+	case p.earlierAnswer(in) != nil:
+		p.answerRepeat(in, p.earlierAnswer(in))
 	case in.operation == msg.OperationDelete:
 		p.completeInput(in, &msg.Outcome{Delete: true})
 	case in.operation == msg.OperationExists:
@@ -244,7 +246,7 @@ func (p *Partition) endRun(in *input, o *msg.Outcome) {
 		if o.Panicked {
 			p.stats.Panics++
 		}
-		l.faults = 0
+		l.faults, in.ran = 0, true
 		p.completeInput(in, o)
 	}
 }

@@ -109,6 +109,13 @@ func (p *Partition) startTurn(i *instance) bool {
 		case i.awaitsEnd(n, w):
 			n++
 			i.live.passed = n
+		case delivered && in.isKeyed() && len(g.inputs) > 0: // the turn may have a signal with its key
+			g.requestRun()
+			return true
+		case delivered && p.earlierAnswer(in) != nil:
+			g.free()
+			p.answerRepeat(p.queues.removeBehind(i, n), p.earlierAnswer(in))
+			return true
 		case delivered:
 			g.inputs = append(g.inputs, p.queues.removeBehind(i, n))
 			g.add(in.delivery())
@@ -381,6 +388,9 @@ func (g *group) completeTurn(o *msg.Outcome) {
 		}
 	}
 	signals := r.Answers
+	if len(g.inputs) > 0 && g.inputs[0].isKeyed() {
+		p.rememberKey(r, g.inputs[0], answerOf(msg.InvocationID{}, msg.Payload{}, nil), false)
+	}
 	if p.attempts.Of(g.fingerprint, p.now) > 0 {
 		r.Attempts = append(r.Attempts, msg.AttemptCount{Input: g.fingerprint})
 	}

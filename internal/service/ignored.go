@@ -49,8 +49,12 @@ func ReportIgnored(ctx context.Context, r *client.Request, inTurn bool) {
 		}
 		reportIgnored(ctx, option, subject, reason)
 	}
-	if r.IdempotencyKey != "" && inTurn {
-		report("IdempotencyKey", "each request of a handler or workflow is done once, and none is joined with another: compare an id in the input")
+	switch key := r.IdempotencyKey; {
+	case key == "" || !inTurn:
+	case r.Kind == "":
+		report("IdempotencyKey", "an event or activity of a handler or workflow is never joined with another: compare an id in the input")
+	case r.Operation == client.Start && r.Key != "" && r.Key != client.RunID(r.Kind, key):
+		report("IdempotencyKey", "the id of the run joins its starts: remove the key or the id")
 	}
 	if len(r.Header) > 0 && (r.Operation == client.Start || r.Operation == client.Signal) {
 		report("Header", "a workflow cannot read headers: put the value into the input")

@@ -43,10 +43,15 @@ func Canonical(p msg.Payload, t *value.Type) msg.Payload {
 	return p
 }
 
-// hasBody reports whether a remembered fingerprint is that of a request's body. Earlier versions have
+// HasBody reports whether a remembered fingerprint is that of a request's body. Earlier versions have
 // remembered that of its bytes.
-func hasBody(r *msg.Request, body, remembered msg.Fingerprint) bool {
+func HasBody(r *msg.Request, body, remembered msg.Fingerprint) bool {
 	return body == remembered || r.Err == nil && fingerprintOf(r, r.Payload) == remembered
+}
+
+// OtherBody returns the error of a request whose key is remembered with another body.
+func OtherBody() *msg.Error {
+	return msg.Errorf(msg.CodeUnprocessable, "the idempotency key was used with another body: use a new key for a new request")
 }
 
 func fingerprintOf(r *msg.Request, body msg.Payload) msg.Fingerprint {

@@ -1,0 +1,88 @@
+package engine
+
+import (
+	"github.com/holdfast-io/holdfast/internal/engine/answers"
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// This file joins messages of handlers and workflows that have an idempotency key with each other,
+// and with the requests of clients. A request is looked up when it arrives. A message is looked up when
+// it is next in its queue, where the order of all of them is decided, and is remembered in the record that
+// consumes it.
+
+// isKeyed reports whether an input is a message of a handler or workflow with an idempotency key.
+func (in *input) isKeyed() bool {
+	return in.message.Identity.IdempotencyKey != "" && in.message.Sender.Kind != "" && in.handler != nil && in.handler.Mode != msg.ModeRead
+}
+
+// asRequest returns the request of a client that a message with a key is the same as.
+func (p *Partition) asRequest(in *input) request {
+	m := in.message
+	return request{p: p, Request: &msg.Request{Target: m.Target, Handler: m.Handler, Payload: m.Payload, Identity: m.Identity}}
+}
+
+// earlierAnswer returns the remembered answer of another input with the key of this one, or nil. A request
+// from outside has one if a message has run while the request waited.
+func (p *Partition) earlierAnswer(in *input) *answers.Entry {
+	if in.message.Identity.IdempotencyKey == "" || !in.external && !in.isKeyed() {
+		return nil
+	}
+	return p.answers.Find(p.asRequest(in).identity(in.handler))
+}
+
+// answerRepeat consumes an input that repeats an earlier one, without a run.
+func (p *Partition) answerRepeat(in *input, known *answers.Entry) {
+	q := p.asRequest(in)
+	var refusal *msg.Error
+	switch sent := in.message.Kind == msg.MessageSend || in.message.Kind == msg.MessageSignal; {
+	case !answers.HasBody(q.Request, q.body(), known.Body):
+		refusal = answers.OtherBody()
+	case sent:
+		p.completeInput(in, &msg.Outcome{})
+		return
+	case known.Pending():
+		refusal = errNoResultYet()
+	default:
+		p.completeInput(in, &msg.Outcome{Output: known.Payload, Err: known.Err})
+		return
+	}
+	if in.external {
+		p.refuseFlight(in, refusal)
+		return
+	}
+	p.completeInput(in, &msg.Outcome{Err: refusal})
+}
+
+// rememberKey adds the answer to a message with a key to the record that consumes the message. If the
+// message was passed on, its result does not come back here.
+func (p *Partition) rememberKey(r *msg.Record, in *input, a msg.Answer, passedOn bool) {
+	if passedOn {
+		a = answerOf(msg.InvocationID{}, msg.Payload{},
+			msg.Errorf(msg.CodeConflict, "the request with this idempotency key is done: its tail call has replied to another caller"))
+	}
+	q := p.asRequest(in)
+	a.Body, a.Target = q.body(), in.target.ref
+	p.answers.Remember(r, a, q.identity(in.handler))
+}
+
+// refuseWhileRunning refuses a submission while a message with its key runs, and reports whether it has. A
+// submission is not looked up again, and the message is not remembered yet.
+func (q request) refuseWhileRunning(id answers.Identity) bool {
+	if q.Identity.IdempotencyKey == "" {
+		return false
+	}
+	i := q.p.findInstance(q.Target)
+	if i == nil || i.live == nil || i.live.running == nil {
+		return false
+	}
+	in := i.live.running.firstInput()
+	if in == nil || !in.isKeyed() || q.p.asRequest(in).identity(in.handler) != id {
+		return false
+	}
+	q.refuse(errNoResultYet())
+	return true
+}
+
+func errNoResultYet() *msg.Error {
+	return msg.Errorf(msg.CodeUnavailable, "a request with this idempotency key has no result yet: try again later")
+}
