@@ -98,7 +98,8 @@ func Timeout(perAttempt time.Duration) ActivityOption {
 	return activityOption(func(o *workflow.Options) { o.Duration(&o.Timeout, "Timeout", perAttempt) })
 }
 
-// Within bounds all attempts together.
+// Within bounds all attempts together. For a [Step] or a [Local] activity it is at most [Timeout], or
+// 30 s without one.
 func Within(overall time.Duration) ActivityOption {
 	return activityOption(func(o *workflow.Options) { o.Duration(&o.Within, "Within", overall) })
 }
@@ -201,8 +202,8 @@ func HeartbeatDetail[T any](ctx context.Context) (v T, ok bool) {
 // ClientFrom returns a client for the activity that runs in ctx. Its idempotency keys
 // consist of the attempt's id and the number of the request: if attempts make the same
 // requests in the same order, each is done once, and a start without an id finds its run
-// again. Other requests need their own [IdempotencyKey]. Outside of an activity every request
-// is [ErrUnavailable].
+// again. Other requests need their own [IdempotencyKey]. Outside of an activity, and in a
+// [Step] or [Local] one, every request is [ErrUnavailable].
 func ClientFrom(ctx context.Context) *ClientContext {
 	c := &ClientContext{Context: ctx, conn: client.FromContext(ctx)}
 	if a := workflow.AttemptOf(ctx); a != nil && c.conn != nil {

@@ -97,7 +97,7 @@ func TestRetriedActivityRepeatsItsRequests(t *testing.T) {
 	})
 }
 
-// Earlier versions took the id of such a child from NewID, whatever its key.
+// Earlier versions took the id of such a child from NewID, and ignored its key.
 func TestRecordedChildKeepsItsID(t *testing.T) {
 	word := holdfast.NewSignal[string](operator, "word")
 	version := func(id func(*holdfast.WorkflowContext) string) holdfast.Part {

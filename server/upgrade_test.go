@@ -18,18 +18,18 @@ import (
 // Goal: after a start with other code, a server says how many open runs do not fit, and an operator
 // can accept their differences. Method: versions of one app are deployed on one directory.
 
-type shipment struct {
+type consignment struct {
 	To    string
 	Kilos int
 }
 
-type newShipment struct {
+type newConsignment struct {
 	Coupon string
 	Kilos  int
 	To     string
 }
 
-// carrier returns an app whose runs book a shipment and wait for a signal. Change may alter it,
+// carrier returns an app whose runs book a consignment and wait for a signal. Change may alter it,
 // and cut may end a run before its wait.
 func carrier[P any](change func(id string, p *P), cut func(*holdfast.WorkflowContext) bool) (*holdfast.App, holdfast.Workflow[P, string]) {
 	send, book := holdfast.NewWorkflow[P, string]("send"), holdfast.NewActivity[P, string]("book")
@@ -51,7 +51,7 @@ func carrier[P any](change func(id string, p *P), cut func(*holdfast.WorkflowCon
 // bookedRuns returns a directory with runs that wait for their signal.
 func bookedRuns(t *testing.T, ids ...string) (dir string) {
 	t.Helper()
-	app, _ := carrier[shipment](nil, nil)
+	app, _ := carrier[consignment](nil, nil)
 	dir = t.TempDir()
 	s := startServer(t, Config{DataDir: dir, App: app}).waitReady()
 	for _, id := range ids {
@@ -91,7 +91,7 @@ func (r *runningServer) shows(path string, parts ...string) {
 func TestUnfitRunsAreCountedAtTheStartAndCanBeAccepted(t *testing.T) {
 	t.Parallel()
 	dir := bookedRuns(t, "fits", "heavy-1", "heavy-2", "heavy-3")
-	app, send := carrier(func(id string, p *newShipment) {
+	app, send := carrier(func(id string, p *newConsignment) {
 		if id != "fits" {
 			p.Kilos = 3
 		}
@@ -141,7 +141,7 @@ func TestUnfitRunsAreCountedAtTheStartAndCanBeAccepted(t *testing.T) {
 func TestCodeThatEndsBeforeItsJournalIsParkedAndEndsWhenAccepted(t *testing.T) {
 	t.Parallel()
 	dir := bookedRuns(t, "early", "other")
-	app, send := carrier[shipment](nil, func(ctx *holdfast.WorkflowContext) bool {
+	app, send := carrier[consignment](nil, func(ctx *holdfast.WorkflowContext) bool {
 		if ctx.ID() == "other" {
 			panic("no such run")
 		}
@@ -173,9 +173,12 @@ func TestCodeThatEndsBeforeItsJournalIsParkedAndEndsWhenAccepted(t *testing.T) {
 func TestAnEqualValueIsTheSameRequestOfAKey(t *testing.T) {
 	t.Parallel()
 	parcels := holdfast.NewEntity[int]("parcels")
-	add := holdfast.NewUpdate[newShipment, int](parcels, "add")
+	add := holdfast.NewUpdate[newConsignment, int](parcels, "add")
 	s := startServer(t, Config{DataDir: t.TempDir(), App: holdfast.NewApp("count",
-		add.Handle(func(ctx *holdfast.UpdateContext[int], _ newShipment) (int, error) { ctx.State++; return ctx.State, nil }))}).waitReady()
+		add.Handle(func(ctx *holdfast.UpdateContext[int], _ newConsignment) (int, error) {
+			ctx.State++
+			return ctx.State, nil
+		}))}).waitReady()
 	for _, c := range [][2]string{{`{"To":"ann","Kilos":2}`, "1"}, {`{"Coupon": "", "Kilos": 2, "To": "ann"}`, "1"}, {`{"To":"ann"}`, "another body"}} {
 		request := httptest.NewRequest("POST", "http://127.0.0.1/v1/entities/parcels/all/add", strings.NewReader(c[0]))
 		request.Header.Set("Idempotency-Key", "k")
@@ -196,7 +199,7 @@ func TestAnEqualValueIsTheSameStart(t *testing.T) {
 		Left int
 	}
 	loop := holdfast.NewLoop[round]("loop")
-	app, _ := carrier[newShipment](nil, nil)
+	app, _ := carrier[newConsignment](nil, nil)
 	s := startServer(t, Config{DataDir: bookedRuns(t, "7"), App: app}).waitReady()
 	for _, same := range []string{`{"To": "ann", "Kilos": 2}`, `{"Kilos":2,"to":"\u0061nn","Coupon":""}`} {
 		s.expect("POST", "/v1/workflows/send/7", same, 202, "")

@@ -346,7 +346,7 @@ func TestShellCompletesCommandsAndValuesOfFlags(t *testing.T) {
 	for typed, want := range map[string][]string{
 		"workflow s":                       {"signal", "start", "steps"},
 		"promise ":                         {"reject", "resolve"},
-		"workflow list transfer --status ": {"running", "parked", "completed", "failed", "cancelled", "terminated"},
+		"workflow list transfer --status ": {"scheduled", "running", "parked", "completed", "failed", "cancelled", "terminated"},
 		"workflow start transfer 7 --on-conflict ": {"attach", "reject", "replace"},
 	} {
 		arguments := strings.Split("__complete "+typed, " ")

@@ -49,7 +49,7 @@
 //  14. A request to a run is kept until it is done. A run is known from the acknowledgement of
 //     its start on, also if that is delayed, and a tail call loses no cancellation, pause
 //     or caller.
-//  15. An accepted input can be finished, whatever its size. The inputs of a turn, the replies
+//  15. An accepted input of any size can be finished. The inputs of a turn, the replies
 //     of a record and the records of a tick are bounded by bytes, and the next batch takes
 //     the rest. A value that is too large becomes a final error where it is made.
 //  16. A run that a restart or a start replaces stays readable for its retention, with who has done

@@ -35,7 +35,7 @@ func goldenRecords() []goldenRecord {
 		Invocation: InvocationID{0, 17, 15: 9}, Status: StatusCompleted, Payload: Payload{Body: []byte("150")},
 		Session: SessionID{1, 15: 2}, SessionNumber: 3,
 	}
-	return []goldenRecord{
+	return append(goldenWorkflows(account), []goldenRecord{
 		{"empty", &Record{}},
 		{"step-root", &Record{
 			Kind: RecordStep, Partition: 17, Index: 1, Time: 1_760_000_000_000_000_001, Instance: account,
@@ -65,22 +65,6 @@ func goldenRecords() []goldenRecord {
 		{"attempt", &Record{Kind: RecordAttempt, Partition: 17, Index: 9, Time: 1_760_000_000_000_000_009,
 			Attempts: []AttemptCount{{Input: Fingerprint{1, 15: 1}, Count: 2}, {Input: Fingerprint{2, 15: 2}}}}},
 		{"workflow-begun", goldenWorkflow()},
-		{"workflow-step", goldenWorkflowStep()},
-		{"workflow-awaits", &Record{Kind: RecordStep, Partition: 17, Index: 17, Time: 1_760_000_000_000_000_017, Instance: Ref{Kind: "order", Key: "o-1"},
-			Changes: []Change{{Kind: ChangeAppend, Field: JournalField, Value: AppendEntry(nil, &Entry{
-				Time: 1_760_000_000_000_000_017, Deliveries: []Delivery{{Kind: DeliveryStart}}, AwaitsSignals: []string{"approve", "decline"}})}}}},
-		{"workflow-restarted", goldenRestarted()},
-		{"workflow-traced", &Record{Kind: RecordStep, Index: 19, Instance: account, Workflow: &Workflow{Run: 19, Traceparent: "00-a-b-01"}}},
-		{"reminder-traced", &Record{Kind: RecordStep, Index: 20, Instance: account, Remind: []Reminder{{Name: "once", Due: 21, Traceparent: "00-a-b-01"}}}},
-		{"workflow-local-retries", goldenLocalRetries()},
-		{"workflow-accepted", &Record{Kind: RecordStep, Index: 21, Instance: account, Changes: []Change{{Kind: ChangeAppend, Field: JournalField,
-			Value: AppendEntry(nil, &Entry{Deliveries: []Delivery{{Kind: DeliveryAccept, Payload: Payload{Body: []byte(`["timer"]`)}}},
-				Steps: []Step{{Kind: StepActivity, Name: "book", Hash: Fingerprint{8}, Input: Payload{Body: []byte("7")}, InputBytes: 1}}})}}}},
-		{"workflow-restarted-safely", goldenSafeRestart()},
-		{"workflow-unfinished", &Record{Kind: RecordStep, Index: 30, Instance: account, Workflow: &Workflow{Run: 19, Unfinished: true},
-			Changes: []Change{{Kind: ChangeAppend, Field: JournalField, Value: AppendEntry(nil, &Entry{Time: 30, Unfinished: true})}}}},
-		{"workflow-carried", &Record{Kind: RecordStep, Index: 31, Instance: account,
-			Changes: []Change{{Kind: ChangeCarry, Field: CarriedField, Key: "page", Offset: 200}}}},
 		{"task", goldenTask()},
 		{"error-tree", &Record{Kind: RecordStep, Index: 21, Instance: account,
 			Answers: []Answer{{Status: StatusFailed, Err: &Error{Code: "declined", Class: ClassDenied, Also: []string{"expired", CodeNotFound}}}}}},
@@ -110,6 +94,27 @@ func goldenRecords() []goldenRecord {
 			Kinds: []KindRule{{Kind: "broker", HashKind: 1, Partition: 64, Form: FormMachine}}}},
 		{"kinds", &Record{Kind: RecordKinds, Partition: 65535, Index: 1 << 40, Time: -1, Epoch: 12, CodeVersion: "v1.2.3", Pruned: 9,
 			Kinds: []KindRule{{Kind: "account", HashKind: 1, Partition: 64}, {Kind: "order", Affinity: "customer", HashKind: 1, Partition: 64}}}},
+	}...)
+}
+
+func goldenWorkflows(account Ref) []goldenRecord {
+	return []goldenRecord{
+		{"workflow-step", goldenWorkflowStep()},
+		{"workflow-awaits", &Record{Kind: RecordStep, Partition: 17, Index: 17, Time: 1_760_000_000_000_000_017, Instance: Ref{Kind: "order", Key: "o-1"},
+			Changes: []Change{{Kind: ChangeAppend, Field: JournalField, Value: AppendEntry(nil, &Entry{
+				Time: 1_760_000_000_000_000_017, Deliveries: []Delivery{{Kind: DeliveryStart}}, AwaitsSignals: []string{"approve", "decline"}})}}}},
+		{"workflow-restarted", goldenRestarted()},
+		{"workflow-traced", &Record{Kind: RecordStep, Index: 19, Instance: account, Workflow: &Workflow{Run: 19, Traceparent: "00-a-b-01"}}},
+		{"reminder-traced", &Record{Kind: RecordStep, Index: 20, Instance: account, Remind: []Reminder{{Name: "once", Due: 21, Traceparent: "00-a-b-01"}}}},
+		{"workflow-local-retries", goldenLocalRetries()},
+		{"workflow-accepted", &Record{Kind: RecordStep, Index: 21, Instance: account, Changes: []Change{{Kind: ChangeAppend, Field: JournalField,
+			Value: AppendEntry(nil, &Entry{Deliveries: []Delivery{{Kind: DeliveryAccept, Payload: Payload{Body: []byte(`["timer"]`)}}},
+				Steps: []Step{{Kind: StepActivity, Name: "book", Hash: Fingerprint{8}, Input: Payload{Body: []byte("7")}, InputBytes: 1}}})}}}},
+		{"workflow-restarted-safely", goldenSafeRestart()},
+		{"workflow-unfinished", &Record{Kind: RecordStep, Index: 30, Instance: account, Workflow: &Workflow{Run: 19, Unfinished: true},
+			Changes: []Change{{Kind: ChangeAppend, Field: JournalField, Value: AppendEntry(nil, &Entry{Time: 30, Unfinished: true})}}}},
+		{"workflow-carried", &Record{Kind: RecordStep, Index: 31, Instance: account,
+			Changes: []Change{{Kind: ChangeCarry, Field: CarriedField, Key: "page", Offset: 200}}}},
 	}
 }
 

@@ -46,7 +46,7 @@ func (r *run) beginEntry(now msg.Time, unfinished bool) {
 }
 
 // resultTooLarge is the name of the patch with which a run begins to compensate for a result that is too
-// large. The journal decides then, whatever the size and the limit are in a later execution.
+// large. The journal decides then, also if the size or the limit differs in a later execution.
 const resultTooLarge = "result too large"
 
 // checkResult returns an error if compensations must run because the result of the run, or the
