@@ -7,7 +7,7 @@ import (
 
 // This file bounds the bytes that a turn writes. A turn that is full ends at the next use of the
 // context, and its entry is unfinished. The next turn continues the same coroutine, at the same time
-// and before any other, so user code cannot tell. See docs/adr/0053-bytes.md.
+// and before any other, so user code cannot tell. See docs/adr/0050-batches-are-bounded-by-bytes.md.
 
 // load is the part of a turn's outcome that was measured.
 type load struct {
