@@ -53,7 +53,7 @@ func takesValue(cmd *cobra.Command, word string) bool {
 // explainFlag adds advice to the error about a word that may be a key.
 func explainFlag(_ *cobra.Command, err error) error {
 	if strings.HasPrefix(err.Error(), "unknown shorthand flag") {
-		return fmt.Errorf("%w: if it is an argument: write the flags first, and then -- and the arguments", err)
+		return fmt.Errorf("%w; if it is an argument: write the flags first, and then -- and the arguments", err)
 	}
 	return err
 }
