@@ -254,6 +254,7 @@ func TestStepLeavesFurtherLargeRecordsToATick(t *testing.T) {
 	r.now = r.now.Add(time.Minute)
 	before := len(r.log)
 	r.stepOnly(r.place(flowRef("c")), msg.Command{Kind: msg.CommandTick})
+	r.partitions[r.place(flowRef("c"))].verify()
 	first := len(r.log) - before
 	if r.drain(); first != 1 || len(r.log)-before != 20 {
 		t.Errorf("got %d records in the first tick and %d in all, want 1 and 20", first, len(r.log)-before)

@@ -71,7 +71,7 @@ func (p *Partition) startNextTurn(i *instance) {
 	for count := 0; l.running == nil && l.parked == nil && p.now >= l.retryAt; count++ {
 		if count >= startBatch || count > 0 && p.isStepFull() {
 			p.startNextAt(i, p.now)
-			return
+			break
 		}
 		if !p.startTurn(i) {
 			break
