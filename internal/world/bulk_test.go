@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/world"
 )
 
-// Goal: a run finishes whatever the sizes of its values, and no record exceeds its bound. Method:
+// Goal: a run finishes with values of any size, and no record exceeds its bound. Method:
 // random programs whose values are large for a small limit, in worlds with all faults. A client
 // knows the result of each program; the world checks the records.
 
