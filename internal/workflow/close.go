@@ -166,7 +166,7 @@ func joined(err *msg.Error, source string, later *msg.Error) *msg.Error {
 
 func (r *run) awaitChildren(x *Context) {
 	for _, step := range sorted(r.children) {
-		if r.children[step].policy == CloseWait {
+		if c := r.children[step]; c != nil && c.policy == CloseWait { // nil: it has ended during an earlier wait
 			_ = x.Await(r.open[step]) // shielded from cancellation; the result of the child does not matter
 		}
 	}
