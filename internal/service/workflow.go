@@ -228,9 +228,8 @@ func (r *Run) Start(a *Activity, input msg.Payload, configure func(*workflow.Opt
 // SendActivity starts an activity whose outcome the workflow does not get. Of the
 // request only times and headers count.
 func (r *Run) SendActivity(a *Activity, input msg.Payload, request client.Request) {
-	task, err := newTask(r.Std(), r.program.activities[a.Name], a.Name, input, r.Now(), request)
-	if err != nil {
-		r.Fail(err)
-	}
-	r.Context.SendActivity(task)
+	ctx := r.Std()
+	r.Context.SendActivity(a.Name, input, func(now msg.Time) (msg.Task, error) {
+		return newTask(ctx, r.program.activities[a.Name], a.Name, input, now, request)
+	})
 }

@@ -235,8 +235,9 @@ func (x *Context) Activity(name string, input msg.Payload, o *Options) *Future {
 		return Failed(errCancelled())
 	}
 	x.check(name, o)
+	step, _ := r.addActivity(msg.StepActivity, name, input) // may wait for an acceptance, so before the deadline is set
 	task := o.Task(name, input, r.now)
-	task.Step, _ = r.addActivity(msg.StepActivity, name, input)
+	task.Step = step
 	r.emit(func(to *msg.Outcome) { to.Tasks = append(to.Tasks, task) })
 	return x.openStep(msg.StepActivity, task.Step)
 }
@@ -248,11 +249,16 @@ func (x *Context) check(name string, o *Options) {
 	}
 }
 
-// SendActivity starts an activity whose outcome is lost.
-func (x *Context) SendActivity(task msg.Task) {
+// SendActivity starts an activity whose outcome is lost. It calls newTask with the time of the step;
+// an error parks the run.
+func (x *Context) SendActivity(name string, input msg.Payload, newTask func(now msg.Time) (msg.Task, error)) {
 	r := x.live()
-	task.Step, _ = r.addActivity(msg.StepSend, task.Activity, task.Input)
-	task.Silent = true
+	step, _ := r.addActivity(msg.StepSend, name, input)
+	task, err := newTask(r.now)
+	if err != nil {
+		r.fail(err)
+	}
+	task.Step, task.Silent = step, true
 	r.emit(func(to *msg.Outcome) { to.Tasks = append(to.Tasks, task) })
 }
 

@@ -51,9 +51,11 @@ var steps = map[string]func(*workflow.Context, msg.Payload){
 	"event": func(x *workflow.Context, in msg.Payload) {
 		x.Raise(msg.Outgoing{Kind: msg.MessageEventPrepare, Handler: "sold", Payload: in}, nil)
 	},
-	"activity":      func(x *workflow.Context, in msg.Payload) { x.Activity("upper", in, &workflow.Options{}) },
-	"sent activity": func(x *workflow.Context, in msg.Payload) { x.SendActivity(msg.Task{Activity: "upper", Input: in}) },
-	"local":         func(x *workflow.Context, in msg.Payload) { x.Local("upper", in, &workflow.Options{}, upper) },
+	"activity": func(x *workflow.Context, in msg.Payload) { x.Activity("upper", in, &workflow.Options{}) },
+	"sent activity": func(x *workflow.Context, in msg.Payload) {
+		x.SendActivity("upper", in, func(msg.Time) (msg.Task, error) { return msg.Task{Activity: "upper", Input: in}, nil })
+	},
+	"local": func(x *workflow.Context, in msg.Payload) { x.Local("upper", in, &workflow.Options{}, upper) },
 }
 
 // passing returns a program whose workflow passes a value to a step, and waits for a signal.
@@ -201,5 +203,29 @@ func TestADifferenceBeforeAnotherStepCannotBeAccepted(t *testing.T) {
 	e.Program = serve(t, func(x *workflow.Context, _ string) (string, *msg.Error) { return get(x, call(x, "other")), nil })
 	if o := e.Query(i, msg.HandlerAccept, ""); !o.Unfit || o.Accept != nil || !strings.Contains(o.Fault, "it also differs in step 2, activity upper") {
 		t.Errorf("got %q, acceptable %v", o.Fault, o.Accept != nil)
+	}
+}
+
+func TestTimeOfAnActivityCountsFromTheAcceptance(t *testing.T) {
+	options := &workflow.Options{Within: time.Hour}
+	for name, start := range map[string]func(*workflow.Context){
+		"awaited": func(x *workflow.Context) { x.Activity("upper", text("new"), options) },
+		"sent": func(x *workflow.Context) {
+			x.SendActivity("upper", text("new"), func(now msg.Time) (msg.Task, error) { return options.Task("upper", text("new"), now), nil })
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			wait := func(x *workflow.Context, _ string) (string, *msg.Error) { return get(x, x.Receive("go")), nil }
+			e, i := recorded(serve(t, wait))
+			var deadline msg.Time
+			e.Now, e.Performed = e.Now.Add(48*time.Hour), func(task *msg.Task) { deadline = task.Deadline }
+			accept(t, e, i, serve(t, func(x *workflow.Context, input string) (string, *msg.Error) {
+				start(x)
+				return wait(x, input)
+			}), "there it waited")
+			if want := e.Now.Add(time.Hour); deadline != want {
+				t.Errorf("got the deadline %v, want %v", deadline.Std(), want.Std())
+			}
+		})
 	}
 }
