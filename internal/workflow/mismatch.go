@@ -87,7 +87,7 @@ func (r *run) missing(step *msg.Step) error {
 
 // endedEarly returns the error of a run that has ended, although its journal goes on.
 func (r *run) endedEarly() *Mismatch {
-	return &Mismatch{Workflow: r.target, Step: r.steps + 1, Recorded: "that it goes on", Asked: "to end"}
+	return &Mismatch{Workflow: r.target, Step: r.steps + 1, Recorded: "that it goes on", Asked: "its end"}
 }
 
 // difference returns the first difference with a cause that is not accepted, or nil.
@@ -108,7 +108,7 @@ func (r *run) differ(m *Mismatch) {
 
 // stopAhead lets a coroutine that is ahead of its journal wait until that is accepted.
 func (r *run) stopAhead(m *Mismatch) {
-	if r.continues { // the code is past the entry's last step, a patch that it has left out
+	if r.continues || r.cut { // the code is past the entry's last step, a patch that it has left out
 		r.stopAtCut()
 		return
 	}

@@ -67,7 +67,7 @@ func TestMismatchParksTheRunWithStepAndSourceLine(t *testing.T) {
 		"an end before the last delivery": {func(x *workflow.Context, _ string) (string, *msg.Error) {
 			call(x, "in")
 			return "", nil
-		}, []string{"step 2 was recorded as that it goes on", "to end"}},
+		}, []string{"step 2 was recorded as that it goes on", "for its end"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s, e, i := history(t, before)
