@@ -139,7 +139,8 @@ func runError(r *answer.Workflow) error {
 	case r.Status == "completed":
 		return nil
 	case r.Error != nil:
-		return &client.Error{Code: r.Error.Code, Message: r.Error.Message}
+		// Without advice: the usual hint for a code concerns the request, which has succeeded.
+		return &advisedError{error: &client.Error{Code: r.Error.Code, Message: r.Error.Message}}
 	}
 	return fmt.Errorf("the run is %s, not completed", r.Status)
 }

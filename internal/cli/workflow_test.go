@@ -153,6 +153,8 @@ func TestStartThatWaitsFailsUnlessTheRunCompletes(t *testing.T) {
 		want    outcome
 	}{
 		{"workflow start transfer 7 --wait", failedRun, outcome{1, "failed\n", "holdfast: declined: no\n"}},
+		{"workflow start transfer 7 --wait", &msg.Workflow{Status: msg.WorkflowFailed, Err: msg.Errorf(msg.CodeUnavailable, "the bank is down")},
+			outcome{1, "failed\n", "holdfast: unavailable: the bank is down\n"}},
 		{"workflow start transfer 7 --wait", &terminated, outcome{1, "terminated\n", "holdfast: the run is terminated, not completed\n"}},
 		{"workflow start transfer 7 --wait --json", &terminated, outcome{1, `{"id":"7","name":"transfer","status":"terminated","run":12,"run_count":1,` +
 			`"started_at":"2026-03-01T12:00:00.000000123Z","ended_at":"2026-03-01T12:00:01.000000123Z"}` + "\n",
