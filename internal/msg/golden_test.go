@@ -110,6 +110,8 @@ func goldenWorkflows(account Ref) []goldenRecord {
 		{"workflow-accepted", &Record{Kind: RecordStep, Index: 21, Instance: account, Changes: []Change{{Kind: ChangeAppend, Field: JournalField,
 			Value: AppendEntry(nil, &Entry{Deliveries: []Delivery{{Kind: DeliveryAccept, Payload: Payload{Body: []byte(`["timer"]`)}}},
 				Steps: []Step{{Kind: StepActivity, Name: "book", Hash: Fingerprint{8}, Input: Payload{Body: []byte("7")}, InputBytes: 1}}})}}}},
+		{"workflow-outline", &Record{Kind: RecordStep, Index: 21, Instance: account, Changes: []Change{{Kind: ChangeAppend, Field: JournalField,
+			Value: AppendEntry(nil, &Entry{Steps: []Step{{Kind: StepActivity, Input: Payload{Body: []byte(`"…"`)}, InputBytes: 2000, ValueHash: Fingerprint{9}}}})}}}},
 		{"workflow-restarted-safely", goldenSafeRestart()},
 		{"workflow-unfinished", &Record{Kind: RecordStep, Index: 30, Instance: account, Workflow: &Workflow{Run: 19, Unfinished: true},
 			Changes: []Change{{Kind: ChangeAppend, Field: JournalField, Value: AppendEntry(nil, &Entry{Time: 30, Unfinished: true})}}}},

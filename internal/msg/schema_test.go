@@ -208,6 +208,7 @@ var shown = map[protoreflect.FullName]bool{
 	"holdfast.log.v1.Entry.awaits_signals": true,
 	"holdfast.log.v1.Step.input":           true,
 	"holdfast.log.v1.Step.input_bytes":     true,
+	"holdfast.log.v1.Step.value_hash":      true,
 }
 
 func TestSchemaNumbersAllFieldsAsCritical(t *testing.T) {

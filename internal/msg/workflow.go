@@ -231,8 +231,9 @@ type Step struct {
 	Retries *Retries    // StepLocal, if its first attempt has failed; without times, and only shown
 	Undo    Undo        // the compensation that has started it; no part of Hash
 
-	Input      Payload // if it has more than StepInputMax bytes, an outline of JSON, and nothing of other types
-	InputBytes uint64  // of the whole input; 0 if there is none, and in steps of versions that kept no input
+	Input      Payload     // if it has more than StepInputMax bytes, an outline of JSON, and nothing of other types
+	ValueHash  Fingerprint // with an outline: Hash, with the canonical text in place of the input
+	InputBytes uint64      // of the whole input; 0 if there is none, and in steps of versions that kept no input
 }
 
 // StepInputMax is the size in bytes up to which a step keeps its input. Most orders and commands

@@ -198,6 +198,8 @@ func (d *Decoder) step() (v Step) {
 			v.Input = s.Payload()
 		case 1001:
 			v.InputBytes = s.Uvarint()
+		case 1002:
+			v.ValueHash = s.Fixed16()
 		default:
 			s.Unknown()
 		}

@@ -102,6 +102,7 @@ func appendStepField(b []byte, field FieldNumber, s *Step) []byte {
 	}
 	b = AppendPayloadField(b, 1000, &s.Input)
 	b = AppendUvarintField(b, 1001, s.InputBytes)
+	b = AppendFixed16Field(b, 1002, s.ValueHash)
 	return CloseMessage(b, mark)
 }
 

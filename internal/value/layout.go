@@ -1,8 +1,10 @@
 package value
 
 import (
+	"encoding/json"
 	"iter"
 	"slices"
+	"strings"
 )
 
 // layout is a guess at how an earlier type spelt a value. It serves where only the hash of that
@@ -170,9 +172,18 @@ func (l *layout) spell(v *Value, b []byte) []byte {
 			b = append(b, ',')
 		}
 		if v.lead() == '{' {
-			b = append(append(b, items[n].quoted...), ':')
+			b = append(appendName(b, items[n].shownName()), ':')
 		}
 		b = l.spell(&items[n], b)
 	}
 	return append(b, v.text[len(v.text)-1])
+}
+
+// appendName appends a name as encoding/json does.
+func appendName(b []byte, name string) []byte {
+	if strings.ContainsFunc(name, func(r rune) bool { return r < ' ' || r > '~' || strings.ContainsRune(`<>&`, r) }) {
+		quoted, _ := json.Marshal(name) // a string always has a JSON form
+		return append(b, quoted...)
+	}
+	return appendString(b, name)
 }

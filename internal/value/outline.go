@@ -15,19 +15,35 @@ const markBytes = 80
 // which strings stand for the largest parts, with their beginning, size and checksum. Outlines of
 // different values differ, so that they show where the values do.
 func Outline(v Value, size int) []byte {
-	text := v.show(nil)
-	if len(text) <= size {
-		return text
+	whole := v.size()
+	if whole <= size {
+		return v.show(nil)
 	}
-	if share := v.share(size - len(text)); share >= markBytes {
+	if share := v.share(size - whole); share >= markBytes {
 		return v.appendWith(nil, true, func(item *Value, b []byte) []byte { return append(b, Outline(*item, share)...) })
 	}
+	text := v.Bytes()
 	const shown = 16
-	begin, sum := bytes.TrimPrefix(text, []byte(`"`))[:shown], sha256.Sum256(v.Bytes())
+	begin, sum := bytes.TrimPrefix(text, []byte(`"`))[:shown], sha256.Sum256(text)
 	for !utf8.Valid(begin) {
 		begin = begin[:len(begin)-1]
 	}
 	return appendString(nil, fmt.Sprintf("%s… (%d bytes, %x)", begin, len(text), sum[:4]))
+}
+
+// size returns the length of the text that show appends.
+func (v *Value) size() int {
+	if v.isScalar() {
+		return len(v.text)
+	}
+	var room [64]byte
+	size := 1 + max(len(v.items), 1) // brackets and commas
+	for n := range v.items {
+		if size += v.items[n].size(); v.lead() == '{' {
+			size += len(appendString(room[:0], v.items[n].shownName())) + 1
+		}
+	}
+	return size
 }
 
 // share returns the size to which the largest items have to shrink so that the value grows by
@@ -35,7 +51,7 @@ func Outline(v Value, size int) []byte {
 func (v *Value) share(change int) int {
 	sizes, room := make([]int, len(v.items)), change
 	for n := range v.items {
-		sizes[n] = len(v.items[n].show(nil))
+		sizes[n] = v.items[n].size()
 		room += sizes[n]
 	}
 	slices.Sort(sizes)

@@ -14,41 +14,42 @@ func parse(text []byte, t *Type) (Value, bool) {
 		return Value{}, len(text) == 0
 	}
 	p := parser{text: text}
-	return p.value(t), true
+	return p.value(Value{typ: t}), true
 }
 
 // parser reads valid JSON.
 type parser struct {
-	text []byte
-	at   int
+	text  []byte
+	at    int
+	stack []Value // the items of the open objects and lists
+	spare []Value // memory for items
 }
 
 // skip skips spaces and separators, and returns the next byte.
 func (p *parser) skip() byte {
-	for strings.IndexByte(" \t\r\n,:", p.text[p.at]) >= 0 {
+	for c := p.text[p.at]; c <= ' ' || c == ',' || c == ':'; c = p.text[p.at] {
 		p.at++
 	}
 	return p.text[p.at]
 }
 
-func (p *parser) value(t *Type) Value {
+// value reads a value whose type is set.
+func (p *parser) value(v Value) Value {
 	lead := p.skip()
-	v, start := Value{typ: t}, p.at
+	start := p.at
 	switch lead {
 	case '"':
-		for p.at++; p.text[p.at] != '"'; p.at++ {
-			if p.text[p.at] == '\\' {
-				p.at++
-			}
-		}
-		p.at++
+		p.quoted()
 	case '{', '[':
+		first := len(p.stack)
 		for p.at++; p.skip() != '}' && p.text[p.at] != ']'; {
-			v.items = append(v.items, p.item(t, lead == '{'))
+			item := p.item(v.typ, lead == '{')
+			p.stack = append(p.stack, item)
 		}
+		v.items = p.pop(first)
 		p.at++
 	default:
-		for p.at < len(p.text) && strings.IndexByte(" \t\r\n,]}", p.text[p.at]) < 0 {
+		for p.at < len(p.text) && p.text[p.at] > ' ' && p.text[p.at] != ',' && p.text[p.at] != ']' && p.text[p.at] != '}' {
 			p.at++
 		}
 	}
@@ -56,25 +57,46 @@ func (p *parser) value(t *Type) Value {
 	return v
 }
 
-// item reads an element of a list, or a member of an object.
-func (p *parser) item(of *Type, named bool) Value {
-	var quoted []byte
-	var name string
-	var field *Field
-	var t *Type
-	if named {
-		quoted = p.value(nil).text
-		name = unquote(quoted)
-	}
-	if of != nil {
-		t = of.Element
-		if field = of.field(name); field != nil {
-			name, t = field.Key, field.Type
+// quoted reads a string, and returns it as it is spelt.
+func (p *parser) quoted() []byte {
+	start := p.at
+	for p.at++; p.text[p.at] != '"'; p.at++ {
+		if p.text[p.at] == '\\' {
+			p.at++
 		}
 	}
-	v := p.value(t)
-	v.name, v.quoted, v.field = name, quoted, field
-	return v
+	p.at++
+	return p.text[start:p.at]
+}
+
+// pop removes the last items from the stack, and returns them.
+func (p *parser) pop(first int) []Value {
+	const bytesPerItem, spareMax = 32, 256
+	count := len(p.stack) - first
+	if count > len(p.spare) {
+		p.spare = make([]Value, count+min((len(p.text)-p.at)/bytesPerItem, spareMax))
+	}
+	items := p.spare[:count:count]
+	copy(items, p.stack[first:])
+	p.stack, p.spare = p.stack[:first], p.spare[count:]
+	return items
+}
+
+// item reads an element of a list, or a member of an object.
+func (p *parser) item(of *Type, named bool) (v Value) {
+	if of != nil {
+		v.typ = of.Element
+	}
+	if !named {
+		return p.value(v)
+	}
+	quoted := p.quoted()
+	if v.field = of.field(quoted); v.field != nil {
+		v.name, v.typ = v.field.Key, v.field.Type
+	} else {
+		v.name = unquote(quoted)
+	}
+	return p.value(v)
 }
 
 func unquote(quoted []byte) string {

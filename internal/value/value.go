@@ -37,8 +37,17 @@ type Field struct {
 	Zero string // the canonical text of its zero value
 }
 
-// field returns the field into which encoding/json decodes a member, or nil.
-func (t *Type) field(name string) *Field {
+// field returns the field into which encoding/json decodes a member, or nil. The type may be nil.
+func (t *Type) field(quoted []byte) *Field {
+	if t == nil || !t.Struct {
+		return nil
+	}
+	for n := range t.Fields {
+		if t.Fields[n].Name == string(quoted[1:len(quoted)-1]) {
+			return &t.Fields[n]
+		}
+	}
+	name := unquote(quoted)
 	n := slices.IndexFunc(t.Fields, func(f Field) bool { return f.Name == name })
 	if n < 0 {
 		n = slices.IndexFunc(t.Fields, func(f Field) bool { return strings.EqualFold(f.Name, name) })
@@ -56,9 +65,8 @@ type Value struct {
 	typ   *Type
 
 	// Of a member of an object.
-	name   string // Field.Key, or the name itself
-	quoted []byte // the name as it was spelt
-	field  *Field // nil: an entry of a map, or unknown to its struct
+	name  string // Field.Key, or the name itself
+	field *Field // nil: an entry of a map, or unknown to its struct
 }
 
 // Of returns the value of a JSON text or an empty body. It reports false for anything else.

@@ -217,3 +217,22 @@ func FuzzCanonicalTextIsAFixedPoint(f *testing.F) {
 		}
 	})
 }
+
+// BenchmarkLargeInput compares what a step adds for an input that it cannot keep whole with the
+// encoding of that input.
+func BenchmarkLargeInput(b *testing.B) {
+	o, of := order{Item: "tea", Lines: slices.Repeat([]line{{"article", 2}}, 1000)}, typeOf[order]()
+	text, _ := json.Marshal(o)
+	b.Run("encode", func(b *testing.B) {
+		for b.SetBytes(int64(len(text))); b.Loop(); {
+			_, _ = json.Marshal(o)
+		}
+	})
+	b.Run("keep", func(b *testing.B) {
+		b.ReportAllocs()
+		for b.SetBytes(int64(len(text))); b.Loop(); {
+			v, _ := value.Of(text, of)
+			_, _ = value.Outline(v, 1024), v.Bytes()
+		}
+	})
+}

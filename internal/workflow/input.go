@@ -55,15 +55,14 @@ func (r *run) addStepWith(w stepRequest, to Receiver, input msg.Payload, hash ha
 
 // keepInput sets the input and the hash of a new step.
 func (r *run) keepInput(step *msg.Step, to Receiver, input msg.Payload, hash hasher) {
-	step.InputBytes = uint64(len(input.Body))
+	step.Hash, step.InputBytes = hash(input), uint64(len(input.Body))
 	if len(input.Body) <= msg.StepInputMax {
 		step.Input = input
 	} else if input.ContentType == "" {
 		if v, ok := value.Of(input.Body, r.runtime.inputType(to).Type()); ok {
-			step.Input.Body, input.Body = value.Outline(v, msg.StepInputMax), v.Bytes()
+			step.Input.Body, step.ValueHash = value.Outline(v, msg.StepInputMax), hash(msg.Payload{Body: v.Bytes()})
 		}
 	}
-	step.Hash = hash(input)
 }
 
 func (r *Runtime) inputType(to Receiver) InputType {
@@ -89,7 +88,7 @@ func (c *comparison) inputs(input msg.Payload, hash hasher) {
 	old, kept := c.read(step.Input)
 	whole := step.Hash == hash(step.Input) // and the rest of the request is the same
 	switch {
-	case readable && step.Hash == hash(msg.Payload{Body: now.Bytes()}):
+	case readable && step.ValueHash == hash(msg.Payload{Body: now.Bytes()}):
 	case step.InputBytes == 0 && len(input.Body) == 0:
 		c.options()
 	case step.InputBytes == 0 && whole && now.String() == "{}": // the first fields of an input

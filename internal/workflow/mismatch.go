@@ -146,6 +146,9 @@ func acceptedCauses(d *msg.Delivery) (causes []string) {
 // mismatch returns the error of a run whose journal was executed, or nil if it fits after the next
 // deliveries. The first difference comes before a later mismatch, which it may have caused.
 func (r *run) mismatch(next []msg.Delivery) error {
+	if len(r.differences) == 0 {
+		return r.failure
+	}
 	var causes []string
 	for n := range next {
 		causes = append(causes, acceptedCauses(&next[n])...)
