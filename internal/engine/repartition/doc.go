@@ -10,6 +10,7 @@
 //  3. Messages from one instance to another keep their order, and precede later ones.
 //  4. A repeated request finds an answer at its new partition, and has no second effect.
 //  5. A run keeps the locks that it was granted. Requests for locks visit keys in the new order.
+//  6. A delayed start that waits behind a scheduled run still does. The run gets a new number.
 //
 // The package runs no user code and does no I/O.
 package repartition

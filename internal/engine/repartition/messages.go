@@ -12,6 +12,7 @@ type waiting struct {
 	*msg.Message
 	at    msg.Partition // old partition of its target
 	inbox msg.Index     // its id there; 0: it is in the outbox of its sender
+	after *msg.Workflow // the header of its target, if that is of a delayed start and younger than the message
 }
 
 // addMessage collects a message, and notes the invocation that it completes.
@@ -76,6 +77,9 @@ func (j *job) accept(m waiting, to msg.Partition) {
 		j.copyAttempts(m.at, attempts.OfMessage(m.ID), to, attempts.OfMessage(m.ID))
 	} else {
 		j.copyAttempts(m.at, attempts.OfAccepted(m.at, m.inbox), to, attempts.OfAccepted(to, r.Index))
+	}
+	if m.after != nil && m.NotBefore > 0 { // a younger start would replace the run at once; the run has no step with its number
+		m.after.Run = r.Index
 	}
 }
 

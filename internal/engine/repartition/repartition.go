@@ -121,7 +121,11 @@ func (j *job) survey() error {
 				}
 			}
 			for id, m := range x.Inbox {
-				j.addMessage(waiting{m, msg.Partition(n), id})
+				next := waiting{Message: m, at: msg.Partition(n), inbox: id}
+				if w := x.Workflow(); w != nil && w.Due > 0 && id <= w.Run {
+					next.after = w
+				}
+				j.addMessage(next)
 			}
 		}
 	}

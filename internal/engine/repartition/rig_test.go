@@ -216,9 +216,14 @@ func (r *rig) turn(t *msg.Turn) *msg.Outcome {
 
 // workflowTurn locks the accounts that are the letters of its key, calls the first one, runs an
 // activity and sleeps. If the key ends with "?", it waits for a promise instead of sleeping.
+// If it begins with ">", it only makes a tail call of the rest of the key.
 func workflowTurn(t *msg.Turn) *msg.Outcome {
 	key, d := t.Message.Target.Key, t.Deliveries[0]
 	switch {
+	case strings.HasPrefix(key, ">"):
+		return &msg.Outcome{Ended: true, Tail: &msg.Outgoing{Target: flow(key[1:]), Handler: msg.HandlerRun}}
+	case d.Kind == msg.DeliveryCancel:
+		return &msg.Outcome{Ended: true, Err: msg.Errorf(msg.CodeCancelled, "cancelled")}
 	case d.Err != nil || d.Step == 4:
 		return &msg.Outcome{Ended: true, Output: body(key), Err: d.Err}
 	case d.Step == 0:
