@@ -41,7 +41,7 @@ type input struct {
 	attempts  uint32     // number of runs that have begun
 	recorded  bool       // a record contains the number of attempts
 	attempted bool       // a run has begun in this process
-	ran       bool       // its handler has returned an outcome
+	ran       bool       // its handler has returned an outcome, or it is a signal that was passed on
 	consumed  bool       // it is consumed or refused, and nothing is left to do
 
 	aging chain.Link[*input] // in Partition.aging

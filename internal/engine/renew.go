@@ -9,15 +9,20 @@ import (
 
 // This file starts a child anew after a restart of its parent, which would otherwise attach to the
 // old outcome. There are two reasons: the restart asks for it, or has itself cancelled the child.
-// Both pass on to the children of the child. They travel in headers, which are no part of a step.
+// Both pass on to its children, and over tail calls. They travel in headers, which are no part of a step.
 
-// addLineage adds to a message of a run what its child has to know about restarts.
+// addLineage adds to a message of a run what its child, or the target of its tail call, has to know about
+// restarts.
 func (f runRecord) addLineage(m *msg.Message) {
-	switch l := f.w.Lineage; {
-	case l == nil:
-	case l.Superseded && m.Kind == msg.MessageCancel:
+	l := f.w.Lineage
+	if l == nil {
+		return
+	}
+	starts := (m.Kind == msg.MessageCall || isTailOfRun(m)) && m.Handler == msg.HandlerRun && f.p.kinds[m.Target.Kind].isWorkflow()
+	switch {
+	case l.Superseded && (m.Kind == msg.MessageCancel || starts && m.Cancelling):
 		m.Headers = withHeader(m.Headers, msg.HeaderSuperseded, "true")
-	case l.Renewal != "" && m.Kind == msg.MessageCall && m.Handler == msg.HandlerRun && f.p.kinds[m.Target.Kind].isWorkflow():
+	case l.Renewal != "" && starts:
 		m.Headers = withHeader(m.Headers, msg.HeaderRenewal, l.Renewal)
 	}
 }
@@ -31,16 +36,20 @@ func withHeader(headers []msg.Header, name, value string) []msg.Header {
 
 // supersedes reports whether a message cancels a child whose parent is replaced by another run.
 func supersedes(m *msg.Message) bool {
-	return m.Kind == msg.MessageCancel && msg.HeaderOf(m.Headers, msg.HeaderSuperseded) != ""
+	return (m.Kind == msg.MessageCancel || m.Cancelling) && msg.HeaderOf(m.Headers, msg.HeaderSuperseded) != ""
 }
 
 // renews reports whether a start begins a new run unless the present one completes. A restart renews
-// each run once.
+// each run once. A run that has handed its caller on counts as completed, unless the restart has
+// cancelled its target.
 func renews(start *msg.Message, w *msg.Workflow) bool {
-	if !start.ReplyTo.Workflow() || w.Status == msg.WorkflowCompleted || w.Tombstone {
+	if !start.ReplyTo.Workflow() || w.Tombstone {
 		return false
 	}
 	l, renewal := w.LineageOrZero(), msg.HeaderOf(start.Headers, msg.HeaderRenewal)
+	if w.Status == msg.WorkflowCompleted {
+		return l.Superseded && w.HandedOver()
+	}
 	return l.Superseded || renewal != "" && renewal != l.Renewal
 }
 
@@ -49,7 +58,7 @@ func renews(start *msg.Message, w *msg.Workflow) bool {
 func (i *instance) awaitsEnd(place int, w *msg.Workflow) bool {
 	in := *i.live.queue.At(place)
 	sender := in.message.Sender
-	if !w.Cancelling && !w.Paused || sender.Kind == "" || in.message.Kind == msg.MessageReply {
+	if !w.Cancelling && !w.Paused || sender.Kind == "" || in.message.Kind == msg.MessageReply || i.isResultFor(&in.message.ReplyTo) {
 		return false
 	}
 	stopping, superseded := w.Cancelling, false
@@ -69,12 +78,18 @@ func (i *instance) awaitsEnd(place int, w *msg.Workflow) bool {
 func (g *group) lineageAfter(w *msg.Workflow) msg.Lineage {
 	l := w.LineageOrZero()
 	for _, in := range g.inputs {
-		if m := in.message; m.Kind == msg.MessageCancel {
-			l.Superseded = l.Superseded || supersedes(m)
-			if l.CancelledBy == nil {
-				l.CancelledBy = msg.OriginOf(m.Sender, m.Headers)
-			}
+		if in.message.Kind == msg.MessageCancel {
+			l = cancelledBy(l, in.message)
 		}
+	}
+	return l
+}
+
+// cancelledBy returns the lineage of a run after a request to stop.
+func cancelledBy(l msg.Lineage, m *msg.Message) msg.Lineage {
+	l.Superseded = l.Superseded || supersedes(m)
+	if l.CancelledBy == nil {
+		l.CancelledBy = msg.OriginOf(m.Sender, m.Headers)
 	}
 	return l
 }

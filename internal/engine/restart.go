@@ -36,6 +36,10 @@ func (q request) restart() {
 	if i == nil {
 		return
 	}
+	if i.owesMessages() { // the new run would get the signals that are left a second time
+		q.reply(i.index, msg.Reply{Err: msg.Errorf(msg.CodeUnavailable, "%s is still passing on its signals or its result: try again later", q.Target)})
+		return
+	}
 	p.queueInbox(i) // it may have outcomes of kept steps
 	cut, err := q.beginning(i)
 	if err != nil {
@@ -45,7 +49,7 @@ func (q request) restart() {
 	}
 	p.stopTurn(i)
 	known, record := *i.workflow(), p.recordOf(i)
-	runRecord{record, p, i, &known}.cancelChildren(!known.Status.Ended())
+	runRecord{record, p, i, &known}.cancelChildren(!known.Status.Ended() || !known.NextCaller.IsZero())
 	p.unlockKeys(record, i, &known)
 	lineage := q.lineage(record, i)
 	for _, entry := range cut.Journal {

@@ -72,6 +72,7 @@ func (f runRecord) handOver(o *msg.Outcome) *ending {
 	}
 	m := messageTo(f.i.ref, tail, kind, to, "")
 	m.Chain, m.Cancelling = w.Chain, w.Cancelling
+	f.addLineage(m)
 	p.channels.Send(f.Record, m, p.partitionOf(tail.Target, tail.Affinity))
 	f.sendSignals(tail.Target, f.carry(o.Begin))
 	p.unlockKeys(f.Record, f.i, w)
@@ -84,6 +85,17 @@ func (f runRecord) handOver(o *msg.Outcome) *ending {
 	}
 	w.Status, w.EndedAt, w.Callers = msg.WorkflowCompleted, p.now, nil
 	return &ending{workflow: w}
+}
+
+// isTailOfRun reports whether a message is a tail call for whose result a run waits.
+func isTailOfRun(m *msg.Message) bool {
+	return m.ReplyTo.Workflow() && (m.Kind == msg.MessageTailCall || m.ReplyTo.Step == 0)
+}
+
+// lacksResult reports whether a start waits for the result of an ended run that has handed its caller on.
+func (in *input) lacksResult(w *msg.Workflow) bool {
+	return w.Status == msg.WorkflowCompleted && w.HandedOver() && len(w.Output.Body) == 0 && w.Output.ContentType == "" &&
+		in.handler.Output != nil && (in.hasCaller() || isTailOfRun(in.message))
 }
 
 // sendSignals writes signals for another run of the workflow into the record.
@@ -126,9 +138,9 @@ func cancels(m *msg.Message, w *msg.Workflow) bool {
 
 // cancelNext asks the run to stop to which this one has handed over. It does so once, so that a
 // cancellation does not circle.
-func (f runRecord) cancelNext() {
+func (f runRecord) cancelNext(headers []msg.Header) {
 	if caller := f.w.NextCaller; !caller.IsZero() {
-		f.sendCancel(f.w.Next, msg.Payload{Body: caller[:]})
+		f.sendCancel(f.w.Next, msg.Payload{Body: caller[:]}, headers...)
 		f.w.NextCaller = msg.Fingerprint{}
 	}
 }
@@ -159,12 +171,16 @@ func (p *Partition) passOn(in *input) bool {
 	p.consumeInput(f.Record, in, &msg.Outcome{})
 	switch {
 	case result:
+		lineage := w.LineageOrZero()
+		lineage.Superseded = lineage.Superseded && m.Err != nil // a result stays: see renews
+		w.SetLineage(lineage)
 		w.NextCaller, f.Workflow = msg.Fingerprint{}, &w
 		end := f.finishRun(&msg.Outcome{Output: m.Payload, Err: m.Err})
 		p.commit(f.Record)
 		p.replyEnd(i, end, f.Index)
 	case cancel:
-		f.cancelNext()
+		f.cancelNext(m.Headers)
+		w.SetLineage(cancelledBy(w.LineageOrZero(), m))
 		w.Cancelling, f.Workflow = true, &w
 		p.commit(f.Record)
 	default:
@@ -172,6 +188,7 @@ func (p *Partition) passOn(in *input) bool {
 		signal := messageTo(m.Sender, out, msg.MessageSignal, msg.ReplyTo{}, m.Traceparent)
 		signal.Hops = m.Hops + 1
 		p.channels.Send(f.Record, signal, p.partitionOf(w.Next, ""))
+		in.ran = true // so its key is remembered
 		p.commitAndReply(f.Record, in, &msg.Outcome{})
 	}
 	return true

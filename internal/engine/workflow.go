@@ -157,11 +157,11 @@ func (g *group) free() {
 	}
 }
 
-// processWithoutRun processes the first input of a workflow that has not begun or has
-// ended, and reports whether there was one. Signals wait for a workflow that has not begun.
+// processWithoutRun processes the first input of a workflow that has not begun, has ended or has
+// handed over, and reports whether there was one. Signals wait for a workflow that has not begun.
 func (p *Partition) processWithoutRun(i *instance, w *msg.Workflow) bool {
 	for n := range i.live.queue.Len() {
-		if in := *i.live.queue.At(n); w != nil || in.mode() != msg.ModeSignal {
+		if in := *i.live.queue.At(n); w == nil && in.mode() != msg.ModeSignal || w != nil && (w.Status.Ended() || !i.awaitsEnd(n, w)) {
 			p.processWithoutTurn(p.queues.remove(i, n))
 			return true
 		}
@@ -184,6 +184,8 @@ func (p *Partition) processWithoutTurn(in *input) {
 		p.completeInput(in, &msg.Outcome{Err: msg.NotFound("%s has not begun: it is %s", m.Target, w.ShownStatus())})
 	case mode == msg.ModeQuery:
 		p.runHandler(in)
+	case mode == msg.ModeSignal && p.earlierAnswer(in) != nil:
+		p.answerRepeat(in, p.earlierAnswer(in))
 	case w != nil && w.HandedOver() && p.passOn(in):
 	case mode == msg.ModeSignal:
 		p.giveUpInput(in, msg.CodeConflict, "the workflow has ended")

@@ -29,6 +29,8 @@ func (p *Partition) startWorkflow(in *input, w *msg.Workflow) {
 		p.beginRun(in)
 	case m.OnConflict == msg.ConflictReject || !same || w.Tombstone:
 		p.completeInput(in, &msg.Outcome{Err: conflictError(in.target, &m.Payload)})
+	case in.lacksResult(w):
+		p.completeInput(in, &msg.Outcome{Err: handedOverError(in.target)})
 	case w.Status.Ended():
 		p.completeInput(in, &msg.Outcome{Output: w.Output, Err: w.Err})
 	case in.target.isResultFor(&m.ReplyTo):
@@ -89,7 +91,7 @@ func (p *Partition) beginRun(in *input) {
 	r := p.recordOf(i)
 	p.consumeInput(r, in, &msg.Outcome{})
 	lineage := i.retireRun(r, m.Sender, m.Headers)
-	lineage.Renewal = msg.HeaderOf(m.Headers, msg.HeaderRenewal)
+	lineage.Renewal, lineage.Superseded = msg.HeaderOf(m.Headers, msg.HeaderRenewal), supersedes(m)
 	i.dropCarried(r)
 	r.Workflow = &msg.Workflow{
 		Run: p.index + 1, Status: msg.WorkflowRunning, Input: bodyFingerprint(m.Payload),
@@ -351,7 +353,7 @@ func (f runRecord) cancelChildren(superseded bool) {
 	if superseded {
 		headers = withHeader(nil, msg.HeaderSuperseded, "true")
 	}
-	f.cancelNext()
+	f.cancelNext(headers)
 	_, journal := f.i.field(msg.JournalField)
 	if journal == nil {
 		return
