@@ -139,13 +139,13 @@ func declared(err error) (e *Error) {
 
 // appendCodes appends the codes of all Errors in the tree of err, in the order of errors.As.
 func appendCodes(codes []string, err error) []string {
-	e, ok := err.(*Error)
+	e, ok := err.(*Error) //nolint:errorlint // this function walks the tree itself
 	if custom, has := err.(interface{ As(any) bool }); has && custom.As(&e) && e != nil {
 		codes = appendCodes(codes, e)
 	} else if ok && e != nil {
 		codes = append(codes, e.Code)
 	}
-	switch node := err.(type) {
+	switch node := err.(type) { //nolint:errorlint // likewise
 	case interface{ Unwrap() error }:
 		codes = appendCodes(codes, node.Unwrap())
 	case interface{ Unwrap() []error }:

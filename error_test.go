@@ -28,7 +28,7 @@ func errorTree() error {
 func checkTree(err error) error {
 	var e *holdfast.Error
 	if !errors.As(err, &e) || e.Code != errFirst.Code || e.Class != errFirst.Class {
-		return fmt.Errorf("got %#v, want code and class of %v", err, errFirst)
+		return fmt.Errorf("got %#v, want code and class of %w", err, errFirst) //nolint:errorlint // the fields of err are shown
 	}
 	if !errors.Is(err, errSecond) || !errors.Is(err, errThird) || errors.Is(err, holdfast.ErrFailed) {
 		return fmt.Errorf("%q does not match exactly the three declared errors", err.Error())

@@ -107,12 +107,12 @@ func TestRestartOfACancelledRunIsRefusedAndThatOfATerminatedOneIsNot(t *testing.
 		s.must(restarted.Cancel(s.c.WithReason("not wanted"), "r"))
 		s.wantRefused(4, 2, "may have undone step 2")
 		runs, err := restarted.Runs(s.c, "r")
-		got := ""
+		var got strings.Builder
 		for _, run := range runs {
-			got += fmt.Sprintln(run.Count, run.Status, run.Restart.From, run.RestartedBy.Reason+run.TerminatedBy.Reason, run.CancelledBy.Reason)
+			fmt.Fprintln(&got, run.Count, run.Status, run.Restart.From, run.RestartedBy.Reason+run.TerminatedBy.Reason, run.CancelledBy.Reason)
 		}
-		if want := "1 terminated 0 stuck \n2 cancelled 4 mended not wanted\n"; got != want {
-			s.w.Fatalf("got %q, %v; want %q", got, err, want)
+		if want := "1 terminated 0 stuck \n2 cancelled 4 mended not wanted\n"; got.String() != want {
+			s.w.Fatalf("got %q, %v; want %q", got.String(), err, want)
 		}
 	})
 }

@@ -116,6 +116,7 @@ func TestUnfitRunsAreCountedAtTheStartAndCanBeAccepted(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.shows("/metrics", "\nholdfast_unfit_runs 2\n")
+	s.expect("POST", "/v1/bulk/workflows/accept?name=sent&until=0s", "", 404, "")
 	s.expect("POST", "/v1/bulk/workflows/accept?name=send&is=active&until=0s", "", 200, `{"matched":4,"done":4,"failed":0,"failures":[]}`)
 	if err := s.end(); err != nil {
 		t.Fatal(err)

@@ -29,6 +29,8 @@ func (p *traced) Turn(ctx context.Context, t *msg.Turn) *msg.Outcome {
 	switch m := t.Message; {
 	case strings.HasPrefix(m.Target.Kind, `\`) && !ofFrontend(m.Target.Kind) || m.Handler == msg.HandlerPromise: // no user code; its messages keep the trace of its input
 		return p.Program.Turn(ctx, t)
+	case t.Checks(): // only executes a journal, which reports nothing
+		return p.Program.Turn(ctx, t)
 	case t.Mode == msg.ModeWorkflow:
 		return p.turnOfRun(ctx, t)
 	default:

@@ -67,7 +67,7 @@ func (c *commands) workflowRestart() *cobra.Command {
 }
 
 // runUsage describes the flag that chooses an earlier run.
-const runUsage = "an earlier `run`, from the column RUN of holdfast workflow runs"
+const runUsage = "an earlier `run`, by its number in the column RUN of workflow runs"
 
 func (c *commands) workflowRuns() *cobra.Command {
 	return &cobra.Command{

@@ -134,9 +134,6 @@ func (p *Partition) acceptDifferences(i *instance, d msg.Delivery) {
 
 // parkRun parks a workflow. Unfit says that its journal does not fit the code.
 func (p *Partition) parkRun(i *instance, reason string, unfit bool) {
-	p.park(i, nil, reason)
-	if i.live.parked.Unfit = unfit; unfit {
-		p.checks.unfit++
-	}
+	p.parkAs(i, nil, msg.Parked{Reason: reason, Unfit: unfit})
 	p.acceptOutcomes(i)
 }

@@ -51,9 +51,9 @@ func forgetRuns(r *msg.Record, runs []*field.Field) {
 
 // retire applies a ChangeRetire.
 func (f folding) retire(*msg.Change) {
-	i, known := f.i, f.i.workflow()
-	invariant.Check(known != nil && f.r.Workflow != nil, "%s: record %d retires a run without a header", i.ref, f.r.Index)
-	w := *known
+	i := f.i
+	invariant.Check(i.workflow() != nil && f.r.Workflow != nil, "%s: record %d retires a run without a header", i.ref, f.r.Index)
+	w := *i.workflow()
 	if !w.Status.Ended() {
 		lineage := w.LineageOrZero()
 		lineage.TerminatedBy = f.r.Workflow.LineageOrZero().RestartedBy

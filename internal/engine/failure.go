@@ -95,10 +95,18 @@ func (p *Partition) retryLater(i *instance, attempts uint32) {
 // park stops an instance until an operator resumes it or the server restarts. Its inputs
 // stay in the queue. Culprit is the input that is the reason, or nil.
 func (p *Partition) park(i *instance, culprit *input, reason string) {
-	if i.isUnfit() { // it is parked again for another reason
+	p.parkAs(i, culprit, msg.Parked{Reason: reason})
+}
+
+// parkAs is park with all of the reason. The instance may be parked already.
+func (p *Partition) parkAs(i *instance, culprit *input, why msg.Parked) {
+	if i.isUnfit() {
 		p.checks.unfit--
 	}
-	i.live.parked = &msg.Parked{Target: i.ref, Reason: reason, Since: p.now}
+	if why.Unfit {
+		p.checks.unfit++
+	}
+	why.Target, why.Since, i.live.parked = i.ref, p.now, &why
 	i.live.culprit = culprit
 	p.parked.Set(i.live.parked.Place(), i)
 	p.out.Report(msg.Reply{Parked: []msg.Parked{*i.live.parked}})

@@ -39,8 +39,11 @@ func (g *group) logProblems(loop int, r *msg.Reply) {
 	}
 	for i := range r.Parked {
 		p := &r.Parked[i]
-		logger.Warn("entity parked: deploy code that can process its input, resume it, or skip the input",
-			"kind", p.Target.Kind, "key", p.Target.Key, "reason", p.Reason)
+		advice := "entity parked: deploy code that can process its input, resume it, or skip the input"
+		if p.Unfit {
+			advice = "run parked: deploy code that fits its journal, or accept the difference"
+		}
+		logger.Warn(advice, "kind", p.Target.Kind, "key", p.Target.Key, "reason", p.Reason)
 	}
 	for i := range r.DeadLetters {
 		d := &r.DeadLetters[i]

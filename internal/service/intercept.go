@@ -73,7 +73,7 @@ func (i *Interceptor) surroundAttempt(t *msg.TaskRun, errors Errors, inner workf
 			return v
 		case err != nil:
 			own := errors.failed(err)
-			if failure != nil && errors.Declared(err) == failure { // a wrapped fault stays a fault
+			if failure != nil && errors.Declared(err) == failure { //nolint:errorlint // the very fault, wrapped, stays a fault
 				own.Retryable = v.Retryable
 			}
 			return own

@@ -19,6 +19,9 @@ const (
 // Act sends a copy of a request for each row of a survey, the oldest first. The action is
 // not atomic: a row that fails does not stop the others, and the end of ctx stops the rest.
 func (r *Reader) Act(ctx context.Context, q msg.Survey, shared msg.Request) (*answer.Bulk, *msg.Error) {
+	if shared.Operation == msg.OperationAccept && q.Kind != "" && !r.isWorkflow(q.Kind) {
+		return nil, msg.NotFound("unknown workflow %.100q: holdfast kinds lists the workflows", q.Kind)
+	}
 	q.Limit, q.Descending = targetsMax, false
 	sum, err := r.gather(ctx, q)
 	if err != nil {

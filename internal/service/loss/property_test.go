@@ -117,8 +117,10 @@ func dump(v reflect.Value) string {
 		return v.Interface().(time.Time).UTC().String()
 	case v.Type() == reflect.TypeFor[[]byte]():
 		return fmt.Sprintf("bytes %x", v.Bytes())
-	case v.CanInt(), v.CanUint():
-		return fmt.Sprintf("%d", v)
+	case v.CanInt():
+		return fmt.Sprint(v.Int())
+	case v.CanUint():
+		return fmt.Sprint(v.Uint())
 	case v.CanFloat() && v.Float() == math.Trunc(v.Float()):
 		return fmt.Sprintf("%.0f", v.Float())
 	case kind == reflect.Pointer && !v.IsNil():
