@@ -1,7 +1,9 @@
 package engine
 
 import (
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
@@ -68,6 +70,16 @@ func TestStopAfterATailCallReachesTheNextRun(t *testing.T) {
 				r.wantStatus("next", "cancelled")
 			})
 		}
+	}
+}
+
+func TestCancellationThatFindsAnExpiredRunOfAChainIsReported(t *testing.T) {
+	r := newTailRig(t)
+	r.submitFlow("parent", action{Do: "child", Name: "w", Sub: []action{tailToNext}})
+	r.advance(8 * 24 * time.Hour)
+	want(t, r.operate(msg.OperationTerminate, "parent"), "")
+	if got := r.unheard(); len(got) != 1 || !strings.Contains(got[0], "the cancellation from flow/parent finds no run") {
+		t.Errorf("got the reports %q, want one of the cancellation", got)
 	}
 }
 
