@@ -40,6 +40,7 @@ RULES = [
     "invalid (receiver|url|name of a subscription)",
     "--allow-url",
     "invalid SQL",
+    "the topic has no event",
     r"\.0+, want an integer",  # an integer in JSON Schema, and none in encoding/json
 ]
 
