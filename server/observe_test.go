@@ -1,12 +1,8 @@
 package server
 
 import (
-	"encoding/json"
 	"fmt"
 	"log/slog"
-	"os"
-	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
@@ -15,22 +11,6 @@ import (
 
 	"github.com/holdfast-io/holdfast"
 )
-
-func TestDashboardAndAlertsUseMetricsThatExist(t *testing.T) {
-	names := exported(t)
-	for _, file := range []string{"dashboard.json", "alerts.yaml"} {
-		text, err := os.ReadFile("../deploy/monitoring/" + file)
-		used := regexp.MustCompile(`(holdfast_[a-z_]+?)(_bucket|_count)?\b`).FindAllStringSubmatch(string(text), -1)
-		if err != nil || len(used) < 10 || strings.HasSuffix(file, ".json") && !json.Valid(text) {
-			t.Fatalf("%s is invalid, or has only %d metrics: %v", file, len(used), err)
-		}
-		for _, name := range used {
-			if !slices.Contains(names, name[1]) {
-				t.Errorf("%s uses %s, which is not exported", file, name[0])
-			}
-		}
-	}
-}
 
 func TestEventsAndMachinesLogWithTheirKeys(t *testing.T) {
 	tanks := holdfast.NewEntity[int]("tank")

@@ -1,13 +1,17 @@
-# Alerting rules for Prometheus. See docs/guide/observing.md.
+# Alerting rules for Prometheus, which must scrape at least once a minute. See docs/guide/observing.md.
+# Each alert has a case in server/alerts_test.go.
 groups:
   - name: holdfast
     rules:
       - alert: HoldfastDown
-        expr: max by (job) (max_over_time(holdfast_entities[1d])) unless max by (job) (holdfast_entities)
+        # A server exports the first metric from its start, and the second when it has recovered.
+        expr: >-
+          max by (job) (max_over_time(holdfast_request_duration_seconds_count{operation="call"}[1d]))
+          unless max by (job) (holdfast_entities)
         for: 3m
         labels: {severity: page}
         annotations:
-          summary: No server of the job reports. Read the end of its log.
+          summary: No server of the job runs, or none has recovered. Read the end of its log.
       - alert: HoldfastLogFull
         expr: holdfast_log_full > 0
         for: 1m
@@ -15,7 +19,7 @@ groups:
         annotations:
           summary: New work is refused. Make room on the disk.
       - alert: HoldfastUnavailable
-        expr: sum by (job) (rate(holdfast_request_errors_total{code="unavailable"}[2m])) > 0
+        expr: sum by (job) (rate(holdfast_request_errors_total{code="unavailable"}[3m])) > 0
         for: 5m
         labels: {severity: page}
         annotations:
@@ -26,6 +30,18 @@ groups:
         labels: {severity: page}
         annotations:
           summary: A part of the data has no node. Check the database and the nodes.
+      - alert: HoldfastDatabaseSilent
+        expr: holdfast_cluster_beat_age_seconds > 10
+        for: 2m
+        labels: {severity: page}
+        annotations:
+          summary: A node does not reach its database. Read /readyz and the log of the node.
+      - alert: HoldfastNoLeader
+        expr: max by (job) (holdfast_replica_leader) == 0
+        for: 2m
+        labels: {severity: page}
+        annotations:
+          summary: No replica leads, so none serves. Start the missing replicas.
       - alert: HoldfastParked
         expr: holdfast_parked_entities > 0
         for: 5m
@@ -51,7 +67,7 @@ groups:
         annotations:
           summary: The log grows until the disk is full. Read the log of the server.
       - alert: HoldfastHandlersHang
-        expr: holdfast_executors_written_off + holdfast_activity_left_behind_attempts > 0
+        expr: holdfast_executors_written_off > 0 or holdfast_activity_left_behind_attempts > 0
         for: 15m
         labels: {severity: ticket}
         annotations:

@@ -1,0 +1,225 @@
+package server
+
+// These tests run the alerts and the dashboard of deploy/monitoring in Prometheus's own promtool.
+// The input is the scrape of three healthy replicas. A case changes the values of some series, and
+// can name only series that the scrape has, with all their labels.
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/holdfast-io/holdfast"
+	"github.com/holdfast-io/holdfast/internal/backup/feed"
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// courses has a value for each minute of some series, in the notation of promtool: 1+2x3 is 1 3 5 7,
+// and _x3 are three missing samples. A series is that of the leader; with the prefix "all ", that of each
+// replica. The name * stands for every series.
+type courses map[string]string
+
+// alertCases last 40 minutes.
+var alertCases = []struct {
+	name    string
+	courses courses
+	fires   string // the only alert that ever fires; empty: none
+}{
+	{"all is well", nil, ""},
+	{"one replica is gone", courses{"*": "0 stale"}, ""},
+	{"all are gone", courses{"all *": "0 stale"}, "HoldfastDown"},
+	{"none ever recovers", courses{"all holdfast_entities": "_"}, "HoldfastDown"},
+	{"all restart", courses{"all holdfast_entities": "5x9 stale _ 5x30"}, ""},
+	{"the disk is full", courses{"holdfast_log_full": "0x9 1x30"}, "HoldfastLogFull"},
+	{"requests keep failing", courses{`holdfast_request_errors_total{code="unavailable"}`: "_x9 1+1x30"}, "HoldfastUnavailable"},
+	{"requests fail in one failover", courses{`holdfast_request_errors_total{code="unavailable"}`: "1x9 400 900x30"}, ""},
+	{"a group has no node", courses{"holdfast_cluster_unserved_groups": "0x9 1x30"}, "HoldfastGroupsUnserved"},
+	{"a group moves", courses{"holdfast_cluster_unserved_groups": "0x9 1 0x30"}, ""},
+	{"the database is gone", courses{"holdfast_cluster_beat_age_seconds": "0x9 30+60x30"}, "HoldfastDatabaseSilent"},
+	{"the database fails over", courses{"holdfast_cluster_beat_age_seconds": "0x9 30 0x30"}, ""},
+	{"no replica leads", courses{"all holdfast_replica_leader": "1x9 0x30"}, "HoldfastNoLeader"},
+	{"one replica is cut off", courses{"holdfast_replica_leader": "1x9 0x30"}, ""},
+	{"an entity is parked", courses{"holdfast_parked_entities": "0x9 1x30"}, "HoldfastParked"},
+	{"a run does not fit", courses{"holdfast_unfit_runs": "0x9 1x30"}, "HoldfastUnfitRuns"},
+	{"one message is given up", courses{"holdfast_dead_letters_total": "0x9 1x30"}, "HoldfastDeadLetters"},
+	{"a restart forgets old dead letters", courses{"holdfast_dead_letters_total": "7x9 0x30"}, ""},
+	{"checkpoints keep failing", courses{"holdfast_checkpoint_failures_total": "0x9 1+1x30"}, "HoldfastCheckpointsFail"},
+	{"one checkpoint fails", courses{"holdfast_checkpoint_failures_total": "0x9 1x30"}, ""},
+	{"a handler hangs", courses{"holdfast_executors_written_off": "0x9 1x30"}, "HoldfastHandlersHang"},
+	{"an activity hangs", courses{`holdfast_activity_left_behind_attempts{activity="pack"}`: "0x9 3x30"}, "HoldfastHandlersHang"},
+	{"an activity returns late", courses{`holdfast_activity_left_behind_attempts{activity="pack"}`: "0x9 3x5 0x25"}, ""},
+	{"a daily backup is missed", courses{`holdfast_backup_behind_seconds{target="nightly"}`: "89000+60x40"}, "HoldfastBackupBehind"},
+	{"a daily backup is made", courses{`holdfast_backup_behind_seconds{target="nightly"}`: "86000+60x9 0+60x30"}, ""},
+}
+
+func monitoringFile(t *testing.T, name string) (path, text string) {
+	t.Helper()
+	path, err := filepath.Abs("../deploy/monitoring/" + name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	content, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return path, string(content)
+}
+
+func TestEachAlertHasACaseAndARowInTheGuide(t *testing.T) {
+	_, rules := monitoringFile(t, "alerts.yaml")
+	_, guide := monitoringFile(t, "../../docs/guide/observing.md")
+	fired := map[string]bool{}
+	for _, c := range alertCases {
+		fired[c.fires] = true
+	}
+	alerts := regexp.MustCompile(`alert: (\w+)`).FindAllStringSubmatch(rules, -1)
+	if len(alerts) != len(fired)-1 {
+		t.Errorf("got %d alerts, and cases for %d", len(alerts), len(fired)-1)
+	}
+	for _, alert := range alerts {
+		if !fired[alert[1]] {
+			t.Errorf("%s fires in none of alertCases", alert[1])
+		}
+		if !strings.Contains(guide, "| `"+alert[1]+"` |") {
+			t.Errorf("observing.md has no row for %s", alert[1])
+		}
+	}
+}
+
+func TestAlertsAndDashboardWorkInPrometheus(t *testing.T) {
+	t.Parallel()
+	if _, err := exec.LookPath("promtool"); err != nil {
+		t.Skip("promtool is not installed; Debian has it in the package prometheus")
+	}
+	scrapes := scrapeHealthyReplicas(t)
+	path, rules := monitoringFile(t, "alerts.yaml")
+	var groups []any
+	for _, c := range alertCases {
+		want := []any{}
+		if c.fires != "" {
+			want = append(want, map[string]any{"labels": `{alertname="` + c.fires + `"}`, "value": 1})
+		}
+		groups = append(groups, map[string]any{"name": c.name, "interval": "1m", "input_series": inputSeries(t, scrapes, rules, c.courses),
+			"promql_expr_test": []any{promQuery(`group by (alertname) (count_over_time(ALERTS{alertstate="firing"}[1h])) # `+c.name, want...)}})
+	}
+	file, err := json.Marshal(map[string]any{"rule_files": []string{path}, "tests": append(groups, dashboardCase(t, scrapes))})
+	path = filepath.Join(t.TempDir(), "test.json")
+	if err != nil || os.WriteFile(path, file, 0o600) != nil {
+		t.Fatalf("%s was not written: %v", path, err)
+	}
+	if out, err := exec.CommandContext(t.Context(), "promtool", "test", "rules", path).CombinedOutput(); err != nil {
+		t.Errorf("promtool: %v\n%s", err, out)
+	}
+}
+
+func promQuery(expression string, samples ...any) any {
+	return map[string]any{"expr": expression, "eval_time": "39m", "exp_samples": samples}
+}
+
+// dashboardCase wants a result from each query, with the labels of its legend.
+func dashboardCase(t *testing.T, scrapes []map[string]string) any {
+	t.Helper()
+	_, text := monitoringFile(t, "dashboard.json")
+	var dashboard struct {
+		Panels []struct {
+			Targets []struct{ Expr, LegendFormat string }
+		}
+	}
+	if err := json.Unmarshal([]byte(text), &dashboard); err != nil || len(dashboard.Panels) == 0 {
+		t.Fatalf("the dashboard has no panels: %v", err)
+	}
+	variables := strings.NewReplacer("$job", "holdfast", "$__rate_interval", "4m", "$__range", "30m")
+	var queries []any
+	for _, panel := range dashboard.Panels {
+		for _, target := range panel.Targets {
+			expression := variables.Replace(target.Expr)
+			for _, label := range regexp.MustCompile(`{{(\w+)}}`).FindAllStringSubmatch(target.LegendFormat, -1) {
+				expression = fmt.Sprintf("(%s) unless on (%s) vector(1)", expression, label[1])
+			}
+			queries = append(queries, promQuery("group("+expression+")", map[string]any{"value": 1}))
+			if target.LegendFormat == "checkpoint" { // a replica that does not lead makes none
+				queries = append(queries, promQuery(expression, map[string]any{"value": 7}))
+			}
+		}
+	}
+	input := inputSeries(t, scrapes, text, courses{"all holdfast_checkpoint_age_seconds": "0+60x40", "holdfast_checkpoint_age_seconds": "7x40"})
+	return map[string]any{"name": "dashboard", "interval": "1m", "input_series": input, "promql_expr_test": queries}
+}
+
+// inputSeries returns the series of the metrics that a file uses, with the labels that Prometheus adds.
+func inputSeries(t *testing.T, scrapes []map[string]string, file string, changed courses) (input []any) {
+	t.Helper()
+	for series := range changed {
+		if series = strings.TrimPrefix(series, "all "); series != "*" && scrapes[0][series] == "" {
+			t.Errorf("a case has the series %s, which no server exports", series)
+		}
+	}
+	used := regexp.MustCompile(`(holdfast|process)_\w+`).FindAllString(file, -1)
+	for instance, scrape := range scrapes {
+		for _, series := range slices.Sorted(maps.Keys(scrape)) {
+			name, labels, _ := strings.Cut(strings.TrimSuffix(series, "}"), "{")
+			if !slices.Contains(used, name) || strings.Contains(labels, "operation=") && !strings.Contains(labels, `"call"`) {
+				continue // promtool is slow with many series
+			}
+			values := scrape[series] + "x40"
+			for _, key := range []string{"all *", "all " + series, "*", series} {
+				if course, ok := changed[key]; ok && (instance == 0 || strings.HasPrefix(key, "all ")) {
+					values = course
+				}
+			}
+			input = append(input, map[string]any{"series": fmt.Sprintf(`%s{job="holdfast",instance="%d",%s}`, name, instance, labels), "values": values})
+		}
+	}
+	return input
+}
+
+// scrapeHealthyReplicas returns the value of each series of three replicas, the leader first. The
+// leader has an activity and a backup, and has refused a request long ago.
+func scrapeHealthyReplicas(t *testing.T) (scrapes []map[string]string) {
+	t.Helper()
+	pack := holdfast.NewActivity[int, int]("pack").Handle(func(_ context.Context, n int) (int, error) { return n, nil })
+	var replicas []*runningServer
+	for _, c := range replicaConfigs(t) {
+		c.App = holdfast.NewApp("shop", pack)
+		replicas = append(replicas, startServer(t, c))
+	}
+	for _, r := range replicas {
+		r.waitAddress().awaitAnswer("/readyz", `"ready"`)
+	}
+	first := slices.IndexFunc(replicas, func(r *runningServer) bool { return r.replica.Load().term.Load() != nil })
+	if first < 0 {
+		t.Fatal("no replica leads")
+	}
+	replicas[0], replicas[first] = replicas[first], replicas[0]
+	replicas[0].metrics.errors.add(msg.CodeUnavailable)
+	backups := replicas[0].metrics.backups.feed.Load()
+	status, refused := backups.Register(feed.Report{Target: "nightly"})
+	if refused == nil {
+		_, refused = backups.Register(feed.Report{Target: "nightly", Timeline: status.Timeline, Until: status.Time})
+	}
+	if refused != nil {
+		t.Fatal(refused)
+	}
+	for _, r := range replicas {
+		_, text := r.ask("GET", "/metrics", "")
+		scrape := map[string]string{}
+		for _, sample := range regexp.MustCompile(`(?m)^(\w.*) (\S+)$`).FindAllStringSubmatch(text, -1) {
+			scrape[sample[1]] = sample[2]
+		}
+		scrapes = append(scrapes, scrape)
+	}
+	for _, r := range replicas {
+		if err := r.end(); err != nil {
+			t.Error(err)
+		}
+	}
+	return scrapes
+}
