@@ -3,6 +3,7 @@ package cli
 import (
 	"fmt"
 	"os/exec"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -12,19 +13,28 @@ import (
 
 func (c *commands) newProject() *cobra.Command {
 	project := scaffold.Project{Version: server.Version()}
+	chosen := map[scaffold.Template]*bool{}
 	cmd := &cobra.Command{
-		Use: "new NAME", Short: "Create a small project that runs, with its test", Example: "  holdfast new shop --workflow\n  holdfast new github.com/acme/orders",
+		Use: "new NAME", Short: "Create a small project that runs", Example: "  holdfast new shop --workflow\n  holdfast new cart --cloudstate\n  holdfast new github.com/acme/orders",
 		Args: positional(1, "NAME"),
 		RunE: func(cmd *cobra.Command, arguments []string) error {
+			for template, isChosen := range chosen {
+				if *isChosen && project.Template != "" {
+					return usagef("--workflow, --cloudstate and --kar exclude each other")
+				} else if *isChosen {
+					project.Template = template
+				}
+			}
+			if !project.IsGo() && project.Module+project.Checkout != "" {
+				return usagef("--%s writes JavaScript: leave out --module and --checkout, which are for Go", project.Template)
+			}
 			project = project.Named(arguments[0])
 			readme, err := project.Write()
 			if err != nil {
 				return err
 			}
-			tidy := exec.CommandContext(cmd.Context(), "go", "mod", "tidy")
-			tidy.Dir, tidy.Stderr = project.Dir, c.process.Stderr
-			if err := tidy.Run(); err != nil {
-				return fmt.Errorf("%s is created, without its modules: %w; run go mod tidy there, with Go 1.26 or newer", project.Dir, err)
+			if err := c.installDependencies(cmd, project); err != nil {
+				return err
 			}
 			if c.json {
 				return c.printValue(map[string]string{"directory": project.Dir})
@@ -32,8 +42,23 @@ func (c *commands) newProject() *cobra.Command {
 			return c.print(fmt.Appendf(nil, "Go to the new project:\n\n    cd %s\n\n%s", project.Dir, readme))
 		},
 	}
-	cmd.Flags().BoolVar(&project.Workflow, "workflow", false, "begin with a workflow instead of an entity")
+	chosen[scaffold.Workflow] = cmd.Flags().Bool("workflow", false, "begin with a workflow instead of an entity")
+	chosen[scaffold.Cloudstate] = cmd.Flags().Bool("cloudstate", false, "begin with a user function for Cloudstate, in JavaScript")
+	chosen[scaffold.KAR] = cmd.Flags().Bool("kar", false, "begin with an actor for KAR, in JavaScript")
 	cmd.Flags().StringVar(&project.Module, "module", "", "`path` of the module (default: NAME if it is such a path, otherwise example.com/NAME)")
 	cmd.Flags().StringVar(&project.Checkout, "checkout", "", "use the Holdfast in this `directory` instead of a release")
 	return cmd
+}
+
+func (c *commands) installDependencies(cmd *cobra.Command, project scaffold.Project) error {
+	line, needs := []string{"go", "mod", "tidy"}, "Go 1.26"
+	if !project.IsGo() {
+		line, needs = []string{"npm", "install", "--no-audit", "--no-fund", "--loglevel=error"}, "Node 20"
+	}
+	install := exec.CommandContext(cmd.Context(), line[0], line[1:]...)
+	install.Dir, install.Stderr = project.Dir, c.process.Stderr
+	if err := install.Run(); err != nil {
+		return fmt.Errorf("%s is created, without its dependencies: %w; run %s there, with %s or newer", project.Dir, err, strings.Join(line, " "), needs)
+	}
+	return nil
 }

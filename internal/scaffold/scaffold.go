@@ -3,7 +3,7 @@
 // Invariants:
 //
 //  1. It writes only into a directory that it has created.
-//  2. The project uses the Holdfast that has made it: a release or a build from the module cache by
+//  2. A project in Go uses the Holdfast that has made it: a release or a build from the module cache by
 //     its version, and another build by its checkout.
 package scaffold
 
@@ -12,6 +12,7 @@ import (
 	"embed"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path"
 	"path/filepath"
@@ -20,7 +21,9 @@ import (
 	"strings"
 )
 
-//go:embed templates
+// templates has a directory for each Template. Go files end with .txt, which the project's lack.
+//
+//go:embed all:templates
 var templates embed.FS
 
 const module = "github.com/holdfast-io/holdfast"
@@ -34,13 +37,24 @@ var (
 	validName    = regexp.MustCompile(`^[a-z][a-z0-9_-]{0,62}$`)
 )
 
+// Template is what a project begins with.
+type Template string
+
+// The templates. Those for Cloudstate and KAR are in JavaScript.
+const (
+	Entity     Template = "entity"
+	Workflow   Template = "workflow"
+	Cloudstate Template = "cloudstate"
+	KAR        Template = "kar"
+)
+
 // Project describes a new project.
 type Project struct {
-	Dir      string // its last element is the name
-	Module   string // default example.com/NAME
-	Workflow bool   // a workflow instead of an entity
-	Version  string // of Holdfast
-	Checkout string // of Holdfast, to use instead of Version
+	Dir      string   // its last element is the name
+	Template Template // default Entity
+	Module   string   // default example.com/NAME
+	Version  string   // of Holdfast
+	Checkout string   // of Holdfast, to use instead of Version
 
 	source string // of this file, for tests
 }
@@ -56,37 +70,53 @@ func (p Project) Named(argument string) Project {
 	return p
 }
 
-// Write creates the project without go.sum. It returns its README, with a note if go.mod names a checkout.
+// IsGo reports whether the project is a Go module, and not a package of npm.
+func (p Project) IsGo() bool { return p.Template != Cloudstate && p.Template != KAR }
+
+// Write creates the project without its dependencies. It returns its README, with a note if go.mod names a checkout.
 func (p Project) Write() (readme string, err error) {
-	name, template := filepath.Base(p.Dir), "entity"
-	if p.Workflow {
-		template = "workflow"
-	}
+	name := filepath.Base(p.Dir)
 	if !validName.MatchString(name) {
 		return "", fmt.Errorf("the name is %q: want lower-case letters, digits and dashes, beginning with a letter", name)
 	}
-	if p.Module = cmp.Or(p.Module, "example.com/"+name); !validModule.MatchString(p.Module) {
-		return "", fmt.Errorf("the module is %q: want a path such as github.com/acme/orders", p.Module)
+	files, note := map[string]string{".gitignore": "/node_modules/\n/holdfast-data/\n*.desc\n"}, ""
+	if p.IsGo() {
+		if files, note, err = p.moduleFiles(name); err != nil {
+			return "", err
+		}
 	}
-	requirement, checkout, err := p.requirement()
+	root := "templates/" + string(cmp.Or(p.Template, Entity))
+	err = fs.WalkDir(templates, root, func(file string, entry fs.DirEntry, err error) error {
+		if err != nil || entry.IsDir() {
+			return err
+		}
+		text, err := templates.ReadFile(file)
+		files[strings.TrimSuffix(file[len(root)+1:], ".txt")] = strings.ReplaceAll(string(text), "NAME", name)
+		return err
+	})
 	if err != nil {
 		return "", err
-	}
-	files := map[string]string{"go.mod": "module " + p.Module + "\n\ngo 1.26.0\n\n" + requirement, ".gitignore": "/" + name + "\n/holdfast-data/\n"}
-	for _, file := range []string{"main.go", "main_test.go", "README.md"} {
-		text, _ := templates.ReadFile("templates/" + template + "/" + file + ".txt") // it is embedded
-		files[file] = strings.ReplaceAll(string(text), "NAME", name)
 	}
 	if err := os.Mkdir(p.Dir, 0o777); err != nil {
 		return "", fmt.Errorf("%w; name a new directory", err)
 	}
 	for file, text := range files {
-		err = errors.Join(err, os.WriteFile(filepath.Join(p.Dir, file), []byte(text), 0o666))
+		file = filepath.Join(p.Dir, file)
+		err = errors.Join(err, os.MkdirAll(filepath.Dir(file), 0o777), os.WriteFile(file, []byte(text), 0o666))
 	}
-	if readme = files["README.md"]; checkout != "" {
-		readme += fmt.Sprintf("\ngo.mod points to the checkout %s. To build on another machine, require a version in place of its line replace.\n", checkout)
+	return files["README.md"] + note, err
+}
+
+// moduleFiles returns the files of a Go module that no template has, and a note if go.mod names a checkout.
+func (p Project) moduleFiles(name string) (files map[string]string, note string, err error) {
+	if p.Module = cmp.Or(p.Module, "example.com/"+name); !validModule.MatchString(p.Module) {
+		return nil, "", fmt.Errorf("the module is %q: want a path such as github.com/acme/orders", p.Module)
 	}
-	return readme, err
+	requirement, checkout, err := p.requirement()
+	if checkout != "" {
+		note = fmt.Sprintf("\ngo.mod points to the checkout %s. To build on another machine, require a version in place of its line replace.\n", checkout)
+	}
+	return map[string]string{"go.mod": "module " + p.Module + "\n\ngo 1.26.0\n\n" + requirement, ".gitignore": "/" + name + "\n/holdfast-data/\n"}, note, err
 }
 
 // requirement returns the lines of go.mod that name Holdfast, and the checkout in them.
