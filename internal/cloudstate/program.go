@@ -114,7 +114,7 @@ func (Program) Describe() program.Description {
 	d := program.Description{App: "cloudstate", Activities: []program.Activity{{Name: Activity, Remote: true}}}
 	for _, kind := range []string{KindAction, KindCRDT, KindEventSourced, KindValue} {
 		d.Kinds = append(d.Kinds, msg.Kind{Name: kind, Prompt: true, Handlers: all})
-		d.Views = append(d.Views, program.View{Kind: kind, Show: show})
+		d.Views = append(d.Views, program.View{Kind: kind, Show: show, Explain: explain})
 	}
 	return d
 }

@@ -56,10 +56,8 @@ func show(of msg.Ref, state *msg.Snapshot) ([]byte, error) {
 	if err := s.open(state); err != nil {
 		return nil, err
 	}
-	v := view{Sequence: s.sequence(), Queued: s.root.Next - s.root.First, Waiting: s.root.Plans, Deleted: s.root.Deleted}
-	if s.root.Problem != "" {
-		v.Problem = &problemView{s.root.ProblemTime.Std(), s.root.Problem}
-	}
+	v := viewOfRoot(&s.root)
+	v.Sequence = s.sequence()
 	if v.Queued > 0 {
 		var c Command
 		if err := s.entry(fieldQueue, placeKey(s.root.First), &c); err != nil {
@@ -88,6 +86,14 @@ func show(of msg.Ref, state *msg.Snapshot) ([]byte, error) {
 		return nil, err
 	}
 	return json.Marshal(v)
+}
+
+func viewOfRoot(r *Root) *view {
+	v := &view{Queued: r.Next - r.First, Waiting: r.Plans, Deleted: r.Deleted}
+	if r.Problem != "" {
+		v.Problem = &problemView{r.ProblemTime.Std(), r.Problem}
+	}
+	return v
 }
 
 func (s *stored) consumed() (sequences map[string]uint64, err error) {

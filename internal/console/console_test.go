@@ -213,12 +213,10 @@ func TestMissingPartsAreExplained(t *testing.T) {
 	serve(t, func(c *server.Config) { c.Console = server.ConsoleOff }).open("/ui/").has(`"not_found"`)
 }
 
-func TestEntityOfAnotherProcessSuggestsOnlyCommandsThatItTakes(t *testing.T) {
+func TestEntityOfAnotherProcessHasItsDetails(t *testing.T) {
 	t.Parallel()
 	s := serve(t, func(c *server.Config) { c.Frontends = []server.Frontend{server.Cloudstate(server.CloudstateConfig{})} })
-	if text := s.open("/ui/entities/cloudstate-value/a").has("holdfast get cloudstate-value a").text(); strings.Contains(text, "holdfast details") {
-		t.Errorf("got %s, want no holdfast details, which refuses this kind", text)
-	}
+	s.open("/ui/entities/cloudstate-value/a").has("It belongs to a program in another process.").has("holdfast details cloudstate-value a").has("Last changes")
 }
 
 func TestLivePageGetsChangedParts(t *testing.T) {

@@ -13,7 +13,7 @@ type entity struct {
 	answer.EntityDetails
 	Reminders []answer.Reminder `json:"reminders"`
 	TooLarge  *problem          `json:"-"` // the reason why State is missing
-	Foreign   bool              `json:"-"` // it belongs to a program in another process, and has only a state
+	Foreign   bool              `json:"-"` // it belongs to a program in another process, and takes no action
 	Kinds     kinds             `json:"-"`
 	Target    string            `json:"-"` // of actions
 	Handlers  []handlerForm     `json:"-"`
@@ -32,12 +32,10 @@ func (v *visit) entity(p *page, path []string) (err error) {
 	} else if optional(err) != nil {
 		return err
 	}
-	if err = v.api.get(address+"/_details", e); hasStatus(err, http.StatusBadRequest) {
-		e.Foreign = true
-		return nil
-	} else if err != nil {
+	if err = v.api.get(address+"/_details", e); err != nil {
 		return err
 	}
+	e.Foreign = len(e.Kinds.named(kind).Handlers) == 0
 	e.Handlers = v.handlerForms(p, e.Kinds.named(kind), func(read string) string { return address + "/" + join(read) + "?peek=true" }, "read", "update")
 	return optional(v.api.get(address+"/reminders", e))
 }

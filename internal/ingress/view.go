@@ -1,6 +1,7 @@
 package ingress
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -26,7 +27,9 @@ func (i *Ingress) doView(ctx context.Context, v *program.View, r *msg.Request) m
 	switch r.Operation {
 	case msg.OperationList:
 		return i.gather(ctx, &hidden)
-	case msg.OperationInspect, msg.OperationExists, msg.OperationWatch:
+	case msg.OperationDetails:
+		return i.viewDetails(ctx, v, &hidden)
+	case msg.OperationInspect, msg.OperationExists, msg.OperationWatch, msg.OperationReminders:
 	default:
 		return msg.Reply{Err: msg.Invalid("entities of kind %s can only be listed and inspected: change them through their application", r.Target.Kind)}
 	}
@@ -37,6 +40,23 @@ func (i *Ingress) doView(ctx context.Context, v *program.View, r *msg.Request) m
 			return msg.Reply{Err: msg.Errorf(msg.CodeFailed, "show %s: %v", r.Target, err)}
 		}
 		reply.State = &msg.Snapshot{Exists: s.Exists, Version: s.Version, Root: msg.Payload{Body: body}}
+	}
+	return reply
+}
+
+// viewDetails returns the details of an entity of a hidden kind. They need its state, which is read after them.
+func (i *Ingress) viewDetails(ctx context.Context, v *program.View, r *msg.Request) msg.Reply {
+	reply := i.sendAndWait(ctx, r)
+	if reply.Err != nil {
+		return reply
+	}
+	entity := i.sendAndWait(ctx, &msg.Request{Operation: msg.OperationInspect, Target: r.Target})
+	if entity.Err != nil {
+		return entity
+	}
+	reply.Details = cmp.Or(reply.Details, new(msg.Details))
+	if err := v.Explain(r.Target, cmp.Or(entity.State, new(msg.Snapshot)), reply.Details); err != nil {
+		return msg.Reply{Err: msg.Errorf(msg.CodeFailed, "show the details of %s: %v", r.Target, err)}
 	}
 	return reply
 }

@@ -117,6 +117,8 @@ type View struct {
 	Kind string
 	// Show returns the state of an entity as JSON.
 	Show func(of msg.Ref, s *msg.Snapshot) ([]byte, error)
+	// Explain rewrites the details of an entity in the terms of Show. Roots and values become JSON.
+	Explain func(of msg.Ref, s *msg.Snapshot, d *msg.Details) error
 }
 
 // Name returns the kind as operators write it: without its backslash.
