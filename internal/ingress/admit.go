@@ -75,14 +75,13 @@ func (i *Ingress) AdmitForwarded(r *msg.Request) *msg.Error {
 
 // checkReady returns an error unless the Ingress is open.
 func (i *Ingress) checkReady() *msg.Error {
-	err := i.Ready()
-	switch {
-	case err == nil:
+	switch i.state.Load() {
+	case open:
 		return nil
-	case i.state.Load() == stopping:
+	case stopping:
 		return ErrStopped
 	}
-	return msg.Errorf(msg.CodeUnavailable, "%v: try again later", err)
+	return msg.Errorf(msg.CodeUnavailable, "the server is recovering: try again later")
 }
 
 // findKind returns the kind of a request's target. It returns an error if an operation on

@@ -12,12 +12,13 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program"
 )
 
-// Config configures an Ingress. All fields but BodyBytesMax are required.
+// Config configures an Ingress. All fields but Stuck and BodyBytesMax are required.
 type Config struct {
 	Description  program.Description
 	Partitions   int
 	Command      func(msg.Partition, msg.Command) // sends a command to a partition
 	Room         func() error                     // returns an error if there is no room for new work
+	Stuck        func() error                     // returns why admitted requests would hang; may be nil
 	Now          func() msg.Time
 	Nonce        uint64 // random; distinguishes the invocations of this process from those of others
 	BodyBytesMax int    // default BodyBytesMaxDefault
@@ -135,13 +136,20 @@ func (i *Ingress) Fail(cause error) {
 // Inflight returns the number of calls to Do that wait for a reply.
 func (i *Ingress) Inflight() int { return int(i.inflight.Load()) }
 
-// Ready returns an error before Open and after Stop.
+// Ready returns an error before Open, after Stop, and while requests would hang. In that last case the
+// Ingress still admits them.
 func (i *Ingress) Ready() error {
-	switch i.state.Load() {
-	case starting:
-		return errors.New("the server is recovering")
-	case stopping:
+	state := i.state.Load()
+	if state == stopping {
 		return errors.New("the server is stopping")
+	}
+	if i.config.Stuck != nil {
+		if err := i.config.Stuck(); err != nil {
+			return err
+		}
+	}
+	if state == starting {
+		return errors.New("the server is recovering")
 	}
 	return nil
 }

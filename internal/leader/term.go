@@ -53,6 +53,9 @@ func interrupted(cause error) msg.Reply {
 	return msg.Reply{Err: msg.Errorf(msg.CodeUnavailable, "%v; the request may have been processed", cause)}
 }
 
+// Ready implements pool.Door.
+func (t *Term) Ready() error { return t.Ingress.Ready() }
+
 // SendHidden implements pool.Door.
 func (t *Term) SendHidden(r *msg.Request, w msg.Waiter) (leave func()) {
 	return t.Ingress.SendHidden(r, &confirming{t, t.Host.Now(), w})

@@ -221,6 +221,9 @@ func (r *Report) Fields(v *codec.Visitor) {
 func (c *Credit) Fields(v *codec.Visitor) { codec.Number(v, 1, 32, &c.Bytes) }
 
 // Fields implements Noun.
+func (p *Ping) Fields(v *codec.Visitor) { v.Text(1, &p.Unready) }
+
+// Fields implements Noun.
 func (g *Goodbye) Fields(v *codec.Visitor) { v.Text(1, &g.Reason) }
 
 // Fields implements Noun.

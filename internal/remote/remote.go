@@ -330,6 +330,11 @@ type Report struct {
 // Credit allows the other side to send more bytes.
 type Credit struct{ Bytes uint32 }
 
+// Ping keeps the lease. It is empty unless a server is not ready.
+type Ping struct {
+	Unready string // why requests would hang or be refused; it counts until the next Ping
+}
+
 // Goodbye ends a session.
 type Goodbye struct{ Reason string }
 

@@ -33,7 +33,7 @@ const schemaPath = "../../proto/holdfast/session/v1/session.proto"
 
 // messages has a value of each message of the protocol.
 var messages = []codec.Noun{&Hello{}, &Welcome{}, &Request{}, &Answer{}, &Assignment{}, &Completion{}, &Attempt{}, &Credit{}, &Goodbye{}, &Inactive{}, &Taken{},
-	&View{}, &Report{}, &Claim{}, &Eviction{}}
+	&View{}, &Report{}, &Claim{}, &Eviction{}, &Ping{}}
 
 // source has the names and comments of the source code.
 type source struct {
@@ -356,7 +356,7 @@ const schemaHead = `// The session between a server and a program in another pro
 //	6     Completion  program: reports the end of an attempt
 //	7     Attempt     server: the attempt is superseded
 //	8     Credit      both: the other side may send more bytes
-//	9     none        both: keeps the lease
+//	9     Ping        both: keeps the lease
 //	10    Goodbye     both: ends the session
 //	11    Inactive    program: has deactivated an actor
 //	12    Taken       server: completions are durable

@@ -19,6 +19,8 @@ import (
 // Door accepts requests for the hidden kinds of a frontend.
 type Door interface {
 	SendHidden(r *msg.Request, w msg.Waiter) (leave func())
+	// Ready returns why requests would hang or be refused, or nil. It does not wait.
+	Ready() error
 }
 
 // Model is a programming model: it gives the requests of processes their meaning.
@@ -198,6 +200,7 @@ func (p *Pool) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	conn.StartHeartbeat(p.config.Lease)
+	conn.ShareReadiness(p.door.Ready)
 	var reports session.ReportReader
 	p.disconnected(s, conn, conn.Receive(func(t session.FrameType, body []byte) error { return s.handleFrame(&reports, t, body) }))
 }

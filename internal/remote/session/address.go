@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"time"
 )
 
 // parseServers returns the host:port of each address in Server. The client uses TLS with all nodes if
@@ -34,10 +35,13 @@ func (c *ClientConfig) parseServers() (seeds []string) {
 	return seeds
 }
 
+// dialMax bounds the wait for a machine that does not answer. The system would try for minutes.
+const dialMax = 4 * time.Second
+
 // dialNetwork connects to another process. Nodes that list each other by IP address share the
 // certificate for the name in Server.
 func (c *ClientConfig) dialNetwork(ctx context.Context, address string) (net.Conn, error) {
-	conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+	conn, err := (&net.Dialer{Timeout: dialMax}).DialContext(ctx, "tcp", address)
 	if err != nil || c.serverName == "" {
 		return conn, err
 	}

@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -53,7 +54,7 @@ const (
 	FrameCompletion           // of an assignment
 	FrameStale                // Attempt that is superseded, to the client
 	FrameCredit               // from both sides
-	FramePing                 // without a message, from both sides
+	FramePing                 // from both sides
 	FrameGoodbye              // ends the session, from both sides
 	FrameInactive             // to the server
 	FrameTaken                // to the client
@@ -96,8 +97,9 @@ type Conn struct {
 	wrote  time.Time // time of the last write in flush
 	err    error     // why the connection has ended
 
-	owed int64 // bytes that were read and for which no credit was sent; of the reader
-	done chan struct{}
+	unready atomic.Pointer[string] // of the last ping; nil: there was none
+	owed    int64                  // bytes that were read and for which no credit was sent; of the reader
+	done    chan struct{}
 }
 
 // NewConn returns a Conn between two nodes of a cluster, which exchange no Hello. It has ended
@@ -382,7 +384,7 @@ func (c *Conn) Receive(handle func(t FrameType, body []byte) error) error {
 func (c *Conn) handleFrame(t FrameType, body []byte, handle func(t FrameType, body []byte) error) error {
 	switch t {
 	case FramePing:
-		return nil
+		return Decode("Ping", body, func(p *remote.Ping) { c.unready.Store(&p.Unready) })
 	case FrameCredit:
 		var credit remote.Credit
 		if err := codec.Decode("Credit", body, &credit); err != nil {
