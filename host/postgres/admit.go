@@ -62,11 +62,14 @@ func (c *Cluster) checkRights(ctx context.Context, tx pgx.Tx) error {
 	return err
 }
 
+// These are codes of errors for missing rights.
+const insufficientPrivilege, noUsableSchema = "42501", "3F000"
+
 // advise adds the remedy to an error for missing rights.
 func (c *Cluster) advise(err error) error {
-	const insufficientPrivilege, noUsableSchema = "42501", "3F000"
 	if errors.Is(err, errDenied) || hasCode(err, insufficientPrivilege) || hasCode(err, noUsableSchema) {
-		return fmt.Errorf("role %s lacks rights: %w; make it the owner of schema %s and its tables", c.connection.User, err, c.schema)
+		return fmt.Errorf("role %s lacks rights: %w; make it the owner of schema %s and its tables, and grant the rights in docs/guide/postgresql.md",
+			c.target.user, err, c.target.schema)
 	}
 	return err
 }

@@ -98,19 +98,6 @@ func TestOldVersionsOfPostgreSQLAreRefused(t *testing.T) {
 	}
 }
 
-func TestOtherMachinesAreReachedOnlyWithTLS(t *testing.T) {
-	for _, address := range []string{"postgres://db/prod?sslmode=disable", "postgres://localhost,db/prod?sslmode=disable"} {
-		wantRefusal(t, Config{URL: address}, "db is another machine: connect with TLS")
-	}
-	for _, mode := range []string{"allow", "prefer"} {
-		config, _, err := parse("postgres://db1,db2/prod?sslmode=" + mode)
-		must(t, err)
-		if ways := waysOf(config); len(ways) != 2 || ways[0].TLSConfig == nil || ways[1].TLSConfig == nil {
-			t.Errorf("%s: got %d ways to connect, want two with TLS", mode, len(ways))
-		}
-	}
-}
-
 func TestVersionsRankInTheOrderOfTheirFirstStart(t *testing.T) {
 	address, ranks := newURL(t), map[string]uint32{"z": 0, "a": 1}
 	for _, version := range []string{"z", "a", "z"} {

@@ -26,19 +26,20 @@ const format = 1
 
 // Cluster is the connection of one node to its database. It is safe for concurrent use.
 type Cluster struct {
-	config     Config
-	self       host.NodeID
-	connection *pgx.ConnConfig
-	schema     string
-	engine     engine
-	history    history
-	pool       *pgxpool.Pool // for all but Acquire and Append
-	writers    writers
-	commits    commits
-	identity   host.Identity
-	authority  authority.Authority
-	readers    chan struct{} // has an element for each long result that is being read
-	full       atomic.Int32  // appends that wait for space
+	config    Config
+	self      host.NodeID
+	target    *target
+	warnings  warnings
+	engine    engine
+	history   history
+	pool      *pgxpool.Pool // for all but Acquire and Append
+	writers   writers
+	commits   commits
+	identity  host.Identity
+	authority authority.Authority
+	readers   chan struct{} // has an element for each long result that is being read
+	pooled    bool          // the primary is behind a pooler
+	full      atomic.Int32  // appends that wait for space
 
 	mu          sync.Mutex // of Beat
 	session     *session   // has the lock of this node; nil: not connected
@@ -63,27 +64,20 @@ func Open(ctx context.Context, config Config) (*Cluster, error) {
 // newCluster returns a Cluster that has found its primary, and is not a node yet.
 func newCluster(ctx context.Context, config Config) (*Cluster, error) {
 	config = config.withDefaults()
-	connection, schema, err := parse(config.URL)
+	t, err := parse(config.URL)
 	if err != nil {
 		return nil, err
 	}
-	c := &Cluster{config: config, connection: connection, schema: schema, engine: postgreSQL{}}
+	for _, warning := range t.warnings {
+		config.Logger.Warn(warning)
+	}
+	c := &Cluster{config: config, target: t, engine: postgreSQL{}, warnings: warnings{logger: config.Logger, logged: map[string]time.Time{}}}
 	_, _ = rand.Read(c.self[:]) // never fails
-	pool, err := pgxpool.ParseConfig(connection.ConnString())
+	if c.history.timeline, err = c.findPrimary(ctx); err == nil {
+		err = c.openConnections(ctx)
+	}
 	if err != nil {
-		return nil, fmt.Errorf("database address: %w", err)
-	}
-	pool.ConnConfig, pool.MaxConns, c.readers = connection, pooledMax, make(chan struct{}, readersMax)
-	pool.AfterConnect = c.checkHistory
-	pool.BeforeConnect = func(_ context.Context, config *pgx.ConnConfig) error {
-		*config = *c.history.primary.Load().Copy()
-		return nil
-	}
-	if c.history.timeline, err = c.findPrimary(ctx); err != nil {
-		return nil, fmt.Errorf("connect to the database: %w", err)
-	}
-	if c.pool, err = pgxpool.NewWithConfig(ctx, pool); err != nil {
-		return nil, fmt.Errorf("connect to the database: %w", err)
+		return nil, c.advise(fmt.Errorf("connect to the database: %w", err))
 	}
 	return c, nil
 }
@@ -112,7 +106,7 @@ func (c *Cluster) prepare(ctx context.Context) error {
 		return fmt.Errorf("look for the tables: %w", err)
 	}
 	if !exists {
-		if err := c.create(ctx, tx, c.schema); err != nil {
+		if err := c.create(ctx, tx); err != nil {
 			return err
 		}
 	}
@@ -128,8 +122,8 @@ func (c *Cluster) prepare(ctx context.Context) error {
 	return tx.Commit(ctx)
 }
 
-func (c *Cluster) create(ctx context.Context, tx pgx.Tx, schema string) error {
-	partitions, groups := c.config.Partitions, c.config.Groups
+func (c *Cluster) create(ctx context.Context, tx pgx.Tx) error {
+	schema, partitions, groups := c.target.schema, c.config.Partitions, c.config.Groups
 	if partitions == 0 {
 		partitions = partitionsDefault
 	}
@@ -139,6 +133,9 @@ func (c *Cluster) create(ctx context.Context, tx pgx.Tx, schema string) error {
 	if groups > partitions {
 		return fmt.Errorf("%d groups for %d partitions: each group needs a partition", groups, partitions)
 	}
+	if err := c.refuseStray(ctx, tx); err != nil {
+		return err
+	}
 	// CREATE SCHEMA IF NOT EXISTS wants the right to create schemas also if there is one.
 	found, err := tx.Exec(ctx, `SELECT FROM pg_namespace WHERE nspname = $1`, schema)
 	if err == nil && found.RowsAffected() == 0 {
@@ -147,7 +144,10 @@ func (c *Cluster) create(ctx context.Context, tx pgx.Tx, schema string) error {
 	if err != nil {
 		return fmt.Errorf("create schema %s: %w", schema, err)
 	}
-	if _, err := tx.Conn().PgConn().Exec(ctx, schemaSQL).ReadAll(); err != nil {
+	const duplicateTable, duplicateType = "42P07", "42710"
+	if _, err := tx.Conn().PgConn().Exec(ctx, schemaSQL).ReadAll(); hasCode(err, duplicateTable) || hasCode(err, duplicateType) {
+		return c.schemaInUse(err)
+	} else if err != nil {
 		return fmt.Errorf("create the tables: %w", err)
 	}
 	signer, err := authority.New()
@@ -164,11 +164,18 @@ func (c *Cluster) create(ctx context.Context, tx pgx.Tx, schema string) error {
 	return nil
 }
 
+func (c *Cluster) schemaInUse(sign error) error {
+	return fmt.Errorf("%w: another program uses schema %s: add ?schema=NAME with a new name to the address: %w", host.ErrIncompatible, c.target.schema, sign)
+}
+
 func (c *Cluster) identify(ctx context.Context, tx pgx.Tx) error {
+	const undefinedColumn = "42703"
 	var found int
 	err := tx.QueryRow(ctx, `SELECT format, partitions, groups, certificate, key FROM cluster`).Scan(
 		&found, &c.identity.Partitions, &c.identity.Groups, &c.authority.Certificate, &c.authority.Key)
 	switch {
+	case hasCode(err, undefinedColumn):
+		return c.schemaInUse(fmt.Errorf("table cluster: %w", err))
 	case err != nil:
 		return fmt.Errorf("read the cluster: %w", err)
 	case found != format:
@@ -203,12 +210,16 @@ func (c *Cluster) Host(ctx context.Context, number uint16, last msg.Epoch) (host
 	case msg.Epoch(epoch) != last:
 		return nil, fmt.Errorf("open log group %d after epoch %d: %w by epoch %d", number, last, host.ErrFenced, epoch)
 	}
-	// Acquire would connect, too, but by then the old owner has stopped the group.
-	s, err := c.connect(ctx)
+	// Acquire would find out that no writer works, too, but by then the old owner has stopped the group.
+	c.writers.addGroup()
+	ping := func(ctx context.Context, s *session) error { return s.Ping(ctx) }
+	if err = c.write(ctx, ping); err != nil && ctx.Err() == nil {
+		err = c.write(ctx, ping) // the first one may have met an idle session of a server that has restarted
+	}
 	if err != nil {
+		c.writers.removeGroup()
 		return nil, fmt.Errorf("open log group %d: %w", number, err)
 	}
-	c.writers.addGroup(s)
 	g.oldest = msg.FrameNumber(oldest)
 	g.ctx, g.cancel = context.WithCancel(context.Background())
 	return g, nil

@@ -74,6 +74,7 @@ func (g *group) store(f *host.Frame, hash host.FrameHash) (stored bool, err erro
 	}
 	if leads {
 		g.gather(before)
+		g.cluster.writers.await(g.ctx) // frames join while all writers are busy
 		g.cluster.commits.seal()
 		if len(c.frames.groups) == 1 {
 			defer close(c.done)

@@ -34,8 +34,11 @@ type postgreSQL struct{}
 
 var _ engine = postgreSQL{}
 
+// timeline reads the name of any file of the WAL, which begins with the timeline. It does not ask
+// for the current position, which some services refuse, and it prepares no statement, because the
+// connection may end at a pooler of transactions.
 func (postgreSQL) timeline(ctx context.Context, conn *pgx.Conn) (timeline int64, err error) {
-	err = conn.QueryRow(ctx, `SELECT ('x' || substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8))::bit(32)::bigint`).Scan(&timeline)
+	err = conn.QueryRow(ctx, `SELECT ('x' || substr(pg_walfile_name('1/1'), 1, 8))::bit(32)::bigint`, pgx.QueryExecModeExec).Scan(&timeline)
 	return timeline, err
 }
 

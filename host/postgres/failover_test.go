@@ -66,7 +66,7 @@ func TestFailoverEndsEveryNode(t *testing.T) {
 	w := own(t, primary.URL())
 	standby := newStandby(t, primary)
 	both := urlOf(address(t, primary), address(t, standby))
-	w.cluster.connection, _, _ = parse(both)
+	w.cluster.target, _ = parse(both)
 	primary.Kill()
 	must(t, standby.Promote())
 	if err := w.append(1); !errors.Is(err, host.ErrDead) {

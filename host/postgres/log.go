@@ -194,20 +194,16 @@ var errFull = fmt.Errorf("%w: the disk of the database is full", host.ErrFull)
 // reads.
 func (g *group) Confirm(epoch msg.Epoch) error {
 	_, owner := g.known()
-	ctx, cancel := context.WithTimeout(g.ctx, g.cluster.config.answerTimeout)
-	defer cancel()
-	s, err := g.cluster.connect(ctx) // the pool does not notice warnings
+	err := g.cluster.write(g.ctx, func(ctx context.Context, s *session) error {
+		tag, err := s.Exec(ctx, `UPDATE log_group SET writes = writes + 1
+			WHERE id = $1 AND epoch = $2 AND owner IS NOT DISTINCT FROM $3`, int(g.number), int64(epoch), owner)
+		if err == nil && tag.RowsAffected() == 0 {
+			return host.ErrFenced
+		}
+		return err
+	})
 	if err != nil {
 		return fmt.Errorf("confirm epoch %d of log group %d: %w", epoch, g.number, err)
-	}
-	defer s.hangUp()
-	tag, err := s.Exec(ctx, `UPDATE log_group SET writes = writes + 1
-		WHERE id = $1 AND epoch = $2 AND owner IS NOT DISTINCT FROM $3`, int(g.number), int64(epoch), owner)
-	switch err = errors.Join(err, s.confirmed()); {
-	case err != nil:
-		return fmt.Errorf("confirm epoch %d of log group %d: %w", epoch, g.number, err)
-	case tag.RowsAffected() == 0:
-		return fmt.Errorf("confirm epoch %d of log group %d: %w", epoch, g.number, host.ErrFenced)
 	}
 	return nil
 }

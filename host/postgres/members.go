@@ -34,7 +34,7 @@ func (c *Cluster) Beat(ctx context.Context) (d host.Directory, err error) {
 	defer cancel()
 	if err := c.attend(ctx); err != nil {
 		c.hangUp()
-		return d, fmt.Errorf("connect to the database: %w", err)
+		return d, c.advise(fmt.Errorf("connect to the database: %w", err))
 	}
 	lives, asked := false, c.config.Now()
 	batch := &pgx.Batch{}
@@ -50,14 +50,21 @@ func (c *Cluster) Beat(ctx context.Context) (d host.Directory, err error) {
 		d.Groups, err = pgx.CollectRows(rows, scanOwnership)
 		return err
 	})
-	batch.Queue(clockSQL).QueryRow(func(row pgx.Row) error {
-		return row.Scan(&d.Now)
+	process := processOf(c.session.Conn)
+	batch.Queue(clockSQL + `, pg_backend_pid()`).QueryRow(func(row pgx.Row) error {
+		return row.Scan(&d.Now, &process)
 	})
 	err = errors.Join(c.session.SendBatch(ctx, batch).Close(), c.session.confirmed())
 	switch {
+	case process != processOf(c.session.Conn), hasCode(err, unknownStatement): // the pooler has changed its mode
+		c.hangUp()
+		return d, c.die(errShared)
+	case errors.Is(err, context.DeadlineExceeded):
+		c.hangUp()
+		return d, fmt.Errorf("beat: %v has not answered, or waits for its synchronous standby: %w", c.history.primary.Load(), err)
 	case err != nil:
 		c.hangUp()
-		return d, fmt.Errorf("beat: %w", err)
+		return d, c.advise(fmt.Errorf("beat: %w", err))
 	case !lives:
 		return d, host.ErrDead
 	}

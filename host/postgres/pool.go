@@ -6,13 +6,36 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// A node has a connection for its beat, one for each of its log groups, and a pool.
-const (
-	pooledMax  = 6 // connections of the pool
-	readersMax = 4 // of them load log groups; the others stay free for short statements
-)
+// openPool opens the connections for all but beats, Acquire and Append.
+func (c *Cluster) openPool(ctx context.Context, size int) error {
+	pool, err := pgxpool.ParseConfig(c.history.primary.Load().parameters.pairs())
+	if err != nil {
+		return withoutAddress(err)
+	}
+	pool.MaxConns = int32(size)
+	pool.BeforeConnect = func(_ context.Context, config *pgx.ConnConfig) error {
+		current, err := c.history.primary.Load().config()
+		if err != nil {
+			return err
+		}
+		*config = *current
+		config.OnNotice = c.warnings.notice
+		return nil
+	}
+	pool.AfterConnect = func(ctx context.Context, conn *pgx.Conn) error {
+		ctx, cancel := context.WithTimeout(ctx, c.config.answerTimeout)
+		defer cancel()
+		if err := configure(ctx, conn, c.target.settings); err != nil {
+			return err
+		}
+		return c.checkHistory(ctx, conn)
+	}
+	c.pool, err = pgxpool.NewWithConfig(ctx, pool)
+	return err
+}
 
 // exec runs a statement once.
 func (c *Cluster) exec(ctx context.Context, sql string, arguments ...any) error {

@@ -9,7 +9,6 @@ import (
 	"sync/atomic"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/holdfast-io/holdfast/host"
 )
@@ -17,30 +16,10 @@ import (
 // history ties a node to the commits that it has seen. A server that took the place of the
 // primary may lack some of them, while the node has their effects in memory (docs/adr/0028).
 type history struct {
-	primary  atomic.Pointer[pgx.ConnConfig] // the server that new connections go to
-	timeline int64                          // at the start of the node
-	beat     atomic.Int64                   // the last confirmed one
-	broken   atomic.Pointer[error]          // why this node must not use the database any more
-}
-
-// serversOf returns a configuration for each server of a database.
-func serversOf(config *pgx.ConnConfig) (servers []*pgx.ConnConfig) {
-	for _, way := range waysOf(config) {
-		n := slices.IndexFunc(servers, func(s *pgx.ConnConfig) bool { return s.Host == way.Host && s.Port == way.Port })
-		if n >= 0 {
-			servers[n].Fallbacks = append(servers[n].Fallbacks, way)
-			continue
-		}
-		server := config.Copy()
-		server.Host, server.Port, server.TLSConfig, server.Fallbacks = way.Host, way.Port, way.TLSConfig, nil
-		servers = append(servers, server)
-	}
-	return servers
-}
-
-// waysOf lists the ways to connect. A server may have one with TLS and one without.
-func waysOf(config *pgx.ConnConfig) []*pgconn.FallbackConfig {
-	return append([]*pgconn.FallbackConfig{{Host: config.Host, Port: config.Port, TLSConfig: config.TLSConfig}}, config.Fallbacks...)
+	primary  atomic.Pointer[endpoint] // the server that new connections go to
+	timeline int64                    // at the start of the node
+	beat     atomic.Int64             // the last confirmed one
+	broken   atomic.Pointer[error]    // why this node must not use the database any more
 }
 
 // findPrimary asks all servers at once, and chooses the one with the newest timeline among
@@ -48,15 +27,15 @@ func waysOf(config *pgx.ConnConfig) []*pgconn.FallbackConfig {
 func (c *Cluster) findPrimary(ctx context.Context) (timeline int64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, c.config.answerTimeout)
 	defer cancel()
-	servers := serversOf(c.connection)
+	servers := c.target.servers
 	timelines, errs := make([]int64, len(servers)), make([]error, len(servers))
 	var asking sync.WaitGroup
 	for n, server := range servers {
 		asking.Go(func() {
-			var s *session
-			if s, errs[n] = dial(ctx, server); errs[n] == nil {
-				timelines[n], errs[n] = c.engine.timeline(ctx, s.Conn)
-				_ = s.Close(ctx)
+			var conn *pgx.Conn
+			if conn, errs[n] = server.login(ctx, nil); errs[n] == nil {
+				timelines[n], errs[n] = c.engine.timeline(ctx, conn)
+				_ = conn.Close(ctx)
 			}
 		})
 	}
@@ -71,14 +50,14 @@ func (c *Cluster) findPrimary(ctx context.Context) (timeline int64, err error) {
 // connect opens a session with the primary. If that fails, it searches the primary for the next
 // attempt.
 func (c *Cluster) connect(ctx context.Context) (*session, error) {
-	s, err := dial(ctx, c.history.primary.Load())
+	s, err := c.dial(ctx)
 	if err == nil {
 		if err = c.checkHistory(ctx, s.Conn); err == nil {
 			return s, nil
 		}
 		s.hangUp()
 	}
-	if c.history.err() == nil && len(serversOf(c.connection)) > 1 {
+	if c.history.err() == nil && len(c.target.servers) > 1 {
 		_, _ = c.findPrimary(ctx) // err has the reason
 	}
 	return nil, err
@@ -124,6 +103,13 @@ func (c *Cluster) breakHistory(reason string) error {
 	return err
 }
 
+// die ends this node for another reason than a copy.
+func (c *Cluster) die(reason error) error {
+	err := fmt.Errorf("%w: %w", host.ErrDead, reason)
+	c.history.broken.CompareAndSwap(nil, &err)
+	return err
+}
+
 func (h *history) err() error {
 	if err := h.broken.Load(); err != nil {
 		return *err
@@ -135,7 +121,7 @@ func (h *history) err() error {
 func (c *Cluster) sendToCopy(ctx context.Context, batch *pgx.Batch) error {
 	ctx, cancel := context.WithTimeout(ctx, c.config.answerTimeout)
 	defer cancel()
-	s, err := dial(ctx, c.history.primary.Load())
+	s, err := c.dial(ctx)
 	if err != nil {
 		return err
 	}

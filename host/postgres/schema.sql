@@ -94,3 +94,4 @@ CREATE TABLE transfer (                   -- the last import or export; at most 
 	partitions integer NOT NULL,          -- with groups: of the target
 	groups     integer NOT NULL
 );
+ALTER TABLE transfer REPLICA IDENTITY FULL; -- it has no key, and a publication may have it

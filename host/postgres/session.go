@@ -3,9 +3,14 @@ package postgres
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
+	"log/slog"
+	"maps"
 	"slices"
 	"strings"
+	"sync"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -13,38 +18,84 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 )
 
-// session is a connection that notices when the database does not keep its promise.
+// session is a connection with the settings that notices when the database does not keep its promise.
 type session struct {
 	*pgx.Conn
-	warned bool // a commit was confirmed before a synchronous standby had it
+	unconfirmed error // a commit was confirmed before a synchronous standby had it
 }
 
-// dial opens a session with one server.
-func dial(ctx context.Context, server *pgx.ConnConfig) (*session, error) {
-	s := &session{}
-	config := server.Copy()
-	config.RuntimeParams["plan_cache_mode"] = "force_generic_plan" // or each array would get a new plan
-	config.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) {
-		s.warned = s.warned || n.SeverityUnlocalized == "WARNING"
-	}
-	var err error
-	if s.Conn, err = pgx.ConnectConfig(ctx, config); err != nil {
+// login opens a connection without the settings.
+func (e *endpoint) login(ctx context.Context, onNotice pgconn.NoticeHandler) (*pgx.Conn, error) {
+	config, err := e.config()
+	if err != nil {
 		return nil, err
 	}
-	s.warned = false // a warning at login is about settings or collations
+	config.OnNotice = onNotice
+	conn, err := pgx.ConnectConfig(ctx, config)
+	switch {
+	case err == nil:
+		return conn, nil
+	case hasCode(err, tooManyConnections), errors.Is(err, errNoProcess):
+		err = fmt.Errorf("%w; a node needs at least %d connections", err, connectionsMin)
+	case !e.isLocal() && strings.Contains(err.Error(), "server refused TLS"): // pgx has no value for it
+		err = fmt.Errorf("%w; another machine is reached without TLS only with sslmode=disable", err)
+	}
+	return nil, oneLine{err}
+}
+
+// oneLine is an error without line breaks. pgx has a line for each way to connect.
+type oneLine struct{ error }
+
+func (e oneLine) Error() string { return strings.Join(strings.Fields(e.error.Error()), " ") }
+func (e oneLine) Unwrap() error { return e.error }
+
+// dial opens a session with the primary.
+func (c *Cluster) dial(ctx context.Context) (*session, error) {
+	s := &session{}
+	var err error
+	s.Conn, err = c.history.primary.Load().login(ctx, func(conn *pgconn.PgConn, n *pgconn.Notice) {
+		// The text may be translated. The routine has warnings only for a wait that was given up.
+		if c.warnings.notice(conn, n); strings.HasPrefix(n.Routine, "SyncRep") && n.SeverityUnlocalized == "WARNING" {
+			s.unconfirmed = fmt.Errorf("the database did not wait for its synchronous standby: %s", n.Message)
+		}
+	})
+	if err != nil {
+		return nil, err
+	}
+	all := maps.Clone(c.target.settings)
+	all["plan_cache_mode"] = "force_generic_plan" // or each array would get a new plan
+	ctx, cancel := context.WithTimeout(ctx, c.config.answerTimeout)
+	defer cancel()
+	if err := configure(ctx, s.Conn, all); err != nil {
+		s.hangUp()
+		return nil, err
+	}
 	return s, nil
 }
 
-// errUnconfirmed reports a commit that a synchronous standby may not have.
-var errUnconfirmed = errors.New("the database did not wait for its synchronous standby")
+// confirmed returns an error if a synchronous standby may lack a commit since the last call.
+func (s *session) confirmed() (err error) {
+	err, s.unconfirmed = s.unconfirmed, nil
+	return err
+}
 
-// confirmed returns errUnconfirmed if the database warned since the last call.
-func (s *session) confirmed() error {
-	if s.warned {
-		s.warned = false
-		return errUnconfirmed
+// warnings logs the warnings of the database.
+type warnings struct {
+	logger *slog.Logger
+	mu     sync.Mutex
+	logged map[string]time.Time // by the routine of the server, which has a limited number
+}
+
+// warningPause is the time between two warnings of one kind. Some come with each commit.
+const warningPause = time.Minute
+
+func (w *warnings) notice(_ *pgconn.PgConn, n *pgconn.Notice) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if n.SeverityUnlocalized == "WARNING" && time.Since(w.logged[n.Routine]) > warningPause {
+		w.logged[n.Routine] = time.Now()
+		w.logger.Warn("the database warns", "text", n.Message, "detail", n.Detail, "hint", n.Hint, "code", n.Code)
 	}
-	return nil
 }
 
 // hangUp closes a connection whose last answer is unknown. The database may still work on
@@ -60,7 +111,7 @@ func (s *session) hangUp() {
 
 // transient are classes and codes of errors after which the same request may succeed: the
 // connection, the resources or the role of the server failed.
-var transient = []string{"08", "40", "53", "57", "58", "25006", "25P03"}
+var transient = []string{"08", "40", "53", "57", "58", "25006", "25P03", "25P04"}
 
 // final are errors that do not come from the connection.
 var final = []error{host.ErrFenced, host.ErrDead, host.ErrCorrupt, fs.ErrClosed, pgx.ErrNoRows, context.Canceled}

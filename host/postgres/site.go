@@ -4,10 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"net/url"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -41,10 +39,10 @@ func (s *Site) Close() { s.cluster.pool.Close() }
 
 // Name implements host.Site. It has the first server, the database and the schema.
 func (s *Site) Name() string {
-	c := s.cluster.connection
-	u := url.URL{Scheme: "postgres", Host: net.JoinHostPort(c.Host, strconv.Itoa(int(c.Port))), Path: c.Database}
-	if s.cluster.schema != schemaDefault {
-		u.RawQuery = "schema=" + s.cluster.schema
+	t := s.cluster.target
+	u := url.URL{Scheme: "postgres", Host: t.servers[0].String(), Path: t.database}
+	if t.schema != schemaDefault {
+		u.RawQuery = "schema=" + t.schema
 	}
 	return u.String()
 }
@@ -66,7 +64,7 @@ func (s *Site) change(ctx context.Context, work func(pgx.Tx, host.Transfer) erro
 		}
 		return work(tx, t)
 	})
-	return errors.Join(err, session.confirmed())
+	return s.cluster.advise(errors.Join(err, session.confirmed()))
 }
 
 // read reads the identity and the entry of the site.
@@ -89,8 +87,19 @@ func readTransfer(ctx context.Context, tx pgx.Tx) (t host.Transfer, err error) {
 	return t, err
 }
 
+// identitySQL finds a table transfer that lacks a replica identity, as that of an earlier release
+// does. No row can be deleted from it while a publication has it.
+const identitySQL = `SELECT FROM pg_class WHERE oid = to_regclass('transfer') AND relreplident = 'd' AND pg_has_role(relowner, 'USAGE')`
+
 func writeTransfer(ctx context.Context, tx pgx.Tx, stage host.Stage, t host.Transfer) error {
-	_, err := tx.Exec(ctx, `WITH old AS (DELETE FROM transfer) INSERT INTO transfer VALUES ($1, $2, $3, $4, $5)`,
+	found, err := tx.Exec(ctx, identitySQL)
+	if err == nil && found.RowsAffected() > 0 {
+		_, err = tx.Exec(ctx, `ALTER TABLE transfer REPLICA IDENTITY FULL`)
+	}
+	if err != nil {
+		return err
+	}
+	_, err = tx.Exec(ctx, `WITH old AS (DELETE FROM transfer) INSERT INTO transfer VALUES ($1, $2, $3, $4, $5)`,
 		string(stage), t.ID, t.Peer, t.Partitions, t.Groups)
 	return err
 }
@@ -190,7 +199,7 @@ func (s *Site) Begin(ctx context.Context, t host.Transfer) error {
 			return fmt.Errorf("%w: the cluster is not empty", host.ErrIncompatible)
 		}
 		if found.Stage == host.StageEmpty {
-			if err := s.cluster.create(ctx, tx, s.cluster.schema); err != nil {
+			if err := s.cluster.create(ctx, tx); err != nil {
 				return err
 			}
 		}

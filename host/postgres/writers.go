@@ -3,24 +3,28 @@ package postgres
 import (
 	"context"
 	"errors"
-	"slices"
 	"sync"
+	"time"
+
+	"github.com/holdfast-io/holdfast/host"
 )
 
-// writers are the idle sessions for Acquire and Append, at most one for each open log group.
-// The last one is used first, because its server process has warm caches.
+// writers are the sessions for Acquire and Append, at most one for each open log group. The last
+// one is used first, because its server process has warm caches.
 type writers struct {
-	mu     sync.Mutex
-	idle   []*session
-	groups int
+	slots chan struct{} // has an element for each session in use; its capacity bounds the sessions
+
+	mu       sync.Mutex
+	idle     []*session
+	busy     int // sessions
+	withheld int // slots for which the database had no connection
+	groups   int
 }
 
-// addGroup counts a log group, and keeps a session in reserve for it.
-func (w *writers) addGroup(s *session) {
+func (w *writers) addGroup() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.groups++
-	w.idle = slices.Insert(w.idle, 0, s)
 }
 
 func (w *writers) removeGroup() {
@@ -30,21 +34,63 @@ func (w *writers) removeGroup() {
 	w.keep(w.groups)
 }
 
-// take returns nil if no session is idle.
+// await waits until a slot is free.
+func (w *writers) await(ctx context.Context) {
+	select {
+	case w.slots <- struct{}{}:
+		<-w.slots
+	case <-ctx.Done():
+	}
+}
+
+// take returns nil if no session is idle. The caller has a slot.
 func (w *writers) take() (s *session) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if last := len(w.idle) - 1; last >= 0 {
 		s, w.idle = w.idle[last], w.idle[:last]
+		w.busy++
 	}
 	return s
 }
 
+// add counts a new session as busy.
+func (w *writers) add() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.busy++
+}
+
+// put returns a busy session, which may be closed, and frees its slot.
 func (w *writers) put(s *session) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.idle = append(w.idle, s)
-	w.keep(w.groups)
+	if w.busy--; !s.IsClosed() {
+		w.idle = append(w.idle, s)
+		w.keep(w.groups)
+	}
+	<-w.slots
+}
+
+// withholdTime is the time after which a node asks again for a connection that it can do without.
+const withholdTime = 30 * time.Second
+
+// withhold keeps the slot of the caller from use for a while, and reports true, if the node can
+// go on with the sessions that it has.
+func (w *writers) withhold() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.busy+len(w.idle) == 0 || w.withheld+1 == cap(w.slots) {
+		return false
+	}
+	w.withheld++
+	time.AfterFunc(withholdTime, func() {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.withheld--
+		<-w.slots
+	})
+	return true
 }
 
 func (w *writers) closeIdle() {
@@ -60,22 +106,42 @@ func (w *writers) keep(n int) {
 	}
 }
 
-// write runs statements on a writer. It returns nil only if their commits were confirmed.
-func (c *Cluster) write(ctx context.Context, run func(context.Context, *session) error) (err error) {
-	s := c.writers.take()
-	if s == nil {
-		if s, err = c.connect(ctx); err != nil {
-			return err
+// borrow returns a session for writers.put. Each repeat has withheld one more slot.
+func (c *Cluster) borrow(ctx context.Context) (*session, error) {
+	for {
+		select {
+		case c.writers.slots <- struct{}{}:
+		case <-ctx.Done():
+			return nil, ctx.Err()
 		}
+		if s := c.writers.take(); s != nil {
+			return s, nil
+		}
+		s, err := c.connect(ctx)
+		if err == nil {
+			c.writers.add()
+			return s, nil
+		}
+		if ctx.Err() != nil || errors.Is(err, host.ErrDead) || !c.writers.withhold() {
+			<-c.writers.slots
+			return nil, err
+		}
+		c.config.Logger.Warn("the database gave no further connection: log groups share the open ones", "error", err)
 	}
+}
+
+// write runs statements on a writer. It returns nil only if their commits were confirmed.
+func (c *Cluster) write(ctx context.Context, run func(context.Context, *session) error) error {
+	s, err := c.borrow(ctx)
+	if err != nil {
+		return err
+	}
+	defer c.writers.put(s)
 	ctx, cancel := context.WithTimeout(ctx, c.config.answerTimeout)
 	defer cancel()
-	switch err = errors.Join(run(ctx, s), s.confirmed()); {
-	case err != nil && isTransient(err):
+	if err = errors.Join(run(ctx, s), s.confirmed()); err != nil && isTransient(err) {
 		s.hangUp()
 		c.writers.closeIdle() // each would take another attempt to find its server gone
-	case !s.IsClosed():
-		c.writers.put(s)
 	}
 	return err
 }

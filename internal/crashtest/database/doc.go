@@ -3,6 +3,8 @@
 // New creates an empty server in a directory of its own. The server listens on loopback
 // and ends with the process that started it.
 //
+// PoolerForTest puts PgBouncer before a server.
+//
 // The programs of PostgreSQL are found in the directory that HOLDFAST_POSTGRES names, in
 // PATH, or where packages of Linux distributions and Homebrew install them.
 //
