@@ -13,6 +13,8 @@
 //     another grant.
 //  5. No token is stored, logged or passed to a handler. The audit log has no body.
 //  6. The audit log has the line of a request before its client has the answer.
+//  7. A key that the OpenID Connect provider has withdrawn is accepted for the max-age of its keys, and
+//     for at most an hour, unless the provider is down.
 //
 // Package login is the client's side. SECURITY.md has the threat model.
 package access

@@ -29,6 +29,7 @@ type exchange struct {
 	mu    sync.Mutex
 	timer *time.Timer // nil: the handler has returned
 	conn  net.Conn    // of a session
+	keys  int         // version of the provider's keys with which the caller was checked again last
 }
 
 func (x *exchange) serve(h http.Handler, r *http.Request) {
@@ -124,8 +125,12 @@ func (x *exchange) readmit() *msg.Error {
 	switch {
 	case x.caller.isExpired():
 		return errExpired
-	case x.caller.Login == loginOIDC: // those claims do not change
-		return nil
+	case x.caller.Login == loginOIDC: // those claims do not change, but their key may be withdrawn
+		state, _ := x.guard.issuer.keys.renew()
+		if state.version == x.keys {
+			return nil
+		}
+		x.keys = state.version
 	}
 	caller, refused := x.guard.admit(x.request, x.need)
 	if refused == nil && !caller.equal(x.caller.Grant) {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/coreos/go-oidc/v3/oidc"
+	"github.com/go-jose/go-jose/v4"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/retry"
@@ -80,6 +81,7 @@ type Issuer struct {
 
 	mu       sync.Mutex
 	provider *oidc.Provider
+	keys     *keySet
 	verifier *oidc.IDTokenVerifier
 	failed   time.Time // of the last discovery
 }
@@ -92,7 +94,7 @@ func newIssuer(c Config, logger *slog.Logger) *Issuer {
 	return &Issuer{config: c, rules: rules, logger: logger}
 }
 
-// discover reports whether provider and verifier are set. They do not change afterwards.
+// discover reports whether provider, keys and verifier are set. They do not change afterwards.
 func (i *Issuer) discover() bool {
 	i.mu.Lock()
 	defer i.mu.Unlock()
@@ -100,18 +102,30 @@ func (i *Issuer) discover() bool {
 		return i.provider != nil
 	}
 	provider, err := oidc.NewProvider(i.withClient(context.Background()), i.config.OIDCIssuer)
+	var signing struct {
+		Keys       string   `json:"jwks_uri"`
+		Algorithms []string `json:"id_token_signing_alg_values_supported"`
+	}
+	if err == nil {
+		err = provider.Claims(&signing)
+	}
 	if err != nil {
 		i.failed = time.Now()
 		i.logger.Error("OpenID Connect discovery failed", "issuer", i.config.OIDCIssuer, "error", err)
 		return false
 	}
-	i.provider = provider
-	i.verifier = provider.VerifierContext(i.withClient(context.Background()), &oidc.Config{ClientID: i.config.OIDCAudience})
+	usable := slices.DeleteFunc(signing.Algorithms, func(name string) bool { return !slices.Contains(algorithms, jose.SignatureAlgorithm(name)) })
+	i.provider, i.keys = provider, &keySet{url: signing.Keys, client: i.newClient(), logger: i.logger}
+	i.verifier = oidc.NewVerifier(i.config.OIDCIssuer, i.keys, &oidc.Config{ClientID: i.config.OIDCAudience, SupportedSigningAlgs: usable})
 	return true
 }
 
 func (i *Issuer) withClient(ctx context.Context) context.Context {
-	return oidc.ClientContext(ctx, &http.Client{Timeout: issuerTimeout, Transport: &pacer{config: &i.config}})
+	return oidc.ClientContext(ctx, i.newClient())
+}
+
+func (i *Issuer) newClient() *http.Client {
+	return &http.Client{Timeout: issuerTimeout, Transport: &pacer{config: &i.config}}
 }
 
 // pacer sends at most one request in fetchEvery, and only to safe URLs.
@@ -144,24 +158,44 @@ func (i *Issuer) identify(ctx context.Context, text string) (*Caller, *msg.Error
 	if err == nil {
 		err = token.Claims(&claims)
 	}
-	if err != nil && strings.HasPrefix(err.Error(), "failed to verify signature: fetching keys") { // the library has no type for it
-		i.logger.Error("the keys of the OpenID Connect provider were not fetched", "error", err)
+	if err != nil && err.Error() == "failed to verify signature: "+errNoKeys.Error() { // the library does not wrap it
 		return nil, errIssuer
 	}
 	if err != nil {
 		return nil, msg.Errorf(msg.CodeUnauthenticated, "invalid token: %.200v", err)
 	}
+	name, refused := i.nameOf(claims)
+	if refused != nil {
+		return nil, refused
+	}
+	roleClaim := cmp.Or(i.config.OIDCRoleClaim, "roles")
+	if elsewhere, _ := claims["_claim_names"].(map[string]any); elsewhere[roleClaim] != nil && claims[roleClaim] == nil { // OpenID Connect Core, section 5.6.2
+		return nil, msg.Errorf(msg.CodeDenied, "the token has only a reference in place of the claim %s: let the provider send fewer values, or use roles", roleClaim)
+	}
+	return &Caller{loginOIDC + ":" + name, i.grantOf(claims, roleClaim), loginOIDC, token.Expiry}, nil
+}
+
+// nameOf returns the name of a caller. An email address must be verified, because some providers let users
+// choose any. Entra ID says so in xms_edov, and some providers write truth as a text.
+func (i *Issuer) nameOf(claims map[string]any) (string, *msg.Error) {
 	nameClaim := cmp.Or(i.config.OIDCNameClaim, "sub")
 	name, _ := claim(claims, nameClaim).(string)
-	if name == "" || len(name) > nameBytesMax || nameClaim == "email" && claims["email_verified"] != true {
-		return nil, msg.Errorf(msg.CodeUnauthenticated, "invalid token: the claim %s is missing, too long or not verified", nameClaim)
+	if name == "" || len(name) > nameBytesMax {
+		return "", msg.Errorf(msg.CodeUnauthenticated, "invalid token: the claim %s is missing or too long", nameClaim)
 	}
-	return &Caller{loginOIDC + ":" + name, i.grantOf(claims), loginOIDC, token.Expiry}, nil
+	verified, stated := claims["email_verified"]
+	if !stated {
+		verified = claims["xms_edov"]
+	}
+	if nameClaim == "email" && verified != true && verified != "true" {
+		return "", msg.Errorf(msg.CodeUnauthenticated,
+			"invalid token: the claim email is not verified: let the provider send email_verified or xms_edov, or use another --oidc-name-claim")
+	}
+	return name, nil
 }
 
 // grantOf returns the grant of the first rule that matches, or no role.
-func (i *Issuer) grantOf(claims map[string]any) Grant {
-	name := cmp.Or(i.config.OIDCRoleClaim, "roles")
+func (i *Issuer) grantOf(claims map[string]any, name string) Grant {
 	var values []any
 	switch value := claim(claims, name).(type) {
 	case []any:
@@ -182,10 +216,16 @@ func (i *Issuer) grantOf(claims map[string]any) Grant {
 }
 
 // claim returns the claim with a name or, if there is none, with a path such as realm_access.roles.
+// The names in a path may have dots.
 func claim(claims map[string]any, name string) any {
-	first, rest, _ := strings.Cut(name, ".")
-	if inner, ok := claims[first].(map[string]any); ok && claims[name] == nil {
-		return claim(inner, rest)
+	found := claims[name]
+	for at := 0; found == nil && at < len(name); at++ {
+		if name[at] == '.' {
+			inner, _ := claims[name[:at]].(map[string]any)
+			if inner != nil {
+				found = claim(inner, name[at+1:])
+			}
+		}
 	}
-	return claims[name]
+	return found
 }

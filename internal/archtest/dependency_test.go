@@ -19,7 +19,7 @@ var budget = []struct {
 	{"github.com/prometheus/client_golang", []string{"internal/ingress", "internal/httpapi", "internal/node", "server", "internal/cli", "internal/kar/sidecar", "internal/cloudstate/proxy"}},
 	{"github.com/prometheus/client_model", nil},
 	{"github.com/coreos/go-oidc/v3", []string{"internal/access"}},
-	{"golang.org/x/oauth2", []string{"internal/access"}},
+	{"github.com/go-jose/go-jose/v4", []string{"internal/access"}},
 	{"github.com/tidwall/btree", []string{"internal/engine", "internal/partition", "internal/world"}},
 	{"golang.org/x/sys", []string{"host/embedded", "internal/executor", "internal/node", "internal/cli", "bench"}},
 	{"golang.org/x/tools", []string{"cmd/holdfast-vet", "internal/vet", ".ci/types"}}, // the protocol of go vet -vettool, facts across packages
@@ -46,7 +46,6 @@ var underneath = []string{
 	"github.com/munnerz/goautoneg", "github.com/pmezard/go-difflib", "github.com/prometheus/common",
 	"github.com/prometheus/procfs", "go.yaml.in/yaml/v2", "github.com/kylelemons/godebug",
 	"golang.org/x/mod", "golang.org/x/sync", // under golang.org/x/tools
-	"github.com/go-jose/go-jose/v4",                                                                                           // under go-oidc
 	"github.com/dustin/go-humanize", "github.com/google/uuid", "github.com/mattn/go-isatty", "github.com/ncruces/go-strftime", // under sqlite
 	"github.com/remyoudompheng/bigfft", "modernc.org/mathutil", "modernc.org/memory",
 	"github.com/dustin/go-humanize", "github.com/go-ini/ini", "github.com/google/uuid", "github.com/klauspost/compress", "github.com/rs/xid",

@@ -11,6 +11,7 @@ import (
 	"net/http/httptest"
 	"net/url"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -24,7 +25,8 @@ type Claims = map[string]any
 // Provider is an OpenID Connect provider that logs each browser in as the operator ada.
 type Provider struct {
 	URL   string
-	key   ed25519.PrivateKey
+	Extra Claims // of the ID tokens for browsers
+	key   atomic.Pointer[ed25519.PrivateKey]
 	codes sync.Map // the parameters of the authorization, by unused code
 }
 
@@ -37,21 +39,28 @@ func reply(w http.ResponseWriter, c Claims) {
 
 // NewProvider starts a Provider.
 func NewProvider(t testing.TB) *Provider {
-	public, key, _ := ed25519.GenerateKey(nil) // never fails
 	mux := http.NewServeMux()
 	server := httptest.NewServer(mux)
 	t.Cleanup(server.Close)
-	p := &Provider{URL: server.URL, key: key}
+	p := &Provider{URL: server.URL}
+	p.Rotate()
 	mux.HandleFunc("/.well-known/openid-configuration", func(w http.ResponseWriter, _ *http.Request) {
 		reply(w, Claims{"issuer": p.URL, "jwks_uri": p.URL + "/keys", "authorization_endpoint": p.URL + "/authorize",
 			"token_endpoint": p.URL + "/token", "id_token_signing_alg_values_supported": []string{"EdDSA"}})
 	})
 	mux.HandleFunc("/keys", func(w http.ResponseWriter, _ *http.Request) {
-		reply(w, Claims{"keys": []Claims{{"kty": "OKP", "crv": "Ed25519", "x": encode(public)}}})
+		w.Header().Set("Cache-Control", "max-age=1")
+		reply(w, Claims{"keys": []Claims{{"kty": "OKP", "crv": "Ed25519", "x": encode((*p.key.Load())[ed25519.SeedSize:])}}})
 	})
 	mux.HandleFunc("/authorize", p.authorize)
 	mux.HandleFunc("/token", p.exchange)
 	return p
+}
+
+// Rotate replaces the signing key, and withdraws the earlier one. Clients may keep a key for a second.
+func (p *Provider) Rotate() {
+	_, key, _ := ed25519.GenerateKey(nil) // never fails
+	p.key.Store(&key)
 }
 
 // Sign returns a valid token of ada, but for the changes.
@@ -59,7 +68,7 @@ func (p *Provider) Sign(changes Claims) string {
 	claims := Claims{"iss": p.URL, "aud": Audience, "sub": "ada", "exp": time.Now().Add(time.Hour).Unix(), "roles": []string{"operate"}}
 	maps.Copy(claims, changes)
 	signed := encode([]byte(`{"alg":"EdDSA"}`)) + "." + encode(must(json.Marshal(claims)))
-	return signed + "." + encode(ed25519.Sign(p.key, []byte(signed)))
+	return signed + "." + encode(ed25519.Sign(*p.key.Load(), []byte(signed)))
 }
 
 func (p *Provider) authorize(w http.ResponseWriter, r *http.Request) {
@@ -76,5 +85,7 @@ func (p *Provider) exchange(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "invalid_grant", http.StatusBadRequest)
 		return
 	}
-	reply(w, Claims{"access_token": "unused", "id_token": p.Sign(Claims{"aud": asked.Get("client_id"), "nonce": asked.Get("nonce")})})
+	claims := Claims{"aud": asked.Get("client_id"), "nonce": asked.Get("nonce")}
+	maps.Copy(claims, p.Extra)
+	reply(w, Claims{"access_token": "unused", "id_token": p.Sign(claims)})
 }
