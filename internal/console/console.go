@@ -11,6 +11,7 @@
 //  3. A confirmation has one effect, however often it is submitted.
 //  4. Every page works without script, and has no inline script or style.
 //  5. A page says that all is well, or offers an action, only if the answers show that it holds.
+//  6. Each address, redirect and cookie has the prefix of the browser's path. No cookie exceeds 4,096 bytes.
 package console
 
 import (
@@ -22,7 +23,6 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/access"
-	"github.com/holdfast-io/holdfast/internal/httpapi/web"
 )
 
 //go:embed static templates
@@ -72,8 +72,12 @@ func (c *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	header.Set("X-Content-Type-Options", "nosniff")
 	header.Set("Referrer-Policy", "same-origin")
 	header.Set("Cache-Control", "no-store")
-	v := &visit{Console: c, w: w, r: r, api: newAPI(c.config.API, r), prefix: web.Prefix(r)}
-	if err := v.serve(); err != nil {
+	v := &visit{Console: c, w: w, r: r, api: newAPI(c.config.API, r)}
+	var err error
+	if v.prefix, err = prefixOf(r); err == nil {
+		err = v.serve()
+	}
+	if err != nil {
 		v.fail(err)
 	}
 }
@@ -84,7 +88,7 @@ type visit struct {
 	w      http.ResponseWriter
 	r      *http.Request
 	api    *api
-	prefix string // of the paths in the browser, if the server is mounted below one
+	prefix string // of the paths in the browser, if the server is mounted or proxied below one
 }
 
 func (v *visit) serve() error {

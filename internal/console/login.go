@@ -5,43 +5,77 @@ import (
 	"crypto/rand"
 	"net/http"
 	"net/url"
+	"strconv"
+	"strings"
 )
 
 // tokenCookie has the user's bearer token until the browser is closed. The console stores no
 // logins, so that all nodes accept it, and a removed token ends the login at once.
+// A long token continues in holdfast-token-1 and so on.
 const tokenCookie = "holdfast-token"
 
 const (
 	// signOnCookie ties the answer of an OpenID Connect provider to the browser that has asked for it.
-	signOnCookie   = "holdfast-sign-on"
-	signOnSeconds  = 600
-	cookieBytesMax = 4000
+	signOnCookie  = "holdfast-sign-on"
+	signOnSeconds = 600
+	// cookieBytesMax limits a value. Browsers keep 4,096 bytes with name and attributes: RFC 6265, section 6.1.
+	cookieBytesMax = 3750
+	// tokenCookiesMax keeps the head of a request well below the server's limit of 64 KiB.
+	tokenCookiesMax = 12
 )
+
+func tokenCookieName(part int) string {
+	if part == 0 {
+		return tokenCookie
+	}
+	return tokenCookie + "-" + strconv.Itoa(part)
+}
 
 // authorizationOf returns the header Authorization for the requests on behalf of a browser.
 func authorizationOf(r *http.Request) string {
-	if cookie, err := r.Cookie(tokenCookie); err == nil {
-		return "Bearer " + cookie.Value
+	var token strings.Builder
+	for part := range tokenCookiesMax {
+		cookie, err := r.Cookie(tokenCookieName(part))
+		if err != nil {
+			break
+		}
+		token.WriteString(cookie.Value)
+	}
+	if token.Len() > 0 {
+		return "Bearer " + token.String()
 	}
 	return r.Header.Get("Authorization")
 }
 
 // login stores a token that may use the console.
 func (v *visit) login(token, back string) error {
-	if len(token) > cookieBytesMax {
-		return refuse(http.StatusBadRequest, "the token has %d bytes, a cookie at most %d: send fewer claims", len(token), cookieBytesMax)
+	if limit := tokenCookiesMax * cookieBytesMax; len(token) > limit {
+		return refuse(http.StatusBadRequest, "the token has %d bytes, a login at most %d: let the provider send fewer groups or claims", len(token), limit)
 	}
 	v.api.authorization = "Bearer " + token
 	if err := v.api.get(v1("overview"), new(struct{})); err != nil {
 		return v.askLogin(back, problemOf(err))
 	}
-	v.setCookie(tokenCookie, token, 0)
+	v.storeToken(token)
 	return v.redirect(back)
 }
 
 func (v *visit) logout() error {
-	v.setCookie(tokenCookie, "", -1)
+	v.storeToken("")
 	return v.redirect(root)
+}
+
+// storeToken sets the cookies of a token, and removes the further ones of an earlier token.
+func (v *visit) storeToken(token string) {
+	for part := range tokenCookiesMax {
+		name, length := tokenCookieName(part), min(len(token), cookieBytesMax)
+		if length > 0 {
+			v.setCookie(name, token[:length], 0)
+		} else if len(v.r.CookiesNamed(name)) > 0 {
+			v.setCookie(name, "", -1)
+		}
+		token = token[length:]
+	}
 }
 
 func (v *visit) setCookie(name, value string, maxAge int) {
@@ -53,7 +87,8 @@ func (v *visit) setCookie(name, value string, maxAge int) {
 
 // secure reports whether the browser uses TLS, maybe to a proxy.
 func (v *visit) secure() bool {
-	return v.r.TLS != nil || v.r.Header.Get("X-Forwarded-Proto") == "https"
+	outer, _, _ := strings.Cut(v.r.Header.Get("X-Forwarded-Proto"), ",") // each proxy may add its own
+	return v.r.TLS != nil || outer == "https"
 }
 
 // askLogin shows the form for a token, and the reason why the last one was refused.
@@ -74,7 +109,11 @@ func (v *visit) signOn() error {
 	if err != nil {
 		return refuse(http.StatusBadGateway, "%v", err)
 	}
-	v.setCookie(signOnCookie, url.Values{"state": {state}, "verifier": {verifier}, "back": {v.r.FormValue("back")}}.Encode(), signOnSeconds)
+	asked := url.Values{"state": {state}, "verifier": {verifier}, "back": {v.r.FormValue("back")}}
+	if len(asked.Encode()) > cookieBytesMax { // the browser would drop the cookie; the login ends at the first page
+		asked.Del("back")
+	}
+	v.setCookie(signOnCookie, asked.Encode(), signOnSeconds)
 	http.Redirect(v.w, v.r, address, http.StatusSeeOther)
 	return nil
 }
