@@ -4,6 +4,8 @@
 //
 //  1. An object is written with one request, so an interrupted backup leaves no partial upload.
 //  2. Only objects directly below the prefix are read, listed or deleted.
+//  3. Each operation is repeated after a fault that may pass. A conditional write is repeated with its
+//     condition, and only the server's answer that the condition is false is host.ErrInUse.
 //
 // The package does not create buckets. Only cmd/holdfast imports it.
 package s3
@@ -18,7 +20,6 @@ import (
 	"io/fs"
 	"net/url"
 	"strings"
-	"time"
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
@@ -27,12 +28,10 @@ import (
 	"github.com/holdfast-io/holdfast/internal/backup"
 )
 
-// requestMax is the time for one object with all retries: 8 MiB at 30 kB/s.
-const requestMax = 5 * time.Minute
-
 type store struct {
 	client         minio.Core
 	bucket, prefix string
+	retries        retries
 }
 
 var _ backup.Store = (*store)(nil)
@@ -56,39 +55,49 @@ func Open(location string, getenv func(string) string) (backup.Store, error) {
 	if id := getenv("AWS_ACCESS_KEY_ID"); id != "" {
 		keys = credentials.NewStaticV4(id, getenv("AWS_SECRET_ACCESS_KEY"), getenv("AWS_SESSION_TOKEN"))
 	}
-	client, err := minio.New(endpoint.Host, &minio.Options{
+	s := &store{bucket: bucket, prefix: prefix}
+	if s.retries.transport, err = minio.DefaultTransport(endpoint.Scheme == "https"); err != nil {
+		return nil, fmt.Errorf("open %s: %w", location, err)
+	}
+	s.client.Client, err = minio.New(endpoint.Host, &minio.Options{
+		Transport: &s.retries, MaxRetries: 2, // the second is for the region that the first answer names
 		Creds: keys, Secure: endpoint.Scheme == "https", Region: cmp.Or(getenv("AWS_REGION"), getenv("AWS_DEFAULT_REGION")),
 	})
 	if err != nil {
 		return nil, fmt.Errorf("open %s: %w", location, err)
 	}
-	return &store{minio.Core{Client: client}, bucket, prefix}, nil
+	return s, nil
 }
 
-// explain translates an error, which may be nil, to those of backup.Store.
-func (s *store) explain(verb, name string, err error) error {
+// do performs an operation, and translates its error to those of backup.Store.
+func (s *store) do(ctx context.Context, verb, name string, attempt func(context.Context) error) error {
+	operation := fmt.Sprintf("%s s3://%s/%s%s", verb, s.bucket, s.prefix, name)
+	err := s.retries.repeat(ctx, operation, attempt)
 	if err == nil {
 		return nil
 	}
 	switch minio.ToErrorResponse(err).Code {
 	case "NoSuchKey":
 		err = fs.ErrNotExist
-	case "PreconditionFailed", "ConditionalRequestConflict":
+	case "PreconditionFailed":
 		err = host.ErrInUse
 	}
-	return fmt.Errorf("%s s3://%s/%s%s: %w", verb, s.bucket, s.prefix, name, err)
+	return fmt.Errorf("%s: %w", operation, err)
 }
 
 // Get implements backup.Store.
 func (s *store) Get(ctx context.Context, name string) (content []byte, version string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, requestMax)
-	defer cancel()
-	body, info, _, err := s.client.GetObject(ctx, s.bucket, s.prefix+name, minio.GetObjectOptions{})
-	if err == nil {
+	err = s.do(ctx, "read", name, func(ctx context.Context) error {
+		body, info, _, err := s.client.GetObject(ctx, s.bucket, s.prefix+name, minio.GetObjectOptions{})
+		if err != nil {
+			return err
+		}
 		defer body.Close()
+		version = info.ETag
 		content, err = io.ReadAll(body)
-	}
-	return content, info.ETag, s.explain("read", name, err)
+		return err
+	})
+	return content, version, err
 }
 
 // Put implements backup.Store.
@@ -109,31 +118,38 @@ func (s *store) Replace(ctx context.Context, name string, content []byte, versio
 }
 
 func (s *store) put(ctx context.Context, name string, content []byte, options minio.PutObjectOptions) (version string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, requestMax)
-	defer cancel()
 	// Every compatible server knows Content-MD5; not every one knows signed chunks.
 	options.DisableMultipart, options.DisableContentSha256, options.SendContentMd5 = true, true, true
-	info, err := s.client.Client.PutObject(ctx, s.bucket, s.prefix+name, bytes.NewReader(content), int64(len(content)), options)
-	return info.ETag, s.explain("write", name, err)
+	err = s.do(ctx, "write", name, func(ctx context.Context) error {
+		info, err := s.client.Client.PutObject(ctx, s.bucket, s.prefix+name, bytes.NewReader(content), int64(len(content)), options)
+		version = info.ETag
+		return err
+	})
+	return version, err
 }
 
 // List implements backup.Store.
-func (s *store) List(ctx context.Context) (map[string]int64, error) {
-	ctx, cancel := context.WithTimeout(ctx, requestMax)
-	defer cancel()
-	list := map[string]int64{}
-	for o := range s.client.ListObjectsIter(ctx, s.bucket, minio.ListObjectsOptions{Prefix: s.prefix}) {
-		if o.Err != nil {
-			return nil, s.explain("list", "", o.Err)
+func (s *store) List(ctx context.Context) (list map[string]int64, err error) {
+	err = s.do(ctx, "list", "", func(ctx context.Context) error {
+		list = map[string]int64{}
+		for o := range s.client.ListObjectsIter(ctx, s.bucket, minio.ListObjectsOptions{Prefix: s.prefix}) {
+			if o.Err != nil {
+				return o.Err
+			}
+			list[strings.TrimPrefix(o.Key, s.prefix)] = o.Size
 		}
-		list[strings.TrimPrefix(o.Key, s.prefix)] = o.Size
-	}
-	return list, s.explain("list", "", ctx.Err())
+		return ctx.Err()
+	})
+	return list, err
 }
 
 // Delete implements backup.Store.
 func (s *store) Delete(ctx context.Context, name string) error {
-	ctx, cancel := context.WithTimeout(ctx, requestMax)
-	defer cancel()
-	return s.explain("delete", name, s.client.RemoveObject(ctx, s.bucket, s.prefix+name, minio.RemoveObjectOptions{}))
+	err := s.do(ctx, "delete", name, func(ctx context.Context) error {
+		return s.client.RemoveObject(ctx, s.bucket, s.prefix+name, minio.RemoveObjectOptions{})
+	})
+	if errors.Is(err, fs.ErrNotExist) { // an attempt whose answer was lost may have deleted it
+		return nil
+	}
+	return err
 }
