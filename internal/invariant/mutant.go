@@ -50,6 +50,8 @@ const (
 	SkipYield                  // member: a log group is taken from a living owner without asking
 	CountOutage                // watch: an outage of the database counts as silence of other nodes
 	ForgetCrashes              // suspects: the deaths of earlier owners are ignored
+	PauseWithoutTrial          // suspects: a gate pauses for a minute although no suspect runs
+	CountIdleGate              // suspects: a gate that was not called for a long time stays open for as long
 	SkipTrim                   // recovery: the log is not trimmed
 	ShareEpoch                 // memory: a log group is acquired without comparing its epoch
 	PublishDeposed             // memory: an earlier owner may publish checkpoints
@@ -107,6 +109,8 @@ var mutantNames = [MutantCount]string{
 	SkipYield:           "take a log group without asking",
 	CountOutage:         "count an outage as silence",
 	ForgetCrashes:       "forget the deaths of owners",
+	PauseWithoutTrial:   "pause a search while no suspect runs",
+	CountIdleGate:       "count the idle time of a gate as closed",
 	SkipTrim:            "never trim the log",
 	ShareEpoch:          "acquire without comparing the epoch",
 	PublishDeposed:      "publish as a deposed owner",

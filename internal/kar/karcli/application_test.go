@@ -9,6 +9,7 @@ import (
 	"os"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // serveApplication serves an application in Go that uses the REST interface directly.
@@ -83,6 +84,12 @@ func (a *counter) run(method string) (v any, err error) {
 		return map[string]any{"value": n}, err
 	case "add":
 		return a.add(1)
+	case "slow":
+		_ = os.WriteFile(a.arguments[0].(string), nil, 0o600) // shows that the method has begun
+		time.Sleep(time.Second)
+		return a.add(1)
+	case "exit":
+		os.Exit(3)
 	case "through":
 		if err := a.call("sink", "add", "[1]", "Pragma", "async"); err != nil {
 			return nil, err

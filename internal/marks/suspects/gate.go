@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/invariant"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -25,7 +26,8 @@ const (
 	closedFirst = 200 * time.Millisecond
 
 	// closedMax is the longest time for which a gate is ever closed. When groups are tried
-	// one at a time, each group has all of it, and pause is the time between two groups.
+	// one at a time, each group has all of it, and pause is the time for which a group that
+	// still runs delays the next one.
 	closedMax = 10 * time.Second
 	pause     = time.Minute
 
@@ -106,7 +108,8 @@ type Gate[R any] struct {
 	forgetAt  msg.Time // when absent suspects are forgotten
 	closedAt  msg.Time // 0: the gate is open
 	quietAt   msg.Time // when the next group may start even if runs have not ended
-	openUntil msg.Time
+	openUntil msg.Time // no search begins before
+	pauseEnd  msg.Time // nor before this, while a suspect of the last group runs
 }
 
 // place is the position of a suspect in the order of trials.
@@ -230,7 +233,7 @@ func (g *Gate[R]) start(e *entry[R]) {
 func (g *Gate[R]) Ended(input msg.Fingerprint) (look bool) {
 	_, onTrial := g.group[input]
 	delete(g.group, input)
-	return onTrial && len(g.group) == 0 && g.closedAt > 0
+	return onTrial && len(g.group) == 0 && (g.closedAt > 0 || len(g.waiting) > 0)
 }
 
 // Withdraw removes an attempt of an activity that is not needed any more. If it has started
@@ -261,7 +264,7 @@ func (g *Gate[R]) Begin(now msg.Time) (begun []Run[R]) {
 // decide performs the next step of the search and reports whether there was one.
 func (g *Gate[R]) decide(now msg.Time) bool {
 	switch {
-	case g.closedAt == 0 && (len(g.waiting) == 0 || now < g.openUntil):
+	case g.closedAt == 0 && (len(g.waiting) == 0 || now < g.nextSearch()):
 		return false
 	case g.closedAt == 0:
 		g.closedAt, g.quietAt = now, after(now, min(drainMax, g.closed/2))
@@ -309,9 +312,13 @@ func (g *Gate[R]) startGroup(now msg.Time) {
 // one at a time. Late suspects wait for the next search.
 func (g *Gate[R]) open(now msg.Time) {
 	g.series = (g.series/groupsMax + 1) * groupsMax
-	g.openUntil, g.closedAt, g.fresh = now+(now-g.closedAt), 0, false
+	closed := time.Duration(now - g.closedAt)
+	if !invariant.Mutated(invariant.CountIdleGate) {
+		closed = min(closed, g.closed) // a late call of Begin must not delay the next search
+	}
+	g.openUntil, g.pauseEnd, g.closedAt, g.fresh = after(now, closed), 0, 0, false
 	if g.slow {
-		g.openUntil = after(now, pause)
+		g.pauseEnd = after(now, pause)
 	} else {
 		g.held, g.waiting = slices.Concat(g.waiting, g.held), nil
 	}
@@ -328,7 +335,15 @@ func (g *Gate[R]) Next() msg.Time {
 	case g.closedAt > 0:
 		return g.quietAt
 	case len(g.waiting) > 0:
-		return g.openUntil
+		return g.nextSearch()
 	}
 	return 0
+}
+
+// nextSearch returns the time from which an open gate may close again.
+func (g *Gate[R]) nextSearch() msg.Time {
+	if len(g.group) > 0 || invariant.Mutated(invariant.PauseWithoutTrial) {
+		return max(g.openUntil, g.pauseEnd)
+	}
+	return g.openUntil
 }

@@ -39,6 +39,40 @@ func TestAbsentSuspectDelaysOtherRunsOnlyShortly(t *testing.T) {
 	}
 }
 
+// A suspect arrives after the gate of a new process has stopped waiting for it.
+func TestLateSuspectStartsSoonInAnIdleProcess(t *testing.T) {
+	for _, idle := range []time.Duration{arriveMax, time.Hour} {
+		for deaths := range uint8(2 * CompanyMax) {
+			g := NewGate[string](1, []Suspect{{Input: msg.Fingerprint{1}, Deaths: deaths + 1}})
+			arrived := after(1, idle)
+			g.Begin(arrived)
+			g.Submit(Run[string]{Input: msg.Fingerprint{1}})
+			now := arrived
+			for len(g.Begin(now)) == 0 {
+				now = g.Next()
+			}
+			if waited, most := time.Duration(now-arrived), min(idle, closedMax)+drainMax; waited > most {
+				t.Errorf("%d deaths, idle for %v: the suspect waited for %v, want at most %v", deaths+1, idle, waited, most)
+			}
+		}
+	}
+}
+
+func TestPauseEndsWithTheLastSuspectOnTrial(t *testing.T) {
+	first, second := msg.Fingerprint{1}, msg.Fingerprint{2}
+	g := NewGate[string](1, []Suspect{{Input: first, Deaths: 5}, {Input: second, Deaths: 5}})
+	g.Submit(Run[string]{Input: first})
+	g.Submit(Run[string]{Input: second})
+	g.Begin(1)
+	opened := g.Next()
+	if g.Begin(opened); g.Next() != after(opened, pause) {
+		t.Errorf("the next search begins after %v while the first suspect runs, want %v", time.Duration(g.Next()-opened), pause)
+	}
+	if look := g.Ended(first); !look || g.Next() != after(opened, closedMax) {
+		t.Errorf("got %v, and the next search after %v; want true and %v", look, time.Duration(g.Next()-opened), closedMax)
+	}
+}
+
 // passes reports whether the suspect passes the gate.
 func passes(g *Gate[string]) bool {
 	return g.Passes(func() msg.Fingerprint { return msg.Fingerprint{1} })
