@@ -54,6 +54,9 @@
 //     the rest. A value that is too large becomes a final error where it is made.
 //  16. A run that a restart or a start replaces stays readable for its retention, with who has done
 //     that and why; an id keeps at most msg.EarlierRunsMax. Package rewind decides what a restart keeps.
+//  17. While the process is short of memory, a request from outside that would hold more of it
+//     is refused, and leaves no record. Reads, deletions, repeats of accepted requests,
+//     operations that stop or continue a run, and all accepted work go on.
 //
 // Under the build tag "invariants", Step compares everything that the partition keeps
 // twice (verify.go). The tests simulate partitions with crashes, and show that they find

@@ -57,6 +57,7 @@ type Partition struct {
 	groups     []*group    // free
 	externals  externals
 	stats      stats.Partition
+	short      bool      // of memory; see shortage.go
 	verified   msg.Index // see verifySome
 
 	// Of the step in progress.
@@ -154,6 +155,7 @@ var steps = [msg.CommandCount]func(*Partition, *msg.Command){
 	msg.CommandTask:      (*Partition).stepTask,
 	msg.CommandHeartbeat: (*Partition).stepHeartbeat,
 	msg.CommandResend:    (*Partition).stepResend,
+	msg.CommandShortage:  (*Partition).stepShortage,
 }
 
 // Step executes a command. It adds records and effects to out. The records are already
@@ -197,8 +199,7 @@ func (p *Partition) recordOf(i *instance) *msg.Record {
 // the caller of Step writes it to the log. Every change of durable state goes through here.
 // Then commit delivers the messages that may leave now.
 func (p *Partition) commit(r *msg.Record) {
-	crowded := p.archive.AddAnswerBytes(p.answers.Growth())
-	if upTo := p.answers.Prunable(p.now, crowded); upTo > 0 {
+	if upTo := p.prunable(); upTo > 0 {
 		r.Pruned = upTo
 	}
 	p.channels.WriteAcks(r)
@@ -218,6 +219,11 @@ func (p *Partition) commit(r *msg.Record) {
 	for _, m := range r.Outbox {
 		p.deliverOutbox(m.ID.Destination)
 	}
+}
+
+// prunable returns the index up to which the next record deletes answers, or 0.
+func (p *Partition) prunable() msg.Index {
+	return p.answers.Prunable(p.now, p.archive.AddAnswerBytes(p.answers.Growth()))
 }
 
 // deliverOutbox sends the messages to a partition that the window of the channel allows.

@@ -102,7 +102,7 @@ func (q request) call() {
 		return
 	}
 	id, body := q.identity(h), q.body()
-	if q.isRepeat(id, body) || !q.admit(id) {
+	if q.isRepeat(id, body) || h != nil && h.Mode == msg.ModeWorkflow && q.refuseNewRun() || !q.admit(id) {
 		return
 	}
 	in := q.p.externalInput(q.Request, h)
@@ -124,7 +124,7 @@ func (q request) submit() {
 		return
 	}
 	id, body := q.identity(h), q.body()
-	if q.isRepeat(id, body) || q.refuseWhileRunning(id) || q.refuseForWorkflow(h) || !q.admit(id) || !q.admitSubmission() {
+	if q.isRepeat(id, body) || q.refuseWhileRunning(id) || q.refuseForWorkflow(h) || q.refuseSubmission(h) || !q.admit(id) || !q.admitSubmission() {
 		return
 	}
 	q.replaceRun(h)
@@ -349,7 +349,7 @@ func (q request) listDeadLetters() {
 // redeliver moves the message of a dead letter back into the inbox of its target.
 func (q request) redeliver() {
 	d := q.deadLetter()
-	if d == nil {
+	if d == nil || q.refuseIfShort() {
 		return
 	}
 	m := d.Message

@@ -29,7 +29,7 @@ func (q request) namedRun() *instance {
 // the new run.
 func (q request) restart() {
 	p, id, body := q.p, q.identityOf(" restart"), q.body()
-	if q.isRepeat(id, body) || !q.admit(id) {
+	if q.isRepeat(id, body) || q.refuseIfShort() || !q.admit(id) {
 		return
 	}
 	i := q.namedRun()

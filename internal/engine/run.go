@@ -142,6 +142,8 @@ func (p *Partition) processInput(in *input) (givenUp bool) {
 		p.handleFault(in, p.bound.RefuseInput(m), true)
 	case i.kind.Strict && !i.exists && !in.handler.Creates, i.kind.Initialised && !i.exists && in.handler.Mode == msg.ModeRead:
 		p.completeInput(in, &msg.Outcome{Err: notCreatedError(i.ref)})
+	case i.kind.Initialised && !i.exists && p.short && in.external:
+		p.refuseFlight(in, errShort)
 	case i.kind.Initialised && !i.exists:
 		p.startInitialiser(in)
 	default:
@@ -242,6 +244,9 @@ func (p *Partition) endRun(in *input, o *msg.Outcome) {
 		p.deferInput(in, o)
 	case !in.hasCaller() && (o.Err == nil || o.Keep) && p.bound.Refuse(o) != nil:
 		p.handleFault(in, p.bound.Refuse(o).Message, true)
+	case p.short && in.external && in.needsMemory(o):
+		l.faults = 0
+		p.refuseFlight(in, errShort)
 	default:
 		if o.Panicked {
 			p.stats.Panics++

@@ -45,6 +45,10 @@ const (
 // journals have it as Error.Code.
 const CodeAlreadyExists = "already_exists"
 
+// CodeMemoryShort is a special case of CodeResourceExhausted, which the system adds to Error.Also.
+// The request was no repeat of an accepted one, and has changed nothing.
+const CodeMemoryShort = "memory_short"
+
 // trait is what follows from the code of an error.
 type trait struct {
 	code      string

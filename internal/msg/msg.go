@@ -715,6 +715,7 @@ type Outcome struct {
 	Remind   []Reminder
 	Forget   []string
 	Park     bool         // with Fault: park the instance at once
+	Exempt   bool         // keep it during a shortage of memory: it continues, stops or deletes accepted work
 	Tasks    []Task       // activities to run; the engine sets the fields that it knows
 	Stop     []StepNumber // activities to stop
 
@@ -774,6 +775,7 @@ const (
 	CommandRead                         // Turn, Outcome: of a read whose reply must wait
 	CommandProbe                        // Probe
 	CommandResend                       // Partition: messages to it may be lost
+	CommandShortage                     // Short; it is repeated during a shortage
 	CommandCount                        // number of kinds
 )
 
@@ -781,6 +783,7 @@ const (
 // partition is deterministic.
 type Command struct {
 	Kind    CommandKind
+	Short   bool // the process is short of memory
 	Now     Time
 	Request *Request
 	Waiter  Waiter

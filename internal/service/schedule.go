@@ -98,7 +98,7 @@ func (p *Program) addSchedules(workflow string, list []*RunSchedule) {
 
 // scheduleTurn runs a turn of a schedule.
 func (p *Program) scheduleTurn(t *msg.Turn) *msg.Outcome {
-	o := &msg.Outcome{Run: t.Run}
+	o := &msg.Outcome{Run: t.Run, Exempt: t.Message.Handler != program.ScheduleRun} // the start of a server waits for scheduleKeep
 	s := p.schedules[t.Message.Target.Key]
 	if s == nil {
 		o.Delete = true

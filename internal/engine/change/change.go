@@ -5,6 +5,7 @@
 //
 //  1. Applying the change that Root returns to the old root gives the new root.
 //  2. Check accepts only changes that can be folded one after another.
+//  3. Growth is the difference between the sizes of the fields after and before the changes.
 package change
 
 import (
