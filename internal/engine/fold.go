@@ -22,6 +22,7 @@ func (p *Partition) Apply(r *msg.Record) error {
 		return fmt.Errorf("partition %d record %d: %w", r.Partition, r.Index, err)
 	}
 	p.fold(r)
+	p.archiveRuns() // otherwise a start needs more memory than the process that wrote the log
 	return nil
 }
 
@@ -202,9 +203,8 @@ func (f folding) replaceHeader(w *msg.Workflow) {
 	if w.Status == msg.WorkflowNone { // an initialiser has ended
 		w = nil
 	}
-	if f.setHeader(w); p.out != nil { // Recover counts the others
-		p.archive.count(i)
-	}
+	f.setHeader(w)
+	p.archive.count(i)
 }
 
 // setHeader sets the header of a workflow, or removes it if w is nil, and counts the
