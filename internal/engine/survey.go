@@ -27,7 +27,7 @@ func (q request) survey() {
 	f := p.views.End(s)
 	if f.Partitions = p.config.Partitions; f.Next.Kind == "" {
 		f.Turns, f.Reads, f.Activities, f.Records = p.stats.Turns, p.stats.Reads, p.stats.TasksAsked, uint64(p.index)
-		f.Unfit, f.Checking = p.checks.unfit, !p.checks.done
+		f.Unfit, f.Checking, f.Short = p.checks.unfit, !p.checks.done, p.short
 	}
 	q.reply(p.index, msg.Reply{Found: true, Findings: f})
 }

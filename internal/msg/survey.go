@@ -117,6 +117,7 @@ type Findings struct {
 	Turns, Reads, Activities, Records uint64 // in the last slice
 	Unfit                             int    // in the last slice: runs that are parked because their journals do not fit the code
 	Checking                          bool   // in the last slice: OperationCheck has not seen all open runs yet
+	Short                             bool   // in the last slice: the process of the partition is short of memory
 }
 
 // Row is an instance, a timer or a dead letter that a survey has found.

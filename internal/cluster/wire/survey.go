@@ -54,6 +54,7 @@ func (f *findings) Fields(v *codec.Visitor) {
 	codec.Number(v, 12, 64, &f.Records)
 	codec.Number(v, 1000, 64, &f.Unfit)
 	v.Bool(1001, &f.Checking)
+	v.Bool(1002, &f.Short)
 }
 
 type row msg.Row

@@ -35,7 +35,7 @@ func (s *Sum) Add(f *msg.Findings) {
 	s.Activities += f.Activities
 	s.Records += f.Records
 	s.Unfit += f.Unfit
-	s.Checking = s.Checking || f.Checking
+	s.Checking, s.Short = s.Checking || f.Checking, s.Short || f.Short
 	s.noteWaiting(&f.Oldest)
 	for n := range f.Rows {
 		if s.wants(&f.Rows[n].Place) {
