@@ -96,7 +96,7 @@ func startNginx(t *testing.T, address string) string {
 	defer listener.Close()
 	port := must(listener.(*net.TCPListener).File())
 	defer port.Close()
-	guide := regexp.MustCompile("(?s)```nginx\n(.*?)```").FindSubmatch(must(os.ReadFile("../../docs/guide/console.md")))[1]
+	guide := regexp.MustCompile("(?s)For nginx:\n\n```text\n(.*?)```").FindSubmatch(must(os.ReadFile("../../docs/guide/console.md")))[1]
 	config := "daemon off; pid pid; error_log stderr; events {} http { access_log off;"
 	for _, use := range []string{"client_body", "proxy", "fastcgi", "uwsgi", "scgi"} {
 		config += use + "_temp_path temporary;"
