@@ -4,7 +4,6 @@ const { actor, sys } = require('kar-sdk')
 
 // Counter is an actor. The changes of a method are stored together, when it returns.
 class Counter {
-  /** @param {number} n */
   async add (n) {
     const count = (await actor.state.get(this, 'count') ?? 0) + n
     await actor.state.set(this, 'count', count)

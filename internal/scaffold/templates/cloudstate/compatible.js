@@ -1,5 +1,4 @@
-// Exports the package cloudstate, made to run on a current Node. Nothing here concerns the
-// proxy: an application that runs today needs none of it.
+// Makes the package cloudstate run on a current Node. Require it first.
 const path = require('path')
 
 // The native package grpc is no longer maintained, so package.json puts @grpc/grpc-js in its
@@ -15,5 +14,3 @@ Server.prototype.bind = function (address, credentials) {
 
 // The library expects google/protobuf/descriptor.proto beside protoc. protobufjs has it too.
 require('cloudstate/src/protobuf-helper').moduleIncludeDirs.push(path.dirname(require.resolve('protobufjs')))
-
-module.exports = require('cloudstate')

@@ -1,0 +1,5 @@
+const js = require('@eslint/js')
+const globals = require('globals')
+
+// Scripts run in Node, in the console, or in both, as its tests do.
+module.exports = [js.configs.recommended, { languageOptions: { sourceType: 'commonjs', globals: { ...globals.node, ...globals.browser } } }]
