@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/url"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -15,15 +16,17 @@ import (
 type Schema struct {
 	URL string // for nodes
 
-	name    string
-	address string // for pgx
+	name   string
+	config *pgx.ConnConfig
 }
+
+var errAddress = errors.New("invalid database address: want postgres://USER@HOST/DATABASE with valid parameters and an escaped password")
 
 // NewSchema creates a schema whose name begins with a prefix.
 func NewSchema(ctx context.Context, address, prefix string) (*Schema, error) {
 	u, err := url.Parse(address)
-	if err != nil || u.Scheme == "" {
-		return nil, errors.New("invalid database address: want postgres://USER@HOST/DATABASE")
+	if err != nil || u.Scheme == "" || strings.Contains(u.Path+u.Fragment, "@") {
+		return nil, errAddress
 	}
 	s := &Schema{name: fmt.Sprintf("%s_%x", prefix, rand.Uint32())}
 	query := u.Query()
@@ -31,15 +34,26 @@ func NewSchema(ctx context.Context, address, prefix string) (*Schema, error) {
 	u.RawQuery = query.Encode()
 	s.URL = u.String()
 	query.Del("schema")
-	query.Set("search_path", s.name)
+	query.Del("connections")
 	query.Set("target_session_attrs", "read-write")
 	u.RawQuery = query.Encode()
-	s.address = u.String()
+	if s.config, err = pgx.ParseConfig(u.String()); err != nil {
+		return nil, errAddress // that of pgx repeats the address
+	}
 	return s, s.execute(ctx, "CREATE SCHEMA "+s.name)
 }
 
 // Connect returns a connection that uses the schema.
-func (s *Schema) Connect(ctx context.Context) (*pgx.Conn, error) { return pgx.Connect(ctx, s.address) }
+func (s *Schema) Connect(ctx context.Context) (*pgx.Conn, error) {
+	conn, err := pgx.ConnectConfig(ctx, s.config)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := conn.Exec(ctx, "SET search_path = "+s.name); err != nil { // a pooler refuses it at the login
+		return nil, errors.Join(err, conn.Close(ctx))
+	}
+	return conn, nil
+}
 
 // Remove deletes the schema with its tables.
 func (s *Schema) Remove() error {
@@ -49,7 +63,7 @@ func (s *Schema) Remove() error {
 func (s *Schema) execute(ctx context.Context, sql string) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	conn, err := s.Connect(ctx)
+	conn, err := pgx.ConnectConfig(ctx, s.config)
 	if err == nil {
 		defer conn.Close(ctx)
 		_, err = conn.Exec(ctx, sql)

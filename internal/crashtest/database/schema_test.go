@@ -1,0 +1,30 @@
+package database
+
+import (
+	"errors"
+	"testing"
+)
+
+func TestWrongAddressIsNotRepeated(t *testing.T) {
+	for _, address := range []string{"postgres://127.0.0.1:1/prod?password=secret&sslmode=requir", "postgres://localhost:1/secret@127.0.0.1/prod"} {
+		if _, err := NewSchema(t.Context(), address, "test"); !errors.Is(err, errAddress) {
+			t.Errorf("%s: got %v, want %v", address, err, errAddress)
+		}
+	}
+}
+
+func TestSchemaIsUsedBehindPgBouncer(t *testing.T) {
+	s, err := NewSchema(t.Context(), ForTest(t).PoolerForTest(t)+"?connections=5", "test")
+	if err != nil {
+		t.Fatal(err)
+	}
+	conn, err := s.Connect(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close(t.Context())
+	var got string
+	if err := conn.QueryRow(t.Context(), `SELECT current_schema()`).Scan(&got); got != s.name {
+		t.Errorf("got schema %q and %v, want %s", got, err, s.name)
+	}
+}
