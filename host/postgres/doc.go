@@ -18,7 +18,7 @@
 //  7. Log groups of a node share commits, but a frame that is refused or waits for a lock neither
 //     fails the others nor, while the node has another writer, blocks them.
 //  8. A connection reads or writes a table only after it has applied the settings and read them
-//     back. A connection that shares its server process with others gets no settings.
+//     back. A pooler that shares server processes is refused before one of them gets a setting.
 //  9. A node opens a bounded number of connections, which does not grow with its log groups. Each
 //     one reads the files with the password and the certificates anew.
 //  10. A parameter of the address is applied, refused by name, or named in a warning. No error or

@@ -379,3 +379,15 @@ func TestEachRightOfTheGuideIsNeededOrNot(t *testing.T) {
 		}
 	}
 }
+
+func TestStatementThatWaitsForAConnectionLogsTheCause(t *testing.T) {
+	d := newTenant(t)
+	var log journal
+	w := own(t, d.url, log.set)
+	d.run(t, `ALTER ROLE NAME CONNECTION LIMIT 0`)
+	w.cluster.pool.Reset()
+	deleted := start(func() error { return w.group().delete(deleteFramesSQL, 1) })
+	eventually(t, "the log names the limit", func() bool { return strings.Contains(log.String(), "too many connections") })
+	d.run(t, `ALTER ROLE NAME CONNECTION LIMIT -1`)
+	must(t, <-deleted)
+}

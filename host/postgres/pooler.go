@@ -20,7 +20,7 @@ var errShared = errors.New("a pooler shares server connections between transacti
 // unknownStatement is the code of an error from a server process that has not prepared a statement.
 const unknownStatement = "26000"
 
-var errNoProcess = errors.New("the login has succeeded, but no statement is answered: a pooler such as PgBouncer may have no free server connection")
+var errNoProcess = errors.New("the login has succeeded, but no statement is answered: a pooler such as PgBouncer may have no free server connection, or no database")
 
 // greet is the first statement of each connection. It refuses a standby, and notes the server
 // process. It changes nothing, because the process may serve other clients of a pooler, too.
@@ -28,7 +28,7 @@ func greet(ctx context.Context, conn *pgconn.PgConn) error {
 	results, err := conn.Exec(ctx, `SELECT pg_backend_pid(), current_setting('transaction_read_only')`).ReadAll()
 	switch {
 	case pgconn.Timeout(err):
-		return errNoProcess
+		return errNoProcess // pgx would drop the text around a timeout
 	case err != nil:
 		return err
 	case len(results) != 1 || len(results[0].Rows) != 1 || len(results[0].Rows[0]) != 2:
@@ -63,8 +63,11 @@ func (e *endpoint) probePooler(ctx context.Context, first *pgx.Conn, need int) e
 	conns, processes := []*pgx.Conn{first}, map[uint32]bool{processOf(first): true}
 	for len(conns) < need {
 		conn, err := e.login(ctx, nil)
+		if errors.Is(err, errNoProcess) {
+			return fmt.Errorf("the pooler has %d free connections, a node needs %d: raise default_pool_size of PgBouncer", len(conns), need)
+		}
 		if err != nil {
-			return fmt.Errorf("the pooler has %d free connections, a node needs %d: raise default_pool_size of PgBouncer: %w", len(conns), need, err)
+			return fmt.Errorf("open connection %d of %d to the pooler: %w", len(conns)+1, need, err)
 		}
 		defer conn.Close(ctx)
 		if processes[processOf(conn)] {

@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/crashtest/database"
 )
 
 // ignoring lets a login pass PgBouncer whose settings it drops.
@@ -117,4 +118,18 @@ func TestClusterThatAPoolerPutIntoAnotherSchemaIsNotLeftBehind(t *testing.T) {
 	d.run(t, `ALTER TABLE public.transfer REPLICA IDENTITY DEFAULT`) // as in the releases up to 2a95a3a
 	wantRefusal(t, Config{URL: address + "&schema=prod"}, "use ?schema=public")
 	must(t, errors.Join(live(t.Context(), address+"&schema=public"), live(t.Context(), address+"&schema=second")))
+}
+
+// TestAcknowledgedFramesOutliveACrashBehindPgBouncer ends a server that writes asynchronous
+// commits only after 10 s.
+func TestAcknowledgedFramesOutliveACrashBehindPgBouncer(t *testing.T) {
+	t.Parallel()
+	lazy := database.ForTest(t, "synchronous_commit=off", "wal_writer_delay=10s")
+	w := own(t, lazy.PoolerForTest(t, ignoring))
+	for n := range uint64(60) {
+		must(t, w.append(n))
+	}
+	lazy.Kill()
+	must(t, lazy.Start(t.Context()))
+	check(t, join(t, lazy.URL()).log, w)
 }

@@ -106,7 +106,9 @@ func (c *Cluster) breakHistory(reason string) error {
 // die ends this node for another reason than a copy.
 func (c *Cluster) die(reason error) error {
 	err := fmt.Errorf("%w: %w", host.ErrDead, reason)
-	c.history.broken.CompareAndSwap(nil, &err)
+	if c.history.broken.CompareAndSwap(nil, &err) {
+		c.config.Logger.Error("this node cannot go on with its sessions", "reason", reason)
+	}
 	return err
 }
 

@@ -35,7 +35,9 @@ func (e *endpoint) login(ctx context.Context, onNotice pgconn.NoticeHandler) (*p
 	switch {
 	case err == nil:
 		return conn, nil
-	case hasCode(err, tooManyConnections), errors.Is(err, errNoProcess):
+	case errors.Is(err, errNoProcess):
+		err = fmt.Errorf("%w: %w", err, context.DeadlineExceeded)
+	case hasCode(err, tooManyConnections):
 		err = fmt.Errorf("%w; a node needs at least %d connections", err, connectionsMin)
 	case !e.isLocal() && strings.Contains(err.Error(), "server refused TLS"): // pgx has no value for it
 		err = fmt.Errorf("%w; another machine is reached without TLS only with sslmode=disable", err)

@@ -35,7 +35,10 @@ func OpenSite(ctx context.Context, address string) (*Site, error) {
 }
 
 // Close closes the connections.
-func (s *Site) Close() { s.cluster.pool.Close() }
+func (s *Site) Close() {
+	s.cluster.writers.closeIdle()
+	s.cluster.pool.Close()
+}
 
 // Name implements host.Site. It has the first server, the database and the schema.
 func (s *Site) Name() string {
@@ -156,7 +159,7 @@ func (s *Site) Hosts(ctx context.Context) (list []host.Host, err error) {
 	for number, g := range d.Groups {
 		h, err := s.cluster.Host(ctx, uint16(number), g.Epoch)
 		if err != nil {
-			return nil, err // the other hosts have no connection yet
+			return nil, err // Close ends the connection of the other hosts
 		}
 		context.AfterFunc(ctx, func() { _ = h.Close() }) // a host waits for a database that is away
 		list = append(list, h)

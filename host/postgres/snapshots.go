@@ -300,6 +300,9 @@ func (g *group) repeat(request func(ctx context.Context) error) error {
 		if hasCode(err, diskFull) {
 			return fmt.Errorf("%w: %w", host.ErrFull, err)
 		}
+		if pause == (backoff{}) && g.usable() == nil { // once for each outage
+			g.cluster.config.Logger.Warn("database does not answer", "group", g.number, "error", err)
+		}
 		if !pause.wait(g.ctx) {
 			return err
 		}
