@@ -13,6 +13,9 @@ var layers = []struct {
 	pattern string
 	layer   int
 }{
+	{"internal/excerpt", -1},
+	{"internal/terminal", -1},
+	{"internal/textfile", -1},
 	{"internal/invariant", 0},
 	{"internal/fulltest", 0},
 	{"crdt", 0},

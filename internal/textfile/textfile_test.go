@@ -1,0 +1,102 @@
+package textfile
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/binary"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/iotest"
+	"unicode/utf16"
+)
+
+func wide(order binary.ByteOrder, text string) string {
+	encoded, _ := binary.Append(nil, order, utf16.Encode([]rune(text)))
+	return string(encoded)
+}
+
+// encodings returns a text as programs save it.
+func encodings(text string) map[string]string {
+	return map[string]string{
+		"UTF-8": text, "UTF-8 with a mark": mark + text, "UTF-8 with two marks": mark + mark + text,
+		"UTF-16LE": wide(binary.LittleEndian, text), "UTF-16LE with a mark": wide(binary.LittleEndian, mark+text),
+		"UTF-16BE": wide(binary.BigEndian, text), "UTF-16BE with a mark": wide(binary.BigEndian, mark+text),
+	}
+}
+
+func TestEveryEncodingAndLineEndGivesTheSameText(t *testing.T) {
+	for _, want := range []string{"", "1", "a\n\nGrüße 😀\ufffd\n", "x" + mark + "y", strings.Repeat("aä😀\n", 1000)} {
+		for _, end := range []string{"\n", "\r\n", "\r", "\r\n" + mark} {
+			for name, saved := range encodings(strings.ReplaceAll(want, "\n", end)) {
+				for _, from := range []io.Reader{strings.NewReader(saved), iotest.OneByteReader(strings.NewReader(saved))} {
+					if err := iotest.TestReader(NewReader(from), []byte(want)); err != nil {
+						t.Errorf("%.20q in %s with %q: %.200v", want, name, end, err)
+					}
+				}
+			}
+		}
+	}
+}
+
+func TestBytesThatAreNotUTF8PassUnchanged(t *testing.T) {
+	const want = "# Gr\xfc\xdfe\n\xff\xe2\x82"
+	if got, err := io.ReadAll(NewReader(strings.NewReader(want))); string(got) != want || err != nil {
+		t.Errorf("got %q, %v, want %q", got, err, want)
+	}
+}
+
+func TestOtherEncodingsAreRefusedByName(t *testing.T) {
+	for saved, want := range map[string]string{
+		"\xff\xfea\x00b": "UTF-16", "\xff\xfe\x3d\xd8": "UTF-16", "\xff\xfe\x3d\xd8a\x00": "UTF-16",
+		"\xff\xfe\x00\x00a\x00\x00\x00": "UTF-32", "\x00\x00\xfe\xff\x00\x00\x00a": "UTF-32",
+	} {
+		name := filepath.Join(t.TempDir(), "saved")
+		if err := os.WriteFile(name, []byte(saved), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := Read(name); err == nil || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), name) {
+			t.Errorf("%q: got %v, want the file and %s", saved, err, want)
+		}
+	}
+}
+
+// The reader would wait for ever at the pipe if it looked beyond a line.
+func TestLineIsAvailableBeforeTheNextArrives(t *testing.T) {
+	for saved, want := range map[string]string{"\n": "\n", "a\r\n": "a\n", wide(binary.LittleEndian, mark+"a\r\n"): "a\n"} {
+		open, _ := io.Pipe()
+		got, err := bufio.NewReader(NewReader(io.MultiReader(strings.NewReader(saved), open))).ReadString('\n')
+		if got != want || err != nil {
+			t.Errorf("%q: got %q, %v, want %q", saved, got, err, want)
+		}
+	}
+}
+
+func TestAppendKeepsTheEncoding(t *testing.T) {
+	for encoding, saved := range encodings("a\r\n") {
+		file, err := os.OpenFile(filepath.Join(t.TempDir(), "saved"), os.O_RDWR|os.O_CREATE|os.O_APPEND, 0o600)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer file.Close()
+		for _, text := range []string{saved, "bä\n"} {
+			if err := Append(file, text); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if got, err := Read(file.Name()); string(got) != "a\nbä\n" || err != nil {
+			t.Errorf("%s: got %q, %v, want both lines", encoding, got, err)
+		}
+	}
+}
+
+func TestBodyIsUTF8(t *testing.T) {
+	for name, saved := range encodings("[1]") {
+		got, err := Body([]byte(saved))
+		if wide := strings.Contains(name, "16"); wide != (err != nil) || !wide && !bytes.Equal(got, []byte(strings.TrimPrefix(saved, mark))) {
+			t.Errorf("%s: got %q, %v", name, got, err)
+		}
+	}
+}
