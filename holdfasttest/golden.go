@@ -6,6 +6,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"github.com/holdfast-io/holdfast/internal/textfile"
 )
 
 // updateVariable is the environment variable that makes Golden write its file.
@@ -37,7 +39,7 @@ func (r *runner) golden() {
 		r.t.Logf("wrote the golden trace %s, %d lines", file, strings.Count(trace.String(), "\n"))
 		return
 	}
-	want, err := os.ReadFile(file)
+	want, err := textfile.Read(file)
 	if err != nil {
 		r.t.Fatalf("read the golden trace: %v\nrun the test with %s=1 to write it", err, updateVariable)
 	}
@@ -59,13 +61,10 @@ func traceDifference(got, want string) string {
 	if got == want {
 		return ""
 	}
-	g, w := strings.Split(got, "\n"), strings.Split(strings.ReplaceAll(want, "\r\n", "\n"), "\n")
+	g, w := strings.Split(got, "\n"), strings.Split(want, "\n")
 	n := 0
 	for n < min(len(g), len(w)) && g[n] == w[n] {
 		n++
-	}
-	if n == len(g) && n == len(w) {
-		return "" // only line endings differ
 	}
 	line := func(of []string) string {
 		if n < len(of) {

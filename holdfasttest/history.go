@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"os"
 	"path/filepath"
 	"testing"
 
@@ -15,6 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/textfile"
 )
 
 // Histories runs recorded workflows again with the code of the app, and fails the test
@@ -48,7 +48,7 @@ func Histories(t testing.TB, app *holdfast.App, pattern string) {
 // executeAgain returns the mismatch of a recorded run, if there is one.
 func executeAgain(p program.Program, file string) error {
 	var history answer.History[client.PendingStep]
-	text, err := os.ReadFile(file)
+	text, err := textfile.Read(file)
 	if err != nil {
 		return err
 	}

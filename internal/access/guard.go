@@ -9,11 +9,11 @@ import (
 	"log/slog"
 	"maps"
 	"net/http"
-	"os"
 	"slices"
 	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/textfile"
 )
 
 // The values of Caller.Login.
@@ -48,8 +48,8 @@ func New(c Config, logger *slog.Logger) *Guard {
 	return &Guard{
 		config: c, logger: logger, issuer: newIssuer(c, logger), audit: audit{file: c.AuditLog, logger: logger},
 		callers:     watched[callers]{names: []string{c.Tokens}, read: readPrivate, parse: parseCallers, logger: logger},
-		pair:        watched[tls.Certificate]{names: []string{c.TLSCert, c.TLSKey}, read: os.ReadFile, parse: parsePair, logger: logger},
-		authorities: watched[[]*x509.Certificate]{names: []string{c.TLSClientCA}, read: os.ReadFile, parse: parseAuthorities, logger: logger},
+		pair:        watched[tls.Certificate]{names: []string{c.TLSCert, c.TLSKey}, read: textfile.Read, parse: parsePair, logger: logger},
+		authorities: watched[[]*x509.Certificate]{names: []string{c.TLSClientCA}, read: textfile.Read, parse: parseAuthorities, logger: logger},
 	}
 }
 
@@ -60,7 +60,7 @@ func (g *Guard) CheckFiles() error {
 		checkFile("--tokens", c.Tokens, g.callers.get),
 		checkFile("--tls-cert", c.TLSCert, g.pair.get),
 		checkFile("--tls-client-ca", c.TLSClientCA, g.authorities.get),
-		checkFile("--oidc-client-secret-file", c.OIDCClientSecretFile, func() ([]byte, error) { return os.ReadFile(c.OIDCClientSecretFile) }),
+		checkFile("--oidc-client-secret-file", c.OIDCClientSecretFile, func() ([]byte, error) { return textfile.Read(c.OIDCClientSecretFile) }),
 		checkFile("--audit-log", c.AuditLog, func() (int, error) { return appender(c.AuditLog).Write(nil) }),
 	)
 }

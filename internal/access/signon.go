@@ -4,11 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 
 	"golang.org/x/oauth2"
+
+	"github.com/holdfast-io/holdfast/internal/textfile"
 )
 
 // client returns the console as a client of the provider, for the authorization code flow with PKCE.
@@ -30,7 +31,7 @@ func (i *Issuer) client(redirect string) (*oauth2.Config, error) {
 		c.Endpoint.AuthStyle = oauth2.AuthStyleInParams
 		return c, nil
 	}
-	secret, err := os.ReadFile(i.config.OIDCClientSecretFile)
+	secret, err := textfile.Read(i.config.OIDCClientSecretFile)
 	c.ClientSecret = strings.TrimSpace(string(secret))
 	return c, err
 }

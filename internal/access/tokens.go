@@ -14,6 +14,8 @@ import (
 	"regexp"
 	"slices"
 	"time"
+
+	"github.com/holdfast-io/holdfast/internal/textfile"
 )
 
 // tokenPrefix lets scanners find a token that has leaked.
@@ -89,7 +91,7 @@ func readPrivate(file string) ([]byte, error) {
 	if info, err := os.Stat(file); err == nil && info.Mode().IsRegular() && info.Mode()&forbiddenMode != 0 {
 		return nil, fmt.Errorf("%s has the mode %04o, which is open to other users: run chmod 0600", file, info.Mode().Perm())
 	}
-	return os.ReadFile(file)
+	return textfile.Read(file)
 }
 
 func parseTokens(text []byte) (entries []Entry, err error) {

@@ -7,14 +7,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
 	"github.com/holdfast-io/holdfast/internal/ingress"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/textfile"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -28,14 +29,7 @@ func (c *commands) input(arguments []string) ([]byte, error) {
 	if len(arguments) == 0 {
 		return nil, nil
 	}
-	text := []byte(arguments[0])
-	var err error
-	switch name, isFile := strings.CutPrefix(arguments[0], "@"); {
-	case arguments[0] == "-":
-		text, err = readBounded(c.process.Stdin, "standard input")
-	case isFile:
-		text, err = readFile(name)
-	}
+	text, err := c.text(arguments[0])
 	if err != nil {
 		return nil, err
 	}
@@ -53,22 +47,29 @@ func quoteHint(text []byte) string {
 	return fmt.Sprintf(`; quote a string twice for the shell: '"%s"'`, text)
 }
 
-func readFile(name string) ([]byte, error) {
-	file, err := os.Open(name)
-	if err != nil {
-		return nil, fmt.Errorf("read the input: %w", err)
+// text returns an argument, the text of the file for @FILE, or standard input for -.
+func (c *commands) text(argument string) (text []byte, err error) {
+	source := "the input"
+	switch name, isFile := strings.CutPrefix(argument, "@"); {
+	case argument == "-":
+		source = "standard input"
+		text, err = io.ReadAll(io.LimitReader(c.process.Stdin, inputBytesMax+1))
+	case isFile:
+		text, err = textfile.ReadAtMost(name, inputBytesMax+1)
+	default:
+		text = []byte(argument)
 	}
-	defer file.Close()
-	return readBounded(file, name)
-}
-
-func readBounded(from io.Reader, name string) ([]byte, error) {
-	text, err := io.ReadAll(io.LimitReader(from, inputBytesMax+1))
-	if err != nil {
-		return nil, fmt.Errorf("read %s: %w", name, err)
+	switch {
+	case err != nil:
+		return nil, fmt.Errorf("read %s: %w", source, err)
+	case len(text) > inputBytesMax:
+		return nil, fmt.Errorf("read %s: it has more than %d bytes", source, inputBytesMax)
 	}
-	if len(text) > inputBytesMax {
-		return nil, fmt.Errorf("read %s: it has more than %d bytes", name, inputBytesMax)
+	number := 0
+	for line := range bytes.Lines(text) {
+		if number++; !utf8.Valid(line) {
+			return nil, usagef("line %d of the input is not valid UTF-8: save it as UTF-8", number)
+		}
 	}
 	return text, nil
 }

@@ -36,13 +36,8 @@ func (c *commands) sql() *cobra.Command {
 	return cmd
 }
 
-func (c *commands) runSQL(cmd *cobra.Command, argument string) (err error) {
-	text := []byte(argument)
-	if name, ok := strings.CutPrefix(argument, "@"); ok {
-		text, err = readFile(name)
-	} else if argument == "-" {
-		text, err = readBounded(c.process.Stdin, "standard input")
-	}
+func (c *commands) runSQL(cmd *cobra.Command, argument string) error {
+	text, err := c.text(argument)
 	if err != nil {
 		return err
 	}

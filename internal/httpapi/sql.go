@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
+	"github.com/holdfast-io/holdfast/internal/ingress"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/survey"
 )
@@ -34,8 +35,12 @@ func (h *Handler) serveSQL(w http.ResponseWriter, r *http.Request) int {
 	if err != nil {
 		return writeError(w, err)
 	}
+	input, err := ingress.Input("", body)
+	if err != nil {
+		return writeError(w, err)
+	}
 	var asked struct{ SQL string }
-	if json.Unmarshal(body, &asked) != nil || asked.SQL == "" {
+	if json.Unmarshal(input.Body, &asked) != nil || asked.SQL == "" {
 		return writeError(w, msg.Invalid(`the body has no query: want {"sql": "SELECT …"}`))
 	}
 	rows, err := h.sql(r.Context(), h.tables(r), asked.SQL)

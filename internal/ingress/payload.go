@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/service/plain"
+	"github.com/holdfast-io/holdfast/internal/textfile"
 )
 
 // idempotencyKeyBytesMax limits an idempotency key.
@@ -20,11 +21,15 @@ const idempotencyKeyBytesMax = 255
 //
 // A body without a content type is JSON. A body with the type of plain text or of a form
 // is JSON too, because HTTP clients choose these types by default. Input checks JSON, so
-// that no invalid input is stored, and removes outer white space. Bodies of other types
-// are unchanged; the codec of the handler checks them.
+// that no invalid input is stored, and removes a byte order mark and outer white space.
+// Bodies of other types are unchanged; the codec of the handler checks them.
 func Input(contentType string, body []byte) (msg.Payload, *msg.Error) {
 	if !isJSON(contentType) {
 		return msg.Payload{ContentType: contentType, Body: body}, nil
+	}
+	body, err := textfile.Body(body)
+	if err != nil {
+		return msg.Payload{}, msg.Invalid("%v", err)
 	}
 	value := bytes.TrimSpace(body)
 	if len(value) == 0 {

@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+
+	"github.com/holdfast-io/holdfast/internal/textfile"
 )
 
 // FlagHelp describes the flag --encryption-keys.
@@ -44,7 +46,7 @@ func Read(file string) (*Ring, error) {
 	if file == "" {
 		return nil, nil
 	}
-	text, err := os.ReadFile(file)
+	text, err := textfile.Read(file)
 	if err != nil {
 		return nil, fmt.Errorf("read the encryption keys: %w", err)
 	}
@@ -69,10 +71,10 @@ func Add(file, id string) error {
 		return err
 	}
 	defer directory.Close()
-	f, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
+	f, err := os.OpenFile(file, os.O_RDWR|os.O_CREATE|os.O_APPEND, 0o600)
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(f, "\n%s %s\n", id, base64.StdEncoding.EncodeToString(random(keyBytes))) // an editor may have dropped the last line's end
+	err = textfile.Append(f, fmt.Sprintf("\n%s %s\n", id, base64.StdEncoding.EncodeToString(random(keyBytes)))) // an editor may have dropped the last line's end
 	return errors.Join(err, f.Sync(), f.Close(), directory.Sync())
 }

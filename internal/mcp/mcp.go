@@ -14,11 +14,15 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"os"
 	"slices"
 	"strings"
 	"time"
 
 	sdk "github.com/modelcontextprotocol/go-sdk/mcp"
+
+	"github.com/holdfast-io/holdfast/internal/terminal"
+	"github.com/holdfast-io/holdfast/internal/textfile"
 )
 
 const (
@@ -45,8 +49,14 @@ func Serve(ctx context.Context, c Config) error {
 	if err != nil {
 		return err
 	}
-	return server.Run(ctx, new(sdk.StdioTransport))
+	return server.Run(ctx, &sdk.IOTransport{Reader: io.NopCloser(textfile.NewReader(os.Stdin)), Writer: unclosed{terminal.NewWriter(os.Stdout)}})
 }
+
+// unclosed is a writer that stays open after the agent has left.
+type unclosed struct{ io.Writer }
+
+// Close implements io.Closer.
+func (unclosed) Close() error { return nil }
 
 func (c Config) newServer() (*sdk.Server, error) {
 	for _, name := range c.Allow {

@@ -13,8 +13,10 @@ import (
 	"maps"
 	"os"
 	"slices"
+	"unicode/utf8"
 
 	"github.com/holdfast-io/holdfast/internal/access/login"
+	"github.com/holdfast-io/holdfast/internal/textfile"
 	"github.com/holdfast-io/holdfast/replica"
 )
 
@@ -112,7 +114,7 @@ func checkKeys(peers map[replica.ID]string) error {
 }
 
 func (n *Node[In]) askLines(ctx context.Context, input io.Reader) {
-	lines := bufio.NewScanner(input)
+	lines := bufio.NewScanner(textfile.NewReader(input))
 	lines.Buffer(nil, MessageBytesMax)
 	for lines.Scan() {
 		var request In
@@ -120,6 +122,8 @@ func (n *Node[In]) askLines(ctx context.Context, input io.Reader) {
 		decoder.DisallowUnknownFields()
 		switch err := decoder.Decode(&request); {
 		case err == io.EOF: // an empty line
+		case !utf8.Valid(lines.Bytes()):
+			n.loop.config.Logger.Warn("request refused", "error", "the line is not UTF-8")
 		case err != nil:
 			form, _ := json.Marshal(new(In)) // only a hint
 			n.loop.config.Logger.Warn("request refused", "error", err, "want", string(form))

@@ -16,6 +16,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/holdfast-io/holdfast/internal/textfile"
 	"github.com/holdfast-io/holdfast/replica"
 )
 
@@ -39,13 +40,13 @@ func Key(dir string) (string, error) {
 
 func privateKey(dir string) (ed25519.PrivateKey, error) {
 	name := filepath.Join(dir, keyName)
-	text, err := os.ReadFile(name)
+	text, err := textfile.Read(name)
 	if errors.Is(err, fs.ErrNotExist) {
 		seed := make([]byte, ed25519.SeedSize)
 		rand.Read(seed)
 		// Unlike a rename, a link fails if another process has just made the key.
 		if err = writeFile(name, fmt.Appendf(nil, "%x\n", seed), os.Link); err == nil || errors.Is(err, fs.ErrExist) {
-			text, err = os.ReadFile(name)
+			text, err = textfile.Read(name)
 		}
 	}
 	if err != nil {
@@ -107,7 +108,7 @@ func openKeyring(dir string, self replica.ID) (*keyring, error) {
 	if k.tls, err = tlsConfig(key); err != nil {
 		return nil, err
 	}
-	text, err := os.ReadFile(k.name)
+	text, err := textfile.Read(k.name)
 	if errors.Is(err, fs.ErrNotExist) {
 		return k, k.bind(self, keyText(key.Public()))
 	}

@@ -18,8 +18,10 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
-	"os"
 	"strings"
+	"unicode"
+
+	"github.com/holdfast-io/holdfast/internal/textfile"
 )
 
 // HeaderReason has an operator's reason for a request, percent-encoded.
@@ -67,7 +69,10 @@ func (l Login) AddTo(ctx context.Context, h http.Header) error {
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrToken, err)
 	}
-	h.Set("Authorization", "Bearer "+strings.TrimSpace(token))
+	if token = strings.TrimSpace(token); strings.ContainsFunc(token, unicode.IsControl) {
+		return fmt.Errorf("%w: it has several lines or control characters, want only the token", ErrToken)
+	}
+	h.Set("Authorization", "Bearer "+token)
 	return nil
 }
 
@@ -144,14 +149,14 @@ func (f Flags) readToken(context.Context) (string, error) {
 	if f.token != "" {
 		return f.token, nil
 	}
-	text, err := os.ReadFile(f.tokenFile)
+	text, err := textfile.Read(f.tokenFile)
 	return string(text), err
 }
 
 func (f Flags) tlsConfig() (c *tls.Config, err error) {
 	c = new(tls.Config)
 	if f.ca != "" {
-		text, err := os.ReadFile(f.ca)
+		text, err := textfile.Read(f.ca)
 		if c.RootCAs = x509.NewCertPool(); !c.RootCAs.AppendCertsFromPEM(text) {
 			return nil, fmt.Errorf("--tls-ca: %w", cmp.Or(err, errors.New("the file has no certificate in PEM")))
 		}
@@ -164,8 +169,10 @@ func (f Flags) tlsConfig() (c *tls.Config, err error) {
 }
 
 func (f Flags) readCertificate(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
-	pair, err := tls.LoadX509KeyPair(f.cert, f.key)
-	if err != nil {
+	chain, chainErr := textfile.Read(f.cert)
+	key, keyErr := textfile.Read(f.key)
+	pair, err := tls.X509KeyPair(chain, key)
+	if err = cmp.Or(chainErr, keyErr, err); err != nil {
 		return nil, fmt.Errorf("--client-cert and --client-key: %w", err)
 	}
 	return &pair, nil

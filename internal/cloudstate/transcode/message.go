@@ -20,6 +20,8 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/dynamicpb"
+
+	"github.com/holdfast-io/holdfast/internal/textfile"
 )
 
 // Content types.
@@ -44,6 +46,9 @@ func (r *Route) Inputs(request *http.Request, body []byte) (inputs [][]byte, err
 	}
 	if contentType, _, _ := mime.ParseMediaType(request.Header.Get("Content-Type")); contentType != TypeJSON {
 		return nil, fmt.Errorf("the content type is %q, want %s", contentType, TypeJSON)
+	}
+	if body, err = textfile.Body(body); err != nil {
+		return nil, err
 	}
 	for decoder, size := json.NewDecoder(bytes.NewReader(body)), 0; ; {
 		var value json.RawMessage

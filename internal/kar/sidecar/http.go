@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/kar"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/remote"
+	"github.com/holdfast-io/holdfast/internal/textfile"
 )
 
 // streamsMax bounds the requests in progress on one connection. Each call that waits is
@@ -260,6 +261,15 @@ func (s *Sidecar) reply(w http.ResponseWriter, result *remote.Result, err error,
 		w.WriteHeader(int(result.Status))
 		_ = web.Write(w, result.Body)
 	}
+}
+
+// decode reads a body of JSON that is meant for the sidecar itself.
+func (r *request) decode(into any) error {
+	body, err := textfile.Body(r.body)
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal(body, into)
 }
 
 // writeJSON responds with a value.

@@ -96,7 +96,7 @@ type update struct {
 
 func (s *Sidecar) updateState(w http.ResponseWriter, r *request) {
 	var u update
-	if err := json.Unmarshal(r.body, &u); err != nil {
+	if err := r.decode(&u); err != nil {
 		http.Error(w, "the body must be a JSON object with updates, removals, submapupdates and submapremovals: "+err.Error(), http.StatusBadRequest)
 		return
 	}
@@ -183,7 +183,7 @@ func (s *Sidecar) operateSubmap(w http.ResponseWriter, r *request) {
 	var op struct {
 		Op string `json:"op"`
 	}
-	if err := json.Unmarshal(r.body, &op); err != nil {
+	if err := r.decode(&op); err != nil {
 		http.Error(w, `the body must be a JSON object such as {"op":"keys"}: `+err.Error(), http.StatusBadRequest)
 		return
 	}
@@ -252,7 +252,7 @@ func (s *Sidecar) reminderRoutes(handle routeAdder) {
 
 func (s *Sidecar) putReminder(w http.ResponseWriter, r *request) {
 	var b reminderBody
-	if err := json.Unmarshal(r.body, &b); err != nil {
+	if err := r.decode(&b); err != nil {
 		http.Error(w, `the body must be a JSON object with path, targetTime (RFC 3339), and maybe period and data: `+err.Error(), http.StatusBadRequest)
 		return
 	}

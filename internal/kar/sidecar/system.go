@@ -65,7 +65,7 @@ func (s *Sidecar) requestTopic(w http.ResponseWriter, r *request, kind remote.Re
 }
 
 func (s *Sidecar) createTopic(w http.ResponseWriter, r *request) {
-	if len(r.body) > 0 && !json.Valid(r.body) {
+	if len(r.body) > 0 && r.decode(new(json.RawMessage)) != nil {
 		http.Error(w, "the body must be a JSON object, or empty", http.StatusBadRequest)
 		return
 	}
@@ -103,7 +103,7 @@ func (s *Sidecar) publish(w http.ResponseWriter, r *request) {
 
 func (s *Sidecar) subscribe(w http.ResponseWriter, r *request) {
 	var b subscriptionBody
-	err := json.Unmarshal(r.body, &b)
+	err := r.decode(&b)
 	if err == nil && msg.ValidKey(b.Topic) != nil {
 		err = fmt.Errorf("topic %q is no name", b.Topic)
 	}
