@@ -6,7 +6,6 @@ import (
 	"flag"
 	"fmt"
 	"io"
-	"io/fs"
 	"log/slog"
 	"os"
 	"os/signal"
@@ -23,6 +22,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/httpapi/web"
 	"github.com/holdfast-io/holdfast/internal/keyring"
 	"github.com/holdfast-io/holdfast/internal/node/heap"
+	"github.com/holdfast-io/holdfast/internal/terminal"
 	"github.com/holdfast-io/holdfast/internal/topic"
 )
 
@@ -46,6 +46,7 @@ func Main(app *holdfast.App, options ...Option) {
 
 // run runs a command line and returns the exit code.
 func run(ctx context.Context, app *holdfast.App, arguments []string, stdout, stderr io.Writer, options ...Option) (code int) {
+	stdout, stderr = terminal.NewWriter(stdout), terminal.NewWriter(stderr)
 	name, command, rest := cutCommand(arguments)
 	switch command {
 	case "serve":
@@ -195,7 +196,7 @@ func (l *CommandLine) Register(set *flag.FlagSet) {
 // Serve runs a server until ctx ends or the process gets a signal. app may be nil for a
 // server without an application. The log goes to stderr.
 func (l *CommandLine) Serve(ctx context.Context, app *holdfast.App, stderr io.Writer) error {
-	logger, err := newLogger(stderr, l.LogFormat, l.LogLevel)
+	logger, err := newLogger(terminal.NewWriter(stderr), l.LogFormat, l.LogLevel)
 	if err != nil {
 		return err
 	}
@@ -219,19 +220,10 @@ func (l *CommandLine) Serve(ctx context.Context, app *holdfast.App, stderr io.Wr
 func newLogger(to io.Writer, format string, level slog.Level) (*slog.Logger, error) {
 	options := &slog.HandlerOptions{Level: level}
 	switch {
-	case format == "text", format == "auto" && isTerminal(to):
+	case format == "text", format == "auto" && terminal.Is(to):
 		return slog.New(slog.NewTextHandler(to, options)), nil
 	case format == "json", format == "auto":
 		return slog.New(slog.NewJSONHandler(to, options)), nil
 	}
 	return nil, fmt.Errorf("%w: the log format is %q, want text, json or auto", ErrInvalid, format)
-}
-
-func isTerminal(w io.Writer) bool {
-	file, ok := w.(*os.File)
-	if !ok {
-		return false
-	}
-	info, err := file.Stat()
-	return err == nil && info.Mode()&fs.ModeCharDevice != 0
 }

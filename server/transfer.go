@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-io/holdfast/host/embedded"
 	"github.com/holdfast-io/holdfast/host/postgres"
 	"github.com/holdfast-io/holdfast/internal/keyring"
+	"github.com/holdfast-io/holdfast/internal/terminal"
 	"github.com/holdfast-io/holdfast/internal/transfer"
 )
 
@@ -65,7 +66,7 @@ func (t *Transfer) Run(ctx context.Context, app *holdfast.App, stdout, stderr io
 		d := app.Program().Describe()
 		c.Kinds, c.Keys = d.Kinds, cmp.Or(keys, d.Keys)
 	}
-	line := progress{to: stderr, terminal: isTerminal(stderr)}
+	line := progress{to: terminal.Raw(stderr), terminal: terminal.Is(stderr)}
 	if !t.JSON {
 		c.Progress = line.show
 	}

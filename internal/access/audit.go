@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/access/login"
+	"github.com/holdfast-io/holdfast/internal/terminal"
 )
 
 // headerVia names the tool through which an operator acts.
@@ -151,7 +152,7 @@ func (a *audit) write(level slog.Level, line []any) {
 	}
 	record := slog.NewRecord(time.Now(), level, "audit", 0)
 	record.Add(line...)
-	if err := slog.NewJSONHandler(appender(a.file), nil).Handle(ctx, record); err != nil {
+	if err := slog.NewJSONHandler(terminal.NewWriter(appender(a.file)), nil).Handle(ctx, record); err != nil {
 		a.logger.Error("audit", append(line, "write_error", err)...)
 	}
 }

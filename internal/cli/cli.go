@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/access/login"
 	"github.com/holdfast-io/holdfast/internal/cli/backupcli"
+	"github.com/holdfast-io/holdfast/internal/terminal"
 	"github.com/holdfast-io/holdfast/internal/textfile"
 	"github.com/holdfast-io/holdfast/server"
 )
@@ -39,7 +40,7 @@ type Process struct {
 // Run runs the command line and returns the exit code. It adds extra commands to those
 // of this package.
 func Run(ctx context.Context, p Process, extra ...*cobra.Command) (code int) {
-	p.Stdin = textfile.NewReader(p.Stdin)
+	p.Stdin, p.Stdout, p.Stderr = textfile.NewReader(p.Stdin), terminal.NewWriter(p.Stdout), terminal.NewWriter(p.Stderr)
 	c := &commands{process: p}
 	defer c.disconnect()
 	root := c.root()

@@ -20,6 +20,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/remote/launcher"
 	"github.com/holdfast-io/holdfast/internal/remote/runner"
+	"github.com/holdfast-io/holdfast/internal/terminal"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -111,7 +112,7 @@ func (c *commands) runProxy(ctx context.Context, l *proxyLine, command []string)
 		l.proxy.Logger = slog.New(slog.NewJSONHandler(c.process.Stderr, options))
 	}
 	host, port, _ := net.SplitHostPort(l.proxy.UserFunction)
-	l.function = launcher.Config{Command: command, Stdout: c.process.Stdout, Stderr: c.process.Stderr, WholeGroup: true,
+	l.function = launcher.Config{Command: command, Stdout: terminal.Raw(c.process.Stdout), Stderr: terminal.Raw(c.process.Stderr), WholeGroup: true,
 		Environment: []string{"HOST=" + host, "PORT=" + port, "USER_FUNCTION_PORT=" + port}}
 	l.proxy.Login = c.login
 	l.server.Address, l.server.Options, l.server.Guard, l.server.Logger = c.server, c.process.Options, l.access, l.proxy.Logger

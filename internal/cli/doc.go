@@ -12,6 +12,8 @@
 //  4. An argument that is valid JSON is never taken for a flag.
 //  5. A command ends after --timeout, or refuses the flag.
 //  6. Each flag for a duration accepts days.
+//  7. Input passes through package textfile, and output through package terminal. Exceptions are
+//     an answer that is not JSON, unless it goes to a terminal, and the output of other programs.
 //
 // The package does not use the globals of package os: Process has the arguments, the
 // environment and the standard streams, so that tests run commands as functions.

@@ -7,13 +7,13 @@ import (
 	"fmt"
 	"strings"
 	"time"
-	"unicode"
 
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
 	"github.com/holdfast-io/holdfast/internal/ingress"
+	"github.com/holdfast-io/holdfast/internal/terminal"
 )
 
 // requestFlags are the flags of commands that run a handler.
@@ -205,7 +205,7 @@ func (c *commands) page(cmd *cobra.Command, request client.Request) (next string
 // JSON string, as a JSON string.
 func printable(key string) string {
 	quoted, err := json.Marshal(key)
-	if err != nil || !strings.ContainsFunc(key, unicode.IsControl) && !strings.HasPrefix(key, `"`) {
+	if err != nil || !strings.ContainsFunc(key, terminal.IsControl) && !strings.HasPrefix(key, `"`) {
 		return key
 	}
 	return string(quoted)

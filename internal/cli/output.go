@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
 	"github.com/holdfast-io/holdfast/internal/ingress"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/terminal"
 	"github.com/holdfast-io/holdfast/internal/textfile"
 	"github.com/holdfast-io/holdfast/server"
 )
@@ -89,14 +90,16 @@ func (c *commands) printValue(value any) error {
 	return c.print(line)
 }
 
-// printBody prints the answer of a server. An answer that is not JSON is printed unchanged
-// or, with --json, in base64.
+// printBody prints the answer of a server. An answer that is not JSON is unchanged in a file
+// or a pipe. With --json, it is in base64.
 func (c *commands) printBody(reply client.Reply) error {
 	switch isJSON := strings.HasPrefix(reply.ContentType, ingress.ContentTypeJSON); {
 	case !isJSON && c.json:
 		return c.printValue(map[string]any{"content_type": reply.ContentType, "base64": reply.Body})
+	case !isJSON && terminal.Is(c.process.Stdout):
+		return c.print(reply.Body)
 	case !isJSON:
-		_, err := c.process.Stdout.Write(reply.Body)
+		_, err := terminal.Raw(c.process.Stdout).Write(reply.Body)
 		return err
 	case c.json:
 		var line bytes.Buffer
@@ -105,7 +108,7 @@ func (c *commands) printBody(reply client.Reply) error {
 		}
 		return c.print(line.Bytes())
 	}
-	return c.print(reply.Body)
+	return c.print(bytes.ReplaceAll(reply.Body, []byte("\r"), nil)) // white space, which must not be escaped
 }
 
 // report writes an error to standard error, with a hint for the user.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/holdfast-io/holdfast/internal/terminal"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -31,7 +32,7 @@ func (c *commands) clusterTransfer(verb, short string) *cobra.Command {
 			}
 			program := exec.CommandContext(cmd.Context(), app, "cluster", verb, fmt.Sprint("--json=", c.json))
 			set.VisitAll(func(f *flag.Flag) { program.Args = append(program.Args, "--"+f.Name+"="+f.Value.String()) })
-			program.Stdout, program.Stderr = c.process.Stdout, c.process.Stderr
+			program.Stdout, program.Stderr = c.process.Stdout, terminal.Raw(c.process.Stderr) // for its progress
 			if err := program.Run(); err != nil {
 				return fmt.Errorf("%s with %s: %w", verb, app, err)
 			}

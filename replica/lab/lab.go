@@ -18,6 +18,7 @@ import (
 	"os/signal"
 	"syscall"
 
+	"github.com/holdfast-io/holdfast/internal/terminal"
 	"github.com/holdfast-io/holdfast/replica"
 	"github.com/holdfast-io/holdfast/replica/explore"
 	"github.com/holdfast-io/holdfast/replica/live"
@@ -64,13 +65,14 @@ func (x *Lab[In, Out]) Replace(id replica.ID, system replica.System[In, Out]) {
 // Main runs the command in the arguments of the process, and exits if it fails.
 func (x *Lab[In, Out]) Main() {
 	if err := x.Run(context.Background(), os.Args[1:], os.Stdin, os.Stdout); err != nil {
-		fmt.Fprintln(os.Stderr, err)
+		fmt.Fprintln(terminal.NewWriter(os.Stderr), err)
 		os.Exit(1)
 	}
 }
 
 // Run runs the command that the first argument names. Without one, it prints the commands.
 func (x *Lab[In, Out]) Run(ctx context.Context, args []string, in io.Reader, out io.Writer) error {
+	out = terminal.NewWriter(out)
 	usage := "commands, each with --help:"
 	for _, c := range []struct {
 		name, purpose string

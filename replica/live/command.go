@@ -16,6 +16,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/holdfast-io/holdfast/internal/access/login"
+	"github.com/holdfast-io/holdfast/internal/terminal"
 	"github.com/holdfast-io/holdfast/internal/textfile"
 	"github.com/holdfast-io/holdfast/replica"
 )
@@ -25,6 +26,7 @@ import (
 // The node goes on after the end of the input. A read that waits may outlive Command.
 // An address beyond loopback needs its key, or the flag --insecure.
 func Command[In, Out any](ctx context.Context, system replica.System[In, Out], args []string, input io.Reader, output io.Writer) error {
+	output = terminal.NewWriter(output)
 	config, record, err := parseFlags(args, output, slog.Default())
 	if errors.Is(err, flag.ErrHelp) {
 		return nil

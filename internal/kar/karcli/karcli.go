@@ -18,6 +18,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/days"
 	"github.com/holdfast-io/holdfast/internal/httpapi/web"
 	"github.com/holdfast-io/holdfast/internal/remote/runner"
+	"github.com/holdfast-io/holdfast/internal/terminal"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -97,6 +98,7 @@ func commands() []command {
 
 // Run runs a command and returns the exit code.
 func Run(ctx context.Context, p Process) (code int) {
+	p.Stdout, p.Stderr = terminal.NewWriter(p.Stdout), terminal.NewWriter(p.Stderr)
 	name, rest := "help", p.Arguments
 	if len(rest) > 0 {
 		name, rest = rest[0], rest[1:]

@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/kar/sidecar"
 	"github.com/holdfast-io/holdfast/internal/remote/launcher"
 	"github.com/holdfast-io/holdfast/internal/remote/runner"
+	"github.com/holdfast-io/holdfast/internal/terminal"
 )
 
 func runFlags(s *settings) {
@@ -96,7 +97,7 @@ func (s *settings) runSidecar(ctx context.Context, to runner.Access) (code int, 
 	if err != nil {
 		return 0, fmt.Errorf("listen on port %d (-runtime_port): %w", s.runtimePort, err)
 	}
-	stdout, stderr := output(s.process.Stdout, s.process.Stderr)
+	stdout, stderr := output(terminal.Raw(s.process.Stdout), terminal.Raw(s.process.Stderr))
 	return runner.Run(ctx, runner.Config{
 		Worker: side, Server: to.Address,
 		Application: launcher.Config{Command: s.set.Args(), Stdout: stdout, Stderr: stderr, WholeGroup: true, Environment: []string{
