@@ -19,6 +19,7 @@ import (
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/days"
+	"github.com/holdfast-io/holdfast/internal/excerpt"
 	"github.com/holdfast-io/holdfast/internal/httpapi/web"
 	"github.com/holdfast-io/holdfast/internal/keyring"
 	"github.com/holdfast-io/holdfast/internal/node/heap"
@@ -62,7 +63,7 @@ func run(ctx context.Context, app *holdfast.App, arguments []string, stdout, std
 		usage(stdout, app, name)
 		return 0
 	default:
-		fmt.Fprintf(stderr, "%s: %q is not a command; %s help lists commands and flags\n", name, command, name)
+		fmt.Fprintf(stderr, "%s: %.100q is not a command; %s help lists commands and flags\n", name, command, name)
 		return 2
 	}
 }
@@ -132,7 +133,7 @@ func runServe(ctx context.Context, app *holdfast.App, name string, arguments []s
 		return 0
 	}
 	if err != nil {
-		fmt.Fprintf(stderr, "%s: %v; %s help lists the flags\n", name, err, name)
+		fmt.Fprintf(stderr, "%s: %s; %s help lists the flags\n", name, excerpt.Of(err.Error()), name)
 		return 2
 	}
 	return exitCode(stderr, name, line.Serve(ctx, app, stderr))
@@ -148,7 +149,7 @@ func exitCode(stderr io.Writer, name string, err error) (code int) {
 	default:
 		code = 1
 	}
-	fmt.Fprintf(stderr, "%s: %v\n", name, err)
+	fmt.Fprintf(stderr, "%s: %s\n", name, excerpt.Of(err.Error()))
 	return code
 }
 

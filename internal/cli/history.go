@@ -16,7 +16,7 @@ import (
 // outcomeText returns the text of an outcome.
 func outcomeText(o *answer.Outcome) string {
 	if o.Error != nil {
-		return "failed: " + errorText(o.Error)
+		return "failed: " + errorText(o.Error.Code, o.Error.Message)
 	}
 	return compact(o.Result)
 }

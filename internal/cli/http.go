@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/access/login"
+	"github.com/holdfast-io/holdfast/internal/excerpt"
 	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/retry"
@@ -101,7 +102,7 @@ func (r *httpRequest) open(ctx context.Context, through *http.Client, server str
 	}
 	request, err := http.NewRequestWithContext(ctx, r.method, strings.TrimRight(server, "/")+r.path, bytes.NewReader(r.body))
 	if err != nil {
-		return nil, &client.Error{Code: msg.CodeInvalidArgument, Message: err.Error()}
+		return nil, &client.Error{Code: msg.CodeInvalidArgument, Message: excerpt.Of(err.Error())}
 	}
 	if r.partial {
 		request.Header.Set("Holdfast-Partial", "true")
@@ -109,12 +110,12 @@ func (r *httpRequest) open(ctx context.Context, through *http.Client, server str
 	request.Close = true // on a new connection, a failure to dial proves that nothing was sent
 	response, err := through.Do(request)
 	if login.IsRejected(err) {
-		return nil, &client.Error{Code: msg.CodeUnauthenticated, Message: err.Error()}
+		return nil, &client.Error{Code: msg.CodeUnauthenticated, Message: excerpt.Of(err.Error())}
 	}
 	if err != nil {
 		var operation *net.OpError
 		dialling := errors.As(err, &operation) && operation.Op == "dial"
-		return nil, &client.Error{Code: msg.CodeUnavailable, Message: err.Error(), Retryable: true, Unknown: !dialling}
+		return nil, &client.Error{Code: msg.CodeUnavailable, Message: excerpt.Of(err.Error()), Retryable: true, Unknown: !dialling}
 	}
 	if response.StatusCode < 200 || response.StatusCode > 299 {
 		defer response.Body.Close()

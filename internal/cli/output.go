@@ -12,6 +12,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/excerpt"
 	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
 	"github.com/holdfast-io/holdfast/internal/ingress"
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -118,14 +119,29 @@ func (c *commands) report(err error) {
 		c.reportJSON(err)
 		return
 	}
-	fmt.Fprintf(c.process.Stderr, "holdfast: %v\n", err)
+	text := err.Error()
+	if failed, ok := errors.AsType[*client.Error](err); ok {
+		text = strings.Replace(text, failed.Error(), errorText(failed.Code, failed.Message), 1)
+	}
+	fmt.Fprintf(c.process.Stderr, "holdfast: %s\n", excerpt.Of(text))
 	if hint := c.hint(err); hint != "" {
-		fmt.Fprintf(c.process.Stderr, "hint: %s\n", hint)
+		fmt.Fprintf(c.process.Stderr, "hint: %s\n", excerpt.Of(hint))
 	}
 }
 
+// errorText returns the code and the message of an error, unless one repeats the other.
+func errorText(code, message string) string {
+	switch {
+	case message == "" || message == strings.ReplaceAll(code, "_", " "):
+		return code
+	case strings.Contains(": "+message+": ", ": "+code+": "): // a wrapped error
+		return message
+	}
+	return code + ": " + message
+}
+
 func (c *commands) reportJSON(err error) {
-	failure := msg.Error{Code: msg.CodeFailed, Message: err.Error()}
+	failure := msg.Error{Code: msg.CodeFailed, Message: excerpt.Of(err.Error())}
 	var failed *client.Error
 	switch {
 	case errors.As(err, &failed):

@@ -70,7 +70,7 @@ func stateOf(s *client.PendingStep) string {
 		add("by %s/%s since %s", h.Workflow, h.ID, clock(h.Since))
 	}
 	if s.LastError != nil {
-		add("last error: %s", strings.TrimSuffix(s.LastError.Code+": "+s.LastError.Message, ": "))
+		add("last error: %s", errorText(s.LastError.Code, s.LastError.Message))
 	}
 	return strings.Join(words, "; ")
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/excerpt"
 	"github.com/holdfast-io/holdfast/internal/ingress"
 	"github.com/holdfast-io/holdfast/internal/keyring"
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -80,7 +81,7 @@ func (c *commands) replay(dir string, list []string) (err error) {
 			return err
 		}
 		if err != nil {
-			fmt.Fprintln(c.process.Stderr, err)
+			fmt.Fprintln(c.process.Stderr, excerpt.Of(err.Error()))
 		}
 	}
 	return nil

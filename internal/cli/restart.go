@@ -89,7 +89,7 @@ func printKeptRuns(to io.Writer, kept *answer.KeptRuns) {
 		run := &kept.Runs[n]
 		notes := lineageLines(&run.Lineage)
 		if run.Error != nil {
-			notes = append(notes, errorText(run.Error))
+			notes = append(notes, errorText(run.Error.Code, run.Error.Message))
 		}
 		fmt.Fprintf(to, "%d\t%d\t%s\t%s\t%s\n", run.RunCount, run.Run, statusText(&run.Workflow), clock(run.StartedAt), reason(strings.Join(notes, "; ")))
 	}

@@ -18,14 +18,6 @@ import (
 // history is a description of a run. Only the answer to a History request has a journal.
 type history = answer.History[client.PendingStep]
 
-// errorText returns the code and message of an error.
-func errorText(e *answer.Error) string {
-	if e.Message == "" {
-		return e.Code
-	}
-	return e.Code + ": " + e.Message
-}
-
 func (c *commands) workflow() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "workflow",
@@ -220,7 +212,7 @@ func (c *commands) printRun(r *history) error {
 		}
 	}
 	if r.Error != nil {
-		row("error", paragraph(errorText(r.Error)))
+		row("error", paragraph(errorText(r.Error.Code, r.Error.Message)))
 	}
 	if r.Result != nil {
 		row("result", compact(r.Result))

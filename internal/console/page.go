@@ -161,7 +161,7 @@ func (v *visit) fail(cause error) {
 		err = v.render(reason.Status, p)
 	}
 	if err != nil {
-		http.Error(v.w, errors.Join(cause, err).Error(), http.StatusInternalServerError)
+		web.Error(v.w, errors.Join(cause, err).Error(), http.StatusInternalServerError)
 	}
 }
 

@@ -3,6 +3,8 @@ package msg
 import (
 	"fmt"
 	"slices"
+
+	"github.com/holdfast-io/holdfast/internal/excerpt"
 )
 
 // Class tells transports how to present an error.
@@ -138,9 +140,9 @@ func (e *Error) Wrapping(cause *Error) *Error {
 }
 
 // Errorf returns an Error with a code of the system. Its class follows from the
-// code.
+// code. Its message is bounded, so an argument may be an input of any size.
 func Errorf(code, format string, args ...any) *Error {
-	return &Error{Code: code, Class: ClassOf(code), Message: fmt.Sprintf(format, args...)}
+	return &Error{Code: code, Class: ClassOf(code), Message: excerpt.Of(fmt.Sprintf(format, args...))}
 }
 
 // Invalid returns an Error with CodeInvalidArgument.

@@ -18,6 +18,7 @@ import (
 	"os/signal"
 	"syscall"
 
+	"github.com/holdfast-io/holdfast/internal/excerpt"
 	"github.com/holdfast-io/holdfast/internal/terminal"
 	"github.com/holdfast-io/holdfast/replica"
 	"github.com/holdfast-io/holdfast/replica/explore"
@@ -65,7 +66,7 @@ func (x *Lab[In, Out]) Replace(id replica.ID, system replica.System[In, Out]) {
 // Main runs the command in the arguments of the process, and exits if it fails.
 func (x *Lab[In, Out]) Main() {
 	if err := x.Run(context.Background(), os.Args[1:], os.Stdin, os.Stdout); err != nil {
-		fmt.Fprintln(terminal.NewWriter(os.Stderr), err)
+		fmt.Fprintln(terminal.NewWriter(os.Stderr), excerpt.Of(err.Error()))
 		os.Exit(1)
 	}
 }
@@ -105,7 +106,7 @@ func (x *Lab[In, Out]) Run(ctx context.Context, args []string, in io.Reader, out
 
 func newFlags(name string, out io.Writer) *flag.FlagSet {
 	flags := flag.NewFlagSet(name, flag.ContinueOnError)
-	flags.SetOutput(out)
+	flags.SetOutput(excerpt.Writer{To: out})
 	return flags
 }
 

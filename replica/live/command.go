@@ -16,6 +16,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/holdfast-io/holdfast/internal/access/login"
+	"github.com/holdfast-io/holdfast/internal/excerpt"
 	"github.com/holdfast-io/holdfast/internal/terminal"
 	"github.com/holdfast-io/holdfast/internal/textfile"
 	"github.com/holdfast-io/holdfast/replica"
@@ -67,7 +68,7 @@ func Command[In, Out any](ctx context.Context, system replica.System[In, Out], a
 // parseFlags returns flag.ErrHelp if it has printed all that the flags ask for.
 func parseFlags(args []string, output io.Writer, logger *slog.Logger) (config Config, record string, err error) {
 	flags := flag.NewFlagSet("live", flag.ContinueOnError)
-	flags.SetOutput(output)
+	flags.SetOutput(excerpt.Writer{To: output})
 	id := flags.Uint("id", 1, "`number` of this node in --peers")
 	peers := flags.String("peers", "127.0.0.1:7071,127.0.0.1:7072,127.0.0.1:7073", "`addresses` of all nodes, each as [ID=][KEY@]HOST:PORT")
 	flags.StringVar(&config.Dir, "data", "", "`directory` of this node (default n1 for --id 1)")
@@ -128,7 +129,7 @@ func (n *Node[In]) askLines(ctx context.Context, input io.Reader) {
 			n.loop.config.Logger.Warn("request refused", "error", "the line is not UTF-8")
 		case err != nil:
 			form, _ := json.Marshal(new(In)) // only a hint
-			n.loop.config.Logger.Warn("request refused", "error", err, "want", string(form))
+			n.loop.config.Logger.Warn("request refused", "error", excerpt.Of(err.Error()), "want", string(form))
 		case n.Ask(ctx, request) != nil:
 			return
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/cloudstate"
 	"github.com/holdfast-io/holdfast/internal/cloudstate/proxy"
 	"github.com/holdfast-io/holdfast/internal/cloudstate/transcode"
+	"github.com/holdfast-io/holdfast/internal/excerpt"
 	"github.com/holdfast-io/holdfast/internal/httpapi/web"
 )
 
@@ -39,7 +40,7 @@ func (g *Gateway) transcode(out *response, r *http.Request) error {
 		return err
 	}
 	if out.route = services.routes.Find(r); out.route == nil {
-		return status.Errorf(codes.NotFound, "no method has the route %s %s: /openapi.json lists the routes", r.Method, r.URL.Path)
+		return status.Errorf(codes.NotFound, "no method has the route %.20s %.200s: /openapi.json lists the routes", r.Method, r.URL.Path)
 	}
 	body, err := web.ReadBody(out.w, r, messageBytesMax)
 	if err = cmp.Or(err, decodeBinary(r.Header)); err != nil {
@@ -47,7 +48,7 @@ func (g *Gateway) transcode(out *response, r *http.Request) error {
 	}
 	inputs, err := out.route.Inputs(r, body)
 	if err != nil {
-		return status.Error(codes.InvalidArgument, err.Error())
+		return status.Error(codes.InvalidArgument, excerpt.Of(err.Error()))
 	}
 	c := &proxy.Call{Method: out.route.Method, Headers: r.Header, Send: out.reply}
 	if c.Method.StreamsIn {

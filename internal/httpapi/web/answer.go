@@ -3,6 +3,8 @@ package web
 import (
 	"net/http"
 	"time"
+
+	"github.com/holdfast-io/holdfast/internal/excerpt"
 )
 
 const (
@@ -32,4 +34,9 @@ func Write(w http.ResponseWriter, body []byte) error {
 // request.
 func limitWrite(w http.ResponseWriter) {
 	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(answerTime)) // fails for response writers without deadlines, as in tests
+}
+
+// Error answers with a status and a bounded message in plain text.
+func Error(w http.ResponseWriter, message string, status int) {
+	http.Error(w, excerpt.Of(message), status)
 }

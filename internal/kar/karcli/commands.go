@@ -185,7 +185,8 @@ func (s *settings) printResult(r *remote.Result) int {
 	case json.Unmarshal(r.Body, &v) != nil:
 		fmt.Fprintf(s.process.Stdout, "Method result: %s\n", r.Body)
 	case v.Error:
-		return s.fail("Exception raised: %s\n%s", v.Message, v.Stack)
+		fmt.Fprintf(s.process.Stderr, "Exception raised: %s\n%s\n", v.Message, v.Stack) // the whole stack
+		return exitFailed
 	default:
 		fmt.Fprintf(s.process.Stdout, "Method result: %s\n", v.Value)
 	}

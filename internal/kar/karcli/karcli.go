@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/access"
 	"github.com/holdfast-io/holdfast/internal/access/login"
 	"github.com/holdfast-io/holdfast/internal/days"
+	"github.com/holdfast-io/holdfast/internal/excerpt"
 	"github.com/holdfast-io/holdfast/internal/httpapi/web"
 	"github.com/holdfast-io/holdfast/internal/remote/runner"
 	"github.com/holdfast-io/holdfast/internal/terminal"
@@ -112,7 +113,7 @@ func Run(ctx context.Context, p Process) (code int) {
 			return c.do(ctx, p, rest)
 		}
 	}
-	fmt.Fprintf(p.Stderr, "kar: unknown command %q\n", name)
+	fmt.Fprintf(p.Stderr, "kar: unknown command %.100q\n", name)
 	usage(p.Stderr)
 	return exitUsage
 }
@@ -128,7 +129,7 @@ func usage(to io.Writer) {
 // do parses the flags of a command and runs it.
 func (c *command) do(ctx context.Context, p Process, arguments []string) int {
 	s := &settings{process: p, set: flag.NewFlagSet(c.name, flag.ContinueOnError), ignored: map[string]bool{}}
-	s.set.SetOutput(p.Stderr)
+	s.set.SetOutput(excerpt.Writer{To: p.Stderr})
 	s.set.Usage = func() {
 		fmt.Fprintf(s.set.Output(), "Usage: holdfast kar %s %s\n\n%s.\n\n", c.name, c.arguments, strings.ToUpper(c.summary[:1])+c.summary[1:])
 		s.set.PrintDefaults()
@@ -159,14 +160,14 @@ func (c *command) do(ctx context.Context, p Process, arguments []string) int {
 
 // usageError prints an error in the command line and returns the exit code.
 func (s *settings) usageError(format string, arguments ...any) int {
-	fmt.Fprintf(s.process.Stderr, "kar: "+format+"\n", arguments...)
+	fmt.Fprintf(excerpt.Writer{To: s.process.Stderr}, "kar: "+format+"\n", arguments...)
 	fmt.Fprintf(s.process.Stderr, "Run 'holdfast kar %s -help' for help.\n", s.set.Name())
 	return exitUsage
 }
 
 // fail prints an error and returns the exit code.
 func (s *settings) fail(format string, arguments ...any) int {
-	fmt.Fprintf(s.process.Stderr, format+"\n", arguments...)
+	fmt.Fprintf(excerpt.Writer{To: s.process.Stderr}, format+"\n", arguments...)
 	return exitFailed
 }
 

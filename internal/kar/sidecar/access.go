@@ -53,7 +53,7 @@ func (s *Sidecar) guarded(routes http.Handler) http.Handler {
 			routes.ServeHTTP(w, r)
 		case isPrivate(&s.config.Access):
 			s.guard.Refused(r, http.StatusUnauthorized, errPrivate)
-			http.Error(w, errPrivate.Error(), http.StatusUnauthorized)
+			web.Error(w, errPrivate.Error(), http.StatusUnauthorized)
 		default:
 			checked.ServeHTTP(w, r)
 		}

@@ -29,7 +29,7 @@ func (s *Sidecar) newServer() *http.Server {
 	return web.NewServer(web.Config{
 		Handler: s.guarded(s.routes()), Address: s.listener.Addr(), Hosts: s.config.Hosts, StreamsMax: streamsMax,
 		Refuse: func(w http.ResponseWriter, _ *http.Request, reason error) {
-			http.Error(w, reason.Error(), http.StatusForbidden)
+			web.Error(w, reason.Error(), http.StatusForbidden)
 		},
 		ErrorLog: slog.NewLogLogger(s.config.Logger.Handler(), slog.LevelDebug),
 	})
@@ -76,7 +76,7 @@ func (s *Sidecar) handle(w http.ResponseWriter, r *http.Request, h func(w http.R
 	}
 	if q.target.Type != "" {
 		if err := msg.ValidKey(q.target.Key()); err != nil {
-			http.Error(w, err.Error(), http.StatusBadRequest)
+			web.Error(w, err.Error(), http.StatusBadRequest)
 			return
 		}
 	}
@@ -84,10 +84,10 @@ func (s *Sidecar) handle(w http.ResponseWriter, r *http.Request, h func(w http.R
 	var large *web.TooLargeError
 	switch {
 	case errors.As(err, &large):
-		http.Error(w, err.Error(), http.StatusRequestEntityTooLarge)
+		web.Error(w, err.Error(), http.StatusRequestEntityTooLarge)
 		return
 	case err != nil:
-		http.Error(w, "the body could not be read: "+err.Error(), http.StatusBadRequest)
+		web.Error(w, "the body could not be read: "+err.Error(), http.StatusBadRequest)
 		return
 	}
 	q.body = body
@@ -208,7 +208,7 @@ func accepted(w http.ResponseWriter, text, name string) {
 func (s *Sidecar) await(w http.ResponseWriter, r *request) {
 	name := strings.TrimSpace(string(r.body))
 	if err := msg.ValidKey(name); err != nil {
-		http.Error(w, "failed to await promise: the body must be the id of a promise", http.StatusInternalServerError)
+		web.Error(w, "failed to await promise: the body must be the id of a promise", http.StatusInternalServerError)
 		return
 	}
 	_, parent := r.session()
@@ -244,15 +244,15 @@ func (s *Sidecar) reply(w http.ResponseWriter, result *remote.Result, err error,
 		return // the caller has left
 	case err != nil:
 		s.config.Logger.Warn("a request could not be made", "error", err)
-		http.Error(w, "Service Unavailable", http.StatusServiceUnavailable)
+		web.Error(w, "Service Unavailable", http.StatusServiceUnavailable)
 	case result.Failure != "":
 		status := int(result.Status)
 		s.config.Logger.Warn("a request was refused", "status", status, "reason", result.Failure)
 		if status == http.StatusServiceUnavailable {
-			http.Error(w, "Service Unavailable", status)
+			web.Error(w, "Service Unavailable", status)
 			return
 		}
-		http.Error(w, prefix+result.Failure, status)
+		web.Error(w, prefix+result.Failure, status)
 	default:
 		for _, h := range result.Headers {
 			w.Header().Add(h.Name, h.Value)
@@ -276,7 +276,7 @@ func (r *request) decode(into any) error {
 func writeJSON(w http.ResponseWriter, v any) {
 	body, err := json.Marshal(v)
 	if err != nil {
-		http.Error(w, err.Error(), http.StatusInternalServerError)
+		web.Error(w, err.Error(), http.StatusInternalServerError)
 		return
 	}
 	w.Header().Set("Content-Type", "application/json")

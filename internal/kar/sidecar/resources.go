@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/codec"
+	"github.com/holdfast-io/holdfast/internal/httpapi/web"
 	"github.com/holdfast-io/holdfast/internal/kar"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/remote"
@@ -97,7 +98,7 @@ type update struct {
 func (s *Sidecar) updateState(w http.ResponseWriter, r *request) {
 	var u update
 	if err := r.decode(&u); err != nil {
-		http.Error(w, "the body must be a JSON object with updates, removals, submapupdates and submapremovals: "+err.Error(), http.StatusBadRequest)
+		web.Error(w, "the body must be a JSON object with updates, removals, submapupdates and submapremovals: "+err.Error(), http.StatusBadRequest)
 		return
 	}
 	changes := u.changes()
@@ -154,7 +155,7 @@ func (s *Sidecar) getEntry(w http.ResponseWriter, r *request) {
 		w.Header()["Content-Type"] = nil
 		w.WriteHeader(http.StatusOK)
 	default:
-		http.Error(w, "Not Found", http.StatusNotFound)
+		web.Error(w, "Not Found", http.StatusNotFound)
 	}
 }
 
@@ -184,7 +185,7 @@ func (s *Sidecar) operateSubmap(w http.ResponseWriter, r *request) {
 		Op string `json:"op"`
 	}
 	if err := r.decode(&op); err != nil {
-		http.Error(w, `the body must be a JSON object such as {"op":"keys"}: `+err.Error(), http.StatusBadRequest)
+		web.Error(w, `the body must be a JSON object such as {"op":"keys"}: `+err.Error(), http.StatusBadRequest)
 		return
 	}
 	field := remote.FieldSubmap + r.PathValue("key")
@@ -213,7 +214,7 @@ func (s *Sidecar) operateSubmap(w http.ResponseWriter, r *request) {
 	case "size":
 		writeJSON(w, len(keys))
 	default:
-		http.Error(w, fmt.Sprintf("unknown operation %q: want get, keys, size or clear", op.Op), http.StatusBadRequest)
+		web.Error(w, fmt.Sprintf("unknown operation %q: want get, keys, size or clear", op.Op), http.StatusBadRequest)
 	}
 }
 
@@ -253,14 +254,14 @@ func (s *Sidecar) reminderRoutes(handle routeAdder) {
 func (s *Sidecar) putReminder(w http.ResponseWriter, r *request) {
 	var b reminderBody
 	if err := r.decode(&b); err != nil {
-		http.Error(w, `the body must be a JSON object with path, targetTime (RFC 3339), and maybe period and data: `+err.Error(), http.StatusBadRequest)
+		web.Error(w, `the body must be a JSON object with path, targetTime (RFC 3339), and maybe period and data: `+err.Error(), http.StatusBadRequest)
 		return
 	}
 	m := kar.Reminder{Path: withSlash(b.Path), Due: max(1, msg.TimeOf(b.TargetTime)), Data: b.Data}
 	if b.Period != "" {
 		period, err := time.ParseDuration(b.Period)
 		if err != nil || period < 0 {
-			http.Error(w, fmt.Sprintf("period %q is no duration such as 5s", b.Period), http.StatusBadRequest)
+			web.Error(w, fmt.Sprintf("period %q is no duration such as 5s", b.Period), http.StatusBadRequest)
 			return
 		}
 		m.Period = period

@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/holdfast-io/holdfast/internal/codec"
+	"github.com/holdfast-io/holdfast/internal/httpapi/web"
 	"github.com/holdfast-io/holdfast/internal/kar"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/remote"
@@ -56,7 +57,7 @@ func (s *Sidecar) eventRoutes(handle routeAdder) {
 func (s *Sidecar) requestTopic(w http.ResponseWriter, r *request, kind remote.RequestKind) (*remote.Answer, bool) {
 	name := r.PathValue("topic")
 	if err := msg.ValidKey(name); err != nil {
-		http.Error(w, "topic: "+err.Error(), http.StatusBadRequest)
+		web.Error(w, "topic: "+err.Error(), http.StatusBadRequest)
 		return nil, false
 	}
 	d := direct{s, remote.Target{App: s.config.App}}
@@ -66,7 +67,7 @@ func (s *Sidecar) requestTopic(w http.ResponseWriter, r *request, kind remote.Re
 
 func (s *Sidecar) createTopic(w http.ResponseWriter, r *request) {
 	if len(r.body) > 0 && r.decode(new(json.RawMessage)) != nil {
-		http.Error(w, "the body must be a JSON object, or empty", http.StatusBadRequest)
+		web.Error(w, "the body must be a JSON object, or empty", http.StatusBadRequest)
 		return
 	}
 	r.body = nil // the numbers of partitions and replicas have no meaning here
@@ -108,7 +109,7 @@ func (s *Sidecar) subscribe(w http.ResponseWriter, r *request) {
 		err = fmt.Errorf("topic %q is no name", b.Topic)
 	}
 	if err != nil {
-		http.Error(w, "the body must be a JSON object with path and topic, and maybe contentType, group and offsetOldest: "+err.Error(), http.StatusBadRequest)
+		web.Error(w, "the body must be a JSON object with path and topic, and maybe contentType, group and offsetOldest: "+err.Error(), http.StatusBadRequest)
 		return
 	}
 	m := kar.Subscription{Path: withSlash(b.Path), Topic: b.Topic, ContentType: b.ContentType, Group: cmp.Or(b.Group, r.PathValue("name")), Oldest: b.OffsetOldest == "true"}
@@ -145,7 +146,7 @@ func (s *Sidecar) information(w http.ResponseWriter, r *request) {
 		}
 		value = json.RawMessage(a.Result.Body)
 	default:
-		http.Error(w, "Invalid information query: "+what, http.StatusBadRequest)
+		web.Error(w, "Invalid information query: "+what, http.StatusBadRequest)
 		return
 	}
 	if r.Header.Get("Accept") == "application/json" {

@@ -12,6 +12,9 @@ import (
 // sketchBytesMax bounds the sketch of a type in an error: one or two lines.
 const sketchBytesMax = 240
 
+// valueBytesMax bounds a number in an error. It is enough for any that almost fits.
+const valueBytesMax = 60
+
 // Explain describes why a JSON text does not fit a type, for callers in any language:
 // the field, its value, and the expected type. The error is that of json.Unmarshal.
 func Explain(err error, body []byte, t reflect.Type, stored Stored) string {
@@ -23,7 +26,7 @@ func Explain(err error, body []byte, t reflect.Type, stored Stored) string {
 	if misfit.Field != "" {
 		what = fmt.Sprintf("field %q", misfit.Field)
 	}
-	text := fmt.Sprintf("%s is %s, want %s", what, article(misfit.Value), article(Sketch(misfit.Type, stored)))
+	text := fmt.Sprintf("%s is %s, want %s", what, shorten(article(misfit.Value), valueBytesMax), article(Sketch(misfit.Type, stored)))
 	if misfit.Field == "" {
 		return text
 	}
@@ -61,11 +64,14 @@ func article(sort string) string {
 
 // Sketch returns a short description of a type, such as {"Cents": integer}.
 func Sketch(t reflect.Type, stored Stored) string {
-	text := sketch(describer{stored}.describe(t, nil))
-	if len(text) <= sketchBytesMax {
+	return shorten(sketch(describer{stored}.describe(t, nil)), sketchBytesMax)
+}
+
+func shorten(text string, bytesMax int) string {
+	if len(text) <= bytesMax {
 		return text
 	}
-	return strings.ToValidUTF8(text[:sketchBytesMax], "") + "…"
+	return strings.ToValidUTF8(text[:bytesMax], "") + "…"
 }
 
 func sketch(schema map[string]any) string {
