@@ -74,7 +74,7 @@ type Version struct{ Version, At string }
 // AddTo implements Part.
 func (v *Version) AddTo(a *App) { a.versions = appendNew(a.versions, v) }
 
-// codeVersion returns the version of the app, or the revision of its build.
+// codeVersion returns the version of the app, or else that of its build.
 func (a *App) codeVersion() string {
 	if len(a.versions) > 0 {
 		return a.versions[0].Version
@@ -83,6 +83,11 @@ func (a *App) codeVersion() string {
 	if !ok {
 		return "unknown"
 	}
+	return buildVersion(info)
+}
+
+// buildVersion returns the revision of a build or, as after go install, the version of its module.
+func buildVersion(info *debug.BuildInfo) string {
 	revision, modified := "", ""
 	for _, setting := range info.Settings {
 		switch {
@@ -92,10 +97,13 @@ func (a *App) codeVersion() string {
 			modified = "+modified"
 		}
 	}
-	if revision == "" {
-		return "unknown"
+	switch {
+	case revision != "":
+		return revision + modified
+	case info.Main.Version != "" && info.Main.Version != "(devel)":
+		return info.Main.Version
 	}
-	return revision + modified
+	return "unknown"
 }
 
 // Binding joins a declared handler and a function.
