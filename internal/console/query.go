@@ -1,11 +1,10 @@
 package console
 
 import (
-	"bytes"
 	"cmp"
-	"encoding/csv"
 	"encoding/json"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -78,31 +77,39 @@ func (v *visit) download() error {
 	if rows.Truncated {
 		return refuse(http.StatusBadRequest, "the result has more than %d rows: add WHERE or LIMIT", len(rows.Rows))
 	}
-	records := [][]string{rows.Columns}
-	for _, row := range rows.Rows {
-		record := make([]string, len(row))
-		for i, value := range row {
-			record[i] = cell(value)
-		}
-		records = append(records, record)
+	names := make([]json.RawMessage, len(rows.Columns))
+	for i, name := range rows.Columns {
+		names[i] = answer.AppendString(nil, name)
 	}
-	var file bytes.Buffer
-	if err := csv.NewWriter(&file).WriteAll(records); err != nil {
-		return err
+	file := []byte("\ufeff") // or Excel takes it for Windows-1252
+	for _, row := range append([][]json.RawMessage{names}, rows.Rows...) {
+		cells := make([]string, len(row))
+		for i, value := range row {
+			cells[i] = cell(value)
+		}
+		file = append(append(file, strings.Join(cells, ",")...), '\n')
 	}
 	v.w.Header().Set("Content-Disposition", `attachment; filename="query.csv"`)
-	v.write(http.StatusOK, "text/csv; charset=utf-8", file.Bytes())
+	v.write(http.StatusOK, "text/csv; charset=utf-8", file)
 	return nil
 }
 
-// cell returns a value for CSV. An apostrophe keeps spreadsheets from running a text as a formula.
+// formula matches the start of a formula in a text. A spreadsheet that expects another separator
+// than the comma ignores the quotes, and begins a cell after each semicolon, tab or line end.
+var formula = regexp.MustCompile(`(^|[;\t\r\n])([ "]*[-=+@－＝＋＠])`)
+
+// cell returns a value in CSV. An apostrophe keeps spreadsheets from running a text as a formula.
+// Package csv would not quote a semicolon.
 func cell(value json.RawMessage) string {
-	text := show.Text(value)
 	switch {
 	case string(value) == "null":
 		return ""
-	case !show.IsNumber(value) && strings.IndexAny(text, "=+-@\t\r") == 0:
-		return "'" + text
+	case show.IsNumber(value):
+		return string(value)
+	}
+	text := formula.ReplaceAllString(show.Text(value), "$1'$2")
+	if strings.ContainsAny(text, ",;\t\r\n \"") {
+		return `"` + strings.ReplaceAll(text, `"`, `""`) + `"`
 	}
 	return text
 }
