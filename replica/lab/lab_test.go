@@ -48,7 +48,10 @@ func wantOutput(t *testing.T, x *Lab[int, int], command, want string) {
 
 func TestSimPrintsTheFaultsOfAViolation(t *testing.T) {
 	x := adders()
-	wantOutput(t, x, "sim", "^1000 seeds, no violation\n<nil>")
+	wantOutput(t, x, "sim", "^1000 seeds, no violation; no faults: set x.Faults\n<nil>")
+	x.Faults = replica.Faults{Stops: 1, Loss: 0.25}
+	wantOutput(t, x, "sim --seeds 5", "^5 seeds, no violation; faults: Stops = 1, Loss = 0.25\n<nil>")
+	wantOutput(t, x, "sim --seeds 5 --json", `^{"faults_on":["Stops = 1","Loss = 0.25"],"seeds":5}`)
 	x.Faults = replica.Faults{Repetition: 0.5, Cuts: 2}
 	wantOutput(t, x, "sim", "n2     delivers 2\nfault: repetition of message 1 from n1 to n2\nseed ")
 	wantOutput(t, x, "swim", `unknown command "swim"`)
@@ -61,7 +64,7 @@ func TestCommandsShowAViolationInEachForm(t *testing.T) {
 		"explore":              "^8 states, complete: true\n",
 		"explore --fires 0":    " states a second\n<nil>",
 		"explore --states 5":   "^5 states, complete: false\nnot complete: the limit of states is reached\n",
-		"sim --json --seeds 5": `^{"seeds":5}`,
+		"sim --json --seeds 5": `^{"faults_on":[],"seeds":5}`,
 		"draw --seeds 1":       ">seed 0, no violation<",
 		"draw --explore":       "^no violation to draw",
 	} {

@@ -5,7 +5,10 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"reflect"
+	"strings"
 
+	"github.com/holdfast-io/holdfast/replica"
 	"github.com/holdfast-io/holdfast/replica/sim"
 )
 
@@ -62,9 +65,13 @@ func (x *Lab[In, Out]) simulate(args []string, out io.Writer) error {
 	failure := traceViolation(s, *seeds)
 	switch {
 	case failure == nil && *asJSON:
-		return summarize(out, nil, map[string]any{"seeds": *seeds})
+		return summarize(out, nil, map[string]any{"seeds": *seeds, "faults_on": faultsOn(s.Faults)})
 	case failure == nil:
-		fmt.Fprintf(out, "%d seeds, no violation\n", *seeds)
+		faults := "no faults: set x.Faults"
+		if on := faultsOn(s.Faults); len(on) > 0 {
+			faults = "faults: " + strings.Join(on, ", ")
+		}
+		fmt.Fprintf(out, "%d seeds, no violation; %s\n", *seeds, faults)
 		return nil
 	case *asJSON:
 		return summarize(out, failure, map[string]any{"seed": failure.Seed, "faults": failure.Faults})
@@ -73,4 +80,15 @@ func (x *Lab[In, Out]) simulate(args []string, out io.Writer) error {
 		fmt.Fprintln(out, "fault:", f)
 	}
 	return failure
+}
+
+// faultsOn returns the fields that are set, as in Stops = 1.
+func faultsOn(faults replica.Faults) []string {
+	on := []string{}
+	for field, value := range reflect.ValueOf(faults).Fields() {
+		if !value.IsZero() {
+			on = append(on, fmt.Sprint(field.Name, " = ", value))
+		}
+	}
+	return on
 }
