@@ -67,6 +67,8 @@ type History[Out any] struct {
 	Up        []bool
 	Replaced  []bool // the node runs another system, such as a liar
 
+	// Order has the requests, deliveries and crashes of all nodes in one sequence. See Linearizable.
+	Order Order[Out]
 	// Accusations has the distinct accusations of all nodes.
 	Accusations []Accusation
 	// Quiet reports that the faults have ended and the system has had its time. Claims that

@@ -6,6 +6,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -48,11 +49,31 @@ func TestBroadcastBreaksAsTheGuideShows(t *testing.T) {
 	for _, c := range []struct{ got, want string }{
 		{contents(t, "examples/broadcast/main.go"), shown["go"][0]},
 		{output(t, "./examples/broadcast", "explore"), shown["text"][0]},
-		{output(t, "./examples/broadcast", "sim"), "no violation\n<nil>"},
+		{output(t, "./examples/broadcast", "sim"), "no violation; faults: Stops = 1\n<nil>"},
 		{output(t, broken, "explore"), shown["text"][1] + "exit status 1"},
 		{output(t, broken, "sim"), shown["text"][2] + "exit status 1"},
 		{output(t, broken, "draw", "--explore"), contents(t, "docs/guide/replica-broadcast.svg") + "<nil>"},
 		{output(t, "./examples/forgetful", "explore"), strings.ReplaceAll(shown["text"][1], "Message{From:n3 Number:1 Text:hello}", "hello") + "exit status 1"},
+	} {
+		if !strings.Contains(c.got, c.want) {
+			t.Errorf("got\n%s\nwant\n%s", c.got, c.want)
+		}
+	}
+}
+
+// The test removes the second round of reads as the reader does.
+func TestRegisterWhoseReadsDoNotWriteBackIsCaught(t *testing.T) {
+	guide := contents(t, replicaGuide)
+	all := blocks(replicaGuide, guide)
+	source := all[slices.IndexFunc(all, func(b block) bool { return strings.Contains(b.text, "replica.Linearizable") })].text
+	right, broken := filepath.Join(t.TempDir(), "register.go"), filepath.Join(t.TempDir(), "stale.go")
+	write(t, right, source)
+	write(t, broken, strings.Replace(source, "if r.stage == 1 {", "if r.stage == 1 && r.queue[0] != Read {", 1))
+	for _, c := range []struct{ got, want string }{
+		{output(t, right, "explore", "--states", "20000"), "because the claim reads it"},
+		{output(t, right, "sim", "--seeds", "100"), "no violation; faults: Loss = 0.2"},
+		{output(t, broken, "explore"), "not linearizable"},
+		{output(t, broken, "sim"), "not linearizable"},
 	} {
 		if !strings.Contains(c.got, c.want) {
 			t.Errorf("got\n%s\nwant\n%s", c.got, c.want)

@@ -12,6 +12,8 @@
 //  3. Two states of a node are equal if its stores, timers, deliveries and all fields below its
 //     root are equal. The explorer tests this by reaching each state in a second way.
 //  4. The same model gives the same result.
+//  5. A claim that reads History.Order sees each order of requests, deliveries and crashes. At
+//     its first read the search begins again, with that order as part of each state.
 //
 // There is no time: a timer that is set may fire at any moment, and Context.Now is a bug. A sync
 // ends before the next input of its node, unless the node crashes in it.
@@ -78,10 +80,14 @@ func (m *Model[In, Out]) Replace(id replica.ID, system replica.System[In, Out]) 
 
 // Run explores the model. Its error is that of Check, a *replica.Bug, ErrHiddenState or
 // ErrLargeState.
-func (m *Model[In, Out]) Run() (result Result, err error) {
+func (m *Model[In, Out]) Run() (result Result, err error) { return m.explore(false) }
+
+func (m *Model[In, Out]) explore(ordered bool) (result Result, err error) {
 	defer func() {
 		if cause := recover(); cause == ErrLargeState {
 			result, err = Result{Gaps: []string{"a state is too large"}}, ErrLargeState
+		} else if cause == errNeedsOrder && !ordered {
+			result, err = m.explore(true)
 		} else if cause != nil {
 			panic(cause)
 		}
@@ -96,11 +102,15 @@ func (m *Model[In, Out]) Run() (result Result, err error) {
 	if err != nil {
 		return Result{Gaps: []string{"the model is invalid"}}, err
 	}
-	return run(newGraph(nodes, m.Faults), m.Limits, func(locals []*local, quiet bool) error {
+	return run(newGraph(nodes, m.Faults), m.Limits, ordered, func(s *state, quiet bool) error {
 		if m.Check == nil {
 			return nil
 		}
-		return m.Check(history[Out](nodes, locals, quiet))
+		h := history[Out](nodes, s.locals, quiet)
+		if ordered {
+			h.Order = orderOf(s.order, nodes, h.Delivered)
+		}
+		return m.Check(h)
 	})
 }
 
@@ -116,7 +126,7 @@ func assign[T any](nodes []node, values []forNode[T], set func(*node, T)) error 
 
 func history[Out any](nodes []node, locals []*local, quiet bool) replica.History[Out] {
 	n := len(nodes)
-	h := replica.History[Out]{Delivered: make([][]Out, n), Restarts: make([][]int, n), Up: make([]bool, n), Replaced: make([]bool, n), Quiet: quiet}
+	h := replica.History[Out]{Delivered: make([][]Out, n), Restarts: make([][]int, n), Up: make([]bool, n), Replaced: make([]bool, n), Order: unordered[Out]{}, Quiet: quiet}
 	for i, l := range locals {
 		for _, value := range l.delivered {
 			out, _ := value.(Out) // fails only for a nil interface
@@ -135,6 +145,8 @@ type Result struct {
 	Writes bool        // a node has written, so the assumption about syncs matters
 	Gaps   []string    // reasons for which schedules were left out
 	Trace  []sim.Event // to the violation; the times only give the order
+	// Ordered reports that Check has read History.Order, which makes more states.
+	Ordered bool
 }
 
 // Complete reports whether all schedules were tried.
@@ -155,6 +167,9 @@ func (r Result) String() string {
 		}
 		if r.Quiet == 0 {
 			lines = append(lines, "not checked: claims about quiet histories, because no state was quiet")
+		}
+		if r.Ordered {
+			lines = append(lines, "tried: each order of requests, deliveries and crashes, because the claim reads it")
 		}
 		if r.Writes {
 			lines = append(lines, "assumed: a node gets no input while it syncs")

@@ -58,7 +58,7 @@ func TestNoEndingOfARandomProtocolIsMissed(t *testing.T) {
 		(&search{
 			graph: newGraph(nodes, m.Faults), limits: Limits{StatesDefault, m.Limits.Fires}, seen: map[string]struct{}{},
 			keep:  func(input) bool { return true },
-			check: func(locals []*local, quiet bool) error { return plain.add(history[int](nodes, locals, quiet)) },
+			check: func(s *state, quiet bool) error { return plain.add(history[int](nodes, s.locals, quiet)) },
 		}).visitAll()
 		if !maps.Equal(explored, plain) {
 			t.Errorf("seed %d: got %d endings, want %d", seed, len(explored), len(plain))

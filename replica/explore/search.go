@@ -27,9 +27,10 @@ type visit struct {
 // and drops it, which saves most states.
 type search struct {
 	*graph
-	limits Limits
-	check  func(locals []*local, quiet bool) error
-	keep   func(input) bool // reports whether a message is exempt from the guess
+	limits  Limits
+	ordered bool // states have the order of their events
+	check   func(s *state, quiet bool) error
+	keep    func(input) bool // reports whether a message is exempt from the guess
 
 	visits    []visit
 	seen      map[string]struct{}
@@ -44,11 +45,11 @@ type search struct {
 }
 
 // run searches until the guesses of a search are proved.
-func run(g *graph, limits Limits, check func([]*local, bool) error) (Result, error) {
+func run(g *graph, limits Limits, ordered bool, check func(*state, bool) error) (Result, error) {
 	limits.States = cmp.Or(limits.States, StatesDefault)
 	kept := map[input]bool{}
 	for guesses := 0; ; guesses++ {
-		s := &search{graph: g, limits: limits, check: check, seen: map[string]struct{}{}}
+		s := &search{graph: g, limits: limits, ordered: ordered, check: check, seen: map[string]struct{}{}}
 		s.keep = func(in input) bool { return guesses == guessesMax || kept[in] }
 		if s.visitAll(); s.full {
 			return s.result()
@@ -64,7 +65,7 @@ func run(g *graph, limits Limits, check func([]*local, bool) error) (Result, err
 }
 
 func (s *search) result() (Result, error) {
-	r := Result{States: len(s.visits), Quiet: s.quiet, Writes: s.writes}
+	r := Result{States: len(s.visits), Quiet: s.quiet, Writes: s.writes, Ordered: s.ordered}
 	if err := s.compareWays(); err != nil {
 		s.err = err
 		s.gap("a component has hidden state")
@@ -173,6 +174,9 @@ func (s *search) apply(e *edge) {
 	if s.next.locals[id-1] = e.to; e.bug != nil {
 		return
 	}
+	if s.ordered {
+		s.next.order = appendEvents(s.next.order, e)
+	}
 	if !e.taken {
 		e.taken, e.from.taken = true, append(e.from.taken, e.to)
 	}
@@ -233,11 +237,11 @@ func (s *search) judge(e *edge) {
 	if e.bug != nil {
 		s.err = e.bug
 	} else if e.visible || e.input == start {
-		s.err = s.check(s.next.locals, false)
+		s.err = s.check(&s.next, false)
 	}
 	if s.err == nil && s.next.quiet(s.graph) {
 		s.quiet++
-		s.err = s.check(s.next.locals, true)
+		s.err = s.check(&s.next, true)
 		s.errQuiet = s.err != nil
 	}
 }

@@ -26,17 +26,21 @@ type state struct {
 	locals                      []*local
 	flights                     []flight // sorted
 	stops, crashes, powerLosses int      // that are left
+	order                       []event  // empty unless the search is ordered
 }
 
 func (s *state) set(other *state) {
-	locals, flights := append(s.locals[:0], other.locals...), append(s.flights[:0], other.flights...)
+	locals, flights, order := append(s.locals[:0], other.locals...), append(s.flights[:0], other.flights...), append(s.order[:0], other.order...)
 	*s = *other
-	s.locals, s.flights = locals, flights
+	s.locals, s.flights, s.order = locals, flights, order
 }
 
 func (s *state) encode(b []byte) []byte {
-	for _, n := range [...]int{s.stops, s.crashes, s.powerLosses} {
+	for _, n := range [...]int{s.stops, s.crashes, s.powerLosses, len(s.order)} {
 		b = binary.AppendUvarint(b, uint64(n))
+	}
+	for _, e := range s.order {
+		b = binary.AppendUvarint(b, e.number())
 	}
 	for _, l := range s.locals {
 		b = binary.AppendUvarint(b, uint64(l.number))
@@ -54,7 +58,10 @@ func (s *state) decode(g *graph, b []byte) {
 		b = b[n:]
 		return int(value)
 	}
-	*s = state{stops: next(), crashes: next(), powerLosses: next(), locals: s.locals[:0], flights: s.flights[:0]}
+	*s = state{stops: next(), crashes: next(), powerLosses: next(), locals: s.locals[:0], flights: s.flights[:0], order: s.order[:0]}
+	for range next() {
+		s.order = append(s.order, eventOf(next()))
+	}
 	for range g.nodes {
 		s.locals = append(s.locals, g.locals[next()])
 	}

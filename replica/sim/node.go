@@ -46,6 +46,7 @@ func (w *World[In, Out]) crash(n *node) {
 		return
 	}
 	w.trace(Event{Kind: Crashed, Node: n.id})
+	w.order.add(replica.Event[Out]{Kind: replica.Crashed, Node: n.id})
 	n.persist(n.disk.below(2) * n.disk.below(len(n.unsynced)+1))
 	n.running, n.doom, w.history.Up[n.id-1] = nil, nil, false
 	n.crashes++
@@ -65,6 +66,9 @@ func (w *World[In, Out]) step(n *node, in replica.Input, sent time.Duration) {
 	if n.running == nil {
 		w.trace(Event{Kind: Lost, Node: n.id, Input: in, Sent: sent, Text: "while the node is down"})
 		return
+	}
+	if in.Kind == replica.Request {
+		w.order.add(replica.Event[Out]{Kind: replica.Asked, Node: n.id, Request: in.Value})
 	}
 	in.At = time.Duration(float64(w.now-n.started) * n.rate)
 	e, bug := n.running.Step(in)
@@ -133,6 +137,7 @@ func (w *World[In, Out]) observe(id replica.ID, e *replica.Effects) {
 	}
 	for _, value := range e.Delivers {
 		out, _ := value.(Out) // fails only for a nil interface
+		w.order.add(replica.Event[Out]{Kind: replica.Delivered, Node: id, Delivery: out})
 		if h.Delivered[id-1] = append(h.Delivered[id-1], out); w.OnDeliver != nil {
 			w.OnDeliver(id, out)
 		}

@@ -58,6 +58,7 @@ type World[In, Out any] struct {
 	first   []replica.ID
 	nodes   []*node
 	history replica.History[Out]
+	order   *order[Out] // that of history
 	queue   queue
 	cuts    []*cut
 	now     time.Duration
@@ -68,13 +69,25 @@ type World[In, Out any] struct {
 	allowed map[Fault]bool // nil: all
 }
 
+// order has the events of a history.
+type order[Out any] []replica.Event[Out]
+
+// Events implements replica.Order.
+func (o *order[Out]) Events() []replica.Event[Out] { return slices.Clip(*o) }
+
+// String keeps the order out of a printed history, which claims use as a key.
+func (*order[Out]) String() string { return "order" }
+
+func (o *order[Out]) add(e replica.Event[Out]) { *o = append(*o, e) }
+
 // New returns a world whose nodes start when it first runs.
 func New[In, Out any](system replica.System[In, Out], config Config) *World[In, Out] {
 	return newWorld(system, config, nil)
 }
 
 func newWorld[In, Out any](system replica.System[In, Out], config Config, allowed map[Fault]bool) *World[In, Out] {
-	w := &World[In, Out]{config: config.withDefaults(), system: system, allowed: allowed}
+	w := &World[In, Out]{config: config.withDefaults(), system: system, allowed: allowed, order: new(order[Out])}
+	w.history.Order = w.order
 	for range w.config.Nodes {
 		w.first = append(w.first, w.Add())
 	}
