@@ -21,19 +21,42 @@ type Consumer struct {
 
 const (
 	anyName        = "google.protobuf.Any"
-	legacyEventing = 50003 // number of the option in the legacy dialect, which names topics only
-	nameBytesMax   = 255   // of a topic or a group, as in Google's Pub/Sub
+	legacyEventing = 50003     // number of the option in the legacy dialect, which names topics only
+	legacyDiscard  = "discard" // its destination for "do not publish"
+	nameBytesMax   = 255       // of a topic or a group, as in Google's Pub/Sub
 )
 
 // eventingOf returns the eventing in the options of a method, or nil.
 func eventingOf(options proto.Message) *wire.Eventing {
-	if legacy, ok := lastString(options.ProtoReflect().GetUnknown(), legacyEventing); ok {
-		field := func(n protowire.Number) string { text, _ := lastString([]byte(legacy), n); return text }
-		return &wire.Eventing{In: &wire.EventSource{Source: &wire.EventSource_Topic{Topic: field(1)}},
-			Out: &wire.EventDestination{Destination: &wire.EventDestination_Topic{Topic: field(2)}}}
+	legacy := mergedMessage(options.ProtoReflect().GetUnknown(), legacyEventing)
+	if e, _ := proto.GetExtension(options, wire.E_Eventing).(*wire.Eventing); e != nil || legacy == nil {
+		return e // an application may use the legacy number for an option of its own
 	}
-	e, _ := proto.GetExtension(options, wire.E_Eventing).(*wire.Eventing)
-	return e
+	in, _ := lastString(legacy, 1)
+	out, _ := lastString(legacy, 2)
+	if out == legacyDiscard {
+		out = ""
+	}
+	return &wire.Eventing{In: &wire.EventSource{Source: &wire.EventSource_Topic{Topic: in}},
+		Out: &wire.EventDestination{Destination: &wire.EventDestination_Topic{Topic: out}}}
+}
+
+// mergedMessage joins the occurrences of a field that is a message. Protoc writes one for each
+// statement that sets a part of an option.
+func mergedMessage(b []byte, field protowire.Number) (merged []byte) {
+	for len(b) > 0 {
+		number, wireType, size := protowire.ConsumeField(b)
+		if size < 0 {
+			return nil
+		}
+		if number == field && wireType == protowire.BytesType {
+			_, _, tag := protowire.ConsumeTag(b)
+			part, _ := protowire.ConsumeBytes(b[tag:])
+			merged = append(merged, part...)
+		}
+		b = b[size:]
+	}
+	return merged
 }
 
 // addEventing checks the eventing of a method, and adds the method to its consumer.

@@ -5,6 +5,7 @@
 //  1. Each method of a Spec has a shape that its type of entity allows, and the input of each method
 //     of an entity has a key.
 //  2. Options are read by their numbers, so their names and files in the user function do not matter.
+//     An option that is a message is the merge of all its occurrences.
 //  3. A Spec does not change.
 //
 // The package makes no calls.
