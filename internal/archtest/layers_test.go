@@ -47,6 +47,7 @@ var layers = []struct {
 	{"internal/crashtest/database", 1},
 	{"internal/msg", 1},
 	{"internal/cloudstate/model", 2},
+	{"internal/cloudstate/legacy", 2},
 	{"replica/codec", 0},
 	{"replica", 1},
 	{"replica/raft", 2},

@@ -17,15 +17,14 @@ import (
 // has a goroutine, which runs one task at a time. Any error ends the replica.
 type replica struct {
 	mirror
+	*conduit
 	function *function
 	tasks    chan func() error
 	ended    <-chan struct{}
-	out      chan *wire.CrdtStreamIn
-	in       chan *wire.CrdtStreamOut // closed when the stream has ended
-	broke    error                    // why, once in is closed
 
 	commands  int64 // id of the last one
 	isDeleted bool  // by this user function
+	hasFailed bool  // a command on this stream
 	watchers  map[int64]*watcher
 	held      []*wire.CrdtStreamedMessage // they may show a change that is not durable yet
 	heldBytes int
@@ -44,52 +43,22 @@ func (p *Proxy) openReplica(f *function, e *entity) (*replica, error) {
 	opened := time.Now()
 	defer e.metrics.observe(recoveryTime, opened)
 	r := &replica{mirror: mirror{proxy: p, entity: e, electorate: electorate{p.name, []string{p.name}}}, function: f,
-		tasks: make(chan func() error), out: make(chan *wire.CrdtStreamIn, 1), in: make(chan *wire.CrdtStreamOut), watchers: map[int64]*watcher{}}
+		tasks: make(chan func() error), watchers: map[int64]*watcher{}}
 	if err := r.load(); err != nil {
 		return nil, err
 	}
 	whole, _ := r.news() // an empty value takes any type
-	r.out <- &wire.CrdtStreamIn{Message: &wire.CrdtStreamIn_Init{Init: &wire.CrdtInit{ServiceName: e.key.service, EntityId: e.id, Delta: whole}}}
 	life, end := context.WithCancel(p.life)
 	r.ended = life.Done()
 	e.metrics.count(activatedEntities, 1)
 	p.spawn(func() {
-		ctx, cancel := context.WithCancel(p.life)
-		defer cancel()
-		p.tasks.Go(func() { r.carry(ctx) })
+		r.connect(whole)
 		r.finish(r.serve())
 		e.metrics.count(passivatedEntities, 1)
 		e.metrics.observe(activeTime, opened)
 		end()
-		defer time.AfterFunc(callTimeout, cancel).Stop()
-		for range r.in { // the user function has some time to close its side
-		}
 	})
 	return r, nil
-}
-
-// carry connects the channels with a stream. Neither direction waits for the other.
-func (r *replica) carry(ctx context.Context) {
-	defer close(r.in)
-	s, err := wire.NewCrdtClient(r.function.conn).Handle(ctx)
-	if err != nil {
-		r.broke = streamError(err)
-		return
-	}
-	r.proxy.tasks.Go(func() {
-		for m := range r.out {
-			_ = s.Send(m) // Recv returns the error
-		}
-		_ = s.CloseSend()
-	})
-	for {
-		m, err := s.Recv()
-		if err != nil {
-			r.broke = streamError(err)
-			return
-		}
-		r.in <- m
-	}
 }
 
 func (r *replica) hasEnded() bool {
@@ -167,7 +136,7 @@ func (r *replica) report(err error) {
 // finish closes the stream and ends the watchers. The user function cannot cancel them any more,
 // so it cannot take back the votes that stand for them.
 func (r *replica) finish(why error) {
-	close(r.out)
+	r.disconnect()
 	if len(r.watchers) > 0 && !errors.Is(why, errDeleted) {
 		why = status.Errorf(codes.Unavailable, "the entity has stopped: %v: call again", why)
 		if r.shown.HasVotes {
@@ -188,6 +157,9 @@ func (r *replica) hold(m *wire.CrdtStreamOut) error {
 		return violation("it has command id %d, which does not wait for a reply", m.GetReply().CommandId)
 	case m.GetStreamCancelledResponse() != nil:
 		return violation("it answers a cancellation of command %d, which was not sent", m.GetStreamCancelledResponse().CommandId)
+	case r.watchers[m.GetFailure().GetCommandId()] != nil: // a command that waits is not at fault
+		r.report(entityFailure(m.GetFailure(), ""))
+		return fmt.Errorf("%w: a streamed command has failed: %.*s", errBroken, problemMax, m.GetFailure().Description)
 	case streamed == nil:
 		return entityFailure(m.GetFailure(), m.GetFailure().GetDescription())
 	case streamed.CommandId < 1 || streamed.CommandId > r.commands:
@@ -250,6 +222,11 @@ func (r *replica) catchUp() error {
 		}
 		return err
 	}
+	if r.needsRestart() {
+		if err := r.restart(); err != nil {
+			return err
+		}
+	}
 	delta, err := r.news()
 	if delta != nil {
 		_, err = r.exchange(&wire.CrdtStreamIn{Message: &wire.CrdtStreamIn_Delta{Delta: delta}}, nil)
@@ -263,28 +240,36 @@ func (r *replica) runCommand(j *job) (*committed, *watcher, error) {
 		return nil, nil, err
 	}
 	r.commands++
-	c, sent := r.function.wireCommand(j, r.commands), time.Now()
-	c.Streamed = j.method.StreamsOut && j.queued == ""
-	got, err := r.exchange(&wire.CrdtStreamIn{Message: &wire.CrdtStreamIn_Command{Command: c}},
-		func(m *wire.CrdtStreamOut) bool { return m.GetReply().GetCommandId() == c.Id })
+	sent := time.Now()
+	reply, err := r.ask(j, r.commands)
 	j.entity.metrics.observe(processingTime, sent)
-	reply := got.GetReply()
 	failed := reply.GetClientAction().GetFailure() != nil
 	switch {
 	case err != nil:
 		return nil, nil, err
-	case reply.Streamed && !c.Streamed:
-		return nil, nil, violation("it keeps a command open that is not streamed: look at the field streamed of the command")
 	case failed && j.Retried && reply.StateAction.GetAction() != nil:
 		return nil, nil, violation("it has both a failure and a change, but an event runs again after a failure: leave out one")
 	}
+	r.hasFailed = r.hasFailed || failed
 	done, err := r.commitAnswer(j, reply.StateAction, reply.ClientAction, reply.SideEffects)
 	if err != nil || !reply.Streamed || failed {
 		return done, nil, err
 	}
-	w := &watcher{job: j, replica: r, id: c.Id, unread: make(chan *committed, unreadMax)}
+	w := &watcher{job: j, replica: r, id: r.commands, unread: make(chan *committed, unreadMax)}
 	r.watchers[w.id] = w
 	return done, w, nil
+}
+
+// ask sends a command, and returns its reply.
+func (r *replica) ask(j *job, id int64) (*wire.CrdtReply, error) {
+	c := r.function.wireCommand(j, id)
+	c.Streamed = j.method.StreamsOut && j.queued == ""
+	got, err := r.exchange(&wire.CrdtStreamIn{Message: &wire.CrdtStreamIn_Command{Command: c}},
+		func(m *wire.CrdtStreamOut) bool { return m.GetReply().GetCommandId() == id })
+	if got.GetReply().GetStreamed() && !c.Streamed {
+		return nil, violation("it keeps a command open that is not streamed: look at the field streamed of the command")
+	}
+	return got.GetReply(), err
 }
 
 // cancel tells the user function that the client of a watcher has left.

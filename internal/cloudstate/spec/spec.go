@@ -130,8 +130,6 @@ func (s *Spec) addService(e *wire.Entity) error {
 	switch types := []Type{Action, CRDT, EventSourced, Value}; {
 	case !slices.Contains(types, service.Type):
 		return fmt.Errorf("unsupported entity type %q: want one of %v", e.EntityType, types)
-	case service.Type == CRDT && s.Legacy:
-		return fmt.Errorf("CRDTs of the legacy dialect are not supported: use a support library for protocol 0.%d", MinorVersion)
 	case service.Descriptor == nil:
 		return errors.New("the descriptors do not have it: add its file, and name it with its package")
 	case slices.ContainsFunc(s.Services, func(other *Service) bool { return other.Name == service.Name }):

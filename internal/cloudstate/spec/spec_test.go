@@ -41,7 +41,6 @@ func TestInvalidDiscoveryIsExplained(t *testing.T) {
 		{cartEntity, cartEntity + cartEntity, "registered twice"},
 		{cartEntity, "service_info {protocol_minor_version: 3}", "unsupported protocol 0.3"},
 		{"eventsourced.EventSourced", "View", "unsupported entity type"},
-		{"eventsourced.EventSourced", "crdt.Crdt", "legacy dialect"},
 		{`service_name: "Cart"`, `service_name: "In"`, "do not have it"},
 		{`".In"`, `".Other"`, "lack Other"},
 		{`"Add"`, `"Add" client_streaming: true`, "stream as input"},

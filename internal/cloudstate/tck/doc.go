@@ -14,8 +14,8 @@
 // Either flag may be left out. The kit must see the discovery, so a proxy that discovers
 // only once needs a restart before each run.
 //
-// With -libraries, the tests also download and run Cloudstate's support libraries for Go and
-// JavaScript, as services and in examples/cloudstate-cart.
+// With -libraries, the tests also download and run Cloudstate's support libraries for Go, Java
+// and JavaScript, as services and in examples/cloudstate-cart.
 //
 // Invariants:
 //

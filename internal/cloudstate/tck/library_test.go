@@ -31,6 +31,15 @@ func needLibraries(t *testing.T, programs ...string) {
 	}
 }
 
+var hasNodePackages bool // no test that needs them is parallel
+
+func needNodePackages(t *testing.T) {
+	if needLibraries(t, "node", "npm"); !hasNodePackages {
+		shell(t, "npm ci --no-audit --prefix examples/cloudstate-cart/js")
+		hasNodePackages = true
+	}
+}
+
 // shell runs a command in the root of the repository, and returns its output.
 func shell(t *testing.T, line string) string {
 	t.Helper()
@@ -54,8 +63,7 @@ func TestProxyConformsWithTheGoLibrary(t *testing.T) {
 // can express. They have no value entities, restarts, timeouts or event logs, their actions
 // can only reply, and their streamed-in actions throw a ReferenceError.
 func TestProxyConformsWithTheJavaScriptLibrary(t *testing.T) {
-	needLibraries(t, "node", "npm")
-	shell(t, "npm ci --no-audit --prefix examples/cloudstate-cart/js")
+	needNodePackages(t)
 	service := startProcess(t, newAddress(t), "node", "testdata/node/model.js", root, t.TempDir())
 	newKit(t, service.listening().address).runCases([]testCase{
 		{"discovery", discovery},

@@ -1,6 +1,6 @@
 // Package wire has the messages and services of the protocol of Cloudstate. The packages
-// below it have the messages of the conformance kit. All are generated from
-// proto/cloudstate.
+// below it have the messages of the conformance kit, and those of legacy CRDTs. All are
+// generated from proto/cloudstate.
 //
 // Invariants:
 //

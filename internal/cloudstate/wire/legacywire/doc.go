@@ -1,0 +1,2 @@
+// Package legacywire has the generated messages for CRDT entities of the legacy dialect.
+package legacywire
