@@ -242,7 +242,7 @@ func TestInABrowser(t *testing.T) {
 	s.errand("long", "It failed")
 	s.errand("undo", "It failed")
 	s.errand("declined", "It failed")
-	script := exec.CommandContext(t.Context(), "node", "testdata/browser/test.js", s.url, must(exec.LookPath("chromium")))
+	script := exec.CommandContext(t.Context(), "node", "testdata/browser/test.js", s.behindProxy(), must(exec.LookPath("chromium")))
 	if out, err := script.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}

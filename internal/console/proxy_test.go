@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"net/http/httputil"
 	"net/url"
 	"os"
 	"os/exec"
@@ -83,6 +84,17 @@ func TestForwardedPrefixIsAPathOfThisHost(t *testing.T) {
 			t.Errorf("%q: got %d to %q, want %q", prefix, w.Code, got, want)
 		}
 	}
+}
+
+// behindProxy returns the URL of the server below a path of a proxy that serves no other path.
+func (s *site) behindProxy() string {
+	proxy := httputil.NewSingleHostReverseProxy(must(url.Parse(s.url)))
+	mounted := httptest.NewServer(http.StripPrefix("/below", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		r.Header.Set("X-Forwarded-Prefix", "/below")
+		proxy.ServeHTTP(w, r)
+	})))
+	s.Cleanup(mounted.Close)
+	return mounted.URL + "/below"
 }
 
 // startNginx runs the configuration of the guide before a server, and returns its URL without the prefix.

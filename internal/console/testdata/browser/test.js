@@ -1,5 +1,5 @@
-// Uses the console in Chromium. TestInABrowser starts the server. With SCREENSHOTS=DIRECTORY, the
-// script saves a picture of each page.
+// Uses the console in Chromium. TestInABrowser starts the server, below a path of a proxy.
+// With SCREENSHOTS=DIRECTORY, the script saves a picture of each page.
 import assert from 'node:assert/strict';
 import net from 'node:net';
 import { once } from 'node:events';
@@ -130,7 +130,7 @@ async function withoutScript() {
   await button(page, 'Cancel…').click();
   await button(page, 'Cancel visit/').click();
   await see(page, 'to stop.');
-  await api(`${new URL(page.url()).pathname.slice(4)}?wait=1m`);
+  await api(`${new URL(page.url()).pathname.split('/ui/')[1]}?wait=1m`);
   await page.reload();
   await see(page, 'It was cancelled');
   await page.close();
@@ -148,7 +148,7 @@ async function live() {
   await once(proxy, 'listening');
   const page = (await newPage()).removeAllListeners('console');
   await api('entities/till/live/pay', '1');
-  await page.goto(`http://127.0.0.1:${proxy.address().port}/ui/entities/till/live`);
+  await page.goto(`http://127.0.0.1:${proxy.address().port}${new URL(server).pathname}/ui/entities/till/live`);
   await see(page, /^Live$/);
   await page.getByText('All as JSON').focus();
   await api('entities/till/live/pay', '10');
