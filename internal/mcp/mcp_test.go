@@ -1,16 +1,23 @@
 package mcp
 
 import (
+	"context"
 	"encoding/json"
 	"log/slog"
 	"net/http"
+	"net/http/httptest"
+	"os"
+	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	sdk "github.com/modelcontextprotocol/go-sdk/mcp"
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/examples/tour/shop"
+	"github.com/holdfast-io/holdfast/internal/access/login"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -70,6 +77,12 @@ func TestEachToolWorksAndARepeatHasOneEffect(t *testing.T) {
 	}
 	expect("describe_entity", till, `{"Cents":9007199254740993,"Payments":1}`)
 	expect("list_entities", `"kind":"till","limit":5`, `["a/b"]`)
+	for _, limit := range []string{"2.0", "2e1"} {
+		expect("list_entities", `"kind":"till","limit":`+limit, `["a/b"]`)
+	}
+	for _, key := range []string{`"a\n"`, `" 1"`, `"ä"`} {
+		expect("call", till+`,"handler":"pay","input":5,"idempotency_key":`+key, "want printable ASCII")
+	}
 	expect("signal", `"name":"waiter","id":"w","signal":"word","input":"now","idempotency_key":"2"`, "accepted")
 	expect("start", `"name":"waiter","id":"w","wait":"40s","idempotency_key":"3"`, `"result":"now"`)
 	expect("start", `"name":"order","id":"o","input":{"cents":90000},"idempotency_key":"4"`, "running")
@@ -83,4 +96,42 @@ func TestEachToolWorksAndARepeatHasOneEffect(t *testing.T) {
 	expect("history", `"name":"order","id":"o"`, `"result":false`)
 	expect("list_workflows", `"is":"failed"`, `"id":"o"`)
 	expect("overview", "", "declined")
+}
+
+// endlessRun is a server that answers when the time in the parameter wait is over. The host slow fails after 20 seconds.
+type endlessRun struct{}
+
+func (endlessRun) RoundTrip(r *http.Request) (*http.Response, error) {
+	if r.Host == "slow" {
+		time.Sleep(20 * time.Second)
+		return nil, os.ErrDeadlineExceeded
+	}
+	wait, err := time.ParseDuration(r.FormValue("wait"))
+	if err != nil {
+		wait, _ = time.ParseDuration(r.FormValue("wait") + "s")
+	}
+	time.Sleep(wait)
+	w := httptest.NewRecorder()
+	_, _ = w.WriteString(wait.String())
+	return w.Result(), r.Context().Err()
+}
+
+func TestWaitEndsBeforeTheTimeout(t *testing.T) {
+	describe := tools[slices.IndexFunc(tools, func(t tool) bool { return t.name == "describe_workflow" })]
+	synctest.Test(t, func(t *testing.T) {
+		for _, c := range []struct{ servers, wait, want string }{{"a", "10s", "10s"}, {"a", "55s", "45s"}, {"a", "600", "45s"}, {"slow,a", "40s", "25s"}} {
+			got, err := Config{Servers: c.servers, Client: &http.Client{Transport: endlessRun{}}}.use(t.Context(), describe, arguments{"wait": []byte(`"` + c.wait + `"`)})
+			if got != c.want {
+				t.Errorf("%s at %s: got %q, %v; want a wait of %s", c.wait, c.servers, got, err, c.want)
+			}
+		}
+	})
+}
+
+func TestMissingTokenIsNoReasonToRepeat(t *testing.T) {
+	without := login.Login{Token: func(context.Context) (string, error) { return "", os.ErrNotExist }}
+	_, err := Config{Servers: "a", Client: without.Wrap(&http.Client{Transport: endlessRun{}})}.use(t.Context(), tools[0], nil)
+	if err == nil || !strings.HasPrefix(err.Error(), "the request was not sent") {
+		t.Errorf("got %v, want that the request was not sent", err)
+	}
 }

@@ -5,7 +5,9 @@ import (
 	"net/url"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
+	"time"
 )
 
 // tool is one request of the HTTP interface.
@@ -47,9 +49,9 @@ var schemas = map[string]object{
 	"cause":     text("from the overview"),
 	"prefix":    text("the beginning of the keys"),
 	"after":     text("the member next of the previous page"),
-	"wait":      text("the time to wait for the end of the run, such as 10s"),
+	"wait":      text("the time to wait for the end of the run, such as 10s; at most 45s count"),
 	"promise":   text("the id from describe_workflow"),
-	keyArgument: text("a new unique text for each intended change; the same text to repeat a call safely"),
+	keyArgument: text("a new unique text of printable ASCII for each intended change; the same text to repeat a call safely"),
 	"outcome":   {"type": "string", "enum": []string{"resolve", "reject"}},
 	"limit":     {"type": "integer", "description": "the length of a page; default 100"},
 	"before":    {"type": "integer", "description": "only steps before this one"},
@@ -85,14 +87,28 @@ func (a arguments) text(name string) (text string) {
 	return text
 }
 
+// parameter returns an argument as the HTTP interface takes it.
+func (a arguments) parameter(name string, waitMax time.Duration) string {
+	text := a.text(name)
+	number, notNumber := strconv.ParseFloat(text, 64)
+	wait, _ := time.ParseDuration(text) // the server explains an invalid one
+	switch {
+	case name == "wait" && (wait > waitMax || notNumber == nil && number > waitMax.Seconds()):
+		return waitMax.String()
+	case schemas[name]["type"] == "integer" && notNumber == nil: // JSON Schema counts 2.0 and 2e1 as integers
+		return strconv.FormatFloat(number, 'f', -1, 64)
+	}
+	return text
+}
+
 // fill returns the request for some arguments.
-func (t tool) fill(given arguments) (method, path string) {
+func (t tool) fill(given arguments, waitMax time.Duration) (method, path string) {
 	method, path, _ = strings.Cut(t.request, " ")
 	path = placeholder.ReplaceAllStringFunc(path, func(name string) string { return url.PathEscape(given.text(strings.Trim(name, "{}"))) })
 	query := url.Values{}
 	for name := range strings.FieldsSeq(t.more) {
 		if given[name] != nil && name != "input" && name != keyArgument {
-			query.Set(name, given.text(name))
+			query.Set(name, given.parameter(name, waitMax))
 		}
 	}
 	return method, strings.TrimSuffix(path+"?"+query.Encode(), "?")
