@@ -159,6 +159,8 @@ type CommandLine struct {
 	Config    Config
 	LogFormat string
 	LogLevel  slog.Level
+
+	clusterFile string
 }
 
 // Register adds the flags to a set. Its durations then accept days, as in 7d.
@@ -169,6 +171,7 @@ func (l *CommandLine) Register(set *flag.FlagSet) {
 	set.StringVar(&c.Replicas, "replicas", "", "`addresses` of three or five replicas that keep the data, this one included, such as KEY@a:7071,KEY@b:7071,KEY@c:7071; see holdfast replicas key")
 	set.DurationVar(&c.Heartbeat, "heartbeat", 0, "`time` between heartbeats of the replicas' leader, which is replaced after 7 to 10 missing ones (default 50ms)")
 	set.StringVar(&c.Cluster, "cluster", "", "`URL` of the PostgreSQL database of a cluster, such as postgres://holdfast@db1,db2/prod; used instead of --data")
+	set.StringVar(&l.clusterFile, "cluster-file", "", clusterFileHelp)
 	set.IntVar(&c.Groups, "groups", 0, "`number` of log groups, fixed when the cluster is created (default 16)")
 	set.StringVar(&c.Advertise, "advertise", "", "`address` at which other nodes or replicas reach this one (default found by itself, port 7071)")
 	set.BoolVar(&c.ConfirmReplies, "confirm-replies", false, "let each reply of a cluster wait for a commit, for virtual machines that may be frozen with their clocks")
@@ -205,6 +208,9 @@ func (l *CommandLine) Serve(ctx context.Context, app *holdfast.App, stderr io.Wr
 	heap.Keep()
 	config := l.Config
 	config.App, config.WithoutApp, config.Logger = app, app == nil, logger
+	if config.Cluster, err = clusterAddress(config.Cluster, l.clusterFile); err != nil {
+		return err
+	}
 	if config.Cluster != "" && config.DataDir == DataDirDefault {
 		config.DataDir = "" // it is only the default
 	}

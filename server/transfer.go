@@ -34,11 +34,14 @@ type Transfer struct {
 	Partitions     int    // of the target; default those of the source
 	Groups         int    // of a new cluster; default 16
 	JSON           bool   // print the result as JSON, and no progress
+
+	clusterFile string
 }
 
 // Register adds the flags to a set, except --json. They depend on Export.
 func (t *Transfer) Register(set *flag.FlagSet) {
 	set.StringVar(&t.Cluster, "cluster", t.Cluster, "`URL` of the PostgreSQL database of the cluster")
+	set.StringVar(&t.clusterFile, "cluster-file", "", clusterFileHelp)
 	set.StringVar(&t.DataDir, "data", "", "the data `directory`")
 	set.StringVar(&t.EncryptionKeys, "encryption-keys", "", keyring.FlagHelp)
 	set.IntVar(&t.Partitions, "partitions", 0, "`number` of partitions; another one places every entity anew (default that of the source)")
@@ -53,7 +56,12 @@ func (t *Transfer) Register(set *flag.FlagSet) {
 //
 // After an error or a crash, servers can start on at most one of the two, and Run can be
 // repeated. The error is ErrInvalid for an invalid field or application.
-func (t *Transfer) Run(ctx context.Context, app *holdfast.App, stdout, stderr io.Writer) error {
+func (t *Transfer) Run(ctx context.Context, app *holdfast.App, stdout, stderr io.Writer) (err error) {
+	resolved := *t // a repeated Run reads the file again
+	if resolved.Cluster, err = clusterAddress(t.Cluster, t.clusterFile); err != nil {
+		return err
+	}
+	t = &resolved
 	if err := t.validate(app); err != nil {
 		return fmt.Errorf("%w: %w", ErrInvalid, err)
 	}

@@ -31,7 +31,11 @@ func (c *commands) clusterTransfer(verb, short string) *cobra.Command {
 				return t.Run(cmd.Context(), nil, c.process.Stdout, c.process.Stderr)
 			}
 			program := exec.CommandContext(cmd.Context(), app, "cluster", verb, fmt.Sprint("--json=", c.json))
-			set.VisitAll(func(f *flag.Flag) { program.Args = append(program.Args, "--"+f.Name+"="+f.Value.String()) })
+			set.VisitAll(func(f *flag.Flag) {
+				if f.Name != "cluster-file" || f.Value.String() != "" { // a program of an earlier version lacks that flag
+					program.Args = append(program.Args, "--"+f.Name+"="+f.Value.String())
+				}
+			})
 			program.Stdout, program.Stderr = c.process.Stdout, terminal.Raw(c.process.Stderr) // for its progress
 			if err := program.Run(); err != nil {
 				return fmt.Errorf("%s with %s: %w", verb, app, err)

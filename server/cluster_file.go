@@ -1,0 +1,33 @@
+package server
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/holdfast-io/holdfast/internal/textfile"
+)
+
+const clusterFileHelp = "`file` with the value of --cluster, so that no argument has a password"
+
+// clusterAddress returns the address of the database from the flags --cluster and --cluster-file.
+// Its errors quote neither flag, because one may have a password by mistake.
+func clusterAddress(address, file string) (string, error) {
+	if file == "" {
+		return address, nil
+	}
+	if address != "" {
+		return "", fmt.Errorf("%w: --cluster and --cluster-file exclude each other", ErrInvalid)
+	}
+	if strings.Contains(file, "://") || strings.Contains(file, "password=") {
+		return "", fmt.Errorf("%w: --cluster-file has an address, want the name of a file with it", ErrInvalid)
+	}
+	text, err := textfile.Read(file)
+	if address = strings.TrimSpace(string(text)); err == nil && address == "" { // a server would use a data directory
+		err = errors.New("the file is empty, want the address of the database")
+	}
+	if err != nil {
+		return "", fmt.Errorf("%w: --cluster-file: %w", ErrInvalid, err)
+	}
+	return address, nil
+}
