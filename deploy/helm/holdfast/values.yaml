@@ -1,17 +1,22 @@
 # The image of your program, or the command holdfast for KAR and Cloudstate.
 image: ghcr.io/holdfast-io/holdfast:0.1.0
+imagePullSecrets: []  # such as [{name: registry}]
 
 # Names of Secrets.
 tlsSecret: ""         # with tls.crt and tls.key
 tokensSecret: ""      # with tokens, the file of "holdfast token"
 encryptionSecret: ""  # with keys, the file of "holdfast key"
-databaseSecret: ""    # with url, that of PostgreSQL; it makes a cluster
+databaseSecret: ""    # with url, that of PostgreSQL; it makes a cluster. Its other keys are files in /secrets/database
 
 # Serve without TLS and tokens. Each pod in the network can then change everything.
 insecure: false
 
 # More than one needs databaseSecret. Set null if an autoscaler decides.
 nodes: 1
+
+# A pod that is to stop serves for this time, until no Service or load balancer sends it requests.
+# More than 0 needs Kubernetes 1.30.
+drainSeconds: 5
 
 # The volume of a single node.
 storage:
@@ -22,6 +27,10 @@ storage:
 resources:
   requests: {cpu: 500m, memory: 512Mi}
 
-# Further flags of the command serve, and its environment.
+# Further flags of the command serve, and its environment. Others can see flags: put no secret there.
 args: []
 env: []
+
+# Further volumes, as in a Pod: for --tls-client-ca or --oidc-client-secret-file, for example.
+volumes: []
+volumeMounts: []

@@ -1,11 +1,15 @@
 {{- $cluster := .Values.databaseSecret }}
-{{- $secrets := dict "tls" .Values.tlsSecret "tokens" .Values.tokensSecret "encryption" .Values.encryptionSecret }}
+{{- $secrets := dict "tls" .Values.tlsSecret "tokens" .Values.tokensSecret "encryption" .Values.encryptionSecret "database" $cluster }}
+{{- $drain := int .Values.drainSeconds }}
 {{- $scheme := ternary "HTTP" "HTTPS" (empty .Values.tlsSecret) }}
 {{- if not (or .Values.insecure (and .Values.tlsSecret .Values.tokensSecret)) }}
 {{- fail "set tlsSecret and tokensSecret, or insecure=true" }}
 {{- end }}
 {{- if and (not $cluster) (gt (int .Values.nodes) 1) }}
 {{- fail "several nodes need PostgreSQL: set databaseSecret" }}
+{{- end }}
+{{- if and $drain (semverCompare "<1.30.0-0" .Capabilities.KubeVersion.Version) }}
+{{- fail "the pause before a stop needs Kubernetes 1.30: set drainSeconds=0" }}
 {{- end }}
 apiVersion: apps/v1
 kind: {{ ternary "StatefulSet" "Deployment" (empty $cluster) }}
@@ -40,7 +44,10 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 45
+      terminationGracePeriodSeconds: {{ add $drain 45 }}
+      {{- with .Values.imagePullSecrets }}
+      imagePullSecrets: {{ toJson . }}
+      {{- end }}
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532
@@ -53,7 +60,7 @@ spec:
           args:
             - serve
             - --listen=:7070
-            - {{ if $cluster }}--cluster=$(DATABASE_URL){{ else }}--data=/data/holdfast-data{{ end }}
+            - {{ if $cluster }}--cluster-file=/secrets/database/url{{ else }}--data=/data/holdfast-data{{ end }}
             {{- if .Values.tlsSecret }}
             - --tls-cert=/secrets/tls/tls.crt
             - --tls-key=/secrets/tls/tls.key
@@ -70,15 +77,13 @@ spec:
             {{- range .Values.args }}
             - {{ quote . }}
             {{- end }}
-          env:
-            {{- with $cluster }}
-            - name: DATABASE_URL
-              valueFrom:
-                secretKeyRef: {name: {{ quote . }}, key: url}
-            {{- end }}
-            {{- range .Values.env }}
-            - {{ toJson . }}
-            {{- end }}
+          {{- with .Values.env }}
+          env: {{ toJson . }}
+          {{- end }}
+          {{- if $drain }}
+          lifecycle:
+            preStop: {sleep: {seconds: {{ $drain }} } } {{- /* the image has no shell */}}
+          {{- end }}
           ports:
             - {name: api, containerPort: 7070}
           readinessProbe:
@@ -101,9 +106,15 @@ spec:
             {{- range $name, $secret := $secrets }}{{ if $secret }}
             - {name: {{ $name }}, mountPath: /secrets/{{ $name }}, readOnly: true}
             {{- end }}{{ end }}
+            {{- range .Values.volumeMounts }}
+            - {{ toJson . }}
+            {{- end }}
       volumes:
         - {name: tmp, emptyDir: {}}
         {{- range $name, $secret := $secrets }}{{ if $secret }}
         - name: {{ $name }}
           secret: {secretName: {{ quote $secret }}, defaultMode: 0440}
         {{- end }}{{ end }}
+        {{- range .Values.volumes }}
+        - {{ toJson . }}
+        {{- end }}

@@ -7,6 +7,20 @@ spec:
   selector: {{ include "holdfast.labels" . }}
   ports:
     - {name: api, port: 7070}
+---
+# For operators: it also has the pods that are not ready. It lacks the labels of the first, so that
+# a monitor finds each pod once.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ .Release.Name }}-all
+  labels: {app.kubernetes.io/name: holdfast-all, app.kubernetes.io/instance: {{ quote .Release.Name }} }
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: {{ include "holdfast.labels" . }}
+  ports:
+    - {name: api, port: 7070}
 {{- if .Values.databaseSecret }}
 ---
 apiVersion: policy/v1
@@ -15,6 +29,7 @@ metadata:
   name: {{ .Release.Name }}
 spec:
   maxUnavailable: 1
+  unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels: {{ include "holdfast.labels" . }}
 {{- end }}
