@@ -35,6 +35,8 @@ var layers = []struct {
 	{"internal/keyring", 0},
 	{"internal/scaffold", 0},
 	{"internal/retry", 0},
+	{"internal/readiness", 0},
+	{"internal/bind", 0},
 	{"internal/days", 0},
 	{"internal/access/login", 0},
 	{"internal/access", 2},
