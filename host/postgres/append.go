@@ -84,9 +84,8 @@ func payloadOf(f *host.Frame) []byte {
 
 // insert is store with a commit for this frame alone.
 func (g *group) insert(f *host.Frame, hash host.FrameHash) (stored bool, err error) {
-	err = g.cluster.write(g.ctx, func(ctx context.Context, s *session) error {
-		tag, err := s.Exec(ctx, insertSQL+` FOR SHARE OF g`, g.arguments(f, hash)...)
-		stored = tag.RowsAffected() == 1
+	err = g.cluster.write(g.ctx, func(ctx context.Context, s *session) (err error) {
+		stored, err = s.change(ctx, insertSQL+` FOR SHARE OF g`, g.arguments(f, hash)...)
 		return err
 	})
 	return stored, err
@@ -113,7 +112,7 @@ func (g *group) resolveAppend(f *host.Frame, hash host.FrameHash) (stored bool, 
 		if invariant.Mutated(invariant.TrustVisibleFrame) && s.QueryRow(ctx, `SELECT true FROM frame WHERE hash = $1`, hash[:]).Scan(&stored) == nil {
 			return nil
 		}
-		return s.SendBatch(ctx, batch).Close()
+		return s.send(ctx, batch)
 	})
 	return stored, err
 }

@@ -144,10 +144,11 @@ RETURNING grp`
 
 // insertAll returns the log groups whose frames were stored.
 func (c *Cluster) insertAll(ctx context.Context, frames *frameArrays) (stored []int32, err error) {
-	err = c.write(ctx, func(ctx context.Context, s *session) (err error) {
-		rows, _ := s.Query(ctx, insertAllSQL, frames.arguments(c.self)...) // CollectRows returns the error
+	batch := &pgx.Batch{}
+	batch.Queue(insertAllSQL, frames.arguments(c.self)...).Query(func(rows pgx.Rows) (err error) {
 		stored, err = pgx.CollectRows(rows, pgx.RowTo[int32])
 		return err
 	})
+	err = c.write(ctx, func(ctx context.Context, s *session) error { return s.send(ctx, batch) })
 	return stored, err
 }

@@ -19,6 +19,7 @@
 //     fails the others nor, while the node has another writer, blocks them.
 //  8. A connection reads or writes a table only after it has applied the settings and read them
 //     back. A pooler that shares server processes is refused before one of them gets a setting.
+//     Behind a pooler, a beat or a commit of a writer counts only if it has read them back itself.
 //  9. A node opens a bounded number of connections, which does not grow with its log groups. Each
 //     one reads the files with the password and the certificates anew.
 //  10. A parameter of the address is applied, refused by name, or named in a warning. No error or

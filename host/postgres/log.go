@@ -55,17 +55,19 @@ func (g *group) acquire(ctx context.Context) (msg.Epoch, host.Frame, error) {
 	var epoch, oldest int64
 	var last host.Frame
 	err := g.cluster.write(ctx, func(ctx context.Context, s *session) error {
-		err := s.QueryRow(ctx, acquireSQL, int(g.number), known, me).Scan(&epoch, &oldest)
+		err := s.query(ctx, func(row pgx.Row) error { return row.Scan(&epoch, &oldest) }, acquireSQL, int(g.number), known, me)
 		if errors.Is(err, pgx.ErrNoRows) {
 			return fmt.Errorf("acquire log group %d after epoch %d: %w, or this node counts as dead", g.number, known, host.ErrFenced)
 		}
 		if err != nil {
 			return err
 		}
-		if last, err = readFrame(s.QueryRow(ctx, lastFrameSQL, int(g.number)), g.number); errors.Is(err, pgx.ErrNoRows) {
-			last, err = host.Frame{Group: g.number}, nil
-		}
-		return err
+		return s.query(ctx, func(row pgx.Row) (err error) {
+			if last, err = readFrame(row, g.number); errors.Is(err, pgx.ErrNoRows) {
+				last, err = host.Frame{Group: g.number}, nil
+			}
+			return err
+		}, lastFrameSQL, int(g.number))
 	})
 	if err != nil {
 		return 0, host.Frame{}, err
@@ -195,9 +197,9 @@ var errFull = fmt.Errorf("%w: the disk of the database is full", host.ErrFull)
 func (g *group) Confirm(epoch msg.Epoch) error {
 	_, owner := g.known()
 	err := g.cluster.write(g.ctx, func(ctx context.Context, s *session) error {
-		tag, err := s.Exec(ctx, `UPDATE log_group SET writes = writes + 1
+		changed, err := s.change(ctx, `UPDATE log_group SET writes = writes + 1
 			WHERE id = $1 AND epoch = $2 AND owner IS NOT DISTINCT FROM $3`, int(g.number), int64(epoch), owner)
-		if err == nil && tag.RowsAffected() == 0 {
+		if err == nil && !changed {
 			return host.ErrFenced
 		}
 		return err

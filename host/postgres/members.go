@@ -50,15 +50,14 @@ func (c *Cluster) Beat(ctx context.Context) (d host.Directory, err error) {
 		d.Groups, err = pgx.CollectRows(rows, scanOwnership)
 		return err
 	})
-	process := processOf(c.session.Conn)
-	batch.Queue(clockSQL + `, pg_backend_pid()`).QueryRow(func(row pgx.Row) error {
-		return row.Scan(&d.Now, &process)
+	batch.Queue(clockSQL).QueryRow(func(row pgx.Row) error {
+		return row.Scan(&d.Now)
 	})
-	err = errors.Join(c.session.SendBatch(ctx, batch).Close(), c.session.confirmed())
+	err = errors.Join(c.session.send(ctx, batch), c.session.confirmed())
 	switch {
-	case process != processOf(c.session.Conn), hasCode(err, unknownStatement): // the pooler has changed its mode
+	case errors.Is(err, errShared):
 		c.hangUp()
-		return d, c.die(errShared)
+		return d, c.die(err)
 	case errors.Is(err, context.DeadlineExceeded):
 		c.hangUp()
 		return d, fmt.Errorf("beat: %v has not answered, or waits for its synchronous standby: %w", c.history.primary.Load(), err)

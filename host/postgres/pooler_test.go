@@ -95,15 +95,63 @@ func TestPoolerOfTransactionsOrStatementsIsRefusedAndLeftUnchanged(t *testing.T)
 	}
 }
 
+// shareConnections changes the mode of a running pooler.
+func shareConnections(t *testing.T, address string) {
+	t.Helper()
+	console := connectTo(t, strings.Replace(address, "dbname=", "dbname=pgbouncer&application_name=", 1))
+	_, err := console.PgConn().Exec(t.Context(), `SET pool_mode = 'transaction'`).ReadAll()
+	must(t, err)
+}
+
+// TestFrameIsNotConfirmedByAnotherServerProcess has a role with the name of the schema, and no
+// prepared statements, so that any process finds the tables.
+func TestFrameIsNotConfirmedByAnotherServerProcess(t *testing.T) {
+	d := newTenant(t)
+	d.run(t, `ALTER DATABASE NAME SET synchronous_commit = off`)
+	address := d.pooled(t) + "&default_query_exec_mode=exec"
+	w := own(t, address)
+	shareConnections(t, address)
+	must(t, w.append(1)) // the pooler takes the server connection away afterwards
+	_, err := connectTo(t, address).Exec(t.Context(), `BEGIN`)
+	must(t, err)
+	if err := w.append(2); !errors.Is(err, host.ErrDead) || !errors.Is(err, errShared) {
+		t.Errorf("got %v, want a dead node and %v", err, errShared)
+	}
+}
+
+// TestNoCommitCountsThatRanWithoutTheSettings plays another client of a shared server process.
+func TestNoCommitCountsThatRanWithoutTheSettings(t *testing.T) {
+	address := newTenant(t).pooled(t)
+	for name, commit := range map[string]func(*writer) error{
+		"append":  func(w *writer) error { return w.append(1) },
+		"acquire": (*writer).acquire,
+		"confirm": func(w *writer) error { return w.log.Confirm(w.epoch) },
+		"shared":  func(w *writer) error { _, err := w.cluster.insertAll(t.Context(), &frameArrays{}); return err },
+		"resolve": func(w *writer) error { _, err := w.group().resolveAppend(&w.last, w.last.Hash()); return err },
+		"beat":    func(w *writer) error { _, err := w.cluster.Beat(t.Context()); return err },
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := own(t, address+"&schema="+name)
+			beat(t, w.cluster)
+			must(t, commit(w))
+			for _, s := range []*session{w.cluster.session, w.cluster.writers.idle[0]} {
+				_, err := s.Exec(t.Context(), `SET synchronous_commit = off`)
+				must(t, err)
+			}
+			if err := commit(w); !errors.Is(err, host.ErrDead) || !strings.Contains(err.Error(), "does not keep synchronous_commit") {
+				t.Errorf("got %v, want a dead node and the name of the setting", err)
+			}
+		})
+	}
+}
+
 func TestNodeEndsWhenItsPoolerBeginsToShareConnections(t *testing.T) {
 	address := newTenant(t).pooled(t)
 	w := own(t, address)
 	beat(t, w.cluster)
-	console := connectTo(t, strings.Replace(address, "dbname=", "dbname=pgbouncer&application_name=", 1))
-	_, err := console.PgConn().Exec(t.Context(), `SET pool_mode = 'transaction'`).ReadAll()
-	must(t, err)
+	shareConnections(t, address)
 	beat(t, w.cluster) // the pooler takes the server connection away afterwards
-	_, err = connectTo(t, address).Exec(t.Context(), `BEGIN`)
+	_, err := connectTo(t, address).Exec(t.Context(), `BEGIN`)
 	must(t, err)
 	if _, err := w.cluster.Beat(t.Context()); !errors.Is(err, host.ErrDead) || !errors.Is(err, errShared) {
 		t.Errorf("got %v, want a dead node and %v", err, errShared)

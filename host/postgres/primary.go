@@ -57,6 +57,9 @@ func (c *Cluster) connect(ctx context.Context) (*session, error) {
 		}
 		s.hangUp()
 	}
+	if errors.Is(err, errShared) { // each further attempt would leave the settings to other clients
+		return nil, c.die(err)
+	}
 	if c.history.err() == nil && len(c.target.servers) > 1 {
 		_, _ = c.findPrimary(ctx) // err has the reason
 	}

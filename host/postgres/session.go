@@ -21,7 +21,8 @@ import (
 // session is a connection with the settings that notices when the database does not keep its promise.
 type session struct {
 	*pgx.Conn
-	unconfirmed error // a commit was confirmed before a synchronous standby had it
+	names, values []string // of the settings
+	unconfirmed   error    // a commit was confirmed before a synchronous standby had it
 }
 
 // login opens a connection without the settings.
@@ -66,6 +67,7 @@ func (c *Cluster) dial(ctx context.Context) (*session, error) {
 	}
 	all := maps.Clone(c.target.settings)
 	all["plan_cache_mode"] = "force_generic_plan" // or each array would get a new plan
+	s.names, s.values = all.arrays()
 	ctx, cancel := context.WithTimeout(ctx, c.config.answerTimeout)
 	defer cancel()
 	if err := configure(ctx, s.Conn, all); err != nil {
@@ -73,6 +75,41 @@ func (c *Cluster) dial(ctx context.Context) (*session, error) {
 		return nil, err
 	}
 	return s, nil
+}
+
+// send runs statements in one transaction and one round trip. A pooler may begin to share its
+// server processes at any time, so behind one the transaction reads the settings back. After
+// errShared, it may have committed without them.
+func (s *session) send(ctx context.Context, batch *pgx.Batch) error {
+	if !isPooled(s.Conn) {
+		return s.SendBatch(ctx, batch).Close()
+	}
+	checked := &pgx.Batch{}
+	checked.Queue(readBackSQL, s.names, s.values).QueryRow(func(row pgx.Row) error { return scanReadBack(s.Conn, row) })
+	checked.QueuedQueries = append(checked.QueuedQueries, batch.QueuedQueries...)
+	err := s.SendBatch(ctx, checked).Close()
+	if hasCode(err, unknownStatement) {
+		return errShared
+	}
+	return err
+}
+
+// change sends one statement, and reports whether it has changed a row.
+func (s *session) change(ctx context.Context, sql string, arguments ...any) (changed bool, err error) {
+	batch := &pgx.Batch{}
+	batch.Queue(sql, arguments...).Exec(func(tag commandTag) error {
+		changed = tag.RowsAffected() > 0
+		return nil
+	})
+	err = s.send(ctx, batch)
+	return changed, err
+}
+
+// query sends one statement, and calls read for its only row.
+func (s *session) query(ctx context.Context, read func(pgx.Row) error, sql string, arguments ...any) error {
+	batch := &pgx.Batch{}
+	batch.Queue(sql, arguments...).QueryRow(read)
+	return s.send(ctx, batch)
 }
 
 // confirmed returns an error if a synchronous standby may lack a commit since the last call.

@@ -61,19 +61,29 @@ WHERE current_setting(name, true) IS NOT NULL`
 WHERE current_setting(name, true) <> value AND name NOT LIKE 'tcp%')`
 )
 
+// arrays returns settings as the arguments of setSQL and readBackSQL.
+func (p parameters) arrays() (names, values []string) {
+	for name, value := range p {
+		names, values = append(names, name), append(values, value)
+	}
+	return names, values
+}
+
 // configure applies settings to a session, and reads them back in another transaction. They are
 // not parameters of the login, which a pooler refuses or ignores.
 func configure(ctx context.Context, conn *pgx.Conn, all parameters) error {
-	var names, values []string
-	for name, value := range all {
-		names, values = append(names, name), append(values, value)
-	}
+	names, values := all.arrays()
 	if _, err := conn.Exec(ctx, setSQL, pgx.QueryExecModeExec, names, values); err != nil {
 		return fmt.Errorf("apply the settings of the session: %w", err)
 	}
+	return scanReadBack(conn, conn.QueryRow(ctx, readBackSQL, pgx.QueryExecModeExec, names, values))
+}
+
+// scanReadBack returns errShared unless readBackSQL has met the process of a connection with its settings.
+func scanReadBack(conn *pgx.Conn, row pgx.Row) error {
 	var process uint32
 	var lost *string
-	switch err := conn.QueryRow(ctx, readBackSQL, pgx.QueryExecModeExec, names, values).Scan(&process, &lost); {
+	switch err := row.Scan(&process, &lost); {
 	case err != nil:
 		return fmt.Errorf("read the settings of the session: %w", err)
 	case process != processOf(conn):

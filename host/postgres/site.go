@@ -58,6 +58,9 @@ func (s *Site) change(ctx context.Context, work func(pgx.Tx, host.Transfer) erro
 	}
 	defer session.hangUp()
 	err = pgx.BeginFunc(ctx, session, func(tx pgx.Tx) error {
+		if err := scanReadBack(session.Conn, tx.QueryRow(ctx, readBackSQL, pgx.QueryExecModeExec, session.names, session.values)); err != nil {
+			return err
+		}
 		if err := s.cluster.engine.lockTables(ctx, tx); err != nil {
 			return err
 		}

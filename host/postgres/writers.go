@@ -143,5 +143,8 @@ func (c *Cluster) write(ctx context.Context, run func(context.Context, *session)
 		s.hangUp()
 		c.writers.closeIdle() // each would take another attempt to find its server gone
 	}
+	if errors.Is(err, errShared) {
+		return c.die(err)
+	}
 	return err
 }
