@@ -20,7 +20,8 @@ SELECT g.id, $2::bigint, $3::bigint, $4, $5, $6, $7, $8 FROM log_group g
 WHERE g.id = $1 AND g.epoch = $3::bigint AND g.owner = $9
 	AND ($2::bigint = 1 OR EXISTS (SELECT 1 FROM frame p WHERE p.grp = $1 AND p.number = $2::bigint - 1 AND p.hash = $6))`
 
-// Append stores a frame. While the database is away, Append waits and tries again.
+// Append stores a frame. While the database is away, Append waits and tries again. It returns
+// host.ErrPoisoned if the database answers beats and gives this node no writer.
 func (g *group) Append(f *host.Frame) error {
 	g.writing.Lock()
 	defer g.writing.Unlock()
@@ -30,12 +31,13 @@ func (g *group) Append(f *host.Frame) error {
 	defer g.noteFull(false)
 	hash := f.Hash()
 	stored, err := g.store(f, hash)
+	var starved starvation
 	for pause := (backoff{}); err != nil && isTransient(err); {
 		g.noteFull(g.full || hasCode(err, diskFull))
 		if pause == (backoff{}) { // once for each outage
 			g.cluster.config.Logger.Warn("database did not confirm a frame", "group", g.number, "frame", f.Number, "error", err)
 		}
-		if !pause.wait(g.ctx) {
+		if starved.lasts(g.cluster, err) || !pause.wait(g.ctx) {
 			return fmt.Errorf("append frame %d to log group %d: %w: %w", f.Number, g.number, host.ErrPoisoned, err)
 		}
 		stored, err = g.resolveAppend(f, hash)

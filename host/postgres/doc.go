@@ -13,7 +13,7 @@
 //     node that stops in the middle holds no lock.
 //  4. Rows are locked in the order node, log_group, frame.
 //  5. An error of the connection does not poison a log: the log connects again and finds out
-//     whether the frame was stored.
+//     whether the frame was stored. It gives up only if it gets no writer while beats succeed.
 //  6. A node uses one timeline. At a server with a later one it is dead, and only removes itself.
 //  7. Log groups of a node share commits, but a frame that is refused or waits for a lock neither
 //     fails the others nor, while the node has another writer, blocks them.

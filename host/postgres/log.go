@@ -35,10 +35,14 @@ func (g *group) Acquire(ctx context.Context) (msg.Epoch, host.Frame, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(g.ctx, cancel)()
+	var starved starvation
 	for pause := (backoff{}); ; {
 		epoch, last, err := g.acquire(ctx)
 		if err == nil || !isTransient(err) {
 			return epoch, last, err
+		}
+		if starved.lasts(g.cluster, err) {
+			return 0, host.Frame{}, fmt.Errorf("acquire log group %d: %w", g.number, err)
 		}
 		if !pause.wait(ctx) {
 			return 0, host.Frame{}, fmt.Errorf("acquire log group %d: %w: %w", g.number, ctx.Err(), err)

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -348,6 +349,41 @@ func TestLogGroupsShareTheOpenConnectionsIfThereAreNoMore(t *testing.T) {
 	must(t, <-appended)
 	if strings.Contains(log.String(), "did not confirm") {
 		t.Errorf("an append has failed: %s", &log)
+	}
+}
+
+func TestLogGroupStopsIfOnlyTheBeatHasAConnection(t *testing.T) {
+	d := newTenant(t)
+	w := own(t, d.url, func(c *Config) { c.writerWait = time.Millisecond })
+	beat(t, w.cluster)
+	d.run(t, `ALTER ROLE NAME CONNECTION LIMIT 0`)
+	w.cluster.writers.closeIdle()
+	for name, request := range map[string]func() error{"append": func() error { return w.append(1) }, "acquire": w.acquire} {
+		ended := start(request)
+		eventually(t, name+" has given up", func() bool {
+			beat(t, w.cluster)
+			return len(ended) > 0
+		})
+		if err := <-ended; !hasCode(err, tooManyConnections) || errors.Is(err, host.ErrPoisoned) != (name == "append") {
+			t.Errorf("%s: got %v, want the limit of connections, and a poisoned log after an append", name, err)
+		}
+	}
+	next := own(t, d.url+"user=holdfast")
+	check(t, next.log, w, next)
+}
+
+func TestLogGroupDoesNotStopForAnOutageOrASlowCommit(t *testing.T) {
+	c := &Cluster{config: Config{writerWait: time.Minute}}
+	for _, attempt := range []struct {
+		err   error
+		beats int64
+		want  bool
+	}{{errNoWriter, 0, false}, {context.DeadlineExceeded, 1, false}, {errNoWriter, 1, true}} {
+		s := starvation{since: time.Now().Add(-time.Hour), beat: c.history.beat.Load()}
+		c.history.beat.Add(attempt.beats)
+		if got := s.lasts(c, attempt.err); got != attempt.want {
+			t.Errorf("%v after %d beats: got %v, want %v", attempt.err, attempt.beats, got, attempt.want)
+		}
 	}
 }
 

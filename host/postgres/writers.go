@@ -3,6 +3,7 @@ package postgres
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 	"time"
 
@@ -124,10 +125,32 @@ func (c *Cluster) borrow(ctx context.Context) (*session, error) {
 		}
 		if ctx.Err() != nil || errors.Is(err, host.ErrDead) || !c.writers.withhold() {
 			<-c.writers.slots
-			return nil, err
+			return nil, fmt.Errorf("%w: %w", errNoWriter, err)
 		}
 		c.config.Logger.Warn("the database gave no further connection: log groups share the open ones", "error", err)
 	}
+}
+
+var errNoWriter = errors.New("open a connection for commits")
+
+// writerWaitDefault is as long as the others wait for a silent node.
+const writerWaitDefault = 5 * time.Second
+
+// starvation notices that the attempts of a request get no writer although the beat has its
+// session. The other nodes would wait for ever then, and one of them may have a writer.
+type starvation struct {
+	since time.Time
+	beat  int64 // at the last attempt
+}
+
+// lasts takes the error of each attempt, and reports whether the log group should stop.
+func (s *starvation) lasts(c *Cluster, err error) bool {
+	beat := c.history.beat.Load()
+	if s.since.IsZero() || beat == s.beat || !errors.Is(err, errNoWriter) {
+		s.since = time.Now()
+	}
+	s.beat = beat
+	return time.Since(s.since) > c.config.writerWait
 }
 
 // write runs statements on a writer. It returns nil only if their commits were confirmed.
