@@ -34,12 +34,25 @@ type postgreSQL struct{}
 
 var _ engine = postgreSQL{}
 
-// timeline reads the name of any file of the WAL, which begins with the timeline. It does not ask
-// for the current position, which some services refuse, and it prepares no statement, because the
-// connection may end at a pooler of transactions.
+// Neither way to the timeline asks for the current position in the WAL, which some services refuse.
+const (
+	// The name of any file of the WAL begins with the timeline.
+	walTimelineSQL = `SELECT ('x' || substr(pg_walfile_name('1/1'), 1, 8))::bit(32)::bigint`
+	// A promoted server has the old timeline in its checkpoint until the next one, which resets
+	// that of the recovery. So the recovery is read first.
+	controlTimelineSQL = `SELECT greatest((pg_control_recovery()).min_recovery_end_timeline, (pg_control_checkpoint()).timeline_id)::bigint`
+)
+
+// timeline prepares no statement, because the connection may end at a pooler of transactions.
 func (postgreSQL) timeline(ctx context.Context, conn *pgx.Conn) (timeline int64, err error) {
-	err = conn.QueryRow(ctx, `SELECT ('x' || substr(pg_walfile_name('1/1'), 1, 8))::bit(32)::bigint`, pgx.QueryExecModeExec).Scan(&timeline)
-	return timeline, err
+	err = conn.QueryRow(ctx, walTimelineSQL, pgx.QueryExecModeExec).Scan(&timeline)
+	if err == nil || isTransient(err) {
+		return timeline, err
+	}
+	if second := conn.QueryRow(ctx, controlTimelineSQL, pgx.QueryExecModeExec).Scan(&timeline); second != nil {
+		return 0, fmt.Errorf("read the timeline with pg_walfile_name (%s) or from the control file: %w", err.Error(), second)
+	}
+	return timeline, nil
 }
 
 func (postgreSQL) lockSession(ctx context.Context, conn *pgx.Conn, key int64) (locked bool, err error) {

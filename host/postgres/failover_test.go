@@ -93,6 +93,36 @@ func TestFailoverEndsEveryNode(t *testing.T) {
 	wantRefusal(t, Config{URL: both, Lineage: next.cluster.Lineage()}, "replaced primary")
 }
 
+// TestControlFileHasTheTimelineOfAPromotedServer asks before and after its first checkpoint, which
+// takes long because a table is not written yet.
+func TestControlFileHasTheTimelineOfAPromotedServer(t *testing.T) {
+	fulltest.Drill(t)
+	t.Parallel()
+	primary := database.ForTest(t, "fsync=off")
+	admin := connectTo(t, primary.URL())
+	standby := newStandby(t, primary)
+	_, err := admin.Exec(t.Context(), `CREATE ROLE plain LOGIN; REVOKE EXECUTE ON FUNCTION pg_walfile_name FROM PUBLIC;
+		CREATE TABLE dirty AS SELECT generate_series(1, 20000)`)
+	must(t, err)
+	wantTimeline := func(s *database.Server, want int64) {
+		t.Helper()
+		if got, err := (postgreSQL{}).timeline(t.Context(), connectTo(t, s.URL()+"?user=plain")); got != want || err != nil {
+			t.Errorf("got timeline %d and %v, want %d", got, err, want)
+		}
+	}
+	wantTimeline(primary, 1)
+	admin = connectTo(t, standby.URL())
+	eventually(t, "the standby has the table", func() bool {
+		_, err := admin.Exec(t.Context(), `SELECT FROM dirty LIMIT 1`)
+		return err == nil
+	})
+	must(t, standby.Promote())
+	wantTimeline(standby, 2)
+	_, err = admin.Exec(t.Context(), `CHECKPOINT`)
+	must(t, err)
+	wantTimeline(standby, 2)
+}
+
 func TestOlderCopyWithTheSameTimelineEndsANode(t *testing.T) {
 	w := own(t, newURL(t))
 	beat(t, w.cluster)

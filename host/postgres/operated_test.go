@@ -416,6 +416,18 @@ func TestEachRightOfTheGuideIsNeededOrNot(t *testing.T) {
 	}
 }
 
+func TestOneWayToTheTimelineIsEnough(t *testing.T) {
+	d := newTenant(t)
+	d.run(t, `REVOKE EXECUTE ON FUNCTION pg_walfile_name FROM PUBLIC`)
+	must(t, errors.Join(live(t.Context(), d.url), transferTwice(t.Context(), d.url+"schema=moved")))
+	d.run(t, `REVOKE EXECUTE ON FUNCTION pg_control_recovery FROM PUBLIC`)
+	for _, want := range []string{"lacks rights", "pg_walfile_name", "pg_control_recovery"} {
+		wantRefusal(t, Config{URL: d.url}, want)
+	}
+	d.run(t, `GRANT EXECUTE ON FUNCTION pg_walfile_name TO PUBLIC`)
+	must(t, live(t.Context(), d.url))
+}
+
 func TestStatementThatWaitsForAConnectionLogsTheCause(t *testing.T) {
 	d := newTenant(t)
 	var log journal
