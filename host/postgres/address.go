@@ -38,7 +38,7 @@ func readAddress(address string) (parameters, error) {
 		return nil, errSyntax
 	}
 	maps.DeleteFunc(p, func(_, value string) bool { return value == "" })
-	return p, nil
+	return p, p.refuseStraySecrets()
 }
 
 // readPairs reports whether the text has the form host=db password='a b'.
@@ -54,6 +54,10 @@ func (p parameters) readPairs(text string) bool {
 		}
 	}
 }
+
+// sharedPort notes a port that only the last host of a URL has. It holds for all hosts, as pgx
+// reads it and as running clusters rely on; libpq gives 5432 to the others.
+const sharedPort = "shared port"
 
 // readURL reports whether the text has the form USER:PASSWORD@HOST:PORT,…/DATABASE?NAME=VALUE&….
 func (p parameters) readURL(text string) bool {
@@ -76,6 +80,8 @@ func (p parameters) readURL(text string) bool {
 	}
 	if strings.Join(ports, "") == "" {
 		ports = nil // PGPORT counts
+	} else if last := len(ports) - 1; last > 0 && strings.Join(ports[:last], "") == "" {
+		ports, p[sharedPort] = ports[last:], ports[last]
 	}
 	user, password, _ := strings.Cut(login, ":")
 	for name, value := range (parameters{
@@ -105,9 +111,25 @@ func (p parameters) readQuery(query string) bool {
 		if name == "ssl" && value == "true" { // as JDBC writes it
 			name, value = "sslmode", "require"
 		}
+		if name == "database" { // as pgx calls it
+			name = "dbname"
+		}
 		p[name] = value
 	}
 	return true
+}
+
+// refuseStraySecrets finds a password that a mistake has made a part of another value, such as
+// that of "user= password=…". Errors and the log would show it there.
+func (p parameters) refuseStraySecrets() error {
+	for _, name := range slices.Sorted(maps.Keys(p)) {
+		switch {
+		case name == "password", name == "sslpassword", name == "options":
+		case strings.Contains(p[name], "password="), name == "dbname" && strings.Contains(p[name], "://"):
+			return fmt.Errorf("the value of %s holds other parts of the address: look for an empty value, or a missing ? or &", name)
+		}
+	}
+	return nil
 }
 
 // pairs returns the parameters as pgx reads them. The result has the secrets.

@@ -18,7 +18,8 @@ func TestFormsOfAddressesNameTheirServers(t *testing.T) {
 	for address, want := range map[string]string{
 		"postgres://u:p@db/prod":                         "u p prod holdfast [db:5432]",
 		"POSTGRESQL://u:a%2Fb@db:1/prod?schema=s\n":      "u a/b prod s [db:1]",
-		"postgres://u:a#b@c@db1,db2:6000/prod":           "u a#b@c prod holdfast [db1:5432 db2:6000]",
+		"postgres://u:a#b@c@db1,db2:6000/prod":           "u a#b@c prod holdfast [db1:6000 db2:6000]",
+		"postgres://u:p@db1:6000,db2/x?database=prod":    "u p prod holdfast [db1:6000 db2:5432]",
 		"postgres://u:p@[::1]:1,[fe80::1%25eth0]/prod":   "u p prod holdfast [[::1]:1 [fe80::1%eth0]:5432]",
 		"postgres://u:p@%2Frun%2Fpostgresql:1/prod":      "u p prod holdfast [/run/postgresql:1]",
 		"postgres://db:1/a%40b?user=u@x&password=p#":     "u@x p# a@b holdfast [db:1]",
@@ -75,7 +76,10 @@ func TestWrongAddressIsRefusedByNameAndWithoutItsSecrets(t *testing.T) {
 		"postgres://u:secret%zz@db/prod": escape, "postgres://u:12?secret=a@db/prod": escape, "postgres://u:secret/prod": escape,
 		"postgres://db?password=a&secret": escape, "host=db password=a secret": escape, `password='secret\`: escape,
 		"mysql://u:secret@db/prod": "want postgres://", "": "want postgres://",
-		"host=@abstract": "host: want", "postgres://u:secret@db,/prod": "host: want",
+		"user= password=secret": "the value of user holds", "connect_timeout= password=secret": "the value of connect_timeout holds",
+		"postgres://db/prod&password=secret": "the value of dbname holds", "postgres://db/prod?schema=s?password=secret": "the value of schema holds",
+		"dbname=postgres://u:secret@db/prod": "the value of dbname holds",
+		"host=@abstract":                     "host: want", "postgres://u:secret@db,/prod": "host: want",
 	}
 	for parameter, want := range map[string]string{
 		"sslmode=requir": "sslmode is invalid", "connect_timeout=soon": "connect_timeout", "port=1,2": "2 ports for 1 hosts",
@@ -142,6 +146,13 @@ func TestOtherMachinesAreReachedWithoutTLSOnlyOnRequestAndWithAWarning(t *testin
 	target, err := parse("postgres://localhost,db/prod?sslmode=disable")
 	if must(t, err); len(target.warnings) != 1 || !strings.Contains(target.warnings[0], "db:5432 without TLS") {
 		t.Errorf("got warnings %q, want one about db", target.warnings)
+	}
+}
+
+func TestPortOfOnlyTheLastHostGivesAWarning(t *testing.T) {
+	target, err := parse("postgres://db1,db2:6432/prod")
+	if must(t, err); len(target.warnings) != 1 || !strings.Contains(target.warnings[0], "get port 6432") {
+		t.Errorf("got warnings %q, want one about the port", target.warnings)
 	}
 }
 

@@ -50,6 +50,7 @@ func newTarget(address string) (*target, error) {
 	if err != nil {
 		return nil, err
 	}
+	port := p.take(sharedPort)
 	if err := completePorts(p); err != nil {
 		return nil, err
 	}
@@ -74,6 +75,9 @@ func newTarget(address string) (*target, error) {
 		}
 	}
 	t.settings, t.warnings = settingsFor(t.schema, rest)
+	if port != "" {
+		t.warnings = append(t.warnings, "all hosts of the database get port "+port+", unlike in libpq: write a port after each host")
+	}
 	for _, name := range unreadVariables {
 		if os.Getenv(name) != "" {
 			t.warnings = append(t.warnings, "the variable "+name+" is not read: put its parameter into the address of the database")
