@@ -3,7 +3,8 @@
 //
 // Invariants:
 //
-//  1. New work is refused only here, before any partition has stored a part of it.
+//  1. New work is refused here while the disk is full, before any partition has stored a part of
+//     it. Reads are not. Partitions refuse for lack of memory themselves.
 //  2. Each admitted request gets one reply: from its partition, or an error because
 //     its context is done.
 //  3. Random numbers and the time enter here and travel with the request.

@@ -34,6 +34,7 @@ type Ingress struct {
 	views   map[string]*program.View // by name
 	spaces  map[string]bool          // affinities
 	events  map[string]*program.Event
+	changes func(*msg.Request) bool
 	waiters sync.Pool
 	state   atomic.Int32
 	broken  chan struct{} // closed by Fail
@@ -72,7 +73,7 @@ func New(c Config) *Ingress {
 		i.kinds[k.Name] = newServed(k)
 		i.spaces[k.Affinity] = k.Affinity != ""
 	}
-	i.views = map[string]*program.View{}
+	i.views, i.changes = map[string]*program.View{}, Changes(c.Description)
 	for _, v := range c.Description.Views {
 		i.views[v.Name()] = &v
 	}
@@ -244,7 +245,7 @@ func (i *Ingress) SendHidden(r *msg.Request, w msg.Waiter) (abandon func()) {
 func (i *Ingress) admitHidden(r *msg.Request) *msg.Error {
 	err := i.checkReady()
 	if err == nil && r.Operation != msg.OperationList {
-		if err = checkKey(r); err == nil {
+		if err = checkKey(r); err == nil && i.changes(r) {
 			err = i.checkRoom()
 		}
 	}
