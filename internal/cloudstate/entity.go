@@ -150,6 +150,7 @@ func (t *turn) handleCheck(c *Commit) error {
 
 func (t *turn) handleCommit(c *Commit) (err error) {
 	var r Receipt
+	t.outcome.Exempt = c.Queued != "" || c.Delete
 	switch direct := c.Queued == ""; {
 	case !direct && c.Queued != t.root.Queued:
 		r.Stale = true

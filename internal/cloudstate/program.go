@@ -126,6 +126,7 @@ func (Program) Turn(_ context.Context, t *msg.Turn) *msg.Outcome {
 		if !known {
 			return fmt.Errorf("no handler %q in this version", t.Message.Handler)
 		}
+		o.Exempt = t.Message.Handler != HandlerInvoke // handleCommit decides for itself
 		current := &turn{Turn: t, outcome: o}
 		if err := current.open(&t.State); err != nil {
 			return err

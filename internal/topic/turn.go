@@ -61,7 +61,7 @@ func (t *turn) handleCreate() error {
 func (t *turn) handleDelete() error {
 	t.outcome.Output = payload(&remote.Answer{Found: t.State.Exists && !t.root.Deleted})
 	t.change(msg.ChangeClear, fieldEvents, "", nil)
-	t.root = Root{Next: t.root.Next, First: t.root.Next, Deleted: true}
+	t.root, t.outcome.Exempt = Root{Next: t.root.Next, First: t.root.Next, Deleted: true}, true
 	return nil
 }
 

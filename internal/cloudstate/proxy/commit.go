@@ -234,7 +234,7 @@ func requestOf(to msg.Ref, handler string, input codec.Noun) *remote.Request {
 }
 
 // request calls a handler of an entity once, however often the connection breaks. It waits while the
-// server is away or has no room.
+// server is away or its disk is full.
 func (p *Proxy) request(ctx context.Context, to msg.Ref, handler string, input, output codec.Noun) error {
 	return p.do(ctx, requestOf(to, handler, input), output)
 }
@@ -249,6 +249,8 @@ func (p *Proxy) do(ctx context.Context, r *remote.Request, output codec.Noun) er
 		return codec.Decode("answer of the server", a.Result.Body, output)
 	case http.StatusBadRequest:
 		return status.Error(codes.InvalidArgument, failure)
+	case http.StatusTooManyRequests:
+		return status.Error(codes.ResourceExhausted, failure)
 	case http.StatusRequestEntityTooLarge:
 		return violation("%s", failure)
 	default:
