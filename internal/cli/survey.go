@@ -188,6 +188,12 @@ func printOverview(w io.Writer, o *answer.Overview) {
 	}
 	fmt.Fprintf(w, "app\t%s %s\nholdfast\t%s\nstarted\t%s\ndisk bytes\t%d\nentities\t%d\nwaiting inputs\t%d\n",
 		o.App, o.CodeVersion, o.Version, clock(o.StartedAt), o.DiskBytes, o.Entities, o.Waiting)
+	if o.MemoryLimitBytes > 0 {
+		fmt.Fprintf(w, "memory bytes\t%d of %d\n", o.MemoryBytes, o.MemoryLimitBytes)
+	}
+	if o.MemoryShort {
+		fmt.Fprintln(w, "short of memory\tnew work is refused: delete data, or raise the limit")
+	}
 	if o.Writes > 0 {
 		fmt.Fprintf(w, "writes\t%d, %d µs each\n", o.Writes, o.WriteMicroseconds/o.Writes)
 	}

@@ -81,6 +81,9 @@ type Overview struct {
 	DiskBytes   int64     `json:"disk_bytes"`   // of that node's data directory; 0 if it has none
 	MemoryBytes int64     `json:"memory_bytes"` // of that node's heap
 
+	MemoryLimitBytes int64 `json:"memory_limit_bytes,omitempty"` // of that node; 0 if it has none
+	MemoryShort      bool  `json:"memory_short,omitempty"`       // some node refuses new work because it is short of memory
+
 	Writes            uint64    `json:"writes"`            // frames that that node has written and synced since its start
 	WriteMicroseconds uint64    `json:"write_us"`          // that they took together
 	SavedAt           time.Time `json:"saved_at,omitzero"` // of its last checkpoint; zero if it has taken none since its start
