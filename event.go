@@ -40,7 +40,7 @@ func (v Event[E]) Raise(c Caller, e E, opts ...CallOption) error {
 }
 
 // Send raises the event when the current turn commits, and does not wait. If a handler
-// refuses it, the event has no effect; if it cannot be applied in time, it becomes a
+// refuses it, or it cannot be applied in time, the event has no effect and becomes a
 // dead letter.
 func (v Event[E]) Send(s Sender, e E, opts ...SendOption) {
 	r, err := v.declaration.Request(&e)

@@ -49,8 +49,8 @@ func Header(name, value string) Option {
 }
 
 // Deadline makes a request that has not begun by t fail with [ErrDeadline]; a message
-// is dropped. A call may be retried with the same idempotency key, a message or an
-// event needs a new one. Signals have no deadline.
+// becomes a dead letter. A call may be retried with the same idempotency key, a message
+// or an event needs a new one. Signals have no deadline.
 func Deadline(t time.Time) Option {
 	return option(func(r *client.Request) { r.Deadline = t })
 }

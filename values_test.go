@@ -135,6 +135,11 @@ func TestTypesThatCanLoseDataAreWarningsAndNoMistakes(t *testing.T) {
 	if o.Err == nil || !strings.Contains(o.Err.Message, "field secret ") || len(o.Sends) > 0 {
 		t.Errorf("a start by the schedule: got error %v and %d messages", o.Err, len(o.Sends))
 	}
+	tick := &msg.Turn{Now: 1e18, Message: &msg.Message{Target: msg.Ref{Kind: program.ScheduleKind, Key: "daily/s"}, Handler: "tick", NotBefore: 1e18}}
+	tick.State.Root = *run(t, app, tick).Root
+	if o = run(t, app, tick); o.Err != nil || len(o.Sends) != 1 || o.Sends[0].Handler != program.ScheduleRun {
+		t.Errorf("a time of the schedule: got error %v and messages %+v, want that start, which becomes a dead letter", o.Err, o.Sends)
+	}
 }
 
 func TestAResultKeepsItsJSONAndAGoCallerIsToldIfItCannotReadIt(t *testing.T) {

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"cmp"
+	"fmt"
 
 	"github.com/holdfast-io/holdfast/internal/invariant"
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -98,7 +99,7 @@ func (a activity) refuseDetail(detail msg.Payload) bool {
 }
 
 // refuseInput reports whether the input of a step is too large. It then writes the error of the step into
-// the record. If no step waits, operators get the error.
+// the record. If no step waits, that reply is a dead letter: the input itself fits into no record.
 func (f runRecord) refuseInput(name string, input msg.Payload, step msg.StepNumber) bool {
 	p, limit := f.p, f.p.config.Limits.RecordBytesMax
 	if len(input.Body) <= limit {
@@ -106,7 +107,8 @@ func (f runRecord) refuseInput(name string, input msg.Payload, step msg.StepNumb
 	}
 	err := msg.TooLarge("the input of "+name, len(input.Body), limit)
 	if step == 0 {
-		p.reportUnheard(&msg.Message{Target: f.i.ref, Handler: msg.HandlerRun}, err.Error())
+		id := p.derivedInvocation(msg.FingerprintOf("too large", f.i.ref.String(), fmt.Sprint(p.index, len(f.DeadLetters))))
+		p.addDeadLetter(f.Record, msg.DeadLetter{ID: id, Reason: err.Error(), Message: msg.Message{Kind: msg.MessageReply, Target: f.i.ref, Handler: msg.HandlerRun}})
 		return true
 	}
 	to := msg.ReplyTo{Origin: p.config.Partition, Target: f.i.ref, Run: f.w.Run, Step: step}
@@ -114,7 +116,7 @@ func (f runRecord) refuseInput(name string, input msg.Payload, step msg.StepNumb
 	return true
 }
 
-// refuseMessage is refuseInput for a message. The error of a sent message goes to operators, too.
+// refuseMessage is refuseInput for a message. The error of a sent message is a dead letter, too.
 func (f runRecord) refuseMessage(out *msg.Outgoing) bool {
 	if len(out.Payload.Body) <= f.p.config.Limits.RecordBytesMax {
 		return false

@@ -126,11 +126,14 @@ func TestStepWithTooLargeAnInputFails(t *testing.T) {
 		}
 		return o
 	}
-	a := r.startFlow("w", action{Do: "activity", Name: "export"}, action{Do: "call", Name: "x"}, action{Do: "child", Name: "c"}, action{Do: "send", Name: "x"})
+	a := r.startFlow("w", action{Do: "activity", Name: "export"}, action{Do: "call", Name: "x"}, action{Do: "child", Name: "c"}, action{Do: "send", Name: "x"}, action{Do: "send", Name: "x"})
 	wantOutput(t, a.reply(t), "payload_too_large payload_too_large payload_too_large")
-	if len(r.reports) != 1 || !strings.Contains(r.reports[0].Unheard.Reason, "the input of add of thing/x has 10001 bytes") {
-		t.Errorf("got reports %+v, want one of the sent message", r.reports)
+	r.restart(nil)
+	got := r.allLetters()
+	if len(got) != 2 || !strings.Contains(got[0].Reason, "the input of add of thing/x has 10001 bytes") {
+		t.Fatalf("got the dead letters %+v, want two of the sent messages", got)
 	}
+	want(t, r.redeliverLetter(got[0]), msg.CodeConflict)
 	r.wantRoot("x", "")
 	r.wantRecordsUpTo(valueMax / 2)
 }

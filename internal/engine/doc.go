@@ -57,6 +57,8 @@
 //  17. While the process is short of memory, a request from outside that would hold more of it
 //     is refused, and leaves no record. Reads, deletions, repeats of accepted requests,
 //     operations that stop or continue a run, and all accepted work go on.
+//  18. An input that ends with an error and has no effect has a caller that gets the error, or the
+//     record that consumes it has a dead letter (docs/adr/0055).
 //
 // Under the build tag "invariants", Step compares everything that the partition keeps
 // twice (verify.go). The tests simulate partitions with crashes, and show that they find

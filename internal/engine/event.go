@@ -209,24 +209,12 @@ func (p *Partition) passDecision(r *msg.Record, m *msg.Message, kind msg.Message
 		next.Kind = msg.MessageEventPrepare
 		p.sendToKey(r, &next, int(m.Detour)-1)
 		return
-	case err == nil || lock.Awaited(m):
-	case isFailure(err):
+	case err != nil && !lock.Awaited(m):
 		p.buryEvent(r, m, err)
-	case m.ReplyTo.IsZero():
-		p.reportUnheard(m, err.Error())
 	}
 	if !m.ReplyTo.IsZero() {
 		p.sendReply(r, m.Keys[0].Ref, &m.ReplyTo, &msg.Answer{Err: err}, m.Traceparent)
 	}
-}
-
-// isFailure reports whether an event failed for a reason that its handlers did not choose.
-func isFailure(err *msg.Error) bool {
-	switch err.Code {
-	case msg.CodeDeadlineExceeded, msg.CodeQuarantined, msg.CodePanic:
-		return true
-	}
-	return false
 }
 
 // buryEvent adds a dead letter for a failed event for which no caller waits.

@@ -156,23 +156,44 @@ func (p *Partition) buryInput(in *input, err *msg.Error, reason string) {
 	r := p.recordOf(in.target)
 	p.consumeInput(r, in, o)
 	if !in.external {
-		d := msg.DeadLetter{ID: in.message.Invocation, Message: *in.message, Reason: reason}
-		if i := in.target; i.kind.isMachine() && len(i.root.Body) <= deadLetterStateMax {
-			d.State = i.root
-		}
-		p.addDeadLetter(r, d)
+		p.addDeadLetter(r, in.deadLetter(reason))
 	}
 	p.commitAndReply(r, in, o)
 }
 
+// deadLetter returns the dead letter of an input.
+func (in *input) deadLetter(reason string) msg.DeadLetter {
+	d := msg.DeadLetter{ID: in.message.Invocation, Message: *in.message, Reason: reason}
+	if i := in.target; i.kind.isMachine() && len(i.root.Body) <= deadLetterStateMax {
+		d.State = i.root
+	}
+	return d
+}
+
+// keepFailure writes a dead letter into the record of an input that has ended with an error, unless a
+// caller gets the error. An input that has taken effect is only reported: a redelivery would repeat it.
+func (p *Partition) keepFailure(r *msg.Record, in *input, o *msg.Outcome) {
+	switch {
+	case in.isAwaited():
+	case o.Keep || in.repeats:
+		p.reportUnheard(in.message, o.Err.Error())
+	default:
+		d := in.deadLetter(o.Err.Error())
+		if in.ran || p.earlierAnswer(in) != nil {
+			d.Message.Identity = msg.Identity{} // its key is remembered, so a redelivery would count as a repeat
+		}
+		p.addDeadLetter(r, d)
+	}
+}
+
 // addDeadLetter adds a dead letter to a record and reports it to operators.
 func (p *Partition) addDeadLetter(r *msg.Record, d msg.DeadLetter) {
-	d.Time = p.now
+	d.Time, d.Reason = p.now, msg.Shortened(d.Reason, p.shownBytes())
 	p.stats.DeadLettered++
 	for _, old := range p.deadLetters.Write(r, d) {
 		p.reportUnheard(&old.Message, "dead letter deleted to make room for newer ones: "+old.Reason)
 	}
-	p.out.Report(msg.Reply{DeadLetters: r.DeadLetters})
+	p.out.Report(msg.Reply{DeadLetters: r.DeadLetters[len(r.DeadLetters)-1:]})
 }
 
 // reportUnheard reports to operators an error that no caller gets.

@@ -25,9 +25,7 @@ func (p *Partition) completeInput(in *input, o *msg.Outcome) {
 	}
 	if o.Err != nil {
 		p.stats.Outcomes++
-		if !in.external && !wantsReply(in.message) && p.answers.ByInvocation[in.message.Invocation] == nil {
-			p.reportUnheard(in.message, o.Err.Error())
-		}
+		p.keepFailure(r, in, o)
 	}
 	for _, reason := range o.Unheard {
 		p.reportUnheard(in.message, reason)
@@ -252,6 +250,7 @@ func (p *Partition) sendTail(r *msg.Record, in *input, tail *msg.Outgoing) {
 	}
 	m := messageTo(in.target.ref, tail, msg.MessageTailCall, to, in.message.Traceparent)
 	m.Chain, m.Cancelling = in.message.Chain, in.message.Cancelling
+	m.Sent = !in.isAwaited()
 	p.channels.Send(r, m, p.partitionOf(tail.Target, tail.Affinity))
 }
 

@@ -42,6 +42,7 @@ type input struct {
 	recorded  bool       // a record contains the number of attempts
 	attempted bool       // a run has begun in this process
 	ran       bool       // its handler has returned an outcome, or it is a signal that was passed on
+	repeats   bool       // it is a start of a run that exists, with the same input
 	consumed  bool       // it is consumed or refused, and nothing is left to do
 
 	aging chain.Link[*input] // in Partition.aging
@@ -71,6 +72,9 @@ func (in *input) reads() bool {
 func (in *input) hasCaller() bool {
 	return in.external || wantsReply(in.message) && in.message.Kind != msg.MessageSend
 }
+
+// isAwaited is hasCaller, but not for the tail call of an input without a caller.
+func (in *input) isAwaited() bool { return in.hasCaller() && !in.message.Sent }
 
 // wantsReply reports whether the sender of a message waits for a reply. In the outcome of
 // an activity, ReplyTo is the step that gets the outcome, and there is no reply.

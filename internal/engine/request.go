@@ -2,6 +2,7 @@ package engine
 
 import (
 	"github.com/holdfast-io/holdfast/internal/engine/answers"
+	"github.com/holdfast-io/holdfast/internal/engine/deadletter"
 	"github.com/holdfast-io/holdfast/internal/invariant"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
@@ -352,7 +353,11 @@ func (q request) redeliver() {
 	if d == nil || q.refuseIfShort() {
 		return
 	}
-	m := d.Message
+	m := deadletter.MessageOf(d)
+	if m.Kind == msg.MessageReply { // see refuseInput
+		q.refuse(msg.Errorf(msg.CodeConflict, "dead letter %s has no input, because that was too large: discard it", d.ID))
+		return
+	}
 	m.NotBefore, m.Deadline, m.ID, m.Reminder = 0, 0, msg.MessageID{}, ""
 	m.ReplyTo, m.Hold, m.Chain = msg.ReplyTo{}, msg.Holder{}, nil // its caller has a reply
 	if m.Kind == msg.MessageActivityTask {

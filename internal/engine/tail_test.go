@@ -73,13 +73,13 @@ func TestStopAfterATailCallReachesTheNextRun(t *testing.T) {
 	}
 }
 
-func TestCancellationThatFindsAnExpiredRunOfAChainIsReported(t *testing.T) {
+func TestCancellationThatFindsAnExpiredRunOfAChainIsADeadLetter(t *testing.T) {
 	r := newTailRig(t)
 	r.submitFlow("parent", action{Do: "child", Name: "w", Sub: []action{tailToNext}})
 	r.advance(8 * 24 * time.Hour)
 	want(t, r.operate(msg.OperationTerminate, "parent"), "")
-	if got := r.unheard(); len(got) != 1 || !strings.Contains(got[0], "the cancellation from flow/parent finds no run") {
-		t.Errorf("got the reports %q, want one of the cancellation", got)
+	if got := r.allLetters(); len(got) != 1 || !strings.Contains(got[0].Reason, "the cancellation from flow/parent finds no run") {
+		t.Errorf("got the dead letters %+v, want one of the cancellation", got)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/engine/binding"
+	"github.com/holdfast-io/holdfast/internal/engine/deadletter"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -339,7 +340,7 @@ func (p *Partition) derivedInvocation(f msg.Fingerprint) msg.InvocationID {
 
 // repeatTask starts an activity again that became a dead letter.
 func (q request) repeatTask(d *msg.DeadLetter) {
-	p, m := q.p, &d.Message
+	p, m := q.p, deadletter.MessageOf(d)
 	r := p.record(msg.RecordStep)
 	r.Instance, r.Discarded = m.Target, []msg.InvocationID{d.ID}
 	p.addOwnTasks(r, []msg.Task{{Activity: m.Handler, Input: m.Payload, Headers: m.Headers, Traceparent: m.Traceparent}})

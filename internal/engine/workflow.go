@@ -192,8 +192,8 @@ func (p *Partition) processWithoutTurn(in *input) {
 	case m.Kind == msg.MessageCall || m.Kind == msg.MessageSend || m.Kind == msg.MessageTailCall || m.Kind == msg.MessageSignal:
 		p.giveUpInput(in, msg.CodeNotFound, "the workflow has no such handler")
 	case m.Kind == msg.MessageCancel && (w == nil || w.Tombstone):
-		p.reportUnheard(m, fmt.Sprintf("the cancellation from %s finds no run: if one has ended with Tail and has expired, cancel the run that follows it", m.Sender))
-		p.dropInput(in)
+		err := msg.NotFound("the cancellation from %s finds no run: if one has ended with Tail and has expired, cancel the run that follows it", m.Sender)
+		p.buryInput(in, err, err.Message)
 	default:
 		p.dropInput(in)
 	}

@@ -18,7 +18,8 @@ import (
 // conflict policy of the message decides.
 func (p *Partition) startWorkflow(in *input, w *msg.Workflow) {
 	m := in.message
-	switch same := w != nil && in.target.wasStartedWith(m.Payload); {
+	same := w != nil && in.target.wasStartedWith(m.Payload)
+	switch in.repeats = same; {
 	case w == nil, w.Status.Ended() && renews(m, w):
 		p.beginRun(in)
 	case m.OnConflict == msg.ConflictReplace && !same:

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"encoding/json"
+	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
@@ -102,7 +103,10 @@ func (w *world) done() (done map[string]bool, balance int) {
 	return done, balance
 }
 
-// finishDeadLetters checks that each rejected message is a dead letter, once.
+// isRefused reports whether a handler has returned an error for a dead letter, and would do so again.
+func isRefused(d *msg.DeadLetter) bool { return strings.HasPrefix(d.Reason, "refused: ") }
+
+// finishDeadLetters checks that each rejected or refused message is a dead letter, once.
 func (w *world) finishDeadLetters(done map[string]bool) {
 	if w.options.operator {
 		return
@@ -111,7 +115,7 @@ func (w *world) finishDeadLetters(done map[string]bool) {
 	for _, p := range w.partitions {
 		p.deadLetters.Scan(func(_ string, d *msg.DeadLetter) bool {
 			var bounced plan
-			if err := json.Unmarshal(d.Message.Payload.Body, &bounced); err != nil || !bounced.Bounces {
+			if err := json.Unmarshal(d.Message.Payload.Body, &bounced); err != nil || !bounced.undone() && !isRefused(d) {
 				w.violate("%s %s is a dead letter, but no handler rejected it: %s", d.Message.Target, d.Message.Payload.Body, d.Reason)
 			}
 			letters[bounced.Token]++
@@ -128,7 +132,7 @@ func (w *world) finishDeadLetters(done map[string]bool) {
 		if len(tokens) == 0 || !done[tokens[0]] {
 			continue
 		}
-		for _, token := range a.plan.bounced(a.request.Operation == msg.OperationCall) {
+		for _, token := range a.plan.bounced(a.request.Target.Kind, a.request.Operation == msg.OperationCall, a.request.Operation == msg.OperationCall) {
 			if letters[token] == 0 {
 				w.violate("%s was rejected and is no dead letter", token)
 			}

@@ -78,7 +78,7 @@ var mutants = []mutant{{
 	name: "a rejected message is forgotten", noticed: "is no dead letter",
 	mutation: mutation{before: func(_ *world, _ *Partition, c *msg.Command) {
 		if c.Kind == msg.CommandOutcome && c.Outcome.DeadLetter != "" {
-			c.Outcome.Err, c.Outcome.DeadLetter = &msg.Error{Code: "refused", Class: msg.ClassFailed}, ""
+			c.Outcome.Err, c.Outcome.Keep, c.Outcome.DeadLetter = &msg.Error{Code: "refused", Class: msg.ClassFailed}, true, ""
 		}
 	}},
 }, {

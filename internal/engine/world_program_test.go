@@ -370,19 +370,19 @@ func (p *plan) failsAtEnd() bool {
 }
 
 // bounced returns the tokens of a tree's plans that become dead letters. The first plan
-// becomes none if a caller awaits it.
-func (p *plan) bounced(awaited bool) (list []string) {
-	if p.Bounces && !awaited {
+// becomes none if it is a request from outside, or if it fails and a caller gets the error.
+func (p *plan) bounced(kind string, external, awaited bool) (list []string) {
+	if p.Bounces && !external || p.undone() && !awaited && kind != "flow" {
 		return []string{p.Token}
 	}
 	if p.undone() {
 		return nil
 	}
 	for n := range p.Sends {
-		list = append(list, p.Sends[n].Plan.bounced(false)...)
+		list = append(list, p.Sends[n].Plan.bounced(p.Sends[n].Kind, false, kind == "flow")...)
 	}
 	if p.Tail != nil && !p.Fail {
-		list = append(list, p.Tail.Plan.bounced(false)...)
+		list = append(list, p.Tail.Plan.bounced(p.Tail.Kind, false, awaited || kind == "flow")...)
 	}
 	return list
 }

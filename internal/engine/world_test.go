@@ -726,6 +726,10 @@ func (w *world) operateOn(p *Partition) {
 		w.operation(p, &request)
 	}
 	if _, d, ok := p.deadLetters.Min(); ok && w.options.operator {
+		if isRefused(d) {
+			w.operation(p, &msg.Request{Operation: msg.OperationDiscard, Invocation: d.ID})
+			return
+		}
 		w.stats.redelivered++
 		w.operation(p, &msg.Request{Operation: msg.OperationRedeliver, Invocation: d.ID})
 	}

@@ -3,6 +3,7 @@ package ingress
 import (
 	"encoding/base64"
 
+	"github.com/holdfast-io/holdfast/internal/engine/deadletter"
 	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
@@ -80,7 +81,7 @@ func lockOf(l *msg.Lock) answer.Lock {
 func deadLetterOf(l *msg.DeadLetter) answer.DeadLetter {
 	shown := answer.DeadLetter{
 		ID: l.ID.String(), Kind: l.Message.Target.Kind, Key: l.Message.Target.Key, Handler: l.Message.Handler,
-		Input: valueOf(l.Message.Payload), Reason: l.Reason, Time: l.Time.Std(),
+		Input: valueOf(l.Message.Payload), Reason: deadletter.Reason(l), Time: l.Time.Std(),
 	}
 	if len(l.State.Body) > 0 {
 		shown.State = valueOf(l.State)

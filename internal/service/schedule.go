@@ -115,6 +115,9 @@ func (p *Program) scheduleTurn(t *msg.Turn) *msg.Outcome {
 	}
 	switch t.Message.Handler {
 	case program.ScheduleRun:
+		if s.Err != nil {
+			return &msg.Outcome{Run: t.Run, Err: msg.Invalid("schedule %s of workflow %s: encode the input: %v", s.ID, s.workflow, s.Err)}
+		}
 		s.startRun(t.Now, &state, o)
 	case program.SchedulePause:
 		state.Paused = true
@@ -157,8 +160,8 @@ func (s *boundSchedule) tick(t *msg.Turn, state *scheduleState, o *msg.Outcome) 
 }
 
 func (s *boundSchedule) startRun(due msg.Time, state *scheduleState, o *msg.Outcome) {
-	if s.Err != nil {
-		o.Err, o.Keep = msg.Invalid("schedule %s of workflow %s: encode the input: %v", s.ID, s.workflow, s.Err), true
+	if s.Err != nil { // the turn keeps its changes, and the message becomes a dead letter
+		o.Sends = []msg.Outgoing{{Target: msg.Ref{Kind: program.ScheduleKind, Key: s.key()}, Handler: program.ScheduleRun}}
 		return
 	}
 	state.LastRun = s.runID(due)

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/engine/deadletter"
 	"github.com/holdfast-io/holdfast/internal/engine/scan"
 	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -165,7 +166,7 @@ func (r *Reader) DeadLetters(ctx context.Context, q msg.Survey) (*answer.DeadLet
 		d, m := row.DeadLetter, &row.DeadLetter.Message
 		letter := answer.DeadLetter{
 			ID: d.ID.String(), Kind: row.Ref.Kind, Key: row.Ref.Key, Handler: m.Handler, Input: r.value(m.Payload),
-			Reason: d.Reason, Time: d.Time.Std(), Sender: refText(m.Sender), Cause: causeText(row.Cause),
+			Reason: deadletter.Reason(d), Time: d.Time.Std(), Sender: refText(m.Sender), Cause: causeText(row.Cause),
 		}
 		if len(d.State.Body) > 0 {
 			letter.State = r.value(d.State)

@@ -4,12 +4,15 @@
 //
 //  1. A letter stays in the table until a record discards it.
 //  2. The letters are bounded by Limits.DeadLettersMax and Limits.DeadLetterBytesMax:
-//     a record that adds one discards the oldest.
+//     a record that adds one discards the oldest of the handler that has the most. So one handler
+//     that fails often does not displace the letters of others.
+//  3. A letter counts the letters that it has displaced, with their own counts.
 package deadletter
 
 import (
-	"cmp"
+	"fmt"
 	"slices"
+	"strconv"
 
 	"github.com/tidwall/btree"
 
@@ -53,27 +56,90 @@ func (t *Table) Fold(r *msg.Record) {
 	}
 }
 
-// Write adds a letter to a record. If the table has no room for it, the record discards the
-// oldest letters, which Write returns.
+// Write adds a letter to a record. If the table has no room for it, the record discards
+// letters of earlier records, which Write returns.
 func (t *Table) Write(r *msg.Record, d msg.DeadLetter) (discarded []*msg.DeadLetter) {
-	r.DeadLetters = []msg.DeadLetter{d}
-	count, bytes := t.Len()+1, t.Bytes+bytesOf(&d)
+	r.DeadLetters = append(r.DeadLetters, d)
+	count, bytes := t.Len()+len(r.DeadLetters), t.Bytes
+	for n := range r.DeadLetters {
+		bytes += bytesOf(&r.DeadLetters[n])
+	}
 	if t.fits(count, bytes) {
 		return nil
 	}
-	list := t.Values()
-	slices.SortStableFunc(list, func(a, b *msg.DeadLetter) int { return cmp.Compare(a.Time, b.Time) })
-	for _, old := range list {
-		if t.fits(count, bytes) {
-			break
+	list := slices.DeleteFunc(t.Values(), func(old *msg.DeadLetter) bool {
+		gone := old.ID == d.ID || slices.Contains(r.Discarded, old.ID)
+		if gone {
+			count, bytes = count-1, bytes-bytesOf(old)
 		}
-		if old.ID != d.ID {
-			r.Discarded = append(r.Discarded, old.ID)
-			discarded = append(discarded, old)
-		}
-		count, bytes = count-1, bytes-bytesOf(old)
+		return gone
+	})
+	displaced := 0
+	for len(list) > 0 && !t.fits(count, bytes+counterBytes) {
+		n := surplus(list, count > t.limits.DeadLettersMax)
+		r.Discarded, discarded = append(r.Discarded, list[n].ID), append(discarded, list[n])
+		count, bytes = count-1, bytes-bytesOf(list[n])
+		displaced += 1 + displacedBy(list[n])
+		list = slices.Delete(list, n, n+1)
+	}
+	if displaced > 0 {
+		r.DeadLetters[len(r.DeadLetters)-1].Message.Headers = append(slices.Clip(d.Message.Headers), msg.Header{Name: counter, Value: strconv.Itoa(displaced)})
 	}
 	return discarded
+}
+
+// counter is the header of a letter's message with the number of letters that it has displaced. No
+// request can set it: its name is no token.
+const (
+	counter      = "displaced letters"
+	counterBytes = 64 // at most
+)
+
+func displacedBy(d *msg.DeadLetter) int {
+	count, _ := strconv.Atoi(msg.HeaderOf(d.Message.Headers, counter)) // 0 without the header
+	return count
+}
+
+// MessageOf returns the message of a letter as it was sent.
+func MessageOf(d *msg.DeadLetter) msg.Message {
+	m := d.Message
+	if displacedBy(d) > 0 {
+		m.Headers = m.Headers[:len(m.Headers)-1]
+	}
+	return m
+}
+
+// Reason returns the reason of a letter for operators.
+func Reason(d *msg.DeadLetter) string {
+	if count := displacedBy(d); count > 0 {
+		return fmt.Sprintf("(older dead letters deleted for this one: %d) %s", count, d.Reason)
+	}
+	return d.Reason
+}
+
+// surplus returns the place of the oldest letter of the handler with the most letters, or the most bytes.
+func surplus(list []*msg.DeadLetter, byCount bool) int {
+	type handler struct{ kind, name string }
+	type share struct{ weight, oldest int }
+	shares, most := map[handler]*share{}, new(share)
+	for n, d := range list {
+		h := handler{d.Message.Target.Kind, d.Message.Handler}
+		s := shares[h]
+		if s == nil {
+			s = &share{oldest: n}
+			shares[h] = s
+		}
+		if d.Time < list[s.oldest].Time {
+			s.oldest = n
+		}
+		if s.weight++; !byCount {
+			s.weight += bytesOf(d)
+		}
+		if s.weight > most.weight {
+			most = s
+		}
+	}
+	return most.oldest
 }
 
 func (t *Table) fits(count, bytes int) bool {

@@ -51,3 +51,28 @@ func TestSavedLettersLoadEqual(t *testing.T) {
 		t.Errorf("got %d letters with %d bytes, want 9 with %d", loaded.Len(), loaded.Bytes, table.Bytes)
 	}
 }
+
+func TestFloodOfOneHandlerSparesTheLettersOfOthers(t *testing.T) {
+	for name, l := range map[string]limits.Limits{"count": {DeadLettersMax: 5}, "bytes": {DeadLetterBytesMax: 5500}} {
+		table := New(new(l.WithDefaults()))
+		table.Put(msg.DeadLetter{ID: msg.InvocationID{1}, Message: msg.Message{Handler: "rare"}})
+		for id := byte(2); id < 30; id += 2 {
+			var r msg.Record
+			for _, id := range []byte{id, id + 1} {
+				table.Write(&r, msg.DeadLetter{ID: msg.InvocationID{id}, Time: msg.Time(id), State: msg.Payload{Body: make([]byte, 1000)}})
+			}
+			if table.Fold(&r); !table.fits(table.Len(), table.Bytes) || table.Find(msg.InvocationID{id}) == nil || table.Find(msg.InvocationID{1}) == nil {
+				t.Fatalf("%s, letter %d: got the letters %q, want the first and the newest within the limit", name, id, table.Keys())
+			}
+		}
+		total := 0
+		for _, d := range table.Values() {
+			if total += 1 + displacedBy(d); len(MessageOf(d).Headers) > 0 || displacedBy(d) > 0 == (Reason(d) == d.Reason) {
+				t.Errorf("%s: got the headers %v and the reason %q, want the count only in the reason", name, MessageOf(d).Headers, Reason(d))
+			}
+		}
+		if total != 29 {
+			t.Errorf("%s: the letters account for %d, want all 29", name, total)
+		}
+	}
+}
