@@ -8,6 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/service/plain"
 )
 
 // ContentTypeJSON is the default content type of payloads.
@@ -87,11 +88,11 @@ func outputOf(reply *msg.Reply) client.Reply {
 
 var jsonNull = []byte("null")
 
-// valueOf returns a payload as a JSON value. A payload that is not JSON becomes an
-// answer.Data.
+// valueOf returns a payload as a JSON value. A payload that is not JSON, or too deep for an
+// answer, becomes an answer.Data.
 func valueOf(p msg.Payload) json.RawMessage {
 	output := outputOf(&msg.Reply{Payload: p})
-	if output.ContentType == ContentTypeJSON {
+	if output.ContentType == ContentTypeJSON && !plain.IsDeeper(output.Body, plain.ShownLevelsMax) {
 		return output.Body
 	}
 	return dataOf(answer.Data{ContentType: output.ContentType, Base64: output.Body})
@@ -233,7 +234,7 @@ type member struct {
 // membersOf returns the members of a root and reports whether it is a JSON object. An
 // empty root counts as an object.
 func membersOf(root msg.Payload) (members []member, ok bool) {
-	if root.ContentType != "" && root.ContentType != ContentTypeJSON {
+	if root.ContentType != "" && root.ContentType != ContentTypeJSON || plain.IsDeeper(root.Body, plain.ShownLevelsMax) {
 		return nil, false
 	}
 	if len(root.Body) == 0 {
@@ -305,7 +306,7 @@ func appendField(b []byte, fields msg.Fields, name string) []byte {
 
 // appendStored appends an entry of a map or list, which has no content type.
 func appendStored(b, value []byte) []byte {
-	if !json.Valid(value) {
+	if !plain.IsEmbeddable(value) {
 		value = dataOf(answer.Data{Base64: value})
 	}
 	return append(b, value...)
