@@ -22,6 +22,7 @@ var budget = []struct {
 	{"github.com/go-jose/go-jose/v4", []string{"internal/access"}},
 	{"github.com/tidwall/btree", []string{"internal/engine", "internal/partition", "internal/world"}},
 	{"golang.org/x/sys", []string{"host/embedded", "internal/executor", "internal/node", "internal/cli", "bench"}},
+	{"golang.org/x/text", []string{"internal/topic"}},                                 // the charsets of events
 	{"golang.org/x/tools", []string{"cmd/holdfast-vet", "internal/vet", ".ci/types"}}, // the protocol of go vet -vettool, facts across packages
 	{"github.com/jackc/pgx/v5", []string{"host/postgres", "internal/crashtest/database"}},
 	{"google.golang.org/protobuf", []string{"internal/cloudstate", "replica/raft"}},
@@ -51,7 +52,7 @@ var underneath = []string{
 	"github.com/dustin/go-humanize", "github.com/go-ini/ini", "github.com/google/uuid", "github.com/klauspost/compress", "github.com/rs/xid",
 	"github.com/klauspost/cpuid/v2", "github.com/klauspost/crc32", "github.com/minio/crc64nvme", "github.com/minio/md5-simd",
 	"github.com/philhofer/fwd", "github.com/tinylib/msgp", "go.yaml.in/yaml/v3", "golang.org/x/crypto", // under minio-go
-	"github.com/jackc/pgpassfile", "github.com/jackc/pgservicefile", "github.com/jackc/puddle/v2", "golang.org/x/text", // under pgx
+	"github.com/jackc/pgpassfile", "github.com/jackc/pgservicefile", "github.com/jackc/puddle/v2", // under pgx
 	"golang.org/x/net", "google.golang.org/genproto/googleapis/rpc", // under grpc
 	"go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracegrpc",
 	"go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracehttp", "go.opentelemetry.io/otel/sdk",

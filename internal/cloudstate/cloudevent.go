@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/holdfast-io/holdfast/internal/codec"
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -41,7 +40,11 @@ func loggedMessage(log, id string, sequence uint64, event Any) Message {
 func MessageOf(e *topic.Event) Message {
 	e.Complete()
 	m := Message{Payload: payloadOf(e)}
-	for _, h := range append(e.Headers(), msg.Header{Name: "Content-Type", Value: cmp.Or(e.ContentType, "application/octet-stream")}) {
+	unnamed := "application/octet-stream"
+	if strings.HasPrefix(m.Payload.Type, urlJSON) {
+		unnamed = "application/json"
+	}
+	for _, h := range append(e.Headers(), msg.Header{Name: "Content-Type", Value: cmp.Or(e.ContentType, unnamed)}) {
 		m.Metadata = append(m.Metadata, Metadatum{Key: h.Name, Value: []byte(h.Value)})
 	}
 	return m
@@ -49,17 +52,21 @@ func MessageOf(e *topic.Event) Message {
 
 func payloadOf(e *topic.Event) Any {
 	url, name := urlBytes, e.Attribute("type")
-	switch media := topic.MediaType(e.ContentType); {
+	media := topic.MediaType(e.ContentType)
+	form, data := e.Data()
+	switch {
 	case media == typeAny:
 		return Any{name, e.Body}
 	case media == "application/protobuf", media == "application/x-protobuf", media == "application/vnd.google.protobuf":
 		return Any{urlProtobuf + name[strings.LastIndex(name, "/")+1:], e.Body}
-	case media != "" && topic.IsJSON(media):
+	case form == topic.FormJSON, media != "" && topic.IsJSON(media):
 		url = urlJSON + name
-	case strings.HasPrefix(media, "text/") && utf8.Valid(e.Body):
+	case form == topic.FormText && strings.HasPrefix(media, "text/"):
 		url = urlString
+	default:
+		data = e.Body
 	}
-	return Any{url, codec.Append(nil, &wrapped{e.Body})}
+	return Any{url, codec.Append(nil, &wrapped{data})}
 }
 
 // EventOf returns the event for a reply. Its metadata may set the attributes.

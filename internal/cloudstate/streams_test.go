@@ -33,6 +33,20 @@ func TestPayloadsSurviveATopic(t *testing.T) {
 	}
 }
 
+func TestDataOfAnEventChoosesThePayload(t *testing.T) {
+	for _, c := range []struct{ contentType, body, url, value string }{
+		{"", `2`, urlJSON + "t", `2`},
+		{"", `two`, urlBytes, `two`},
+		{"text/plain; charset=iso-8859-1", "\xfc", urlString, "ü"},
+		{"application/xml; charset=iso-8859-1", "\xfc", urlBytes, "\xfc"},
+	} {
+		e := topic.Event{ContentType: c.contentType, Body: []byte(c.body), Attributes: []msg.Header{{Name: "type", Value: "t"}}}
+		if got, want := MessageOf(&e).Payload, (Any{c.url, codec.Append(nil, &wrapped{[]byte(c.value)})}); !reflect.DeepEqual(got, want) {
+			t.Errorf("%s %q: got %q, want %q", c.contentType, c.body, got, want)
+		}
+	}
+}
+
 func TestEventThatKeepsFailingBecomesADeadLetter(t *testing.T) {
 	current := &turn{Turn: &msg.Turn{Message: new(msg.Message)}, outcome: new(msg.Outcome)}
 	c := &Command{Retried: true, Failures: failuresMax - 1, To: remote.Address{Entity: topic.Ref("t")}}

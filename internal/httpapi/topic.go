@@ -3,6 +3,7 @@ package httpapi
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"net/http"
 	"net/url"
 	"slices"
@@ -114,6 +115,9 @@ func (t *topicRequest) publish() ([]byte, *msg.Error) {
 		return nil, refused
 	}
 	events, err := topic.Parse(t.r.Header, body)
+	if refused, ok := errors.AsType[*msg.Error](err); ok {
+		return nil, refused
+	}
 	if err != nil {
 		return nil, msg.Invalid("%v", err)
 	}
@@ -137,7 +141,10 @@ func (t *topicRequest) read() ([]byte, *msg.Error) {
 		e.Complete()
 		page.Events, page.Next = append(page.Events, e.Structured()), e.Number+1
 	}
-	text, _ := answer.Encode(page) // the events are valid JSON
+	text, failure := answer.Encode(page)
+	if failure != nil {
+		return nil, msg.Errorf(msg.CodeFailed, "%v", failure)
+	}
 	return text, nil
 }
 

@@ -1,8 +1,10 @@
 package kar
 
 import (
+	"encoding/base64"
 	"encoding/json"
 	"fmt"
+	"unicode/utf8"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/remote"
@@ -21,11 +23,17 @@ func (a *actorTurn) tellSelf(why, id string, number msg.Time, path string, body 
 
 // eventArguments returns the arguments of the method that gets an event: one JSON value,
 // or a string if the event is not JSON. The content type of the subscription chooses between
-// a whole CloudEvent and its data.
+// a whole CloudEvent and its data. Data that is no text goes in base64.
 func eventArguments(contentType string, e *topic.Event) []byte {
 	body := e.Body
-	if media := topic.MediaType(contentType); len(e.Attributes) > 0 && (media == "" || media == topic.TypeStructured) {
+	switch media := topic.MediaType(contentType); {
+	case len(e.Attributes) == 0: // from KAR
+	case media == "" || media == topic.TypeStructured:
 		body = e.Structured()
+	default:
+		if _, body = e.Data(); !utf8.Valid(body) {
+			body = base64.StdEncoding.AppendEncode(nil, body)
+		}
 	}
 	if topic.IsJSON(contentType) && json.Valid(body) {
 		return append(append([]byte("["), body...), ']')

@@ -8,9 +8,11 @@ import (
 	"fmt"
 	"maps"
 	"net/url"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 	"unicode"
 	"unicode/utf8"
 
@@ -25,6 +27,8 @@ const (
 	TypeStructured = "application/cloudevents+json"
 	TypeBatch      = "application/cloudevents-batch+json"
 	typeJSON       = "application/json"
+	typeForm       = "application/x-www-form-urlencoded"
+	typesOfEvents  = "application/cloudevents" // begins the types of all formats
 )
 
 // HeaderPrefix comes before the name of an attribute in a header.
@@ -32,18 +36,6 @@ const HeaderPrefix = "ce-"
 
 // attributesBytesMax bounds the attributes of an event. Common servers refuse larger headers.
 const attributesBytesMax = 8 << 10
-
-// MediaType returns a content type in lower case, without its parameters.
-func MediaType(contentType string) string {
-	media, _, _ := strings.Cut(contentType, ";")
-	return strings.ToLower(strings.TrimSpace(media))
-}
-
-// IsJSON reports whether a content type is one of JSON, which is the default.
-func IsJSON(contentType string) bool {
-	media := MediaType(contentType)
-	return media == "" || media == "text/json" || media == typeJSON || strings.HasSuffix(media, "+json")
-}
 
 // Attribute returns an attribute, or "".
 func (e *Event) Attribute(name string) string {
@@ -76,7 +68,7 @@ func (e *Event) Complete() {
 		return
 	}
 	if inner, err := parseStructured(e.Body); err == nil {
-		e.ContentType, e.Body, e.Attributes = inner.ContentType, inner.Body, inner.Attributes
+		e.ContentType, e.Body, e.Attributes, e.Form, e.Literals = inner.ContentType, inner.Body, inner.Attributes, inner.Form, inner.Literals
 		return
 	}
 	e.Default("specversion", "1.0")
@@ -88,8 +80,36 @@ func (e *Event) Complete() {
 	}
 }
 
-// Check returns an error unless the event is a CloudEvent that fits into HTTP headers.
+// Check returns an error unless a topic may accept the event.
 func (e *Event) Check() error {
+	if err := e.checkHeaders(); err != nil {
+		return err
+	}
+	for _, a := range e.Attributes {
+		switch {
+		case strings.ContainsFunc(a.Value, unicode.IsControl):
+			return fmt.Errorf("%.64s is %.64q: want no control characters", a.Name, a.Value)
+		case a.Name == "time" && !isTimestamp(a.Value):
+			return fmt.Errorf("time is %.64q: want RFC 3339, such as 2030-01-02T15:04:05Z", a.Value)
+		}
+	}
+	return e.checkData()
+}
+
+// timestamp is the syntax of RFC 3339. Package time takes more, but neither lower case nor leap seconds.
+var timestamp = regexp.MustCompile(`^(\d{4}-\d\d-\d\d)[Tt]([01]\d|2[0-3]):[0-5]\d:([0-5]\d|60)(\.\d+)?([Zz]|[+-]([01]\d|2[0-3]):[0-5]\d)$`)
+
+func isTimestamp(text string) bool {
+	parts := timestamp.FindStringSubmatch(text)
+	if parts == nil {
+		return false
+	}
+	_, err := time.Parse(time.DateOnly, parts[1])
+	return err == nil
+}
+
+// checkHeaders returns an error unless the event has the required attributes, and they fit into HTTP headers.
+func (e *Event) checkHeaders() error {
 	for _, name := range []string{"specversion", "id", "source", "type"} {
 		if e.Attribute(name) == "" {
 			return fmt.Errorf("the event has no %s: set the header ce-%[1]s, or that member of %s", name, TypeStructured)
@@ -113,17 +133,6 @@ func (e *Event) Check() error {
 	return nil
 }
 
-// data returns the data as JSON, and the name of its member. Text and bytes become strings.
-func (e *Event) data() (member string, value []byte) {
-	switch isText := utf8.Valid(e.Body); {
-	case isText && e.ContentType != "" && IsJSON(e.ContentType) && json.Valid(e.Body):
-		return "data", e.Body
-	case isText && !IsJSON(e.ContentType) && strings.HasPrefix(MediaType(e.ContentType), "text/"):
-		return "data", jsonOf(string(e.Body))
-	}
-	return "data_base64", jsonOf(e.Body)
-}
-
 func jsonOf(v any) []byte {
 	text, _ := answer.Encode(v) // strings, bytes and valid JSON have a JSON form
 	return bytes.TrimSpace(text)
@@ -133,21 +142,30 @@ func jsonOf(v any) []byte {
 func (e *Event) Structured() []byte {
 	members := map[string]json.RawMessage{}
 	for _, a := range e.Attributes {
-		members[a.Name] = jsonOf(a.Value)
+		if members[a.Name] = jsonOf(a.Value); slices.Contains(e.Literals, a.Name) {
+			members[a.Name] = []byte(a.Value)
+		}
 	}
 	if e.ContentType != "" {
 		members["datacontenttype"] = jsonOf(e.ContentType)
 	}
-	if len(e.Body) > 0 {
-		name, value := e.data()
-		members[name] = value
+	switch form, value := e.Data(); {
+	case len(e.Body) == 0 && e.Form != FormText:
+	case form == FormJSON:
+		members["data"] = value
+	case form == FormText:
+		members["data"] = jsonOf(string(value))
+	default:
+		members["data_base64"] = jsonOf(value)
 	}
 	return jsonOf(members)
 }
 
-// textMembers are the members of the JSON format that must be strings.
-var textMembers = []string{"specversion", "id", "source", "type", "subject", "datacontenttype", "data_base64"}
+// textMembers are the members of the JSON format that must be strings. An empty one counts as absent.
+var textMembers = []string{"specversion", "id", "source", "type", "subject", "time", "dataschema", "datacontenttype", "data_base64"}
 
+// parseStructured reads an event in the JSON format. It also reads stored events, so it leaves the
+// further rules to parseNew.
 func parseStructured(text []byte) (e Event, err error) {
 	var members map[string]json.RawMessage
 	if json.Unmarshal(text, &members) != nil {
@@ -156,27 +174,61 @@ func parseStructured(text []byte) (e Event, err error) {
 	maps.DeleteFunc(members, func(name string, value json.RawMessage) bool { return name != "data" && string(value) == "null" })
 	for _, name := range slices.Sorted(maps.Keys(members)) {
 		switch value := members[name]; {
-		case value[0] != '"' && slices.Contains(textMembers, name):
+		case value[0] != '"' && slices.Contains(textMembers, name) && name != "time" && name != "dataschema":
 			return e, fmt.Errorf("%s is %.64s: want a string", name, value)
 		case name == "data" || name == "data_base64":
 		case value[0] == '{' || value[0] == '[':
 			return e, fmt.Errorf("invalid attribute %.64q: want a string, a number or a bool", name)
 		case name == "datacontenttype":
 			e.ContentType = unquoted(value)
-		case unquoted(value) != "":
-			e.Attributes = append(e.Attributes, msg.Header{Name: name, Value: unquoted(value)})
+		case unquoted(value) != "" || !slices.Contains(textMembers, name):
+			if e.Attributes = append(e.Attributes, msg.Header{Name: name, Value: unquoted(value)}); value[0] != '"' {
+				e.Literals = append(e.Literals, name)
+			}
 		}
 	}
-	switch data, encoded := members["data"], members["data_base64"]; {
+	if err := e.setData(members["data"], members["data_base64"]); err != nil {
+		return e, err
+	}
+	return e, e.checkHeaders()
+}
+
+// setData sets the data from the members of the JSON format (section 3.1.2).
+func (e *Event) setData(data, encoded json.RawMessage) error {
+	switch {
 	case encoded != nil && (data != nil || json.Unmarshal(encoded, &e.Body) != nil):
-		return e, errors.New("invalid data_base64: want a string in base64, and no data beside it")
+		return errors.New("invalid data_base64: want a string in base64, and no data beside it")
+	case encoded != nil && e.ContentType == "":
+		e.Form = FormBytes
+	case encoded != nil && isText(e.ContentType):
+		e.Form = FormText
 	case data != nil && IsJSON(e.ContentType):
 		e.ContentType, e.Body = cmp.Or(e.ContentType, typeJSON), data
 	case data != nil:
-		e.Body = []byte(unquoted(data))
+		e.setText(unquoted(data))
+	}
+	return nil
+}
+
+// parseNew reads and checks an event in the JSON format that a publisher sends.
+func parseNew(text []byte) (Event, error) {
+	e, err := parseStructured(text)
+	if err != nil {
+		return e, err
+	}
+	for _, a := range e.Attributes {
+		switch {
+		case slices.Contains(e.Literals, a.Name) && slices.Contains(textMembers, a.Name):
+			return e, fmt.Errorf("%s is %.64s: want a string", a.Name, a.Value)
+		case strings.Contains(a.Value, replacement) && !bytes.Contains(text, []byte(replacement)) && !bytes.Contains(bytes.ToLower(text), []byte(`\ufffd`)):
+			return e, fmt.Errorf("%.64s has half of a surrogate pair: want whole characters", a.Name)
+		}
 	}
 	return e, e.Check()
 }
+
+// replacement is what package json reads for half of a surrogate pair.
+const replacement = string(utf8.RuneError)
 
 // unquoted returns the content of a JSON string, or another value as it is.
 func unquoted(value []byte) (text string) {

@@ -9,6 +9,10 @@
 //     new ones.
 //  4. A subscription that is behind waits for exactly one Ack. Other subscriptions do not wait for it.
 //  5. Events go only to URLs that the operator allows.
+//  6. An event is refused, or each receiver gets its attributes and its data with the meaning that the
+//     HTTP binding and the JSON format of CloudEvents give them. Rules for new events do not apply to
+//     stored ones.
+//  7. An event that a handler does not apply becomes a dead letter.
 //
 // A topic is one entity, so it does not grow with the number of partitions.
 package topic

@@ -2,6 +2,7 @@ package topic
 
 import (
 	"bytes"
+	"compress/gzip"
 	"context"
 	"encoding/json"
 	"errors"
@@ -10,42 +11,97 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/holdfast-io/holdfast/internal/codec"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/service/plain"
 )
 
 // This file has the HTTP binding of CloudEvents 1.0.
 
 // Parse returns the events of a request in the binary, structured or batched mode.
 func Parse(header http.Header, body []byte) ([]Event, error) {
+	body, err := decompress(strings.Join(header.Values("Content-Encoding"), ", "), body)
+	if err != nil {
+		return nil, err
+	}
+	var e Event
+	switch media, text := MediaType(header.Get("Content-Type")), bytes.TrimPrefix(body, []byte(byteOrderMark)); {
+	case media == TypeBatch:
+		return parseBatch(text)
+	case media == TypeStructured:
+		if err = checkJSON("the event", text, plain.InputLevelsMax+1); err == nil {
+			e, err = parseNew(text)
+		}
+	case strings.HasPrefix(media, typesOfEvents) && header.Get(HeaderPrefix+"specversion") == "":
+		err = fmt.Errorf("unsupported format %.64q: want %s, %s or the headers %s…", media, TypeStructured, TypeBatch, HeaderPrefix)
+	default:
+		e, err = parseBinary(header, body)
+	}
+	return []Event{e}, err
+}
+
+// decompress removes the content coding of a body (RFC 9110, 8.4).
+func decompress(coding string, body []byte) ([]byte, error) {
+	switch strings.ToLower(coding) {
+	case "", "identity":
+		return body, nil
+	case "gzip", "x-gzip":
+	default:
+		return nil, fmt.Errorf("unsupported Content-Encoding %.64q: want gzip or none", coding)
+	}
+	r, err := gzip.NewReader(bytes.NewReader(body))
+	if err == nil {
+		body, err = io.ReadAll(io.LimitReader(r, BatchBytesMax+1))
+	}
+	switch {
+	case err != nil:
+		return nil, fmt.Errorf("the body does not have its Content-Encoding: %w", err)
+	case len(body) > BatchBytesMax:
+		return nil, msg.Errorf(msg.CodePayloadTooLarge, "the body is too large after gzip is removed: want at most %d bytes", BatchBytesMax)
+	}
+	return body, nil
+}
+
+func parseBinary(header http.Header, body []byte) (Event, error) {
 	e := Event{ContentType: header.Get("Content-Type"), Body: body}
-	switch MediaType(e.ContentType) {
-	case TypeBatch:
-		return parseBatch(body)
-	case TypeStructured:
-		e, err := parseStructured(body)
-		return []Event{e}, err
+	switch {
+	case MediaType(e.ContentType) == typeForm && json.Valid(body): // curl and urllib set this type if there is none
+		e.ContentType = ""
+	case isText(e.ContentType):
+		e.Form = FormText
 	}
 	for _, key := range slices.Sorted(maps.Keys(header)) {
-		if name, ok := strings.CutPrefix(strings.ToLower(key), HeaderPrefix); ok && header[key][0] != "" {
-			e.Attributes = append(e.Attributes, msg.Header{Name: name, Value: unescape(header[key][0])})
+		name, ok := strings.CutPrefix(strings.ToLower(key), HeaderPrefix)
+		if !ok {
+			continue
+		}
+		if len(header[key]) > 1 {
+			return e, fmt.Errorf("the header %.64s comes %d times: want one value", key, len(header[key]))
+		}
+		if value := unescape(header[key][0]); value != "" || !slices.Contains(textMembers, name) {
+			e.Attributes = append(e.Attributes, msg.Header{Name: name, Value: value})
 		}
 	}
-	return []Event{e}, e.Check()
+	return e, e.Check()
 }
 
 func parseBatch(body []byte) (events []Event, err error) {
+	if err := checkJSON("the batch", body, plain.InputLevelsMax+2); err != nil {
+		return nil, err
+	}
 	var list []json.RawMessage
 	if json.Unmarshal(body, &list) != nil || list == nil || len(list) > BatchEventsMax {
 		return nil, fmt.Errorf("malformed batch: want a JSON array of at most %d events", BatchEventsMax)
 	}
 	events = make([]Event, len(list))
 	for n, text := range list {
-		if events[n], err = parseStructured(text); err != nil {
+		if events[n], err = parseNew(text); err != nil {
 			return nil, fmt.Errorf("event %d of the batch: %w", n, err)
 		}
 	}
@@ -65,10 +121,20 @@ func escape(value string) string {
 	return string(b)
 }
 
-// unescape is the inverse of escape. Many senders do not escape, so an invalid escape stays.
+// The parts of a quoted string (RFC 7230, 3.2.6).
+var (
+	quotedString = regexp.MustCompile(`^"(?:[^"\\]|\\.)*"$`)
+	quotedPair   = regexp.MustCompile(`\\(.)`)
+)
+
+// unescape removes the quotes of a header's value, and then is the inverse of escape. Many senders do
+// not escape, so an invalid escape stays.
 func unescape(value string) string {
-	if plain, err := url.PathUnescape(value); err == nil {
-		return plain
+	if utf8.ValidString(value) && quotedString.MatchString(value) {
+		value = quotedPair.ReplaceAllString(value[1:len(value)-1], "$1")
+	}
+	if decoded, err := url.PathUnescape(value); err == nil {
+		return decoded
 	}
 	return value
 }
@@ -101,7 +167,24 @@ func (p *Program) Perform(ctx context.Context, t *msg.TaskRun, _ func(msg.Payloa
 	return o
 }
 
-// post sends an event in the binary mode. It follows no redirect, which could turn it into a GET.
+// message returns an event in the binary mode. If its data has the type of an event, receivers would
+// take that for the structured mode (section 3), so it uses this mode.
+func (e *Event) message() (http.Header, []byte) {
+	header := http.Header{}
+	if strings.HasPrefix(MediaType(e.ContentType), typesOfEvents) {
+		header.Set("Content-Type", TypeStructured)
+		return header, e.Structured()
+	}
+	for _, h := range e.Headers() {
+		header.Set(h.Name, escape(h.Value))
+	}
+	if e.ContentType != "" {
+		header.Set("Content-Type", e.ContentType)
+	}
+	return header, e.Body
+}
+
+// post sends an event. It follows no redirect, which could turn it into a GET.
 func (p *Program) post(ctx context.Context, e *Event) error {
 	if err := p.config.checkURL(e.URL); err != nil {
 		return err
@@ -109,16 +192,12 @@ func (p *Program) post(ctx context.Context, e *Event) error {
 	ctx, cancel := context.WithTimeout(ctx, postTimeout)
 	defer cancel()
 	e.Complete()
-	r, err := http.NewRequestWithContext(ctx, http.MethodPost, e.URL, bytes.NewReader(e.Body))
+	header, body := e.message()
+	r, err := http.NewRequestWithContext(ctx, http.MethodPost, e.URL, bytes.NewReader(body))
 	if err != nil {
 		return err
 	}
-	for _, h := range e.Headers() {
-		r.Header.Set(h.Name, escape(h.Value))
-	}
-	if e.ContentType != "" {
-		r.Header.Set("Content-Type", e.ContentType)
-	}
+	r.Header = header
 	key := msg.FingerprintOf(e.Topic, e.Subscription, eventKey(e.Number), e.Attribute("source"), e.Attribute("id"))
 	r.Header.Set("Idempotency-Key", fmt.Sprintf("%x", key))
 	client := http.Client{Transport: p.config.Transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}

@@ -9,7 +9,6 @@ import (
 	"net/http/httptest"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 
 	"github.com/holdfast-io/holdfast"
@@ -29,26 +28,18 @@ func newApp() *holdfast.App {
 	return holdfast.NewApp("mail", take.Handle(func(ctx *holdfast.UpdateContext[inbox], _ string) (holdfast.Void, error) {
 		ctx.State.IDs = append(ctx.State.IDs, ctx.Header("ce-id"))
 		return holdfast.Void{}, nil
-	}))
+	}), keeperApp)
 }
 
 type rig struct {
-	t      *testing.T
-	url    string
-	logged atomic.Bool // a failure of the handler
-}
-
-func (r *rig) Write(line []byte) (int, error) {
-	if strings.Contains(string(line), "handler=take") {
-		r.logged.Store(true)
-	}
-	return len(line), nil
+	t   *testing.T
+	url string
 }
 
 func newRig(t *testing.T, allowed ...string) *rig {
 	t.Parallel()
 	r := &rig{t: t}
-	s, err := server.New(server.Config{App: newApp(), AllowedURLs: allowed, DataDir: t.TempDir(), Partitions: 4, Listen: "127.0.0.1:0", Logger: slog.New(slog.NewTextHandler(r, nil))})
+	s, err := server.New(server.Config{App: newApp(), AllowedURLs: allowed, DataDir: t.TempDir(), Partitions: 4, Listen: "127.0.0.1:0", Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -113,7 +104,7 @@ func TestHandlerGetsEventsOfAllModes(t *testing.T) {
 	r.want("204", "POST topics/t", "["+structured("3", `"subject":"ann","data":"x"`)+","+structured("4", `"data_base64":"/w=="`)+"]", "Content-Type", topic.TypeBatch)
 	r.await(`["1","3"]`, "entities/inbox/ann")
 	r.await(`["4"]`, "entities/inbox/t")
-	crashtest.Eventually(t, "the event that does not fit is logged", r.logged.Load)
+	r.await(`"handler":"take","input":{"no":"string"}`, "dead-letters")
 	r.want(`{"events":[{"data_base64":"/w==","id":"4","source":"s","specversion":"1.0","type":"t"}],"next":5}`, "GET topics/t/events?from=4", "")
 	r.want("204", "DELETE topics/t/subscriptions/each", "")
 	r.want("204", "DELETE topics/t", "")

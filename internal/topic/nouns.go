@@ -33,6 +33,8 @@ type Event struct {
 	Ticket       string       // of a delivery that needs an Ack
 	URL          string       // of a delivery to a URL
 	Attributes   []msg.Header // of CloudEvents, without "ce-"; see Complete
+	Form         Form         // may be 0; see Data
+	Literals     []string     // names of the attributes that are numbers or bools in the JSON format
 }
 
 // Fields implements codec.Noun.
@@ -45,6 +47,8 @@ func (e *Event) Fields(v *codec.Visitor) {
 	v.Text(6, &e.Ticket)
 	v.Text(7, &e.URL)
 	v.Headers(1000, &e.Attributes) // an older version may do without them
+	codec.Number(v, 1001, 8, &e.Form)
+	v.Texts(1002, &e.Literals)
 }
 
 // Batch has events that are published together.

@@ -3,6 +3,7 @@ package topic
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"net/http"
@@ -31,6 +32,7 @@ const (
 	HandlerSubscribe   = "subscribe"   // Subscriber
 	HandlerUnsubscribe = "unsubscribe" // Subscriber
 	HandlerAck         = "ack"         // Ack
+	HandlerKeyless     = "keyless"     // JSON; see handleKeyless
 	HandlerDescribe    = "describe"    // answer.Topic as JSON; reads
 	HandlerRead        = "read"        // Place: Batch; reads
 )
@@ -43,6 +45,7 @@ var handlers = map[string]func(*turn) error{
 	HandlerSubscribe:   decoding((*turn).handleSubscribe),
 	HandlerUnsubscribe: decoding((*turn).handleUnsubscribe),
 	HandlerAck:         decoding((*turn).handleAck),
+	HandlerKeyless:     (*turn).handleKeyless,
 	HandlerDescribe:    (*turn).handleDescribe,
 	HandlerRead:        decoding((*turn).handleRead),
 }
@@ -83,7 +86,8 @@ type Config struct {
 // Program runs the topics. It has no state of its own.
 type Program struct {
 	config     Config
-	affinities map[string]string // by kind
+	affinities map[string]string    // by kind
+	inputs     map[[2]string]schema // by kind and handler
 }
 
 var _ program.Program = (*Program)(nil)
@@ -91,9 +95,16 @@ var _ program.Program = (*Program)(nil)
 // New returns a Program.
 func New(c Config) *Program {
 	c.EventsKept, c.EventsMax = cmp.Or(c.EventsKept, 1000), cmp.Or(c.EventsMax, 100_000)
-	p := &Program{config: c, affinities: map[string]string{}}
+	p := &Program{config: c, affinities: map[string]string{}, inputs: map[[2]string]schema{}}
 	for _, k := range c.Kinds {
 		p.affinities[k.Name] = k.Affinity
+		for _, h := range k.Handlers {
+			var input schema
+			_ = json.Unmarshal(h.Input, &input) // a handler may have none
+			for _, name := range append([]string{h.Name}, h.Aliases...) {
+				p.inputs[[2]string{k.Name, name}] = input
+			}
+		}
 	}
 	return p
 }

@@ -2,6 +2,7 @@ package topic
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"strings"
 	"time"
@@ -171,7 +172,9 @@ func (t *turn) deliver(name string, s *Subscription, e *Event) {
 	case s.isHidden():
 		o.Sends = append(o.Sends, msg.Outgoing{Target: s.Target, Handler: s.Handler, Payload: payload(e)})
 	case s.Target.Kind != "":
-		o.Sends = append(o.Sends, t.toHandler(s, e))
+		m := t.toHandler(s, e)
+		t.bytes += max(len(m.Payload.Body)-len(e.Body), 0) // escapes may multiply its size
+		o.Sends = append(o.Sends, m)
 	default:
 		parts := strings.SplitN(name, "/", 4) // the key of an actor has three
 		e.Subscription = parts[3]
@@ -179,16 +182,53 @@ func (t *turn) deliver(name string, s *Subscription, e *Event) {
 	}
 }
 
-// toHandler returns the message for a handler of the application.
+// toHandler returns the message for a handler of the application. If the event names no entity, the
+// message goes to the topic itself, because only an input can become a dead letter.
 func (t *turn) toHandler(s *Subscription, e *Event) msg.Outgoing {
 	e.Complete()
-	m := msg.Outgoing{Target: s.Target, Affinity: t.program.affinities[s.Target.Kind], Handler: s.Handler, Headers: e.Headers()}
-	m.Payload.ContentType = typeJSON
-	if len(e.Body) > 0 {
-		_, m.Payload.Body = e.data()
+	key := cmp.Or(s.Target.Key, e.Attribute("subject"), e.Topic)
+	if msg.ValidKey(key) == nil {
+		return t.toEntity(s, e, key)
 	}
-	if m.Target.Key = cmp.Or(m.Target.Key, e.Attribute("subject")); msg.ValidKey(m.Target.Key) != nil {
-		m.Target.Key = e.Topic
+	input := keyless{Subscription: e.Subscription, Event: e.Structured()}
+	return msg.Outgoing{Target: t.Message.Target, Handler: HandlerKeyless, Payload: msg.Payload{Body: jsonOf(input)}}
+}
+
+func (t *turn) toEntity(s *Subscription, e *Event, key string) msg.Outgoing {
+	return msg.Outgoing{
+		Target: msg.Ref{Kind: s.Target.Kind, Key: key}, Affinity: t.program.affinities[s.Target.Kind], Handler: s.Handler, Headers: e.Headers(),
+		Payload: msg.Payload{ContentType: typeJSON, Body: e.input(t.program.inputs[[2]string{s.Target.Kind, s.Handler}])},
 	}
-	return m
+}
+
+// keyless is an event whose subject is no valid key. It is JSON, because operators read it.
+type keyless struct {
+	Subscription string          `json:"subscription"`
+	Event        json.RawMessage `json:"event"`
+}
+
+// handleKeyless makes a dead letter of such an event. After a redelivery it treats the event like one
+// without a subject.
+func (t *turn) handleKeyless() error {
+	var input keyless
+	if err := json.Unmarshal(t.Message.Payload.Body, &input); err != nil {
+		return err
+	}
+	e, err := parseStructured(input.Event)
+	if err != nil {
+		return err
+	}
+	s, _, err := t.subscription(input.Subscription)
+	switch key := cmp.Or(s.Target.Key, t.Message.Target.Key); {
+	case t.Message.ID.Number > 0: // a dead letter that is delivered again has no number
+		t.outcome.Err = msg.Invalid("the subject names no entity for subscription %q (redeliver sends the event to the key %q): %v",
+			input.Subscription, key, msg.ValidKey(e.Attribute("subject")))
+	case s.Target.Kind == "" || s.isHidden():
+		t.outcome.Err = msg.NotFound("the topic no longer has a subscription %q of a handler: set it, or discard the event", input.Subscription)
+	default:
+		t.outcome.Sends = append(t.outcome.Sends, t.toEntity(&s, &e, key))
+		return nil
+	}
+	t.outcome.DeadLetter = t.outcome.Err.Message
+	return err
 }
