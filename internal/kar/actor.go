@@ -123,6 +123,9 @@ const waitingMax = 100_000
 
 // handleInvoke accepts an invocation from outside or from another entity.
 func (a *actorTurn) handleInvoke() error {
+	if a.o.DeadLetter = givenUp(a.t.Message); a.o.DeadLetter != "" {
+		return nil
+	}
 	var i remote.Invocation
 	if err := codec.Decode("Invocation", a.t.Message.Payload.Body, &i); err != nil {
 		return err
@@ -259,7 +262,7 @@ func (a *actorTurn) handleCompletion() error {
 		a.endAll(&r)
 		return a.startNext()
 	}
-	var c remote.Completion
+	var c done
 	if err := codec.Decode("Completion", a.t.Message.Payload.Body, &c); err != nil {
 		return err
 	}
@@ -287,12 +290,18 @@ func (a *actorTurn) handleCompletion() error {
 	if a.t.Message.Target.Kind == KindService && active.Sequence > 0 {
 		wrapValue(&c.Result)
 	}
-	a.returnResult(&active.To, active.Path, &c.Result)
-	return a.startNext()
+	respond(a.o, &active.To, &c.Result)
+	if err := a.startNext(); err != nil || !active.To.IsZero() {
+		return err
+	}
+	if why := problem(&c.Result); why != "" {
+		return a.bury(active.Path, why, c.Failed)
+	}
+	return nil
 }
 
-// returnResult sends the result of an invocation to its receiver. Without a receiver, it
-// reports a failure to the log.
+// returnResult sends the result of an invocation that is deleted to its receiver. Without a
+// receiver, it reports it to the log.
 func (a *actorTurn) returnResult(to *remote.Address, path string, r *remote.Result) {
 	if !to.IsZero() {
 		respond(a.o, to, r)

@@ -97,7 +97,9 @@ func (p *Program) Perform(ctx context.Context, t *msg.TaskRun, heartbeat func(de
 	if p.config.Attempts == nil {
 		return program.NotServed(t, "no frontend")
 	}
-	return p.config.Attempts.Perform(ctx, t, heartbeat)
+	o := p.config.Attempts.Perform(ctx, t, heartbeat)
+	o.Output.Body = withFailed(t.Task.Input.Body, o.Output.Body)
+	return o
 }
 
 // Turn implements program.Program.

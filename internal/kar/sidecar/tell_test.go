@@ -1,9 +1,13 @@
 package sidecar_test
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
+	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -14,7 +18,7 @@ import (
 )
 
 // Goal: a tell that was answered with 202 is delivered as soon as a process accepts it,
-// and the log shows if it fails. Method: tells wait longer than all timeouts. A call that
+// and is a dead letter if it fails. Method: tells wait longer than all timeouts. A call that
 // is made after them, and times out, is the proof of that.
 
 // impatient sets all timeouts to 100 ms.
@@ -62,16 +66,60 @@ func TestTellsWaitBehindAnInvocationInQuarantine(t *testing.T) {
 	}
 	decide(t, c, quarantined(t, c), false)
 	crashtest.Eventually(t, "all tells are delivered", func() bool { return p.ask("GET", "/kar/v1/actor/A/x/state", "").body == `{"n":3}` })
-	crashtest.Eventually(t, "the log reports the dropped tell", func() bool { return r.logged("no caller waits", "/die of A[x]: ", "given up") })
+	crashtest.Eventually(t, "the log reports the dropped tell", func() bool { return r.logged("dead letter", "/die of A[x]: ", "given up") })
 }
 
-func TestLogReportsATellThatFails(t *testing.T) {
+func TestTellThatFailsIsADeadLetter(t *testing.T) {
 	r := newRig(t, server.KARConfig{})
-	p := r.join(&app{methods: map[string]method{"fail": func(*call) any { return errors.New("kaboom") }}})
-	for method, why := range map[string]string{"fail": "exception: kaboom", "none": "status 404: no method none"} {
-		want(t, p.invoke("x", method, "[]", "Pragma: async"), 202, "text/plain", "OK")
-		crashtest.Eventually(t, "the log reports "+method, func() bool { return r.logged("no caller waits", "/"+method+" of A[x]: "+why) })
+	var mended atomic.Bool
+	p := r.join(&app{methods: map[string]method{"fail": func(c *call) any {
+		if mended.Load() {
+			c.set("got", string(c.body))
+			return nil
+		}
+		return errors.New("kaboom")
+	}}})
+	want(t, p.invoke("x", "fail", "[7]", "Pragma: async"), 202, "text/plain", "OK")
+	id := r.awaitLetter("/fail of A[x]: exception: kaboom")
+	r.restart()
+	mended.Store(true)
+	r.operate(http.MethodPost, "/v1/dead-letters/"+id+"/redeliver")
+	crashtest.Eventually(t, "the tell is delivered again", func() bool { return p.ask("GET", "/kar/v1/actor/A/x/state", "").body == `{"got":[7]}` })
+	want(t, p.invoke("x", "none", "[]", "Pragma: async"), 202, "text/plain", "OK")
+	r.awaitLetter("/none of A[x]: status 404: no method none")
+	mended.Store(false)
+	want(t, p.invoke("x", "fail", "["+strings.Repeat(" ", 7<<20)+"]", "Pragma: async"), 202, "text/plain", "OK")
+	r.awaitLetter("cannot be redelivered")
+}
+
+// operate returns the body of the server's answer to a request.
+func (r *rig) operate(method, path string) []byte {
+	request, _ := http.NewRequestWithContext(r.t.Context(), method, "http://"+r.address+path, nil)
+	request.Close = true
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		r.t.Fatal(err)
 	}
+	defer response.Body.Close()
+	body, _ := io.ReadAll(response.Body)
+	return body
+}
+
+// awaitLetter returns the id of a dead letter whose reason has a text.
+func (r *rig) awaitLetter(text string) (id string) {
+	crashtest.Eventually(r.t, "a dead letter has "+text, func() bool {
+		var page struct {
+			Letters []struct{ ID, Reason string } `json:"dead_letters"`
+		}
+		_ = json.Unmarshal(r.operate(http.MethodGet, "/v1/dead-letters"), &page)
+		for _, d := range page.Letters {
+			if strings.Contains(d.Reason, text) {
+				id = d.ID
+			}
+		}
+		return id != ""
+	})
+	return id
 }
 
 // logged reports whether a line of the log has all texts.
