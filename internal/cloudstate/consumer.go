@@ -95,17 +95,18 @@ func (t *turn) handleEvent(e *topic.Event) error {
 const failuresMax = 100
 
 // endRetried ends a run of a command for an event. If it has failed, none of its steps is taken, so
-// it can run again without repeating one. No client waits for its replies.
+// it can run again without repeating one. No client waits for its replies. A problem without a step is
+// final: no method takes the event.
 func (t *turn) endRetried(c *Command, commit *Commit) {
 	plan := &Plan{To: c.To, Of: c.Name()}
-	failed := slices.IndexFunc(commit.Steps, func(s Step) bool { return s.Result.Code != 0 })
-	if failed < 0 {
+	description, failed := commit.failure()
+	if !failed {
 		plan.Steps = slices.DeleteFunc(commit.Steps, func(s Step) bool { return s.Kind == StepResult })
 		t.startPlan(plan)
 		return
 	}
-	why := cmp.Or(commit.Problem, fmt.Sprintf("%s (%s): %.*s", c.Name(), c.Cause, problemMax, commit.Steps[failed].Result.Failure))
-	if c.Failures++; c.Failures >= failuresMax {
+	why := cmp.Or(commit.Problem, fmt.Sprintf("%s (%s): %s", c.Name(), c.Cause, description))
+	if c.Failures++; c.Failures >= failuresMax || len(commit.Steps) == 0 {
 		t.startPlan(plan)
 		t.bury(c, why)
 		return

@@ -1,6 +1,7 @@
 package cloudstate
 
 import (
+	"cmp"
 	"encoding/base64"
 	"fmt"
 	"strings"
@@ -132,9 +133,19 @@ func (t *turn) end(c *Command, commit *Commit) {
 		return
 	}
 	t.startPlan(&Plan{Steps: commit.Steps, To: c.To, Of: c.Name()})
-	if commit.Problem != "" && !c.HasCaller {
-		t.bury(c, c.Name()+": "+commit.Problem)
+	if why, failed := commit.failure(); failed && !c.HasCaller {
+		t.bury(c, c.Name()+": "+cmp.Or(commit.Problem, why))
 	}
+}
+
+// failure returns the description of a command's failure, and whether it has failed.
+func (c *Commit) failure() (description string, failed bool) {
+	for n := range c.Steps {
+		if r := &c.Steps[n].Result; r.Code != 0 {
+			return fmt.Sprintf("%.*s", problemMax, r.Failure), true
+		}
+	}
+	return "", c.Problem != ""
 }
 
 // bury makes a dead letter of a command. Only an input can become one, so the entity sends it to itself.

@@ -34,9 +34,7 @@ func (p *Proxy) runEvent(ctx context.Context, j *job) error {
 		return &problem{code: codes.Unimplemented, text: fmt.Sprintf("the user function no longer has the consumer group %q for this source", j.Consumer.Group)}
 	case m == nil:
 		j.entity.metrics.count(skippedEvents, 1)
-		if _, warned := f.warned.LoadOrStore(j.Consumer, true); !warned {
-			p.config.Logger.Warn("events without a method are skipped: google.protobuf.Any takes all types", "service", j.Service, "type", j.Message.Payload.Type)
-		}
+		c.Problem = fmt.Sprintf("%s has no method for the type %.200q (%s): add one; google.protobuf.Any takes all types", j.Service, j.Message.Payload.Type, j.Cause)
 	case m.Service.Type == spec.Action:
 		j.Method = m.Name
 		return p.runAction(ctx, j)

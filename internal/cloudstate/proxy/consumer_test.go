@@ -114,6 +114,9 @@ func TestEventsFlowThroughTopics(t *testing.T) {
 	if !p.hasMetric("action_skipped_events_total", 1) {
 		t.Error("the event without a method is not counted")
 	}
+	crashtest.Eventually(t, "it is a dead letter", func() bool {
+		return strings.Contains(r.http(http.MethodGet, "/v1/dead-letters"), "has no method for the type")
+	})
 	forward := parsed(new(actionmodel.Request), fmt.Sprintf("groups {steps {forward {id: %q}}}", to("b", "x")))
 	p.want("x", forward)
 	publish("actions", forward)
