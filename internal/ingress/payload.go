@@ -35,6 +35,9 @@ func Input(contentType string, body []byte) (msg.Payload, *msg.Error) {
 	if len(value) == 0 {
 		return msg.Payload{}, nil
 	}
+	if plain.IsDeeper(value, plain.InputLevelsMax) {
+		return msg.Payload{}, msg.Invalid("the body is nested too deeply: want JSON of at most %d levels", plain.InputLevelsMax)
+	}
 	if !plain.Valid(value) {
 		return msg.Payload{}, malformed(body)
 	}

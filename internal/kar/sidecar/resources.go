@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/kar"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/remote"
+	"github.com/holdfast-io/holdfast/internal/service/plain"
 )
 
 // routeAdder adds a route: a method and a path below base.
@@ -37,12 +38,12 @@ func (r *request) place() (field, key string) {
 	return remote.FieldState, r.PathValue("key")
 }
 
-// rawMap holds stored values. A value that is no JSON, which PUT does not check, becomes
-// a string.
+// rawMap holds stored values. A value that is no JSON, which PUT does not check, or that is
+// too deep for an answer, becomes a string.
 type rawMap map[string]any
 
 func rawValue(value []byte) any {
-	if json.Valid(value) {
+	if plain.IsEmbeddable(value) {
 		return json.RawMessage(value)
 	}
 	return string(value)
