@@ -16,6 +16,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/internal/backup/feed"
@@ -191,23 +192,31 @@ func scrapeHealthyReplicas(t *testing.T) (scrapes []map[string]string) {
 		c.App = holdfast.NewApp("shop", pack)
 		replicas = append(replicas, startServer(t, c))
 	}
-	for _, r := range replicas {
-		r.waitAddress().awaitAnswer("/readyz", `"ready"`)
+	for end := time.Now().Add(time.Minute); scrapes == nil; time.Sleep(10 * time.Millisecond) {
+		if time.Now().After(end) {
+			t.Fatal("timeout: want a replica that leads during a scrape")
+		}
+		scrapes = scrapeOneTerm(replicas)
 	}
-	first := slices.IndexFunc(replicas, func(r *runningServer) bool { return r.replica.Load().term.Load() != nil })
-	if first < 0 {
-		t.Fatal("no replica leads")
+	endAll(t, replicas...)
+	return scrapes
+}
+
+// scrapeOneTerm returns nil unless one replica leads all the time.
+func scrapeOneTerm(replicas []*runningServer) (scrapes []map[string]string) {
+	for i, r := range replicas {
+		if r.waitAddress().metrics.backups.feed.Load() != nil {
+			replicas[0], replicas[i] = r, replicas[0]
+		}
 	}
-	replicas[0], replicas[first] = replicas[first], replicas[0]
+	backups, replica := replicas[0].metrics.backups.feed.Load(), replicas[0].replica.Load()
+	if backups == nil || replica == nil {
+		return nil
+	}
+	term := replica.term.Load()
 	replicas[0].metrics.errors.add(msg.CodeUnavailable)
-	backups := replicas[0].metrics.backups.feed.Load()
-	status, refused := backups.Register(feed.Report{Target: "nightly"})
-	if refused == nil {
-		_, refused = backups.Register(feed.Report{Target: "nightly", Timeline: status.Timeline, Until: status.Time})
-	}
-	if refused != nil {
-		t.Fatal(refused)
-	}
+	status, _ := backups.Register(feed.Report{Target: "nightly"}) // these fail only outside of a term
+	_, _ = backups.Register(feed.Report{Target: "nightly", Timeline: status.Timeline, Until: status.Time})
 	for _, r := range replicas {
 		_, text := r.ask("GET", "/metrics", "")
 		scrape := map[string]string{}
@@ -216,10 +225,9 @@ func scrapeHealthyReplicas(t *testing.T) (scrapes []map[string]string) {
 		}
 		scrapes = append(scrapes, scrape)
 	}
-	for _, r := range replicas {
-		if err := r.end(); err != nil {
-			t.Error(err)
-		}
+	if term == nil || term != replica.term.Load() || backups != replicas[0].metrics.backups.feed.Load() ||
+		slices.ContainsFunc(scrapes, func(s map[string]string) bool { return s["holdfast_entities"] == "" }) {
+		return nil
 	}
 	return scrapes
 }
