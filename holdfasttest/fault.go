@@ -55,6 +55,7 @@ const (
 	LateCommit = Fault(fault.LateCommit) // a commit takes effect or is answered seconds later
 	LostCommit = Fault(fault.LostCommit) // a commit is not answered
 	LateBeat   = Fault(fault.LateBeat)   // a beat takes effect or is answered seconds later
+	Barred     = Fault(fault.Barred)     // a node beats, but cannot open log groups for a while
 )
 
 // String returns the name of the fault in failures.

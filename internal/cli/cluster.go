@@ -10,6 +10,7 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
+	"strings"
 	"text/tabwriter"
 	"time"
 
@@ -126,18 +127,28 @@ func (c *commands) waitForMoves(ctx context.Context) error {
 	}
 }
 
-// pendingWork describes the next step of the cluster, or returns an empty string.
+// pendingWork describes the log groups that are not served, and then the next move. It returns an
+// empty string if there is neither.
 func pendingWork(status *answer.Cluster) string {
-	if len(status.Moves) > 0 {
-		m := status.Moves[0]
-		return fmt.Sprintf("moving log group %d from %s to %s, %d more after it", m.Group, m.From, m.To, len(status.Moves)-1)
-	}
-	for _, g := range status.Groups {
-		if g.State != answer.StateServing {
-			return fmt.Sprintf("log group %d is %s", g.Group, g.State)
+	var parts []string
+	for _, state := range []string{answer.StateVacant, answer.StateUnreachable, answer.StateLoading} {
+		var numbers []string
+		for _, g := range status.Groups {
+			if g.State == state {
+				numbers = append(numbers, strconv.Itoa(g.Group))
+			}
+		}
+		if len(numbers) == 1 {
+			parts = append(parts, fmt.Sprintf("log group %s is %s", numbers[0], state))
+		} else if len(numbers) > 1 {
+			parts = append(parts, fmt.Sprintf("log groups %s are %s", strings.Join(numbers, ", "), state))
 		}
 	}
-	return ""
+	if len(status.Moves) > 0 {
+		m := status.Moves[0]
+		parts = append(parts, fmt.Sprintf("moving log group %d from %s to %s, %d more after it", m.Group, m.From, m.To, len(status.Moves)-1))
+	}
+	return strings.Join(parts, "; ")
 }
 
 // beatAgeWarning is the age of a beat at which a node has lost its lease.

@@ -56,6 +56,19 @@ func (p *Pool) busy() bool {
 	return false
 }
 
+// Blocked reports whether no turn can start, because all executors are in slow handlers and no more of
+// them may be written off.
+func (p *Pool) Blocked() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for e := range p.active {
+		if e.age(p.ticks.Load(), p.config.WriteOffAfter/2) <= p.config.WarnAfter {
+			return false
+		}
+	}
+	return len(p.written) >= p.config.WrittenOffMax
+}
+
 // sleep returns true when a handler begins, and false when the pool is closed. An
 // executor sets began before it reads asleep, and the watchdog sets asleep before it
 // reads began: one of them notices the other.

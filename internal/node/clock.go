@@ -34,5 +34,8 @@ type lease struct{ end atomic.Int64 } // by sinceBoot
 // extend extends the lease after a beat that began at a time.
 func (l *lease) extend(began time.Duration) { l.end.Store(int64(began + watch.Lease)) }
 
+// age returns the time since the last successful beat began.
+func (l *lease) age() time.Duration { return sinceBoot() - time.Duration(l.end.Load()) + watch.Lease }
+
 // lasts reports whether the lease has not ended.
 func (l *lease) lasts() bool { return int64(sinceBoot()) < l.end.Load() }

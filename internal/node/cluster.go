@@ -41,6 +41,9 @@ type ClusterConfig struct {
 	// ConfirmReplies makes each reply wait for a beat, so that nothing depends on clocks.
 	ConfirmReplies bool
 
+	// Entered is called when the node is a member, before Join waits for owners. It may be nil.
+	Entered func(*ClusterNode)
+
 	Observers []Observer
 }
 
@@ -77,6 +80,8 @@ type ClusterNode struct {
 	past    Stats                     // of groups that are not in counted any more
 	yields  map[uint16]chan msg.Epoch // by log group: gets the epoch that another node has yielded
 	alone   bool                      // no other node stays
+	beatErr error                     // of the last beat or attempt to join again
+	openErr error                     // of the last attempt to open a log group
 
 	closing sync.Once
 	result  error // of Close
@@ -98,6 +103,9 @@ func Join(ctx context.Context, c ClusterConfig) (*ClusterNode, error) {
 		return nil, err
 	}
 	n.startRejoining()
+	if c.Entered != nil {
+		c.Entered(n)
+	}
 	if err := n.waitForOwners(ctx); err != nil {
 		return nil, errors.Join(err, n.Close(ctx))
 	}
@@ -120,7 +128,7 @@ func (n *ClusterNode) assemble() {
 		Now:     n.now,
 	})
 	n.ingress = ingress.New(ingress.Config{
-		Description: description, Partitions: identity.Partitions, Room: n.Room, Command: n.relay.Command,
+		Description: description, Partitions: identity.Partitions, Room: n.Room, Command: n.relay.Command, Stuck: n.stuck,
 		Now: n.now, Nonce: nonce(), BodyBytesMax: n.config.BodyBytesMax,
 	})
 }
@@ -150,7 +158,7 @@ func (n *ClusterNode) Room() error {
 func (n *ClusterNode) beat() {
 	tick := time.NewTicker(watch.BeatEvery)
 	defer tick.Stop()
-	for away := false; ; {
+	for outage := (outage{logger: n.config.Logger}); ; {
 		select {
 		case <-n.running.Done():
 			return
@@ -161,26 +169,23 @@ func (n *ClusterNode) beat() {
 		n.relay.BeginBeat()
 		began := sinceBoot()
 		directory, err := n.config.Cluster.Beat(n.running)
+		n.setBeatErr(err)
 		switch {
 		case errors.Is(err, host.ErrDead):
 			n.dead.Store(true)
 			n.died <- struct{}{}
 			return
 		case err != nil:
-			if !away && n.running.Err() == nil {
-				n.config.Logger.Warn("the database does not answer: requests wait for 30 s, and are then refused until it does", "error", err)
+			if n.running.Err() == nil {
+				outage.note(err)
 			}
-			away = true
 			n.relay.BeatFailed()
 			n.mu.Lock()
 			n.member.Miss()
 			n.mu.Unlock()
 			continue
 		}
-		if away {
-			away = false
-			n.config.Logger.Info("the database answers again")
-		}
+		outage.end()
 		n.lease.extend(began)
 		n.clock.set(directory.Now)
 		n.relay.Confirm()
@@ -222,6 +227,8 @@ func (n *ClusterNode) carryOut(a member.Action) {
 	case member.Close:
 		n.config.Logger.Warn("another node owns the log group: stopping it here", "group", a.Group)
 		n.closeGroup(a.Group)
+	case member.Offer:
+		n.broadcast(&wire.Frame{Kind: wire.KindYielded, Group: a.Group, Epoch: a.Epoch})
 	}
 }
 

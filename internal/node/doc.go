@@ -10,6 +10,7 @@
 //     context allows, it first waits for admitted requests and running activities. The
 //     result of an activity is durable before the handlers stop, and each loop takes a
 //     last checkpoint.
+//  4. The ingress of a node is not ready while requests would hang: see package readiness.
 //
 // The package opens no port: a ClusterNode gets its listener from the caller.
 package node

@@ -33,6 +33,7 @@ type Config struct {
 	AbandonAfter    time.Duration // time limit of a handler; default 1 min
 	ActivitiesMax   int           // attempts of activities that run at the same time; default 10,000
 	LeaveAfter      time.Duration // time in which an activity must return after its context has ended; default 1 s
+	StuckAfter      time.Duration // wait for storage after which the node is not ready; default 5 s
 	CheckpointBytes int64         // largest part of the log between two checkpoints of a partition; default 128 MiB
 	BodyBytesMax    int           // default 8 MiB
 	Shared          bool          // other nodes may have owned the log before, and their marks may be missing

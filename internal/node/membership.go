@@ -95,7 +95,7 @@ func (n *ClusterNode) rejoin(ctx context.Context) error {
 		if err == nil {
 			err = n.enter(ctx, cluster, listener)
 		}
-		if err == nil || errors.Is(err, host.ErrIncompatible) {
+		if n.setBeatErr(err); err == nil || errors.Is(err, host.ErrIncompatible) {
 			return err
 		}
 		if ctx.Err() == nil && err.Error() != logged {

@@ -34,12 +34,7 @@ func (n *ClusterNode) openGroup(a member.Action) {
 	began := time.Now()
 	g, err := n.loadGroup(&a)
 	if err != nil {
-		n.mu.Lock()
-		n.member.Failed(a.Group, sinceBoot())
-		n.mu.Unlock()
-		if !errors.Is(err, host.ErrFenced) && n.running.Err() == nil { // another node was faster
-			n.config.Logger.Warn("log group was not opened: trying again", "group", a.Group, "error", err)
-		}
+		n.notOpened(a.Group, err)
 		return
 	}
 	n.notify(func(o Observer) { o.GroupOpened(a.Group, g.epoch, g.recovered) })
@@ -51,6 +46,7 @@ func (n *ClusterNode) openGroup(a member.Action) {
 		n.mu.Lock()
 		defer n.mu.Unlock()
 		n.member.Opened(a.Group, g.epoch)
+		n.openErr = nil
 		n.groups[a.Group], n.counted = g, append(n.counted, g)
 	})
 	n.tasks.Go(func() { n.watchGroup(a.Group, g) })
@@ -59,6 +55,19 @@ func (n *ClusterNode) openGroup(a member.Action) {
 		"took_ms", time.Since(began).Milliseconds(), "entities", r.Entities, "frames", r.Frames, "records", r.Records)
 	n.hurryBeat()
 	n.runStartup(g)
+}
+
+// notOpened notes that a log group was not opened.
+func (n *ClusterNode) notOpened(number uint16, err error) {
+	n.mu.Lock()
+	fault := n.member.NotOpened(number, sinceBoot(), err) && n.running.Err() == nil
+	if fault {
+		n.openErr = err
+	}
+	n.mu.Unlock()
+	if fault {
+		n.config.Logger.Warn("log group was not opened: trying again", "group", number, "error", err)
+	}
 }
 
 // startupPause is the time between two attempts of the startup requests of a log group.
@@ -154,6 +163,7 @@ func (n *ClusterNode) receive(peer host.NodeID, f *wire.Frame) {
 	case wire.KindYielded:
 		n.mu.Lock()
 		defer n.mu.Unlock()
+		n.member.Offered(f.Group, f.Epoch)
 		if yielded := n.yields[f.Group]; yielded != nil {
 			yielded <- f.Epoch
 			delete(n.yields, f.Group)
@@ -162,6 +172,9 @@ func (n *ClusterNode) receive(peer host.NodeID, f *wire.Frame) {
 		n.setLoad(f.Group, f.Load)
 	case wire.KindOpened:
 		n.relay.Receive(peer, f)
+		n.mu.Lock()
+		defer n.mu.Unlock()
+		n.member.Served(f.Group, f.Epoch)
 		n.hurryBeat() // the next move may be one to this node
 	default:
 		n.relay.Receive(peer, f)

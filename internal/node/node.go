@@ -33,8 +33,8 @@ func Start(ctx context.Context, c Config) (*Node, error) {
 	}
 	n.ingress = ingress.New(ingress.Config{
 		Description: c.Program.Describe(), Partitions: c.Host.Identity().Partitions, Room: func() error { return n.saver.Room() },
-		Command: n.command,
-		Now:     n.now, Nonce: nonce(), BodyBytesMax: c.BodyBytesMax,
+		Command: n.command, Stuck: n.stuck,
+		Now: n.now, Nonce: nonce(), BodyBytesMax: c.BodyBytesMax,
 	})
 	n.fails, n.search = n.fail, newSearch(c.Program, n.suspects)
 	pool := c.activityConfig(c.Program)

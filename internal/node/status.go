@@ -25,10 +25,15 @@ func (n *ClusterNode) shareLoads() {
 				Records: int(s.Log.Appended - s.Log.Durable), Messages: s.Partitions.OutboxMessages,
 			}}
 			n.setLoad(f.Group, f.Load)
-			for _, peer := range n.Directory().Nodes {
-				n.mesh.Load().Send(peer.ID, f)
-			}
+			n.broadcast(f)
 		}
+	}
+}
+
+// broadcast sends a frame to all connected nodes.
+func (n *ClusterNode) broadcast(f *wire.Frame) {
+	for _, peer := range n.Directory().Nodes {
+		n.mesh.Load().Send(peer.ID, f)
 	}
 }
 

@@ -28,7 +28,11 @@ type opening struct {
 // yield it.
 func (o *opening) beginOpening() {
 	n := o.node
+	n.mayBar()
 	o.commit(func() (err error) {
+		if n.isBarred() && (!n.barredLate || o.Kind == member.Take) {
+			return errBarred
+		}
 		if o.host, err = n.session.Host(endless{}, o.Group, o.Epoch); err == nil && o.Kind == member.Take {
 			o.load(math.MaxUint64 - 1)
 		}
@@ -61,7 +65,7 @@ func (o *opening) commit(do func() error, next func()) {
 
 func (o *opening) fail(err error) {
 	o.node.line("does not open log group %d: %v", o.Group, err)
-	o.node.member.Failed(o.Group, o.node.clock())
+	o.node.member.NotOpened(o.Group, o.node.clock(), err)
 }
 
 func (o *opening) load(last msg.FrameNumber) {
@@ -96,6 +100,9 @@ func (o *opening) acquire() (err error) {
 		if n := p.node; n.open[o.Group] != nil && n.clock() < n.lease && !n.rewound() {
 			w.fail(ByOwnership, "log group %d gets a new owner while node %v serves it with a lease", o.Group, n.id)
 		}
+	}
+	if o.node.isBarred() {
+		return errBarred
 	}
 	if o.follower == nil {
 		o.load(o.last.Number)
@@ -164,10 +171,13 @@ func (n *node) Receive(peer host.NodeID, f *wire.Frame) {
 			n.member.Yielded(f.Group, n.clock())
 			n.mesh.Send(peer, &wire.Frame{Kind: wire.KindYielded, Group: f.Group, Epoch: f.Epoch})
 		})
-	case f.Kind == wire.KindYielded && n.yields[f.Group] != nil:
-		o := n.yields[f.Group]
-		o.yielded(f.Epoch == o.Epoch)
+	case f.Kind == wire.KindYielded:
+		n.member.Offered(f.Group, f.Epoch)
+		if o := n.yields[f.Group]; o != nil {
+			o.yielded(f.Epoch == o.Epoch)
+		}
 	case f.Kind == wire.KindOpened:
+		n.member.Served(f.Group, f.Epoch)
 		n.Relay.Receive(peer, f)
 		n.beat()
 	default:

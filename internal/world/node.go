@@ -34,6 +34,7 @@ type node struct {
 	yields    map[uint16]*opening // that wait for the owner
 	directory host.Directory      // of the last beat
 	beating   bool                // a beat is under way
+	barring
 
 	// Times on the machine's clock.
 	joined time.Duration
@@ -127,6 +128,7 @@ func (n *node) tick() {
 	n.quiet.after(time.Duration(float64(beats.BeatEvery)/(1+n.process.machine.drift)), n.tick)
 	n.beat()
 	n.process.ledger.store()
+	n.measureNeglect()
 	if len(n.Missing()) == 0 || n.clock()-n.joined > ownersWait {
 		n.process.ingress.Open()
 	}
@@ -177,6 +179,10 @@ func (n *node) follow(d *host.Directory) {
 			(&opening{Action: a, node: n}).beginOpening()
 		case member.Close:
 			n.stopGroup(a.Group, func() { n.member.Closed(a.Group) })
+		case member.Offer:
+			for _, peer := range d.Nodes {
+				n.mesh.Send(peer.ID, &wire.Frame{Kind: wire.KindYielded, Group: a.Group, Epoch: a.Epoch})
+			}
 		}
 	}
 }

@@ -76,6 +76,7 @@ type Result struct {
 	Moved      int // log groups that a living node has handed over
 	Buried     int // nodes that were declared dead
 	Virtual    time.Duration
+	Neglect    time.Duration // see measureNeglect
 }
 
 // check is a claim of a test: holds returns an error if the claim is broken.

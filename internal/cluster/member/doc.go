@@ -8,6 +8,8 @@
 //     it. Storage compares the epoch, so that one of several nodes succeeds.
 //  2. A log group that a newer epoch belongs to is closed.
 //  3. A log group that was yielded and has no new owner after YieldMax is opened again.
+//  4. No log group stays without a node that runs it, or at a node that leaves, beside a node that can
+//     open it. An owner that does not run it yields it to all, and after Overdue they all try.
 //
 // The package is passive: the caller beats, opens and closes, and reports the results.
 package member

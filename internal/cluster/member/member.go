@@ -1,6 +1,7 @@
 package member
 
 import (
+	"errors"
 	"slices"
 	"time"
 
@@ -17,6 +18,9 @@ const (
 	YieldMax = time.Second
 	// retryAfter is the pause after a log group could not be opened.
 	retryAfter = time.Second
+	// faultsMax bounds the faults in a row that each add retryAfter to that pause. Without them, nodes
+	// that acquire a log group and cannot load it would keep it from those that can.
+	faultsMax = 4
 )
 
 // ActionKind is the type of an Action.
@@ -25,9 +29,10 @@ type ActionKind uint8
 // The kinds of actions, with the fields that they use.
 const (
 	Bury  ActionKind = iota // Node: declare it dead
-	Open                    // Group, Epoch: acquire and run it; then call Opened or Failed
-	Take                    // Group, Epoch, From: load it, let its owner yield it, and run it; then call Opened or Failed
+	Open                    // Group, Epoch: acquire and run it; then call Opened or NotOpened
+	Take                    // Group, Epoch, From: load it, let its owner yield it, and run it; then call Opened or NotOpened
 	Close                   // Group: stop it, because another node owns it; then call Closed
+	Offer                   // Group, Epoch: tell all nodes that this one has yielded it, because it does not run it
 )
 
 // Action is a task for the node.
@@ -52,7 +57,7 @@ const (
 
 type group struct {
 	state state
-	epoch msg.Epoch     // running, closing, yielded
+	epoch msg.Epoch     // running, closing, yielded; opening: the last one, if this node was its owner
 	since time.Duration // yielded, and away after a failure
 }
 
@@ -62,11 +67,12 @@ type Member struct {
 	watch  watch.Watch
 	groups []group
 	loads  []wire.Load // by log group
+	needs  []need      // by log group
 }
 
 // New returns a node without log groups.
 func New(self host.NodeID, groups int) *Member {
-	return &Member{self: self, groups: make([]group, groups), loads: make([]wire.Load, groups)}
+	return &Member{self: self, groups: make([]group, groups), loads: make([]wire.Load, groups), needs: make([]need, groups)}
 }
 
 // Observe takes the directory that a beat has returned and a monotonic time. It returns the
@@ -80,8 +86,11 @@ func (m *Member) Observe(now time.Duration, d *host.Directory) (actions []Action
 		if action, ok := m.follow(now, uint16(number), &d.Groups[number]); ok {
 			actions = append(actions, action)
 		}
+		if entry := &d.Groups[number]; m.offers(uint16(number), entry) {
+			actions = append(actions, Action{Kind: Offer, Group: uint16(number), Epoch: entry.Epoch})
+		}
 	}
-	for _, number := range plan.Vacant(d, m.self) {
+	for _, number := range append(plan.Vacant(d, m.self), m.overdue(now, d)...) {
 		if m.mayOpen(now, number) {
 			m.groups[number] = group{state: opening}
 			actions = append(actions, Action{Kind: Open, Group: number, Epoch: d.Groups[number].Epoch})
@@ -97,8 +106,14 @@ func (m *Member) Observe(now time.Duration, d *host.Directory) (actions []Action
 	return actions
 }
 
-// Miss notes that a beat has failed.
-func (m *Member) Miss() { m.watch.Miss() }
+// Miss notes that a beat has failed. No log group becomes overdue by an outage of the database.
+func (m *Member) Miss() {
+	m.watch.Miss()
+	for i := range m.needs {
+		n := &m.needs[i]
+		n.free, n.departing, n.faults = 0, 0, 0
+	}
+}
 
 // follow compares a log group at this node with its entry in the directory, which may be
 // older.
@@ -111,7 +126,7 @@ func (m *Member) follow(now time.Duration, number uint16, entry *host.Ownership)
 	case g.state == yielded && (entry.Epoch > g.epoch || !mine):
 		*g = group{}
 	case g.state == yielded && now-g.since > YieldMax, g.state == away && mine && m.mayOpen(now, number):
-		*g = group{state: opening}
+		*g = group{state: opening, epoch: entry.Epoch}
 		return Action{Kind: Open, Group: number, Epoch: entry.Epoch}, true
 	}
 	return Action{}, false
@@ -120,21 +135,23 @@ func (m *Member) follow(now time.Duration, number uint16, entry *host.Ownership)
 // mayOpen reports whether a log group is not at this node and has not failed just now.
 func (m *Member) mayOpen(now time.Duration, number uint16) bool {
 	g := &m.groups[number]
-	return g.state == away && (g.since == 0 || now-g.since > retryAfter)
+	return g.state == away && (g.since == 0 || now-g.since > retryAfter*time.Duration(max(1, m.needs[number].faults)))
 }
 
-// nextMove returns the next move of the plan if this node receives the log group. A node takes
-// over one group at a time, and none of an owner that may be dead: waiting for that one would
-// delay the takeover.
+// nextMove returns the next move of the plan if this node receives the log group, or else one that
+// is overdue. A node takes over one group at a time, and none of an owner that may be dead: waiting
+// for that one would delay the takeover.
 func (m *Member) nextMove(now time.Duration, d *host.Directory) (move plan.Move, ok bool) {
 	for number := range d.Groups {
 		if d.Groups[number].Owner == (host.NodeID{}) || m.groups[number].state == opening {
 			return move, false
 		}
 	}
-	move, ok = plan.Next(d, m.easiest)
+	if move, ok = plan.Next(d, m.easiest); ok && move.To != m.self {
+		move, ok = m.overdueMove(now, d)
+	}
 	connected := slices.ContainsFunc(d.Nodes, func(n host.Node) bool { return n.ID == move.From && n.Connected })
-	return move, ok && connected && move.To == m.self && m.mayOpen(now, move.Group)
+	return move, ok && connected && m.mayOpen(now, move.Group)
 }
 
 // easiest returns the last of the log groups with the fewest activities, which a move interrupts.
@@ -160,11 +177,22 @@ func (m *Member) Load(number uint16) wire.Load { return m.loads[number] }
 // Opened notes that this node runs a log group with an epoch.
 func (m *Member) Opened(number uint16, epoch msg.Epoch) {
 	m.groups[number] = group{state: running, epoch: epoch}
+	m.Served(number, epoch)
 }
 
 // Failed notes that a log group was not opened, or has stopped by itself.
 func (m *Member) Failed(number uint16, now time.Duration) {
 	m.groups[number] = group{since: max(now, 1)}
+}
+
+// NotOpened is Failed for an opening that has ended with an error. It reports whether that is a fault;
+// if not, another node was faster.
+func (m *Member) NotOpened(number uint16, now time.Duration, err error) (fault bool) {
+	m.Failed(number, now)
+	if fault = !errors.Is(err, host.ErrFenced); fault {
+		m.needs[number].faults = min(m.needs[number].faults+1, faultsMax)
+	}
+	return fault
 }
 
 // Closed notes that a log group has stopped after Close.

@@ -48,10 +48,15 @@ func shares(d *host.Directory) (staying, others []*share) {
 
 func compareLoad(a, b *share) int { return len(a.groups) - len(b.groups) }
 
-// receiver returns the node with the fewest groups among those that have at least a rank, or
-// else the highest one. An older version may not be able to read the state of a newer one.
+// leastRank returns the rank of a group's last owner, or the highest one of the nodes if that is
+// lower. An older version may not be able to read the state of a newer one.
+func leastRank(staying []*share, rank uint32) uint32 {
+	return min(rank, slices.MaxFunc(staying, func(a, b *share) int { return cmp.Compare(a.rank, b.rank) }).rank)
+}
+
+// receiver returns the node with the fewest groups among those that have the leastRank or a higher one.
 func receiver(staying []*share, rank uint32) *share {
-	rank = min(rank, slices.MaxFunc(staying, func(a, b *share) int { return cmp.Compare(a.rank, b.rank) }).rank)
+	rank = leastRank(staying, rank)
 	return slices.MinFunc(slices.DeleteFunc(slices.Clone(staying), func(s *share) bool { return s.rank < rank }), compareLoad)
 }
 
@@ -73,6 +78,21 @@ func Vacant(d *host.Directory, self host.NodeID) []uint16 {
 		}
 	}
 	return mine
+}
+
+// Suits reports whether a plan could give a group to a node, if the other nodes had more groups.
+func Suits(d *host.Directory, id host.NodeID, group uint16) bool {
+	staying, _ := shares(d)
+	return slices.ContainsFunc(staying, func(s *share) bool { return s.id == id && s.rank >= leastRank(staying, d.Groups[group].Rank) })
+}
+
+// Departing returns the groups of the nodes that give all of theirs away.
+func Departing(d *host.Directory) (groups []uint16) {
+	_, others := shares(d)
+	for _, s := range others {
+		groups = append(groups, s.groups...)
+	}
+	return groups
 }
 
 // Next returns the next move, if the cluster needs one. Pinned groups move first, then those of

@@ -2,6 +2,7 @@ package driver
 
 import (
 	"sync"
+	"time"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/partition"
@@ -15,6 +16,7 @@ type Buffer struct {
 
 	mu        sync.Mutex
 	committer *partition.Committer
+	writing   time.Time // when the write in progress began; zero: there is none
 }
 
 var _ partition.Buffer = (*Buffer)(nil)
@@ -29,6 +31,16 @@ func (b *Buffer) With(use func(*partition.Committer)) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	use(b.committer)
+}
+
+// Writing returns for how long the log has been writing a frame; 0: it writes none.
+func (b *Buffer) Writing() time.Duration {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.writing.IsZero() {
+		return 0
+	}
+	return time.Since(b.writing)
 }
 
 // Reserve implements partition.Buffer.

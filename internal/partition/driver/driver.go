@@ -189,17 +189,19 @@ func (d *Driver) durable(position msg.Position) {
 // the position of the frame's last record before it computes the hash, which only
 // the next frame needs.
 func Write(b *Buffer, l host.Log, now func() msg.Time, w partition.Work, durable func(msg.Position)) error {
+	begun := time.Now()
 	if w.Seal {
-		b.With((*partition.Committer).Sealed)
+		b.With(func(c *partition.Committer) { c.Sealed(); b.writing = begun })
+		defer b.With(func(*partition.Committer) { b.writing = time.Time{} })
 		return l.Seal()
 	}
-	begun := time.Now()
+	b.With(func(*partition.Committer) { b.writing = begun })
 	if err := l.Append(w.Frame); err != nil {
 		return err
 	}
 	took := time.Since(begun)
 	durable(w.Frame.First + msg.Position(w.Frame.Count) - 1)
 	hash := w.Frame.Hash()
-	b.With(func(c *partition.Committer) { c.Written(now(), took, hash) })
+	b.With(func(c *partition.Committer) { c.Written(now(), took, hash); b.writing = time.Time{} })
 	return nil
 }

@@ -67,6 +67,7 @@ const (
 	LateCommit // any commit: it takes effect seconds later, or is answered then
 	LostCommit // any commit: it is not answered, with or without effect
 	LateBeat   // any beat: it takes effect seconds later, or is answered then
+	Barred     // any opening of a log group: its node beats, but opens no log group for a while
 	Count      // number of kinds
 )
 
@@ -79,6 +80,7 @@ var names = [Count]string{
 	Pause: "pause", Drift: "drift", Delay: "delay", Cut: "cut", Buggify: "buggify",
 	Leave: "leave", Move: "move", Bare: "bare", LinkDelay: "link-delay", LinkReset: "link-reset", LinkCut: "link-cut", LinkFull: "link-full",
 	Outage: "outage", Failover: "failover", Rewind: "rewind", Isolation: "isolation", LateCommit: "late-commit", LostCommit: "lost-commit", LateBeat: "late-beat",
+	Barred: "barred",
 }
 
 // Kinds returns all kinds.
@@ -110,7 +112,7 @@ func All() Rates {
 		Repeat: 0.03, Evict: 0.05, Checkpoint: 0.005, Flush: 0.0005, Upgrade: 0.001,
 		Pause: 0.0001, Drift: 0.0002, Delay: 0.005, Cut: 0.001, Buggify: 0.01,
 		Leave: 0.0005, Move: 0.002, LinkDelay: 0.002, LinkReset: 0.002, LinkCut: 0.0005, LinkFull: 0.002, Outage: 0.001,
-		Failover: 0.0005, Isolation: 0.001, LateCommit: 0.002, LostCommit: 0.003, LateBeat: 0.002,
+		Failover: 0.0005, Isolation: 0.001, LateCommit: 0.002, LostCommit: 0.003, LateBeat: 0.002, Barred: 0.01,
 	}
 }
 

@@ -1,0 +1,18 @@
+package cli
+
+import (
+	"testing"
+
+	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
+)
+
+func TestStatusNamesVacantLogGroupsFirst(t *testing.T) {
+	status := &answer.Cluster{Moves: []answer.ClusterMove{{Group: 3, From: "a", To: "b"}}}
+	for number, state := range []string{answer.StateLoading, answer.StateVacant, answer.StateVacant, answer.StateServing} {
+		status.Groups = append(status.Groups, answer.ClusterGroup{Group: number, State: state})
+	}
+	want := "log groups 1, 2 are vacant; log group 0 is loading; moving log group 3 from a to b, 0 more after it"
+	if got := pendingWork(status); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

@@ -1,0 +1,99 @@
+package node
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/cluster/watch"
+	"github.com/holdfast-io/holdfast/internal/readiness"
+)
+
+// stuckAfter returns how long storage may be silent while the node is ready. By default, that is
+// until others declare a node dead.
+func (c *Config) stuckAfter() time.Duration { return cmp.Or(c.StuckAfter, watch.Silent) }
+
+var errBlocked = errors.New("too many handlers have not returned, and no other one can run: the log names them")
+
+// stuck returns why requests to the log group hang, or nil. A write that waits for room does not
+// count: reads go on, and new work is refused at once.
+func (g *group) stuck() error {
+	if waited := g.buffer.Writing(); waited > g.config.stuckAfter() && g.config.Host.Log().Room() == nil {
+		return fmt.Errorf("the storage has not confirmed a write for %v", waited.Round(time.Second))
+	}
+	if g.executors.Blocked() {
+		return errBlocked
+	}
+	return nil
+}
+
+// stuck returns why requests to the node hang or are refused, or nil.
+func (n *ClusterNode) stuck() error {
+	n.mu.Lock()
+	beatErr := n.beatErr
+	n.mu.Unlock()
+	if age := n.lease.age(); age > n.config.stuckAfter() {
+		return readiness.WithCause(fmt.Sprintf("the database has not answered for %v", age.Round(time.Second)), beatErr)
+	}
+	for _, g := range n.local() {
+		if err := g.stuck(); err != nil {
+			return err
+		}
+	}
+	return n.unserved()
+}
+
+// unserved returns an error if a log group has had no route for longer than the takeover from a lost
+// machine, or has never had one.
+func (n *ClusterNode) unserved() error {
+	var lasting []uint16
+	for _, number := range n.relay.Missing() {
+		// Lost is also 0 for a group that has got its route since the first look.
+		if time.Duration(n.now()-n.relay.Lost(number)) > 2*n.config.stuckAfter() && slices.Contains(n.relay.Missing(), number) {
+			lasting = append(lasting, number)
+		}
+	}
+	if len(lasting) == 0 {
+		return nil
+	}
+	groups := n.Status().Groups
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return readiness.WithCause(fmt.Sprintf("requests for %d of %d log groups wait; log group %d is %s",
+		len(lasting), len(groups), lasting[0], groups[lasting[0]].State), n.openErr)
+}
+
+// setBeatErr notes why the node has no beat, or nil.
+func (n *ClusterNode) setBeatErr(err error) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.beatErr = err
+}
+
+// outageLogEvery is the least time between two lines about one outage of the database.
+const outageLogEvery = 5 * time.Second
+
+// outage logs the causes for which the database does not answer. The first is often only a broken
+// connection, and the next one a failed login.
+type outage struct {
+	logger *slog.Logger
+	cause  string // the last that was logged; empty: there is no outage
+	logged time.Time
+}
+
+func (o *outage) note(err error) {
+	if o.cause == "" || o.cause != err.Error() && time.Since(o.logged) > outageLogEvery {
+		o.cause, o.logged = err.Error(), time.Now()
+		o.logger.Warn("the database does not answer: requests wait for 30 s, and are then refused until it does", "error", err)
+	}
+}
+
+func (o *outage) end() {
+	if o.cause != "" {
+		o.cause = ""
+		o.logger.Info("the database answers again")
+	}
+}

@@ -1,0 +1,166 @@
+package node_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/ingress"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/node"
+)
+
+// Goal: a node is not ready while its requests would hang, says why, and is ready again afterwards.
+// Method: storage and handlers that stand still, and a short Config.StuckAfter.
+
+const ready = "<nil>"
+
+// awaitReadiness waits until the result of Ready has all texts.
+func awaitReadiness(t testing.TB, door *ingress.Ingress, texts ...string) {
+	t.Helper()
+	for began := time.Now(); ; time.Sleep(5 * time.Millisecond) {
+		got, found := fmt.Sprint(door.Ready()), true
+		for _, text := range texts {
+			found = found && strings.Contains(got, text)
+		}
+		if found {
+			return
+		}
+		if time.Since(began) > patience {
+			t.Fatalf("got readiness %q, want %q", got, texts)
+		}
+	}
+}
+
+// frozenHost is a host whose appends wait while a lock is held.
+type frozenHost struct {
+	host.Host
+	frozen *sync.Mutex
+}
+
+func (h frozenHost) Log() host.Log { return frozenLog{h.Host.Log(), h.frozen} }
+
+type frozenLog struct {
+	host.Log
+	frozen *sync.Mutex
+}
+
+func (l frozenLog) Append(f *host.Frame) error {
+	l.frozen.Lock()
+	defer l.frozen.Unlock()
+	return l.Log.Append(f)
+}
+
+func TestNodeIsNotReadyWhileAWriteHangsUnlessItWaitsForRoom(t *testing.T) {
+	r, frozen := newRig(t), new(sync.Mutex)
+	r.config.StuckAfter, r.wrap = 20*time.Millisecond, func(h host.Host) host.Host { return frozenHost{h, frozen} }
+	defer r.start().stop()
+	awaitReadiness(t, r.Door(), ready)
+	frozen.Lock()
+	replied := make(chan msg.Reply)
+	go func() { replied <- r.do("a", order{Write: "x"}) }()
+	awaitReadiness(t, r.Door(), "the storage has not confirmed a write for")
+	r.store.SetRoom(errors.New("no space"))
+	awaitReadiness(t, r.Door(), ready)
+	r.store.SetRoom(nil)
+	frozen.Unlock()
+	r.must(<-replied)
+	awaitReadiness(t, r.Door(), ready)
+}
+
+func TestNodeIsNotReadyWhileHandlersBlockAllExecutors(t *testing.T) {
+	t.Parallel()
+	r, thawed := newRig(t), make(chan struct{})
+	r.config.Executors, r.config.WrittenOffMax = 1, 1
+	r.script.hook("do", func(context.Context, *msg.Turn) { <-thawed })
+	defer r.start().stop()
+	var callers sync.WaitGroup
+	for _, key := range []string{"a", "b"} {
+		callers.Go(func() { r.do(key, order{}) })
+	}
+	awaitReadiness(t, r.Door(), "too many handlers have not returned")
+	close(thawed)
+	callers.Wait()
+	awaitReadiness(t, r.Door(), ready)
+}
+
+// impatient makes a node unready soon. The time is longer than that between two beats.
+func impatient(c *node.ClusterConfig) { c.StuckAfter = 500 * time.Millisecond }
+
+func TestNodeIsNotReadyWithoutItsDatabase(t *testing.T) {
+	t.Parallel()
+	m := newClusterRig(t).join(impatient)
+	awaitReadiness(t, m.Door(), ready)
+	m.storage.dead.Store(true)
+	awaitReadiness(t, m.Door(), "the database has not answered for", errCrashed.Error())
+	m.storage.dead.Store(false)
+	awaitReadiness(t, m.Door(), ready)
+}
+
+// barrable is the storage of a node that beats, but opens no log group while barred is set.
+type barrable struct {
+	host.Cluster
+	barred *atomic.Bool
+}
+
+var errBarred = errors.New("password authentication failed")
+
+func (b barrable) Host(ctx context.Context, group uint16, last msg.Epoch) (host.Host, error) {
+	if b.barred.Load() {
+		return nil, errBarred
+	}
+	return b.Cluster.Host(ctx, group, last)
+}
+
+func barredBy(barred *atomic.Bool) func(*node.ClusterConfig) {
+	return func(c *node.ClusterConfig) { c.Cluster = barrable{c.Cluster, barred} }
+}
+
+func TestNodeThatCannotOpenLogGroupsSaysWhyDuringItsStart(t *testing.T) {
+	t.Parallel()
+	var barred atomic.Bool
+	barred.Store(true)
+	m := newClusterRig(t).join(barredBy(&barred), func(c *node.ClusterConfig) {
+		c.Entered = func(n *node.ClusterNode) {
+			awaitReadiness(t, n.Door(), "requests for 4 of 4 log groups wait; log group 0 is vacant: "+errBarred.Error())
+			barred.Store(false)
+		}
+	})
+	awaitReadiness(t, m.Door(), ready)
+}
+
+func TestNodeIsNotReadyWhileALogGroupIsNotServed(t *testing.T) {
+	t.Parallel()
+	var barred atomic.Bool
+	r := newClusterRig(t)
+	m := r.join(barredBy(&barred), impatient)
+	barred.Store(true)
+	m.storage.fails.Store(true)
+	var caller sync.WaitGroup
+	caller.Go(func() { r.do(m, "a", order{Write: "x"}) })
+	awaitReadiness(t, m.Door(), "requests for 1 of 4 log groups wait", errBarred.Error())
+	barred.Store(false)
+	caller.Wait()
+	awaitReadiness(t, m.Door(), ready)
+}
+
+func TestLogGroupsOfABarredNodeGoToAHealthyOne(t *testing.T) {
+	t.Parallel()
+	var barred atomic.Bool
+	r := newClusterRig(t)
+	sick, healthy := r.join(barredBy(&barred)), r.join()
+	r.waitShares(2, 2)
+	barred.Store(true)
+	sick.storage.fails.Store(true)
+	for key := 0; sick.storage.fails.Load(); key++ {
+		r.do(healthy, fmt.Sprint(key), order{Write: "x"})
+	}
+	r.waitShares(1, 3)
+	barred.Store(false)
+}
