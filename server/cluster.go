@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/host/postgres"
+	"github.com/holdfast-io/holdfast/internal/bind"
 	"github.com/holdfast-io/holdfast/internal/engine"
 	"github.com/holdfast-io/holdfast/internal/httpapi"
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -36,7 +37,7 @@ type clusterMember struct {
 // join joins the cluster and starts a node.
 func (s *Server) join(ctx context.Context) (running, *storage, error) {
 	m := &membership{server: s, partitions: s.config.Partitions, groups: s.config.Groups}
-	cluster, listener, err := m.open(ctx)
+	cluster, listener, err := m.openFirst(ctx)
 	if err != nil {
 		return nil, nil, explain("join the cluster", err)
 	}
@@ -49,11 +50,14 @@ func (s *Server) join(ctx context.Context) (running, *storage, error) {
 		Files:   spill.New(os.TempDir(), s.config.FinishedBytesMax, s.config.Logger),
 		Cluster: cluster, Listener: listener, Rejoin: m.open, ConfirmReplies: s.config.ConfirmReplies,
 		Observers: observers(s.config.Frontends),
+		Entered: func(n *node.ClusterNode) {
+			s.joined.Store(&clusterMember{n, n.HandOver})
+			s.gate.explain(n.Door().Ready)
+		},
 	})
 	if err != nil {
 		return nil, nil, errors.Join(explain("join the cluster", err), m.close())
 	}
-	s.joined.Store(&clusterMember{n, n.HandOver})
 	return clusterNode{n}, &storage{name: "cluster", room: n.Room, close: m.close}, nil
 }
 
@@ -108,7 +112,8 @@ func (m *membership) open(ctx context.Context) (host.Cluster, net.Listener, erro
 	}
 	m.lineage = cluster.Lineage()
 	m.cluster, m.partitions, m.groups = cluster, cluster.Identity().Partitions, cluster.Identity().Groups
-	s.config.Logger.Info("joined the cluster", "node", cluster.Self().String(), "address", address, "partitions", m.partitions, "groups", m.groups)
+	s.config.Logger.Info("joined the cluster", "node", cluster.Self().String(), "address", address, "listen", listener.Addr().String(),
+		"partitions", m.partitions, "groups", m.groups)
 	return watchedCluster{cluster, &s.metrics.node.checkpoint}, listener, nil
 }
 
@@ -153,11 +158,7 @@ func (s *Server) nodeURL(advertised string) string {
 // listenForNodes opens the port for other nodes. It prefers ClusterPort.
 func (s *Server) listenForNodes(ctx context.Context) (net.Listener, error) {
 	if s.config.Advertise != "" {
-		_, port, err := net.SplitHostPort(s.config.Advertise)
-		if err != nil {
-			return nil, err
-		}
-		return listen(ctx, ":"+port)
+		return bind.Advertised(ctx, new(net.ListenConfig).Listen, s.config.Advertise)
 	}
 	ip, err := postgres.LocalIP(ctx, s.config.Cluster)
 	if err != nil {

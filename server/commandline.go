@@ -172,6 +172,7 @@ func (l *CommandLine) Register(set *flag.FlagSet) {
 	set.DurationVar(&c.Heartbeat, "heartbeat", 0, "`time` between heartbeats of the replicas' leader, which is replaced after 7 to 10 missing ones (default 50ms)")
 	set.StringVar(&c.Cluster, "cluster", "", "`URL` of the PostgreSQL database of a cluster, such as postgres://holdfast@db1,db2/prod; used instead of --data")
 	set.StringVar(&l.clusterFile, "cluster-file", "", clusterFileHelp)
+	set.DurationVar(&c.DatabaseWait, "database-wait", 0, "with --cluster: how long the start waits for a database that does not run yet; negative: not at all (default 1m)")
 	set.IntVar(&c.Groups, "groups", 0, "`number` of log groups, fixed when the cluster is created (default 16)")
 	set.StringVar(&c.Advertise, "advertise", "", "`address` at which other nodes or replicas reach this one (default found by itself, port 7071)")
 	set.BoolVar(&c.ConfirmReplies, "confirm-replies", false, "let each reply of a cluster wait for a commit, for virtual machines that may be frozen with their clocks")

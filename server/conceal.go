@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/access"
 	"github.com/holdfast-io/holdfast/internal/httpapi"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/readiness"
 )
 
 // concealedMax limits the list of logged failures. A failure that is no longer in the list
@@ -33,6 +34,9 @@ type concealing struct {
 func newConcealing(d httpapi.Door, logger *slog.Logger) *concealing {
 	return &concealing{Door: d, logger: logger, seed: maphash.MakeSeed()}
 }
+
+// Ready implements httpapi.Door.
+func (c *concealing) Ready() error { return readiness.Public(c.Door.Ready()) }
 
 // Do implements httpapi.Door. It does not change inputs, states, histories and the lists
 // for operators, or anything for an operator who has logged in.

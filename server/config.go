@@ -81,13 +81,16 @@ type Config struct {
 	// server joins the cluster, or creates it if it is the first node; then Partitions and
 	// Groups count.
 	Cluster string
+	// DatabaseWait is the time for which Run waits for a database that does not run yet; default one
+	// minute. If it is negative, Run does not wait.
+	DatabaseWait time.Duration
 	// Groups is the number of log groups of a new cluster; default 16. The nodes share them,
 	// so it is also the largest number of nodes with work.
 	Groups int
 	// Advertise is the address at which other nodes reach this one. By default, it is the
 	// address from which this node reaches the database, with port 7071 or, if that is in use,
 	// a free one. For a replica, it is by default the first address in Replicas that this
-	// machine has.
+	// machine has. The server listens only there, or on all interfaces if the machine lacks the address.
 	Advertise string
 	// ConfirmReplies makes each reply of a node wait for a commit of the database, which proves
 	// that the node still owns the data. Otherwise a lease of one second proves it, and a

@@ -14,6 +14,7 @@
 //     ended.
 //  3. An error of Run matches one of the errors of this package, and its text has the
 //     cause and the remedy.
+//  4. /readyz answers 503, with the reason, whenever requests would be refused or hang.
 //
 // Only Main and CommandLine use the process's arguments, signals and standard streams.
 package server

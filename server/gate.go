@@ -37,9 +37,10 @@ type gate struct {
 	observe     func(o msg.Operation, e *msg.Error, d time.Duration)
 
 	phase  atomic.Int32
-	door   httpapi.Door  // set before phaseOpen
-	inside atomic.Int64  // requests in progress
-	empty  chan struct{} // gets a token when a closing gate has no more requests
+	door   httpapi.Door                 // set before phaseOpen
+	reason atomic.Pointer[func() error] // see explain
+	inside atomic.Int64                 // requests in progress
+	empty  chan struct{}                // gets a token when a closing gate has no more requests
 
 	waiting       context.Context // of requests that wait for another one; ends when the gate closes
 	cancelWaiting context.CancelFunc
@@ -58,11 +59,20 @@ func (g *gate) Describe() program.Description { return g.description }
 
 // Ready implements httpapi.Door.
 func (g *gate) Ready() error {
-	if at := phase(g.phase.Load()); at != phaseOpen {
-		return errors.New(refusals[at].Message)
+	at := phase(g.phase.Load())
+	if at == phaseOpen {
+		return g.door.Ready()
 	}
-	return g.door.Ready()
+	if reason := g.reason.Load(); reason != nil {
+		if err := (*reason)(); err != nil {
+			return err
+		}
+	}
+	return errors.New(refusals[at].Message)
 }
+
+// explain sets a more exact reason for Ready than the phase. It counts until open.
+func (g *gate) explain(reason func() error) { g.reason.Store(&reason) }
 
 // Do implements httpapi.Door. It counts the request before it reads the phase, so that
 // close waits for every request that was admitted.
@@ -116,6 +126,7 @@ func (g *gate) endRequest() {
 func (g *gate) open(d httpapi.Door) {
 	g.door = d
 	g.phase.Store(int32(phaseOpen))
+	g.reason.Store(nil)
 }
 
 // close stops admission and waits until all requests have ended, or ctx ends. It returns

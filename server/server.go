@@ -22,6 +22,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/keyring"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/readiness"
 	"github.com/holdfast-io/holdfast/internal/recovery"
 	"github.com/holdfast-io/holdfast/internal/remote/pool"
 )
@@ -186,7 +187,9 @@ func (s *Server) runNode(ctx context.Context, interfaces *interfaces) error {
 	if s.config.WithoutApp && len(s.config.Frontends) == 0 {
 		s.config.Logger.Warn("this server has no application: run the program of an application instead, which includes a server")
 	}
-	err = s.wait(ctx, n, interfaces)
+	if err = s.wait(ctx, n, interfaces); err != nil {
+		s.gate.explain(func() error { return readiness.WithCause("the server has failed and is shutting down", err) })
+	}
 	stopped := s.shutdown(n, data)
 	if err != nil {
 		return err // errors of the shutdown are consequences of it

@@ -15,6 +15,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/host/embedded"
+	"github.com/holdfast-io/holdfast/internal/bind"
 	"github.com/holdfast-io/holdfast/replica"
 	"github.com/holdfast-io/holdfast/replica/live"
 )
@@ -142,9 +143,13 @@ func (c Config) listen(ctx context.Context, list peers, known replica.ID) (repli
 		}
 		candidates = []replica.ID{self}
 	}
+	open := bind.Own
+	if c.Advertise != "" {
+		open = bind.Advertised
+	}
 	var failures []string
 	for _, id := range candidates {
-		listener, err := c.Listen(ctx, "tcp", c.bindAddress(ctx, withoutKey(list[id])))
+		listener, err := open(ctx, c.Listen, withoutKey(list[id]))
 		if err == nil {
 			return id, listener, nil
 		}
@@ -152,20 +157,4 @@ func (c Config) listen(ctx context.Context, list peers, known replica.ID) (repli
 	}
 	return 0, nil, fmt.Errorf("listen for other replicas: %s: free the port, or name this machine's address in the list with --advertise",
 		strings.Join(failures, "; "))
-}
-
-// bindAddress returns the address on which a replica listens. Many machines resolve their own
-// name to a loopback address, at which the others could not reach them.
-func (c Config) bindAddress(ctx context.Context, address string) string {
-	name, port, _ := net.SplitHostPort(address) // ParsePeers has checked it
-	if name == "localhost" || net.ParseIP(name).IsLoopback() {
-		return address
-	}
-	if c.Advertise != "" {
-		return ":" + port
-	}
-	if found, _ := net.DefaultResolver.LookupIP(ctx, "ip", name); slices.ContainsFunc(found, net.IP.IsLoopback) {
-		return ":" + port
-	}
-	return address
 }

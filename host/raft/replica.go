@@ -101,7 +101,7 @@ func (r *Replica) open(ctx context.Context) (err error) {
 			return errors.Join(err, listener.Close())
 		}
 	}
-	r.config.Logger.Info("replica started", "replica", uint32(id), "address", withoutKey(r.peers[id]), "data", r.config.Dir)
+	r.config.Logger.Info("replica started", "replica", uint32(id), "address", withoutKey(r.peers[id]), "listen", listener.Addr().String(), "data", r.config.Dir)
 	return r.startNode(listener)
 }
 

@@ -9,6 +9,7 @@
 //  3. A request waits for an election and for loading, so that its caller's growing pauses do not
 //     add to a failover. Each of the two waits has a bound.
 //  4. A leader without a majority does not renew the leases of programs in other processes.
+//  5. A follower is ready only while it reaches a leader that is ready.
 //
 // The package does not repeat requests, and does not start nodes.
 package leader

@@ -30,8 +30,11 @@ const (
 	answerGrace = 100 * time.Millisecond
 	// forwardedMax limits the requests of one follower that are in progress; more of them wait.
 	forwardedMax = 1 << 16
+	// reasonBytesMax bounds the reason of a leader that is not ready, which is one sentence.
+	reasonBytesMax = 1 << 10
 
 	requestPath   = "/request"
+	readyPath     = "/ready"
 	timeoutHeader = "Holdfast-Timeout"
 )
 
@@ -112,7 +115,7 @@ var (
 // Describe implements httpapi.Door.
 func (d *Door) Describe() program.Description { return d.description }
 
-// Ready implements httpapi.Door.
+// Ready implements httpapi.Door. A follower asks the leader, on the way of its requests.
 func (d *Door) Ready() error {
 	if err := d.replica.KeyErr(); err != nil {
 		return err
@@ -120,10 +123,43 @@ func (d *Door) Ready() error {
 	switch id, self := d.replica.Leader(); {
 	case id == 0:
 		return errNoLeader
-	case self && d.opening.Load().current() == nil:
-		return errLoading
+	case self:
+		return d.termReady()
 	}
-	return nil
+	return d.askLeader()
+}
+
+// termReady returns an error unless this replica has a term whose node is ready.
+func (d *Door) termReady() error {
+	if t := d.opening.Load().current(); t != nil {
+		return t.Ready()
+	}
+	return errLoading
+}
+
+// askLeader returns an error unless the leader answers and is ready. Older versions do not know the
+// question; their answer counts as ready.
+func (d *Door) askLeader() error {
+	ctx, cancel := context.WithTimeout(context.Background(), holdMax)
+	defer cancel()
+	conn, err := d.connect(ctx)
+	if err != nil {
+		return errNoLeader
+	}
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://leader"+readyPath, nil)
+	if err != nil {
+		return err
+	}
+	response, err := conn.RoundTrip(request)
+	if err != nil {
+		return errNoLeader
+	}
+	defer response.Body.Close()
+	if response.StatusCode == http.StatusOK || response.StatusCode == http.StatusNotFound {
+		return nil
+	}
+	reason, _ := io.ReadAll(io.LimitReader(response.Body, reasonBytesMax)) // the status is the answer
+	return fmt.Errorf("the leader is not ready: %s", bytes.TrimSpace(reason))
 }
 
 // Do implements httpapi.Door.
@@ -223,6 +259,10 @@ func readFrame(from io.Reader) (*wire.Frame, error) {
 func (d *Door) serveFollower(w http.ResponseWriter, r *http.Request) {
 	if r.URL.Path == requestPath {
 		_, _ = w.Write(wire.Append(nil, &wire.Frame{Kind: wire.KindReply, Reply: new(d.doForwarded(r))})) // the follower reports a failure
+	} else if r.URL.Path == readyPath {
+		if err := d.termReady(); err != nil {
+			http.Error(w, err.Error(), http.StatusServiceUnavailable)
+		}
 	} else if t := d.awaitTerm(r.Context()); t != nil {
 		t.serveFrontend(w, r)
 	} else {
