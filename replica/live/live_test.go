@@ -384,3 +384,14 @@ func TestParsePeers(t *testing.T) {
 		}
 	}
 }
+
+func TestSuccessorAtAnAddressIsNoMistakeInTheList(t *testing.T) {
+	c := &cluster{t: t}
+	first, successor, misplaced := c.config(1, 2, 3), c.config(4, 1), c.config(5, 1, 3)
+	first.Peers[2], first.Peers[3] = address(4), address(5)
+	c.start(successor)
+	c.start(misplaced)
+	n1 := c.start(first)
+	n1.wantOutage(2, errSuccessor.Error())
+	n1.wantOutage(3, "give all nodes the same list")
+}

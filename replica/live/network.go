@@ -254,10 +254,22 @@ func (n *network) admit(c *tls.Conn) (p *peer, stream bool) {
 	if v == accepted || v == unconfirmed {
 		p.seen.raise()
 	}
-	if binary.Write(c, binary.BigEndian, v) != nil || v != accepted {
+	answer := []verdict{v}
+	if v == misdialed && n.hasReplaced(h.To) {
+		answer = append(answer, successor)
+	}
+	if binary.Write(c, binary.BigEndian, answer) != nil || v != accepted {
 		return nil, false
 	}
 	return p, h.Stream
+}
+
+// hasReplaced reports whether this node is a later one at the address of another. Lists that differ by
+// mistake have the other node, at another address.
+func (n *network) hasReplaced(id replica.ID) bool {
+	_, own, _ := splitAddress(n.config.Peers[n.config.Self]) // it is valid
+	p := n.peers()[id]
+	return id < n.config.Self && (p == nil || p.endpoint == own)
 }
 
 // receive moves messages to the inbox. While that is full it reads nothing, so the sender's

@@ -32,7 +32,10 @@ const (
 	silenceMax     = 5 * time.Second
 )
 
-var errDialing = errors.New("not connected yet")
+var (
+	errDialing   = errors.New("not connected yet")
+	errSuccessor = errors.New("a node with a higher ID has taken its address")
+)
 
 // peer is another node at an address, with the messages for it.
 type peer struct {
@@ -96,7 +99,11 @@ func (p *peer) keepConnected() {
 		p.err = err
 		p.mu.Unlock()
 		if reason := innermost(err).Error(); pause == dialPauseMax && reason != logged && p.ctx.Err() == nil {
-			logger.Warn("peer not connected", "error", err)
+			level := slog.LevelWarn
+			if errors.Is(err, errSuccessor) {
+				level = slog.LevelDebug // lists may keep a node that was replaced
+			}
+			logger.Log(p.ctx, level, "peer not connected", "error", err)
 			logged = reason
 		}
 		time.Sleep(dialPauseMin)
@@ -199,6 +206,9 @@ func (p *peer) greet(c *tls.Conn, h hello) error {
 		}
 		p.refuses.Store(v == impostor)
 		p.network.countRefusals()
+	}
+	if next := v; v == misdialed && binary.Read(c, binary.BigEndian, &next) == nil && next == successor {
+		return errSuccessor
 	}
 	if v != accepted {
 		return errors.New(v.String())

@@ -39,6 +39,7 @@ const (
 	stranger            // From is not a peer
 	unconfirmed         // the key of From is not known until its address has answered
 	impostor            // From has another key
+	successor           // follows misdialed: the node has taken the place of To
 )
 
 // String describes a verdict to the node that has dialed.
