@@ -154,7 +154,7 @@ func (l *proxyLine) serve(ctx context.Context, to runner.Access) (code int, err 
 			p.FunctionEnded()
 		}
 	}
-	code, err = runner.Run(ctx, runner.Config{Worker: p, Server: to.Address, Application: l.function, Drain: port.Shutdown, Exited: exited, Ready: func() {
+	code, err = runner.Run(ctx, runner.Config{Worker: p, Server: to.Address, Logger: logger, Application: l.function, Drain: port.Shutdown, Exited: exited, Ready: func() {
 		logger.Info("proxy is serving", "listen", listener.Addr().String(), "user_function", l.proxy.UserFunction, "server", to.Address)
 	}})
 	if ctx.Err() != nil {

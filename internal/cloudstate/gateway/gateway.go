@@ -189,11 +189,20 @@ func gets(r *http.Request, path string) bool {
 	return r.URL.Path == path && (r.Method == http.MethodGet || r.Method == http.MethodHead)
 }
 
+// aliveWait is how long /healthz waits for the readiness. Kubernetes waits a second for /healthz.
+const aliveWait = 500 * time.Millisecond
+
 // serveAlive names what is missing, but does not fail: a restart of the proxy would not bring it back.
 func (g *Gateway) serveAlive(w http.ResponseWriter) {
-	text := "ok"
-	if err := g.config.Backend.Ready(); err != nil {
-		text = "running, but not ready: " + statusOf(err).Message()
+	text, ready := "ok", make(chan error, 1)
+	go func() { ready <- g.config.Backend.Ready() }() // it returns within seconds
+	select {
+	case err := <-ready:
+		if err != nil {
+			text = "running, but not ready: " + statusOf(err).Message()
+		}
+	case <-time.After(aliveWait):
+		text = "running, but the user function is slow"
 	}
 	writeText(w, http.StatusOK, text+"\n")
 }

@@ -15,6 +15,7 @@
 //     without a cause.
 //  4. A command waits only for its own entity. The numbers of commands, of their bytes and of
 //     their attempts are bounded.
+//  5. The proxy is not ready while commands would be refused or hang: see package readiness.
 //
 // The proxy stores nothing, and may die at any time. Package gateway serves its clients.
 package proxy

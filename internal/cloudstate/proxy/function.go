@@ -21,6 +21,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/cloudstate"
 	"github.com/holdfast-io/holdfast/internal/cloudstate/spec"
 	"github.com/holdfast-io/holdfast/internal/cloudstate/wire"
+	"github.com/holdfast-io/holdfast/internal/readiness"
 	"github.com/holdfast-io/holdfast/internal/retry"
 )
 
@@ -44,6 +45,8 @@ type function struct {
 	spec     *spec.Spec
 	replaced chan struct{} // closed when Proxy.latest is another function
 	warned   sync.Map      // methods that have replied with a wrong type, and consumers that have skipped an event
+	probe    readiness.Probe
+	timeouts timeouts
 }
 
 func (f *function) isAlive() bool { return f.conn != nil && f.conn.GetState() == connectivity.Ready }

@@ -138,14 +138,3 @@ func (p *Proxy) Failure() error { return p.worker.Failure() }
 
 // Spec returns the result of the last discovery, or nil before the first.
 func (p *Proxy) Spec() *spec.Spec { return p.latest.Load().spec }
-
-// Ready returns an error unless the proxy has a server and a user function.
-func (p *Proxy) Ready() error {
-	if !p.worker.IsConnected() {
-		return fmt.Errorf("no connection to the server at %s", p.config.Server)
-	}
-	if !p.latest.Load().isAlive() {
-		return p.noFunction()
-	}
-	return nil
-}

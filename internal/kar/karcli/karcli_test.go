@@ -125,7 +125,7 @@ func TestMissingServerIsAnError(t *testing.T) {
 	address := fmt.Sprintf("127.0.0.1:%d", freePort(t))
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
-	for _, line := range []string{"run -app a -- true", "invoke -app a T i m"} {
+	for _, line := range []string{"run -app a -server_away_limit 1s -- true", "invoke -app a T i m"} {
 		code, _, errors := runKAR(ctx, address, strings.Fields(line)...)
 		if code != 1 || !strings.Contains(errors, "no server answers at "+address) || !strings.Contains(errors, "holdfast serve --data DIR --listen "+address) {
 			t.Errorf("%s: got %d %q", line, code, errors)

@@ -99,7 +99,7 @@ func (s *settings) runSidecar(ctx context.Context, to runner.Access) (code int, 
 	}
 	stdout, stderr := output(terminal.Raw(s.process.Stdout), terminal.Raw(s.process.Stderr))
 	return runner.Run(ctx, runner.Config{
-		Worker: side, Server: to.Address,
+		Worker: side, Server: to.Address, Logger: s.logger(),
 		Application: launcher.Config{Command: s.set.Args(), Stdout: stdout, Stderr: stderr, WholeGroup: true, Environment: []string{
 			fmt.Sprintf("KAR_RUNTIME_PORT=%d", side.Port()), fmt.Sprintf("KAR_APP_PORT=%d", s.appPort),
 			fmt.Sprintf("KAR_REQUEST_TIMEOUT=%d", s.retryLimit.Milliseconds()),

@@ -12,8 +12,8 @@ import (
 )
 
 // The SDKs of KAR know neither TLS nor tokens, so connections from loopback addresses need none.
-// Other hosts need the role worker. Without any access configured, they get only the health, for
-// the probes of Kubernetes.
+// Other hosts need the role worker. Without any access configured, they get only the health and
+// the readiness, for the probes of Kubernetes.
 
 // isPrivate reports whether only this machine may use the REST interface.
 func isPrivate(c *access.Config) bool { return !c.Insecure && !c.HasTLS() && !c.HasLogin() }
@@ -64,7 +64,7 @@ var errPrivate = errors.New("other hosts need TLS and a login: start the sidecar
 
 func need(r *http.Request) access.Need {
 	switch r.URL.EscapedPath() {
-	case base + "/system/health":
+	case base + "/system/health", readyPath:
 		return access.Need{Public: true}
 	case "/metrics":
 		return access.Need{Role: access.Call, Subject: access.Metrics}

@@ -36,6 +36,10 @@ func TestOtherHostsNeedALoginAndTheApplicationDoesNot(t *testing.T) {
 		if s.web.Handler.ServeHTTP(w, r); w.Code != c.want {
 			t.Errorf("%+v: got %d %s", c, w.Code, w.Body)
 		}
+		w = httptest.NewRecorder()
+		if s.web.Handler.ServeHTTP(w, httptest.NewRequest("GET", readyPath, nil)); w.Code != 503 {
+			t.Errorf("%+v: got %d for the readiness without a server, want 503", c, w.Code)
+		}
 		if response, err := http.Head(fmt.Sprintf("http://127.0.0.1:%d/unknown", s.Port())); err != nil || response.StatusCode != 404 {
 			t.Errorf("%+v: the application got %v, %v", c, response, err)
 		}

@@ -16,6 +16,7 @@
 //     durable.
 //  5. The sidecar passes arguments and results on unchanged. It looks at a result
 //     only to find a tail call.
+//  6. The sidecar is not ready while requests would be refused or hang: see package readiness.
 //
 // Package kar decides what an invocation does to its actor, and package
 // internal/remote/pool which process attempts it.

@@ -54,6 +54,7 @@ func (s *Sidecar) routes() http.Handler {
 	s.reminderRoutes(handle)
 	s.eventRoutes(handle)
 	s.systemRoutes(handle)
+	mux.HandleFunc("GET "+readyPath, s.serveReady)
 	mux.Handle("GET /metrics", s.metrics.handler())
 	return mux
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/access"
 	"github.com/holdfast-io/holdfast/internal/access/login"
+	"github.com/holdfast-io/holdfast/internal/readiness"
 	"github.com/holdfast-io/holdfast/internal/remote"
 	"github.com/holdfast-io/holdfast/internal/remote/session"
 	"github.com/holdfast-io/holdfast/internal/remote/worker"
@@ -54,6 +55,7 @@ type Sidecar struct {
 	callback *http.Client // with HTTP/2; nil: use wires
 	wires    wires
 	base     string // of the application
+	probe    readiness.Probe
 	metrics  *metrics
 	shutdown chan struct{} // closed when the application asks for a shutdown
 	stale    chan struct{} // closed when another process has taken over actors

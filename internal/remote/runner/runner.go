@@ -2,17 +2,21 @@
 //
 // Invariants:
 //
-//  1. The application starts when there is a connection to the server.
+//  1. The application starts when there is a connection to the server, which may start later.
 //  2. If one of the three ends, the others end: the application first, the server last.
 package runner
 
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"log/slog"
+	"strings"
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/remote/launcher"
+	"github.com/holdfast-io/holdfast/internal/remote/session"
 )
 
 // Worker is the sidecar of KAR or the proxy for Cloudstate.
@@ -26,6 +30,7 @@ type Worker interface {
 type Config struct {
 	Worker      Worker
 	Server      string          // its address
+	Logger      *slog.Logger    // default slog.Default()
 	Application launcher.Config // without a command, the application runs elsewhere
 
 	Ready  func()                // the worker has connected
@@ -34,7 +39,8 @@ type Config struct {
 	Fenced func(error) bool      // reports whether an error of the worker must end the application at once
 }
 
-// ConnectWait bounds the wait for the first connection to the server.
+// ConnectWait is the usual time for the first connection to the server. After it, a command fails, and a
+// worker logs what to do.
 const ConnectWait = 5 * time.Second
 
 const (
@@ -42,23 +48,21 @@ const (
 	shutdownWait = 10 * time.Second       // for Drain, and for an application that has requested the shutdown
 )
 
-// NoServer returns the error for a server that does not answer.
+// NoServer returns the error for a server, or a list of nodes, that does not answer.
 func NoServer(address string, cause error) error {
-	return fmt.Errorf("no server answers at %s: start one with 'holdfast serve --data DIR --listen %[1]s', or set --server or HOLDFAST_SERVER: %w", address, cause)
+	remedy := "start one with 'holdfast serve --data DIR --listen " + address + "'"
+	if strings.ContainsAny(address, ",/") { // a list or a URL
+		remedy = "start a server or node there"
+	}
+	return fmt.Errorf("no server answers at %s: %s, or set --server or HOLDFAST_SERVER: %w", address, remedy, cause)
 }
 
 // Run runs until ctx, the worker or the application ends. It returns the application's exit code.
 func Run(ctx context.Context, c Config) (code int, err error) {
 	worker := begin(ctx, c.Worker.Run)
 	defer func() { err = cmp.Or(err, worker.stop()) }()
-	select {
-	case <-c.Worker.Connected():
-	case <-worker.ended:
-		return 0, nil
-	case <-ctx.Done():
-		return 0, nil
-	case <-time.After(ConnectWait):
-		return 0, NoServer(c.Server, cmp.Or(c.Worker.Failure(), context.DeadlineExceeded))
+	if connected, err := c.awaitServer(ctx, worker); !connected {
+		return 0, err
 	}
 	if c.Ready != nil {
 		c.Ready()
@@ -72,6 +76,25 @@ func Run(ctx context.Context, c Config) (code int, err error) {
 	case <-worker.ended:
 	}
 	return 0, nil
+}
+
+// awaitServer waits for the first connection, for as long as the worker does.
+func (c *Config) awaitServer(ctx context.Context, worker *task) (connected bool, err error) {
+	for late := time.After(ConnectWait); ; {
+		select {
+		case <-c.Worker.Connected():
+			return true, nil
+		case <-ctx.Done():
+			return false, nil
+		case <-late:
+			cmp.Or(c.Logger, slog.Default()).Warn("waiting for the server", "error", NoServer(c.Server, cmp.Or(c.Worker.Failure(), context.DeadlineExceeded)))
+		case <-worker.ended:
+			if errors.Is(worker.err, session.ErrAway) {
+				return false, NoServer(c.Server, worker.err)
+			}
+			return false, nil
+		}
+	}
 }
 
 func (c *Config) runApplication(ctx context.Context, worker *task) (code int, err error) {

@@ -136,13 +136,6 @@ func NewClient(c ClientConfig) *Client {
 // Connected returns a channel that is closed at the first connection.
 func (c *Client) Connected() <-chan struct{} { return c.connected }
 
-// IsConnected reports whether requests have a route now.
-func (c *Client) IsConnected() bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.home != nil && c.home.conn.alive() && c.stopped == nil
-}
-
 var errOutdated = errors.New("the process has a new Hello")
 
 // Reintroduce makes new connections, because Handler.Hello has changed. The session continues.
@@ -207,7 +200,7 @@ func (c *Client) run(ctx context.Context) error {
 	c.mu.Unlock()
 	tick := time.NewTicker(checkEvery)
 	defer tick.Stop()
-	for {
+	for logged := false; ; logged = c.logReadiness(logged) {
 		select {
 		case <-ctx.Done():
 			return nil

@@ -17,6 +17,7 @@
 //     until it has the answer.
 //  5. In a cluster, a Client has a connection to each node. For each log group it obeys the
 //     node with the highest epoch that it has seen, and only after it has reported to it.
+//  6. A Client is ready only while the servers that get its requests are. Their pings say so.
 //
 // Packages pool and worker handle the messages.
 package session

@@ -1,8 +1,11 @@
 package session
 
 import (
+	"errors"
+	"fmt"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/readiness"
 	"github.com/holdfast-io/holdfast/internal/remote"
 )
 
@@ -13,7 +16,7 @@ func (c *Conn) ShareReadiness(ready func() error) {
 		tick := time.NewTicker(c.lease / 3)
 		defer tick.Stop()
 		for unready := false; ; {
-			err := ready()
+			err := readiness.Public(ready())
 			if err != nil {
 				c.Post(FramePing, &remote.Ping{Unready: err.Error()})
 			} else if unready {
@@ -27,4 +30,65 @@ func (c *Conn) ShareReadiness(ready func() error) {
 			}
 		}
 	}()
+}
+
+// ownerWait is the time without the owner of a log group after which a client is not ready. It is
+// longer than the takeover from a lost machine.
+const ownerWait = 10 * time.Second
+
+// Ready returns an error if requests would hang or be refused: the client has no connection, a server
+// that it uses is not ready, or a log group has no owner.
+func (c *Client) Ready() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.home == nil || !c.home.conn.alive() || c.stopped != nil {
+		return readiness.WithCause("no connection to the server at "+c.config.Server, c.failure)
+	}
+	if err := c.unreadyServer(); err != nil {
+		return err
+	}
+	for group, o := range c.owners {
+		if o.route == nil && time.Since(o.lost) > ownerWait {
+			return fmt.Errorf("no connected node owns log group %d: see holdfast cluster status, and check that this process reaches all nodes", group)
+		}
+	}
+	return nil
+}
+
+// unreadyServer returns the reason of a server that gets requests and is not ready, or nil. It is
+// called with mu held.
+func (c *Client) unreadyServer() error {
+	for l := range c.connectedLinks {
+		if reason := l.route.conn.unready.Load(); reason != nil && *reason != "" && c.uses(l.route.conn) {
+			return readiness.WithCause("the server at "+l.address+" is not ready", errors.New(*reason))
+		}
+	}
+	return nil
+}
+
+// uses reports whether requests go to a connection. It is called with mu held.
+func (c *Client) uses(conn *Conn) bool {
+	for group := range c.owners {
+		if c.owners[group].isAt(conn) {
+			return true
+		}
+	}
+	return c.home != nil && c.home.conn == conn
+}
+
+// logReadiness logs when servers stop being ready, and when they are ready again. It returns the value
+// of logged for the next call.
+func (c *Client) logReadiness(logged bool) bool {
+	c.mu.Lock()
+	err := c.unreadyServer()
+	c.mu.Unlock()
+	switch {
+	case err != nil && !logged:
+		c.config.Logger.Warn("requests wait for the server", "reason", err)
+		return true
+	case logged && c.Ready() == nil:
+		c.config.Logger.Info("the server is ready again")
+		return false
+	}
+	return logged
 }
