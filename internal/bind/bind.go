@@ -19,7 +19,7 @@ import (
 type Listen = func(ctx context.Context, network, address string) (net.Listener, error)
 
 // Own listens at an address of this machine, and fails for others. Many machines resolve their own name
-// to a loopback address, at which nobody could reach them: such a name stands for all interfaces.
+// to a loopback address, at which other machines cannot reach them: such a name stands for all interfaces.
 func Own(ctx context.Context, listen Listen, address string) (net.Listener, error) {
 	name, port, err := net.SplitHostPort(address)
 	if err != nil {

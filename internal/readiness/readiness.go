@@ -1,4 +1,4 @@
-// Package readiness has the parts that servers, sidecars and proxies share to say whether they are
+// Package readiness has the parts that servers, sidecars and proxies share to report whether they are
 // ready (docs/adr/0054).
 //
 // Invariants:
