@@ -24,7 +24,8 @@ var pureImports = []string{
 	"encoding/base64", "encoding/binary", "encoding/hex", "encoding/json", "errors", "fmt", "hash",
 	"hash/crc32", "hash/fnv", "io", "iter", "maps", "math", "math/bits", "math/rand/v2", "slices", "sort",
 	"strconv", "strings", "time", "unicode", "unicode/utf8",
-	"crypto/ed25519",              // its signatures are deterministic
+	"crypto/ed25519",                                                        // its signatures are deterministic
+	modulePath + "/internal/marks", modulePath + "/internal/marks/suspects", // without the memory of marks
 	"runtime/debug",               // for the stack of a panic
 	modulePath + "/replica/codec", // its caches do not show, and it sorts maps
 	"github.com/tidwall/btree",    // an ordered map; its lock is switched off by an option
@@ -42,6 +43,8 @@ var forbidden = map[string][]string{
 	"iter": {"Pull", "Pull2"}, // they start a coroutine
 
 	"crypto/ed25519": {"GenerateKey"},
+
+	modulePath + "/internal/marks": {"Memory", "Mark", "New", "NewHashing"}, // they lock
 }
 
 // seeded has the names of math/rand/v2 that depend only on a seed.

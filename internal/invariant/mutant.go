@@ -51,7 +51,12 @@ const (
 	CountOutage                // watch: an outage of the database counts as silence of other nodes
 	ForgetCrashes              // suspects: the deaths of earlier owners are ignored
 	PauseWithoutTrial          // suspects: a gate pauses for a minute although no suspect runs
-	CountIdleGate              // suspects: a gate that was not called for a long time stays open for as long
+	BlameAll                   // place: all attempts in a process are blamed for its end
+	ReplaceSuspects            // place: the suspects of one death clear those of the one before
+	SkipSuspects               // place: a new process does not wait for the retries of suspects
+	AssignUnsent               // place: an attempt is assigned to a process that is out of reach
+	SkipReports                // place: a new owner places actors before the processes have reported
+	KeepMoves                  // place: an actor waits for an eviction that was lost with a connection
 	SkipTrim                   // recovery: the log is not trimmed
 	ShareEpoch                 // memory: a log group is acquired without comparing its epoch
 	PublishDeposed             // memory: an earlier owner may publish checkpoints
@@ -110,7 +115,12 @@ var mutantNames = [MutantCount]string{
 	CountOutage:         "count an outage as silence",
 	ForgetCrashes:       "forget the deaths of owners",
 	PauseWithoutTrial:   "pause a search while no suspect runs",
-	CountIdleGate:       "count the idle time of a gate as closed",
+	BlameAll:            "blame all attempts of a process",
+	ReplaceSuspects:     "forget earlier suspects",
+	SkipSuspects:        "do not wait for suspects",
+	AssignUnsent:        "assign to a process that is out of reach",
+	SkipReports:         "place actors without reports",
+	KeepMoves:           "wait for a lost eviction",
 	SkipTrim:            "never trim the log",
 	ShareEpoch:          "acquire without comparing the epoch",
 	PublishDeposed:      "publish as a deposed owner",

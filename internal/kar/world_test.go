@@ -3,6 +3,7 @@ package kar_test
 import (
 	"cmp"
 	"context"
+	"encoding/binary"
 	"flag"
 	"fmt"
 	"maps"
@@ -20,13 +21,14 @@ import (
 	"github.com/holdfast-io/holdfast/internal/kar"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/remote"
+	"github.com/holdfast-io/holdfast/internal/remote/place"
 )
 
 // Goal: each invocation takes effect once, also when the server and applications crash.
-// Method: one goroutine runs partitions of the engine and simulated attempts step by step;
-// a seed decides the order. Attempts are lost at any step. The server crashes at any step
-// and loses the records that are not durable; attempts and their completions survive this or
-// not. At times there is no application until the next timeout. At the end each actor must
+// Method: one goroutine runs partitions of the engine, the table that places attempts, and simulated
+// attempts step by step; a seed decides the order. Attempts are lost at any step, alone or with their
+// process. The server crashes at any step and loses the records that are not durable; processes and
+// their completions survive this or not. At times there is no application until the next timeout. At the end each actor must
 // have counted its invocations, and must have the changes from outside of attempts that were
 // acknowledged.
 
@@ -61,26 +63,29 @@ const (
 
 // world is a simulation of a server with its applications and callers.
 type world struct {
-	random   *rand.Rand
-	bug      bug
-	faults   bool
-	now      msg.Time
-	program  *kar.Program
-	parts    []*engine.Partition
-	log      [][]byte
-	durable  int // number of durable records
-	parcels  []parcel
-	runs     []run
-	held     []heldEffect
-	done     map[string]*attempt // attempts in progress and ended ones, by token and number
-	callers  []*caller
-	requests uint64
-	ending   int               // requests that wait for the end of an invocation
-	away     bool              // there is no application
-	taken    map[string]bool   // completions that processes may forget, by token and number
-	saved    map[string]string // acknowledged changes from outside of attempts: key and actor
-	crashes  int
-	deaths   int
+	random    *rand.Rand
+	bug       bug
+	faults    bool
+	now       msg.Time
+	program   *kar.Program
+	parts     []*engine.Partition
+	table     *place.Table
+	sessions  [2]string // of the processes
+	log       [][]byte
+	durable   int                   // number of durable records
+	recovered [partitions]msg.Index // the last records before the restart
+	parcels   []parcel
+	runs      []run
+	held      []heldEffect
+	done      map[string]*attempt // attempts in progress and ended ones, by token and number
+	callers   []*caller
+	requests  uint64
+	ending    int               // requests that wait for the end of an invocation
+	away      bool              // there is no application
+	taken     map[string]bool   // completions that processes may forget, by token and number
+	saved     map[string]string // acknowledged changes from outside of attempts: key and actor
+	crashes   int
+	deaths    int
 }
 
 type run struct {
@@ -121,7 +126,7 @@ func (w *world) restart() {
 	w.log = w.log[:w.durable+w.random.IntN(len(w.log)-w.durable+1)]
 	w.durable = len(w.log)
 	w.parcels, w.runs, w.held, w.ending = nil, nil, nil, 0
-	w.parts = nil
+	w.parts, w.recovered = nil, [partitions]msg.Index{}
 	for n := range partitions {
 		p := engine.New(engine.Config{Partition: msg.Partition(n), Partitions: partitions, Kinds: w.program.Describe().Kinds})
 		for _, b := range w.log {
@@ -130,6 +135,7 @@ func (w *world) restart() {
 				w.fail("%v", err)
 			}
 			if int(r.Partition) == n {
+				w.recovered[n] = r.Index
 				if err := p.Apply(r); err != nil {
 					w.fail("%v", err)
 				}
@@ -144,13 +150,41 @@ func (w *world) restart() {
 	}
 	for _, a := range w.attempts() { // the new server has not assigned it yet
 		a.wanted, a.waits = false, false
-		if !a.ended() && w.faults && w.random.IntN(2) == 0 || a.ended() && w.random.IntN(3) == 0 {
-			delete(w.done, a.name)
+	}
+	w.table = place.New(w.now, place.Config{Lease: time.Second, AttemptsMax: 1 << 30, Seed: w.random.Uint64()})
+	w.table.Open()
+	for n, session := range w.sessions {
+		if session == "" || w.faults && w.random.IntN(2) == 0 {
+			w.replaceProcess(n)
+		} else {
+			w.join(session)
 		}
 	}
 	for _, c := range w.callers {
 		c.waits = false
 	}
+}
+
+// replaceProcess ends a process with its attempts, and starts another one.
+func (w *world) replaceProcess(n int) {
+	maps.DeleteFunc(w.done, func(_ string, a *attempt) bool { return a.session == w.sessions[n] })
+	if p := w.table.Find(w.sessions[n]); p != nil {
+		w.table.Goodbye(p)
+	}
+	w.sessions[n] = fmt.Sprint("process", w.random.Uint64())
+	w.join(w.sessions[n])
+}
+
+// join connects a process, which reports its attempts and their actors.
+func (w *world) join(session string) {
+	var r remote.Report
+	for _, a := range w.attempts() {
+		if a.session == session {
+			r.Live = append(r.Live, remote.Attempt{Token: a.given.Token, Attempt: a.given.Attempt})
+			r.Actors = append(r.Actors, a.given.Invocation.Target)
+		}
+	}
+	w.table.Report(w.table.Connect(&remote.Hello{Session: session, App: "a", Types: []string{"C"}}), &r)
 }
 
 func (w *world) attempts() (list []*attempt) {
@@ -213,6 +247,7 @@ type attempt struct {
 	w       *world
 	name    string
 	order   int
+	session string // of its process
 	p       msg.Partition
 	task    msg.TaskRun
 	given   remote.Assignment
@@ -233,40 +268,63 @@ type attempt struct {
 
 func (a *attempt) ended() bool { return a.end != nil }
 
-// perform assigns an attempt. One that is in progress or has ended is adopted; a new one
-// starts when the calls of earlier attempts have returned.
+// perform gives an attempt to the table.
 func (w *world) perform(p msg.Partition, t *msg.TaskRun) {
-	name := fmt.Sprint(t.Token(), t.Task.Attempt)
-	if w.taken[name] {
-		w.fail("attempt %s is assigned again, but its process may have forgotten the completion", name)
-	}
-	if a := w.done[name]; a != nil {
-		a.wanted = true
-		return
-	}
-	for _, old := range w.attempts() {
-		if old.task.Token() == t.Token() {
-			delete(w.done, old.name) // superseded
-		}
-	}
-	a := &attempt{w: w, name: name, order: int(w.requests), p: p, task: *t, wanted: true, said: map[string]uint32{}}
+	a := &attempt{w: w, name: fmt.Sprint(t.Token(), t.Task.Attempt), order: int(w.requests), p: p, task: *t, said: map[string]uint32{}}
 	w.requests++
+	if w.taken[a.name] {
+		w.fail("attempt %s is assigned again, but its process may have forgotten the completion", a.name)
+	}
 	if err := codec.Decode("Assignment", t.Task.Input.Body, &a.given); err != nil {
 		w.fail("%v", err)
 	}
-	a.waits = true
-	if w.bug == unsettled {
-		a.waits = false
-		w.done[name] = a
-		a.checkNoCalls()
-		return
+	fingerprint := t.Fingerprint()
+	a.given.Token, a.given.Attempt = binary.BigEndian.Uint64(fingerprint[:]), t.Task.Attempt
+	w.table.Submit(&place.Attempt{Assignment: a.given, Owner: a, Fingerprint: fingerprint, Inherited: t.Task.Run <= w.recovered[p]})
+}
+
+// performEffects performs the effects of the table. The frames of a process arrive at once.
+func (w *world) performEffects() {
+	for effects := w.table.Effects(); len(effects) > 0; effects = w.table.Effects() {
+		for _, e := range slices.Clone(effects) {
+			if e.Attempt != nil {
+				e.Attempt.Owner.(*attempt).performEffect(e)
+			}
+		}
 	}
-	w.request(&msg.Request{Operation: msg.OperationCall, Target: t.Target, Handler: kar.HandlerSettled,
-		Payload: msg.Payload{Body: []byte(a.given.Invocation.Request)}}, func(msg.Reply) {
-		a.waits = false
-		w.done[name] = a
+}
+
+func (a *attempt) performEffect(e place.Effect) {
+	w := a.w
+	switch c := e.Attempt.Completion; {
+	case e.Kind == place.EffectSettle && w.bug == unsettled:
+		w.table.Settled(e.Attempt)
+	case e.Kind == place.EffectSettle:
+		w.request(&msg.Request{Operation: msg.OperationCall, Target: a.task.Target, Handler: kar.HandlerSettled,
+			Payload: msg.Payload{Body: []byte(a.given.Invocation.Request)}}, func(msg.Reply) { w.table.Settled(e.Attempt) })
+	case e.Kind == place.EffectAssign && w.done[a.name] != nil: // it is adopted
+		w.done[a.name].wanted = true
+	case e.Kind == place.EffectAssign:
+		maps.DeleteFunc(w.done, func(_ string, old *attempt) bool { return old.given.Token == a.given.Token }) // superseded
+		a.session, a.wanted, w.done[a.name] = e.Process.Hello.Session, true, a
 		a.checkNoCalls()
-	})
+	case c.Lost != "":
+		w.step(a.p, msg.Command{Kind: msg.CommandTask, Task: &msg.TaskOutcome{Target: a.task.Target, Name: a.task.Task.Name(),
+			Attempt: a.task.Task.Attempt, Err: msg.Errorf(msg.CodeUnavailable, "the attempt is lost"), Retryable: true}})
+	default:
+		w.taken[a.name] = w.bug == takesEarly
+		w.step(a.p, msg.Command{Kind: msg.CommandTask, Task: &msg.TaskOutcome{Target: a.task.Target, Name: a.task.Task.Name(),
+			Attempt: a.task.Task.Attempt, Output: msg.Payload{Body: codec.Append(nil, c)},
+			Waiter: waiter(func(msg.Reply) { w.taken[a.name] = true; delete(w.done, a.name) })}})
+	}
+}
+
+// send gives a completion to the table.
+func (a *attempt) send(c remote.Completion) {
+	a.wanted, c.Token, c.Attempt = false, a.given.Token, a.given.Attempt
+	if a.w.table.Complete(a.w.table.Find(a.session), &c) == nil {
+		a.w.fail("the completion of attempt %s is refused", a.name)
+	}
 }
 
 // checkSettled checks that all calls of earlier attempts have returned.
@@ -286,16 +344,14 @@ func (a *attempt) advance() {
 	w := a.w
 	switch {
 	case a.ended():
-		o := &msg.TaskOutcome{Target: a.task.Target, Name: a.task.Task.Name(), Attempt: a.task.Task.Attempt,
-			Output: msg.Payload{Body: codec.Append(nil, a.end)},
-			Waiter: waiter(func(msg.Reply) { w.taken[a.name] = true; delete(w.done, a.name) })}
-		a.wanted, w.taken[a.name] = false, w.bug == takesEarly
-		w.step(a.p, msg.Command{Kind: msg.CommandTask, Task: o})
-	case w.faults && w.random.IntN(12) == 0:
+		a.send(*a.end)
+	case w.faults && w.random.IntN(24) == 0:
+		w.deaths++
+		w.replaceProcess(slices.Index(w.sessions[:], a.session))
+	case w.faults && w.random.IntN(24) == 0:
 		w.deaths++
 		delete(w.done, a.name)
-		w.step(a.p, msg.Command{Kind: msg.CommandTask, Task: &msg.TaskOutcome{Target: a.task.Target, Name: a.task.Task.Name(),
-			Attempt: a.task.Task.Attempt, Err: msg.Errorf(msg.CodeUnavailable, "the attempt is lost"), Retryable: true}})
+		a.send(remote.Completion{Lost: "the application broke off the request"})
 	case a.pending != nil:
 		a.operate()
 	case a.at == 0 && !a.late && w.random.IntN(4) == 0:
@@ -521,6 +577,7 @@ func (w *world) chooseInvocation(c *caller, want map[string]int) {
 
 // takeStep makes one random step. It returns false if there is none.
 func (w *world) takeStep(want map[string]int) bool {
+	w.performEffects()
 	var could []func()
 	add := func(weight int, f func()) {
 		for range weight {
@@ -624,10 +681,16 @@ func (w *world) advanceClock() bool {
 			first, at = due, n
 		}
 	}
+	if due := w.table.Next(); due > 0 && (at < 0 || due < first) {
+		w.now = max(w.now, due)
+		w.table.Tick(w.now)
+		return true
+	}
 	if at < 0 || first > w.now+msg.Time(time.Minute) {
 		return false
 	}
 	w.now = max(w.now, first)
+	w.table.Tick(w.now)
 	w.step(msg.Partition(at), msg.Command{Kind: msg.CommandTick})
 	return true
 }

@@ -194,7 +194,7 @@ const (
 	RequestSidecars                           // list the processes of Target.App, as JSON
 	RequestActors                             // list the active actors of Target.App, and of Target.Type if given, as JSON
 	RequestInstances                          // list all actors of Target.App, and of Target.Type if given, as JSON
-	RequestQuarantined                        // list the quarantined invocations of Target.App, as JSON
+	RequestQuarantined                        // list the quarantined invocations of Target.App, as JSON; see AllWaiting
 	RequestRelease                            // attempt the quarantined request Name again
 	RequestDrop                               // end the quarantined request Name with an error
 	RequestPurge                              // delete everything of Target.App
@@ -203,6 +203,10 @@ const (
 	RequestCall                               // call handler Name of key Target.ID of the hidden kind Target.Type with Body; Invocation may have Headers, and an idempotency key as Request
 	requestKindLast    = RequestCall
 )
+
+// AllWaiting is the Name of a RequestQuarantined that also asks for the other invocations whose attempts
+// wait. Older servers ignore it.
+const AllWaiting = "waiting"
 
 // Request is a request of a process. Lane and Number identify it: the requests of a
 // lane follow each other.

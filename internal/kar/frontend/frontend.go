@@ -107,7 +107,7 @@ func (f *Frontend) answerOperator(app string, r *remote.Request) *remote.Answer 
 		}
 		v = idsByType(append(stored, f.Placed(r.Token)...), app, r.Target.Type) // an active actor may have nothing to store
 	case remote.RequestQuarantined:
-		v = f.Quarantined(app, r.Token)
+		v = f.Waiting(app, r.Token, r.Name == remote.AllWaiting)
 	case remote.RequestRelease, remote.RequestDrop:
 		return &remote.Answer{Found: f.Decide(r.Name, r.Token, r.Kind == remote.RequestRelease)}
 	case remote.RequestPurge:

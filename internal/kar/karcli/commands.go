@@ -1,6 +1,7 @@
 package karcli
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -15,12 +16,13 @@ import (
 	"github.com/holdfast-io/holdfast/internal/kar"
 	"github.com/holdfast-io/holdfast/internal/kar/sidecar"
 	"github.com/holdfast-io/holdfast/internal/remote"
+	"github.com/holdfast-io/holdfast/internal/remote/place"
 	"github.com/holdfast-io/holdfast/internal/remote/runner"
 	"github.com/holdfast-io/holdfast/internal/remote/session"
 )
 
 func getFlags(s *settings) {
-	s.set.StringVar(&s.subject, "s", "actors", "`subject`: actors or sidecars")
+	s.set.StringVar(&s.subject, "s", "actors", "`subject`: actors, sidecars, or waiting for the invocations that wait for a process")
 	s.set.BoolVar(&s.memoryResident, "mr", false, "only actors that are active in a process")
 	s.set.StringVar(&s.kind, "t", "", "only actors of this `type`")
 	s.set.StringVar(&s.id, "i", "", "print the state of the actor with this `id` and the type of -t")
@@ -72,8 +74,10 @@ func get(ctx context.Context, s *settings) int {
 		return s.getState(ctx)
 	case sidecars:
 		r.Kind = remote.RequestSidecars
+	case s.subject == remote.AllWaiting:
+		r.Kind, r.Name = remote.RequestQuarantined, remote.AllWaiting
 	case s.subject != "actor" && s.subject != "actors":
-		return s.usageError("-s %q: want actors or sidecars", s.subject)
+		return s.usageError("-s %q: want actors or sidecars, or waiting", s.subject)
 	case s.memoryResident:
 		r.Kind = remote.RequestActors
 	}
@@ -88,6 +92,9 @@ func get(ctx context.Context, s *settings) int {
 		}
 		if sidecars {
 			return s.printSidecars(a.Result.Body)
+		}
+		if r.Kind == remote.RequestQuarantined {
+			return s.printWaiting(a.Result.Body)
 		}
 		return s.printActors(a.Result.Body)
 	})
@@ -115,6 +122,21 @@ func (s *settings) printSidecars(body []byte) int {
 	for _, name := range sorted(byName) {
 		v := byName[name]
 		fmt.Fprintf(s.process.Stdout, "%s: port %d, actors [%s], services [%s]\n", name, v.Port, strings.Join(v.Actors, ", "), strings.Join(v.Services, ", "))
+	}
+	return 0
+}
+
+func (s *settings) printWaiting(body []byte) int {
+	var list []struct {
+		Request, Target, Path, Reason string
+		Since                         time.Time
+	}
+	if err := json.Unmarshal(body, &list); err != nil {
+		return s.fail("kar: %v", err)
+	}
+	for _, w := range list {
+		reason := cmp.Or(w.Reason, string(place.WaitQuarantine)) // older servers list only these
+		fmt.Fprintf(s.process.Stdout, "%q %q (%q) waits since %s: %s\n", w.Target, w.Path, w.Request, w.Since.Format(time.RFC3339), reason)
 	}
 	return 0
 }
@@ -227,6 +249,7 @@ func quarantine(ctx context.Context, s *settings) int {
 	r := &remote.Request{Kind: remote.RequestQuarantined, Name: request}
 	switch {
 	case action == "" || action == "list":
+		r.Name = ""
 	case (action == "release" || action == "drop") && request == "":
 		return s.usageError("%s: the request is missing: see 'holdfast kar quarantine list'", action)
 	case action == "release":

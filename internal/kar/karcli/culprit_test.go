@@ -17,6 +17,7 @@ import (
 // Four actors are in a method of one second when a fifth ends the process, which a supervisor
 // starts again. With eight attempts, the pause before the last one is longer than a restart.
 func TestCulpritReachesQuarantineAndOtherCallsComplete(t *testing.T) {
+	t.Parallel()
 	d := newDrill(t)
 	d.address = fmt.Sprintf("127.0.0.1:%d", freePort(t))
 	d.supervise("server", launcher.Config{Command: launcher.Self("serve", "--data", filepath.Join(d.dir, "data"), "--listen", d.address, "--partitions", "2", "--kar-attempts", "8")})
@@ -48,5 +49,9 @@ func TestCulpritReachesQuarantineAndOtherCallsComplete(t *testing.T) {
 	})
 	if took := time.Since(told); strings.Count(list, "target") != 1 || !strings.Contains(list, "Counter[culprit]") || took > time.Minute {
 		t.Errorf("got %s in quarantine after %v, want only the culprit, without the long pause of a gate", list, took)
+	}
+	calls.Wait()
+	if _, out, errors := runKAR(t.Context(), d.address, "get", "-app", "drill", "-s", "waiting"); strings.Count(out, "\n") != 1 || !strings.HasSuffix(out, ": it is in quarantine\n") {
+		t.Errorf("got the waiting invocations %q %s, want the culprit with its reason", out, errors)
 	}
 }

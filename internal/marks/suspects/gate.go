@@ -119,7 +119,7 @@ type place struct {
 }
 
 // NewGate returns the gate for a new process. It is closed until the suspects have arrived,
-// but at most for arriveMax.
+// but at most until arriveMax after now, which may lie ahead.
 func NewGate[R any](now msg.Time, suspects []Suspect) *Gate[R] {
 	g := &Gate[R]{tasks: map[msg.Fingerprint]*entry[R]{}}
 	if g.Accuse(now, suspects); len(suspects) > 0 {
@@ -312,10 +312,7 @@ func (g *Gate[R]) startGroup(now msg.Time) {
 // one at a time. Late suspects wait for the next search.
 func (g *Gate[R]) open(now msg.Time) {
 	g.series = (g.series/groupsMax + 1) * groupsMax
-	closed := time.Duration(now - g.closedAt)
-	if !invariant.Mutated(invariant.CountIdleGate) {
-		closed = min(closed, g.closed) // a late call of Begin must not delay the next search
-	}
+	closed := min(time.Duration(now-g.closedAt), g.closed) // a late call of Begin must not delay the next search
 	g.openUntil, g.pauseEnd, g.closedAt, g.fresh = after(now, closed), 0, 0, false
 	if g.slow {
 		g.pauseEnd = after(now, pause)

@@ -2,17 +2,19 @@ package pool
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"math/rand/v2"
 	"net/http"
 	"sync"
 	"time"
 
 	"github.com/holdfast-io/holdfast/host"
-	"github.com/holdfast-io/holdfast/internal/marks/suspects"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/remote"
+	"github.com/holdfast-io/holdfast/internal/remote/place"
 	"github.com/holdfast-io/holdfast/internal/remote/session"
 )
 
@@ -53,28 +55,25 @@ type Pool struct {
 	logger   *slog.Logger // set before door
 	acceptor session.Acceptor
 
-	mu          sync.Mutex
-	changed     chan struct{} // closed, and replaced, when sessions or attempts change
-	door        Door          // nil: not open
-	opened      time.Time
-	closing     bool
-	sessions    map[string]*Session           // by name
-	offered     map[remote.Target]struct{}    // all types and services that a process has offered
-	groups      map[uint16]*group             // that this server owns, by number
-	attempts    map[uint64]*attempt           // by token
-	quarantined map[string]*quarantine        // by request
-	suspects    map[string][]suspects.Suspect // that have not returned, by application
+	mu      sync.Mutex
+	table   *place.Table
+	timer   *time.Timer // for the table
+	planned msg.Time    // of timer; 0: it has fired
+	door    Door        // nil: not open
+	opened  msg.Time    // on the wall clock
+	closing bool
 
-	view     *remote.View // nil: the server is not a node of a cluster
-	self     host.NodeID
-	identity host.Identity
-	beat     time.Time     // of the last Beat, or of Open
-	listed   time.Duration // see noteListed
+	view      *remote.View // nil: the server is not a node of a cluster
+	self      host.NodeID
+	identity  host.Identity
+	recovered map[uint16]map[msg.Partition]msg.Index // by log group: the last records of earlier owners
 
-	name   string // of this run of the server
-	began  time.Time
-	closed context.Context // ends with Close
-	close  context.CancelFunc
+	name     string // of this run of the server
+	began    time.Time
+	ready    chan struct{}   // closed by Open
+	closed   context.Context // ends with Close
+	close    context.CancelFunc
+	watching sync.WaitGroup // for logLongWaits
 }
 
 // New returns a Pool, which accepts no session before Open.
@@ -85,11 +84,9 @@ func New(c Config) *Pool {
 	if c.AttemptsMax == 0 {
 		c.AttemptsMax = AttemptsMaxDefault
 	}
-	p := &Pool{
-		config: c, changed: make(chan struct{}), sessions: map[string]*Session{}, offered: map[remote.Target]struct{}{},
-		groups: map[uint16]*group{0: newGroup(remote.Claim{})}, attempts: map[uint64]*attempt{}, quarantined: map[string]*quarantine{},
-		suspects: map[string][]suspects.Suspect{}, began: time.Now(),
-	}
+	p := &Pool{config: c, began: time.Now(), ready: make(chan struct{}), recovered: map[uint16]map[msg.Partition]msg.Index{}}
+	p.table = place.New(p.now(), place.Config{Lease: c.Lease, AttemptsMax: c.AttemptsMax, Quarantine: c.Quarantine != "", Seed: rand.Uint64()})
+	p.timer = time.AfterFunc(math.MaxInt64, p.onTimer)
 	p.closed, p.close = context.WithCancel(context.Background())
 	p.name = fmt.Sprintf("%016x", rand.Uint64())
 	return p
@@ -98,63 +95,35 @@ func New(c Config) *Pool {
 // Open starts to accept sessions. Call it once, when the door answers. Perform may
 // be called before, and waits.
 func (p *Pool) Open(d Door, logger *slog.Logger) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.door, p.logger = d, logger
-	p.opened, p.beat, p.listed = time.Now(), time.Now(), 0
-	time.AfterFunc(p.config.Lease, func() { // see isKnown
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		p.wake()
-	})
-	p.wake()
+	p.lock()
+	defer p.unlock()
+	p.door, p.logger, p.opened = d, logger, msg.TimeOf(time.Now())
+	p.table.Open()
+	close(p.ready)
+	if !p.closing {
+		p.watching.Go(p.logLongWaits)
+	}
 }
 
 // Close ends the sessions. Attempts continue in their processes, and the next
 // server adopts them.
 func (p *Pool) Close() {
+	defer p.watching.Wait()
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.closing = true
 	p.close()
-	for _, s := range p.sessions {
+	p.timer.Stop()
+	for s := range p.sessions {
 		s.end("the server stops")
 	}
-	p.wake()
 }
 
-// wake makes waitFor check its condition again. It is called with mu held.
-func (p *Pool) wake() {
-	close(p.changed)
-	p.changed = make(chan struct{})
-}
-
-// waitFor waits until a condition holds, or until a time if that is not zero. The
-// condition is called with mu held.
-func (p *Pool) waitFor(ctx context.Context, until time.Time, holds func() bool) (late bool, err error) {
-	var timer <-chan time.Time
-	for first := true; ; first = false {
-		p.mu.Lock()
-		closing, held, changed := p.closing, !p.closing && holds(), p.changed
-		p.mu.Unlock()
-		switch {
-		case closing:
-			return false, errStopping
-		case held:
-			return false, nil
-		case late:
-			return true, nil
-		case first && !until.IsZero():
-			t := time.NewTimer(time.Until(until))
-			defer t.Stop()
-			timer = t.C
-		}
-		select {
-		case <-ctx.Done():
-			return false, ctx.Err()
-		case <-changed:
-		case <-timer:
-			late = true
+// sessions yields the sessions. It is called with mu held.
+func (p *Pool) sessions(yield func(*Session) bool) {
+	for _, process := range p.table.Processes() {
+		if !yield(sessionOf(process)) {
+			return
 		}
 	}
 }
@@ -207,15 +176,15 @@ func (p *Pool) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // welcome answers a Hello, and returns its session or nil.
 func (p *Pool) welcome(conn *session.Conn, h *remote.Hello) *Session {
-	p.mu.Lock()
-	defer p.mu.Unlock()
+	p.lock()
+	defer p.unlock()
 	if p.closing {
 		return nil
 	}
 	w := &remote.Welcome{
 		Version: session.Version, Server: p.config.Version, Run: p.name, Lease: p.config.Lease, BytesMax: session.BytesMax, Window: session.Window,
 		Refused: p.refusal(h), Takes: true, View: p.view, Balances: true,
-		Stale: !p.inCluster() && p.sessions[h.Session] == nil && h.Run == p.name, // a node judges each report instead
+		Stale: !p.inCluster() && p.table.Find(h.Session) == nil && h.Run == p.name, // a node judges each report instead
 	}
 	conn.Post(session.FrameWelcome, w) // before the session can send other frames
 	if w.Refused != "" || p.inCluster() && h.Address != p.view.Self {
@@ -226,7 +195,7 @@ func (p *Pool) welcome(conn *session.Conn, h *remote.Hello) *Session {
 		h.Live = nil
 	}
 	if !p.inCluster() {
-		s.handleReport(&remote.Report{Live: h.Live, Actors: h.Actors})
+		p.table.Report(s.process, &remote.Report{Live: h.Live, Actors: h.Actors})
 	}
 	return s
 }
@@ -244,87 +213,43 @@ func (p *Pool) refusal(h *remote.Hello) string {
 	return ""
 }
 
-// join finds or makes the session of a Hello. It is called with mu held.
+var errReplaced = errors.New("the process has made another connection")
+
+// join finds or makes the session of a Hello. It is called in a step.
 func (p *Pool) join(conn *session.Conn, h *remote.Hello) *Session {
-	s := p.sessions[h.Session]
-	if s == nil {
-		s = newSession(p, h)
-		p.sessions[h.Session] = s
-		p.logger.Log(context.Background(), levelOf(h), "a process has joined", "app", h.App, "session", h.Session, "types", h.Types, "services", h.Services)
+	process := p.table.Connect(h)
+	if process.Owner == nil {
+		process.Owner = &Session{pool: p, process: process, app: h.App, name: h.Session, inCluster: p.inCluster(),
+			held: map[uint64][]func(){}, requests: map[uint32]*requestOfLane{}}
+		p.logger.Log(context.Background(), levelOf(process), "a process has joined", "app", h.App, "session", h.Session, "types", h.Types, "services", h.Services)
 	}
-	if s.conn != nil {
-		s.conn.Fail(errReplaced)
-	}
-	s.hello, s.left = h, time.Time{}
-	s.setConnection(conn)
-	for _, t := range h.Types {
-		p.offered[remote.Target{App: h.App, Type: t, ID: "*"}] = struct{}{}
-	}
-	for _, name := range h.Services {
-		p.offered[remote.Target{App: h.App, Type: name}] = struct{}{}
+	s := sessionOf(process)
+	if before := s.conn.Swap(conn); before != nil {
+		before.Fail(errReplaced)
 	}
 	return s
 }
 
-func offersAnything(h *remote.Hello) bool { return len(h.Types)+len(h.Services) > 0 }
-
 // levelOf returns the level at which the log reports that a process joins or leaves.
 // A process that offers nothing, such as a command line, is of little interest.
-func levelOf(h *remote.Hello) slog.Level {
-	if !offersAnything(h) {
+func levelOf(p *place.Process) slog.Level {
+	if !p.OffersAnything() {
 		return slog.LevelDebug
 	}
 	return slog.LevelInfo
 }
 
-// disconnected keeps a session whose connection has ended for its lease.
+// disconnected tells the table that a connection has ended, unless the process has connected again.
 func (p *Pool) disconnected(s *Session, conn *session.Conn, err error) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if s.conn != conn {
-		return // the process has connected again
-	}
-	s.left = time.Now()
-	s.setConnection(nil)
-	p.logger.Debug("a connection has broken", "session", s.name, "error", err)
-	if s.goodbye || p.closing {
-		p.remove(s, "the process has ended")
+	p.lock()
+	defer p.unlock()
+	if !s.conn.CompareAndSwap(conn, nil) {
 		return
 	}
-	left := s.left
-	time.AfterFunc(p.config.Lease, func() {
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		if s.conn == nil && s.left.Equal(left) && p.sessions[s.name] == s {
-			p.remove(s, "its lease has expired")
-		}
-	})
-}
-
-// remove ends a session. Its attempts are lost. It is called with mu held.
-func (p *Pool) remove(s *Session, why string) {
-	delete(p.sessions, s.name)
-	if !p.closing {
-		s.blameAttempts()
+	p.logger.Debug("a connection has broken", "session", s.name, "error", err)
+	if p.closing {
+		p.table.Goodbye(s.process)
+	} else {
+		p.table.Disconnect(s.process)
 	}
-	s.dead = true
-	for _, a := range p.attempts {
-		if a.at == s {
-			a.end(nil)
-			p.forget(a)
-		}
-	}
-	for _, g := range p.groups {
-		delete(g.reported, s)
-		for key, m := range g.placed {
-			if m.at == s {
-				g.unplace(key)
-			}
-		}
-	}
-	s.abandonRequests(func(uint64) bool { return true })
-	if !p.closing {
-		p.logger.Log(context.Background(), levelOf(s.hello), "a process has left", "app", s.app, "session", s.name, "reason", why)
-	}
-	p.wake()
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/codec"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/remote"
+	"github.com/holdfast-io/holdfast/internal/remote/place"
 	"github.com/holdfast-io/holdfast/internal/remote/session"
 )
 
@@ -39,22 +40,32 @@ func (s *Session) ForwardOfAttempt(r *remote.Request, translate func(entity msg.
 // forwardOfAttempt is called with mu held.
 func (s *Session) forwardOfAttempt(r *remote.Request, translate func(entity msg.Ref) *msg.Request) {
 	p := s.pool
-	if p.closing || !p.groupOf(r.Token).hasReport(s) {
+	if p.closing || !p.table.GroupOf(r.Token).HasReport(s.process) {
 		return // the process repeats the request at the next owner
 	}
-	if u := s.live[r.Token]; u != nil && u.attempt == r.Attempt {
-		u.requests = append(u.requests, func() { s.forwardOfAttempt(r, translate) })
+	if s.process.Unadopted(r.Token, r.Attempt) {
+		s.held[r.Token] = append(s.held[r.Token], func() { s.forwardOfAttempt(r, translate) })
 		return
 	}
-	a := p.attempts[r.Token]
-	if a == nil || a.at != s || a.Attempt != r.Attempt {
+	a := p.table.Current(s.process, r.Token, r.Attempt)
+	if a == nil {
 		s.Answer(r, &remote.Answer{Result: remote.Failed(409, "attempt %d was superseded by a newer attempt", r.Attempt)})
 		return
 	}
 	r.Name, r.Invocation = a.Invocation.Request, &remote.Invocation{Kind: a.Invocation.Kind, Sequence: a.Invocation.Sequence}
-	q := translate(a.target)
-	q.Traceparent = a.traceparent
+	task := attemptOf(a).task
+	q := translate(task.Target)
+	q.Traceparent = task.Task.Traceparent
 	s.Forward(r, q, true)
+}
+
+// forwardHeld forwards or refuses the requests that have waited for the adoption of their attempt.
+func (s *Session) forwardHeld(token uint64) {
+	held := s.held[token]
+	delete(s.held, token)
+	for _, forward := range held {
+		forward()
+	}
 }
 
 // Forward makes a request of an entity, and answers the process with the reply. A
@@ -119,9 +130,9 @@ func (w replier) Answer(reply msg.Reply) {
 	}
 	s.requestsMu.Unlock()
 	if s.mustRepeat(w.r, reply.Err) {
-		conn := s.current.Load()
+		conn := s.conn.Load()
 		time.AfterFunc(refusedPause, func() {
-			if conn != nil && conn == s.current.Load() { // after a break, the process repeats it
+			if conn != nil && conn == s.conn.Load() { // after a break, the process repeats it
 				s.handleRequest(w.r)
 			}
 		})
@@ -192,10 +203,10 @@ func (s *Session) Answer(r *remote.Request, a *remote.Answer) {
 // server must own its log group during the call; otherwise the process repeats the request at the
 // next owner.
 func (s *Session) AnswerAsOwner(r *remote.Request, answer func() *remote.Answer) {
-	owned := func() *group {
+	owned := func() *place.Group {
 		s.pool.mu.Lock()
 		defer s.pool.mu.Unlock()
-		return s.pool.groupOf(r.Token)
+		return s.pool.table.GroupOf(r.Token)
 	}
 	g := owned()
 	if a := answer(); r.Token == 0 || g != nil && g == owned() {
