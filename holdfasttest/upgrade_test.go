@@ -93,11 +93,11 @@ func TestGoldenTraces(t *testing.T) {
 	if err != nil || !strings.Contains(string(text), "tally/") {
 		t.Fatalf("%.200s %v", text, err)
 	}
-	if err := os.WriteFile(file, []byte(strings.ReplaceAll(string(text), "\n", "\r\n")), 0o644); err != nil {
+	if err := os.WriteFile(file, []byte("\ufeff"+strings.ReplaceAll(string(text), "\n", "\r\n")), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	if r := recorded(t, counting(doCount), counts, golden); r.failure != "" {
-		t.Errorf("with the line ends of another system: %s", r.failure)
+		t.Errorf("with the mark and line ends of another system: %s", r.failure)
 	}
 	byTwo := func(ctx *holdfast.UpdateContext[tally], _ holdfast.Void) (int, error) {
 		ctx.State.Count += 2

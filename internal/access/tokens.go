@@ -14,6 +14,7 @@ import (
 	"regexp"
 	"slices"
 	"time"
+	"unicode/utf8"
 
 	"github.com/holdfast-io/holdfast/internal/textfile"
 )
@@ -114,6 +115,8 @@ func parseEntry(line []byte) (e Entry, err error) {
 	switch err = decoder.Decode(&e); {
 	case err != nil:
 		return e, err
+	case !utf8.Valid(line): // a prefix would silently match other keys
+		return e, errors.New("it is not valid UTF-8: save the file as UTF-8")
 	case decoder.More():
 		return e, errors.New("want one entry on each line")
 	case e.Only != nil && len(e.Only) == 0:

@@ -63,6 +63,21 @@ func TestInputIsReadAsWindowsSavesIt(t *testing.T) {
 	}
 }
 
+func TestCharacterOfAWordProcessorIsNamed(t *testing.T) {
+	for input, want := range map[string]string{`{“a”: 1}`: "U+201C '“'", "[1,\u00a02]": "U+00A0"} {
+		if got := runCommand(t, always(msg.Reply{}), input, "call", "cart", "a", "add", "-"); !strings.Contains(got.stderr, want) {
+			t.Errorf("%s: got %+v, want %s", input, got, want)
+		}
+	}
+}
+
+func TestTokensFileInWindows1252IsRefused(t *testing.T) {
+	file := accesstest.NewSite(t).Write("tokens", []byte(`{"name":"a","role":"call","certificate":true,"prefix":"m`+"\xfc"+`ller/"}`))
+	if got := runAt(t, "", "", "token", "list", "--tokens", file); !strings.Contains(got.stderr, "line 1 of the tokens file: it is not valid UTF-8") {
+		t.Errorf("got %+v, want a refusal", got)
+	}
+}
+
 func TestSecretsAreReadAsWindowsSavesThem(t *testing.T) {
 	for name := range windowsForms("") {
 		site := accesstest.NewSite(t)

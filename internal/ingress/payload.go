@@ -76,6 +76,9 @@ func malformed(body []byte) *msg.Error {
 	if errors.As(err, &syntax) {
 		offset = syntax.Offset
 	}
+	if c, size := utf8.DecodeRune(body[max(offset-1, 0):]); size > 1 { // package json names only its first byte
+		return msg.Invalid("the body is not valid JSON at offset %d: unexpected %#U; quotes and spaces must be ASCII", offset, c)
+	}
 	return msg.Invalid("the body is not valid JSON at offset %d: %v", offset, err)
 }
 

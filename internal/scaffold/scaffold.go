@@ -19,6 +19,8 @@ import (
 	"regexp"
 	"runtime"
 	"strings"
+
+	"github.com/holdfast-io/holdfast/internal/textfile"
 )
 
 // templates has a directory for each Template. Go files end with .txt, which the project's lack.
@@ -147,7 +149,7 @@ func isCached(place string) bool { return strings.Contains(filepath.ToSlash(plac
 func findCheckout(places []string) string {
 	for _, place := range places {
 		for dir, _ := filepath.Abs(place); dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
-			if text, _ := os.ReadFile(filepath.Join(dir, "go.mod")); strings.HasPrefix(string(text), "module "+module+"\n") {
+			if text, _ := textfile.Read(filepath.Join(dir, "go.mod")); strings.HasPrefix(string(text), "module "+module+"\n") {
 				return dir
 			}
 		}

@@ -20,7 +20,7 @@ func TestCommandAnswersLinesAndRecordsThem(t *testing.T) {
 	args := []string{"--data", dir, "--peers", strings.TrimSpace(key.String()) + "@127.0.0.1:0", "--record", filepath.Join(dir, "n1.rec")}
 	ctx, cancel := context.WithCancel(t.Context())
 	r, w := io.Pipe()
-	go func() { w.CloseWithError(Command(ctx, dice, args, strings.NewReader("nonsense\n\n1\n"), w)) }()
+	go func() { w.CloseWithError(Command(ctx, dice, args, strings.NewReader("nonsense\r\r\ufeff1\r"), w)) }()
 	line := must(bufio.NewReader(r).ReadString('\n'))
 	cancel()
 	must(io.ReadAll(r))
