@@ -78,3 +78,36 @@ func TestNoEndingOfARandomProtocolIsMissed(t *testing.T) {
 		t.Errorf("got %d simulated endings, want at least 40", total)
 	}
 }
+
+// Dropped messages and merged states must lose no order that the simulator finds.
+func TestNoOrderOfARandomProtocolIsMissed(t *testing.T) {
+	ordersIn := func(found endings) func(replica.History[int]) error {
+		return func(h replica.History[int]) error {
+			if h.Quiet {
+				found[fmt.Sprint(h.Order.Events())] = true
+			}
+			return nil
+		}
+	}
+	total := 0
+	for seed := range uint64(fulltest.Count(6, 24)) {
+		m, explored, simulated := randomProtocol(seed), endings{}, endings{}
+		m.Check = ordersIn(explored)
+		if r, err := m.Run(); err != nil || !r.Complete() {
+			t.Fatalf("seed %d: %v, %v", seed, r, err)
+		}
+		s := sim.Scenario[int, int]{System: m.System, Check: ordersIn(simulated), Prepare: func(w *sim.World[int, int]) { w.Ask(1, asked) }}
+		s.Config = sim.Config{Nodes: 2, Faults: m.Faults, Storm: 15 * time.Millisecond}
+		if err := s.Search(100); err != nil {
+			t.Fatal(err)
+		}
+		for order := range simulated {
+			if total++; !explored[order] {
+				t.Errorf("seed %d, %+v: only the simulator finds %s", seed, m.Faults, order)
+			}
+		}
+	}
+	if total < 12 {
+		t.Errorf("got %d simulated orders, want at least 12", total)
+	}
+}
