@@ -49,7 +49,7 @@ type rule struct {
 
 // rules returns all rules.
 func rules() []rule {
-	return slices.Concat(layerRules(), purityRules(), sizeRules(), documentRules(), dependencyRules(), hygieneRules(), wordRules(), linkRules())
+	return slices.Concat(layerRules(), purityRules(), sizeRules(), documentRules(), dependencyRules(), hygieneRules(), wordRules(), linkRules(), textRules())
 }
 
 // TestTheModuleObeysItsRules applies every rule to the code base.

@@ -86,6 +86,19 @@ func importing(file, pkg string, dirs ...string) map[string]string {
 
 // planted holds the plants of each rule by its name.
 var planted = map[string][]plant{
+	"internal/textfile reads the files that people write, and standard input": {
+		{"a file", one("server/x.go", "package server\nimport \"os\"\nvar read = os.ReadFile\n"), "want textfile.Read"},
+		{"a certificate", one("server/x.go", "package server\nimport \"crypto/tls\"\nvar c, _ = tls.LoadX509KeyPair(a, b)\n"), "want textfile.Read"},
+		{"standard input", one("server/x.go", "package server\nimport \"os\"\nvar r = bufio.NewReader(os.Stdin)\n"), "want textfile.NewReader"},
+		{"standard input as text", one("server/x.go", "package server\nimport \"os\"\nvar r = textfile.NewReader(os.Stdin)\n"), ""},
+		{"a directory", one("server/x.go", "package server\nimport \"os\"\nvar d, _ = os.Open(filepath.Dir(name))\n"), ""},
+		{"a segment of the log", one("host/embedded/x.go", "package embedded\nimport \"os\"\nvar f, _ = os.Open(name)\n"), ""},
+	},
+	"output passes through internal/terminal": {
+		{"a plain print", one("server/x.go", "package server\nimport \"fmt\"\nfunc f() { fmt.Println(key) }\n"), "want terminal.NewWriter"},
+		{"a log", one("server/x.go", "package server\nimport \"os\"\nvar h = slog.NewJSONHandler(os.Stderr, nil)\n"), "want terminal.NewWriter"},
+		{"an escaped log", one("server/x.go", "package server\nimport \"os\"\nvar h = slog.NewJSONHandler(terminal.NewWriter(os.Stderr), nil)\n"), ""},
+	},
 	"no time wraps around": {
 		{"a sum that saturates", one("adder/x.go", "package adder\nvar due = now.Add(d)\n"), ""},
 		{"a clock that begins at 1", one("adder/x.go", "package adder\nvar now = 1 + msg.Time(d)\n"), ""},
