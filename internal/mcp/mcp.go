@@ -12,6 +12,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -20,9 +21,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/modelcontextprotocol/go-sdk/jsonrpc"
 	sdk "github.com/modelcontextprotocol/go-sdk/mcp"
 
 	"github.com/holdfast-io/holdfast/internal/access/login"
+	"github.com/holdfast-io/holdfast/internal/excerpt"
 	"github.com/holdfast-io/holdfast/internal/terminal"
 	"github.com/holdfast-io/holdfast/internal/textfile"
 )
@@ -69,6 +72,7 @@ func (c Config) newServer() (*sdk.Server, error) {
 		}
 	}
 	server := sdk.NewServer(&sdk.Implementation{Name: "holdfast", Version: c.Version}, &sdk.ServerOptions{Instructions: instructions})
+	server.AddReceivingMiddleware(shortenErrors)
 	for _, t := range tools {
 		if t.changes() && !slices.Contains(c.Allow, t.name) && !slices.Contains(c.Allow, "all") {
 			continue
@@ -82,6 +86,24 @@ func (c Config) newServer() (*sdk.Server, error) {
 		})
 	}
 	return server, nil
+}
+
+// shortenErrors bounds the errors of the SDK, which repeat the names and arguments that it refuses.
+func shortenErrors(next sdk.MethodHandler) sdk.MethodHandler {
+	return func(ctx context.Context, method string, r sdk.Request) (sdk.Result, error) {
+		result, err := next(ctx, method, r)
+		if refused, ok := errors.AsType[*jsonrpc.Error](err); ok && len(err.Error()) > excerpt.BytesMax {
+			return nil, &jsonrpc.Error{Code: refused.Code, Message: excerpt.Of(err.Error())}
+		}
+		if called, _ := result.(*sdk.CallToolResult); called != nil && called.IsError {
+			for _, content := range called.Content {
+				if text, ok := content.(*sdk.TextContent); ok {
+					text.Text = excerpt.Of(text.Text)
+				}
+			}
+		}
+		return result, err
+	}
 }
 
 // use sends the request of a tool to the first server that answers.

@@ -135,3 +135,11 @@ func TestMissingTokenIsNoReasonToRepeat(t *testing.T) {
 		t.Errorf("got %v, want that the request was not sent", err)
 	}
 }
+
+func TestErrorsAreShort(t *testing.T) {
+	expect, _ := connect(t)
+	huge := strings.Repeat("x", 20_000)
+	expect(huge, "", "more bytes")
+	expect("kinds", `"`+huge+`":1`, "more bytes")
+	expect("read", till+`,"handler":["`+huge+`"]`, "more bytes")
+}
