@@ -235,7 +235,7 @@ func TestTextOfAPanicIsCut(t *testing.T) {
 	r := newRig(t, 1, Limits{RecordBytesMax: valueMax, AttemptsMax: 1}, thing("go", "add"))
 	r.program["go"] = sendTo("add", "b")
 	r.program["add"] = func(*msg.Turn) *msg.Outcome {
-		return &msg.Outcome{Panicked: true, Err: msg.Errorf(msg.CodePanic, "%s", padded("oh", 10*valueMax))}
+		return &msg.Outcome{Panicked: true, Err: &msg.Error{Code: msg.CodePanic, Message: padded("oh", 10*valueMax)}}
 	}
 	r.mustCall("a", "go")
 	reply := r.call(msg.Request{Target: ref("b"), Handler: "add"})
