@@ -46,14 +46,16 @@ func (s *site) failure(method, path, body string, header http.Header) (int, stri
 
 func TestBodiesMayHaveAByteOrderMark(t *testing.T) {
 	s := serve(t, query.SQL())
-	for path, body := range map[string]string{
-		"/v1/entities/printer/a/refill": `{"sheets":1}`, "/v1/workflows/order/a": `{"cents":90000}`, "/v1/query": `{"sql":"SELECT 1"}`,
+	for route, body := range map[string]string{
+		"POST /v1/entities/printer/a/refill": `{"sheets":1}`, "POST /v1/workflows/order/a": `{"cents":90000}`, "POST /v1/query": `{"sql":"SELECT 1"}`,
+		"PUT /v1/topics/t/subscriptions/s": `{"kind":"till","handler":"pay"}`,
 	} {
-		if status, text := s.failure(http.MethodPost, path, "\ufeff"+body+"\r\n", nil); text != "" {
+		method, path, _ := strings.Cut(route, " ")
+		if status, text := s.failure(method, path, "\ufeff"+body+"\r\n", nil); text != "" {
 			t.Errorf("%s with a mark: got %d %s", path, status, text)
 		}
 		wide := "\xff\xfe" + strings.Join(strings.Split(body, ""), "\x00") + "\x00"
-		if status, text := s.failure(http.MethodPost, path, wide, nil); status != http.StatusBadRequest || !strings.Contains(text, "UTF-16") {
+		if status, text := s.failure(method, path, wide, nil); status != http.StatusBadRequest || !strings.Contains(text, "UTF-16") {
 			t.Errorf("%s in UTF-16: got %d %s, want 400 with the encoding", path, status, text)
 		}
 	}

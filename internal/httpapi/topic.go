@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/codec"
 	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
+	"github.com/holdfast-io/holdfast/internal/ingress"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/topic"
 )
@@ -160,8 +161,12 @@ func (t *topicRequest) subscribe() ([]byte, *msg.Error) {
 	if err != nil {
 		return nil, err
 	}
+	input, err := ingress.Input("", body)
+	if err != nil {
+		return nil, err
+	}
 	var to answer.Receiver
-	decoder := json.NewDecoder(bytes.NewReader(body))
+	decoder := json.NewDecoder(bytes.NewReader(input.Body))
 	decoder.DisallowUnknownFields()
 	if decoder.Decode(&to) != nil || (to.URL == "") == (to.Kind+to.Key+to.Handler == "") {
 		return nil, msg.Invalid("invalid receiver: want a JSON object with url, or with kind, handler and maybe key")
