@@ -127,8 +127,11 @@ var ErrStale = session.ErrExpired
 func (s *Sidecar) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	ended := make(chan error, 2)
-	go func() { ended <- s.client.Run(ctx) }()
+	ended, left := make(chan error, 2), make(chan struct{})
+	go func() {
+		defer close(left)
+		ended <- s.client.Run(ctx)
+	}()
 	go func() {
 		if err := s.web.Serve(s.listener); !errors.Is(err, http.ErrServerClosed) {
 			ended <- err
@@ -152,6 +155,10 @@ func (s *Sidecar) Run(ctx context.Context) error {
 	cancel() // ends the session
 	grace, stop := context.WithTimeout(context.Background(), time.Second)
 	defer stop()
+	select {
+	case <-left: // without its Goodbye, the actors of the process would wait for its lease
+	case <-grace.Done():
+	}
 	if s.web.Shutdown(grace) != nil {
 		_ = s.web.Close()
 	}
