@@ -45,7 +45,7 @@ func (s *Server) join(ctx context.Context) (running, *storage, error) {
 		Config: node.Config{
 			Program: withClient{s.wrap(s.program), s.conn}, Logger: s.config.Logger,
 			Limits:    engine.Limits{Retention: s.config.Retention, RetentionMin: s.config.RetentionMin},
-			Executors: s.config.Executors, BodyBytesMax: int(s.config.BodyBytesMax),
+			Executors: s.config.Executors, BodyBytesMax: int(s.config.BodyBytesMax), Memory: s.memory,
 		},
 		Files:   spill.New(os.TempDir(), s.config.FinishedBytesMax, s.config.Logger),
 		Cluster: cluster, Listener: listener, Rejoin: m.open, ConfirmReplies: s.config.ConfirmReplies,

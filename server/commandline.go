@@ -189,6 +189,7 @@ func (l *CommandLine) Register(set *flag.FlagSet) {
 	set.IntVar(&c.Partitions, "partitions", 0, fmt.Sprintf("`number` of partitions, fixed when the data directory is created (default %d)", PartitionsDefault))
 	set.TextVar(&c.AcceptLoss, "accept-loss", host.Loss{}, "start without these lost `frames` at the end of the log, such as 35-60; the error of a refused start names them")
 	set.DurationVar(&c.Retention, "retention", RetentionDefault, "`time` for which idempotency keys and results of sent requests are kept")
+	set.Func("memory-bytes", "`limit` for the memory of the process, such as 4GiB, or off; new work is refused at 60% of it (default the lowest of cgroup, rlimit, GOMEMLIMIT and machine)", c.setMemoryBytes)
 	set.Int64Var(&c.FinishedBytesMax, "finished-bytes", FinishedBytesMaxDefault, "maximum `bytes` of finished workflows and delayed messages in memory; others are on disk")
 	set.Int64Var(&c.BackupLogBytesMax, "backup-log-bytes", BackupLogBytesMaxDefault, "maximum `bytes` of the log that are kept for the next backup")
 	set.DurationVar(&c.ShutdownTimeout, "shutdown-timeout", ShutdownTimeoutDefault, "`time` for which a shutdown waits for requests and handlers")

@@ -128,8 +128,15 @@ type Config struct {
 	// default 10 minutes.
 	RetentionMin time.Duration
 
+	// MemoryBytesMax is the limit for the memory of the process. The default is the lowest of its
+	// cgroup, its resource limits, GOMEMLIMIT and the memory of the machine. While 60% of it is in
+	// use, requests that need more fail with holdfast.ErrResourceExhausted. Until Run returns, the
+	// limit of Go's garbage collector is at most 80% of it. [MemoryOff] turns both off.
+	MemoryBytesMax int64
+
 	// FinishedBytesMax limits the memory of finished workflows and delayed messages;
-	// default 256 MiB. Above the limit, the server moves the oldest workflows, and messages
+	// default 256 MiB, or a tenth of the limit of MemoryBytesMax if that is less.
+	// Above FinishedBytesMax, the server moves the oldest workflows, and messages
 	// of at least 4 KiB, to the data directory until they are needed. The same limit
 	// applies to idempotency keys and results: above it, the server deletes the oldest
 	// after RetentionMin. A server with a Host has neither limit. A node of a cluster uses
@@ -231,6 +238,8 @@ func (c Config) Validate() error {
 		mistake(err == nil, "Config.AllowedURLs (--allow-url) has %q: %v", prefix, err)
 	}
 	mistake(c.BodyBytesMax >= 0, "Config.BodyBytesMax is %d: it must not be negative", c.BodyBytesMax)
+	mistake(c.MemoryBytesMax == 0 || c.MemoryBytesMax == MemoryOff || c.MemoryBytesMax >= memoryBytesMin,
+		"Config.MemoryBytesMax (--memory-bytes) is %d bytes: it must be at least 64MiB", c.MemoryBytesMax)
 	mistake(c.FinishedBytesMax >= 0, "Config.FinishedBytesMax (--finished-bytes) is %d: it must not be negative", c.FinishedBytesMax)
 	mistake(c.BackupLogBytesMax >= 0, "Config.BackupLogBytesMax (--backup-log-bytes) is %d: it must not be negative", c.BackupLogBytesMax)
 	mistake(c.Console == "" || c.Console == ConsoleFull || c.Console == ConsoleRead || c.Console == ConsoleOff,

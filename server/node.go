@@ -156,6 +156,7 @@ func (s *Server) startNode(ctx context.Context, h host.Host) (running, error) {
 	n, err := node.Start(ctx, node.Config{
 		Archive:      finished,
 		Host:         h,
+		Memory:       s.memory,
 		Shared:       s.config.Replicas != "",
 		Program:      withClient{s.wrap(s.program), s.conn},
 		Logger:       s.config.Logger,

@@ -17,6 +17,7 @@ func (s *Server) describeNode() func(*answer.Overview) {
 		heap := []runtimemetrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
 		runtimemetrics.Read(heap)
 		o.StartedAt, o.MemoryBytes = started, int64(heap[0].Value.Uint64())
+		o.MemoryLimitBytes = s.memory.Status().Limit.Bytes
 		s.metrics.node.describeWrites(o)
 		if s.config.DataDir != "" && s.config.Cluster == "" {
 			o.DiskBytes = directoryBytes(s.config.DataDir)

@@ -104,7 +104,7 @@ func (n *replicaNode) serveTerm(ctx context.Context, h *raft.Host) error {
 	for i, f := range config.Frontends {
 		config.Frontends[i] = f.Renew()
 	}
-	s := &Server{wrap: n.server.wrap, config: config, program: config.newProgram(), conn: n.server.conn}
+	s := &Server{wrap: n.server.wrap, config: config, program: config.newProgram(), conn: n.server.conn, memory: n.server.memory}
 	if closer, ok := s.program.(io.Closer); ok {
 		defer closer.Close()
 	}

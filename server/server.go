@@ -21,6 +21,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/ingress"
 	"github.com/holdfast-io/holdfast/internal/keyring"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/node/shortage"
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/readiness"
 	"github.com/holdfast-io/holdfast/internal/recovery"
@@ -36,6 +37,7 @@ type Server struct {
 	gate    *gate
 	guard   *access.Guard
 	metrics *metrics
+	memory  *shortage.Watch // nil before Run, and without a limit
 	client  *holdfast.Client
 	address atomic.Pointer[string]
 	joined  atomic.Pointer[clusterMember] // nil without a cluster, and before the node has joined
@@ -136,6 +138,7 @@ func (s *Server) Run(ctx context.Context) error {
 		return fmt.Errorf("%w: Run was called before: make another server with New", ErrInvalid)
 	}
 	defer s.gate.stop()
+	defer s.watchMemory().Close()
 	end, err := s.observe()
 	if err != nil {
 		return errors.Join(fmt.Errorf("%w: %w", ErrInvalid, err), closeHost(s.config.Host))
@@ -183,7 +186,8 @@ func (s *Server) runNode(ctx context.Context, interfaces *interfaces) error {
 	s.gate.open(n.Door())
 	close(s.ready)
 	s.config.Logger.Info("serving", "address", s.Addr(), "app", s.program.Describe().App,
-		"data", data.name, "started_ms", time.Since(began).Milliseconds(), "console", s.consoleURL())
+		"data", data.name, "started_ms", time.Since(began).Milliseconds(), "console", s.consoleURL(),
+		"memory_limit_bytes", s.memory.Status().Limit.Bytes, "memory_limit", s.memory.Status().Limit.Source)
 	if s.config.WithoutApp && len(s.config.Frontends) == 0 {
 		s.config.Logger.Warn("this server has no application: run the program of an application instead, which includes a server")
 	}

@@ -18,6 +18,12 @@ groups:
         labels: {severity: page}
         annotations:
           summary: New work is refused. Make room on the disk.
+      - alert: HoldfastMemoryShort
+        expr: holdfast_memory_short > 0
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: New work is refused. Delete data, or raise the limit of the memory.
       - alert: HoldfastUnavailable
         expr: sum by (job) (rate(holdfast_request_errors_total{code="unavailable"}[3m])) > 0
         for: 5m
@@ -60,6 +66,12 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: Messages were given up. Open Stuck in the console.
+      - alert: HoldfastMemoryFills
+        expr: holdfast_memory_used_bytes / (holdfast_memory_limit_bytes > 0) > 0.5
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: Half of the memory is in use, and new work is refused at 60%. Raise the limit.
       - alert: HoldfastCheckpointsFail
         expr: increase(holdfast_checkpoint_failures_total[15m]) > 0
         for: 15m

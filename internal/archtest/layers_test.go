@@ -30,6 +30,8 @@ var layers = []struct {
 	{"internal/httpapi/answer", 0},
 	{"internal/httpapi/web", 0},
 	{"internal/node/heap", 0},
+	{"internal/node/shortage", 0},
+	{"internal/node/shortage/shortagetest", 0},
 	{"internal/remote/launcher", 0},
 	{"internal/remote/remotetest", 0},
 	{"internal/keyring", 0},

@@ -130,6 +130,7 @@ func (a *actorTurn) handleInvoke() error {
 	if err := codec.Decode("Invocation", a.t.Message.Payload.Body, &i); err != nil {
 		return err
 	}
+	a.o.Exempt = i.Kind == remote.InvocationDelete
 	if a.root.Waiting >= waitingMax && a.t.Message.Kind == msg.MessageCall {
 		full := remote.Failed(429, "the queue of %s is full: %d invocations wait", i.Target, a.root.Waiting)
 		a.o.Output = result(&full)

@@ -3,6 +3,7 @@ package kar
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/codec"
@@ -41,6 +42,10 @@ const (
 	HandlerAwait    = "await"            // Result
 	HandlerExpire   = "expire"           // timer
 )
+
+// newWork lists the handlers whose callers are refused during a shortage of memory. All others
+// continue or delete accepted work.
+var newWork = []string{HandlerInvoke, HandlerChange, HandlerBegin}
 
 // ContentType is the content type of the arguments and results of methods.
 const ContentType = "application/kar+json"
@@ -105,6 +110,7 @@ func (p *Program) Perform(ctx context.Context, t *msg.TaskRun, heartbeat func(de
 // Turn implements program.Program.
 func (p *Program) Turn(_ context.Context, t *msg.Turn) *msg.Outcome {
 	return program.RunOwn(t, func(o *msg.Outcome) error {
+		o.Exempt = !slices.Contains(newWork, t.Message.Handler)
 		switch t.Message.Target.Kind {
 		case KindActor, KindService:
 			return p.actorTurn(t, o)

@@ -31,6 +31,7 @@ func (g *group) close(ctx, work context.Context) error {
 
 // stop ends the loops and the committer.
 func (g *group) stop() {
+	g.unlisten()
 	g.check.close()
 	g.revisions.stop()
 	g.driver.Stop()

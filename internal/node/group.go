@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/marks"
 	"github.com/holdfast-io/holdfast/internal/marks/suspects"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/node/shortage"
 	"github.com/holdfast-io/holdfast/internal/partition"
 	"github.com/holdfast-io/holdfast/internal/partition/driver"
 	"github.com/holdfast-io/holdfast/internal/program"
@@ -26,17 +27,18 @@ type Config struct {
 	Program         program.Program
 	Logger          *slog.Logger
 	Limits          engine.Limits
-	Archive         archive.Store // of finished workflows; nil: they stay in memory
-	Loops           int           // default half of GOMAXPROCS
-	Executors       int           // default GOMAXPROCS
-	WrittenOffMax   int           // handlers that may block at the same time; default 1,000
-	AbandonAfter    time.Duration // time limit of a handler; default 1 min
-	ActivitiesMax   int           // attempts of activities that run at the same time; default 10,000
-	LeaveAfter      time.Duration // time in which an activity must return after its context has ended; default 1 s
-	StuckAfter      time.Duration // wait for storage after which the node is not ready; default 5 s
-	CheckpointBytes int64         // largest part of the log between two checkpoints of a partition; default 128 MiB
-	BodyBytesMax    int           // default 8 MiB
-	Shared          bool          // other nodes may have owned the log before, and their marks may be missing
+	Archive         archive.Store   // of finished workflows; nil: they stay in memory
+	Loops           int             // default half of GOMAXPROCS
+	Executors       int             // default GOMAXPROCS
+	WrittenOffMax   int             // handlers that may block at the same time; default 1,000
+	AbandonAfter    time.Duration   // time limit of a handler; default 1 min
+	ActivitiesMax   int             // attempts of activities that run at the same time; default 10,000
+	LeaveAfter      time.Duration   // time in which an activity must return after its context has ended; default 1 s
+	StuckAfter      time.Duration   // wait for storage after which the node is not ready; default 5 s
+	CheckpointBytes int64           // largest part of the log between two checkpoints of a partition; default 128 MiB
+	BodyBytesMax    int             // default 8 MiB
+	Shared          bool            // other nodes may have owned the log before, and their marks may be missing
+	Memory          *shortage.Watch // announces shortages of memory; may be nil
 	Now             func() time.Time
 }
 
@@ -69,6 +71,7 @@ type group struct {
 	depart     func(msg.Partition, msg.Command) // sends a command to another log group; nil: there is none
 	fails      func(error)                      // called once when the log has failed; may be nil
 	release    func() error                     // closes the host and the archive of a cluster's group
+	unlisten   func()                           // ends the announcements of Config.Memory
 	loops      []*partition.Loop
 	buffer     *driver.Buffer
 	driver     *driver.Driver
@@ -195,7 +198,7 @@ func (g *group) run(opened func()) {
 		Marks: newMarks(handlers), Logger: c.Logger, NoSpin: c.Host.Identity().Groups > 1,
 		Done: g.turnEnded, Abandon: func(t *msg.Turn) { g.driver.Command(t.Partition, t.GivenUp()) },
 	})
-	g.check = startCheck(g)
+	g.check, g.unlisten = startCheck(g), c.Memory.Listen(g.announceShortage)
 	opened()
 	g.driver.Start()
 }

@@ -147,9 +147,10 @@ const refusedPause = 50 * time.Millisecond
 // mustRepeat reports whether the server repeats a request instead of returning its error. The
 // process has acknowledged sends that a RequestOperate carries, so they must not be lost. In a
 // cluster an unavailable request may have taken effect, and the retry of an application would be
-// another request. A refused RequestCall may be the repeat of one that has taken effect.
+// another request. A refused RequestCall may be the repeat of one that has taken effect, unless
+// its partition has refused it for lack of memory.
 func (s *Session) mustRepeat(r *remote.Request, err *msg.Error) bool {
-	waits := r.Kind == remote.RequestOperate || r.Kind == remote.RequestCall
+	waits := r.Kind == remote.RequestOperate || r.Kind == remote.RequestCall && (err == nil || !err.Has(msg.CodeMemoryShort))
 	return err != nil && (err.Code == msg.CodeResourceExhausted && waits || err.Code == msg.CodeUnavailable && (waits || s.inCluster))
 }
 
@@ -159,6 +160,8 @@ func answerOf(kind remote.RequestKind, reply msg.Reply) *remote.Answer {
 	a := new(remote.Answer)
 	var err error
 	switch {
+	case reply.Err != nil && kind == remote.RequestCall && reply.Err.Has(msg.CodeMemoryShort):
+		a.Result = remote.Failed(429, "%s", reply.Err.Message)
 	case reply.Err != nil:
 		a.Result = failedResult(reply.Err)
 	case kind == remote.RequestCall:

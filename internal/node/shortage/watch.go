@@ -1,0 +1,203 @@
+package shortage
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// Parts of the limit, in percent. The memory in use is only known after a collection, so it may
+// pass beginPercent by a part of the distance to collectPercent. The rest of that distance is for
+// accepted work, checkpoints, and the garbage of the next start.
+const (
+	endPercent     = 55
+	beginPercent   = 60
+	collectPercent = 80
+	// heldPercent begins a shortage with less memory in use: the gaps that deletions leave only
+	// take values of the same size, and Go moves nothing.
+	heldPercent = 90
+)
+
+const (
+	// growthPerSecond is more bytes than requests can add. It gives the pause between two looks.
+	growthPerSecond = 1 << 30
+	lookPauseMin    = 10 * time.Millisecond
+	// limitPause is the time between two readings of the limit, and the longest pause between two looks.
+	limitPause = 5 * time.Second
+	// collectShare bounds the collections during a shortage to a tenth of the time.
+	collectShare    = 10
+	collectPauseMin = 250 * time.Millisecond
+	// repeatPerSecond bounds the bytes of the checkpoints that follow the repeats of an announcement.
+	repeatPerSecond = 20 << 20
+	repeatPauseMin  = 2 * time.Second
+)
+
+// Status is the result of the last look at the memory.
+type Status struct {
+	Limit Limit
+	Used  int64 // bytes
+	Short bool
+}
+
+// Watch watches the memory of the process. It is safe for concurrent use. A nil Watch finds no
+// limit and no shortage.
+type Watch struct {
+	process process
+	logger  *slog.Logger
+	status  atomic.Pointer[Status]
+	stop    func()
+
+	mu        sync.Mutex
+	listeners map[*func(short bool)]struct{}
+	read      time.Time // of the limit
+	collect   time.Time // of the next collection during a shortage
+	repeat    time.Time // of the next announcement during a shortage
+}
+
+// process is the runtime and the system, or a fake in tests.
+type process interface {
+	limit() Limit
+	measure() usage
+	collect()
+	keepBelow(bytes int64) // sets the limit of the collector
+}
+
+// usage describes the memory of Go's runtime, in bytes.
+type usage struct {
+	used   int64 // the heap after the last collection, with stacks and tables
+	fresh  int64 // allocated since; it may be garbage
+	held   int64 // used, fresh, and the gaps between values
+	mapped int64 // held, and free pages
+}
+
+// Start starts a Watch, which the caller closes. Bytes is the limit; with 0, Start finds it. Start
+// returns nil if bytes is negative, or if there is no limit.
+func Start(bytes int64, logger *slog.Logger) *Watch {
+	if bytes < 0 {
+		return nil
+	}
+	p := openProcess(bytes)
+	if p.limit().Bytes == 0 {
+		p.close()
+		return nil
+	}
+	return start(p, p.close, logger)
+}
+
+func start(p process, closed func(), logger *slog.Logger) *Watch {
+	w := &Watch{process: p, logger: logger, listeners: map[*func(bool)]struct{}{}}
+	w.status.Store(new(Status))
+	pause := w.look(false)
+	ctx, cancel := context.WithCancel(context.Background())
+	var running sync.WaitGroup
+	running.Go(func() {
+		for {
+			select {
+			case <-ctx.Done():
+				return
+			case <-time.After(pause):
+				pause = w.look(false)
+			}
+		}
+	})
+	w.stop = func() { cancel(); running.Wait(); closed() }
+	return w
+}
+
+// Close stops the Watch. The caller calls it once.
+func (w *Watch) Close() {
+	if w != nil {
+		w.stop()
+	}
+}
+
+// Status returns the result of the last look.
+func (w *Watch) Status() Status {
+	if w == nil {
+		return Status{}
+	}
+	return *w.status.Load()
+}
+
+// Listen calls a function when a shortage begins or ends, and every few seconds during it, until
+// stop is called. The function must not block. Listen first takes an exact look, because its
+// caller has just loaded data.
+func (w *Watch) Listen(announce func(short bool)) (stop func()) {
+	if w == nil {
+		return func() {}
+	}
+	w.look(true)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.listeners[&announce] = struct{}{}
+	if w.Status().Short {
+		announce(true)
+	}
+	return func() {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		delete(w.listeners, &announce)
+	}
+}
+
+// look measures the memory and announces the result. It returns the pause before the next look.
+func (w *Watch) look(exact bool) (pause time.Duration) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	before, now := w.Status(), time.Now()
+	s := Status{Limit: before.Limit}
+	if now.Sub(w.read) >= limitPause {
+		if l := w.process.limit(); l.Bytes > 0 && l != s.Limit {
+			s.Limit = l
+			w.process.keepBelow(l.part(collectPercent))
+		}
+		w.read = now
+	}
+	u := w.process.measure()
+	if before.Short && !now.Before(w.collect) || !before.Short && exact && u.used+u.fresh >= s.Limit.part(beginPercent) {
+		w.process.collect()
+		w.collect, u = time.Now().Add(max(collectShare*time.Since(now), collectPauseMin)), w.process.measure()
+	}
+	s.Used, s.Short = u.used, s.Limit.isShort(u, before.Short)
+	w.announce(s, before.Short)
+	w.status.Store(&s)
+	if s.Short {
+		return collectPauseMin
+	}
+	return min(max(timeFor(s.Limit.part(beginPercent)-u.used-u.fresh, growthPerSecond), lookPauseMin), limitPause)
+}
+
+func (l Limit) part(percent int64) int64 { return l.Bytes / 100 * percent }
+
+// isShort reports whether a shortage begins or, if there was one, continues.
+func (l Limit) isShort(u usage, was bool) bool {
+	margin := int64(0)
+	if was {
+		margin = l.part(beginPercent - endPercent)
+	}
+	return u.used+margin >= l.part(beginPercent) || u.held-u.fresh+margin >= l.part(heldPercent)
+}
+
+func timeFor(bytes, perSecond int64) time.Duration {
+	return time.Duration(float64(bytes) / float64(perSecond) * float64(time.Second))
+}
+
+// announce tells the listeners and the log of a change, and repeats a shortage to the listeners.
+func (w *Watch) announce(s Status, was bool) {
+	if s.Short == was && (!s.Short || time.Now().Before(w.repeat)) {
+		return
+	}
+	w.repeat = time.Now().Add(max(timeFor(s.Used, repeatPerSecond), repeatPauseMin))
+	for listener := range w.listeners {
+		(*listener)(s.Short)
+	}
+	facts := []any{"used_bytes", s.Used, "limit_bytes", s.Limit.Bytes, "limit", s.Limit.Source}
+	switch {
+	case !was:
+		w.logger.Error("short of memory: new work is refused; delete data, or raise the limit", facts...)
+	case !s.Short:
+		w.logger.Info("memory is free again: new work is accepted", facts...)
+	}
+}
