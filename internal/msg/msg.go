@@ -367,7 +367,7 @@ type Message struct {
 	Chain       []Holder  // the runs that hold locks and wait for the result, directly or not
 	Keys        []LockKey // of messages for locks and events: the keys that they visit, in order
 	Detour      uint32    // of events: if not 0, the event holds nothing, and starts again when Keys[Detour-1] is free
-	Sent        bool      // of events: the sender does not wait; ReplyTo only records the result
+	Sent        bool      // of events and tail calls: the sender does not wait; ReplyTo only records the result
 	Cancelling  bool      // MessageTailCall: the run that has made it was asked to stop
 	Hops        uint32    // MessageSignal: number of runs that have passed it on after their tail calls
 }

@@ -44,7 +44,7 @@ type function struct {
 	conn     *grpc.ClientConn // nil: there was no discovery yet
 	spec     *spec.Spec
 	replaced chan struct{} // closed when Proxy.latest is another function
-	warned   sync.Map      // methods that have replied with a wrong type, and consumers that have skipped an event
+	warned   sync.Map      // methods that have replied with a wrong type
 	probe    readiness.Probe
 	timeouts timeouts
 }

@@ -8,7 +8,7 @@ import queue
 import sys
 import threading
 import time
-from datetime import datetime, timezone
+from datetime import datetime
 from http.server import BaseHTTPRequestHandler, HTTPServer
 from urllib.parse import quote, urlsplit
 
@@ -18,7 +18,7 @@ from cloudevents.v1 import conversion
 from cloudevents.v1.http import CloudEvent as LegacyEvent
 
 SERVER = urlsplit(sys.argv[1])
-TIME = datetime(2030, 1, 2, 3, 4, 5, 6, timezone.utc)
+TIME = datetime.fromisoformat("2030-01-02T03:04:05.000006+00:00")
 posts = queue.Queue()
 
 
