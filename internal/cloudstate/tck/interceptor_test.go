@@ -51,6 +51,9 @@ func startInterceptor(t *testing.T, address, service string) *interceptor {
 // relay passes one call on.
 func (i *interceptor) relay(_ any, proxy grpc.ServerStream) error {
 	path, _ := grpc.MethodFromServerStream(proxy)
+	if strings.HasPrefix(path, "/grpc.health.") {
+		return errors.ErrUnsupported // a proxy may check the health at any time
+	}
 	r := &recording{method: methodOf(path), fromProxy: make(chan observation, recordedMax), fromService: make(chan observation, recordedMax)}
 	service, err := i.service.NewStream(proxy.Context(), anyShape, path)
 	if err != nil {

@@ -59,6 +59,9 @@ func TestNodesOutliveAnOutageOfTheDatabase(t *testing.T) {
 	server.Kill()
 	for _, n := range nodes {
 		awaitText(t, "the database does not answer", n.log.String)
+		n.await("GET", "/readyz", "", `status 503 {"error":{"code":"unavailable","message":"the database has not answered for`)
+		n.expect("GET", "/healthz", "", "status 200")
+		n.expect("GET", "cluster", "", "status 200")
 		if fulltest.On() {
 			n.expect("POST", "entities/tally/waits/add", "1", `status 503 {"error":{"code":"unavailable"`)
 			n.await("GET", "entities/tally/k0", "", "has had no database for 30 s: the request was not sent")
@@ -69,6 +72,7 @@ func TestNodesOutliveAnOutageOfTheDatabase(t *testing.T) {
 	for i, n := range nodes {
 		n.await("GET", "entities/tally/k0", "", "status 200")
 		n.addToAll(2 + i)
+		n.await("GET", "/readyz", "", "status 200")
 	}
 }
 

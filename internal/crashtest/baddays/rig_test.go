@@ -118,9 +118,12 @@ func startNode(t *testing.T, url string, environment ...string) *node {
 	return n
 }
 
-// ask returns the status and the body of a response, or the error.
+// ask returns the status and the body of a response, or the error. A relative path is below /v1/.
 func (n *node) ask(limit time.Duration, method, path, body string) string {
-	request, err := http.NewRequest(method, "http://"+n.Address()+"/v1/"+path, strings.NewReader(body))
+	if !strings.HasPrefix(path, "/") {
+		path = "/v1/" + path
+	}
+	request, err := http.NewRequest(method, "http://"+n.Address()+path, strings.NewReader(body))
 	if err != nil {
 		return err.Error()
 	}
