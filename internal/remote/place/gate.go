@@ -139,6 +139,7 @@ func (t *Table) arrived(a *Attempt) {
 	if n < 0 {
 		return
 	}
+	a.trial.Deaths = s.list[n].Deaths
 	t.absent[app] = absent{slices.Delete(s.list, n, n+1), s.due, s.few}
 	for _, p := range t.processes {
 		p.gate.Forget(a.Fingerprint)
@@ -152,9 +153,6 @@ func (a *Attempt) indexIn(list []suspects.Suspect) int {
 
 // accuse finds the attempts that may have ended a process.
 func (t *Table) accuse(p *Process, lost []*Attempt) {
-	if len(lost) == 0 {
-		return
-	}
 	found, pause := make([]marks.Found, len(lost)), time.Duration(0)
 	for n, a := range lost {
 		found[n] = marks.Found{Input: a.Fingerprint, Trial: a.trial, Began: uint32(a.began >> 16)}
@@ -166,10 +164,14 @@ func (t *Table) accuse(p *Process, lost []*Attempt) {
 			a.Blame++
 		}
 	}
-	for _, a := range slices.AppendSeq(lost, t.Waiting) { // another culprit does not clear an attempt that was blamed before
-		if a.at == p && a.Blame > 0 && (a.submitted || a.stage == stageRunning) && a.indexIn(list) < 0 {
+	// The new suspects clear the others at this gate, but not those that were blamed or take turns.
+	for _, a := range slices.AppendSeq(lost, t.Waiting) {
+		stays := a.Blame > 0 || a.asked || len(lost) == 0 && a.trial.Deaths > 0
+		if a.at == p && stays && (a.submitted || a.stage == stageRunning) && a.indexIn(list) < 0 {
 			list = append(list, suspects.Suspect{Input: a.Fingerprint, Deaths: max(a.trial.Deaths, 1)})
 		}
 	}
-	t.suspect(p.Hello.App, list, pause)
+	if len(list) > 0 {
+		t.suspect(p.Hello.App, list, pause)
+	}
 }
