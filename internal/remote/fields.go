@@ -170,6 +170,7 @@ func (h *Hello) Fields(v *codec.Visitor) {
 	v.Bool(10, &h.More)
 	v.Bool(1000, &h.Keeps)
 	v.Text(1001, &h.Address)
+	codec.Number(v, 1002, 32, &h.Slots)
 }
 
 // Fields implements Noun.

@@ -275,6 +275,7 @@ type Hello struct {
 	More     bool      // another Hello follows, with more of Live and Actors and nothing else
 	Keeps    bool      // the process keeps each completion until the server sends Taken
 	Address  string    // host:port that the process has dialled; empty: it cannot work with a cluster
+	Slots    uint32    // most attempts of one service that the process takes from a node at once; 0: any number
 }
 
 // Attempt names an attempt.

@@ -8,6 +8,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"google.golang.org/grpc"
@@ -120,17 +121,32 @@ func TestLegacyDialectHasEntitiesAndStatelessFunctions(t *testing.T) {
 	}
 }
 
-func TestSideEffectsOfAStalledActionLeaveRoomForOtherEntities(t *testing.T) {
-	p := newRig(t).join(proxy.Config{QueueMax: 1})
-	const effects = 40 // the proxy has room for 32 commands
+func TestSideEffectsOfAStalledActionAreBoundedAndAllRun(t *testing.T) {
+	p := newRig(t).join(proxy.Config{QueueMax: 6})
+	const effects, slots = 200, 3
+	var running, most, ended atomic.Int64
+	resumed := make(chan struct{})
 	on(p.f, func(ctx context.Context, m *wire.ActionCommand) error {
 		if m.ServiceName == model.ActionTwo {
-			<-ctx.Done()
+			if now := running.Add(1); now > slots {
+				most.Store(now)
+			}
+			select {
+			case <-resumed:
+			case <-ctx.Done():
+			}
+			running.Add(-1)
+			ended.Add(1)
 		}
 		return ctx.Err()
 	})
 	effect := &step{Step: &actionmodel.ProcessStep_Effect{Effect: &actionmodel.SideEffect{Id: "mail"}}}
 	p.want("x", action(append(slices.Repeat([]*step{effect}, effects), reply("x"))...))
-	crashtest.Eventually(t, "all side effects run", func() bool { return p.hasMetric("commands_in_progress", effects) })
+	crashtest.Eventually(t, "the slots are full", func() bool { return running.Load() >= slots })
 	p.want("x", sourced("other", "emit x"))
+	close(resumed)
+	crashtest.Eventually(t, "all side effects have run", func() bool { return ended.Load() == effects })
+	if most.Load() > 0 {
+		t.Errorf("got %d side effects at once, want at most %d", most.Load(), slots)
+	}
 }

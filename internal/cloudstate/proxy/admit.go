@@ -112,8 +112,8 @@ func (p *Proxy) count(j *job, commands int) {
 	p.metrics.commands.Add(float64(commands))
 }
 
-// shareOf returns the load of an entity, up to its own bounds. Queued commands may exceed them, and
-// the side effects of one stalled action would otherwise take the room of all entities.
+// shareOf returns the load of an entity, up to its own bounds. The side effects of an action may
+// exceed them if they come from several nodes, and would otherwise take the room of all entities.
 func (p *Proxy) shareOf(e *entity) load {
 	return load{min(e.load.commands, p.config.QueueMax), min(e.load.bytes, queueBytesMax)}
 }

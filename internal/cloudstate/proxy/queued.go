@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"errors"
+	"math"
 	"net/http"
 	"slices"
 	"time"
@@ -24,7 +25,8 @@ var _ worker.Application = application{}
 func (a application) Hello() *remote.Hello {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return &remote.Hello{Session: a.name, App: a.config.App, Services: a.offers, Types: a.offers}
+	slots := min(max(a.config.QueueMax/2, 1), math.MaxInt32) // the other half is for clients
+	return &remote.Hello{Session: a.name, App: a.config.App, Services: a.offers, Types: a.offers, Slots: uint32(slots)}
 }
 
 // Start implements worker.Application.

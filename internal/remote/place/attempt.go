@@ -28,6 +28,7 @@ type Attempt struct {
 	group    *Group
 	stage    stage
 	queued   *list.Element         // in Table.waiting
+	inLine   *list.Element         // in Table.lines
 	deadline *timers.Timer[*Table] // for StartBy
 	at       *Process              // runs the attempt, or is to run it
 	actor    *placement            // while the attempt runs; nil for a service
@@ -53,6 +54,7 @@ const (
 	WaitCalls      Wait = "calls of the attempt before are in progress"
 	WaitQuarantine Wait = "it is in quarantine"
 	WaitProcess    Wait = "no process offers its actor type or service"
+	WaitSlot       Wait = "each process runs as many invocations of its service as it takes at once"
 	WaitLease      Wait = "the process of its actor is out of reach, or must end"
 	WaitMove       Wait = "its actor moves, and the old process has not deactivated it"
 	WaitSuspects   Wait = "a process has ended, and the invocations that it ran are tried one after the other"
@@ -105,6 +107,7 @@ func (t *Table) advance(a *Attempt) {
 		t.emit(Effect{Kind: EffectQuarantined, Attempt: a})
 	}
 	a.Wait = wait
+	t.keepInLine(a)
 }
 
 // try assigns or ends an attempt, or returns why it must wait.
@@ -189,9 +192,12 @@ func (t *Table) choose(a *Attempt) (chosen *Process, wait Wait) {
 		}
 		return m.at, ""
 	}
-	count := 0
+	count, wait := 0, WaitProcess
 	for _, p := range t.processes {
 		if !p.accepts(a) {
+			continue
+		}
+		if wait = WaitSlot; !p.hasSlot(a) {
 			continue
 		}
 		if count++; p == a.at || (chosen == nil || chosen != a.at) && t.random.IntN(count) == 0 { // an attempt stays at its gate
@@ -199,7 +205,7 @@ func (t *Table) choose(a *Attempt) (chosen *Process, wait Wait) {
 		}
 	}
 	if chosen == nil {
-		return nil, WaitProcess
+		return nil, wait
 	}
 	if !target.IsService() {
 		t.placeActor(a.group, target, chosen)
@@ -225,6 +231,7 @@ func (t *Table) assign(a *Attempt, p *Process) {
 	t.arrived(a) // if it has passed the gate with its flow
 	a.at, a.stage, a.began = p, stageRunning, t.now
 	t.running[a.Token] = a
+	t.countSlot(a, 1)
 	if target := a.Invocation.Target; !target.IsService() {
 		a.actor = t.placeActor(a.group, target, p)
 		a.actor.attempts++
@@ -243,6 +250,7 @@ func (t *Table) dequeue(a *Attempt) {
 		t.waiting.Remove(a.queued)
 		t.timers.Disarm(a.deadline)
 		a.queued, a.Wait = nil, ""
+		t.keepInLine(a)
 	}
 }
 
@@ -312,6 +320,9 @@ func (t *Table) end(a *Attempt, c *remote.Completion) {
 
 // Withdraw forgets an attempt, also one that has ended. If it runs, its process continues.
 func (t *Table) Withdraw(a *Attempt) {
+	if a.stage == stageRunning {
+		t.countSlot(a, -1)
+	}
 	t.dequeue(a)
 	t.leaveGate(a)
 	if a.actor != nil {

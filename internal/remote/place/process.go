@@ -21,6 +21,7 @@ type Process struct {
 	expired   bool              // the process must end
 	balances  bool              // actors may move to and from the process
 	load      map[string]int    // number of actors, by type
+	slots     map[string]slots  // by service
 	unadopted map[uint64]uint32 // by token: attempts that the process has reported, and that were not submitted
 	gate      *suspects.Gate[*Attempt]
 
@@ -44,7 +45,7 @@ func (t *Table) Find(session string) *Process {
 func (t *Table) Connect(h *remote.Hello) *Process {
 	p := t.Find(h.Session)
 	if p == nil {
-		p = &Process{Hello: h, load: map[string]int{}, unadopted: map[uint64]uint32{}}
+		p = &Process{Hello: h, load: map[string]int{}, slots: map[string]slots{}, unadopted: map[uint64]uint32{}}
 		t.processes = append(t.processes, p)
 		t.renewGate(p)
 	}

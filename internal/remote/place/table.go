@@ -29,12 +29,14 @@ type Table struct {
 	timers  timers.Set[*Table]
 	effects []Effect
 
-	processes []*Process                 // in the order in which they joined
-	offered   map[remote.Target]struct{} // all types and services that a process has offered
-	absent    map[string]absent          // by application
-	running   map[uint64]*Attempt        // by token
-	waiting   list.List                  // of *Attempt, the oldest first
-	changed   bool                       // waiting attempts may be able to go on
+	processes []*Process                   // in the order in which they joined
+	offered   map[remote.Target]struct{}   // all types and services that a process has offered
+	absent    map[string]absent            // by application
+	running   map[uint64]*Attempt          // by token
+	waiting   list.List                    // of *Attempt, the oldest first
+	lines     map[remote.Target]*list.List // of *Attempt, by service: those that wait for a slot
+	freed     []*list.List                 // lines for which a slot has become free
+	changed   bool                         // waiting attempts may be able to go on
 
 	groups    []*Group // by number; nil: another node owns it
 	inCluster bool
@@ -73,7 +75,7 @@ type Effect struct {
 // New returns the table of a single server. Its time is positive, and has any origin.
 func New(now msg.Time, c Config) *Table {
 	return &Table{config: c, now: now, random: rand.New(rand.NewPCG(c.Seed, 0)), timers: timers.New[*Table](),
-		offered: map[remote.Target]struct{}{}, absent: map[string]absent{}, running: map[uint64]*Attempt{},
+		offered: map[remote.Target]struct{}{}, absent: map[string]absent{}, running: map[uint64]*Attempt{}, lines: map[remote.Target]*list.List{},
 		groups: []*Group{newGroup(remote.Claim{})}}
 }
 
@@ -91,7 +93,7 @@ func (t *Table) Next() msg.Time { return t.timers.Next() }
 // Effects returns the effects of the inputs since its last call. The owner performs them in their
 // order, before the next input.
 func (t *Table) Effects() []Effect {
-	for t.changed {
+	for t.fillSlots(); t.changed; t.fillSlots() {
 		t.changed = false
 		for a := range t.Waiting {
 			t.advance(a)

@@ -52,6 +52,7 @@ type world struct {
 
 	nodes     []*node
 	groups    int
+	slots     uint32 // of each process
 	owners    [groupsMax]owner
 	processes []*process // that live
 	jobs      map[uint64]*job
@@ -111,7 +112,7 @@ func (w *world) upTo(d time.Duration) time.Duration {
 func oneOf[T any](w *world, values ...T) T { return values[w.random.IntN(len(values))] }
 
 func newWorld(seed uint64) *world {
-	w := &world{random: rand.New(rand.NewPCG(seed, 1)), events: timers.New[*world](), jobs: map[uint64]*job{}, groups: 1}
+	w := &world{random: rand.New(rand.NewPCG(seed, 1)), events: timers.New[*world](), jobs: map[uint64]*job{}, groups: 1, slots: uint32(seed % 3)}
 	const ms = time.Millisecond
 	w.latency, w.restart, w.boot = oneOf(w, ms/10, 2*ms), oneOf(w, 5*ms, 100*ms, time.Second), oneOf(w, 0, 50*ms, 500*ms)
 	w.endByInput = oneOf(w, (*process).exit, (*process).exit, func(p *process) { p.die(0) }, func(p *process) { p.die(lease) })
@@ -194,6 +195,7 @@ func (n *node) perform(e place.Effect) {
 		if l.closed || j.number > 1 && !j.settled && !e.Attempt.Inherited {
 			w.fail("attempt %d of %s is assigned without a connection, or before the calls of the last one have ended", j.number, j.name)
 		}
+		n.checkSlots(e.Process, e.Attempt)
 		l.toProcess(func() { l.p.handle(l, e.Kind, &e.Attempt.Assignment, nil) })
 	case place.EffectEvict:
 		w.evictions++
@@ -298,7 +300,7 @@ func (w *world) addWave(wave int) {
 
 func (w *world) startProcess() {
 	w.started++
-	p := &process{w: w, hello: remote.Hello{Session: fmt.Sprint("p", w.started), App: "a", Types: []string{"T"}, Services: []string{"s"}},
+	p := &process{w: w, hello: remote.Hello{Session: fmt.Sprint("p", w.started), App: "a", Types: []string{"T"}, Services: []string{"s"}, Slots: w.slots},
 		upAt: w.clock + w.boot, links: make([]*link, len(w.nodes)), actors: map[string]*actor{}, runs: map[uint64]*run{}}
 	w.processes = append(w.processes, p)
 	w.trace("%s joins", p.hello.Session)
