@@ -97,6 +97,8 @@ type Conn struct {
 	wrote  time.Time // time of the last write in flush
 	err    error     // why the connection has ended
 
+	ping remote.Ping // that this side sends; guarded by mu
+
 	unready atomic.Pointer[string] // of the last ping; nil: there was none
 	owed    int64                  // bytes that were read and for which no credit was sent; of the reader
 	done    chan struct{}
@@ -295,7 +297,7 @@ func (c *Conn) beat(every time.Duration) {
 		quiet := !c.sent
 		c.sent = false
 		c.mu.Unlock()
-		if quiet && c.Send(FramePing, nil) != nil {
+		if quiet && c.sendPing() != nil {
 			return
 		}
 	}

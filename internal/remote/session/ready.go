@@ -9,20 +9,20 @@ import (
 	"github.com/holdfast-io/holdfast/internal/remote"
 )
 
-// ShareReadiness sends the result of ready in pings, until the connection ends: three times in a lease
-// while it is an error, and once afterwards. Call it after StartHeartbeat.
+// ShareReadiness sends the result of ready in pings, until the connection ends. It asks three times in a
+// lease. Call it after StartHeartbeat.
 func (c *Conn) ShareReadiness(ready func() error) {
 	go func() {
 		tick := time.NewTicker(c.lease / 3)
 		defer tick.Stop()
-		for unready := false; ; {
-			err := readiness.Public(ready())
-			if err != nil {
-				c.Post(FramePing, &remote.Ping{Unready: err.Error()})
-			} else if unready {
-				c.Post(FramePing, nil)
+		for {
+			var ping remote.Ping
+			if err := readiness.Public(ready()); err != nil {
+				ping.Unready = err.Error()
 			}
-			unready = err != nil
+			if c.setPing(ping) && c.sendPing() != nil {
+				return
+			}
 			select {
 			case <-c.done:
 				return
@@ -30,6 +30,19 @@ func (c *Conn) ShareReadiness(ready func() error) {
 			}
 		}
 	}()
+}
+
+// setPing sets the content of all later pings, and reports whether it has changed.
+func (c *Conn) setPing(p remote.Ping) (changed bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	changed, c.ping = c.ping != p, p
+	return changed
+}
+
+// sendPing reads the ping under the lock of the buffer, so that an older one cannot follow a newer one.
+func (c *Conn) sendPing() error {
+	return c.SendBody(FramePing, func(b []byte) []byte { return appendNoun(b, &c.ping) })
 }
 
 // ownerWait is the time without the owner of a log group after which a client is not ready. It is
