@@ -124,7 +124,8 @@ func (n *ClusterNode) hurryBeat() {
 	}
 }
 
-// askToYield asks the owner of a log group to stop it, and waits until it has.
+// askToYield asks the owner of a log group to stop it, and waits until it has. It returns
+// host.ErrFenced if the log group was acquired meanwhile, as by a node that stands in.
 func (n *ClusterNode) askToYield(ctx context.Context, a *member.Action) error {
 	yielded := make(chan msg.Epoch, 1)
 	n.mu.Lock()
@@ -137,6 +138,16 @@ func (n *ClusterNode) askToYield(ctx context.Context, a *member.Action) error {
 	}()
 	ctx, cancel := context.WithTimeout(ctx, yieldWait)
 	defer cancel()
+	overtaken := func() bool { return n.Directory().Groups[a.Group].Epoch > a.Epoch }
+	n.tasks.Go(func() { waitUntil(ctx, overtaken); cancel() })
+	if err := n.awaitYield(ctx, a, yielded); err == nil || !overtaken() {
+		return err
+	}
+	return fmt.Errorf("take over log group %d after epoch %d: %w", a.Group, a.Epoch, host.ErrFenced)
+}
+
+// awaitYield sends the request of askToYield, and waits for the answer.
+func (n *ClusterNode) awaitYield(ctx context.Context, a *member.Action, yielded <-chan msg.Epoch) error {
 	asked := waitUntil(ctx, func() bool {
 		return n.mesh.Load().Send(a.From, &wire.Frame{Kind: wire.KindYield, Group: a.Group, Epoch: a.Epoch})
 	})

@@ -164,3 +164,40 @@ func TestLogGroupsOfABarredNodeGoToAHealthyOne(t *testing.T) {
 	r.waitShares(1, 3)
 	barred.Store(false)
 }
+
+// slowToLoad is the storage of a node whose openings wait, after their first step, for a channel.
+type slowToLoad struct {
+	host.Cluster
+	began  func()
+	loaded chan struct{}
+}
+
+func (s slowToLoad) Host(ctx context.Context, group uint16, last msg.Epoch) (host.Host, error) {
+	h, err := s.Cluster.Host(ctx, group, last)
+	s.began()
+	select {
+	case <-s.loaded:
+	case <-ctx.Done():
+	}
+	return h, err
+}
+
+func TestNodeThatLosesALogGroupToAStandInReportsNoFault(t *testing.T) {
+	t.Parallel()
+	r, began, loaded := newClusterRig(t), make(chan struct{}), make(chan struct{})
+	leaving := r.join()
+	r.join(func(c *node.ClusterConfig) {
+		c.Cluster = slowToLoad{c.Cluster, sync.OnceFunc(func() { close(began) }), loaded}
+	})
+	<-began
+	r.join()
+	r.stop(leaving)
+	r.waitShares(0, 4)
+	close(loaded)
+	r.waitShares(2, 2)
+	for line := range strings.Lines(r.log.String()) {
+		if strings.Contains(line, "log group was not opened") && strings.Contains(line, "node "+host.NodeID{1}.String()) {
+			t.Errorf("got %s, want no warning", line)
+		}
+	}
+}
