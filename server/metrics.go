@@ -69,11 +69,15 @@ type metrics struct {
 	http        statusCounter
 	node        *nodeCollector
 	backups     backupCollector
+	ready       func() error // see gate.Ready
 }
 
 func newMetrics() *metrics {
-	m := &metrics{registry: prometheus.NewRegistry(), node: newNodeCollector()}
-	m.registry.MustRegister(&m.backups)
+	m := &metrics{registry: prometheus.NewRegistry(), node: newNodeCollector(), ready: func() error { return nil }}
+	m.registry.MustRegister(&m.backups, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "holdfast_ready",
+		Help: "1 while /readyz answers 200, otherwise 0.",
+	}, m.readiness))
 	requestTime := prometheus.NewHistogramVec(prometheus.HistogramOpts{
 		Name:    "holdfast_request_duration_seconds",
 		Help:    "Time from the admission of a request, over HTTP or in process, until its answer.",
@@ -100,6 +104,13 @@ func newMetrics() *metrics {
 	}
 	m.registry.MustRegister(requestTime, httpTime, m.errors.counters, m.http.counters, m.node)
 	return m
+}
+
+func (m *metrics) readiness() float64 {
+	if m.ready() != nil {
+		return 0
+	}
+	return 1
 }
 
 func (m *metrics) handler() http.Handler {

@@ -29,6 +29,13 @@ func (r *runningServer) awaitReadyz(status int, text string) {
 	}
 }
 
+func (r *runningServer) expectReadyGauge(want string) {
+	r.t.Helper()
+	if _, text := r.ask("GET", "/metrics", ""); !strings.Contains(text, "\nholdfast_ready "+want+"\n") {
+		r.t.Errorf("the metrics lack holdfast_ready %s", want)
+	}
+}
+
 func TestNodeWaitsForItsDatabaseAndBindsTheAdvertisedAddress(t *testing.T) {
 	t.Parallel()
 	db, log := database.ForTest(t), &watchedBuffer{seen: func() {}}
@@ -40,12 +47,14 @@ func TestNodeWaitsForItsDatabaseAndBindsTheAdvertisedAddress(t *testing.T) {
 	open := startServer(t, Config{Cluster: db.URL(), Groups: 2, Advertise: "127.0.0.1:0", Logger: slog.New(slog.NewTextHandler(log, nil))}).waitAddress()
 	open.awaitReadyz(503, "the node waits for the database: connect to the database")
 	open.expect("GET", "/healthz", "", 200, "")
+	open.expectReadyGauge("0")
 	discreet := startServer(t, Config{Cluster: db.URL(), VerboseErrors: new(false)}).waitAddress()
 	discreet.awaitReadyz(503, `"the node waits for the database: the server's log has the cause"`)
 	if err := errors.Join(discreet.end(), db.Start(t.Context())); err != nil {
 		t.Fatal(err)
 	}
 	open.awaitReadyz(200, "ready")
+	open.expectReadyGauge("1")
 	if !strings.Contains(log.String(), "waiting for the database") || !strings.Contains(log.String(), "listen=127.0.0.1:") {
 		t.Errorf("got the log %s, want the wait and a port on loopback", log)
 	}

@@ -69,6 +69,7 @@ func New(c Config) (*Server, error) {
 	s.start = s.startNode
 	s.guard = access.New(access.Config(c.Access), s.config.Logger)
 	s.gate = newGate(s.program.Describe(), s.metrics.request)
+	s.metrics.ready = s.gate.Ready
 	s.conn = ingress.NewConn(s.gate)
 	s.client = holdfast.NewClient(s.conn)
 	return s, nil
