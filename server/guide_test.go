@@ -14,7 +14,9 @@ import (
 func exported(t *testing.T) (names []string) {
 	t.Helper()
 	descriptions := make(chan *prometheus.Desc, 1000)
-	newMetrics().registry.Describe(descriptions)
+	s := &Server{config: Config{MemoryBytesMax: MemoryOff}.withDefaults(), metrics: newMetrics()}
+	defer s.watchMemory().Close()
+	s.metrics.registry.Describe(descriptions)
 	close(descriptions)
 	pattern := regexp.MustCompile(`fqName: "(holdfast_[a-z_]+)"`)
 	for d := range descriptions {
