@@ -7,6 +7,7 @@ import (
 	"mime"
 	"slices"
 	"strings"
+	"unicode"
 	"unicode/utf8"
 
 	"golang.org/x/text/encoding"
@@ -91,6 +92,8 @@ func (e *Event) text() ([]byte, error) {
 		return e.Body, nil
 	}
 	switch from, err := encodingOf(e.ContentType); {
+	case err != nil && !bytes.ContainsFunc(e.Body, func(c rune) bool { return c == 0 || c > unicode.MaxASCII }):
+		return e.Body, nil // senders write names that IANA lacks, such as "ascii" and "cp1252"
 	case err != nil:
 		return nil, err
 	case from == nil && valid:
@@ -115,14 +118,15 @@ func (e *Event) setText(text string) {
 	}
 }
 
-// checkData returns an error unless the data is what its content type says. XML may name its charset
-// itself, and then counts as bytes.
+// checkData returns an error unless the data is what its content type says. XML and HTML may name their
+// charset themselves, and some frameworks add a charset to every type; such data counts as bytes.
 func (e *Event) checkData() error {
+	media := MediaType(e.ContentType)
 	switch value := bytes.TrimPrefix(e.Body, []byte(byteOrderMark)); {
 	case len(e.Body) == 0 || e.Form == FormBytes:
 	case IsJSON(e.ContentType) && (e.ContentType != "" || utf8.Valid(value) && json.Valid(value)):
 		return checkJSON("the data", value, plain.InputLevelsMax)
-	case strings.HasPrefix(MediaType(e.ContentType), "text/") || isText(e.ContentType) && charsetOf(e.ContentType) != "":
+	case isText(media) && charsetOf(e.ContentType) != "", strings.HasPrefix(media, "text/") && media != "text/xml" && media != "text/html":
 		_, err := e.text()
 		return err
 	}

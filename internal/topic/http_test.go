@@ -32,14 +32,19 @@ func newApp() *holdfast.App {
 }
 
 type rig struct {
-	t   *testing.T
-	url string
+	t    *testing.T
+	url  string
+	stop func()
 }
 
 func newRig(t *testing.T, allowed ...string) *rig {
 	t.Parallel()
+	return startRig(t, newApp(), t.TempDir(), allowed)
+}
+
+func startRig(t *testing.T, app *holdfast.App, dir string, allowed []string) *rig {
 	r := &rig{t: t}
-	s, err := server.New(server.Config{App: newApp(), AllowedURLs: allowed, DataDir: t.TempDir(), Partitions: 4, Listen: "127.0.0.1:0", Logger: slog.New(slog.DiscardHandler)})
+	s, err := server.New(server.Config{App: app, AllowedURLs: allowed, DataDir: dir, Partitions: 4, Listen: "127.0.0.1:0", Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -52,7 +57,8 @@ func newRig(t *testing.T, allowed ...string) *rig {
 		t.Error(err)
 		close(ended)
 	}
-	t.Cleanup(func() { cancel(); <-ended })
+	r.stop = sync.OnceFunc(func() { cancel(); <-ended })
+	t.Cleanup(r.stop)
 	r.url = "http://" + s.Addr() + "/v1/"
 	return r
 }
@@ -170,4 +176,27 @@ func TestInvalidRequestsAreExplained(t *testing.T) {
 	r.want("404", "GET topics/t/events/1", "")
 	r.want(`"error"`, "POST entities/%5Ckar-topic/t/create", "")
 	r.want("no topic", "GET topics/t", "")
+}
+
+func TestSubscriptionWaitsForAHandlerThatWasRemoved(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	r := startRig(t, newApp(), dir, nil)
+	r.want("204", "PUT topics/t/subscriptions/removed", `{"kind":"inbox","handler":"take"}`)
+	r.want("204", "PUT topics/t/subscriptions/served", `{"kind":"keeper","handler":"text"}`)
+	r.stop()
+
+	r = startRig(t, keeperApp, dir, nil)
+	for _, id := range []string{"1", "2"} {
+		if got := r.do("POST topics/t", "x", binary(id)...); !strings.HasPrefix(got, "204") {
+			t.Fatalf("publish: got %s, want 204", got)
+		}
+	}
+	r.await(`"2":"x"`, "entities/keeper/t")
+	r.want("the program has no handler take of inbox", "GET topics/t", "")
+	r.stop()
+
+	r = startRig(t, newApp(), dir, nil)
+	r.await(`["1","2"]`, "entities/inbox/t")
+	r.want(`"dead_letters":[]`, "GET dead-letters", "")
 }

@@ -109,6 +109,12 @@ func New(c Config) *Program {
 	return p
 }
 
+// serves reports whether a subscription names a handler of the application.
+func (p *Program) serves(s *Subscription) bool {
+	_, ok := p.inputs[[2]string{s.Target.Kind, s.Handler}]
+	return ok && !s.isHidden()
+}
+
 // Describe implements program.Program.
 func (*Program) Describe() program.Description {
 	kind := msg.Kind{Name: Kind, Prompt: true}

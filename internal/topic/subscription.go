@@ -120,9 +120,7 @@ func (t *turn) handleAck(a *Ack) error {
 		t.root.Deleted = t.root.Deleted || !t.State.Exists
 		return err
 	case a.Problem != "":
-		s.Failures, s.Problem = s.Failures+1, a.Problem
-		t.outcome.Unheard = []string{fmt.Sprintf("subscription %s, event %d: %s", name, s.Next, a.Problem)}
-		t.pause(name, &s, t.Now.Add(PauseAfter(s.Failures)))
+		t.fail(name, &s, a.Problem)
 	case a.Delivered:
 		s.Position = Position{Next: s.Next + 1}
 		fallthrough
@@ -131,6 +129,13 @@ func (t *turn) handleAck(a *Ack) error {
 	}
 	t.store(name, &s)
 	return err
+}
+
+// fail notes a failed delivery, which is tried again after a pause.
+func (t *turn) fail(name string, s *Subscription, problem string) {
+	s.Failures, s.Problem = s.Failures+1, problem
+	t.outcome.Unheard = append(t.outcome.Unheard, fmt.Sprintf("subscription %s, event %d: %s", name, s.Next, problem))
+	t.pause(name, s, t.Now.Add(PauseAfter(s.Failures)))
 }
 
 // pause lets a subscription continue in a later turn.
@@ -171,7 +176,10 @@ func (t *turn) deliver(name string, s *Subscription, e *Event) {
 		o.Tasks = append(o.Tasks, msg.Task{Activity: Activity, Handler: HandlerAck, Retry: remote.AttemptsRetry, Input: payload(e)})
 	case s.isHidden():
 		o.Sends = append(o.Sends, msg.Outgoing{Target: s.Target, Handler: s.Handler, Payload: payload(e)})
+	case s.Target.Kind != "" && !t.program.serves(s): // the engine would refuse the whole turn
+		t.fail(name, s, fmt.Sprintf("the program has no handler %s of %s: bind it, or change the subscription", s.Handler, s.Target.Kind))
 	case s.Target.Kind != "":
+		s.Failures, s.Problem = 0, ""
 		m := t.toHandler(s, e)
 		t.bytes += max(len(m.Payload.Body)-len(e.Body), 0) // escapes may multiply its size
 		o.Sends = append(o.Sends, m)
@@ -223,7 +231,7 @@ func (t *turn) handleKeyless() error {
 	case t.Message.ID.Number > 0: // a dead letter that is delivered again has no number
 		t.outcome.Err = msg.Invalid("the subject names no entity for subscription %q (redeliver sends the event to the key %q): %v",
 			input.Subscription, key, msg.ValidKey(e.Attribute("subject")))
-	case s.Target.Kind == "" || s.isHidden():
+	case !t.program.serves(&s):
 		t.outcome.Err = msg.NotFound("the topic no longer has a subscription %q of a handler: set it, or discard the event", input.Subscription)
 	default:
 		t.outcome.Sends = append(t.outcome.Sends, t.toEntity(&s, &e, key))
