@@ -16,3 +16,17 @@ func TestFailedCommandWithoutCallerBecomesADeadLetter(t *testing.T) {
 		}
 	}
 }
+
+func TestFailedCommandThatHasTakenEffectIsOnlyReported(t *testing.T) {
+	failure := Step{Kind: StepResult, Result: Result{Code: codeUnknown, Failure: "no stock"}}
+	for _, commit := range []*Commit{
+		{Steps: []Step{{Kind: StepEffect}, failure}},
+		{Steps: []Step{failure}, Events: []Any{{Type: "delta"}}},
+	} {
+		current := &turn{Turn: &msg.Turn{Message: new(msg.Message)}, outcome: new(msg.Outcome)}
+		c := &Command{Service: "s", Method: "m"}
+		if current.end(c, commit); c.GivenUp != "" || len(current.outcome.Unheard) != 1 {
+			t.Errorf("%+v: got the dead letter %q and the reports %q, want only a report", commit, c.GivenUp, current.outcome.Unheard)
+		}
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/base64"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/codec"
@@ -133,9 +134,16 @@ func (t *turn) end(c *Command, commit *Commit) {
 		return
 	}
 	t.startPlan(&Plan{Steps: commit.Steps, To: c.To, Of: c.Name()})
-	if why, failed := commit.failure(); failed && !c.HasCaller {
+	if why, failed := commit.failure(); failed && !c.HasCaller && !t.takesEffect(commit) {
 		t.bury(c, c.Name()+": "+cmp.Or(commit.Problem, why))
 	}
+}
+
+// takesEffect reports whether a commit changes the entity or sends something, which a redelivery of its
+// command would repeat. The snapshot of a CRDT only replaces earlier deltas.
+func (t *turn) takesEffect(c *Commit) bool {
+	return len(c.Events) > 0 || c.Delete || c.Snapshot != nil && !t.isCRDT() ||
+		slices.ContainsFunc(c.Steps, func(s Step) bool { return s.Kind != StepResult })
 }
 
 // failure returns the description of a command's failure, and whether it has failed.

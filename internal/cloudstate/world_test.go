@@ -12,9 +12,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/cloudstate"
 	"github.com/holdfast-io/holdfast/internal/codec"
 	"github.com/holdfast-io/holdfast/internal/fulltest"
+	"github.com/holdfast-io/holdfast/internal/ingress"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/remote"
@@ -26,7 +28,8 @@ import (
 // has seen. Method: the entities run in a simulated node or cluster with all faults. Simulated proxies
 // compete for them, die, and make overlapping attempts. Each run of a command chooses other steps at
 // random, and writes a note with their names. At the end the notes must form whole trees, and a
-// consumer must have copied those of one entity into a CRDT, once and in order.
+// consumer must have copied those of one entity into a CRDT, once and in order. Some side effects fail,
+// with or without an effect, and an operator redelivers each dead letter.
 
 var _ = fulltest.Spacious()
 
@@ -55,10 +58,28 @@ type simulation struct {
 }
 
 func (s *simulation) Turn(ctx context.Context, t *msg.Turn) *msg.Outcome {
-	if s.bug == nil {
-		return s.Program.Turn(ctx, t)
+	run := func(t *msg.Turn) *msg.Outcome {
+		o := s.Program.Turn(ctx, t)
+		if id := t.Message.Invocation; o.DeadLetter != "" {
+			s.start(func(p *simulatedProxy) { p.redeliver(id) })
+		}
+		return o
 	}
-	return s.bug(t, func(t *msg.Turn) *msg.Outcome { return s.Program.Turn(ctx, t) })
+	if s.bug == nil {
+		return run(t)
+	}
+	return s.bug(t, run)
+}
+
+// redeliver waits for a dead letter, and delivers it again. After a crash that loses the letter, its
+// turn runs again and starts another operator.
+func (p *simulatedProxy) redeliver(id msg.InvocationID) {
+	for attempt := range 7 {
+		p.Sleep(time.Second << attempt)
+		if _, err := p.Conn().Invoke(p.Context(), client.Request{Operation: ingress.Redeliver, InvocationID: id.String()}); p.count(err == nil, "redelivery") {
+			return
+		}
+	}
 }
 
 // Perform starts a proxy and declares it lost at once, until one of them has ended.
@@ -178,6 +199,11 @@ func (p *simulatedProxy) decide(c *cloudstate.Command) *cloudstate.Commit {
 	}
 	page := p.load(c.Target)
 	notes := notesOf(page)
+	mayFail := c.To.IsZero() && strings.Contains(c.Method, ".") && c.GivenUp == ""
+	failure := cloudstate.Step{Kind: cloudstate.StepResult, Result: cloudstate.Result{Code: 2, Failure: "refused"}}
+	if mayFail && p.chance(4, "failure without an effect") {
+		return &cloudstate.Commit{Base: page.Version, Steps: []cloudstate.Step{failure}}
+	}
 	n, commit := note{Name: c.Method, Seen: len(notes)}, &cloudstate.Commit{Base: page.Version, Next: cloudstate.Version(p.Random.Uint64() | 1)}
 	last := cloudstate.Step{Kind: cloudstate.StepResult, Result: cloudstate.Result{Replies: []cloudstate.Message{{Payload: cloudstate.Any{Type: c.Method + "."}}}}}
 	for _, kind := range []cloudstate.StepKind{cloudstate.StepSynchronous, cloudstate.StepEffect, cloudstate.StepForward} {
@@ -190,6 +216,9 @@ func (p *simulatedProxy) decide(c *cloudstate.Command) *cloudstate.Commit {
 		} else {
 			commit.Steps = append(commit.Steps, step)
 		}
+	}
+	if mayFail && last.Kind == cloudstate.StepResult && p.chance(4, "failure with an effect") {
+		last = failure
 	}
 	commit.Steps = append(commit.Steps, last)
 	if c.Target.Kind == cloudstate.KindEventSourced {
@@ -318,8 +347,8 @@ func TestWorlds(t *testing.T) {
 		}
 		seen["crash"] += r.Crashes
 	}
-	if t.Log(seen); len(seen) < 11 || seen["crash"] == 0 {
-		t.Errorf("got the cases %v, want all eleven", seen)
+	if t.Log(seen); len(seen) < 14 || seen["crash"] == 0 {
+		t.Errorf("got the cases %v, want all fourteen", seen)
 	}
 }
 
