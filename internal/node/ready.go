@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/cluster/watch"
+	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
 	"github.com/holdfast-io/holdfast/internal/readiness"
 )
 
@@ -46,24 +47,35 @@ func (n *ClusterNode) stuck() error {
 	return n.unserved()
 }
 
-// unserved returns an error if a log group has had no route for longer than the takeover from a lost
-// machine, or has never had one.
+// unserved returns an error if a log group has had no route for longer than a takeover, or has never had one.
 func (n *ClusterNode) unserved() error {
 	var lasting []uint16
+	var groups []answer.ClusterGroup
 	for _, number := range n.relay.Missing() {
+		if groups == nil {
+			groups = n.Status().Groups
+		}
 		// Lost is also 0 for a group that has got its route since the first look.
-		if time.Duration(n.now()-n.relay.Lost(number)) > 2*n.config.stuckAfter() && slices.Contains(n.relay.Missing(), number) {
+		if time.Duration(n.now()-n.relay.Lost(number)) > n.config.takeoverMax(groups[number].State) && slices.Contains(n.relay.Missing(), number) {
 			lasting = append(lasting, number)
 		}
 	}
 	if len(lasting) == 0 {
 		return nil
 	}
-	groups := n.Status().Groups
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return readiness.WithCause(fmt.Sprintf("requests for %d of %d log groups wait; log group %d is %s",
 		len(lasting), len(groups), lasting[0], groups[lasting[0]].State), n.openErr)
+}
+
+// takeoverMax returns how long a log group in a state may have no route while the node is ready. Much
+// data loads slowly, and all nodes would leave their load balancer at once.
+func (c *Config) takeoverMax(state string) time.Duration {
+	if state == answer.StateLoading {
+		return 6 * c.stuckAfter()
+	}
+	return 2 * c.stuckAfter()
 }
 
 // setBeatErr notes why the node has no beat, or nil.

@@ -201,3 +201,40 @@ func TestNodeThatLosesALogGroupToAStandInReportsNoFault(t *testing.T) {
 		}
 	}
 }
+
+// slowlyLoading is the storage of a node that loads no log group while slow is set.
+type slowlyLoading struct {
+	stalledCluster
+	slow *atomic.Bool
+}
+
+func (s slowlyLoading) Host(ctx context.Context, group uint16, last msg.Epoch) (host.Host, error) {
+	if s.slow.Load() {
+		return s.stalledCluster.Host(ctx, group, last)
+	}
+	return s.Cluster.Host(ctx, group, last)
+}
+
+func TestLoadingLogGroupHasMoreTimeThanAVacantOne(t *testing.T) {
+	t.Parallel()
+	var slow atomic.Bool
+	var stuckAfter time.Duration
+	released, release := context.WithCancel(t.Context())
+	defer release()
+	r := newClusterRig(t)
+	m := r.join(impatient, func(c *node.ClusterConfig) {
+		c.Cluster, stuckAfter = slowlyLoading{stalledCluster{c.Cluster, released, func() {}}, &slow}, c.StuckAfter
+	})
+	slow.Store(true)
+	began := time.Now()
+	m.storage.fails.Store(true)
+	var caller sync.WaitGroup
+	caller.Go(func() { r.do(m, "a", order{Write: "x"}) })
+	awaitReadiness(t, m.Door(), "requests for 1 of 4 log groups wait", "is loading")
+	if waited := time.Since(began); waited < 6*stuckAfter {
+		t.Errorf("the node is not ready after %v, want it ready for %v", waited, 6*stuckAfter)
+	}
+	release()
+	caller.Wait()
+	awaitReadiness(t, m.Door(), ready)
+}

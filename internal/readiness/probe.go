@@ -1,6 +1,7 @@
 package readiness
 
 import (
+	"context"
 	"fmt"
 	"sync"
 	"time"
@@ -12,6 +13,8 @@ const (
 	answerMax = 2 * time.Second
 	// answerLasts is the time for which an answer counts. It bounds the rate of requests.
 	answerLasts = 500 * time.Millisecond
+	// questionMax is the time after which a request is given up. The application may have lost only that one.
+	questionMax = 30 * time.Second
 )
 
 // Probe finds out whether an application answers. The zero value is ready to use; it is safe for
@@ -31,8 +34,8 @@ type question struct {
 
 // Check returns the result of ask, or of a call that is recent or in progress. It waits at most two
 // seconds, and not at all for an application that is known to hang. Ask runs in a goroutine, and must
-// return when the connection to the application ends.
-func (p *Probe) Check(ask func() error) error {
+// return when its context or the connection to the application ends.
+func (p *Probe) Check(ask func(context.Context) error) error {
 	q := p.current(ask)
 	select {
 	case <-q.done:
@@ -44,14 +47,18 @@ func (p *Probe) Check(ask func() error) error {
 	return q.err
 }
 
-func (p *Probe) current(ask func() error) *question {
+func (p *Probe) current(ask func(context.Context) error) *question {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.last == nil || p.last.isDone() && time.Since(p.last.answered) > answerLasts {
 		q := &question{asked: time.Now(), done: make(chan struct{})}
 		p.last = q
 		go func() {
-			q.err = ask()
+			ctx, cancel := context.WithTimeoutCause(context.Background(), questionMax, fmt.Errorf("no answer for %v", questionMax))
+			defer cancel()
+			if q.err = ask(ctx); ctx.Err() != nil {
+				q.err = context.Cause(ctx)
+			}
 			q.answered = time.Now()
 			close(q.done)
 		}()

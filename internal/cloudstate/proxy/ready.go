@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"sync"
@@ -23,7 +24,7 @@ func (p *Proxy) Ready() error {
 	if !f.isAlive() {
 		return p.noFunction()
 	}
-	err := f.probe.Check(func() error { return p.askHealth(f) })
+	err := f.probe.Check(f.askHealth)
 	if err == nil && f.timeouts.areAllWithin(p.config.CommandTimeout) {
 		err = fmt.Errorf("it has replied to no command of the last %d entities within %v", timeoutsMax, p.config.CommandTimeout)
 	}
@@ -35,8 +36,8 @@ func (p *Proxy) Ready() error {
 
 // askHealth makes the health check of gRPC. Support libraries do not have it, but their refusal shows
 // that the process works.
-func (p *Proxy) askHealth(f *function) error {
-	answer, err := health.NewHealthClient(f.conn).Check(p.life, new(health.HealthCheckRequest))
+func (f *function) askHealth(ctx context.Context) error {
+	answer, err := health.NewHealthClient(f.conn).Check(ctx, new(health.HealthCheckRequest))
 	switch {
 	case err != nil && !f.isAlive():
 		return errDisconnected

@@ -29,8 +29,8 @@ func (s *Sidecar) Ready() error {
 }
 
 // askHealth asks the application for its health. Not all have the path, so any answer but 503 will do.
-func (s *Sidecar) askHealth() error {
-	request, err := http.NewRequestWithContext(context.Background(), http.MethodGet, s.base+healthPath, nil)
+func (s *Sidecar) askHealth(ctx context.Context) error {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, s.base+healthPath, nil)
 	if err != nil {
 		return err
 	}

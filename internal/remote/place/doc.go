@@ -26,7 +26,7 @@
 //  7. An attempt that waits has a reason, its Wait. Beside healthy, idle processes that offer its
 //     type it waits for seconds, unless it is in quarantine: for a lease, for a gate, which stays
 //     open for up to 10 s, and in a cluster for the turns of other suspects.
-//  7. A table starts no first attempt of a service in a process whose slots for that service are full.
+//  8. A table starts no first attempt of a service in a process whose slots for that service are full.
 //
 // The package does not bound the time for which an attempt runs, or an actor is deactivated. A node
 // of a cluster sees only its own attempts, and may blame one for the culprit of another node.

@@ -46,8 +46,8 @@ func (c *Conn) sendPing() error {
 }
 
 // ownerWait is the time without the owner of a log group after which a client is not ready. It is
-// longer than the takeover from a lost machine.
-const ownerWait = 10 * time.Second
+// the time that nodes allow for a takeover that loads much data.
+const ownerWait = 30 * time.Second
 
 // Ready returns an error if requests would hang or be refused: the client has no connection, a server
 // that it uses is not ready, or a log group has no owner.
