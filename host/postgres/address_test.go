@@ -104,11 +104,11 @@ func TestEachEscapedPasswordArrivesAndNoOtherOneIsShown(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	const letters = `:/?#@&=%+'\ ,1a`
 	for range 500 {
-		password := ""
+		var chosen []byte
 		for range 1 + random.IntN(4) {
-			password += string(letters[random.IntN(len(letters))])
+			chosen = append(chosen, letters[random.IntN(len(letters))])
 		}
-		password += "secret"
+		password := string(chosen) + "secret"
 		for _, address := range []string{
 			"postgres://" + url.UserPassword("u", password).String() + "@db/prod", "postgres://db/prod?password=" + url.QueryEscape(password),
 			parameters{"host": "db", "password": password}.pairs(),

@@ -75,7 +75,7 @@ func TestWithdrawnKeyExpires(t *testing.T) {
 			if !accepts(old) || provider.fetches.Load() != 1 {
 				t.Errorf("%q: got %d fetches before %v, want 1 and a valid key", c.control, provider.fetches.Load(), c.want)
 			}
-			time.Sleep(1)
+			time.Sleep(time.Nanosecond)
 			if accepts(old) || !accepts(next) {
 				t.Errorf("%q: after %v, want only the new key", c.control, c.want)
 			}

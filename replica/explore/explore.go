@@ -86,7 +86,7 @@ func (m *Model[In, Out]) explore(ordered bool) (result Result, err error) {
 	defer func() {
 		if cause := recover(); cause == ErrLargeState {
 			result, err = Result{Gaps: []string{"a state is too large"}}, ErrLargeState
-		} else if cause == errNeedsOrder && !ordered {
+		} else if failure, _ := cause.(error); errors.Is(failure, errNeedsOrder) && !ordered {
 			result, err = m.explore(true)
 		} else if cause != nil {
 			panic(cause)

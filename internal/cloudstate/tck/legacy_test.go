@@ -138,13 +138,13 @@ func (s *site) watch(p *process, entity, fields string) (await func(text string)
 	lines := bufio.NewScanner(response.Body)
 	return func(text string) {
 		s.t.Helper()
-		got := ""
+		var got []byte
 		for lines.Scan() {
-			if got += lines.Text(); strings.Contains(lines.Text(), text) {
+			if got = append(got, lines.Bytes()...); strings.Contains(lines.Text(), text) {
 				return
 			}
 		}
-		if text != "end" || got != "" || lines.Err() != nil {
+		if text != "end" || len(got) > 0 || lines.Err() != nil {
 			s.t.Fatalf("watcher of %s: got %q and error %v, want %s", entity, got, lines.Err(), text)
 		}
 	}, cancel
