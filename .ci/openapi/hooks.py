@@ -37,6 +37,8 @@ RULES = [
     "set the header ce-",  # the binary mode of CloudEvents
     "invalid (attribute|data_base64|content type)",
     "the attributes have",
+    "want (no control characters|whole characters|RFC 3339)",  # the types of attributes in CloudEvents
+    "the data is no text of type|unsupported charset|correct it, or the content type",  # data that contradicts its type
     "invalid (receiver|url|name of a subscription)",
     "--allow-url",
     "invalid SQL",
