@@ -1,7 +1,10 @@
 package s3
 
 import (
+	"bytes"
 	"context"
+	"errors"
+	"io"
 	"log/slog"
 	"net/http"
 	"sync/atomic"
@@ -30,6 +33,15 @@ var _ http.RoundTripper = (*retries)(nil)
 
 // RoundTrip implements http.RoundTripper.
 func (r *retries) RoundTrip(request *http.Request) (*http.Response, error) {
+	if request.ContentLength > 0 { // after an early answer, the library rewinds a body that the transport still reads
+		content := make([]byte, request.ContentLength)
+		_, err := io.ReadFull(request.Body, content)
+		if err = errors.Join(err, request.Body.Close()); err != nil {
+			return nil, err
+		}
+		request = request.Clone(request.Context())
+		request.Body = io.NopCloser(bytes.NewReader(content))
+	}
 	response, err := r.transport.RoundTrip(request)
 	if err == nil {
 		r.answered.Store(true)
