@@ -332,8 +332,11 @@ func TestACallIsCancelledWithItsCallerIfConfigured(t *testing.T) {
 			_, _ = gone.try(client, http.MethodPost, "/kar/v1/actor/A/x/call/run", "[]")
 		}()
 		time.Sleep(700 * time.Millisecond) // the server gives callers from before its start a lease to return
+		sessions := func() int { return strings.Count(p.ask("GET", "/kar/v1/system/information/sidecars", "").body, "node-") }
+		before := sessions()
 		gone.leave()
 		<-waits
+		crashtest.Eventually(t, "the server knows that the caller has left", func() bool { return sessions() < before })
 		close(g.open)
 		<-held
 		want(t, p.invoke("x", "last", "[]"), 204, "", "")
