@@ -332,7 +332,9 @@ func TestACallIsCancelledWithItsCallerIfConfigured(t *testing.T) {
 			_, _ = gone.try(client, http.MethodPost, "/kar/v1/actor/A/x/call/run", "[]")
 		}()
 		time.Sleep(700 * time.Millisecond) // the server gives callers from before its start a lease to return
-		sessions := func() int { return strings.Count(p.ask("GET", "/kar/v1/system/information/sidecars", "").body, "node-") }
+		sessions := func() int {
+			return strings.Count(p.ask("GET", "/kar/v1/system/information/sidecars", "").body, "node-")
+		}
 		before := sessions()
 		gone.leave()
 		<-waits
