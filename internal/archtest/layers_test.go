@@ -46,7 +46,12 @@ var layers = []struct {
 	{"internal/world/fault", 0},
 	{"internal/world/sim", 0},
 	{"internal/cloudstate/wire", 0},
-	{"internal/cloudstate/wire/*", 1},
+	{"internal/cloudstate/wire/actionmodel", 1},
+	{"internal/cloudstate/wire/crdtmodel", 1},
+	{"internal/cloudstate/wire/legacywire", 1},
+	{"internal/cloudstate/wire/logmodel", 1},
+	{"internal/cloudstate/wire/sourcedmodel", 1},
+	{"internal/cloudstate/wire/valuemodel", 1},
 	{"internal/crashtest/child", 1},
 	{"internal/crashtest/database", 1},
 	{"internal/msg", 1},
@@ -74,7 +79,26 @@ var layers = []struct {
 	{"replica/lab", 6},
 	{"internal/codec", 2},
 	{"internal/engine/repartition", 4}, // works on whole partitions
-	{"internal/engine/*", 2},
+	{"internal/engine/answers", 2},
+	{"internal/engine/archive", 2},
+	{"internal/engine/attempts", 2},
+	{"internal/engine/binding", 2},
+	{"internal/engine/chain", 2},
+	{"internal/engine/change", 2},
+	{"internal/engine/channel", 2},
+	{"internal/engine/deadletter", 2},
+	{"internal/engine/deadlock", 2},
+	{"internal/engine/listing", 2},
+	{"internal/engine/lock", 2},
+	{"internal/engine/ordered", 2},
+	{"internal/engine/output", 2},
+	{"internal/engine/placement", 2},
+	{"internal/engine/rewind", 2},
+	{"internal/engine/runs", 2},
+	{"internal/engine/scan", 2},
+	{"internal/engine/stats", 2},
+	{"internal/engine/timers", 2},
+	{"internal/engine/watch", 2},
 	{"internal/service/entries", 2},
 	{"internal/engine", 3},
 	{"internal/marks", 2},
@@ -93,7 +117,9 @@ var layers = []struct {
 	{"internal/cluster/relay", 5},
 	{"internal/cluster/link", 5},
 	{"internal/cluster/authority", 0},
-	{"internal/cluster/*", 4},
+	{"internal/cluster/plan", 4},
+	{"internal/cluster/watch", 4},
+	{"internal/cluster/wire", 4},
 	{"internal/executor", 4},
 	{"internal/ingress/pending", 4},
 	{"internal/topic", 4},
@@ -115,7 +141,8 @@ var layers = []struct {
 	{"internal/recovery", 5},
 	{"internal/httpapi", 6},
 	{"internal/console/input", 1},
-	{"internal/console/*", 0},
+	{"internal/console/show", 0},
+	{"internal/console/timeline", 0},
 	{"internal/console", 6},
 	{"internal/leader", 6},
 	{"internal/kar/frontend", 6},
@@ -133,7 +160,10 @@ var layers = []struct {
 	{"internal/cli/backupcli", 8},
 	{"internal/backup/s3", 9}, // only commands import it
 	{"internal/world/datacenter", 6},
-	{"internal/world/*", 2},
+	{"internal/world/agenda", 2},
+	{"internal/world/explore", 2},
+	{"internal/world/standstill", 2},
+	{"internal/world/trace", 2},
 	{"internal/world", 7},
 	{"internal/cloudstate/transcode", 2},
 	{"internal/cloudstate/gateway", 7},
@@ -241,7 +271,7 @@ func sameExample(a, b string) bool {
 
 // rootImports are packages that the root may import, beside internal/service and the
 // packages in it.
-var rootImports = []string{"client", "internal/httpapi/answer", "internal/keyring", "internal/msg", "internal/program", "internal/workflow"}
+var rootImports = []string{"client", "internal/httpapi/answer", "internal/keyring", "internal/msg", "internal/program", "internal/service/plain", "internal/workflow"}
 
 func checkRootImports(m *module) (found []violation) {
 	for _, s := range m.production() {

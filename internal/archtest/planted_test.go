@@ -154,7 +154,7 @@ var planted = map[string][]plant{
 		{"a partition with a network", one("internal/partition/x.go", "package partition\nimport _ \"net\"\n"), "imports net"},
 		{"a table of the engine that logs", one("internal/engine/table/x.go", "package table\nimport _ \"log/slog\"\n"), "imports log/slog"},
 		{"an engine with the old random source", one("internal/engine/x.go", "package engine\nimport _ \"math/rand\"\n"), "imports math/rand"},
-		{"a partition that imports the driver", importing("internal/partition/x.go", "partition", "internal/partition/driver"), "partition/driver"},
+		{"a partition that imports the driver", importing("internal/partition/x.go", "partition", "internal/partition/driver"), "internal/partition/driver"},
 		{"a driver with locks", one("internal/partition/driver/x.go", "package driver\nimport _ \"sync\"\n"), ""},
 		{"a test of the engine with locks", one("internal/engine/x_test.go", "package engine\nimport _ \"sync\"\n"), ""},
 		{"an engine with messages", importing("internal/engine/x.go", "engine", "internal/msg", "internal/invariant"), ""},
