@@ -3,7 +3,7 @@ package holdfast
 import (
 	"reflect"
 
-	"github.com/holdfast-io/holdfast/internal/keyring"
+	"github.com/holdfast-io/holdfast/internal/base/keyring"
 	"github.com/holdfast-io/holdfast/internal/service"
 	"github.com/holdfast-io/holdfast/internal/service/entries"
 	"github.com/holdfast-io/holdfast/internal/service/loss"

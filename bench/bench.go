@@ -11,7 +11,7 @@ import (
 	"sync"
 	"syscall"
 
-	"github.com/holdfast-io/holdfast/internal/node/heap"
+	"github.com/holdfast-io/holdfast/internal/base/heap"
 )
 
 // Run runs the workloads of the options and prints a line for each to stdout. It shows the

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast"
-	"github.com/holdfast-io/holdfast/internal/remote/launcher"
+	"github.com/holdfast-io/holdfast/internal/base/launcher"
 )
 
 // noInput is the input of a read that has none.

@@ -11,12 +11,12 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/base/heap"
 	"github.com/holdfast-io/holdfast/internal/cloudstate/baseline"
 	"github.com/holdfast-io/holdfast/internal/cloudstate/gateway"
 	"github.com/holdfast-io/holdfast/internal/cloudstate/model"
 	"github.com/holdfast-io/holdfast/internal/cloudstate/proxy"
 	"github.com/holdfast-io/holdfast/internal/cloudstate/spec"
-	"github.com/holdfast-io/holdfast/internal/node/heap"
 	"github.com/holdfast-io/holdfast/internal/remote/runner"
 )
 

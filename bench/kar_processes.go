@@ -18,9 +18,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/base/heap"
 	"github.com/holdfast-io/holdfast/internal/codec"
 	"github.com/holdfast-io/holdfast/internal/kar/sidecar"
-	"github.com/holdfast-io/holdfast/internal/node/heap"
 	"github.com/holdfast-io/holdfast/internal/remote"
 	"github.com/holdfast-io/holdfast/internal/remote/session"
 	"github.com/holdfast-io/holdfast/server"

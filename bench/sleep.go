@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast"
-	"github.com/holdfast-io/holdfast/internal/retry"
+	"github.com/holdfast-io/holdfast/internal/base/retry"
 )
 
 // sleepResult is the line of the workload sleep.

@@ -11,7 +11,7 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/holdfast-io/holdfast/internal/retry"
+	"github.com/holdfast-io/holdfast/internal/base/retry"
 )
 
 // The operations of [Watch]. They wait until their target has another version than Request.Version.

@@ -8,8 +8,8 @@ import (
 	"net/http"
 	"net/url"
 
+	"github.com/holdfast-io/holdfast/internal/base/retry"
 	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
-	"github.com/holdfast-io/holdfast/internal/retry"
 )
 
 // workflowCalls maps the operations on workflows and events to their translations.

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/holdfast-io/holdfast/internal/textfile"
+	"github.com/holdfast-io/holdfast/internal/base/textfile"
 )
 
 // updateVariable is the environment variable that makes Golden write its file.

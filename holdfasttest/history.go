@@ -11,10 +11,10 @@ import (
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/base/textfile"
 	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
-	"github.com/holdfast-io/holdfast/internal/textfile"
 )
 
 // Histories runs recorded workflows again with the code of the app, and fails the test

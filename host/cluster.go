@@ -5,7 +5,7 @@ import (
 	"encoding/hex"
 	"errors"
 
-	"github.com/holdfast-io/holdfast/internal/cluster/authority"
+	"github.com/holdfast-io/holdfast/internal/base/authority"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 

@@ -22,7 +22,7 @@ import (
 	"github.com/holdfast-io/holdfast/host/raft"
 	"github.com/holdfast-io/holdfast/internal/access"
 	"github.com/holdfast-io/holdfast/internal/access/accesstest"
-	"github.com/holdfast-io/holdfast/internal/access/login"
+	"github.com/holdfast-io/holdfast/internal/base/login"
 	"github.com/holdfast-io/holdfast/internal/crashtest/database"
 	"github.com/holdfast-io/holdfast/internal/fulltest"
 	"github.com/holdfast-io/holdfast/internal/httpapi"

@@ -10,8 +10,8 @@ import (
 	"slices"
 
 	"github.com/holdfast-io/holdfast"
-	"github.com/holdfast-io/holdfast/internal/access/login"
-	"github.com/holdfast-io/holdfast/internal/keyring"
+	"github.com/holdfast-io/holdfast/internal/base/keyring"
+	"github.com/holdfast-io/holdfast/internal/base/login"
 	"github.com/holdfast-io/holdfast/internal/node/census"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/host/postgres"
-	"github.com/holdfast-io/holdfast/internal/bind"
+	"github.com/holdfast-io/holdfast/internal/base/bind"
 	"github.com/holdfast-io/holdfast/internal/engine"
 	"github.com/holdfast-io/holdfast/internal/httpapi"
 	"github.com/holdfast-io/holdfast/internal/msg"

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/holdfast-io/holdfast/internal/textfile"
+	"github.com/holdfast-io/holdfast/internal/base/textfile"
 )
 
 const clusterFileHelp = "`file` with the value of --cluster, so that no argument has a password"

@@ -18,12 +18,12 @@ import (
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/host"
-	"github.com/holdfast-io/holdfast/internal/days"
-	"github.com/holdfast-io/holdfast/internal/excerpt"
-	"github.com/holdfast-io/holdfast/internal/httpapi/web"
-	"github.com/holdfast-io/holdfast/internal/keyring"
-	"github.com/holdfast-io/holdfast/internal/node/heap"
-	"github.com/holdfast-io/holdfast/internal/terminal"
+	"github.com/holdfast-io/holdfast/internal/base/days"
+	"github.com/holdfast-io/holdfast/internal/base/excerpt"
+	"github.com/holdfast-io/holdfast/internal/base/heap"
+	"github.com/holdfast-io/holdfast/internal/base/keyring"
+	"github.com/holdfast-io/holdfast/internal/base/terminal"
+	"github.com/holdfast-io/holdfast/internal/base/web"
 	"github.com/holdfast-io/holdfast/internal/topic"
 )
 

@@ -9,9 +9,9 @@ import (
 	"sync"
 
 	"github.com/holdfast-io/holdfast/internal/access"
+	"github.com/holdfast-io/holdfast/internal/base/readiness"
 	"github.com/holdfast-io/holdfast/internal/httpapi"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/readiness"
 )
 
 // concealedMax limits the list of logged failures. A failure that is no longer in the list

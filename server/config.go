@@ -12,8 +12,8 @@ import (
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/base/web"
 	"github.com/holdfast-io/holdfast/internal/httpapi"
-	"github.com/holdfast-io/holdfast/internal/httpapi/web"
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/survey"
 	"github.com/holdfast-io/holdfast/internal/topic"

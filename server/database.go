@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/host"
-	"github.com/holdfast-io/holdfast/internal/readiness"
-	"github.com/holdfast-io/holdfast/internal/retry"
+	"github.com/holdfast-io/holdfast/internal/base/readiness"
+	"github.com/holdfast-io/holdfast/internal/base/retry"
 )
 
 // DatabaseWaitDefault is the default of Config.DatabaseWait.

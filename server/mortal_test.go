@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast"
+	"github.com/holdfast-io/holdfast/internal/base/launcher"
 	"github.com/holdfast-io/holdfast/internal/crashtest/child"
-	"github.com/holdfast-io/holdfast/internal/remote/launcher"
 )
 
 // deadly is the exit code of a process that a handler has ended.

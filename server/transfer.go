@@ -16,8 +16,8 @@ import (
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/host/embedded"
 	"github.com/holdfast-io/holdfast/host/postgres"
-	"github.com/holdfast-io/holdfast/internal/keyring"
-	"github.com/holdfast-io/holdfast/internal/terminal"
+	"github.com/holdfast-io/holdfast/internal/base/keyring"
+	"github.com/holdfast-io/holdfast/internal/base/terminal"
 	"github.com/holdfast-io/holdfast/internal/transfer"
 )
 

@@ -10,8 +10,8 @@ import (
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/host/embedded"
+	"github.com/holdfast-io/holdfast/internal/base/simdisk"
 	"github.com/holdfast-io/holdfast/internal/world"
-	"github.com/holdfast-io/holdfast/internal/world/sim"
 )
 
 var (
@@ -31,7 +31,7 @@ func pageApp() *holdfast.App {
 // checkpoint. The volume has 15 MB instead of 120 MB, and all sizes are an eighth of the defaults.
 func TestLogDoesNotFillASmallVolume(t *testing.T) {
 	t.Parallel()
-	disk := sim.NewDisk(1)
+	disk := simdisk.NewDisk(1)
 	disk.SetCapacity(15_000_000)
 	h, err := embedded.Open(embedded.Config{
 		Dir: "data", Identity: host.Identity{Partitions: 4}, FS: world.Filesystem(disk),

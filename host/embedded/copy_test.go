@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/base/simdisk"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/world/sim"
 )
 
 // The process dies at each operation of an Append that spans segments and epochs. The power is cut
@@ -18,7 +18,7 @@ func TestCopyKeepsItsFramesWhereverAppendIsInterrupted(t *testing.T) {
 		previous = frames[i].Hash()
 	}
 	for seed := range uint64(160) {
-		disk := sim.NewDisk(seed)
+		disk := simdisk.NewDisk(seed)
 		config := Config{
 			Dir: "/data", Identity: host.Identity{Partitions: 1}, FS: simulated{disk}, FrameBytesMax: 8 << 10, SegmentBytes: 32 << 10,
 			LockWait: -1, Background: func(work func()) { work() },
@@ -47,7 +47,7 @@ func TestCopyKeepsItsFramesWhereverAppendIsInterrupted(t *testing.T) {
 		if disk.Crash(); seed%2 == 0 {
 			_, count = open(count)
 		}
-		disk.PowerCut(sim.KeepSome(seed))
+		disk.PowerCut(simdisk.KeepSome(seed))
 		c, count = open(count)
 		if err = errors.Join(err, c.Append(frames[count:])); err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
@@ -55,7 +55,7 @@ func TestCopyKeepsItsFramesWhereverAppendIsInterrupted(t *testing.T) {
 		if err := c.Append(frames[:1]); !errors.Is(err, host.ErrConflict) {
 			t.Fatalf("append an old frame: got %v, want ErrConflict", err)
 		}
-		disk.PowerCut(sim.KeepNone)
+		disk.PowerCut(simdisk.KeepNone)
 		open(len(frames))
 	}
 }

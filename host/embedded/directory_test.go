@@ -15,11 +15,11 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/host"
-	"github.com/holdfast-io/holdfast/internal/world/sim"
+	"github.com/holdfast-io/holdfast/internal/base/simdisk"
 )
 
 // writeFile replaces a file of a simulated disk.
-func writeFile(t testing.TB, disk *sim.Disk, name, content string) {
+func writeFile(t testing.TB, disk *simdisk.Disk, name, content string) {
 	t.Helper()
 	f, err := disk.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_TRUNC)
 	if err == nil {
@@ -31,7 +31,7 @@ func writeFile(t testing.TB, disk *sim.Disk, name, content string) {
 }
 
 // removeAll removes the files with the prefix.
-func removeAll(t testing.TB, disk *sim.Disk, prefix string) {
+func removeAll(t testing.TB, disk *simdisk.Disk, prefix string) {
 	t.Helper()
 	for _, file := range disk.Files() {
 		if !strings.HasPrefix(file.Name, prefix) {
@@ -46,47 +46,47 @@ func removeAll(t testing.TB, disk *sim.Disk, prefix string) {
 func TestOpenErrorNamesProblemAndRemedy(t *testing.T) {
 	for _, tc := range []struct {
 		name  string
-		spoil func(t *testing.T, disk *sim.Disk, config *Config)
+		spoil func(t *testing.T, disk *simdisk.Disk, config *Config)
 		is    error
 		words []string
 	}{
-		{"no directory named", func(_ *testing.T, _ *sim.Disk, c *Config) { c.Dir = "" }, nil, []string{"Dir is empty"}},
-		{"too many partitions", func(_ *testing.T, _ *sim.Disk, c *Config) { c.Identity.Partitions = 5000 }, nil, []string{"5000", "1 to 1024"}},
-		{"another number of partitions", func(_ *testing.T, _ *sim.Disk, c *Config) { c.Identity.Partitions = 5 },
+		{"no directory named", func(_ *testing.T, _ *simdisk.Disk, c *Config) { c.Dir = "" }, nil, []string{"Dir is empty"}},
+		{"too many partitions", func(_ *testing.T, _ *simdisk.Disk, c *Config) { c.Identity.Partitions = 5000 }, nil, []string{"5000", "1 to 1024"}},
+		{"another number of partitions", func(_ *testing.T, _ *simdisk.Disk, c *Config) { c.Identity.Partitions = 5 },
 			host.ErrIncompatible, []string{"/data/FORMAT", "has 4 partitions", "the configuration 5", "set 4"}},
-		{"another host", func(t *testing.T, d *sim.Disk, _ *Config) {
+		{"another host", func(t *testing.T, d *simdisk.Disk, _ *Config) {
 			writeFile(t, d, "/data/FORMAT", string(sumLine([]byte("holdfast data directory\nformat 1\nreader 1\nhost raft\npartitions 4\n"))))
 		}, host.ErrIncompatible, []string{`host "raft"`, `this is host "embedded"`}},
-		{"a newer format", func(t *testing.T, d *sim.Disk, _ *Config) {
+		{"a newer format", func(t *testing.T, d *simdisk.Disk, _ *Config) {
 			writeFile(t, d, "/data/FORMAT", string(sumLine([]byte("holdfast data directory\nformat 9\nreader 7\nsomething new\n"))))
 		}, host.ErrIncompatible, []string{"format 9", "reads format 7", "reads up to 1", "use the version of holdfast"}},
-		{"a damaged FORMAT", func(t *testing.T, d *sim.Disk, _ *Config) { writeFile(t, d, "/data/FORMAT", "holdfast") },
+		{"a damaged FORMAT", func(t *testing.T, d *simdisk.Disk, _ *Config) { writeFile(t, d, "/data/FORMAT", "holdfast") },
 			host.ErrCorrupt, []string{"/data/FORMAT", "checksum"}},
-		{"a missing FORMAT", func(t *testing.T, d *sim.Disk, _ *Config) { removeAll(t, d, "/data/FORMAT") },
+		{"a missing FORMAT", func(t *testing.T, d *simdisk.Disk, _ *Config) { removeAll(t, d, "/data/FORMAT") },
 			host.ErrCorrupt, []string{"/data/FORMAT", "missing", "restore"}},
-		{"a missing log", func(t *testing.T, d *sim.Disk, _ *Config) { removeAll(t, d, "/data/log/") },
+		{"a missing log", func(t *testing.T, d *simdisk.Disk, _ *Config) { removeAll(t, d, "/data/log/") },
 			host.ErrCorrupt, []string{"/data/log", "missing"}},
-		{"a missing segment", func(t *testing.T, d *sim.Disk, _ *Config) { removeAll(t, d, segmentName("/data", 2)) },
+		{"a missing segment", func(t *testing.T, d *simdisk.Disk, _ *Config) { removeAll(t, d, segmentName("/data", 2)) },
 			host.ErrCorrupt, []string{segmentName("/data", 2), "missing"}},
-		{"a missing last segment", func(t *testing.T, d *sim.Disk, _ *Config) { removeAll(t, d, segmentName("/data", 3)) },
+		{"a missing last segment", func(t *testing.T, d *simdisk.Disk, _ *Config) { removeAll(t, d, segmentName("/data", 3)) },
 			host.ErrCorrupt, []string{segmentName("/data", 2), "next segment is missing", "backup"}},
-		{"an emptied segment", func(t *testing.T, d *sim.Disk, _ *Config) { writeFile(t, d, segmentName("/data", 3), "") },
+		{"an emptied segment", func(t *testing.T, d *simdisk.Disk, _ *Config) { writeFile(t, d, segmentName("/data", 3), "") },
 			host.ErrCorrupt, []string{segmentName("/data", 3), "truncated to 0 bytes"}},
-		{"a missing manifest", func(t *testing.T, d *sim.Disk, _ *Config) { removeAll(t, d, "/data/checkpoints/MANIFEST") },
+		{"a missing manifest", func(t *testing.T, d *simdisk.Disk, _ *Config) { removeAll(t, d, "/data/checkpoints/MANIFEST") },
 			host.ErrCorrupt, []string{"MANIFEST", "missing"}},
-		{"a directory with other files", func(t *testing.T, d *sim.Disk, c *Config) {
+		{"a directory with other files", func(t *testing.T, d *simdisk.Disk, c *Config) {
 			c.Dir = "/elsewhere"
 			if err := d.MkdirAll("/elsewhere"); err != nil {
 				t.Fatal(err)
 			}
 			writeFile(t, d, "/elsewhere/letter.txt", "dear")
 		}, host.ErrIncompatible, []string{"letter.txt", "empty or a new directory"}},
-		{"no permission", func(_ *testing.T, d *sim.Disk, _ *Config) {
-			d.Intercept(func(op sim.Op) sim.Fault {
-				if op.Kind == sim.OpOpen {
-					return sim.Fault{Err: syscall.EACCES}
+		{"no permission", func(_ *testing.T, d *simdisk.Disk, _ *Config) {
+			d.Intercept(func(op simdisk.Op) simdisk.Fault {
+				if op.Kind == simdisk.OpOpen {
+					return simdisk.Fault{Err: syscall.EACCES}
 				}
-				return sim.Fault{}
+				return simdisk.Fault{}
 			})
 		}, fs.ErrPermission, []string{"permission denied", "the user that runs this program"}},
 	} {
@@ -140,7 +140,7 @@ func TestRefusedOpenChangesNoFiles(t *testing.T) {
 
 func TestOpenWaitsUntilAnotherProcessHasClosedTheDirectory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		disk := sim.NewDisk(1)
+		disk := simdisk.NewDisk(1)
 		config := simulatedConfig(disk)
 		config.LockWait = 0 // the default
 		first := mustOpenHost(t, config)
@@ -200,7 +200,7 @@ func TestIdleDirectoryIsSmall(t *testing.T) {
 
 func TestDirectoryCanBeMovedToAnotherPathAndDisk(t *testing.T) {
 	disk := simulatedDirectory(t, true)
-	moved := sim.NewDisk(2)
+	moved := simdisk.NewDisk(2)
 	for _, directory := range []string{"/other", "/other/log", "/other/checkpoints"} {
 		if err := moved.MkdirAll(directory); err != nil {
 			t.Fatal(err)
@@ -225,7 +225,7 @@ func TestDirectoryCanBeMovedToAnotherPathAndDisk(t *testing.T) {
 // though the first start had left names only in the cache.
 func TestNamesFromAnInterruptedFirstStartAreMadeDurable(t *testing.T) {
 	for operations := int64(1); ; operations++ {
-		disk := sim.NewDisk(uint64(operations))
+		disk := simdisk.NewDisk(uint64(operations))
 		config := simulatedConfig(disk)
 		disk.StopAfter(operations)
 		_, err := Open(config)
@@ -235,7 +235,7 @@ func TestNamesFromAnInterruptedFirstStartAreMadeDurable(t *testing.T) {
 			t.Fatalf("stopped after %d operations, the second start: %v", operations, failed)
 		}
 		appendFrames(t, second, 1, 100)
-		disk.PowerCut(sim.KeepNone)
+		disk.PowerCut(simdisk.KeepNone)
 		third, failed := Open(config)
 		if failed != nil {
 			t.Fatalf("stopped after %d operations, after a power cut: %v", operations, failed)

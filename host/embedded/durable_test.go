@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/host"
-	"github.com/holdfast-io/holdfast/internal/world/sim"
+	"github.com/holdfast-io/holdfast/internal/base/simdisk"
 )
 
 // goldenNotes writes the notes of a process whose last frame is 7.
@@ -119,19 +119,19 @@ func TestLostLogIsReportedEvenIfOnlyTheMarksAreLeft(t *testing.T) {
 func TestAcceptLossOpensADamagedLog(t *testing.T) {
 	for _, tc := range []struct {
 		name  string
-		spoil func(t *testing.T, disk *sim.Disk, last string)
+		spoil func(t *testing.T, disk *simdisk.Disk, last string)
 	}{
-		{"a blank page", func(t *testing.T, disk *sim.Disk, last string) { must(t, disk.Blank(last, pageBytes)) }},
-		{"a flipped bit with frames behind it", func(t *testing.T, disk *sim.Disk, last string) { must(t, disk.Damage(last, pageBytes+1500, 1)) }},
-		{"a file that is cut short", func(t *testing.T, disk *sim.Disk, last string) {
+		{"a blank page", func(t *testing.T, disk *simdisk.Disk, last string) { must(t, disk.Blank(last, pageBytes)) }},
+		{"a flipped bit with frames behind it", func(t *testing.T, disk *simdisk.Disk, last string) { must(t, disk.Damage(last, pageBytes+1500, 1)) }},
+		{"a file that is cut short", func(t *testing.T, disk *simdisk.Disk, last string) {
 			f, err := disk.OpenFile(last, os.O_RDWR)
 			must(t, err)
 			must(t, f.Truncate(pageBytes+1500))
 		}},
-		{"a missing segment", func(t *testing.T, disk *sim.Disk, last string) { removeAll(t, disk, last) }},
+		{"a missing segment", func(t *testing.T, disk *simdisk.Disk, last string) { removeAll(t, disk, last) }},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			disk := sim.NewDisk(1)
+			disk := simdisk.NewDisk(1)
 			config := simulatedConfig(disk)
 			h := mustOpenHost(t, config)
 			for h.log.segments[len(h.log.segments)-1].number < 2 {
@@ -153,7 +153,7 @@ func TestAcceptLossOpensADamagedLog(t *testing.T) {
 				t.Errorf("got %+v, want the loss of %v", found, lost.Loss)
 			}
 			appendFrames(t, h, lost.First+1, 1000)
-			disk.PowerCut(sim.KeepNone)
+			disk.PowerCut(simdisk.KeepNone)
 			config.AcceptLoss = host.Loss{}
 			h = mustOpenHost(t, config)
 			if h.log.lastNumber != lost.First+1 {

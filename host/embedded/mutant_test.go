@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/host/hosttest"
-	"github.com/holdfast-io/holdfast/internal/invariant"
+	"github.com/holdfast-io/holdfast/internal/base/invariant"
 )
 
 func TestSuiteReportsPlantedBugs(t *testing.T) {

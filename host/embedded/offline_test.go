@@ -13,13 +13,13 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/base/simdisk"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/world/sim"
 )
 
 // simulatedConfig returns the configuration of a small host on a simulated disk, without
 // goroutines.
-func simulatedConfig(disk *sim.Disk) Config {
+func simulatedConfig(disk *simdisk.Disk) Config {
 	return Config{
 		Dir: "/data", Identity: host.Identity{Partitions: 4}, FS: simulated{disk},
 		Random:        rand.NewChaCha8([32]byte{1}),
@@ -72,8 +72,8 @@ func publishSome(t testing.TB, h *Host, version msg.Index, frame msg.FrameNumber
 
 // simulatedDirectory returns a disk with a data directory of several segments and
 // checkpoints. Its last process has closed it, or has crashed.
-func simulatedDirectory(t testing.TB, closed bool) *sim.Disk {
-	disk := sim.NewDisk(1)
+func simulatedDirectory(t testing.TB, closed bool) *simdisk.Disk {
+	disk := simdisk.NewDisk(1)
 	h := mustOpenHost(t, simulatedConfig(disk))
 	appendFrames(t, h, 12, 1000)
 	publishSome(t, h, 1, 3)
@@ -143,11 +143,11 @@ func TestVerifyReportsWhereOpenCutsOffATornFrame(t *testing.T) {
 	appendFrames(t, h, 21, 100)
 	end := h.log.offset
 	name := h.log.segments[len(h.log.segments)-1].name
-	disk.Intercept(func(op sim.Op) sim.Fault {
-		if op.Kind == sim.OpWrite {
-			return sim.Fault{Err: errors.New("the power goes"), Bytes: 150}
+	disk.Intercept(func(op simdisk.Op) simdisk.Fault {
+		if op.Kind == simdisk.OpWrite {
+			return simdisk.Fault{Err: errors.New("the power goes"), Bytes: 150}
 		}
-		return sim.Fault{}
+		return simdisk.Fault{}
 	})
 	f := host.Frame{Epoch: h.log.epoch, Number: 22, Previous: h.log.hash.wait(), Payload: bytes.Repeat([]byte{1}, 500)}
 	if err := h.log.Append(&f); err == nil {

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 
 	"github.com/holdfast-io/holdfast/host"
-	"github.com/holdfast-io/holdfast/internal/invariant"
+	"github.com/holdfast-io/holdfast/internal/base/invariant"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 

@@ -6,11 +6,11 @@ import (
 	"io"
 
 	"github.com/holdfast-io/holdfast/host"
-	"github.com/holdfast-io/holdfast/internal/world/sim"
+	"github.com/holdfast-io/holdfast/internal/base/simdisk"
 )
 
 // simulated implements FS with a simulated disk.
-type simulated struct{ *sim.Disk }
+type simulated struct{ *simdisk.Disk }
 
 var _ FS = simulated{}
 
@@ -24,7 +24,7 @@ func (s simulated) OpenFile(name string, flag int) (File, error) {
 
 func (s simulated) Lock(name string) (io.Closer, error) {
 	l, err := s.Disk.Lock(name)
-	if errors.Is(err, sim.ErrLocked) {
+	if errors.Is(err, simdisk.ErrLocked) {
 		return nil, fmt.Errorf("%w: %w", host.ErrInUse, err)
 	}
 	if err != nil {
@@ -35,7 +35,7 @@ func (s simulated) Lock(name string) (io.Closer, error) {
 
 func (s simulated) Holder(name string) (string, error) {
 	l, err := s.Disk.Lock(name)
-	if errors.Is(err, sim.ErrLocked) {
+	if errors.Is(err, simdisk.ErrLocked) {
 		return "a simulated process", nil
 	}
 	if err != nil {

@@ -11,30 +11,30 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/base/simdisk"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/world/sim"
 )
 
 // stalling blocks operations on names with a suffix until gate is closed.
 type stalling struct {
-	kind   sim.OpKind
+	kind   simdisk.OpKind
 	suffix string
 	gate   chan struct{}
 }
 
-func stall(disk *sim.Disk, kind sim.OpKind, suffix string) *stalling {
+func stall(disk *simdisk.Disk, kind simdisk.OpKind, suffix string) *stalling {
 	s := &stalling{kind, suffix, make(chan struct{})}
-	disk.Intercept(func(op sim.Op) sim.Fault {
+	disk.Intercept(func(op simdisk.Op) simdisk.Fault {
 		if op.Kind == s.kind && strings.HasSuffix(op.Name, s.suffix) {
 			<-s.gate
 		}
-		return sim.Fault{}
+		return simdisk.Fault{}
 	})
 	return s
 }
 
 // backgroundConfig returns simulatedConfig with background goroutines.
-func backgroundConfig(disk *sim.Disk) Config {
+func backgroundConfig(disk *simdisk.Disk) Config {
 	config := simulatedConfig(disk)
 	config.Background = nil
 	config.FrameBytesMax, config.SegmentBytes = 4<<10, 16<<10
@@ -43,10 +43,10 @@ func backgroundConfig(disk *sim.Disk) Config {
 
 func TestAppendWaitsAtHalfASegmentUntilTheNextIsReserved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		disk := sim.NewDisk(1)
+		disk := simdisk.NewDisk(1)
 		h := mustOpenHost(t, backgroundConfig(disk))
 		synctest.Wait()
-		stalled := stall(disk, sim.OpAllocate, spareSuffix+newSuffix)
+		stalled := stall(disk, simdisk.OpAllocate, spareSuffix+newSuffix)
 		done := 0
 		go func() {
 			for range 40 {
@@ -73,10 +73,10 @@ func TestAppendWaitsAtHalfASegmentUntilTheNextIsReserved(t *testing.T) {
 
 func TestAppendDoesNotWaitUntilTheNextSegmentIsZeroed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		disk := sim.NewDisk(1)
+		disk := simdisk.NewDisk(1)
 		h := mustOpenHost(t, backgroundConfig(disk))
 		synctest.Wait()
-		stalled := stall(disk, sim.OpWrite, spareSuffix+newSuffix)
+		stalled := stall(disk, simdisk.OpWrite, spareSuffix+newSuffix)
 		done := 0
 		go func() {
 			for range 40 {
@@ -99,10 +99,10 @@ func TestAppendDoesNotWaitUntilTheNextSegmentIsZeroed(t *testing.T) {
 
 func TestCloseWaitsForBackgroundWork(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		disk := sim.NewDisk(1)
+		disk := simdisk.NewDisk(1)
 		h := mustOpenHost(t, backgroundConfig(disk))
 		synctest.Wait()
-		stalled := stall(disk, sim.OpAllocate, spareSuffix+newSuffix)
+		stalled := stall(disk, simdisk.OpAllocate, spareSuffix+newSuffix)
 		go func() {
 			for len(h.log.segments) < 2 {
 				appendOne(t, h, 1000)
@@ -129,7 +129,7 @@ func TestCloseWaitsForBackgroundWork(t *testing.T) {
 }
 
 func TestTrimmedSegmentsAreReused(t *testing.T) {
-	disk := sim.NewDisk(1)
+	disk := simdisk.NewDisk(1)
 	h := mustOpenHost(t, simulatedConfig(disk))
 	made := 0
 	for number := msg.FrameNumber(1); number < 400; number++ {
@@ -138,11 +138,11 @@ func TestTrimmedSegmentsAreReused(t *testing.T) {
 			t.Fatal(err)
 		}
 		if number == 100 {
-			disk.Intercept(func(op sim.Op) sim.Fault {
-				if op.Kind == sim.OpCreate {
+			disk.Intercept(func(op simdisk.Op) simdisk.Fault {
+				if op.Kind == simdisk.OpCreate {
 					made++
 				}
-				return sim.Fault{}
+				return simdisk.Fault{}
 			})
 		}
 	}
@@ -167,7 +167,7 @@ func (f freeCounter) Free(directory string) (int64, error) {
 }
 
 func TestRoomRetriesOnceASecondOnAFullDisk(t *testing.T) {
-	disk := sim.NewDisk(1)
+	disk := simdisk.NewDisk(1)
 	now := time.Unix(1, 0)
 	config := simulatedConfig(disk)
 	config.Now = func() time.Time { return now }
@@ -200,7 +200,7 @@ func TestRoomRetriesOnceASecondOnAFullDisk(t *testing.T) {
 // TestLargeFrameIsStoredWholeOrNotAtAll checks frames over bufferBytes, which need two
 // writes.
 func TestLargeFrameIsStoredWholeOrNotAtAll(t *testing.T) {
-	disk := sim.NewDisk(1)
+	disk := simdisk.NewDisk(1)
 	config := simulatedConfig(disk)
 	config.FrameBytesMax, config.SegmentBytes, config.FirstSegmentBytes = 3<<20, 7<<20, 64<<10
 	h := mustOpenHost(t, config)
@@ -226,7 +226,7 @@ func TestLargeFrameIsStoredWholeOrNotAtAll(t *testing.T) {
 	}
 	for seed := range uint64(20) {
 		cut := disk.Clone()
-		cut.PowerCut(sim.KeepSome(seed))
+		cut.PowerCut(simdisk.KeepSome(seed))
 		if seed == 0 {
 			cut = disk.Clone() // without a power cut
 		}

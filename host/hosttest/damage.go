@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/base/simdisk"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/world/sim"
 )
 
 // damageCases flip bits, blank pages and truncate files.
@@ -84,8 +84,8 @@ func blankPages(tb testing.TB, h Harness) {
 // interrupted write, but all frames before it must stay.
 func blankPagesCut(tb testing.TB, h Harness) {
 	m := manySmall(tb, h)
-	m.cut(sim.KeepNone)
-	const perPage = 2 + sim.PageBytes/smallBytes // 2: frames that begin or end on another page
+	m.cut(simdisk.KeepNone)
+	const perPage = 2 + simdisk.PageBytes/smallBytes // 2: frames that begin or end on another page
 	m.blankAll(func(name string, offset int64, b *machine) {
 		if _, wrong := b.afterDamage(nil, perPage); wrong != nil {
 			tb.Errorf("page at byte %d of %s is blank: %v", offset, name, wrong)
@@ -100,7 +100,7 @@ func (m *machine) blankAll(check func(name string, offset int64, b *machine)) {
 		if m.harness.Unchecked != nil && m.harness.Unchecked(path.Base(file.Name)) {
 			continue
 		}
-		for offset := int64(0); offset < file.Bytes; offset += sim.PageBytes {
+		for offset := int64(0); offset < file.Bytes; offset += simdisk.PageBytes {
 			b := m.branch()
 			if err := b.Disk.Blank(file.Name, offset); err != nil {
 				m.Fatal(err)
@@ -132,7 +132,7 @@ func damageCheckpoint(tb testing.TB, h Harness) {
 const zeroStride = 31
 
 // zeros reports for each byte of a file whether all bytes near it are zero.
-func (m *machine) zeros(file sim.FileSize) []bool {
+func (m *machine) zeros(file simdisk.FileSize) []bool {
 	m.Helper()
 	const near = 80
 	f, err := m.Disk.OpenFile(file.Name, os.O_RDONLY)

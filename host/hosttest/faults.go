@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/host"
-	"github.com/holdfast-io/holdfast/internal/world/sim"
+	"github.com/holdfast-io/holdfast/internal/base/simdisk"
 )
 
 // faultCases use a disk that fails or is full.
@@ -24,33 +24,33 @@ var faultCases = []Case{
 }
 
 // failNth returns a hook that makes one operation fail if it changes the disk.
-func failNth(number int64, failed *bool) func(sim.Op) sim.Fault {
-	return func(op sim.Op) sim.Fault {
+func failNth(number int64, failed *bool) func(simdisk.Op) simdisk.Fault {
+	return func(op simdisk.Op) simdisk.Fault {
 		switch op.Kind {
-		case sim.OpOpen, sim.OpRead, sim.OpReadDir, sim.OpSize, sim.OpLock, sim.OpMap:
-			return sim.Fault{}
+		case simdisk.OpOpen, simdisk.OpRead, simdisk.OpReadDir, simdisk.OpSize, simdisk.OpLock, simdisk.OpMap:
+			return simdisk.Fault{}
 		}
 		if op.Number != number {
-			return sim.Fault{}
+			return simdisk.Fault{}
 		}
 		*failed = true
-		return sim.Fault{Err: syscall.EIO, Bytes: op.Bytes / 2}
+		return simdisk.Fault{Err: syscall.EIO, Bytes: op.Bytes / 2}
 	}
 }
 
 // failKind returns a hook that makes all operations of a kind fail.
-func failKind(kind sim.OpKind, err error) func(sim.Op) sim.Fault {
-	return func(op sim.Op) sim.Fault {
+func failKind(kind simdisk.OpKind, err error) func(simdisk.Op) simdisk.Fault {
+	return func(op simdisk.Op) simdisk.Fault {
 		if op.Kind == kind {
-			return sim.Fault{Err: err, Bytes: op.Bytes / 2}
+			return simdisk.Fault{Err: err, Bytes: op.Bytes / 2}
 		}
-		return sim.Fault{}
+		return simdisk.Fault{}
 	}
 }
 
 // poison appends while the disk fails, and checks that the log refuses all work afterwards
 // although the disk works again.
-func (m *machine) poison(hook func(sim.Op) sim.Fault, size int) {
+func (m *machine) poison(hook func(simdisk.Op) simdisk.Fault, size int) {
 	m.Helper()
 	m.with(hook, func() {
 		if err := m.try(noise(uint64(m.last.Number)+1, size)); !errors.Is(err, host.ErrPoisoned) {
@@ -75,7 +75,7 @@ func failedSync(tb testing.TB, h Harness) {
 		m := start(tb, h, seeded(seed))
 		m.acquire()
 		m.append(100, 5000)
-		m.poison(failKind(sim.OpSync, syscall.EIO), int(seed)*180)
+		m.poison(failKind(simdisk.OpSync, syscall.EIO), int(seed)*180)
 		if seed%2 == 0 {
 			m.close()
 		} else {
@@ -92,7 +92,7 @@ func shortWrite(tb testing.TB, h Harness) {
 	m := start(tb, h)
 	m.acquire()
 	m.append(100, 5000)
-	m.poison(failKind(sim.OpWrite, io.ErrShortWrite), 4000)
+	m.poison(failKind(simdisk.OpWrite, io.ErrShortWrite), 4000)
 	m.pending = nil // half of it was written
 	m.close()
 	m.checkRecovery("after a short write")
@@ -154,7 +154,7 @@ func failedRead(tb testing.TB, h Harness) {
 	if err := m.publish(want); err != nil {
 		tb.Fatal(err)
 	}
-	m.with(failKind(sim.OpRead, syscall.EIO), func() {
+	m.with(failKind(simdisk.OpRead, syscall.EIO), func() {
 		if _, err := m.read(); !errors.Is(err, syscall.EIO) {
 			tb.Errorf("frames: got %v, want EIO", err)
 		}
@@ -163,7 +163,7 @@ func failedRead(tb testing.TB, h Harness) {
 		}
 	})
 	m.close()
-	m.with(failKind(sim.OpRead, syscall.EIO), func() {
+	m.with(failKind(simdisk.OpRead, syscall.EIO), func() {
 		if _, err := h.Open(m.Data); !errors.Is(err, syscall.EIO) || errors.Is(err, host.ErrCorrupt) {
 			tb.Errorf("open: got %v, want EIO, and not ErrCorrupt", err)
 		}
@@ -249,7 +249,7 @@ func anyCapacity(tb testing.TB, h Harness) {
 		m := start(tb, h)
 		m.acquire()
 		m.append(100)
-		m.Disk.SetCapacity(used + pages*sim.PageBytes)
+		m.Disk.SetCapacity(used + pages*simdisk.PageBytes)
 		for i := range 30 {
 			if m.host.Log().Room() != nil {
 				break

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/host"
-	"github.com/holdfast-io/holdfast/internal/world/sim"
+	"github.com/holdfast-io/holdfast/internal/base/simdisk"
 )
 
 // Harness opens hosts for the suite.
@@ -40,9 +40,9 @@ type Harness struct {
 
 // Data is a data directory and the machine on which it is. It outlives the host.
 type Data struct {
-	Disk     *sim.Disk // for a host with a disk
-	Dir      string    // data directory on Disk
-	Kept     any       // for a host without a disk
+	Disk     *simdisk.Disk // for a host with a disk
+	Dir      string        // data directory on Disk
+	Kept     any           // for a host without a disk
 	Identity host.Identity
 
 	FrameBytesMax int   // limit that the host must use
@@ -63,7 +63,7 @@ func newData(seed uint64) *Data {
 	var key [32]byte
 	binary.LittleEndian.PutUint64(key[:], seed)
 	return &Data{
-		Disk: sim.NewDisk(seed), Dir: "/data", Identity: host.Identity{Partitions: 8},
+		Disk: simdisk.NewDisk(seed), Dir: "/data", Identity: host.Identity{Partitions: 8},
 		FrameBytesMax: 8 << 10, SegmentBytes: 32 << 10,
 		clock: time.Unix(1_700_000_000, 0), random: rand.NewChaCha8(key),
 	}

@@ -5,8 +5,8 @@ import (
 	"os"
 	"testing"
 
+	"github.com/holdfast-io/holdfast/internal/base/simdisk"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/world/sim"
 )
 
 // historyCases run random operations.
@@ -109,7 +109,7 @@ func (m *machine) stopSomehow(random *rand.Rand, step int) {
 		}
 		m.crash()
 		if random.IntN(2) == 0 {
-			m.cut(sim.KeepSome(random.Uint64()))
+			m.cut(simdisk.KeepSome(random.Uint64()))
 		}
 	}
 }

@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/base/simdisk"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/world/sim"
 )
 
 // machine is the data of one test, with the state that the suite expects.
@@ -80,7 +80,7 @@ func (m *machine) crash() {
 }
 
 // cut simulates a power cut, which also clears the page cache.
-func (m *machine) cut(choose sim.Chooser) {
+func (m *machine) cut(choose simdisk.Chooser) {
 	m.Disk.PowerCut(choose)
 	m.dropHost()
 }
@@ -236,7 +236,7 @@ func (m *machine) checkRecovery(format string, args ...any) {
 	where := fmt.Sprintf(format, args...)
 	m.open()
 	m.verify("%s", where)
-	m.cut(sim.KeepNone)
+	m.cut(simdisk.KeepNone)
 	m.open()
 	m.verify("%s, then a power cut after reading", where)
 	m.acquire()
@@ -244,14 +244,14 @@ func (m *machine) checkRecovery(format string, args ...any) {
 		m.Fatalf("%s: acquire: got last frame %s, want %s", where, describe(got), describe(m.kept[len(m.kept)-1]))
 	}
 	m.append(100, m.FrameBytesMax/2)
-	m.cut(sim.KeepNone)
+	m.cut(simdisk.KeepNone)
 	m.open()
 	m.verify("%s, then appends and a power cut", where)
 	m.close()
 }
 
 // with calls do while a hook intercepts the operations of the disk.
-func (m *machine) with(hook func(sim.Op) sim.Fault, do func()) {
+func (m *machine) with(hook func(simdisk.Op) simdisk.Fault, do func()) {
 	m.Disk.Intercept(hook)
 	defer m.Disk.Intercept(nil)
 	do()

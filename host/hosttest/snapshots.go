@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/base/simdisk"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/world/sim"
 )
 
 // snapshotCases test checkpoints.
@@ -361,7 +361,7 @@ const exhaustiveMax = 128
 
 // cuts calls do for every set of unsynced changes that a power cut can keep now. If there
 // are too many sets, it chooses some at random.
-func (m *machine) cuts(do func(choose sim.Chooser, name string)) {
+func (m *machine) cuts(do func(choose simdisk.Chooser, name string)) {
 	choices := m.Disk.Unsynced()
 	total := 1
 	for _, c := range choices {
@@ -370,10 +370,10 @@ func (m *machine) cuts(do func(choose sim.Chooser, name string)) {
 		}
 	}
 	if total > exhaustiveMax {
-		do(sim.KeepNone, "nothing kept")
-		do(sim.KeepAll, "all kept")
+		do(simdisk.KeepNone, "nothing kept")
+		do(simdisk.KeepAll, "all kept")
 		for seed := range uint64(exhaustiveMax - 2) {
-			do(sim.KeepSome(seed), fmt.Sprintf("seed %d", seed))
+			do(simdisk.KeepSome(seed), fmt.Sprintf("seed %d", seed))
 		}
 		return
 	}
@@ -383,7 +383,7 @@ func (m *machine) cuts(do func(choose sim.Chooser, name string)) {
 		for i, c := range choices {
 			list[i], rest = rest%c.Options, rest/c.Options
 		}
-		do(sim.KeepExactly(list), fmt.Sprintf("kept %v of %v", list, choices))
+		do(simdisk.KeepExactly(list), fmt.Sprintf("kept %v of %v", list, choices))
 	}
 }
 
@@ -398,7 +398,7 @@ func atomicPublication(tb testing.TB, h Harness) {
 	work := func(b *machine) { _ = b.publish(publication(2, 0, 2)) }
 	m.dieAt(work, func(b *machine, at int64) {
 		b.crash()
-		b.cuts(func(choose sim.Chooser, name string) {
+		b.cuts(func(choose simdisk.Chooser, name string) {
 			c := b.branch()
 			c.cut(choose)
 			c.open()
@@ -408,7 +408,7 @@ func atomicPublication(tb testing.TB, h Harness) {
 		b.open()
 		seen := b.oldOrNew(old, newer, "died at operation %d", at)
 		b.crash()
-		b.cuts(func(choose sim.Chooser, name string) {
+		b.cuts(func(choose simdisk.Chooser, name string) {
 			c := b.branch()
 			c.cut(choose)
 			c.open()
@@ -458,7 +458,7 @@ func failedPublication(tb testing.TB, h Harness) {
 			tb.Fatalf("publish after operation %d failed: %v", at, err)
 		}
 		b.same(third, "operation %d failed, then another publication", at)
-		b.cut(sim.KeepNone)
+		b.cut(simdisk.KeepNone)
 		b.open()
 		b.same(third, "operation %d failed, then another publication and a power cut", at)
 		b.close()

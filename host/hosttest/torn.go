@@ -4,7 +4,7 @@ import (
 	"io"
 	"testing"
 
-	"github.com/holdfast-io/holdfast/internal/world/sim"
+	"github.com/holdfast-io/holdfast/internal/base/simdisk"
 )
 
 // tornCases interrupt the process and the power at every operation.
@@ -31,12 +31,12 @@ func tornAtEveryByte(tb testing.TB, h Harness) {
 		b.acquire()
 		b.append(100)
 		complete := false
-		b.with(func(op sim.Op) sim.Fault {
-			if op.Kind != sim.OpWrite || complete {
-				return sim.Fault{}
+		b.with(func(op simdisk.Op) simdisk.Fault {
+			if op.Kind != simdisk.OpWrite || complete {
+				return simdisk.Fault{}
 			}
 			complete = op.Bytes <= bytes
-			return sim.Fault{Err: io.ErrShortWrite, Bytes: bytes}
+			return simdisk.Fault{Err: io.ErrShortWrite, Bytes: bytes}
 		}, func() {
 			if err := b.try(noise(4, size)); err == nil {
 				tb.Fatalf("append whose write fails after %d bytes: got nil, want an error", bytes)
@@ -47,7 +47,7 @@ func tornAtEveryByte(tb testing.TB, h Harness) {
 		}
 		b.crash()
 		if bytes%2 == 1 {
-			b.cut(sim.KeepAll)
+			b.cut(simdisk.KeepAll)
 		}
 		b.checkRecovery("torn after %d bytes", bytes)
 		if complete {
@@ -75,7 +75,7 @@ func anyPages(tb testing.TB, h Harness) {
 				b.Disk.StopAfter(at)
 				_ = b.try(noise(99, size))
 				b.crash()
-				b.cuts(func(choose sim.Chooser, name string) {
+				b.cuts(func(choose simdisk.Chooser, name string) {
 					c := b.branch()
 					c.cut(choose)
 					c.checkRecovery("frame of %d bytes after %d frames, died after %d operations, %s", size, fill, at, name)
@@ -113,7 +113,7 @@ func crashThenCut(tb testing.TB, h Harness) {
 			b.open()
 			b.verify("died at operation %d", at)
 			b.crash()
-			b.cuts(func(choose sim.Chooser, name string) {
+			b.cuts(func(choose simdisk.Chooser, name string) {
 				c := b.branch()
 				c.cut(choose)
 				c.checkRecovery("read after dying at operation %d, %s", at, name)
@@ -137,21 +137,21 @@ func secondCrash(tb testing.TB, h Harness) {
 		m := start(tb, h)
 		m.acquire()
 		m.append(4000, 100)
-		m.with(func(op sim.Op) sim.Fault {
+		m.with(func(op simdisk.Op) simdisk.Fault {
 			switch op.Kind {
-			case sim.OpWrite:
-				return sim.Fault{Err: io.ErrShortWrite, Bytes: bytes}
-			case sim.OpSync:
-				return sim.Fault{Err: io.ErrUnexpectedEOF}
+			case simdisk.OpWrite:
+				return simdisk.Fault{Err: io.ErrShortWrite, Bytes: bytes}
+			case simdisk.OpSync:
+				return simdisk.Fault{Err: io.ErrUnexpectedEOF}
 			}
-			return sim.Fault{}
+			return simdisk.Fault{}
 		}, func() { _ = m.try(noise(99, 6000)) })
 		if name == "torn" {
 			m.pending = nil
 		}
 		m.crash()
 		m.dieOpening(func(b *machine, at int64) {
-			b.cuts(func(choose sim.Chooser, cut string) {
+			b.cuts(func(choose simdisk.Chooser, cut string) {
 				c := b.branch()
 				c.cut(choose)
 				c.checkRecovery("%s, died at operation %d of opening, %s", name, at, cut)
@@ -159,7 +159,7 @@ func secondCrash(tb testing.TB, h Harness) {
 			b.open()
 			b.verify("%s, died at operation %d of opening", name, at)
 			b.crash()
-			b.cuts(func(choose sim.Chooser, cut string) {
+			b.cuts(func(choose simdisk.Chooser, cut string) {
 				c := b.branch()
 				c.cut(choose)
 				c.checkRecovery("%s, died at operation %d of opening, read, %s", name, at, cut)
@@ -186,7 +186,7 @@ func (m *machine) dieOpening(dead func(b *machine, at int64)) {
 func dyingNew(tb testing.TB, h Harness) {
 	m := &machine{TB: tb, harness: h, Data: newData(1)}
 	m.dieOpening(func(b *machine, at int64) {
-		b.cuts(func(choose sim.Chooser, name string) {
+		b.cuts(func(choose simdisk.Chooser, name string) {
 			c := b.branch()
 			c.cut(choose)
 			c.checkRecovery("died at operation %d of the first opening, %s", at, name)
@@ -206,7 +206,7 @@ func dyingClose(tb testing.TB, h Harness) {
 		_ = b.host.Close()
 		finished = b.Disk.Operations()-before < at
 		b.crash()
-		b.cuts(func(choose sim.Chooser, name string) {
+		b.cuts(func(choose simdisk.Chooser, name string) {
 			c := b.branch()
 			c.cut(choose)
 			c.checkRecovery("died at operation %d of closing, %s", at, name)
@@ -214,7 +214,7 @@ func dyingClose(tb testing.TB, h Harness) {
 		b.open()
 		b.verify("died at operation %d of closing", at)
 		b.crash()
-		b.cuts(func(choose sim.Chooser, name string) {
+		b.cuts(func(choose simdisk.Chooser, name string) {
 			c := b.branch()
 			c.cut(choose)
 			c.checkRecovery("died at operation %d of closing, read, %s", at, name)
@@ -238,7 +238,7 @@ func earlierLap(tb testing.TB, h Harness) {
 		m.Disk.StopAfter(int64(1 + lap%3))
 		_ = m.try(payload)
 		m.crash()
-		m.cuts(func(choose sim.Chooser, name string) {
+		m.cuts(func(choose simdisk.Chooser, name string) {
 			b := m.branch()
 			b.cut(choose)
 			b.checkRecovery("lap %d, %s", lap, name)

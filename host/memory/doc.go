@@ -10,5 +10,5 @@
 //  2. A host refuses everything that the contract of package host refuses.
 //  3. A host shares no memory with its caller: it copies all bytes.
 //
-// The package does not simulate a disk; internal/world/sim does.
+// The package does not simulate a disk; internal/base/simdisk does.
 package memory

@@ -14,7 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/holdfast-io/holdfast/host"
-	"github.com/holdfast-io/holdfast/internal/cluster/authority"
+	"github.com/holdfast-io/holdfast/internal/base/authority"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 

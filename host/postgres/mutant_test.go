@@ -5,7 +5,7 @@ package postgres
 import (
 	"testing"
 
-	"github.com/holdfast-io/holdfast/internal/invariant"
+	"github.com/holdfast-io/holdfast/internal/base/invariant"
 )
 
 // TestTrustInAVisibleFrameIsFound plants the bug that

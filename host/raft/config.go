@@ -15,7 +15,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/host/embedded"
-	"github.com/holdfast-io/holdfast/internal/bind"
+	"github.com/holdfast-io/holdfast/internal/base/bind"
 	"github.com/holdfast-io/holdfast/replica"
 	"github.com/holdfast-io/holdfast/replica/live"
 )

@@ -12,8 +12,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/base/retry"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/retry"
 	"github.com/holdfast-io/holdfast/replica"
 	"github.com/holdfast-io/holdfast/replica/live"
 	"github.com/holdfast-io/holdfast/replica/raft"

@@ -6,7 +6,7 @@ import (
 	"io"
 	"net"
 
-	"github.com/holdfast-io/holdfast/internal/retry"
+	"github.com/holdfast-io/holdfast/internal/base/retry"
 	"github.com/holdfast-io/holdfast/replica"
 )
 

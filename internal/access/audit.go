@@ -13,8 +13,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/holdfast-io/holdfast/internal/access/login"
-	"github.com/holdfast-io/holdfast/internal/terminal"
+	"github.com/holdfast-io/holdfast/internal/base/login"
+	"github.com/holdfast-io/holdfast/internal/base/terminal"
 )
 
 // headerVia names the tool through which an operator acts.

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"net/url"
 
-	"github.com/holdfast-io/holdfast/internal/access/login"
+	"github.com/holdfast-io/holdfast/internal/base/login"
 )
 
 // Config configures a Guard. The zero value is valid. Package server documents the fields.

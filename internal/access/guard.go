@@ -12,8 +12,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/holdfast-io/holdfast/internal/base/textfile"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/textfile"
 )
 
 // The values of Caller.Login.

@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/oauth2"
 
-	"github.com/holdfast-io/holdfast/internal/textfile"
+	"github.com/holdfast-io/holdfast/internal/base/textfile"
 )
 
 // client returns the console as a client of the provider, for the authorization code flow with PKCE.

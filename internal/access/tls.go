@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/holdfast-io/holdfast/internal/httpapi/web"
+	"github.com/holdfast-io/holdfast/internal/base/web"
 )
 
 // Secure returns a listener with the TLS of the configuration. It closes the listener and returns

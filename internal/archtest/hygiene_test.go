@@ -39,7 +39,7 @@ func hygieneRules() []rule {
 		reason: "a path, proxy or host of one machine does not work on others",
 		check:  checkMentions,
 	}, {
-		name: "internal/httpapi/web makes every HTTP server",
+		name: "internal/base/web makes every HTTP server",
 		reason: "only it refuses requests that a web page sends through a browser, and sets a deadline for every body; " +
 			"benchmarks may compare with a bare server",
 		check: checkServers,
@@ -94,7 +94,7 @@ var bugSwitch = regexp.MustCompile(`(?i)mutant|mutated|sabotage|^(skip|ignore|om
 // checkMutants finds switches for planted bugs outside of package invariant. It also finds
 // mutants in that package that need no build tag, or that no test plants.
 func checkMutants(m *module) (found []violation) {
-	const home = "internal/invariant"
+	const home = "internal/base/invariant"
 	planted := map[string]bool{}
 	for _, s := range m.sources {
 		ast.Inspect(s.file, func(n ast.Node) bool {
@@ -224,7 +224,7 @@ func escape(name, text string) string {
 // allowed.
 func checkServers(m *module) (found []violation) {
 	for _, s := range m.production() {
-		if s.dir == "internal/httpapi/web" || s.dir == "bench" || isTestPackage(s.dir) {
+		if s.dir == "internal/base/web" || s.dir == "bench" || isTestPackage(s.dir) {
 			continue
 		}
 		pointers := map[ast.Expr]bool{}

@@ -86,7 +86,7 @@ func importing(file, pkg string, dirs ...string) map[string]string {
 
 // planted holds the plants of each rule by its name.
 var planted = map[string][]plant{
-	"internal/textfile reads the files that people write, and standard input": {
+	"internal/base/textfile reads the files that people write, and standard input": {
 		{"a file", one("server/x.go", "package server\nimport \"os\"\nvar read = os.ReadFile\n"), "want textfile.Read"},
 		{"a certificate", one("server/x.go", "package server\nimport \"crypto/tls\"\nvar c, _ = tls.LoadX509KeyPair(a, b)\n"), "want textfile.Read"},
 		{"standard input", one("server/x.go", "package server\nimport \"os\"\nvar r = bufio.NewReader(os.Stdin)\n"), "want textfile.NewReader"},
@@ -94,7 +94,7 @@ var planted = map[string][]plant{
 		{"a directory", one("server/x.go", "package server\nimport \"os\"\nvar d, _ = os.Open(filepath.Dir(name))\n"), ""},
 		{"a segment of the log", one("host/embedded/x.go", "package embedded\nimport \"os\"\nvar f, _ = os.Open(name)\n"), ""},
 	},
-	"output passes through internal/terminal": {
+	"output passes through internal/base/terminal": {
 		{"a plain print", one("server/x.go", "package server\nimport \"fmt\"\nfunc f() { fmt.Println(key) }\n"), "want terminal.NewWriter"},
 		{"a log", one("server/x.go", "package server\nimport \"os\"\nvar h = slog.NewJSONHandler(os.Stderr, nil)\n"), "want terminal.NewWriter"},
 		{"an escaped log", one("server/x.go", "package server\nimport \"os\"\nvar h = slog.NewJSONHandler(terminal.NewWriter(os.Stderr), nil)\n"), ""},
@@ -157,7 +157,7 @@ var planted = map[string][]plant{
 		{"a partition that imports the driver", importing("internal/partition/x.go", "partition", "internal/partition/driver"), "internal/partition/driver"},
 		{"a driver with locks", one("internal/partition/driver/x.go", "package driver\nimport _ \"sync\"\n"), ""},
 		{"a test of the engine with locks", one("internal/engine/x_test.go", "package engine\nimport _ \"sync\"\n"), ""},
-		{"an engine with messages", importing("internal/engine/x.go", "engine", "internal/msg", "internal/invariant"), ""},
+		{"an engine with messages", importing("internal/engine/x.go", "engine", "internal/msg", "internal/base/invariant"), ""},
 	},
 	"pure packages start no goroutine, never wait and do no I/O": {
 		{"a goroutine", pureCode("", "go f(m); return nil"), "starts a goroutine"},
@@ -191,12 +191,12 @@ var planted = map[string][]plant{
 		{"a copy, a minimum and a removal", pureCode("", "o, n := map[string]int{}, 0; for k, v := range m { o[k] = v; n = min(n, v); delete(m, k) }; return nil"), ""},
 		{"a range over a slice", pureCode("", "for _, s := range []string{} { return []string{s} }; return nil"), ""},
 	},
-	"internal/httpapi/web makes every HTTP server": {
+	"internal/base/web makes every HTTP server": {
 		{"a server of its own", one("server/x.go", "package server\nimport \"net/http\"\nvar s = &http.Server{}\n"), "http.Server"},
 		{"a new server", one("server/x.go", "package server\nimport web \"net/http\"\nvar s = new(web.Server)\n"), "http.Server"},
 		{"a server without a name", one("examples/x/x.go", "package main\nimport \"net/http\"\nfunc main() { _ = http.ListenAndServe(\"\", nil) }\n"), "http.ListenAndServe"},
 		{"a pointer to a server", one("server/x.go", "package server\nimport \"net/http\"\nvar s *http.Server\n"), ""},
-		{"the package itself", one("internal/httpapi/web/x.go", "package web\nimport \"net/http\"\nvar s = &http.Server{}\n"), ""},
+		{"the package itself", one("internal/base/web/x.go", "package web\nimport \"net/http\"\nvar s = &http.Server{}\n"), ""},
 	},
 	"functions have at most 70 lines": {
 		{"a function of 71 lines", one("x.go", "package holdfast\nfunc f() {\n"+lines("", 69)+"}\n"), "f has 71 lines"},
@@ -273,13 +273,13 @@ var planted = map[string][]plant{
 	"planted bugs need the build tag invariants": {
 		{"a switch in a configuration", one("host/x.go", "package host\ntype Config struct{ mutant int }\n"), "mutant is a switch of its own"},
 		{"a check that can be skipped", one("host/x.go", "package host\nvar skipChecksum bool\n"), "skipChecksum is a switch of its own"},
-		{"a bug that production can plant", one("internal/invariant/x.go", "package invariant\nfunc Plant(int) {}\n"), "without the build tag"},
-		{"a bug that no test plants", one("internal/invariant/mutant.go", "package invariant\nconst SkipSync = 1\n"), "no test plants SkipSync"},
+		{"a bug that production can plant", one("internal/base/invariant/x.go", "package invariant\nfunc Plant(int) {}\n"), "without the build tag"},
+		{"a bug that no test plants", one("internal/base/invariant/mutant.go", "package invariant\nconst SkipSync = 1\n"), "no test plants SkipSync"},
 		{"a bug behind the tag", map[string]string{
-			"internal/invariant/mutant.go": "package invariant\nconst SkipSync = 1\n",
-			"internal/invariant/on.go":     "//go:build invariants\n\npackage invariant\nfunc Plant(int) {}\n",
-			"host/x.go":                    "package host\nimport \"" + modulePath + "/internal/invariant\"\nvar x = invariant.Mutated(invariant.SkipSync)\n",
-			"host/x_test.go":               "package host\nimport \"" + modulePath + "/internal/invariant\"\nfunc f() { invariant.Plant(invariant.SkipSync) }\n",
+			"internal/base/invariant/mutant.go": "package invariant\nconst SkipSync = 1\n",
+			"internal/base/invariant/on.go":     "//go:build invariants\n\npackage invariant\nfunc Plant(int) {}\n",
+			"host/x.go":                         "package host\nimport \"" + modulePath + "/internal/base/invariant\"\nvar x = invariant.Mutated(invariant.SkipSync)\n",
+			"host/x_test.go":                    "package host\nimport \"" + modulePath + "/internal/base/invariant\"\nfunc f() { invariant.Plant(invariant.SkipSync) }\n",
 		}, ""},
 	},
 	"a skipped test has a reason": {

@@ -12,8 +12,8 @@ import (
 // pure lists the stepped packages, whose output depends only on their input. The packages
 // in impure are in their directories, but run them.
 var (
-	pure   = []string{"replica", "internal/msg", "internal/value", "internal/excerpt", "internal/codec", "internal/engine", "internal/partition", "internal/remote", "internal/engine/chain", "internal/engine/fifo", "internal/remote/place"}
-	impure = []string{"replica/codec", "replica/explore", "replica/lab", "replica/live", "internal/partition/driver", "internal/partition/share", "internal/remote/hold", "internal/remote/session", "internal/remote/pool", "internal/remote/worker", "internal/remote/launcher", "internal/remote/runner", "internal/remote/remotetest"}
+	pure   = []string{"replica", "internal/msg", "internal/base/value", "internal/base/excerpt", "internal/codec", "internal/engine", "internal/partition", "internal/remote", "internal/base/chain", "internal/base/fifo", "internal/remote/place"}
+	impure = []string{"replica/codec", "replica/explore", "replica/lab", "replica/live", "internal/partition/driver", "internal/partition/share", "internal/remote/hold", "internal/remote/session", "internal/remote/pool", "internal/remote/worker", "internal/base/launcher", "internal/remote/runner", "internal/remote/remotetest"}
 )
 
 // pureImports has the packages that a pure package may import. A package may be added if
@@ -31,7 +31,7 @@ var pureImports = []string{
 	"github.com/tidwall/btree",    // an ordered map; its lock is switched off by an option
 	// Only replica/raft may import these. It keeps the library's random timeouts from showing.
 	"go.etcd.io/raft/v3", "go.etcd.io/raft/v3/raftpb", "go.etcd.io/raft/v3/tracker", "google.golang.org/protobuf/proto",
-	modulePath + "/internal/invariant", modulePath + "/internal/msg", modulePath + "/internal/engine",
+	modulePath + "/internal/base/invariant", modulePath + "/internal/msg", modulePath + "/internal/engine",
 	modulePath + "/internal/program", modulePath + "/internal/partition", modulePath + "/host",
 }
 

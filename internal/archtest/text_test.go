@@ -20,7 +20,7 @@ var (
 	fileDoor = door{
 		around: []string{"os.ReadFile", "os.Open", "io/fs.ReadFile", "crypto/tls.LoadX509KeyPair"}, through: "textfile.Read",
 		exempt: []string{
-			"internal/textfile",
+			"internal/base/textfile",
 			// Holdfast or the kernel has written these files, or they are directories to sync.
 			"host/embedded", "host/raft/directory.go", "internal/access/tokens_unix.go", "internal/backup/feed", "internal/backup/follower.go",
 			"internal/backup/store.go", "internal/node/shortage", "internal/recovery", "replica/lab/replay.go",
@@ -32,11 +32,11 @@ var (
 
 func textRules() []rule {
 	return []rule{{
-		name:   "internal/textfile reads the files that people write, and standard input",
+		name:   "internal/base/textfile reads the files that people write, and standard input",
 		reason: "editors and shells write byte order marks, UTF-16 and CRLF; a file that only programs write needs a row in text_test.go",
 		check:  func(m *module) []violation { return slices.Concat(fileDoor.check(m), inputDoor.check(m)) },
 	}, {
-		name:   "output passes through internal/terminal",
+		name:   "output passes through internal/base/terminal",
 		reason: "a key or the message of an error may have escapes that clear or rewrite the terminal of an operator",
 		check:  outputDoor.check,
 	}}

@@ -12,10 +12,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-io/holdfast/client"
-	"github.com/holdfast-io/holdfast/internal/access/login"
+	"github.com/holdfast-io/holdfast/internal/base/login"
+	"github.com/holdfast-io/holdfast/internal/base/terminal"
+	"github.com/holdfast-io/holdfast/internal/base/textfile"
 	"github.com/holdfast-io/holdfast/internal/cli/backupcli"
-	"github.com/holdfast-io/holdfast/internal/terminal"
-	"github.com/holdfast-io/holdfast/internal/textfile"
 	"github.com/holdfast-io/holdfast/server"
 )
 

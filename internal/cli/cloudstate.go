@@ -13,14 +13,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-io/holdfast/internal/access"
+	"github.com/holdfast-io/holdfast/internal/base/launcher"
+	"github.com/holdfast-io/holdfast/internal/base/terminal"
+	"github.com/holdfast-io/holdfast/internal/base/web"
 	"github.com/holdfast-io/holdfast/internal/cloudstate/gateway"
 	"github.com/holdfast-io/holdfast/internal/cloudstate/proxy"
 	"github.com/holdfast-io/holdfast/internal/cloudstate/spec"
-	"github.com/holdfast-io/holdfast/internal/httpapi/web"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/remote/launcher"
 	"github.com/holdfast-io/holdfast/internal/remote/runner"
-	"github.com/holdfast-io/holdfast/internal/terminal"
 	"github.com/holdfast-io/holdfast/server"
 )
 

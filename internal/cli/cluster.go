@@ -16,8 +16,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/holdfast-io/holdfast/internal/base/retry"
 	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
-	"github.com/holdfast-io/holdfast/internal/retry"
 )
 
 func (c *commands) cluster() *cobra.Command {

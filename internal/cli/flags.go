@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/holdfast-io/holdfast/internal/days"
+	"github.com/holdfast-io/holdfast/internal/base/days"
 )
 
 // negative matches a negative number, and a key that begins like one. No flag begins with a digit.

@@ -12,11 +12,11 @@ import (
 	"strings"
 
 	"github.com/holdfast-io/holdfast/client"
-	"github.com/holdfast-io/holdfast/internal/access/login"
-	"github.com/holdfast-io/holdfast/internal/excerpt"
+	"github.com/holdfast-io/holdfast/internal/base/excerpt"
+	"github.com/holdfast-io/holdfast/internal/base/login"
+	"github.com/holdfast-io/holdfast/internal/base/retry"
 	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/retry"
 )
 
 const (

@@ -12,12 +12,12 @@ import (
 	"unicode/utf8"
 
 	"github.com/holdfast-io/holdfast/client"
-	"github.com/holdfast-io/holdfast/internal/excerpt"
+	"github.com/holdfast-io/holdfast/internal/base/excerpt"
+	"github.com/holdfast-io/holdfast/internal/base/terminal"
+	"github.com/holdfast-io/holdfast/internal/base/textfile"
 	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
 	"github.com/holdfast-io/holdfast/internal/ingress"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/terminal"
-	"github.com/holdfast-io/holdfast/internal/textfile"
 	"github.com/holdfast-io/holdfast/server"
 )
 

@@ -13,9 +13,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-io/holdfast/host"
-	"github.com/holdfast-io/holdfast/internal/excerpt"
+	"github.com/holdfast-io/holdfast/internal/base/excerpt"
+	"github.com/holdfast-io/holdfast/internal/base/keyring"
 	"github.com/holdfast-io/holdfast/internal/ingress"
-	"github.com/holdfast-io/holdfast/internal/keyring"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/recovery/replay"
 )

@@ -19,11 +19,11 @@ import (
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/internal/access"
 	"github.com/holdfast-io/holdfast/internal/access/accesstest"
-	"github.com/holdfast-io/holdfast/internal/excerpt"
+	"github.com/holdfast-io/holdfast/internal/base/excerpt"
+	"github.com/holdfast-io/holdfast/internal/base/keyring"
+	"github.com/holdfast-io/holdfast/internal/base/terminal"
 	"github.com/holdfast-io/holdfast/internal/httpapi"
-	"github.com/holdfast-io/holdfast/internal/keyring"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/terminal"
 	"github.com/holdfast-io/holdfast/server"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/holdfast-io/holdfast/internal/terminal"
+	"github.com/holdfast-io/holdfast/internal/base/terminal"
 	"github.com/holdfast-io/holdfast/server"
 )
 

@@ -19,7 +19,7 @@ import (
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/examples/tour/shop"
 	"github.com/holdfast-io/holdfast/internal/access"
-	"github.com/holdfast-io/holdfast/internal/keyring"
+	"github.com/holdfast-io/holdfast/internal/base/keyring"
 	"github.com/holdfast-io/holdfast/query"
 	"github.com/holdfast-io/holdfast/server"
 )

@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/base/web"
 	"github.com/holdfast-io/holdfast/internal/console/show"
-	"github.com/holdfast-io/holdfast/internal/httpapi/web"
 )
 
 const (

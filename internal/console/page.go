@@ -7,8 +7,8 @@ import (
 	"net/url"
 	"strings"
 
+	"github.com/holdfast-io/holdfast/internal/base/web"
 	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
-	"github.com/holdfast-io/holdfast/internal/httpapi/web"
 )
 
 // rowsPerPage is the length of a page of a list.

@@ -6,7 +6,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/holdfast-io/holdfast/internal/httpapi/web"
+	"github.com/holdfast-io/holdfast/internal/base/web"
 )
 
 // prefixForm matches a path that is safe in a redirect, an attribute and a cookie. Its length leaves a

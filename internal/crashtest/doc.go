@@ -10,6 +10,6 @@
 //  3. At the end of its test no process is left.
 //
 // The package does not cut the power: the next process finds all that a process
-// has written to its files. Package internal/world/sim cuts the power. A program
+// has written to its files. Package internal/base/simdisk cuts the power. A program
 // that kills servers and is no test uses package child.
 package crashtest

@@ -24,7 +24,7 @@ func TestEachInvariantAndRiskNamesItsTests(t *testing.T) {
 		}
 		return string(text)
 	}
-	text, mutants, risks := read("failure-transparency.md"), read("../internal/invariant/mutant.go"), 0
+	text, mutants, risks := read("failure-transparency.md"), read("../internal/base/invariant/mutant.go"), 0
 	for _, test := range testPattern.FindAllStringSubmatch(text, -1) {
 		if !strings.Contains(read(test[2]), "func "+test[1]+"(") {
 			t.Errorf("%s has no %s", test[2], test[1])

@@ -3,10 +3,10 @@ package engine
 import (
 	"math"
 
+	"github.com/holdfast-io/holdfast/internal/base/fifo"
+	"github.com/holdfast-io/holdfast/internal/base/invariant"
 	"github.com/holdfast-io/holdfast/internal/engine/archive"
-	"github.com/holdfast-io/holdfast/internal/engine/fifo"
 	"github.com/holdfast-io/holdfast/internal/engine/scan"
-	"github.com/holdfast-io/holdfast/internal/invariant"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 

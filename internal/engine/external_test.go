@@ -3,7 +3,7 @@ package engine
 import (
 	"testing"
 
-	"github.com/holdfast-io/holdfast/internal/invariant"
+	"github.com/holdfast-io/holdfast/internal/base/invariant"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 

@@ -3,9 +3,9 @@ package engine
 import (
 	"fmt"
 
+	"github.com/holdfast-io/holdfast/internal/base/invariant"
 	"github.com/holdfast-io/holdfast/internal/engine/change"
 	"github.com/holdfast-io/holdfast/internal/engine/placement"
-	"github.com/holdfast-io/holdfast/internal/invariant"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 

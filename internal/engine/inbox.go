@@ -1,8 +1,8 @@
 package engine
 
 import (
+	"github.com/holdfast-io/holdfast/internal/base/fifo"
 	"github.com/holdfast-io/holdfast/internal/engine/archive"
-	"github.com/holdfast-io/holdfast/internal/engine/fifo"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 

@@ -3,8 +3,8 @@ package engine
 import (
 	"strings"
 
+	"github.com/holdfast-io/holdfast/internal/base/fifo"
 	"github.com/holdfast-io/holdfast/internal/engine/field"
-	"github.com/holdfast-io/holdfast/internal/engine/fifo"
 	"github.com/holdfast-io/holdfast/internal/engine/ordered"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )

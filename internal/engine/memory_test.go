@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfast-io/holdfast/internal/engine/fifo"
+	"github.com/holdfast-io/holdfast/internal/base/fifo"
 	"github.com/holdfast-io/holdfast/internal/fulltest"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )

@@ -3,20 +3,20 @@ package engine
 import (
 	"github.com/tidwall/btree"
 
+	"github.com/holdfast-io/holdfast/internal/base/chain"
+	"github.com/holdfast-io/holdfast/internal/base/fifo"
+	"github.com/holdfast-io/holdfast/internal/base/invariant"
 	"github.com/holdfast-io/holdfast/internal/engine/answers"
 	"github.com/holdfast-io/holdfast/internal/engine/attempts"
 	"github.com/holdfast-io/holdfast/internal/engine/binding"
-	"github.com/holdfast-io/holdfast/internal/engine/chain"
 	"github.com/holdfast-io/holdfast/internal/engine/channel"
 	"github.com/holdfast-io/holdfast/internal/engine/deadletter"
-	"github.com/holdfast-io/holdfast/internal/engine/fifo"
 	"github.com/holdfast-io/holdfast/internal/engine/lock"
 	"github.com/holdfast-io/holdfast/internal/engine/output"
 	"github.com/holdfast-io/holdfast/internal/engine/scan"
 	"github.com/holdfast-io/holdfast/internal/engine/stats"
 	"github.com/holdfast-io/holdfast/internal/engine/timers"
 	"github.com/holdfast-io/holdfast/internal/engine/watch"
-	"github.com/holdfast-io/holdfast/internal/invariant"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 

@@ -4,11 +4,11 @@ import (
 	"encoding/binary"
 	"slices"
 
+	"github.com/holdfast-io/holdfast/internal/base/chain"
+	"github.com/holdfast-io/holdfast/internal/base/invariant"
 	"github.com/holdfast-io/holdfast/internal/engine/answers"
 	"github.com/holdfast-io/holdfast/internal/engine/attempts"
-	"github.com/holdfast-io/holdfast/internal/engine/chain"
 	"github.com/holdfast-io/holdfast/internal/engine/lock"
-	"github.com/holdfast-io/holdfast/internal/invariant"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/holdfast-io/holdfast/internal/base/value"
 	"github.com/holdfast-io/holdfast/internal/engine/answers"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/value"
 )
 
 // This file decides whether a request has the input of an earlier one. Values count, not bytes.

@@ -6,10 +6,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/base/invariant"
 	"github.com/holdfast-io/holdfast/internal/engine/answers"
 	"github.com/holdfast-io/holdfast/internal/engine/channel"
 	"github.com/holdfast-io/holdfast/internal/engine/field"
-	"github.com/holdfast-io/holdfast/internal/invariant"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 

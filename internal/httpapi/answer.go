@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/holdfast-io/holdfast/internal/base/web"
 	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
-	"github.com/holdfast-io/holdfast/internal/httpapi/web"
 	"github.com/holdfast-io/holdfast/internal/ingress"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )

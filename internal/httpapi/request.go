@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/client"
-	"github.com/holdfast-io/holdfast/internal/httpapi/web"
+	"github.com/holdfast-io/holdfast/internal/base/web"
 	"github.com/holdfast-io/holdfast/internal/ingress"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )

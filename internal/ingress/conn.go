@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/base/retry"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
-	"github.com/holdfast-io/holdfast/internal/retry"
 )
 
 // Door processes requests.

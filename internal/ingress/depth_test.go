@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/holdfast-io/holdfast/internal/base/plain"
 	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/service/plain"
 )
 
 func TestDeepValueIsRefusedAndAStoredOneIsShown(t *testing.T) {

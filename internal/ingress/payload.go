@@ -9,9 +9,9 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/holdfast-io/holdfast/internal/base/plain"
+	"github.com/holdfast-io/holdfast/internal/base/textfile"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/service/plain"
-	"github.com/holdfast-io/holdfast/internal/textfile"
 )
 
 // idempotencyKeyBytesMax limits an idempotency key.

@@ -6,9 +6,9 @@ import (
 	"strconv"
 
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/base/plain"
 	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/service/plain"
 )
 
 // ContentTypeJSON is the default content type of payloads.

@@ -14,8 +14,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/base/web"
 	"github.com/holdfast-io/holdfast/internal/cluster/wire"
-	"github.com/holdfast-io/holdfast/internal/httpapi/web"
 	"github.com/holdfast-io/holdfast/internal/ingress"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"

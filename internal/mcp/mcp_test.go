@@ -17,7 +17,7 @@ import (
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/examples/tour/shop"
-	"github.com/holdfast-io/holdfast/internal/access/login"
+	"github.com/holdfast-io/holdfast/internal/base/login"
 	"github.com/holdfast-io/holdfast/server"
 )
 

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/holdfast-io/holdfast/internal/excerpt"
+	"github.com/holdfast-io/holdfast/internal/base/excerpt"
 )
 
 // Class tells transports how to present an error.

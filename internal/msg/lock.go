@@ -1,6 +1,6 @@
 package msg
 
-import "github.com/holdfast-io/holdfast/internal/value"
+import "github.com/holdfast-io/holdfast/internal/base/value"
 
 // This file defines the nouns of locks and events. A lock is on a key in a space, which is
 // the affinity of a kind or, without one, the kind. A workflow holds its locks until the

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfast-io/holdfast/internal/value"
+	"github.com/holdfast-io/holdfast/internal/base/value"
 )
 
 // Partition numbers a partition of the deployment, from 0.

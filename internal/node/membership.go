@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/base/retry"
 	"github.com/holdfast-io/holdfast/internal/cluster/link"
 	"github.com/holdfast-io/holdfast/internal/cluster/member"
-	"github.com/holdfast-io/holdfast/internal/retry"
 )
 
 // enter makes the node a member of the cluster, until exit. The ingress and the relay outlive

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/base/readiness"
 	"github.com/holdfast-io/holdfast/internal/cluster/watch"
 	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
-	"github.com/holdfast-io/holdfast/internal/readiness"
 )
 
 // stuckAfter returns how long storage may be silent while the node is ready. By default, that is

@@ -19,7 +19,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/holdfast-io/holdfast/internal/keyring"
+	"github.com/holdfast-io/holdfast/internal/base/keyring"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 

@@ -4,10 +4,10 @@ import (
 	"fmt"
 
 	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/base/invariant"
+	"github.com/holdfast-io/holdfast/internal/base/keyring"
 	"github.com/holdfast-io/holdfast/internal/engine"
 	"github.com/holdfast-io/holdfast/internal/engine/archive"
-	"github.com/holdfast-io/holdfast/internal/invariant"
-	"github.com/holdfast-io/holdfast/internal/keyring"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/partition"
 	"github.com/holdfast-io/holdfast/internal/program"

@@ -6,8 +6,8 @@ import (
 	"sync/atomic"
 
 	"github.com/holdfast-io/holdfast/host"
-	"github.com/holdfast-io/holdfast/internal/invariant"
-	"github.com/holdfast-io/holdfast/internal/keyring"
+	"github.com/holdfast-io/holdfast/internal/base/invariant"
+	"github.com/holdfast-io/holdfast/internal/base/keyring"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/partition"
 )

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/holdfast-io/holdfast/internal/base/launcher"
 	"github.com/holdfast-io/holdfast/internal/crashtest"
-	"github.com/holdfast-io/holdfast/internal/remote/launcher"
 )
 
 var libraries = flag.Bool("libraries", false, "download the packages of the projects in JavaScript, and run them")

@@ -20,7 +20,7 @@ import (
 	"runtime"
 	"strings"
 
-	"github.com/holdfast-io/holdfast/internal/textfile"
+	"github.com/holdfast-io/holdfast/internal/base/textfile"
 )
 
 // templates has a directory for each Template. Go files end with .txt, which the project's lack.

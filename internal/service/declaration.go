@@ -8,12 +8,12 @@ import (
 	"sync"
 
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/base/plain"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/service/entries"
 	"github.com/holdfast-io/holdfast/internal/service/form"
 	"github.com/holdfast-io/holdfast/internal/service/loss"
 	"github.com/holdfast-io/holdfast/internal/service/members"
-	"github.com/holdfast-io/holdfast/internal/service/plain"
 	"github.com/holdfast-io/holdfast/internal/service/shape"
 )
 

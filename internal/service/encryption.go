@@ -1,7 +1,7 @@
 package service
 
 import (
-	"github.com/holdfast-io/holdfast/internal/keyring"
+	"github.com/holdfast-io/holdfast/internal/base/keyring"
 	"github.com/holdfast-io/holdfast/internal/service/shape"
 )
 

@@ -13,7 +13,7 @@ import (
 	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/ianaindex"
 
-	"github.com/holdfast-io/holdfast/internal/service/plain"
+	"github.com/holdfast-io/holdfast/internal/base/plain"
 )
 
 // This file decides whether the data of an event is JSON, text or bytes. The body stays as it was published.

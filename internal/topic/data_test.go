@@ -14,7 +14,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast"
-	"github.com/holdfast-io/holdfast/internal/service/plain"
+	"github.com/holdfast-io/holdfast/internal/base/plain"
 	"github.com/holdfast-io/holdfast/internal/topic"
 )
 

@@ -13,11 +13,11 @@ import (
 	"github.com/holdfast-io/holdfast/host/embedded"
 	"github.com/holdfast-io/holdfast/host/memory"
 	"github.com/holdfast-io/holdfast/host/postgres"
+	"github.com/holdfast-io/holdfast/internal/base/simdisk"
 	"github.com/holdfast-io/holdfast/internal/crashtest/database"
 	"github.com/holdfast-io/holdfast/internal/engine"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/world"
-	"github.com/holdfast-io/holdfast/internal/world/sim"
 )
 
 // postgresServer runs for all tests of the package; nil: PostgreSQL is missing.
@@ -59,7 +59,7 @@ func openDatabase(t *testing.T, url string) *postgres.Site {
 	return s
 }
 
-func onDisk(disk *sim.Disk, dir string, partitions int) embedded.Config {
+func onDisk(disk *simdisk.Disk, dir string, partitions int) embedded.Config {
 	return embedded.Config{Dir: dir, Identity: host.Identity{Partitions: partitions}, FS: world.Filesystem(disk), LockWait: -1,
 		FrameBytesMax: 4096, SegmentBytes: 16 << 10, Background: func(work func()) { work() }}
 }

@@ -7,8 +7,8 @@ import (
 	"fmt"
 
 	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/base/keyring"
 	"github.com/holdfast-io/holdfast/internal/engine/repartition"
-	"github.com/holdfast-io/holdfast/internal/keyring"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 

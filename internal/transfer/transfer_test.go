@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/host/embedded"
 	"github.com/holdfast-io/holdfast/host/postgres"
-	"github.com/holdfast-io/holdfast/internal/world/sim"
+	"github.com/holdfast-io/holdfast/internal/base/simdisk"
 )
 
 // Goal: an interrupted transfer never leaves two live sites or a live one with a part of the data,
@@ -24,7 +24,7 @@ func run(t *testing.T, c Config) error {
 }
 
 // withDirectory calls work with the directory of a disk.
-func withDirectory(disk *sim.Disk, work func(host.Site) error) error {
+func withDirectory(disk *simdisk.Disk, work func(host.Site) error) error {
 	s, err := embedded.OpenSite(onDisk(disk, "/data", 0))
 	if err != nil {
 		return err
@@ -34,7 +34,7 @@ func withDirectory(disk *sim.Disk, work func(host.Site) error) error {
 }
 
 // hasLiveData reports whether a server would start on a copy of the disk and find any data.
-func hasLiveData(t *testing.T, disk *sim.Disk, partitions int) bool {
+func hasLiveData(t *testing.T, disk *simdisk.Disk, partitions int) bool {
 	h, err := embedded.Open(onDisk(disk.Clone(), "/data", partitions))
 	if errors.Is(err, host.ErrIncompatible) {
 		return false
@@ -49,7 +49,7 @@ func hasLiveData(t *testing.T, disk *sim.Disk, partitions int) bool {
 }
 
 // ends are the ways in which a process can end.
-var ends = map[string]func(*sim.Disk){"kill": (*sim.Disk).Crash, "power cut": func(d *sim.Disk) { d.PowerCut(nil) }}
+var ends = map[string]func(*simdisk.Disk){"kill": (*simdisk.Disk).Crash, "power cut": func(d *simdisk.Disk) { d.PowerCut(nil) }}
 
 func TestTransferSurvivesAnEndAtEachOperationOfTheDisk(t *testing.T) {
 	for name, end := range ends {
@@ -62,8 +62,8 @@ func TestTransferSurvivesAnEndAtEachOperationOfTheDisk(t *testing.T) {
 }
 
 // endOnDisk ends a transfer after some operations, and reports whether it had finished.
-func endOnDisk(t *testing.T, export bool, operations int, end func(*sim.Disk)) (finished bool) {
-	disk, cluster := sim.NewDisk(uint64(operations)), &memorySite{name: "cluster"}
+func endOnDisk(t *testing.T, export bool, operations int, end func(*simdisk.Disk)) (finished bool) {
+	disk, cluster := simdisk.NewDisk(uint64(operations)), &memorySite{name: "cluster"}
 	with := func(work func(Config) error) error {
 		return withDirectory(disk, func(directory host.Site) error {
 			if export {

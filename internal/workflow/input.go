@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfast-io/holdfast/internal/invariant"
+	"github.com/holdfast-io/holdfast/internal/base/invariant"
+	"github.com/holdfast-io/holdfast/internal/base/value"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/value"
 )
 
 // This file records the inputs of steps, and compares them with those of later code. Equal bytes

@@ -6,8 +6,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/base/retry"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/retry"
 )
 
 // Bounds of all attempts of code that runs within a turn: the node gives up a turn after a minute.

@@ -11,9 +11,9 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/holdfast-io/holdfast/internal/invariant"
+	"github.com/holdfast-io/holdfast/internal/base/invariant"
+	"github.com/holdfast-io/holdfast/internal/base/value"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/value"
 )
 
 // The estimated memory of a run that waits.

@@ -138,7 +138,7 @@ func (h hashing) sum() msg.Fingerprint { return msg.FingerprintOf([]byte(h)) }
 // notUserCode has prefixes of functions that are not user code.
 var notUserCode = []string{
 	"github.com/holdfast-io/holdfast.", "github.com/holdfast-io/holdfast/internal/service.",
-	"github.com/holdfast-io/holdfast/internal/workflow.", "github.com/holdfast-io/holdfast/internal/value.", "iter.", "runtime.",
+	"github.com/holdfast-io/holdfast/internal/workflow.", "github.com/holdfast-io/holdfast/internal/base/value.", "iter.", "runtime.",
 }
 
 // userLine returns the innermost source line of user code on the stack.

@@ -5,7 +5,7 @@ package world_test
 import (
 	"testing"
 
-	"github.com/holdfast-io/holdfast/internal/invariant"
+	"github.com/holdfast-io/holdfast/internal/base/invariant"
 	"github.com/holdfast-io/holdfast/internal/world"
 )
 

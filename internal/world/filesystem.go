@@ -7,16 +7,16 @@ import (
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/host/embedded"
-	"github.com/holdfast-io/holdfast/internal/world/sim"
+	"github.com/holdfast-io/holdfast/internal/base/simdisk"
 )
 
 // filesystem adapts a simulated disk to the embedded host.
-type filesystem struct{ *sim.Disk }
+type filesystem struct{ *simdisk.Disk }
 
 var _ embedded.FS = filesystem{}
 
 // Filesystem returns a simulated disk as a file system for the embedded host.
-func Filesystem(disk *sim.Disk) embedded.FS { return filesystem{disk} }
+func Filesystem(disk *simdisk.Disk) embedded.FS { return filesystem{disk} }
 
 func (s filesystem) OpenFile(name string, flag int) (embedded.File, error) {
 	f, err := s.Disk.OpenFile(name, flag)
@@ -28,7 +28,7 @@ func (s filesystem) OpenFile(name string, flag int) (embedded.File, error) {
 
 func (s filesystem) Lock(name string) (io.Closer, error) {
 	l, err := s.Disk.Lock(name)
-	if errors.Is(err, sim.ErrLocked) {
+	if errors.Is(err, simdisk.ErrLocked) {
 		return nil, fmt.Errorf("%w: %w", host.ErrInUse, err)
 	}
 	if err != nil {

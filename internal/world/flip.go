@@ -10,9 +10,9 @@ import (
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/host/embedded"
+	"github.com/holdfast-io/holdfast/internal/base/simdisk"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/world/fault"
-	"github.com/holdfast-io/holdfast/internal/world/sim"
 )
 
 // flipped is a copy of the disk before a start, with one flipped bit or one blank page.
@@ -44,7 +44,7 @@ func (w *World) flip() *flipped {
 	details := w.faults.Details()
 	copied := &diskStorage{world: w, identity: s.identity, disk: s.disk.Clone(), salt: rand.New(rand.NewPCG(details.Uint64(), 2))}
 	copied.disk.SetCapacity(0)
-	var files []sim.FileSize
+	var files []simdisk.FileSize
 	newest, written := "", int64(0)
 	for _, f := range copied.disk.Files() {
 		if f.Bytes > 0 {
@@ -66,7 +66,7 @@ func (w *World) flip() *flipped {
 		if details.IntN(2) == 0 && written > 0 { // the end of the log, where no later record shows the damage
 			f.file, f.offset = newest, copied.lastByte(newest)
 		}
-		f.offset -= f.offset % sim.PageBytes
+		f.offset -= f.offset % simdisk.PageBytes
 		err = copied.disk.Blank(f.file, f.offset)
 	} else {
 		err = copied.disk.Damage(f.file, f.offset, mask)

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/base/simdisk"
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/world/fault"
-	"github.com/holdfast-io/holdfast/internal/world/sim"
 )
 
 // endless is a context that never ends, for calls that do not wait.
@@ -114,7 +114,7 @@ func (w *World) excused(err error, before int) bool {
 	case errors.Is(err, host.ErrFull):
 		return !w.calm
 	}
-	return len(w.faults.Done()) > before || errors.Is(err, sim.ErrStopped)
+	return len(w.faults.Done()) > before || errors.Is(err, simdisk.ErrStopped)
 }
 
 // crash ends the process by a fault.

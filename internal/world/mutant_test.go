@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfast-io/holdfast/internal/invariant"
+	"github.com/holdfast-io/holdfast/internal/base/invariant"
 	"github.com/holdfast-io/holdfast/internal/world"
 	"github.com/holdfast-io/holdfast/internal/world/explore"
 	"github.com/holdfast-io/holdfast/internal/world/fault"

@@ -9,8 +9,8 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/host/embedded"
 	"github.com/holdfast-io/holdfast/host/memory"
+	"github.com/holdfast-io/holdfast/internal/base/simdisk"
 	"github.com/holdfast-io/holdfast/internal/world/fault"
-	"github.com/holdfast-io/holdfast/internal/world/sim"
 )
 
 // storage is the host of a process, with the faults of its disk.
@@ -28,7 +28,7 @@ func newStorage(w *World) storage {
 	if w.config.Memory {
 		return &memoryStorage{world: w, store: memory.New(memory.Config{Identity: identity, FrameBytesMax: frameBytes})}
 	}
-	s := &diskStorage{world: w, identity: identity, disk: sim.NewDisk(w.config.Seed), salt: rand.New(rand.NewPCG(w.config.Seed, 2))}
+	s := &diskStorage{world: w, identity: identity, disk: simdisk.NewDisk(w.config.Seed), salt: rand.New(rand.NewPCG(w.config.Seed, 2))}
 	s.disk.Intercept(s.intercept)
 	s.heal()
 	return s
@@ -47,7 +47,7 @@ const (
 type diskStorage struct {
 	world    *World
 	identity host.Identity
-	disk     *sim.Disk
+	disk     *simdisk.Disk
 	salt     *rand.Rand
 	dying    fault.Kind // how the process dies after this operation; fault.Crash: it lives
 	boot     string     // id of the machine's boot when the current process opened the disk
@@ -81,39 +81,39 @@ func (s *diskStorage) doom() fault.Kind { return s.dying }
 func (s *diskStorage) fill() {
 	details := s.world.faults.Details()
 	free, _ := s.disk.Free("") // never fails
-	s.disk.SetCapacity(s.disk.Used() + min(free, details.Int64N(4)*sim.PageBytes))
+	s.disk.SetCapacity(s.disk.Used() + min(free, details.Int64N(4)*simdisk.PageBytes))
 	s.world.after(time.Duration(details.Int64N(int64(fullDiskMax))), nil, s.heal)
 }
 
 func (s *diskStorage) heal() { s.disk.SetCapacity(s.world.config.DiskBytes) }
 
 // intercept makes operations of the disk fail, or the process die in them.
-func (s *diskStorage) intercept(op sim.Op) sim.Fault {
+func (s *diskStorage) intercept(op simdisk.Op) simdisk.Fault {
 	if s.doomed() {
-		return sim.Fault{}
+		return simdisk.Fault{}
 	}
 	switch op.Kind {
-	case sim.OpOpen, sim.OpRead, sim.OpReadDir, sim.OpSize, sim.OpLock, sim.OpMap:
-		return sim.Fault{}
-	case sim.OpSync, sim.OpSyncDir:
+	case simdisk.OpOpen, simdisk.OpRead, simdisk.OpReadDir, simdisk.OpSize, simdisk.OpLock, simdisk.OpMap:
+		return simdisk.Fault{}
+	case simdisk.OpSync, simdisk.OpSyncDir:
 		if s.world.faults.Happen(fault.Sync) {
 			s.world.trace.Line(s.world.clock, "fault: %v fails", op)
-			return sim.Fault{Err: syscall.EIO}
+			return simdisk.Fault{Err: syscall.EIO}
 		}
 	}
 	torn, power := s.world.faults.Happen(fault.TornDisk), s.world.faults.Happen(fault.TornPower)
 	if !torn && !power {
-		return sim.Fault{}
+		return simdisk.Fault{}
 	}
 	if s.dying = fault.TornDisk; power {
 		s.dying = fault.TornPower
 	}
 	s.world.trace.Line(s.world.clock, "fault: the process dies at %v (%v)", op, s.dying)
 	s.disk.StopAfter(0)
-	if op.Kind == sim.OpWrite {
-		return sim.Fault{Err: sim.ErrStopped, Bytes: s.world.faults.Details().Int64N(op.Bytes + 1)}
+	if op.Kind == simdisk.OpWrite {
+		return simdisk.Fault{Err: simdisk.ErrStopped, Bytes: s.world.faults.Details().Int64N(op.Bytes + 1)}
 	}
-	return sim.Fault{}
+	return simdisk.Fault{}
 }
 
 // randomBytes is a reader of random bytes from a seed.

@@ -18,8 +18,8 @@ import (
 	"os/signal"
 	"syscall"
 
-	"github.com/holdfast-io/holdfast/internal/excerpt"
-	"github.com/holdfast-io/holdfast/internal/terminal"
+	"github.com/holdfast-io/holdfast/internal/base/excerpt"
+	"github.com/holdfast-io/holdfast/internal/base/terminal"
 	"github.com/holdfast-io/holdfast/replica"
 	"github.com/holdfast-io/holdfast/replica/explore"
 	"github.com/holdfast-io/holdfast/replica/live"

@@ -16,7 +16,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/holdfast-io/holdfast/internal/textfile"
+	"github.com/holdfast-io/holdfast/internal/base/textfile"
 	"github.com/holdfast-io/holdfast/replica"
 )
 

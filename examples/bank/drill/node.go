@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast"
+	"github.com/holdfast-io/holdfast/internal/base/launcher"
+	"github.com/holdfast-io/holdfast/internal/base/retry"
 	"github.com/holdfast-io/holdfast/internal/crashtest/child"
 	"github.com/holdfast-io/holdfast/internal/crashtest/database"
-	"github.com/holdfast-io/holdfast/internal/remote/launcher"
-	"github.com/holdfast-io/holdfast/internal/retry"
 )
 
 // storage is the database of the cluster.

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/base/launcher"
 	"github.com/holdfast-io/holdfast/internal/crashtest/child"
-	"github.com/holdfast-io/holdfast/internal/remote/launcher"
 )
 
 const (

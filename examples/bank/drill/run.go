@@ -12,8 +12,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/base/retry"
 	"github.com/holdfast-io/holdfast/internal/crashtest/child"
-	"github.com/holdfast-io/holdfast/internal/retry"
 )
 
 const (

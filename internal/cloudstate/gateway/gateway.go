@@ -17,10 +17,10 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/holdfast-io/holdfast/internal/access"
+	"github.com/holdfast-io/holdfast/internal/base/web"
 	"github.com/holdfast-io/holdfast/internal/cloudstate/proxy"
 	"github.com/holdfast-io/holdfast/internal/cloudstate/spec"
 	"github.com/holdfast-io/holdfast/internal/cloudstate/transcode"
-	"github.com/holdfast-io/holdfast/internal/httpapi/web"
 )
 
 // Backend runs calls, as proxy.Proxy does.

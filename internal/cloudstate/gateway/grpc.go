@@ -20,9 +20,9 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/holdfast-io/holdfast/internal/base/web"
 	"github.com/holdfast-io/holdfast/internal/cloudstate"
 	"github.com/holdfast-io/holdfast/internal/cloudstate/proxy"
-	"github.com/holdfast-io/holdfast/internal/httpapi/web"
 )
 
 // Content types, which may end in +proto.

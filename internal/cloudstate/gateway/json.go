@@ -12,11 +12,11 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/holdfast-io/holdfast/internal/base/excerpt"
+	"github.com/holdfast-io/holdfast/internal/base/web"
 	"github.com/holdfast-io/holdfast/internal/cloudstate"
 	"github.com/holdfast-io/holdfast/internal/cloudstate/proxy"
 	"github.com/holdfast-io/holdfast/internal/cloudstate/transcode"
-	"github.com/holdfast-io/holdfast/internal/excerpt"
-	"github.com/holdfast-io/holdfast/internal/httpapi/web"
 )
 
 // response is the answer to a call over HTTP.

@@ -29,13 +29,13 @@ import (
 	"google.golang.org/protobuf/types/known/anypb"
 	"google.golang.org/protobuf/types/known/emptypb"
 
+	"github.com/holdfast-io/holdfast/internal/base/invariant"
 	"github.com/holdfast-io/holdfast/internal/cloudstate/wire"
 	"github.com/holdfast-io/holdfast/internal/cloudstate/wire/actionmodel"
 	"github.com/holdfast-io/holdfast/internal/cloudstate/wire/crdtmodel"
 	"github.com/holdfast-io/holdfast/internal/cloudstate/wire/logmodel"
 	"github.com/holdfast-io/holdfast/internal/cloudstate/wire/sourcedmodel"
 	"github.com/holdfast-io/holdfast/internal/cloudstate/wire/valuemodel"
-	"github.com/holdfast-io/holdfast/internal/invariant"
 )
 
 // The full names of the services.

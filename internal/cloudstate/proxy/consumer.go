@@ -13,12 +13,12 @@ import (
 
 	"google.golang.org/grpc/codes"
 
+	"github.com/holdfast-io/holdfast/internal/base/retry"
 	"github.com/holdfast-io/holdfast/internal/cloudstate"
 	"github.com/holdfast-io/holdfast/internal/cloudstate/spec"
 	"github.com/holdfast-io/holdfast/internal/codec"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/remote"
-	"github.com/holdfast-io/holdfast/internal/retry"
 	"github.com/holdfast-io/holdfast/internal/topic"
 )
 

@@ -18,11 +18,11 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/status"
 
+	"github.com/holdfast-io/holdfast/internal/base/readiness"
+	"github.com/holdfast-io/holdfast/internal/base/retry"
 	"github.com/holdfast-io/holdfast/internal/cloudstate"
 	"github.com/holdfast-io/holdfast/internal/cloudstate/spec"
 	"github.com/holdfast-io/holdfast/internal/cloudstate/wire"
-	"github.com/holdfast-io/holdfast/internal/readiness"
-	"github.com/holdfast-io/holdfast/internal/retry"
 )
 
 const (

@@ -16,12 +16,12 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/holdfast-io/holdfast/internal/access/login"
+	"github.com/holdfast-io/holdfast/internal/base/login"
+	"github.com/holdfast-io/holdfast/internal/base/retry"
 	"github.com/holdfast-io/holdfast/internal/cloudstate"
 	"github.com/holdfast-io/holdfast/internal/cloudstate/spec"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/remote/worker"
-	"github.com/holdfast-io/holdfast/internal/retry"
 )
 
 // HeaderCaller has the name of the client that has logged in. Entities always get it as metadata.

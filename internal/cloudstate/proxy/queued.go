@@ -9,10 +9,10 @@ import (
 
 	"google.golang.org/grpc/status"
 
+	"github.com/holdfast-io/holdfast/internal/base/retry"
 	"github.com/holdfast-io/holdfast/internal/codec"
 	"github.com/holdfast-io/holdfast/internal/remote"
 	"github.com/holdfast-io/holdfast/internal/remote/worker"
-	"github.com/holdfast-io/holdfast/internal/retry"
 )
 
 // application takes queued commands from the pool of the server. The placement of an entity only

@@ -21,11 +21,11 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/emptypb"
 
+	"github.com/holdfast-io/holdfast/internal/base/launcher"
 	"github.com/holdfast-io/holdfast/internal/cloudstate/model"
 	"github.com/holdfast-io/holdfast/internal/cloudstate/wire/crdtmodel"
 	"github.com/holdfast-io/holdfast/internal/crashtest"
 	"github.com/holdfast-io/holdfast/internal/fulltest"
-	"github.com/holdfast-io/holdfast/internal/remote/launcher"
 )
 
 // Goal: each command, side effect, forward and event takes effect once although processes are

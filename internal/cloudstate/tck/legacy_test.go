@@ -9,9 +9,9 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/holdfast-io/holdfast/internal/base/launcher"
 	"github.com/holdfast-io/holdfast/internal/cloudstate/model"
 	"github.com/holdfast-io/holdfast/internal/crashtest"
-	"github.com/holdfast-io/holdfast/internal/remote/launcher"
 )
 
 // Goal: CRDTs and eventing work with the published libraries of the legacy dialect. Method: each

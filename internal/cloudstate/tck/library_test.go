@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/holdfast-io/holdfast/internal/base/launcher"
 	"github.com/holdfast-io/holdfast/internal/cloudstate/model"
 	"github.com/holdfast-io/holdfast/internal/cloudstate/wire"
-	"github.com/holdfast-io/holdfast/internal/remote/launcher"
 )
 
 // Goal: user functions with Cloudstate's published libraries run unchanged. Method: they take

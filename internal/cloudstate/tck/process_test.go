@@ -18,11 +18,11 @@ import (
 	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/credentials/insecure"
 
+	"github.com/holdfast-io/holdfast/internal/base/launcher"
 	"github.com/holdfast-io/holdfast/internal/cli"
 	"github.com/holdfast-io/holdfast/internal/cloudstate/model"
 	"github.com/holdfast-io/holdfast/internal/cloudstate/wire"
 	"github.com/holdfast-io/holdfast/internal/crashtest"
-	"github.com/holdfast-io/holdfast/internal/remote/launcher"
 )
 
 var patience = flag.Duration("patience", time.Minute, "how long a test waits for each message")

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/host"
-	"github.com/holdfast-io/holdfast/internal/cluster/authority"
+	"github.com/holdfast-io/holdfast/internal/base/authority"
 	"github.com/holdfast-io/holdfast/internal/cluster/wire"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )

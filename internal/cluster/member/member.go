@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/base/invariant"
 	"github.com/holdfast-io/holdfast/internal/cluster/plan"
 	"github.com/holdfast-io/holdfast/internal/cluster/watch"
 	"github.com/holdfast-io/holdfast/internal/cluster/wire"
-	"github.com/holdfast-io/holdfast/internal/invariant"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfast-io/holdfast/internal/remote/launcher"
+	"github.com/holdfast-io/holdfast/internal/base/launcher"
 )
 
 // PoolerForTest starts a PgBouncer before the server that ends with a test, or skips the test if

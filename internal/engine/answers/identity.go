@@ -3,8 +3,8 @@ package answers
 import (
 	"fmt"
 
+	"github.com/holdfast-io/holdfast/internal/base/value"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/value"
 )
 
 // Identity recognises a repeated request. It is a session and its number, or the

@@ -13,7 +13,7 @@ package archive
 import (
 	"github.com/tidwall/btree"
 
-	"github.com/holdfast-io/holdfast/internal/invariant"
+	"github.com/holdfast-io/holdfast/internal/base/invariant"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 

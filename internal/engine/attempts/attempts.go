@@ -16,8 +16,8 @@ import (
 
 	"github.com/tidwall/btree"
 
+	"github.com/holdfast-io/holdfast/internal/base/invariant"
 	"github.com/holdfast-io/holdfast/internal/engine/limits"
-	"github.com/holdfast-io/holdfast/internal/invariant"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 

@@ -1,8 +1,8 @@
 package channel
 
 import (
-	"github.com/holdfast-io/holdfast/internal/engine/fifo"
-	"github.com/holdfast-io/holdfast/internal/invariant"
+	"github.com/holdfast-io/holdfast/internal/base/fifo"
+	"github.com/holdfast-io/holdfast/internal/base/invariant"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 

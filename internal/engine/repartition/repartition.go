@@ -3,10 +3,10 @@ package repartition
 import (
 	"fmt"
 
+	"github.com/holdfast-io/holdfast/internal/base/invariant"
 	"github.com/holdfast-io/holdfast/internal/engine"
 	"github.com/holdfast-io/holdfast/internal/engine/limits"
 	"github.com/holdfast-io/holdfast/internal/engine/lock"
-	"github.com/holdfast-io/holdfast/internal/invariant"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 

@@ -12,10 +12,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/base/launcher"
 	"github.com/holdfast-io/holdfast/internal/crashtest"
 	"github.com/holdfast-io/holdfast/internal/crashtest/database"
 	"github.com/holdfast-io/holdfast/internal/fulltest"
-	"github.com/holdfast-io/holdfast/internal/remote/launcher"
 )
 
 // Goal: in a cluster, too, each invocation takes effect once, and no actor is active in two

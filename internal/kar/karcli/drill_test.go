@@ -19,6 +19,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/base/launcher"
 	"github.com/holdfast-io/holdfast/internal/cli"
 	"github.com/holdfast-io/holdfast/internal/codec"
 	"github.com/holdfast-io/holdfast/internal/crashtest"
@@ -28,7 +29,6 @@ import (
 	"github.com/holdfast-io/holdfast/internal/kar/sidecar"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/remote"
-	"github.com/holdfast-io/holdfast/internal/remote/launcher"
 )
 
 // Goal: each invocation takes effect once although processes are killed. Method: a server

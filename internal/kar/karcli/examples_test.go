@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/base/launcher"
 	"github.com/holdfast-io/holdfast/internal/crashtest"
-	"github.com/holdfast-io/holdfast/internal/remote/launcher"
 )
 
 // Goal: the examples do what their READMEs say. Method: the test runs the commands

@@ -14,12 +14,12 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/access"
-	"github.com/holdfast-io/holdfast/internal/access/login"
-	"github.com/holdfast-io/holdfast/internal/days"
-	"github.com/holdfast-io/holdfast/internal/excerpt"
-	"github.com/holdfast-io/holdfast/internal/httpapi/web"
+	"github.com/holdfast-io/holdfast/internal/base/days"
+	"github.com/holdfast-io/holdfast/internal/base/excerpt"
+	"github.com/holdfast-io/holdfast/internal/base/login"
+	"github.com/holdfast-io/holdfast/internal/base/terminal"
+	"github.com/holdfast-io/holdfast/internal/base/web"
 	"github.com/holdfast-io/holdfast/internal/remote/runner"
-	"github.com/holdfast-io/holdfast/internal/terminal"
 	"github.com/holdfast-io/holdfast/server"
 )
 

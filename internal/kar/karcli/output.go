@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/holdfast-io/holdfast/internal/remote/launcher"
+	"github.com/holdfast-io/holdfast/internal/base/launcher"
 )
 
 // output returns writers for the output of an application. They write the time and a prefix

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfast-io/holdfast/internal/remote/launcher"
+	"github.com/holdfast-io/holdfast/internal/base/launcher"
 )
 
 func TestOutputHasTimeAndPrefix(t *testing.T) {

@@ -9,11 +9,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfast-io/holdfast/internal/access/login"
+	"github.com/holdfast-io/holdfast/internal/base/launcher"
+	"github.com/holdfast-io/holdfast/internal/base/login"
+	"github.com/holdfast-io/holdfast/internal/base/terminal"
 	"github.com/holdfast-io/holdfast/internal/kar/sidecar"
-	"github.com/holdfast-io/holdfast/internal/remote/launcher"
 	"github.com/holdfast-io/holdfast/internal/remote/runner"
-	"github.com/holdfast-io/holdfast/internal/terminal"
 )
 
 func runFlags(s *settings) {

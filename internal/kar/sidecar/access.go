@@ -7,8 +7,8 @@ import (
 	"net/http"
 
 	"github.com/holdfast-io/holdfast/internal/access"
-	"github.com/holdfast-io/holdfast/internal/access/login"
-	"github.com/holdfast-io/holdfast/internal/httpapi/web"
+	"github.com/holdfast-io/holdfast/internal/base/login"
+	"github.com/holdfast-io/holdfast/internal/base/web"
 )
 
 // The SDKs of KAR know neither TLS nor tokens, so connections from loopback addresses need none.

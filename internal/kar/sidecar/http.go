@@ -10,11 +10,11 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/holdfast-io/holdfast/internal/httpapi/web"
+	"github.com/holdfast-io/holdfast/internal/base/textfile"
+	"github.com/holdfast-io/holdfast/internal/base/web"
 	"github.com/holdfast-io/holdfast/internal/kar"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/remote"
-	"github.com/holdfast-io/holdfast/internal/textfile"
 )
 
 // streamsMax bounds the requests in progress on one connection. Each call that waits is

@@ -6,12 +6,12 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/base/plain"
+	"github.com/holdfast-io/holdfast/internal/base/web"
 	"github.com/holdfast-io/holdfast/internal/codec"
-	"github.com/holdfast-io/holdfast/internal/httpapi/web"
 	"github.com/holdfast-io/holdfast/internal/kar"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/remote"
-	"github.com/holdfast-io/holdfast/internal/service/plain"
 )
 
 // routeAdder adds a route: a method and a path below base.

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/access"
-	"github.com/holdfast-io/holdfast/internal/access/login"
-	"github.com/holdfast-io/holdfast/internal/readiness"
+	"github.com/holdfast-io/holdfast/internal/base/login"
+	"github.com/holdfast-io/holdfast/internal/base/readiness"
 	"github.com/holdfast-io/holdfast/internal/remote"
 	"github.com/holdfast-io/holdfast/internal/remote/session"
 	"github.com/holdfast-io/holdfast/internal/remote/worker"

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfast-io/holdfast/internal/excerpt"
+	"github.com/holdfast-io/holdfast/internal/base/excerpt"
 	"github.com/holdfast-io/holdfast/server"
 )
 

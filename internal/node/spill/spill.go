@@ -20,8 +20,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/base/keyring"
 	"github.com/holdfast-io/holdfast/internal/engine/archive"
-	"github.com/holdfast-io/holdfast/internal/keyring"
 )
 
 // segmentBytes is the size at which a segment is full. The values in a segment have about

@@ -14,8 +14,8 @@ import (
 	"syscall"
 
 	"github.com/holdfast-io/holdfast/internal/access"
-	"github.com/holdfast-io/holdfast/internal/keyring"
-	"github.com/holdfast-io/holdfast/internal/node/heap"
+	"github.com/holdfast-io/holdfast/internal/base/heap"
+	"github.com/holdfast-io/holdfast/internal/base/keyring"
 	"github.com/holdfast-io/holdfast/internal/topic"
 	"github.com/holdfast-io/holdfast/server"
 )

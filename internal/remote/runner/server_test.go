@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfast-io/holdfast/internal/keyring"
+	"github.com/holdfast-io/holdfast/internal/base/keyring"
 	"github.com/holdfast-io/holdfast/internal/remote/runner"
 	"github.com/holdfast-io/holdfast/internal/topic"
 )

@@ -12,7 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfast-io/holdfast/internal/readiness"
+	"github.com/holdfast-io/holdfast/internal/base/readiness"
 	"github.com/holdfast-io/holdfast/internal/remote/session"
 )
 

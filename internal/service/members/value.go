@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfast-io/holdfast/internal/value"
+	"github.com/holdfast-io/holdfast/internal/base/value"
 )
 
 // ValueType returns the type by which package value compares the JSON of a Go type.

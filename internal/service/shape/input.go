@@ -8,10 +8,10 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/holdfast-io/holdfast/internal/base/value"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/service/form"
 	"github.com/holdfast-io/holdfast/internal/service/members"
-	"github.com/holdfast-io/holdfast/internal/value"
 )
 
 // String names the type for people.

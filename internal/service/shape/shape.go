@@ -19,10 +19,10 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/holdfast-io/holdfast/internal/base/plain"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/service/form"
 	"github.com/holdfast-io/holdfast/internal/service/loss"
-	"github.com/holdfast-io/holdfast/internal/service/plain"
 )
 
 // Codec turns values into bytes; see holdfast.Codec.

@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/base/fifo"
+	"github.com/holdfast-io/holdfast/internal/base/invariant"
 	"github.com/holdfast-io/holdfast/internal/cluster/wire"
-	"github.com/holdfast-io/holdfast/internal/engine/fifo"
-	"github.com/holdfast-io/holdfast/internal/invariant"
 	"github.com/holdfast-io/holdfast/internal/world/fault"
 	"github.com/holdfast-io/holdfast/internal/world/trace"
 )

@@ -6,7 +6,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/holdfast-io/holdfast/internal/engine/chain"
+	"github.com/holdfast-io/holdfast/internal/base/chain"
 )
 
 // TestListKeepsTheOrderOfItsItems compares a list with a slice over random operations.

@@ -6,7 +6,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/holdfast-io/holdfast/internal/engine/fifo"
+	"github.com/holdfast-io/holdfast/internal/base/fifo"
 )
 
 // TestQueueKeepsTheOrderOfItsItems compares a queue with a slice over random operations.

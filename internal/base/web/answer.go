@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/holdfast-io/holdfast/internal/excerpt"
+	"github.com/holdfast-io/holdfast/internal/base/excerpt"
 )
 
 const (

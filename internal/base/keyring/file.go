@@ -10,7 +10,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/holdfast-io/holdfast/internal/textfile"
+	"github.com/holdfast-io/holdfast/internal/base/textfile"
 )
 
 // FlagHelp describes the flag --encryption-keys.

@@ -1,4 +1,4 @@
-// Package sim simulates a disk whose faults a seed determines.
+// Package simdisk simulates a disk whose faults a seed determines.
 //
 // A Disk has durable pages with a page cache in front of them, and the same for the
 // names in directories. It shows all behaviour that disks and kernels allow, and that a
@@ -15,4 +15,4 @@
 //
 // The package imports nothing of Holdfast. It does not simulate permissions,
 // links, or tearing within a page.
-package sim
+package simdisk

@@ -1,4 +1,4 @@
-package sim
+package simdisk
 
 // Goal: the disk has all documented faults, and no others. Each test checks one claim of
 // the package; the last ones compare random operations with a naive twin.

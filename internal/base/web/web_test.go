@@ -12,7 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfast-io/holdfast/internal/httpapi/web"
+	"github.com/holdfast-io/holdfast/internal/base/web"
 )
 
 // Goal: handlers get no requests that a web page of another origin sends, and bodies

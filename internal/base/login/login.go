@@ -21,7 +21,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/holdfast-io/holdfast/internal/textfile"
+	"github.com/holdfast-io/holdfast/internal/base/textfile"
 )
 
 // HeaderReason has an operator's reason for a request, percent-encoded.

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/base/value"
 	"github.com/holdfast-io/holdfast/internal/service/members"
-	"github.com/holdfast-io/holdfast/internal/value"
 )
 
 // Goal: two texts are equal exactly if they spell one value of their type. Method: tables over one
