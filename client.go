@@ -7,8 +7,8 @@ import (
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/base/plain"
-	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/service"
 	"github.com/holdfast-io/holdfast/internal/service/shape"
 	"github.com/holdfast-io/holdfast/internal/workflow"

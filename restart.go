@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"github.com/holdfast-io/holdfast/client"
-	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
 // RestartOptions are the options of [Workflow.RestartWith].

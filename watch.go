@@ -5,7 +5,7 @@ import (
 	"iter"
 
 	"github.com/holdfast-io/holdfast/client"
-	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
 // Watched is a state that a watcher gets.

@@ -9,7 +9,7 @@ import (
 	"net/url"
 
 	"github.com/holdfast-io/holdfast/internal/base/retry"
-	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
 // workflowCalls maps the operations on workflows and events to their translations.

@@ -7,7 +7,7 @@ import (
 	runtimemetrics "runtime/metrics"
 	"time"
 
-	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
 // describeNode returns a function that adds the figures of this process to an overview.

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/host/raft"
-	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/replica"
 )
 

@@ -27,7 +27,7 @@ var layers = []struct {
 	{"internal/service/loss", 0},
 	{"internal/service/members", 1},
 	{"internal/base/plain", 0},
-	{"internal/httpapi/answer", 0},
+	{"internal/msg/answer", 0},
 	{"internal/base/web", 0},
 	{"internal/base/heap", 0},
 	{"internal/node/shortage", 0},
@@ -77,7 +77,7 @@ var layers = []struct {
 	{"replica/live", 5},
 	{"replica/object", 4},
 	{"replica/lab", 6},
-	{"internal/codec", 2},
+	{"internal/msg/codec", 2},
 	{"internal/engine/repartition", 4}, // works on whole partitions
 	{"internal/engine/answers", 2},
 	{"internal/engine/archive", 2},
@@ -92,7 +92,7 @@ var layers = []struct {
 	{"internal/engine/lock", 2},
 	{"internal/engine/ordered", 2},
 	{"internal/engine/output", 2},
-	{"internal/engine/placement", 2},
+	{"internal/msg/placement", 2},
 	{"internal/engine/rewind", 2},
 	{"internal/engine/runs", 2},
 	{"internal/engine/scan", 2},
@@ -105,7 +105,7 @@ var layers = []struct {
 	{"internal/node/spill", 3},
 	{"internal/partition/share", 3},
 	{"internal/program", 3},
-	{"internal/remote", 3},
+	{"internal/msg/remote", 3},
 	{"internal/service/shape", 3},
 	{"internal/workflow", 3},
 	{"host", 3},
@@ -271,7 +271,7 @@ func sameExample(a, b string) bool {
 
 // rootImports are packages that the root may import, beside internal/service and the
 // packages in it.
-var rootImports = []string{"client", "internal/httpapi/answer", "internal/base/keyring", "internal/msg", "internal/program", "internal/base/plain", "internal/workflow"}
+var rootImports = []string{"client", "internal/msg/answer", "internal/base/keyring", "internal/msg", "internal/program", "internal/base/plain", "internal/workflow"}
 
 func checkRootImports(m *module) (found []violation) {
 	for _, s := range m.production() {

@@ -12,7 +12,7 @@ import (
 // pure lists the stepped packages, whose output depends only on their input. The packages
 // in impure are in their directories, but run them.
 var (
-	pure   = []string{"replica", "internal/msg", "internal/base/value", "internal/base/excerpt", "internal/codec", "internal/engine", "internal/partition", "internal/remote", "internal/base/chain", "internal/base/fifo", "internal/remote/place"}
+	pure   = []string{"replica", "internal/msg", "internal/base/value", "internal/base/excerpt", "internal/msg/codec", "internal/engine", "internal/partition", "internal/msg/remote", "internal/base/chain", "internal/base/fifo", "internal/remote/place"}
 	impure = []string{"replica/codec", "replica/explore", "replica/lab", "replica/live", "internal/partition/driver", "internal/partition/share", "internal/remote/hold", "internal/remote/session", "internal/remote/pool", "internal/remote/worker", "internal/base/launcher", "internal/remote/runner", "internal/remote/remotetest"}
 )
 

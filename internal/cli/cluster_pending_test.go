@@ -3,7 +3,7 @@ package cli
 import (
 	"testing"
 
-	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
 func TestStatusNamesVacantLogGroupsFirst(t *testing.T) {

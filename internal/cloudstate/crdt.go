@@ -2,8 +2,8 @@ package cloudstate
 
 import (
 	"github.com/holdfast-io/holdfast/internal/cloudstate/replicated"
-	"github.com/holdfast-io/holdfast/internal/codec"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/codec"
 )
 
 // A CRDT entity has a snapshot and the deltas after it, which are encoded values of replicated.Delta.

@@ -5,8 +5,8 @@ import (
 	"strconv"
 
 	"github.com/holdfast-io/holdfast/internal/cloudstate/replicated"
-	"github.com/holdfast-io/holdfast/internal/codec"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/codec"
 )
 
 // detailsCommandsMax bounds the queued commands in the details of an entity, as the engine bounds its inputs.

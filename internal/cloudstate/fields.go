@@ -1,6 +1,6 @@
 package cloudstate
 
-import "github.com/holdfast-io/holdfast/internal/codec"
+import "github.com/holdfast-io/holdfast/internal/msg/codec"
 
 // The numbers of fields are on the wire and in the log. They never change.
 

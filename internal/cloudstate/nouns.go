@@ -2,7 +2,7 @@ package cloudstate
 
 import (
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/remote"
+	"github.com/holdfast-io/holdfast/internal/msg/remote"
 )
 
 // Bounds for a proxy. A record has 8 MiB, and may contain a commit and the next queued command.

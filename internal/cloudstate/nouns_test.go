@@ -9,9 +9,9 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/internal/cloudstate/replicated"
-	"github.com/holdfast-io/holdfast/internal/codec"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/remote"
+	"github.com/holdfast-io/holdfast/internal/msg/codec"
+	"github.com/holdfast-io/holdfast/internal/msg/remote"
 )
 
 // samples returns nouns in which each field of the first version has a value of its own.

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/console/show"
-	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
 // planner makes the plan of an action from its form.

@@ -4,7 +4,7 @@ import (
 	"net/http"
 
 	"github.com/holdfast-io/holdfast/internal/console/show"
-	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
 // entity is the data of the screen of one entity, which need not exist.

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/console/input"
-	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
 // kinds are kinds of entities, and workflows.

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/base/web"
-	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
 // rowsPerPage is the length of a page of a list.

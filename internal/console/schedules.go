@@ -1,6 +1,6 @@
 package console
 
-import "github.com/holdfast-io/holdfast/internal/httpapi/answer"
+import "github.com/holdfast-io/holdfast/internal/msg/answer"
 
 // agenda is the data of the screen of schedules and timers.
 type agenda struct {

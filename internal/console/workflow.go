@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/console/show"
 	"github.com/holdfast-io/holdfast/internal/console/timeline"
-	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
 const stepsPerPage = 100

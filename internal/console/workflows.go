@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/console/input"
-	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
 // filters are the parameters that select rows, in lists and in actions on all that match.

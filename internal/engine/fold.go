@@ -5,8 +5,8 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/base/invariant"
 	"github.com/holdfast-io/holdfast/internal/engine/change"
-	"github.com/holdfast-io/holdfast/internal/engine/placement"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/placement"
 )
 
 // Apply applies a record that was read back from the log. The caller applies all records

@@ -3,8 +3,8 @@ package httpapi
 import (
 	"net/http"
 
-	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
 // serveHealth serves /healthz.

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/internal/base/plain"
-	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
 func TestDeepValueIsRefusedAndAStoredOneIsShown(t *testing.T) {

@@ -4,8 +4,8 @@ import (
 	"encoding/base64"
 
 	"github.com/holdfast-io/holdfast/internal/engine/deadletter"
-	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
 // deadLetterPageBytes limits the inputs in a page of dead letters, except the first,

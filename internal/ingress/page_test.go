@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
 	"github.com/holdfast-io/holdfast/internal/ingress"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
 // The tests of this file read lists page by page from a server that is a slice.

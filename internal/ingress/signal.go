@@ -3,8 +3,8 @@ package ingress
 import (
 	"slices"
 
-	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
 // signalWaits has the waits for signals that are open at a place in a journal.

@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"github.com/holdfast-io/holdfast/client"
-	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
 // Watched returns the answer to a Watch request: the entity, or the run with its last steps. If

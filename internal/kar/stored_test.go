@@ -4,8 +4,8 @@ import (
 	"reflect"
 	"testing"
 
-	"github.com/holdfast-io/holdfast/internal/codec"
 	"github.com/holdfast-io/holdfast/internal/kar"
+	"github.com/holdfast-io/holdfast/internal/msg/codec"
 	"github.com/holdfast-io/holdfast/internal/remote/remotetest"
 )
 

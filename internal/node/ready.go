@@ -10,7 +10,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/base/readiness"
 	"github.com/holdfast-io/holdfast/internal/cluster/watch"
-	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
 // stuckAfter returns how long storage may be silent while the node is ready. By default, that is

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/engine/scan"
-	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
 const (

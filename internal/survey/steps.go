@@ -1,8 +1,8 @@
 package survey
 
 import (
-	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
 // waitsMax bounds the waits in the summary of a run.

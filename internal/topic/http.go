@@ -18,8 +18,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/holdfast-io/holdfast/internal/base/plain"
-	"github.com/holdfast-io/holdfast/internal/codec"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/codec"
 )
 
 // This file has the HTTP binding of CloudEvents 1.0.

@@ -1,8 +1,8 @@
 package topic
 
 import (
-	"github.com/holdfast-io/holdfast/internal/codec"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/codec"
 )
 
 // The numbers of fields are in the log, and never change.

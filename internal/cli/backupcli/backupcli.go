@@ -26,7 +26,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/backup"
 	"github.com/holdfast-io/holdfast/internal/backup/feed"
-	"github.com/holdfast-io/holdfast/internal/httpapi/answer"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
 // OpenS3 returns the store at s3://BUCKET/PREFIX.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/cloudstate"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/remote"
+	"github.com/holdfast-io/holdfast/internal/msg/remote"
 )
 
 // Bounds of a proxy, beside Config.QueueMax. Several entities must be stuck before others notice.

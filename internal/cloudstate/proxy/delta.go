@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/cloudstate"
 	"github.com/holdfast-io/holdfast/internal/cloudstate/replicated"
 	"github.com/holdfast-io/holdfast/internal/cloudstate/wire"
-	"github.com/holdfast-io/holdfast/internal/codec"
+	"github.com/holdfast-io/holdfast/internal/msg/codec"
 )
 
 // electorate translates the deltas of CRDTs. Only votes need its fields.

@@ -7,8 +7,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/cloudstate"
 	"github.com/holdfast-io/holdfast/internal/cloudstate/replicated"
 	"github.com/holdfast-io/holdfast/internal/cloudstate/wire"
-	"github.com/holdfast-io/holdfast/internal/codec"
-	"github.com/holdfast-io/holdfast/internal/remote"
+	"github.com/holdfast-io/holdfast/internal/msg/codec"
+	"github.com/holdfast-io/holdfast/internal/msg/remote"
 )
 
 // mirror has the value of a CRDT entity twice: as the server has it, and as the user function has it.

@@ -9,7 +9,7 @@
 // package crdt.
 package replicated
 
-import "github.com/holdfast-io/holdfast/internal/codec"
+import "github.com/holdfast-io/holdfast/internal/msg/codec"
 
 // Type is a type of CRDT. The numbers are stored.
 type Type uint8

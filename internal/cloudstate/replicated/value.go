@@ -6,7 +6,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/holdfast-io/holdfast/internal/codec"
+	"github.com/holdfast-io/holdfast/internal/msg/codec"
 )
 
 // Value is the value of an entity, or of a key in it. The first delta gives it its type.

@@ -1,8 +1,8 @@
 package wire
 
 import (
-	"github.com/holdfast-io/holdfast/internal/codec"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/codec"
 )
 
 type request msg.Request

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/holdfast-io/holdfast/internal/codec"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/codec"
 )
 
 type snapshot struct{ *msg.Snapshot }

@@ -13,7 +13,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/kar"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/remote"
+	"github.com/holdfast-io/holdfast/internal/msg/remote"
 )
 
 // attempt is an attempt of an invocation that the application makes.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/holdfast-io/holdfast/internal/kar"
-	"github.com/holdfast-io/holdfast/internal/remote"
+	"github.com/holdfast-io/holdfast/internal/msg/remote"
 	"github.com/holdfast-io/holdfast/internal/remote/hold"
 )
 

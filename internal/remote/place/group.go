@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/base/invariant"
-	"github.com/holdfast-io/holdfast/internal/remote"
+	"github.com/holdfast-io/holdfast/internal/msg/remote"
 )
 
 // This file follows the log groups of a node (docs/adr/0026). A single server has one log group,

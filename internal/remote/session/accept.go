@@ -14,8 +14,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/holdfast-io/holdfast/internal/codec"
-	"github.com/holdfast-io/holdfast/internal/remote"
+	"github.com/holdfast-io/holdfast/internal/msg/codec"
+	"github.com/holdfast-io/holdfast/internal/msg/remote"
 )
 
 const (

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/base/login"
-	"github.com/holdfast-io/holdfast/internal/codec"
-	"github.com/holdfast-io/holdfast/internal/remote"
+	"github.com/holdfast-io/holdfast/internal/msg/codec"
+	"github.com/holdfast-io/holdfast/internal/msg/remote"
 )
 
 // Handler handles the messages of a server. The client calls one method at a time.

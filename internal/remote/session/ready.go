@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/base/readiness"
-	"github.com/holdfast-io/holdfast/internal/remote"
+	"github.com/holdfast-io/holdfast/internal/msg/remote"
 )
 
 // ShareReadiness sends the result of ready in pings, until the connection ends. It asks three times in a

@@ -19,7 +19,7 @@ import (
 	"google.golang.org/protobuf/types/descriptorpb"
 	"google.golang.org/protobuf/types/dynamicpb"
 
-	"github.com/holdfast-io/holdfast/internal/codec"
+	"github.com/holdfast-io/holdfast/internal/msg/codec"
 	"github.com/holdfast-io/holdfast/internal/remote/remotetest"
 )
 
@@ -29,7 +29,7 @@ import (
 // encodes each message with that schema, and the bytes must be equal.
 // HOLDFAST_UPDATE=1 writes the file.
 
-const schemaPath = "../../proto/holdfast/session/v1/session.proto"
+const schemaPath = "../../../proto/holdfast/session/v1/session.proto"
 
 // messages has a value of each message of the protocol.
 var messages = []codec.Noun{&Hello{}, &Welcome{}, &Request{}, &Answer{}, &Assignment{}, &Completion{}, &Attempt{}, &Credit{}, &Goodbye{}, &Inactive{}, &Taken{},
@@ -399,7 +399,7 @@ const schemaHead = `// The session between a server and a program in another pro
 // 11. A program answers a frame of type 17 when the attempt of its last such answer has
 //     ended, or after ten seconds.
 //
-// A test generates this file from internal/remote and compares the two.
+// A test generates this file from internal/msg/remote and compares the two.
 syntax = "proto3";
 
 package holdfast.session.v1;

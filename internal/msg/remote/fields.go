@@ -1,8 +1,8 @@
 package remote
 
 import (
-	"github.com/holdfast-io/holdfast/internal/codec"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/codec"
 )
 
 // The numbers of fields are on the wire and in the log. They never change.

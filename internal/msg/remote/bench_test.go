@@ -3,7 +3,7 @@ package remote
 import (
 	"testing"
 
-	"github.com/holdfast-io/holdfast/internal/codec"
+	"github.com/holdfast-io/holdfast/internal/msg/codec"
 )
 
 // BenchmarkInvocation encodes and decodes what crosses with a call.
