@@ -10,9 +10,9 @@ import (
 	proxies "github.com/holdfast-io/holdfast/internal/cloudstate/frontend"
 	"github.com/holdfast-io/holdfast/internal/kar/frontend"
 	"github.com/holdfast-io/holdfast/internal/node"
+	"github.com/holdfast-io/holdfast/internal/node/session"
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/remote/pool"
-	"github.com/holdfast-io/holdfast/internal/remote/session"
 	"github.com/holdfast-io/holdfast/internal/topic"
 )
 

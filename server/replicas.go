@@ -15,10 +15,10 @@ import (
 
 	"github.com/holdfast-io/holdfast/host/raft"
 	"github.com/holdfast-io/holdfast/internal/httpapi"
-	"github.com/holdfast-io/holdfast/internal/ingress"
-	"github.com/holdfast-io/holdfast/internal/leader"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node"
+	"github.com/holdfast-io/holdfast/internal/node/ingress"
+	"github.com/holdfast-io/holdfast/internal/node/leader"
 )
 
 // termEndMax is the time for which a leader that shuts down waits for handlers, activities and

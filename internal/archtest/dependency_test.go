@@ -16,12 +16,12 @@ var budget = []struct {
 }{
 	{"github.com/spf13/cobra", []string{"internal/cli", "cmd"}},
 	{"github.com/spf13/pflag", []string{"internal/cli", "cmd"}},
-	{"github.com/prometheus/client_golang", []string{"internal/ingress", "internal/httpapi", "internal/node", "server", "internal/cli", "internal/kar/sidecar", "internal/cloudstate/proxy"}},
+	{"github.com/prometheus/client_golang", []string{"internal/node/ingress", "internal/httpapi", "internal/node", "server", "internal/cli", "internal/kar/sidecar", "internal/cloudstate/proxy"}},
 	{"github.com/prometheus/client_model", nil},
 	{"github.com/coreos/go-oidc/v3", []string{"internal/access"}},
 	{"github.com/go-jose/go-jose/v4", []string{"internal/access"}},
 	{"github.com/tidwall/btree", []string{"internal/engine", "internal/msg/placement", "internal/partition", "internal/world"}},
-	{"golang.org/x/sys", []string{"host/embedded", "internal/executor", "internal/node", "internal/cli", "bench"}},
+	{"golang.org/x/sys", []string{"host/embedded", "internal/node/executor", "internal/node", "internal/cli", "bench"}},
 	{"golang.org/x/text", []string{"internal/topic"}},                                 // the charsets of events
 	{"golang.org/x/tools", []string{"cmd/holdfast-vet", "internal/vet", ".ci/types"}}, // the protocol of go vet -vettool, facts across packages
 	{"github.com/jackc/pgx/v5", []string{"host/postgres", "internal/crashtest/database"}},

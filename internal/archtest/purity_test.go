@@ -13,7 +13,7 @@ import (
 // in impure are in their directories, but run them.
 var (
 	pure   = []string{"replica", "internal/msg", "internal/base/value", "internal/base/excerpt", "internal/msg/codec", "internal/engine", "internal/partition", "internal/msg/remote", "internal/base/chain", "internal/base/fifo", "internal/remote/place"}
-	impure = []string{"replica/codec", "replica/explore", "replica/lab", "replica/live", "internal/partition/driver", "internal/partition/share", "internal/remote/hold", "internal/remote/session", "internal/remote/pool", "internal/remote/worker", "internal/base/launcher", "internal/remote/runner", "internal/remote/remotetest"}
+	impure = []string{"replica/codec", "replica/explore", "replica/lab", "replica/live", "internal/node/driver", "internal/node/share", "internal/remote/hold", "internal/node/session", "internal/remote/pool", "internal/remote/worker", "internal/base/launcher", "internal/remote/runner", "internal/remote/remotetest"}
 )
 
 // pureImports has the packages that a pure package may import. A package may be added if
@@ -24,8 +24,8 @@ var pureImports = []string{
 	"encoding/base64", "encoding/binary", "encoding/hex", "encoding/json", "errors", "fmt", "hash",
 	"hash/crc32", "hash/fnv", "io", "iter", "maps", "math", "math/bits", "math/rand/v2", "slices", "sort",
 	"strconv", "strings", "time", "unicode", "unicode/utf8",
-	"crypto/ed25519",                                                        // its signatures are deterministic
-	modulePath + "/internal/marks", modulePath + "/internal/marks/suspects", // without the memory of marks
+	"crypto/ed25519",                                                                  // its signatures are deterministic
+	modulePath + "/internal/node/marks", modulePath + "/internal/node/marks/suspects", // without the memory of marks
 	"runtime/debug",               // for the stack of a panic
 	modulePath + "/replica/codec", // its caches do not show, and it sorts maps
 	"github.com/tidwall/btree",    // an ordered map; its lock is switched off by an option
@@ -44,7 +44,7 @@ var forbidden = map[string][]string{
 
 	"crypto/ed25519": {"GenerateKey"},
 
-	modulePath + "/internal/marks": {"Memory", "Mark", "New", "NewHashing"}, // they lock
+	modulePath + "/internal/node/marks": {"Memory", "Mark", "New", "NewHashing"}, // they lock
 }
 
 // seeded has the names of math/rand/v2 that depend only on a seed.

@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/base/web"
-	"github.com/holdfast-io/holdfast/internal/ingress"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
+	"github.com/holdfast-io/holdfast/internal/node/ingress"
 )
 
 func unknownPath(path string) *msg.Error {

@@ -1,6 +1,6 @@
 package httpapi
 
-import "github.com/holdfast-io/holdfast/internal/ingress"
+import "github.com/holdfast-io/holdfast/internal/node/ingress"
 
 // Door processes the requests of a Handler.
 type Door interface {

@@ -4,8 +4,8 @@ import (
 	"encoding/json"
 
 	"github.com/holdfast-io/holdfast/internal/base/invariant"
-	"github.com/holdfast-io/holdfast/internal/ingress"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/node/ingress"
 	"github.com/holdfast-io/holdfast/internal/program"
 )
 

@@ -5,8 +5,8 @@ import (
 	"strconv"
 
 	"github.com/holdfast-io/holdfast/client"
-	"github.com/holdfast-io/holdfast/internal/ingress"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/node/ingress"
 )
 
 // serveParked serves POST /v1/parked/{kind}/{key}/resume and …/skip.

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/client"
-	"github.com/holdfast-io/holdfast/internal/ingress"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/node/ingress"
 )
 
 // Goal: a request that a release has accepted stays valid. Method: it must have the same answer

@@ -7,8 +7,8 @@ import (
 	"strconv"
 
 	"github.com/holdfast-io/holdfast/client"
-	"github.com/holdfast-io/holdfast/internal/ingress"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/node/ingress"
 )
 
 // stepActions has the operations on a pending activity by the last segment of their path.

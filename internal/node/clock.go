@@ -4,8 +4,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/holdfast-io/holdfast/internal/cluster/watch"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/node/cluster/watch"
 )
 
 // clusterClock is the clock of a cluster: the time of its database at the last beat, and the

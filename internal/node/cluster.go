@@ -13,14 +13,14 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/host"
-	"github.com/holdfast-io/holdfast/internal/activity"
-	"github.com/holdfast-io/holdfast/internal/cluster/link"
-	"github.com/holdfast-io/holdfast/internal/cluster/member"
-	"github.com/holdfast-io/holdfast/internal/cluster/relay"
-	"github.com/holdfast-io/holdfast/internal/cluster/watch"
-	"github.com/holdfast-io/holdfast/internal/cluster/wire"
-	"github.com/holdfast-io/holdfast/internal/ingress"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/node/activity"
+	"github.com/holdfast-io/holdfast/internal/node/cluster/link"
+	"github.com/holdfast-io/holdfast/internal/node/cluster/member"
+	"github.com/holdfast-io/holdfast/internal/node/cluster/relay"
+	"github.com/holdfast-io/holdfast/internal/node/cluster/watch"
+	"github.com/holdfast-io/holdfast/internal/node/cluster/wire"
+	"github.com/holdfast-io/holdfast/internal/node/ingress"
 	"github.com/holdfast-io/holdfast/internal/node/spill"
 )
 

@@ -14,8 +14,8 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/host"
-	"github.com/holdfast-io/holdfast/internal/ingress"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/node/ingress"
 )
 
 var errCable = errors.New("the cable is out")

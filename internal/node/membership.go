@@ -10,8 +10,8 @@ import (
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/base/retry"
-	"github.com/holdfast-io/holdfast/internal/cluster/link"
-	"github.com/holdfast-io/holdfast/internal/cluster/member"
+	"github.com/holdfast-io/holdfast/internal/node/cluster/link"
+	"github.com/holdfast-io/holdfast/internal/node/cluster/member"
 )
 
 // enter makes the node a member of the cluster, until exit. The ingress and the relay outlive

@@ -10,9 +10,9 @@ import (
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/base/retry"
-	"github.com/holdfast-io/holdfast/internal/cluster/member"
-	"github.com/holdfast-io/holdfast/internal/cluster/wire"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/node/cluster/member"
+	"github.com/holdfast-io/holdfast/internal/node/cluster/wire"
 )
 
 const (

@@ -8,9 +8,9 @@ import (
 	"fmt"
 	"sync"
 
-	"github.com/holdfast-io/holdfast/internal/activity"
-	"github.com/holdfast-io/holdfast/internal/ingress"
-	"github.com/holdfast-io/holdfast/internal/marks"
+	"github.com/holdfast-io/holdfast/internal/node/activity"
+	"github.com/holdfast-io/holdfast/internal/node/ingress"
+	"github.com/holdfast-io/holdfast/internal/node/marks"
 )
 
 // Node runs one log group that has all partitions.

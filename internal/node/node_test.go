@@ -12,8 +12,8 @@ import (
 	"github.com/holdfast-io/holdfast/examples/bank/bank"
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/host/embedded"
-	"github.com/holdfast-io/holdfast/internal/ingress"
 	"github.com/holdfast-io/holdfast/internal/node"
+	"github.com/holdfast-io/holdfast/internal/node/ingress"
 )
 
 func start(t testing.TB, dir string) (*node.Node, *holdfast.ClientContext, func()) {

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/base/readiness"
-	"github.com/holdfast-io/holdfast/internal/cluster/watch"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
+	"github.com/holdfast-io/holdfast/internal/node/cluster/watch"
 )
 
 // stuckAfter returns how long storage may be silent while the node is ready. By default, that is

@@ -10,8 +10,8 @@ import (
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/node/driver"
 	"github.com/holdfast-io/holdfast/internal/partition"
-	"github.com/holdfast-io/holdfast/internal/partition/driver"
 	"github.com/holdfast-io/holdfast/internal/recovery"
 )
 

@@ -1,8 +1,8 @@
 package world
 
 import (
-	"github.com/holdfast-io/holdfast/internal/marks/suspects"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/node/marks/suspects"
 )
 
 // ledger stores the marks of a cluster's node in the database, as a live node does.

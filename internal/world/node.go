@@ -8,12 +8,12 @@ import (
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/host/memory"
-	"github.com/holdfast-io/holdfast/internal/cluster/member"
-	"github.com/holdfast-io/holdfast/internal/cluster/relay"
-	beats "github.com/holdfast-io/holdfast/internal/cluster/watch"
-	"github.com/holdfast-io/holdfast/internal/cluster/wire"
-	"github.com/holdfast-io/holdfast/internal/ingress"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/node/cluster/member"
+	"github.com/holdfast-io/holdfast/internal/node/cluster/relay"
+	beats "github.com/holdfast-io/holdfast/internal/node/cluster/watch"
+	"github.com/holdfast-io/holdfast/internal/node/cluster/wire"
+	"github.com/holdfast-io/holdfast/internal/node/ingress"
 	"github.com/holdfast-io/holdfast/internal/world/datacenter"
 	"github.com/holdfast-io/holdfast/internal/world/fault"
 )

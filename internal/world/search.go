@@ -3,9 +3,9 @@ package world
 import (
 	"time"
 
-	"github.com/holdfast-io/holdfast/internal/marks"
-	"github.com/holdfast-io/holdfast/internal/marks/suspects"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/node/marks"
+	"github.com/holdfast-io/holdfast/internal/node/marks/suspects"
 	"github.com/holdfast-io/holdfast/internal/world/fault"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/base/login"
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
-	"github.com/holdfast-io/holdfast/internal/remote/session"
+	"github.com/holdfast-io/holdfast/internal/node/session"
 )
 
 // CallerConfig configures a Caller.

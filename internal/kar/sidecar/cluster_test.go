@@ -16,7 +16,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/kar/frontend"
 	"github.com/holdfast-io/holdfast/internal/kar/sidecar"
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
-	"github.com/holdfast-io/holdfast/internal/remote/session"
+	"github.com/holdfast-io/holdfast/internal/node/session"
 	"github.com/holdfast-io/holdfast/server"
 )
 

@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
-	"github.com/holdfast-io/holdfast/internal/remote/session"
+	"github.com/holdfast-io/holdfast/internal/node/session"
 )
 
 // doRequest makes a request and waits for the answer. Only the owner of a log group knows its active

@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/engine/timers"
-	"github.com/holdfast-io/holdfast/internal/marks/suspects"
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
+	"github.com/holdfast-io/holdfast/internal/node/marks/suspects"
 )
 
 // Process is a process with a session.

@@ -11,8 +11,8 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
+	"github.com/holdfast-io/holdfast/internal/node/session"
 	"github.com/holdfast-io/holdfast/internal/remote/place"
-	"github.com/holdfast-io/holdfast/internal/remote/session"
 )
 
 // This file tells the table and the processes about the log groups of a node (docs/adr/0026).

@@ -14,8 +14,8 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
+	"github.com/holdfast-io/holdfast/internal/node/session"
 	"github.com/holdfast-io/holdfast/internal/remote/place"
-	"github.com/holdfast-io/holdfast/internal/remote/session"
 )
 
 // Door accepts requests for the hidden kinds of a frontend.

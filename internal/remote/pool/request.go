@@ -8,8 +8,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/codec"
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
+	"github.com/holdfast-io/holdfast/internal/node/session"
 	"github.com/holdfast-io/holdfast/internal/remote/place"
-	"github.com/holdfast-io/holdfast/internal/remote/session"
 )
 
 // handleRequest gives a request to the model. A process makes requests for its own

@@ -9,8 +9,8 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/msg/codec"
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
+	"github.com/holdfast-io/holdfast/internal/node/session"
 	"github.com/holdfast-io/holdfast/internal/remote/place"
-	"github.com/holdfast-io/holdfast/internal/remote/session"
 )
 
 // Session is the session of one process. Pool.mu guards the fields that name no

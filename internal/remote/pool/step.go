@@ -7,8 +7,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/codec"
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
+	"github.com/holdfast-io/holdfast/internal/node/session"
 	"github.com/holdfast-io/holdfast/internal/remote/place"
-	"github.com/holdfast-io/holdfast/internal/remote/session"
 )
 
 // now returns the time of the table, which does not jump when the clock is set.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
-	"github.com/holdfast-io/holdfast/internal/remote/session"
+	"github.com/holdfast-io/holdfast/internal/node/session"
 )
 
 // A process keeps each completion until the server reports that it is durable, with

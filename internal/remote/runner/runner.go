@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/base/launcher"
-	"github.com/holdfast-io/holdfast/internal/remote/session"
+	"github.com/holdfast-io/holdfast/internal/node/session"
 )
 
 // Worker is the sidecar of KAR or the proxy for Cloudstate.

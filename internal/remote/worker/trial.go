@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
-	"github.com/holdfast-io/holdfast/internal/remote/session"
+	"github.com/holdfast-io/holdfast/internal/node/session"
 )
 
 // A node of a cluster sees only its own attempts. If the process ends, each node blames the attempt

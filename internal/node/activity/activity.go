@@ -1,0 +1,277 @@
+package activity
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/node/marks"
+	"github.com/holdfast-io/holdfast/internal/program"
+)
+
+// Config configures a Pool.
+type Config struct {
+	Program program.Program
+	// Done and Heartbeat are called from any goroutine. They must not block, nor
+	// call the pool.
+	Done      func(msg.Partition, *msg.TaskOutcome)
+	Heartbeat func(msg.Partition, *msg.TaskOutcome) // Output is the detail
+
+	RunningMax    int              // attempts at once; default 10,000
+	LeftBehindMax int              // default 1,000
+	LeaveAfter    time.Duration    // for an attempt to return when its context has ended; default 1 s
+	Now           func() time.Time // the clock of deadlines; default time.Now
+	Marks         *marks.Memory    // nil: attempts are not marked
+	Logger        *slog.Logger     // default slog.Default
+}
+
+func (c Config) withDefaults() Config {
+	if c.RunningMax == 0 {
+		c.RunningMax = 10_000
+	}
+	if c.LeftBehindMax == 0 {
+		c.LeftBehindMax = 1000
+	}
+	if c.LeaveAfter == 0 {
+		c.LeaveAfter = time.Second
+	}
+	if c.Now == nil {
+		c.Now = time.Now
+	}
+	if c.Logger == nil {
+		c.Logger = slog.Default()
+	}
+	return c
+}
+
+// Pool runs attempts. It is safe for concurrent use.
+type Pool struct {
+	config Config
+	own    *Scope          // with the callbacks of config
+	base   context.Context // parent of the attempts' contexts; never ends
+	empty  chan struct{}   // closed when the pool is closed and has nothing to wait for
+
+	mu        sync.Mutex
+	work      sync.Cond
+	lines     map[string]*line // by activity
+	others    *line            // of all activities that are not served, whose names have no bound
+	ready     []*line          // with a waiting attempt and room for it; each once
+	attempts  map[msg.TaskID]*attempt
+	readyRoom [1]*line              // memory of ready, while it has one line
+	left      map[*attempt]struct{} // left behind, and not returned yet
+	running   int
+	leaving   int  // attempts that were left behind and whose outcome is not passed on yet
+	workers   int  // goroutines, including those left behind
+	idle      int  // goroutines that wait for an attempt
+	starting  bool // a goroutine was woken or started and has not looked for an attempt yet
+	closed    bool
+	full      bool // LeftBehindMax was reached and logged
+}
+
+// New returns a pool. It starts goroutines when there is work.
+func New(c Config) *Pool {
+	c = c.withDefaults()
+	p := &Pool{
+		config: c, base: program.WithLogger(context.Background(), c.Logger), empty: make(chan struct{}),
+		lines: map[string]*line{}, others: &line{}, attempts: map[msg.TaskID]*attempt{}, left: map[*attempt]struct{}{},
+	}
+	p.work.L, p.own = &p.mu, p.NewScope(c.Done, c.Heartbeat)
+	for _, a := range c.Program.Describe().Activities {
+		p.lines[a.Name] = &line{limit: a.Concurrency, remote: a.Remote, stats: ActivityStats{Name: a.Name}}
+	}
+	return p
+}
+
+// Submit queues attempts in their order, without waiting. An attempt interrupts an
+// older one of the same task. After Close, Submit does nothing. The caller may reuse
+// the slice.
+func (p *Pool) Submit(runs []*msg.TaskRun) { p.own.Submit(runs) }
+
+// queue puts an attempt into its line. The caller holds the lock.
+func (p *Pool) queue(s *Scope, r *msg.TaskRun) {
+	l := p.lines[r.Task.Activity]
+	if l == nil {
+		l = p.others
+	}
+	a := &attempt{pool: p, scope: s, line: l, run: r}
+	a.beats.known = r.Task.Detail
+	p.attempts[r.ID()] = a
+	s.attempts++
+	l.waiting.push(a)
+	p.listReady(l)
+}
+
+// Interrupt drops the attempt of a task if it waits, and ends its context if it
+// runs. The attempt has no outcome once Interrupt has returned. Without such an
+// attempt, Interrupt does nothing.
+func (p *Pool) Interrupt(task msg.TaskID) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.interrupt(p.attempts[task])
+}
+
+// interrupt is Interrupt for an attempt, or nil. It silences the attempt before it
+// ends the context. The caller holds the lock.
+func (p *Pool) interrupt(a *attempt) {
+	if a == nil {
+		return
+	}
+	p.forget(a)
+	a.silence(everything)
+	switch a.state {
+	case stateWaiting:
+		a.state = stateEnded
+		a.line.waiting.remove(a)
+		a.line.stats.Interrupted++
+	case stateRunning:
+		a.interrupted = true
+		p.lose(a, "it is not needed any more")
+		a.cancel()
+	}
+}
+
+// forget removes an attempt from the map, so that Interrupt does not find it. The
+// caller holds the lock.
+func (p *Pool) forget(a *attempt) {
+	if p.attempts[a.run.ID()] == a {
+		delete(p.attempts, a.run.ID())
+		a.scope.attempts--
+		a.scope.noteEmpty()
+	}
+}
+
+// stopWait is how long Close waits for attempts to return after it has ended
+// their contexts.
+const stopWait = 100 * time.Millisecond
+
+// Close drops waiting attempts and lets others run until ctx ends. Then it ends
+// their contexts and waits a moment longer, in which a success still counts. It
+// returns an error if some have not returned; their goroutines end when they do, and
+// their outcomes are lost. Call it once.
+func (p *Pool) Close(ctx context.Context) error {
+	p.mu.Lock()
+	p.closed = true
+	for _, l := range p.allLines() {
+		for a := l.waiting.first; a != nil; a = l.waiting.first {
+			l.waiting.remove(a)
+			p.forget(a)
+		}
+	}
+	p.noteEmpty()
+	p.mu.Unlock()
+	p.work.Broadcast()
+	select {
+	case <-p.empty:
+	case <-ctx.Done():
+		p.cancelAll()
+	}
+	left := p.abandonAll()
+	p.config.Marks.Close()
+	if left > 0 {
+		return fmt.Errorf("stop with %d unfinished activities: they run again after the next start", left)
+	}
+	return nil
+}
+
+// cancelAll ends the contexts of all attempts and waits for stopWait.
+func (p *Pool) cancelAll() {
+	for _, a := range p.started() {
+		a.silence(failures)
+		a.cancel()
+	}
+	timer := time.NewTimer(stopWait)
+	defer timer.Stop()
+	select {
+	case <-p.empty:
+	case <-timer.C:
+	}
+}
+
+// abandonAll leaves all attempts behind that have not returned, and counts them. It
+// waits for outcomes that are being passed on.
+func (p *Pool) abandonAll() int {
+	for _, a := range p.started() {
+		a.silence(everything)
+		a.cancel()
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, l := range p.allLines() {
+		for a := l.running.first; a != nil; a = l.running.first {
+			p.leaveBehind(a)
+		}
+	}
+	return len(p.left)
+}
+
+// started returns the attempts that run, pass on their outcome, or were left behind.
+func (p *Pool) started() (list []*attempt) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, l := range p.allLines() {
+		for a := l.running.first; a != nil; a = a.after {
+			list = append(list, a)
+		}
+	}
+	for a := range p.left {
+		list = append(list, a)
+	}
+	return list
+}
+
+// noteEmpty closes empty if the pool is closed and only attempts that were left
+// behind still run. The caller holds the lock.
+func (p *Pool) noteEmpty() {
+	if p.closed && p.workers == len(p.left) && p.leaving == 0 {
+		select {
+		case <-p.empty:
+		default:
+			close(p.empty)
+		}
+	}
+}
+
+// allLines returns the lines, sorted by name. The caller holds the lock.
+func (p *Pool) allLines() (lines []*line) {
+	for _, l := range p.lines {
+		lines = append(lines, l)
+	}
+	slices.SortFunc(lines, func(a, b *line) int { return strings.Compare(a.stats.Name, b.stats.Name) })
+	return append(lines, p.others)
+}
+
+// Stats counts attempts.
+type Stats struct {
+	Running, Queued, LeftBehind int
+	Activities                  []ActivityStats // sorted by name; the last, without a name, counts activities that are not served
+}
+
+// ActivityStats counts the attempts of one activity.
+type ActivityStats struct {
+	Name                        string
+	Running, Queued, LeftBehind int
+	// Ended attempts, by result.
+	Succeeded, Failed, TimedOut, NotServed, Interrupted uint64
+	Retried                                             uint64 // attempts that were not the first of their task
+}
+
+// Stats returns the numbers of the pool.
+func (p *Pool) Stats() Stats {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	s := Stats{Running: p.running, LeftBehind: len(p.left)}
+	for _, l := range p.allLines() {
+		l.stats.Queued, l.stats.Running = l.waiting.length, l.running.length
+		s.Queued += l.stats.Queued
+		s.Activities = append(s.Activities, l.stats)
+	}
+	return s
+}
+
+// Idle reports whether no attempt from Submit waits or runs.
+func (p *Pool) Idle() bool { return p.own.Idle() }

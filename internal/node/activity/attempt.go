@@ -1,0 +1,289 @@
+package activity
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/node/marks"
+)
+
+// state is the state of an attempt.
+type state uint8
+
+const (
+	stateWaiting state = iota
+	stateRunning
+	stateLeft  // behind: it runs, and the pool goes on without it
+	stateEnded // it has returned, or was interrupted before it began
+)
+
+// silenced is the part of an attempt's results that is not passed on any more.
+type silenced uint8
+
+const (
+	nothing silenced = iota
+	failures
+	everything // heartbeats, too
+)
+
+// attempt is one attempt of an activity.
+type attempt struct {
+	pool  *Pool
+	scope *Scope
+	line  *line
+	run   *msg.TaskRun
+
+	// Under the pool's lock. But ctx and cancel do not change once the attempt runs.
+	before, after *attempt // in its list
+	state         state
+	ctx           context.Context
+	cancel        context.CancelFunc
+	began         time.Time
+	deadline      time.Time   // zero: none
+	timer         *time.Timer // calls look; nil: the attempt has no deadline and no heartbeat
+	lost          string      // why its context has ended; empty: it has not
+	leaveAt       time.Time   // when a lost attempt is left behind
+	interrupted   bool
+
+	sign atomic.Int64 // nanoseconds from when it began until its last heartbeat
+
+	// mu is held while an outcome or heartbeat is passed on, so that silence waits
+	// for it. The pool's lock is not taken under it.
+	mu       sync.Mutex
+	silenced silenced
+	beats    beats
+}
+
+// beginAttempt gives an attempt that is about to run its context. The caller holds
+// the lock.
+func (p *Pool) beginAttempt(a *attempt) {
+	a.state = stateRunning
+	task := &a.run.Task
+	if task.Attempt > 1 {
+		a.line.stats.Retried++
+	}
+	a.began = time.Now()
+	if task.Timeout > 0 {
+		a.deadline = a.began.Add(task.Timeout)
+	}
+	if task.Deadline > 0 {
+		end := a.began.Add(time.Duration(task.Deadline - msg.TimeOf(p.config.Now())))
+		if a.deadline.IsZero() || end.Before(a.deadline) {
+			a.deadline = end
+		}
+	}
+	if a.deadline.IsZero() {
+		a.ctx, a.cancel = context.WithCancel(p.base)
+	} else {
+		a.ctx, a.cancel = context.WithDeadline(p.base, a.deadline)
+	}
+	if due := a.due(); !due.IsZero() {
+		a.timer = time.AfterFunc(due.Sub(a.began), func() { p.look(a) })
+	}
+}
+
+// due returns when the attempt times out if it sends no other heartbeat; zero:
+// never.
+func (a *attempt) due() time.Time {
+	if a.run.Task.Heartbeat == 0 {
+		return a.deadline
+	}
+	silent := a.began.Add(time.Duration(a.sign.Load()) + a.run.Task.Heartbeat)
+	if !a.deadline.IsZero() && a.deadline.Before(silent) {
+		return a.deadline
+	}
+	return silent
+}
+
+// perform runs user code, unless the deadline passed before.
+func (a *attempt) perform() *msg.TaskOutcome {
+	if !a.deadline.IsZero() && !a.deadline.After(a.began) {
+		return a.timedOut("it could not begin before its deadline")
+	}
+	defer a.unmark(a.mark())
+	return a.pool.config.Program.Perform(a.ctx, a.run, a.heartbeat)
+}
+
+// mark marks the attempt as running, until unmark gets the result.
+func (a *attempt) mark() *marks.Mark {
+	if a.line.remote {
+		return nil
+	}
+	place := a.pool.config.Marks.TakeLatest()
+	place.SetTask(a.run, msg.TimeOf(a.pool.config.Now()))
+	return place
+}
+
+func (a *attempt) unmark(place *marks.Mark) {
+	place.Clear()
+	a.pool.config.Marks.Put(place)
+}
+
+// look runs when an attempt may have timed out, and again when a timed-out attempt
+// should have returned.
+func (p *Pool) look(a *attempt) {
+	left, refused := p.checkTime(a, time.Now())
+	if refused {
+		p.config.Logger.Error("too many activities have not returned though their contexts have ended: others wait until some do",
+			"left_behind", p.config.LeftBehindMax, "cure", "activities must return when their context ends")
+	}
+	if !left {
+		return
+	}
+	p.config.Logger.Warn("an activity has not returned though its context has ended: it is left behind; activities must return when their context ends",
+		"activity", a.run.Task.Activity, "kind", a.run.Target.Kind, "key", a.run.Target.Key, "step", a.run.Task.Step,
+		"attempt", a.run.Task.Attempt, "reason", a.lost)
+	a.passOnOutcome(a.timedOut(a.lost))
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.leaving--
+	p.noteEmpty()
+}
+
+// checkTime ends the context of an attempt that has timed out, or leaves it behind
+// if that was LeaveAfter ago. Refused reports that LeftBehindMax was reached, once.
+func (p *Pool) checkTime(a *attempt, now time.Time) (left, refused bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	switch {
+	case a.state != stateRunning:
+		return false, false
+	case a.lost == "":
+		p.checkDue(a, now)
+		return false, false
+	case a.leaveAt.After(now):
+		a.timer.Reset(a.leaveAt.Sub(now))
+		return false, false
+	case len(p.left) >= p.config.LeftBehindMax:
+		a.timer.Reset(p.config.LeaveAfter)
+		refused, p.full = !p.full, true
+		return false, refused
+	}
+	a.count(a.timedOut(a.lost))
+	p.leaving++
+	p.leaveBehind(a)
+	return true, false
+}
+
+// checkDue ends the context of an attempt that has timed out, unless a heartbeat has
+// come since the timer was set. The caller holds the lock.
+func (p *Pool) checkDue(a *attempt, now time.Time) {
+	due := a.due()
+	switch {
+	case due.After(now):
+		a.timer.Reset(due.Sub(now))
+	case due.Equal(a.deadline):
+		p.lose(a, a.overtime()) // the context ends by itself
+	default:
+		p.lose(a, fmt.Sprintf("it sent no heartbeat for %v", a.run.Task.Heartbeat))
+		a.cancel()
+	}
+}
+
+// overtime describes the deadline that has passed.
+func (a *attempt) overtime() string {
+	if timeout := a.run.Task.Timeout; timeout > 0 && a.deadline.Equal(a.began.Add(timeout)) {
+		return fmt.Sprintf("it had %v", timeout)
+	}
+	return "it ran until its deadline"
+}
+
+// lose notes why the context of an attempt ends, and when the attempt is left behind
+// if it does not return. The caller holds the lock.
+func (p *Pool) lose(a *attempt, why string) {
+	a.lost, a.leaveAt = why, time.Now().Add(p.config.LeaveAfter)
+	if a.timer == nil {
+		a.timer = time.AfterFunc(p.config.LeaveAfter, func() { p.look(a) })
+		return
+	}
+	a.timer.Reset(p.config.LeaveAfter)
+}
+
+// leaveBehind gives the room of a running attempt to others. The caller holds the
+// lock.
+func (p *Pool) leaveBehind(a *attempt) {
+	a.state = stateLeft
+	if a.timer != nil {
+		a.timer.Stop()
+	}
+	p.forget(a)
+	p.left[a] = struct{}{}
+	a.line.stats.LeftBehind++
+	p.releaseRoom(a)
+	p.noteEmpty()
+}
+
+// judge returns the outcome to pass on: a retryable failure after the deadline is
+// reported as deadline_exceeded. Late successes and final failures count.
+func (a *attempt) judge(o *msg.TaskOutcome) *msg.TaskOutcome {
+	why := a.lost
+	if why == "" && errors.Is(a.ctx.Err(), context.DeadlineExceeded) {
+		why = a.overtime()
+	}
+	if why == "" || o.Err == nil || !o.Retryable || o.Err.Code == msg.CodeDeadlineExceeded {
+		return o
+	}
+	late := a.timedOut(why + ": " + o.Err.Error())
+	late.Err = late.Err.Wrapping(o.Err)
+	return late
+}
+
+func (a *attempt) timedOut(why string) *msg.TaskOutcome {
+	return a.fault(msg.CodeDeadlineExceeded, "activity %s timed out: %s", a.run.Task.Activity, why)
+}
+
+// fault returns a retryable outcome of an attempt that did not return.
+func (a *attempt) fault(code, format string, args ...any) *msg.TaskOutcome {
+	return &msg.TaskOutcome{Target: a.run.Target, Name: a.run.Task.Name(), Attempt: a.run.Task.Attempt,
+		Err: msg.Errorf(code, format, args...), Retryable: true}
+}
+
+// count counts the result of an attempt. The caller holds the lock.
+func (a *attempt) count(o *msg.TaskOutcome) {
+	s := &a.line.stats
+	switch {
+	case a.interrupted, o.Stopped:
+		s.Interrupted++
+	case o.Fault != "":
+		s.NotServed++
+	case o.Err == nil:
+		s.Succeeded++
+	case o.Err.Code == msg.CodeDeadlineExceeded:
+		s.TimedOut++
+	default:
+		s.Failed++
+	}
+}
+
+// passOnOutcome passes on the last heartbeat and then the outcome, unless the
+// attempt is silenced or stopped.
+func (a *attempt) passOnOutcome(o *msg.TaskOutcome) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if o.Stopped || a.silenced == everything || a.silenced == failures && (o.Err != nil || o.Fault != "") {
+		return
+	}
+	a.passOnHeartbeat()
+	a.silenceLocked(everything)
+	a.scope.done(a.run.Partition, o)
+}
+
+// silence stops passing on results of the attempt. It waits for one that is being
+// passed on.
+func (a *attempt) silence(what silenced) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.silenceLocked(what)
+}
+
+func (a *attempt) silenceLocked(what silenced) {
+	a.silenced = max(a.silenced, what)
+	if a.silenced == everything && a.beats.timer != nil {
+		a.beats.timer.Stop()
+	}
+}

@@ -1,0 +1,39 @@
+package activity_test
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/node/activity"
+	"github.com/holdfast-io/holdfast/internal/program"
+)
+
+func TestScopesShareTheLimitAndCloseAlone(t *testing.T) {
+	inTime(t, func(t *testing.T) {
+		r := newRig(t, activity.Config{}, map[string]function{"slow": sleep(time.Minute)}, program.Activity{Name: "slow", Concurrency: 1})
+		outcomes := make(chan string, 4)
+		scope := func(name string) *activity.Scope {
+			return r.NewScope(func(msg.Partition, *msg.TaskOutcome) { outcomes <- name }, nil)
+		}
+		moved, staying := scope("moved"), scope("staying")
+		moved.Submit([]*msg.TaskRun{run(1, "slow"), run(2, "slow")})
+		staying.Submit([]*msg.TaskRun{run(3, "slow")})
+		synctest.Wait()
+		r.wantNow(1, 2, 0)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		if err := moved.Close(ctx); err == nil {
+			t.Error("got no error for an unfinished attempt")
+		}
+		moved.Submit([]*msg.TaskRun{run(4, "slow")})
+		synctest.Wait()
+		r.wantNow(1, 0, 0)
+		if err := staying.Close(t.Context()); err != nil || len(outcomes) != 1 || <-outcomes != "staying" {
+			t.Errorf("got error %v, want one outcome, of the scope that stays", err)
+		}
+		r.end()
+	})
+}

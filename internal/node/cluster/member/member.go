@@ -1,0 +1,216 @@
+package member
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/base/invariant"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/node/cluster/plan"
+	"github.com/holdfast-io/holdfast/internal/node/cluster/watch"
+	"github.com/holdfast-io/holdfast/internal/node/cluster/wire"
+)
+
+const (
+	// YieldMax is how long the old owner of a log group waits for the new one.
+	YieldMax = time.Second
+	// retryAfter is the pause after a log group could not be opened.
+	retryAfter = time.Second
+	// faultsMax bounds the faults in a row that each add retryAfter to that pause. Without them, nodes
+	// that acquire a log group and cannot load it would keep it from those that can.
+	faultsMax = 4
+)
+
+// ActionKind is the type of an Action.
+type ActionKind uint8
+
+// The kinds of actions, with the fields that they use.
+const (
+	Bury  ActionKind = iota // Node: declare it dead
+	Open                    // Group, Epoch: acquire and run it; then call Opened or NotOpened
+	Take                    // Group, Epoch, From: load it, let its owner yield it, and run it; then call Opened or NotOpened
+	Close                   // Group: stop it, because another node owns it; then call Closed
+	Offer                   // Group, Epoch: tell all nodes that this one has yielded it, because it does not run it
+)
+
+// Action is a task for the node.
+type Action struct {
+	Kind  ActionKind
+	Node  host.Node
+	Group uint16
+	Epoch msg.Epoch   // the last one of the group
+	From  host.NodeID // the owner
+}
+
+// state is the state of a log group at this node.
+type state uint8
+
+const (
+	away    state = iota // not at this node
+	opening              // being opened or taken over
+	running
+	closing
+	yielded // stopped for another node, which has not acquired it yet
+)
+
+type group struct {
+	state state
+	epoch msg.Epoch     // running, closing, yielded; opening: the last one, if this node was its owner
+	since time.Duration // yielded, and away after a failure
+}
+
+// Member is a node of a cluster. It is not safe for concurrent use.
+type Member struct {
+	self   host.NodeID
+	watch  watch.Watch
+	groups []group
+	loads  []wire.Load // by log group
+	needs  []need      // by log group
+}
+
+// New returns a node without log groups.
+func New(self host.NodeID, groups int) *Member {
+	return &Member{self: self, groups: make([]group, groups), loads: make([]wire.Load, groups), needs: make([]need, groups)}
+}
+
+// Observe takes the directory that a beat has returned and a monotonic time. It returns the
+// tasks that follow.
+func (m *Member) Observe(now time.Duration, d *host.Directory) (actions []Action) {
+	dead := m.watch.Observe(now, d, m.self)
+	for _, node := range dead {
+		actions = append(actions, Action{Kind: Bury, Node: node})
+	}
+	for number := range m.groups {
+		if action, ok := m.follow(now, uint16(number), &d.Groups[number]); ok {
+			actions = append(actions, action)
+		}
+		if entry := &d.Groups[number]; m.offers(uint16(number), entry) {
+			actions = append(actions, Action{Kind: Offer, Group: uint16(number), Epoch: entry.Epoch})
+		}
+	}
+	for _, number := range append(plan.Vacant(d, m.self), m.overdue(now, d)...) {
+		if m.mayOpen(now, number) {
+			m.groups[number] = group{state: opening}
+			actions = append(actions, Action{Kind: Open, Group: number, Epoch: d.Groups[number].Epoch})
+		}
+	}
+	if move, ok := m.nextMove(now, d); ok && len(dead) == 0 {
+		m.groups[move.Group] = group{state: opening}
+		actions = append(actions, Action{Kind: Take, Group: move.Group, Epoch: d.Groups[move.Group].Epoch, From: move.From})
+		if invariant.Mutated(invariant.SkipYield) {
+			actions[len(actions)-1].Kind = Open
+		}
+	}
+	return actions
+}
+
+// Miss notes that a beat has failed. No log group becomes overdue by an outage of the database.
+func (m *Member) Miss() {
+	m.watch.Miss()
+	for i := range m.needs {
+		n := &m.needs[i]
+		n.free, n.departing, n.faults = 0, 0, 0
+	}
+}
+
+// follow compares a log group at this node with its entry in the directory, which may be
+// older.
+func (m *Member) follow(now time.Duration, number uint16, entry *host.Ownership) (Action, bool) {
+	g := &m.groups[number]
+	switch mine := entry.Owner == m.self; {
+	case g.state == running && (entry.Epoch > g.epoch || entry.Epoch == g.epoch && !mine):
+		g.state = closing
+		return Action{Kind: Close, Group: number}, true
+	case g.state == yielded && (entry.Epoch > g.epoch || !mine):
+		*g = group{}
+	case g.state == yielded && now-g.since > YieldMax, g.state == away && mine && m.mayOpen(now, number):
+		*g = group{state: opening, epoch: entry.Epoch}
+		return Action{Kind: Open, Group: number, Epoch: entry.Epoch}, true
+	}
+	return Action{}, false
+}
+
+// mayOpen reports whether a log group is not at this node and has not failed just now.
+func (m *Member) mayOpen(now time.Duration, number uint16) bool {
+	g := &m.groups[number]
+	return g.state == away && (g.since == 0 || now-g.since > retryAfter*time.Duration(max(1, m.needs[number].faults)))
+}
+
+// nextMove returns the next move of the plan if this node receives the log group, or else one that
+// is overdue. A node takes over one group at a time, and none of an owner that may be dead: waiting
+// for that one would delay the takeover.
+func (m *Member) nextMove(now time.Duration, d *host.Directory) (move plan.Move, ok bool) {
+	for number := range d.Groups {
+		if d.Groups[number].Owner == (host.NodeID{}) || m.groups[number].state == opening {
+			return move, false
+		}
+	}
+	if move, ok = plan.Next(d, m.easiest); ok && move.To != m.self {
+		move, ok = m.overdueMove(now, d)
+	}
+	connected := slices.ContainsFunc(d.Nodes, func(n host.Node) bool { return n.ID == move.From && n.Connected })
+	return move, ok && connected && m.mayOpen(now, move.Group)
+}
+
+// easiest returns the last of the log groups with the fewest activities, which a move interrupts.
+func (m *Member) easiest(groups []uint16) uint16 {
+	best := groups[0]
+	for _, number := range groups {
+		if m.loads[number].Activities <= m.loads[best].Activities {
+			best = number
+		}
+	}
+	return best
+}
+
+// Moves returns the moves that the nodes have to make.
+func (m *Member) Moves(d *host.Directory) []plan.Move { return plan.Moves(*d, m.easiest) }
+
+// SetLoad notes the load that the owner of a log group has reported.
+func (m *Member) SetLoad(number uint16, l wire.Load) { m.loads[number] = l }
+
+// Load returns the last load of a log group.
+func (m *Member) Load(number uint16) wire.Load { return m.loads[number] }
+
+// Opened notes that this node runs a log group with an epoch.
+func (m *Member) Opened(number uint16, epoch msg.Epoch) {
+	m.groups[number] = group{state: running, epoch: epoch}
+	m.Served(number, epoch)
+}
+
+// Failed notes that a log group was not opened, or has stopped by itself.
+func (m *Member) Failed(number uint16, now time.Duration) {
+	m.groups[number] = group{since: max(now, 1)}
+}
+
+// NotOpened is Failed for an opening that has ended with an error. It reports whether that is a fault;
+// if not, another node was faster.
+func (m *Member) NotOpened(number uint16, now time.Duration, err error) (fault bool) {
+	m.Failed(number, now)
+	if fault = !errors.Is(err, host.ErrFenced); fault {
+		m.needs[number].faults = min(m.needs[number].faults+1, faultsMax)
+	}
+	return fault
+}
+
+// Closed notes that a log group has stopped after Close.
+func (m *Member) Closed(number uint16) { m.groups[number] = group{} }
+
+// Yield reports whether another node may take over a log group. If so, the caller stops the
+// group, then calls Yielded and tells the other node.
+func (m *Member) Yield(number uint16, epoch msg.Epoch) bool {
+	g := &m.groups[number]
+	if g.state != running || g.epoch != epoch {
+		return false
+	}
+	g.state = closing
+	return true
+}
+
+// Yielded notes that a log group has stopped for another node.
+func (m *Member) Yielded(number uint16, now time.Duration) {
+	g := &m.groups[number]
+	g.state, g.since = yielded, now
+}

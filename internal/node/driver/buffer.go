@@ -1,0 +1,72 @@
+package driver
+
+import (
+	"sync"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/node/share"
+	"github.com/holdfast-io/holdfast/internal/partition"
+)
+
+// Buffer puts a lock around a committer, so that loops can share it with each
+// other and with the goroutine that writes the log. It is safe for concurrent use.
+type Buffer struct {
+	share.Signal // set after an append
+
+	mu        sync.Mutex
+	committer *partition.Committer
+	writing   time.Time // when the write in progress began; zero: there is none
+}
+
+var _ partition.Buffer = (*Buffer)(nil)
+
+// NewBuffer returns a buffer that owns the committer.
+func NewBuffer(c *partition.Committer) *Buffer {
+	return &Buffer{Signal: share.NewSignal(), committer: c}
+}
+
+// With calls a function with the committer, under the lock.
+func (b *Buffer) With(use func(*partition.Committer)) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	use(b.committer)
+}
+
+// Writing returns for how long the log has been writing a frame; 0: it writes none.
+func (b *Buffer) Writing() time.Duration {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.writing.IsZero() {
+		return 0
+	}
+	return time.Since(b.writing)
+}
+
+// Reserve implements partition.Buffer.
+func (b *Buffer) Reserve(n int) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.committer.Reserve(n)
+}
+
+// Append implements partition.Buffer.
+func (b *Buffer) Append(now msg.Time, record []byte) msg.Position {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.committer.Append(now, record)
+}
+
+// Want implements partition.Buffer.
+func (b *Buffer) Want(position msg.Position, n int) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.committer.Want(position, n)
+}
+
+// Frame implements partition.Buffer.
+func (b *Buffer) Frame() msg.FrameNumber {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.committer.Frame()
+}

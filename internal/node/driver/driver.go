@@ -1,0 +1,207 @@
+package driver
+
+import (
+	"context"
+	"runtime"
+	"sync"
+	"time"
+
+	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/node/share"
+	"github.com/holdfast-io/holdfast/internal/partition"
+)
+
+// Config configures a Driver.
+type Config struct {
+	Partitions int
+	Loops      []*partition.Loop
+	Buffer     *Buffer
+	Log        host.Log
+	Now        func() msg.Time
+	First      []*partition.Output                 // by loop: its output of before the first turn
+	Take       func(loop int, o *partition.Output) // carries out an output, except for Routed and Answers
+	Failed     func(error)                         // called once, when the log has failed, before requests get the error
+}
+
+// Driver runs loops and a committer until it is stopped.
+type Driver struct {
+	config Config
+	desks  []*share.Desk[partition.Input] // by loop
+	owner  []int                          // loop by partition
+
+	running context.Context // until Stop
+	stop    context.CancelFunc
+	ended   sync.WaitGroup
+}
+
+const (
+	turnBudget = 256                    // commands of one turn
+	spinBelow  = 100 * time.Microsecond // timers are less precise than this
+)
+
+// New returns a driver. It accepts commands before Start.
+func New(c Config) *Driver {
+	d := &Driver{config: c, owner: make([]int, c.Partitions)}
+	d.running, d.stop = context.WithCancel(context.Background())
+	for i, l := range c.Loops {
+		d.desks = append(d.desks, share.NewDesk[partition.Input](c.Now, func(now msg.Time) (bool, time.Duration) { return d.turn(i, now) }))
+		for p := range d.owner {
+			if l.Owns(msg.Partition(p)) {
+				d.owner[p] = i
+			}
+		}
+	}
+	return d
+}
+
+// Start starts the goroutines.
+func (d *Driver) Start() {
+	d.ended.Add(len(d.config.Loops) + 1)
+	for i := range d.config.Loops {
+		go d.runLoop(i)
+	}
+	go d.runCommitter()
+}
+
+// Stop ends the goroutines and waits for them, and for turns on the goroutines of
+// others. Records that are not durable are lost.
+func (d *Driver) Stop() {
+	d.stop()
+	d.ended.Wait()
+	for _, desk := range d.desks {
+		desk.Exclude(func() {}) // waits for the turn of another goroutine
+	}
+}
+
+func (d *Driver) stopped() bool { return d.running.Err() != nil }
+
+// Command sends a command to the loop of its partition.
+func (d *Driver) Command(p msg.Partition, c msg.Command) {
+	d.route(partition.Routed{Partition: p, Command: c})
+}
+
+func (d *Driver) route(r partition.Routed) {
+	d.desks[d.owner[r.Partition]].Put(partition.Input{
+		Kind: partition.InputCommand, Partition: r.Partition, Command: r.Command, Cause: r.Cause})
+}
+
+// Drive is Command for a goroutine that would sleep otherwise. It runs an idle
+// loop itself, whose own goroutine sleeps on.
+func (d *Driver) Drive(p msg.Partition, c msg.Command) {
+	d.desks[d.owner[p]].Drive(partition.Input{Kind: partition.InputCommand, Partition: p, Command: c})
+}
+
+// Read is Command for a read of an entity. If the loop is idle, the caller makes the turn
+// itself, and calls start with it in place of Config.Take. It does no other work of the loop.
+func (d *Driver) Read(p msg.Partition, c msg.Command, start func(*msg.Turn)) {
+	var t *msg.Turn
+	d.desks[d.owner[p]].IfIdle(func() {
+		if d.stopped() {
+			return
+		}
+		if t = d.config.Loops[d.owner[p]].Read(p, c, d.config.Now()); t != nil {
+			start(t)
+		}
+	})
+	if t == nil {
+		d.Command(p, c)
+	}
+}
+
+// Tell sends an input to a loop.
+func (d *Driver) Tell(loop int, in partition.Input) { d.desks[loop].Put(in) }
+
+func (d *Driver) tellAll(in partition.Input) {
+	for i := range d.desks {
+		d.Tell(i, in)
+	}
+}
+
+func (d *Driver) runLoop(i int) {
+	defer d.ended.Done()
+	desk, timer := d.desks[i], time.NewTimer(time.Hour)
+	for !d.stopped() {
+		if ready, wait := desk.Turn(); !ready {
+			desk.Wait(d.running.Done(), timer, wait)
+		}
+	}
+}
+
+// turn gives a loop its inputs, and runs a turn if the loop is ready then. It
+// returns the loop's Ready for the next turn.
+func (d *Driver) turn(i int, now msg.Time) (ready bool, wait time.Duration) {
+	l := d.config.Loops[i]
+	if d.stopped() {
+		return false, 0
+	}
+	if first := d.config.First[i]; first != nil { // Drive may come before the loop's own goroutine
+		d.config.First[i] = nil
+		d.carryOut(i, first)
+	}
+	d.desks[i].Take(l.Push)
+	if ready, wait = l.Ready(now); ready {
+		d.carryOut(i, l.Turn(now, turnBudget))
+		ready, wait = l.Ready(now)
+	}
+	return ready, wait
+}
+
+func (d *Driver) carryOut(i int, out *partition.Output) {
+	if out.Appended {
+		d.config.Buffer.Set()
+	}
+	for _, r := range out.Routed {
+		d.route(r)
+	}
+	d.config.Take(i, out)
+	for _, a := range out.Answers {
+		a.Waiter.Answer(a.Reply)
+	}
+}
+
+func (d *Driver) runCommitter() {
+	defer d.ended.Done()
+	timer := time.NewTimer(time.Hour)
+	for !d.stopped() {
+		var next partition.Work
+		d.config.Buffer.With(func(c *partition.Committer) { next = c.Next(d.config.Now()) })
+		switch {
+		case next.Frame != nil || next.Seal:
+			if err := Write(d.config.Buffer, d.config.Log, d.config.Now, next, d.durable); err != nil {
+				d.config.Failed(err)
+				d.tellAll(partition.Input{Kind: partition.InputPoisoned, Err: err})
+				return
+			}
+		case next.Wait > 0 && next.Wait < spinBelow:
+			runtime.Gosched()
+		default:
+			d.config.Buffer.Wait(d.running.Done(), timer, next.Wait)
+		}
+	}
+}
+
+func (d *Driver) durable(position msg.Position) {
+	d.tellAll(partition.Input{Kind: partition.InputDurable, Position: position})
+}
+
+// Write writes a frame to the log, or seals the last one. It calls durable with
+// the position of the frame's last record before it computes the hash, which only
+// the next frame needs.
+func Write(b *Buffer, l host.Log, now func() msg.Time, w partition.Work, durable func(msg.Position)) error {
+	begun := time.Now()
+	if w.Seal {
+		b.With(func(c *partition.Committer) { c.Sealed(); b.writing = begun })
+		defer b.With(func(*partition.Committer) { b.writing = time.Time{} })
+		return l.Seal()
+	}
+	b.With(func(*partition.Committer) { b.writing = begun })
+	if err := l.Append(w.Frame); err != nil {
+		return err
+	}
+	took := time.Since(begun)
+	durable(w.Frame.First + msg.Position(w.Frame.Count) - 1)
+	hash := w.Frame.Hash()
+	b.With(func(c *partition.Committer) { c.Written(now(), took, hash); b.writing = time.Time{} })
+	return nil
+}

@@ -1,0 +1,50 @@
+package ingress
+
+import (
+	"context"
+	"strconv"
+
+	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
+	"github.com/holdfast-io/holdfast/internal/node/ingress/pending"
+)
+
+// PendingPage returns the page of pending steps for the parameters of a request. Both
+// may be zero.
+func PendingPage(after string, limit int) (page pending.Page, err *msg.Error) {
+	if page.Limit, err = pageLimit(limit); err != nil {
+		return page, err
+	}
+	if after == "" {
+		return page, nil
+	}
+	number, parseErr := strconv.ParseUint(after, 10, 64)
+	if parseErr != nil {
+		return page, msg.Invalid("after is %.100q, want the pending_next of the previous page", after)
+	}
+	page.After = msg.StepNumber(number)
+	return page, nil
+}
+
+// PendingSteps returns a page of the steps of a run that have no outcome yet. The reply
+// is that to a Describe or History request.
+func PendingSteps(ctx context.Context, d Door, target msg.Ref, reply *msg.Reply, page pending.Page) (steps answer.Pending[client.PendingStep], err *msg.Error) {
+	if reply.Workflow == nil || reply.Workflow.Status.Ended() {
+		return steps, nil
+	}
+	stored, _ := storedEntries(reply.State)
+	journal, err := decodeJournal(stored)
+	if err != nil {
+		return steps, err
+	}
+	list := pending.Of(ctx, d, target, reply.Workflow, journal, page)
+	if len(list.Steps) == 0 && list.Next == 0 {
+		return steps, nil
+	}
+	steps.PendingSteps, steps.PendingTotal = append([]client.PendingStep{}, list.Steps...), list.Total // [] rather than null
+	if list.Next > 0 {
+		steps.PendingNext = strconv.FormatUint(uint64(list.Next), 10)
+	}
+	return steps, nil
+}

@@ -1,0 +1,201 @@
+package ingress
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"strings"
+	"time"
+
+	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/engine/rewind"
+	"github.com/holdfast-io/holdfast/internal/engine/scan"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
+	"github.com/holdfast-io/holdfast/internal/node/ingress/pending"
+)
+
+type (
+	stepPage   = answer.StepPage[client.PendingStep]
+	stepDetail = answer.StepDetail[client.PendingStep]
+)
+
+// Steps returns the last steps of a run that come before a step; 0 stands for the end. The reply is
+// that to a History request.
+func Steps(ctx context.Context, d Door, target msg.Ref, reply *msg.Reply, before uint64, limit int) (*stepPage, *msg.Error) {
+	w := reply.Workflow
+	if w == nil {
+		return nil, NeverBegun(target)
+	}
+	stored, _ := storedEntries(reply.State)
+	journal, err := decodeJournal(stored)
+	if err != nil {
+		return nil, err
+	}
+	all := recordedSteps(journal)
+	to := int(min(before-1, uint64(len(all))))
+	from := max(to-limit, 0)
+	page := &stepPage{
+		Workflow: describe(target, reply), Total: uint64(len(all)), Steps: each(all[from:to], (*recordedStep).detail),
+		Lineage: lineageOf(w), Earlier: isEarlier(reply), FailedStep: failedStep(all, w),
+	}
+	if !page.Earlier {
+		addRestarts(page, rewind.Read(w, journal, w.Begin))
+	}
+	page.Expected = w.Status == msg.WorkflowFailed && scan.IsExpected(d.Describe().Expected, w.Err)
+	page.TraceID, _ = w.Trace(target)
+	page.Promises = nil // the steps have them
+	if from > 0 {
+		page.Before = uint64(from + 1)
+	}
+	if to == len(all) {
+		to = math.MaxInt // with the events after the last step
+	}
+	addEvents(page, journal, w, from, to, limit)
+	for _, caller := range w.Callers {
+		if caller.Workflow() && page.Parent == nil {
+			page.Parent = &answer.Target{Kind: caller.Target.Kind, Key: caller.Target.Key}
+		}
+	}
+	if len(journal) > 0 && !w.Status.Ended() {
+		page.AwaitsSignals = journal[len(journal)-1].AwaitsSignals
+	}
+	addPending(page, from, pending.Of(ctx, d, target, w, journal, pending.Page{After: msg.StepNumber(from), Limit: limit}))
+	return page, nil
+}
+
+// recordedStep is a step of a journal with its outcome.
+type recordedStep struct {
+	*msg.Step
+	number         uint64
+	started, ended msg.Time
+	outcome        *msg.Delivery // may be nil
+}
+
+func recordedSteps(journal []msg.Entry) []recordedStep {
+	all := make([]recordedStep, 0, len(journal))
+	for e := range journal {
+		entry := &journal[e]
+		for i := range entry.Deliveries {
+			if d := &entry.Deliveries[i]; d.Kind == msg.DeliveryOutcome && d.Step > 0 && int(d.Step) <= len(all) && all[d.Step-1].outcome == nil {
+				all[d.Step-1].outcome, all[d.Step-1].ended = d, entry.Time
+			}
+		}
+		for i := range entry.Steps {
+			s := recordedStep{Step: &entry.Steps[i], number: uint64(len(all) + 1), started: entry.Time}
+			if s.Kind == msg.StepLocal || s.Kind == msg.StepPatch {
+				s.outcome, s.ended = &msg.Delivery{Payload: s.Output, Err: s.Err, Retries: s.Retries}, entry.Time
+			}
+			all = append(all, s)
+		}
+	}
+	return all
+}
+
+func (s *recordedStep) detail() stepDetail {
+	shown := stepDetail{Number: s.number, Kind: s.Kind.String(), Name: s.Name, StartedAt: s.started.Std(), Compensation: compensationOf(s.Step)}
+	shown.Input, shown.InputBytes = inputOf(s.Step)
+	if to, handler := pending.Addressee(s.Step); to.Kind != "" && (s.Kind == msg.StepCall || s.Kind == msg.StepSend || s.Kind == msg.StepChild) {
+		shown.Target, shown.Name = &answer.Target{Kind: to.Kind, Key: to.Key}, handler
+	}
+	if s.outcome != nil {
+		shown.Outcome = outcomeOf(s.ended, s.outcome.Payload, s.outcome.Err)
+		shown.Outcome.By = originOf(s.outcome.By)
+		addRetries(&shown, s.outcome.Retries)
+	}
+	return shown
+}
+
+func addRetries(shown *stepDetail, r *msg.Retries) {
+	if r != nil && r.Err != nil {
+		shown.Retries, shown.LastError = r.Count, failureOf(r.Err)
+		shown.FailedAt = each(r.FailedAt, func(t *msg.Time) time.Time { return t.Std() })
+	}
+}
+
+// failedStep returns the last step whose error is in that of its failed run, or else the last of all
+// steps if it has failed. A compensation adds its error at the end of the text, so an earlier place
+// there wins.
+func failedStep(all []recordedStep, w *msg.Workflow) (number uint64) {
+	best := math.MaxInt
+	for i, s := range all {
+		if w.Status != msg.WorkflowFailed || s.outcome == nil || s.outcome.Err == nil {
+			continue
+		}
+		place := strings.Index(w.Err.Code+" "+w.Err.Message, cmp.Or(s.outcome.Err.Message, s.outcome.Err.Code))
+		if place >= 0 && place <= best || number == 0 && i == len(all)-1 {
+			number, best = s.number, place
+		}
+	}
+	return number
+}
+
+// addRestarts adds the steps from which the run can be restarted.
+func addRestarts(page *stepPage, l *rewind.Ledger) {
+	page.RestartMax, page.RestartSafe = uint64(l.Max()), uint64(l.Safe())
+	for n := range page.Steps {
+		if s := &page.Steps[n]; s.Number <= page.RestartMax {
+			s.RestartHazard = l.Hazard(msg.StepNumber(s.Number), 0)
+		}
+	}
+}
+
+// addEvents adds the input, and the last events and waits for signals that follow at least from and less
+// than to steps. The deliveries that begin a run are not in its journal before its first turn.
+func addEvents(page *stepPage, journal []msg.Entry, w *msg.Workflow, from, to, limit int) {
+	page.Events = []answer.RunEvent{}
+	steps, open := 0, signalWaits{}
+	addWaits := func(ended []answer.SignalWait) {
+		for _, wait := range ended {
+			if from <= steps && int(wait.After) < to {
+				page.SignalWaits = append(page.SignalWaits[max(len(page.SignalWaits)-limit+1, 0):], wait)
+			}
+		}
+	}
+	addDeliveries := func(deliveries []msg.Delivery, at msg.Time) {
+		for i := range deliveries {
+			d := &deliveries[i]
+			switch wait := open.receive(d); {
+			case d.Kind == msg.DeliveryStart:
+				page.Input = valueOf(d.Payload)
+			case d.Kind != msg.DeliveryOutcome && from <= steps && steps < to:
+				event := answer.RunEvent{Delivery: deliveryOf(d), Time: at.Std(), After: uint64(steps), AwaitedSince: wait.Since}
+				page.Events = append(page.Events[max(len(page.Events)-limit+1, 0):], event)
+			}
+		}
+	}
+	for e := range journal {
+		entry := &journal[e]
+		addDeliveries(entry.Deliveries, entry.Time)
+		addWaits(open.follow(entry, steps+len(entry.Steps)))
+		steps += len(entry.Steps)
+	}
+	addDeliveries(w.Begin, w.StartedAt)
+	if w.Status.Ended() { // a run that is terminated has no last turn
+		open = open.follow(&msg.Entry{Time: w.EndedAt}, steps)
+	}
+	addWaits(open)
+}
+
+// addPending adds the states of the pending steps to a page that follows a number of steps.
+func addPending(page *stepPage, from int, list pending.List) {
+	for _, s := range list.Steps {
+		if i := int(s.Step) - from - 1; i >= 0 && i < len(page.Steps) {
+			shown := &page.Steps[i]
+			shown.Pending = &s
+			if x := list.Tasks[msg.StepNumber(s.Step)]; x.Task != nil {
+				addTask(shown, &x)
+			}
+		}
+	}
+}
+
+func addTask(shown *stepDetail, x *msg.Pending) {
+	addRetries(shown, &msg.Retries{Count: x.Attempt - 1, FailedAt: x.Task.FailedAt, Err: x.Err})
+	if shown.AttemptsMax = x.Task.Retry.Attempts; x.Task.Deadline > 0 {
+		shown.Deadline = x.Task.Deadline.Std()
+	}
+	if len(x.Task.Input.Body) > 0 {
+		shown.Input, shown.InputBytes = valueOf(x.Task.Input), 0
+	}
+}

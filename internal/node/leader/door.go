@@ -1,0 +1,305 @@
+package leader
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
+	"net/http/httputil"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/base/web"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/node/cluster/wire"
+	"github.com/holdfast-io/holdfast/internal/node/ingress"
+	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/replica"
+)
+
+const (
+	// holdMax is how long a request waits for a leader, and for its loading: several elections.
+	holdMax = 3 * time.Second
+	// answerGrace is how long a follower waits for the leader's reply after the deadline of a
+	// request. The reply may name the invocation.
+	answerGrace = 100 * time.Millisecond
+	// forwardedMax limits the requests of one follower that are in progress; more of them wait.
+	forwardedMax = 1 << 16
+	// reasonBytesMax bounds the reason of a leader that is not ready, which is one sentence.
+	reasonBytesMax = 1 << 10
+
+	requestPath   = "/request"
+	readyPath     = "/ready"
+	timeoutHeader = "Holdfast-Timeout"
+)
+
+// Replica is the part of a Replica of package host/raft that a Door needs.
+type Replica interface {
+	Leader() (id replica.ID, self bool)
+	DialLeader(ctx context.Context) (net.Conn, error)
+	Listener() net.Listener
+	KeyErr() error
+}
+
+// Door takes the requests of one replica. It is safe for concurrent use.
+type Door struct {
+	replica     Replica
+	description program.Description
+	opening     atomic.Pointer[opening]
+
+	server  *http.Server // for the followers
+	serving sync.WaitGroup
+	proxy   *httputil.ReverseProxy
+	conn    chan *http.ClientConn // has the connection for requests, or nil; empty while one is opened
+}
+
+// opening is a call of Open.
+type opening struct {
+	term     *Term
+	replaced chan struct{}
+}
+
+// New returns the Door of a replica, which must be closed.
+func New(r Replica, description program.Description, logger *slog.Logger) *Door {
+	d := &Door{replica: r, description: description, conn: make(chan *http.ClientConn, 1)}
+	d.conn <- nil
+	d.opening.Store(&opening{replaced: make(chan struct{})})
+	debug := slog.NewLogLogger(logger.Handler(), slog.LevelDebug)
+	d.proxy = &httputil.ReverseProxy{
+		Rewrite:   func(r *httputil.ProxyRequest) { r.Out.URL.Scheme, r.Out.URL.Host = "http", "leader" },
+		Transport: &http.Transport{DialContext: d.dial, DisableKeepAlives: true},
+		ErrorLog:  debug,
+		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, _ error) {
+			http.Error(w, errNoLeader.Error(), http.StatusServiceUnavailable)
+		},
+	}
+	d.server = web.NewServer(web.Config{
+		Handler: http.HandlerFunc(d.serveFollower), Address: r.Listener().Addr(), StreamsMax: forwardedMax, ErrorLog: debug,
+		Refuse: func(w http.ResponseWriter, _ *http.Request, reason error) {
+			http.Error(w, reason.Error(), http.StatusForbidden)
+		},
+	})
+	d.serving.Go(func() { _ = d.server.Serve(r.Listener()) }) // it fails only when it is closed
+	return d
+}
+
+// Close closes the connections of the followers.
+func (d *Door) Close() {
+	_ = d.server.Close() // the listener never fails
+	d.serving.Wait()
+}
+
+// Open passes requests to the node of a term from now on; nil ends that.
+func (d *Door) Open(t *Term) {
+	close(d.opening.Swap(&opening{term: t, replaced: make(chan struct{})}).replaced)
+}
+
+// current returns the term, or nil if there is none or it has ended.
+func (o *opening) current() *Term {
+	if o.term == nil || o.term.Host.Context().Err() != nil {
+		return nil
+	}
+	return o.term
+}
+
+var (
+	errNoLeader = errors.New("no leader of the replicas can be reached: holdfast replicas shows why")
+	errLoading  = errors.New("the leader of the replicas is loading the data")
+)
+
+// Describe implements httpapi.Door.
+func (d *Door) Describe() program.Description { return d.description }
+
+// Ready implements httpapi.Door. A follower asks the leader, on the way of its requests.
+func (d *Door) Ready() error {
+	if err := d.replica.KeyErr(); err != nil {
+		return err
+	}
+	switch id, self := d.replica.Leader(); {
+	case id == 0:
+		return errNoLeader
+	case self:
+		return d.termReady()
+	}
+	return d.askLeader()
+}
+
+// termReady returns an error unless this replica has a term whose node is ready.
+func (d *Door) termReady() error {
+	if t := d.opening.Load().current(); t != nil {
+		return t.Ready()
+	}
+	return errLoading
+}
+
+// askLeader returns an error unless the leader answers and is ready. Older versions do not know the
+// question; their answer counts as ready.
+func (d *Door) askLeader() error {
+	ctx, cancel := context.WithTimeout(context.Background(), holdMax)
+	defer cancel()
+	conn, err := d.connect(ctx)
+	if err != nil {
+		return errNoLeader
+	}
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://leader"+readyPath, nil)
+	if err != nil {
+		return err
+	}
+	response, err := conn.RoundTrip(request)
+	if err != nil {
+		return errNoLeader
+	}
+	defer response.Body.Close()
+	if response.StatusCode == http.StatusOK || response.StatusCode == http.StatusNotFound {
+		return nil
+	}
+	reason, _ := io.ReadAll(io.LimitReader(response.Body, reasonBytesMax)) // the status is the answer
+	return fmt.Errorf("the leader is not ready: %s", bytes.TrimSpace(reason))
+}
+
+// Do implements httpapi.Door.
+func (d *Door) Do(ctx context.Context, r *msg.Request) msg.Reply {
+	if t := d.opening.Load().current(); t != nil {
+		return t.do(ctx, r)
+	}
+	if ctx.Err() != nil {
+		return msg.Reply{Err: ingress.ErrorBefore(ctx)}
+	}
+	conn, err := d.connect(ctx)
+	if err != nil {
+		return msg.Reply{Err: msg.Errorf(msg.CodeUnavailable, "%v", errNoLeader)}
+	}
+	reply, err := forward(ctx, conn, r)
+	if err != nil {
+		return interrupted(fmt.Errorf("forward the request to the leader of the replicas: %w", err))
+	}
+	return *reply
+}
+
+// ServeHTTP passes a request for a frontend to the leader's.
+func (d *Door) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if t := d.opening.Load().current(); t != nil {
+		t.serveFrontend(w, r)
+		return
+	}
+	d.proxy.ServeHTTP(w, r)
+}
+
+func (d *Door) dial(ctx context.Context, _, _ string) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, holdMax)
+	defer cancel()
+	return d.replica.DialLeader(ctx)
+}
+
+// connect returns the connection to the leader that all requests share.
+func (d *Door) connect(ctx context.Context) (conn *http.ClientConn, err error) {
+	ctx, cancel := context.WithTimeout(ctx, holdMax)
+	defer cancel()
+	select {
+	case conn = <-d.conn:
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	if conn == nil || conn.Err() != nil || conn.Available() == 0 && conn.InFlight() == 0 { // or it has used up its stream numbers
+		protocols := new(http.Protocols)
+		protocols.SetUnencryptedHTTP2(true) // the connection is encrypted below HTTP
+		conn, err = (&http.Transport{DialContext: d.dial, Protocols: protocols}).NewClientConn(ctx, "http", "leader:80")
+	}
+	d.conn <- conn
+	return conn, err
+}
+
+// forward returns the leader's reply to a request.
+func forward(ctx context.Context, conn *http.ClientConn, r *msg.Request) (*msg.Reply, error) {
+	waiting, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	defer context.AfterFunc(ctx, func() {
+		if errors.Is(ctx.Err(), context.Canceled) {
+			cancel()
+		}
+		time.AfterFunc(answerGrace, cancel)
+	})()
+	body := wire.Append(nil, &wire.Frame{Kind: wire.KindRequest, Request: r})
+	request, err := http.NewRequestWithContext(waiting, http.MethodPost, "http://leader"+requestPath, bytes.NewReader(body))
+	if err != nil {
+		return nil, err
+	}
+	if deadline, ok := ctx.Deadline(); ok {
+		request.Header.Set(timeoutHeader, fmt.Sprintf("%dns", time.Until(deadline)))
+	}
+	response, err := conn.RoundTrip(request)
+	if err != nil {
+		return nil, err
+	}
+	defer response.Body.Close()
+	f, err := readFrame(response.Body)
+	if err != nil {
+		return nil, err
+	}
+	if f.Reply == nil {
+		return nil, errors.New("the answer has no reply")
+	}
+	return f.Reply, nil
+}
+
+func readFrame(from io.Reader) (*wire.Frame, error) {
+	body, err := io.ReadAll(io.LimitReader(from, wire.BytesMax))
+	if err != nil {
+		return nil, err
+	}
+	return wire.Decode(body)
+}
+
+// serveFollower serves a forwarded request.
+func (d *Door) serveFollower(w http.ResponseWriter, r *http.Request) {
+	if r.URL.Path == requestPath {
+		_, _ = w.Write(wire.Append(nil, &wire.Frame{Kind: wire.KindReply, Reply: new(d.doForwarded(r))})) // the follower reports a failure
+	} else if r.URL.Path == readyPath {
+		if err := d.termReady(); err != nil {
+			http.Error(w, err.Error(), http.StatusServiceUnavailable)
+		}
+	} else if t := d.awaitTerm(r.Context()); t != nil {
+		t.serveFrontend(w, r)
+	} else {
+		http.Error(w, errLoading.Error(), http.StatusServiceUnavailable)
+	}
+}
+
+func (d *Door) doForwarded(r *http.Request) msg.Reply {
+	ctx := r.Context()
+	if timeout, err := time.ParseDuration(r.Header.Get(timeoutHeader)); err == nil {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, timeout)
+		defer cancel()
+	}
+	f, err := readFrame(r.Body)
+	if err != nil || f.Request == nil || f.Request.Operation >= msg.OperationCount {
+		return msg.Reply{Err: msg.Errorf(msg.CodeUnavailable, "the leader cannot read the request: run the same version on all replicas")}
+	}
+	if t := d.awaitTerm(ctx); t != nil {
+		return t.do(ctx, f.Request)
+	}
+	return msg.Reply{Err: msg.Errorf(msg.CodeUnavailable, "%v", errLoading)}
+}
+
+// awaitTerm waits for an open term. It returns nil after holdMax.
+func (d *Door) awaitTerm(ctx context.Context) *Term {
+	for end := time.Now().Add(holdMax); ; {
+		o := d.opening.Load()
+		if t := o.current(); t != nil {
+			return t
+		}
+		select {
+		case <-o.replaced:
+		case <-time.After(time.Until(end)):
+			return nil
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}
