@@ -126,7 +126,7 @@ var layers = []struct {
 	{"internal/kar", 5},
 	{"internal/node/marks/suspects", 3},
 	{"internal/node/census", 4},
-	{"internal/partition", 4},
+	{"internal/engine/partition", 4},
 	{"internal/remote/hold", 4},
 	{"internal/remote/place", 4},
 	{"internal/node/session", 4},

@@ -12,7 +12,7 @@ import (
 // pure lists the stepped packages, whose output depends only on their input. The packages
 // in impure are in their directories, but run them.
 var (
-	pure   = []string{"replica", "internal/msg", "internal/base/value", "internal/base/excerpt", "internal/msg/codec", "internal/engine", "internal/partition", "internal/msg/remote", "internal/base/chain", "internal/base/fifo", "internal/remote/place"}
+	pure   = []string{"replica", "internal/msg", "internal/base/value", "internal/base/excerpt", "internal/msg/codec", "internal/engine", "internal/engine/partition", "internal/msg/remote", "internal/base/chain", "internal/base/fifo", "internal/remote/place"}
 	impure = []string{"replica/codec", "replica/explore", "replica/lab", "replica/live", "internal/node/driver", "internal/node/share", "internal/remote/hold", "internal/node/session", "internal/remote/pool", "internal/remote/worker", "internal/base/launcher", "internal/remote/runner", "internal/remote/remotetest"}
 )
 
@@ -32,7 +32,7 @@ var pureImports = []string{
 	// Only replica/raft may import these. It keeps the library's random timeouts from showing.
 	"go.etcd.io/raft/v3", "go.etcd.io/raft/v3/raftpb", "go.etcd.io/raft/v3/tracker", "google.golang.org/protobuf/proto",
 	modulePath + "/internal/base/invariant", modulePath + "/internal/msg", modulePath + "/internal/engine",
-	modulePath + "/internal/program", modulePath + "/internal/partition", modulePath + "/host",
+	modulePath + "/internal/program", modulePath + "/internal/engine/partition", modulePath + "/host",
 }
 
 // forbidden has the names that a pure package must not use of the packages in pureImports.

@@ -7,9 +7,9 @@ import (
 	"math"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/engine/partition"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node/ingress"
-	"github.com/holdfast-io/holdfast/internal/partition"
 )
 
 // close waits for running activities until work ends, and for handlers until ctx ends. Then it

@@ -1,8 +1,8 @@
 package node
 
 import (
+	"github.com/holdfast-io/holdfast/internal/engine/partition"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/partition"
 )
 
 // announceShortage tells the partitions whether the process is short of memory. During a shortage

@@ -4,8 +4,8 @@ import (
 	"fmt"
 
 	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/engine/partition"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/partition"
 )
 
 // Follower is a Recovery that reads the log in several steps, while another node may still

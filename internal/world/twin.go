@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/engine"
+	"github.com/holdfast-io/holdfast/internal/engine/partition"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/partition"
 )
 
 // twin is a partition that only folds the durable records. Every recovery must come

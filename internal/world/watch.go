@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/engine/partition"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/partition"
 	"github.com/holdfast-io/holdfast/internal/world/explore"
 	"github.com/holdfast-io/holdfast/internal/world/trace"
 )

@@ -4,9 +4,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/engine/partition"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node/share"
-	"github.com/holdfast-io/holdfast/internal/partition"
 )
 
 // Buffer puts a lock around a committer, so that loops can share it with each

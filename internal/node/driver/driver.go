@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/engine/partition"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node/share"
-	"github.com/holdfast-io/holdfast/internal/partition"
 )
 
 // Config configures a Driver.

@@ -33,7 +33,7 @@ func TestWorldsKeepTheRules(t *testing.T) {
 		partitions, loops, crashes := shape(seed)
 		w := newWorld(seed, partitions, loops)
 		if violation := w.run(4000, crashes); violation != "" {
-			t.Fatalf("%s\nreproduce: go test ./internal/partition -run TestWorldsKeepTheRules -seed=%d", violation, seed)
+			t.Fatalf("%s\nreproduce: go test ./internal/engine/partition -run TestWorldsKeepTheRules -seed=%d", violation, seed)
 		}
 		sum.crashes += w.crashes
 		sum.checkpoints += w.checkpoints
