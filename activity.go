@@ -11,9 +11,9 @@ import (
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/service"
-	"github.com/holdfast-io/holdfast/internal/service/shape"
-	"github.com/holdfast-io/holdfast/internal/workflow"
+	"github.com/holdfast-io/holdfast/internal/program/service"
+	"github.com/holdfast-io/holdfast/internal/program/service/shape"
+	"github.com/holdfast-io/holdfast/internal/program/workflow"
 )
 
 // Activity is declared ordinary code, which may do anything. It runs at least once, and

@@ -7,7 +7,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
-	"github.com/holdfast-io/holdfast/internal/service"
+	"github.com/holdfast-io/holdfast/internal/program/service"
 )
 
 // Part is a part of an [App]: a binding, an option, [Parts], or another App.

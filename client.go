@@ -9,9 +9,9 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/plain"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
-	"github.com/holdfast-io/holdfast/internal/service"
-	"github.com/holdfast-io/holdfast/internal/service/shape"
-	"github.com/holdfast-io/holdfast/internal/workflow"
+	"github.com/holdfast-io/holdfast/internal/program/service"
+	"github.com/holdfast-io/holdfast/internal/program/service/shape"
+	"github.com/holdfast-io/holdfast/internal/program/workflow"
 )
 
 // Client makes typed requests from outside. It is safe for concurrent use.

@@ -4,10 +4,10 @@ import (
 	"reflect"
 
 	"github.com/holdfast-io/holdfast/internal/base/keyring"
-	"github.com/holdfast-io/holdfast/internal/service"
-	"github.com/holdfast-io/holdfast/internal/service/entries"
-	"github.com/holdfast-io/holdfast/internal/service/loss"
-	"github.com/holdfast-io/holdfast/internal/service/shape"
+	"github.com/holdfast-io/holdfast/internal/program/service"
+	"github.com/holdfast-io/holdfast/internal/program/service/entries"
+	"github.com/holdfast-io/holdfast/internal/program/service/loss"
+	"github.com/holdfast-io/holdfast/internal/program/service/shape"
 )
 
 // Void is the input or output of a handler that has none. It is encoded as an empty

@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
-	"github.com/holdfast-io/holdfast/internal/service"
+	"github.com/holdfast-io/holdfast/internal/program/service"
 )
 
 // listPage is the number of keys that List requests at once: 1,000 keys of 64 bytes are

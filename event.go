@@ -4,7 +4,7 @@ import (
 	"reflect"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/service"
+	"github.com/holdfast-io/holdfast/internal/program/service"
 )
 
 // Event is a declared fact that changes every entity that it names, or none.

@@ -7,9 +7,9 @@ import (
 	"github.com/holdfast-io/holdfast/client"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/service"
-	"github.com/holdfast-io/holdfast/internal/service/shape"
-	"github.com/holdfast-io/holdfast/internal/workflow"
+	"github.com/holdfast-io/holdfast/internal/program/service"
+	"github.com/holdfast-io/holdfast/internal/program/service/shape"
+	"github.com/holdfast-io/holdfast/internal/program/workflow"
 )
 
 // Awaitable is a [*Future] or a [*Promise].

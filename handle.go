@@ -5,7 +5,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/service"
+	"github.com/holdfast-io/holdfast/internal/program/service"
 )
 
 // Update is a declared handler that may change the state of an entity.

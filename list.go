@@ -6,8 +6,8 @@ import (
 	"iter"
 	"reflect"
 
-	"github.com/holdfast-io/holdfast/internal/service/entries"
-	"github.com/holdfast-io/holdfast/internal/service/shape"
+	"github.com/holdfast-io/holdfast/internal/program/service/entries"
+	"github.com/holdfast-io/holdfast/internal/program/service/shape"
 )
 
 // List is a field of a state that grows by appending: a turn logs only the new items. It

@@ -2,7 +2,7 @@ package holdfast
 
 import (
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/service"
+	"github.com/holdfast-io/holdfast/internal/program/service"
 )
 
 // Locks names the keys that a run holds alone from its beginning to its end, in every

@@ -8,8 +8,8 @@ import (
 	"reflect"
 	"unicode/utf8"
 
-	"github.com/holdfast-io/holdfast/internal/service/entries"
-	"github.com/holdfast-io/holdfast/internal/service/shape"
+	"github.com/holdfast-io/holdfast/internal/program/service/entries"
+	"github.com/holdfast-io/holdfast/internal/program/service/shape"
 )
 
 // Map is a field of a state with separate entries: a turn reads only those it uses and

@@ -5,8 +5,8 @@ import (
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/service"
-	"github.com/holdfast-io/holdfast/internal/service/loss"
+	"github.com/holdfast-io/holdfast/internal/program/service"
+	"github.com/holdfast-io/holdfast/internal/program/service/loss"
 )
 
 // Sender is a context that may send messages. They leave when its turn commits, and

@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/holdfasttest"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/workflow/workflowtest"
+	"github.com/holdfast-io/holdfast/internal/program/workflow/workflowtest"
 )
 
 const year = 365 * 24 * time.Hour

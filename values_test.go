@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/holdfasttest"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
-	"github.com/holdfast-io/holdfast/internal/workflow/workflowtest"
+	"github.com/holdfast-io/holdfast/internal/program/workflow/workflowtest"
 )
 
 // These tests pass values that JSON would change through each place that stores or sends one.

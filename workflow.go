@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/program"
-	"github.com/holdfast-io/holdfast/internal/service"
+	"github.com/holdfast-io/holdfast/internal/program/service"
 )
 
 // Workflow is a declared durable function. An id names each run of it.

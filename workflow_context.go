@@ -8,8 +8,8 @@ import (
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/service"
-	"github.com/holdfast-io/holdfast/internal/workflow"
+	"github.com/holdfast-io/holdfast/internal/program/service"
+	"github.com/holdfast-io/holdfast/internal/program/workflow"
 )
 
 // WorkflowContext is the context of a workflow. The results of its methods are recorded,

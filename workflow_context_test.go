@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
-	"github.com/holdfast-io/holdfast/internal/workflow/workflowtest"
+	"github.com/holdfast-io/holdfast/internal/program/workflow/workflowtest"
 )
 
 func TestLineIsLoggedOnceHoweverOftenTheWorkflowRuns(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/workflow/workflowtest"
+	"github.com/holdfast-io/holdfast/internal/program/workflow/workflowtest"
 )
 
 // These tests end runs: by a return, a failure, a cancellation, or a tail call.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/workflow/workflowtest"
+	"github.com/holdfast-io/holdfast/internal/program/workflow/workflowtest"
 )
 
 // The workflows of these tests run on an ideal engine in memory, twice: once they stay in

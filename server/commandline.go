@@ -24,7 +24,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/keyring"
 	"github.com/holdfast-io/holdfast/internal/base/terminal"
 	"github.com/holdfast-io/holdfast/internal/base/web"
-	"github.com/holdfast-io/holdfast/internal/topic"
+	"github.com/holdfast-io/holdfast/internal/program/topic"
 )
 
 // DataDirDefault is the default data directory of the command serve.

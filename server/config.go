@@ -15,8 +15,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/web"
 	"github.com/holdfast-io/holdfast/internal/httpapi"
 	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/program/topic"
 	"github.com/holdfast-io/holdfast/internal/survey"
-	"github.com/holdfast-io/holdfast/internal/topic"
 )
 
 // Defaults of Config.

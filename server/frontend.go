@@ -12,8 +12,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/node"
 	"github.com/holdfast-io/holdfast/internal/node/session"
 	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/program/topic"
 	"github.com/holdfast-io/holdfast/internal/remote/pool"
-	"github.com/holdfast-io/holdfast/internal/topic"
 )
 
 // Frontend serves programs in other processes. It has kinds of its own, which are hidden

@@ -10,7 +10,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/workflow"
+	"github.com/holdfast-io/holdfast/internal/program/workflow"
 )
 
 // turnOfRun runs a turn of a workflow below the span of its run. The first turn reports that span,

@@ -22,7 +22,7 @@ var budget = []struct {
 	{"github.com/go-jose/go-jose/v4", []string{"internal/access"}},
 	{"github.com/tidwall/btree", []string{"internal/engine", "internal/msg/placement", "internal/engine/partition", "internal/world"}},
 	{"golang.org/x/sys", []string{"host/embedded", "internal/node/executor", "internal/node", "internal/cli", "bench"}},
-	{"golang.org/x/text", []string{"internal/topic"}},                                 // the charsets of events
+	{"golang.org/x/text", []string{"internal/program/topic"}},                         // the charsets of events
 	{"golang.org/x/tools", []string{"cmd/holdfast-vet", "internal/vet", ".ci/types"}}, // the protocol of go vet -vettool, facts across packages
 	{"github.com/jackc/pgx/v5", []string{"host/postgres", "internal/crashtest/database"}},
 	{"google.golang.org/protobuf", []string{"internal/cloudstate", "replica/raft"}},

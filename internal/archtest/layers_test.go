@@ -23,9 +23,9 @@ var layers = []struct {
 	{"internal/engine/field", 0},
 	{"internal/base/fifo", 0},
 	{"internal/engine/limits", 0},
-	{"internal/service/form", 0},
-	{"internal/service/loss", 0},
-	{"internal/service/members", 1},
+	{"internal/program/service/form", 0},
+	{"internal/program/service/loss", 0},
+	{"internal/program/service/members", 1},
 	{"internal/base/plain", 0},
 	{"internal/msg/answer", 0},
 	{"internal/base/web", 0},
@@ -99,18 +99,18 @@ var layers = []struct {
 	{"internal/engine/stats", 2},
 	{"internal/engine/timers", 2},
 	{"internal/engine/watch", 2},
-	{"internal/service/entries", 2},
+	{"internal/program/service/entries", 2},
 	{"internal/engine", 3},
 	{"internal/node/marks", 2},
 	{"internal/node/spill", 3},
 	{"internal/node/share", 3},
 	{"internal/program", 3},
 	{"internal/msg/remote", 3},
-	{"internal/service/shape", 3},
-	{"internal/workflow", 3},
+	{"internal/program/service/shape", 3},
+	{"internal/program/workflow", 3},
 	{"host", 3},
 	{"client", 3},
-	{"internal/service", 4},
+	{"internal/program/service", 4},
 	{"", 5},
 	{"internal/node/activity", 4},
 	{"internal/node/cluster/member", 5},
@@ -122,7 +122,7 @@ var layers = []struct {
 	{"internal/node/cluster/wire", 4},
 	{"internal/node/executor", 4},
 	{"internal/node/ingress/pending", 4},
-	{"internal/topic", 4},
+	{"internal/program/topic", 4},
 	{"internal/kar", 5},
 	{"internal/node/marks/suspects", 3},
 	{"internal/node/census", 4},
@@ -130,7 +130,7 @@ var layers = []struct {
 	{"internal/remote/hold", 4},
 	{"internal/remote/place", 4},
 	{"internal/node/session", 4},
-	{"internal/workflow/workflowtest", 4},
+	{"internal/program/workflow/workflowtest", 4},
 	{"host/raft", 6},
 	{"host/*", 4},
 	{"internal/node/ingress", 5},
@@ -269,9 +269,9 @@ func sameExample(a, b string) bool {
 	return len(first) > 1 && len(second) > 1 && first[0] == "examples" && second[0] == "examples" && first[1] == second[1]
 }
 
-// rootImports are packages that the root may import, beside internal/service and the
+// rootImports are packages that the root may import, beside internal/program/service and the
 // packages in it.
-var rootImports = []string{"client", "internal/msg/answer", "internal/base/keyring", "internal/msg", "internal/program", "internal/base/plain", "internal/workflow"}
+var rootImports = []string{"client", "internal/msg/answer", "internal/base/keyring", "internal/msg", "internal/program", "internal/base/plain", "internal/program/workflow"}
 
 func checkRootImports(m *module) (found []violation) {
 	for _, s := range m.production() {
@@ -281,7 +281,7 @@ func checkRootImports(m *module) (found []violation) {
 		for _, spec := range s.file.Imports {
 			imported := importPath(spec)
 			dir, own := ours(imported)
-			allowed := standard(imported) || own && (slices.Contains(rootImports, dir) || within(dir, "internal/service"))
+			allowed := standard(imported) || own && (slices.Contains(rootImports, dir) || within(dir, "internal/program/service"))
 			if !allowed {
 				found = append(found, violation{m.at(spec.Pos()), "the root package imports " + imported})
 			}

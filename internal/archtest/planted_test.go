@@ -144,7 +144,7 @@ var planted = map[string][]plant{
 	"the root imports the standard library, answer, client, keyring, msg, program, service and workflow": {
 		{"a root that imports the host", importing("x.go", "holdfast", "host"), "imports " + modulePath + "/host"},
 		{"a root that imports a third party", one("x.go", "package holdfast\nimport _ \"github.com/tidwall/btree\"\n"), "btree"},
-		{"a root that imports what it may", importing("x.go", "holdfast", "client", "internal/msg", "internal/service", "internal/service/shape"), ""},
+		{"a root that imports what it may", importing("x.go", "holdfast", "client", "internal/msg", "internal/program/service", "internal/program/service/shape"), ""},
 		{"another package that imports the host", importing("server/x.go", "server", "host"), ""},
 	},
 	"pure packages import only pure packages": {

@@ -3,7 +3,7 @@ package httpapi
 import (
 	"math"
 
-	"github.com/holdfast-io/holdfast/internal/topic"
+	"github.com/holdfast-io/holdfast/internal/program/topic"
 )
 
 // addTopics adds the paths of topics.

@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/msg/codec"
 	"github.com/holdfast-io/holdfast/internal/node/ingress"
-	"github.com/holdfast-io/holdfast/internal/topic"
+	"github.com/holdfast-io/holdfast/internal/program/topic"
 )
 
 // topicRequest is a request below /v1/topics/.

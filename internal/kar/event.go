@@ -8,7 +8,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
-	"github.com/holdfast-io/holdfast/internal/topic"
+	"github.com/holdfast-io/holdfast/internal/program/topic"
 )
 
 // tellSelf calls a method of the actor in a new flow. The names of the request and the

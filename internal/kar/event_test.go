@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/topic"
+	"github.com/holdfast-io/holdfast/internal/program/topic"
 )
 
 func TestActorGetsTheDataOfAnEventWithItsMeaning(t *testing.T) {

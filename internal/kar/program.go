@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/codec"
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
 	"github.com/holdfast-io/holdfast/internal/program"
-	"github.com/holdfast-io/holdfast/internal/topic"
+	"github.com/holdfast-io/holdfast/internal/program/topic"
 )
 
 // The kinds of entities. The backslash keeps them apart from the kinds of applications.

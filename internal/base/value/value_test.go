@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/base/value"
-	"github.com/holdfast-io/holdfast/internal/service/members"
+	"github.com/holdfast-io/holdfast/internal/program/service/members"
 )
 
 // Goal: two texts are equal exactly if they spell one value of their type. Method: tables over one

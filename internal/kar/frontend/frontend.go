@@ -9,8 +9,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/codec"
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
 	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/program/topic"
 	"github.com/holdfast-io/holdfast/internal/remote/pool"
-	"github.com/holdfast-io/holdfast/internal/topic"
 )
 
 // Config configures a Frontend. The zero value of a field is its default.

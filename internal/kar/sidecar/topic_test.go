@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/internal/crashtest"
-	"github.com/holdfast-io/holdfast/internal/topic"
+	"github.com/holdfast-io/holdfast/internal/program/topic"
 	"github.com/holdfast-io/holdfast/server"
 )
 

@@ -16,7 +16,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/access"
 	"github.com/holdfast-io/holdfast/internal/base/heap"
 	"github.com/holdfast-io/holdfast/internal/base/keyring"
-	"github.com/holdfast-io/holdfast/internal/topic"
+	"github.com/holdfast-io/holdfast/internal/program/topic"
 	"github.com/holdfast-io/holdfast/server"
 )
 

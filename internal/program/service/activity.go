@@ -1,0 +1,100 @@
+package service
+
+import (
+	"context"
+	"fmt"
+	"sync"
+
+	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program/service/shape"
+	"github.com/holdfast-io/holdfast/internal/program/workflow"
+)
+
+// Activity is a declared activity.
+type Activity struct {
+	Contract
+	Name, At      string
+	Input, Output shape.Shape
+}
+
+// EncodeInput returns the payload of the value at pointer.
+func (a *Activity) EncodeInput(pointer any) (msg.Payload, error) {
+	payload, err := a.Input.Encode(pointer)
+	if err != nil {
+		err = fmt.Errorf("encode the input of activity %s, a %v: %w", a.Name, a.Input.Value, err)
+	}
+	return payload, err
+}
+
+// ActivityBinding joins an activity and a function.
+type ActivityBinding struct {
+	Activity *Activity
+	At       string
+	Unset    bool // the function is nil
+	Options  workflow.Options
+	Code     workflow.Code
+
+	room     chan struct{} // see localRoom
+	roomMade sync.Once
+}
+
+// AddTo implements Part.
+func (b *ActivityBinding) AddTo(a *App) { a.activities = appendNew(a.activities, b) }
+
+// defaults returns the options of a binding, also if another app binds the activity.
+func (b *ActivityBinding) defaults() workflow.Options {
+	if b == nil {
+		return workflow.Options{}
+	}
+	return b.Options
+}
+
+// Verdict returns the result of code that may be run again. Out is a pointer.
+func (e Errors) Verdict(output *shape.Shape, out any, err error) (v workflow.Verdict) {
+	if err != nil {
+		return e.failed(err)
+	}
+	if v.Output, err = output.Encode(out); err != nil {
+		v.Err = msg.Errorf(msg.CodeFailed, "encode the output, a %v: %v", output.Value, err)
+	}
+	return v
+}
+
+// failed returns the result of an attempt with an error. An error without a code is a fault,
+// although it has the code "failed" as data. A declared error is judged by its class alone.
+func (e Errors) failed(err error) workflow.Verdict {
+	failure := e.Encode(err)
+	retryable := e.Declared(err) == nil || failure.Class == msg.ClassUnavailable || failure.Class == msg.ClassExhausted
+	return workflow.Verdict{Err: failure, Retryable: retryable}
+}
+
+// SendActivity adds a task to the outcome. Of the request only times and headers count.
+func (t *Turn) SendActivity(a *Activity, input msg.Payload, r client.Request) {
+	task, err := newTask(t.live().context, t.handler.activities[a.Name], a.Name, input, t.turn.Now, r)
+	if err != nil {
+		t.Fail(err)
+		return
+	}
+	task.Step, task.Silent = msg.StepNumber(len(t.outcome.Tasks)+1), true
+	t.outcome.Tasks = append(t.outcome.Tasks, task)
+}
+
+// newTask returns the task of an activity that is sent.
+func newTask(ctx context.Context, bound *ActivityBinding, name string, input msg.Payload, now msg.Time, r client.Request) (msg.Task, error) {
+	due, err := dueAt(now, r.Delay, r.NotBefore)
+	if err != nil {
+		return msg.Task{}, fmt.Errorf("send activity %s: %w", name, err)
+	}
+	o := bound.defaults()
+	r.Handler = name
+	if ReportIgnored(ctx, &r, true); o.Local {
+		reportIgnored(ctx, "Local", name, "an activity that is sent runs after the turn, and is retried: use Call")
+	}
+	task := o.Task(name, input, max(now, due)) // Within counts from the end of the delay
+	task.Due, task.Headers = due, headersOf(r.Header)
+	if deadline := msg.DeadlineOf(r.Deadline); deadline > 0 && (task.Deadline == 0 || deadline < task.Deadline) {
+		task.Deadline = deadline
+	}
+	return task, nil
+}

@@ -1,0 +1,59 @@
+package service
+
+import (
+	"context"
+	"slices"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program/workflow"
+)
+
+// Local runs a step within the turn; see workflow.Context.Local.
+func (r *Run) Local(name string, input msg.Payload, o *workflow.Options, code workflow.Code) (msg.Payload, *msg.Error) {
+	if o.Concurrency != 0 {
+		reportIgnored(r.Std(), "Concurrency", name, "it is an option of an activity's Handle: set it there")
+	}
+	return r.inline(name, input, o, code)
+}
+
+func (r *Run) inline(name string, input msg.Payload, o *workflow.Options, code workflow.Code) (msg.Payload, *msg.Error) {
+	if o.Timeout == 0 && o.Within > workflow.LocalWithinMax {
+		reportIgnored(r.Std(), "Within", name, "a Step or Local activity ends after 30s: use an activity without Local for longer work")
+	}
+	return r.Context.Local(name, input, o, code)
+}
+
+// localCode returns the code of a Local activity, with the interceptors and the bound on its
+// concurrency that the activity has when it is not local.
+func (p *Program) localCode(b *ActivityBinding) workflow.Code {
+	if len(p.interceptors) == 0 && b.Options.Concurrency == 0 {
+		return b.Code
+	}
+	return func(ctx context.Context, input msg.Payload) workflow.Verdict {
+		if room := b.localRoom(); room != nil {
+			select {
+			case room <- struct{}{}:
+				defer func() { <-room }()
+			case <-ctx.Done():
+				return workflow.Verdict{Retryable: true,
+					Err: msg.Errorf(msg.CodeResourceExhausted, "%d attempts are running, as many as Concurrency allows", cap(room))}
+			}
+		}
+		code, task := b.Code, workflow.AttemptOf(ctx).TaskRun(b.Activity.Name)
+		for _, i := range slices.Backward(p.interceptors) {
+			code = i.surroundAttempt(task, p.errors, code)
+		}
+		return code(ctx, input)
+	}
+}
+
+// localRoom returns a channel with an element for each running local attempt, or nil if they have
+// no bound.
+func (b *ActivityBinding) localRoom() chan struct{} {
+	b.roomMade.Do(func() {
+		if b.Options.Concurrency > 0 {
+			b.room = make(chan struct{}, b.Options.Concurrency)
+		}
+	})
+	return b.room
+}

@@ -1,0 +1,215 @@
+package service
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/program/service/shape"
+	"github.com/holdfast-io/holdfast/internal/program/workflow"
+)
+
+// Program runs the turns of an app.
+type Program struct {
+	description    program.Description
+	kinds          map[string]*servedKind
+	activities     map[string]*ActivityBinding
+	inputs         map[[2]string]*shape.Input // by kind and handler; of an event the kind is empty
+	activityInputs map[string]*shape.Input
+	exact          bool
+	generic        bool // an input has interfaces
+	interceptors   []*Interceptor
+	errors         Errors
+	runtime        *workflow.Runtime
+	schedules      map[string]*boundSchedule // by key; nil: no workflow is served
+}
+
+var _ program.Program = (*Program)(nil)
+
+// servedKind is a kind that is ready to run.
+type servedKind struct {
+	*boundKind
+	handlers   map[string]*boundHandler // by name and alias
+	events     map[string]*boundHandler // by event
+	definition *workflow.Definition     // of a workflow, or of an initialiser
+}
+
+// Program returns the program of an app that Validate accepts.
+func (a *App) Program() *Program {
+	p := &Program{kinds: map[string]*servedKind{}, activities: map[string]*ActivityBinding{}, inputs: map[[2]string]*shape.Input{},
+		activityInputs: map[string]*shape.Input{}, exact: a.Exact, interceptors: a.interceptors, errors: a.Errors}
+	p.runtime = workflow.New(workflow.Config{Logger: program.Logger, InputType: p.inputType})
+	p.description = program.Description{App: a.Name, CodeVersion: a.codeVersion(), Keys: a.keys(), Refuse: p.refuse, Unknown: p.unknown}
+	for _, e := range a.expected {
+		p.description.Expected = append(p.description.Expected, e.Codes...)
+	}
+	for _, b := range a.activities {
+		if d := b.Activity; p.activities[d.Name] == nil {
+			p.activities[d.Name], p.activityInputs[d.Name] = b, shape.NewInput("activity "+d.Name, &d.Input)
+			p.description.Activities = append(p.description.Activities,
+				program.Activity{Name: d.Name, Doc: d.Doc, Concurrency: b.Options.Concurrency})
+		}
+	}
+	for _, k := range a.kinds() {
+		if k.declaration != nil && p.kinds[k.declaration.Name] == nil {
+			p.addKind(k)
+		}
+	}
+	for _, b := range a.events {
+		p.inputs[[2]string{"", b.Event.Name}] = shape.NewInput("event "+b.Event.Name, &b.Event.Shape)
+	}
+	for _, in := range p.inputs {
+		p.generic = p.generic || in.IsGeneric()
+	}
+	p.description.Events = a.describeEvents()
+	for n := range p.description.Events {
+		e := &p.description.Events[n]
+		e.Type = p.inputs[[2]string{"", e.Name}].Type()
+	}
+	slices.SortFunc(p.description.Events, func(x, y program.Event) int { return strings.Compare(x.Name, y.Name) })
+	slices.SortFunc(p.description.Kinds, func(x, y msg.Kind) int { return strings.Compare(x.Name, y.Name) })
+	slices.SortFunc(p.description.Activities, func(x, y program.Activity) int { return strings.Compare(x.Name, y.Name) })
+	return p
+}
+
+func (p *Program) addKind(bound *boundKind) {
+	d := bound.declaration
+	k := &servedKind{boundKind: bound}
+	if w := k.workflow(); w != nil {
+		k.definition = p.workflow(k)
+		p.addSchedules(d.Name, w.Schedules)
+	} else if d.plan != nil { // otherwise no constructor has made the declaration
+		p.addHandlers(k)
+	}
+	p.kinds[d.Name] = k
+	for _, h := range d.declared() {
+		in := shape.NewInput(h.String(), &h.Input)
+		for _, name := range append([]string{h.Name}, h.Aliases...) {
+			p.inputs[[2]string{d.Name, name}] = in
+		}
+	}
+	kind := k.describe()
+	for n := range kind.Handlers {
+		if in := p.inputs[[2]string{d.Name, kind.Handlers[n].Name}]; in != nil {
+			kind.Handlers[n].Type = in.Type()
+		}
+	}
+	p.description.Kinds = append(p.description.Kinds, kind)
+}
+
+// inputType is workflow.Config.InputType.
+func (p *Program) inputType(to workflow.Receiver) workflow.InputType {
+	in := p.inputs[[2]string{to.Kind, to.Name}]
+	if to.Activity {
+		in = p.activityInputs[to.Name]
+	}
+	if in == nil {
+		return nil
+	}
+	return in
+}
+
+// addHandlers makes the handlers of an entity or machine ready to run.
+func (p *Program) addHandlers(k *servedKind) {
+	state := newStateCodec(k.declaration, k.options)
+	if k.initialised() {
+		k.definition = p.initialiser(state)
+	}
+	ready := func(b *Binding) *boundHandler {
+		return &boundHandler{name: b.Handler.String(), declaration: b.Handler, state: state,
+			activities: p.activities, interceptors: p.interceptors, errors: p.errors, run: b.runner()}
+	}
+	k.handlers, k.events = map[string]*boundHandler{}, map[string]*boundHandler{}
+	for _, b := range k.bindings {
+		h := ready(b)
+		for _, name := range append([]string{b.Handler.Name}, b.Handler.Aliases...) {
+			if k.handlers[name] == nil {
+				k.handlers[name] = h
+			}
+		}
+	}
+	for _, b := range k.reactions {
+		k.events[b.Event.Name] = ready(&b.Binding)
+	}
+}
+
+func (k *boundKind) describe() msg.Kind {
+	d := k.declaration
+	kind := msg.Kind{Name: d.Name, Form: d.Form, Affinity: d.AffinityName(), Doc: d.Doc, StateVersion: uint32(k.version())}
+	if o := k.options; o != nil {
+		kind.StateBytesMax, kind.IdleTTL, kind.Strict, kind.Initialised = o.StateBytesMax, o.IdleTTL, o.Strict, o.Create != nil
+	}
+	handlers := make([]*Handler, 0, len(k.bindings))
+	for _, b := range k.bindings {
+		handlers = append(handlers, b.Handler)
+	}
+	if w := k.workflow(); w != nil { // its signals and queries are bound with it
+		kind.Retention, kind.Tombstones, handlers = w.Retain, w.Tombstones, d.declared()
+	}
+	for _, h := range handlers {
+		kind.Handlers = append(kind.Handlers, msg.Handler{
+			Name: h.Name, Aliases: h.Aliases, Mode: h.Mode, Creates: h.Creates, Doc: h.Doc,
+			Input: h.Input.Schema(), Output: h.Output.Schema(),
+		})
+	}
+	slices.SortFunc(kind.Handlers, func(x, y msg.Handler) int { return strings.Compare(x.Name, y.Name) })
+	return kind
+}
+
+// Describe implements program.Program.
+func (p *Program) Describe() program.Description { return p.description }
+
+// Turn implements program.Program.
+func (p *Program) Turn(ctx context.Context, t *msg.Turn) *msg.Outcome {
+	m := t.Message
+	if m.Target.Kind == program.ScheduleKind && p.schedules != nil {
+		return p.scheduleTurn(t)
+	}
+	k := p.kinds[m.Target.Kind]
+	if k == nil {
+		return absent(t, "app "+p.description.App+" serves no kind "+m.Target.Kind)
+	}
+	switch {
+	case k.workflow() != nil:
+		return p.workflowTurn(ctx, k, t)
+	case (t.Mode == msg.ModeWorkflow || t.Mode == msg.ModeQuery) && k.initialised():
+		return p.initialise(ctx, k, t)
+	}
+	h := k.handlers[m.Handler]
+	if t.Mode == msg.ModeEvent {
+		h = k.events[m.Handler]
+	}
+	if h == nil {
+		return absent(t, "kind "+m.Target.Kind+" has no handler "+m.Handler)
+	}
+	if t.Mode == msg.ModeRead && h.declaration.Mode != msg.ModeRead {
+		return &msg.Outcome{Run: t.Run, Err: msg.Invalid("%s is an update; want a read", h.name)}
+	}
+	return h.run(ctx, h, t)
+}
+
+// Perform implements program.Program.
+func (p *Program) Perform(ctx context.Context, t *msg.TaskRun, heartbeat func(msg.Payload)) *msg.TaskOutcome {
+	b := p.activities[t.Task.Activity]
+	if b == nil {
+		return program.NotServed(t, "nothing in app "+p.description.App)
+	}
+	code := b.Code
+	for _, i := range slices.Backward(p.interceptors) {
+		code = i.surroundAttempt(t, p.errors, code)
+	}
+	return p.runtime.Perform(ctx, t, code, heartbeat)
+}
+
+// Close removes the workflows that are kept in memory. The program can still be used.
+func (p *Program) Close() error {
+	p.runtime.Evict()
+	return nil
+}
+
+// absent returns a fault: the message waits for code that knows its handler.
+func absent(t *msg.Turn, reason string) *msg.Outcome {
+	return &msg.Outcome{Run: t.Run, Fault: reason + " in this version of the code"}
+}

@@ -1,0 +1,107 @@
+package shape
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"reflect"
+	"strings"
+	"sync"
+
+	"github.com/holdfast-io/holdfast/internal/base/value"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program/service/form"
+	"github.com/holdfast-io/holdfast/internal/program/service/members"
+)
+
+// String names the type for people.
+func (s *Shape) String() string {
+	if s.Void {
+		return "nothing (an empty body or null)"
+	}
+	return s.Value.String()
+}
+
+// Misfit returns the error of an input that Decode has refused. The name is that of
+// the handler.
+func (s *Shape) Misfit(name string, p msg.Payload, err error) *msg.Error {
+	if !s.Void {
+		err = errors.New(form.Explain(err, p.Body, s.Value, s.stored))
+	}
+	return msg.Invalid("%s expects %s as input: %v", name, s, err)
+}
+
+// Input is what a handler, an event or a promise takes.
+type Input struct {
+	name    string // for people
+	shape   *Shape
+	members func() *members.Form
+	typ     func() *value.Type
+}
+
+// NewInput names the input of a handler.
+func NewInput(name string, s *Shape) *Input {
+	return &Input{name, s, sync.OnceValue(func() *members.Form { return members.Of(s.Value, members.Stored(s.stored)) }),
+		sync.OnceValue(func() *value.Type { return members.ValueType(s.Value, members.Stored(s.stored)) })}
+}
+
+// Type returns the type by which inputs are compared.
+func (in *Input) Type() *value.Type {
+	if in.shape.Void {
+		return nil
+	}
+	return in.typ()
+}
+
+// JSON returns an input of a codec as JSON, for comparisons. It reports false if it cannot.
+func (in *Input) JSON(p msg.Payload) ([]byte, bool) {
+	pointer := reflect.New(in.shape.Value).Interface()
+	if in.shape.Decode(p, pointer) != nil {
+		return nil, false
+	}
+	text, err := json.Marshal(pointer)
+	return text, err == nil
+}
+
+// IsGeneric reports whether the input has interfaces, in which decoding rounds long numbers.
+func (in *Input) IsGeneric() bool { return in.shape.loss != nil && in.shape.loss.IsGeneric() }
+
+// MayRound reports whether Refuse may find such a number in a payload. It is cheap.
+func (in *Input) MayRound(p msg.Payload) bool {
+	return in.IsGeneric() && in.shape.loss.MayRound(p.Body)
+}
+
+// Refuse returns why a payload is no such input, or nil. If exact is set, it may have
+// no members that the type does not have.
+func (in *Input) Refuse(p msg.Payload, exact bool) (failure *msg.Error) {
+	defer func() {
+		if cause := recover(); cause != nil { // in a codec, or in UnmarshalJSON
+			failure = in.shape.Misfit(in.name, p, fmt.Errorf("decoding it panics: %v", cause))
+		}
+	}()
+	if err := in.shape.Decode(p, reflect.New(in.shape.Value).Interface()); err != nil {
+		return in.shape.Misfit(in.name, p, err)
+	}
+	if in.MayRound(p) {
+		if err := in.shape.loss.Rounds(p.Body); err != nil {
+			return msg.Invalid("the input of %s: %v", in.name, err)
+		}
+	}
+	if exact && IsJSON(p.ContentType) {
+		in.members().Unknown(p.Body, func(path string, known []string) {
+			if failure == nil {
+				failure = in.unknown(path, known)
+			}
+		})
+	}
+	return failure
+}
+
+// unknown returns the error of a field that the type does not have.
+func (in *Input) unknown(path string, known []string) *msg.Error {
+	hint := "; the whole is " + form.Sketch(in.shape.Value, in.shape.stored)
+	if near := form.Nearest(path[strings.LastIndexByte(path, '.')+1:], known); near != "" {
+		hint = fmt.Sprintf("; do you mean %q?", near)
+	}
+	return msg.Invalid("%s has no field %q%s", in.name, path, hint)
+}

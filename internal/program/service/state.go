@@ -1,0 +1,197 @@
+package service
+
+import (
+	"errors"
+	"fmt"
+	"reflect"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program/service/entries"
+	"github.com/holdfast-io/holdfast/internal/program/service/shape"
+)
+
+// stateCodec moves the states of a kind between their stored form and Go. Every
+// state is a pointer to a value of the kind's type.
+type stateCodec struct {
+	*Kind
+	options *Options
+	sites   []entries.Site // by plan.Fields
+}
+
+func newStateCodec(k *Kind, o *Options) *stateCodec {
+	if o == nil {
+		o = &Options{}
+	}
+	c := &stateCodec{Kind: k, options: o}
+	for _, f := range k.plan.Fields {
+		site := entries.Site{Field: f.Name, Form: k.members.Entries(f.Name), Version: o.Version}
+		if o.MigrateEntry != nil {
+			site.Migrate = c.migrateEntry
+		}
+		c.sites = append(c.sites, site)
+	}
+	return c
+}
+
+func (c *stateCodec) migrateEntry(version int, field string, entry []byte) ([]byte, error) {
+	v, err := c.options.MigrateEntry(version, field, entry)
+	if err != nil {
+		return nil, err
+	}
+	return shape.EncodeAny(v, true)
+}
+
+// load makes the state that a handler works on. An error is a fault: the stored
+// state cannot be used.
+func (c *stateCodec) load(t *Turn, state any) error {
+	o, stored := c.options, &t.turn.State
+	var err error
+	switch {
+	case !stored.Exists || len(stored.Root.Body) == 0:
+		if o.Initial != nil {
+			o.Initial(t.turn.Message.Target.Key, state)
+		}
+	case int(stored.StateVersion) > o.Version:
+		err = errors.New("newer code has written it: deploy that code, or set EntityOptions.Migrate")
+	case int(stored.StateVersion) == o.Version, o.Migrate == nil && o.MigrateEntry != nil:
+		t.partial, err = c.decode(stored.Root.Body, state)
+	case o.Migrate == nil:
+		err = errors.New("older code has written it: set EntityOptions.Migrate")
+	default:
+		root := stored.Root.Body
+		if c.Codec == nil && o.MigrateEntry == nil {
+			root = entries.Whole(root, stored.Fields)
+		}
+		if err = o.Migrate(int(stored.StateVersion), root, state); err != nil {
+			err = fmt.Errorf("migrate: %w", err)
+		}
+	}
+	if err != nil {
+		return errors.New(t.stateFault(err))
+	}
+	if len(c.plan.Fields) > 0 {
+		c.bindFields(t, state)
+	}
+	if o.Activate == nil {
+		return nil
+	}
+	if err := o.Activate(state); err != nil {
+		return errors.New(t.stateFault(fmt.Errorf("activate: %w", err)))
+	}
+	return nil
+}
+
+// store puts the state after the turn into the outcome. Members of the stored state
+// that the type does not know stay in it.
+func (c *stateCodec) store(t *Turn, state any) error {
+	for i := range t.fields {
+		t.fields[i].Finish()
+	}
+	if t.failure != nil {
+		return t.failure
+	}
+	for _, name := range c.Drops {
+		if stored := t.turn.State.Fields; stored != nil && stored.Len(name) > 0 {
+			t.change(msg.Change{Kind: msg.ChangeClear, Field: name})
+		}
+	}
+	t.encoding = true
+	defer func() { t.encoding = false }()
+	var err error
+	t.root, err = c.encode(state)
+	if t.partial && err == nil {
+		t.root.Body = c.members.Carry(t.turn.State.Root.Body, t.root.Body)
+	}
+	t.outcome.Root, t.outcome.Version = &t.root, uint32(c.options.Version)
+	return err
+}
+
+func (c *stateCodec) encode(state any) (root msg.Payload, err error) {
+	if c.Codec == nil {
+		root.Body, err = shape.EncodeState(c.plain, c.loss, c.view(state))
+		return root, err
+	}
+	root.ContentType = c.Codec.ContentType()
+	root.Body, err = c.Codec.Marshal(reflect.ValueOf(state).Elem().Interface())
+	if err != nil {
+		return root, err
+	}
+	// A state that its codec cannot read would stop the entity.
+	if err := c.Codec.Unmarshal(root.Body, reflect.New(reflect.TypeOf(state).Elem()).Interface()); err != nil {
+		return root, fmt.Errorf("its codec cannot read what it has written: %w", err)
+	}
+	return root, nil
+}
+
+// decode reads a root. It reports whether the root may have members that the type
+// does not know; the fast path accepts no such root.
+func (c *stateCodec) decode(body []byte, state any) (partial bool, err error) {
+	if c.Codec != nil {
+		return false, c.Codec.Unmarshal(body, state)
+	}
+	view := c.view(state)
+	if c.plain.Decode(body, view) {
+		return false, nil
+	}
+	return c.members != nil, shape.Decode(nil, body, view)
+}
+
+// view returns a pointer to the state as encoding/json may see it: without exported
+// volatile fields. plan.View has the memory layout of the state, see form.PlanState.
+func (k *Kind) view(state any) any {
+	if k.plan.View == nil {
+		return state
+	}
+	return reflect.NewAt(k.plan.View, reflect.ValueOf(state).UnsafePointer()).Interface()
+}
+
+// DecodeInspected stores a state as the HTTP interface shows it at the pointer: JSON
+// with its maps and lists in it, or the bytes of the kind's codec.
+func (k *Kind) DecodeInspected(body []byte, state any) error {
+	if k.Codec == nil {
+		return shape.Decode(k.plain, body, k.view(state))
+	}
+	stored, err := shape.Unwrap(body)
+	if err != nil {
+		return err
+	}
+	return k.Codec.Unmarshal(stored.Body, state)
+}
+
+// bindFields joins the maps and lists of a state to their stored entries.
+func (c *stateCodec) bindFields(t *Turn, state any) {
+	v := reflect.ValueOf(state).Elem()
+	t.fields = make([]entries.Bound, len(c.plan.Fields))
+	for i, f := range c.plan.Fields {
+		field, _ := c.fieldOf(v.Field(f.Index).Addr().Interface())
+		t.fields[i] = field.Bind((*fieldTurn)(t), &c.sites[i], t.turn.State.Fields)
+	}
+}
+
+// change adds one change of a map or list to the outcome.
+func (t *Turn) change(c msg.Change) { t.outcome.Changes = append(t.outcome.Changes, c) }
+
+// fieldTurn is the turn as the maps and lists of the state see it.
+type fieldTurn Turn
+
+var _ entries.Turn = (*fieldTurn)(nil)
+
+func (t *fieldTurn) turnOf() *Turn       { return (*Turn)(t) }
+func (t *fieldTurn) Live()               { t.turnOf().live() }
+func (t *fieldTurn) ReadOnly() bool      { return t.turnOf().readOnly() }
+func (t *fieldTurn) Encoding() bool      { return t.encoding }
+func (t *fieldTurn) Change(c msg.Change) { t.turnOf().change(c) }
+func (t *fieldTurn) Fail(err error)      { t.turnOf().Fail(err) }
+
+func (t *fieldTurn) MayChange(method, field string) {
+	if t := t.turnOf().live(); t.readOnly() {
+		panic("holdfast: " + method + " of field " + field + " in read " + t.name() +
+			": reads cannot change the state; declare an update")
+	}
+}
+
+// Undecodable keeps the reason with the turn, in case the handler recovers.
+func (t *fieldTurn) Undecodable(field, entry string, err error) {
+	t.fault = t.turnOf().stateFault(fmt.Errorf("field %s, %s: %w", field, entry, err))
+	panic(t.fault)
+}
