@@ -19,8 +19,8 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast"
-	"github.com/holdfast-io/holdfast/internal/backup/feed"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/store/backup/feed"
 )
 
 // courses has a value for each minute of some series, in the notation of promtool: 1+2x3 is 1 3 5 7,

@@ -16,7 +16,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/httpapi"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node"
-	"github.com/holdfast-io/holdfast/internal/node/spill"
+	"github.com/holdfast-io/holdfast/internal/store/spill"
 )
 
 // ClusterPort is the usual port for connections between nodes.

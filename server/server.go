@@ -24,8 +24,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/node/ingress"
 	"github.com/holdfast-io/holdfast/internal/node/shortage"
 	"github.com/holdfast-io/holdfast/internal/program"
-	"github.com/holdfast-io/holdfast/internal/recovery"
 	"github.com/holdfast-io/holdfast/internal/remote/pool"
+	"github.com/holdfast-io/holdfast/internal/store/recovery"
 )
 
 // Server serves an application. Make it with [New].

@@ -18,7 +18,7 @@ import (
 	"github.com/holdfast-io/holdfast/host/postgres"
 	"github.com/holdfast-io/holdfast/internal/base/keyring"
 	"github.com/holdfast-io/holdfast/internal/base/terminal"
-	"github.com/holdfast-io/holdfast/internal/transfer"
+	"github.com/holdfast-io/holdfast/internal/store/transfer"
 )
 
 // transferUsage is the usage of the commands "cluster import" and "cluster export".

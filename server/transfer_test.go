@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/internal/crashtest/database"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/recovery/replay"
+	"github.com/holdfast-io/holdfast/internal/store/recovery/replay"
 )
 
 // Goal: a user moves to a cluster, with other partitions and another affinity, and back. Method:

@@ -28,7 +28,7 @@ var budget = []struct {
 	{"google.golang.org/protobuf", []string{"internal/cloudstate", "replica/raft"}},
 	{"modernc.org/sqlite", []string{"query"}},
 	{"modernc.org/libc", []string{"query"}}, // to limit the memory of SQLite
-	{"github.com/minio/minio-go/v7", []string{"internal/backup/s3"}},
+	{"github.com/minio/minio-go/v7", []string{"internal/store/backup/s3"}},
 	{"go.etcd.io/raft/v3", []string{"replica/raft"}},
 	{"google.golang.org/grpc", []string{"internal/cloudstate"}},
 	{"google.golang.org/genproto/googleapis/api", []string{"internal/cloudstate"}}, // the option google.api.http

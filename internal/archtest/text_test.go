@@ -22,8 +22,8 @@ var (
 		exempt: []string{
 			"internal/base/textfile",
 			// Holdfast or the kernel has written these files, or they are directories to sync.
-			"host/embedded", "host/raft/directory.go", "internal/access/tokens_unix.go", "internal/backup/feed", "internal/backup/follower.go",
-			"internal/backup/store.go", "internal/node/shortage", "internal/recovery", "replica/lab/replay.go",
+			"host/embedded", "host/raft/directory.go", "internal/access/tokens_unix.go", "internal/store/backup/feed", "internal/store/backup/follower.go",
+			"internal/store/backup/store.go", "internal/node/shortage", "internal/store/recovery", "replica/lab/replay.go",
 		},
 	}
 	inputDoor  = door{[]string{"os.Stdin", "github.com/modelcontextprotocol/go-sdk/mcp.StdioTransport"}, "textfile.NewReader", entries}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/host/embedded"
 	"github.com/holdfast-io/holdfast/internal/base/keyring"
-	"github.com/holdfast-io/holdfast/internal/transfer"
+	"github.com/holdfast-io/holdfast/internal/store/transfer"
 )
 
 func (c *commands) key() *cobra.Command {

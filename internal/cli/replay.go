@@ -17,7 +17,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/keyring"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node/ingress"
-	"github.com/holdfast-io/holdfast/internal/recovery/replay"
+	"github.com/holdfast-io/holdfast/internal/store/recovery/replay"
 )
 
 const replayHelp = `  where                      print the position and its record

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfast-io/holdfast/internal/backup/feed"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
+	"github.com/holdfast-io/holdfast/internal/store/backup/feed"
 )
 
 // Backups returns the feed of a server. A replica that does not lead returns a handler instead,

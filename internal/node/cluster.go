@@ -21,7 +21,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/node/cluster/watch"
 	"github.com/holdfast-io/holdfast/internal/node/cluster/wire"
 	"github.com/holdfast-io/holdfast/internal/node/ingress"
-	"github.com/holdfast-io/holdfast/internal/node/spill"
+	"github.com/holdfast-io/holdfast/internal/store/spill"
 )
 
 // ClusterConfig configures a ClusterNode. Config.Host, Archive and Now are not used.

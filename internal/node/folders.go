@@ -5,7 +5,7 @@ import (
 	"sync"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/recovery"
+	"github.com/holdfast-io/holdfast/internal/store/recovery"
 )
 
 // folders fold records into partitions in parallel. One goroutine folds all records of a

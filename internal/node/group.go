@@ -18,7 +18,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/node/marks/suspects"
 	"github.com/holdfast-io/holdfast/internal/node/shortage"
 	"github.com/holdfast-io/holdfast/internal/program"
-	"github.com/holdfast-io/holdfast/internal/recovery"
+	"github.com/holdfast-io/holdfast/internal/store/recovery"
 )
 
 // Config configures a Node.

@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/partition"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node/driver"
-	"github.com/holdfast-io/holdfast/internal/recovery"
+	"github.com/holdfast-io/holdfast/internal/store/recovery"
 )
 
 // recover acquires the log and rebuilds every partition from its checkpoint and the records

@@ -7,7 +7,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/engine/watch"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/recovery"
+	"github.com/holdfast-io/holdfast/internal/store/recovery"
 )
 
 // lookupsMax bounds the replies of a log group that wait for revisions from the log. It is the number

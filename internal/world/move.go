@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/node/cluster/wire"
 	"github.com/holdfast-io/holdfast/internal/node/marks"
 	"github.com/holdfast-io/holdfast/internal/node/marks/suspects"
-	"github.com/holdfast-io/holdfast/internal/recovery"
+	"github.com/holdfast-io/holdfast/internal/store/recovery"
 )
 
 // opening is a log group that a node is about to own.

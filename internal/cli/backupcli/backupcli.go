@@ -24,9 +24,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/holdfast-io/holdfast/internal/backup"
-	"github.com/holdfast-io/holdfast/internal/backup/feed"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
+	"github.com/holdfast-io/holdfast/internal/store/backup"
+	"github.com/holdfast-io/holdfast/internal/store/backup/feed"
 )
 
 // OpenS3 returns the store at s3://BUCKET/PREFIX.

@@ -25,7 +25,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
 	"github.com/holdfast-io/holdfast/host"
-	"github.com/holdfast-io/holdfast/internal/backup"
+	"github.com/holdfast-io/holdfast/internal/store/backup"
 )
 
 type store struct {

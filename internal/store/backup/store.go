@@ -7,7 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/holdfast-io/holdfast/internal/backup/feed"
+	"github.com/holdfast-io/holdfast/internal/store/backup/feed"
 )
 
 // Store has the objects of an archive. Writes are atomic and durable. It is safe for concurrent use.

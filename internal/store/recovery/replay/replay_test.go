@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/host/embedded"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/recovery/replay"
+	"github.com/holdfast-io/holdfast/internal/store/recovery/replay"
 	"github.com/holdfast-io/holdfast/server"
 )
 

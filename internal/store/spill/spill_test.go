@@ -10,7 +10,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/holdfast-io/holdfast/internal/node/spill"
+	"github.com/holdfast-io/holdfast/internal/store/spill"
 )
 
 type value struct {

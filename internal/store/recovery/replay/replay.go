@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/partition"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
-	"github.com/holdfast-io/holdfast/internal/recovery"
+	"github.com/holdfast-io/holdfast/internal/store/recovery"
 )
 
 // ErrRange reports a position that is not in the log, or whose state is not known.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/host/embedded"
-	"github.com/holdfast-io/holdfast/internal/backup/feed"
+	"github.com/holdfast-io/holdfast/internal/store/backup/feed"
 )
 
 // Names in a data directory. New data is built inside it, because it may be a mount point.
