@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/api/survey"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/survey"
 )
 
 // Goal: SQLite reads tables correctly, within limits, and can do nothing else. Method: a table of

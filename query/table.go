@@ -10,8 +10,8 @@ import (
 
 	"modernc.org/sqlite/vtab"
 
+	"github.com/holdfast-io/holdfast/internal/api/survey"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/survey"
 )
 
 const moduleName = "holdfast"

@@ -12,11 +12,11 @@ import (
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/api/httpapi"
+	"github.com/holdfast-io/holdfast/internal/api/survey"
 	"github.com/holdfast-io/holdfast/internal/base/web"
-	"github.com/holdfast-io/holdfast/internal/httpapi"
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/program/topic"
-	"github.com/holdfast-io/holdfast/internal/survey"
 )
 
 // Defaults of Config.

@@ -3,7 +3,7 @@ package server
 import (
 	"net/http"
 
-	"github.com/holdfast-io/holdfast/internal/console"
+	"github.com/holdfast-io/holdfast/internal/api/console"
 )
 
 // The values of Config.Console.

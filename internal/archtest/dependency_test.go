@@ -16,10 +16,10 @@ var budget = []struct {
 }{
 	{"github.com/spf13/cobra", []string{"internal/cli", "cmd"}},
 	{"github.com/spf13/pflag", []string{"internal/cli", "cmd"}},
-	{"github.com/prometheus/client_golang", []string{"internal/node/ingress", "internal/httpapi", "internal/node", "server", "internal/cli", "internal/kar/sidecar", "internal/cloudstate/proxy"}},
+	{"github.com/prometheus/client_golang", []string{"internal/node/ingress", "internal/api/httpapi", "internal/node", "server", "internal/cli", "internal/kar/sidecar", "internal/cloudstate/proxy"}},
 	{"github.com/prometheus/client_model", nil},
-	{"github.com/coreos/go-oidc/v3", []string{"internal/access"}},
-	{"github.com/go-jose/go-jose/v4", []string{"internal/access"}},
+	{"github.com/coreos/go-oidc/v3", []string{"internal/api/access"}},
+	{"github.com/go-jose/go-jose/v4", []string{"internal/api/access"}},
 	{"github.com/tidwall/btree", []string{"internal/engine", "internal/msg/placement", "internal/engine/partition", "internal/world"}},
 	{"golang.org/x/sys", []string{"host/embedded", "internal/node/executor", "internal/node", "internal/cli", "bench"}},
 	{"golang.org/x/text", []string{"internal/program/topic"}},                         // the charsets of events
@@ -33,7 +33,7 @@ var budget = []struct {
 	{"google.golang.org/grpc", []string{"internal/cloudstate"}},
 	{"google.golang.org/genproto/googleapis/api", []string{"internal/cloudstate"}}, // the option google.api.http
 	{"go.opentelemetry.io/otel", []string{"tracing"}},
-	{"golang.org/x/oauth2", []string{"internal/access"}},
+	{"golang.org/x/oauth2", []string{"internal/api/access"}},
 	{"github.com/modelcontextprotocol/go-sdk", []string{"internal/mcp"}},
 	{"pgregory.net/rapid", nil},
 	{"github.com/cockroachdb/datadriven", nil},

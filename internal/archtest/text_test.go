@@ -22,7 +22,7 @@ var (
 		exempt: []string{
 			"internal/base/textfile",
 			// Holdfast or the kernel has written these files, or they are directories to sync.
-			"host/embedded", "host/raft/directory.go", "internal/access/tokens_unix.go", "internal/store/backup/feed", "internal/store/backup/follower.go",
+			"host/embedded", "host/raft/directory.go", "internal/api/access/tokens_unix.go", "internal/store/backup/feed", "internal/store/backup/follower.go",
 			"internal/store/backup/store.go", "internal/node/shortage", "internal/store/recovery", "replica/lab/replay.go",
 		},
 	}

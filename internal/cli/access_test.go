@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfast-io/holdfast/internal/access/accesstest"
+	"github.com/holdfast-io/holdfast/internal/api/access/accesstest"
 	"github.com/holdfast-io/holdfast/server"
 )
 

@@ -9,10 +9,10 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast"
-	"github.com/holdfast-io/holdfast/internal/httpapi"
+	"github.com/holdfast-io/holdfast/internal/api/httpapi"
+	"github.com/holdfast-io/holdfast/internal/api/survey"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
-	"github.com/holdfast-io/holdfast/internal/survey"
 )
 
 func TestCommandsFindAndMendAcrossPartitions(t *testing.T) {

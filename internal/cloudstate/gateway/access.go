@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/holdfast-io/holdfast/internal/access"
+	"github.com/holdfast-io/holdfast/internal/api/access"
 	"github.com/holdfast-io/holdfast/internal/cloudstate/proxy"
 )
 

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfast-io/holdfast/internal/access"
+	"github.com/holdfast-io/holdfast/internal/api/access"
 	"github.com/holdfast-io/holdfast/internal/base/days"
 	"github.com/holdfast-io/holdfast/internal/base/excerpt"
 	"github.com/holdfast-io/holdfast/internal/base/login"

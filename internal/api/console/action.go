@@ -1,0 +1,201 @@
+package console
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/api/console/show"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
+)
+
+const (
+	// callTimeout limits one request of an action, and actionTimeout all of them, or one on all
+	// that match a filter.
+	callTimeout   = 30 * time.Second
+	actionTimeout = 10 * time.Minute
+	// outcomesKept is the number of the last confirmations that this node recognises. The
+	// idempotency keys of their requests cover older ones, and other nodes.
+	outcomesKept = 256
+	// resultBytesMax limits a handler's result in an outcome.
+	resultBytesMax = 64 << 10
+)
+
+var errReadOnly = refuse(http.StatusForbidden, "this console is read-only: start the server with --console=full for actions")
+
+// plan is an action with its subjects. The question and the confirmation make the same plan from
+// the same form.
+type plan struct {
+	Command  string // such as "Cancel 3 workflows", for the question and its button
+	Effect   string
+	Warning  string
+	Harmful  bool
+	Subjects []string        // one for each call, if there are several
+	Input    json.RawMessage // of the call
+	Type     string          // a text that the user has to type
+	NewInput bool            // the question offers a field for another input
+	Options  []option        // of the question, and of each call
+	Instead  string          // a stronger action that the question offers
+	Form     url.Values      // the hidden fields of the question
+
+	done    string // format of the outcome, such as "Paused %s"
+	subject string
+	calls   []call
+	bulk    *collection // the only call acts on all its rows that match a filter
+	result  bool        // the only call returns a value for the user
+	then    string      // the next page; by default the previous one
+}
+
+// option is a checkbox of a question, and a parameter of the HTTP interface.
+type option struct {
+	Name, Label string
+	Required    bool // the server would refuse the action without it
+}
+
+func (v *visit) plan() (*plan, error) {
+	if v.config.ReadOnly {
+		return nil, errReadOnly
+	}
+	if err := v.api.get(v1("overview"), new(struct{})); isRefusal(err) {
+		return nil, err
+	}
+	name := v.r.Form.Get("do")
+	if action, ok := actions[name]; ok {
+		return action(v, v.r.Form)
+	}
+	return nil, refuse(http.StatusBadRequest, "the console has no action %q", name)
+}
+
+// ask shows the question of an action.
+func (v *visit) ask() error {
+	v.r.Form.Set("do", v.r.URL.Query().Get("do")) // the form of another question has its own
+	v.r.Form.Set("once", rand.Text())
+	action, err := v.plan()
+	if err != nil {
+		return err
+	}
+	for _, o := range action.Options {
+		v.r.Form.Del(o.Name) // only its checkbox sets it
+	}
+	p := v.newPage("confirm", action.Command+"?")
+	p.Data, p.Address, action.Form = action, within(v.r.Form.Get("back")), v.r.Form
+	return v.render(http.StatusOK, p)
+}
+
+// do performs an action, and redirects to a page that shows its outcome. It shows a failure itself,
+// because another node may serve that page.
+func (v *visit) do() error {
+	form, once := v.r.Form, v.r.Form.Get("once")
+	action, err := v.plan()
+	if err != nil {
+		return err
+	}
+	if once == "" {
+		return v.ask()
+	}
+	if form.Get("typed") != action.Type {
+		return refuse(http.StatusBadRequest, "nothing was done: you typed %q, want %q", form.Get("typed"), action.Type)
+	}
+	o := v.outcomes.once(v.api.authorization, once, func() *outcome { return v.perform(action, once, form.Get("reason")) })
+	if o.Failed > 0 {
+		p := v.newPage("error", "The action has failed")
+		p.Outcome, p.Address = o, within(form.Get("back"))
+		return v.render(http.StatusConflict, p)
+	}
+	return v.redirect(set(within(cmp.Or(action.then, form.Get("back"))), "done", once))
+}
+
+// outcome is the result of an action.
+type outcome struct {
+	Text         string
+	Result       json.RawMessage
+	Done, Failed int
+	Failures     []failure
+}
+
+type failure struct{ Subject, Code, Message string }
+
+// perform sends the requests of a plan. It continues if the browser disconnects, as it does for a
+// second click.
+func (v *visit) perform(action *plan, once, reason string) *outcome {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(v.r.Context()), actionTimeout)
+	defer cancel()
+	o := &outcome{Text: fmt.Sprintf(action.done, action.subject)}
+	for i, c := range action.calls {
+		c.header = http.Header{"Idempotency-Key": {fmt.Sprintf("console-%s-%d", once, i)}, "Holdfast-Reason": {url.PathEscape(reason)}}
+		for _, option := range action.Options {
+			c.address = pass(c.address, v.r.Form, option.Name)
+		}
+		if action.bulk == nil {
+			c.header.Set("Request-Timeout", callTimeout.String())
+		}
+		body, err := v.api.send(ctx, c)
+		if err == nil {
+			err = o.add(action, body)
+		}
+		if reason := problemOf(err); reason != nil {
+			f := failure{Code: reason.Code, Message: reason.Message}
+			if len(action.calls) > 1 {
+				f.Subject = action.Subjects[i]
+			}
+			o.Failed, o.Failures = o.Failed+1, append(o.Failures, f)
+		}
+	}
+	if o.Failed > 0 {
+		o.Text = action.Command
+	}
+	return o
+}
+
+// add records the answer to a request that has succeeded.
+func (o *outcome) add(action *plan, body []byte) error {
+	if action.bulk == nil {
+		if o.Done++; action.result {
+			o.Result = json.RawMessage(show.Cut(resultBytesMax, string(body)))
+		}
+		return nil
+	}
+	var bulk answer.Bulk
+	err := json.Unmarshal(body, &bulk)
+	o.Text, o.Done, o.Failed = fmt.Sprintf(action.done, action.bulk.count(bulk.Done)), bulk.Done, bulk.Failed
+	for _, f := range bulk.Failures {
+		o.Failures = append(o.Failures, failure{f.Kind + "/" + f.Key, f.Error.Code, f.Error.Message})
+	}
+	return err
+}
+
+// outcomes has the outcomes of the last actions.
+type outcomes struct {
+	mutex sync.Mutex
+	last  []confirmation
+}
+
+type confirmation struct {
+	user, id string
+	outcome  func() *outcome
+}
+
+// once calls perform unless the confirmation is known, and returns the outcome of the first call.
+func (o *outcomes) once(user, id string, perform func() *outcome) *outcome {
+	o.mutex.Lock()
+	i := slices.IndexFunc(o.last, func(c confirmation) bool { return c.user == user && c.id == id })
+	known := func() *outcome { return nil }
+	if i >= 0 {
+		known = o.last[i].outcome
+	} else if perform != nil {
+		known = sync.OnceValue(perform)
+		o.last = append(o.last[max(len(o.last)-outcomesKept+1, 0):], confirmation{user, id, known})
+	}
+	o.mutex.Unlock()
+	return known()
+}
+
+// find returns the outcome of a confirmation, or nil.
+func (o *outcomes) find(user, id string) *outcome { return o.once(user, id, nil) }

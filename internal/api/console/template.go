@@ -1,0 +1,92 @@
+package console
+
+import (
+	"cmp"
+	"fmt"
+	"html"
+	"html/template"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/api/console/show"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
+)
+
+// parseTemplates returns a set for each screen: its file with the layout.
+func (c *Console) parseTemplates() map[string]*template.Template {
+	layout := template.Must(template.New("").Funcs(c.functions()).ParseFS(files, "templates/layout.html"))
+	entries, _ := files.ReadDir("templates") // it is embedded
+	sets := map[string]*template.Template{}
+	for _, entry := range entries {
+		sets[strings.TrimSuffix(entry.Name(), ".html")] = template.Must(template.Must(layout.Clone()).ParseFS(files, "templates/"+entry.Name()))
+	}
+	return sets
+}
+
+func (c *Console) functions() template.FuncMap {
+	now := c.config.Now
+	return template.FuncMap{
+		"acts":     func() bool { return !c.config.ReadOnly },
+		"signOn":   func() bool { return c.config.Issuer != nil },
+		"now":      func() string { return show.Instant(now()) },
+		"relative": func(t time.Time) template.HTML { return show.Relative(t, now()) },
+		"age":      func(t time.Time) template.HTML { return show.Age(t, now()) },
+		"clock":    func(t time.Time) template.HTML { return show.Clock(t, now()) },
+		"duration": show.Duration, "number": show.Number, "count": show.Count, "plural": show.Plural, "bytes": show.Bytes,
+		"id": show.ID, "cut": show.Cut, "quote": show.Quote, "rule": show.Rule,
+		"never": show.IsNever, "version": show.Version, "failure": show.Error, "members": show.Members,
+		"value": show.Value, "brief": show.Brief, "text": show.Text, "numeric": show.IsNumber,
+		"join": join, "ui": ui, "v1": v1, "set": set, "pageOf": pageOf, "link": link, "mark": mark,
+		"ask":  func(action string, pairs ...any) string { return set(root+"ask?do="+action, pairs...) },
+		"list": func(items ...any) []any { return items },
+	}
+}
+
+// ownAddress matches an attribute with an address of the console. Texts cannot match, because
+// their quotes are escaped.
+var ownAddress = regexp.MustCompile(`(?:href|src|action|data-events)="` + root)
+
+// execute renders a template of a page, and adds the prefix to its addresses.
+func (v *visit) execute(name string, p *page) (string, error) {
+	var text strings.Builder
+	if err := v.templates()[p.Screen].ExecuteTemplate(&text, name, p); err != nil || v.prefix == "" {
+		return text.String(), err
+	}
+	return ownAddress.ReplaceAllStringFunc(text.String(), func(attribute string) string {
+		return strings.TrimSuffix(attribute, root) + html.EscapeString(v.prefix) + root
+	}), nil
+}
+
+// link returns a link to a workflow or an entity.
+func link(workflow bool, kind, key string) template.HTML {
+	return template.HTML(fmt.Sprintf(`<a class="id" href="%s" title="%s">%s</a>`,
+		html.EscapeString(pageOf(workflow, kind, key)), html.EscapeString(key), html.EscapeString(kind+"/"+show.ID(key))))
+}
+
+// symbol is a mark beside a text. Its colour, shape and label mean the same.
+type symbol struct{ colour, shape, label string }
+
+// isExpected stands for the condition of a run that has failed with an expected error.
+const isExpected = "expected"
+
+// symbols has the marks of conditions and types of troubles.
+var symbols = map[string]symbol{
+	answer.IsRunning:         {"go", "go", "running"},
+	answer.IsSleeping:        {"soft", "wait", "waiting"},
+	answer.IsAwaiting:        {"soft", "ask", "waiting for an answer"},
+	answer.IsRetrying:        {"again", "again", "retrying"},
+	answer.IsPaused:          {"soft", "pause", "paused"},
+	answer.IsParked:          {"stop", "stop", "parked"},
+	answer.IsCompleted:       {"soft", "done", "completed"},
+	answer.IsFailed:          {"stop", "fail", "failed"},
+	isExpected:               {"soft", "fail", "ended with an expected error"},
+	answer.IsCancelled:       {"soft", "fail", "cancelled"},
+	answer.IsTerminated:      {"soft", "stop", "terminated"},
+	answer.TroubleDeadLetter: {"stop", "stop", "given up"},
+}
+
+func mark(condition string) template.HTML {
+	s := cmp.Or(symbols[condition], symbols[answer.IsSleeping])
+	return template.HTML(fmt.Sprintf(`<svg class="mark %s" role="img" aria-label="%s"><use href="#m-%s"/></svg>`, s.colour, s.label, s.shape))
+}

@@ -1,0 +1,100 @@
+package console
+
+import (
+	"cmp"
+	"net/http"
+	"slices"
+
+	"github.com/holdfast-io/holdfast/internal/api/console/input"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
+)
+
+// filters are the parameters that select rows, in lists and in actions on all that match.
+var filters = []string{"name", "is", "kind", "key", "find", "since", "until", "cause"}
+
+// runList is the data of the list of workflows.
+type runList struct {
+	answer.RunPage
+	Choices []choice `json:"-"`
+	Names   []string `json:"-"`
+	Ask     string   `json:"-"` // address of a question, with the filters
+	Request string   `json:"-"`
+	Newer   int      `json:"-"` // runs that match and have started after the page was opened
+}
+
+// choice is a value of the filter "is".
+type choice struct {
+	Label, Is string
+	Count     int
+	always    bool // it is offered even if it matches nothing
+}
+
+var choices = []choice{
+	{Label: "All", always: true},
+	{Label: "Under way", Is: answer.IsActive, always: true},
+	{Label: "Retrying", Is: answer.IsRetrying, always: true},
+	{Label: "Wait for an answer", Is: answer.IsAwaiting, always: true},
+	{Label: "Parked", Is: answer.IsParked},
+	{Label: "Paused", Is: answer.IsPaused},
+	{Label: "Running", Is: answer.IsRunning},
+	{Label: "Wait for a timer", Is: answer.IsSleeping},
+	{Label: "Failed", Is: answer.IsFailed, always: true},
+	{Label: "Cancelled", Is: answer.IsCancelled},
+	{Label: "Terminated", Is: answer.IsTerminated},
+	{Label: "Completed", Is: answer.IsCompleted, always: true},
+}
+
+// workflows lists runs. The stream of the page has the parameter "opened", and counts the runs
+// after that time instead of showing them: rows must not move while the user chooses.
+func (v *visit) workflows(p *page, _ []string) error {
+	filtered, opened := pass(v1("workflows"), p.Query, filters...), p.Query.Get("opened")
+	list := &runList{Request: pass(filtered, p.Query, "order", "after")}
+	until := cmp.Or(p.Query.Get("until"), opened)
+	if err := v.api.get(set(list.Request, "limit", rowsPerPage, "until", until), &list.RunPage); err != nil {
+		return err
+	}
+	var newer answer.RunPage
+	if opened != "" && until == opened {
+		if err := v.api.get(set(filtered, "limit", 1, "since", opened), &newer); err != nil {
+			return err
+		}
+	}
+	list.Newer, list.Ask = newer.Total, pass(set(root+"ask", "until", list.AsOf), p.Query, filters...)
+	for _, c := range choices {
+		if c.Count = countRuns(slices.Concat(list.Counts, newer.Counts), p.Query.Get("name"), c.Is); c.Count > 0 || c.always || c.Is == p.Query.Get("is") {
+			list.Choices = append(list.Choices, c)
+		}
+	}
+	for _, c := range p.Overview.Workflows {
+		list.Names = append(list.Names, c.Name)
+	}
+	slices.Sort(list.Names)
+	list.Names = slices.Compact(list.Names)
+	p.Data, p.Live, p.Address = list, set(p.Address, "opened", list.AsOf), set(p.Address, "opened", "")
+	return nil
+}
+
+// workflowsOf serves the address of a workflow without an id.
+func (v *visit) workflowsOf(p *page, name []string) error {
+	p.forward = set(ui("workflows"), "name", name[0])
+	return nil
+}
+
+// start shows the form that starts a workflow.
+func (v *visit) start(p *page, _ []string) error {
+	if v.config.ReadOnly {
+		return errReadOnly
+	}
+	all, err := v.kinds()
+	if err != nil {
+		return err
+	}
+	workflows := all.where(true)
+	if len(workflows) == 0 {
+		return refuse(http.StatusNotFound, "the application has no workflows")
+	}
+	kind := workflows.named(cmp.Or(p.Query.Get("name"), workflows[0].Name))
+	run, err := handlerOf(kind, "", "run")
+	p.Data = map[string]any{"Workflows": workflows, "Kind": kind, "Doc": cmp.Or(kind.Doc, run.Doc), "Input": input.New(run.Input, nil)}
+	return err
+}

@@ -1,0 +1,51 @@
+package httpapi
+
+import (
+	"context"
+	"net/http"
+	"strings"
+
+	"github.com/holdfast-io/holdfast/internal/api/survey"
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// mayBePartial reports whether the answer to a request may leave out unavailable log groups. Other
+// answers about a run than its steps have no member that could name these.
+func mayBePartial(r *http.Request) bool {
+	if !isGet(r) || isWatch(r) {
+		return false
+	}
+	rest, ofRun := strings.CutPrefix(r.URL.EscapedPath(), "/v1/workflows/")
+	path := cutPath(rest)
+	return !ofRun || path.count == 3 && path.escaped[2] == "steps"
+}
+
+// servePartial serves a request that has headerPartial. If that is true, it does not wait for the log
+// groups that are unavailable.
+func (h *Handler) servePartial(w http.ResponseWriter, r *http.Request) (Route, int) {
+	allowed, err := booleanHeader(headerPartial, r.Header[headerPartial])
+	if err != nil {
+		return RouteOther, writeError(w, err)
+	}
+	if !allowed || !mayBePartial(r) {
+		return h.serve(w, r)
+	}
+	cluster, err := h.cluster()
+	if err != nil { // a single server has all partitions, and a starting node refuses the request
+		return h.serve(w, r)
+	}
+	reader, stop := h.survey.Partial(cluster.Status)
+	defer stop()
+	partial := *h
+	partial.survey, partial.door = reader, partialDoor{h.door, reader}
+	return partial.serve(w, r)
+}
+
+// partialDoor refuses requests for unavailable log groups.
+type partialDoor struct {
+	Door
+	reader *survey.Reader
+}
+
+// Do implements Door.
+func (d partialDoor) Do(ctx context.Context, r *msg.Request) msg.Reply { return d.reader.Do(ctx, r) }

@@ -1,0 +1,113 @@
+package httpapi
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"net/http"
+	"strconv"
+
+	"github.com/holdfast-io/holdfast/internal/api/survey"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
+	"github.com/holdfast-io/holdfast/internal/node/ingress"
+)
+
+// serveSQL serves /v1/query: POST runs a query, and GET lists the tables.
+func (h *Handler) serveSQL(w http.ResponseWriter, r *http.Request) int {
+	if !isGet(r) && r.Method != http.MethodPost {
+		return refuseMethod(w, r, http.MethodGet, http.MethodHead, http.MethodPost)
+	}
+	if _, err := parameters(r); err != nil {
+		return writeError(w, err)
+	}
+	if h.sql == nil {
+		return writeError(w, msg.NotFound("this program has no SQL: import github.com/holdfast-io/holdfast/query and call server.Main(app, query.SQL())"))
+	}
+	if isGet(r) {
+		var list answer.Tables
+		for _, t := range h.tables(r) {
+			list.Tables = append(list.Tables, answer.Table{Name: t.Name, Doc: t.Doc, Columns: t.Names()})
+		}
+		return writeSurveyed(w, &list, nil)
+	}
+	body, err := h.readBody(w, r)
+	if err != nil {
+		return writeError(w, err)
+	}
+	input, err := ingress.Input("", body)
+	if err != nil {
+		return writeError(w, err)
+	}
+	var asked struct{ SQL string }
+	if json.Unmarshal(input.Body, &asked) != nil || asked.SQL == "" {
+		return writeError(w, msg.Invalid(`the body has no query: want {"sql": "SELECT …"}`))
+	}
+	rows, err := h.sql(r.Context(), h.tables(r), asked.SQL)
+	return writeSurveyed(w, rows, err)
+}
+
+// tables returns the tables of a query.
+func (h *Handler) tables(r *http.Request) []survey.Table {
+	return append(h.survey.Tables(), survey.Table{
+		Name: "nodes", Doc: "The nodes of the cluster, the replicas, or the one server", Columns: "id role state address version log_groups# self#", Identity: 1,
+		Rows: func(ctx context.Context, _ survey.Selection, yield survey.Yield) *msg.Error {
+			return h.nodeRows(ctx, r.Host, yield)
+		},
+	}, survey.Table{
+		Name: "schedules", Doc: "The schedules of workflows", Columns: "workflow schedule rule paused# next_run last_run", Identity: 2, Rows: h.scheduleRows,
+	})
+}
+
+func (h *Handler) scheduleRows(ctx context.Context, _ survey.Selection, yield survey.Yield) *msg.Error {
+	list, err := h.schedules(ctx, msg.Survey{})
+	if err != nil {
+		return err
+	}
+	for _, s := range list.Schedules {
+		var next any
+		if !s.Next.IsZero() {
+			next = msg.TimeOf(s.Next)
+		}
+		if !yield(s.Workflow, s.ID, s.Rule, survey.Bool(s.Paused), next, survey.Text(s.LastRun)) {
+			break
+		}
+	}
+	return nil
+}
+
+func (h *Handler) nodeRows(ctx context.Context, address string, yield survey.Yield) *msg.Error {
+	cluster, err := h.cluster()
+	if err == nil {
+		status := cluster.Status()
+		for _, n := range status.Nodes {
+			if !yield(n.ID, "node", n.State, n.Address, n.Version, int64(n.Groups), survey.Bool(n.ID == status.Node)) {
+				break
+			}
+		}
+		return nil
+	} else if err.Code != msg.CodeNotFound {
+		return err
+	}
+	replicas, err := h.replicas()
+	if err == nil {
+		return replicaRows(ctx, replicas, yield)
+	} else if err.Code != msg.CodeNotFound {
+		return err
+	}
+	yield("1", "server", answer.StateServing, address, h.version, nil, survey.Bool(true))
+	return nil
+}
+
+func replicaRows(ctx context.Context, replicas Replicas, yield survey.Yield) *msg.Error {
+	status, err := replicas.Status(ctx)
+	for _, m := range status.Members {
+		if m.ID == status.Leader {
+			m.Role = "leader"
+		}
+		if !yield(strconv.Itoa(m.ID), m.Role, cmp.Or(m.Problem, answer.StateServing), m.Address, nil, nil, survey.Bool(m.ID == status.Replica)) {
+			break
+		}
+	}
+	return err
+}
