@@ -12,12 +12,12 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/base/heap"
+	"github.com/holdfast-io/holdfast/internal/cli/runner"
 	"github.com/holdfast-io/holdfast/internal/cloudstate/baseline"
 	"github.com/holdfast-io/holdfast/internal/cloudstate/gateway"
 	"github.com/holdfast-io/holdfast/internal/cloudstate/model"
 	"github.com/holdfast-io/holdfast/internal/cloudstate/proxy"
 	"github.com/holdfast-io/holdfast/internal/cloudstate/spec"
-	"github.com/holdfast-io/holdfast/internal/remote/runner"
 )
 
 // In the workload cloudstate, each caller sends commands to its own event-sourced entity. The proxy

@@ -11,7 +11,7 @@ package main
 import (
 	"golang.org/x/tools/go/analysis/unitchecker"
 
-	"github.com/holdfast-io/holdfast/internal/vet"
+	"github.com/holdfast-io/holdfast/internal/cli/vet"
 )
 
 func main() { unitchecker.Main(vet.Analyzer) }

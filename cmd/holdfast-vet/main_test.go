@@ -18,7 +18,7 @@ import (
 var repository = filepath.Join("..", "..")
 
 // stub declares the names of package holdfast that the analyzer needs.
-var stub = filepath.Join(repository, "internal", "vet", "testdata", "src", "github.com", "holdfast-io", "holdfast", "holdfast.go")
+var stub = filepath.Join(repository, "internal", "cli", "vet", "testdata", "src", "github.com", "holdfast-io", "holdfast", "holdfast.go")
 
 // TestMain runs the tests. The test binary is also the tool: go vet asks it for
 // its version and flags, and then runs it with the configuration of a package.

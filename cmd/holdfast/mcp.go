@@ -4,7 +4,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-io/holdfast/internal/cli"
-	"github.com/holdfast-io/holdfast/internal/mcp"
+	"github.com/holdfast-io/holdfast/internal/cli/mcp"
 	"github.com/holdfast-io/holdfast/server"
 )
 

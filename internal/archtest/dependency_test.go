@@ -22,8 +22,8 @@ var budget = []struct {
 	{"github.com/go-jose/go-jose/v4", []string{"internal/api/access"}},
 	{"github.com/tidwall/btree", []string{"internal/engine", "internal/msg/placement", "internal/engine/partition", "internal/world"}},
 	{"golang.org/x/sys", []string{"host/embedded", "internal/node/executor", "internal/node", "internal/cli", "bench"}},
-	{"golang.org/x/text", []string{"internal/program/topic"}},                         // the charsets of events
-	{"golang.org/x/tools", []string{"cmd/holdfast-vet", "internal/vet", ".ci/types"}}, // the protocol of go vet -vettool, facts across packages
+	{"golang.org/x/text", []string{"internal/program/topic"}},                             // the charsets of events
+	{"golang.org/x/tools", []string{"cmd/holdfast-vet", "internal/cli/vet", ".ci/types"}}, // the protocol of go vet -vettool, facts across packages
 	{"github.com/jackc/pgx/v5", []string{"host/postgres", "internal/crashtest/database"}},
 	{"google.golang.org/protobuf", []string{"internal/cloudstate", "replica/raft"}},
 	{"modernc.org/sqlite", []string{"query"}},
@@ -34,7 +34,7 @@ var budget = []struct {
 	{"google.golang.org/genproto/googleapis/api", []string{"internal/cloudstate"}}, // the option google.api.http
 	{"go.opentelemetry.io/otel", []string{"tracing"}},
 	{"golang.org/x/oauth2", []string{"internal/api/access"}},
-	{"github.com/modelcontextprotocol/go-sdk", []string{"internal/mcp"}},
+	{"github.com/modelcontextprotocol/go-sdk", []string{"internal/cli/mcp"}},
 	{"pgregory.net/rapid", nil},
 	{"github.com/cockroachdb/datadriven", nil},
 	{"github.com/anishathalye/porcupine", nil},
@@ -66,7 +66,7 @@ var underneath = []string{
 // analyzer is the package with the rules of holdfast-vet. Only analyzerUser may be
 // compiled with it.
 const (
-	analyzer     = "internal/vet"
+	analyzer     = "internal/cli/vet"
 	analyzerUser = "cmd/holdfast-vet"
 )
 

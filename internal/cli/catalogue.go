@@ -3,7 +3,7 @@ package cli
 import (
 	"github.com/spf13/cobra"
 
-	"github.com/holdfast-io/holdfast/internal/catalogue"
+	"github.com/holdfast-io/holdfast/internal/cli/catalogue"
 )
 
 func (c *commands) catalogue() *cobra.Command {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/holdfast-io/holdfast/internal/scaffold"
+	"github.com/holdfast-io/holdfast/internal/cli/scaffold"
 	"github.com/holdfast-io/holdfast/server"
 )
 

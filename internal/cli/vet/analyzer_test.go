@@ -5,7 +5,7 @@ import (
 
 	"golang.org/x/tools/go/analysis/analysistest"
 
-	"github.com/holdfast-io/holdfast/internal/vet"
+	"github.com/holdfast-io/holdfast/internal/cli/vet"
 )
 
 // The packages of testdata carry their findings in comments: on a line with

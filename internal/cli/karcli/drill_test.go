@@ -21,10 +21,10 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/base/launcher"
 	"github.com/holdfast-io/holdfast/internal/cli"
+	"github.com/holdfast-io/holdfast/internal/cli/karcli"
 	"github.com/holdfast-io/holdfast/internal/crashtest"
 	"github.com/holdfast-io/holdfast/internal/fulltest"
 	"github.com/holdfast-io/holdfast/internal/kar"
-	"github.com/holdfast-io/holdfast/internal/kar/karcli"
 	"github.com/holdfast-io/holdfast/internal/kar/sidecar"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/codec"
@@ -359,7 +359,7 @@ func TestInvocationsTakeEffectOnceWithTheSDK(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := os.Stat("testdata/node/node_modules/kar-sdk"); err != nil {
-		t.Skip("kar-sdk is not installed: run npm ci in internal/kar/karcli/testdata/node")
+		t.Skip("kar-sdk is not installed: run npm ci in internal/cli/karcli/testdata/node")
 	}
 	startDrill(t, 2, "Counter", "node", script).run(4)
 }

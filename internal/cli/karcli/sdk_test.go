@@ -14,7 +14,7 @@ import (
 // with HTTP/1.1 and HTTP/2.
 func TestApplicationMayUseAllOfTheSDK(t *testing.T) {
 	if _, err := os.Stat("testdata/node/node_modules/kar-sdk"); err != nil {
-		t.Skip("kar-sdk is not installed: run npm ci in internal/kar/karcli/testdata/node")
+		t.Skip("kar-sdk is not installed: run npm ci in internal/cli/karcli/testdata/node")
 	}
 	for _, protocol := range []string{"", "-h2c"} {
 		t.Run("callbacks"+protocol, func(t *testing.T) {

@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/internal/base/keyring"
+	"github.com/holdfast-io/holdfast/internal/cli/runner"
 	"github.com/holdfast-io/holdfast/internal/program/topic"
-	"github.com/holdfast-io/holdfast/internal/remote/runner"
 )
 
 // publish stores an event in the server of a command line.

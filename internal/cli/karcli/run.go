@@ -12,8 +12,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/launcher"
 	"github.com/holdfast-io/holdfast/internal/base/login"
 	"github.com/holdfast-io/holdfast/internal/base/terminal"
+	"github.com/holdfast-io/holdfast/internal/cli/runner"
 	"github.com/holdfast-io/holdfast/internal/kar/sidecar"
-	"github.com/holdfast-io/holdfast/internal/remote/runner"
 )
 
 func runFlags(s *settings) {

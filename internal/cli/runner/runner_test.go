@@ -10,8 +10,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/cli/runner"
 	"github.com/holdfast-io/holdfast/internal/node/session"
-	"github.com/holdfast-io/holdfast/internal/remote/runner"
 )
 
 // lateWorker is a worker whose server answers after a time, or whose limit ends before.

@@ -22,7 +22,7 @@ func TestProjectsForLibrariesFollowTheirReadme(t *testing.T) {
 		t.Skip("downloads packages of npm: -libraries runs it, as .ci/run does")
 	}
 	bin := t.TempDir()
-	shell(t, ".", "go build -o "+bin+" ../../cmd/holdfast")
+	shell(t, ".", "go build -o "+bin+" ../../../cmd/holdfast")
 	t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
 	for _, template := range []Template{Cloudstate, KAR} {
 		dir := filepath.Join(t.TempDir(), "shop")

@@ -29,7 +29,7 @@ func TestBuildFromTheModuleCacheRequiresItsVersion(t *testing.T) {
 	if err := errors.Join(os.MkdirAll(cache, 0o700), os.WriteFile(filepath.Join(cache, "go.mod"), []byte("module "+module+"\n"), 0o600)); err != nil {
 		t.Fatal(err)
 	}
-	for source, replaces := range map[string]bool{filepath.Join(cache, "internal/scaffold/scaffold.go"): false, "scaffold.go": true} {
+	for source, replaces := range map[string]bool{filepath.Join(cache, "internal/cli/scaffold/scaffold.go"): false, "scaffold.go": true} {
 		p := Project{Dir: filepath.Join(t.TempDir(), "shop"), Version: version, source: source}
 		readme, err := p.Write()
 		text, _ := os.ReadFile(filepath.Join(p.Dir, "go.mod"))

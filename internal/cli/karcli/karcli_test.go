@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/cli/karcli"
 	"github.com/holdfast-io/holdfast/internal/fulltest"
-	"github.com/holdfast-io/holdfast/internal/kar/karcli"
 	"github.com/holdfast-io/holdfast/server"
 )
 
