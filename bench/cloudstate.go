@@ -13,11 +13,11 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/base/heap"
 	"github.com/holdfast-io/holdfast/internal/cli/runner"
-	"github.com/holdfast-io/holdfast/internal/cloudstate/baseline"
-	"github.com/holdfast-io/holdfast/internal/cloudstate/gateway"
-	"github.com/holdfast-io/holdfast/internal/cloudstate/model"
-	"github.com/holdfast-io/holdfast/internal/cloudstate/proxy"
-	"github.com/holdfast-io/holdfast/internal/cloudstate/spec"
+	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/baseline"
+	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/gateway"
+	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/model"
+	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/proxy"
+	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/spec"
 )
 
 // In the workload cloudstate, each caller sends commands to its own event-sourced entity. The proxy

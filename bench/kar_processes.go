@@ -19,7 +19,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/base/heap"
-	"github.com/holdfast-io/holdfast/internal/kar/sidecar"
+	"github.com/holdfast-io/holdfast/internal/frontend/kar/sidecar"
 	"github.com/holdfast-io/holdfast/internal/msg/codec"
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
 	"github.com/holdfast-io/holdfast/internal/node/session"

@@ -7,13 +7,13 @@ import (
 	"net/http"
 	"time"
 
-	proxies "github.com/holdfast-io/holdfast/internal/cloudstate/frontend"
-	"github.com/holdfast-io/holdfast/internal/kar/frontend"
+	proxies "github.com/holdfast-io/holdfast/internal/frontend/cloudstate/frontend"
+	"github.com/holdfast-io/holdfast/internal/frontend/kar/frontend"
+	"github.com/holdfast-io/holdfast/internal/frontend/remote/pool"
 	"github.com/holdfast-io/holdfast/internal/node"
 	"github.com/holdfast-io/holdfast/internal/node/session"
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/program/topic"
-	"github.com/holdfast-io/holdfast/internal/remote/pool"
 )
 
 // Frontend serves programs in other processes. It has kinds of its own, which are hidden

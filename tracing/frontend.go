@@ -6,8 +6,8 @@ import (
 
 	"go.opentelemetry.io/otel/trace"
 
-	"github.com/holdfast-io/holdfast/internal/cloudstate"
-	"github.com/holdfast-io/holdfast/internal/kar"
+	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate"
+	"github.com/holdfast-io/holdfast/internal/frontend/kar"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 

@@ -16,9 +16,9 @@ import (
 	"go.opentelemetry.io/otel/sdk/trace/tracetest"
 
 	"github.com/holdfast-io/holdfast"
-	"github.com/holdfast-io/holdfast/internal/cloudstate"
-	"github.com/holdfast-io/holdfast/internal/kar"
-	"github.com/holdfast-io/holdfast/internal/kar/sidecar"
+	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate"
+	"github.com/holdfast-io/holdfast/internal/frontend/kar"
+	"github.com/holdfast-io/holdfast/internal/frontend/kar/sidecar"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/codec"
 	"github.com/holdfast-io/holdfast/server"

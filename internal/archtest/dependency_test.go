@@ -16,7 +16,7 @@ var budget = []struct {
 }{
 	{"github.com/spf13/cobra", []string{"internal/cli", "cmd"}},
 	{"github.com/spf13/pflag", []string{"internal/cli", "cmd"}},
-	{"github.com/prometheus/client_golang", []string{"internal/node/ingress", "internal/api/httpapi", "internal/node", "server", "internal/cli", "internal/kar/sidecar", "internal/cloudstate/proxy"}},
+	{"github.com/prometheus/client_golang", []string{"internal/node/ingress", "internal/api/httpapi", "internal/node", "server", "internal/cli", "internal/frontend/kar/sidecar", "internal/frontend/cloudstate/proxy"}},
 	{"github.com/prometheus/client_model", nil},
 	{"github.com/coreos/go-oidc/v3", []string{"internal/api/access"}},
 	{"github.com/go-jose/go-jose/v4", []string{"internal/api/access"}},
@@ -25,13 +25,13 @@ var budget = []struct {
 	{"golang.org/x/text", []string{"internal/program/topic"}},                             // the charsets of events
 	{"golang.org/x/tools", []string{"cmd/holdfast-vet", "internal/cli/vet", ".ci/types"}}, // the protocol of go vet -vettool, facts across packages
 	{"github.com/jackc/pgx/v5", []string{"host/postgres", "internal/crashtest/database"}},
-	{"google.golang.org/protobuf", []string{"internal/cloudstate", "replica/raft"}},
+	{"google.golang.org/protobuf", []string{"internal/frontend/cloudstate", "replica/raft"}},
 	{"modernc.org/sqlite", []string{"query"}},
 	{"modernc.org/libc", []string{"query"}}, // to limit the memory of SQLite
 	{"github.com/minio/minio-go/v7", []string{"internal/store/backup/s3"}},
 	{"go.etcd.io/raft/v3", []string{"replica/raft"}},
-	{"google.golang.org/grpc", []string{"internal/cloudstate"}},
-	{"google.golang.org/genproto/googleapis/api", []string{"internal/cloudstate"}}, // the option google.api.http
+	{"google.golang.org/grpc", []string{"internal/frontend/cloudstate"}},
+	{"google.golang.org/genproto/googleapis/api", []string{"internal/frontend/cloudstate"}}, // the option google.api.http
 	{"go.opentelemetry.io/otel", []string{"tracing"}},
 	{"golang.org/x/oauth2", []string{"internal/api/access"}},
 	{"github.com/modelcontextprotocol/go-sdk", []string{"internal/cli/mcp"}},

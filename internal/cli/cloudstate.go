@@ -17,9 +17,9 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/terminal"
 	"github.com/holdfast-io/holdfast/internal/base/web"
 	"github.com/holdfast-io/holdfast/internal/cli/runner"
-	"github.com/holdfast-io/holdfast/internal/cloudstate/gateway"
-	"github.com/holdfast-io/holdfast/internal/cloudstate/proxy"
-	"github.com/holdfast-io/holdfast/internal/cloudstate/spec"
+	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/gateway"
+	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/proxy"
+	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/spec"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/server"
 )

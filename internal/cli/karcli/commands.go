@@ -14,11 +14,11 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/cli/runner"
-	"github.com/holdfast-io/holdfast/internal/kar"
-	"github.com/holdfast-io/holdfast/internal/kar/sidecar"
+	"github.com/holdfast-io/holdfast/internal/frontend/kar"
+	"github.com/holdfast-io/holdfast/internal/frontend/kar/sidecar"
+	"github.com/holdfast-io/holdfast/internal/frontend/remote/place"
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
 	"github.com/holdfast-io/holdfast/internal/node/session"
-	"github.com/holdfast-io/holdfast/internal/remote/place"
 )
 
 func getFlags(s *settings) {

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/login"
 	"github.com/holdfast-io/holdfast/internal/base/terminal"
 	"github.com/holdfast-io/holdfast/internal/cli/runner"
-	"github.com/holdfast-io/holdfast/internal/kar/sidecar"
+	"github.com/holdfast-io/holdfast/internal/frontend/kar/sidecar"
 )
 
 func runFlags(s *settings) {

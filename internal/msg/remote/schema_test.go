@@ -19,8 +19,8 @@ import (
 	"google.golang.org/protobuf/types/descriptorpb"
 	"google.golang.org/protobuf/types/dynamicpb"
 
+	"github.com/holdfast-io/holdfast/internal/frontend/remote/remotetest"
 	"github.com/holdfast-io/holdfast/internal/msg/codec"
-	"github.com/holdfast-io/holdfast/internal/remote/remotetest"
 )
 
 // Goal: the published schema describes the encoding. Method: the test generates the

@@ -1,0 +1,248 @@
+package proxy
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/connectivity"
+	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/status"
+
+	"github.com/holdfast-io/holdfast/internal/base/readiness"
+	"github.com/holdfast-io/holdfast/internal/base/retry"
+	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate"
+	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/spec"
+	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/wire"
+)
+
+const (
+	replyBytesMax = 12 << 20 // of a message of the user function, as in Cloudstate
+	// The windows of HTTP/2 are fixed, because gRPC measures dynamic ones with a ping for each reply.
+	streamWindowBytes     = 1 << 20
+	connectionWindowBytes = 16 << 20
+
+	connectFirst = 10 * time.Millisecond // pauses between attempts to connect
+	connectMax   = 250 * time.Millisecond
+	callTimeout  = 10 * time.Second // of discover and reportError, and for the end of a closed stream
+	// awayAfter is the time without a user function after which other proxies get the queued commands.
+	awayAfter = 2 * time.Second
+)
+
+// function is one connection to the user function, with the result of its discovery. Another
+// connection may lead to another program.
+type function struct {
+	conn     *grpc.ClientConn // nil: there was no discovery yet
+	spec     *spec.Spec
+	replaced chan struct{} // closed when Proxy.latest is another function
+	warned   sync.Map      // methods that have replied with a wrong type
+	probe    readiness.Probe
+	timeouts timeouts
+}
+
+func (f *function) isAlive() bool { return f.conn != nil && f.conn.GetState() == connectivity.Ready }
+
+// keepFunction connects to the user function, again after each break, until the proxy stops.
+func (p *Proxy) keepFunction() error {
+	lost, warned := time.Now(), false
+	for pause := connectFirst; ; pause = min(2*pause, connectMax) {
+		reached, err := p.useConnection()
+		if reached && p.Spec() == nil {
+			return err
+		}
+		p.setAbsence(err)
+		if reached {
+			lost, warned, pause = time.Now(), false, connectFirst
+		}
+		if !retry.Sleep(p.life, pause) {
+			return nil
+		}
+		if !warned && time.Since(lost) > awayAfter {
+			warned = true
+			p.offer(nil)
+			p.config.Logger.Warn("the user function is out of reach: trying again", "address", p.config.UserFunction, "error", err)
+		}
+	}
+}
+
+var errDisconnected = errors.New("the connection has ended")
+
+// useConnection connects, discovers the user function, and waits for the end of the connection.
+func (p *Proxy) useConnection() (reached bool, err error) {
+	conn, err := DialOnce(p.config.UserFunction)
+	if err != nil {
+		return false, err
+	}
+	defer conn.Close()
+	ctx, cancel := context.WithTimeout(p.life, callTimeout)
+	defer cancel()
+	described, err := wire.NewEntityDiscoveryClient(conn).Discover(ctx, p.info())
+	if err != nil {
+		return false, errors.New(status.Convert(err).Message())
+	}
+	f := &function{conn: conn, replaced: make(chan struct{})}
+	if f.spec, err = spec.New(described); err == nil {
+		p.adopt(f)
+	} else {
+		p.reportError(f, err.Error())
+		if err = fmt.Errorf("the user function at %s is invalid: %w", p.config.UserFunction, err); p.Spec() == nil {
+			return true, err
+		}
+		p.setAbsence(err)
+		p.offer(nil)
+		p.config.Logger.Error("the user function is invalid: waiting for another one", "error", err)
+	}
+	conn.WaitForStateChange(p.life, connectivity.Ready)
+	return true, errDisconnected
+}
+
+// DialOnce returns a client that never makes a second connection.
+func DialOnce(address string) (*grpc.ClientConn, error) {
+	var used atomic.Bool
+	dial := func(ctx context.Context, _ string) (net.Conn, error) {
+		if used.Swap(true) {
+			return nil, errDisconnected
+		}
+		return new(net.Dialer).DialContext(ctx, "tcp", address)
+	}
+	return grpc.NewClient("passthrough:///"+address, grpc.WithContextDialer(dial), grpc.WithTransportCredentials(insecure.NewCredentials()),
+		grpc.WithIdleTimeout(0), grpc.WithDisableRetry(), grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(replyBytesMax)),
+		grpc.WithStaticStreamWindowSize(streamWindowBytes), grpc.WithStaticConnWindowSize(connectionWindowBytes))
+}
+
+func (p *Proxy) info() *wire.ProxyInfo {
+	return &wire.ProxyInfo{ProtocolMinorVersion: spec.MinorVersion, ProxyName: "holdfast", ProxyVersion: p.config.Version,
+		SupportedEntityTypes: []string{string(spec.Action), string(spec.CRDT), string(spec.EventSourced), string(spec.Value)}}
+}
+
+// adopt makes a function the one that gets all commands.
+func (p *Proxy) adopt(f *function) {
+	var names []string
+	for _, s := range f.spec.Services {
+		names = append(names, s.Name)
+	}
+	p.offer(names)
+	p.setAbsence(errDisconnected)
+	close(p.latest.Swap(f).replaced)
+	p.config.Logger.Info("discovered the user function", "address", p.config.UserFunction, "services", names)
+	for _, c := range f.spec.Consumers {
+		p.spawn(func() { p.keepSubscribed(f, cloudstate.Consumer(c)) })
+	}
+	if p.config.Discovered != nil {
+		p.config.Discovered(f.spec)
+	}
+}
+
+func (p *Proxy) setAbsence(why error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.absence = why
+}
+
+func (p *Proxy) noFunction() error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return fmt.Errorf("no user function at %s: %w", p.config.UserFunction, p.absence)
+}
+
+// function returns the user function. It waits for one that is away, up to a time.
+func (p *Proxy) function(ctx context.Context, until time.Time) (*function, error) {
+	for {
+		f := p.latest.Load()
+		if f.isAlive() {
+			return f, nil
+		}
+		select {
+		case <-f.replaced:
+		case <-p.gone:
+			return nil, status.Error(codes.Unavailable, p.noFunction().Error())
+		case <-time.After(time.Until(until)):
+			return nil, status.Error(codes.Unavailable, p.noFunction().Error())
+		case <-ctx.Done():
+			return nil, status.FromContextError(ctx.Err()).Err()
+		case <-p.life.Done():
+			return nil, errStopped
+		}
+	}
+}
+
+// reportError tells the user function about a mistake of it.
+func (p *Proxy) reportError(f *function, text string) {
+	ctx, cancel := context.WithTimeout(p.life, callTimeout)
+	defer cancel()
+	if _, err := wire.NewEntityDiscoveryClient(f.conn).ReportError(ctx, &wire.UserFunctionError{Message: text}); err != nil {
+		p.config.Logger.Debug("the user function has not accepted a report", "error", err)
+	}
+}
+
+// errBroken means that the user function has not replied, and that the command may be sent again.
+var errBroken = errors.New("the stream has ended without a reply")
+
+// streamError returns the meaning of the error of a stream to the user function.
+func streamError(err error) error {
+	s := status.Convert(err)
+	switch {
+	case isReplyTooLarge(s):
+		return violation("a message is too large: %s", s.Message())
+	case s.Code() == codes.ResourceExhausted:
+		return &problem{code: codes.Unknown, text: "the user function has refused a message: " + s.Message() + ": raise its limit"}
+	}
+	return fmt.Errorf("%w: %s", errBroken, s.Message())
+}
+
+// isReplyTooLarge reports whether a message has exceeded replyBytesMax. The limits of the user
+// function have the same code, so only the text tells them apart.
+func isReplyTooLarge(s *status.Status) bool {
+	return s.Code() == codes.ResourceExhausted && strings.Contains(s.Message(), strconv.Itoa(replyBytesMax))
+}
+
+const (
+	// attemptsMax bounds how often a command is sent. It may be the reason why the user function dies.
+	attemptsMax = 5
+	// repeatFirst bounds the first pause before a command is sent again. Each bound is four times
+	// the last. The pauses are random, so that other commands do not die with that one each time.
+	repeatFirst = 10 * time.Millisecond
+)
+
+// pauseAfter returns the pause after a number of attempts, from 1.
+func pauseAfter(attempts int) time.Duration {
+	return rand.N(repeatFirst << (2 * (min(attempts, attemptsMax) - 1)))
+}
+
+// repeat calls try with the user function until its error is not errBroken.
+func (p *Proxy) repeat(ctx context.Context, j *job, try func(*function) error) error {
+	for {
+		f, err := p.function(ctx, j.startBy)
+		if err == nil {
+			err = j.resolve(f.spec)
+		}
+		if err == nil {
+			err = try(f)
+		}
+		if !errors.Is(err, errBroken) {
+			return err
+		}
+		if j.breaks++; j.breaks >= attemptsMax {
+			return &problem{code: codes.Unknown, text: fmt.Sprintf("the command was given up after %d attempts: %v", j.breaks, err)}
+		}
+		if j.queued != "" {
+			j.startBy = time.Now().Add(awayAfter + 2*connectMax) // by then the proxy offers nothing
+		}
+		if _, err := p.function(ctx, j.startBy); err != nil {
+			return err
+		}
+		if !retry.Sleep(ctx, pauseAfter(j.breaks)) {
+			return status.FromContextError(ctx.Err()).Err()
+		}
+		j.entity.metrics.count(repeatedCommands, 1)
+	}
+}

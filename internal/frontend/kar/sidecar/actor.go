@@ -1,0 +1,144 @@
+package sidecar
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/frontend/remote/hold"
+	"github.com/holdfast-io/holdfast/internal/msg/remote"
+)
+
+// actor is an actor that is placed at this process.
+type actor struct {
+	target  remote.Target
+	token   uint64 // of its first attempt here, which names its log group
+	active  bool   // the application has an instance; guarded by Sidecar.mu, as the next three
+	running int    // attempts
+	entered int    // attempts that have entered the hold
+	used    time.Time
+
+	activation sync.Mutex // held while the application creates or forgets the instance
+	state      hold.Hold
+}
+
+// actorOf returns an actor, or nil if it is not placed here.
+func (s *Sidecar) actorOf(t remote.Target) *actor {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.actors[t.Key()]
+}
+
+func (s *Sidecar) isActive(a *actor) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return a.active
+}
+
+func (s *Sidecar) setActive(a *actor, active bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	a.active = active
+}
+
+// enterHold makes an attempt a holder of its actor, just before the application gets
+// the first request of the attempt. Until then, changes from outside go to the server:
+// a change that belongs to an attempt is lost with it. The hold starts with the state
+// in the assignment, if that is complete and fresh.
+func (s *Sidecar) enterHold(a *attempt) {
+	h := &a.actor.state
+	h.Lock()
+	defer h.Unlock()
+	h.Enter(a)
+	if s.noteEntered(a) && a.Whole {
+		h.Start(a.State)
+	}
+}
+
+// leaveHold ends an attempt and adds the changes of the hold to its completion.
+func (s *Sidecar) leaveHold(a *attempt, c *remote.Completion) {
+	h := &a.actor.state
+	h.Lock()
+	defer h.Unlock()
+	a.end(c)
+	c.Changes = h.Leave(a, c.Lost != "")
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	a.actor.running--
+	a.actor.used = time.Now()
+	if len(c.Changes)+len(c.Sends) > 0 {
+		r := s.recentOf(a.actor.target)
+		r.ended = append(r.ended, remote.Invocation{Target: a.Invocation.Target, Request: a.Invocation.Request, Sequence: a.Invocation.Sequence})
+	}
+	if a.actor.running == 0 {
+		h.Forget()
+	}
+	if a.Invocation.Kind == remote.InvocationDelete && a.actor.running == 0 {
+		delete(s.actors, a.actor.target.Key())
+	}
+}
+
+// deactivate makes the application forget an instance. It is called with
+// actor.activation held.
+func (s *Sidecar) deactivate(a *actor) {
+	began := time.Now()
+	c := s.callBack(callback{method: http.MethodDelete, path: actorPath(a.target)})
+	s.metrics.observe(a.target.Type+":deactivate", time.Since(began))
+	if c != nil && (c.Lost != "" || c.Result.Status >= 400) {
+		s.errorf("the application failed to deactivate %s: status %d %s", a.target, c.Result.Status, c.Lost)
+	}
+	s.setActive(a, false)
+}
+
+// collectActors deactivates actors that no attempt has used since a time.
+func (s *Sidecar) collectActors(ctx context.Context, since time.Time) {
+	s.mu.Lock()
+	var idle []*actor
+	for _, a := range s.actors {
+		if a.running == 0 && a.used.Before(since) {
+			idle = append(idle, a)
+		}
+	}
+	s.mu.Unlock()
+	slices.SortFunc(idle, func(a, b *actor) int { return strings.Compare(a.target.Key(), b.target.Key()) })
+	for _, a := range idle {
+		if ctx.Err() != nil {
+			return
+		}
+		s.collectActor(a, false)
+	}
+}
+
+// Evict implements worker.Application.
+func (s *Sidecar) Evict(e remote.Eviction) {
+	if a := s.actorOf(e.Actor); a != nil {
+		go s.collectActor(a, true)
+		return
+	}
+	s.client.Inactive(remote.Inactive{Actor: e.Actor, Token: e.Token})
+}
+
+// collectActor deactivates an actor and gives it back to the server, unless an attempt of it is in
+// progress. An eviction gets an answer in any case.
+func (s *Sidecar) collectActor(a *actor, evicted bool) {
+	a.activation.Lock()
+	defer a.activation.Unlock()
+	s.mu.Lock()
+	idle := a.running == 0 && a.active
+	s.mu.Unlock()
+	if idle {
+		s.deactivate(a)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	key := a.target.Key()
+	if s.actors[key] == a && a.running == 0 && !a.active {
+		delete(s.actors, key)
+	}
+	if busy := s.actors[key] != nil; !busy || evicted {
+		s.client.Inactive(remote.Inactive{Actor: a.target, Token: a.token, Busy: busy})
+	}
+}

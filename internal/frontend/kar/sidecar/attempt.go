@@ -1,0 +1,367 @@
+package sidecar
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/frontend/kar"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/remote"
+)
+
+// attempt is an attempt of an invocation that the application makes.
+type attempt struct {
+	remote.Assignment
+	s      *Sidecar
+	actor  *actor // nil: of a service
+	first  bool   // no other attempt of the actor was in progress when this one came
+	before int    // attempts that had entered the actor when this one came
+	enter  sync.Once
+
+	mu     sync.Mutex
+	sends  []remote.Outgoing          // not sent yet
+	bytes  int                        // of sends
+	counts map[msg.Fingerprint]uint32 // of equal sends
+	broken string                     // why something that was acknowledged did not reach the server; empty: nothing is missing
+	ended  bool
+}
+
+// newAttempt registers an attempt.
+func (s *Sidecar) newAttempt(a *remote.Assignment) *attempt {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	at := &attempt{Assignment: *a, s: s, counts: map[msg.Fingerprint]uint32{}}
+	s.attempts[a.Invocation.Request] = at
+	if !a.Invocation.Target.IsService() {
+		key := a.Invocation.Target.Key()
+		if s.actors[key] == nil {
+			s.actors[key] = &actor{target: a.Invocation.Target, token: a.Token}
+		}
+		at.actor = s.actors[key]
+		at.actor.running++
+		at.first, at.before = at.actor.running == 1, at.actor.entered
+	}
+	return at
+}
+
+// sessionText returns the session parameter, which the application repeats in requests
+// of the attempt.
+func (a *attempt) sessionText() string {
+	return url.QueryEscape(a.Invocation.Flow + ":" + a.Invocation.Request)
+}
+
+// run makes the attempt and delivers its completion.
+func (a *attempt) run() {
+	var c *remote.Completion
+	switch {
+	case a.Invocation.Target.IsService():
+		c = a.runService()
+	case a.Invocation.Kind == remote.InvocationDelete:
+		c = a.runDelete()
+	default:
+		c = a.runMethod()
+	}
+	if c == nil {
+		return // the application has ended, and the session ends with it
+	}
+	if a.actor != nil {
+		a.s.leaveHold(a, c)
+	} else {
+		a.end(c)
+	}
+	a.s.complete(a, c)
+}
+
+// end adds the unsent messages to the completion. The attempt sends nothing after that. It is
+// lost if an earlier message did not reach the server.
+func (a *attempt) end(c *remote.Completion) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.ended = true
+	if a.broken != "" && c.Lost == "" {
+		*c = remote.Completion{Lost: a.broken}
+	}
+	if c.Lost == "" {
+		c.Sends = a.takeSends()
+	}
+}
+
+// Unsent implements hold.Attempt.
+func (a *attempt) Unsent() (changes []remote.Change) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for n := range a.sends {
+		changes = append(changes, a.sends[n].Changes...)
+	}
+	return changes
+}
+
+// SendChange implements hold.Attempt.
+func (a *attempt) SendChange(c remote.Change) {
+	a.sendLater(remote.Outgoing{Changes: []remote.Change{c}})
+}
+
+// takeSends returns and clears the unsent messages. It is called with mu held.
+func (a *attempt) takeSends() []remote.Outgoing {
+	sends := a.sends
+	a.sends, a.bytes = nil, 0
+	if len(sends) > 0 {
+		a.s.mu.Lock()
+		for n := range sends {
+			if sends[n].Invocation.Kind == remote.InvocationPromise {
+				delete(a.s.promised, sends[n].Invocation.Request)
+			}
+		}
+		a.s.mu.Unlock()
+	}
+	return sends
+}
+
+// identify sets the call and the names of something that the attempt sends. They
+// follow from the request and the content, so that another attempt sets the same. It
+// is called with mu held.
+func (a *attempt) identify(o *remote.Outgoing) {
+	i := &o.Invocation
+	parts := []string{fmt.Sprint(i.Kind), i.Target.Type, i.Target.ID, i.Method, i.Path, i.ContentType, o.Topic, string(i.Body)}
+	for n := range o.Changes {
+		c := &o.Changes[n]
+		parts = append(parts, fmt.Sprint(c.Kind), c.Field, c.Key, string(c.Value))
+	}
+	o.Call.Hash = msg.FingerprintOf(parts...)
+	a.counts[o.Call.Hash]++
+	o.Call.Occurrence = a.counts[o.Call.Hash]
+	name := msg.FingerprintOf(a.Invocation.Request, fmt.Sprint(a.Invocation.Sequence), o.Call.Key())
+	i.Request = fmt.Sprintf("req-%x", name[:])
+	i.Parent = a.Invocation.Request
+	if i.Kind == remote.InvocationCall {
+		i.Flow = a.Invocation.Flow
+	} else {
+		i.Flow = fmt.Sprintf("flow-%x", name[:])
+	}
+}
+
+// unsentBytesMax bounds the sends that an attempt keeps, unless there is only one. All
+// that is sent at once is in one record, which has at most 8 MiB: sends that were
+// acknowledged must not make a completion or a call too large.
+const unsentBytesMax = 1 << 20
+
+// sizeOf returns about how many bytes of a record a send needs.
+func sizeOf(o *remote.Outgoing) int {
+	const head = 256 // names, and the entry that the server keeps of it
+	size := head + len(o.Invocation.Body)
+	for n := range o.Changes {
+		size += len(o.Changes[n].Key) + len(o.Changes[n].Value)
+	}
+	return size
+}
+
+// makeRoom sends the unsent messages if they would exceed unsentBytesMax with a number of
+// bytes more.
+func (a *attempt) makeRoom(bytes int) {
+	a.mu.Lock()
+	full := a.bytes > 0 && a.bytes+bytes > unsentBytesMax
+	a.mu.Unlock()
+	if !full {
+		return
+	}
+	r, err := a.sendAll(context.Background(), nil)
+	if err == nil && r.Failure != "" {
+		err = errors.New(r.Failure)
+	}
+	if err != nil {
+		a.mu.Lock()
+		a.broken = "its messages did not reach the server: " + err.Error()
+		a.mu.Unlock()
+	}
+}
+
+// sendLater keeps a send until the attempt waits for something, has ended, or keeps too
+// much. It returns false if the attempt has ended.
+func (a *attempt) sendLater(o remote.Outgoing) (name string, ok bool) {
+	size := sizeOf(&o)
+	a.makeRoom(size)
+	if name, ok = a.addSend(o, size); ok {
+		a.makeRoom(0)
+	}
+	return name, ok
+}
+
+func (a *attempt) addSend(o remote.Outgoing, size int) (name string, ok bool) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.ended {
+		return "", false
+	}
+	a.identify(&o)
+	a.sends, a.bytes = append(a.sends, o), a.bytes+size
+	if o.Invocation.Kind == remote.InvocationPromise {
+		a.s.mu.Lock()
+		a.s.promised[o.Invocation.Request] = a
+		a.s.mu.Unlock()
+	}
+	return o.Invocation.Request, true
+}
+
+// call sends the unsent messages and a call, and waits for the result of the call. With nil,
+// it sends only the unsent messages.
+func (a *attempt) call(ctx context.Context, o *remote.Outgoing) (*remote.Result, error) {
+	if o != nil {
+		a.makeRoom(sizeOf(o))
+	}
+	return a.sendAll(ctx, o)
+}
+
+// sendAll is call without the check for room.
+func (a *attempt) sendAll(ctx context.Context, o *remote.Outgoing) (*remote.Result, error) {
+	a.mu.Lock()
+	if a.ended {
+		a.mu.Unlock()
+		r := remote.Failed(409, "request %s has ended", a.Invocation.Request)
+		return &r, nil
+	}
+	sends := a.takeSends()
+	if o != nil {
+		a.identify(o)
+		sends = append(sends, *o)
+	}
+	if len(sends) == 0 {
+		a.mu.Unlock()
+		return &remote.Result{Status: 202}, nil
+	}
+	p, err := a.s.client.StartRequest(&remote.Request{Kind: remote.RequestOperate, Token: a.Token, Attempt: a.Attempt, Sends: sends})
+	a.mu.Unlock() // later sends begin after this one
+	if err != nil {
+		return nil, err
+	}
+	answer, err := p.Wait(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return &answer.Result, nil
+}
+
+// headers returns headers with which the outside can recognise a repeated request. The
+// request is the same in all attempts; a tail call has another sequence.
+func (a *attempt) headers() []msg.Header {
+	i := &a.Invocation
+	return []msg.Header{
+		{Name: "X-Holdfast-Request", Value: fmt.Sprintf("%s/%d", i.Request, i.Sequence)},
+		{Name: "X-Holdfast-Attempt", Value: fmt.Sprint(a.Attempt)},
+	}
+}
+
+// runService calls the application's service.
+func (a *attempt) runService() *remote.Completion {
+	i := &a.Invocation
+	began := time.Now()
+	c := a.s.callBack(callback{method: i.Method, path: i.Path, headers: append(a.headers(), i.Headers...), contentType: i.ContentType, body: i.Body, all: true})
+	a.s.metrics.observe(i.Target.Type+":"+strings.SplitN(i.Path, "?", 2)[0], time.Since(began))
+	return c
+}
+
+// runDelete deactivates the actor, which is being deleted.
+func (a *attempt) runDelete() *remote.Completion {
+	a.actor.activation.Lock()
+	defer a.actor.activation.Unlock()
+	if a.s.isActive(a.actor) {
+		a.s.deactivate(a.actor)
+	}
+	return &remote.Completion{Result: remote.Result{Status: 200}}
+}
+
+// begins makes the attempt a holder of its actor. It is called just before the
+// application gets a request of the attempt.
+func (a *attempt) begins() { a.enter.Do(func() { a.s.enterHold(a) }) }
+
+// runMethod activates the actor and calls the method.
+func (a *attempt) runMethod() *remote.Completion {
+	if refused := a.activate(); refused != nil || a.s.exited() {
+		return refused
+	}
+	i := &a.Invocation
+	began := time.Now()
+	c := a.s.callBack(callback{method: http.MethodPost, path: actorPath(i.Target) + escapePath(i.Path) + "?session=" + a.sessionText(),
+		contentType: kar.ContentType, body: i.Body, headers: a.headers(), begins: a.begins})
+	a.s.metrics.observe(i.Target.Type+":"+i.Path, time.Since(began))
+	if c != nil && c.Lost == "" {
+		a.convertTailCall(c)
+	}
+	return c
+}
+
+// activate makes the application create its instance of the actor, if it has none. It
+// returns a completion if the application refuses.
+func (a *attempt) activate() *remote.Completion {
+	a.actor.activation.Lock()
+	defer a.actor.activation.Unlock()
+	if a.s.isActive(a.actor) {
+		return nil
+	}
+	began := time.Now()
+	c := a.s.callBack(callback{method: http.MethodGet, path: actorPath(a.Invocation.Target) + "?session=" + a.sessionText(), begins: a.begins})
+	a.s.metrics.observe(a.Invocation.Target.Type+":activate", time.Since(began))
+	if c == nil || c.Lost != "" || c.Result.Status >= 400 || c.Result.Failure != "" {
+		return c
+	}
+	a.s.setActive(a.actor, true)
+	return nil
+}
+
+// tailCall is the result of a method that ends with a tail call.
+type tailCall struct {
+	TailCall bool `json:"tailCall"`
+	Value    *struct {
+		ActorType   string `json:"actorType"`
+		ActorID     string `json:"actorId"`
+		ServiceName string `json:"serviceName"`
+		Path        string `json:"path"`
+		Payload     string `json:"payload"`
+		Method      string `json:"method"`
+		ReleaseLock string `json:"releaseLock"`
+	} `json:"value"`
+}
+
+// convertTailCall turns the result of a completion into a tail call, if it is a valid
+// one.
+func (a *attempt) convertTailCall(c *remote.Completion) {
+	var t tailCall
+	r := &c.Result
+	if r.Status != 200 || !strings.HasPrefix(r.ContentType, kar.ContentType) || json.Unmarshal(r.Body, &t) != nil || !t.TailCall || t.Value == nil {
+		return
+	}
+	v, from := t.Value, &a.Invocation
+	to := &remote.Invocation{Path: v.Path, Body: []byte(v.Payload), BusyTimeout: from.BusyTimeout, StartWithin: from.StartWithin, StartBy: from.StartBy}
+	switch {
+	case v.ServiceName != "":
+		to.Target = remote.Target{App: from.Target.App, Type: v.ServiceName}
+		to.Method, to.ContentType = v.Method, "application/json"
+		if to.Method == "" {
+			to.Method = http.MethodPost
+		}
+	case v.ActorType != "" && v.ActorID != "":
+		to.Target = remote.Target{App: from.Target.App, Type: v.ActorType, ID: v.ActorID}
+		to.ContentType = kar.ContentType
+	default:
+		return
+	}
+	if !strings.HasPrefix(to.Path, "/") {
+		to.Path = "/" + to.Path
+	}
+	c.Tail, c.Release, c.Result = to, v.ReleaseLock == "true", remote.Result{}
+}
+
+// invoke makes an invocation that belongs to no attempt here.
+func (s *Sidecar) invoke(ctx context.Context, i *remote.Invocation) (*remote.Result, error) {
+	answer, err := s.client.DoRequest(ctx, &remote.Request{Kind: remote.RequestInvoke, Invocation: i})
+	if err != nil {
+		return nil, err
+	}
+	return &answer.Result, nil
+}

@@ -1,0 +1,321 @@
+package sidecar_test
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/crashtest"
+	"github.com/holdfast-io/holdfast/internal/frontend/kar/frontend"
+	"github.com/holdfast-io/holdfast/internal/frontend/kar/sidecar"
+	"github.com/holdfast-io/holdfast/internal/fulltest"
+	"github.com/holdfast-io/holdfast/internal/msg/remote"
+	"github.com/holdfast-io/holdfast/internal/node/session"
+	"github.com/holdfast-io/holdfast/server"
+)
+
+// Goal: applications notice only pauses when nodes come and go, and an actor is active in one
+// process at a time. Method: nodes and sidecars in this process. The replicas of an application
+// share one trace of activations.
+
+// clusterActors is enough for some actors in each log group and in each process.
+const clusterActors = 16
+
+func offersNothing(c *sidecar.Config) { c.Types = nil }
+func balances(c *sidecar.Config)      { c.CollectInterval = time.Hour }
+func patient(c *sidecar.Config)       { c.BusyTimeout, c.StartWithin = 0, 0 }
+
+func adder() *app {
+	return &app{methods: map[string]method{"add": func(c *call) any { return c.add("n") }}}
+}
+
+// addToAll adds one to each actor, and checks the sums.
+func (p *process) addToAll(sum int) {
+	p.t.Helper()
+	for n := range clusterActors {
+		want(p.t, p.invoke(fmt.Sprint("x", n), "add", "[]"), 200, actorJSON, value(sum))
+	}
+}
+
+// checkOneInstance checks that no actor was activated while it was active.
+func (a *app) checkOneInstance(t *testing.T) {
+	t.Helper()
+	active := map[string]bool{}
+	for event := range strings.SplitSeq(a.noted(), ", ") {
+		id, activates := event[1:], event[0] == '+'
+		if activates && active[id] {
+			t.Errorf("actor %s was active in two processes: %s", id, a.noted())
+			return
+		}
+		active[id] = activates
+	}
+}
+
+// information decodes an answer about the system.
+func information[T any](p *process, what string) (v T) {
+	p.t.Helper()
+	r := p.ask("GET", "/kar/v1/system/information/"+what, "")
+	if err := json.Unmarshal([]byte(r.body), &v); err != nil {
+		p.t.Fatalf("%v: %v", r, err)
+	}
+	return v
+}
+
+func (p *process) activeHere() int {
+	return len(information[map[string][]string](p, "sidecar_actors")["A"])
+}
+
+// wantEnd waits until the sidecar ends by itself.
+func (p *process) wantEnd(want error) {
+	p.t.Helper()
+	select {
+	case err := <-p.ended:
+		if p.ended <- err; !errors.Is(err, want) {
+			p.t.Errorf("the process ended with %v, want %v", err, want)
+		}
+	case <-time.After(patience):
+		p.t.Fatalf("the process runs, want its end with %v", want)
+	}
+}
+
+// disturb lets a node join, leave, crash, and lose its storage and join again. None of the first
+// nodes remains. It calls a function after each change.
+func (c *cluster) disturb(after func()) {
+	for _, change := range []func(){
+		func() { c.addNode() },
+		func() { c.stopNode(c.nodes[0]) },
+		func() { c.crash(c.nodes[0]) },
+		func() {
+			m := c.addNode()
+			after()
+			c.cutOff(m)
+			c.waitShares()
+			after()
+			c.restore(m)
+		},
+	}[:fulltest.Count(3, 4)] {
+		change()
+		c.waitShares()
+		after()
+	}
+}
+
+// Each actor runs one method from the first change of the nodes to the last, one of them in its
+// second attempt. The method calls itself through another actor, tells, publishes, sets a reminder
+// and calls a service, over and over.
+func TestMethodsContinueWhileNodesComeAndGo(t *testing.T) {
+	fulltest.Drill(t)
+	c := newCluster(t, 2, frontend.Config{})
+	var rounds [clusterActors / 2]atomic.Int64
+	var ran, served atomic.Int64
+	var stop atomic.Bool
+	defer stop.Store(true)
+	a := adder()
+	a.service = func(http.ResponseWriter, *http.Request) { served.Add(1) }
+	a.methods["back"] = func(c *call) any { return c.within(c.id[1:], "add", "[]").status }
+	a.methods["busy"] = func(c *call) any {
+		n := int(c.id[0] - '0')
+		if n == 0 && c.header.Get("X-Holdfast-Attempt") == "1" {
+			return breakOff()
+		}
+		for ran.Add(1); !stop.Load(); rounds[n].Add(1) {
+			want(t, c.within("b"+c.id, "back", "[]"), 200, actorJSON, value(200))
+			c.within("sink", "add", "[]", "Pragma: async")
+			c.ask("POST", "/kar/v1/event/t/publish", "1")
+			c.ask("PUT", fmt.Sprint("/kar/v1/actor/A/alarm/reminders/", n, "-", rounds[n].Load()), `{"path":"/add","targetTime":"2001-01-01T00:00:00Z"}`)
+			c.ask("POST", "/kar/v1/service/svc/call/count", "")
+			time.Sleep(20 * time.Millisecond) // leaves the processors to other tests
+		}
+		return nil
+	}
+	front := c.join(&app{}, offersNothing, patient)
+	c.join(a, patient)
+	c.join(a, patient)
+	front.ask("PUT", "/kar/v1/actor/A/listener/events/t", `{"path":"/add","topic":"t"}`)
+	for n := range rounds {
+		front.invoke(fmt.Sprint(n), "busy", "[]", "Pragma: async")
+	}
+	progressOfAll := func() {
+		for n := range rounds {
+			before := rounds[n].Load()
+			crashtest.Eventually(t, "the method continues", func() bool { return rounds[n].Load() > before })
+		}
+	}
+	progressOfAll()
+	c.disturb(progressOfAll)
+	stop.Store(true)
+	var sum int64
+	for n := range rounds {
+		got := front.invoke(fmt.Sprint(n), "add", "[]") // waits for the end of the method
+		want(t, got, 200, actorJSON, value(rounds[n].Load()+1))
+		sum += rounds[n].Load()
+	}
+	for _, id := range []string{"sink", "listener", "alarm"} {
+		crashtest.Eventually(t, id+" has counted all rounds", func() bool { return front.ask("GET", "/kar/v1/actor/A/"+id+"/state/n", "").body == fmt.Sprint(sum) })
+		want(t, front.invoke(id, "add", "[]"), 200, actorJSON, value(sum+1))
+	}
+	if ran.Load() != int64(len(rounds)) || served.Load() != sum {
+		t.Errorf("the method ran %d times and the service %d times, want %d and %d", ran.Load(), served.Load(), len(rounds), sum)
+	}
+	a.checkOneInstance(t)
+}
+
+// The application keeps its count in memory, and writes it when it deactivates an actor.
+func TestActorsMoveToANewProcess(t *testing.T) {
+	t.Parallel()
+	for name, start := range map[string]func(t *testing.T) *rig{
+		"server":  func(t *testing.T) *rig { t.Parallel(); return newRig(t, server.KARConfig{}) },
+		"cluster": func(t *testing.T) *rig { return newCluster(t, 2, frontend.Config{}).rig },
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := start(t)
+			var counts sync.Map
+			a := &app{methods: map[string]method{"add": func(c *call) any {
+				n, _ := counts.LoadOrStore(c.id, c.number("n"))
+				counts.Store(c.id, n.(int)+1)
+				return n.(int) + 1
+			}}, deactivated: func(p *process, id string) {
+				n, _ := counts.LoadAndDelete(id)
+				p.ask("PUT", "/kar/v1/actor/A/"+id+"/state/n", fmt.Sprint(n))
+			}}
+			first, sum := r.join(a, balances), 1
+			first.addToAll(sum)
+			second, never := r.join(a, balances), r.join(a)
+			crashtest.Eventually(t, "the new process has its share", func() bool {
+				sum++
+				first.addToAll(sum)
+				return second.activeHere() >= clusterActors/2-2
+			})
+			if got := second.activeHere(); got > clusterActors/2 || never.activeHere() > 0 {
+				t.Errorf("the new process has %d of %d actors, and one that never deactivates has %d", got, clusterActors, never.activeHere())
+			}
+			a.checkOneInstance(t)
+		})
+	}
+}
+
+// isolated returns a cluster whose second node has taken over actors of a process that cannot
+// reach it. The process has all actors.
+func isolated(t *testing.T, a *app, lease time.Duration, with ...options) (c *cluster, p, other *process) {
+	c = newCluster(t, 1, frontend.Config{Lease: lease})
+	p = c.join(a, with...)
+	p.addToAll(1)
+	other = c.join(a, patient)
+	c.barred = information[map[string]string](p, "id")["id"]
+	c.addNode()
+	return c, p, other
+}
+
+func TestANewOwnerWaitsForTheProcessOfAnActor(t *testing.T) {
+	a := adder()
+	c, _, other := isolated(t, a, time.Hour)
+	for n := range clusterActors {
+		want(t, other.invoke(fmt.Sprint("x", n), "add", "[]", "Pragma: async"), 202, "text/plain", "OK")
+	}
+	information[any](other, "actors") // the other process has reported to all owners
+	c.nodes[1].wire.bar("")
+	other.addToAll(3)
+	a.checkOneInstance(t)
+}
+
+func TestAProcessEndsThatHasMissedAnOwner(t *testing.T) {
+	t.Parallel()
+	t.Run("it reports too late", func(t *testing.T) {
+		c, p, other := isolated(t, adder(), 0)
+		other.addToAll(2)
+		c.nodes[1].wire.bar("")
+		p.wantEnd(sidecar.ErrStale)
+		other.addToAll(3)
+	})
+	t.Run("it reports to the next owner", func(t *testing.T) {
+		c, p, other := isolated(t, adder(), 0)
+		other.addToAll(2)
+		c.stopNode(c.nodes[1])
+		p.wantEnd(sidecar.ErrStale)
+		other.wantEnd(sidecar.ErrStale)
+		c.join(adder()).addToAll(3)
+	})
+	t.Run("it never reports", func(t *testing.T) {
+		_, p, _ := isolated(t, adder(), 0, func(c *sidecar.Config) { c.AwayMax = time.Second })
+		p.wantEnd(session.ErrAway)
+	})
+}
+
+// An application would retry after a 503, and its request could take effect twice.
+func TestARequestWaitsWhileItsNodeIsUnavailable(t *testing.T) {
+	c := newCluster(t, 1, frontend.Config{})
+	p := c.join(&app{})
+	c.nodes[0].Door().Stop()
+	got := later(func() response { return p.ask("PUT", "/kar/v1/actor/A/x/state/n", "1") })
+	c.addNode()
+	information[any](p, "actors") // the process knows the new node
+	c.stopNode(c.nodes[0])
+	want(t, <-got, 201, "", "")
+}
+
+func TestOperatorsSeeAllNodes(t *testing.T) {
+	fulltest.Drill(t)
+	c := newCluster(t, fulltest.Count(2, 3), frontend.Config{AttemptsMax: 1})
+	p := c.join(&app{methods: map[string]method{"poison": func(*call) any { return breakOff() }}})
+	for n := range clusterActors {
+		p.invoke(fmt.Sprint("x", n), "poison", "[]", "Pragma: async")
+	}
+	p.ask("PUT", "/kar/v1/actor/A/stored/state/n", "1")
+	// The first address is dead, and the second is not the one that the cluster lists.
+	caller, err := sidecar.Call(t.Context(), sidecar.CallerConfig{App: "app", Server: "127.0.0.1:1, " + c.nodes[1].wire.server, Wait: patience, Logger: discard})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer caller.Close()
+	ask := func(kind remote.RequestKind) *remote.Answer {
+		a, err := caller.DoRequest(t.Context(), &remote.Request{Kind: kind})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return a
+	}
+	count := func(kind remote.RequestKind, text string) int {
+		return strings.Count(string(ask(kind).Result.Body), text)
+	}
+	crashtest.Eventually(t, "all invocations are in quarantine", func() bool { return count(remote.RequestQuarantined, "/poison") == clusterActors })
+	for left := clusterActors - 1; left >= 0; left-- {
+		decide(t, caller, quarantined(t, caller), false)
+		crashtest.Eventually(t, "the invocation is dropped", func() bool { return count(remote.RequestQuarantined, "/poison") == left })
+	}
+	if count(remote.RequestActors, `"x`) != clusterActors || count(remote.RequestInstances, `"x`) != clusterActors || count(remote.RequestInstances, "stored") != 1 {
+		t.Errorf("got active actors %s of %s", ask(remote.RequestActors).Result.Body, ask(remote.RequestInstances).Result.Body)
+	}
+	if a := ask(remote.RequestPurge); a.Count == 0 || count(remote.RequestInstances, "stored") != 0 {
+		t.Errorf("an actor is stored after the purge, whose answer is %+v", a)
+	}
+}
+
+// Otherwise an innocent invocation would be blamed each time that a suspect of another node ends
+// the process.
+func TestSuspectsOfAllNodesTakeTurns(t *testing.T) {
+	fulltest.Drill(t)
+	c := newCluster(t, 2, frontend.Config{})
+	var running atomic.Int64
+	p := c.join(&app{methods: map[string]method{"suspect": func(c *call) any {
+		if c.header.Get("X-Holdfast-Attempt") == "1" {
+			return breakOff()
+		}
+		defer running.Add(-1)
+		together := running.Add(1)
+		time.Sleep(20 * time.Millisecond) // for a suspect that does not wait
+		return together
+	}}})
+	var answers []<-chan response
+	for n := range clusterActors {
+		answers = append(answers, later(func() response { return p.invoke(fmt.Sprint("x", n), "suspect", "[]") }))
+	}
+	for _, answer := range answers {
+		want(t, <-answer, 200, actorJSON, value(1))
+	}
+}

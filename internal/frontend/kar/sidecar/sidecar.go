@@ -1,0 +1,254 @@
+package sidecar
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/api/access"
+	"github.com/holdfast-io/holdfast/internal/base/login"
+	"github.com/holdfast-io/holdfast/internal/base/readiness"
+	"github.com/holdfast-io/holdfast/internal/frontend/remote/worker"
+	"github.com/holdfast-io/holdfast/internal/msg/remote"
+	"github.com/holdfast-io/holdfast/internal/node/session"
+)
+
+// Config configures a Sidecar.
+type Config struct {
+	App             string
+	Service         string   // that the application offers; empty: none
+	Types           []string // of actors that the application offers
+	Server          string   // host:port; for a cluster, of one or more nodes, separated by commas
+	Listen          string   // host:port of the REST interface; port 0 takes a free one
+	Hosts           []string // names of the REST interface, beside localhost
+	Application     string   // host:port where the application listens
+	H2C             bool     // call the application with HTTP/2
+	Cancel          bool     // do not start calls from outside after this process has ended
+	BusyTimeout     time.Duration
+	StartWithin     time.Duration
+	CollectInterval time.Duration // 0: actors are never deactivated, and so do not move for load
+	AwayMax         time.Duration // bound for the absence of the server; 0: none
+	BodyBytesMax    int64         // of a request; 0: worker.RecordBytesMax
+	Logger          *slog.Logger
+	Exited          <-chan struct{} // closed when the application has ended; nil: this process does not run it
+
+	Login  login.Login   // at the server
+	Local  http.Handler  // see session.ClientConfig
+	Access access.Config // of other hosts to the REST interface
+}
+
+// Sidecar serves one application. It is safe for concurrent use.
+type Sidecar struct {
+	config   Config
+	name     string
+	client   *worker.Worker
+	web      *http.Server
+	listener net.Listener
+	guard    *access.Guard
+	callback *http.Client // with HTTP/2; nil: use wires
+	wires    wires
+	base     string // of the application
+	probe    readiness.Probe
+	metrics  *metrics
+	shutdown chan struct{} // closed when the application asks for a shutdown
+	stale    chan struct{} // closed when another process has taken over actors
+	once     sync.Once
+	staled   sync.Once
+
+	mu       sync.Mutex
+	attempts map[string]*attempt // in progress, by request
+	actors   map[string]*actor   // by key
+	recent   map[string]*recent  // by key of the actor
+	promised map[string]*attempt // by name of a promise that the attempt has not sent yet
+}
+
+var _ worker.Application = (*Sidecar)(nil)
+
+// New returns a Sidecar that listens. It does nothing else before Run.
+func New(c Config) (*Sidecar, error) {
+	if c.BodyBytesMax == 0 {
+		c.BodyBytesMax = worker.RecordBytesMax
+	}
+	if c.Logger == nil {
+		c.Logger = slog.Default()
+	}
+	var config net.ListenConfig
+	listener, err := config.Listen(context.Background(), "tcp", c.Listen)
+	if err != nil {
+		return nil, err
+	}
+	s := &Sidecar{
+		config: c, name: "node-" + random(), listener: listener, base: "http://" + c.Application, metrics: newMetrics(),
+		shutdown: make(chan struct{}), stale: make(chan struct{}),
+		attempts: map[string]*attempt{}, actors: map[string]*actor{}, recent: map[string]*recent{}, promised: map[string]*attempt{},
+	}
+	if err := s.secure(); err != nil {
+		return nil, err
+	}
+	s.client = worker.New(worker.Config{Server: c.Server, Login: c.Login, Local: c.Local, Application: s, Logger: c.Logger, AwayMax: c.AwayMax})
+	if s.wires.address = c.Application; c.H2C {
+		s.callback = newCallback()
+	}
+	s.web = s.newServer()
+	return s, nil
+}
+
+// random returns a unique text.
+func random() string {
+	var b [16]byte
+	_, _ = rand.Read(b[:]) // never fails
+	h := hex.EncodeToString(b[:])
+	return h[:8] + "-" + h[8:12] + "-" + h[12:16] + "-" + h[16:20] + "-" + h[20:]
+}
+
+// Port returns the port of the REST interface.
+func (s *Sidecar) Port() int { return s.listener.Addr().(*net.TCPAddr).Port }
+
+// Connected returns a channel that is closed when there has been a connection to the
+// server.
+func (s *Sidecar) Connected() <-chan struct{} { return s.client.Connected() }
+
+// Failure returns why the last connection to a server broke or was not made, or nil.
+func (s *Sidecar) Failure() error { return s.client.Failure() }
+
+// ErrStale is the error of Run when the application must end because another process
+// does its work.
+var ErrStale = session.ErrExpired
+
+// Run serves until ctx ends, the application asks for a shutdown, or the session
+// fails. It does not end the application.
+func (s *Sidecar) Run(ctx context.Context) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	ended, left := make(chan error, 2), make(chan struct{})
+	go func() {
+		defer close(left)
+		ended <- s.client.Run(ctx)
+	}()
+	go func() {
+		if err := s.web.Serve(s.listener); !errors.Is(err, http.ErrServerClosed) {
+			ended <- err
+		}
+	}()
+	go func() {
+		s.checkTypes(ctx) // waits until the application answers
+		if s.config.CollectInterval > 0 {
+			s.client.Balance()
+		}
+	}()
+	go s.collect(ctx)
+	var err error
+	select {
+	case <-ctx.Done():
+	case <-s.shutdown:
+	case <-s.stale:
+		err = ErrStale
+	case err = <-ended:
+	}
+	cancel() // ends the session
+	grace, stop := context.WithTimeout(context.Background(), time.Second)
+	defer stop()
+	select {
+	case <-left: // without its Goodbye, the actors of the process would wait for its lease
+	case <-grace.Done():
+	}
+	if s.web.Shutdown(grace) != nil {
+		_ = s.web.Close()
+	}
+	s.wires.close()
+	s.guard.Flush()
+	return err
+}
+
+// Hello implements worker.Application.
+func (s *Sidecar) Hello() *remote.Hello {
+	h := &remote.Hello{Session: s.name, App: s.config.App, Types: s.config.Types, Port: uint32(s.Port())}
+	if s.config.Service != "" {
+		h.Services = []string{s.config.Service}
+	}
+	return h
+}
+
+// Actors implements worker.Application.
+func (s *Sidecar) Actors(chosen func(token uint64) bool) (found []remote.Target) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, a := range s.actors {
+		if chosen(a.token) {
+			found = append(found, a.target)
+		}
+	}
+	return found
+}
+
+// Start implements worker.Application.
+func (s *Sidecar) Start(a *remote.Assignment) { go s.newAttempt(a).run() }
+
+// Durable implements worker.Application.
+func (s *Sidecar) Durable(i *remote.Invocation) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.forgetEnded(i)
+}
+
+// Expired implements worker.Application.
+func (s *Sidecar) Expired(running bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if running || len(s.actors) > 0 {
+		s.Superseded("all requests")
+	}
+}
+
+// Superseded implements worker.Application. It ends the process: the application has
+// no other way to learn that it must stop.
+func (s *Sidecar) Superseded(request string) {
+	s.config.Logger.Error("another process has taken over actors of this one", "request", request)
+	s.staled.Do(func() { close(s.stale) })
+}
+
+// complete ends an attempt.
+func (s *Sidecar) complete(a *attempt, c *remote.Completion) {
+	s.mu.Lock()
+	delete(s.attempts, a.Invocation.Request)
+	s.mu.Unlock()
+	s.client.Complete(&a.Assignment, c)
+}
+
+// collect forgets old completions, and deactivates idle actors.
+func (s *Sidecar) collect(ctx context.Context) {
+	tick := time.NewTicker(time.Second)
+	defer tick.Stop()
+	last := time.Now()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		}
+		now := time.Now()
+		s.client.Forget(now)
+		s.mu.Lock()
+		for key, r := range s.recent {
+			if now.Sub(r.at) > worker.KeptFor {
+				delete(s.recent, key)
+			}
+		}
+		s.mu.Unlock()
+		if every := s.config.CollectInterval; every > 0 && now.Sub(last) >= every {
+			last = now
+			s.collectActors(ctx, now.Add(-every))
+		}
+	}
+}
+
+func (s *Sidecar) errorf(format string, args ...any) {
+	s.config.Logger.Error(fmt.Sprintf(format, args...))
+}
