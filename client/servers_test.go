@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfast-io/holdfast/internal/fulltest"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
 
 // node is a server that counts its requests.

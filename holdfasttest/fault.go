@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/holdfast-io/holdfast/internal/world/fault"
+	"github.com/holdfast-io/holdfast/internal/testkit/world/fault"
 )
 
 // Fault is a kind of fault that a simulation injects.

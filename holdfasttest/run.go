@@ -16,8 +16,8 @@ import (
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
-	"github.com/holdfast-io/holdfast/internal/world"
-	"github.com/holdfast-io/holdfast/internal/world/fault"
+	"github.com/holdfast-io/holdfast/internal/testkit/world"
+	"github.com/holdfast-io/holdfast/internal/testkit/world/fault"
 )
 
 // Run simulates an app with its server, disk and clients, in one goroutine and in

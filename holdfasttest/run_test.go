@@ -14,7 +14,7 @@ import (
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/holdfasttest"
-	"github.com/holdfast-io/holdfast/internal/fulltest"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
 
 var _ = fulltest.Spacious()

@@ -24,10 +24,10 @@ import (
 	"github.com/holdfast-io/holdfast/internal/api/access/accesstest"
 	"github.com/holdfast-io/holdfast/internal/api/httpapi"
 	"github.com/holdfast-io/holdfast/internal/base/login"
-	"github.com/holdfast-io/holdfast/internal/crashtest/database"
-	"github.com/holdfast-io/holdfast/internal/fulltest"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node/session"
+	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/database"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
 
 // Goal: each caller can do what its role allows and nothing else, and handlers know its name.

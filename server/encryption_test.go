@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfast-io/holdfast/internal/crashtest/database"
+	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/database"
 )
 
 // keyFile returns a file with keys, or no name without ids. An id with a ! gets another secret.

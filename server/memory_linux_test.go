@@ -20,7 +20,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast"
-	"github.com/holdfast-io/holdfast/internal/crashtest/child"
+	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/child"
 )
 
 // Goal: a server that fills its memory refuses work, starts again under the same limit, and loses

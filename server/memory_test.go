@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfast-io/holdfast/internal/crashtest/database"
 	"github.com/holdfast-io/holdfast/internal/node/shortage/shortagetest"
+	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/database"
 )
 
 // Goal: a server that is short of memory behaves as in the guide for operators, whichever way a

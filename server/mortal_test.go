@@ -9,7 +9,7 @@ import (
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/internal/base/launcher"
-	"github.com/holdfast-io/holdfast/internal/crashtest/child"
+	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/child"
 )
 
 // deadly is the exit code of a process that a handler has ended.

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfast-io/holdfast/internal/crashtest/database"
+	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/database"
 )
 
 // Goal: /readyz has the reason why a node does not serve, and a node may start before its database.

@@ -20,8 +20,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/holdfast-io/holdfast/internal/crashtest/database"
 	"github.com/holdfast-io/holdfast/internal/store/backup"
+	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/database"
 )
 
 // Goal: every version opens the data of every release whole. Method: each release writes the depot in

@@ -8,9 +8,9 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast"
-	"github.com/holdfast-io/holdfast/internal/crashtest/database"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/store/recovery/replay"
+	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/database"
 )
 
 // Goal: a user moves to a cluster, with other partitions and another affinity, and back. Method:

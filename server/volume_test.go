@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/host/embedded"
 	"github.com/holdfast-io/holdfast/internal/base/simdisk"
-	"github.com/holdfast-io/holdfast/internal/world"
+	"github.com/holdfast-io/holdfast/internal/testkit/world"
 )
 
 var (

@@ -3,7 +3,7 @@ package main
 import (
 	"testing"
 
-	"github.com/holdfast-io/holdfast/internal/crashtest"
+	"github.com/holdfast-io/holdfast/internal/testkit/crashtest"
 )
 
 func TestMain(m *testing.M) { crashtest.Main(m, App()) }

@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/host"
-	"github.com/holdfast-io/holdfast/internal/crashtest/database"
-	"github.com/holdfast-io/holdfast/internal/fulltest"
+	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/database"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
 
 // TestAppendIsConfirmedOnlyIfTheStandbyHasTheFrame stops the synchronous standby of a server,

@@ -11,7 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/holdfast-io/holdfast/host"
-	"github.com/holdfast-io/holdfast/internal/crashtest/database"
+	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/database"
 )
 
 // ignoring lets a login pass PgBouncer whose settings it drops.

@@ -11,9 +11,9 @@ import (
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/holdfasttest"
-	"github.com/holdfast-io/holdfast/internal/crashtest"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program/workflow/workflowtest"
+	"github.com/holdfast-io/holdfast/internal/testkit/crashtest"
 )
 
 func TestMain(m *testing.M) { crashtest.Main(m, App()) }

@@ -30,7 +30,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/holdfast-io/holdfast/internal/crashtest/child"
+	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/child"
 )
 
 // Bounds of the flags. They keep the memory of a drill below 100 MB.

@@ -14,8 +14,8 @@ import (
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/internal/base/launcher"
 	"github.com/holdfast-io/holdfast/internal/base/retry"
-	"github.com/holdfast-io/holdfast/internal/crashtest/child"
-	"github.com/holdfast-io/holdfast/internal/crashtest/database"
+	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/child"
+	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/database"
 )
 
 // storage is the database of the cluster.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/base/launcher"
-	"github.com/holdfast-io/holdfast/internal/crashtest/child"
+	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/child"
 )
 
 const (

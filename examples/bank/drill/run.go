@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/base/retry"
-	"github.com/holdfast-io/holdfast/internal/crashtest/child"
+	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/child"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/holdfasttest"
-	"github.com/holdfast-io/holdfast/internal/crashtest"
+	"github.com/holdfast-io/holdfast/internal/testkit/crashtest"
 )
 
 func TestMain(m *testing.M) { crashtest.Main(m, App()) }

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast"
-	"github.com/holdfast-io/holdfast/internal/crashtest"
+	"github.com/holdfast-io/holdfast/internal/testkit/crashtest"
 )
 
 // Goal: each order is paid and shipped once, or neither, also after crashes. Method: the

@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/base/launcher"
-	"github.com/holdfast-io/holdfast/internal/crashtest"
-	"github.com/holdfast-io/holdfast/internal/crashtest/database"
-	"github.com/holdfast-io/holdfast/internal/fulltest"
+	"github.com/holdfast-io/holdfast/internal/testkit/crashtest"
+	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/database"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
 
 // Goal: in a cluster, too, each invocation takes effect once, and no actor is active in two

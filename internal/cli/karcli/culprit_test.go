@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/base/launcher"
-	"github.com/holdfast-io/holdfast/internal/crashtest"
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
+	"github.com/holdfast-io/holdfast/internal/testkit/crashtest"
 )
 
 // Four actors are in a method of one second when a fifth ends the process, which a supervisor

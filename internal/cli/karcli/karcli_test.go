@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/cli/karcli"
-	"github.com/holdfast-io/holdfast/internal/fulltest"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 	"github.com/holdfast-io/holdfast/server"
 )
 

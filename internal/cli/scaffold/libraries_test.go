@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/internal/base/launcher"
-	"github.com/holdfast-io/holdfast/internal/crashtest"
+	"github.com/holdfast-io/holdfast/internal/testkit/crashtest"
 )
 
 var libraries = flag.Bool("libraries", false, "download the packages of the projects in JavaScript, and run them")

@@ -12,8 +12,8 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast"
-	"github.com/holdfast-io/holdfast/internal/crashtest"
 	"github.com/holdfast-io/holdfast/internal/program/topic"
+	"github.com/holdfast-io/holdfast/internal/testkit/crashtest"
 	"github.com/holdfast-io/holdfast/server"
 )
 

@@ -8,13 +8,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfast-io/holdfast/internal/fulltest"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/codec"
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/program/topic"
-	"github.com/holdfast-io/holdfast/internal/world"
-	"github.com/holdfast-io/holdfast/internal/world/fault"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
+	"github.com/holdfast-io/holdfast/internal/testkit/world"
+	"github.com/holdfast-io/holdfast/internal/testkit/world/fault"
 )
 
 // Goal: the invariants hold under all faults. Method: a client publishes to a small topic with a

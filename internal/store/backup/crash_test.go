@@ -18,11 +18,11 @@ import (
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/internal/api/httpapi"
-	"github.com/holdfast-io/holdfast/internal/crashtest/child"
-	"github.com/holdfast-io/holdfast/internal/fulltest"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/store/backup/feed"
+	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/child"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
 
 func overHTTP(address string) Server {

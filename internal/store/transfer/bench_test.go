@@ -9,7 +9,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/host/embedded"
 	"github.com/holdfast-io/holdfast/host/postgres"
-	"github.com/holdfast-io/holdfast/internal/crashtest/database"
+	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/database"
 )
 
 // BenchmarkRoundTrip measures how long the servers stay stopped for an import of 16 partitions

@@ -14,10 +14,10 @@ import (
 	"github.com/holdfast-io/holdfast/host/memory"
 	"github.com/holdfast-io/holdfast/host/postgres"
 	"github.com/holdfast-io/holdfast/internal/base/simdisk"
-	"github.com/holdfast-io/holdfast/internal/crashtest/database"
 	"github.com/holdfast-io/holdfast/internal/engine"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/world"
+	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/database"
+	"github.com/holdfast-io/holdfast/internal/testkit/world"
 )
 
 // postgresServer runs for all tests of the package; nil: PostgreSQL is missing.

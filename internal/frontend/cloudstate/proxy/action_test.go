@@ -15,11 +15,11 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/holdfast-io/holdfast/internal/crashtest"
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/model"
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/proxy"
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/wire"
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/wire/actionmodel"
+	"github.com/holdfast-io/holdfast/internal/testkit/crashtest"
 )
 
 type step = actionmodel.ProcessStep

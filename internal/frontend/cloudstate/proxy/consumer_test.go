@@ -11,12 +11,12 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/descriptorpb"
 
-	"github.com/holdfast-io/holdfast/internal/crashtest"
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/model"
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/proxy"
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/wire"
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/wire/actionmodel"
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/wire/logmodel"
+	"github.com/holdfast-io/holdfast/internal/testkit/crashtest"
 )
 
 // joinWith starts a proxy whose user function has only the given eventing, by "service/method".

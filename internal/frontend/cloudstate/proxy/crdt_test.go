@@ -17,12 +17,12 @@ import (
 	"google.golang.org/protobuf/encoding/prototext"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/holdfast-io/holdfast/internal/crashtest"
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate"
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/model"
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/proxy"
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/wire"
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/wire/crdtmodel"
+	"github.com/holdfast-io/holdfast/internal/testkit/crashtest"
 	"github.com/holdfast-io/holdfast/server"
 )
 

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfast-io/holdfast/internal/crashtest"
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/model"
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/proxy"
+	"github.com/holdfast-io/holdfast/internal/testkit/crashtest"
 )
 
 func TestDetailsShowTheChangesOfEachKind(t *testing.T) {

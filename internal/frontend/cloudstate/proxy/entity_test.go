@@ -15,11 +15,11 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/protobuf/types/known/anypb"
 
-	"github.com/holdfast-io/holdfast/internal/crashtest"
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/model"
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/proxy"
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/wire"
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/wire/valuemodel"
+	"github.com/holdfast-io/holdfast/internal/testkit/crashtest"
 	"github.com/holdfast-io/holdfast/server"
 )
 

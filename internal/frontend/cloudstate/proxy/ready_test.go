@@ -12,9 +12,9 @@ import (
 	"google.golang.org/grpc/codes"
 	health "google.golang.org/grpc/health/grpc_health_v1"
 
-	"github.com/holdfast-io/holdfast/internal/crashtest"
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/proxy"
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/wire"
+	"github.com/holdfast-io/holdfast/internal/testkit/crashtest"
 )
 
 func (p *process) awaitReadiness(want string) {

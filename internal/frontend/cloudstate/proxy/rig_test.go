@@ -23,13 +23,13 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/holdfast-io/holdfast/internal/crashtest"
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate"
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/model"
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/proxy"
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/wire"
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/wire/sourcedmodel"
-	"github.com/holdfast-io/holdfast/internal/fulltest"
+	"github.com/holdfast-io/holdfast/internal/testkit/crashtest"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 	"github.com/holdfast-io/holdfast/server"
 )
 

@@ -20,8 +20,8 @@ import (
 	"google.golang.org/protobuf/reflect/protorange"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
-	"github.com/holdfast-io/holdfast/internal/crashtest"
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/wire"
+	"github.com/holdfast-io/holdfast/internal/testkit/crashtest"
 )
 
 // This file has the words of the cases. They write messages in the text format of protobuf.

@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/internal/base/launcher"
-	"github.com/holdfast-io/holdfast/internal/crashtest"
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/model"
+	"github.com/holdfast-io/holdfast/internal/testkit/crashtest"
 )
 
 // Goal: CRDTs and eventing work with the published libraries of the legacy dialect. Method: each

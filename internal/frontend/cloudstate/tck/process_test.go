@@ -20,9 +20,9 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/base/launcher"
 	"github.com/holdfast-io/holdfast/internal/cli"
-	"github.com/holdfast-io/holdfast/internal/crashtest"
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/model"
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/wire"
+	"github.com/holdfast-io/holdfast/internal/testkit/crashtest"
 )
 
 var patience = flag.Duration("patience", time.Minute, "how long a test waits for each message")

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfast-io/holdfast/internal/crashtest"
 	"github.com/holdfast-io/holdfast/internal/frontend/kar/sidecar"
+	"github.com/holdfast-io/holdfast/internal/testkit/crashtest"
 	"github.com/holdfast-io/holdfast/server"
 )
 

@@ -18,8 +18,8 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/holdfast-io/holdfast/internal/frontend/kar/sidecar"
-	"github.com/holdfast-io/holdfast/internal/fulltest"
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 	"github.com/holdfast-io/holdfast/server"
 )
 

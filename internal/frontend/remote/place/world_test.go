@@ -13,9 +13,9 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/engine/timers"
 	"github.com/holdfast-io/holdfast/internal/frontend/remote/place"
-	"github.com/holdfast-io/holdfast/internal/fulltest"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
 
 // Goal: an actor is active in one process at a time, all culprits reach quarantine, at a single server

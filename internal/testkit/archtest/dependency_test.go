@@ -1,0 +1,241 @@
+package archtest
+
+import (
+	"fmt"
+	"os/exec"
+	"slices"
+	"strings"
+)
+
+// budget lists the third-party modules, each with the packages that may import it outside
+// of tests. Each module in go.mod must be here or in the next list, so a new dependency
+// needs a change of this file.
+var budget = []struct {
+	module string
+	users  []string // directories, with what is below them; none: tests only
+}{
+	{"github.com/spf13/cobra", []string{"internal/cli", "cmd"}},
+	{"github.com/spf13/pflag", []string{"internal/cli", "cmd"}},
+	{"github.com/prometheus/client_golang", []string{"internal/node/ingress", "internal/api/httpapi", "internal/node", "server", "internal/cli", "internal/frontend/kar/sidecar", "internal/frontend/cloudstate/proxy"}},
+	{"github.com/prometheus/client_model", nil},
+	{"github.com/coreos/go-oidc/v3", []string{"internal/api/access"}},
+	{"github.com/go-jose/go-jose/v4", []string{"internal/api/access"}},
+	{"github.com/tidwall/btree", []string{"internal/engine", "internal/msg/placement", "internal/engine/partition", "internal/testkit/world"}},
+	{"golang.org/x/sys", []string{"host/embedded", "internal/node/executor", "internal/node", "internal/cli", "bench"}},
+	{"golang.org/x/text", []string{"internal/program/topic"}},                             // the charsets of events
+	{"golang.org/x/tools", []string{"cmd/holdfast-vet", "internal/cli/vet", ".ci/types"}}, // the protocol of go vet -vettool, facts across packages
+	{"github.com/jackc/pgx/v5", []string{"host/postgres", "internal/testkit/crashtest/database"}},
+	{"google.golang.org/protobuf", []string{"internal/frontend/cloudstate", "replica/raft"}},
+	{"modernc.org/sqlite", []string{"query"}},
+	{"modernc.org/libc", []string{"query"}}, // to limit the memory of SQLite
+	{"github.com/minio/minio-go/v7", []string{"internal/store/backup/s3"}},
+	{"go.etcd.io/raft/v3", []string{"replica/raft"}},
+	{"google.golang.org/grpc", []string{"internal/frontend/cloudstate"}},
+	{"google.golang.org/genproto/googleapis/api", []string{"internal/frontend/cloudstate"}}, // the option google.api.http
+	{"go.opentelemetry.io/otel", []string{"tracing"}},
+	{"golang.org/x/oauth2", []string{"internal/api/access"}},
+	{"github.com/modelcontextprotocol/go-sdk", []string{"internal/cli/mcp"}},
+	{"pgregory.net/rapid", nil},
+	{"github.com/cockroachdb/datadriven", nil},
+	{"github.com/anishathalye/porcupine", nil},
+	{"go.uber.org/goleak", nil},
+}
+
+// underneath are modules that those of the budget bring along.
+var underneath = []string{
+	"github.com/beorn7/perks", "github.com/cespare/xxhash/v2", "github.com/inconshreveable/mousetrap",
+	"github.com/munnerz/goautoneg", "github.com/pmezard/go-difflib", "github.com/prometheus/common",
+	"github.com/prometheus/procfs", "go.yaml.in/yaml/v2", "github.com/kylelemons/godebug",
+	"golang.org/x/mod", "golang.org/x/sync", // under golang.org/x/tools
+	"github.com/dustin/go-humanize", "github.com/google/uuid", "github.com/mattn/go-isatty", "github.com/ncruces/go-strftime", // under sqlite
+	"github.com/remyoudompheng/bigfft", "modernc.org/mathutil", "modernc.org/memory",
+	"github.com/dustin/go-humanize", "github.com/go-ini/ini", "github.com/google/uuid", "github.com/klauspost/compress", "github.com/rs/xid",
+	"github.com/klauspost/cpuid/v2", "github.com/klauspost/crc32", "github.com/minio/crc64nvme", "github.com/minio/md5-simd",
+	"github.com/philhofer/fwd", "github.com/tinylib/msgp", "go.yaml.in/yaml/v3", "golang.org/x/crypto", // under minio-go
+	"github.com/jackc/pgpassfile", "github.com/jackc/pgservicefile", "github.com/jackc/puddle/v2", // under pgx
+	"golang.org/x/net", "google.golang.org/genproto/googleapis/rpc", // under grpc
+	"go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracegrpc",
+	"go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracehttp", "go.opentelemetry.io/otel/sdk",
+	"go.opentelemetry.io/otel/trace", "github.com/cenkalti/backoff/v5", "github.com/go-logr/logr", "github.com/go-logr/stdr",
+	"github.com/grpc-ecosystem/grpc-gateway/v2", "go.opentelemetry.io/auto/sdk", "go.opentelemetry.io/otel/exporters/otlp/otlptrace",
+	"go.opentelemetry.io/otel/log", "go.opentelemetry.io/otel/metric", "go.opentelemetry.io/proto/otlp", // under OpenTelemetry
+	"github.com/google/jsonschema-go", "github.com/segmentio/asm", "github.com/segmentio/encoding",
+	"github.com/yosida95/uritemplate/v3", "golang.org/x/time", // under the SDK of MCP
+}
+
+// analyzer is the package with the rules of holdfast-vet. Only analyzerUser may be
+// compiled with it.
+const (
+	analyzer     = "internal/cli/vet"
+	analyzerUser = "cmd/holdfast-vet"
+)
+
+// reach lists the third-party modules that a package may import, directly or not.
+// Packages for service authors must stay small, because every service compiles them.
+var reach = []struct {
+	dir     string
+	modules []string
+}{
+	{"", nil},
+	{"client", nil},
+	{"replica/explore", nil}, // with replica, codec and sim
+	{"replica/lab", []string{"golang.org/x/sys"}},                              // for the disk of its command live
+	{"holdfasttest", []string{"github.com/tidwall/btree", "golang.org/x/sys"}}, // it simulates a server
+	{"server", []string{
+		"github.com/tidwall/btree", "golang.org/x/sys",
+		"github.com/prometheus/client_golang", "github.com/prometheus/client_model", "github.com/prometheus/common",
+		"github.com/prometheus/procfs", "github.com/beorn7/perks", "github.com/cespare/xxhash/v2",
+		"github.com/munnerz/goautoneg", "google.golang.org/protobuf", // underneath prometheus
+		"github.com/jackc/pgx/v5", "github.com/jackc/pgpassfile", "github.com/jackc/pgservicefile", "github.com/jackc/puddle/v2",
+		"golang.org/x/sync", "golang.org/x/text", // for clusters
+		"go.etcd.io/raft/v3",                                                                   // for replicas
+		"github.com/coreos/go-oidc/v3", "github.com/go-jose/go-jose/v4", "golang.org/x/oauth2", // for OpenID Connect
+	}},
+}
+
+func dependencyRules() []rule {
+	const reason = "every module is code that this project does not review, that every user compiles and that the simulator cannot test"
+	return []rule{{
+		name:   "third-party modules stay where the budget puts them",
+		reason: reason,
+		check:  checkDirectDependencies,
+	}, {
+		name:   "go.mod names only modules of the budget",
+		reason: reason,
+		check:  checkGoMod,
+	}, {
+		name: "packages for service authors reach few modules",
+		reason: "root, client and server are compiled into every service; commands, gRPC, brokers and the like live in " +
+			"packages that only cmd/holdfast reaches",
+		check: checkReach,
+	}, {
+		name: "only holdfast-vet is compiled with the analyzer",
+		reason: "an analyzer brings golang.org/x/tools and a type checker along; a service, the command line and what " +
+			"tests import must not get bigger because of it",
+		check: checkAnalyzer,
+	}}
+}
+
+// moduleOf returns the directories that may import a third-party package, if its module is
+// in the budget.
+func moduleOf(imported string) (users []string, known bool) {
+	for _, row := range budget {
+		if within(imported, row.module) {
+			return row.users, true
+		}
+	}
+	return nil, false
+}
+
+func checkDirectDependencies(m *module) (found []violation) {
+	for _, s := range m.sources {
+		for _, spec := range s.file.Imports {
+			imported := importPath(spec)
+			if _, own := ours(imported); own || standard(imported) || imported == "C" {
+				continue
+			}
+			users, known := moduleOf(imported)
+			allowed := s.test || isTestPackage(s.dir) || slices.ContainsFunc(users, func(u string) bool { return within(s.dir, u) })
+			switch {
+			case !known:
+				found = append(found, violation{m.at(spec.Pos()), imported + " is not in the budget (dependency_test.go)"})
+			case !allowed:
+				found = append(found, violation{m.at(spec.Pos()), fmt.Sprintf("%s imports %s; outside of tests %s may", named(s.dir), imported, listed(users))})
+			}
+		}
+	}
+	return found
+}
+
+func listed(users []string) string {
+	if len(users) == 0 {
+		return "no package"
+	}
+	return "only " + strings.Join(users, ", ")
+}
+
+func checkGoMod(m *module) (found []violation) {
+	inRequire := false
+	for line := range strings.Lines(m.gomod) {
+		fields := strings.Fields(line)
+		if len(fields) == 0 {
+			continue
+		}
+		switch {
+		case fields[0] == "replace":
+			found = append(found, violation{"go.mod", "replaces a module: " + strings.TrimSpace(line)})
+		case fields[0] == ")":
+			inRequire = false
+		case fields[0] == "require" && len(fields) > 1 && fields[1] == "(":
+			inRequire = true
+		case fields[0] == "require" && len(fields) > 1:
+			found = append(found, requirement(fields[1])...)
+		case inRequire:
+			found = append(found, requirement(fields[0])...)
+		}
+	}
+	return found
+}
+
+func requirement(required string) []violation {
+	for _, row := range budget {
+		if row.module == required {
+			return nil
+		}
+	}
+	if slices.Contains(underneath, required) {
+		return nil
+	}
+	return []violation{{"go.mod", required + " is not in the budget (dependency_test.go)"}}
+}
+
+func checkReach(m *module) (found []violation) {
+	_, of := packages(m.production())
+	for _, row := range reach {
+		if len(of[row.dir]) == 0 {
+			continue
+		}
+		modules, err := m.reached(row.dir)
+		if err != nil {
+			found = append(found, violation{named(row.dir), err.Error()})
+			continue
+		}
+		for _, reached := range modules {
+			if !slices.Contains(row.modules, reached) {
+				found = append(found, violation{named(row.dir), "reaches the module " + reached})
+			}
+		}
+	}
+	return found
+}
+
+func checkAnalyzer(m *module) (found []violation) {
+	for _, s := range m.production() {
+		for _, spec := range s.file.Imports {
+			dir, own := ours(importPath(spec))
+			if own && within(dir, analyzer) && s.dir != analyzerUser && !within(s.dir, analyzer) {
+				found = append(found, violation{m.at(spec.Pos()), named(s.dir) + " imports " + dir})
+			}
+		}
+	}
+	return found
+}
+
+// reached returns the third-party modules that a package imports, directly or not. The go
+// command knows the imports outside of this module.
+func (m *module) reached(dir string) ([]string, error) {
+	_, of := packages(m.production())
+	checker := &typeChecker{files: of}
+	external := slices.DeleteFunc(checker.externals([]string{dir}), standard)
+	if len(external) == 0 {
+		return nil, nil
+	}
+	args := append([]string{"list", "-deps", "-f", "{{with .Module}}{{.Path}}{{end}}"}, external...)
+	out, err := exec.Command("go", args...).CombinedOutput()
+	if err != nil {
+		return nil, fmt.Errorf("go list: %w: %s", err, out)
+	}
+	modules := strings.Fields(string(out))
+	slices.Sort(modules)
+	return slices.Compact(modules), nil
+}

@@ -1,0 +1,163 @@
+package doctest
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/child"
+)
+
+// printedAddress is the address of the servers in the documents.
+const printedAddress = "127.0.0.1:7070"
+
+// parseCurl returns the request that curl sends for its arguments.
+func parseCurl(words []string) (*http.Request, error) {
+	method, body, target := "", "", ""
+	header := http.Header{}
+	for i := 0; i < len(words); i++ {
+		if flag := words[i]; !strings.HasPrefix(flag, "-") {
+			target = flag
+			continue
+		}
+		if i+1 == len(words) {
+			return nil, fmt.Errorf("curl %s lacks a value", words[i])
+		}
+		switch value := words[i+1]; words[i] {
+		case "-X":
+			method = value
+		case "-d":
+			body = value
+			header.Set("Content-Type", "application/x-www-form-urlencoded")
+		case "-H":
+			name, text, _ := strings.Cut(value, ":")
+			header.Set(name, strings.TrimSpace(text))
+		default:
+			return nil, fmt.Errorf("curl option %s is unknown to this test", words[i])
+		}
+		i++
+	}
+	if method == "" && body != "" {
+		method = http.MethodPost
+	}
+	parsed, err := url.Parse(target)
+	if err != nil || parsed.Host != printedAddress {
+		return nil, fmt.Errorf("curl requests %s, want a server at %s", target, printedAddress)
+	}
+	request, err := http.NewRequest(method, target, strings.NewReader(body))
+	if err == nil {
+		request.Header = header
+	}
+	return request, err
+}
+
+// TestSessionsOfTheDocumentsRun serves the program of each document and runs
+// its console blocks against it. Between two blocks the server is killed with
+// SIGKILL and started again on the same data.
+func TestSessionsOfTheDocumentsRun(t *testing.T) {
+	sessions := map[string][]block{}
+	all := documents(t)
+	for _, b := range all {
+		if b.language == "console" {
+			sessions[b.document] = append(sessions[b.document], b)
+		}
+	}
+	if len(sessions) == 0 {
+		t.Fatal("found no session, want some")
+	}
+	for document, session := range sessions {
+		t.Run(document, func(t *testing.T) {
+			t.Parallel()
+			program, data := buildProgram(t, document, all), t.TempDir()
+			for _, b := range session {
+				runSession(t, program, data, b)
+			}
+		})
+	}
+}
+
+func runSession(t *testing.T, program, data string, b block) {
+	list, err := commands(b)
+	if err != nil {
+		t.Fatal(err)
+	}
+	server := startServer(t, program, data)
+	defer server.Kill()
+	for _, c := range list {
+		if c.words[0] != "curl" {
+			t.Errorf("%s: a session runs curl only, got %q", c.place, c.words)
+			continue
+		}
+		got, err := curl(server.Address(), c.words[1:])
+		if want := strings.TrimSpace(c.output); err != nil || strings.TrimSpace(got) != want {
+			t.Errorf("%s: got %q %v, want %q", c.place, got, err, want)
+		}
+	}
+}
+
+// buildProgram builds the first server of a document, or the counter if it has
+// none.
+func buildProgram(t *testing.T, document string, all []block) (file string) {
+	t.Helper()
+	var own []block
+	for _, b := range all {
+		if b.document == document && b.language == "go" && strings.Contains(b.text, "server.Main") {
+			own = append(own, b)
+			break
+		}
+	}
+	if len(own) == 0 {
+		file, err := program("./examples/counter")
+		if err != nil {
+			t.Fatal(err)
+		}
+		return file
+	}
+	list, err := programs(own)
+	if err != nil {
+		t.Fatal(err)
+	}
+	file = filepath.Join(t.TempDir(), "program")
+	build := exec.Command("go", "build", "-ldflags=-s -w", "-o", file, "./"+list[0].dir)
+	build.Dir = newModule(t, list)
+	if out, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("build the program of %s: %v\n%s", document, err, out)
+	}
+	return file
+}
+
+// startServer starts a program in a process of its own and waits until it serves.
+func startServer(t *testing.T, program, data string) *child.Server {
+	t.Helper()
+	log := new(child.Log)
+	process, err := child.Start(child.Config{Command: []string{program, "serve", "--data", data, "--listen", "127.0.0.1:0", "--log-format", "json"}, Log: log})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := process.Wait(t.Context()); err != nil {
+		t.Fatalf("%v; the log of the server:\n%s", err, log)
+	}
+	return process
+}
+
+// curl sends the request of a curl command to an address and returns the body of the
+// response.
+func curl(address string, words []string) (string, error) {
+	request, err := parseCurl(words)
+	if err != nil {
+		return "", err
+	}
+	request.URL.Host, request.Host = address, address
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		return "", err
+	}
+	defer response.Body.Close()
+	body, err := io.ReadAll(response.Body)
+	return string(body), err
+}

@@ -1,0 +1,146 @@
+package world
+
+import (
+	"context"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/testkit/world/fault"
+)
+
+// activities run attempts, as package activity does on goroutines. The code of an
+// attempt runs at once, and goes on when the replies to its own requests arrive; the
+// outcome follows later. Only an attempt that a fault or a request delays can exceed
+// its deadline.
+type activities struct {
+	group   *group
+	current map[msg.TaskID]*attempt // whose outcome counts
+	running int
+}
+
+// attempt is an attempt of an activity.
+type attempt struct {
+	silent bool          // it was interrupted
+	code   *guest        // nil: it has not begun
+	clear  func()        // clears its mark
+	begun  time.Duration // on the world's clock
+	most   time.Duration // that it may take
+}
+
+const (
+	// attemptMax bounds the time of an attempt that nothing delays.
+	attemptMax = 50 * time.Millisecond
+	// leaveAfter is how long after its deadline an attempt is left behind, as in
+	// package activity.
+	leaveAfter = time.Second
+)
+
+func (a *activities) init(g *group) {
+	a.group, a.current = g, map[msg.TaskID]*attempt{}
+}
+
+// submit plans an attempt. It interrupts an older one of the same task.
+func (a *activities) submit(r *msg.TaskRun) {
+	a.interrupt(r)
+	one := &attempt{}
+	a.current[r.ID()] = one
+	a.running++
+	a.group.after(a.group.world.brief(time.Millisecond), func() {
+		a.group.process.markTask(a.group, r, func(clear func()) {
+			one.clear = clear
+			a.run(r, one)
+		})
+	})
+}
+
+// run runs the code of an attempt, unless the attempt was interrupted.
+func (a *activities) run(r *msg.TaskRun, one *attempt) {
+	w, g := a.group.world, a.group
+	if one.silent {
+		one.clear()
+		a.running--
+		return
+	}
+	one.begun, one.most = w.clock, a.timeLimit(&r.Task)
+	deadline := time.Duration(0)
+	if one.most < forever {
+		deadline = w.clockAfter(max(one.most, 1))
+	}
+	var outcome *msg.TaskOutcome
+	one.code = newGuest(g, "activity "+r.Task.Activity+" of "+r.Target.String(), deadline, func(ctx context.Context) {
+		outcome = g.process.program.Perform(ctx, r, func(detail msg.Payload) {
+			g.command(r.Partition, msg.Command{Kind: msg.CommandHeartbeat, Task: &msg.TaskOutcome{
+				Target: r.Target, Name: r.Task.Name(), Attempt: r.Task.Attempt, Output: detail}})
+		})
+	}, func() { a.planOutcome(r, one, outcome) })
+	one.code.start()
+}
+
+// planOutcome plans the end of an attempt whose code has returned.
+func (a *activities) planOutcome(r *msg.TaskRun, one *attempt, outcome *msg.TaskOutcome) {
+	w, g := a.group.world, a.group
+	took, most := w.brief(attemptMax), max(one.most-(w.clock-one.begun), 0)
+	if w.exits(g.process, took) {
+		return
+	}
+	if took = min(took, max(most-1, 1)); w.faults.Happen(fault.Executor) {
+		took = w.faults.Time(delayMax)
+	}
+	if took >= most && (outcome.Err != nil || took > most+leaveAfter) {
+		took = min(took, most+leaveAfter)
+		outcome = &msg.TaskOutcome{Target: r.Target, Name: r.Task.Name(), Attempt: r.Task.Attempt, Retryable: true,
+			Err: msg.Errorf(msg.CodeDeadlineExceeded, "activity %s timed out: it had %v", r.Task.Activity, one.most)}
+	}
+	w.trace.Line(w.clock, "attempt %d of activity %s for %s takes %v: %s", r.Task.Attempt, r.Task.Activity, r.Target, took, result(outcome))
+	g.after(took, func() {
+		one.clear()
+		a.running--
+		if one.silent {
+			return
+		}
+		g.process.search.ended(r.Fingerprint())
+		delete(a.current, r.ID())
+		g.command(r.Partition, msg.Command{Kind: msg.CommandTask, Task: outcome})
+	})
+}
+
+// timeLimit returns how long an attempt may take that begins now: until its own
+// deadline, that of all attempts, or that of its first heartbeat after the beginning.
+func (a *activities) timeLimit(t *msg.Task) time.Duration {
+	most := forever
+	if t.Timeout > 0 {
+		most = t.Timeout
+	}
+	if t.Heartbeat > 0 {
+		most = min(most, t.Heartbeat)
+	}
+	if t.Deadline > 0 {
+		most = min(most, time.Duration(t.Deadline-a.group.now()))
+	}
+	return max(most, 0)
+}
+
+// forever is the limit of an attempt without a deadline.
+const forever = time.Duration(1<<63 - 1)
+
+// result describes the outcome of an attempt.
+func result(o *msg.TaskOutcome) string {
+	switch {
+	case o.Err == nil:
+		return "done"
+	case o.Retryable:
+		return o.Err.Error() + " (retryable)"
+	}
+	return o.Err.Error()
+}
+
+// interrupt silences the attempt of a task, if there is one.
+func (a *activities) interrupt(r *msg.TaskRun) {
+	if one := a.current[r.ID()]; one != nil {
+		one.silent = true
+		delete(a.current, r.ID())
+		if one.code != nil {
+			one.code.interrupt()
+		}
+	}
+}

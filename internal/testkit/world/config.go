@@ -1,0 +1,108 @@
+package world
+
+import (
+	"io"
+	"time"
+
+	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/engine"
+	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/testkit/world/explore"
+	"github.com/holdfast-io/holdfast/internal/testkit/world/fault"
+)
+
+// Config configures a World. Only Program is required.
+type Config struct {
+	Seed       uint64
+	Program    program.Program
+	Upgrades   []program.Program // later versions, deployed one after the other
+	Partitions int               // default 4
+	Loops      int               // default 2
+	Executors  int               // default 3
+	Limits     engine.Limits
+	Memory     bool // use the host in memory, not a simulated disk: faster, without most faults of disks
+
+	// Nodes is the number of machines of a cluster; 0: one node alone, on its disk. Groups is
+	// the number of its log groups; default Partitions.
+	Nodes, Groups int
+	// NewProgram returns a copy of Program (0) or of an upgrade (from 1) that shares no memory
+	// with others. A cluster requires it.
+	NewProgram func(version int) program.Program
+
+	// DiskBytes is the size of the simulated disk; 0: no bound.
+	DiskBytes int64
+
+	// Rates are the probabilities of the faults, each time that they could happen.
+	Rates fault.Rates
+	// Only lists the faults that happen if Scheduled is set; Rates do not count then.
+	Only      []fault.Fault
+	Scheduled bool
+
+	// Steps ends the world after so many events, with faults up to the end, and
+	// without checks of liveness; 0: the world runs until everything has ended.
+	Steps int
+	// Calm is the time at which faults end, if clients have not ended before;
+	// default FaultsMax.
+	Calm time.Duration
+	// Bound is how long everything may take to end after the last fault; default
+	// 15 min.
+	Bound time.Duration
+	// Patience is how long the world waits for the checks of Eventually once
+	// everything has ended; default a day.
+	Patience time.Duration
+	// Operations bounds how often More returns true; 0: no bound.
+	Operations int
+
+	// Blind turns off the checks that look into the node, so that only clients find
+	// violations.
+	Blind bool
+
+	script *explore.Script // picks the next event, for Explore; nil: the earliest is next
+
+	Trace io.Writer // gets a line for each thing that happens; nil: no trace
+}
+
+const (
+	// FaultsMax is the time at which faults end if clients go on: a day.
+	FaultsMax = 24 * time.Hour
+	// boundDefault is longer than a handler that was delayed and abandoned, the
+	// longest back-off, and a client that retries, together.
+	boundDefault = 15 * time.Minute
+	// attemptsMax is more than the attempts that faults can use up, so that no input
+	// is given up because of them.
+	attemptsMax = 1_000_000
+)
+
+func (c Config) withDefaults() Config {
+	set(&c.Partitions, 4)
+	if set(&c.Groups, c.Partitions); c.Nodes == 0 {
+		c.Groups = 1
+	}
+	set(&c.Loops, 2)
+	c.Loops = min(c.Loops, c.Partitions)
+	set(&c.Executors, 3)
+	set(&c.Bound, boundDefault)
+	set(&c.Patience, 24*time.Hour)
+	set(&c.Calm, FaultsMax)
+	set(&c.Limits.AttemptsMax, attemptsMax)
+	return c
+}
+
+func (c *Config) identity() host.Identity {
+	return host.Identity{Partitions: c.Partitions, Groups: c.Groups}
+}
+
+// last returns the last version of the program.
+func (c *Config) last() program.Program {
+	if n := len(c.Upgrades); n > 0 {
+		return c.Upgrades[n-1]
+	}
+	return c.Program
+}
+
+func set[T comparable](field *T, value T) {
+	var zero T
+	if *field == zero {
+		*field = value
+	}
+}

@@ -1,0 +1,30 @@
+package world_test
+
+import (
+	"testing"
+
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
+	"github.com/holdfast-io/holdfast/internal/testkit/world/fault"
+)
+
+// TestSmallDiskIsEnough runs worlds that write more than their disk holds. Only the
+// shortage causes checkpoints. The process does not die, as each start needs room, which
+// is little on a real disk and much on this one.
+func TestSmallDiskIsEnough(t *testing.T) {
+	for seed := uint64(1); seed <= uint64(fulltest.Count(1, 4)); seed++ {
+		c, clients, operations := sorts(seed)
+		c.Memory, c.DiskBytes = false, smallDisk
+		for _, kind := range []fault.Kind{
+			fault.Checkpoint, fault.Flush, fault.Crash, fault.PowerCut, fault.Relapse,
+			fault.TornDisk, fault.TornPower, fault.Sync, fault.Upgrade, fault.FullDisk,
+		} {
+			c.Rates[kind] = 0
+		}
+		if result := run(c, clients, 8*operations); result.Violation != "" {
+			t.Errorf("seed %d: %s", seed, result.Violation)
+		}
+	}
+}
+
+// smallDisk has room for several checkpoints of such a world, but not for its whole log.
+const smallDisk = 1500 << 10

@@ -1,0 +1,64 @@
+package world
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/base/invariant"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/testkit/world/standstill"
+)
+
+const (
+	// blockedAfter is how long a handler, a workflow or a check may block.
+	blockedAfter = time.Second
+	// blockedOutside is how long an activity or a client may block: it may wait
+	// for something real.
+	blockedOutside = 10 * time.Second
+)
+
+// work is the code of the program or its test that runs now; one field is set.
+type work struct {
+	turn   *msg.Turn
+	client *Client
+	check  string
+}
+
+// setWorking sets the work that runs now, and returns the one before.
+func (w *World) setWorking(now *work) (before *work) { return w.working.Swap(now) }
+
+func (k *work) String() string {
+	switch {
+	case k.turn != nil && k.turn.Mode == msg.ModeWorkflow:
+		return "workflow " + k.turn.Message.Target.String()
+	case k.turn != nil:
+		return handlerOf(k.turn)
+	case k.client != nil:
+		return k.client.Name
+	}
+	return fmt.Sprintf("the check %q", k.check)
+}
+
+// Patience implements standstill.Work.
+func (k *work) Patience() time.Duration {
+	if k.client != nil {
+		return blockedOutside
+	}
+	return blockedAfter
+}
+
+// guarded runs a world. If the world blocks, it returns a violation.
+func (w *World) guarded(run func() Result) Result {
+	var result Result
+	violation := standstill.Guard(func() { result = run() }, func() standstill.Work {
+		if k := w.working.Load(); k != nil {
+			return k
+		}
+		return nil
+	})
+	if violation == "" {
+		return result
+	}
+	invariant.Buggify(nil)
+	return Result{Violation: violation, Checker: ByStandstill, Faults: w.faults.Done(), Virtual: w.clock}
+}

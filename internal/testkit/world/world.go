@@ -1,0 +1,440 @@
+package world
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"runtime/debug"
+	"sync/atomic"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/base/invariant"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/testkit/world/agenda"
+	"github.com/holdfast-io/holdfast/internal/testkit/world/datacenter"
+	"github.com/holdfast-io/holdfast/internal/testkit/world/fault"
+	"github.com/holdfast-io/holdfast/internal/testkit/world/trace"
+)
+
+// beginning is when virtual time begins: 2026-01-01 in UTC.
+const beginning = msg.Time(1_767_225_600 * 1_000_000_000)
+
+// World is a simulated world. One goroutine makes it, adds clients and checks, and runs
+// it once.
+type World struct {
+	config   Config
+	agenda   agenda.Agenda[*life]
+	clock    time.Duration // since the beginning; never goes back
+	skew     time.Duration // of the clock of a node that is alone, or of the database
+	skewMax  time.Duration
+	drift    float64          // 0.1: the clock of the node goes a tenth too fast
+	cuts     [2]time.Duration // when the network works again, by direction
+	random   *rand.Rand       // for durations without faults
+	faults   *fault.Source
+	storage  storage                // of a process that is alone; nil in a cluster
+	center   *datacenter.Datacenter // of a cluster, or nil
+	program  program.Program        // the current version
+	machines []*machine
+	exiting  bool // the running code has called Exit
+	watch    watch
+	upgrades int     // versions that were deployed after the first
+	rewinds  int     // failovers that have lost commits
+	twins    []*twin // by partition
+	clients  []*Client
+	guests   uint64  // so far
+	calls    []*call // in progress, oldest first
+	checks   []check // of Always and AlwaysRead
+	hopes    []check // of Eventually
+	ends     []check // of Finally
+	calm     bool    // there are no more faults
+	begun    bool
+	checking string // name of the running check; empty: none
+	working  atomic.Pointer[work]
+	trace    trace.Writer
+	result   Result
+}
+
+// Result is the result of a world.
+type Result struct {
+	Violation  string  // empty: none
+	Checker    Checker // of the violation
+	Faults     []fault.Fault
+	CrashPoint int // events before which the process could have crashed
+	Crashes    int
+	Starts     int
+	Events     int
+	Records    int
+	Split      int // records that are larger than a frame
+	Accepted   int // messages that had to wait in an inbox
+	Attempts   int // inputs with more than one attempt
+	Deleted    int // entities
+	Requests   int
+	Answers    int
+	Published  int // checkpoints
+	Rebuilt    int // partitions that were compared after a start
+	Operations int // calls of More that returned true
+	Moved      int // log groups that a living node has handed over
+	Buried     int // nodes that were declared dead
+	Virtual    time.Duration
+	Neglect    time.Duration // see measureNeglect
+}
+
+// check is a claim of a test: holds returns an error if the claim is broken.
+type check struct {
+	name   string
+	holds  func(State) error
+	reader bool // it sees only what a read would see
+	owed   bool // its last run ended where a read would wait
+}
+
+// New returns a world. Its nodes start with Run.
+func New(c Config) *World {
+	c = c.withDefaults()
+	w := &World{config: c, program: c.Program, random: rand.New(rand.NewPCG(c.Seed, 1)), trace: trace.Writer{To: c.Trace}}
+	w.faults = fault.NewSource(c.Seed, c.Rates, c.Scheduled, c.Only)
+	if c.Nodes > 0 {
+		w.center = newDatacenter(w)
+	} else {
+		w.storage = newStorage(w)
+	}
+	for n := range max(c.Nodes, 1) {
+		w.machines = append(w.machines, &machine{world: w, shown: time.Duration(1 + w.newRandom(uint64(n), 1<<39).Int64N(int64(jumpMax)))})
+	}
+	w.watch.init(w)
+	return w
+}
+
+// Always adds a check that runs each time that records have become durable.
+func (w *World) Always(name string, holds func(State) error) {
+	w.checks = append(w.checks, check{name: name, holds: holds})
+}
+
+// AlwaysRead is Always for a check that sees only what a read would see. Where a read
+// would have to wait, because an event is being applied or a workflow has locked an
+// entity, the check ends, and runs again when one of these has ended.
+func (w *World) AlwaysRead(name string, holds func(State) error) {
+	w.checks = append(w.checks, check{name: name, holds: holds, reader: true})
+}
+
+// Finally adds a check that runs when every client, request and workflow has ended.
+func (w *World) Finally(name string, holds func(State) error) {
+	w.ends = append(w.ends, check{name: name, holds: holds})
+}
+
+// Eventually adds a check that has to hold some time after the last fault. The world
+// goes on until it holds, but not longer than Config.Patience.
+func (w *World) Eventually(name string, holds func(State) error) {
+	w.hopes = append(w.hopes, check{name: name, holds: holds})
+}
+
+// Clock returns the virtual time since the beginning.
+func (w *World) Clock() time.Duration { return w.clock }
+
+// TakeTraffic returns the work of a cluster's network and database since the last call.
+func (w *World) TakeTraffic() (t datacenter.Traffic) {
+	t, w.center.Traffic = w.center.Traffic, t
+	return t
+}
+
+// now returns the time on the clock of a node that is alone, or of the database.
+func (w *World) now() msg.Time { return beginning.Add(w.clock + w.skew) }
+
+// Now returns the true virtual time.
+func (w *World) Now() time.Time { return beginning.Add(w.clock).Std() }
+
+// Fail ends the run with a violation. Clients and checks may call it.
+func (w *World) Fail(format string, args ...any) { w.fail(ByClient, format, args...) }
+
+// Run runs the world until everything has ended, or up to the first violation. Code
+// that blocks in real time is a violation, too: Run leaves its goroutine behind.
+func (w *World) Run() Result { return w.guarded(w.run) }
+
+func (w *World) run() (result Result) {
+	invariant.Buggify(func(s invariant.Site) bool {
+		if !w.faults.Happen(fault.Buggify) {
+			return false
+		}
+		w.trace.Line(w.clock, "fault: %v", s)
+		return true
+	})
+	defer func() {
+		invariant.Buggify(nil)
+		w.stopClients()
+		evictWorkflows(w.program)
+		result = w.result
+		result.Faults, result.Virtual = w.faults.Done(), w.clock
+		result.CrashPoint = w.faults.Could(fault.Crash)
+	}()
+	w.catch(w.live)
+	return w.result
+}
+
+// catch runs a function and notes the violation that ends it.
+func (w *World) catch(run func()) {
+	defer func() {
+		switch r := recover().(type) {
+		case nil:
+			return
+		case violation:
+			w.result.Checker, w.result.Violation = r.checker, r.text
+		default:
+			w.result.Checker, w.result.Violation = ByInvariant, fmt.Sprintf("%v\n%s", r, debug.Stack())
+		}
+		w.trace.Line(w.clock, "VIOLATION %s", w.result.Violation)
+	}()
+	run()
+}
+
+// live runs the world from its beginning to its end.
+func (w *World) live() {
+	w.begun = true
+	for _, m := range w.machines {
+		m.start()
+	}
+	for _, c := range w.clients {
+		w.after(w.brief(time.Millisecond), nil, c.resume)
+	}
+	if w.config.Steps > 0 {
+		w.liveWithFaults()
+		return
+	}
+	for w.clock < w.config.Calm && !w.clientsDone() {
+		w.step()
+	}
+	w.endFaults()
+	w.comeToRest()
+	w.checkFinally()
+	w.restartInOrder()
+	w.checkFinally()
+}
+
+// comeToRest runs the world until everything has ended and the checks of Eventually
+// hold. Reminders and messages for a later time count as ended: only the checks of
+// Eventually wait for them.
+func (w *World) comeToRest() {
+	busy, hopesEnd := w.clock, time.Duration(0)
+	for rested := false; ; w.step() {
+		if rested || w.someSleep() {
+			busy = w.clock
+		}
+		if rested = w.atRest(); rested && w.hopesHold() {
+			return
+		}
+		if rested && hopesEnd == 0 {
+			hopesEnd = w.clock + w.config.Patience
+		}
+		if w.clock > busy+w.config.Bound || hopesEnd > 0 && w.clock > hopesEnd {
+			w.fail(ByLiveness, "something has not ended %v after the last fault: %s", w.config.Bound, w.unfinished())
+		}
+		if rested && w.center != nil { // beats alone change no check
+			events, end := w.result.Events, w.clock+w.config.Bound/2
+			w.stepUntil(func() bool { return w.result.Events > events || w.clock > end })
+		}
+	}
+}
+
+// liveWithFaults runs Config.Steps events, with faults up to the end. Then it starts the
+// process once more, which checks that every durable record is there.
+func (w *World) liveWithFaults() {
+	for w.result.Events < w.config.Steps {
+		w.step()
+	}
+	w.endFaults()
+	w.crashAll(fault.PowerCut)
+	w.stepUntil(w.Settled)
+}
+
+// eventsMax bounds the events of a world, whose virtual time may stop: a thousand times
+// the events of an ordinary one.
+const eventsMax = 5_000_000
+
+// step runs the next event.
+func (w *World) step() {
+	at := 0
+	if w.config.script != nil {
+		if at = w.choose(); at < 0 {
+			w.crashAll(fault.PowerCut)
+			return
+		}
+	}
+	e, ok := w.agenda.Take(at)
+	if !ok {
+		w.fail(ByLiveness, "no event is planned, but the world has not ended: %s", w.unfinished())
+	}
+	w.advance(e.At)
+	if w.result.Events > eventsMax {
+		w.fail(ByLiveness, "the world has not ended after %d events: %s", eventsMax, w.unfinished())
+	}
+	if e.Owner == nil {
+		e.Do()
+		w.afterEvent()
+		return
+	}
+	if !e.Owner.lasts() {
+		return
+	}
+	if w.clock < e.Owner.process.paused {
+		e.At = e.Owner.process.paused
+		w.agenda.Put(e)
+		return
+	}
+	if !e.Owner.uncounted {
+		if w.result.Events++; w.processFaults(e.Owner.process) {
+			return
+		}
+	}
+	e.Do()
+	w.afterEvent()
+}
+
+// advance moves the clocks.
+func (w *World) advance(to time.Duration) {
+	if to <= w.clock {
+		return
+	}
+	if to >= clockMax {
+		w.fail(ByLiveness, "the next event is 230 or more years after the beginning, where the clock ends: %s", w.unfinished())
+	}
+	w.skew += time.Duration(w.drift * float64(to-w.clock))
+	w.skewMax = max(w.skewMax, w.skew)
+	w.clock = to
+}
+
+// afterEvent ends the process if it has died in the event.
+func (w *World) afterEvent() {
+	if w.doomed() {
+		w.crashAll(w.storage.doom())
+	}
+}
+
+// processFaults makes the faults happen that can happen before any event of the process.
+// It reports whether the process has died.
+func (w *World) processFaults(p *process) (died bool) {
+	if w.faults.Happen(fault.ClockJump) {
+		w.jumpClock()
+		p.clockChanged()
+	}
+	if w.faults.Happen(fault.Drift) {
+		w.driftClock(p.machine)
+	}
+	if w.faults.Happen(fault.Pause) {
+		pause := w.faults.Time(pauseMax)
+		p.paused = w.clock + pause
+		w.trace.Line(w.clock, "fault: the process pauses for %v", pause)
+		if n := p.node; n != nil {
+			n.line("pauses")
+			n.mesh.Pause(pause)
+			n.session.Hinder(pause)
+		}
+	}
+	if p.node != nil {
+		p.node.disturb()
+	}
+	if w.faults.Happen(fault.Checkpoint) {
+		p.tellAny(inputCheckpoint)
+	}
+	if w.faults.Happen(fault.Flush) {
+		p.tellAny(inputFlush)
+	}
+	switch {
+	case w.faults.Happen(fault.Crash):
+		p.machine.crash(fault.Crash)
+	case w.faults.Happen(fault.PowerCut):
+		p.machine.crash(fault.PowerCut)
+	case w.faults.Happen(fault.Relapse):
+		p.machine.crash(fault.Relapse)
+	case w.upgrades < len(w.config.Upgrades) && w.faults.Happen(fault.Upgrade):
+		w.crashAll(fault.Upgrade)
+		w.program = w.config.Upgrades[w.upgrades]
+		w.upgrades++
+	default:
+		return false
+	}
+	return true
+}
+
+// jumpMax bounds the jumps of the node's clock: longer ones find no other bugs.
+const jumpMax = time.Hour
+
+// jumpClock sets the node's clock forwards or backwards.
+func (w *World) jumpClock() {
+	details := w.faults.Details()
+	by := time.Duration(details.Int64N(int64(10 * time.Second)))
+	if details.IntN(4) == 0 {
+		by = time.Duration(details.Int64N(int64(jumpMax)))
+	}
+	if details.IntN(2) == 0 {
+		by = -min(by, 10*time.Second)
+	}
+	w.skew += by
+	w.skewMax = max(w.skewMax, w.skew)
+	w.trace.Line(w.clock, "fault: the clock jumps by %v", by)
+}
+
+const (
+	driftMax = 0.5              // clocks go up to 1.5 times as fast, or half as fast
+	driftFor = 20 * time.Second // bounds the time of a drift
+	pauseMax = 2 * time.Minute  // bounds a pause; longer than the timeouts of clients
+
+	// nodeDriftMax keeps the rates of two nodes within the quarter that leases need: 1.11 / 0.89.
+	nodeDriftMax = 0.11
+)
+
+// driftClock makes the node's clock go too fast or too slowly for a while.
+func (w *World) driftClock(m *machine) {
+	details := w.faults.Details()
+	if w.center != nil {
+		m.setDrift(nodeDriftMax * (2*details.Float64() - 1))
+		m.process.node.line("has a clock that drifts by %.3f from now on", m.drift)
+		return
+	}
+	w.drift = driftMax * (2*details.Float64() - 1)
+	w.trace.Line(w.clock, "fault: the clock drifts by %.3f", w.drift)
+	w.after(time.Duration(details.Int64N(int64(driftFor))), nil, func() { w.drift = 0 })
+}
+
+// endFaults ends all faults. It sets the node's clock to its largest lead, so that the
+// clock does not go back.
+func (w *World) endFaults() {
+	w.calm = true
+	w.faults.End()
+	w.trace.Line(w.clock, "no more faults")
+	if w.center != nil {
+		w.center.Heal()
+	} else {
+		w.storage.heal()
+	}
+	w.skew, w.drift, w.cuts = w.skewMax, 0, [2]time.Duration{}
+	for _, m := range w.machines {
+		m.setDrift(0)
+	}
+	for p := range w.processes {
+		p.clockChanged()
+	}
+}
+
+// after plans an event. If l is not nil, the event is dropped when that life is over.
+func (w *World) after(d time.Duration, l *life, do func()) { w.agenda.Plan(w.clockAfter(d), l, do) }
+
+// clockMax bounds the world's clock: 230 years, which leaves the clocks of its machines room to
+// be ahead before msg.Never.
+const clockMax = 230 * 365 * 24 * time.Hour
+
+// clockAfter returns the time of the world's clock after d, and at most clockMax.
+func (w *World) clockAfter(d time.Duration) time.Duration { return w.clock + min(d, clockMax-w.clock) }
+
+// brief returns a random time of at most a bound, and mostly much less.
+func (w *World) brief(most time.Duration) time.Duration {
+	d := w.random.Int64N(int64(most)) + 1
+	return time.Duration(d >> w.random.IntN(5))
+}
+
+// More reports whether a client may do another operation, and counts it. Clients that
+// call it let Shrink leave out operations.
+func (w *World) More() bool {
+	if w.config.Operations > 0 && w.result.Operations >= w.config.Operations {
+		return false
+	}
+	w.result.Operations++
+	return true
+}
