@@ -1,4 +1,4 @@
-package holdfast_test
+package service_test
 
 import (
 	"errors"

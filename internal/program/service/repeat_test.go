@@ -1,4 +1,4 @@
-package holdfast_test
+package service_test
 
 // Goal: a repeated request is the same request through every door, and a run keeps what was asked
 // of it. Method: a server, with the clients in the process and over HTTP.
