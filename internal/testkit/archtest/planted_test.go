@@ -128,10 +128,12 @@ var planted = map[string][]plant{
 		{"a long text", one("adder/x.go", "package adder\nvar err = errors.New(\"a b c d e f g h i j k l m n o\")\n"), "15 words"},
 		{"a long text after a colon", one("adder/x.go", "package adder\nvar err = errors.New(\"a: b c d e f g h i j k l m n o\")\n"), ""},
 	},
-	"packages import strictly lower layers": {
-		{"an engine that imports the layer above", importing("internal/engine/x.go", "engine", "internal/engine/partition"), "(layer 3) imports internal/engine/partition (layer 4)"},
-		{"an engine that imports its own layer", importing("internal/engine/x.go", "engine", "internal/program"), "(layer 3) imports internal/program (layer 3)"},
-		{"a server that imports the command line", importing("server/x.go", "server", "internal/cli"), "imports internal/cli (layer 9)"},
+	"packages import their own directory and lower ones": {
+		{"an engine that imports the layer above", importing("internal/engine/x.go", "engine", "internal/program"), "imports internal/program, which is above it"},
+		{"a table of the engine that imports the store", importing("internal/engine/lock/x.go", "lock", "internal/store/recovery"), "above it"},
+		{"a node that imports the API", importing("internal/node/x.go", "node", "internal/api/httpapi"), "above it"},
+		{"a program that imports the root", importing("internal/program/x.go", "program", ""), "above it"},
+		{"a server that imports the command line", importing("server/x.go", "server", "internal/cli"), "imports internal/cli, which is above it"},
 		{"two examples that know each other", importing("examples/bank/x.go", "main", "examples/counter/counter"), "imports examples/counter/counter"},
 		{"a package without a layer", importing("internal/util/x.go", "util"), "not in the table"},
 		{"an import of a package without a layer", importing("server/x.go", "server", "internal/util"), "not in the table"},
