@@ -42,7 +42,7 @@ func (o CodecOption) addTo(a *service.App)         { a.Codecs = append(a.Codecs,
 
 // EncryptingCodec returns a codec that encrypts with AES-256-GCM. Keys is the content of a file of the
 // command "holdfast key": lines with an id and 32 bytes in base64. The last key encrypts, and all
-// decrypt. See docs/guide/encryption.md.
+// decrypt. See docs/guide/how-to/encryption.md.
 func EncryptingCodec(keys []byte) (Codec, error) {
 	ring, err := keyring.Parse(keys)
 	if err != nil {

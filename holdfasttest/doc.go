@@ -6,7 +6,7 @@
 //
 // [Run] simulates an app with its server, disk and clients, and injects faults. Each
 // world depends only on a seed, so that a failure can be repeated. [Histories] runs
-// recorded workflows again with the code of the app. See docs/guide/testing.md.
+// recorded workflows again with the code of the app. See docs/guide/how-to/testing.md.
 //
 // Invariants:
 //

@@ -11,5 +11,5 @@
 //  4. One pass over a table shows each partition at one moment, and does not stop it.
 //
 // SQLite has one limit of memory for a process. While a query runs, it also covers other databases
-// that the program has opened with modernc.org/sqlite. The guide is docs/guide/query.md.
+// that the program has opened with modernc.org/sqlite. The guide is docs/guide/how-to/query.md.
 package query

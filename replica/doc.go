@@ -1,6 +1,6 @@
 // Package replica is for writing replicated mechanisms as plain Go. A component is a struct with
 // a constructor, which opens links, timers and stores with a Context. The same component runs in
-// a simulator (package sim) and over TCP (package live). See docs/guide/replica.md.
+// a simulator (package sim) and over TCP (package live). See docs/replica/README.md.
 //
 // Invariants:
 //

@@ -21,7 +21,7 @@ const ListenOff = "off"
 
 // Access configures TLS, logins and the audit log. The zero value lets every caller do everything,
 // and is valid only on a loopback address. Files are read again when they change. See
-// docs/guide/access.md.
+// docs/guide/how-to/access.md.
 type Access struct {
 	// TLSCert and TLSKey are the files with the certificate chain and its key, in PEM.
 	TLSCert, TLSKey string

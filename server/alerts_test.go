@@ -80,7 +80,7 @@ func monitoringFile(t *testing.T, name string) (path, text string) {
 
 func TestEachAlertHasACaseAndARowInTheGuide(t *testing.T) {
 	_, rules := monitoringFile(t, "alerts.yaml")
-	_, guide := monitoringFile(t, "../../docs/guide/observing.md")
+	_, guide := monitoringFile(t, "../../docs/guide/how-to/observing.md")
 	fired := map[string]bool{}
 	for _, c := range alertCases {
 		fired[c.fires] = true

@@ -33,7 +33,7 @@ func exported(t *testing.T) (names []string) {
 // TestGuideNamesEveryMetric checks that the table in the guide for operators has each metric
 // once, with a description.
 func TestGuideNamesEveryMetric(t *testing.T) {
-	const file = "../docs/guide/operating.md"
+	const file = "../docs/guide/how-to/operating.md"
 	guide, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
@@ -63,7 +63,7 @@ func TestGuideNamesEveryMetric(t *testing.T) {
 
 // TestGuideHasTheDefaults compares the numbers in the guide with the constants.
 func TestGuideHasTheDefaults(t *testing.T) {
-	guide, err := os.ReadFile("../docs/guide/operating.md")
+	guide, err := os.ReadFile("../docs/guide/how-to/operating.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -25,7 +25,7 @@ import (
 const transferUsage = "cluster (import [--groups G] | export) --cluster URL --data DIR [--partitions N] [--json]"
 
 // Transfer moves the data of stopped servers from a data directory to a new cluster, or back. It
-// is the command "cluster import" or "cluster export". See docs/guide/moving.md.
+// is the command "cluster import" or "cluster export". See docs/guide/how-to/moving.md.
 type Transfer struct {
 	Export         bool   // move from the cluster to the directory
 	Cluster        string // as in Config

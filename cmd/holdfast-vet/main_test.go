@@ -154,7 +154,7 @@ func main() { holdfast.NewWorkflow[Order, string]("ship").Handle(shipping) }
 `
 
 func TestTheGuideShowsWhatTheToolSays(t *testing.T) {
-	guide, err := os.ReadFile(filepath.Join(repository, "docs", "guide", "vet.md"))
+	guide, err := os.ReadFile(filepath.Join(repository, "docs", "guide", "how-to", "vet.md"))
 	if err != nil {
 		t.Fatal(err)
 	}

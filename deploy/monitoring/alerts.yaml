@@ -1,4 +1,4 @@
-# Alerting rules for Prometheus, which must scrape at least once a minute. See docs/guide/observing.md.
+# Alerting rules for Prometheus, which must scrape at least once a minute. See docs/guide/how-to/observing.md.
 # Each alert has a case in server/alerts_test.go.
 groups:
   - name: holdfast

@@ -1,5 +1,5 @@
 // Broadcast is a reliable broadcast: the nodes that stay up deliver the same messages, even if
-// the sender crashes. See docs/guide/replica.md.
+// the sender crashes. See docs/replica/README.md.
 package main
 
 import (

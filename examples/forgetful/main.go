@@ -1,5 +1,5 @@
 // Forgetful is a broadcast with a bug: unlike examples/broadcast, it passes no message on. Its
-// commands sim and explore show the consequence. See docs/guide/replica.md.
+// commands sim and explore show the consequence. See docs/replica/README.md.
 package main
 
 import (

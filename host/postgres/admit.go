@@ -68,7 +68,7 @@ const insufficientPrivilege, noUsableSchema = "42501", "3F000"
 // advise adds the remedy to an error for missing rights.
 func (c *Cluster) advise(err error) error {
 	if errors.Is(err, errDenied) || hasCode(err, insufficientPrivilege) || hasCode(err, noUsableSchema) {
-		return fmt.Errorf("role %s lacks rights: %w; make it the owner of schema %s and its tables, and grant the rights in docs/guide/postgresql.md",
+		return fmt.Errorf("role %s lacks rights: %w; make it the owner of schema %s and its tables, and grant the rights in docs/guide/how-to/postgresql.md",
 			c.target.user, err, c.target.schema)
 	}
 	return err

@@ -13,7 +13,7 @@ import (
 type Config struct {
 	// URL is the address of the database in a form of libpq, such as postgres://holdfast@db1,db2/prod.
 	// The parameter schema allows several clusters in one database, and connections bounds those of
-	// this node. docs/guide/postgresql.md lists the others.
+	// this node. docs/guide/how-to/postgresql.md lists the others.
 	URL string
 
 	// Partitions and Groups count when the first node creates the tables; default 64 and 16.

@@ -15,7 +15,7 @@ import (
 )
 
 // otherNumbers is the advice for a node that wants other partitions or log groups.
-const otherNumbers = "leave the number out, or change it with cluster export and import (docs/guide/moving.md)"
+const otherNumbers = "leave the number out, or change it with cluster export and import (docs/guide/how-to/moving.md)"
 
 // Site is the database of a cluster as the source or the target of a transfer. It is not a node.
 type Site struct {

@@ -165,7 +165,7 @@ func TestConsoleNeedsTheRoleOperate(t *testing.T) {
 
 func TestEachTableAndEachQueryOfTheGuideHasRows(t *testing.T) {
 	t.Parallel()
-	s, guide := serve(t, query.SQL()).troubled(), string(must(os.ReadFile("../../../docs/guide/query.md")))
+	s, guide := serve(t, query.SQL()).troubled(), string(must(os.ReadFile("../../../docs/guide/how-to/query.md")))
 	queries := regexp.MustCompile(`(?m)^SELECT .*;`).FindAllString(guide, -1)
 	for _, table := range regexp.MustCompile("(?m)^\\| `(\\w+)` \\|.*\\| (.*) \\|$").FindAllStringSubmatch(guide, -1) {
 		queries = append(queries, "SELECT "+table[2]+" FROM "+table[1])

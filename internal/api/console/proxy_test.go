@@ -108,7 +108,7 @@ func startNginx(t *testing.T, address string) string {
 	defer listener.Close()
 	port := must(listener.(*net.TCPListener).File())
 	defer port.Close()
-	guide := regexp.MustCompile("(?s)For nginx:\n\n```text\n(.*?)```").FindSubmatch(must(os.ReadFile("../../../docs/guide/console.md")))[1]
+	guide := regexp.MustCompile("(?s)For nginx:\n\n```text\n(.*?)```").FindSubmatch(must(os.ReadFile("../../../docs/guide/how-to/console.md")))[1]
 	config := "daemon off; pid pid; error_log stderr; events {} http { access_log off;" +
 		"client_body_temp_path tmp; proxy_temp_path tmp; fastcgi_temp_path tmp; uwsgi_temp_path tmp; scgi_temp_path tmp;"
 	config += fmt.Sprintf("server { listen %s;\n%s}}", listener.Addr(), strings.ReplaceAll(string(guide), "127.0.0.1:7070", address))

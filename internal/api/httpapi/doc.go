@@ -1,7 +1,7 @@
 // Package httpapi is the HTTP interface of Holdfast: JSON over HTTP/1.1 and h2c.
 //
 // A Handler translates HTTP requests into requests for a Door, and replies into HTTP
-// answers. The guide (docs/guide/http.md) lists the routes.
+// answers. The guide (docs/guide/reference/http.md) lists the routes.
 //
 // Invariants:
 //

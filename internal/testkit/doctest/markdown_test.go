@@ -1,6 +1,7 @@
 package doctest
 
 import (
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -69,12 +70,12 @@ func documents(t *testing.T) []block {
 	t.Helper()
 	root := moduleRoot(t)
 	names := []string{"README.md", "CONTRIBUTING.md", "AGENTS.md"}
-	guides, err := filepath.Glob(filepath.Join(root, "docs", "guide", "*.md"))
-	if err != nil || len(guides) == 0 {
-		t.Fatalf("no guides below docs/guide: %v", err)
-	}
-	for _, guide := range guides {
-		names = append(names, "docs/guide/"+filepath.Base(guide))
+	for _, pattern := range []string{"docs/guide/*.md", "docs/guide/*/*.md", "docs/kar/*.md", "docs/cloudstate/*.md", "docs/replica/*.md"} {
+		pages, err := fs.Glob(os.DirFS(root), pattern)
+		if err != nil || len(pages) == 0 {
+			t.Fatalf("no page matches %s: %v", pattern, err)
+		}
+		names = append(names, pages...)
 	}
 	var list []block
 	for _, name := range names {

@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-const replicaGuide = "docs/guide/replica.md"
+const replicaGuide = "docs/replica/README.md"
 
 // contents returns the text of the files of the module that match a pattern.
 func contents(t *testing.T, pattern string) (all string) {
@@ -52,7 +52,7 @@ func TestBroadcastBreaksAsTheGuideShows(t *testing.T) {
 		{output(t, "./examples/broadcast", "sim"), "no violation; faults: Stops = 1\n<nil>"},
 		{output(t, broken, "explore"), shown["text"][1] + "exit status 1"},
 		{output(t, broken, "sim"), shown["text"][2] + "exit status 1"},
-		{output(t, broken, "draw", "--explore"), contents(t, "docs/guide/replica-broadcast.svg") + "<nil>"},
+		{output(t, broken, "draw", "--explore"), contents(t, "docs/replica/broadcast.svg") + "<nil>"},
 		{output(t, "./examples/forgetful", "explore"), strings.ReplaceAll(shown["text"][1], "Message{From:n3 Number:1 Text:hello}", "hello") + "exit status 1"},
 	} {
 		if !strings.Contains(c.got, c.want) {

@@ -7,7 +7,6 @@ import (
 	"go/token"
 	"os"
 	"os/exec"
-	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -49,7 +48,7 @@ func programs(list []block) ([]snippets, error) {
 			if clause == "" {
 				clause = "snippet"
 			}
-			base := strings.TrimSuffix(path.Base(b.document), ".md")
+			base := strings.ReplaceAll(strings.TrimSuffix(b.document, ".md"), "/", "_")
 			made = append(made, snippets{fmt.Sprintf("%s_%d", base, b.line), map[string]string{}})
 		}
 		text, err := complete(b, clause)

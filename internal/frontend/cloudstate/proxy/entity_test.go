@@ -23,7 +23,7 @@ import (
 	"github.com/holdfast-io/holdfast/server"
 )
 
-// Goal: the guarantees of docs/guide/cloudstate-guarantees.md. Method: a real server, proxies and the
+// Goal: the guarantees of docs/cloudstate/guarantees.md. Method: a real server, proxies and the
 // model in one process. Hooks change the messages of the model, and relays break connections.
 
 type (
