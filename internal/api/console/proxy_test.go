@@ -2,7 +2,9 @@ package console_test
 
 import (
 	"bufio"
+	"bytes"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -91,6 +93,13 @@ func (s *site) behindProxy() string {
 	proxy := httputil.NewSingleHostReverseProxy(must(url.Parse(s.url)))
 	mounted := httptest.NewServer(http.StripPrefix("/below", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		r.Header.Set("X-Forwarded-Prefix", "/below")
+		// The server closes the body when the response begins. If the proxy has not yet read its end,
+		// that cuts the response.
+		body, err := io.ReadAll(r.Body)
+		if err != nil {
+			return // the client has gone
+		}
+		r.Body = io.NopCloser(bytes.NewReader(body))
 		proxy.ServeHTTP(w, r)
 	})))
 	s.Cleanup(mounted.Close)

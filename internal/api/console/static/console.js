@@ -88,8 +88,9 @@
     if (!button?.matches('[data-asks]')) return;
     e.preventDefault();
     const answer = await fetch(button.formAction, { method: 'POST', body: new URLSearchParams(new FormData(e.target)) }).catch(() => null);
-    if (!answer) return status('The server cannot be reached.');
-    dialog.replaceChildren($('main > .sheet', parse(await answer.text())) ?? answer.statusText);
+    const html = await answer?.text().catch(() => undefined);
+    if (html === undefined) return status('The server cannot be reached.');
+    dialog.replaceChildren($('main > .sheet', parse(html)) ?? answer.statusText);
     $('[data-close]', dialog)?.addEventListener('click', (click) => { click.preventDefault(); dialog.close(); });
     dialog.onclose = () => button.focus();
     if (!dialog.open) dialog.showModal();
