@@ -6,7 +6,7 @@
 //
 // Invariants:
 //
-//  1. Each check but a Drill runs: only the number of its repetitions differs.
+//  1. Each check runs, unless it calls Drill or Slow: only the number of its repetitions differs.
 //
 //  2. -short takes precedence over HOLDFAST_FULL_TEST for counts, because the race detector
 //     makes each repetition ten times as slow.
@@ -41,6 +41,15 @@ func Drill(t testing.TB) {
 	t.Helper()
 	if os.Getenv(variable) != "1" {
 		t.Skipf("a drill in real time: %s=1 runs it, as .ci/run does", variable)
+	}
+}
+
+// Slow skips a test that is slow by nature, unless HOLDFAST_FULL_TEST is 1 or the flag -run selects
+// it. The reason continues "it", as in "runs the compiler".
+func Slow(t testing.TB, reason string) {
+	t.Helper()
+	if os.Getenv(variable) != "1" && flag.Lookup("test.run").Value.String() == "" {
+		t.Skipf("it %s: -run or %s=1 runs it, as .ci/run does", reason, variable)
 	}
 }
 
