@@ -37,7 +37,7 @@ func (s *Server) openFeed(data host.Host) (_ host.Host, end func()) {
 func (s *Server) backups() (*feed.Feed, http.Handler, *msg.Error) {
 	switch n := s.replica.Load(); {
 	case s.config.Cluster != "":
-		return nil, nil, msg.NotFound("a cluster has its data in PostgreSQL: back up the database (docs/guide/how-to/operating.md)")
+		return nil, nil, msg.NotFound("a cluster has its data in PostgreSQL: back up the database (docs/guide/how-to/operating-cluster.md)")
 	case s.config.Host != nil:
 		return nil, nil, msg.NotFound("this server has no data directory: back up the storage of its Config.Host")
 	case n != nil && n.term.Load() == nil:
