@@ -23,47 +23,11 @@ const errorCodesMax = 100
 // fast disk, to 13 s, which is more than most timeouts of callers.
 var latencySeconds = prometheus.ExponentialBuckets(50e-6, 2, 19)
 
-var operationNames = [msg.OperationCount]string{
-	msg.OperationCall:        "call",
-	msg.OperationSubmit:      "submit",
-	msg.OperationPeek:        "peek",
-	msg.OperationInspect:     "inspect",
-	msg.OperationExists:      "exists",
-	msg.OperationDelete:      "delete",
-	msg.OperationReminders:   "reminders",
-	msg.OperationList:        "list",
-	msg.OperationResult:      "result",
-	msg.OperationParked:      "parked",
-	msg.OperationResume:      "resume",
-	msg.OperationSkip:        "skip",
-	msg.OperationDeadLetters: "dead_letters",
-	msg.OperationRedeliver:   "redeliver",
-	msg.OperationDiscard:     "discard",
-	msg.OperationDescribe:    "describe",
-	msg.OperationHistory:     "history",
-	msg.OperationCancel:      "cancel",
-	msg.OperationTerminate:   "terminate",
-	msg.OperationPause:       "pause",
-	msg.OperationRestart:     "restart",
-	msg.OperationResolve:     "resolve",
-	msg.OperationRaise:       "raise",
-	msg.OperationSurvey:      "survey",
-	msg.OperationRetryStep:   "retry_step",
-	msg.OperationFailStep:    "fail_step",
-	msg.OperationWatch:       "watch",
-	msg.OperationDetails:     "details",
-	msg.OperationLocks:       "locks",
-	msg.OperationRelease:     "release",
-	msg.OperationPending:     "pending",
-	msg.OperationCheck:       "check",
-	msg.OperationAccept:      "accept",
-}
-
 // metrics has the metrics of a server. They are in a separate registry, so that their names
 // cannot conflict with those of the application.
 type metrics struct {
 	registry    *prometheus.Registry
-	requestTime [len(operationNames)]prometheus.Observer
+	requestTime [msg.OperationCount]prometheus.Observer
 	errors      codeCounter
 	httpTime    [httpapi.RouteCount]prometheus.Observer
 	http        statusCounter
@@ -96,8 +60,8 @@ func newMetrics() *metrics {
 		Name: "holdfast_http_requests_total",
 		Help: "HTTP requests by route and status. 499 means that the client has disconnected.",
 	}, []string{"route", "status"})
-	for operation, name := range operationNames {
-		m.requestTime[operation] = requestTime.WithLabelValues(name)
+	for operation := range msg.OperationCount {
+		m.requestTime[operation] = requestTime.WithLabelValues(operation.Name())
 	}
 	for route := range httpapi.RouteCount {
 		m.httpTime[route] = httpTime.WithLabelValues(route.String())

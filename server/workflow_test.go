@@ -459,16 +459,6 @@ func TestWaitingRequestsDoNotDelayAShutdown(t *testing.T) {
 	}
 }
 
-func TestEachOperationHasItsOwnNameInMetrics(t *testing.T) {
-	seen := map[string]bool{}
-	for operation, name := range operationNames {
-		if name == "" || seen[name] {
-			t.Errorf("operation %d has the name %q", operation, name)
-		}
-		seen[name] = true
-	}
-}
-
 func TestMetricsCountTheOperationsOfWorkflows(t *testing.T) {
 	s := serveApprovals(t, t.TempDir())
 	d := &door{t, s.Client().Conn()}

@@ -141,7 +141,7 @@ func (i Identity) IsZero() bool { return i.IdempotencyKey == "" && i.Session.IsZ
 // Operation is the type of a request.
 type Operation uint8
 
-// The operations.
+// The operations. Each has a row in the table of operation.go.
 const (
 	OperationCall        Operation = iota // run an update or a read and return its output
 	OperationSubmit                       // run an update later; the reply comes when the request is durable

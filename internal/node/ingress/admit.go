@@ -17,22 +17,18 @@ func (i *Ingress) admit(r *msg.Request) *msg.Error {
 	if err := i.checkReady(); err != nil {
 		return err
 	}
-	switch r.Operation {
-	case msg.OperationParked, msg.OperationDeadLetters, msg.OperationLocks, msg.OperationPending:
-		return nil
-	case msg.OperationSurvey:
+	switch r.Operation.Scope() {
+	case msg.ScopeAll, msg.ScopeSteps, msg.ScopeInvocation:
+		return i.checkRoomFor(r)
+	case msg.ScopeSurvey:
 		if r.Survey == nil || int(r.Survey.Partition) >= i.config.Partitions {
 			return msg.Invalid("the survey names none of the %d partitions", i.config.Partitions)
 		}
 		return nil
-	case msg.OperationRaise:
+	case msg.ScopeEvent:
 		return i.admitRaise(r)
-	case msg.OperationRelease:
+	case msg.ScopeLock:
 		return i.admitRelease(r)
-	case msg.OperationResult, msg.OperationDiscard:
-		return nil
-	case msg.OperationRedeliver:
-		return i.checkRoom()
 	}
 	if i.hasUnknownPlace(r) {
 		return checkKey(r)
@@ -41,7 +37,7 @@ func (i *Ingress) admit(r *msg.Request) *msg.Error {
 	if err != nil {
 		return err
 	}
-	if r.Operation == msg.OperationList {
+	if r.Operation.Scope() == msg.ScopeKind {
 		if r.Limit < 1 {
 			return msg.Invalid("the limit is %d, want at least 1", r.Limit)
 		}
@@ -65,8 +61,7 @@ func (i *Ingress) AdmitForwarded(r *msg.Request) *msg.Error {
 		return nil
 	}
 	served := i.kinds[r.Target.Kind]
-	calls := r.Operation == msg.OperationCall || r.Operation == msg.OperationSubmit || r.Operation == msg.OperationPeek
-	if served == nil || calls && served.handlers[r.Handler] == nil {
+	if served == nil || r.Operation.RunsHandler() && served.handlers[r.Handler] == nil {
 		return msg.Errorf(msg.CodeUnavailable,
 			"the node that owns %s has another version of the program, without %s: deploy the version to all nodes", r.Target, r.Handler)
 	}
@@ -95,7 +90,7 @@ func (i *Ingress) findKind(r *msg.Request) (*served, *msg.Error) {
 		return nil, msg.NotFound("unknown kind %q; kinds: %s", name, i.names(false))
 	case workflow && kind.kind.Form != msg.FormWorkflow:
 		return nil, msg.NotFound("%s is a kind of entities, not a workflow: use /v1/entities/%[1]s", name)
-	case !workflow && kind.kind.Form == msg.FormWorkflow && !isForBoth(r.Operation):
+	case !workflow && kind.kind.Form == msg.FormWorkflow && r.Operation.Scope() != msg.ScopeInstance:
 		return nil, msg.NotFound("%s is a workflow, not a kind of entities: use /v1/workflows/%[1]s", name)
 	}
 	return kind, nil
@@ -103,11 +98,8 @@ func (i *Ingress) findKind(r *msg.Request) (*served, *msg.Error) {
 
 // isForWorkflow reports whether the target of a request must be a workflow.
 func isForWorkflow(r *msg.Request) bool {
-	return r.Mode != 0 || r.Operation >= msg.OperationDescribe && r.Operation < msg.OperationRaise
+	return r.Mode != 0 || r.Operation.Scope() == msg.ScopeWorkflow
 }
-
-// isForBoth reports whether the target of an operation may be an entity or a workflow.
-func isForBoth(o msg.Operation) bool { return o == msg.OperationResume || o == msg.OperationSkip }
 
 // names lists the names of the workflows or of the kinds of entities, for errors.
 func (i *Ingress) names(workflows bool) string {
@@ -160,9 +152,8 @@ const delayMax = 100 * 365 * 24 * time.Hour
 
 // admitHandler returns an error if the kind cannot process the request.
 func (i *Ingress) admitHandler(kind *served, r *msg.Request) *msg.Error {
-	writes := false
-	switch r.Operation {
-	case msg.OperationCall, msg.OperationSubmit, msg.OperationPeek:
+	writes := r.Operation.NeedsRoom()
+	if r.Operation.RunsHandler() {
 		h := kind.handlers[r.Handler]
 		if h == nil || r.Mode != 0 && h.Mode != r.Mode {
 			return kind.unknownHandler(r)
@@ -175,8 +166,6 @@ func (i *Ingress) admitHandler(kind *served, r *msg.Request) *msg.Error {
 		if h.Input == nil && isNothing(r.Payload) {
 			r.Payload = msg.Payload{} // so that null, {} and an empty body are the same request
 		}
-	case msg.OperationDelete, msg.OperationRestart, msg.OperationResolve:
-		writes = true
 	}
 	if err := i.checkBody(r); err != nil {
 		return err
@@ -231,6 +220,14 @@ func (s *served) names(mode msg.Mode) string {
 
 // errSimulated is an error that only simulations return.
 var errSimulated = errors.New("simulated refusal")
+
+// checkRoomFor returns an error if the operation of a request is new work, and there is no room.
+func (i *Ingress) checkRoomFor(r *msg.Request) *msg.Error {
+	if !r.Operation.NeedsRoom() {
+		return nil
+	}
+	return i.checkRoom()
+}
 
 // checkRoom returns an error if there is no room for new work.
 func (i *Ingress) checkRoom() *msg.Error {

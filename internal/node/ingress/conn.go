@@ -177,15 +177,12 @@ func Changes(d program.Description) func(*msg.Request) bool {
 	reads := readsOf(d)
 	return func(r *msg.Request) bool {
 		switch r.Operation {
-		case msg.OperationDelete, msg.OperationRaise, msg.OperationCancel, msg.OperationTerminate, msg.OperationPause,
-			msg.OperationResume, msg.OperationRestart, msg.OperationResolve, msg.OperationFailStep:
-			return true
 		case msg.OperationSubmit:
 			return r.Mode != msg.ModeWorkflow || r.OnConflict != msg.ConflictAttach
 		case msg.OperationCall:
 			return r.Mode != msg.ModeQuery && !reads[handlerName{r.Target.Kind, r.Handler}]
 		}
-		return false
+		return r.Operation.NeedsIdentity()
 	}
 }
 

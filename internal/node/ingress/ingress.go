@@ -244,7 +244,7 @@ func (i *Ingress) SendHidden(r *msg.Request, w msg.Waiter) (abandon func()) {
 
 func (i *Ingress) admitHidden(r *msg.Request) *msg.Error {
 	err := i.checkReady()
-	if err == nil && r.Operation != msg.OperationList {
+	if err == nil && r.Operation.Scope() != msg.ScopeKind {
 		if err = checkKey(r); err == nil && i.changes(r) {
 			err = i.checkRoom()
 		}
@@ -264,19 +264,15 @@ func (i *Ingress) sendAdmitted(r *msg.Request, w msg.Waiter, refused *msg.Error)
 
 // isForAll reports whether a request is for all partitions.
 func (i *Ingress) isForAll(r *msg.Request) bool {
-	switch r.Operation {
-	case msg.OperationList, msg.OperationParked, msg.OperationDeadLetters, msg.OperationLocks:
-		return true
-	}
-	return i.hasUnknownPlace(r)
+	return r.Operation.IsList() || i.hasUnknownPlace(r)
 }
 
 // route sends an admitted request to its partition, or to all.
 func (i *Ingress) route(r *msg.Request, w msg.Waiter) []sent {
-	switch r.Operation {
-	case msg.OperationList:
+	switch r.Operation.Scope() {
+	case msg.ScopeKind:
 		return i.sendToAll(r, w, func(replies []msg.Reply) msg.Reply { return mergeKeys(replies, r.Limit) })
-	case msg.OperationParked, msg.OperationDeadLetters, msg.OperationLocks:
+	case msg.ScopeAll:
 		return i.sendToAll(r, w, func(replies []msg.Reply) msg.Reply { return mergePlaces(replies, r.Limit) })
 	}
 	if i.hasUnknownPlace(r) {
@@ -398,6 +394,5 @@ func (i *Ingress) partition(r *msg.Request) msg.Partition {
 // kind that the program does not have any more. Its affinity, and so its partition, is
 // unknown.
 func (i *Ingress) hasUnknownPlace(r *msg.Request) bool {
-	operates := r.Operation == msg.OperationResume || r.Operation == msg.OperationSkip
-	return operates && r.Mode == 0 && i.kinds[r.Target.Kind] == nil
+	return r.Operation.Scope() == msg.ScopeInstance && r.Mode == 0 && i.kinds[r.Target.Kind] == nil
 }

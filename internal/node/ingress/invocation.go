@@ -7,9 +7,7 @@ import (
 )
 
 // namesInvocation reports whether a request is about a result or a dead letter.
-func namesInvocation(r *msg.Request) bool {
-	return r.Operation == msg.OperationResult || r.Operation == msg.OperationRedeliver || r.Operation == msg.OperationDiscard
-}
+func namesInvocation(r *msg.Request) bool { return r.Operation.Scope() == msg.ScopeInvocation }
 
 // findInvocation sends a request to the partition in its invocation id and, if the invocation is
 // unknown there, to all. An id stays the same when entities are placed anew.

@@ -35,7 +35,7 @@ func (i *Ingress) admitRaise(r *msg.Request) *msg.Error {
 	r.Refs = slices.Clone(r.Refs)
 	slices.SortFunc(r.Refs, msg.Ref.Compare)
 	r.Target = r.Refs[0]
-	return i.checkRoom()
+	return i.checkRoomFor(r)
 }
 
 // checkRefs returns an error if the entities of an event are invalid.

@@ -58,7 +58,8 @@ func Answer(r *msg.Request, reply *msg.Reply, details Details) (client.Reply, *m
 		return encode(&answer.Reminders{Reminders: each(reply.Reminders, reminderOf)})
 	case msg.OperationResult:
 		return invocationOf(r.Invocation, reply)
-	case msg.OperationList, msg.OperationParked, msg.OperationLocks, msg.OperationDeadLetters:
+	}
+	if r.Operation.IsList() {
 		return encode(pageOf(r, reply))
 	}
 	return client.Reply{}, nil

@@ -120,8 +120,10 @@ func Translate(request *msg.Request, r *client.Request, now func() time.Time) *m
 
 // setSubject sets the fields that only some operations have.
 func setSubject(request *msg.Request, r *client.Request) (err *msg.Error) {
-	switch request.Operation {
-	case msg.OperationResult, msg.OperationRedeliver, msg.OperationDiscard:
+	if request.Operation.IsList() {
+		return setPage(request, r)
+	}
+	if namesInvocation(request) {
 		request.Wait = r.Wait
 		id, err := msg.ParseInvocationID(r.InvocationID)
 		if err != nil {
@@ -129,8 +131,8 @@ func setSubject(request *msg.Request, r *client.Request) (err *msg.Error) {
 		}
 		request.Invocation = id
 		return nil
-	case msg.OperationList, msg.OperationParked, msg.OperationDeadLetters, msg.OperationLocks:
-		return setPage(request, r)
+	}
+	switch request.Operation {
 	case msg.OperationRaise:
 		request.Wait = !r.OneWay
 		for _, ref := range r.Refs {

@@ -24,14 +24,14 @@ func (i *Ingress) doView(ctx context.Context, v *program.View, r *msg.Request) m
 	if err := i.checkReady(); err != nil {
 		return msg.Reply{Err: err}
 	}
+	if !r.Operation.WorksOnViews() {
+		return msg.Reply{Err: msg.Invalid("entities of kind %s can only be listed and inspected: change them through their application", r.Target.Kind)}
+	}
 	switch r.Operation {
 	case msg.OperationList:
 		return i.gather(ctx, &hidden)
 	case msg.OperationDetails:
 		return i.viewDetails(ctx, v, &hidden)
-	case msg.OperationInspect, msg.OperationExists, msg.OperationWatch, msg.OperationReminders:
-	default:
-		return msg.Reply{Err: msg.Invalid("entities of kind %s can only be listed and inspected: change them through their application", r.Target.Kind)}
 	}
 	reply := i.sendAndWait(ctx, &hidden)
 	if s := reply.State; s != nil {

@@ -1,0 +1,96 @@
+package msg
+
+// Scope is the sort of target that an operation has. It decides how a node checks a request, and
+// which partitions get it.
+type Scope uint8
+
+// The scopes.
+const (
+	ScopeEntity     Scope = iota + 1 // the entity Target, or a workflow if the request has a Mode
+	ScopeWorkflow                    // the workflow Target
+	ScopeInstance                    // Target is an entity or a workflow, even of a kind that the program has lost
+	ScopeKind                        // the kind of Target, in all partitions
+	ScopeAll                         // all kinds, in all partitions
+	ScopeInvocation                  // the result or dead letter Invocation
+	ScopeEvent                       // the entities Refs
+	ScopeLock                        // the lock on Target, whose kind may be an affinity
+	ScopeSteps                       // the steps of a run that Target knows
+	ScopeSurvey                      // the partition that Survey names
+	ScopeNone                        // no client sends it: a node gives it to its own partitions
+)
+
+// properties is a set of properties of an operation. The methods of Operation explain them.
+type properties uint8
+
+const (
+	needsIdentity properties = 1 << iota
+	needsRoom
+	runsHandler
+	worksOnViews
+)
+
+// operations has a row for each operation. Metrics show the names.
+var operations = [OperationCount]struct {
+	name       string
+	scope      Scope
+	properties properties
+}{
+	OperationCall:        {"call", ScopeEntity, runsHandler | needsIdentity},
+	OperationSubmit:      {"submit", ScopeEntity, runsHandler | needsIdentity},
+	OperationPeek:        {"peek", ScopeEntity, runsHandler},
+	OperationInspect:     {"inspect", ScopeEntity, worksOnViews},
+	OperationExists:      {"exists", ScopeEntity, worksOnViews},
+	OperationDelete:      {"delete", ScopeEntity, needsIdentity | needsRoom},
+	OperationReminders:   {"reminders", ScopeEntity, worksOnViews},
+	OperationList:        {"list", ScopeKind, worksOnViews},
+	OperationResult:      {"result", ScopeInvocation, 0},
+	OperationParked:      {"parked", ScopeAll, 0},
+	OperationResume:      {"resume", ScopeInstance, needsIdentity},
+	OperationSkip:        {"skip", ScopeInstance, 0},
+	OperationDeadLetters: {"dead_letters", ScopeAll, 0},
+	OperationRedeliver:   {"redeliver", ScopeInvocation, needsRoom},
+	OperationDiscard:     {"discard", ScopeInvocation, 0},
+	OperationDescribe:    {"describe", ScopeWorkflow, 0},
+	OperationHistory:     {"history", ScopeWorkflow, 0},
+	OperationCancel:      {"cancel", ScopeWorkflow, needsIdentity},
+	OperationTerminate:   {"terminate", ScopeWorkflow, needsIdentity},
+	OperationPause:       {"pause", ScopeWorkflow, needsIdentity},
+	OperationRestart:     {"restart", ScopeWorkflow, needsIdentity | needsRoom},
+	OperationResolve:     {"resolve", ScopeWorkflow, needsIdentity | needsRoom},
+	OperationRaise:       {"raise", ScopeEvent, needsIdentity | needsRoom},
+	OperationLocks:       {"locks", ScopeAll, 0},
+	OperationRelease:     {"release", ScopeLock, 0},
+	OperationPending:     {"pending", ScopeSteps, 0},
+	OperationSurvey:      {"survey", ScopeSurvey, 0},
+	OperationRetryStep:   {"retry_step", ScopeEntity, 0},            // always has a Mode
+	OperationFailStep:    {"fail_step", ScopeEntity, needsIdentity}, // always has a Mode
+	OperationWatch:       {"watch", ScopeEntity, worksOnViews},
+	OperationDetails:     {"details", ScopeEntity, worksOnViews},
+	OperationCheck:       {"check", ScopeNone, 0},
+	OperationAccept:      {"accept", ScopeEntity, 0}, // always has a Mode
+}
+
+// Name returns the name of the operation. Like the other methods, it panics unless o is below
+// OperationCount.
+func (o Operation) Name() string { return operations[o].name }
+
+// Scope returns the sort of target that the operation has.
+func (o Operation) Scope() Scope { return operations[o].scope }
+
+// IsList reports whether the reply is a page of a list, merged from all partitions.
+func (o Operation) IsList() bool { return o.Scope() == ScopeKind || o.Scope() == ScopeAll }
+
+// NeedsIdentity reports whether a request gets an Identity before it is repeated, so that it
+// changes nothing twice. With RunsHandler, the handler may make that unnecessary.
+func (o Operation) NeedsIdentity() bool { return operations[o].properties&needsIdentity != 0 }
+
+// NeedsRoom reports whether every request is new work, which a full disk refuses. With
+// RunsHandler, the mode of the handler decides.
+func (o Operation) NeedsRoom() bool { return operations[o].properties&needsRoom != 0 }
+
+// RunsHandler reports whether a request names a handler of its target.
+func (o Operation) RunsHandler() bool { return operations[o].properties&runsHandler != 0 }
+
+// WorksOnViews reports whether the target may be a view of a hidden kind, which callers can
+// only list and inspect.
+func (o Operation) WorksOnViews() bool { return operations[o].properties&worksOnViews != 0 }
