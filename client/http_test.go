@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"reflect"
@@ -16,6 +15,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 // serve starts a server with a handler and returns a connection to it.
@@ -349,13 +350,10 @@ func TestSessionIsNotUsedAgainAfterAnUnknownResult(t *testing.T) {
 }
 
 func TestRefusedConnectionHasAKnownResult(t *testing.T) {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	listener := livetest.Listen(t)
 	address := listener.Addr().String()
 	_ = listener.Close()
-	_, err = HTTP(address, RetryFor(30*time.Millisecond)).Invoke(context.Background(), Request{Kind: "k", Key: "k", Handler: "h"})
+	_, err := HTTP(address, RetryFor(30*time.Millisecond)).Invoke(context.Background(), Request{Kind: "k", Key: "k", Handler: "h"})
 	var e *Error
 	if !errors.As(err, &e) || e.Code != "unavailable" || e.Unknown || !e.Retryable {
 		t.Errorf("got %+v", err)

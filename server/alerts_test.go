@@ -16,11 +16,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/store/backup/feed"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 // courses has a value for each minute of some series, in the notation of promtool: 1+2x3 is 1 3 5 7,
@@ -196,12 +196,10 @@ func scrapeHealthyReplicas(t *testing.T) (scrapes []map[string]string) {
 		c.App = holdfast.NewApp("shop", pack)
 		replicas = append(replicas, startServer(t, c))
 	}
-	for end := time.Now().Add(time.Minute); scrapes == nil; time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatal("timeout: want a replica that leads during a scrape")
-		}
+	livetest.Eventually(t, "a replica leads during a scrape", func() bool {
 		scrapes = scrapeOneTerm(replicas)
-	}
+		return scrapes != nil
+	})
 	endAll(t, replicas...)
 	return scrapes
 }

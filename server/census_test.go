@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast"
+
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 // Goal: the start and the command "workflow check" report stored names that the program does
@@ -71,7 +73,7 @@ func TestStoredNamesWithoutCodeAreReported(t *testing.T) {
 	s.expect("POST", "/v1/entities/shelf/s/put", "1", 200, "")
 	s.expect("POST", "/v1/entities/door/d/knock/send", "1", 202, "")
 	s.expect("POST", "/v1/workflows/report/r", "1", 202, "")
-	waitUntil(t, "the machine exists", func() bool { status, _ := s.ask("GET", "/v1/entities/door/d", ""); return status == 200 })
+	livetest.Eventually(t, "the machine exists", func() bool { status, _ := s.ask("GET", "/v1/entities/door/d", ""); return status == 200 })
 	test := func(app *holdfast.App, code int, arguments []string, want ...string) {
 		t.Helper()
 		var stdout, stderr bytes.Buffer
@@ -97,7 +99,7 @@ func TestStoredNamesWithoutCodeAreReported(t *testing.T) {
 	test(stocked(), 0, []string{"--data", dir})
 	test(restocked(), 1, []string{"--data", dir}, all...)
 
-	log := &watchedBuffer{text: "serving", seen: func() {}}
+	log := &livetest.Buffer{}
 	s = startServer(t, Config{DataDir: dir, App: restocked()}, func(s *Server) { s.config.Logger = slog.New(slog.NewTextHandler(log, nil)) }).waitReady()
 	for _, name := range []string{"box", "Paid", "Place.Floor", "closed", "later", "notify", "report/daily", "report"} {
 		if !strings.Contains(log.String(), fmt.Sprintf("name=%s ", name)) {

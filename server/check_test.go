@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast"
+
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 // Goal: the command "workflow check" reports the runs that a new version would break, for a
@@ -109,12 +111,12 @@ func openRuns(t *testing.T, s *runningServer) {
 	s.expect("POST", "/v1/workflows/gone/1", `"x"`, 202, "")
 	s.expect("POST", "/v1/entities/stock/tea/count/send", "1", 202, "")
 	for _, run := range []string{"order/plain", "gone/1"} {
-		waitUntil(t, run+" waits for its promise", func() bool {
+		livetest.Eventually(t, run+" waits for its promise", func() bool {
 			_, state := s.ask("GET", "/v1/workflows/"+run, "")
 			return strings.Contains(state, `"promises"`)
 		})
 	}
-	waitUntil(t, "the run has the signal and waits for the activity", func() bool {
+	livetest.Eventually(t, "the run has the signal and waits for the activity", func() bool {
 		_, plain := s.ask("GET", "/v1/workflows/order/plain/history", "")
 		_, slow := s.ask("GET", "/v1/workflows/order/slow/history", "")
 		return strings.Contains(plain, `"word"`) && strings.Contains(slow, `"inspect"`)

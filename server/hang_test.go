@@ -1,18 +1,17 @@
 package server
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"log/slog"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 // Goal: descriptions and the log have the reason why a workflow does not continue. Method: a
@@ -22,24 +21,6 @@ var (
 	hangRefund = holdfast.NewActivity[int64, int64]("refund")
 	hangOrder  = holdfast.NewWorkflow[int64, int64]("refunding")
 )
-
-// lines is a buffer for a log.
-type lines struct {
-	mu   sync.Mutex
-	text bytes.Buffer
-}
-
-func (l *lines) Write(b []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.text.Write(b)
-}
-
-func (l *lines) String() string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.text.String()
-}
 
 // eventually repeats a request until the answer contains a text.
 func (r *runningServer) eventually(path, text string) string {
@@ -58,7 +39,7 @@ func (r *runningServer) eventually(path, text string) string {
 func TestWorkflowWithAnUnboundActivityIsParkedUntilItIsBound(t *testing.T) {
 	workflow := hangOrder.Handle(func(ctx *holdfast.WorkflowContext, n int64) (int64, error) { return hangRefund.Call(ctx, n) })
 	const cure = "activity refund is not bound: add its Handle to the app and restart the server"
-	data, log := t.TempDir(), new(lines)
+	data, log := t.TempDir(), new(livetest.Buffer)
 	s := startServer(t, Config{App: holdfast.NewApp("shop", workflow), DataDir: data, Logger: slog.New(slog.NewTextHandler(log, nil))}).waitReady()
 	s.expect("POST", "/v1/workflows/refunding/7", "5", 202, "")
 	s.eventually("/v1/workflows/refunding/7", `"parked":{"reason":"`+cure)

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast"
+
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 // passage is the data of a gate.
@@ -53,7 +55,7 @@ func TestMachineSurvivesCrashes(t *testing.T) {
 	m := startMortal(t, dir)
 	shows := func(what string) {
 		t.Helper()
-		waitUntil(t, what, func() bool {
+		livetest.Eventually(t, what, func() bool {
 			_, state := m.ask("GET", path, "")
 			return strings.Contains(state, `"state":`+what)
 		})
@@ -84,5 +86,5 @@ func TestMachineSurvivesCrashes(t *testing.T) {
 		t.Errorf("want one dead letter: %s", letters)
 	}
 	m.expect("POST", path+"/end/send", "", 202, "")
-	waitUntil(t, "the machine has halted", func() bool { status, _ := m.ask("GET", path, ""); return status == 404 })
+	livetest.Eventually(t, "the machine has halted", func() bool { status, _ := m.ask("GET", path, ""); return status == 404 })
 }

@@ -17,10 +17,10 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/child"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 // Goal: a server that fills its memory refuses work, starts again under the same limit, and loses
@@ -236,11 +236,7 @@ func TestFullServerStartsAgainUnderTheSameLimit(t *testing.T) {
 		stored.Delete(n)
 		return n < end/2
 	})
-	for limit := time.Now().Add(time.Minute); s.metric("holdfast_memory_short") != 0; <-time.After(20 * time.Millisecond) {
-		if time.Now().After(limit) {
-			t.Fatal("the shortage has not ended")
-		}
-	}
+	livetest.Eventually(t, "the shortage ends", func() bool { return s.metric("holdfast_memory_short") == 0 })
 	before := end
 	if end = s.fill(end, &stored); end-before < before/10 {
 		t.Errorf("got room for %d sheets after the deletion of %d, want at least %d", end-before, before/2, before/10)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/node/shortage/shortagetest"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/database"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 // Goal: a server that is short of memory behaves as in the guide for operators, whichever way a
@@ -52,7 +53,7 @@ func startLimited(t *testing.T, c Config) *runningServer {
 }
 
 func TestShortageOfMemoryRefusesNewWorkUntilItEnds(t *testing.T) {
-	log := watchedBuffer{seen: func() {}}
+	log := livetest.Buffer{}
 	s := startLimited(t, Config{DataDir: t.TempDir(), Partitions: 2, Logger: slog.New(slog.NewTextHandler(&log, nil))})
 	const old, topic, event, refusal = "/v1/entities/tally/old", "/v1/topics/news", `{"n":1}`, `"code":"resource_exhausted"`
 	s.expect("POST", old+"/add", "40", 200, "40")

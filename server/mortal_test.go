@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/internal/base/launcher"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/child"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 // deadly is the exit code of a process that a handler has ended.
@@ -130,7 +131,7 @@ func TestInputThatCrashesTheProcessBecomesADeadLetter(t *testing.T) {
 	if !strings.Contains(letters, "was given up after 5 attempts: the process ended") {
 		t.Errorf("dead letters: %s", letters)
 	}
-	waitUntil(t, "the next message is processed", func() bool {
+	livetest.Eventually(t, "the next message is processed", func() bool {
 		_, state := m.ask("GET", "/v1/entities/mortal/a", "")
 		return strings.Contains(state, `"state":{"N":1}`)
 	})
@@ -144,7 +145,7 @@ func TestInitialiserRunsAgainAfterACrash(t *testing.T) {
 		t.Fatal("the process did not end")
 	}
 	m = startMortal(t, dir)
-	waitUntil(t, "the delayed message is processed", func() bool { // its order with other messages is undefined
+	livetest.Eventually(t, "the delayed message is processed", func() bool { // its order with other messages is undefined
 		_, state := m.ask("GET", "/v1/entities/heir/a", "")
 		return strings.Contains(state, `"Worth":41`)
 	})

@@ -10,6 +10,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
 	"github.com/holdfast-io/holdfast"
+
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 func TestEventsAndMachinesLogWithTheirKeys(t *testing.T) {
@@ -26,7 +28,7 @@ func TestEventsAndMachinesLogWithTheirKeys(t *testing.T) {
 			m.Log().Info("machine")
 			return nil
 		}))))
-	log := &watchedBuffer{seen: func() {}}
+	log := &livetest.Buffer{}
 	s := startServer(t, Config{App: app, Host: openMemory(t), Logger: slog.New(slog.NewTextHandler(log, nil))}).waitReady()
 	s.ask("POST", "/v1/events/tapped", `"a"`)
 	s.ask("POST", "/v1/entities/valve/b/turn/send", "1")
@@ -42,7 +44,7 @@ func TestEventsAndMachinesLogWithTheirKeys(t *testing.T) {
 }
 
 func TestOwnRegistryAndLoggerSeeATurn(t *testing.T) {
-	registry, log := prometheus.NewRegistry(), &watchedBuffer{seen: func() {}}
+	registry, log := prometheus.NewRegistry(), &livetest.Buffer{}
 	registry.MustRegister(collectors.NewGoCollector())
 	app := holdfast.NewApp("gauges", setGauge.Handle(func(ctx *holdfast.UpdateContext[int], n int) (int, error) {
 		ctx.Log().Info("setting", "to", n)

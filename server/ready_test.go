@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/database"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 // Goal: /readyz has the reason why a node does not serve, and a node may start before its database.
@@ -38,7 +39,7 @@ func (r *runningServer) expectReadyGauge(want string) {
 
 func TestNodeWaitsForItsDatabaseAndBindsTheAdvertisedAddress(t *testing.T) {
 	t.Parallel()
-	db, log := database.ForTest(t), &watchedBuffer{seen: func() {}}
+	db, log := database.ForTest(t), &livetest.Buffer{}
 	db.Stop()
 	late := startServer(t, Config{Cluster: db.URL(), DatabaseWait: time.Millisecond})
 	if err := late.wait(); !strings.Contains(fmt.Sprint(err), "no database within 1ms (--database-wait)") {

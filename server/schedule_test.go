@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast"
+
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 // TestScheduleStartsEachRunOnce restarts the server, and checks that the kind of schedules is
@@ -24,7 +26,7 @@ func TestScheduleStartsEachRunOnce(t *testing.T) {
 		s := startServer(t, Config{DataDir: dir, App: app}).waitReady()
 		s.expect("GET", "/v1/workflows/job/past@2026-01-02T03:04:05Z?wait=10s", "", 200, "")
 		var runs string
-		waitUntil(t, "both runs have started", func() bool {
+		livetest.Eventually(t, "both runs have started", func() bool {
 			_, runs = s.ask("GET", "/v1/workflows/job", "")
 			return strings.Contains(runs, `"soon@`) && strings.Count(runs, `"completed"`) == 2
 		})

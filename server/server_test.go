@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"net"
 	"net/http"
 	"strings"
 	"sync"
@@ -24,6 +23,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node"
 	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 type tally struct{ N int64 }
@@ -343,11 +343,7 @@ func TestRunReturnsTheErrorOfAFailedNode(t *testing.T) {
 }
 
 func TestPortInUseIsAnError(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
+	l := livetest.Listen(t)
 	config := memoryConfig(t)
 	config.App, config.Listen, config.Logger = tallyApp(), l.Addr().String(), slog.New(slog.DiscardHandler)
 	s, err := New(config)
@@ -468,11 +464,7 @@ func TestNumberOfErrorCodesInMetricsIsBounded(t *testing.T) {
 }
 
 func TestCommandsHaveTheDocumentedExitCodes(t *testing.T) {
-	taken, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer taken.Close()
+	taken := livetest.Listen(t)
 	for _, c := range []struct {
 		arguments []string
 		code      int
@@ -514,23 +506,14 @@ func TestServeIsTheDefaultCommand(t *testing.T) {
 
 // watchedBuffer calls seen after a write of the text.
 type watchedBuffer struct {
-	mu     sync.Mutex
-	buffer bytes.Buffer
-	text   string
-	seen   func()
+	livetest.Buffer
+	text string
+	seen func()
 }
 
 func (b *watchedBuffer) Write(p []byte) (int, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
 	if bytes.Contains(p, []byte(b.text)) {
 		b.seen()
 	}
-	return b.buffer.Write(p)
-}
-
-func (b *watchedBuffer) String() string {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.buffer.String()
+	return b.Buffer.Write(p)
 }

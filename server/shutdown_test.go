@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast"
+
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 // Goal: a shutdown under load answers all admitted requests, refuses later ones without
@@ -97,7 +99,7 @@ func TestShutdownUnderLoadLosesNoAcknowledgedUpdate(t *testing.T) {
 	<-h.entered
 	var l load
 	l.start(t, address)
-	waitUntil(t, "clients are answered", func() bool { return l.begun.Load() > 20*loadClients })
+	livetest.Eventually(t, "clients are answered", func() bool { return l.begun.Load() > 20*loadClients })
 	s.expect("GET", "/readyz", "", 200, "")
 
 	s.stop()
@@ -163,15 +165,6 @@ func (r *runningServer) expectMetric(name string, want float64) {
 	r.t.Helper()
 	if got := r.metric(name); got != want {
 		r.t.Errorf("%s is %v, want %v", name, got, want)
-	}
-}
-
-func waitUntil(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	for end := time.Now().Add(20 * time.Second); !ok(); time.Sleep(time.Millisecond) { // a real server has no event to wait for
-		if time.Now().After(end) {
-			t.Fatalf("timeout: want that %s", what)
-		}
 	}
 }
 

@@ -7,7 +7,6 @@ import (
 	"io"
 	"io/fs"
 	"log/slog"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -19,6 +18,7 @@ import (
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 var _ = fulltest.Waiting()
@@ -180,11 +180,7 @@ func TestPermissionErrorsHaveAdvice(t *testing.T) {
 }
 
 func TestPortInUseCreatesNoDirectory(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
+	l := livetest.Listen(t)
 	dir := filepath.Join(t.TempDir(), "data")
 	code, stderr := runLine(t, "--data", dir, "--listen", l.Addr().String())
 	if code != 1 || !strings.HasPrefix(stderr, "tally: the address is in use") || !strings.Contains(stderr, "--listen") {
@@ -208,7 +204,7 @@ func TestServerWithoutAnAppLogsAWarning(t *testing.T) {
 		{Config{App: tallyApp()}, ""},
 	} {
 		ctx, cancel := context.WithCancel(t.Context())
-		log := &watchedBuffer{text: "serving", seen: func() {}}
+		log := &livetest.Buffer{}
 		c.config.Host, c.config.Listen, c.config.Logger = openMemory(t), "127.0.0.1:0", slog.New(slog.NewTextHandler(log, nil))
 		s, err := New(c.config)
 		if err != nil {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 // Goal: after a start with other code, a server says how many open runs do not fit, and an operator
@@ -56,7 +57,7 @@ func bookedRuns(t *testing.T, ids ...string) (dir string) {
 	s := startServer(t, Config{DataDir: dir, App: app}).waitReady()
 	for _, id := range ids {
 		s.expect("POST", "/v1/workflows/send/"+id, `{"To":"ann","Kilos":2}`, 202, "")
-		waitUntil(t, id+" is booked", func() bool {
+		livetest.Eventually(t, id+" is booked", func() bool {
 			_, stage := s.ask("POST", "/v1/workflows/send/"+id+"/queries/stage", "")
 			return strings.Contains(stage, "booked")
 		})
@@ -70,7 +71,7 @@ func bookedRuns(t *testing.T, ids ...string) (dir string) {
 // checkedOverview returns the overview once all open runs are checked.
 func (r *runningServer) checkedOverview() (o answer.Overview) {
 	r.t.Helper()
-	waitUntil(r.t.(*testing.T), "all open runs are checked", func() bool {
+	livetest.Eventually(r.t.(*testing.T), "all open runs are checked", func() bool {
 		_, text := r.ask("GET", "/v1/overview", "")
 		o = answer.Overview{}
 		return json.Unmarshal([]byte(text), &o) == nil && o.App != "" && !o.Checking
@@ -101,12 +102,12 @@ func TestUnfitRunsAreCountedAtTheStartAndCanBeAccepted(t *testing.T) {
 		!strings.HasPrefix(out.String(), "3 runs, such as send/heavy-") || strings.Count(out.String(), "\n") != 2 {
 		t.Errorf("workflow check: exit code %d, want 1 and one line for the cause:\n%s", code, &out)
 	}
-	log := watchedBuffer{seen: func() {}}
+	log := livetest.Buffer{}
 	s := startServer(t, Config{DataDir: dir, App: app, Logger: slog.New(slog.NewTextHandler(&log, nil))}).waitReady()
 	if o := s.checkedOverview(); o.Unfit != 3 || len(o.Troubles) != 1 || !strings.Contains(o.Troubles[0].Error.Message, "Kilos was 2 and is now 3") {
 		t.Fatalf("got %d unfit runs and the troubles %+v, want 3 with one cause", o.Unfit, o.Troubles)
 	}
-	waitUntil(t, "the log has the count", func() bool { return strings.Contains(log.String(), "checked=4 unfit=3") })
+	livetest.Eventually(t, "the log has the count", func() bool { return strings.Contains(log.String(), "checked=4 unfit=3") })
 	s.shows("/metrics", "\nholdfast_unfit_runs 3\n")
 	s.shows("/v1/workflows/send/heavy-1/steps", `"unfit":true`, `"input":{"To":"ann","Kilos":2}`)
 
@@ -153,7 +154,7 @@ func TestCodeThatEndsBeforeItsJournalIsParkedAndEndsWhenAccepted(t *testing.T) {
 	}
 	s := startServer(t, Config{DataDir: dir, App: app}).waitReady()
 	s.expect("POST", "/v1/workflows/send/early/signals/approve", "true", 202, "")
-	waitUntil(t, "both runs are parked", func() bool { return s.checkedOverview().Unfit == 2 })
+	livetest.Eventually(t, "both runs are parked", func() bool { return s.checkedOverview().Unfit == 2 })
 	s.shows("/v1/workflows/send/early", "step 2 was recorded as that it goes on", "holdfast workflow accept")
 	c := s.Client().With(t.Context())
 	if err := send.Accept(c, "other"); !errors.Is(err, holdfast.ErrConflict) {

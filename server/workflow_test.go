@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node/ingress"
 	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 // Goal: every operation on workflows has its effect, over HTTP and in process. Method: a whole
@@ -450,7 +451,7 @@ func TestWaitingRequestsDoNotDelayAShutdown(t *testing.T) {
 		status, _ := s.ask("GET", "/v1/workflows/approval/1?wait=5m", "")
 		answered <- status
 	}()
-	waitUntil(t, "the request arrives", func() bool { return s.gate.inside.Load() != 0 })
+	livetest.Eventually(t, "the request arrives", func() bool { return s.gate.inside.Load() != 0 })
 	if err := s.end(); err != nil {
 		t.Errorf("Run: %v", err)
 	}

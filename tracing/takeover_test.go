@@ -18,6 +18,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -42,10 +43,7 @@ func TestNextLeaderReportsAnAttemptWhoseOutcomeIsUnknown(t *testing.T) {
 	var listeners []net.Listener
 	var addresses []string
 	for range 3 {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
+		l := livetest.Listen(t)
 		listeners, addresses = append(listeners, l), append(addresses, l.Addr().String())
 	}
 	all, stopAll := context.WithTimeout(t.Context(), time.Minute)

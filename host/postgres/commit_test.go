@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 // ownThree returns the writers of the three log groups of a node. They have shared one commit.
@@ -41,7 +42,7 @@ func appendTogether(t *testing.T, all []*writer, beforeSending func()) (results 
 	q.sent = running
 	for i, w := range all {
 		results = append(results, start(func() error { return w.append(uint64(i)) }))
-		eventually(t, "the frame waits for the commit", func() bool {
+		livetest.Eventually(t, "the frame waits for the commit", func() bool {
 			q.mu.Lock()
 			defer q.mu.Unlock()
 			return q.open != nil && len(q.open.frames.groups) == i+1
@@ -95,7 +96,7 @@ func TestLockedLogGroupDoesNotDelayTheOthersOfItsCommit(t *testing.T) {
 		_, err = holder.Exec(t.Context(), `BEGIN; SET idle_in_transaction_session_timeout = 0; UPDATE log_group SET epoch = 2 WHERE id = 0`)
 		must(t, err)
 		results := appendTogether(t, all, func() {})
-		eventually(t, "the other frames are stored", func() bool { return len(results[1])+len(results[2]) == 2 })
+		livetest.Eventually(t, "the other frames are stored", func() bool { return len(results[1])+len(results[2]) == 2 })
 		_, err = holder.Exec(t.Context(), end)
 		must(t, errors.Join(err, <-results[1], <-results[2]))
 		if err := <-results[0]; !errors.Is(err, want) {
@@ -135,6 +136,6 @@ func TestCommitThatHangsDoesNotStopTheNext(t *testing.T) {
 	w := own(t, newURL(t))
 	w.cluster.commits.sent = make(chan struct{})
 	appended := start(func() error { return w.append(1) })
-	eventually(t, "the frame is stored", func() bool { return len(appended) > 0 })
+	livetest.Eventually(t, "the frame is stored", func() bool { return len(appended) > 0 })
 	must(t, <-appended)
 }

@@ -2,7 +2,6 @@ package postgres
 
 import (
 	"errors"
-	"net"
 	"net/url"
 	"strings"
 	"testing"
@@ -10,6 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/database"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 // TestAppendIsConfirmedOnlyIfTheStandbyHasTheFrame stops the synchronous standby of a server,
@@ -34,7 +34,7 @@ func appendWithoutStandby(t *testing.T) (*writer, string, error) {
 	must(t, primary.WaitForStandby(t.Context()))
 	both := urlOf(address(t, primary), address(t, standby))
 	w := join(t, both)
-	eventually(t, "the standby is synchronous", func() bool {
+	livetest.Eventually(t, "the standby is synchronous", func() bool {
 		return w.number(t, `SELECT count(*) FROM pg_stat_replication WHERE sync_state = 'sync'`) == 1
 	})
 	w.run(t, `CHECKPOINT`) // the process that makes commits wait has read the setting then
@@ -42,7 +42,7 @@ func appendWithoutStandby(t *testing.T) (*writer, string, error) {
 	standby.Kill()
 	appended := start(func() error { return w.append(2) })
 	cancelWait := func() {
-		eventually(t, "the append waits for the standby", func() bool {
+		livetest.Eventually(t, "the append waits for the standby", func() bool {
 			return len(appended) > 0 || w.number(t, `SELECT count(pg_cancel_backend(pid)) FROM pg_stat_activity WHERE wait_event = 'SyncRep'`) > 0
 		})
 	}
@@ -86,7 +86,7 @@ func TestFailoverEndsEveryNode(t *testing.T) {
 		t.Errorf("got %+v, want timeline 2, one node, and a free group without a crash", d)
 	}
 	standby.Kill()
-	eventually(t, "the node refuses the old primary", func() bool {
+	livetest.Eventually(t, "the node refuses the old primary", func() bool {
 		_, err := next.cluster.Beat(t.Context())
 		return err != nil && strings.Contains(err.Error(), "replaced primary")
 	})
@@ -112,7 +112,7 @@ func TestControlFileHasTheTimelineOfAPromotedServer(t *testing.T) {
 	}
 	wantTimeline(primary, 1)
 	admin = connectTo(t, standby.URL())
-	eventually(t, "the standby has the table", func() bool {
+	livetest.Eventually(t, "the standby has the table", func() bool {
 		_, err := admin.Exec(t.Context(), `SELECT FROM dirty LIMIT 1`)
 		return err == nil
 	})
@@ -140,9 +140,7 @@ func TestSilentServersDoNotHideThePrimary(t *testing.T) {
 	_, query, _ := strings.Cut(newURL(t), "?")
 	var servers []string
 	for range 3 {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		must(t, err)
-		defer l.Close()
+		l := livetest.Listen(t)
 		servers = append(servers, l.Addr().String())
 	}
 	beat(t, join(t, urlOf(append(servers, address(t, server))...)+"?"+query).cluster)

@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/database"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 // TestOldOwnerDeletesNoFrames lets an old owner trim, and waits until its garbage is old enough
@@ -119,7 +120,7 @@ func TestIdleOwnerDeletesTheGarbageOfEarlierOwnersButNotItsOwnWork(t *testing.T)
 	next := own(t, address, clock.set, func(c *Config) { c.sweepEvery = 10 * time.Millisecond })
 	unfinished := next.checkpoint(t)
 	clock.pass()
-	eventually(t, "only the garbage is deleted", func() bool {
+	livetest.Eventually(t, "only the garbage is deleted", func() bool {
 		return next.number(t, `SELECT min(number) FROM frame`) == 2 && next.number(t, `SELECT count(*) FROM slice`) == 4
 	})
 	must(t, next.group().Publish(unfinished))

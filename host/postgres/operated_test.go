@@ -19,6 +19,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 // tenant is a database and its owner, which is no superuser. Both have the same name.
@@ -61,22 +62,7 @@ func (d *tenant) text(t *testing.T, sql string) (text string) {
 }
 
 // journal keeps the log of a node.
-type journal struct {
-	mu   sync.Mutex
-	text strings.Builder
-}
-
-func (j *journal) Write(p []byte) (int, error) {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	return j.text.Write(p)
-}
-
-func (j *journal) String() string {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	return j.text.String()
-}
+type journal struct{ livetest.Buffer }
 
 func (j *journal) set(c *Config) { c.Logger = slog.New(slog.NewTextHandler(j, nil)) }
 
@@ -234,7 +220,7 @@ func TestNodeReadsTheNewPasswordOfEachConnection(t *testing.T) {
 	save("old secret")
 	w := own(t, strings.TrimSuffix(d.url, d.name+"?")) // the database has the name of the role
 	d.run(t, `ALTER ROLE NAME PASSWORD 'new secret'`)
-	eventually(t, "the beat names the failed login", func() bool {
+	livetest.Eventually(t, "the beat names the failed login", func() bool {
 		d.run(t, `SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'NAME'`)
 		_, err = w.cluster.Beat(t.Context())
 		return hasCode(err, "28P01")
@@ -344,7 +330,7 @@ func TestLogGroupsShareTheOpenConnectionsIfThereAreNoMore(t *testing.T) {
 	busy, err := all[0].cluster.borrow(t.Context())
 	must(t, err)
 	appended := start(func() error { return all[1].append(1) })
-	eventually(t, "the node has asked for another connection", func() bool { return strings.Contains(log.String(), "too many connections") })
+	livetest.Eventually(t, "the node has asked for another connection", func() bool { return strings.Contains(log.String(), "too many connections") })
 	all[0].cluster.writers.put(busy)
 	must(t, <-appended)
 	if strings.Contains(log.String(), "did not confirm") {
@@ -360,7 +346,7 @@ func TestLogGroupStopsIfOnlyTheBeatHasAConnection(t *testing.T) {
 	w.cluster.writers.closeIdle()
 	for name, request := range map[string]func() error{"append": func() error { return w.append(1) }, "acquire": w.acquire} {
 		ended := start(request)
-		eventually(t, name+" has given up", func() bool {
+		livetest.Eventually(t, name+" has given up", func() bool {
 			beat(t, w.cluster)
 			return len(ended) > 0
 		})
@@ -435,7 +421,7 @@ func TestStatementThatWaitsForAConnectionLogsTheCause(t *testing.T) {
 	d.run(t, `ALTER ROLE NAME CONNECTION LIMIT 0`)
 	w.cluster.pool.Reset()
 	deleted := start(func() error { return w.group().delete(deleteFramesSQL, 1) })
-	eventually(t, "the log names the limit", func() bool { return strings.Contains(log.String(), "too many connections") })
+	livetest.Eventually(t, "the log names the limit", func() bool { return strings.Contains(log.String(), "too many connections") })
 	d.run(t, `ALTER ROLE NAME CONNECTION LIMIT -1`)
 	must(t, <-deleted)
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 // onInsert runs a statement after each new frame, until the result is called.
@@ -46,7 +47,7 @@ func runOrder(t *testing.T, steps []string) {
 	waiting, process := 0, old.cluster.writers.idle[0].PgConn().PID()
 	oneMoreWaits := func() {
 		waiting++
-		eventually(t, "one more statement waits for a lock", func() bool {
+		livetest.Eventually(t, "one more statement waits for a lock", func() bool {
 			return holder.IsClosed() || next.number(t, `SELECT count(*) FROM pg_locks WHERE NOT granted`) >= waiting
 		})
 	}
@@ -105,9 +106,9 @@ func TestNodeThatStopsInTheMiddleOfAFrameHoldsNoLock(t *testing.T) {
 	p.stallAfter(old.padding / 2)
 	start(func() error { return old.append(1) })
 	defer p.close()
-	eventually(t, "half of the frame is sent", p.stalled)
+	livetest.Eventually(t, "half of the frame is sent", p.stalled)
 	acquired := start(next.acquire)
-	eventually(t, "the next owner acquires the group", func() bool { return len(acquired) > 0 })
+	livetest.Eventually(t, "the next owner acquires the group", func() bool { return len(acquired) > 0 })
 	must(t, <-acquired)
 }
 
@@ -145,7 +146,7 @@ func TestFullDiskRefusesWorkInAllLogGroupsUntilThereIsSpace(t *testing.T) {
 	defer other.Close()
 	free := w.onInsert(t, `RAISE disk_full`)
 	appended := start(func() error { return w.append(1) })
-	eventually(t, "the other log group has no room", func() bool { return errors.Is(other.Log().Room(), host.ErrFull) })
+	livetest.Eventually(t, "the other log group has no room", func() bool { return errors.Is(other.Log().Room(), host.ErrFull) })
 	free()
 	must(t, <-appended)
 	must(t, other.Log().Room())

@@ -82,15 +82,6 @@ func (w *writer) run(tb testing.TB, sql string) {
 	must(tb, err)
 }
 
-func eventually(tb testing.TB, what string, holds func() bool) {
-	tb.Helper()
-	for end := time.Now().Add(time.Minute); !holds(); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(end) {
-			tb.Fatalf("timeout: want that %s", what)
-		}
-	}
-}
-
 // start runs a function in a goroutine.
 func start(work func() error) <-chan error {
 	done := make(chan error, 1)

@@ -18,6 +18,7 @@ import (
 	"github.com/holdfast-io/holdfast/host/embedded"
 	"github.com/holdfast-io/holdfast/host/memory"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/replica"
 )
 
@@ -188,14 +189,12 @@ func (r *rig) kill(ids ...replica.ID) {
 
 func (r *rig) await(what string, holds func() bool) {
 	r.Helper()
-	for end := time.Now().Add(time.Minute); !holds(); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(end) {
-			for id, one := range r.replicas {
-				status, err := one.Status(r.Context())
-				r.Logf("%v: %+v, %v", id, status, err)
-			}
-			r.Fatalf("waited a minute for %s", what)
+	if !livetest.Wait(holds) {
+		for id, one := range r.replicas {
+			status, err := one.Status(r.Context())
+			r.Logf("%v: %+v, %v", id, status, err)
 		}
+		r.Fatalf("timeout: %s", what)
 	}
 }
 

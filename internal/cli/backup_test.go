@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/internal/store/backup"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -119,10 +120,7 @@ func TestEachReplicaServesTheSameBackup(t *testing.T) {
 	var listeners []net.Listener
 	var peers, addresses []string
 	for range 3 {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
+		l := livetest.Listen(t)
 		listeners, peers = append(listeners, l), append(peers, l.Addr().String())
 	}
 	var stops []func()

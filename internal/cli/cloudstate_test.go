@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -10,6 +9,8 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 func TestProxyEndsWithItsUserFunction(t *testing.T) {
@@ -59,11 +60,7 @@ func TestProxyEndsTheProcessGroupOfItsUserFunction(t *testing.T) {
 }
 
 func TestProxyNamesTheFlagOfAnOccupiedAddress(t *testing.T) {
-	taken, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer taken.Close()
+	taken := livetest.Listen(t)
 	got := runAt(t, taken.Addr().String(), "", "cloudstate", "run", "--data", t.TempDir())
 	if got.code != 1 || !strings.Contains(got.stderr, "--server") || strings.Contains(got.stderr, "--listen") {
 		t.Errorf("got %+v, want advice about --server, and none about --listen", got)

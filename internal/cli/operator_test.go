@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"regexp"
@@ -16,6 +15,7 @@ import (
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -208,10 +208,7 @@ func TestAnswersOfOtherServersAreErrors(t *testing.T) {
 	if got := runAt(t, proxy.URL, "", "parked"); got.code != 1 || !strings.Contains(got.stderr, "HTTP 403 Forbidden: who are you?") {
 		t.Errorf("a proxy: got %+v", got)
 	}
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := livetest.Listen(t)
 	l.Close()
 	for _, command := range []string{"parked", "parked skip a b"} {
 		got := runAt(t, l.Addr().String(), "", append(strings.Fields(command), "--timeout", "250ms")...)

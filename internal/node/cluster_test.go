@@ -22,6 +22,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/node/ingress"
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 // Goal: requests and messages reach their partitions wherever these are, and take effect once
@@ -33,7 +34,7 @@ type clusterRig struct {
 	t      *testing.T
 	store  *memory.Cluster
 	script *script
-	log    *logBuffer
+	log    *livetest.Buffer
 	names  byte
 
 	mu    sync.Mutex // of nodes, for clients
@@ -94,7 +95,7 @@ func (m *mortal) Leave(ctx context.Context) error {
 }
 
 func newClusterRig(t *testing.T) *clusterRig {
-	r := &clusterRig{t: t, script: &script{}, log: &logBuffer{}}
+	r := &clusterRig{t: t, script: &script{}, log: &livetest.Buffer{}}
 	r.store = memory.NewCluster(memory.ClusterConfig{
 		Config: memory.Config{Identity: host.Identity{Partitions: rigPartitions, Groups: clusterGroups}},
 		Now:    func() msg.Time { return msg.TimeOf(time.Now()) },

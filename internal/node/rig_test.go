@@ -1,7 +1,6 @@
 package node_test
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -21,6 +20,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/node"
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 var _ = fulltest.Waiting()
@@ -133,33 +133,15 @@ type rig struct {
 	host   host.Host
 	script *script
 	config node.Config
-	log    *logBuffer
+	log    *livetest.Buffer
 	wrap   func(host.Host) host.Host
 	*node.Node
-}
-
-// logBuffer is a buffer that is safe for concurrent use.
-type logBuffer struct {
-	mu   sync.Mutex
-	text bytes.Buffer
-}
-
-func (b *logBuffer) Write(p []byte) (int, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.text.Write(p)
-}
-
-func (b *logBuffer) String() string {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.text.String()
 }
 
 const rigPartitions = 8
 
 func newRig(t testing.TB) *rig {
-	return &rig{t: t, store: memory.New(memory.Config{Identity: host.Identity{Partitions: rigPartitions}}), script: &script{}, log: &logBuffer{}}
+	return &rig{t: t, store: memory.New(memory.Config{Identity: host.Identity{Partitions: rigPartitions}}), script: &script{}, log: &livetest.Buffer{}}
 }
 
 // tryStart starts a node on the store.

@@ -22,6 +22,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/host/memory"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/replica"
 )
 
@@ -101,7 +102,7 @@ func (m member) send(to replica.ID, text string) { m.do(func(p *puppet) { p.link
 func (m member) want(texts ...string) {
 	m.t.Helper()
 	for _, want := range texts {
-		eventually(m.t, "the delivery of "+want, func() bool { return len(m.delivered) > 0 })
+		livetest.Eventually(m.t, "the delivery of "+want, func() bool { return len(m.delivered) > 0 })
 		if got := <-m.delivered; got != want {
 			m.t.Fatalf("delivered %q, want %q", got, want)
 		}
@@ -111,7 +112,7 @@ func (m member) want(texts ...string) {
 // wantOutage waits until the connection to a peer fails with a text. "<nil>" means connected.
 func (m member) wantOutage(id replica.ID, text string) {
 	m.t.Helper()
-	eventually(m.t, fmt.Sprintf("%q for %v", text, id), func() bool {
+	livetest.Eventually(m.t, fmt.Sprintf("%q for %v", text, id), func() bool {
 		err, known := m.Statistics().Peers[id]
 		return known && strings.Contains(fmt.Sprint(err), text)
 	})
@@ -119,18 +120,9 @@ func (m member) wantOutage(id replica.ID, text string) {
 
 func (m member) wantEnd(text string) {
 	m.t.Helper()
-	eventually(m.t, "the end of the node", func() bool { return m.Err() != nil })
+	livetest.Eventually(m.t, "the end of the node", func() bool { return m.Err() != nil })
 	if err := m.Close(); !strings.Contains(fmt.Sprint(err), text) || len(m.delivered) > 0 {
 		m.t.Fatalf("got %v and %d deliveries, want %q and none", err, len(m.delivered), text)
-	}
-}
-
-func eventually(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	for end := time.Now().Add(time.Minute); !ok(); time.Sleep(2 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("waited a minute for %s", what)
-		}
 	}
 }
 
@@ -368,7 +360,7 @@ func TestSilentConnectionIsReplaced(t *testing.T) {
 	c.start(c.config(2, 1))
 	c.start(config).wantOutage(2, "<nil>")
 	before := dials.Load()
-	eventually(t, "another dial", func() bool { return dials.Load() > before })
+	livetest.Eventually(t, "another dial", func() bool { return dials.Load() > before })
 }
 
 func TestParsePeers(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/database"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -31,10 +32,7 @@ func TestEachReplicaShowsAllPartitions(t *testing.T) {
 	var listeners []net.Listener
 	var addresses []string
 	for range 3 {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
+		l := livetest.Listen(t)
 		listeners, addresses = append(listeners, l), append(addresses, l.Addr().String())
 	}
 	var replicas []*shop

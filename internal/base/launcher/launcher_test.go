@@ -1,19 +1,19 @@
 package launcher
 
 import (
-	"bytes"
 	"os"
 	"path/filepath"
 	"runtime"
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
 
 	"go.uber.org/goleak"
+
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 // Goal: a child process gets its environment, its output is complete, and it does
@@ -41,24 +41,6 @@ func TestMain(m *testing.M) {
 		os.Exit(1)
 	}
 	goleak.VerifyTestMain(m)
-}
-
-// buffer is safe for concurrent use.
-type buffer struct {
-	mu sync.Mutex
-	b  bytes.Buffer
-}
-
-func (b *buffer) Write(p []byte) (int, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.b.Write(p)
-}
-
-func (b *buffer) String() string {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.b.String()
 }
 
 func TestLinesAreComplete(t *testing.T) {
@@ -103,12 +85,12 @@ func TestCodeIsThatOfTheProcess(t *testing.T) {
 }
 
 func TestStopSendsSIGTERMAndThenKills(t *testing.T) {
-	var out buffer
+	var out livetest.Buffer
 	p, err := Start(Config{Command: []string{"sh", "-c", "trap 'echo asked; exit 3' TERM; echo ready; while :; do sleep 0.01; done"}, Stdout: &out, Stderr: &out})
 	if err != nil {
 		t.Fatal(err)
 	}
-	wait(t, func() bool { return strings.Contains(out.String(), "ready") })
+	livetest.Eventually(t, "the process is ready", func() bool { return strings.Contains(out.String(), "ready") })
 	if !p.Stop(10*time.Second) || p.Code() != 3 || !strings.Contains(out.String(), "asked") {
 		t.Errorf("code %d, output %q", p.Code(), out.String())
 	}
@@ -116,7 +98,7 @@ func TestStopSendsSIGTERMAndThenKills(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	wait(t, func() bool { return strings.Contains(out.String(), "ready again") })
+	livetest.Eventually(t, "the process is ready again", func() bool { return strings.Contains(out.String(), "ready again") })
 	if p.Stop(50*time.Millisecond) || p.Code() != 137 {
 		t.Errorf("got code %d, want 137 for a killed process", p.Code())
 	}
@@ -132,20 +114,20 @@ func TestProcessDiesWithAKilledParent(t *testing.T) {
 		t.Fatal(err)
 	}
 	var pid int
-	wait(t, func() bool {
+	livetest.Eventually(t, "the file has a process id", func() bool {
 		b, _ := os.ReadFile(file)
 		pid, _ = strconv.Atoi(string(b))
 		return pid > 0
 	})
 	parent.Kill()
-	wait(t, func() bool { return gone(pid) })
+	livetest.Eventually(t, "the process is gone", func() bool { return gone(pid) })
 }
 
 // withChild starts a child that ignores SIGTERM, and writes its id to the file $0.
 const withChild = `trap '' TERM; sleep 60 & trap - TERM; echo $! >"$0"; wait`
 
 func childIn(t *testing.T, file string) (pid int) {
-	wait(t, func() bool {
+	livetest.Eventually(t, "the file has a process id", func() bool {
 		b, _ := os.ReadFile(file)
 		pid, _ = strconv.Atoi(strings.TrimSpace(string(b)))
 		return pid > 0
@@ -161,11 +143,11 @@ func TestStopEndsTheWholeGroup(t *testing.T) {
 	}
 	pid := childIn(t, file)
 	p.Stop(50 * time.Millisecond)
-	wait(t, func() bool { return gone(pid) })
+	livetest.Eventually(t, "the process is gone", func() bool { return gone(pid) })
 }
 
 func TestWholeGroupDiesWithAKilledParent(t *testing.T) {
-	file, out := filepath.Join(t.TempDir(), "pid"), new(buffer)
+	file, out := filepath.Join(t.TempDir(), "pid"), new(livetest.Buffer)
 	input, line, err := os.Pipe()
 	if err != nil {
 		t.Fatal(err)
@@ -175,11 +157,11 @@ func TestWholeGroupDiesWithAKilledParent(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	wait(t, func() bool { return out.String() == "started" })
+	livetest.Eventually(t, "the process has started", func() bool { return out.String() == "started" })
 	_ = line.Close() // the shell continues
 	pid := childIn(t, file)
 	parent.Kill()
-	wait(t, func() bool { return gone(pid) })
+	livetest.Eventually(t, "the process is gone", func() bool { return gone(pid) })
 }
 
 // gone reports whether a process has ended, even if its parent did not wait for it.
@@ -189,13 +171,4 @@ func gone(pid int) bool {
 	}
 	stat, err := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/stat")
 	return err != nil || strings.Contains(string(stat), ") Z ")
-}
-
-func wait(t *testing.T, holds func() bool) {
-	t.Helper()
-	for end := time.Now().Add(20 * time.Second); !holds(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatal("not within 20 s")
-		}
-	}
 }

@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/base/launcher"
-	"github.com/holdfast-io/holdfast/internal/testkit/crashtest"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/database"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 // Goal: in a cluster, too, each invocation takes effect once, and no actor is active in two
@@ -29,7 +29,7 @@ func TestClusterDrill(t *testing.T) {
 	var nodes []*supervised
 	var addresses []string
 	for n := range 3 {
-		addresses = append(addresses, fmt.Sprintf("127.0.0.1:%d", freePort(t)))
+		addresses = append(addresses, fmt.Sprintf("127.0.0.1:%d", livetest.FreePort(t)))
 		nodes = append(nodes, d.supervise(fmt.Sprint("node", n), launcher.Config{
 			Command: launcher.Self("serve", "--cluster", db.URL(), "--listen", addresses[n], "--partitions", "12", "--groups", "6")}))
 	}
@@ -52,7 +52,7 @@ func TestClusterDrill(t *testing.T) {
 func (d *drill) waitProgress() {
 	for range 5 + rand.IntN(20) {
 		before := d.invocations.Load()
-		crashtest.Eventually(d.t, "the callers get answers", func() bool { return d.invocations.Load() > before+10 })
+		livetest.Eventually(d.t, "the callers get answers", func() bool { return d.invocations.Load() > before+10 })
 	}
 }
 

@@ -11,7 +11,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/base/launcher"
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
-	"github.com/holdfast-io/holdfast/internal/testkit/crashtest"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 // Four actors are in a method of one second when a fifth ends the process, which a supervisor
@@ -19,7 +19,7 @@ import (
 func TestCulpritReachesQuarantineAndOtherCallsComplete(t *testing.T) {
 	t.Parallel()
 	d := newDrill(t)
-	d.address = fmt.Sprintf("127.0.0.1:%d", freePort(t))
+	d.address = fmt.Sprintf("127.0.0.1:%d", livetest.FreePort(t))
 	d.supervise("server", launcher.Config{Command: launcher.Self("serve", "--data", filepath.Join(d.dir, "data"), "--listen", d.address, "--partitions", "2", "--kar-attempts", "8")})
 	c := d.caller()
 	d.startReplicas(1, "Counter", os.Args[0])
@@ -32,14 +32,14 @@ func TestCulpritReachesQuarantineAndOtherCallsComplete(t *testing.T) {
 			}
 		})
 	}
-	crashtest.Eventually(t, "four methods have begun", func() bool {
+	livetest.Eventually(t, "four methods have begun", func() bool {
 		begun, _ := filepath.Glob(filepath.Join(d.dir, "begun*"))
 		return len(begun) == 4
 	})
 	d.request(c, &remote.Request{Kind: remote.RequestInvoke, Invocation: &remote.Invocation{Kind: remote.InvocationTell,
 		Target: remote.Target{App: "drill", Type: "Counter", ID: "culprit"}, Path: "/exit", Body: []byte("[]")}})
 	told, list := time.Now(), ""
-	crashtest.Eventually(t, "an invocation is in quarantine", func() bool {
+	livetest.Eventually(t, "an invocation is in quarantine", func() bool {
 		a, err := c.DoRequest(t.Context(), &remote.Request{Kind: remote.RequestQuarantined})
 		if err != nil {
 			t.Fatal(err)

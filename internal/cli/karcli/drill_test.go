@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
-	"net"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -27,8 +26,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/codec"
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
-	"github.com/holdfast-io/holdfast/internal/testkit/crashtest"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 // Goal: each invocation takes effect once although processes are killed. Method: a server
@@ -91,16 +90,6 @@ type supervised struct {
 	ended   chan struct{}
 }
 
-func freePort(t *testing.T) int {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().(*net.TCPAddr).Port
-}
-
 func newDrill(t *testing.T) *drill {
 	if runtime.GOOS != "linux" {
 		t.Skip("only Linux kills applications with their sidecar")
@@ -110,7 +99,7 @@ func newDrill(t *testing.T) *drill {
 
 func startDrill(t *testing.T, replicas int, types string, command ...string) *drill {
 	d := newDrill(t)
-	d.address = fmt.Sprintf("127.0.0.1:%d", freePort(t))
+	d.address = fmt.Sprintf("127.0.0.1:%d", livetest.FreePort(t))
 	d.server = d.supervise("server", launcher.Config{Command: launcher.Self("serve", "--data", filepath.Join(d.dir, "data"), "--listen", d.address, "--partitions", "8")})
 	d.startReplicas(replicas, types, command...)
 	return d
@@ -119,7 +108,7 @@ func startDrill(t *testing.T, replicas int, types string, command ...string) *dr
 func (d *drill) startReplicas(replicas int, types string, command ...string) {
 	for n := range replicas {
 		r := &replica{pidFile: filepath.Join(d.dir, fmt.Sprintf("app%d.pid", n))}
-		arguments := []string{"kar", "run", "-app", "drill", "-actors", types, "-app_port", strconv.Itoa(freePort(d.t)), "-v", "warning", "--"}
+		arguments := []string{"kar", "run", "-app", "drill", "-actors", types, "-app_port", strconv.Itoa(livetest.FreePort(d.t)), "-v", "warning", "--"}
 		r.sidecar = d.supervise(fmt.Sprintf("replica%d", n), launcher.Config{Command: launcher.Self(append(arguments, command...)...),
 			Environment: []string{"HOLDFAST_SERVER=" + d.address, "KAR_DRILL_APP=1", "KAR_DRILL_PID=" + r.pidFile, "KAR_DRILL_LOCKS=" + d.locks}})
 		d.replicas = append(d.replicas, r)
@@ -329,7 +318,7 @@ func (d *drill) runWith(clients int, kill func()) {
 	invocations := wait()
 	c := d.caller()
 	for _, id := range []string{"sink", "listener", "alarm"} { // their callers did not wait
-		crashtest.Eventually(d.t, id+" has counted all invocations", func() bool { return d.invoke(c, id, "get") == fmt.Sprint(counts[id].Load()) })
+		livetest.Eventually(d.t, id+" has counted all invocations", func() bool { return d.invoke(c, id, "get") == fmt.Sprint(counts[id].Load()) })
 	}
 	time.Sleep(200 * time.Millisecond) // a duplicate could arrive late
 	for id, want := range counts {

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/base/launcher"
-	"github.com/holdfast-io/holdfast/internal/testkit/crashtest"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 // Goal: the examples do what their READMEs say. Method: the test runs the commands
@@ -35,7 +35,7 @@ func newReadme(t *testing.T, needs string) *readme {
 	if _, err := os.Stat(needs); err != nil {
 		t.Skipf("%s does not exist: run npm ci in examples/kar-js", needs)
 	}
-	port, runtime, app := freePort(t), freePort(t), freePort(t)
+	port, runtime, app := livetest.FreePort(t), livetest.FreePort(t), livetest.FreePort(t)
 	r := &readme{t: t, address: fmt.Sprintf("127.0.0.1:%d", port)}
 	r.replace = strings.NewReplacer("127.0.0.1:7070", r.address, "127.0.0.1:3500", fmt.Sprintf("127.0.0.1:%d", runtime),
 		"-runtime_port 3500", fmt.Sprintf("-runtime_port %d", runtime), "-app_port 8080", fmt.Sprintf("-app_port %d", app),
@@ -105,7 +105,7 @@ func (r *readme) command(line string) {
 // waitServing waits until a command that serves accepts requests.
 func (r *readme) waitServing(line string) {
 	if strings.Contains(line, " serve ") {
-		crashtest.Eventually(r.t, "the server is ready", func() bool {
+		livetest.Eventually(r.t, "the server is ready", func() bool {
 			response, err := http.Get("http://" + r.address + "/readyz")
 			if err != nil {
 				return false
@@ -118,7 +118,7 @@ func (r *readme) waitServing(line string) {
 	if !strings.Contains(line, " -runtime_port ") {
 		return // callers wait for the application by themselves
 	}
-	crashtest.Eventually(r.t, "the sidecar accepts connections", func() bool {
+	livetest.Eventually(r.t, "the sidecar accepts connections", func() bool {
 		conn, err := net.Dial("tcp", r.replace.Replace("127.0.0.1:3500"))
 		if err != nil {
 			return false

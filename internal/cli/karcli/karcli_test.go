@@ -15,6 +15,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/cli/karcli"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -78,7 +79,7 @@ func TestEveryFlagOfKARIsAccepted(t *testing.T) {
 		"-placement_cache=false -debug=false")
 	run := strings.Fields(fmt.Sprintf("-service s -actors A,B -actor_collector_interval 10s -actor_reminder_interval 100ms "+
 		"-actor_reminder_acceptable_delay 3s -app_port %d -runtime_port 0 -sidecar_mode -kubernetes_mode=false -h2c -hostname localhost "+
-		"-actor_busy_timeout 2m -missing_component_timeout 2m -cancel", freePort(t)))
+		"-actor_busy_timeout 2m -missing_component_timeout 2m -cancel", livetest.FreePort(t)))
 	code, out, errors := runKAR(t.Context(), address, slices.Concat([]string{"run"}, global, run, []string{"--", "sh", "-c",
 		"echo $KAR_REQUEST_TIMEOUT $KAR_APP_PORT; exit 5"})...)
 	if code != 5 || !strings.Contains(out, "[STDOUT] 10000 ") {
@@ -122,7 +123,7 @@ func TestInvalidCommandLinesAreUsageErrors(t *testing.T) {
 
 func TestMissingServerIsAnError(t *testing.T) {
 	fulltest.Drill(t)
-	address := fmt.Sprintf("127.0.0.1:%d", freePort(t))
+	address := fmt.Sprintf("127.0.0.1:%d", livetest.FreePort(t))
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
 	for _, line := range []string{"run -app a -server_away_limit 1s -- true", "invoke -app a T i m"} {
@@ -137,7 +138,7 @@ func TestCommandsForARunningApplication(t *testing.T) {
 	address := serve(t)
 	ctx, stop := context.WithCancel(t.Context())
 	ended := make(chan int, 1)
-	app := freePort(t)
+	app := livetest.FreePort(t)
 	t.Setenv("KAR_DRILL_APP", "1")
 	t.Setenv("KAR_DRILL_PID", t.TempDir()+"/pid")
 	go func() {

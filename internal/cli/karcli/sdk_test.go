@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 // TestApplicationMayUseAllOfTheSDK runs an application that calls each function of kar-sdk,
@@ -22,7 +24,7 @@ func TestApplicationMayUseAllOfTheSDK(t *testing.T) {
 			t.Setenv("H2C", strings.TrimPrefix(protocol, "-"))
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
-			line := fmt.Sprintf("run -app sdk -actors Thing -service svc -app_port %d %s -- node testdata/node/sdk.js", freePort(t), protocol)
+			line := fmt.Sprintf("run -app sdk -actors Thing -service svc -app_port %d %s -- node testdata/node/sdk.js", livetest.FreePort(t), protocol)
 			code, out, errors := runKAR(ctx, address, strings.Fields(line)...)
 			if code != 0 || !strings.Contains(out, "[STDOUT] ok\n") {
 				t.Errorf("got %d\n%s\n%s", code, out, errors)
@@ -39,7 +41,7 @@ func TestClientsInJavaAndPython(t *testing.T) {
 	t.Setenv("KAR_DRILL_PID", t.TempDir()+"/pid")
 	go func() {
 		defer close(ended)
-		runKAR(ctx, address, "run", "-app", "x", "-actors", "Counter", "-app_port", fmt.Sprint(freePort(t)), "--", os.Args[0])
+		runKAR(ctx, address, "run", "-app", "x", "-actors", "Counter", "-app_port", fmt.Sprint(livetest.FreePort(t)), "--", os.Args[0])
 	}()
 	defer func() { stop(); <-ended }()
 	for program, file := range map[string]string{"java": "testdata/java/Smoke.java", "python3": "testdata/python/smoke.py"} {

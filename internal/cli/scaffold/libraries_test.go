@@ -7,11 +7,12 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/holdfast-io/holdfast/internal/base/launcher"
-	"github.com/holdfast-io/holdfast/internal/testkit/crashtest"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 var libraries = flag.Bool("libraries", false, "download the packages of the projects in JavaScript, and run them")
@@ -28,7 +29,7 @@ func TestProjectsForLibrariesFollowTheirReadme(t *testing.T) {
 		dir := filepath.Join(t.TempDir(), "shop")
 		lines := strings.Split(shell(t, filepath.Dir(dir), "holdfast new shop --"+string(template)), "\n")
 		for _, want := range []string{"1", "2"} {
-			server, public, app := freePort(t), freePort(t), freePort(t)
+			server, public, app := strconv.Itoa(livetest.FreePort(t)), strconv.Itoa(livetest.FreePort(t)), strconv.Itoa(livetest.FreePort(t))
 			t.Setenv("HOLDFAST_SERVER", "127.0.0.1:"+server)
 			t.Setenv("HTTP_PORT", public)
 			t.Setenv("USER_FUNCTION_PORT", app)
@@ -55,7 +56,7 @@ func startWithNPM(t *testing.T, dir, port string) (stop func()) {
 			t.Logf("npm start:\n%s", &output)
 		}
 	})
-	crashtest.Eventually(t, "the project listens", func() bool {
+	livetest.Eventually(t, "the project listens", func() bool {
 		select {
 		case <-p.Exited():
 			t.Fatalf("npm start has ended: %v", p.Err())
@@ -65,16 +66,6 @@ func startWithNPM(t *testing.T, dir, port string) (stop func()) {
 		return err == nil && conn.Close() == nil
 	})
 	return p.Kill
-}
-
-func freePort(t *testing.T) string {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer listener.Close()
-	_, port, _ := net.SplitHostPort(listener.Addr().String())
-	return port
 }
 
 func shell(t *testing.T, dir, line string) string {

@@ -13,7 +13,7 @@ import (
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/internal/program/topic"
-	"github.com/holdfast-io/holdfast/internal/testkit/crashtest"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -88,7 +88,7 @@ func (r *rig) want(want, line, body string, headers ...string) {
 
 func (r *rig) await(want, path string) {
 	r.t.Helper()
-	crashtest.Eventually(r.t, path+" has "+want, func() bool { return strings.Contains(r.do("GET "+path, ""), want) })
+	livetest.Eventually(r.t, path+" has "+want, func() bool { return strings.Contains(r.do("GET "+path, ""), want) })
 }
 
 func binary(id string, more ...string) []string {

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 // Goal: the invariants of the package. Method: nodes in this process, and a node on each restored
@@ -314,7 +315,7 @@ func TestFollowerReconnectsTrimsAndBecomesAServer(t *testing.T) {
 	at := time.Now()
 	m.write(1)
 	caughtUp()
-	eventually(t, "the follower trims its log", func() bool { return !exists(first, "") })
+	livetest.Eventually(t, "the follower trims its log", func() bool { return !exists(first, "") })
 	stop()
 	must(m.backUp(Config{To: to}))
 	wantRestored(t, to, at, m.number-1)

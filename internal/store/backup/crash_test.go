@@ -23,6 +23,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/store/backup/feed"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/child"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 func overHTTP(address string) Server {
@@ -86,7 +87,7 @@ func TestKillsLoseNothingThatWasCopied(t *testing.T) {
 	w := startWriter(t, address)
 	for round := range fulltest.Count(3, 18) {
 		wanted := w.acknowledged(time.Now()) + 1 + rand.IntN(60)
-		eventually(t, "the server works", func() bool { return w.acknowledged(time.Now()) >= wanted })
+		livetest.Eventually(t, "the server works", func() bool { return w.acknowledged(time.Now()) >= wanted })
 		least, i := w.acknowledged(reportedUntil(t, address)), round%3
 		if kill(i); i < 2 {
 			if got := numberIn(t, must(restore(t, targets[i], latest))); got < least {

@@ -26,6 +26,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/node/ingress"
 	"github.com/holdfast-io/holdfast/internal/store/backup/feed"
 	"github.com/holdfast-io/holdfast/internal/store/recovery"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 // The workload writes the numbers 1, 2, 3… one after the other to cells in several partitions. So a
@@ -65,15 +66,6 @@ func must[T any](value T, err error) T {
 func check(err error) {
 	if err != nil {
 		panic(err)
-	}
-}
-
-func eventually(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	for tick, end := time.Tick(2*time.Millisecond), time.Now().Add(2*time.Minute); !holds(); <-tick {
-		if time.Now().After(end) {
-			t.Fatalf("not within two minutes: %s", what)
-		}
 	}
 }
 
@@ -174,7 +166,7 @@ func (m *machine) follow(t *testing.T, to Location) (caughtUp func() Progress, s
 	go func() { done <- b.Run(ctx) }()
 	return func() Progress {
 			now := time.Now()
-			eventually(t, "the target catches up", func() bool { return len(done) > 0 || b.Progress().Until.After(now) })
+			livetest.Eventually(t, "the target catches up", func() bool { return len(done) > 0 || b.Progress().Until.After(now) })
 			if len(done) > 0 {
 				t.Fatal(<-done)
 			}

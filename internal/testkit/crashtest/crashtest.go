@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/internal/base/launcher"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/child"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -22,10 +23,6 @@ const (
 	dataVariable   = "HOLDFAST_CRASHTEST_DATA"
 	listenVariable = "HOLDFAST_CRASHTEST_LISTEN"
 )
-
-// patience is how long a test waits for something that must happen: far more than
-// it takes on a busy machine.
-const patience = 90 * time.Second
 
 // aliveMax is the longest time between giving work to a process and killing it.
 // An fdatasync takes 0.1 to 1 ms: that is some tens of frames, and most kills
@@ -154,35 +151,15 @@ func (s *Server) Survive(kills int, work func(n int), what string, holds func() 
 	s.Wait(what, holds)
 }
 
-// Wait waits until the condition holds. It fails the test after patience, with the
+// Wait waits until the condition holds. It fails the test after two minutes, with the
 // dead letters and the parked inputs.
 func (s *Server) Wait(what string, holds func() bool) {
 	s.t.Helper()
-	if !wait(holds) {
+	if !livetest.Wait(holds) {
 		letters, _ := s.Request(http.MethodGet, "/v1/dead-letters")
 		parked, _ := s.Request(http.MethodGet, "/v1/parked")
-		s.t.Fatalf("not within %v: %s\n%s\n%s", patience, what, letters, parked)
+		s.t.Fatalf("timeout: %s\n%s\n%s", what, letters, parked)
 	}
-}
-
-// Eventually waits until the condition holds, and fails the test after patience.
-func Eventually(t testing.TB, what string, holds func() bool) {
-	t.Helper()
-	if !wait(holds) {
-		t.Fatalf("not within %v: %s", patience, what)
-	}
-}
-
-// wait polls, because other processes change the result of the condition.
-func wait(holds func() bool) bool {
-	poll := time.NewTicker(5 * time.Millisecond)
-	defer poll.Stop()
-	for end := time.Now().Add(patience); !holds(); <-poll.C {
-		if time.Now().After(end) {
-			return false
-		}
-	}
-	return true
 }
 
 // Client returns a client whose calls continue when the process is killed.

@@ -19,7 +19,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/proxy"
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/wire"
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/wire/actionmodel"
-	"github.com/holdfast-io/holdfast/internal/testkit/crashtest"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 type step = actionmodel.ProcessStep
@@ -60,7 +60,7 @@ func TestActionsOfAllShapesTakeTheirSteps(t *testing.T) {
 		})
 		p.want("1212", sourced("a"))
 	}
-	crashtest.Eventually(t, "no action is stored", func() bool { return strings.Contains(r.http(http.MethodGet, "/v1/entities/cloudstate-action"), "[]") })
+	livetest.Eventually(t, "no action is stored", func() bool { return strings.Contains(r.http(http.MethodGet, "/v1/entities/cloudstate-action"), "[]") })
 }
 
 func TestActionIsSentAgainOnlyIfThatIsInvisible(t *testing.T) {
@@ -142,10 +142,10 @@ func TestSideEffectsOfAStalledActionAreBoundedAndAllRun(t *testing.T) {
 	})
 	effect := &step{Step: &actionmodel.ProcessStep_Effect{Effect: &actionmodel.SideEffect{Id: "mail"}}}
 	p.want("x", action(append(slices.Repeat([]*step{effect}, effects), reply("x"))...))
-	crashtest.Eventually(t, "the slots are full", func() bool { return running.Load() >= slots })
+	livetest.Eventually(t, "the slots are full", func() bool { return running.Load() >= slots })
 	p.want("x", sourced("other", "emit x"))
 	close(resumed)
-	crashtest.Eventually(t, "all side effects have run", func() bool { return ended.Load() == effects })
+	livetest.Eventually(t, "all side effects have run", func() bool { return ended.Load() == effects })
 	if most.Load() > 0 {
 		t.Errorf("got %d side effects at once, want at most %d", most.Load(), slots)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate"
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/model"
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/proxy"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -18,7 +19,7 @@ import (
 func BenchmarkCommand(b *testing.B) {
 	for _, c := range []struct{ entities, events int }{{1, 0}, {1, 200_000}, {64, 0}} {
 		b.Run(fmt.Sprintf("entities=%d/events=%d", c.entities, c.events), func(b *testing.B) {
-			l, s := listen(b), model.NewServer()
+			l, s := livetest.Listen(b), model.NewServer()
 			go func() { _ = s.Serve(l) }()
 			defer s.Stop()
 			p := startProxy(b, startRig(b, server.CloudstateConfig{}).direct, &function{relay: &relay{address: l.Addr().String()}}, proxy.Config{})

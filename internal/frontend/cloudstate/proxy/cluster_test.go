@@ -19,7 +19,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/proxy"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node"
-	"github.com/holdfast-io/holdfast/internal/testkit/crashtest"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 // compete lets two proxies change one entity, with side effects, for as long as a function runs. Each
@@ -102,7 +102,7 @@ func (c *cluster) addNode(t *testing.T) (n *node.ClusterNode, address string, le
 	t.Cleanup(web.Close)
 	config := node.ClusterConfig{Config: node.Config{Program: f.Program(), Logger: quiet}, Observers: []node.Observer{f}}
 	config.Rejoin = func(context.Context) (host.Cluster, net.Listener, error) {
-		l, id := listen(t), host.NodeID{byte(c.names.Add(1))}
+		l, id := livetest.Listen(t), host.NodeID{byte(c.names.Add(1))}
 		c.urls.Store(id, web.URL)
 		return listing{c.store.Join(id, l.Addr().String()), c}, l, nil
 	}
@@ -119,7 +119,7 @@ func (c *cluster) addNode(t *testing.T) (n *node.ClusterNode, address string, le
 		_ = n.Close(ctx)
 	})
 	t.Cleanup(leave)
-	crashtest.Eventually(t, "the node has a log group", func() bool { return len(n.Groups()) > 0 })
+	livetest.Eventually(t, "the node has a log group", func() bool { return len(n.Groups()) > 0 })
 	return n, web.Listener.Addr().String(), leave
 }
 
@@ -136,7 +136,7 @@ func TestProxiesFollowTheNodesOfCluster(t *testing.T) {
 		last, _, _ = c.addNode(t)
 	})
 	for _, n := range []*node.ClusterNode{stays, last} {
-		crashtest.Eventually(t, "each node shows the events", func() bool {
+		livetest.Eventually(t, "each node shows the events", func() bool {
 			r := n.Door().Do(t.Context(), &msg.Request{Operation: msg.OperationInspect,
 				Target: cloudstate.EntityRef("cloudstate-eventsourced", proxy.AppDefault, "event-sourced-tck-model", "a")})
 			return r.State != nil && strings.Count(string(r.State.Root.Body), `["x"]`) == count

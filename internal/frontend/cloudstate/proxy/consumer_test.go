@@ -16,7 +16,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/wire"
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/wire/actionmodel"
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/wire/logmodel"
-	"github.com/holdfast-io/holdfast/internal/testkit/crashtest"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 // joinWith starts a proxy whose user function has only the given eventing, by "service/method".
@@ -63,7 +63,7 @@ func TestNewConsumerGetsOldEventsOnce(t *testing.T) {
 	p := r.join(proxy.Config{})
 	p.await("a", "123")
 	p.await("b", "1")
-	crashtest.Eventually(t, "the large event is a dead letter", func() bool {
+	livetest.Eventually(t, "the large event is a dead letter", func() bool {
 		return strings.Contains(r.http(http.MethodGet, "/v1/dead-letters"), "too large for a consumer")
 	})
 	r.join(proxy.Config{}).emit("a", "4")
@@ -114,13 +114,13 @@ func TestEventsFlowThroughTopics(t *testing.T) {
 	if !p.hasMetric("action_skipped_events_total", 1) {
 		t.Error("the event without a method is not counted")
 	}
-	crashtest.Eventually(t, "it is a dead letter", func() bool {
+	livetest.Eventually(t, "it is a dead letter", func() bool {
 		return strings.Contains(r.http(http.MethodGet, "/v1/dead-letters"), "has no method for the type")
 	})
 	forward := parsed(new(actionmodel.Request), fmt.Sprintf("groups {steps {forward {id: %q}}}", to("b", "x")))
 	p.want("x", forward)
 	publish("actions", forward)
 	events := func() string { return r.http(http.MethodGet, "/v1/topics/replies/events") }
-	crashtest.Eventually(t, "both replies are published", func() bool { return strings.Contains(events(), `"next":2`) })
+	livetest.Eventually(t, "both replies are published", func() bool { return strings.Contains(events(), `"next":2`) })
 	wantIn(t, events(), `"CgF4"`, `"CgJ4eA=="`, `"subject":"b"`, `"type":"cloudstate.tck.model.Response"`)
 }

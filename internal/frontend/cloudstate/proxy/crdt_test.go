@@ -22,7 +22,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/proxy"
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/wire"
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/wire/crdtmodel"
-	"github.com/holdfast-io/holdfast/internal/testkit/crashtest"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -74,7 +74,7 @@ func (p *process) watch(request string) (await func(string), cancel func()) {
 	})
 	return func(want string) {
 		p.t.Helper()
-		crashtest.Eventually(p.t, "the watcher has "+want, func() bool { return latest.Load() == want })
+		livetest.Eventually(p.t, "the watcher has "+want, func() bool { return latest.Load() == want })
 	}, cancel
 }
 

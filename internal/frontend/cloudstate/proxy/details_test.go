@@ -8,7 +8,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/model"
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/proxy"
-	"github.com/holdfast-io/holdfast/internal/testkit/crashtest"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 func TestDetailsShowTheChangesOfEachKind(t *testing.T) {
@@ -35,7 +35,7 @@ func TestDetailsShowTheCommandsThatWait(t *testing.T) {
 	resume := p.f.stall("b")
 	p.want("", sourced("a", "effect "+to("b", "x"), "effect "+to("b", "y")))
 	details := func() string { return r.http(http.MethodGet, sourcedPath("b")+"/_details") }
-	crashtest.Eventually(t, "two commands wait", func() bool {
+	livetest.Eventually(t, "two commands wait", func() bool {
 		got := details()
 		return strings.Contains(got, `"waiting":2`) && strings.Count(got, `{"handler":"`+model.Sourced) == 2
 	})

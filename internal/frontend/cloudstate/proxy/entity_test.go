@@ -19,7 +19,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/proxy"
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/wire"
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/wire/valuemodel"
-	"github.com/holdfast-io/holdfast/internal/testkit/crashtest"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -60,7 +60,7 @@ func TestIdleEntityIsPassivatedAndKeepsItsValue(t *testing.T) {
 	remove := &valuemodel.Request{Actions: []*valuemodel.RequestAction{{Action: &valuemodel.RequestAction_Delete{Delete: &valuemodel.Delete{}}}}}
 	for n, state := range []string{"x", "xx"} {
 		p.want(state, model.Append(model.Value, "", "x"))
-		crashtest.Eventually(t, "the stream has ended", func() bool { return len(seen[string](p.f)) == n+1 })
+		livetest.Eventually(t, "the stream has ended", func() bool { return len(seen[string](p.f)) == n+1 })
 	}
 	p.want("", remove)
 	wantIn(t, r.http(http.MethodGet, "/v1/entities/cloudstate-value"), "[]")
@@ -135,7 +135,7 @@ func TestSideEffectsAndForwardsOutliveTheirProxy(t *testing.T) {
 	caller.Go(func() {
 		p.wantError(codes.Unavailable, "may have run", sourced("a", "emit x", "effect "+to("b", "1"), "await "+to("b", "2"), "forward "+to("b", "3")))
 	})
-	crashtest.Eventually(t, "the first effect runs", func() bool { return len(p.f.commands("b")) > 0 })
+	livetest.Eventually(t, "the first effect runs", func() bool { return len(p.f.commands("b")) > 0 })
 	p.stop()
 	caller.Wait()
 	next := r.join(proxy.Config{})
@@ -158,7 +158,7 @@ func TestSideEffectThatEndsUserFunctionIsGivenUp(t *testing.T) {
 	p := r.join(proxy.Config{})
 	once(p.f, func(*wire.ValueEntityStreamOut) { p.f.switchTo("") })
 	p.want("", sourced("a", "effect "+model.Route(model.Value, "b", "1")))
-	crashtest.Eventually(t, "there is a dead letter", func() bool { return strings.Contains(r.http(http.MethodGet, "/v1/dead-letters"), "given up") })
+	livetest.Eventually(t, "there is a dead letter", func() bool { return strings.Contains(r.http(http.MethodGet, "/v1/dead-letters"), "given up") })
 }
 
 // The pool blames no attempt for the end of a proxy that had several. With --data it also forgets its
@@ -169,11 +169,11 @@ func TestSideEffectsThatEndUserFunctionAndProxyAreGivenUp(t *testing.T) {
 	p := r.join(proxy.Config{})
 	on(p.f, func(ctx context.Context, _ *wire.ValueEntityStreamOut) error { <-ctx.Done(); return ctx.Err() })
 	p.want("", sourced("a", "effect "+model.Route(model.Value, "b", "1"), "effect "+model.Route(model.Value, "c", "1")))
-	crashtest.Eventually(t, "both side effects run", func() bool { return len(seen[*wire.ValueEntityStreamOut](p.f)) == 2 })
+	livetest.Eventually(t, "both side effects run", func() bool { return len(seen[*wire.ValueEntityStreamOut](p.f)) == 2 })
 	p.f.switchTo("")
 	p.FunctionEnded()
 	p.stop()
-	crashtest.Eventually(t, "there are two dead letters", func() bool {
+	livetest.Eventually(t, "there are two dead letters", func() bool {
 		letters := r.http(http.MethodGet, "/v1/dead-letters")
 		return strings.Contains(letters, "tck-model/b") && strings.Contains(letters, "tck-model/c")
 	})
@@ -189,12 +189,12 @@ func TestAttemptThatIsNotSentDoesNotChangeTheCount(t *testing.T) {
 		return startProxy(t, r.address, f, proxy.Config{})
 	}
 	awaitCommand := func(p *process) {
-		crashtest.Eventually(t, "a command of b runs", func() bool { return len(p.f.commands("b")) > 0 })
+		livetest.Eventually(t, "a command of b runs", func() bool { return len(p.f.commands("b")) > 0 })
 	}
 	crash := func(p *process) {
 		awaitCommand(p)
 		p.f.switchTo("")
-		crashtest.Eventually(t, "the user function is away", func() bool { return p.Ready() != nil })
+		livetest.Eventually(t, "the user function is away", func() bool { return p.Ready() != nil })
 		p.FunctionEnded()
 		p.stop()
 	}
@@ -206,11 +206,11 @@ func TestAttemptThatIsNotSentDoesNotChangeTheCount(t *testing.T) {
 	caller.Go(func() { busy.wantError(codes.Unavailable, "no user function", sourced("b")) })
 	awaitCommand(busy)
 	crash(first)
-	crashtest.Eventually(t, "the side effect waits", func() bool { return busy.hasMetric("eventsourced_stashed_commands_total", 1) })
+	livetest.Eventually(t, "the side effect waits", func() bool { return busy.hasMetric("eventsourced_stashed_commands_total", 1) })
 	crash(busy)
 	caller.Wait()
 	crash(join())
-	crashtest.Eventually(t, "there is a dead letter", func() bool { return strings.Contains(r.http(http.MethodGet, "/v1/dead-letters"), "after 2 attempts") })
+	livetest.Eventually(t, "there is a dead letter", func() bool { return strings.Contains(r.http(http.MethodGet, "/v1/dead-letters"), "after 2 attempts") })
 }
 
 func TestProxySurvivesItsLease(t *testing.T) {
@@ -219,7 +219,7 @@ func TestProxySurvivesItsLease(t *testing.T) {
 	p := r.join(proxy.Config{})
 	resume := p.f.stall("b")
 	p.want("", sourced("a", "effect "+to("b", "1")))
-	crashtest.Eventually(t, "the effect runs", func() bool { return len(p.f.commands("b")) > 0 })
+	livetest.Eventually(t, "the effect runs", func() bool { return len(p.f.commands("b")) > 0 })
 	r.switchTo("")
 	other := startProxy(t, r.direct, newFunction(t), proxy.Config{})
 	other.await("b", "1")
@@ -307,7 +307,7 @@ func TestSideEffectThatIsGivenUpCanBeDeliveredAgain(t *testing.T) {
 	once(p.f, func(m *wire.ValueEntityStreamOut) { m.GetReply().CommandId = 7 })
 	p.want("x", sourced("a", "emit x", "await "+model.Route(model.Value, "b", "1")))
 	var letters string
-	crashtest.Eventually(t, "there is a dead letter", func() bool {
+	livetest.Eventually(t, "there is a dead letter", func() bool {
 		letters = r.http(http.MethodGet, "/v1/dead-letters")
 		return strings.Contains(letters, "a side effect of "+model.Sourced)
 	})
@@ -324,7 +324,7 @@ func TestUserFunctionIsDiscoveredOncePerConnection(t *testing.T) {
 
 	once(f, func(s *wire.EntitySpec) { s.Entities[0].ServiceName = "no.Such" })
 	f.switchTo(f.direct)
-	crashtest.Eventually(t, "the proxy names the mistake", func() bool { return strings.Contains(fmt.Sprint(p.Ready()), "no.Such") })
+	livetest.Eventually(t, "the proxy names the mistake", func() bool { return strings.Contains(fmt.Sprint(p.Ready()), "no.Such") })
 	f.switchTo(f.direct)
 	p.want("v", request)
 	if got := len(seen[*wire.ProxyInfo](f)); got != 3 {
@@ -347,7 +347,7 @@ func TestEntityThatStopsReadingSlowsOnlyItsCallers(t *testing.T) {
 	for range 3 {
 		callers.Go(func() { p.want("", sourced("slow")) })
 	}
-	crashtest.Eventually(t, "the queue is full", func() bool { return p.hasMetric("commands_in_progress", 3) })
+	livetest.Eventually(t, "the queue is full", func() bool { return p.hasMetric("commands_in_progress", 3) })
 	p.wantError(codes.ResourceExhausted, "3 commands", sourced("slow", "emit x"))
 	p.wantError(codes.ResourceExhausted, "3 commands", sourced("slow", "emit x"), key, "k")
 	p.want("x", sourced("other", "emit x"))
@@ -361,7 +361,7 @@ func TestCommandWithoutReplyTimesOut(t *testing.T) {
 	p.f.stall("slow")
 	p.wantError(codes.DeadlineExceeded, "has not replied within 100ms", sourced("slow"))
 	p.f.switchTo("")
-	crashtest.Eventually(t, "the user function is away", func() bool { return strings.Contains(fmt.Sprint(p.Ready()), "no user function") })
+	livetest.Eventually(t, "the user function is away", func() bool { return strings.Contains(fmt.Sprint(p.Ready()), "no user function") })
 	p.wantError(codes.Unavailable, "no user function at "+p.f.address, sourced("a"))
 }
 
@@ -395,7 +395,7 @@ func TestCommandIsOneRecordAndReadIsNone(t *testing.T) {
 	r := newRig(t)
 	p := r.join(proxy.Config{})
 	p.want("x", sourced("a", "emit x"))
-	crashtest.Eventually(t, "a read and a command make one record", func() bool { // a checkpoint may come between
+	livetest.Eventually(t, "a read and a command make one record", func() bool { // a checkpoint may come between
 		before := r.changedAt("a")
 		p.want("x", sourced("a"))
 		p.want("x", sourced("a", "emit "))

@@ -14,12 +14,12 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/proxy"
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/wire"
-	"github.com/holdfast-io/holdfast/internal/testkit/crashtest"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 func (p *process) awaitReadiness(want string) {
 	p.t.Helper()
-	crashtest.Eventually(p.t, "readiness is "+want, func() bool { return strings.Contains(fmt.Sprint(p.Ready()), want) })
+	livetest.Eventually(p.t, "readiness is "+want, func() bool { return strings.Contains(fmt.Sprint(p.Ready()), want) })
 }
 
 func TestProxyIsNotReadyWhileItsUserFunctionHangsOrDoesNotServe(t *testing.T) {

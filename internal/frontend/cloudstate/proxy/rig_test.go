@@ -28,8 +28,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/proxy"
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/wire"
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/wire/sourcedmodel"
-	"github.com/holdfast-io/holdfast/internal/testkit/crashtest"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -44,17 +44,8 @@ type relay struct {
 	conns   []net.Conn
 }
 
-func listen(t testing.TB) net.Listener {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = l.Close() })
-	return l
-}
-
 func newRelay(t testing.TB, to string) *relay {
-	l := listen(t)
+	l := livetest.Listen(t)
 	r := &relay{address: l.Addr().String(), to: to}
 	t.Cleanup(func() { r.switchTo("") })
 	go func() {
@@ -102,7 +93,7 @@ type function struct {
 }
 
 func newFunction(t testing.TB, options ...grpc.ServerOption) *function {
-	l := listen(t)
+	l := livetest.Listen(t)
 	f := &function{relay: newRelay(t, l.Addr().String()), direct: l.Addr().String()}
 	s := model.NewServer(append(options, grpc.UnaryInterceptor(f.unary), grpc.StreamInterceptor(f.stream))...)
 	go func() { _ = s.Serve(l) }()
@@ -308,7 +299,7 @@ func startProxy(t testing.TB, server string, f *function, c proxy.Config) *proce
 	}
 	p := &process{Proxy: proxy.New(c), t: t, f: f}
 	p.stop = background(t, p.Run)
-	crashtest.Eventually(t, "the proxy is ready", func() bool { return p.Ready() == nil })
+	livetest.Eventually(t, "the proxy is ready", func() bool { return p.Ready() == nil })
 	return p
 }
 
@@ -384,7 +375,7 @@ func (p *process) wantError(code codes.Code, text string, request proto.Message,
 // await waits until an entity of model.Sourced has a state.
 func (p *process) await(id, state string) {
 	p.t.Helper()
-	crashtest.Eventually(p.t, id+" has the state "+state, func() bool {
+	livetest.Eventually(p.t, id+" has the state "+state, func() bool {
 		got, _ := p.call(sourced(id))
 		return got == state
 	})

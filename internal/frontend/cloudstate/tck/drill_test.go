@@ -24,8 +24,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/launcher"
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/model"
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/wire/crdtmodel"
-	"github.com/holdfast-io/holdfast/internal/testkit/crashtest"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 // Goal: each command, side effect, forward and event takes effect once although processes are
@@ -177,7 +177,7 @@ func (d *drill) waitForCalls(ended []atomic.Int64, more int) (total int64) {
 		before[i] = ended[i].Load()
 	}
 	for i := range ended {
-		crashtest.Eventually(d.t, "each caller continues", func() bool { return ended[i].Load() >= before[i]+int64(more) || d.t.Failed() })
+		livetest.Eventually(d.t, "each caller continues", func() bool { return ended[i].Load() >= before[i]+int64(more) || d.t.Failed() })
 		total += ended[i].Load()
 	}
 	if d.t.Failed() {
@@ -216,7 +216,7 @@ func (d *drill) check() {
 		}
 	}
 	for p := range d.tokens { // callers do not wait for all side effects and events
-		crashtest.Eventually(d.t, fmt.Sprint(p, " has all tokens"), func() bool { _, bytes := d.surplus(p); return bytes >= 0 })
+		livetest.Eventually(d.t, fmt.Sprint(p, " has all tokens"), func() bool { _, bytes := d.surplus(p); return bytes >= 0 })
 	}
 	time.Sleep(100 * time.Millisecond) // a duplicate could arrive late
 	for p, want := range d.tokens {
@@ -277,7 +277,7 @@ func TestSideEffectsThatEndTheProxyAreGivenUp(t *testing.T) {
 	}
 	for start := 1; start <= startsMax; start++ {
 		var ended bool
-		crashtest.Eventually(t, "the proxy ends, or has two dead letters", func() bool {
+		livetest.Eventually(t, "the proxy ends, or has two dead letters", func() bool {
 			select {
 			case <-proxy.Exited():
 				ended = true

@@ -21,7 +21,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/wire"
-	"github.com/holdfast-io/holdfast/internal/testkit/crashtest"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 // This file has the words of the cases. They write messages in the text format of protobuf.
@@ -52,7 +52,7 @@ func (k *kit) runCases(cases []testCase) {
 	discovery := k.expectCall(wire.EntityDiscovery_Discover_FullMethodName)
 	k.info, _ = next(k, discovery.fromProxy, "the request for discovery").message.(*wire.ProxyInfo)
 	k.spec, _ = next(k, discovery.fromService, "the result of discovery").message.(*wire.EntitySpec)
-	crashtest.Eventually(t, "the proxy listens", func() bool { return accepts(k.proxy.Target()) })
+	livetest.Eventually(t, "the proxy listens", func() bool { return accepts(k.proxy.Target()) })
 	passed := 0
 	for i, c := range cases {
 		t.Run(fmt.Sprintf("%02d %s", i+1, c.name), func(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/base/launcher"
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/model"
-	"github.com/holdfast-io/holdfast/internal/testkit/crashtest"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 // Goal: CRDTs and eventing work with the published libraries of the legacy dialect. Method: each
@@ -94,7 +94,7 @@ func runLegacyCases(t *testing.T, function *process, own legacyCase) {
 
 func (s *site) awaitProxies() {
 	for _, p := range []*process{s.a.listening(), s.b.listening()} {
-		crashtest.Eventually(s.t, "the proxy is ready", func() bool { return strings.HasPrefix(fetch(http.MethodGet, p.address+"/readyz", ""), "200") })
+		livetest.Eventually(s.t, "the proxy is ready", func() bool { return strings.HasPrefix(fetch(http.MethodGet, p.address+"/readyz", ""), "200") })
 	}
 }
 
@@ -278,7 +278,7 @@ func legacyEventing(s *site) {
 			s.t.Fatalf("%s: got %s, want status 200", method, got)
 		}
 	}
-	crashtest.Eventually(s.t, "Relay has passed the event on", func() bool { return strings.Contains(events("second"), "crdts.Request") })
+	livetest.Eventually(s.t, "Relay has passed the event on", func() bool { return strings.Contains(events("second"), "crdts.Request") })
 	if got := events("discard"); strings.Contains(got, "crdts.Request") {
 		s.t.Errorf("got %s in the topic discard, want no event", got)
 	}

@@ -22,7 +22,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/cli"
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/model"
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/wire"
-	"github.com/holdfast-io/holdfast/internal/testkit/crashtest"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 var patience = flag.Duration("patience", time.Minute, "how long a test waits for each message")
@@ -115,7 +115,7 @@ func (p *process) start() {
 
 // listening waits until the process accepts connections.
 func (p *process) listening() *process {
-	crashtest.Eventually(p.t, "a process listens at "+p.address, func() bool {
+	livetest.Eventually(p.t, "a process listens at "+p.address, func() bool {
 		select {
 		case <-p.Exited():
 			p.t.Fatalf("%s has ended: %v", p.config.Command, p.Err())

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/frontend/kar/sidecar"
-	"github.com/holdfast-io/holdfast/internal/testkit/crashtest"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -38,7 +38,7 @@ func TestAcknowledgedWritesAreVisibleAfterTheMethod(t *testing.T) {
 		}
 		w.cut()
 		end <- true
-		crashtest.Eventually(t, "the method has ended", func() bool { return p.side.InProgress() == 0 })
+		livetest.Eventually(t, "the method has ended", func() bool { return p.side.InProgress() == 0 })
 		read := later(func() response { return p.ask("GET", o.path, "") })
 		w.waitRefused(t) // the sidecar gets the request meanwhile
 		w.mend()
@@ -92,7 +92,7 @@ func TestWritesOfADeactivationSurviveTheProcess(t *testing.T) {
 			want(t, front.invoke("door", "touch", "[]"), 204, "", "")
 			<-deactivating
 			got := later(func() response { return front.invoke("door", "saved", "[]") })
-			crashtest.Eventually(t, "the call waits for the deactivation", func() bool { return p.side.InProgress() == 1 })
+			livetest.Eventually(t, "the call waits for the deactivation", func() bool { return p.side.InProgress() == 1 })
 			written <- true
 			g.wait(t)
 			go p.leave()
@@ -110,7 +110,7 @@ func TestWritesOfAnApplicationThatDoesNotListenYetReachTheServer(t *testing.T) {
 	front := r.join(&app{}, func(c *sidecar.Config) { c.Types = nil })
 	p := r.join(&app{}, func(c *sidecar.Config) { c.Application = "127.0.0.1:1" })
 	want(t, front.invoke("door", "touch", "[]", "Pragma: async"), 202, "text/plain", "OK")
-	crashtest.Eventually(t, "the call waits for the application", func() bool { return p.side.InProgress() == 1 })
+	livetest.Eventually(t, "the call waits for the application", func() bool { return p.side.InProgress() == 1 })
 	want(t, p.ask("PUT", door+"/state/color", `"red"`), 201, "", "")
 	want(t, front.ask("GET", door+"/state/color", ""), 200, "application/json", `"red"`)
 }

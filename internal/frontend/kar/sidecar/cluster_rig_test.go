@@ -19,7 +19,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/node"
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/program/topic"
-	"github.com/holdfast-io/holdfast/internal/testkit/crashtest"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 const clusterGroups = 4
@@ -74,7 +74,7 @@ func (s *storage) Leave(ctx context.Context) error {
 
 func newCluster(t *testing.T, nodes int, config frontend.Config) *cluster {
 	t.Parallel() // the tests mostly wait for leases
-	c := &cluster{rig: &rig{t: t, log: &lines{}}, config: config, store: memory.NewCluster(memory.ClusterConfig{
+	c := &cluster{rig: &rig{t: t, log: &livetest.Buffer{}}, config: config, store: memory.NewCluster(memory.ClusterConfig{
 		Config: memory.Config{Identity: host.Identity{Partitions: 8, Groups: clusterGroups}},
 		Now:    func() msg.Time { return msg.TimeOf(time.Now()) },
 	})}
@@ -129,7 +129,7 @@ func (c *cluster) addNode() *member {
 // waitShares waits until the nodes have all log groups, in equal shares.
 func (c *cluster) waitShares() {
 	c.address = c.nodes[0].wire.address()
-	crashtest.Eventually(c.t, "the nodes have equal shares", func() bool {
+	livetest.Eventually(c.t, "the nodes have equal shares", func() bool {
 		var counts []int
 		sum := 0
 		for n, m := range c.nodes {

@@ -15,8 +15,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/frontend/kar/sidecar"
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
 	"github.com/holdfast-io/holdfast/internal/node/session"
-	"github.com/holdfast-io/holdfast/internal/testkit/crashtest"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -144,7 +144,7 @@ func TestMethodsContinueWhileNodesComeAndGo(t *testing.T) {
 	progressOfAll := func() {
 		for n := range rounds {
 			before := rounds[n].Load()
-			crashtest.Eventually(t, "the method continues", func() bool { return rounds[n].Load() > before })
+			livetest.Eventually(t, "the method continues", func() bool { return rounds[n].Load() > before })
 		}
 	}
 	progressOfAll()
@@ -157,7 +157,7 @@ func TestMethodsContinueWhileNodesComeAndGo(t *testing.T) {
 		sum += rounds[n].Load()
 	}
 	for _, id := range []string{"sink", "listener", "alarm"} {
-		crashtest.Eventually(t, id+" has counted all rounds", func() bool { return front.ask("GET", "/kar/v1/actor/A/"+id+"/state/n", "").body == fmt.Sprint(sum) })
+		livetest.Eventually(t, id+" has counted all rounds", func() bool { return front.ask("GET", "/kar/v1/actor/A/"+id+"/state/n", "").body == fmt.Sprint(sum) })
 		want(t, front.invoke(id, "add", "[]"), 200, actorJSON, value(sum+1))
 	}
 	if ran.Load() != int64(len(rounds)) || served.Load() != sum {
@@ -187,7 +187,7 @@ func TestActorsMoveToANewProcess(t *testing.T) {
 			first, sum := r.join(a, balances), 1
 			first.addToAll(sum)
 			second, never := r.join(a, balances), r.join(a)
-			crashtest.Eventually(t, "the new process has its share", func() bool {
+			livetest.Eventually(t, "the new process has its share", func() bool {
 				sum++
 				first.addToAll(sum)
 				return second.activeHere() >= clusterActors/2-2
@@ -283,10 +283,10 @@ func TestOperatorsSeeAllNodes(t *testing.T) {
 	count := func(kind remote.RequestKind, text string) int {
 		return strings.Count(string(ask(kind).Result.Body), text)
 	}
-	crashtest.Eventually(t, "all invocations are in quarantine", func() bool { return count(remote.RequestQuarantined, "/poison") == clusterActors })
+	livetest.Eventually(t, "all invocations are in quarantine", func() bool { return count(remote.RequestQuarantined, "/poison") == clusterActors })
 	for left := clusterActors - 1; left >= 0; left-- {
 		decide(t, caller, quarantined(t, caller), false)
-		crashtest.Eventually(t, "the invocation is dropped", func() bool { return count(remote.RequestQuarantined, "/poison") == left })
+		livetest.Eventually(t, "the invocation is dropped", func() bool { return count(remote.RequestQuarantined, "/poison") == left })
 	}
 	if count(remote.RequestActors, `"x`) != clusterActors || count(remote.RequestInstances, `"x`) != clusterActors || count(remote.RequestInstances, "stored") != 1 {
 		t.Errorf("got active actors %s of %s", ask(remote.RequestActors).Result.Body, ask(remote.RequestInstances).Result.Body)

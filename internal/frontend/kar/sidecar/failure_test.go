@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/frontend/kar/sidecar"
-	"github.com/holdfast-io/holdfast/internal/testkit/crashtest"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -231,7 +231,7 @@ func TestACompletionReachesTheNextServer(t *testing.T) {
 	g.wait(t)
 	r.stop()
 	close(g.open)
-	crashtest.Eventually(t, "the method has ended without a server", func() bool { return p.side.InProgress() == 0 })
+	livetest.Eventually(t, "the method has ended without a server", func() bool { return p.side.InProgress() == 0 })
 	r.start(r.address)
 	want(t, <-got, 200, actorJSON, value(1))
 	if ran.Load() != 1 {
@@ -263,7 +263,7 @@ func TestAnInvocationThatEndsItsProcessesIsQuarantined(t *testing.T) {
 			}
 			defer c.Close()
 			var request string
-			crashtest.Eventually(t, "the invocation is in quarantine", func() bool { request = quarantined(t, c); return request != "" })
+			livetest.Eventually(t, "the invocation is in quarantine", func() bool { request = quarantined(t, c); return request != "" })
 			if ran.Load() != 2 {
 				t.Errorf("%d attempts, want 2", ran.Load())
 			}
@@ -300,18 +300,18 @@ func TestRemindersFireOnce(t *testing.T) {
 	p := r.join(a)
 	p.ask("PUT", "/kar/v1/actor/A/x/reminders/once", `{"path":"/once","targetTime":"2001-01-01T00:00:00Z","data":[1]}`)
 	p.ask("PUT", "/kar/v1/actor/A/x/reminders/often", `{"path":"/often","targetTime":"2001-01-01T00:00:00Z","period":"100ms"}`)
-	crashtest.Eventually(t, "the reminder repeats", func() bool { return often.Load() >= 3 })
+	livetest.Eventually(t, "the reminder repeats", func() bool { return often.Load() >= 3 })
 	r.stop()
 	time.Sleep(500 * time.Millisecond) // several periods
 	before := often.Load()
 	r.start(r.address)
-	crashtest.Eventually(t, "the reminder repeats after a restart", func() bool { return often.Load() > before })
+	livetest.Eventually(t, "the reminder repeats after a restart", func() bool { return often.Load() > before })
 	p.ask("DELETE", "/kar/v1/actor/A/x/reminders/often", "")
 	want(t, p.invoke("x", "once", "[]"), 200, actorJSON, value(2)) // the reminder was the first
 	if got := p.invoke("y", "inside", "[]"); !strings.Contains(got.body, "mine") {
 		t.Errorf("a method does not see the reminder that it has set: %v", got)
 	}
-	crashtest.Eventually(t, "the reminder of a method fires", func() bool { return once.Load() == 3 })
+	livetest.Eventually(t, "the reminder of a method fires", func() bool { return once.Load() == 3 })
 	want(t, p.invoke("y", "once", "[]"), 200, actorJSON, value(2))
 }
 
@@ -423,7 +423,7 @@ func TestCallsSurviveRestartsOfTheServer(t *testing.T) {
 	}
 	for range 3 {
 		before := asked.Load()
-		crashtest.Eventually(t, "calls are made", func() bool { return asked.Load() > before+20 })
+		livetest.Eventually(t, "calls are made", func() bool { return asked.Load() > before+20 })
 		r.restart()
 	}
 	close(stop)

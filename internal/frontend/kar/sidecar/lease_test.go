@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/frontend/kar/sidecar"
-	"github.com/holdfast-io/holdfast/internal/testkit/crashtest"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -28,10 +28,7 @@ type wire struct {
 }
 
 func newWire(t *testing.T, server string) *wire {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := livetest.Listen(t)
 	w := &wire{listener: l, server: server}
 	var running sync.WaitGroup
 	running.Go(func() {
@@ -109,7 +106,7 @@ func (w *wire) waitRefused(t *testing.T) {
 	w.mu.Lock()
 	w.refused = 0
 	w.mu.Unlock()
-	crashtest.Eventually(t, "the sidecar tries to connect", func() bool {
+	livetest.Eventually(t, "the sidecar tries to connect", func() bool {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		return w.refused > 0
@@ -262,6 +259,6 @@ func TestDurableCompletionsAreForgotten(t *testing.T) {
 			t.Fatal(got)
 		}
 	}
-	crashtest.Eventually(t, "no completion is kept", func() bool { return p.side.Reported() == 0 })
+	livetest.Eventually(t, "no completion is kept", func() bool { return p.side.Reported() == 0 })
 	want(t, p.ask("GET", "/kar/v1/actor/A/x0/state", ""), 200, "application/json", `{"n":6}`)
 }

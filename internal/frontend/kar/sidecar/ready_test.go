@@ -7,7 +7,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/holdfast-io/holdfast/internal/testkit/crashtest"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -22,7 +22,7 @@ func TestSidecarIsReadyOnlyWithItsServerAndAnApplicationThatAnswers(t *testing.T
 	}})
 	await := func(path string, status int, text string) {
 		t.Helper()
-		crashtest.Eventually(t, path+" has "+text, func() bool {
+		livetest.Eventually(t, path+" has "+text, func() bool {
 			response, err := client.Get(p.base + path)
 			if err != nil {
 				t.Fatal(err)

@@ -1,7 +1,6 @@
 package sidecar_test
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -20,6 +19,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/frontend/kar/sidecar"
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -41,29 +41,11 @@ type rig struct {
 	address string
 	kar     server.KARConfig
 	stop    func()
-	log     *lines
-}
-
-// lines keeps the log.
-type lines struct {
-	mu sync.Mutex
-	b  bytes.Buffer
-}
-
-func (l *lines) Write(p []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.b.Write(p)
-}
-
-func (l *lines) String() string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.b.String()
+	log     *livetest.Buffer
 }
 
 func newRig(t *testing.T, c server.KARConfig) *rig {
-	r := &rig{t: t, dir: t.TempDir(), kar: c, log: &lines{}}
+	r := &rig{t: t, dir: t.TempDir(), kar: c, log: &livetest.Buffer{}}
 	r.start("127.0.0.1:0")
 	t.Cleanup(func() {
 		r.stop()

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/frontend/kar/sidecar"
-	"github.com/holdfast-io/holdfast/internal/testkit/crashtest"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -166,7 +166,7 @@ func TestTailCallsKeepOrReleaseTheActor(t *testing.T) {
 		want(t, p.invoke(c.method, "between", "[]", "Pragma: async"), 202, "text/plain", "OK") // it waits in the queue
 		g.open <- struct{}{}
 		want(t, <-first, 200, actorJSON, value(2))
-		crashtest.Eventually(t, "both methods have run in the order "+c.order, func() bool {
+		livetest.Eventually(t, "both methods have run in the order "+c.order, func() bool {
 			mu.Lock()
 			defer mu.Unlock()
 			return strings.Join(order, " ") == c.order
@@ -258,7 +258,7 @@ func TestIdleActorsAreDeactivated(t *testing.T) {
 	r := newRig(t, server.KARConfig{})
 	p := r.join(&app{methods: map[string]method{"a": func(*call) any { return nil }}}, func(c *sidecar.Config) { c.CollectInterval = time.Second })
 	p.invoke("x", "a", "[]")
-	crashtest.Eventually(t, "the actor is deactivated", func() bool { return strings.Contains(p.app.noted(), "-x") })
+	livetest.Eventually(t, "the actor is deactivated", func() bool { return strings.Contains(p.app.noted(), "-x") })
 	p.invoke("x", "a", "[]")
 	if got := p.app.noted(); !strings.HasPrefix(got, "+x, -x, +x") {
 		t.Errorf("the application got %s", got)
@@ -277,7 +277,7 @@ func TestDeletingAnActorDeletesItsStateRemindersAndSubscriptions(t *testing.T) {
 	p.ask("PUT", "/kar/v1/actor/A/x/reminders/r", `{"path":"/told","targetTime":"2125-01-02T03:04:05Z","period":"10ms"}`)
 	p.ask("PUT", "/kar/v1/actor/A/x/events/e", `{"path":"/told","topic":"t"}`)
 	want(t, p.ask("DELETE", "/kar/v1/actor/A/x", ""), 202, "text/plain", "OK")
-	crashtest.Eventually(t, "the actor is gone", func() bool { return p.ask("GET", "/kar/v1/actor/A/x/state", "").body == "{}" })
+	livetest.Eventually(t, "the actor is gone", func() bool { return p.ask("GET", "/kar/v1/actor/A/x/state", "").body == "{}" })
 	want(t, p.ask("GET", "/kar/v1/actor/A/x/reminders", ""), 200, "application/json", "[]")
 	want(t, p.ask("GET", "/kar/v1/actor/A/x/events", ""), 200, "application/json", "[]")
 	p.ask("POST", "/kar/v1/event/t/publish", `1`)
@@ -338,7 +338,7 @@ func TestACallIsCancelledWithItsCallerIfConfigured(t *testing.T) {
 		before := sessions()
 		gone.leave()
 		<-waits
-		crashtest.Eventually(t, "the server knows that the caller has left", func() bool { return sessions() < before })
+		livetest.Eventually(t, "the server knows that the caller has left", func() bool { return sessions() < before })
 		close(g.open)
 		<-held
 		want(t, p.invoke("x", "last", "[]"), 204, "", "")

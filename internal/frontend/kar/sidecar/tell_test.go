@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/frontend/kar/sidecar"
-	"github.com/holdfast-io/holdfast/internal/testkit/crashtest"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -44,7 +44,7 @@ func TestTellsWaitUntilThereIsAnApplication(t *testing.T) {
 		r.restart()
 	}
 	r.join(counting())
-	crashtest.Eventually(t, "all tells are delivered", func() bool { return front.ask("GET", "/kar/v1/actor/A/x/state", "").body == `{"n":5}` })
+	livetest.Eventually(t, "all tells are delivered", func() bool { return front.ask("GET", "/kar/v1/actor/A/x/state", "").body == `{"n":5}` })
 }
 
 func TestTellsWaitBehindAnInvocationInQuarantine(t *testing.T) {
@@ -60,13 +60,13 @@ func TestTellsWaitBehindAnInvocationInQuarantine(t *testing.T) {
 	for range 3 {
 		want(t, p.invoke("x", "add", "[]", "Pragma: async"), 202, "text/plain", "OK")
 	}
-	crashtest.Eventually(t, "the invocation is in quarantine", func() bool { return quarantined(t, c) != "" })
+	livetest.Eventually(t, "the invocation is in quarantine", func() bool { return quarantined(t, c) != "" })
 	if got := p.invoke("x", "add", "[]"); got.status != 500 || !strings.Contains(got.body, "timed out") {
 		t.Errorf("got %v, want a call that times out", got)
 	}
 	decide(t, c, quarantined(t, c), false)
-	crashtest.Eventually(t, "all tells are delivered", func() bool { return p.ask("GET", "/kar/v1/actor/A/x/state", "").body == `{"n":3}` })
-	crashtest.Eventually(t, "the log reports the dropped tell", func() bool { return r.logged("dead letter", "/die of A[x]: ", "given up") })
+	livetest.Eventually(t, "all tells are delivered", func() bool { return p.ask("GET", "/kar/v1/actor/A/x/state", "").body == `{"n":3}` })
+	livetest.Eventually(t, "the log reports the dropped tell", func() bool { return r.logged("dead letter", "/die of A[x]: ", "given up") })
 }
 
 func TestTellThatFailsIsADeadLetter(t *testing.T) {
@@ -84,7 +84,7 @@ func TestTellThatFailsIsADeadLetter(t *testing.T) {
 	r.restart()
 	mended.Store(true)
 	r.operate(http.MethodPost, "/v1/dead-letters/"+id+"/redeliver")
-	crashtest.Eventually(t, "the tell is delivered again", func() bool { return p.ask("GET", "/kar/v1/actor/A/x/state", "").body == `{"got":[7]}` })
+	livetest.Eventually(t, "the tell is delivered again", func() bool { return p.ask("GET", "/kar/v1/actor/A/x/state", "").body == `{"got":[7]}` })
 	want(t, p.invoke("x", "none", "[]", "Pragma: async"), 202, "text/plain", "OK")
 	r.awaitLetter("/none of A[x]: status 404: no method none")
 	mended.Store(false)
@@ -107,7 +107,7 @@ func (r *rig) operate(method, path string) []byte {
 
 // awaitLetter returns the id of a dead letter whose reason has a text.
 func (r *rig) awaitLetter(text string) (id string) {
-	crashtest.Eventually(r.t, "a dead letter has "+text, func() bool {
+	livetest.Eventually(r.t, "a dead letter has "+text, func() bool {
 		var page struct {
 			Letters []struct{ ID, Reason string } `json:"dead_letters"`
 		}
@@ -156,7 +156,7 @@ func TestLargeTellsOfOneMethodArrive(t *testing.T) {
 	}})
 	want(t, p.invoke("x", "call", "[]"), 200, actorJSON, value(204))
 	want(t, p.invoke("x", "end", "[]"), 204, "", "")
-	crashtest.Eventually(t, "all tells are delivered", func() bool {
+	livetest.Eventually(t, "all tells are delivered", func() bool {
 		return p.ask("GET", "/kar/v1/actor/A/sink/state", "").body == fmt.Sprintf(`{"n":%d}`, 4*len(body))
 	})
 }

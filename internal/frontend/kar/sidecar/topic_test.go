@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/internal/program/topic"
-	"github.com/holdfast-io/holdfast/internal/testkit/crashtest"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -24,6 +24,6 @@ func TestActorsGetCloudEventsOfTheServer(t *testing.T) {
 	}
 	defer response.Body.Close()
 	for _, arguments := range []string{"[" + event + "]", "[7]"} {
-		crashtest.Eventually(t, "the actor has "+arguments, func() bool { _, ok := seen.Load(arguments); return ok })
+		livetest.Eventually(t, "the actor has "+arguments, func() bool { _, ok := seen.Load(arguments); return ok })
 	}
 }

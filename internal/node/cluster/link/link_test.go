@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/authority"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node/cluster/wire"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 // member is a node of a test, and notes the calls of its mesh.
@@ -77,16 +78,6 @@ func (m *member) received(calls ...uint64) func() bool {
 	}
 }
 
-// eventually waits until a condition holds.
-func eventually(t *testing.T, holds func() bool) {
-	t.Helper()
-	for end := time.Now().Add(30 * time.Second); !holds(); time.Sleep(time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatal("the condition does not hold after 30 s")
-		}
-	}
-}
-
 func newAuthority(t *testing.T) authority.Authority {
 	t.Helper()
 	a, err := authority.New()
@@ -106,8 +97,8 @@ func TestNodesExchangeFramesInOrder(t *testing.T) {
 	one.SetNodes(nodes)
 	time.Sleep(2 * dialPause) // two does not know one yet, and refuses it
 	two.SetNodes(nodes)
-	eventually(t, one.saw("+"+two.node.ID.String()))
-	eventually(t, two.saw("+"+one.node.ID.String()))
+	livetest.Eventually(t, "the first node has a link", one.saw("+"+two.node.ID.String()))
+	livetest.Eventually(t, "the second node has a link", two.saw("+"+one.node.ID.String()))
 	var want []uint64
 	for n := range uint64(1000) {
 		want = append(want, n)
@@ -115,8 +106,8 @@ func TestNodesExchangeFramesInOrder(t *testing.T) {
 			t.Fatal("a frame was not sent")
 		}
 	}
-	eventually(t, two.received(want...))
-	eventually(t, one.received(want...))
+	livetest.Eventually(t, "the second node has all messages", two.received(want...))
+	livetest.Eventually(t, "the first node has all messages", one.received(want...))
 }
 
 func TestANodeThatLeavesIsDisconnectedOnce(t *testing.T) {
@@ -127,12 +118,12 @@ func TestANodeThatLeavesIsDisconnectedOnce(t *testing.T) {
 		m.SetNodes(nodes)
 	}
 	for _, m := range []*member{one, two, three} {
-		eventually(t, func() bool { m.mu.Lock(); defer m.mu.Unlock(); return len(m.events) == 2 })
+		livetest.Eventually(t, "the node has two events", func() bool { m.mu.Lock(); defer m.mu.Unlock(); return len(m.events) == 2 })
 	}
 	two.Send(one.node.ID, &wire.Frame{Call: 7})
 	two.Close() // writes the frame
-	eventually(t, one.received(7))
-	eventually(t, func() bool {
+	livetest.Eventually(t, "the message arrives", one.received(7))
+	livetest.Eventually(t, "the link is down", func() bool {
 		one.mu.Lock()
 		defer one.mu.Unlock()
 		return slices.Contains(one.events, "-"+two.node.ID.String())
@@ -152,9 +143,9 @@ func TestABrokenConnectionIsMadeAgain(t *testing.T) {
 	one.SetNodes(nodes)
 	two.SetNodes(nodes)
 	peer := two.node.ID.String()
-	eventually(t, one.saw("+"+peer))
+	livetest.Eventually(t, "the link is up", one.saw("+"+peer))
 	one.all()[0].fail(errReplaced)
-	eventually(t, one.saw("+"+peer, "-"+peer, "+"+peer))
+	livetest.Eventually(t, "the link is down and up again", one.saw("+"+peer, "-"+peer, "+"+peer))
 }
 
 func TestNodesOfOtherClustersAreRefused(t *testing.T) {
@@ -179,7 +170,7 @@ func TestMessagesForANodeThatDoesNotReadAreSentAgain(t *testing.T) {
 	nodes := []host.Node{one.node, two.node}
 	one.SetNodes(nodes)
 	two.SetNodes(nodes)
-	eventually(t, one.saw("+"+two.node.ID.String()))
+	livetest.Eventually(t, "the link is up", one.saw("+"+two.node.ID.String()))
 	two.mu.Lock() // so it does not read
 	message := &wire.Frame{Kind: wire.KindDeliver, Message: &msg.Message{Payload: msg.Payload{Body: make([]byte, 1<<20)}}}
 	for p := one.all()[0]; !p.dropped; {
@@ -192,7 +183,7 @@ func TestMessagesForANodeThatDoesNotReadAreSentAgain(t *testing.T) {
 		t.Error("messages are sent again before there is room")
 	}
 	two.mu.Unlock()
-	eventually(t, func() bool { one.SetNodes(nodes); return one.resend > 0 })
+	livetest.Eventually(t, "the first node resends", func() bool { one.SetNodes(nodes); return one.resend > 0 })
 }
 
 func TestNodesConnectOnlyIfTheyShareAVersionOfTheProtocol(t *testing.T) {

@@ -1,7 +1,6 @@
 package database
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -14,13 +13,13 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
-	"sync"
 	"syscall"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/holdfast-io/holdfast/internal/base/launcher"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 // Variable names the directory with the programs of PostgreSQL.
@@ -70,25 +69,7 @@ type Server struct {
 	settings   []string
 	credential *syscall.Credential // PostgreSQL refuses to run as root
 	process    *launcher.Process
-	output     output
-}
-
-// output keeps what the server has written.
-type output struct {
-	mu   sync.Mutex
-	text bytes.Buffer
-}
-
-func (o *output) Write(p []byte) (int, error) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.text.Write(p)
-}
-
-func (o *output) String() string {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.text.String()
+	output     livetest.Buffer
 }
 
 // New creates an empty server in a new directory and starts it. Settings are lines of
