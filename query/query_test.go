@@ -15,7 +15,7 @@ import (
 )
 
 // Goal: SQLite reads tables correctly, within limits, and can do nothing else. Method: a table of
-// 300 rows that obeys selections. Package survey tests the real tables.
+// 300 rows that obeys selections. The files survey_*.go test the real tables.
 
 type fixture struct {
 	limits

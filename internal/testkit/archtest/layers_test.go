@@ -28,7 +28,10 @@ var layers = []string{
 
 // testOnly has the packages that consist of tests. No package imports them, and their other
 // files import no package of the module.
-var testOnly = []string{"internal/testkit/archtest", "internal/frontend/cloudstate/tck", "internal/testkit/compiletest", "internal/testkit/crashtest/baddays", "internal/testkit/doctest"}
+var testOnly = []string{
+	"internal/frontend/cloudstate/tck", "internal/testkit/archtest", "internal/testkit/compiletest", "internal/testkit/consoletest",
+	"internal/testkit/crashtest/baddays", "internal/testkit/crashtest/replicas", "internal/testkit/doctest",
+}
 
 func layerRules() []rule {
 	return []rule{{

@@ -1,4 +1,4 @@
-package survey_test
+package query_test
 
 import (
 	"encoding/json"
