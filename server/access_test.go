@@ -326,7 +326,7 @@ func TestReplicasWithKeysKeepCallersAndEndRevokedSessions(t *testing.T) {
 		nodes = append(nodes, serveGuests(t, site, c))
 	}
 	checkNodes(t, site, nodes...)
-	if err := nodes[0].replica.Load().Add(t.Context(), 4, "d:7071"); err == nil || !strings.Contains(err.Message, "needs its key") {
+	if err := nodes[0].backend.(*replicaBackend).node.Load().Add(t.Context(), 4, "d:7071"); err == nil || !strings.Contains(err.Message, "needs its key") {
 		t.Errorf("got %v for a new replica without a key", err)
 	}
 }

@@ -211,7 +211,7 @@ func scrapeOneTerm(replicas []*runningServer) (scrapes []map[string]string) {
 			replicas[0], replicas[i] = r, replicas[0]
 		}
 	}
-	backups, replica := replicas[0].metrics.backups.feed.Load(), replicas[0].replica.Load()
+	backups, replica := replicas[0].metrics.backups.feed.Load(), replicas[0].backend.(*replicaBackend).node.Load()
 	if backups == nil || replica == nil {
 		return nil
 	}

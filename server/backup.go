@@ -33,17 +33,9 @@ func (s *Server) openFeed(data host.Host) (_ host.Host, end func()) {
 	}
 }
 
-// backups is httpapi.Config.Backups.
-func (s *Server) backups() (*feed.Feed, http.Handler, *msg.Error) {
-	switch n := s.replica.Load(); {
-	case s.config.Cluster != "":
-		return nil, nil, msg.NotFound("a cluster has its data in PostgreSQL: back up the database (docs/guide/how-to/operating-cluster.md)")
-	case s.config.Host != nil:
-		return nil, nil, msg.NotFound("this server has no data directory: back up the storage of its Config.Host")
-	case n != nil && n.term.Load() == nil:
-		return nil, n.door, nil
-	}
-	return s.ownBackups()
+// noBackups returns httpapi.Config.Backups for a server without a data directory.
+func noBackups(advice string) httpapi.Backups {
+	return func() (*feed.Feed, http.Handler, *msg.Error) { return nil, nil, msg.NotFound("%s", advice) }
 }
 
 func (s *Server) ownBackups() (*feed.Feed, http.Handler, *msg.Error) {

@@ -4,16 +4,21 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"io"
 	"net"
+	"net/http"
 	"os"
 	"strconv"
 	"sync/atomic"
+	"time"
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/host/postgres"
 	"github.com/holdfast-io/holdfast/internal/api/httpapi"
 	"github.com/holdfast-io/holdfast/internal/base/bind"
-	"github.com/holdfast-io/holdfast/internal/engine"
+	"github.com/holdfast-io/holdfast/internal/base/readiness"
+	"github.com/holdfast-io/holdfast/internal/base/retry"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node"
 	"github.com/holdfast-io/holdfast/internal/store/spill"
@@ -27,93 +32,86 @@ type clusterNode struct{ *node.ClusterNode }
 
 var _ running = clusterNode{}
 
-// clusterMember is the part of a clusterNode that a Server keeps. It hides the types of the engine
-// from importers, which would compile its generic code again (docs/adr/0042).
-type clusterMember struct {
-	httpapi.Cluster
-	handOver func(context.Context) error
+// Door implements running.
+func (n clusterNode) Door() httpapi.Door { return n.ClusterNode.Door() }
+
+// clusterBackend is the backend of a node of a cluster, which has its data in PostgreSQL.
+type clusterBackend struct {
+	server *Server
+	joined atomic.Pointer[node.ClusterNode] // nil before the node has joined
+
+	partitions, groups int
+	lineage            postgres.Lineage
+	cluster            host.Cluster // nil: not connected
 }
 
-// join joins the cluster and starts a node.
-func (s *Server) join(ctx context.Context) (running, *storage, error) {
-	m := &membership{server: s, partitions: s.config.Partitions, groups: s.config.Groups}
-	cluster, listener, err := m.openFirst(ctx)
+func (b *clusterBackend) open(ctx context.Context) (running, *storage, error) {
+	s := b.server
+	cluster, listener, err := b.joinFirst(ctx)
 	if err != nil {
 		return nil, nil, explain("join the cluster", err)
 	}
+	var observers []node.Observer
+	for _, f := range s.config.Frontends {
+		observers = append(observers, f)
+	}
 	n, err := node.Join(ctx, node.ClusterConfig{
-		Config: node.Config{
-			Program: withClient{s.wrap(s.program), s.conn}, Logger: s.config.Logger,
-			Limits:    engine.Limits{Retention: s.config.Retention, RetentionMin: s.config.RetentionMin},
-			Executors: s.config.Executors, BodyBytesMax: int(s.config.BodyBytesMax), Memory: s.memory,
-		},
+		Config:  s.nodeConfig(s.program, s.config.Logger),
 		Files:   spill.New(os.TempDir(), s.config.FinishedBytesMax, s.config.Logger),
-		Cluster: cluster, Listener: listener, Rejoin: m.open, ConfirmReplies: s.config.ConfirmReplies,
-		Observers: observers(s.config.Frontends),
+		Cluster: cluster, Listener: listener, Rejoin: b.join, ConfirmReplies: s.config.ConfirmReplies, Observers: observers,
 		Entered: func(n *node.ClusterNode) {
-			s.joined.Store(&clusterMember{n, n.HandOver})
+			b.joined.Store(n)
 			s.gate.explain(n.Door().Ready)
 		},
 	})
 	if err != nil {
-		return nil, nil, errors.Join(explain("join the cluster", err), m.close())
+		return nil, nil, errors.Join(explain("join the cluster", err), b.close())
 	}
-	return clusterNode{n}, &storage{name: "cluster", room: n.Room, close: m.close}, nil
+	return clusterNode{n}, &storage{name: "cluster", room: n.Room, close: b.close}, nil
 }
 
-// handOver moves the log groups of a cluster's node away while it still serves, for up to half of
-// the time of a shutdown. Requests in progress then cannot delay the moves, and actors need not
-// wait for them.
-func (s *Server) handOver(ctx context.Context) {
-	if n := s.joined.Load(); n != nil {
-		ctx, cancel := context.WithTimeout(ctx, s.config.ShutdownTimeout/2)
-		defer cancel()
-		_ = n.handOver(ctx) // Close tries again, and returns the error
-	}
-}
-
-// operated returns httpapi.Config.Cluster.
-func (s *Server) operated() func() (httpapi.Cluster, *msg.Error) {
-	if s.config.Cluster == "" {
-		return nil
-	}
-	return func() (httpapi.Cluster, *msg.Error) {
-		if n := s.joined.Load(); n != nil {
+func (b *clusterBackend) configure(api *httpapi.Config) {
+	api.Backups = noBackups("a cluster has its data in PostgreSQL: back up the database (docs/guide/how-to/operating.md)")
+	api.Cluster = func() (httpapi.Cluster, *msg.Error) {
+		if n := b.joined.Load(); n != nil {
 			return n, nil
 		}
 		return nil, refusals[phaseStarting]
 	}
 }
 
-// membership is the connection of a server to the database of its cluster.
-type membership struct {
-	server             *Server
-	partitions, groups int
-	lineage            postgres.Lineage
-	cluster            host.Cluster // nil: not connected
+func (*clusterBackend) route(own http.Handler) http.Handler { return own }
+func (*clusterBackend) explain(err error) error             { return explain("", err) }
+
+// handOver moves the log groups away while the node still serves, for up to half of the time of a
+// shutdown. Requests in progress then cannot delay the moves, and actors need not wait for them.
+func (b *clusterBackend) handOver(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, b.server.config.ShutdownTimeout/2)
+	defer cancel()
+	_ = b.joined.Load().HandOver(ctx) // Close tries again, and returns the error
 }
 
-// open joins the cluster as a new node, in place of the last one.
-func (m *membership) open(ctx context.Context) (host.Cluster, net.Listener, error) {
-	_ = m.close() // the other nodes find out by themselves
-	s := m.server
+// join joins the cluster as a new node, in place of the last one.
+func (b *clusterBackend) join(ctx context.Context) (host.Cluster, net.Listener, error) {
+	_ = b.close() // the other nodes find out by themselves
+	s := b.server
 	listener, err := s.listenForNodes(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
 	address := cmp.Or(s.config.Advertise, listener.Addr().String())
 	cluster, err := postgres.Open(ctx, postgres.Config{
-		URL: s.config.Cluster, Partitions: m.partitions, Groups: m.groups,
+		URL: s.config.Cluster, Partitions: b.partitions, Groups: b.groups,
 		Address: address, NodeURL: s.nodeURL(address), Version: s.program.Describe().CodeVersion, Logger: s.config.Logger,
-		App: s.program.Describe().App, Kinds: s.program.Describe().Kinds, Lineage: m.lineage, KeyCheck: s.keyCheck(),
+		App: s.program.Describe().App, Kinds: s.program.Describe().Kinds, Lineage: b.lineage, KeyCheck: s.keyCheck(),
 	})
 	if err != nil {
 		return nil, nil, errors.Join(err, listener.Close())
 	}
-	m.lineage = cluster.Lineage()
-	m.cluster, m.partitions, m.groups = cluster, cluster.Identity().Partitions, cluster.Identity().Groups
+	b.lineage = cluster.Lineage()
+	b.cluster, b.partitions, b.groups = cluster, cluster.Identity().Partitions, cluster.Identity().Groups
 	s.config.Logger.Info("joined the cluster", "node", cluster.Self().String(), "address", address, "listen", listener.Addr().String(),
-		"partitions", m.partitions, "groups", m.groups)
+		"partitions", b.partitions, "groups", b.groups)
 	return watchedCluster{cluster, &s.metrics.node.checkpoint}, listener, nil
 }
 
@@ -129,15 +127,12 @@ func (c watchedCluster) Host(ctx context.Context, group uint16, last msg.Epoch) 
 	return watchedHost{h, c.published}, err
 }
 
-func (m *membership) close() (err error) {
-	if m.cluster != nil {
-		err, m.cluster = m.cluster.Close(), nil
+func (b *clusterBackend) close() (err error) {
+	if b.cluster != nil {
+		err, b.cluster = b.cluster.Close(), nil
 	}
 	return err
 }
-
-// Door implements running.
-func (n clusterNode) Door() httpapi.Door { return n.ClusterNode.Door() }
 
 // nodeURL returns the URL of this node for clients. A server that listens on all interfaces
 // has the host under which other nodes know it.
@@ -169,4 +164,54 @@ func (s *Server) listenForNodes(ctx context.Context) (net.Listener, error) {
 		l, err = listen(ctx, net.JoinHostPort(ip, "0"))
 	}
 	return l, err
+}
+
+// DatabaseWaitDefault is the default of Config.DatabaseWait.
+const DatabaseWaitDefault = time.Minute
+
+const (
+	// databasePause is the time between two attempts to reach the database at the start.
+	databasePause = 250 * time.Millisecond
+	// databaseLogEvery is the time between two lines in the log about them.
+	databaseLogEvery = 10 * time.Second
+)
+
+// joinFirst is join for the start of the node, which may come before that of the database.
+func (b *clusterBackend) joinFirst(ctx context.Context) (host.Cluster, net.Listener, error) {
+	s, began := b.server, time.Now()
+	limit := cmp.Or(s.config.DatabaseWait, DatabaseWaitDefault)
+	s.gate.explain(func() error { return errors.New("the node is connecting to the database") })
+	for logged := (time.Time{}); ; {
+		cluster, listener, err := b.join(ctx)
+		switch {
+		case err == nil || limit < 0 || !isAway(err):
+			return cluster, listener, err
+		case time.Since(began) > limit:
+			return nil, nil, fmt.Errorf("no database within %v (--database-wait): %w", limit, err)
+		case time.Since(logged) > databaseLogEvery && ctx.Err() == nil:
+			logged = time.Now()
+			s.config.Logger.Warn("waiting for the database: start it, or check --cluster", "limit_ms", limit.Milliseconds(), "error", err)
+		}
+		s.gate.explain(func() error { return readiness.WithCause("the node waits for the database", err) })
+		if !retry.Sleep(ctx, databasePause) {
+			return nil, nil, ctx.Err()
+		}
+	}
+}
+
+// cannotConnectNow is the code of a PostgreSQL that is starting or stopping.
+const cannotConnectNow = "57P03"
+
+// isAway reports whether an error means that the database does not run or cannot be reached. Other
+// answers of the database need a person.
+func isAway(err error) bool {
+	var answer interface{ SQLState() string }
+	if errors.As(err, &answer) {
+		return answer.SQLState() == cannotConnectNow
+	}
+	if failed, ok := errors.AsType[*net.OpError](err); ok {
+		return failed.Op == "dial" || failed.Op == "read"
+	}
+	_, unknown := errors.AsType[*net.DNSError](err)
+	return unknown || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
 }

@@ -73,12 +73,3 @@ func explain(action string, err error) error {
 	}
 	return err
 }
-
-// explainReplica is explain for a replica. One that continued from a backup would break the
-// promises that it has made to the others since.
-func explainReplica(err error) error {
-	if errors.Is(err, host.ErrCorrupt) {
-		return fmt.Errorf("%w: %w; but never restore a replica: remove it, and add an empty one under a new ID", ErrCorrupt, err)
-	}
-	return explain("", err)
-}

@@ -110,14 +110,6 @@ func openFrontends(list []Frontend, d pool.Door, logger *slog.Logger) {
 	}
 }
 
-// observers returns the frontends as the observers of a node.
-func observers(list []Frontend) (found []node.Observer) {
-	for _, f := range list {
-		found = append(found, f)
-	}
-	return found
-}
-
 // routed returns a handler that sends the paths of the frontends to them.
 func routed(h http.Handler, list []Frontend) http.Handler {
 	if len(list) == 0 {

@@ -4,21 +4,52 @@ import (
 	"context"
 	"errors"
 	"io"
+	"log/slog"
+	"net/http"
 	"sync/atomic"
 	"time"
 
 	"github.com/holdfast-io/holdfast/host"
-	"github.com/holdfast-io/holdfast/host/embedded"
-	"github.com/holdfast-io/holdfast/host/raft"
 	"github.com/holdfast-io/holdfast/internal/api/httpapi"
 	"github.com/holdfast-io/holdfast/internal/engine"
-	"github.com/holdfast-io/holdfast/internal/engine/archive"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node"
 	"github.com/holdfast-io/holdfast/internal/program"
-	"github.com/holdfast-io/holdfast/internal/store/backup"
 	"github.com/holdfast-io/holdfast/internal/store/spill"
 )
+
+// backend is the mode of a server: single, a node of a cluster, or a replica. Run calls open once,
+// and explain and handOver only after it has succeeded.
+type backend interface {
+	// open opens the data and starts a node.
+	open(ctx context.Context) (running, *storage, error)
+	// configure sets the operations of the HTTP interface that depend on the mode.
+	configure(api *httpapi.Config)
+	// route returns a handler that passes to own all requests that no other server must get.
+	route(own http.Handler) http.Handler
+	// explain returns the error of Run for that of a failed node.
+	explain(err error) error
+	// handOver gives work to other servers. It is the first step of a shutdown.
+	handOver(ctx context.Context)
+}
+
+// newBackend chooses the mode of a server.
+func newBackend(s *Server) backend {
+	switch {
+	case s.config.Cluster != "":
+		return &clusterBackend{server: s, partitions: s.config.Partitions, groups: s.config.Groups}
+	case s.config.Replicas != "":
+		return &replicaBackend{server: s}
+	}
+	return &singleBackend{server: s, start: s.startNode}
+}
+
+// storage is where a running node has its data.
+type storage struct {
+	name  string       // for the log
+	room  func() error // returns an error if there is no room for new work
+	close func() error
+}
 
 // running is a started node, or a fake in tests.
 type running interface {
@@ -47,128 +78,28 @@ func (n liveNode) Close(ctx context.Context) error {
 	return errors.Join(n.Node.Close(ctx), n.finished.Close())
 }
 
-// storage is where a running node has its data.
-type storage struct {
-	name  string       // for the log
-	room  func() error // returns an error if there is no room for new work
-	close func() error
-}
-
-// open opens the data and starts a node.
-func (s *Server) open(ctx context.Context) (running, *storage, error) {
-	if s.config.Cluster != "" {
-		return s.join(ctx)
-	}
-	if s.config.Replicas != "" {
-		return s.replicate(ctx)
-	}
-	data, err := s.openHost(ctx)
-	if err != nil {
-		return nil, nil, explain("", err)
-	}
-	fed, endFeed := s.openFeed(data)
-	n, err := s.start(ctx, watchedHost{fed, &s.metrics.node.checkpoint})
-	if err != nil {
-		endFeed()
-		return nil, nil, errors.Join(explain("start", err), closeHost(data))
-	}
-	return n, &storage{name: s.config.DataDir, room: data.Log().Room, close: func() error {
-		endFeed()
-		return data.Close()
-	}}, nil
-}
-
-// openHost returns the host of the configuration, or opens the data directory.
-func (s *Server) openHost(ctx context.Context) (host.Host, error) {
-	if s.config.Host != nil {
-		return s.config.Host, nil
-	}
-	if detached, err := raft.Detach(ctx, s.config.DataDir); err != nil {
-		return nil, err
-	} else if detached {
-		s.config.Logger.Warn("the data was the copy of a replica, which cannot start again", "data", s.config.DataDir)
-	}
-	if promoted, err := backup.Promote(s.config.DataDir, s.config.LockWait); err != nil {
-		return nil, err
-	} else if promoted {
-		s.config.Logger.Warn("the data was a follower, which cannot follow again; the first server must not run any more", "data", s.config.DataDir)
-	}
-	identity, err := s.identity()
-	if err != nil {
-		return nil, err
-	}
-	h, err := embedded.Open(embedded.Config{Dir: s.config.DataDir, Identity: identity, LockWait: s.config.LockWait, AcceptLoss: s.config.AcceptLoss})
-	if err != nil {
-		return nil, err
-	}
-	s.reportOpened(h)
-	return h, nil
-}
-
-// identity returns the number of partitions: that of the configuration, of the existing data
-// directory, or the default.
-func (s *Server) identity() (host.Identity, error) {
-	if s.config.Partitions != 0 {
-		return host.Identity{Partitions: s.config.Partitions}, nil
-	}
-	identity, found, err := embedded.IdentityOf(s.config.DataDir)
-	if err == nil && !found {
-		identity.Partitions = PartitionsDefault
-	}
-	return identity, err
-}
-
-// incomplete is the reason why the end of a log may be missing without a trace.
-const incomplete = "because the machine was restarted, or the directory is a copy"
-
-// reportOpened logs how the last process has left the data directory.
-func (s *Server) reportOpened(h *embedded.Host) {
-	logger, r := s.config.Logger, h.Recovered()
-	if accepted := s.config.AcceptLoss; accepted != r.Lost {
-		logger.Info("--accept-loss has no effect: the log has not lost these frames", "frames", accepted.String())
-	}
-	switch {
-	case r.New:
-		logger.Info("data directory created", "data", s.config.DataDir, "partitions", h.Identity().Partitions)
-	case r.Lost != (host.Loss{}):
-		logger.Warn("started without the lost frames in --accept-loss; their acknowledged requests are lost",
-			"frames", r.Lost.String(), "file", r.CutFile, "offset", r.CutOffset, "reason", r.CutReason)
-	case r.CutFile != "" && r.Complete:
-		logger.Info("unfinished write removed from the log; it had no acknowledged requests",
-			"file", r.CutFile, "offset", r.CutOffset, "reason", r.CutReason)
-	case r.CutFile != "":
-		logger.Warn("damaged end removed from the log; a page of acknowledged requests may be lost, "+incomplete,
-			"file", r.CutFile, "offset", r.CutOffset, "reason", r.CutReason)
-	case !r.Sealed && r.Complete:
-		logger.Info("the last process ended without a shutdown; all acknowledged requests are in the log")
-	case !r.Sealed:
-		logger.Info("the last process ended without a shutdown; acknowledged requests may be lost, " + incomplete)
+// nodeConfig returns the part of a node's configuration that all backends share.
+func (s *Server) nodeConfig(p program.Program, logger *slog.Logger) node.Config {
+	return node.Config{
+		Program: withClient{s.wrap(p), s.conn}, Logger: logger, Memory: s.memory,
+		Limits:    engine.Limits{Retention: s.config.Retention, RetentionMin: s.config.RetentionMin},
+		Executors: s.config.Executors, BodyBytesMax: int(s.config.BodyBytesMax),
 	}
 }
 
 // startNode recovers the data and starts a node.
-func (s *Server) startNode(ctx context.Context, h host.Host) (running, error) {
-	files := spill.New(s.config.DataDir, s.config.FinishedBytesMax, s.config.Logger)
-	var finished archive.Store // nil with a Host, which has no directory for the files
-	if s.config.Host == nil {
-		finished = files
+func (s *Server) startNode(ctx context.Context, h host.Host, c node.Config) (running, error) {
+	c.Host = watchedHost{h, &s.metrics.node.checkpoint}
+	files := spill.New(s.config.DataDir, s.config.FinishedBytesMax, c.Logger)
+	if s.config.Host == nil { // a Host has no directory for the files
+		c.Archive = files
 	}
-	n, err := node.Start(ctx, node.Config{
-		Archive:      finished,
-		Host:         h,
-		Memory:       s.memory,
-		Shared:       s.config.Replicas != "",
-		Program:      withClient{s.wrap(s.program), s.conn},
-		Logger:       s.config.Logger,
-		Limits:       engine.Limits{Retention: s.config.Retention, RetentionMin: s.config.RetentionMin},
-		Executors:    s.config.Executors,
-		BodyBytesMax: int(s.config.BodyBytesMax),
-	})
+	n, err := node.Start(ctx, c)
 	if err != nil {
 		return nil, errors.Join(err, files.Close())
 	}
 	r := n.Recovery()
-	s.config.Logger.Info("recovered", "took_ms", r.Took.Milliseconds(), "entities", r.Entities,
+	c.Logger.Info("recovered", "took_ms", r.Took.Milliseconds(), "entities", r.Entities,
 		"checkpoints", r.Checkpoints, "frames", r.Frames, "records", r.Records, "interrupted", r.Interrupted)
 	return liveNode{n, files}, nil
 }

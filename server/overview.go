@@ -19,7 +19,7 @@ func (s *Server) describeNode() func(*answer.Overview) {
 		o.StartedAt, o.MemoryBytes = started, int64(heap[0].Value.Uint64())
 		o.MemoryLimitBytes = s.memory.Status().Limit.Bytes
 		s.metrics.node.describeWrites(o)
-		if s.config.DataDir != "" && s.config.Cluster == "" {
+		if s.config.DataDir != "" {
 			o.DiskBytes = directoryBytes(s.config.DataDir)
 		}
 	}

@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"net/http"
@@ -13,17 +14,27 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/host/raft"
 	"github.com/holdfast-io/holdfast/internal/api/httpapi"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/node"
 	"github.com/holdfast-io/holdfast/internal/node/ingress"
 	"github.com/holdfast-io/holdfast/internal/node/leader"
+	"github.com/holdfast-io/holdfast/internal/store/backup/feed"
+	"github.com/holdfast-io/holdfast/replica"
 )
 
 // termEndMax is the time for which a leader that shuts down waits for handlers, activities and
 // checkpoints. No replica serves in that time, and the next leader continues all work.
 const termEndMax = 500 * time.Millisecond
+
+// replicaBackend is the backend of one of several replicas, which each have all data.
+type replicaBackend struct {
+	server *Server
+	node   atomic.Pointer[replicaNode] // nil before the replica runs
+}
 
 // replicaNode is a running replica. It starts a node whenever it leads.
 type replicaNode struct {
@@ -51,8 +62,9 @@ func (c Config) replicaConfig() raft.Config {
 	}
 }
 
-// replicate starts a replica. It does not wait for a leader.
-func (s *Server) replicate(ctx context.Context) (running, *storage, error) {
+// open does not wait for a leader.
+func (b *replicaBackend) open(ctx context.Context) (running, *storage, error) {
+	s := b.server
 	if checkKeys(s.config.Replicas) != nil {
 		s.config.Logger.Warn("--insecure: replicas without a key in --replicas are trusted at their first connection")
 	}
@@ -60,12 +72,12 @@ func (s *Server) replicate(ctx context.Context) (running, *storage, error) {
 	config.KeyCheck = s.keyCheck()
 	r, err := raft.Open(ctx, config)
 	if err != nil {
-		return nil, nil, explainReplica(err)
+		return nil, nil, b.explain(err)
 	}
 	n := &replicaNode{server: s, replica: r, door: leader.New(r, s.program.Describe(), s.config.Logger), failed: make(chan error, 1)}
 	ctx, n.stop = context.WithCancel(context.WithoutCancel(ctx))
 	n.leading.Go(func() { n.failed <- n.keepLeading(ctx) })
-	s.replica.Store(n)
+	b.node.Store(n)
 	s.metrics.registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "holdfast_replica_leader", Help: "ID of the replica that leads; 0 if this one knows none.",
 	}, func() float64 {
@@ -74,6 +86,43 @@ func (s *Server) replicate(ctx context.Context) (running, *storage, error) {
 	}))
 	return n, &storage{name: s.config.DataDir, room: n.room, close: n.closeReplica}, nil
 }
+
+func (b *replicaBackend) configure(api *httpapi.Config) {
+	api.Backups = func() (*feed.Feed, http.Handler, *msg.Error) {
+		if n := b.node.Load(); n != nil && n.term.Load() == nil {
+			return nil, n.door, nil
+		}
+		return b.server.ownBackups()
+	}
+	api.Replicas = func() (httpapi.Replicas, *msg.Error) {
+		if n := b.node.Load(); n != nil {
+			return n, nil
+		}
+		return nil, refusals[phaseStarting]
+	}
+}
+
+// route sends the paths of the frontends to the leader's.
+func (b *replicaBackend) route(own http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if n := b.node.Load(); n != nil && slices.ContainsFunc(b.server.config.Frontends, func(f Frontend) bool { return f.Path() == r.URL.Path }) {
+			n.door.ServeHTTP(w, r)
+			return
+		}
+		own.ServeHTTP(w, r)
+	})
+}
+
+// explain never advises a restore. A replica that continued from a backup would break the promises
+// that it has made to the others since.
+func (*replicaBackend) explain(err error) error {
+	if errors.Is(err, host.ErrCorrupt) {
+		return fmt.Errorf("%w: %w; but never restore a replica: remove it, and add an empty one under a new ID", ErrCorrupt, err)
+	}
+	return explain("", err)
+}
+
+func (*replicaBackend) handOver(context.Context) {}
 
 // keepLeading serves one term after the other, until ctx ends or something fails.
 func (n *replicaNode) keepLeading(ctx context.Context) error {
@@ -104,13 +153,15 @@ func (n *replicaNode) serveTerm(ctx context.Context, h *raft.Host) error {
 	for i, f := range config.Frontends {
 		config.Frontends[i] = f.Renew()
 	}
-	s := &Server{wrap: n.server.wrap, config: config, program: config.newProgram(), conn: n.server.conn, memory: n.server.memory}
-	if closer, ok := s.program.(io.Closer); ok {
+	p := config.newProgram()
+	if closer, ok := p.(io.Closer); ok {
 		defer closer.Close()
 	}
 	fed, endFeed := n.server.openFeed(h)
 	defer endFeed()
-	started, err := s.startNode(ctx, watchedHost{fed, &n.server.metrics.node.checkpoint})
+	c := n.server.nodeConfig(p, config.Logger)
+	c.Shared = true
+	started, err := n.server.startNode(ctx, fed, c)
 	if err != nil {
 		return err
 	}
@@ -180,30 +231,47 @@ func (n *replicaNode) closeReplica() error {
 	return n.replica.Close()
 }
 
-// operatedReplicas returns httpapi.Config.Replicas.
-func (s *Server) operatedReplicas() func() (httpapi.Replicas, *msg.Error) {
-	if s.config.Replicas == "" {
-		return nil
+// changeMax is how long a change of the members waits for a majority.
+const changeMax = 10 * time.Second
+
+// Status implements httpapi.Replicas.
+func (n *replicaNode) Status(ctx context.Context) (answer.Replicas, *msg.Error) {
+	s, err := n.replica.Status(ctx)
+	status := answer.Replicas{Replica: int(s.Self), Leader: int(s.Leader), Term: s.Term, Problem: s.Problem}
+	for _, m := range s.Members {
+		status.Members = append(status.Members, answer.Replica{
+			ID: int(m.ID), Address: m.Address, Role: string(m.Role), Frame: uint64(m.Frame), Problem: m.Problem,
+		})
 	}
-	return func() (httpapi.Replicas, *msg.Error) {
-		if n := s.replica.Load(); n != nil {
-			return n, nil
-		}
-		return nil, refusals[phaseStarting]
+	if waits := n.door.Ready(); status.Problem == "" && waits != nil {
+		status.Problem = waits.Error()
 	}
+	return status, operatorError(err)
 }
 
-// routeFrontends is like routed. On a replica, the paths of the frontends go to the leader's.
-func (s *Server) routeFrontends(h http.Handler) http.Handler {
-	own := routed(h, s.config.Frontends)
-	if s.config.Replicas == "" {
-		return own
+// Add implements httpapi.Replicas.
+func (n *replicaNode) Add(ctx context.Context, id uint32, address string) *msg.Error {
+	if err := checkKeys(address); err != nil && !n.server.config.Access.Insecure {
+		return msg.Invalid("%v", err)
 	}
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if n := s.replica.Load(); n != nil && slices.ContainsFunc(s.config.Frontends, func(f Frontend) bool { return f.Path() == r.URL.Path }) {
-			n.door.ServeHTTP(w, r)
-			return
-		}
-		own.ServeHTTP(w, r)
-	})
+	ctx, cancel := context.WithTimeout(ctx, changeMax)
+	defer cancel()
+	return operatorError(n.replica.Add(ctx, replica.ID(id), address))
+}
+
+// Remove implements httpapi.Replicas.
+func (n *replicaNode) Remove(ctx context.Context, id uint32) *msg.Error {
+	ctx, cancel := context.WithTimeout(ctx, changeMax)
+	defer cancel()
+	return operatorError(n.replica.Remove(ctx, replica.ID(id)))
+}
+
+func operatorError(err error) *msg.Error {
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, raft.ErrInvalidChange):
+		return msg.Invalid("%v", err)
+	}
+	return msg.Errorf(msg.CodeUnavailable, "%v", err)
 }

@@ -34,17 +34,15 @@ type Server struct {
 	program program.Program
 	wrap    func(program.Program) program.Program // adds Config.EncryptionKeys and Trace
 	conn    client.Conn                           // for activities
+	backend backend
 	gate    *gate
 	guard   *access.Guard
 	metrics *metrics
 	memory  *shortage.Watch // nil before Run, and without a limit
 	client  *holdfast.Client
 	address atomic.Pointer[string]
-	joined  atomic.Pointer[clusterMember] // nil without a cluster, and before the node has joined
-	replica atomic.Pointer[replicaNode]   // nil without replicas, and before the replica runs
 	ready   chan struct{}
 	ran     atomic.Bool
-	start   func(ctx context.Context, h host.Host) (running, error) // replaced in tests
 }
 
 // New returns a server. If the configuration is invalid, New returns an ErrInvalid with all
@@ -66,7 +64,7 @@ func New(c Config) (*Server, error) {
 			s.config.Logger.Warn("a type can lose data: turns and requests that would lose it fail", "field", warning)
 		}
 	}
-	s.start = s.startNode
+	s.backend = newBackend(s)
 	s.guard = access.New(access.Config(c.Access), s.config.Logger)
 	s.gate = newGate(s.program.Describe(), s.metrics.request)
 	s.metrics.ready = s.gate.Ready
@@ -173,7 +171,7 @@ func closeHost(h host.Host) error {
 // runNode opens the data and runs a node until ctx ends or the server fails.
 func (s *Server) runNode(ctx context.Context, interfaces *interfaces) error {
 	began := time.Now()
-	n, data, err := s.open(ctx)
+	n, data, err := s.backend.open(ctx)
 	if err != nil {
 		if ctx.Err() != nil && errors.Is(err, ctx.Err()) {
 			return nil // shutdown during recovery
@@ -208,10 +206,7 @@ func (s *Server) wait(ctx context.Context, n running, interfaces *interfaces) er
 	case <-ctx.Done():
 		return nil
 	case err := <-n.Failed():
-		if s.config.Replicas != "" {
-			return explainReplica(err)
-		}
-		return explain("", err)
+		return s.backend.explain(err)
 	case <-interfaces.ended:
 		return explain("serve HTTP", interfaces.err)
 	}
@@ -225,7 +220,7 @@ func (s *Server) shutdown(n running, data *storage) error {
 	logger.Info("shutting down")
 	ctx, cancel := context.WithTimeout(context.Background(), s.config.ShutdownTimeout)
 	defer cancel()
-	s.handOver(ctx)
+	s.backend.handOver(ctx)
 	for _, f := range s.config.Frontends {
 		f.Close()
 	}
@@ -265,18 +260,12 @@ func (s *Server) publicDoor(loopback bool) httpapi.Door {
 
 // webConfig returns everything that is served over HTTP. It has no address.
 func (s *Server) webConfig(loopback bool) web.Config {
-	handler := httpapi.New(httpapi.Config{
-		Door:         s.publicDoor(loopback),
-		Cluster:      s.operated(),
-		Replicas:     s.operatedReplicas(),
-		SQL:          s.config.SQL,
-		DescribeNode: s.describeNode(),
-		Backups:      s.backups,
-		Metrics:      s.metrics.handler(),
-		Observe:      s.metrics.httpRequest,
-		BodyBytesMax: s.config.BodyBytesMax,
-		Version:      Version(),
-	})
+	api := httpapi.Config{
+		Door: s.publicDoor(loopback), SQL: s.config.SQL, DescribeNode: s.describeNode(), Version: Version(),
+		Metrics: s.metrics.handler(), Observe: s.metrics.httpRequest, BodyBytesMax: s.config.BodyBytesMax,
+	}
+	s.backend.configure(&api)
+	handler := httpapi.New(api)
 	return web.Config{
 		Handler:  s.withConsole(s.guarded(handler)),
 		Refuse:   s.refuse(handler),

@@ -250,7 +250,7 @@ func memoryConfig(t *testing.T) Config {
 
 func withNode(n *fakeNode) func(*Server) {
 	return func(s *Server) {
-		s.start = func(context.Context, host.Host) (running, error) { return n, nil }
+		s.backend.(*singleBackend).start = func(context.Context, host.Host, node.Config) (running, error) { return n, nil }
 	}
 }
 
@@ -260,7 +260,7 @@ func TestRequestsDuringRecoveryAreRefused(t *testing.T) {
 	n := newFakeNode()
 	close(n.door.leave)
 	s := startServer(t, memoryConfig(t), func(s *Server) {
-		s.start = func(context.Context, host.Host) (running, error) {
+		s.backend.(*singleBackend).start = func(context.Context, host.Host, node.Config) (running, error) {
 			<-recovered
 			return n, nil
 		}

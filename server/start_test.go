@@ -17,6 +17,7 @@ import (
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/node"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
@@ -170,7 +171,7 @@ func TestDirectoryWithoutPermissionIsAnError(t *testing.T) {
 // TestPermissionErrorsHaveAdvice also runs as root, which the test above does not.
 func TestPermissionErrorsHaveAdvice(t *testing.T) {
 	s := startServer(t, Config{Host: openMemory(t)}, func(s *Server) {
-		s.start = func(context.Context, host.Host) (running, error) {
+		s.backend.(*singleBackend).start = func(context.Context, host.Host, node.Config) (running, error) {
 			return nil, &fs.PathError{Op: "open", Path: "data/LOCK", Err: syscall.EACCES}
 		}
 	})
