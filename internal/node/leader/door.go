@@ -71,7 +71,7 @@ func New(r Replica, description program.Description, logger *slog.Logger) *Door 
 	d.opening.Store(&opening{replaced: make(chan struct{})})
 	debug := slog.NewLogLogger(logger.Handler(), slog.LevelDebug)
 	d.proxy = &httputil.ReverseProxy{
-		Rewrite:   func(r *httputil.ProxyRequest) { r.Out.URL.Scheme, r.Out.URL.Host = "http", "leader" },
+		Rewrite:   toLeader,
 		Transport: &http.Transport{DialContext: d.dial, DisableKeepAlives: true},
 		ErrorLog:  debug,
 		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, _ error) {
@@ -188,6 +188,16 @@ func (d *Door) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	d.proxy.ServeHTTP(w, r)
+}
+
+// toLeader prepares a request for the proxy. The transport reads once more after the last byte of a
+// body. That read must not reach the server's body, which is closed when the response begins: its
+// error would cut the response.
+func toLeader(r *httputil.ProxyRequest) {
+	r.Out.URL.Scheme, r.Out.URL.Host = "http", "leader"
+	if r.Out.ContentLength > 0 {
+		r.Out.Body = io.NopCloser(io.LimitReader(r.Out.Body, r.Out.ContentLength))
+	}
 }
 
 func (d *Door) dial(ctx context.Context, _, _ string) (net.Conn, error) {

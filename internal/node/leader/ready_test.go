@@ -36,17 +36,22 @@ type endlessHost struct{ Host }
 
 func (endlessHost) Context() context.Context { return context.Background() }
 
-func TestFollowerIsReadyOnlyWhileItsLeaderIs(t *testing.T) {
+// newDoors returns the doors of a leader and of its follower.
+func newDoors(t *testing.T) (doors [2]*Door) {
 	var ports [2]net.Listener
-	var doors [2]*Door
 	for i := range doors {
 		var err error
 		if ports[i], err = net.Listen("tcp", "127.0.0.1:0"); err != nil {
 			t.Fatal(err)
 		}
 		doors[i] = New(fixedReplica{own: ports[i], leader: ports[0]}, program.Description{}, slog.New(slog.DiscardHandler))
-		defer doors[i].Close()
+		t.Cleanup(doors[i].Close)
 	}
+	return doors
+}
+
+func TestFollowerIsReadyOnlyWhileItsLeaderIs(t *testing.T) {
+	doors := newDoors(t)
 	want := func(ofLeader, ofFollower string) {
 		t.Helper()
 		if got, other := fmt.Sprint(doors[0].Ready()), fmt.Sprint(doors[1].Ready()); got != ofLeader || other != ofFollower {
