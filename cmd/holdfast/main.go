@@ -30,7 +30,12 @@ func main() {
 		Stdout:    os.Stdout,
 		Stderr:    os.Stderr,
 		Options:   options,
-	}, benchCommand(), karCommand(), mcpCommand()))
+	}, extraCommands()...))
+}
+
+// extraCommands returns the commands that package cli does not have.
+func extraCommands() []*cobra.Command {
+	return []*cobra.Command{benchCommand(), karCommand(), mcpCommand()}
 }
 
 func runKAR(arguments []string) (code int) {
