@@ -82,7 +82,7 @@ func TestRegisterWhoseReadsDoNotWriteBackIsCaught(t *testing.T) {
 }
 
 func TestEachGoalOfReplicaHasACommandThatExists(t *testing.T) {
-	guide, s := contents(t, replicaGuide), newShell(t)
+	guide, s := contents(t, "replica/DESIGN.md"), newShell(t)
 	for goal := 1; goal <= 31; goal++ {
 		row := regexp.MustCompile(fmt.Sprintf(`(?m)^\| R%d .*`, goal)).FindString(guide)
 		commands := regexp.MustCompile("`((?:go|holdfast) [^`]+)`").FindAllStringSubmatch(row, -1)
