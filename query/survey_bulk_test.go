@@ -5,12 +5,13 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/internal/api/survey"
+	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
 // replacing is a partition with one workflow, which has a new run at each request.
 type replacing struct {
-	survey.Door
+	translate.Door
 	started msg.Time
 }
 

@@ -17,12 +17,12 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/api/access"
 	"github.com/holdfast-io/holdfast/internal/api/httpapi"
+	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/base/keyring"
 	"github.com/holdfast-io/holdfast/internal/base/readiness"
 	"github.com/holdfast-io/holdfast/internal/base/web"
 	"github.com/holdfast-io/holdfast/internal/frontend/remote/pool"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/node/ingress"
 	"github.com/holdfast-io/holdfast/internal/node/shortage"
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/store/recovery"
@@ -68,7 +68,7 @@ func New(c Config) (*Server, error) {
 	s.guard = access.New(access.Config(c.Access), s.config.Logger)
 	s.gate = newGate(s.program.Describe(), s.metrics.request)
 	s.metrics.ready = s.gate.Ready
-	s.conn = ingress.NewConn(s.gate)
+	s.conn = translate.NewConn(s.gate)
 	s.client = holdfast.NewClient(s.conn)
 	return s, nil
 }

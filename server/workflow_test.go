@@ -14,8 +14,8 @@ import (
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/node/ingress"
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
@@ -101,7 +101,7 @@ func serveApprovals(t *testing.T, dir string) *runningServer {
 	return startServer(t, Config{WithoutApp: true, DataDir: dir, Partitions: 4, FinishedBytesMax: 1}, func(s *Server) {
 		s.program = approvals{}
 		s.gate = newGate(s.program.Describe(), s.metrics.request)
-		s.client = holdfast.NewClient(ingress.NewConn(s.gate))
+		s.client = holdfast.NewClient(translate.NewConn(s.gate))
 	}).waitReady()
 }
 

@@ -11,9 +11,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/base/terminal"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
-	"github.com/holdfast-io/holdfast/internal/node/ingress"
 )
 
 // requestFlags are the flags of commands that run a handler.
@@ -158,7 +158,7 @@ func (c *commands) list() *cobra.Command {
 				return usagef("--limit is %d, it must not be negative", limit)
 			}
 			if details || cmd.Flags().Changed("prefix") {
-				return c.printPages(cmd, entityList(arguments[0], details), &pages{after, cmp.Or(limit, ingress.ListLimitDefault), all})
+				return c.printPages(cmd, entityList(arguments[0], details), &pages{after, cmp.Or(limit, translate.ListLimitDefault), all})
 			}
 			for {
 				next, err := c.page(cmd, client.Request{Operation: client.List, Kind: arguments[0], After: after, Limit: limit})

@@ -15,8 +15,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
-	"github.com/holdfast-io/holdfast/internal/node/ingress"
 )
 
 const (
@@ -172,7 +172,7 @@ type pages struct {
 
 func (p *pages) register(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&p.after, "after", "", "print the page after this `cursor`, which the previous page has named")
-	cmd.Flags().IntVar(&p.limit, "limit", ingress.ListLimitDefault, fmt.Sprintf("maximum `number` of entries in a page, from 1 to %d", ingress.ListLimitMax))
+	cmd.Flags().IntVar(&p.limit, "limit", translate.ListLimitDefault, fmt.Sprintf("maximum `number` of entries in a page, from 1 to %d", translate.ListLimitMax))
 	cmd.Flags().BoolVar(&p.all, "all", false, "print all pages")
 }
 
@@ -203,8 +203,8 @@ func (c *commands) operatorCommand(l operatorList, cmd *cobra.Command, names str
 
 // printPages prints tables under one header, or a JSON object for each page.
 func (c *commands) printPages(cmd *cobra.Command, l operatorList, p *pages) error {
-	if p.limit < 1 || p.limit > ingress.ListLimitMax {
-		return usagef("--limit is %d, want a number from 1 to %d", p.limit, ingress.ListLimitMax)
+	if p.limit < 1 || p.limit > translate.ListLimitMax {
+		return usagef("--limit is %d, want a number from 1 to %d", p.limit, translate.ListLimitMax)
 	}
 	for first := true; ; first = false {
 		next, err := c.printPage(cmd, l, p, first)

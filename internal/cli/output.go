@@ -12,12 +12,12 @@ import (
 	"unicode/utf8"
 
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/base/excerpt"
 	"github.com/holdfast-io/holdfast/internal/base/terminal"
 	"github.com/holdfast-io/holdfast/internal/base/textfile"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
-	"github.com/holdfast-io/holdfast/internal/node/ingress"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -35,7 +35,7 @@ func (c *commands) input(arguments []string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if _, wrong := ingress.Input("", text); wrong != nil {
+	if _, wrong := translate.Input("", text); wrong != nil {
 		return nil, usagef("the input%s%s", strings.TrimPrefix(wrong.Message, "the body"), quoteHint(text))
 	}
 	return text, nil
@@ -94,7 +94,7 @@ func (c *commands) printValue(value any) error {
 // printBody prints the answer of a server. An answer that is not JSON is unchanged in a file
 // or a pipe. With --json, it is in base64.
 func (c *commands) printBody(reply client.Reply) error {
-	switch isJSON := strings.HasPrefix(reply.ContentType, ingress.ContentTypeJSON); {
+	switch isJSON := strings.HasPrefix(reply.ContentType, translate.ContentTypeJSON); {
 	case !isJSON && c.json:
 		return c.printValue(map[string]any{"content_type": reply.ContentType, "base64": reply.Body})
 	case !isJSON && terminal.Is(c.process.Stdout):
@@ -149,7 +149,7 @@ func (c *commands) reportJSON(err error) {
 	case c.isInvalid(err):
 		failure.Code = msg.CodeInvalidArgument
 	}
-	text, _ := answer.Encode(ingress.Failure(&failure)) // never fails: SetDetail has checked the detail
+	text, _ := answer.Encode(translate.Failure(&failure)) // never fails: SetDetail has checked the detail
 	fmt.Fprintf(c.process.Stderr, "%s\n", text)
 }
 

@@ -13,10 +13,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/base/excerpt"
 	"github.com/holdfast-io/holdfast/internal/base/keyring"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/node/ingress"
 	"github.com/holdfast-io/holdfast/internal/store/recovery/replay"
 )
 
@@ -213,7 +213,7 @@ func (p player) show(ref msg.Ref) error {
 	if reply.Workflow != nil {
 		request.Operation = msg.OperationHistory
 	}
-	answered, failure := ingress.Answer(request, &reply, ingress.Details{})
+	answered, failure := translate.Answer(request, &reply, translate.Details{})
 	if failure != nil {
 		return failure
 	}

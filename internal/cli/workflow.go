@@ -10,9 +10,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
-	"github.com/holdfast-io/holdfast/internal/node/ingress"
 )
 
 // history is a description of a run. Only the answer to a History request has a journal.
@@ -96,7 +96,7 @@ func (c *commands) workflowStart() *cobra.Command {
 			if flags.delay < 0 {
 				return usagef("--delay is %v, it must not be negative", flags.delay)
 			}
-			if _, wrong := ingress.ConflictPolicy(flags.onConflict); wrong != nil {
+			if _, wrong := translate.ConflictPolicy(flags.onConflict); wrong != nil {
 				return usagef("--on-conflict: %s", wrong.Message)
 			}
 			r.Delay, r.OnConflict, r.Wait = flags.delay, flags.onConflict, flags.wait
@@ -258,7 +258,7 @@ func (c *commands) workflowList() *cobra.Command {
 			if r.Limit < 0 {
 				return usagef("--limit is %d, it must not be negative", r.Limit)
 			}
-			if wrong := ingress.FilterRuns(new(msg.Request), r.Status); wrong != nil {
+			if wrong := translate.FilterRuns(new(msg.Request), r.Status); wrong != nil {
 				return usagef("--status: %s", wrong.Message)
 			}
 			r.Kind = arguments[0]

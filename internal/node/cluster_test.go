@@ -17,9 +17,9 @@ import (
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/host/memory"
+	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node"
-	"github.com/holdfast-io/holdfast/internal/node/ingress"
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
@@ -337,7 +337,7 @@ func TestDisturbedClusterLosesNothing(t *testing.T) {
 	r.join()
 	r.join()
 	const clients, cells = 8, 5
-	conn := ingress.NewConn(anyNode{r})
+	conn := translate.NewConn(anyNode{r})
 	stop := make(chan struct{})
 	var wait sync.WaitGroup
 	written := [clients]int{}

@@ -12,8 +12,8 @@ import (
 	"github.com/holdfast-io/holdfast/examples/bank/bank"
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/host/embedded"
+	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/node"
-	"github.com/holdfast-io/holdfast/internal/node/ingress"
 )
 
 func start(t testing.TB, dir string) (*node.Node, *holdfast.ClientContext, func()) {
@@ -26,7 +26,7 @@ func start(t testing.TB, dir string) (*node.Node, *holdfast.ClientContext, func(
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := holdfast.NewClient(ingress.NewConn(n.Door())).With(context.Background())
+	c := holdfast.NewClient(translate.NewConn(n.Door())).With(context.Background())
 	return n, c, func() {
 		if err := n.Close(context.Background()); err != nil {
 			t.Fatal(err)

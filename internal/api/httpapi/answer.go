@@ -6,10 +6,10 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/base/web"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
-	"github.com/holdfast-io/holdfast/internal/node/ingress"
 )
 
 func unknownPath(path string) *msg.Error {
@@ -18,7 +18,7 @@ func unknownPath(path string) *msg.Error {
 
 // Values of headers, allocated once: net/http does not modify them.
 var (
-	headerJSON       = []string{ingress.ContentTypeJSON}
+	headerJSON       = []string{translate.ContentTypeJSON}
 	headerRetryAfter = []string{"1"} // second; package client has its own back-off
 )
 
@@ -38,19 +38,19 @@ func (h *Handler) exchange(w http.ResponseWriter, r *http.Request, request *msg.
 	if reply.Err != nil {
 		return writeError(w, reply.Err)
 	}
-	return writeAnswer(w, status, &asked, &reply, ingress.Details{})
+	return writeAnswer(w, status, &asked, &reply, translate.Details{})
 }
 
 // writeAnswer writes the answer to a request whose reply has no error.
-func writeAnswer(w http.ResponseWriter, status int, asked *msg.Request, reply *msg.Reply, details ingress.Details) int {
-	answered, err := ingress.Answer(asked, reply, details)
+func writeAnswer(w http.ResponseWriter, status int, asked *msg.Request, reply *msg.Reply, details translate.Details) int {
+	answered, err := translate.Answer(asked, reply, details)
 	switch {
 	case err != nil:
 		return writeError(w, err)
 	case answered.ContentType == "":
 		w.WriteHeader(status)
 		return status
-	case answered.ContentType == ingress.ContentTypeJSON:
+	case answered.ContentType == translate.ContentTypeJSON:
 		return writeJSON(w, status, answered.Body)
 	}
 	return writeBody(w, status, []string{answered.ContentType}, answered.Body, nil)
@@ -84,7 +84,7 @@ func writeError(w http.ResponseWriter, e *msg.Error) int {
 	if status == http.StatusTooManyRequests || status == http.StatusServiceUnavailable {
 		w.Header()["Retry-After"] = headerRetryAfter
 	}
-	text, _ := answer.Encode(ingress.Failure(e)) // Failure checks the detail, so it has a JSON form
+	text, _ := answer.Encode(translate.Failure(e)) // Failure checks the detail, so it has a JSON form
 	return writeJSON(w, status, text)
 }
 

@@ -1,10 +1,10 @@
 package httpapi
 
-import "github.com/holdfast-io/holdfast/internal/node/ingress"
+import "github.com/holdfast-io/holdfast/internal/api/translate"
 
 // Door processes the requests of a Handler.
 type Door interface {
-	ingress.Door
+	translate.Door
 
 	// Ready returns an error during recovery and after shutdown has begun.
 	Ready() error

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/node/ingress"
 )
 
 // serveEntities serves the paths under /v1/entities/.
@@ -27,7 +27,7 @@ func (h *Handler) serveEntities(w http.ResponseWriter, r *http.Request, path seg
 		if !isGet(r) {
 			return RouteOperator, refuseMethod(w, r, http.MethodGet, http.MethodHead)
 		}
-		return RouteOperator, h.serveHeader(w, r, http.StatusOK, client.Request{Operation: ingress.EntityDetails, Kind: path.text(0), Key: path.text(1)})
+		return RouteOperator, h.serveHeader(w, r, http.StatusOK, client.Request{Operation: translate.EntityDetails, Kind: path.text(0), Key: path.text(1)})
 	case path.count == 3:
 		return h.call(w, r, &path)
 	case path.count == 4 && path.escaped[3] == "send":
@@ -147,7 +147,7 @@ func (h *Handler) exists(w http.ResponseWriter, r *http.Request, asked client.Re
 	case reply.Err != nil:
 		return writeError(w, reply.Err)
 	case !reply.Found:
-		return writeError(w, ingress.NeverExisted(msg.Ref{Kind: asked.Kind, Key: asked.Key}))
+		return writeError(w, translate.NeverExisted(msg.Ref{Kind: asked.Kind, Key: asked.Key}))
 	}
 	w.WriteHeader(http.StatusOK)
 	return http.StatusOK
@@ -186,9 +186,9 @@ func setPage(asked *client.Request, values url.Values) *msg.Error {
 	}
 	limit, err := strconv.Atoi(text)
 	if err != nil || limit < 1 {
-		return queryError("limit", text, "want a number from 1 to %d", ingress.ListLimitMax)
+		return queryError("limit", text, "want a number from 1 to %d", translate.ListLimitMax)
 	}
-	asked.Limit = min(limit, ingress.ListLimitMax)
+	asked.Limit = min(limit, translate.ListLimitMax)
 	return nil
 }
 

@@ -7,9 +7,9 @@ import (
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/api/survey"
+	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
-	"github.com/holdfast-io/holdfast/internal/node/ingress"
 )
 
 // Defaults of Config.
@@ -87,7 +87,7 @@ func New(c Config) *Handler {
 	if h.observe == nil {
 		h.observe = func(Route, int, time.Duration) {}
 	}
-	h.survey = survey.New(survey.Config{Door: c.Door, Now: h.now, State: ingress.StateJSON})
+	h.survey = survey.New(survey.Config{Door: c.Door, Now: h.now})
 	return h
 }
 
@@ -189,19 +189,19 @@ func (h *Handler) serveOperator(w http.ResponseWriter, r *http.Request, path str
 		return RouteOperator, h.changeCluster(w, r, cutPath(rest))
 	}
 	if path == "/v1/locks" {
-		return RouteOperator, h.list(w, r, client.Request{Operation: ingress.ListLocks})
+		return RouteOperator, h.list(w, r, client.Request{Operation: translate.ListLocks})
 	}
 	if rest, ok := strings.CutPrefix(path, "/v1/locks/"); ok {
 		return RouteOperator, h.serveLock(w, r, cutPath(rest))
 	}
 	if path == "/v1/parked" {
-		return RouteOperator, h.list(w, r, client.Request{Operation: ingress.ListParked})
+		return RouteOperator, h.list(w, r, client.Request{Operation: translate.ListParked})
 	}
 	if rest, ok := strings.CutPrefix(path, "/v1/parked/"); ok {
 		return RouteOperator, h.serveParked(w, r, cutPath(rest))
 	}
 	if path == "/v1/dead-letters" {
-		return RouteOperator, h.list(w, r, client.Request{Operation: ingress.ListDeadLetters})
+		return RouteOperator, h.list(w, r, client.Request{Operation: translate.ListDeadLetters})
 	}
 	if rest, ok := strings.CutPrefix(path, "/v1/dead-letters/"); ok {
 		return RouteOperator, h.serveDeadLetter(w, r, cutPath(rest))

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/node/ingress"
 )
 
 // serveInvocation serves GET /v1/invocations/{id}[?wait=30s].
@@ -35,7 +35,7 @@ func (h *Handler) serveInvocation(w http.ResponseWriter, r *http.Request, path s
 	if reply.Status == msg.StatusUnknown && reply.Err != nil {
 		return writeError(w, reply.Err)
 	}
-	return writeAnswer(w, http.StatusOK, request, &reply, ingress.Details{})
+	return writeAnswer(w, http.StatusOK, request, &reply, translate.Details{})
 }
 
 // waitOf parses ?wait=. It shortens a wait that is longer than the server allows,
@@ -61,7 +61,7 @@ func (h *Handler) await(ctx context.Context, question *msg.Request, wait time.Du
 	if waiting.Err() != nil {
 		return h.send(ctx, question)
 	}
-	return ingress.Await(ctx, waiting, h.send, question)
+	return translate.Await(ctx, waiting, h.send, question)
 }
 
 // untilDeadline returns a wait that ends with the request's deadline or earlier.

@@ -3,9 +3,9 @@ package httpapi
 import (
 	"encoding/json"
 
+	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/base/invariant"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/node/ingress"
 	"github.com/holdfast-io/holdfast/internal/program"
 )
 
@@ -208,7 +208,7 @@ var (
 )
 
 var (
-	limitParameter  = queryParameter("limit", object{"type": "integer", "minimum": 1, "maximum": ingress.ListLimitMax, "default": ingress.ListLimitDefault})
+	limitParameter  = queryParameter("limit", object{"type": "integer", "minimum": 1, "maximum": translate.ListLimitMax, "default": translate.ListLimitDefault})
 	cursorParameter = described(queryParameter("after", cursorSchema), "The member next of the previous page, unchanged")
 )
 

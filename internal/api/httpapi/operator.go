@@ -5,8 +5,8 @@ import (
 	"strconv"
 
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/node/ingress"
 )
 
 // serveParked serves POST /v1/parked/{kind}/{key}/resume and …/skip.
@@ -14,9 +14,9 @@ func (h *Handler) serveParked(w http.ResponseWriter, r *http.Request, path segme
 	asked := client.Request{Kind: path.text(0), Key: path.text(1)}
 	switch {
 	case path.count == 3 && path.escaped[2] == "resume":
-		asked.Operation = ingress.ResumeParked
+		asked.Operation = translate.ResumeParked
 	case path.count == 3 && path.escaped[2] == "skip":
-		asked.Operation = ingress.SkipInput
+		asked.Operation = translate.SkipInput
 	default:
 		return writeError(w, unknownPath(r.URL.EscapedPath()))
 	}
@@ -33,9 +33,9 @@ func (h *Handler) serveDeadLetter(w http.ResponseWriter, r *http.Request, path s
 	method := http.MethodPost
 	switch {
 	case path.count == 1:
-		asked.Operation, method = ingress.Discard, http.MethodDelete
+		asked.Operation, method = translate.Discard, http.MethodDelete
 	case path.count == 2 && path.escaped[1] == "redeliver":
-		asked.Operation = ingress.Redeliver
+		asked.Operation = translate.Redeliver
 	default:
 		return writeError(w, unknownPath(r.URL.EscapedPath()))
 	}
@@ -57,7 +57,7 @@ func (h *Handler) serveLock(w http.ResponseWriter, r *http.Request, path segment
 	if err != nil {
 		return writeError(w, err)
 	}
-	request, err := h.translate(r, &client.Request{Operation: ingress.ReleaseLock, Kind: path.text(0), Key: path.text(1)})
+	request, err := h.translate(r, &client.Request{Operation: translate.ReleaseLock, Kind: path.text(0), Key: path.text(1)})
 	if err != nil {
 		return writeError(w, err)
 	}

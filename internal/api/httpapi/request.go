@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/base/web"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/node/ingress"
 )
 
 // Names of headers in canonical form.
@@ -96,11 +96,11 @@ func (h *Handler) translateBody(w http.ResponseWriter, r *http.Request, asked *c
 
 func (h *Handler) newRequest(asked *client.Request, i *identity) (*msg.Request, *msg.Error) {
 	request := new(msg.Request)
-	if err := ingress.Translate(request, asked, h.now); err != nil {
+	if err := translate.Translate(request, asked, h.now); err != nil {
 		return nil, err
 	}
 	request.Identity.Session, request.Identity.SessionNumber, request.Traceparent = i.session, i.number, i.traceparent
-	ingress.SetCaller(request, i.caller)
+	translate.SetCaller(request, i.caller)
 	return request, nil
 }
 

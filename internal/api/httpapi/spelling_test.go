@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/node/ingress"
 )
 
 // Goal: a request that a release has accepted stays valid. Method: it must have the same answer
@@ -54,8 +54,8 @@ func TestSpellingsOfEarlierReleasesMeanTheSame(t *testing.T) {
 
 func TestLimitOfAClientAboveTheMaximumMeansTheMaximum(t *testing.T) {
 	var got msg.Request
-	err := ingress.Translate(&got, &client.Request{Operation: client.List, Kind: "account", Limit: 5000}, nil)
-	if want := ingress.ListLimitMax + 1; err != nil || got.Limit != want {
+	err := translate.Translate(&got, &client.Request{Operation: client.List, Kind: "account", Limit: 5000}, nil)
+	if want := translate.ListLimitMax + 1; err != nil || got.Limit != want {
 		t.Errorf("got the limit %d and %v, want %d", got.Limit, err, want)
 	}
 }

@@ -8,9 +8,9 @@ import (
 	"strconv"
 
 	"github.com/holdfast-io/holdfast/internal/api/survey"
+	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
-	"github.com/holdfast-io/holdfast/internal/node/ingress"
 )
 
 // serveSQL serves /v1/query: POST runs a query, and GET lists the tables.
@@ -35,7 +35,7 @@ func (h *Handler) serveSQL(w http.ResponseWriter, r *http.Request) int {
 	if err != nil {
 		return writeError(w, err)
 	}
-	input, err := ingress.Input("", body)
+	input, err := translate.Input("", body)
 	if err != nil {
 		return writeError(w, err)
 	}

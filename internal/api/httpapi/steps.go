@@ -7,12 +7,12 @@ import (
 	"strconv"
 
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/node/ingress"
 )
 
 // stepActions has the operations on a pending activity by the last segment of their path.
-var stepActions = map[string]client.Operation{"retry": ingress.RetryStep, "fail": ingress.FailStep}
+var stepActions = map[string]client.Operation{"retry": translate.RetryStep, "fail": translate.FailStep}
 
 // positive parses a parameter with the number of a step or run. It returns 0 if the parameter is absent.
 func positive(values url.Values, name string) (uint64, *msg.Error) {
@@ -42,7 +42,7 @@ func (h *Handler) steps(w http.ResponseWriter, r *http.Request, asked client.Req
 	if reply.Err != nil {
 		return writeError(w, reply.Err)
 	}
-	page, err := ingress.Steps(r.Context(), h.door, request.Target, &reply, before, cmp.Or(limit, ingress.ListLimitDefault))
+	page, err := translate.Steps(r.Context(), h.door, request.Target, &reply, before, cmp.Or(limit, translate.ListLimitDefault))
 	if err == nil {
 		page.Coverage = h.survey.Coverage() // the states of pending steps may be missing
 	}
@@ -64,7 +64,7 @@ func (h *Handler) keptRuns(w http.ResponseWriter, r *http.Request, asked client.
 	if reply.Err != nil {
 		return writeError(w, reply.Err)
 	}
-	return writeAnswer(w, http.StatusOK, request, &reply, ingress.Details{Runs: true})
+	return writeAnswer(w, http.StatusOK, request, &reply, translate.Details{Runs: true})
 }
 
 // restartParameters are the options of a restart, also of many runs.
@@ -85,14 +85,14 @@ func setRestart(asked *client.Request, values url.Values) *msg.Error {
 func bulkRequest(r *http.Request, subject msg.Subject, operation msg.Operation) (msg.Request, *msg.Error) {
 	var asked client.Request
 	err := setRestart(&asked, r.URL.Query())
-	request := msg.Request{Operation: operation, Restart: ingress.RestartOptions(&asked)}
+	request := msg.Request{Operation: operation, Restart: translate.RestartOptions(&asked)}
 	if asked.Step > 0 {
 		request.Steps = []msg.StepNumber{msg.StepNumber(asked.Step)}
 	}
 	if subject == msg.SubjectRuns {
 		request.Mode = msg.ModeWorkflow
-		ingress.SetCaller(&request, callerName(r))
-		ingress.SetReason(&request, reasonOf(r.Header.Get(headerReason)))
+		translate.SetCaller(&request, callerName(r))
+		translate.SetReason(&request, reasonOf(r.Header.Get(headerReason)))
 	}
 	return request, err
 }

@@ -12,9 +12,9 @@ import (
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/api/survey"
+	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
-	"github.com/holdfast-io/holdfast/internal/node/ingress"
 )
 
 // The parameters of lists across partitions.
@@ -173,7 +173,7 @@ func (h *Handler) serveBulk(w http.ResponseWriter, r *http.Request, path segment
 }
 
 func pageLimit(values url.Values) (int, *msg.Error) {
-	page := client.Request{Limit: ingress.ListLimitDefault}
+	page := client.Request{Limit: translate.ListLimitDefault}
 	err := setPage(&page, values)
 	return page.Limit, err
 }

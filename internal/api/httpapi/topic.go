@@ -11,10 +11,10 @@ import (
 	"strings"
 
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/msg/codec"
-	"github.com/holdfast-io/holdfast/internal/node/ingress"
 	"github.com/holdfast-io/holdfast/internal/program/topic"
 )
 
@@ -161,7 +161,7 @@ func (t *topicRequest) subscribe() ([]byte, *msg.Error) {
 	if err != nil {
 		return nil, err
 	}
-	input, err := ingress.Input("", body)
+	input, err := translate.Input("", body)
 	if err != nil {
 		return nil, err
 	}

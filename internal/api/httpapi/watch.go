@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/base/web"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/node/ingress"
 )
 
 // keepAliveEvery is shorter than the idle timeouts of common proxies.
@@ -102,7 +102,7 @@ func (h *Handler) next(ctx context.Context, request *msg.Request, wait time.Dura
 		return nil, reply.Err
 	}
 	request.Version = reply.Version
-	state, err := ingress.Watched(ctx, h.door, request, &reply)
+	state, err := translate.Watched(ctx, h.door, request, &reply)
 	if err == nil && reply.Found && request.Mode == msg.ModeWorkflow && !readsHistory(ctx, request.Target.Kind) {
 		return onlyStatus(state.Body)
 	}

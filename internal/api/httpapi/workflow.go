@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/node/ingress"
 )
 
 // controls lists the operations that are the last segment of their path.
@@ -93,7 +93,7 @@ func (h *Handler) start(w http.ResponseWriter, r *http.Request, asked client.Req
 	if reply.Workflow != nil && reply.Workflow.Status.Ended() {
 		status = http.StatusOK // also for a failed run: the request itself has succeeded
 	}
-	return writeAnswer(w, status, request, &reply, ingress.Details{})
+	return writeAnswer(w, status, request, &reply, translate.Details{})
 }
 
 // startAndWait starts a workflow and waits for the end of its run, but not longer than
@@ -104,7 +104,7 @@ func (h *Handler) startAndWait(ctx context.Context, start *msg.Request, wait tim
 	}
 	waiting, cancel := context.WithTimeout(ctx, h.untilDeadline(start, wait))
 	defer cancel()
-	return ingress.StartAndWait(ctx, waiting, h.door, h.send, start)
+	return translate.StartAndWait(ctx, waiting, h.door, h.send, start)
 }
 
 // describe serves GET /v1/workflows/{name}/{id}[?wait=30s&limit=&after=].
@@ -133,15 +133,15 @@ func (h *Handler) writeRun(w http.ResponseWriter, r *http.Request, request *msg.
 	if reply.Err != nil {
 		return writeError(w, reply.Err)
 	}
-	page, err := ingress.PendingPage(asked.After, asked.Limit)
+	page, err := translate.PendingPage(asked.After, asked.Limit)
 	if err != nil {
 		return writeError(w, err)
 	}
-	steps, err := ingress.PendingSteps(r.Context(), h.door, request.Target, reply, page)
+	steps, err := translate.PendingSteps(r.Context(), h.door, request.Target, reply, page)
 	if err != nil {
 		return writeError(w, err)
 	}
-	return writeAnswer(w, http.StatusOK, request, reply, ingress.Details{Pending: steps, Journal: journal})
+	return writeAnswer(w, http.StatusOK, request, reply, translate.Details{Pending: steps, Journal: journal})
 }
 
 // history serves GET /v1/workflows/{name}/{id}/history[?journal=true&run=].

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/engine/deadletter"
 	"github.com/holdfast-io/holdfast/internal/engine/scan"
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -235,7 +236,7 @@ func (r *Reader) state(row *msg.Row) (json.RawMessage, *msg.Error) {
 	case row.State == nil, v != nil && row.Partial:
 		return nil, tooLarge(row)
 	case v == nil:
-		return r.config.State(row.State)
+		return translate.StateJSON(row.State)
 	}
 	state, err := v.Show(row.Ref, row.State)
 	if err != nil {
@@ -281,7 +282,7 @@ func appendScalar(fields []answer.Field, name string, value json.RawMessage) []a
 
 // value returns a payload as JSON.
 func (r *Reader) value(p msg.Payload) json.RawMessage {
-	value, _ := r.config.State(&msg.Snapshot{Root: p}) // only maps and lists can be too large
+	value, _ := translate.StateJSON(&msg.Snapshot{Root: p}) // only maps and lists can be too large
 	return value
 }
 

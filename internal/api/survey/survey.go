@@ -2,12 +2,12 @@ package survey
 
 import (
 	"context"
-	"encoding/json"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/engine/scan"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
@@ -22,17 +22,10 @@ const (
 	requestsMax = 64
 )
 
-// Door processes requests.
-type Door interface {
-	Describe() program.Description
-	Do(ctx context.Context, r *msg.Request) msg.Reply
-}
-
 // Config configures a Reader. All fields are required.
 type Config struct {
-	Door  Door
-	Now   func() time.Time
-	State func(*msg.Snapshot) (json.RawMessage, *msg.Error) // returns a state as answers show it
+	Door translate.Door
+	Now  func() time.Time
 }
 
 // Reader reads across partitions. It is safe for concurrent use.

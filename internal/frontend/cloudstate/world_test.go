@@ -13,11 +13,11 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/codec"
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
-	"github.com/holdfast-io/holdfast/internal/node/ingress"
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 	"github.com/holdfast-io/holdfast/internal/testkit/world"
@@ -76,7 +76,7 @@ func (s *simulation) Turn(ctx context.Context, t *msg.Turn) *msg.Outcome {
 func (p *simulatedProxy) redeliver(id msg.InvocationID) {
 	for attempt := range 7 {
 		p.Sleep(time.Second << attempt)
-		if _, err := p.Conn().Invoke(p.Context(), client.Request{Operation: ingress.Redeliver, InvocationID: id.String()}); p.count(err == nil, "redelivery") {
+		if _, err := p.Conn().Invoke(p.Context(), client.Request{Operation: translate.Redeliver, InvocationID: id.String()}); p.count(err == nil, "redelivery") {
 			return
 		}
 	}

@@ -31,7 +31,7 @@ func (i *Ingress) admit(r *msg.Request) *msg.Error {
 		return i.admitRelease(r)
 	}
 	if i.hasUnknownPlace(r) {
-		return checkKey(r)
+		return CheckKey(r)
 	}
 	kind, err := i.findKind(r)
 	if err != nil {
@@ -43,7 +43,7 @@ func (i *Ingress) admit(r *msg.Request) *msg.Error {
 		}
 		return nil
 	}
-	if err := checkKey(r); err != nil {
+	if err := CheckKey(r); err != nil {
 		return err
 	}
 	return i.admitHandler(kind, r)
@@ -123,8 +123,8 @@ func joinSorted(names []string) string {
 	return strings.Join(names, ", ")
 }
 
-// checkKey returns an error if the key of the target is invalid.
-func checkKey(r *msg.Request) *msg.Error {
+// CheckKey returns an error if the key of the target is invalid.
+func CheckKey(r *msg.Request) *msg.Error {
 	err := msg.ValidKey(r.Target.Key)
 	switch {
 	case err == nil:
@@ -163,7 +163,7 @@ func (i *Ingress) admitHandler(kind *served, r *msg.Request) *msg.Error {
 				r.Handler, r.Target.Kind)
 		}
 		writes = h.Mode != msg.ModeRead && h.Mode != msg.ModeQuery
-		if h.Input == nil && isNothing(r.Payload) {
+		if h.Input == nil && IsNothing(r.Payload) {
 			r.Payload = msg.Payload{} // so that null, {} and an empty body are the same request
 		}
 	}

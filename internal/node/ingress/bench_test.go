@@ -53,7 +53,7 @@ func BenchmarkDo(b *testing.B) {
 
 func newDoor(command func(msg.Partition, msg.Command)) *ingress.Ingress {
 	door := ingress.New(ingress.Config{
-		Description: (&scriptedDoor{}).Describe(), Partitions: 8, Command: command,
+		Description: description(), Partitions: 8, Command: command,
 		Room: func() error { return nil }, Now: func() msg.Time { return msg.TimeOf(time.Now()) }, Nonce: 7,
 	})
 	door.Open()

@@ -2,19 +2,9 @@ package ingress
 
 import (
 	"crypto/sha256"
-	"slices"
-	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
-
-// SetCaller adds the name of a caller to a request, unless it is empty.
-func SetCaller(r *msg.Request, name string) {
-	if name != "" {
-		at, _ := slices.BinarySearchFunc(r.Headers, msg.HeaderCaller, func(h msg.Header, name string) int { return strings.Compare(h.Name, name) })
-		r.Headers = slices.Insert(r.Headers, at, msg.Header{Name: msg.HeaderCaller, Value: name})
-	}
-}
 
 // A stored result has neither its kind nor its caller. So the id of an invocation with a caller has
 // the partition, 79 bits that make it unique, and from tagAt on a hash of these and the name. It needs

@@ -1,5 +1,6 @@
-// Package ingress checks the requests of clients, sends them to their partitions and
-// returns the replies.
+// Package ingress admits requests, sends them to their partitions and returns the replies.
+// It takes a msg.Request and gives a msg.Reply; package translate makes the one and renders
+// the other.
 //
 // Invariants:
 //
@@ -10,7 +11,6 @@
 //  3. Random numbers and the time enter here and travel with the request.
 //  4. Operations on workflows reach only workflows; operations on entities reach only
 //     entities.
-//  5. [Translate] makes every request that a client has sent, in process or over HTTP.
 //
 // The package does not know HTTP, except for the paths in the advice of some errors,
 // and does not process requests.

@@ -245,7 +245,7 @@ func (i *Ingress) SendHidden(r *msg.Request, w msg.Waiter) (abandon func()) {
 func (i *Ingress) admitHidden(r *msg.Request) *msg.Error {
 	err := i.checkReady()
 	if err == nil && r.Operation.Scope() != msg.ScopeKind {
-		if err = checkKey(r); err == nil && i.changes(r) {
+		if err = CheckKey(r); err == nil && i.changes(r) {
 			err = i.checkRoom()
 		}
 	}
@@ -352,12 +352,20 @@ func (i *Ingress) abandon(s *sent) {
 		Kind: msg.CommandLeave, Request: &msg.Request{Invocation: s.invocation}, Waiter: s.waiter})
 }
 
+// ErrStopped is the error of an Ingress that has stopped. Connections within the process do
+// not retry after it.
+var ErrStopped = msg.Errorf(msg.CodeUnavailable, "the server has stopped")
+
 // Errors of requests whose context was done before they were admitted. They were not
 // processed.
 var (
 	errLate      = msg.Errorf(msg.CodeDeadlineExceeded, "the deadline passed before the request was sent")
 	errCancelled = msg.Errorf(msg.CodeCancelled, "the context was cancelled before the request was sent")
 )
+
+// IsUnsent reports whether an error is ErrStopped or from ErrorBefore: no partition has got the
+// request, and a repeat is useless.
+func IsUnsent(err *msg.Error) bool { return err == errLate || err == errCancelled || err == ErrStopped }
 
 // ErrorBefore returns the error of a request that was not sent because ctx was done.
 func ErrorBefore(ctx context.Context) *msg.Error {

@@ -3,22 +3,20 @@ package ingress_test
 import (
 	"testing"
 
-	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/node/ingress"
 )
 
-// After an error a partition may still hold the request, and a handler the turn.
-func TestMemoryOfARequestIsFreeOnlyAfterASuccess(t *testing.T) {
+// After an error a handler may still hold the turn.
+func TestMemoryOfAReadIsFreeOnlyAfterASuccess(t *testing.T) {
 	for _, err := range []*msg.Error{nil, msg.Invalid("refused")} {
 		var held msg.Command
 		p := &partitions{answer: func(_ msg.Partition, c msg.Command) (msg.Reply, bool) {
 			held, c.Turn.Waiter = c, c.Waiter
 			return msg.Reply{Err: err}, true
 		}}
-		_, _ = ingress.NewConn(openIngress(p)).Invoke(t.Context(), client.Request{Kind: "account", Key: "alice", Handler: "balance"})
-		if kept := err != nil; (held.Request.Target == alice) != kept || (held.Turn.Waiter != nil) != kept {
-			t.Errorf("error %v: got %+v and %+v, want them kept: %v", err, held.Request, held.Turn, kept)
+		openIngress(p).Do(t.Context(), &msg.Request{Target: alice, Handler: "balance"})
+		if kept := err != nil; (held.Turn.Waiter != nil) != kept {
+			t.Errorf("error %v: got %+v, want it kept: %v", err, held.Turn, kept)
 		}
 	}
 }

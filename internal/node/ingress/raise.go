@@ -63,7 +63,7 @@ func (i *Ingress) admitRelease(r *msg.Request) *msg.Error {
 	if i.kinds[r.Target.Kind] == nil && !i.spaces[r.Target.Kind] {
 		return msg.NotFound("unknown kind or affinity %q; kinds: %s", r.Target.Kind, i.names(false))
 	}
-	return checkKey(r)
+	return CheckKey(r)
 }
 
 // eventNames lists the names of the events, for errors.

@@ -6,8 +6,6 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/msg/answer"
-	"github.com/holdfast-io/holdfast/internal/node/ingress"
 )
 
 // The tests of this file check events and operations on locks with partitions that record
@@ -91,13 +89,6 @@ func TestLocksOfAllPartitionsAreSortedAndLimited(t *testing.T) {
 	}
 	if got := strings.Join(keys, " "); got != "6 7 8" {
 		t.Fatalf("got %s, want 6 7 8", got)
-	}
-	page := pageOf[answer.LockPage](t, &msg.Request{Operation: msg.OperationLocks, Limit: 3}, &reply)
-	if place, err := ingress.ParseCursor(page.Next); err != nil || len(page.Locks) != 2 || place != reply.Locks[1].Place() {
-		t.Errorf("got a page of %d and next %q", len(page.Locks), page.Next)
-	}
-	if page = pageOf[answer.LockPage](t, &msg.Request{Operation: msg.OperationLocks, Limit: 4}, &reply); len(page.Locks) != 3 || page.Next != "" {
-		t.Errorf("got a last page of %d and next %q", len(page.Locks), page.Next)
 	}
 }
 

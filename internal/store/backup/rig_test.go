@@ -21,6 +21,7 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/host/embedded"
 	"github.com/holdfast-io/holdfast/internal/api/httpapi"
+	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node"
 	"github.com/holdfast-io/holdfast/internal/node/ingress"
@@ -102,7 +103,7 @@ func (m *machine) start() {
 	f := feed.New(feed.Config{Host: data, Dir: m.dir, LogBytesMax: cmp.Or(m.logBytes, math.MaxInt64), Logger: logger})
 	n := must(node.Start(ctx, node.Config{Host: f.Host(), Program: app.Program(), Logger: logger, CheckpointBytes: 1, Loops: 1}))
 	m.feed.Store(f)
-	m.door, m.client = n.Door(), holdfast.NewClient(ingress.NewConn(n.Door())).With(ctx)
+	m.door, m.client = n.Door(), holdfast.NewClient(translate.NewConn(n.Door())).With(ctx)
 	m.stop = func() {
 		m.stop = func() {}
 		check(n.Close(ctx))

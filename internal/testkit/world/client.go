@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/node/ingress"
 	"github.com/holdfast-io/holdfast/internal/program"
 )
 
@@ -72,7 +72,7 @@ var errStopped = errors.New("the world has ended")
 // Conn returns the client's connection to the node.
 func (c *Client) Conn() client.Conn {
 	if c.conn == nil {
-		c.conn = ingress.NewConnWith(ingress.ConnConfig{
+		c.conn = translate.NewConnWith(translate.ConnConfig{
 			Door: door{c}, Now: c.world.Now, Sleep: c.sleep,
 			Sessions: client.NewSessionsFrom(randomBytes{c.world.newRandom(c.number, 1<<35)}),
 			Jitter:   func(below time.Duration) time.Duration { return time.Duration(c.Random.Int64N(int64(below))) },
@@ -197,12 +197,12 @@ func (w *World) clientsDone() bool {
 // door sends a client's requests to the node through the simulated network.
 type door struct{ client *Client }
 
-var _ ingress.Door = door{}
+var _ translate.Door = door{}
 
-// Describe implements ingress.Door.
+// Describe implements translate.Door.
 func (d door) Describe() program.Description { return d.client.world.program.Describe() }
 
-// Do implements ingress.Door.
+// Do implements translate.Door.
 func (d door) Do(ctx context.Context, r *msg.Request) msg.Reply {
 	if d.client.done {
 		panic(errStopped) // a deferred function of a client that was stopped

@@ -4,26 +4,26 @@ import (
 	"context"
 
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/node/ingress"
 	"github.com/holdfast-io/holdfast/internal/program"
 )
 
 // Conn returns a connection to the state. It serves reads, inspections and lists, and
 // refuses every other request.
 func (s State) Conn() client.Conn {
-	return ingress.NewConnWith(ingress.ConnConfig{Door: window{s}, Now: s.world.Now})
+	return translate.NewConnWith(translate.ConnConfig{Door: window{s}, Now: s.world.Now})
 }
 
-// window is an ingress.Door to a State.
+// window is an translate.Door to a State.
 type window struct{ State }
 
-var _ ingress.Door = window{}
+var _ translate.Door = window{}
 
-// Describe implements ingress.Door.
+// Describe implements translate.Door.
 func (v window) Describe() program.Description { return v.world.program.Describe() }
 
-// Do implements ingress.Door.
+// Do implements translate.Door.
 func (v window) Do(_ context.Context, r *msg.Request) msg.Reply {
 	switch r.Operation {
 	case msg.OperationCall, msg.OperationPeek:

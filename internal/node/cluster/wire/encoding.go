@@ -8,7 +8,7 @@ import (
 // The numbers of fields are on the wire between versions. They never change.
 
 const (
-	// stateBytesMax bounds the state of an entity in a reply, as ingress.InspectBytesMax does
+	// stateBytesMax bounds the state of an entity in a reply, as translate.InspectBytesMax does
 	// for its JSON text, which is longer.
 	stateBytesMax = 64 << 20
 	// BytesMax bounds a frame: a state and its root, or the dead letters of a partition.

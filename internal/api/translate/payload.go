@@ -1,4 +1,4 @@
-package ingress
+package translate
 
 import (
 	"bytes"
@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/plain"
 	"github.com/holdfast-io/holdfast/internal/base/textfile"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/node/ingress"
 )
 
 // idempotencyKeyBytesMax limits an idempotency key.
@@ -24,7 +25,7 @@ const idempotencyKeyBytesMax = 255
 // that no invalid input is stored, and removes a byte order mark and outer white space.
 // Bodies of other types are unchanged; the codec of the handler checks them.
 func Input(contentType string, body []byte) (msg.Payload, *msg.Error) {
-	if !isJSON(contentType) {
+	if !ingress.IsJSON(contentType) {
 		return msg.Payload{ContentType: contentType, Body: body}, nil
 	}
 	body, err := textfile.Body(body)
@@ -45,27 +46,6 @@ func Input(contentType string, body []byte) (msg.Payload, *msg.Error) {
 		return msg.Payload{}, msg.Invalid("the body is not valid UTF-8 at offset %d", invalidOffset(body))
 	}
 	return msg.Payload{Body: value}, nil
-}
-
-// isNothing reports whether a payload means no input to a handler without one.
-func isNothing(p msg.Payload) bool {
-	if !isJSON(p.ContentType) {
-		return false
-	}
-	body := string(p.Body)
-	return body == "null" || body == "{}"
-}
-
-func isJSON(contentType string) bool {
-	if contentType == "" || contentType == ContentTypeJSON {
-		return true
-	}
-	mediaType, _, _ := strings.Cut(contentType, ";")
-	switch strings.ToLower(strings.TrimSpace(mediaType)) {
-	case ContentTypeJSON, "text/json", "text/plain", "application/x-www-form-urlencoded":
-		return true
-	}
-	return false
 }
 
 func malformed(body []byte) *msg.Error {
@@ -151,4 +131,12 @@ func isLine(value string) bool {
 		}
 	}
 	return strings.Trim(value, " \t") == value
+}
+
+// SetCaller adds the name of a caller to a request, unless it is empty.
+func SetCaller(r *msg.Request, name string) {
+	if name != "" {
+		at, _ := slices.BinarySearchFunc(r.Headers, msg.HeaderCaller, func(h msg.Header, name string) int { return strings.Compare(h.Name, name) })
+		r.Headers = slices.Insert(r.Headers, at, msg.Header{Name: msg.HeaderCaller, Value: name})
+	}
 }

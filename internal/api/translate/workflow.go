@@ -1,4 +1,4 @@
-package ingress
+package translate
 
 import (
 	"bytes"
@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/node/ingress"
 )
 
 // This file parses the parameters of requests for workflows.
@@ -78,7 +79,7 @@ func Rejection(p msg.Payload) (*msg.Error, *msg.Error) {
 		DetailBase64  []byte `json:"detail_base64"`
 		Also          []string
 	}
-	if !isJSON(p.ContentType) {
+	if !ingress.IsJSON(p.ContentType) {
 		return nil, msg.Invalid("the content type of a rejection is %.100s, want application/json", p.ContentType)
 	}
 	if len(p.Body) > 0 {

@@ -1,4 +1,4 @@
-package ingress
+package translate
 
 import (
 	"bytes"
@@ -9,13 +9,14 @@ import (
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/base/retry"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/node/ingress"
 	"github.com/holdfast-io/holdfast/internal/program"
 )
 
 // Door processes requests.
 type Door interface {
 	// Do admits a request and returns its reply, or an error when ctx is done; see
-	// Ingress.Do. The Door may change the request, and keep it if the reply has an error.
+	// ingress.Ingress.Do. The Door may change the request, and keep it if the reply has an error.
 	// Otherwise the caller may use its memory again.
 	Do(ctx context.Context, r *msg.Request) msg.Reply
 	// Describe returns the description of the program.
@@ -31,10 +32,6 @@ type ConnConfig struct {
 	Sleep    func(ctx context.Context, d time.Duration) bool  // reports false if ctx ended first; default retry.Sleep
 	Jitter   func(below time.Duration) (random time.Duration) // default rand.N
 }
-
-// ErrStopped is the error of a Door that has stopped. Connections within the process do
-// not retry after it.
-var ErrStopped = msg.Errorf(msg.CodeUnavailable, "the server has stopped")
 
 // NewConn returns a connection to a Door in the same process. It has the same operations,
 // answers and retries as a connection over HTTP; see [client.HTTP].
@@ -53,7 +50,7 @@ func NewConnWith(c ConnConfig) client.Conn {
 		affinities[k.Name] = k.Affinity
 	}
 	return &conn{
-		door: c.Door, sessions: sessions, affinities: affinities, changes: Changes(c.Door.Describe()),
+		door: c.Door, sessions: sessions, affinities: affinities, changes: ingress.Changes(c.Door.Describe()),
 		retry: retry.Policy{Now: c.Now, Sleep: c.Sleep, Jitter: c.Jitter}.WithDefaults(),
 	}
 }
@@ -73,25 +70,6 @@ type conn struct {
 }
 
 var _ client.Conn = (*conn)(nil)
-
-type handlerName struct{ kind, handler string }
-
-// readsOf returns the handlers that change nothing.
-func readsOf(d program.Description) map[handlerName]bool {
-	reads := make(map[handlerName]bool)
-	for i := range d.Kinds {
-		for _, handler := range d.Kinds[i].Handlers {
-			if handler.Mode != msg.ModeRead {
-				continue
-			}
-			reads[handlerName{d.Kinds[i].Name, handler.Name}] = true
-			for _, alias := range handler.Aliases {
-				reads[handlerName{d.Kinds[i].Name, alias}] = true
-			}
-		}
-	}
-	return reads
-}
 
 // Invoke implements client.Conn.
 func (c *conn) Invoke(ctx context.Context, r client.Request) (client.Reply, error) {
@@ -150,10 +128,10 @@ func (c *conn) send(ctx context.Context, request *msg.Request) (reply msg.Reply,
 func (c *conn) repeat(ctx context.Context, request *msg.Request) (reply msg.Reply, known bool) {
 	known = c.retry.Repeat(ctx, func() retry.Result {
 		reply = doCopy(ctx, c.door, request)
-		switch failed := failure(request.Operation, &reply); failed {
-		case nil:
+		switch failed := failure(request.Operation, &reply); {
+		case failed == nil:
 			return retry.Result{}
-		case errLate, errCancelled, ErrStopped:
+		case ingress.IsUnsent(failed):
 			return retry.Result{Refused: true}
 		default:
 			return retry.Result{Retryable: failed.Retryable(), Unknown: failed.Unknown()}
@@ -169,21 +147,6 @@ func failure(operation msg.Operation, reply *msg.Reply) *msg.Error {
 		return nil
 	}
 	return reply.Err
-}
-
-// Changes returns a function that reports whether a repeat of a request could change something
-// twice. A repeated start finds the run by its id, unless it may refuse or replace the run.
-func Changes(d program.Description) func(*msg.Request) bool {
-	reads := readsOf(d)
-	return func(r *msg.Request) bool {
-		switch r.Operation {
-		case msg.OperationSubmit:
-			return r.Mode != msg.ModeWorkflow || r.OnConflict != msg.ConflictAttach
-		case msg.OperationCall:
-			return r.Mode != msg.ModeQuery && !reads[handlerName{r.Target.Kind, r.Handler}]
-		}
-		return r.Operation.NeedsIdentity()
-	}
 }
 
 // clientError converts an error for the caller.
@@ -207,7 +170,7 @@ func (c *conn) convertReply(ctx context.Context, r *client.Request, request *msg
 		return answered, nil
 	}
 	failed := clientError(err, unknown)
-	if err == ErrStopped && request.Operation == msg.OperationWatch {
+	if err == ingress.ErrStopped && request.Operation == msg.OperationWatch {
 		failed.Retryable = false // a watcher would wait for a restart that never comes
 	}
 	if ctx.Err() != nil && err.Unknown() {

@@ -1,4 +1,4 @@
-package ingress_test
+package translate_test
 
 import (
 	"context"
@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node/ingress"
 )
@@ -27,7 +28,7 @@ func failureOf(t *testing.T, err error) *client.Error {
 func TestRequestThatWasNotSentHasAKnownResult(t *testing.T) {
 	p := now(msg.Reply{})
 	door := openIngress(p)
-	conn := ingress.NewConn(door)
+	conn := translate.NewConn(door)
 	gone, cancel := context.WithCancel(t.Context())
 	cancel()
 	if _, err := conn.Invoke(t.Context(), depositing); err != nil {
@@ -40,7 +41,7 @@ func TestRequestThatWasNotSentHasAKnownResult(t *testing.T) {
 	if _, err := conn.Invoke(t.Context(), depositing); err != nil {
 		t.Fatal(err)
 	}
-	all := p.commands()
+	all := p.told
 	if len(all) != 2 || all[0].Request.Identity.Session != all[1].Request.Identity.Session {
 		t.Errorf("got commands %+v, want two requests of one session", all)
 	}
@@ -57,7 +58,7 @@ func TestRefusalAfterALostReplyHasAnUnknownResult(t *testing.T) {
 	real := openIngress(never())
 	gone, cancel := context.WithCancel(t.Context())
 	cancel()
-	for _, last := range []msg.Reply{real.Do(gone, deposit()), {Err: ingress.ErrStopped}} {
+	for _, last := range []msg.Reply{real.Do(gone, &msg.Request{Target: alice, Handler: "deposit"}), {Err: ingress.ErrStopped}} {
 		door := &scriptedDoor{}
 		door.answer = func(context.Context, *msg.Request) msg.Reply {
 			if len(door.asked) == 1 {
@@ -65,7 +66,7 @@ func TestRefusalAfterALostReplyHasAnUnknownResult(t *testing.T) {
 			}
 			return last
 		}
-		_, err := ingress.NewConn(door).Invoke(t.Context(), depositing)
+		_, err := translate.NewConn(door).Invoke(t.Context(), depositing)
 		if failed := failureOf(t, err); !failed.Unknown || failed.Code != last.Err.Code || len(door.asked) != 2 {
 			t.Errorf("got %v with unknown=%v after %d attempts, want %s with an unknown result after 2", err, failed.Unknown, len(door.asked), last.Err.Code)
 		}

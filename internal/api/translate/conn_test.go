@@ -1,10 +1,11 @@
-package ingress_test
+package translate_test
 
 import (
 	"context"
 	"errors"
 	"net/http/httptest"
 	"reflect"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/api/httpapi"
+	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node/ingress"
 	"github.com/holdfast-io/holdfast/internal/program"
@@ -132,7 +134,7 @@ func compareConnections(t *testing.T, r client.Request, inside, outside *scripte
 	t.Helper()
 	server := httptest.NewServer(httpapi.New(httpapi.Config{Door: outside}))
 	defer server.Close()
-	gotInside, errInside := ingress.NewConn(inside).Invoke(t.Context(), r)
+	gotInside, errInside := translate.NewConn(inside).Invoke(t.Context(), r)
 	gotOutside, errOutside := client.HTTP(server.URL).Invoke(t.Context(), r)
 	compareReplies(t, gotInside, gotOutside)
 	compareErrors(t, errInside, errOutside)
@@ -189,7 +191,7 @@ func compareAsked(t *testing.T, inside, outside []msg.Request) {
 // TestReadsHaveNoSession calls a read by its name and by its alias, and an update.
 func TestReadsHaveNoSession(t *testing.T) {
 	door := always(msg.Reply{})
-	conn := ingress.NewConn(door)
+	conn := translate.NewConn(door)
 	for _, handler := range []string{"balance", "funds", "deposit", "deposit"} {
 		if _, err := conn.Invoke(t.Context(), client.Request{Kind: "account", Key: "alice", Handler: handler}); err != nil {
 			t.Fatal(err)
@@ -215,7 +217,7 @@ func TestTemporaryErrorsAreRetriedWithTheSameSessionNumber(t *testing.T) {
 	}
 	door := &scriptedDoor{}
 	door.answer = func(context.Context, *msg.Request) msg.Reply { return replies[len(door.asked)-1] }
-	reply, err := ingress.NewConn(door).Invoke(t.Context(), client.Request{Kind: "account", Key: "alice", Handler: "deposit"})
+	reply, err := translate.NewConn(door).Invoke(t.Context(), client.Request{Kind: "account", Key: "alice", Handler: "deposit"})
 	if err != nil || string(reply.Body) != "1" {
 		t.Fatalf("got %s, %v; want 1", reply.Body, err)
 	}
@@ -231,7 +233,7 @@ func TestErrorOfAHandlerIsAKnownResultAfterALostReply(t *testing.T) {
 	}
 	door := &scriptedDoor{}
 	door.answer = func(context.Context, *msg.Request) msg.Reply { return replies[len(door.asked)-1] }
-	_, err := ingress.NewConn(door).Invoke(t.Context(), client.Request{Kind: "account", Key: "alice", Handler: "deposit"})
+	_, err := translate.NewConn(door).Invoke(t.Context(), client.Request{Kind: "account", Key: "alice", Handler: "deposit"})
 	var failed *client.Error
 	if !errors.As(err, &failed) || failed.Code != "insufficient_funds" || failed.Unknown {
 		t.Errorf("got %+v, want insufficient_funds with a known result", failed)
@@ -249,7 +251,7 @@ func TestSessionIsNotUsedAgainAfterAnUnknownResult(t *testing.T) {
 		<-ctx.Done()
 		return msg.Reply{Err: msg.Errorf(msg.CodeCancelled, "gone")}
 	}
-	conn := ingress.NewConn(door)
+	conn := translate.NewConn(door)
 	request := client.Request{Kind: "account", Key: "alice", Handler: "deposit"}
 	_, err := conn.Invoke(ctx, request)
 	var failed *client.Error
@@ -266,7 +268,7 @@ func TestSessionIsNotUsedAgainAfterAnUnknownResult(t *testing.T) {
 
 func TestErrStoppedIsNotRetried(t *testing.T) {
 	door := always(msg.Reply{Err: ingress.ErrStopped})
-	_, err := ingress.NewConn(door).Invoke(t.Context(), client.Request{Kind: "account", Key: "alice", Handler: "deposit"})
+	_, err := translate.NewConn(door).Invoke(t.Context(), client.Request{Kind: "account", Key: "alice", Handler: "deposit"})
 	var failed *client.Error
 	if !errors.As(err, &failed) || failed.Code != msg.CodeUnavailable || len(door.asked) != 1 {
 		t.Errorf("got %v after %d requests, want unavailable after one", err, len(door.asked))
@@ -277,7 +279,7 @@ func TestCallerMayModifyBodiesOfRequestsAndReplies(t *testing.T) {
 	kept := []byte("52")
 	door := always(msg.Reply{Payload: msg.Payload{Body: kept}})
 	body := []byte("10")
-	reply, err := ingress.NewConn(door).Invoke(t.Context(), client.Request{Kind: "account", Key: "alice", Handler: "deposit", Body: body})
+	reply, err := translate.NewConn(door).Invoke(t.Context(), client.Request{Kind: "account", Key: "alice", Handler: "deposit", Body: body})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -346,7 +348,7 @@ func TestInspectRefusesLargeStates(t *testing.T) {
 // BenchmarkConn measures a call of a Door that replies at once.
 func BenchmarkConn(b *testing.B) {
 	door := discard{always(msg.Reply{Payload: msg.Payload{Body: []byte("52")}})}
-	conn := ingress.NewConn(door)
+	conn := translate.NewConn(door)
 	request := client.Request{Kind: "account", Key: "alice", Handler: "deposit", Body: []byte("10")}
 	b.ReportAllocs()
 	for b.Loop() {
@@ -362,7 +364,7 @@ func (d discard) Do(ctx context.Context, r *msg.Request) msg.Reply { return d.an
 
 func TestEachSessionReachesOnePartition(t *testing.T) {
 	seen := map[msg.SessionID]msg.Partition{}
-	conn := ingress.NewConn(openIngress(&partitions{answer: func(p msg.Partition, c msg.Command) (msg.Reply, bool) {
+	conn := translate.NewConn(openIngress(&partitions{answer: func(p msg.Partition, c msg.Command) (msg.Reply, bool) {
 		if before, ok := seen[c.Request.Identity.Session]; ok && before != p {
 			t.Fatalf("a session has reached the partitions %d and %d", before, p)
 		}
@@ -386,9 +388,51 @@ func TestWatchEndsWhenItsServerHasStopped(t *testing.T) {
 	i.Stop()
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
-	for _, err := range client.Watch(ctx, ingress.NewConn(i), client.Request{Operation: client.Next, Kind: alice.Kind, Key: alice.Key}) {
+	for _, err := range client.Watch(ctx, translate.NewConn(i), client.Request{Operation: client.Next, Kind: alice.Kind, Key: alice.Key}) {
 		if failed, ok := errors.AsType[*client.Error](err); !ok || failed.Code != msg.CodeUnavailable || ctx.Err() != nil {
 			t.Errorf("got %v, want unavailable at once", err)
 		}
+	}
+}
+
+// counter is a deterministic source of bytes.
+type counter struct{ next byte }
+
+func (c *counter) Read(b []byte) (int, error) {
+	for n := range b {
+		c.next++
+		b[n] = c.next
+	}
+	return len(b), nil
+}
+
+func TestConnUsesTheClockAndRandomnessOfItsConfig(t *testing.T) {
+	door := always(msg.Reply{Err: msg.Errorf(msg.CodeUnavailable, "not now")})
+	clock := time.Date(2100, 1, 1, 0, 0, 0, 0, time.UTC)
+	var slept []time.Duration
+	conn := translate.NewConnWith(translate.ConnConfig{
+		Door: door, Sessions: client.NewSessionsFrom(&counter{}), Now: func() time.Time { return clock },
+		Sleep: func(_ context.Context, d time.Duration) bool {
+			clock, slept = clock.Add(d), append(slept, d)
+			return true
+		},
+		Jitter: func(below time.Duration) time.Duration { return below / 2 },
+	})
+	_, err := conn.Invoke(t.Context(), client.Request{Operation: client.Submit, Kind: "account", Key: "k", Handler: "deposit", Delay: time.Hour})
+	if err == nil {
+		t.Fatal("got no error")
+	}
+	first := door.asked[0]
+	if want := msg.SessionID([]byte{1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16}); first.Identity.Session != want {
+		t.Errorf("got session %x, want %x", first.Identity.Session, want)
+	}
+	if want := msg.TimeOf(time.Date(2100, 1, 1, 1, 0, 0, 0, time.UTC)); first.NotBefore != want {
+		t.Errorf("the request is delayed until %v, want %v", first.NotBefore.Std(), want.Std())
+	}
+	if !slices.Equal(slept[:3], []time.Duration{7500 * time.Microsecond, 15 * time.Millisecond, 30 * time.Millisecond}) {
+		t.Errorf("the pauses are %v", slept)
+	}
+	if waited := clock.Sub(time.Date(2100, 1, 1, 0, 0, 0, 0, time.UTC)); waited < time.Minute || waited > time.Minute+time.Second {
+		t.Errorf("retries ended after %v, want a minute", waited)
 	}
 }

@@ -1,27 +1,27 @@
-package ingress_test
+package translate_test
 
 import (
 	"encoding/json"
 	"fmt"
 	"testing"
 
+	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
-	"github.com/holdfast-io/holdfast/internal/node/ingress"
 )
 
 // The tests of this file read lists page by page from a server that is a slice.
 
 // answerTo returns the body of an answer.
 func answerTo(operation msg.Operation, target msg.Ref, reply *msg.Reply) (string, *msg.Error) {
-	answered, err := ingress.Answer(&msg.Request{Operation: operation, Target: target}, reply, ingress.Details{})
+	answered, err := translate.Answer(&msg.Request{Operation: operation, Target: target}, reply, translate.Details{})
 	return string(answered.Body), err
 }
 
 // pageOf returns the answer to a request for a page.
 func pageOf[Page any](t *testing.T, r *msg.Request, reply *msg.Reply) (page Page) {
 	t.Helper()
-	answered, failed := ingress.Answer(r, reply, ingress.Details{})
+	answered, failed := translate.Answer(r, reply, translate.Details{})
 	if failed != nil {
 		t.Fatal(failed)
 	}
@@ -64,7 +64,7 @@ func followLetters(t *testing.T, letters []msg.DeadLetter, limit int) (pages []i
 func follow(t *testing.T, request func(after string) (size int, next string)) (pages []int) {
 	t.Helper()
 	for next := ""; ; {
-		after, err := ingress.ParseCursor(next)
+		after, err := translate.ParseCursor(next)
 		if err != nil {
 			t.Fatalf("the cursor %q: %v", next, err)
 		}
@@ -108,7 +108,23 @@ func TestPageOfDeadLettersHasALimitInBytes(t *testing.T) {
 }
 
 func TestUnknownCursorIsRefused(t *testing.T) {
-	if _, err := ingress.ParseCursor("not a cursor"); err == nil || err.Code != msg.CodeInvalidArgument {
+	if _, err := translate.ParseCursor("not a cursor"); err == nil || err.Code != msg.CodeInvalidArgument {
 		t.Errorf("got %v, want %s", err, msg.CodeInvalidArgument)
 	}
 }
+
+func TestPageOfLocksEndsWithACursor(t *testing.T) {
+	var reply msg.Reply
+	for _, key := range []string{"6", "7", "8"} {
+		reply.Locks = append(reply.Locks, msg.Lock{Key: msg.Ref{Kind: "account", Key: key}})
+	}
+	page := pageOf[answer.LockPage](t, &msg.Request{Operation: msg.OperationLocks, Limit: 3}, &reply)
+	if place, err := translate.ParseCursor(page.Next); err != nil || len(page.Locks) != 2 || place != reply.Locks[1].Place() {
+		t.Errorf("got a page of %d and next %q", len(page.Locks), page.Next)
+	}
+	if page = pageOf[answer.LockPage](t, &msg.Request{Operation: msg.OperationLocks, Limit: 4}, &reply); len(page.Locks) != 3 || page.Next != "" {
+		t.Errorf("got a last page of %d and next %q", len(page.Locks), page.Next)
+	}
+}
+
+func deadAt(n int) msg.DeadLetter { return msg.DeadLetter{ID: msg.NewInvocationID(0, 0, uint64(n))} }

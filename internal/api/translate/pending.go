@@ -1,13 +1,13 @@
-package ingress
+package translate
 
 import (
 	"context"
 	"strconv"
 
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/api/translate/pending"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
-	"github.com/holdfast-io/holdfast/internal/node/ingress/pending"
 )
 
 // PendingPage returns the page of pending steps for the parameters of a request. Both

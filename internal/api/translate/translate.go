@@ -1,4 +1,4 @@
-package ingress
+package translate
 
 import (
 	"cmp"
@@ -6,6 +6,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/node/ingress"
 )
 
 // Limits of the number of entries in a page of a list. 1,000 keys of 1,024 bytes are
@@ -123,7 +124,7 @@ func setSubject(request *msg.Request, r *client.Request) (err *msg.Error) {
 	if request.Operation.IsList() {
 		return setPage(request, r)
 	}
-	if namesInvocation(request) {
+	if request.Operation.Scope() == msg.ScopeInvocation {
 		request.Wait = r.Wait
 		id, err := msg.ParseInvocationID(r.InvocationID)
 		if err != nil {
@@ -160,12 +161,12 @@ func setSubject(request *msg.Request, r *client.Request) (err *msg.Error) {
 	if err != nil {
 		return err
 	}
-	return checkKey(request)
+	return ingress.CheckKey(request)
 }
 
 // setStep sets the step of a request, or the handler that checks the new input of a restart.
 func setStep(request *msg.Request, r *client.Request) *msg.Error {
-	if isNothing(request.Payload) { // as some tools send with each POST
+	if ingress.IsNothing(request.Payload) { // as some tools send with each POST
 		request.Payload = msg.Payload{}
 	}
 	switch input := len(request.Payload.Body) > 0; {

@@ -1,4 +1,4 @@
-package ingress_test
+package translate_test
 
 import (
 	"context"
@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/node/ingress"
 )
 
 // TestConnAndHTTPAreEqualForWorkflows compares the requests that reach the Door, the replies
@@ -60,7 +60,7 @@ func TestConnAndHTTPAreEqualForWorkflows(t *testing.T) {
 		{"page after nonsense", client.Request{Operation: client.ListRuns, Kind: "transfer", After: "!"}, page},
 		{"page of nonsense", client.Request{Operation: client.ListRuns, Kind: "transfer", Status: "odd"}, page},
 		{"cancel", run(client.Cancel), msg.Reply{Found: true}},
-		{"cancel nothing", run(client.Cancel), msg.Reply{Err: ingress.NeverBegun(seven)}},
+		{"cancel nothing", run(client.Cancel), msg.Reply{Err: translate.NeverBegun(seven)}},
 		{"terminate", run(client.Terminate), msg.Reply{Found: true}},
 		{"pause", run(client.Pause), msg.Reply{Found: true}},
 		{"resume", run(client.Resume), msg.Reply{Found: true}},

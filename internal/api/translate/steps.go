@@ -1,4 +1,4 @@
-package ingress
+package translate
 
 import (
 	"cmp"
@@ -8,11 +8,11 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/api/translate/pending"
 	"github.com/holdfast-io/holdfast/internal/engine/rewind"
 	"github.com/holdfast-io/holdfast/internal/engine/scan"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
-	"github.com/holdfast-io/holdfast/internal/node/ingress/pending"
 )
 
 type (
