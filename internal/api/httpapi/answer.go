@@ -30,30 +30,26 @@ const contentLengthBytes = 2000
 // newline ends a JSON body, so that a shell's prompt begins on a new line.
 var newline = []byte("\n")
 
-// exchange sends a request to the Door and writes its answer. A request that succeeds
+// exchange sends a request to the node and writes its answer. A request that succeeds
 // has the given status.
-func (h *Handler) exchange(w http.ResponseWriter, r *http.Request, request *msg.Request, status int) int {
-	asked := *request // the Door owns the original
-	reply := h.do(r.Context(), request)
-	if reply.Err != nil {
-		return writeError(w, reply.Err)
+func (h *Handler) exchange(w http.ResponseWriter, r *http.Request, status int, p *translate.Parsed) int {
+	result, err := translate.Exchange(r.Context(), h.door, p, h.now)
+	if err != nil {
+		return writeError(w, err)
 	}
-	return writeAnswer(w, status, &asked, &reply, translate.Details{})
+	return writeAnswer(w, status, &result)
 }
 
-// writeAnswer writes the answer to a request whose reply has no error.
-func writeAnswer(w http.ResponseWriter, status int, asked *msg.Request, reply *msg.Reply, details translate.Details) int {
-	answered, err := translate.Answer(asked, reply, details)
-	switch {
-	case err != nil:
-		return writeError(w, err)
-	case answered.ContentType == "":
+// writeAnswer writes the answer to a request that has succeeded.
+func writeAnswer(w http.ResponseWriter, status int, result *translate.Result) int {
+	switch result.ContentType {
+	case "":
 		w.WriteHeader(status)
 		return status
-	case answered.ContentType == translate.ContentTypeJSON:
-		return writeJSON(w, status, answered.Body)
+	case translate.ContentTypeJSON:
+		return writeJSON(w, status, result.Body)
 	}
-	return writeBody(w, status, []string{answered.ContentType}, answered.Body, nil)
+	return writeBody(w, status, []string{result.ContentType}, result.Body, nil)
 }
 
 func writeJSON(w http.ResponseWriter, status int, body []byte) int {

@@ -1,7 +1,8 @@
 // Package httpapi is the HTTP interface of Holdfast: JSON over HTTP/1.1 and h2c.
 //
-// A Handler translates HTTP requests into requests for a Door, and replies into HTTP
-// answers. The guide (docs/guide/reference/http.md) lists the routes.
+// A Handler parses an HTTP request, passes it to package translate, which asks the Door and
+// renders its reply, and writes the answer. The guide (docs/guide/reference/http.md) lists the
+// routes.
 //
 // Invariants:
 //

@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"context"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -35,17 +34,6 @@ func (h *Handler) serveEntities(w http.ResponseWriter, r *http.Request, path seg
 	default:
 		return RouteOther, writeError(w, unknownPath(r.URL.EscapedPath()))
 	}
-}
-
-// do sends a request to the Door and waits for the reply until the request's
-// deadline.
-func (h *Handler) do(ctx context.Context, request *msg.Request) msg.Reply {
-	if request.Deadline == 0 {
-		return h.door.Do(ctx, request)
-	}
-	ctx, cancel := context.WithDeadline(ctx, request.Deadline.Std())
-	defer cancel()
-	return h.door.Do(ctx, request)
 }
 
 func (h *Handler) call(w http.ResponseWriter, r *http.Request, path *segments) (Route, int) {
@@ -138,15 +126,14 @@ func (h *Handler) exists(w http.ResponseWriter, r *http.Request, asked client.Re
 	if _, err := parameters(r); err != nil {
 		return writeError(w, err)
 	}
-	request, err := h.translate(r, &asked)
-	if err != nil {
+	p := translate.Parsed{Request: asked}
+	if err := h.parse(r, &p); err != nil {
 		return writeError(w, err)
 	}
-	reply := h.do(r.Context(), request)
-	switch {
-	case reply.Err != nil:
-		return writeError(w, reply.Err)
-	case !reply.Found:
+	switch result, err := translate.Exchange(r.Context(), h.door, &p, h.now); {
+	case err != nil:
+		return writeError(w, err)
+	case !result.Found:
 		return writeError(w, translate.NeverExisted(msg.Ref{Kind: asked.Kind, Key: asked.Key}))
 	}
 	w.WriteHeader(http.StatusOK)
@@ -170,11 +157,7 @@ func (h *Handler) list(w http.ResponseWriter, r *http.Request, asked client.Requ
 		return writeError(w, err)
 	}
 	asked.Status = values.Get("status")
-	request, err := h.translate(r, &asked)
-	if err != nil {
-		return writeError(w, err)
-	}
-	return h.exchange(w, r, request, http.StatusOK)
+	return h.serveParsed(w, r, http.StatusOK, &translate.Parsed{Request: asked})
 }
 
 // setPage parses ?limit= and ?after=. A limit above the maximum means the maximum.

@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"context"
 	"net/http"
 	"net/url"
 	"time"
@@ -27,15 +26,8 @@ func (h *Handler) serveInvocation(w http.ResponseWriter, r *http.Request, path s
 	if err != nil {
 		return writeError(w, err)
 	}
-	request, err := h.translate(r, &client.Request{Operation: client.Result, InvocationID: path.text(0)})
-	if err != nil {
-		return writeError(w, err)
-	}
-	reply := h.await(r.Context(), request, wait)
-	if reply.Status == msg.StatusUnknown && reply.Err != nil {
-		return writeError(w, reply.Err)
-	}
-	return writeAnswer(w, http.StatusOK, request, &reply, translate.Details{})
+	asked := client.Request{Operation: client.Result, InvocationID: path.text(0)}
+	return h.serveParsed(w, r, http.StatusOK, &translate.Parsed{Request: asked, WaitMax: wait})
 }
 
 // waitOf parses ?wait=. It shortens a wait that is longer than the server allows,
@@ -49,31 +41,4 @@ func (h *Handler) waitOf(values url.Values) (time.Duration, *msg.Error) {
 		return 0, queryError("wait", values.Get("wait"), "want a duration such as 30s, or seconds, not below zero")
 	}
 	return min(wait, h.waitMax), nil
-}
-
-// await sends a Describe or Result request. It waits for the end of the run or
-// invocation, but not longer than wait and the request's deadline; then the reply shows
-// the current state.
-func (h *Handler) await(ctx context.Context, question *msg.Request, wait time.Duration) msg.Reply {
-	waiting, cancel := context.WithTimeout(ctx, h.untilDeadline(question, wait))
-	defer cancel()
-	question.Deadline = 0 // after it, the reply still shows the current state
-	if waiting.Err() != nil {
-		return h.send(ctx, question)
-	}
-	return translate.Await(ctx, waiting, h.send, question)
-}
-
-// untilDeadline returns a wait that ends with the request's deadline or earlier.
-func (h *Handler) untilDeadline(request *msg.Request, wait time.Duration) time.Duration {
-	if request.Deadline == 0 {
-		return wait
-	}
-	return min(wait, request.Deadline.Std().Sub(h.now()))
-}
-
-// send sends a copy of a request to the Door, which owns the copy.
-func (h *Handler) send(ctx context.Context, request *msg.Request) msg.Reply {
-	copied := *request
-	return h.do(ctx, &copied)
 }

@@ -57,12 +57,8 @@ func (h *Handler) serveLock(w http.ResponseWriter, r *http.Request, path segment
 	if err != nil {
 		return writeError(w, err)
 	}
-	request, err := h.translate(r, &client.Request{Operation: translate.ReleaseLock, Kind: path.text(0), Key: path.text(1)})
-	if err != nil {
-		return writeError(w, err)
-	}
-	request.Holder = holder
-	return h.exchange(w, r, request, http.StatusNoContent)
+	asked := client.Request{Operation: translate.ReleaseLock, Kind: path.text(0), Key: path.text(1)}
+	return h.serveParsed(w, r, http.StatusNoContent, &translate.Parsed{Request: asked, Holder: holder})
 }
 
 // lockHolder parses the parameters that name the holder of a lock. Without them, it

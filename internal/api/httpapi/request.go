@@ -29,14 +29,6 @@ const (
 	headerPrefix         = "X-Holdfast-Header-"
 )
 
-// identity holds the headers that have no place in a client.Request.
-type identity struct {
-	session     msg.SessionID
-	number      uint64
-	traceparent string
-	caller      string
-}
-
 // servePost serves a POST without parameters. A request that succeeds has the given
 // status.
 func (h *Handler) servePost(w http.ResponseWriter, r *http.Request, status int, asked client.Request) int {
@@ -51,11 +43,11 @@ func (h *Handler) servePost(w http.ResponseWriter, r *http.Request, status int, 
 
 // serveBody serves a request with a body.
 func (h *Handler) serveBody(w http.ResponseWriter, r *http.Request, status int, asked client.Request) int {
-	request, err := h.translateBody(w, r, &asked)
-	if err != nil {
+	p := translate.Parsed{Request: asked}
+	if err := h.parseWithBody(w, r, &p); err != nil {
 		return writeError(w, err)
 	}
-	return h.exchange(w, r, request, status)
+	return h.exchange(w, r, status, &p)
 }
 
 // serveHeader serves a request without parameters. It ignores the body.
@@ -63,62 +55,49 @@ func (h *Handler) serveHeader(w http.ResponseWriter, r *http.Request, status int
 	if _, err := parameters(r); err != nil {
 		return writeError(w, err)
 	}
-	request, err := h.translate(r, &asked)
-	if err != nil {
+	return h.serveParsed(w, r, status, &translate.Parsed{Request: asked})
+}
+
+// serveParsed serves a request whose parameters are parsed. It ignores the body.
+func (h *Handler) serveParsed(w http.ResponseWriter, r *http.Request, status int, p *translate.Parsed) int {
+	if err := h.parse(r, p); err != nil {
 		return writeError(w, err)
 	}
-	return h.exchange(w, r, request, status)
+	return h.exchange(w, r, status, p)
 }
 
-// translate adds the headers to a request and returns its form for the Door.
-func (h *Handler) translate(r *http.Request, asked *client.Request) (*msg.Request, *msg.Error) {
-	i := identity{caller: callerName(r)}
-	if err := h.readHeader(r.Header, asked, &i); err != nil {
-		return nil, err
-	}
-	asked.ContentType = ""
-	return h.newRequest(asked, &i)
+// parse adds the headers to a request whose body is ignored.
+func (h *Handler) parse(r *http.Request, p *translate.Parsed) *msg.Error {
+	err := h.readHeader(r, p)
+	p.ContentType = ""
+	return err
 }
 
-// translateBody adds the headers and the body to a request and returns its form for the
-// Door.
-func (h *Handler) translateBody(w http.ResponseWriter, r *http.Request, asked *client.Request) (*msg.Request, *msg.Error) {
-	i := identity{caller: callerName(r)}
-	err := h.readHeader(r.Header, asked, &i)
+// parseWithBody adds the headers and the body to a request.
+func (h *Handler) parseWithBody(w http.ResponseWriter, r *http.Request, p *translate.Parsed) *msg.Error {
+	err := h.readHeader(r, p)
 	if err == nil {
-		asked.Body, err = h.readBody(w, r)
+		p.Body, err = h.readBody(w, r)
 	}
-	if err != nil {
-		return nil, err
-	}
-	return h.newRequest(asked, &i)
+	return err
 }
 
-func (h *Handler) newRequest(asked *client.Request, i *identity) (*msg.Request, *msg.Error) {
-	request := new(msg.Request)
-	if err := translate.Translate(request, asked, h.now); err != nil {
-		return nil, err
-	}
-	request.Identity.Session, request.Identity.SessionNumber, request.Traceparent = i.session, i.number, i.traceparent
-	translate.SetCaller(request, i.caller)
-	return request, nil
-}
-
-// readHeader sets the fields of a request from its headers. One loop over the headers
-// is faster than one lookup for each name.
-func (h *Handler) readHeader(header http.Header, asked *client.Request, i *identity) (err *msg.Error) {
-	for name, values := range header {
+// readHeader sets the fields of a request from its caller and headers. One loop over the
+// headers is faster than one lookup for each name.
+func (h *Handler) readHeader(r *http.Request, asked *translate.Parsed) (err *msg.Error) {
+	asked.Caller = callerName(r)
+	for name, values := range r.Header {
 		switch name {
 		case headerContentType:
 			asked.ContentType = values[0]
 		case headerTraceparent:
 			if isTraceparent(values[0]) {
-				i.traceparent = values[0]
+				asked.Traceparent = values[0]
 			}
 		case headerIdempotencyKey:
 			asked.IdempotencyKey, err = idempotencyKey(values)
 		case headerSession:
-			i.session, i.number, err = session(values[0])
+			asked.Session, asked.SessionNumber, err = session(values[0])
 		case headerRequestTimeout:
 			asked.Deadline, err = deadline(values[0], h.now())
 		case headerReason:
@@ -126,13 +105,13 @@ func (h *Handler) readHeader(header http.Header, asked *client.Request, i *ident
 		case headerExact:
 			asked.Exact, err = booleanHeader(name, values)
 		default:
-			addHeader(asked, name, values)
+			addHeader(&asked.Request, name, values)
 		}
 		if err != nil {
 			return err
 		}
 	}
-	if asked.IdempotencyKey != "" && !i.session.IsZero() {
+	if asked.IdempotencyKey != "" && !asked.Session.IsZero() {
 		return msg.Invalid("%s and %s exclude each other", headerIdempotencyKey, headerSession)
 	}
 	return nil

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/program"
@@ -47,7 +48,7 @@ func (h *Handler) schedules(ctx context.Context, _ msg.Survey) (*answer.Schedule
 
 func (h *Handler) schedule(ctx context.Context, key string) (*answer.Schedule, *msg.Error) {
 	read := func(operation msg.Operation) msg.Reply {
-		return h.do(ctx, &msg.Request{Operation: operation, Hidden: true, Target: msg.Ref{Kind: program.ScheduleKind, Key: key}})
+		return h.door.Do(ctx, &msg.Request{Operation: operation, Hidden: true, Target: msg.Ref{Kind: program.ScheduleKind, Key: key}})
 	}
 	s, state, reminders := new(answer.Schedule), read(msg.OperationInspect), read(msg.OperationReminders)
 	if state.State != nil {
@@ -72,13 +73,12 @@ func (h *Handler) changeSchedule(w http.ResponseWriter, r *http.Request, path se
 		return writeError(w, msg.NotFound("there is no schedule %.100q: holdfast schedules lists them", key))
 	}
 	_, badName := parameters(r)
-	request, badRequest := h.translate(r, &client.Request{Operation: client.Call, Kind: program.ScheduleKind, Key: key, Handler: action})
-	if err := cmp.Or(badName, badRequest); err != nil {
+	p := translate.Parsed{Request: client.Request{Operation: client.Call, Kind: program.ScheduleKind, Key: key, Handler: action}}
+	if err := cmp.Or(badName, h.parse(r, &p)); err != nil {
 		return writeError(w, err)
 	}
-	request.Hidden = true
-	if reply := h.send(r.Context(), request); reply.Err != nil {
-		return writeError(w, reply.Err)
+	if _, err := translate.CallHidden(r.Context(), h.door, &p, h.now, msg.Payload{}); err != nil {
+		return writeError(w, err)
 	}
 	s, err := h.schedule(r.Context(), key)
 	return writeSurveyed(w, s, err)

@@ -34,15 +34,12 @@ func (h *Handler) steps(w http.ResponseWriter, r *http.Request, asked client.Req
 	asked.Run = run
 	before, badStep := positive(values, "before")
 	limit, badLimit := pageLimit(values)
-	request, badRequest := h.translate(r, &asked)
-	if err := cmp.Or(badName, badRun, badStep, badLimit, badRequest); err != nil {
+	asked.Limit = limit
+	p := translate.Parsed{Request: asked}
+	if err := cmp.Or(badName, badRun, badStep, badLimit, h.parse(r, &p)); err != nil {
 		return writeError(w, err)
 	}
-	reply := h.send(r.Context(), request)
-	if reply.Err != nil {
-		return writeError(w, reply.Err)
-	}
-	page, err := translate.Steps(r.Context(), h.door, request.Target, &reply, before, cmp.Or(limit, translate.ListLimitDefault))
+	page, err := translate.Steps(r.Context(), h.door, &p, h.now, before)
 	if err == nil {
 		page.Coverage = h.survey.Coverage() // the states of pending steps may be missing
 	}
@@ -55,16 +52,7 @@ func (h *Handler) keptRuns(w http.ResponseWriter, r *http.Request, asked client.
 		return refuseMethod(w, r, http.MethodGet, http.MethodHead)
 	}
 	asked.Operation = client.KeptRuns
-	_, badName := parameters(r)
-	request, badRequest := h.translate(r, &asked)
-	if err := cmp.Or(badName, badRequest); err != nil {
-		return writeError(w, err)
-	}
-	reply := h.send(r.Context(), request)
-	if reply.Err != nil {
-		return writeError(w, reply.Err)
-	}
-	return writeAnswer(w, http.StatusOK, request, &reply, translate.Details{Runs: true})
+	return h.serveHeader(w, r, http.StatusOK, asked)
 }
 
 // restartParameters are the options of a restart, also of many runs.
@@ -121,10 +109,9 @@ func (h *Handler) changeRun(w http.ResponseWriter, r *http.Request, asked client
 		return refuseMethod(w, r, http.MethodPost)
 	}
 	run, badRun := positive(values, "run")
-	request, badRequest := h.translateBody(w, r, &asked)
-	if err := cmp.Or(mistake, badRun, badRequest); err != nil {
+	if err := cmp.Or(mistake, badRun); err != nil {
 		return writeError(w, err)
 	}
-	request.Holder.Run = msg.Index(run)
-	return h.exchange(w, r, request, http.StatusAccepted)
+	asked.Run = run
+	return h.serveBody(w, r, http.StatusAccepted, asked)
 }

@@ -87,15 +87,15 @@ func (t *topicRequest) serve(route topicRoute) int {
 
 // call calls a handler of the topic. The input may be nil.
 func (t *topicRequest) call(handler string, input codec.Noun) ([]byte, *msg.Error) {
-	request, err := t.translate(t.r, &client.Request{Operation: client.Call, Kind: "topic", Key: t.path.text(0), Handler: handler})
-	if err != nil {
+	p := translate.Parsed{Request: client.Request{Operation: client.Call, Kind: topic.Kind, Key: t.path.text(0), Handler: handler}}
+	if err := t.parse(t.r, &p); err != nil {
 		return nil, err
 	}
-	if request.Target.Kind, request.Hidden = topic.Kind, true; input != nil {
-		request.Payload = msg.Payload{ContentType: codec.ContentType, Body: codec.Append(nil, input)}
+	var payload msg.Payload
+	if input != nil {
+		payload = msg.Payload{ContentType: codec.ContentType, Body: codec.Append(nil, input)}
 	}
-	reply := t.do(t.r.Context(), request)
-	return reply.Payload.Body, reply.Err
+	return translate.CallHidden(t.r.Context(), t.door, &p, t.now, payload)
 }
 
 func (t *topicRequest) describe() ([]byte, *msg.Error) { return t.call(topic.HandlerDescribe, nil) }

@@ -33,12 +33,12 @@ func isEventSource(r *http.Request) bool {
 
 // watch serves GET …?watch[&version=][&wait=] of an entity or a run.
 func (h *Handler) watch(w http.ResponseWriter, r *http.Request, asked client.Request) int {
-	request, wait, err := h.parseWatch(r, asked)
+	request, err := h.parseWatch(r, asked)
 	if err != nil {
 		return writeError(w, err)
 	}
 	seen := request.Version
-	body, err := h.next(r.Context(), request, wait)
+	body, err := h.next(r.Context(), request)
 	switch {
 	case err != nil && err.Retryable() && isEventSource(r):
 		// After an error status it would never connect again. After an empty stream it does.
@@ -50,7 +50,8 @@ func (h *Handler) watch(w http.ResponseWriter, r *http.Request, asked client.Req
 	w.Header().Set("Content-Type", "text/event-stream")
 	w.Header().Set("Cache-Control", "no-store")
 	w.Header().Set("X-Accel-Buffering", "no")
-	for ; err == nil; body, err = h.next(r.Context(), request, keepAliveEvery) {
+	request.WaitMax, request.Deadline = keepAliveEvery, time.Time{}
+	for ; err == nil; body, err = h.next(r.Context(), request) {
 		event := []byte(": unchanged\n\n")
 		if request.Version != seen {
 			seen, event = request.Version, fmt.Appendf(nil, "id: %d\ndata: %s\n\n", request.Version, bytes.Map(withoutLineEnds, body))
@@ -71,40 +72,38 @@ func withoutLineEnds(r rune) rune {
 	return r
 }
 
-func (h *Handler) parseWatch(r *http.Request, asked client.Request) (*msg.Request, time.Duration, *msg.Error) {
+func (h *Handler) parseWatch(r *http.Request, asked client.Request) (*translate.Parsed, *msg.Error) {
 	values := r.URL.Query()
 	for name := range values {
 		if name != "version" && name != "wait" && (name != "watch" || cmp.Or(values.Get(name), "true") != "true" && values.Get(name) != "1") {
-			return nil, 0, queryError(name, values.Get(name), "want ?watch without a value, and besides it only version and wait")
+			return nil, queryError(name, values.Get(name), "want ?watch without a value, and besides it only version and wait")
 		}
 	}
 	asked.Version = client.AnyVersion
 	if text := cmp.Or(r.Header.Get("Last-Event-ID"), values.Get("version")); text != "" {
 		var err error
 		if asked.Version, err = strconv.ParseUint(text, 10, 64); err != nil {
-			return nil, 0, msg.Invalid("the version is %.100q: want the id of the last event", text)
+			return nil, msg.Invalid("the version is %.100q: want the id of the last event", text)
 		}
 	}
 	wait, badWait := h.waitOf(values)
-	request, badRequest := h.translate(r, &asked)
-	return request, wait, cmp.Or(badWait, badRequest)
+	request := &translate.Parsed{Request: asked, WaitMax: wait}
+	return request, cmp.Or(badWait, h.parse(r, request))
 }
 
 // next returns the state after the version of a request, and sets the version of that state. It has
 // no queue: a slow watcher asks later, and gets the newest state.
-func (h *Handler) next(ctx context.Context, request *msg.Request, wait time.Duration) ([]byte, *msg.Error) {
-	request.Wait = false // await sets it if there is time
-	reply := h.await(ctx, request, wait)
+func (h *Handler) next(ctx context.Context, request *translate.Parsed) ([]byte, *msg.Error) {
+	state, err := translate.Exchange(ctx, h.door, request, h.now)
 	if revoked, ok := errors.AsType[*msg.Error](context.Cause(ctx)); ok {
 		return nil, revoked
 	}
-	if reply.Err != nil {
-		return nil, reply.Err
+	if err != nil {
+		return nil, err
 	}
-	request.Version = reply.Version
-	state, err := translate.Watched(ctx, h.door, request, &reply)
-	if err == nil && reply.Found && request.Mode == msg.ModeWorkflow && !readsHistory(ctx, request.Target.Kind) {
+	request.Version = state.Version
+	if state.Found && request.Operation == client.NextOfRun && !readsHistory(ctx, request.Kind) {
 		return onlyStatus(state.Body)
 	}
-	return state.Body, err
+	return state.Body, nil
 }

@@ -1,14 +1,11 @@
 package httpapi
 
 import (
-	"context"
 	"net/http"
 	"slices"
-	"time"
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/api/translate"
-	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
 // controls lists the operations that are the last segment of their path.
@@ -81,30 +78,19 @@ func (h *Handler) start(w http.ResponseWriter, r *http.Request, asked client.Req
 		return writeError(w, err)
 	}
 	asked.OnConflict, asked.Wait = values.Get("on_conflict"), wait > 0
-	request, err := h.translateBody(w, r, &asked)
+	p := translate.Parsed{Request: asked, WaitMax: wait}
+	if err = h.parseWithBody(w, r, &p); err != nil {
+		return writeError(w, err)
+	}
+	result, err := translate.Exchange(r.Context(), h.door, &p, h.now)
 	if err != nil {
 		return writeError(w, err)
 	}
-	reply := h.startAndWait(r.Context(), request, wait)
-	if reply.Err != nil {
-		return writeError(w, reply.Err)
-	}
 	status := http.StatusAccepted
-	if reply.Workflow != nil && reply.Workflow.Status.Ended() {
+	if result.Ended {
 		status = http.StatusOK // also for a failed run: the request itself has succeeded
 	}
-	return writeAnswer(w, status, request, &reply, translate.Details{})
-}
-
-// startAndWait starts a workflow and waits for the end of its run, but not longer than
-// wait and the request's deadline.
-func (h *Handler) startAndWait(ctx context.Context, start *msg.Request, wait time.Duration) msg.Reply {
-	if wait == 0 {
-		return h.send(ctx, start)
-	}
-	waiting, cancel := context.WithTimeout(ctx, h.untilDeadline(start, wait))
-	defer cancel()
-	return translate.StartAndWait(ctx, waiting, h.door, h.send, start)
+	return writeAnswer(w, status, &result)
 }
 
 // describe serves GET /v1/workflows/{name}/{id}[?wait=30s&limit=&after=].
@@ -120,28 +106,7 @@ func (h *Handler) describe(w http.ResponseWriter, r *http.Request, asked client.
 	if err = setPage(&asked, values); err != nil {
 		return writeError(w, err)
 	}
-	request, err := h.translate(r, &asked)
-	if err != nil {
-		return writeError(w, err)
-	}
-	reply := h.await(r.Context(), request, wait)
-	return h.writeRun(w, r, request, &reply, &asked, false)
-}
-
-// writeRun writes a description or history of a run, with a page of its pending steps.
-func (h *Handler) writeRun(w http.ResponseWriter, r *http.Request, request *msg.Request, reply *msg.Reply, asked *client.Request, journal bool) int {
-	if reply.Err != nil {
-		return writeError(w, reply.Err)
-	}
-	page, err := translate.PendingPage(asked.After, asked.Limit)
-	if err != nil {
-		return writeError(w, err)
-	}
-	steps, err := translate.PendingSteps(r.Context(), h.door, request.Target, reply, page)
-	if err != nil {
-		return writeError(w, err)
-	}
-	return writeAnswer(w, http.StatusOK, request, reply, translate.Details{Pending: steps, Journal: journal})
+	return h.serveParsed(w, r, http.StatusOK, &translate.Parsed{Request: asked, WaitMax: wait})
 }
 
 // history serves GET /v1/workflows/{name}/{id}/history[?journal=true&run=].
@@ -157,12 +122,7 @@ func (h *Handler) history(w http.ResponseWriter, r *http.Request, asked client.R
 		return writeError(w, err)
 	}
 	withJournal, _ := boolean(values, "journal") // a release has taken any other value for false
-	request, err := h.translate(r, &asked)
-	if err != nil {
-		return writeError(w, err)
-	}
-	reply := h.send(r.Context(), request)
-	return h.writeRun(w, r, request, &reply, &asked, withJournal)
+	return h.serveParsed(w, r, http.StatusOK, &translate.Parsed{Request: asked, Journal: withJournal})
 }
 
 // control serves POST /v1/workflows/{name}/{id}/cancel and the other controls.

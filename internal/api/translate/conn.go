@@ -90,7 +90,7 @@ func (c *conn) Invoke(ctx context.Context, r client.Request) (client.Reply, erro
 
 // startAndWait starts a workflow and waits until its run has ended.
 func (c *conn) startAndWait(ctx context.Context, start *msg.Request) (reply msg.Reply, unknown bool) {
-	reply = StartAndWait(ctx, ctx, c.door, func(ctx context.Context, r *msg.Request) (reply msg.Reply) {
+	reply = startAndWait(ctx, ctx, c.door, func(ctx context.Context, r *msg.Request) (reply msg.Reply) {
 		reply, unknown = c.send(ctx, r)
 		return reply
 	}, start)
@@ -159,14 +159,12 @@ func clientError(e *msg.Error, unknown bool) *client.Error {
 
 // convertReply converts a reply for the caller. If ctx is done, the error wraps its error.
 func (c *conn) convertReply(ctx context.Context, r *client.Request, request *msg.Request, reply *msg.Reply, unknown bool) (client.Reply, error) {
-	err := failure(request.Operation, reply)
-	var answered client.Reply
-	if err == nil && request.Operation == msg.OperationWatch {
-		answered, err = Watched(ctx, c.door, request, reply)
-	} else if err == nil {
-		answered, err = c.translateReply(ctx, r, request, reply)
-	}
+	answered, err := render(ctx, c.door, r, request, reply, false)
 	if err == nil {
+		switch request.Operation {
+		case msg.OperationCall, msg.OperationPeek, msg.OperationRaise:
+			answered.Body = bytes.Clone(answered.Body) // the engine shares it, and the caller may write to it
+		}
 		return answered, nil
 	}
 	failed := clientError(err, unknown)
@@ -177,27 +175,6 @@ func (c *conn) convertReply(ctx context.Context, r *client.Request, request *msg
 		return client.Reply{}, fmt.Errorf("wait for the reply of %s: %w; last attempt: %w", request.Target, ctx.Err(), failed)
 	}
 	return client.Reply{}, failed
-}
-
-// translateReply returns the answer for a reply without an error.
-func (c *conn) translateReply(ctx context.Context, r *client.Request, request *msg.Request, reply *msg.Reply) (client.Reply, *msg.Error) {
-	details := Details{Runs: r.Operation == client.KeptRuns}
-	switch request.Operation {
-	case msg.OperationDescribe, msg.OperationHistory:
-		page, err := PendingPage(r.After, r.Limit)
-		if err == nil {
-			details.Pending, err = PendingSteps(ctx, c.door, request.Target, reply, page)
-		}
-		if err != nil {
-			return client.Reply{}, err
-		}
-	}
-	answered, err := Answer(request, reply, details)
-	switch request.Operation {
-	case msg.OperationCall, msg.OperationPeek, msg.OperationRaise:
-		answered.Body = bytes.Clone(answered.Body) // the engine shares it, and the caller may write to it
-	}
-	return answered, err
 }
 
 // NeverExisted returns the error of an Inspect request for an entity that does not exist.

@@ -1,5 +1,6 @@
 // Package translate stands between a client and a node. It makes a msg.Request of a
 // client.Request, gives it to a [Door], and renders the msg.Reply as an answer in JSON.
+// [Exchange] does this for the HTTP interface, and [NewConn] for clients in the process.
 //
 // Invariants:
 //

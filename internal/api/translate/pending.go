@@ -10,9 +10,9 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
-// PendingPage returns the page of pending steps for the parameters of a request. Both
+// pendingPage returns the page of pending steps for the parameters of a request. Both
 // may be zero.
-func PendingPage(after string, limit int) (page pending.Page, err *msg.Error) {
+func pendingPage(after string, limit int) (page pending.Page, err *msg.Error) {
 	if page.Limit, err = pageLimit(limit); err != nil {
 		return page, err
 	}
@@ -27,9 +27,9 @@ func PendingPage(after string, limit int) (page pending.Page, err *msg.Error) {
 	return page, nil
 }
 
-// PendingSteps returns a page of the steps of a run that have no outcome yet. The reply
+// pendingSteps returns a page of the steps of a run that have no outcome yet. The reply
 // is that to a Describe or History request.
-func PendingSteps(ctx context.Context, d Door, target msg.Ref, reply *msg.Reply, page pending.Page) (steps answer.Pending[client.PendingStep], err *msg.Error) {
+func pendingSteps(ctx context.Context, d Door, target msg.Ref, reply *msg.Reply, page pending.Page) (steps answer.Pending[client.PendingStep], err *msg.Error) {
 	if reply.Workflow == nil || reply.Workflow.Status.Ended() {
 		return steps, nil
 	}

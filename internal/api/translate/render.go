@@ -2,6 +2,7 @@ package translate
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"strconv"
 
@@ -27,10 +28,32 @@ type Details struct {
 	Runs    bool // the kept runs in place of a history
 }
 
-// Answer returns the answer to a request whose reply has no error. The HTTP interface
-// and the connection in process both use it, so their answers have the same bytes. The
-// body is empty if the request has no result. The caller must not modify it, because the
-// engine may keep the output of a handler.
+// render returns the answer to a request, or its error. The HTTP interface and the connection
+// in process both use it, so their answers have the same bytes. For the states of a run's
+// pending steps it sends further requests to the Door.
+func render(ctx context.Context, d Door, asked *client.Request, r *msg.Request, reply *msg.Reply, journal bool) (client.Reply, *msg.Error) {
+	if err := failure(r.Operation, reply); err != nil {
+		return client.Reply{}, err
+	}
+	details := Details{Journal: journal, Runs: asked.Operation == client.KeptRuns}
+	switch asked.Operation {
+	case client.Next, client.NextOfRun:
+		return watched(ctx, d, r, reply)
+	case client.Describe, client.History:
+		page, err := pendingPage(asked.After, asked.Limit)
+		if err == nil {
+			details.Pending, err = pendingSteps(ctx, d, r.Target, reply, page)
+		}
+		if err != nil {
+			return client.Reply{}, err
+		}
+	}
+	return Answer(r, reply, details)
+}
+
+// Answer returns the answer to a request whose reply has no error. The body is empty if the
+// request has no result. The caller must not modify it, because the engine may keep the
+// output of a handler.
 func Answer(r *msg.Request, reply *msg.Reply, details Details) (client.Reply, *msg.Error) {
 	if isAboutRun(r) {
 		return answerAboutRun(r, reply, details)

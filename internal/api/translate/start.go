@@ -6,12 +6,12 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// Send sends a request and returns its reply. The caller may use the request afterwards.
-type Send func(ctx context.Context, r *msg.Request) msg.Reply
+// sender sends a request and returns its reply. The caller may use the request afterwards.
+type sender func(ctx context.Context, r *msg.Request) msg.Reply
 
-// StartAndWait starts a workflow and waits until its run has ended. If waiting is done
+// startAndWait starts a workflow and waits until its run has ended. If waiting is done
 // earlier, but ctx is not, the reply shows the current state of the run.
-func StartAndWait(ctx, waiting context.Context, d Door, send Send, start *msg.Request) msg.Reply {
+func startAndWait(ctx, waiting context.Context, d Door, send sender, start *msg.Request) msg.Reply {
 	if start.OnConflict == msg.ConflictAttach {
 		if reply := startAndWaitOnce(waiting, d, start); hasEnded(&reply) {
 			return reply
@@ -23,14 +23,14 @@ func StartAndWait(ctx, waiting context.Context, d Door, send Send, start *msg.Re
 	}
 	if start.OnConflict == msg.ConflictReplace {
 		// Until the new run begins, Describe would show the end of the replaced run.
-		result := Await(ctx, waiting, send, &msg.Request{
+		result := await(ctx, waiting, send, &msg.Request{
 			Operation: msg.OperationResult, Invocation: reply.Invocation, Traceparent: start.Traceparent,
 		})
 		if failure(msg.OperationResult, &result) != nil {
 			return result
 		}
 	}
-	reply = Await(ctx, waiting, send, &msg.Request{
+	reply = await(ctx, waiting, send, &msg.Request{
 		Operation: msg.OperationDescribe, Mode: msg.ModeWorkflow, Target: start.Target, Traceparent: start.Traceparent,
 	})
 	reply.Invocation = msg.InvocationID{} // of the Describe request
@@ -47,9 +47,9 @@ func startAndWaitOnce(ctx context.Context, d Door, start *msg.Request) msg.Reply
 	return msg.Reply{Found: true, Workflow: reply.Workflow}
 }
 
-// Await sends a request that waits for the end of a run or invocation, or for a change.
+// await sends a request that waits for the end of a run or invocation, or for a change.
 // If waiting is done earlier, but ctx is not, the reply shows the current state.
-func Await(ctx, waiting context.Context, send Send, question *msg.Request) msg.Reply {
+func await(ctx, waiting context.Context, send sender, question *msg.Request) msg.Reply {
 	question.Wait = true
 	reply := send(waiting, question)
 	if waiting.Err() == nil || ctx.Err() != nil || reply.Workflow != nil || reply.Status != msg.StatusUnknown {

@@ -20,9 +20,9 @@ type (
 	stepDetail = answer.StepDetail[client.PendingStep]
 )
 
-// Steps returns the last steps of a run that come before a step; 0 stands for the end. The reply is
+// stepsOf returns the last steps of a run that come before a step; 0 stands for the end. The reply is
 // that to a History request.
-func Steps(ctx context.Context, d Door, target msg.Ref, reply *msg.Reply, before uint64, limit int) (*stepPage, *msg.Error) {
+func stepsOf(ctx context.Context, d Door, target msg.Ref, reply *msg.Reply, before uint64, limit int) (*stepPage, *msg.Error) {
 	w := reply.Workflow
 	if w == nil {
 		return nil, NeverBegun(target)

@@ -145,7 +145,7 @@ func setSubject(request *msg.Request, r *client.Request) (err *msg.Error) {
 	case msg.OperationDescribe, msg.OperationHistory:
 		request.Wait = r.Wait && request.Operation == msg.OperationDescribe
 		request.Holder.Run = msg.Index(r.Run)
-		if _, err := PendingPage(r.After, r.Limit); err != nil {
+		if _, err := pendingPage(r.After, r.Limit); err != nil {
 			return err
 		}
 	case msg.OperationWatch:

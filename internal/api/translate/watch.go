@@ -14,16 +14,16 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
-// Watched returns the answer to a Watch request: the entity, or the run with its last steps. If
+// watched returns the answer to a Watch request: the entity, or the run with its last steps. If
 // the target does not exist or has not changed, the answer has only its name and version.
-func Watched(ctx context.Context, d Door, r *msg.Request, reply *msg.Reply) (client.Reply, *msg.Error) {
+func watched(ctx context.Context, d Door, r *msg.Request, reply *msg.Reply) (client.Reply, *msg.Error) {
 	switch {
 	case !reply.Found:
 		return encode(&answer.Entity{Kind: r.Target.Kind, Key: r.Target.Key, Version: uint64(reply.Version), State: json.RawMessage("null")})
 	case r.Mode != msg.ModeWorkflow:
 		return entityOf(r.Target, reply)
 	}
-	page, err := Steps(ctx, d, r.Target, reply, 0, ListLimitDefault)
+	page, err := stepsOf(ctx, d, r.Target, reply, 0, ListLimitDefault)
 	if err != nil {
 		return client.Reply{}, err
 	}
