@@ -224,7 +224,12 @@ func (s *shell) check(words []string) error {
 		}
 		_, err := os.Stat(filepath.Join(s.root, words[3], "package-lock.json"))
 		return err
-	case "holdfast":
+	case "git":
+		if !slices.Equal(words[1:], []string{"clone", "https://" + modulePath}) {
+			return fmt.Errorf("git %s is unknown to this test", strings.Join(words[1:], " "))
+		}
+		return nil
+	case "holdfast", "./shop": // the program of the tutorial has some of the commands
 		return s.checkHoldfast(words[1:])
 	case "curl":
 		_, err := parseCurl(words[1:])
@@ -243,7 +248,9 @@ func (s *shell) checkGo(words []string) error {
 		return nil
 	case slices.Equal(words, []string{"mod", "tidy"}), slices.Equal(words, []string{"mod", "edit", "-replace", modulePath + "=../holdfast"}):
 		return nil
-	case len(words) > 1 && words[0] == "run":
+	case slices.Equal(words, []string{"doc", "-all", modulePath}):
+		return nil
+	case len(words) > 1 && (words[0] == "run" || words[0] == "install"):
 		return s.checkRun(words[1], words[2:])
 	case len(words) > 0 && slices.Contains([]string{"build", "test", "vet"}, words[0]):
 		return s.checkPackages(words[1:])
