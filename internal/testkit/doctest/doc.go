@@ -1,6 +1,6 @@
 // Package doctest tests the documents against the code. It builds every Go snippet of
 // README and docs/guide, checks that every shell command uses existing names, and runs
-// the sessions of the first program.
+// the sessions.
 //
 // Invariants:
 //
@@ -11,7 +11,11 @@
 //
 // In a document, a snippet with a package clause starts a program. Snippets without one
 // that follow it are more files of the same program. A console block has commands after
-// "$ " and their output below them; an sh block has only commands.
+// "$ " and their output below them; an sh block has only commands. In an output, "…"
+// stands for any text.
+//
+// The tutorial grows the project of "holdfast new". Each of its Go blocks is a whole file or
+// replaces one function, and belongs to the Go file that the text above it has named last.
 //
 // All code of the package is in its tests. Package archtest checks the prose.
 package doctest

@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -63,7 +64,7 @@ func TestSessionsOfTheDocumentsRun(t *testing.T) {
 	sessions := map[string][]block{}
 	all := documents(t)
 	for _, b := range all {
-		if b.language == "console" {
+		if b.language == "console" && !inTutorial(b) {
 			sessions[b.document] = append(sessions[b.document], b)
 		}
 	}
@@ -94,10 +95,15 @@ func runSession(t *testing.T, program, data string, b block) {
 			continue
 		}
 		got, err := curl(server.Address(), c.words[1:])
-		if want := strings.TrimSpace(c.output); err != nil || strings.TrimSpace(got) != want {
+		if want := strings.TrimSpace(c.output); err != nil || !shows(want, strings.TrimSpace(got)) {
 			t.Errorf("%s: got %q %v, want %q", c.place, got, err, want)
 		}
 	}
+}
+
+// shows reports whether a printed output is the real one. "…" stands for any text.
+func shows(printed, got string) bool {
+	return regexp.MustCompile("^" + strings.ReplaceAll(regexp.QuoteMeta(printed), "…", ".*") + "$").MatchString(got)
 }
 
 // buildProgram builds the first server of a document, or the counter if it has
@@ -122,11 +128,16 @@ func buildProgram(t *testing.T, document string, all []block) (file string) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	return buildSnippets(t, list[0])
+}
+
+func buildSnippets(t *testing.T, program snippets) (file string) {
+	t.Helper()
 	file = filepath.Join(t.TempDir(), "program")
-	build := exec.Command("go", "build", "-ldflags=-s -w", "-o", file, "./"+list[0].dir)
-	build.Dir = newModule(t, list)
+	build := exec.Command("go", "build", "-ldflags=-s -w", "-o", file, "./"+program.dir)
+	build.Dir = newModule(t, []snippets{program})
 	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("build the program of %s: %v\n%s", document, err, out)
+		t.Fatalf("build %s: %v\n%s", program.dir, err, out)
 	}
 	return file
 }

@@ -5,6 +5,7 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -152,13 +153,14 @@ func vet(t *testing.T, list []snippets) (output string, err error) {
 
 // TestGoSnippetsOfTheDocumentsBuild type-checks and vets every Go block.
 func TestGoSnippetsOfTheDocumentsBuild(t *testing.T) {
-	list, err := programs(documents(t))
+	list, err := programs(slices.DeleteFunc(documents(t), inTutorial))
 	if err != nil {
 		t.Fatal(err)
 	}
 	if len(list) == 0 {
 		t.Fatal("found no Go snippet, want some")
 	}
+	list = slices.AppendSeq(list, maps.Values(stages(t)))
 	if out, err := vet(t, list); err != nil {
 		t.Errorf("go vet of the snippets: %v\n%s", err, out)
 	}
