@@ -1,19 +1,27 @@
 package world_test
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"testing"
 
-	"github.com/anishathalye/porcupine"
-
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/internal/testkit/world"
+	"github.com/holdfast-io/holdfast/replica"
 )
 
 // history lists the operations of clients on registers, with their times.
-type history struct{ operations []porcupine.Operation }
+type history struct{ operations []operation }
+
+// operation is a question with its answer, and their times.
+type operation struct {
+	question     question
+	answer       answer
+	began, ended int64
+}
 
 // question is the input of an operation.
 type question struct {
@@ -28,29 +36,35 @@ type answer struct {
 	unknown bool // the client got no result
 }
 
-// registerModel is a register whose writes return the old value.
-var registerModel = porcupine.Model{
-	Partition: func(all []porcupine.Operation) [][]porcupine.Operation {
-		of := map[string][]porcupine.Operation{}
-		for _, o := range all {
-			k := o.Input.(question).key
-			of[k] = append(of[k], o)
+// applyQuestion is a register whose writes return the old value.
+func applyQuestion(state string, q question) (next, result string) {
+	if q.write {
+		return q.value, state
+	}
+	return state, state
+}
+
+// registerEvents is the replica.Order of one register.
+type registerEvents []operation
+
+// Events makes each operation a node of its own. Operations that meet in one instant overlap.
+func (r registerEvents) Events() (all []replica.Event[string]) {
+	for i, o := range r {
+		all = append(all, replica.Event[string]{Kind: replica.Asked, Node: replica.ID(i), Request: o.question})
+		if !o.answer.unknown {
+			all = append(all, replica.Event[string]{Kind: replica.Delivered, Node: replica.ID(i), Delivery: o.answer.value})
 		}
-		var parts [][]porcupine.Operation
-		for _, part := range of {
-			parts = append(parts, part)
+	}
+	at := func(e replica.Event[string]) int64 {
+		if e.Kind == replica.Asked {
+			return r[e.Node].began
 		}
-		return parts
-	},
-	Init: func() any { return "" },
-	Step: func(state, input, output any) (bool, any) {
-		q, a := input.(question), output.(answer)
-		next := state
-		if q.write {
-			next = q.value
-		}
-		return a.unknown || a.value == state.(string), next
-	},
+		return r[e.Node].ended
+	}
+	slices.SortStableFunc(all, func(a, b replica.Event[string]) int {
+		return cmp.Or(cmp.Compare(at(a), at(b)), cmp.Compare(a.Kind, b.Kind))
+	})
+	return all
 }
 
 // act reads or writes a register, and notes the operation.
@@ -66,15 +80,13 @@ func (h *history) act(w *world.World, c *world.Client, door *holdfast.ClientCont
 	if _, limited := door.Deadline(); !limited || !errors.Is(err, holdfast.ErrDeadline) {
 		expect(w, err)
 	}
-	ended := int64(w.Clock())
 	if err != nil {
 		if !q.write {
 			return // a read without a result has no effect
 		}
-		// The write may happen at any later time. If it never does, it happens after the end.
-		a.unknown, ended = true, 1<<62
+		a.unknown = true // the write may happen at any later time, or never
 	}
-	h.operations = append(h.operations, porcupine.Operation{Input: q, Call: int64(begun), Output: a, Return: ended})
+	h.operations = append(h.operations, operation{q, a, int64(begun), int64(w.Clock())})
 }
 
 // check checks that the history is linearizable. It leaves out the writes without a result
@@ -82,36 +94,41 @@ func (h *history) act(w *world.World, c *world.Client, door *holdfast.ClientCont
 func (h *history) check() error {
 	seen := map[string]bool{}
 	for _, o := range h.operations {
-		seen[o.Output.(answer).value] = true
+		seen[o.answer.value] = true
 	}
-	h.operations = slices.DeleteFunc(h.operations, func(o porcupine.Operation) bool {
-		return o.Output.(answer).unknown && !seen[o.Input.(question).value]
-	})
-	if !porcupine.CheckOperations(registerModel, h.operations) {
-		return fmt.Errorf("the %d operations on registers are not linearizable", len(h.operations))
+	h.operations = slices.DeleteFunc(h.operations, func(o operation) bool { return o.answer.unknown && !seen[o.question.value] })
+	registers := map[string]registerEvents{}
+	for _, o := range h.operations {
+		registers[o.question.key] = append(registers[o.question.key], o)
+	}
+	for _, key := range slices.Sorted(maps.Keys(registers)) {
+		if err := replica.Linearizable(replica.History[string]{Order: registers[key]}, "", applyQuestion); err != nil {
+			return fmt.Errorf("the %d operations on register %s: %w", len(registers[key]), key, err)
+		}
 	}
 	return nil
 }
 
 func TestCheckFindsHistoriesWithoutAnOrder(t *testing.T) {
-	write := func(value, old string, begin, end int64) porcupine.Operation {
-		return porcupine.Operation{Input: question{key: "k", write: true, value: value}, Output: answer{value: old}, Call: begin, Return: end}
+	write := func(value, old string, begin, end int64) operation {
+		return operation{question{key: "k", write: true, value: value}, answer{value: old}, begin, end}
 	}
-	read := func(value string, begin, end int64) porcupine.Operation {
-		return porcupine.Operation{Input: question{key: "k"}, Output: answer{value: value}, Call: begin, Return: end}
+	read := func(value string, begin, end int64) operation {
+		return operation{question{key: "k"}, answer{value: value}, begin, end}
 	}
-	lost := write("b", "", 3, 1<<62)
-	lost.Output = answer{unknown: true}
+	lost := write("b", "", 3, 4)
+	lost.answer = answer{unknown: true}
 	for name, tc := range map[string]struct {
 		history history
 		ordered bool
 	}{
-		"one after the other":           {history{[]porcupine.Operation{write("a", "", 1, 2), read("a", 3, 4)}}, true},
-		"a stale read":                  {history{[]porcupine.Operation{write("a", "", 1, 2), read("", 3, 4)}}, false},
-		"a write that replaces nothing": {history{[]porcupine.Operation{write("a", "", 1, 2), write("b", "", 3, 4)}}, false},
-		"a lost write that happened":    {history{[]porcupine.Operation{write("a", "", 1, 2), lost, read("b", 5, 6)}}, true},
-		"a lost write that did not":     {history{[]porcupine.Operation{write("a", "", 1, 2), lost, read("a", 5, 6)}}, true},
-		"a lost write that was undone":  {history{[]porcupine.Operation{write("a", "", 1, 2), lost, read("b", 5, 6), read("a", 7, 8)}}, false},
+		"one after the other":           {history{[]operation{write("a", "", 1, 2), read("a", 3, 4)}}, true},
+		"a read in the same instant":    {history{[]operation{write("a", "", 1, 2), read("", 2, 3)}}, true},
+		"a stale read":                  {history{[]operation{write("a", "", 1, 2), read("", 3, 4)}}, false},
+		"a write that replaces nothing": {history{[]operation{write("a", "", 1, 2), write("b", "", 3, 4)}}, false},
+		"a lost write that happened":    {history{[]operation{write("a", "", 1, 2), lost, read("b", 5, 6)}}, true},
+		"a lost write that did not":     {history{[]operation{write("a", "", 1, 2), lost, read("a", 5, 6)}}, true},
+		"a lost write that was undone":  {history{[]operation{write("a", "", 1, 2), lost, read("b", 5, 6), read("a", 7, 8)}}, false},
 	} {
 		if err := tc.history.check(); (err == nil) != tc.ordered {
 			t.Errorf("%s: got %v, want ordered %v", name, err, tc.ordered)
