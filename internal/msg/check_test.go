@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"pgregory.net/rapid"
+	"github.com/holdfast-io/holdfast/internal/testkit/seedtest"
 )
 
 func TestValidKeyExplainsInvalidKeys(t *testing.T) {
@@ -65,8 +65,8 @@ func wantInvalid(t *testing.T, input string, err error, want string) {
 }
 
 func TestFingerprintIsTheHashOfLengthsAndParts(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		parts := rapid.SliceOf(rapid.Map(rapid.SliceOfN(rapid.Byte(), 0, 700), func(b []byte) string { return string(b) })).Draw(t, "parts")
+	seedtest.Check(t, func(t *seedtest.T) {
+		parts := seedtest.List(t, 12, func() string { return string(t.Bytes(700)) })
 		hash := sha256.New()
 		var other [][]byte
 		for _, part := range parts {

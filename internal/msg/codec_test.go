@@ -3,6 +3,7 @@ package msg
 import (
 	"bytes"
 	"errors"
+	"math"
 	"reflect"
 	"runtime"
 	"strings"
@@ -13,7 +14,8 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/dynamicpb"
-	"pgregory.net/rapid"
+
+	"github.com/holdfast-io/holdfast/internal/testkit/seedtest"
 )
 
 // These tests check the laws of the codec and compare it with the published schema.
@@ -83,7 +85,7 @@ var closedEnums = map[protoreflect.Name]bool{
 }
 
 // fieldOf finds the schema's field for a field of a Go struct.
-func fieldOf(t rapid.TB, message protoreflect.MessageDescriptor, owner reflect.Type, field reflect.StructField) protoreflect.FieldDescriptor {
+func fieldOf(t testing.TB, message protoreflect.MessageDescriptor, owner reflect.Type, field reflect.StructField) protoreflect.FieldDescriptor {
 	name, ok := schemaNames[owner.Name()+"."+field.Name]
 	if !ok {
 		name = snake(field.Name)
@@ -110,20 +112,19 @@ func snake(name string) string {
 }
 
 // drawStruct fills a struct at random; about a third of the fields stay zero.
-func drawStruct(t *rapid.T, v reflect.Value, message protoreflect.MessageDescriptor) {
+func drawStruct(t *seedtest.T, v reflect.Value, message protoreflect.MessageDescriptor) {
 	for i := range v.NumField() {
 		field := v.Type().Field(i)
 		switch {
 		case field.Type == reflect.TypeFor[Schedule](): // its fields are the reminder's
 			drawStruct(t, v.Field(i), message)
-		case rapid.IntRange(0, 2).Draw(t, field.Name+" is set") > 0:
+		case seedtest.In(t, 0, 2) > 0:
 			drawValue(t, v.Field(i), fieldOf(t, message, v.Type(), field))
 		}
 	}
 }
 
-func drawValue(t *rapid.T, v reflect.Value, field protoreflect.FieldDescriptor) {
-	name := string(field.Name())
+func drawValue(t *seedtest.T, v reflect.Value, field protoreflect.FieldDescriptor) {
 	switch v.Kind() {
 	case reflect.Struct:
 		drawStruct(t, v, field.Message())
@@ -133,37 +134,35 @@ func drawValue(t *rapid.T, v reflect.Value, field protoreflect.FieldDescriptor) 
 	case reflect.Slice:
 		drawSlice(t, v, field)
 	case reflect.Array:
-		reflect.Copy(v, reflect.ValueOf(rapid.SliceOfN(rapid.Byte(), 0, 16).Draw(t, name)))
+		reflect.Copy(v, reflect.ValueOf(t.Bytes(16)))
 	case reflect.String:
-		text := rapid.StringN(0, 20, 200)
-		if field.Kind() == protoreflect.BytesKind && rapid.Bool().Draw(t, name+" is any bytes") {
-			text = rapid.Map(rapid.SliceOfN(rapid.Byte(), 0, 200), func(b []byte) string { return string(b) })
+		v.SetString(t.Text(20))
+		if field.Kind() == protoreflect.BytesKind && t.Bool() {
+			v.SetString(string(t.Bytes(200)))
 		}
-		v.SetString(text.Draw(t, name))
 	case reflect.Bool:
-		v.SetBool(rapid.Bool().Draw(t, name))
+		v.SetBool(t.Bool())
 	case reflect.Int, reflect.Int64:
-		v.SetInt(rapid.Int64().Draw(t, name))
+		v.SetInt(seedtest.In[int64](t, math.MinInt64, math.MaxInt64))
 	case reflect.Uint8:
-		last := uint8(255)
+		last := uint64(255)
 		if enum := field.Enum().Name(); closedEnums[enum] {
-			last = uint8(field.Enum().Values().Len() - 1)
+			last = uint64(field.Enum().Values().Len() - 1)
 		}
-		v.SetUint(uint64(rapid.Uint8Max(last).Draw(t, name)))
+		v.SetUint(seedtest.In(t, 0, last))
 	default:
-		v.SetUint(rapid.Uint64().Draw(t, name) & (1<<v.Type().Bits() - 1))
+		v.SetUint(seedtest.In[uint64](t, 0, math.MaxUint64) & (1<<v.Type().Bits() - 1))
 	}
 }
 
-func drawSlice(t *rapid.T, v reflect.Value, field protoreflect.FieldDescriptor) {
-	name := string(field.Name())
+func drawSlice(t *seedtest.T, v reflect.Value, field protoreflect.FieldDescriptor) {
 	switch list := v.Addr().Interface().(type) {
 	case *[]byte:
-		*list = rapid.SliceOfN(rapid.Byte(), 0, 200).Draw(t, name)
+		*list = t.Bytes(200)
 	case *[]MessageID:
 		*list = drawMessageIDs(t)
 	default:
-		size := rapid.IntRange(0, 3).Draw(t, name+" size")
+		size := seedtest.In(t, 0, 3)
 		v.Set(reflect.MakeSlice(v.Type(), size, size))
 		for i := range size {
 			drawValue(t, v.Index(i), field)
@@ -172,16 +171,16 @@ func drawSlice(t *rapid.T, v reflect.Value, field protoreflect.FieldDescriptor) 
 }
 
 // drawMessageIDs draws ids on few channels, with numbers that mostly increase by one.
-func drawMessageIDs(t *rapid.T) []MessageID {
-	partition := rapid.SampledFrom([]Partition{0, 1, 200, 65535})
+func drawMessageIDs(t *seedtest.T) []MessageID {
+	partitions := []Partition{0, 1, 200, 65535}
 	list := []MessageID{}
 	var id MessageID
-	for range rapid.IntRange(0, 12).Draw(t, "ids") {
-		switch rapid.IntRange(0, 5).Draw(t, "id") {
+	for range seedtest.In(t, 0, 12) {
+		switch seedtest.In(t, 0, 5) {
 		case 0:
-			id.Source, id.Destination = partition.Draw(t, "source"), partition.Draw(t, "destination")
+			id.Source, id.Destination = seedtest.Of(t, partitions...), seedtest.Of(t, partitions...)
 		case 1:
-			id.Number = Number(rapid.Uint64().Draw(t, "number"))
+			id.Number = Number(seedtest.In[uint64](t, 0, math.MaxUint64))
 		default:
 			id.Number++
 		}
@@ -191,7 +190,7 @@ func drawMessageIDs(t *rapid.T) []MessageID {
 }
 
 // setStruct copies the fields of a struct to a message of google.golang.org/protobuf.
-func setStruct(t rapid.TB, message protoreflect.Message, v reflect.Value) {
+func setStruct(t testing.TB, message protoreflect.Message, v reflect.Value) {
 	for i := range v.NumField() {
 		if schedule, ok := v.Field(i).Interface().(Schedule); ok {
 			setStruct(t, message, reflect.ValueOf(schedule))
@@ -201,7 +200,7 @@ func setStruct(t rapid.TB, message protoreflect.Message, v reflect.Value) {
 	}
 }
 
-func setField(t rapid.TB, message protoreflect.Message, field protoreflect.FieldDescriptor, v reflect.Value) {
+func setField(t testing.TB, message protoreflect.Message, field protoreflect.FieldDescriptor, v reflect.Value) {
 	switch {
 	case v.IsZero():
 	case field.IsList():
@@ -219,7 +218,7 @@ func setField(t rapid.TB, message protoreflect.Message, field protoreflect.Field
 	}
 }
 
-func setList(t rapid.TB, list protoreflect.List, field protoreflect.FieldDescriptor, v reflect.Value) {
+func setList(t testing.TB, list protoreflect.List, field protoreflect.FieldDescriptor, v reflect.Value) {
 	if ids, ok := v.Interface().([]MessageID); ok {
 		setMessageIDs(list, ids)
 		return
@@ -304,24 +303,24 @@ func withoutEmpty(v reflect.Value) {
 }
 
 // draw returns a random noun.
-func (n noun) draw(t *rapid.T, schema protoreflect.FileDescriptor) any {
+func (n noun) draw(t *seedtest.T, schema protoreflect.FileDescriptor) any {
 	v := n.new()
 	drawStruct(t, reflect.ValueOf(v).Elem(), schema.Messages().ByName(protoreflect.Name(n.name)))
 	return v
 }
 
 // forEachNoun checks a property of each noun.
-func forEachNoun(t *testing.T, property func(t *rapid.T, n noun, v any)) {
+func forEachNoun(t *testing.T, property func(t *seedtest.T, n noun, v any)) {
 	schema := readSchema(t)
 	for _, n := range nouns {
 		t.Run(n.name, func(t *testing.T) {
-			rapid.Check(t, func(t *rapid.T) { property(t, n, n.draw(t, schema)) })
+			seedtest.Check(t, func(t *seedtest.T) { property(t, n, n.draw(t, schema)) })
 		})
 	}
 }
 
 func TestDecodeIsTheInverseOfEncode(t *testing.T) {
-	forEachNoun(t, func(t *rapid.T, n noun, v any) {
+	forEachNoun(t, func(t *seedtest.T, n noun, v any) {
 		b := n.append(nil, v)
 		got, err := n.decode(b)
 		if err != nil {
@@ -344,7 +343,7 @@ func TestDecodeIsTheInverseOfEncode(t *testing.T) {
 
 func TestBytesMatchPublishedSchema(t *testing.T) {
 	schema := readSchema(t)
-	forEachNoun(t, func(t *rapid.T, n noun, v any) {
+	forEachNoun(t, func(t *seedtest.T, n noun, v any) {
 		message := dynamicpb.NewMessage(schema.Messages().ByName(protoreflect.Name(n.name)))
 		setStruct(t, message, reflect.ValueOf(v).Elem())
 		want, err := proto.MarshalOptions{Deterministic: true}.Marshal(message)

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"pgregory.net/rapid"
+	"github.com/holdfast-io/holdfast/internal/testkit/seedtest"
 )
 
 // The tables contain dates that were computed by hand. The properties compare the results
@@ -105,10 +105,10 @@ func TestNextOfEvery(t *testing.T) {
 }
 
 func TestNextOfEveryIsTheFirstMultipleAfterATime(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		every := Time(rapid.Int64Range(int64(EveryMin), 1<<45).Draw(t, "every"))
-		due := Time(rapid.Int64Range(-1<<60, 1<<60).Draw(t, "due"))
-		after := Time(rapid.Int64Range(-1<<60, 1<<60).Draw(t, "after"))
+	seedtest.Check(t, func(t *seedtest.T) {
+		every := Time(seedtest.In[int64](t, int64(EveryMin), 1<<45))
+		due := Time(seedtest.In[int64](t, -1<<60, 1<<60))
+		after := Time(seedtest.In[int64](t, -1<<60, 1<<60))
 		got := Schedule{Every: time.Duration(every)}.Next(after, due)
 		if got <= after || got < due || (got-due)%every != 0 || got > due && got-every > after {
 			t.Fatalf("got %d after %d, due %d, every %d", got, after, due, every)
@@ -179,15 +179,13 @@ func TestValidateExplainsInvalidSchedules(t *testing.T) {
 // TestNextOfCronIsTheFirstMatchingMinute generates expressions from lists of numbers, so
 // that it needs no parser.
 func TestNextOfCronIsTheFirstMatchingMinute(t *testing.T) {
-	list := func(low, high int) *rapid.Generator[[]int] {
-		return rapid.SliceOfN(rapid.IntRange(low, high), 0, 4)
-	}
-	rapid.Check(t, func(t *rapid.T) {
-		minutes, hours := list(0, 59).Draw(t, "minutes"), list(0, 23).Draw(t, "hours")
-		days, months := list(1, 31).Draw(t, "days"), list(1, 12).Draw(t, "months")
-		weekdays := list(0, 7).Draw(t, "weekdays")
+	seedtest.Check(t, func(t *seedtest.T) {
+		list := func(low, high int) []int {
+			return seedtest.List(t, 4, func() int { return seedtest.In(t, low, high) })
+		}
+		minutes, hours, days, months, weekdays := list(0, 59), list(0, 23), list(1, 31), list(1, 12), list(0, 7)
 		cron := strings.Join([]string{cronList(minutes), cronList(hours), cronList(days), cronList(months), cronList(weekdays)}, " ")
-		after := Time(rapid.Int64Range(0, 60_000_000).Draw(t, "minute") * int64(time.Minute))
+		after := Time(seedtest.In[int64](t, 0, 60_000_000) * int64(time.Minute))
 
 		matches := func(try time.Time) bool {
 			day, weekday := among(days, try.Day()), among(weekdays, int(try.Weekday()))

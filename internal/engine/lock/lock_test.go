@@ -6,9 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"pgregory.net/rapid"
-
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/testkit/seedtest"
 )
 
 // Goal: a table keeps each lock and each prepared event, and admits only inputs that the
@@ -36,24 +35,24 @@ func eventID(n int) msg.InvocationID { return msg.InvocationID{byte(n + 1)} }
 
 // drawRecord draws a record that the engine could write: it grants only locks that are
 // free or shared.
-func drawRecord(t *rapid.T, table *Table) (ref msg.Ref, r *msg.Record) {
-	key, h := rapid.SampledFrom([]string{"a", "b"}).Draw(t, "key"), run(rapid.IntRange(0, holders-1).Draw(t, "holder"))
+func drawRecord(t *seedtest.T, table *Table) (ref msg.Ref, r *msg.Record) {
+	key, h := seedtest.Of(t, "a", "b"), run(seedtest.In(t, 0, holders-1))
 	r = &msg.Record{Time: 7}
-	switch rapid.IntRange(0, 3).Draw(t, "change") {
+	switch seedtest.In(t, 0, 3) {
 	case 0:
-		ref = msg.Ref{Kind: rapid.SampledFrom([]string{"thing", "site"}).Draw(t, "space"), Key: key}
-		shared, k := rapid.Bool().Draw(t, "shared"), table.KeyOf(ref)
+		ref = msg.Ref{Kind: seedtest.Of(t, "thing", "site"), Key: key}
+		shared, k := t.Bool(), table.KeyOf(ref)
 		if k.IsExclusive() || k.IsLocked() && !shared {
 			return ref, r
 		}
 		r.Locks = []msg.LockChange{{Holder: h, Shared: shared}}
 	case 1:
-		ref = msg.Ref{Kind: rapid.SampledFrom([]string{"thing", "site"}).Draw(t, "space"), Key: key}
+		ref = msg.Ref{Kind: seedtest.Of(t, "thing", "site"), Key: key}
 		r.Locks = []msg.LockChange{{Holder: h, Released: true}}
 	default:
-		ref = msg.Ref{Kind: rapid.SampledFrom([]string{"thing", "desk", "room"}).Draw(t, "kind"), Key: key}
-		id := eventID(rapid.IntRange(0, events-1).Draw(t, "event"))
-		if rapid.Bool().Draw(t, "decided") {
+		ref = msg.Ref{Kind: seedtest.Of(t, "thing", "desk", "room"), Key: key}
+		id := eventID(seedtest.In(t, 0, events-1))
+		if t.Bool() {
 			r.Decided = id
 		} else {
 			r.Prepared = &msg.Prepared{Event: id}
@@ -107,14 +106,14 @@ func modelOf(table *Table) model {
 	return m
 }
 
-func sameModel(t *rapid.T, what string, got, want model) {
+func sameModel(t *seedtest.T, what string, got, want model) {
 	if fmt.Sprint(got) != fmt.Sprint(want) {
 		t.Fatalf("%s: got %v, want %v", what, got, want)
 	}
 }
 
 // reload writes the entries of a table instance by instance, and reads them into another.
-func reload(t *rapid.T, from *Table) *Table {
+func reload(t *seedtest.T, from *Table) *Table {
 	to := New(testConfig())
 	for _, ref := range instances() {
 		for d := msg.NewDecoder("instance", from.Save(nil, ref, 1, 2)); d.Next(); {
@@ -140,9 +139,9 @@ func check(table *Table) {
 }
 
 func TestTableIsTheFoldOfItsRecords(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	seedtest.Check(t, func(t *seedtest.T) {
 		table, want := New(testConfig()), model{}
-		for range rapid.IntRange(0, 40).Draw(t, "records") {
+		for range seedtest.In(t, 0, 40) {
 			ref, r := drawRecord(t, table)
 			table.Fold(ref, r)
 			want.fold(ref, r)
@@ -159,17 +158,17 @@ func TestTableIsTheFoldOfItsRecords(t *testing.T) {
 }
 
 func TestOnlyHoldersAndReadsBeginAtALockedKey(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	seedtest.Check(t, func(t *seedtest.T) {
 		table := New(testConfig())
-		for range rapid.IntRange(0, 10).Draw(t, "records") {
+		for range seedtest.In(t, 0, 10) {
 			table.Fold(drawRecord(t, table))
 		}
-		m := &msg.Message{Kind: rapid.SampledFrom([]msg.MessageKind{msg.MessageCall, msg.MessageEventPrepare}).Draw(t, "kind"),
-			Invocation: eventID(rapid.IntRange(0, events-1).Draw(t, "invocation"))}
-		if m.Kind == msg.MessageCall && rapid.Bool().Draw(t, "under a lock") {
-			m.Hold = run(rapid.IntRange(0, holders-1).Draw(t, "hold"))
+		m := &msg.Message{Kind: seedtest.Of(t, msg.MessageCall, msg.MessageEventPrepare),
+			Invocation: eventID(seedtest.In(t, 0, events-1))}
+		if m.Kind == msg.MessageCall && t.Bool() {
+			m.Hold = run(seedtest.In(t, 0, holders-1))
 		}
-		in := &Input{Message: m, At: rapid.SampledFrom(instances()).Draw(t, "at"), Reads: rapid.Bool().Draw(t, "reads")}
+		in := &Input{Message: m, At: seedtest.Of(t, instances()...), Reads: t.Bool()}
 		k := table.KeyOf(in.At)
 		verdict, err := table.Judge(k, in)
 		held := k.PreparedAt(in.At)
@@ -242,13 +241,9 @@ func TestInputBeginsWaitsOrPasses(t *testing.T) {
 
 func TestSortGivesAllListsOfKeysTheSameOrder(t *testing.T) {
 	s := New(testConfig())
-	rapid.Check(t, func(t *rapid.T) {
-		draw := func(name string) []msg.LockKey {
-			return s.Sort(rapid.SliceOf(rapid.Custom(func(t *rapid.T) msg.LockKey {
-				return msg.LockKey{Ref: rapid.SampledFrom(instances()).Draw(t, "ref"), Shared: rapid.Bool().Draw(t, "shared")}
-			})).Draw(t, name))
-		}
-		one, two := draw("one"), draw("two")
+	seedtest.Check(t, func(t *seedtest.T) {
+		key := func() msg.LockKey { return msg.LockKey{Ref: seedtest.Of(t, instances()...), Shared: t.Bool()} }
+		one, two := s.Sort(seedtest.List(t, 12, key)), s.Sort(seedtest.List(t, 12, key))
 		last := -1
 		for _, k := range one {
 			place := slices.IndexFunc(two, func(other msg.LockKey) bool { return other.Ref == k.Ref })

@@ -13,17 +13,16 @@ import (
 	"testing"
 	"time"
 
-	"pgregory.net/rapid"
-
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/testkit/seedtest"
 )
 
 const noon = msg.Time(1_700_000_000_000_000_000)
 
 // writer drives a committer as a host does, and keeps all records and frames.
 type writer struct {
-	t       *rapid.T
+	t       *seedtest.T
 	c       *Committer
 	epoch   msg.Epoch
 	limit   int
@@ -33,14 +32,14 @@ type writer struct {
 	flying  *host.Frame
 }
 
-func newWriter(t *rapid.T, limit int) *writer {
+func newWriter(t *seedtest.T, limit int) *writer {
 	w := &writer{t: t, limit: limit, now: noon, epoch: 1}
 	w.c = NewCommitter(w.epoch, host.Frame{}, limit)
 	return w
 }
 
 func (w *writer) append() {
-	size := rapid.OneOf(rapid.IntRange(0, 40), rapid.IntRange(0, 5*w.limit)).Draw(w.t, "size")
+	size := seedtest.In(w.t, 0, seedtest.Of(w.t, 40, 5*w.limit))
 	record := bytes.Repeat([]byte{byte(len(w.records) + 1)}, size)
 	position := w.c.Append(w.now, record)
 	w.records = append(w.records, bytes.Clone(record))
@@ -87,7 +86,7 @@ func (w *writer) written() {
 // crash replaces the committer by one that continues after the last durable frame. The
 // frame that is being written may become durable.
 func (w *writer) crash() {
-	if rapid.Bool().Draw(w.t, "stored") {
+	if w.t.Bool() {
 		w.written()
 	}
 	w.flying = nil
@@ -171,18 +170,15 @@ func (w *writer) read(from int, begin []int) {
 }
 
 func TestRecordsAreReadBackFromAnyFrame(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		w := newWriter(t, rapid.IntRange(chunkHeadMax+1, 200).Draw(t, "limit"))
-		for range rapid.IntRange(0, 20).Draw(t, "records at first") {
+	seedtest.Check(t, func(t *seedtest.T) {
+		w := newWriter(t, seedtest.In(t, chunkHeadMax+1, 200))
+		for range seedtest.In(t, 0, 20) {
 			w.append()
 		}
-		t.Repeat(map[string]func(*rapid.T){
-			"append":  func(*rapid.T) { w.append() },
-			"want":    func(*rapid.T) { w.c.Want(w.c.Stats().Appended, 1) },
-			"next":    func(*rapid.T) { w.next() },
-			"written": func(*rapid.T) { w.written() },
-			"crash":   func(*rapid.T) { w.crash() },
-		})
+		want := func() { w.c.Want(w.c.Stats().Appended, 1) }
+		for range seedtest.In(t, 0, 100) {
+			seedtest.Of(t, w.append, want, w.next, w.written, w.crash)()
+		}
 		w.drain()
 		w.check()
 	})

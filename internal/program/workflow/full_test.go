@@ -7,11 +7,10 @@ import (
 	"strings"
 	"testing"
 
-	"pgregory.net/rapid"
-
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program/workflow"
 	"github.com/holdfast-io/holdfast/internal/program/workflow/workflowtest"
+	"github.com/holdfast-io/holdfast/internal/testkit/seedtest"
 )
 
 // Law: user code cannot tell that a turn has ended early. Method: random programs, with limits at
@@ -21,8 +20,8 @@ var localResult = regexp.MustCompile(`local \d+`)
 
 func TestFullTurnsChangeNothingThatCodeSees(t *testing.T) {
 	split := 0
-	rapid.Check(t, func(r *rapid.T) {
-		program := drawProgram(2).Draw(r, "program")
+	seedtest.Check(t, func(r *seedtest.T) {
+		program := drawProgram(r, 2)
 		seen := func(bytesMax int, forget bool) (string, int) {
 			w := newWorld(t, program, 0)
 			w.Choose, w.BytesMax = nil, bytesMax
@@ -41,7 +40,7 @@ func TestFullTurnsChangeNothingThatCodeSees(t *testing.T) {
 			return localResult.ReplaceAllString(string(w.instance.Header.Output.Body), "local"), len(w.instance.Journal)
 		}
 		want, whole := seen(0, false)
-		got, parts := seen(rapid.IntRange(100, 2000).Draw(r, "limit"), rapid.Bool().Draw(r, "forget"))
+		got, parts := seen(seedtest.In(r, 100, 2000), r.Bool())
 		if split += parts - whole; got != want {
 			r.Fatalf("with a limit:\n%s\nwithout:\n%s", got, want)
 		}

@@ -3,16 +3,16 @@ package workflow_test
 import (
 	"context"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"strings"
 	"testing"
 	"time"
 
-	"pgregory.net/rapid"
-
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program/workflow"
 	"github.com/holdfast-io/holdfast/internal/program/workflow/workflowtest"
+	"github.com/holdfast-io/holdfast/internal/testkit/seedtest"
 )
 
 // Law: a run that stayed in memory and a run that was executed from its journal are
@@ -29,16 +29,13 @@ type instruction struct {
 var verbs = []string{"call", "activity", "fail", "sleep", "send", "finish", "local", "signal", "select", "go", "all", "any", "id",
 	"random", "patch", "promise", "child", "lost timer"}
 
-func drawProgram(depth int) *rapid.Generator[[]instruction] {
-	return rapid.Custom(func(t *rapid.T) []instruction {
-		return rapid.SliceOfN(rapid.Custom(func(t *rapid.T) instruction {
-			i := instruction{Verb: rapid.SampledFrom(verbs).Draw(t, "verb"), Text: rapid.StringMatching("[a-c]").Draw(t, "text"),
-				Wait: time.Duration(rapid.IntRange(1, 5).Draw(t, "wait"))}
-			if depth > 0 {
-				i.Body = drawProgram(depth-1).Draw(t, "body")
-			}
-			return i
-		}), 0, 6).Draw(t, "program")
+func drawProgram(t *seedtest.T, depth int) []instruction {
+	return seedtest.List(t, 6, func() instruction {
+		i := instruction{Verb: seedtest.Of(t, verbs...), Text: seedtest.Of(t, "a", "b", "c"), Wait: seedtest.In[time.Duration](t, 1, 5)}
+		if depth > 0 {
+			i.Body = drawProgram(t, depth-1)
+		}
+		return i
 	})
 }
 
@@ -157,7 +154,7 @@ func (w *world) live(after func()) {
 	}
 }
 
-func (w *world) ask(t *rapid.T, s *served) string {
+func (w *world) ask(t *seedtest.T, s *served) string {
 	was := w.Program
 	w.Program = s
 	defer func() { w.Program = was }()
@@ -169,8 +166,8 @@ func (w *world) ask(t *rapid.T, s *served) string {
 }
 
 func TestRunInMemoryEqualsTheRunExecutedFromItsJournal(t *testing.T) {
-	rapid.Check(t, func(r *rapid.T) {
-		w := newWorld(t, drawProgram(2).Draw(r, "program"), rapid.Uint64().Draw(r, "seed"))
+	seedtest.Check(t, func(r *seedtest.T) {
+		w := newWorld(t, drawProgram(r, 2), seedtest.In[uint64](r, 0, math.MaxUint64))
 		fresh := &served{functions: w.functions}
 		w.live(func() {
 			if len(w.instance.Journal) == 0 {
@@ -195,8 +192,8 @@ func TestRunInMemoryEqualsTheRunExecutedFromItsJournal(t *testing.T) {
 // TestLostTurnsAndLostMemoryChangeNothing loses random turns before they are recorded,
 // and evicts runs at random times.
 func TestLostTurnsAndLostMemoryChangeNothing(t *testing.T) {
-	rapid.Check(t, func(r *rapid.T) {
-		program, seed := drawProgram(2).Draw(r, "program"), rapid.Uint64().Draw(r, "seed")
+	seedtest.Check(t, func(r *seedtest.T) {
+		program, seed := drawProgram(r, 2), seedtest.In[uint64](r, 0, math.MaxUint64)
 		w := newWorld(t, program, seed)
 		chances := rand.New(rand.NewPCG(seed, 1))
 		w.Lose = func() bool { return chances.IntN(4) == 0 }

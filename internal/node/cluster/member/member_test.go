@@ -4,14 +4,13 @@ import (
 	"testing"
 	"time"
 
-	"pgregory.net/rapid"
-
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/host/memory"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node/cluster/member"
 	"github.com/holdfast-io/holdfast/internal/node/cluster/watch"
 	"github.com/holdfast-io/holdfast/internal/node/cluster/wire"
+	"github.com/holdfast-io/holdfast/internal/testkit/seedtest"
 )
 
 // Goal: after nodes crash, pause, leave and join, each log group soon has one owner that
@@ -34,14 +33,14 @@ type node struct {
 }
 
 type cluster struct {
-	*rapid.T
+	*seedtest.T
 	store *memory.Cluster
 	now   time.Duration
 	names byte
 	nodes []*node
 }
 
-func newCluster(t *rapid.T) *cluster {
+func newCluster(t *seedtest.T) *cluster {
 	c := &cluster{T: t, now: time.Hour}
 	c.store = memory.NewCluster(memory.ClusterConfig{
 		Config: memory.Config{Identity: host.Identity{Partitions: groups, Groups: groups}}, Now: func() msg.Time { return msg.Time(c.now) },
@@ -71,15 +70,15 @@ func (c *cluster) disturb() {
 		c.join()
 		return
 	}
-	n := rapid.SampledFrom(c.nodes).Draw(c.T, "node")
-	switch rapid.SampledFrom([]string{"join", "crash", "pause", "leave", "close"}).Draw(c.T, "event") {
+	n := seedtest.Of(c.T, c.nodes...)
+	switch seedtest.Of(c.T, "join", "crash", "pause", "leave", "close") {
 	case "join":
 		c.join()
 	case "crash":
 		n.storage.Disconnect()
 		c.remove(n)
 	case "pause":
-		n.pause = c.now + time.Duration(rapid.IntRange(0, 10_000).Draw(c.T, "ms"))*time.Millisecond
+		n.pause = c.now + time.Duration(seedtest.In(c.T, 0, 10_000))*time.Millisecond
 	case "leave":
 		_ = n.storage.Leave(c.Context())
 	case "close":
@@ -113,7 +112,7 @@ func (c *cluster) step(n *node) {
 		case member.Open:
 			c.open(n, a.Group, a.Epoch)
 		case member.Take:
-			if c.yield(a.From, a.Group, d.Groups[a.Group].Epoch) && rapid.IntRange(0, 9).Draw(c.T, "taken") > 0 {
+			if c.yield(a.From, a.Group, d.Groups[a.Group].Epoch) && seedtest.In(c.T, 0, 9) > 0 {
 				c.open(n, a.Group, a.Epoch)
 			} else {
 				n.decides.Failed(a.Group, c.now)
@@ -167,12 +166,12 @@ func (c *cluster) checkOwners() {
 }
 
 func TestEachGroupSoonHasOneOwner(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	seedtest.Check(t, func(t *seedtest.T) {
 		c := newCluster(t)
 		c.join()
-		for range rapid.IntRange(1, 15).Draw(t, "events") {
+		for range seedtest.In(t, 1, 15) {
 			c.disturb()
-			c.run(time.Duration(rapid.IntRange(0, 4000).Draw(t, "ms")) * time.Millisecond)
+			c.run(time.Duration(seedtest.In(t, 0, 4000)) * time.Millisecond)
 		}
 		c.join() // the others may all be leaving
 		c.run(time.Minute)

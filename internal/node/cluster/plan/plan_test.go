@@ -4,9 +4,8 @@ import (
 	"slices"
 	"testing"
 
-	"pgregory.net/rapid"
-
 	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/testkit/seedtest"
 )
 
 // Goal: plans keep the invariants of the package for every cluster. Method: random clusters,
@@ -15,14 +14,14 @@ import (
 func nodeID(n int) host.NodeID { return host.NodeID{byte(n + 1)} }
 
 // anyDirectory draws a cluster with up to eight nodes. Owners may have left it.
-func anyDirectory(t *rapid.T) *host.Directory {
+func anyDirectory(t *seedtest.T) *host.Directory {
 	d := &host.Directory{}
-	for n := range rapid.IntRange(1, 8).Draw(t, "nodes") {
-		d.Nodes = append(d.Nodes, host.Node{ID: nodeID(n), Leaving: n > 0 && rapid.Bool().Draw(t, "leaving")})
+	for n := range seedtest.In(t, 1, 8) {
+		d.Nodes = append(d.Nodes, host.Node{ID: nodeID(n), Leaving: n > 0 && t.Bool()})
 	}
-	for range rapid.IntRange(1, 40).Draw(t, "groups") {
+	for range seedtest.In(t, 1, 40) {
 		g := host.Ownership{}
-		if n := rapid.IntRange(-1, len(d.Nodes)-1).Draw(t, "owner"); n >= 0 {
+		if n := seedtest.In(t, -1, len(d.Nodes)-1); n >= 0 {
 			g.Owner = nodeID(n)
 		}
 		d.Groups = append(d.Groups, g)
@@ -33,7 +32,7 @@ func anyDirectory(t *rapid.T) *host.Directory {
 func first(groups []uint16) uint16 { return groups[0] }
 
 func TestEveryVacantGroupGetsOneNode(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	seedtest.Check(t, func(t *seedtest.T) {
 		d := anyDirectory(t)
 		takers := map[uint16]int{}
 		for _, node := range d.Nodes {
@@ -68,7 +67,7 @@ func takeVacant(d *host.Directory) {
 }
 
 func TestMovesEndWithEqualShares(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	seedtest.Check(t, func(t *seedtest.T) {
 		d := anyDirectory(t)
 		takeVacant(d)
 		for moves := 0; ; moves++ {
@@ -101,17 +100,17 @@ func TestMovesEndWithEqualShares(t *testing.T) {
 }
 
 func TestMovesFollowPinsAndDrains(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	seedtest.Check(t, func(t *seedtest.T) {
 		d := anyDirectory(t)
 		takeVacant(d)
 		mayOwn := map[host.NodeID]bool{}
 		for n := range d.Nodes {
 			node := &d.Nodes[n]
-			node.Drained = n > 0 && rapid.Bool().Draw(t, "drained")
+			node.Drained = n > 0 && t.Bool()
 			mayOwn[node.ID] = !node.Drained && !node.Leaving
 		}
 		for n := range d.Groups {
-			d.Groups[n].Pinned = nodeID(rapid.IntRange(-1, 20).Draw(t, "pinned"))
+			d.Groups[n].Pinned = nodeID(seedtest.In(t, -1, 20))
 		}
 		moved := map[uint16]bool{}
 		for _, move := range Moves(*d, first) {
@@ -136,12 +135,12 @@ func TestDrainedNodeTakesGroupsIfItIsTheLast(t *testing.T) {
 }
 
 func TestGroupsGoToAnOlderVersionOnlyIfNoNewerOneStays(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	seedtest.Check(t, func(t *seedtest.T) {
 		d := anyDirectory(t)
 		nodes, newest := map[host.NodeID]host.Node{}, uint32(0)
 		for n := range d.Nodes {
 			node := &d.Nodes[n]
-			if node.Rank = rapid.Uint32Max(2).Draw(t, "rank"); !node.Leaving {
+			if node.Rank = uint32(seedtest.In(t, 0, 2)); !node.Leaving {
 				newest = max(newest, node.Rank)
 			}
 			nodes[node.ID] = *node
@@ -149,7 +148,7 @@ func TestGroupsGoToAnOlderVersionOnlyIfNoNewerOneStays(t *testing.T) {
 		for n := range d.Groups {
 			g := &d.Groups[n]
 			if g.Rank = nodes[g.Owner].Rank; g.Owner == (host.NodeID{}) {
-				g.Rank = rapid.Uint32Max(3).Draw(t, "rank of the dead")
+				g.Rank = uint32(seedtest.In(t, 0, 3))
 			}
 		}
 		takeVacant(d)

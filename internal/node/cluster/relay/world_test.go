@@ -6,12 +6,11 @@ import (
 	"testing"
 	"time"
 
-	"pgregory.net/rapid"
-
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node/cluster/wire"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
+	"github.com/holdfast-io/holdfast/internal/testkit/seedtest"
 )
 
 // Goal: while log groups move, nodes end and connections break, each request has one effect and
@@ -27,7 +26,7 @@ const (
 
 // world is a cluster that random choices step.
 type world struct {
-	*rapid.T
+	*seedtest.T
 	now      msg.Time
 	names    byte
 	counter  uint64 // of invocations and messages
@@ -79,7 +78,7 @@ type waiter struct {
 
 var _ msg.Waiter = (*waiter)(nil)
 
-func newWorld(t *rapid.T) *world {
+func newWorld(t *seedtest.T) *world {
 	w := &world{T: t, now: msg.Time(time.Hour), links: map[[2]byte]*link{}, effects: map[msg.InvocationID]msg.Index{},
 		received: map[msg.MessageID]bool{}, replies: map[string]int{}}
 	for range worldNodes {
@@ -89,7 +88,7 @@ func newWorld(t *rapid.T) *world {
 }
 
 // choose returns a random number below n.
-func (w *world) choose(n int) int { return rapid.IntRange(0, n-1).Draw(w.T, "choice") }
+func (w *world) choose(n int) int { return seedtest.In(w.T, 0, n-1) }
 
 func (w *world) join() {
 	w.names++
@@ -463,7 +462,7 @@ func (w *world) checkRest() {
 
 func TestEachRequestHasOneEffectAndOneReplyWhileGroupsMove(t *testing.T) {
 	total := map[string]int{}
-	rapid.Check(t, func(t *rapid.T) {
+	seedtest.Check(t, func(t *seedtest.T) {
 		w := newWorld(t)
 		for range fulltest.Count(300, 1000) {
 			w.step()

@@ -1,4 +1,4 @@
-package terminal
+package laws
 
 import (
 	"bytes"
@@ -9,12 +9,14 @@ import (
 	"unicode/utf8"
 
 	"pgregory.net/rapid"
+
+	"github.com/holdfast-io/holdfast/internal/base/terminal"
 )
 
 // written returns the output for a text that arrives in pieces of a size.
 func written(text string, size int) string {
 	var out strings.Builder
-	for w := NewWriter(&out); text != ""; text = text[min(size, len(text)):] {
+	for w := terminal.NewWriter(&out); text != ""; text = text[min(size, len(text)):] {
 		_, _ = io.WriteString(w, text[:min(size, len(text))])
 	}
 	return out.String()
@@ -47,7 +49,7 @@ func TestJSONKeepsItsValue(t *testing.T) {
 		if err := json.Unmarshal([]byte(out), &got); err != nil || got != want {
 			t.Fatalf("got %q, %v, want %q", got, err, want)
 		}
-		if strings.ContainsFunc(out, IsControl) || !utf8.ValidString(out) || written(out, 100) != out {
+		if strings.ContainsFunc(out, terminal.IsControl) || !utf8.ValidString(out) || written(out, 100) != out {
 			t.Fatalf("got %q, want it to need no escape", out)
 		}
 	})
@@ -55,7 +57,7 @@ func TestJSONKeepsItsValue(t *testing.T) {
 
 func TestRawLeadsBelowAllWriters(t *testing.T) {
 	var out bytes.Buffer
-	if w := NewWriter(NewWriter(&out)); Raw(w) != &out || Is(w) {
-		t.Errorf("got %T, want the buffer, which is no terminal", Raw(w))
+	if w := terminal.NewWriter(terminal.NewWriter(&out)); terminal.Raw(w) != &out || terminal.Is(w) {
+		t.Errorf("got %T, want the buffer, which is no terminal", terminal.Raw(w))
 	}
 }

@@ -1,4 +1,4 @@
-package fifo_test
+package laws
 
 import (
 	"slices"

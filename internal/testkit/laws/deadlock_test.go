@@ -1,4 +1,4 @@
-package deadlock
+package laws
 
 import (
 	"fmt"
@@ -8,6 +8,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/holdfast-io/holdfast/internal/engine/deadlock"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -68,16 +69,16 @@ func (s system) search(from msg.Party, between func(found []msg.Wait)) []msg.Wai
 	if len(s[from].For) == 0 {
 		return nil
 	}
-	search := NewSearch(s[from])
+	search := deadlock.NewSearch(s[from])
 	for {
 		if len(search.Found) > 0 && search.Checked == 0 && between != nil {
 			between(search.Found)
 		}
-		next, more := NextParty(search)
+		next, more := deadlock.NextParty(search)
 		if !more {
 			return search.Found
 		}
-		if !AddWait(search, s[next]) {
+		if !deadlock.AddWait(search, s[next]) {
 			return nil
 		}
 	}
@@ -92,7 +93,7 @@ func TestSearchFindsEveryDeadlockAndNothingElse(t *testing.T) {
 			if left[p] != (len(found) > 0) {
 				t.Fatalf("%v, stuck %v: got %v in %v", p, left[p], found, s)
 			}
-			run, at, ok := Victim(found)
+			run, at, ok := deadlock.Victim(found)
 			for _, w := range found {
 				if !left[w.Party] {
 					t.Fatalf("got %v in a deadlock, want only stuck parties of %v", w.Party, s)
@@ -132,23 +133,23 @@ func TestSearchReportsNothingThatHasChanged(t *testing.T) {
 
 func TestSearchIsBounded(t *testing.T) {
 	w := msg.Wait{Party: party(0, false)}
-	for n := range 2 * WaitsMax {
+	for n := range 2 * deadlock.WaitsMax {
 		w.For = append(w.For, msg.Party{Ref: msg.Ref{Kind: "flow", Key: fmt.Sprint(n)}, Run: 1})
 	}
-	s, asked := NewSearch(w), 0
-	for next, more := NextParty(s); more; next, more = NextParty(s) {
-		if asked++; !AddWait(s, msg.Wait{Party: next}) {
+	s, asked := deadlock.NewSearch(w), 0
+	for next, more := deadlock.NextParty(s); more; next, more = deadlock.NextParty(s) {
+		if asked++; !deadlock.AddWait(s, msg.Wait{Party: next}) {
 			break
 		}
 	}
-	if asked != WaitsMax-1 || len(s.Found) > 0 {
-		t.Errorf("got %d waits and deadlock %v, want %d waits and none", asked, s.Found, WaitsMax-1)
+	if asked != deadlock.WaitsMax-1 || len(s.Found) > 0 {
+		t.Errorf("got %d waits and deadlock %v, want %d waits and none", asked, s.Found, deadlock.WaitsMax-1)
 	}
 }
 
 func TestPlacesExpireUnlessReportedAgain(t *testing.T) {
-	var p Places
-	kept, lost, at := Thing{Step: 1}, Thing{Step: 2}, party(1, true)
+	var p deadlock.Places
+	kept, lost, at := deadlock.Thing{Step: 1}, deadlock.Thing{Step: 2}, party(1, true)
 	if !p.Put(lost, at, 1) || p.Put(lost, at, 2) || !p.Put(lost, party(2, true), 3) {
 		t.Error("want news at the first report, none at a repetition, and news at another place")
 	}
