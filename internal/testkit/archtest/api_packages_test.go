@@ -1,6 +1,7 @@
 package archtest
 
 import (
+	"cmp"
 	"fmt"
 	"go/importer"
 	"go/token"
@@ -168,9 +169,13 @@ func (l *lister) text(t types.Type) string {
 		if p == l.p {
 			return ""
 		}
-		return p.Name()
+		return cmp.Or(listedAs[p.Path()], p.Name())
 	})
 }
+
+// listedAs has the names of internal packages in the lists of releases, where they differ from today's.
+// No program can write such a name.
+var listedAs = map[string]string{modulePath + "/internal/base/simdisk": "sim"}
 
 // withoutNames removes the names of parameters and results, on which no program depends.
 func withoutNames(t types.Type) types.Type {
