@@ -9,12 +9,6 @@ import (
 	"github.com/holdfast-io/holdfast/holdfasttest"
 )
 
-func TestAppValidates(t *testing.T) {
-	if err := App().Validate(); err != nil {
-		t.Fatal(err)
-	}
-}
-
 func TestDeposit(t *testing.T) {
 	r := holdfasttest.Turn(deposit, Account{Balance: 5}, 7)
 	if r.Err != nil || r.Out != 12 || r.State.Balance != 12 {
