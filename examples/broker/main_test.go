@@ -8,6 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/holdfasttest"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
 
 func TestMain(m *testing.M) { crashtest.Main(m, App()) }
@@ -38,6 +39,7 @@ const (
 // TestTheSumIsConservedThroughCrashes kills the process during orders, some of which are
 // refused. No money is made or lost.
 func TestTheSumIsConservedThroughCrashes(t *testing.T) {
+	fulltest.Slow(t, "kills processes")
 	s := crashtest.Start(t, 1)
 	c := s.Client()
 	for n := range accounts {

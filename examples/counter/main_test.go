@@ -9,6 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/holdfasttest"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
 
 func TestMain(m *testing.M) { crashtest.Main(m, App()) }
@@ -36,6 +37,7 @@ func TestGetReturnsTheNumber(t *testing.T) {
 // TestEventsCountOnceThroughCrashes kills the process during events that name overlapping
 // counters. Each counter ends with the exact number.
 func TestEventsCountOnceThroughCrashes(t *testing.T) {
+	fulltest.Slow(t, "kills processes")
 	const kills, each, names = 6, 20, 4
 	s := crashtest.Start(t, 1)
 	c := s.Client()

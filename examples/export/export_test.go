@@ -12,11 +12,13 @@ import (
 	"github.com/holdfast-io/holdfast/holdfasttest"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/database"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
 
 var _ = stdlib.GetDefaultDriver // its package registers the driver
 
 func TestRepeatedAndLateExportsLeaveTheNewestRow(t *testing.T) {
+	fulltest.Slow(t, "starts PostgreSQL")
 	db, _ := sql.Open("pgx", database.ForTest(t).URL())
 	defer db.Close()
 	if _, err := db.Exec(Table); err != nil {

@@ -42,6 +42,7 @@ func TestDrillLosesNothingAndCanBeReplayed(t *testing.T) {
 }
 
 func TestBenchPrintsAllMeasurements(t *testing.T) {
+	fulltest.Slow(t, "kills processes")
 	var out strings.Builder
 	if err := bench([]string{"--data", t.TempDir(), "--kills", "1", "--time", "10ms"}, &out); err != nil || strings.Count(out.String(), "p99") != 6 {
 		t.Errorf("got %s%v, want six measurements", &out, err)

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
 
 func TestMain(m *testing.M) { crashtest.Main(m, App()) }
@@ -17,6 +18,7 @@ func TestAppValidates(t *testing.T) {
 // TestGamesArePlayedThroughCrashes kills the process during games. Games that start at the
 // same time are played one after another, and every hit counts once.
 func TestGamesArePlayedThroughCrashes(t *testing.T) {
+	fulltest.Slow(t, "kills processes")
 	const games, rounds = 10, 400
 	s := crashtest.Start(t, 1)
 	c := s.Client()

@@ -5,6 +5,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/holdfasttest"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
 
 func TestMain(m *testing.M) { crashtest.Main(m, App()) }
@@ -27,6 +28,7 @@ func TestTheLastHitSendsNoBall(t *testing.T) {
 // TestEveryHitCountsOnceThroughCrashes kills the process during games. Every hit counts once
 // for the player and for the score.
 func TestEveryHitCountsOnceThroughCrashes(t *testing.T) {
+	fulltest.Slow(t, "kills processes")
 	const games, rounds = 8, 100
 	s := crashtest.Start(t, 1)
 	c := s.Client()

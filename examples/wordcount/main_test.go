@@ -6,6 +6,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/holdfasttest"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
 
 func TestMain(m *testing.M) { crashtest.Main(m, App()) }
@@ -30,6 +31,7 @@ func TestTheHighestCountIsKept(t *testing.T) {
 
 // TestCountsAreExactThroughCrashes kills the process while it counts words.
 func TestCountsAreExactThroughCrashes(t *testing.T) {
+	fulltest.Slow(t, "kills processes")
 	text := strings.Repeat("to be or not to be that is the question ", 30)
 	const texts = 10
 	s := crashtest.Start(t, 1)

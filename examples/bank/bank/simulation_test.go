@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/holdfasttest"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
 
 // everybody are the customers of a simulated bank.
@@ -18,6 +19,7 @@ const salary = 100
 
 // TestTransfersSurviveAllFaults has customers that pay each other, with all faults.
 func TestTransfersSurviveAllFaults(t *testing.T) {
+	fulltest.Slow(t, "runs 500 worlds")
 	holdfasttest.Run(t, App(), func(w *holdfasttest.World) {
 		for n, name := range everybody {
 			w.Do(func(c *holdfast.ClientContext) {

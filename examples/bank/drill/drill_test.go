@@ -95,6 +95,7 @@ func runDrill(t *testing.T, ctx context.Context, fault string, arguments ...stri
 }
 
 func TestCorrectBankPasses(t *testing.T) {
+	fulltest.Slow(t, "kills processes")
 	code, stdout, stderr := runDrill(t, t.Context(), "", "--accounts", "40", "--kills", "3", "--duration", "1500ms")
 	want := regexp.MustCompile(`^drill: ok transfers=[1-9]\d* kills=3 lost=0 doubled=0 recovery_ms=\d+ workflows=[1-9]\d* events=[1-9]\d*\n$`)
 	if code != 0 || !want.MatchString(stdout) {
@@ -108,6 +109,7 @@ func TestCorrectBankPasses(t *testing.T) {
 // TestAFaultyBankFails runs the drill without deduplication, and with mistakes in the
 // handlers.
 func TestAFaultyBankFails(t *testing.T) {
+	fulltest.Slow(t, "kills processes")
 	for _, c := range []struct{ name, fault, kills, duration, flag, says string }{
 		{"repeats are not recognised", "", "1", "500ms", "--fresh-keys", `doubled=[1-9].*answered differently`},
 		{"deposits are lost", "loses", "0", "1ns", "--keep=false", `lost=[1-9]\d* doubled=0.*accounts are wrong`},

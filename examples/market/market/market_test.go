@@ -67,6 +67,7 @@ type drill struct {
 }
 
 func TestKilledMarketIsInOrder(t *testing.T) {
+	fulltest.Slow(t, "kills processes")
 	t.Parallel()
 	runDrill(t, func(s *crashtest.Server, _ *rand.Rand) { s.Kill() })
 }

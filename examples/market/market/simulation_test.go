@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/holdfasttest"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
 
 // Goal: the market is correct after all faults, in worlds that can be repeated. Method: the
@@ -38,7 +39,7 @@ func TestMarketSurvivesAllFaults(t *testing.T) {
 			}
 			return len(faults) == 0
 		})
-	}, holdfasttest.Seeds(60), holdfasttest.AllFaults())
+	}, holdfasttest.Seeds(fulltest.Count(5, 60)), holdfasttest.AllFaults())
 }
 
 // user adds a user. The last one who leaves closes the shops.
