@@ -84,6 +84,7 @@ var promised = []string{
 var ordinary = []string{"update", "hot", "read", "send", "chain", "http", "http-send", "workflow5", "local5", "fanout", "pingpong", "lock2", "event2"}
 
 func TestLinesHaveThePromisedFields(t *testing.T) {
+	fulltest.Slow(t, "measures in real time")
 	clients := []string{"3", "1"}[:fulltest.Count(1, 2)]
 	stdout, stderr, err := runBench(t, t.Context(),
 		"--workload", "all", "--concurrency", strings.Join(clients, ","), "--keys", "50", "--duration", "40ms", "--json")
@@ -149,6 +150,7 @@ func TestSessionWorkloadRuns(t *testing.T) {
 }
 
 func TestSidecarAndProxyAreMeasuredBesideNullVersions(t *testing.T) {
+	fulltest.Slow(t, "measures in real time")
 	stdout, _, err := runBench(t, t.Context(), "--workload", "cloudstate,kar-tell", "--concurrency", "1,2", "--duration", "20ms")
 	if err != nil || strings.Count(stdout, "null proxy:") != 2 || strings.Count(stdout, "null proxy with one fdatasync") != 1 ||
 		!strings.Contains(stdout, "null sidecar") {
@@ -157,6 +159,7 @@ func TestSidecarAndProxyAreMeasuredBesideNullVersions(t *testing.T) {
 }
 
 func TestProfilesAreWritten(t *testing.T) {
+	fulltest.Slow(t, "measures in real time")
 	directory := t.TempDir()
 	cpu, allocations := filepath.Join(directory, "cpu"), filepath.Join(directory, "allocations")
 	_, _, err := runBench(t, t.Context(), "--workload", "update,http", "--concurrency", "2", "--keys", "10", "--duration", "100ms",
@@ -173,6 +176,7 @@ func TestProfilesAreWritten(t *testing.T) {
 }
 
 func TestEntitiesRecoverAfterAKill(t *testing.T) {
+	fulltest.Slow(t, "measures in real time")
 	stdout, stderr, err := runBench(t, t.Context(),
 		"--workload", "entities", "--concurrency", "4", "--keys", "500", "--duration", "20ms", "--json")
 	if err != nil {
@@ -198,6 +202,7 @@ func TestEntitiesRecoverAfterAKill(t *testing.T) {
 // A call of fanout counts as a thousand activities, and one of pingpong as a hundred messages.
 // Each caller makes a call, however short the time is.
 func TestCallCountsAsItsOperations(t *testing.T) {
+	fulltest.Slow(t, "measures in real time")
 	stdout, stderr, err := runBench(t, t.Context(),
 		"--workload", "fanout,pingpong", "--concurrency", "2", "--keys", "10", "--duration", "1ns", "--json")
 	if err != nil || stderr != "" {
@@ -218,6 +223,7 @@ func TestCallCountsAsItsOperations(t *testing.T) {
 // TestSleepingWorkflowsWriteNothing runs in a process of its own: it measures memory, which
 // the servers of other tests would change.
 func TestSleepingWorkflowsWriteNothing(t *testing.T) {
+	fulltest.Slow(t, "measures in real time")
 	const alone = "HOLDFAST_BENCH_ALONE"
 	if os.Getenv(alone) == "" {
 		again := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$", "-test.count=1")
