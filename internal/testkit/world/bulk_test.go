@@ -227,7 +227,7 @@ func awaitHaul(w *world.World, c *world.Client, id string, h haul, tooLarge bool
 }
 
 func TestRunsWithLargeValuesFinish(t *testing.T) {
-	for seed := *firstFlag; seed < *firstFlag+uint64(max(*seedsFlag, fulltest.Count(6, 40))); seed++ {
+	for seed := *firstFlag; seed < *firstFlag+uint64(max(*seedsFlag, fulltest.Count(1, 40))); seed++ {
 		if result := runBulk(seed, false); result.Violation != "" {
 			t.Fatalf("%s\nrepeat with: go test ./internal/testkit/world -run %s -first=%d", result.Violation, t.Name(), seed)
 		}
@@ -237,6 +237,7 @@ func TestRunsWithLargeValuesFinish(t *testing.T) {
 // TestLargeResultsAtTheDefaultLimit runs a workflow with 20 MiB of results that wait for it together, and one whose
 // activity returns 9 MiB.
 func TestLargeResultsAtTheDefaultLimit(t *testing.T) {
+	fulltest.Slow(t, "moves tens of megabytes")
 	w := world.New(world.Config{Program: bulkApp().Program(), Memory: true})
 	pages := haul{Burdens: []burden{{"activities", 200, 100 << 10}}, Result: 1, Pad: "x"}
 	export := haul{Burdens: []burden{{"activities", 1, 9 << 20}}, Pad: "x"}

@@ -8,6 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/internal/engine"
 	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 	"github.com/holdfast-io/holdfast/internal/testkit/world"
 	"github.com/holdfast-io/holdfast/internal/testkit/world/fault"
 )
@@ -18,7 +19,7 @@ type shed struct{ Done int }
 // process, beside others that take up to 30 seconds. The world can only end if it gives
 // up the former. All others have to run once.
 func TestOnlyInputsThatEndTheProcessAreGivenUp(t *testing.T) {
-	for seed := range uint64(20) {
+	for seed := range uint64(fulltest.Count(2, 20)) {
 		if r := poisoned(seed, 0); r.Violation != "" || r.Starts < 2*5 {
 			t.Errorf("seed %d: %d starts, want at least 10; violation: %s", seed, r.Starts, r.Violation)
 		}

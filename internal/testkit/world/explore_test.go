@@ -45,7 +45,7 @@ func smallConfig() world.Config {
 func TestSmallSystemUnderEveryOrderAndEveryCrash(t *testing.T) {
 	schedules := *schedulesFlag
 	if schedules < 0 {
-		schedules = fulltest.Count(1000, 4000)
+		schedules = fulltest.Count(200, 4000)
 	}
 	seen := world.Explore(explore.Bounds{Deviations: *deviationsFlag, Crashes: *crashesFlag, Schedules: schedules}, smallConfig(), smallWorld)
 	fmt.Printf("explored: %d schedules, %d states, complete=%v\n", seen.Schedules, seen.States, seen.Complete)
@@ -58,7 +58,7 @@ func TestSmallSystemUnderEveryOrderAndEveryCrash(t *testing.T) {
 }
 
 func TestExplorationIsDeterministic(t *testing.T) {
-	x := explore.Bounds{Deviations: 1, Crashes: 1, Schedules: fulltest.Count(100, 300)}
+	x := explore.Bounds{Deviations: 1, Crashes: 1, Schedules: fulltest.Count(20, 300)}
 	first, second := world.Explore(x, smallConfig(), smallWorld), world.Explore(x, smallConfig(), smallWorld)
 	if first.States != second.States || first.Schedules != second.Schedules {
 		t.Errorf("got %+v and then %+v", first, second)

@@ -24,13 +24,13 @@ func traced(seed uint64, nodes int) string {
 	c, clients, operations := onNodes(seed, nodes)
 	var trace bytes.Buffer
 	c.Trace = &trace
-	run(c, clients, operations)
+	run(c, clients, fulltest.Count(6, operations))
 	return trace.String()
 }
 
 func TestTraceDependsOnlyOnTheSeed(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
-	for seed := uint64(50); seed < 50+uint64(fulltest.Count(2, 4)); seed++ {
+	for seed := uint64(50); seed < 50+uint64(fulltest.Count(1, 4)); seed++ {
 		runtime.GOMAXPROCS(1)
 		want := traced(seed, int(seed%2*3))
 		for _, processors := range []int{1, 4} {
@@ -58,6 +58,7 @@ func firstDifference(got, want string) string {
 // TestWorldsHaveEveryFault runs worlds until every kind of fault, and every rare event
 // of a node, has happened.
 func TestWorldsHaveEveryFault(t *testing.T) {
+	fulltest.Slow(t, "needs many worlds")
 	const most = 40
 	var sum tally
 	for seed := uint64(1); seed <= most; seed++ {
@@ -94,7 +95,7 @@ func TestDifferentSeedsHaveDifferentTraces(t *testing.T) {
 
 // TestScheduledFaultsRepeatAWorld runs a world again with the list of its faults.
 func TestScheduledFaultsRepeatAWorld(t *testing.T) {
-	for seed := uint64(60); seed < 60+uint64(fulltest.Count(2, 6)); seed++ {
+	for seed := uint64(60); seed < 60+uint64(fulltest.Count(1, 6)); seed++ {
 		c, clients, operations := mixed(seed)
 		first := run(c, clients, operations)
 		list, err := fault.Parse(fault.Format(first.Faults))
@@ -117,7 +118,7 @@ func TestParseFaultsErrorListsTheKinds(t *testing.T) {
 }
 
 func TestSafetyHoldsUnderEndlessFaults(t *testing.T) {
-	for seed := uint64(1); seed <= uint64(fulltest.Count(2, 6)); seed++ {
+	for seed := uint64(1); seed <= uint64(fulltest.Count(1, 6)); seed++ {
 		c, _, _ := mixed(seed)
 		c.Steps = 4000
 		for kind := range c.Rates {

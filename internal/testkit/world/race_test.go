@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 	"github.com/holdfast-io/holdfast/internal/testkit/world"
 )
 
@@ -137,7 +138,7 @@ func (r *race) cancel() {
 }
 
 func TestAcknowledgedRequestsToRunsTakeEffect(t *testing.T) {
-	for seed := uint64(1); seed <= 30; seed++ {
+	for seed := uint64(1); seed <= uint64(fulltest.Count(3, 30)); seed++ {
 		c, clients, _ := mixed(seed)
 		if r := runOf((*ledger).race, c, clients, 6); r.Violation != "" {
 			t.Fatalf("seed %d: %s", seed, r.Violation)

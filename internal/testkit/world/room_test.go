@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 	"github.com/holdfast-io/holdfast/internal/testkit/world"
 	"github.com/holdfast-io/holdfast/internal/testkit/world/fault"
 )
@@ -243,8 +244,8 @@ func acyclic(after map[string][]string) error {
 // its clock jump, while workflows and clients raise events and wait for locks. These
 // requests have no deadline, so none may fail with deadline_exceeded.
 func TestPausesExceedNoDeadline(t *testing.T) {
-	pauses := 0
-	for seed := uint64(1); seed <= 20; seed++ {
+	pauses, seeds := 0, fulltest.Count(3, 20)
+	for seed := uint64(1); seed <= uint64(seeds); seed++ {
 		c, clients, _ := sorts(seed)
 		c.Rates, c.Patience = fault.Rates{fault.Pause: 0.01, fault.ClockJump: 0.01}, time.Hour
 		r := runOf((*ledger).room, c, clients, 10)
@@ -253,7 +254,7 @@ func TestPausesExceedNoDeadline(t *testing.T) {
 		}
 		pauses += len(r.Faults)
 	}
-	if pauses < 100 {
-		t.Errorf("got %d pauses and jumps of the clock, want at least 100", pauses)
+	if pauses < 5*seeds {
+		t.Errorf("got %d pauses and jumps of the clock, want at least %d", pauses, 5*seeds)
 	}
 }

@@ -133,7 +133,7 @@ func TestSeeds(t *testing.T) {
 		testSeed(t, *seedFlag)
 		return
 	}
-	begun, count := time.Now(), cmp.Or(*seedsFlag, fulltest.Count(10, 30))
+	begun, count := time.Now(), cmp.Or(*seedsFlag, fulltest.Count(4, 30))
 	var sum tally
 	for seed := *firstFlag; seed < *firstFlag+uint64(count); seed++ {
 		result := live(seed)
