@@ -17,12 +17,9 @@ import (
 
 // moduleAPI returns the lines of all public packages. Examples, and the package behind the command
 // bench, are not for import.
-func moduleAPI(t *testing.T, root string) (lines []string) {
+func moduleAPI(t *testing.T) (lines []string) {
 	t.Helper()
-	m, err := loadModule(root) // this also shows the sources to the cache of go test
-	if err != nil {
-		t.Fatal(err)
-	}
+	m := thisModule(t) // this also shows the sources to the cache of go test
 	var public []string
 	dirs, files := packages(m.production())
 	for _, dir := range dirs {

@@ -12,6 +12,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
 
 // Goal: a program that was written against a release keeps working. Method: each fact on which such
@@ -28,9 +30,16 @@ const (
 )
 
 func TestAPIOnlyGrows(t *testing.T) {
-	root := moduleRoot(t)
-	tool, program := buildPrograms(t, root)
-	present := slices.Concat(moduleAPI(t, root), toolAPI(t, tool), programAPI(t, program), httpAPI(t, program))
+	t.Run("packages", func(t *testing.T) { checkAPI(t, true, moduleAPI(t)) })
+	t.Run("programs", func(t *testing.T) {
+		fulltest.Slow(t, "builds programs")
+		tool, program := buildPrograms(t, moduleRoot(t))
+		checkAPI(t, false, slices.Concat(toolAPI(t, tool), programAPI(t, program), httpAPI(t, program)))
+	})
+}
+
+// checkAPI compares the present lines with the listed lines of packages, or with all others.
+func checkAPI(t *testing.T, ofPackages bool, present []string) {
 	files, _ := filepath.Glob("testdata/api/*.txt")
 	var listed []string
 	for _, file := range files {
@@ -40,6 +49,7 @@ func TestAPIOnlyGrows(t *testing.T) {
 		}
 		listed = append(listed, strings.Split(string(text), "\n")...)
 	}
+	listed = slices.DeleteFunc(listed, func(line string) bool { return strings.HasPrefix(line, "holdfast") != ofPackages })
 	gone, added := compareAPI(listed, present)
 	if len(gone) > 0 {
 		t.Errorf("these are gone or changed:\n%s\nwhy: programs that were written against a release must keep working. "+

@@ -95,7 +95,7 @@ var bugSwitch = regexp.MustCompile(`(?i)mutant|mutated|sabotage|^(skip|ignore|om
 // mutants in that package that need no build tag, or that no test plants.
 func checkMutants(m *module) (found []violation) {
 	const home = "internal/base/invariant"
-	planted := map[string]bool{}
+	planted, innocent := map[string]bool{}, map[string]bool{}
 	for _, s := range m.sources {
 		ast.Inspect(s.file, func(n ast.Node) bool {
 			switch n := n.(type) {
@@ -107,7 +107,10 @@ func checkMutants(m *module) (found []violation) {
 				planted[n.Sel.Name] = planted[n.Sel.Name] || s.test
 				return false
 			case *ast.Ident:
-				if !s.test && s.dir != home && !isTestPackage(s.dir) && bugSwitch.MatchString(n.Name) {
+				if innocent[n.Name] || s.test || s.dir == home || isTestPackage(s.dir) {
+					return true
+				}
+				if innocent[n.Name] = !bugSwitch.MatchString(n.Name); !innocent[n.Name] {
 					found = append(found, violation{m.at(n.Pos()), n.Name + " is a switch of its own, want invariant.Mutated"})
 				}
 			}
@@ -200,6 +203,7 @@ func checkMentions(m *module) (found []violation) {
 // mention describes the name of a private machine or path in a line, or returns "".
 func mention(line string) string {
 	switch {
+	case !strings.Contains(strings.TrimPrefix(strings.TrimLeft(line, "\t"), "// "), "/") && !strings.Contains(line, "GO"): // most lines: patterns are slow
 	case homePath.MatchString(line):
 		return "names a directory of one machine: " + strings.TrimSpace(line)
 	case privateHost.MatchString(line):
@@ -212,6 +216,9 @@ func mention(line string) string {
 
 // escape returns a relative path in a text that leads out of the repository, or "".
 func escape(name, text string) string {
+	if !strings.Contains(text, "../") {
+		return ""
+	}
 	for _, relative := range upward.FindAllString(text, -1) {
 		if strings.HasPrefix(path.Join(path.Dir(name), relative), "..") {
 			return "names something outside of the repository: " + relative

@@ -14,7 +14,11 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
+
+var _ = fulltest.Spacious()
 
 // modulePath is the import path of the root package.
 const modulePath = "github.com/holdfast-io/holdfast"
@@ -35,6 +39,7 @@ type module struct {
 	sources []*source
 	texts   map[string]string // path → content, of documents and scripts
 	gomod   string
+	pure    *typeChecker // of eachPure, after its first call
 }
 
 // violation is a place that breaks a rule.
@@ -54,10 +59,7 @@ func rules() []rule {
 
 // TestTheModuleObeysItsRules applies every rule to the code base.
 func TestTheModuleObeysItsRules(t *testing.T) {
-	m, err := loadModule(moduleRoot(t))
-	if err != nil {
-		t.Fatal(err)
-	}
+	m := thisModule(t)
 	for _, r := range rules() {
 		t.Run(r.name, func(t *testing.T) {
 			for _, v := range r.check(m) {
@@ -65,6 +67,22 @@ func TestTheModuleObeysItsRules(t *testing.T) {
 			}
 		})
 	}
+}
+
+// loaded is the result of thisModule.
+var loaded *module
+
+// thisModule returns the code base, which it reads once.
+func thisModule(t *testing.T) *module {
+	t.Helper()
+	if loaded == nil {
+		m, err := loadModule(moduleRoot(t))
+		if err != nil {
+			t.Fatal(err)
+		}
+		loaded = m
+	}
+	return loaded
 }
 
 // moduleRoot returns the directory of go.mod.

@@ -20,10 +20,13 @@ import (
 func (m *module) eachPure(look func(*types.Info, *ast.File) []violation) (found []violation) {
 	dirs, _ := packages(m.production())
 	dirs = slices.DeleteFunc(dirs, func(dir string) bool { return !isPure(dir) })
-	checker, err := newTypeChecker(m, dirs)
-	if err != nil {
-		return []violation{{"go list", err.Error()}}
+	if m.pure == nil {
+		var err error
+		if m.pure, err = newTypeChecker(m, dirs); err != nil {
+			return []violation{{"go list", err.Error()}}
+		}
 	}
+	checker := m.pure
 	for _, dir := range dirs {
 		if _, err := checker.check(dir); err != nil {
 			found = append(found, violation{dir, "does not type-check: " + err.Error()})
@@ -97,10 +100,13 @@ func (c *typeChecker) externals(dirs []string) []string {
 	return list
 }
 
+// exports has the files with the export data of the packages that exportData has listed.
+var exports = map[string]string{"unsafe": ""}
+
 // exportData returns the files with the export data of packages, which the go command knows.
 func exportData(paths []string) (map[string]string, error) {
-	if len(paths) == 0 {
-		return nil, nil
+	if !slices.ContainsFunc(paths, func(path string) bool { _, ok := exports[path]; return !ok }) {
+		return exports, nil
 	}
 	args := append([]string{"list", "-export", "-deps", "-f", "{{if .Export}}{{.ImportPath}}={{.Export}}{{end}}"}, paths...)
 	out, err := exec.Command("go", args...).Output()
@@ -111,7 +117,6 @@ func exportData(paths []string) (map[string]string, error) {
 		}
 		return nil, err
 	}
-	exports := map[string]string{}
 	for line := range strings.Lines(string(out)) {
 		if path, file, ok := strings.Cut(strings.TrimSpace(line), "="); ok {
 			exports[path] = file
