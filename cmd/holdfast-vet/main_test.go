@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
 
 // The tests run the go command with the tool, as users do: on a module that
@@ -121,6 +123,7 @@ func Late(due time.Time) bool { return time.Now().After(due) }
 `
 
 func TestFindingsHaveFileLineAndReplacementAndFailTheRun(t *testing.T) {
+	fulltest.Slow(t, "runs go vet")
 	dir := module(t, map[string]string{"main.go": mistakes, "calendar/calendar.go": calendar})
 	output, code := goVet(t, dir, "./...")
 	got := findings(output)
@@ -134,6 +137,7 @@ func TestFindingsHaveFileLineAndReplacementAndFailTheRun(t *testing.T) {
 }
 
 func TestAModuleWithoutMistakesPassesInSilence(t *testing.T) {
+	fulltest.Slow(t, "runs go vet")
 	corrected := strings.NewReplacer("calendar.Late(due)", "ctx.Now().After(due)", "time.Sleep(", "_ = ctx.Sleep(",
 		"\t\"shop/calendar\"\n", "").Replace(mistakes)
 	dir := module(t, map[string]string{"main.go": corrected})
@@ -154,6 +158,7 @@ func main() { holdfast.NewWorkflow[Order, string]("ship").Handle(shipping) }
 `
 
 func TestTheGuideShowsWhatTheToolSays(t *testing.T) {
+	fulltest.Slow(t, "runs go vet")
 	guide, err := os.ReadFile(filepath.Join(repository, "docs", "guide", "how-to", "vet.md"))
 	if err != nil {
 		t.Fatal(err)

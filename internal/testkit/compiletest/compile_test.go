@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
 
 // One run of the compiler checks all packages: it continues after an error.
@@ -86,6 +88,7 @@ func wanted(t *testing.T, packages []string) map[line]string {
 }
 
 func TestMisuseDoesNotCompileWithAHelpfulError(t *testing.T) {
+	fulltest.Slow(t, "runs the compiler")
 	refused, accepted := packages(t, "refused"), packages(t, "accepted")
 	messages, output := compile(t, append(refused, accepted...))
 	wants := wanted(t, refused)
@@ -108,6 +111,7 @@ func TestMisuseDoesNotCompileWithAHelpfulError(t *testing.T) {
 }
 
 func TestImportersDoNotCompileTheEngineAgain(t *testing.T) {
+	fulltest.Slow(t, "runs the compiler")
 	name, err := exec.Command("go", "list", "-export", "-f", "{{.Export}}", "./testdata/importer").Output()
 	if err != nil {
 		t.Fatal(err)
