@@ -11,12 +11,14 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/base/launcher"
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 // Four actors are in a method of one second when a fifth ends the process, which a supervisor
 // starts again. With eight attempts, the pause before the last one is longer than a restart.
 func TestCulpritReachesQuarantineAndOtherCallsComplete(t *testing.T) {
+	fulltest.Slow(t, "kills processes")
 	t.Parallel()
 	d := newDrill(t)
 	d.address = fmt.Sprintf("127.0.0.1:%d", livetest.FreePort(t))

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/base/launcher"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
@@ -145,9 +146,11 @@ func (r *readme) compare(command, want string) {
 }
 
 func TestExampleWithTheSDKDoesWhatItsReadmeShows(t *testing.T) {
+	fulltest.Slow(t, "runs Node")
 	newReadme(t, "../../../examples/kar-js/node_modules/kar-sdk").run("../../../examples/kar-js/README.md")
 }
 
 func TestExampleWithCurlDoesWhatItsReadmeShows(t *testing.T) {
+	fulltest.Slow(t, "runs Node")
 	newReadme(t, "../../../examples/kar-curl/hello.js").run("../../../examples/kar-curl/README.md")
 }

@@ -9,12 +9,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 // TestApplicationMayUseAllOfTheSDK runs an application that calls each function of kar-sdk,
 // with HTTP/1.1 and HTTP/2.
 func TestApplicationMayUseAllOfTheSDK(t *testing.T) {
+	fulltest.Slow(t, "runs Node")
 	if _, err := os.Stat("testdata/node/node_modules/kar-sdk"); err != nil {
 		t.Skip("kar-sdk is not installed: run npm ci in internal/cli/karcli/testdata/node")
 	}
@@ -34,6 +36,7 @@ func TestApplicationMayUseAllOfTheSDK(t *testing.T) {
 }
 
 func TestClientsInJavaAndPython(t *testing.T) {
+	fulltest.Slow(t, "runs Java and Python")
 	address := serve(t)
 	ctx, stop := context.WithCancel(t.Context())
 	ended := make(chan struct{})

@@ -92,6 +92,7 @@ func deeper(n int) error { return errors.Join(deeper(n+1), nil) }
 // Five innocent handlers or activities are in progress each time another one ends the process.
 // They must succeed, and the other one must become a dead letter or be parked.
 func TestOnlyTheInputThatEndsTheProcessIsDropped(t *testing.T) {
+	fulltest.Slow(t, "waits for processes to die")
 	for name, give := range map[string]func(c *holdfast.ClientContext, innocent bool, key string) error{
 		"handlers that exit": func(c *holdfast.ClientContext, innocent bool, key string) error {
 			if innocent {

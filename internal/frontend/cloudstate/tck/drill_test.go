@@ -244,6 +244,7 @@ func startAll(t *testing.T) (function, server, proxy *process) {
 }
 
 func TestNoCallFailsWhenFunctionAndServerAreKilled(t *testing.T) {
+	fulltest.Slow(t, "kills processes")
 	t.Parallel()
 	function, server, proxy := startAll(t)
 	mixedDrill(t, proxy, []*process{function}, []*process{server}, []*process{server, function})
@@ -298,6 +299,7 @@ func TestSideEffectsThatEndTheProxyAreGivenUp(t *testing.T) {
 // TestFiftyCallersSeeEachChangeWhenTheFunctionIsKilled gives each caller an entity. Without
 // keys and retries, each answer must show all earlier commands once.
 func TestFiftyCallersSeeEachChangeWhenTheFunctionIsKilled(t *testing.T) {
+	fulltest.Slow(t, "kills processes")
 	t.Parallel()
 	function := startModel(t)
 	d := &drill{t: t, proxy: dial(t, startProxy(t, function.address, "--server", "127.0.0.1:0", "--data", t.TempDir()).listening().address)}
