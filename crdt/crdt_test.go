@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
 
 // Goal: each type obeys the invariants. Method: three replicas make random changes, and merge random
@@ -143,7 +145,7 @@ func (changer[T, P]) checkBytes(t *testing.T, first, second []byte) {
 
 func TestTypesObeyTheLaws(t *testing.T) {
 	for name, s := range subjects {
-		for seed := range uint64(10) {
+		for seed := range uint64(fulltest.Count(3, 10)) {
 			t.Run(fmt.Sprint(name, "/", seed), func(t *testing.T) { s.checkLaws(t, seed) })
 		}
 	}

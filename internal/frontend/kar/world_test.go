@@ -766,7 +766,7 @@ func runWorld(seed uint64, planted bug) (w *world, wrong string) {
 
 func TestWorlds(t *testing.T) {
 	crashes, deaths := 0, 0
-	count := cmp.Or(*seeds, fulltest.Count(50, 150))
+	count := cmp.Or(*seeds, fulltest.Count(10, 150))
 	for seed := range uint64(count) {
 		w, wrong := runWorld(seed, none)
 		if wrong != "" {
@@ -794,7 +794,7 @@ func TestPlantedBugsAreFound(t *testing.T) {
 }
 
 func TestWorldIsDeterministic(t *testing.T) {
-	for seed := range uint64(5) {
+	for seed := range uint64(fulltest.Count(1, 5)) {
 		first, _ := runWorld(seed, none)
 		second, _ := runWorld(seed, none)
 		if !reflect.DeepEqual(first.log, second.log) {
