@@ -123,7 +123,6 @@ func Late(due time.Time) bool { return time.Now().After(due) }
 `
 
 func TestFindingsHaveFileLineAndReplacementAndFailTheRun(t *testing.T) {
-	fulltest.Slow(t, "runs go vet")
 	dir := module(t, map[string]string{"main.go": mistakes, "calendar/calendar.go": calendar})
 	output, code := goVet(t, dir, "./...")
 	got := findings(output)

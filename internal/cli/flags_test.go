@@ -73,6 +73,7 @@ func TestEveryDurationAcceptsDays(t *testing.T) {
 }
 
 func TestTimeoutEndsAWatch(t *testing.T) {
+	t.Parallel()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Query().Get("version") == "3" {
 			<-r.Context().Done()

@@ -6,6 +6,7 @@ import (
 	"golang.org/x/tools/go/analysis/analysistest"
 
 	"github.com/holdfast-io/holdfast/internal/cli/vet"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
 
 // The packages of testdata carry their findings in comments: on a line with
@@ -13,6 +14,7 @@ import (
 // The stub of package holdfast there declares what the analyzer looks at.
 
 func TestFindingsAreThoseOfTheComments(t *testing.T) {
+	fulltest.Slow(t, "analyses the standard library from source")
 	analysistest.Run(t, analysistest.TestData(), vet.Analyzer,
 		"example.com/allows",   // one reason silences one finding
 		"example.com/calls",    // calls are followed in the package and beyond

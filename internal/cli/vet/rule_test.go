@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"golang.org/x/tools/go/packages"
+
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
 
 // Tests of the tables themselves: a name that is misspelt, or that a release of
@@ -91,6 +93,7 @@ func load(t *testing.T) map[string]*types.Package {
 }
 
 func TestEveryNameOfTheTablesExists(t *testing.T) {
+	fulltest.Slow(t, "runs the go command")
 	loaded := load(t)
 	for name, p := range loaded {
 		exported := namesOf(p)

@@ -51,7 +51,8 @@ func TestAcknowledgedWritesAreVisibleWhileAMethodEnds(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, server.KARConfig{})
 	p := r.join(&app{methods: map[string]method{"touch": func(c *call) any { return c.add("n") }}})
-	for n := range 300 {
+	rounds := fulltest.Count(30, 300)
+	for n := range rounds {
 		want(t, p.invoke("door", "touch", "[]", "Pragma: async"), 202, "text/plain", "OK")
 		time.Sleep(time.Duration(n%30) * 20 * time.Microsecond)
 		state, reminder := fmt.Sprintf("%s/state/k%d", door, n), fmt.Sprintf("%s/reminders/r%d", door, n)
@@ -63,7 +64,7 @@ func TestAcknowledgedWritesAreVisibleWhileAMethodEnds(t *testing.T) {
 		want(t, p.ask("PUT", state, "1"), 201, "", "")
 		want(t, p.ask("GET", state, ""), 200, "application/json", "1")
 	}
-	want(t, p.invoke("door", "touch", "[]"), 200, actorJSON, value(301)) // after all of the loop
+	want(t, p.invoke("door", "touch", "[]"), 200, actorJSON, value(rounds+1)) // after all of the loop
 }
 
 // The call waits until the actor is deactivated. Its first attempt ends with its

@@ -291,6 +291,7 @@ func TestDeletingAnActorDeletesItsStateRemindersAndSubscriptions(t *testing.T) {
 }
 
 func TestBodiesHaveALimit(t *testing.T) {
+	fulltest.Slow(t, "moves tens of megabytes")
 	t.Parallel()
 	r := newRig(t, server.KARConfig{})
 	p := r.join(&app{methods: map[string]method{"a": func(c *call) any { return strings.Repeat("x", 9<<20) }, "b": func(c *call) any { return len(c.body) }}})

@@ -138,6 +138,7 @@ func (r *rig) logged(texts ...string) bool {
 
 // Together, the tells are too large for a completion and for a call.
 func TestLargeTellsOfOneMethodArrive(t *testing.T) {
+	fulltest.Slow(t, "moves tens of megabytes")
 	t.Parallel()
 	r := newRig(t, server.KARConfig{})
 	body := "[" + strings.Repeat(" ", 5<<20) + "]"

@@ -3,6 +3,8 @@ package database
 import (
 	"errors"
 	"testing"
+
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
 
 func TestWrongAddressIsNotRepeated(t *testing.T) {
@@ -14,6 +16,7 @@ func TestWrongAddressIsNotRepeated(t *testing.T) {
 }
 
 func TestSchemaIsUsedBehindPgBouncer(t *testing.T) {
+	fulltest.Slow(t, "starts PostgreSQL")
 	s, err := NewSchema(t.Context(), ForTest(t).PoolerForTest(t)+"?connections=5", "test")
 	if err != nil {
 		t.Fatal(err)
