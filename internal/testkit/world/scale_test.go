@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 	"github.com/holdfast-io/holdfast/internal/testkit/world"
 	"github.com/holdfast-io/holdfast/internal/testkit/world/datacenter"
 )
@@ -60,6 +61,7 @@ const beatsCounted = 3 * time.Second
 // TestTrafficPerOperationIsBounded prints what clusters send and commit. A commit takes 1 ms and
 // processors are never busy, so the rates are those of the callers, not limits of the cluster.
 func TestTrafficPerOperationIsBounded(t *testing.T) {
+	fulltest.Slow(t, "simulates a cluster under load")
 	sizes := []load{{nodes: 3, groups: 16}}
 	if *scaleFlag {
 		sizes = append(sizes, load{nodes: 10, groups: 16}, load{nodes: 50, groups: 64})

@@ -11,6 +11,7 @@ import (
 // shortage causes checkpoints. The process does not die, as each start needs room, which
 // is little on a real disk and much on this one.
 func TestSmallDiskIsEnough(t *testing.T) {
+	fulltest.Slow(t, "fills a disk several times")
 	for seed := uint64(1); seed <= uint64(fulltest.Count(1, 4)); seed++ {
 		c, clients, operations := sorts(seed)
 		c.Memory, c.DiskBytes = false, smallDisk
