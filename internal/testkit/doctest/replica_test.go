@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
 
 const replicaGuide = "docs/replica/README.md"
@@ -40,6 +42,7 @@ func output(t *testing.T, dir string, args ...string) string {
 
 // The test deletes the line as the reader does, and compares the results with the guide.
 func TestBroadcastBreaksAsTheGuideShows(t *testing.T) {
+	fulltest.Slow(t, "builds programs")
 	shown := map[string][]string{}
 	for _, b := range blocks(replicaGuide, contents(t, replicaGuide)) {
 		shown[b.language] = append(shown[b.language], b.text)
@@ -63,6 +66,7 @@ func TestBroadcastBreaksAsTheGuideShows(t *testing.T) {
 
 // The test removes the second round of reads as the reader does.
 func TestRegisterWhoseReadsDoNotWriteBackIsCaught(t *testing.T) {
+	fulltest.Slow(t, "builds programs")
 	guide := contents(t, replicaGuide)
 	all := blocks(replicaGuide, guide)
 	source := all[slices.IndexFunc(all, func(b block) bool { return strings.Contains(b.text, "replica.Linearizable") })].text
@@ -82,6 +86,7 @@ func TestRegisterWhoseReadsDoNotWriteBackIsCaught(t *testing.T) {
 }
 
 func TestEachGoalOfReplicaHasACommandThatExists(t *testing.T) {
+	fulltest.Slow(t, "builds programs")
 	guide, s := contents(t, "replica/DESIGN.md"), newShell(t)
 	for goal := 1; goal <= 31; goal++ {
 		row := regexp.MustCompile(fmt.Sprintf(`(?m)^\| R%d .*`, goal)).FindString(guide)

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/child"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
 
 // printedAddress is the address of the servers in the documents.
@@ -61,6 +62,7 @@ func parseCurl(words []string) (*http.Request, error) {
 // its console blocks against it. Between two blocks the server is killed with
 // SIGKILL and started again on the same data.
 func TestSessionsOfTheDocumentsRun(t *testing.T) {
+	fulltest.Slow(t, "builds programs")
 	sessions := map[string][]block{}
 	all := documents(t)
 	for _, b := range all {

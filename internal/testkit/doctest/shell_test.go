@@ -12,6 +12,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
 
 // command is a shell command of a document.
@@ -151,6 +153,7 @@ func newShell(t *testing.T) *shell { return &shell{t, moduleRoot(t)} }
 // TestShellCommandsOfTheDocumentsExist looks for the programs, packages, subcommands and
 // flags that documents name.
 func TestShellCommandsOfTheDocumentsExist(t *testing.T) {
+	fulltest.Slow(t, "builds programs")
 	s, checked := newShell(t), 0
 	for _, b := range documents(t) {
 		if b.language != "sh" && b.language != "console" {
@@ -174,6 +177,7 @@ func TestShellCommandsOfTheDocumentsExist(t *testing.T) {
 
 // TestAMistakeInACommandIsFound checks wrong commands.
 func TestAMistakeInACommandIsFound(t *testing.T) {
+	fulltest.Slow(t, "builds programs")
 	s := newShell(t)
 	for _, text := range []string{
 		"frobnicate", "HOLDFAST_FROBNICATE=1 go test", "HOLDFAST_UPDATE=1 frobnicate", "go frobnicate", "go run ./examples/missing", "go run ./internal/msg", "go test ./missing/...",

@@ -3,8 +3,11 @@ package doctest
 import (
 	"fmt"
 	"go/ast"
+	"go/importer"
 	"go/parser"
 	"go/token"
+	"go/types"
+	"io"
 	"maps"
 	"os"
 	"os/exec"
@@ -13,6 +16,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
 
 const modulePath = "github.com/holdfast-io/holdfast"
@@ -145,10 +150,53 @@ func write(t *testing.T, name, text string) {
 // vet builds and vets programs in one run of the go command.
 func vet(t *testing.T, list []snippets) (output string, err error) {
 	t.Helper()
+	fulltest.Slow(t, "runs go vet")
 	command := exec.Command("go", "vet", "./...")
 	command.Dir = newModule(t, list)
 	out, err := command.CombinedOutput()
 	return string(out), err
+}
+
+// typeCheck returns the errors of types in programs. It is much quicker than vet.
+func typeCheck(t *testing.T, list []snippets) (errs []error) {
+	t.Helper()
+	fset, files, imported := token.NewFileSet(), make([][]*ast.File, len(list)), map[string]bool{}
+	for n, program := range list {
+		for name, text := range program.files {
+			file, err := parser.ParseFile(fset, name, text, 0)
+			if err != nil {
+				return []error{err}
+			}
+			for _, spec := range file.Imports {
+				imported[strings.Trim(spec.Path.Value, `"`)] = true
+			}
+			files[n] = append(files[n], file)
+		}
+	}
+	exports := exportData(t, slices.Collect(maps.Keys(imported)))
+	config := types.Config{
+		Importer: importer.ForCompiler(fset, "gc", func(path string) (io.ReadCloser, error) { return os.Open(exports[path]) }),
+		Error:    func(err error) { errs = append(errs, err) },
+	}
+	for n, program := range list {
+		_, _ = config.Check(program.dir, fset, files[n], nil) // Error has seen its errors
+	}
+	return errs
+}
+
+// exportData returns the files in which the compiler has described packages. A missing package has none.
+func exportData(t *testing.T, paths []string) map[string]string {
+	t.Helper()
+	out, err := exec.Command("go", append([]string{"list", "-e", "-export", "-f", "{{.ImportPath}}={{.Export}}"}, paths...)...).Output()
+	if err != nil {
+		t.Fatalf("go list %v: %v", paths, err)
+	}
+	exports := map[string]string{}
+	for line := range strings.Lines(string(out)) {
+		path, file, _ := strings.Cut(strings.TrimSpace(line), "=")
+		exports[path] = file
+	}
+	return exports
 }
 
 // TestGoSnippetsOfTheDocumentsBuild type-checks and vets every Go block.
@@ -161,9 +209,16 @@ func TestGoSnippetsOfTheDocumentsBuild(t *testing.T) {
 		t.Fatal("found no Go snippet, want some")
 	}
 	list = slices.AppendSeq(list, maps.Values(stages(t)))
-	if out, err := vet(t, list); err != nil {
-		t.Errorf("go vet of the snippets: %v\n%s", err, out)
-	}
+	t.Run("types", func(t *testing.T) {
+		for _, err := range typeCheck(t, list) {
+			t.Error(err)
+		}
+	})
+	t.Run("vet", func(t *testing.T) {
+		if out, err := vet(t, list); err != nil {
+			t.Errorf("go vet of the snippets: %v\n%s", err, out)
+		}
+	})
 }
 
 // TestAMistakeInASnippetIsFound builds wrong snippets, and checks that the error has the line
@@ -180,6 +235,9 @@ func TestAMistakeInASnippetIsFound(t *testing.T) {
 			list, err := programs(blocks("planted.md", planted.text))
 			if err != nil {
 				t.Fatal(err)
+			}
+			if got := fmt.Sprint(typeCheck(t, list)); name != "a printf mistake" && !strings.Contains(got, planted.want) {
+				t.Errorf("got %s, want an error of types at %s", got, planted.want)
 			}
 			out, err := vet(t, list)
 			if err == nil || !strings.Contains(out, planted.want) {

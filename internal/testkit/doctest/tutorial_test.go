@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/internal/cli/scaffold"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
 
 // goFileName matches the name of a Go file in prose.
@@ -87,6 +88,7 @@ func edit(old string, b block) (string, error) {
 // TestSessionsOfTheTutorialRun runs each console block against the project as it is at that
 // place. All blocks share one data directory, and the server is killed between them.
 func TestSessionsOfTheTutorialRun(t *testing.T) {
+	fulltest.Slow(t, "builds programs")
 	t.Parallel()
 	all := slices.DeleteFunc(documents(t), func(b block) bool { return !inTutorial(b) })
 	made, data := stages(t), t.TempDir()
