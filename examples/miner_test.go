@@ -30,12 +30,16 @@ func TestEveryHitIsFoundOnceThroughCrashes(t *testing.T) {
 	}
 	s := start(t, "miner", 1)
 	c := s.Client()
-	begin := func(n int) {
-		if _, err := miner.Mine.Submit(c, fmt.Sprint(n), search(n)); err != nil {
+	begun := 0
+	begin := func(int) {
+		if _, err := miner.Mine.Submit(c, fmt.Sprint(begun), search(begun)); err != nil {
 			t.Fatal(err)
 		}
+		begun++
 	}
-	s.Survive(jobs, begin, "all jobs have ended", func() bool { return ended(c, jobs) })
+	for range 2 { // an activity that was in progress alone at five ends of the process is given up
+		s.Survive(jobs/2, begin, "all jobs have ended", func() bool { return ended(c, begun) })
+	}
 	for n := range jobs {
 		want := hitsOf(search(n))
 		got, err := miner.Mine.Result(c, fmt.Sprint(n))
