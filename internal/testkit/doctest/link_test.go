@@ -89,6 +89,9 @@ func TestLinksBetweenDocumentsLead(t *testing.T) {
 // first level, at its top.
 func TestDocumentsHaveOneTitle(t *testing.T) {
 	for document, text := range markdown(t) {
+		if strings.HasPrefix(text, "<!-- Generated ") { // readers do not see this line
+			_, text, _ = strings.Cut(text, "-->\n\n")
+		}
 		titles := regexp.MustCompile(`(?m)^# .+$`).FindAllString(prose(document, text), -1)
 		if len(titles) != 1 || !strings.HasPrefix(text, "# ") {
 			t.Errorf("%s: got titles %q, want one on the first line", document, titles)
