@@ -80,7 +80,7 @@ func (q request) beginCheck(i *instance, handler string) {
 		q.reply(0, msg.Reply{Found: true, Err: msg.Errorf(msg.CodeQuarantined, "the check of %s ended the process %d times", i.ref, deaths)})
 		return
 	}
-	p.out.Run(t)
+	p.out.run(t)
 }
 
 // endCheck processes the outcome of a check.
@@ -108,7 +108,7 @@ func (p *Partition) endCheck(t *msg.Turn, o *msg.Outcome) {
 			reply.Err = msg.Errorf(msg.CodeConflict, "only other values and a left-out wait can be accepted: %s", o.Fault)
 		}
 	}
-	p.out.Reply(t.Waiter, p.index, reply)
+	p.out.reply(t.Waiter, p.index, reply)
 }
 
 // isAsIn reports whether an instance, which may be nil, is an open run that is as a check saw it,

@@ -55,7 +55,7 @@ func (p *Partition) stepProbe(c *msg.Command) {
 
 // sendProbe sends a message of a search to a partition.
 func (d *deadlocks) sendProbe(b *msg.Probe) {
-	d.p.out.Probe(b)
+	d.p.out.probe(b)
 }
 
 // watchInput reports the place of an input again and again while the input waits in a

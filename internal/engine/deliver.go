@@ -24,7 +24,7 @@ func (p *Partition) stepDeliver(c *msg.Command) {
 // the partition to itself needs no acknowledgement: see channel.Table.WriteAcks.
 func (p *Partition) acknowledge(id msg.MessageID) {
 	if id.Source != p.config.Partition {
-		p.out.Acknowledge(id)
+		p.out.acknowledge(id)
 	}
 }
 
@@ -74,7 +74,7 @@ func answerOf(id msg.InvocationID, output msg.Payload, err *msg.Error) msg.Answe
 // replyWaiting replies to all waiters of an invocation.
 func (p *Partition) replyWaiting(id msg.InvocationID, index msg.Index, r msg.Reply) {
 	for _, w := range p.answers.TakeWaiters(id) {
-		p.out.Reply(w.Waiter, index, r)
+		p.out.reply(w.Waiter, index, r)
 	}
 }
 
@@ -82,7 +82,7 @@ func (p *Partition) replyWaiting(id msg.InvocationID, index msg.Index, r msg.Rep
 // record.
 func (p *Partition) replyFlight(in *input, index msg.Index, r msg.Reply) {
 	for _, w := range p.answers.TakeFlightWaiters(&in.flight) {
-		p.out.Reply(w.Waiter, index, r)
+		p.out.reply(w.Waiter, index, r)
 	}
 }
 

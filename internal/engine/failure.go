@@ -64,7 +64,7 @@ func (p *Partition) retryPanic(in *input, err *msg.Error) {
 	p.queues.putBack(in)
 	p.retryLater(in.target, in.attempts)
 	if isReported(in.attempts) {
-		p.out.Report(msg.Reply{Failing: []msg.Failing{{Target: in.target.ref, Handler: in.message.Handler, Attempt: in.attempts,
+		p.out.report(msg.Reply{Failing: []msg.Failing{{Target: in.target.ref, Handler: in.message.Handler, Attempt: in.attempts,
 			Err: err, Next: in.target.live.retryAt}}})
 	}
 }
@@ -109,7 +109,7 @@ func (p *Partition) parkAs(i *instance, culprit *input, why msg.Parked) {
 	why.Target, why.Since, i.live.parked = i.ref, p.now, &why
 	i.live.culprit = culprit
 	p.parked.Set(i.live.parked.Place(), i)
-	p.out.Report(msg.Reply{Parked: []msg.Parked{*i.live.parked}})
+	p.out.report(msg.Reply{Parked: []msg.Parked{*i.live.parked}})
 }
 
 // unpark lets a parked instance run again. The caller starts it.
@@ -193,13 +193,13 @@ func (p *Partition) addDeadLetter(r *msg.Record, d msg.DeadLetter) {
 	for _, old := range p.deadLetters.Write(r, d) {
 		p.reportUnheard(&old.Message, "dead letter deleted to make room for newer ones: "+old.Reason)
 	}
-	p.out.Report(msg.Reply{DeadLetters: r.DeadLetters[len(r.DeadLetters)-1:]})
+	p.out.report(msg.Reply{DeadLetters: r.DeadLetters[len(r.DeadLetters)-1:]})
 }
 
 // reportUnheard reports to operators an error that no caller gets.
 func (p *Partition) reportUnheard(m *msg.Message, reason string) {
 	p.stats.Unheard++
-	p.out.Report(msg.Reply{Unheard: &msg.Unheard{Target: m.Target, Handler: m.Handler, Reason: reason}})
+	p.out.report(msg.Reply{Unheard: &msg.Unheard{Target: m.Target, Handler: m.Handler, Reason: reason}})
 }
 
 // deferInput sets an input aside whose handler has deferred it. The input waits until a run

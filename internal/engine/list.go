@@ -4,7 +4,6 @@ import (
 	"github.com/tidwall/btree"
 
 	"github.com/holdfast-io/holdfast/internal/engine/archive"
-	"github.com/holdfast-io/holdfast/internal/engine/listing"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -30,11 +29,11 @@ const listScanMax = 8192
 // list replies with a page of the keys of a kind, and with the headers of workflows.
 func (q request) list() {
 	p := q.p
-	var list listing.Part
+	var list listPart
 	if q.Parked {
 		list = q.parkedWorkflows()
 	} else if list = q.inMemory(); p.archive.Len() > 0 && p.kinds[q.Target.Kind].isWorkflow() {
-		list = listing.Merge(list, q.archived(), q.Limit)
+		list = mergeParts(list, q.archived(), q.Limit)
 	}
 	reply := msg.Reply{Found: true, Keys: list.Keys, Workflows: list.Workflows, More: list.More}
 	for n := range list.Workflows {
@@ -59,7 +58,7 @@ func (q request) start() msg.Ref {
 }
 
 // parkedWorkflows lists parked workflows. It does not examine the others.
-func (q request) parkedWorkflows() (l listing.Part) {
+func (q request) parkedWorkflows() (l listPart) {
 	from := msg.Parked{Target: q.start()}
 	q.p.parked.Ascend(from.Place(), func(_ string, i *instance) bool {
 		if i.ref.Key > q.After && i.ref.Kind == q.Target.Kind && i.workflow() != nil {
@@ -71,7 +70,7 @@ func (q request) parkedWorkflows() (l listing.Part) {
 }
 
 // inMemory lists the instances in memory.
-func (q request) inMemory() (l listing.Part) {
+func (q request) inMemory() (l listPart) {
 	scanned, last := 0, q.After
 	workflows := q.p.kinds[q.Target.Kind].isWorkflow()
 	q.p.instances.order.Ascend(&instance{ref: q.start()}, func(i *instance) bool {
@@ -96,7 +95,7 @@ func (q request) inMemory() (l listing.Part) {
 }
 
 // archived lists the runs in the archive. It reads only those that it lists.
-func (q request) archived() (l listing.Part) {
+func (q request) archived() (l listPart) {
 	scanned, last := 0, q.After
 	q.p.archive.After(q.start(), func(run *archive.Run) bool {
 		if run.Ref.Kind != q.Target.Kind || run.Ref.Namespace != q.Target.Namespace {

@@ -112,7 +112,7 @@ func (f *flood) bookkeeping() (text string, total int) {
 			stored += p.channels.Outboxes[n].Messages.Len() + p.channels.Outboxes[n].Messages.Places()
 			waiting += len(p.channels.Inlets[n].Early)
 		}
-		rest := []int{gaps, stored, waiting, len(p.channels.Acks), p.runs.Len(), callers(p), p.queues.waiting,
+		rest := []int{gaps, stored, waiting, len(p.channels.Acks), p.runs.len(), callers(p), p.queues.waiting,
 			p.timers.Len(), p.attempts.Len(), p.deadLetters.Len(), p.answers.Ended.Len, p.answers.Pending.Len,
 			len(p.answers.BySession), len(p.answers.ByIdempotency), len(p.answers.ByInvocation), p.inboxes.asleep.Len(), p.inboxes.bytes,
 			len(p.instances.byRef)}

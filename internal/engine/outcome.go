@@ -57,7 +57,7 @@ func (p *Partition) checkOutcome(i *instance, o *msg.Outcome) *msg.Error {
 	if err := p.checkSize(i, o.Size()); err != nil {
 		return err
 	}
-	if err := p.bound.Refuse(o); err != nil {
+	if err := p.bound.refuse(o); err != nil {
 		return err
 	}
 	return p.checkEvents(o.Sends)

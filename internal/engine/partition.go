@@ -8,11 +8,9 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/invariant"
 	"github.com/holdfast-io/holdfast/internal/engine/answers"
 	"github.com/holdfast-io/holdfast/internal/engine/attempts"
-	"github.com/holdfast-io/holdfast/internal/engine/binding"
 	"github.com/holdfast-io/holdfast/internal/engine/channel"
 	"github.com/holdfast-io/holdfast/internal/engine/deadletter"
 	"github.com/holdfast-io/holdfast/internal/engine/lock"
-	"github.com/holdfast-io/holdfast/internal/engine/output"
 	"github.com/holdfast-io/holdfast/internal/engine/scan"
 	"github.com/holdfast-io/holdfast/internal/engine/stats"
 	"github.com/holdfast-io/holdfast/internal/engine/timers"
@@ -24,7 +22,7 @@ import (
 type Partition struct {
 	config Config
 	kinds  map[string]*kind
-	bound  *binding.Table
+	bound  *bindingTable
 
 	// Durable: the fold of the records.
 	index       msg.Index // of the last record
@@ -66,9 +64,6 @@ type Partition struct {
 	out  *Output // nil between steps, and while records are replayed
 }
 
-// Output holds the records and effects that a step decided.
-type Output = output.Output
-
 // kind is a kind that the application serves.
 type kind struct {
 	msg.Kind
@@ -104,7 +99,7 @@ func New(c Config) *Partition {
 		kinds:  map[string]*kind{},
 		locks: lock.New(lock.Config{Partition: c.Partition, Partitions: c.Partitions, Kinds: c.Kinds, Events: c.Events,
 			HoldersMax: c.Limits.WaitersMax}),
-		bound:     binding.New(c.Kinds, c.Events, c.Activities),
+		bound:     newBindingTable(c.Kinds, c.Events, c.Activities),
 		instances: newInstances(),
 		archive:   newRunArchive(c.Archive),
 		timers:    timers.New[*Partition](),
@@ -125,7 +120,7 @@ func (p *Partition) Index() msg.Index { return p.index }
 // Stats returns the counters of the partition.
 func (p *Partition) Stats() stats.Partition {
 	s := p.stats
-	s.OutboxBytes, s.Running = p.channels.Bytes, p.runs.Len()
+	s.OutboxBytes, s.Running = p.channels.Bytes, p.runs.len()
 	s.Queued, s.Aside = p.queues.waiting, p.queues.aside
 	s.Locked, s.LockRequests = p.locks.Locked(), p.locks.Requests
 	s.Prepared, s.Archived = p.locks.Prepared(), p.archive.Len()
@@ -180,7 +175,7 @@ func (p *Partition) beginStep(now msg.Time, out *Output) {
 
 // record returns a new record, which the caller fills and passes to commit.
 func (p *Partition) record(kind msg.RecordKind) *msg.Record {
-	r := p.out.NewRecord()
+	r := p.out.newRecord()
 	r.Kind, r.Partition, r.Time = kind, p.config.Partition, p.now
 	if kind == msg.RecordEpoch {
 		r.CodeVersion = p.config.CodeVersion
@@ -229,7 +224,7 @@ func (p *Partition) prunable() msg.Index {
 // deliverOutbox sends the messages to a partition that the window of the channel allows.
 func (p *Partition) deliverOutbox(destination msg.Partition) {
 	for m := p.channels.Deliverable(destination); m != nil; m = p.channels.Deliverable(destination) {
-		p.out.Deliver(m)
+		p.out.deliver(m)
 	}
 }
 

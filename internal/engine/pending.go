@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/holdfast-io/holdfast/internal/engine/binding"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -53,7 +52,7 @@ func (i *instance) showOwn(x *msg.Pending, run msg.Index) bool {
 	}
 	switch x.Attempt, x.Err = t.Attempt, t.Err; {
 	case t.faults > 0:
-		x.Obstacle, x.Err = msg.ObstacleRetry, binding.Missing("activity "+t.Activity)
+		x.Obstacle, x.Err = msg.ObstacleRetry, missingBinding("activity "+t.Activity)
 	case t.running:
 		x.Obstacle = msg.ObstacleRuns
 	case t.timer != nil:

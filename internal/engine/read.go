@@ -44,7 +44,7 @@ func (q request) read() {
 			return
 		}
 	}
-	p.out.Run(q.beginRead(target, h))
+	p.out.run(q.beginRead(target, h))
 }
 
 // beginRead returns the turn of a read.
@@ -107,7 +107,7 @@ func (p *Partition) stepRead(c *msg.Command) {
 	if p.attempts.Len() > 0 && o.Fault == "" {
 		p.forgetAttempts(c.Turn.Fingerprint())
 	}
-	p.out.Reply(c.Turn.Waiter, c.Turn.Seen, reply)
+	p.out.reply(c.Turn.Waiter, c.Turn.Seen, reply)
 }
 
 // forgetAttempts records that an input has returned, which ends the count of its attempts.

@@ -12,7 +12,7 @@ import (
 // without stopping; each has made one more attempt.
 func (p *Partition) Recover(now msg.Time, epoch msg.Epoch, interrupted []msg.Fingerprint, out *Output) {
 	p.beginStep(now, out)
-	invariant.Check(p.runs.Len() == 0, "recovered twice")
+	invariant.Check(p.runs.len() == 0, "recovered twice")
 	p.channels.EndReplay()
 	if invariant.Mutated(invariant.ForgetAnswers) {
 		p.answers = answers.New(&p.config.Limits)

@@ -59,7 +59,7 @@ func (p *Partition) stepRequest(c *msg.Command) {
 }
 
 // reply sends a reply, which leaves when the record with the index is durable.
-func (q request) reply(index msg.Index, r msg.Reply) { q.p.out.Reply(q.waiter, index, r) }
+func (q request) reply(index msg.Index, r msg.Reply) { q.p.out.reply(q.waiter, index, r) }
 
 // refuse replies with an error that depends on no record.
 func (q request) refuse(err *msg.Error) { q.reply(0, msg.Reply{Err: err}) }

@@ -4,7 +4,6 @@ import (
 	"strconv"
 
 	"github.com/holdfast-io/holdfast/internal/engine/lock"
-	"github.com/holdfast-io/holdfast/internal/engine/runs"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -37,7 +36,7 @@ func (r *run) firstInput() *input {
 //  2. A run is removed once. An outcome that comes later finds nothing, and is ignored.
 //  3. backlog is the number of runs whose inputs come from an inbox or a timer.
 type runTable struct {
-	runs.Table[*run]
+	slotTable[*run]
 	backlog int
 }
 
@@ -53,14 +52,14 @@ func (t *runTable) add(entry *run) {
 	if entry.backlog {
 		t.backlog++
 	}
-	entry.id = t.Add(entry)
+	entry.id = t.slotTable.add(entry)
 	entry.target.live.running = entry
 }
 
 // remove removes and returns a run, so that its target may start another one. It returns
 // nil if the run was removed before.
 func (t *runTable) remove(id uint64) *run {
-	entry := t.Remove(id)
+	entry := t.slotTable.remove(id)
 	if entry != nil {
 		if entry.backlog {
 			t.backlog--
@@ -139,7 +138,7 @@ func (p *Partition) processInput(in *input) (givenUp bool) {
 	case in.operation == msg.OperationExists:
 		p.completeInput(in, &msg.Outcome{Output: msg.Payload{Body: strconv.AppendBool(nil, i.exists)}})
 	case in.handler == nil || in.handler.Mode != msg.ModeUpdate && in.handler.Mode != msg.ModeRead:
-		p.handleFault(in, p.bound.RefuseInput(m), true)
+		p.handleFault(in, p.bound.refuseInput(m), true)
 	case i.kind.Strict && !i.exists && !in.handler.Creates, i.kind.Initialised && !i.exists && in.handler.Mode == msg.ModeRead:
 		p.completeInput(in, &msg.Outcome{Err: notCreatedError(i.ref)})
 	case i.kind.Initialised && !i.exists && p.short && in.external:
@@ -180,7 +179,7 @@ func (p *Partition) runHandler(in *input) {
 	if turn.Mode == msg.ModeQuery {
 		turn.Workflow, turn.Previous = in.target.owned.workflow, in.target.owned.previous
 	}
-	p.out.Run(turn)
+	p.out.run(turn)
 }
 
 // shownMessage returns the message that a program gets. Its target is the instance that the
@@ -242,8 +241,8 @@ func (p *Partition) endRun(in *input, o *msg.Outcome) {
 	case o.Defer && o.Err == nil:
 		l.faults = 0
 		p.deferInput(in, o)
-	case !in.hasCaller() && (o.Err == nil || o.Keep) && p.bound.Refuse(o) != nil:
-		p.handleFault(in, p.bound.Refuse(o).Message, true)
+	case !in.hasCaller() && (o.Err == nil || o.Keep) && p.bound.refuse(o) != nil:
+		p.handleFault(in, p.bound.refuse(o).Message, true)
 	case p.short && in.external && in.needsMemory(o):
 		l.faults = 0
 		p.refuseFlight(in, errShort)

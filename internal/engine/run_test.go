@@ -25,7 +25,7 @@ func TestRunIsRemovedOnce(t *testing.T) {
 	if got := runs.remove(entry.id); got != nil {
 		t.Errorf("got run %v a second time", got)
 	}
-	for id := range runs.All() {
+	for id := range runs.all() {
 		runs.remove(id)
 		break
 	}

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/holdfast-io/holdfast/internal/engine/binding"
 	"github.com/holdfast-io/holdfast/internal/engine/deadletter"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
@@ -68,7 +67,7 @@ func (p *Partition) setTask(i *instance, t msg.Task) (entry *task, isNew bool) {
 func (p *Partition) stopTask(ref msg.Ref, t *task) {
 	p.timers.Disarm(t.timer)
 	if t.running && p.out != nil {
-		p.out.Interrupt(&msg.TaskRun{Target: ref, Task: t.Task})
+		p.out.interrupt(&msg.TaskRun{Target: ref, Task: t.Task})
 	}
 }
 
@@ -125,7 +124,7 @@ func (a activity) requestAttempt(index msg.Index) {
 	}
 	a.running = true
 	a.p.stats.TasksAsked++
-	a.p.out.Perform(&msg.TaskRun{Target: a.i.ref, Task: attempt, Inherited: a.inherited}, index)
+	a.p.out.perform(&msg.TaskRun{Target: a.i.ref, Task: attempt, Inherited: a.inherited}, index)
 	a.inherited = false
 }
 
@@ -165,7 +164,7 @@ func (p *Partition) stepTask(c *msg.Command) {
 		next.FailedAt = append(slices.Clip(a.FailedAt[max(len(a.FailedAt)-failuresKept+1, 0):]), p.now)
 		a.recordTask(next)
 		if isReported(a.Attempt) {
-			p.out.Report(msg.Reply{Failing: []msg.Failing{{Target: a.i.ref, Activity: a.Activity, Attempt: a.Attempt, Err: o.Err, Next: next.Due}}})
+			p.out.report(msg.Reply{Failing: []msg.Failing{{Target: a.i.ref, Activity: a.Activity, Attempt: a.Attempt, Err: o.Err, Next: next.Due}}})
 		}
 		return
 	}
@@ -214,11 +213,11 @@ func (a activity) waitForBinding() {
 	p, i := a.p, a.i
 	a.faults++
 	p.stats.TaskFaults++
-	reason := binding.Missing("activity " + a.Activity).Message
+	reason := missingBinding("activity " + a.Activity).Message
 	switch l := i.live; {
 	case !endsWithRun(&a.Task):
 		if a.faults == 1 {
-			p.out.Report(msg.Reply{Failing: []msg.Failing{{Target: i.ref, Activity: a.Activity, Attempt: a.Attempt,
+			p.out.report(msg.Reply{Failing: []msg.Failing{{Target: i.ref, Activity: a.Activity, Attempt: a.Attempt,
 				Err: msg.NotFound("%s", reason)}}})
 		}
 	case l == nil || l.running == nil && l.parked == nil:

@@ -111,7 +111,7 @@ func (v *verifier) verifyLive(i *instance) {
 	}
 	invariant.Check(!l.idle() || l.faults > 0 && i.index > 0, "%s is idle and keeps its queue", i.ref)
 	if r := l.running; r != nil {
-		invariant.Check(p.runs.Get(r.id) == r && r.target == i && (r.input != nil || r.group != nil), "run %d of %s is not known", r.id, i.ref)
+		invariant.Check(p.runs.get(r.id) == r && r.target == i && (r.input != nil || r.group != nil), "run %d of %s is not known", r.id, i.ref)
 	}
 	invariant.Check(l.queue.Len() == 0 || l.running != nil || l.parked != nil || p.timers.Len() > 0 || v.waitsForOthers(i),
 		"%d inputs wait at %s and nothing will start them", l.queue.Len(), i.ref)
@@ -148,14 +148,14 @@ func (v *verifier) waitsForOthers(i *instance) bool {
 // verifyRuns checks the runs, and that each request in flight waits or runs.
 func (v *verifier) verifyRuns() {
 	p, backlog, count := v.p, 0, 0
-	for id, r := range p.runs.All() {
+	for id, r := range p.runs.all() {
 		if count++; r.backlog {
 			backlog++
 		}
 		invariant.Check(p.instances.byRef[r.target.ref] == r.target, "run %d is of an instance of %s that was removed", id, r.target.ref)
 		invariant.Check(r.id == id && r.target.live != nil && r.target.live.running == r, "run %d of %s is not the one of its instance", r.id, r.target.ref)
 	}
-	invariant.Check(count == p.runs.Len(), "%d runs are counted as %d", count, p.runs.Len())
+	invariant.Check(count == p.runs.len(), "%d runs are counted as %d", count, p.runs.len())
 	invariant.Check(backlog == p.runs.backlog, "%d runs of the backlog are counted as %d", backlog, p.runs.backlog)
 	flights, _, _ := p.answers.Callers()
 	invariant.Check(flights <= v.queued+v.aside+count, "%d requests are in flight, %d wait and %d run", flights, v.queued+v.aside, count)

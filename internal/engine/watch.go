@@ -53,7 +53,7 @@ func (q request) watch() {
 func (p *Partition) replyWatchers(r *msg.Record) {
 	i := p.findInstance(r.Instance)
 	for _, w := range p.watchers.Take(r.Instance, i.watchedVersion()) {
-		p.out.Reply(w, r.Index, i.watchedState())
+		p.out.reply(w, r.Index, i.watchedState())
 	}
 }
 

@@ -9,7 +9,6 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/base/invariant"
 	"github.com/holdfast-io/holdfast/internal/engine/answers"
-	"github.com/holdfast-io/holdfast/internal/engine/binding"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -261,7 +260,7 @@ func (g *group) requestRun() {
 	attempts := p.attempts.Of(g.fingerprint, p.now)
 	switch {
 	case i.kind == nil || i.kind.Form != msg.FormWorkflow && !i.kind.Initialised:
-		g.handleFault(binding.Missing("workflow "+i.ref.Kind).Message, true)
+		g.handleFault(missingBinding("workflow "+i.ref.Kind).Message, true)
 		return
 	case attempts >= p.config.Limits.AttemptsMax:
 		g.handleFault(fmt.Sprintf("the process ended in each of %d attempts at this turn", attempts), true)
@@ -277,7 +276,7 @@ func (g *group) requestRun() {
 		Workflow: w, Deliveries: g.deliveries, Previous: i.owned.previous, Senders: g.senders(),
 		BytesMax: p.config.Limits.RecordBytesMax, ResultBytesMax: p.resultBytesMax(i),
 	}
-	p.out.Run(turn)
+	p.out.run(turn)
 }
 
 // turnMemory returns memory for a turn. It uses the memory of the first input, unless an
@@ -348,8 +347,8 @@ func (p *Partition) endTurn(g *group, o *msg.Outcome) {
 	case o.Panicked:
 		p.stats.Panics++
 		g.handleFault(o.Err.Message, true)
-	case p.bound.Refuse(o) != nil:
-		g.handleFault(p.bound.Refuse(o).Message, true)
+	case p.bound.refuse(o) != nil:
+		g.handleFault(p.bound.refuse(o).Message, true)
 	case p.checkEvents(o.Sends) != nil:
 		g.handleFault(p.checkEvents(o.Sends).Message, true)
 	case o.Tail != nil && o.Tail.Target != g.i.ref && g.i.workflow().Paused: // the target would not be paused

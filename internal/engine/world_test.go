@@ -263,7 +263,7 @@ func (w *world) step(to msg.Partition, c msg.Command) {
 	}
 	w.out.Reset()
 	if turn := shortRead(p, &c); turn != nil {
-		w.out.Run(turn)
+		w.out.run(turn)
 	} else {
 		p.Step(&c, &w.out)
 	}

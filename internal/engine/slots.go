@@ -1,10 +1,4 @@
-// Package runs keeps the current runs of handlers of a partition, by number.
-//
-// Invariants:
-//
-//  1. Each run has a new number, so a late outcome never belongs to another run.
-//  2. Get takes constant time.
-package runs
+package engine
 
 import "iter"
 
@@ -13,8 +7,13 @@ import "iter"
 // second, when no outcome of the first use can still arrive.
 const slotBits = 24
 
-// Table holds runs by their numbers. The zero value is empty.
-type Table[R any] struct {
+// slotTable holds runs by their numbers. The zero value is empty.
+//
+// Invariants:
+//
+//  1. Each run has a new number, so a late outcome never belongs to another run.
+//  2. Finding a run takes constant time.
+type slotTable[R any] struct {
 	slots      []slot[R]
 	free       []int
 	generation uint64
@@ -25,11 +24,11 @@ type slot[R any] struct {
 	run R
 }
 
-// Len returns the number of runs.
-func (t *Table[R]) Len() int { return len(t.slots) - len(t.free) }
+// len returns the number of runs.
+func (t *slotTable[R]) len() int { return len(t.slots) - len(t.free) }
 
-// Add stores a run and returns its number.
-func (t *Table[R]) Add(run R) (id uint64) {
+// add stores a run and returns its number.
+func (t *slotTable[R]) add(run R) (id uint64) {
 	if t.generation++; t.generation<<slotBits == 0 {
 		t.generation = 1 // number 0 is free
 	}
@@ -44,16 +43,16 @@ func (t *Table[R]) Add(run R) (id uint64) {
 	return id
 }
 
-// Get returns the run with a number, or the zero value.
-func (t *Table[R]) Get(id uint64) (run R) {
+// get returns the run with a number, or the zero value.
+func (t *slotTable[R]) get(id uint64) (run R) {
 	if place := int(id & (1<<slotBits - 1)); id > 0 && place < len(t.slots) && t.slots[place].id == id {
 		return t.slots[place].run
 	}
 	return run
 }
 
-// Remove removes and returns the run with a number, or returns the zero value.
-func (t *Table[R]) Remove(id uint64) (run R) {
+// remove removes and returns the run with a number, or returns the zero value.
+func (t *slotTable[R]) remove(id uint64) (run R) {
 	place := int(id & (1<<slotBits - 1))
 	if id == 0 || place >= len(t.slots) || t.slots[place].id != id {
 		return run
@@ -63,8 +62,8 @@ func (t *Table[R]) Remove(id uint64) (run R) {
 	return run
 }
 
-// All yields the runs with their numbers.
-func (t *Table[R]) All() iter.Seq2[uint64, R] {
+// all yields the runs with their numbers.
+func (t *slotTable[R]) all() iter.Seq2[uint64, R] {
 	return func(yield func(uint64, R) bool) {
 		for _, s := range t.slots {
 			if s.id > 0 && !yield(s.id, s.run) {

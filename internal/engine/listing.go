@@ -1,10 +1,4 @@
-// Package listing merges parts of a list of instances.
-//
-// Invariants:
-//
-//  1. The keys of a part are in order, and none of them is after More.
-//  2. A caller that continues after More until it is empty gets every key once.
-package listing
+package engine
 
 import (
 	"cmp"
@@ -12,16 +6,21 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// Part is a part of a list. More is the last examined key, or empty at the end of the list.
-type Part struct {
+// listPart is a part of a list.
+//
+// Invariants:
+//
+//  1. The keys of a part are in order, and none of them is after More.
+//  2. A caller that continues after More until it is empty gets every key once.
+type listPart struct {
 	Keys      []string
 	Workflows []*msg.Workflow
-	More      string
+	More      string // the last examined key, or empty at the end of the list
 }
 
-// Merge returns the keys of both parts in order: at most limit keys, and none after the key
+// mergeParts returns the keys of both parts in order: at most limit keys, and none after the key
 // at which one of the parts stopped.
-func Merge(a, b Part, limit int) (l Part) {
+func mergeParts(a, b listPart, limit int) (l listPart) {
 	if l.More = cmp.Or(a.More, b.More); a.More != "" && b.More != "" {
 		l.More = min(a.More, b.More)
 	}

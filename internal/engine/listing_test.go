@@ -1,4 +1,4 @@
-package listing
+package engine
 
 import (
 	"slices"
@@ -10,9 +10,9 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// part returns the part of a sorted list behind a key: at most limit keys, of at most
+// partOf returns the part of a sorted list behind a key: at most limit keys, of at most
 // scanned ones that it examines.
-func part(keys []string, after string, limit, scanned int) (p Part) {
+func partOf(keys []string, after string, limit, scanned int) (p listPart) {
 	for _, key := range keys {
 		switch {
 		case key <= after:
@@ -42,7 +42,7 @@ func TestMergedPartsGiveEveryKeyOnce(t *testing.T) {
 		limit, scanned := rapid.IntRange(1, 10).Draw(t, "limit"), rapid.IntRange(1, 10).Draw(t, "scanned")
 		var got []string
 		for after, calls := "", 0; ; calls++ {
-			merged := Merge(part(one, after, limit, scanned), part(two, after, limit, scanned), limit)
+			merged := mergeParts(partOf(one, after, limit, scanned), partOf(two, after, limit, scanned), limit)
 			if len(merged.Keys) > limit || len(merged.Keys) != len(merged.Workflows) || calls > len(all) {
 				t.Fatalf("call %d: got %d keys and %d workflows, want at most %d", calls, len(merged.Keys), len(merged.Workflows), limit)
 			}
@@ -59,7 +59,7 @@ func TestMergedPartsGiveEveryKeyOnce(t *testing.T) {
 
 func TestMergeKeepsTheWorkflowOfEachKey(t *testing.T) {
 	one, two := &msg.Workflow{Run: 1}, &msg.Workflow{Run: 2}
-	got := Merge(Part{Keys: []string{"b"}, Workflows: []*msg.Workflow{two}}, Part{Keys: []string{"a"}, Workflows: []*msg.Workflow{one}}, 5)
+	got := mergeParts(listPart{Keys: []string{"b"}, Workflows: []*msg.Workflow{two}}, listPart{Keys: []string{"a"}, Workflows: []*msg.Workflow{one}}, 5)
 	if !slices.Equal(got.Keys, []string{"a", "b"}) || !slices.Equal(got.Workflows, []*msg.Workflow{one, two}) {
 		t.Errorf("got %v with %v, want a and b with their workflows", got.Keys, got.Workflows)
 	}

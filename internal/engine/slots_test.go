@@ -1,4 +1,4 @@
-package runs
+package engine
 
 import (
 	"testing"
@@ -7,42 +7,42 @@ import (
 )
 
 func TestNumberOfARunIsNeverZero(t *testing.T) {
-	table := Table[int]{generation: 1<<(64-slotBits) - 1}
-	if id := table.Add(7); table.Get(id) != 7 || table.Len() != 1 {
-		t.Errorf("got %d runs and run %d by number %d, want run 7", table.Len(), table.Get(id), id)
+	table := slotTable[int]{generation: 1<<(64-slotBits) - 1}
+	if id := table.add(7); table.get(id) != 7 || table.len() != 1 {
+		t.Errorf("got %d runs and run %d by number %d, want run 7", table.len(), table.get(id), id)
 	}
 }
 
-// TestTableGivesEachRunANewNumber compares a table with a map over random operations.
-func TestTableGivesEachRunANewNumber(t *testing.T) {
+// TestSlotTableGivesEachRunANewNumber compares a table with a map over random operations.
+func TestSlotTableGivesEachRunANewNumber(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		var table Table[*int]
+		var table slotTable[*int]
 		model, given := map[uint64]*int{}, []uint64{0, 1}
 		for n := range rapid.IntRange(0, 100).Draw(t, "operations") {
 			if rapid.Bool().Draw(t, "adds") {
-				id := table.Add(&n)
+				id := table.add(&n)
 				if model[id] != nil {
 					t.Fatalf("got number %d twice, want a new one", id)
 				}
 				model[id], given = &n, append(given, id)
 			} else {
 				id := rapid.SampledFrom(given).Draw(t, "takes")
-				if got, want := table.Get(id), model[id]; got != want {
+				if got, want := table.get(id), model[id]; got != want {
 					t.Fatalf("get %d: got %v, want %v", id, got, want)
 				}
-				if got, want := table.Remove(id), model[id]; got != want {
+				if got, want := table.remove(id), model[id]; got != want {
 					t.Fatalf("take %d: got %v, want %v", id, got, want)
 				}
 				delete(model, id)
 			}
-			for id, value := range table.All() {
+			for id, value := range table.all() {
 				if model[id] != value {
 					t.Fatalf("run %d: got %v, want %v", id, value, model[id])
 				}
 			}
 		}
-		if table.Len() != len(model) {
-			t.Fatalf("got %d runs, want %d", table.Len(), len(model))
+		if table.len() != len(model) {
+			t.Fatalf("got %d runs, want %d", table.len(), len(model))
 		}
 	})
 }

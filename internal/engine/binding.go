@@ -1,25 +1,24 @@
-// Package binding holds the names that a program binds. It refuses outcomes that use other
-// names, because this process could not execute them.
+package engine
+
+import "github.com/holdfast-io/holdfast/internal/msg"
+
+// bindingTable holds the names of bound kinds, handlers, events and activities. It refuses
+// outcomes that use other names, because this process could not execute them.
 //
 // Invariants:
 //
 //  1. A table never changes. A refused outcome is refused again until the program is
 //     restarted.
 //  2. The error names the missing binding and says how to add it.
-package binding
-
-import "github.com/holdfast-io/holdfast/internal/msg"
-
-// Table holds the names of bound kinds, handlers, events and activities.
-type Table struct {
+type bindingTable struct {
 	kinds      map[string]map[string]bool // handlers, by kind
 	events     map[string]bool
 	activities map[string]bool
 }
 
-// New returns a table. If activities is nil, the table accepts every activity.
-func New(kinds []msg.Kind, events []msg.Event, activities map[string]bool) *Table {
-	t := &Table{kinds: map[string]map[string]bool{}, events: map[string]bool{}, activities: activities}
+// newBindingTable returns a table. If activities is nil, the table accepts every activity.
+func newBindingTable(kinds []msg.Kind, events []msg.Event, activities map[string]bool) *bindingTable {
+	t := &bindingTable{kinds: map[string]map[string]bool{}, events: map[string]bool{}, activities: activities}
 	for k := range kinds {
 		handlers := map[string]bool{}
 		for _, h := range kinds[k].Handlers {
@@ -36,9 +35,9 @@ func New(kinds []msg.Kind, events []msg.Event, activities map[string]bool) *Tabl
 	return t
 }
 
-// Refuse returns an error if an outcome uses a kind, a handler, a workflow, an event or an
+// refuse returns an error if an outcome uses a kind, a handler, a workflow, an event or an
 // activity that is not bound.
-func (t *Table) Refuse(o *msg.Outcome) *msg.Error {
+func (t *bindingTable) refuse(o *msg.Outcome) *msg.Error {
 	for n := range o.Sends {
 		if err := t.checkTarget(&o.Sends[n]); err != nil {
 			return err
@@ -51,17 +50,17 @@ func (t *Table) Refuse(o *msg.Outcome) *msg.Error {
 	}
 	for n := range o.Tasks {
 		if name := o.Tasks[n].Activity; t.activities != nil && !t.activities[name] {
-			return Missing("activity " + name)
+			return missingBinding("activity " + name)
 		}
 	}
 	return nil
 }
 
-func (t *Table) checkTarget(out *msg.Outgoing) *msg.Error {
+func (t *bindingTable) checkTarget(out *msg.Outgoing) *msg.Error {
 	switch out.Kind {
 	case msg.MessageEventPrepare:
 		if !t.events[out.Handler] {
-			return Missing("event " + out.Handler)
+			return missingBinding("event " + out.Handler)
 		}
 		return nil
 	case msg.MessageCancel, msg.MessageDelete, msg.MessageExists: // they need no handler
@@ -71,25 +70,25 @@ func (t *Table) checkTarget(out *msg.Outgoing) *msg.Error {
 	case handlers[out.Handler]:
 		return nil
 	case out.Handler == msg.HandlerRun && handlers == nil:
-		return Missing("workflow " + out.Target.Kind)
+		return missingBinding("workflow " + out.Target.Kind)
 	case handlers == nil:
-		return Missing("kind " + out.Target.Kind)
+		return missingBinding("kind " + out.Target.Kind)
 	default:
-		return Missing("handler " + out.Handler + " of " + out.Target.Kind)
+		return missingBinding("handler " + out.Handler + " of " + out.Target.Kind)
 	}
 }
 
-// RefuseInput returns the reason why the program cannot handle a message. An earlier
+// refuseInput returns the reason why the program cannot handle a message. An earlier
 // version of the program has bound its handler.
-func (t *Table) RefuseInput(m *msg.Message) string {
+func (t *bindingTable) refuseInput(m *msg.Message) string {
 	if err := t.checkTarget(&msg.Outgoing{Target: m.Target, Handler: m.Handler}); err != nil {
 		return err.Message
 	}
 	return "handler " + m.Handler + " of " + m.Target.Kind + " no longer takes messages: bind the handler that did"
 }
 
-// Missing returns the error for a name that is not bound. The name begins with its sort,
+// missingBinding returns the error for a name that is not bound. The name begins with its sort,
 // as in "activity pay".
-func Missing(name string) *msg.Error {
+func missingBinding(name string) *msg.Error {
 	return msg.NotFound("%s is not bound: add its Handle to the app and restart the server", name)
 }
