@@ -51,26 +51,27 @@ func byValue[T any](decode func([]byte) (T, error)) func([]byte) (*T, error) {
 }
 
 // decodeWith returns the decoder of a noun that is stored only as a field of others.
-func decodeWith[T any](decode func(*T, *Decoder)) func([]byte) (*T, error) {
-	return func(b []byte) (*T, error) {
-		v, d := new(T), NewDecoder(reflect.TypeFor[T]().Name(), b)
-		decode(v, &d)
+func decodeWith[T any](decode func(*Decoder) T) func([]byte) (T, error) {
+	return func(b []byte) (T, error) {
+		d := NewDecoder("Owner", AppendBytesElement(nil, 1, b))
+		d.Next()
+		v := decode(&d)
 		return v, d.Err()
 	}
 }
 
 var nouns = []noun{
 	nounOf(AppendRecord, DecodeRecord),
-	nounOf(AppendMessage, decodeWith((*Message).decode)),
-	nounOf(AppendReminder, decodeWith((*Reminder).decode)),
-	nounOf(AppendAnswer, decodeWith((*Answer).decode)),
-	nounOf(AppendDeadLetter, decodeWith((*DeadLetter).decode)),
-	nounOf(AppendKindRule, decodeWith((*KindRule).decode)),
-	nounOf(AppendWorkflow, decodeWith((*Workflow).decode)),
+	nounOf(AppendMessage, decodeWith((*Decoder).Message)),
+	nounOf(AppendReminder, byValue(decodeWith((*Decoder).Reminder))),
+	nounOf(AppendAnswer, byValue(decodeWith((*Decoder).Answer))),
+	nounOf(AppendDeadLetter, byValue(decodeWith((*Decoder).DeadLetter))),
+	nounOf(AppendKindRule, byValue(decodeWith((*Decoder).KindRule))),
+	nounOf(AppendWorkflow, decodeWith((*Decoder).Workflow)),
 	nounOf(AppendEntry, byValue(DecodeEntry)),
-	nounOf(AppendTask, decodeWith((*Task).decode)),
-	nounOf(AppendPrepared, decodeWith((*Prepared).decode)),
-	nounOf(AppendLockHolder, decodeWith((*LockHolder).decode)),
+	nounOf(AppendTask, byValue(decodeWith((*Decoder).Task))),
+	nounOf(AppendPrepared, decodeWith((*Decoder).Prepared)),
+	nounOf(AppendLockHolder, byValue(decodeWith((*Decoder).LockHolder))),
 }
 
 // schemaNames are the fields whose name in the schema is not that in Go.
@@ -576,6 +577,20 @@ func TestAppendRecordDoesNotAllocate(t *testing.T) {
 		if got := testing.AllocsPerRun(100, func() { buffer = AppendRecord(buffer[:0], c.record) }); got != 0 {
 			t.Errorf("%s: got %v allocations, want none", c.name, got)
 		}
+	}
+}
+
+// TestNestedMessageIsDecodedWithoutAllocation fails if the compiler no longer inlines
+// Decoder.nested. The message has no string or list, which would need memory.
+func TestNestedMessageIsDecodedWithoutAllocation(t *testing.T) {
+	b := AppendRecord(nil, &Record{Answers: []Answer{{Status: StatusCompleted, SessionNumber: 7}}})
+	got := testing.AllocsPerRun(100, func() {
+		if d := NewDecoder("Record", b); !d.Next() || d.Answer().SessionNumber != 7 {
+			t.Fatalf("got no answer 7 from %x", b)
+		}
+	})
+	if got != 0 {
+		t.Errorf("got %v allocations, want none", got)
 	}
 }
 

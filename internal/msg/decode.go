@@ -102,201 +102,162 @@ func PartitionOfRecord(b []byte) (Partition, error) {
 // Message returns the current field as a message.
 func (d *Decoder) Message() *Message {
 	m := new(Message)
-	s := d.Sub("Message")
-	m.decode(&s)
-	d.Fail(s.Err())
-	return m
-}
-
-func (m *Message) decode(d *Decoder) {
-	for d.Next() {
-		switch d.Field() {
+	for s := range d.nested("Message") {
+		switch s.Field() {
 		case 1:
-			m.ID = d.MessageID()
+			m.ID = s.MessageID()
 		case 2:
-			m.Kind = MessageKind(d.Enum(uint8(MessageExists)))
+			m.Kind = MessageKind(s.Enum(uint8(MessageExists)))
 		case 3:
-			m.Sender = d.Ref()
+			m.Sender = s.Ref()
 		case 4:
-			m.Target = d.Ref()
+			m.Target = s.Ref()
 		case 5:
-			m.Handler = d.Text()
+			m.Handler = s.Text()
 		case 6:
-			m.Payload = d.Payload()
+			m.Payload = s.Payload()
 		case 7:
-			m.Headers = append(m.Headers, d.header())
+			m.Headers = append(m.Headers, s.header())
 		case 8:
-			m.Traceparent = d.Text()
+			m.Traceparent = s.Text()
 		case 9:
-			m.Deadline = d.Time()
+			m.Deadline = s.Time()
 		case 10:
-			m.NotBefore = d.Time()
+			m.NotBefore = s.Time()
 		case 11:
-			m.ReplyTo = d.ReplyTo()
+			m.ReplyTo = s.ReplyTo()
 		case 12:
-			m.Err = d.ErrorValue()
+			m.Err = s.ErrorValue()
 		case 13:
-			m.Identity = d.Identity()
+			m.Identity = s.Identity()
 		case 14:
-			m.Invocation = d.Fixed16()
+			m.Invocation = s.Fixed16()
 		case 15:
-			m.Reminder = d.Text()
+			m.Reminder = s.Text()
 		case 16:
-			m.OnConflict = ConflictPolicy(d.Enum(uint8(ConflictReplace)))
+			m.OnConflict = ConflictPolicy(s.Enum(uint8(ConflictReplace)))
+		case 17:
+			m.Hold = s.Holder()
+		case 18:
+			m.Chain = append(m.Chain, s.Holder())
+		case 19:
+			m.Keys = append(m.Keys, s.lockKey())
+		case 20:
+			m.Detour = s.Uint32()
+		case 21:
+			m.Sent = s.Bool()
+		case 22:
+			m.Cancelling = s.Bool()
+		case 23:
+			m.Hops = s.Uint32()
 		default:
-			m.decodeLocks(d)
+			s.Unknown()
 		}
 	}
-}
-
-// decodeLocks decodes the fields of a message that concern locks and events.
-func (m *Message) decodeLocks(d *Decoder) {
-	switch d.Field() {
-	case 17:
-		m.Hold = d.Holder()
-	case 18:
-		m.Chain = append(m.Chain, d.Holder())
-	case 19:
-		m.Keys = append(m.Keys, d.lockKey())
-	case 20:
-		m.Detour = d.Uint32()
-	case 21:
-		m.Sent = d.Bool()
-	case 22:
-		m.Cancelling = d.Bool()
-	case 23:
-		m.Hops = d.Uint32()
-	default:
-		d.Unknown()
-	}
+	return m
 }
 
 // Reminder returns the current field as a reminder.
 func (d *Decoder) Reminder() (r Reminder) {
-	s := d.Sub("Reminder")
-	r.decode(&s)
-	d.Fail(s.Err())
-	return r
-}
-
-func (r *Reminder) decode(d *Decoder) {
-	for d.Next() {
-		switch d.Field() {
+	for s := range d.nested("Reminder") {
+		switch s.Field() {
 		case 1:
-			r.Name = d.Text()
+			r.Name = s.Text()
 		case 2:
-			r.Handler = d.Text()
+			r.Handler = s.Text()
 		case 3:
-			r.Payload = d.Payload()
+			r.Payload = s.Payload()
 		case 4:
-			r.Due = d.Time()
+			r.Due = s.Time()
 		case 5:
-			r.Schedule.Every = time.Duration(d.Varint())
+			r.Schedule.Every = time.Duration(s.Varint())
 		case 6:
-			r.Schedule.Cron = d.Text()
+			r.Schedule.Cron = s.Text()
 		case 7:
-			r.Traceparent = d.Text()
+			r.Traceparent = s.Text()
 		default:
-			d.Unknown()
+			s.Unknown()
 		}
 	}
+	return r
 }
 
 // Answer returns the current field as an answer.
 func (d *Decoder) Answer() (a Answer) {
-	s := d.Sub("Answer")
-	a.decode(&s)
-	d.Fail(s.Err())
-	return a
-}
-
-func (a *Answer) decode(d *Decoder) {
-	for d.Next() {
-		switch d.Field() {
+	for s := range d.nested("Answer") {
+		switch s.Field() {
 		case 1:
-			a.Invocation = d.Fixed16()
+			a.Invocation = s.Fixed16()
 		case 2:
-			a.Status = Status(d.Enum(uint8(StatusFailed)))
+			a.Status = Status(s.Enum(uint8(StatusFailed)))
 		case 3:
-			a.Payload = d.Payload()
+			a.Payload = s.Payload()
 		case 4:
-			a.Err = d.ErrorValue()
+			a.Err = s.ErrorValue()
 		case 5:
-			a.Session = d.Fixed16()
+			a.Session = s.Fixed16()
 		case 6:
-			a.SessionNumber = d.Uvarint()
+			a.SessionNumber = s.Uvarint()
 		case 7:
-			a.Idempotency = d.Fixed16()
+			a.Idempotency = s.Fixed16()
 		case 8:
-			a.Body = d.Fixed16()
+			a.Body = s.Fixed16()
 		case 9:
-			a.Submitted = d.Bool()
+			a.Submitted = s.Bool()
 		case 10:
-			a.Target = d.Ref()
+			a.Target = s.Ref()
 		default:
-			d.Unknown()
+			s.Unknown()
 		}
 	}
+	return a
 }
 
 // DeadLetter returns the current field as a dead letter.
 func (d *Decoder) DeadLetter() (l DeadLetter) {
-	s := d.Sub("DeadLetter")
-	l.decode(&s)
-	d.Fail(s.Err())
-	return l
-}
-
-func (l *DeadLetter) decode(d *Decoder) {
-	for d.Next() {
-		switch d.Field() {
+	for s := range d.nested("DeadLetter") {
+		switch s.Field() {
 		case 1:
-			l.ID = d.Fixed16()
+			l.ID = s.Fixed16()
 		case 2:
-			l.Message = *d.Message()
+			l.Message = *s.Message()
 		case 3:
-			l.Reason = d.Text()
+			l.Reason = s.Text()
 		case 4:
-			l.Time = d.Time()
+			l.Time = s.Time()
 		case 5:
-			l.State = d.Payload()
+			l.State = s.Payload()
 		default:
-			d.Unknown()
+			s.Unknown()
 		}
 	}
+	return l
 }
 
 // KindRule returns the current field as an entry of the kind table.
 func (d *Decoder) KindRule() (k KindRule) {
-	s := d.Sub("KindRule")
-	k.decode(&s)
-	d.Fail(s.Err())
-	return k
-}
-
-func (k *KindRule) decode(d *Decoder) {
-	for d.Next() {
-		switch d.Field() {
+	for s := range d.nested("KindRule") {
+		switch s.Field() {
 		case 1:
-			k.Kind = d.Text()
+			k.Kind = s.Text()
 		case 2:
-			k.Affinity = d.Text()
+			k.Affinity = s.Text()
 		case 3:
-			k.HashKind = d.Uint32()
+			k.HashKind = s.Uint32()
 		case 4:
-			k.Partition = d.Uint32()
+			k.Partition = s.Uint32()
 		case 5:
-			k.Form = Form(d.Enum(uint8(FormMachine)))
+			k.Form = Form(s.Enum(uint8(FormMachine)))
 		default:
-			d.Unknown()
+			s.Unknown()
 		}
 	}
+	return k
 }
 
 // Change returns the current field as a change.
 func (d *Decoder) Change() (c Change) {
-	s := d.Sub("Change")
-	for s.Next() {
+	for s := range d.nested("Change") {
 		switch s.Field() {
 		case 1:
 			c.Kind = ChangeKind(s.Enum(uint8(ChangeCarry)))
@@ -320,14 +281,12 @@ func (d *Decoder) Change() (c Change) {
 			s.Unknown()
 		}
 	}
-	d.Fail(s.Err())
 	return c
 }
 
 // Ref returns the current field as a ref.
 func (d *Decoder) Ref() (r Ref) {
-	s := d.Sub("Ref")
-	for s.Next() {
+	for s := range d.nested("Ref") {
 		switch s.Field() {
 		case 1:
 			r.Namespace = s.Text()
@@ -339,14 +298,12 @@ func (d *Decoder) Ref() (r Ref) {
 			s.Unknown()
 		}
 	}
-	d.Fail(s.Err())
 	return r
 }
 
 // Payload returns the current field as a payload.
 func (d *Decoder) Payload() (p Payload) {
-	s := d.Sub("Payload")
-	for s.Next() {
+	for s := range d.nested("Payload") {
 		switch s.Field() {
 		case 1:
 			p.ContentType = s.Text()
@@ -356,15 +313,13 @@ func (d *Decoder) Payload() (p Payload) {
 			s.Unknown()
 		}
 	}
-	d.Fail(s.Err())
 	return p
 }
 
 // ErrorValue returns the current field as an error. (Err returns the decoder's own.)
 func (d *Decoder) ErrorValue() *Error {
 	e := new(Error)
-	s := d.Sub("Error")
-	for s.Next() {
+	for s := range d.nested("Error") {
 		switch s.Field() {
 		case 1:
 			e.Code = s.Text()
@@ -380,7 +335,6 @@ func (d *Decoder) ErrorValue() *Error {
 			s.Unknown()
 		}
 	}
-	d.Fail(s.Err())
 	return e
 }
 
@@ -389,8 +343,7 @@ func (d *Decoder) ErrorValue() *Error {
 func (d *Decoder) MessageIDs(list []MessageID) []MessageID {
 	var id MessageID
 	var steps []byte
-	s := d.Sub("MessageIDs")
-	for s.Next() {
+	for s := range d.nested("MessageIDs") {
 		switch s.Field() {
 		case 1:
 			id.Source = Partition(s.Uint16())
@@ -404,7 +357,6 @@ func (d *Decoder) MessageIDs(list []MessageID) []MessageID {
 			s.Unknown()
 		}
 	}
-	d.Fail(s.Err())
 	return d.stepMessageIDs(list, id, steps)
 }
 
@@ -428,8 +380,7 @@ func (d *Decoder) stepMessageIDs(list []MessageID, id MessageID, steps []byte) [
 
 // MessageID returns the current field as a message id.
 func (d *Decoder) MessageID() (id MessageID) {
-	s := d.Sub("MessageID")
-	for s.Next() {
+	for s := range d.nested("MessageID") {
 		switch s.Field() {
 		case 1:
 			id.Source = Partition(s.Uint16())
@@ -441,13 +392,11 @@ func (d *Decoder) MessageID() (id MessageID) {
 			s.Unknown()
 		}
 	}
-	d.Fail(s.Err())
 	return id
 }
 
 func (d *Decoder) attemptCount() (a AttemptCount) {
-	s := d.Sub("AttemptCount")
-	for s.Next() {
+	for s := range d.nested("AttemptCount") {
 		switch s.Field() {
 		case 1:
 			a.Input = s.Fixed16()
@@ -457,13 +406,11 @@ func (d *Decoder) attemptCount() (a AttemptCount) {
 			s.Unknown()
 		}
 	}
-	d.Fail(s.Err())
 	return a
 }
 
 func (d *Decoder) header() (h Header) {
-	s := d.Sub("Header")
-	for s.Next() {
+	for s := range d.nested("Header") {
 		switch s.Field() {
 		case 1:
 			h.Name = s.Text()
@@ -473,14 +420,12 @@ func (d *Decoder) header() (h Header) {
 			s.Unknown()
 		}
 	}
-	d.Fail(s.Err())
 	return h
 }
 
 // ReplyTo returns the current field as the receiver of a reply.
 func (d *Decoder) ReplyTo() (r ReplyTo) {
-	s := d.Sub("ReplyTo")
-	for s.Next() {
+	for s := range d.nested("ReplyTo") {
 		switch s.Field() {
 		case 1:
 			r.Origin = Partition(s.Uint16())
@@ -496,14 +441,12 @@ func (d *Decoder) ReplyTo() (r ReplyTo) {
 			s.Unknown()
 		}
 	}
-	d.Fail(s.Err())
 	return r
 }
 
 // Identity returns the current field as an identity.
 func (d *Decoder) Identity() (i Identity) {
-	s := d.Sub("Identity")
-	for s.Next() {
+	for s := range d.nested("Identity") {
 		switch s.Field() {
 		case 1:
 			i.IdempotencyKey = s.Text()
@@ -515,6 +458,5 @@ func (d *Decoder) Identity() (i Identity) {
 			s.Unknown()
 		}
 	}
-	d.Fail(s.Err())
 	return i
 }

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"iter"
 )
 
 // Errors of decoding. They are wrapped with the message, the field and the value;
@@ -182,6 +183,18 @@ func (d *Decoder) Fixed16() (v [16]byte) {
 // Sub returns a decoder of the current field, which is a sub-message. After its last
 // field, the caller passes its Err to Fail.
 func (d *Decoder) Sub(message string) Decoder { return NewDecoder(message, d.View()) }
+
+// nested yields a decoder at each field of the current field, which is a sub-message, and
+// makes its error that of d. The compiler inlines it, so that neither the decoder nor the
+// decoded value is allocated.
+func (d *Decoder) nested(message string) iter.Seq[*Decoder] {
+	return func(yield func(*Decoder) bool) {
+		s := d.Sub(message)
+		for s.Next() && yield(&s) {
+		}
+		d.Fail(s.Err())
+	}
+}
 
 // DecodePacked appends the numbers in the current field to list. The field may also
 // hold a single number that is not packed.

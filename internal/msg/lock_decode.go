@@ -5,59 +5,46 @@ package msg
 // Prepared returns the current field as the prepared changes of an event.
 func (d *Decoder) Prepared() *Prepared {
 	p := new(Prepared)
-	s := d.Sub("Prepared")
-	p.decode(&s)
-	d.Fail(s.Err())
-	return p
-}
-
-func (p *Prepared) decode(d *Decoder) {
-	for d.Next() {
-		switch d.Field() {
+	for s := range d.nested("Prepared") {
+		switch s.Field() {
 		case 1:
-			p.Event = d.Fixed16()
+			p.Event = s.Fixed16()
 		case 2:
-			p.Changes = append(p.Changes, d.Change())
+			p.Changes = append(p.Changes, s.Change())
 		case 3:
-			p.Sends = append(p.Sends, d.Message())
+			p.Sends = append(p.Sends, s.Message())
 		case 4:
-			p.Remind = append(p.Remind, d.Reminder())
+			p.Remind = append(p.Remind, s.Reminder())
 		case 5:
-			p.Forget = append(p.Forget, d.Text())
+			p.Forget = append(p.Forget, s.Text())
 		case 6:
-			p.Tasks = append(p.Tasks, d.Task())
+			p.Tasks = append(p.Tasks, s.Task())
 		default:
-			d.Unknown()
+			s.Unknown()
 		}
 	}
+	return p
 }
 
 // LockHolder returns the current field as a holder of a lock.
 func (d *Decoder) LockHolder() (h LockHolder) {
-	s := d.Sub("LockHolder")
-	h.decode(&s)
-	d.Fail(s.Err())
+	for s := range d.nested("LockHolder") {
+		switch s.Field() {
+		case 1:
+			h.Holder = s.Holder()
+		case 2:
+			h.Shared = s.Bool()
+		case 3:
+			h.Since = s.Time()
+		default:
+			s.Unknown()
+		}
+	}
 	return h
 }
 
-func (h *LockHolder) decode(d *Decoder) {
-	for d.Next() {
-		switch d.Field() {
-		case 1:
-			h.Holder = d.Holder()
-		case 2:
-			h.Shared = d.Bool()
-		case 3:
-			h.Since = d.Time()
-		default:
-			d.Unknown()
-		}
-	}
-}
-
 func (d *Decoder) lockChange() (c LockChange) {
-	s := d.Sub("LockChange")
-	for s.Next() {
+	for s := range d.nested("LockChange") {
 		switch s.Field() {
 		case 1:
 			c.Holder = s.Holder()
@@ -69,14 +56,12 @@ func (d *Decoder) lockChange() (c LockChange) {
 			s.Unknown()
 		}
 	}
-	d.Fail(s.Err())
 	return c
 }
 
 // Holder returns the current field as a holder.
 func (d *Decoder) Holder() (h Holder) {
-	s := d.Sub("Holder")
-	for s.Next() {
+	for s := range d.nested("Holder") {
 		switch s.Field() {
 		case 1:
 			h.Workflow = s.Ref()
@@ -86,13 +71,11 @@ func (d *Decoder) Holder() (h Holder) {
 			s.Unknown()
 		}
 	}
-	d.Fail(s.Err())
 	return h
 }
 
 func (d *Decoder) lockKey() (k LockKey) {
-	s := d.Sub("LockKey")
-	for s.Next() {
+	for s := range d.nested("LockKey") {
 		switch s.Field() {
 		case 1:
 			k.Ref = s.Ref()
@@ -102,6 +85,5 @@ func (d *Decoder) lockKey() (k LockKey) {
 			s.Unknown()
 		}
 	}
-	d.Fail(s.Err())
 	return k
 }

@@ -14,8 +14,8 @@ func appendOriginField(b []byte, field FieldNumber, o *Origin) []byte {
 }
 
 func (d *Decoder) origin() *Origin {
-	s, o := d.Sub("Origin"), new(Origin)
-	for s.Next() {
+	o := new(Origin)
+	for s := range d.nested("Origin") {
 		switch s.Field() {
 		case 1:
 			o.Caller = s.Text()
@@ -27,7 +27,6 @@ func (d *Decoder) origin() *Origin {
 			s.Unknown()
 		}
 	}
-	d.Fail(s.Err())
 	return o
 }
 
@@ -40,8 +39,7 @@ func appendUndoElement(b []byte, field FieldNumber, u *Undo) []byte {
 }
 
 func (d *Decoder) undo() (u Undo) {
-	s := d.Sub("Undo")
-	for s.Next() {
+	for s := range d.nested("Undo") {
 		switch s.Field() {
 		case 1:
 			u.From = StepNumber(s.Uvarint())
@@ -53,7 +51,6 @@ func (d *Decoder) undo() (u Undo) {
 			s.Unknown()
 		}
 	}
-	d.Fail(s.Err())
 	return u
 }
 
@@ -74,8 +71,8 @@ func appendRestartField(b []byte, field FieldNumber, r *Restart) []byte {
 }
 
 func (d *Decoder) restart() *Restart {
-	s, r := d.Sub("Restart"), new(Restart)
-	for s.Next() {
+	r := new(Restart)
+	for s := range d.nested("Restart") {
 		switch s.Field() {
 		case 1:
 			r.Options = RestartOptions(s.Uint32())
@@ -89,7 +86,6 @@ func (d *Decoder) restart() *Restart {
 			s.Unknown()
 		}
 	}
-	d.Fail(s.Err())
 	return r
 }
 
@@ -101,8 +97,7 @@ func appendDropElement(b []byte, field FieldNumber, drop Drop) []byte {
 }
 
 func (d *Decoder) drop() (drop Drop) {
-	s := d.Sub("Drop")
-	for s.Next() {
+	for s := range d.nested("Drop") {
 		switch s.Field() {
 		case 1:
 			drop.Step = StepNumber(s.Uvarint())
@@ -112,7 +107,6 @@ func (d *Decoder) drop() (drop Drop) {
 			s.Unknown()
 		}
 	}
-	d.Fail(s.Err())
 	return drop
 }
 
@@ -133,8 +127,8 @@ func appendLineageField(b []byte, field FieldNumber, l *Lineage) []byte {
 }
 
 func (d *Decoder) lineage() *Lineage {
-	s, l := d.Sub("Lineage"), new(Lineage)
-	for s.Next() {
+	l := new(Lineage)
+	for s := range d.nested("Lineage") {
 		switch s.Field() {
 		case 1:
 			l.Earlier = s.Uint32()
@@ -156,13 +150,14 @@ func (d *Decoder) lineage() *Lineage {
 			s.Unknown()
 		}
 	}
-	d.Fail(s.Err())
 	return l
 }
 
 // DecodeWorkflow decodes the fields that AppendWorkflow appends.
 func DecodeWorkflow(b []byte) (*Workflow, error) {
 	w, d := new(Workflow), NewDecoder("Workflow", b)
-	w.decode(&d)
+	for d.Next() {
+		w.decodeField(&d)
+	}
 	return w, d.Err()
 }

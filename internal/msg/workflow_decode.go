@@ -7,51 +7,40 @@ import "time"
 // Workflow returns the current field as the state of a workflow.
 func (d *Decoder) Workflow() *Workflow {
 	w := new(Workflow)
-	s := d.Sub("Workflow")
-	w.decode(&s)
-	d.Fail(s.Err())
+	for s := range d.nested("Workflow") {
+		w.decodeField(s)
+	}
 	return w
 }
 
-func (w *Workflow) decode(d *Decoder) {
-	for d.Next() {
-		switch d.Field() {
-		case 1:
-			w.Run = Index(d.Uvarint())
-		case 2:
-			w.Status = WorkflowStatus(d.Enum(uint8(WorkflowTerminated)))
-		case 3:
-			w.Paused = d.Bool()
-		case 4:
-			w.Cancelling = d.Bool()
-		case 5:
-			w.Input = d.Fixed16()
-		case 6:
-			w.Begin = append(w.Begin, d.delivery())
-		case 7:
-			w.Callers = append(w.Callers, d.ReplyTo())
-		case 8:
-			w.Promises = DecodePacked(d, w.Promises)
-		case 9:
-			w.CodeVersion = d.Text()
-		case 10:
-			w.StartedAt = d.Time()
-		case 11:
-			w.EndedAt = d.Time()
-		case 12:
-			w.Output = d.Payload()
-		case 13:
-			w.Err = d.ErrorValue()
-		default:
-			w.decodeLocks(d)
-		}
-	}
-}
-
-// decodeLocks decodes the fields of a workflow from 14 on, most of which concern
-// locks.
-func (w *Workflow) decodeLocks(d *Decoder) {
+func (w *Workflow) decodeField(d *Decoder) {
 	switch d.Field() {
+	case 1:
+		w.Run = Index(d.Uvarint())
+	case 2:
+		w.Status = WorkflowStatus(d.Enum(uint8(WorkflowTerminated)))
+	case 3:
+		w.Paused = d.Bool()
+	case 4:
+		w.Cancelling = d.Bool()
+	case 5:
+		w.Input = d.Fixed16()
+	case 6:
+		w.Begin = append(w.Begin, d.delivery())
+	case 7:
+		w.Callers = append(w.Callers, d.ReplyTo())
+	case 8:
+		w.Promises = DecodePacked(d, w.Promises)
+	case 9:
+		w.CodeVersion = d.Text()
+	case 10:
+		w.StartedAt = d.Time()
+	case 11:
+		w.EndedAt = d.Time()
+	case 12:
+		w.Output = d.Payload()
+	case 13:
+		w.Err = d.ErrorValue()
 	case 14:
 		w.Locks = append(w.Locks, d.lockKey())
 	case 15:
@@ -131,8 +120,7 @@ func RunOf(entries [][]byte, present Index) Index {
 }
 
 func (d *Decoder) delivery() (v Delivery) {
-	s := d.Sub("Delivery")
-	for s.Next() {
+	for s := range d.nested("Delivery") {
 		switch s.Field() {
 		case 1:
 			v.Kind = DeliveryKind(s.Enum(uint8(DeliveryAccept)))
@@ -154,31 +142,28 @@ func (d *Decoder) delivery() (v Delivery) {
 			s.Unknown()
 		}
 	}
-	d.Fail(s.Err())
 	return v
 }
 
 func (d *Decoder) retries() *Retries {
-	s, v := d.Sub("Retries"), new(Retries)
-	for s.Next() {
+	v := new(Retries)
+	for s := range d.nested("Retries") {
 		switch s.Field() {
 		case 1:
 			v.Count = s.Uint32()
 		case 2:
-			v.FailedAt = DecodePacked(&s, v.FailedAt)
+			v.FailedAt = DecodePacked(s, v.FailedAt)
 		case 3:
 			v.Err = s.ErrorValue()
 		default:
 			s.Unknown()
 		}
 	}
-	d.Fail(s.Err())
 	return v
 }
 
 func (d *Decoder) step() (v Step) {
-	s := d.Sub("Step")
-	for s.Next() {
+	for s := range d.nested("Step") {
 		switch s.Field() {
 		case 1:
 			v.Kind = StepKind(s.Enum(uint8(StepFinish)))
@@ -204,74 +189,58 @@ func (d *Decoder) step() (v Step) {
 			s.Unknown()
 		}
 	}
-	d.Fail(s.Err())
 	return v
 }
 
 // Task returns the current field as a task.
 func (d *Decoder) Task() (t Task) {
-	s := d.Sub("Task")
-	t.decode(&s)
-	d.Fail(s.Err())
+	for s := range d.nested("Task") {
+		switch s.Field() {
+		case 1:
+			t.Run = Index(s.Uvarint())
+		case 2:
+			t.Step = StepNumber(s.Uvarint())
+		case 3:
+			t.Activity = s.Text()
+		case 4:
+			t.Input = s.Payload()
+		case 5:
+			t.Headers = append(t.Headers, s.header())
+		case 6:
+			t.Traceparent = s.Text()
+		case 7:
+			t.Timeout = time.Duration(s.Varint())
+		case 8:
+			t.Deadline = s.Time()
+		case 9:
+			t.Heartbeat = time.Duration(s.Varint())
+		case 10:
+			t.Retry = s.retry()
+		case 11:
+			t.Attempt = s.Uint32()
+		case 12:
+			t.Due = s.Time()
+		case 13:
+			t.Asked = s.Time()
+		case 14:
+			t.Detail = s.Payload()
+		case 15:
+			t.Err = s.ErrorValue()
+		case 16:
+			t.Silent = s.Bool()
+		case 17:
+			t.Handler = s.Text()
+		case 18:
+			t.FailedAt = DecodePacked(s, t.FailedAt)
+		default:
+			s.Unknown()
+		}
+	}
 	return t
 }
 
-func (t *Task) decode(d *Decoder) {
-	for d.Next() {
-		switch d.Field() {
-		case 1:
-			t.Run = Index(d.Uvarint())
-		case 2:
-			t.Step = StepNumber(d.Uvarint())
-		case 3:
-			t.Activity = d.Text()
-		case 4:
-			t.Input = d.Payload()
-		case 5:
-			t.Headers = append(t.Headers, d.header())
-		case 6:
-			t.Traceparent = d.Text()
-		case 7:
-			t.Timeout = time.Duration(d.Varint())
-		case 8:
-			t.Deadline = d.Time()
-		case 9:
-			t.Heartbeat = time.Duration(d.Varint())
-		case 10:
-			t.Retry = d.retry()
-		default:
-			t.decodeProgress(d)
-		}
-	}
-}
-
-// decodeProgress decodes the fields of a task that change with each attempt.
-func (t *Task) decodeProgress(d *Decoder) {
-	switch d.Field() {
-	case 11:
-		t.Attempt = d.Uint32()
-	case 12:
-		t.Due = d.Time()
-	case 13:
-		t.Asked = d.Time()
-	case 14:
-		t.Detail = d.Payload()
-	case 15:
-		t.Err = d.ErrorValue()
-	case 16:
-		t.Silent = d.Bool()
-	case 17:
-		t.Handler = d.Text()
-	case 18:
-		t.FailedAt = DecodePacked(d, t.FailedAt)
-	default:
-		d.Unknown()
-	}
-}
-
 func (d *Decoder) retry() (r Retry) {
-	s := d.Sub("Retry")
-	for s.Next() {
+	for s := range d.nested("Retry") {
 		switch s.Field() {
 		case 1:
 			r.First = time.Duration(s.Varint())
@@ -287,13 +256,11 @@ func (d *Decoder) retry() (r Retry) {
 			s.Unknown()
 		}
 	}
-	d.Fail(s.Err())
 	return r
 }
 
 func (d *Decoder) taskName() (n TaskName) {
-	s := d.Sub("TaskName")
-	for s.Next() {
+	for s := range d.nested("TaskName") {
 		switch s.Field() {
 		case 1:
 			n.Run = Index(s.Uvarint())
@@ -303,6 +270,5 @@ func (d *Decoder) taskName() (n TaskName) {
 			s.Unknown()
 		}
 	}
-	d.Fail(s.Err())
 	return n
 }
