@@ -7,7 +7,6 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/engine"
 	"github.com/holdfast-io/holdfast/internal/program"
-	"github.com/holdfast-io/holdfast/internal/testkit/world/explore"
 	"github.com/holdfast-io/holdfast/internal/testkit/world/fault"
 )
 
@@ -57,7 +56,7 @@ type Config struct {
 	// violations.
 	Blind bool
 
-	script *explore.Script // picks the next event, for Explore; nil: the earliest is next
+	script *script // picks the next event, for Explore; nil: the earliest is next
 
 	Trace io.Writer // gets a line for each thing that happens; nil: no trace
 }

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/testkit/world/explore"
 )
 
 const (
@@ -18,46 +17,37 @@ const (
 	optionsMax = 4
 )
 
-// Explore runs a small world under all schedules within bounds; see explore.Search. Build must
-// return the same world for every call.
-func Explore(x explore.Bounds, c Config, build func(Config) *World) explore.Result {
-	return explore.Search(x, func(s *explore.Script) string {
-		c.script = s
-		return build(c).Run().Violation
-	})
-}
-
 // choose returns the number of the event that happens next, or -1 for a crash.
 func (w *World) choose() int {
-	return w.config.script.Choose(w.agenda.Choices(optionsMax, concurrent), w.Settled() && !w.calm, w.fingerprint)
+	return w.config.script.choose(w.agenda.choices(optionsMax, concurrent), w.Settled() && !w.calm, w.fingerprint)
 }
 
 // fingerprint returns a hash of the state that is likely to be equal for states with
 // the same future: of the log without its times, of the events that are planned, and
 // of the requests and inputs in progress.
 func (w *World) fingerprint() uint64 {
-	h := explore.Mix(uint64(w.watch.logs[0].stored), uint64(w.result.Starts))
+	h := mix(uint64(w.watch.logs[0].stored), uint64(w.result.Starts))
 	for _, records := range w.watch.hashes {
-		h = explore.Mix(h, records)
+		h = mix(h, records)
 	}
 	var pending uint64
-	for _, e := range w.agenda.All() {
-		if e.Owner == nil || e.Owner.lasts() {
-			pending += explore.Mix(uint64(reflect.ValueOf(e.Do).Pointer()), 1)
+	for _, e := range w.agenda.all() {
+		if e.owner == nil || e.owner.lasts() {
+			pending += mix(uint64(reflect.ValueOf(e.do).Pointer()), 1)
 		}
 	}
-	h = explore.Mix(h, pending)
+	h = mix(h, pending)
 	for _, c := range w.calls {
-		h = explore.Mix(h, explore.Mix(uint64(c.request.Operation), uint64(len(c.request.Payload.Body))))
+		h = mix(h, mix(uint64(c.request.Operation), uint64(len(c.request.Payload.Body))))
 	}
 	for g := range w.groups {
 		for i := range g.boxes {
 			for n := range g.boxes[i].inputs {
 				in := &g.boxes[i].inputs[n]
-				h = explore.Mix(h, uint64(in.Kind)<<16|uint64(in.Partition)<<8|uint64(in.Command.Kind))
+				h = mix(h, uint64(in.Kind)<<16|uint64(in.Partition)<<8|uint64(in.Command.Kind))
 			}
 		}
-		h = explore.Mix(h, uint64(g.executors.queue.Len())<<8|uint64(g.executors.running))
+		h = mix(h, uint64(g.executors.queue.Len())<<8|uint64(g.executors.running))
 	}
 	return h
 }

@@ -8,7 +8,6 @@ import (
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 	"github.com/holdfast-io/holdfast/internal/testkit/world"
-	"github.com/holdfast-io/holdfast/internal/testkit/world/explore"
 )
 
 // Goal: test a small system completely. Method: two clients, two partitions and one
@@ -47,7 +46,7 @@ func TestSmallSystemUnderEveryOrderAndEveryCrash(t *testing.T) {
 	if schedules < 0 {
 		schedules = fulltest.Count(200, 4000)
 	}
-	seen := world.Explore(explore.Bounds{Deviations: *deviationsFlag, Crashes: *crashesFlag, Schedules: schedules}, smallConfig(), smallWorld)
+	seen := world.Explore(world.Bounds{Deviations: *deviationsFlag, Crashes: *crashesFlag, Schedules: schedules}, smallConfig(), smallWorld)
 	fmt.Printf("explored: %d schedules, %d states, complete=%v\n", seen.Schedules, seen.States, seen.Complete)
 	if seen.Violation != "" {
 		t.Fatalf("choices %v: %s", seen.Choices, seen.Violation)
@@ -58,7 +57,7 @@ func TestSmallSystemUnderEveryOrderAndEveryCrash(t *testing.T) {
 }
 
 func TestExplorationIsDeterministic(t *testing.T) {
-	x := explore.Bounds{Deviations: 1, Crashes: 1, Schedules: fulltest.Count(20, 300)}
+	x := world.Bounds{Deviations: 1, Crashes: 1, Schedules: fulltest.Count(20, 300)}
 	first, second := world.Explore(x, smallConfig(), smallWorld), world.Explore(x, smallConfig(), smallWorld)
 	if first.States != second.States || first.Schedules != second.Schedules {
 		t.Errorf("got %+v and then %+v", first, second)
@@ -66,7 +65,7 @@ func TestExplorationIsDeterministic(t *testing.T) {
 }
 
 func TestWithoutDeviationsAndCrashesThereIsOneSchedule(t *testing.T) {
-	seen := world.Explore(explore.Bounds{}, smallConfig(), smallWorld)
+	seen := world.Explore(world.Bounds{}, smallConfig(), smallWorld)
 	if seen.Schedules != 1 || !seen.Complete || seen.Violation != "" {
 		t.Errorf("got %+v", seen)
 	}

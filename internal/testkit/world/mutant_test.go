@@ -12,7 +12,6 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/base/invariant"
 	"github.com/holdfast-io/holdfast/internal/testkit/world"
-	"github.com/holdfast-io/holdfast/internal/testkit/world/explore"
 	"github.com/holdfast-io/holdfast/internal/testkit/world/fault"
 )
 
@@ -159,7 +158,7 @@ func TestExplorationFindsPlantedBugs(t *testing.T) {
 		invariant.Plant(m)
 		c := smallConfig()
 		c.Blind = true
-		seen := world.Explore(explore.Bounds{Deviations: 1, Crashes: 1}, c, smallWorld)
+		seen := world.Explore(world.Bounds{Deviations: 1, Crashes: 1}, c, smallWorld)
 		if seen.Violation == "" {
 			t.Errorf("%v: not found in %d schedules", m, seen.Schedules)
 		}

@@ -7,7 +7,6 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/engine/partition"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/testkit/world/explore"
 	"github.com/holdfast-io/holdfast/internal/testkit/world/trace"
 )
 
@@ -112,7 +111,7 @@ func (o *watch) append(position msg.Position, encoded []byte) {
 	o.last[r.Partition] = recorded{r.Index, r.Time}
 	if hash := &o.hashes[r.Partition]; w.config.script != nil {
 		before := *hash
-		*hash = explore.Mix(before, hashOf(r))
+		*hash = mix(before, hashOf(r))
 		e.undo = append(e.undo, func() { *hash = before })
 	}
 	o.checkMessages(e)

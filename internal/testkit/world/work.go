@@ -6,7 +6,6 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/base/invariant"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/testkit/world/standstill"
 )
 
 const (
@@ -39,8 +38,8 @@ func (k *work) String() string {
 	return fmt.Sprintf("the check %q", k.check)
 }
 
-// Patience implements standstill.Work.
-func (k *work) Patience() time.Duration {
+// patience returns how long the work may block.
+func (k *work) patience() time.Duration {
 	if k.client != nil {
 		return blockedOutside
 	}
@@ -50,12 +49,7 @@ func (k *work) Patience() time.Duration {
 // guarded runs a world. If the world blocks, it returns a violation.
 func (w *World) guarded(run func() Result) Result {
 	var result Result
-	violation := standstill.Guard(func() { result = run() }, func() standstill.Work {
-		if k := w.working.Load(); k != nil {
-			return k
-		}
-		return nil
-	})
+	violation := runGuarded(func() { result = run() }, w.working.Load)
 	if violation == "" {
 		return result
 	}

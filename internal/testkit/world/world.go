@@ -10,7 +10,6 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/invariant"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
-	"github.com/holdfast-io/holdfast/internal/testkit/world/agenda"
 	"github.com/holdfast-io/holdfast/internal/testkit/world/datacenter"
 	"github.com/holdfast-io/holdfast/internal/testkit/world/fault"
 	"github.com/holdfast-io/holdfast/internal/testkit/world/trace"
@@ -23,7 +22,7 @@ const beginning = msg.Time(1_767_225_600 * 1_000_000_000)
 // it once.
 type World struct {
 	config   Config
-	agenda   agenda.Agenda[*life]
+	agenda   agenda
 	clock    time.Duration // since the beginning; never goes back
 	skew     time.Duration // of the clock of a node that is alone, or of the database
 	skewMax  time.Duration
@@ -257,33 +256,33 @@ func (w *World) step() {
 			return
 		}
 	}
-	e, ok := w.agenda.Take(at)
+	e, ok := w.agenda.take(at)
 	if !ok {
 		w.fail(ByLiveness, "no event is planned, but the world has not ended: %s", w.unfinished())
 	}
-	w.advance(e.At)
+	w.advance(e.at)
 	if w.result.Events > eventsMax {
 		w.fail(ByLiveness, "the world has not ended after %d events: %s", eventsMax, w.unfinished())
 	}
-	if e.Owner == nil {
-		e.Do()
+	if e.owner == nil {
+		e.do()
 		w.afterEvent()
 		return
 	}
-	if !e.Owner.lasts() {
+	if !e.owner.lasts() {
 		return
 	}
-	if w.clock < e.Owner.process.paused {
-		e.At = e.Owner.process.paused
-		w.agenda.Put(e)
+	if w.clock < e.owner.process.paused {
+		e.at = e.owner.process.paused
+		w.agenda.put(e)
 		return
 	}
-	if !e.Owner.uncounted {
-		if w.result.Events++; w.processFaults(e.Owner.process) {
+	if !e.owner.uncounted {
+		if w.result.Events++; w.processFaults(e.owner.process) {
 			return
 		}
 	}
-	e.Do()
+	e.do()
 	w.afterEvent()
 }
 
@@ -414,7 +413,7 @@ func (w *World) endFaults() {
 }
 
 // after plans an event. If l is not nil, the event is dropped when that life is over.
-func (w *World) after(d time.Duration, l *life, do func()) { w.agenda.Plan(w.clockAfter(d), l, do) }
+func (w *World) after(d time.Duration, l *life, do func()) { w.agenda.plan(w.clockAfter(d), l, do) }
 
 // clockMax bounds the world's clock: 230 years, which leaves the clocks of its machines room to
 // be ahead before msg.Never.

@@ -1,11 +1,6 @@
-// Package explore lists the schedules of a small simulated world.
-//
-// Invariants:
-//
-//  1. No schedule is run twice, and none exceeds the bounds.
-package explore
+package world
 
-// Bounds has the bounds of Search.
+// Bounds has the bounds of Explore.
 type Bounds struct {
 	// Deviations is how often, in one schedule, another event may happen than the
 	// next one.
@@ -17,8 +12,8 @@ type Bounds struct {
 	Schedules int
 }
 
-// Result is the result of Search.
-type Result struct {
+// Exploration is the result of Explore.
+type Exploration struct {
 	Schedules int    // that were run
 	States    int    // distinct states at which there was a choice
 	Complete  bool   // all schedules within the bounds were run
@@ -34,19 +29,19 @@ type choice struct {
 	state   uint64
 }
 
-// Script picks the next events, and notes the other options. It follows the prefix
+// script picks the next events, and notes the other options. It follows the prefix
 // first, and then always takes the earliest event.
-type Script struct {
+type script struct {
 	prefix  []int
 	choices []choice
 	crashes int // that the schedule may still have
 }
 
-// Search runs a small world under all schedules within bounds: every order of
+// Explore runs a small world under all schedules within bounds: every order of
 // concurrent events, and a crash at every moment. It continues once from each state
-// with the same number of deviations and crashes left. Run must run the same
-// world for every call, and returns its violation.
-func Search(x Bounds, run func(*Script) string) (seen Result) {
+// with the same number of deviations and crashes left. No schedule is run twice. Build
+// must return the same world for every call.
+func Explore(x Bounds, c Config, build func(Config) *World) (seen Exploration) {
 	states, tried := map[uint64]bool{}, map[uint64]bool{}
 	for todo := [][]int{nil}; len(todo) > 0; {
 		if x.Schedules > 0 && seen.Schedules == x.Schedules {
@@ -55,9 +50,10 @@ func Search(x Bounds, run func(*Script) string) (seen Result) {
 		}
 		prefix := todo[len(todo)-1]
 		todo = todo[:len(todo)-1]
-		s := &Script{prefix: prefix, crashes: x.Crashes}
+		s := &script{prefix: prefix, crashes: x.Crashes}
 		seen.Schedules++
-		if violation := run(s); violation != "" {
+		c.script = s
+		if violation := build(c).Run().Violation; violation != "" {
 			seen.States, seen.Violation, seen.Choices = len(states), violation, s.taken()
 			return seen
 		}
@@ -67,7 +63,7 @@ func Search(x Bounds, run func(*Script) string) (seen Result) {
 	return seen
 }
 
-func (s *Script) taken() (list []int) {
+func (s *script) taken() (list []int) {
 	for _, c := range s.choices {
 		list = append(list, c.taken)
 	}
@@ -76,12 +72,12 @@ func (s *Script) taken() (list []int) {
 
 // others returns prefixes of schedules that were not tried, from the choices after
 // the script's own prefix.
-func (s *Script) others(x Bounds, states, tried map[uint64]bool) (list [][]int) {
+func (s *script) others(x Bounds, states, tried map[uint64]bool) (list [][]int) {
 	deviations, crashes := x.Deviations, x.Crashes
 	for n := range s.choices {
 		c := &s.choices[n]
 		states[c.state] = true
-		if left := Mix(c.state, uint64(deviations)<<8|uint64(crashes)); n >= len(s.prefix) && !tried[left] {
+		if left := mix(c.state, uint64(deviations)<<8|uint64(crashes)); n >= len(s.prefix) && !tried[left] {
 			tried[left] = true
 			for option := range c.options {
 				crash := c.crash && option == c.options-1
@@ -100,9 +96,9 @@ func (s *Script) others(x Bounds, states, tried map[uint64]bool) (list [][]int) 
 	return list
 }
 
-// Choose returns which of some events happens next, or -1 for a crash. State returns a hash of
+// choose returns which of some events happens next, or -1 for a crash. State returns a hash of
 // the world.
-func (s *Script) Choose(events int, mayCrash bool, state func() uint64) int {
+func (s *script) choose(events int, mayCrash bool, state func() uint64) int {
 	c := choice{options: events}
 	if c.crash = s.crashes > 0 && mayCrash; c.crash {
 		c.options++
@@ -122,8 +118,8 @@ func (s *Script) Choose(events int, mayCrash bool, state func() uint64) int {
 	return c.taken
 }
 
-// Mix returns a hash of two numbers.
-func Mix(a, b uint64) uint64 {
+// mix returns a hash of two numbers.
+func mix(a, b uint64) uint64 {
 	a ^= b + 0x9e3779b97f4a7c15 + a<<6 + a>>2
 	a ^= a >> 30
 	a *= 0xbf58476d1ce4e5b9

@@ -1,4 +1,4 @@
-package agenda
+package world
 
 import (
 	"testing"
@@ -6,13 +6,13 @@ import (
 )
 
 func TestAgendaReturnsEventsInOrder(t *testing.T) {
-	var a Agenda[any]
+	var a agenda
 	var got []int
 	for n, at := range []time.Duration{5, 1, 3, 1, 9, 3, 1} {
-		a.Plan(at, nil, func() { got = append(got, n) })
+		a.plan(at, nil, func() { got = append(got, n) })
 	}
 	for e, ok := a.next(); ok; e, ok = a.next() {
-		e.Do()
+		e.do()
 	}
 	want := []int{1, 3, 6, 2, 5, 0, 4}
 	for n := range want {

@@ -1,11 +1,4 @@
-// Package standstill finds code that blocks in real time: on a channel, a lock or a
-// connection of its own. A simulated world runs one thing at a time, so while such code
-// blocks, nothing can wake it.
-//
-// Invariants:
-//
-//  1. Code that runs, however slowly, is not reported.
-package standstill
+package world
 
 import (
 	"fmt"
@@ -15,6 +8,10 @@ import (
 	"time"
 )
 
+// This file finds code that blocks in real time: on a channel, a lock or a connection of
+// its own. A world runs one thing at a time, so while such code blocks, nothing can wake
+// it. Code that runs, however slowly, is not reported.
+
 const (
 	// lookEvery is the time between two looks. Code counts as blocked after
 	// blockedLooks looks that find it blocked in the same place: on a busy machine,
@@ -23,15 +20,9 @@ const (
 	blockedLooks = 3
 )
 
-// Work is the code that a world runs at one moment. Values are comparable.
-type Work interface {
-	fmt.Stringer
-	Patience() time.Duration // how long it may block
-}
-
-// Guard runs a world on a goroutine of its own. If the world blocks, it returns a
+// runGuarded runs a world on a goroutine of its own. If the world blocks, it returns a
 // violation and leaves the goroutine behind. Working returns the current work, or nil.
-func Guard(run func(), working func() Work) (violation string) {
+func runGuarded(run func(), working func() *work) (violation string) {
 	ended, returned, id := make(chan struct{}), false, make(chan string, 1)
 	go func() {
 		defer close(ended)
@@ -59,9 +50,9 @@ func Guard(run func(), working func() Work) (violation string) {
 
 // guard watches whether the code in a world blocks.
 type guard struct {
-	working    func() Work
+	working    func() *work
 	goroutines []string // of the world and its caller, which make the coroutines
-	work       Work     // at the last look
+	work       *work    // at the last look
 	since      time.Time
 	place      string
 	looks      int // in a row that found the work blocked at the place
@@ -75,7 +66,7 @@ func (g *guard) look(now time.Time) string {
 		g.work, g.since, g.place, g.looks = current, now, "", 0
 		return ""
 	}
-	if now.Sub(g.since) < current.Patience() {
+	if now.Sub(g.since) < current.patience() {
 		return ""
 	}
 	state, place := blocked(stacks(), g.goroutines)
@@ -86,7 +77,7 @@ func (g *guard) look(now time.Time) string {
 		return ""
 	}
 	return fmt.Sprintf("%v blocks for %v of real time at %s (%s): a world runs one thing at a time, so nothing can wake it; "+
-		"wait with the context that it is given, or replace the activity with Fakes", current, current.Patience(), place, state)
+		"wait with the context that it is given, or replace the activity with Fakes", current, current.patience(), place, state)
 }
 
 // goroutineHeader is the first line of a goroutine in a dump of stacks.
