@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/login"
 	"github.com/holdfast-io/holdfast/internal/base/terminal"
 	"github.com/holdfast-io/holdfast/internal/base/textfile"
-	"github.com/holdfast-io/holdfast/internal/cli/backupcli"
+	"github.com/holdfast-io/holdfast/internal/store/backup"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -33,8 +33,10 @@ type Process struct {
 	Stdin     io.Reader
 	Stdout    io.Writer
 	Stderr    io.Writer
-	Options   []server.Option  // of a server in this process
-	S3        backupcli.OpenS3 // for backups; may be nil
+	Options   []server.Option // of a server in this process
+
+	// S3 returns the store at s3://BUCKET/PREFIX, for backups. It may be nil: this package links no client for S3.
+	S3 func(location string, getenv func(string) string) (backup.Store, error)
 }
 
 // Run runs the command line and returns the exit code. It adds extra commands to those
@@ -164,7 +166,8 @@ func (c *commands) addCommands(root *cobra.Command) {
 	add(groupEntities, "Entities of a server:", c.call(), c.send(), c.get(), c.details(), c.watch(client.Next, "an entity", "KIND", "KEY"), c.list(), c.delete(), c.reminders(), c.result())
 	add(groupWorkflow, "Workflows of a server:", c.workflow(), c.promise())
 	add(groupOperator, "Operating a server:", c.parked(), c.deadLetters(), c.locks(), c.cluster(), c.replicas(), c.whoami())
-	add(groupBackup, "A second copy:", c.backups().Backup(), local(c.backups().Restore()))
+	copies := &backups{commands: c}
+	add(groupBackup, "A second copy:", copies.backupCommand(), local(copies.restoreCommand()))
 	add(groupLocal, "This machine:", local(c.newProject()), local(WithoutTimeout(c.serve(), "it runs until a signal; see --shutdown-timeout")),
 		WithoutTimeout(c.cloudstate(), "it runs until a signal; see --command-timeout"),
 		local(WithoutTimeout(c.token(), "it only uses a file")), local(c.key()),
