@@ -20,7 +20,13 @@ type Link[T any] struct {
 func (l *Link[T]) Listed() bool { return l.listed }
 
 // List is a list of items, oldest first. The zero value is empty.
-type List[T any] struct{ first, last *Link[T] }
+type List[T any] struct {
+	first, last *Link[T]
+	length      int
+}
+
+// Len returns the number of items.
+func (l *List[T]) Len() int { return l.length }
 
 // Push adds an item at the end.
 func (l *List[T]) Push(link *Link[T], item T) {
@@ -31,6 +37,7 @@ func (l *List[T]) Push(link *Link[T], item T) {
 		l.last.newer = link
 	}
 	l.last = link
+	l.length++
 }
 
 // Remove removes an item, if it is in the list.
@@ -49,6 +56,7 @@ func (l *List[T]) Remove(link *Link[T]) {
 		link.newer.older = link.older
 	}
 	*link = Link[T]{}
+	l.length--
 }
 
 // First returns the oldest item, or the zero value.

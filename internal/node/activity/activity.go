@@ -102,7 +102,7 @@ func (p *Pool) queue(s *Scope, r *msg.TaskRun) {
 	a.beats.known = r.Task.Detail
 	p.attempts[r.ID()] = a
 	s.attempts++
-	l.waiting.push(a)
+	l.waiting.Push(&a.link, a)
 	p.listReady(l)
 }
 
@@ -126,7 +126,7 @@ func (p *Pool) interrupt(a *attempt) {
 	switch a.state {
 	case stateWaiting:
 		a.state = stateEnded
-		a.line.waiting.remove(a)
+		a.line.waiting.Remove(&a.link)
 		a.line.stats.Interrupted++
 	case stateRunning:
 		a.interrupted = true
@@ -157,8 +157,8 @@ func (p *Pool) Close(ctx context.Context) error {
 	p.mu.Lock()
 	p.closed = true
 	for _, l := range p.allLines() {
-		for a := l.waiting.first; a != nil; a = l.waiting.first {
-			l.waiting.remove(a)
+		for a := range l.waiting.All() {
+			l.waiting.Remove(&a.link)
 			p.forget(a)
 		}
 	}
@@ -202,7 +202,7 @@ func (p *Pool) abandonAll() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, l := range p.allLines() {
-		for a := l.running.first; a != nil; a = l.running.first {
+		for a := range l.running.All() {
 			p.leaveBehind(a)
 		}
 	}
@@ -214,9 +214,7 @@ func (p *Pool) started() (list []*attempt) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, l := range p.allLines() {
-		for a := l.running.first; a != nil; a = a.after {
-			list = append(list, a)
-		}
+		list = slices.AppendSeq(list, l.running.All())
 	}
 	for a := range p.left {
 		list = append(list, a)
@@ -266,7 +264,7 @@ func (p *Pool) Stats() Stats {
 	defer p.mu.Unlock()
 	s := Stats{Running: p.running, LeftBehind: len(p.left)}
 	for _, l := range p.allLines() {
-		l.stats.Queued, l.stats.Running = l.waiting.length, l.running.length
+		l.stats.Queued, l.stats.Running = l.waiting.Len(), l.running.Len()
 		s.Queued += l.stats.Queued
 		s.Activities = append(s.Activities, l.stats)
 	}

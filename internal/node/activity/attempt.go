@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/base/chain"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node/marks"
 )
@@ -39,16 +40,16 @@ type attempt struct {
 	run   *msg.TaskRun
 
 	// Under the pool's lock. But ctx and cancel do not change once the attempt runs.
-	before, after *attempt // in its list
-	state         state
-	ctx           context.Context
-	cancel        context.CancelFunc
-	began         time.Time
-	deadline      time.Time   // zero: none
-	timer         *time.Timer // calls look; nil: the attempt has no deadline and no heartbeat
-	lost          string      // why its context has ended; empty: it has not
-	leaveAt       time.Time   // when a lost attempt is left behind
-	interrupted   bool
+	link        chain.Link[*attempt] // in one list of its line at most
+	state       state
+	ctx         context.Context
+	cancel      context.CancelFunc
+	began       time.Time
+	deadline    time.Time   // zero: none
+	timer       *time.Timer // calls look; nil: the attempt has no deadline and no heartbeat
+	lost        string      // why its context has ended; empty: it has not
+	leaveAt     time.Time   // when a lost attempt is left behind
+	interrupted bool
 
 	sign atomic.Int64 // nanoseconds from when it began until its last heartbeat
 

@@ -1,53 +1,23 @@
 package activity
 
+import "github.com/holdfast-io/holdfast/internal/base/chain"
+
 // line holds the attempts of one activity, under the pool's lock.
 type line struct {
 	limit            int  // attempts at once; 0: none
 	remote           bool // attempts run in another process
-	waiting, running list
+	waiting, running chain.List[*attempt]
 	listed           bool // the line is in Pool.ready
 	stats            ActivityStats
 }
 
 // hasRoom reports whether another attempt may run.
-func (l *line) hasRoom() bool { return l.limit == 0 || l.running.length < l.limit }
-
-// list is a linked list of attempts. An attempt is in at most one list.
-type list struct {
-	first, last *attempt
-	length      int
-}
-
-func (l *list) push(a *attempt) {
-	a.before = l.last
-	if l.last == nil {
-		l.first = a
-	} else {
-		l.last.after = a
-	}
-	l.last = a
-	l.length++
-}
-
-func (l *list) remove(a *attempt) {
-	if a.before == nil {
-		l.first = a.after
-	} else {
-		a.before.after = a.after
-	}
-	if a.after == nil {
-		l.last = a.before
-	} else {
-		a.after.before = a.before
-	}
-	a.before, a.after = nil, nil
-	l.length--
-}
+func (l *line) hasRoom() bool { return l.limit == 0 || l.running.Len() < l.limit }
 
 // listReady adds a line to Pool.ready, if it belongs there. The caller holds the
 // lock.
 func (p *Pool) listReady(l *line) {
-	if !l.listed && l.waiting.length > 0 && l.hasRoom() {
+	if !l.listed && l.waiting.Len() > 0 && l.hasRoom() {
 		l.listed = true
 		p.ready = append(p.ready, l)
 	}
@@ -62,12 +32,12 @@ func (p *Pool) nextReady() *attempt {
 			p.ready = p.readyRoom[:0] // mostly, all attempts are of one activity
 		}
 		l.listed = false
-		a := l.waiting.first
+		a := l.waiting.First()
 		if a == nil {
 			continue // all were interrupted
 		}
-		l.waiting.remove(a)
-		l.running.push(a)
+		l.waiting.Remove(&a.link)
+		l.running.Push(&a.link, a)
 		p.countRunning(l, 1)
 		p.listReady(l)
 		return a
@@ -84,7 +54,7 @@ func (p *Pool) countRunning(l *line, by int) {
 
 // releaseRoom gives the room of an attempt to others. The caller holds the lock.
 func (p *Pool) releaseRoom(a *attempt) {
-	a.line.running.remove(a)
+	a.line.running.Remove(&a.link)
 	p.countRunning(a.line, -1)
 	p.listReady(a.line)
 	p.wake()

@@ -26,6 +26,9 @@ func TestListKeepsTheOrderOfItsItems(t *testing.T) {
 			if got := slices.Collect(list.All()); !slices.Equal(got, twin) || links[item].Listed() != slices.Contains(twin, item) {
 				t.Fatalf("got %v, want %v", got, twin)
 			}
+			if list.Len() != len(twin) {
+				t.Fatalf("Len = %d, want %d", list.Len(), len(twin))
+			}
 		}
 		if first := append(twin, 0)[0]; list.First() != first {
 			t.Fatalf("First = %d, want %d", list.First(), first)
