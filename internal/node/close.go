@@ -7,6 +7,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/base/retry"
 	"github.com/holdfast-io/holdfast/internal/engine/partition"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node/ingress"
@@ -125,10 +126,8 @@ func (g *group) waitForRest(ctx context.Context) {
 // waitUntil waits until a condition holds. It returns false if ctx ends before.
 func waitUntil(ctx context.Context, holds func() bool) bool {
 	for pause := pollFirst; !holds(); pause = min(2*pause, pollMax) {
-		select {
-		case <-ctx.Done():
+		if !retry.Sleep(ctx, pause) {
 			return false
-		case <-time.After(pause):
 		}
 	}
 	return true

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/base/retry"
 	"github.com/holdfast-io/holdfast/internal/msg/codec"
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
 )
@@ -91,10 +92,8 @@ func (c *Client) keep(ctx context.Context, l *link) {
 			warned = true
 			c.config.Logger.Warn("a server is out of reach: trying again", "server", l.address, "error", err)
 		}
-		select {
-		case <-ctx.Done():
+		if !retry.Sleep(ctx, pause) {
 			return
-		case <-time.After(pause):
 		}
 	}
 }

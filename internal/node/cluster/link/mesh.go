@@ -15,6 +15,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/base/authority"
+	"github.com/holdfast-io/holdfast/internal/base/retry"
 	"github.com/holdfast-io/holdfast/internal/node/cluster/wire"
 	"github.com/holdfast-io/holdfast/internal/node/session"
 )
@@ -150,8 +151,8 @@ const (
 
 // dial keeps a connection to a peer while it is listed.
 func (m *Mesh) dial(p *peer) {
-	pause, lost, warned := dialPause, time.Now(), false
-	for p.listed.Err() == nil {
+	lost, warned := time.Now(), false
+	for pause := dialPause; p.listed.Err() == nil; pause = min(2*pause, dialPauseMax) {
 		conn, err := m.connect(p)
 		if err == nil {
 			err = m.serve(p, conn)
@@ -161,11 +162,7 @@ func (m *Mesh) dial(p *peer) {
 			warned = true
 			m.config.Logger.Warn("node cannot be reached: check its address and the network", "node", p.node.ID.String(), "address", p.node.Address, "error", err)
 		}
-		select {
-		case <-p.listed.Done():
-		case <-time.After(pause):
-		}
-		pause = min(2*pause, dialPauseMax)
+		retry.Sleep(p.listed, pause)
 	}
 }
 
