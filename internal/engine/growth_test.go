@@ -166,7 +166,7 @@ func TestWorkGrowsWithTheNumberOfThings(t *testing.T) {
 	const n = 60
 	directory := t.TempDir()
 	program := filepath.Join(directory, "engine.test")
-	build := exec.Command("go", "test", "-c", "-covermode=count", "-coverpkg=./...,../fifo,../field,../msg", "-o", program, ".")
+	build := exec.Command("go", "test", "-c", "-covermode=count", "-coverpkg=./...,../base/fifo,../base/chain,../msg,../msg/placement", "-o", program, ".")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
