@@ -5,9 +5,8 @@ import (
 	"strconv"
 	"testing"
 
-	"pgregory.net/rapid"
-
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/testkit/seedtest"
 )
 
 // partOf returns the part of a sorted list behind a key: at most limit keys, of at most
@@ -29,17 +28,17 @@ func partOf(keys []string, after string, limit, scanned int) (p listPart) {
 
 // TestMergedPartsGiveEveryKeyOnce splits a list at random, and reads it part by part.
 func TestMergedPartsGiveEveryKeyOnce(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	seedtest.Check(t, func(t *seedtest.T) {
 		var all, one, two []string
-		for n := range rapid.IntRange(0, 30).Draw(t, "keys") {
+		for n := range seedtest.In(t, 0, 30) {
 			key := strconv.Itoa(100 + n)
-			if all = append(all, key); rapid.Bool().Draw(t, "in the first") {
+			if all = append(all, key); t.Bool() {
 				one = append(one, key)
 			} else {
 				two = append(two, key)
 			}
 		}
-		limit, scanned := rapid.IntRange(1, 10).Draw(t, "limit"), rapid.IntRange(1, 10).Draw(t, "scanned")
+		limit, scanned := seedtest.In(t, 1, 10), seedtest.In(t, 1, 10)
 		var got []string
 		for after, calls := "", 0; ; calls++ {
 			merged := mergeParts(partOf(one, after, limit, scanned), partOf(two, after, limit, scanned), limit)

@@ -3,7 +3,7 @@ package engine
 import (
 	"testing"
 
-	"pgregory.net/rapid"
+	"github.com/holdfast-io/holdfast/internal/testkit/seedtest"
 )
 
 func TestNumberOfARunIsNeverZero(t *testing.T) {
@@ -15,18 +15,18 @@ func TestNumberOfARunIsNeverZero(t *testing.T) {
 
 // TestSlotTableGivesEachRunANewNumber compares a table with a map over random operations.
 func TestSlotTableGivesEachRunANewNumber(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	seedtest.Check(t, func(t *seedtest.T) {
 		var table slotTable[*int]
 		model, given := map[uint64]*int{}, []uint64{0, 1}
-		for n := range rapid.IntRange(0, 100).Draw(t, "operations") {
-			if rapid.Bool().Draw(t, "adds") {
+		for n := range seedtest.In(t, 0, 100) {
+			if t.Bool() {
 				id := table.add(&n)
 				if model[id] != nil {
 					t.Fatalf("got number %d twice, want a new one", id)
 				}
 				model[id], given = &n, append(given, id)
 			} else {
-				id := rapid.SampledFrom(given).Draw(t, "takes")
+				id := seedtest.Of(t, given...)
 				if got, want := table.get(id), model[id]; got != want {
 					t.Fatalf("get %d: got %v, want %v", id, got, want)
 				}
