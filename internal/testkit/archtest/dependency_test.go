@@ -2,7 +2,9 @@ package archtest
 
 import (
 	"fmt"
+	"maps"
 	"os/exec"
+	"path"
 	"slices"
 	"strings"
 )
@@ -109,6 +111,11 @@ func dependencyRules() []rule {
 			"packages that only cmd/holdfast reaches",
 		check: checkReach,
 	}, {
+		name: "tests of the packages in a service need no more modules than the service",
+		reason: "go mod tidy in a user's project fetches the modules of the tests of each package that the project imports, " +
+			"directly or not; move the test to query or a package of internal/testkit, or use seedtest",
+		check: checkTestReach,
+	}, {
 		name: "only holdfast-vet is compiled with the analyzer",
 		reason: "an analyzer brings golang.org/x/tools and a type checker along; a service, the command line and what " +
 			"tests import must not get bigger because of it",
@@ -207,6 +214,48 @@ func checkReach(m *module) (found []violation) {
 		}
 	}
 	return found
+}
+
+func checkTestReach(m *module) (found []violation) {
+	_, of := packages(m.production())
+	allowed := []string{"go.uber.org/goleak"} // the tests of prometheus fetch it anyway
+	inService := map[string]bool{}
+	for _, row := range reach {
+		allowed = append(allowed, row.modules...)
+		walkImports(of, path.Join(modulePath, row.dir), inService)
+	}
+	for _, s := range m.sources {
+		if !s.test || !inService[path.Join(modulePath, s.dir)] {
+			continue
+		}
+		for _, spec := range s.file.Imports {
+			reached := map[string]bool{}
+			walkImports(of, importPath(spec), reached)
+			for _, imported := range slices.Sorted(maps.Keys(reached)) {
+				_, own := ours(imported)
+				if !own && !standard(imported) && !slices.ContainsFunc(allowed, func(a string) bool { return within(imported, a) }) {
+					found = append(found, violation{m.at(spec.Pos()), "makes users fetch " + imported})
+					break
+				}
+			}
+		}
+	}
+	return found
+}
+
+// walkImports adds a package to a set, with all that it imports through packages of this module.
+func walkImports(of map[string][]*source, imported string, set map[string]bool) {
+	if set[imported] {
+		return
+	}
+	set[imported] = true
+	if dir, own := ours(imported); own {
+		for _, s := range of[dir] {
+			for _, next := range s.imports() {
+				walkImports(of, next, set)
+			}
+		}
+	}
 }
 
 func checkAnalyzer(m *module) (found []violation) {

@@ -242,6 +242,16 @@ var planted = map[string][]plant{
 		{"a replacement", one("go.mod", "module x\nreplace a => ./b\n"), "replaces a module"},
 		{"modules of the budget", one("go.mod", "module x\n\ngo 1.26.0\n\nrequire (\n\tgithub.com/spf13/cobra v1.0.0\n\tgithub.com/beorn7/perks v1.0.1 // indirect\n)\n"), ""},
 	},
+	"tests of the packages in a service need no more modules than the service": {
+		{"a test below the server that reaches SQLite", map[string]string{
+			"server/x.go":            "package server\nimport _ \"" + modulePath + "/internal/api\"\n",
+			"internal/api/x_test.go": "package api_test\nimport _ \"" + modulePath + "/query\"\n",
+			"query/x.go":             "package query\nimport _ \"modernc.org/sqlite\"\n",
+		}, "makes users fetch modernc.org/sqlite"},
+		{"a test of the root with rapid", one("x_test.go", "package holdfast\nimport _ \"pgregory.net/rapid\"\n"), "makes users fetch pgregory.net/rapid"},
+		{"a test of the root with a module of the server", one("x_test.go", "package holdfast\nimport _ \"github.com/jackc/pgx/v5\"\n"), ""},
+		{"a test with rapid that no service reaches", one("internal/testkit/laws/x_test.go", "package laws\nimport _ \"pgregory.net/rapid\"\n"), ""},
+	},
 	"packages for service authors reach few modules": {
 		{"a root that reaches an ordered map", map[string]string{
 			"x.go":                 "package holdfast\nimport _ \"" + modulePath + "/internal/engine\"\n",
