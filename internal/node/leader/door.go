@@ -191,7 +191,7 @@ func (d *Door) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 // toLeader prepares a request for the proxy. The transport reads once more after the last byte of a
-// body. That read must not reach the server's body, which is closed when the response begins: its
+// body. The read must not reach the server's body, which is closed when the response begins: its
 // error would cut the response.
 func toLeader(r *httputil.ProxyRequest) {
 	r.Out.URL.Scheme, r.Out.URL.Host = "http", "leader"
