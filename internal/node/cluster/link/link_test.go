@@ -172,6 +172,8 @@ func TestMessagesForANodeThatDoesNotReadAreSentAgain(t *testing.T) {
 	two.SetNodes(nodes)
 	livetest.Eventually(t, "the link is up", one.saw("+"+two.node.ID.String()))
 	two.mu.Lock() // so it does not read
+	read := sync.OnceFunc(two.mu.Unlock)
+	defer read() // or Close would wait for ever after a failure
 	message := &wire.Frame{Kind: wire.KindDeliver, Message: &msg.Message{Payload: msg.Payload{Body: make([]byte, 1<<20)}}}
 	for p := one.all()[0]; !p.dropped; {
 		if !one.Send(two.node.ID, message) {
@@ -182,7 +184,7 @@ func TestMessagesForANodeThatDoesNotReadAreSentAgain(t *testing.T) {
 	if one.resend != 0 {
 		t.Error("messages are sent again before there is room")
 	}
-	two.mu.Unlock()
+	read()
 	livetest.Eventually(t, "the first node resends", func() bool { one.SetNodes(nodes); return one.resend > 0 })
 }
 
