@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/engine/archive"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
 
 // Goal: ended runs leave memory when the node holds too many, and every answer stays the same.
@@ -107,7 +108,8 @@ func TestRunsStayInMemoryIfTheArchiveHasNoRoom(t *testing.T) {
 
 // The store keeps nothing, so the heap grows only by the entries.
 func TestEntryOfAnArchivedRunNeedsAtMost300Bytes(t *testing.T) {
-	const runs, bytesMax = 100_000, 300
+	const bytesMax = 300
+	runs := uint64(fulltest.Count(25_000, 100_000))
 	table := archive.New(&nowhere{})
 	before := heapBytes()
 	for n := range runs {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
 
 // full returns a rig that holds durable state of every sort.
@@ -111,7 +112,7 @@ func TestLoadRefusesACheckpointOfAnotherPartition(t *testing.T) {
 		}
 	}
 	random := rand.New(rand.NewPCG(3, 4))
-	for range 3000 {
+	for range fulltest.Count(200, 3000) {
 		bad := slices.Clone(slice)
 		for range 1 + random.IntN(3) {
 			bad[random.IntN(len(bad))] ^= 1 << random.IntN(8)

@@ -127,7 +127,7 @@ func (f *flood) bookkeeping() (text string, total int) {
 // TestMillionMessagesLeaveConstantBookkeeping compares lists, tables, timers and the heap after a
 // tenth of the messages with those at the end.
 func TestMillionMessagesLeaveConstantBookkeeping(t *testing.T) {
-	messages := fulltest.Count(200_000, 1_000_000)
+	messages := fulltest.Count(50_000, 1_000_000)
 	f := newFlood(4, 400)
 	f.run(messages / 10)
 	_, early := f.bookkeeping()

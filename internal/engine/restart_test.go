@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
 
 // Goal: a restart loses nothing that it should keep, and the runs before it stay readable. Method:
@@ -73,7 +74,7 @@ func journalOfReply(reply msg.Reply) (entries []string) {
 // TestEarlierRunsAreTheHistoriesThatWereReplaced compares the kept runs with the histories that were
 // read before each restart, over random operations.
 func TestEarlierRunsAreTheHistoriesThatWereReplaced(t *testing.T) {
-	for seed := range uint64(10) {
+	for seed := range uint64(fulltest.Count(1, 10)) {
 		r, random := flowRig(t), rand.New(rand.NewPCG(seed, 0))
 		actions := []action{{Do: "call", Name: "x"}, {Do: "await"}, {Do: "call", Name: "x"}, {Do: "fail"}}
 		r.submitFlow("w", actions...)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/engine/archive"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
 
 // rig holds a few partitions that a test drives by hand. It carries out their effects in
@@ -267,10 +268,11 @@ func (a *caller) reply(t *testing.T) msg.Reply {
 func (a *caller) isWaiting() bool { return len(a.replies) == 0 }
 
 // crashAfterEachRecord runs a test once for each record that it writes, and crashes after that
-// record. The test must give the same result each time.
+// record. The test must give the same result each time. Only the full run tries all records: the
+// default run takes 1, 2, 4, 7, 11, 17 and so on.
 func crashAfterEachRecord(t *testing.T, newRig func(*testing.T) *rig, test func(t *testing.T, r *rig)) {
 	t.Helper()
-	for crash, crashed := 1, true; crashed && !t.Failed(); crash++ {
+	for crash, crashed := 1, true; crashed && !t.Failed(); crash += fulltest.Count(1+crash/2, 1) {
 		t.Run(fmt.Sprint("crash after record ", crash), func(t *testing.T) {
 			r := newRig(t)
 			r.crashAfter = crash

@@ -74,10 +74,13 @@ func TestViewThatCannotContinueFails(t *testing.T) {
 
 func TestSurveyFindsEachRunOnceAndLeavesItInTheArchive(t *testing.T) {
 	r := newFlowRig(t, Limits{WorkflowRetention: time.Hour})
+	r.unverified = true
 	const runs = 1200
 	for n := range runs {
 		r.startFlow(fmt.Sprint("w", n), action{Do: []string{"call", "fail", "await"}[n%3], Name: "x"})
 	}
+	r.unverified = false
+	r.drain()
 	archived, seen, slices := archiveOf(r).Len(), map[string]int{}, 0
 	for p := range r.partitions {
 		q := msg.Survey{Partition: msg.Partition(p), Subject: msg.SubjectRuns, Depth: msg.DepthAll, View: 1}

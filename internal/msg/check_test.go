@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 	"github.com/holdfast-io/holdfast/internal/testkit/seedtest"
 )
 
@@ -157,10 +158,10 @@ func TestPlacementNeverChanges(t *testing.T) {
 	}
 }
 
-// TestPlacementIsEven places 100,000 keys of several forms. The chi-square statistic must be
+// TestPlacementIsEven places many keys of several forms. The chi-square statistic must be
 // less than five standard deviations above its mean.
 func TestPlacementIsEven(t *testing.T) {
-	const keys = 100_000
+	keys := fulltest.Count(20_000, 100_000)
 	for shape, format := range map[string]string{
 		"counted": "%d", "padded": "user-%08d", "spread": "%x-customer", "long": "tenant/17/region/eu/user/%d/profile",
 	} {

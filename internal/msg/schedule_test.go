@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 	"github.com/holdfast-io/holdfast/internal/testkit/seedtest"
 )
 
@@ -233,7 +234,7 @@ func TestLastIsTheLatestTimeOfNext(t *testing.T) {
 		if s.Cron != "" {
 			due = s.Next(due, 0)
 		}
-		for _, later := range []time.Duration{0, 1, time.Second, time.Minute, 61 * time.Minute, 25 * time.Hour, 9*24*time.Hour + 1, 400 * 24 * time.Hour} {
+		for _, later := range []time.Duration{0, 1, time.Second, time.Minute, 61 * time.Minute, 25 * time.Hour, 9*24*time.Hour + 1, time.Duration(fulltest.Count(40, 400)) * 24 * time.Hour} {
 			now, want := due+Time(later), due
 			for next := s.Next(want, due); next > 0 && next <= now; next = s.Next(want, due) {
 				want = next

@@ -5,17 +5,20 @@ package partition
 // would not show why a rule is broken.
 
 import (
+	"cmp"
 	gocontext "context"
 	"flag"
 	"fmt"
 	"testing"
+
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
 
 func context() gocontext.Context { return gocontext.Background() }
 
 var (
 	worldSeed  = flag.Uint64("seed", 0, "run the world of this seed only")
-	worldCount = flag.Int("worlds", 60, "how many worlds to run")
+	worldCount = flag.Int("worlds", 0, "how many worlds to run; 0 is the default")
 )
 
 // shape returns numbers of partitions, loops and crashes that differ by seed.
@@ -24,7 +27,7 @@ func shape(seed uint64) (partitions, loops, crashes int) {
 }
 
 func TestWorldsKeepTheRules(t *testing.T) {
-	first, last := uint64(1), uint64(*worldCount)
+	first, last := uint64(1), uint64(cmp.Or(*worldCount, fulltest.Count(15, 60)))
 	if *worldSeed > 0 {
 		first, last = *worldSeed, *worldSeed
 	}
@@ -46,7 +49,7 @@ func TestWorldsKeepTheRules(t *testing.T) {
 	}
 	t.Logf("crashes %d, checkpoints %d, trims %d, failed slices %d, commands between loops %d, answers %d, activities begun %d, interrupted %d",
 		sum.crashes, sum.checkpoints, sum.trims, sum.failedSlices, sum.routed, sum.answers, sum.begun, sum.interrupted)
-	if *worldSeed == 0 && min(sum.crashes, sum.checkpoints, sum.trims, sum.failedSlices, sum.routed, sum.answers, sum.begun, sum.interrupted) < 50 {
+	if *worldSeed == 0 && min(sum.crashes, sum.checkpoints, sum.trims, sum.failedSlices, sum.routed, sum.answers, sum.begun, sum.interrupted) < fulltest.Count(5, 50) {
 		t.Error("one of these numbers is too small for a test")
 	}
 }

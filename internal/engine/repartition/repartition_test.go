@@ -63,7 +63,7 @@ func (r *rig) play(between func()) string {
 
 func TestResultsDoNotDependOnPlacingAnew(t *testing.T) {
 	want := newRig(t, 0, 4).play(func() {})
-	for seed := range uint64(fulltest.Count(100, 2000)) {
+	for seed := range uint64(fulltest.Count(25, 2000)) {
 		r := newRig(t, seed, 4)
 		got := r.play(func() {
 			r.affinity = []string{"", "", "desk"}[r.random.IntN(3)]
