@@ -3,6 +3,7 @@ package embedded
 import (
 	"cmp"
 	"flag"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -47,9 +48,19 @@ var (
 	firstSeed = flag.Uint64("seed", 0, "seed of the first random history")
 )
 
+// exhaustive matches the slowest cases. Random histories have the same faults in the default run.
+var exhaustive = regexp.MustCompile("^a (second crash|power cut that keeps|new directory may die|frame torn at every byte)")
+
 func TestConformance(t *testing.T) {
 	h := harness()
-	h.Seeds, h.FirstSeed = cmp.Or(*seeds, fulltest.Count(40, 150)), *firstSeed
-	h.DamageStride = int64(fulltest.Count(7, 1)) // 7 meets every bit of a byte
-	hosttest.Run(t, h)
+	h.Seeds, h.FirstSeed = cmp.Or(*seeds, fulltest.Count(10, 150)), *firstSeed
+	h.DamageStride = int64(fulltest.Count(23, 1)) // an odd stride meets every bit of a byte
+	for _, c := range hosttest.Cases() {
+		t.Run(c.Name, func(t *testing.T) {
+			if exhaustive.MatchString(c.Name) {
+				fulltest.Slow(t, "recovers a disk for each point of failure")
+			}
+			c.Run(t, h)
+		})
+	}
 }

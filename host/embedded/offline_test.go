@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/base/simdisk"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
 
 // simulatedConfig returns the configuration of a small host on a simulated disk, without
@@ -169,7 +170,7 @@ func TestVerifyReportsAllDamageThatAHostReports(t *testing.T) {
 	disk := simulatedDirectory(t, true)
 	refused, found := 0, 0
 	for _, file := range disk.Files() {
-		stride := int64(7)
+		stride := int64(fulltest.Count(101, 7))
 		if strings.HasSuffix(file.Name, spareSuffix) || strings.HasSuffix(file.Name, marksName) {
 			continue
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/base/simdisk"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
 
 // stalling blocks operations on names with a suffix until gate is closed.
@@ -224,7 +225,7 @@ func TestLargeFrameIsStoredWholeOrNotAtAll(t *testing.T) {
 	if done := disk.Operations() - before; done != 2 {
 		t.Fatalf("a large frame was %d operations before its sync, want 2 writes", done)
 	}
-	for seed := range uint64(20) {
+	for seed := range uint64(fulltest.Count(3, 20)) {
 		cut := disk.Clone()
 		cut.PowerCut(simdisk.KeepSome(seed))
 		if seed == 0 {

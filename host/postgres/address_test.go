@@ -11,6 +11,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
 
 func TestFormsOfAddressesNameTheirServers(t *testing.T) {
@@ -103,7 +105,7 @@ func TestWrongAddressIsRefusedByNameAndWithoutItsSecrets(t *testing.T) {
 func TestEachEscapedPasswordArrivesAndNoOtherOneIsShown(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	const letters = `:/?#@&=%+'\ ,1a`
-	for range 500 {
+	for range fulltest.Count(100, 500) {
 		var chosen []byte
 		for range 1 + random.IntN(4) {
 			chosen = append(chosen, letters[random.IntN(len(letters))])

@@ -53,7 +53,7 @@ func appendTogether(t *testing.T, all []*writer, beforeSending func()) (results 
 }
 
 func TestLogGroupsOfANodeShareACommit(t *testing.T) {
-	all := ownThree(t, newURL(t))
+	all := ownThree(t, newURLInEachRun(t))
 	if got := all[0].number(t, `SELECT count(DISTINCT xmin::text) FROM frame WHERE number = 2`); got != 1 {
 		t.Errorf("got %d transactions for three frames, want 1", got)
 	}
@@ -133,7 +133,7 @@ func TestClosedLogGroupDoesNotHarmTheOthersOfItsCommit(t *testing.T) {
 }
 
 func TestCommitThatHangsDoesNotStopTheNext(t *testing.T) {
-	w := own(t, newURL(t))
+	w := own(t, newURLInEachRun(t))
 	w.cluster.commits.sent = make(chan struct{})
 	appended := start(func() error { return w.append(1) })
 	livetest.Eventually(t, "the frame is stored", func() bool { return len(appended) > 0 })

@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/host/hosttest"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/database"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
 
 // server runs for all tests of the package; nil: PostgreSQL is missing.
@@ -35,8 +36,15 @@ func TestMain(m *testing.M) {
 
 var schemas atomic.Int64
 
-// newURL returns the address of a new cluster.
+// newURL returns the address of a new cluster. It skips the test in the default run.
 func newURL(tb testing.TB) string {
+	tb.Helper()
+	fulltest.Slow(tb, "creates a cluster in a real database")
+	return newURLInEachRun(tb)
+}
+
+// newURLInEachRun is newURL for the few tests that use the database in the default run.
+func newURLInEachRun(tb testing.TB) string {
 	tb.Helper()
 	if server == nil {
 		tb.Skip(database.ErrMissing)
@@ -51,6 +59,7 @@ type kept struct {
 }
 
 func TestConformance(t *testing.T) {
+	fulltest.Slow(t, "creates a cluster in a real database for each case")
 	hosttest.Run(t, hosttest.Harness{
 		Open: func(d *hosttest.Data) (host.Host, error) {
 			k, ok := d.Kept.(*kept)
@@ -73,6 +82,7 @@ func TestConformance(t *testing.T) {
 }
 
 func TestClusterConformance(t *testing.T) {
+	fulltest.Slow(t, "creates a cluster in a real database for each case")
 	hosttest.RunCluster(t, hosttest.ClusterHarness{
 		New: func(tb testing.TB) func(string) (host.Cluster, error) {
 			url := newURL(tb)

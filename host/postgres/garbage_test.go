@@ -16,7 +16,7 @@ import (
 // TestOldOwnerDeletesNoFrames lets an old owner trim, and waits until its garbage is old enough
 // to be deleted. The frames belong to the next owner.
 func TestOldOwnerDeletesNoFrames(t *testing.T) {
-	address := newURL(t)
+	address := newURLInEachRun(t)
 	var clock clock
 	old := join(t, address, clock.set)
 	if err := old.acquire(); err != nil {
@@ -127,7 +127,7 @@ func TestIdleOwnerDeletesTheGarbageOfEarlierOwnersButNotItsOwnWork(t *testing.T)
 }
 
 func TestFollowerLoadsAReplacedCheckpointUntilItIsDeleted(t *testing.T) {
-	address := newURL(t)
+	address := newURLInEachRun(t)
 	var clock clock
 	owner := own(t, address, clock.set)
 	must(t, owner.group().Publish(owner.checkpoint(t)))
@@ -145,7 +145,7 @@ func TestFollowerLoadsAReplacedCheckpointUntilItIsDeleted(t *testing.T) {
 }
 
 func TestCheckpointWithoutItsLastSliceIsNeitherLoadedNorPublished(t *testing.T) {
-	w := own(t, newURL(t))
+	w := own(t, newURLInEachRun(t))
 	first, second := w.checkpoint(t), w.checkpoint(t)
 	must(t, w.group().Publish(first))
 	w.run(t, `DELETE FROM slice WHERE n = 1`)

@@ -29,7 +29,7 @@ func TestBeatConnectsAgainBeforeItHasTheLock(t *testing.T) {
 }
 
 func TestNodeWithoutSessionIsNotConnected(t *testing.T) {
-	database := newURL(t)
+	database := newURLInEachRun(t)
 	p, address := newProxy(t, database)
 	a, b := join(t, database).cluster, join(t, address).cluster
 	beat(t, b)
@@ -43,7 +43,7 @@ func TestNodeWithoutSessionIsNotConnected(t *testing.T) {
 }
 
 func TestClosedLogGroupKeepsNoConnection(t *testing.T) {
-	w := join(t, newURL(t))
+	w := join(t, newURLInEachRun(t))
 	if err := w.acquire(); err != nil {
 		t.Fatal(err)
 	}

@@ -78,7 +78,7 @@ func runOrder(t *testing.T, steps []string) {
 }
 
 func TestAcquireSucceedsAfterALostAnswer(t *testing.T) {
-	p, address := newProxy(t, newURL(t))
+	p, address := newProxy(t, newURLInEachRun(t))
 	w := own(t, address) // the statement is prepared now
 	p.loseAnswer()
 	must(t, w.acquire())
@@ -87,7 +87,7 @@ func TestAcquireSucceedsAfterALostAnswer(t *testing.T) {
 }
 
 func TestAppendNoticesThatTheFrameBeforeItIsGone(t *testing.T) {
-	w := own(t, newURL(t))
+	w := own(t, newURLInEachRun(t))
 	must(t, w.append(1))
 	w.run(t, `DELETE FROM frame WHERE number = 2`)
 	if err := w.append(2); !errors.Is(err, host.ErrRewound) {

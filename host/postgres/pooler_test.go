@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/database"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
 
 // ignoring lets a login pass PgBouncer whose settings it drops.
@@ -171,6 +172,7 @@ func TestClusterThatAPoolerPutIntoAnotherSchemaIsNotLeftBehind(t *testing.T) {
 // TestAcknowledgedFramesOutliveACrashBehindPgBouncer ends a server that writes asynchronous
 // commits only after 10 s.
 func TestAcknowledgedFramesOutliveACrashBehindPgBouncer(t *testing.T) {
+	fulltest.Slow(t, "kills a real database")
 	t.Parallel()
 	lazy := database.ForTest(t, "synchronous_commit=off", "wal_writer_delay=10s")
 	w := own(t, lazy.PoolerForTest(t, ignoring))

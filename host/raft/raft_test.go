@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/host/embedded"
 	"github.com/holdfast-io/holdfast/host/hosttest"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 	"github.com/holdfast-io/holdfast/replica"
 	"github.com/holdfast-io/holdfast/replica/live"
 	"github.com/holdfast-io/holdfast/replica/raft"
@@ -24,11 +25,14 @@ import (
 // followers a little later than Publish returns, so the crash waits for them if there are any.
 // Marks stay on their machine, so the case for them only drops the Host.
 func TestConformance(t *testing.T) {
-	for _, c := range hosttest.Cases() {
+	for n, c := range hosttest.Cases() {
 		if c.Disk {
 			continue // they interrupt one simulated disk; package embedded runs them for the disks of a replica
 		}
 		t.Run(c.Name, func(t *testing.T) {
+			if n%4 != 1 {
+				fulltest.Slow(t, "starts three replicas with real directories for each case")
+			}
 			simulate(t, func(r *rig) {
 				r.start(1, 2, 3)
 				c.Run(r.T, hosttest.Harness{

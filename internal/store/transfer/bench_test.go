@@ -15,6 +15,7 @@ import (
 // BenchmarkRoundTrip measures how long the servers stay stopped for an import of 16 partitions
 // and for an export, with a database that syncs. CPU time is that of this process.
 func BenchmarkRoundTrip(b *testing.B) {
+	schemas := 0
 	db, err := database.New(b.Context())
 	if err != nil {
 		b.Skip(err)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -17,32 +16,14 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/database"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 	"github.com/holdfast-io/holdfast/internal/testkit/world"
 )
 
-// postgresServer runs for all tests of the package; nil: PostgreSQL is missing.
-var postgresServer *database.Server
-
-func TestMain(m *testing.M) {
-	var err error
-	if postgresServer, err = database.New(context.Background(), "fsync=off"); err == nil {
-		defer postgresServer.Remove()
-	} else if !errors.Is(err, database.ErrMissing) {
-		fmt.Fprintln(os.Stderr, err)
-		os.Exit(1)
-	}
-	m.Run()
-}
-
-var schemas int
-
-// newURL returns the address of an empty schema.
+// newURL returns the address of an empty database.
 func newURL(t *testing.T) string {
-	if postgresServer == nil {
-		t.Skip(database.ErrMissing)
-	}
-	schemas++
-	return fmt.Sprintf("%s?schema=s%d", postgresServer.URL(), schemas)
+	fulltest.Slow(t, "starts a real database")
+	return database.ForTest(t).URL()
 }
 
 func must(t testing.TB, err error) {

@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/host/embedded"
 	"github.com/holdfast-io/holdfast/host/postgres"
 	"github.com/holdfast-io/holdfast/internal/base/simdisk"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
 
 // Goal: an interrupted transfer never leaves two live sites or a live one with a part of the data,
@@ -54,7 +55,7 @@ var ends = map[string]func(*simdisk.Disk){"kill": (*simdisk.Disk).Crash, "power 
 func TestTransferSurvivesAnEndAtEachOperationOfTheDisk(t *testing.T) {
 	for name, end := range ends {
 		for _, export := range []bool{false, true} {
-			for n, done := 0, false; !done && !t.Failed(); n++ {
+			for n, done := 0, false; !done && !t.Failed(); n += fulltest.Count(1+n/2, 1) {
 				t.Run(fmt.Sprintf("%s, export %v, after %d", name, export, n), func(t *testing.T) { done = endOnDisk(t, export, n, end) })
 			}
 		}
