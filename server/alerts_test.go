@@ -20,6 +20,7 @@ import (
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/store/backup/feed"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
@@ -100,6 +101,7 @@ func TestEachAlertHasACaseAndARowInTheGuide(t *testing.T) {
 }
 
 func TestAlertsAndDashboardWorkInPrometheus(t *testing.T) {
+	fulltest.Slow(t, "starts three replicas and promtool")
 	t.Parallel()
 	if _, err := exec.LookPath("promtool"); err != nil {
 		t.Skip("promtool is not installed; Debian has it in the package prometheus")

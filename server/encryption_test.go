@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/database"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
 
 // keyFile returns a file with keys, or no name without ids. An id with a ! gets another secret.
@@ -85,6 +86,7 @@ func newSchema(t *testing.T, db *database.Server) (*database.Schema, Config) {
 }
 
 func TestEncryptedCluster(t *testing.T) {
+	fulltest.Slow(t, "starts a real database")
 	t.Parallel()
 	db := database.ForTest(t)
 	t.Run("refuses nodes without a key of its log", func(t *testing.T) {

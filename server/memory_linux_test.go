@@ -20,6 +20,7 @@ import (
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/child"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
@@ -202,6 +203,7 @@ func TestFullServerStartsAgainUnderTheSameLimit(t *testing.T) {
 	if dir := os.Getenv(limitedVariable); dir != "" {
 		os.Exit(exitCode(os.Stderr, "sheets", serveLimited(dir)))
 	}
+	fulltest.Slow(t, "fills the memory of a real process")
 	if info, ok := debug.ReadBuildInfo(); ok && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"}) {
 		t.Skip("the race detector takes several times the memory that Go's runtime counts")
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/node/shortage/shortagetest"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/database"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
@@ -129,6 +130,7 @@ func TestReplicasForwardTheRefusalOfTheirLeader(t *testing.T) {
 }
 
 func TestOwnerOfAPartitionDecidesWhetherMemoryIsShort(t *testing.T) {
+	fulltest.Slow(t, "starts a real database")
 	c := Config{Cluster: database.ForTest(t).URL(), Partitions: 2, Groups: 2}
 	short := startLimited(t, c)
 	c.MemoryBytesMax = MemoryOff

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/database"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
@@ -38,6 +39,7 @@ func (r *runningServer) expectReadyGauge(want string) {
 }
 
 func TestNodeWaitsForItsDatabaseAndBindsTheAdvertisedAddress(t *testing.T) {
+	fulltest.Slow(t, "starts a real database")
 	t.Parallel()
 	db, log := database.ForTest(t), &livetest.Buffer{}
 	db.Stop()

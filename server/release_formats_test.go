@@ -22,6 +22,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/store/backup"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/database"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
 
 // Goal: every version opens the data of every release whole. Method: each release writes the depot in
@@ -212,6 +213,7 @@ func writeSchema(t *testing.T, c Config) []byte {
 }
 
 func openSchema(t *testing.T, c Config, golden []byte) []Config {
+	fulltest.Slow(t, "starts a real database")
 	c.Cluster = database.ForTest(t).URL()
 	conn, err := pgx.Connect(t.Context(), c.Cluster)
 	if err != nil {

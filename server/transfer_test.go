@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/store/recovery/replay"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/database"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
 
 // Goal: a user moves to a cluster, with other partitions and another affinity, and back. Method:
@@ -83,6 +84,7 @@ func (a jarApp) refused(t *testing.T, config Config, want string) {
 }
 
 func TestDataMovesToAClusterAndBack(t *testing.T) {
+	fulltest.Slow(t, "starts a real database")
 	t.Parallel()
 	db := database.ForTest(t)
 	old, changed, results := newJarApp("shelf"), newJarApp("cellar"), map[string]int{}

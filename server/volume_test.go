@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/host/embedded"
 	"github.com/holdfast-io/holdfast/internal/base/simdisk"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 	"github.com/holdfast-io/holdfast/internal/testkit/world"
 )
 
@@ -30,6 +31,7 @@ func pageApp() *holdfast.App {
 // server must delete old segments in time: it may refuse a few updates while it writes a
 // checkpoint. The volume has 15 MB instead of 120 MB, and all sizes are an eighth of the defaults.
 func TestLogDoesNotFillASmallVolume(t *testing.T) {
+	fulltest.Slow(t, "writes 75 MB through HTTP")
 	t.Parallel()
 	disk := simdisk.NewDisk(1)
 	disk.SetCapacity(15_000_000)

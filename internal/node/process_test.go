@@ -21,6 +21,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/launcher"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
 
 // childVariable names the data directory to a process that serves a script on
@@ -251,6 +252,7 @@ func untilQuarantined(t *testing.T, dir string, q question) (p *process, a answe
 // TestInputThatEndsTheProcessIsQuarantined checks that the input is given up after its last
 // attempt, and that its entity and all others continue.
 func TestInputThatEndsTheProcessIsQuarantined(t *testing.T) {
+	fulltest.Slow(t, "starts a real process for each attempt")
 	t.Parallel()
 	for name, q := range map[string]question{
 		"in a session":     {Handler: "do", Key: "bomb", Order: order{Exit: true}, Session: 1, Number: 1},
@@ -308,6 +310,7 @@ var kills = flag.Int("kills", 5, "number of processes that TestCrashKilledProces
 // TestCrashKilledProcesses kills real processes while workers write, and then checks that each
 // word was written once.
 func TestCrashKilledProcesses(t *testing.T) {
+	fulltest.Slow(t, "kills real processes under load")
 	const workers, keys = 8, 20
 	dir := t.TempDir()
 	var current atomic.Pointer[process]

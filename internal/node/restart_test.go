@@ -20,6 +20,7 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node/ingress"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
 
 func TestStartAfterCloseReplaysNoRecords(t *testing.T) {
@@ -105,7 +106,8 @@ func TestCrashesLoseNoAcknowledgedWriteAndRepeatNone(t *testing.T) {
 }
 
 func crashes(t *testing.T, r *rig) {
-	const workers, each, keys, crashes = 8, 250, 20, 12
+	const workers, keys = 8, 20
+	each, crashes := fulltest.Count(100, 250), fulltest.Count(4, 12)
 	r.config.CheckpointBytes = 1      // as often as possible
 	pad := strings.Repeat("x", 8<<10) // so that the log grows fast enough for checkpoints
 	var door atomic.Pointer[ingress.Ingress]

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast"
+	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/host/embedded"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -72,7 +74,12 @@ func onBoth(t *testing.T, test func(t *testing.T, c *holdfast.ClientContext)) {
 func serveOnBoth(t *testing.T, app *holdfast.App, test func(t *testing.T, c *holdfast.ClientContext)) {
 	for _, kind := range []string{"in process", "http"} {
 		t.Run(kind, func(t *testing.T) {
-			s, err := server.New(server.Config{App: app, DataDir: t.TempDir(), Listen: "127.0.0.1:0", Logger: slog.New(slog.DiscardHandler)})
+			// A data directory with the default sizes would write 17 MiB at each start.
+			h, err := embedded.Open(embedded.Config{Dir: t.TempDir(), Identity: host.Identity{Partitions: server.PartitionsDefault}, FrameBytesMax: 1 << 20})
+			if err != nil {
+				t.Fatal(err)
+			}
+			s, err := server.New(server.Config{App: app, Host: h, Listen: "127.0.0.1:0", Logger: slog.New(slog.DiscardHandler)})
 			if err != nil {
 				t.Fatal(err)
 			}

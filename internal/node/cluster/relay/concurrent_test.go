@@ -257,7 +257,7 @@ func TestRequestsHaveOneEffectAndOneReplyWithManyGoroutines(t *testing.T) {
 	}
 	others.Go(c.disturb)
 	for n := range byte(8) {
-		callers.Go(func() { c.call(c.members[int(n)%len(c.members)], n+1, fulltest.Count(500, 10_000)) })
+		callers.Go(func() { c.call(c.members[int(n)%len(c.members)], n+1, fulltest.Count(200, 10_000)) })
 	}
 	callers.Wait()
 	c.checkEmpty()

@@ -271,6 +271,7 @@ func TestEncryptedReplicasStoreNoPlainTextAndServeTheConsole(t *testing.T) {
 
 // With -v, the test prints the pause of the callers for each kill.
 func TestKilledLeaderLosesAndRepeatsNothing(t *testing.T) {
+	fulltest.Slow(t, "kills real processes and waits for elections")
 	t.Parallel()
 	d := newDrill(t)
 	for id := 1; id <= 3; id++ {
