@@ -83,7 +83,7 @@ func pays(within time.Duration) func(w *holdfasttest.World) {
 
 func TestFakeReplacesAnActivity(t *testing.T) {
 	holdfasttest.Run(t, paying(time.Second), pays(time.Hour), holdfasttest.Fakes(charge.Handle(flaky)),
-		holdfasttest.AllFaults(), holdfasttest.CrashEverywhere())
+		holdfasttest.AllFaults(), thoroughly())
 }
 
 func TestInvalidFakesAreRefused(t *testing.T) {

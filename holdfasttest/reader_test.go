@@ -182,7 +182,7 @@ func TestRequestsOfAnActivityAreDoneOnceDespiteRetries(t *testing.T) {
 			})
 		}
 		w.Finally("each activity has counted once", func(s holdfasttest.State) bool { return totalOf(s, "one") == 3 })
-	}, holdfasttest.AllFaults(), holdfasttest.CrashEverywhere(), holdfasttest.Seeds(10))
+	}, holdfasttest.AllFaults(), holdfasttest.Seeds(10), thoroughly())
 }
 
 func TestATraceListsAttemptsWithTheirErrors(t *testing.T) {

@@ -19,6 +19,14 @@ import (
 
 var _ = fulltest.Spacious()
 
+// thoroughly is CrashEverywhere in the full run, and five seeds without it in the default run.
+func thoroughly() holdfasttest.Option {
+	if fulltest.On() {
+		return holdfasttest.CrashEverywhere()
+	}
+	return holdfasttest.Seeds(5)
+}
+
 // recorder is a testing.TB that records the failure of a test.
 type recorder struct {
 	testing.TB

@@ -56,7 +56,7 @@ func TestUpgradesAreDeployedDuringRuns(t *testing.T) {
 		}
 		return pause(ctx)
 	}))
-	if r := recorded(t, first, runsTwice, holdfasttest.AllFaults(), holdfasttest.CrashEverywhere(), holdfasttest.Upgrades(patched)); r.failure != "" {
+	if r := recorded(t, first, runsTwice, holdfasttest.AllFaults(), thoroughly(), holdfasttest.Upgrades(patched)); r.failure != "" {
 		t.Errorf("a version that fits: %s", r.failure)
 	}
 	r := recorded(t, first, runsTwice, holdfasttest.CrashEverywhere(), holdfasttest.Upgrades(version("2", twiceOf(none))))
