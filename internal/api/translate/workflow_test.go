@@ -146,7 +146,7 @@ func TestHistoriesShowOutcomesAtTheirSteps(t *testing.T) {
 		`{"number":4,"kind":"patch","name":"v2","outcome":{` + t1 + `,"result":true}},` +
 		`{"number":5,"kind":"timer","outcome":{` + t2 + `,"result":null}}]},` +
 		`{` + t2 + `,"deliveries":[{"kind":"outcome","step":3},{"kind":"outcome","step":5},{"kind":"outcome","step":5}],"steps":[]}]}`
-	if err != nil || string(got) != want {
+	if err != nil || got != want {
 		t.Errorf("got\n%s, %v, want\n%s", got, err, want)
 	}
 }
@@ -162,7 +162,7 @@ func TestHistoriesHaveAWordForEachKindOfStepAndDelivery(t *testing.T) {
 			break
 		}
 		got, err := answerTo(msg.OperationHistory, seven, &msg.Reply{Workflow: running(), State: journal(entry)})
-		if err != nil || strings.Contains(string(got), `"kind":""`) {
+		if err != nil || strings.Contains(got, `"kind":""`) {
 			t.Errorf("kind %d: got %s, %v", kind, got, err)
 		}
 		kinds++
@@ -183,7 +183,7 @@ func TestDamagedAndLargeHistoriesAreErrors(t *testing.T) {
 		t.Errorf("got %v, want payload_too_large", err)
 	}
 	got, err := answerTo(msg.OperationHistory, seven, &msg.Reply{Workflow: running()})
-	if err != nil || !strings.HasSuffix(string(got), `"entries":[]}`) {
+	if err != nil || !strings.HasSuffix(got, `"entries":[]}`) {
 		t.Errorf("a workflow without a journal: got %s, %v", got, err)
 	}
 }

@@ -17,10 +17,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 const partitionCount = 4
 
-var (
-	anID  = msg.NewInvocationID(3, 7<<16, 9)
-	alice = msg.Ref{Kind: "account", Key: "alice"}
-)
+var alice = msg.Ref{Kind: "account", Key: "alice"}
 
 // partitions replaces the partitions behind an Ingress. It records their commands and
 // replies as the test has chosen.
