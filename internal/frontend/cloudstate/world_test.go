@@ -336,7 +336,7 @@ func simulate(c world.Config, planted bug, seen map[string]int) world.Result {
 
 func TestWorlds(t *testing.T) {
 	seen := map[string]int{}
-	for seed := range uint64(cmp.Or(*seeds, fulltest.Count(5, 80))) {
+	for seed := range uint64(cmp.Or(*seeds, fulltest.Count(16, 80))) {
 		c := world.Config{Seed: seed, Rates: fault.All()}
 		if seed%8 == 7 {
 			c.Nodes = 3
