@@ -7,6 +7,7 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/base/simdisk"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
 
 // The process dies at each operation of an Append that spans segments and epochs. The power is cut
@@ -17,7 +18,7 @@ func TestCopyKeepsItsFramesWhereverAppendIsInterrupted(t *testing.T) {
 		frames[i] = host.Frame{Epoch: msg.Epoch(70 + i/30), Number: msg.FrameNumber(100 + i), Previous: previous, Payload: make([]byte, 1500)}
 		previous = frames[i].Hash()
 	}
-	for seed := range uint64(160) {
+	for seed := uint64(0); seed < 160; seed += uint64(fulltest.Count(5, 1)) {
 		disk := simdisk.NewDisk(seed)
 		config := Config{
 			Dir: "/data", Identity: host.Identity{Partitions: 1}, FS: simulated{disk}, FrameBytesMax: 8 << 10, SegmentBytes: 32 << 10,

@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/channel"
 	"github.com/holdfast-io/holdfast/internal/engine/field"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
 
 // mutant is a bug, with the violation that the world has to report.
@@ -217,8 +218,11 @@ func onDelivery(kind msg.MessageKind, change func(*world, *Partition, *msg.Messa
 // the worlds of a few seeds.
 func TestPlantedBugsAreFound(t *testing.T) {
 	const seedsMax = 60
-	for _, m := range mutants {
+	for n, m := range mutants {
 		t.Run(m.name, func(t *testing.T) {
+			if n > 0 {
+				fulltest.Slow(t, "simulates worlds until one fails")
+			}
 			t.Parallel()
 			m.mutation.planted = true
 			stride := uint64(5) // worldOf has five sorts, and four numbers of partitions

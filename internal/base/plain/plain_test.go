@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
 
 type everything struct {
@@ -116,7 +118,7 @@ func TestDecodeEqualsEncodingJSON(t *testing.T) {
 	random := rand.New(rand.NewPCG(2, 2))
 	for _, kind := range plainTypes {
 		accepted, refused := 0, 0
-		for range 20_000 {
+		for range fulltest.Count(2_000, 20_000) {
 			text, err := json.Marshal(randomValue(random, kind))
 			if err != nil {
 				t.Fatal(err)
@@ -232,8 +234,8 @@ func TestCommonStringsAreDecoded(t *testing.T) {
 // TestValidEqualsEncodingJSON also counts the texts that are left to encoding/json.
 func TestValidEqualsEncodingJSON(t *testing.T) {
 	random := rand.New(rand.NewPCG(4, 4))
-	fast, valid := 0, 0
-	for range 30_000 {
+	fast, valid, texts := 0, 0, fulltest.Count(6_000, 30_000)
+	for range texts {
 		text := randomJSON(random, 5)
 		if random.IntN(3) == 0 {
 			text = spoil(random, text)
@@ -250,8 +252,8 @@ func TestValidEqualsEncodingJSON(t *testing.T) {
 			valid++
 		}
 	}
-	if fast != valid || valid < 15_000 {
-		t.Errorf("%d of %d valid texts were accepted without encoding/json, want all of at least 15,000", fast, valid)
+	if fast != valid || valid < texts/2 {
+		t.Errorf("%d of %d valid texts were accepted without encoding/json, want all of at least %d", fast, valid, texts/2)
 	}
 	for _, depth := range []int{depthMax - 1, depthMax, depthMax + 1, 10_000, 10_001} {
 		text := []byte(strings.Repeat("[", depth) + strings.Repeat("]", depth))

@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/internal/base/plain"
 	"github.com/holdfast-io/holdfast/internal/program/topic"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
 
 // Goal: an event is refused, or keeps its meaning. Method: events as their senders write them, and
@@ -217,6 +218,7 @@ func TestEventWithoutAValidKeyIsADeadLetter(t *testing.T) {
 }
 
 func TestEscapedTextsOfAReplayFitIntoRecords(t *testing.T) {
+	fulltest.Slow(t, "sends events of the largest size")
 	r := newRig(t)
 	for n := range 3 {
 		r.want("204", "POST topics/t", strings.Repeat("\x01", topic.BatchBytesMax/2), binary(fmt.Sprint(n))...)

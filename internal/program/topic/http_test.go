@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/internal/program/topic"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/server"
 )
@@ -118,6 +119,7 @@ func TestHandlerGetsEventsOfAllModes(t *testing.T) {
 }
 
 func TestReplayMayBeLargerThanARecord(t *testing.T) {
+	fulltest.Slow(t, "sends events of the largest size")
 	r := newRig(t)
 	for n := range 9 {
 		r.want("204", "POST topics/t", strings.Repeat("x", topic.BatchBytesMax), binary(fmt.Sprint(n))...)

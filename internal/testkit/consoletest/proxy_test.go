@@ -21,6 +21,7 @@ import (
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/api/access/accesstest"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -133,6 +134,7 @@ func startNginx(t *testing.T, address string) string {
 }
 
 func TestConsoleWorksBelowAPrefixOfNginx(t *testing.T) {
+	fulltest.Slow(t, "starts nginx")
 	t.Parallel()
 	provider := accesstest.NewProvider(t)
 	provider.Extra = inGroups(200)

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/internal/base/excerpt"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 	"github.com/holdfast-io/holdfast/query"
 	"github.com/holdfast-io/holdfast/server"
 )
@@ -63,6 +64,7 @@ func TestBodiesMayHaveAByteOrderMark(t *testing.T) {
 
 // The test takes the routes and their parameters from OpenAPI, and makes one part huge at a time.
 func TestErrorOfEachRouteIsShort(t *testing.T) {
+	fulltest.Slow(t, "sends a huge value in each part of each route")
 	s := serve(t, query.SQL(), func(c *server.Config) { c.VerboseErrors = new(true) })
 	type parameter struct{ Name, In string }
 	var api struct {

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
 
 // The test makes types and values from a seed, and sends each value through encoding/json.
@@ -149,8 +151,8 @@ func dump(v reflect.Value) string {
 }
 
 func TestAValueComesBackOrIsRefused(t *testing.T) {
-	count := map[bool]int{}
-	for seed := range uint64(4000) {
+	count, seeds := map[bool]int{}, fulltest.Count(800, 4000)
+	for seed := range uint64(seeds) {
 		s := generator{rand.New(rand.NewPCG(seed, 0))}.sampler(3)
 		for range 4 {
 			v, back := s.value(), reflect.New(s.of)
@@ -166,7 +168,7 @@ func TestAValueComesBackOrIsRefused(t *testing.T) {
 			}
 		}
 	}
-	if count[true] < 4000 || count[false] < 4000 {
-		t.Errorf("%d values came back and %d did not, want at least 4000 of each", count[true], count[false])
+	if count[true] < seeds || count[false] < seeds {
+		t.Errorf("%d values came back and %d did not, want at least %d of each", count[true], count[false], seeds)
 	}
 }

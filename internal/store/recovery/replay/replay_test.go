@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-io/holdfast/host/embedded"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/store/recovery/replay"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -183,6 +184,7 @@ func TestSeekFindsFramesAndTimes(t *testing.T) {
 // TestTrimmedLogBeginsAfterItsCheckpoints checks that positions before the end of the
 // checkpoints are refused.
 func TestTrimmedLogBeginsAfterItsCheckpoints(t *testing.T) {
+	fulltest.Slow(t, "syncs 6,000 updates to a real disk")
 	dir := filepath.Join(t.TempDir(), "data")
 	total := 0
 	for range 4 {
