@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"log/slog"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -256,8 +257,10 @@ func (r *rig) look(key string) (list []string) {
 // until waits until a condition holds.
 func (r *rig) until(what string, holds func() bool) {
 	r.t.Helper()
-	if !livetest.Wait(holds) {
-		r.t.Fatalf("timeout: want that %s\n%s", what, r.log)
+	for began := time.Now(); !holds(); runtime.Gosched() {
+		if time.Since(began) > patience {
+			r.t.Fatalf("waited %v until %s\n%s", patience, what, r.log)
+		}
 	}
 }
 
