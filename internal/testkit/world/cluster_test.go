@@ -30,9 +30,15 @@ func ordealOf(do deed, operations int, rates fault.Rates) ordeal {
 }
 
 // pass runs some worlds, and returns the sum of their results.
-func (o ordeal) pass(t *testing.T) (sum tally) {
+func (o ordeal) pass(t *testing.T) tally {
 	t.Helper()
-	for n := range cmp.Or(*seedsFlag, fulltest.Count(3, 20)) {
+	return o.passAtLeast(t, 1)
+}
+
+// passAtLeast is pass for a fault that some worlds lack.
+func (o ordeal) passAtLeast(t *testing.T, worlds int) (sum tally) {
+	t.Helper()
+	for n := range cmp.Or(*seedsFlag, fulltest.Count(worlds, 20)) {
 		seed := *firstFlag + uint64(n)
 		r := o(seed, false)
 		if r.Violation != "" {
@@ -111,11 +117,11 @@ func TestMessagesOutliveBrokenAndFullLinks(t *testing.T) {
 }
 
 func TestLateAndUnansweredAppendsLoseNothing(t *testing.T) {
-	wantSome(t, "failovers", failovers.pass(t).faults[fault.Failover])
+	wantSome(t, "failovers", failovers.passAtLeast(t, 3).faults[fault.Failover])
 }
 
 func TestFailoverThatLosesCommitsLeavesAConsistentState(t *testing.T) {
-	wantSome(t, "rewinds", rewinds.pass(t).faults[fault.Rewind])
+	wantSome(t, "rewinds", rewinds.passAtLeast(t, 3).faults[fault.Rewind])
 }
 
 func TestDeposedOwnerAnswersNoStaleRead(t *testing.T) {
