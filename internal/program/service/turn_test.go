@@ -160,9 +160,9 @@ func TestInputThatDoesNotDecodeIsRefused(t *testing.T) {
 		{"deposit", ``, "the body is empty"},
 		{"deposit", `null`, "the body is null"},
 		{"deposit", `{`, "expects int64"},
-		{"transfer", `{"To":5}`, "expects holdfast_test.move"},
-		{"transfer", `{"To":"bob"`, "expects holdfast_test.move"},
-		{"transfer", `[]`, "expects holdfast_test.move"},
+		{"transfer", `{"To":5}`, "expects service_test.move"},
+		{"transfer", `{"To":"bob"`, "expects service_test.move"},
+		{"transfer", `[]`, "expects service_test.move"},
 		{"balance", `5`, "expects nothing"},
 	} {
 		o := run(t, bankApp(), turnOf(c.handler, c.input, `{"Balance":10}`))

@@ -161,7 +161,7 @@ func TestStateTypes(t *testing.T) {
 	wants(t, stateApp[int]())
 	wants(t, stateApp[map[string]int]())
 	wants(t, stateApp[badState](),
-		"state holdfast_test.badState.secret: unexported fields are not stored; export it, or tag it",
+		"state service_test.badState.secret: unexported fields are not stored; export it, or tag it",
 		"badState.F: func() cannot be stored or sent; tag the field `holdfast:\"volatile\"` and rebuild it in Activate",
 		"badState.C: chan int cannot be stored",
 		"badState.Skip: `json:\"-\"` fields are not stored",
@@ -175,7 +175,7 @@ func TestStateTypes(t *testing.T) {
 		"badState.Deep[].Items: a Map or List must be a direct field of the state struct",
 		"badState.Entries[].lost: unexported",
 	)
-	wants(t, stateApp[*account](), "the state must not be a pointer; declare the entity with holdfast_test.account")
+	wants(t, stateApp[*account](), "the state must not be a pointer; declare the entity with service_test.account")
 	wants(t, stateApp[func()](), "func() cannot be stored or sent")
 	wants(t, stateApp[struct {
 		inner

@@ -110,7 +110,7 @@ func TestATurnThatWouldLoseDataFailsAndItsEntityStaysUsable(t *testing.T) {
 			t.Errorf("the next update: got %d, %v, want 1", count, err)
 		}
 		_, err = note.Call(c, "a", memo{})
-		wantLoss(t, err, "encode the output, a holdfast_test.memo: field secret ")
+		wantLoss(t, err, "encode the output, a service_test.memo: field secret ")
 		_, called := note.Call(c, "a", secretMemo)
 		_, submitted := note.Submit(c, "a", secretMemo)
 		for _, err := range []error{called, submitted, noted.Raise(c, secretMemo), holdfast.PromiseRef[memo]{ID: "p"}.Resolve(c, secretMemo)} {
@@ -127,7 +127,7 @@ func TestTypesThatCanLoseDataAreWarningsAndNoMistakes(t *testing.T) {
 	app := holdfast.NewApp("a", dossiers.Options(holdfast.EntityOptions[dossier]{}),
 		daily.Handle(func(*holdfast.WorkflowContext, memo) (billStatus, error) { return 0, nil }).Schedule("s", holdfast.Every(time.Hour), secretMemo))
 	wants(t, app)
-	want := []string{"state holdfast_test.dossier.Approved.By: ", "dossier.Status: ", "dossier.Stamps[].By: ", "input holdfast_test.memo.secret: ", `schedule "s" starts no run`}
+	want := []string{"state service_test.dossier.Approved.By: ", "dossier.Status: ", "dossier.Stamps[].By: ", "input service_test.memo.secret: ", `schedule "s" starts no run`}
 	if got := app.Warnings(); !slices.EqualFunc(got, want, strings.Contains) {
 		t.Errorf("got %q, want %q", got, want)
 	}
@@ -219,7 +219,7 @@ func TestAWorkflowRefusesTheSameValuesInEveryExecution(t *testing.T) {
 		e.Run()
 		e.Signal(i, "proceed", ``)
 		e.Run()
-		if i.Header.Err == nil || !strings.Contains(i.Header.Err.Message, "encode the output, a holdfast_test.memo: field secret ") {
+		if i.Header.Err == nil || !strings.Contains(i.Header.Err.Message, "encode the output, a service_test.memo: field secret ") {
 			t.Errorf("got %v, want the error of its result", i)
 		}
 		return i
