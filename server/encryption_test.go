@@ -191,6 +191,7 @@ func (r *runningServer) awaitAnswer(path, text string) int {
 }
 
 func TestReplicaWithoutTheKeyIsNotReadyAndDoesNotStartAgain(t *testing.T) {
+	fulltest.Slow(t, "waits for elections in real time")
 	t.Parallel()
 	c := replicaConfigs(t)
 	first, second := startWithKeys(t, c[0], "old"), startWithKeys(t, c[1], "old")

@@ -105,6 +105,7 @@ func TestShortageOfMemoryRefusesNewWorkUntilItEnds(t *testing.T) {
 }
 
 func TestReplicasForwardTheRefusalOfTheirLeader(t *testing.T) {
+	fulltest.Slow(t, "waits for elections in real time")
 	var listeners []net.Listener
 	var peers, addresses []string
 	for range 3 {
