@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/base/launcher"
-	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 // PoolerForTest starts a PgBouncer before the server that ends with a test, or skips the test if
@@ -49,7 +48,7 @@ func (s *Server) startPooler(t Test, program string, settings []string) (address
 			return "", err
 		}
 	}
-	var log livetest.Buffer
+	var log output
 	process, err := launcher.Start(launcher.Config{Command: []string{program, ini}, Stdout: &log, Stderr: &log, OwnGroup: true, Credential: s.credential})
 	if err != nil {
 		return "", err

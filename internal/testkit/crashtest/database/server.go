@@ -1,6 +1,7 @@
 package database
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -13,13 +14,13 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"sync"
 	"syscall"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/holdfast-io/holdfast/internal/base/launcher"
-	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 // Variable names the directory with the programs of PostgreSQL.
@@ -69,7 +70,25 @@ type Server struct {
 	settings   []string
 	credential *syscall.Credential // PostgreSQL refuses to run as root
 	process    *launcher.Process
-	output     livetest.Buffer
+	output     output
+}
+
+// output keeps what the server has written.
+type output struct {
+	mu   sync.Mutex
+	text bytes.Buffer
+}
+
+func (o *output) Write(p []byte) (int, error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.text.Write(p)
+}
+
+func (o *output) String() string {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.text.String()
 }
 
 // New creates an empty server in a new directory and starts it. Settings are lines of
