@@ -71,7 +71,7 @@ func (b *clusterBackend) open(ctx context.Context) (running, *storage, error) {
 }
 
 func (b *clusterBackend) configure(api *httpapi.Config) {
-	api.Backups = noBackups("a cluster has its data in PostgreSQL: back up the database (docs/guide/how-to/operating.md)")
+	api.Backups = noBackups("a cluster has its data in PostgreSQL: back up the database (docs/guide/how-to/operating-cluster.md)")
 	api.Cluster = func() (httpapi.Cluster, *msg.Error) {
 		if n := b.joined.Load(); n != nil {
 			return n, nil
