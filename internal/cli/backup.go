@@ -196,10 +196,11 @@ func (c *backups) list(verb, short string) *cobra.Command {
 		if verb == "verify" {
 			text += ", all intact"
 		}
+		lines := []string{text}
 		for _, p := range contents.Periods {
-			text += "\nrestores " + p.String()
+			lines = append(lines, "restores "+p.String())
 		}
-		return c.print(cmd, contents, "%s", text)
+		return c.print(cmd, contents, "%s", strings.Join(lines, "\n"))
 	}
 	return cmd
 }
@@ -217,7 +218,7 @@ func (c *backups) status() *cobra.Command {
 				return fmt.Errorf("the server's answer is not a list of targets: %.100q", body)
 			}
 			const row = "%-16s  %-14s  %s"
-			text := fmt.Sprintf(row, "TARGET", "BEHIND", "LOG KEPT")
+			lines := []string{fmt.Sprintf(row, "TARGET", "BEHIND", "LOG KEPT")}
 			for _, t := range all.Targets {
 				behind, kept := "incomplete", "no"
 				if !t.Until.IsZero() {
@@ -226,9 +227,9 @@ func (c *backups) status() *cobra.Command {
 				if t.Next > 0 {
 					kept = fmt.Sprint("from frame ", t.Next)
 				}
-				text += fmt.Sprintf("\n"+row, t.ID, behind, kept)
+				lines = append(lines, fmt.Sprintf(row, t.ID, behind, kept))
 			}
-			return c.print(cmd, all, "%s", text)
+			return c.print(cmd, all, "%s", strings.Join(lines, "\n"))
 		},
 	}
 }

@@ -261,7 +261,7 @@ func TestAlreadyExistsIsOneCaseOfConflict(t *testing.T) {
 	flow := holdfast.NewWorkflow[int, int]("flow")
 	app := holdfast.NewApp("test", flow.Handle(func(_ *holdfast.WorkflowContext, n int) (int, error) {
 		if n == 0 {
-			return 0, holdfast.ErrAlreadyExists // as in an old journal
+			return 0, holdfast.ErrAlreadyExists //nolint:staticcheck // as in an old journal
 		}
 		return n, nil
 	}))
@@ -277,7 +277,7 @@ func TestAlreadyExistsIsOneCaseOfConflict(t *testing.T) {
 			"another input":  {errorOf(flow.Call(c, "a", 2)), false},
 			"the old code":   {errorOf(flow.Call(c, "b", 0)), true},
 		} {
-			if !errors.Is(c.err, holdfast.ErrConflict) || errors.Is(c.err, holdfast.ErrAlreadyExists) != c.exists {
+			if !errors.Is(c.err, holdfast.ErrConflict) || errors.Is(c.err, holdfast.ErrAlreadyExists) != c.exists { //nolint:staticcheck // old programs use it
 				t.Errorf("%s: got %v, want ErrConflict, and ErrAlreadyExists: %v", name, c.err, c.exists)
 			}
 		}
