@@ -20,9 +20,13 @@ import (
 // not outlive its parent. Method: shell commands; for the last claim, the test binary
 // is a parent that the test kills.
 
+// lifetime is the number of seconds after which a child ends by itself. It must exceed the wait of
+// livetest.Eventually, or a child that nothing has killed would pass.
+const lifetime = "300"
+
 func TestMain(m *testing.M) {
 	if file := os.Getenv("LAUNCHER_TEST_PARENT"); file != "" {
-		p, err := Start(Config{Command: []string{"sleep", "60"}, Stdout: os.Stdout, Stderr: os.Stderr})
+		p, err := Start(Config{Command: []string{"sleep", lifetime}, Stdout: os.Stdout, Stderr: os.Stderr})
 		if err != nil {
 			os.Exit(1)
 		}
@@ -124,7 +128,7 @@ func TestProcessDiesWithAKilledParent(t *testing.T) {
 }
 
 // withChild starts a child that ignores SIGTERM, and writes its id to the file $0.
-const withChild = `trap '' TERM; sleep 60 & trap - TERM; echo $! >"$0"; wait`
+const withChild = `trap '' TERM; sleep ` + lifetime + ` & trap - TERM; echo $! >"$0"; wait`
 
 func childIn(t *testing.T, file string) (pid int) {
 	livetest.Eventually(t, "the file has a process id", func() bool {
