@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
 
 func (r *rig) survey(q msg.Survey) msg.Reply {
@@ -74,7 +75,7 @@ func TestViewThatCannotContinueFails(t *testing.T) {
 
 func TestSurveyFindsEachRunOnceAndLeavesItInTheArchive(t *testing.T) {
 	r := newFlowRig(t, Limits{WorkflowRetention: time.Hour})
-	r.unverified = true
+	r.unverified = !fulltest.On()
 	const runs = 1200
 	for n := range runs {
 		r.startFlow(fmt.Sprint("w", n), action{Do: []string{"call", "fail", "await"}[n%3], Name: "x"})
