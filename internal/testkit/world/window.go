@@ -15,7 +15,7 @@ func (s State) Conn() client.Conn {
 	return translate.NewConnWith(translate.ConnConfig{Door: window{s}, Now: s.world.Now})
 }
 
-// window is an translate.Door to a State.
+// window is a translate.Door to a State.
 type window struct{ State }
 
 var _ translate.Door = window{}
