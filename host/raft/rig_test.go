@@ -7,6 +7,8 @@ import (
 	"log/slog"
 	"net"
 	"path/filepath"
+	"runtime"
+	"runtime/debug"
 	"slices"
 	"sync"
 	"syscall"
@@ -44,6 +46,11 @@ func addressOf(id replica.ID) string { return fmt.Sprintf("127.0.0.1:%d", id) }
 
 // simulate runs a test with three replicas that are not started yet.
 func simulate(t *testing.T, test func(r *rig)) {
+	// In Go 1.26, all timers of a bubble share one context of the race detector. It crashes if two
+	// threads run expired timers at once, and replicas have many.
+	if info, ok := debug.ReadBuildInfo(); ok && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"}) {
+		defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	}
 	synctest.Test(t, func(t *testing.T) {
 		r := &rig{
 			T: t, dir: t.TempDir(), list: "127.0.0.1:1,127.0.0.1:2,127.0.0.1:3", replicas: map[replica.ID]*Replica{},
