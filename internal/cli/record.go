@@ -300,7 +300,7 @@ var messageKindNames = [...]string{
 	msg.MessageLockRelease: "lock_release", msg.MessageEventPrepare: "event_prepare", msg.MessageEventCommit: "event_commit",
 	msg.MessageEventAbort: "event_abort", msg.MessageEventAck: "event_ack", msg.MessageActivityTask: "activity_task",
 	msg.MessageActivityOutcome: "activity_outcome", msg.MessageSignal: "signal", msg.MessageTimer: "timer",
-	msg.MessageDelete: "delete", msg.MessageExists: "exists",
+	msg.MessageDelete: "delete", msg.MessageExists: "exists", msg.MessagePermit: "permit",
 }
 
 var changeKindNames = [...]string{

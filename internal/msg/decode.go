@@ -81,6 +81,10 @@ func (r *Record) decodeRareField(d *Decoder) {
 		r.Prepared = d.Prepared()
 	case 37:
 		r.Decided = d.Fixed16()
+	case 38:
+		r.Tickets = append(r.Tickets, d.Ticket())
+	case 39:
+		r.Released = append(r.Released, d.taskName())
 	default:
 		d.Unknown()
 	}
@@ -107,7 +111,7 @@ func (d *Decoder) Message() *Message {
 		case 1:
 			m.ID = s.MessageID()
 		case 2:
-			m.Kind = MessageKind(s.Enum(uint8(MessageExists)))
+			m.Kind = MessageKind(s.Enum(uint8(MessagePermit)))
 		case 3:
 			m.Sender = s.Ref()
 		case 4:

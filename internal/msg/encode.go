@@ -68,7 +68,14 @@ func appendRareFields(b []byte, r *Record) []byte {
 	if r.Prepared != nil {
 		b = AppendPreparedField(b, 36, r.Prepared)
 	}
-	return AppendFixed16Field(b, 37, r.Decided)
+	b = AppendFixed16Field(b, 37, r.Decided)
+	for i := range r.Tickets {
+		b = AppendTicketField(b, 38, &r.Tickets[i])
+	}
+	for i := range r.Released {
+		b = appendTaskNameElement(b, 39, &r.Released[i])
+	}
+	return b
 }
 
 // AppendMessage appends the fields of a message.

@@ -41,6 +41,7 @@ const (
 	CodeUnavailable       = "unavailable"
 	CodeUnhandled         = "unhandled" // a machine has no reaction to the message
 	CodeWouldDeadlock     = "would_deadlock"
+	CodeSuperseded        = "superseded" // newer work has taken its place in a queue with a debounce
 )
 
 // CodeAlreadyExists is a special case of CodeConflict. The system adds it to Error.Also; old
@@ -74,6 +75,7 @@ var traits = [...]trait{
 	{CodeNotFound, ClassNotFound, 404, false, false},
 	{CodeConflict, ClassConflict, 409, false, false},
 	{CodeWouldDeadlock, ClassConflict, 409, false, false},
+	{CodeSuperseded, ClassConflict, 409, false, false},
 	{CodeCancelled, ClassConflict, 409, false, true},
 	{CodeDenied, ClassDenied, 403, false, false},
 	{CodeUnauthenticated, ClassDenied, 401, false, false},

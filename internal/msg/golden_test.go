@@ -115,6 +115,12 @@ func goldenWorkflows(account Ref) []goldenRecord {
 		{"workflow-restarted-safely", goldenSafeRestart()},
 		{"workflow-unfinished", &Record{Kind: RecordStep, Index: 30, Instance: account, Workflow: &Workflow{Run: 19, Unfinished: true},
 			Changes: []Change{{Kind: ChangeAppend, Field: JournalField, Value: AppendEntry(nil, &Entry{Time: 30, Unfinished: true})}}}},
+		{"tickets", &Record{Kind: RecordStep, Index: 32, Instance: account, Workflow: &Workflow{Run: 19, Queued: true, Permits: "orders/"},
+			Tasks: []Task{{Run: 19, Step: 2, Claim: &Claim{Queue: "mail", Key: "acme", Priority: -1}}}, Released: []TicketName{{Run: 30, Step: 2}},
+			Tickets: []Ticket{{Name: TicketName{Run: 32, Step: 2}, Claim: Claim{Queue: "mail", Key: "acme", Priority: -1}, Task: TaskName{Run: 19, Step: 2},
+				Activity: "deliver", Attempt: 2, Granted: true, TellAfter: time.Second, Unconfirmed: true}},
+			Outbox: []*Message{{Kind: MessagePermit, Target: account, Handler: PermitRefuse, Payload: (&Note{Name: TicketName{Run: 32, Step: 2}, Key: "acme", Priority: -1,
+				Activity: "deliver", Affinity: "bank", Since: 5, Again: true, Confirm: true, Began: true, Ago: 6, TellAfter: 7, Err: &Error{Code: CodeSuperseded}}).Payload()}}}},
 		{"workflow-carried", &Record{Kind: RecordStep, Index: 31, Instance: account,
 			Changes: []Change{{Kind: ChangeCarry, Field: CarriedField, Key: "page", Offset: 200}}}},
 	}

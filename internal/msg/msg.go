@@ -233,6 +233,7 @@ type Reply struct {
 	Failing     []Failing // EffectReport
 	Pending     []Pending // OperationPending: the steps that Target knows, in order
 	Unheard     *Unheard  // EffectReport
+	Ticket      *Ticket   // OperationDescribe, OperationHistory: of a run that waits for a permit
 }
 
 // Unheard describes a failed input, or a part of one, whose error has no receiver.
@@ -318,6 +319,7 @@ const (
 	MessageTimer
 	MessageDelete // a call that deletes the entity
 	MessageExists // a call that reports whether the entity exists, as JSON
+	MessagePermit // from a queue: see Note
 )
 
 // MessageID identifies a message between two partitions. Number 0 means no message.
@@ -431,6 +433,8 @@ type Record struct {
 	Workflow    *Workflow    // new state of the instance, a workflow; nil means unchanged
 	Tasks       []Task       // new or retried tasks of the instance
 	TasksEnded  []TaskName   // of the instance
+	Tickets     []Ticket     // new or changed tickets of the instance
+	Released    []TicketName // tickets of the instance that have ended
 	Locks       []LockChange // to the instance
 	Prepared    *Prepared    // changes of an event to the instance, if the event is committed
 	Decided     InvocationID // the event that was committed or aborted at the instance
@@ -543,6 +547,7 @@ type Kind struct {
 	Initialised   bool          // HandlerCreate creates entities, in turns of ModeWorkflow
 	Retention     time.Duration // of runs that have ended; 0 means the default
 	Tombstones    bool          // the id of a run cannot be used again after its retention
+	Queued        bool          // runs need a permit
 	Prompt        bool          // turns are short and never block, so they run on the loop of the partition
 	Handlers      []Handler     // sorted by name
 }
@@ -698,6 +703,9 @@ type Outgoing struct {
 	Refs []Ref // entities of the event
 }
 
+// ReaderQueues is the format that has tickets, time zones, stored schedules and progress.
+const ReaderQueues = 2
+
 // Outcome is the result of a turn.
 type Outcome struct {
 	Run      uint64
@@ -718,6 +726,7 @@ type Outcome struct {
 	Exempt   bool         // keep it during a shortage of memory: it continues, stops or deletes accepted work
 	Tasks    []Task       // activities to run; the engine sets the fields that it knows
 	Stop     []StepNumber // activities to stop
+	Reader   uint8        // the oldest format whose programs understand what the turn stores; 0 means any
 
 	// Replies that are later than the turn of their input.
 	Later   bool // the input gets no reply now: the program stores its ReplyTo and replies in a later turn of any instance
@@ -741,6 +750,7 @@ type Outcome struct {
 	Unmarked      bool         // the journal has a step of a compensation without Step.Undo
 	Unfit         bool         // with Fault: the journal does not fit the code
 	Accept        *Delivery    // with Unfit: lets the run continue all the same; nil if nothing does
+	Claim         *Claim       // the only result of the turn of a run that is Queued; nil if the code has no queue for it
 }
 
 // LateReply is the reply to an input whose turn has set Outcome.Later.

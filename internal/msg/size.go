@@ -110,6 +110,9 @@ func (t *Task) size() int {
 	for _, code := range t.Retry.Never {
 		total += len(code)
 	}
+	if t.Claim != nil { // it is also in the ticket and in the message to the queue
+		total += 2*sendBytes + 3*(len(t.Claim.Queue)+len(t.Claim.Key))
+	}
 	return total
 }
 

@@ -109,6 +109,8 @@ type Workflow struct {
 	Next        Ref         // the target of the tail call with which the function has returned; may be zero
 	NextCaller  Fingerprint // of the address to which Next replies; zero if Next is an entity, or was asked to stop
 	Unfinished  bool        // as the last Entry: the next turn is due without an input
+	Queued      bool        // it waits for a permit. Until it has a ticket, its turn only returns Outcome.Claim for the input in Begin[0]
+	Permits     string      // the queues whose permits the run holds, or the runs that wait for it; each with a slash behind it
 }
 
 // Scheduled reports whether the run waits for the time of its delayed start.
@@ -268,11 +270,13 @@ const (
 	ObstaclePaused                   // the workflow is paused
 	ObstacleDeferred                 // the machine has deferred the message
 	ObstacleTold                     // none: the result exists, and the next turn delivers it
+	ObstaclePermit                   // the attempt or run waits for a permit of a queue
+	ObstacleWorker                   // the attempt waits for a slot of a worker
 )
 
 // String returns the word for the obstacle in answers.
 func (o Obstacle) String() string {
-	return [...]string{"", "running", "retrying", "queued", "locked", "event", "parked", "paused", "deferred", "answered"}[o]
+	return [...]string{"", "running", "retrying", "queued", "locked", "event", "parked", "paused", "deferred", "answered", "permit", "no_worker"}[o]
 }
 
 // Pending describes a step without a result, at the instance that processes it.
@@ -286,6 +290,7 @@ type Pending struct {
 	Err      *Error       // of the previous attempt
 	Due      Time         // of the timer or the next attempt; 0 means none
 	Task     *Task        // of an activity: only Retry, Deadline, FailedAt and a small Input
+	Ticket   *Ticket      // ObstaclePermit; nil until a run has asked
 }
 
 // Journal holds the encoded entries of a journal. It implements Fields for an instance
@@ -371,6 +376,7 @@ type Task struct {
 	FailedAt    []Time // of the last attempts; only shown
 	Silent      bool   // the outcome has no receiver
 	Handler     string // of the entity that receives the outcome; empty if a workflow does, or none
+	Claim       *Claim // each attempt needs a permit; nil means none does
 }
 
 // TaskName identifies a task within its instance.
@@ -394,6 +400,11 @@ type TaskRun struct {
 	Partition Partition // of the target; its loop sets it
 	Trial     Trial     // set before the activity runs
 	Inherited bool      // it was due when its partition was recovered, so an earlier owner may have begun it
+	Unwanted  bool      // with Ticket: the task has ended. The runner does not begin the attempt, and interrupts one that it adopts
+
+	// Ticket is not nil if the attempt holds a permit; its runner then reports its Use. The runner never begins such an
+	// attempt if it is Inherited: it adopts it, or reports its end without an outcome once no process can run it.
+	Ticket *Ticket
 }
 
 // TaskID identifies a task. All attempts have the same id.
@@ -423,11 +434,13 @@ type TaskOutcome struct {
 	Name      TaskName
 	Attempt   uint32
 	Output    Payload
-	Err       *Error // nil after success
-	Retryable bool   // another attempt may succeed
-	Fault     string // reason why the attempt did not run; empty if it did
-	Stopped   bool   // with Fault: the server is stopping, and its next start repeats the attempt
-	Waiter    Waiter // of a task with a handler: receives a reply when the turn with the outcome is durable; may be nil
+	Err       *Error        // nil after success
+	Retryable bool          // another attempt may succeed
+	Fault     string        // reason why the attempt did not run; empty if it did
+	Stopped   bool          // with Fault: the server is stopping, and its next start repeats the attempt
+	Pause     time.Duration // before the next attempt, as the error asks; 0 means that the retry policy decides
+	Use       *Use          // nil: the attempt has no permit, or its function has not returned
+	Waiter    Waiter        // of a task with a handler: receives a reply when the turn with the outcome is durable; may be nil
 }
 
 // PromiseID identifies a promise of a run, for clients.

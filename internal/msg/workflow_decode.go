@@ -67,6 +67,10 @@ func (w *Workflow) decodeField(d *Decoder) {
 		w.Lineage = d.lineage()
 	case 26:
 		w.Unfinished = d.Bool()
+	case 27:
+		w.Queued = d.Bool()
+	case 28:
+		w.Permits = d.Text()
 	default:
 		d.Unknown()
 	}
@@ -232,6 +236,8 @@ func (d *Decoder) Task() (t Task) {
 			t.Handler = s.Text()
 		case 18:
 			t.FailedAt = DecodePacked(s, t.FailedAt)
+		case 19:
+			t.Claim = s.claim()
 		default:
 			s.Unknown()
 		}

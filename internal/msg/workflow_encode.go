@@ -37,7 +37,9 @@ func AppendWorkflow(b []byte, w *Workflow) []byte {
 	b = AppendFixed16Field(b, 23, w.NextCaller)
 	b = AppendBoolField(b, 24, w.Marked)
 	b = appendLineageField(b, 25, w.Lineage)
-	return AppendBoolField(b, 26, w.Unfinished)
+	b = AppendBoolField(b, 26, w.Unfinished)
+	b = AppendBoolField(b, 27, w.Queued)
+	return AppendStringField(b, 28, w.Permits)
 }
 
 // AppendWorkflowField appends the state of a workflow as a sub-message.
@@ -127,7 +129,8 @@ func AppendTask(b []byte, t *Task) []byte {
 	b = AppendErrorField(b, 15, t.Err)
 	b = AppendBoolField(b, 16, t.Silent)
 	b = AppendStringField(b, 17, t.Handler)
-	return AppendPackedField(b, 18, t.FailedAt)
+	b = AppendPackedField(b, 18, t.FailedAt)
+	return appendClaimField(b, 19, t.Claim)
 }
 
 // AppendTaskField appends a task as a sub-message.

@@ -27,6 +27,7 @@ func (r *reply) Fields(v *codec.Visitor) {
 	codec.RepeatedAs(v, 17, &r.Pending, func(p *msg.Pending) codec.Noun { return (*pending)(p) })
 	codec.OptionalAs(v, 18, &r.Unheard, func(u *msg.Unheard) codec.Noun { return (*unheard)(u) })
 	codec.OptionalAs(v, 19, &r.Details, func(d *msg.Details) codec.Noun { return (*details)(d) })
+	ticketField(v, 20, &r.Ticket)
 	codec.OptionalAs(v, 40, &r.Findings, func(f *msg.Findings) codec.Noun { return (*findings)(f) })
 }
 
@@ -63,7 +64,7 @@ type pending msg.Pending
 
 func (p *pending) Fields(v *codec.Visitor) {
 	codec.Number(v, 1, 64, &p.Step)
-	codec.Enum(v, 2, "Obstacle", msg.ObstacleTold, &p.Obstacle)
+	codec.Enum(v, 2, "Obstacle", msg.ObstacleWorker, &p.Obstacle)
 	v.Text(3, &p.Reason)
 	codec.Number(v, 4, 64, &p.Ahead)
 	codec.StoredList(v, 5, &p.Holders, msg.AppendLockHolderField, (*msg.Decoder).LockHolder)
@@ -76,6 +77,11 @@ func (p *pending) Fields(v *codec.Visitor) {
 		}
 		return msg.AppendTaskField(b, field, *t)
 	}, func(d *msg.Decoder) *msg.Task { return new(d.Task()) })
+	ticketField(v, 10, &p.Ticket)
+}
+
+func ticketField(v *codec.Visitor, field msg.FieldNumber, t **msg.Ticket) {
+	codec.Stored(v, field, t, codec.Pointer(msg.AppendTicketField), func(d *msg.Decoder) *msg.Ticket { return new(d.Ticket()) })
 }
 
 type unheard msg.Unheard

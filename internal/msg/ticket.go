@@ -1,0 +1,92 @@
+package msg
+
+import "time"
+
+// This file defines the nouns of queues. A queue is a hidden entity that grants permits. The work stays in
+// its instance, which sends a ticket for each attempt or run (docs/adr/0062).
+//
+//	instance ── ask ──▶ queue ── accept, if the ticket waits and has Confirm ──▶ instance
+//	                    queue ── grant or refuse ──▶ instance
+//	instance ── began, after TellAfter ──▶ queue
+//	instance ── release ──▶ queue
+
+// QueueKind is the hidden kind of queues. A key is the name of a queue.
+const QueueKind = `\queue`
+
+// The handlers of a queue for instances. The Sender of the message is the instance, and its payload a
+// Note. An instance releases each ticket once, unless it has received a refusal. A queue ignores a
+// ticket that it does not know.
+const (
+	QueueAsk     = "ask"
+	QueueBegan   = "began"
+	QueueRelease = "release" // also withdraws a ticket that waits
+)
+
+// The handlers of a message of the kind MessagePermit, which a queue sends to an instance. The payload is a Note.
+const (
+	PermitAccept = "accept"
+	PermitGrant  = "grant"
+	PermitRefuse = "refuse" // the queue has forgotten the ticket
+)
+
+// Headers of messages between instances.
+const (
+	HeaderPermits = ":permits" // of a call: Workflow.Permits of the caller
+	HeaderClaim   = ":claim"   // of the dead letter of an activity: its queue, priority and key, with slashes
+)
+
+// Claim is the queue of an activity or a run, with its key and priority there.
+type Claim struct {
+	Queue    string
+	Key      string
+	Priority int64 // higher goes first
+}
+
+// TicketName identifies a ticket within its instance for all time. Run is the index of the record
+// that has asked. Step is that of the task, or 0 for a run.
+type TicketName = TaskName
+
+// Ticket is the request of an instance for one permit, until the instance has released it.
+type Ticket struct {
+	Name TicketName
+	Claim
+	Task        TaskName // zero: the ticket is for the run of the instance
+	Activity    string
+	Attempt     uint32
+	Granted     bool
+	TellAfter   time.Duration // as in the grant; 0 once a run has sent QueueBegan
+	Unconfirmed bool          // the replies to submitted starts wait for the queue's first answer
+}
+
+// Note is the payload of a message between an instance and a queue.
+type Note struct {
+	Name TicketName
+
+	// QueueAsk.
+	Key      string
+	Priority int64
+	Activity string // empty for a run, whose workflow is the kind of the sender
+	Affinity string // of the kind of the sender, for Outgoing.Affinity
+	Since    Time   // age of the ticket: when the work first asked
+	Again    bool   // the queue has accepted the work before, and neither refuses nor debounces it
+	Confirm  bool   // a client waits: the queue sends PermitAccept unless it grants or refuses at once
+
+	// QueueBegan and QueueRelease. An unknown start is reported as one of now.
+	Began bool          // false in a release: the work has not begun and never will, so it counts against no rate
+	Ago   time.Duration // the work began at least this long before the message was sent
+
+	TellAfter time.Duration // PermitGrant: work that runs this long sends QueueBegan; 0 means never
+	Err       *Error        // PermitRefuse: CodeResourceExhausted or CodeSuperseded
+}
+
+// Use reports on an attempt that holds a permit. Its runner reports Ended exactly once for each TaskRun
+// with a ticket, unless the partition stops first: with the outcome, or alone if the attempt has none or
+// its function returns later. It also reports once, without Ended, when the function has run for TellAfter.
+// That report may follow the other one.
+type Use struct {
+	Ticket TicketName
+	Ended  bool          // the function has returned, its process is gone, or it will never begin
+	Began  bool          // false: the function has certainly not begun
+	Ago    time.Duration // the function began at least this long ago; 0 if that is unknown
+	Alone  bool          // the TaskOutcome has no outcome: of its other fields only Target counts
+}
