@@ -14,7 +14,7 @@
 //  4. A checkpoint is published only when the log is durable at its end.
 //  5. After a failed write nothing is released any more: held requests get the
 //     error that their outcome is unknown, and no activity begins.
-//  6. An activity that was interrupted before it left the loop never leaves it.
+//  6. An activity that was interrupted before it left the loop never begins.
 //
 // The package does not start goroutines, read clocks, lock or wait, and it does
 // not run handlers.

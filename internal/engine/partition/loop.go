@@ -481,12 +481,15 @@ func (l *Loop) releaseTask(m *member, e *msg.Effect) (held int) {
 	return 1
 }
 
-// interruptTask interrupts an activity. A held one is never released.
+// interruptTask interrupts an activity. A held one is never released, unless its runner has to
+// report on its permit.
 func (l *Loop) interruptTask(r *msg.TaskRun) {
 	l.out.Interrupts = append(l.out.Interrupts, r)
 	for i := range l.tasks.Len() {
 		if held := l.tasks.At(i); held.run != nil && held.run.ID() == r.ID() {
-			held.run = nil
+			if held.run.Unwanted = true; held.run.Ticket == nil {
+				held.run = nil
+			}
 		}
 	}
 }

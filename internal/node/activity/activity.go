@@ -128,6 +128,7 @@ func (p *Pool) interrupt(a *attempt) {
 		a.state = stateEnded
 		a.line.waiting.Remove(&a.link)
 		a.line.stats.Interrupted++
+		a.scope.tell(a.run, a.endUse())
 	case stateRunning:
 		a.interrupted = true
 		p.lose(a, "it is not needed any more")

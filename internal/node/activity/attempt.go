@@ -50,6 +50,7 @@ type attempt struct {
 	lost        string      // why its context has ended; empty: it has not
 	leaveAt     time.Time   // when a lost attempt is left behind
 	interrupted bool
+	usage       *usage // nil: it has no permit, or its function has not begun
 
 	sign atomic.Int64 // nanoseconds from when it began until its last heartbeat
 
@@ -107,6 +108,9 @@ func (a *attempt) perform() *msg.TaskOutcome {
 		return a.timedOut("it could not begin before its deadline")
 	}
 	defer a.unmark(a.mark())
+	if a.run.Ticket != nil {
+		a.beginUse()
+	}
 	return a.pool.config.Program.Perform(a.ctx, a.run, a.heartbeat)
 }
 
@@ -262,16 +266,17 @@ func (a *attempt) count(o *msg.TaskOutcome) {
 }
 
 // passOnOutcome passes on the last heartbeat and then the outcome, unless the
-// attempt is silenced or stopped.
-func (a *attempt) passOnOutcome(o *msg.TaskOutcome) {
+// attempt is silenced or stopped. It reports whether it has.
+func (a *attempt) passOnOutcome(o *msg.TaskOutcome) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if o.Stopped || a.silenced == everything || a.silenced == failures && (o.Err != nil || o.Fault != "") {
-		return
+		return false
 	}
 	a.passOnHeartbeat()
 	a.silenceLocked(everything)
 	a.scope.done(a.run.Partition, o)
+	return true
 }
 
 // silence stops passing on results of the attempt. It waits for one that is being

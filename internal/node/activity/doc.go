@@ -19,6 +19,8 @@
 //  6. A running attempt is marked in memory that outlives the process, if there is
 //     room, until it returns and before its outcome is passed on. Nothing is written
 //     to that memory once Close has returned.
+//  7. Until Close, the end of each attempt with a permit is reported once (msg.Use), and never
+//     before its function has returned.
 //
 // The engine bounds the tasks, and so the attempts that wait here. It also decides
 // about retries and late outcomes, and asks for attempts without an outcome again

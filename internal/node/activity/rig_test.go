@@ -116,6 +116,11 @@ func (r *rig) note(format string, args ...any) {
 }
 
 func (r *rig) done(p msg.Partition, o *msg.TaskOutcome) {
+	if o.Use != nil {
+		if r.note("%s", useText(o.Use)); o.Use.Alone {
+			return
+		}
+	}
 	r.check(p, o)
 	switch {
 	case o.Fault != "":

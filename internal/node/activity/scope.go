@@ -36,6 +36,9 @@ func (s *Scope) Submit(runs []*msg.TaskRun) {
 		return
 	}
 	for _, r := range runs {
+		if s.declines(r) {
+			continue
+		}
 		p.interrupt(p.attempts[r.ID()])
 		p.queue(s, r)
 	}

@@ -82,10 +82,14 @@ func (p *Pool) endAttempt(a *attempt, outcome *msg.TaskOutcome) {
 		return
 	}
 	outcome = a.judge(outcome)
+	outcome.Use = a.endUse()
 	a.cancel()
-	a.passOnOutcome(outcome)
+	passed := a.passOnOutcome(outcome)
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if !passed {
+		a.scope.tell(a.run, outcome.Use)
+	}
 	p.forget(a)
 	a.count(outcome)
 	p.releaseRoom(a)
@@ -100,6 +104,7 @@ func (p *Pool) noteReturned(a *attempt) bool {
 		a.timer.Stop()
 	}
 	if a.state == stateLeft {
+		a.scope.tell(a.run, a.endUse())
 		delete(p.left, a)
 		a.line.stats.LeftBehind--
 		p.full = p.full && len(p.left) > p.config.LeftBehindMax/2 // one error, not one for each attempt above the limit
