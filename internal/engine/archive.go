@@ -78,7 +78,7 @@ func (p *Partition) archiveRuns() {
 // archiveRun moves a run to the archive. It reports false if the run has to stay in memory.
 func (p *Partition) archiveRun(i *instance) bool {
 	o := i.owned
-	if i.kind == nil || i.exists || i.live != nil || o.asleep || o.inbox.Len()+o.tasks.Len()+o.reminders.Len() > 0 || p.locks.Has(i.ref) {
+	if i.kind == nil || i.exists || i.live != nil || o.asleep || o.inbox.Len()+o.tasks.Len()+o.reminders.Len() > 0 || i.hasTickets() || p.locks.Has(i.ref) {
 		return false
 	}
 	rest := partial{}

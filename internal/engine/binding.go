@@ -63,7 +63,7 @@ func (t *bindingTable) checkTarget(out *msg.Outgoing) *msg.Error {
 			return missingBinding("event " + out.Handler)
 		}
 		return nil
-	case msg.MessageCancel, msg.MessageDelete, msg.MessageExists: // they need no handler
+	case msg.MessageCancel, msg.MessageDelete, msg.MessageExists, msg.MessagePermit: // they need no handler
 		return nil
 	}
 	switch handlers := t.kinds[out.Target.Kind]; {

@@ -92,7 +92,7 @@ func (a activity) refuseDetail(detail msg.Payload) bool {
 	if len(detail.Body) <= limit {
 		return false
 	}
-	a.p.stopTask(a.i.ref, a.task)
+	a.stop()
 	a.running = false
 	a.endTask(msg.Payload{}, msg.TooLarge("the heartbeat of activity "+a.Activity, len(detail.Body), limit))
 	return true
@@ -158,7 +158,7 @@ func (i *instance) owesSignals() bool { return i.workflow().Next.Kind == i.ref.K
 // isDue reports whether a workflow has something to do without an input.
 func (i *instance) isDue() bool {
 	w := i.workflow()
-	return i.owesMessages() || w != nil && !w.Status.Ended() && !w.Paused && (len(w.Begin) > 0 || w.Unfinished || i.carries())
+	return i.owesMessages() || i.needsClaim() || w != nil && !w.Status.Ended() && !w.Paused && !w.Queued && (len(w.Begin) > 0 || w.Unfinished || i.carries())
 }
 
 // sendRest records the next batch of the messages that a run owes. The record has the header, whose

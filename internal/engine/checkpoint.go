@@ -36,6 +36,7 @@ type partial struct {
 	inboxes   *inboxes
 	inbox     []*accepted
 	tasks     []*task
+	tickets   []*ticket
 	reminders []*reminder
 	view      *field.View // nil: there is no field
 	field     int
@@ -60,6 +61,7 @@ const (
 	sliceAccepted
 	sliceTask
 	sliceReminder
+	sliceTicket
 )
 
 // skipBytes is the number of bytes that an instance counts in a slice if nothing is written
@@ -205,14 +207,14 @@ func (c *checkpoint) saveArchived(b []byte, limit int, before *msg.Ref) (_ []byt
 	return b, done
 }
 
-// saveContent writes the inbox, tasks, fields and many reminders of an instance. If the slice is
+// saveContent writes the inbox, tasks, tickets, fields and many reminders of an instance. If the slice is
 // full, the rest stays in c.partial.
 func (c *checkpoint) saveContent(b []byte, i *instance, limit int) ([]byte, bool) {
 	many := i.hasManyReminders()
-	if !many && len(i.fields) == 0 && (i.owned == nil || i.owned.inbox.Len() == 0 && i.owned.tasks.Len() == 0) {
+	if !many && len(i.fields) == 0 && (i.owned == nil || i.owned.inbox.Len() == 0 && i.owned.tasks.Len() == 0 && !i.hasTickets()) {
 		return b, true
 	}
-	rest := &partial{inboxes: &c.p.inboxes}
+	rest := &partial{inboxes: &c.p.inboxes, tickets: i.allTickets()}
 	if i.owned != nil {
 		rest.inbox, rest.tasks = slices.Collect(i.owned.inbox.All()), slices.Collect(i.owned.tasks.All())
 	}
@@ -232,7 +234,7 @@ func (c *checkpoint) saveContent(b []byte, i *instance, limit int) ([]byte, bool
 // isForgotten reports whether an instance is a tombstone that no replay onto this
 // checkpoint needs.
 func (c *checkpoint) isForgotten(i *instance) bool {
-	return !i.exists && i.index <= c.start && i.live == nil && len(i.fields) == 0 && !c.p.locks.Has(i.ref) &&
+	return !i.exists && i.index <= c.start && i.live == nil && len(i.fields) == 0 && !c.p.locks.Has(i.ref) && !i.hasTickets() &&
 		(i.owned == nil || i.owned.inbox.Len() == 0 && i.owned.reminders.Len() == 0 && i.owned.ttl == nil &&
 			i.owned.workflow == nil && i.owned.tasks.Len() == 0)
 }
@@ -274,6 +276,12 @@ func (s *partial) save(b []byte, limit int) ([]byte, bool) {
 			return b, false
 		}
 		b = msg.AppendTaskField(b, sliceTask, &s.tasks[0].Task)
+	}
+	for ; len(s.tickets) > 0; s.tickets = s.tickets[1:] {
+		if len(b) >= limit {
+			return b, false
+		}
+		b = msg.AppendTicketField(b, sliceTicket, &s.tickets[0].Ticket)
 	}
 	for ; len(s.reminders) > 0; s.reminders = s.reminders[1:] {
 		if len(b) >= limit {

@@ -55,13 +55,18 @@ func (p *Partition) queueDelayed(a *accepted) {
 // setDue sets the time at which a run begins to that of a start.
 func (p *Partition) setDue(w *msg.Workflow, start *msg.Message) {
 	if p.clearDue(w); start.NotBefore > p.now {
-		w.Due, w.Deadline = start.NotBefore, start.Deadline
+		w.Due = start.NotBefore
+	}
+	if w.Due > 0 || w.Queued {
+		w.Deadline = start.Deadline
 	}
 }
 
 // clearDue lets a run begin now. While it is scheduled, StartedAt is the time of its start's arrival.
 func (p *Partition) clearDue(w *msg.Workflow) {
-	w.Due, w.Deadline, w.StartedAt, w.CodeVersion = 0, 0, p.now, p.config.CodeVersion
+	if w.Due, w.StartedAt, w.CodeVersion = 0, p.now, p.config.CodeVersion; !w.Queued {
+		w.Deadline = 0
+	}
 }
 
 // armStart arms the timer that begins a scheduled run.

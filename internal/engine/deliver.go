@@ -35,6 +35,8 @@ func (p *Partition) receive(m *msg.Message) {
 	switch {
 	case m.Kind == msg.MessageReply && !m.ReplyTo.Workflow():
 		p.receiveReply(m)
+	case m.Kind == msg.MessagePermit:
+		p.receivePermit(m)
 	case m.Kind == msg.MessageLockRelease:
 		p.receiveRelease(m)
 	case m.Kind == msg.MessageEventCommit || m.Kind == msg.MessageEventAbort:

@@ -59,6 +59,8 @@
 //     operations that stop or continue a run, and all accepted work go on.
 //  18. An input that ends with an error and has no effect has a caller that gets the error, or the
 //     record that consumes it has a dead letter (docs/adr/0055).
+//  19. An attempt or run in a queue begins only after the record of its grant. Each ticket is released
+//     once, and not while a function may use its permit (docs/adr/0062).
 //
 // Under the build tag "invariants", Step compares everything that the partition keeps
 // twice (verify.go). The tests simulate partitions with crashes, and show that they find

@@ -50,7 +50,7 @@ func forgetRuns(r *msg.Record, runs []*field.Field) {
 }
 
 // retire applies a ChangeRetire.
-func (f folding) retire(*msg.Change) {
+func (f folding) retire() {
 	i := f.i
 	invariant.Check(i.workflow() != nil && f.r.Workflow != nil, "%s: record %d retires a run without a header", i.ref, f.r.Index)
 	w := *i.workflow()

@@ -103,7 +103,7 @@ func (p *Partition) foldInstances(r *msg.Record) {
 func changesInstance(r *msg.Record) bool {
 	return len(r.Changes) > 0 || len(r.Finished) > 0 || len(r.Remind) > 0 || len(r.Forget) > 0 ||
 		r.Workflow != nil || len(r.Tasks) > 0 || len(r.TasksEnded) > 0 || len(r.Locks) > 0 ||
-		r.Prepared != nil || r.Decided != (msg.InvocationID{})
+		len(r.Tickets) > 0 || len(r.Released) > 0 || r.Prepared != nil || r.Decided != (msg.InvocationID{})
 }
 
 // folding applies a record to the instance that the record is about.
@@ -130,8 +130,7 @@ func (f folding) apply() {
 	}
 	before, existed := i.root, i.exists
 	for n := range r.Changes {
-		c := &r.Changes[n]
-		changes[c.Kind](f, c)
+		f.applyChange(&r.Changes[n])
 	}
 	if len(r.Changes) > 0 {
 		if i.version, i.view = r.Index, nil; existed || i.exists {
@@ -150,17 +149,32 @@ func (f folding) apply() {
 	if r.Workflow != nil {
 		f.replaceHeader(r.Workflow)
 	}
+	f.applyTasks()
+	p.locks.Fold(i.ref, r)
+	if stepping {
+		p.armTTL(i)
+	}
+}
+
+// applyTasks applies the tasks and tickets of the record.
+func (f folding) applyTasks() {
+	p, i, r := f.p, f.i, f.r
+	for _, name := range r.Released {
+		f.endTicket(name)
+	}
 	for _, name := range r.TasksEnded {
 		f.endTask(name)
 	}
 	for n := range r.Tasks {
-		if t, isNew := p.setTask(i, r.Tasks[n]); isNew && stepping {
+		if t, isNew := p.setTask(i, r.Tasks[n]); isNew && p.out != nil {
 			activity{t, i, p}.schedule(r.Index)
 		}
 	}
-	p.locks.Fold(i.ref, r)
-	if stepping {
-		p.armTTL(i)
+	for n := range r.Tickets {
+		p.setTicket(i, r.Tickets[n])
+	}
+	if p.out != nil {
+		f.linkTickets()
 	}
 }
 
@@ -177,7 +191,7 @@ func (f folding) endTask(name msg.TaskName) {
 	if t := f.i.task(name); t != nil {
 		f.i.owned.tasks.Remove(name)
 		f.p.stats.Tasks--
-		f.p.stopTask(f.i.ref, t)
+		activity{t, f.i, f.p}.stop()
 	}
 }
 
@@ -219,48 +233,54 @@ func (f folding) setHeader(w *msg.Workflow) {
 	f.i.ensureOwned().workflow = w
 }
 
-// changes holds the function that applies each kind of change.
-var changes = [...]func(folding, *msg.Change){
-	msg.ChangeRoot: func(f folding, c *msg.Change) {
+// applyChange applies one change.
+func (f folding) applyChange(c *msg.Change) {
+	switch i := f.i; c.Kind {
+	case msg.ChangeRoot:
 		f.createEntity()
-		f.i.root = msg.Payload{ContentType: c.ContentType, Body: c.Value}
-		f.i.rootIndex, f.i.stateVersion = f.r.Index, c.StateVersion
-	},
-	msg.ChangePatch: func(f folding, c *msg.Change) {
-		i := f.i
-		if c.Base != i.rootIndex {
-			invariant.Check(false, "%s: patch of the root of record %d, which is of %d", i.ref, c.Base, i.rootIndex)
-		}
-		body, err := change.Patch(i.root.Body, c)
-		if err != nil {
-			invariant.Check(false, "%s: %v", i.ref, err)
-		}
-		i.root.Body = body
+		i.root = msg.Payload{ContentType: c.ContentType, Body: c.Value}
 		i.rootIndex, i.stateVersion = f.r.Index, c.StateVersion
-	},
-	msg.ChangePut: func(f folding, c *msg.Change) {
+	case msg.ChangePatch:
+		f.patchRoot(c)
+	case msg.ChangePut:
 		if c.Field != msg.PromisesField { // promises are not the state of an entity
 			f.createEntity()
 		}
-		f.i.mapField(c.Field).Put(c.Key, c.Value)
-	},
-	msg.ChangeRemove: func(f folding, c *msg.Change) {
-		if _, known := f.i.field(c.Field); known != nil && !known.List {
+		i.mapField(c.Field).Put(c.Key, c.Value)
+	case msg.ChangeRemove:
+		if _, known := i.field(c.Field); known != nil && !known.List {
 			if known.Remove(c.Key); known.Len() == 0 {
-				f.i.clear(c.Field)
+				i.clear(c.Field)
 			}
 		}
-	},
-	msg.ChangeClear: func(f folding, c *msg.Change) { f.i.clear(c.Field) },
-	msg.ChangeAppend: func(f folding, c *msg.Change) {
+	case msg.ChangeClear:
+		i.clear(c.Field)
+	case msg.ChangeAppend:
 		if c.Field != msg.JournalField { // a journal is not the state of an entity
 			f.createEntity()
 		}
-		f.i.listField(c.Field).Append(c.Value)
-	},
-	msg.ChangeDelete: func(f folding, _ *msg.Change) { f.deleteInstance() },
-	msg.ChangeRetire: folding.retire,
-	msg.ChangeCarry:  folding.carrySignals,
+		i.listField(c.Field).Append(c.Value)
+	case msg.ChangeDelete:
+		f.deleteInstance()
+	case msg.ChangeRetire:
+		f.retire()
+	case msg.ChangeCarry:
+		f.carrySignals(c)
+	}
+}
+
+// patchRoot applies a ChangePatch.
+func (f folding) patchRoot(c *msg.Change) {
+	i := f.i
+	if c.Base != i.rootIndex {
+		invariant.Check(false, "%s: patch of the root of record %d, which is of %d", i.ref, c.Base, i.rootIndex)
+	}
+	body, err := change.Patch(i.root.Body, c)
+	if err != nil {
+		invariant.Check(false, "%s: %v", i.ref, err)
+	}
+	i.root.Body = body
+	i.rootIndex, i.stateVersion = f.r.Index, c.StateVersion
 }
 
 // createEntity marks an entity as existing, and counts it.

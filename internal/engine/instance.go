@@ -37,6 +37,7 @@ type owned struct {
 	inbox     ordered.Table[msg.Index, *accepted]
 	workflow  *msg.Workflow // its header, replaced and never changed; nil: there is no workflow
 	tasks     ordered.Table[msg.TaskName, *task]
+	tickets   *tickets // nil: there are none
 
 	// Volatile.
 	ttl      *timer   // nil: not armed

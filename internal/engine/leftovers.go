@@ -11,8 +11,8 @@ import (
 // reminder or task does not exist any more.
 type leftover struct {
 	timer *timer
-	task  *task   // nil: the timer of a reminder
-	ref   msg.Ref // of the task's instance
+	task  *task     // nil: the timer of a reminder
+	i     *instance // of the task
 }
 
 // leftoverBatch bounds the leftovers that one command stops, in less than a microsecond
@@ -41,8 +41,8 @@ func (p *Partition) dropTasks(i *instance) {
 			continue
 		}
 		p.stats.Tasks--
-		if t.timer != nil || t.running {
-			p.leftovers.Push(leftover{timer: t.timer, task: t, ref: i.ref})
+		if t.timer != nil || t.running || t.ticket != nil {
+			p.leftovers.Push(leftover{timer: t.timer, task: t, i: i})
 		}
 	}
 	p.stopLeftovers()
@@ -52,7 +52,7 @@ func (p *Partition) dropTasks(i *instance) {
 func (p *Partition) stopLeftovers() {
 	for range min(leftoverBatch, p.leftovers.Len()) {
 		if l := p.leftovers.Pop(); l.task != nil {
-			p.stopTask(l.ref, l.task)
+			activity{l.task, l.i, p}.stop()
 		} else {
 			p.timers.Disarm(l.timer)
 		}

@@ -37,7 +37,7 @@ func (p *Partition) Load(slice []byte) error {
 				p.archiveRuns()
 			}
 			d.loaded = l.instance()
-		case sliceEntry, sliceItem, sliceAccepted, sliceTask, sliceReminder:
+		case sliceEntry, sliceItem, sliceAccepted, sliceTask, sliceReminder, sliceTicket:
 			l.content(l.Field())
 		default:
 			l.Unknown()
@@ -99,7 +99,7 @@ func (l *loader) instance() *instance {
 	return i
 }
 
-// content adds an accepted message, a task, a reminder, an entry or an item to the last instance.
+// content adds an accepted message, a task, a ticket, a reminder, an entry or an item to the last instance.
 func (l *loader) content(kind msg.FieldNumber) {
 	switch i := l.p.instances.loaded; {
 	case i == nil:
@@ -108,6 +108,8 @@ func (l *loader) content(kind msg.FieldNumber) {
 		l.accepted(i)
 	case kind == sliceTask:
 		l.p.setTask(i, l.Task())
+	case kind == sliceTicket:
+		l.p.setTicket(i, l.Ticket())
 	case kind == sliceReminder:
 		i.ensureOwned().setReminder(l.Reminder())
 	default:

@@ -81,6 +81,9 @@ func (i *instance) dump(line func(string, ...any) bool) {
 	for t := range i.owned.tasks.All() {
 		line("  task of %s %x", i.ref, msg.AppendTask(nil, &t.Task))
 	}
+	for _, t := range i.allTickets() {
+		line("  ticket of %s %+v", i.ref, t.Ticket)
+	}
 	if w := i.owned.workflow; w != nil {
 		line("  workflow of %s %x", i.ref, msg.AppendWorkflow(nil, w))
 	}

@@ -147,7 +147,7 @@ func (p *Partition) writeOutcome(r *msg.Record, in *input, o *msg.Outcome) {
 
 // kindOf returns the kind of a message for whose result its sender does not wait.
 func kindOf(out *msg.Outgoing) msg.MessageKind {
-	if out.Kind == msg.MessageEventPrepare {
+	if out.Kind == msg.MessageEventPrepare || out.Kind == msg.MessagePermit {
 		return out.Kind
 	}
 	return msg.MessageSend

@@ -194,6 +194,9 @@ func (p *Partition) recordOf(i *instance) *msg.Record {
 // the caller of Step writes it to the log. Every change of durable state goes through here.
 // Then commit delivers the messages that may leave now.
 func (p *Partition) commit(r *msg.Record) {
+	if p.concernsTickets(r) {
+		p.settleTickets(r)
+	}
 	if upTo := p.prunable(); upTo > 0 {
 		r.Pruned = upTo
 	}

@@ -55,6 +55,8 @@ func (i *instance) showOwn(x *msg.Pending, run msg.Index) bool {
 		x.Obstacle, x.Err = msg.ObstacleRetry, missingBinding("activity "+t.Activity)
 	case t.running:
 		x.Obstacle = msg.ObstacleRuns
+	case t.wanted() != nil:
+		x.Obstacle, x.Ticket = msg.ObstaclePermit, t.ticket.shown()
 	case t.timer != nil:
 		x.Obstacle, x.Due = msg.ObstacleRetry, t.Due
 	default:
@@ -102,6 +104,8 @@ func (i *instance) showRun(x *msg.Pending, w *msg.Workflow) {
 		x.Obstacle, x.Reason = msg.ObstacleParked, i.live.parked.Reason
 	case w.Paused:
 		x.Obstacle = msg.ObstaclePaused
+	case w.AwaitsPermit() && w.Due == 0:
+		x.Obstacle, x.Ticket = msg.ObstaclePermit, i.runTicket().shown()
 	}
 }
 

@@ -74,9 +74,12 @@ func (p *Partition) recoverInstance(i *instance) {
 	for r := range i.owned.reminders.All() {
 		p.armReminder(i, r)
 	}
+	p.recoverTickets(i)
 	for t := range i.owned.tasks.All() {
-		t.inherited = t.Due <= p.now
-		activity{t, i, p}.scheduleAt(max(t.Due, atOnce))
+		if !t.running {
+			t.inherited = t.Due <= p.now
+			activity{t, i, p}.scheduleAt(max(t.Due, atOnce))
+		}
 	}
 	sleeps := i.isDue()
 	p.deadlocks.watchCallers(i)

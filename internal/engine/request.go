@@ -137,7 +137,7 @@ func (q request) submit() {
 	p.commit(record)
 	if h.Mode == msg.ModeWorkflow {
 		p.queueAccepted(record)
-		q.reply(p.index, q.startReply(q.Invocation))
+		q.replyStart(q.Invocation)
 		return
 	}
 	q.reply(record.Index, msg.Reply{Invocation: q.Invocation})
@@ -183,7 +183,7 @@ func (q request) isRepeat(id answers.Identity, body msg.Fingerprint) bool {
 	switch {
 	case reply == nil:
 	case reply.Err == nil && q.Operation == msg.OperationSubmit && q.handler().Mode == msg.ModeWorkflow:
-		q.reply(q.p.index, q.startReply(reply.Invocation))
+		q.replyStart(reply.Invocation)
 	default:
 		q.reply(index, *reply)
 	}

@@ -59,6 +59,7 @@ func (q request) restart() {
 		Run: p.index + 1, Status: msg.WorkflowRunning, Input: i.lastingInput(), Begin: cut.Begin, Cancelling: cut.Cancelling,
 		Callers: known.Callers, CodeVersion: p.config.CodeVersion, StartedAt: p.now,
 		Chain: known.Chain, Hold: known.Hold, Joined: known.Joined, Marked: known.Marked, Traceparent: known.TraceparentOfRestart(i.ref),
+		Queued: i.kind.isQueued(), Permits: known.Permits,
 	}
 	record.Workflow.SetLineage(lineage)
 	dropped := q.dropSignals(record, i)
@@ -160,7 +161,7 @@ func (q request) pendingActivity() (a activity, ok bool) {
 	}
 	step := cmp.Or(q.Steps...)
 	t := i.task(msg.TaskName{Run: i.workflow().Run, Step: step})
-	if ok = t != nil && !t.Silent && (t.running || t.timer != nil); !ok {
+	if ok = t != nil && !t.Silent && (t.running || t.timer != nil || t.wanted() != nil); !ok {
 		q.reply(i.index, msg.Reply{Err: msg.Errorf(msg.CodeConflict, "step %d of %s is no pending activity", step, q.Target)})
 	}
 	return activity{t, i, q.p}, ok

@@ -19,6 +19,7 @@ type task struct {
 	msg.Task
 
 	timer     *timer     // of the next attempt
+	ticket    *ticket    // the last one of the attempt; may be nil or released
 	waiter    msg.Waiter // of the outcome
 	running   bool       // an attempt was requested and has no outcome
 	inherited bool       // see msg.TaskRun; until an attempt is requested
@@ -63,24 +64,31 @@ func (p *Partition) setTask(i *instance, t msg.Task) (entry *task, isNew bool) {
 	return entry, true
 }
 
-// stopTask disarms the timer of a deleted task, and interrupts its attempt.
-func (p *Partition) stopTask(ref msg.Ref, t *task) {
-	p.timers.Disarm(t.timer)
-	if t.running && p.out != nil {
-		p.out.interrupt(&msg.TaskRun{Target: ref, Task: t.Task})
+// stop disarms the timer of a deleted task, interrupts its attempt, and gives up its ticket.
+func (a activity) stop() {
+	a.p.timers.Disarm(a.timer)
+	if a.running && a.p.out != nil {
+		a.p.out.interrupt(&msg.TaskRun{Target: a.i.ref, Task: a.Task})
 	}
+	a.spendTicket()
 }
 
 // schedule requests an attempt, now or when it is due. The attempt begins when the record
 // with the index is durable. Schedule commits no record, because it runs while that one is
 // being applied.
 func (a activity) schedule(index msg.Index) {
-	if a.Due <= a.p.now && !a.isLate() && !a.isDeadly() {
-		a.requestAttempt(index)
-		return
+	switch {
+	case !a.isReady():
+		a.scheduleAt(max(a.Due, atOnce))
+	case a.Claim == nil:
+		a.perform(index)
+	case a.Deadline > 0: // the record has its ticket
+		a.scheduleAt(a.Deadline)
 	}
-	a.scheduleAt(max(a.Due, atOnce))
 }
+
+// isReady reports whether an attempt is due, and may run.
+func (a activity) isReady() bool { return a.Due <= a.p.now && !a.isLate() && !a.isDeadly() }
 
 // isLate reports whether the time for all attempts has passed.
 func (a activity) isLate() bool { return a.Deadline > 0 && a.Deadline <= a.p.now }
@@ -109,22 +117,28 @@ func (a activity) scheduleAt(due msg.Time) {
 		case a.isDeadly():
 			a.endTask(msg.Payload{}, msg.Errorf(msg.CodeQuarantined,
 				"activity %s was given up: the process ended in each of %d attempts", a.Activity, p.config.Limits.AttemptsMax))
+		case a.Claim != nil:
+			a.awaitPermit()
 		default:
-			a.requestAttempt(a.i.index)
+			a.perform(a.i.index)
 		}
 	})
 }
 
-// requestAttempt requests an attempt, with a timeout that ends no later than the deadline
+// perform requests an attempt, with a timeout that ends no later than the deadline
 // for all attempts.
-func (a activity) requestAttempt(index msg.Index) {
+func (a activity) perform(index msg.Index) {
 	attempt := a.Task
 	if left := time.Duration(a.Deadline - a.p.now); a.Deadline > 0 && (attempt.Timeout == 0 || left < attempt.Timeout) {
 		attempt.Timeout = left
 	}
 	a.running = true
 	a.p.stats.TasksAsked++
-	a.p.out.perform(&msg.TaskRun{Target: a.i.ref, Task: attempt, Inherited: a.inherited}, index)
+	run := &msg.TaskRun{Target: a.i.ref, Task: attempt, Inherited: a.inherited}
+	if a.ticket != nil {
+		run.Ticket = new(a.ticket.Ticket)
+	}
+	a.p.out.perform(run, index)
 	a.inherited = false
 }
 
@@ -144,10 +158,15 @@ func (p *Partition) runningTask(o *msg.TaskOutcome) (a activity, ok bool) {
 func (p *Partition) stepTask(c *msg.Command) {
 	o := c.Task
 	a, ok := p.runningTask(o)
+	if o.Use != nil {
+		ok = ok && !o.Use.Alone && a.ticket != nil && a.ticket.Name == o.Use.Ticket // an attempt may have had several
+		p.noteUse(o)
+	}
 	if !ok {
 		return
 	}
 	a.running = false
+	a.spendTicket()
 	if p.attempts.Len() > 0 {
 		p.forgetAttempts(a.fingerprint()) // the attempt has returned
 	}
@@ -231,18 +250,31 @@ func (a activity) waitForBinding() {
 // endTask ends a task. Its instance gets the outcome. The outcome of a silent task is
 // dropped, unless it is an error, which becomes a dead letter.
 func (a activity) endTask(output msg.Payload, err *msg.Error) {
-	if !a.Silent {
-		a.deliverOutcome(output, err)
+	if a.spendTicket(); a.Silent {
+		a.endIn(a.p.recordOf(a.i), err)
 		return
 	}
-	p, r := a.p, a.p.recordOf(a.i)
+	a.deliverOutcome(output, err)
+}
+
+// endIn commits a record with the end of a task that is silent or has failed.
+func (a activity) endIn(r *msg.Record, err *msg.Error) {
+	p := a.p
 	r.TasksEnded = []msg.TaskName{a.Name()}
-	if err != nil {
+	if !a.Silent {
+		r.Accepted = &msg.Message{Kind: msg.MessageActivityOutcome, Target: a.i.ref, Handler: cmp.Or(a.Handler, msg.HandlerRun), Err: err,
+			Traceparent: a.Traceparent, ReplyTo: msg.ReplyTo{Target: a.i.ref, Run: a.Run, Step: a.Step}}
+		p.commitOutcome(a.i, r)
+		p.queueAccepted(r)
+		a.noteBinding()
+		return
+	}
+	if err != nil && (len(r.Released) == 0 || err.Code != msg.CodeSuperseded) { // a debounce drops work on purpose
 		run := msg.TaskRun{Target: a.i.ref, Task: a.Task}
 		p.addDeadLetter(r, msg.DeadLetter{
 			ID: p.derivedInvocation(msg.FingerprintOf(run.Token())), Reason: err.Error(),
 			Message: msg.Message{Kind: msg.MessageActivityTask, Target: a.i.ref, Handler: a.Activity, Payload: a.Input,
-				Headers: a.Headers, Traceparent: a.Traceparent},
+				Headers: a.Claim.AddTo(a.Headers), Traceparent: a.Traceparent},
 		})
 	}
 	p.commit(r)
@@ -342,7 +374,8 @@ func (q request) repeatTask(d *msg.DeadLetter) {
 	p, m := q.p, deadletter.MessageOf(d)
 	r := p.record(msg.RecordStep)
 	r.Instance, r.Discarded = m.Target, []msg.InvocationID{d.ID}
-	p.addOwnTasks(r, []msg.Task{{Activity: m.Handler, Input: m.Payload, Headers: m.Headers, Traceparent: m.Traceparent}})
+	claim, headers := msg.CutClaim(m.Headers)
+	p.addOwnTasks(r, []msg.Task{{Activity: m.Handler, Input: m.Payload, Headers: headers, Traceparent: m.Traceparent, Claim: claim}})
 	p.commit(r)
 	q.reply(r.Index, msg.Reply{Found: true, Invocation: d.ID})
 }

@@ -31,9 +31,9 @@ func (p *Partition) verify() {
 // verifier counts what the instances of a partition hold, and compares the sums with the
 // counters of the partition.
 type verifier struct {
-	p                                           *Partition
-	inbox, queued, aside, parked                int
-	entities, workflows, tasks, requests, locks int
+	p                                                    *Partition
+	inbox, queued, aside, parked                         int
+	entities, workflows, tasks, tickets, requests, locks int
 }
 
 func (v *verifier) verifyInstances() {
@@ -54,6 +54,7 @@ func (v *verifier) verifyInstances() {
 	invariant.Check(v.parked == p.parked.Len(), "%d instances are parked, %d listed", v.parked, p.parked.Len())
 	invariant.Check(v.workflows == p.stats.Workflows && v.tasks == p.stats.Tasks, "%d workflows run with %d tasks, %d and %d are counted",
 		v.workflows, v.tasks, p.stats.Workflows, p.stats.Tasks)
+	invariant.Check(v.tickets == p.stats.Tickets, "%d tickets exist, %d counted", v.tickets, p.stats.Tickets)
 	invariant.Check(v.entities == p.stats.Entities, "%d entities exist, %d counted", v.entities, p.stats.Entities)
 	p.locks.Check(v.requests, v.locks)
 }
@@ -79,6 +80,7 @@ func (v *verifier) verifyState(i *instance) {
 		v.inbox += p.inboxes.fullMessage(a).Size()
 	}
 	v.tasks += i.owned.tasks.Len()
+	v.verifyTickets(i)
 	if w := i.owned.workflow; w != nil {
 		if !w.Status.Ended() {
 			v.workflows++
@@ -87,17 +89,29 @@ func (v *verifier) verifyState(i *instance) {
 	}
 }
 
+// verifyTickets checks and counts the tickets of an instance: something has to release each.
+func (v *verifier) verifyTickets(i *instance) {
+	for _, t := range i.allTickets() {
+		v.tickets++
+		if w := i.workflow(); t.Task == (msg.TaskName{}) {
+			invariant.Check(t == i.runTicket() && w != nil && w.Status == msg.WorkflowRunning && w.Queued != t.Granted, "%s has a ticket of no run", i.ref)
+			continue
+		}
+		invariant.Check(t.task != nil || t.inUse || t.timer != nil, "nothing releases the ticket of %s for %s", i.ref, t.Activity)
+	}
+}
+
 // verifyWorkflow checks that the tasks and callers of a workflow belong to its run, and
 // that an ended run has no tasks. A sent activity belongs to no run.
 func verifyWorkflow(i *instance, w *msg.Workflow) {
-	begins := len(w.Begin) == 0 || (w.Status == msg.WorkflowTerminated || w.Due > 0) && (len(w.Begin) == 1 && i.entries() == 0 || w.Begin[len(w.Begin)-1].Kind == msg.DeliveryRestart ||
+	begins := len(w.Begin) == 0 || (w.Status == msg.WorkflowTerminated || w.Due > 0 || w.Queued) && (len(w.Begin) == 1 && i.entries() == 0 || w.Begin[len(w.Begin)-1].Kind == msg.DeliveryRestart ||
 		w.Begin[0].Kind == msg.DeliveryAccept)
 	invariant.Check(!w.Status.Ended() || (len(w.Callers) == 0 || w.Status != msg.WorkflowTerminated) && begins,
 		"%s is %s and has %d callers and %d first deliveries", i.ref, w.Status, len(w.Callers), len(w.Begin))
 	for t := range i.owned.tasks.All() {
 		invariant.Check(!endsWithRun(&t.Task) || t.Run == w.Run && !w.Status.Ended(),
 			"%s has a task of run %d, and run %d is %s", i.ref, t.Run, w.Run, w.Status)
-		invariant.Check(t.running || t.timer != nil || i.live != nil, "activity %s of %s neither runs nor is due", t.Activity, i.ref)
+		invariant.Check(t.running || t.timer != nil || t.wanted() != nil || i.live != nil, "activity %s of %s neither runs nor is due", t.Activity, i.ref)
 	}
 }
 
@@ -138,7 +152,7 @@ func (v *verifier) verifyLive(i *instance) {
 // handler of another instance; or for a workflow that has not begun, is paused, stops, or creates
 // an entity.
 func (v *verifier) waitsForOthers(i *instance) bool {
-	if w := i.workflow(); i.isWorkflow() && (w == nil || w.Paused || w.Cancelling || i.initialising()) {
+	if w := i.workflow(); i.isWorkflow() && (w == nil || w.Paused || w.Queued || w.Cancelling || i.initialising()) {
 		return true
 	}
 	p, f, first := v.p, v.p.fenceOf(i), *i.live.queue.At(0)

@@ -76,6 +76,7 @@ func (p *Partition) startNextTurn(i *instance) {
 			break
 		}
 	}
+	p.confirmStarts(i)
 	p.releaseInstance(i)
 }
 
@@ -90,7 +91,11 @@ func (p *Partition) startTurn(i *instance) bool {
 	if w == nil || w.Status.Ended() || w.HandedOver() {
 		return p.processWithoutRun(i, w)
 	}
-	g, held := p.newGroup(i, w), w.Paused || w.Due > 0
+	g, held := p.newGroup(i, w), w.Paused || w.Due > 0 || w.Queued
+	if i.needsClaim() {
+		g.requestClaim()
+		return true
+	}
 	if !held && (w.Unfinished || i.carries()) { // before all inputs
 		if !w.Unfinished {
 			g.addCarried()
@@ -102,6 +107,10 @@ func (p *Partition) startTurn(i *instance) bool {
 		in := *i.live.queue.At(n)
 		delivered := in.mode() != msg.ModeWorkflow && in.mode() != msg.ModeQuery && !in.isStale(w)
 		switch {
+		case delivered && in.message.Kind == msg.MessageCancel && i.hasNotBegun():
+			g.free()
+			p.cancelWaiting(p.queues.removeBehind(i, n))
+			return true
 		case delivered && held, i.initialising() && in.message.Kind != msg.MessageReply && !isForWorkflow(in.message):
 			n++ // it waits until the header changes: the workflow is resumed or due, or has created the entity
 			i.live.passed = n
@@ -181,6 +190,8 @@ func (p *Partition) processWithoutTurn(in *input) {
 		p.completeInput(in, &msg.Outcome{Err: notBegunError(m.Target)})
 	case mode == msg.ModeQuery && w.Due > 0:
 		p.completeInput(in, &msg.Outcome{Err: msg.NotFound("%s has not begun: it is %s", m.Target, w.ShownStatus())})
+	case mode == msg.ModeQuery && w.Queued:
+		p.completeInput(in, &msg.Outcome{Err: msg.NotFound("%s has not got a permit of its queue", m.Target)})
 	case mode == msg.ModeQuery:
 		p.runHandler(in)
 	case mode == msg.ModeSignal && p.earlierAnswer(in) != nil:
@@ -347,6 +358,10 @@ func (p *Partition) endTurn(g *group, o *msg.Outcome) {
 	case o.Panicked:
 		p.stats.Panics++
 		g.handleFault(o.Err.Message, true)
+	case g.i.workflow().Queued:
+		g.i.live.faults = 0
+		p.askForRun(g.i, o.Claim, g.fingerprint)
+		g.free()
 	case p.bound.refuse(o) != nil:
 		g.handleFault(p.bound.refuse(o).Message, true)
 	case p.checkEvents(o.Sends) != nil:

@@ -111,7 +111,7 @@ func (q request) describe() {
 
 // descriptionOf returns the header of a workflow, with the reason if it is parked.
 func descriptionOf(i *instance) msg.Reply {
-	reply := msg.Reply{Found: true, Version: i.version, Workflow: i.shownWorkflow()}
+	reply := msg.Reply{Found: true, Version: i.version, Workflow: i.shownWorkflow(), Ticket: i.runTicket().shown()}
 	if l := i.live; l != nil && l.parked != nil {
 		reply.Parked = []msg.Parked{*l.parked}
 		reply.Parked[0].Waiting = l.queue.Len()
@@ -160,8 +160,8 @@ func (q request) commitIfAny(record *msg.Record, i *instance) msg.Index {
 	return record.Index
 }
 
-// cancel asks a workflow to stop. Its next turn gets the request as a delivery. A scheduled run ends
-// at once.
+// cancel asks a workflow to stop. Its next turn gets the request as a delivery. A run that is scheduled
+// or waits for its permit ends at once.
 func (q request) cancel() {
 	id := q.identityOf(" cancel")
 	if q.isRepeat(id, msg.Fingerprint{}) {
@@ -172,7 +172,7 @@ func (q request) cancel() {
 		return
 	}
 	known := *i.workflow()
-	if known.Scheduled() {
+	if known.Scheduled() || i.hasNotBegun() {
 		index := q.p.stopRun(i, stop{status: msg.WorkflowCancelled, err: cancelledError(i.ref), by: q.origin()},
 			func(record *msg.Record) { q.rememberReply(record, id, msg.Fingerprint{}) })
 		q.reply(index, msg.Reply{Found: true})

@@ -36,6 +36,8 @@ func (p *Partition) startWorkflow(in *input, w *msg.Workflow) {
 		p.completeInput(in, &msg.Outcome{Output: w.Output, Err: w.Err})
 	case in.target.isResultFor(&m.ReplyTo):
 		p.completeInput(in, &msg.Outcome{Err: msg.Errorf(msg.CodeConflict, "the tail calls of %s have led back to it: use another id", m.Target)})
+	case w.Queued && in.target.runTicket() != nil && holdsPermit(msg.HeaderOf(m.Headers, msg.HeaderPermits), in.target.runTicket().Queue):
+		p.completeInput(in, &msg.Outcome{Err: permitDeadlock(m.Target, in.target.runTicket().Queue)})
 	case len(w.Callers) >= p.config.Limits.WaitersMax:
 		p.completeInput(in, &msg.Outcome{Err: msg.Errorf(msg.CodeResourceExhausted,
 			"%d callers wait for %s already", len(w.Callers), in.target.ref)})
@@ -98,6 +100,7 @@ func (p *Partition) beginRun(in *input) {
 		Run: p.index + 1, Status: msg.WorkflowRunning, Input: bodyFingerprint(m.Payload),
 		Begin:      beginning(msg.Delivery{Kind: msg.DeliveryStart, Name: msg.CallerOf(m.Headers), Payload: m.Payload}, m.Cancelling),
 		Cancelling: m.Cancelling, Chain: m.Chain, Hold: m.Hold, Traceparent: m.Traceparent,
+		Queued: i.kind.Queued, Sent: i.kind.Queued && !in.isAwaited(), Permits: msg.HeaderOf(m.Headers, msg.HeaderPermits),
 	}
 	p.setDue(r.Workflow, m)
 	r.Workflow.SetLineage(lineage)
@@ -169,6 +172,7 @@ func (f runRecord) sendStep(out *msg.Outgoing, traceparent string) {
 	}
 	m := messageTo(f.i.ref, out, kind, to, traceparent)
 	f.addLineage(m)
+	f.addPermits(m)
 	lock.SetLock(m, f.i.holder(f.w), f.w, out.Hold)
 	f.p.sendOrRaise(f.Record, m, out)
 }
@@ -231,7 +235,7 @@ func (f runRecord) endRun(status msg.WorkflowStatus, output msg.Payload, err *ms
 	if f.i.entries() == 0 { // a restart needs the input of a run without any turn, or all that follows a cut
 		w.Begin = w.Begin[:min(len(w.Begin), 1)]
 	}
-	w.Chain, w.Hold = nil, msg.Holder{}
+	w.Chain, w.Hold, w.Permits = nil, msg.Holder{}, ""
 	return end
 }
 

@@ -182,7 +182,7 @@ var mutants = []mutant{{
 		p.instances.order.Scan(func(i *instance) bool {
 			if held := p.locks.PreparedAt(i.ref); held != nil {
 				for n := range held.Changes {
-					changes[held.Changes[n].Kind](folding{p, i, &msg.Record{Index: p.index}}, &held.Changes[n])
+					folding{p, i, &msg.Record{Index: p.index}}.applyChange(&held.Changes[n])
 				}
 				rest := *held
 				rest.Changes, i.view = nil, nil

@@ -115,7 +115,7 @@ func goldenWorkflows(account Ref) []goldenRecord {
 		{"workflow-restarted-safely", goldenSafeRestart()},
 		{"workflow-unfinished", &Record{Kind: RecordStep, Index: 30, Instance: account, Workflow: &Workflow{Run: 19, Unfinished: true},
 			Changes: []Change{{Kind: ChangeAppend, Field: JournalField, Value: AppendEntry(nil, &Entry{Time: 30, Unfinished: true})}}}},
-		{"tickets", &Record{Kind: RecordStep, Index: 32, Instance: account, Workflow: &Workflow{Run: 19, Queued: true, Permits: "orders/"},
+		{"tickets", &Record{Kind: RecordStep, Index: 32, Instance: account, Workflow: &Workflow{Run: 19, Queued: true, Sent: true, Permits: "orders/"},
 			Tasks: []Task{{Run: 19, Step: 2, Claim: &Claim{Queue: "mail", Key: "acme", Priority: -1}}}, Released: []TicketName{{Run: 30, Step: 2}},
 			Tickets: []Ticket{{Name: TicketName{Run: 32, Step: 2}, Claim: Claim{Queue: "mail", Key: "acme", Priority: -1}, Task: TaskName{Run: 19, Step: 2},
 				Activity: "deliver", Attempt: 2, Granted: true, TellAfter: time.Second, Unconfirmed: true}},

@@ -1,6 +1,12 @@
 package msg
 
-import "time"
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
 
 // This file defines the nouns of queues. A queue is a hidden entity that grants permits. The work stays in
 // its instance, which sends a ticket for each attempt or run (docs/adr/0062).
@@ -42,8 +48,27 @@ type Claim struct {
 	Priority int64 // higher goes first
 }
 
+// AddTo returns headers with the claim in front, for a dead letter. The claim may be nil.
+func (c *Claim) AddTo(headers []Header) []Header {
+	if c == nil {
+		return headers
+	}
+	return slices.Concat([]Header{{HeaderClaim, fmt.Sprintf("%s/%d/%s", c.Queue, c.Priority, c.Key)}}, headers)
+}
+
+// CutClaim is the inverse of Claim.AddTo.
+func CutClaim(headers []Header) (*Claim, []Header) {
+	if len(headers) == 0 || headers[0].Name != HeaderClaim {
+		return nil, headers
+	}
+	queue, rest, _ := strings.Cut(headers[0].Value, "/")
+	number, key, _ := strings.Cut(rest, "/")
+	priority, _ := strconv.ParseInt(number, 10, 64) // AddTo has written it
+	return &Claim{queue, key, priority}, headers[1:]
+}
+
 // TicketName identifies a ticket within its instance for all time. Run is the index of the record
-// that has asked. Step is that of the task, or 0 for a run.
+// that has asked. Step is the place of the ticket in it.
 type TicketName = TaskName
 
 // Ticket is the request of an instance for one permit, until the instance has released it.

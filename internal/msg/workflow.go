@@ -105,16 +105,20 @@ type Workflow struct {
 	Marked      bool        // each step of a compensation in the journal has Step.Undo; earlier versions did not set it
 	Lineage     *Lineage    // may be nil; replaced and never changed
 	Due         Time        // of a delayed start; 0 once the run has begun
-	Deadline    Time        // with Due: the run fails if it has not begun by then; 0 means none
+	Deadline    Time        // with Due or Queued: the run fails if it has not begun by then; 0 means none
 	Next        Ref         // the target of the tail call with which the function has returned; may be zero
 	NextCaller  Fingerprint // of the address to which Next replies; zero if Next is an entity, or was asked to stop
 	Unfinished  bool        // as the last Entry: the next turn is due without an input
-	Queued      bool        // it waits for a permit. Until it has a ticket, its turn only returns Outcome.Claim for the input in Begin[0]
-	Permits     string      // the queues whose permits the run holds, or the runs that wait for it; each with a slash behind it
+	Queued      bool        // it waits for a permit. Until it has a ticket, its turn only returns Outcome.Claim for the start in Turn.Deliveries
+	Sent        bool        // with Queued: no caller waits for the result of its start
+	Permits     string      // the queues whose permits are held by the runs that wait for it, each with a slash behind it
 }
 
 // Scheduled reports whether the run waits for the time of its delayed start.
 func (w *Workflow) Scheduled() bool { return w.Due > 0 && w.Status == WorkflowRunning }
+
+// AwaitsPermit reports whether the run waits in a queue.
+func (w *Workflow) AwaitsPermit() bool { return w.Queued && w.Status == WorkflowRunning }
 
 // HandedOver reports whether the function of the run has returned with a tail call of another
 // instance. The run may still wait for the result.
@@ -406,6 +410,9 @@ type TaskRun struct {
 	// attempt if it is Inherited: it adopts it, or reports its end without an outcome once no process can run it.
 	Ticket *Ticket
 }
+
+// NeverBegins reports whether an attempt is only requested for a report on its permit.
+func (r *TaskRun) NeverBegins() bool { return r.Ticket != nil && (r.Inherited || r.Unwanted) }
 
 // TaskID identifies a task. All attempts have the same id.
 type TaskID struct {

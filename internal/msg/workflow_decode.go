@@ -71,6 +71,8 @@ func (w *Workflow) decodeField(d *Decoder) {
 		w.Queued = d.Bool()
 	case 28:
 		w.Permits = d.Text()
+	case 29:
+		w.Sent = d.Bool()
 	default:
 		d.Unknown()
 	}

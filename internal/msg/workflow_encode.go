@@ -39,7 +39,8 @@ func AppendWorkflow(b []byte, w *Workflow) []byte {
 	b = appendLineageField(b, 25, w.Lineage)
 	b = AppendBoolField(b, 26, w.Unfinished)
 	b = AppendBoolField(b, 27, w.Queued)
-	return AppendStringField(b, 28, w.Permits)
+	b = AppendStringField(b, 28, w.Permits)
+	return AppendBoolField(b, 29, w.Sent)
 }
 
 // AppendWorkflowField appends the state of a workflow as a sub-message.

@@ -61,6 +61,12 @@ const (
 	ShareEpoch                 // memory: a log group is acquired without comparing its epoch
 	PublishDeposed             // memory: an earlier owner may publish checkpoints
 	TrustVisibleFrame          // postgres: after a lost answer, a frame that can be read counts as durable
+	KeepWaitingTicket          // engine: a ticket that waits is deleted without a release
+	KeepPermitAtRestart        // engine: a restart does not release the permit of the old run
+	ReleaseAtInterrupt         // engine: a permit is released while its function runs
+	ForgetStart                // engine: a release does not say that the work has begun
+	RepeatUnderPermit          // engine: an attempt is repeated under the permit of an earlier owner
+	ForgetPermits              // engine: a new owner does not release the permits of ended tasks
 	DropCancelAtTail           // engine: the run after a tail call does not know of a cancellation
 	HideDelayedStart           // engine: a run is unknown until the time of its delayed start
 	CountInputsOnly            // engine: the inputs of a turn are bounded by their number alone
@@ -125,6 +131,12 @@ var mutantNames = [MutantCount]string{
 	ShareEpoch:          "acquire without comparing the epoch",
 	PublishDeposed:      "publish as a deposed owner",
 	TrustVisibleFrame:   "trust a visible frame after a lost answer",
+	KeepWaitingTicket:   "withdraw no waiting ticket",
+	KeepPermitAtRestart: "keep a permit at a restart",
+	ReleaseAtInterrupt:  "release a permit at the interrupt",
+	ForgetStart:         "forget the start of an attempt",
+	RepeatUnderPermit:   "repeat under an old permit",
+	ForgetPermits:       "keep inherited permits",
 	DropCancelAtTail:    "drop a cancellation at a tail call",
 	HideDelayedStart:    "hide a delayed start until its time",
 	CountInputsOnly:     "bound the inputs of a turn by count alone",

@@ -84,6 +84,15 @@ func Identified(a msg.Answer, id Identity) msg.Answer {
 	return a
 }
 
+// Unidentify makes the answer to a refused request one that only its invocation finds. Its session goes back
+// by one request, and so still knows that earlier ones are done.
+func Unidentify(a *msg.Answer) {
+	a.Idempotency, a.SessionNumber, a.Submitted = msg.Fingerprint{}, max(a.SessionNumber, 1)-1, true
+	if trimTarget(a); a.SessionNumber == 0 {
+		a.Session = msg.SessionID{}
+	}
+}
+
 // trimTarget removes the target of an ended request without an idempotency key. Most answers are
 // of this sort, and the next request of their session replaces them.
 func trimTarget(a *msg.Answer) {

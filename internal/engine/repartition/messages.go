@@ -55,7 +55,7 @@ func (j *job) placeMessages() error {
 		switch {
 		case m.Kind == msg.MessageReply && !m.ReplyTo.Workflow():
 			j.send(m.Message, m.ReplyTo.Origin)
-		case m.Kind == msg.MessageLockRelease, m.Kind == msg.MessageEventCommit, m.Kind == msg.MessageEventAbort:
+		case m.Kind == msg.MessageLockRelease, m.Kind == msg.MessageEventCommit, m.Kind == msg.MessageEventAbort, m.Kind == msg.MessagePermit:
 			j.send(m.Message, j.place(m.Target))
 		default:
 			j.accept(m, j.place(m.Target))

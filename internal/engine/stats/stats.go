@@ -30,6 +30,7 @@ type Partition struct {
 	OldestAnswer                msg.Time
 	Timers                      int
 	Workflows, Tasks            int // those that have not ended
+	Tickets                     int // that are not released
 	Locked, LockRequests        int // locked keys, and requests that wait
 	Archived                    int // ended workflows that are not in memory
 	Prepared                    int // instances with an event that is not decided
@@ -58,6 +59,7 @@ func (s Partition) Add(o Partition) Partition {
 	s.Timers += o.Timers
 	s.Workflows += o.Workflows
 	s.Tasks += o.Tasks
+	s.Tickets += o.Tickets
 	s.Locked += o.Locked
 	s.LockRequests += o.LockRequests
 	s.Prepared += o.Prepared

@@ -1,0 +1,222 @@
+package engine
+
+import (
+	"slices"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/base/invariant"
+	"github.com/holdfast-io/holdfast/internal/engine/ordered"
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// This file keeps the tickets with which attempts (ticket_task.go) and runs (ticket_run.go) ask
+// queues for permits. See docs/adr/0062.
+
+// ticket is a ticket of an instance. Its embedded fields are durable.
+//
+// Invariants:
+//
+//  1. The record that adds a ticket sends msg.QueueAsk. The record that deletes it sends
+//     msg.QueueRelease, or consumes a refusal. So a queue keeps no ticket that no instance has.
+//  2. The ticket of a run ends in the record that ends the run.
+//  3. The ticket of an attempt is wanted by its task, or in use, or has a timer that releases it.
+//     Recover restores that from the tasks and tickets alone.
+type ticket struct {
+	msg.Ticket
+
+	task  *task    // that wants the permit; nil once the ticket is spent, and for a run
+	inUse bool     // a runner has the attempt, and has not reported its end
+	began msg.Time // the function began no later than this; 0: it has not begun
+	hold  msg.Time // of an inherited attempt: the permit is not released earlier
+	timer *timer   // of the release; of a run: of its deadline
+}
+
+// shown returns a copy of a ticket that waits, or nil. The ticket may be nil.
+func (t *ticket) shown() *msg.Ticket {
+	if t == nil || t.Granted {
+		return nil
+	}
+	return new(t.Ticket)
+}
+
+// tickets holds the tickets of an instance.
+type tickets struct {
+	ordered.Table[msg.TicketName, *ticket]
+	run    *ticket            // the one of the run; may be nil
+	starts []msg.InvocationID // volatile: submitted starts whose replies wait for the queue
+}
+
+// ensureTickets returns the tickets of the instance, which it creates if there are none.
+func (i *instance) ensureTickets() *tickets {
+	o := i.ensureOwned()
+	if o.tickets == nil {
+		o.tickets = new(tickets)
+	}
+	return o.tickets
+}
+
+// hasTickets reports whether the instance, which may be nil, has a ticket.
+func (i *instance) hasTickets() bool {
+	return i != nil && i.owned != nil && i.owned.tickets != nil && i.owned.tickets.Len() > 0
+}
+
+// ticket returns a ticket of the instance, or nil. The instance may be nil.
+func (i *instance) ticket(name msg.TicketName) *ticket {
+	if !i.hasTickets() {
+		return nil
+	}
+	return i.owned.tickets.Get(name)
+}
+
+// allTickets returns the tickets of the instance, oldest first.
+func (i *instance) allTickets() []*ticket {
+	if !i.hasTickets() {
+		return nil
+	}
+	return slices.Collect(i.owned.tickets.All())
+}
+
+// setTicket stores a ticket, or its new value.
+func (p *Partition) setTicket(i *instance, value msg.Ticket) *ticket {
+	all := i.ensureTickets()
+	t := all.Get(value.Name)
+	if t == nil {
+		t = new(ticket)
+		all.Put(value.Name, t)
+		p.stats.Tickets++
+	}
+	if t.Ticket = value; t.Task == (msg.TaskName{}) {
+		all.run = t
+	}
+	return t
+}
+
+// endTicket deletes a ticket.
+func (f folding) endTicket(name msg.TicketName) {
+	t := f.i.ticket(name)
+	if t == nil {
+		return
+	}
+	all := f.i.owned.tickets
+	all.Remove(name)
+	f.p.stats.Tickets--
+	f.p.timers.Disarm(t.timer)
+	if t.task = nil; all.run == t {
+		all.run = nil
+	}
+	if all.Len() == 0 && len(all.starts) == 0 {
+		f.i.owned.tickets = nil
+	}
+}
+
+// settleTickets adds to a record the tickets of the attempts that it makes due, and the releases of those
+// whose work it ends. Commit calls it for each record that may need it, so no way to end work can forget.
+func (p *Partition) settleTickets(r *msg.Record) {
+	i := p.instance(r.Instance)
+	if i.hasTickets() {
+		p.settleRun(r, i)
+		for _, name := range r.TasksEnded {
+			p.releaseEnded(r, i, i.task(name))
+		}
+	}
+	for n := range r.Tasks {
+		next := activity{&task{Task: r.Tasks[n]}, i, p}
+		if known := i.task(next.Name()); next.Claim != nil && (known == nil || known.Attempt != next.Attempt) {
+			if p.releaseEnded(r, i, known); next.isReady() {
+				next.writeAsk(r)
+			}
+		}
+	}
+}
+
+// concernsTickets reports whether a record may need settleTickets.
+func (p *Partition) concernsTickets(r *msg.Record) bool {
+	return p.stats.Tickets > 0 && changesInstance(r) || slices.ContainsFunc(r.Tasks, func(t msg.Task) bool { return t.Claim != nil })
+}
+
+// writeTicket writes a new ticket and its message into a record. The record has to be the next one.
+func (p *Partition) writeTicket(r *msg.Record, i *instance, t msg.Ticket, note msg.Note) {
+	t.Name = msg.TicketName{Run: p.index + 1, Step: msg.StepNumber(len(r.Tickets))}
+	rule, _ := p.rules.Get(i.ref.Kind) // the application may have lost the kind
+	if note.Affinity = rule.Affinity; i.kind != nil {
+		note.Affinity = i.kind.Affinity
+	}
+	note.Key, note.Priority, note.Activity, note.Confirm = t.Key, t.Priority, t.Activity, t.Unconfirmed
+	r.Tickets = append(r.Tickets, t)
+	p.tellQueue(r, &t, msg.QueueAsk, note)
+}
+
+// writeRelease writes the end of a ticket and its message into a record.
+func (p *Partition) writeRelease(r *msg.Record, t *ticket) {
+	if slices.Contains(r.Released, t.Name) {
+		return
+	}
+	r.Released = append(r.Released, t.Name)
+	if !t.Granted && invariant.Mutated(invariant.KeepWaitingTicket) {
+		return
+	}
+	p.tellQueue(r, &t.Ticket, msg.QueueRelease, p.useOf(t))
+}
+
+// useOf returns a note that says when the work of a ticket began.
+func (p *Partition) useOf(t *ticket) msg.Note {
+	if t.began == 0 || invariant.Mutated(invariant.ForgetStart) {
+		return msg.Note{}
+	}
+	return msg.Note{Began: true, Ago: time.Duration(p.now - t.began)}
+}
+
+// tellQueue writes a message about a ticket of the record's instance into the record.
+func (p *Partition) tellQueue(r *msg.Record, t *msg.Ticket, handler string, note msg.Note) {
+	queue := msg.Ref{Namespace: r.Instance.Namespace, Kind: msg.QueueKind, Key: t.Queue}
+	note.Name = t.Name
+	p.channels.Send(r, &msg.Message{Kind: msg.MessageSend, Sender: r.Instance, Target: queue, Handler: handler, Payload: note.Payload()},
+		p.partitionOf(queue, ""))
+}
+
+// ticketRecord returns a record about the tickets of an instance. It is no turn, and does not count for the TTL.
+func (p *Partition) ticketRecord(ref msg.Ref) *msg.Record {
+	r := p.record(msg.RecordAttempt)
+	r.Instance = ref
+	return r
+}
+
+// receivePermit processes the answer of a queue at once, also at a parked instance. It ignores one for a
+// ticket that was released.
+func (p *Partition) receivePermit(m *msg.Message) {
+	note, err := msg.DecodeNote(m.Payload.Body)
+	invariant.Check(err == nil, "message of %s to %s: %v", m.Sender, m.Target, err)
+	i := p.instances.get(m.Target) // an archived run has no tickets
+	switch t := i.ticket(note.Name); {
+	case t == nil:
+		r := p.ticketRecord(m.Target)
+		r.Consumed = append(r.Consumed, m.ID)
+		p.commit(r)
+	case t == i.owned.tickets.run:
+		p.answerRun(i, t, m, &note)
+	default:
+		p.answerAttempt(i, t, m, &note)
+	}
+}
+
+// recoverTickets gives each task its newest ticket, and finds an end for all others.
+func (p *Partition) recoverTickets(i *instance) {
+	list := i.allTickets()
+	for _, t := range slices.Backward(list) {
+		if x := i.task(t.Task); x != nil && x.ticket == nil && x.Attempt == t.Attempt {
+			x.ticket, t.task = t, x
+		}
+	}
+	for _, t := range list {
+		switch {
+		case t == i.owned.tickets.run:
+			p.armRunDeadline(i, t)
+		case t.Granted && t.task == nil && invariant.Mutated(invariant.ForgetPermits):
+			t.inUse = true
+		case t.Granted:
+			p.inherit(i, t)
+		case t.task == nil:
+			p.releaseAt(i, t, atOnce)
+		}
+	}
+}

@@ -1,0 +1,262 @@
+package engine
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/holdfast-io/holdfast/internal/base/invariant"
+	"github.com/holdfast-io/holdfast/internal/engine/answers"
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// This file gets a permit for a run of a workflow in a queue. The run has its header at once, so that all
+// requests find it. One turn computes its claim, and no other follows before the grant.
+
+func (k *kind) isQueued() bool { return k != nil && k.Queued }
+
+// runTicket returns the ticket of the run of an instance, or nil.
+func (i *instance) runTicket() *ticket {
+	if !i.hasTickets() {
+		return nil
+	}
+	return i.owned.tickets.run
+}
+
+// needsClaim reports whether the next turn of an instance computes the claim of its run.
+func (i *instance) needsClaim() bool {
+	w := i.workflow()
+	return w != nil && w.AwaitsPermit() && w.Due == 0 && i.runTicket() == nil
+}
+
+// requestClaim requests the turn that computes the claim from the input of the run.
+func (g *group) requestClaim() {
+	start, _ := g.i.firstDelivery()
+	g.deliveries = []msg.Delivery{start}
+	g.requestRun()
+}
+
+// askForRun writes the ticket of a run. Without a claim the run needs no permit any more.
+func (p *Partition) askForRun(i *instance, claim *msg.Claim, turn msg.Fingerprint) {
+	w := *i.workflow()
+	if claim != nil && holdsPermit(w.Permits, claim.Queue) {
+		p.stopRun(i, stop{status: msg.WorkflowFailed, err: permitDeadlock(i.ref, claim.Queue)}, nil)
+		return
+	}
+	r := p.recordOf(i)
+	if p.attempts.Of(turn, p.now) > 0 {
+		r.Attempts = append(r.Attempts, msg.AttemptCount{Input: turn})
+	}
+	if claim == nil {
+		p.admitRun(r, &w)
+		p.commit(r)
+		return
+	}
+	// A run that replaces another one is never refused: that would lose both.
+	note := msg.Note{Since: w.StartedAt, Again: w.LineageOrZero().Earlier > 0}
+	p.writeTicket(r, i, msg.Ticket{Claim: *claim, Unconfirmed: slices.ContainsFunc(w.Callers, p.isSubmitted)}, note)
+	p.commit(r)
+	p.armRunDeadline(i, i.runTicket())
+}
+
+// isSubmitted reports whether a caller is a submission from outside.
+func (p *Partition) isSubmitted(to msg.ReplyTo) bool {
+	known := p.answers.ByInvocation[to.Invocation]
+	return p.isHere(&to) && known != nil && known.Submitted
+}
+
+// admitRun writes into a record that a run waits no longer.
+func (p *Partition) admitRun(r *msg.Record, w *msg.Workflow) {
+	w.Queued, w.Sent, w.Deadline, w.CodeVersion = false, false, 0, p.config.CodeVersion
+	r.Workflow = w
+}
+
+// armRunDeadline arms the timer that ends a run which has not got its permit by the deadline of its start.
+func (p *Partition) armRunDeadline(i *instance, t *ticket) {
+	if deadline := i.workflow().Deadline; deadline > 0 && !t.Granted {
+		t.timer = p.timers.Arm(deadline, func(p *Partition) {
+			t.timer = nil
+			p.queueInbox(i)
+			p.stopRun(i, stop{status: msg.WorkflowFailed, err: msg.Errorf(msg.CodeDeadlineExceeded,
+				"the deadline passed while %s waited in queue %s", i.ref, t.Queue)}, nil)
+			p.startNext(i)
+		})
+	}
+}
+
+// answerRun processes the answer of a queue to the ticket of a run.
+func (p *Partition) answerRun(i *instance, t *ticket, m *msg.Message, note *msg.Note) {
+	p.queueInbox(i)
+	refused := func(r *msg.Record) { r.Consumed, r.Released = append(r.Consumed, m.ID), append(r.Released, t.Name) }
+	switch {
+	case m.Handler == msg.PermitRefuse && note.Err.Code == msg.CodeResourceExhausted:
+		p.refuseRun(i, note.Err, refused)
+	case m.Handler == msg.PermitRefuse:
+		p.stopRun(i, stop{status: msg.WorkflowFailed, err: note.Err}, refused)
+	default:
+		r, next := p.recordOf(i), t.Ticket
+		if next.Unconfirmed = false; m.Handler == msg.PermitGrant {
+			next.Granted, next.TellAfter = true, note.TellAfter
+			p.admitRun(r, new(*i.workflow()))
+			p.timers.Disarm(t.timer)
+			t.timer = nil
+		}
+		r.Consumed, r.Tickets = append(r.Consumed, m.ID), append(r.Tickets, next)
+		p.commit(r)
+	}
+	p.startNext(i)
+}
+
+// refuseRun deletes a run for which its queue has no room, so that its id and its idempotency keys can be
+// used again. Its start becomes a dead letter, unless a caller gets the error.
+func (p *Partition) refuseRun(i *instance, err *msg.Error, note func(*msg.Record)) {
+	p.stopTurn(i)
+	w, r := *i.workflow(), p.recordOf(i)
+	note(r)
+	w.Status, w.Err = msg.WorkflowTerminated, err // so that all callers fit into one record
+	end := runRecord{r, p, i, &w}.replyCallers()
+	for n := range r.Answers {
+		answers.Unidentify(&r.Answers[n])
+	}
+	starts := p.takeStarts(i)
+	if start := w.Begin[0]; w.Sent && len(starts) == 0 {
+		id := p.derivedInvocation(msg.FingerprintOf("refused", i.ref.String(), strconv.FormatUint(uint64(w.Run), 10)))
+		p.addDeadLetter(r, msg.DeadLetter{ID: id, Reason: err.Error(), Message: msg.Message{Kind: msg.MessageSend, Target: i.ref,
+			Handler: msg.HandlerRun, Payload: start.Payload, Headers: []msg.Header{{Name: msg.HeaderCaller, Value: start.Name}}, Traceparent: w.Traceparent, Invocation: id}})
+	}
+	r.Changes = append(r.Changes, msg.Change{Kind: msg.ChangeDelete})
+	p.commit(r)
+	p.instances.ensureLive(i).passed = 0 // signals wait for the next start
+	for _, s := range starts {
+		p.out.reply(s.waiter, r.Index, msg.Reply{Err: err})
+	}
+	for _, id := range append(end.waiting, p.endOf(i.ref)) {
+		p.replyWaiting(id, r.Index, msg.Reply{Invocation: id, Err: err})
+	}
+	p.takeDelayedStart(i)
+}
+
+// settleRun adds to a record the release of the ticket of a run that it ends. The record of the first turn
+// tells a queue with a rate that the run has begun.
+func (p *Partition) settleRun(r *msg.Record, i *instance) {
+	t, next := i.runTicket(), r.Workflow
+	if t == nil {
+		return
+	}
+	if t.Granted {
+		t.began = p.now // the queue keeps an earlier report
+	}
+	restarts := slices.ContainsFunc(r.Changes, func(c msg.Change) bool { return c.Kind == msg.ChangeRetire })
+	switch {
+	case restarts && !invariant.Mutated(invariant.KeepPermitAtRestart), next != nil && (next.Status.Ended() || next.HandedOver()):
+		p.writeRelease(r, t)
+	case t.TellAfter > 0 && slices.ContainsFunc(r.Changes, func(c msg.Change) bool { return c.Field == msg.JournalField }):
+		r.Tickets = append(r.Tickets, t.Ticket)
+		r.Tickets[len(r.Tickets)-1].TellAfter = 0
+		p.tellQueue(r, &t.Ticket, msg.QueueBegan, p.useOf(t))
+	}
+}
+
+// hasNotBegun reports whether a run waits for its permit and has no steps, so that a cancellation
+// ends it at once.
+func (i *instance) hasNotBegun() bool { return i.workflow().AwaitsPermit() && i.entries() == 0 }
+
+// cancelWaiting ends such a run by a message.
+func (p *Partition) cancelWaiting(in *input) {
+	i, m := in.target, in.message
+	p.stopRun(i, stop{status: msg.WorkflowCancelled, err: cancelledError(i.ref), by: msg.OriginOf(m.Sender, m.Headers)}, func(r *msg.Record) {
+		p.consumeInput(r, in, &msg.Outcome{})
+		r.Workflow.SetLineage(cancelledBy(r.Workflow.LineageOrZero(), m))
+	})
+}
+
+// addPermits tells a child which permits are held by the runs that wait for it.
+func (f runRecord) addPermits(m *msg.Message) {
+	permits := f.w.Permits
+	if t := f.i.runTicket(); t != nil && m.Kind == msg.MessageCall {
+		permits += t.Queue + "/"
+	}
+	if permits != "" && m.Kind != msg.MessageSend && m.Handler == msg.HandlerRun && f.p.kinds[m.Target.Kind].isWorkflow() {
+		m.Headers = withHeader(m.Headers, msg.HeaderPermits, permits)
+	}
+}
+
+// holdsPermit reports whether a list as in msg.Workflow.Permits has a queue.
+func holdsPermit(permits, queue string) bool {
+	return permits != "" && strings.Contains("/"+permits, "/"+queue+"/")
+}
+
+func permitDeadlock(child msg.Ref, queue string) *msg.Error {
+	return msg.Errorf(msg.CodeWouldDeadlock, "%s is awaited by a run with a permit of queue %s: give it another queue, or send it", child, queue)
+}
+
+// replyStart replies to a submitted start, after the queue of its run has answered.
+func (q request) replyStart(id msg.InvocationID) {
+	p := q.p
+	i := p.findInstance(q.Target)
+	if i == nil || !i.kind.isQueued() || q.NotBefore > p.now || !p.answers.IsPending(id) || !i.awaitsQueue() {
+		q.reply(p.index, q.startReply(id))
+		return
+	}
+	if all := i.ensureTickets(); !slices.Contains(all.starts, id) {
+		all.starts = append(all.starts, id)
+	}
+	q.waitFor(p.acceptanceOf(id))
+}
+
+// acceptanceOf returns the invocation that stands for the acceptance of a start by a queue.
+func (p *Partition) acceptanceOf(start msg.InvocationID) msg.InvocationID {
+	return p.derivedInvocation(msg.FingerprintOf([]byte("accepted"), start[:]))
+}
+
+// awaitsQueue reports whether a queue may still refuse the start of a run, and will answer soon.
+func (i *instance) awaitsQueue() bool {
+	switch w, t := i.workflow(), i.runTicket(); {
+	case i.live != nil && i.live.parked != nil:
+		return false
+	case w == nil: // the start is in the inbox
+		return i.owned != nil && i.owned.asleep || i.live != nil && i.hasQueuedStart()
+	case t != nil:
+		return t.Unconfirmed
+	default:
+		return i.needsClaim()
+	}
+}
+
+// hasQueuedStart reports whether a start is among the inputs that wait.
+func (i *instance) hasQueuedStart() bool {
+	for n := range i.live.queue.Len() {
+		if (*i.live.queue.At(n)).mode() == msg.ModeWorkflow {
+			return true
+		}
+	}
+	return false
+}
+
+// submitter is a client that waits for the reply to a submitted start.
+type submitter struct {
+	waiter     msg.Waiter
+	invocation msg.InvocationID
+}
+
+// takeStarts removes and returns the clients that wait for the queue of a run.
+func (p *Partition) takeStarts(i *instance) (list []submitter) {
+	all := i.owned.tickets
+	for _, id := range all.starts {
+		for _, w := range p.answers.TakeWaiters(p.acceptanceOf(id)) {
+			list = append(list, submitter{w.Waiter, id})
+		}
+	}
+	all.starts = nil
+	return list
+}
+
+// confirmStarts replies to the submitted starts of a run that its queue cannot refuse any more.
+func (p *Partition) confirmStarts(i *instance) {
+	if i.owned == nil || i.owned.tickets == nil || len(i.owned.tickets.starts) == 0 || i.awaitsQueue() {
+		return
+	}
+	for _, s := range p.takeStarts(i) {
+		p.out.reply(s.waiter, p.index, msg.Reply{Invocation: s.invocation, Workflow: i.shownWorkflow()})
+	}
+}

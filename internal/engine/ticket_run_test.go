@@ -1,0 +1,147 @@
+package engine
+
+import (
+	"testing"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+var awaitPing = action{Do: "await"}
+
+func TestRunWaitsForItsPermitAndTakesSignals(t *testing.T) {
+	crashAfterEachRecord(t, func(t *testing.T) *rig { t.Helper(); return newQueueRig(t, true) }, func(t *testing.T, r *rig) {
+		t.Helper()
+		r.startFlow("a", action{Do: "sleep", For: time.Second}, action{Do: "again", Sub: []action{awaitPing}})
+		r.startFlow("b", awaitPing)
+		want(t, r.signal("b", "early"), "")
+		r.advance(time.Minute)
+		r.wantTickets("a", "b")
+		want(t, r.call(msg.Request{Target: flowRef("b"), Handler: "said"}), msg.CodeNotFound)
+		if got := r.operate(msg.OperationDescribe, "b"); !got.Workflow.AwaitsPermit() || got.Ticket.Key != "b" || r.toyQueue().Began != 1 {
+			t.Fatalf("got %+v with %+v, want a run that waits behind one that has begun", got.Workflow, got.Ticket)
+		}
+		r.signal("a", "late")
+		r.wantCompleted("a", "late")
+		r.wantCompleted("b", "early")
+		r.wantTickets()
+	})
+}
+
+func TestEveryEndOfARunReleasesItsTicket(t *testing.T) {
+	for name, c := range map[string]struct {
+		request msg.Request
+		after   []string
+	}{
+		"cancel":    {msg.Request{Operation: msg.OperationCancel}, nil},
+		"terminate": {msg.Request{Operation: msg.OperationTerminate}, nil},
+		"restart":   {msg.Request{Operation: msg.OperationRestart}, []string{"b", "a"}},
+		"replace":   {msg.Request{Handler: msg.HandlerRun, Payload: script(awaitPing, awaitPing), OnConflict: msg.ConflictReplace}, []string{"b", "a"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newQueueRig(t, true)
+			r.submitFlow("a", awaitPing)
+			r.submitFlow("b", awaitPing)
+			for _, id := range []string{"b", "a"} { // the waiting one, then the holder
+				c.request.Target = flowRef(id)
+				r.request(c.request)
+			}
+			r.wantTickets(c.after...)
+			if notes := r.toyQueue().Released; notes[0].Began || !notes[1].Began {
+				t.Errorf("got releases %+v, want a start only in the second", notes)
+			}
+			r.sameAfterReplay()
+		})
+	}
+}
+
+func TestWaitingRunEndsAtItsDeadline(t *testing.T) {
+	r := newQueueRig(t, true)
+	r.submitFlow("a", awaitPing)
+	r.request(msg.Request{Target: flowRef("b"), Handler: msg.HandlerRun, Payload: script(), Deadline: r.now.Add(time.Minute)})
+	r.restart(nil)
+	r.advance(time.Minute)
+	if w := r.describe("b"); w.Err == nil || w.Err.Code != msg.CodeDeadlineExceeded {
+		t.Errorf("got %+v, want deadline_exceeded", w)
+	}
+	r.wantTickets("a")
+}
+
+func TestDelayedStartAsksWhenItIsDue(t *testing.T) {
+	r := newQueueRig(t, true)
+	r.submitFlow("a", awaitPing)
+	want(t, r.call(msg.Request{Operation: msg.OperationSubmit, Target: flowRef("b"), Handler: msg.HandlerRun, Payload: script(), NotBefore: r.now.Add(time.Minute)}), "")
+	r.wantTickets("a")
+	r.advance(time.Minute)
+	r.wantTickets("a", "b")
+}
+
+func TestStartIsAnsweredAfterItsQueueAndARefusalFreesItsKey(t *testing.T) {
+	for _, id := range []msg.Identity{{IdempotencyKey: "k"}, session(1, 1), session(1, 2), {}} {
+		for _, op := range []msg.Operation{msg.OperationSubmit, msg.OperationCall} {
+			r := newQueueRig(t, true)
+			for _, id := range []string{"a", "b", "c"} {
+				r.submitFlow(id, awaitPing)
+			}
+			start := msg.Request{Operation: op, Target: flowRef("d"), Handler: msg.HandlerRun, Payload: script(), Identity: id}
+			r.holding[msg.QueueAsk] = true
+			r.request(start)
+			r.restart(nil)
+			first, second := r.request(start), r.request(start)
+			if !first.isWaiting() || !second.isWaiting() {
+				t.Fatalf("%+v: got %+v before the queue has answered", start, first.replies)
+			}
+			r.finishHeld(msg.QueueAsk)
+			want(t, first.reply(t), msg.CodeResourceExhausted)
+			want(t, second.reply(t), msg.CodeResourceExhausted)
+			if r.operate(msg.OperationDescribe, "d").Found || len(r.reports) > 0 {
+				t.Fatalf("%+v: the refused run exists, or has left %+v", start, r.reports)
+			}
+			r.signal("a", "go")
+			start.Operation, start.Payload = msg.OperationSubmit, script(awaitPing)
+			if reply := r.call(start); reply.Err != nil || !reply.Workflow.AwaitsPermit() {
+				t.Fatalf("%+v: got %+v, want a run that waits", start, reply)
+			}
+			r.wantTickets("b", "c", "d")
+			r.sameAfterReplay()
+		}
+	}
+}
+
+func TestRefusedStartWithoutACallerIsADeadLetter(t *testing.T) {
+	r := newQueueRig(t, true)
+	r.program["drop"] = func(*msg.Turn) *msg.Outcome {
+		return &msg.Outcome{Sends: []msg.Outgoing{{Target: flowRef("d"), Handler: msg.HandlerRun, Payload: script(awaitPing)}}}
+	}
+	for _, id := range []string{"a", "b", "c"} {
+		r.submitFlow(id, awaitPing)
+	}
+	want(t, r.signal("d", "kept"), "")
+	r.mustCall("sender", "drop")
+	for _, id := range []string{"a", "b", "c"} {
+		r.signal(id, "go")
+	}
+	want(t, r.call(msg.Request{Operation: msg.OperationRedeliver, Invocation: r.reports[0].DeadLetters[0].ID}), "")
+	r.wantCompleted("d", "kept")
+	want(t, r.startFlow("stale").reply(t), msg.CodeSuperseded)
+	r.wantTickets()
+}
+
+func TestAwaitedChildInTheQueueOfItsCallerWouldDeadlock(t *testing.T) {
+	r := newQueueRig(t, true)
+	r.submitFlow("a", awaitPing, action{Do: "child", Name: "new"}, action{Do: "child", Name: "b"})
+	r.submitFlow("b")
+	r.signal("a", "go")
+	r.wantCompleted("a", "go would_deadlock would_deadlock")
+	r.wantCompleted("b", "")
+	r.wantTickets()
+}
+
+func TestCancellationByAMessageEndsAWaitingRun(t *testing.T) {
+	r := newQueueRig(t, true)
+	r.submitFlow("a", awaitPing, action{Do: "cancel", Name: "b"}, awaitPing)
+	b := r.startFlow("b")
+	r.signal("a", "go")
+	want(t, b.reply(t), msg.CodeCancelled)
+	r.wantTickets("a")
+}

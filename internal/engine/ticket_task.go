@@ -1,0 +1,156 @@
+package engine
+
+import (
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/base/invariant"
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// This file gets a permit for each attempt of an activity in a queue, and releases it when the function
+// has returned. That may be after the end of the task.
+
+// inheritedHold is the time for which a new owner keeps the permit of an attempt that it has not found. The
+// old owner may still run, and needs that long to end the attempt.
+const inheritedHold = 2 * time.Second
+
+// releaseWait is the time for which a release waits for the record that consumes the outcome of its attempt.
+// Most turns take a hundredth of it.
+const releaseWait = 10 * time.Millisecond
+
+// wanted returns the ticket of the present attempt, or nil.
+func (t *task) wanted() *ticket {
+	if t.ticket == nil || t.ticket.task != t {
+		return nil
+	}
+	return t.ticket
+}
+
+// awaitPermit asks for a permit unless the attempt has a ticket, and waits for it until the deadline.
+func (a activity) awaitPermit() {
+	if a.wanted() == nil {
+		r := a.p.ticketRecord(a.i.ref)
+		a.writeAsk(r)
+		a.p.commit(r)
+	}
+	if a.Deadline > 0 {
+		a.scheduleAt(a.Deadline)
+	}
+}
+
+// writeAsk writes the ticket of the present attempt into a record.
+func (a activity) writeAsk(r *msg.Record) {
+	note := msg.Note{Since: a.Asked, Again: a.Attempt > 1 || a.ticket != nil || a.inherited}
+	if a.Attempt == 1 {
+		note.Since = max(a.Asked, a.Due)
+	}
+	a.p.writeTicket(r, a.i, msg.Ticket{Claim: *a.Claim, Task: a.Name(), Activity: a.Activity, Attempt: a.Attempt}, note)
+}
+
+// linkTickets gives the tickets that a record has added to their tasks.
+func (f folding) linkTickets() {
+	for n := range f.r.Tickets {
+		if name := f.r.Tickets[n].Name; name.Run == f.r.Index {
+			t := f.i.ticket(name)
+			if t.task = f.i.task(t.Task); t.task != nil {
+				t.task.ticket = t
+			}
+		}
+	}
+}
+
+// answerAttempt processes the answer of a queue to the ticket of an attempt.
+func (p *Partition) answerAttempt(i *instance, t *ticket, m *msg.Message, note *msg.Note) {
+	r, a := p.ticketRecord(i.ref), activity{t.task, i, p}
+	r.Consumed = append(r.Consumed, m.ID)
+	switch {
+	case t.task == nil || i.task(t.Task) != t.task || a.isLate():
+		p.writeRelease(r, t) // in this record, or a crash would leave a ticket that waits for a second answer
+		p.commit(r)
+	case m.Handler == msg.PermitRefuse:
+		r.Released = append(r.Released, t.Name)
+		a.endIn(r, note.Err)
+	default:
+		r.Tickets = append(r.Tickets, t.Ticket)
+		r.Tickets[0].Granted, r.Tickets[0].TellAfter = true, note.TellAfter
+		p.commit(r)
+		p.timers.Disarm(a.timer)
+		a.timer, a.inherited, t.inUse = nil, false, true
+		a.perform(r.Index)
+	}
+}
+
+// inherit hands a granted attempt of an earlier owner to a runner, which adopts it or reports its end.
+func (p *Partition) inherit(i *instance, t *ticket) {
+	t.inUse, t.hold = true, p.now.Add(inheritedHold)
+	if t.task != nil {
+		t.task.inherited = !invariant.Mutated(invariant.RepeatUnderPermit)
+		activity{t.task, i, p}.perform(i.index)
+		return
+	}
+	ended := msg.Task{Run: t.Task.Run, Step: t.Task.Step, Activity: t.Activity, Attempt: t.Attempt}
+	p.out.perform(&msg.TaskRun{Target: i.ref, Task: ended, Ticket: new(t.Ticket), Inherited: true, Unwanted: true}, i.index)
+}
+
+// noteUse processes the report of a runner on a permit. Repeats change nothing.
+func (p *Partition) noteUse(o *msg.TaskOutcome) {
+	use, i := o.Use, p.instances.get(o.Target)
+	t := i.ticket(use.Ticket)
+	if t == nil || !t.inUse {
+		return
+	}
+	if use.Began && o.Fault == "" {
+		t.began = p.now - msg.Time(use.Ago)
+	}
+	if !use.Ended {
+		r := p.ticketRecord(i.ref)
+		p.tellQueue(r, &t.Ticket, msg.QueueBegan, p.useOf(t))
+		p.commit(r)
+		return
+	}
+	x := t.task
+	t.inUse, t.task = false, nil
+	if !use.Alone {
+		t.hold = 0
+		p.releaseAt(i, t, p.now.Add(releaseWait))
+		return
+	}
+	p.releaseAt(i, t, max(t.hold, atOnce))
+	if x != nil && x.running && i.task(t.Task) == x { // the attempt is gone without an outcome
+		x.running = false
+		activity{x, i, p}.scheduleAt(atOnce)
+	}
+}
+
+// spendTicket notes that an attempt no longer wants its permit, which is released once no function uses it.
+func (a activity) spendTicket() {
+	t := a.wanted()
+	if t == nil {
+		return
+	}
+	if t.task = nil; !t.inUse || invariant.Mutated(invariant.ReleaseAtInterrupt) {
+		a.p.releaseAt(a.i, t, atOnce)
+	}
+}
+
+// releaseAt releases a ticket at a time, unless a record does so before.
+func (p *Partition) releaseAt(i *instance, t *ticket, due msg.Time) {
+	p.timers.Disarm(t.timer)
+	t.timer = p.timers.Arm(due, func(p *Partition) {
+		t.timer = nil
+		r := p.ticketRecord(i.ref)
+		p.writeRelease(r, t)
+		p.commit(r)
+	})
+}
+
+// releaseEnded adds the release of a task's ticket to the record that ends its attempt, unless a function
+// may still use the permit. The task may be nil.
+func (p *Partition) releaseEnded(r *msg.Record, i *instance, x *task) {
+	if x == nil || x.ticket == nil {
+		return
+	}
+	if t := x.ticket; i.ticket(t.Name) == t && !t.inUse && t.hold <= p.now {
+		p.writeRelease(r, t)
+	}
+}
