@@ -29,10 +29,16 @@ func (c *clusterClock) now() time.Time {
 
 // lease is the right of a node to answer for its log groups without asking the database. Each
 // successful beat extends it.
-type lease struct{ end atomic.Int64 } // by sinceBoot
+type lease struct {
+	end     atomic.Int64 // by sinceBoot
+	overdue *time.Timer  // fires at the age watch.Permits
+}
 
 // extend extends the lease after a beat that began at a time.
-func (l *lease) extend(began time.Duration) { l.end.Store(int64(began + watch.Lease)) }
+func (l *lease) extend(began time.Duration) {
+	l.end.Store(int64(began + watch.Lease))
+	l.overdue.Reset(watch.Permits - l.age())
+}
 
 // age returns the time since the last successful beat began.
 func (l *lease) age() time.Duration { return sinceBoot() - time.Duration(l.end.Load()) + watch.Lease }

@@ -118,7 +118,10 @@ func (n *ClusterNode) assemble() {
 	identity, description := n.config.Cluster.Identity(), n.config.Program.Describe()
 	n.config.Now = n.clock.now
 	n.ledger = newLedger(n.config.Program, newSearch(n.config.Program, nil))
-	n.activities = activity.New(n.config.activityConfig(n.ledger))
+	pool := n.config.activityConfig(n.ledger)
+	pool.Deposed = func() bool { return n.lease.age() >= watch.Permits }
+	n.activities = activity.New(pool)
+	n.lease.overdue = time.AfterFunc(watch.Permits, n.activities.InterruptPermitted)
 	n.relay = relay.New(relay.Config{
 		Partitions: identity.Partitions, Groups: identity.Groups,
 		Send:    func(to host.NodeID, f *wire.Frame) bool { return n.mesh.Load().Send(to, f) },
@@ -291,6 +294,7 @@ func (n *ClusterNode) close(ctx context.Context) error {
 	n.exit()
 	_ = n.activities.Close(ctx) // the log groups have reported their unfinished attempts
 	n.ledger.search.stop()
+	n.lease.overdue.Stop()
 	n.ingress.Fail(errStopped)
 	return err
 }

@@ -89,7 +89,7 @@ type group struct {
 	prompt     map[string]bool     // kinds whose turns run on the loop
 	first      []*partition.Output // by loop: its output of before the first turn
 	suspects   []suspects.Suspect
-	seized     bool                        // the last owner may have died without leaving marks; if not, no attempt is Inherited
+	seized     bool                        // the last owner may have died without leaving marks; if not, only attempts with permits are Inherited
 	recovered  map[msg.Partition]msg.Index // the last record of each partition before this epoch
 
 	broken  chan struct{} // closed when the log has failed

@@ -102,8 +102,8 @@ func (s *search) submitTasks(g *group, list []*msg.TaskRun) {
 	v, passed := s.view.Load(), list[:0]
 	var held []suspects.Run[localRun]
 	for _, r := range list {
-		r.Inherited = r.Inherited && g.seized
-		if s.remote[r.Task.Activity] || v.passes(r.Fingerprint) {
+		r.Inherited = r.Inherited && (g.seized || r.Ticket != nil)
+		if s.remote[r.Task.Activity] || r.NeverBegins() || v.passes(r.Fingerprint) {
 			r.Trial = v.trial
 			passed = append(passed, r)
 		} else {
@@ -134,8 +134,12 @@ func (s *search) interrupt(g *group, r *msg.TaskRun) {
 		s.order.Lock()
 		defer s.order.Unlock()
 		s.mu.Lock()
-		s.gate.Withdraw(r.Fingerprint())
+		waiting := s.gate.Withdraw(r.Fingerprint())
 		s.mu.Unlock()
+		if waiting != nil && waiting.Value.Task.Ticket != nil { // the pool reports that it has not used its permit
+			waiting.Value.Task.Unwanted = true
+			g.activities.Submit([]*msg.TaskRun{waiting.Value.Task})
+		}
 	}
 	g.activities.Interrupt(r.ID())
 }

@@ -26,6 +26,7 @@ type Config struct {
 	LeftBehindMax int              // default 1,000
 	LeaveAfter    time.Duration    // for an attempt to return when its context has ended; default 1 s
 	Now           func() time.Time // the clock of deadlines; default time.Now
+	Deposed       func() bool      // reports whether another node may soon release the permits of attempts; may be nil
 	Marks         *marks.Memory    // nil: attempts are not marked
 	Logger        *slog.Logger     // default slog.Default
 }

@@ -108,8 +108,8 @@ func (a *attempt) perform() *msg.TaskOutcome {
 		return a.timedOut("it could not begin before its deadline")
 	}
 	defer a.unmark(a.mark())
-	if a.run.Ticket != nil {
-		a.beginUse()
+	if a.run.Ticket != nil && !a.beginUse() {
+		return &msg.TaskOutcome{Target: a.run.Target, Stopped: true}
 	}
 	return a.pool.config.Program.Perform(a.ctx, a.run, a.heartbeat)
 }

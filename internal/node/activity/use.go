@@ -17,7 +17,7 @@ type usage struct {
 // declines reports the end of an attempt with a permit that must not begin, and returns true for such an
 // attempt. The caller holds the lock.
 func (s *Scope) declines(r *msg.TaskRun) bool {
-	if r.Ticket == nil || !r.Inherited && !r.Unwanted {
+	if !r.NeverBegins() {
 		return false
 	}
 	s.tell(r, &msg.Use{Ticket: r.Ticket.Name, Ended: true, Began: r.Inherited})
@@ -33,11 +33,15 @@ func (s *Scope) tell(r *msg.TaskRun, use *msg.Use) {
 	}
 }
 
-// beginUse notes that the function of an attempt with a permit begins now.
-func (a *attempt) beginUse() {
+// beginUse notes that the function of an attempt with a permit begins now. It reports false if the node may
+// have lost its permits.
+func (a *attempt) beginUse() bool {
 	p, u := a.pool, new(usage)
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if p.config.Deposed != nil && p.config.Deposed() {
+		return false
+	}
 	a.usage, u.began = u, time.Now()
 	if after := a.run.Ticket.TellAfter; after > 0 {
 		u.timer = time.AfterFunc(after, func() {
@@ -45,6 +49,18 @@ func (a *attempt) beginUse() {
 			defer p.mu.Unlock()
 			a.scope.tell(a.run, &msg.Use{Ticket: a.run.Ticket.Name, Began: true, Ago: time.Since(u.began)})
 		})
+	}
+	return true
+}
+
+// InterruptPermitted interrupts the attempts of this process that have permits. Their tasks ask for new ones.
+func (p *Pool) InterruptPermitted() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, a := range p.attempts {
+		if a.run.Ticket != nil && !a.line.remote {
+			p.interrupt(a)
+		}
 	}
 }
 

@@ -50,3 +50,19 @@ func TestPermitIsReportedWhenItsFunctionHasReturned(t *testing.T) {
 		r.end()
 	})
 }
+
+func TestNodeWithoutALeaseRunsNoAttemptWithAPermit(t *testing.T) {
+	inTime(t, func(t *testing.T) {
+		deposed := false
+		r := newRig(t, activity.Config{Deposed: func() bool { return deposed }}, map[string]function{"slow": sleep(time.Minute)})
+		r.submit(permitted(1, "slow", nil), run(2, "slow"))
+		r.want("0s begin 1", "0s begin 2")
+		deposed = true
+		r.InterruptPermitted()
+		r.want("0s use 1: ended true, began true 0s ago")
+		r.submit(permitted(3, "slow", nil))
+		time.Sleep(time.Minute)
+		r.want("0s use 3: ended true, began false 0s ago", "1m0s done 2")
+		r.end()
+	})
+}

@@ -1,7 +1,9 @@
 package world
 
 import (
+	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -25,6 +27,8 @@ type attempt struct {
 	clear  func()        // clears its mark
 	begun  time.Duration // on the world's clock
 	most   time.Duration // that it may take
+	run    *msg.TaskRun
+	start  *start // nil: it has no permit, or has not begun
 }
 
 const (
@@ -41,8 +45,12 @@ func (a *activities) init(g *group) {
 
 // submit plans an attempt. It interrupts an older one of the same task.
 func (a *activities) submit(r *msg.TaskRun) {
+	if r.NeverBegins() {
+		a.tell(r, &msg.Use{Ticket: r.Ticket.Name, Ended: true, Began: r.Inherited})
+		return
+	}
 	a.interrupt(r)
-	one := &attempt{}
+	one := &attempt{run: r}
 	a.current[r.ID()] = one
 	a.running++
 	a.group.after(a.group.world.brief(time.Millisecond), func() {
@@ -56,11 +64,16 @@ func (a *activities) submit(r *msg.TaskRun) {
 // run runs the code of an attempt, unless the attempt was interrupted.
 func (a *activities) run(r *msg.TaskRun, one *attempt) {
 	w, g := a.group.world, a.group
+	if r.Ticket != nil && !one.silent && g.process.node.overdue() {
+		a.interrupt(r)
+	}
 	if one.silent {
 		one.clear()
 		a.running--
+		a.tellEnd(r, nil)
 		return
 	}
+	a.beginUse(one)
 	one.begun, one.most = w.clock, a.timeLimit(&r.Task)
 	deadline := time.Duration(0)
 	if one.most < forever {
@@ -96,8 +109,10 @@ func (a *activities) planOutcome(r *msg.TaskRun, one *attempt, outcome *msg.Task
 		one.clear()
 		a.running--
 		if one.silent {
+			a.tellEnd(r, one.start)
 			return
 		}
+		outcome.Use = one.start.end()
 		g.process.search.ended(r.Fingerprint())
 		delete(a.current, r.ID())
 		g.command(r.Partition, msg.Command{Kind: msg.CommandTask, Task: outcome})
@@ -141,6 +156,40 @@ func (a *activities) interrupt(r *msg.TaskRun) {
 		delete(a.current, r.ID())
 		if one.code != nil {
 			one.code.interrupt()
+		}
+	}
+}
+
+// beginUse shows the start of an attempt to the witness of permits, and tells the queue if it takes long.
+func (a *activities) beginUse(one *attempt) {
+	r, g := one.run, a.group
+	if one.start = g.world.permits.begin(r, &g.life); one.start != nil && r.Ticket.TellAfter > 0 {
+		g.after(r.Ticket.TellAfter, func() {
+			if !one.start.ended {
+				a.tell(r, one.start.use())
+			}
+		})
+	}
+}
+
+// tellEnd reports the end of an attempt without an outcome, if it has a permit. Its start may be nil.
+func (a *activities) tellEnd(r *msg.TaskRun, s *start) {
+	if r.Ticket != nil {
+		a.tell(r, cmp.Or(s.end(), &msg.Use{Ticket: r.Ticket.Name, Ended: true}))
+	}
+}
+
+func (a *activities) tell(r *msg.TaskRun, use *msg.Use) {
+	use.Alone = true
+	a.group.command(r.Partition, msg.Command{Kind: msg.CommandTask, Task: &msg.TaskOutcome{Target: r.Target, Use: use}})
+}
+
+// interruptPermitted ends the attempts with permits, whose functions return at once.
+func (a *activities) interruptPermitted() {
+	for _, s := range slices.Clone(a.group.world.permits.running) {
+		if one := a.current[s.task]; one != nil && one.start == s {
+			a.interrupt(one.run)
+			a.tellEnd(one.run, s)
 		}
 	}
 }

@@ -112,6 +112,9 @@ func (n *node) rejoin() {
 // forgotten them, too.
 func (n *node) rewound() bool { return n != nil && n.rewinds != n.world.rewinds }
 
+// overdue reports whether a node has been without a lease for so long that it must not use permits. The node may be nil.
+func (n *node) overdue() bool { return n != nil && n.clock() >= n.lease-beats.Lease+beats.Permits }
+
 func (n *node) line(format string, args ...any) {
 	if w := n.world; w.trace.On() {
 		w.trace.Line(w.clock, "node %v %s", n.id, fmt.Sprintf(format, args...))
@@ -127,6 +130,11 @@ func (n *node) now() msg.Time { return n.directory.Now.Add(n.clock() - n.read) }
 func (n *node) tick() {
 	n.quiet.after(time.Duration(float64(beats.BeatEvery)/(1+n.process.machine.drift)), n.tick)
 	n.beat()
+	if n.overdue() {
+		for _, g := range n.process.groups {
+			g.activities.interruptPermitted()
+		}
+	}
 	n.process.ledger.store()
 	n.measureNeglect()
 	if len(n.Missing()) == 0 || n.clock()-n.joined > ownersWait {

@@ -46,7 +46,7 @@ func (s *search) submitTurn(g *group, t *msg.Turn) {
 }
 
 func (s *search) submitTask(g *group, r *msg.TaskRun) {
-	if s.gate.Passes(r.Fingerprint) {
+	if r.NeverBegins() || s.gate.Passes(r.Fingerprint) {
 		r.Trial = s.gate.Trial()
 		g.activities.submit(r)
 		return
@@ -55,7 +55,9 @@ func (s *search) submitTask(g *group, r *msg.TaskRun) {
 }
 
 func (s *search) interrupt(g *group, r *msg.TaskRun) {
-	s.gate.Withdraw(r.Fingerprint())
+	if waiting := s.gate.Withdraw(r.Fingerprint()); waiting != nil {
+		g.activities.tellEnd(waiting.Value.Task, nil)
+	}
 	g.activities.interrupt(r)
 }
 

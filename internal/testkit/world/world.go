@@ -36,6 +36,7 @@ type World struct {
 	machines []*machine
 	exiting  bool // the running code has called Exit
 	watch    watch
+	permits  permits
 	upgrades int     // versions that were deployed after the first
 	rewinds  int     // failovers that have lost commits
 	twins    []*twin // by partition
@@ -100,6 +101,7 @@ func New(c Config) *World {
 		w.machines = append(w.machines, &machine{world: w, shown: time.Duration(1 + w.newRandom(uint64(n), 1<<39).Int64N(int64(jumpMax)))})
 	}
 	w.watch.init(w)
+	w.permits.world = w
 	return w
 }
 

@@ -238,13 +238,15 @@ func (g *Gate[R]) Ended(input msg.Fingerprint) (look bool) {
 
 // Withdraw removes an attempt of an activity that is not needed any more. If it has started
 // already, Withdraw does the same as Ended.
-func (g *Gate[R]) Withdraw(task msg.Fingerprint) {
+// It returns the run if that has not started.
+func (g *Gate[R]) Withdraw(task msg.Fingerprint) *Run[R] {
 	if e := g.tasks[task]; e != nil {
 		e.withdrawn = true
 		delete(g.tasks, task)
-		return
+		return &e.Run
 	}
 	g.Ended(task)
+	return nil
 }
 
 // Idle reports whether no run waits.
