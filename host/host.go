@@ -78,6 +78,7 @@ type Capabilities struct {
 	Durable       bool   // data outlives the process
 	Shared        bool   // several processes may open it; see Cluster
 	FrameBytesMax int    // largest payload of a frame
+	Format        Format // nil: the host cannot keep older programs out; see Raise
 }
 
 // Host is open storage with one log group.

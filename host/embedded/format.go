@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
 // Names in the data directory.
@@ -28,9 +29,9 @@ const hostName = "embedded"
 const smallFileBytesMax = 1 << 20
 
 // formatText returns the content of the FORMAT file.
-func formatText(identity host.Identity) []byte {
+func formatText(identity host.Identity, reader int) []byte {
 	return sumLine(fmt.Appendf(nil, "holdfast data directory\nformat %d\nreader %d\nhost %s\npartitions %d\n",
-		formatVersion, readerVersion, hostName, identity.Partitions))
+		reader, reader, hostName, identity.Partitions))
 }
 
 // sumLine appends a line with the checksum of all lines before it.
@@ -54,36 +55,41 @@ func cutSumLine(text []byte) ([]byte, error) {
 // readFormat reads the identity in the FORMAT file. If there is no such file, the error
 // is fs.ErrNotExist.
 func readFormat(files FS, directory string) (host.Identity, error) {
-	name := filepath.Join(directory, formatName)
+	identity, _, err := readFormatFile(files, filepath.Join(directory, formatName))
+	return identity, err
+}
+
+// readFormatFile returns the identity and the reader in a file of formatText.
+func readFormatFile(files FS, name string) (_ host.Identity, reader int, _ error) {
 	text, err := readSmall(files, name)
 	if err != nil {
-		return host.Identity{}, err
+		return host.Identity{}, 0, err
 	}
 	lines, err := cutSumLine(text)
 	if err != nil {
-		return host.Identity{}, corrupt(name, 0, "%w", err)
+		return host.Identity{}, 0, corrupt(name, 0, "%w", err)
 	}
-	var format, reader int
+	var format int
 	var found string
 	var identity host.Identity
 	if _, err := fmt.Sscanf(string(lines), "holdfast data directory\nformat %d\nreader %d\nhost %s\npartitions %d\n",
-		&format, &reader, &found, &identity.Partitions); err != nil && reader <= formatVersion {
-		return host.Identity{}, corrupt(name, 0, "the text is not that of a FORMAT file: %w", err)
+		&format, &reader, &found, &identity.Partitions); err != nil && reader <= msg.ReaderNewest {
+		return host.Identity{}, 0, corrupt(name, 0, "the text is not that of a FORMAT file: %w", err)
 	}
-	if reader > formatVersion {
-		return host.Identity{}, newerFormat(name, format, reader)
+	if reader > msg.ReaderNewest {
+		return host.Identity{}, 0, newerFormat(name, format, reader, msg.ReaderNewest)
 	}
 	if found != hostName {
-		return host.Identity{}, fmt.Errorf("%s: %w: the data is of host %q, this is host %q: choose another directory or that host",
+		return host.Identity{}, 0, fmt.Errorf("%s: %w: the data is of host %q, this is host %q: choose another directory or that host",
 			name, host.ErrIncompatible, found, hostName)
 	}
-	return identity, nil
+	return identity, reader, nil
 }
 
 // newerFormat returns the error for a text file that this version cannot read.
-func newerFormat(name string, format, reader int) error {
+func newerFormat(name string, format, reader, known int) error {
 	return fmt.Errorf("%s: %w: format %d needs a program that reads format %d, this one reads up to %d: use the version of holdfast that wrote it",
-		name, host.ErrIncompatible, format, reader, formatVersion)
+		name, host.ErrIncompatible, format, reader, known)
 }
 
 // checkIdentity returns an error if the directory has another identity than the

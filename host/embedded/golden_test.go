@@ -125,7 +125,8 @@ func TestGoldenCheckpoint(t *testing.T) {
 }
 
 func TestGoldenText(t *testing.T) {
-	golden(t, "FORMAT-1.txt", formatText(host.Identity{Partitions: 64}))
+	golden(t, "FORMAT-1.txt", formatText(host.Identity{Partitions: 64}, 1))
+	golden(t, "FORMAT-2.txt", formatText(host.Identity{Partitions: 64}, 2))
 	m := manifest{}
 	for _, p := range []msg.Partition{3, 1} {
 		m[p] = published{
@@ -169,7 +170,7 @@ func FuzzDecode(f *testing.F) {
 	header, frame := goldenHeader(), goldenFrame()
 	f.Add(header.encode(), uint64(1))
 	f.Add(appendFrameHeader(nil, &frame, saltSum(7)), uint64(7))
-	f.Add(formatText(host.Identity{Partitions: 3}), uint64(0))
+	f.Add(formatText(host.Identity{Partitions: 3}, 1), uint64(0))
 	f.Add(manifest{1: {}}.encode(), uint64(0))
 	f.Fuzz(func(t *testing.T, b []byte, salt uint64) {
 		if h, err := decodeSegmentHeader(b); err == nil && !bytes.Equal(h.encode()[:8], b[:8]) {

@@ -15,6 +15,7 @@ import (
 type Host struct {
 	config    Config
 	lock      io.Closer
+	format    format
 	log       *log
 	snapshots *snapshots
 	marks     Mapping
@@ -80,7 +81,7 @@ func (h *Host) open() error {
 			return err
 		}
 	}
-	found, err := readFormat(files, directory)
+	found, err := h.readFormat(formatName)
 	h.recovered.New = errors.Is(err, fs.ErrNotExist)
 	switch {
 	case h.recovered.New:
@@ -99,12 +100,21 @@ func (h *Host) open() error {
 	if !h.recovered.New {
 		return nil
 	}
-	return writeFormat(files, directory, h.config.Identity)
+	return writeFormat(files, directory, h.config.Identity, readerVersion)
+}
+
+// readFormat returns the identity in a file of formatText. The host then has its reader in that file,
+// also if it does not exist yet.
+func (h *Host) readFormat(name string) (host.Identity, error) {
+	identity, reader, err := readFormatFile(h.config.FS, filepath.Join(h.config.Dir, name))
+	h.format.config, h.format.name = &h.config, name
+	h.format.reader.Store(int64(reader))
+	return identity, err
 }
 
 // writeFormat writes FORMAT. It is written last: if it exists, the directory is complete.
-func writeFormat(files FS, directory string, identity host.Identity) error {
-	if _, err := replaceFile(files, filepath.Join(directory, formatName), formatText(identity)); err != nil {
+func writeFormat(files FS, directory string, identity host.Identity, reader int) error {
+	if _, err := replaceFile(files, filepath.Join(directory, formatName), formatText(identity, reader)); err != nil {
 		return err
 	}
 	return files.SyncDir(filepath.Dir(directory))
@@ -224,7 +234,7 @@ func withRemedy(err error) error {
 
 // Capabilities implements host.Host.
 func (h *Host) Capabilities() host.Capabilities {
-	return host.Capabilities{Name: hostName, Disk: true, Durable: true, FrameBytesMax: h.config.FrameBytesMax}
+	return host.Capabilities{Name: hostName, Disk: true, Durable: true, FrameBytesMax: h.config.FrameBytesMax, Format: &h.format}
 }
 
 // Identity implements host.Host.
@@ -251,6 +261,7 @@ func (h *Host) Close() error {
 		return nil
 	}
 	h.closed = true
+	h.format.close()
 	err := h.log.close()
 	h.log.notes.close(h.log.lastNumber)
 	h.snapshots.close()

@@ -13,6 +13,7 @@ import (
 // The format of the log, as specified by docs/rfc/0001-log-format.md. Integers are
 // big-endian.
 const (
+	// formatVersion is that of the headers and the manifest. FORMAT has the reader of the whole directory.
 	formatVersion = 1
 	// readerVersion is the oldest format version whose programs can read the files.
 	readerVersion = 1

@@ -74,7 +74,7 @@ func decodeManifest(name string, text []byte) (manifest, error) {
 		return nil, corrupt(name, 0, "the text is not that of a manifest")
 	}
 	if reader > formatVersion {
-		return nil, newerFormat(name, format, reader)
+		return nil, newerFormat(name, format, reader, formatVersion)
 	}
 	m := make(manifest)
 	entries := strings.Split(strings.TrimSuffix(string(body), "\n"), "\n")[2:]

@@ -14,9 +14,10 @@ import (
 // A directory is live while it has FORMAT. Otherwise TRANSFER has the reason. So also versions
 // that do not know transfers refuse a directory that is incoming or moved.
 const (
-	transferName    = "TRANSFER"
-	formatMovedName = "FORMAT.moved"
-	transferText    = "holdfast transfer\nstage %s\nid %s\npeer %q\npartitions %d\ngroups %d\n"
+	transferName       = "TRANSFER"
+	formatIncomingName = "FORMAT.incoming" // has the reader of incoming data, if that was raised
+	formatMovedName    = "FORMAT.moved"
+	transferText       = "holdfast transfer\nstage %s\nid %s\npeer %q\npartitions %d\ngroups %d\n"
 )
 
 // Site is a locked data directory that is the source or the target of a transfer.
@@ -113,19 +114,29 @@ func (s *Site) Hosts(ctx context.Context) ([]host.Host, error) {
 	if err != nil {
 		return nil, err
 	}
-	identity := host.Identity{Partitions: t.Partitions}
-	if t.Stage != host.StageIncoming {
-		if identity, err = readFormat(s.config.FS, s.config.Dir); err != nil {
-			return nil, err
-		}
+	h := s.newHost(host.Identity{Partitions: t.Partitions})
+	if t.Stage == host.StageIncoming {
+		err = h.readIncomingFormat()
+	} else {
+		h.config.Identity, err = h.readFormat(formatName)
 	}
-	h := s.newHost(identity)
+	if err != nil {
+		return nil, err
+	}
 	h.recovered.New = t.Stage == host.StageIncoming // it may have no log yet
 	if err := h.openParts(); err != nil {
 		h.closeParts()
 		return nil, withRemedy(err)
 	}
 	return []host.Host{h}, nil
+}
+
+// readIncomingFormat is readFormat for a directory that must not have FORMAT yet.
+func (h *Host) readIncomingFormat() error {
+	if _, err := h.readFormat(formatIncomingName); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
 }
 
 // newHost returns a host that works under the lock of the site.
@@ -161,8 +172,15 @@ func (s *Site) Finish(ctx context.Context, t host.Transfer) error {
 	if err := found.Awaits(t.ID); err != nil {
 		return err
 	}
-	if err := writeFormat(s.config.FS, s.config.Dir, host.Identity{Partitions: found.Partitions}); err != nil {
+	h := s.newHost(host.Identity{Partitions: found.Partitions})
+	if err := h.readIncomingFormat(); err != nil {
 		return err
+	}
+	if err := writeFormat(s.config.FS, s.config.Dir, h.config.Identity, h.format.Reader()); err != nil {
+		return err
+	}
+	if h.format.Reader() > readerVersion {
+		_ = s.config.FS.Remove(s.path(formatIncomingName)) // it has no meaning beside FORMAT
 	}
 	return s.writeTransfer(host.StageLive, found) // from now on, a missing FORMAT is damage
 }

@@ -1,6 +1,7 @@
 package memory
 
 import (
+	"context"
 	"fmt"
 	"io/fs"
 
@@ -30,7 +31,28 @@ var (
 
 // Capabilities implements host.Host.
 func (h *Host) Capabilities() host.Capabilities {
-	return host.Capabilities{Name: "memory", Shared: h.member != nil, FrameBytesMax: h.store.frameBytesMax}
+	return host.Capabilities{Name: "memory", Shared: h.member != nil, FrameBytesMax: h.store.frameBytesMax, Format: (*format)(h)}
+}
+
+// format is the reader of a log group. All nodes of one process know the same formats.
+type format Host
+
+// Reader implements host.Format.
+func (f *format) Reader() int {
+	f.store.mu.Lock()
+	defer f.store.mu.Unlock()
+	return f.store.reader
+}
+
+// Raise implements host.Format.
+func (f *format) Raise(_ context.Context, reader int) error {
+	f.store.mu.Lock()
+	defer f.store.mu.Unlock()
+	err := (*Host)(f).checkOpen()
+	if err == nil {
+		f.store.reader = max(f.store.reader, reader)
+	}
+	return err
 }
 
 // Identity implements host.Host.

@@ -37,6 +37,7 @@ type Store struct {
 	room   error      // returned by Room
 	fail   *failure   // of the next append
 	marks  []byte
+	reader int
 
 	current map[msg.Partition]stored
 }
@@ -63,6 +64,7 @@ func New(c Config) *Store {
 		identity:      c.Identity,
 		frameBytesMax: c.FrameBytesMax,
 		oldest:        1,
+		reader:        1,
 		marks:         make([]byte, marksBytes),
 		current:       make(map[msg.Partition]stored),
 	}

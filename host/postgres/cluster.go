@@ -21,8 +21,8 @@ import (
 //go:embed schema.sql
 var schemaSQL string
 
-// format is the version of the tables.
-const format = 1
+// formatFirst is the format of new tables.
+const formatFirst = 1
 
 // Cluster is the connection of one node to its database. It is safe for concurrent use.
 type Cluster struct {
@@ -32,6 +32,7 @@ type Cluster struct {
 	warnings  warnings
 	engine    engine
 	history   history
+	format    format
 	pool      *pgxpool.Pool // for all but Acquire and Append
 	writers   writers
 	commits   commits
@@ -54,7 +55,7 @@ func Open(ctx context.Context, config Config) (*Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := c.prepare(ctx); err != nil {
+	if err := c.join(ctx); err != nil {
 		c.pool.Close()
 		return nil, c.advise(err)
 	}
@@ -72,6 +73,7 @@ func newCluster(ctx context.Context, config Config) (*Cluster, error) {
 		config.Logger.Warn(warning)
 	}
 	c := &Cluster{config: config, target: t, engine: postgreSQL{}, warnings: warnings{logger: config.Logger, logged: map[string]time.Time{}}}
+	c.format.cluster = c
 	_, _ = rand.Read(c.self[:]) // never fails
 	if c.history.timeline, err = c.findPrimary(ctx); err == nil {
 		err = c.openConnections(ctx)
@@ -119,7 +121,11 @@ func (c *Cluster) prepare(ctx context.Context) error {
 	if err := c.admit(ctx, tx); err != nil {
 		return err
 	}
-	return tx.Commit(ctx)
+	if err := tx.Commit(ctx); err != nil {
+		return err
+	}
+	c.format.note(c.config.Reader)
+	return nil
 }
 
 func (c *Cluster) create(ctx context.Context, tx pgx.Tx) error {
@@ -155,7 +161,7 @@ func (c *Cluster) create(ctx context.Context, tx pgx.Tx) error {
 		return fmt.Errorf("create the cluster's certificate: %w", err)
 	}
 	if _, err := tx.Exec(ctx, `INSERT INTO cluster VALUES (gen_random_uuid(), $1, $2, $3, $4, $5)`,
-		format, partitions, groups, signer.Certificate, signer.Key); err != nil {
+		formatFirst, partitions, groups, signer.Certificate, signer.Key); err != nil {
 		return fmt.Errorf("create the cluster: %w", err)
 	}
 	if _, err := tx.Exec(ctx, `INSERT INTO log_group (id) SELECT generate_series(0, $1 - 1)`, groups); err != nil {
@@ -178,13 +184,14 @@ func (c *Cluster) identify(ctx context.Context, tx pgx.Tx) error {
 		return c.schemaInUse(fmt.Errorf("table cluster: %w", err))
 	case err != nil:
 		return fmt.Errorf("read the cluster: %w", err)
-	case found != format:
-		return fmt.Errorf("%w: the tables have format %d, this version reads format %d: use a newer Holdfast", host.ErrIncompatible, found, format)
+	case found > msg.ReaderNewest:
+		return fmt.Errorf("%w: the tables have format %d, this version reads format %d: use a newer Holdfast", host.ErrIncompatible, found, msg.ReaderNewest)
 	case c.config.Partitions != 0 && c.config.Partitions != c.identity.Partitions:
 		return fmt.Errorf("%w: the cluster has %d partitions, not %d: "+otherNumbers, host.ErrIncompatible, c.identity.Partitions, c.config.Partitions)
 	case c.config.Groups != 0 && c.config.Groups != c.identity.Groups:
 		return fmt.Errorf("%w: the cluster has %d log groups, not %d: "+otherNumbers, host.ErrIncompatible, c.identity.Groups, c.config.Groups)
 	}
+	c.format.note(found)
 	return nil
 }
 

@@ -30,6 +30,12 @@ type Config struct {
 
 	KeyCheck host.KeyCheck // must accept the stored data; may be nil
 
+	// Reader is the format that the program needs from its start; see host.Format. Open raises the
+	// cluster to it. While older nodes are members, Open waits, and calls Waits with the reason
+	// twice a second. If Waits is nil, it returns the reason, which matches host.ErrOlderNode.
+	Reader int
+	Waits  func(reason error)
+
 	FrameBytesMax int // largest payload of a frame; default 16 MiB
 	Logger        *slog.Logger
 	Now           func() time.Time // default time.Now

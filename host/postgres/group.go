@@ -47,7 +47,7 @@ var (
 
 // Capabilities implements host.Host.
 func (g *group) Capabilities() host.Capabilities {
-	return host.Capabilities{Name: "postgres", Durable: true, Shared: true, FrameBytesMax: g.cluster.config.FrameBytesMax}
+	return host.Capabilities{Name: "postgres", Durable: true, Shared: true, FrameBytesMax: g.cluster.config.FrameBytesMax, Format: &g.cluster.format}
 }
 
 // Identity implements host.Host.

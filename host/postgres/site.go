@@ -153,7 +153,7 @@ func (s *Site) Hosts(ctx context.Context) (list []host.Host, err error) {
 		return err
 	})
 	if err == nil {
-		err = s.buryKilled(ctx, d.Nodes)
+		err = s.cluster.buryKilled(ctx, d.Nodes)
 	}
 	if err != nil {
 		return nil, err
@@ -175,7 +175,7 @@ func (s *Site) Hosts(ctx context.Context) (list []host.Host, err error) {
 const silenceMin = 1250 * time.Millisecond
 
 // buryKilled removes nodes that have ended without leaving. It fails if one of them runs.
-func (s *Site) buryKilled(ctx context.Context, nodes []host.Node) error {
+func (c *Cluster) buryKilled(ctx context.Context, nodes []host.Node) error {
 	if n := slices.IndexFunc(nodes, func(n host.Node) bool { return n.Connected }); n >= 0 {
 		return runningError(nodes[n])
 	}
@@ -183,7 +183,7 @@ func (s *Site) buryKilled(ctx context.Context, nodes []host.Node) error {
 		return ctx.Err()
 	}
 	for _, n := range nodes {
-		buried, err := s.cluster.Bury(ctx, n.ID, n.Beat)
+		buried, err := c.Bury(ctx, n.ID, n.Beat)
 		if err != nil {
 			return err
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/host/embedded"
 	"github.com/holdfast-io/holdfast/internal/base/bind"
+	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/replica"
 	"github.com/holdfast-io/holdfast/replica/live"
 )
@@ -62,11 +63,13 @@ type Config struct {
 	copy          embedded.Config
 	disk          host.Log
 	snapshotBytes int
+	knows         int // the newest format that it reports to other replicas
 }
 
 func (c Config) withDefaults() Config {
 	c.Heartbeat = cmp.Or(c.Heartbeat, HeartbeatDefault)
 	c.Logger = cmp.Or(c.Logger, slog.Default())
+	c.knows = cmp.Or(c.knows, msg.ReaderNewest)
 	c.copy.LockWait = c.LockWait
 	if c.Listen == nil {
 		c.Listen = new(net.ListenConfig).Listen

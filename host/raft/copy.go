@@ -137,9 +137,10 @@ func (c *localCopy) state() state {
 	return state{Partitions: uint32(c.data.Identity().Partitions), Epoch: c.last.Epoch, Last: c.last.Number, Hash: c.hash}
 }
 
-// add adds a committed frame, unless the copy has it already. It keeps the payload.
-func (c *localCopy) add(f host.Frame, hash host.FrameHash) error {
-	bytes, err := c.enqueue(f, hash)
+// add adds a committed frame, unless the copy has it already. It keeps the payload. It raises the
+// copy to the reader of the frame first.
+func (c *localCopy) add(f host.Frame, hash host.FrameHash, reader int) error {
+	bytes, err := c.enqueue(f, hash, reader)
 	if bytes >= pendingBytesMax {
 		return c.flush()
 	}
@@ -152,7 +153,7 @@ func (c *localCopy) add(f host.Frame, hash host.FrameHash) error {
 	return err
 }
 
-func (c *localCopy) enqueue(f host.Frame, hash host.FrameHash) (pendingBytes int, err error) {
+func (c *localCopy) enqueue(f host.Frame, hash host.FrameHash, reader int) (pendingBytes int, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if f.Number < c.last.Number || hash == c.hash {
@@ -160,6 +161,9 @@ func (c *localCopy) enqueue(f host.Frame, hash host.FrameHash) (pendingBytes int
 	}
 	if f.Number != c.last.Number+1 || f.Previous != c.hash {
 		return 0, fmt.Errorf("%w: frame %d of the replicas does not follow frame %d of the copy: %s", host.ErrIncompatible, f.Number, c.last.Number, replaceIt)
+	}
+	if err := host.Raise(context.Background(), c.data.Host, reader); err != nil {
+		return 0, err
 	}
 	c.keys.note(c.keys.frame(&f))
 	c.last, c.hash, c.pending = f, hash, append(c.pending, f)

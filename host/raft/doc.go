@@ -16,6 +16,8 @@
 //     than the last one had published, with a longer log.
 //  5. A Host belongs to one term. It refuses all work when its replica has stopped leading.
 //  6. Confirm asks a majority. No clock is trusted.
+//  7. A copy has the format of a frame before it has the frame. A replica that does not know the
+//     format stops at the frame, and gets no data from other copies.
 //
 // The package does not divide work among the replicas, and does not repair a damaged replica: a
 // new one replaces it, under a new ID.

@@ -99,7 +99,7 @@ type follower struct {
 
 // ask sends a request, and calls take with each piece of the answer but the last.
 func (f *follower) ask(r request, take func(*piece) error) (contents, error) {
-	r.Needs = f.needs
+	r.Needs, r.Knows = f.needs, f.replica.config.knows
 	for err := f.encoder.Encode(r); ; {
 		var p piece
 		if err == nil {
@@ -138,13 +138,13 @@ func (f *follower) catchUp() error {
 }
 
 // fetchFrames fetches the frames from f.needs on.
-func (f *follower) fetchFrames(add func(host.Frame, host.FrameHash) error) error {
+func (f *follower) fetchFrames(add func(host.Frame, host.FrameHash, int) error) error {
 	_, err := f.ask(request{Frames: true}, func(p *piece) error {
 		if p.Frame.Number != f.needs {
 			return fmt.Errorf("fetch frame %d: %w", f.needs, host.ErrTrimmed)
 		}
 		f.needs++
-		return add(p.Frame, p.Frame.Hash())
+		return add(p.Frame, p.Frame.Hash(), p.Reader)
 	})
 	return err
 }
@@ -156,13 +156,13 @@ func (f *follower) rebuild(leader contents) error {
 	r.fetched.Store(0)
 	var incoming *localCopy
 	f.needs = leader.First
-	err := f.fetchFrames(func(frame host.Frame, hash host.FrameHash) (err error) {
+	err := f.fetchFrames(func(frame host.Frame, hash host.FrameHash, reader int) (err error) {
 		if incoming == nil {
 			if incoming, err = r.copy.createIncoming(leader.Partitions, frame); err != nil {
 				return err
 			}
 		}
-		return incoming.add(frame, hash)
+		return incoming.add(frame, hash, reader)
 	})
 	if incoming == nil {
 		return err

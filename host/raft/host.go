@@ -59,7 +59,7 @@ func (h *Host) Context() context.Context { return h.context }
 // Capabilities implements host.Host.
 func (h *Host) Capabilities() host.Capabilities {
 	c := h.data.Capabilities()
-	c.Name = "raft"
+	c.Name, c.Format = "raft", format{c.Format, h}
 	return c
 }
 
@@ -146,13 +146,14 @@ func (l log) Frames(from msg.FrameNumber) iter.Seq2[host.Frame, error] {
 // Append implements host.Log.
 func (l log) Append(f *host.Frame) error {
 	h := l.host
-	if limit := h.Capabilities().FrameBytesMax; len(f.Payload) > limit {
+	c := h.data.Capabilities()
+	if limit := c.FrameBytesMax; len(f.Payload) > limit {
 		return fmt.Errorf("append frame %d: payload has %d bytes, want at most %d", f.Number, len(f.Payload), limit)
 	}
 	if h.epoch.Load() == 0 {
 		return fmt.Errorf("append frame %d: %w: no epoch was acquired", f.Number, host.ErrConflict)
 	}
-	entry, number := encodeAppend(f), h.begun.Add(1)
+	entry, number := encodeAppend(f, c.Format.Reader()), h.begun.Add(1)
 	if err := h.replica.call(h.context, func(m *machine, done func(error)) { m.propose(h.view, entry, done) }); err != nil {
 		return fmt.Errorf("append frame %d: %w", f.Number, err)
 	}

@@ -63,8 +63,8 @@ func (m *machine) apply(_ uint64, entry []byte) {
 	case m.detached:
 	case entry[0] == entryAcquire:
 		m.acquire(entry[1:])
-	case entry[0] == entryAppend:
-		result = m.append(entry[1:])
+	case readerOf(entry) > 0:
+		result = m.append(entry[1:], readerOf(entry))
 	default:
 		m.must(fmt.Errorf("%w: the log has an entry of kind %d: run the leader's version", host.ErrIncompatible, entry[0]))
 	}
@@ -84,14 +84,14 @@ func (m *machine) acquire(encoded []byte) {
 	m.state.Epoch++
 }
 
-func (m *machine) append(encoded []byte) error {
+func (m *machine) append(encoded []byte, reader int) error {
 	f, err := decodeFrame(encoded)
 	m.must(err)
 	if err := m.state.check(&f); err != nil {
 		return err
 	}
 	m.state.Last, m.state.Hash = f.Number, f.Hash()
-	m.must(m.replica.copy.add(f, m.state.Hash))
+	m.must(m.replica.copy.add(f, m.state.Hash, reader))
 	return nil
 }
 
@@ -103,8 +103,8 @@ func (m *machine) applyRest() error {
 	for _, entry := range m.log.Unapplied() {
 		f, err := decodeFrame(entry[1:])
 		end := c.state()
-		if end.Epoch = max(end.Epoch, f.Epoch); entry[0] == entryAppend && err == nil && end.check(&f) == nil {
-			m.must(c.add(f, f.Hash()))
+		if end.Epoch = max(end.Epoch, f.Epoch); readerOf(entry) > 0 && err == nil && end.check(&f) == nil {
+			m.must(c.add(f, f.Hash(), readerOf(entry)))
 		}
 	}
 	return c.flush()

@@ -57,6 +57,8 @@ type report struct {
 	Frame   msg.FrameNumber
 	Problem string
 	Refused string // why the change is invalid
+	Knows   int    // the newest format; 0 means 1
+	silent  bool   // there was no answer; not sent
 }
 
 // Leader returns the replica that leads, or 0 if this one knows none, and whether it is this one.
@@ -207,9 +209,9 @@ func (r *Replica) ask(ctx context.Context, id replica.ID, q question) (answer re
 	case err == nil:
 		return answer
 	case ctx.Err() != nil:
-		return report{Problem: fmt.Sprintf("no answer within %v", answerWaitMax)}
+		return report{Problem: fmt.Sprintf("no answer within %v", answerWaitMax), silent: true}
 	}
-	return report{Problem: "unreachable: " + err.Error()}
+	return report{Problem: "unreachable: " + err.Error(), silent: true}
 }
 
 // answer answers one question.
@@ -230,7 +232,7 @@ func (r *Replica) answer(conn net.Conn) {
 }
 
 func (m *machine) answer(q question) report {
-	answer := report{Frame: m.state.Last}
+	answer := report{Frame: m.state.Last, Knows: m.replica.config.knows}
 	if err := m.replica.KeyErr(); err != nil {
 		answer.Problem = err.Error()
 	} else if failure := m.replica.copyFailure.Load(); failure != nil {

@@ -370,7 +370,7 @@ func TestStoredBytesStay(t *testing.T) {
 	const hash = "06000000000000000000000000000000"
 	for want, got := range map[string][]byte{
 		"02 0001 0000000000000002 0000000000000003 0000000000000004 00000005" + hash + "07": encodeAppend(
-			&host.Frame{Group: 1, Epoch: 2, Number: 3, First: 4, Count: 5, Previous: host.FrameHash{6}, Payload: []byte{7}}),
+			&host.Frame{Group: 1, Epoch: 2, Number: 3, First: 4, Count: 5, Previous: host.FrameHash{6}, Payload: []byte{7}}, 1),
 		"01 00000003 0000000000000004 0000000000000005" + hash: state{Partitions: 3, Epoch: 4, Last: 5, Hash: host.FrameHash{6}}.append([]byte{entryAcquire}),
 	} {
 		if hex.EncodeToString(got) != strings.ReplaceAll(want, " ", "") {

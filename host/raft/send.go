@@ -3,6 +3,7 @@ package raft
 import (
 	"bufio"
 	"encoding/gob"
+	"fmt"
 	"net"
 
 	"github.com/holdfast-io/holdfast/host"
@@ -14,12 +15,14 @@ type request struct {
 	Needs      msg.FrameNumber  // first frame that the follower has to fetch; 0: none
 	Frames     bool             // send the frames from Needs on
 	Checkpoint *host.Checkpoint // send its slices
+	Knows      int              // the newest format of the follower; 0 means 1
 }
 
 // piece is a part of the answer to a request. The last one has End.
 type piece struct {
 	Frame    host.Frame
 	Slice    []byte
+	Reader   int // of the copy, after Frame or Slice was read
 	End      bool
 	Contents contents
 	Failure  string
@@ -32,6 +35,7 @@ const sendBytes = 64 << 10
 type sender struct {
 	copy    *localCopy
 	encoder *gob.Encoder
+	knows   int // see request.Knows
 }
 
 // serve answers requests until the connection ends.
@@ -45,6 +49,7 @@ func (c *localCopy) serve(conn net.Conn) {
 			return
 		}
 		c.pin(s, r.Needs)
+		s.knows = max(r.Knows, 1)
 		end := piece{End: true}
 		var err error
 		switch {
@@ -93,10 +98,14 @@ func (s *sender) sendSlices(wanted host.Checkpoint) error {
 	return err
 }
 
-// send sends a piece, unless reading it has failed.
+// send sends a piece, unless reading it has failed, or the follower would misread it.
 func (s *sender) send(p piece, err error) error {
 	if err != nil {
 		return err
+	}
+	data, _ := s.copy.current()
+	if p.Reader = host.ReaderOf(data.Host); p.Reader > s.knows {
+		return fmt.Errorf("it has format %d, which this replica does not know: upgrade its Holdfast", p.Reader)
 	}
 	return s.encoder.Encode(p)
 }

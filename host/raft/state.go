@@ -12,8 +12,17 @@ import (
 // order and big-endian.
 const (
 	entryAcquire = 1 // followed by the state of the leader
-	entryAppend  = 2 // followed by a frameHeader and the payload
+	entryAppend  = 2 // followed by a frameHeader and the payload; 3 for a frame of reader 2, and so on
 )
+
+// readerOf returns the reader of the frame in an entry; 0 if this version knows no such entry. So
+// each version stops at the first frame that it would misread.
+func readerOf(entry []byte) int {
+	if reader := int(entry[0]) - entryAppend + 1; reader >= 1 && reader <= msg.ReaderNewest {
+		return reader
+	}
+	return 0
+}
 
 // state is the fold of the entries, and the content of a snapshot. The frames are in the copy.
 type state struct {
@@ -71,8 +80,8 @@ type frameHeader struct {
 const frameHeaderBytes = 2 + 8 + 8 + 8 + 4 + 16
 
 // encodeAppend returns the entry of a frame.
-func encodeAppend(f *host.Frame) []byte {
-	b := append(make([]byte, 0, 1+frameHeaderBytes+len(f.Payload)), entryAppend)
+func encodeAppend(f *host.Frame, reader int) []byte {
+	b := append(make([]byte, 0, 1+frameHeaderBytes+len(f.Payload)), byte(entryAppend+reader-1))
 	b, _ = binary.Append(b, binary.BigEndian, frameHeader{f.Group, f.Epoch, f.Number, f.First, f.Count, f.Previous}) // its size is fixed
 	return append(b, f.Payload...)
 }

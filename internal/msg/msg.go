@@ -706,6 +706,9 @@ type Outgoing struct {
 // ReaderQueues is the format that has tickets, time zones, stored schedules and progress.
 const ReaderQueues = 2
 
+// ReaderNewest is the newest format that this version reads.
+const ReaderNewest = ReaderQueues
+
 // Outcome is the result of a turn.
 type Outcome struct {
 	Run      uint64
@@ -723,6 +726,7 @@ type Outcome struct {
 	Remind   []Reminder
 	Forget   []string
 	Park     bool         // with Fault: park the instance at once
+	Passing  bool         // with Fault: the cause is not in the instance and will end, so the input is tried until then
 	Exempt   bool         // keep it during a shortage of memory: it continues, stops or deletes accepted work
 	Tasks    []Task       // activities to run; the engine sets the fields that it knows
 	Stop     []StepNumber // activities to stop

@@ -161,10 +161,17 @@ func (l *Log) HandOver() bool {
 		}
 	}
 	if best.ID != 0 {
-		l.node.TransferLeader(uint64(best.ID))
-		l.batchTimer.Set(0)
+		l.HandOverTo(best.ID)
 	}
 	return best.ID != 0
+}
+
+// HandOverTo is HandOver to a voter of the caller's choice. It does nothing if this node does not lead.
+func (l *Log) HandOverTo(id replica.ID) {
+	if l.leader == l.context.Self() {
+		l.node.TransferLeader(uint64(id))
+		l.batchTimer.Set(0)
+	}
 }
 
 // firstSnapshot returns the snapshot of a node without data.

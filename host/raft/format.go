@@ -1,0 +1,70 @@
+package raft
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"sync"
+
+	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/replica"
+	"github.com/holdfast-io/holdfast/replica/raft"
+)
+
+// format is the reader of the leader's copy. Each frame takes it to the other replicas, in the kind
+// of its entry or in its piece, and they raise their copies before they add the frame.
+type format struct {
+	host.Format
+	host *Host
+}
+
+// Raise implements host.Format. All members must answer: one that is down may be an older one.
+func (f format) Raise(ctx context.Context, reader int) error {
+	if reader <= f.Reader() {
+		return nil
+	}
+	if err := context.Cause(f.host.context); err != nil {
+		return err
+	}
+	members, answers := f.host.replica.askAll(ctx)
+	var problems []string
+	for i, m := range members {
+		switch name := fmt.Sprintf("replica %d at %s", m.ID, withoutKey(m.Address)); {
+		case answers[i].silent:
+			problems = append(problems, fmt.Sprintf("%s may not know format %d (%s): start or remove it", name, reader, answers[i].Problem))
+		case answers[i].Knows < reader:
+			problems = append(problems, fmt.Sprintf("format %d is unknown to %s: upgrade its Holdfast", reader, name))
+		}
+	}
+	if len(problems) > 0 {
+		return fmt.Errorf("%w: %s", host.ErrOlderNode, strings.Join(problems, "; "))
+	}
+	return f.Format.Raise(ctx, reader)
+}
+
+// askAll returns the members and their answers.
+func (r *Replica) askAll(ctx context.Context) ([]raft.Progress, []report) {
+	members := *r.members.Load() // a leader has them
+	answers := make([]report, len(members))
+	var asking sync.WaitGroup
+	for i, m := range members {
+		asking.Go(func() { answers[i] = r.ask(ctx, m.ID, question{}) })
+	}
+	asking.Wait()
+	return members, answers
+}
+
+// HandOverToOlder asks a voter to lead that does not know a format, if there is one. A leader whose
+// program needs the format cannot serve until that voter is upgraded, but the voter can.
+func (h *Host) HandOverToOlder(ctx context.Context, reader int) {
+	members, answers := h.replica.askAll(ctx)
+	var to replica.ID
+	for i, m := range members {
+		if m.Role == raft.Voter && answers[i].Problem == "" && answers[i].Knows < reader {
+			to = m.ID
+		}
+	}
+	if to != 0 {
+		_ = h.replica.do(h.context, func(m *machine) error { m.log.HandOverTo(to); return nil }) // it fails if the term has ended
+	}
+}

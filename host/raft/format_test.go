@@ -1,0 +1,103 @@
+package raft
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/replica"
+)
+
+// Goal: invariant 7, and no raise beside an older member. Method: replicas that tell the others that
+// they know only format 1.
+
+func (r *rig) startOlder(id replica.ID) {
+	r.Helper()
+	c := r.config(id)
+	c.knows = 1
+	started, err := Open(r.Context(), c)
+	r.must(err)
+	r.replicas[id] = started
+}
+
+// wantStoredReader checks the file that an older program reads first.
+func (r *rig) wantStoredReader(want string, ids ...replica.ID) {
+	r.Helper()
+	for _, id := range ids {
+		text, err := os.ReadFile(filepath.Join(r.dir, id.String(), CopyName, "FORMAT"))
+		if r.must(err); !strings.Contains(string(text), "\nreader "+want+"\n") {
+			r.Errorf("replica %v has %q, want reader %s", id, text, want)
+		}
+	}
+}
+
+func TestRaiseWaitsForEachMemberAndAnOlderOneLeadsMeanwhile(t *testing.T) {
+	simulate(t, func(r *rig) {
+		r.start(1, 2)
+		r.lead()
+		r.wantError(host.Raise(r.Context(), r.host, 2), host.ErrOlderNode, "replica 3 at 127.0.0.1:3 may not know format 2")
+		r.startOlder(3)
+		r.append(1)
+		r.settle()
+		r.wantError(host.Raise(r.Context(), r.host, 2), host.ErrOlderNode, "format 2 is unknown to replica 3 at 127.0.0.1:3: upgrade")
+		r.wantStoredReader("1", 1, 2, 3)
+		r.host.HandOverToOlder(r.Context(), 2)
+		r.await("the older replica leads", func() bool { return r.replicas[3].view.Load().leading })
+		r.must(r.host.Close())
+
+		r.kill(3)
+		r.start(3)
+		r.lead()
+		r.settle()
+		r.await("the raise", func() bool { return host.Raise(r.Context(), r.host, 2) == nil })
+		r.append(1)
+		r.settle()
+		r.wantStoredReader("2", 1, 2, 3)
+	})
+}
+
+func TestReplicaThatMissedARaiseGetsItWithTheFramesUnlessItIsOlder(t *testing.T) {
+	for name, trimmed := range map[string]bool{"frames": false, "a new copy": true} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(r *rig) {
+				r.start(1, 2)
+				r.lead()
+				r.start(3)
+				r.append(3)
+				r.settle()
+				r.await("the raise", func() bool { return host.Raise(r.Context(), r.host, 2) == nil })
+				r.kill(3)
+				r.append(1)
+				r.kill(1, 2) // a leader that lives would keep messages for it
+				r.start(1, 2)
+				r.lead()
+				if r.append(50); trimmed {
+					r.checkpoint()
+				}
+				r.startOlder(3)
+				r.await("the refusal", func() bool {
+					return strings.Contains(r.replicas[3].ask(r.Context(), 3, question{}).Problem, "upgrade its Holdfast")
+				})
+				if last := r.replicas[3].copy.state().Last; last != 3 {
+					r.Errorf("the older replica has %d frames, want 3", last)
+				}
+				r.wantStoredReader("1", 3)
+				r.kill(3)
+				r.start(3)
+				r.settle()
+				r.wantStoredReader("2", 3)
+			})
+		})
+	}
+}
+
+func TestKindOfAnEntryNamesTheReaderOfItsFrame(t *testing.T) {
+	for reader, want := range map[int]int{1: 1, 2: 2, msg.ReaderNewest + 1: 0} {
+		if entry := encodeAppend(&host.Frame{}, reader); int(entry[0]) != reader+1 || readerOf(entry) != want {
+			t.Errorf("reader %d: got kind %d, read as %d; want %d and %d", reader, entry[0], readerOf(entry), reader+1, want)
+		}
+	}
+}
