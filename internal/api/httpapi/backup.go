@@ -95,8 +95,8 @@ func serveReport(w http.ResponseWriter, r *http.Request, target string, report f
 	return writeJSON(w, http.StatusOK, text)
 }
 
-func serveItems(w http.ResponseWriter, r *http.Request, f *feed.Feed, name string, send func(io.Writer, uint64)) int {
-	timeline, numbers, err := backupParameters(r, name)
+func serveItems(w http.ResponseWriter, r *http.Request, f *feed.Feed, name string, send func(w io.Writer, number, reader uint64)) int {
+	timeline, numbers, err := backupParameters(r, name, "reader")
 	if err == nil {
 		err = f.CheckTimeline(timeline)
 	}
@@ -104,7 +104,7 @@ func serveItems(w http.ResponseWriter, r *http.Request, f *feed.Feed, name strin
 		return writeError(w, err)
 	}
 	w.Header().Set("Content-Type", "application/octet-stream")
-	send(deadlineWriter{w}, numbers[0])
+	send(deadlineWriter{w}, numbers[0], numbers[1])
 	return http.StatusOK
 }
 
@@ -129,6 +129,7 @@ func addBackups(paths object) {
 	target := object{"name": "target", "in": "path", "required": true, "schema": object{"type": "string", "pattern": targetPattern.String()}}
 	timeline := described(queryParameter("timeline", nameSchema), "From the last status")
 	report := []object{target, timeline, number("last", "The last frame of the target"), number("until", "The target is complete until this time, in nanoseconds since 1970")}
+	reader := number("reader", "The data format that the target has recorded; default 1")
 	status := object{"200": jsonResponse("The frames and checkpoints of the server, for holdfast backup", object{"type": "object"})}
 	items := object{"200": object{"description": "Items, for holdfast backup", "content": object{"application/octet-stream": object{}}}}
 	paths[feed.Path] = object{"get": serverOperation("backups", "List the targets of backups", object{"200": jsonResponse("The targets", reference("Backups"))})}
@@ -137,6 +138,6 @@ func addBackups(paths object) {
 		"delete": serverOperation("forgetBackup", "Stop keeping the log for a target", object{"204": emptyResponse("Done")}, target),
 	}
 	paths[feed.Path+"/{target}/status"] = object{"get": serverOperation("backupStatus", "Compare a target with the server", status, report...)}
-	paths[feed.Path+"/{target}/log"] = object{"get": serverOperation("backupLog", "Read the log", items, target, timeline, number("from", "The first frame"))}
-	paths[feed.Path+"/{target}/checkpoint"] = object{"get": serverOperation("backupCheckpoint", "Read a current checkpoint", items, target, timeline, number("partition", ""))}
+	paths[feed.Path+"/{target}/log"] = object{"get": serverOperation("backupLog", "Read the log", items, target, timeline, number("from", "The first frame"), reader)}
+	paths[feed.Path+"/{target}/checkpoint"] = object{"get": serverOperation("backupCheckpoint", "Read a current checkpoint", items, target, timeline, number("partition", ""), reader)}
 }

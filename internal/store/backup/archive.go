@@ -21,17 +21,34 @@ import (
 // The format of archives, as specified by docs/rfc/backups.md. The names of the fields are stored.
 const (
 	catalogName   = "CATALOG"
-	catalogFormat = 1
+	catalogFormat = 1              // of a new archive
 	objectFormat  = "%08d-%08d.%s" // writer, number, kind
 )
 
 // catalog is the only object of an archive that changes.
 type catalog struct {
-	Format int
+	Format int // the reader of its newest data; see host.Format
 	label
-	Writer int    // number of the last process that has written
-	Nonce  string // makes the catalogs of two processes differ that begin at once
-	Spans  []span
+	Writer  int    // number of the last process that has written
+	Nonce   string // makes the catalogs of two processes differ that begin at once
+	Spans   []span
+	Earlier []earlier `json:",omitempty"` // oldest first
+}
+
+// earlier is a format that the archive has had, up to a frame.
+type earlier struct {
+	Format int
+	Last   msg.FrameNumber
+}
+
+// readerAt returns the reader of the data up to a frame.
+func (c *catalog) readerAt(last msg.FrameNumber) int {
+	for _, e := range c.Earlier {
+		if last <= e.Last {
+			return e.Format
+		}
+	}
+	return c.Format
 }
 
 // span is a log without gaps. It can be restored from its first base on.
@@ -95,7 +112,7 @@ func openArchive(ctx context.Context, l Location) (*archive, error) {
 	if string(checksum) != sum(text)+"\n" {
 		return nil, fmt.Errorf("%w: the checksum of %s does not match", host.ErrCorrupt, catalogName)
 	}
-	if err := json.Unmarshal(text, &a.catalog); err != nil || a.Format != catalogFormat {
+	if err := json.Unmarshal(text, &a.catalog); err != nil || a.Format < catalogFormat || a.Format > msg.ReaderNewest {
 		return nil, fmt.Errorf("%w: the archive has format %d: use the version of holdfast that wrote it", host.ErrIncompatible, a.Format)
 	}
 	a.version = version

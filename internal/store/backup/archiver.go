@@ -156,6 +156,19 @@ func (a *archiver) claim(ctx context.Context, s *feed.Status) error {
 	return a.tidy(ctx, s.Time)
 }
 
+// raise also notes the frames before, so that a restore of these gives data for an older program. An
+// incomplete archive notes none: its first checkpoints may be imported, and newer than all frames.
+func (a *archiver) raise(ctx context.Context, reader int) error {
+	if reader <= a.Format {
+		return nil
+	}
+	if spans := a.complete(); len(spans) > 0 {
+		a.Earlier = append(a.Earlier, earlier{a.Format, spans[len(spans)-1].Last})
+	}
+	a.Format = reader
+	return a.save(ctx)
+}
+
 // save writes the catalog.
 func (a *archiver) save(ctx context.Context) error {
 	text, _ := json.Marshal(a.catalog) // texts and numbers have a JSON form

@@ -25,6 +25,8 @@ type target interface {
 	position() position
 	// claim notes that the target belongs to the history of a server.
 	claim(ctx context.Context, s *feed.Status) error
+	// raise records durably that all later data has a newer format; see host.Format.
+	raise(ctx context.Context, reader int) error
 	// begin starts an incomplete log with a frame, which is appended next.
 	begin(first *host.Frame) error
 	append(ctx context.Context, frames []host.Frame) error
@@ -116,15 +118,17 @@ func (c *copier) run(ctx context.Context) error {
 func (c *copier) connect(ctx context.Context) error {
 	p := c.target.position()
 	c.update(func(to *Progress) { to.Target, to.Frame = p.ID, p.last })
-	c.source = source{c.config.Server, p.ID, p.Timeline}
+	c.source = source{server: c.config.Server, target: p.ID, timeline: p.Timeline}
 	s, err := c.source.report(ctx, true, p.last, 0)
 	if err != nil {
 		return err
 	}
 	c.source.timeline, c.registered = s.Timeline, true
+	c.source.reader = s.Reader // checkHistory stores nothing
 	if err = c.checkHistory(ctx, p, &s); err == nil {
 		err = c.target.claim(ctx, &s)
 	}
+	c.source.reader = 0
 	if errors.Is(err, ErrHistory) || err != nil && p.Timeline == "" {
 		_ = c.source.forget(ctx) // without it, the server only keeps more log
 	}
@@ -171,6 +175,9 @@ func (c *copier) checkHistory(ctx context.Context, p position, s *feed.Status) e
 func (c *copier) round(ctx context.Context) error {
 	asked := time.Now()
 	s, err := c.source.report(ctx, false, c.target.position().last, c.reached)
+	if err == nil && s.Reader > c.source.reader {
+		err = c.raise(ctx, s.Reader)
+	}
 	if err == nil {
 		err = c.copyFrames(ctx, &s)
 	}
@@ -192,6 +199,19 @@ func (c *copier) round(ctx context.Context) error {
 		}
 	})
 	return nil
+}
+
+// raise gives the target the format of the server, which sends no data before that.
+func (c *copier) raise(ctx context.Context, reader int) error {
+	if reader > msg.ReaderNewest {
+		return fmt.Errorf("%w: the server has format %d, this program reads up to %d: upgrade it", host.ErrIncompatible, reader, msg.ReaderNewest)
+	}
+	c.dropFetch() // it reads the source
+	err := c.target.raise(ctx, reader)
+	if err == nil {
+		c.source.reader = reader
+	}
+	return err
 }
 
 // copyFrames continues the target's log, or begins a new one if that is impossible.

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -90,13 +91,20 @@ func (d directory) path(names ...string) string {
 }
 
 // create returns new, unfinished data whose log begins with a frame.
-func (d directory) create(partitions int, first *host.Frame) (embedded.Copy, error) {
+func (d directory) create(partitions, reader int, first *host.Frame) (embedded.Copy, error) {
 	config := dataConfig(d.path(unfinishedName), 0)
 	if err := os.RemoveAll(config.Dir); err != nil {
 		return embedded.Copy{}, err
 	}
 	config.Identity.Partitions = partitions
-	return embedded.OpenCopy(config, first)
+	data, err := embedded.OpenCopy(config, first)
+	if err != nil {
+		return data, err
+	}
+	if err := host.Raise(context.Background(), data, reader); err != nil {
+		return embedded.Copy{}, errors.Join(err, data.Close())
+	}
+	return data, nil
 }
 
 // finish closes the data of create, and puts it in the place of the directory's own.

@@ -22,8 +22,9 @@ const followEvery = 100 * time.Millisecond
 // follower is a target that is a data directory. The file FOLLOWER has its label.
 type follower struct {
 	directory
-	data embedded.Copy // the unfinished data while at is not complete; no Host: none
-	at   position
+	data   embedded.Copy // the unfinished data while at is not complete; no Host: none
+	at     position
+	reader int // of new data
 }
 
 var _ target = (*follower)(nil)
@@ -89,13 +90,20 @@ func (f *follower) claim(_ context.Context, s *feed.Status) error {
 	return feed.WriteFile(f.path(followerName), text)
 }
 
+func (f *follower) raise(ctx context.Context, reader int) error {
+	if f.reader = reader; f.data.Host == nil {
+		return nil
+	}
+	return host.Raise(ctx, f.data, reader)
+}
+
 // begin keeps the old data until the new one is complete.
 func (f *follower) begin(first *host.Frame) (err error) {
 	if err := f.closeData(); err != nil {
 		return err
 	}
 	f.at = position{label: f.at.label, first: first.Number, last: first.Number - 1, hash: first.Previous}
-	f.data, err = f.create(f.at.Partitions, first)
+	f.data, err = f.create(f.at.Partitions, f.reader, first)
 	return err
 }
 

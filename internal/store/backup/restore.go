@@ -39,6 +39,7 @@ type Restored struct {
 // cut is the data of one moment.
 type cut struct {
 	partitions  int
+	reader      int
 	first, last msg.FrameNumber
 	until       msg.Time
 	checkpoints []storedCheckpoint
@@ -108,12 +109,12 @@ func (r *Restore) write(ctx context.Context, c *cut) (err error) {
 // writeLog returns new data with the frames of a cut. The data may be open after an error, too.
 func (r *Restore) writeLog(ctx context.Context, d directory, c *cut) (data embedded.Copy, err error) {
 	if c.last == 0 {
-		return d.create(c.partitions, nil)
+		return d.create(c.partitions, c.reader, nil)
 	}
 	var b batch
 	err = c.frames(ctx, min(c.first, c.last), c.last, func(f *host.Frame) (err error) {
 		if data.Host == nil {
-			if data, err = d.create(c.partitions, f); err != nil {
+			if data, err = d.create(c.partitions, c.reader, f); err != nil {
 				return err
 			}
 			b = batch{hash: f.Previous, write: data.Append}
@@ -194,7 +195,7 @@ func cutArchive(ctx context.Context, l Location, at msg.Time) (cut, error) {
 	}
 	for _, b := range slices.Backward(s.Bases) {
 		if b.Ready.Frame <= c.last && b.Needed <= c.last+1 {
-			c.first = b.Needed
+			c.first, c.reader = b.Needed, a.readerAt(c.last)
 			c.checkpoints, err = a.checkpoints(ctx, b)
 			return c, err
 		}
@@ -220,7 +221,7 @@ func (c *catalog) spanAt(at msg.Time) (span, error) {
 }
 
 func (f *follower) cut(ctx context.Context, at msg.Time) (cut, error) {
-	c := cut{partitions: f.at.Partitions, first: f.at.first, last: f.at.last, frames: f.frames}
+	c := cut{partitions: f.at.Partitions, reader: host.ReaderOf(f.data), first: f.at.first, last: f.at.last, frames: f.frames}
 	c.slices = func(stored storedCheckpoint, take func([]byte) error) error {
 		for slice, err := range f.data.Snapshots().Slices(stored.Checkpoint) {
 			if err = cmp.Or(err, ctx.Err()); err == nil {

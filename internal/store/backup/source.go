@@ -47,6 +47,7 @@ func isFromSource(err error) bool { return errors.As(err, new(sourceError)) }
 type source struct {
 	server           Server
 	target, timeline string
+	reader           int // see feed.Status.Reader; the target has recorded it
 }
 
 // request sends a request, and calls read with the answer.
@@ -101,6 +102,9 @@ func (s source) forget(ctx context.Context) error {
 
 // items calls take with each item of an answer.
 func (s source) items(ctx context.Context, part, query string, take func([]byte) error) error {
+	if s.reader > 1 { // older servers refuse the parameter
+		query += fmt.Sprint("&reader=", s.reader)
+	}
 	return s.request(ctx, http.MethodGet, part, query, func(r io.Reader) error {
 		for {
 			item, err := feed.ReadItem(r)

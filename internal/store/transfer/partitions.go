@@ -36,9 +36,11 @@ func (c *Config) eachGroup(ctx context.Context, s host.Site, phase string, work 
 	return err
 }
 
-// load returns all partitions of the source: their checkpoints with the rest of the log.
-func load(ctx context.Context, c *Config) (all []*engine.Partition, err error) {
+// load returns all partitions of the source: their checkpoints with the rest of the log. It also
+// returns their reader.
+func load(ctx context.Context, c *Config) (all []*engine.Partition, reader int, err error) {
 	err = c.eachGroup(ctx, c.Source, "reading", func(h host.Host, next func() error) error {
+		reader = max(reader, host.ReaderOf(h))
 		r, err := recovery.Begin(recovery.Config{Host: h, Description: program.Description{Keys: c.Keys}})
 		if err != nil {
 			return err
@@ -60,7 +62,7 @@ func load(ctx context.Context, c *Config) (all []*engine.Partition, err error) {
 		}
 		return err
 	})
-	return all, err
+	return all, reader, err
 }
 
 // foldLog applies the records after the checkpoints.
@@ -84,9 +86,12 @@ func (d *digest) add(slice []byte) {
 
 // store publishes a checkpoint of each partition at the target, and reads it back. It returns
 // the size of all.
-func store(ctx context.Context, c *Config, all []*engine.Partition) (bytes int64, err error) {
+func store(ctx context.Context, c *Config, all []*engine.Partition, reader int) (bytes int64, err error) {
 	written := make([]digest, len(all))
 	err = c.eachGroup(ctx, c.Target, "writing", func(h host.Host, next func() error) error {
+		if err := host.Raise(ctx, h, reader); err != nil {
+			return err
+		}
 		for _, p := range h.Identity().Owned() {
 			if err := errors.Join(next(), write(c, h.Snapshots(), p, all[p], &written[p])); err != nil {
 				return err

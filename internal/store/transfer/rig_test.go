@@ -85,6 +85,9 @@ func (s *memorySite) Retire(_ context.Context, t host.Transfer) error {
 
 func quiet(string, int, int) {}
 
+// readerOf returns the format that fill gives to a number of entities.
+func readerOf(entities int) int { return 1 + entities%2 }
+
 // fill makes an empty site live, with entities that have 100 bytes of state.
 func fill(t testing.TB, s host.Site, partitions, entities int) {
 	t.Helper()
@@ -100,7 +103,7 @@ func fill(t testing.TB, s host.Site, partitions, entities int) {
 	}
 	entry := host.Transfer{Stage: host.StageIncoming, ID: "first", Partitions: partitions, Groups: 1}
 	must(t, s.Begin(t.Context(), entry))
-	_, err := store(t.Context(), &Config{Target: s, Progress: quiet}, all)
+	_, err := store(t.Context(), &Config{Target: s, Progress: quiet}, all, readerOf(entities))
 	must(t, errors.Join(err, s.Finish(t.Context(), entry)))
 }
 
@@ -110,8 +113,10 @@ func wantFilled(t *testing.T, s host.Site, entities int) {
 	if entry, err := s.Transfer(t.Context()); entry.Stage != host.StageLive {
 		t.Fatalf("%s is %q, want live: %v", s.Name(), entry.Stage, err)
 	}
-	all, err := load(t.Context(), &Config{Source: s, Progress: quiet})
-	must(t, err)
+	all, reader, err := load(t.Context(), &Config{Source: s, Progress: quiet})
+	if must(t, err); reader != readerOf(entities) {
+		t.Fatalf("%s has reader %d, want %d", s.Name(), reader, readerOf(entities))
+	}
 	for n := range entities {
 		ref := msg.Ref{Kind: "cell", Key: fmt.Sprint("key-", n)}
 		if got := all[msg.PartitionOf(ref, "", len(all))].State(ref).Root.Body; !slices.Equal(got, fmt.Appendf(nil, "%100d", n)) {

@@ -99,7 +99,7 @@ func (c *Config) checkRepeat(t host.Transfer) error {
 
 // copy writes the data to the target and retires the source. It returns the entry of the target.
 func (c *Config) copy(ctx context.Context, r *Report) (t host.Transfer, err error) {
-	old, err := load(ctx, c)
+	old, reader, err := load(ctx, c)
 	if err != nil {
 		return t, fmt.Errorf("read %s: %w", r.From, err)
 	}
@@ -118,7 +118,7 @@ func (c *Config) copy(ctx context.Context, r *Report) (t host.Transfer, err erro
 	}
 	r.PlacedAnew, r.Changed = next.Anew, next.Changed
 	if err = c.Target.Begin(ctx, t); err == nil {
-		r.Bytes, err = store(ctx, c, next.Partitions)
+		r.Bytes, err = store(ctx, c, next.Partitions, reader)
 	}
 	if err != nil {
 		return t, fmt.Errorf("write %s: %w; the source is unchanged", r.To, err)

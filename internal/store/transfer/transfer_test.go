@@ -74,6 +74,7 @@ func endOnDisk(t *testing.T, export bool, operations int, end func(*simdisk.Disk
 		})
 	}
 	transfer := func(c Config) error { return run(t, c) }
+	entities := entities + 1 // with a raised format
 	must(t, with(func(c Config) error { fill(t, c.Source, 2, entities); return nil }))
 	disk.StopAfter(int64(operations))
 	finished = with(transfer) == nil
@@ -131,7 +132,7 @@ func join(t *testing.T, url string) error {
 
 func TestNodesJoinOnlyBetweenImportAndExport(t *testing.T) {
 	url, first, last := newURL(t), &memorySite{name: "first"}, &memorySite{name: "last"}
-	cluster := openDatabase(t, url)
+	cluster, entities := openDatabase(t, url), entities+1 // with a raised format
 	fill(t, first, 2, entities)
 	interrupt(t, Config{Source: first, Target: cluster, Partitions: 7}, 8) // leaves checkpoints of other partitions
 	for n := 0; !interrupt(t, Config{Source: first, Target: cluster, Partitions: 3, Groups: 2}, n); n++ {

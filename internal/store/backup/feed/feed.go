@@ -6,6 +6,7 @@
 //  1. Only durable frames are sent. Status.Last covers all that was acknowledged before Status.Time.
 //  2. The log is kept for a target only up to Config.LogBytesMax, and only while the disk has room.
 //  3. Status.Known is true only if the last frame of the target is part of this history.
+//  4. A target gets no data of a newer format than its request names.
 //
 // The package never makes Append wait, and writes no file before the first backup.
 package feed
@@ -78,6 +79,7 @@ type Status struct {
 	Timeline    string // random name of this run of the node
 	Known       bool   // the timeline and frame of the report are part of this history
 	Partitions  int
+	Reader      int `json:",omitempty"` // of the data, see host.Format; 0 means 1
 	Time        msg.Time
 	Oldest      msg.FrameNumber // in the log
 	Needed      msg.FrameNumber // recovery from the checkpoints reads no earlier frame
@@ -145,6 +147,9 @@ func (f *Feed) report(r Report, register bool) (Status, *msg.Error) {
 		return s, msg.Errorf(msg.CodeUnavailable, "%v", err)
 	}
 	s.Last = f.now().Frame
+	if reader := host.ReaderOf(h); reader > 1 {
+		s.Reader = reader
+	}
 	if len(s.Checkpoints) == s.Partitions {
 		s.Needed = s.Last + 1
 	}

@@ -2,6 +2,7 @@ package feed
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
@@ -100,12 +101,21 @@ func send(w io.Writer, items func(*bufio.Writer) error) {
 	_ = buffer.Flush()
 }
 
+// checkReader returns an error if the data has a newer format than a target has recorded. It is called
+// after the data was read, because the node may raise the format at any time.
+func (f *Feed) checkReader(recorded uint64) error {
+	if reader := host.ReaderOf(f.config.Host); uint64(reader) > max(recorded, 1) {
+		return fmt.Errorf("the data has format %d now: if this lasts, upgrade holdfast backup", reader)
+	}
+	return nil
+}
+
 // SendFrames writes the frames from a number on. If these are trimmed, it begins with a later one.
-func (f *Feed) SendFrames(w io.Writer, from uint64) {
+func (f *Feed) SendFrames(w io.Writer, from, reader uint64) {
 	send(w, func(w *bufio.Writer) error {
 		var item []byte
 		for frame, err := range f.config.Host.Log().Frames(msg.FrameNumber(from)) {
-			if err == nil {
+			if err = cmp.Or(err, f.checkReader(reader)); err == nil {
 				item = AppendFrame(item[:0], &frame)
 				_, err = w.Write(item)
 			}
@@ -119,9 +129,12 @@ func (f *Feed) SendFrames(w io.Writer, from uint64) {
 
 // SendCheckpoint writes the current checkpoint of a partition. The answer may end with an error
 // if the node replaces the checkpoint in the meantime.
-func (f *Feed) SendCheckpoint(w io.Writer, partition uint64) {
+func (f *Feed) SendCheckpoint(w io.Writer, partition, reader uint64) {
 	send(w, func(w *bufio.Writer) error {
 		list, ready, err := f.checkpoints()
+		if err := f.checkReader(reader); err != nil {
+			return err
+		}
 		for _, c := range list {
 			if uint64(c.Partition) == partition {
 				return f.sendSlices(w, Head{c, ready})
