@@ -42,6 +42,7 @@ type clusterBackend struct {
 
 	partitions, groups int
 	lineage            postgres.Lineage
+	waits              func(error)  // shows the wait of the first join for older nodes; nil afterwards
 	cluster            host.Cluster // nil: not connected
 }
 
@@ -104,6 +105,7 @@ func (b *clusterBackend) join(ctx context.Context) (host.Cluster, net.Listener, 
 		URL: s.config.Cluster, Partitions: b.partitions, Groups: b.groups,
 		Address: address, NodeURL: s.nodeURL(address), Version: s.program.Describe().CodeVersion, Logger: s.config.Logger,
 		App: s.program.Describe().App, Kinds: s.program.Describe().Kinds, Lineage: b.lineage, KeyCheck: s.keyCheck(),
+		Reader: int(s.program.Describe().Reader), Waits: b.waits,
 	})
 	if err != nil {
 		return nil, nil, errors.Join(err, listener.Close())
@@ -181,6 +183,11 @@ func (b *clusterBackend) joinFirst(ctx context.Context) (host.Cluster, net.Liste
 	s, began := b.server, time.Now()
 	limit := cmp.Or(s.config.DatabaseWait, DatabaseWaitDefault)
 	s.gate.explain(func() error { return errors.New("the node is connecting to the database") })
+	b.waits = olderWait(s.config.Logger, func(reason error) {
+		began = time.Now() // the database answers
+		s.gate.explain(func() error { return reason })
+	})
+	defer func() { b.waits = nil }()
 	for logged := (time.Time{}); ; {
 		cluster, listener, err := b.join(ctx)
 		switch {

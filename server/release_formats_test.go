@@ -47,9 +47,17 @@ var storedFormats = map[string]storedFormat{
 
 	"directory" + encryptedSuffix: {writeDirectory, openDirectory},
 	"postgres" + encryptedSuffix:  {writeSchema, openSchema},
+
+	"directory" + raisedSuffix: {writeDirectory, openDirectory},
+	"replicas" + raisedSuffix:  {writeReplicas, openReplicas},
+	"postgres" + raisedSuffix:  {writeSchema, openSchema},
+	"archive" + raisedSuffix:   {func(t *testing.T, c Config) []byte { return writeBackup(t, c, false) }, openArchive},
 }
 
-const encryptedSuffix = "-encrypted"
+const (
+	encryptedSuffix = "-encrypted"
+	raisedSuffix    = "-raised" // the data has reader 2
+)
 
 // depotKeys name the two parts of the data. A restart lies between them.
 var depotKeys = []string{"checkpoint", "log"}
@@ -104,6 +112,9 @@ func writeFormats(t *testing.T) {
 func depotConfig(t *testing.T, name string) Config {
 	t.Helper()
 	c := Config{App: depotApp(), Partitions: 2, Retention: ages}
+	if strings.HasSuffix(name, raisedSuffix) {
+		c = raised(c)
+	}
 	if strings.HasSuffix(name, encryptedSuffix) {
 		c.EncryptionKeys = filepath.Join(t.TempDir(), "keys")
 		if err := os.WriteFile(c.EncryptionKeys, []byte("golden "+base64.StdEncoding.EncodeToString(make([]byte, 32))), 0o600); err != nil {
@@ -186,7 +197,7 @@ func replicasIn(t *testing.T, c Config, dir string) []Config {
 	configs := replicaConfigs(t)
 	for i := range configs {
 		r := &configs[i]
-		r.App, r.Retention, r.DataDir = depotApp(), c.Retention, filepath.Join(dir, strconv.Itoa(i+1))
+		r.App, r.Frontends, r.Retention, r.DataDir = depotApp(), c.Frontends, c.Retention, filepath.Join(dir, strconv.Itoa(i+1))
 	}
 	return configs[:]
 }

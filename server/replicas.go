@@ -157,6 +157,9 @@ func (n *replicaNode) serveTerm(ctx context.Context, h *raft.Host) error {
 	if closer, ok := p.(io.Closer); ok {
 		defer closer.Close()
 	}
+	if err := n.awaitFormat(ctx, h, int(p.Describe().Reader)); err != nil {
+		return err
+	}
 	fed, endFeed := n.server.openFeed(h)
 	defer endFeed()
 	c := n.server.nodeConfig(p, config.Logger)

@@ -89,6 +89,7 @@ func (v visit) runEvent() {
 func (v visit) endEvent(o *msg.Outcome) {
 	p := v.p
 	if o.Fault != "" {
+		p.excuse(v.target, o)
 		v.retryEvent(o.Fault)
 		return
 	}

@@ -31,6 +31,14 @@ func (p *Partition) handleFault(in *input, reason string, park bool) {
 	}
 }
 
+// excuse keeps a passing fault from parking its instance or ending its event. The pause before the
+// next attempt stays that before the last one.
+func (p *Partition) excuse(i *instance, o *msg.Outcome) {
+	if o.Passing {
+		i.live.faults = min(i.live.faults, max(p.config.Limits.AttemptsMax, 2)-2)
+	}
+}
+
 // refuseFlight replies to a request from outside with an error. No record contains the
 // request, so the caller may retry it with the same idempotency key.
 func (p *Partition) refuseFlight(in *input, err *msg.Error) {

@@ -231,6 +231,7 @@ func (p *Partition) endRun(in *input, o *msg.Outcome) {
 	case in.message.Kind == msg.MessageEventPrepare:
 		visit{in, p}.endEvent(o)
 	case o.Fault != "":
+		p.excuse(in.target, o)
 		p.handleFault(in, o.Fault, o.Park)
 	case o.Panicked && !in.hasCaller():
 		p.stats.Panics++

@@ -354,6 +354,7 @@ func (p *Partition) endTurn(g *group, o *msg.Outcome) {
 		g.putBackInputs()
 		p.parkRun(g.i, o.Fault, true)
 	case o.Fault != "":
+		p.excuse(g.i, o)
 		g.handleFault(o.Fault, o.Park)
 	case o.Panicked:
 		p.stats.Panics++

@@ -35,6 +35,7 @@ func (g *group) stop() {
 	g.unlisten()
 	g.check.close()
 	g.revisions.stop()
+	g.raiser.stop()
 	g.driver.Stop()
 	for i := range g.loops {
 		g.report(i) // for later calls of Stats

@@ -11,6 +11,7 @@
 //     result of an activity is durable before the handlers stop, and each loop takes a
 //     last checkpoint.
 //  4. The ingress of a node is not ready while requests would hang: see package readiness.
+//  5. The host has the format that a program or an outcome needs before a partition gets the outcome.
 //
 // The package opens no port: a ClusterNode gets its listener from the caller.
 package node

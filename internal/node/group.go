@@ -80,6 +80,7 @@ type group struct {
 	search     *search         // set before run
 	pooled     program.Program // as executors call it
 	saver      *saver
+	raiser     *raiser
 	revisions  *revisions
 	check      *runCheck
 	checking   chan struct{} // has an element while a log group of the node checks runs
@@ -133,6 +134,7 @@ func newGroup(c Config) *group {
 		config: c, broken: make(chan struct{}), flushed: make(chan int, c.Loops), stopped: make(chan struct{}), prompt: map[string]bool{},
 		observed: make([]observed, c.Loops), problems: make([]problems, c.Loops), pooled: c.Program, checking: make(chan struct{}, 1),
 	}
+	g.raiser = newRaiser(&g.config)
 	for _, k := range c.Program.Describe().Kinds {
 		g.prompt[k.Name] = k.Prompt
 	}
@@ -150,6 +152,9 @@ func (g *group) open(ctx context.Context, yield func(context.Context) error) err
 	}
 	kinds, err := recovery.CheckKinds(recovered, c.Program.Describe().Kinds)
 	if err != nil {
+		return err
+	}
+	if err := g.raiser.raise(ctx, c.Program.Describe().Reader); err != nil {
 		return err
 	}
 	if yield == nil { // else follow has done it
@@ -231,6 +236,8 @@ func (g *group) turnEnded(t *msg.Turn, o *msg.Outcome, late bool) {
 	case t.Direct && o.Fault == "" && !o.Panicked && !late:
 		t.Waiter.Answer(t.Answer(o))
 	case t.Waiter != nil && late:
+	case g.raiser.lacks(o):
+		g.holdOutcome(t, o)
 	case late:
 		g.driver.Command(t.Partition, t.Ended(o)) // the watchdog may still use the turn
 	case g.executors.HasWork():
@@ -306,7 +313,16 @@ func (g *group) runPrompt(t *msg.Turn) {
 		t.Waiter.Answer(t.Answer(o))
 		return
 	}
+	if g.raiser.lacks(o) {
+		g.holdOutcome(t, o)
+		return
+	}
 	g.driver.Command(t.Partition, t.Ended(o))
+}
+
+// holdOutcome passes an outcome to its partition when the host has the format for it.
+func (g *group) holdOutcome(t *msg.Turn, o *msg.Outcome) {
+	g.raiser.hold(t, o, func(o *msg.Outcome) { g.driver.Command(t.Partition, t.Ended(o)) })
 }
 
 // fail handles a failure of the log.

@@ -41,6 +41,7 @@ func Join(first Program, more ...Program) Program {
 			j.activities[a.Name] = p
 		}
 		if n > 0 {
+			j.description.Reader = max(j.description.Reader, d.Reader)
 			j.description.Kinds = append(j.description.Kinds, d.Kinds...)
 			j.description.Activities = append(j.description.Activities, d.Activities...)
 			j.description.Events = append(slices.Clone(j.description.Events), d.Events...)

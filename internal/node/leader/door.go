@@ -51,6 +51,7 @@ type Door struct {
 	replica     Replica
 	description program.Description
 	opening     atomic.Pointer[opening]
+	waits       atomic.Pointer[error] // see Explain
 
 	server  *http.Server // for the followers
 	serving sync.WaitGroup
@@ -99,6 +100,9 @@ func (d *Door) Open(t *Term) {
 	close(d.opening.Swap(&opening{term: t, replaced: make(chan struct{})}).replaced)
 }
 
+// Explain gives the reason why a leader has no term yet; nil means that it loads the data.
+func (d *Door) Explain(reason error) { d.waits.Store(&reason) }
+
 // current returns the term, or nil if there is none or it has ended.
 func (o *opening) current() *Term {
 	if o.term == nil || o.term.Host.Context().Err() != nil {
@@ -133,6 +137,9 @@ func (d *Door) Ready() error {
 func (d *Door) termReady() error {
 	if t := d.opening.Load().current(); t != nil {
 		return t.Ready()
+	}
+	if reason := d.waits.Load(); reason != nil && *reason != nil {
+		return *reason
 	}
 	return errLoading
 }

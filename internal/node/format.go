@@ -1,0 +1,108 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+const (
+	// refusalLasts is the time for which a refused raise is not tried again. Each attempt asks the
+	// database or all replicas.
+	refusalLasts = time.Second
+	// refusalLogEvery is the least time between two lines in the log about refused raises.
+	refusalLogEvery = 10 * time.Second
+)
+
+// raiser keeps an outcome from its partition until the host has the format that the outcome needs
+// (docs/adr/0067). It is safe for concurrent use.
+type raiser struct {
+	config  *Config
+	reader  atomic.Uint32 // the host has it durably
+	running context.Context
+	cancel  context.CancelFunc
+	waiting sync.WaitGroup // has a goroutine for each held outcome, so at most one for each instance
+
+	starting sync.Mutex // held to add to waiting, and to cancel
+
+	raising           sync.Mutex
+	refusal           error
+	refused, reported time.Time
+}
+
+func newRaiser(c *Config) *raiser {
+	r := &raiser{config: c}
+	r.running, r.cancel = context.WithCancel(context.Background())
+	r.reader.Store(uint32(host.ReaderOf(c.Host)))
+	return r
+}
+
+// raise returns nil when the host has a reader.
+func (r *raiser) raise(ctx context.Context, reader uint8) error {
+	r.raising.Lock()
+	defer r.raising.Unlock()
+	if uint32(reader) <= r.reader.Load() {
+		return nil
+	}
+	if r.refusal != nil && time.Since(r.refused) < refusalLasts {
+		return r.refusal
+	}
+	if err := host.Raise(ctx, r.config.Host, int(reader)); err != nil {
+		r.refusal, r.refused = fmt.Errorf("the program needs data format %d: %w", reader, err), time.Now()
+		return r.refusal
+	}
+	r.reader.Store(uint32(reader))
+	r.config.Logger.Info("the data has a newer format: older versions of Holdfast refuse it", "format", reader)
+	return nil
+}
+
+// lacks reports whether an outcome may need a newer format than the host has.
+func (r *raiser) lacks(o *msg.Outcome) bool { return uint32(o.Reader) > r.reader.Load() }
+
+// hold calls pass with an outcome after the raise, or with a fault in its place. It does not wait:
+// the caller may be a loop.
+func (r *raiser) hold(t *msg.Turn, o *msg.Outcome, pass func(*msg.Outcome)) {
+	if !isStored(t, o) {
+		pass(o)
+		return
+	}
+	r.starting.Lock()
+	defer r.starting.Unlock()
+	if r.running.Err() != nil {
+		return // the loops take no more outcomes
+	}
+	r.waiting.Go(func() {
+		if err := r.raise(r.running, o.Reader); err != nil {
+			r.report(err)
+			o = &msg.Outcome{Run: o.Run, Fault: err.Error(), Passing: true}
+		}
+		pass(o)
+	})
+}
+
+// isStored reports whether a partition stores the changes of an outcome.
+func isStored(t *msg.Turn, o *msg.Outcome) bool {
+	return t.Waiter == nil && t.Mode != msg.ModeQuery && o.Fault == "" && (o.Err == nil || o.Keep || t.Mode == msg.ModeWorkflow)
+}
+
+func (r *raiser) report(refusal error) {
+	r.raising.Lock()
+	defer r.raising.Unlock()
+	if time.Since(r.reported) > refusalLogEvery && r.running.Err() == nil {
+		r.reported = time.Now()
+		r.config.Logger.Warn("a turn cannot be stored yet: its caller gets an error, and an input without one waits", "error", refusal)
+	}
+}
+
+// stop waits for the held outcomes, and drops later ones.
+func (r *raiser) stop() {
+	r.starting.Lock()
+	r.cancel()
+	r.starting.Unlock()
+	r.waiting.Wait()
+}
