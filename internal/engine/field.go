@@ -73,3 +73,12 @@ func (i *instance) snapshot() msg.Snapshot {
 	s.Fields = i.view
 	return s
 }
+
+// snapshotFor is snapshot for a turn. The update of a queue gets the maps themselves: it is Prompt, and keeps
+// no pointer to them. After a view, each write would copy its path through a map of a million tickets.
+func (i *instance) snapshotFor(mode msg.Mode) msg.Snapshot {
+	if mode != msg.ModeUpdate || i.ref.Kind != msg.QueueKind {
+		return i.snapshot()
+	}
+	return msg.Snapshot{Exists: i.exists, Version: i.version, Root: i.root, Fields: &field.View{Fields: i.fields}}
+}

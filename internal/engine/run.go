@@ -171,7 +171,7 @@ func (p *Partition) runHandler(in *input) {
 	*entry = run{target: in.target, input: in, backlog: in.inbox > 0 || in.message.Kind == msg.MessageTimer}
 	p.runs.add(entry)
 	p.stats.Turns++
-	*turn = msg.Turn{Run: entry.id, Mode: in.handler.Mode, Message: p.shownMessage(in), State: in.target.snapshot(), Now: p.now,
+	*turn = msg.Turn{Run: entry.id, Mode: in.handler.Mode, Message: p.shownMessage(in), State: in.target.snapshotFor(in.handler.Mode), Now: p.now,
 		Attempt: in.attempts}
 	if !in.isAnonymous() {
 		turn.Input = p.fingerprint(in)

@@ -57,6 +57,10 @@ const (
 	AssignUnsent               // place: an attempt is assigned to a process that is out of reach
 	SkipReports                // place: a new owner places actors before the processes have reported
 	KeepMoves                  // place: an actor waits for an eviction that was lost with a connection
+	CountFromGrant             // queue: a start counts against a rate from its grant, however late it begins
+	IgnoreKeyRate              // queue: a grant does not count against the rate of its key
+	KeepWithdrawn              // queue: a release leaves a ticket that waits
+	RefuseRetry                // queue: a retry is refused or debounced like new work
 	SkipTrim                   // recovery: the log is not trimmed
 	ShareEpoch                 // memory: a log group is acquired without comparing its epoch
 	PublishDeposed             // memory: an earlier owner may publish checkpoints
@@ -127,6 +131,10 @@ var mutantNames = [MutantCount]string{
 	AssignUnsent:        "assign to a process that is out of reach",
 	SkipReports:         "place actors without reports",
 	KeepMoves:           "wait for a lost eviction",
+	CountFromGrant:      "count a start from its grant",
+	IgnoreKeyRate:       "ignore the rate of a key",
+	KeepWithdrawn:       "keep a withdrawn ticket",
+	RefuseRetry:         "refuse a retry",
 	SkipTrim:            "never trim the log",
 	ShareEpoch:          "acquire without comparing the epoch",
 	PublishDeposed:      "publish as a deposed owner",

@@ -125,6 +125,13 @@ func (v *View) Entries(name string, yield func(string, []byte) bool) {
 	}
 }
 
+// EntriesFrom is Entries from a key on.
+func (v *View) EntriesFrom(name, key string, yield func(string, []byte) bool) {
+	if f := v.find(name); f != nil && !f.List {
+		f.Entries.Ascend(key, yield)
+	}
+}
+
 // Items yields a list in order.
 func (v *View) Items(name string, yield func(int, []byte) bool) {
 	f := v.find(name)

@@ -1,0 +1,18 @@
+// Package queue implements queues as entities of a hidden kind (docs/adr/0063). A queue grants permits
+// for tickets; internal/msg/ticket.go has the protocol.
+//
+// Invariants:
+//
+//  1. No grant exceeds the concurrency or the rate of the queue, or of the ticket's key.
+//  2. A start counts against a rate from its grant until Per after it began. A start that is not
+//     reported counts until Per after its release.
+//  3. Of the tickets that their keys allow, the highest priority goes first. Within a priority the keys
+//     take turns by weight, and within a key the oldest ticket goes first.
+//  4. After a turn no ticket waits that could be granted, or the reminder is due at once. The reminder is
+//     due no later than the first time at which a ticket can be granted.
+//  5. A turn makes at most a constant number of accesses to maps, whatever they hold.
+//  6. A key without tickets, recent starts and overrides has no data. Neither has such a queue, once the
+//     code has lost it.
+//
+// A queue is one entity, so it does not grow with the number of partitions.
+package queue

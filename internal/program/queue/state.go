@@ -1,0 +1,237 @@
+package queue
+
+import (
+	"cmp"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/holdfast-io/holdfast/internal/engine/field"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/codec"
+)
+
+// This file defines the stored state of a queue. The keys of its maps have these parts:
+//
+//	id     of a ticket: see TicketID
+//	key    the length of the key's name, and the name
+//	level  the complement of a priority, so that the highest comes first
+//	age    the time of a ticket, and its sequence number
+//	tag    the virtual time of a key's next grant: see key.Tag
+
+// state is the state of a queue in one turn.
+type state struct {
+	root     root
+	settings settings
+	err      error // the first entry that could not be decoded
+
+	config    table // settingsKey: settings
+	keys      table // key: key
+	tickets   table // id: ticket, which waits
+	permits   table // id: permit
+	order     table // key, level, age: id of a waiting ticket that no debounce holds
+	ages      table // age of each waiting ticket
+	ready     table // level, tag, age: name of a key whose own limits allow its first ticket
+	clocks    table // level that has ready keys: tag of its last grant
+	lanes     table // key, level: the key's tag at that level, while it has tickets of a higher priority
+	due       table // time, key: name of a key whose rate or debounce ends then
+	idle      table // time, key: name of a key of which only starts are left
+	starts    table // time, sequence number of a start that counts against the total rate
+	keyStarts table // key, time, sequence number of a start that counts against the key's rate
+}
+
+// tableNames has the stored name of each of tables.
+const tableNames = "xktpwarcldisu"
+
+func (s *state) tables() [len(tableNames)]*table {
+	return [...]*table{&s.config, &s.keys, &s.tickets, &s.permits, &s.order, &s.ages, &s.ready, &s.clocks, &s.lanes,
+		&s.due, &s.idle, &s.starts, &s.keyStarts}
+}
+
+const settingsKey = "s"
+
+func (s *state) load(from *msg.Snapshot) {
+	fields := from.Fields
+	if fields == nil {
+		fields = new(field.View)
+	}
+	for i, t := range s.tables() {
+		t.name, t.stored = tableNames[i:i+1], fields
+	}
+	s.decode("queue", from.Root.Body, &s.root)
+	s.read(&s.config, settingsKey, &s.settings)
+}
+
+func (s *state) decode(name string, value []byte, n codec.Noun) {
+	s.err = cmp.Or(s.err, codec.Decode(name, value, n))
+}
+
+// read decodes an entry, and reports whether it exists.
+func (s *state) read(t *table, key string, n codec.Noun) bool {
+	value, found := t.get(key)
+	if found {
+		s.decode("entry of a queue", value, n)
+	}
+	return found
+}
+
+func encode(n codec.Noun) []byte { return codec.Append(nil, n) }
+
+// usage is the part of its limits that a queue or a key uses.
+type usage struct {
+	Running int
+	Waiting int
+	Counted int // against the rate: starts in the window, and permits whose start is not reported yet
+}
+
+func (u *usage) visit(v *codec.Visitor) {
+	codec.Number(v, 1, 64, &u.Running)
+	codec.Number(v, 2, 64, &u.Waiting)
+	codec.Number(v, 3, 64, &u.Counted)
+}
+
+// root has the values that change in most turns.
+type root struct {
+	usage
+	Sequence int64    // the last sequence number
+	Wake     msg.Time // of the reminder; 0 means none
+	Sweep    string   // not empty: the keys from this one on are indexed by earlier default limits
+}
+
+// Fields implements codec.Noun.
+func (r *root) Fields(v *codec.Visitor) {
+	r.visit(v)
+	codec.Number(v, 4, 64, &r.Sequence)
+	v.Time(5, &r.Wake)
+	v.Text(6, &r.Sweep)
+}
+
+// settings has the values that seldom change.
+type settings struct {
+	Options                       // of the last code that declared the queue
+	TotalOverride, PerKeyOverride override
+	Paused                        bool
+}
+
+// Fields implements codec.Noun.
+func (s *settings) Fields(v *codec.Visitor) {
+	v.Sub(1, &s.Total)
+	v.Sub(2, &s.PerKey)
+	v.Sub(3, &s.TotalOverride)
+	v.Sub(4, &s.PerKeyOverride)
+	v.Bool(5, &s.Paused)
+}
+
+func (s *settings) total() Limits  { return s.TotalOverride.over(s.Total) }
+func (s *settings) perKey() Limits { return s.PerKeyOverride.over(s.PerKey) }
+
+// key is a key of a queue.
+type key struct {
+	name, prefix string // not stored
+	usage
+	Level    string   // of its first entry in order; "" if it has none
+	Tag      int64    // of its next grant at Level. Each grant adds round divided by the weight
+	Ready    string   // its entry in ready, or ""
+	Due      msg.Time // of its entry in due, or 0
+	Idle     msg.Time // of its entry in idle, or 0
+	Asked    msg.Time // of the last ticket in Latest
+	Latest   []latest // under a debounce; the code bounds their number
+	Override override
+}
+
+// Fields implements codec.Noun.
+func (k *key) Fields(v *codec.Visitor) {
+	k.visit(v)
+	v.Text(4, &k.Level)
+	codec.Number(v, 5, 64, &k.Tag)
+	v.Text(6, &k.Ready)
+	v.Time(7, &k.Due)
+	v.Time(8, &k.Idle)
+	v.Time(9, &k.Asked)
+	codec.Repeated(v, 10, &k.Latest)
+	v.Sub(11, &k.Override)
+}
+
+func prefixOf(name string) string { return number(len(name)) + name }
+
+// nameOf is the inverse of prefixOf.
+func nameOf(prefix string) string {
+	_, name := cutNumber(prefix)
+	return name
+}
+
+// key returns a key, which is empty if it has no data.
+func (s *state) key(name string) *key {
+	k := &key{name: name, prefix: prefixOf(name)}
+	s.read(&s.keys, k.prefix, k)
+	return k
+}
+
+func (s *state) limitsOf(k *key) Limits { return k.Override.over(s.settings.perKey()) }
+
+// latest is the waiting ticket of an activity or a workflow that the next one supersedes.
+type latest struct {
+	Work  string
+	ID    string
+	First msg.Time // when the first of the tickets arrived that it has superseded
+	Held  bool     // it waits for a quiet key, and is not in order
+}
+
+// Fields implements codec.Noun.
+func (l *latest) Fields(v *codec.Visitor) {
+	v.Text(1, &l.Work)
+	v.Text(2, &l.ID)
+	v.Time(3, &l.First)
+	v.Bool(4, &l.Held)
+}
+
+// ticket is a ticket that waits.
+type ticket struct {
+	Key, Activity, Affinity string
+	Level, Age              string
+}
+
+// Fields implements codec.Noun.
+func (t *ticket) Fields(v *codec.Visitor) {
+	v.Text(1, &t.Key)
+	v.Text(2, &t.Activity)
+	v.Text(3, &t.Affinity)
+	v.Text(4, &t.Level)
+	v.Text(5, &t.Age)
+}
+
+// place returns the key of the ticket in order.
+func (t *ticket) place(k *key) string { return k.prefix + t.Level + t.Age }
+
+// permit is a ticket that is granted.
+type permit struct {
+	Key, Activity  string
+	Since          msg.Time
+	InTotal, InKey bool // it counts against the rate of the queue, and of its key, until its start is reported
+}
+
+// Fields implements codec.Noun.
+func (p *permit) Fields(v *codec.Visitor) {
+	v.Text(1, &p.Key)
+	v.Text(2, &p.Activity)
+	v.Time(3, &p.Since)
+	v.Bool(4, &p.InTotal)
+	v.Bool(5, &p.InKey)
+}
+
+// TicketID returns the id of a ticket of an instance, such as "order/17@803.2".
+func TicketID(of msg.Ref, name msg.TicketName) string {
+	return of.Kind + "/" + of.Key + "@" + strconv.FormatUint(uint64(name.Run), 10) + "." + strconv.FormatUint(uint64(name.Step), 10)
+}
+
+// holderOf is the inverse of TicketID.
+func (s *state) holderOf(id string) (msg.Ref, msg.TicketName) {
+	at := strings.LastIndexByte(id, '@')
+	runText, stepText, _ := strings.Cut(id[at+1:], ".")
+	run, badRun := strconv.ParseUint(runText, 10, 64)
+	step, badStep := strconv.ParseUint(stepText, 10, 64)
+	if err := cmp.Or(badRun, badStep); err != nil {
+		s.err = cmp.Or(s.err, fmt.Errorf("decode ticket %q: %w", id, err))
+	}
+	return msg.ParseRef(id[:max(at, 0)]), msg.TicketName{Run: msg.Index(run), Step: msg.StepNumber(step)}
+}

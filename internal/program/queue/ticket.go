@@ -1,0 +1,155 @@
+package queue
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/base/invariant"
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// This file takes the messages of instances.
+
+func (t *turn) handleAsk(id string, n *msg.Note) {
+	t.settle() // grants that are overdue come first, and free the backlog
+	if _, granted := t.permits.get(id); granted || t.isWaiting(id) {
+		return
+	}
+	k, work := t.key(n.Key), cmp.Or(n.Activity, t.Message.Sender.Kind)
+	limits := t.limitsOf(k)
+	fresh := !n.Again || invariant.Mutated(invariant.RefuseRetry)
+	debounced := fresh && limits.Debounce > 0
+	older := slices.IndexFunc(k.Latest, func(l latest) bool { return debounced && l.Work == work })
+	if fresh && older < 0 {
+		if err := t.refusal(k, &limits); err != nil {
+			t.send(id, n.Affinity, msg.PermitRefuse, msg.Note{Err: err})
+			return
+		}
+	}
+	w := &ticket{Key: n.Key, Activity: n.Activity, Affinity: n.Affinity, Level: number(^n.Priority), Age: t.stamp(cmp.Or(n.Since, t.Now))}
+	t.tickets.put(id, encode(w))
+	t.ages.put(w.Age, nil)
+	t.root.Waiting++
+	k.Waiting++
+	if debounced {
+		first := t.Now
+		if older >= 0 {
+			first = k.Latest[older].First
+			t.supersede(k, k.Latest[older].ID)
+		}
+		k.Asked, k.Latest = t.Now, append(k.Latest, latest{Work: work, ID: id, First: first, Held: true})
+	} else {
+		t.order.put(w.place(k), []byte(id))
+	}
+	t.refresh(k)
+	if t.settle(); n.Confirm && t.isWaiting(id) {
+		t.send(id, n.Affinity, msg.PermitAccept, msg.Note{})
+	}
+}
+
+func (s *state) isWaiting(id string) bool {
+	_, found := s.tickets.get(id)
+	return found
+}
+
+// stamp returns a time and a new sequence number, for the key of a map.
+func (t *turn) stamp(at msg.Time) string {
+	t.root.Sequence++
+	return number(at) + number(t.root.Sequence)
+}
+
+// refusal returns an error if a new ticket would have to wait, and a backlog is full.
+func (t *turn) refusal(k *key, limits *Limits) *msg.Error {
+	total := t.settings.total()
+	if !total.isCrowded(&t.root.usage) && !limits.isCrowded(&k.usage) {
+		return nil
+	}
+	t.refresh(k) // for starts that have expired
+	switch {
+	case t.work > 0 && limits.Debounce == 0 && t.obstacle(k) == "":
+		return nil
+	case limits.isCrowded(&k.usage):
+		return msg.Errorf(msg.CodeResourceExhausted, "the backlog of key %.100q in queue %s is full: %d tickets wait; try again later, or raise the limit",
+			k.name, t.name(), k.Waiting)
+	}
+	return msg.Errorf(msg.CodeResourceExhausted, "the backlog of queue %s is full: %d tickets wait; try again later, or raise the limit",
+		t.name(), t.root.Waiting)
+}
+
+func (t *turn) supersede(k *key, id string) {
+	var w ticket
+	t.read(&t.tickets, id, &w)
+	t.withdraw(k, id, &w)
+	t.send(id, w.Affinity, msg.PermitRefuse,
+		msg.Note{Err: msg.Errorf(msg.CodeSuperseded, "newer work with the key %.100q has taken its place in queue %s", k.name, t.name())})
+}
+
+// withdraw ends the wait of a ticket. The caller refreshes its key.
+func (t *turn) withdraw(k *key, id string, w *ticket) {
+	t.tickets.remove(id)
+	t.order.remove(w.place(k))
+	t.ages.remove(w.Age)
+	if lane := k.prefix + w.Level; w.Level != k.Level && !t.order.has(lane) {
+		t.lanes.remove(lane)
+	}
+	k.Latest = slices.DeleteFunc(k.Latest, func(l latest) bool { return l.ID == id })
+	t.root.Waiting--
+	k.Waiting--
+}
+
+func (t *turn) handleBegan(id string, n *msg.Note) {
+	if p := new(permit); t.read(&t.permits, id, p) {
+		k := t.key(p.Key)
+		t.countStart(k, p, true, n.Ago)
+		t.permits.put(id, encode(p))
+		t.refresh(k)
+	}
+	t.settle()
+}
+
+func (t *turn) handleRelease(id string, n *msg.Note) {
+	if w := new(ticket); !t.free(id, n.Began, n.Ago) && t.read(&t.tickets, id, w) && !invariant.Mutated(invariant.KeepWithdrawn) {
+		k := t.key(w.Key)
+		t.withdraw(k, id, w)
+		t.refresh(k)
+	}
+	t.settle()
+}
+
+// free ends a permit, and reports whether it existed.
+func (t *turn) free(id string, began bool, ago time.Duration) bool {
+	var p permit
+	if !t.read(&t.permits, id, &p) {
+		return false
+	}
+	k := t.key(p.Key)
+	t.countStart(k, &p, began, ago)
+	t.permits.remove(id)
+	t.root.Running--
+	k.Running--
+	t.refresh(k)
+	return true
+}
+
+// countStart moves the count of a permit into the windows of its rates, or drops it if the work has not begun.
+func (t *turn) countStart(k *key, p *permit, began bool, ago time.Duration) {
+	at := max(t.Now.Add(-ago), p.Since)
+	if invariant.Mutated(invariant.CountFromGrant) {
+		at = p.Since
+	}
+	count := func(u *usage, starts *table, prefix string) {
+		if began {
+			starts.put(prefix+t.stamp(at), nil)
+		} else {
+			u.Counted--
+		}
+	}
+	if p.InTotal {
+		count(&t.root.usage, &t.starts, "")
+	}
+	if p.InKey {
+		count(&k.usage, &t.keyStarts, k.prefix)
+	}
+	p.InTotal, p.InKey = false, false
+}

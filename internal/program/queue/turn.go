@@ -1,0 +1,116 @@
+package queue
+
+import (
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/codec"
+)
+
+// workMax bounds the grants, keys and expired starts of one call of settle. With keys of 1 KiB a record
+// then stays below 2 MiB. The reminder continues the work at once.
+const workMax = 64
+
+// cleanupEvery is the least time between two turns that only delete old starts.
+const cleanupEvery = msg.Time(time.Second)
+
+// turn is one turn of a queue.
+type turn struct {
+	*msg.Turn
+	state
+	outcome  *msg.Outcome
+	declared bool     // by this code
+	loaded   settings // before the turn
+	work     int      // what is left of workMax; 0 after settle means that it has not finished
+}
+
+func (t *turn) name() string { return t.Message.Target.Key }
+
+// configure changes the settings. New default limits make settle visit all keys.
+func (t *turn) configure(change func(*settings)) {
+	before := t.settings.perKey()
+	if change(&t.settings); t.settings.perKey() != before {
+		t.root.Sweep = prefixOf("")
+	}
+}
+
+func (t *turn) handleWake() error {
+	t.settle()
+	return nil
+}
+
+func (t *turn) send(id, affinity, handler string, note msg.Note) {
+	var holder msg.Ref
+	holder, note.Name = t.holderOf(id)
+	t.outcome.Sends = append(t.outcome.Sends,
+		msg.Outgoing{Kind: msg.MessagePermit, Target: holder, Affinity: affinity, Handler: handler, Payload: note.Payload()})
+}
+
+// finish writes the changes into the outcome. All turns are exempt: they pass on accepted work, or are
+// an operator's means to reduce it.
+func (t *turn) finish() {
+	o := t.outcome
+	o.Exempt = true
+	if t.isUnused() && (!t.declared || !t.State.Exists) {
+		o.Delete = t.State.Exists
+		return
+	}
+	if t.settings != t.loaded || !t.State.Exists {
+		t.config.put(settingsKey, encode(&t.settings))
+	}
+	t.setReminder()
+	writes := 0
+	for _, table := range t.tables() {
+		writes += len(table.writes)
+	}
+	o.Changes = make([]msg.Change, 0, writes)
+	for _, table := range t.tables() {
+		o.Changes = table.appendChanges(o.Changes)
+	}
+	o.Root, o.Reader = &msg.Payload{ContentType: codec.ContentType, Body: encode(&t.root)}, msg.ReaderQueues
+}
+
+// isUnused reports whether the queue has nothing but the limits of the code.
+func (t *turn) isUnused() bool {
+	return t.root.usage == usage{} && t.settings == settings{Options: t.settings.Options} && !t.keys.has("")
+}
+
+// setReminder makes the reminder due in time. One that is too early stays, which keeps records small.
+func (t *turn) setReminder() {
+	next, set := t.nextWake(), t.root.Wake
+	pending := set > t.Now && t.Message.Handler != handlerWake
+	switch {
+	case next == 0 && set != 0:
+		t.root.Wake, t.outcome.Forget = 0, []string{handlerWake}
+	case next != 0 && (!pending || next < set):
+		t.root.Wake, t.outcome.Remind = next, []msg.Reminder{{Name: handlerWake, Handler: handlerWake, Due: next}}
+	}
+}
+
+// nextWake returns the time at which settle has work, or 0.
+func (t *turn) nextWake() msg.Time {
+	if t.work == 0 {
+		return t.Now + 1
+	}
+	due, _ := t.due.first("")
+	idle, _ := t.idle.first("")
+	total := t.settings.total()
+	expiry := expiryOf(&t.starts, "", total.Per)
+	if t.totalObstacle() != whyRate || !t.ready.has("") {
+		expiry = cleanupTime(expiry)
+	}
+	return earlier(earlier(timeAt(due), timeAt(idle)), expiry)
+}
+
+// cleanupTime rounds a time up, so that one turn deletes many starts.
+func cleanupTime(expiry msg.Time) msg.Time {
+	return (expiry + cleanupEvery - 1) / cleanupEvery * cleanupEvery
+}
+
+// earlier returns the earlier of two times, where 0 means never.
+func earlier(a, b msg.Time) msg.Time {
+	if a == 0 || b != 0 && b < a {
+		return b
+	}
+	return a
+}
