@@ -43,6 +43,9 @@ func (c *httpConn) translate(r Request) (*call, error) {
 	if translate := workflowCalls[operation]; translate != nil {
 		return to, translate(to, r)
 	}
+	if method := queueMethods[operation]; method != "" {
+		return to, to.queue(r, method)
+	}
 	if err := checkSegment("kind", r.Kind); err != nil {
 		return nil, err
 	}

@@ -61,6 +61,8 @@ func (o Operation) Changes() bool {
 	switch o {
 	case Call, Submit, Delete, Raise, Start, Signal, Cancel, Terminate, Pause, Resume, Accept, Restart, Resolve, Reject:
 		return true
+	case SetQueueLimits, ResetQueueLimits:
+		return true
 	}
 	return false
 }

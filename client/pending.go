@@ -10,7 +10,7 @@ type PendingStep struct {
 	Name      string       `json:"name,omitempty"`   // of the activity, handler, event or signal
 	Target    *Ref         `json:"target,omitempty"` // entity or run that processes the step, or key of the lock
 	Since     time.Time    `json:"since"`            // start of the step, or of waiting for the signal
-	State     string       `json:"state,omitempty"`  // running, retrying, queued, locked, event, parked, paused, deferred or answered; empty if nothing delays the step
+	State     string       `json:"state,omitempty"`  // running, retrying, queued, locked, event, parked, paused, deferred, answered or permit; empty if nothing delays the step
 	Reason    string       `json:"reason,omitempty"` // why the target is parked
 	Ahead     int          `json:"ahead,omitempty"`  // number of inputs that the target processes first
 	Attempt   uint32       `json:"attempt,omitempty"`
@@ -18,6 +18,7 @@ type PendingStep struct {
 	Due       time.Time    `json:"due_at,omitzero"`      // of the timer or the next attempt
 	Promise   string       `json:"promise,omitempty"`    // id for Resolve and Reject
 	Holders   []LockHolder `json:"holders,omitempty"`    // of the lock that delays the step
+	Queued    *Queued      `json:"queued,omitempty"`     // of the state permit
 }
 
 // StepError is the error of an attempt of a step.

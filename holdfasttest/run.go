@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/program/queue"
 	"github.com/holdfast-io/holdfast/internal/testkit/world"
 	"github.com/holdfast-io/holdfast/internal/testkit/world/fault"
 )
@@ -285,7 +286,14 @@ func (r *runner) config(seed uint64) world.Config {
 // run runs one world.
 func (r *runner) run(c world.Config) world.Result {
 	versions := append([]*holdfast.App{r.app}, r.options.upgrades...)
-	c.NewProgram = func(n int) program.Program { return withFakes(versions[n].Program(), r.options.fakes) }
+	queued := len(versions) > 1 && slices.ContainsFunc(versions, func(a *holdfast.App) bool { return queue.IsServed(a.Program().Describe()) })
+	c.NewProgram = func(n int) program.Program {
+		p := withFakes(versions[n].Program(), r.options.fakes)
+		if queued && !queue.IsServed(p.Describe()) {
+			return program.Join(p, queue.New(nil)) // as a server does, for the tickets of other versions
+		}
+		return p
+	}
 	c.Program, c.Upgrades = c.NewProgram(0), nil
 	for n := range r.options.upgrades {
 		c.Upgrades = append(c.Upgrades, c.NewProgram(n+1))

@@ -43,6 +43,7 @@ func answerAboutRun(r *msg.Request, reply *msg.Reply, details Details) (client.R
 		return historyOf(r.Target, reply, details)
 	}
 	run := describe(r.Target, reply)
+	run.Queued = details.Queued
 	if details.Pending.PendingTotal == 0 {
 		return encode(&run)
 	}
@@ -141,7 +142,7 @@ func historyOf(target msg.Ref, reply *msg.Reply, details Details) (client.Reply,
 		return client.Reply{}, err
 	}
 	history := &answer.History[client.PendingStep]{Workflow: describe(target, reply), Lineage: lineageOf(reply.Workflow), Pending: details.Pending}
-	if details.Journal {
+	if history.Queued = details.Queued; details.Journal {
 		history.Journal = stored
 	}
 	outcomes := outcomesOf(journal)

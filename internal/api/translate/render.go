@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/api/translate/pending"
 	"github.com/holdfast-io/holdfast/internal/base/plain"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
@@ -24,6 +25,7 @@ const InspectBytesMax = 64 << 20
 // not have.
 type Details struct {
 	Pending answer.Pending[client.PendingStep]
+	Queued  *answer.QueuePlace
 	Journal bool // a history includes the entries in their stored form
 	Runs    bool // the kept runs in place of a history
 }
@@ -42,6 +44,7 @@ func render(ctx context.Context, d Door, asked *client.Request, r *msg.Request, 
 	case client.Describe, client.History:
 		page, err := pendingPage(asked.After, asked.Limit)
 		if err == nil {
+			details.Queued = pending.Place(ctx, d, r.Target, reply.Ticket)
 			details.Pending, err = pendingSteps(ctx, d, r.Target, reply, page)
 		}
 		if err != nil {

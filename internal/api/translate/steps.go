@@ -44,6 +44,7 @@ func stepsOf(ctx context.Context, d Door, target msg.Ref, reply *msg.Reply, befo
 	}
 	page.Expected = w.Status == msg.WorkflowFailed && scan.IsExpected(d.Describe().Expected, w.Err)
 	page.TraceID, _ = w.Trace(target)
+	page.Queued = pending.Place(ctx, d, target, reply.Ticket)
 	page.Promises = nil // the steps have them
 	if from > 0 {
 		page.Before = uint64(from + 1)

@@ -72,6 +72,10 @@ var operations = map[client.Operation]operation{
 	client.Resolve:   {msg.OperationResolve, msg.ModeWorkflow},
 	client.Reject:    {msg.OperationResolve, msg.ModeWorkflow},
 
+	client.QueueStatus:      {msg.OperationPeek, 0},
+	client.SetQueueLimits:   {msg.OperationCall, 0},
+	client.ResetQueueLimits: {msg.OperationCall, 0},
+
 	ListParked:      {msg.OperationParked, 0},
 	ListDeadLetters: {msg.OperationDeadLetters, 0},
 	ListLocks:       {msg.OperationLocks, 0},
@@ -121,6 +125,10 @@ func Translate(request *msg.Request, r *client.Request, now func() time.Time) *m
 
 // setSubject sets the fields that only some operations have.
 func setSubject(request *msg.Request, r *client.Request) (err *msg.Error) {
+	switch r.Operation {
+	case client.QueueStatus, client.SetQueueLimits, client.ResetQueueLimits:
+		return setQueue(request, r)
+	}
 	if request.Operation.IsList() {
 		return setPage(request, r)
 	}

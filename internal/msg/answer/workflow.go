@@ -24,6 +24,7 @@ type Workflow struct {
 	Result       json.RawMessage `json:"result,omitempty"`
 	Error        *Error          `json:"error,omitempty"`
 	Parked       *Parked         `json:"parked,omitempty"`
+	Queued       *QueuePlace     `json:"queued,omitempty"` // it waits for a permit; lists omit this
 	Promises     []Promise       `json:"promises,omitempty"`
 	InvocationID string          `json:"invocation_id,omitempty"` // of the start
 }

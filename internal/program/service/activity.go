@@ -76,6 +76,7 @@ func (t *Turn) SendActivity(a *Activity, input msg.Payload, r client.Request) {
 		t.Fail(err)
 		return
 	}
+	task.Claim = t.handler.queued[a.Name].claim(input)
 	task.Step, task.Silent = msg.StepNumber(len(t.outcome.Tasks)+1), true
 	t.outcome.Tasks = append(t.outcome.Tasks, task)
 }

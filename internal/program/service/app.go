@@ -29,6 +29,8 @@ type App struct {
 	interceptors []*Interceptor
 	versions     []*Version
 	expected     []*Expected
+	queueOptions []*QueueOptions
+	queued       []*InQueue
 }
 
 // AddTo makes the app a part of another one, whose name and version count.
@@ -40,6 +42,8 @@ func (a *App) AddTo(to *App) {
 	addAll(to, a.options)
 	addAll(to, a.interceptors)
 	addAll(to, a.expected)
+	addAll(to, a.queueOptions)
+	addAll(to, a.queued)
 	to.Codecs = append(to.Codecs, a.Codecs...)
 	to.NilParts += a.NilParts
 	to.Exact = to.Exact || a.Exact
@@ -141,6 +145,7 @@ type boundHandler struct {
 	declaration  *Handler
 	state        *stateCodec
 	activities   map[string]*ActivityBinding
+	queued       map[string]*InQueue // by activity
 	interceptors []*Interceptor
 	errors       Errors
 	run          runFunc

@@ -7,6 +7,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/program/queue"
 	"github.com/holdfast-io/holdfast/internal/program/service/shape"
 	"github.com/holdfast-io/holdfast/internal/program/workflow"
 )
@@ -24,6 +25,9 @@ type Program struct {
 	errors         Errors
 	runtime        *workflow.Runtime
 	schedules      map[string]*boundSchedule // by key; nil: no workflow is served
+
+	queues                            queue.Program
+	queuedActivities, queuedWorkflows map[string]*InQueue // by name
 }
 
 var _ program.Program = (*Program)(nil)
@@ -40,8 +44,9 @@ type servedKind struct {
 func (a *App) Program() *Program {
 	p := &Program{kinds: map[string]*servedKind{}, activities: map[string]*ActivityBinding{}, inputs: map[[2]string]*shape.Input{},
 		activityInputs: map[string]*shape.Input{}, exact: a.Exact, interceptors: a.interceptors, errors: a.Errors}
-	p.runtime = workflow.New(workflow.Config{Logger: program.Logger, InputType: p.inputType})
+	p.runtime = workflow.New(workflow.Config{Logger: program.Logger, InputType: p.inputType, Claim: p.claimOfActivity})
 	p.description = program.Description{App: a.Name, CodeVersion: a.codeVersion(), Keys: a.keys(), Refuse: p.refuse, Unknown: p.unknown}
+	p.addQueues(a)
 	for _, e := range a.expected {
 		p.description.Expected = append(p.description.Expected, e.Codes...)
 	}
@@ -91,6 +96,7 @@ func (p *Program) addKind(bound *boundKind) {
 		}
 	}
 	kind := k.describe()
+	kind.Queued = p.queuedWorkflows[d.Name] != nil
 	for n := range kind.Handlers {
 		if in := p.inputs[[2]string{d.Name, kind.Handlers[n].Name}]; in != nil {
 			kind.Handlers[n].Type = in.Type()
@@ -119,7 +125,7 @@ func (p *Program) addHandlers(k *servedKind) {
 	}
 	ready := func(b *Binding) *boundHandler {
 		return &boundHandler{name: b.Handler.String(), declaration: b.Handler, state: state,
-			activities: p.activities, interceptors: p.interceptors, errors: p.errors, run: b.runner()}
+			activities: p.activities, queued: p.queuedActivities, interceptors: p.interceptors, errors: p.errors, run: b.runner()}
 	}
 	k.handlers, k.events = map[string]*boundHandler{}, map[string]*boundHandler{}
 	for _, b := range k.bindings {
@@ -168,7 +174,9 @@ func (p *Program) Turn(ctx context.Context, t *msg.Turn) *msg.Outcome {
 		return p.scheduleTurn(t)
 	}
 	k := p.kinds[m.Target.Kind]
-	if k == nil {
+	if k == nil && m.Target.Kind == msg.QueueKind {
+		return p.queues.Turn(ctx, t)
+	} else if k == nil {
 		return absent(t, "app "+p.description.App+" serves no kind "+m.Target.Kind)
 	}
 	switch {

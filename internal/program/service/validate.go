@@ -22,6 +22,7 @@ func (a *App) Validate() error {
 	v.checkApp()
 	v.checkActivities()
 	v.checkEvents()
+	v.checkQueues()
 	for _, k := range a.kinds() {
 		v.checkKind(k)
 	}

@@ -86,6 +86,9 @@ func (p *Program) workflowTurn(ctx context.Context, k *servedKind, t *msg.Turn) 
 	if t.Mode != msg.ModeWorkflow && t.Mode != msg.ModeQuery {
 		return &msg.Outcome{Run: t.Run, Err: msg.Invalid("%s is a workflow; start it, signal it or query it", k.declaration.Name)}
 	}
+	if t.Mode == msg.ModeWorkflow && t.Workflow.Queued {
+		return p.claimTurn(ctx, t)
+	}
 	return p.runtime.Turn(ctx, k.definition, t)
 }
 
@@ -219,6 +222,8 @@ func (r *Run) Start(a *Activity, input msg.Payload, configure func(*workflow.Opt
 	switch {
 	case !o.Local:
 		return r.Activity(a.Name, input, &o)
+	case r.program.queuedActivities[a.Name] != nil:
+		o.Mistake(localInQueue, r.program.queuedActivities[a.Name].Queue.Name)
 	case bound == nil:
 		return workflow.Failed(msg.NotFound("activity %s is Local and this app does not bind it", a.Name))
 	}

@@ -238,8 +238,22 @@ func (x *Context) Activity(name string, input msg.Payload, o *Options) *Future {
 	step, _ := r.addActivity(msg.StepActivity, name, input) // may wait for an acceptance, so before the deadline is set
 	task := o.Task(name, input, r.now)
 	task.Step = step
-	r.emit(func(to *msg.Outcome) { to.Tasks = append(to.Tasks, task) })
+	r.emitTask(&task)
 	return x.openStep(msg.StepActivity, task.Step)
+}
+
+// emitTask adds a task to the outcome. Its claim is no part of the step, and is not computed again when
+// the journal is executed, so the code may change its queues at any time.
+func (r *run) emitTask(task *msg.Task) {
+	r.emit(func(to *msg.Outcome) {
+		if claim := r.runtime.config.Claim; claim != nil {
+			var err error
+			if task.Claim, err = claim(r.context, task.Activity, task.Input); err != nil {
+				r.fail(err)
+			}
+		}
+		to.Tasks = append(to.Tasks, *task)
+	})
 }
 
 // check parks the run if options are invalid.
@@ -259,7 +273,7 @@ func (x *Context) SendActivity(name string, input msg.Payload, newTask func(now 
 		r.fail(err)
 	}
 	task.Step, task.Silent = step, true
-	r.emit(func(to *msg.Outcome) { to.Tasks = append(to.Tasks, task) })
+	r.emitTask(&task)
 }
 
 // addActivity adds the step of an activity, or of code that runs within the turn.

@@ -18,6 +18,9 @@ type Config struct {
 	HotBytesMax int                                // estimated; default 128 MiB
 	Unwind      func(func())                       // unwinds a run; default: on another goroutine
 	InputType   func(Receiver) InputType           // may be nil, and return nil
+
+	// Claim returns the claim of an activity that starts, or nil. An error parks the run. Claim may be nil.
+	Claim func(ctx context.Context, activity string, input msg.Payload) (*msg.Claim, error)
 }
 
 func (c Config) withDefaults() Config {

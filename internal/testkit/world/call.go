@@ -109,7 +109,7 @@ func (c *call) arrive() {
 
 // enter gives the request or its repeat to the ingress of a process.
 func (c *call) enter(p *process, r *msg.Request, w msg.Waiter) (leave func()) {
-	if c.client.frontend {
+	if c.client.frontend || r.Hidden {
 		return p.ingress.SendHidden(r, w)
 	}
 	return p.ingress.Send(r, w)

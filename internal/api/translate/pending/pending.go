@@ -45,7 +45,10 @@ func Of(ctx context.Context, server Server, target msg.Ref, w *msg.Workflow, jou
 		list.Next = open[to-1].number
 	}
 	q := &query{run: msg.Holder{Workflow: target, Run: w.Run}, locks: w.Locks,
-		do: func(r *msg.Request) msg.Reply { return server.Do(ctx, r) }}
+		do: func(r *msg.Request) msg.Reply { return server.Do(ctx, r) },
+		place: func(holder msg.Ref, t *msg.Ticket) *client.Queued {
+			return (*client.Queued)(Place(ctx, server, holder, t))
+		}}
 	list.Tasks = q.tasks(open[from:to])
 	list.Steps = q.describe(open[from:to], list.Tasks)
 	list.Total -= to - from - len(list.Steps)
@@ -139,6 +142,7 @@ type query struct {
 	run   msg.Holder
 	locks []msg.LockKey // held or requested by the run, in order
 	do    func(*msg.Request) msg.Reply
+	place func(holder msg.Ref, t *msg.Ticket) *client.Queued
 }
 
 // describe returns the descriptions of steps. It omits activities and timers that the
@@ -154,6 +158,7 @@ func (q *query) describe(open []step, tasks map[msg.StepNumber]msg.Pending) (lis
 				continue
 			}
 			addState(&shown, &x)
+			shown.Queued = q.place(q.run.Workflow, x.Ticket)
 		case msg.StepPromise:
 			shown.Promise = msg.PromiseID{Target: q.run.Workflow, Run: q.run.Run, Step: s.number}.String()
 		case msg.StepCall, msg.StepSend, msg.StepChild:
@@ -195,6 +200,7 @@ func (q *query) addMessage(shown *client.PendingStep, s *step) {
 	shown.Target, shown.Name = &client.Ref{Kind: target.Kind, Key: target.Key}, handler
 	for _, x := range q.statesAt(target, s.number) {
 		addState(shown, &x)
+		shown.Queued = q.place(target, x.Ticket)
 	}
 }
 
