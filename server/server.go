@@ -68,6 +68,7 @@ func New(c Config) (*Server, error) {
 	s.guard = access.New(access.Config(c.Access), s.config.Logger)
 	s.gate = newGate(s.program.Describe(), s.metrics.request)
 	s.metrics.ready = s.gate.Ready
+	s.metrics.registry.MustRegister(newQueueCollector(s.gate))
 	s.conn = translate.NewConn(s.gate)
 	s.client = holdfast.NewClient(s.conn)
 	return s, nil

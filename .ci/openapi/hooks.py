@@ -42,6 +42,8 @@ RULES = [
     "invalid (receiver|url|name of a subscription)",
     "--allow-url",
     "invalid SQL",
+    r"^queue \S+: (per|rate|weight|debounce) ",  # limits that contradict each other, or those that apply
+    "invalid limits: json: cannot unmarshal number",  # as below
     "the topic has no event",
     r"\.0+, want an integer",  # an integer in JSON Schema, and none in encoding/json
 ]

@@ -31,6 +31,7 @@ var metricNotes = map[string]string{
 	"holdfast_checkpoint_failures_total": "They are retried.",
 	"holdfast_outbox_bytes":              "Above a [limit](limits.md), new work is refused.",
 	"holdfast_prepared_entities":         "A partition is stuck if this stays above 0.",
+	"holdfast_queue_waiting":             "Every node reports the same values for the queues of its code: aggregate them with `max`.",
 	"holdfast_remembered_answers":        "They belong to idempotency keys, sessions and sent requests.",
 	"holdfast_replica_leader":            "Only replicas have it.",
 	"holdfast_request_errors_total":      "The codes of the application count, too.",

@@ -45,6 +45,8 @@ func stateOf(s *client.PendingStep) string {
 	var words []string
 	add := func(format string, args ...any) { words = append(words, fmt.Sprintf(format, args...)) }
 	switch {
+	case s.Queued != nil:
+		add("%s", queuedText(s.Queued))
 	case s.Kind == "activity" && s.State == "running":
 		add("attempt %d is running", s.Attempt)
 	case s.Due.Equal(msg.Never.Std()):

@@ -235,6 +235,9 @@ func statusText(r *answer.Workflow) string {
 	if r.Parked != nil {
 		words = append(words, "parked")
 	}
+	if r.Queued != nil {
+		words = append(words, queuedText((*client.Queued)(r.Queued)))
+	}
 	if !r.StartsAt.IsZero() {
 		words = append(words, "starts at "+r.StartsAt.Format(time.RFC3339))
 	}

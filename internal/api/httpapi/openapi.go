@@ -22,6 +22,7 @@ func OpenAPI(d program.Description, version string) []byte {
 	addSchedules(paths)
 	addBackups(paths)
 	addTopics(paths)
+	addQueues(paths)
 	tags := []object{}
 	for i := range d.Kinds {
 		kind := &d.Kinds[i]

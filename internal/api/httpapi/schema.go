@@ -34,6 +34,11 @@ var schemaNames = map[reflect.Type]string{
 	reflect.TypeFor[answer.DeadLetterPage]():                  "DeadLetterPage",
 	reflect.TypeFor[answer.Caller]():                          "Caller",
 	reflect.TypeFor[answer.Topic]():                           "Topic",
+	reflect.TypeFor[answer.Queue]():                           "Queue",
+	reflect.TypeFor[answer.Queues]():                          "Queues",
+	reflect.TypeFor[answer.QueueKeys]():                       "QueueKeys",
+	reflect.TypeFor[answer.PermitPage]():                      "PermitPage",
+	reflect.TypeFor[client.Queued]():                          "Queued",
 	reflect.TypeFor[answer.Receiver]():                        "Receiver",
 	reflect.TypeFor[answer.EventPage]():                       "EventPage",
 	reflect.TypeFor[answer.Schedules]():                       "Schedules",
@@ -68,8 +73,10 @@ var schemaNotes = map[string]object{
 	"History.journal":       described(object{}, "The entries as they are stored, for ?journal=true"),
 	"Delivery.kind":         {"enum": []string{"start", "outcome", "signal", "cancel", "restart"}},
 	"PendingStep.kind":      {"enum": []string{"activity", "call", "child", "event", "lock", "promise", "send", "signal", "timer"}},
-	"PendingStep.state": described(object{"enum": []string{"running", "retrying", "queued", "locked", "event", "parked", "paused", "deferred", "answered"}},
+	"PendingStep.state": described(object{"enum": []string{"running", "retrying", "queued", "locked", "event", "parked", "paused", "deferred", "answered", "permit"}},
 		"The reason for the wait; absent if the step is on its way"),
+	"Queued.why":         {"enum": []string{"concurrency", "key_concurrency", "rate", "key_rate", "debounce", "paused"}},
+	"Queued.position":    described(object{}, "In its key, from 1; with farther, the true position is higher"),
 	"PendingStep.reason": described(object{}, "Why the target is parked"),
 	"PendingStep.ahead":  described(object{}, "Inputs that the target processes first"),
 	"PendingStep.due_at": described(object{}, "When the timer fires or the next attempt begins"),
@@ -96,6 +103,8 @@ func schemaOf(t reflect.Type) object {
 		return object{"type": "string", "contentEncoding": "base64"}
 	case reflect.TypeFor[answer.Workflow](): // in a list, without its pending steps
 		return reference("Workflow")
+	case reflect.TypeFor[answer.QueuePlace]():
+		return reference("Queued")
 	}
 	if name, ok := schemaNames[t]; ok {
 		return reference(name)

@@ -53,6 +53,8 @@ func (h *Handler) serveSurvey(w http.ResponseWriter, r *http.Request, path strin
 		return RouteSurvey, serveList(h, w, r, slices.Concat(runFilters, pageFilters), h.runs)
 	case path == "/v1/schedules":
 		return RouteSurvey, serveList(h, w, r, nil, h.schedules)
+	case path == "/v1/queues":
+		return RouteSurvey, serveList(h, w, r, nil, h.queues)
 	case path == "/v1/timers":
 		return RouteSurvey, serveList(h, w, r, timerFilters, h.survey.Timers)
 	case path == "/v1/parked" && isFiltered(r):
@@ -64,6 +66,9 @@ func (h *Handler) serveSurvey(w http.ResponseWriter, r *http.Request, path strin
 	}
 	if rest, ok := strings.CutPrefix(path, "/v1/schedules/"); ok {
 		return RouteOperator, h.changeSchedule(w, r, cutPath(rest))
+	}
+	if rest, ok := strings.CutPrefix(path, "/v1/queues/"); ok {
+		return RouteOperator, h.serveQueue(w, r, cutPath(rest))
 	}
 	if rest, ok := strings.CutPrefix(path, "/v1/bulk/"); ok {
 		return RouteOperator, h.serveBulk(w, r, cutPath(rest))

@@ -1,0 +1,286 @@
+package cli
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/api/translate"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
+)
+
+func (c *commands) queues() *cobra.Command {
+	list := func(to io.Writer, all *answer.Queues) { printQueues(to, all.Queues...) }
+	cmd := summaryCommand(c, "queues", "List the queues; show, limit or pause one", list)
+	listing := summaryCommand(c, "queues", "List the queues", list)
+	listing.Use = "list"
+	cmd.AddCommand(listing, c.showQueue(), c.setQueue(), c.resetQueue(), c.revokePermit(),
+		c.queueAction("pause", "Let a queue grant no permits; running work continues"), c.queueAction("resume", "End the pause of a queue"))
+	return cmd
+}
+
+// queuePart selects the limits of a queue that a command is about.
+type queuePart struct {
+	key     string
+	eachKey bool
+}
+
+func (p *queuePart) register(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&p.key, "key", "", "the limits of this `key` (default: those of the queue in total)")
+	cmd.Flags().BoolVar(&p.eachKey, "each-key", false, "the default limits of all keys")
+}
+
+func (p *queuePart) path(cmd *cobra.Command, name string) (string, error) {
+	switch keyed := cmd.Flags().Changed("key"); {
+	case keyed && p.eachKey:
+		return "", usagef("--key and --each-key exclude each other")
+	case keyed:
+		if err := client.CheckKey(p.key); err != nil {
+			return "", usagef("invalid --key: %v", err)
+		}
+		return pathOf("queues", name, "keys", p.key), nil
+	case p.eachKey:
+		return pathOf("queues", name, "keys"), nil
+	}
+	return pathOf("queues", name), nil
+}
+
+// changeQueue sends a request whose answer describes a queue or a key.
+func (c *commands) changeQueue(cmd *cobra.Command, p *queuePart, name, method string, body []byte) error {
+	path, err := p.path(cmd, name)
+	if err != nil {
+		return err
+	}
+	_, err = printTable(c, cmd, httpRequest{method: method, path: path, body: body, repeatable: true}, func(to io.Writer, a *answer.Queue) {
+		if p.eachKey {
+			fmt.Fprintf(to, "each key: %s\n", queueLimitsText(&a.QueueLimits, a.Overridden))
+		} else {
+			printQueues(to, *a)
+		}
+	})
+	return err
+}
+
+func (c *commands) setQueue() *cobra.Command {
+	var p queuePart
+	cmd := &cobra.Command{
+		Use: "set NAME", Short: "Override limits of a queue or of its keys", Args: positional(1, "NAME"),
+		Long: "Override limits of a queue or of its keys. Other limits stay as they are, and 0 is no limit.\n" +
+			"An override lasts until reset, also across deployments. A lower limit stops nothing that runs.",
+		Example: "  holdfast queues set mail --concurrency 100\n  holdfast queues set mail --each-key --rate 10 --per 1s\n" +
+			"  holdfast queues set mail --key acme --concurrency 5 --weight 3",
+	}
+	p.register(cmd)
+	flags := cmd.Flags()
+	counts := map[string]*int{
+		"concurrency": flags.Int("concurrency", 0, "`number` of running attempts, or unfinished runs"),
+		"rate":        flags.Int("rate", 0, "`number` of starts in every window of --per"),
+		"backlog":     flags.Int("backlog", 0, "`number` of waiting tickets"),
+		"weight":      flags.Int("weight", 0, "`share` of a key; 0 is as 1"),
+	}
+	periods := map[string]*time.Duration{
+		"per":          flags.Duration("per", 0, "length of the window of --rate"),
+		"debounce":     flags.Duration("debounce", 0, "time for which a key must be quiet"),
+		"debounce-max": flags.Duration("debounce-max", 0, "longest wait for a quiet key"),
+	}
+	cmd.RunE = func(cmd *cobra.Command, arguments []string) error {
+		limits := map[string]any{}
+		for name, n := range counts {
+			if flags.Changed(name) {
+				limits[name] = *n
+			}
+		}
+		for name, d := range periods {
+			if flags.Changed(name) {
+				limits[strings.ReplaceAll(name, "-", "_")] = d.String()
+			}
+		}
+		if len(limits) == 0 {
+			return usagef("no limit is given: add one, such as --concurrency 10")
+		}
+		body, _ := json.Marshal(limits) // texts and numbers have a JSON form
+		return c.changeQueue(cmd, &p, arguments[0], http.MethodPatch, body)
+	}
+	return cmd
+}
+
+func (c *commands) resetQueue() *cobra.Command {
+	var p queuePart
+	cmd := &cobra.Command{
+		Use: "reset NAME", Short: "Remove the overrides of a queue in total, of all keys, or of one key", Args: positional(1, "NAME"),
+		Example: "  holdfast queues reset mail --key acme",
+		RunE: func(cmd *cobra.Command, arguments []string) error {
+			return c.changeQueue(cmd, &p, arguments[0], http.MethodDelete, nil)
+		},
+	}
+	p.register(cmd)
+	return cmd
+}
+
+func (c *commands) postToQueue(cmd *cobra.Command, path string, repeatable bool) error {
+	_, err := printTable(c, cmd, httpRequest{method: http.MethodPost, path: path, repeatable: repeatable},
+		func(to io.Writer, a *answer.Queue) { printQueues(to, *a) })
+	return err
+}
+
+func (c *commands) queueAction(action, short string) *cobra.Command {
+	return &cobra.Command{Use: action + " NAME", Short: short, Args: positional(1, "NAME"),
+		RunE: func(cmd *cobra.Command, arguments []string) error {
+			return c.postToQueue(cmd, pathOf("queues", arguments[0], action), true)
+		}}
+}
+
+func (c *commands) revokePermit() *cobra.Command {
+	return &cobra.Command{
+		Use: "revoke NAME PERMIT", Short: "Free the permit of a function that is stuck", Args: positional(2, "NAME", "PERMIT"),
+		Long: "Free the permit of a function that is stuck. The function is not stopped, so more may run than\n" +
+			"the limit allows. holdfast queues show lists the permits.",
+		Example: "  holdfast queues revoke mail order/17@803.2",
+		RunE: func(cmd *cobra.Command, arguments []string) error {
+			return c.postToQueue(cmd, pathOf("queues", arguments[0], "revoke")+"?permit="+url.QueryEscape(arguments[1]), false)
+		},
+	}
+}
+
+func (c *commands) showQueue() *cobra.Command {
+	var p queuePart
+	cmd := &cobra.Command{
+		Use: "show NAME", Short: "Print a queue with its busiest keys and its permits", Args: positional(1, "NAME"),
+		Long:    "Print a queue with its busiest keys and its permits, or one key with its permits. With --json, each is a line.",
+		Example: "  holdfast queues show mail\n  holdfast queues show mail --key acme",
+	}
+	cmd.Flags().StringVar(&p.key, "key", "", "print only this `key`")
+	limit := cmd.Flags().Int("limit", 20, "largest `number` of keys, and of permits")
+	after := cmd.Flags().String("after", "", "print the permits after this `permit`")
+	cmd.RunE = func(cmd *cobra.Command, arguments []string) error {
+		if *limit < 1 || *limit > translate.ListLimitMax {
+			return usagef("--limit is %d: want 1 to %d", *limit, translate.ListLimitMax)
+		}
+		get := func(below string, query url.Values) httpRequest {
+			return httpRequest{method: http.MethodGet, path: pathOf("queues", arguments[0], below) + "?" + query.Encode(), repeatable: true}
+		}
+		query := url.Values{"limit": {strconv.Itoa(*limit)}}
+		err := c.changeQueue(cmd, &p, arguments[0], http.MethodGet, nil)
+		if p.key != "" {
+			query.Set("key", p.key)
+		} else if err == nil {
+			_, err = printTable(c, cmd, get("keys", query), printQueueKeys)
+		}
+		if query.Set("after", *after); err == nil {
+			_, err = printTable(c, cmd, get("permits", query), printPermits)
+		}
+		return err
+	}
+	return cmd
+}
+
+// printQueues prints queues, or keys of one.
+func printQueues(to io.Writer, list ...answer.Queue) {
+	title := "QUEUE"
+	if len(list) > 0 && list[0].Key != nil {
+		title = "KEY"
+	}
+	fmt.Fprintln(to, title+"\tRUNNING\tWAITING\tOLDEST\tSTATE\tLIMITS")
+	for _, a := range list {
+		name, oldest, state := a.Name, "-", cmp.Or(obstacles[a.Why], a.Why, "open")
+		if a.Key != nil {
+			name = keyText(*a.Key)
+		}
+		if a.Waiting > 0 {
+			oldest = clock(a.Oldest)
+		}
+		if a.Paused {
+			state = "paused"
+		}
+		if a.Removed {
+			state += ", not in the code"
+		}
+		fmt.Fprintf(to, "%s\t%d\t%d\t%s\t%s\t%s\n", name, a.Running, a.Waiting, oldest, state, queueLimitsText(&a.QueueLimits, a.Overridden))
+	}
+}
+
+func printQueueKeys(to io.Writer, keys *answer.QueueKeys) {
+	fmt.Fprintf(to, "\neach key: %s\n", queueLimitsText(&keys.QueueLimits, keys.Overridden))
+	if len(keys.Keys) > 0 {
+		printQueues(to, keys.Keys...)
+	}
+	if keys.Count > len(keys.Keys) {
+		fmt.Fprintf(to, "and %d more keys\n", keys.Count-len(keys.Keys))
+	}
+}
+
+func printPermits(to io.Writer, page *answer.PermitPage) {
+	if len(page.Permits) > 0 {
+		fmt.Fprintln(to, "\nPERMIT\tKEY\tACTIVITY\tSINCE")
+	}
+	for _, p := range page.Permits {
+		fmt.Fprintf(to, "%s\t%s\t%s\t%s\n", printable(p.ID), keyText(p.Key), cmp.Or(p.Activity, "-"), clock(p.Since))
+	}
+	if page.Next != "" {
+		fmt.Fprintf(to, "the next permits have --after %s\n", printable(page.Next))
+	}
+}
+
+func keyText(key string) string {
+	if key == "" {
+		return `""`
+	}
+	return printable(key)
+}
+
+func queueLimitsText(l *answer.QueueLimits, overridden []string) string {
+	var words []string
+	count := func(name string, n *int) {
+		if n != nil {
+			words = append(words, name+" "+strconv.Itoa(*n))
+		}
+	}
+	count("concurrency", l.Concurrency)
+	if l.Rate != nil && l.Per != nil {
+		words = append(words, fmt.Sprintf("rate %d per %s", *l.Rate, *l.Per))
+	}
+	count("backlog", l.Backlog)
+	count("weight", l.Weight)
+	if l.Debounce != nil && l.DebounceMax != nil {
+		words = append(words, "debounce "+*l.Debounce+" up to "+*l.DebounceMax)
+	} else if l.Debounce != nil {
+		words = append(words, "debounce "+*l.Debounce)
+	}
+	text := cmp.Or(strings.Join(words, ", "), "none")
+	if len(overridden) > 0 {
+		text += " (overridden: " + strings.Join(overridden, ", ") + ")"
+	}
+	return text
+}
+
+// obstacles has the words for the reasons why a ticket waits.
+var obstacles = map[string]string{
+	"concurrency": "at the queue's concurrency", "key_concurrency": "at the key's concurrency",
+	"rate": "at the queue's rate", "key_rate": "at the key's rate", "debounce": "waiting for a quiet key",
+}
+
+// queuedText returns the place of a ticket in words.
+func queuedText(q *client.Queued) string {
+	text := "waits in queue " + q.Queue
+	if q.Key != "" {
+		text += ", key " + printable(q.Key)
+	}
+	if q.Farther {
+		text += fmt.Sprintf(", behind position %d", q.Position)
+	} else if q.Position > 0 {
+		text += fmt.Sprintf(", position %d", q.Position)
+	}
+	if q.Why != "" {
+		text += ": " + cmp.Or(obstacles[q.Why], q.Why)
+	}
+	return text
+}
