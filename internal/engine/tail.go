@@ -73,7 +73,6 @@ func (f runRecord) handOver(o *msg.Outcome) *ending {
 	m := messageTo(f.i.ref, tail, kind, to, "")
 	m.Chain, m.Cancelling = w.Chain, w.Cancelling
 	f.addLineage(m)
-	f.addPermits(m)
 	p.channels.Send(f.Record, m, p.partitionOf(tail.Target, tail.Affinity))
 	f.sendSignals(tail.Target, f.carry(o.Begin))
 	p.unlockKeys(f.Record, f.i, w)

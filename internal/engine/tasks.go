@@ -264,6 +264,9 @@ func (a activity) endIn(r *msg.Record, err *msg.Error) {
 	if !a.Silent {
 		r.Accepted = &msg.Message{Kind: msg.MessageActivityOutcome, Target: a.i.ref, Handler: cmp.Or(a.Handler, msg.HandlerRun), Err: err,
 			Traceparent: a.Traceparent, ReplyTo: msg.ReplyTo{Target: a.i.ref, Run: a.Run, Step: a.Step}}
+		if a.Handler != "" {
+			r.Accepted.Invocation = p.derivedInvocation(a.fingerprint()) // names its dead letter, if it becomes one
+		}
 		p.commitOutcome(a.i, r)
 		p.queueAccepted(r)
 		a.noteBinding()

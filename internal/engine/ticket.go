@@ -24,11 +24,12 @@ import (
 type ticket struct {
 	msg.Ticket
 
-	task  *task    // that wants the permit; nil once the ticket is spent, and for a run
-	inUse bool     // a runner has the attempt, and has not reported its end
-	began msg.Time // the function began no later than this; 0: it has not begun
-	hold  msg.Time // of an inherited attempt: the permit is not released earlier
-	timer *timer   // of the release; of a run: of its deadline
+	task  *task     // that wants the permit; nil once the ticket is spent, and for a run
+	inUse bool      // a runner has the attempt, and has not reported its end
+	began msg.Time  // the function began no later than this; 0: it has not begun
+	hold  msg.Time  // of an inherited attempt: the permit is not released earlier
+	endAt msg.Index // of the record that deletes it, while that is written
+	timer *timer    // of the release; of a run: of its deadline
 }
 
 // shown returns a copy of a ticket that waits, or nil. The ticket may be nil.
@@ -146,13 +147,18 @@ func (p *Partition) writeTicket(r *msg.Record, i *instance, t msg.Ticket, note m
 	p.tellQueue(r, &t, msg.QueueAsk, note)
 }
 
+// writeEnd writes into a record that a ticket is deleted. It reports false if the record says so already.
+func (p *Partition) writeEnd(r *msg.Record, t *ticket) bool {
+	if t.endAt > p.index {
+		return false
+	}
+	t.endAt, r.Released = p.index+1, append(r.Released, t.Name)
+	return true
+}
+
 // writeRelease writes the end of a ticket and its message into a record.
 func (p *Partition) writeRelease(r *msg.Record, t *ticket) {
-	if slices.Contains(r.Released, t.Name) {
-		return
-	}
-	r.Released = append(r.Released, t.Name)
-	if !t.Granted && invariant.Mutated(invariant.KeepWaitingTicket) {
+	if !p.writeEnd(r, t) || !t.Granted && invariant.Mutated(invariant.KeepWaitingTicket) {
 		return
 	}
 	p.tellQueue(r, &t.Ticket, msg.QueueRelease, p.useOf(t))
@@ -163,7 +169,7 @@ func (p *Partition) useOf(t *ticket) msg.Note {
 	if t.began == 0 || invariant.Mutated(invariant.ForgetStart) {
 		return msg.Note{}
 	}
-	return msg.Note{Began: true, Ago: time.Duration(p.now - t.began)}
+	return msg.Note{Began: true, Ago: time.Duration(max(p.now-t.began, 0))}
 }
 
 // tellQueue writes a message about a ticket of the record's instance into the record.

@@ -13,7 +13,7 @@ import (
 // This file gets a permit for a run of a workflow in a queue. The run has its header at once, so that all
 // requests find it. One turn computes its claim, and no other follows before the grant.
 
-func (k *kind) isQueued() bool { return k != nil && k.Queued }
+func (k *kind) isQueued() bool { return k != nil && k.Queue != "" }
 
 // runTicket returns the ticket of the run of an instance, or nil.
 func (i *instance) runTicket() *ticket {
@@ -39,10 +39,6 @@ func (g *group) requestClaim() {
 // askForRun writes the ticket of a run. Without a claim the run needs no permit any more.
 func (p *Partition) askForRun(i *instance, claim *msg.Claim, turn msg.Fingerprint) {
 	w := *i.workflow()
-	if claim != nil && holdsPermit(w.Permits, claim.Queue) {
-		p.stopRun(i, stop{status: msg.WorkflowFailed, err: permitDeadlock(i.ref, claim.Queue)}, nil)
-		return
-	}
 	r := p.recordOf(i)
 	if p.attempts.Of(turn, p.now) > 0 {
 		r.Attempts = append(r.Attempts, msg.AttemptCount{Input: turn})
@@ -54,15 +50,31 @@ func (p *Partition) askForRun(i *instance, claim *msg.Claim, turn msg.Fingerprin
 	}
 	// A run that replaces another one is never refused: that would lose both.
 	note := msg.Note{Since: w.StartedAt, Again: w.LineageOrZero().Earlier > 0}
-	p.writeTicket(r, i, msg.Ticket{Claim: *claim, Unconfirmed: slices.ContainsFunc(w.Callers, p.isSubmitted)}, note)
+	p.writeTicket(r, i, msg.Ticket{Claim: *claim, Unconfirmed: !note.Again}, note)
 	p.commit(r)
 	p.armRunDeadline(i, i.runTicket())
 }
 
-// isSubmitted reports whether a caller is a submission from outside.
-func (p *Partition) isSubmitted(to msg.ReplyTo) bool {
-	known := p.answers.ByInvocation[to.Invocation]
-	return p.isHere(&to) && known != nil && known.Submitted
+// noteStart writes into a header what a queue has to know about a start that makes or joins the run, and
+// reports whether that changes it.
+func (p *Partition) noteStart(w *msg.Workflow, in *input) bool {
+	sent, permits := w.Sent, w.Permits
+	w.Sent = sent || w.Queued && !in.isAwaited() && !p.answers.IsPending(in.message.Invocation)
+	for queue := range strings.SplitAfterSeq(msg.HeaderOf(in.message.Headers, msg.HeaderPermits), "/") {
+		if !holdsPermit(w.Permits, strings.TrimSuffix(queue, "/")) {
+			w.Permits += queue
+		}
+	}
+	return w.Sent != sent || w.Permits != permits
+}
+
+// awaitsOwnQueue reports whether a start would wait for a permit of a queue in which its caller holds one.
+func (in *input) awaitsOwnQueue(w *msg.Workflow, same bool) bool {
+	k, m := in.target.kind, in.message
+	if !k.isQueued() || !holdsPermit(msg.HeaderOf(m.Headers, msg.HeaderPermits), k.Queue) {
+		return false
+	}
+	return w == nil || w.AwaitsPermit() || w.Status.Ended() && renews(m, w) || m.OnConflict == msg.ConflictReplace && !same
 }
 
 // admitRun writes into a record that a run waits no longer.
@@ -87,7 +99,7 @@ func (p *Partition) armRunDeadline(i *instance, t *ticket) {
 // answerRun processes the answer of a queue to the ticket of a run.
 func (p *Partition) answerRun(i *instance, t *ticket, m *msg.Message, note *msg.Note) {
 	p.queueInbox(i)
-	refused := func(r *msg.Record) { r.Consumed, r.Released = append(r.Consumed, m.ID), append(r.Released, t.Name) }
+	refused := func(r *msg.Record) { r.Consumed = append(r.Consumed, m.ID); p.writeEnd(r, t) }
 	switch {
 	case m.Handler == msg.PermitRefuse && note.Err.Code == msg.CodeResourceExhausted:
 		p.refuseRun(i, note.Err, refused)
@@ -108,18 +120,23 @@ func (p *Partition) answerRun(i *instance, t *ticket, m *msg.Message, note *msg.
 }
 
 // refuseRun deletes a run for which its queue has no room, so that its id and its idempotency keys can be
-// used again. Its start becomes a dead letter, unless a caller gets the error.
+// used again. Its start becomes a dead letter, unless each caller gets the error.
 func (p *Partition) refuseRun(i *instance, err *msg.Error, note func(*msg.Record)) {
 	p.stopTurn(i)
 	w, r := *i.workflow(), p.recordOf(i)
 	note(r)
 	w.Status, w.Err = msg.WorkflowTerminated, err // so that all callers fit into one record
 	end := runRecord{r, p, i, &w}.replyCallers()
-	for n := range r.Answers {
-		answers.Unidentify(&r.Answers[n])
-	}
 	starts := p.takeStarts(i)
-	if start := w.Begin[0]; w.Sent && len(starts) == 0 {
+	for n := range r.Answers {
+		a := &r.Answers[n]
+		if p.answers.ByInvocation[a.Invocation].Target != i.ref { // the request of an entity that has made a tail call is done
+			continue
+		}
+		w.Sent = w.Sent || a.Submitted && !slices.ContainsFunc(starts, func(s submitter) bool { return s.invocation == a.Invocation })
+		answers.Unidentify(a)
+	}
+	if start := w.Begin[0]; w.Sent {
 		id := p.derivedInvocation(msg.FingerprintOf("refused", i.ref.String(), strconv.FormatUint(uint64(w.Run), 10)))
 		p.addDeadLetter(r, msg.DeadLetter{ID: id, Reason: err.Error(), Message: msg.Message{Kind: msg.MessageSend, Target: i.ref,
 			Handler: msg.HandlerRun, Payload: start.Payload, Headers: []msg.Header{{Name: msg.HeaderCaller, Value: start.Name}}, Traceparent: w.Traceparent, Invocation: id}})
@@ -170,14 +187,34 @@ func (p *Partition) cancelWaiting(in *input) {
 	})
 }
 
-// addPermits tells a child which permits are held by the runs that wait for it.
-func (f runRecord) addPermits(m *msg.Message) {
-	permits := f.w.Permits
-	if t := f.i.runTicket(); t != nil && m.Kind == msg.MessageCall {
+// addPermits tells the children that a turn starts which permits are held by the runs that wait for them. An
+// abandoned child may outlive those.
+func (f runRecord) addPermits(o *msg.Outcome) {
+	t := f.i.runTicket()
+	if t == nil && f.w.Permits == "" {
+		return
+	}
+	add := func(out *msg.Outgoing, permits string) {
+		if permits != "" && out.Handler == msg.HandlerRun && f.p.kinds[out.Target.Kind].isWorkflow() {
+			out.Headers = withHeader(out.Headers, msg.HeaderPermits, permits)
+		}
+	}
+	permits, abandoned := f.w.Permits, map[string]bool{}
+	if o.Tail != nil {
+		add(o.Tail, permits) // the run releases its own
+	}
+	if t != nil {
 		permits += t.Queue + "/"
 	}
-	if permits != "" && m.Kind != msg.MessageSend && m.Handler == msg.HandlerRun && f.p.kinds[m.Target.Kind].isWorkflow() {
-		m.Headers = withHeader(m.Headers, msg.HeaderPermits, permits)
+	for n := range o.Steps {
+		if s := &o.Steps[n]; s.Kind == msg.StepChild && string(s.Output.Body) == childAbandoned {
+			abandoned[s.Name] = true
+		}
+	}
+	for n := range o.Sends {
+		if out := &o.Sends[n]; out.Step > 0 && out.Kind != msg.MessageSend && !abandoned[out.Target.String()] {
+			add(out, permits)
+		}
 	}
 }
 
@@ -186,8 +223,8 @@ func holdsPermit(permits, queue string) bool {
 	return permits != "" && strings.Contains("/"+permits, "/"+queue+"/")
 }
 
-func permitDeadlock(child msg.Ref, queue string) *msg.Error {
-	return msg.Errorf(msg.CodeWouldDeadlock, "%s is awaited by a run with a permit of queue %s: give it another queue, or send it", child, queue)
+func permitDeadlock(child *instance) *msg.Error {
+	return msg.Errorf(msg.CodeWouldDeadlock, "%s is awaited by a run with a permit of queue %s: give it another queue, or send it", child.ref, child.kind.Queue)
 }
 
 // replyStart replies to a submitted start, after the queue of its run has answered.

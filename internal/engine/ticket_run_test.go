@@ -9,6 +9,19 @@ import (
 
 var awaitPing = action{Do: "await"}
 
+// newFullRig returns a rig whose queue of runs refuses the next one. The handler drop sends a start of d.
+func newFullRig(t *testing.T) *rig {
+	t.Helper()
+	r := newQueueRig(t, true)
+	for _, id := range []string{"a", "b", "c"} {
+		r.submitFlow(id, awaitPing)
+	}
+	r.program["drop"] = func(*msg.Turn) *msg.Outcome {
+		return &msg.Outcome{Sends: []msg.Outgoing{{Target: flowRef("d"), Handler: msg.HandlerRun, Payload: script(awaitPing)}}}
+	}
+	return r
+}
+
 func TestRunWaitsForItsPermitAndTakesSignals(t *testing.T) {
 	crashAfterEachRecord(t, func(t *testing.T) *rig { t.Helper(); return newQueueRig(t, true) }, func(t *testing.T, r *rig) {
 		t.Helper()
@@ -77,12 +90,9 @@ func TestDelayedStartAsksWhenItIsDue(t *testing.T) {
 }
 
 func TestStartIsAnsweredAfterItsQueueAndARefusalFreesItsKey(t *testing.T) {
-	for _, id := range []msg.Identity{{IdempotencyKey: "k"}, session(1, 1), session(1, 2), {}} {
+	for _, id := range []msg.Identity{{IdempotencyKey: "k"}, session(1, 1), session(1, 2)} {
 		for _, op := range []msg.Operation{msg.OperationSubmit, msg.OperationCall} {
-			r := newQueueRig(t, true)
-			for _, id := range []string{"a", "b", "c"} {
-				r.submitFlow(id, awaitPing)
-			}
+			r := newFullRig(t)
 			start := msg.Request{Operation: op, Target: flowRef("d"), Handler: msg.HandlerRun, Payload: script(), Identity: id}
 			r.holding[msg.QueueAsk] = true
 			r.request(start)
@@ -109,13 +119,7 @@ func TestStartIsAnsweredAfterItsQueueAndARefusalFreesItsKey(t *testing.T) {
 }
 
 func TestRefusedStartWithoutACallerIsADeadLetter(t *testing.T) {
-	r := newQueueRig(t, true)
-	r.program["drop"] = func(*msg.Turn) *msg.Outcome {
-		return &msg.Outcome{Sends: []msg.Outgoing{{Target: flowRef("d"), Handler: msg.HandlerRun, Payload: script(awaitPing)}}}
-	}
-	for _, id := range []string{"a", "b", "c"} {
-		r.submitFlow(id, awaitPing)
-	}
+	r := newFullRig(t)
 	want(t, r.signal("d", "kept"), "")
 	r.mustCall("sender", "drop")
 	for _, id := range []string{"a", "b", "c"} {
@@ -129,10 +133,11 @@ func TestRefusedStartWithoutACallerIsADeadLetter(t *testing.T) {
 
 func TestAwaitedChildInTheQueueOfItsCallerWouldDeadlock(t *testing.T) {
 	r := newQueueRig(t, true)
-	r.submitFlow("a", awaitPing, action{Do: "child", Name: "new"}, action{Do: "child", Name: "b"})
+	r.submitFlow("a", awaitPing, action{Do: "child", Name: "new"}, action{Do: "child", Name: "b"}, action{Do: "child", Name: "later"})
 	r.submitFlow("b")
+	r.request(msg.Request{Operation: msg.OperationSubmit, Target: flowRef("later"), Handler: msg.HandlerRun, Payload: script(), NotBefore: r.now.Add(time.Hour)})
 	r.signal("a", "go")
-	r.wantCompleted("a", "go would_deadlock would_deadlock")
+	r.wantCompleted("a", "go would_deadlock would_deadlock would_deadlock")
 	r.wantCompleted("b", "")
 	r.wantTickets()
 }
@@ -144,4 +149,49 @@ func TestCancellationByAMessageEndsAWaitingRun(t *testing.T) {
 	r.signal("a", "go")
 	want(t, b.reply(t), msg.CodeCancelled)
 	r.wantTickets("a")
+}
+
+func TestEachOfTwoRefusedStartsGetsTheErrorOrADeadLetter(t *testing.T) {
+	ways := []string{"call", "submit", "send", "delayed"}
+	for _, pair := range [][2]int{{0, 1}, {1, 0}, {0, 2}, {1, 2}, {2, 0}, {2, 1}, {3, 0}, {3, 1}} {
+		r, unheard := newFullRig(t), pair[0] >= 2 || pair[1] >= 2
+		r.holding[msg.QueueAsk] = true
+		var callers []*caller
+		for _, n := range pair {
+			start := msg.Request{Operation: msg.OperationSubmit, Target: flowRef("d"), Handler: msg.HandlerRun, Payload: script(awaitPing)}
+			switch ways[n] {
+			case "send":
+				r.mustCall("sender", "drop")
+			case "delayed":
+				start.NotBefore = r.now.Add(time.Hour)
+				want(t, r.call(start), "")
+			case "call":
+				start.Operation = msg.OperationCall
+				fallthrough
+			default:
+				callers = append(callers, r.request(start))
+			}
+		}
+		r.finishHeld(msg.QueueAsk)
+		for _, a := range callers {
+			want(t, a.reply(t), msg.CodeResourceExhausted)
+		}
+		if letter := len(r.reports) == 1 && len(r.reports[0].DeadLetters) == 1; letter != unheard {
+			t.Errorf("%s, then %s: got a dead letter: %v, want %v", ways[pair[0]], ways[pair[1]], letter, unheard)
+		}
+	}
+}
+
+func TestRefusedTailCallKeepsTheKeyOfItsEntity(t *testing.T) {
+	r := newFullRig(t)
+	key := r.keysOn(r.place(flowRef("d")), 1)[0]
+	r.program["drop"] = func(t *msg.Turn) *msg.Outcome {
+		o := add(t)
+		o.Tail = &msg.Outgoing{Target: flowRef("d"), Handler: msg.HandlerRun, Payload: script()}
+		return o
+	}
+	for range 2 {
+		want(t, r.call(msg.Request{Target: ref(key), Handler: "drop", Identity: msg.Identity{IdempotencyKey: "k"}}), msg.CodeResourceExhausted)
+	}
+	r.wantRoot(key, "1")
 }

@@ -8,7 +8,7 @@ import (
 )
 
 // This file gets a permit for each attempt of an activity in a queue, and releases it when the function
-// has returned. That may be after the end of the task.
+// has returned, which may be after the end of the task.
 
 // inheritedHold is the time for which a new owner keeps the permit of an attempt that it has not found. The
 // old owner may still run, and needs that long to end the attempt.
@@ -68,7 +68,7 @@ func (p *Partition) answerAttempt(i *instance, t *ticket, m *msg.Message, note *
 		p.writeRelease(r, t) // in this record, or a crash would leave a ticket that waits for a second answer
 		p.commit(r)
 	case m.Handler == msg.PermitRefuse:
-		r.Released = append(r.Released, t.Name)
+		p.writeEnd(r, t)
 		a.endIn(r, note.Err)
 	default:
 		r.Tickets = append(r.Tickets, t.Ticket)
@@ -100,7 +100,9 @@ func (p *Partition) noteUse(o *msg.TaskOutcome) {
 		return
 	}
 	if use.Began && o.Fault == "" {
-		t.began = p.now - msg.Time(use.Ago)
+		if t.began = p.now.Add(-use.Ago); use.Ago == 0 {
+			t.began = msg.Never // an unknown start counts from the release
+		}
 	}
 	if !use.Ended {
 		r := p.ticketRecord(i.ref)

@@ -67,7 +67,9 @@ func toyQueueOf(root msg.Payload) *toyQueue {
 func newQueueRig(t *testing.T, queued bool) *rig {
 	t.Helper()
 	kind, queue := flow, thing(msg.QueueAsk, msg.QueueBegan, msg.QueueRelease)
-	kind.Queued, queue.Name = queued, msg.QueueKind
+	if queue.Name = msg.QueueKind; queued {
+		kind.Queue = "q"
+	}
 	r := newRig(t, 4, Limits{}, thing("mail", "drop"), kind, queue)
 	for _, h := range queue.Handlers {
 		r.program[h.Name] = func(t *msg.Turn) *msg.Outcome { return toyQueueOf(t.State.Root).turn(t) }
@@ -279,6 +281,9 @@ func TestInheritedPermitIsAdoptedOrReleasedAfterTwoSeconds(t *testing.T) {
 	r.advance(inheritedHold - time.Millisecond)
 	r.wantTickets("w", "w")
 	r.advance(time.Millisecond)
+	if note := r.toyQueue().Released[1]; !note.Began || note.Ago != 0 {
+		t.Errorf("got release %+v, want a start that counts from now", note)
+	}
 	next := r.takeAttempt()
 	if !old.Inherited || next.Inherited || next.Ticket.Name == old.Ticket.Name || next.Task.Attempt != 1 {
 		t.Fatalf("got %+v after %+v, want the same attempt under a new permit", next, old)

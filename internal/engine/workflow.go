@@ -425,6 +425,7 @@ func (g *group) completeTurn(o *msg.Outcome) {
 	p.limitEnd(i, o)
 	w, changed := g.nextHeader(o)
 	f := runRecord{r, p, i, w}
+	f.addPermits(o)
 	for n := range o.Sends {
 		f.sendStep(&o.Sends[n], g.traceparent())
 	}

@@ -20,6 +20,8 @@ func (p *Partition) startWorkflow(in *input, w *msg.Workflow) {
 	m := in.message
 	same := w != nil && in.target.wasStartedWith(m.Payload)
 	switch in.repeats = same; {
+	case in.awaitsOwnQueue(w, same):
+		p.completeInput(in, &msg.Outcome{Err: permitDeadlock(in.target)})
 	case w == nil, w.Status.Ended() && renews(m, w):
 		p.beginRun(in)
 	case m.OnConflict == msg.ConflictReplace && !same:
@@ -36,8 +38,6 @@ func (p *Partition) startWorkflow(in *input, w *msg.Workflow) {
 		p.completeInput(in, &msg.Outcome{Output: w.Output, Err: w.Err})
 	case in.target.isResultFor(&m.ReplyTo):
 		p.completeInput(in, &msg.Outcome{Err: msg.Errorf(msg.CodeConflict, "the tail calls of %s have led back to it: use another id", m.Target)})
-	case w.Queued && in.target.runTicket() != nil && holdsPermit(msg.HeaderOf(m.Headers, msg.HeaderPermits), in.target.runTicket().Queue):
-		p.completeInput(in, &msg.Outcome{Err: permitDeadlock(m.Target, in.target.runTicket().Queue)})
 	case len(w.Callers) >= p.config.Limits.WaitersMax:
 		p.completeInput(in, &msg.Outcome{Err: msg.Errorf(msg.CodeResourceExhausted,
 			"%d callers wait for %s already", len(w.Callers), in.target.ref)})
@@ -99,9 +99,9 @@ func (p *Partition) beginRun(in *input) {
 	r.Workflow = &msg.Workflow{
 		Run: p.index + 1, Status: msg.WorkflowRunning, Input: bodyFingerprint(m.Payload),
 		Begin:      beginning(msg.Delivery{Kind: msg.DeliveryStart, Name: msg.CallerOf(m.Headers), Payload: m.Payload}, m.Cancelling),
-		Cancelling: m.Cancelling, Chain: m.Chain, Hold: m.Hold, Traceparent: m.Traceparent,
-		Queued: i.kind.Queued, Sent: i.kind.Queued && !in.isAwaited(), Permits: msg.HeaderOf(m.Headers, msg.HeaderPermits),
+		Cancelling: m.Cancelling, Chain: m.Chain, Hold: m.Hold, Traceparent: m.Traceparent, Queued: i.kind.isQueued(),
 	}
+	p.noteStart(r.Workflow, in)
 	p.setDue(r.Workflow, m)
 	r.Workflow.SetLineage(lineage)
 	if to := p.postponeReply(r, in); !to.IsZero() {
@@ -125,6 +125,9 @@ func (p *Partition) joinRun(in *input, w *msg.Workflow) {
 	if w.Scheduled() && in.message.NotBefore < w.Due {
 		r.Workflow = new(*cmp.Or(r.Workflow, w))
 		p.setDue(r.Workflow, in.message)
+	}
+	if next := *cmp.Or(r.Workflow, w); p.noteStart(&next, in) {
+		r.Workflow = new(next)
 	}
 	if in.message.Cancelling {
 		runRecord{r, p, in.target, w}.sendCancel(in.target.ref, msg.Payload{})
@@ -172,7 +175,6 @@ func (f runRecord) sendStep(out *msg.Outgoing, traceparent string) {
 	}
 	m := messageTo(f.i.ref, out, kind, to, traceparent)
 	f.addLineage(m)
-	f.addPermits(m)
 	lock.SetLock(m, f.i.holder(f.w), f.w, out.Hold)
 	f.p.sendOrRaise(f.Record, m, out)
 }

@@ -547,7 +547,7 @@ type Kind struct {
 	Initialised   bool          // HandlerCreate creates entities, in turns of ModeWorkflow
 	Retention     time.Duration // of runs that have ended; 0 means the default
 	Tombstones    bool          // the id of a run cannot be used again after its retention
-	Queued        bool          // runs need a permit
+	Queue         string        // whose permits its runs need; empty means none
 	Prompt        bool          // turns are short and never block, so they run on the loop of the partition
 	Handlers      []Handler     // sorted by name
 }

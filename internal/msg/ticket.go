@@ -94,7 +94,7 @@ type Note struct {
 	Affinity string // of the kind of the sender, for Outgoing.Affinity
 	Since    Time   // age of the ticket: when the work first asked
 	Again    bool   // the queue has accepted the work before, and neither refuses nor debounces it
-	Confirm  bool   // a client waits: the queue sends PermitAccept unless it grants or refuses at once
+	Confirm  bool   // the queue sends PermitAccept unless it grants or refuses at once
 
 	// QueueBegan and QueueRelease. An unknown start is reported as one of now.
 	Began bool          // false in a release: the work has not begun and never will, so it counts against no rate
@@ -107,7 +107,7 @@ type Note struct {
 // Use reports on an attempt that holds a permit. Its runner reports Ended exactly once for each TaskRun
 // with a ticket, unless the partition stops first: with the outcome, or alone if the attempt has none or
 // its function returns later. It also reports once, without Ended, when the function has run for TellAfter.
-// That report may follow the other one.
+// The two reports may come in any order.
 type Use struct {
 	Ticket TicketName
 	Ended  bool          // the function has returned, its process is gone, or it will never begin

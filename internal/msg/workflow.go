@@ -110,7 +110,7 @@ type Workflow struct {
 	NextCaller  Fingerprint // of the address to which Next replies; zero if Next is an entity, or was asked to stop
 	Unfinished  bool        // as the last Entry: the next turn is due without an input
 	Queued      bool        // it waits for a permit. Until it has a ticket, its turn only returns Outcome.Claim for the start in Turn.Deliveries
-	Sent        bool        // with Queued: no caller waits for the result of its start
+	Sent        bool        // with Queued: another instance has sent a start, and does not wait for the result
 	Permits     string      // the queues whose permits are held by the runs that wait for it, each with a slash behind it
 }
 

@@ -96,7 +96,9 @@ func (p *Program) addKind(bound *boundKind) {
 		}
 	}
 	kind := k.describe()
-	kind.Queued = p.queuedWorkflows[d.Name] != nil
+	if in := p.queuedWorkflows[d.Name]; in != nil {
+		kind.Queue = in.Queue.Name
+	}
 	for n := range kind.Handlers {
 		if in := p.inputs[[2]string{d.Name, kind.Handlers[n].Name}]; in != nil {
 			kind.Handlers[n].Type = in.Type()

@@ -17,8 +17,8 @@ const (
 	// that is a quarter faster than the node's own measures the lease as 1.25 s.
 	Gone = 1250 * time.Millisecond
 	// Permits is the time after the start of a successful beat in which a node may run attempts with permits.
-	// The next owner releases those two seconds after Gone, so that their functions have over a second to return.
-	Permits = 2 * time.Second
+	// The next owner begins after that beat, and keeps the permits for two seconds.
+	Permits = 1500 * time.Millisecond
 	// Silent is the time without a beat after which a node is dead although the database
 	// still has its session: the machine or the network failed.
 	Silent = 5 * time.Second
