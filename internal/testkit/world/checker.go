@@ -32,6 +32,7 @@ const (
 	ByOwnership                 // an epoch has one owner, and only the newest one writes or has a lease
 	ByFreshness                 // no reply is older than a write that was durable before its request
 	ByMembership                // only a node with a fault of its own is declared dead
+	ByQueues                    // work in queues keeps their limits and their order
 	CheckerCount                // number of checkers
 )
 
@@ -40,6 +41,7 @@ var checkerNames = [CheckerCount]string{
 	ByTimers: "timers", ByOrder: "order", ByDurability: "durability", ByCheckpoint: "checkpoints", ByRebuild: "rebuild",
 	ByStart: "start", ByAlways: "always", ByFinally: "finally", ByLiveness: "liveness", ByBounds: "bounds",
 	ByStandstill: "standstill", ByRelease: "release", ByOwnership: "ownership", ByFreshness: "freshness", ByMembership: "membership",
+	ByQueues: "queues",
 }
 
 // String returns the name of the checker.
@@ -49,7 +51,7 @@ func (c Checker) String() string { return checkerNames[c] }
 func (c Checker) looksInside() bool {
 	switch c {
 	case ByLog, ByMessages, ByInboxes, ByTimers, ByOrder, ByDurability, ByCheckpoint, ByRebuild, ByBounds,
-		ByRelease, ByOwnership, ByFreshness, ByMembership:
+		ByRelease, ByOwnership, ByFreshness, ByMembership, ByQueues:
 		return true
 	}
 	return false

@@ -112,6 +112,17 @@ func (n *node) rejoin() {
 // forgotten them, too.
 func (n *node) rewound() bool { return n != nil && n.rewinds != n.world.rewinds }
 
+// watchLease ends the attempts with permits when the node becomes overdue.
+func (n *node) watchLease() {
+	if left := n.lease - beats.Lease + beats.Permits - n.clock(); left <= 0 {
+		for _, g := range n.process.groups {
+			g.activities.interruptPermitted()
+		}
+	} else if left < 2*beats.BeatEvery { // before the next tick, also with a drift
+		n.quiet.after(max(left/2, time.Millisecond), n.watchLease)
+	}
+}
+
 // overdue reports whether a node has been without a lease for so long that it must not use permits. The node may be nil.
 func (n *node) overdue() bool { return n != nil && n.clock() >= n.lease-beats.Lease+beats.Permits }
 
@@ -130,10 +141,8 @@ func (n *node) now() msg.Time { return n.directory.Now.Add(n.clock() - n.read) }
 func (n *node) tick() {
 	n.quiet.after(time.Duration(float64(beats.BeatEvery)/(1+n.process.machine.drift)), n.tick)
 	n.beat()
-	if n.overdue() {
-		for _, g := range n.process.groups {
-			g.activities.interruptPermitted()
-		}
+	if len(n.world.watch.tickets.open) > 0 {
+		n.watchLease()
 	}
 	n.process.ledger.store()
 	n.measureNeglect()

@@ -172,7 +172,7 @@ func (w *World) idle() bool {
 
 // atRest reports whether no client, request or message is in progress.
 func (w *World) atRest() bool {
-	if !w.clientsDone() || !w.idle() {
+	if !w.clientsDone() || !w.idle() || w.watch.tickets.unreleased() != "" {
 		return false
 	}
 	late, kept := w.leftOver()
@@ -195,6 +195,9 @@ func (w *World) unfinished() string {
 		if !c.done {
 			return c.Name + " waits" + w.stopped()
 		}
+	}
+	if text := w.watch.tickets.unreleased(); text != "" && w.idle() {
+		return text + w.stopped()
 	}
 	for i := range w.hopes {
 		if err := w.runCheck(&w.hopes[i]); err != nil {

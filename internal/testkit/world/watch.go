@@ -3,6 +3,7 @@ package world
 import (
 	"bytes"
 	"slices"
+	"time"
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/engine/partition"
@@ -35,7 +36,8 @@ type watch struct {
 	hashes    []uint64                       // by partition: hash of its records, for Explore
 	logs      []watchedLog                   // by log group
 	answers   map[msg.InvocationID]msg.Epoch // the newest epoch that has answered
-	kept      []*entry                       // of a cluster: all durable records, in the order in which they became so
+	tickets   tickets
+	kept      []*entry // of a cluster: all durable records, in the order in which they became so
 }
 
 // watchedLog is the log of a log group.
@@ -72,6 +74,7 @@ type recorded struct {
 type entry struct {
 	position msg.Position
 	record   *msg.Record
+	at       time.Duration // when it was appended
 	before   recorded
 	undo     []func()
 }
@@ -85,6 +88,7 @@ func (o *watch) init(w *World) {
 		world: w, sent: map[msg.MessageID]msg.Position{}, consumed: map[msg.MessageID]msg.Position{},
 		inbox: map[inboxID]bool{}, reminders: map[reminderID]msg.Time{}, last: make([]recorded, w.config.Partitions),
 		hashes: make([]uint64, w.config.Partitions), logs: make([]watchedLog, w.config.Groups), answers: map[msg.InvocationID]msg.Epoch{},
+		tickets: newTickets(w),
 	}
 }
 
@@ -102,7 +106,7 @@ func (o *watch) append(position msg.Position, encoded []byte) {
 	if w.trace.On() {
 		w.trace.Line(w.clock, "record %d is %s", position, trace.Record(r))
 	}
-	e := &entry{position: position, record: r, before: o.last[r.Partition]}
+	e := &entry{position: position, record: r, at: w.clock, before: o.last[r.Partition]}
 	l := o.logOf(r.Partition)
 	l.open = append(l.open, e)
 	if before := e.before; r.Index != before.index+1 || r.Time < before.time {
@@ -342,6 +346,7 @@ func (o *watch) foldDurable(l *watchedLog, position msg.Position) {
 	for ; n < len(l.open) && l.open[n].position <= position; n++ {
 		if o.world.hasTwins() {
 			o.world.twins[l.open[n].record.Partition].fold(l.open[n].record)
+			o.tickets.fold(l.open[n])
 			o.world.checkOwed(l.open[n].record)
 		}
 	}
