@@ -150,15 +150,19 @@ func (r Invocation[Out]) decode(result json.RawMessage, out *Out) error {
 	if form.Void {
 		return nil
 	}
-	payload, err := msg.Payload{Body: result}, error(nil)
-	if form.Codec != nil {
-		payload, err = shape.Unwrap(result)
-	}
-	if err == nil {
-		err = form.DecodeReply(payload, out)
-	}
-	if err != nil {
+	if err := decodeShown(form, result, out); err != nil {
 		return fmt.Errorf("decode the result of invocation %s as %v: %w", r.ID, form.Value, err)
 	}
 	return nil
+}
+
+// decodeShown stores a value from the JSON of an answer at pointer.
+func decodeShown(form *shape.Shape, value json.RawMessage, pointer any) (err error) {
+	payload := msg.Payload{Body: value}
+	if form.Codec != nil {
+		if payload, err = shape.Unwrap(value); err != nil {
+			return err
+		}
+	}
+	return form.DecodeReply(payload, pointer)
 }

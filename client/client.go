@@ -42,6 +42,7 @@ const (
 	Signal    Operation = "signal"    // sends the signal Handler with Body; no body
 	Query     Operation = "query"     // runs the query Handler with Body and returns its output
 	Describe  Operation = "describe"  // returns {"id","name","status","result","error","started_at","ended_at","pending",…}
+	Progress  Operation = "progress"  // returns {"id","name","version","status","ended","progress"}, and nothing else of the run
 	History   Operation = "history"   // returns the steps of the run
 	KeptRuns  Operation = "kept_runs" // returns {"runs":[{"run","run_count","status","error","restarted",…}]} of one id, oldest first
 	ListRuns  Operation = "list_runs" // returns {"workflows":[{"id","status",…}],"next":"…"}; Status filters
@@ -91,7 +92,7 @@ type Request struct {
 	Status         string // ListRuns: only runs with this status; default all
 	ParentClose    string // Start by a workflow, when that ends: "cancel" (default), "abandon" or "wait"
 	Step           uint64 // Restart: keep the results of the steps before this one
-	Version        uint64 // Next, NextOfRun: the last one seen, or AnyVersion
+	Version        uint64 // Next, NextOfRun, NextProgress: the last one seen, or AnyVersion
 	Promise        string // Resolve, Reject: id of the promise
 	Refs           []Ref  // Raise: entities of the event; default computed by the server from Body
 	Exact          bool   // refuse a Body with unknown fields instead of ignoring them

@@ -31,6 +31,9 @@ var workflowCalls = map[Operation]func(to *call, r Request) error{
 	Resolve:   (*call).promise,
 	Reject:    (*call).promise,
 	Raise:     (*call).raise,
+
+	Progress:     (*call).progress,
+	NextProgress: (*call).nextProgress,
 }
 
 func (to *call) raise(r Request) error {
@@ -121,6 +124,14 @@ func (to *call) history(r Request) error {
 	}
 	to.method, to.path = http.MethodGet, to.path+"/history"
 	to.setQuery(runParameters(r))
+	return to.setHeaders(r)
+}
+
+func (to *call) progress(r Request) error {
+	if err := to.workflow(r); err != nil {
+		return err
+	}
+	to.method, to.path = http.MethodGet, to.path+"/progress"
 	return to.setHeaders(r)
 }
 

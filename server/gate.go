@@ -83,7 +83,7 @@ func (g *gate) Do(ctx context.Context, r *msg.Request) msg.Reply {
 		return msg.Reply{Err: refusals[at]}
 	}
 	began := time.Now()
-	operation := r.Operation
+	operation, watches := r.Operation, r.Operation == msg.OperationWatch || r.Operation == msg.OperationProgress && r.Wait
 	var reply msg.Reply
 	if r.Wait {
 		reply = g.doWaiting(ctx, r)
@@ -94,7 +94,7 @@ func (g *gate) Do(ctx context.Context, r *msg.Request) msg.Reply {
 	if operation == msg.OperationResult && reply.Status != msg.StatusUnknown {
 		failed = nil // it is the error of the invocation, not of this request
 	}
-	if operation != msg.OperationWatch { // it ends with a timeout unless something changes
+	if !watches { // it ends with a timeout unless something changes
 		g.observe(operation, failed, time.Since(began))
 	}
 	return reply

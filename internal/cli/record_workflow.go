@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -21,6 +22,7 @@ type workflowLine struct {
 	CodeVersion string         `json:"code_version,omitempty"`
 	StartedAt   *string        `json:"started_at,omitempty"`
 	EndedAt     *string        `json:"ended_at,omitempty"`
+	Progress    *valueLine     `json:"progress,omitempty"`
 	Output      *valueLine     `json:"output,omitempty"`
 	Error       *errorLine     `json:"error,omitempty"`
 	Locks       []lockKeyLine  `json:"locks,omitempty"`
@@ -94,7 +96,7 @@ func workflowOf(w *msg.Workflow) *workflowLine {
 		Begin: each(w.Begin, deliveryOf), Callers: each(w.Callers, replyToText),
 		Promises:    each(w.Promises, func(n msg.StepNumber) string { return fmt.Sprintf("step %d", n) }),
 		CodeVersion: w.CodeVersion, StartedAt: timeOf(w.StartedAt), EndedAt: timeOf(w.EndedAt),
-		Output: valueOf(w.Output.Body), Error: errorOf(w.Err),
+		Progress: valueOf(cmp.Or(w.Progress, new(msg.Payload)).Body), Output: valueOf(w.Output.Body), Error: errorOf(w.Err),
 		Locks: each(w.Locks, lockKeyOf), Chain: each(w.Chain, holderText), Hold: holderText(w.Hold),
 	}
 }

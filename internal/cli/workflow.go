@@ -203,6 +203,9 @@ func (c *commands) printRun(r *history) error {
 	if r.CodeVersion != "" {
 		row("code", cell(r.CodeVersion))
 	}
+	if r.Progress != nil {
+		row("progress", compact(r.Progress))
+	}
 	if r.Parked != nil {
 		row("parked", paragraph(r.Parked.Reason))
 	}

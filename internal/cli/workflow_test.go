@@ -90,6 +90,8 @@ func TestWorkflowCommandsSendRequestsAndPrintAnswers(t *testing.T) {
 		{"workflow describe transfer 7", msg.Reply{Workflow: &busy, Parked: []msg.Parked{{Reason: aMismatch}}}, of7(msg.OperationDescribe),
 			"workflow  transfer 7\nstatus    running, paused, cancelling, parked\nstarted   2026-03-01T12:00:00Z\ncode      v7\n" +
 				"parked    " + aMismatchText + "\npromise   " + aPromiseText + " of step 3\n"},
+		{"workflow describe transfer 7", msg.Reply{Workflow: &msg.Workflow{Status: msg.WorkflowRunning, StartedAt: noon, Progress: new(payload(`{ "sent": 2 }`))}},
+			of7(msg.OperationDescribe), "workflow  transfer 7\nstatus    running\nstarted   2026-03-01T12:00:00Z\nprogress  {\"sent\":2}\n"},
 		{"workflow describe transfer 7 --json", msg.Reply{Workflow: completedRun}, of7(msg.OperationDescribe), completedJSON},
 		{"workflow list transfer", msg.Reply{Keys: []string{"7", "a\nb"}, Workflows: []*msg.Workflow{completedRun, &busy}}, list,
 			"ID      STATUS                       STARTED               ENDED\n" +

@@ -40,7 +40,7 @@ func (a *runArchive) count(i *instance) {
 	if !a.Enabled() || w == nil || !w.Status.Ended() || w.Tombstone || i.owned.held > 0 || i.owesMessages() {
 		return
 	}
-	bytes := runBytes + len(i.ref.Key) + len(w.Output.Body) + w.Err.Size()
+	bytes := runBytes + len(i.ref.Key) + len(w.Output.Body) + w.Err.Size() + w.ProgressBytes()
 	for _, f := range i.fields {
 		bytes += f.Bytes
 	}

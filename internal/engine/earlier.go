@@ -76,7 +76,7 @@ func (i *instance) keptRuns() (list []*msg.Workflow) {
 	}
 	list = append(list, new(*i.workflow()))
 	for _, w := range list {
-		w.Begin, w.Output, w.Callers = nil, msg.Payload{}, nil
+		w.Begin, w.Output, w.Callers, w.Progress = nil, msg.Payload{}, nil, nil
 	}
 	return list
 }

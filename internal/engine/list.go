@@ -48,7 +48,7 @@ func (q request) list() {
 // fit into a reply.
 func listed(w *msg.Workflow) *msg.Workflow {
 	bare := *w
-	bare.Begin, bare.Output, bare.Err = nil, msg.Payload{}, nil
+	bare.Begin, bare.Output, bare.Err, bare.Progress = nil, msg.Payload{}, nil, nil
 	return &bare
 }
 

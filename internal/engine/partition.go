@@ -38,25 +38,25 @@ type Partition struct {
 	locks       *lock.Table // with the prepared events
 
 	// Volatile: rebuilt by Recover.
-	timers     timers.Set[*Partition]
-	runs       runTable
-	queues     queues
-	aging      chain.List[*input] // inputs whose messages are only in the outboxes of their senders, oldest first
-	parked     btree.Map[string, *instance]
-	checks     checks
-	deadlocks  deadlocks
-	views      scan.Views
-	watchers   watch.Watchers
-	revisions  watch.Revisions
-	archive    runArchive
-	leftovers  fifo.Queue[leftover]
-	checkpoint *checkpoint // nil: none is being taken
-	scratch    []byte      // for the encoding of journal entries
-	groups     []*group    // free
-	externals  externals
-	stats      stats.Partition
-	short      bool      // of memory; see shortage.go
-	verified   msg.Index // see verifySome
+	timers                     timers.Set[*Partition]
+	runs                       runTable
+	queues                     queues
+	aging                      chain.List[*input] // inputs whose messages are only in the outboxes of their senders, oldest first
+	parked                     btree.Map[string, *instance]
+	checks                     checks
+	deadlocks                  deadlocks
+	views                      scan.Views
+	watchers, progressWatchers watch.Watchers
+	revisions                  watch.Revisions
+	archive                    runArchive
+	leftovers                  fifo.Queue[leftover]
+	checkpoint                 *checkpoint // nil: none is being taken
+	scratch                    []byte      // for the encoding of journal entries
+	groups                     []*group    // free
+	externals                  externals
+	stats                      stats.Partition
+	short                      bool      // of memory; see shortage.go
+	verified                   msg.Index // see verifySome
 
 	// Of the step in progress.
 	load stepLoad
@@ -206,6 +206,9 @@ func (p *Partition) commit(r *msg.Record) {
 	p.out.Records = append(p.out.Records, r)
 	if p.watchers.Has(r.Instance) {
 		p.replyWatchers(r)
+	}
+	if r.Workflow != nil && p.progressWatchers.Has(r.Instance) {
+		p.replyProgress(r)
 	}
 	for _, id := range r.Consumed {
 		p.acknowledge(id)

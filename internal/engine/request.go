@@ -51,6 +51,7 @@ var operations = [...]func(request){
 	msg.OperationPending:     request.listPending,
 	msg.OperationCheck:       request.checkNext,
 	msg.OperationAccept:      request.accept,
+	msg.OperationProgress:    request.progress,
 }
 
 // stepRequest calls the method of the requested operation.
@@ -201,6 +202,7 @@ func (q request) waitFor(id msg.InvocationID) {
 func (p *Partition) stepLeave(c *msg.Command) {
 	p.answers.RemoveWaiter(c.Request.Invocation, c.Waiter)
 	p.watchers.Remove(c.Waiter)
+	p.progressWatchers.Remove(c.Waiter)
 }
 
 // admit reports whether there is room for the request. If not, it refuses the request.

@@ -464,12 +464,13 @@ func (g *group) nextHeader(o *msg.Outcome) (next *msg.Workflow, changed bool) {
 	cancelling := w.Cancelling || slices.ContainsFunc(g.deliveries, func(d msg.Delivery) bool { return d.Kind == msg.DeliveryCancel })
 	lineage := g.lineageAfter(w)
 	changed = len(w.Begin) > 0 || o.Ended || w.Marked == o.Unmarked || lineage != w.LineageOrZero() || cancelling != w.Cancelling || o.Unfinished != w.Unfinished
-	if !changed && o.Lock == nil {
+	progress := progressAfter(w, o)
+	if changed = changed || progress != w.Progress; !changed && o.Lock == nil {
 		return w, false
 	}
 	header := *w
 	header.Begin, header.Cancelling, header.Unfinished = nil, cancelling, o.Unfinished
-	header.Marked = !o.Unmarked
+	header.Marked, header.Progress = !o.Unmarked, progress
 	header.SetLineage(lineage)
 	return &header, changed
 }

@@ -121,6 +121,7 @@ func goldenWorkflows(account Ref) []goldenRecord {
 				Activity: "deliver", Attempt: 2, Granted: true, TellAfter: time.Second, Unconfirmed: true}},
 			Outbox: []*Message{{Kind: MessagePermit, Target: account, Handler: PermitRefuse, Payload: (&Note{Name: TicketName{Run: 32, Step: 2}, Key: "acme", Priority: -1,
 				Activity: "deliver", Affinity: "bank", Since: 5, Again: true, Confirm: true, Began: true, Ago: 6, TellAfter: 7, Err: &Error{Code: CodeSuperseded}}).Payload()}}}},
+		{"workflow-progress", &Record{Kind: RecordStep, Index: 33, Instance: account, Workflow: &Workflow{Run: 19, Progress: &Payload{Body: []byte(`"packed"`)}}}},
 		{"workflow-carried", &Record{Kind: RecordStep, Index: 31, Instance: account,
 			Changes: []Change{{Kind: ChangeCarry, Field: CarriedField, Key: "page", Offset: 200}}}},
 	}

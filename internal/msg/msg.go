@@ -176,6 +176,7 @@ const (
 	OperationDetails                      // return the queue and last changes of an entity; Reply.Details, Locks, Parked
 	OperationCheck                        // execute the journal of the partition's next open run, and park the run if it is unfit; Reply.Found if there was one, Parked
 	OperationAccept                       // let an unfit run continue with the steps that it has recorded; Reply.Found if it was unfit
+	OperationProgress                     // return Status, Due and Progress of a run in Reply.Workflow, and their version; with Wait, when that is not Version or the run has ended
 	OperationCount                        // number of operations
 )
 
@@ -549,6 +550,7 @@ type Kind struct {
 	Tombstones    bool          // the id of a run cannot be used again after its retention
 	Queue         string        // whose permits its runs need; empty means none
 	Prompt        bool          // turns are short and never block, so they run on the loop of the partition
+	Progress      []byte        // JSON schema of the progress of runs; nil means that none is declared
 	Handlers      []Handler     // sorted by name
 }
 
@@ -751,6 +753,7 @@ type Outcome struct {
 	AwaitsSignals []string     // for which the run waits, sorted
 	AwaitsSteps   []StepNumber // results for which the run waits; empty means that other inputs continue it, too
 	Begin         []Delivery   // with Tail to itself: inputs of the new run after the first
+	Progress      *Payload     // the last value that the code has set, also in an earlier turn; may be nil
 	Unmarked      bool         // the journal has a step of a compensation without Step.Undo
 	Unfit         bool         // with Fault: the journal does not fit the code
 	Accept        *Delivery    // with Unfit: lets the run continue all the same; nil if nothing does

@@ -68,6 +68,7 @@ var operations = [OperationCount]struct {
 	OperationDetails:     {"details", ScopeEntity, worksOnViews},
 	OperationCheck:       {"check", ScopeNone, 0},
 	OperationAccept:      {"accept", ScopeEntity, 0}, // always has a Mode
+	OperationProgress:    {"progress", ScopeWorkflow, 0},
 }
 
 // Name returns the name of the operation. Like the other methods, it panics unless o is below

@@ -209,6 +209,7 @@ var shown = map[protoreflect.FullName]bool{
 	"holdfast.log.v1.Step.input":           true,
 	"holdfast.log.v1.Step.input_bytes":     true,
 	"holdfast.log.v1.Step.value_hash":      true,
+	"holdfast.log.v1.Workflow.progress":    true,
 }
 
 func TestSchemaNumbersAllFieldsAsCritical(t *testing.T) {

@@ -146,7 +146,7 @@ func (r *Record) Size() int {
 		total += r.DeadLetters[n].Message.Size() + len(r.DeadLetters[n].Reason)
 	}
 	if w := r.Workflow; w != nil {
-		total += SizeOf(w.Begin) + len(w.Output.Body) + w.Err.Size()
+		total += SizeOf(w.Begin) + len(w.Output.Body) + w.Err.Size() + w.ProgressBytes()
 	}
 	if e := r.Prepared; e != nil {
 		total += (&Record{Changes: e.Changes, Outbox: e.Sends, Remind: e.Remind, Tasks: e.Tasks}).Size()

@@ -112,6 +112,18 @@ type Workflow struct {
 	Queued      bool        // it waits for a permit. Until it has a ticket, its turn only returns Outcome.Claim for the start in Turn.Deliveries
 	Sent        bool        // with Queued: another instance has sent a start, and does not wait for the result
 	Permits     string      // the queues whose permits are held by the runs that wait for it, each with a slash behind it
+	Progress    *Payload    // the last value that the run has published; may be nil; replaced and never changed
+}
+
+// ProgressBytesMax limits the progress of a run. Each record that changes the header contains it.
+const ProgressBytesMax = 4 << 10
+
+// ProgressBytes returns the size of the progress.
+func (w *Workflow) ProgressBytes() int {
+	if w.Progress == nil {
+		return 0
+	}
+	return len(w.Progress.Body)
 }
 
 // Scheduled reports whether the run waits for the time of its delayed start.

@@ -73,6 +73,8 @@ func (w *Workflow) decodeField(d *Decoder) {
 		w.Permits = d.Text()
 	case 29:
 		w.Sent = d.Bool()
+	case 1010:
+		w.Progress = new(d.Payload())
 	default:
 		d.Unknown()
 	}

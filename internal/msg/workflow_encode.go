@@ -40,7 +40,12 @@ func AppendWorkflow(b []byte, w *Workflow) []byte {
 	b = AppendBoolField(b, 26, w.Unfinished)
 	b = AppendBoolField(b, 27, w.Queued)
 	b = AppendStringField(b, 28, w.Permits)
-	return AppendBoolField(b, 29, w.Sent)
+	b = AppendBoolField(b, 29, w.Sent)
+	if w.Progress == nil {
+		return b
+	}
+	b, mark := OpenMessage(b, 1010, len(w.Progress.Body)) // also if it is empty
+	return CloseMessage(AppendBytesField(AppendStringField(b, 1, w.Progress.ContentType), 2, w.Progress.Body), mark)
 }
 
 // AppendWorkflowField appends the state of a workflow as a sub-message.

@@ -83,6 +83,7 @@ type Need struct {
 	Role    Role   // default Operate
 	Subject string // a kind, or one of the subjects above; empty: the caller must have no limits
 	Handler string // empty: the caller must have the whole subject
+	Part    string // a limit that names it is enough, too, in place of Handler; may be empty
 	Key     string // the key, or the beginning of all keys, in the request; empty: the caller must have no prefix
 
 	KeysInBody bool // replaces Key: the handler of the port compares the keys with the caller's prefix
@@ -134,7 +135,7 @@ func (c *Caller) PrefixError() error {
 
 func (n Need) isWithin(limit string) bool {
 	subject, handler, hasHandler := strings.Cut(limit, "/")
-	return subject == n.Subject && (!hasHandler || handler == n.Handler)
+	return subject == n.Subject && (!hasHandler || handler == n.Handler || n.Part != "" && handler == n.Part)
 }
 
 type callerKey struct{}

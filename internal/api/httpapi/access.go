@@ -34,6 +34,7 @@ var rights = []right{
 	newRight("POST workflows/{kind}/{key}", needRun),
 	newRight("POST workflows/{kind}", needRun),
 	newRight("GET workflows/{kind}/{key}", needRun),
+	newRight("GET workflows/{kind}/{key}/progress", access.Need{Role: access.Call, Handler: msg.HandlerRun, Part: string(client.Progress)}),
 	newRight("POST workflows/{kind}/{key}/signals/{handler}", needCall),
 	newRight("POST workflows/{kind}/{key}/queries/{handler}", needCall),
 	newRight("GET invocations/{invocation}", needCall),
@@ -144,6 +145,9 @@ func (x *right) needOf(r *http.Request, path *segments, d Door) access.Need {
 			text := path.text(i)
 			need.Owner = func(name string) bool { return ingress.IsInvocationOf(text, name) }
 		}
+	}
+	if need.Part != "" && declares(d, need.Subject, need.Part) { // a limit means the signal or query
+		need.Part = ""
 	}
 	if x.filter != "" {
 		switch values := r.URL.Query()[x.filter]; {

@@ -1,6 +1,10 @@
 package httpapi
 
-import "github.com/holdfast-io/holdfast/internal/msg"
+import (
+	"encoding/json"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
 
 // runParameter is the id of a workflow, which has the form of a key.
 var runParameter = object{"name": "id", "in": "path", "required": true, "description": keyParameter["description"], "schema": keyParameter["schema"]}
@@ -37,6 +41,9 @@ func addWorkflow(paths object, kind *msg.Kind) {
 		"get": operation("_describe", "Describe a run", []object{queryParameter("wait", durationSchema), limitParameter, cursorParameter},
 			object{"200": jsonResponse("The status, and the result or error of a run that has ended. "+watchDoc, reference("Workflow"))}),
 	}
+	paths[one+"/progress"] = object{"parameters": []object{id},
+		"get": operation("_progress", "Return the status of a run, and the last value that it has published", nil,
+			object{"200": jsonResponse("The progress. "+watchDoc+" The stream ends with the run.", progressSchema(kind))})}
 	number := object{"type": "integer", "minimum": 1, "format": "int64"}
 	earlier := described(queryParameter("run", number), "An earlier run of the id; by default the present one")
 	paths[one+"/runs"] = object{"parameters": []object{id},
@@ -67,6 +74,14 @@ func addWorkflow(paths object, kind *msg.Kind) {
 	for i := range kind.Handlers {
 		addWorkflowHandler(paths, root, kind, &kind.Handlers[i])
 	}
+}
+
+// progressSchema returns the schema of the answer with the progress of a workflow's runs.
+func progressSchema(kind *msg.Kind) object {
+	if kind.Progress == nil {
+		return reference("Progress")
+	}
+	return object{"allOf": []object{reference("Progress"), {"type": "object", "properties": object{"progress": json.RawMessage(kind.Progress)}}}}
 }
 
 // addWorkflowHandler adds the paths of a workflow's function, signal or query.

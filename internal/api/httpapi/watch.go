@@ -31,14 +31,14 @@ func isEventSource(r *http.Request) bool {
 	return r.Header.Get("Accept") == "text/event-stream" && !r.URL.Query().Has("wait")
 }
 
-// watch serves GET …?watch[&version=][&wait=] of an entity or a run.
+// watch serves GET …?watch[&version=][&wait=] of an entity, a run or its progress.
 func (h *Handler) watch(w http.ResponseWriter, r *http.Request, asked client.Request) int {
 	request, err := h.parseWatch(r, asked)
 	if err != nil {
 		return writeError(w, err)
 	}
 	seen := request.Version
-	body, err := h.next(r.Context(), request)
+	body, last, err := h.next(r.Context(), request)
 	switch {
 	case err != nil && err.Retryable() && isEventSource(r):
 		// After an error status it would never connect again. After an empty stream it does.
@@ -46,17 +46,20 @@ func (h *Handler) watch(w http.ResponseWriter, r *http.Request, asked client.Req
 		return writeError(w, err)
 	case r.URL.Query().Has("wait"):
 		return writeJSON(w, http.StatusOK, body)
+	case last && request.Version == seen:
+		w.WriteHeader(http.StatusNoContent) // otherwise an EventSource would connect again and again
+		return http.StatusNoContent
 	}
 	w.Header().Set("Content-Type", "text/event-stream")
 	w.Header().Set("Cache-Control", "no-store")
 	w.Header().Set("X-Accel-Buffering", "no")
 	request.WaitMax, request.Deadline = keepAliveEvery, time.Time{}
-	for ; err == nil; body, err = h.next(r.Context(), request) {
+	for ; err == nil; body, last, err = h.next(r.Context(), request) {
 		event := []byte(": unchanged\n\n")
 		if request.Version != seen {
 			seen, event = request.Version, fmt.Appendf(nil, "id: %d\ndata: %s\n\n", request.Version, bytes.Map(withoutLineEnds, body))
 		}
-		if web.Write(w, event) != nil || http.NewResponseController(w).Flush() != nil {
+		if web.Write(w, event) != nil || http.NewResponseController(w).Flush() != nil || last {
 			return http.StatusOK
 		}
 	}
@@ -92,18 +95,18 @@ func (h *Handler) parseWatch(r *http.Request, asked client.Request) (*translate.
 }
 
 // next returns the state after the version of a request, and sets the version of that state. It has
-// no queue: a slow watcher asks later, and gets the newest state.
-func (h *Handler) next(ctx context.Context, request *translate.Parsed) ([]byte, *msg.Error) {
+// no queue: a slow watcher asks later, and gets the newest state. Last reports that the watch ends with it.
+func (h *Handler) next(ctx context.Context, request *translate.Parsed) (body []byte, last bool, err *msg.Error) {
 	state, err := translate.Exchange(ctx, h.door, request, h.now)
 	if revoked, ok := errors.AsType[*msg.Error](context.Cause(ctx)); ok {
-		return nil, revoked
+		return nil, false, revoked
 	}
 	if err != nil {
-		return nil, err
+		return nil, false, err
 	}
 	request.Version = state.Version
 	if state.Found && request.Operation == client.NextOfRun && !readsHistory(ctx, request.Kind) {
-		return onlyStatus(state.Body)
+		state.Body, err = onlyStatus(state.Body)
 	}
-	return state.Body, nil
+	return state.Body, state.Ended && request.Operation == client.NextProgress, err
 }

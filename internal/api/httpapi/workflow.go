@@ -24,6 +24,8 @@ func (h *Handler) serveWorkflows(w http.ResponseWriter, r *http.Request, path se
 	case path.count == 3 && last == client.History:
 		asked.Operation = client.History
 		return RouteHistory, h.history(w, r, asked)
+	case path.count == 3 && last == client.Progress:
+		return h.serveProgress(w, r, asked)
 	case path.count == 3 && last == "runs":
 		return RouteHistory, h.keptRuns(w, r, asked)
 	case path.count == 3 && last == "steps":
@@ -107,6 +109,19 @@ func (h *Handler) describe(w http.ResponseWriter, r *http.Request, asked client.
 		return writeError(w, err)
 	}
 	return h.serveParsed(w, r, http.StatusOK, &translate.Parsed{Request: asked, WaitMax: wait})
+}
+
+// serveProgress serves GET /v1/workflows/{name}/{id}/progress[?watch].
+func (h *Handler) serveProgress(w http.ResponseWriter, r *http.Request, asked client.Request) (Route, int) {
+	switch {
+	case isWatch(r):
+		asked.Operation = client.NextProgress
+		return RouteWatch, h.watch(w, r, asked)
+	case !isGet(r):
+		return RouteOther, refuseMethod(w, r, http.MethodGet, http.MethodHead)
+	}
+	asked.Operation = client.Progress
+	return RouteDescribe, h.serveHeader(w, r, http.StatusOK, asked)
 }
 
 // history serves GET /v1/workflows/{name}/{id}/history[?journal=true&run=].

@@ -43,7 +43,7 @@ type Selection struct {
 func (r *Reader) Tables() []Table {
 	return []Table{
 		{"workflows", "The latest run of each workflow and id, until its retention ends",
-			"name id run# status condition started_at ended_at duration_ms# code_version input result error_code error cause activity attempts# next_try bytes#", 2, r.workflowRows},
+			"name id run# status condition started_at ended_at duration_ms# code_version input result error_code error cause activity attempts# next_try bytes# progress", 2, r.workflowRows},
 		{"steps", "The steps of these runs",
 			"workflow id number# kind name status started_at ended_at duration_ms# attempts# result error_code error", 3, r.stepRows},
 		{"activities", "The activities of workflows and entities that have no outcome yet",
@@ -91,7 +91,10 @@ func (r *Reader) walk(ctx context.Context, s Selection, q msg.Survey, visit func
 func (r *Reader) workflowRows(ctx context.Context, s Selection, y Yield) *msg.Error {
 	return r.walk(ctx, s, msg.Survey{Subject: msg.SubjectRuns, Depth: msg.DepthHeader}, func(row *msg.Row) *msg.Error {
 		w := row.Workflow
-		var activity, attempts, next any
+		var activity, attempts, next, progress any
+		if w.Progress != nil {
+			progress = r.payload(*w.Progress)
+		}
 		failure, task := failureOf(row)
 		if task != nil {
 			activity, attempts, next = task.Activity, int64(task.Attempt)-1, instant(task.Due)
@@ -99,7 +102,7 @@ func (r *Reader) workflowRows(ctx context.Context, s Selection, y Yield) *msg.Er
 		code, message := errorValues(failure)
 		return y.row(row.Ref.Kind, row.Ref.Key, int64(w.Run), w.ShownStatus(), row.Condition.String(),
 			instant(w.StartedAt), instant(w.EndedAt), milliseconds(w.StartedAt, w.EndedAt), Text(w.CodeVersion), r.payload(row.Input), r.payload(w.Output),
-			code, message, Text(causeText(row.Cause)), activity, attempts, next, int64(row.Bytes))
+			code, message, Text(causeText(row.Cause)), activity, attempts, next, int64(row.Bytes), progress)
 	})
 }
 

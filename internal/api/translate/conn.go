@@ -168,7 +168,7 @@ func (c *conn) convertReply(ctx context.Context, r *client.Request, request *msg
 		return answered, nil
 	}
 	failed := clientError(err, unknown)
-	if err == ingress.ErrStopped && request.Operation == msg.OperationWatch {
+	if err == ingress.ErrStopped && (request.Operation == msg.OperationWatch || r.Operation == client.NextProgress) {
 		failed.Retryable = false // a watcher would wait for a restart that never comes
 	}
 	if ctx.Err() != nil && err.Unknown() {

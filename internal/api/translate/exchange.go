@@ -96,7 +96,7 @@ func (p *Parsed) translate(now func() time.Time) (*msg.Request, *msg.Error) {
 // waits reports whether the deadline of a request ends only its wait for an end or a change.
 func (p *Parsed) waits() bool {
 	switch p.Operation {
-	case client.Describe, client.Result, client.Next, client.NextOfRun:
+	case client.Describe, client.Result, client.Next, client.NextOfRun, client.NextProgress:
 		return true
 	}
 	return p.Operation == client.Start && p.Wait

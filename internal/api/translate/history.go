@@ -70,6 +70,7 @@ func startedRun(r *msg.Request, reply *msg.Reply) *answer.Workflow {
 func describe(target msg.Ref, reply *msg.Reply) answer.Workflow {
 	w := reply.Workflow
 	run := summarise(target, w)
+	run.Progress = publishedBy(w)
 	if w.HandedOver() {
 		run.TailCall = &answer.Target{Kind: w.Next.Kind, Key: w.Next.Key}
 	}

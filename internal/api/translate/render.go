@@ -41,6 +41,8 @@ func render(ctx context.Context, d Door, asked *client.Request, r *msg.Request, 
 	switch asked.Operation {
 	case client.Next, client.NextOfRun:
 		return watched(ctx, d, r, reply)
+	case client.Progress, client.NextProgress:
+		return progressOf(r.Target, reply, asked.Operation == client.NextProgress)
 	case client.Describe, client.History:
 		page, err := pendingPage(asked.After, asked.Limit)
 		if err == nil {

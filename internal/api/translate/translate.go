@@ -76,6 +76,9 @@ var operations = map[client.Operation]operation{
 	client.SetQueueLimits:   {msg.OperationCall, 0},
 	client.ResetQueueLimits: {msg.OperationCall, 0},
 
+	client.Progress:     {msg.OperationProgress, msg.ModeWorkflow},
+	client.NextProgress: {msg.OperationProgress, msg.ModeWorkflow},
+
 	ListParked:      {msg.OperationParked, 0},
 	ListDeadLetters: {msg.OperationDeadLetters, 0},
 	ListLocks:       {msg.OperationLocks, 0},
@@ -156,8 +159,8 @@ func setSubject(request *msg.Request, r *client.Request) (err *msg.Error) {
 		if _, err := pendingPage(r.After, r.Limit); err != nil {
 			return err
 		}
-	case msg.OperationWatch:
-		request.Wait, request.Version = true, msg.Index(r.Version)
+	case msg.OperationWatch, msg.OperationProgress:
+		request.Wait, request.Version = r.Operation != client.Progress, msg.Index(r.Version)
 	case msg.OperationRestart, msg.OperationRetryStep, msg.OperationFailStep:
 		request.Holder.Run, request.Restart = msg.Index(r.Run), RestartOptions(r)
 		err = setStep(request, r)

@@ -31,6 +31,25 @@ func watched(ctx context.Context, d Door, r *msg.Request, reply *msg.Reply) (cli
 	return encode(page)
 }
 
+// progressOf returns the status and the progress of a run. A watcher may wait for a run that does not exist.
+func progressOf(target msg.Ref, reply *msg.Reply, watches bool) (client.Reply, *msg.Error) {
+	shown := &answer.Progress{ID: target.Key, Name: target.Kind, Version: uint64(reply.Version)}
+	if w := reply.Workflow; w != nil {
+		shown.Status, shown.Ended, shown.Progress = w.ShownStatus(), w.Status.Ended(), publishedBy(w)
+	} else if !watches {
+		return client.Reply{}, NeverBegun(target)
+	}
+	return encode(shown)
+}
+
+// publishedBy returns the progress of a run, or nil if it has none.
+func publishedBy(w *msg.Workflow) json.RawMessage {
+	if w.Progress == nil {
+		return nil
+	}
+	return valueOf(*w.Progress)
+}
+
 func detailsOf(reply *msg.Reply) *answer.EntityDetails {
 	d := cmp.Or(reply.Details, new(msg.Details))
 	shown := &answer.EntityDetails{Waiting: d.Waiting, Queue: each(d.Queue, queuedOf), Revisions: each(d.Revisions, revisionOf)}

@@ -158,7 +158,7 @@ func (s *Scan) detail(i *Instance) *msg.Detail {
 	d := &msg.Detail{Version: i.Version, Touched: i.Touched, Waiting: i.Waiting, Parked: i.Parked}
 	if i.Workflow != nil {
 		d.Workflow, d.Input = i.Parts.Header(), s.input(i)
-		s.work += len(d.Workflow.Promises) + (len(d.Input.Body)+len(d.Workflow.Output.Body)+d.Workflow.Err.Size())/bytesPerWork
+		s.work += len(d.Workflow.Promises) + (len(d.Input.Body)+len(d.Workflow.Output.Body)+d.Workflow.Err.Size()+d.Workflow.ProgressBytes())/bytesPerWork
 	}
 	if s.Subject != msg.SubjectEntities {
 		s.addParts(d, i)

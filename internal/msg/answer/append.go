@@ -71,6 +71,7 @@ func (w *Workflow) appendTo(b []byte) []byte {
 	b = appendTrue(b, `,"tombstone":true`, w.Tombstone)
 	b = appendTrue(b, `,"paused":true`, w.Paused)
 	b = appendTrue(b, `,"cancelling":true`, w.Cancelling)
+	b = appendValue(b, `,"progress":`, w.Progress)
 	b = appendValue(b, `,"result":`, w.Result)
 	if w.InvocationID != "" {
 		b = AppendString(append(b, `,"invocation_id":`...), w.InvocationID)

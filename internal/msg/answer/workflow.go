@@ -6,7 +6,7 @@ import (
 )
 
 // Workflow describes a run of a workflow. A run that has ended has a result or an
-// error; lists omit these and the promises.
+// error; lists omit these, the progress and the promises.
 type Workflow struct {
 	ID           string          `json:"id"`
 	Name         string          `json:"name"`
@@ -21,12 +21,24 @@ type Workflow struct {
 	Paused       bool            `json:"paused,omitempty"`
 	Cancelling   bool            `json:"cancelling,omitempty"`
 	TailCall     *Target         `json:"tail_call,omitempty"` // with which its function has returned; an open run waits for the result
+	Progress     json.RawMessage `json:"progress,omitempty"`
 	Result       json.RawMessage `json:"result,omitempty"`
 	Error        *Error          `json:"error,omitempty"`
 	Parked       *Parked         `json:"parked,omitempty"`
 	Queued       *QueuePlace     `json:"queued,omitempty"` // it waits for a permit; lists omit this
 	Promises     []Promise       `json:"promises,omitempty"`
 	InvocationID string          `json:"invocation_id,omitempty"` // of the start
+}
+
+// Progress is the status of a run with the last value that it has published. Version changes if and only
+// if one of them does, and has no order. If the run does not exist, it is 0 and Status is empty.
+type Progress struct {
+	ID       string          `json:"id"`
+	Name     string          `json:"name"`
+	Version  uint64          `json:"version"`
+	Status   string          `json:"status,omitempty"`
+	Ended    bool            `json:"ended,omitempty"`
+	Progress json.RawMessage `json:"progress,omitempty"`
 }
 
 // Promise is a promise of a run that is neither resolved nor rejected.

@@ -48,7 +48,8 @@ type Kind struct {
 
 	mu       sync.Mutex
 	handlers []*Handler
-	states   []*State // of a machine
+	states   []*State    // of a machine
+	progress []*Progress // of a workflow
 }
 
 // FieldOf returns the untyped half of a field that is a Map or a List. The pointer

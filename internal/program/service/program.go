@@ -156,6 +156,9 @@ func (k *boundKind) describe() msg.Kind {
 	if w := k.workflow(); w != nil { // its signals and queries are bound with it
 		kind.Retention, kind.Tombstones, handlers = w.Retain, w.Tombstones, d.declared()
 	}
+	for _, p := range d.declaredProgress() {
+		kind.Progress = p.Value.Schema()
+	}
 	for _, h := range handlers {
 		kind.Handlers = append(kind.Handlers, msg.Handler{
 			Name: h.Name, Aliases: h.Aliases, Mode: h.Mode, Creates: h.Creates, Doc: h.Doc,

@@ -105,6 +105,7 @@ func (v *validation) checkKind(k *boundKind) {
 		v.checkBindings(k)
 	}
 	v.checkNames(k)
+	v.checkProgress(d)
 }
 
 // checkUndeclared reports the parts of a kind whose handle is a zero value.

@@ -22,6 +22,13 @@ type Context struct {
 
 // live returns the run if the current code may use it, and panics otherwise.
 func (x *Context) live() *run {
+	r := x.usable()
+	r.stopAtCut()
+	return r
+}
+
+// usable is like live, but never ends the turn.
+func (x *Context) usable() *run {
 	r := x.run
 	switch {
 	case r.current == nil:
@@ -33,7 +40,6 @@ func (x *Context) live() *run {
 		panic("holdfast: the context of workflow " + r.target.String() + " was used inside of step " + r.inside +
 			", whose code runs once; use the context of the step")
 	}
-	r.stopAtCut()
 	return r
 }
 

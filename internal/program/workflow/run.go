@@ -81,7 +81,8 @@ type run struct {
 	cleanups      []compensation
 	ids           uint64 // the number of ids made by NewID and Rand
 	random        *rand.Rand
-	delivered     int // bytes
+	progress      *msg.Payload // the last value that the code has set; may be nil
+	delivered     int          // bytes
 
 	undoing
 
@@ -169,7 +170,11 @@ func (r *run) resumesSoon() bool {
 }
 
 func (r *run) bytes() int {
-	return runBytes + coroutineBytes*len(r.coroutines) + futureBytes*len(r.open) + r.delivered
+	bytes := runBytes + coroutineBytes*len(r.coroutines) + futureBytes*len(r.open) + r.delivered
+	if r.progress != nil {
+		bytes += len(r.progress.Body)
+	}
+	return bytes
 }
 
 // newOutcome returns an empty outcome for a turn. It uses the memory of the run's last
@@ -197,7 +202,7 @@ func (r *run) turn(t *msg.Turn, outcome *msg.Outcome) {
 	r.beginEntry(t.Now, false)
 	r.deliver(t.Deliveries)
 	r.entries++
-	r.last, outcome.Unmarked = t.Run, r.unmarked
+	r.last, outcome.Unmarked, outcome.Progress = t.Run, r.unmarked, r.progress
 	if outcome.Unfinished = r.continues; r.continues {
 		return
 	}

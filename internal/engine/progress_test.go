@@ -1,0 +1,88 @@
+package engine
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// Goal: progress is stored when it changes, outlasts its run, and wakes watchers for nothing else.
+// Method: scripts whose progress is their last signal.
+
+func newProgressRig(t *testing.T) *rig {
+	r := newFlowRig(t, Limits{})
+	r.program[msg.HandlerRun] = func(turn *msg.Turn) *msg.Outcome {
+		o := interpret(turn)
+		for _, d := range turn.Deliveries {
+			if d.Kind == msg.DeliverySignal {
+				o.Progress = &d.Payload
+			}
+		}
+		return o
+	}
+	return r
+}
+
+func (r *rig) watchProgress(seen msg.Reply) *caller {
+	return r.request(msg.Request{Operation: msg.OperationProgress, Target: flowRef("w"), Wait: true, Version: seen.Version})
+}
+
+func wantProgress(t *testing.T, reply msg.Reply, want string) msg.Reply {
+	t.Helper()
+	got := reply.Workflow.ShownStatus()
+	if p := reply.Workflow.Progress; p != nil {
+		got += " " + string(p.Body)
+	}
+	if got != want || reply.Version == 0 || reply.Version >= 1<<53 || reply.State != nil || len(reply.Workflow.Output.Body) > 0 {
+		t.Fatalf("got %q in %+v, want only %q with a version", got, reply, want)
+	}
+	return reply
+}
+
+func TestWatcherOfProgressWakesOnlyForItsValueAndStatus(t *testing.T) {
+	r, await := newProgressRig(t), action{Do: "await"}
+	watcher := r.watchProgress(msg.Reply{})
+	want(t, r.call(msg.Request{Operation: msg.OperationSubmit, Target: flowRef("w"), Handler: msg.HandlerRun,
+		Payload: script(await, await, action{Do: "call", Name: "x"}, await, await), NotBefore: r.now.Add(time.Minute)}), "")
+	watcher = r.watchProgress(wantProgress(t, watcher.reply(t), "scheduled"))
+	r.advance(time.Minute)
+	watcher = r.watchProgress(wantProgress(t, watcher.reply(t), "running"))
+	r.signal("w", "1")
+	watcher = r.watchProgress(wantProgress(t, watcher.reply(t), "running 1"))
+
+	header := r.describe("w")
+	if r.signal("w", "1"); r.describe("w") != header {
+		t.Error("a turn with the same progress has written the header")
+	}
+	r.operate(msg.OperationPause, "w")
+	r.operate(msg.OperationResume, "w")
+	if !watcher.isWaiting() {
+		t.Fatalf("got %+v without a change", watcher.replies)
+	}
+	r.signal("w", "2")
+	watcher = r.watchProgress(wantProgress(t, watcher.reply(t), "running 2"))
+	r.operate(msg.OperationRestart, "w")
+	watcher = r.watchProgress(wantProgress(t, watcher.reply(t), "running"))
+	r.operate(msg.OperationTerminate, "w")
+	last := wantProgress(t, watcher.reply(t), "terminated")
+	wantProgress(t, r.watchProgress(last).reply(t), "terminated") // at once
+	r.sameAfterReplay()
+}
+
+func TestProgressOutlastsItsRunInTheArchive(t *testing.T) {
+	crashAfterEachRecord(t, newProgressRig, func(t *testing.T, r *rig) {
+		r.submitOnce("w", action{Do: "await"})
+		r.signalOnce("w", "7")
+		for n := range 12 {
+			r.submitOnce(fmt.Sprint(n))
+		}
+		r.advance(time.Minute)
+		if r.partitions[r.place(flowRef("w"))].instances.byRef[flowRef("w")] != nil {
+			t.Fatal("the run is not archived")
+		}
+		clear(r.program)
+		wantProgress(t, r.operate(msg.OperationProgress, "w"), "completed 7")
+	})
+}
