@@ -140,6 +140,18 @@ func (r Retry) activity(o *workflow.Options) {
 	o.Policy(r.First, r.Max, r.Factor, r.Attempts, never)
 }
 
+// RetryAfter wraps the error of an attempt with the pause before the next one, as the HTTP header
+// Retry-After names it. The pause replaces that of [Retry], also above Retry.Max.
+//
+// It adds no attempt. A final error stays final, and so does that of the last attempt, or one whose
+// pause would outlast [Within]. If err is nil or the pause is not positive, RetryAfter returns err.
+func RetryAfter(err error, pause time.Duration) error {
+	if err == nil || pause <= 0 {
+		return err
+	}
+	return &service.Paused{Err: err, Pause: pause}
+}
+
 // Step runs code of a workflow and records its outcome, so that the code does not run
 // again when the workflow is executed again. It runs more than once only if the process
 // ends before the record is durable, or with the option [Retry]. The label names the

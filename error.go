@@ -172,6 +172,9 @@ func outcomeOf(err error) *msg.Error {
 	if kept, ok := err.(*service.Kept); ok {
 		err = kept.Err
 	}
+	if paused, ok := err.(*service.Paused); ok { //nolint:errorlint // only the outermost error adds nothing to the text
+		err = paused.Err
+	}
 	e := declared(err)
 	if e == nil {
 		return &msg.Error{Code: msg.CodeFailed, Class: msg.ClassFailed, Message: service.ErrorText(err)}

@@ -214,7 +214,7 @@ func (a activity) pauseAfter(o *msg.TaskOutcome) (pause time.Duration, again boo
 	if o.Err == nil || !o.Retryable || retry.Excludes(o.Err) || retry.Attempts > 0 && a.Attempt >= retry.Attempts {
 		return 0, false
 	}
-	pause = retry.Pause(a.Attempt)
+	pause = cmp.Or(max(o.Pause, 0), retry.Pause(a.Attempt))
 	return pause, a.Deadline == 0 || a.p.now.Add(pause) < a.Deadline
 }
 

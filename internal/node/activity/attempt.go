@@ -234,7 +234,7 @@ func (a *attempt) judge(o *msg.TaskOutcome) *msg.TaskOutcome {
 		return o
 	}
 	late := a.timedOut(why + ": " + o.Err.Error())
-	late.Err = late.Err.Wrapping(o.Err)
+	late.Err, late.Pause = late.Err.Wrapping(o.Err), o.Pause
 	return late
 }
 

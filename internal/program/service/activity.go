@@ -66,7 +66,7 @@ func (e Errors) Verdict(output *shape.Shape, out any, err error) (v workflow.Ver
 func (e Errors) failed(err error) workflow.Verdict {
 	failure := e.Encode(err)
 	retryable := e.Declared(err) == nil || failure.Class == msg.ClassUnavailable || failure.Class == msg.ClassExhausted
-	return workflow.Verdict{Err: failure, Retryable: retryable}
+	return workflow.Verdict{Err: failure, Retryable: retryable, Pause: pauseOf(err)}
 }
 
 // SendActivity adds a task to the outcome. Of the request only times and headers count.

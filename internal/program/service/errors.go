@@ -3,6 +3,7 @@ package service
 import (
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
@@ -25,6 +26,26 @@ func (k *Kept) Error() string { return k.Err.Error() }
 
 // Unwrap returns the error that was kept.
 func (k *Kept) Unwrap() error { return k.Err }
+
+// Paused is an error that names the pause before the next attempt.
+type Paused struct {
+	Err   error
+	Pause time.Duration
+}
+
+// Error implements error.
+func (p *Paused) Error() string { return ErrorText(p.Err) }
+
+// Unwrap returns the error of the attempt.
+func (p *Paused) Unwrap() error { return p.Err }
+
+// pauseOf returns the first pause in the tree of an error, or 0.
+func pauseOf(err error) time.Duration {
+	if p, ok := errors.AsType[*Paused](err); ok {
+		return min(p.Pause, delayMax)
+	}
+	return 0
+}
 
 // ErrorText returns the text of an error, also if err is a nil pointer of a type whose
 // Error method does not expect one.

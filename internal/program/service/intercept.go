@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -74,7 +75,7 @@ func (i *Interceptor) surroundAttempt(t *msg.TaskRun, errors Errors, inner workf
 		case err != nil:
 			own := errors.failed(err)
 			if failure != nil && errors.Declared(err) == failure { //nolint:errorlint // the very fault, wrapped, stays a fault
-				own.Retryable = v.Retryable
+				own.Retryable, own.Pause = v.Retryable, cmp.Or(own.Pause, v.Pause)
 			}
 			return own
 		}

@@ -136,6 +136,7 @@ type Verdict struct {
 	Output    msg.Payload
 	Err       *msg.Error
 	Retryable bool
+	Pause     time.Duration // before the next attempt; 0: the policy decides
 }
 
 // Code is the function of an activity, without types.
@@ -153,7 +154,7 @@ func (r *Runtime) Perform(ctx context.Context, t *msg.TaskRun, code Code, heartb
 	}
 	v := r.attempt(ctx, t.Task.Activity, t.Target, t.Task.Input, code)
 	return &msg.TaskOutcome{Target: t.Target, Name: t.Task.Name(), Attempt: t.Task.Attempt,
-		Output: v.Output, Err: v.Err, Retryable: v.Retryable}
+		Output: v.Output, Err: v.Err, Retryable: v.Retryable, Pause: v.Pause}
 }
 
 // attempt runs code once.

@@ -48,7 +48,7 @@ func (r *Runtime) inline(ctx context.Context, name string, attempt Attempt, inpu
 		if v.Err == nil || !v.Retryable || n == policy.Attempts || policy.Excludes(v.Err) {
 			return v, retries
 		}
-		if pause := policy.Pause(n); pause >= time.Until(end) || !retry.Sleep(ctx, pause) {
+		if pause := cmp.Or(v.Pause, policy.Pause(n)); pause >= time.Until(end) || !retry.Sleep(ctx, pause) {
 			return v, retries
 		}
 		retries = &msg.Retries{Count: n, Err: v.Err}
