@@ -59,3 +59,15 @@ func TestInstanceShowsTheObstacleOfAPendingStep(t *testing.T) {
 		t.Errorf("after a restart: got %+v, want the same attempt and error", x)
 	}
 }
+
+func TestRetryOfARunningAttemptIsRefused(t *testing.T) {
+	r := flowRig(t)
+	r.startFlow("w", action{Do: "activity", Name: "pay", Task: msg.Task{Retry: msg.Retry{First: time.Hour, Max: time.Hour}}})
+	retry := msg.Request{Operation: msg.OperationRetryStep, Target: flowRef("w"), Steps: []msg.StepNumber{1}}
+	want(t, r.call(retry), msg.CodeConflict)
+	r.performed("pay", busyWith(errBusy))
+	want(t, r.call(retry), "")
+	r.advance(time.Second)
+	r.onePending(flowRef("w"), flowRef("w"), 1, msg.ObstacleRuns)
+	want(t, r.call(retry), msg.CodeConflict)
+}

@@ -170,11 +170,17 @@ func (q request) pendingActivity() (a activity, ok bool) {
 // retryStep ends the pause before the next attempt of an activity. It records nothing: after a crash,
 // the attempt begins at its time.
 func (q request) retryStep() {
-	if a, ok := q.pendingActivity(); ok {
-		if !a.running {
-			q.p.timers.Disarm(a.timer)
-			a.scheduleAt(atOnce)
-		}
+	switch a, ok := q.pendingActivity(); {
+	case !ok:
+	case a.running:
+		q.reply(a.i.index, msg.Reply{Err: msg.Errorf(msg.CodeConflict,
+			"attempt %d of step %d of %s is running: wait for its end, or fail the step", a.Attempt, a.Step, q.Target)})
+	case a.wanted() != nil:
+		q.reply(a.i.index, msg.Reply{Err: msg.Errorf(msg.CodeConflict,
+			"attempt %d of step %d of %s waits for a permit: look at queue %s", a.Attempt, a.Step, q.Target, a.wanted().Queue)})
+	default:
+		q.p.timers.Disarm(a.timer)
+		a.scheduleAt(atOnce)
 		q.reply(a.i.index, msg.Reply{Found: true})
 	}
 }
