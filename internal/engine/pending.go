@@ -17,15 +17,18 @@ const lookMax = 10_000
 const inputBytesShown = 4 << 10
 
 // listPending replies with the pending steps of a run that wait at an instance. At the
-// run's own instance these are activities and timers, at others the messages that the run
+// run's own instance these are activities, timers and replies, at others the messages that the run
 // has sent.
 func (q request) listPending() {
 	p, r := q.p, q.Request
 	reply := msg.Reply{Found: true}
 	i := p.findInstance(r.Target)
+	answered := i.answeredSteps(r.Holder)
 	for _, step := range r.Steps {
 		x := msg.Pending{Step: step}
-		if i != nil && (r.Target == r.Holder.Workflow && i.showOwn(&x, r.Holder.Run) || r.Target != r.Holder.Workflow && p.showSent(i, &x, r.Holder)) {
+		if answered[step] {
+			reply.Pending = append(reply.Pending, msg.Pending{Step: step, Obstacle: msg.ObstacleTold})
+		} else if i != nil && (r.Target == r.Holder.Workflow && i.showOwn(&x, r.Holder.Run) || r.Target != r.Holder.Workflow && p.showSent(i, &x, r.Holder)) {
 			reply.Pending = append(reply.Pending, x)
 		}
 	}
@@ -34,6 +37,20 @@ func (q request) listPending() {
 		seen = p.index
 	}
 	q.reply(seen, reply)
+}
+
+// answeredSteps returns the steps of a run whose replies wait in the queue of an instance, which may be nil.
+func (i *instance) answeredSteps(run msg.Holder) map[msg.StepNumber]bool {
+	if i == nil || i.live == nil || i.ref != run.Workflow {
+		return nil
+	}
+	steps := map[msg.StepNumber]bool{}
+	for n := range min(i.live.queue.Len(), lookMax) {
+		if m := (*i.live.queue.At(n)).message; m.Kind == msg.MessageReply && m.ReplyTo.Run == run.Run {
+			steps[m.ReplyTo.Step] = true
+		}
+	}
+	return steps
 }
 
 // showOwn describes the activity or the timer of a step, and reports whether there is one.

@@ -20,7 +20,7 @@ type Page struct {
 // List is a page of steps that have no outcome yet.
 type List struct {
 	Steps []client.PendingStep
-	Tasks map[msg.StepNumber]msg.Pending // of the activities and timers in Steps
+	Tasks map[msg.StepNumber]msg.Pending // of the activities and timers in Steps, and of steps whose replies wait
 	Total int                            // on all pages
 	Next  msg.StepNumber                 // Page.After of the next page; 0 on the last page
 }
@@ -146,10 +146,13 @@ type query struct {
 }
 
 // describe returns the descriptions of steps. It omits activities and timers that the
-// run no longer has, because it was cancelled.
+// run no longer has, because it was cancelled, and steps whose replies wait for a turn.
 func (q *query) describe(open []step, tasks map[msg.StepNumber]msg.Pending) (list []client.PendingStep) {
 	for n := range open {
 		s := &open[n]
+		if x := tasks[s.number]; x.Obstacle == msg.ObstacleTold && x.Task == nil {
+			continue
+		}
 		shown := client.PendingStep{Step: uint64(s.number), Kind: s.Kind.String(), Name: s.Name, Since: s.since.Std()}
 		switch s.Kind {
 		case msg.StepActivity, msg.StepTimer:
@@ -171,13 +174,11 @@ func (q *query) describe(open []step, tasks map[msg.StepNumber]msg.Pending) (lis
 	return list
 }
 
-// tasks returns the states of the activities and timers of the run.
+// tasks returns the states of the steps that the run itself knows: activities, timers and replies.
 func (q *query) tasks(open []step) map[msg.StepNumber]msg.Pending {
 	var steps []msg.StepNumber
 	for n := range open {
-		if kind := open[n].Kind; kind == msg.StepActivity || kind == msg.StepTimer {
-			steps = append(steps, open[n].number)
-		}
+		steps = append(steps, open[n].number)
 	}
 	if len(steps) == 0 {
 		return nil

@@ -81,7 +81,7 @@ func TestPageRequestsOnlyTheStatesOfItsOwnSteps(t *testing.T) {
 		}
 		after = list.Next
 	}
-	if pages != 5 || server.asked != open {
-		t.Errorf("got %d pages and %d requests, want 5 and one for each step", pages, server.asked)
+	if pages != 5 || server.asked != open+pages {
+		t.Errorf("got %d pages and %d requests, want 5 and one for each page and step", pages, server.asked)
 	}
 }
