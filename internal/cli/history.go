@@ -16,7 +16,11 @@ import (
 // outcomeText returns the text of an outcome.
 func outcomeText(o *answer.Outcome) string {
 	if o.Error != nil {
-		return "failed: " + errorText(o.Error.Code, o.Error.Message)
+		text := errorText(o.Error.Code, o.Error.Message)
+		if strings.HasPrefix(text+": ", "failed: ") { // the code of a plain error
+			return text
+		}
+		return "failed: " + text
 	}
 	return compact(o.Result)
 }

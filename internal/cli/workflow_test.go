@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
 // Goal: the commands for workflows and promises send the documented requests and print the
@@ -374,6 +375,18 @@ func TestInvalidAnswersAboutWorkflowsAreErrors(t *testing.T) {
 		got := runAt(t, other.URL, "", strings.Fields(command)...)
 		if got.code != 1 || got.stdout != "" || !strings.Contains(got.stderr, "server") {
 			t.Errorf("%s: got %+v, want exit code 1", command, got)
+		}
+	}
+}
+
+func TestOutcomeSaysFailedOnce(t *testing.T) {
+	for want, e := range map[string]answer.Error{
+		"failed: no route":     {Code: "failed", Message: "no route"},
+		"failed":               {Code: "failed"},
+		"failed: declined: no": {Code: "declined", Message: "no"},
+	} {
+		if got := outcomeText(&answer.Outcome{Error: &e}); got != want {
+			t.Errorf("%+v: got %q, want %q", e, got, want)
 		}
 	}
 }
