@@ -131,12 +131,17 @@ func (p *Partition) unpark(i *instance) {
 // giveUpInput consumes an input whose attempts have failed. A message becomes a dead
 // letter.
 func (p *Partition) giveUpInput(in *input, code, reason string) {
+	p.giveUpInto(p.recordOf(in.target), in, code, reason)
+}
+
+// giveUpInto is giveUpInput with a record that the caller has begun.
+func (p *Partition) giveUpInto(r *msg.Record, in *input, code, reason string) {
 	err := msg.Errorf(code, "%s of %s was given up after %d attempts: %s",
 		in.message.Handler, in.message.Target, in.attempts, reason)
 	if in.external && in.isAnonymous() {
 		in.recorded = false // the count stays, and refuses the next request with this content
 	}
-	p.buryInput(in, err, err.Message)
+	p.buryInto(r, in, err, err.Message)
 }
 
 // deadLetterStateMax is the size in bytes of the largest state that a dead letter contains,
@@ -160,8 +165,12 @@ func (p *Partition) rejectInput(in *input, o *msg.Outcome) {
 // buryInput consumes an input and drops the changes of its handler. Callers get the error.
 // A message becomes a dead letter, with the state of its machine.
 func (p *Partition) buryInput(in *input, err *msg.Error, reason string) {
+	p.buryInto(p.recordOf(in.target), in, err, reason)
+}
+
+// buryInto is buryInput with a record that the caller has begun.
+func (p *Partition) buryInto(r *msg.Record, in *input, err *msg.Error, reason string) {
 	o := &msg.Outcome{Err: err}
-	r := p.recordOf(in.target)
 	p.consumeInput(r, in, o)
 	if !in.external {
 		p.addDeadLetter(r, in.deadLetter(reason))

@@ -107,6 +107,29 @@ func TestParkedEntityRetriesOnResumeAndDropsItsInputOnSkip(t *testing.T) {
 	r.sameAfterReplay()
 }
 
+func TestRepeatedSkipGivesUpOneInput(t *testing.T) {
+	for _, identity := range []msg.Identity{{IdempotencyKey: "k"}, session(1, 1)} {
+		r := newRig(t, 1, Limits{AttemptsMax: 2}, thing("add", "spoil"))
+		r.program["add"] = undecodable(add)
+		r.spoil("a")
+		first := r.call(msg.Request{Operation: msg.OperationSubmit, Target: ref("a"), Handler: "add"})
+		r.call(msg.Request{Operation: msg.OperationSubmit, Target: ref("a"), Handler: "add"})
+		r.advance(time.Minute)
+		r.crashAfter = 1 // the answer is in the record that gives the input up
+		skip := msg.Request{Operation: msg.OperationSkip, Target: ref("a"), Identity: identity}
+		r.request(skip)
+		for range 2 {
+			r.advance(time.Minute)
+			want(t, r.call(skip), "")
+		}
+		if p := r.partitions[0]; p.deadLetters.Len() != 1 || p.parked.Len() != 1 {
+			t.Errorf("%+v: got %d dead letters and %d parked entities, want 1 of each", identity, p.deadLetters.Len(), p.parked.Len())
+		}
+		want(t, r.call(msg.Request{Operation: msg.OperationResult, Invocation: first.Invocation}), msg.CodeFailed)
+		r.sameAfterReplay()
+	}
+}
+
 // The request that parked the entity has its answer, so there is no input to drop.
 func TestSkipKeepsTheInputsBehindAnAnsweredRequest(t *testing.T) {
 	r := newRig(t, 1, Limits{AttemptsMax: 2}, thing("slow", "add", "spoil"))

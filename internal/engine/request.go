@@ -316,16 +316,24 @@ func (q request) resume() {
 // skip gives up the input that parked an instance, and starts the next one. If that input
 // was a request from outside, its caller has a reply and the queue does not hold it.
 func (q request) skip() {
+	id := q.identityOf(" skip")
+	if q.isRepeat(id, msg.Fingerprint{}) {
+		return
+	}
 	i := q.parkedInstance()
 	if i == nil {
 		return
 	}
 	reason, culprit := "skipped by an operator: "+i.live.parked.Reason, i.live.culprit
 	q.p.unpark(i)
+	record := q.p.recordOf(i)
+	q.rememberReply(record, id, msg.Fingerprint{})
 	if culprit != nil {
 		first := q.p.queues.pop(i)
 		invariant.Check(first == culprit, "%s is parked on an input that is not its first", i.ref)
-		q.p.giveUpInput(first, msg.CodeFailed, reason)
+		q.p.giveUpInto(record, first, msg.CodeFailed, reason)
+	} else {
+		q.commitIfAny(record, i)
 	}
 	q.p.startNext(i)
 	q.reply(q.p.index, msg.Reply{Found: true})

@@ -46,7 +46,7 @@ var operations = [OperationCount]struct {
 	OperationResult:      {"result", ScopeInvocation, 0},
 	OperationParked:      {"parked", ScopeAll, 0},
 	OperationResume:      {"resume", ScopeInstance, needsIdentity},
-	OperationSkip:        {"skip", ScopeInstance, 0},
+	OperationSkip:        {"skip", ScopeInstance, needsIdentity},
 	OperationDeadLetters: {"dead_letters", ScopeAll, 0},
 	OperationRedeliver:   {"redeliver", ScopeInvocation, needsRoom},
 	OperationDiscard:     {"discard", ScopeInvocation, 0},

@@ -169,7 +169,7 @@ func serverPaths() object {
 		"/v1/promises/{id}/reject": object{"post": withBody(operation("reject", "Reject a promise of a workflow with the error in the body",
 			object{"202": emptyResponse("The promise is completed")}, promise, parameterRef("IdempotencyKey")), "The error: code, class, message, detail")},
 		"/v1/parked/{kind}/{key}/resume": object{"post": operation("resume", "Retry the input at which an entity is parked", done, kind, keyParameter)},
-		"/v1/parked/{kind}/{key}/skip":   object{"post": operation("skip", "Move the input at which an entity is parked to the dead letters", done, kind, keyParameter)},
+		"/v1/parked/{kind}/{key}/skip":   object{"post": operation("skip", "Move the input at which an entity is parked to the dead letters", done, kind, keyParameter, parameterRef("IdempotencyKey"))},
 		"/v1/events/{name}": object{"post": withBody(operation("raise", "Apply an event to every entity that it names, or to none",
 			object{"200": emptyResponse("The event is applied to every entity")}, pathParameter("name"), parameterRef("IdempotencyKey"), parameterRef("RequestTimeout"), parameterRef("Exact")), "The event")},
 		"/v1/events/{name}/send": object{"post": withBody(operation("sendEvent", "Raise an event without waiting",
