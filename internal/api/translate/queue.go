@@ -15,7 +15,7 @@ import (
 func setQueue(request *msg.Request, r *client.Request) (err *msg.Error) {
 	var input queue.Request
 	if r.Key != "" {
-		input.Key = &r.Key
+		input.Key = new(r.Key) // a pointer into r would move every request to the heap
 	}
 	if err := CheckQueue(r.Kind, input.Key); err != nil {
 		return err

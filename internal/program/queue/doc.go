@@ -10,7 +10,7 @@
 //     take turns by weight, and within a key the oldest ticket goes first.
 //  4. After a turn no ticket waits that could be granted, or the reminder is due at once. The reminder is
 //     due no later than the first time at which a ticket can be granted.
-//  5. A turn makes at most a constant number of accesses to maps, whatever they hold.
+//  5. A turn makes a bounded number of accesses to maps, also with millions of tickets.
 //  6. A key without tickets, recent starts and overrides has no data. Neither has such a queue, once the
 //     code has lost it.
 //

@@ -62,7 +62,7 @@ func TestKeysShareByWeight(t *testing.T) {
 	}
 }
 
-func TestTurnsAreBoundedWhateverWaits(t *testing.T) {
+func TestTurnsAreBoundedWithManyKeys(t *testing.T) {
 	const keys = 10 * workMax
 	r := newRig(Options{PerKey: Limits{Concurrency: 1}})
 	r.do(HandlerPause, Request{})

@@ -10,6 +10,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
+var _ seeker = (*field.View)(nil) // here, so that package holdfast does not link the maps of the engine
+
 // rig steps one queue as the engine does. It panics at a fault.
 type rig struct {
 	program  Program

@@ -6,7 +6,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/holdfast-io/holdfast/internal/engine/field"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/codec"
 )
@@ -53,7 +52,7 @@ const settingsKey = "s"
 func (s *state) load(from *msg.Snapshot) {
 	fields := from.Fields
 	if fields == nil {
-		fields = new(field.View)
+		fields = msg.Journal(nil) // has no maps
 	}
 	for i, t := range s.tables() {
 		t.name, t.stored = tableNames[i:i+1], fields

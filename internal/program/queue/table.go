@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-io/holdfast/internal/engine/field"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -13,8 +12,6 @@ import (
 type seeker interface {
 	EntriesFrom(field, key string, yield func(string, []byte) bool)
 }
-
-var _ seeker = (*field.View)(nil)
 
 // table is a map of a queue, with the changes of the turn.
 type table struct {
