@@ -97,7 +97,7 @@ type Reminder struct {
 	Handler string
 	Due     time.Time     // the next firing
 	Every   time.Duration // 0 without a period
-	Cron    string        // "" without a calendar
+	Cron    string        // "" without a calendar; with a zone as in "CRON_TZ=Europe/Berlin 0 3 * * *", which Cron takes
 }
 
 // Reminders returns the reminders of the entity.

@@ -56,7 +56,7 @@ func Deadline(t time.Time) Option {
 }
 
 // Schedule is the time of a reminder, or of a run of a workflow: [After], [At],
-// [Every] or [Cron].
+// [Every], [Cron] or [CronIn]. Workflows also take a [Plan].
 type Schedule interface{ schedule() *service.Schedule }
 
 func untyped(when Schedule) *service.Schedule {
@@ -95,7 +95,9 @@ func (r repeated) schedule() *service.Schedule {
 func Every(d time.Duration) Schedule { return repeated{Every: d} }
 
 // Cron repeats by the calendar, in UTC: minute, hour, day of the month, month and day of
-// the week, as in "0 3 * * *". An invalid text fails the turn that uses it.
+// the week, as in "0 3 * * *". L is the last day of a month, FRI#2 its second Friday, and FRI#L
+// its last. @hourly, @daily, @weekly, @monthly and @yearly stand for five fields. An invalid text
+// fails the turn that uses it.
 func Cron(spec string) Schedule { return repeated{Cron: spec} }
 
 // HandleOption is an option of a declaration.

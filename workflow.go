@@ -92,8 +92,8 @@ func (b *WorkflowBinding[In]) PanicFails() *WorkflowBinding[In] {
 // Schedule starts runs at the times of s. After and Every count from the first start of a
 // server with this schedule. The id of a run is id, "@", and the time at which it was due,
 // as in "daily@2026-11-26T03:00:00Z". After a pause of the server, only the latest missed
-// run starts. A change of the schedule in the code replaces it, and removing it there
-// ends it.
+// run starts, unless s is a [Plan] with CatchUp. A change of the schedule in the code replaces it,
+// and removing it there ends it. See [Workflow.PutSchedule] for schedules that are made at run time.
 func (b *WorkflowBinding[In]) Schedule(id string, s Schedule, in In) *WorkflowBinding[In] {
 	input, err := b.binding.Handler.Input.Encode(&in)
 	w := b.binding.Workflow

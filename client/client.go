@@ -56,11 +56,21 @@ const (
 	Reject    Operation = "reject"    // fails Promise with the error in Body, {"code","class","message","detail","also"}, each optional; no body
 )
 
+// Operations on schedules: Kind is the name of the workflow, Key the id of the schedule. They need the
+// role operate. Changes are durable when Invoke returns.
+const (
+	PutSchedule      Operation = "put_schedule"      // stores Body, {"cron","zone","every","at","after","overlap","catch_up","jitter","input"}; returns as DescribeSchedule
+	DescribeSchedule Operation = "describe_schedule" // returns {"workflow","id","schedule","next","times",…}
+	DeleteSchedule   Operation = "delete_schedule"   // removes a stored schedule; no body
+	Backfill         Operation = "backfill"          // starts the past times in Body, {"from","until"}; returns {"times":N}
+)
+
 // Changes reports whether the operation may change something. A repeat of such a request
 // needs the same idempotency key.
 func (o Operation) Changes() bool {
 	switch o {
-	case Call, Submit, Delete, Raise, Start, Signal, Cancel, Terminate, Pause, Resume, Accept, Restart, Resolve, Reject:
+	case Call, Submit, Delete, Raise, Start, Signal, Cancel, Terminate, Pause, Resume, Accept, Restart, Resolve, Reject,
+		PutSchedule, DeleteSchedule, Backfill:
 		return true
 	case SetQueueLimits, ResetQueueLimits:
 		return true

@@ -32,8 +32,12 @@ var workflowCalls = map[Operation]func(to *call, r Request) error{
 	Reject:    (*call).promise,
 	Raise:     (*call).raise,
 
-	Progress:     (*call).progress,
-	NextProgress: (*call).nextProgress,
+	Progress:         (*call).progress,
+	NextProgress:     (*call).nextProgress,
+	PutSchedule:      (*call).schedule,
+	DescribeSchedule: (*call).schedule,
+	DeleteSchedule:   (*call).schedule,
+	Backfill:         (*call).schedule,
 }
 
 func (to *call) raise(r Request) error {

@@ -86,6 +86,7 @@ type Option func(*options)
 type options struct {
 	seeds      int
 	nodes      int
+	start      msg.Time
 	rates      fault.Rates
 	everywhere bool
 	memory     bool
@@ -149,6 +150,15 @@ func Nodes(n int) Option {
 	return func(o *options) { o.nodes = n }
 }
 
+// StartAt sets the time at which each world begins, from 1971 to 2199. The default is the beginning of
+// 2026 in UTC.
+func StartAt(t time.Time) Option {
+	if year := t.UTC().Year(); year < 1971 || year > 2199 {
+		panic(fmt.Sprintf("holdfasttest: the worlds start at %v, want a time from 1971 to 2199", t))
+	}
+	return func(o *options) { o.start = msg.TimeOf(t) }
+}
+
 // World is a simulated world.
 type World struct {
 	world   simulation
@@ -200,7 +210,7 @@ func (w *World) Cools(name string, within time.Duration, hot func(s State) bool)
 // restart.
 func (w *World) Finally(name string, holds func(s State) bool) { w.world.finally(name, holds) }
 
-// Now returns the virtual time. It begins with the year 2026.
+// Now returns the virtual time. It begins with the year 2026, or at [StartAt].
 func (w *World) Now() time.Time { return w.world.Now() }
 
 // Rand returns a source of random numbers that the seed decides.
@@ -278,7 +288,7 @@ type runner struct {
 
 // config returns the configuration of a seed's world.
 func (r *runner) config(seed uint64) world.Config {
-	c := world.Config{Seed: seed, Rates: r.options.rates, Memory: r.options.memory, Nodes: r.options.nodes}
+	c := world.Config{Seed: seed, Rates: r.options.rates, Memory: r.options.memory, Nodes: r.options.nodes, Start: r.options.start}
 	c.Partitions, c.Loops = max(c.Nodes, 1)+int(seed%5), 1+int(seed%3)
 	return c
 }

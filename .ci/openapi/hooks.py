@@ -44,6 +44,7 @@ RULES = [
     "invalid SQL",
     r"^queue \S+: (per|rate|weight|debounce) ",  # limits that contradict each other, or those that apply
     "invalid limits: json: cannot unmarshal number",  # as below
+    "invalid (id of a )?schedule|the body is no schedule|the backfill|has only one time|after 1970",
     "the topic has no event",
     r"\.0+, want an integer",  # an integer in JSON Schema, and none in encoding/json
 ]

@@ -3,6 +3,7 @@ package engine
 import (
 	"cmp"
 	"slices"
+	"strconv"
 
 	"github.com/holdfast-io/holdfast/internal/engine/answers"
 	"github.com/holdfast-io/holdfast/internal/engine/change"
@@ -139,7 +140,11 @@ func (p *Partition) writeOutcome(r *msg.Record, in *input, o *msg.Outcome) {
 	in.target.writeChanges(r, o)
 	for n := range o.Sends {
 		out := &o.Sends[n]
-		p.sendOrRaise(r, messageTo(in.target.ref, out, kindOf(out), msg.ReplyTo{}, in.message.Traceparent), out)
+		m := messageTo(in.target.ref, out, kindOf(out), msg.ReplyTo{}, in.message.Traceparent)
+		if out.Step > 0 { // see msg.HandlerReplied
+			m.Kind, m.ReplyTo = msg.MessageCall, msg.ReplyTo{Origin: p.config.Partition, Target: in.target.ref, Step: out.Step}
+		}
+		p.sendOrRaise(r, m, out)
 	}
 	p.addOwnTasks(r, o.Tasks)
 	p.writeLateReplies(r, in.target.ref, o.Replies)
@@ -147,7 +152,7 @@ func (p *Partition) writeOutcome(r *msg.Record, in *input, o *msg.Outcome) {
 
 // kindOf returns the kind of a message for whose result its sender does not wait.
 func kindOf(out *msg.Outgoing) msg.MessageKind {
-	if out.Kind == msg.MessageEventPrepare || out.Kind == msg.MessagePermit {
+	if out.Kind == msg.MessageEventPrepare || out.Kind == msg.MessagePermit || out.Kind == msg.MessageCancel {
 		return out.Kind
 	}
 	return msg.MessageSend
@@ -267,10 +272,15 @@ func (p *Partition) isHere(to *msg.ReplyTo) bool {
 
 // sendReply writes the reply to a caller, as a message, into a record.
 func (p *Partition) sendReply(r *msg.Record, sender msg.Ref, to *msg.ReplyTo, a *msg.Answer, traceparent string) {
-	p.channels.Send(r, &msg.Message{
+	m := &msg.Message{
 		Kind: msg.MessageReply, Sender: sender, Target: to.Target, Payload: a.Payload, Err: a.Err, ReplyTo: *to,
 		Traceparent: traceparent,
-	}, to.Origin)
+	}
+	if to.Entity() {
+		m.Kind, m.Handler, m.ReplyTo = msg.MessageSend, msg.HandlerReplied, msg.ReplyTo{}
+		m.Payload = msg.Payload{Body: strconv.AppendUint(nil, uint64(to.Step), 10)}
+	}
+	p.channels.Send(r, m, to.Origin)
 }
 
 // writeLateReplies writes the replies to earlier inputs into a record. Replies to callers

@@ -347,6 +347,14 @@ func (r *ReplyTo) IsZero() bool { return r.Invocation.IsZero() && r.Target.Kind 
 // Workflow reports whether the receiver is a step of a workflow.
 func (r *ReplyTo) Workflow() bool { return r.Target.Kind != "" }
 
+// Entity reports whether the receiver is an entity, which has no runs. It gets the reply as a
+// message to HandlerReplied. Workflow is true for it, too.
+func (r *ReplyTo) Entity() bool { return r.Workflow() && r.Run == 0 }
+
+// HandlerReplied gets the reply to a message that an entity has sent with Outgoing.Step. Its
+// input is that number in decimal, with Message.Err. The output of the callee is left out.
+const HandlerReplied = `\replied`
+
 // Message is an input of an instance. It comes from another partition (ID.Number > 0), a
 // client or a timer.
 type Message struct {
@@ -389,7 +397,7 @@ type Reminder struct {
 // Schedule repeats a reminder. At most one field is set.
 type Schedule struct {
 	Every time.Duration // at Due + n·Every
-	Cron  string        // five fields, UTC
+	Cron  string        // five fields; in UTC, unless CronIn has made it
 }
 
 // RecordKind is the reason for a record. The numbers are stored.

@@ -1,11 +1,14 @@
 package msg
 
 import (
+	"iter"
 	"math"
 	"math/bits"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/holdfast-io/holdfast/internal/base/zone"
 )
 
 // EveryMin is the shortest period of a schedule. Each time costs a record. A fast disk syncs
@@ -26,6 +29,9 @@ func (s Schedule) IsZero() bool { return s == Schedule{} }
 // SUN-SAT; 0 and 7 are Sunday), in UTC. A field is *, a number, a range 1-5, or
 // a list of those separated by commas; * and ranges may have a step, as in
 // */15. If neither day field begins with *, a day has to match only one of them.
+//
+// The day of the month may be L, the last one. A day of the week may end with #1 to #5, or #L:
+// only that one of the month. A name such as @daily stands for five fields. See CronIn for zones.
 func (s Schedule) Validate() error {
 	switch {
 	case s.IsZero():
@@ -88,6 +94,30 @@ func (s Schedule) Last(now, due Time) Time {
 	return due
 }
 
+// Times yields the times of the schedule from due on, as Next returns them.
+func (s Schedule) Times(due Time) iter.Seq[Time] {
+	return func(yield func(Time) bool) {
+		next := func(after Time) Time { return s.Next(after, due) }
+		if c, err := parseCron(s.Cron); err == nil {
+			next = func(after Time) Time { return c.next(after + 1) }
+		}
+		for t := next(due - 1); t != 0 && yield(t) && t != Never; {
+			t = next(t)
+		}
+	}
+}
+
+// Reader returns the oldest format whose programs understand the schedule; 0 means any.
+func (s Schedule) Reader() uint8 {
+	if !strings.ContainsAny(s.Cron, "=@#Ll") {
+		return 0
+	}
+	if c, _ := parseCron(s.Cron); c.zone == nil && !c.named && c.day&lastDay == 0 && c.ordinals == 0 {
+		return 0 // such as JUL
+	}
+	return ReaderQueues
+}
+
 func nextEvery(after, due, every Time) Time {
 	if due > after {
 		return due
@@ -104,7 +134,23 @@ func nextEvery(after, due, every Time) Time {
 type cron struct {
 	minute, hour, day, month, weekday uint64
 
-	eitherDay bool // neither day field begins with *: a day has to match only one
+	ordinals  uint64         // see ordinalBit
+	eitherDay bool           // neither day field begins with *: a day has to match only one
+	named     bool           // the expression is one of cronNames
+	zone      *time.Location // nil: UTC
+}
+
+// lastDay is the bit of L in the days of the month.
+const lastDay = 1 << 0
+
+// ordinalBit returns the bit of the n-th day of the week in its month, where 0 is the last one.
+// It is above the bits of the days of the week.
+func ordinalBit(weekday, n int) uint64 { return 1 << (8*(n+1) + weekday%7) }
+
+// cronNames has the expressions that have a name.
+var cronNames = map[string]string{
+	"@hourly": "0 * * * *", "@daily": "0 0 * * *", "@midnight": "0 0 * * *", "@weekly": "0 0 * * 0",
+	"@monthly": "0 0 1 * *", "@yearly": "0 0 1 1 *", "@annually": "0 0 1 1 *",
 }
 
 // cronField describes the valid values of a field of an expression.
@@ -126,7 +172,18 @@ func parseCron(expression string) (c cron, err error) {
 	if len(expression) > CronBytesMax {
 		return c, Invalid("the cron expression is %d bytes long; it may have %d", len(expression), CronBytesMax)
 	}
+	name, expression, zoned := CutZone(expression)
+	if zoned {
+		if c.zone, err = zone.Load(name); err != nil {
+			return c, Invalid("%v", err)
+		}
+	}
 	fields := strings.Fields(expression)
+	if c.named = len(fields) > 0 && fields[0][0] == '@'; c.named {
+		if fields = strings.Fields(cronNames[strings.ToLower(strings.TrimSpace(expression))]); len(fields) == 0 {
+			return c, Invalid("cron %q is unknown: want @hourly, @daily, @weekly, @monthly, @yearly, or five fields", expression)
+		}
+	}
 	if len(fields) != len(cronFields) {
 		noun := "fields"
 		if len(fields) == 1 {
@@ -140,6 +197,7 @@ func parseCron(expression string) (c cron, err error) {
 			return cron{}, err
 		}
 	}
+	c.weekday, c.ordinals = c.weekday&0xff, c.weekday&^0xff
 	c.weekday |= c.weekday >> 7 // 7 is Sunday, as 0
 	c.eitherDay = fields[2][0] != '*' && fields[4][0] != '*'
 	return c, nil
@@ -160,6 +218,12 @@ func (f *cronField) parse(expression, text string) (set uint64, err error) {
 // parsePart returns the numbers that a part of a list matches, or the problem with the
 // part.
 func (f *cronField) parsePart(part string) (set uint64, problem string) {
+	if f.max == 31 && strings.EqualFold(part, "L") {
+		return lastDay, ""
+	}
+	if day, ordinal, ok := strings.Cut(part, "#"); ok && f.max == 7 {
+		return f.parseOrdinal(day, ordinal)
+	}
 	span, stepText, hasStep := strings.Cut(part, "/")
 	low, high, problem := f.parseSpan(span)
 	if problem != "" {
@@ -180,6 +244,16 @@ func (f *cronField) parsePart(part string) (set uint64, problem string) {
 		set |= 1 << n
 	}
 	return set, ""
+}
+
+// parseOrdinal returns the bit of a day of the week such as FRI#2.
+func (f *cronField) parseOrdinal(day, ordinal string) (set uint64, problem string) {
+	weekday, ok := f.number(day)
+	n := strings.Index("L12345", strings.ToUpper(ordinal))
+	if !ok || n < 0 || len(ordinal) != 1 {
+		return 0, "is not one day with #1 to #5 or #L, as in FRI#2"
+	}
+	return ordinalBit(weekday, n), ""
 }
 
 // parseSpan returns the first and last value of *, a number or a range.
@@ -225,9 +299,25 @@ func decimal(text string) (int, bool) {
 // next returns the first matching minute that is not before a time, or 0 if Time cannot
 // represent it.
 func (c *cron) next(from Time) Time {
-	end := Time(math.MaxInt64).Std()
-	t := from.Std().Truncate(time.Minute)
-	if t.Before(from.Std()) {
+	var t time.Time
+	var ok bool
+	if c.zone == nil {
+		t, ok = c.nextWall(from.Std())
+	} else {
+		t, ok = c.nextInZone(from.Std())
+	}
+	if !ok || t.After(Never.Std()) {
+		return 0
+	}
+	return TimeOf(t)
+}
+
+// nextWall returns the first matching minute of a calendar without gaps that is not before a time.
+// It reports false if there is none in the range of Time.
+func (c *cron) nextWall(from time.Time) (time.Time, bool) {
+	end := Never.Std()
+	t := from.Truncate(time.Minute)
+	if t.Before(from) {
 		t = t.Add(time.Minute)
 	}
 	for !t.After(end) {
@@ -246,15 +336,20 @@ func (c *cron) next(from Time) Time {
 		case minute != t.Minute():
 			t = time.Date(year, month, day, hour, minute, 0, 0, time.UTC)
 		default:
-			return TimeOf(t)
+			return t, true
 		}
 	}
-	return 0
+	return t, false
 }
 
 func (c *cron) matchesDay(t time.Time) bool {
 	day := c.day>>t.Day()&1 == 1
 	weekday := c.weekday>>t.Weekday()&1 == 1
+	if c.day&lastDay != 0 || c.ordinals != 0 {
+		left := time.Date(t.Year(), t.Month()+1, 0, 0, 0, 0, 0, time.UTC).Day() - t.Day()
+		day = day || c.day&lastDay != 0 && left == 0
+		weekday = weekday || c.ordinals&ordinalBit(int(t.Weekday()), (t.Day()+6)/7) != 0 || c.ordinals&ordinalBit(int(t.Weekday()), 0) != 0 && left < 7
+	}
 	if c.eitherDay {
 		return day || weekday
 	}

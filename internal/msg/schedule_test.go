@@ -50,6 +50,24 @@ func TestNextOfCron(t *testing.T) {
 		{"0 0 13 * 5", "2026-10-09 00:00:00", "2026-10-13 00:00:00"},   // either: a 13th
 		{"0 0 */2 * 5", "2026-01-02 00:00:00", "2026-01-09 00:00:00"},  // both: * does not restrict
 		{"0 0 29 2 */7", "2026-01-01 00:00:00", "2032-02-29 00:00:00"}, // both: 29 February on a Sunday
+		{"0 9 L * *", "2028-02-01 00:00:00", "2028-02-29 09:00:00"},
+		{"0 9 15,l * *", "2026-04-15 09:00:00", "2026-04-30 09:00:00"},
+		{"0 9 * * FRI#2", "2026-01-02 09:00:00", "2026-01-09 09:00:00"},
+		{"0 9 * * fri#l", "2026-01-02 09:00:00", "2026-01-30 09:00:00"},
+		{"0 9 * * 7#5", "2026-01-01 00:00:00", "2026-03-29 09:00:00"},
+		{"0 9 * * SUN#L,MON", "2026-01-20 00:00:00", "2026-01-25 09:00:00"},
+		{"0 9 L * MON#1", "2026-01-06 00:00:00", "2026-01-31 09:00:00"}, // either
+		{"@hourly", "2026-01-01 00:00:00", "2026-01-01 01:00:00"},
+		{" @Daily ", "2026-01-01 00:00:00", "2026-01-02 00:00:00"},
+		{"@weekly", "2026-01-01 00:00:00", "2026-01-04 00:00:00"},
+		{"@monthly", "2026-01-01 00:00:00", "2026-02-01 00:00:00"},
+		{"@yearly", "2026-01-01 00:00:00", "2027-01-01 00:00:00"},
+		{"CRON_TZ=Europe/Berlin 30 2 * * *", "2026-03-28 01:30:00", "2026-03-29 01:00:00"}, // skipped: when the gap ends
+		{"CRON_TZ=Europe/Berlin 30 2 * * *", "2026-10-24 00:30:00", "2026-10-25 00:30:00"}, // repeated: the first time,
+		{"CRON_TZ=Europe/Berlin 30 2 * * *", "2026-10-25 01:10:00", "2026-10-26 01:30:00"}, // and not the second
+		{"CRON_TZ=Europe/Berlin 30 * * * *", "2026-10-25 00:30:00", "2026-10-25 01:30:00"}, // each hour: both times
+		{"CRON_TZ=Europe/Berlin 0 9 1 7 *", "2040-12-31 12:00:00", "2041-07-01 07:00:00"},  // from the last day of a leap year
+		{"CRON_TZ=Pacific/Apia 0 9 * * *", "2011-12-29 19:00:00", "2011-12-30 10:00:00"},   // a skipped day
 		{"59 23 31 12 *", "2026-12-31 23:59:00", "2027-12-31 23:59:00"},
 		{"  0\t0 1 1 *  ", "1969-06-01 00:00:00", "1970-01-01 00:00:00"},
 		{"0 0 1 5 *", "1960-06-01 00:00:00.5", "1961-05-01 00:00:00"},
@@ -142,7 +160,19 @@ func TestValidateExplainsInvalidSchedules(t *testing.T) {
 		{Schedule{Every: 999 * time.Microsecond}, "repeats every 999µs; the shortest period is 1ms"},
 		{Schedule{Every: -time.Hour}, "the shortest period is 1ms"},
 		{Schedule{Cron: " "}, "has 0 fields, want 5: minute, hour, day of the month, month, day of the week"},
-		{Schedule{Cron: "@daily"}, "has 1 field, want 5"},
+		{Schedule{Cron: "daily"}, "has 1 field, want 5"},
+		{Schedule{Cron: "@every 1h"}, `cron "@every 1h" is unknown: want @hourly`},
+		{Schedule{Cron: "@daily *"}, `is unknown`},
+		{Schedule{Cron: "CRON_TZ=Berlin @daily"}, `unknown time zone "Berlin": do you mean "Europe/Berlin"?`},
+		{Schedule{Cron: "CRON_TZ= @daily"}, `unknown time zone ""`},
+		{Schedule{Cron: "CRON_TZ=UTC"}, `has 0 fields`},
+		{Schedule{Cron: "CRON_TZ=Europe/Berlin 0 * 30 2 *"}, `never fires`},
+		{Schedule{Cron: "0 0 */31 * MON#2"}, `never fires`},
+		{Schedule{Cron: "0 0 * * FRI#6"}, `the day of the week "FRI#6" is not one day with #1 to #5 or #L`},
+		{Schedule{Cron: "0 0 * * FRI#"}, `"FRI#" is not one day`},
+		{Schedule{Cron: "0 0 * * MON-FRI#1"}, `"MON-FRI#1" is not one day`},
+		{Schedule{Cron: "0 0 1#1 * *"}, `"1#1" is not`},
+		{Schedule{Cron: "0 0 * * L"}, `"L" is not`},
 		{Schedule{Cron: "0 0 * * * *"}, "has 6 fields, want 5"},
 		{Schedule{Cron: "60 * * * *"}, `the minute "60" is not a number from 0 to 59`},
 		{Schedule{Cron: "* 24 * * *"}, `the hour "24" is not a number from 0 to 23`},
@@ -160,7 +190,7 @@ func TestValidateExplainsInvalidSchedules(t *testing.T) {
 		{Schedule{Cron: "*/0 * * * *"}, `"*/0" has a step that is not a number from 1 to 59`},
 		{Schedule{Cron: "*/x * * * *"}, `has a step that is not a number`},
 		{Schedule{Cron: "5/15 * * * *"}, `"5/15" has a step without a range; write 5-59/15`},
-		{Schedule{Cron: "0 0 L * *"}, `"L" is not`},
+		{Schedule{Cron: "0 0 L-1 * *"}, `"L-1" is not`},
 		{Schedule{Cron: "0 0 30 2 *"}, `"0 0 30 2 *" never fires: no such date exists`},
 		{Schedule{Cron: strings.Repeat("1,", 300) + "1 * * * *"}, "the cron expression is 609 bytes long; it may have 512"},
 	} {
@@ -251,6 +281,7 @@ func TestLastIsTheLatestTimeOfNext(t *testing.T) {
 
 func FuzzScheduleNext(f *testing.F) {
 	f.Add("*/15 9-17 1,15 jan-mar MON-FRI", int64(0), int64(1_760_000_000_000_000_000))
+	f.Add("CRON_TZ=Australia/Lord_Howe 15 2 L * SUN#1", int64(0), int64(math.MaxInt64-1))
 	f.Add("0 0 29 2 *", int64(time.Hour), int64(-1))
 	f.Fuzz(func(t *testing.T, cron string, every, after int64) {
 		for _, s := range []Schedule{{Cron: cron}, {Every: time.Duration(every)}, {Cron: cron, Every: time.Duration(every)}} {
@@ -264,7 +295,8 @@ func FuzzScheduleNext(f *testing.F) {
 
 func BenchmarkScheduleNext(b *testing.B) {
 	for name, s := range map[string]Schedule{
-		"every": {Every: time.Minute}, "five-minutes": {Cron: "*/5 * * * *"}, "workdays": {Cron: "0 3 * * MON-FRI"}, "leap-day": {Cron: "0 0 29 2 *"},
+		"every": {Every: time.Minute}, "five-minutes": {Cron: "*/5 * * * *"}, "workdays": {Cron: "0 3 * * MON-FRI"},
+		"zone": {Cron: "CRON_TZ=Europe/Berlin 0 3 * * MON-FRI"}, "leap-day": {Cron: "0 0 29 2 *"},
 	} {
 		b.Run(name, func(b *testing.B) {
 			b.ReportAllocs()

@@ -130,13 +130,14 @@ type Unknown string
 
 // The sorts of names.
 const (
-	UnknownKind     Unknown = "kind"
-	UnknownWorkflow Unknown = "workflow"
-	UnknownActivity Unknown = "activity"
-	UnknownSchedule Unknown = "schedule"
-	UnknownHandler  Unknown = "handler"
-	UnknownField    Unknown = "field"
-	UnknownState    Unknown = "machine state"
+	UnknownKind      Unknown = "kind"
+	UnknownWorkflow  Unknown = "workflow"
+	UnknownActivity  Unknown = "activity"
+	UnknownSchedule  Unknown = "schedule"
+	UnknownScheduled Unknown = "scheduled workflow" // of a stored schedule
+	UnknownHandler   Unknown = "handler"
+	UnknownField     Unknown = "field"
+	UnknownState     Unknown = "machine state"
 )
 
 // Event describes an event.
@@ -178,7 +179,7 @@ type Activity struct {
 }
 
 // ScheduleKind is the hidden kind of schedules. A key is the workflow, a slash and the schedule's id.
-// Description.Startup has a request for each.
+// Description.Startup has a request for each schedule of the code.
 const ScheduleKind = `\schedule`
 
 // The handlers of a schedule for operators.
@@ -186,4 +187,8 @@ const (
 	ScheduleRun    = "run"
 	SchedulePause  = "pause"
 	ScheduleResume = "resume"
+
+	SchedulePut      = "put"
+	ScheduleDelete   = "delete"
+	ScheduleBackfill = "backfill"
 )

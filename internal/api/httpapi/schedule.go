@@ -6,89 +6,179 @@ import (
 	"encoding/json"
 	"net/http"
 	"slices"
-	"strings"
+	"time"
 
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/api/survey"
 	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/program/schedule"
 )
 
-// scheduleActions has the summaries of the handlers of a schedule that operators call.
+// scheduleActions has the summaries of the handlers of a schedule that operators call without an input.
 var scheduleActions = map[string]string{
 	program.ScheduleRun: "Start a run of a schedule now", program.SchedulePause: "Let a schedule start no runs", program.ScheduleResume: "End the pause of a schedule",
 }
 
-// scheduleKeys returns the keys of the program's schedules, in order.
-func (h *Handler) scheduleKeys() (keys []string) {
-	for _, r := range h.door.Describe().Startup {
-		if r.Target.Kind == program.ScheduleKind {
-			keys = append(keys, r.Target.Key)
+var scheduleFilters = []string{"name", "limit", "after"}
+
+// listSchedules serves GET /v1/schedules. The default is the largest page, because clients of earlier
+// releases read only the first.
+func (h *Handler) listSchedules(w http.ResponseWriter, r *http.Request) int {
+	return serveList(h, w, r, scheduleFilters, func(ctx context.Context, q msg.Survey) (*answer.Schedules, *msg.Error) {
+		if r.URL.Query().Get("limit") == "" {
+			q.Limit = translate.ListLimitMax
 		}
-	}
-	slices.Sort(keys)
-	return keys
+		return h.survey.Schedules(ctx, q)
+	})
 }
 
-// schedules serves GET /v1/schedules.
-func (h *Handler) schedules(ctx context.Context, _ msg.Survey) (*answer.Schedules, *msg.Error) {
-	list := &answer.Schedules{Schedules: []answer.Schedule{}}
-	for _, key := range h.scheduleKeys() {
-		s, err := h.schedule(ctx, key)
-		if err == nil {
-			list.Schedules = append(list.Schedules, *s)
-		} else if !h.survey.LeavesOut(msg.Ref{Kind: program.ScheduleKind, Key: key}) {
-			return nil, err
-		}
-	}
-	list.Coverage = h.survey.Coverage()
-	return list, nil
-}
-
-func (h *Handler) schedule(ctx context.Context, key string) (*answer.Schedule, *msg.Error) {
-	read := func(operation msg.Operation) msg.Reply {
-		return h.door.Do(ctx, &msg.Request{Operation: operation, Hidden: true, Target: msg.Ref{Kind: program.ScheduleKind, Key: key}})
-	}
-	s, state, reminders := new(answer.Schedule), read(msg.OperationInspect), read(msg.OperationReminders)
-	if state.State != nil {
-		_ = json.Unmarshal(state.State.Root.Body, s) // it is empty before the first turn
-	}
-	s.Workflow, s.ID, _ = strings.Cut(key, "/")
-	if len(reminders.Reminders) > 0 && !s.Paused {
-		s.Next = reminders.Reminders[0].Due.Std()
-	}
-	return s, cmp.Or(state.Err, reminders.Err)
-}
-
-// changeSchedule serves POST /v1/schedules/{workflow}/{id}/{action}.
-func (h *Handler) changeSchedule(w http.ResponseWriter, r *http.Request, path segments) int {
-	key, action := path.text(0)+"/"+path.text(1), path.escaped[2]
+// serveSchedule serves /v1/schedules/{workflow}/{id} and the paths below it.
+func (h *Handler) serveSchedule(w http.ResponseWriter, r *http.Request, path segments) int {
+	p, action := translate.Parsed{Request: client.Request{Kind: path.text(0), Key: path.text(1)}}, path.escaped[2]
 	switch {
-	case path.count != 3 || scheduleActions[action] == "":
+	case path.count == 2 && isGet(r):
+		p.Operation = client.DescribeSchedule
+	case path.count == 2 && r.Method == http.MethodPut:
+		p.Operation = client.PutSchedule
+	case path.count == 2 && r.Method == http.MethodDelete:
+		p.Operation = client.DeleteSchedule
+	case path.count == 2:
+		return refuseMethod(w, r, http.MethodGet, http.MethodHead, http.MethodPut, http.MethodDelete)
+	case path.count != 3 || scheduleActions[action] == "" && action != program.ScheduleBackfill:
 		return writeError(w, unknownPath(r.URL.EscapedPath()))
 	case r.Method != http.MethodPost:
 		return refuseMethod(w, r, http.MethodPost)
-	case !slices.Contains(h.scheduleKeys(), key):
-		return writeError(w, msg.NotFound("there is no schedule %.100q: holdfast schedules lists them", key))
+	case action == program.ScheduleBackfill:
+		p.Operation = client.Backfill
+	default:
+		p.Operation, p.Handler = client.Call, action
 	}
-	_, badName := parameters(r)
-	p := translate.Parsed{Request: client.Request{Operation: client.Call, Kind: program.ScheduleKind, Key: key, Handler: action}}
-	if err := cmp.Or(badName, h.parse(r, &p)); err != nil {
+	if err := h.parseSchedule(w, r, &p); err != nil {
 		return writeError(w, err)
 	}
-	if _, err := translate.CallHidden(r.Context(), h.door, &p, h.now, msg.Payload{}); err != nil {
+	reply, err := translate.ExchangeSchedule(r.Context(), h.door, &p, h.now)
+	switch {
+	case err != nil:
 		return writeError(w, err)
+	case p.Operation == client.DeleteSchedule:
+		return writeAnswer(w, http.StatusNoContent, &translate.Result{})
 	}
-	s, err := h.schedule(r.Context(), key)
-	return writeSurveyed(w, s, err)
+	return writeJSON(w, http.StatusOK, reply.Body)
+}
+
+// parseSchedule adds the headers to a request about a schedule, and its body or parameters.
+func (h *Handler) parseSchedule(w http.ResponseWriter, r *http.Request, p *translate.Parsed) *msg.Error {
+	if p.Operation == client.Backfill {
+		return cmp.Or(h.parsePeriod(r, p), h.parse(r, p))
+	}
+	if _, err := parameters(r); err != nil {
+		return err
+	}
+	if p.Operation == client.PutSchedule {
+		return h.parseWithBody(w, r, p)
+	}
+	return h.parse(r, p)
+}
+
+func (h *Handler) parsePeriod(r *http.Request, p *translate.Parsed) *msg.Error {
+	const want = "an RFC 3339 time, or a duration before now such as 72h"
+	values, err := parameters(r, "from", "until")
+	if err != nil {
+		return err
+	}
+	if !values.Has("from") {
+		return msg.Invalid("?from= is missing: want %s", want)
+	}
+	var period answer.Period
+	for n, end := range []*time.Time{&period.From, &period.Until} {
+		if name := []string{"from", "until"}[n]; values.Has(name) {
+			at, ok := h.pastTime(values.Get(name))
+			if !ok || at == 1 { // pastTime returns that for all times before 1970
+				return queryError(name, values.Get(name), "want %s, after 1970", want)
+			}
+			*end = at.Std()
+		}
+	}
+	p.Body, _ = json.Marshal(period) // the years of msg.Time have a JSON form
+	return nil
+}
+
+// scheduleTable is the SQL table of schedules.
+func (h *Handler) scheduleTable() survey.Table {
+	return survey.Table{
+		Name: "schedules", Doc: "The schedules of workflows", Identity: 2, Rows: h.scheduleRows,
+		Columns: "workflow schedule rule paused# next_run last_run zone stored# overlap catch_up jitter running waiting# skipped# last_error problem",
+	}
+}
+
+func (h *Handler) scheduleRows(ctx context.Context, only survey.Selection, yield survey.Yield) *msg.Error {
+	q := msg.Survey{Kind: only.Kind, Key: only.Key, Limit: translate.ListLimitMax}
+	for { // each page begins at a later key
+		list, err := h.survey.Schedules(ctx, q)
+		if err != nil {
+			return err
+		}
+		for n := range list.Schedules {
+			s, next := &list.Schedules[n], any(nil)
+			if !s.Next.IsZero() {
+				next = msg.TimeOf(s.Next)
+			}
+			if !yield(s.Workflow, s.ID, s.Rule, survey.Bool(s.Paused), next, survey.Text(s.LastRun), survey.Text(s.Zone), survey.Bool(s.Stored),
+				cmp.Or(s.Overlap, "allow"), survey.Text(s.CatchUp), survey.Text(s.Jitter), survey.Text(s.Running), s.Waiting, s.Skipped,
+				survey.Text(s.LastError), survey.Text(s.Problem)) {
+				return nil
+			}
+		}
+		if list.Next == "" {
+			return nil
+		}
+		q.After, _ = survey.ParseCursor(list.Next) // the list has made it
+	}
 }
 
 // addSchedules adds the paths of schedules to the OpenAPI document.
 func addSchedules(paths object) {
-	paths["/v1/schedules"] = object{"get": serverOperation("schedules", "List the schedules", object{"200": jsonResponse("All schedules", reference("Schedules"))}, parameterRef("Partial"))}
-	for action, summary := range scheduleActions {
-		paths["/v1/schedules/{workflow}/{id}/"+action] = object{"post": serverOperation("schedule."+action, summary,
-			object{"200": jsonResponse("The schedule", reference("Schedule"))}, pathParameter("workflow"), pathParameter("id"), parameterRef("IdempotencyKey"))}
+	const path = "/v1/schedules/{workflow}/{id}"
+	one, shown := []object{pathParameter("workflow"), pathParameter("id")}, func() object {
+		return object{"200": jsonResponse("The schedule", reference("Schedule"))}
 	}
+	changes := slices.Concat(one, []object{parameterRef("IdempotencyKey")})
+	paths["/v1/schedules"] = object{"get": serverOperation("schedules", "List the schedules by workflow and id; the default limit is the largest",
+		object{"200": jsonResponse("A page of schedules", reference("Schedules"))}, append(filterParameters(scheduleFilters), parameterRef("Partial"))...)}
+	put := serverOperation("schedule.put", "Store a schedule, or replace the stored one", shown(), changes...)
+	put["requestBody"] = described(object{"required": true, "content": jsonContent(planSchema())}, "One of cron, every, at and after, with the input of the workflow")
+	paths[path] = object{
+		"get": serverOperation("schedule", "Return a schedule with its next times", shown(), one...), "put": put,
+		"delete": serverOperation("schedule.delete", "Delete a stored schedule", object{"204": emptyResponse("The change is durable")}, changes...),
+	}
+	for action, summary := range scheduleActions {
+		paths[path+"/"+action] = object{"post": serverOperation("schedule."+action, summary, shown(), changes...)}
+	}
+	from := filterParameter("since")
+	from["name"], from["required"] = "from", true
+	paths[path+"/backfill"] = object{"post": serverOperation("schedule.backfill", "Start the past times of a schedule, both ends included",
+		object{"200": jsonResponse("The times wait or have started", reference("Backfilled"))}, slices.Concat(changes, []object{from, filterParameter("until")})...)}
+}
+
+// planSchema returns the schema of an answer.Plan.
+func planSchema() object {
+	text := func(doc string) object { return described(object{"type": []string{"string", "null"}}, doc) }
+	overlap := text("About a time that comes before the last run has ended; default allow")
+	overlap["enum"] = []any{nil, ""}
+	for _, name := range schedule.Overlaps() {
+		overlap["enum"] = append(overlap["enum"].([]any), name)
+	}
+	return object{"type": "object", "additionalProperties": false, "properties": object{
+		"cron": text("Five fields, or a name such as @daily"), "zone": text("The IANA time zone of cron; default UTC"),
+		"every": text("A Go duration"), "at": text("An RFC 3339 time"), "after": text("A Go duration"), "overlap": overlap,
+		"catch_up": text("A Go duration: all missed times up to this age start; by default only the latest"),
+		"jitter":   text("A Go duration: each run starts less than this after its time"),
+		"input":    described(object{}, "The input of each run"),
+		"input_data": described(object{"type": []string{"object", "null"}, "additionalProperties": false, "properties": object{
+			"content_type": text("Of the codec"), "base64": object{"contentEncoding": "base64"},
+		}}, "In place of input, for a workflow with a codec"),
+	}}
 }

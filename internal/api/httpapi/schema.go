@@ -42,6 +42,7 @@ var schemaNames = map[reflect.Type]string{
 	reflect.TypeFor[answer.Receiver]():                        "Receiver",
 	reflect.TypeFor[answer.EventPage]():                       "EventPage",
 	reflect.TypeFor[answer.Schedules]():                       "Schedules",
+	reflect.TypeFor[answer.Backfilled]():                      "Backfilled",
 	reflect.TypeFor[answer.Schedule]():                        "Schedule",
 	reflect.TypeFor[answer.StepPage[client.PendingStep]]():    "StepPage",
 	reflect.TypeFor[answer.EntityDetails]():                   "EntityDetails",

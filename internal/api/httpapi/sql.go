@@ -54,26 +54,7 @@ func (h *Handler) tables(r *http.Request) []survey.Table {
 		Rows: func(ctx context.Context, _ survey.Selection, yield survey.Yield) *msg.Error {
 			return h.nodeRows(ctx, r.Host, yield)
 		},
-	}, survey.Table{
-		Name: "schedules", Doc: "The schedules of workflows", Columns: "workflow schedule rule paused# next_run last_run", Identity: 2, Rows: h.scheduleRows,
-	})
-}
-
-func (h *Handler) scheduleRows(ctx context.Context, _ survey.Selection, yield survey.Yield) *msg.Error {
-	list, err := h.schedules(ctx, msg.Survey{})
-	if err != nil {
-		return err
-	}
-	for _, s := range list.Schedules {
-		var next any
-		if !s.Next.IsZero() {
-			next = msg.TimeOf(s.Next)
-		}
-		if !yield(s.Workflow, s.ID, s.Rule, survey.Bool(s.Paused), next, survey.Text(s.LastRun)) {
-			break
-		}
-	}
-	return nil
+	}, h.scheduleTable())
 }
 
 func (h *Handler) nodeRows(ctx context.Context, address string, yield survey.Yield) *msg.Error {

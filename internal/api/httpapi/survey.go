@@ -52,7 +52,7 @@ func (h *Handler) serveSurvey(w http.ResponseWriter, r *http.Request, path strin
 	case path == "/v1/workflows":
 		return RouteSurvey, serveList(h, w, r, slices.Concat(runFilters, pageFilters), h.runs)
 	case path == "/v1/schedules":
-		return RouteSurvey, serveList(h, w, r, nil, h.schedules)
+		return RouteSurvey, h.listSchedules(w, r)
 	case path == "/v1/queues":
 		return RouteSurvey, serveList(h, w, r, nil, h.queues)
 	case path == "/v1/timers":
@@ -65,7 +65,7 @@ func (h *Handler) serveSurvey(w http.ResponseWriter, r *http.Request, path strin
 		return RouteSurvey, h.serveSQL(w, r)
 	}
 	if rest, ok := strings.CutPrefix(path, "/v1/schedules/"); ok {
-		return RouteOperator, h.changeSchedule(w, r, cutPath(rest))
+		return RouteOperator, h.serveSchedule(w, r, cutPath(rest))
 	}
 	if rest, ok := strings.CutPrefix(path, "/v1/queues/"); ok {
 		return RouteOperator, h.serveQueue(w, r, cutPath(rest))

@@ -73,6 +73,9 @@ var _ client.Conn = (*conn)(nil)
 
 // Invoke implements client.Conn.
 func (c *conn) Invoke(ctx context.Context, r client.Request) (client.Reply, error) {
+	if isAboutSchedule(r.Operation) {
+		return c.invokeSchedule(ctx, &Parsed{Request: r, Traceparent: client.Traceparent(ctx)})
+	}
 	request := newRequest()
 	defer freeRequest(request)   // the Door gets copies
 	r.Body = bytes.Clone(r.Body) // the caller may write to it while the request is processed

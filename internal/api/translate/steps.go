@@ -54,7 +54,7 @@ func stepsOf(ctx context.Context, d Door, target msg.Ref, reply *msg.Reply, befo
 	}
 	addEvents(page, journal, w, from, to, limit)
 	for _, caller := range w.Callers {
-		if caller.Workflow() && page.Parent == nil {
+		if caller.Workflow() && !caller.Entity() && page.Parent == nil {
 			page.Parent = &answer.Target{Kind: caller.Target.Kind, Key: caller.Target.Key}
 		}
 	}

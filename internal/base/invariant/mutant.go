@@ -71,6 +71,11 @@ const (
 	ForgetStart                // engine: a release does not say that the work has begun
 	RepeatUnderPermit          // engine: an attempt is repeated under the permit of an earlier owner
 	ForgetPermits              // engine: a new owner does not release the permits of ended tasks
+	ResetOnPolicy              // schedule: a change of the policy sets the times anew
+	JitterInRunID              // schedule: the id of a run has the time at which it starts
+	DeleteStored               // schedule: a stored schedule ends because the code does not have it
+	MissFailedEnd              // schedule: only the end of a run that completes counts
+	SkipBackfill               // schedule: a backfill does not wait for a run in progress
 	DropCancelAtTail           // engine: the run after a tail call does not know of a cancellation
 	HideDelayedStart           // engine: a run is unknown until the time of its delayed start
 	CountInputsOnly            // engine: the inputs of a turn are bounded by their number alone
@@ -145,6 +150,11 @@ var mutantNames = [MutantCount]string{
 	ForgetStart:         "forget the start of an attempt",
 	RepeatUnderPermit:   "repeat under an old permit",
 	ForgetPermits:       "keep inherited permits",
+	ResetOnPolicy:       "set the times anew for another policy",
+	JitterInRunID:       "name a run by its start",
+	DeleteStored:        "delete a stored schedule that is not in the code",
+	MissFailedEnd:       "miss the end of a failed run",
+	SkipBackfill:        "let a backfill overlap",
 	DropCancelAtTail:    "drop a cancellation at a tail call",
 	HideDelayedStart:    "hide a delayed start until its time",
 	CountInputsOnly:     "bound the inputs of a turn by count alone",

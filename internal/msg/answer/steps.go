@@ -69,19 +69,3 @@ type SignalWait struct {
 	Until time.Time `json:"until,omitzero"` // zero while the run waits
 	After uint64    `json:"after"`          // number of the steps before its beginning
 }
-
-// Schedules lists the schedules of a program.
-type Schedules struct {
-	Coverage
-	Schedules []Schedule `json:"schedules"`
-}
-
-// Schedule starts runs of a workflow by the clock.
-type Schedule struct {
-	Workflow string    `json:"workflow"`
-	ID       string    `json:"id"`
-	Rule     string    `json:"schedule"` // such as "every 1h0m0s" or "cron 0 3 * * *"
-	Paused   bool      `json:"paused,omitempty"`
-	LastRun  string    `json:"last_run,omitempty"` // its id
-	Next     time.Time `json:"next,omitzero"`
-}

@@ -39,7 +39,7 @@ type Finding struct {
 // Stops reports whether entities, workflows or messages wait until the program has the code.
 // Otherwise, the data is only kept.
 func (f *Finding) Stops() bool {
-	return f.What != program.UnknownField && f.What != program.UnknownSchedule && f.What != program.UnknownKind
+	return f.What != program.UnknownField && f.What != program.UnknownSchedule && f.What != program.UnknownScheduled && f.What != program.UnknownKind
 }
 
 // String describes the finding for people.
@@ -53,13 +53,14 @@ func (f *Finding) String() string {
 
 // cures describes what an operator can do about each kind of finding. %[1]q is the name.
 var cures = map[program.Unknown]string{
-	program.UnknownField:    "the field is kept; convert it with Migrate, or remove it with holdfast.Drops(%[1]q)",
-	program.UnknownState:    "declare the new state with holdfast.Alias(%[1]q)",
-	program.UnknownHandler:  "declare the new handler with holdfast.Alias(%[1]q)",
-	program.UnknownKind:     "declare a kind with the name %[1]q again, also if only to delete its data",
-	program.UnknownWorkflow: "bind a workflow with the name %[1]q until its last run has ended",
-	program.UnknownActivity: "bind an activity with the name %[1]q until no run needs it",
-	program.UnknownSchedule: "the schedule ends when it is next due; declare it again if it is still needed",
+	program.UnknownField:     "the field is kept; convert it with Migrate, or remove it with holdfast.Drops(%[1]q)",
+	program.UnknownState:     "declare the new state with holdfast.Alias(%[1]q)",
+	program.UnknownHandler:   "declare the new handler with holdfast.Alias(%[1]q)",
+	program.UnknownKind:      "declare a kind with the name %[1]q again, also if only to delete its data",
+	program.UnknownWorkflow:  "bind a workflow with the name %[1]q until its last run has ended",
+	program.UnknownActivity:  "bind an activity with the name %[1]q until no run needs it",
+	program.UnknownSchedule:  "the schedule ends when it is next due; declare it again if it is still needed",
+	program.UnknownScheduled: "its stored schedules wait; bind a workflow with the name %[1]q, or remove them with holdfast schedules delete",
 }
 
 // Census collects findings.
@@ -152,7 +153,7 @@ func (c *Census) State(of msg.Ref, s *msg.Snapshot) {
 	}
 	c.description.Unknown(of, s, func(what program.Unknown, name string) {
 		kind := of.Kind
-		if what == program.UnknownSchedule {
+		if what == program.UnknownSchedule || what == program.UnknownScheduled {
 			kind = ""
 		}
 		c.add(what, kind, name, of)

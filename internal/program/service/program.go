@@ -8,6 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/program/queue"
+	"github.com/holdfast-io/holdfast/internal/program/schedule"
 	"github.com/holdfast-io/holdfast/internal/program/service/shape"
 	"github.com/holdfast-io/holdfast/internal/program/workflow"
 )
@@ -24,7 +25,7 @@ type Program struct {
 	interceptors   []*Interceptor
 	errors         Errors
 	runtime        *workflow.Runtime
-	schedules      map[string]*boundSchedule // by key; nil: no workflow is served
+	schedules      map[string]*schedule.Declared // by key; nil: no workflow is served
 
 	queues                            queue.Program
 	queuedActivities, queuedWorkflows map[string]*InQueue // by name
@@ -176,7 +177,7 @@ func (p *Program) Describe() program.Description { return p.description }
 func (p *Program) Turn(ctx context.Context, t *msg.Turn) *msg.Outcome {
 	m := t.Message
 	if m.Target.Kind == program.ScheduleKind && p.schedules != nil {
-		return p.scheduleTurn(t)
+		return schedule.Turn(t, p.schedules[m.Target.Key], p.refuseStart)
 	}
 	k := p.kinds[m.Target.Kind]
 	if k == nil && m.Target.Kind == msg.QueueKind {

@@ -29,7 +29,7 @@ func (p *Program) refuse(r *msg.Request) *msg.Error {
 // the first.
 func (p *Program) unknown(of msg.Ref, s *msg.Snapshot, yield func(what program.Unknown, name string)) {
 	if of.Kind == program.ScheduleKind && p.schedules[of.Key] == nil {
-		yield(program.UnknownSchedule, of.Key)
+		p.unknownSchedule(of.Key, s, yield)
 	}
 	k := p.kinds[of.Kind]
 	if k == nil || k.declaration.plan == nil || int(s.StateVersion) != k.version() {

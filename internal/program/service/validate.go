@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program/schedule"
 	"github.com/holdfast-io/holdfast/internal/program/service/shape"
 )
 
@@ -202,7 +203,7 @@ func (v *validation) checkBindings(k *boundKind) {
 		if b.Unset {
 			v.mistake(b.At, "%s %v is bound to a nil function", d.word(), d)
 		}
-		if b.Workflow != nil && (b.Workflow.Retain < 0 || b.Workflow.Retain > delayMax) {
+		if b.Workflow != nil && (b.Workflow.Retain < 0 || b.Workflow.Retain > schedule.DelayMax) {
 			v.mistake(b.At, "workflow %v: Retain is %v; it is at most a hundred years, and 0 is the default", d, b.Workflow.Retain)
 		}
 		if b.Workflow != nil {

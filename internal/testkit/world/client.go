@@ -118,7 +118,7 @@ func (u *until) Deadline() (time.Time, bool) {
 	if u.deadline == 0 {
 		return time.Time{}, false
 	}
-	return beginning.Add(u.deadline).Std(), true
+	return u.world.config.Start.Add(u.deadline).Std(), true
 }
 
 func (u *until) Err() error {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/engine"
+	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/testkit/world/fault"
 )
@@ -19,7 +20,8 @@ type Config struct {
 	Loops      int               // default 2
 	Executors  int               // default 3
 	Limits     engine.Limits
-	Memory     bool // use the host in memory, not a simulated disk: faster, without most faults of disks
+	Start      msg.Time // of virtual time; default the beginning of 2026 in UTC
+	Memory     bool     // use the host in memory, not a simulated disk: faster, without most faults of disks
 
 	// Nodes is the number of machines of a cluster; 0: one node alone, on its disk. Groups is
 	// the number of its log groups; default Partitions.
@@ -73,6 +75,7 @@ const (
 )
 
 func (c Config) withDefaults() Config {
+	set(&c.Start, beginning)
 	set(&c.Partitions, 4)
 	if set(&c.Groups, c.Partitions); c.Nodes == 0 {
 		c.Groups = 1

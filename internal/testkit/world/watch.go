@@ -20,6 +20,7 @@ import (
 //   - A message leaves the outbox after its consumption is in the log (I2).
 //   - An inbox message is finished once, after it was accepted.
 //   - A reminder fires while it is set, and not before it is due.
+//   - Schedules obey the claims of dueTimes.
 //   - A delayed message runs no earlier than it may.
 //   - A message or acknowledgement leaves its loop after its record is in the buffer.
 //   - A direct read sees only durable records, and an activity begins after the
@@ -31,7 +32,8 @@ type watch struct {
 	sent      map[msg.MessageID]msg.Position
 	consumed  map[msg.MessageID]msg.Position
 	inbox     map[inboxID]bool
-	reminders map[reminderID]msg.Time        // when they are due
+	reminders map[reminderID]msg.Time // when they are due
+	dueTimes  dueTimes
 	last      []recorded                     // by partition
 	hashes    []uint64                       // by partition: hash of its records, for Explore
 	logs      []watchedLog                   // by log group
@@ -121,6 +123,7 @@ func (o *watch) append(position msg.Position, encoded []byte) {
 	o.checkMessages(e)
 	o.checkInboxes(e)
 	o.noteReminders(e)
+	o.dueTimes.check(w, e)
 }
 
 // recordBound returns the size of the largest record, for the limit of one value. The last turn of
@@ -262,6 +265,7 @@ func (o *watch) turn(t *msg.Turn) {
 	if m == nil {
 		return
 	}
+	o.dueTimes.noteTurn(t)
 	if id := m.ID; id.Number > 0 && o.sent[id] == 0 {
 		w.fail(ByOrder, "message %s runs, but is not in the log", trace.ID(id))
 	}

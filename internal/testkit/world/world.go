@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/testkit/world/trace"
 )
 
-// beginning is when virtual time begins: 2026-01-01 in UTC.
+// beginning is when virtual time begins by default: 2026-01-01 in UTC.
 const beginning = msg.Time(1_767_225_600 * 1_000_000_000)
 
 // World is a simulated world. One goroutine makes it, adds clients and checks, and runs
@@ -138,10 +138,10 @@ func (w *World) TakeTraffic() (t datacenter.Traffic) {
 }
 
 // now returns the time on the clock of a node that is alone, or of the database.
-func (w *World) now() msg.Time { return beginning.Add(w.clock + w.skew) }
+func (w *World) now() msg.Time { return w.config.Start.Add(w.clock + w.skew) }
 
 // Now returns the true virtual time.
-func (w *World) Now() time.Time { return beginning.Add(w.clock).Std() }
+func (w *World) Now() time.Time { return w.config.Start.Add(w.clock).Std() }
 
 // Fail ends the run with a violation. Clients and checks may call it.
 func (w *World) Fail(format string, args ...any) { w.fail(ByClient, format, args...) }
@@ -295,6 +295,9 @@ func (w *World) advance(to time.Duration) {
 	}
 	if to >= clockMax {
 		w.fail(ByLiveness, "the next event is 230 or more years after the beginning, where the clock ends: %s", w.unfinished())
+	}
+	if w.config.Start.Add(to) == msg.Never {
+		w.fail(ByLiveness, "the next event is after the year 2261, where the clock ends: %s", w.unfinished())
 	}
 	w.skew += time.Duration(w.drift * float64(to-w.clock))
 	w.skewMax = max(w.skewMax, w.skew)

@@ -1,0 +1,233 @@
+package translate
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
+	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/program/schedule"
+)
+
+func isAboutSchedule(o client.Operation) bool {
+	switch o {
+	case client.PutSchedule, client.DescribeSchedule, client.DeleteSchedule, client.Backfill:
+		return true
+	}
+	return false
+}
+
+// schedules sends requests about schedules.
+type schedules struct {
+	code program.Description
+	send sender
+}
+
+func schedulesAt(d Door) *schedules {
+	return &schedules{d.Describe(), func(ctx context.Context, r *msg.Request) msg.Reply { return do(ctx, d, r) }}
+}
+
+// ExchangeSchedule is Exchange for the operations on schedules. With client.Call it calls a handler
+// without an input, and returns the schedule.
+func ExchangeSchedule(ctx context.Context, d Door, p *Parsed, now func() time.Time) (client.Reply, *msg.Error) {
+	return schedulesAt(d).exchange(ctx, p, now)
+}
+
+// ListedSchedule returns the schedule with a key, without its input.
+func ListedSchedule(ctx context.Context, d Door, key string) (*answer.Schedule, *msg.Error) {
+	shown, err := schedulesAt(d).read(ctx, key)
+	if err == nil {
+		shown.Input = nil
+	}
+	return shown, err
+}
+
+// invokeSchedule is Invoke for the operations on schedules.
+func (c *conn) invokeSchedule(ctx context.Context, p *Parsed) (client.Reply, error) {
+	var unknown bool
+	s := schedules{c.door.Describe(), func(ctx context.Context, r *msg.Request) (reply msg.Reply) {
+		reply, unknown = c.send(ctx, r)
+		return reply
+	}}
+	answered, err := s.exchange(ctx, p, c.retry.Now)
+	if err != nil {
+		return c.convertReply(ctx, &p.Request, &msg.Request{Target: msg.Ref{Kind: p.Kind, Key: p.Key}}, &msg.Reply{Err: err}, unknown)
+	}
+	return answered, nil
+}
+
+func (s *schedules) exchange(ctx context.Context, p *Parsed, now func() time.Time) (client.Reply, *msg.Error) {
+	if err := schedule.CheckID(p.Kind, p.Key); err != nil {
+		return client.Reply{}, msg.Invalid("invalid id of a schedule: %s", schedule.Reason(err))
+	}
+	call := *p
+	call.Operation, call.Kind, call.Key = client.Call, program.ScheduleKind, p.Kind+"/"+p.Key
+	if msg.ValidName(p.Kind) != nil { // a slash would make it the key of another workflow's schedule
+		return client.Reply{}, schedule.NoWorkflow(p.Kind)
+	}
+	r, err := call.translate(now)
+	if err != nil {
+		return client.Reply{}, err
+	}
+	r.Hidden = true
+	switch p.Operation {
+	case client.PutSchedule:
+		return s.put(ctx, r, p, msg.TimeOf(now()))
+	case client.Backfill:
+		return s.backfill(ctx, r, msg.TimeOf(now()))
+	case client.DeleteSchedule:
+		return client.Reply{}, s.delete(ctx, r)
+	case client.Call:
+		if _, err := s.state(ctx, call.Key); err != nil { // the kind may not be served
+			return client.Reply{}, err
+		}
+		if err := s.send(ctx, r).Err; err != nil {
+			return client.Reply{}, err
+		}
+	}
+	shown, err := s.read(ctx, call.Key)
+	if err != nil {
+		return client.Reply{}, err
+	}
+	return encode(shown)
+}
+
+// put checks a schedule before its turn does so again, so that a refusal is not recorded.
+func (s *schedules) put(ctx context.Context, r *msg.Request, p *Parsed, now msg.Time) (client.Reply, *msg.Error) {
+	if err := msg.ValidKey(p.Key); err != nil {
+		return client.Reply{}, msg.Invalid("invalid id of a schedule: %s", schedule.Reason(err))
+	}
+	_, input, err := schedule.Decode(r.Payload.Body, now)
+	if err == nil && r.Payload.ContentType != "" {
+		err = msg.Invalid("the content type is %.100q: want JSON", p.ContentType)
+	}
+	if err == nil {
+		_, err = Input(input.ContentType, input.Body) // input_data may have JSON, too
+	}
+	if err == nil {
+		err = s.refuse(p.Kind, input, p.Exact)
+	}
+	if err != nil {
+		return client.Reply{}, err
+	}
+	key := r.Target.Key
+	r.Handler = program.SchedulePut
+	reply := s.send(ctx, r)
+	if reply.Err != nil {
+		return client.Reply{}, reply.Err
+	}
+	state, err := stateOfSchedule(key, reply.Payload.Body)
+	if err != nil {
+		return client.Reply{}, err
+	}
+	return encode(s.show(key, &state))
+}
+
+func (s *schedules) delete(ctx context.Context, r *msg.Request) *msg.Error {
+	if r.Handler, r.Payload = program.ScheduleDelete, (msg.Payload{}); !s.hasKind(program.ScheduleKind, msg.FormEntity) {
+		r.Operation, r.Handler = msg.OperationDelete, "" // the code has no workflow left, and so no handler
+	}
+	return s.send(ctx, r).Err
+}
+
+func (s *schedules) backfill(ctx context.Context, r *msg.Request, now msg.Time) (client.Reply, *msg.Error) {
+	var period answer.Period
+	if err := json.Unmarshal(r.Payload.Body, &period); err != nil {
+		return client.Reply{}, msg.Invalid(`the body of a backfill is not {"from","until"}: %v`, err)
+	}
+	b := schedule.Backfill{From: msg.TimeOf(period.From), Until: msg.Never}
+	if !period.Until.IsZero() {
+		b.Until = msg.TimeOf(period.Until)
+	}
+	if b.From <= 0 || b.From > min(b.Until, now) {
+		return client.Reply{}, msg.Invalid("the backfill begins at %s: want a past time after 1970 that is not after its end", period.From.Format(time.RFC3339))
+	}
+	state, err := s.state(ctx, r.Target.Key)
+	if err != nil {
+		return client.Reply{}, err
+	}
+	b.Phase = state.Phase()
+	r.Handler = program.ScheduleBackfill
+	r.Payload.Body, _ = json.Marshal(b) // numbers have a JSON form
+	reply := s.send(ctx, r)
+	return client.Reply{Body: slices.Clone(reply.Payload.Body), ContentType: ContentTypeJSON}, reply.Err
+}
+
+// read returns the schedule with a key.
+func (s *schedules) read(ctx context.Context, key string) (*answer.Schedule, *msg.Error) {
+	state, err := s.state(ctx, key)
+	if err != nil {
+		return nil, err
+	}
+	return s.show(key, &state), nil
+}
+
+// state returns the state of a schedule, with its next time.
+func (s *schedules) state(ctx context.Context, key string) (state schedule.State, err *msg.Error) {
+	read := func(operation msg.Operation) msg.Reply {
+		return s.send(ctx, &msg.Request{Operation: operation, Hidden: true, Target: msg.Ref{Kind: program.ScheduleKind, Key: key}})
+	}
+	reply := read(msg.OperationInspect)
+	if err = reply.Err; err == nil && reply.State != nil {
+		state, err = stateOfSchedule(key, reply.State.Root.Body)
+	}
+	switch {
+	case err != nil, state.Stored:
+		return state, err
+	case !s.declares(key): // the entity of a dropped schedule stays until it is due
+		return state, schedule.NoSchedule(key)
+	case state.Due == 0:
+		reply = read(msg.OperationReminders)
+		state.NoteReminders(reply.Reminders)
+	}
+	return state, reply.Err
+}
+
+func stateOfSchedule(key string, root []byte) (schedule.State, *msg.Error) {
+	state, err := schedule.DecodeState(root)
+	if err != nil {
+		return state, msg.Errorf(msg.CodeFailed, "decode schedule %.100q: %v", key, err)
+	}
+	return state, nil
+}
+
+// show returns a schedule with its problem, which is visible before its next time.
+func (s *schedules) show(key string, state *schedule.State) *answer.Schedule {
+	shown := state.Show(key)
+	if !state.Stored {
+		return shown
+	}
+	input := state.Payload()
+	if len(input.Body) > 0 {
+		shown.Input = valueOf(input)
+	}
+	workflow, _, _ := strings.Cut(key, "/")
+	if err := s.refuse(workflow, input, false); err != nil {
+		shown.Problem = "it starts no run: " + err.Message
+	} else if s.declares(key) {
+		shown.Problem = schedule.Shadowed
+	}
+	return shown
+}
+
+// refuse returns why the code cannot start a workflow with an input, or nil.
+func (s *schedules) refuse(workflow string, input msg.Payload, exact bool) *msg.Error {
+	if !s.hasKind(workflow, msg.FormWorkflow) || !s.hasKind(program.ScheduleKind, msg.FormEntity) {
+		return schedule.NoWorkflow(workflow)
+	}
+	return s.code.Refuse(&msg.Request{Operation: msg.OperationSubmit, Mode: msg.ModeWorkflow, Target: msg.Ref{Kind: workflow}, Handler: msg.HandlerRun, Payload: input, Exact: exact})
+}
+
+func (s *schedules) hasKind(name string, form msg.Form) bool {
+	return slices.ContainsFunc(s.code.Kinds, func(k msg.Kind) bool { return k.Name == name && k.Form == form })
+}
+
+// declares reports whether the code has the schedule with a key.
+func (s *schedules) declares(key string) bool {
+	return slices.ContainsFunc(s.code.Startup, func(r msg.Request) bool { return r.Target == msg.Ref{Kind: program.ScheduleKind, Key: key} })
+}

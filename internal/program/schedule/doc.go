@@ -1,0 +1,20 @@
+// Package schedule starts runs of workflows by the clock.
+//
+// Each schedule is an entity of the hidden kind program.ScheduleKind, with a reminder for its next
+// time. A schedule of the code has a turn at every start of a server, which copies its rule and
+// policies into the state. A stored schedule has its input there, too, and no turn at a start. See
+// docs/adr/0064.
+//
+// Invariants:
+//
+//  1. The id of a run has its due time in UTC, without jitter. So a time runs once while its run is
+//     retained, however often it is started.
+//  2. Only another rule sets the times anew. Another policy or input moves none.
+//  3. Only a request deletes a stored schedule. While the code cannot start its runs, its times
+//     count as missed. A schedule of the code ends with its first turn after the code has dropped it.
+//  4. Unless runs may overlap, the schedule calls each run, and starts no other before the reply.
+//  5. Waiting times start oldest first, at most startsMax in a turn. A time that was asked for, or
+//     one of several that are caught up, is never skipped or cancelled.
+//  6. A schedule of the code without policies, backfills and newer cron syntax stores what it did
+//     before msg.ReaderQueues.
+package schedule

@@ -1,0 +1,188 @@
+package schedule
+
+import (
+	"cmp"
+	"encoding/binary"
+	"fmt"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/base/invariant"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program"
+)
+
+// This file decides which times run, and starts them.
+
+const (
+	// startsMax and startBytesMax bound the runs that one turn starts, and so its record.
+	startsMax     = 100
+	startBytesMax = 256 << 10
+	// The pauses after which a held schedule looks at the code again. A deployment that mends it comes
+	// soon or much later, and a million schedules may be held.
+	heldPauseMin = time.Minute
+	heldPauseMax = time.Hour
+)
+
+// tick processes the times that are due. Fired is the time of the reminder, or 0.
+func (t *turn) tick(fired msg.Time) {
+	first, repeat := t.Due, repeatOf(t.Rule)
+	if first == 0 && !t.Stored {
+		first = fired
+	}
+	if first == 0 || first > t.now { // a put has mended a held schedule, or a dead letter was delivered again
+		return
+	}
+	if t.Stored && !t.Paused && t.isHeld() {
+		t.outcome.Remind = append(t.outcome.Remind, msg.Reminder{Name: reminderNext, Handler: handlerTick, Due: t.retryAt(first), Schedule: repeat})
+		return
+	}
+	last := repeat.Last(t.now, first)
+	if last > first && t.withJitter(last) > t.now {
+		last = repeat.Last(last-1, first)
+	}
+	t.setNext(repeat.Next(last, last))
+	switch {
+	case t.Paused && repeat.IsZero():
+		t.Missed = first
+	case !t.Paused:
+		t.catchUp(repeat, first, last)
+	}
+}
+
+// catchUp admits those of the due times that are young enough.
+func (t *turn) catchUp(repeat msg.Schedule, first, last msg.Time) {
+	kept := last
+	if oldest := t.now.Add(-t.CatchUp); t.CatchUp > 0 {
+		if kept = repeat.Last(max(oldest, first), first); t.withJitter(kept) < oldest {
+			kept = cmp.Or(repeat.Next(kept, kept), msg.Never)
+		}
+	}
+	if t.isPlanned() {
+		t.Skipped += count(repeat, first, min(kept-1, last), countMax)
+	}
+	if kept <= last {
+		t.admit(span{Rule: t.Rule, First: kept, Last: last, Count: count(repeat, kept, last, countMax)})
+	}
+}
+
+// admit applies the overlap policy to times that are due.
+func (t *turn) admit(times span) {
+	switch busy := t.Running != nil || len(t.Waiting) > 0; {
+	case !t.Stored && t.declared.InputErr != nil: // the turn keeps its changes, and the message becomes a dead letter
+		t.outcome.Sends = append(t.outcome.Sends, msg.Outgoing{Target: t.message.Target, Handler: program.ScheduleRun})
+		return
+	case times.Count > 1:
+		times.Reason = caughtUp
+	case t.Overlap == skip && busy:
+		t.Skipped++
+		return
+	case t.Overlap == cancel:
+		t.dropOnTime()
+		if r := t.Running; r != nil && r.Reason == onTime && !r.Cancelled {
+			r.Cancelled = true
+			t.outcome.Sends = append(t.outcome.Sends, msg.Outgoing{Kind: msg.MessageCancel, Target: msg.Ref{Kind: t.workflow, Key: r.ID}})
+		}
+	}
+	if !t.add(times) {
+		t.Skipped += times.Count
+		t.report(fmt.Sprintf("%d times from %v on are skipped: %d ranges of times wait already", times.Count, times.First.Std(), spansMax))
+	}
+}
+
+// startWaiting starts the oldest times that wait, as far as the overlap policy allows.
+func (t *turn) startWaiting() {
+	mayStart := func() bool {
+		next := t.oldest()
+		return next != nil && (t.Overlap == "" || t.Running == nil || next.Reason == asked && invariant.Mutated(invariant.SkipBackfill))
+	}
+	remind := func(due msg.Time) {
+		t.outcome.Remind = append(t.outcome.Remind, msg.Reminder{Name: reminderMore, Handler: handlerMore, Due: due})
+	}
+	if mayStart() && t.isHeld() {
+		remind(t.retryAt(t.oldest().First))
+		return
+	}
+	for starts := 0; mayStart(); starts++ {
+		if starts == startsMax || starts*len(t.input().Body) >= startBytesMax {
+			remind(t.now)
+			return
+		}
+		due := t.oldest().First
+		t.start(due, t.take(due))
+	}
+}
+
+func (t *turn) start(due msg.Time, why reason) {
+	if why == onTime && invariant.Mutated(invariant.JitterInRunID) {
+		due = t.withJitter(due)
+	}
+	t.LastRun = runID(t.id, due)
+	out := msg.Outgoing{Target: msg.Ref{Kind: t.workflow, Key: t.LastRun}, Handler: msg.HandlerRun, Payload: t.input()}
+	if t.Overlap != "" {
+		t.Running, out.Step = &call{ID: t.LastRun, Reason: why}, hash(t.LastRun)
+	}
+	t.outcome.Sends = append(t.outcome.Sends, out)
+}
+
+func (t *turn) input() msg.Payload {
+	if t.Stored {
+		return t.Payload()
+	}
+	return t.declared.Input
+}
+
+// obstacle returns why no run can start, or nil.
+func (t *turn) obstacle() *msg.Error {
+	switch {
+	case t.Stored:
+		return t.refuse(t.workflow, t.Payload())
+	case t.declared.InputErr != nil:
+		return msg.Invalid("encode the input: %v", t.declared.InputErr)
+	}
+	return nil
+}
+
+// isHeld reports whether due times have to wait for other code or another input. The first time, it
+// reports that to operators.
+func (t *turn) isHeld() bool {
+	err := t.obstacle()
+	if err != nil && !t.Held {
+		t.report("the schedule starts no run: " + err.Message)
+	}
+	t.Held = err != nil
+	return t.Held
+}
+
+// retryAt returns when a schedule looks again that is held since a time.
+func (t *turn) retryAt(since msg.Time) msg.Time {
+	return t.now.Add(min(max(t.now.Std().Sub(since.Std()), heldPauseMin), heldPauseMax))
+}
+
+// setNext sets the next time, where 0 is none. The reminder repeats, so that the schedule goes on
+// after a turn that was given up.
+func (t *turn) setNext(due msg.Time) {
+	if t.Due = 0; t.isPlanned() {
+		t.Due = due
+	}
+	if due != 0 {
+		t.outcome.Remind = append(t.outcome.Remind, msg.Reminder{Name: reminderNext, Handler: handlerTick, Due: t.withJitter(due), Schedule: repeatOf(t.Rule)})
+	}
+}
+
+// withJitter returns when the run of a time starts. It is before the next time.
+func (t *turn) withJitter(due msg.Time) msg.Time {
+	if t.Jitter == 0 {
+		return due
+	}
+	width := t.Jitter
+	if next := repeatOf(t.Rule).Next(due, due); next != 0 {
+		width = min(width, time.Duration(next-due))
+	}
+	return due.Add(time.Duration(hash(runID(t.id, due))) % width)
+}
+
+// hash returns a number from 1 to 2⁶² for the id of a run. It is stored as the step of a call.
+func hash(runID string) msg.StepNumber {
+	f := msg.FingerprintOf(runID)
+	return msg.StepNumber(binary.BigEndian.Uint64(f[:])>>2 + 1)
+}

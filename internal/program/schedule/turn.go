@@ -1,0 +1,261 @@
+package schedule
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/holdfast-io/holdfast/internal/base/invariant"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
+	"github.com/holdfast-io/holdfast/internal/program"
+)
+
+// Handlers that operators do not call, and the reminders. The names are stored.
+const (
+	handlerKeep  = "keep" // called at every start, for a schedule of the code
+	handlerTick  = "tick" // by reminderNext
+	handlerMore  = "more" // by reminderMore
+	reminderNext = "next" // for the next time
+	reminderMore = "more" // for the waiting times that a turn has left
+)
+
+// Shadowed is the problem of a stored schedule whose id the code has declared later.
+const Shadowed = "the code declares this id, too: the stored schedule counts until it is deleted"
+
+// errorBytesMax bounds the error of a run in the state. The run has the whole one.
+const errorBytesMax = 200
+
+// Declared is a schedule of the code.
+type Declared struct {
+	Plan
+	Input    msg.Payload
+	InputErr error // of encoding the input; it fails each start
+}
+
+// Kind describes the hidden kind of schedules.
+func Kind() msg.Kind {
+	k := msg.Kind{Name: program.ScheduleKind}
+	for _, name := range []string{
+		msg.HandlerReplied, program.ScheduleBackfill, program.ScheduleDelete, handlerKeep, handlerMore,
+		program.SchedulePause, program.SchedulePut, program.ScheduleResume, program.ScheduleRun, handlerTick,
+	} {
+		k.Handlers = append(k.Handlers, msg.Handler{Name: name, Mode: msg.ModeUpdate})
+	}
+	return k
+}
+
+// Startup returns the request that a schedule of the code needs at every start.
+func Startup(key string) msg.Request {
+	return msg.Request{Operation: msg.OperationCall, Target: msg.Ref{Kind: program.ScheduleKind, Key: key}, Handler: handlerKeep}
+}
+
+// Refuse returns why the code cannot start a workflow with an input, or nil.
+type Refuse func(workflow string, input msg.Payload) *msg.Error
+
+// turn is a turn of a schedule.
+type turn struct {
+	State
+	now          msg.Time
+	message      *msg.Message
+	workflow, id string
+	declared     *Declared // nil: the code does not have the id
+	refuse       Refuse
+	outcome      *msg.Outcome
+}
+
+// Turn runs a turn of a schedule. Declared is nil if the code does not have its id.
+func Turn(of *msg.Turn, declared *Declared, refuse Refuse) *msg.Outcome {
+	return program.RunOwn(of, func(o *msg.Outcome) (err error) {
+		t := &turn{now: of.Now, message: of.Message, declared: declared, refuse: refuse, outcome: o}
+		t.workflow, t.id, _ = strings.Cut(of.Message.Target.Key, "/")
+		if t.State, err = DecodeState(of.State.Root.Body); err != nil {
+			return err
+		}
+		handler := of.Message.Handler
+		o.Exempt = handler != program.ScheduleRun && handler != program.SchedulePut && handler != program.ScheduleBackfill // the start of a server waits for handlerKeep
+		if o.Err = t.run(); o.Err != nil || o.Delete {
+			return nil
+		}
+		t.startWaiting()
+		root, err := answer.Encode(&t.State)
+		if !bytes.Equal(root, of.State.Root.Body) {
+			o.Root, o.Reader = &msg.Payload{Body: root}, t.reader()
+		}
+		if handler == program.SchedulePut {
+			o.Output.Body = root
+		}
+		return err
+	})
+}
+
+// run runs the handler.
+func (t *turn) run() *msg.Error {
+	switch handler := t.message.Handler; {
+	case handler == program.SchedulePut:
+		return t.put()
+	case handler == program.ScheduleDelete:
+		return t.delete()
+	case t.Stored && !(handler == handlerTick && invariant.Mutated(invariant.DeleteStored)):
+	case t.declared != nil:
+		if changed := t.adopt(&t.declared.Plan); changed && handler == handlerTick {
+			return nil // of the old rule
+		}
+	case handler == handlerTick || handler == handlerMore || handler == handlerKeep || handler == msg.HandlerReplied:
+		t.outcome.Delete = true
+		return nil
+	default:
+		return NoSchedule(t.message.Target.Key)
+	}
+	return t.handle()
+}
+
+// handle runs a handler of a schedule that exists.
+func (t *turn) handle() *msg.Error {
+	switch t.message.Handler {
+	case handlerKeep:
+		if t.Stored {
+			t.report(Shadowed)
+		}
+	case handlerTick:
+		t.tick(t.message.NotBefore)
+	case msg.HandlerReplied:
+		t.noteEnd()
+	case program.ScheduleRun:
+		return t.ask(span{First: t.now, Last: t.now, Count: 1})
+	case program.ScheduleBackfill:
+		return t.backfill()
+	case program.SchedulePause:
+		t.Paused = true
+	case program.ScheduleResume:
+		if t.Missed != 0 {
+			t.admit(span{First: t.Missed, Last: t.Missed, Count: 1})
+		}
+		t.Paused, t.Missed = false, 0
+	}
+	return nil
+}
+
+// adopt copies a valid plan into the state. It reports whether the rule is another one, and then sets
+// the times anew.
+func (t *turn) adopt(p *Plan) (changed bool) {
+	rule, policy := p.rule(), p.normal()
+	changed = t.Rule != rule || t.Policy != policy && invariant.Mutated(invariant.ResetOnPolicy)
+	if t.Policy = policy; !changed {
+		return false
+	}
+	if t.Due != 0 && t.Due <= t.now && !t.Paused {
+		t.Skipped++
+	}
+	due, _, err := p.Next(t.now)
+	if err != nil { // it was right when the app was validated
+		t.outcome.Fault = fmt.Sprintf("schedule %s of workflow %s: %v", t.id, t.workflow, err)
+	}
+	if !p.At.IsZero() {
+		due = msg.TimeOf(p.At) // also if it has passed: it names the run
+	}
+	t.Rule, t.Missed, t.Held = rule, 0, false
+	t.setNext(due)
+	return true
+}
+
+func (t *turn) put() *msg.Error {
+	if t.declared != nil {
+		return t.inCode()
+	}
+	plan, input, err := Decode(t.message.Payload.Body, t.now)
+	if err != nil {
+		return err
+	}
+	if err := t.refuse(t.workflow, input); err != nil {
+		return err
+	}
+	if !t.Stored { // one that the code has dropped may be left, with a next time that the state does not have
+		t.State = State{Stored: true, Running: t.Running}
+	}
+	t.Input, t.InputData = splitInput(input)
+	if changed := t.adopt(plan); !changed && t.Held {
+		t.tick(0)
+	}
+	return nil
+}
+
+func (t *turn) delete() *msg.Error {
+	switch {
+	case t.declared == nil && t.Stored:
+		t.outcome.Delete = true
+	case t.declared == nil:
+		return NoSchedule(t.message.Target.Key)
+	case t.Stored: // see Shadowed
+		t.State = State{Running: t.Running}
+		t.adopt(&t.declared.Plan)
+	default:
+		return t.inCode()
+	}
+	return nil
+}
+
+func (t *turn) inCode() *msg.Error {
+	return msg.Errorf(msg.CodeConflict, "the code declares schedule %.100q of workflow %s: change it there, or use another id", t.id, t.workflow)
+}
+
+func (t *turn) backfill() *msg.Error {
+	var b Backfill
+	if err := json.Unmarshal(t.message.Payload.Body, &b); err != nil {
+		return msg.Invalid("decode the backfill: %v", err)
+	}
+	repeat, last := repeatOf(t.Rule), min(b.Until, t.now)
+	if repeat.IsZero() {
+		return msg.Invalid("schedule %.100q has only one time: start its run with holdfast schedules run", t.id)
+	}
+	if t.Due != 0 {
+		b.Phase = t.Phase()
+	}
+	times := span{Rule: t.Rule, First: repeat.Next(max(b.From-1, 0), b.Phase), Last: last}
+	if times.First != 0 {
+		times.Count = count(repeat, times.First, last, BackfillMax+1)
+	}
+	if times.Count > BackfillMax {
+		return msg.Invalid("the backfill has more than %d times: check its dates, or divide it", BackfillMax)
+	}
+	t.outcome.Output.Body, _ = json.Marshal(answer.Backfilled{Times: times.Count}) // a number has a JSON form
+	if times.Count == 0 {
+		return nil
+	}
+	times.Last = repeat.Last(last, times.First)
+	return t.ask(times)
+}
+
+// ask lets the times wait that an operator has asked for.
+func (t *turn) ask(times span) *msg.Error {
+	if err := t.obstacle(); err != nil {
+		return msg.Invalid("schedule %s of workflow %s: %s", t.id, t.workflow, err.Message)
+	}
+	if times.Reason = asked; !t.add(times) {
+		return msg.Errorf(msg.CodeConflict, "schedule %.100q has %d ranges of times that wait: ask again when some have run", t.id, spansMax)
+	}
+	return nil
+}
+
+// noteEnd processes the reply of a run. A start that was refused has one, too.
+func (t *turn) noteEnd() {
+	err := t.message.Err
+	if t.Running == nil || string(t.message.Payload.Body) != strconv.FormatUint(uint64(hash(t.Running.ID)), 10) {
+		return // a deleted schedule with this id has called it
+	}
+	if err != nil && invariant.Mutated(invariant.MissFailedEnd) {
+		return
+	}
+	if t.LastError = ""; err != nil {
+		t.LastError = t.Running.ID + ": " + msg.Shortened(err.Error(), errorBytesMax)
+		if err.Code == msg.CodeResourceExhausted || err.Code == msg.CodeConflict { // there may be no run that shows it
+			t.report(t.LastError)
+		}
+	}
+	t.Running = nil
+}
+
+// report logs a text for operators.
+func (t *turn) report(text string) { t.outcome.Unheard = append(t.outcome.Unheard, text) }

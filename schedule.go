@@ -1,0 +1,116 @@
+package holdfast
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
+	"github.com/holdfast-io/holdfast/internal/program/service"
+)
+
+// CronIn is [Cron] in an IANA time zone, such as "Europe/Berlin". The binary has the zones.
+//
+// A local time that the clocks skip is due once, when the gap ends. A time that they repeat is due
+// the first time. An expression that matches every hour follows the clocks instead: it leaves out
+// skipped times, and is due at both repeated ones. An unknown zone is an error like an invalid text.
+func CronIn(zone, spec string) Schedule { return zoned{zone, spec} }
+
+type zoned struct{ zone, spec string }
+
+func (z zoned) schedule() *service.Schedule {
+	repeat, err := msg.CronIn(z.zone, z.spec)
+	return &service.Schedule{Repeat: &repeat, Err: err}
+}
+
+// Plan is a [Schedule] for the runs of a workflow, with policies. A change of the policies alone
+// moves no time.
+type Plan struct {
+	When    Schedule      // made by After, At, Every, Cron or CronIn
+	Overlap OverlapPolicy // default AllowOverlap
+
+	// CatchUp starts all times that were missed, as during an outage, up to this age. It is at least
+	// a second. Zero starts only the latest one, at any age. Unless runs may overlap, several
+	// missed times run one after another.
+	CatchUp time.Duration
+
+	// Jitter delays each run by less than this, and never up to the next time. The delay follows from
+	// the id of the run, which has the time without it.
+	Jitter time.Duration
+}
+
+func (p Plan) schedule() *service.Schedule {
+	s := untyped(p.When)
+	if s == nil {
+		return nil
+	}
+	switch p.When.(type) {
+	case Plan, *Plan:
+		s.Err = errors.New("its When is a Plan; use After, At, Every, Cron or CronIn")
+	}
+	s.Overlap, s.CatchUp, s.Jitter = string(p.Overlap), p.CatchUp, p.Jitter
+	return s
+}
+
+// OverlapPolicy decides about a time of a [Plan] that comes before its last run has ended. With each
+// policy but AllowOverlap, a schedule has one run at a time. A run that waits in a queue has not ended.
+type OverlapPolicy string
+
+// The overlap policies.
+const (
+	AllowOverlap  OverlapPolicy = "allow"  // start the run; the default
+	SkipOverlap   OverlapPolicy = "skip"   // leave the time out
+	WaitOverlap   OverlapPolicy = "wait"   // start the run after all earlier ones have ended
+	CancelOverlap OverlapPolicy = "cancel" // cancel the last run, and start the latest time after its end
+)
+
+// PutSchedule stores a schedule with the input of its runs, or replaces the stored one with this id. It
+// is durable when PutSchedule returns without an error, and stays until [Workflow.DeleteSchedule].
+// Runs have ids as with [WorkflowBinding.Schedule]. After and Every count from the first put of
+// that rule: putting it again, also with another input or policy, moves no time.
+//
+// Errors: [ErrInvalidArgument] for an invalid s; [ErrConflict] if the code declares the id.
+func (w Workflow[In, Out]) PutSchedule(c *ClientContext, id string, s Schedule, in In) error {
+	r, err := w.request(id, &in)
+	if err != nil {
+		return refusal(c, err)
+	}
+	body, err := service.EncodePlan(untyped(s), msg.Payload{ContentType: r.ContentType, Body: r.Body})
+	if err != nil {
+		return ErrInvalidArgument.Withf("invalid schedule: %v", err)
+	}
+	_, err = c.invoke(client.Request{Operation: client.PutSchedule, Kind: r.Kind, Key: id, Body: body})
+	return err
+}
+
+// DeleteSchedule removes a stored schedule, with the times that wait. Runs that have started continue.
+//
+// Errors: [ErrNotFound] if there is none; [ErrConflict] if it is a schedule of the code.
+func (w Workflow[In, Out]) DeleteSchedule(c *ClientContext, id string) error {
+	return w.control(c, client.DeleteSchedule, id)
+}
+
+// Backfill starts a run for each past time of a repeating schedule from one time until another, both
+// included, and returns their number. A zero until means now. The runs start oldest first, one at a time unless
+// they may overlap, and also while the schedule is paused. A time whose run is still retained does
+// not run again. The request is durable when Backfill returns without an error.
+//
+// Errors: [ErrNotFound] if there is no such schedule; [ErrInvalidArgument] for more than 100,000 times.
+func (w Workflow[In, Out]) Backfill(c *ClientContext, id string, from, until time.Time) (int, error) {
+	body, err := json.Marshal(answer.Period{From: from.UTC(), Until: until.UTC()})
+	if err != nil {
+		return 0, ErrInvalidArgument.Withf("the period of the backfill: %v", err)
+	}
+	reply, err := c.invoke(client.Request{Operation: client.Backfill, Kind: w.declaration.Kind.Name, Key: id, Body: body})
+	if err != nil {
+		return 0, err
+	}
+	var done answer.Backfilled
+	if err := json.Unmarshal(reply.Body, &done); err != nil {
+		return 0, fmt.Errorf("decode the answer to a backfill of schedule %q: %w", id, err)
+	}
+	return int(done.Times), nil
+}
