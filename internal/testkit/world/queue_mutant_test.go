@@ -25,8 +25,10 @@ func TestWitnessOfQueuesFindsPlantedBugs(t *testing.T) {
 		invariant.Plant(m.mutant)
 		seed := uint64(1)
 		for ; seed <= seedsMax; seed++ {
-			if violation := harbour(seed).Violation; violation != "" && strings.Contains(violation, m.want) {
-				t.Logf("%v, seed %d: %.200s", m.mutant, seed, violation)
+			if violation := harbour(seed).Violation; violation != "" {
+				if t.Logf("%v, seed %d: %.200s", m.mutant, seed, violation); !strings.Contains(violation, m.want) {
+					t.Errorf("%v: want a violation with %q", m.mutant, m.want)
+				}
 				break
 			}
 		}

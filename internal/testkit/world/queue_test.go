@@ -70,6 +70,7 @@ func harbourApp() *holdfast.App {
 func harbour(seed uint64) world.Result {
 	c, clients, _ := mixed(seed)
 	c.Program, c.NewProgram = harbourApp().Program(), func(int) program.Program { return harbourApp().Program() }
+	c.Calm, c.Bound = 30*time.Second, 5*time.Minute
 	c.Rates[fault.Executor] *= 5
 	if seed%2 == 0 { // the witness excuses more with these
 		c.Rates[fault.ClockJump], c.Rates[fault.Drift], c.Rates[fault.Pause] = 0, 0, 0

@@ -191,13 +191,13 @@ func (w *World) hopesHold() bool {
 
 // unfinished describes what keeps the world from its end.
 func (w *World) unfinished() string {
+	if text := w.watch.tickets.unreleased(); text != "" {
+		return text + w.stopped()
+	}
 	for _, c := range w.clients {
 		if !c.done {
 			return c.Name + " waits" + w.stopped()
 		}
-	}
-	if text := w.watch.tickets.unreleased(); text != "" && w.idle() {
-		return text + w.stopped()
 	}
 	for i := range w.hopes {
 		if err := w.runCheck(&w.hopes[i]); err != nil {
