@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program/schedule"
 )
 
 // Errors converts between the errors of user code and errors as data.
@@ -42,7 +43,7 @@ func (p *Paused) Unwrap() error { return p.Err }
 // pauseOf returns the first pause in the tree of an error, or 0.
 func pauseOf(err error) time.Duration {
 	if p, ok := errors.AsType[*Paused](err); ok {
-		return min(p.Pause, delayMax)
+		return min(p.Pause, schedule.DelayMax)
 	}
 	return 0
 }
