@@ -41,7 +41,7 @@ func (p *Partition) dropTasks(i *instance) {
 			continue
 		}
 		p.stats.Tasks--
-		if t.timer != nil || t.running || t.ticket != nil {
+		if t.timer != nil || t.running || t.ticket != nil || t.waiter != nil {
 			p.leftovers.Push(leftover{timer: t.timer, task: t, i: i})
 		}
 	}

@@ -147,7 +147,7 @@ var steps = [msg.CommandCount]func(*Partition, *msg.Command){
 	msg.CommandAbandon:   (*Partition).stepAbandon,
 	msg.CommandTick:      (*Partition).stepTick,
 	msg.CommandProbe:     (*Partition).stepProbe,
-	msg.CommandTask:      (*Partition).stepTask,
+	msg.CommandTask:      (*Partition).stepAwaitedTask,
 	msg.CommandHeartbeat: (*Partition).stepHeartbeat,
 	msg.CommandResend:    (*Partition).stepResend,
 	msg.CommandShortage:  (*Partition).stepShortage,

@@ -58,6 +58,7 @@ func (p *Partition) setTask(i *instance, t msg.Task) (entry *task, isNew bool) {
 		return known, false
 	default:
 		p.timers.Disarm(known.timer)
+		p.confirmOutcome(known)
 	}
 	entry = &task{Task: t}
 	i.ensureOwned().tasks.Put(t.Name(), entry)
@@ -67,6 +68,7 @@ func (p *Partition) setTask(i *instance, t msg.Task) (entry *task, isNew bool) {
 // stop disarms the timer of a deleted task, interrupts its attempt, and gives up its ticket.
 func (a activity) stop() {
 	a.p.timers.Disarm(a.timer)
+	a.p.confirmOutcome(a.task)
 	if a.running && a.p.out != nil {
 		a.p.out.interrupt(&msg.TaskRun{Target: a.i.ref, Task: a.Task})
 	}
@@ -187,8 +189,28 @@ func (p *Partition) stepTask(c *msg.Command) {
 		}
 		return
 	}
-	a.waiter = o.Waiter
 	a.endTask(o.Output, o.Err)
+}
+
+// stepAwaitedTask is stepTask, and replies to the waiter of the outcome when no start can need that again.
+func (p *Partition) stepAwaitedTask(c *msg.Command) {
+	o := c.Task
+	if p.stepTask(c); o.Waiter == nil {
+		return
+	}
+	if a, _ := p.runningTask(o); a.task != nil && a.Attempt == o.Attempt && !a.running && a.waiter == nil {
+		a.waiter = o.Waiter // the outcome waits for a turn
+		return
+	}
+	p.out.reply(o.Waiter, p.index, msg.Reply{})
+}
+
+// confirmOutcome replies to the waiter of a task that a record has ended or replaced.
+func (p *Partition) confirmOutcome(t *task) {
+	if t.waiter != nil {
+		p.out.reply(t.waiter, p.index, msg.Reply{})
+		t.waiter = nil
+	}
 }
 
 // stepHeartbeat records the detail that an attempt reports for the next one.
@@ -295,10 +317,7 @@ func (a activity) deliverOutcome(output msg.Payload, err *msg.Error) {
 		ReplyTo: msg.ReplyTo{Target: i.ref, Run: a.Run, Step: a.Step},
 	}
 	if a.Handler != "" {
-		id := p.derivedInvocation(a.fingerprint()) // names its dead letter, if it becomes one
-		if e.message.Invocation = id; a.waiter != nil {
-			p.answers.AddFirstWaiter(id, a.waiter)
-		}
+		e.message.Invocation = p.derivedInvocation(a.fingerprint()) // names its dead letter, if it becomes one
 	}
 	in := &e.input
 	p.initialiseInput(in, &e.message)

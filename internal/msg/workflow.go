@@ -299,7 +299,7 @@ func (o Obstacle) String() string {
 type Pending struct {
 	Step     StepNumber
 	Obstacle Obstacle
-	Reason   string       // ObstacleParked
+	Reason   string       // ObstacleParked; ObstacleWorker: the pool
 	Ahead    int          // ObstacleQueue: number of inputs that are processed first
 	Holders  []LockHolder // ObstacleLock
 	Attempt  uint32       // of an activity: the current or next one
@@ -459,7 +459,7 @@ type TaskOutcome struct {
 	Stopped   bool          // with Fault: the server is stopping, and its next start repeats the attempt
 	Pause     time.Duration // before the next attempt, as the error asks; 0 means that the retry policy decides
 	Use       *Use          // nil: the attempt has no permit, or its function has not returned
-	Waiter    Waiter        // of a task with a handler: receives a reply when the turn with the outcome is durable; may be nil
+	Waiter    Waiter        // receives a reply when the outcome is durable, or can never count; may be nil
 }
 
 // PromiseID identifies a promise of a run, for clients.

@@ -127,9 +127,6 @@ func (t *Table) add(id msg.InvocationID, w Waiting) {
 	}
 }
 
-// AddFirstWaiter adds the waiter that belongs to an invocation.
-func (t *Table) AddFirstWaiter(id msg.InvocationID, w msg.Waiter) { t.add(id, Waiting{w, id}) }
-
 // MoveWaiters moves the waiters of a flight to an invocation that another input completes.
 func (t *Table) MoveWaiters(f *Flight, id msg.InvocationID) {
 	for _, w := range t.TakeFlightWaiters(f) {
