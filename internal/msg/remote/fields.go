@@ -171,6 +171,8 @@ func (h *Hello) Fields(v *codec.Visitor) {
 	v.Bool(1000, &h.Keeps)
 	v.Text(1001, &h.Address)
 	codec.Number(v, 1002, 32, &h.Slots)
+	v.Text(1003, &h.Pool)
+	v.Text(1004, &h.Code)
 }
 
 // Fields implements Noun.
@@ -193,6 +195,7 @@ func (w *Welcome) Fields(v *codec.Visitor) {
 	v.Bool(1000, &w.Takes)
 	codec.Optional(v, 1001, &w.View)
 	v.Bool(1002, &w.Balances)
+	v.Duration(1003, &w.WorkerLease)
 }
 
 // Fields implements Noun.

@@ -276,6 +276,8 @@ type Hello struct {
 	Keeps    bool      // the process keeps each completion until the server sends Taken
 	Address  string    // host:port that the process has dialled; empty: it cannot work with a cluster
 	Slots    uint32    // most attempts of one service that the process takes from a node at once; 0: any number
+	Pool     string    // of a worker, whose Services are activities, and whose Slots count for all of them and all nodes
+	Code     string    // of a worker: the version of its code
 }
 
 // Attempt names an attempt.
@@ -287,17 +289,18 @@ type Attempt struct {
 
 // Welcome answers Hello.
 type Welcome struct {
-	Version  uint32
-	Server   string        // version of the server's program
-	Lease    time.Duration // a session without frames for this time has ended
-	BytesMax uint32        // largest frame
-	Window   uint32        // credit at the start, in bytes
-	Refused  string        // not empty: why the server refuses the session for good
-	Run      string        // name of this run of the server
-	Stale    bool          // the session ended before it was resumed, and its attempts are superseded
-	Takes    bool          // the server sends Taken; without it, a process keeps completions for a minute
-	View     *View         // of a node of a cluster; if its Self is not Hello.Address, there is no session and the connection ends
-	Balances bool          // the server moves actors between processes that ask for it
+	Version     uint32
+	Server      string        // version of the server's program
+	Lease       time.Duration // a session without frames for this time has ended
+	BytesMax    uint32        // largest frame
+	Window      uint32        // credit at the start, in bytes
+	Refused     string        // not empty: why the server refuses the session for good
+	Run         string        // name of this run of the server
+	Stale       bool          // the session ended before it was resumed, and its attempts are superseded
+	Takes       bool          // the server sends Taken; without it, a process keeps completions for a minute
+	View        *View         // of a node of a cluster; if its Self is not Hello.Address, there is no session and the connection ends
+	Balances    bool          // the server moves actors between processes that ask for it
+	WorkerLease time.Duration // for a worker: time without the owner of an attempt after which it ends the attempt
 }
 
 // View is a cluster as one of its nodes sees it.

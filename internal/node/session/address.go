@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -64,4 +65,21 @@ func (c *ClientConfig) requestUpgrade(ctx context.Context, conn net.Conn, addres
 	request.WriteString("\r\n")
 	_, err := request.WriteTo(conn)
 	return err
+}
+
+// IsServer reports whether a text can be ClientConfig.Server.
+func IsServer(text string) bool {
+	for one := range strings.SplitSeq(strings.ReplaceAll(text, " ", ""), ",") {
+		if !strings.Contains(one, "://") {
+			one = "http://" + one
+		}
+		u, err := url.Parse(one)
+		if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
+			return false
+		}
+		if _, err := strconv.ParseUint(cmp.Or(u.Port(), "0"), 10, 16); err != nil {
+			return false
+		}
+	}
+	return true
 }

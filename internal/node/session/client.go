@@ -67,15 +67,27 @@ func (Idle) Trial(remote.Attempt) {}
 // Evict implements Handler.
 func (Idle) Evict(remote.Eviction) {}
 
+// Follower follows the owners of log groups by itself, as a worker does. The client calls one method
+// at a time.
+type Follower interface {
+	// Reached reports a new owner of a log group, or a new connection to it.
+	Reached(k remote.Claim, groups int, to *Conn, w *remote.Welcome)
+	// Lost ends the last Reached of a log group. The last frame of that owner arrived at a time.
+	Lost(group uint16, heard time.Time)
+	// Frame handles a frame that the client does not handle itself. It may be of a former owner.
+	Frame(from *Conn, t FrameType, body []byte) error
+}
+
 // ClientConfig configures a Client.
 type ClientConfig struct {
-	Server  string // host:port or URL; for a cluster, of one or more nodes, separated by commas
-	Login   login.Login
-	Path    string       // empty: Path
-	Local   http.Handler // of the sessions of a single server in this process; nil: use TCP
-	Handler Handler
-	Logger  *slog.Logger
-	AwayMax time.Duration // bound for the time without a connection, or without the owner of a log group; 0: none
+	Server   string // host:port or URL; for a cluster, of one or more nodes, separated by commas
+	Login    login.Login
+	Path     string       // empty: Path
+	Local    http.Handler // of the sessions of a single server in this process; nil: use TCP
+	Handler  Handler
+	Follower Follower // not nil: Handler only makes the Hello
+	Logger   *slog.Logger
+	AwayMax  time.Duration // bound for the time without a connection, or without the owner of a log group; 0: none
 
 	prefixes   map[string]string // the paths of the URLs in Server, by host:port
 	serverName string            // the first host in Server with TLS; empty: no TLS
@@ -213,6 +225,7 @@ func (c *Client) run(ctx context.Context) error {
 		}
 		select {
 		case <-c.connected:
+			c.forgetEpochs()
 		default:
 			c.follow() // joinBy may have passed
 		}

@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/base/fifo"
 	"github.com/holdfast-io/holdfast/internal/msg/codec"
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
 )
@@ -65,11 +66,15 @@ const (
 	FrameTrial                // Attempt of a suspect: to the client, which sends it back when it may start
 	FrameBalance              // without a message, to the server: actors may move to and from the process
 	FrameEviction             // to the client
+	FrameTask                 // to a worker; this and the next three are of package pools
+	FrameProgress             // from a worker
+	FrameRoom                 // from a worker, and to it
+	FrameCancel               // Attempt that is not needed any more, to a worker
 )
 
 // limited reports whether frames of a type need credit.
 func (t FrameType) limited() bool {
-	return t == FrameRequest || t == FrameAssignment || t == FrameCompletion
+	return t == FrameRequest || t == FrameAssignment || t == FrameCompletion || t == FrameTask || t == FrameProgress
 }
 
 // noun is the message of a frame.
@@ -89,18 +94,22 @@ type Conn struct {
 	ready  sync.Cond // signals that out has frames or the connection has ended
 	room   sync.Cond // signals that there is credit or the connection has ended
 	out    []byte
-	outMax int       // largest frame that Send accepts
-	credit int64     // in bytes
-	window int64     // credit of both sides at the start
-	sent   bool      // since the last heartbeat
-	busy   bool      // a goroutine writes
-	wrote  time.Time // time of the last write in flush
-	err    error     // why the connection has ended
+	outMax int                     // largest frame that Send accepts
+	credit int64                   // in bytes
+	window int64                   // credit of both sides at the start
+	sent   bool                    // since the last heartbeat
+	busy   bool                    // a goroutine writes
+	wrote  time.Time               // time of the last write in flush
+	err    error                   // why the connection has ended
+	queued fifo.Queue[queuedFrame] // see Queue
 
-	ping remote.Ping // that this side sends; guarded by mu
+	allowed func() bool // see WriteOnlyWhile; guarded by mu
+	ping    remote.Ping // that this side sends; guarded by mu
 
 	unready atomic.Pointer[string] // of the last ping; nil: there was none
-	owed    int64                  // bytes that were read and for which no credit was sent; of the reader
+	heard   atomic.Int64           // time from began until the last frame
+	began   time.Time
+	owed    int64 // bytes that were read and for which no credit was sent; of the reader
 	done    chan struct{}
 }
 
@@ -116,7 +125,7 @@ func NewConn(c net.Conn, bytesMax uint32, lease time.Duration) *Conn {
 // newConn returns a Conn for a connection after its upgrade. The reader may have buffered
 // frames.
 func newConn(c net.Conn, r *bufio.Reader, lease time.Duration) *Conn {
-	k := &Conn{conn: c, in: r, lease: lease, bytesMax: BytesMax, outMax: BytesMax, credit: Window, window: Window, done: make(chan struct{})}
+	k := &Conn{conn: c, in: r, lease: lease, bytesMax: BytesMax, outMax: BytesMax, credit: Window, window: Window, done: make(chan struct{}), began: time.Now()}
 	k.ready.L, k.room.L = &k.mu, &k.mu
 	switch c := c.(type) {
 	case *pipe:
@@ -162,6 +171,33 @@ func (c *Conn) Post(t FrameType, n noun) bool {
 	// Receive returns an error of the connection, too.
 	_ = c.appendFrame(t, func(b []byte) []byte { return appendNoun(b, n) })
 	return true
+}
+
+// queuedFrame is a frame that waits for credit, or behind such a frame.
+type queuedFrame struct {
+	t FrameType
+	n noun
+}
+
+// Queue is Send without waiting. Frames of all types leave in the order of its calls. The caller
+// bounds them, and does not change the message. A frame that is too large ends the connection.
+func (c *Conn) Queue(t FrameType, n noun) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.err == nil {
+		c.queued.Push(queuedFrame{t, n})
+		c.sendQueued()
+	}
+}
+
+// sendQueued sends the queued frames for which there is credit. It is called with mu held.
+func (c *Conn) sendQueued() {
+	for c.queued.Len() > 0 && (c.credit > 0 || !c.queued.At(0).t.limited()) {
+		f := c.queued.Pop()
+		if err := c.appendFrame(f.t, func(b []byte) []byte { return appendNoun(b, f.n) }); err != nil {
+			c.fail(err)
+		}
+	}
 }
 
 func appendNoun(b []byte, n noun) []byte {
@@ -219,7 +255,7 @@ const directPause = 100 * time.Microsecond
 // while it writes.
 func (c *Conn) flush() {
 	now := time.Now()
-	if c.busy || c.tryWrite == nil || now.Sub(c.wrote) < directPause {
+	if c.busy || c.tryWrite == nil || now.Sub(c.wrote) < directPause || c.allowed != nil && !c.allowed() {
 		c.ready.Signal()
 		return
 	}
@@ -260,7 +296,12 @@ func (c *Conn) writeBuffer() {
 		}
 		c.out, spare = spare[:0], c.out
 		c.busy = true
+		allowed := c.allowed
 		c.mu.Unlock()
+		if !c.await(allowed) {
+			_ = c.conn.Close()
+			return
+		}
 		_ = c.conn.SetWriteDeadline(time.Now().Add(writeTime))
 		_, err := c.conn.Write(spare)
 		c.mu.Lock()
@@ -275,6 +316,28 @@ func (c *Conn) writeBuffer() {
 			spare = nil
 		}
 	}
+}
+
+// WriteOnlyWhile holds all further frames, also pings, while a condition is false.
+func (c *Conn) WriteOnlyWhile(allowed func() bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.allowed = allowed
+}
+
+// allowedEvery is how often a held write checks its condition.
+const allowedEvery = 20 * time.Millisecond
+
+// await waits for a condition, or nil. It returns false if the connection has ended before.
+func (c *Conn) await(allowed func() bool) bool {
+	for allowed != nil && !allowed() {
+		select {
+		case <-c.done:
+			return false
+		case <-time.After(allowedEvery):
+		}
+	}
+	return true
 }
 
 // StartHeartbeat sets the lease and sends a ping if there was no frame for a third of it.
@@ -331,7 +394,9 @@ func (c *Conn) Done() <-chan struct{} { return c.done }
 
 // receive reads one frame. The body is valid until the next call.
 func (c *Conn) receive(body []byte) (t FrameType, _ []byte, err error) {
-	_ = c.conn.SetReadDeadline(time.Now().Add(c.lease))
+	now := time.Now()
+	c.heard.Store(int64(now.Sub(c.began)))
+	_ = c.conn.SetReadDeadline(now.Add(c.lease))
 	var head [5]byte
 	if _, err := io.ReadFull(c.in, head[:]); err != nil {
 		return 0, body, err
@@ -395,6 +460,7 @@ func (c *Conn) handleFrame(t FrameType, body []byte, handle func(t FrameType, bo
 		c.mu.Lock()
 		c.credit += int64(credit.Bytes)
 		c.room.Broadcast()
+		c.sendQueued()
 		c.mu.Unlock()
 		return nil
 	}

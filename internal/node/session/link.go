@@ -260,6 +260,9 @@ func (c *Client) handleView(ctx context.Context, l *link, body []byte) error {
 func (c *Client) callHandler(conn *Conn, t FrameType, body []byte) error {
 	c.handling.Lock()
 	defer c.handling.Unlock()
+	if f := c.config.Follower; f != nil {
+		return f.Frame(conn, t, body)
+	}
 	h := c.config.Handler
 	fromOwner := func(token uint64, call func()) {
 		if c.isOwner(conn, token) {

@@ -76,9 +76,12 @@ func (c *Client) acceptView(v *remote.View) error {
 func (c *Client) follow() {
 	c.handling.Lock()
 	defer c.handling.Unlock()
-	claimed := c.takeClaims()
+	claimed, lost := c.takeClaims()
+	if f := c.config.Follower; f != nil {
+		tellFollower(f, claimed, lost)
+	}
 	for _, k := range claimed {
-		if k.view != single { // a single server has the report in the Hello
+		if k.view != single && c.config.Follower == nil { // a single server has the report in the Hello
 			r := c.config.Handler.Report(func(token uint64) bool { return remote.GroupOf(token, int(k.view.Groups)) == k.Group })
 			r.Claim = k.Claim
 			k.conn.sendReport(r)
@@ -96,25 +99,51 @@ func (c *Client) follow() {
 	}
 }
 
+func tellFollower(f Follower, claimed, lost []claim) {
+	for _, k := range lost {
+		f.Lost(k.Group, k.conn.began.Add(time.Duration(k.conn.heard.Load())))
+	}
+	for _, k := range claimed {
+		f.Reached(k.Claim, int(k.view.Groups), k.conn, k.welcome)
+	}
+}
+
+// forgetEpochs lets a Follower accept any owner of a log group that has had none for ownerWait. A
+// database that has lost commits gives out lower epochs, and a Follower has no AwayMax to end it.
+func (c *Client) forgetEpochs() {
+	c.mu.Lock()
+	forgotten := false
+	for group := range c.owners {
+		if o := &c.owners[group]; c.config.Follower != nil && o.route == nil && o.epoch > 0 && time.Since(o.lost) > ownerWait {
+			o.epoch, forgotten = 0, true
+		}
+	}
+	c.mu.Unlock()
+	if forgotten {
+		c.follow()
+	}
+}
+
 // claim is the claim of a connected node.
 type claim struct {
 	remote.Claim
-	conn *Conn
-	view *remote.View
+	conn    *Conn
+	view    *remote.View
+	welcome *remote.Welcome
 }
 
-// takeClaims removes the routes that are over, and returns the claims of new owners.
-func (c *Client) takeClaims() (claimed []claim) {
+// takeClaims removes the routes that are over, and returns the claims of new owners and of former ones.
+func (c *Client) takeClaims() (claimed, lost []claim) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.joined = c.joined || c.hasReachedAll(); !c.joined {
-		return nil
+		return nil, nil
 	}
 	highest := make([]claim, len(c.owners))
 	for l := range c.connectedLinks {
 		for _, k := range l.view.Claims {
 			if k.Epoch >= max(highest[k.Group].Epoch, c.owners[k.Group].epoch) {
-				highest[k.Group] = claim{k, l.route.conn, l.view}
+				highest[k.Group] = claim{k, l.route.conn, l.view, l.welcome}
 			}
 		}
 	}
@@ -124,13 +153,14 @@ func (c *Client) takeClaims() (claimed []claim) {
 			continue
 		}
 		if o.route != nil {
+			lost = append(lost, claim{Claim: remote.Claim{Group: uint16(group)}, conn: o.route.conn})
 			o.lose()
 		}
 		if k.conn != nil {
 			o.epoch, claimed = k.Epoch, append(claimed, k)
 		}
 	}
-	return claimed
+	return claimed, lost
 }
 
 // hasReachedAll reports whether the client has a connection, and has tried all nodes. Before

@@ -1,12 +1,8 @@
 package pool
 
 import (
-	"crypto/sha256"
 	"errors"
-	"fmt"
 	"maps"
-	"slices"
-	"strings"
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/frontend/remote/place"
@@ -28,9 +24,7 @@ func (p *Pool) Joined(c host.Cluster) {
 	for g := range p.table.Groups {
 		p.stopGroup(g)
 	}
-	name := sha256.Sum256(c.Authority().Certificate)
-	p.self, p.identity = c.Self(), c.Identity()
-	p.view = &remote.View{Cluster: fmt.Sprintf("%x", name[:16]), Groups: uint32(p.groupCount())}
+	p.self, p.identity, p.view = c.Self(), c.Identity(), session.NewView(c)
 	p.table.JoinCluster(p.groupCount())
 }
 
@@ -39,18 +33,7 @@ func (p *Pool) Beat(d *host.Directory) {
 	p.lock()
 	defer p.unlock()
 	p.table.Beat()
-	var addresses []string
-	for _, node := range d.Nodes {
-		_, address, serves := strings.Cut(node.URL, "://")
-		if !serves {
-			continue
-		}
-		if addresses = append(addresses, address); node.ID == p.self {
-			p.view.Self = address
-		}
-	}
-	if !slices.Equal(addresses, p.view.Nodes) {
-		p.view.Nodes = addresses
+	if session.SetNodes(p.view, d, p.self) {
 		p.sendView()
 	}
 }
