@@ -109,11 +109,23 @@ func HeartbeatTimeout(silence time.Duration) ActivityOption {
 	return activityOption(func(o *workflow.Options) { o.Duration(&o.Heartbeat, "HeartbeatTimeout", silence) })
 }
 
-// Concurrency bounds the concurrent attempts on a node. It is an option of Handle.
+// Concurrency bounds the concurrent attempts on a node, or on a worker. It is an option of Handle.
 func Concurrency(max int) ActivityOption {
 	return activityOption(func(o *workflow.Options) {
 		if o.Concurrency = max; max < 1 {
 			o.Mistake("Concurrency is %d; it is at least 1", max)
+		}
+	})
+}
+
+// Pool runs the activity only on the workers of a pool, which the command "work --pool NAME" starts,
+// or in a server with "serve --pool NAME". Attempts wait while no worker has a free slot. An attempt
+// whose worker is lost fails with [ErrUnavailable], and is retried. Pool is an option of Handle, and
+// a mistake together with [Local]. See docs/guide/how-to/workers.md.
+func Pool(name string) ActivityOption {
+	return activityOption(func(o *workflow.Options) {
+		if o.Pool = name; msg.ValidName(name) != nil {
+			o.Mistake("Pool is %.64q; it is 1 to %d of the characters A-Z a-z 0-9 _ - .", name, msg.NameBytesMax)
 		}
 	})
 }

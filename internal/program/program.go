@@ -171,7 +171,8 @@ func (d *Description) EngineActivities() map[string]bool {
 type Activity struct {
 	Name        string
 	Doc         string
-	Concurrency int // attempts at once on a node; 0: no limit of its own
+	Concurrency int    // attempts at once on a node or a worker; 0: no limit of its own
+	Pool        string // of the workers that run it; empty: the node does
 
 	// Remote means that attempts run in another process, for which Perform waits. They
 	// do not count for the limit of this process, and are not suspected if it dies.

@@ -40,6 +40,18 @@ func (l *List[T]) Push(link *Link[T], item T) {
 	l.length++
 }
 
+// PushFront adds an item at the beginning.
+func (l *List[T]) PushFront(link *Link[T], item T) {
+	*link = Link[T]{item: item, newer: l.first, listed: true}
+	if l.first == nil {
+		l.last = link
+	} else {
+		l.first.older = link
+	}
+	l.first = link
+	l.length++
+}
+
 // Remove removes an item, if it is in the list.
 func (l *List[T]) Remove(link *Link[T]) {
 	if !link.listed {

@@ -81,6 +81,10 @@ const (
 	CountInputsOnly            // engine: the inputs of a turn are bounded by their number alone
 	PassLargeOutcome           // engine: an activity's outcome of any size goes to its run
 	NeverEndTurnEarly          // workflow: a turn takes steps of any total size
+	KeepContexts               // pools: a worker without an owner lets its attempts run
+	GiveUpEarly                // pools: an owner gives up a worker after half a lease
+	SkipAdoption               // pools: a new owner does not wait for the reports of workers
+	ForgetCompletions          // pools: a worker forgets an outcome that it has sent
 	MutantCount                // number of mutants
 )
 
@@ -160,6 +164,10 @@ var mutantNames = [MutantCount]string{
 	CountInputsOnly:     "bound the inputs of a turn by count alone",
 	PassLargeOutcome:    "pass on an outcome that is too large",
 	NeverEndTurnEarly:   "never end a full turn",
+	KeepContexts:        "run attempts without a lease",
+	GiveUpEarly:         "give up a worker within its lease",
+	SkipAdoption:        "do not wait for the reports of workers",
+	ForgetCompletions:   "forget an outcome before it is durable",
 }
 
 // String returns a short description of the bug.

@@ -116,6 +116,15 @@ func (p *Pool) Interrupt(task msg.TaskID) {
 	p.interrupt(p.attempts[task])
 }
 
+// InterruptRun is Interrupt, unless a newer attempt of the task has replaced this one.
+func (p *Pool) InterruptRun(r *msg.TaskRun) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if a := p.attempts[r.ID()]; a != nil && a.run == r {
+		p.interrupt(a)
+	}
+}
+
 // interrupt is Interrupt for an attempt, or nil. It silences the attempt before it
 // ends the context. The caller holds the lock.
 func (p *Pool) interrupt(a *attempt) {

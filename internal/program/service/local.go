@@ -13,6 +13,9 @@ func (r *Run) Local(name string, input msg.Payload, o *workflow.Options, code wo
 	if o.Concurrency != 0 {
 		reportIgnored(r.Std(), "Concurrency", name, "it is an option of an activity's Handle: set it there")
 	}
+	if o.Pool != "" {
+		o.Mistake("a Step runs in the turn, not in pool %s; use an activity", o.Pool)
+	}
 	return r.inline(name, input, o, code)
 }
 

@@ -272,6 +272,9 @@ func (v *validation) checkActivities() {
 		if d.Creates || len(d.Aliases) > 0 {
 			v.mistake(d.At, "activity %s: Creates and Alias are options of an entity's handlers", d.Name)
 		}
+		if b.Options.Local && b.Options.Pool != "" {
+			v.mistake(b.At, "activity %s is Local and has the Pool %s; remove one of the options", d.Name, b.Options.Pool)
+		}
 		for _, mistake := range b.Options.Mistakes {
 			v.mistake(b.At, "activity %s: %s", d.Name, mistake)
 		}

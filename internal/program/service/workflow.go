@@ -215,9 +215,15 @@ func (r *Run) Timer(after time.Duration, at time.Time) *workflow.Future {
 func (r *Run) Start(a *Activity, input msg.Payload, configure func(*workflow.Options)) *workflow.Future {
 	bound := r.program.activities[a.Name]
 	o := bound.defaults()
-	concurrency := o.Concurrency
+	concurrency, pool := o.Concurrency, o.Pool
 	if configure(&o); o.Concurrency != concurrency {
 		reportIgnored(r.Std(), "Concurrency", a.Name, "it is an option of an activity's Handle: set it there")
+	}
+	if o.Pool != pool {
+		reportIgnored(r.Std(), "Pool", a.Name, "it is an option of an activity's Handle: set it there")
+	}
+	if o.Local && pool != "" {
+		o.Mistake("it is called with Local, but runs in pool %s; remove one of the options", pool)
 	}
 	switch {
 	case !o.Local:

@@ -18,6 +18,7 @@ type Options struct {
 	Within      time.Duration // of all attempts
 	Heartbeat   time.Duration // the longest time between two heartbeats
 	Concurrency int
+	Pool        string
 	Local       bool
 	Retry       *msg.Retry // nil: the default
 	Mistakes    []string   // invalid values of options

@@ -1,0 +1,225 @@
+package pools
+
+import (
+	"bytes"
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/base/chain"
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+const (
+	// restTime is the pause of a suspect that a worker has returned because it runs another one.
+	restTime = time.Second
+	// lateMax is how long after its deadline an owner waits for the outcome of an attempt. A worker
+	// takes a second to leave a function behind.
+	lateMax = 2 * time.Second
+	// suspectLosses is the number of lost workers that makes a task a suspect. One loss is an accident.
+	suspectLosses = 2
+)
+
+// stage is the place of an attempt at its owner.
+type stage uint8
+
+const (
+	stageNone      stage = iota // it is new, or has ended
+	stageInherited              // a worker may report it
+	stageWaiting                // in its line
+	stageResting
+	stageHeld // by a worker
+)
+
+// attempt is an attempt at its owner.
+type attempt struct {
+	group *Group
+	run   *msg.TaskRun
+	line  *line
+	place int // of line
+	token uint64
+	order uint64
+
+	stage    stage
+	link     chain.Link[*attempt]
+	at       *holding    // in stageHeld
+	detail   msg.Payload // of the last heartbeat
+	deadline msg.Time    // 0: none
+	expiry   *timer
+	silent   bool // it has had its outcome, or none is wanted
+	told     bool // the engine knows that it began
+}
+
+// move changes the stage.
+func (a *attempt) move(to stage) {
+	switch a.stage {
+	case stageWaiting:
+		a.line.waiting.Remove(&a.link)
+	case stageInherited, stageResting:
+		a.line.aside--
+	}
+	switch a.stage, a.at = to, nil; to {
+	case stageWaiting:
+		if first := a.line.waiting.First(); first != nil && a.order < first.order {
+			a.line.waiting.PushFront(&a.link, a)
+		} else {
+			a.line.waiting.Push(&a.link, a)
+		}
+	case stageInherited, stageResting:
+		a.line.aside++
+	}
+}
+
+// limit lets the attempt fail at the deadline of its task. Now is the time of the engine.
+func (a *attempt) limit(now msg.Time) {
+	if a.run.Task.Deadline == 0 {
+		return
+	}
+	g, left := a.group, time.Duration(a.run.Task.Deadline-now)
+	a.deadline = g.table.now.Add(left)
+	a.expiry = g.after(left, func() {
+		if a.stage != stageHeld {
+			a.fail(msg.Errorf(msg.CodeDeadlineExceeded, "activity %s timed out: pool %s had no free worker before its deadline", a.line.Name, a.line.Pool), true)
+			return
+		}
+		a.expiry = g.after(lateMax, func() {
+			a.fail(msg.Errorf(msg.CodeDeadlineExceeded, "activity %s timed out: its worker has not answered before its deadline", a.line.Name), true)
+		})
+	})
+}
+
+// fail passes on an error as the outcome, and cancels the attempt.
+func (a *attempt) fail(err *msg.Error, retryable bool) {
+	o := a.outcome()
+	o.Err, o.Retryable = err, retryable
+	a.group.Done(a.run.Partition, o)
+	a.cancel()
+}
+
+func (a *attempt) outcome() *msg.TaskOutcome {
+	return &msg.TaskOutcome{Target: a.run.Target, Name: a.run.Task.Name(), Attempt: a.run.Task.Attempt}
+}
+
+// silence notes that no further outcome is passed on.
+func (a *attempt) silence() {
+	if g := a.group; !a.silent {
+		a.silent = true
+		delete(g.byTask, a.run.ID())
+		g.table.timers.Disarm(a.expiry)
+	}
+}
+
+// cancel silences an attempt, or nil. It ends when no function can run for it.
+func (a *attempt) cancel() {
+	if a == nil {
+		return
+	}
+	switch a.silence(); {
+	case a.stage == stageHeld:
+		a.at.cancel()
+	case a.stage != stageInherited || a.run.Ticket == nil:
+		a.end(false, 0)
+	}
+}
+
+// use returns a report about the permit of the attempt, or nil if it has none.
+func (a *attempt) use(ended, began bool, ago time.Duration) *msg.Use {
+	if a.run.Ticket == nil {
+		return nil
+	}
+	return &msg.Use{Ticket: a.run.Ticket.Name, Ended: ended, Began: began, Ago: ago}
+}
+
+// tell passes on a use, or nil, without an outcome.
+func (a *attempt) tell(use *msg.Use) {
+	if use != nil {
+		use.Alone = true
+		a.group.Done(a.run.Partition, &msg.TaskOutcome{Target: a.run.Target, Use: use})
+	}
+}
+
+// end forgets the attempt, and releases its permit.
+func (a *attempt) end(began bool, ago time.Duration) {
+	a.remove()
+	a.tell(a.use(true, began, ago))
+}
+
+func (a *attempt) remove() {
+	a.silence()
+	a.move(stageNone)
+	delete(a.group.byToken, a.token)
+}
+
+// again lets an attempt without an outcome run anew. If it has used its permit, the engine asks for another.
+func (a *attempt) again(began bool, ago time.Duration) {
+	if a.silent || a.run.Ticket != nil && (began || a.run.Inherited) {
+		a.end(began, ago)
+		return
+	}
+	a.move(stageWaiting)
+}
+
+// unclaimed handles an inherited attempt that no worker has reported.
+func (a *attempt) unclaimed() { a.again(true, 0) }
+
+// rest keeps an attempt from its line for restTime.
+func (a *attempt) rest() {
+	a.move(stageResting)
+	a.group.after(restTime, func() {
+		if a.stage == stageResting {
+			a.move(stageWaiting)
+		}
+	})
+}
+
+// lose ends an attempt whose worker was given up.
+func (a *attempt) lose(worker string) {
+	if a.silent {
+		a.end(true, 0)
+		return
+	}
+	losses, o := a.losses()+1, a.outcome()
+	if !samePayload(a.detail, a.run.Task.Detail) {
+		losses = 1 // the work advances
+	}
+	if o.Retryable = losses < a.group.table.config.LossesMax; o.Retryable {
+		o.Err = msg.Errorf(msg.CodeUnavailable, "activity %s was lost with its worker %s (%d in a row)", a.line.Name, worker, losses)
+		o.Err.Detail = fmt.Appendf(nil, "%s%d}", lossesPrefix, losses)
+	} else {
+		o.Err = msg.Errorf(msg.CodeQuarantined, "activity %s was given up: its worker ended in each of %d attempts", a.line.Name, losses)
+	}
+	o.Use = a.use(true, true, 0)
+	a.remove()
+	a.group.Done(a.run.Partition, o)
+}
+
+// lossesPrefix begins the detail of the error of a lost attempt. The task stores it, so that the next
+// owner continues to count.
+const lossesPrefix = `{"lost_workers":`
+
+// losses returns the number of attempts in a row, before this one, that were lost with their workers.
+func (a *attempt) losses() uint32 {
+	if err := a.run.Task.Err; err != nil && err.Code == msg.CodeUnavailable {
+		if rest, ok := bytes.CutPrefix(err.Detail, []byte(lossesPrefix)); ok {
+			n, _ := strconv.ParseUint(string(bytes.TrimSuffix(rest, []byte("}"))), 10, 31) // else it is the error of an activity
+			return uint32(n)
+		}
+	}
+	return 0
+}
+
+func samePayload(a, b msg.Payload) bool {
+	return a.ContentType == b.ContentType && bytes.Equal(a.Body, b.Body)
+}
+
+// task returns the frame that assigns the attempt.
+func (a *attempt) task() *Task {
+	t := &Task{Token: a.token, Target: a.run.Target, Task: a.run.Task, Suspect: a.losses() >= suspectLosses}
+	if t.Task.Detail, t.Task.Deadline = a.detail, 0; a.deadline != 0 {
+		t.Within = max(time.Duration(a.deadline-a.group.table.now), 1)
+	}
+	if a.run.Ticket != nil {
+		t.TellAfter = a.run.Ticket.TellAfter
+	}
+	return t
+}

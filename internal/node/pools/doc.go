@@ -1,0 +1,25 @@
+// Package pools runs attempts of activities on workers: processes with the same application, which
+// connect to each node (docs/adr/0065).
+//
+// Both sides are stepped. A Table has the workers and the attempts of a node, and a Worker has the
+// attempts of one process. Package live runs them with connections, and the simulated worlds with events.
+//
+//	worker ── Report, Progress of each attempt, Room ──▶ each new owner of a log group
+//	worker ◀── Task ── owner
+//	worker ── Progress: heartbeats, the outcome, the return of the function ──▶ owner
+//	worker ◀── Cancel, Taken ── owner
+//
+// Invariants:
+//
+//  1. A worker ends the context of an attempt a lease after the last frame of its owner. It exits if
+//     the function has not returned after 1.25 leases.
+//  2. An owner gives up an attempt no sooner than 1.5 leases after the connection to its worker broke.
+//     It waits as long after its own start for the report of an inherited attempt.
+//  3. A worker keeps an attempt until Taken, which follows its return and its durable outcome. So an
+//     attempt that a report lacks has not begun there.
+//  4. An owner passes on at most one outcome of an attempt, and reports the end of its permit once.
+//  5. A worker runs at most as many functions as it has slots, and at most one suspect. It returns other
+//     tasks, which is no failure. When log groups compete for the slots, they take turns.
+//
+// The package stores nothing: the log has the tasks, and the workers know what runs.
+package pools

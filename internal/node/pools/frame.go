@@ -1,0 +1,138 @@
+package pools
+
+import (
+	"encoding/binary"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/codec"
+	"github.com/holdfast-io/holdfast/internal/msg/remote"
+)
+
+// Frame is a *Task, *Progress or *Room, a *remote.Report or *remote.Taken, or a *remote.Attempt, which
+// cancels an attempt. Nobody changes a frame after it was sent.
+type Frame = codec.Noun
+
+const (
+	// valueBytesMax bounds an outcome, as the engine does by default.
+	valueBytesMax = 8 << 20
+	// frameBytesMax bounds the values in a frame. It leaves a MiB of a session's frame for the rest.
+	frameBytesMax = 15 << 20
+)
+
+// Token returns the token of an attempt in a log group. Each owner gets the same one.
+func Token(r *msg.TaskRun, group uint16, groups int) uint64 {
+	t := &r.Task
+	numbers := [...]uint64{uint64(t.Run), uint64(t.Step), uint64(t.Attempt), uint64(t.Asked)}
+	if r.Ticket != nil { // an attempt may have several tickets, and a ticket may outlive its task
+		numbers = [...]uint64{uint64(r.Ticket.Name.Run), uint64(r.Ticket.Name.Step), 0, 0}
+	}
+	var b [8 * len(numbers)]byte
+	for n, number := range numbers {
+		binary.BigEndian.PutUint64(b[8*n:], number)
+	}
+	f := msg.FingerprintOf(r.Target.Namespace, r.Target.Kind, r.Target.Key, string(b[:]))
+	return remote.TokenIn(group, groups, binary.BigEndian.Uint64(f[:]))
+}
+
+// Task assigns an attempt to a worker.
+type Task struct {
+	Token     uint64
+	Target    msg.Ref
+	Task      msg.Task      // without Deadline, Retry and the errors of earlier attempts
+	Within    time.Duration // from now until the deadline, because clocks differ; 0: there is none
+	TellAfter time.Duration // as in msg.Ticket
+	Suspect   bool          // earlier attempts may have ended their workers
+}
+
+// Fields implements codec.Noun. The numbers are on the wire between versions, as those of the next nouns.
+func (t *Task) Fields(v *codec.Visitor) {
+	codec.Number(v, 1, 64, &t.Token)
+	codec.Stored(v, 2, &t.Target, msg.AppendRefField, (*msg.Decoder).Ref)
+	codec.Number(v, 3, 64, &t.Task.Run)
+	codec.Number(v, 4, 64, &t.Task.Step)
+	v.Text(5, &t.Task.Activity)
+	codec.Stored(v, 6, &t.Task.Input, msg.AppendPayloadField, (*msg.Decoder).Payload)
+	v.Headers(7, &t.Task.Headers)
+	v.Text(8, &t.Task.Traceparent)
+	v.Duration(9, &t.Task.Timeout)
+	v.Duration(10, &t.Task.Heartbeat)
+	codec.Number(v, 11, 32, &t.Task.Attempt)
+	codec.Stored(v, 12, &t.Task.Detail, msg.AppendPayloadField, (*msg.Decoder).Payload)
+	v.Bool(13, &t.Task.Silent)
+	v.Duration(14, &t.Within)
+	v.Duration(15, &t.TellAfter)
+	v.Bool(16, &t.Suspect)
+}
+
+// Progress has news of an attempt. Repeats are harmless.
+type Progress struct {
+	Token    uint64
+	Beat     bool          // Value is the detail of a heartbeat
+	Answered bool          // Value, Err, Retryable and Pause are the outcome
+	Ended    bool          // the function has returned, or will not begin
+	Returned bool          // the worker has not accepted the task, and forgets it
+	Later    bool          // with Returned: another suspect runs
+	Began    bool          // with Ago, as in msg.Use
+	Ago      time.Duration // before the frame was sent
+
+	Value     msg.Payload
+	Err       *msg.Error
+	Retryable bool
+	Pause     time.Duration
+}
+
+// Fields implements codec.Noun.
+func (p *Progress) Fields(v *codec.Visitor) {
+	codec.Number(v, 1, 64, &p.Token)
+	v.Bool(2, &p.Beat)
+	v.Bool(3, &p.Answered)
+	v.Bool(4, &p.Ended)
+	v.Bool(5, &p.Returned)
+	v.Bool(6, &p.Later)
+	v.Bool(7, &p.Began)
+	v.Duration(8, &p.Ago)
+	codec.Stored(v, 9, &p.Value, msg.AppendPayloadField, (*msg.Decoder).Payload)
+	codec.Stored(v, 10, &p.Err, codec.Pointer(msg.AppendErrorField), (*msg.Decoder).ErrorValue)
+	v.Bool(11, &p.Retryable)
+	v.Duration(12, &p.Pause)
+}
+
+// Room has the number of attempts that a log group may have at a worker. While that number is Shared,
+// the owner answers with the number that it wants, and again when that changes.
+type Room struct {
+	Group    uint16
+	Slots    uint32
+	Shared   bool // other log groups want slots, too
+	Draining bool // the worker takes no more attempts; the owner sends the frame back after its last task
+}
+
+// Fields implements codec.Noun.
+func (r *Room) Fields(v *codec.Visitor) {
+	codec.Number(v, 1, 16, &r.Group)
+	codec.Number(v, 2, 32, &r.Slots)
+	v.Bool(3, &r.Shared)
+	v.Bool(4, &r.Draining)
+}
+
+// GroupOf returns the log group that a frame is about.
+func GroupOf(f Frame, groups int) uint16 {
+	var token uint64
+	switch f := f.(type) {
+	case *Task:
+		token = f.Token
+	case *Progress:
+		token = f.Token
+	case *Room:
+		token = uint64(f.Group)
+	case *remote.Report:
+		token = uint64(f.Claim.Group)
+	case *remote.Attempt:
+		token = f.Token
+	case *remote.Taken:
+		if len(f.Tokens) > 0 {
+			token = f.Tokens[0]
+		}
+	}
+	return remote.GroupOf(token, groups)
+}

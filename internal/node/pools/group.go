@@ -1,0 +1,200 @@
+package pools
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/base/chain"
+	"github.com/holdfast-io/holdfast/internal/base/invariant"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/remote"
+	"github.com/holdfast-io/holdfast/internal/program"
+)
+
+// GroupConfig configures a Group.
+type GroupConfig struct {
+	remote.Claim
+	Groups          int // of the cluster, or 1
+	Done, Heartbeat func(msg.Partition, *msg.TaskOutcome)
+	// Waiter returns the waiter of an outcome. Its answer calls durable in a step of the table.
+	Waiter func(durable func()) msg.Waiter
+}
+
+// Group has the attempts of a log group while the node owns it.
+type Group struct {
+	GroupConfig
+	table    *Table
+	lines    []line                  // as Config.Activities
+	seats    []*seat                 // of the workers that have reported
+	byToken  map[uint64]*attempt     // that have not ended
+	byTask   map[msg.TaskID]*attempt // whose outcome is wanted
+	strays   map[uint64]*holding     // reported before the engine has asked for them
+	waited   bool                    // Table.patience has passed since Open
+	complete bool                    // no worker that has not reported can run an attempt of an earlier owner
+	closed   bool
+}
+
+// line has the attempts of one activity that wait for a slot.
+type line struct {
+	*program.Activity
+	waiting chain.List[*attempt]
+	aside   int // attempts that are inherited or rest
+}
+
+// Open adds a log group.
+func (t *Table) Open(c GroupConfig) *Group {
+	if len(t.groups) != c.Groups {
+		t.groups = make([]*Group, c.Groups)
+	}
+	if old := t.groups[c.Group]; old != nil {
+		old.Close()
+	}
+	g := &Group{GroupConfig: c, table: t, byToken: map[uint64]*attempt{}, byTask: map[msg.TaskID]*attempt{}, strays: map[uint64]*holding{}}
+	for n := range t.config.Activities {
+		g.lines = append(g.lines, line{Activity: &t.config.Activities[n]})
+	}
+	t.groups[c.Group], g.complete = g, invariant.Mutated(invariant.SkipAdoption)
+	g.after(t.patience(), func() { g.waited = true; g.checkComplete() })
+	return g
+}
+
+// after plans a step, unless the group is closed before.
+func (g *Group) after(d time.Duration, do func()) *timer {
+	return g.table.after(d, func() {
+		if !g.closed {
+			do()
+			g.dispatch()
+		}
+	})
+}
+
+// Close forgets the group. Its attempts continue, and the next owner adopts them.
+func (g *Group) Close() {
+	if g.closed {
+		return
+	}
+	for _, s := range g.seats {
+		s.peer.running -= s.running
+		s.sendTaken()
+	}
+	for _, token := range slices.Sorted(maps.Keys(g.byToken)) {
+		g.table.timers.Disarm(g.byToken[token].expiry) // it would keep the input for as long as Within
+	}
+	g.closed, g.table.groups[g.Group] = true, nil
+	g.seats, g.byToken, g.byTask, g.strays = nil, nil, nil, nil
+}
+
+// Submit adds an attempt of one of Config.Activities, and cancels an older one of its task. Now is the
+// time of the engine.
+func (g *Group) Submit(r *msg.TaskRun, now msg.Time) {
+	if g.closed {
+		return
+	}
+	at, _ := slices.BinarySearchFunc(g.lines, r.Task.Activity, func(l line, name string) int { return strings.Compare(l.Name, name) })
+	g.table.order++
+	a := &attempt{group: g, run: r, line: &g.lines[at], place: at, token: Token(r, g.Group, g.Groups), order: g.table.order, detail: r.Task.Detail}
+	if a.silent = r.Unwanted; !a.silent {
+		g.byTask[r.ID()].cancel()
+		g.byTask[r.ID()] = a
+		a.limit(now)
+	}
+	g.byToken[a.token] = a
+	switch h := g.strays[a.token]; {
+	case h != nil:
+		delete(g.strays, a.token)
+		h.adopt(a)
+	case !r.Inherited && a.silent:
+		a.end(false, 0)
+	case !r.Inherited:
+		a.move(stageWaiting)
+	case g.complete:
+		a.unclaimed()
+	default:
+		a.move(stageInherited)
+	}
+	g.dispatch()
+}
+
+// Interrupt cancels the attempt of a task, if there is one.
+func (g *Group) Interrupt(task msg.TaskID) {
+	if a := g.byTask[task]; a != nil {
+		a.cancel()
+		g.dispatch()
+	}
+}
+
+// Explain corrects the pending steps of a run. The engine takes each attempt that it has asked for as
+// running, also one that is at no worker that the node can reach.
+func (g *Group) Explain(of msg.Ref, run msg.Index, steps []msg.Pending) {
+	for n := range steps {
+		x := &steps[n]
+		a := g.byTask[msg.TaskID{Target: of, Name: msg.TaskName{Run: run, Step: x.Step}}]
+		if a != nil && x.Obstacle == msg.ObstacleRuns && x.Task != nil && (a.at == nil || !a.at.seat.current) {
+			x.Obstacle, x.Reason = msg.ObstacleWorker, a.line.Pool
+		}
+	}
+}
+
+// Idle reports whether the group has no attempts.
+func (g *Group) Idle() bool { return len(g.byToken) == 0 }
+
+// checkComplete ends the wait for reports. A worker with a session may have renewed its lease here, so
+// the group waits for its report, or until it is given up.
+func (g *Group) checkComplete() {
+	if g.complete || !g.waited || slices.ContainsFunc(g.table.peers, func(p *Peer) bool { return g.seatOf(p) == nil }) {
+		return
+	}
+	g.complete = true
+	for _, a := range slices.SortedFunc(maps.Values(g.byToken), func(a, b *attempt) int { return cmp.Compare(b.order, a.order) }) {
+		if a.stage == stageInherited { // each goes to the front of its line
+			a.unclaimed()
+		}
+	}
+	for _, token := range slices.Sorted(maps.Keys(g.strays)) {
+		g.strays[token].dismiss()
+	}
+	clear(g.strays)
+}
+
+// dispatch assigns the oldest attempts to the workers with the most room, and asks for more room.
+func (g *Group) dispatch() {
+	for {
+		var next *attempt
+		var to *seat
+		for n := range g.lines {
+			if a := g.lines[n].waiting.First(); a != nil && (next == nil || a.order < next.order) {
+				if s := g.choose(a); s != nil {
+					next, to = a, s
+				}
+			}
+		}
+		if next == nil {
+			break
+		}
+		to.assign(next)
+	}
+	for _, s := range g.seats {
+		s.ask()
+	}
+}
+
+// choose returns the seat with room for an attempt whose worker is the least busy, or nil.
+func (g *Group) choose(a *attempt) (best *seat) {
+	for _, s := range g.seats {
+		if s.running >= int(s.room.Slots) || len(s.held)-s.running >= keptMax || s.roomFor(a.place) <= 0 {
+			continue
+		}
+		if best == nil || s.peer.compare(best.peer) < 0 {
+			best = s
+		}
+	}
+	return best
+}
+
+// compare orders workers by the part of their slots that is in use, and then by their last task.
+func (p *Peer) compare(o *Peer) int {
+	return cmp.Or(cmp.Compare(p.running*int(o.Hello.Slots), o.running*int(p.Hello.Slots)), cmp.Compare(p.assigned, o.assigned))
+}

@@ -1,0 +1,110 @@
+package live
+
+import (
+	"slices"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/remote"
+	"github.com/holdfast-io/holdfast/internal/node/pools"
+)
+
+// Scope is the part of a Hub that one log group uses. It is safe for concurrent use. A nil Scope takes no
+// attempts.
+type Scope struct {
+	hub   *Hub
+	group *pools.Group
+	now   func() msg.Time
+}
+
+// Open adds a log group whose engine has a clock. The callbacks are as those of an activity.Config.
+func (h *Hub) Open(k remote.Claim, now func() msg.Time, done, heartbeat func(msg.Partition, *msg.TaskOutcome)) *Scope {
+	h.lock()
+	defer h.unlock()
+	c := pools.GroupConfig{Groups: 1, Done: done, Heartbeat: heartbeat, Waiter: func(durable func()) msg.Waiter { return &waiter{h, durable} }}
+	if h.view != nil { // the claim of a single server is empty
+		c.Claim, c.Groups = k, int(h.view.Groups)
+	}
+	s := &Scope{h, h.table.Open(c), now}
+	h.opened = true
+	h.sendView()
+	return s
+}
+
+type waiter struct {
+	hub     *Hub
+	durable func()
+}
+
+// Answer implements msg.Waiter.
+func (w *waiter) Answer(msg.Reply) {
+	w.hub.lock()
+	defer w.hub.unlock()
+	w.durable()
+}
+
+// Submit takes the attempts that run on workers, and returns the others. It changes the slice.
+func (s *Scope) Submit(runs []*msg.TaskRun) (others []*msg.TaskRun) {
+	if s == nil || !slices.ContainsFunc(runs, s.takes) {
+		return runs
+	}
+	now, others := s.now(), runs[:0]
+	s.hub.lock()
+	defer s.hub.unlock()
+	for _, r := range runs {
+		if s.takes(r) {
+			s.group.Submit(r, now)
+		} else {
+			others = append(others, r)
+		}
+	}
+	s.hub.planWarning()
+	return others
+}
+
+func (s *Scope) takes(r *msg.TaskRun) bool { return s.hub.remote[r.Task.Activity] }
+
+// Interrupt cancels the attempt of a task, and reports whether its activity runs on workers.
+func (s *Scope) Interrupt(r *msg.TaskRun) bool {
+	if s == nil || !s.takes(r) {
+		return false
+	}
+	s.hub.lock()
+	defer s.hub.unlock()
+	s.group.Interrupt(r.ID())
+	return true
+}
+
+// Explaining returns a waiter for a request for pending steps. See pools.Group.Explain.
+func (s *Scope) Explaining(r *msg.Request, caller msg.Waiter) msg.Waiter {
+	return &explaining{s, r.Target, r.Holder.Run, caller}
+}
+
+type explaining struct {
+	*Scope
+	target msg.Ref
+	run    msg.Index
+	caller msg.Waiter
+}
+
+// Answer implements msg.Waiter.
+func (e *explaining) Answer(reply msg.Reply) {
+	e.hub.lock()
+	e.group.Explain(e.target, e.run, reply.Pending)
+	e.hub.unlock()
+	e.caller.Answer(reply)
+}
+
+// Close ends the scope, which calls no callback afterwards. Attempts continue for the next owner.
+func (s *Scope) Close() {
+	if s == nil {
+		return
+	}
+	h := s.hub
+	h.lock()
+	s.group.Close()
+	h.sendView()
+	alone := h.view == nil
+	if h.unlock(); alone {
+		h.Close() // a session with a single server renews the lease
+	}
+}

@@ -1,0 +1,314 @@
+package pools
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/remote"
+)
+
+const (
+	// takenPause collects the tokens of durable outcomes for one frame.
+	takenPause = 20 * time.Millisecond
+	// keptMax bounds the outcomes of a log group that a worker keeps while the log does not take them:
+	// those of a tenth of a second at full speed.
+	keptMax = 10_000
+)
+
+// seat is a worker in a log group.
+type seat struct {
+	group   *Group
+	peer    *Peer
+	current bool // it has reported on its present connection
+	held    map[uint64]*holding
+	running int   // of held, those that have not ended
+	byLine  []int // of running, those of each line; -1: the worker lacks the activity
+	room    Room
+	wanted  int      // as the worker knows it
+	taken   []uint64 // for the next Taken
+}
+
+// holding is an attempt that a worker has.
+type holding struct {
+	seat    *seat
+	token   uint64
+	attempt *attempt    // nil: the engine has not asked for it, or it has ended
+	early   []*Progress // of a stray: its last heartbeat and its state
+	ended   bool
+	unsafe  bool // its outcome is not durable yet
+}
+
+func (g *Group) seatOf(p *Peer) *seat {
+	for _, s := range g.seats {
+		if s.peer == p {
+			return s
+		}
+	}
+	return nil
+}
+
+func (g *Group) newSeat(p *Peer) *seat {
+	s := &seat{group: g, peer: p, held: map[uint64]*holding{}, byLine: make([]int, len(g.lines))}
+	for n := range g.lines {
+		if !p.serves(g.lines[n].Activity) {
+			s.byLine[n] = -1
+		}
+	}
+	g.seats = append(g.seats, s)
+	return s
+}
+
+// report accepts the list of all attempts of the group that a worker has. Their Progress follows.
+func (g *Group) report(p *Peer, live []remote.Attempt) {
+	s := g.seatOf(p)
+	if s == nil {
+		s = g.newSeat(p)
+	}
+	s.current, s.room = true, Room{}
+	missing := maps.Clone(s.held)
+	for _, l := range live {
+		delete(missing, l.Token)
+		switch h := s.held[l.Token]; {
+		case h == nil:
+			s.hold(l.Token).place()
+		case g.strays[l.Token] != h && (h.attempt == nil || h.attempt.silent):
+			h.cancel()
+		}
+	}
+	for _, token := range slices.Sorted(maps.Keys(missing)) {
+		missing[token].returned(false)
+	}
+	g.checkComplete()
+}
+
+// forget ends the attempts of a worker that was given up.
+func (g *Group) forget(p *Peer) {
+	if s := g.seatOf(p); s != nil {
+		g.seats = slices.DeleteFunc(g.seats, func(other *seat) bool { return other == s })
+		for _, token := range slices.Sorted(maps.Keys(s.held)) {
+			if a := s.held[token].drop(); a != nil {
+				a.lose(p.Hello.Session)
+			}
+		}
+	}
+	g.checkComplete()
+	g.dispatch()
+}
+
+func (s *seat) send(f Frame) {
+	if s.current {
+		s.peer.send(f)
+	}
+}
+
+// roomFor returns how many more attempts of a line the worker could run, if it had the slots.
+func (s *seat) roomFor(place int) int {
+	switch limit := s.group.lines[place].Concurrency; {
+	case s.byLine[place] < 0:
+		return 0
+	case limit > 0:
+		return max(limit-s.byLine[place], 0)
+	}
+	return int(s.peer.Hello.Slots)
+}
+
+// ask tells a worker whose slots are shared how many of them the group wants.
+func (s *seat) ask() {
+	if !s.room.Shared {
+		return
+	}
+	wanted := s.running
+	for n := range s.group.lines {
+		wanted += min(s.group.lines[n].waiting.Len(), s.roomFor(n))
+	}
+	if len(s.held)-s.running >= keptMax {
+		wanted = s.running
+	}
+	if wanted = min(wanted, int(s.peer.Hello.Slots)); wanted != s.wanted {
+		s.wanted = wanted
+		s.send(&Room{Group: s.group.Group, Slots: uint32(wanted)})
+	}
+}
+
+// assign sends an attempt to the worker.
+func (s *seat) assign(a *attempt) {
+	if h := s.held[a.token]; h != nil { // it was dismissed, and its end brings it back
+		h.adopt(a)
+		return
+	}
+	t := a.task()
+	if size := len(t.Task.Input.Body) + len(t.Task.Detail.Body); size > frameBytesMax {
+		a.fail(msg.TooLarge("the input of activity "+a.line.Name+" with its heartbeat", size, frameBytesMax), false)
+		return
+	}
+	s.group.table.order++
+	s.peer.assigned = s.group.table.order
+	s.hold(a.token).adopt(a)
+	s.send(t)
+}
+
+func (s *seat) hold(token uint64) *holding {
+	h := &holding{seat: s, token: token}
+	s.held[token] = h
+	s.running++
+	s.peer.running++
+	return h
+}
+
+// place finds the attempt for a token that a worker has reported.
+func (h *holding) place() {
+	g := h.seat.group
+	switch a := g.byToken[h.token]; {
+	case a != nil && a.stage != stageHeld:
+		h.adopt(a)
+	case a == nil && !g.complete && g.strays[h.token] == nil:
+		g.strays[h.token] = h
+	default:
+		h.dismiss()
+	}
+}
+
+// adopt joins the holding and its attempt.
+func (h *holding) adopt(a *attempt) {
+	a.move(stageHeld)
+	a.at, h.attempt = h, a
+	if h.countLine(1); a.silent {
+		h.cancel()
+	}
+	early := h.early
+	h.early = nil
+	for _, p := range early {
+		h.progress(p)
+	}
+}
+
+func (h *holding) countLine(by int) {
+	if h.attempt != nil && !h.ended {
+		if count := &h.seat.byLine[h.attempt.place]; *count >= 0 {
+			*count += by
+		}
+	}
+}
+
+// dismiss ends a holding that has no attempt.
+func (h *holding) dismiss() {
+	if h.early = nil; h.ended {
+		h.take()
+	} else {
+		h.cancel()
+	}
+}
+
+func (h *holding) cancel() {
+	if !h.ended {
+		h.seat.send(&remote.Attempt{Token: h.token})
+	}
+}
+
+// end gives the slot of the holding to others.
+func (h *holding) end() {
+	if h.countLine(-1); !h.ended {
+		h.ended = true
+		h.seat.running--
+		h.seat.peer.running--
+	}
+}
+
+// drop forgets the holding, and returns its attempt or nil.
+func (h *holding) drop() (a *attempt) {
+	h.end()
+	delete(h.seat.held, h.token)
+	if g := h.seat.group; g.strays[h.token] == h {
+		delete(g.strays, h.token)
+	}
+	a, h.attempt = h.attempt, nil
+	return a
+}
+
+// take lets the worker forget the holding at once, so that its token may be assigned again.
+func (h *holding) take() {
+	h.drop()
+	h.seat.send(&remote.Taken{Tokens: []uint64{h.token}})
+}
+
+// returned handles a task that the worker has not accepted, or never got.
+func (h *holding) returned(later bool) {
+	switch a := h.drop(); {
+	case a == nil:
+	case later && !a.silent:
+		a.rest()
+	default:
+		a.again(false, 0)
+	}
+}
+
+// progress handles news of the worker.
+func (h *holding) progress(p *Progress) {
+	a, g := h.attempt, h.seat.group
+	if p.Ended {
+		h.end()
+	}
+	switch {
+	case p.Returned:
+		h.returned(p.Later)
+	case g.strays[h.token] == h:
+		h.early = append(slices.DeleteFunc(h.early, func(old *Progress) bool { return old.Beat == p.Beat }), p)
+	case a == nil:
+		if h.ended && !h.unsafe {
+			h.take()
+		}
+	case p.Beat:
+		if !a.silent && !samePayload(p.Value, a.detail) {
+			o := a.outcome()
+			a.detail, o.Output = p.Value, p.Value
+			g.Heartbeat(a.run.Partition, o)
+		}
+	case p.Answered && !a.silent:
+		h.answered(p)
+	case p.Ended:
+		if h.attempt = nil; !h.unsafe {
+			h.take()
+		}
+		a.again(p.Began, p.Ago)
+	case p.Began && !a.told:
+		a.told = true
+		a.tell(a.use(false, true, p.Ago))
+	}
+}
+
+// answered passes on the outcome of the attempt.
+func (h *holding) answered(p *Progress) {
+	a, g := h.attempt, h.seat.group
+	o := a.outcome()
+	o.Output, o.Err, o.Retryable, o.Pause = p.Value, p.Err, p.Retryable, p.Pause
+	h.unsafe, o.Waiter = true, g.Waiter(h.durable)
+	if a.silence(); p.Ended {
+		h.attempt, o.Use = nil, a.use(true, p.Began, p.Ago)
+		a.remove()
+	}
+	g.Done(a.run.Partition, o)
+}
+
+// durable notes that the log has the outcome. No attempt gets this token again.
+func (h *holding) durable() {
+	s, g := h.seat, h.seat.group
+	if h.unsafe = false; g.closed || !h.ended || s.held[h.token] != h {
+		return
+	}
+	if h.drop(); !s.current {
+		return // the next report has the token
+	}
+	if len(s.taken) == 0 {
+		g.after(takenPause, s.sendTaken)
+	}
+	s.taken = append(s.taken, h.token)
+}
+
+func (s *seat) sendTaken() {
+	if len(s.taken) > 0 {
+		s.send(&remote.Taken{Tokens: s.taken})
+		s.taken = nil
+	}
+}

@@ -1,0 +1,207 @@
+package pools
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/base/invariant"
+	"github.com/holdfast-io/holdfast/internal/engine/timers"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
+	"github.com/holdfast-io/holdfast/internal/msg/remote"
+	"github.com/holdfast-io/holdfast/internal/program"
+)
+
+// LeaseDefault is the default of Config.Lease.
+const LeaseDefault = 10 * time.Second
+
+// SilenceMax returns the time without a frame after which a connection has ended. It leaves a worker
+// most of its lease to find the next owner.
+func SilenceMax(lease time.Duration) time.Duration { return lease / 3 }
+
+// Config configures a Table.
+type Config struct {
+	Activities []program.Activity // that run on workers, sorted by name
+	Lease      time.Duration
+	LossesMax  uint32                      // workers that attempts of a task may lose in a row, before it is quarantined
+	GivenUp    func(p *Peer, attempts int) // reports a worker that is forgotten, and the attempts that it ran
+}
+
+// Table has the workers of a node, and its attempts for them. Its owner calls Tick before other methods,
+// and at Next. No callback may call the table.
+type Table struct {
+	config Config
+	now    msg.Time
+	timers timers.Set[*Table]
+	peers  []*Peer  // in the order in which they came
+	groups []*Group // by number; nil: the node does not own it
+	order  uint64   // counts attempts and assignments
+}
+
+// New returns the table of a node with one log group.
+func New(c Config) *Table {
+	return &Table{config: c, timers: timers.New[*Table](), groups: make([]*Group, 1)}
+}
+
+// Tick sets the time, which is above 0 and never goes back, and does what is due.
+func (t *Table) Tick(now msg.Time) {
+	t.now = now
+	for due := t.timers.Pop(now); due != nil; due = t.timers.Pop(now) {
+		due.Fire(t)
+	}
+}
+
+// Next returns the time for the next Tick, or 0.
+func (t *Table) Next() msg.Time { return t.timers.Next() }
+
+type timer = timers.Timer[*Table]
+
+func (t *Table) after(d time.Duration, do func()) *timer {
+	return t.timers.Arm(t.now.Add(d), func(*Table) { do() })
+}
+
+// patience is the time after which a worker without its owner has stopped for certain.
+func (t *Table) patience() time.Duration {
+	if invariant.Mutated(invariant.GiveUpEarly) {
+		return t.config.Lease / 2
+	}
+	return t.config.Lease * 3 / 2
+}
+
+// Groups yields the log groups of the node.
+func (t *Table) Groups(yield func(*Group) bool) {
+	for _, g := range t.groups {
+		if g != nil && !yield(g) {
+			return
+		}
+	}
+}
+
+// Peer is a worker, as a node knows it.
+type Peer struct {
+	Hello    *remote.Hello
+	send     func(Frame) // nil: it has no connection
+	giveUp   *timer
+	running  int    // attempts of all log groups
+	assigned uint64 // Table.order of its last task
+	draining bool
+}
+
+// Connect notes a connection of a worker, which replaces its last one. Send sends frames on it, in order.
+func (t *Table) Connect(h *remote.Hello, send func(Frame)) (p *Peer, isNew bool) {
+	at := slices.IndexFunc(t.peers, func(p *Peer) bool { return p.Hello.Session == h.Session })
+	if isNew = at < 0; isNew {
+		slices.Sort(h.Services)
+		at, t.peers = len(t.peers), append(t.peers, &Peer{Hello: h})
+	}
+	p = t.peers[at]
+	t.Disconnect(p)
+	t.timers.Disarm(p.giveUp)
+	p.send = send
+	return p, isNew
+}
+
+// Disconnect notes that the connection of a worker has ended.
+func (t *Table) Disconnect(p *Peer) {
+	if p.send == nil {
+		return
+	}
+	p.send, p.giveUp = nil, t.after(t.patience(), func() { t.forget(p) })
+	for g := range t.Groups {
+		if s := g.seatOf(p); s != nil {
+			s.current, s.room, s.taken = false, Room{}, nil
+		}
+	}
+}
+
+// forget gives up a worker and its attempts.
+func (t *Table) forget(p *Peer) {
+	t.peers = slices.DeleteFunc(t.peers, func(other *Peer) bool { return other == p })
+	t.config.GivenUp(p, p.running)
+	for g := range t.Groups {
+		g.forget(p)
+	}
+}
+
+// Receive handles a frame of a worker's present connection.
+func (t *Table) Receive(p *Peer, f Frame) {
+	g := t.groups[GroupOf(f, len(t.groups))]
+	if g == nil || p.send == nil {
+		return
+	}
+	if r, ok := f.(*remote.Report); ok && r.Claim == g.Claim {
+		g.report(p, r.Live)
+	}
+	s := g.seatOf(p)
+	if s == nil || !s.current {
+		return // the frame is for an earlier owner
+	}
+	switch f := f.(type) {
+	case *Progress:
+		if h := s.held[f.Token]; h != nil {
+			h.progress(f)
+		}
+	case *Room:
+		if !s.room.Shared {
+			s.wanted = -1 // the worker has only guessed it
+		}
+		if s.room, p.draining = *f, f.Draining; f.Draining {
+			s.send(f)
+		}
+	}
+	g.dispatch()
+}
+
+func (p *Peer) serves(a *program.Activity) bool {
+	_, found := slices.BinarySearch(p.Hello.Services, a.Name)
+	return found && p.Hello.Pool == a.Pool
+}
+
+func (p *Peer) state() string {
+	switch {
+	case p.send == nil:
+		return answer.StateUnreachable
+	case p.draining:
+		return answer.StateDraining
+	}
+	return answer.StateServing
+}
+
+// Status describes the pools, by name, with the attempts of this node.
+func (t *Table) Status() []answer.Pool {
+	byName := map[string]*answer.Pool{}
+	pool := func(name string) *answer.Pool {
+		if byName[name] == nil {
+			byName[name] = &answer.Pool{Name: name, Activities: []string{}, Workers: []answer.Worker{}}
+		}
+		return byName[name]
+	}
+	for n := range t.config.Activities {
+		a := &t.config.Activities[n]
+		one := pool(a.Pool)
+		one.Activities = append(one.Activities, a.Name)
+		if !slices.ContainsFunc(t.peers, func(p *Peer) bool { return p.serves(a) && p.state() == answer.StateServing }) {
+			one.Unserved = append(one.Unserved, a.Name)
+		}
+		for g := range t.Groups {
+			one.Waiting += g.lines[n].waiting.Len() + g.lines[n].aside
+		}
+	}
+	for _, p := range slices.SortedFunc(slices.Values(t.peers), func(a, b *Peer) int { return strings.Compare(a.Hello.Session, b.Hello.Session) }) {
+		if p.send == nil && p.running == 0 {
+			continue
+		}
+		h, one := p.Hello, pool(p.Hello.Pool)
+		one.Workers = append(one.Workers, answer.Worker{Name: h.Session, Version: h.Code, State: p.state(), Slots: int(h.Slots), Running: p.running})
+		if one.Running += p.running; p.state() == answer.StateServing {
+			one.Slots += int(h.Slots)
+		}
+	}
+	list := []answer.Pool{}
+	for _, name := range slices.Sorted(maps.Keys(byName)) {
+		list = append(list, *byName[name])
+	}
+	return list
+}
