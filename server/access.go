@@ -72,7 +72,7 @@ func (s *Server) openPort(ctx context.Context) (l net.Listener, err error) {
 
 // guarded returns the HTTP interface with the frontends, behind the login.
 func (s *Server) guarded(api *httpapi.Handler) http.Handler {
-	return s.guard.Wrap(access.Port{Handler: s.backend.route(routed(api, s.config.Frontends)), Need: api.Need, Refuse: api.Deny})
+	return s.guard.Wrap(access.Port{Handler: s.backend.route(routed(s.withWorkers(api), s.config.Frontends)), Need: api.Need, Refuse: api.Deny})
 }
 
 // refuse returns web.Config.Refuse.

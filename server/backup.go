@@ -45,8 +45,12 @@ func (s *Server) ownBackups() (*feed.Feed, http.Handler, *msg.Error) {
 	return nil, nil, feed.ErrNotOpen
 }
 
-// serveForwarded serves the requests of backups that other replicas forward to the leader.
+// serveForwarded serves the requests about backups and pools that other replicas forward to the leader.
 func (s *Server) serveForwarded(w http.ResponseWriter, r *http.Request) {
+	if r.URL.Path == httpapi.PoolsPath {
+		httpapi.Pools(s.pools).ServeHTTP(w, r)
+		return
+	}
 	if !httpapi.IsBackupPath(r.URL.EscapedPath()) {
 		http.NotFound(w, r)
 		return

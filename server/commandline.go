@@ -35,7 +35,7 @@ const DataDirDefault = "holdfast-data"
 type Option func(*Config)
 
 // Main is the main function of a program that serves app. It runs the command in os.Args:
-// "serve", which is the default, "workflow check", "cluster import", "cluster export",
+// "serve", which is the default, "work", "workflow check", "cluster import", "cluster export",
 // "version" or "help".
 //
 // The first SIGINT or SIGTERM starts a shutdown, the second ends the process at once. Main
@@ -52,6 +52,8 @@ func run(ctx context.Context, app *holdfast.App, arguments []string, stdout, std
 	switch command {
 	case "serve":
 		return runServe(ctx, app, name, rest, stdout, stderr, options...)
+	case "work":
+		return runWork(ctx, app, name, rest, stdout, stderr, options...)
 	case "version":
 		fmt.Fprintf(stdout, "%s version %s, holdfast %s, %s\n", app.Name(), app.Program().Describe().CodeVersion, Version(), runtime.Version())
 		return 0
@@ -104,11 +106,12 @@ func printHelp(to io.Writer, set *flag.FlagSet, usage string, arguments []string
 
 func usage(to io.Writer, app *holdfast.App, name string) {
 	fmt.Fprintf(to, "%s serves the application %s over HTTP until SIGINT or SIGTERM.\n\n"+
-		"Usage:\n  %s [serve] [flags]\n  %s "+checkUsage+"\n  %s "+transferUsage+"\n  %s version\n  %s help\n\n"+
+		"Usage:\n  %s [serve] [flags]\n  %s "+workUsage+"\n  %s "+checkUsage+"\n  %s "+transferUsage+"\n  %s version\n  %s help\n\n"+
+		"work runs the activities of a pool for a server; work --help lists its flags.\n"+
 		"workflow check prints the running workflows that could not continue with this program.\n"+
 		"cluster import and export move the data, and place it by the affinities of this program.\n\n"+
 		"Exit codes: 0 success, 1 failure, 2 invalid command line or application.\n\nFlags:\n",
-		name, app.Name(), name, name, name, name, name)
+		name, app.Name(), name, name, name, name, name, name)
 	var line CommandLine
 	set := flag.NewFlagSet(name, flag.ContinueOnError)
 	set.SetOutput(to)
@@ -195,6 +198,15 @@ func (l *CommandLine) Register(set *flag.FlagSet) {
 	set.DurationVar(&c.ShutdownTimeout, "shutdown-timeout", ShutdownTimeoutDefault, "`time` for which a shutdown waits for requests and handlers")
 	set.StringVar(&c.Console, "console", ConsoleFull, "`mode` of the web console at /ui/: off, read or full")
 	set.IntVar(&c.Executors, "executors", 0, "`number` of handlers that run at the same time (default the number of processors)")
+	set.Func("pool", "`name` of a pool whose activities this server runs itself, instead of workers; may be repeated", func(name string) error {
+		c.Pools = append(c.Pools, name)
+		return nil
+	})
+	set.DurationVar(&c.WorkerLease, "worker-lease", WorkerLeaseDefault, "`time` without a server after which a worker ends its attempts; they are repeated after 1.5 times that")
+	l.registerLog(set)
+}
+
+func (l *CommandLine) registerLog(set *flag.FlagSet) {
 	set.StringVar(&l.LogFormat, "log-format", "auto", "`format` of the log: text, json, or auto, which is text on a terminal and json otherwise")
 	set.TextVar(&l.LogLevel, "log-level", slog.LevelInfo, "`level` of the log: debug, info, warn or error")
 }
@@ -220,10 +232,15 @@ func (l *CommandLine) Serve(ctx context.Context, app *holdfast.App, stderr io.Wr
 	if err != nil {
 		return err
 	}
+	return untilSignal(ctx, server.Run)
+}
+
+// untilSignal calls a function with a context that also ends at the first SIGINT or SIGTERM.
+func untilSignal(ctx context.Context, run func(context.Context) error) error {
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	context.AfterFunc(ctx, stop) // the second signal ends the process
-	return server.Run(ctx)
+	return run(ctx)
 }
 
 func newLogger(to io.Writer, format string, level slog.Level) (*slog.Logger, error) {

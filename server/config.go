@@ -153,6 +153,13 @@ type Config struct {
 	// their executors.
 	Executors int
 
+	// Pools are the pools whose activities this server runs itself; see holdfast.Pool. It refuses
+	// their workers.
+	Pools []string
+	// WorkerLease is the time without a server after which a worker ends its attempts; default 10
+	// seconds. The server repeats them after 1.5 leases.
+	WorkerLease time.Duration
+
 	// ShutdownTimeout is the time for which a shutdown waits for requests and handlers;
 	// default 30 seconds.
 	ShutdownTimeout time.Duration
@@ -224,7 +231,7 @@ func (c Config) Validate() error {
 	mistake(c.Groups >= 0 && c.Groups <= partitionsMax, "Config.Groups (--groups) is %d: it must be from 1 to the number of partitions", c.Groups)
 	mistake(c.Partitions >= 0 && c.Partitions <= partitionsMax,
 		"Config.Partitions (--partitions) is %d: it must be from 1 to %d, or 0 for an existing directory", c.Partitions, partitionsMax)
-	mistakes = append(mistakes, c.Access.config().Validate())
+	mistakes = append(mistakes, c.Access.config().Validate(), c.validatePools())
 	if c.Listen != "" && c.Listen != ListenOff {
 		mistake(isAddress(c.Listen), "Config.Listen (--listen) is %q: it must be host:port, such as %s", c.Listen, ListenDefault)
 	}

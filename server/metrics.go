@@ -33,12 +33,13 @@ type metrics struct {
 	http        statusCounter
 	node        *nodeCollector
 	backups     backupCollector
+	pools       poolCollector
 	ready       func() error // see gate.Ready
 }
 
 func newMetrics() *metrics {
 	m := &metrics{registry: prometheus.NewRegistry(), node: newNodeCollector(), ready: func() error { return nil }}
-	m.registry.MustRegister(&m.backups, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+	m.registry.MustRegister(&m.backups, &m.pools, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "holdfast_ready",
 		Help: "1 while /readyz answers 200, otherwise 0.",
 	}, m.readiness))
@@ -77,10 +78,13 @@ func (m *metrics) readiness() float64 {
 	return 1
 }
 
-func (m *metrics) handler() http.Handler {
+func (m *metrics) handler() http.Handler { return metricsHandler(m.registry) }
+
+// metricsHandler serves a registry with the metrics of the process.
+func metricsHandler(registry *prometheus.Registry) http.Handler {
 	process := prometheus.NewRegistry() // Config.Registerer may have these already
 	process.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
-	return promhttp.HandlerFor(prometheus.Gatherers{m.registry, process}, promhttp.HandlerOpts{Registry: process})
+	return promhttp.HandlerFor(prometheus.Gatherers{registry, process}, promhttp.HandlerOpts{Registry: process})
 }
 
 // request records a request that the gate has admitted.

@@ -15,28 +15,35 @@ const flushTimeout = 5 * time.Second
 
 // observe applies Config.Registerer and Config.Trace until end is called.
 func (s *Server) observe() (end func(), err error) {
-	registerer, flush := s.config.Registerer, func(context.Context) error { return nil }
+	inner := s.wrap
+	traced, end, err := s.config.observe(s.metrics.registry, s.program.Describe())
+	if traced != nil {
+		s.wrap = func(p program.Program) program.Program { return traced(inner(p)) }
+	}
+	return end, err
+}
+
+// observe registers metrics and starts tracing, until end is called. Traced is nil without Trace.
+func (c Config) observe(metrics prometheus.Collector, d program.Description) (traced func(program.Program) program.Program, end func(), err error) {
+	registerer, flush := c.Registerer, func(context.Context) error { return nil }
 	if registerer == nil {
 		registerer = prometheus.NewRegistry()
 	}
-	if err := registerer.Register(s.metrics.registry); err != nil {
-		return nil, fmt.Errorf("Config.Registerer: %w; give each server a label with prometheus.WrapRegistererWith", err)
+	if err := registerer.Register(metrics); err != nil {
+		return nil, nil, fmt.Errorf("Config.Registerer: %w; give each server a label with prometheus.WrapRegistererWith", err)
 	}
-	if s.config.Trace != nil {
-		inner := s.wrap
-		var traced func(program.Program) program.Program
-		if traced, flush, err = s.config.Trace(s.program.Describe()); err != nil {
-			registerer.Unregister(s.metrics.registry)
-			return nil, err
+	if c.Trace != nil {
+		if traced, flush, err = c.Trace(d); err != nil {
+			registerer.Unregister(metrics)
+			return nil, nil, err
 		}
-		s.wrap = func(p program.Program) program.Program { return traced(inner(p)) }
 	}
-	return func() {
-		registerer.Unregister(s.metrics.registry)
+	return traced, func() {
+		registerer.Unregister(metrics)
 		ctx, cancel := context.WithTimeout(context.Background(), flushTimeout)
 		defer cancel()
 		if err := flush(ctx); err != nil {
-			s.config.Logger.Warn("the last spans were not sent", "error", err)
+			c.Logger.Warn("the last spans were not sent", "error", err)
 		}
 	}, nil
 }

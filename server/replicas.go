@@ -22,6 +22,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/node"
 	"github.com/holdfast-io/holdfast/internal/node/ingress"
 	"github.com/holdfast-io/holdfast/internal/node/leader"
+	"github.com/holdfast-io/holdfast/internal/node/pools/live"
 	"github.com/holdfast-io/holdfast/internal/store/backup/feed"
 	"github.com/holdfast-io/holdfast/replica"
 )
@@ -94,6 +95,12 @@ func (b *replicaBackend) configure(api *httpapi.Config) {
 		}
 		return b.server.ownBackups()
 	}
+	api.Pools = func(ctx context.Context) (answer.Pools, *msg.Error) {
+		if n := b.node.Load(); n != nil && n.term.Load() == nil {
+			return askForPools(ctx, n.door)
+		}
+		return b.server.pools(ctx)
+	}
 	api.Replicas = func() (httpapi.Replicas, *msg.Error) {
 		if n := b.node.Load(); n != nil {
 			return n, nil
@@ -102,10 +109,11 @@ func (b *replicaBackend) configure(api *httpapi.Config) {
 	}
 }
 
-// route sends the paths of the frontends to the leader's.
+// route sends the paths of the frontends and of workers to the leader.
 func (b *replicaBackend) route(own http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if n := b.node.Load(); n != nil && slices.ContainsFunc(b.server.config.Frontends, func(f Frontend) bool { return f.Path() == r.URL.Path }) {
+		isSession := r.URL.Path == live.Path || slices.ContainsFunc(b.server.config.Frontends, func(f Frontend) bool { return f.Path() == r.URL.Path })
+		if n := b.node.Load(); n != nil && isSession {
 			n.door.ServeHTTP(w, r)
 			return
 		}
@@ -163,12 +171,13 @@ func (n *replicaNode) serveTerm(ctx context.Context, h *raft.Host) error {
 	fed, endFeed := n.server.openFeed(h)
 	defer endFeed()
 	c := n.server.nodeConfig(p, config.Logger)
+	defer func() { n.server.hub.Swap(nil).Close() }()
 	c.Shared = true
 	started, err := n.server.startNode(ctx, fed, c)
 	if err != nil {
 		return err
 	}
-	t := &leader.Term{Host: h, Ingress: started.Door().(*ingress.Ingress), Frontends: routed(http.HandlerFunc(n.server.serveForwarded), config.Frontends)}
+	t := &leader.Term{Host: h, Ingress: started.Door().(*ingress.Ingress), Frontends: routed(n.server.withWorkers(http.HandlerFunc(n.server.serveForwarded)), config.Frontends)}
 	openFrontends(config.Frontends, t, config.Logger)
 	n.term.Store(&term{started, h})
 	n.door.Open(t)

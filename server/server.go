@@ -23,6 +23,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/web"
 	"github.com/holdfast-io/holdfast/internal/frontend/remote/pool"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/node/pools/live"
 	"github.com/holdfast-io/holdfast/internal/node/shortage"
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/store/recovery"
@@ -40,6 +41,7 @@ type Server struct {
 	metrics *metrics
 	memory  *shortage.Watch // nil before Run, and without a limit
 	client  *holdfast.Client
+	hub     atomic.Pointer[live.Hub] // of the node; nil without one, or without pools
 	address atomic.Pointer[string]
 	ready   chan struct{}
 	ran     atomic.Bool
@@ -67,7 +69,7 @@ func New(c Config) (*Server, error) {
 	s.backend = newBackend(s)
 	s.guard = access.New(access.Config(c.Access), s.config.Logger)
 	s.gate = newGate(s.program.Describe(), s.metrics.request)
-	s.metrics.ready = s.gate.Ready
+	s.metrics.ready, s.metrics.pools.hub = s.gate.Ready, &s.hub
 	s.metrics.registry.MustRegister(newQueueCollector(s.gate))
 	s.conn = translate.NewConn(s.gate)
 	s.client = holdfast.NewClient(s.conn)
@@ -151,6 +153,7 @@ func (s *Server) Run(ctx context.Context) error {
 	}
 	interfaces := s.serveHTTP(listener)
 	err = s.runNode(ctx, interfaces)
+	s.hub.Swap(nil).Close()
 	if closer, ok := s.program.(io.Closer); ok {
 		err = errors.Join(err, closer.Close())
 	}
@@ -263,7 +266,7 @@ func (s *Server) publicDoor(loopback bool) httpapi.Door {
 func (s *Server) webConfig(loopback bool) web.Config {
 	api := httpapi.Config{
 		Door: s.publicDoor(loopback), SQL: s.config.SQL, DescribeNode: s.describeNode(), Version: Version(),
-		Metrics: s.metrics.handler(), Observe: s.metrics.httpRequest, BodyBytesMax: s.config.BodyBytesMax,
+		Metrics: s.metrics.handler(), Observe: s.metrics.httpRequest, BodyBytesMax: s.config.BodyBytesMax, Pools: s.pools,
 	}
 	s.backend.configure(&api)
 	handler := httpapi.New(api)
@@ -281,7 +284,10 @@ func (s *Server) serveHTTP(l net.Listener) *interfaces {
 	if l == nil {
 		return new(interfaces)
 	}
-	config := s.webConfig(web.IsLoopback(l.Addr()))
+	return serveWeb(l, s.webConfig(web.IsLoopback(l.Addr())))
+}
+
+func serveWeb(l net.Listener, config web.Config) *interfaces {
 	config.Address = l.Addr()
 	w := &interfaces{server: web.NewServer(config), ended: make(chan struct{})}
 	go func() {

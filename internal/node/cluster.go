@@ -121,6 +121,7 @@ func (n *ClusterNode) assemble() {
 	pool := n.config.activityConfig(n.ledger)
 	pool.Deposed = func() bool { return n.lease.age() >= watch.Permits }
 	n.activities = activity.New(pool)
+	n.config.Workers.Watch(n.activities)
 	n.lease.overdue = time.AfterFunc(watch.Permits, n.activities.InterruptPermitted)
 	n.relay = relay.New(relay.Config{
 		Partitions: identity.Partitions, Groups: identity.Groups,
@@ -201,6 +202,7 @@ func (n *ClusterNode) follow(d *host.Directory) {
 	n.directory.Store(d)
 	n.mesh.Load().SetNodes(d.Nodes)
 	n.notify(func(o Observer) { o.Beat(d) })
+	n.config.Workers.Beat(d)
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.alone = true

@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/node/executor"
 	"github.com/holdfast-io/holdfast/internal/node/marks"
 	"github.com/holdfast-io/holdfast/internal/node/marks/suspects"
+	"github.com/holdfast-io/holdfast/internal/node/pools/live"
 	"github.com/holdfast-io/holdfast/internal/node/shortage"
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/store/recovery"
@@ -39,6 +40,7 @@ type Config struct {
 	BodyBytesMax    int             // default 8 MiB
 	Shared          bool            // other nodes may have owned the log before, and their marks may be missing
 	Memory          *shortage.Watch // announces shortages of memory; may be nil
+	Workers         *live.Hub       // runs the activities of pools; nil: the node runs all
 	Now             func() time.Time
 }
 
@@ -77,6 +79,7 @@ type group struct {
 	driver     *driver.Driver
 	executors  *executor.Pool
 	activities activities      // set before run
+	workers    *live.Scope     // nil without Config.Workers
 	search     *search         // set before run
 	pooled     program.Program // as executors call it
 	saver      *saver
@@ -204,6 +207,7 @@ func (g *group) run(opened func()) {
 		Done: g.turnEnded, Abandon: func(t *msg.Turn) { g.driver.Command(t.Partition, t.GivenUp()) },
 	})
 	g.check, g.unlisten = startCheck(g), c.Memory.Listen(g.announceShortage)
+	g.openWorkers()
 	opened()
 	g.driver.Start()
 }
@@ -212,6 +216,9 @@ func (g *group) run(opened func()) {
 func (g *group) command(p msg.Partition, c msg.Command) {
 	if c.Kind == msg.CommandRequest && c.Request.Operation == msg.OperationDetails {
 		c.Waiter = &lookup{g.revisions, p, c.Request.Target, c.Waiter}
+	}
+	if g.workers != nil && c.Kind == msg.CommandRequest && c.Request.Operation == msg.OperationPending {
+		c.Waiter = g.workers.Explaining(c.Request, c.Waiter)
 	}
 	if c.Kind == msg.CommandRequest && c.Turn != nil {
 		g.driver.Read(p, c, func(t *msg.Turn) { g.startTurns([]*msg.Turn{t}) })
@@ -265,10 +272,12 @@ func (g *group) handleOutput(loop int, o *partition.Output) {
 		g.startTurns(o.Turns)
 	}
 	if len(o.Tasks) > 0 {
-		g.search.submitTasks(g, o.Tasks)
+		g.search.submitTasks(g, g.workers.Submit(o.Tasks))
 	}
 	for _, r := range o.Interrupts {
-		g.search.interrupt(g, r)
+		if !g.workers.Interrupt(r) {
+			g.search.interrupt(g, r)
+		}
 	}
 	for _, r := range o.Departing {
 		g.depart(r.Partition, r.Command)

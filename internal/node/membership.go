@@ -39,6 +39,7 @@ func (n *ClusterNode) enter(ctx context.Context, cluster host.Cluster, listener 
 	n.mu.Unlock()
 	n.tasks.Go(func() { n.ledger.store(n.running, cluster, n.config.Logger) })
 	n.notify(func(o Observer) { o.Joined(cluster) })
+	n.config.Workers.Joined(cluster, n.lease.lasts)
 	n.follow(&directory)
 	n.tasks.Go(n.beat)
 	n.tasks.Go(n.shareLoads)

@@ -181,6 +181,8 @@ func (n *ClusterNode) receive(peer host.NodeID, f *wire.Frame) {
 		}
 	case wire.KindLoad:
 		n.setLoad(f.Group, f.Load)
+	case wire.KindPools:
+		n.config.Workers.Learn(peer, f.Pools)
 	case wire.KindOpened:
 		n.relay.Receive(peer, f)
 		n.mu.Lock()
@@ -284,6 +286,7 @@ func (n *ClusterNode) stopGroup(number uint16) bool {
 func (g *group) abandon() {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
+	g.workers.Close()
 	_ = g.activities.Close(ctx)
 	ctx, cancel = context.WithTimeout(context.Background(), leaveHandlers)
 	defer cancel()

@@ -42,6 +42,7 @@ func Start(ctx context.Context, c Config) (*Node, error) {
 	pool.Marks, pool.Done, pool.Heartbeat = marks.New(memory), n.taskEnded, n.heartbeat
 	n.pool = activity.New(pool)
 	n.activities = n.pool
+	c.Workers.Watch(n.pool)
 	n.run(func() {})
 	if err := n.ingress.RunStartup(ctx, c.Host.Identity().Owns); err != nil {
 		return nil, errors.Join(err, n.Close(ctx))

@@ -27,6 +27,9 @@ func (n *ClusterNode) shareLoads() {
 			n.setLoad(f.Group, f.Load)
 			n.broadcast(f)
 		}
+		if status := n.config.Workers.Share(); status != nil {
+			n.broadcast(&wire.Frame{Kind: wire.KindPools, Pools: status})
+		}
 	}
 }
 

@@ -22,6 +22,7 @@ const (
 type Config struct {
 	Door         Door
 	Cluster      func() (Cluster, *msg.Error)                   // returns the node once it has joined; default: there is no cluster
+	Pools        Pools                                          // default: there are none
 	Replicas     func() (Replicas, *msg.Error)                  // returns the replica once it runs; default: there are none
 	SQL          survey.SQL                                     // serves /v1/query; default: the answer says how to get it
 	DescribeNode func(*answer.Overview)                         // sets the members about the process
@@ -38,6 +39,7 @@ type Config struct {
 type Handler struct {
 	door         Door
 	cluster      func() (Cluster, *msg.Error)
+	pools        Pools
 	replicas     func() (Replicas, *msg.Error)
 	survey       *survey.Reader
 	sql          survey.SQL
@@ -59,6 +61,7 @@ func New(c Config) *Handler {
 		door:         limitedDoor{c.Door},
 		cluster:      c.Cluster,
 		replicas:     c.Replicas,
+		pools:        c.Pools,
 		sql:          c.SQL,
 		describeNode: c.DescribeNode,
 		backups:      c.Backups,
@@ -176,6 +179,9 @@ func (h *Handler) serve(w http.ResponseWriter, r *http.Request) (Route, int) {
 // serveOperator serves the paths for operators: replicas, the cluster, locks, parked entities and dead
 // letters.
 func (h *Handler) serveOperator(w http.ResponseWriter, r *http.Request, path string) (Route, int) {
+	if path == PoolsPath {
+		return RouteOperator, h.pools.serve(w, r)
+	}
 	if path == "/v1/replicas" {
 		return RouteOperator, h.serveReplicas(w, r)
 	}

@@ -157,6 +157,8 @@ func serverPaths() object {
 		"/v1/cluster/groups/{group}/unpin": object{"post": operation("unpin", "Let the cluster choose the owner of a log group", planned, group)},
 		"/v1/cluster/nodes/{node}/drain":   object{"post": operation("drain", "Move all log groups away from a node", planned, node)},
 		"/v1/cluster/nodes/{node}/undrain": object{"post": operation("undrain", "Let a drained node own log groups again", planned, node)},
+		PoolsPath: object{"get": operation("pools", "Return the pools with their workers and attempts",
+			object{"200": jsonResponse("The pools, over all nodes", reference("Pools"))})},
 		"/v1/replicas": object{"get": operation("replicas", "Return the replicas and their leader",
 			object{"200": jsonResponse("The replicas as this one sees them", reference("Replicas"))})},
 		"/v1/replicas/{replica}/add": object{"post": operation("addReplica", "Add a replica under a new ID", done,

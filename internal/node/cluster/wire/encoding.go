@@ -61,6 +61,7 @@ func (f *frame) Fields(v *codec.Visitor) {
 	codec.Stored(v, 9, &f.Ack, msg.AppendMessageIDField, (*msg.Decoder).MessageID)
 	codec.OptionalAs(v, 10, &f.Probe, func(p *msg.Probe) codec.Noun { return (*probe)(p) })
 	codec.OptionalAs(v, 11, &f.Load, func(l *Load) codec.Noun { return (*load)(l) })
+	v.Bytes(20, &f.Pools)
 }
 
 type load Load

@@ -18,6 +18,7 @@ const (
 	KindYield                   // Group, Epoch: the sender is ready to own the log group after that epoch
 	KindYielded                 // Group, Epoch: the sender has stopped the log group, and the other node may acquire it
 	KindLoad                    // Group, Epoch, Load: of a log group at the sender
+	KindPools                   // Pools
 )
 
 // Frame is a message from one node of a cluster to another.
@@ -33,6 +34,7 @@ type Frame struct {
 	Ack       msg.MessageID
 	Probe     *msg.Probe
 	Load      *Load
+	Pools     []byte // the pools of workers at the sender, as JSON of a list of answer.Pool
 }
 
 // Load is the work of a log group at one moment.

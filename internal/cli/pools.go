@@ -1,0 +1,70 @@
+package cli
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"strings"
+	"text/tabwriter"
+
+	"github.com/spf13/cobra"
+
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
+)
+
+func (c *commands) pools() *cobra.Command {
+	return &cobra.Command{
+		Use:   "pools",
+		Short: "Show the pools with their workers and attempts",
+		Long: "Show each pool with its workers, their slots, and the attempts that run or wait for a\n" +
+			"slot. In a cluster, the numbers of other nodes are up to a second old.",
+		Example: "  holdfast pools\n  holdfast pools --json",
+		Args:    positional(0),
+		RunE:    func(cmd *cobra.Command, _ []string) error { return c.printPools(cmd.Context()) },
+	}
+}
+
+func (c *commands) printPools(ctx context.Context) error {
+	body, err := c.sendHTTP(ctx, httpRequest{method: http.MethodGet, path: "/v1/pools", repeatable: true})
+	if err != nil {
+		return err
+	}
+	var status answer.Pools
+	switch {
+	case json.Unmarshal(body, &status) != nil || status.Pools == nil:
+		return fmt.Errorf("the server's answer is not a list of pools: %.100q", body)
+	case c.json:
+		return c.printValue(status)
+	case len(status.Pools) == 0:
+		return c.print([]byte("no pools: no activity has the option Pool"))
+	}
+	var text, workers, notes bytes.Buffer
+	fmt.Fprintln(&text, "POOL\tWORKERS\tSLOTS\tRUNNING\tWAITING")
+	for _, p := range status.Pools {
+		fmt.Fprintf(&text, "%s\t%d\t%d\t%d\t%d\n", cell(p.Name), len(p.Workers), p.Slots, p.Running, p.Waiting)
+		for _, w := range p.Workers {
+			fmt.Fprintf(&workers, "%s\t%s\t%s\t%d\t%d\t%s\n", cell(w.Name), cell(p.Name), cell(w.State), w.Slots, w.Running, cell(w.Version))
+		}
+		switch {
+		case p.InServer:
+			fmt.Fprintf(&notes, "%s runs in the server\n", cell(p.Name))
+		case len(p.Activities) == 0:
+			fmt.Fprintf(&notes, "%s has no activities in the code of the server\n", cell(p.Name))
+		case len(p.Unserved) > 0:
+			fmt.Fprintf(&notes, "%s has no worker for %s: start one with APP work --pool %[1]s\n", cell(p.Name), cell(strings.Join(p.Unserved, ", ")))
+		}
+	}
+	if workers.Len() > 0 {
+		fmt.Fprintf(&text, "\nWORKER\tPOOL\tSTATE\tSLOTS\tRUNNING\tVERSION\n%s", &workers)
+	}
+	if notes.Len() > 0 {
+		fmt.Fprintf(&text, "\n%s", &notes)
+	}
+	var aligned bytes.Buffer
+	table := tabwriter.NewWriter(&aligned, 0, 0, 2, ' ', 0)
+	_, _ = text.WriteTo(table) // both write to memory
+	_ = table.Flush()
+	return c.print(aligned.Bytes())
+}

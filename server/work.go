@@ -1,0 +1,217 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"crypto/tls"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"log/slog"
+	"net/http"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/holdfast-io/holdfast"
+	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/base/days"
+	"github.com/holdfast-io/holdfast/internal/base/excerpt"
+	"github.com/holdfast-io/holdfast/internal/base/heap"
+	"github.com/holdfast-io/holdfast/internal/base/login"
+	"github.com/holdfast-io/holdfast/internal/base/readiness"
+	"github.com/holdfast-io/holdfast/internal/base/web"
+	"github.com/holdfast-io/holdfast/internal/node/pools/live"
+	"github.com/holdfast-io/holdfast/internal/node/session"
+	"github.com/holdfast-io/holdfast/internal/program"
+)
+
+// SlotsDefault is the default of WorkConfig.Slots.
+const SlotsDefault = 16
+
+// WorkConfig configures a worker. It needs App and Pool.
+type WorkConfig struct {
+	// App is the application of the server, in any version.
+	App *holdfast.App
+	// Pool is the pool whose activities the worker runs; see holdfast.Pool.
+	Pool string
+	// Slots is the number of attempts that run at the same time; default 16, at most 10,000.
+	Slots int
+
+	// Server is the address or URL of the server; default 127.0.0.1:7070. For replicas or a cluster it
+	// has several, with commas. A worker connects to each node of a cluster.
+	Server string
+	// Token returns the token for a connection. It needs the role worker.
+	Token func(context.Context) (string, error)
+	// TLS has the authorities of the server's certificate, and the certificate of the worker.
+	TLS *tls.Config
+
+	// ShutdownTimeout is the time for which attempts may finish when the worker drains; default 30 seconds.
+	ShutdownTimeout time.Duration
+	// Listen is the address of /healthz, /readyz and /metrics, which need no login; default none.
+	Listen string
+	// Logger gets messages for operators; default slog.Default().
+	Logger *slog.Logger
+}
+
+func (c WorkConfig) withDefaults() WorkConfig {
+	c.Slots, c.Server = cmp.Or(c.Slots, SlotsDefault), cmp.Or(c.Server, ListenDefault)
+	c.ShutdownTimeout, c.Logger = cmp.Or(c.ShutdownTimeout, ShutdownTimeoutDefault), cmp.Or(c.Logger, slog.Default())
+	return c
+}
+
+// Validate returns an error with all mistakes in the configuration and in the application.
+func (c WorkConfig) Validate() error {
+	if c.App == nil {
+		return errors.New("WorkConfig.App is nil: create one with holdfast.NewApp")
+	}
+	mistakes := []error{c.App.Validate(), checkPool(c.App, "WorkConfig.Pool", c.Pool)}
+	mistake := func(ok bool, format string, args ...any) {
+		if !ok {
+			mistakes = append(mistakes, fmt.Errorf(format, args...))
+		}
+	}
+	mistake(c.Slots >= 0 && c.Slots <= live.SlotsMax, "WorkConfig.Slots (--slots) is %d: it must be from 1 to %d", c.Slots, live.SlotsMax)
+	mistake(c.ShutdownTimeout >= 0, "WorkConfig.ShutdownTimeout (--shutdown-timeout) is %v: it must not be negative", c.ShutdownTimeout)
+	mistake(c.Listen == "" || c.Listen == ListenOff || isAddress(c.Listen), "WorkConfig.Listen (--listen) is %q: it must be host:port", c.Listen)
+	mistake(c.Server == "" || session.IsServer(c.Server),
+		"WorkConfig.Server (--server) is %.200q: it must be host:port or a URL, or several with commas", c.Server)
+	return errors.Join(mistakes...)
+}
+
+// Work runs the activities of a pool for a server, until ctx ends. It then takes no more attempts, lets
+// the others finish for up to ShutdownTimeout, ends their contexts, and returns nil. While the server
+// cannot be reached, Work waits for it. Of the options, those for traces and Config.Registerer count.
+//
+// An invalid configuration is [ErrInvalid]. Work also returns an error if the server refuses the worker,
+// or if an activity does not return after its lease has expired. End the process when Work has
+// returned: the server repeats the attempts that ignore their contexts.
+func Work(ctx context.Context, c WorkConfig, options ...Option) error {
+	if err := c.Validate(); err != nil {
+		return fmt.Errorf("%w: %w", ErrInvalid, err)
+	}
+	c = c.withDefaults()
+	shared, code, registry := Config{Logger: c.Logger}, c.App.Program(), prometheus.NewRegistry()
+	for _, option := range options {
+		option(&shared)
+	}
+	traced, end, err := shared.observe(registry, code.Describe())
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrInvalid, err)
+	}
+	defer end()
+	if traced != nil {
+		code = traced(code)
+	}
+	runner := live.NewRunner(live.RunnerConfig{
+		Session: session.ClientConfig{Server: c.Server, Login: login.Login{Token: c.Token, TLS: c.TLS}, Logger: c.Logger},
+		Program: code, WithClient: func(conn client.Conn) program.Program { return withClient{code, conn} },
+		Name: workerName(), Pool: c.Pool, Slots: c.Slots, DrainMax: c.ShutdownTimeout,
+	})
+	registry.MustRegister(workerCollector{newNodeCollector(), runner})
+	interfaces, err := c.serveHealth(ctx, runner, registry)
+	if err != nil {
+		return err
+	}
+	if err = runner.Run(ctx); err == nil {
+		c.Logger.Info("stopped")
+	}
+	return errors.Join(err, interfaces.close())
+}
+
+// workerName returns a name that no other process has, and by which an operator finds this one.
+func workerName() string {
+	machine, _ := os.Hostname() // the random part is enough
+	return fmt.Sprintf("%.64s-%d-%s", machine, os.Getpid(), strings.ToLower(rand.Text()[:8]))
+}
+
+func (c WorkConfig) serveHealth(ctx context.Context, runner *live.Runner, registry *prometheus.Registry) (*interfaces, error) {
+	if c.Listen == "" || c.Listen == ListenOff {
+		return new(interfaces), nil
+	}
+	l, err := listen(ctx, c.Listen)
+	if err != nil {
+		return nil, explain("", err)
+	}
+	c.Logger.Info("serving health and metrics", "address", l.Addr().String())
+	paths := http.NewServeMux()
+	paths.Handle("GET /metrics", metricsHandler(registry))
+	paths.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "ok") })
+	paths.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
+		if err := readiness.Public(runner.Ready()); err != nil {
+			http.Error(w, err.Error(), http.StatusServiceUnavailable)
+			return
+		}
+		fmt.Fprintln(w, "ok")
+	})
+	return serveWeb(l, web.Config{
+		Handler: paths, ErrorLog: slog.NewLogLogger(c.Logger.Handler(), slog.LevelDebug),
+		Refuse: func(w http.ResponseWriter, _ *http.Request, reason error) {
+			http.Error(w, reason.Error(), http.StatusForbidden)
+		},
+	}), nil
+}
+
+// workerCollector has the metrics of activities that a node has for its own.
+type workerCollector struct {
+	rows   *nodeCollector
+	runner *live.Runner
+}
+
+// Describe implements prometheus.Collector.
+func (c workerCollector) Describe(to chan<- *prometheus.Desc) {
+	for _, row := range c.rows.activities {
+		to <- row.desc
+	}
+}
+
+// Collect implements prometheus.Collector.
+func (c workerCollector) Collect(to chan<- prometheus.Metric) {
+	c.rows.collectActivities(new(c.runner.Stats()), to)
+}
+
+const workUsage = "work --pool NAME [--server ADDRESS] [flags]"
+
+// runWork runs the command work, and returns its exit code.
+func runWork(ctx context.Context, app *holdfast.App, name string, arguments []string, stdout, stderr io.Writer, options ...Option) (code int) {
+	c, log, credentials := WorkConfig{App: app}, CommandLine{}, login.Flags{}
+	set := flag.NewFlagSet(name, flag.ContinueOnError)
+	set.SetOutput(io.Discard)
+	set.StringVar(&c.Server, "server", cmp.Or(os.Getenv("HOLDFAST_SERVER"), ListenDefault), "`address` of the server, or of several replicas or nodes with commas (environment: HOLDFAST_SERVER)")
+	set.StringVar(&c.Pool, "pool", "", "`name` of the pool whose activities this process runs")
+	set.IntVar(&c.Slots, "slots", SlotsDefault, "`number` of attempts that run at the same time")
+	set.DurationVar(&c.ShutdownTimeout, "shutdown-timeout", ShutdownTimeoutDefault, "`time` for which attempts may finish after SIGINT or SIGTERM")
+	set.StringVar(&c.Listen, "listen", "", "`address` of /healthz, /readyz and /metrics, without a login (default none)")
+	credentials.Register(set)
+	log.registerLog(set)
+	days.Allow(set)
+	err := set.Parse(arguments)
+	switch {
+	case errors.Is(err, flag.ErrHelp):
+		printHelp(stdout, set, workUsage, []string{"--help"})
+		return 0
+	case err == nil && set.NArg() > 0:
+		err = fmt.Errorf("%q is not a flag", set.Arg(0))
+	case err == nil && c.Slots == 0:
+		err = fmt.Errorf("--slots is 0: it must be from 1 to %d", live.SlotsMax)
+	}
+	var l login.Login
+	if err == nil {
+		l, err = credentials.Login(os.Getenv)
+	}
+	if err != nil {
+		fmt.Fprintf(stderr, "%s: %s; %[1]s work --help lists the flags\n", name, excerpt.Of(err.Error()))
+		return 2
+	}
+	if c.Logger, err = newLogger(stderr, log.LogFormat, log.LogLevel); err != nil {
+		return exitCode(stderr, name, err)
+	}
+	slog.SetDefault(c.Logger)
+	heap.Keep()
+	c.Token, c.TLS, c.ShutdownTimeout = l.Token, l.TLS, cmp.Or(c.ShutdownTimeout, time.Nanosecond) // the flag's 0 is no wait
+	return exitCode(stderr, name, untilSignal(ctx, func(ctx context.Context) error { return Work(ctx, c, options...) }))
+}
