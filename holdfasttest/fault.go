@@ -58,6 +58,14 @@ const (
 	Barred     = Fault(fault.Barred)     // a node beats, but cannot open log groups for a while
 )
 
+// The faults of workers; see [Workers]. [AllFaults] has all of them. An attempt that is lost with its worker
+// fails, and counts for the limit of its retries.
+const (
+	WorkerCrash = Fault(fault.WorkerCrash) // a worker ends, and another one starts
+	WorkerCut   = Fault(fault.WorkerCut)   // a worker reaches no server for up to three leases
+	WorkerDrain = Fault(fault.WorkerDrain) // a worker gets SIGTERM, and another one starts when it has ended
+)
+
 // String returns the name of the fault in failures.
 func (f Fault) String() string { return fault.Kind(f).String() }
 

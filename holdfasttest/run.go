@@ -52,6 +52,9 @@ func Run(t testing.TB, app *holdfast.App, test func(w *World), opts ...Option) {
 			t.Fatal(err)
 		}
 	}
+	if err := r.checkWorkers(); err != nil {
+		t.Fatal(err)
+	}
 	if seed := os.Getenv(seedVariable); seed != "" {
 		r.repeat(seed)
 		return
@@ -87,6 +90,7 @@ type options struct {
 	seeds      int
 	nodes      int
 	start      msg.Time
+	workers    map[string]int // by pool
 	rates      fault.Rates
 	everywhere bool
 	memory     bool
@@ -288,7 +292,7 @@ type runner struct {
 
 // config returns the configuration of a seed's world.
 func (r *runner) config(seed uint64) world.Config {
-	c := world.Config{Seed: seed, Rates: r.options.rates, Memory: r.options.memory, Nodes: r.options.nodes, Start: r.options.start}
+	c := world.Config{Seed: seed, Rates: r.options.rates, Memory: r.options.memory, Nodes: r.options.nodes, Start: r.options.start, Workers: r.options.workers}
 	c.Partitions, c.Loops = max(c.Nodes, 1)+int(seed%5), 1+int(seed%3)
 	return c
 }

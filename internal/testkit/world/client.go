@@ -174,6 +174,9 @@ func (w *World) stopClients() {
 	for p := range w.processes {
 		p.end()
 	}
+	for _, k := range w.fleet.workers {
+		k.end()
+	}
 	for _, c := range w.clients {
 		c.stop()
 	}

@@ -30,6 +30,10 @@ type Config struct {
 	// with others. A cluster requires it.
 	NewProgram func(version int) program.Program
 
+	// Workers has the number of workers of pools; default 2. Slots is that of their slots; default 16.
+	Workers map[string]int
+	Slots   int
+
 	// DiskBytes is the size of the simulated disk; 0: no bound.
 	DiskBytes int64
 

@@ -8,6 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/partition"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node/marks/suspects"
+	"github.com/holdfast-io/holdfast/internal/node/pools"
 	"github.com/holdfast-io/holdfast/internal/store/recovery"
 	"github.com/holdfast-io/holdfast/internal/testkit/world/fault"
 )
@@ -29,6 +30,7 @@ type group struct {
 	commitAt   time.Duration // when the next look of the committer is planned; 0: it is not
 	executors  executors
 	activities activities
+	workers    *pools.Group      // nil: the program has no pools
 	guests     []*guest          // of activities that have begun
 	tickets    []suspects.Ticket // of its runs in the ledger of a node
 	failed     bool              // the log has failed
@@ -50,6 +52,7 @@ func (g *group) owner(n msg.Partition) int { return int(n) / g.world.config.Grou
 // end drops all events of the opening.
 func (g *group) end() {
 	g.over = true
+	g.closeWorkers()
 	g.stopGuests()
 }
 
@@ -94,6 +97,7 @@ func (b buffer) Append(now msg.Time, record []byte) msg.Position {
 
 // command sends a command to the loop of its partition.
 func (g *group) command(n msg.Partition, c msg.Command) {
+	c.Waiter = g.explaining(&c)
 	g.tell(g.owner(n), partition.Input{Kind: partition.InputCommand, Partition: n, Command: c})
 }
 
@@ -204,10 +208,14 @@ func (g *group) carryOut(i int, out *partition.Output) {
 		g.process.search.submitTurn(g, t)
 	}
 	for _, r := range out.Tasks {
-		g.process.search.submitTask(g, r)
+		if !g.submitToWorkers(r) {
+			g.process.search.submitTask(g, r)
+		}
 	}
 	for _, r := range out.Interrupts {
-		g.process.search.interrupt(g, r)
+		if !g.interruptAtWorkers(r) {
+			g.process.search.interrupt(g, r)
+		}
 	}
 	for n := range out.Slices {
 		slice := out.Slices[n]
@@ -384,6 +392,9 @@ func (g *group) save() {
 // idle reports whether nothing runs, nothing is due and every record is durable.
 func (g *group) idle() bool {
 	if g.failed || g.writing || g.saving || len(g.jobs) > 0 || g.halted || !g.process.search.gate.Idle() || !g.executors.idle() || g.activities.running > 0 || !g.committer.Empty() {
+		return false
+	}
+	if g.workers != nil && !g.workers.Idle() {
 		return false
 	}
 	for i, l := range g.loops {

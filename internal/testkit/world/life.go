@@ -161,6 +161,7 @@ func (m *machine) stop(kind fault.Kind) {
 // end drops the events and the coroutines of a process.
 func (p *process) end() {
 	p.over = true
+	p.hub.end()
 	for _, g := range p.groups {
 		g.end()
 	}

@@ -33,6 +33,7 @@ type process struct {
 	marks    *marks.Memory // of a process that is alone
 	ledger   ledger        // of a node
 	search   search
+	hub      *hub          // nil: it has had no log group, or its program has no pools
 	paused   time.Duration // end of the current pause
 	stopped  string        // the entity that was parked last, and why
 }
@@ -216,6 +217,7 @@ func (g *group) writeBlamed() error {
 // run carries out the first output of the loops, and lets them take turns.
 func (g *group) run(first []*partition.Output) {
 	g.halted = false
+	g.openWorkers()
 	for i := range g.loops {
 		g.carryOut(i, first[i])
 		g.wake(i)

@@ -17,6 +17,14 @@ func (w *World) busy() string {
 			}
 		}
 	}
+	for g := range w.groups {
+		if g.workers != nil && !g.workers.Idle() {
+			return fmt.Sprintf("attempts wait for workers, or run there: %+v", g.process.hub.table.Status())
+		}
+	}
+	if !w.fleet.idle() {
+		return "a worker keeps an attempt that no node knows"
+	}
 	if !w.Settled() {
 		return "a process does not start, or a log group has no lasting owner"
 	}

@@ -167,7 +167,7 @@ func (w *World) idle() bool {
 			return false
 		}
 	}
-	return w.Settled()
+	return w.fleet.idle() && w.Settled()
 }
 
 // atRest reports whether no client, request or message is in progress.

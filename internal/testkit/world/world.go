@@ -37,6 +37,7 @@ type World struct {
 	exiting  bool // the running code has called Exit
 	watch    watch
 	permits  permits
+	fleet    fleet
 	upgrades int     // versions that were deployed after the first
 	rewinds  int     // failovers that have lost commits
 	twins    []*twin // by partition
@@ -75,6 +76,7 @@ type Result struct {
 	Operations int // calls of More that returned true
 	Moved      int // log groups that a living node has handed over
 	Buried     int // nodes that were declared dead
+	Overlaps   int // attempts that began on a worker while the context of another one of their task had not ended
 	Virtual    time.Duration
 	Neglect    time.Duration // see measureNeglect
 }

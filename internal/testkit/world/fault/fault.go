@@ -52,7 +52,7 @@ const (
 	Cut                     // any request: the network is cut in one direction for a while
 	Buggify                 // at any invariant.Site, with the build tag invariants: the rare path is taken
 
-	// Only clusters have the faults from Leave on.
+	// Only clusters have the faults from Leave to Barred.
 	Leave      // before any event of a node: it gives its log groups away and stops
 	Move       // the same: an operator moves a log group
 	Bare       // any request: it has no identity, and its client does not retry
@@ -68,7 +68,12 @@ const (
 	LostCommit // any commit: it is not answered, with or without effect
 	LateBeat   // any beat: it takes effect seconds later, or is answered then
 	Barred     // any opening of a log group: its node beats, but opens no log group for a while
-	Count      // number of kinds
+
+	// Only programs with pools have these. They happen before any frame or attempt of a worker.
+	WorkerCrash // it dies, and another one starts
+	WorkerCut   // it reaches no node for up to three leases
+	WorkerDrain // it gets SIGTERM, and another one starts when it has ended
+	Count       // number of kinds
 )
 
 var names = [Count]string{
@@ -80,7 +85,7 @@ var names = [Count]string{
 	Pause: "pause", Drift: "drift", Delay: "delay", Cut: "cut", Buggify: "buggify",
 	Leave: "leave", Move: "move", Bare: "bare", LinkDelay: "link-delay", LinkReset: "link-reset", LinkCut: "link-cut", LinkFull: "link-full",
 	Outage: "outage", Failover: "failover", Rewind: "rewind", Isolation: "isolation", LateCommit: "late-commit", LostCommit: "lost-commit", LateBeat: "late-beat",
-	Barred: "barred",
+	Barred: "barred", WorkerCrash: "worker-crash", WorkerCut: "worker-cut", WorkerDrain: "worker-drain",
 }
 
 // Kinds returns all kinds.
@@ -113,6 +118,7 @@ func All() Rates {
 		Pause: 0.0001, Drift: 0.0002, Delay: 0.005, Cut: 0.001, Buggify: 0.01,
 		Leave: 0.0005, Move: 0.002, LinkDelay: 0.002, LinkReset: 0.002, LinkCut: 0.0005, LinkFull: 0.002, Outage: 0.001,
 		Failover: 0.0005, Isolation: 0.001, LateCommit: 0.002, LostCommit: 0.003, LateBeat: 0.002, Barred: 0.01,
+		WorkerCrash: 0.003, WorkerCut: 0.005, WorkerDrain: 0.003,
 	}
 }
 

@@ -1,0 +1,289 @@
+package world
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/node/pools"
+	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/testkit/world/fault"
+)
+
+// The defaults of package server.
+const (
+	workerSlots = 16
+	drainMax    = 30 * time.Second
+)
+
+// workersDefault is the number of workers of a pool, unless Config.Workers names it.
+const workersDefault = 2
+
+// fleet has the workers of a world. Without pools it plans no event and draws no random number.
+type fleet struct {
+	pools   []string // whose workers have been started
+	workers []*worker
+	starts  int
+	runs    map[uint64]*msg.TaskRun // by token: as the engine has asked for them
+}
+
+// worker is the process of a worker. It does with events what a live.Runner does with goroutines.
+type worker struct {
+	*group   // only its life and its guests
+	stepped  *pools.Worker
+	name     string
+	pool     string
+	program  program.Program
+	version  int
+	alarm    alarm
+	links    []*workLink
+	owners   []workOwner // by log group
+	jobs     []*workerJob
+	cut      time.Duration // until when it reaches no node
+	draining bool
+}
+
+// workerJob is a job whose function has not returned.
+type workerJob struct {
+	*pools.Job
+	run      *msg.TaskRun
+	code     *guest // nil: it has not begun
+	start    *start // nil: it has no permit, or has not begun
+	begun    time.Duration
+	most     time.Duration // that it may take
+	stopped  bool          // its context has ended
+	stubborn bool          // its function does not notice that
+	waits    bool          // its code has returned, and its end is planned
+}
+
+// alarm plans the ticks of a stepped value.
+type alarm struct{ at msg.Time }
+
+// steppedNow is the time of tables and workers, which is never 0.
+func (w *World) steppedNow() msg.Time { return 1 + msg.Time(w.clock) }
+
+// set plans a call of tick for a time, or 0, unless an earlier one is planned.
+func (a *alarm) set(l *life, next msg.Time, tick func()) {
+	if next == 0 || a.at != 0 && a.at <= next {
+		return
+	}
+	a.at = next
+	l.after(max(0, time.Duration(next-l.process.world.steppedNow())), func() {
+		if a.at == next {
+			a.at = 0
+			tick()
+		}
+	})
+}
+
+// deployWorkers starts the workers of new pools, and replaces those of an older version.
+func (w *World) deployWorkers() {
+	for _, k := range slices.Clone(w.fleet.workers) {
+		if k.version != w.upgrades {
+			k.drain()
+		}
+	}
+	for _, a := range w.program.Describe().Activities {
+		if a.Pool == "" || slices.Contains(w.fleet.pools, a.Pool) {
+			continue
+		}
+		if w.fleet.runs == nil {
+			w.fleet.runs = map[uint64]*msg.TaskRun{}
+		}
+		w.fleet.pools = append(w.fleet.pools, a.Pool)
+		count, named := w.config.Workers[a.Pool]
+		if !named {
+			count = workersDefault
+		}
+		for range count {
+			w.startWorker(a.Pool)
+		}
+	}
+}
+
+func (w *World) startWorker(pool string) {
+	w.fleet.starts++
+	p := &process{world: w, number: firstGuest + w.fleet.starts, openings: 1}
+	k := &worker{
+		group: &group{life: life{process: p, uncounted: true}, world: w}, name: fmt.Sprint("worker-", w.fleet.starts),
+		pool: pool, program: w.program, version: w.upgrades, owners: make([]workOwner, w.config.Groups),
+	}
+	k.executors.init(k.group)
+	k.activities.init(k.group)
+	k.stepped = pools.NewWorker(pools.WorkerConfig{
+		Slots: k.slots(), Start: k.startJob, Interrupt: k.interruptJob,
+		Send: func(group uint16, f pools.Frame) { k.owners[group].link.sendUp(f) },
+		Exit: func(why error) { k.after(0, func() { k.exit(why.Error()) }) },
+	})
+	w.fleet.workers = append(w.fleet.workers, k)
+	w.trace.Line(w.clock, "%s of pool %s starts", k.name, pool)
+	for p := range w.processes {
+		k.dial(p)
+	}
+}
+
+func (k *worker) slots() int { return cmp.Or(k.world.config.Slots, workerSlots) }
+
+// step calls a function that uses the stepped worker.
+func (k *worker) step(do func()) {
+	k.stepped.SetTime(k.world.steppedNow())
+	do()
+	k.alarm.set(&k.life, k.stepped.Next(), func() { k.step(k.stepped.Tick) })
+	if k.draining && k.stepped.Drained() {
+		k.after(networkMax, func() { k.exit("it has drained") })
+	}
+}
+
+// exit ends the process, and plans the start of another.
+func (k *worker) exit(why string) {
+	w := k.world
+	w.trace.Line(w.clock, "%s ends: %s", k.name, why)
+	k.end()
+	for _, l := range k.links {
+		l.closeAtNode(networkMax)
+	}
+	w.fleet.workers = slices.DeleteFunc(w.fleet.workers, func(o *worker) bool { return o == k })
+	w.after(w.brief(downMax), nil, func() { w.startWorker(k.pool) })
+}
+
+// drain is SIGTERM.
+func (k *worker) drain() {
+	if k.draining {
+		return
+	}
+	k.world.trace.Line(k.world.clock, "%s drains", k.name)
+	k.draining = true
+	k.step(k.stepped.Drain)
+	k.after(drainMax, func() { k.step(k.stepped.Abort) })
+	k.after(drainMax+leaveAfter, func() { k.exit("its time is over") })
+}
+
+// disturb makes the faults of workers happen, and reports whether the process has died.
+func (k *worker) disturb() (died bool) {
+	w := k.world
+	if w.faults.Happen(fault.WorkerDrain) {
+		k.drain()
+	}
+	if w.faults.Happen(fault.WorkerCut) {
+		k.cutOff()
+	}
+	if died = w.faults.Happen(fault.WorkerCrash); died {
+		k.exit("fault: " + fault.WorkerCrash.String())
+	}
+	return died
+}
+
+func (k *worker) startJob(job *pools.Job) {
+	j := &workerJob{Job: job, run: job.Run(k.now())}
+	k.jobs = append(k.jobs, j)
+	k.after(k.world.brief(time.Millisecond), func() {
+		if j.stopped {
+			k.endJob(j, nil)
+		} else if !k.disturb() {
+			k.runJob(j)
+		}
+	})
+}
+
+// runJob runs the code of a job. As at a node, its outcome follows later.
+func (k *worker) runJob(j *workerJob) {
+	w, r := k.world, j.run
+	w.countOverlaps(r.ID())
+	j.begun, j.most, j.start = w.clock, k.activities.timeLimit(&r.Task), w.permits.begin(w.fleet.runs[j.Token], &k.life)
+	if j.TellAfter > 0 {
+		k.after(j.TellAfter, func() {
+			k.done(j, &msg.TaskOutcome{Use: &msg.Use{Began: true, Ago: j.TellAfter, Alone: true}})
+		})
+	}
+	deadline := time.Duration(0)
+	if j.most < forever {
+		deadline = w.clockAfter(max(j.most, 1))
+	}
+	var outcome *msg.TaskOutcome
+	j.code = newGuest(k.group, "activity "+r.Task.Activity+" of "+r.Target.String(), deadline, func(ctx context.Context) {
+		outcome = k.program.Perform(ctx, r, func(detail msg.Payload) {
+			if !j.stopped {
+				k.step(func() { k.stepped.Heartbeat(j.Job, detail) })
+			}
+		})
+	}, func() { k.planEnd(j, outcome) })
+	j.code.start()
+}
+
+// countOverlaps counts the attempts of a task that run with a context that has not ended.
+func (w *World) countOverlaps(task msg.TaskID) {
+	for _, k := range w.fleet.workers {
+		for _, j := range k.jobs {
+			if j.code != nil && !j.stopped && j.run.ID() == task {
+				w.result.Overlaps++
+			}
+		}
+	}
+}
+
+// planEnd plans the end of a job whose code has returned.
+func (k *worker) planEnd(j *workerJob, outcome *msg.TaskOutcome) {
+	w, t := k.world, &j.run.Task
+	took, most := w.brief(attemptMax), max(j.most-(w.clock-j.begun), 0)
+	if w.exiting {
+		w.exiting = false
+		k.after(took, func() { k.exit("the program ends its process") })
+		return
+	}
+	if took, j.waits = min(took, max(most-1, 1)), true; !j.stopped && w.faults.Happen(fault.Executor) {
+		took, j.stubborn = w.faults.Time(delayMax), w.faults.Details().IntN(4) == 0
+	}
+	late := &msg.TaskOutcome{Retryable: true, Err: msg.Errorf(msg.CodeDeadlineExceeded, "activity %s timed out: it had %v", t.Activity, j.most)}
+	switch {
+	case took-leaveAfter > most:
+		k.after(most+leaveAfter, func() { // it is left behind
+			if !j.stopped {
+				j.stopped = true
+				k.done(j, late)
+			}
+		})
+	case took >= most && outcome.Err != nil:
+		outcome = late
+	}
+	w.trace.Line(w.clock, "attempt %d of activity %s for %s takes %v at %s: %s", t.Attempt, t.Activity, j.Target, took, k.name, result(outcome))
+	k.after(took, func() { k.endJob(j, outcome) })
+}
+
+func (k *worker) interruptJob(job *pools.Job) {
+	j := k.jobs[slices.IndexFunc(k.jobs, func(j *workerJob) bool { return j.Job == job })]
+	j.stopped = true
+	k.after(0, func() { // not within the step
+		switch {
+		case j.waits && !j.stubborn:
+			k.endJob(j, nil)
+		case j.code != nil:
+			j.code.interrupt()
+		}
+	})
+}
+
+// endJob reports that the function of a job has returned, unless it has done that.
+func (k *worker) endJob(j *workerJob, outcome *msg.TaskOutcome) {
+	at := slices.Index(k.jobs, j)
+	if at < 0 {
+		return
+	}
+	k.jobs = slices.Delete(k.jobs, at, at+1)
+	j.start.end()
+	use := &msg.Use{Ended: true, Began: j.code != nil, Ago: k.world.clock - j.begun, Alone: j.stopped}
+	if use.Alone {
+		outcome = new(msg.TaskOutcome)
+	}
+	outcome.Use = use
+	k.done(j, outcome)
+}
+
+func (k *worker) done(j *workerJob, o *msg.TaskOutcome) { k.step(func() { k.stepped.Done(j.Job, o) }) }
+
+// idle reports whether no worker has an attempt, or keeps an outcome.
+func (f *fleet) idle() bool {
+	return !slices.ContainsFunc(f.workers, func(k *worker) bool { return !k.stepped.Idle() })
+}
