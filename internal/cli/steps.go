@@ -112,34 +112,3 @@ func restartStep(page *answer.StepPage[client.PendingStep]) uint64 {
 	}
 	return min(page.FailedStep, page.RestartSafe)
 }
-
-func (c *commands) schedules() *cobra.Command {
-	cmd := summaryCommand(c, "schedules", "List the schedules of workflows; run, pause or resume one", printSchedules)
-	for action, short := range map[string]string{"run": "Start a run of a schedule now", "pause": "Let a schedule start no runs", "resume": "End the pause of a schedule"} {
-		cmd.AddCommand(&cobra.Command{
-			Use: action + " NAME ID", Short: short, Example: "  holdfast schedules " + action + " report nightly",
-			Args: positional(2, "NAME", "ID"),
-			RunE: func(cmd *cobra.Command, arguments []string) error {
-				request := httpRequest{method: http.MethodPost, path: pathOf("schedules", arguments[0], arguments[1], action), repeatable: action != "run"}
-				_, err := printTable(c, cmd, request, func(to io.Writer, s *answer.Schedule) {
-					printSchedules(to, &answer.Schedules{Schedules: []answer.Schedule{*s}})
-				})
-				return err
-			},
-		})
-	}
-	return cmd
-}
-
-func printSchedules(to io.Writer, list *answer.Schedules) {
-	fmt.Fprintln(to, "WORKFLOW\tID\tRULE\tNEXT\tLAST RUN")
-	for _, s := range list.Schedules {
-		next := "never"
-		if s.Paused {
-			next = "paused"
-		} else if !s.Next.IsZero() {
-			next = clock(s.Next)
-		}
-		fmt.Fprintf(to, "%s\t%s\t%s\t%s\t%s\n", s.Workflow, printable(s.ID), s.Rule, next, printable(s.LastRun))
-	}
-}

@@ -28,6 +28,7 @@ var tools = []tool{
 	{"describe_entity", "Return the state of an entity.", "GET entities/{kind}/{key}", ""},
 	{"history", "Return the last steps of a run, with their results and attempts.", "GET workflows/{name}/{id}/steps", "before limit run"},
 	{"runs", "List the runs of an id, with who has restarted or stopped them.", "GET workflows/{name}/{id}/runs", ""},
+	{"list_schedules", "List the schedules of workflows, with their next times and problems.", "GET schedules", "name limit after"},
 	{"read", "Run a read-only handler of an entity.", "POST entities/{kind}/{key}/{handler}?peek=true", "input"},
 	{"call", "Run a handler of an entity, which may change it.", "POST entities/{kind}/{key}/{handler}", "input " + keyArgument},
 	{"start", "Start a workflow.", "POST workflows/{name}/{id}", "input wait " + keyArgument},
