@@ -72,7 +72,7 @@ func TestEachActionHasItsEffect(t *testing.T) {
 		{"/ui/stuck", "Give up the message…", "", "", "/ui/stuck", "jammed: 1 dead letter"},
 		{"/ui/schedules", "Pause…", "", "", "/v1/schedules", `"paused":true`},
 		{"/ui/schedules", "Run now…", "", "", "/ui/schedules", ", completed"},
-		{"/ui/schedules", "Resume", "", "", "/v1/schedules", `"next":`},
+		{"/ui/schedules", "Resume", "", "", "/v1/schedules", `"every 1h0m0s","last_run":`},
 	} {
 		v := s.open(c.page).press(c.button, c.fields).has("Why?").confirm(c.answer)
 		if !strings.Contains(v.html, `class="notice note" id="outcome"`) {

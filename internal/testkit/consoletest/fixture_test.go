@@ -121,6 +121,9 @@ func (s *site) troubled() *site {
 		s.until("/v1/workflows/visit/"+url.PathEscape(key), `"kind":"signal"`)
 	}
 	must(visits.Submit(s.client, "second", "front"))
+	must(0, visits.PutSchedule(s.client, hostile, holdfast.Plan{
+		When: holdfast.CronIn("Asia/Kolkata", "0 9 29 2 *"), Overlap: holdfast.SkipOverlap, CatchUp: 72 * time.Hour, Jitter: time.Minute,
+	}, "front"))
 	s.until("/v1/workflows/visit/second", `"state":"locked"`)
 	s.until("/v1/workflows/order/o-4", `"kind":"promise"`)
 	s.until("/ui/", "1 entity has stopped, 3 messages were given up, 1 workflow cannot get past book-flight, and 1 workflow has failed.")

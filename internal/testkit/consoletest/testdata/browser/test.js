@@ -54,6 +54,11 @@ async function screens() {
     assert.equal((await page.goto(address)).status(), 200, address);
     await inspect(page, address.slice(0, 24));
   }
+  await page.goto('schedules');
+  await page.getByRole('link', { name: 'visit/', exact: true }).click();
+  await see(page, 'Show all workflows');
+  await see(page, 'in Asia/Kolkata');
+  await see(page, /29 Feb \d+ 09:00 \+05:30/);
   await page.goto('workflows/order/o-3');
   await button(page, 'Cancel…').click();
   await see(page, 'Cancel order/o-3?');
