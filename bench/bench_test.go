@@ -175,6 +175,15 @@ func TestProfilesAreWritten(t *testing.T) {
 	}
 }
 
+func TestSchedulesAreComparedWithReminders(t *testing.T) {
+	fulltest.Slow(t, "starts twelve servers")
+	stdout, stderr, err := runBench(t, t.Context(), "--workload", "schedules", "--keys", "100", "--json")
+	var r schedulesResult
+	if err != nil || json.Unmarshal([]byte(stdout), &r) != nil || r.Keys != 100 || r.None.StartMS <= 0 || r.Reminders.StartMS <= 0 || r.Schedules.DataBytes <= 0 {
+		t.Errorf("got %s, %v\n%s", stdout, err, stderr)
+	}
+}
+
 func TestEntitiesRecoverAfterAKill(t *testing.T) {
 	fulltest.Slow(t, "measures in real time")
 	stdout, stderr, err := runBench(t, t.Context(),

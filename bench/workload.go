@@ -67,6 +67,7 @@ func workloads() []*workload {
 		{name: workloadNode, special: runNode, cluster: true, hidden: true},
 		{name: "sleep", special: runSleep},
 		{name: "entities", special: runEntities},
+		{name: "schedules", special: runSchedules},
 		{name: "kar-actor", special: runKAR("kar-actor", karActor, false)},
 		{name: "kar-service", special: runKAR("kar-service", karService, false)},
 		{name: "kar-tell", special: runKAR("kar-tell", karTell, true)},
