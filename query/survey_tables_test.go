@@ -43,7 +43,12 @@ func (s *shop) checkTables() {
 	}
 	for _, table := range get[answer.Tables](s, "/v1/query").Tables {
 		rows := s.rows("SELECT * FROM " + table.Name + " LIMIT 1")
-		s.want([]any{rows.Columns, len(rows.Rows)}, fmt.Sprint([]any{table.Columns, 1}))
+		want := 1
+		switch table.Name {
+		case "queues", "queue_keys", "permits", "pools", "workers": // the shop has none; consoletest has rows of these
+			want = 0
+		}
+		s.want([]any{rows.Columns, len(rows.Rows)}, fmt.Sprint([]any{table.Columns, want}))
 	}
 }
 

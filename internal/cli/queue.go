@@ -198,6 +198,9 @@ func printQueues(to io.Writer, list ...answer.Queue) {
 		if a.Waiting > 0 {
 			oldest = clock(a.Oldest)
 		}
+		if a.Waiting > 0 && a.Why == "" {
+			state = "at limits of its keys"
+		}
 		if a.Paused {
 			state = "paused"
 		}

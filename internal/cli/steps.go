@@ -67,7 +67,7 @@ func stepRows(page *answer.StepPage[client.PendingStep]) (rows []stepRow) {
 		if s.Outcome != nil {
 			state = cell(outcomeText(s.Outcome)) + originText(s.Outcome.By)
 		} else if s.Pending != nil {
-			state = cell(line("pending", stateOf(s.Pending)))
+			state = reason(line("pending", stateOf(s.Pending)))
 		}
 		kind := line(s.Kind, compensationText(s.Compensation))
 		rows = append(rows, stepRow{s.Number, fmt.Sprintf("%d\t%s\t%s\t%s\t%d\t%s", s.Number, kind, cell(name), clock(s.StartedAt), s.Retries, state)})
@@ -92,6 +92,9 @@ func printSteps(to io.Writer, page *answer.StepPage[client.PendingStep]) {
 	fmt.Fprintln(to, "STEP\tKIND\tNAME\tSTARTED\tRETRIES\tOUTCOME")
 	for _, row := range stepRows(page) {
 		fmt.Fprintln(to, row.text)
+	}
+	if page.Queued != nil {
+		fmt.Fprintf(to, "\nthe run %s\n", queuedText((*client.Queued)(page.Queued)))
 	}
 	printLineage(to, &page.Lineage)
 	fmt.Fprintf(to, "\ntrace %s\n", page.TraceID)

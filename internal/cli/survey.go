@@ -92,7 +92,7 @@ var runList = operatorList{
 func summaryRow(r *answer.Run) string {
 	var waits []string
 	for _, w := range r.WaitsFor {
-		waits = append(waits, strings.TrimSpace(w.Kind+" "+w.Name))
+		waits = append(waits, waitText(&w))
 	}
 	failure := ""
 	if r.Attempts > 0 {
@@ -101,7 +101,18 @@ func summaryRow(r *answer.Run) string {
 	if r.Error != nil {
 		failure += cell(r.Error.Message)
 	}
-	return strings.Join([]string{r.Name, printable(r.ID), r.Condition, clock(r.StartedAt), cell(strings.Join(waits, ", ")), failure}, "\t")
+	return strings.Join([]string{r.Name, printable(r.ID), r.Condition, clock(r.StartedAt), reason(strings.Join(waits, ", ")), failure}, "\t")
+}
+
+func waitText(w *answer.Wait) string {
+	text := strings.TrimSpace(w.Kind + " " + w.Name)
+	switch {
+	case w.Queued != nil:
+		return text + " (" + queuedText((*client.Queued)(w.Queued)) + ")"
+	case w.Pool != "":
+		return text + " (waits for a worker of pool " + w.Pool + ")"
+	}
+	return text
 }
 
 var timerList = operatorList{
@@ -215,6 +226,7 @@ func printOverview(w io.Writer, o *answer.Overview) {
 	for _, count := range o.Workflows {
 		fmt.Fprintf(w, "%s\t%s\t%d\t%s\n", count.Name, count.Condition, count.Count, clock(count.Oldest))
 	}
+	printWaits(w, o)
 	if len(o.Troubles) > 0 {
 		fmt.Fprintln(w, "\nCAUSE\tTYPE\tCOUNT\tKIND\tHANDLER\tSINCE\tEXAMPLE")
 	}
@@ -229,6 +241,20 @@ func printOverview(w io.Writer, o *answer.Overview) {
 	}
 	if o.Omitted > 0 {
 		fmt.Fprintf(w, "and %d failures with other causes\n", o.Omitted)
+	}
+}
+
+// printWaits prints the queues in which tickets wait, and the pools that lack a worker.
+func printWaits(w io.Writer, o *answer.Overview) {
+	if len(o.Queues) > 0 {
+		fmt.Fprintln(w)
+		printQueues(w, o.Queues...)
+	}
+	if len(o.UnservedPools) > 0 {
+		fmt.Fprintln(w, "\nPOOL\tWAITING\tNO WORKER FOR")
+	}
+	for _, p := range o.UnservedPools {
+		fmt.Fprintf(w, "%s\t%d\t%s\n", p.Name, p.Waiting, cell(strings.Join(p.Activities, ", ")))
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"net/http"
+	"slices"
 	"strconv"
 
 	"github.com/holdfast-io/holdfast/internal/api/survey"
@@ -49,7 +50,7 @@ func (h *Handler) serveSQL(w http.ResponseWriter, r *http.Request) int {
 
 // tables returns the tables of a query.
 func (h *Handler) tables(r *http.Request) []survey.Table {
-	return append(h.survey.Tables(), survey.Table{
+	return append(slices.Concat(h.survey.Tables(), h.queueTables(), h.pools.tables()), survey.Table{
 		Name: "nodes", Doc: "The nodes of the cluster, the replicas, or the one server", Columns: "id role state address version log_groups# self#", Identity: 1,
 		Rows: func(ctx context.Context, _ survey.Selection, yield survey.Yield) *msg.Error {
 			return h.nodeRows(ctx, r.Host, yield)

@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
+	"github.com/holdfast-io/holdfast/internal/program/queue"
 )
 
 // The parameters of lists across partitions.
@@ -126,6 +127,18 @@ func (h *Handler) overview(ctx context.Context, _ msg.Survey) (*answer.Overview,
 	}
 	if o.Version = h.version; h.describeNode != nil {
 		h.describeNode(o)
+	}
+	for _, name := range queue.Declared(h.door.Describe()) {
+		var q answer.Queue // one that does not answer must not hide the troubles that explain it
+		if queue.Read(ctx, h.door, name, queue.HandlerStatus, &queue.Request{}, &q) == nil && q.Waiting > 0 {
+			o.Queues = append(o.Queues, q)
+		}
+	}
+	pools, _ := h.pools.list(ctx) // as for a queue
+	for _, p := range pools {
+		if p.Waiting > 0 && len(p.Unserved) > 0 {
+			o.UnservedPools = append(o.UnservedPools, answer.UnservedPool{Name: p.Name, Activities: p.Unserved, Waiting: p.Waiting})
+		}
 	}
 	return o, nil
 }

@@ -84,17 +84,22 @@ func (r *Reader) Runs(ctx context.Context, q msg.Survey) (*answer.RunPage, *msg.
 	if err != nil {
 		return nil, err
 	}
-	return &answer.RunPage{Coverage: r.Coverage(), Workflows: each(p.Rows, r.runOf), Total: p.Total, Counts: runCounts(p.Tallies), AsOf: p.asOf, Next: p.next()}, nil
+	runs := make([]answer.Run, len(p.Rows))
+	err = inParallel(len(runs), requestsMax, func(n int) *msg.Error {
+		runs[n] = r.runOf(ctx, &p.Rows[n])
+		return nil
+	})
+	return &answer.RunPage{Coverage: r.Coverage(), Workflows: runs, Total: p.Total, Counts: runCounts(p.Tallies), AsOf: p.asOf, Next: p.next()}, err
 }
 
-func (r *Reader) runOf(row *msg.Row) answer.Run {
+func (r *Reader) runOf(ctx context.Context, row *msg.Row) answer.Run {
 	w := row.Workflow
 	run := answer.Run{
 		Name: row.Ref.Kind, ID: row.Ref.Key, Run: uint64(w.Run), Status: w.ShownStatus(), Condition: row.Condition.String(),
 		StartedAt: timeOf(w.StartedAt), EndedAt: timeOf(w.EndedAt), Input: r.short(row.Input), Cause: causeText(row.Cause),
 	}
 	if !w.Status.Ended() {
-		run.Cancelling, run.WaitsFor = w.Cancelling, waitsOf(row)
+		run.Cancelling, run.WaitsFor = w.Cancelling, waitsOf(row, r.holdupsOf(ctx, row, true))
 	}
 	failure, task := failureOf(row)
 	if failure != nil {

@@ -62,14 +62,18 @@ func (j *journal) add(e *msg.Entry) {
 }
 
 // waitsOf returns the first things for which a run waits: work, then people, then time.
-func waitsOf(row *msg.Row) (waits []answer.Wait) {
+func waitsOf(row *msg.Row, held holdups) (waits []answer.Wait) {
 	add := func(kind, name string, due msg.Time) {
 		if len(waits) < waitsMax {
 			waits = append(waits, answer.Wait{Kind: kind, Name: name, Due: timeOf(due)})
 		}
 	}
-	for n := range row.Tasks {
-		add(msg.StepActivity.String(), row.Tasks[n].Activity, 0)
+	if row.Workflow.AwaitsPermit() && !row.Workflow.Scheduled() {
+		waits = append(waits, answer.Wait{Kind: msg.ObstaclePermit.String(), Queued: held[msg.TaskName{}].queued})
+	}
+	for n := range min(len(row.Tasks), waitsMax-len(waits)) {
+		h := held[row.Tasks[n].Name()]
+		waits = append(waits, answer.Wait{Kind: msg.StepActivity.String(), Name: row.Tasks[n].Activity, Queued: h.queued, Pool: h.pool})
 	}
 	j, _ := journalOf(row) // the history of the run has the error
 	for _, s := range j.steps {

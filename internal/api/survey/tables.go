@@ -43,11 +43,11 @@ type Selection struct {
 func (r *Reader) Tables() []Table {
 	return []Table{
 		{"workflows", "The latest run of each workflow and id, until its retention ends",
-			"name id run# status condition started_at ended_at duration_ms# code_version input result error_code error cause activity attempts# next_try bytes# progress", 2, r.workflowRows},
+			"name id run# status condition started_at ended_at duration_ms# code_version input result error_code error cause activity attempts# next_try bytes# progress" + holdupColumns, 2, r.workflowRows},
 		{"steps", "The steps of these runs",
-			"workflow id number# kind name status started_at ended_at duration_ms# attempts# result error_code error", 3, r.stepRows},
+			"workflow id number# kind name status started_at ended_at duration_ms# attempts# result error_code error" + holdupColumns, 3, r.stepRows},
 		{"activities", "The activities of workflows and entities that have no outcome yet",
-			"kind key run# step# name status attempts# started_at next_try deadline error_code error", 4, r.activityRows},
+			"kind key run# step# name status attempts# started_at next_try deadline error_code error" + holdupColumns, 4, r.activityRows},
 		{"entities", "The entities, with their state as JSON", "kind key version# bytes# touched_at waiting# parked state", 2, r.entityRows},
 		{"promises", "The promises that are neither resolved nor rejected", "workflow id step# promise created_at", 3, r.promiseRows},
 		{"locks", "The locks, with a row for each holder", "kind key workflow id run# shared# since waiting#", 5, r.lockRows},
@@ -100,9 +100,10 @@ func (r *Reader) workflowRows(ctx context.Context, s Selection, y Yield) *msg.Er
 			activity, attempts, next = task.Activity, int64(task.Attempt)-1, instant(task.Due)
 		}
 		code, message := errorValues(failure)
-		return y.row(row.Ref.Kind, row.Ref.Key, int64(w.Run), w.ShownStatus(), row.Condition.String(),
+		held := r.selectedHoldups(ctx, s, &msg.Row{Place: row.Place, Detail: &msg.Detail{Workflow: w}})[msg.TaskName{}] // without its tasks
+		return y.row(held.after(row.Ref.Kind, row.Ref.Key, int64(w.Run), w.ShownStatus(), row.Condition.String(),
 			instant(w.StartedAt), instant(w.EndedAt), milliseconds(w.StartedAt, w.EndedAt), Text(w.CodeVersion), r.payload(row.Input), r.payload(w.Output),
-			code, message, Text(causeText(row.Cause)), activity, attempts, next, int64(row.Bytes), progress)
+			code, message, Text(causeText(row.Cause)), activity, attempts, next, int64(row.Bytes), progress)...)
 	})
 }
 
@@ -122,7 +123,7 @@ func (r *Reader) walkJournals(ctx context.Context, s Selection, conditions uint3
 
 func (r *Reader) stepRows(ctx context.Context, s Selection, y Yield) *msg.Error {
 	return r.walkJournals(ctx, s, 0, func(row *msg.Row, steps []step) (err *msg.Error) {
-		tasks := map[msg.StepNumber]*msg.Task{}
+		tasks, held := map[msg.StepNumber]*msg.Task{}, r.selectedHoldups(ctx, s, row)
 		for n := range row.Tasks {
 			if t := &row.Tasks[n]; t.Run == row.Workflow.Run {
 				tasks[t.Step] = t
@@ -138,8 +139,9 @@ func (r *Reader) stepRows(ctx context.Context, s Selection, y Yield) *msg.Error 
 			} else if (x.Kind == msg.StepActivity || x.Kind == msg.StepLocal) && x.ended > 0 {
 				attempts = int64(x.retries)
 			}
-			err = y.row(row.Ref.Kind, row.Ref.Key, int64(n+1), x.Kind.String(), Text(x.Name), x.status(row.Workflow),
-				instant(x.began), instant(x.ended), milliseconds(x.began, x.ended), attempts, r.payload(x.Output), code, message)
+			name := msg.TaskName{Run: row.Workflow.Run, Step: msg.StepNumber(n + 1)}
+			err = y.row(held[name].after(row.Ref.Kind, row.Ref.Key, int64(n+1), x.Kind.String(), Text(x.Name), x.status(row.Workflow),
+				instant(x.began), instant(x.ended), milliseconds(x.began, x.ended), attempts, r.payload(x.Output), code, message)...)
 		}
 		return err
 	})
@@ -179,14 +181,15 @@ const (
 
 func (r *Reader) activityRows(ctx context.Context, s Selection, y Yield) *msg.Error {
 	return r.walk(ctx, s, msg.Survey{Subject: msg.SubjectActivities, Depth: msg.DepthHeader}, func(row *msg.Row) (err *msg.Error) {
+		held := r.selectedHoldups(ctx, s, row)
 		for n := 0; n < len(row.Tasks) && err == nil; n++ {
 			t, status := &row.Tasks[n], msg.ConditionRunning
 			if t.Err != nil {
 				status = msg.ConditionRetrying
 			}
 			code, message := errorValues(t.Err)
-			err = y.row(row.Ref.Kind, row.Ref.Key, int64(t.Run), int64(t.Step), t.Activity, status.String(), int64(t.Attempt)-1,
-				instant(t.Asked), instant(t.Due), instant(t.Deadline), code, message)
+			err = y.row(held[t.Name()].after(row.Ref.Kind, row.Ref.Key, int64(t.Run), int64(t.Step), t.Activity, status.String(), int64(t.Attempt)-1,
+				instant(t.Asked), instant(t.Due), instant(t.Deadline), code, message)...)
 		}
 		return err
 	})

@@ -29,6 +29,9 @@ var tools = []tool{
 	{"history", "Return the last steps of a run, with their results and attempts.", "GET workflows/{name}/{id}/steps", "before limit run"},
 	{"runs", "List the runs of an id, with who has restarted or stopped them.", "GET workflows/{name}/{id}/runs", ""},
 	{"list_schedules", "List the schedules of workflows, with their next times and problems.", "GET schedules", "name limit after"},
+	{"list_queues", "List the queues, with their limits, their running and waiting work, and why it waits.", "GET queues", ""},
+	{"queue_keys", "List the busiest keys of a queue, with their limits and why their work waits.", "GET queues/{queue}/keys", "limit"},
+	{"list_pools", "List the pools, with their workers and their running and waiting attempts.", "GET pools", ""},
 	{"read", "Run a read-only handler of an entity.", "POST entities/{kind}/{key}/{handler}?peek=true", "input"},
 	{"call", "Run a handler of an entity, which may change it.", "POST entities/{kind}/{key}/{handler}", "input " + keyArgument},
 	{"start", "Start a workflow.", "POST workflows/{name}/{id}", "input wait " + keyArgument},
@@ -43,7 +46,7 @@ func text(doc string) object { return object{"type": "string", "minLength": 1, "
 // schemas describes the arguments.
 var schemas = map[string]object{
 	"name": text("of the workflow"), "id": text("of the run"), "signal": text("its name"),
-	"kind": text("of the entity"), "key": text("of the entity"), "handler": text("its name"),
+	"kind": text("of the entity"), "key": text("of the entity"), "handler": text("its name"), "queue": text("its name"),
 	"is":        text("active, running, retrying, awaiting, sleeping, paused, parked, completed, failed, cancelled or terminated"),
 	"find":      text("a text in the id, input or error"),
 	"since":     text("a duration before now, such as 1h"),

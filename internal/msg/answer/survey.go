@@ -57,9 +57,12 @@ type Run struct {
 
 // Wait is a step or a signal for which a run waits.
 type Wait struct {
-	Kind string    `json:"kind"` // of the step, or "signal"
+	Kind string    `json:"kind"` // of the step, "signal", or "permit" for a run that has not begun
 	Name string    `json:"name,omitempty"`
 	Due  time.Time `json:"due,omitzero"` // of a timer
+
+	Queued *QueuePlace `json:"queued,omitempty"` // of an attempt or a run that waits for a permit
+	Pool   string      `json:"pool,omitempty"`   // of an attempt that waits for a worker
 }
 
 // RunCount is the number of runs of one workflow in one condition.
@@ -99,6 +102,16 @@ type Overview struct {
 	Troubles      []Trouble    `json:"troubles"`           // in the order of their types, then the largest first
 	Expected      []Trouble    `json:"expected,omitempty"` // failed runs with errors that the app expects, the largest group first
 	Omitted       int          `json:"omitted,omitempty"`  // failures in smaller troubles than the 50 largest of their type
+
+	Queues        []Queue        `json:"queues,omitempty"` // those of the code in which tickets wait
+	UnservedPools []UnservedPool `json:"unserved_pools,omitempty"`
+}
+
+// UnservedPool is a pool in which attempts wait, and that lacks a worker.
+type UnservedPool struct {
+	Name       string   `json:"name"`
+	Activities []string `json:"activities"` // that no worker takes
+	Waiting    int      `json:"waiting"`
 }
 
 // Counters count events in all partitions. They decrease when a partition is loaded again.
