@@ -47,6 +47,12 @@ var actions = map[string]planner{
 	"run-schedule":    schedules.action("run", plan{Command: "Run %s now", done: "Started a run of %s", Effect: "The time of the next run does not change."}),
 	"pause-schedule":  schedules.action("pause", plan{Command: "Pause %s", done: "Paused %s", Effect: "It starts no run until it is resumed. Runs that have started continue."}),
 	"resume-schedule": schedules.action("resume", plan{Command: "Resume %s", done: "Resumed %s", Effect: "It starts runs again, from its next time on."}),
+
+	"pause-queue":  onQueue("pause", plan{Command: "Pause %s", done: "Paused %s", Effect: "It grants no permit until it is resumed. Work that runs continues, and new work waits."}),
+	"resume-queue": onQueue("resume", plan{Command: "Resume %s", done: "Resumed %s", Effect: "It grants permits again, as its limits allow."}),
+	"set-limits":   setLimits,
+	"reset-limits": resetLimits,
+	"revoke":       revoke,
 }
 
 // about returns the plan for a subject.

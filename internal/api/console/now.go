@@ -54,7 +54,7 @@ func (v *visit) now(p *page, _ []string) (err error) {
 	current.Troubles = slices.DeleteFunc(slices.Clone(s.Troubles), func(t answer.Trouble) bool {
 		return t.Type == answer.TroubleFailed && s.AsOf.Sub(t.Last) > recent
 	})
-	s.Headline, s.Shares = headline(current), sharesOf(s.Workflows)
+	s.Headline, s.Shares = headline(current, s.Paused()), sharesOf(s.Workflows)
 	s.Needs, s.Failures = first(troublesShown, current.Troubles), first(troublesShown, s.Failures)
 	s.Ordinary = first(troublesShown, s.Expected)
 	s.Hidden = len(current.Troubles) - len(s.Needs)
@@ -91,7 +91,20 @@ func troublesOf(o answer.Overview, types ...string) []answer.Trouble {
 	return slices.DeleteFunc(slices.Clone(o.Troubles), func(t answer.Trouble) bool { return !slices.Contains(types, t.Type) })
 }
 
-func headline(o answer.Overview) (clauses []clause) {
+// Paused returns the number of paused queues in which tickets wait.
+func (s *summary) Paused() (count int) {
+	for _, q := range s.Queues {
+		if q.Paused {
+			count++
+		}
+	}
+	return count
+}
+
+func headline(o answer.Overview, pausedQueues int) (clauses []clause) {
+	if len(o.UnservedPools) > 0 {
+		clauses = append(clauses, clause{Type: isUnserved, Count: len(o.UnservedPools)})
+	}
 	for _, troubleType := range []string{answer.TroubleParked, answer.TroubleDeadLetter, answer.TroubleRetrying, answer.TroubleFailed} {
 		c := clause{Separator: ", ", Type: troubleType, Causes: troublesOf(o, troubleType)}
 		for _, t := range c.Causes {
@@ -100,6 +113,9 @@ func headline(o answer.Overview) (clauses []clause) {
 		if c.Count > 0 {
 			clauses = append(clauses, c)
 		}
+	}
+	if pausedQueues > 0 {
+		clauses = append(clauses, clause{Type: answer.IsPaused, Count: pausedQueues})
 	}
 	if len(clauses) > 0 {
 		clauses[len(clauses)-1].Separator, clauses[0].Separator = ", and ", ""

@@ -35,7 +35,7 @@ type page struct {
 
 // Stuck returns the number of causes that stop something until an operator acts.
 func (p *page) Stuck() int {
-	return len(troublesOf(p.Overview, answer.TroubleParked, answer.TroubleDeadLetter))
+	return len(troublesOf(p.Overview, answer.TroubleParked, answer.TroubleDeadLetter)) + len(p.Overview.UnservedPools)
 }
 
 // Unavailable returns the log groups whose data is missing in the page.
@@ -81,6 +81,9 @@ var screens = []screen{
 	{"entities/*/*", "entity", "", (*visit).entity},
 	{"stuck", "stuck", "Stuck", (*visit).stuck},
 	{"schedules", "schedules", "Schedules", (*visit).schedules},
+	{"queues", "queues", "Queues", (*visit).queues},
+	{"queues/*", "queue", "", (*visit).queue},
+	{"pools", "pools", "Pools", (*visit).pools},
 	{"query", "query", "Query", (*visit).query},
 	{"goto", "goto", "Go to", (*visit).search},
 }

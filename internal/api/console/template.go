@@ -38,6 +38,7 @@ func (c *Console) functions() template.FuncMap {
 		"never": show.IsNever, "version": show.Version, "failure": show.Error, "members": show.Members,
 		"value": show.Value, "brief": show.Brief, "text": show.Text, "numeric": show.IsNumber,
 		"join": join, "ui": ui, "v1": v1, "set": set, "pageOf": pageOf, "link": link, "mark": mark,
+		"limits": limitsOf, "keyOf": func(q answer.Queue) string { return *q.Key }, "limitFields": func() []limitField { return limitFields },
 		"ask":  func(action string, pairs ...any) string { return set(root+"ask?do="+action, pairs...) },
 		"list": func(items ...any) []any { return items },
 	}
@@ -70,6 +71,15 @@ type symbol struct{ colour, shape, label string }
 // isExpected stands for the condition of a run that has failed with an expected error.
 const isExpected = "expected"
 
+// isUnserved stands for the condition of a pool in which attempts wait, and that lacks a worker.
+const isUnserved = "unserved"
+
+// The states of steps that wait for a queue or a pool, as conditions.
+const (
+	awaitsPermit = "permit"
+	awaitsWorker = "no_worker"
+)
+
 // symbols has the marks of conditions and types of troubles.
 var symbols = map[string]symbol{
 	answer.IsRunning:         {"go", "go", "running"},
@@ -81,6 +91,9 @@ var symbols = map[string]symbol{
 	answer.IsCompleted:       {"soft", "done", "completed"},
 	answer.IsFailed:          {"stop", "fail", "failed"},
 	isExpected:               {"soft", "fail", "ended with an expected error"},
+	awaitsPermit:             {"soft", "wait", "waiting in a queue"},
+	awaitsWorker:             {"soft", "wait", "waiting for a worker"},
+	isUnserved:               {"stop", "stop", "no worker"},
 	answer.IsCancelled:       {"soft", "fail", "cancelled"},
 	answer.IsTerminated:      {"soft", "stop", "terminated"},
 	answer.TroubleDeadLetter: {"stop", "stop", "given up"},

@@ -190,6 +190,10 @@ func pendingCondition(s step) (condition, text string) {
 		return answer.IsSleeping, "never fires"
 	case s.Kind == "promise":
 		return answer.IsAwaiting, "waits"
+	case state == awaitsPermit:
+		return state, "in a queue"
+	case state == awaitsWorker:
+		return state, "no worker"
 	case symbols[state] != symbol{}:
 		return state, state
 	}
@@ -219,7 +223,7 @@ func (r *row) Attempts() (list []attempt) {
 }
 
 // urgency has the conditions of pending steps, the most urgent last.
-var urgency = []string{answer.IsSleeping, answer.IsRunning, answer.IsAwaiting, answer.IsPaused, answer.IsRetrying, answer.IsParked}
+var urgency = []string{answer.IsSleeping, answer.IsRunning, awaitsPermit, awaitsWorker, answer.IsAwaiting, answer.IsPaused, answer.IsRetrying, answer.IsParked}
 
 // choose sets the notable step, and the chosen one, which is the notable one by default.
 func (r *run) choose(number uint64) {

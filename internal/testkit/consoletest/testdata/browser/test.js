@@ -33,7 +33,7 @@ async function inspect(page, name) {
       const wide = [document.documentElement, ...document.querySelectorAll('.sheet:not(.scroll)')].filter((e) => e.scrollWidth > e.clientWidth + 1);
       const all = (selector) => [...document.querySelectorAll(selector)];
       const cut = all('.bar nav a, .steps li > :first-child').filter((e) => e.scrollWidth > e.clientWidth + 1 || e.getBoundingClientRect().right > innerWidth);
-      const wrapped = all('.bar nav ul').filter((e) => e.offsetHeight > e.firstElementChild.offsetHeight);
+      const wrapped = all('.bar nav ul').filter((e) => e.offsetHeight > e.firstElementChild.offsetHeight * (innerWidth < 768 ? 2.1 : 1));
       const high = all('[aria-label=Result] tr').filter((e) => e.offsetHeight > 110);
       const flat = all('.steps li .lines').filter((e) => e.clientHeight < 10);
       const named = (problem, elements) => elements.map((e) => `${problem}: ${e.outerHTML.slice(0, 90)}`);
@@ -50,6 +50,7 @@ async function screens() {
   await page.addInitScript(() => { window.EventSource = class extends EventTarget { close() {} }; }); // parts stay while they are checked
   for (const address of ['./', 'workflows', 'workflows/new?name=order', ...[1, 2, 3, 4].map((n) => `workflows/order/o-${n}`), `workflows/visit/${long}`, 'workflows/errand/long',
     'entities/desk', 'entities/till/front?handler=count', 'entities/desk/front', `entities/desk/${long}`, 'stuck', 'schedules',
+    'queues', 'queues/carrier', `queues/carrier?key=${long}`, 'pools', 'workflows/shipment/h2', 'workflows/import/i2',
     'query?sql=SELECT * FROM workflows', 'goto?q=o-']) {
     assert.equal((await page.goto(address)).status(), 200, address);
     await inspect(page, address.slice(0, 24));
@@ -131,7 +132,7 @@ async function withoutScript() {
   await page.getByLabel('In id, input or error').fill('script');
   await button(page, 'Filter').click();
   await page.waitForURL(/find=script/);
-  await page.getByRole('link', { name: '<script>' }).click();
+  await page.locator('[data-row]', { hasText: '<script>' }).click();
   await button(page, 'Cancel…').click();
   await button(page, 'Cancel visit/').click();
   await see(page, 'to stop.');
@@ -197,6 +198,11 @@ async function actions() {
     ['schedules', 'Run now…', ', completed'],
     ['schedules', 'Pause…', 'Paused report/hourly'],
     ['schedules', 'Resume', 'Resumed report/hourly'],
+    ['queues/carrier', 'Pause the queue…', 'the queue is paused'],
+    ['queues/carrier', 'Resume the queue…', 'Resumed queue carrier'],
+    ['queues/carrier?key=acme', 'Set limits of this key…', '2 permits are in use', async () => { await page.locator('.limits summary').click(); await fill('concurrency', '2'); }],
+    ['queues/carrier?key=acme', 'Reset this key…', '1 at once'],
+    ['queues/imports', 'Revoke…', 'import/i2'],
   ]) {
     console.log(address, label);
     await page.goto(address);

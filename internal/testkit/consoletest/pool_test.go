@@ -1,0 +1,63 @@
+package consoletest
+
+import (
+	"context"
+	"log/slog"
+	"testing"
+	"time"
+
+	"github.com/holdfast-io/holdfast"
+	"github.com/holdfast-io/holdfast/query"
+	"github.com/holdfast-io/holdfast/server"
+)
+
+var (
+	render   = holdfast.NewActivity[int, int]("render")
+	scan     = holdfast.NewActivity[int, int]("scan")
+	document = holdfast.NewWorkflow[int, int]("document")
+)
+
+func pooled() holdfast.Parts {
+	same := func(_ context.Context, n int) (int, error) { return n, nil }
+	return holdfast.Parts{render.Handle(same, holdfast.Pool("renderers")), scan.Handle(same, holdfast.Pool("scanners")),
+		document.Handle(func(ctx *holdfast.WorkflowContext, n int) (int, error) { return render.Call(ctx, n) })}
+}
+
+func withPools(c *server.Config) { c.App = holdfast.NewApp("shop", c.App, pooled()) }
+
+// work runs a worker until the end of the test.
+func (s *site) work(pool string) {
+	ended := make(chan error, 1)
+	go func() {
+		ended <- server.Work(s.Context(), server.WorkConfig{App: holdfast.NewApp("shop", pooled()), Pool: pool, Slots: 3,
+			Server: s.server.Addr(), ShutdownTimeout: time.Millisecond, Logger: slog.New(slog.DiscardHandler)})
+	}()
+	s.Cleanup(func() { must(0, <-ended) })
+}
+
+// shortOfWorkers gives the scanners a worker, and lets document/d wait for a renderer.
+func (s *site) shortOfWorkers() *site {
+	s.work("scanners")
+	must(document.Submit(s.client, "d", 1))
+	s.until("/v1/workflows/document/d", `"state":"no_worker"`)
+	s.until("/ui/pools", "0 running in 3 slots")
+	return s
+}
+
+func TestPoolWithoutAWorkerStandsOutUntilOneComes(t *testing.T) {
+	t.Parallel()
+	s := serve(t, query.SQL(), withPools)
+	s.open("/ui/pools").has("No worker takes render, but nothing waits.")
+	s.shortOfWorkers()
+	s.open("/ui/").has("1 stuck").has("1 pool lacks a worker.").has("Pool renderers has no worker for render").lacks("scanners")
+	s.open("/ui/stuck").has("work --pool renderers").lacks("Nothing is stuck")
+	s.open("/ui/workflows").has("no worker of pool renderers is free")
+	s.open("/ui/workflows/document/d").has("render, which waits for a worker of pool renderers.").
+		follow("renderers").has("1 attempt waits, and no worker takes render.")
+	s.sql("SELECT why, pool, queue FROM steps WHERE id = 'd'").has(`[["no_worker","renderers",null]]`)
+	s.sql("SELECT name, workers, waiting, unserved FROM pools").has(`[["renderers",0,1,"render"],["scanners",1,0,null]]`)
+	s.sql("SELECT pool, state, slots FROM workers").has(`[["scanners","serving",3]]`)
+	s.work("renderers")
+	s.until("/ui/workflows/document/d", "It completed")
+	s.open("/ui/").has("All is well").lacks("1 stuck")
+}
