@@ -17,8 +17,9 @@ var Analyzer = &analysis.Analyzer{
 
 Workflow code must do the same whenever it is executed: the clock, randomness,
 I/O, goroutines, channels, locks, the order of maps and package variables are
-reported, each with its replacement. In handlers of entities and machines only
-operations that wait are reported. //holdfast:allow with a reason silences one finding.`,
+reported, each with its replacement. In handlers of entities and machines, and in the
+function of InQueue, only operations that wait are reported.
+//holdfast:allow with a reason silences one finding.`,
 	Run:       run,
 	FactTypes: []analysis.Fact{(*behaviour)(nil)},
 }
@@ -58,13 +59,15 @@ func (u *unit) silence(allowed *allowances) {
 
 // judge reports everything in a unit that its role forbids.
 func (b *behaviours) judge(u *unit) {
-	if u.role == ordinary {
-		return
-	}
-	for _, f := range u.found {
-		b.report(u.role, f.at, f.rule, f.what)
+	if u.role != ordinary {
+		for _, f := range u.found {
+			b.report(u.role, f.at, f.rule, f.what)
+		}
 	}
 	for _, c := range u.calls {
+		if c.role == ordinary { // ordinary code may name the function of a ticket
+			continue
+		}
 		causes := b.causes(c)
 		first := slices.IndexFunc(causes, func(found cause) bool { return ranked[found.Rule].advice(c.role) != "" })
 		if first < 0 || b.allowed.silence(c.at) {
@@ -79,8 +82,11 @@ func (b *behaviours) judge(u *unit) {
 // report adds the diagnostic of a finding. The caller sorts them.
 func (b *behaviours) report(in role, at token.Pos, r *rule, what string) {
 	effect := r.effect
-	if in == turn {
+	switch in {
+	case turn:
 		effect = "blocks the entity"
+	case ticket:
+		effect = "blocks the entity or workflow that needs the ticket"
 	}
 	b.diagnostics = append(b.diagnostics, analysis.Diagnostic{
 		Pos: at, Category: r.name, Message: what + " " + effect + ": " + r.advice(in),

@@ -7,8 +7,8 @@
 // *holdfast.WorkflowContext or a *holdfast.InitContext is workflow code: a
 // handler, a helper, the turn of a loop, a coroutine or a compensation. So are the
 // function literals in it. One that takes the context of an update, event, read or
-// machine is a handler. A function literal that takes a context.Context, as
-// for holdfast.Step, and every other function is ordinary code.
+// machine is a handler, and so is the function of InQueue. A function literal that takes a
+// context.Context, as for holdfast.Step, and every other function is ordinary code.
 //
 // Invariants:
 //

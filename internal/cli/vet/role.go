@@ -18,6 +18,7 @@ const (
 	ordinary role = iota // everything; judged where it is called
 	workflow             // nothing that another execution would do differently
 	turn                 // nothing that waits
+	ticket               // as turn, for the function of InQueue
 )
 
 // turnContexts are the contexts of handlers, which block their entity.

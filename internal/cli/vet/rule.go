@@ -77,6 +77,11 @@ var (
 		name: "client", effect: "is not recorded by the workflow",
 		use: "pass ctx itself to the handle, as in Deposit.Call(ctx, key, in)", turn: askOther, travels: true,
 	}
+	// clientOnly is for the calls that take no other context than that of a client.
+	clientOnly = &rule{
+		name: "client", effect: client.effect,
+		use: "call it in an activity, with holdfast.ClientFrom", turn: askOther, travels: true,
+	}
 	once = &rule{
 		name: "once", effect: "may wait for another workflow, and runs in one execution only",
 		use: "do it before the app is served, or in holdfast.Step",
@@ -112,7 +117,7 @@ var (
 // reported.
 var ranked = []*rule{
 	exit, thread, sleep, network, wait, channel, timerReceive, selection, poll, goroutine, timer, deadline, clock,
-	random, outside, client, once, lock, recovery, variable, order, output,
+	random, outside, clientOnly, client, once, lock, recovery, variable, order, output,
 }
 
 // rank returns the index of a rule in the list. Facts use it as the rule's name.
@@ -133,6 +138,10 @@ func (r *rule) advice(in role) string {
 		return r.use
 	case turn:
 		return r.turn
+	case ticket:
+		if r.turn != "" {
+			return "put everything that the ticket needs into the input"
+		}
 	}
 	return ""
 }

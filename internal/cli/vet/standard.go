@@ -44,8 +44,9 @@ var functions = map[string][]entry{
 		{lock, "Mutex.*Lock RWMutex.*Lock Locker.Lock"}},
 	"syscall": {{outside, "Exec ForkExec Getenv Getpid Kill Open Read Write"}},
 	"time":    {{clock, "Now Since Until"}, {sleep, "Sleep"}, {timer, "After AfterFunc NewTicker NewTimer Tick"}},
-	root:      {{client, "ClientFrom Dial NewClient Client.*"}},
 
+	root: {{client, "ClientFrom Dial NewClient Client.*"},
+		{clientOnly, "Queue.Status Queue.SetLimits Queue.ResetLimits Workflow.PutSchedule Workflow.DeleteSchedule Workflow.Backfill Progress.Get Progress.Watch"}},
 	root + "/client": {{client, "HTTP"}},
 }
 

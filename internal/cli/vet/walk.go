@@ -1,6 +1,7 @@
 package vet
 
 import (
+	"cmp"
 	"go/ast"
 	"go/token"
 	"go/types"
@@ -14,7 +15,7 @@ type walker struct {
 	function ast.Node              // innermost function around the present node
 	called   map[*ast.Ident]bool   // names that are called, not passed on
 	sorted   map[*ast.Ident]bool   // names whose call gives what is sorted afterwards
-	answers  map[ast.Node]bool     // literals and names of functions that answer queries
+	given    map[ast.Node]role     // literals and names of functions that get their role from a call
 	silent   map[ast.Node]bool     // parts of a select, which is noted as a whole
 	closures map[types.Object]bool // variables that hold literals that use the context
 }
@@ -22,7 +23,7 @@ type walker struct {
 func newWalker(s *survey, u *unit) *walker {
 	return &walker{
 		survey: s, unit: u, function: u.body,
-		called: map[*ast.Ident]bool{}, sorted: map[*ast.Ident]bool{}, answers: map[ast.Node]bool{},
+		called: map[*ast.Ident]bool{}, sorted: map[*ast.Ident]bool{}, given: map[ast.Node]role{},
 		silent: map[ast.Node]bool{}, closures: map[types.Object]bool{},
 	}
 }
@@ -80,10 +81,7 @@ func (w *walker) enter(literal *ast.FuncLit) {
 	if !ok {
 		return
 	}
-	its := roleOf(signature)
-	if w.answers[literal] {
-		its = turn
-	}
+	its := cmp.Or(w.given[literal], roleOf(signature))
 	if its != ordinary || takesContext(signature) {
 		w.units = append(w.units, &unit{body: literal.Body, role: its})
 		return
@@ -204,7 +202,9 @@ func (w *walker) visitCall(c *ast.CallExpr) {
 		case sorts(object):
 			w.markSorted(c.Args)
 		case is(object, root, "Query.Answer"):
-			w.markAnswers(c.Args)
+			w.give(turn, c.Args)
+		case is(object, root, "Activity.InQueue"), is(object, root, "Workflow.InQueue"):
+			w.give(ticket, c.Args)
 		case w.gathers(object, c.Args) && !w.sorted[name]:
 			w.note(c.Pos(), order, "a slice of the keys or values of a map, which nothing sorts,")
 		}
@@ -220,15 +220,15 @@ func (w *walker) visitBuiltin(c *ast.CallExpr, name string) {
 	}
 }
 
-// markAnswers marks functions that answer queries. They run at any time and must
-// not change anything.
-func (w *walker) markAnswers(arguments []ast.Expr) {
+// give gives a role to the functions among arguments. Those that answer queries or make
+// tickets run in a turn, but their parameters do not show that.
+func (w *walker) give(its role, arguments []ast.Expr) {
 	for _, argument := range arguments {
 		switch a := ast.Unparen(argument).(type) {
 		case *ast.FuncLit, *ast.Ident:
-			w.answers[a] = true
+			w.given[a] = its
 		case *ast.SelectorExpr:
-			w.answers[a.Sel] = true
+			w.given[a.Sel] = its
 		}
 	}
 }
@@ -250,9 +250,6 @@ func (w *walker) visitName(name *ast.Ident) {
 	if !ok || !w.called[name] && takesContext(f.Signature()) {
 		return
 	}
-	its := w.unit.role
-	if w.answers[name] {
-		its = turn
-	}
+	its := cmp.Or(w.given[name], w.unit.role)
 	w.unit.calls = append(w.unit.calls, call{at: name.Pos(), callee: f.Origin(), role: its, sorted: w.sorted[name]})
 }
