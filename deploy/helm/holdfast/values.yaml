@@ -34,3 +34,25 @@ env: []
 # Further volumes, as in a Pod: for --tls-client-ca or --oidc-client-secret-file, for example.
 volumes: []
 volumeMounts: []
+
+# A Deployment of workers for each pool, such as {mailers: {replicas: 2, slots: 4}}. A pool can also set each
+# member of workers. Leave replicas out, or set null, if an autoscaler decides: it needs a pod for every
+# "slots" of sum(holdfast_pool_demand{pool="mailers"}), a metric of the nodes.
+pools: {}
+
+# The defaults of all pools.
+workers:
+  image: ""            # default: that of the nodes
+  server: ""           # default: the Service, whose name the certificate must have
+  tokenSecret: ""      # with token, which has the role worker; needed with tokensSecret
+  caSecret: ""         # with ca.crt, the authority of the certificate; default: those of the image
+  slots: 16            # attempts that a pod runs at the same time
+  shutdownSeconds: 30  # for which attempts may finish in a pod that is to stop
+  resources:
+    requests: {cpu: 250m, memory: 128Mi}
+  nodeSelector: {}
+  tolerations: []
+  args: []             # further flags of the command work
+  env: []
+  volumes: []
+  volumeMounts: []

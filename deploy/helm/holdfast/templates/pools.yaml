@@ -1,0 +1,110 @@
+{{- range $name, $own := .Values.pools }}
+{{- $pool := deepCopy $.Values.workers }}
+{{- range $key, $value := $own }}
+{{- if not (or (hasKey $pool $key) (eq $key "replicas")) }}
+{{- fail (printf "pools.%s.%s is unknown: a pool has replicas, and the members of workers" $name $key) }}
+{{- end }}
+{{- $_ := set $pool $key $value }}
+{{- end }}
+{{- if and $.Values.tokensSecret (not $pool.tokenSecret) }}
+{{- fail (printf "the workers of %s need a token: set workers.tokenSecret" $name) }}
+{{- end }}
+{{- $short := regexReplaceAll "[^a-z0-9]+" (lower $name) "-" | trimAll "-" }}
+{{- /* No Service selects these labels. */}}
+{{- $labels := dict "app.kubernetes.io/name" "holdfast-worker" "app.kubernetes.io/instance" $.Release.Name "app.kubernetes.io/component" $short | toJson }}
+{{- $server := $pool.server | default (printf "%s://%s:7070" (ternary "http" "https" (empty $.Values.tlsSecret)) $.Release.Name) }}
+---
+# Scale by sum(holdfast_pool_demand{pool="{{ $name }}"}), with a target of {{ int $pool.slots }} for each pod.
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: {{ $.Release.Name }}-{{ $short }}
+  labels: {{ $labels }}
+spec:
+  {{- if not (kindIs "invalid" $pool.replicas) }}
+  replicas: {{ int $pool.replicas }}
+  {{- end }}
+  selector:
+    matchLabels: {{ $labels }}
+  template:
+    metadata:
+      labels: {{ $labels }}
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      terminationGracePeriodSeconds: {{ add $pool.shutdownSeconds 15 }} {{- /* the worker then reports what it has ended */}}
+      {{- with $.Values.imagePullSecrets }}
+      imagePullSecrets: {{ toJson . }}
+      {{- end }}
+      {{- with $pool.nodeSelector }}
+      nodeSelector: {{ toJson . }}
+      {{- end }}
+      {{- with $pool.tolerations }}
+      tolerations: {{ toJson . }}
+      {{- end }}
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65532
+        fsGroup: 65532
+        seccompProfile: {type: RuntimeDefault}
+      containers:
+        - name: worker
+          image: {{ quote ($pool.image | default $.Values.image) }}
+          args:
+            - work
+            - --pool={{ $name }}
+            - --server={{ $server }}
+            - --slots={{ int $pool.slots }}
+            - --shutdown-timeout={{ int $pool.shutdownSeconds }}s
+            - --listen=:7070
+            {{- if $pool.tokenSecret }}
+            - --token-file=/secrets/token/token
+            {{- end }}
+            {{- if $pool.caSecret }}
+            - --tls-ca=/secrets/ca/ca.crt
+            {{- end }}
+            {{- range $pool.args }}
+            - {{ quote . }}
+            {{- end }}
+          {{- with $pool.env }}
+          env: {{ toJson . }}
+          {{- end }}
+          ports:
+            - {name: metrics, containerPort: 7070}
+          readinessProbe:
+            httpGet: {path: /readyz, port: metrics}
+            periodSeconds: 2
+          livenessProbe:
+            httpGet: {path: /healthz, port: metrics}
+            timeoutSeconds: 5
+            failureThreshold: 6
+          resources: {{ toJson $pool.resources }}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          volumeMounts:
+            - {name: tmp, mountPath: /tmp}
+            {{- if $pool.tokenSecret }}
+            - {name: token, mountPath: /secrets/token, readOnly: true}
+            {{- end }}
+            {{- if $pool.caSecret }}
+            - {name: authority, mountPath: /secrets/ca, readOnly: true}
+            {{- end }}
+            {{- range $pool.volumeMounts }}
+            - {{ toJson . }}
+            {{- end }}
+      volumes:
+        - {name: tmp, emptyDir: {}}
+        {{- with $pool.tokenSecret }}
+        - name: token
+          secret: {secretName: {{ quote . }}, defaultMode: 0440}
+        {{- end }}
+        {{- with $pool.caSecret }}
+        - name: authority {{- /* only this key: the Secret may be that of the nodes */}}
+          secret: {secretName: {{ quote . }}, items: [{key: ca.crt, path: ca.crt}], defaultMode: 0440}
+        {{- end }}
+        {{- range $pool.volumes }}
+        - {{ toJson . }}
+        {{- end }}
+{{- end }}
