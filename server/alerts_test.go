@@ -29,6 +29,12 @@ import (
 // replica. The name * stands for every series.
 type courses map[string]string
 
+const (
+	poolDemand  = `holdfast_pool_demand{pool="packers"}`
+	poolWaiting = `holdfast_pool_waiting_attempts{pool="packers"}`
+	poolWorkers = `holdfast_pool_workers{pool="packers"}`
+)
+
 // alertCases last 40 minutes.
 var alertCases = []struct {
 	name    string
@@ -55,6 +61,11 @@ var alertCases = []struct {
 	{"one replica is cut off", courses{"holdfast_replica_leader": "1x9 0x30"}, ""},
 	{"an entity is parked", courses{"holdfast_parked_entities": "0x9 1x30"}, "HoldfastParked"},
 	{"a run does not fit", courses{"holdfast_unfit_runs": "0x9 1x30"}, "HoldfastUnfitRuns"},
+	{"a pool has no worker", courses{poolDemand: "0x9 3x30", poolWaiting: "0x9 3x30"}, "HoldfastPoolUnserved"},
+	{"a pool scales up from zero", courses{poolDemand: "0x9 3x30", poolWaiting: "0x9 3x30", poolWorkers: "0x12 1x27"}, ""},
+	{"a pool runs in the server", courses{poolDemand: "0x9 9x30", poolWaiting: "0x9 3x30"}, ""},
+	{"a ticket grows old", courses{`holdfast_queue_oldest_seconds{queue="carrier"}`: "3000+60x40"}, "HoldfastQueueBehind"},
+	{"a queue is long, but moves", courses{`holdfast_queue_oldest_seconds{queue="carrier"}`: "600x40"}, ""},
 	{"one message is given up", courses{"holdfast_dead_letters_total": "0x9 1x30"}, "HoldfastDeadLetters"},
 	{"a restart forgets old dead letters", courses{"holdfast_dead_letters_total": "7x9 0x30"}, ""},
 	{"checkpoints keep failing", courses{"holdfast_checkpoint_failures_total": "0x9 1+1x30"}, "HoldfastCheckpointsFail"},
@@ -189,13 +200,16 @@ func inputSeries(t *testing.T, scrapes []map[string]string, file string, changed
 }
 
 // scrapeHealthyReplicas returns the value of each series of three replicas, the leader first. The
-// leader has an activity and a backup, and has refused a request long ago.
+// leader has activities, a queue, a pool and a backup, and has refused a request long ago.
 func scrapeHealthyReplicas(t *testing.T) (scrapes []map[string]string) {
 	t.Helper()
 	pack := holdfast.NewActivity[int, int]("pack").Handle(func(_ context.Context, n int) (int, error) { return n, nil })
+	label := holdfast.NewActivity[int, int]("label")
+	parts := holdfast.Parts{pack, label.InQueue(holdfast.NewQueue("carrier"), nil),
+		label.Handle(func(_ context.Context, n int) (int, error) { return n, nil }, holdfast.Pool("packers"))}
 	var replicas []*runningServer
 	for _, c := range replicaConfigs(t) {
-		c.App = holdfast.NewApp("shop", pack)
+		c.App = holdfast.NewApp("shop", parts)
 		replicas = append(replicas, startServer(t, c))
 	}
 	livetest.Eventually(t, "a replica leads during a scrape", func() bool {

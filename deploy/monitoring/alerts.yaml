@@ -60,6 +60,21 @@ groups:
         labels: {severity: page}
         annotations:
           summary: Open runs do not fit the deployed code. Deploy the earlier code, or accept their differences.
+      - alert: HoldfastPoolUnserved
+        # A pool that runs in the server has no workers either, but then not all of its demand waits.
+        expr: >-
+          sum by (job, pool) (holdfast_pool_waiting_attempts) == (sum by (job, pool) (holdfast_pool_demand) > 0)
+          and max by (job, pool) (holdfast_pool_workers) == 0
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: Attempts wait in a pool that has no worker. Start one, or read the log of those that run.
+      - alert: HoldfastQueueBehind
+        expr: max by (job, queue) (holdfast_queue_oldest_seconds) > 3600
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: A ticket has waited for an hour. Open Queues in the console.
       - alert: HoldfastDeadLetters
         expr: increase(holdfast_dead_letters_total[15m]) > 0
         for: 0m
