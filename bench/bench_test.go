@@ -81,7 +81,7 @@ var promised = []string{
 }
 
 // ordinary has the workloads of "all".
-var ordinary = []string{"update", "hot", "read", "send", "chain", "http", "http-send", "workflow5", "local5", "fanout", "pingpong", "lock2", "event2"}
+var ordinary = []string{"update", "hot", "read", "send", "chain", "http", "http-send", "workflow5", "local5", "worker5", "fanout", "pingpong", "lock2", "event2"}
 
 func TestLinesHaveThePromisedFields(t *testing.T) {
 	fulltest.Slow(t, "measures in real time")

@@ -30,8 +30,9 @@ type environment struct {
 	keys   []string // of the entities
 	web    *http.Client
 
-	stop  context.CancelFunc
-	ended chan error
+	stopWorker func() // nil: it has no worker
+	stop       context.CancelFunc
+	ended      chan error
 }
 
 // partitions is the number of partitions of each measured server.
@@ -95,6 +96,9 @@ func (e *environment) start(ctx context.Context, c server.Config) (err error) {
 // close shuts the server down.
 func (e *environment) close() error {
 	e.web.CloseIdleConnections()
+	if e.stopWorker != nil {
+		e.stopWorker()
+	}
 	e.stop()
 	if err := <-e.ended; err != nil {
 		return fmt.Errorf("stop the server: %w", err)

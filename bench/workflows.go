@@ -40,6 +40,8 @@ var (
 	greetLocal = holdfast.NewActivity[int64, int64]("greet-local")
 	hello      = holdfast.NewWorkflow[int64, int64]("hello")
 	helloLocal = holdfast.NewWorkflow[int64, int64]("hello-local")
+	greetFar   = holdfast.NewActivity[int64, int64]("greet-far")
+	helloFar   = holdfast.NewWorkflow[int64, int64]("hello-far")
 	spread     = holdfast.NewWorkflow[int64, int64]("spread")
 	rest       = holdfast.NewWorkflow[holdfast.Void, holdfast.Void]("rest")
 
@@ -64,6 +66,8 @@ func (a *application) workflowParts() holdfast.Parts {
 		greetLocal.Handle(answerGreeting, holdfast.Local()),
 		hello.Handle(func(ctx *holdfast.WorkflowContext, n int64) (int64, error) { return greetInTurn(ctx, greet, n) }),
 		helloLocal.Handle(func(ctx *holdfast.WorkflowContext, n int64) (int64, error) { return greetInTurn(ctx, greetLocal, n) }),
+		greetFar.Handle(answerGreeting, holdfast.Pool(greeters)),
+		helloFar.Handle(func(ctx *holdfast.WorkflowContext, n int64) (int64, error) { return greetInTurn(ctx, greetFar, n) }),
 		spread.Handle(greetAtOnce),
 		rest.Handle(func(ctx *holdfast.WorkflowContext, _ holdfast.Void) (none holdfast.Void, err error) {
 			return none, ctx.Sleep(sleepTime)

@@ -57,6 +57,7 @@ func workloads() []*workload {
 		{name: "http-send", newCaller: newHTTPSendCaller, http: true, oneWay: true},
 		{name: "workflow5", newCaller: newWorkflowCaller(hello, greetedInTurn), beside: true},
 		{name: "local5", newCaller: newWorkflowCaller(helloLocal, greetedInTurn), beside: true},
+		{name: "worker5", newCaller: newWorkerCaller, beside: true},
 		{name: "fanout", newCaller: newWorkflowCaller(spread, greetedAtOnce), operations: fanOut},
 		{name: "pingpong", newCaller: newRallyCaller, operations: rallyHits},
 		{name: "lock2", newCaller: newPairCaller(lockPair), beside: true},
