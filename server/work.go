@@ -58,14 +58,13 @@ type WorkConfig struct {
 	Logger *slog.Logger
 }
 
-func (c WorkConfig) withDefaults() WorkConfig {
+func (c *WorkConfig) setDefaults() {
 	c.Slots, c.Server = cmp.Or(c.Slots, SlotsDefault), cmp.Or(c.Server, ListenDefault)
 	c.ShutdownTimeout, c.Logger = cmp.Or(c.ShutdownTimeout, ShutdownTimeoutDefault), cmp.Or(c.Logger, slog.Default())
-	return c
 }
 
 // Validate returns an error with all mistakes in the configuration and in the application.
-func (c WorkConfig) Validate() error {
+func (c *WorkConfig) Validate() error {
 	if c.App == nil {
 		return errors.New("WorkConfig.App is nil: create one with holdfast.NewApp")
 	}
@@ -94,7 +93,7 @@ func Work(ctx context.Context, c WorkConfig, options ...Option) error {
 	if err := c.Validate(); err != nil {
 		return fmt.Errorf("%w: %w", ErrInvalid, err)
 	}
-	c = c.withDefaults()
+	c.setDefaults()
 	shared, code, registry := Config{Logger: c.Logger}, c.App.Program(), prometheus.NewRegistry()
 	for _, option := range options {
 		option(&shared)
@@ -129,7 +128,7 @@ func workerName() string {
 	return fmt.Sprintf("%.64s-%d-%s", machine, os.Getpid(), strings.ToLower(rand.Text()[:8]))
 }
 
-func (c WorkConfig) serveHealth(ctx context.Context, runner *live.Runner, registry *prometheus.Registry) (*interfaces, error) {
+func (c *WorkConfig) serveHealth(ctx context.Context, runner *live.Runner, registry *prometheus.Registry) (*interfaces, error) {
 	if c.Listen == "" || c.Listen == ListenOff {
 		return new(interfaces), nil
 	}
@@ -174,6 +173,16 @@ func (c workerCollector) Collect(to chan<- prometheus.Metric) {
 	c.rows.collectActivities(new(c.runner.Stats()), to)
 }
 
+// Register adds the flags of the command work to a set, without those of the login and the log.
+func (c *WorkConfig) Register(set *flag.FlagSet) {
+	defer days.Allow(set)
+	set.StringVar(&c.Server, "server", ListenDefault, "`address` of the server, or of several replicas or nodes with commas (environment: HOLDFAST_SERVER)")
+	set.StringVar(&c.Pool, "pool", "", "`name` of the pool whose activities this process runs")
+	set.IntVar(&c.Slots, "slots", SlotsDefault, "`number` of attempts that run at the same time")
+	set.DurationVar(&c.ShutdownTimeout, "shutdown-timeout", ShutdownTimeoutDefault, "`time` for which attempts may finish after SIGINT or SIGTERM")
+	set.StringVar(&c.Listen, "listen", "", "`address` of /healthz, /readyz and /metrics, without a login (default none)")
+}
+
 const workUsage = "work --pool NAME [--server ADDRESS] [flags]"
 
 // runWork runs the command work, and returns its exit code.
@@ -181,14 +190,10 @@ func runWork(ctx context.Context, app *holdfast.App, name string, arguments []st
 	c, log, credentials := WorkConfig{App: app}, CommandLine{}, login.Flags{}
 	set := flag.NewFlagSet(name, flag.ContinueOnError)
 	set.SetOutput(io.Discard)
-	set.StringVar(&c.Server, "server", cmp.Or(os.Getenv("HOLDFAST_SERVER"), ListenDefault), "`address` of the server, or of several replicas or nodes with commas (environment: HOLDFAST_SERVER)")
-	set.StringVar(&c.Pool, "pool", "", "`name` of the pool whose activities this process runs")
-	set.IntVar(&c.Slots, "slots", SlotsDefault, "`number` of attempts that run at the same time")
-	set.DurationVar(&c.ShutdownTimeout, "shutdown-timeout", ShutdownTimeoutDefault, "`time` for which attempts may finish after SIGINT or SIGTERM")
-	set.StringVar(&c.Listen, "listen", "", "`address` of /healthz, /readyz and /metrics, without a login (default none)")
+	c.Register(set)
+	c.Server = cmp.Or(os.Getenv("HOLDFAST_SERVER"), c.Server)
 	credentials.Register(set)
 	log.registerLog(set)
-	days.Allow(set)
 	err := set.Parse(arguments)
 	switch {
 	case errors.Is(err, flag.ErrHelp):

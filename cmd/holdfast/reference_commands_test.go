@@ -157,8 +157,11 @@ func (p *commandPage) command(cmd *cobra.Command) string {
 	return text
 }
 
-// App returns the flags of import or check in an application's program.
+// App returns the flags of work, import or check in an application's program.
 func (p *commandPage) App(command string) string {
+	if command == "work" {
+		return p.flags("--", registered(new(server.WorkConfig).Register))
+	}
 	if command == "import" {
 		return p.flags("--", registered(new(server.Transfer).Register))
 	}

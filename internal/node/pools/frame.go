@@ -10,7 +10,7 @@ import (
 )
 
 // Frame is a *Task, *Progress or *Room, a *remote.Report or *remote.Taken, or a *remote.Attempt, which
-// cancels an attempt. Nobody changes a frame after it was sent.
+// cancels an attempt. A frame does not change after it was sent.
 type Frame = codec.Noun
 
 const (
