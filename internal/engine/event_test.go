@@ -439,6 +439,21 @@ func TestEventWhoseHandlerCannotRunIsAborted(t *testing.T) {
 	r.sameAfterReplay()
 }
 
+func TestEventOutlastsAPassingFault(t *testing.T) {
+	r := newEventRig(t, Limits{AttemptsMax: 2})
+	keys, moved := r.keyOnEach(), r.program["moved"]
+	r.program["moved"] = func(*msg.Turn) *msg.Outcome { return &msg.Outcome{Fault: "not yet", Passing: true} }
+	a := r.raise("moved", refs(keys[:2]...)...)
+	r.advance(30 * time.Second)
+	r.program["moved"] = moved
+	r.advance(30 * time.Second)
+	want(t, a.reply(t), "")
+	if got := r.roots(keys...); got != "[1][1][][]" {
+		t.Fatalf("got %s, want that the event is applied once", got)
+	}
+	r.sameAfterReplay()
+}
+
 func TestFailedEventWithoutCallerBecomesADeadLetter(t *testing.T) {
 	r := newEventRig(t, Limits{})
 	keys := r.keyOnEach()

@@ -447,6 +447,21 @@ func TestDeliveriesAreRepeatedAfterAFault(t *testing.T) {
 	r.sameAfterReplay()
 }
 
+func TestRunOutlastsAPassingFault(t *testing.T) {
+	r := newFlowRig(t, Limits{AttemptsMax: 2})
+	a := r.startFlow("w", action{Do: "await"})
+	r.program[msg.HandlerRun] = func(*msg.Turn) *msg.Outcome { return &msg.Outcome{Fault: "not yet", Passing: true} }
+	r.signal("w", "a")
+	r.advance(time.Minute)
+	if got := r.describe("w").Status; got != msg.WorkflowRunning {
+		t.Fatalf("got %s, want running", got)
+	}
+	r.program[msg.HandlerRun] = interpret
+	r.advance(time.Minute)
+	wantOutput(t, a.reply(t), "a")
+	r.sameAfterReplay()
+}
+
 func TestSignalWithoutHandlerBecomesADeadLetter(t *testing.T) {
 	r := newFlowRig(t, Limits{})
 	served := r.config.Kinds
