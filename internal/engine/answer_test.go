@@ -2,6 +2,7 @@ package engine
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -440,4 +441,26 @@ func TestImpossibleRequestIsRefusedAndChangesNothing(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestCallsThatSteerCountOnlyAgainstEachOther(t *testing.T) {
+	kind := thing("slow")
+	kind.Handlers = append(kind.Handlers, msg.Handler{Name: "pause", Mode: msg.ModeUpdate, Steers: true})
+	r := newRig(t, 1, Limits{QueueMax: 2, OutboxBytesMax: 1000}, kind)
+	r.program["slow"], r.program["pause"], r.holding["slow"] = add, add, true
+	for range 3 { // one runs
+		r.request(msg.Request{Target: ref("a"), Handler: "slow"})
+	}
+	pause := msg.Request{Target: ref("a"), Handler: "pause"}
+	first, second := r.request(pause), r.request(pause)
+	want(t, r.call(pause), msg.CodeResourceExhausted)
+	r.finishHeld("slow")
+	want(t, first.reply(t), "")
+	want(t, second.reply(t), "")
+
+	r.program["pause"], r.holding["slow"] = sendTo("slow", "b"), true
+	want(t, r.call(msg.Request{Target: ref("a"), Handler: "pause", Payload: body(strings.Repeat("x", 1001))}), "")
+	r.program["pause"] = add
+	want(t, r.call(msg.Request{Target: ref("a"), Handler: "slow"}), msg.CodeResourceExhausted) // the outbox is full
+	want(t, r.call(pause), "")
 }

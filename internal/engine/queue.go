@@ -217,6 +217,7 @@ type queues struct {
 	locks    *lock.Table
 	waiting  int
 	aside    int    // inputs that runs have deferred
+	steering int    // waiting requests from outside whose handler steers
 	arrivals uint64 // number of inputs that have arrived
 }
 
@@ -228,6 +229,9 @@ func (q *queues) count(in *input, by int) {
 	}
 	if in.overtakes {
 		in.target.live.ahead += by
+	}
+	if in.external && in.handler != nil && in.handler.Steers {
+		q.steering += by
 	}
 	in.queued = by > 0
 	if in.message.Kind == msg.MessageLockRequest {

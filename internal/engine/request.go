@@ -104,7 +104,7 @@ func (q request) call() {
 		return
 	}
 	id, body := q.identity(h), q.body()
-	if q.isRepeat(id, body) || h != nil && h.Mode == msg.ModeWorkflow && q.refuseNewRun() || !q.admit(id) {
+	if q.isRepeat(id, body) || h != nil && h.Mode == msg.ModeWorkflow && q.refuseNewRun() || !q.admitCall(id, h) {
 		return
 	}
 	in := q.p.externalInput(q.Request, h)
@@ -203,6 +203,15 @@ func (p *Partition) stepLeave(c *msg.Command) {
 	p.answers.RemoveWaiter(c.Request.Invocation, c.Waiter)
 	p.watchers.Remove(c.Waiter)
 	p.progressWatchers.Remove(c.Waiter)
+}
+
+// admitCall is admit for a call. Calls that steer count only against each other.
+func (q request) admitCall(id answers.Identity, h *handler) bool {
+	if h == nil || !h.Steers || q.p.queues.steering >= q.p.config.Limits.QueueMax {
+		return q.admit(id)
+	}
+	i := q.p.findInstance(q.Target)
+	return i == nil || i.live == nil || i.live.parked == nil || q.admit(id)
 }
 
 // admit reports whether there is room for the request. If not, it refuses the request.

@@ -572,6 +572,7 @@ type Handler struct {
 	Aliases []string
 	Mode    Mode
 	Creates bool
+	Steers  bool // a start, or an operator who reduces work, needs its calls: waiting work does not refuse them
 	Doc     string
 	Input   []byte      // JSON schema; nil means no input
 	Output  []byte      // JSON schema; nil means no output

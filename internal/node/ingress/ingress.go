@@ -102,9 +102,17 @@ func (i *Ingress) RunStartup(ctx context.Context, owned func(msg.Partition) bool
 		if !owned(i.partition(&r)) {
 			continue
 		}
-		if reply := i.sendAndWait(ctx, &r); reply.Err != nil {
-			return fmt.Errorf("startup request %s of %v: %w", r.Handler, r.Target, reply.Err)
+		if err := i.DoStartup(ctx, r); err != nil {
+			return err
 		}
+	}
+	return nil
+}
+
+// DoStartup is RunStartup for one request, on any partition.
+func (i *Ingress) DoStartup(ctx context.Context, r msg.Request) error {
+	if reply := i.sendAndWait(ctx, &r); reply.Err != nil {
+		return fmt.Errorf("startup request %s of %v: %w", r.Handler, r.Target, reply.Err)
 	}
 	return nil
 }
@@ -245,11 +253,18 @@ func (i *Ingress) SendHidden(r *msg.Request, w msg.Waiter) (abandon func()) {
 func (i *Ingress) admitHidden(r *msg.Request) *msg.Error {
 	err := i.checkReady()
 	if err == nil && r.Operation.Scope() != msg.ScopeKind {
-		if err = CheckKey(r); err == nil && i.changes(r) {
+		if err = CheckKey(r); err == nil && i.changes(r) && !i.steers(r) {
 			err = i.checkRoom()
 		}
 	}
 	return err
+}
+
+// steers reports whether a request calls a handler with msg.Handler.Steers.
+func (i *Ingress) steers(r *msg.Request) bool {
+	return r.Operation == msg.OperationCall && slices.ContainsFunc(i.config.Description.Kinds, func(k msg.Kind) bool {
+		return k.Name == r.Target.Kind && slices.ContainsFunc(k.Handlers, func(h msg.Handler) bool { return h.Steers && h.Name == r.Handler })
+	})
 }
 
 // sendAdmitted sends a request unless refused is an error.

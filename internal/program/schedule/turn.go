@@ -42,9 +42,14 @@ func Kind() msg.Kind {
 		msg.HandlerReplied, program.ScheduleBackfill, program.ScheduleDelete, handlerKeep, handlerMore,
 		program.SchedulePause, program.SchedulePut, program.ScheduleResume, program.ScheduleRun, handlerTick,
 	} {
-		k.Handlers = append(k.Handlers, msg.Handler{Name: name, Mode: msg.ModeUpdate})
+		k.Handlers = append(k.Handlers, msg.Handler{Name: name, Mode: msg.ModeUpdate, Steers: !addsWork(name)})
 	}
 	return k
+}
+
+// addsWork reports whether a handler may be refused for lack of room. The start of a server waits for handlerKeep.
+func addsWork(handler string) bool {
+	return handler == program.ScheduleRun || handler == program.SchedulePut || handler == program.ScheduleBackfill
 }
 
 // Startup returns the request that a schedule of the code needs at every start.
@@ -75,7 +80,7 @@ func Turn(of *msg.Turn, declared *Declared, refuse Refuse) *msg.Outcome {
 			return err
 		}
 		handler := of.Message.Handler
-		o.Exempt = handler != program.ScheduleRun && handler != program.SchedulePut && handler != program.ScheduleBackfill // the start of a server waits for handlerKeep
+		o.Exempt = !addsWork(handler)
 		if o.Err = t.run(); o.Err != nil || o.Delete {
 			return nil
 		}
