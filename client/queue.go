@@ -19,7 +19,7 @@ type Queued struct {
 	Key      string `json:"key"`
 	Position int    `json:"position,omitempty"` // in its key, from 1; 0 while the ticket or its grant is on its way
 	Farther  bool   `json:"farther,omitempty"`  // the true position is higher: counting ends at 1,000
-	Why      string `json:"why,omitempty"`      // concurrency, key_concurrency, rate, key_rate, debounce or paused
+	Why      string `json:"why,omitempty"`      // concurrency, key_concurrency, rate, key_rate, debounce, paused or undeclared
 }
 
 var queueMethods = map[Operation]string{QueueStatus: http.MethodGet, SetQueueLimits: http.MethodPatch, ResetQueueLimits: http.MethodDelete}

@@ -269,6 +269,7 @@ func queueLimitsText(l *answer.QueueLimits, overridden []string) string {
 var obstacles = map[string]string{
 	"concurrency": "at the queue's concurrency", "key_concurrency": "at the key's concurrency",
 	"rate": "at the queue's rate", "key_rate": "at the key's rate", "debounce": "waiting for a quiet key",
+	"undeclared": "its limits are unknown: deploy code that declares it, or resume it",
 }
 
 // queuedText returns the place of a ticket in words.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/holdfast-io/holdfast/host"
@@ -86,6 +87,23 @@ func (n *ClusterNode) runStartup(g *group) {
 			n.config.Logger.Error("startup request failed: trying again every second", "group", identity.Group, "error", err)
 		}
 	}
+}
+
+// announceQueues makes the startup requests of queues wherever those are, until they succeed or the membership
+// ends. They have the limits, which an owner with other code lacks.
+func (n *ClusterNode) announceQueues() {
+	var all sync.WaitGroup // a log group that is away delays only its own queues
+	for _, r := range n.ingress.Describe().Startup {
+		if r.Target.Kind != msg.QueueKind {
+			continue
+		}
+		all.Go(func() {
+			for again := true; again; {
+				again = n.ingress.DoStartup(n.running, r) != nil && retry.Sleep(n.running, startupPause)
+			}
+		})
+	}
+	all.Wait()
 }
 
 func (n *ClusterNode) loadGroup(a *member.Action) (*group, error) {

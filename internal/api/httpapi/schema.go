@@ -80,7 +80,7 @@ var schemaNotes = map[string]object{
 	"PendingStep.kind":      {"enum": []string{"activity", "call", "child", "event", "lock", "promise", "send", "signal", "timer"}},
 	"PendingStep.state": described(object{"enum": []string{"running", "retrying", "queued", "locked", "event", "parked", "paused", "deferred", "answered", "permit", "no_worker"}},
 		"The reason for the wait; absent if the step is on its way"),
-	"Queued.why":         {"enum": []string{"concurrency", "key_concurrency", "rate", "key_rate", "debounce", "paused"}},
+	"Queued.why":         {"enum": []string{"concurrency", "key_concurrency", "rate", "key_rate", "debounce", "paused", "undeclared"}},
 	"Queued.position":    described(object{}, "In its key, from 1; with farther, the true position is higher"),
 	"PendingStep.reason": described(object{}, "Why the target is parked"),
 	"PendingStep.ahead":  described(object{}, "Inputs that the target processes first"),

@@ -16,8 +16,9 @@ const round = 720_720
 
 // settle does the work that is due. It grants nothing before the index of ready keys is complete.
 func (t *turn) settle() {
-	t.work = workMax
-	t.expire(&t.root.usage, &t.starts, "", t.settings.total().Per)
+	t.work, t.chores = workMax, workMax
+	total := t.settings.total()
+	t.expire(&t.root.usage, &t.starts, "", &total)
 	for t.work > 0 && t.root.Sweep != "" {
 		if t.root.Sweep, _ = t.keys.seek(t.root.Sweep); t.root.Sweep != "" {
 			t.work--
@@ -25,25 +26,27 @@ func (t *turn) settle() {
 			t.root.Sweep += "\x00"
 		}
 	}
-	t.refreshDue(&t.due)
+	t.refreshDue(&t.due, &t.work)
 	for t.work > 0 && t.totalObstacle() == "" {
 		entry, name := t.ready.first("")
 		if entry == "" {
 			break
 		}
 		t.work--
-		t.grant(t.key(string(name)))
+		if t.grant(t.key(string(name))); total.isSpent(&t.root.usage) {
+			t.expire(&t.root.usage, &t.starts, "", &total)
+		}
 	}
-	t.refreshDue(&t.idle)
+	t.refreshDue(&t.idle, &t.chores)
 }
 
-func (t *turn) refreshDue(timers *table) {
-	for t.work > 0 {
+func (t *turn) refreshDue(timers *table, left *int) {
+	for *left > 0 {
 		entry, name := timers.first("")
 		if entry == "" || timeAt(entry) > t.Now {
 			return
 		}
-		t.work--
+		*left--
 		t.refresh(t.key(string(name)))
 	}
 }
@@ -57,15 +60,23 @@ func expiryOf(starts *table, prefix string, per time.Duration) msg.Time {
 	return timeAt(entry[len(prefix):]).Add(per)
 }
 
-// expire deletes the starts of a window that no longer count.
-func (t *turn) expire(u *usage, starts *table, prefix string, per time.Duration) {
-	for ; t.work > 0 && u.Counted > 0; t.work-- {
+// expire deletes the starts of a window that no longer count. That is a chore, unless the rate is spent.
+func (t *turn) expire(u *usage, starts *table, prefix string, limits *Limits) {
+	for u.Counted > 0 {
+		left := &t.chores
+		if *left == 0 && limits.isSpent(u) {
+			left = &t.work
+		}
+		if *left == 0 {
+			return
+		}
 		entry, _ := starts.first(prefix)
-		if entry == "" || timeAt(entry[len(prefix):]).Add(per) > t.Now {
+		if entry == "" || timeAt(entry[len(prefix):]).Add(limits.Per) > t.Now {
 			return
 		}
 		starts.remove(entry)
 		u.Counted--
+		*left--
 	}
 }
 
@@ -74,6 +85,8 @@ func (s *state) totalObstacle() string {
 	switch total := s.settings.total(); {
 	case s.settings.Paused:
 		return whyPaused
+	case s.settings.Undeclared:
+		return whyUndeclared
 	case total.isBusy(&s.root.usage):
 		return whyConcurrency
 	case total.isSpent(&s.root.usage):
@@ -85,7 +98,7 @@ func (s *state) totalObstacle() string {
 // obstacle returns the reason why the queue grants nothing to a key, or "".
 func (s *state) obstacle(k *key) string {
 	switch limits := s.limitsOf(k); {
-	case s.settings.Paused:
+	case s.settings.isHeld():
 	case limits.isBusy(&k.usage):
 		return whyKeyConcurrency
 	case limits.isSpent(&k.usage):
@@ -133,7 +146,7 @@ func (t *turn) clock(level string) int64 {
 // refresh brings a key up to the present time and limits, and stores it with its entries in the indexes.
 func (t *turn) refresh(k *key) {
 	limits := t.limitsOf(k)
-	t.expire(&k.usage, &t.keyStarts, k.prefix, limits.Per)
+	t.expire(&k.usage, &t.keyStarts, k.prefix, &limits)
 	due, idle := t.endDebounce(k, &limits), msg.Time(0)
 	t.rank(k, &limits)
 	if k.Level != "" && limits.isSpent(&k.usage) && !limits.isBusy(&k.usage) {

@@ -24,12 +24,12 @@ func (c *Contents) Key(name string) Share {
 	return Share{Limits: c.PerKey}
 }
 
-// Inspect reads all keys of a queue. The limits are those of its last turn, and zero before its first ticket.
+// Inspect reads all keys of a queue. The limits are those of its last turn, and zero before its first one.
 func Inspect(snapshot *msg.Snapshot) (*Contents, error) {
 	var s state
 	s.load(snapshot)
 	c := &Contents{Total: Share{s.settings.total(), s.root.Running, s.root.Waiting}, PerKey: s.settings.perKey(),
-		Keys: map[string]Share{}, Paused: s.settings.Paused}
+		Keys: map[string]Share{}, Paused: s.settings.isHeld()}
 	s.keys.scan("", func(prefix string, _ []byte) bool {
 		k := s.key(nameOf(prefix))
 		c.Keys[k.name] = Share{s.limitsOf(k), k.Running, k.Waiting}

@@ -73,6 +73,7 @@ const (
 	whyKeyRate        = "key_rate"
 	whyDebounce       = "debounce"
 	whyPaused         = "paused"
+	whyUndeclared     = "undeclared"
 )
 
 func (l *Limits) isBusy(u *usage) bool    { return l.Concurrency > 0 && u.Running >= l.Concurrency }

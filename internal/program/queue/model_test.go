@@ -332,7 +332,8 @@ func (m *model) drain() {
 	check(m.leftovers() == "" && m.wake == 0, "an idle queue has the maps %q and the reminder %d", m.leftovers(), m.wake)
 	m.program = New(nil)
 	m.turn(handlerWake, msg.Ref{}, msg.Payload{})
-	check(!m.snapshot.Exists, "an idle queue exists that the code has lost")
+	_, err := operate[any](m.rig, HandlerStatus, Request{})
+	check(err != nil, "operators see an idle queue that the code has lost")
 }
 
 // history returns the first violation in the history of a seed, or nil.

@@ -38,6 +38,7 @@ func (t *turn) handleSet(r *Request) (any, *msg.Error) {
 
 func (t *turn) handlePause(r *Request) (any, *msg.Error) {
 	t.settings.Paused = t.Message.Handler == HandlerPause
+	t.settings.Undeclared = t.settings.Undeclared && t.settings.Paused // after a rollback no code will declare it
 	t.settle()
 	return t.handleStatus(r)
 }
@@ -78,7 +79,7 @@ func (t *turn) describeKey(k *key) answer.Queue {
 }
 
 func (t *turn) why(k *key, held bool) string {
-	if held && !t.settings.Paused {
+	if held && !t.settings.isHeld() {
 		return whyDebounce
 	}
 	return t.obstacle(k)

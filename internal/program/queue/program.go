@@ -26,7 +26,7 @@ const (
 )
 
 const (
-	handlerKeep = "keep" // at every start, for the limits of the code
+	handlerKeep = "keep" // at every start of every node; its input has the limits of that node's code
 	handlerWake = "wake" // by the reminder of the same name
 )
 
@@ -55,7 +55,7 @@ var handlers = map[string]handler{
 	msg.QueueAsk:     forInstances((*turn).handleAsk),
 	msg.QueueBegan:   forInstances((*turn).handleBegan),
 	msg.QueueRelease: forInstances((*turn).handleRelease),
-	handlerKeep:      {msg.ModeUpdate, (*turn).handleWake},
+	handlerKeep:      {msg.ModeUpdate, (*turn).handleKeep},
 	handlerWake:      {msg.ModeUpdate, (*turn).handleWake},
 	HandlerSet:       forOperators(msg.ModeUpdate, (*turn).handleSet),
 	HandlerPause:     forOperators(msg.ModeUpdate, (*turn).handlePause),
@@ -84,7 +84,7 @@ func forOperators(mode msg.Mode, handle func(*turn, *Request) (any, *msg.Error))
 			return err
 		}
 		var output any
-		if !t.declared && !t.State.Exists {
+		if !t.declared && t.isUnused() {
 			t.outcome.Err = Unknown(t.name())
 		} else if output, t.outcome.Err = handle(t, &r); t.outcome.Err == nil {
 			t.outcome.Output.Body, err = answer.Encode(output)
@@ -133,11 +133,12 @@ func New(declared map[string]Options) Program { return Program{declared} }
 func (p Program) Describe() program.Description {
 	kind := msg.Kind{Name: msg.QueueKind, Prompt: true}
 	for _, name := range slices.Sorted(maps.Keys(handlers)) {
-		kind.Handlers = append(kind.Handlers, msg.Handler{Name: name, Mode: handlers[name].mode})
+		kind.Handlers = append(kind.Handlers, msg.Handler{Name: name, Mode: handlers[name].mode, Steers: true})
 	}
 	d := program.Description{App: "queues", Kinds: []msg.Kind{kind}}
 	for _, name := range slices.Sorted(maps.Keys(p.declared)) {
-		d.Startup = append(d.Startup, msg.Request{Operation: msg.OperationCall, Target: Ref(name), Handler: handlerKeep})
+		limits := msg.Payload{Body: encode(&settings{Options: p.declared[name]})}
+		d.Startup = append(d.Startup, msg.Request{Operation: msg.OperationCall, Target: Ref(name), Handler: handlerKeep, Payload: limits})
 		d.Reader = msg.ReaderQueues
 	}
 	return d
@@ -165,12 +166,14 @@ func (p Program) Turn(_ context.Context, in *msg.Turn) *msg.Outcome {
 		if !known {
 			return fmt.Errorf("no handler %q in this version", in.Message.Handler)
 		}
-		t := &turn{Turn: in, outcome: o, work: workMax}
+		t := &turn{Turn: in, outcome: o, work: workMax, chores: workMax}
 		t.load(&in.State)
 		t.loaded = t.settings
 		var options Options
 		if options, t.declared = p.declared[t.name()]; t.declared {
-			t.configure(func(s *settings) { s.Options = options })
+			t.declare(options)
+		} else if !in.State.Exists {
+			t.settings.Undeclared = true
 		}
 		if err := h.run(t); err != nil || o.Err != nil || h.mode == msg.ModeRead {
 			return errors.Join(t.err, err)

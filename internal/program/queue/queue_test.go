@@ -100,8 +100,86 @@ func TestRemovedQueueKeepsItsLimitsUntilItIsEmpty(t *testing.T) {
 	}
 	r.next()
 	r.next()
-	if _, err := operate[answer.Queue](r, HandlerPause, Request{}); r.snapshot.Exists || err == nil || err.Code != msg.CodeNotFound {
+	if _, err := operate[answer.Queue](r, HandlerPause, Request{}); err == nil || err.Code != msg.CodeNotFound {
 		t.Errorf("got %v for an empty queue, want not_found", err)
+	}
+	r.ask(msg.Note{Again: true})
+	if r.ask(msg.Note{Again: true}); len(r.granted) != 1 {
+		t.Errorf("got %d permits for two retries, want 1", len(r.granted))
+	}
+}
+
+func TestQueueWithoutKnownLimitsHoldsItsTickets(t *testing.T) {
+	newer := New(map[string]Options{"q": {PerKey: Limits{Concurrency: 2}}})
+	for name, c := range map[string]struct {
+		end  func(*rig)
+		want int
+	}{
+		"a node with the queue starts":   {func(r *rig) { r.turn(handlerKeep, msg.Ref{}, newer.Describe().Startup[0].Payload) }, 2},
+		"a node with the queue gets it":  {func(r *rig) { r.program = newer; r.turn(handlerKeep, msg.Ref{}, msg.Payload{}) }, 2},
+		"it is resumed after a rollback": {func(r *rig) { r.do(HandlerResume, Request{}) }, 3},
+		"it is limited, and then resumed": {func(r *rig) {
+			r.do(HandlerSet, Request{Limits: patch(`{"concurrency":1}`)})
+			r.do(HandlerResume, Request{})
+		}, 1},
+	} {
+		r := newRig(Options{})
+		r.program = New(nil)
+		for range 3 {
+			r.ask(msg.Note{})
+		}
+		if a, _ := operate[answer.Queue](r, HandlerStatus, Request{}); a.Waiting != 3 || a.Why != whyUndeclared {
+			t.Errorf("%s: got %+v, want three tickets that wait for the limits", name, a)
+		}
+		if c.end(r); len(r.granted) != c.want {
+			t.Errorf("%s: got %d permits, want %d", name, len(r.granted), c.want)
+		}
+	}
+}
+
+// answersTo returns what a queue answers at once to some tickets of one key.
+func answersTo(r *rig, key string, tickets int) string {
+	var answers []string
+	r.receive = func(_, handler string, _ *msg.Note) { answers = append(answers, handler) }
+	for range tickets {
+		r.ask(msg.Note{Key: key})
+	}
+	return strings.Join(answers, " ")
+}
+
+func TestExpiredStartsDelayNoGrant(t *testing.T) {
+	const starts = 12 * workMax
+	for _, rate := range []int{starts, 1_000_000} {
+		for _, o := range []Options{
+			{Total: Limits{Rate: rate, Per: time.Hour}, PerKey: Limits{Backlog: 1}},
+			{Total: Limits{Backlog: 1}, PerKey: Limits{Rate: rate, Per: time.Hour}},
+		} {
+			r := newRig(o)
+			for range starts {
+				r.ask(msg.Note{Key: "a"})
+				r.next()
+			}
+			r.now = r.now.Add(2 * time.Hour)
+			if got := answersTo(r, "a", 2); got != "grant grant" {
+				t.Errorf("%+v: got %q, want two grants", o, got)
+			}
+		}
+	}
+}
+
+func TestSweepRefusesOnlyTicketsThatLimitsWouldHold(t *testing.T) {
+	for _, total := range []Limits{{}, {Backlog: 1}} {
+		r := newRig(Options{Total: total, PerKey: Limits{Concurrency: 1, Backlog: 1}})
+		for i := range 12 * workMax {
+			r.ask(msg.Note{Key: fmt.Sprint(i)})
+		}
+		r.program = New(map[string]Options{"q": {Total: total, PerKey: Limits{Concurrency: 2, Backlog: 1}}})
+		if got := answersTo(r, "new", 3); got != "" {
+			t.Errorf("%+v: got %q in the sweep, want that two permits and a backlog of one take three tickets", total, got)
+		}
+		if got := answersTo(r, "new", 1); got != "refuse" {
+			t.Errorf("%+v: got %q for the fourth ticket, want a refusal", total, got)
+		}
 	}
 }
 

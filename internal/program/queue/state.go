@@ -110,6 +110,7 @@ type settings struct {
 	Options                       // of the last code that declared the queue
 	TotalOverride, PerKeyOverride override
 	Paused                        bool
+	Undeclared                    bool // no code has told its limits yet, so it grants nothing
 }
 
 // Fields implements codec.Noun.
@@ -119,7 +120,11 @@ func (s *settings) Fields(v *codec.Visitor) {
 	v.Sub(3, &s.TotalOverride)
 	v.Sub(4, &s.PerKeyOverride)
 	v.Bool(5, &s.Paused)
+	v.Bool(6, &s.Undeclared)
 }
+
+// isHeld reports whether the queue grants nothing, whatever its limits are.
+func (s *settings) isHeld() bool { return s.Paused || s.Undeclared }
 
 func (s *settings) total() Limits  { return s.TotalOverride.over(s.Total) }
 func (s *settings) perKey() Limits { return s.PerKeyOverride.over(s.PerKey) }

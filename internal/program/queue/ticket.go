@@ -2,6 +2,7 @@ package queue
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"time"
 
@@ -59,22 +60,47 @@ func (t *turn) stamp(at msg.Time) string {
 	return number(at) + number(t.root.Sequence)
 }
 
-// refusal returns an error if a new ticket would have to wait, and a backlog is full.
+// refusal returns an error if a new ticket would have to wait, and a backlog is full. A ticket that may wait
+// only for settle does not count. So a backlog can grow beyond its limit, by one for each turn that is behind.
 func (t *turn) refusal(k *key, limits *Limits) *msg.Error {
 	total := t.settings.total()
 	if !total.isCrowded(&t.root.usage) && !limits.isCrowded(&k.usage) {
 		return nil
 	}
+	behind := t.work == 0
 	t.refresh(k) // for starts that have expired
+	inTotal := t.room(&total, &t.root.usage, &t.starts, "")
+	inKey := min(inTotal, t.room(limits, &k.usage, &t.keyStarts, k.prefix))
+	if limits.Debounce > 0 {
+		inKey = 0
+	}
+	if !behind {
+		inTotal = 0 // the limits of their keys hold all tickets
+	}
 	switch {
-	case t.work > 0 && limits.Debounce == 0 && t.obstacle(k) == "":
-		return nil
-	case limits.isCrowded(&k.usage):
+	case limits.isCrowded(&usage{Waiting: k.Waiting - inKey}):
 		return msg.Errorf(msg.CodeResourceExhausted, "the backlog of key %.100q in queue %s is full: %d tickets wait; try again later, or raise the limit",
 			k.name, t.name(), k.Waiting)
+	case k.Waiting < inKey || !total.isCrowded(&usage{Waiting: t.root.Waiting - inTotal}):
+		return nil
 	}
 	return msg.Errorf(msg.CodeResourceExhausted, "the backlog of queue %s is full: %d tickets wait; try again later, or raise the limit",
 		t.name(), t.root.Waiting)
+}
+
+// room returns the most grants that limits may allow now.
+func (t *turn) room(l *Limits, u *usage, starts *table, prefix string) int {
+	if t.settings.isHeld() {
+		return 0
+	}
+	room := math.MaxInt
+	if l.Concurrency > 0 {
+		room = l.Concurrency - u.Running
+	}
+	if expiry := expiryOf(starts, prefix, l.Per); l.Rate > 0 && (expiry == 0 || expiry > t.Now) { // or Counted is too high
+		room = min(room, l.Rate-u.Counted)
+	}
+	return max(room, 0)
 }
 
 func (t *turn) supersede(k *key, id string) {

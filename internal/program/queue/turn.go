@@ -7,8 +7,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/codec"
 )
 
-// workMax bounds the grants, keys and expired starts of one call of settle. With keys of 1 KiB a record
-// then stays below 2 MiB. The reminder continues the work at once.
+// workMax bounds the grants, keys and expired starts of one call of settle: once for those that a grant
+// needs, and once for chores. With keys of 1 KiB a record then stays below 3 MiB. The reminder continues at once.
 const workMax = 64
 
 // cleanupEvery is the least time between two turns that only delete old starts.
@@ -22,6 +22,7 @@ type turn struct {
 	declared bool     // by this code
 	loaded   settings // before the turn
 	work     int      // what is left of workMax; 0 after settle means that it has not finished
+	chores   int      // the same for deletions that no grant waits for
 }
 
 func (t *turn) name() string { return t.Message.Target.Key }
@@ -32,6 +33,21 @@ func (t *turn) configure(change func(*settings)) {
 	if change(&t.settings); t.settings.perKey() != before {
 		t.root.Sweep = prefixOf("")
 	}
+}
+
+// declare sets the limits of a code.
+func (t *turn) declare(o Options) {
+	t.configure(func(s *settings) { s.Options, s.Undeclared = o, false })
+}
+
+// handleKeep takes the limits of another node's code, unless this code has its own.
+func (t *turn) handleKeep() error {
+	if !t.declared {
+		var theirs settings
+		t.decode("limits of a queue", t.Message.Payload.Body, &theirs)
+		t.declare(theirs.Options)
+	}
+	return t.handleWake()
 }
 
 func (t *turn) handleWake() error {
@@ -51,7 +67,7 @@ func (t *turn) send(id, affinity, handler string, note msg.Note) {
 func (t *turn) finish() {
 	o := t.outcome
 	o.Exempt = true
-	if t.isUnused() && (!t.declared || !t.State.Exists) {
+	if t.settings.Undeclared && t.isUnused() { // known limits stay, for the retries of a removed queue
 		o.Delete = t.State.Exists
 		return
 	}
@@ -72,7 +88,7 @@ func (t *turn) finish() {
 
 // isUnused reports whether the queue has nothing but the limits of the code.
 func (t *turn) isUnused() bool {
-	return t.root.usage == usage{} && t.settings == settings{Options: t.settings.Options} && !t.keys.has("")
+	return t.root.usage == usage{} && t.settings == settings{Options: t.settings.Options, Undeclared: t.settings.Undeclared} && !t.keys.has("")
 }
 
 // setReminder makes the reminder due in time. One that is too early stays, which keeps records small.
@@ -89,7 +105,7 @@ func (t *turn) setReminder() {
 
 // nextWake returns the time at which settle has work, or 0.
 func (t *turn) nextWake() msg.Time {
-	if t.work == 0 {
+	if t.work == 0 || t.chores == 0 {
 		return t.Now + 1
 	}
 	due, _ := t.due.first("")
