@@ -3,10 +3,12 @@ package raft
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 
 	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/base/retry"
 	"github.com/holdfast-io/holdfast/replica"
 	"github.com/holdfast-io/holdfast/replica/raft"
 )
@@ -18,7 +20,7 @@ type format struct {
 	host *Host
 }
 
-// Raise implements host.Format. All members must answer: one that is down may be an older one.
+// Raise implements host.Format. A member that is down may be an older one, so its last answer counts.
 func (f format) Raise(ctx context.Context, reader int) error {
 	if reader <= f.Reader() {
 		return nil
@@ -30,9 +32,10 @@ func (f format) Raise(ctx context.Context, reader int) error {
 	var problems []string
 	for i, m := range members {
 		switch name := fmt.Sprintf("replica %d at %s", m.ID, withoutKey(m.Address)); {
+		case answers[i].Knows >= reader:
 		case answers[i].silent:
 			problems = append(problems, fmt.Sprintf("%s may not know format %d (%s): start or remove it", name, reader, answers[i].Problem))
-		case answers[i].Knows < reader:
+		default:
 			problems = append(problems, fmt.Sprintf("format %d is unknown to %s: upgrade its Holdfast", reader, name))
 		}
 	}
@@ -42,13 +45,37 @@ func (f format) Raise(ctx context.Context, reader int) error {
 	return f.Format.Raise(ctx, reader)
 }
 
-// askAll returns the members and their answers.
+// AskFormats asks the members until each has said that it knows a format, or the data has it, or ctx
+// ends. This replica can then raise the format as a leader, also while one of them is down.
+func (r *Replica) AskFormats(ctx context.Context, reader int) {
+	for {
+		if data, _ := r.copy.current(); host.ReaderOf(data) >= reader {
+			return
+		}
+		_, answers := r.askAll(ctx)
+		if len(answers) > 0 && !slices.ContainsFunc(answers, func(a report) bool { return a.Knows < reader }) ||
+			!retry.Sleep(ctx, r.config.Heartbeat) {
+			return
+		}
+	}
+}
+
+// askAll returns the members and their answers. A silent one knows the format that it has named last.
 func (r *Replica) askAll(ctx context.Context) ([]raft.Progress, []report) {
-	members := *r.members.Load() // a leader has them
+	var members []raft.Progress
+	if known := r.members.Load(); known != nil {
+		members = *known
+	}
 	answers := make([]report, len(members))
 	var asking sync.WaitGroup
 	for i, m := range members {
-		asking.Go(func() { answers[i] = r.ask(ctx, m.ID, question{}) })
+		asking.Go(func() {
+			if answers[i] = r.ask(ctx, m.ID, question{}); !answers[i].silent {
+				r.formats.Store(m.ID, answers[i].Knows)
+			} else if last, found := r.formats.Load(m.ID); found {
+				answers[i].Knows = last.(int)
+			}
+		})
 	}
 	asking.Wait()
 	return members, answers

@@ -59,6 +59,24 @@ func TestRaiseWaitsForEachMemberAndAnOlderOneLeadsMeanwhile(t *testing.T) {
 	})
 }
 
+func TestNextLeaderRaisesWithoutAMemberThatHasAnsweredBefore(t *testing.T) {
+	simulate(t, func(r *rig) {
+		r.start(1, 2)
+		leader := r.lead()
+		r.start(3)
+		r.append(1)
+		r.settle()
+		for id, follower := range r.replicas {
+			if id != leader {
+				follower.AskFormats(r.Context(), 2)
+			}
+		}
+		r.kill(leader)
+		r.lead()
+		r.must(host.Raise(r.Context(), r.host, 2))
+	})
+}
+
 func TestReplicaThatMissedARaiseGetsItWithTheFramesUnlessItIsOlder(t *testing.T) {
 	for name, trimmed := range map[string]bool{"frames": false, "a new copy": true} {
 		t.Run(name, func(t *testing.T) {

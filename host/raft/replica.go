@@ -39,6 +39,7 @@ type Replica struct {
 
 	view        atomic.Pointer[view]
 	members     atomic.Pointer[[]raft.Progress] // nil or empty: not known yet
+	formats     sync.Map                        // by the ID of a member: its last report.Knows
 	behind      atomic.Bool                     // the copy lacks frames that the leader's log does not have any more
 	fetched     atomic.Int64                    // bytes from the copies of leaders
 	copyFailure atomic.Pointer[string]          // why the leader's data is not copied; nil: it is
