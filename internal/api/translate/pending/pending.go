@@ -44,10 +44,11 @@ func Of(ctx context.Context, server Server, target msg.Ref, w *msg.Workflow, jou
 	if to < len(open) {
 		list.Next = open[to-1].number
 	}
+	silent := silentQueues{}
 	q := &query{run: msg.Holder{Workflow: target, Run: w.Run}, locks: w.Locks,
 		do: func(r *msg.Request) msg.Reply { return server.Do(ctx, r) },
 		place: func(holder msg.Ref, t *msg.Ticket) *client.Queued {
-			return (*client.Queued)(Place(ctx, server, holder, t))
+			return (*client.Queued)(silent.place(ctx, server, holder, t))
 		}}
 	list.Tasks = q.tasks(open[from:to])
 	list.Steps = q.describe(open[from:to], list.Tasks)

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"reflect"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
@@ -84,4 +86,27 @@ func TestPageRequestsOnlyTheStatesOfItsOwnSteps(t *testing.T) {
 	if pages != 5 || server.asked != open+pages {
 		t.Errorf("got %d pages and %d requests, want 5 and one for each page and step", pages, server.asked)
 	}
+}
+
+// withoutQueues is a server whose queues never answer.
+type withoutQueues struct{ *fakeServer }
+
+func (s withoutQueues) Do(ctx context.Context, r *msg.Request) msg.Reply {
+	if r.Target.Kind != msg.QueueKind {
+		return s.fakeServer.Do(ctx, r)
+	}
+	<-ctx.Done()
+	return msg.Reply{Err: msg.Errorf(msg.CodeUnavailable, "away")}
+}
+
+func TestQueueThatIsAwayDelaysAPageOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		waits := msg.Pending{Ticket: &msg.Ticket{Claim: msg.Claim{Queue: "mail", Key: "acme"}}}
+		server := withoutQueues{&fakeServer{states: map[msg.StepNumber]msg.Pending{1: waits, 2: waits}}}
+		journal, began := []msg.Entry{{Steps: []msg.Step{{Kind: msg.StepActivity}, {Kind: msg.StepActivity}}}}, time.Now()
+		got := Of(t.Context(), server, msg.Ref{Kind: "order", Key: "1"}, running, journal, Page{Limit: 10})
+		if place := got.Steps[1].Queued; time.Since(began) != placeWaitMax || place.Queue != "mail" || place.Key != "acme" {
+			t.Errorf("got %+v after %v, want the queue and the key after %v", place, time.Since(began), placeWaitMax)
+		}
+	})
 }
