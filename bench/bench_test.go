@@ -158,6 +158,20 @@ func TestSidecarAndProxyAreMeasuredBesideNullVersions(t *testing.T) {
 	}
 }
 
+func TestQueuesAreMeasuredBesideTheirComparisons(t *testing.T) {
+	fulltest.Slow(t, "measures in real time")
+	stdout, stderr, err := runBench(t, t.Context(), "--workload", "queued1,backlog,saturated", "--concurrency", "2", "--keys", "25", "--duration", "20ms", "--json")
+	if err != nil || stderr != "" || strings.Count(stdout, "\n") != 4 {
+		t.Fatalf("got error %v, %q and\n%s", err, stderr, stdout)
+	}
+	for line := range strings.Lines(stdout) {
+		var r queueResult
+		if err := json.Unmarshal([]byte(line), &r); err != nil || r.OpsPerSecond <= 0 || r.VersusOps <= 0 || (r.P50Ratio > 0) != (r.Workload == workloadQueued) {
+			t.Errorf("a figure is missing (error %v): %s", err, line)
+		}
+	}
+}
+
 func TestProfilesAreWritten(t *testing.T) {
 	fulltest.Slow(t, "measures in real time")
 	directory := t.TempDir()

@@ -45,16 +45,21 @@ func warnings(to io.Writer) *slog.Logger {
 
 // startEnvironment starts a server on the directory and waits until it serves.
 func startEnvironment(ctx context.Context, directory string, keys, chains, callers int, logger *slog.Logger) (*environment, error) {
+	e := newEnvironment(newApplication(chains, partitions), keys, callers)
+	return e, e.startIn(ctx, directory, logger)
+}
+
+// startIn is start with a data directory.
+func (e *environment) startIn(ctx context.Context, directory string, logger *slog.Logger) error {
 	data, err := embedded.Open(embedded.Config{
 		Dir: filepath.Join(directory, "data"), Identity: host.Identity{Partitions: partitions},
 	})
 	if err != nil {
-		return nil, fmt.Errorf("open the data directory: %w", err)
+		return fmt.Errorf("open the data directory: %w", err)
 	}
-	e := newEnvironment(newApplication(chains, partitions), keys, callers)
 	e.host = watch(data)
 	e.log = e.host.log
-	return e, e.start(ctx, server.Config{Host: e.host, Logger: logger})
+	return e.start(ctx, server.Config{Host: e.host, Logger: logger})
 }
 
 func newEnvironment(app *application, keys, callers int) *environment {

@@ -23,7 +23,7 @@ const (
 
 // Options has the options of the command bench.
 type Options struct {
-	Workload    string        // list of names; "all" has all except sleep, entities, schedules, cloudstate, and those of KAR and of clusters
+	Workload    string        // list of names; "all" has all except sleep, entities, schedules, cloudstate, and those of queues, KAR and clusters
 	Concurrency string        // list of numbers of callers; empty: the default of the workload
 	Keys        int           // number of entities; 0: the default of the workload
 	Duration    time.Duration // of each line, without warm-up and comparisons
@@ -43,9 +43,10 @@ type Options struct {
 
 // Register defines the flags, except for that of JSON, which all commands of holdfast have.
 func (o *Options) Register(set *flag.FlagSet) {
-	set.StringVar(&o.Workload, "workload", "update", "`LIST` of "+strings.Join(workloadNames(), ", ")+"; all has all except sleep, entities, schedules, cloudstate, and those of KAR and of clusters")
-	set.StringVar(&o.Concurrency, "concurrency", "", fmt.Sprintf("`LIST` of numbers of callers (default 1,64,256; for fanout and pingpong 1,%d; for sleep and entities 64; for cloudstate 1,64)", fanOutMany))
-	set.IntVar(&o.Keys, "keys", 0, fmt.Sprintf("`number` of entities (default %d, for the workloads entities and schedules %d); for sleep the number of workflows (default %d)", keysDefault, keysDefaultMany, sleepers))
+	set.StringVar(&o.Workload, "workload", "update", "`LIST` of "+strings.Join(workloadNames(), ", ")+"; all has all except sleep, entities, schedules, cloudstate, and those of queues, KAR and clusters")
+	set.StringVar(&o.Concurrency, "concurrency", "", fmt.Sprintf("`LIST` of numbers of callers (default 1,64,256; for fanout and pingpong 1,%d; for sleep, entities, backlog and saturated 64; for cloudstate and queued1 1,64)", fanOutMany))
+	set.IntVar(&o.Keys, "keys", 0, fmt.Sprintf("`number` of entities (default %d, for the workloads entities and schedules %d); for sleep the number of workflows (default %d); for backlog the keys, with %d tickets each (default %d)",
+		keysDefault, keysDefaultMany, sleepers, ticketsPerKey, deepKeys))
 	set.DurationVar(&o.Duration, "duration", durationDefault, "`time` of each measurement")
 	set.StringVar(&o.Data, "data", "", "`directory` on the disk to measure, for temporary data (default the working directory)")
 	set.StringVar(&o.Cluster, "cluster", "", "`URL` of a PostgreSQL database: measure a cluster, in a temporary schema")

@@ -19,7 +19,7 @@ func (w *workload) callers(numbers []int) []int {
 	switch {
 	case len(numbers) > 0:
 		return numbers
-	case w.name == workloadCloudstate:
+	case w.name == workloadCloudstate, w.name == workloadQueued:
 		return []int{1, 64}
 	case w.special != nil:
 		return []int{64}
@@ -69,6 +69,9 @@ func workloads() []*workload {
 		{name: "sleep", special: runSleep},
 		{name: "entities", special: runEntities},
 		{name: "schedules", special: runSchedules},
+		{name: workloadQueued, special: runQueued},
+		{name: "backlog", special: runBacklog},
+		{name: "saturated", special: runSaturated},
 		{name: "kar-actor", special: runKAR("kar-actor", karActor, false)},
 		{name: "kar-service", special: runKAR("kar-service", karService, false)},
 		{name: "kar-tell", special: runKAR("kar-tell", karTell, true)},
