@@ -51,7 +51,7 @@ func (c Config) validatePools() (err error) {
 func checkPool(app *holdfast.App, field, name string) error {
 	var names []string
 	if app != nil {
-		if app.Validate() != nil {
+		if valid := app.Validate() == nil; !valid {
 			return nil // the caller reports that
 		}
 		names = live.Names(new(app.Program().Describe()))
