@@ -60,7 +60,7 @@ func expiryOf(starts *table, prefix string, per time.Duration) msg.Time {
 	return timeAt(entry[len(prefix):]).Add(per)
 }
 
-// expire deletes the starts of a window that no longer count. That is a chore, unless the rate is spent.
+// expire deletes the starts of a window that no longer count. The deletion is a chore, unless the rate is spent.
 func (t *turn) expire(u *usage, starts *table, prefix string, limits *Limits) {
 	for u.Counted > 0 {
 		left := &t.chores

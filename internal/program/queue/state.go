@@ -123,7 +123,7 @@ func (s *settings) Fields(v *codec.Visitor) {
 	v.Bool(6, &s.Undeclared)
 }
 
-// isHeld reports whether the queue grants nothing, whatever its limits are.
+// isHeld reports whether the queue grants nothing, also below its limits.
 func (s *settings) isHeld() bool { return s.Paused || s.Undeclared }
 
 func (s *settings) total() Limits  { return s.TotalOverride.over(s.Total) }
