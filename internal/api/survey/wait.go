@@ -19,7 +19,7 @@ type holdup struct {
 	pool   string
 }
 
-// holdups has the holdups of an instance by task. That of its run has the zero name.
+// holdups has the holdups of an instance by task. The zero name stands for its run.
 type holdups map[msg.TaskName]holdup
 
 // holdupsOf returns the holdups of a row. Without placed, they have no position and no reason. An
