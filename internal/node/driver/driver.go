@@ -45,7 +45,7 @@ func New(c Config) *Driver {
 	d := &Driver{config: c, owner: make([]int, c.Partitions)}
 	d.running, d.stop = context.WithCancel(context.Background())
 	for i, l := range c.Loops {
-		d.desks = append(d.desks, share.NewDesk[partition.Input](c.Now, func(now msg.Time) (bool, time.Duration) { return d.turn(i, now) }))
+		d.desks = append(d.desks, share.NewDesk[partition.Input](c.Now, func() (bool, time.Duration) { return d.turn(i) }))
 		for p := range d.owner {
 			if l.Owns(msg.Partition(p)) {
 				d.owner[p] = i
@@ -130,7 +130,7 @@ func (d *Driver) runLoop(i int) {
 
 // turn gives a loop its inputs, and runs a turn if the loop is ready then. It
 // returns the loop's Ready for the next turn.
-func (d *Driver) turn(i int, now msg.Time) (ready bool, wait time.Duration) {
+func (d *Driver) turn(i int) (ready bool, wait time.Duration) {
 	l := d.config.Loops[i]
 	if d.stopped() {
 		return false, 0
@@ -139,7 +139,7 @@ func (d *Driver) turn(i int, now msg.Time) (ready bool, wait time.Duration) {
 		d.config.First[i] = nil
 		d.carryOut(i, first)
 	}
-	d.desks[i].Take(l.Push)
+	now := d.desks[i].Collect(l.Push)
 	if ready, wait = l.Ready(now); ready {
 		d.carryOut(i, l.Turn(now, turnBudget))
 		ready, wait = l.Ready(now)

@@ -14,17 +14,27 @@ type Desk[T any] struct {
 	*Mailbox[T]
 
 	now  func() msg.Time
-	turn func(now msg.Time) (ready bool, wait time.Duration)
+	turn func() (ready bool, wait time.Duration)
 
 	working sync.Mutex // held during a turn
+	at      msg.Time   // the last result of Collect; 0 before the first in a call of Turn or Drive
 	due     msg.Time   // when the desk's own goroutine wakes up by itself; 0: never
 }
 
-// NewDesk returns a desk. The turn function takes items from the mailbox. It
+// NewDesk returns a desk. The turn function takes items with Collect. It
 // reports whether another turn has something to do now, and returns how long the
 // desk may wait otherwise; 0 is for ever.
-func NewDesk[T any](now func() msg.Time, turn func(now msg.Time) (ready bool, wait time.Duration)) *Desk[T] {
+func NewDesk[T any](now func() msg.Time, turn func() (ready bool, wait time.Duration)) *Desk[T] {
 	return &Desk[T]{Mailbox: NewMailbox[T](), now: now, turn: turn}
+}
+
+// Collect is Take for the turn function. It returns the time of the turn, which is not before the arrival of
+// any item: an item may say how long ago something happened, and an earlier time would date that too early.
+func (d *Desk[T]) Collect(take func(T)) msg.Time {
+	if d.Take(take) || d.at == 0 {
+		d.at = d.now()
+	}
+	return d.at
 }
 
 // Exclude calls a function during which no turn runs.
@@ -48,9 +58,9 @@ func (d *Desk[T]) IfIdle(do func()) {
 func (d *Desk[T]) Turn() (ready bool, wait time.Duration) {
 	d.working.Lock()
 	defer d.working.Unlock()
-	now := d.now()
-	ready, wait = d.turn(now)
-	d.due = after(now, wait)
+	d.at = 0
+	ready, wait = d.turn()
+	d.due = after(d.at, wait)
 	return ready, wait
 }
 
@@ -67,12 +77,12 @@ func (d *Desk[T]) Drive(item T) {
 		return
 	}
 	defer d.working.Unlock()
-	now := d.now()
-	ready, wait := d.turn(now)
+	d.at = 0
+	ready, wait := d.turn()
 	for n := 1; ready && n < drivenMax; n++ {
-		ready, wait = d.turn(now)
+		ready, wait = d.turn()
 	}
-	if due := after(now, wait); ready || due > 0 && (d.due == 0 || due < d.due) {
+	if due := after(d.at, wait); ready || due > 0 && (d.due == 0 || due < d.due) {
 		d.Set()
 	}
 }

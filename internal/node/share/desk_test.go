@@ -29,14 +29,14 @@ func newWorker(budget int) *worker {
 	return w
 }
 
-func (w *worker) turn(msg.Time) (ready bool, wait time.Duration) {
+func (w *worker) turn() (ready bool, wait time.Duration) {
 	if w.working {
 		panic("two turns at once")
 	}
 	w.working = true
 	defer func() { w.working = false }()
 	w.turns++
-	w.desk.Take(func(i item) { w.waiting = append(w.waiting, i) })
+	w.desk.Collect(func(i item) { w.waiting = append(w.waiting, i) })
 	n := min(w.budget, len(w.waiting))
 	w.taken, w.waiting = append(w.taken, w.waiting[:n]...), w.waiting[n:]
 	if w.took != nil {
@@ -181,4 +181,21 @@ func TestIfIdleOvertakesNoItemAndNoTurn(t *testing.T) {
 	if try(); calls != 1 {
 		t.Errorf("got %d calls at an idle desk, want 1", calls)
 	}
+}
+
+// TestTurnIsNeverEarlierThanItsItems has items that are their times of arrival. Each turn brings the next.
+func TestTurnIsNeverEarlierThanItsItems(t *testing.T) {
+	var desk *Desk[msg.Time]
+	clock := msg.Time(1)
+	desk = NewDesk[msg.Time](func() msg.Time { return clock }, func() (bool, time.Duration) {
+		var arrived msg.Time
+		if now := desk.Collect(func(at msg.Time) { arrived = at }); now < arrived {
+			t.Errorf("a turn at %d has an item of %d", now, arrived)
+		}
+		clock++
+		desk.Put(clock)
+		return true, 0
+	})
+	desk.Drive(clock)
+	desk.Turn()
 }

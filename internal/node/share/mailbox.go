@@ -40,13 +40,13 @@ func (m *Mailbox[T]) add(item T) (first bool) {
 }
 
 // Take removes all items and calls a function with each, in order. Calls of Take
-// must not overlap.
-func (m *Mailbox[T]) Take(take func(T)) {
+// must not overlap. It reports whether there was an item.
+func (m *Mailbox[T]) Take(take func(T)) bool {
 	m.mu.Lock()
 	items := m.items
 	if len(items) == 0 {
 		m.mu.Unlock()
-		return
+		return false
 	}
 	m.items, m.spare = m.spare[:0], nil
 	m.filled.Store(false)
@@ -58,6 +58,7 @@ func (m *Mailbox[T]) Take(take func(T)) {
 	m.mu.Lock()
 	m.spare = items[:0]
 	m.mu.Unlock()
+	return true
 }
 
 // spins is how often an idle goroutine looks for work before it sleeps: for about
