@@ -18,8 +18,16 @@ type reading struct {
 	at       time.Time // used for its monotonic part
 }
 
-// set notes a time that the database has just returned.
-func (c *clusterClock) set(database msg.Time) { c.last.Store(&reading{database, time.Now()}) }
+// set notes a time that the database has just returned, and when it was asked. The reading is as old as
+// the commit of its beat, or less. The clock moves only if it is outside of that range: otherwise it would
+// go back after each slow beat and jump forward after the next, which shortens the windows of rates.
+func (c *clusterClock) set(database msg.Time, asked time.Time) {
+	now, own := time.Now(), database
+	if r := c.last.Load(); r != nil {
+		own = r.database.Add(now.Sub(r.at))
+	}
+	c.last.Store(&reading{min(max(own, database), database.Add(now.Sub(asked))), now})
+}
 
 // now returns the time of the cluster.
 func (c *clusterClock) now() time.Time {

@@ -97,7 +97,7 @@ func Join(ctx context.Context, c ClusterConfig) (*ClusterNode, error) {
 	if n.config.Logger == nil {
 		n.config.Logger = slog.Default()
 	}
-	n.clock.set(msg.TimeOf(time.Now())) // until the first beat
+	n.clock.set(msg.TimeOf(time.Now()), time.Now()) // until the first beat
 	n.assemble()
 	if err := n.enter(ctx, c.Cluster, c.Listener); err != nil {
 		return nil, err
@@ -171,7 +171,7 @@ func (n *ClusterNode) beat() {
 		}
 		n.relay.Expire()
 		n.relay.BeginBeat()
-		began := sinceBoot()
+		began, asked := sinceBoot(), time.Now()
 		directory, err := n.config.Cluster.Beat(n.running)
 		n.setBeatErr(err)
 		switch {
@@ -191,7 +191,7 @@ func (n *ClusterNode) beat() {
 		}
 		outage.end()
 		n.lease.extend(began)
-		n.clock.set(directory.Now)
+		n.clock.set(directory.Now, asked)
 		n.relay.Confirm()
 		n.follow(&directory)
 	}

@@ -17,7 +17,7 @@ import (
 // enter makes the node a member of the cluster, until exit. The ingress and the relay outlive
 // a membership, and so do the requests that wait in them.
 func (n *ClusterNode) enter(ctx context.Context, cluster host.Cluster, listener net.Listener) error {
-	began := sinceBoot()
+	began, asked := sinceBoot(), time.Now()
 	directory, err := cluster.Beat(ctx)
 	if err != nil {
 		return errors.Join(fmt.Errorf("send the first beat: %w", err), listener.Close())
@@ -30,7 +30,7 @@ func (n *ClusterNode) enter(ctx context.Context, cluster host.Cluster, listener 
 		return errors.Join(err, listener.Close())
 	}
 	n.mesh.Store(mesh)
-	n.clock.set(directory.Now)
+	n.clock.set(directory.Now, asked)
 	n.lease.extend(began)
 	n.dead.Store(false)
 	n.running, n.stop = context.WithCancel(context.Background())
