@@ -1,0 +1,70 @@
+// Command orders is an order service for several tenants, with a queue, workers, schedules and
+// progress. See README.md beside this file. The carrier and the renderer are fakes.
+//
+//	go run ./examples/orders serve --pool documents
+//
+// Then open http://localhost:8080.
+//
+// Invariants:
+//
+//  1. The carrier gets at most five requests in any second for each tenant, important orders first.
+//  2. Each shipped order is counted in one report.
+package main
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"hash/crc32"
+	"log/slog"
+	"math/rand/v2"
+	"net/url"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/holdfast-io/holdfast/server"
+)
+
+func main() {
+	shop, arguments := app(fakeCarrier, fakeRenderer), os.Args[1:]
+	if len(arguments) > 0 && arguments[0] == "serve" {
+		arguments = arguments[1:]
+	} else if len(arguments) > 0 && !strings.HasPrefix(arguments[0], "-") {
+		server.Main(shop) // work, and the other commands
+	}
+	var line server.CommandLine
+	line.Register(flag.CommandLine)
+	address := flag.String("web", "127.0.0.1:8080", "`address` of the page for customers")
+	if err := flag.CommandLine.Parse(arguments); err != nil || flag.NArg() > 0 {
+		fmt.Fprintf(os.Stderr, "orders: %q is not a flag\n", flag.Arg(0))
+		os.Exit(2)
+	}
+	line.Config.App = shop
+	if line.Config.Cluster != "" {
+		line.Config.DataDir = ""
+	}
+	if err := serve(line.Config, *address); err != nil {
+		fmt.Fprintln(os.Stderr, "orders:", err)
+		os.Exit(1)
+	}
+}
+
+func fakeCarrier(_ context.Context, key string, o Order) (label string, pause time.Duration, err error) {
+	if rand.N(10) == 0 {
+		return "", 2 * time.Second, nil
+	}
+	label = fmt.Sprintf("P%08X", crc32.ChecksumIEEE([]byte(key)))
+	slog.Info("booked", "tenant", o.Tenant, "important", o.Important, "label", label)
+	return label, 0, nil
+}
+
+func fakeRenderer(ctx context.Context, title string) (string, error) {
+	select {
+	case <-time.After(time.Second):
+		slog.Info("rendered", "title", title)
+		return "documents/" + url.PathEscape(title) + ".pdf", nil
+	case <-ctx.Done():
+		return "", ctx.Err()
+	}
+}

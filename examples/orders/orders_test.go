@@ -1,0 +1,124 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/holdfast-io/holdfast"
+	"github.com/holdfast-io/holdfast/holdfasttest"
+)
+
+const pause = 7 * time.Second
+
+// request is a request to the carrier.
+type request struct {
+	Order
+	key string
+	at  time.Time
+}
+
+// depot is a carrier that answers the first request for glass with a pause.
+type depot struct {
+	world    *holdfasttest.World
+	requests []request
+}
+
+func (d *depot) book(_ context.Context, key string, o Order) (string, time.Duration, error) {
+	repeated := slices.ContainsFunc(d.requests, func(r request) bool { return r.key == key })
+	if d.requests = append(d.requests, request{o, key, d.world.Now()}); o.Article == "glass" && !repeated {
+		return "", pause, nil
+	}
+	return key, 0, nil
+}
+
+// simulate runs a client in worlds that begin at noon, before the night in which Berlin has no two o'clock.
+func simulate(t *testing.T, client func(*holdfasttest.World, *holdfast.ClientContext, *depot), options ...holdfasttest.Option) {
+	t.Helper()
+	d := new(depot)
+	shop := app(d.book, func(_ context.Context, title string) (string, error) { return title, nil })
+	holdfasttest.Run(t, shop, func(w *holdfasttest.World) {
+		*d = depot{world: w}
+		w.Do(func(c *holdfast.ClientContext) { client(w, w.UntilAnswered(c), d) })
+	}, append(options, holdfasttest.StartAt(time.Date(2027, 3, 27, 12, 0, 0, 0, time.UTC)))...)
+}
+
+// ship places all orders, and then watches each until it is shipped.
+func ship(w *holdfasttest.World, c *holdfast.ClientContext, list []Order) {
+	for n, o := range list {
+		if _, err := orders.Submit(c, fmt.Sprint(n), o); err != nil {
+			w.Fatalf("place order %d: %v", n, err)
+		}
+	}
+	for n, o := range list {
+		var last holdfast.RunProgress[Stage]
+		for seen, err := range tracking.Watch(c, fmt.Sprint(n)) {
+			if err != nil || seen.Value.Done < last.Value.Done {
+				w.Fatalf("order %d: got %+v, %v after %+v", n, seen, err, last)
+			}
+			last = seen
+		}
+		if last.Status != "completed" || last.Value.Done != last.Value.Total || last.Value.Article != o.Article {
+			w.Fatalf("order %d has ended as %+v", n, last)
+		}
+	}
+}
+
+// The worlds themselves check the limits of the queue.
+func TestEachOrderIsShippedOnceAndInTheReportOfItsNightDespiteFaults(t *testing.T) {
+	simulate(t, func(w *holdfasttest.World, c *holdfast.ClientContext, d *depot) {
+		if err := errors.Join(join(c, "acme", "Europe/Berlin"), join(c, "kiwi", "Asia/Tokyo")); err != nil {
+			w.Fatalf("join: %v", err)
+		}
+		list := append(slices.Repeat([]Order{{"acme", "anvil", false}}, 7), Order{"acme", "glass", true}, Order{"kiwi", "glass", false})
+		ship(w, c, list)
+		keys := map[string]bool{}
+		for _, r := range d.requests {
+			keys[r.key] = true
+		}
+		if len(keys) != len(list) {
+			w.Fatalf("the carrier has %d parcels, want %d", len(keys), len(list))
+		}
+		w.Sleep(c, 14*time.Hour)
+		for _, want := range []struct {
+			id      string
+			shipped int
+		}{{"acme@2027-03-28T01:00:00Z", 8}, {"kiwi@2027-03-27T17:00:00Z", 1}} {
+			if got, err := reports.Result(c, want.id); err != nil || got.Shipped != want.shipped {
+				w.Fatalf("report %s: got %+v, %v; want %d orders", want.id, got, err, want.shipped)
+			}
+		}
+	}, holdfasttest.AllFaults(), holdfasttest.Seeds(10))
+}
+
+func TestCarrierGetsFiveRequestsASecondWithImportantOrdersFirst(t *testing.T) {
+	simulate(t, func(w *holdfasttest.World, c *holdfast.ClientContext, d *depot) {
+		if err := join(c, "acme", "UTC"); err != nil {
+			w.Fatalf("join: %v", err)
+		}
+		ship(w, c, append(slices.Repeat([]Order{{"acme", "anvil", false}}, 15), Order{"acme", "glass", true}))
+		for n, r := range d.requests[5:] {
+			if window := r.at.Sub(d.requests[n].at); window < time.Second {
+				w.Fatalf("got six requests within %v", window)
+			}
+		}
+		first, again := d.requests[5], d.requests[len(d.requests)-1]
+		if !first.Important || again.key != first.key || again.at.Sub(first.at) < pause {
+			w.Fatalf("got %+v as the first request that has waited and %+v as the last; want the important one, and again after its pause", first, again)
+		}
+	}, holdfasttest.Seeds(1))
+}
+
+func TestBadInputIsRefused(t *testing.T) {
+	simulate(t, func(w *holdfasttest.World, c *holdfast.ClientContext, _ *depot) {
+		zone := join(c, "acme", "Europe/Atlantis")
+		_, tenant := orders.Call(c, "", Order{Tenant: "acme", Article: "anvil"})
+		_, article := orders.Call(c, "", Order{Tenant: "acme"})
+		if !errors.Is(zone, holdfast.ErrInvalidArgument) || !errors.Is(tenant, holdfast.ErrNotFound) || !errors.Is(article, holdfast.ErrInvalidArgument) {
+			w.Fatalf("got %v for the zone, %v for the tenant and %v for the article", zone, tenant, article)
+		}
+	}, holdfasttest.Seeds(1))
+}
