@@ -27,6 +27,9 @@ const (
 )
 
 func TestMain(m *testing.M) {
+	if file := os.Getenv(witnessVariable); file != "" {
+		server.Main(limitedApp(file))
+	}
 	url := os.Getenv(urlVariable)
 	if url == "" {
 		os.Exit(m.Run())
