@@ -33,7 +33,7 @@ func TestCommandsStoreAndControlSchedules(t *testing.T) {
 		{put, 2, "has no rule"},
 		{put + "--cron @daily --zone=", 2, "--zone is empty"},
 		{put + "--cron @daily --zone Berlin", 1, `do you mean "Europe/Berlin"`},
-		{`put bill acme {"Nmae":"acme"} --cron @daily`, 1, `do you mean "Name"`},
+		{`put bill acme {"Namee":"acme"} --cron @daily`, 1, `do you mean "Name"`},
 		{"delete bill all", 1, "the code declares"},
 		{"delete bill acme --json", 0, `"deleted":true`},
 		{"show bill acme", 1, "there is no schedule"},

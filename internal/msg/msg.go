@@ -714,7 +714,7 @@ type Outgoing struct {
 	Refs []Ref // entities of the event
 }
 
-// ReaderQueues is the format that has tickets, time zones, stored schedules and progress.
+// ReaderQueues is the format that has tickets, time zones, plans and stored schedules.
 const ReaderQueues = 2
 
 // ReaderNewest is the newest format that this version reads.

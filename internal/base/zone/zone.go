@@ -15,6 +15,7 @@ import (
 	"archive/zip"
 	_ "embed" // for the data
 	"fmt"
+	"io"
 	"io/fs"
 	"path"
 	"strings"
@@ -39,7 +40,9 @@ var zones = sync.OnceValue(func() map[string]func() *time.Location {
 })
 
 func parse(archive fs.FS, name string) *time.Location {
-	file, err := fs.ReadFile(archive, name)
+	entry, err := archive.Open(name)
+	invariant.Check(err == nil, "open zone %s: %v", name, err)
+	file, err := io.ReadAll(entry)
 	invariant.Check(err == nil, "read zone %s: %v", name, err)
 	location, err := time.LoadLocationFromTZData(name, file)
 	invariant.Check(err == nil, "parse zone %s: %v", name, err)

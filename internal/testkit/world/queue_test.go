@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/testkit/world/fault"
 )
 
-// Goal: queues keep their limits and lose nothing, whatever ends their work. Method: clients saturate a
+// Goal: queues keep their limits and lose nothing, however their work ends. Method: clients saturate a
 // queue of runs and two of activities, and operators stop runs. The world's witness checks the limits.
 
 type voyage struct {
