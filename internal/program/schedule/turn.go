@@ -81,7 +81,8 @@ func Turn(of *msg.Turn, declared *Declared, refuse Refuse) *msg.Outcome {
 		}
 		handler := of.Message.Handler
 		o.Exempt = !addsWork(handler)
-		if o.Err = t.run(); o.Err != nil || o.Delete {
+		o.Err = t.run()
+		if stores := o.Err == nil && !o.Delete; !stores {
 			return nil
 		}
 		t.startWaiting()
