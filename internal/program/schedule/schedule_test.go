@@ -136,7 +136,7 @@ func TestOverlapPoliciesDecideAboutTimesDuringARun(t *testing.T) {
 	during(allow).wants("11:00, 12:00, 13:00", 0, 0)
 	during(skip).wants("11:00", 0, 2).end(nil).until("14:00").wants("14:00", 0, 2)
 	during(wait).wants("11:00", 2, 0).end(nil).wants("12:00", 1, 0).end(msg.Invalid("no")).wants("13:00", 0, 0)
-	during(cancel).wants("11:00, cancel 11:00", 1, 1).end(nil).wants("13:00", 0, 1).until("14:00").wants("cancel 13:00", 1, 1)
+	during(cancel).wants("11:00, cancel 11:00, cancel 11:00", 1, 1).end(nil).wants("13:00", 0, 1).until("14:00").wants("cancel 13:00", 1, 1)
 }
 
 func TestRefusedRunEndsLikeAnyOther(t *testing.T) {

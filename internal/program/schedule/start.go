@@ -79,7 +79,6 @@ func (t *turn) admit(times span) {
 	case t.Overlap == cancel:
 		t.dropOnTime()
 		if r := t.Running; r != nil && r.Reason == onTime {
-			r.Cancelled = true
 			t.outcome.Sends = append(t.outcome.Sends, msg.Outgoing{Kind: msg.MessageCancel, Target: msg.Ref{Kind: t.workflow, Key: r.ID}})
 		}
 	}

@@ -36,9 +36,8 @@ type State struct {
 
 // call is a run whose end the schedule awaits.
 type call struct {
-	ID        string `json:"id"`
-	Reason    reason `json:"reason,omitempty"`
-	Cancelled bool   `json:"cancelled,omitempty"`
+	ID     string `json:"id"`
+	Reason reason `json:"reason,omitempty"`
 }
 
 // IsStored reports whether a root is that of a stored schedule, without decoding it.
