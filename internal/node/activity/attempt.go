@@ -50,6 +50,8 @@ type attempt struct {
 	lost        string      // why its context has ended; empty: it has not
 	leaveAt     time.Time   // when a lost attempt is left behind
 	interrupted bool
+	leaving     bool   // it was left behind, and look has not passed on its outcome yet
+	returned    bool   // while it was leaving
 	usage       *usage // nil: it has no permit, or its function has not begun
 
 	sign atomic.Int64 // nanoseconds from when it began until its last heartbeat
@@ -146,6 +148,9 @@ func (p *Pool) look(a *attempt) {
 	a.passOnOutcome(a.timedOut(a.lost))
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if a.leaving = false; a.returned {
+		a.scope.tell(a.run, a.endUse())
+	}
 	p.leaving--
 	p.noteEmpty()
 }
@@ -171,6 +176,7 @@ func (p *Pool) checkTime(a *attempt, now time.Time) (left, refused bool) {
 	}
 	a.count(a.timedOut(a.lost))
 	p.leaving++
+	a.leaving = true
 	p.leaveBehind(a)
 	return true, false
 }

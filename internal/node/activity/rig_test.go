@@ -50,6 +50,7 @@ type rig struct {
 	mu         sync.Mutex
 	lines      []string
 	log        bytes.Buffer
+	logPause   time.Duration // of each line
 	partitions map[msg.StepNumber]msg.Partition
 }
 
@@ -72,6 +73,7 @@ func newRig(t testing.TB, c activity.Config, functions map[string]function, limi
 type guarded struct{ rig *rig }
 
 func (g *guarded) Write(b []byte) (int, error) {
+	time.Sleep(g.rig.logPause)
 	g.rig.mu.Lock()
 	defer g.rig.mu.Unlock()
 	return g.rig.log.Write(b)

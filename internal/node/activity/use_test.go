@@ -66,3 +66,14 @@ func TestNodeWithoutALeaseRunsNoAttemptWithAPermit(t *testing.T) {
 		r.end()
 	})
 }
+
+func TestEndOfAPermitFollowsTheTimeout(t *testing.T) {
+	inTime(t, func(t *testing.T) {
+		r := newRig(t, activity.Config{}, map[string]function{"deaf": func(*call) error { time.Sleep(3 * time.Second); return nil }})
+		r.logPause = 2 * time.Second // the function returns while it is left behind
+		r.submit(permitted(1, "deaf", func(r *msg.TaskRun) { r.Task.Timeout = time.Second }))
+		time.Sleep(5 * time.Second)
+		r.want("0s begin 1", "4s done 1: deadline_exceeded, retryable", "4s use 1: ended true, began true 4s ago")
+		r.end()
+	})
+}

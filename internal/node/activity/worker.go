@@ -104,7 +104,9 @@ func (p *Pool) noteReturned(a *attempt) bool {
 		a.timer.Stop()
 	}
 	if a.state == stateLeft {
-		a.scope.tell(a.run, a.endUse())
+		if a.returned = a.leaving; !a.leaving { // else look reports the end, after the outcome
+			a.scope.tell(a.run, a.endUse())
+		}
 		delete(p.left, a)
 		a.line.stats.LeftBehind--
 		p.full = p.full && len(p.left) > p.config.LeftBehindMax/2 // one error, not one for each attempt above the limit
