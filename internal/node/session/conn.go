@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -39,8 +40,11 @@ const (
 	unreadMax    = 256 << 20 // largest buffer of frames that the other side does not read
 )
 
-// writeTime bounds one write, if the other side does not read.
-const writeTime = 30 * time.Second
+// writeTime bounds one write of at most writeBytesMax, if the other side does not read.
+const (
+	writeTime     = 30 * time.Second
+	writeBytesMax = 256 << 10
+)
 
 // FrameType is the type of a frame. The numbers are on the wire.
 type FrameType uint8
@@ -114,7 +118,7 @@ type Conn struct {
 }
 
 // NewConn returns a Conn between two nodes of a cluster, which exchange no Hello. It has ended
-// when no frame arrives for a lease.
+// when nothing arrives for a lease.
 func NewConn(c net.Conn, bytesMax uint32, lease time.Duration) *Conn {
 	k := newConn(c, bufio.NewReaderSize(c, 64<<10), lease)
 	k.bytesMax, k.outMax = bytesMax, int(bytesMax)
@@ -302,8 +306,7 @@ func (c *Conn) writeBuffer() {
 			_ = c.conn.Close()
 			return
 		}
-		_ = c.conn.SetWriteDeadline(time.Now().Add(writeTime))
-		_, err := c.conn.Write(spare)
+		err := c.write(spare)
 		c.mu.Lock()
 		c.busy = false
 		c.mu.Unlock()
@@ -316,6 +319,17 @@ func (c *Conn) writeBuffer() {
 			spare = nil
 		}
 	}
+}
+
+// write writes bytes in parts, so that a slow link has time for all of them.
+func (c *Conn) write(b []byte) error {
+	for part := range slices.Chunk(b, writeBytesMax) {
+		_ = c.conn.SetWriteDeadline(time.Now().Add(writeTime))
+		if _, err := c.conn.Write(part); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // WriteOnlyWhile holds all further frames, also pings, while a condition is false.
@@ -405,7 +419,7 @@ func (c *Conn) receive(body []byte) (t FrameType, _ []byte, err error) {
 	if size < 1 || size > c.bytesMax {
 		return 0, body, fmt.Errorf("malformed frame: its length is %d, want 1 to %d", size, c.bytesMax)
 	}
-	body, err = readGrowing(c.in, body[:0], int(size-1))
+	body, err = c.readGrowing(body[:0], int(size-1))
 	return FrameType(head[4]), body, err
 }
 
@@ -413,16 +427,21 @@ func (c *Conn) receive(body []byte) (t FrameType, _ []byte, err error) {
 const bodyBytesFirst = 64 << 10
 
 // readGrowing reads size bytes. Its buffer grows with the bytes that arrive: a length alone
-// must not cost memory.
-func readGrowing(from io.Reader, b []byte, size int) ([]byte, error) {
+// must not cost memory. They also renew the deadline: a frame may take longer than a lease.
+func (c *Conn) readGrowing(b []byte, size int) ([]byte, error) {
 	for len(b) < size {
 		if len(b) == cap(b) {
 			b = append(make([]byte, 0, max(2*cap(b), min(size, bodyBytesFirst))), b...)
 		}
-		n, err := io.ReadFull(from, b[len(b):min(size, cap(b))])
-		b = b[:len(b)+n]
-		if err != nil {
+		n, err := c.in.Read(b[len(b):min(size, cap(b))])
+		switch b = b[:len(b)+n]; {
+		case len(b) == size:
+		case errors.Is(err, io.EOF):
+			return b, io.ErrUnexpectedEOF
+		case err != nil:
 			return b, err
+		default:
+			_ = c.conn.SetReadDeadline(time.Now().Add(c.lease))
 		}
 	}
 	return b, nil

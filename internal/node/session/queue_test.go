@@ -1,6 +1,7 @@
 package session
 
 import (
+	"errors"
 	"net"
 	"slices"
 	"sync/atomic"
@@ -34,4 +35,34 @@ func TestQueuedFramesKeepTheirOrderAndWaitForPermission(t *testing.T) {
 			t.Errorf("got %v, want %v", list, want)
 		}
 	})
+}
+
+// slowLink reads 64 KiB in a second.
+type slowLink struct{ net.Conn }
+
+func (l slowLink) Read(b []byte) (int, error) {
+	time.Sleep(time.Second)
+	return l.Conn.Read(b[:min(len(b), 64<<10)])
+}
+
+func TestLargeFrameCrossesASlowLink(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const size = 3 << 20 // takes longer than the lease and than writeTime
+		a, b := net.Pipe()
+		from, to := NewConn(a, BytesMax, time.Hour), NewConn(slowLink{b}, BytesMax, LeaseDefault)
+		defer from.End()
+		go func() { _ = from.Receive(nil) }()
+		_ = from.SendBody(FrameNode, func(b []byte) []byte { return append(b, make([]byte, size)...) })
+		got := 0
+		if err := to.Receive(func(_ FrameType, body []byte) error { got = len(body); return errEnded }); got != size {
+			t.Errorf("got %d bytes and %v, want %d", got, err, size)
+		}
+	})
+}
+
+func TestAnotherClusterRefusesAFollower(t *testing.T) {
+	c := &Client{first: single, config: ClientConfig{Follower: struct{ Follower }{}}}
+	if err := c.acceptView(&remote.View{Groups: 2}); !errors.Is(err, ErrRefused) {
+		t.Errorf("got %v, want ErrRefused", err)
+	}
 }

@@ -65,7 +65,11 @@ func (c *Client) acceptView(v *remote.View) error {
 	case c.first == nil:
 		c.first, c.owners, c.joinBy = v, make([]owner, v.Groups), time.Now().Add(LeaseDefault)
 	case v.Cluster != c.first.Cluster || v.Groups != c.first.Groups:
-		return errors.New("the server belongs to another cluster than the first one: restart this process to use it")
+		err := errors.New("the server belongs to another cluster than the first one: restart this process to use it")
+		if c.config.Follower != nil { // it has no AwayMax, and would try for ever
+			return fmt.Errorf("%w: %w", ErrRefused, err)
+		}
+		return err
 	}
 	return nil
 }
