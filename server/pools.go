@@ -76,9 +76,10 @@ func (s *Server) newHub(logger *slog.Logger) *live.Hub {
 }
 
 // workerCalls returns the HTTP interface for activities on workers, which have the rights of the role call.
+// A worker may be anywhere, so errors are concealed as beyond loopback.
 func (s *Server) workerCalls() http.Handler {
 	handler := sync.OnceValue(func() *httpapi.Handler {
-		return httpapi.New(httpapi.Config{Door: s.gate, Version: Version(), BodyBytesMax: s.config.BodyBytesMax})
+		return httpapi.New(httpapi.Config{Door: s.publicDoor(false), Version: Version(), BodyBytesMax: s.config.BodyBytesMax})
 	})
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if api := handler(); api.Need(r).Role == access.Call {

@@ -25,6 +25,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/login"
 	"github.com/holdfast-io/holdfast/internal/base/readiness"
 	"github.com/holdfast-io/holdfast/internal/base/web"
+	"github.com/holdfast-io/holdfast/internal/node/pools"
 	"github.com/holdfast-io/holdfast/internal/node/pools/live"
 	"github.com/holdfast-io/holdfast/internal/node/session"
 	"github.com/holdfast-io/holdfast/internal/program"
@@ -102,7 +103,14 @@ func Work(ctx context.Context, c WorkConfig, options ...Option) error {
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrInvalid, err)
 	}
-	defer end()
+	expired := false
+	defer func() {
+		if expired {
+			go end()
+		} else {
+			end()
+		}
+	}()
 	if traced != nil {
 		code = traced(code)
 	}
@@ -118,6 +126,10 @@ func Work(ctx context.Context, c WorkConfig, options ...Option) error {
 	}
 	if err = runner.Run(ctx); err == nil {
 		c.Logger.Info("stopped")
+	}
+	if expired = errors.Is(err, pools.ErrLeaseExpired); expired { // the repeat begins soon: wait for no spans and no requests
+		go func() { _ = interfaces.close() }()
+		return err
 	}
 	return errors.Join(err, interfaces.close())
 }

@@ -11,7 +11,8 @@ import (
 )
 
 const (
-	// restTime is the pause of a suspect that a worker has returned because it runs another one.
+	// restTime is the pause of a suspect that a worker has returned because it runs another one, and of
+	// an activity at a worker where it has reached its Concurrency.
 	restTime = time.Second
 	// lateMax is how long after its deadline an owner waits for the outcome of an attempt. A worker
 	// takes a second to leave a function behind.

@@ -72,7 +72,7 @@ type Progress struct {
 	Answered bool          // Value, Err, Retryable and Pause are the outcome
 	Ended    bool          // the function has returned, or will not begin
 	Returned bool          // the worker has not accepted the task, and forgets it
-	Later    bool          // with Returned: another suspect runs
+	Later    bool          // with Returned: another suspect runs, or the activity is at its Concurrency
 	Began    bool          // with Ago, as in msg.Use
 	Ago      time.Duration // before the frame was sent
 

@@ -33,6 +33,7 @@ type Group struct {
 	byTask   map[msg.TaskID]*attempt // whose outcome is wanted
 	strays   map[uint64]*holding     // reported before the engine has asked for them
 	waited   bool                    // Table.patience has passed since Open
+	overdue  bool                    // it has passed reportWaits times
 	complete bool                    // no worker that has not reported can run an attempt of an earlier owner
 	closed   bool
 }
@@ -58,6 +59,7 @@ func (t *Table) Open(c GroupConfig) *Group {
 	}
 	t.groups[c.Group], g.complete = g, invariant.Mutated(invariant.SkipAdoption)
 	g.after(t.patience(), func() { g.waited = true; g.checkComplete() })
+	g.after(reportWaits*t.patience(), func() { g.overdue = true; g.checkComplete() })
 	return g
 }
 
@@ -141,10 +143,13 @@ func (g *Group) Explain(of msg.Ref, run msg.Index, steps []msg.Pending) {
 // Idle reports whether the group has no attempts.
 func (g *Group) Idle() bool { return len(g.byToken) == 0 }
 
+// reportWaits bounds the wait for a worker that connects and never reports, in units of Table.patience.
+const reportWaits = 4
+
 // checkComplete ends the wait for reports. A worker with a session may have renewed its lease here, so
-// the group waits for its report, or until it is given up.
+// the group waits for its report, until it is given up or the report is overdue.
 func (g *Group) checkComplete() {
-	if g.complete || !g.waited || slices.ContainsFunc(g.table.peers, func(p *Peer) bool { return g.seatOf(p) == nil }) {
+	if g.complete || !g.waited || !g.overdue && slices.ContainsFunc(g.table.peers, func(p *Peer) bool { return g.seatOf(p) == nil }) {
 		return
 	}
 	g.complete = true

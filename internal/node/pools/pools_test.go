@@ -35,7 +35,7 @@ func newRig(groups, slots int) *rig {
 	r.table = New(Config{Lease: lease, LossesMax: 5, GivenUp: func(*Peer, int) {},
 		Activities: []program.Activity{{Name: "a", Pool: "p"}, {Name: "new", Pool: "p"}, {Name: "single", Pool: "p", Concurrency: 1}}})
 	r.worker = NewWorker(WorkerConfig{
-		Slots: slots, Send: func(_ uint16, f Frame) { r.up = append(r.up, f) }, Exit: func(error) { r.note("exit") },
+		Slots: slots, Activities: r.table.config.Activities, Send: func(_ uint16, f Frame) { r.up = append(r.up, f) }, Exit: func(error) { r.note("exit") },
 		Start:     func(j *Job) { r.jobs = append(r.jobs, j); r.note("start %s", j.Target.Key) },
 		Interrupt: func(j *Job) { r.note("interrupt %s", j.Target.Key) },
 	})
@@ -231,6 +231,29 @@ func TestAttemptThatNoWorkerTakesDelaysNoOtherAndEndsAtItsDeadline(t *testing.T)
 	r.pass(2 * time.Second)
 	r.finish()
 	r.expect(t, "0s start first; 0s start other; 1s deadline_exceeded lacking; 2s start second")
+}
+
+func TestWorkerThatNeverReportsDelaysAdoptionForABoundedTime(t *testing.T) {
+	r, run := newRig(1, 1), attemptOf("a", "x")
+	run.Inherited = true
+	r.submit(0, run)
+	for range 7 {
+		r.table.Connect(&remote.Hello{Session: "mute", Pool: "p", Slots: 1}, func(Frame) {})
+		r.pass(lease)
+	}
+	r.expect(t, "48s start x")
+}
+
+func TestConcurrencyCountsOverAllLogGroups(t *testing.T) {
+	r := newRig(2, 2)
+	r.submit(0, attemptOf("single", "first"))
+	r.submit(1, attemptOf("single", "second"), attemptOf("single", "third"))
+	r.submit(1, attemptOf("a", "other"))
+	r.finish()
+	r.pass(time.Second)
+	r.finish()
+	r.finish()
+	r.expect(t, "0s start first; 0s start other; 1s start second; 1s start third")
 }
 
 // FuzzFrames gives a frame to both sides while attempts run and wait. Neither may panic.

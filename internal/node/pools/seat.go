@@ -23,8 +23,9 @@ type seat struct {
 	peer    *Peer
 	current bool // it has reported on its present connection
 	held    map[uint64]*holding
-	running int   // of held, those that have not ended
-	byLine  []int // of running, those of each line; -1: the worker lacks the activity
+	running int    // of held, those that have not ended
+	byLine  []int  // of running, those of each line; -1: the worker lacks the activity
+	full    []bool // for each line: the worker has returned an attempt because of its Concurrency
 	room    Room
 	wanted  int      // as the worker knows it
 	taken   []uint64 // for the next Taken
@@ -50,7 +51,7 @@ func (g *Group) seatOf(p *Peer) *seat {
 }
 
 func (g *Group) newSeat(p *Peer) *seat {
-	s := &seat{group: g, peer: p, held: map[uint64]*holding{}, byLine: make([]int, len(g.lines))}
+	s := &seat{group: g, peer: p, held: map[uint64]*holding{}, byLine: make([]int, len(g.lines)), full: make([]bool, len(g.lines))}
 	for n := range g.lines {
 		if !p.serves(g.lines[n].Activity) {
 			s.byLine[n] = -1
@@ -106,7 +107,7 @@ func (s *seat) send(f Frame) {
 // roomFor returns how many more attempts of a line the worker could run, if it had the slots.
 func (s *seat) roomFor(place int) int {
 	switch limit := s.group.lines[place].Concurrency; {
-	case s.byLine[place] < 0:
+	case s.byLine[place] < 0, s.full[place]:
 		return 0
 	case limit > 0:
 		return max(limit-s.byLine[place], 0)
@@ -189,6 +190,9 @@ func (h *holding) countLine(by int) {
 		if count := &h.seat.byLine[h.attempt.place]; *count >= 0 {
 			*count += by
 		}
+		if by < 0 {
+			h.seat.full[h.attempt.place] = false
+		}
 	}
 }
 
@@ -237,6 +241,11 @@ func (h *holding) take() {
 func (h *holding) returned(later bool) {
 	switch a := h.drop(); {
 	case a == nil:
+	case later && a.losses() < suspectLosses: // the rest of the line would come back, too
+		s, place := h.seat, a.place
+		s.full[place] = true
+		s.group.after(restTime, func() { s.full[place] = false })
+		a.again(false, 0)
 	case later && !a.silent:
 		a.rest()
 	default:

@@ -23,6 +23,9 @@ func (w *Worker) release(j *Job) {
 	o := &w.owners[j.group]
 	w.running--
 	o.running--
+	if left, limited := w.left[j.Task.Task.Activity]; limited {
+		w.left[j.Task.Task.Activity] = left + 1
+	}
 	if w.suspect == j {
 		w.suspect = nil
 	}

@@ -1,6 +1,7 @@
 package pools
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -17,10 +18,14 @@ import (
 // been returned by then, and are not blamed.
 const trialPause = 200 * time.Millisecond
 
+// ErrLeaseExpired is the reason of WorkerConfig.Exit.
+var ErrLeaseExpired = errors.New("lease expired")
+
 // WorkerConfig configures a Worker. No callback may call the worker.
 type WorkerConfig struct {
-	Slots int
-	Send  func(group uint16, f Frame) // to the owner that was reached last
+	Slots      int
+	Activities []program.Activity          // for their Concurrency
+	Send       func(group uint16, f Frame) // to the owner that was reached last
 	// Start runs a job, and reports to Done and Heartbeat as an activity.Pool does for an attempt with a
 	// permit. Interrupt ends the context of a job that has started. Only Tick, Receive and Abort call them.
 	Start, Interrupt func(*Job)
@@ -34,10 +39,11 @@ type Worker struct {
 	timers   timers.Set[*Worker]
 	owners   []owner // by log group
 	jobs     map[uint64]*Job
-	running  int  // jobs that have not ended
-	suspect  *Job // that has not ended; nil: none
-	shared   bool // log groups compete for the slots
-	turn     int  // the log group that got the last free slot
+	left     map[string]int // how many more jobs an activity with a Concurrency may have
+	running  int            // jobs that have not ended
+	suspect  *Job           // that has not ended; nil: none
+	shared   bool           // log groups compete for the slots
+	turn     int            // the log group that got the last free slot
 	draining bool
 }
 
@@ -67,7 +73,13 @@ type Job struct {
 
 // NewWorker returns a worker that has reached no owner.
 func NewWorker(c WorkerConfig) *Worker {
-	return &Worker{config: c, timers: timers.New[*Worker](), jobs: map[uint64]*Job{}}
+	w := &Worker{config: c, timers: timers.New[*Worker](), jobs: map[uint64]*Job{}, left: map[string]int{}}
+	for _, a := range c.Activities {
+		if a.Concurrency > 0 {
+			w.left[a.Name] = a.Concurrency
+		}
+	}
+	return w
 }
 
 // Run returns the attempt of a job, for a process whose clock shows a time at Start. It always has a
@@ -159,7 +171,7 @@ func (w *Worker) Lost(group uint16, heard msg.Time) {
 		}
 		o.expiry = w.timers.Arm(max(heard.Add(o.lease*5/4), w.now.Add(o.lease/8)), func(*Worker) { // a frozen process has had no time
 			if at := slices.IndexFunc(jobs, func(j *Job) bool { return !j.state.Ended }); at >= 0 {
-				w.config.Exit(fmt.Errorf("lease expired: activity %s has not returned though its context has ended, and another worker may repeat it", jobs[at].Task.Task.Activity))
+				w.config.Exit(fmt.Errorf("%w: activity %s has not returned though its context has ended, and another worker may repeat it", ErrLeaseExpired, jobs[at].Task.Task.Activity))
 			}
 		})
 	})
@@ -191,6 +203,7 @@ func (w *Worker) Receive(f Frame) {
 func (w *Worker) accept(t *Task) {
 	group := remote.GroupOf(t.Token, len(w.owners))
 	o := &w.owners[group]
+	left, limited := w.left[t.Task.Activity] // each owner counts only its own attempts
 	switch {
 	case w.jobs[t.Token] != nil:
 		w.sendState(w.jobs[t.Token])
@@ -199,13 +212,16 @@ func (w *Worker) accept(t *Task) {
 		w.compete(group)
 		w.send(group, &Progress{Token: t.Token, Returned: true})
 		return
-	case t.Suspect && w.suspect != nil:
+	case t.Suspect && w.suspect != nil, limited && left == 0:
 		w.send(group, &Progress{Token: t.Token, Returned: true, Later: true})
 		return
 	}
 	j := &Job{Task: t, group: group, received: w.now, state: Progress{Token: t.Token}}
 	w.jobs[t.Token] = j
 	w.running++
+	if limited {
+		w.left[t.Task.Activity]--
+	}
 	if o.running++; !t.Suspect {
 		w.start(j)
 		return

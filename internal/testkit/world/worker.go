@@ -114,7 +114,7 @@ func (w *World) startWorker(pool string) {
 	k.executors.init(k.group)
 	k.activities.init(k.group)
 	k.stepped = pools.NewWorker(pools.WorkerConfig{
-		Slots: k.slots(), Start: k.startJob, Interrupt: k.interruptJob,
+		Slots: k.slots(), Activities: k.program.Describe().Activities, Start: k.startJob, Interrupt: k.interruptJob,
 		Send: func(group uint16, f pools.Frame) { k.owners[group].link.sendUp(f) },
 		Exit: func(why error) { k.after(0, func() { k.exit(why.Error()) }) },
 	})

@@ -68,7 +68,7 @@ func NewRunner(c RunnerConfig) *Runner {
 	conn := client.HTTP("http://localhost", client.WithHTTPClient(&http.Client{Transport: transport{r.client}}))
 	r.local = activity.New(activity.Config{Program: c.WithClient(conn), RunningMax: c.Slots, LeftBehindMax: c.Slots + 1, Logger: r.logger})
 	r.worker = pools.NewWorker(pools.WorkerConfig{
-		Slots: c.Slots, Exit: r.fail,
+		Slots: c.Slots, Activities: c.Program.Describe().Activities, Exit: r.fail,
 		Send: func(group uint16, f pools.Frame) { send(r.owners[group], f) },
 		Start: func(j *pools.Job) {
 			r.runs[j] = j.Run(msg.TimeOf(time.Now()))
