@@ -72,6 +72,9 @@ func Decode(text []byte, now msg.Time) (*Plan, msg.Payload, *msg.Error) {
 	if len(input.Body) > InputBytesMax {
 		return nil, input, msg.Errorf(msg.CodePayloadTooLarge, "the input of the schedule has %d bytes: want at most %d; pass a key, and let the run read the data", len(input.Body), InputBytesMax)
 	}
+	if text, _ := splitInput(input); len(text) > 0 && !json.Valid(text) {
+		return nil, input, msg.Invalid("input_data is no JSON: %.40q; mend it, or give its content_type", text)
+	}
 	p, err := planOf(&body)
 	if err == nil {
 		err = p.Check(now)

@@ -140,7 +140,7 @@ func TestOverlapPoliciesDecideAboutTimesDuringARun(t *testing.T) {
 }
 
 func TestRefusedRunEndsLikeAnyOther(t *testing.T) {
-	r := newRig(t, hourly(`"overlap":"wait"`)).until("12:00").end(msg.Errorf(msg.CodeResourceExhausted, "the queue is full")).wants("11:00, 12:00, report", 0, 0)
+	r := newRig(t, hourly(`"overlap":"wait"`)).until("12:00").end(msg.Errorf(msg.CodeResourceExhausted, "the queue is full")).wants("11:00, 12:00, report", 0, 1)
 	if state, _ := DecodeState(r.root); state.LastError != "s@2026-11-26T11:00:00Z: resource_exhausted: the queue is full" {
 		t.Errorf("got the last error %q", state.LastError)
 	}
@@ -175,6 +175,12 @@ func TestJitterEndsBeforeTheNextTimeAndIsNoAge(t *testing.T) {
 	newRig(t, hourly(`"jitter":"1h"`)).down("14:00").wants("13:00", 0, 2).until("15:00").wants("14:00", 0, 2)
 }
 
+func TestChangesDuringTheJitter(t *testing.T) {
+	newRig(t, hourly(`"jitter":"50m","catch_up":"1m"`)).do(program.SchedulePut, hourly(`"catch_up":"1m"`)).until("12:10").wants("11:00, 12:00", 0, 0)
+	newRig(t, hourly(`"jitter":"50m"`)).do(program.SchedulePause, "").until("11:01").do(program.ScheduleResume, "").until("11:59").wants("11:00", 0, 0)
+	newRig(t, hourly(`"jitter":"50m"`)).until("11:01").do(program.SchedulePut, `{"cron":"0 11,23 * * *"}`).until("12:00").wants("", 0, 1)
+}
+
 func TestOnlyAnotherRuleMovesTimes(t *testing.T) {
 	r := newRig(t, `{"every":"1h"}`).until("11:00").do(program.SchedulePut, `{"every":"60m","overlap":"wait","input":1}`).until("13:40").wants("11:30", 2, 0)
 	r.do(program.SchedulePut, `{"every":"2h","overlap":"wait"}`).until("15:40").end(nil).end(nil).end(nil).wants("12:30, 13:30, 15:40", 0, 0)
@@ -201,6 +207,7 @@ func TestRequestsBeyondTheBoundsAreRefused(t *testing.T) {
 		}
 	}
 	refused(newRig(t, `{"every":"1ms"}`).try(program.ScheduleBackfill, backfillOf("00:00", "10:00")), "more than 100000 times")
+	refused(newRig(t, `{"cron":"* 0-22 * * *","zone":"Europe/Berlin"}`).try(program.ScheduleBackfill, `{"From":1700000000000000000,"Until":9000000000000000000}`), "more than 100000 times")
 	refused(newRig(t, `{"after":"1h"}`).try(program.ScheduleBackfill, backfillOf("00:00", "10:00")), "has only one time")
 	refused(newRig(t, "").try(program.SchedulePause, ""), "not_found")
 	r := newRig(t, hourly(`"overlap":"wait"`))
@@ -268,6 +275,7 @@ func TestDecodeExplainsMistakes(t *testing.T) {
 		`{"every":"1d"}`: `every is "1d": want a duration`, `{"at":"tomorrow"}`: "want an RFC 3339 time", `{"at":"0001-01-01T00:00:00Z"}`: "after 1970",
 		`{"at":"2200-01-01T00:00:00Z"}`: "a hundred years", `{"after":"-1s"}`: "negative", hourly(`"overlap":"queue"`): "want one of allow, skip",
 		hourly(`"jitter":"-1s"`): "the jitter is -1s", hourly(`"catch_up":"1ms"`): "the catch-up is 1ms",
+		hourly(`"input_data":{"base64":"IA=="}`): "is no JSON", hourly(`"input_data":{"base64":"77u/e30="}`): "is no JSON",
 		hourly(`"input":1,"input_data":{}`): "both", hourly(`"input":"` + strings.Repeat("x", InputBytesMax) + `"`): "want at most 65536",
 	} {
 		if _, _, err := Decode([]byte(body), clock("10:00")); err == nil || !strings.Contains(err.Message, want) {

@@ -32,6 +32,9 @@ func (t *turn) tick(fired msg.Time) {
 	if first == 0 || first > t.now { // a put has mended a held schedule, or a dead letter was delivered again
 		return
 	}
+	if t.Held { // the reminder was that of a retry
+		fired = 0
+	}
 	if t.Stored && !t.Paused && t.isHeld() {
 		t.outcome.Remind = append(t.outcome.Remind, msg.Reminder{Name: reminderNext, Handler: handlerTick, Due: t.retryAt(first), Schedule: repeat})
 		return
@@ -45,14 +48,15 @@ func (t *turn) tick(fired msg.Time) {
 	case t.Paused && repeat.IsZero():
 		t.Missed = first
 	case !t.Paused:
-		t.catchUp(repeat, first, last)
+		t.catchUp(repeat, first, last, fired)
 	}
 }
 
 // catchUp admits those of the due times that are young enough.
-func (t *turn) catchUp(repeat msg.Schedule, first, last msg.Time) {
+func (t *turn) catchUp(repeat msg.Schedule, first, last, fired msg.Time) {
 	kept := last
-	if oldest := t.now.Add(-t.CatchUp); t.CatchUp > 0 {
+	// A single time is young if its reminder is, which may have the jitter of an earlier policy.
+	if oldest := t.now.Add(-t.CatchUp); t.CatchUp > 0 && (first < last || fired < oldest) {
 		if kept = repeat.Last(max(oldest, first), first); t.withJitter(kept) < oldest {
 			kept = cmp.Or(repeat.Next(kept, kept), msg.Never)
 		}

@@ -259,6 +259,9 @@ func (t *turn) noteEnd() {
 		if err.Code == msg.CodeResourceExhausted || err.Code == msg.CodeConflict { // there may be no run that shows it
 			t.report(t.LastError)
 		}
+		if err.Code == msg.CodeResourceExhausted { // the next end clears LastError
+			t.Skipped++
+		}
 	}
 	t.Running = nil
 }
