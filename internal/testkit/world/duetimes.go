@@ -1,6 +1,7 @@
 package world
 
 import (
+	"maps"
 	"strconv"
 	"strings"
 	"time"
@@ -34,13 +35,17 @@ type dueTime struct {
 	changes int
 }
 
+// withoutRecords returns a checker that knows only the turns so far. A failover appends the kept records again.
+func (d *dueTimes) withoutRecords() dueTimes {
+	next := dueTimes{map[msg.Ref]seenRule{}, map[dueTime]bool{}, map[msg.Ref]msg.StepNumber{}}
+	maps.Copy(next.rules, d.rules)
+	return next
+}
+
 func (d *dueTimes) noteTurn(t *msg.Turn) {
 	of := t.Message.Target
 	if of.Kind != program.ScheduleKind {
 		return
-	}
-	if d.rules == nil {
-		*d = dueTimes{map[msg.Ref]seenRule{}, map[dueTime]bool{}, map[msg.Ref]msg.StepNumber{}}
 	}
 	rule := d.rules[of]
 	if state, _ := schedule.DecodeState(t.State.Root.Body); state.Rule != rule.text { // the turn reports a damaged state

@@ -90,7 +90,7 @@ func (o *watch) init(w *World) {
 		world: w, sent: map[msg.MessageID]msg.Position{}, consumed: map[msg.MessageID]msg.Position{},
 		inbox: map[inboxID]bool{}, reminders: map[reminderID]msg.Time{}, last: make([]recorded, w.config.Partitions),
 		hashes: make([]uint64, w.config.Partitions), logs: make([]watchedLog, w.config.Groups), answers: map[msg.InvocationID]msg.Epoch{},
-		tickets: newTickets(w),
+		tickets: newTickets(w), dueTimes: o.dueTimes.withoutRecords(),
 	}
 }
 
