@@ -78,7 +78,7 @@ func (i *instance) allTickets() []*ticket {
 }
 
 // setTicket stores a ticket, or its new value.
-func (p *Partition) setTicket(i *instance, value msg.Ticket) *ticket {
+func (p *Partition) setTicket(i *instance, value msg.Ticket) {
 	all := i.ensureTickets()
 	t := all.Get(value.Name)
 	if t == nil {
@@ -89,7 +89,6 @@ func (p *Partition) setTicket(i *instance, value msg.Ticket) *ticket {
 	if t.Ticket = value; t.Task == (msg.TaskName{}) {
 		all.run = t
 	}
-	return t
 }
 
 // endTicket deletes a ticket.
