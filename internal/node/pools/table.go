@@ -34,7 +34,7 @@ type Config struct {
 type Table struct {
 	config Config
 	now    msg.Time
-	timers timers.Set[*Table]
+	timers timerSet
 	peers  []*Peer  // in the order in which they came
 	groups []*Group // by number; nil: the node does not own it
 	order  uint64   // counts attempts and assignments
@@ -42,7 +42,7 @@ type Table struct {
 
 // New returns the table of a node with one log group.
 func New(c Config) *Table {
-	return &Table{config: c, timers: timers.New[*Table](), groups: make([]*Group, 1)}
+	return &Table{config: c, timers: new(timers.New[*Table]()), groups: make([]*Group, 1)}
 }
 
 // Tick sets the time, which is above 0 and never goes back, and does what is due.
@@ -57,6 +57,14 @@ func (t *Table) Tick(now msg.Time) {
 func (t *Table) Next() msg.Time { return t.timers.Next() }
 
 type timer = timers.Timer[*Table]
+
+// timerSet hides a tree from the importers of package server, whose Server has a Table. See docs/adr/0042.
+type timerSet interface {
+	Arm(due msg.Time, fire func(*Table)) *timer
+	Disarm(t *timer)
+	Pop(now msg.Time) *timer
+	Next() msg.Time
+}
 
 func (t *Table) after(d time.Duration, do func()) *timer {
 	return t.timers.Arm(t.now.Add(d), func(*Table) { do() })
