@@ -86,3 +86,18 @@ func TestProgressOutlastsItsRunInTheArchive(t *testing.T) {
 		wantProgress(t, r.operate(msg.OperationProgress, "w"), "completed 7")
 	})
 }
+
+func TestWatcherOfProgressWakesWhenItsRunIsRefused(t *testing.T) {
+	r, watch := newFullRig(t), msg.Request{Operation: msg.OperationProgress, Target: flowRef("d"), Wait: true}
+	r.holding[msg.QueueAsk] = true
+	r.mustCall("sender", "drop")
+	watch.Version = r.call(watch).Version
+	watcher := r.request(watch)
+	if watch.Version == 0 || !watcher.isWaiting() {
+		t.Fatalf("got version %d and %+v, want a watcher of a run", watch.Version, watcher.replies)
+	}
+	r.finishHeld(msg.QueueAsk)
+	if reply := watcher.reply(t); reply.Found || reply.Version != 0 || reply.Err != nil {
+		t.Errorf("got %+v, want no run", reply)
+	}
+}

@@ -143,6 +143,7 @@ func (p *Partition) refuseRun(i *instance, err *msg.Error, note func(*msg.Record
 	}
 	r.Changes = append(r.Changes, msg.Change{Kind: msg.ChangeDelete})
 	p.commit(r)
+	p.replyProgress(r) // commit does so only for a record with a header
 	p.instances.ensureLive(i).passed = 0 // signals wait for the next start
 	for _, s := range starts {
 		p.out.reply(s.waiter, r.Index, msg.Reply{Err: err})
