@@ -120,13 +120,19 @@ func (p *Partition) answerRun(i *instance, t *ticket, m *msg.Message, note *msg.
 }
 
 // refuseRun deletes a run for which its queue has no room, so that its id and its idempotency keys can be
-// used again. Its start becomes a dead letter, unless each caller gets the error.
+// used again. Its start becomes a dead letter, unless each caller gets the error. An entity gets it with
+// the queue as sender, because a run that has begun may fail with the same error.
 func (p *Partition) refuseRun(i *instance, err *msg.Error, note func(*msg.Record)) {
 	p.stopTurn(i)
 	w, r := *i.workflow(), p.recordOf(i)
 	note(r)
 	w.Status, w.Err = msg.WorkflowTerminated, err // so that all callers fit into one record
 	end := runRecord{r, p, i, &w}.replyCallers()
+	for _, m := range r.Outbox {
+		if m.Handler == msg.HandlerReplied {
+			m.Sender = msg.Ref{Namespace: i.ref.Namespace, Kind: msg.QueueKind, Key: i.runTicket().Queue}
+		}
+	}
 	starts := p.takeStarts(i)
 	for n := range r.Answers {
 		a := &r.Answers[n]
@@ -143,7 +149,7 @@ func (p *Partition) refuseRun(i *instance, err *msg.Error, note func(*msg.Record
 	}
 	r.Changes = append(r.Changes, msg.Change{Kind: msg.ChangeDelete})
 	p.commit(r)
-	p.replyProgress(r) // commit does so only for a record with a header
+	p.replyProgress(r)                   // commit does so only for a record with a header
 	p.instances.ensureLive(i).passed = 0 // signals wait for the next start
 	for _, s := range starts {
 		p.out.reply(s.waiter, r.Index, msg.Reply{Err: err})

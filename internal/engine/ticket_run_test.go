@@ -195,3 +195,23 @@ func TestRefusedTailCallKeepsTheKeyOfItsEntity(t *testing.T) {
 	}
 	r.wantRoot(key, "1")
 }
+
+func TestEntityGetsTheRefusalOfItsCallFromTheQueue(t *testing.T) {
+	r := newFullRig(t)
+	r.program["drop"] = func(*msg.Turn) *msg.Outcome {
+		return &msg.Outcome{Sends: []msg.Outgoing{{Target: flowRef("d"), Handler: msg.HandlerRun, Payload: script(), Step: 1}}}
+	}
+	var replies []msg.Message
+	r.program[msg.HandlerReplied] = func(turn *msg.Turn) *msg.Outcome {
+		replies = append(replies, *turn.Message)
+		return &msg.Outcome{}
+	}
+	r.mustCall("sender", "drop")
+	for _, id := range []string{"a", "b", "c"} {
+		r.signal(id, "go")
+	}
+	r.mustCall("sender", "drop")
+	if len(replies) != 2 || replies[0].Sender.Kind != msg.QueueKind || replies[0].Err == nil || replies[1].Sender != flowRef("d") || len(r.reports) > 0 {
+		t.Errorf("got %+v and the reports %+v, want a refusal of the queue and a reply of the run", replies, r.reports)
+	}
+}

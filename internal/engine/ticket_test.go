@@ -70,7 +70,7 @@ func newQueueRig(t *testing.T, queued bool) *rig {
 	if queue.Name = msg.QueueKind; queued {
 		kind.Queue = "q"
 	}
-	r := newRig(t, 4, Limits{}, thing("mail", "drop"), kind, queue)
+	r := newRig(t, 4, Limits{}, thing("mail", "drop", msg.HandlerReplied), kind, queue)
 	for _, h := range queue.Handlers {
 		r.program[h.Name] = func(t *msg.Turn) *msg.Outcome { return toyQueueOf(t.State.Root).turn(t) }
 	}
