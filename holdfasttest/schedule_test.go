@@ -57,8 +57,35 @@ func TestScheduleContinuesAfterAQueueRefusesItsRun(t *testing.T) {
 					w.Fatalf("schedule %s has not continued: %v", id, err)
 				}
 			}
-			if runs != 2 {
-				w.Fatalf("got %d runs at one o'clock, want 2", runs)
+			if runs != 3 {
+				w.Fatalf("got %d runs of one o'clock, want 3", runs)
+			}
+		})
+	}, holdfasttest.Seeds(3), holdfasttest.Faults(holdfasttest.Crash))
+}
+
+func TestBackfillWaitsForRoomInAFullQueue(t *testing.T) {
+	narrow, report := holdfast.NewQueue("narrow"), holdfast.NewWorkflow[int, int]("report")
+	app := holdfast.NewApp("reports", narrow.Options(holdfast.QueueOptions{Total: holdfast.Limits{Concurrency: 1, Backlog: 1}}),
+		report.Handle(func(ctx *holdfast.WorkflowContext, minutes int) (int, error) {
+			_ = ctx.Sleep(time.Duration(minutes) * time.Minute)
+			return 0, holdfast.ErrResourceExhausted // it looks like a refusal
+		}),
+		report.InQueue(narrow, func(int) holdfast.Ticket { return holdfast.Ticket{} }))
+	holdfasttest.Run(t, app, func(w *holdfasttest.World) {
+		w.Do(func(c *holdfast.ClientContext) {
+			c, from := w.UntilAnswered(c), time.Date(2025, 12, 24, 3, 0, 0, 0, time.UTC)
+			_, _ = report.Submit(c, "runs", 10)
+			_, _ = report.Submit(c, "waits", 0)
+			_ = report.PutSchedule(c, "s", holdfast.Plan{When: holdfast.Cron("0 3 * * *"), Overlap: holdfast.WaitOverlap}, 0)
+			if n, err := report.Backfill(c, "s", from, time.Time{}); n != 8 {
+				w.Fatalf("got %d times, %v; want 8", n, err)
+			}
+			w.Sleep(c, time.Hour)
+			for day := range 8 {
+				if _, err := report.Status(c, "s@"+from.AddDate(0, 0, day).Format(time.RFC3339)); err != nil {
+					w.Fatalf("day %d has no run: %v", day, err)
+				}
 			}
 		})
 	}, holdfasttest.Seeds(3), holdfasttest.Faults(holdfasttest.Crash))

@@ -17,4 +17,6 @@
 //     one of several that are caught up, is never skipped or cancelled.
 //  6. A schedule of the code without policies, backfills and newer cron syntax stores what it did
 //     before msg.ReaderQueues.
+//  7. A time whose call a full queue has refused waits again. A run that has begun is never repeated.
+//  8. The work of a turn is bounded, however many times are due. Only their number may be too low.
 package schedule

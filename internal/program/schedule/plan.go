@@ -159,3 +159,9 @@ func CheckID(workflow, id string) error {
 
 // runID returns the id of the run that is due at a time.
 func runID(id string, due msg.Time) string { return id + "@" + due.Std().Format(time.RFC3339Nano) }
+
+// dueOf returns the time in the id of a run.
+func dueOf(runID string) msg.Time {
+	due, _ := time.Parse(time.RFC3339Nano, runID[strings.LastIndexByte(runID, '@')+1:]) // runID has written it
+	return msg.TimeOf(due)
+}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/program"
 )
 
@@ -121,8 +122,7 @@ func backfillOf(from, until string) string {
 // wants compares the log since the last call, and the numbers of waiting and skipped times.
 func (r *rig) wants(log string, waiting, skipped int64) *rig {
 	r.Helper()
-	state, _ := DecodeState(r.root)
-	if got, s := strings.Join(r.log, ", "), state.Show("job/s"); got != log || s.Waiting != waiting || s.Skipped != skipped {
+	if got, s := strings.Join(r.log, ", "), r.shown(); got != log || s.Waiting != waiting || s.Skipped != skipped {
 		r.Errorf("at %v: got %q, %d waiting, %d skipped; want %q, %d, %d", r.now.Std(), got, s.Waiting, s.Skipped, log, waiting, skipped)
 	}
 	r.log = nil
@@ -139,11 +139,54 @@ func TestOverlapPoliciesDecideAboutTimesDuringARun(t *testing.T) {
 	during(cancel).wants("11:00, cancel 11:00, cancel 11:00", 1, 1).end(nil).wants("13:00", 0, 1).until("14:00").wants("cancel 13:00", 1, 1)
 }
 
-func TestRefusedRunEndsLikeAnyOther(t *testing.T) {
-	r := newRig(t, hourly(`"overlap":"wait"`)).until("12:00").end(msg.Errorf(msg.CodeResourceExhausted, "the queue is full")).wants("11:00, 12:00, report", 0, 1)
-	if state, _ := DecodeState(r.root); state.LastError != "s@2026-11-26T11:00:00Z: resource_exhausted: the queue is full" {
-		t.Errorf("got the last error %q", state.LastError)
+// refuse lets a full queue refuse the last run that was called.
+func (r *rig) refuse() *rig {
+	r.turn(&msg.Message{Handler: msg.HandlerReplied, Sender: msg.Ref{Kind: msg.QueueKind, Key: "q"},
+		Payload: msg.Payload{Body: fmt.Append(nil, r.calls[len(r.calls)-1])}, Err: msg.Errorf(msg.CodeResourceExhausted, "the queue is full")})
+	return r
+}
+
+func (r *rig) shown() *answer.Schedule {
+	state, _ := DecodeState(r.root)
+	return state.Show("job/s")
+}
+
+func TestRefusedTimeWaitsAndStartsFirst(t *testing.T) {
+	r := newRig(t, hourly(`"overlap":"wait"`)).until("12:00").refuse().wants("11:00, report", 2, 0)
+	if s := r.shown(); s.LastError != "s@2026-11-26T11:00:00Z: resource_exhausted: the queue is full" || !strings.Contains(s.Problem, "queue is full") {
+		t.Errorf("got the last error %q and the problem %q", s.LastError, s.Problem)
 	}
+	r.do(program.ScheduleResume, "").wants("", 2, 0).until("12:01").refuse().until("12:03").wants("11:00, 11:00", 1, 0).end(nil).wants("12:00", 0, 0)
+	if s := r.refuse().wants("report", 1, 0).do(program.SchedulePut, `{"cron":"@hourly"}`).until("12:04").wants("12:00", 0, 0).shown(); s.Problem != "" {
+		t.Errorf("got the problem %q after the start", s.Problem)
+	}
+}
+
+func TestPausesAfterRefusalsGrowToTheirBound(t *testing.T) {
+	r, pause := newRig(t, `{"after":"30m","overlap":"wait"}`).until("11:00"), time.Duration(0)
+	for range 20 {
+		retry := r.refuse().reminders[reminderMore].Due
+		if pause = time.Duration(retry - r.now); pause < refusedPauseMin/2 || pause > refusedPauseMax {
+			t.Fatalf("got a pause of %v", pause)
+		}
+		r.now = retry
+		r.do(handlerMore, "")
+	}
+	if len(r.calls) != 21 || pause < refusedPauseMax/2 {
+		t.Errorf("got %d starts and a last pause of %v", len(r.calls), pause)
+	}
+}
+
+func TestPoliciesApplyToARefusedTime(t *testing.T) {
+	at := func(policy, now string) *rig { return newRig(t, hourly(`"overlap":"`+policy+`"`)).until(now) }
+	at(skip, "11:00").refuse().until("12:00").wants("11:00, report, 11:00", 0, 1)
+	at(cancel, "12:00").refuse().until("12:01").wants("11:00, cancel 11:00, report, 12:00", 0, 1)
+	at(cancel, "10:30").do(program.ScheduleRun, "").until("11:00").refuse().until("11:01").wants("10:30, report, 10:30", 1, 0)
+	at(wait, "11:00").do(program.SchedulePause, "").refuse().until("11:30").wants("11:00, report", 1, 0).do(program.ScheduleResume, "").wants("11:00", 0, 0)
+}
+
+func TestRunThatFailsForLackOfRoomIsNotRepeated(t *testing.T) {
+	newRig(t, hourly(`"overlap":"wait"`)).until("12:00").end(msg.Errorf(msg.CodeResourceExhausted, "its child was refused")).wants("11:00, 12:00", 0, 0)
 }
 
 func TestReplyToADeletedScheduleEndsNoOtherRun(t *testing.T) {
@@ -208,6 +251,7 @@ func TestRequestsBeyondTheBoundsAreRefused(t *testing.T) {
 	}
 	refused(newRig(t, `{"every":"1ms"}`).try(program.ScheduleBackfill, backfillOf("00:00", "10:00")), "more than 100000 times")
 	refused(newRig(t, `{"cron":"* 0-22 * * *","zone":"Europe/Berlin"}`).try(program.ScheduleBackfill, `{"From":1700000000000000000,"Until":9000000000000000000}`), "more than 100000 times")
+	refused(newRig(t, `{"cron":"@daily"}`).try(program.ScheduleBackfill, `{"From":1,"Until":9000000000000000000}`), "from 1970-01-02 is too long to count")
 	refused(newRig(t, `{"after":"1h"}`).try(program.ScheduleBackfill, backfillOf("00:00", "10:00")), "has only one time")
 	refused(newRig(t, "").try(program.SchedulePause, ""), "not_found")
 	r := newRig(t, hourly(`"overlap":"wait"`))
@@ -216,7 +260,8 @@ func TestRequestsBeyondTheBoundsAreRefused(t *testing.T) {
 		r.do(program.ScheduleRun, "")
 	}
 	refused(r.try(program.ScheduleRun, ""), "100 ranges")
-	r.until("11:00").wants("10:30, report", spansMax, 1)
+	r.until("11:00").wants("10:30, report", spansMax, 1).refuse().wants("report", spansMax+1, 1)
+	refused(r.try(program.ScheduleRun, ""), "100 ranges")
 }
 
 func TestPauseHoldsWaitingTimes(t *testing.T) {
@@ -239,6 +284,39 @@ func TestStoredScheduleWaitsForCodeThatCanStartIt(t *testing.T) {
 	r.refusal = NoWorkflow("job")
 	r.end(nil).until("12:00").wants("09:00, report", 1, 0).refusal = nil
 	r.until("13:00").wants("10:00", 0, 0)
+}
+
+func TestHeldScheduleKeepsOrCountsItsMissedTimes(t *testing.T) {
+	held := func(body string) *rig {
+		r := newRig(t, body)
+		r.refusal = NoWorkflow("job")
+		r.until("14:10").wants("report", 0, 0).refusal = nil
+		return r
+	}
+	paused := func(body string) *rig { return held(body).do(program.SchedulePause, "").until("15:30") }
+	paused(hourly(`"catch_up":"72h"`)).wants("", 4, 0).do(program.ScheduleResume, "").until("16:00").wants("11:00, 12:00, 13:00, 14:00, 16:00", 0, 0)
+	paused(`{"cron":"@hourly"}`).do(program.ScheduleResume, "").wants("14:00", 0, 3)
+	paused(`{"after":"1h"}`).do(program.ScheduleResume, "").until("23:00").wants("11:30", 0, 0)
+	held(`{"cron":"@hourly"}`).do(program.SchedulePut, `{"cron":"@daily"}`).wants("", 0, 4)
+
+	r := newRig(t, hourly(`"overlap":"cancel"`)).until("11:00")
+	r.refusal = NoWorkflow("job")
+	r.until("12:10").do(program.SchedulePause, "").wants("11:00, report", 1, 0)
+}
+
+func TestLongOutageIsCountedAndLosesNoTime(t *testing.T) {
+	const years = 10 * 365 * 24 * time.Hour
+	after := func(body string) *rig {
+		r := newRig(t, body)
+		r.now = r.now.Add(years)
+		return r.do(handlerTick, "")
+	}
+	after(`{"cron":"* * * * *"}`).wants("10:30", 0, int64(years/time.Minute)-1)
+	r := after(`{"cron":"* * * * *","zone":"Europe/Berlin","catch_up":"100000h","overlap":"wait"}`)
+	state, _ := DecodeState(r.root)
+	if w := state.Waiting[0]; w.First != clock("10:32") || w.Last != r.now || w.Count > int64(years/time.Minute) || w.Count < BackfillMax {
+		t.Errorf("got %+v, want all times, and a lower bound of their number", w)
+	}
 }
 
 func TestStoredScheduleOutlastsCodeWithItsID(t *testing.T) {

@@ -21,6 +21,10 @@ const (
 	// soon or much later, and a million schedules may be held.
 	heldPauseMin = time.Minute
 	heldPauseMax = time.Hour
+	// The pauses after which a time starts again that a full queue has refused. A refusal costs
+	// several records, and the queue may be full for hours.
+	refusedPauseMin = 10 * time.Second
+	refusedPauseMax = 10 * time.Minute
 )
 
 // tick processes the times that are due. Fired is the time of the reminder, or 0.
@@ -39,16 +43,31 @@ func (t *turn) tick(fired msg.Time) {
 		t.outcome.Remind = append(t.outcome.Remind, msg.Reminder{Name: reminderNext, Handler: handlerTick, Due: t.retryAt(first), Schedule: repeat})
 		return
 	}
-	last := repeat.Last(t.now, first)
-	if last > first && t.withJitter(last) > t.now {
-		last = repeat.Last(last-1, first)
-	}
-	t.setNext(repeat.Next(last, last))
-	switch {
+	switch last := t.advance(repeat, first); {
 	case t.Paused && repeat.IsZero():
 		t.Missed = first
 	case !t.Paused:
 		t.catchUp(repeat, first, last, fired)
+	}
+}
+
+// advance sets the next time after those that are due, and returns the last of these.
+func (t *turn) advance(repeat msg.Schedule, first msg.Time) (last msg.Time) {
+	last = lastOf(repeat, first, t.now)
+	if last > first && t.withJitter(last) > t.now {
+		last = lastOf(repeat, first, last-1)
+	}
+	t.setNext(repeat.Next(last, last))
+	return last
+}
+
+// pause first lets the times wait that a held schedule has missed. The next tick would take them for
+// times of the pause.
+func (t *turn) pause() {
+	missed := t.Held && !t.Paused && t.Due != 0 && t.withJitter(t.Due) <= t.now
+	if t.Paused = true; missed && t.Stored {
+		first, repeat := t.Due, repeatOf(t.Rule)
+		t.catchUp(repeat, first, t.advance(repeat, first), 0)
 	}
 }
 
@@ -57,15 +76,17 @@ func (t *turn) catchUp(repeat msg.Schedule, first, last, fired msg.Time) {
 	kept := last
 	// A single time is young if its reminder is, which may have the jitter of an earlier policy.
 	if oldest := t.now.Add(-t.CatchUp); t.CatchUp > 0 && (first < last || fired < oldest) {
-		if kept = repeat.Last(max(oldest, first), first); t.withJitter(kept) < oldest {
+		if kept = lastOf(repeat, first, max(oldest, first)); t.withJitter(kept) < oldest {
 			kept = cmp.Or(repeat.Next(kept, kept), msg.Never)
 		}
 	}
 	if t.isPlanned() {
-		t.Skipped += count(repeat, first, min(kept-1, last), countMax)
+		n, _ := count(repeat, first, min(kept-1, last))
+		t.Skipped += n
 	}
 	if kept <= last {
-		t.admit(span{Rule: t.Rule, First: kept, Last: last, Count: count(repeat, kept, last, countMax)})
+		n, _ := count(repeat, kept, last)
+		t.admit(span{Rule: t.Rule, First: kept, Last: last, Count: n})
 	}
 }
 
@@ -75,7 +96,7 @@ func (t *turn) admit(times span) {
 	case !t.Stored && t.declared.InputErr != nil: // the turn keeps its changes, and the message becomes a dead letter
 		t.outcome.Sends = append(t.outcome.Sends, msg.Outgoing{Target: t.message.Target, Handler: program.ScheduleRun})
 		return
-	case times.Count > 1:
+	case times.Count > 1, t.Paused:
 		times.Reason = caughtUp
 	case t.Overlap == skip && busy:
 		t.Skipped++
@@ -105,6 +126,10 @@ func (t *turn) startWaiting() {
 		remind(t.retryAt(t.oldest().First))
 		return
 	}
+	if mayStart() && t.Refused != nil && t.now < t.Refused.Retry {
+		remind(t.Refused.Retry)
+		return
+	}
 	for starts := 0; mayStart(); starts++ {
 		if starts == startsMax || starts*len(t.input().Body) >= startBytesMax {
 			remind(t.now)
@@ -123,8 +148,22 @@ func (t *turn) start(due msg.Time, why reason) {
 	out := msg.Outgoing{Target: msg.Ref{Kind: t.workflow, Key: t.LastRun}, Handler: msg.HandlerRun, Payload: t.input()}
 	if t.Overlap != "" {
 		t.Running, out.Step = &call{ID: t.LastRun, Reason: why}, hash(t.LastRun)
+	} else {
+		t.Refused = nil // no reply will clear it
 	}
 	t.outcome.Sends = append(t.outcome.Sends, out)
+}
+
+// noteRefusal lets the time of a run wait that its queue has refused. The pause grows with the age of the
+// first refusal, and a hash spreads the schedules that were refused together.
+func (t *turn) noteRefusal(run *call) {
+	if t.Refused == nil {
+		t.Refused = &refusal{Since: t.now}
+		t.report("the schedule waits for room in a queue: " + t.LastError)
+	}
+	pause := min(max(time.Duration(t.now-t.Refused.Since), refusedPauseMin), refusedPauseMax)
+	t.Refused.Retry = t.now.Add(pause - time.Duration(hash(run.ID))%(pause/2))
+	t.putBack(dueOf(run.ID), run.Reason)
 }
 
 func (t *turn) input() msg.Payload {

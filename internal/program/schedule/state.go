@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"strings"
+	"time"
 
 	"github.com/holdfast-io/holdfast/internal/base/zone"
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -25,6 +26,7 @@ type State struct {
 	Due       msg.Time `json:"due,omitempty"`
 	Held      bool     `json:"held,omitempty"` // the code could not start a run that was due
 	Running   *call    `json:"running,omitempty"`
+	Refused   *refusal `json:"refused,omitempty"`
 	Waiting   []span   `json:"waiting,omitempty"`
 	Skipped   int64    `json:"skipped,omitempty"`
 	LastError string   `json:"last_error,omitempty"`
@@ -38,6 +40,12 @@ type State struct {
 type call struct {
 	ID     string `json:"id"`
 	Reason reason `json:"reason,omitempty"`
+}
+
+// refusal says that a full queue has refused the last start that has a reply.
+type refusal struct {
+	Since msg.Time `json:"since"` // the first of the refusals in a row
+	Retry msg.Time `json:"retry"` // no time starts before it
 }
 
 // IsStored reports whether a root is that of a stored schedule, without decoding it.
@@ -85,7 +93,7 @@ func (s *State) reader() uint8 {
 // timesShown is the number of next times in an answer: enough to see a weekend or a change of the clocks.
 const timesShown = 5
 
-// Show returns the schedule with a key for operators, without Input and Problem.
+// Show returns the schedule with a key for operators, without Input and the problems that depend on the code.
 func (s *State) Show(key string) *answer.Schedule {
 	shown := &answer.Schedule{
 		Rule: s.Rule, Paused: s.Paused, LastRun: s.LastRun, Stored: s.Stored, Overlap: s.Overlap,
@@ -101,6 +109,9 @@ func (s *State) Show(key string) *answer.Schedule {
 	}
 	for _, w := range s.Waiting {
 		shown.Waiting += w.Count
+	}
+	if s.Refused != nil && s.Running == nil && s.oldest() != nil {
+		shown.Problem = "its queue is full: it tries again at " + s.Refused.Retry.Std().Format(time.RFC3339)
 	}
 	if s.Due == 0 || s.Paused {
 		return shown

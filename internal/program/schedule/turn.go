@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/holdfast-io/holdfast/internal/base/invariant"
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -134,12 +135,12 @@ func (t *turn) handle() *msg.Error {
 	case program.ScheduleBackfill:
 		return t.backfill()
 	case program.SchedulePause:
-		t.Paused = true
+		t.pause()
 	case program.ScheduleResume:
-		if t.Missed != 0 {
+		if t.Paused = false; t.Missed != 0 {
 			t.admit(span{First: t.Missed, Last: t.Missed, Count: 1})
 		}
-		t.Paused, t.Missed = false, 0
+		t.Missed = 0
 	}
 	return nil
 }
@@ -152,8 +153,9 @@ func (t *turn) adopt(p *Plan) (changed bool) {
 	if t.Policy = policy; !changed {
 		return false
 	}
-	if t.Due != 0 && t.Due <= t.now && !t.Paused {
-		t.Skipped++
+	if t.Due != 0 && !t.Paused {
+		dropped, _ := count(repeatOf(t.Rule), t.Due, t.now)
+		t.Skipped += dropped
 	}
 	due, _, err := p.Next(t.now)
 	if err != nil { // it was right when the app was validated
@@ -220,17 +222,21 @@ func (t *turn) backfill() *msg.Error {
 		b.Phase = t.Phase()
 	}
 	times := span{Rule: t.Rule, First: repeat.Next(max(b.From-1, 0), b.Phase), Last: last}
+	exact := true
 	if times.First != 0 {
-		times.Count = count(repeat, times.First, last, BackfillMax+1)
+		times.Count, exact = count(repeat, times.First, last)
 	}
 	if times.Count > BackfillMax {
 		return msg.Invalid("the backfill has more than %d times: check its dates, or divide it", BackfillMax)
+	}
+	if !exact {
+		return msg.Invalid("the backfill from %v is too long to count: check its dates, or divide it", times.First.Std().Format(time.DateOnly))
 	}
 	t.outcome.Output.Body, _ = json.Marshal(answer.Backfilled{Times: times.Count}) // a number has a JSON form
 	if times.Count == 0 {
 		return nil
 	}
-	times.Last = repeat.Last(last, times.First)
+	times.Last = lastOf(repeat, times.First, last)
 	return t.ask(times)
 }
 
@@ -256,12 +262,14 @@ func (t *turn) noteEnd() {
 	}
 	if t.LastError = ""; err != nil {
 		t.LastError = t.Running.ID + ": " + msg.Shortened(err.Error(), errorBytesMax)
-		if err.Code == msg.CodeResourceExhausted || err.Code == msg.CodeConflict { // there may be no run that shows it
+		if err.Code == msg.CodeConflict { // there may be no run that shows it
 			t.report(t.LastError)
 		}
-		if err.Code == msg.CodeResourceExhausted { // the next end clears LastError
-			t.Skipped++
-		}
+	}
+	if t.message.Sender.Kind == msg.QueueKind { // the code would not tell: a run may fail with it
+		t.noteRefusal(t.Running)
+	} else {
+		t.Refused = nil
 	}
 	t.Running = nil
 }

@@ -15,9 +15,6 @@ const (
 	spansMax = 100
 	// BackfillMax limits the times of one backfill: ten weeks by the minute. More are a mistake in a date.
 	BackfillMax = 100_000
-	// countMax bounds the times of a cron expression that a turn counts: two years by the minute,
-	// in about a second.
-	countMax = 1 << 20
 )
 
 // reason is why a time runs. It is stored.
@@ -35,28 +32,8 @@ type span struct {
 	Rule   string   `json:"rule,omitempty"` // empty for a single time
 	First  msg.Time `json:"first"`
 	Last   msg.Time `json:"last"`
-	Count  int64    `json:"count"` // at least 1
+	Count  int64    `json:"count"` // at least 1; a lower bound, which does not end the range
 	Reason reason   `json:"reason,omitempty"`
-}
-
-// count returns the number of times of a rule from one of them up to a time. It counts at most
-// limit times of a cron expression.
-func count(repeat msg.Schedule, first, last msg.Time, limit int64) (n int64) {
-	switch {
-	case first > last:
-		return 0
-	case first == last:
-		return 1
-	case repeat.Every > 0:
-		return int64(last-first)/int64(repeat.Every) + 1
-	}
-	for t := range repeat.Times(first) {
-		if t > last || n == limit {
-			break
-		}
-		n++
-	}
-	return n
 }
 
 // add lets times wait. It reports false if there is no room.
@@ -67,7 +44,7 @@ func (s *State) add(more span) bool {
 			return true
 		}
 	}
-	if len(s.Waiting) == spansMax {
+	if len(s.Waiting) >= spansMax { // see putBack
 		return false
 	}
 	s.Waiting = append(s.Waiting, more)
@@ -89,7 +66,7 @@ func (s *State) take(oldest msg.Time) (why reason) {
 	for n := range s.Waiting {
 		if w := &s.Waiting[n]; w.First == oldest {
 			why = cmp.Or(why, w.Reason)
-			w.Count = max(w.Count-1, 1) // new zone data may change the number
+			w.Count = max(w.Count-1, 1) // the number may be too low, also by new zone data
 			if w.First = repeatOf(w.Rule).Next(oldest, oldest); w.First == 0 || w.First > w.Last {
 				w.Count = 0
 			}
@@ -97,6 +74,16 @@ func (s *State) take(oldest msg.Time) (why reason) {
 	}
 	s.Waiting = slices.DeleteFunc(s.Waiting, func(w span) bool { return w.Count == 0 })
 	return why
+}
+
+// putBack lets a time wait again whose start was refused. It needs no room: it is the next to be taken,
+// so such ranges do not add up.
+func (s *State) putBack(due msg.Time, why reason) {
+	if s.Overlap == cancel && why == onTime && slices.ContainsFunc(s.Waiting, func(w span) bool { return w.Reason == onTime }) {
+		s.Skipped++ // only the latest time waits
+		return
+	}
+	s.Waiting = append(s.Waiting, span{First: due, Last: due, Count: 1, Reason: why})
 }
 
 // dropOnTime skips the waiting times to which the overlap policy applies.

@@ -14,7 +14,7 @@ import (
 // dueTimes follows the schedules of workflows, and checks these claims:
 //
 //   - No run starts before the time in its id.
-//   - A rule starts each of its times once, unless an operator has asked for runs.
+//   - A rule starts each of its times once, unless an operator has asked for runs or a queue has refused it.
 //   - A schedule calls no run before the last one that it has called has replied.
 type dueTimes struct {
 	rules   map[msg.Ref]seenRule
@@ -66,6 +66,9 @@ func (d *dueTimes) check(w *World, e *entry) {
 		switch {
 		case m.Handler == msg.HandlerReplied && string(m.Payload.Body) == strconv.FormatUint(uint64(d.called[m.Target]), 10):
 			forget(e, d.called, m.Target)
+			if m.Sender.Kind == msg.QueueKind {
+				forget(e, d.started, dueTime{r.Instance, d.rules[m.Target].changes})
+			}
 		case ofSchedule && m.Handler == msg.HandlerRun && m.Target != r.Instance:
 			d.checkStart(w, e, m)
 		}
