@@ -29,6 +29,7 @@ import (
 var (
 	printJob  = holdfast.NewWorkflow[string, string]("job")
 	printPage = holdfast.NewActivity[string, string]("page")
+	bindBook  = holdfast.NewWorkflow[string, string]("book") // its runs stay in the queue "binders"
 )
 
 // press is an application whose activity runs in the pool "printers".
@@ -75,15 +76,26 @@ func (p *press) app(name, process string) *holdfast.App {
 				return "", ctx.Err()
 			}
 		}
+		if text == "negative" {
+			_, err := add.Call(holdfast.ClientFrom(ctx), text, -1)
+			return fmt.Sprint(err), nil
+		}
 		n, err := add.Call(holdfast.ClientFrom(ctx), text, 1)
 		if text == "terminate" {
 			return fmt.Sprint(printJob.Terminate(holdfast.ClientFrom(ctx), text)), nil
 		}
 		return fmt.Sprintf("%s %d, attempt %d%s", process, n, holdfast.AttemptFrom(ctx).Number, from), err
 	}
+	binders := holdfast.NewQueue("binders")
 	return holdfast.NewApp(name, printPage.Handle(page, holdfast.Pool("printers")),
 		printJob.Handle(func(ctx *holdfast.WorkflowContext, text string) (string, error) { return printPage.Call(ctx, text) }),
+		binders.Options(holdfast.QueueOptions{Total: holdfast.Limits{Concurrency: 1}}),
+		bindBook.InQueue(binders, func(key string) holdfast.Ticket { return holdfast.Ticket{Key: key} }),
+		bindBook.Handle(func(ctx *holdfast.WorkflowContext, _ string) (string, error) { return "", ctx.Sleep(time.Hour) }),
 		add.Handle(func(ctx *holdfast.UpdateContext[tally], n int64) (int64, error) {
+			if n < 0 {
+				return 0, errors.New("the password is wrong")
+			}
 			ctx.State.N += n
 			return ctx.State.N, nil
 		}),
@@ -183,6 +195,19 @@ func TestWorkerNeedsItsRoleAndHasTheRightsOfCall(t *testing.T) {
 	p.expect(s, "terminate", ".*needs the role operate.*")
 }
 
+func TestWorkerGetsTheTextOfAFailureOnlyWithVerboseErrors(t *testing.T) {
+	for verbose, want := range map[*bool]string{nil: "log with error_id [0-9a-f]+", new(true): "the password is wrong"} {
+		p, config, log := newPress(t), memoryConfig(t), new(livetest.Buffer)
+		config.VerboseErrors, config.Logger = verbose, slog.New(slog.NewTextHandler(log, nil))
+		s := p.serve(config)
+		p.work("w1", WorkConfig{Server: s.Addr()})
+		p.expect(s, "negative", "[^:]*: [^:]*"+want)
+		if concealed := regexp.MustCompile("error_id=.*the password is wrong").MatchString(log.String()); concealed != (verbose == nil) {
+			t.Errorf("%s: got the log %s", want, log)
+		}
+	}
+}
+
 func TestRestartOfTheServerRepeatsNoAttempt(t *testing.T) {
 	p, config := newPress(t), Config{DataDir: t.TempDir(), Partitions: 2, WorkerLease: time.Minute}
 	s := p.serve(config)
@@ -272,6 +297,7 @@ func (p *press) checkTakeover(nodes []*runningServer, ending func() int) {
 	for _, s := range nodes {
 		awaitPool(s, `"slots":12,"running":12,"waiting":0`)
 	}
+	p.checkQueueRoutes(nodes)
 	at := ending()
 	nodes[at].ended <- nodes[at].end()
 	other := nodes[(at+1)%len(nodes)]
