@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/api/httpapi"
 	"github.com/holdfast-io/holdfast/internal/base/login"
 	"github.com/holdfast-io/holdfast/internal/base/web"
+	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/replica/live"
 )
 
@@ -81,6 +82,34 @@ func (s *Server) refuse(api *httpapi.Handler) func(http.ResponseWriter, *http.Re
 		s.guard.Refused(r, http.StatusForbidden, reason)
 		api.Refuse(w, r, reason)
 	}
+}
+
+// refusePlainly is web.Config.Refuse for a port without the HTTP interface.
+func refusePlainly(w http.ResponseWriter, _ *http.Request, reason error) {
+	web.Error(w, reason.Error(), http.StatusForbidden)
+}
+
+// callsOf returns the HTTP interface for a part of the application, which has the rights of the role call
+// without a login. Its callers may be anywhere, so errors are concealed as beyond loopback.
+func (s *Server) callsOf(part string) http.Handler {
+	handler := sync.OnceValue(func() *httpapi.Handler {
+		return httpapi.New(httpapi.Config{Door: s.publicDoor(false), Version: Version(), BodyBytesMax: s.config.BodyBytesMax})
+	})
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if api := handler(); api.Need(r).Role == access.Call {
+			api.ServeHTTP(w, r)
+		} else {
+			api.Deny(w, msg.Errorf(msg.CodeDenied, "%s has the role call: this request needs the role operate", part))
+		}
+	})
+}
+
+// scheme returns the beginning of the server's URLs.
+func (s *Server) scheme() string {
+	if s.config.Access.config().HasTLS() {
+		return "https://"
+	}
+	return "http://"
 }
 
 var errExposed = errors.New("a request beyond loopback needs TLS and a login: set Config.Access, or its field Insecure")

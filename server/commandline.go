@@ -62,7 +62,7 @@ func run(ctx context.Context, app *holdfast.App, arguments []string, stdout, std
 	case "cluster":
 		return runTransfer(ctx, app, name, rest, stdout, stderr)
 	case "help":
-		usage(stdout, app, name)
+		usage(stdout, app, name, options)
 		return 0
 	default:
 		fmt.Fprintf(stderr, "%s: %.100q is not a command; %s help lists commands and flags\n", name, command, name)
@@ -104,7 +104,7 @@ func printHelp(to io.Writer, set *flag.FlagSet, usage string, arguments []string
 	return true
 }
 
-func usage(to io.Writer, app *holdfast.App, name string) {
+func usage(to io.Writer, app *holdfast.App, name string, options []Option) {
 	fmt.Fprintf(to, "%s serves the application %s over HTTP until SIGINT or SIGTERM.\n\n"+
 		"Usage:\n  %s [serve] [flags]\n  %s "+workUsage+"\n  %s "+checkUsage+"\n  %s "+transferUsage+"\n  %s version\n  %s help\n\n"+
 		"work runs the activities of a pool for a server; work --help lists its flags.\n"+
@@ -112,27 +112,34 @@ func usage(to io.Writer, app *holdfast.App, name string) {
 		"cluster import and export move the data, and place it by the affinities of this program.\n\n"+
 		"Exit codes: 0 success, 1 failure, 2 invalid command line or application.\n\nFlags:\n",
 		name, app.Name(), name, name, name, name, name, name)
-	var line CommandLine
-	set := flag.NewFlagSet(name, flag.ContinueOnError)
+	_, set := serveFlags(name, options)
 	set.SetOutput(to)
-	line.Register(set)
 	set.PrintDefaults()
 }
 
-func runServe(ctx context.Context, app *holdfast.App, name string, arguments []string, stdout, stderr io.Writer, options ...Option) (code int) {
-	var line CommandLine
-	set := flag.NewFlagSet(name, flag.ContinueOnError)
+// serveFlags returns the flags of the command serve. Only a program with a site has --site.
+func serveFlags(name string, options []Option) (*CommandLine, *flag.FlagSet) {
+	line, set := new(CommandLine), flag.NewFlagSet(name, flag.ContinueOnError)
 	set.SetOutput(io.Discard)
 	line.Register(set)
+	c := &line.Config
 	for _, option := range options {
-		option(&line.Config)
+		option(c)
 	}
+	if c.Site != nil {
+		set.StringVar(&c.SiteListen, "site", c.SiteListen, "`address` of the application's own pages, or off; port 0 selects a free port")
+	}
+	return line, set
+}
+
+func runServe(ctx context.Context, app *holdfast.App, name string, arguments []string, stdout, stderr io.Writer, options ...Option) (code int) {
+	line, set := serveFlags(name, options)
 	err := set.Parse(arguments)
 	if err == nil && set.NArg() > 0 {
 		err = fmt.Errorf("%q is not a flag", set.Arg(0))
 	}
 	if errors.Is(err, flag.ErrHelp) {
-		usage(stdout, app, name)
+		usage(stdout, app, name, options)
 		return 0
 	}
 	if err != nil {

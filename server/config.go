@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"net/http"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -121,6 +122,12 @@ type Config struct {
 	// BodyBytesMax limits the body of a request; default 8 MiB.
 	BodyBytesMax int64
 
+	// Site returns the handler for the application's own pages. The option [Site] sets it.
+	Site func(c *holdfast.Client, api http.Handler) http.Handler
+	// SiteListen is the address of the Site, or [ListenOff]. Port 0 selects a free port, which
+	// [Server.SiteAddr] returns.
+	SiteListen string
+
 	// Retention is the time for which the server keeps idempotency keys and the results of
 	// sent requests; default 24 hours.
 	Retention time.Duration
@@ -231,7 +238,7 @@ func (c Config) Validate() error {
 	mistake(c.Groups >= 0 && c.Groups <= partitionsMax, "Config.Groups (--groups) is %d: it must be from 1 to the number of partitions", c.Groups)
 	mistake(c.Partitions >= 0 && c.Partitions <= partitionsMax,
 		"Config.Partitions (--partitions) is %d: it must be from 1 to %d, or 0 for an existing directory", c.Partitions, partitionsMax)
-	mistakes = append(mistakes, c.Access.config().Validate(), c.validatePools())
+	mistakes = append(mistakes, c.Access.config().Validate(), c.validatePools(), c.validateSite())
 	if c.Listen != "" && c.Listen != ListenOff {
 		mistake(isAddress(c.Listen), "Config.Listen (--listen) is %q: it must be host:port, such as %s", c.Listen, ListenDefault)
 	}

@@ -30,11 +30,8 @@ func (s *Server) withConsole(api http.Handler) http.Handler {
 
 // consoleURL returns the address of the console for the log.
 func (s *Server) consoleURL() string {
-	switch {
-	case s.config.Console == ConsoleOff || s.Addr() == "":
+	if s.config.Console == ConsoleOff || s.Addr() == "" {
 		return ConsoleOff
-	case s.config.Access.TLSCert != "":
-		return "https://" + s.Addr() + "/ui/"
 	}
-	return "http://" + s.Addr() + "/ui/"
+	return s.scheme() + s.Addr() + "/ui/"
 }

@@ -2,7 +2,7 @@
 //
 // [Main] is a whole main function, with a command line. A program that needs more control
 // makes a [Server] with [New] and calls [Server.Run]. [KAR] adds applications in other
-// processes.
+// processes, and [Site] the application's own pages.
 //
 // Invariants:
 //

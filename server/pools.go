@@ -10,14 +10,12 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/holdfast-io/holdfast"
-	"github.com/holdfast-io/holdfast/internal/api/access"
 	"github.com/holdfast-io/holdfast/internal/api/httpapi"
 	"github.com/holdfast-io/holdfast/internal/engine"
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -69,25 +67,10 @@ func checkPool(app *holdfast.App, field, name string) error {
 func (s *Server) newHub(logger *slog.Logger) *live.Hub {
 	h := live.NewHub(live.HubConfig{
 		Description: s.program.Describe(), InServer: s.config.Pools, Lease: cmp.Or(s.config.WorkerLease, WorkerLeaseDefault),
-		LossesMax: engine.Limits{}.WithDefaults().AttemptsMax, Calls: s.workerCalls(), Version: Version(), Logger: logger,
+		LossesMax: engine.Limits{}.WithDefaults().AttemptsMax, Calls: s.callsOf("an activity on a worker"), Version: Version(), Logger: logger,
 	})
 	s.hub.Store(h)
 	return h
-}
-
-// workerCalls returns the HTTP interface for activities on workers, which have the rights of the role call.
-// A worker may be anywhere, so errors are concealed as beyond loopback.
-func (s *Server) workerCalls() http.Handler {
-	handler := sync.OnceValue(func() *httpapi.Handler {
-		return httpapi.New(httpapi.Config{Door: s.publicDoor(false), Version: Version(), BodyBytesMax: s.config.BodyBytesMax})
-	})
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if api := handler(); api.Need(r).Role == access.Call {
-			api.ServeHTTP(w, r)
-		} else {
-			api.Deny(w, msg.Errorf(msg.CodeDenied, "an activity on a worker has the role call: this request needs the role operate"))
-		}
-	})
 }
 
 // withWorkers returns a handler that also accepts the sessions of workers.

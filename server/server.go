@@ -45,6 +45,8 @@ type Server struct {
 	address atomic.Pointer[string]
 	ready   chan struct{}
 	ran     atomic.Bool
+
+	siteAddress atomic.Pointer[string]
 }
 
 // New returns a server. If the configuration is invalid, New returns an ErrInvalid with all
@@ -152,12 +154,16 @@ func (s *Server) Run(ctx context.Context) error {
 		return errors.Join(err, closeHost(s.config.Host))
 	}
 	interfaces := s.serveHTTP(listener)
-	err = s.runNode(ctx, interfaces)
+	site, err := s.serveSite(ctx)
+	if err != nil {
+		return errors.Join(err, interfaces.close(), closeHost(s.config.Host))
+	}
+	err = s.runNode(ctx, interfaces, site)
 	s.hub.Swap(nil).Close()
 	if closer, ok := s.program.(io.Closer); ok {
 		err = errors.Join(err, closer.Close())
 	}
-	return errors.Join(err, interfaces.close())
+	return errors.Join(err, site.close(), interfaces.close())
 }
 
 func listen(ctx context.Context, address string) (net.Listener, error) {
@@ -173,7 +179,7 @@ func closeHost(h host.Host) error {
 }
 
 // runNode opens the data and runs a node until ctx ends or the server fails.
-func (s *Server) runNode(ctx context.Context, interfaces *interfaces) error {
+func (s *Server) runNode(ctx context.Context, interfaces, site *interfaces) error {
 	began := time.Now()
 	n, data, err := s.backend.open(ctx)
 	if err != nil {
@@ -194,7 +200,7 @@ func (s *Server) runNode(ctx context.Context, interfaces *interfaces) error {
 	if s.config.WithoutApp && len(s.config.Frontends) == 0 {
 		s.config.Logger.Warn("this server has no application: run the program of an application instead, which includes a server")
 	}
-	if err = s.wait(ctx, n, interfaces); err != nil {
+	if err = s.wait(ctx, n, interfaces, site); err != nil {
 		s.gate.explain(func() error { return readiness.WithCause("the server has failed and is shutting down", err) })
 	}
 	stopped := s.shutdown(n, data)
@@ -205,7 +211,7 @@ func (s *Server) runNode(ctx context.Context, interfaces *interfaces) error {
 }
 
 // wait returns nil when ctx ends, or the error of a node or HTTP server that has failed.
-func (s *Server) wait(ctx context.Context, n running, interfaces *interfaces) error {
+func (s *Server) wait(ctx context.Context, n running, interfaces, site *interfaces) error {
 	select {
 	case <-ctx.Done():
 		return nil
@@ -213,6 +219,8 @@ func (s *Server) wait(ctx context.Context, n running, interfaces *interfaces) er
 		return s.backend.explain(err)
 	case <-interfaces.ended:
 		return explain("serve HTTP", interfaces.err)
+	case <-site.ended:
+		return explain("serve the site", site.err)
 	}
 }
 
@@ -239,7 +247,7 @@ func (s *Server) shutdown(n running, data *storage) error {
 	return err
 }
 
-// interfaces is the HTTP server of the HTTP interface and the frontends.
+// interfaces is the HTTP server of the HTTP interface and the frontends, or that of the site.
 type interfaces struct {
 	server *http.Server
 	ended  chan struct{}

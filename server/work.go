@@ -159,12 +159,7 @@ func (c *WorkConfig) serveHealth(ctx context.Context, runner *live.Runner, regis
 		}
 		fmt.Fprintln(w, "ok")
 	})
-	return serveWeb(l, web.Config{
-		Handler: paths, ErrorLog: slog.NewLogLogger(c.Logger.Handler(), slog.LevelDebug),
-		Refuse: func(w http.ResponseWriter, _ *http.Request, reason error) {
-			http.Error(w, reason.Error(), http.StatusForbidden)
-		},
-	}), nil
+	return serveWeb(l, web.Config{Handler: paths, Refuse: refusePlainly, ErrorLog: slog.NewLogLogger(c.Logger.Handler(), slog.LevelDebug)}), nil
 }
 
 // workerCollector has the metrics of activities that a node has for its own.

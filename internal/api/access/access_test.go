@@ -190,6 +190,19 @@ func TestPortBeyondLoopbackNeedsTLSAndALogin(t *testing.T) {
 	}
 }
 
+func TestPublicPortBeyondLoopbackNeedsTLS(t *testing.T) {
+	s := accesstest.NewSite(t)
+	for _, c := range []access.Config{{}, {Tokens: s.Tokens}, {TLSCert: s.TLSCert, TLSKey: s.TLSKey}, {Insecure: true}} {
+		l, err := net.Listen("tcp", "127.0.0.1:0")
+		must(t, err)
+		var log strings.Builder
+		_, err = access.New(c, slog.New(slog.NewTextHandler(&log, nil))).SecurePublic(exposed{l})
+		if l.Close(); (err == nil) != (c.HasTLS() || c.Insecure) || strings.Contains(log.String(), "WARN") != c.Insecure {
+			t.Errorf("%+v: got %v and the log %q", c, err, &log)
+		}
+	}
+}
+
 func TestAuditLogHasEachChangeAndCountsFloods(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := accesstest.NewSite(t)

@@ -16,7 +16,16 @@ import (
 // Secure returns a listener with the TLS of the configuration. It closes the listener and returns
 // an error if a file is invalid, or if the port would be open to the network.
 func (g *Guard) Secure(l net.Listener) (net.Listener, error) {
-	if err := errors.Join(g.CheckFiles(), g.checkAddress(l.Addr())); err != nil {
+	return g.secure(l, g.checkAddress)
+}
+
+// SecurePublic is Secure for a port that is meant to have no login.
+func (g *Guard) SecurePublic(l net.Listener) (net.Listener, error) {
+	return g.secure(l, g.checkPublicAddress)
+}
+
+func (g *Guard) secure(l net.Listener, check func(net.Addr) error) (net.Listener, error) {
+	if err := errors.Join(g.CheckFiles(), check(l.Addr())); err != nil {
 		return nil, errors.Join(err, l.Close())
 	}
 	if !g.config.HasTLS() {
@@ -33,6 +42,17 @@ func (g *Guard) checkAddress(address net.Addr) error {
 			"address", address.String(), "tls", c.HasTLS(), "login", c.HasLogin())
 	default:
 		return fmt.Errorf("%s is not a loopback address: it needs TLS (--tls-cert, --tls-key) and a login (--tokens, --oidc-issuer), or --insecure", address)
+	}
+	return nil
+}
+
+func (g *Guard) checkPublicAddress(address net.Addr) error {
+	switch c := &g.config; {
+	case web.IsLoopback(address), c.HasTLS():
+	case c.Insecure:
+		g.logger.Warn("--insecure: the port is open to the network without TLS", "address", address.String())
+	default:
+		return fmt.Errorf("%s is not a loopback address: it needs TLS (--tls-cert, --tls-key), or --insecure", address)
 	}
 	return nil
 }

@@ -1,0 +1,104 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"runtime/debug"
+
+	"github.com/holdfast-io/holdfast"
+	"github.com/holdfast-io/holdfast/internal/base/web"
+)
+
+// Site returns the option that serves pages of the application at an address of their own, which
+// the flag --site of [Main] changes. Run calls routes once, before recovery, for the handler.
+//
+// The site has no login: its handler decides who may do what. c is [Server.Client]. api is the HTTP
+// interface with the rights of the role call, also without a login, so pass it only the routes that
+// every visitor may use. The default of Config.VerboseErrors is false for it.
+//
+// The TLS of Config.Access and Config.Hosts apply, and requests of pages of other origins are
+// refused. An address beyond loopback needs TLS, or Access.Insecure. The port is open as long as
+// that of the HTTP interface, on each replica and node. See docs/guide/how-to/embedding.md.
+func Site(address string, routes func(c *holdfast.Client, api http.Handler) http.Handler) Option {
+	return func(c *Config) { c.SiteListen, c.Site = address, routes }
+}
+
+func (c Config) validateSite() error {
+	switch {
+	case c.Site == nil && c.SiteListen != "":
+		return errors.New("Config.SiteListen is set without Config.Site: use the option server.Site")
+	case c.Site != nil && c.SiteListen != ListenOff && !isAddress(c.SiteListen):
+		return fmt.Errorf("Config.SiteListen (--site) is %q: it must be host:port, or off", c.SiteListen)
+	}
+	return nil
+}
+
+// SiteAddr returns the address of the [Site], or an empty string unless Run listens there.
+func (s *Server) SiteAddr() string {
+	if address := s.siteAddress.Load(); address != nil {
+		return *address
+	}
+	return ""
+}
+
+// serveSite serves the site, or nothing without one. A port of its own gives it another origin than
+// the console, so that a script in its pages cannot act for an operator.
+func (s *Server) serveSite(ctx context.Context) (*interfaces, error) {
+	c := &s.config
+	if c.Site == nil || c.SiteListen == ListenOff {
+		return new(interfaces), nil
+	}
+	routes := c.Site(s.client, s.callsOf("a site"))
+	if routes == nil {
+		return nil, fmt.Errorf("%w: Config.Site has returned nil: it must return a handler", ErrInvalid)
+	}
+	l, err := s.openSite(ctx)
+	if err != nil {
+		return nil, err
+	}
+	s.siteAddress.Store(new(l.Addr().String()))
+	c.Logger.Info("serving the site", "url", s.scheme()+s.SiteAddr())
+	return serveWeb(l, web.Config{
+		Handler: logPanics(routes, c.Logger), Refuse: refusePlainly, Hosts: c.Hosts, Links: true,
+		ErrorLog: slog.NewLogLogger(c.Logger.Handler(), slog.LevelDebug),
+	}), nil
+}
+
+func (s *Server) openSite(ctx context.Context) (net.Listener, error) {
+	l, err := listen(ctx, s.config.SiteListen)
+	if err != nil {
+		for _, k := range kinds { // explain would advise --listen
+			if errors.Is(err, k.cause) {
+				err = fmt.Errorf("%w: %w", k.kind, err)
+				break
+			}
+		}
+		return nil, fmt.Errorf("open the site: %w; use another address (--site)", err)
+	}
+	if l, err = s.guard.SecurePublic(l); err != nil {
+		return nil, fmt.Errorf("%w: open the site (--site): %w", ErrInvalid, err)
+	}
+	return l, nil
+}
+
+// logPanics logs the panics of a handler as errors. net/http would mix them with the faults of
+// clients, which have the level debug.
+func logPanics(h http.Handler, logger *slog.Logger) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		defer func() {
+			value := recover()
+			if value == nil {
+				return
+			}
+			if err, _ := value.(error); !errors.Is(err, http.ErrAbortHandler) {
+				logger.Error("a handler of the site has panicked", "route", r.Pattern, "panic", fmt.Sprint(value), "stack", string(debug.Stack()))
+			}
+			panic(http.ErrAbortHandler) // ends the answer as incomplete
+		}()
+		h.ServeHTTP(w, r)
+	})
+}
