@@ -13,41 +13,18 @@ package main
 
 import (
 	"context"
-	"flag"
 	"fmt"
 	"hash/crc32"
 	"log/slog"
 	"math/rand/v2"
 	"net/url"
-	"os"
-	"strings"
 	"time"
 
 	"github.com/holdfast-io/holdfast/server"
 )
 
 func main() {
-	shop, arguments := app(fakeCarrier, fakeRenderer), os.Args[1:]
-	if len(arguments) > 0 && arguments[0] == "serve" {
-		arguments = arguments[1:]
-	} else if len(arguments) > 0 && !strings.HasPrefix(arguments[0], "-") {
-		server.Main(shop) // work, and the other commands
-	}
-	var line server.CommandLine
-	line.Register(flag.CommandLine)
-	address := flag.String("web", "127.0.0.1:8080", "`address` of the page for customers")
-	if err := flag.CommandLine.Parse(arguments); err != nil || flag.NArg() > 0 {
-		fmt.Fprintf(os.Stderr, "orders: %q is not a flag\n", flag.Arg(0))
-		os.Exit(2)
-	}
-	line.Config.App = shop
-	if line.Config.Cluster != "" {
-		line.Config.DataDir = ""
-	}
-	if err := serve(line.Config, *address); err != nil {
-		fmt.Fprintln(os.Stderr, "orders:", err)
-		os.Exit(1)
-	}
+	server.Main(app(fakeCarrier, fakeRenderer), server.Site("127.0.0.1:8080", routes))
 }
 
 func fakeCarrier(_ context.Context, key string, o Order) (label string, pause time.Duration, err error) {
