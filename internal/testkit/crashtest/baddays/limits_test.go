@@ -29,6 +29,7 @@ const (
 	workerLease     = 2 * time.Second
 
 	shortJob = 100 * time.Millisecond
+	runJob   = 200 * time.Millisecond
 	longJob  = 4 * time.Second // outlasts 1.5 leases, so a new owner has to adopt it
 
 	// The key a has a higher priority, and so reaches its own limits. With the others it reaches the total ones.
@@ -49,28 +50,38 @@ type job struct {
 
 var (
 	jobs   = holdfast.NewWorkflow[job, string]("job")
+	queued = holdfast.NewWorkflow[job, string]("queued") // in the queue few; its activities are in none
+	few    = holdfast.NewQueue(queueOfRuns)
 	narrow = holdfast.NewQueue("narrow")
 	slow   = holdfast.NewQueue("slow")
-	queues = map[string]holdfast.Queue{"narrow": narrow, "slow": slow}
+	queues = map[string]holdfast.Queue{"narrow": narrow, "slow": slow, queueOfRuns: few}
 )
 
 func limitedApp(file string) *holdfast.App {
+	concurrency := holdfast.QueueOptions{Total: holdfast.Limits{Concurrency: runningMax}, PerKey: holdfast.Limits{Concurrency: runningKey}}
+	ticket := func(j job) holdfast.Ticket { return holdfast.Ticket{Key: j.Key, Priority: strings.Count(j.Key, "a")} }
 	parts := holdfast.Parts{
-		narrow.Options(holdfast.QueueOptions{Total: holdfast.Limits{Concurrency: runningMax}, PerKey: holdfast.Limits{Concurrency: runningKey}}),
+		narrow.Options(concurrency), few.Options(concurrency), queued.InQueue(few, ticket),
 		slow.Options(holdfast.QueueOptions{Total: holdfast.Limits{Rate: startsMax, Per: window}, PerKey: holdfast.Limits{Rate: startsKeyMax, Per: window}}),
 	}
 	activities := map[job]holdfast.Activity[job, string]{}
-	for _, kind := range []job{{Queue: "narrow"}, {Queue: "narrow", OnWorker: true}, {Queue: "slow"}, {Queue: "slow", OnWorker: true}} {
+	for _, kind := range []job{
+		{Queue: "narrow"}, {Queue: "narrow", OnWorker: true}, {Queue: "slow"}, {Queue: "slow", OnWorker: true},
+		{Queue: queueOfRuns}, {Queue: queueOfRuns, OnWorker: true},
+	} {
 		a, options := holdfast.NewActivity[job, string](fmt.Sprint(kind.Queue, "-", kind.OnWorker)), []holdfast.ActivityOption{holdfast.Timeout(jobTimeout)}
 		if activities[kind] = a; kind.OnWorker {
 			options = append(options, holdfast.Pool("drill"))
 		}
-		parts = append(parts, a.Handle(func(ctx context.Context, j job) (string, error) { return j.Run, j.perform(ctx, file) }, options...),
-			a.InQueue(queues[kind.Queue], func(j job) holdfast.Ticket { return holdfast.Ticket{Key: j.Key, Priority: strings.Count(j.Key, "a")} }))
+		parts = append(parts, a.Handle(func(ctx context.Context, j job) (string, error) { return j.Run, j.perform(ctx, file) }, options...))
+		if kind.Queue != queueOfRuns {
+			parts = append(parts, a.InQueue(queues[kind.Queue], ticket))
+		}
 	}
-	return holdfast.NewApp("limits", parts, jobs.Handle(func(ctx *holdfast.WorkflowContext, j job) (string, error) {
+	run := func(ctx *holdfast.WorkflowContext, j job) (string, error) {
 		return activities[job{Queue: j.Queue, OnWorker: j.OnWorker}].Call(ctx, j)
-	}))
+	}
+	return holdfast.NewApp("limits", parts, jobs.Handle(run), queued.Handle(run))
 }
 
 // perform shows itself to the witness until its time is over or its context ends.
@@ -96,8 +107,8 @@ func (j job) perform(ctx context.Context, file string) error {
 	}
 }
 
-// TestLimitsHoldWhileNodesAndWorkersAreKilled keeps two queues full, one with limits of concurrency and one with
-// rates. Half of the attempts run on workers. Each round kills or drains a node and a worker.
+// TestLimitsHoldWhileNodesAndWorkersAreKilled keeps three queues full: of attempts with limits of concurrency, of
+// attempts with rates, and of runs. Half of the attempts run on workers. Each round kills or drains a node and a worker.
 func TestLimitsHoldWhileNodesAndWorkersAreKilled(t *testing.T) {
 	fulltest.Drill(t)
 	t.Parallel()
@@ -123,7 +134,7 @@ type drill struct {
 	file           string
 	nodes, workers []*member
 	client         *holdfast.ClientContext
-	ended          [2 * len(keys) * clientsOfKey]atomic.Int64 // the runs of each client
+	ended          [3 * len(keys) * clientsOfKey]atomic.Int64 // the runs of each client
 	stopped        atomic.Bool
 	results        sync.Map // has the id of each completed run
 }
@@ -198,7 +209,7 @@ func (d *drill) await(what string, holds func() bool) {
 			}
 		}
 		if d.t.Failed() || time.Now().After(end) {
-			d.t.Fatalf("gave up waiting until %s\n%s\n%s", what, d.get("queues"), d.get("queues/narrow/permits"))
+			d.t.Fatalf("gave up waiting until %s\n%s\n%s\n%s", what, d.get("queues"), d.get("queues/narrow/permits"), d.get("queues/few/permits"))
 		}
 	}
 }
@@ -231,7 +242,7 @@ func (d *drill) run() {
 	rounds := 0
 	for end := time.Now().Add(*killFor); rounds < 3 || time.Now().Before(end); rounds++ {
 		d.awaitEachClient()
-		d.await("both queues are full", func() bool { return d.allQueues(func(s holdfast.QueueStatus) bool { return s.Waiting > 0 }) })
+		d.await("all queues are full", func() bool { return d.allQueues(func(s holdfast.QueueStatus) bool { return s.Waiting > 0 }) })
 		d.replace(d.nodes[rounds%len(d.nodes)], rounds%4 == 2)
 		d.replace(d.workers[rounds%len(d.workers)], rounds%3 == 1)
 	}
@@ -255,23 +266,25 @@ func (d *drill) awaitEachClient() {
 
 // submit is a client, which makes one run after the other. A run that was accepted is never started again.
 func (d *drill) submit(client int) {
-	j, place := job{Queue: "slow", Key: string(keys[client/2%len(keys)])}, client/2/len(keys)
-	if client%2 == 0 {
-		j.Queue, j.Hold = "narrow", shortJob
+	j, workflow := []job{{Queue: "narrow", Hold: shortJob}, {Queue: "slow"}, {Queue: queueOfRuns, Hold: runJob}}[client%3], jobs
+	if j.Queue == queueOfRuns {
+		workflow = queued
 	}
+	j.Key = string(keys[client/3%len(keys)])
+	place := client / 3 / len(keys)
 	for n := 0; !d.stopped.Load(); n++ {
 		j.Run, j.OnWorker = fmt.Sprint(client, "-", n), (place+n)%2 == 0
-		if j.Hold > 0 && place == 0 && j.Key != "c" { // two long jobs, of which one is always on a worker
+		if j.Queue == "narrow" && place == 0 && j.Key != "c" { // two long jobs, of which one is always on a worker
 			j.Until, j.OnWorker = time.Now().Add(longJob), j.OnWorker || j.Key == "a"
 		}
 		err := d.repeat(func() error {
-			_, err := jobs.Submit(d.client, j.Run, j)
+			_, err := workflow.Submit(d.client, j.Run, j)
 			return err
 		})
 		var got string
 		if err == nil {
 			err = d.repeat(func() (err error) {
-				got, err = jobs.Result(d.client, j.Run)
+				got, err = workflow.Result(d.client, j.Run)
 				return err
 			})
 		}
@@ -311,9 +324,9 @@ func (d *drill) judge(rounds int) {
 			d.t.Errorf("run %s has a result, but no function has finished it", id)
 		}
 	}
-	limits := []limit{{"narrow", "", runningMax, 0}, {"slow", "", startsMax, window}}
+	limits := []limit{{"narrow", "", runningMax, 0}, {"slow", "", startsMax, window}, {queueOfRuns, "", runningMax, 0}}
 	for _, key := range keys {
-		limits = append(limits, limit{"narrow", string(key), runningKey, 0}, limit{"slow", string(key), startsKeyMax, window})
+		limits = append(limits, limit{"narrow", string(key), runningKey, 0}, limit{"slow", string(key), startsKeyMax, window}, limit{queueOfRuns, string(key), runningKey, 0})
 	}
 	for _, l := range limits {
 		if peak := l.peak(calls); len(peak) > l.most {

@@ -17,10 +17,13 @@ import (
 //   - A function runs at least from its first line until its last.
 //   - It has started between the beginning of its Timeout and its first line.
 //   - A frozen process may exceed a limit, so the lines of a function count only until it is silent for frozen.
+//   - A run is unfinished at least from the first line of its functions until the first one is done, also through kills.
 
 const (
 	sightingEvery = 20 * time.Millisecond
 	frozen        = 400 * time.Millisecond // less than the half lease that a worker has to end its attempts
+
+	queueOfRuns = "few" // its permits belong to runs, and not to their attempts
 )
 
 // sighting is a line of the file. Times are since 1970.
@@ -37,7 +40,7 @@ func (s sighting) line() []byte {
 	return append([]byte{'\n'}, text...)
 }
 
-// call is what the witness knows of one call.
+// call is what the witness knows of one call, or of one run in queueOfRuns.
 type call struct {
 	sighting               // the first, with Done of the last
 	last     time.Duration // it has run until then
@@ -51,12 +54,19 @@ func readCalls(text []byte) (calls []call) {
 		if json.Unmarshal(line, &s) != nil {
 			continue // it is empty or cut
 		}
+		if s.Queue == queueOfRuns {
+			s.Call = s.Run
+		}
 		n, known := index[s.Call]
 		if !known {
 			n, index[s.Call], calls = len(calls), len(calls), append(calls, call{s, s.At})
 		}
-		if calls[n].Done = s.Done; s.At-calls[n].last < frozen {
-			calls[n].last = s.At
+		c, isRun := &calls[n], s.Queue == queueOfRuns
+		if isRun && c.Done {
+			continue // the run may have ended
+		}
+		if c.Done = s.Done; isRun || s.At-c.last < frozen {
+			c.last = s.At
 		}
 	}
 	return calls
@@ -116,5 +126,19 @@ func TestWitnessCountsOnlyCertainStartsAndOverlaps(t *testing.T) {
 		if got := c.limit.peak(readCalls(text)); len(got) != c.want {
 			t.Errorf("%s: got %+v, want %d calls", c.name, got, c.want)
 		}
+	}
+}
+
+func TestWitnessCountsARunThroughItsCallsUntilOneIsDone(t *testing.T) {
+	var text []byte
+	for n, s := range []sighting{
+		{Run: "a", At: 0}, {Run: "b", At: 1, Done: true}, {Run: "a", At: 2, Done: true}, // a is silent between two calls
+		{Run: "c", At: 3}, {Run: "a", At: 4}, {Run: "b", At: 4, Done: true}, // calls that their runs have left behind
+	} {
+		s.Call, s.Queue, s.At = fmt.Sprint(n), queueOfRuns, s.At*time.Second
+		text = append(text, s.line()...)
+	}
+	if got := (limit{queue: queueOfRuns}).peak(readCalls(text)); len(got) != 2 || got[0].Run != "a" || got[1].Run != "b" {
+		t.Errorf("got %+v, want the runs a and b", got)
 	}
 }
