@@ -51,6 +51,19 @@ func visit(t *testing.T, browser *http.Client, method, url, header, body string)
 	return fmt.Sprint(response.StatusCode, " ", string(text), err)
 }
 
+// checkSites uses the client and the HTTP interface of the site of each node.
+func (p *press) checkSites(nodes []*runningServer) {
+	visits := 0
+	for n, s := range nodes {
+		for _, path := range []string{"/ui/", "/v1/entities/tally/visits/add"} {
+			visits++
+			if got := visit(p.t, http.DefaultClient, "POST", "http://"+s.SiteAddr()+path, "", "1"); !strings.HasPrefix(got, fmt.Sprint("200 ", visits)) {
+				p.t.Errorf("%s at node %d: got %s, want %d visits", path, n, got, visits)
+			}
+		}
+	}
+}
+
 func TestSiteHasTLSAndTheRightsOfCallWithoutALogin(t *testing.T) {
 	files, config, log := accesstest.NewSite(t), memoryConfig(t), new(livetest.Buffer)
 	config.Access, config.Hosts, config.Logger = Access(files.Config), []string{"shop.example"}, slog.New(slog.NewTextHandler(log, nil))

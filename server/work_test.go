@@ -298,6 +298,7 @@ func (p *press) checkTakeover(nodes []*runningServer, ending func() int) {
 		awaitPool(s, `"slots":12,"running":12,"waiting":0`)
 	}
 	p.checkQueueRoutes(nodes)
+	p.checkSites(nodes)
 	at := ending()
 	nodes[at].ended <- nodes[at].end()
 	other := nodes[(at+1)%len(nodes)]
@@ -326,6 +327,7 @@ func TestNextLeaderAdoptsTheAttemptsOfWorkers(t *testing.T) {
 	p, nodes := newPress(t), []*runningServer{}
 	for n, l := range listeners {
 		nodes = append(nodes, p.serve(Config{DataDir: t.TempDir(), Partitions: 2, Replicas: strings.Join(addresses, ","), Advertise: addresses[n],
+			Site: pressSite, SiteListen: "127.0.0.1:0",
 			Heartbeat: 200 * time.Millisecond, WorkerLease: time.Minute, ListenForReplicas: func(context.Context, string, string) (net.Listener, error) { return l, nil }}))
 	}
 	p.checkTakeover(nodes, func() int {
@@ -335,6 +337,6 @@ func TestNextLeaderAdoptsTheAttemptsOfWorkers(t *testing.T) {
 
 func TestNodesOfAClusterShareAWorkerAndAdoptItsAttempts(t *testing.T) {
 	fulltest.Drill(t)
-	p, c := newPress(t), Config{Cluster: database.ForTest(t).URL(), Groups: 4, Partitions: 8, WorkerLease: time.Minute}
+	p, c := newPress(t), Config{Cluster: database.ForTest(t).URL(), Groups: 4, Partitions: 8, WorkerLease: time.Minute, Site: pressSite, SiteListen: "127.0.0.1:0"}
 	p.checkTakeover([]*runningServer{p.serve(c), p.serve(c)}, func() int { return 0 })
 }
