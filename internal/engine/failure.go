@@ -172,7 +172,7 @@ func (p *Partition) buryInput(in *input, err *msg.Error, reason string) {
 func (p *Partition) buryInto(r *msg.Record, in *input, err *msg.Error, reason string) {
 	o := &msg.Outcome{Err: err}
 	p.consumeInput(r, in, o)
-	if !in.external {
+	if !in.external && !in.wantsReceipt() {
 		p.addDeadLetter(r, in.deadLetter(reason))
 	}
 	p.commitAndReply(r, in, o)
@@ -194,6 +194,7 @@ func (p *Partition) keepFailure(r *msg.Record, in *input, o *msg.Outcome) {
 	case in.isAwaited():
 	case o.Keep || in.repeats:
 		p.reportUnheard(in.message, o.Err.Error())
+	case in.wantsReceipt():
 	default:
 		d := in.deadLetter(o.Err.Error())
 		if in.ran || p.earlierAnswer(in) != nil {

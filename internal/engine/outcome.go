@@ -142,10 +142,11 @@ func (p *Partition) writeOutcome(r *msg.Record, in *input, o *msg.Outcome) {
 		out := &o.Sends[n]
 		m := messageTo(in.target.ref, out, kindOf(out), msg.ReplyTo{}, in.message.Traceparent)
 		if out.Step > 0 { // see msg.HandlerReplied
-			m.Kind, m.ReplyTo = msg.MessageCall, msg.ReplyTo{Origin: p.config.Partition, Target: in.target.ref, Step: out.Step}
+			m.Kind, m.ReplyTo = cmp.Or(out.Kind, msg.MessageCall), msg.ReplyTo{Origin: p.config.Partition, Target: in.target.ref, Step: out.Step}
 		}
 		p.sendOrRaise(r, m, out)
 	}
+	in.target.stopOwnTasks(r, o.Stop)
 	p.addOwnTasks(r, o.Tasks)
 	p.writeLateReplies(r, in.target.ref, o.Replies)
 }
@@ -197,6 +198,8 @@ func (p *Partition) commitAndReply(r *msg.Record, in *input, o *msg.Outcome) {
 	case in.external:
 		answer.Body, answer.Target = in.flight.Body, in.target.ref
 		p.answers.Remember(r, answer, in.flight.Identity)
+	case in.wantsReceipt() && (o.Keep || in.repeats):
+		p.sendReceipt(r, in.target.ref, &in.message.ReplyTo)
 	case wantsReply(in.message):
 		p.sendReply(r, in.target.ref, &in.message.ReplyTo, &answer, in.message.Traceparent)
 	default:
@@ -243,6 +246,9 @@ func (p *Partition) postponeReply(r *msg.Record, in *input) msg.ReplyTo {
 		return p.replyHere(id)
 	case in.external:
 		p.answers.Remember(r, msg.Answer{Invocation: id, Status: msg.StatusPending, Body: in.flight.Body, Target: in.target.ref}, in.flight.Identity)
+	case in.wantsReceipt() && !in.startsQueuedRun(r):
+		p.sendReceipt(r, in.target.ref, &in.message.ReplyTo)
+		return msg.ReplyTo{}
 	}
 	return in.message.ReplyTo
 }

@@ -383,6 +383,19 @@ func (p *Partition) addOwnTasks(r *msg.Record, tasks []msg.Task) {
 	p.addTasks(r, p.index+1, tasks)
 }
 
+// stopOwnTasks writes into a record the end of the tasks of an entity that have one of some steps. An outcome
+// that is queued already still reaches its handler, unless the process ends.
+func (i *instance) stopOwnTasks(r *msg.Record, steps []msg.StepNumber) {
+	if len(steps) == 0 || i.owned == nil {
+		return
+	}
+	for t := range i.owned.tasks.All() {
+		if slices.Contains(steps, t.Step) {
+			r.TasksEnded = append(r.TasksEnded, t.Name())
+		}
+	}
+}
+
 // derivedInvocation returns an invocation id of this partition that depends only on a
 // fingerprint.
 func (p *Partition) derivedInvocation(f msg.Fingerprint) msg.InvocationID {

@@ -59,7 +59,7 @@ func (p *Partition) askForRun(i *instance, claim *msg.Claim, turn msg.Fingerprin
 // reports whether that changes it.
 func (p *Partition) noteStart(w *msg.Workflow, in *input) bool {
 	sent, permits := w.Sent, w.Permits
-	w.Sent = sent || w.Queued && !in.isAwaited() && !p.answers.IsPending(in.message.Invocation)
+	w.Sent = sent || w.Queued && !in.isAwaited() && !in.wantsReceipt() && !p.answers.IsPending(in.message.Invocation)
 	for queue := range strings.SplitAfterSeq(msg.HeaderOf(in.message.Headers, msg.HeaderPermits), "/") {
 		if !holdsPermit(w.Permits, strings.TrimSuffix(queue, "/")) {
 			w.Permits += queue
@@ -80,6 +80,7 @@ func (in *input) awaitsOwnQueue(w *msg.Workflow, same bool) bool {
 // admitRun writes into a record that a run waits no longer.
 func (p *Partition) admitRun(r *msg.Record, w *msg.Workflow) {
 	w.Queued, w.Sent, w.Deadline, w.CodeVersion = false, false, 0, p.config.CodeVersion
+	p.sendReceipts(r, w)
 	r.Workflow = w
 }
 

@@ -351,6 +351,14 @@ func (r *ReplyTo) Workflow() bool { return r.Target.Kind != "" }
 // message to HandlerReplied. Workflow is true for it, too.
 func (r *ReplyTo) Entity() bool { return r.Workflow() && r.Run == 0 }
 
+// SourceKind is the hidden kind of sources. A key is the name of a source.
+const SourceKind = `\source`
+
+// Receipt reports whether the receiver is a source, which does not wait for a result. Its reply comes when
+// the handler has run or the run has begun. It has an error only if the message has had no effect, and then
+// takes the place of a dead letter.
+func (r *ReplyTo) Receipt() bool { return r.Target.Kind == SourceKind }
+
 // HandlerReplied gets the reply to a message that an entity has sent with Outgoing.Step. Its
 // input is that number in decimal, with Message.Err. The output of the callee is left out.
 const HandlerReplied = `\replied`
@@ -714,7 +722,7 @@ type Outgoing struct {
 	Refs []Ref // entities of the event
 }
 
-// ReaderQueues is the format that has tickets, time zones, plans and stored schedules.
+// ReaderQueues is the format that has tickets, time zones, plans, stored schedules, sources and sinks.
 const ReaderQueues = 2
 
 // ReaderNewest is the newest format that this version reads.
@@ -740,7 +748,7 @@ type Outcome struct {
 	Passing  bool         // with Fault: the cause is not in the instance and will end, so the input is tried until then
 	Exempt   bool         // keep it during a shortage of memory: it continues, stops or deletes accepted work
 	Tasks    []Task       // activities to run; the engine sets the fields that it knows
-	Stop     []StepNumber // activities to stop
+	Stop     []StepNumber // activities to stop; the steps of an entity count from 1 in each turn
 	Reader   uint8        // the oldest format whose programs understand what the turn stores; 0 means any
 
 	// Replies that are later than the turn of their input.

@@ -1,0 +1,40 @@
+package engine
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// This file answers the messages of sources: see msg.ReplyTo.Receipt. Each gets exactly one reply.
+
+// wantsReceipt reports whether an input comes from a source. The outcome of a source's own task does not.
+func (in *input) wantsReceipt() bool { return in.message.ReplyTo.Receipt() && wantsReply(in.message) }
+
+// sendReceipt writes into a record that a message of a source has taken effect.
+func (p *Partition) sendReceipt(r *msg.Record, sender msg.Ref, to *msg.ReplyTo) {
+	p.sendReply(r, sender, to, &msg.Answer{}, "")
+}
+
+// startsQueuedRun reports whether an input makes or joins a run that waits for its permit. The receipt waits,
+// too, so the bounds of a source also bound its waiting runs.
+func (in *input) startsQueuedRun(r *msg.Record) bool {
+	return in.mode() == msg.ModeWorkflow && cmp.Or(r.Workflow, in.target.workflow()).Queued
+}
+
+// sendReceipts answers the sources among the callers of a run, and removes them from its header.
+func (p *Partition) sendReceipts(r *msg.Record, w *msg.Workflow) {
+	isSource := func(to msg.ReplyTo) bool { return to.Receipt() }
+	if !slices.ContainsFunc(w.Callers, isSource) {
+		return
+	}
+	for _, to := range w.Callers {
+		if to.Receipt() {
+			p.sendReceipt(r, r.Instance, &to)
+		}
+	}
+	if w.Callers = slices.DeleteFunc(slices.Clone(w.Callers), isSource); len(w.Callers) == 0 {
+		w.Callers = nil
+	}
+}
