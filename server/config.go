@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/api/survey"
 	"github.com/holdfast-io/holdfast/internal/base/web"
 	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/program/broker"
 	"github.com/holdfast-io/holdfast/internal/program/topic"
 )
 
@@ -167,6 +168,14 @@ type Config struct {
 	// seconds. The server repeats them after 1.5 leases.
 	WorkerLease time.Duration
 
+	// Brokers are the brokers of sources and sinks, each as NAME=URL, such as main=kafka://127.0.0.1:9092.
+	Brokers []string
+	// Drivers has the clients of brokers, by the schemes of their URLs. The options kafka.Brokers and
+	// nats.Brokers add to it.
+	Drivers map[string]broker.Driver
+	// Connect is a JSON file with more brokers and webhooks, and with sources and sinks that each start sets.
+	Connect string
+
 	// ShutdownTimeout is the time for which a shutdown waits for requests and handlers;
 	// default 30 seconds.
 	ShutdownTimeout time.Duration
@@ -179,6 +188,8 @@ type Config struct {
 
 	// Logger gets messages for operators; default slog.Default().
 	Logger *slog.Logger
+
+	connections *connections // New sets it
 }
 
 // withDefaults returns the configuration with default values in place of zero values.

@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/node"
 	"github.com/holdfast-io/holdfast/internal/node/session"
 	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/program/connect"
 	"github.com/holdfast-io/holdfast/internal/program/queue"
 	"github.com/holdfast-io/holdfast/internal/program/topic"
 )
@@ -90,9 +91,9 @@ type cloudstateFrontend struct {
 // Renew implements Frontend.
 func (f cloudstateFrontend) Renew() Frontend { return Cloudstate(f.config) }
 
-// withFrontends returns a program that also has topics, queues and the kinds of the frontends.
+// withFrontends returns a program that also has topics, sources, queues and the kinds of the frontends.
 func (c Config) withFrontends(p program.Program) program.Program {
-	more := []program.Program{topic.New(c.topics(p))}
+	more := []program.Program{topic.New(c.topics(p)), connect.New(c.connections.Config)}
 	if !queue.IsServed(p.Describe()) {
 		more = append(more, queue.New(nil)) // for the tickets of earlier code
 	}

@@ -50,10 +50,13 @@ type Server struct {
 }
 
 // New returns a server. If the configuration is invalid, New returns an ErrInvalid with all
-// mistakes. It opens no port, and no file but Config.EncryptionKeys.
+// mistakes. It opens no port, and no file but those of keys, brokers and webhooks.
 func New(c Config) (*Server, error) {
 	keys, err := keyring.Read(c.EncryptionKeys)
 	if err := errors.Join(c.Validate(), err); err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrInvalid, err)
+	}
+	if c.connections, err = c.openConnections(); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrInvalid, err)
 	}
 	s := &Server{
@@ -141,6 +144,7 @@ func (s *Server) Run(ctx context.Context) error {
 	if s.ran.Swap(true) {
 		return fmt.Errorf("%w: Run was called before: make another server with New", ErrInvalid)
 	}
+	defer s.config.connections.close()
 	defer s.gate.stop()
 	defer s.watchMemory().Close()
 	end, err := s.observe()

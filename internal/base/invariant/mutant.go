@@ -85,6 +85,9 @@ const (
 	GiveUpEarly                // pools: an owner gives up a worker after half a lease
 	SkipAdoption               // pools: a new owner does not wait for the reports of workers
 	ForgetCompletions          // pools: a worker forgets an outcome that it has sent
+	KeepPosition               // connect: a source sends a batch without moving its position
+	DropRefused                // connect: a source forgets records that a full target has refused
+	IgnoreMark                 // topic: a sink does not skip the events that its broker has
 	MutantCount                // number of mutants
 )
 
@@ -168,6 +171,9 @@ var mutantNames = [MutantCount]string{
 	GiveUpEarly:         "give up a worker within its lease",
 	SkipAdoption:        "do not wait for the reports of workers",
 	ForgetCompletions:   "forget an outcome before it is durable",
+	KeepPosition:        "send a batch and keep the position",
+	DropRefused:         "drop the records that a full target refuses",
+	IgnoreMark:          "write again what a transaction has",
 }
 
 // String returns a short description of the bug.

@@ -3,7 +3,6 @@ package topic
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"net/http"
@@ -85,9 +84,8 @@ type Config struct {
 
 // Program runs the topics. It has no state of its own.
 type Program struct {
-	config     Config
-	affinities map[string]string    // by kind
-	inputs     map[[2]string]schema // by kind and handler
+	config   Config
+	handlers Handlers
 }
 
 var _ program.Program = (*Program)(nil)
@@ -95,23 +93,12 @@ var _ program.Program = (*Program)(nil)
 // New returns a Program.
 func New(c Config) *Program {
 	c.EventsKept, c.EventsMax = cmp.Or(c.EventsKept, 1000), cmp.Or(c.EventsMax, 100_000)
-	p := &Program{config: c, affinities: map[string]string{}, inputs: map[[2]string]schema{}}
-	for _, k := range c.Kinds {
-		p.affinities[k.Name] = k.Affinity
-		for _, h := range k.Handlers {
-			var input schema
-			_ = json.Unmarshal(h.Input, &input) // a handler may have none
-			for _, name := range append([]string{h.Name}, h.Aliases...) {
-				p.inputs[[2]string{k.Name, name}] = input
-			}
-		}
-	}
-	return p
+	return &Program{config: c, handlers: NewHandlers(c.Kinds)}
 }
 
 // serves reports whether a subscription names a handler of the application.
 func (p *Program) serves(s *Subscription) bool {
-	_, ok := p.inputs[[2]string{s.Target.Kind, s.Handler}]
+	_, ok := p.handlers.inputs[[2]string{s.Target.Kind, s.Handler}]
 	return ok && !s.isHidden()
 }
 

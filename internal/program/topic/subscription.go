@@ -203,10 +203,7 @@ func (t *turn) toHandler(s *Subscription, e *Event) msg.Outgoing {
 }
 
 func (t *turn) toEntity(s *Subscription, e *Event, key string) msg.Outgoing {
-	return msg.Outgoing{
-		Target: msg.Ref{Kind: s.Target.Kind, Key: key}, Affinity: t.program.affinities[s.Target.Kind], Handler: s.Handler, Headers: e.Headers(),
-		Payload: msg.Payload{ContentType: typeJSON, Body: e.input(t.program.inputs[[2]string{s.Target.Kind, s.Handler}])},
-	}
+	return t.program.handlers.Message(e, msg.Ref{Kind: s.Target.Kind, Key: key}, s.Handler)
 }
 
 // keyless is an event whose subject is no valid key. It is JSON, because operators read it.

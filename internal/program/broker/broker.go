@@ -1,0 +1,176 @@
+// Package broker defines the interface between sources and sinks, and the clients of Kafka and NATS.
+// Package brokertest checks an implementation, and has one in memory.
+//
+// Invariants:
+//
+//  1. A broker never decides where a reader begins: the caller has the position.
+//  2. A reader returns each committed record from its position on, once and in the order of its
+//     partition, or an error. It skips nothing.
+//  3. Each method returns when its context ends, and within about half a minute if the broker is away.
+//  4. No error contains a secret.
+package broker
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/codec"
+)
+
+// Driver returns a Conn, or an error if the configuration does not suit it. It does not connect.
+type Driver func(Config) (Conn, error)
+
+// Config says how to reach a broker.
+type Config struct {
+	Addresses []string    // host:port
+	TLS       *tls.Config // nil: without TLS
+	Mechanism string      // Plain, SCRAM256 or SCRAM512; empty without a User
+	User      string
+	// Password reads the secret of User or, without one, a token. It is called for each login, so a
+	// new secret needs no restart. Nil: there is no login.
+	Password func() (string, error)
+	// CheckEvery is the time after which a reader looks at its topic again; 0 means CheckEveryDefault.
+	CheckEvery time.Duration
+}
+
+// The mechanisms of SASL.
+const (
+	Plain    = "plain"
+	SCRAM256 = "scram-sha-256"
+	SCRAM512 = "scram-sha-512"
+)
+
+// CheckEveryDefault bounds the delay of the first record of a new partition, and of a problem.
+const CheckEveryDefault = 10 * time.Second
+
+// Conn is a broker. It connects when it needs to, and is safe for concurrent use. A topic of NATS is
+// a stream for reading, and a subject for writing.
+type Conn interface {
+	Traits() Traits
+	// Bounds returns the offsets of a topic. With a time, First has those of the first records that
+	// are not older, or End.
+	Bounds(ctx context.Context, topic string, since time.Time) (Bounds, error)
+	// OpenReader returns the reader of a source. Partitions beyond those of the position begin at
+	// their oldest record.
+	OpenReader(ctx context.Context, source, topic string, from Position) (Reader, error)
+	// OpenWriter returns the writer of a sink. With exactlyOnce it first fences the earlier writers of
+	// that sink, and then returns the mark of the last transaction, or the zero Mark.
+	OpenWriter(ctx context.Context, sink, topic string, exactlyOnce bool) (Writer, Mark, error)
+	// CheckWritable returns an error unless records can be addressed to a topic. It fences nothing.
+	CheckWritable(ctx context.Context, topic string) error
+	// CreateTopic and DeleteTopic report whether the topic existed. A count of 0 means 1. Both need
+	// Traits.Administers.
+	CreateTopic(ctx context.Context, topic string, partitions, replicas int) (existed bool, err error)
+	DeleteTopic(ctx context.Context, topic string) (existed bool, err error)
+	// Close is called after those of the readers and writers.
+	Close()
+}
+
+// Traits are the differences between brokers.
+type Traits struct {
+	Transactions bool   // OpenWriter takes exactlyOnce
+	Administers  bool   // it creates and deletes topics
+	HeaderPrefix string // of the attributes of CloudEvents: "ce_" or "ce-"
+}
+
+// Reader reads a topic, for one goroutine at a time. After an error it is only closed.
+type Reader interface {
+	// Read waits until the position moves: by records, by offsets without a record, or by a new
+	// partition. The batch has at most a number of records, whose Size is at most bytesMax in all; a
+	// larger record comes alone. A reader holds a few MiB beside it, however long the topic is.
+	//
+	// A call confirms that the earlier batches are durable. The reader may then copy the position to the
+	// broker for monitors, and never reads that copy.
+	Read(ctx context.Context, recordsMax, bytesMax int) (Batch, error)
+	Close()
+}
+
+// Writer writes to a topic, for one goroutine at a time. After an error it is only closed.
+type Writer interface {
+	// Write returns nil when all replicas have the records. Those with one key stay in order, and so do
+	// those without a key. With exactlyOnce, the records and the mark are one transaction. After an
+	// error, the records may have been written; without a transaction, some of them.
+	Write(ctx context.Context, records []Record, mark Mark) error
+	Close()
+}
+
+var (
+	// ErrNoTopic is in the error for a topic that does not exist.
+	ErrNoTopic = errors.New("the broker has no such topic")
+	// ErrPositionLost is in the error of a reader that cannot continue without skipping or repeating
+	// records: the id of its topic has changed, or its position is out of range.
+	ErrPositionLost = errors.New("the position is lost")
+)
+
+// Bounds are the offsets of a topic, by partition.
+type Bounds struct {
+	ID    string   // of the cluster and the topic; a topic that is created again has another one
+	First []uint64 // of the oldest record, or End
+	End   []uint64 // behind the last committed record
+}
+
+// Position is the place of a reader. It is stored.
+type Position struct {
+	ID   string   // see Bounds; never empty for a reader
+	Next []uint64 // offsets, by partition
+}
+
+// Fields implements codec.Noun.
+func (p *Position) Fields(v *codec.Visitor) {
+	v.Text(1, &p.ID)
+	v.Numbers(2, &p.Next)
+}
+
+// Batch is the result of a Read. The caller may keep it.
+type Batch struct {
+	Records []Record
+	Next    []uint64 // the position behind them, of all partitions
+}
+
+// Fields implements codec.Noun.
+func (b *Batch) Fields(v *codec.Visitor) {
+	codec.Repeated(v, 1, &b.Records)
+	v.Numbers(2, &b.Next)
+}
+
+// Record is a record of Kafka, a message of NATS, or the request of a webhook. It is stored.
+type Record struct {
+	Partition uint32   // a writer ignores it
+	Offset    uint64   // likewise
+	Time      msg.Time // likewise
+	Key       []byte   // empty: none. For NATS a reader sets it to the subject, and a writer ignores it
+	Value     []byte
+	Null      bool         // the value is null, not empty
+	Headers   []msg.Header // as the broker has them
+	ID        string       // lets a broker drop a repeat, if it can; of a webhook: the id of its delivery
+}
+
+// Fields implements codec.Noun.
+func (r *Record) Fields(v *codec.Visitor) {
+	codec.Number(v, 1, 32, &r.Partition)
+	codec.Number(v, 2, 64, &r.Offset)
+	v.Time(3, &r.Time)
+	v.Bytes(4, &r.Key)
+	v.Bytes(5, &r.Value)
+	v.Bool(6, &r.Null)
+	v.Headers(7, &r.Headers)
+	v.Text(8, &r.ID)
+}
+
+// Size returns about the number of bytes of the stored record.
+func (r *Record) Size() int {
+	size := 32 + len(r.Key) + len(r.Value) + len(r.ID)
+	for _, h := range r.Headers {
+		size += 8 + len(h.Name) + len(h.Value)
+	}
+	return size
+}
+
+// Mark is the progress of a sink, as its broker has it.
+type Mark struct {
+	Next uint64 // number of the first event that is not written
+	Note string // at most 200 bytes
+}

@@ -1,0 +1,142 @@
+package connect
+
+import (
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program/broker"
+	"github.com/holdfast-io/holdfast/internal/program/topic"
+)
+
+// This file turns a record into an event or a message.
+
+// HeaderPrefix comes before the name of a record's header, for a handler. Without it a producer could set the
+// headers that the engine trusts.
+const HeaderPrefix = "record-"
+
+type converter struct {
+	program *Program
+	rule    *SourceRule
+	to      target
+	source  string // of the events of plain values
+}
+
+// convert returns the event for a topic, or the message for another target, or the reason for a dead letter.
+func (c *converter) convert(r *broker.Record) (e topic.Event, m msg.Outgoing, err error) {
+	switch {
+	case r.Size() > inputBytesMax:
+		return e, m, fmt.Errorf("the record has %d bytes: want at most %d", r.Size(), inputBytesMax)
+	case r.Null && c.rule.Tombstones == "":
+		return e, m, errors.New("the value is null: set tombstones to delete, skip or deliver, and redeliver it")
+	case c.rule.Raw:
+		return topic.Event{Body: r.Value}, m, nil
+	}
+	e, headers, err := topic.EventOf(r, c.source)
+	if err != nil {
+		return e, m, err
+	}
+	key, err := c.key(r, &e)
+	if err != nil {
+		return e, m, err
+	}
+	if !strings.ContainsFunc(key, unicode.IsControl) {
+		e.Default("subject", key)
+	}
+	if r.Time > 0 {
+		e.Default("time", r.Time.Std().Format(time.RFC3339Nano))
+	}
+	if c.to.sort != toTopic {
+		m, err = c.message(r, &e, key, headers)
+	}
+	return e, m, err
+}
+
+// key returns a valid key, or "" if the target needs none.
+func (c *converter) key(r *broker.Record, e *topic.Event) (key string, err error) {
+	switch path, inData := strings.CutPrefix(c.rule.Key, keyData); {
+	case inData:
+		if key, err = keyIn(e, path); err != nil {
+			return "", err
+		}
+	case c.rule.Key == keyHex:
+		key = hex.EncodeToString(r.Key)
+	case c.rule.Key == keySubject:
+		key = e.Attribute("subject")
+	default:
+		key = string(r.Key)
+	}
+	switch {
+	case key != "":
+		return key, msg.ValidKey(key)
+	case c.to.sort == toEntity || c.rule.Key == keySubject:
+		return "", errors.New("the record has no key: set key to data.FIELD or subject, and redeliver it")
+	}
+	return "", nil
+}
+
+// keyIn returns the string or the number at a path of the data.
+func keyIn(e *topic.Event, path string) (key string, err error) {
+	form, value := e.Data()
+	for name := range strings.SplitSeq(path, ".") {
+		var members map[string]json.RawMessage
+		if form != topic.FormJSON || json.Unmarshal(value, &members) != nil || members[name] == nil {
+			return "", fmt.Errorf("the data has no field %s for the key", path)
+		}
+		value = members[name]
+	}
+	if value[0] == '-' || '0' <= value[0] && value[0] <= '9' {
+		return string(value), nil
+	}
+	if json.Unmarshal(value, &key) != nil || key == "" {
+		return "", fmt.Errorf("the field %s is %.64s: want a string or a number for the key", path, value)
+	}
+	return key, nil
+}
+
+func (c *converter) message(r *broker.Record, e *topic.Event, key string, headers []msg.Header) (msg.Outgoing, error) {
+	if key == "" {
+		key = r.ID
+		if err := msg.ValidKey(key); err != nil {
+			return msg.Outgoing{}, err
+		}
+	}
+	m := c.program.handlers.Message(e, msg.Ref{Kind: c.to.name, Key: key}, c.to.handler)
+	if r.Null && c.rule.Tombstones == tombstonesDelete {
+		return msg.Outgoing{Kind: msg.MessageDelete, Target: m.Target, Affinity: m.Affinity}, nil
+	}
+	if m.Kind = msg.MessageSend; r.Null {
+		m.Payload.Body = []byte("null")
+	}
+	for _, h := range headers {
+		if msg.ValidName(h.Name) == nil && utf8.ValidString(h.Value) {
+			m.Headers = append(m.Headers, msg.Header{Name: HeaderPrefix + strings.ToLower(h.Name), Value: h.Value})
+		}
+	}
+	if len(m.Payload.Body) > inputBytesMax {
+		return m, fmt.Errorf("the input has %d bytes as JSON: want at most %d", len(m.Payload.Body), inputBytesMax)
+	}
+	return m, c.refuse(&m)
+}
+
+// refuse checks an input as that of a request from outside. A run would fail only after its receipt.
+func (c *converter) refuse(m *msg.Outgoing) error {
+	refuse := c.program.config.App.Refuse
+	if refuse == nil {
+		return nil
+	}
+	r := msg.Request{Target: m.Target, Handler: m.Handler, Payload: m.Payload}
+	if c.to.sort == toWorkflow {
+		r.Operation, r.Mode = msg.OperationSubmit, msg.ModeWorkflow
+	}
+	if err := refuse(&r); err != nil {
+		return err
+	}
+	return nil
+}

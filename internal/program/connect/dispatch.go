@@ -1,0 +1,169 @@
+package connect
+
+import (
+	"strconv"
+
+	"github.com/holdfast-io/holdfast/internal/base/invariant"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/codec"
+	"github.com/holdfast-io/holdfast/internal/program/broker"
+	"github.com/holdfast-io/holdfast/internal/program/topic"
+)
+
+// This file sends records to their target, and takes the receipts.
+
+// indexBits is the room for the place of a record in the number of a receipt. The serial of its batch has the rest.
+const indexBits = 10
+
+// dispatch sends at most a batch of records. Each becomes open, waits, or is a dead letter.
+func (t *turn) dispatch(records []broker.Record) {
+	if len(records) == 0 {
+		return
+	}
+	rule := &t.own().rule
+	if err := t.program.config.checkTarget(rule); err != nil {
+		t.wait(records, err.Message)
+		return
+	}
+	var (
+		c      = converter{t.program, rule, rule.target(), "/v1/sources/" + t.name()}
+		serial = t.nextSerial()
+		open   broker.Batch
+		events topic.Batch
+	)
+	for n := range records {
+		r := &records[n]
+		if r.Null && rule.Tombstones == tombstonesSkip {
+			t.Skipped++
+			continue
+		}
+		e, m, err := c.convert(r)
+		switch {
+		case err != nil:
+			t.bury(r, reason(err))
+			continue
+		case c.to.sort == toTopic:
+			events.Events = append(events.Events, e)
+		default:
+			m.Step = msg.StepNumber(serial<<indexBits | uint64(len(open.Records)))
+			t.outcome.Sends = append(t.outcome.Sends, m)
+		}
+		open.Records = append(open.Records, *r)
+	}
+	if len(events.Events) > 0 {
+		t.outcome.Sends = append(t.outcome.Sends, msg.Outgoing{Kind: msg.MessageSend, Step: msg.StepNumber(serial << indexBits),
+			Target: topic.Ref(c.to.name), Handler: topic.HandlerBatch, Payload: payload(&events)})
+	}
+	if len(open.Records) > 0 {
+		t.keep(fieldBatches, serial, open.Records)
+		t.put(fieldSent, numberKey(serial), codec.Append(nil, &sent{Records: uint64(len(open.Records)), To: c.to.sort, Time: t.Now}))
+	}
+}
+
+// keep stores records, which count as open.
+func (t *turn) keep(field string, serial uint64, records []broker.Record) {
+	encoded := codec.Append(nil, &broker.Batch{Records: records})
+	t.put(field, numberKey(serial), encoded)
+	t.Open, t.Bytes = t.Open+uint64(len(records)), t.Bytes+uint64(len(encoded))
+}
+
+// wait keeps records for a retry.
+func (t *turn) wait(records []broker.Record, why string) {
+	if why = msg.Shortened(why, reasonBytesMax); t.Refusal == "" && why != "" {
+		t.report("records wait: %s", why)
+	}
+	t.keep(fieldWaiting, t.nextSerial(), records)
+	if t.waiting++; why != "" {
+		t.Refusal = why
+	}
+}
+
+// handleRetry sends the oldest records that wait, up to a batch.
+func (t *turn) handleRetry() error {
+	if t.Retrying = false; t.Paused || t.waiting == 0 {
+		return nil
+	}
+	if err := t.program.config.checkTarget(&t.own().rule); err != nil {
+		t.Refusal = err.Message
+		return nil
+	}
+	var all []broker.Record
+	bytes := 0
+	t.fields.Entries(fieldWaiting, func(key string, value []byte) bool {
+		var b broker.Batch
+		mustDecode(value, &b)
+		if len(all) > 0 && (len(all)+len(b.Records) > t.program.config.Limits.Batch || bytes+len(value) > batchBytesMax) {
+			return false
+		}
+		all, bytes, t.waiting = append(all, b.Records...), bytes+len(value), t.waiting-1
+		t.remove(fieldWaiting, key)
+		return true
+	})
+	t.Open, t.Bytes = t.Open-uint64(len(all)), t.Bytes-uint64(bytes)
+	t.dispatch(all)
+	return nil
+}
+
+// handleReceipt ends a record, or a batch for a topic. See msg.ReplyTo.Receipt.
+func (t *turn) handleReceipt() error {
+	number, err := strconv.ParseUint(string(t.Message.Payload.Body), 10, 64)
+	if err != nil {
+		return err
+	}
+	key, failure := numberKey(number>>indexBits), t.Message.Err
+	value, found := t.fields.Entry(fieldSent, key)
+	if !found {
+		if failure != nil {
+			t.report("a record of the deleted source has had no effect: %v", failure)
+		}
+		return nil
+	}
+	var s sent
+	mustDecode(value, &s)
+	batch, _ := t.fields.Entry(fieldBatches, key)
+	count := uint64(1)
+	if s.To == toTopic {
+		count = s.Records
+	}
+	t.Open, s.Records = t.Open-count, s.Records-count
+	if s.Records > 0 {
+		t.put(fieldSent, key, codec.Append(nil, &s))
+	} else {
+		t.remove(fieldSent, key)
+		t.remove(fieldBatches, key)
+		t.Bytes -= uint64(len(batch))
+	}
+	// A run that was ended while it waited in its queue shows that itself.
+	if failure == nil || s.To == toWorkflow && (failure.Code == msg.CodeCancelled || failure.Code == msg.CodeSuperseded) {
+		t.Taken, t.Refusals = t.Taken+count, 0
+		return nil
+	}
+	t.refused(recordsIn(batch, number&(1<<indexBits-1), count), s.To, failure)
+	return nil
+}
+
+// refused lets records wait if their topic or queue is full, and otherwise makes dead letters of them.
+func (t *turn) refused(records []broker.Record, sort string, failure *msg.Error) {
+	if full := sort == toTopic && failure.Code == msg.CodeConflict || sort == toWorkflow && failure.Code == msg.CodeResourceExhausted; !full {
+		for n := range records {
+			t.bury(&records[n], failure.Error())
+		}
+	} else if !invariant.Mutated(invariant.DropRefused) {
+		t.wait(records, failure.Message)
+	}
+}
+
+// recordsIn returns some records of an encoded batch. It decodes no others, because each record may fail.
+func recordsIn(batch []byte, first, count uint64) []broker.Record {
+	records := make([]broker.Record, count)
+	d := msg.NewDecoder("Batch", batch)
+	for n := range first + count {
+		if !d.Next() {
+			panic("a receipt names a record that its batch lacks")
+		}
+		if value := d.View(); n >= first {
+			mustDecode(value, &records[n-first])
+		}
+	}
+	return records
+}

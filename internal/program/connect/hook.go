@@ -1,0 +1,77 @@
+package connect
+
+import (
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/codec"
+	"github.com/holdfast-io/holdfast/internal/program/broker"
+)
+
+// This file takes the records of webhooks, and remembers their ids.
+
+const (
+	// idRetention is longer than the retries of common senders, which last up to three days.
+	idRetention = 7 * 24 * time.Hour
+	// expireEvery is the shortest time between two rounds that delete ids, of which a turn deletes expireMax.
+	expireEvery = time.Minute
+	expireMax   = 1000
+)
+
+// handlePush takes a record unless its id is known. A paused source keeps it, because not all senders repeat.
+func (t *turn) handlePush() error {
+	var r broker.Record
+	if err := codec.Decode("Record", t.Message.Payload.Body, &r); err != nil {
+		return err
+	}
+	id := fmt.Sprintf("%x", msg.FingerprintOf(r.ID))
+	switch _, known := t.fields.Entry(fieldIDs, id); {
+	case !t.State.Exists:
+		t.outcome.Err = noSource(t.name())
+		return nil
+	case known:
+		return nil
+	case !t.hasRoom(1) || t.hasTooManyLetters():
+		t.outcome.Err = t.busy()
+		return nil
+	case t.Paused || t.waiting > 0:
+		t.wait([]broker.Record{r}, "")
+	default:
+		t.dispatch([]broker.Record{r})
+	}
+	expiry := t.Now.Add(idRetention)
+	t.put(fieldIDs, id, []byte{1})
+	t.put(fieldExpiry, numberKey(uint64(expiry))+id, []byte{1})
+	if t.fields.Len(fieldIDs) == 0 {
+		t.expireAt(expiry)
+	}
+	return nil
+}
+
+func (t *turn) expireAt(due msg.Time) {
+	t.outcome.Remind = append(t.outcome.Remind, msg.Reminder{Name: handlerExpire, Handler: handlerExpire, Due: due})
+}
+
+// handleExpire deletes old ids. Its reminder is set while there are any.
+func (t *turn) handleExpire() error {
+	count := 0
+	t.fields.Entries(fieldExpiry, func(key string, _ []byte) bool {
+		digits := len(numberKey(0))
+		expiry, _ := strconv.ParseInt(key[:digits], 16, 64) // numberKey has made it
+		switch {
+		case msg.Time(expiry) > t.Now:
+			t.expireAt(max(msg.Time(expiry), t.Now.Add(expireEvery)))
+		case count == expireMax:
+			t.expireAt(t.Now + 1)
+		default:
+			t.remove(fieldExpiry, key)
+			t.remove(fieldIDs, key[digits:])
+			count++
+			return true
+		}
+		return false
+	})
+	return nil
+}

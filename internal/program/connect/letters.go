@@ -1,0 +1,87 @@
+package connect
+
+import (
+	"strconv"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/codec"
+	"github.com/holdfast-io/holdfast/internal/program/broker"
+)
+
+// This file keeps the dead letters of a source.
+
+// lettersShown bounds a page, beside batchBytesMax.
+const lettersShown = 100
+
+// bury makes a dead letter of a record. The log names the first one of a source that had none.
+func (t *turn) bury(r *broker.Record, why string) {
+	why = msg.Shortened(why, reasonBytesMax)
+	encoded := codec.Append(nil, &letter{Record: *r, Reason: why, Time: t.Now})
+	if t.letters == 0 {
+		t.report("record %s is a dead letter: %s; holdfast source letters %s lists it and later ones", r.ID, why, t.name())
+	}
+	t.Letter, t.LetterBytes, t.letters = t.Letter+1, t.LetterBytes+uint64(len(encoded)), t.letters+1
+	t.put(fieldLetters, numberKey(t.Letter), encoded)
+}
+
+// eachLetter visits the letters of a request in order, up to a count and about batchBytesMax. It reports
+// whether more follow.
+func (t *turn) eachLetter(r *request, countMax int, visit func(id uint64, l *letter, size int)) (more bool) {
+	count, bytes := 0, 0
+	t.fields.Entries(fieldLetters, func(key string, value []byte) bool {
+		id, _ := strconv.ParseUint(key, 16, 64) // numberKey has made it
+		if id <= r.After || id > r.Until {
+			return id <= r.After
+		}
+		if more = count == countMax || count > 0 && bytes+len(value) > batchBytesMax; more {
+			return false
+		}
+		var l letter
+		mustDecode(value, &l)
+		visit(id, &l, len(value))
+		count, bytes = count+1, bytes+len(value)
+		return true
+	})
+	return more
+}
+
+func (t *turn) handleLetters(r *request) (any, *msg.Error) {
+	page := Letters{Letters: []Letter{}}
+	page.More = t.eachLetter(r, lettersShown, func(id uint64, l *letter, _ int) {
+		record := &l.Record
+		shown := Letter{ID: id, Time: l.Time.Std(), Reason: l.Reason, Partition: record.Partition, Offset: record.Offset,
+			RecordID: record.ID, Key: record.Key, Value: record.Value, Null: record.Null}
+		for _, h := range record.Headers {
+			shown.Headers = append(shown.Headers, LetterHeader{Name: h.Name, Value: []byte(h.Value)})
+		}
+		page.Letters = append(page.Letters, shown)
+	})
+	return page, nil
+}
+
+// handleRemoveLetters redelivers or discards up to a batch of letters. A record that fails again gets a new id.
+func (t *turn) handleRemoveLetters(r *request) (any, *msg.Error) {
+	redelivers, batch := t.Message.Handler == handlerRedeliver, t.program.config.Limits.Batch
+	r.Until = min(r.Until, t.Letter)
+	var records []broker.Record
+	var last uint64
+	more := t.eachLetter(r, batch, func(id uint64, l *letter, size int) {
+		t.remove(fieldLetters, numberKey(id))
+		records, last = append(records, l.Record), id
+		t.LetterBytes, t.letters = t.LetterBytes-uint64(size), t.letters-1
+	})
+	if redelivers && !t.hasRoom(len(records)+int(min(t.Reading, 1))*batch) { // a read in progress has its room
+		return nil, t.busy()
+	}
+	if redelivers {
+		t.dispatch(records)
+	}
+	if more {
+		return handled{Count: len(records), Last: last, Until: r.Until}, nil
+	}
+	return handled{Count: len(records)}, nil
+}
+
+func (t *turn) busy() *msg.Error {
+	return msg.Errorf(msg.CodeResourceExhausted, "source %s has no room: %d records are open, and %d are dead letters; try again later", t.name(), t.Open, t.letters)
+}

@@ -1,0 +1,279 @@
+package connect
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program/broker"
+)
+
+// Door processes requests.
+type Door interface {
+	Do(ctx context.Context, r *msg.Request) msg.Reply
+}
+
+// Operator manages sources and sinks from any node. It asks brokers itself, because turns cannot.
+type Operator struct {
+	Door   Door
+	Config *Config
+}
+
+// The longest waits for a broker. A list answers sooner, so that a scrape of metrics ends in time.
+const (
+	brokerWait = 10 * time.Second
+	lagWait    = 2 * time.Second
+)
+
+func newRequest(source, handler string, r *request) *msg.Request {
+	q := &msg.Request{Hidden: true, Target: sourceRef(source), Handler: handler, Payload: jsonPayload(r)}
+	if handlers[handler].mode == msg.ModeRead {
+		q.Operation = msg.OperationPeek
+	}
+	return q
+}
+
+// do makes a request, and decodes its output unless into is nil.
+func (o Operator) do(ctx context.Context, r *msg.Request, into any) *msg.Error {
+	reply := o.Door.Do(ctx, r)
+	if reply.Err != nil || into == nil {
+		return reply.Err
+	}
+	if err := json.Unmarshal(reply.Payload.Body, into); err != nil {
+		return msg.Errorf(msg.CodeUnavailable, "decode the answer of %s: %v; deploy one version to all nodes", r.Target, err)
+	}
+	return nil
+}
+
+func (o Operator) call(ctx context.Context, source, handler string, r *request, into any) *msg.Error {
+	if msg.ValidName(source) != nil {
+		return noSource(source)
+	}
+	return o.do(ctx, newRequest(source, handler, r), into)
+}
+
+// directory returns the From of the sources or sinks by name; with a from, only of those that have it.
+func (o Operator) directory(ctx context.Context, of, from string) (all map[string]string, err *msg.Error) {
+	err = o.do(ctx, &msg.Request{Operation: msg.OperationPeek, Hidden: true, Target: directoryRef, Handler: handlerList, Payload: jsonPayload(entry{Map: of, From: from})}, &all)
+	return all, err
+}
+
+// checkRoom returns an error if a name would be one too many.
+func (o Operator) checkRoom(ctx context.Context, of, name string) *msg.Error {
+	all, err := o.directory(ctx, of, "")
+	if len(all) >= connectionsMax && all[name] == "" {
+		return msg.Errorf(msg.CodeConflict, "the server has %d %s: delete one", len(all), of)
+	}
+	return err
+}
+
+// bounds asks the broker of a place.
+func (o Operator) bounds(ctx context.Context, place string, since time.Time, wait time.Duration) (*broker.Bounds, *msg.Error) {
+	if err := o.Config.checkPlace("from", place); err != nil {
+		return nil, err
+	}
+	name, topic, _ := strings.Cut(place, "/")
+	ctx, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+	b, err := o.Config.Brokers[name].Bounds(ctx, topic, since)
+	if err != nil {
+		return nil, brokerError(name, err)
+	}
+	return &b, nil
+}
+
+// brokerError returns the error of a request that has needed a broker.
+func brokerError(name string, err error) *msg.Error {
+	if errors.Is(err, broker.ErrNoTopic) {
+		return msg.NotFound("broker %s: %v", name, err)
+	}
+	return msg.Errorf(msg.CodeFailed, "broker %s: %v", name, err)
+}
+
+// SetSource makes a source or changes its rule. The position of a new one is stored when it returns.
+func (o Operator) SetSource(ctx context.Context, name string, rule SourceRule) (err *msg.Error) {
+	if err = o.Config.CheckSource(name, &rule); err != nil {
+		return err
+	}
+	if err = o.checkRoom(ctx, mapSources, name); err != nil {
+		return err
+	}
+	r := &request{Rule: &rule}
+	if !rule.isHook() {
+		if r.Bounds, err = o.bounds(ctx, rule.From, time.Time{}, brokerWait); err != nil {
+			return err
+		}
+	}
+	return o.call(ctx, name, handlerSet, r, nil)
+}
+
+// DeleteSource deletes a source. Without force, it refuses one with open records or dead letters.
+func (o Operator) DeleteSource(ctx context.Context, name string, force bool) *msg.Error {
+	return o.call(ctx, name, handlerDelete, &request{Force: force}, nil)
+}
+
+// PauseSource stops the reading of a source. Open records still reach their targets.
+func (o Operator) PauseSource(ctx context.Context, name string) *msg.Error {
+	return o.call(ctx, name, handlerPause, &request{}, nil)
+}
+
+// ResumeSource ends a pause.
+func (o Operator) ResumeSource(ctx context.Context, name string) *msg.Error {
+	return o.call(ctx, name, handlerResume, &request{}, nil)
+}
+
+// SeekSource moves the position of a source.
+func (o Operator) SeekSource(ctx context.Context, name string, to Seek) (err *msg.Error) {
+	r, since, err := parseSeek(to)
+	if err != nil {
+		return err
+	}
+	var s Source
+	if err = o.call(ctx, name, handlerShow, &request{}, &s); err != nil {
+		return err
+	}
+	if s.isHook() {
+		return msg.Invalid("source %s is a webhook: it has no position", name)
+	}
+	if r.Bounds, err = o.bounds(ctx, s.From, since, brokerWait); err != nil {
+		return err
+	}
+	p, b := 0, r.Bounds
+	if r.Partition != nil {
+		p = int(*r.Partition)
+	}
+	switch {
+	case p >= len(b.End):
+		return msg.Invalid("the topic has no partition %d: want 0 to %d", p, len(b.End)-1)
+	case r.To == "" && r.Partition == nil && len(b.End) > 1:
+		return msg.Invalid("the topic has %d partitions: name the one of the offset", len(b.End))
+	case r.To == "" && (r.Offset < b.First[p] || r.Offset > b.End[p]):
+		return msg.Invalid("partition %d has no offset %d: want %d to %d", p, r.Offset, b.First[p], b.End[p])
+	}
+	return o.call(ctx, name, handlerSeek, r, nil)
+}
+
+// parseSeek returns a request without bounds. A time becomes the oldest record since then.
+func parseSeek(s Seek) (r *request, since time.Time, _ *msg.Error) {
+	r = &request{To: s.To, Partition: s.Partition}
+	if offset, err := strconv.ParseUint(s.To, 10, 63); err == nil {
+		r.To, r.Offset = "", offset
+	} else if since, err = time.Parse(time.RFC3339Nano, s.To); err == nil {
+		r.To = Oldest
+	} else if !slices.Contains([]string{Oldest, Newest, Nearest}, s.To) {
+		return nil, since, msg.Invalid("to is %.100q: want oldest, newest, nearest, an offset, or a time such as 2030-01-31T09:00:00Z", s.To)
+	}
+	return r, since, nil
+}
+
+// Source returns a source, with its lag if its broker answers soon.
+func (o Operator) Source(ctx context.Context, name string) (s Source, err *msg.Error) {
+	if err = o.call(ctx, name, handlerShow, &request{}, &s); err != nil {
+		return s, err
+	}
+	var problem *msg.Error
+	if hook, ok := strings.CutPrefix(s.From, fromHook+"/"); ok {
+		s.Lag, problem = new(s.Open), o.Config.checkHook(hook)
+	} else if b, err := o.bounds(ctx, s.From, time.Time{}, lagWait); err != nil {
+		problem = err
+	} else if b.ID == s.TopicID {
+		s.addLag(b)
+	}
+	if s.Problem == "" && problem != nil {
+		s.Problem = problem.Message
+	}
+	return s, nil
+}
+
+func (s *Source) addLag(b *broker.Bounds) {
+	lag := s.Open
+	for p, end := range b.End {
+		if p == len(s.Partitions) {
+			s.Partitions = append(s.Partitions, Partition{Partition: p, Next: b.First[p]})
+		}
+		next := s.Partitions[p].Next
+		s.Partitions[p].End, lag = new(end), lag+end-min(next, end)
+		if next < b.First[p] && s.Paused && s.Problem == "" { // no read finds it
+			s.Problem = fmt.Sprintf("the broker has deleted the offsets %d to %d of partition %d, which are not read", next, b.First[p]-1, p)
+		}
+	}
+	s.Lag = &lag
+}
+
+// Sources returns all sources by name. One whose partition does not answer has only its From and the problem.
+func (o Operator) Sources(ctx context.Context) ([]Source, *msg.Error) {
+	all, err := o.directory(ctx, mapSources, "")
+	names := slices.Sorted(maps.Keys(all))
+	list := make([]Source, len(names))
+	var group sync.WaitGroup // a broker that is away delays the list only once
+	for n, name := range names {
+		group.Go(func() {
+			var err *msg.Error
+			if list[n], err = o.Source(ctx, name); err != nil {
+				list[n] = Source{Name: name, SourceRule: SourceRule{From: all[name]}, Problem: err.Message}
+			}
+		})
+	}
+	group.Wait()
+	return list, err
+}
+
+// Letters returns the dead letters of a source with ids above one.
+func (o Operator) Letters(ctx context.Context, name string, after uint64) (page Letters, err *msg.Error) {
+	err = o.call(ctx, name, handlerLetters, &request{After: after, Until: math.MaxUint64}, &page)
+	return page, err
+}
+
+// Redeliver sends a dead letter again by the present rule, or all for the id 0. It returns their number, also
+// with an error.
+func (o Operator) Redeliver(ctx context.Context, name string, id uint64) (int, *msg.Error) {
+	return o.removeLetters(ctx, name, handlerRedeliver, id)
+}
+
+// Discard is like Redeliver, and deletes the letters.
+func (o Operator) Discard(ctx context.Context, name string, id uint64) (int, *msg.Error) {
+	return o.removeLetters(ctx, name, handlerDiscard, id)
+}
+
+func (o Operator) removeLetters(ctx context.Context, name, handler string, id uint64) (count int, _ *msg.Error) {
+	r := &request{Until: math.MaxUint64}
+	if id > 0 {
+		r.After, r.Until = id-1, id
+	}
+	for {
+		var h handled
+		if err := o.call(ctx, name, handler, r, &h); err != nil {
+			return count, err
+		}
+		if count += h.Count; id > 0 && count == 0 {
+			return 0, msg.NotFound("source %s has no dead letter %d: holdfast source letters lists them", name, id)
+		}
+		if r.After, r.Until = h.Last, h.Until; h.Last == 0 {
+			return count, nil
+		}
+	}
+}
+
+// Receive gives the record of a webhook, whose signature is checked, to its sources. Without an error, each has
+// it durably. The record needs an ID, and counts once for that.
+func (o Operator) Receive(ctx context.Context, hook string, r *broker.Record) *msg.Error {
+	all, err := o.directory(ctx, mapSources, fromHook+"/"+hook)
+	if err == nil && len(all) == 0 {
+		return msg.Errorf(msg.CodeUnavailable, "no source takes webhook %s: set one with --from hook/%[1]s", hook)
+	}
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		if failure := o.do(ctx, &msg.Request{Hidden: true, Target: sourceRef(name), Handler: handlerPush, Payload: payload(r)}, nil); failure != nil {
+			err = failure // the others get the record all the same
+		}
+	}
+	return err
+}

@@ -1,0 +1,172 @@
+package connect
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/holdfast-io/holdfast/internal/engine/field"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
+	"github.com/holdfast-io/holdfast/internal/msg/codec"
+	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/program/broker"
+	"github.com/holdfast-io/holdfast/internal/program/topic"
+)
+
+// Names in the log.
+const (
+	activityRead = `\source-read`
+
+	handlerSet       = "set"
+	handlerDelete    = "delete"
+	handlerPause     = "pause"
+	handlerResume    = "resume"
+	handlerSeek      = "seek"
+	handlerShow      = "show"
+	handlerLetters   = "letters"
+	handlerRedeliver = "redeliver"
+	handlerDiscard   = "discard"
+	handlerBatch     = "batch"  // the outcome of a read
+	handlerRetry     = "retry"  // the reminder for waiting records
+	handlerPush      = "push"   // a record of a webhook
+	handlerExpire    = "expire" // the reminder for the ids of webhooks
+)
+
+type handler struct {
+	mode msg.Mode
+	run  func(*turn) error
+}
+
+var handlers = map[string]handler{
+	handlerSet:         forOperators(msg.ModeUpdate, (*turn).handleSet),
+	handlerDelete:      forOperators(msg.ModeUpdate, (*turn).handleDelete),
+	handlerPause:       forOperators(msg.ModeUpdate, (*turn).handlePause),
+	handlerResume:      forOperators(msg.ModeUpdate, (*turn).handlePause),
+	handlerSeek:        forOperators(msg.ModeUpdate, (*turn).handleSeek),
+	handlerShow:        forOperators(msg.ModeRead, (*turn).handleShow),
+	handlerLetters:     forOperators(msg.ModeRead, (*turn).handleLetters),
+	handlerRedeliver:   forOperators(msg.ModeUpdate, (*turn).handleRemoveLetters),
+	handlerDiscard:     forOperators(msg.ModeUpdate, (*turn).handleRemoveLetters),
+	handlerBatch:       {msg.ModeUpdate, (*turn).handleBatch},
+	handlerRetry:       {msg.ModeUpdate, (*turn).handleRetry},
+	handlerPush:        {msg.ModeUpdate, (*turn).handlePush},
+	handlerExpire:      {msg.ModeUpdate, (*turn).handleExpire},
+	msg.HandlerReplied: {msg.ModeUpdate, (*turn).handleReceipt},
+}
+
+func forOperators(mode msg.Mode, handle func(*turn, *request) (any, *msg.Error)) handler {
+	return handler{mode, func(t *turn) (err error) {
+		var r request
+		if err := json.Unmarshal(t.Message.Payload.Body, &r); err != nil {
+			return err
+		}
+		var output any
+		if !t.State.Exists && t.Message.Handler != handlerSet {
+			t.outcome.Err = noSource(t.name())
+		} else if output, t.outcome.Err = handle(t, &r); output != nil {
+			t.outcome.Output.Body, err = answer.Encode(output)
+		}
+		return err
+	}}
+}
+
+func noSource(name string) *msg.Error {
+	return msg.NotFound("there is no source %.100q: holdfast source list shows them", name)
+}
+
+func sourceRef(name string) msg.Ref { return msg.Ref{Kind: msg.SourceKind, Key: name} }
+
+// Config configures sources. Without brokers and webhooks, stored ones show what they lack.
+type Config struct {
+	App     program.Description    // has the targets
+	Brokers map[string]broker.Conn // by name; their owner closes them after the program
+	Hooks   []string               // names of the webhooks, sorted
+	Sources map[string]SourceRule  // are set at each start; see CheckSource
+	Limits  Limits
+}
+
+// Limits bound a source. Only tests change the defaults, which zero values stand for.
+type Limits struct {
+	Batch   int // records of a read; at most 1,000, the default
+	Open    int // records whose targets have not run; default 10,000
+	Letters int // dead letters at which a source waits; default 1,000
+}
+
+// Program runs the sources and their directory. It keeps readers between their batches.
+type Program struct {
+	config   Config
+	handlers topic.Handlers
+	readers  broker.Idle[reader]
+}
+
+var _ program.Program = (*Program)(nil)
+
+// New returns a Program.
+func New(c Config) *Program {
+	l := &c.Limits
+	l.Batch, l.Open, l.Letters = cmp.Or(l.Batch, topic.BatchEventsMax), cmp.Or(l.Open, openMax), cmp.Or(l.Letters, lettersMax)
+	return &Program{config: c, handlers: topic.NewHandlers(c.App.Kinds)}
+}
+
+// Describe implements program.Program.
+func (p *Program) Describe() program.Description {
+	source := msg.Kind{Name: msg.SourceKind, Prompt: true}
+	for _, name := range slices.Sorted(maps.Keys(handlers)) {
+		source.Handlers = append(source.Handlers, msg.Handler{Name: name, Mode: handlers[name].mode, Steers: !addsWork(name)})
+	}
+	d := program.Description{App: "sources", Kinds: []msg.Kind{directoryKind(), source}, Activities: []program.Activity{{Name: activityRead, Remote: true}}}
+	for _, name := range slices.Sorted(maps.Keys(p.config.Sources)) {
+		d.Reader, d.Startup = msg.ReaderQueues, append(d.Startup, *newRequest(name, handlerSet, &request{Rule: new(p.config.Sources[name])}))
+	}
+	return d
+}
+
+// addsWork reports whether a handler may be refused for lack of room.
+func addsWork(handler string) bool { return handler == handlerPush || handler == handlerRedeliver }
+
+// Turn implements program.Program.
+func (p *Program) Turn(_ context.Context, in *msg.Turn) *msg.Outcome {
+	return program.RunOwn(in, func(o *msg.Outcome) error {
+		fields := in.State.Fields
+		if fields == nil {
+			fields = new(field.View)
+		}
+		if in.Message.Target.Kind == directoryRef.Kind {
+			return runDirectory(in.Message, fields, o)
+		}
+		h, known := handlers[in.Message.Handler]
+		if !known {
+			return fmt.Errorf("no handler %q in this version", in.Message.Handler)
+		}
+		t := &turn{Turn: in, program: p, outcome: o, fields: fields, waiting: fields.Len(fieldWaiting), letters: fields.Len(fieldLetters)}
+		if err := codec.Decode("Source", in.State.Root.Body, &t.root); err != nil {
+			return err
+		}
+		o.Exempt = !addsWork(in.Message.Handler)
+		if err := h.run(t); err != nil || o.Err != nil || o.Delete || h.mode == msg.ModeRead || !t.State.Exists && t.stored == nil {
+			return err
+		}
+		t.finish()
+		return nil
+	})
+}
+
+// Close implements io.Closer.
+func (p *Program) Close() error {
+	p.readers.Close()
+	return nil
+}
+
+func payload(n codec.Noun) msg.Payload {
+	return msg.Payload{ContentType: codec.ContentType, Body: codec.Append(nil, n)}
+}
+
+// jsonPayload encodes a struct of this package, which has a JSON form.
+func jsonPayload(v any) msg.Payload {
+	body, _ := answer.Encode(v)
+	return msg.Payload{Body: body}
+}

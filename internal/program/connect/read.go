@@ -1,0 +1,97 @@
+package connect
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/codec"
+	"github.com/holdfast-io/holdfast/internal/program/broker"
+)
+
+// This file has the activity that reads a batch.
+
+// reader is the reader of a source between two batches.
+type reader struct {
+	broker.Reader
+	from string
+	at   broker.Position
+}
+
+// Perform implements program.Program. The source repeats a failed read, so that it can show the problem.
+func (p *Program) Perform(ctx context.Context, t *msg.TaskRun, _ func(msg.Payload)) *msg.TaskOutcome {
+	o := &msg.TaskOutcome{Target: t.Target, Name: t.Task.Name(), Attempt: t.Task.Attempt}
+	var r read
+	if err := codec.Decode("Read", t.Task.Input.Body, &r); err != nil {
+		o.Fault = err.Error()
+		return o
+	}
+	switch err := p.read(ctx, t.Target.Key, &r); {
+	case err != nil && ctx.Err() != nil: // the server stops, or the read is not needed
+		o.Err, o.Retryable = msg.Errorf(msg.CodeUnavailable, "the read was interrupted"), true
+		return o
+	case err != nil:
+		r.Batch, r.Problem = broker.Batch{}, strings.ToValidUTF8("read "+r.From+": "+reason(err), "?")
+		if r.Lost = errors.Is(err, broker.ErrPositionLost) || errors.Is(err, errTooLarge); r.Lost {
+			r.Problem += "; continue with holdfast source seek " + t.Target.Key
+		}
+	}
+	o.Output = payload(&r)
+	return o
+}
+
+// read sets the results of a read.
+func (p *Program) read(ctx context.Context, source string, r *read) error {
+	if err := p.config.checkPlace("from", r.From); err != nil {
+		return err
+	}
+	name, topic, _ := strings.Cut(r.From, "/")
+	conn := p.config.Brokers[name]
+	r.ID, r.Batch.Next = r.At.ID, r.At.Next
+	if r.At.ID == "" || r.Probe {
+		bounds, err := conn.Bounds(ctx, topic, time.Time{})
+		if err == nil && r.At.ID == "" {
+			r.ID, r.Batch.Next = bounds.ID, startOf(&bounds, r.Newest).Next
+		}
+		return err
+	}
+	open, err := p.reader(ctx, conn, source, topic, r)
+	if err != nil {
+		return err
+	}
+	if r.Batch, err = open.Read(ctx, p.config.Limits.Batch, batchBytesMax); err == nil {
+		err = checkSizes(r.Batch.Records)
+	}
+	if err != nil {
+		open.Close()
+		return err
+	}
+	p.readers.Put(source, reader{open, r.From, broker.Position{ID: r.ID, Next: r.Batch.Next}})
+	return nil
+}
+
+// reader returns the reader that the last read has left at the position, or a new one.
+func (p *Program) reader(ctx context.Context, conn broker.Conn, source, topic string, r *read) (broker.Reader, error) {
+	if idle, ok := p.readers.Take(source); ok {
+		if idle.from == r.From && idle.at.ID == r.At.ID && slices.Equal(idle.at.Next, r.At.Next) {
+			return idle.Reader, nil
+		}
+		idle.Close()
+	}
+	return conn.OpenReader(ctx, source, topic, r.At)
+}
+
+var errTooLarge = errors.New("a record is too large, even for a dead letter")
+
+func checkSizes(records []broker.Record) error {
+	for n := range records {
+		if r := &records[n]; r.Size() > recordBytesMax {
+			return fmt.Errorf("%w: offset %d of partition %d has %d bytes, want at most %d", errTooLarge, r.Offset, r.Partition, r.Size(), recordBytesMax)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,118 @@
+package connect
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program/broker"
+)
+
+// This file has the handlers that set, steer and show a source.
+
+// handleSet makes a source, or changes its rule and keeps its position.
+func (t *turn) handleSet(r *request) (any, *msg.Error) {
+	own := t.own()
+	t.outcome.Tail = noting(entry{Map: mapSources, Name: t.name(), From: r.Rule.From})
+	switch at := own.position; {
+	case !t.State.Exists:
+		t.Serial = uint64(t.Now) / uint64(time.Microsecond) // above the serials of a deleted source with this name
+	case own.rule == *r.Rule:
+		return nil, nil
+	case r.Bounds != nil && at.ID != "" && r.Bounds.ID != at.ID && r.Rule.From != own.rule.From:
+		return nil, msg.Errorf(msg.CodeConflict, "source %s has a position in %s: delete it first, or use another name", t.name(), own.rule.From)
+	}
+	if t.stopRead(); !t.Lost {
+		t.Failures, t.Problem = 0, ""
+	}
+	own.rule = *r.Rule
+	t.put(fieldOwn, keyRule, jsonPayload(r.Rule).Body)
+	if r.Bounds != nil && own.position.ID == "" {
+		t.moveTo(startOf(r.Bounds, r.Rule.Start == Newest))
+	}
+	return nil, nil
+}
+
+func startOf(b *broker.Bounds, newest bool) broker.Position {
+	if newest {
+		return broker.Position{ID: b.ID, Next: b.End}
+	}
+	return broker.Position{ID: b.ID, Next: b.First}
+}
+
+func (t *turn) handleDelete(r *request) (any, *msg.Error) {
+	if !r.Force && (t.Open > 0 || t.letters > 0) {
+		return nil, msg.Errorf(msg.CodeConflict,
+			"source %s has %d open records and %d dead letters: pause it and clear them, or delete it with force", t.name(), t.Open, t.letters)
+	}
+	t.stopRead()
+	t.outcome.Delete, t.outcome.Tail = true, noting(entry{Map: mapSources, Name: t.name()})
+	return nil, nil
+}
+
+func (t *turn) handlePause(*request) (any, *msg.Error) {
+	t.Paused, t.Refusals = t.Message.Handler == handlerPause, 0
+	t.stopRead()
+	return nil, nil
+}
+
+// handleSeek moves the position. Records that are read already stay on their way.
+func (t *turn) handleSeek(r *request) (any, *msg.Error) {
+	at, b := t.own().position, r.Bounds
+	if b.ID != at.ID && (r.To == Nearest || r.Partition != nil && len(b.End) > 1) {
+		return nil, msg.Errorf(msg.CodeConflict, "the topic is not the one of the position: seek all partitions to oldest, newest or a time")
+	}
+	next := slices.Clone(b.First)
+	if b.ID == at.ID {
+		copy(next, at.Next)
+	}
+	for p := range next {
+		if r.Partition == nil || int(*r.Partition) == p {
+			next[p] = map[string]uint64{Oldest: b.First[p], Newest: b.End[p], Nearest: min(max(next[p], b.First[p]), b.End[p]), "": r.Offset}[r.To]
+		}
+	}
+	t.stopRead()
+	t.Lost, t.Failures, t.Problem = false, 0, ""
+	t.report("an operator has moved the position from %s to %s", msg.Shortened(fmt.Sprint(at.Next), reasonBytesMax), msg.Shortened(fmt.Sprint(next), reasonBytesMax))
+	t.moveTo(broker.Position{ID: b.ID, Next: next})
+	return nil, nil
+}
+
+func (t *turn) handleShow(*request) (any, *msg.Error) {
+	own := t.own()
+	s := Source{Name: t.name(), SourceRule: own.rule, Paused: t.Paused, Open: t.Open, Taken: t.Taken, Skipped: t.Skipped,
+		DeadLetters: t.letters, Problem: cmp.Or(t.Problem, t.obstacle()), TopicID: own.position.ID}
+	for p, next := range own.position.Next {
+		s.Partitions = append(s.Partitions, Partition{Partition: p, Next: next})
+	}
+	return s, nil
+}
+
+// obstacle returns why a source waits for something else than its broker, or "".
+func (t *turn) obstacle() string {
+	switch {
+	case t.hasTooManyLetters():
+		return fmt.Sprintf("the source waits, because it has %d dead letters: redeliver or discard them", t.letters)
+	case t.Refusal != "":
+		return "records wait: " + t.Refusal
+	case t.isStuck():
+		return fmt.Sprintf("records are open for over %v: their targets are parked, locked or defer them; see holdfast parked", stuckAfter)
+	}
+	return ""
+}
+
+// stuckAfter is far more than a healthy target needs.
+const stuckAfter = 5 * time.Minute
+
+// isStuck reports whether the oldest batch has lacked a receipt for long.
+func (t *turn) isStuck() (stuck bool) {
+	t.fields.Entries(fieldSent, func(_ string, value []byte) bool {
+		var s sent
+		mustDecode(value, &s)
+		stuck = s.To != toWorkflow && s.Time.Add(stuckAfter) < t.Now // a run may wait in its queue for days
+		return false
+	})
+	return stuck
+}

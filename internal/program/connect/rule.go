@@ -1,0 +1,156 @@
+package connect
+
+import (
+	"cmp"
+	"errors"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// SourceRule is the definition of a source. Its JSON is stored.
+type SourceRule struct {
+	From       string `json:"from"`                 // BROKER/TOPIC or hook/NAME
+	To         string `json:"to"`                   // topic/NAME, entity/KIND/UPDATE, machine/KIND/MESSAGE or workflow/NAME
+	Key        string `json:"key,omitempty"`        // hex, subject or data.FIELD; empty: the key of the record
+	Start      string `json:"start,omitempty"`      // oldest or newest, for a new source; empty: oldest
+	Tombstones string `json:"tombstones,omitempty"` // delete, skip or deliver; empty: they are dead letters
+	Raw        bool   `json:"raw,omitempty"`        // a topic gets only the value, as from KAR
+}
+
+// The words of rules and seeks.
+const (
+	Oldest  = "oldest"
+	Newest  = "newest"
+	Nearest = "nearest" // the stored offset, or the closest one that the broker has
+
+	fromHook   = "hook"
+	toTopic    = "topic"
+	toEntity   = "entity"
+	toMachine  = "machine"
+	toWorkflow = "workflow"
+
+	keyHex     = "hex"
+	keySubject = "subject"
+	keyData    = "data."
+
+	tombstonesDelete  = "delete"
+	tombstonesSkip    = "skip"
+	tombstonesDeliver = "deliver"
+)
+
+// Reserved returns the words that cannot name a broker.
+func Reserved() []string {
+	return []string{fromHook, toTopic, toEntity, toMachine, toWorkflow, "events", "view"}
+}
+
+// target is the receiver of a source's records.
+type target struct {
+	sort    string // toTopic, toEntity or toWorkflow
+	name    string // of the topic or the kind
+	handler string
+}
+
+func (r *SourceRule) target() (t target) {
+	switch t.sort, t.name, _ = strings.Cut(r.To, "/"); t.sort {
+	case toEntity, toMachine:
+		t.sort = toEntity
+		t.name, t.handler, _ = strings.Cut(t.name, "/")
+	case toWorkflow:
+		t.handler = msg.HandlerRun
+	}
+	return t
+}
+
+func (r *SourceRule) isHook() bool { return strings.HasPrefix(r.From, fromHook+"/") }
+
+// topicName matches the names of Kafka's topics, and of the streams and subjects of NATS without wildcards.
+var topicName = regexp.MustCompile(`^[^\x00-\x20\x7f*>/]{1,249}$`)
+
+// checkPlace returns an error unless a place is a topic of a broker that this server has.
+func (c *Config) checkPlace(field, place string) *msg.Error {
+	name, topic, found := strings.Cut(place, "/")
+	switch {
+	case !found || !topicName.MatchString(topic):
+		return msg.Invalid("%s is %.100q: want BROKER/TOPIC, such as main/sales", field, place)
+	case c.Brokers[name] == nil:
+		return msg.Invalid("the server has no broker %.64q: start it with --broker %[1].64s=URL%s", name, others(slices.Sorted(maps.Keys(c.Brokers))))
+	}
+	return nil
+}
+
+func others(names []string) string {
+	if len(names) == 0 {
+		return ""
+	}
+	return ", or use " + strings.Join(names, ", ")
+}
+
+func (c *Config) checkHook(name string) *msg.Error {
+	if !slices.Contains(c.Hooks, name) {
+		return msg.Invalid("the server has no webhook %.64q: start it with --hook%s", name, others(c.Hooks))
+	}
+	return nil
+}
+
+// CheckSource returns an error unless this server can run a source. It asks no broker.
+func (c *Config) CheckSource(name string, r *SourceRule) *msg.Error {
+	if err := msg.ValidName(name); err != nil {
+		return msg.Invalid("invalid name of a source: %s", reason(err))
+	}
+	from := c.checkPlace("from", r.From)
+	if hook, ok := strings.CutPrefix(r.From, fromHook+"/"); ok {
+		from = c.checkHook(hook)
+	}
+	return cmp.Or(from, c.checkTarget(r), r.checkOptions())
+}
+
+func (c *Config) checkTarget(r *SourceRule) *msg.Error {
+	to := r.target()
+	if to.sort == toTopic && msg.ValidKey(to.name) == nil {
+		return nil
+	}
+	mode := map[string]msg.Mode{toEntity: msg.ModeUpdate, toWorkflow: msg.ModeWorkflow}[to.sort]
+	if mode == 0 || to.handler == "" {
+		return msg.Invalid("to is %.100q: want topic/NAME, entity/KIND/UPDATE, machine/KIND/MESSAGE or workflow/NAME", r.To)
+	}
+	fits := func(h msg.Handler) bool {
+		return h.Mode == mode && (h.Name == to.handler || slices.Contains(h.Aliases, to.handler))
+	}
+	for n := range c.App.Kinds {
+		if k := &c.App.Kinds[n]; k.Name == to.name && !k.Hidden() && slices.ContainsFunc(k.Handlers, fits) {
+			return nil
+		}
+	}
+	return msg.Invalid("the code has no %.100q: holdfast kinds lists its updates, messages and workflows", r.To)
+}
+
+func (r *SourceRule) checkOptions() *msg.Error {
+	path, isPath := strings.CutPrefix(r.Key, keyData)
+	switch sort := r.target().sort; {
+	case isPath && slices.Contains(strings.Split(path, "."), ""), !isPath && !slices.Contains([]string{"", keyHex, keySubject}, r.Key), len(r.Key) > msg.KeyBytesMax:
+		return msg.Invalid("key is %.100q: want hex, subject or data.FIELD, or none for the key of the record", r.Key)
+	case !slices.Contains([]string{"", Oldest, Newest}, r.Start):
+		return msg.Invalid("start is %.100q: want oldest or newest", r.Start)
+	case !slices.Contains([]string{"", tombstonesDelete, tombstonesSkip, tombstonesDeliver}, r.Tombstones):
+		return msg.Invalid("tombstones is %.100q: want delete, skip or deliver, or none for dead letters", r.Tombstones)
+	case r.Tombstones == tombstonesDelete && (sort != toEntity || isPath):
+		return msg.Invalid("tombstones can only delete entities whose key is not in the data: use skip or deliver")
+	case r.Raw && (sort != toTopic || r.Key != ""):
+		return msg.Invalid("raw records go only to a topic, and have no key: leave raw out")
+	case r.isHook() && sort == toEntity && (r.Key == "" || r.Key == keyHex):
+		return msg.Invalid("a webhook has no key for an entity: set key to data.FIELD or subject")
+	}
+	return nil
+}
+
+// reason returns the text of an error without its code.
+func reason(err error) string {
+	if known, ok := errors.AsType[*msg.Error](err); ok {
+		return known.Message
+	}
+	return err.Error()
+}

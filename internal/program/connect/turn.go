@@ -1,0 +1,225 @@
+package connect
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	"github.com/holdfast-io/holdfast/internal/base/invariant"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/codec"
+	"github.com/holdfast-io/holdfast/internal/msg/remote"
+	"github.com/holdfast-io/holdfast/internal/program/broker"
+	"github.com/holdfast-io/holdfast/internal/program/topic"
+)
+
+// This file decides when a source reads, and takes the batches.
+
+// The maps of a source. Numbers are keys of 16 hexadecimal digits.
+const (
+	fieldOwn     = "s" // keyRule and keyPosition
+	fieldSent    = "c" // sent, by the serial of a batch
+	fieldBatches = "b" // the records of such a batch, for dead letters
+	fieldWaiting = "w" // batches that a target has had no room for, by serial
+	fieldLetters = "d" // letter by id
+	fieldIDs     = "i" // the fingerprints of the ids of webhooks
+	fieldExpiry  = "e" // their times of expiry, each with the fingerprint
+
+	keyRule     = "rule"
+	keyPosition = "position"
+)
+
+// Bounds of a source, which is in memory, and of a turn, whose record has 8 MiB. The escapes of JSON can make
+// an input six times as large as its record.
+const (
+	openMax        = 10_000
+	openBytesMax   = 64 << 20
+	lettersMax     = 1000
+	letterBytesMax = 64 << 20
+	batchBytesMax  = 256 << 10
+	inputBytesMax  = topic.BatchBytesMax // a record with a larger input is a dead letter
+	recordBytesMax = 4 << 20             // a larger record stops its source
+	reasonBytesMax = 500
+)
+
+// turn is a turn of a source.
+type turn struct {
+	*msg.Turn
+	root
+	program *Program
+	outcome *msg.Outcome
+	fields  msg.Fields // without the changes of the turn
+
+	stored           *stored // nil until it is needed
+	waiting, letters int     // entries of their maps, with the changes of the turn
+}
+
+// stored has the entries of fieldOwn.
+type stored struct {
+	rule     SourceRule
+	position broker.Position
+}
+
+func (t *turn) name() string { return t.Message.Target.Key }
+
+func numberKey(n uint64) string { return fmt.Sprintf("%016x", n) }
+
+func (t *turn) put(field, key string, value []byte) {
+	t.outcome.Changes = append(t.outcome.Changes, msg.Change{Kind: msg.ChangePut, Field: field, Key: key, Value: value})
+}
+
+func (t *turn) remove(field, key string) {
+	t.outcome.Changes = append(t.outcome.Changes, msg.Change{Kind: msg.ChangeRemove, Field: field, Key: key})
+}
+
+// report logs a text for operators.
+func (t *turn) report(format string, args ...any) {
+	t.outcome.Unheard = append(t.outcome.Unheard, fmt.Sprintf(format, args...))
+}
+
+// mustDecode panics at damaged data, which parks the source: see program.RunOwn.
+func mustDecode(value []byte, n codec.Noun) {
+	if err := codec.Decode("entry of a source", value, n); err != nil {
+		panic(err)
+	}
+}
+
+func (t *turn) own() *stored {
+	if t.stored == nil {
+		t.stored = new(stored)
+		position, _ := t.fields.Entry(fieldOwn, keyPosition)
+		mustDecode(position, &t.stored.position)
+		if rule, found := t.fields.Entry(fieldOwn, keyRule); found {
+			if err := json.Unmarshal(rule, &t.stored.rule); err != nil {
+				panic(err)
+			}
+		}
+	}
+	return t.stored
+}
+
+func (t *turn) moveTo(p broker.Position) {
+	t.own().position = p
+	t.put(fieldOwn, keyPosition, codec.Append([]byte{}, &p))
+}
+
+func (t *turn) nextSerial() uint64 {
+	t.Serial++
+	return t.Serial
+}
+
+// finish begins the work that the state allows, and writes the root.
+func (t *turn) finish() {
+	if t.waiting > 0 && !t.Paused && !t.Retrying {
+		t.Retrying, t.Refusals = true, t.Refusals+1
+		t.outcome.Remind = append(t.outcome.Remind, msg.Reminder{Name: handlerRetry, Handler: handlerRetry, Due: t.Now.Add(topic.PauseAfter(t.Refusals))})
+	}
+	if t.Open == 0 {
+		t.Refusal, t.Refusals = "", 0
+	}
+	if t.mayRead() {
+		t.startRead()
+	}
+	t.outcome.Root, t.outcome.Reader = new(payload(&t.root)), msg.ReaderQueues
+}
+
+func (t *turn) mayRead() bool {
+	if t.Reading != 0 || t.Paused || t.Lost || t.waiting > 0 || !t.hasRoom(t.program.config.Limits.Batch) || t.hasTooManyLetters() {
+		return false
+	}
+	rule := &t.own().rule
+	return !rule.isHook() && (t.Open == 0 || rule.target().sort != toTopic) // a later batch would pass one that the topic refuses
+}
+
+// hasRoom reports whether a number of records may become open.
+func (t *turn) hasRoom(records int) bool {
+	return int(t.Open)+records <= t.program.config.Limits.Open && t.Bytes+recordBytesMax <= openBytesMax
+}
+
+func (t *turn) hasTooManyLetters() bool {
+	return t.letters >= t.program.config.Limits.Letters || t.LetterBytes >= letterBytesMax
+}
+
+func (t *turn) startRead() {
+	own := t.own()
+	t.Reading = t.nextSerial()
+	task := msg.Task{Activity: activityRead, Handler: handlerBatch, Retry: remote.AttemptsRetry, Input: payload(&read{
+		Serial: t.Reading, From: own.rule.From, At: own.position, Newest: own.rule.Start == Newest, Probe: t.Problem != "",
+	})}
+	if t.Problem != "" {
+		task.Due = t.Now.Add(topic.PauseAfter(t.Failures))
+	}
+	t.outcome.Tasks = append(t.outcome.Tasks, task)
+}
+
+// stopRead ends the read, whose batch then does not count.
+func (t *turn) stopRead() {
+	t.Reading, t.outcome.Stop = 0, []msg.StepNumber{1}
+}
+
+// handleBatch takes the outcome of a read.
+func (t *turn) handleBatch() error {
+	var r read
+	if failure := t.Message.Err; failure != nil { // of the engine, so it is not known of which read
+		t.stopRead()
+		r.Problem = failure.Error()
+	} else if err := codec.Decode("Read", t.Message.Payload.Body, &r); err != nil {
+		return err
+	}
+	if r.Serial != t.Reading || !t.State.Exists {
+		return nil
+	}
+	t.Reading = 0
+	switch at := t.own().position; {
+	case r.Problem != "":
+		t.failRead(r.Problem, r.Lost)
+	case !r.continues(&at):
+		t.failRead("the client of the broker has returned a batch that does not begin at the position", false)
+	default:
+		t.takeBatch(&r, len(at.Next))
+	}
+	return nil
+}
+
+// continues reports whether the batch of a read begins at a position, and has its records in order.
+func (r *read) continues(at *broker.Position) bool {
+	if r.At.ID != at.ID || !slices.Equal(r.At.Next, at.Next) || len(r.Batch.Next) < len(at.Next) {
+		return false
+	}
+	next := make([]uint64, len(r.Batch.Next))
+	copy(next, at.Next)
+	for n := range r.Batch.Records {
+		record := &r.Batch.Records[n]
+		if int(record.Partition) >= len(next) || record.Offset < next[record.Partition] {
+			return false
+		}
+		next[record.Partition] = record.Offset + 1
+	}
+	return slices.EqualFunc(next, r.Batch.Next, func(least, got uint64) bool { return least <= got })
+}
+
+func (t *turn) failRead(problem string, lost bool) {
+	if problem = msg.Shortened(problem, reasonBytesMax); problem != t.Problem {
+		t.report("%s", problem)
+	}
+	t.Failures, t.Problem, t.Lost = t.Failures+1, problem, lost
+}
+
+func (t *turn) takeBatch(r *read, partitions int) {
+	if partitions > 0 && len(r.Batch.Next) > partitions {
+		t.report("the topic has %d partitions now, not %d: keys that have moved may come out of order", len(r.Batch.Next), partitions)
+	}
+	if t.Problem = ""; !r.Probe { // a read may fail although its probe succeeds, and then needs longer pauses
+		t.Failures = 0
+	}
+	if len(r.Batch.Records) == 0 || !invariant.Mutated(invariant.KeepPosition) || t.Serial%3 != 0 {
+		t.moveTo(broker.Position{ID: r.ID, Next: r.Batch.Next})
+	}
+	id := msg.FingerprintOf(r.ID)
+	prefix := fmt.Sprintf("%s-%x", t.name(), id[:4])
+	for n := range r.Batch.Records {
+		record := &r.Batch.Records[n]
+		record.ID = fmt.Sprintf("%s-%d-%d", prefix, record.Partition, record.Offset)
+	}
+	t.dispatch(r.Batch.Records)
+}

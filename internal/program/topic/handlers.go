@@ -1,0 +1,37 @@
+package topic
+
+import (
+	"encoding/json"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// Handlers has the handlers of an application, to which events can go.
+type Handlers struct {
+	affinities map[string]string    // by kind
+	inputs     map[[2]string]schema // by kind and handler
+}
+
+// NewHandlers returns the handlers of kinds.
+func NewHandlers(kinds []msg.Kind) Handlers {
+	all := Handlers{affinities: map[string]string{}, inputs: map[[2]string]schema{}}
+	for _, k := range kinds {
+		all.affinities[k.Name] = k.Affinity
+		for _, h := range k.Handlers {
+			var input schema
+			_ = json.Unmarshal(h.Input, &input) // a handler may have none
+			for _, name := range append([]string{h.Name}, h.Aliases...) {
+				all.inputs[[2]string{k.Name, name}] = input
+			}
+		}
+	}
+	return all
+}
+
+// Message returns the message that gives the data of an event to a handler, and its attributes as headers.
+func (all Handlers) Message(e *Event, to msg.Ref, handler string) msg.Outgoing {
+	return msg.Outgoing{
+		Target: to, Affinity: all.affinities[to.Kind], Handler: handler, Headers: e.Headers(),
+		Payload: msg.Payload{ContentType: typeJSON, Body: e.input(all.inputs[[2]string{to.Kind, handler}])},
+	}
+}

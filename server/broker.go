@@ -1,0 +1,131 @@
+package server
+
+import (
+	"cmp"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/holdfast-io/holdfast/internal/base/login"
+	"github.com/holdfast-io/holdfast/internal/base/textfile"
+	"github.com/holdfast-io/holdfast/internal/program/broker"
+)
+
+// This file reads the URLs of brokers. No error quotes a part of one that may have a password by mistake.
+
+// brokerParameters are the parameters of such a URL.
+var brokerParameters = []string{"tls", "ca-file", "cert-file", "key-file", "sasl", "password-file"}
+
+// openBroker returns the broker of a URL such as kafka://USER@a:9092,b:9092?sasl=plain&password-file=FILE.
+func (c Config) openBroker(address string) (broker.Conn, error) {
+	scheme, rest, _ := strings.Cut(strings.TrimSpace(address), "://")
+	driver := c.Drivers[scheme]
+	switch {
+	case driver == nil && (scheme == "kafka" || scheme == "nats"):
+		return nil, fmt.Errorf("this program has no client of %s: pass %[1]s.Brokers() to server.Main", scheme)
+	case driver == nil:
+		return nil, errors.New("the URL has no known scheme: want kafka://HOST:PORT or nats://HOST:PORT")
+	}
+	config, err := brokerConfig(rest)
+	if err != nil {
+		return nil, err
+	}
+	return driver(config)
+}
+
+func brokerConfig(text string) (c broker.Config, err error) {
+	hosts, query, _ := strings.Cut(text, "?")
+	if at := strings.LastIndex(hosts, "@"); at >= 0 {
+		if c.User, err = url.PathUnescape(hosts[:at]); err != nil || strings.Contains(hosts[:at], ":") {
+			return c, errors.New("the URL has a password or an invalid user: put the password into a file, and add ?password-file=FILE")
+		}
+		hosts = hosts[at+1:]
+	}
+	for host := range strings.SplitSeq(strings.TrimSuffix(hosts, "/"), ",") {
+		if c.Addresses = append(c.Addresses, strings.TrimSpace(host)); !isAddress(strings.TrimSpace(host)) {
+			return c, fmt.Errorf("address %d of the URL is invalid: want HOST:PORT, or several with commas", len(c.Addresses))
+		}
+	}
+	values, err := url.ParseQuery(strings.ReplaceAll(query, "+", "%2B"))
+	for name, list := range values {
+		if !slices.Contains(brokerParameters, name) || len(list) > 1 {
+			err = errors.ErrUnsupported
+		}
+	}
+	if err != nil {
+		return c, fmt.Errorf("the URL has an unknown or repeated parameter: want %s", strings.Join(brokerParameters, ", "))
+	}
+	if c.TLS, err = brokerTLS(values); err != nil {
+		return c, err
+	}
+	return c, setBrokerLogin(&c, values)
+}
+
+func brokerTLS(values url.Values) (c *tls.Config, err error) {
+	ca, cert, key := values.Get("ca-file"), values.Get("cert-file"), values.Get("key-file")
+	switch on := values.Get("tls"); {
+	case on != "" && on != "true" && (on != "false" || ca+cert+key != ""):
+		return nil, errors.New("tls is invalid: want true, or false without the files of certificates")
+	case on != "true" && ca+cert+key == "":
+		return nil, nil
+	}
+	c = &tls.Config{MinVersion: tls.VersionTLS12}
+	if ca != "" {
+		text, err := textfile.Read(ca)
+		if c.RootCAs = x509.NewCertPool(); !c.RootCAs.AppendCertsFromPEM(text) {
+			return nil, fmt.Errorf("ca-file: %w", cmp.Or(err, errors.New("the file has no certificate in PEM")))
+		}
+	}
+	if cert+key == "" {
+		return c, nil
+	}
+	c.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
+		chain, chainErr := textfile.Read(cert)
+		secret, keyErr := textfile.Read(key)
+		pair, err := tls.X509KeyPair(chain, secret)
+		if err = cmp.Or(chainErr, keyErr, err); err != nil {
+			return nil, fmt.Errorf("cert-file and key-file: %w", err)
+		}
+		return &pair, nil
+	}
+	_, err = c.GetClientCertificate(nil)
+	return c, err
+}
+
+func setBrokerLogin(c *broker.Config, values url.Values) error {
+	file, isRemote := values.Get("password-file"), func(address string) bool { return !login.IsLoopback(address) }
+	if c.Mechanism = strings.ToLower(values.Get("sasl")); c.User != "" {
+		c.Mechanism = cmp.Or(c.Mechanism, broker.Plain)
+	}
+	switch {
+	case !slices.Contains([]string{"", broker.Plain, broker.SCRAM256, broker.SCRAM512}, c.Mechanism):
+		return errors.New("sasl is invalid: want plain, scram-sha-256 or scram-sha-512")
+	case c.Mechanism != "" && (c.User == "" || file == ""):
+		return errors.New("a login needs a user and a password: write USER@HOST:PORT?password-file=FILE")
+	case file == "":
+		return nil
+	case c.TLS == nil && !values.Has("tls") && slices.ContainsFunc(c.Addresses, isRemote):
+		return errors.New("the login would cross the network without TLS: add tls=true, or allow it with tls=false")
+	}
+	c.Password = func() (string, error) {
+		text, err := textfile.Read(file)
+		if failure, ok := errors.AsType[*fs.PathError](err); ok {
+			err = failure.Err // the name may be the password
+		}
+		secret := strings.TrimRight(string(text), "\r\n")
+		if err == nil && secret == "" {
+			err = errors.New("the file is empty")
+		}
+		if err != nil {
+			return "", fmt.Errorf("password-file: %w", err)
+		}
+		return secret, nil
+	}
+	_, err := c.Password()
+	return err
+}

@@ -1,0 +1,133 @@
+package server
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/holdfast-io/holdfast/internal/base/textfile"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program/broker"
+	"github.com/holdfast-io/holdfast/internal/program/connect"
+)
+
+// This file reads the configuration of sources and sinks.
+
+// connectFile is the content of Config.Connect.
+type connectFile struct {
+	Brokers map[string]string             `json:"brokers"`
+	Hooks   map[string]string             `json:"hooks"`
+	Sources map[string]connect.SourceRule `json:"sources"`
+}
+
+// connections has the brokers, webhooks, sources and sinks of a server, for all of its programs.
+type connections struct {
+	connect.Config
+}
+
+// registerConnect adds the flags. They refuse no value, because package flag would quote it with a password.
+func (c *Config) registerConnect(set *flag.FlagSet) {
+	addTo := func(list *[]string) func(string) error {
+		return func(text string) error { *list = append(*list, text); return nil }
+	}
+	set.Func("broker", "`NAME=URL` of a broker for sources and sinks, such as main=kafka://127.0.0.1:9092; may be repeated", addTo(&c.Brokers))
+	set.StringVar(&c.Connect, "connect", "", "`file` with brokers, webhooks, sources and sinks in JSON")
+}
+
+// openConnections reads the files of a valid configuration. It connects to nothing.
+func (c Config) openConnections() (*connections, error) {
+	file, err := readConnectFile(c.Connect)
+	if err != nil {
+		return nil, fmt.Errorf("Config.Connect (--connect): %w", err)
+	}
+	all := &connections{Config: connect.Config{Brokers: map[string]broker.Conn{}, Sources: file.Sources}}
+	if c.App != nil {
+		all.App = c.App.Program().Describe()
+	}
+	err = eachNamed("broker", c.Brokers, file.Brokers, func(name, address string) error {
+		if slices.Contains(connect.Reserved(), name) {
+			return errors.New("rules use this word: choose another name")
+		}
+		conn, err := c.openBroker(address)
+		if err == nil {
+			all.Brokers[name] = conn
+		}
+		return err
+	})
+	if err == nil {
+		err = all.checkRules()
+	}
+	if err != nil {
+		all.close()
+		return nil, err
+	}
+	return all, nil
+}
+
+func (c *connections) checkRules() (err error) {
+	for _, name := range slices.Sorted(maps.Keys(c.Sources)) {
+		if mistake := c.CheckSource(name, new(c.Sources[name])); mistake != nil {
+			err = errors.Join(err, fmt.Errorf("Config.Connect (--connect): source %.64q: %s", name, mistake.Message))
+		}
+	}
+	return err
+}
+
+func (c *connections) close() {
+	for _, conn := range c.Brokers {
+		conn.Close()
+	}
+}
+
+func readConnectFile(name string) (f connectFile, err error) {
+	if name == "" {
+		return f, nil
+	}
+	text, err := textfile.Read(name)
+	if err != nil {
+		return f, err
+	}
+	decoder := json.NewDecoder(bytes.NewReader(text))
+	decoder.DisallowUnknownFields()
+	if err = decoder.Decode(&f); err == nil && decoder.Decode(new(any)) != io.EOF { //nolint:errorlint // Decode does not wrap it
+		err = errors.New("text follows the object")
+	}
+	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
+		err = fmt.Errorf("line %d: %w", 1+bytes.Count(text[:syntax.Offset], []byte("\n")), err)
+	}
+	if err != nil {
+		return f, fmt.Errorf("%w; want a JSON object with brokers, hooks, sources and sinks", err)
+	}
+	return f, nil
+}
+
+// eachNamed visits the values of a flag, each NAME=VALUE, and then those of a file. It returns all errors.
+func eachNamed(sort string, flags []string, file map[string]string, visit func(name, value string) error) (all error) {
+	flags = slices.Clone(flags)
+	for _, name := range slices.Sorted(maps.Keys(file)) {
+		flags = append(flags, name+"="+file[name])
+	}
+	seen := map[string]bool{}
+	for n, text := range flags {
+		name, value, found := strings.Cut(text, "=")
+		var err error
+		switch {
+		case !found || msg.ValidName(name) != nil:
+			name, err = fmt.Sprint(n+1), errors.New("want a name of letters, digits, _ - and ., then = and its value")
+		case seen[name]:
+			err = errors.New("the name comes twice")
+		default:
+			seen[name], err = true, visit(name, value)
+		}
+		if err != nil {
+			all = errors.Join(all, fmt.Errorf("%s %s (--%[1]s): %[3]w", sort, name, err))
+		}
+	}
+	return all
+}
