@@ -105,6 +105,16 @@ type Overview struct {
 
 	Queues        []Queue        `json:"queues,omitempty"` // those of the code in which tickets wait
 	UnservedPools []UnservedPool `json:"unserved_pools,omitempty"`
+	Connections   []Connection   `json:"connections,omitempty"`
+}
+
+// Connection is a source or a sink that is paused, or has a problem or dead letters.
+type Connection struct {
+	Type        string `json:"type"` // source or sink
+	Name        string `json:"name"`
+	Paused      bool   `json:"paused,omitempty"`
+	DeadLetters int    `json:"dead_letters,omitempty"`
+	Problem     string `json:"problem,omitempty"`
 }
 
 // UnservedPool is a pool in which attempts wait, and that lacks a worker.
