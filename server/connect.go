@@ -24,6 +24,7 @@ type connectFile struct {
 	Brokers map[string]string             `json:"brokers"`
 	Hooks   map[string]string             `json:"hooks"`
 	Sources map[string]connect.SourceRule `json:"sources"`
+	Sinks   map[string]connect.SinkRule   `json:"sinks"`
 }
 
 // connections has the brokers, webhooks, sources and sinks of a server, for all of its programs.
@@ -46,7 +47,7 @@ func (c Config) openConnections() (*connections, error) {
 	if err != nil {
 		return nil, fmt.Errorf("Config.Connect (--connect): %w", err)
 	}
-	all := &connections{Config: connect.Config{Brokers: map[string]broker.Conn{}, Sources: file.Sources}}
+	all := &connections{Config: connect.Config{Brokers: map[string]broker.Conn{}, Sources: file.Sources, Sinks: file.Sinks}}
 	if c.App != nil {
 		all.App = c.App.Program().Describe()
 	}
@@ -74,6 +75,11 @@ func (c *connections) checkRules() (err error) {
 	for _, name := range slices.Sorted(maps.Keys(c.Sources)) {
 		if mistake := c.CheckSource(name, new(c.Sources[name])); mistake != nil {
 			err = errors.Join(err, fmt.Errorf("Config.Connect (--connect): source %.64q: %s", name, mistake.Message))
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(c.Sinks)) {
+		if mistake := c.CheckSink(name, new(c.Sinks[name])); mistake != nil {
+			err = errors.Join(err, fmt.Errorf("Config.Connect (--connect): sink %.64q: %s", name, mistake.Message))
 		}
 	}
 	return err

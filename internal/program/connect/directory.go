@@ -33,7 +33,9 @@ type entry struct {
 
 func directoryKind() msg.Kind {
 	return msg.Kind{Name: directoryRef.Kind, Prompt: true, Handlers: []msg.Handler{
+		{Name: handlerDeleteSink, Mode: msg.ModeUpdate, Steers: true},
 		{Name: handlerList, Mode: msg.ModeRead}, {Name: handlerNote, Mode: msg.ModeUpdate, Steers: true},
+		{Name: handlerRestored, Mode: msg.ModeUpdate, Steers: true}, {Name: handlerSetSink, Mode: msg.ModeUpdate, Steers: true},
 	}}
 }
 
@@ -43,6 +45,9 @@ func noting(e entry) *msg.Outgoing {
 }
 
 func runDirectory(m *msg.Message, fields msg.Fields, o *msg.Outcome) error {
+	if m.Handler == handlerSetSink || m.Handler == handlerDeleteSink || m.Handler == handlerRestored {
+		return runSinks(m, fields, o)
+	}
 	var e entry
 	if err := json.Unmarshal(m.Payload.Body, &e); err != nil {
 		return err

@@ -82,11 +82,13 @@ func sourceRef(name string) msg.Ref { return msg.Ref{Kind: msg.SourceKind, Key: 
 
 // Config configures sources. Without brokers and webhooks, stored ones show what they lack.
 type Config struct {
-	App     program.Description    // has the targets
-	Brokers map[string]broker.Conn // by name; their owner closes them after the program
-	Hooks   []string               // names of the webhooks, sorted
-	Sources map[string]SourceRule  // are set at each start; see CheckSource
-	Limits  Limits
+	App      program.Description    // has the targets
+	Brokers  map[string]broker.Conn // by name; their owner closes them after the program
+	Hooks    []string               // names of the webhooks, sorted
+	Sources  map[string]SourceRule  // are set at each start; see CheckSource
+	Sinks    map[string]SinkRule    // likewise; see CheckSink
+	Restored bool                   // see topic.Config
+	Limits   Limits
 }
 
 // Limits bound a source. Only tests change the defaults, which zero values stand for.
@@ -122,6 +124,7 @@ func (p *Program) Describe() program.Description {
 	for _, name := range slices.Sorted(maps.Keys(p.config.Sources)) {
 		d.Reader, d.Startup = msg.ReaderQueues, append(d.Startup, *newRequest(name, handlerSet, &request{Rule: new(p.config.Sources[name])}))
 	}
+	p.config.describeSinks(&d)
 	return d
 }
 

@@ -1,5 +1,18 @@
 package connect
 
+import (
+	"encoding/json"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/program/topic"
+)
+
+// This file has the rules and the names of sinks. Package topic runs them.
+
 // SinkRule is the definition of a sink.
 type SinkRule struct {
 	From        string `json:"from"`                   // topic/NAME or events/APP/PERSISTENCE-ID
@@ -18,4 +31,114 @@ type Sink struct {
 	Next        uint64 `json:"next"` // number of the first one
 	Incarnation string `json:"incarnation,omitempty"`
 	Problem     string `json:"problem,omitempty"`
+}
+
+// The sorts of a sink's From.
+const (
+	fromTopic  = "topic/"
+	fromEvents = "events/" // the topic has the whole text as its name
+)
+
+func topicOf(from string) msg.Ref { return topic.Ref(strings.TrimPrefix(from, fromTopic)) }
+
+// CheckSink returns an error unless this server can run a sink. It asks no broker.
+func (c *Config) CheckSink(name string, r *SinkRule) *msg.Error {
+	log, isLog := strings.CutPrefix(r.From, fromEvents)
+	app, id, _ := strings.Cut(log, "/")
+	switch err := msg.ValidName(name); {
+	case err != nil:
+		return msg.Invalid("invalid name of a sink: %s", reason(err))
+	case !strings.HasPrefix(r.From, fromTopic) && (!isLog || app == "" || id == ""), msg.ValidKey(topicOf(r.From).Key) != nil:
+		return msg.Invalid("from is %.100q: want topic/NAME or events/APP/PERSISTENCE-ID", r.From)
+	case !slices.Contains([]string{"", Oldest, Newest}, r.Start):
+		return msg.Invalid("start is %.100q: want oldest or newest", r.Start)
+	}
+	if err := c.checkPlace("to", r.To); err != nil {
+		return err
+	}
+	if name, _, _ := strings.Cut(r.To, "/"); r.ExactlyOnce && !c.Brokers[name].Traits().Transactions {
+		return msg.Invalid("broker %s has no transactions: leave exactly_once out, or use Kafka", name)
+	}
+	return nil
+}
+
+// SinkMessage returns the message with which a turn makes a sink, or sets its rule again. The sink exists before the
+// events that the same entity publishes later. Nothing checks the rule: one that does not work shows a problem. The
+// name must be valid (msg.ValidName), and have only this From. The turn's Outcome.Reader is msg.ReaderQueues.
+func SinkMessage(name string, rule SinkRule) msg.Outgoing {
+	notice := jsonPayload(sinkEntry{Name: name, Rule: rule})
+	return rule.setting(name, &topic.Notice{Target: directoryRef, Handler: handlerSetSink, Body: notice.Body})
+}
+
+func (r *SinkRule) setting(name string, notice *topic.Notice) msg.Outgoing {
+	output := topic.Output{To: r.To, ExactlyOnce: r.ExactlyOnce, Raw: r.Raw, Newest: r.Start == Newest}
+	return toSink(r.From, topic.HandlerSinkSet, &topic.SinkRequest{Name: name, Output: output, Notice: notice})
+}
+
+func toSink(from, handler string, r *topic.SinkRequest) msg.Outgoing {
+	return msg.Outgoing{Target: topicOf(from), Handler: handler, Payload: payload(r)}
+}
+
+// The handlers of the directory for sinks. Creations and deletions pass it, so topics get them in its order.
+const (
+	handlerSetSink    = "set-sink"    // sinkEntry
+	handlerDeleteSink = "delete-sink" // sinkEntry
+	handlerRestored   = "restored"    // lets each sink store its pause
+)
+
+// sinkEntry is the input of these handlers, in JSON.
+type sinkEntry struct {
+	Name    string   `json:"name,omitempty"`
+	Rule    SinkRule `json:"rule,omitzero"`
+	Startup bool     `json:"startup,omitempty"` // a refusal must not stop the server
+}
+
+func directoryRequest(handler string, e sinkEntry) *msg.Request {
+	return &msg.Request{Hidden: true, Target: directoryRef, Handler: handler, Payload: jsonPayload(e)}
+}
+
+// describeSinks adds the requests of a start.
+func (c *Config) describeSinks(d *program.Description) {
+	if c.Restored {
+		d.Startup = append(d.Startup, *directoryRequest(handlerRestored, sinkEntry{}))
+	}
+	for _, name := range slices.Sorted(maps.Keys(c.Sinks)) {
+		d.Reader, d.Startup = msg.ReaderQueues, append(d.Startup, *directoryRequest(handlerSetSink, sinkEntry{Name: name, Rule: c.Sinks[name], Startup: true}))
+	}
+}
+
+func otherFrom(name, has, wanted string) *msg.Error {
+	return msg.Errorf(msg.CodeConflict, "sink %s has a position in %s, not in %s: delete it first, or use another name", name, has, wanted)
+}
+
+// runSinks runs a turn of the directory for sinks.
+func runSinks(m *msg.Message, fields msg.Fields, o *msg.Outcome) error {
+	var e sinkEntry
+	if err := json.Unmarshal(m.Payload.Body, &e); err != nil {
+		return err
+	}
+	from, found := fields.Entry(mapSinks, e.Name)
+	switch o.Exempt = true; {
+	case m.Handler == handlerRestored:
+		fields.Entries(mapSinks, func(name string, from []byte) bool {
+			o.Sends = append(o.Sends, toSink(string(from), topic.HandlerSinkCheck, &topic.SinkRequest{Name: name}))
+			return true
+		})
+	case m.Handler == handlerDeleteSink && !found:
+		o.Err = topic.NoSink(e.Name)
+	case m.Handler == handlerDeleteSink:
+		o.Changes = []msg.Change{{Kind: msg.ChangeRemove, Field: mapSinks, Key: e.Name}}
+		o.Tail = new(toSink(string(from), topic.HandlerSinkDelete, &topic.SinkRequest{Name: e.Name}))
+	case !found:
+		o.Root, o.Reader = &msg.Payload{Body: []byte("{}")}, msg.ReaderQueues
+		o.Changes = []msg.Change{{Kind: msg.ChangePut, Field: mapSinks, Key: e.Name, Value: []byte(e.Rule.From)}}
+		fallthrough
+	case string(from) == e.Rule.From:
+		o.Tail = new(e.Rule.setting(e.Name, nil))
+	case e.Startup:
+		o.Unheard = []string{otherFrom(e.Name, string(from), e.Rule.From).Message}
+	default:
+		o.Err = otherFrom(e.Name, string(from), e.Rule.From)
+	}
+	return nil
 }

@@ -63,7 +63,10 @@ func (e *Event) Headers() (headers []msg.Header) {
 }
 
 // Complete makes a CloudEvent of an event of KAR, which has only a body. The body may be a CloudEvent.
-func (e *Event) Complete() {
+func (e *Event) Complete() { e.completeAs("") }
+
+// completeAs is Complete with an id in place of the number.
+func (e *Event) completeAs(id string) {
 	if len(e.Attributes) > 0 {
 		return
 	}
@@ -72,7 +75,7 @@ func (e *Event) Complete() {
 		return
 	}
 	e.Default("specversion", "1.0")
-	e.Default("id", strconv.FormatUint(e.Number, 10))
+	e.Default("id", cmp.Or(id, strconv.FormatUint(e.Number, 10)))
 	e.Default("source", "/v1/topics/"+url.PathEscape(e.Topic))
 	e.Default("type", "holdfast.event")
 	if json.Valid(e.Body) {

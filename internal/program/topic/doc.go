@@ -13,6 +13,10 @@
 //     HTTP binding and the JSON format of CloudEvents give them. Rules for new events do not apply to
 //     stored ones.
 //  7. An event that a handler does not apply becomes a dead letter.
+//  8. A sink has one write at a time, and moves only when its broker has acknowledged it, or by a seek.
+//     With transactions, the broker gets each event once in an incarnation.
+//  9. A sink writes only what a turn of the present owner has decided. After a restore, no turn does
+//     so before an operator has resumed it.
 //
 // A topic is one entity, so it does not grow with the number of partitions.
 package topic

@@ -154,6 +154,10 @@ const (
 // problem, and stop when the subscription is gone.
 func (p *Program) Perform(ctx context.Context, t *msg.TaskRun, _ func(msg.Payload)) *msg.TaskOutcome {
 	o := &msg.TaskOutcome{Target: t.Target, Name: t.Task.Name(), Attempt: t.Task.Attempt}
+	if t.Task.Activity == ActivityWrite {
+		p.performWrite(ctx, t, o)
+		return o
+	}
 	var e Event
 	if err := codec.Decode("Event", t.Task.Input.Body, &e); err != nil {
 		o.Fault = err.Error()

@@ -57,7 +57,7 @@ type Batch struct{ Events []Event }
 // Fields implements codec.Noun.
 func (b *Batch) Fields(v *codec.Visitor) { codec.Repeated(v, 1, &b.Events) }
 
-// Subscription has a receiver and its position. Without URL and Target, the receiver is an actor of
+// Subscription has a receiver and its position. Without URL, Target and Sink, the receiver is an actor of
 // KAR, whose own fields have the numbers 1 to 4.
 type Subscription struct {
 	Oldest bool // start with the oldest event that the topic keeps
@@ -66,6 +66,7 @@ type Subscription struct {
 	// kind gets the Event instead, and answers with an Ack.
 	Target  msg.Ref
 	Handler string // of Target
+	Sink    *Sink  // not nil: a broker gets the events, in batches
 	Position
 }
 
@@ -89,6 +90,7 @@ func (s *Subscription) Fields(v *codec.Visitor) {
 	v.Text(11, &s.Ticket)
 	codec.Number(v, 12, 32, &s.Failures)
 	v.Text(13, &s.Problem)
+	codec.Optional(v, 14, &s.Sink)
 }
 
 // Subscriber names a subscription, to set or remove it. One that exists keeps its position.
@@ -118,6 +120,11 @@ type Ack struct {
 	Ticket    string
 	Delivered bool   // the receiver has the event
 	Problem   string // why the delivery has failed; with neither, a pause has ended
+
+	// Of the write of a sink, in place of Delivered.
+	Incarnation string // empty: nothing was tried
+	Next        uint64 // number behind the batch, which the broker has
+	Diverged    bool   // the broker has other events with these numbers
 }
 
 // Fields implements codec.Noun.
@@ -125,4 +132,7 @@ func (a *Ack) Fields(v *codec.Visitor) {
 	v.Text(1, &a.Ticket)
 	v.Bool(2, &a.Delivered)
 	v.Text(3, &a.Problem)
+	v.Text(4, &a.Incarnation)
+	codec.Number(v, 5, 64, &a.Next)
+	v.Bool(6, &a.Diverged)
 }

@@ -7,19 +7,22 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/engine/field"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/codec"
 	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/program/broker"
 )
 
 // Names in the log.
 const (
-	Kind         = `\kar-topic`  // of all topics; KAR had them first
-	Activity     = `\topic-post` // delivers an Event to its URL, and returns an Ack
-	ActorKind    = `\kar-actor`
-	ActorHandler = "event" // gets an Event
+	Kind          = `\kar-topic`  // of all topics; KAR had them first
+	Activity      = `\topic-post` // delivers an Event to its URL, and returns an Ack
+	ActivityWrite = `\sink-write` // writes the batch of a sink, and returns an Ack
+	ActorKind     = `\kar-actor`
+	ActorHandler  = "event" // gets an Event
 )
 
 // The handlers, with their input and output.
@@ -47,10 +50,18 @@ var handlers = map[string]func(*turn) error{
 	HandlerKeyless:     (*turn).handleKeyless,
 	HandlerDescribe:    (*turn).handleDescribe,
 	HandlerRead:        decoding((*turn).handleRead),
+
+	HandlerSinkSet:    decoding((*turn).handleSinkSet),
+	HandlerSinkDelete: decoding((*turn).handleSinkDelete),
+	HandlerSinkPause:  forSink((*turn).pauseSink),
+	HandlerSinkResume: forSink((*turn).resumeSink),
+	HandlerSinkSeek:   forSink((*turn).seekSink),
+	HandlerSinkCheck:  forSink(func(*turn, *SinkRequest, *Subscription) {}),
+	HandlerSinkShow:   decoding((*turn).handleSinkShow),
 }
 
 func modeOf(handler string) msg.Mode {
-	if handler == HandlerDescribe || handler == HandlerRead {
+	if handler == HandlerDescribe || handler == HandlerRead || handler == HandlerSinkShow {
 		return msg.ModeRead
 	}
 	return msg.ModeUpdate
@@ -80,12 +91,16 @@ type Config struct {
 	Transport  http.RoundTripper // nil: http.DefaultTransport
 	EventsKept uint64            // newest events that a topic keeps for later subscriptions; 0: 1,000
 	EventsMax  uint64            // events that a topic keeps for subscriptions that are behind; 0: 100,000
+
+	Brokers  map[string]broker.Conn // of sinks, by name; their owner closes them after the program
+	Restored msg.Time               // of the last restore, after all times in its data; 0: there was none
 }
 
-// Program runs the topics. It has no state of its own.
+// Program runs the topics. It keeps the writers of sinks between their batches.
 type Program struct {
 	config   Config
 	handlers Handlers
+	writers  broker.Idle[writer]
 }
 
 var _ program.Program = (*Program)(nil)
@@ -106,9 +121,9 @@ func (p *Program) serves(s *Subscription) bool {
 func (*Program) Describe() program.Description {
 	kind := msg.Kind{Name: Kind, Prompt: true}
 	for _, name := range slices.Sorted(maps.Keys(handlers)) {
-		kind.Handlers = append(kind.Handlers, msg.Handler{Name: name, Mode: modeOf(name)})
+		kind.Handlers = append(kind.Handlers, msg.Handler{Name: name, Mode: modeOf(name), Steers: strings.HasPrefix(name, "sink-") && name != HandlerSinkShow})
 	}
-	return program.Description{App: "topics", Kinds: []msg.Kind{kind}, Activities: []program.Activity{{Name: Activity, Remote: true}}}
+	return program.Description{App: "topics", Kinds: []msg.Kind{kind}, Activities: []program.Activity{{Name: ActivityWrite, Remote: true}, {Name: Activity, Remote: true}}}
 }
 
 // Turn implements program.Program.

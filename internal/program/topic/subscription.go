@@ -54,7 +54,15 @@ func (t *turn) subscription(name string) (s Subscription, found bool, err error)
 
 func (t *turn) store(name string, s *Subscription) {
 	t.change(msg.ChangePut, fieldSubscriptions, name, codec.Append([]byte{}, s))
-	t.noteMove(name, s.Position)
+	if t.noteMove(name, s.Position); s.Sink != nil {
+		t.outcome.Reader = msg.ReaderQueues
+	}
+}
+
+func (t *turn) remove(name string) {
+	t.change(msg.ChangeRemove, fieldSubscriptions, name, nil)
+	t.noteMove(name, Position{})
+	t.subscriptions--
 }
 
 func (t *turn) noteMove(name string, to Position) {
@@ -97,11 +105,14 @@ func (t *turn) handleSubscribe(by *Subscriber) error {
 }
 
 func (t *turn) handleUnsubscribe(by *Subscriber) error {
-	if _, found := t.fields.Entry(fieldSubscriptions, by.key()); found {
-		t.change(msg.ChangeRemove, fieldSubscriptions, by.key(), nil)
-		t.noteMove(by.key(), Position{})
-		t.subscriptions--
-	} else if by.Actor == "" {
+	switch s, found, err := t.subscription(by.key()); {
+	case err != nil:
+		return err
+	case s.Sink != nil:
+		t.outcome.Err = msg.Errorf(msg.CodeConflict, "subscription %q is a sink: use holdfast sink delete %s", by.Name, by.Name[len(sinkPrefix):])
+	case found:
+		t.remove(by.key())
+	case by.Actor == "":
 		t.outcome.Err = msg.NotFound("topic %q has no subscription %q", t.Message.Target.Key, by.Name)
 	}
 	return nil
@@ -119,6 +130,9 @@ func (t *turn) handleAck(a *Ack) error {
 	case err != nil || !found || s.Ticket != a.Ticket: // it was removed or moved
 		t.root.Deleted = t.root.Deleted || !t.State.Exists
 		return err
+	case s.Sink != nil:
+		t.ackSink(name, &s, a)
+		return nil
 	case a.Problem != "":
 		t.fail(name, &s, a.Problem)
 	case a.Delivered:
@@ -146,6 +160,10 @@ func (t *turn) pause(name string, s *Subscription, until msg.Time) {
 
 // advance delivers the events from s.Next on, until the subscription has to wait.
 func (t *turn) advance(name string, s *Subscription) error {
+	if s.Sink != nil {
+		t.advanceSink(name, s)
+		return nil
+	}
 	for s.Next, s.Ticket = max(s.Next, t.root.First), ""; s.Next < t.root.Next; s.Next++ {
 		encoded := t.event(s.Next)
 		if t.bytes > 0 && t.bytes+len(encoded) > turnBytesMax {

@@ -59,6 +59,9 @@ func (t *turn) handleCreate() error {
 }
 
 func (t *turn) handleDelete() error {
+	if err := t.refuseForSinks(); err != nil || t.outcome.Err != nil {
+		return err
+	}
 	t.outcome.Output = payload(&remote.Answer{Found: t.State.Exists && !t.root.Deleted})
 	t.change(msg.ChangeClear, fieldEvents, "", nil)
 	t.root, t.outcome.Exempt = Root{Next: t.root.Next, First: t.root.Next, Deleted: true}, true
@@ -163,7 +166,7 @@ func (t *turn) handleDescribe() error {
 	}
 	a := answer.Topic{First: t.root.First, Next: t.root.Next, Bytes: t.root.Bytes, Subscriptions: []answer.Subscription{}}
 	err := t.eachSubscription(func(name string, s *Subscription) error {
-		shown := answer.Subscription{Name: name, Next: t.root.Next, Failures: s.Failures, Problem: s.Problem}
+		shown := answer.Subscription{Name: name, Next: t.root.Next, Failures: s.Failures, Problem: s.problem()}
 		if s.isBehind() {
 			shown.Next = s.Next
 		}

@@ -1,0 +1,119 @@
+package topic
+
+import (
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/codec"
+)
+
+// The numbers of fields are in the log, and never change.
+
+// Output is the definition of a sink.
+type Output struct {
+	To          string // BROKER/TOPIC
+	ExactlyOnce bool
+	Raw         bool // a record has only the body of its event
+	Newest      bool // it has begun behind the events that the topic had
+}
+
+// Fields implements codec.Noun.
+func (o *Output) Fields(v *codec.Visitor) {
+	v.Text(1, &o.To)
+	v.Bool(2, &o.ExactlyOnce)
+	v.Bool(3, &o.Raw)
+	v.Bool(4, &o.Newest)
+}
+
+// Sink is the part of a subscription that makes it a sink.
+type Sink struct {
+	Output
+	Incarnation string   // within one, a number names one event, and the position only grows
+	Since       msg.Time // of its creation, or of the last restore that has paused it
+	Paused      bool
+	Reason      string // of a pause that no operator has asked for
+	Writing     bool   // the ticket is that of a task
+}
+
+// Fields implements codec.Noun.
+func (k *Sink) Fields(v *codec.Visitor) {
+	v.Sub(1, &k.Output)
+	v.Text(2, &k.Incarnation)
+	v.Time(3, &k.Since)
+	v.Bool(4, &k.Paused)
+	v.Text(5, &k.Reason)
+	v.Bool(6, &k.Writing)
+}
+
+// SinkRequest is the input of the handlers of sinks.
+type SinkRequest struct {
+	Name   string
+	Output Output  // to set
+	Notice *Notice // is sent if the sink is new; may be nil
+	Oldest bool    // of a seek
+	To     *Place  // of a seek; with neither, the sink moves behind the newest event
+}
+
+// Fields implements codec.Noun.
+func (r *SinkRequest) Fields(v *codec.Visitor) {
+	v.Text(1, &r.Name)
+	v.Sub(2, &r.Output)
+	codec.Optional(v, 3, &r.Notice)
+	v.Bool(4, &r.Oldest)
+	codec.Optional(v, 5, &r.To)
+}
+
+// Notice is a message for the list of sinks.
+type Notice struct {
+	Target  msg.Ref
+	Handler string
+	Body    []byte
+}
+
+// Fields implements codec.Noun.
+func (n *Notice) Fields(v *codec.Visitor) {
+	v.Text(1, &n.Target.Kind)
+	v.Text(2, &n.Target.Key)
+	v.Text(3, &n.Handler)
+	v.Bytes(4, &n.Body)
+}
+
+// SinkStatus is a sink with its progress.
+type SinkStatus struct {
+	Sink
+	Next    uint64 // number of the first event that the broker has not acknowledged
+	Lag     uint64
+	Problem string
+}
+
+// Fields implements codec.Noun.
+func (s *SinkStatus) Fields(v *codec.Visitor) {
+	v.Sub(1, &s.Sink)
+	codec.Number(v, 2, 64, &s.Next)
+	codec.Number(v, 3, 64, &s.Lag)
+	v.Text(4, &s.Problem)
+}
+
+// write is the input of ActivityWrite.
+type write struct {
+	Sink        string
+	Output      Output
+	Incarnation string
+	Ticket      string
+	First       uint64 // number of the first event
+	Events      []encodedEvent
+}
+
+// Fields implements codec.Noun.
+func (w *write) Fields(v *codec.Visitor) {
+	v.Text(1, &w.Sink)
+	v.Sub(2, &w.Output)
+	v.Text(3, &w.Incarnation)
+	v.Text(4, &w.Ticket)
+	codec.Number(v, 5, 64, &w.First)
+	codec.Repeated(v, 6, &w.Events)
+}
+
+// encodedEvent is an Event as the topic keeps it. A turn need not decode it.
+type encodedEvent []byte
+
+// Fields implements codec.Noun.
+func (e *encodedEvent) Fields(v *codec.Visitor) { v.Bytes(1, (*[]byte)(e)) }

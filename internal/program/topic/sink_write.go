@@ -1,0 +1,147 @@
+package topic
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/holdfast-io/holdfast/internal/base/invariant"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/codec"
+	"github.com/holdfast-io/holdfast/internal/program/broker"
+)
+
+// This file has the activity that writes the batch of a sink.
+
+// writer is the writer of a sink between two batches.
+type writer struct {
+	broker.Writer
+	output Output
+	mark   broker.Mark // the last one that it has read or written
+}
+
+var errDiverged = errors.New("the mark covers other events")
+
+// performWrite sets the outcome of a write. The topic repeats a failed one, so that it can show the problem.
+func (p *Program) performWrite(ctx context.Context, t *msg.TaskRun, o *msg.TaskOutcome) {
+	var w write
+	if err := codec.Decode("Write", t.Task.Input.Body, &w); err != nil {
+		o.Fault = err.Error()
+		return
+	}
+	a := Ack{Ticket: w.Ticket}
+	if t.Inherited || t.Task.Attempt > 1 { // it may be from a backup, or from before a pause: a turn decides again
+		o.Output = payload(&a)
+		return
+	}
+	switch err := p.write(ctx, &w); {
+	case err == nil:
+		a.Next = w.First + uint64(len(w.Events))
+	case errors.Is(err, errDiverged):
+		a.Diverged = true
+	case ctx.Err() != nil: // the server stops
+		o.Err, o.Retryable = msg.Errorf(msg.CodeUnavailable, "the write was interrupted"), true
+		return
+	default:
+		a.Problem = strings.ToValidUTF8(fmt.Sprintf("write to %s: %.500s", w.Output.To, err), "?")
+	}
+	a.Incarnation = w.Incarnation
+	o.Output = payload(&a)
+}
+
+func (p *Program) write(ctx context.Context, w *write) (err error) {
+	name, topic, _ := strings.Cut(w.Output.To, "/")
+	conn := p.config.Brokers[name]
+	switch {
+	case conn == nil:
+		return fmt.Errorf("the server has no broker %q: start it with --broker %[1]s=URL", name)
+	case w.Output.ExactlyOnce && !conn.Traits().Transactions:
+		return errors.New("the broker has no transactions: set the sink without exactly_once")
+	}
+	open, found := p.writers.Take(w.Sink)
+	if found && open.output != w.Output {
+		open.Close()
+	}
+	if !found || open.output != w.Output {
+		open.output = w.Output
+		if open.Writer, open.mark, err = conn.OpenWriter(ctx, w.Sink, topic, w.Output.ExactlyOnce); err != nil {
+			return err
+		}
+	}
+	if err = open.write(ctx, w, conn.Traits().HeaderPrefix); err != nil {
+		open.Close()
+		return err
+	}
+	p.writers.Put(w.Sink, open)
+	return nil
+}
+
+// write writes the events that the mark does not cover.
+func (to *writer) write(ctx context.Context, w *write, headerPrefix string) error {
+	covered, err := w.covered(to.mark)
+	if err != nil || covered == len(w.Events) {
+		return err
+	}
+	records := make([]broker.Record, len(w.Events)-covered)
+	for n, encoded := range w.Events[covered:] {
+		var e Event
+		if err := codec.Decode("Event", encoded, &e); err != nil {
+			return err
+		}
+		records[n] = w.record(&e, headerPrefix)
+	}
+	if w.Output.ExactlyOnce {
+		to.mark = w.mark(len(w.Events))
+	}
+	return to.Write(ctx, records, to.mark)
+}
+
+// mark returns the mark behind the first events of the batch. Its note has their hash, which includes their numbers.
+func (w *write) mark(count int) broker.Mark {
+	return broker.Mark{Next: w.First + uint64(count), Note: fmt.Sprintf("%s %x", w.Incarnation, msg.FingerprintOf(w.Events[:count]...))}
+}
+
+// covered returns the number of events that the broker has. Only an earlier batch from the same position can have
+// moved the mark beyond it. Any other mark was written by a server whose later data is lost.
+func (w *write) covered(m broker.Mark) (int, error) {
+	if m.Next <= w.First || !strings.HasPrefix(m.Note, w.Incarnation+" ") || invariant.Mutated(invariant.IgnoreMark) {
+		return 0, nil
+	}
+	if count := m.Next - w.First; count <= uint64(len(w.Events)) && w.mark(int(count)) == m {
+		return int(count), nil
+	}
+	return 0, errDiverged
+}
+
+// record returns an event in the binary mode of Kafka's or NATS's binding; see Event.message for the exception.
+func (w *write) record(e *Event, headerPrefix string) broker.Record {
+	r := broker.Record{ID: w.Incarnation + "-" + strconv.FormatUint(e.Number, 10), Value: e.Body}
+	if w.Output.Raw {
+		return r
+	}
+	e.completeAs(r.ID)
+	r.Key, r.Value = []byte(e.Attribute("subject")), e.Body
+	if strings.HasPrefix(MediaType(e.ContentType), typesOfEvents) {
+		r.Headers, r.Value = []msg.Header{{Name: "content-type", Value: TypeStructured}}, e.Structured()
+		return r
+	}
+	r.Headers = e.Attributes
+	for n := range r.Headers {
+		h := &r.Headers[n]
+		if h.Name = headerPrefix + h.Name; headerPrefix != kafkaPrefix {
+			h.Value = escape(h.Value)
+		}
+	}
+	if e.ContentType != "" {
+		r.Headers = append(r.Headers, msg.Header{Name: "content-type", Value: e.ContentType})
+	}
+	return r
+}
+
+// Close implements io.Closer.
+func (p *Program) Close() error {
+	p.writers.Close()
+	return nil
+}
