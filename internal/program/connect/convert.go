@@ -49,6 +49,9 @@ func (c *converter) convert(r *broker.Record) (e topic.Event, m msg.Outgoing, er
 	if !strings.ContainsFunc(key, unicode.IsControl) {
 		e.Default("subject", key)
 	}
+	if r.Null {
+		e.Default("tombstone", "true")
+	}
 	if r.Time > 0 {
 		e.Default("time", r.Time.Std().Format(time.RFC3339Nano))
 	}
@@ -112,7 +115,7 @@ func (c *converter) message(r *broker.Record, e *topic.Event, key string, header
 		return msg.Outgoing{Kind: msg.MessageDelete, Target: m.Target, Affinity: m.Affinity}, nil
 	}
 	if m.Kind = msg.MessageSend; r.Null {
-		m.Payload.Body = []byte("null")
+		m.Payload.Body = []byte("null") // only a pointer takes it
 	}
 	for _, h := range headers {
 		if msg.ValidName(h.Name) == nil && utf8.ValidString(h.Value) {

@@ -64,13 +64,18 @@ func (t *turn) handleSeek(r *request) (any, *msg.Error) {
 	if b.ID != at.ID && (r.To == Nearest || r.Partition != nil && len(b.End) > 1) {
 		return nil, msg.Errorf(msg.CodeConflict, "the topic is not the one of the position: seek all partitions to oldest, newest or a time")
 	}
-	next := slices.Clone(b.First)
-	if b.ID == at.ID {
-		copy(next, at.Next)
+	var next []uint64
+	if b.ID == at.ID { // the source may have read beyond the bounds since they were made, also in a new partition
+		next = slices.Clone(at.Next)
 	}
-	for p := range next {
+	next = append(next, b.First[min(len(next), len(b.First)):]...)
+	for p, end := range b.End {
+		nearest := max(next[p], b.First[p])
+		if t.Lost {
+			nearest = min(nearest, end)
+		}
 		if r.Partition == nil || int(*r.Partition) == p {
-			next[p] = map[string]uint64{Oldest: b.First[p], Newest: b.End[p], Nearest: min(max(next[p], b.First[p]), b.End[p]), "": r.Offset}[r.To]
+			next[p] = map[string]uint64{Oldest: b.First[p], Newest: end, Nearest: nearest, "": r.Offset}[r.To]
 		}
 	}
 	t.stopRead()

@@ -77,7 +77,7 @@ func (c *Config) checkPlace(field, place string) *msg.Error {
 	case !found || !topicName.MatchString(topic):
 		return msg.Invalid("%s is %.100q: want BROKER/TOPIC, such as main/sales", field, place)
 	case c.Brokers[name] == nil:
-		return msg.Invalid("the server has no broker %.64q: start it with --broker %[1].64s=URL%s", name, others(slices.Sorted(maps.Keys(c.Brokers))))
+		return msg.Invalid("the server has no broker %.64q: start it with --broker %.64s=URL%s", name, name, others(slices.Sorted(maps.Keys(c.Brokers))))
 	}
 	return nil
 }

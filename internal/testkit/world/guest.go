@@ -75,3 +75,13 @@ func (g *group) stopGuests() {
 func (w *World) newRandom(number, purpose uint64) *rand.Rand {
 	return rand.New(rand.NewPCG(w.config.Seed, purpose+number))
 }
+
+// Sleep lets virtual time pass in the activity that has a context, as a remote system would. It returns an
+// error if the attempt was interrupted. Outside of an activity it does nothing.
+func Sleep(ctx context.Context, d time.Duration) error {
+	g, ok := client.FromContext(ctx).(*guest)
+	if ok && !g.sleep(&until{Context: ctx, world: g.world, deadline: g.deadline, left: &g.left}, d) {
+		return context.Canceled
+	}
+	return nil
+}
