@@ -19,7 +19,7 @@ var layers = []string{
 	"internal/node",
 	"internal/api",
 	"internal/frontend",
-	"server", "query", "tracing",
+	"server", "kafka", "query", "tracing",
 	"internal/testkit",
 	"holdfasttest",
 	"internal/cli",

@@ -1,0 +1,8 @@
+package kafka
+
+import "testing"
+
+func TestFakeBrokerKeepsTheContract(t *testing.T) {
+	t.Parallel()
+	suite(t, fake(t).ListenAddrs()[0])
+}

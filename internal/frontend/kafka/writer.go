@@ -1,0 +1,260 @@
+package kafka
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"strconv"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/holdfast-io/holdfast/internal/program/broker"
+)
+
+const (
+	// sinkPrefix begins the transactional id and the group of a sink. It does not begin with sourcePrefix.
+	sinkPrefix = "holdfast.sink."
+	// limitDefault is Kafka's default of max.message.bytes, for a user who may not read a topic's own.
+	limitDefault = 1048588
+	// limitMin and limitMax are sizes of a batch that the client takes.
+	limitMin, limitMax = 512, 64 << 20
+	// framingBytes is at least the difference between a batch with one record, and Record.Size.
+	framingBytes = 64
+	// abortWait is the time that Close has to abort a transaction. Otherwise the next writer aborts it, or
+	// the broker does after the patience.
+	abortWait = time.Second
+)
+
+// writer produces to a topic.
+type writer struct {
+	*client
+	conn  *conn
+	topic string
+	limit int    // bytes of a batch
+	name  string // of the transactional id and the group; empty without transactions
+	open  bool   // a transaction has begun and is not committed
+}
+
+var _ broker.Writer = (*writer)(nil)
+
+// OpenWriter implements broker.Conn.
+func (c *conn) OpenWriter(ctx context.Context, sink, topic string, exactlyOnce bool) (_ broker.Writer, mark broker.Mark, err error) {
+	w := &writer{conn: c, topic: topic}
+	err = c.repeat(ctx, topic, func(ctx context.Context) (err error) {
+		if _, err = c.describe(ctx, topic); err == nil {
+			w.limit, err = c.limit(ctx, topic)
+		}
+		return err
+	})
+	if err != nil {
+		return nil, mark, err
+	}
+	options := []kgo.Opt{
+		kgo.DefaultProduceTopic(topic), kgo.RequiredAcks(kgo.AllISRAcks()), kgo.StopProducerOnDataLossDetected(),
+		kgo.RecordPartitioner(kgo.BasicConsistentPartitioner(partitioner)), kgo.ProducerBatchMaxBytes(int32(w.limit)),
+		kgo.ManualFlushing(), kgo.MaxBufferedRecords(math.MaxInt32), // the caller bounds a batch
+		kgo.ProducerBatchCompression(kgo.NoCompression()), // Kafka's default, which each consumer reads
+	}
+	if exactlyOnce {
+		w.name = sinkPrefix + sink
+		options = append(options, kgo.TransactionalID(w.name), kgo.TransactionTimeout(patience), kgo.ConcurrentTransactionsBackoff(2*time.Millisecond))
+	}
+	if w.client, err = newClient(c.config, options...); err != nil {
+		return nil, mark, err
+	}
+	err = w.repeat(ctx, topic, func(ctx context.Context) (err error) {
+		if _, _, err = w.kgo.ProducerID(ctx); err == nil && exactlyOnce { // this fences
+			mark, err = w.readMark(ctx)
+		}
+		return err
+	})
+	if err != nil {
+		w.Close()
+		return nil, mark, err
+	}
+	return w, mark, nil
+}
+
+// limit returns the largest size of a batch of a topic.
+func (c *conn) limit(ctx context.Context, topic string) (int, error) {
+	all, err := kadm.NewClient(c.kgo).DescribeTopicConfigs(ctx, topic)
+	if err != nil && !errors.Is(err, kerr.TopicAuthorizationFailed) {
+		return 0, err
+	}
+	for _, one := range all {
+		for _, setting := range one.Configs {
+			if limit, err := strconv.Atoi(setting.MaybeValue()); err == nil && setting.Key == "max.message.bytes" {
+				return min(max(limit, limitMin), limitMax), nil
+			}
+		}
+	}
+	return limitDefault, nil
+}
+
+// partitioner places keys as Java's client does, and the records without one in partition 0.
+func partitioner(topic string) func(*kgo.Record, int) int {
+	byKey := kgo.StickyKeyPartitioner(nil).ForTopic(topic)
+	return func(r *kgo.Record, partitions int) int {
+		if r.Key == nil {
+			return 0
+		}
+		return byKey.Partition(r, partitions)
+	}
+}
+
+// Write implements broker.Writer.
+func (w *writer) Write(ctx context.Context, records []broker.Record, mark broker.Mark) error {
+	for n := range records { // the client would leave such a record out, and write the later ones
+		if size := records[n].Size() - len(records[n].ID) + framingBytes; size > w.limit {
+			return fmt.Errorf("a record is too large: %q has %d bytes, want at most %d: raise max.message.bytes of the topic %q, and allow DescribeConfigs on it",
+				records[n].ID, size, w.limit, w.topic)
+		}
+	}
+	if len(records) == 0 {
+		return nil
+	}
+	limited, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	switch err := w.write(limited, records, mark); {
+	case err == nil:
+		return nil
+	case limited.Err() != nil:
+		return w.silence(ctx, err)
+	case errors.Is(err, kerr.UnknownTopicOrPartition) || errors.Is(err, kerr.UnknownTopicID):
+		return cmp.Or(w.conn.CheckWritable(limited, w.topic), err)
+	default:
+		return explain(w.topic, err)
+	}
+}
+
+// produce returns when all records are acknowledged, or at the first failure.
+func (w *writer) produce(ctx context.Context, records []broker.Record) error {
+	ctx, end := context.WithCancelCause(ctx)
+	defer end(nil)
+	errAll, waiting := errors.New("all are acknowledged"), len(records)
+	acknowledge := func(_ *kgo.Record, err error) { // the client calls it from one goroutine at a time
+		if waiting--; err != nil || waiting == 0 {
+			end(cmp.Or(err, errAll))
+		}
+	}
+	produced := make([]kgo.Record, len(records))
+	for n := range records {
+		r, p := &records[n], &produced[n]
+		if len(r.Key) > 0 {
+			p.Key = r.Key
+		}
+		if !r.Null {
+			if p.Value = r.Value; p.Value == nil {
+				p.Value = []byte{}
+			}
+		}
+		p.Headers = make([]kgo.RecordHeader, len(r.Headers))
+		for i, h := range r.Headers {
+			p.Headers[i] = kgo.RecordHeader{Key: h.Name, Value: []byte(h.Value)}
+		}
+		w.kgo.Produce(context.Background(), p, acknowledge) // Close fails the records that are left
+	}
+	_ = w.kgo.Flush(ctx) // it fails only with the context
+	if <-ctx.Done(); !errors.Is(context.Cause(ctx), errAll) {
+		return context.Cause(ctx)
+	}
+	return nil
+}
+
+// write produces records, in one transaction with the mark if the writer has a name.
+func (w *writer) write(ctx context.Context, records []broker.Record, mark broker.Mark) error {
+	if w.name == "" {
+		return w.produce(ctx, records)
+	}
+	_, _, err := w.kgo.ProducerID(ctx) // BeginTransaction would wait for it without a context
+	if err == nil {
+		err = w.kgo.BeginTransaction()
+	}
+	if w.open = err == nil; w.open {
+		err = w.produce(ctx, records)
+	}
+	if err == nil {
+		err = w.writeMark(ctx, mark)
+	}
+	if err == nil {
+		err = w.kgo.EndTransaction(ctx, kgo.TryCommit)
+	}
+	w.open = w.open && err != nil
+	return err
+}
+
+// Close implements broker.Writer. It aborts an open transaction, which would hold up the consumers of the topic.
+func (w *writer) Close() {
+	if w.open {
+		ctx, cancel := context.WithTimeout(context.Background(), abortWait)
+		defer cancel()
+		if w.kgo.AbortBufferedRecords(ctx) == nil {
+			_ = w.kgo.EndTransaction(ctx, kgo.TryAbort) // see abortWait
+		}
+	}
+	w.client.Close()
+}
+
+// readMark returns the offset of the sink's group in partition 0. It names the partition, because an
+// answer for all leaves out one whose first commit is pending.
+func (w *writer) readMark(ctx context.Context) (mark broker.Mark, _ error) {
+	request := kmsg.NewPtrOffsetFetchRequest()
+	request.Group, request.RequireStable = w.name, true
+	request.Topics = []kmsg.OffsetFetchRequestTopic{{Topic: w.topic, Partitions: []int32{0}}}
+	answer, err := request.RequestWith(ctx, w.kgo)
+	if err == nil {
+		err = kerr.ErrorForCode(answer.ErrorCode)
+	}
+	if errors.Is(err, kerr.GroupIDNotFound) {
+		return mark, nil
+	}
+	if err != nil {
+		return mark, err
+	}
+	if len(answer.Topics) != 1 || len(answer.Topics[0].Partitions) != 1 {
+		return mark, errors.New("malformed offsets: want one partition")
+	}
+	p := answer.Topics[0].Partitions[0]
+	if p.Offset >= 0 {
+		mark = broker.Mark{Next: uint64(p.Offset), Note: *cmp.Or(p.Metadata, new(""))}
+	}
+	return mark, kerr.ErrorForCode(p.ErrorCode) // UNSTABLE_OFFSET_COMMIT comes with the offset -1, and is repeated
+}
+
+// writeMark adds the mark to the open transaction. The client does that only for members of a group.
+func (w *writer) writeMark(ctx context.Context, mark broker.Mark) error {
+	id, epoch, err := w.kgo.ProducerID(ctx)
+	if err != nil {
+		return err
+	}
+	add := &kmsg.AddOffsetsToTxnRequest{TransactionalID: w.name, ProducerID: id, ProducerEpoch: epoch, Group: w.name}
+	commit := &kmsg.TxnOffsetCommitRequest{
+		TransactionalID: w.name, ProducerID: id, ProducerEpoch: epoch, Group: w.name, Generation: -1,
+		Topics: []kmsg.TxnOffsetCommitRequestTopic{{Topic: w.topic, Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{
+			{Offset: int64(mark.Next), LeaderEpoch: -1, Metadata: &mark.Note},
+		}}},
+	}
+	return persist(ctx, func(ctx context.Context) error {
+		added, err := add.RequestWith(ctx, w.kgo)
+		if err == nil {
+			err = kerr.ErrorForCode(added.ErrorCode)
+		}
+		if err != nil {
+			return err
+		}
+		answer, err := commit.RequestWith(ctx, w.kgo)
+		if err != nil {
+			return err
+		}
+		if len(answer.Topics) != 1 || len(answer.Topics[0].Partitions) != 1 {
+			return errors.New("malformed answer to a commit: want one partition")
+		}
+		return kerr.ErrorForCode(answer.Topics[0].Partitions[0].ErrorCode)
+	})
+}
