@@ -1,0 +1,6 @@
+package kafkatest
+
+import "syscall"
+
+// withParent makes the kernel kill a process when the thread that started it ends.
+func withParent() *syscall.SysProcAttr { return &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL} }
