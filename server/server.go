@@ -75,7 +75,7 @@ func New(c Config) (*Server, error) {
 	s.guard = access.New(access.Config(c.Access), s.config.Logger)
 	s.gate = newGate(s.program.Describe(), s.metrics.request)
 	s.metrics.ready, s.metrics.pools.hub = s.gate.Ready, &s.hub
-	s.metrics.registry.MustRegister(newQueueCollector(s.gate))
+	s.metrics.registry.MustRegister(newQueueCollector(s.gate), newConnectCollector(s.gate, &c.connections.Config))
 	s.conn = translate.NewConn(s.gate)
 	s.client = holdfast.NewClient(s.conn)
 	return s, nil
@@ -279,6 +279,7 @@ func (s *Server) webConfig(loopback bool) web.Config {
 	api := httpapi.Config{
 		Door: s.publicDoor(loopback), SQL: s.config.SQL, DescribeNode: s.describeNode(), Version: Version(),
 		Metrics: s.metrics.handler(), Observe: s.metrics.httpRequest, BodyBytesMax: s.config.BodyBytesMax, Pools: s.pools,
+		Connections: &s.config.connections.Config,
 	}
 	s.backend.configure(&api)
 	handler := httpapi.New(api)

@@ -46,6 +46,8 @@ RULES = [
     "invalid limits: json: cannot unmarshal number",  # as below
     "invalid (id of a )?schedule|the body is no schedule|the backfill|has only one time|after 1970",
     "the topic has no event",
+    "invalid name of a (source|sink)|the server has no (broker|webhook)|^(from|to|key) is .*: want",  # rules and seeks
+    "invalid body: json: cannot unmarshal number",  # as below
     r"\.0+, want an integer",  # an integer in JSON Schema, and none in encoding/json
 ]
 

@@ -34,6 +34,7 @@ type operatorList struct {
 	empty   string   // message for an empty list
 	filters []string // flags that become parameters
 	rows    func(page []byte) (rows []string, next string, err error)
+	footer  func(*commands, *cobra.Command) // follows a table without filters; may be nil
 }
 
 var parkedList = operatorList{
@@ -46,6 +47,7 @@ var parkedList = operatorList{
 
 var deadLetterList = operatorList{
 	path: "/v1/dead-letters", header: "ID\tKIND\tKEY\tHANDLER\tINPUT\tTIME\tREASON", empty: "there are no dead letters",
+	footer:  (*commands).pointToSources,
 	filters: append([]string{"order"}, stuckFilters...),
 	rows: func(page []byte) ([]string, string, error) {
 		return decodeRows(page, func(p *answer.DeadLetterPage) ([]answer.DeadLetter, string) { return p.DeadLetters, p.Next }, deadLetterRow)
@@ -154,7 +156,7 @@ func (c *commands) deadLetters() *cobra.Command {
 			"or that an operator has skipped. The server does not retry them. It deletes the oldest\n" +
 			"if there are too many. Without a command, list the dead letters.\n\n" +
 			"To repair a message, read the reason, deploy a handler without the fault, and\n" +
-			"redeliver.",
+			"redeliver. Sources keep their own dead letters: see holdfast source letters.",
 		Example: "  holdfast dead-letters\n  holdfast dead-letters redeliver 0019002a681a75680000000000000002",
 	}, "list, redeliver or discard")
 	cmd.AddCommand(
@@ -208,14 +210,20 @@ func (c *commands) printPages(cmd *cobra.Command, l operatorList, p *pages) erro
 	}
 	for first := true; ; first = false {
 		next, err := c.printPage(cmd, l, p, first)
-		if err != nil || next == "" {
+		if err != nil {
 			return err
 		}
-		if !p.all {
-			return c.reportNext(next)
+		if p.after = next; next == "" || !p.all {
+			break
 		}
-		p.after = next
 	}
+	if l.footer != nil && !c.json && len(filtersOf(cmd, l.filters)) == 0 {
+		l.footer(c, cmd)
+	}
+	if p.after == "" {
+		return nil
+	}
+	return c.reportNext(p.after)
 }
 
 // printPage prints one page and returns the cursor of the next page, if there is one.

@@ -18,6 +18,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/textfile"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
+	"github.com/holdfast-io/holdfast/internal/program/connect"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -174,6 +175,8 @@ func (c *commands) hint(err error) string {
 		return fmt.Sprintf("is a server running at %s? If it is, the result of the request is unknown; holdfast parked lists parked entities", c.server)
 	case failed.Code == msg.CodeUnavailable:
 		return fmt.Sprintf("is a server running at %s? Start one, or set --server or HOLDFAST_SERVER", c.server)
+	case failed.Code == connect.CodeBrokerFailed:
+		return "check the broker, and its URL in the server's --broker"
 	case failed.Code == msg.CodeUnauthenticated:
 		return "set HOLDFAST_TOKEN to a token of holdfast token add; for a private certificate authority, set --tls-ca"
 	case strings.Contains(failed.Message, "HTTP request to an HTTPS server"):

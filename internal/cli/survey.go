@@ -227,6 +227,7 @@ func printOverview(w io.Writer, o *answer.Overview) {
 		fmt.Fprintf(w, "%s\t%s\t%d\t%s\n", count.Name, count.Condition, count.Count, clock(count.Oldest))
 	}
 	printWaits(w, o)
+	printConnections(w, o.Connections)
 	if len(o.Troubles) > 0 {
 		fmt.Fprintln(w, "\nCAUSE\tTYPE\tCOUNT\tKIND\tHANDLER\tSINCE\tEXAMPLE")
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
+	"github.com/holdfast-io/holdfast/internal/program/connect"
 )
 
 // Defaults of Config.
@@ -23,6 +24,7 @@ type Config struct {
 	Door         Door
 	Cluster      func() (Cluster, *msg.Error)                   // returns the node once it has joined; default: there is no cluster
 	Pools        Pools                                          // default: there are none
+	Connections  *connect.Config                                // of sources and sinks; default: there are none
 	Replicas     func() (Replicas, *msg.Error)                  // returns the replica once it runs; default: there are none
 	SQL          survey.SQL                                     // serves /v1/query; default: the answer says how to get it
 	DescribeNode func(*answer.Overview)                         // sets the members about the process
@@ -40,6 +42,7 @@ type Handler struct {
 	door         Door
 	cluster      func() (Cluster, *msg.Error)
 	pools        Pools
+	connections  *connect.Config
 	replicas     func() (Replicas, *msg.Error)
 	survey       *survey.Reader
 	sql          survey.SQL
@@ -62,6 +65,7 @@ func New(c Config) *Handler {
 		cluster:      c.Cluster,
 		replicas:     c.Replicas,
 		pools:        c.Pools,
+		connections:  c.Connections,
 		sql:          c.SQL,
 		describeNode: c.DescribeNode,
 		backups:      c.Backups,

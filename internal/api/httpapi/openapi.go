@@ -23,6 +23,7 @@ func OpenAPI(d program.Description, version string) []byte {
 	addBackups(paths)
 	addTopics(paths)
 	addQueues(paths)
+	addConnections(paths)
 	tags := []object{}
 	for i := range d.Kinds {
 		kind := &d.Kinds[i]
@@ -257,7 +258,7 @@ func components() object {
 	return object{
 		"responses": object{"Error": jsonResponse(
 			"400 invalid_argument, 401 unauthenticated, 403 denied, 404 not_found, 405 method_not_allowed, 409 conflict or cancelled, "+
-				"413 payload_too_large, 422 unprocessable, 429 resource_exhausted, 500 failed or panic, 503 unavailable, "+
+				"413 payload_too_large, 422 unprocessable, 429 resource_exhausted, 500 failed or panic, 503 unavailable or broker_failed, "+
 				"504 deadline_exceeded; or a handler's own code with the status of its class",
 			reference("Error"))},
 		"parameters": object{

@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
+	"github.com/holdfast-io/holdfast/internal/program/connect"
 )
 
 // schemaNames are the names of schemas in the OpenAPI document, by the structs that
@@ -39,6 +40,9 @@ var schemaNames = map[reflect.Type]string{
 	reflect.TypeFor[answer.Queues]():                          "Queues",
 	reflect.TypeFor[answer.QueueKeys]():                       "QueueKeys",
 	reflect.TypeFor[answer.PermitPage]():                      "PermitPage",
+	reflect.TypeFor[connect.Source]():                         "Source",
+	reflect.TypeFor[connect.Letters]():                        "Letters",
+	reflect.TypeFor[connect.Count]():                          "LetterCount",
 	reflect.TypeFor[client.Queued]():                          "Queued",
 	reflect.TypeFor[answer.Receiver]():                        "Receiver",
 	reflect.TypeFor[answer.EventPage]():                       "EventPage",
@@ -82,6 +86,8 @@ var schemaNotes = map[string]object{
 		"The reason for the wait; absent if the step is on its way"),
 	"Queued.why":         {"enum": []string{"concurrency", "key_concurrency", "rate", "key_rate", "debounce", "paused", "undeclared"}},
 	"Queued.position":    described(object{}, "In its key, from 1; with farther, the true position is higher"),
+	"Source.lag":         described(object{}, "Offsets that are not read, and open records; absent if the broker does not answer"),
+	"Source.open":        described(object{}, "Records that are read, and whose target has not run"),
 	"PendingStep.reason": described(object{}, "Why the target is parked"),
 	"PendingStep.ahead":  described(object{}, "Inputs that the target processes first"),
 	"PendingStep.due_at": described(object{}, "When the timer fires or the next attempt begins"),

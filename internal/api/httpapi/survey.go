@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
+	"github.com/holdfast-io/holdfast/internal/program/connect"
 	"github.com/holdfast-io/holdfast/internal/program/queue"
 )
 
@@ -73,6 +74,9 @@ func (h *Handler) serveSurvey(w http.ResponseWriter, r *http.Request, path strin
 	}
 	if rest, ok := strings.CutPrefix(path, "/v1/bulk/"); ok {
 		return RouteOperator, h.serveBulk(w, r, cutPath(rest))
+	}
+	if rest, ok := strings.CutPrefix(path, "/v1/"); ok && connectRoutes[cutPath(rest).escaped[0]] != nil {
+		return RouteOperator, h.serveConnect(w, r, cutPath(rest))
 	}
 	return h.serveOperator(w, r, path)
 }
@@ -139,6 +143,9 @@ func (h *Handler) overview(ctx context.Context, _ msg.Survey) (*answer.Overview,
 		if p.Waiting > 0 && len(p.Unserved) > 0 {
 			o.UnservedPools = append(o.UnservedPools, answer.UnservedPool{Name: p.Name, Activities: p.Unserved, Waiting: p.Waiting})
 		}
+	}
+	if h.connections != nil {
+		o.Connections = connect.Operator{Door: h.door, Config: h.connections, NoLag: true}.Survey(ctx).Troubled()
 	}
 	return o, nil
 }

@@ -32,6 +32,7 @@ var tools = []tool{
 	{"list_queues", "List the queues, with their limits, their running and waiting work, and why it waits.", "GET queues", ""},
 	{"queue_keys", "List the busiest keys of a queue, with their limits and why their work waits.", "GET queues/{queue}/keys", "limit"},
 	{"list_pools", "List the pools, with their workers and their running and waiting attempts.", "GET pools", ""},
+	{"list_sources", "List the sources, with their lag, their number of dead letters and their problems.", "GET sources", ""},
 	{"read", "Run a read-only handler of an entity.", "POST entities/{kind}/{key}/{handler}?peek=true", "input"},
 	{"call", "Run a handler of an entity, which may change it.", "POST entities/{kind}/{key}/{handler}", "input " + keyArgument},
 	{"start", "Start a workflow.", "POST workflows/{name}/{id}", "input wait " + keyArgument},

@@ -26,7 +26,12 @@ type Door interface {
 type Operator struct {
 	Door   Door
 	Config *Config
+	NoLag  bool // sources are shown without asking their brokers
 }
+
+// CodeBrokerFailed is the code of a request whose broker has failed. Clients do not retry it: the server has
+// waited for the broker already.
+const CodeBrokerFailed = "broker_failed"
 
 // The longest waits for a broker. A list answers sooner, so that a scrape of metrics ends in time.
 const (
@@ -96,7 +101,12 @@ func brokerError(name string, err error) *msg.Error {
 	if errors.Is(err, broker.ErrNoTopic) {
 		return msg.NotFound("broker %s: %v", name, err)
 	}
-	return msg.Errorf(msg.CodeFailed, "broker %s: %v", name, err)
+	failure := msg.Errorf(CodeBrokerFailed, "broker %s: %v", name, err)
+	if errors.Is(err, context.DeadlineExceeded) {
+		failure = msg.Errorf(CodeBrokerFailed, "broker %s has not answered in time: %v", name, err)
+	}
+	failure.Class = msg.ClassUnavailable
+	return failure
 }
 
 // SetSource makes a source or changes its rule. The position of a new one is stored when it returns.
@@ -183,6 +193,8 @@ func (o Operator) Source(ctx context.Context, name string) (s Source, err *msg.E
 	var problem *msg.Error
 	if hook, ok := strings.CutPrefix(s.From, fromHook+"/"); ok {
 		s.Lag, problem = new(s.Open), o.Config.checkHook(hook)
+	} else if o.NoLag {
+		problem = o.Config.checkPlace("from", s.From)
 	} else if b, err := o.bounds(ctx, s.From, time.Time{}, lagWait); err != nil {
 		problem = err
 	} else if b.ID == s.TopicID {
@@ -244,6 +256,11 @@ func (o Operator) Discard(ctx context.Context, name string, id uint64) (int, *ms
 	return o.removeLetters(ctx, name, handlerDiscard, id)
 }
 
+// NoLetter returns the error for an unknown dead letter.
+func NoLetter(source string, id uint64) *msg.Error {
+	return msg.NotFound("source %s has no dead letter %d: holdfast source letters lists them", source, id)
+}
+
 func (o Operator) removeLetters(ctx context.Context, name, handler string, id uint64) (count int, _ *msg.Error) {
 	r := &request{Until: math.MaxUint64}
 	if id > 0 {
@@ -255,7 +272,7 @@ func (o Operator) removeLetters(ctx context.Context, name, handler string, id ui
 			return count, err
 		}
 		if count += h.Count; id > 0 && count == 0 {
-			return 0, msg.NotFound("source %s has no dead letter %d: holdfast source letters lists them", name, id)
+			return 0, NoLetter(name, id)
 		}
 		if r.After, r.Until = h.Last, h.Until; h.Last == 0 {
 			return count, nil

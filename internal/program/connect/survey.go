@@ -1,0 +1,45 @@
+package connect
+
+import (
+	"context"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
+)
+
+// List has sources, sinks or both, by name.
+type List struct {
+	Sources []Source `json:"sources,omitzero"`
+	Sinks   []Sink   `json:"sinks,omitzero"`
+}
+
+// Count is the number of dead letters that a request has redelivered or discarded.
+type Count struct {
+	Count int `json:"count"`
+}
+
+// Survey returns the sources and sinks, or none if the directory does not answer. A server that never had one
+// runs no handler for it.
+func (o Operator) Survey(ctx context.Context) (all List) {
+	if !o.Door.Do(ctx, &msg.Request{Operation: msg.OperationExists, Hidden: true, Target: directoryRef}).Found {
+		return all
+	}
+	all.Sources, _ = o.Sources(ctx)
+	return all
+}
+
+// Troubled returns those that are paused, or have a problem or dead letters.
+func (l List) Troubled() (troubled []answer.Connection) {
+	add := func(c answer.Connection) {
+		if c.Paused || c.Problem != "" || c.DeadLetters > 0 {
+			troubled = append(troubled, c)
+		}
+	}
+	for _, s := range l.Sources {
+		add(answer.Connection{Type: "source", Name: s.Name, Paused: s.Paused, Problem: s.Problem, DeadLetters: s.DeadLetters})
+	}
+	for _, s := range l.Sinks {
+		add(answer.Connection{Type: "sink", Name: s.Name, Paused: s.Paused, Problem: s.Problem})
+	}
+	return troubled
+}
