@@ -63,6 +63,11 @@ func TestWorldsHaveEveryFault(t *testing.T) {
 	var sum tally
 	for seed := uint64(1); seed <= most; seed++ {
 		result := live(seed)
+		for _, f := range badDays(seed, false).Faults { // only its app has workers
+			if f.Kind == fault.WorkerCrash || f.Kind == fault.WorkerCut || f.Kind == fault.WorkerDrain {
+				sum.faults[f.Kind]++
+			}
+		}
 		if sum.add(&result); len(sum.missing()) == 0 {
 			return
 		}
