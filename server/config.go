@@ -173,6 +173,9 @@ type Config struct {
 	// Drivers has the clients of brokers, by the schemes of their URLs. The options kafka.Brokers and
 	// nats.Brokers add to it.
 	Drivers map[string]broker.Driver
+	// Hooks are the signed webhooks, each as NAME=SCHEME:FILE. The scheme is standard, github or stripe. The
+	// file has one or two secrets, and is read for each delivery. See docs/guide/how-to/webhooks.md.
+	Hooks []string
 	// Connect is a JSON file with more brokers and webhooks, and with sources and sinks that each start sets.
 	Connect string
 

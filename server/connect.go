@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/holdfast-io/holdfast/internal/api/webhook"
 	"github.com/holdfast-io/holdfast/internal/base/textfile"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program/broker"
@@ -30,6 +31,7 @@ type connectFile struct {
 // connections has the brokers, webhooks, sources and sinks of a server, for all of its programs.
 type connections struct {
 	connect.Config
+	hooks map[string]webhook.Hook
 }
 
 // registerConnect adds the flags. They refuse no value, because package flag would quote it with a password.
@@ -38,6 +40,7 @@ func (c *Config) registerConnect(set *flag.FlagSet) {
 		return func(text string) error { *list = append(*list, text); return nil }
 	}
 	set.Func("broker", "`NAME=URL` of a broker for sources and sinks, such as main=kafka://127.0.0.1:9092; may be repeated", addTo(&c.Brokers))
+	set.Func("hook", "`NAME=SCHEME:FILE` of a signed webhook: standard, github or stripe, and the file of its secrets; may be repeated", addTo(&c.Hooks))
 	set.StringVar(&c.Connect, "connect", "", "`file` with brokers, webhooks, sources and sinks in JSON")
 }
 
@@ -61,7 +64,7 @@ func (c Config) openConnections() (*connections, error) {
 		}
 		return err
 	})
-	if err == nil {
+	if err = errors.Join(err, all.openHooks(c.Hooks, file.Hooks)); err == nil {
 		err = all.checkRules()
 	}
 	if err != nil {
@@ -121,10 +124,10 @@ func eachNamed(sort string, flags []string, file map[string]string, visit func(n
 	}
 	seen := map[string]bool{}
 	for n, text := range flags {
-		name, value, found := strings.Cut(text, "=")
+		name, value, _ := strings.Cut(text, "=")
 		var err error
 		switch {
-		case !found || msg.ValidName(name) != nil:
+		case strings.Trim(value, "=") == "" || msg.ValidName(name) != nil: // a secret in base64 may end with =
 			name, err = fmt.Sprint(n+1), errors.New("want a name of letters, digits, _ - and ., then = and its value")
 		case seen[name]:
 			err = errors.New("the name comes twice")

@@ -38,6 +38,7 @@ type Server struct {
 	backend backend
 	gate    *gate
 	guard   *access.Guard
+	hooks   httpapi.Hooks
 	metrics *metrics
 	memory  *shortage.Watch // nil before Run, and without a limit
 	client  *holdfast.Client
@@ -76,6 +77,7 @@ func New(c Config) (*Server, error) {
 	s.gate = newGate(s.program.Describe(), s.metrics.request)
 	s.metrics.ready, s.metrics.pools.hub = s.gate.Ready, &s.hub
 	s.metrics.registry.MustRegister(newQueueCollector(s.gate), newConnectCollector(s.gate, &c.connections.Config))
+	s.hooks = s.newHooks()
 	s.conn = translate.NewConn(s.gate)
 	s.client = holdfast.NewClient(s.conn)
 	return s, nil
@@ -277,7 +279,7 @@ func (s *Server) publicDoor(loopback bool) httpapi.Door {
 // webConfig returns everything that is served over HTTP. It has no address.
 func (s *Server) webConfig(loopback bool) web.Config {
 	api := httpapi.Config{
-		Door: s.publicDoor(loopback), SQL: s.config.SQL, DescribeNode: s.describeNode(), Version: Version(),
+		Door: s.publicDoor(loopback), SQL: s.config.SQL, DescribeNode: s.describeNode(), Version: Version(), Hooks: s.hooks,
 		Metrics: s.metrics.handler(), Observe: s.metrics.httpRequest, BodyBytesMax: s.config.BodyBytesMax, Pools: s.pools,
 		Connections: &s.config.connections.Config,
 	}

@@ -103,6 +103,9 @@ func (h *Handler) Need(r *http.Request) access.Need {
 	if more {
 		path = cutPath(rest)
 	}
+	if resource == "hooks" && path.count == 1 && h.hooks != nil {
+		return access.Need{Public: true} // it has a signature
+	}
 	for i := range rights {
 		if x := &rights[i]; x.path[0] == resource && x.method == method && x.matches(&path) {
 			return x.needOf(r, &path, h.door)

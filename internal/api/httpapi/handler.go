@@ -29,6 +29,7 @@ type Config struct {
 	SQL          survey.SQL                                     // serves /v1/query; default: the answer says how to get it
 	DescribeNode func(*answer.Overview)                         // sets the members about the process
 	Backups      Backups                                        // default: the paths do not exist
+	Hooks        Hooks                                          // default: there are none
 	Metrics      http.Handler                                   // serves /metrics; default: the path does not exist
 	Observe      func(route Route, status int, d time.Duration) // called after each request
 	BodyBytesMax int64                                          // limit of a request's body; default BodyBytesMaxDefault
@@ -48,6 +49,7 @@ type Handler struct {
 	sql          survey.SQL
 	describeNode func(*answer.Overview)
 	backups      Backups
+	hooks        Hooks
 	metrics      http.Handler
 	observe      func(route Route, status int, d time.Duration)
 	bodyBytesMax int64
@@ -69,6 +71,7 @@ func New(c Config) *Handler {
 		sql:          c.SQL,
 		describeNode: c.DescribeNode,
 		backups:      c.Backups,
+		hooks:        c.Hooks,
 		metrics:      c.Metrics,
 		observe:      c.Observe,
 		bodyBytesMax: c.BodyBytesMax,
@@ -129,6 +132,7 @@ const (
 	RouteHealth
 	RouteMetrics
 	RouteOpenAPI
+	RouteHook
 	RouteCount // number of routes
 )
 
@@ -136,6 +140,7 @@ var routeNames = [RouteCount]string{
 	"other", "call", "peek", "submit", "inspect", "exists", "delete", "list",
 	"reminders", "invocation", "start", "describe", "history", "runs", "signal", "query",
 	"control", "promise", "event", "topic", "survey", "watch", "operator", "health", "metrics", "openapi",
+	"hook",
 }
 
 func (r Route) String() string { return routeNames[r] }
@@ -228,6 +233,8 @@ func (h *Handler) serveProcess(w http.ResponseWriter, r *http.Request, path stri
 		return RouteHealth, h.serveReady(w, r)
 	case path == "/v1/whoami":
 		return RouteOther, h.serveCaller(w, r)
+	case strings.HasPrefix(path, HooksPath):
+		return RouteHook, h.hooks.serve(w, r, cutPath(path[len(HooksPath):]))
 	case IsBackupPath(path):
 		return RouteOperator, h.backups.serve(w, r)
 	case path == "/openapi.json":

@@ -21,6 +21,7 @@ func OpenAPI(d program.Description, version string) []byte {
 	addSurveys(paths)
 	addSchedules(paths)
 	addBackups(paths)
+	addHooks(paths)
 	addTopics(paths)
 	addQueues(paths)
 	addConnections(paths)
