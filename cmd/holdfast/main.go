@@ -11,13 +11,14 @@ import (
 	"github.com/holdfast-io/holdfast/internal/cli/karcli"
 	"github.com/holdfast-io/holdfast/internal/store/backup/s3"
 	"github.com/holdfast-io/holdfast/kafka"
+	"github.com/holdfast-io/holdfast/nats"
 	"github.com/holdfast-io/holdfast/query"
 	"github.com/holdfast-io/holdfast/server"
 	"github.com/holdfast-io/holdfast/tracing"
 )
 
 // options are the parts of its servers that are large to compile.
-var options = []server.Option{query.SQL(), tracing.OpenTelemetry(), kafka.Brokers()}
+var options = []server.Option{query.SQL(), tracing.OpenTelemetry(), kafka.Brokers(), nats.Brokers()}
 
 func main() {
 	if arguments, ok := karcli.Arguments(os.Args); ok {

@@ -141,7 +141,7 @@ type Record struct {
 	Partition uint32   // a writer ignores it
 	Offset    uint64   // likewise
 	Time      msg.Time // likewise
-	Key       []byte   // empty: none. For NATS a reader sets it to the subject, and a writer ignores it
+	Key       []byte   // empty: none. For NATS a reader sets it to the subject, and a writer only orders by it
 	Value     []byte
 	Null      bool         // the value is null, not empty
 	Headers   []msg.Header // as the broker has them

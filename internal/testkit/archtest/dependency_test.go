@@ -35,6 +35,7 @@ var budget = []struct {
 	{"github.com/twmb/franz-go/pkg/kadm", []string{"internal/frontend/kafka"}},
 	{"github.com/twmb/franz-go/pkg/kmsg", []string{"internal/frontend/kafka"}},
 	{"github.com/twmb/franz-go", []string{"internal/frontend/kafka"}},
+	{"github.com/nats-io/nats.go", []string{"internal/frontend/nats"}},
 	{"go.etcd.io/raft/v3", []string{"replica/raft"}},
 	{"google.golang.org/grpc", []string{"internal/frontend/cloudstate"}},
 	{"google.golang.org/genproto/googleapis/api", []string{"internal/frontend/cloudstate"}}, // the option google.api.http
@@ -58,7 +59,8 @@ var underneath = []string{
 	"github.com/dustin/go-humanize", "github.com/go-ini/ini", "github.com/google/uuid", "github.com/klauspost/compress", "github.com/rs/xid",
 	"github.com/klauspost/cpuid/v2", "github.com/klauspost/crc32", "github.com/minio/crc64nvme", "github.com/minio/md5-simd",
 	"github.com/philhofer/fwd", "github.com/tinylib/msgp", "go.yaml.in/yaml/v3", "golang.org/x/crypto", // under minio-go
-	"github.com/pierrec/lz4/v4",                                                                   // under franz-go
+	"github.com/pierrec/lz4/v4",                           // under franz-go
+	"github.com/nats-io/nkeys", "github.com/nats-io/nuid", // under nats.go
 	"github.com/jackc/pgpassfile", "github.com/jackc/pgservicefile", "github.com/jackc/puddle/v2", // under pgx
 	"golang.org/x/net", "google.golang.org/genproto/googleapis/rpc", // under grpc
 	"go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracegrpc",

@@ -1,0 +1,11 @@
+// Package nats is the driver of package broker for NATS JetStream. A stream is a topic with one partition,
+// whose offsets are the sequences of its messages.
+//
+// Invariants, beside those of package broker:
+//
+//  1. A connection is never repaired, and has one user at a time. A loss is an error of that user, so no
+//     message is sent or received again without the caller's position.
+//  2. A reader passes a gap only if the stream, asked after the gap has arrived, begins before it. The server
+//     skips purged and expired messages in silence.
+//  3. A writer sends a record only after the earlier ones with its key are acknowledged.
+package nats

@@ -1,0 +1,135 @@
+package nats
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/program/broker"
+)
+
+// This file decides which of a consumer's messages a source gets.
+
+type reader struct {
+	link       *link
+	consumer   *consumer
+	name, id   string // of the stream
+	checkEvery time.Duration
+
+	told   uint64          // the caller's position; 0: it has none
+	ready  []broker.Record // their gaps are checked
+	next   uint64          // the position behind ready
+	broken error           // follows ready
+}
+
+// OpenReader implements broker.Conn.
+func (c *conn) OpenReader(ctx context.Context, source, name string, from broker.Position) (broker.Reader, error) {
+	r := &reader{name: name, id: from.ID, checkEvery: c.config.CheckEvery}
+	err := c.open(ctx, func(ctx context.Context, l *link) error {
+		s, err := l.stream(ctx, name)
+		if err != nil {
+			return err
+		}
+		if r.link, r.next = l, s.first; len(from.Next) > 0 {
+			r.told, r.next = from.Next[0], from.Next[0]
+		}
+		if err = s.check(r.id, r.next); err != nil {
+			return err
+		}
+		if r.consumer, err = l.newConsumer(ctx, source, name, r.next); err != nil {
+			return err
+		}
+		return r.check(ctx, r.next) // a consumer ends with its stream, so this proves which one it has
+	})
+	if err != nil {
+		return nil, err
+	}
+	return r, nil
+}
+
+// check returns an error unless the stream still has a position.
+func (r *reader) check(ctx context.Context, next uint64) error {
+	return r.link.do(ctx, func(ctx context.Context) error {
+		s, err := r.link.stream(ctx, r.name)
+		if err != nil {
+			return err
+		}
+		return s.check(r.id, next)
+	})
+}
+
+// Read implements broker.Reader.
+func (r *reader) Read(ctx context.Context, recordsMax, bytesMax int) (broker.Batch, error) {
+	for len(r.ready) == 0 && r.next == r.told {
+		if r.broken != nil {
+			return broker.Batch{}, r.broken
+		}
+		r.broken = r.fill(ctx)
+	}
+	count := 0
+	for ; count < min(recordsMax, len(r.ready)); count++ {
+		if bytesMax -= r.ready[count].Size(); bytesMax < 0 && count > 0 {
+			break
+		}
+	}
+	records := slices.Clone(r.ready[:count]) // the caller may keep them, but not the others
+	if r.ready, r.told = r.ready[count:], r.next; len(r.ready) > 0 {
+		r.told = r.ready[0].Offset
+	}
+	return broker.Batch{Records: records, Next: []uint64{r.told}}, nil
+}
+
+// fill waits for records, and looks at the stream if none come.
+func (r *reader) fill(ctx context.Context) error {
+	records, err := r.consumer.receive(ctx, r.checkEvery)
+	switch {
+	case len(records) > 0:
+		return cmp.Or(r.accept(ctx, records), err)
+	case err == nil:
+		return r.link.do(ctx, r.look)
+	case ctx.Err() == nil && r.link.alive.Err() == nil && !errors.Is(err, errSilent):
+		return cmp.Or(r.check(ctx, r.next), err) // the stream tells why its consumer has gone
+	}
+	return err
+}
+
+// accept makes records ready. The first gap decides for all, because a stream's first sequence only grows.
+func (r *reader) accept(ctx context.Context, records []broker.Record) (err error) {
+	count := 0
+	for ; count < len(records) && records[count].Offset == r.next; count++ {
+		r.next++
+	}
+	if count < len(records) {
+		if err = r.check(ctx, r.next); err == nil {
+			count, r.next = len(records), records[len(records)-1].Offset+1
+		}
+	}
+	r.ready = records[:count]
+	return err
+}
+
+// look checks the position of an idle reader, and moves it behind deleted messages at the end of the stream.
+func (r *reader) look(ctx context.Context) error {
+	s, err := r.link.stream(ctx, r.name)
+	if err != nil || r.consumer.hasMessages() { // these may be the ones that the stream has just dropped
+		return err
+	}
+	if err = s.check(r.id, r.next); err != nil || r.next == s.end {
+		return err
+	}
+	if coming, err := r.link.firstFrom(ctx, r.name, r.next); err != nil || coming != nil || r.consumer.hasMessages() {
+		return err
+	}
+	if err = r.check(ctx, r.next); err == nil { // or a purge has deleted them meanwhile
+		r.next, r.consumer.least = s.end, s.end
+	}
+	return err
+}
+
+// Close implements broker.Reader.
+func (r *reader) Close() {
+	r.consumer.delete()
+	r.link.close()
+}
