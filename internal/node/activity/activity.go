@@ -160,12 +160,13 @@ func (p *Pool) forget(a *attempt) {
 // their contexts.
 const stopWait = 100 * time.Millisecond
 
-// Close drops waiting attempts and lets others run until ctx ends. Then it ends
+// Close drops waiting attempts and reads of sources, and lets others run until ctx ends. Then it ends
 // their contexts and waits a moment longer, in which a success still counts. It
 // returns an error if some have not returned; their goroutines end when they do, and
 // their outcomes are lost. Call it once.
 func (p *Pool) Close(ctx context.Context) error {
 	p.mu.Lock()
+	p.own.interrupt((*attempt).isRead)
 	p.closed = true
 	for _, l := range p.allLines() {
 		for a := range l.waiting.All() {

@@ -55,14 +55,14 @@ func (s *Scope) Idle() bool {
 	return s.attempts == 0
 }
 
-// Close drops waiting attempts and lets others run until ctx ends. Then it interrupts them, and
+// Close drops waiting attempts and reads of sources, and lets others run until ctx ends. Then it interrupts them, and
 // returns an error if there were any. Call it once.
 func (s *Scope) Close(ctx context.Context) error {
 	p := s.pool
 	p.mu.Lock()
 	s.closed = true
 	s.noteEmpty()
-	s.interrupt(func(a *attempt) bool { return a.state == stateWaiting })
+	s.interrupt(func(a *attempt) bool { return a.state == stateWaiting || a.isRead() })
 	p.mu.Unlock()
 	select {
 	case <-s.empty:
@@ -77,6 +77,10 @@ func (s *Scope) Close(ctx context.Context) error {
 	s.interrupt(func(*attempt) bool { return true })
 	return fmt.Errorf("stop with %d unfinished activities: the next owner runs them again", left)
 }
+
+// isRead reports whether an attempt is the read of a source. It has no effect, and does not end while its topic
+// is idle, so no Close waits for it.
+func (a *attempt) isRead() bool { return a.run.Target.Kind == msg.SourceKind }
 
 // interrupt interrupts some attempts of the scope. The caller holds the lock.
 func (s *Scope) interrupt(chosen func(*attempt) bool) {

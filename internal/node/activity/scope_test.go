@@ -2,6 +2,7 @@ package activity_test
 
 import (
 	"context"
+	"errors"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -35,5 +36,20 @@ func TestScopesShareTheLimitAndCloseAlone(t *testing.T) {
 			t.Errorf("got error %v, want one outcome, of the scope that stays", err)
 		}
 		r.end()
+	})
+}
+
+func TestCloseDoesNotWaitForTheReadOfASource(t *testing.T) {
+	inTime(t, func(t *testing.T) {
+		r := newRig(t, activity.Config{}, map[string]function{"read": sleep(time.Hour)})
+		moved, first, second := r.NewScope(r.done, nil), run(1, "read"), run(2, "read")
+		first.Target.Kind, second.Target.Kind = msg.SourceKind, msg.SourceKind
+		moved.Submit([]*msg.TaskRun{first})
+		r.submit(second)
+		began := time.Now()
+		if err := errors.Join(moved.Close(t.Context()), r.Close(t.Context())); err != nil || time.Since(began) != 0 {
+			t.Errorf("close: got %v after %v, want nil at once", err, time.Since(began))
+		}
+		r.want("0s begin 1", "0s begin 2")
 	})
 }
