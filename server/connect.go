@@ -10,10 +10,12 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"github.com/holdfast-io/holdfast/internal/api/webhook"
 	"github.com/holdfast-io/holdfast/internal/base/textfile"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/node/shortage"
 	"github.com/holdfast-io/holdfast/internal/program/broker"
 	"github.com/holdfast-io/holdfast/internal/program/connect"
 )
@@ -31,7 +33,8 @@ type connectFile struct {
 // connections has the brokers, webhooks, sources and sinks of a server, for all of its programs.
 type connections struct {
 	connect.Config
-	hooks map[string]webhook.Hook
+	memory atomic.Pointer[shortage.Watch] // nil before Run
+	hooks  map[string]webhook.Hook
 }
 
 // registerConnect adds the flags. They refuse no value, because package flag would quote it with a password.
@@ -51,6 +54,7 @@ func (c Config) openConnections() (*connections, error) {
 		return nil, fmt.Errorf("Config.Connect (--connect): %w", err)
 	}
 	all := &connections{Config: connect.Config{Brokers: map[string]broker.Conn{}, Sources: file.Sources, Sinks: file.Sinks}}
+	all.Short = func() bool { return all.memory.Load().Status().Short }
 	if c.App != nil {
 		all.App = c.App.Program().Describe()
 	}

@@ -26,6 +26,7 @@ const finishedShare = 10
 func (s *Server) watchMemory() *shortage.Watch {
 	w := shortage.Start(s.config.MemoryBytesMax, s.config.Logger)
 	s.memory = w
+	s.config.connections.memory.Store(w)
 	if limit := w.Status().Limit.Bytes; limit > 0 && s.config.FinishedBytesMax == FinishedBytesMaxDefault {
 		s.config.FinishedBytesMax = min(FinishedBytesMaxDefault, limit/finishedShare)
 	}

@@ -1,6 +1,8 @@
 package connect
 
 import (
+	"cmp"
+	"fmt"
 	"strconv"
 
 	"github.com/holdfast-io/holdfast/internal/base/invariant"
@@ -55,52 +57,68 @@ func (t *turn) dispatch(records []broker.Record) {
 			Target: topic.Ref(c.to.name), Handler: topic.HandlerBatch, Payload: payload(&events)})
 	}
 	if len(open.Records) > 0 {
-		t.keep(fieldBatches, serial, open.Records)
+		t.keep(fieldBatches, numberKey(serial), open.Records)
 		t.put(fieldSent, numberKey(serial), codec.Append(nil, &sent{Records: uint64(len(open.Records)), To: c.to.sort, Time: t.Now}))
 	}
 }
 
 // keep stores records, which count as open.
-func (t *turn) keep(field string, serial uint64, records []broker.Record) {
+func (t *turn) keep(field, key string, records []broker.Record) {
 	encoded := codec.Append(nil, &broker.Batch{Records: records})
-	t.put(field, numberKey(serial), encoded)
+	t.put(field, key, encoded)
 	t.Open, t.Bytes = t.Open+uint64(len(records)), t.Bytes+uint64(len(encoded))
 }
 
-// wait keeps records for a retry.
+// take sends new records, unless others wait or they have to.
+func (t *turn) take(records []broker.Record) {
+	if t.waiting > 0 || t.holdsBack() {
+		t.wait(records, "")
+	} else {
+		t.dispatch(records)
+	}
+}
+
+// holdsBack reports whether records wait for the end of a pause. Those of a broker are on their way by then.
+func (t *turn) holdsBack() bool { return t.Paused && t.own().rule.isHook() }
+
+// wait keeps records for a retry. Their keys have the order of their partitions, however often they are refused.
 func (t *turn) wait(records []broker.Record, why string) {
 	if why = msg.Shortened(why, reasonBytesMax); t.Refusal == "" && why != "" {
 		t.report("records wait: %s", why)
 	}
-	t.keep(fieldWaiting, t.nextSerial(), records)
-	if t.waiting++; why != "" {
-		t.Refusal = why
+	for n := range records {
+		r := &records[n]
+		t.keep(fieldWaiting, fmt.Sprintf("%08x%016x%016x%016x", r.Partition, r.Offset, uint64(r.Time), t.nextSerial()), records[n:n+1])
 	}
+	t.waiting, t.Refusal = t.waiting+len(records), cmp.Or(why, t.Refusal)
 }
 
-// handleRetry sends the oldest records that wait, up to a batch.
+// handleRetry sends the first records that wait. A queue that has refused one gets one, and then twice as many
+// in each round, because each refusal costs several records of the log.
 func (t *turn) handleRetry() error {
-	if t.Retrying = false; t.Paused || t.waiting == 0 {
+	rule := &t.own().rule
+	if t.Retrying = false; t.holdsBack() || t.waiting == 0 || rule.target().sort == toTopic && t.fields.Len(fieldSent) > 0 {
 		return nil
 	}
-	if err := t.program.config.checkTarget(&t.own().rule); err != nil {
+	if err := t.program.config.checkTarget(rule); err != nil {
 		t.Refusal = err.Message
 		return nil
 	}
-	var all []broker.Record
-	bytes := 0
+	batch := uint32(t.program.config.Limits.Batch)
+	window, bytes := cmp.Or(t.Window, batch), 0
+	var all broker.Batch
 	t.fields.Entries(fieldWaiting, func(key string, value []byte) bool {
-		var b broker.Batch
-		mustDecode(value, &b)
-		if len(all) > 0 && (len(all)+len(b.Records) > t.program.config.Limits.Batch || bytes+len(value) > batchBytesMax) {
+		if len(all.Records) == int(window) || bytes > 0 && bytes+len(value) > batchBytesMax {
 			return false
 		}
-		all, bytes, t.waiting = append(all, b.Records...), bytes+len(value), t.waiting-1
+		mustDecode(value, &all) // appends
+		bytes += len(value)
 		t.remove(fieldWaiting, key)
 		return true
 	})
-	t.Open, t.Bytes = t.Open-uint64(len(all)), t.Bytes-uint64(bytes)
-	t.dispatch(all)
+	t.Open, t.Bytes, t.waiting = t.Open-uint64(len(all.Records)), t.Bytes-uint64(bytes), t.waiting-len(all.Records)
+	t.Window = min(2*window, batch)
+	t.dispatch(all.Records)
 	return nil
 }
 
@@ -150,6 +168,9 @@ func (t *turn) refused(records []broker.Record, sort string, failure *msg.Error)
 		}
 	} else if !invariant.Mutated(invariant.DropRefused) {
 		t.wait(records, failure.Message)
+	}
+	if sort == toWorkflow && failure.Code == msg.CodeResourceExhausted {
+		t.Window = 1
 	}
 }
 

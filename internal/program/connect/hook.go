@@ -15,6 +15,8 @@ import (
 const (
 	// idRetention is longer than the retries of common senders, which last up to three days.
 	idRetention = 7 * 24 * time.Hour
+	// idsMax is eight deliveries a second.
+	idsMax = 5_000_000
 	// expireEvery is the shortest time between two rounds that delete ids, of which a turn deletes expireMax.
 	expireEvery = time.Minute
 	expireMax   = 1000
@@ -36,11 +38,11 @@ func (t *turn) handlePush() error {
 	case !t.hasRoom(1) || t.hasTooManyLetters():
 		t.outcome.Err = t.busy()
 		return nil
-	case t.Paused || t.waiting > 0:
-		t.wait([]broker.Record{r}, "")
-	default:
-		t.dispatch([]broker.Record{r})
+	case t.fields.Len(fieldIDs) >= idsMax:
+		t.outcome.Err = msg.Errorf(msg.CodeResourceExhausted, "source %s has had %d deliveries in a week: divide them among several webhooks", t.name(), idsMax)
+		return nil
 	}
+	t.take([]broker.Record{r})
 	expiry := t.Now.Add(idRetention)
 	t.put(fieldIDs, id, []byte{1})
 	t.put(fieldExpiry, numberKey(uint64(expiry))+id, []byte{1})

@@ -22,6 +22,7 @@ type root struct {
 	Skipped     uint64 // tombstones
 	Failures    uint32 // of reads, in a row
 	Refusals    uint32 // rounds of waiting records since the last success
+	Window      uint32 // waiting records for the next round; 0: a batch
 	Paused      bool
 	Lost        bool   // the source cannot continue at its position
 	Retrying    bool   // the reminder for waiting records is set
@@ -41,6 +42,7 @@ func (r *root) Fields(v *codec.Visitor) {
 	v.Bool(13, &r.Retrying)
 	v.Text(14, &r.Problem)
 	v.Text(15, &r.Refusal)
+	codec.Number(v, 16, 32, &r.Window)
 }
 
 // sent counts the receipts that a batch lacks.

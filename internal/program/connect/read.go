@@ -49,6 +49,9 @@ func (p *Program) read(ctx context.Context, source string, r *read) error {
 	if err := p.config.checkPlace("from", r.From); err != nil {
 		return err
 	}
+	if p.config.Short != nil && p.config.Short() { // the engine refuses only requests from outside
+		return errors.New("the server is short of memory: delete data, or raise its limit")
+	}
 	name, topic, _ := strings.Cut(r.From, "/")
 	conn := p.config.Brokers[name]
 	r.ID, r.Batch.Next = r.At.ID, r.At.Next

@@ -53,7 +53,7 @@ func (t *turn) handleDelete(r *request) (any, *msg.Error) {
 }
 
 func (t *turn) handlePause(*request) (any, *msg.Error) {
-	t.Paused, t.Refusals = t.Message.Handler == handlerPause, 0
+	t.Paused, t.Refusals, t.Retrying = t.Message.Handler == handlerPause, 0, false
 	t.stopRead()
 	return nil, nil
 }

@@ -51,6 +51,7 @@ type mill struct {
 	broker brokertest.Memory
 	mended bool // sales do not fail
 	away   bool // the broker
+	short  bool // of memory
 
 	world    *world.World
 	client   *world.Client
@@ -82,7 +83,7 @@ func (m *mill) run(script func()) world.Result {
 		m.broker.Fail = func(context.Context, string) error { return map[bool]error{true: errors.New("refused")}[m.away] }
 	}
 	config := connect.Config{App: m.app().Program().Describe(), Brokers: map[string]broker.Conn{"main": &m.broker},
-		Hooks: []string{"shop"}, Sources: m.rules, Limits: m.limits}
+		Hooks: []string{"shop"}, Sources: m.rules, Limits: m.limits, Short: func() bool { return m.short }}
 	m.config.NewProgram = func(int) program.Program {
 		return program.Join(m.app().Program(), topic.New(topic.Config{Kinds: config.App.Kinds, EventsKept: 2, EventsMax: 5}), connect.New(config))
 	}
@@ -110,7 +111,7 @@ func play(t *testing.T, limits connect.Limits, script func(m *mill, ctx context.
 func (m *mill) Do(_ context.Context, r *msg.Request) msg.Reply {
 	for ; ; m.client.Sleep(300 * time.Millisecond) {
 		reply := m.client.DoHidden(*r)
-		if err := reply.Err; err == nil || !err.Unknown() && err.Code != msg.CodeUnavailable && !strings.Contains(err.Message, "simulated refusal") {
+		if err := reply.Err; err == nil || !err.Unknown() && err.Code != msg.CodeUnavailable && !strings.Contains(err.Message, "no room for new work") {
 			return reply
 		}
 	}

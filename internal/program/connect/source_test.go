@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/broker"
 	"github.com/holdfast-io/holdfast/internal/program/connect"
 	"github.com/holdfast-io/holdfast/internal/program/topic"
+	"github.com/holdfast-io/holdfast/internal/testkit/world"
 )
 
 type rule = connect.SourceRule
@@ -96,6 +98,10 @@ func TestBrokerThatIsAwayForTenMinutesIsAProblemUntilItReturns(t *testing.T) {
 func TestBadRecordIsADeadLetterWithItsBytes(t *testing.T) {
 	good := saleOf("a", sale{N: 1})
 	headers := func(name, value string) []msg.Header { return []msg.Header{{Name: name, Value: value}} }
+	var many []msg.Header
+	for n := range 3000 {
+		many = append(many, headers(fmt.Sprint("ce_", n), "1")...)
+	}
 	for name, c := range map[string]struct {
 		rule   rule
 		record broker.Record
@@ -110,6 +116,7 @@ func TestBadRecordIsADeadLetterWithItsBytes(t *testing.T) {
 		"error of the handler": {rule{}, saleOf("a", sale{Fails: true}), "no such article"},
 		"tombstone":            {rule{}, broker.Record{Key: good.Key, Null: true}, "the value is null"},
 		"over the limit":       {rule{}, broker.Record{Key: good.Key, Value: bytes.Repeat([]byte("1"), 2<<20)}, "want at most 1048576"},
+		"many attributes":      {rule{}, broker.Record{Key: good.Key, Headers: many}, "too many attributes"},
 		"broken JSON":          {rule{To: "topic/out"}, broker.Record{Value: []byte("{"), Headers: headers("Content-Type", "application/json")}, "not valid JSON"},
 		"broken event":         {rule{To: "topic/out"}, broker.Record{Value: []byte("{}"), Headers: headers("content-type", topic.TypeStructured)}, "has no specversion"},
 	} {
@@ -290,5 +297,61 @@ func TestMistakesAreRefusedBeforeTheyAreStored(t *testing.T) {
 		m.refused(m.operator.SeekSource(ctx, "s", connect.Seek{To: "1"}), "want 0 to 0")
 		m.refused(m.operator.SeekSource(ctx, "s", connect.Seek{To: "oldest", Partition: new(uint32(1))}), "no partition 1")
 		m.refused(m.operator.SeekSource(ctx, "s", connect.Seek{To: "yesterday"}), "want oldest")
+	})
+}
+
+func TestFullQueueCostsEachRecordABoundedNumberOfRetries(t *testing.T) {
+	records := func(count int) int {
+		m := &mill{config: world.Config{Bound: time.Hour}}
+		m.sell("", 0, count)
+		return m.run(func() {
+			m.set(rule{To: "workflow/ship"})
+			m.check(int(m.caughtUp().Taken) == count, "runs are missing")
+		}).Records
+	}
+	if few, many := records(20), records(80); many > 5*few {
+		t.Errorf("got %d records of the log for 20 runs and %d for 80, want at most five times as many", few, many)
+	}
+}
+
+func TestRecordDoesNotPassOneThatWaits(t *testing.T) {
+	play(t, connect.Limits{}, func(m *mill, _ context.Context) {
+		m.set(rule{To: "workflow/ship"})
+		m.sell("", 0, 3)
+		m.client.Sleep(300 * time.Millisecond)
+		m.sell("x", 100, 101)
+		m.awaitProblem("records wait")
+		m.client.Sleep(750 * time.Millisecond) // the queue has room again
+		m.sell("x", 101, 102)
+		m.caughtUp()
+		letters := m.letters()
+		m.check(len(letters) == 1 && letters[0].Offset == 4, "got %+v, want the later start of the id as a dead letter", letters)
+	})
+}
+
+func TestRecordsThatWaitArriveInAPause(t *testing.T) {
+	play(t, connect.Limits{Batch: 2}, func(m *mill, ctx context.Context) {
+		m.subscribe("missing")
+		m.sell("a", 0, 20)
+		m.set(rule{To: "topic/out"})
+		m.awaitProblem("is full")
+		m.must(m.operator.PauseSource(ctx, "s"))
+		m.subscribe("book")
+		m.client.Sleep(time.Minute)
+		m.must(m.operator.DeleteSource(ctx, "s", false))
+		m.wantSales("a", upTo(8)...)
+	})
+}
+
+func TestSourceDoesNotReadInAShortageOfMemory(t *testing.T) {
+	play(t, connect.Limits{}, func(m *mill, _ context.Context) {
+		m.short = true
+		m.sell("a", 0, 1)
+		m.set(rule{})
+		m.client.Sleep(time.Minute)
+		m.check(m.awaitProblem("short of memory").Partitions[0].Next == 0, "it has read")
+		m.short = false
+		m.caughtUp()
+		m.wantSales("a", 0)
 	})
 }

@@ -20,7 +20,7 @@ const (
 	fieldOwn     = "s" // keyRule and keyPosition
 	fieldSent    = "c" // sent, by the serial of a batch
 	fieldBatches = "b" // the records of such a batch, for dead letters
-	fieldWaiting = "w" // batches that a target has had no room for, by serial
+	fieldWaiting = "w" // records that a target has had no room for, each as a batch
 	fieldLetters = "d" // letter by id
 	fieldIDs     = "i" // the fingerprints of the ids of webhooks
 	fieldExpiry  = "e" // their times of expiry, each with the fingerprint
@@ -110,12 +110,12 @@ func (t *turn) nextSerial() uint64 {
 
 // finish begins the work that the state allows, and writes the root.
 func (t *turn) finish() {
-	if t.waiting > 0 && !t.Paused && !t.Retrying {
+	if t.waiting > 0 && !t.Retrying && !t.holdsBack() {
 		t.Retrying, t.Refusals = true, t.Refusals+1
 		t.outcome.Remind = append(t.outcome.Remind, msg.Reminder{Name: handlerRetry, Handler: handlerRetry, Due: t.Now.Add(topic.PauseAfter(t.Refusals))})
 	}
 	if t.Open == 0 {
-		t.Refusal, t.Refusals = "", 0
+		t.Refusal, t.Refusals, t.Window = "", 0, 0
 	}
 	if t.mayRead() {
 		t.startRead()
@@ -221,5 +221,5 @@ func (t *turn) takeBatch(r *read, partitions int) {
 		record := &r.Batch.Records[n]
 		record.ID = fmt.Sprintf("%s-%d-%d", prefix, record.Partition, record.Offset)
 	}
-	t.dispatch(r.Batch.Records)
+	t.take(r.Batch.Records)
 }

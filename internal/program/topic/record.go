@@ -20,6 +20,9 @@ const kafkaPrefix = "ce_"
 // event's, and source is its source.
 func EventOf(r *broker.Record, source string) (e Event, others []msg.Header, err error) {
 	for _, h := range r.Headers {
+		if len(e.Attributes) > attributesBytesMax/len(HeaderPrefix) { // each Default visits all
+			return e, nil, fmt.Errorf("the record has too many attributes: want at most %d bytes", attributesBytesMax)
+		}
 		name := strings.ToLower(h.Name)
 		if attribute, ok := strings.CutPrefix(name, kafkaPrefix); ok {
 			e.Default(attribute, h.Value)
