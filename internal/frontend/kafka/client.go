@@ -100,7 +100,8 @@ func (c *client) Close() {
 // errNotYet lets persist try again.
 var errNotYet = errors.New("the brokers do not show the change yet")
 
-// persist runs a step until it succeeds or fails for good. When the context ends, it returns the broker's last refusal.
+// persist runs a step until it succeeds or fails for good, with pauses from 2 ms to 512 ms. When the context
+// ends, it returns the last refusal of the broker.
 func persist(ctx context.Context, step func(context.Context) error) (last error) {
 	for failures := 1; ; failures++ {
 		err := step(ctx)
@@ -108,7 +109,7 @@ func persist(ctx context.Context, step func(context.Context) error) (last error)
 			return cmp.Or(last, err)
 		}
 		passing := kerr.IsRetriable(err) || errors.Is(err, kerr.ConcurrentTransactions) || errors.Is(err, errNotYet)
-		if last = err; !passing || !retry.Sleep(ctx, backoff(failures)) {
+		if last = err; !passing || !retry.Sleep(ctx, time.Millisecond<<min(failures, 9)) {
 			return err
 		}
 	}

@@ -98,8 +98,9 @@ func TestWriteWaitsForAllReplicasAndRepeatsNoRecord(t *testing.T) {
 func TestFailedTransactionLeavesNoRecordAndNoMark(t *testing.T) {
 	x, cluster := faked(t)
 	w, _ := x.writer(true)
-	cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.TxnOffsetCommit}, Err: kerr.GroupAuthorizationFailed})
-	x.fails(w.Write(x.ctx, records("a"), broker.Mark{Next: 1}), nil, "allow Read on the groups")
+	cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.EndTxn}, Err: kerr.TransactionAbortable})
+	x.fails(w.Write(x.ctx, records("a"), broker.Mark{Next: 1}), kerr.TransactionAbortable, "")
+	w.grace = time.Minute
 	w.Close()
 	x.equal("values", x.readTo(x.open(), 2), "")
 	_, mark := x.writer(true)

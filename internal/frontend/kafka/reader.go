@@ -15,7 +15,7 @@ import (
 )
 
 // fetchWait is the time for which a broker holds a fetch without records, as for Java's client. It delays
-// no record, but a partition that returns after an error.
+// only a partition that returns after an error.
 const fetchWait = 500 * time.Millisecond
 
 // reader consumes the partitions of a topic without a group.

@@ -132,8 +132,8 @@ func (x *rig) monitored() {
 func (x *rig) begin(w *writer) {
 	x.ok(w.kgo.BeginTransaction())
 	w.open = true
-	x.ok(w.produce(x.ctx, records("lost")))
 	x.ok(w.writeMark(x.ctx, broker.Mark{Next: 99}))
+	x.ok(w.produce(x.ctx, records("lost")))
 }
 
 func (x *rig) takeover() {
@@ -155,6 +155,7 @@ func (x *rig) abandoned() {
 	w, _ := x.writer(true)
 	x.ok(w.Write(x.ctx, records("a"), broker.Mark{Next: 1}))
 	x.begin(w)
+	w.grace = time.Minute
 	w.Close()
 	state := must(x.admin.DescribeTransactions(x.ctx, w.name))[w.name].State
 	x.equal("the state "+state+" is Ongoing", state == "Ongoing", false)
@@ -195,8 +196,10 @@ func (x *rig) large() {
 
 func (x *rig) vanished() {
 	w, _ := x.writer(false)
+	transactional, _ := x.writer(true)
 	x.ok(w.Write(x.ctx, records("a"), broker.Mark{}))
 	must(x.conn.DeleteTopic(x.ctx, x.topic))
+	x.fails(transactional.Write(x.ctx, records("b"), broker.Mark{}), broker.ErrNoTopic, x.topic)
 	x.fails(w.Write(x.ctx, records("b"), broker.Mark{}), broker.ErrNoTopic, x.topic)
 }
 

@@ -36,16 +36,17 @@ type writer struct {
 	*client
 	conn  *conn
 	topic string
-	limit int    // bytes of a batch
-	name  string // of the transactional id and the group; empty without transactions
-	open  bool   // a transaction has begun and is not committed
+	limit int           // bytes of a batch
+	name  string        // of the transactional id and the group; empty without transactions
+	open  bool          // a transaction has begun and is not committed
+	grace time.Duration // abortWait; tests wait longer
 }
 
 var _ broker.Writer = (*writer)(nil)
 
 // OpenWriter implements broker.Conn.
 func (c *conn) OpenWriter(ctx context.Context, sink, topic string, exactlyOnce bool) (_ broker.Writer, mark broker.Mark, err error) {
-	w := &writer{conn: c, topic: topic}
+	w := &writer{conn: c, topic: topic, grace: abortWait}
 	err = c.repeat(ctx, topic, func(ctx context.Context) (err error) {
 		if _, err = c.describe(ctx, topic); err == nil {
 			w.limit, err = c.limit(ctx, topic)
@@ -177,10 +178,11 @@ func (w *writer) write(ctx context.Context, records []broker.Record, mark broker
 		err = w.kgo.BeginTransaction()
 	}
 	if w.open = err == nil; w.open {
-		err = w.produce(ctx, records)
+		// The mark goes first. While the last transaction completes, a broker holds records back for 20 ms.
+		err = w.writeMark(ctx, mark)
 	}
 	if err == nil {
-		err = w.writeMark(ctx, mark)
+		err = w.produce(ctx, records)
 	}
 	if err == nil {
 		err = w.kgo.EndTransaction(ctx, kgo.TryCommit)
@@ -192,7 +194,7 @@ func (w *writer) write(ctx context.Context, records []broker.Record, mark broker
 // Close implements broker.Writer. It aborts an open transaction, which would hold up the consumers of the topic.
 func (w *writer) Close() {
 	if w.open {
-		ctx, cancel := context.WithTimeout(context.Background(), abortWait)
+		ctx, cancel := context.WithTimeout(context.Background(), w.grace)
 		defer cancel()
 		if w.kgo.AbortBufferedRecords(ctx) == nil {
 			_ = w.kgo.EndTransaction(ctx, kgo.TryAbort) // see abortWait
@@ -255,6 +257,9 @@ func (w *writer) writeMark(ctx context.Context, mark broker.Mark) error {
 		if len(answer.Topics) != 1 || len(answer.Topics[0].Partitions) != 1 {
 			return errors.New("malformed answer to a commit: want one partition")
 		}
-		return kerr.ErrorForCode(answer.Topics[0].Partitions[0].ErrorCode)
+		if err = kerr.ErrorForCode(answer.Topics[0].Partitions[0].ErrorCode); errors.Is(err, kerr.UnknownTopicOrPartition) {
+			return cmp.Or(w.conn.CheckWritable(ctx, w.topic), err)
+		}
+		return err
 	})
 }
