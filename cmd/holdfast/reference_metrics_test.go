@@ -35,6 +35,7 @@ var metricNotes = map[string]string{
 	"holdfast_remembered_answers":        "They belong to idempotency keys, sessions and sent requests.",
 	"holdfast_replica_leader":            "Only replicas have it.",
 	"holdfast_request_errors_total":      "The codes of the application count, too.",
+	"holdfast_source_problem":            "Every node reports all sources and sinks: aggregate them with `max`.",
 	"holdfast_turns_total":               "The modes are `update` and `read`.",
 	"holdfast_unfit_runs":                "They also count as parked entities.",
 	"cloudstate_commands_in_progress":    "It suits an autoscaler.",

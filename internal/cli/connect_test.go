@@ -178,3 +178,34 @@ func TestRoutesOfSourcesRefuseBadRequests(t *testing.T) {
 		c.request(r[0], r[1], r[2], r[3])
 	}
 }
+
+func TestOperatorManagesSinks(t *testing.T) {
+	t.Parallel()
+	c := serveConnected(t)
+	publish := func(id string) {
+		request, _ := http.NewRequestWithContext(t.Context(), "POST", "http://"+c.address+"/v1/topics/paid",
+			strings.NewReader(`{"specversion":"1.0","source":"till","type":"paid","id":"`+id+`"}`))
+		request.Header.Set("Content-Type", "application/cloudevents+json")
+		request.Close = true
+		if response, err := http.DefaultClient.Do(request); err != nil || response.Body.Close() != nil || response.StatusCode != http.StatusNoContent {
+			t.Fatalf("publish: %v, %v", response, err)
+		}
+	}
+	c.expect("sinks", "there are no sinks")
+	c.expect("sink set paid --from topic/paid --to main/paid", "not_found: broker main")
+	c.broker.Append("paid", broker.Record{})
+	c.expect("sink set paid --from topic/paid --to main/paid --exactly-once", `exactly once +true\nstate +running`)
+	c.expect("sink pause paid", `state +paused`)
+	publish("a")
+	publish("b")
+	c.expect("sink list", `paid +topic/paid +main/paid +2 +paused`)
+	c.expect("overview", `sink paid +0 +paused`)
+	c.request("GET", "/metrics", "", `sink_lag_events\{sink="paid"\} 2.*sink_paused\{sink="paid"\} 1.*sink_problem\{sink="paid"\} 0`)
+	c.expect("sink delete paid", "conflict: sink paid has not written 2 events")
+	c.expect("sink seek paid --to 1", `BEFORE +NOW +LAG\n0 +1 +1\n`)
+	c.expect("sink resume paid --json", `"name":"paid"`)
+	c.await("sink show paid", `lag +0\nnext +2`)
+	c.request("GET", "/v1/sinks/paid/letters", "", "^404 .*nothing is served")
+	c.expect("sink delete paid", "^$")
+	c.expect("sink list --json", `^\{"sinks":\[\]\}`)
+}

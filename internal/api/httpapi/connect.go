@@ -53,6 +53,11 @@ var connectRoutes = map[string][]connectRoute{
 		connectRoute{"/*/letters/*", http.MethodDelete, nil, removeLetters(connect.Operator.Discard)},
 		connectRoute{"/*/redeliver", http.MethodPost, nil, removeLetters(connect.Operator.Redeliver)},
 		connectRoute{"/*/discard", http.MethodPost, nil, removeLetters(connect.Operator.Discard)}),
+	"sinks": steering[connect.SinkRule, connect.Sink]{
+		example: `{"from":"topic/paid","to":"main/paid"}`,
+		list:    connect.Operator.Sinks, show: connect.Operator.Sink, set: connect.Operator.SetSink, delete: connect.Operator.DeleteSink,
+		pause: connect.Operator.PauseSink, resume: connect.Operator.ResumeSink, seek: connect.Operator.SeekSink,
+	}.routes("sinks"),
 }
 
 func (s steering[Rule, Shown]) routes(member string) []connectRoute {

@@ -20,6 +20,10 @@ func addConnections(paths object) {
 		"key": text("hex, subject or data.FIELD; default: the key of the record"), "start": start, "raw": flag("A topic gets only the value"),
 		"tombstones": choice("For null values; by default they are dead letters", "delete", "skip", "deliver"),
 	}, object{"to": text("oldest, newest, nearest, an offset, or an RFC 3339 time"), "partition": described(number(0, math.MaxUint32), "Default: all")})
+	addSteering(paths, "sink", "Sink", object{
+		"from": text("topic/NAME or events/APP/PERSISTENCE-ID"), "to": text("BROKER/TOPIC"), "start": start,
+		"exactly_once": flag("With Kafka's transactions"), "raw": flag("A record has only the body of its event"),
+	}, object{"to": text("oldest, newest, or the number of an event")})
 
 	name, id := pathParameter("name"), object{"name": "id", "in": "path", "required": true, "schema": number(1, math.MaxUint64)}
 	remove := func(operation, summary string, parameters ...object) object {

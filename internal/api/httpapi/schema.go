@@ -41,6 +41,7 @@ var schemaNames = map[reflect.Type]string{
 	reflect.TypeFor[answer.QueueKeys]():                       "QueueKeys",
 	reflect.TypeFor[answer.PermitPage]():                      "PermitPage",
 	reflect.TypeFor[connect.Source]():                         "Source",
+	reflect.TypeFor[connect.Sink]():                           "Sink",
 	reflect.TypeFor[connect.Letters]():                        "Letters",
 	reflect.TypeFor[connect.Count]():                          "LetterCount",
 	reflect.TypeFor[client.Queued]():                          "Queued",

@@ -33,6 +33,7 @@ var tools = []tool{
 	{"queue_keys", "List the busiest keys of a queue, with their limits and why their work waits.", "GET queues/{queue}/keys", "limit"},
 	{"list_pools", "List the pools, with their workers and their running and waiting attempts.", "GET pools", ""},
 	{"list_sources", "List the sources, with their lag, their number of dead letters and their problems.", "GET sources", ""},
+	{"list_sinks", "List the sinks, with their lag and their problems.", "GET sinks", ""},
 	{"read", "Run a read-only handler of an entity.", "POST entities/{kind}/{key}/{handler}?peek=true", "input"},
 	{"call", "Run a handler of an entity, which may change it.", "POST entities/{kind}/{key}/{handler}", "input " + keyArgument},
 	{"start", "Start a workflow.", "POST workflows/{name}/{id}", "input wait " + keyArgument},

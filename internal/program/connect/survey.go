@@ -2,6 +2,7 @@ package connect
 
 import (
 	"context"
+	"sync"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
@@ -24,7 +25,10 @@ func (o Operator) Survey(ctx context.Context) (all List) {
 	if !o.Door.Do(ctx, &msg.Request{Operation: msg.OperationExists, Hidden: true, Target: directoryRef}).Found {
 		return all
 	}
+	var sinks sync.WaitGroup // a broker that is away may use up the time of ctx
+	sinks.Go(func() { all.Sinks, _ = o.Sinks(ctx) })
 	all.Sources, _ = o.Sources(ctx)
+	sinks.Wait()
 	return all
 }
 

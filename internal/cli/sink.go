@@ -1,0 +1,46 @@
+package cli
+
+import (
+	"fmt"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"github.com/holdfast-io/holdfast/internal/program/connect"
+)
+
+func (c *commands) sink() *cobra.Command {
+	s := steering[connect.Sink]{commands: c, word: "sink", details: printSink,
+		header: "SINK\tFROM\tTO\tLAG\tSTATE", row: func(s *connect.Sink) string {
+			return fmt.Sprintf("%s\t%s\t%s\t%d\t%s", s.Name, printable(s.From), printable(s.To), s.Lag, stateText(s.Paused, s.Problem))
+		},
+		positions: func(to io.Writer, before, after *connect.Sink) {
+			fmt.Fprintf(to, "BEFORE\tNOW\tLAG\n%d\t%d\t%d\n", before.Next, after.Next, after.Lag)
+		}}
+	set := &cobra.Command{
+		Long: "Make a sink, or replace its rule and keep its position. Flags that are left out get their defaults.\n" +
+			"The server must have the broker: see holdfast serve --help.",
+		Example: "  holdfast sink set paid --from topic/paid --to main/paid --exactly-once",
+	}
+	rule, flags := new(connect.SinkRule), set.Flags()
+	flags.StringVar(&rule.From, "from", "", "`topic/NAME`, or events/APP/PERSISTENCE-ID for an event log of Cloudstate")
+	flags.StringVar(&rule.To, "to", "", "`BROKER/TOPIC`")
+	flags.StringVar(&rule.Start, "start", "", "a new sink starts at the `oldest` or the newest event (default: oldest)")
+	flags.BoolVar(&rule.ExactlyOnce, "exactly-once", false, "write in Kafka's transactions (default: at least once)")
+	flags.BoolVar(&rule.Raw, "raw", false, "write only the body of each event, as KAR does")
+	seek := &cobra.Command{
+		Long: "Move the position of a sink. Events before it that are not written are skipped, and those after it are\n" +
+			"written again, also with --exactly-once. The sink writes on at once: pause it first to check the new position.",
+		Example: "  holdfast sink seek paid --to 1200",
+	}
+	seek.Flags().String("to", "", "`position`: oldest, newest, or the number of an event")
+	return s.command("List the sinks; set, pause or move one",
+		"A sink writes the events of a topic to a broker. Without a command, list the sinks.\n"+
+			"LAG counts the events that the broker has not acknowledged.",
+		"also if it has not written all events", s.setting(set, rule), s.seeking(seek))
+}
+
+func printSink(to io.Writer, s *connect.Sink) {
+	printPairs(to, "sink", s.Name, "from", printable(s.From), "to", printable(s.To), "exactly once", s.ExactlyOnce, "raw", s.Raw,
+		"state", stateText(s.Paused, s.Problem), "lag", s.Lag, "next", s.Next, "incarnation", s.Incarnation)
+}
