@@ -6,6 +6,8 @@ import (
 	"path"
 	"strings"
 	"time"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
 // dataSuffix after the path of a screen selects its data instead of its page.
@@ -42,6 +44,9 @@ func v1(segments ...string) string { return "/v1/" + join(segments...) }
 func pageOf(workflow bool, kind, key string) string {
 	if workflow {
 		return ui("workflows", kind, key)
+	}
+	if kind == msg.SourceKind { // the sender of a message
+		return ui("sources", key)
 	}
 	return ui("entities", kind, key)
 }

@@ -35,7 +35,7 @@ type page struct {
 
 // Stuck returns the number of causes that stop something until an operator acts.
 func (p *page) Stuck() int {
-	return len(troublesOf(p.Overview, answer.TroubleParked, answer.TroubleDeadLetter)) + len(p.Overview.UnservedPools)
+	return len(troublesOf(p.Overview, answer.TroubleParked, answer.TroubleDeadLetter)) + len(p.Overview.UnservedPools) + len(p.Overview.Connections)
 }
 
 // Unavailable returns the log groups whose data is missing in the page.
@@ -84,6 +84,9 @@ var screens = []screen{
 	{"queues", "queues", "Queues", (*visit).queues},
 	{"queues/*", "queue", "", (*visit).queue},
 	{"pools", "pools", "Pools", (*visit).pools},
+	{"sources", "sources", "Sources and sinks", (*visit).sources},
+	{"sources/*", "source", "", (*visit).source},
+	{"sinks/*", "sink", "", (*visit).sink},
 	{"query", "query", "Query", (*visit).query},
 	{"goto", "goto", "Go to", (*visit).search},
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/api/console/show"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
+	"github.com/holdfast-io/holdfast/internal/program/connect"
 )
 
 // parseTemplates returns a set for each screen: its file with the layout.
@@ -39,6 +40,7 @@ func (c *Console) functions() template.FuncMap {
 		"value": show.Value, "brief": show.Brief, "text": show.Text, "numeric": show.IsNumber,
 		"join": join, "ui": ui, "v1": v1, "set": set, "pageOf": pageOf, "link": link, "mark": mark,
 		"limits": limitsOf, "keyOf": func(q answer.Queue) string { return *q.Key }, "limitFields": func() []limitField { return limitFields },
+		"known": known, "record": connect.Text,
 		"ask":  func(action string, pairs ...any) string { return set(root+"ask?do="+action, pairs...) },
 		"list": func(items ...any) []any { return items },
 	}
@@ -74,6 +76,9 @@ const isExpected = "expected"
 // isUnserved stands for the condition of a pool in which attempts wait, and that lacks a worker.
 const isUnserved = "unserved"
 
+// hasProblem stands for the condition of a source or a sink that needs an operator.
+const hasProblem = "problem"
+
 // The states of steps that wait for a queue or a pool, as conditions.
 const (
 	awaitsPermit = "permit"
@@ -94,6 +99,7 @@ var symbols = map[string]symbol{
 	awaitsPermit:             {"soft", "wait", "waiting in a queue"},
 	awaitsWorker:             {"soft", "wait", "waiting for a worker"},
 	isUnserved:               {"stop", "stop", "no worker"},
+	hasProblem:               {"stop", "stop", "has a problem"},
 	answer.IsCancelled:       {"soft", "fail", "cancelled"},
 	answer.IsTerminated:      {"soft", "stop", "terminated"},
 	answer.TroubleDeadLetter: {"stop", "stop", "given up"},

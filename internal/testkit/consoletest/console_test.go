@@ -113,7 +113,7 @@ func TestActionOnAllThatMatchSparesLaterRuns(t *testing.T) {
 // The crawl also shows that hostile texts are escaped, and that addresses keep their prefix.
 func TestEveryLinkOfAReadOnlyConsoleLeadsToAPageWithoutActions(t *testing.T) {
 	t.Parallel()
-	s := serve(t, query.SQL(), func(c *server.Config) { c.Console = server.ConsoleRead }, withQueues(t), withPools).troubled().crowded().shortOfWorkers()
+	s := serve(t, query.SQL(), func(c *server.Config) { c.Console = server.ConsoleRead }, withQueues(t), withPools, withBroker).troubled().crowded().shortOfWorkers().connected()
 	s.post("/ui/do?do=cancel&target=order/o-3", nil).has("read-only")
 	s.open("/ui/entities/till/front?handler=pay&in.input=1").has("Payments: 3")
 	s.open("/ui/workflows/order/o-4?handler=stage").has(`"approval"`)
@@ -238,7 +238,7 @@ func TestInABrowser(t *testing.T) {
 	if !*browser {
 		t.Skip("needs Chromium and Node: -browser runs it, as .ci/run does")
 	}
-	s := serve(t, query.SQL(), withErrands(1), withQueues(t), withPools).troubled().crowded().shortOfWorkers()
+	s := serve(t, query.SQL(), withErrands(1), withQueues(t), withPools, withBroker).troubled().crowded().shortOfWorkers().connected()
 	s.errand("long", "It failed")
 	s.errand("undo", "It failed")
 	s.errand("declined", "It failed")

@@ -113,7 +113,7 @@ func TestScreensNameALogGroupWithoutANodeAndShowTheOthers(t *testing.T) {
 			o.since = time.Now().Add(-time.Minute)
 			o.lost.Store(int32(lost))
 			began, notice := time.Now(), fmt.Sprintf("Log group %d has been unavailable for 1 min: this node has no connection to its owner, node n2.", lost)
-			for _, address := range []string{"", "workflows", "entities/till", "stuck", "schedules", "queues", "pools", "query", "goto?q=k", "goto?q=" + keyIn("visit", lost),
+			for _, address := range []string{"", "workflows", "entities/till", "stuck", "schedules", "queues", "pools", "sources", "query", "goto?q=k", "goto?q=" + keyIn("visit", lost),
 				"entities/till/" + keyIn("till", 1-lost), "workflows/visit/" + keyIn("visit", 1-lost)} {
 				if v := s.open("/ui/" + address).has(notice).has("1 of 2 partitions"); v.status != http.StatusOK {
 					t.Errorf("%s has status %d", address, v.status)

@@ -50,7 +50,7 @@ async function screens() {
   await page.addInitScript(() => { window.EventSource = class extends EventTarget { close() {} }; }); // parts stay while they are checked
   for (const address of ['./', 'workflows', 'workflows/new?name=order', ...[1, 2, 3, 4].map((n) => `workflows/order/o-${n}`), `workflows/visit/${long}`, 'workflows/errand/long',
     'entities/desk', 'entities/till/front?handler=count', 'entities/desk/front', `entities/desk/${long}`, 'stuck', 'schedules',
-    'queues', 'queues/carrier', `queues/carrier?key=${long}`, 'pools', 'workflows/shipment/h2', 'workflows/import/i2',
+    'queues', 'queues/carrier', `queues/carrier?key=${long}`, 'pools', 'sources', 'sources/pays', 'workflows/shipment/h2', 'workflows/import/i2',
     'query?sql=SELECT * FROM workflows', 'goto?q=o-']) {
     assert.equal((await page.goto(address)).status(), 200, address);
     await inspect(page, address.slice(0, 24));
@@ -203,6 +203,8 @@ async function actions() {
     ['queues/carrier?key=acme', 'Set limits of this key…', '2 permits are in use', async () => { await page.locator('.limits summary').click(); await fill('concurrency', '2'); }],
     ['queues/carrier?key=acme', 'Reset this key…', '1 at once'],
     ['queues/imports', 'Revoke…', 'import/i2'],
+    ['sources/pays', 'Discard…', '2 dead letters'],
+    ['sinks/paid', 'Move the sink…', 'Moved sink paid to newest', async () => { await page.locator('.seek summary').click(); await fill('to', 'newest'); }],
   ]) {
     console.log(address, label);
     await page.goto(address);
