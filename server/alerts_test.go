@@ -19,6 +19,8 @@ import (
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program/broker"
+	"github.com/holdfast-io/holdfast/internal/program/broker/brokertest"
 	"github.com/holdfast-io/holdfast/internal/store/backup/feed"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
@@ -33,6 +35,7 @@ const (
 	poolDemand  = `holdfast_pool_demand{pool="packers"}`
 	poolWaiting = `holdfast_pool_waiting_attempts{pool="packers"}`
 	poolWorkers = `holdfast_pool_workers{pool="packers"}`
+	sourceLag   = `holdfast_source_lag_records{source="sales"}`
 )
 
 // alertCases last 40 minutes.
@@ -66,6 +69,13 @@ var alertCases = []struct {
 	{"a pool runs in the server", courses{poolDemand: "0x9 9x30", poolWaiting: "0x9 3x30"}, ""},
 	{"a ticket grows old", courses{`holdfast_queue_oldest_seconds{queue="carrier"}`: "3000+60x40"}, "HoldfastQueueBehind"},
 	{"a queue is long, but moves", courses{`holdfast_queue_oldest_seconds{queue="carrier"}`: "600x40"}, ""},
+	{"a source has a problem", courses{`holdfast_source_problem{source="sales"}`: "0x9 1x30"}, "HoldfastConnectionProblem"},
+	{"a sink has a problem", courses{`holdfast_sink_problem{sink="paid"}`: "0x9 1x30"}, "HoldfastConnectionProblem"},
+	{"a broker restarts", courses{`all holdfast_source_problem{source="sales"}`: "0x9 1x2 0x28"}, ""},
+	{"a source falls behind", courses{"all " + sourceLag: "0x9 100+100x30"}, "HoldfastConnectionBehind"},
+	{"a sink stands still", courses{`all holdfast_sink_lag_events{sink="paid"}`: "0x9 7x30"}, "HoldfastConnectionBehind"},
+	{"a source works off a burst", courses{"all " + sourceLag: "0x9 9000-100x30"}, ""},
+	{"a record is given up", courses{`holdfast_source_dead_letters{source="sales"}`: "0x9 1x30"}, "HoldfastSourceDeadLetters"},
 	{"one message is given up", courses{"holdfast_dead_letters_total": "0x9 1x30"}, "HoldfastDeadLetters"},
 	{"a restart forgets old dead letters", courses{"holdfast_dead_letters_total": "7x9 0x30"}, ""},
 	{"checkpoints keep failing", courses{"holdfast_checkpoint_failures_total": "0x9 1+1x30"}, "HoldfastCheckpointsFail"},
@@ -200,21 +210,31 @@ func inputSeries(t *testing.T, scrapes []map[string]string, file string, changed
 }
 
 // scrapeHealthyReplicas returns the value of each series of three replicas, the leader first. The
-// leader has activities, a queue, a pool and a backup, and has refused a request long ago.
+// leader has activities, a queue, a pool, a source, a sink and a backup, and has refused a request long ago.
 func scrapeHealthyReplicas(t *testing.T) (scrapes []map[string]string) {
 	t.Helper()
 	pack := holdfast.NewActivity[int, int]("pack").Handle(func(_ context.Context, n int) (int, error) { return n, nil })
 	label := holdfast.NewActivity[int, int]("label")
 	parts := holdfast.Parts{pack, label.InQueue(holdfast.NewQueue("carrier"), nil),
 		label.Handle(func(_ context.Context, n int) (int, error) { return n, nil }, holdfast.Pool("packers"))}
+	memory, rules := new(brokertest.Memory), filepath.Join(t.TempDir(), "connect.json")
+	memory.Append("sales", broker.Record{Value: []byte("1")})
+	if err := os.WriteFile(rules, []byte(`{"brokers": {"main": "memory://127.0.0.1:1"},
+		"sources": {"sales": {"from": "main/sales", "to": "topic/sales", "start": "newest"}},
+		"sinks": {"paid": {"from": "topic/paid", "to": "main/sales"}}}`), 0o600); err != nil {
+		t.Fatal(err)
+	}
 	var replicas []*runningServer
 	for _, c := range replicaConfigs(t) {
-		c.App = holdfast.NewApp("shop", parts)
+		c.App, c.Connect = holdfast.NewApp("shop", parts), rules
+		c.Drivers = map[string]broker.Driver{"memory": func(broker.Config) (broker.Conn, error) { return memory, nil }}
 		replicas = append(replicas, startServer(t, c))
 	}
 	livetest.Eventually(t, "a replica leads during a scrape", func() bool {
 		scrapes = scrapeOneTerm(replicas)
-		return scrapes != nil
+		return scrapes != nil && !slices.ContainsFunc(scrapes, func(s map[string]string) bool {
+			return s[sourceLag] != "0" || s[`holdfast_sink_problem{sink="paid"}`] != "0"
+		})
 	})
 	endAll(t, replicas...)
 	return scrapes

@@ -69,6 +69,28 @@ groups:
         labels: {severity: page}
         annotations:
           summary: Attempts wait in a pool that has no worker. Start one, or read the log of those that run.
+      - alert: HoldfastConnectionProblem
+        expr: max by (job, source, sink) (holdfast_source_problem or holdfast_sink_problem) > 0
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: A source or a sink has a problem. Open Sources in the console.
+      - alert: HoldfastConnectionBehind
+        # The wait is longer than the offset, so a burst that is being worked off does not count.
+        expr: >-
+          max by (job, source, sink) (holdfast_source_lag_records or holdfast_sink_lag_events) > 0
+          and max by (job, source, sink) (holdfast_source_lag_records or holdfast_sink_lag_events)
+          >= max by (job, source, sink) (holdfast_source_lag_records offset 10m or holdfast_sink_lag_events offset 10m)
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: The lag of a source or a sink does not shrink. Open Sources in the console.
+      - alert: HoldfastSourceDeadLetters
+        expr: max by (job, source) (holdfast_source_dead_letters) > 0
+        for: 0m
+        labels: {severity: ticket}
+        annotations:
+          summary: Records of a source have had no effect. Open Sources in the console.
       - alert: HoldfastQueueBehind
         expr: max by (job, queue) (holdfast_queue_oldest_seconds) > 3600
         for: 5m
