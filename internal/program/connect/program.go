@@ -22,6 +22,7 @@ const (
 	activityRead = `\source-read`
 
 	handlerSet       = "set"
+	handlerEnsure    = "ensure"
 	handlerDelete    = "delete"
 	handlerPause     = "pause"
 	handlerResume    = "resume"
@@ -43,6 +44,7 @@ type handler struct {
 
 var handlers = map[string]handler{
 	handlerSet:         forOperators(msg.ModeUpdate, (*turn).handleSet),
+	handlerEnsure:      forOperators(msg.ModeUpdate, (*turn).handleEnsure),
 	handlerDelete:      forOperators(msg.ModeUpdate, (*turn).handleDelete),
 	handlerPause:       forOperators(msg.ModeUpdate, (*turn).handlePause),
 	handlerResume:      forOperators(msg.ModeUpdate, (*turn).handlePause),
@@ -65,7 +67,7 @@ func forOperators(mode msg.Mode, handle func(*turn, *request) (any, *msg.Error))
 			return err
 		}
 		var output any
-		if !t.State.Exists && t.Message.Handler != handlerSet {
+		if !t.State.Exists && t.Message.Handler != handlerSet && t.Message.Handler != handlerEnsure {
 			t.outcome.Err = noSource(t.name())
 		} else if output, t.outcome.Err = handle(t, &r); output != nil {
 			t.outcome.Output.Body, err = answer.Encode(output)

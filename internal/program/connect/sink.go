@@ -66,13 +66,20 @@ func (c *Config) CheckSink(name string, r *SinkRule) *msg.Error {
 // events that the same entity publishes later. Nothing checks the rule: one that does not work shows a problem. The
 // name must be valid (msg.ValidName), and have only this From. The turn's Outcome.Reader is msg.ReaderQueues.
 func SinkMessage(name string, rule SinkRule) msg.Outgoing {
-	notice := jsonPayload(sinkEntry{Name: name, Rule: rule})
-	return rule.setting(name, &topic.Notice{Target: directoryRef, Handler: handlerSetSink, Body: notice.Body})
+	return rule.setting(name, rule.notice(name))
+}
+
+func (r *SinkRule) notice(name string) *topic.Notice {
+	return &topic.Notice{Target: directoryRef, Handler: handlerSetSink, Body: jsonPayload(sinkEntry{Name: name, Rule: *r}).Body}
+}
+
+func (r *SinkRule) request(name string, notice *topic.Notice) *topic.SinkRequest {
+	output := topic.Output{To: r.To, ExactlyOnce: r.ExactlyOnce, Raw: r.Raw, Newest: r.Start == Newest}
+	return &topic.SinkRequest{Name: name, Output: output, Notice: notice, Exports: strings.HasPrefix(r.From, fromEvents)}
 }
 
 func (r *SinkRule) setting(name string, notice *topic.Notice) msg.Outgoing {
-	output := topic.Output{To: r.To, ExactlyOnce: r.ExactlyOnce, Raw: r.Raw, Newest: r.Start == Newest}
-	return toSink(r.From, topic.HandlerSinkSet, &topic.SinkRequest{Name: name, Output: output, Notice: notice})
+	return toSink(r.From, topic.HandlerSinkSet, r.request(name, notice))
 }
 
 func toSink(from, handler string, r *topic.SinkRequest) msg.Outgoing {

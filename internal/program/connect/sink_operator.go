@@ -19,7 +19,7 @@ func (o Operator) SetSink(ctx context.Context, name string, rule SinkRule) *msg.
 	if err := o.Config.CheckSink(name, &rule); err != nil {
 		return err
 	}
-	if err := o.checkRoom(ctx, mapSinks, name); err != nil {
+	if err := cmp.Or(o.checkRoom(ctx, mapSinks, name), o.checkStart(ctx, name, &rule)); err != nil {
 		return err
 	}
 	broker, to, _ := strings.Cut(rule.To, "/")

@@ -17,6 +17,8 @@
 //     With transactions, the broker gets each event once in an incarnation.
 //  9. A sink writes only what a turn of the present owner has decided. After a restore, no turn does
 //     so before an operator has resumed it.
+//  10. An outlet has a sink for each event that it has relayed. A topic takes the events of an export only while
+//     it has that export's sinks.
 //
 // A topic is one entity, so it does not grow with the number of partitions.
 package topic

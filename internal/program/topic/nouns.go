@@ -13,6 +13,8 @@ type Root struct {
 	First   uint64 // number of the oldest event that the topic keeps
 	Bytes   uint64 // size of the events that the topic keeps
 	Deleted bool   // only the subscriptions are left: they get events that are published later
+	Paced   bool   // a source feeds it, so actors acknowledge some events
+	Export  string // id of the last export of an event log; see Export
 }
 
 // Fields implements codec.Noun.
@@ -21,6 +23,8 @@ func (r *Root) Fields(v *codec.Visitor) {
 	codec.Number(v, 2, 64, &r.First)
 	codec.Number(v, 3, 64, &r.Bytes)
 	v.Bool(1000, &r.Deleted)
+	v.Bool(1001, &r.Paced)
+	v.Text(1002, &r.Export)
 }
 
 // Event is an event that a topic takes, keeps or delivers.
@@ -125,6 +129,8 @@ type Ack struct {
 	Incarnation string // empty: nothing was tried
 	Next        uint64 // number behind the batch, which the broker has
 	Diverged    bool   // the broker has other events with these numbers
+
+	Busy bool // the Problem is only that the receiver is slow, so it is not logged
 }
 
 // Fields implements codec.Noun.
@@ -135,4 +141,5 @@ func (a *Ack) Fields(v *codec.Visitor) {
 	v.Text(4, &a.Incarnation)
 	codec.Number(v, 5, 64, &a.Next)
 	v.Bool(6, &a.Diverged)
+	v.Bool(7, &a.Busy)
 }

@@ -58,10 +58,15 @@ var handlers = map[string]func(*turn) error{
 	HandlerSinkSeek:   forSink((*turn).seekSink),
 	HandlerSinkCheck:  forSink(func(*turn, *SinkRequest, *Subscription) {}),
 	HandlerSinkShow:   decoding((*turn).handleSinkShow),
+
+	HandlerRelay:      decoding((*turn).handleRelay),
+	HandlerFeed:       decoding((*turn).handleFeed),
+	HandlerExport:     decoding((*turn).handleExport),
+	HandlerExportShow: (*turn).handleExportShow,
 }
 
 func modeOf(handler string) msg.Mode {
-	if handler == HandlerDescribe || handler == HandlerRead || handler == HandlerSinkShow {
+	if handler == HandlerDescribe || handler == HandlerRead || handler == HandlerSinkShow || handler == HandlerExportShow {
 		return msg.ModeRead
 	}
 	return msg.ModeUpdate
@@ -94,6 +99,9 @@ type Config struct {
 
 	Brokers  map[string]broker.Conn // of sinks, by name; their owner closes them after the program
 	Restored msg.Time               // of the last restore, after all times in its data; 0: there was none
+
+	// Outlet returns the sink of a topic for HandlerRelay. No two sinks get the same unique text.
+	Outlet func(topic, unique string) *SinkRequest
 }
 
 // Program runs the topics. It keeps the writers of sinks between their batches.

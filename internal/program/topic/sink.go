@@ -68,7 +68,10 @@ func (t *turn) continueSink(name string, s *Subscription) {
 	t.store(name, s)
 }
 
-func (t *turn) handleSinkSet(r *SinkRequest) error {
+func (t *turn) handleSinkSet(r *SinkRequest) error { return t.setSink(r, t.root.Next) }
+
+// setSink sets a sink. A new one that takes no older events begins at a number.
+func (t *turn) setSink(r *SinkRequest, newest uint64) error {
 	s, found, err := t.sink(r.Name)
 	switch t.outcome.Exempt = true; {
 	case err != nil || found && s.Sink.Output == r.Output:
@@ -76,10 +79,13 @@ func (t *turn) handleSinkSet(r *SinkRequest) error {
 	case !found:
 		s.Sink = &Sink{Since: max(t.Now, t.program.config.Restored)}
 		if s.Sink.renew(t.newTicket(t.Message.Target.Key + r.Name)); r.Output.Newest {
-			s.Next = t.root.Next
+			s.Next = newest
+		}
+		if r.Exports && t.export() == "" { // all events of the log come again
+			t.root.Export, s.Next = s.Sink.Incarnation, newest
 		}
 		if t.subscriptions++; r.Notice != nil {
-			t.outcome.Sends = append(t.outcome.Sends, msg.Outgoing{Target: r.Notice.Target, Handler: r.Notice.Handler, Payload: msg.Payload{Body: r.Notice.Body}})
+			t.notify(r.Notice)
 		}
 	}
 	s.Sink.Output, s.Failures, s.Problem = r.Output, 0, ""

@@ -50,6 +50,8 @@ type SinkRequest struct {
 	Notice *Notice // is sent if the sink is new; may be nil
 	Oldest bool    // of a seek
 	To     *Place  // of a seek; with neither, the sink moves behind the newest event
+
+	Exports bool // the topic is that of an event log
 }
 
 // Fields implements codec.Noun.
@@ -59,9 +61,10 @@ func (r *SinkRequest) Fields(v *codec.Visitor) {
 	codec.Optional(v, 3, &r.Notice)
 	v.Bool(4, &r.Oldest)
 	codec.Optional(v, 5, &r.To)
+	v.Bool(6, &r.Exports)
 }
 
-// Notice is a message for the list of sinks.
+// Notice is a message for the list of sinks, or for a source.
 type Notice struct {
 	Target  msg.Ref
 	Handler string

@@ -133,6 +133,9 @@ func (t *turn) handleAck(a *Ack) error {
 	case s.Sink != nil:
 		t.ackSink(name, &s, a)
 		return nil
+	case a.Busy:
+		s.Failures, s.Problem = s.Failures+1, a.Problem
+		t.pause(name, &s, t.Now.Add(PauseAfter(s.Failures)))
 	case a.Problem != "":
 		t.fail(name, &s, a.Problem)
 	case a.Delivered:
@@ -185,7 +188,7 @@ func (t *turn) advance(name string, s *Subscription) error {
 
 // deliver sends an event. It gives the subscription a ticket if the receiver will send an Ack.
 func (t *turn) deliver(name string, s *Subscription, e *Event) {
-	if s.URL != "" || s.isHidden() {
+	if s.URL != "" || s.isHidden() || s.Target.Kind == "" && t.paces(e) {
 		s.Ticket = t.newTicket(name)
 	}
 	e.Subscription, e.Ticket, e.URL = name, s.Ticket, s.URL

@@ -64,14 +64,18 @@ func (t *turn) handleDelete() error {
 	}
 	t.outcome.Output = payload(&remote.Answer{Found: t.State.Exists && !t.root.Deleted})
 	t.change(msg.ChangeClear, fieldEvents, "", nil)
-	t.root, t.outcome.Exempt = Root{Next: t.root.Next, First: t.root.Next, Deleted: true}, true
+	t.root.First, t.root.Bytes, t.root.Deleted, t.outcome.Exempt = t.root.Next, 0, true, true
 	return nil
+}
+
+func (t *turn) isFull() bool {
+	return t.root.Next-t.root.First >= t.program.config.EventsMax || t.root.Bytes >= bytesMax
 }
 
 // handleBatch adds events, and starts the subscriptions that were not behind.
 func (t *turn) handleBatch(b *Batch) error {
 	first := t.root.Next
-	if kept := first - t.root.First; kept >= t.program.config.EventsMax || t.root.Bytes >= bytesMax {
+	if kept := first - t.root.First; t.isFull() {
 		name, _, err := t.slowest()
 		t.outcome.Err = msg.Errorf(msg.CodeConflict, "topic %q is full: subscription %q is %d events behind: repair its receiver, or delete it", t.Message.Target.Key, name, kept)
 		t.outcome.DeadLetter = t.outcome.Err.Message
