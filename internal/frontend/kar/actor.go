@@ -9,6 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/codec"
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
+	"github.com/holdfast-io/holdfast/internal/program/connect"
 	"github.com/holdfast-io/holdfast/internal/program/topic"
 )
 
@@ -28,6 +29,7 @@ const (
 type actorTurn struct {
 	t      *msg.Turn
 	o      *msg.Outcome
+	config *Config
 	self   remote.Target
 	root   Actor
 	timers map[string]*msg.Reminder // changed timers by name; nil: cleared
@@ -37,7 +39,7 @@ type actorTurn struct {
 
 // actorTurn runs a handler of an actor or of a service.
 func (p *Program) actorTurn(t *msg.Turn, o *msg.Outcome) error {
-	a := &actorTurn{t: t, o: o, timers: map[string]*msg.Reminder{}, state: overlay{fields: t.State.Fields}}
+	a := &actorTurn{t: t, o: o, config: &p.config, timers: map[string]*msg.Reminder{}, state: overlay{fields: t.State.Fields}}
 	var err error
 	if a.self, err = remote.ParseActor(t.Message.Target.Key); err != nil {
 		return err
@@ -426,7 +428,7 @@ func (a *actorTurn) sendNew(by *Active, s *remote.Outgoing) {
 	switch i := &s.Invocation; {
 	case s.Topic != "":
 		e := topic.Event{Topic: s.Topic, ContentType: i.ContentType, Body: i.Body}
-		a.o.Sends = append(a.o.Sends, msg.Outgoing{Target: topic.Ref(s.Topic), Handler: topic.HandlerPublish, Payload: payload(codec.Append(nil, &e))})
+		connect.Bridge{Frontend: connect.KAR, Broker: a.config.Broker}.Publish(a.o, s.Topic, payload(codec.Append(nil, &e)))
 	case len(s.Changes) > 0:
 		for n := range s.Changes {
 			a.apply(&s.Changes[n])

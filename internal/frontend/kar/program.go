@@ -54,6 +54,7 @@ const ContentType = "application/kar+json"
 type Config struct {
 	Attempts  program.Performer // of Activity
 	Retention time.Duration     // of the results of promises; 0: RetentionDefault
+	Broker    string            // has the topics; empty: the server has them
 }
 
 // RetentionDefault is the default of Config.Retention.
@@ -74,7 +75,7 @@ func New(c Config) *Program {
 
 // Describe implements program.Program.
 func (p *Program) Describe() program.Description {
-	return program.Description{
+	d := program.Description{
 		App: "kar",
 		Kinds: []msg.Kind{
 			{Name: KindActor, Prompt: true, Handlers: updates(HandlerChange, HandlerDone, HandlerDrain, HandlerEnded, HandlerEvent, HandlerInvoke, HandlerOperate,
@@ -84,6 +85,10 @@ func (p *Program) Describe() program.Description {
 		},
 		Activities: []program.Activity{{Name: Activity, Remote: true}},
 	}
+	if p.config.Broker != "" {
+		d.Reader = msg.ReaderQueues
+	}
+	return d
 }
 
 func updates(names ...string) (list []msg.Handler) {

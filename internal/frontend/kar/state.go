@@ -176,7 +176,7 @@ func (a *actorTurn) handleChange() error {
 		counts = append(counts, a.apply(&r.Changes[n]))
 	}
 	a.o.Output = answer(remote.Answer{Counts: counts})
-	return nil
+	return a.replyByTopic()
 }
 
 // apply makes a change and returns the number of entries that it replaced or removed.
@@ -318,6 +318,9 @@ func (a *actorTurn) handleEvent() error {
 	var e topic.Event
 	if err := codec.Decode("Event", a.t.Message.Payload.Body, &e); err != nil {
 		return err
+	}
+	if !a.admit(&e) {
+		return nil
 	}
 	value, known := a.state.entry(FieldSubscriptions, e.Subscription)
 	var s Subscription

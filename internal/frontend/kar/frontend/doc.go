@@ -6,7 +6,8 @@
 // Invariants:
 //
 //  1. A request of a process becomes one request of one entity, except for those of
-//     operators, which nothing follows on their lane.
+//     operators, which nothing follows on their lane, and those that create or delete a
+//     broker's topic, which may be repeated.
 //
 // Package kar decides what an invocation does to its actor; package pool decides
 // which process attempts it.

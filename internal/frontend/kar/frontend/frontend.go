@@ -19,6 +19,7 @@ type Config struct {
 	Lease       time.Duration // see pool.Config
 	AttemptsMax uint32        // see pool.Config
 	Retention   time.Duration // see kar.Config
+	Broker      string        // see kar.Config and UseBroker
 }
 
 // Frontend serves applications that are written for KAR. It is safe for concurrent
@@ -26,6 +27,7 @@ type Config struct {
 type Frontend struct {
 	*pool.Pool
 	program *kar.Program
+	bridge  *bridge // nil without Config.Broker
 }
 
 var _ pool.Model = (*Frontend)(nil)
@@ -34,7 +36,10 @@ var _ pool.Model = (*Frontend)(nil)
 func New(c Config) *Frontend {
 	f := new(Frontend)
 	f.Pool = pool.New(pool.Config{Model: f, Version: c.Version, Lease: c.Lease, AttemptsMax: c.AttemptsMax, Quarantine: "holdfast kar quarantine"})
-	f.program = kar.New(kar.Config{Attempts: f.Pool, Retention: c.Retention})
+	f.program = kar.New(kar.Config{Attempts: f.Pool, Retention: c.Retention, Broker: c.Broker})
+	if c.Broker != "" {
+		f.bridge = newBridge(f, c.Broker)
+	}
 	return f
 }
 
@@ -53,6 +58,9 @@ func (f *Frontend) WaitSettled(entity msg.Ref, invocation string) *msg.Request {
 
 // HandleRequest implements pool.Model.
 func (f *Frontend) HandleRequest(s *pool.Session, r *remote.Request) {
+	if f.bridge != nil && f.bridge.handle(s, r) {
+		return
+	}
 	switch r.Kind {
 	case remote.RequestInvoke, remote.RequestEnded:
 		if r.Invocation == nil {

@@ -54,10 +54,13 @@ func incomplete(err error) *remote.Answer {
 const pageKeys = 1000
 
 // keys returns the keys of a kind that belong to an application.
-func (f *Frontend) keys(kind, app string) (found []string, err error) {
-	prefix := app + "/"
+func (f *Frontend) keys(kind, app string) ([]string, error) {
+	return f.keysWith(context.Background(), kind, app+"/")
+}
+
+func (f *Frontend) keysWith(ctx context.Context, kind, prefix string) (found []string, err error) {
 	for after := ""; ; {
-		reply := f.DoRequest(context.Background(), &msg.Request{Operation: msg.OperationList, Target: msg.Ref{Kind: kind}, After: after, Limit: pageKeys})
+		reply := f.DoRequest(ctx, &msg.Request{Operation: msg.OperationList, Target: msg.Ref{Kind: kind}, After: after, Limit: pageKeys})
 		if reply.Err != nil {
 			return nil, reply.Err
 		}

@@ -70,7 +70,6 @@ func (s *Sidecar) createTopic(w http.ResponseWriter, r *request) {
 		web.Error(w, "the body must be a JSON object, or empty", http.StatusBadRequest)
 		return
 	}
-	r.body = nil // the numbers of partitions and replicas have no meaning here
 	a, ok := s.requestTopic(w, r, remote.RequestTopicCreate)
 	switch {
 	case !ok:
