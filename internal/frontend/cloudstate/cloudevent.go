@@ -28,12 +28,12 @@ type wrapped struct{ data []byte }
 
 func (w *wrapped) Fields(v *codec.Visitor) { v.Bytes(1, &w.data) }
 
-// loggedMessage returns the message for an event of an entity.
-func loggedMessage(log, id string, sequence uint64, event Any) Message {
-	return MessageOf(&topic.Event{ContentType: typeAny, Body: event.Value, Attributes: []msg.Header{
+// loggedEvent returns an event of an entity as a CloudEvent.
+func loggedEvent(log, id string, sequence uint64, event Any) *topic.Event {
+	return &topic.Event{ContentType: typeAny, Body: event.Value, Attributes: []msg.Header{
 		{Name: "specversion", Value: "1.0"}, {Name: "id", Value: fmt.Sprintf("%s/%d", id, sequence)},
 		{Name: "source", Value: log}, {Name: "type", Value: event.Type}, {Name: "subject", Value: id},
-	}})
+	}}
 }
 
 // MessageOf returns the message for an event.

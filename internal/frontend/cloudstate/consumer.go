@@ -35,6 +35,9 @@ func (t *turn) follow(consumers []Consumer, until uint64) error {
 		if f.Until >= until {
 			continue
 		}
+		if c.isExporter() {
+			t.outcome.Reader = msg.ReaderQueues
+		}
 		if !f.Busy {
 			t.send(t.Message.Target, HandlerResult, &Told{Request: followerPrefix + c.Group})
 		}
@@ -57,6 +60,9 @@ func (t *turn) sendNextEvent(group string) error {
 	if err != nil {
 		return err
 	}
+	if f.Consumer.isExporter() {
+		return t.exportNext(&f, 0)
+	}
 	if f.Busy = f.Sent < f.Until; f.Busy {
 		f.Sent++
 		event, err := t.event(f.Sent)
@@ -64,7 +70,7 @@ func (t *turn) sendNextEvent(group string) error {
 			return err
 		}
 		app, id := SplitKey(t.Message.Target.Key)
-		c := f.Consumer.command(loggedMessage(f.Consumer.EventLog, id, f.Sent, event), fmt.Sprintf("event %d of %.64q", f.Sent, id))
+		c := f.Consumer.command(MessageOf(loggedEvent(f.Consumer.EventLog, id, f.Sent, event)), fmt.Sprintf("event %d of %.64q", f.Sent, id))
 		c.Target, c.To = ActionRef(app, c.Service, ""), remote.Address{Entity: t.Message.Target, Request: followerPrefix + group}
 		t.invoke(c)
 	}
@@ -85,8 +91,8 @@ func (c Consumer) Subscriber(app string) *topic.Subscriber {
 // handleEvent queues an event of a topic.
 func (t *turn) handleEvent(e *topic.Event) error {
 	_, group, _ := strings.Cut(e.Subscription, ":")
-	consumer := Consumer{Service: strings.Split(t.Message.Target.Key, "/")[1], Group: group, Topic: e.Topic}
-	c := consumer.command(MessageOf(e), fmt.Sprintf("event %d of topic %.64q", e.Number, e.Topic))
+	consumer := Consumer{Service: strings.Split(t.Message.Target.Key, "/")[1], Group: group, Topic: consumedTopic(e.Topic)}
+	c := consumer.command(MessageOf(e), fmt.Sprintf("event %d of topic %.64q", e.Number, consumer.Topic))
 	c.Target, c.To = t.Message.Target, remote.Address{Entity: topic.Ref(e.Topic), Request: e.Ticket}
 	return t.handleInvoke(c)
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/field"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/codec"
+	"github.com/holdfast-io/holdfast/internal/program/connect"
 )
 
 // The fields of an entity.
@@ -74,6 +75,7 @@ type turn struct {
 	*msg.Turn
 	stored
 	outcome *msg.Outcome
+	bridge  connect.Bridge
 	names   int // that newName has made
 }
 
@@ -164,7 +166,7 @@ func (t *turn) handleCommit(c *Commit) (err error) {
 		err = t.endFirst(c)
 	}
 	if err == nil && !r.Stale && !r.Conflict {
-		err = t.follow(c.Consumers, t.sequence()+uint64(len(c.Events)))
+		err = t.follow(append(c.Consumers, t.exporters()...), t.sequence()+uint64(len(c.Events)))
 	}
 	r.Version = t.root.Version
 	t.outcome.Output = payload(&r)

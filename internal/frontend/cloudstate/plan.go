@@ -37,8 +37,7 @@ func (t *turn) takeSteps(p *Plan) {
 		case StepEffect:
 			t.invoke(&s.Command)
 		case StepPublish:
-			t.outcome.Sends = append(t.outcome.Sends, msg.Outgoing{Target: s.Command.Target, Handler: topic.HandlerPublish,
-				Payload: msg.Payload{ContentType: codec.ContentType, Body: s.Command.Message.Payload.Value}})
+			t.bridge.Publish(t.outcome, s.Command.Target.Key, msg.Payload{ContentType: codec.ContentType, Body: s.Command.Message.Payload.Value})
 		case StepResult:
 			p.Result.add(&s.Result)
 		default:

@@ -11,6 +11,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/codec"
 	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/program/connect"
+	"github.com/holdfast-io/holdfast/internal/program/topic"
 )
 
 // The kinds of entities. Operators see them under these names without the backslash.
@@ -62,6 +64,8 @@ var handlers = map[string]handler{
 	HandlerEvent:      {msg.ModeUpdate, decoding((*turn).handleEvent)},
 	HandlerFollow:     {msg.ModeUpdate, decoding((*turn).handleFollow)},
 	HandlerUnfollowed: {msg.ModeRead, decoding((*turn).handleUnfollowed)},
+
+	topic.HandlerExported: {msg.ModeUpdate, decoding((*turn).handleExported)},
 }
 
 // decoding returns a function that decodes the input of a turn for a handler.
@@ -100,13 +104,22 @@ func SplitKey(key string) (app, id string) {
 	return app, id
 }
 
+// persistenceID returns the persistence id in the key of an entity.
+func persistenceID(key string) string {
+	id, _ := url.PathUnescape(strings.SplitN(key, "/", 3)[1]) // EntityRef has escaped it
+	return id
+}
+
 // Program runs the entities. It has no state of its own.
-type Program struct{ program.Performer }
+type Program struct {
+	program.Performer
+	Bridge connect.Bridge // of the topics that get replies
+}
 
 var _ program.Program = Program{}
 
 // Describe implements program.Program.
-func (Program) Describe() program.Description {
+func (p Program) Describe() program.Description {
 	var all []msg.Handler
 	for _, name := range slices.Sorted(maps.Keys(handlers)) {
 		all = append(all, msg.Handler{Name: name, Mode: handlers[name].mode})
@@ -116,18 +129,21 @@ func (Program) Describe() program.Description {
 		d.Kinds = append(d.Kinds, msg.Kind{Name: kind, Prompt: true, Handlers: all})
 		d.Views = append(d.Views, program.View{Kind: kind, Show: show, Explain: explain})
 	}
+	if p.Bridge.Broker != "" {
+		d.Reader = msg.ReaderQueues
+	}
 	return d
 }
 
 // Turn implements program.Program.
-func (Program) Turn(_ context.Context, t *msg.Turn) *msg.Outcome {
+func (p Program) Turn(_ context.Context, t *msg.Turn) *msg.Outcome {
 	return program.RunOwn(t, func(o *msg.Outcome) error {
 		h, known := handlers[t.Message.Handler]
 		if !known {
 			return fmt.Errorf("no handler %q in this version", t.Message.Handler)
 		}
 		o.Exempt = t.Message.Handler != HandlerInvoke // handleCommit decides for itself
-		current := &turn{Turn: t, outcome: o}
+		current := &turn{Turn: t, outcome: o, bridge: p.Bridge}
 		if err := current.open(&t.State); err != nil {
 			return err
 		}

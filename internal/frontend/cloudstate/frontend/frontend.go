@@ -4,7 +4,8 @@
 // Invariants:
 //
 //  1. A request of a proxy becomes one request of one entity of a hidden kind, or lists
-//     proxies or keys.
+//     proxies or keys. A subscription to a broker's topic becomes two, which may be repeated.
+//  2. A node names an export in the commits of a log before it lists the entities of that log.
 //
 // Package cloudstate decides what a request does; package pool decides which proxy attempts a
 // queued command.
@@ -21,16 +22,20 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/codec"
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
 	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/program/topic"
 )
 
 // Frontend serves proxies. It is safe for concurrent use.
-type Frontend struct{ *pool.Pool }
+type Frontend struct {
+	*pool.Pool
+	brokers *brokers
+}
 
 var _ pool.Model = Frontend{}
 
 // New returns a Frontend. The arguments are those of pool.Config.
 func New(version string, lease time.Duration, attemptsMax uint32) Frontend {
-	f := new(Frontend)
+	f := &Frontend{brokers: new(brokers)}
 	f.Pool = pool.New(pool.Config{Model: f, Version: version, Lease: lease, AttemptsMax: attemptsMax})
 	return *f
 }
@@ -39,7 +44,9 @@ func New(version string, lease time.Duration, attemptsMax uint32) Frontend {
 func (Frontend) Path() string { return cloudstate.SessionPath }
 
 // Program returns the program of the entities.
-func (f Frontend) Program() program.Program { return cloudstate.Program{Performer: f.Pool} }
+func (f Frontend) Program() program.Program {
+	return cloudstate.Program{Performer: f.Pool, Bridge: f.brokers.bridge}
+}
 
 // WaitSettled implements pool.Model. An attempt sends nothing before its commit.
 func (Frontend) WaitSettled(msg.Ref, string) *msg.Request { return nil }
@@ -52,7 +59,7 @@ func (f Frontend) HandleRequest(s *pool.Session, r *remote.Request) {
 	case remote.RequestInstances:
 		go func() { s.Answer(r, f.keysAfter(r.Name)) }()
 	default:
-		call(s, r)
+		f.call(s, r)
 	}
 }
 
@@ -88,15 +95,22 @@ func answerWith(names []string) *remote.Answer {
 	return &remote.Answer{Result: remote.Result{Body: codec.Append(nil, &cloudstate.Names{Names: names})}}
 }
 
-func call(s *pool.Session, r *remote.Request) {
+func (f Frontend) call(s *pool.Session, r *remote.Request) {
 	if kind := (msg.Kind{Name: r.Target.Type}); r.Kind != remote.RequestCall || !kind.Hidden() {
 		s.Answer(r, &remote.Answer{Result: remote.Failed(400, "a proxy cannot make request %d of kind %q", r.Kind, kind.Name)})
+		return
+	}
+	if f.brokers.bridge.Broker != "" && r.Target.Type == topic.Kind && r.Name == topic.HandlerSubscribe {
+		go func() { s.Answer(r, f.subscribe(r)) }()
 		return
 	}
 	q := &msg.Request{Operation: msg.OperationCall, Target: msg.Ref{Kind: r.Target.Type, Key: r.Target.ID}, Handler: r.Name,
 		Payload: msg.Payload{ContentType: codec.ContentType, Body: r.Body}}
 	if i := r.Invocation; i != nil {
 		q.Identity.IdempotencyKey, q.Headers = i.Request, i.Headers
+	}
+	if r.Name == cloudstate.HandlerCommit {
+		q.Headers = append(q.Headers, f.brokers.exports.headers(q.Target)...)
 	}
 	s.Forward(r, q, q.Identity.IsZero() && !cloudstate.IsRead(r.Name))
 }
