@@ -69,7 +69,7 @@ func (c Config) openConnections() (*connections, error) {
 		return err
 	})
 	if err = errors.Join(err, all.openHooks(c.Hooks, file.Hooks)); err == nil {
-		err = all.checkRules()
+		err = errors.Join(all.checkRules(), all.checkFrontends(c.Frontends))
 	}
 	if err != nil {
 		all.close()

@@ -48,12 +48,15 @@ type KARConfig struct {
 	// PromiseRetention is the time for which outcomes of promises are kept; default 24
 	// hours.
 	PromiseRetention time.Duration
+	// Broker names a Kafka of Config.Brokers, whose topics are then those of KAR. Empty: the
+	// server keeps the topics.
+	Broker string
 }
 
 // KAR returns a Frontend for applications that are written for KAR. Their processes run
 // under "holdfast kar run".
 func KAR(c KARConfig) Frontend {
-	return karFrontend{frontend.New(frontend.Config{Version: Version(), Lease: c.Lease, AttemptsMax: c.AttemptsMax, Retention: c.PromiseRetention}), c}
+	return karFrontend{frontend.New(frontend.Config{Version: Version(), Lease: c.Lease, AttemptsMax: c.AttemptsMax, Retention: c.PromiseRetention, Broker: c.Broker}), c}
 }
 
 type karFrontend struct {
@@ -75,6 +78,9 @@ type CloudstateConfig struct {
 	// AttemptsMax is the number of proxies that a queued command may crash before it is given
 	// up; default 5.
 	AttemptsMax uint32
+	// Broker names a broker of Config.Brokers, whose topics are then those of eventing. Empty:
+	// the server keeps the topics.
+	Broker string
 }
 
 // Cloudstate returns a Frontend for user functions that are written for Cloudstate. Their
@@ -95,11 +101,13 @@ func (f cloudstateFrontend) Renew() Frontend { return Cloudstate(f.config) }
 func (c Config) withFrontends(p program.Program) program.Program {
 	topics := c.topics(p)
 	topics.Brokers = c.connections.Brokers
+	topics.Outlet = c.connections.Outlet
 	more := []program.Program{topic.New(topics), connect.New(c.connections.Config)}
 	if !queue.IsServed(p.Describe()) {
 		more = append(more, queue.New(nil)) // for the tickets of earlier code
 	}
 	for _, f := range c.Frontends {
+		c.connections.lendTo(f)
 		more = append(more, f.Program())
 	}
 	return program.Join(p, more...)

@@ -14,6 +14,7 @@ import (
 func (c *commands) serve() *cobra.Command {
 	var line server.CommandLine
 	var remote server.KARConfig
+	var eventing string
 	cmd := &cobra.Command{
 		Use:   "serve",
 		Short: "Run a server for applications in other processes",
@@ -23,7 +24,7 @@ func (c *commands) serve() *cobra.Command {
 			"serve.",
 		Args: positional(0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			line.Config.Frontends = []server.Frontend{server.KAR(remote), server.Cloudstate(server.CloudstateConfig{Lease: remote.Lease, AttemptsMax: remote.AttemptsMax})}
+			line.Config.Frontends = []server.Frontend{server.KAR(remote), server.Cloudstate(server.CloudstateConfig{Lease: remote.Lease, AttemptsMax: remote.AttemptsMax, Broker: eventing})}
 			return line.Serve(cmd.Context(), nil, c.process.Stderr)
 		},
 	}
@@ -36,6 +37,8 @@ func (c *commands) serve() *cobra.Command {
 	cmd.Flags().DurationVar(&remote.Lease, "kar-lease", 3*time.Second, "time after which other processes take over the work of an unreachable one")
 	cmd.Flags().Uint32Var(&remote.AttemptsMax, "kar-attempts", 5, "number of processes that an invocation may crash before it is quarantined")
 	cmd.Flags().DurationVar(&remote.PromiseRetention, "kar-promise-retention", 24*time.Hour, "time for which outcomes of promises are kept")
+	cmd.Flags().StringVar(&remote.Broker, "kar-broker", "", "`name` of a Kafka of --broker that has the topics of KAR")
+	cmd.Flags().StringVar(&eventing, "cloudstate-broker", "", "`name` of a --broker that has the topics of Cloudstate's eventing")
 	return cmd
 }
 

@@ -206,11 +206,12 @@ func (f *function) stall(id string) (resume func()) {
 // rig is a server behind a relay.
 type rig struct {
 	*relay
-	t      testing.TB
-	dir    string
-	direct string
-	config server.CloudstateConfig
-	stop   func()
+	t       testing.TB
+	dir     string
+	direct  string
+	config  server.CloudstateConfig
+	options []server.Option
+	stop    func()
 }
 
 func newRig(t *testing.T) *rig {
@@ -218,8 +219,8 @@ func newRig(t *testing.T) *rig {
 	return startRig(t, server.CloudstateConfig{})
 }
 
-func startRig(t testing.TB, c server.CloudstateConfig) *rig {
-	r := &rig{t: t, dir: t.TempDir(), relay: newRelay(t, ""), config: c}
+func startRig(t testing.TB, c server.CloudstateConfig, options ...server.Option) *rig {
+	r := &rig{t: t, dir: t.TempDir(), relay: newRelay(t, ""), config: c, options: options}
 	r.start()
 	return r
 }
@@ -241,8 +242,12 @@ func background(t testing.TB, run func(context.Context) error) (stop func()) {
 }
 
 func (r *rig) start() {
-	s, err := server.New(server.Config{WithoutApp: true, Frontends: []server.Frontend{server.Cloudstate(r.config)},
-		DataDir: r.dir, Partitions: 2, Listen: "127.0.0.1:0", Logger: quiet})
+	c := server.Config{WithoutApp: true, Frontends: []server.Frontend{server.Cloudstate(r.config)},
+		DataDir: r.dir, Partitions: 2, Listen: "127.0.0.1:0", Logger: quiet}
+	for _, option := range r.options {
+		option(&c)
+	}
+	s, err := server.New(c)
 	if err != nil {
 		r.t.Fatal(err)
 	}

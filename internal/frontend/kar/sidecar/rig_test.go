@@ -40,12 +40,13 @@ type rig struct {
 	dir     string
 	address string
 	kar     server.KARConfig
+	options []server.Option
 	stop    func()
 	log     *livetest.Buffer
 }
 
-func newRig(t *testing.T, c server.KARConfig) *rig {
-	r := &rig{t: t, dir: t.TempDir(), kar: c, log: &livetest.Buffer{}}
+func newRig(t *testing.T, c server.KARConfig, options ...server.Option) *rig {
+	r := &rig{t: t, dir: t.TempDir(), kar: c, options: options, log: &livetest.Buffer{}}
 	r.start("127.0.0.1:0")
 	t.Cleanup(func() {
 		r.stop()
@@ -59,8 +60,12 @@ func newRig(t *testing.T, c server.KARConfig) *rig {
 // start starts the server.
 func (r *rig) start(address string) {
 	r.t.Helper()
-	s, err := server.New(server.Config{WithoutApp: true, Frontends: []server.Frontend{server.KAR(r.kar)}, DataDir: r.dir, Partitions: 4, Listen: address,
-		Logger: slog.New(slog.NewTextHandler(r.log, nil))})
+	c := server.Config{WithoutApp: true, Frontends: []server.Frontend{server.KAR(r.kar)}, DataDir: r.dir, Partitions: 4, Listen: address,
+		Logger: slog.New(slog.NewTextHandler(r.log, nil))}
+	for _, option := range r.options {
+		option(&c)
+	}
+	s, err := server.New(c)
 	if err != nil {
 		r.t.Fatal(err)
 	}
