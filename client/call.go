@@ -46,6 +46,9 @@ func (c *httpConn) translate(r Request) (*call, error) {
 	if method := queueMethods[operation]; method != "" {
 		return to, to.queue(r, method)
 	}
+	if operation == Publish {
+		return to, to.publish(r)
+	}
 	if err := checkSegment("kind", r.Kind); err != nil {
 		return nil, err
 	}

@@ -72,7 +72,7 @@ func (o Operation) Changes() bool {
 	case Call, Submit, Delete, Raise, Start, Signal, Cancel, Terminate, Pause, Resume, Accept, Restart, Resolve, Reject,
 		PutSchedule, DeleteSchedule, Backfill:
 		return true
-	case SetQueueLimits, ResetQueueLimits:
+	case SetQueueLimits, ResetQueueLimits, Publish:
 		return true
 	}
 	return false

@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/program/queue"
+	"github.com/holdfast-io/holdfast/internal/program/service/publish"
 	"github.com/holdfast-io/holdfast/internal/testkit/world"
 	"github.com/holdfast-io/holdfast/internal/testkit/world/fault"
 )
@@ -228,7 +229,10 @@ func (w *World) Fatalf(format string, args ...any) { w.world.Fail(format, args..
 // Inspect and List.
 type State struct {
 	*holdfast.ClientContext
-	state interface{ UnderWay() []*msg.Message }
+	state interface {
+		UnderWay() []*msg.Message
+		Entity(kind, key string) msg.Snapshot
+	}
 }
 
 // UnderWay returns the messages that were sent and not handled yet.
@@ -236,6 +240,9 @@ func (s State) UnderWay() (list []client.Request) {
 	for _, m := range s.state.UnderWay() {
 		r := client.Request{
 			Kind: m.Target.Kind, Key: m.Target.Key, Handler: m.Handler, Body: m.Payload.Body, ContentType: m.Payload.ContentType, OneWay: true,
+		}
+		if m.Target.Kind == publish.Kind {
+			r = publish.Request(&msg.Outgoing{Target: m.Target, Payload: m.Payload, Headers: m.Headers})
 		}
 		if m.NotBefore > 0 {
 			r.NotBefore = m.NotBefore.Std()
@@ -302,7 +309,7 @@ func (r *runner) run(c world.Config) world.Result {
 	versions := append([]*holdfast.App{r.app}, r.options.upgrades...)
 	queued := len(versions) > 1 && slices.ContainsFunc(versions, func(a *holdfast.App) bool { return queue.IsServed(a.Program().Describe()) })
 	c.NewProgram = func(n int) program.Program {
-		p := withFakes(versions[n].Program(), r.options.fakes)
+		p := program.Join(withFakes(versions[n].Program(), r.options.fakes), topics{})
 		if queued && !queue.IsServed(p.Describe()) {
 			return program.Join(p, queue.New(nil)) // as a server does, for the tickets of other versions
 		}

@@ -7,6 +7,7 @@ import (
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node/ingress"
+	"github.com/holdfast-io/holdfast/internal/program/service/publish"
 )
 
 // Limits of the number of entries in a page of a list. 1,000 keys of 1,024 bytes are
@@ -72,6 +73,7 @@ var operations = map[client.Operation]operation{
 	client.Resolve:   {msg.OperationResolve, msg.ModeWorkflow},
 	client.Reject:    {msg.OperationResolve, msg.ModeWorkflow},
 
+	client.Publish:          {msg.OperationCall, 0},
 	client.QueueStatus:      {msg.OperationPeek, 0},
 	client.SetQueueLimits:   {msg.OperationCall, 0},
 	client.ResetQueueLimits: {msg.OperationCall, 0},
@@ -131,6 +133,10 @@ func setSubject(request *msg.Request, r *client.Request) (err *msg.Error) {
 	switch r.Operation {
 	case client.QueueStatus, client.SetQueueLimits, client.ResetQueueLimits:
 		return setQueue(request, r)
+	case client.Publish:
+		m := publish.Message(r)
+		request.Hidden, request.Target, request.Handler, request.Headers = true, m.Target, m.Handler, m.Headers
+		return publish.Check(r)
 	}
 	if request.Operation.IsList() {
 		return setPage(request, r)

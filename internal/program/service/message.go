@@ -6,10 +6,17 @@ import (
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program/service/publish"
 )
 
 // outgoing checks a request of a turn and returns it as a message.
 func outgoing(now msg.Time, r client.Request) (out msg.Outgoing, err error) {
+	if r.Operation == client.Publish {
+		if err := publish.Check(&r); err != nil {
+			return out, err
+		}
+		return publish.Message(&r), nil
+	}
 	if r.Operation != client.Raise {
 		err = client.CheckKey(r.Key)
 	}
@@ -40,6 +47,9 @@ func outgoing(now msg.Time, r client.Request) (out msg.Outgoing, err error) {
 
 // requestOf is the inverse of outgoing.
 func requestOf(o *msg.Outgoing) client.Request {
+	if o.Target.Kind == publish.Kind {
+		return publish.Request(o)
+	}
 	r := client.Request{
 		Kind: o.Target.Kind, Affinity: o.Affinity, Key: o.Target.Key, Handler: o.Handler,
 		Body: o.Payload.Body, ContentType: o.Payload.ContentType, IdempotencyKey: o.Identity.IdempotencyKey,

@@ -9,6 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/program/queue"
 	"github.com/holdfast-io/holdfast/internal/program/schedule"
+	"github.com/holdfast-io/holdfast/internal/program/service/publish"
 	"github.com/holdfast-io/holdfast/internal/program/service/shape"
 	"github.com/holdfast-io/holdfast/internal/program/workflow"
 )
@@ -175,6 +176,12 @@ func (p *Program) Describe() program.Description { return p.description }
 
 // Turn implements program.Program.
 func (p *Program) Turn(ctx context.Context, t *msg.Turn) *msg.Outcome {
+	o := p.turn(ctx, t)
+	publish.Stamp(ctx, p.description.App, t, o)
+	return o
+}
+
+func (p *Program) turn(ctx context.Context, t *msg.Turn) *msg.Outcome {
 	m := t.Message
 	if m.Target.Kind == program.ScheduleKind && p.schedules != nil {
 		return schedule.Turn(t, p.schedules[m.Target.Key], p.refuseStart)

@@ -8,17 +8,19 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/holdfast-io/holdfast/internal/engine/field"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/codec"
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/program/broker"
+	"github.com/holdfast-io/holdfast/internal/program/service/publish"
 )
 
 // Names in the log.
 const (
-	Kind          = `\kar-topic`  // of all topics; KAR had them first
+	Kind          = publish.Kind  // of all topics
 	Activity      = `\topic-post` // delivers an Event to its URL, and returns an Ack
 	ActivityWrite = `\sink-write` // writes the batch of a sink, and returns an Ack
 	ActorKind     = `\kar-actor`
@@ -47,6 +49,7 @@ var handlers = map[string]func(*turn) error{
 	HandlerSubscribe:   decoding((*turn).handleSubscribe),
 	HandlerUnsubscribe: decoding((*turn).handleUnsubscribe),
 	HandlerAck:         decoding((*turn).handleAck),
+	publish.Handler:    (*turn).handleEmit,
 	HandlerKeyless:     (*turn).handleKeyless,
 	HandlerDescribe:    (*turn).handleDescribe,
 	HandlerRead:        decoding((*turn).handleRead),
@@ -109,6 +112,7 @@ type Program struct {
 	config   Config
 	handlers Handlers
 	writers  broker.Idle[writer]
+	decided  sync.Map // by topic and sink: the ticket of the write that a turn of this program has made, until it begins
 }
 
 var _ program.Program = (*Program)(nil)

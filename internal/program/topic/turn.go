@@ -7,6 +7,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/msg/codec"
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
+	"github.com/holdfast-io/holdfast/internal/program/service/publish"
 )
 
 // The fields of a topic.
@@ -70,6 +71,16 @@ func (t *turn) handleDelete() error {
 
 func (t *turn) isFull() bool {
 	return t.root.Next-t.root.First >= t.program.config.EventsMax || t.root.Bytes >= bytesMax
+}
+
+// handleEmit adds an event of Go code.
+func (t *turn) handleEmit() error {
+	e := Event{ContentType: typeJSON, Body: t.Message.Payload.Body, Attributes: publish.Attributes(t.Turn)}
+	if err := e.Check(); err != nil {
+		t.outcome.Err, t.outcome.DeadLetter = msg.Invalid("%v", err), err.Error()
+		return nil
+	}
+	return t.handleBatch(&Batch{[]Event{e}})
 }
 
 // handleBatch adds events, and starts the subscriptions that were not behind.

@@ -1,0 +1,65 @@
+package holdfast
+
+import (
+	"fmt"
+
+	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/program/service/publish"
+	"github.com/holdfast-io/holdfast/internal/program/service/shape"
+)
+
+// Topic is a declared stream of CloudEvents whose data is a T in JSON. Its subscriptions and sinks get the
+// events in order; see docs/guide/how-to/topics.md. Every server has topics, so an app does not bind one.
+type Topic[T any] struct {
+	name, eventType string
+	data            *shape.Shape
+}
+
+// NewTopic declares a topic. The name is also the type of its events.
+func NewTopic[T any](name string) Topic[T] { return Topic[T]{name, name, new(shapeOf[T]())} }
+
+// WithType returns a handle of the same topic, whose events have another type, such as "com.example.paid".
+func (p Topic[T]) WithType(eventType string) Topic[T] {
+	p.eventType = eventType
+	return p
+}
+
+// Name returns the name of the topic.
+func (p Topic[T]) Name() string { return p.name }
+
+// Publish adds an event when the current turn commits, and not at all if it does not. In a workflow it is a
+// step. The topic gets the events of one sender once and in order, each with an id that no other event has.
+//
+// The key is the subject of the event, and the key of its record in a sink; it may be empty. An invalid key,
+// or data over 1 MiB, fails the turn. If the topic is full, the event becomes a dead letter, and later events
+// may pass it.
+func (p Topic[T]) Publish(s Sender, key string, value T) {
+	r, err := p.request(key, &value)
+	send(s, r, err, nil)
+}
+
+// Submit adds an event from outside. The event is durable when Submit returns without an error.
+// [ErrConflict] if the topic is full. It takes no [Header].
+func (p Topic[T]) Submit(c *ClientContext, key string, value T, opts ...CallOption) error {
+	r, err := p.request(key, &value)
+	if err != nil {
+		return refusal(c, err)
+	}
+	r = withOptions(r, opts)
+	if err := publish.Check(&r); err != nil {
+		return received(err)
+	}
+	_, err = c.invoke(r)
+	return err
+}
+
+func (p Topic[T]) request(key string, value *T) (client.Request, error) {
+	if p.data == nil {
+		return client.Request{}, ErrInvalidArgument.Withf("the topic is not declared: make it with NewTopic")
+	}
+	data, err := p.data.Encode(value)
+	if err != nil {
+		err = fmt.Errorf("encode an event of topic %s, a %v: %w", p.name, p.data.Value, err)
+	}
+	return client.Request{Operation: client.Publish, Kind: p.name, Key: key, Handler: p.eventType, Body: data.Body}, err
+}
