@@ -100,8 +100,8 @@ func (f cloudstateFrontend) Renew() Frontend { return Cloudstate(f.config) }
 // withFrontends returns a program that also has topics, sources, queues and the kinds of the frontends.
 func (c Config) withFrontends(p program.Program) program.Program {
 	topics := c.topics(p)
-	topics.Brokers = c.connections.Brokers
 	topics.Outlet = c.connections.Outlet
+	topics.Brokers, topics.Restored = c.connections.Brokers, c.connections.restored
 	more := []program.Program{topic.New(topics), connect.New(c.connections.Config)}
 	if !queue.IsServed(p.Describe()) {
 		more = append(more, queue.New(nil)) // for the tickets of earlier code

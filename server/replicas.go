@@ -23,6 +23,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/node/ingress"
 	"github.com/holdfast-io/holdfast/internal/node/leader"
 	"github.com/holdfast-io/holdfast/internal/node/pools/live"
+	"github.com/holdfast-io/holdfast/internal/store/backup"
 	"github.com/holdfast-io/holdfast/internal/store/backup/feed"
 	"github.com/holdfast-io/holdfast/replica"
 )
@@ -71,6 +72,9 @@ func (b *replicaBackend) open(ctx context.Context) (running, *storage, error) {
 	}
 	config := s.config.replicaConfig()
 	config.KeyCheck = s.keyCheck()
+	if _, err := backup.Promote(s.config.logDirectory(), s.config.LockWait); err != nil {
+		return nil, nil, b.explain(err)
+	}
 	r, err := raft.Open(ctx, config)
 	if err != nil {
 		return nil, nil, b.explain(err)

@@ -122,6 +122,9 @@ func (t *Transfer) run(ctx context.Context, c transfer.Config) (r transfer.Repor
 	if c.Source, c.Target = directory, cluster; t.Export {
 		c.Source, c.Target, c.Groups = cluster, directory, 1
 	}
+	if c.Amend, err = haltRestoredSinks(dir); err != nil {
+		return r, err
+	}
 	return transfer.Run(ctx, c)
 }
 

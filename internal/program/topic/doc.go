@@ -15,7 +15,7 @@
 //  7. An event that a handler does not apply becomes a dead letter.
 //  8. A sink has one write at a time, and moves only when its broker has acknowledged it, or by a seek.
 //     With transactions, the broker gets each event once in an incarnation.
-//  9. A sink writes only what a turn of the present owner has decided. After a restore, no turn does
+//  9. A sink writes only what a turn of the same process has decided. After a restore, no turn does
 //     so before an operator has resumed it.
 //  10. An outlet has a sink for each event that it has relayed. A topic takes the events of an export only while
 //     it has that export's sinks.

@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/msg/codec"
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
 )
 
@@ -103,7 +102,10 @@ func (t *turn) handleSinkDelete(r *SinkRequest) error {
 
 func (*turn) pauseSink(_ *SinkRequest, s *Subscription) { s.Sink.Paused = true }
 
-func (*turn) resumeSink(_ *SinkRequest, s *Subscription) { s.Sink.Paused, s.Sink.Reason = false, "" }
+// resumeSink also settles all restores so far. Each replica has a time of its own for the same one.
+func (t *turn) resumeSink(_ *SinkRequest, s *Subscription) {
+	s.Sink.Paused, s.Sink.Reason, s.Sink.Since = false, "", max(s.Sink.Since, t.Now)
+}
 
 func (t *turn) seekSink(r *SinkRequest, s *Subscription) {
 	to := t.root.Next
@@ -188,6 +190,7 @@ func (t *turn) advanceSink(name string, s *Subscription) {
 	}
 	s.Ticket, k.Writing, t.bytes = t.newTicket(name), true, t.bytes+size+deliveryBytes
 	w.Ticket = s.Ticket
+	t.program.decided.Store([2]string{t.Message.Target.Key, w.Sink}, w.Ticket)
 	t.outcome.Tasks = append(t.outcome.Tasks, msg.Task{Activity: ActivityWrite, Handler: HandlerAck, Retry: remote.AttemptsRetry, Input: payload(&w)})
 }
 
@@ -220,12 +223,18 @@ func (t *turn) refuseForSinks() error {
 	})
 }
 
-// HaltRestored returns an entry of a topic's field as it is after a restore at a time. It is for data that leaves its
-// directory, which alone has that time.
-func HaltRestored(field string, value []byte, at msg.Time) []byte {
-	var s Subscription
-	if field != fieldSubscriptions || codec.DecodeKnown("Subscription", value, &s) != nil || s.Sink == nil || !s.Sink.noteRestore(at) {
-		return value
+// HaltRestored returns the changes of an entity that pause its sinks after a restore at a time. It is for data that
+// leaves its directory, which alone has that time.
+func HaltRestored(of msg.Ref, state *msg.Snapshot, at msg.Time) ([]msg.Change, error) {
+	if of.Kind != Kind || state.Fields == nil {
+		return nil, nil
 	}
-	return codec.Append(nil, &s)
+	t := &turn{outcome: new(msg.Outcome), fields: state.Fields}
+	err := t.eachSubscription(func(name string, s *Subscription) error {
+		if s.Sink != nil && s.Sink.noteRestore(at) {
+			t.store(name, s)
+		}
+		return nil
+	})
+	return t.outcome.Changes, err
 }

@@ -27,7 +27,7 @@ func (o *Output) Fields(v *codec.Visitor) {
 type Sink struct {
 	Output
 	Incarnation string   // within one, a number names one event, and the position only grows
-	Since       msg.Time // of its creation, or of the last restore that has paused it
+	Since       msg.Time // a restore after this time pauses the sink
 	Paused      bool
 	Reason      string // of a pause that no operator has asked for
 	Writing     bool   // the ticket is that of a task

@@ -32,7 +32,7 @@ func (p *Program) performWrite(ctx context.Context, t *msg.TaskRun, o *msg.TaskO
 		return
 	}
 	a := Ack{Ticket: w.Ticket}
-	if t.Inherited || t.Task.Attempt > 1 { // it may be from a backup, or from before a pause: a turn decides again
+	if !p.decided.CompareAndDelete([2]string{t.Target.Key, w.Sink}, w.Ticket) { // the task may be from a backup: a turn decides again
 		o.Output = payload(&a)
 		return
 	}

@@ -9,6 +9,7 @@
 //  3. A target gets frames of one history only.
 //  4. The catalog of an archive names only objects that were written and read back.
 //  5. A data directory is never overwritten, unless it is a follower on which no server has run.
+//  6. A directory that was restored or promoted says so, before a server can start on it.
 //
 // The package does not decode payloads, and does not encrypt.
 package backup

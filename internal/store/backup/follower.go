@@ -192,5 +192,8 @@ func Promote(dir string, lockWait time.Duration) (promoted bool, err error) {
 	if err != nil {
 		return false, err
 	}
+	if err := markRestored(dir, 0); err != nil {
+		return false, errors.Join(err, f.close())
+	}
 	return true, errors.Join(os.Remove(f.path(followerName)), feed.SyncDir(dir), f.close())
 }

@@ -97,6 +97,9 @@ func (r *Restore) write(ctx context.Context, c *cut) (err error) {
 		err = r.writeCheckpoints(data, c)
 	}
 	if err == nil {
+		err = markRestored(d.path(unfinishedName), c.until)
+	}
+	if err == nil {
 		return d.finish(data)
 	}
 	if data.Host != nil {

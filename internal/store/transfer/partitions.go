@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"math"
+	"slices"
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/engine"
@@ -72,6 +73,23 @@ func foldLog(ctx context.Context, r *recovery.Recovery) error {
 		return err
 	}
 	return r.Read(from, func(_ msg.Position, record []byte) error { return r.Fold(record) }, func(*host.Frame) error { return ctx.Err() })
+}
+
+// amend applies Config.Amend to the entities of a partition.
+func (c *Config) amend(p *engine.Partition, id msg.Partition) error {
+	if c.Amend == nil {
+		return nil
+	}
+	for _, ref := range slices.Collect(p.Entities) {
+		changes, err := c.Amend(ref, new(p.State(ref)))
+		if err == nil && len(changes) > 0 {
+			err = p.Apply(&msg.Record{Partition: id, Index: p.Index() + 1, Time: p.Tables().Time, Instance: ref, Changes: changes})
+		}
+		if err != nil {
+			return fmt.Errorf("amend %v: %w", ref, err)
+		}
+	}
+	return nil
 }
 
 // digest describes the slices of a checkpoint.

@@ -22,6 +22,9 @@ type Config struct {
 	// Keys decrypt the source and encrypt the target. They may be nil.
 	Keys *keyring.Ring
 
+	// Amend returns changes of an entity, which the target gets with it. It may be nil.
+	Amend func(msg.Ref, *msg.Snapshot) ([]msg.Change, error)
+
 	// Progress is called with the number of partitions that a phase has done. It may be nil.
 	Progress func(phase string, done, all int)
 }
@@ -103,7 +106,10 @@ func (c *Config) copy(ctx context.Context, r *Report) (t host.Transfer, err erro
 	if err != nil {
 		return t, fmt.Errorf("read %s: %w", r.From, err)
 	}
-	for _, p := range old {
+	for n, p := range old {
+		if err := c.amend(p, msg.Partition(n)); err != nil {
+			return t, fmt.Errorf("read %s: %w", r.From, err)
+		}
 		s := p.Stats()
 		r.Entities, r.Workflows = r.Entities+s.Entities, r.Workflows+s.Workflows
 	}

@@ -1,0 +1,43 @@
+package backup
+
+import (
+	"fmt"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/base/textfile"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/store/backup/feed"
+)
+
+// restoredName is a file in a data directory that was restored, or was a follower. It has the time of that, and
+// stays. The log cannot have the time: it is a prefix of the server's, and may be encrypted.
+const restoredName = "RESTORED"
+
+// markRestored writes the present time, or one after the data if the clock is behind that.
+func markRestored(dir string, until msg.Time) error {
+	at := max(msg.TimeOf(time.Now()), until+1)
+	return feed.WriteFile(filepath.Join(dir, restoredName), []byte(at.Std().UTC().Format(time.RFC3339Nano)+"\n"))
+}
+
+// RestoredAt returns the time at which a data directory has left the history of its first server, which may have
+// gone further. It returns the present time for a follower, and 0 for a directory that is from no backup.
+func RestoredAt(dir string) (msg.Time, error) {
+	switch {
+	case exists(dir, followerName):
+		return msg.TimeOf(time.Now()), nil
+	case !exists(dir, restoredName):
+		return 0, nil
+	}
+	name := filepath.Join(dir, restoredName)
+	text, err := textfile.Read(name)
+	if err != nil {
+		return 0, err
+	}
+	at, err := time.Parse(time.RFC3339Nano, strings.TrimSpace(string(text)))
+	if err != nil {
+		return 0, fmt.Errorf("%s has %.64q: want the time of the restore, such as 2030-01-31T09:00:00Z", name, text)
+	}
+	return msg.TimeOf(at), nil
+}
