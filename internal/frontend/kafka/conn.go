@@ -125,10 +125,10 @@ func (c *conn) Bounds(ctx context.Context, topic string, since time.Time) (b bro
 	err = c.repeat(ctx, topic, func(ctx context.Context) error {
 		d, err := c.describe(ctx, topic)
 		if b.ID = d.id(); err == nil {
-			b.First, err = c.offsets(ctx, d, at)
-		}
-		if err == nil {
 			b.End, err = c.offsets(ctx, d, newest)
+		}
+		if err == nil { // End stands in if no record is new enough, so it must not be from a later moment
+			b.First, err = c.offsets(ctx, d, at)
 		}
 		return err
 	})
