@@ -55,6 +55,18 @@ func TestTruncatedPartitionLosesThePosition(t *testing.T) {
 	x.fails(x.failure(r), broker.ErrPositionLost, "partition 0 back to offset 1, after it was read up to 3")
 }
 
+// The client takes all of these for passing, and would repeat the fetch in silence.
+func TestReaderOutlastsPassingRefusalsAndReportsACorruptLog(t *testing.T) {
+	x, cluster := faked(t)
+	x.append(records("a")...)
+	for _, refusal := range []*kerr.Error{kerr.NotLeaderForPartition, kerr.UnknownTopicID, kerr.OffsetNotAvailable} {
+		cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Fetch}, Topic: x.topic, Err: refusal})
+	}
+	x.equal("values", x.readTo(x.open(), 1), "a")
+	cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Fetch}, Topic: x.topic, Err: kerr.CorruptMessage, Count: -1})
+	x.fails(x.failure(x.open()), kerr.CorruptMessage, "partition 0")
+}
+
 func TestReaderAndWriterFollowTheirLeaders(t *testing.T) {
 	t.Parallel()
 	cluster := fake(t, kfake.NumBrokers(3))

@@ -92,7 +92,7 @@ func (r *reader) consume() error {
 	intake := &intake{bounded: r.conn.kgo.OptValue(kgo.WithDecompressor).(kgo.Decompressor)}
 	client, err := newClient(r.conn.config,
 		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{r.topic.name: offsets}), kgo.ConsumeResetOffset(kgo.NoResetOffset()),
-		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(), kgo.FetchMaxWait(fetchWait),
+		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(), kgo.KeepRetryableFetchErrors(), kgo.FetchMaxWait(fetchWait),
 		kgo.FetchMaxBytes(fetchBytesFirst), kgo.FetchMaxPartitionBytes(fetchBytesFirst), kgo.WithHooks(intake), kgo.WithDecompressor(intake))
 	if err != nil {
 		return err
@@ -212,6 +212,10 @@ func (r *reader) judge(ctx context.Context, p kgo.FetchPartition) error {
 	if p.Err == nil || errors.Is(p.Err, errFull) || p.Partition < 0 && (errors.Is(p.Err, context.DeadlineExceeded) || errors.Is(p.Err, context.Canceled)) {
 		return nil
 	}
+	unknown := errors.Is(p.Err, kerr.UnknownTopicID)
+	if kerr.IsRetriable(p.Err) && !unknown && !errors.Is(p.Err, kerr.CorruptMessage) { // a damaged log does not heal
+		return nil // the client fetches again, and check finds a leader that stays away
+	}
 	if loss, ok := errors.AsType[*kgo.ErrDataLoss](p.Err); ok {
 		return fmt.Errorf("%w: the broker has cut partition %d back to offset %d, after it was read up to %d",
 			broker.ErrPositionLost, loss.Partition, loss.ResetTo, loss.ConsumedTo)
@@ -225,6 +229,8 @@ func (r *reader) judge(ctx context.Context, p kgo.FetchPartition) error {
 		return err
 	case b.ID != r.id:
 		return r.replaced(b.ID)
+	case unknown: // the leader has heard of the topic meanwhile
+		return nil
 	case errors.Is(p.Err, kerr.OffsetOutOfRange) && int(p.Partition) < len(b.End):
 		return fmt.Errorf("%w: partition %d has no offset %d: it begins at %d and ends at %d",
 			broker.ErrPositionLost, p.Partition, r.next[p.Partition], b.First[p.Partition], b.End[p.Partition])
