@@ -229,7 +229,7 @@ func (r *reader) judge(ctx context.Context, p kgo.FetchPartition) error {
 		return err
 	case b.ID != r.id:
 		return r.replaced(b.ID)
-	case unknown: // the leader has heard of the topic meanwhile
+	case unknown: // the metadata of the leader was behind
 		return nil
 	case errors.Is(p.Err, kerr.OffsetOutOfRange) && int(p.Partition) < len(b.End):
 		return fmt.Errorf("%w: partition %d has no offset %d: it begins at %d and ends at %d",
