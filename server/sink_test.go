@@ -74,6 +74,7 @@ func (r *sinkRig) start(configs ...Config) {
 		r.runningServer = startServer(r.t, r.complete(c)).waitReady()
 		r.all = append(r.all, r.runningServer)
 	}
+	r.t.Cleanup(r.finish) // before the directories are removed
 	r.Operator = connect.Operator{Door: r.gate, Config: &r.config.connections.Config}
 	r.await("out", "exists", func(connect.Sink) bool { return true })
 }
