@@ -30,7 +30,8 @@ var layers = []string{
 // files import no package of the module.
 var testOnly = []string{
 	"internal/frontend/cloudstate/tck", "internal/testkit/archtest", "internal/testkit/compiletest", "internal/testkit/consoletest",
-	"internal/testkit/crashtest/baddays", "internal/testkit/crashtest/replicas", "internal/testkit/doctest", "internal/testkit/laws",
+	"internal/testkit/crashtest/baddays", "internal/testkit/crashtest/pipeline", "internal/testkit/crashtest/replicas",
+	"internal/testkit/doctest", "internal/testkit/laws",
 }
 
 func layerRules() []rule {
