@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -83,9 +84,17 @@ func (c *cluster) close() error {
 
 // request sends a request without a body to the server, and returns the body of the answer.
 func (e *environment) request(ctx context.Context, method, path string) ([]byte, error) {
-	request, err := http.NewRequestWithContext(ctx, method, e.base+path, nil)
+	return e.requestWith(ctx, method, path, "", nil)
+}
+
+// requestWith is request with a body.
+func (e *environment) requestWith(ctx context.Context, method, path, contentType string, content []byte) ([]byte, error) {
+	request, err := http.NewRequestWithContext(ctx, method, e.base+path, bytes.NewReader(content))
 	if err != nil {
 		return nil, err
+	}
+	if contentType != "" {
+		request.Header.Set("Content-Type", contentType)
 	}
 	response, err := e.web.Do(request)
 	if err != nil {

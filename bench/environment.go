@@ -29,6 +29,7 @@ type environment struct {
 	base   string   // of URLs
 	keys   []string // of the entities
 	web    *http.Client
+	option server.Option // changes the configuration; may be nil
 
 	stopWorker func() // nil: it has no worker
 	stop       context.CancelFunc
@@ -80,6 +81,9 @@ func newEnvironment(app *application, keys, callers int) *environment {
 // start starts a server with some storage and waits until it serves.
 func (e *environment) start(ctx context.Context, c server.Config) (err error) {
 	c.App, c.Partitions, c.Listen = e.app.app, partitions, "127.0.0.1:0"
+	if e.option != nil {
+		e.option(&c)
+	}
 	if e.server, err = server.New(c); err != nil {
 		return fmt.Errorf("make the server: %w", err)
 	}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"net"
 	"slices"
 	"strconv"
 	"strings"
@@ -23,7 +24,7 @@ const (
 
 // Options has the options of the command bench.
 type Options struct {
-	Workload    string        // list of names; "all" has all except sleep, entities, schedules, cloudstate, and those of queues, KAR and clusters
+	Workload    string        // list of names; "all" has all except sleep, entities, schedules, cloudstate, and those of queues, Kafka, KAR and clusters
 	Concurrency string        // list of numbers of callers; empty: the default of the workload
 	Keys        int           // number of entities; 0: the default of the workload
 	Duration    time.Duration // of each line, without warm-up and comparisons
@@ -32,6 +33,7 @@ type Options struct {
 	Replicas    int           // in this process, for the log instead; 0: none
 	Nodes       int           // of the cluster, all in this process; 0: 1
 	Groups      int           // log groups of the cluster; 0: the default of servers
+	Kafka       string        // HOST:PORT of a broker, for the workloads of sources and sinks
 	CPUProfile  string        // file for a CPU profile of the work
 	KARApp      string        // command of an application for kar-actor, kar-service and kar-tell; empty: one in Go
 	Allocations string        // file for a profile of the allocations
@@ -43,16 +45,17 @@ type Options struct {
 
 // Register defines the flags, except for that of JSON, which all commands of holdfast have.
 func (o *Options) Register(set *flag.FlagSet) {
-	set.StringVar(&o.Workload, "workload", "update", "`LIST` of "+strings.Join(workloadNames(), ", ")+"; all has all except sleep, entities, schedules, cloudstate, and those of queues, KAR and clusters")
-	set.StringVar(&o.Concurrency, "concurrency", "", fmt.Sprintf("`LIST` of numbers of callers (default 1,64,256; for fanout and pingpong 1,%d; for sleep, entities, backlog and saturated 64; for cloudstate and queued1 1,64)", fanOutMany))
-	set.IntVar(&o.Keys, "keys", 0, fmt.Sprintf("`number` of entities (default %d, for the workloads entities and schedules %d); for sleep the number of workflows (default %d); for backlog the keys, with %d tickets each (default %d)",
-		keysDefault, keysDefaultMany, sleepers, ticketsPerKey, deepKeys))
+	set.StringVar(&o.Workload, "workload", "update", "`LIST` of "+strings.Join(workloadNames(), ", ")+"; all has all except sleep, entities, schedules, cloudstate, and those of queues, Kafka, KAR and clusters")
+	set.StringVar(&o.Concurrency, "concurrency", "", fmt.Sprintf("`LIST` of numbers of callers (default 1,64,256; for fanout and pingpong 1,%d; for sleep, entities, backlog and saturated 64; for cloudstate and queued1 1,64; for the sends beside source 256)", fanOutMany))
+	set.IntVar(&o.Keys, "keys", 0, fmt.Sprintf("`number` of entities (default %d, for the workloads entities and schedules %d); for sleep the number of workflows (default %d); for backlog the keys, with %d tickets each (default %d); source-memory has backlogs of %d and %d records for each entity",
+		keysDefault, keysDefaultMany, sleepers, ticketsPerKey, deepKeys, backlogPerKey, backlogPerKey*backlogFactor))
 	set.DurationVar(&o.Duration, "duration", durationDefault, "`time` of each measurement")
 	set.StringVar(&o.Data, "data", "", "`directory` on the disk to measure, for temporary data (default the working directory)")
 	set.StringVar(&o.Cluster, "cluster", "", "`URL` of a PostgreSQL database: measure a cluster, in a temporary schema")
 	set.IntVar(&o.Replicas, "replicas", 0, "measure this `number` of replicas, 3 or 5, all in this process and on one disk; callers use the leader")
 	set.IntVar(&o.Nodes, "nodes", 0, "`number` of nodes of the cluster, all in this process; callers use the first (default 1)")
 	set.IntVar(&o.Groups, "groups", 0, "`number` of log groups of the cluster (default 16)")
+	set.StringVar(&o.Kafka, "kafka", "", "`HOST:PORT` of a Kafka without TLS and login, for source, source-memory, sink and sink-once, which use temporary topics")
 	set.StringVar(&o.KARApp, "kar-app", "", "`command` of an application for the workloads of KAR, instead of one in Go; it gets KAR_RUNTIME_PORT and KAR_APP_PORT")
 	set.StringVar(&o.CPUProfile, "cpu-profile", "", "`file` for a CPU profile of the work, or for entities of the recovery, for go tool pprof; without comparisons")
 	set.StringVar(&o.Allocations, "allocation-profile", "", "`file` for a profile of allocations, for go tool pprof -sample_index=alloc_objects")
@@ -76,7 +79,10 @@ func (o *Options) Validate() error {
 	mistake(o.Nodes >= 0 && o.Nodes <= partitions && o.Groups >= 0 && o.Groups <= partitions, "--nodes is %d and --groups is %d, want 1 to %d", o.Nodes, o.Groups, partitions)
 	mistake(o.Replicas == 0 || (o.Replicas == 3 || o.Replicas == 5) && o.Cluster == "", "--replicas is %d: want 3 or 5, without --cluster", o.Replicas)
 	mistake(o.Cluster != "" || o.Nodes+o.Groups == 0, "--nodes and --groups need --cluster")
+	_, _, err = net.SplitHostPort(o.Kafka)
+	mistake(o.Kafka == "" || err == nil && !strings.ContainsAny(o.Kafka, "/@"), "--kafka is no address: want HOST:PORT, such as 127.0.0.1:9092")
 	for _, w := range o.workloads {
+		mistake(o.Kafka != "" || !w.kafka, "the workload %s needs --kafka", w.name)
 		mistake(o.Cluster != "" || !w.cluster, "the workload %s needs --cluster", w.name)
 		mistake(o.Replicas == 0 || w.special == nil, "the workload %s does not measure replicas: remove --replicas", w.name)
 		mistake(o.Cluster == "" || w.cluster || w.special == nil, "the workload %s measures a data directory: remove --cluster", w.name)

@@ -17,10 +17,14 @@ type operation func() error
 // callers returns the numbers of callers. Each has a line in the output.
 func (w *workload) callers(numbers []int) []int {
 	switch {
+	case w.kafka && w.name != workloadSource: // it has no callers
+		return []int{0}
 	case len(numbers) > 0:
 		return numbers
 	case w.name == workloadCloudstate, w.name == workloadQueued:
 		return []int{1, 64}
+	case w.name == workloadSource:
+		return []int{256}
 	case w.special != nil:
 		return []int{64}
 	case w.operations > 1:
@@ -40,6 +44,7 @@ type workload struct {
 	beside     bool // measure updates for comparison
 	http       bool
 	cluster    bool // it needs one
+	kafka      bool // likewise
 	hidden     bool
 
 	special func(ctx context.Context, b *bench, callers int) error // runs the workload in place of bench.line; may be nil
@@ -72,6 +77,10 @@ func workloads() []*workload {
 		{name: workloadQueued, special: runQueued},
 		{name: "backlog", special: runBacklog},
 		{name: "saturated", special: runSaturated},
+		{name: workloadSource, special: runSource, kafka: true},
+		{name: "source-memory", special: runSourceMemory, kafka: true},
+		{name: "sink", special: runSink("sink", false), kafka: true},
+		{name: "sink-once", special: runSink("sink-once", true), kafka: true},
 		{name: "kar-actor", special: runKAR("kar-actor", karActor, false)},
 		{name: "kar-service", special: runKAR("kar-service", karService, false)},
 		{name: "kar-tell", special: runKAR("kar-tell", karTell, true)},

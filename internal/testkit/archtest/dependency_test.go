@@ -34,7 +34,7 @@ var budget = []struct {
 	{"github.com/twmb/franz-go/pkg/kfake", nil},
 	{"github.com/twmb/franz-go/pkg/kadm", []string{"internal/frontend/kafka"}},
 	{"github.com/twmb/franz-go/pkg/kmsg", []string{"internal/frontend/kafka"}},
-	{"github.com/twmb/franz-go", []string{"internal/frontend/kafka"}},
+	{"github.com/twmb/franz-go", []string{"internal/frontend/kafka", "bench"}}, // bench compares with the plain client
 	{"github.com/nats-io/nats.go", []string{"internal/frontend/nats"}},
 	{"go.etcd.io/raft/v3", []string{"replica/raft"}},
 	{"google.golang.org/grpc", []string{"internal/frontend/cloudstate"}},
