@@ -64,7 +64,9 @@ func (g *group) logProblems(loop int, r *msg.Reply) {
 		}
 		logger.Warn("attempt failed again: it is retried as its policy allows", append(attributes, "next", f.Next.Std())...)
 	}
-	if u := r.Unheard; u != nil {
+	if u := r.Unheard; u != nil && u.Target.Kind == msg.SourceKind {
+		logger.Warn("a source needs attention: see holdfast source show", "source", u.Target.Key, "reason", u.Reason)
+	} else if u != nil {
 		logger.Warn("input failed and no caller waits for its result", "kind", u.Target.Kind, "key", u.Target.Key, "handler", u.Handler, "reason", u.Reason)
 	}
 	if last {
