@@ -43,7 +43,7 @@ var toMain = connect.Bridge{Frontend: connect.KAR, Broker: "main"}
 func (b *bridged) Turn(ctx context.Context, t *msg.Turn) *msg.Outcome {
 	var root kar.Actor
 	_ = codec.Decode("Actor", t.State.Root.Body, &root) // the turn reports an error
-	b.waitingMost = max(b.waitingMost, uint32(root.Waiting))
+	b.waitingMost = max(b.waitingMost, root.Waiting)
 	o := b.Program.Turn(ctx, t)
 	if b.early && o.Tail != nil {
 		o.Sends, o.Tail = append(o.Sends, *o.Tail), nil
