@@ -113,6 +113,7 @@ type Program struct {
 	handlers Handlers
 	writers  broker.Idle[writer]
 	decided  sync.Map // by topic and sink: the ticket of the write that a turn of this program has made, until it begins
+	writing  sync.Map // the names of the sinks whose write has begun
 }
 
 var _ program.Program = (*Program)(nil)

@@ -60,6 +60,10 @@ func (p *Program) write(ctx context.Context, w *write) (err error) {
 	case w.Output.ExactlyOnce && !conn.Traits().Transactions:
 		return errors.New("the broker has no transactions: set the sink without exactly_once")
 	}
+	if _, busy := p.writing.LoadOrStore(w.Sink, true); busy { // a deletion does not wait for its write
+		return errors.New("an earlier write of this name has not ended")
+	}
+	defer p.writing.Delete(w.Sink)
 	open, found := p.writers.Take(w.Sink)
 	if found && open.output != w.Output {
 		open.Close()
