@@ -26,14 +26,19 @@ import (
 
 const sunkEvents = 24
 
+// brokerFailuresMax ends the broker's faults, as the world ends its own. Their pauses fit into its bound of 15 minutes.
+const brokerFailuresMax = 30
+
 type sinkWorld struct {
 	simulation
 	broker brokertest.Memory
 	random *rand.Rand
+	failed int
 }
 
 func (s *sinkWorld) fail(context.Context, string) error {
-	if s.random.IntN(6) == 0 {
+	if s.random.IntN(6) == 0 && s.failed < brokerFailuresMax {
+		s.failed++
 		return errors.New("the broker is away")
 	}
 	return nil
