@@ -33,9 +33,8 @@ type connectFile struct {
 // connections has the brokers, webhooks, sources and sinks of a server, for all of its programs.
 type connections struct {
 	connect.Config
-	memory   atomic.Pointer[shortage.Watch] // nil before Run
-	hooks    map[string]webhook.Hook
-	restored msg.Time // see backup.RestoredAt
+	memory atomic.Pointer[shortage.Watch] // nil before Run
+	hooks  map[string]webhook.Hook
 }
 
 // registerConnect adds the flags. They refuse no value, because package flag would quote it with a password.
@@ -56,10 +55,10 @@ func (c Config) openConnections() (*connections, error) {
 	}
 	all := &connections{Config: connect.Config{Brokers: map[string]broker.Conn{}, Sources: file.Sources, Sinks: file.Sinks}}
 	all.Short = func() bool { return all.memory.Load().Status().Short }
-	if all.restored, err = c.restoredAt(); err != nil {
+	if all.Restored, err = c.restoredAt(); err != nil {
 		return nil, err
 	}
-	if all.Restored = all.restored != 0; c.App != nil {
+	if c.App != nil {
 		all.App = c.App.Program().Describe()
 	}
 	err = eachNamed("broker", c.Brokers, file.Brokers, func(name, address string) error {

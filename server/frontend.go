@@ -101,7 +101,7 @@ func (f cloudstateFrontend) Renew() Frontend { return Cloudstate(f.config) }
 func (c Config) withFrontends(p program.Program) program.Program {
 	topics := c.topics(p)
 	topics.Outlet = c.connections.Outlet
-	topics.Brokers, topics.Restored = c.connections.Brokers, c.connections.restored
+	topics.Brokers, topics.Restored = c.connections.Brokers, c.connections.Restored
 	more := []program.Program{topic.New(topics), connect.New(c.connections.Config)}
 	if !queue.IsServed(p.Describe()) {
 		more = append(more, queue.New(nil)) // for the tickets of earlier code

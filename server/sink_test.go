@@ -355,6 +355,23 @@ func TestRestoredSinksWaitForAnOperator(t *testing.T) {
 	}
 }
 
+func TestNewSinkOfTheFileWaitsOnlyAtTheFirstStartAfterARestore(t *testing.T) {
+	r, dir := newSinkRig(t), t.TempDir()
+	r.restore(r.loseEvents(false), dir)
+	sinks := `"log":{"from":"events/shop/cart","to":"main/out"},"log2":{"from":"events/shop/cart","to":"main/out"},"out":{"from":"topic/paid","to":"main/out"}`
+	for _, name := range []string{"first", "later"} {
+		sinks += `,"` + name + `":{"from":"topic/paid","to":"main/out"}`
+		r.must(os.WriteFile(r.file, []byte(`{"sinks":{`+sinks+`}}`), 0o600))
+		r.start(Config{DataDir: dir})
+		if s, err := r.Sink(t.Context(), name); err != nil || s.Paused != (name == "first") {
+			t.Errorf("got %+v and %v, want a pause only of the first", s, err)
+		}
+		_, err := r.Sink(t.Context(), "log2") // it would lack the older events of its log
+		r.want("there is no sink", err)
+		r.finish()
+	}
+}
+
 func TestSinkNoticesACopiedDirectoryByItsMark(t *testing.T) {
 	r, dir, copied := newSinkRig(t), t.TempDir(), t.TempDir()
 	r.start(Config{DataDir: dir})

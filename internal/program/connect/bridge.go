@@ -157,12 +157,17 @@ func (o Operator) ExportedLogs(ctx context.Context) ([]string, *msg.Error) {
 
 // checkStart refuses a new sink of an event log whose start cannot be kept. Only the first one gets the whole log.
 func (o Operator) checkStart(ctx context.Context, name string, r *SinkRule) *msg.Error {
-	if !strings.HasPrefix(r.From, fromEvents) {
-		return nil
-	}
-	switch all, err := o.directory(ctx, mapSinks, r.From); {
-	case err != nil || all[name] != "":
+	all, err := o.directory(ctx, mapSinks, r.From)
+	if err != nil || all[name] != "" {
 		return err
+	}
+	return r.checkStart(all)
+}
+
+// checkStart is Operator.checkStart, given the other sinks with the same From.
+func (r *SinkRule) checkStart(all map[string]string) *msg.Error {
+	switch {
+	case !strings.HasPrefix(r.From, fromEvents):
 	case len(all) == 0 && r.Start == Newest:
 		return msg.Errorf(msg.CodeConflict, "the first sink of an event log gets all its events: leave start out")
 	case len(all) > 0 && r.Start != Newest:

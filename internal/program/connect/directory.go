@@ -17,8 +17,9 @@ const (
 	handlerNote = "note" // entry
 	handlerList = "list" // entry: the JSON of a map from name to From, with those of its Map and, if set, its From
 
-	mapSources = "sources"
-	mapSinks   = "sinks"
+	mapSources  = "sources"
+	mapSinks    = "sinks"
+	mapRestores = "restores" // the times of the restores after which a server with sinks has started
 )
 
 // connectionsMax bounds the sources, and the sinks, that operators set. Each has a client of its broker.
@@ -55,14 +56,7 @@ func runDirectory(m *msg.Message, fields msg.Fields, o *msg.Outcome) error {
 	before, found := fields.Entry(e.Map, e.Name)
 	switch o.Exempt = true; {
 	case m.Handler == handlerList:
-		all := map[string]string{}
-		fields.Entries(e.Map, func(name string, from []byte) bool {
-			if e.From == "" || e.From == string(from) {
-				all[name] = string(from)
-			}
-			return true
-		})
-		o.Output = jsonPayload(all)
+		o.Output = jsonPayload(namesIn(fields, e.Map, e.From))
 	case m.Handler != handlerNote:
 		return fmt.Errorf("no handler %q in this version", m.Handler)
 	case e.From == "" && found:
@@ -72,4 +66,16 @@ func runDirectory(m *msg.Message, fields msg.Fields, o *msg.Outcome) error {
 		o.Changes = []msg.Change{{Kind: msg.ChangePut, Field: e.Map, Key: e.Name, Value: []byte(e.From)}}
 	}
 	return nil
+}
+
+// namesIn returns the entries of a map; with a from, only those that have it.
+func namesIn(fields msg.Fields, of, from string) map[string]string {
+	all := map[string]string{}
+	fields.Entries(of, func(name string, has []byte) bool {
+		if from == "" || from == string(has) {
+			all[name] = string(has)
+		}
+		return true
+	})
+	return all
 }

@@ -102,7 +102,7 @@ func (t *turn) handleRetry() error {
 	}
 	if err := t.program.config.checkTarget(rule); err != nil {
 		t.Refusal = err.Message
-		return nil
+		return nil //nolint:nilerr // the source shows it, and tries again
 	}
 	batch := uint32(t.program.config.Limits.Batch)
 	window, bytes := cmp.Or(t.Window, batch), 0

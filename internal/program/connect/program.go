@@ -89,7 +89,7 @@ type Config struct {
 	Hooks    []string               // names of the webhooks, sorted
 	Sources  map[string]SourceRule  // are set at each start; see CheckSource
 	Sinks    map[string]SinkRule    // likewise; see CheckSink
-	Restored bool                   // see topic.Config
+	Restored msg.Time               // see topic.Config
 	Short    func() bool            // reports whether the process is short of memory, so that no source reads; may be nil
 	Limits   Limits
 }

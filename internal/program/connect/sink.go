@@ -95,9 +95,10 @@ const (
 
 // sinkEntry is the input of these handlers, in JSON.
 type sinkEntry struct {
-	Name    string   `json:"name,omitempty"`
-	Rule    SinkRule `json:"rule,omitzero"`
-	Startup bool     `json:"startup,omitempty"` // a refusal must not stop the server
+	Name     string   `json:"name,omitempty"`
+	Rule     SinkRule `json:"rule,omitzero"`
+	Startup  bool     `json:"startup,omitempty"`  // a refusal must not stop the server
+	Restored msg.Time `json:"restored,omitempty"` // of a start: see topic.Config
 }
 
 func directoryRequest(handler string, e sinkEntry) *msg.Request {
@@ -106,11 +107,11 @@ func directoryRequest(handler string, e sinkEntry) *msg.Request {
 
 // describeSinks adds the requests of a start.
 func (c *Config) describeSinks(d *program.Description) {
-	if c.Restored {
-		d.Startup = append(d.Startup, *directoryRequest(handlerRestored, sinkEntry{}))
-	}
 	for _, name := range slices.Sorted(maps.Keys(c.Sinks)) {
-		d.Reader, d.Startup = msg.ReaderQueues, append(d.Startup, *directoryRequest(handlerSetSink, sinkEntry{Name: name, Rule: c.Sinks[name], Startup: true}))
+		d.Reader, d.Startup = msg.ReaderQueues, append(d.Startup, *directoryRequest(handlerSetSink, sinkEntry{Name: name, Rule: c.Sinks[name], Startup: true, Restored: c.Restored}))
+	}
+	if c.Restored != 0 { // last, so that the sinks above see whether this is the first start
+		d.Startup = append(d.Startup, *directoryRequest(handlerRestored, sinkEntry{Restored: c.Restored}))
 	}
 }
 
@@ -125,8 +126,12 @@ func runSinks(m *msg.Message, fields msg.Fields, o *msg.Outcome) error {
 		return err
 	}
 	from, found := fields.Entry(mapSinks, e.Name)
+	_, restarted := fields.Entry(mapRestores, numberKey(uint64(e.Restored)))
 	switch o.Exempt = true; {
 	case m.Handler == handlerRestored:
+		if !restarted && fields.Len(mapSinks) > 0 {
+			o.Changes = []msg.Change{{Kind: msg.ChangePut, Field: mapRestores, Key: numberKey(uint64(e.Restored)), Value: []byte{1}}}
+		}
 		fields.Entries(mapSinks, func(name string, from []byte) bool {
 			o.Sends = append(o.Sends, toSink(string(from), topic.HandlerSinkCheck, &topic.SinkRequest{Name: name}))
 			return true
@@ -136,12 +141,16 @@ func runSinks(m *msg.Message, fields msg.Fields, o *msg.Outcome) error {
 	case m.Handler == handlerDeleteSink:
 		o.Changes = []msg.Change{{Kind: msg.ChangeRemove, Field: mapSinks, Key: e.Name}}
 		o.Tail = new(toSink(string(from), topic.HandlerSinkDelete, &topic.SinkRequest{Name: e.Name}))
+	case !found && e.Startup && e.Rule.checkStart(namesIn(fields, mapSinks, e.Rule.From)) != nil:
+		o.Unheard = []string{"sink " + e.Name + " is not set: " + e.Rule.checkStart(namesIn(fields, mapSinks, e.Rule.From)).Message}
 	case !found:
 		o.Root, o.Reader = &msg.Payload{Body: []byte("{}")}, msg.ReaderQueues
 		o.Changes = []msg.Change{{Kind: msg.ChangePut, Field: mapSinks, Key: e.Name, Value: []byte(e.Rule.From)}}
 		fallthrough
 	case string(from) == e.Rule.From:
-		o.Tail = new(e.Rule.setting(e.Name, nil))
+		r := e.Rule.request(e.Name, nil)
+		r.Restored = e.Restored != 0 && !restarted // the first server may have had it since the backup
+		o.Tail = new(toSink(e.Rule.From, topic.HandlerSinkSet, r))
 	case e.Startup:
 		o.Unheard = []string{otherFrom(e.Name, string(from), e.Rule.From).Message}
 	default:

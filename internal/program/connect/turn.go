@@ -1,6 +1,8 @@
 package connect
 
 import (
+	"encoding/binary"
+	"encoding/hex"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -62,7 +64,7 @@ type stored struct {
 
 func (t *turn) name() string { return t.Message.Target.Key }
 
-func numberKey(n uint64) string { return fmt.Sprintf("%016x", n) }
+func numberKey(n uint64) string { return hex.EncodeToString(binary.BigEndian.AppendUint64(nil, n)) }
 
 func (t *turn) put(field, key string, value []byte) {
 	t.outcome.Changes = append(t.outcome.Changes, msg.Change{Kind: msg.ChangePut, Field: field, Key: key, Value: value})

@@ -56,6 +56,7 @@ func (e *Event) Default(name, value string) {
 
 // Headers returns the attributes with HeaderPrefix.
 func (e *Event) Headers() (headers []msg.Header) {
+	headers = slices.Grow(headers, len(e.Attributes))
 	for _, a := range e.Attributes {
 		headers = append(headers, msg.Header{Name: HeaderPrefix + a.Name, Value: a.Value})
 	}

@@ -15,10 +15,14 @@ import (
 // kafkaPrefix comes before the name of an attribute in a header of Kafka, whose values have no escapes.
 const kafkaPrefix = "ce_"
 
+// usualAttributes are the four required ones, subject and time.
+const usualAttributes = 6
+
 // EventOf returns the checked event in a record, and the headers that are no part of it. The record has
 // the attributes in its headers, or a whole event as its value. For a plain value, the record's ID is the
 // event's, and source is its source.
 func EventOf(r *broker.Record, source string) (e Event, others []msg.Header, err error) {
+	e.Attributes = make([]msg.Header, 0, usualAttributes)
 	for _, h := range r.Headers {
 		if len(e.Attributes) > attributesBytesMax/len(HeaderPrefix) { // each Default visits all
 			return e, nil, fmt.Errorf("the record has too many attributes: want at most %d bytes", attributesBytesMax)

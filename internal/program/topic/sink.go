@@ -76,7 +76,9 @@ func (t *turn) setSink(r *SinkRequest, newest uint64) error {
 	case err != nil || found && s.Sink.Output == r.Output:
 		return err
 	case !found:
-		s.Sink = &Sink{Since: max(t.Now, t.program.config.Restored)}
+		if s.Sink = new(Sink); !r.Restored {
+			s.Sink.Since = max(t.Now, t.program.config.Restored)
+		}
 		if s.Sink.renew(t.newTicket(t.Message.Target.Key + r.Name)); r.Output.Newest {
 			s.Next = newest
 		}

@@ -51,7 +51,8 @@ type SinkRequest struct {
 	Oldest bool    // of a seek
 	To     *Place  // of a seek; with neither, the sink moves behind the newest event
 
-	Exports bool // the topic is that of an event log
+	Exports  bool // the topic is that of an event log
+	Restored bool // a new sink counts as older than the last restore
 }
 
 // Fields implements codec.Noun.
@@ -62,6 +63,7 @@ func (r *SinkRequest) Fields(v *codec.Visitor) {
 	v.Bool(4, &r.Oldest)
 	codec.Optional(v, 5, &r.To)
 	v.Bool(6, &r.Exports)
+	v.Bool(7, &r.Restored)
 }
 
 // Notice is a message for the list of sinks, or for a source.
