@@ -183,7 +183,7 @@ func (x *rig) placed() {
 func (x *rig) large() {
 	const limit = 1500_000 // above the defaults of broker and client
 	x.topic += "large"
-	must(x.admin.CreateTopic(x.ctx, 1, 1, map[string]*string{"max.message.bytes": kadm.StringPtr(fmt.Sprint(limit))}, x.topic))
+	must(x.admin.CreateTopic(x.ctx, 1, 1, map[string]*string{"max.message.bytes": new(fmt.Sprint(limit))}, x.topic))
 	x.ok(x.conn.await(x.ctx, x.topic, true))
 	w, _ := x.writer(false)
 	value := bytes.Repeat([]byte("v"), limit)
