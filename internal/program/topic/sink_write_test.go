@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/broker/brokertest"
 )
 
-// A sink is deleted and set again while its write waits for the broker. That write must neither follow the newer
+// A sink is deleted and set again while its write waits for the broker. The old write must neither follow the newer
 // events, nor fence their writer and replace its mark.
 func TestSinkThatIsSetAgainWaitsForTheWriteOfTheDeletedOne(t *testing.T) {
 	var b brokertest.Memory

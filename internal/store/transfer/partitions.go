@@ -75,8 +75,8 @@ func foldLog(ctx context.Context, r *recovery.Recovery) error {
 	return r.Read(from, func(_ msg.Position, record []byte) error { return r.Fold(record) }, func(*host.Frame) error { return ctx.Err() })
 }
 
-// amend applies Config.Amend to the entities of a partition.
-func (c *Config) amend(p *engine.Partition, id msg.Partition) error {
+// amend applies Config.Amend to the entities of a partition. It is no method: see docs/adr/0042.
+func amend(c *Config, p *engine.Partition, id msg.Partition) error {
 	if c.Amend == nil {
 		return nil
 	}

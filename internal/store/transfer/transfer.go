@@ -107,7 +107,7 @@ func (c *Config) copy(ctx context.Context, r *Report) (t host.Transfer, err erro
 		return t, fmt.Errorf("read %s: %w", r.From, err)
 	}
 	for n, p := range old {
-		if err := c.amend(p, msg.Partition(n)); err != nil {
+		if err := amend(c, p, msg.Partition(n)); err != nil {
 			return t, fmt.Errorf("read %s: %w", r.From, err)
 		}
 		s := p.Stats()
