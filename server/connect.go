@@ -135,7 +135,7 @@ func eachNamed(sort string, flags []string, file map[string]string, visit func(n
 		var err error
 		switch {
 		case strings.Trim(value, "=") == "" || msg.ValidName(name) != nil: // a secret in base64 may end with =
-			name, err = fmt.Sprint(n+1), errors.New("invalid value: want NAME=VALUE, with a name of letters, digits, dots, dashes and underscores")
+			name, err = fmt.Sprint(n+1), errors.New("want a name and a value: write NAME=VALUE, with a name of letters, digits, dots, dashes and underscores")
 		case seen[name]:
 			err = errors.New("the name comes twice")
 		default:
