@@ -206,8 +206,8 @@ func (g *group) run(opened func()) {
 		Marks: newMarks(handlers), Logger: c.Logger, NoSpin: c.Host.Identity().Groups > 1,
 		Done: g.turnEnded, Abandon: func(t *msg.Turn) { g.driver.Command(t.Partition, t.GivenUp()) },
 	})
+	g.openWorkers() // before the check, whose commands read g.workers
 	g.check, g.unlisten = startCheck(g), c.Memory.Listen(g.announceShortage)
-	g.openWorkers()
 	opened()
 	g.driver.Start()
 }
