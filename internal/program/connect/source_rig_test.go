@@ -56,6 +56,7 @@ type mill struct {
 	world    *world.World
 	client   *world.Client
 	operator connect.Operator
+	requests int
 }
 
 func (m *mill) app() *holdfast.App {
@@ -109,6 +110,9 @@ func play(t *testing.T, limits connect.Limits, script func(m *mill, ctx context.
 
 // Do implements connect.Door. It repeats a request that a fault has cut off.
 func (m *mill) Do(_ context.Context, r *msg.Request) msg.Reply {
+	if m.requests++; r.Operation == msg.OperationCall { // otherwise a late copy of a pause could follow the resume
+		r.Identity.IdempotencyKey = fmt.Sprint(m.requests)
+	}
 	for ; ; m.client.Sleep(300 * time.Millisecond) {
 		reply := m.client.DoHidden(*r)
 		if err := reply.Err; err == nil || !err.Unknown() && err.Code != msg.CodeUnavailable && !strings.Contains(err.Message, "no room for new work") {
