@@ -57,10 +57,23 @@ func Listen(t testing.TB) net.Listener {
 // prefer Listen.
 func FreePort(t testing.TB) int {
 	t.Helper()
-	listener := Listen(t)
-	defer listener.Close()
-	return listener.Addr().(*net.TCPAddr).Port
+	for range portAttempts {
+		listener := Listen(t)
+		port := listener.Addr().(*net.TCPAddr).Port
+		_ = listener.Close()
+		if _, repeated := givenPorts.LoadOrStore(port, true); !repeated {
+			return port
+		}
+	}
+	t.Fatalf("the system has offered %d ports that tests have already", portAttempts)
+	return 0
 }
+
+// givenPorts has the results of FreePort. The system may offer a port again before a test has used it.
+var givenPorts sync.Map
+
+// portAttempts is ample: a process takes a few hundred of some thousand ports.
+const portAttempts = 100
 
 // Buffer collects a log or the output of a process. It is safe for concurrent use.
 type Buffer struct {
