@@ -360,8 +360,7 @@ func TestNewSinkOfTheFileWaitsOnlyAtTheFirstStartAfterARestore(t *testing.T) {
 	r.restore(r.loseEvents(false), dir)
 	sinks := `"log":{"from":"events/shop/cart","to":"main/out"},"log2":{"from":"events/shop/cart","to":"main/out"},"out":{"from":"topic/paid","to":"main/out"}`
 	for _, name := range []string{"first", "later"} {
-		sinks += `,"` + name + `":{"from":"topic/paid","to":"main/out"}`
-		r.must(os.WriteFile(r.file, []byte(`{"sinks":{`+sinks+`}}`), 0o600))
+		r.must(os.WriteFile(r.file, fmt.Appendf(nil, `{"sinks":{%s,%q:{"from":"topic/paid","to":"main/out"}}}`, sinks, name), 0o600))
 		r.start(Config{DataDir: dir})
 		if s, err := r.Sink(t.Context(), name); err != nil || s.Paused != (name == "first") {
 			t.Errorf("got %+v and %v, want a pause only of the first", s, err)
