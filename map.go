@@ -71,12 +71,26 @@ func (m *Map[K, V]) Len() int {
 }
 
 // All yields the entries by key. It may miss entries that are put meanwhile.
-func (m *Map[K, V]) All() iter.Seq2[K, V] {
+func (m *Map[K, V]) All() iter.Seq2[K, V] { return m.each(entries.Span{}) }
+
+// Range yields the entries from one key up to another, which is left out. An empty key is no
+// bound. Keys compare byte by byte. Range reads only the entries that it yields, however large
+// the map is, and may miss those that are put meanwhile.
+func (m *Map[K, V]) Range(from, before K) iter.Seq2[K, V] {
+	return m.each(entries.Span{From: string(from), Before: string(before)})
+}
+
+// Backward yields the same entries as [Map.Range], the last one first.
+func (m *Map[K, V]) Backward(from, before K) iter.Seq2[K, V] {
+	return m.each(entries.Span{From: string(from), Before: string(before), Reverse: true})
+}
+
+func (m *Map[K, V]) each(span entries.Span) iter.Seq2[K, V] {
 	return func(yield func(K, V) bool) {
 		if m.entries == nil {
 			return
 		}
-		m.entries.Each(func(key string, body []byte) bool {
+		m.entries.Range(span, func(key string, body []byte) bool {
 			var v V
 			m.decode(key, body, &v)
 			return yield(K(key), v)

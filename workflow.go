@@ -272,6 +272,8 @@ type WorkflowStatus struct {
 
 	StartsAt time.Time // of a scheduled run
 	TailCall Ref       // the target, if the function has returned with a Tail to another id
+
+	Attributes map[string]json.RawMessage // that the run has set, by name
 }
 
 // Status describes a run. [ErrNotFound] if there is none.
@@ -289,7 +291,7 @@ func (w Workflow[In, Out]) Status(c *ClientContext, id string) (s WorkflowStatus
 
 func statusOfRun(run *answer.Workflow, pending []client.PendingStep, total int) WorkflowStatus {
 	s := WorkflowStatus{ID: run.ID, Name: run.Name, Status: run.Status, StartedAt: run.StartedAt, EndedAt: run.EndedAt,
-		StartsAt: run.StartsAt, Paused: run.Paused, Pending: pending, PendingTotal: total}
+		StartsAt: run.StartsAt, Paused: run.Paused, Pending: pending, PendingTotal: total, Attributes: run.Attributes}
 	if to := run.TailCall; to != nil {
 		s.TailCall = Ref{Kind: to.Kind, Key: to.Key}
 	}

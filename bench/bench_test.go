@@ -222,6 +222,40 @@ func TestEntitiesRecoverAfterAKill(t *testing.T) {
 	}
 }
 
+func TestLargeStateIsFilledOnceAndCheckedAfterAKill(t *testing.T) {
+	fulltest.Slow(t, "starts a process for each phase")
+	flags := []string{"--workload", "large", "--keys", "2000", "--memory", "1MiB", "--concurrency", "8", "--duration", "20ms", "--json", "--keep", diskDirectory(t)}
+	for _, want := range []string{"seed entities workflows entries hot cold restart check idle", "hot cold restart check idle"} {
+		stdout, stderr, err := runBench(t, t.Context(), flags...)
+		if err != nil {
+			t.Fatalf("%v\n%s", err, stderr)
+		}
+		var seen []string
+		for line := range strings.Lines(stdout) {
+			var r phaseResult
+			if err := json.Unmarshal([]byte(line), &r); err != nil || r.ResidentMiB <= 0 || r.DataBytes <= 0 || (r.Operations == 0) != (r.Phase == "idle") ||
+				r.Phase == "entities" && (r.DiskPerOp < entityBytes/2 || r.WrittenInRows <= 0) || r.Phase == "check" && r.Loads == 0 {
+				t.Errorf("a figure is missing (error %v): %s", err, line)
+			}
+			seen = append(seen, r.Phase)
+		}
+		if got := strings.Join(seen, " "); got != want {
+			t.Errorf("the phases are %s, want %s", got, want)
+		}
+	}
+	if _, _, err := runBench(t, t.Context(), append(flags, "--keys", "20")...); err == nil || !strings.Contains(err.Error(), "has 2000 entities, not 20") {
+		t.Errorf("with other keys: got error %v, want a refusal", err)
+	}
+}
+
+func TestRowsAreMeasuredBesideCheckpoints(t *testing.T) {
+	fulltest.Slow(t, "measures in real time")
+	stdout, _, err := runBench(t, t.Context(), "--workload", "send,sleep", "--checkpoints", "--memory", "1MiB", "--concurrency", "2", "--keys", "10", "--duration", "20ms")
+	if err != nil || strings.Count(stdout, "with checkpoints") != 2 {
+		t.Errorf("got error %v and\n%s", err, stdout)
+	}
+}
+
 // A call of fanout counts as a thousand activities, and one of pingpong as a hundred messages.
 // Each caller makes a call, however short the time is.
 func TestCallCountsAsItsOperations(t *testing.T) {
@@ -313,6 +347,12 @@ func TestInvalidOptionsAreErrors(t *testing.T) {
 		{"--concurrency 1,0", `--concurrency has "0"`},
 		{"--concurrency x", `--concurrency has "x"`},
 		{"--keys -1", "--keys is -1"},
+		{"--memory 256", "--memory is 256 bytes"},
+		{"--memory much", "want a size"},
+		{"--keep x", "the workload update keeps no data"},
+		{"--workload large --checkpoints", "remove --checkpoints"},
+		{"--workload large --keys 9", "want at least 10"},
+		{"--workload large --keep " + filepath.Dir(file), "neither empty nor completely filled"},
 		{"--duration 0s", "--duration is 0s"},
 		{"--data " + file + "/x", "make the directory for the log"},
 		{"--cpu-profile " + file + "/x", "create the file of the profile"},
@@ -360,5 +400,14 @@ func TestFillReturnsTheCauseOfItsContext(t *testing.T) {
 	}
 	if err := fill(ctx, 10, func(int) error { return nil }); !errors.Is(err, why) {
 		t.Errorf("with an ended context: got %v, want %v", err, why)
+	}
+}
+
+func TestFirstCallAfterAnIdleStopIsMeasuredBesideTheStart(t *testing.T) {
+	fulltest.Slow(t, "starts processes")
+	stdout, stderr, err := runBench(t, t.Context(), "--workload", workloadIdle, "--duration", "1ns", "--json")
+	var r idleResult
+	if err != nil || stderr != "" || json.Unmarshal([]byte(stdout), &r) != nil || r.Operations != 1 || r.P50 <= 0 || r.StartP50 <= 0 || r.InStart <= 0 {
+		t.Errorf("got %s, %v\n%s", stdout, err, stderr)
 	}
 }

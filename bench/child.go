@@ -19,6 +19,9 @@ var noInput = holdfast.None
 // errEnded means that a measured process ended before its result.
 var errEnded = errors.New("the measured process has ended")
 
+// linesMax bounds the unread lines of a child: the progress of a quarter of an hour.
+const linesMax = 1000
+
 // child is a measured process. It prints its results as lines of JSON.
 type child struct {
 	*launcher.Process
@@ -31,12 +34,12 @@ func startChild(stderr io.Writer, arguments []string, environment ...string) (*c
 }
 
 func startCommand(stderr io.Writer, command []string, environment ...string) (c *child, err error) {
-	c = &child{lines: make(chan []byte, 2)}
+	c = &child{lines: make(chan []byte, linesMax)}
 	c.Process, err = launcher.Start(launcher.Config{Command: command, Environment: environment, Stderr: stderr, OwnGroup: true,
 		Stdout: launcher.EachLine(func(line []byte) {
 			select {
 			case c.lines <- append([]byte(nil), line...):
-			default: // no workload reads a third line
+			default: // nothing reads them
 			}
 		})})
 	if err != nil {

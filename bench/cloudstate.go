@@ -32,6 +32,7 @@ const (
 	workloadFunction   = "cloudstate-function"
 
 	functionPort = "USER_FUNCTION_PORT"
+	ownPort      = "HOLDFAST_BENCH_PORT" // of a user function
 )
 
 // cloudstateResult is the line of the workload cloudstate.
@@ -87,9 +88,9 @@ func (b *bench) startProxy(ctx context.Context, workload, directory string, func
 	}, nil
 }
 
-// listen opens a port and announces it.
-func (b *bench) listen() (net.Listener, error) {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
+// listen opens a port and announces it. An empty one means any.
+func (b *bench) listen(port string) (net.Listener, error) {
+	listener, err := net.Listen("tcp", "127.0.0.1:"+port)
 	if err != nil {
 		return nil, err
 	}
@@ -97,12 +98,14 @@ func (b *bench) listen() (net.Listener, error) {
 }
 
 // runFunction is the process of the user function.
-func runFunction(_ context.Context, b *bench, _ int) error {
-	listener, err := b.listen()
+func runFunction(ctx context.Context, b *bench, _ int) error {
+	listener, err := b.listen(os.Getenv(ownPort))
 	if err != nil {
 		return err
 	}
-	return model.NewServer().Serve(listener)
+	s := model.NewServer()
+	defer context.AfterFunc(ctx, s.Stop)()
+	return s.Serve(listener)
 }
 
 // runProxy is the process with the server and the proxy.
@@ -147,7 +150,7 @@ func (b *bench) serveNull(sync func() error) error {
 
 func (b *bench) servePort(backend gateway.Backend) error {
 	services, invalid := spec.New(model.Spec())
-	listener, err := b.listen()
+	listener, err := b.listen("")
 	if err = errors.Join(err, invalid); err != nil {
 		return err
 	}

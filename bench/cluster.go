@@ -50,7 +50,7 @@ func (b *bench) newCluster(ctx context.Context, keys, chains, callers int) (*clu
 // them on purpose.
 func (b *bench) nodeConfig(address string) server.Config {
 	logger := slog.New(slog.NewTextHandler(b.stderr, &slog.HandlerOptions{Level: slog.LevelError}))
-	return server.Config{Cluster: address, Groups: b.options.Groups, Logger: logger}
+	return server.Config{Cluster: address, Groups: b.options.Groups, Memory: b.options.Memory, Logger: logger}
 }
 
 // start starts nodes, and waits until they have their log groups.
@@ -147,16 +147,21 @@ func (c *cluster) operateFirst(ctx context.Context, verb string) error {
 func (c *cluster) written() (w written) {
 	sums := map[string]*uint64{"holdfast_log_frames_total": &w.frames, "holdfast_log_records_total": &w.records, "holdfast_log_frame_bytes_total": &w.bytes}
 	for _, e := range c.nodes {
-		text, err := e.request(context.Background(), http.MethodGet, "/metrics")
-		c.failure = errors.Join(c.failure, err)
-		for line := range strings.SplitSeq(string(text), "\n") {
-			if name, value, _ := strings.Cut(line, " "); sums[name] != nil {
-				number, err := strconv.ParseFloat(value, 64)
-				*sums[name], c.failure = *sums[name]+uint64(number), errors.Join(c.failure, err)
-			}
-		}
+		c.failure = errors.Join(c.failure, e.addMetrics(context.Background(), sums))
 	}
 	return w
+}
+
+// addMetrics adds the values of some metrics of the server to their sums.
+func (e *environment) addMetrics(ctx context.Context, sums map[string]*uint64) error {
+	text, err := e.request(ctx, http.MethodGet, "/metrics")
+	for line := range strings.SplitSeq(string(text), "\n") {
+		if name, value, _ := strings.Cut(line, " "); sums[name] != nil {
+			number, invalid := strconv.ParseFloat(value, 64)
+			*sums[name], err = *sums[name]+uint64(number), errors.Join(err, invalid)
+		}
+	}
+	return err
 }
 
 // takeTimes implements meter. The times in the metrics are too coarse for it.

@@ -13,7 +13,7 @@
 //  2. An operation counts when its answer has arrived without an error. One-way work counts
 //     when it is done, and the measured time includes it.
 //  3. CPU time is that of the whole process, with callers and clients.
-//  4. A run removes the files and the topics of Kafka that it has made.
+//  4. A run removes the files and the topics of Kafka that it has made, except those of --keep.
 //
 // The package does not compare with earlier runs or with other systems.
 package bench

@@ -99,7 +99,7 @@ func runEntities(ctx context.Context, b *bench, callers int) (err error) {
 	defer func() { err = errors.Join(err, removeDirectory(directory)) }()
 	r := &entitiesResult{Workload: "entities", Concurrency: callers, Keys: keys, EntityBytes: entityBytes, GOMAXPROCS: runtime.GOMAXPROCS(0)}
 	flags := []string{"--data", directory, "--keys", strconv.Itoa(keys), "--concurrency", strconv.Itoa(callers),
-		"--duration", b.options.Duration.String(), "--json"}
+		"--duration", b.options.Duration.String(), "--memory", strconv.FormatInt(b.options.Memory, 10), "--json"}
 
 	b.progress.show("entities: load %d, and work", keys)
 	first, err := startChild(b.stderr, append([]string{"bench", "--workload", workloadLoad}, flags...))
@@ -182,7 +182,7 @@ func textOf(random *rand.Rand) string {
 // loadEntities is the first process. It works until it is killed.
 func loadEntities(ctx context.Context, b *bench, callers int) (err error) {
 	keys, _ := (&workload{special: loadEntities}).sizes(b.options.Keys)
-	e, err := startEnvironment(ctx, b.options.Data, keys, 0, callers, warnings(b.stderr))
+	e, err := b.startEnvironment(ctx, b.options.Data, keys, 0, callers, warnings(b.stderr))
 	if err != nil {
 		return err
 	}
@@ -401,7 +401,7 @@ func recoverEntities(ctx context.Context, b *bench, callers int) error {
 	}
 	began := time.Now()
 	said := &recoveryLog{Handler: warnings(b.stderr).Handler()}
-	e, err := startEnvironment(ctx, b.options.Data, keys, 0, callers, said.logger())
+	e, err := b.startEnvironment(ctx, b.options.Data, keys, 0, callers, said.logger())
 	if err != nil {
 		return err
 	}

@@ -2,6 +2,7 @@ package bench
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -31,6 +32,9 @@ type environment struct {
 	web    *http.Client
 	option server.Option // changes the configuration; may be nil
 
+	memory      int64 // see server.Config; 0: the default
+	checkpoints bool  // the host has no files
+
 	stopWorker func() // nil: it has no worker
 	stop       context.CancelFunc
 	ended      chan error
@@ -45,8 +49,8 @@ func warnings(to io.Writer) *slog.Logger {
 }
 
 // startEnvironment starts a server on the directory and waits until it serves.
-func startEnvironment(ctx context.Context, directory string, keys, chains, callers int, logger *slog.Logger) (*environment, error) {
-	e := newEnvironment(newApplication(chains, partitions), keys, callers)
+func (b *bench) startEnvironment(ctx context.Context, directory string, keys, chains, callers int, logger *slog.Logger) (*environment, error) {
+	e := b.newEnvironment(newApplication(chains, partitions), keys, callers)
 	return e, e.startIn(ctx, directory, logger)
 }
 
@@ -58,9 +62,21 @@ func (e *environment) startIn(ctx context.Context, directory string, logger *slo
 	if err != nil {
 		return fmt.Errorf("open the data directory: %w", err)
 	}
-	e.host = watch(data)
+	if e.host, err = watch(data); err != nil {
+		return errors.Join(err, data.Close())
+	}
 	e.log = e.host.log
-	return e.start(ctx, server.Config{Host: e.host, Logger: logger})
+	if e.checkpoints {
+		return e.start(ctx, server.Config{Host: struct{ host.Host }{e.host}, Logger: logger})
+	}
+	return e.start(ctx, server.Config{Host: e.host, Memory: e.memory, Logger: logger})
+}
+
+// newEnvironment returns an environment for a data directory, with the memory of the options.
+func (b *bench) newEnvironment(app *application, keys, callers int) *environment {
+	e := newEnvironment(app, keys, callers)
+	e.memory = b.options.Memory
+	return e
 }
 
 func newEnvironment(app *application, keys, callers int) *environment {

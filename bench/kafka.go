@@ -56,7 +56,7 @@ func (b *bench) withBroker(ctx context.Context, do func(*environment) error) (er
 		return err
 	}
 	defer func() { err = errors.Join(err, removeDirectory(directory)) }()
-	e := newEnvironment(newApplication(0, partitions), b.keysOfKafka(), 0)
+	e := b.newEnvironment(newApplication(0, partitions), b.keysOfKafka(), 0)
 	e.option = func(c *server.Config) {
 		c.Brokers = []string{"main=kafka://" + b.options.Kafka}
 		kafka.Brokers()(c)

@@ -14,10 +14,16 @@ type watchedHost struct {
 	host.Host
 	log       *watchedLog
 	snapshots *watchedSnapshots
+	files     *watchedFiles
 }
 
-func watch(h host.Host) *watchedHost {
-	return &watchedHost{Host: h, log: &watchedLog{Log: h.Log()}, snapshots: &watchedSnapshots{Snapshots: h.Snapshots()}}
+// watch wraps a host that has files.
+func watch(h host.Host) (*watchedHost, error) {
+	w := &watchedHost{Host: h, log: &watchedLog{Log: h.Log()}, snapshots: &watchedSnapshots{Snapshots: h.Snapshots()}}
+	w.files = &watchedFiles{Files: host.FilesOf(h), snapshots: w.snapshots}
+	m, err := w.files.Manifest()
+	w.files.note(m)
+	return w, err
 }
 
 var _ host.Host = (*watchedHost)(nil)
@@ -27,6 +33,9 @@ func (h *watchedHost) Log() host.Log { return h.log }
 
 // Snapshots implements host.Host.
 func (h *watchedHost) Snapshots() host.Snapshots { return h.snapshots }
+
+// Files returns the files of the host; see host.FilesOf.
+func (h *watchedHost) Files() host.Files { return h.files }
 
 // meter counts and times the appends of a server or a cluster.
 type meter interface {
@@ -138,4 +147,59 @@ func (w *watchedWriter) end() {
 func (w *watchedWriter) Abort() {
 	w.SnapshotWriter.Abort()
 	w.end()
+}
+
+// watchedFiles counts the bytes of files. A manifest counts as a checkpoint of each partition, which is in
+// progress while a file is written.
+type watchedFiles struct {
+	host.Files
+	snapshots *watchedSnapshots
+	written   atomic.Int64
+	published atomic.Int64 // of the files of the current manifest
+}
+
+// Create implements host.Files.
+func (f *watchedFiles) Create(id host.FileID) (host.SnapshotWriter, error) {
+	w, err := f.Files.Create(id)
+	if err != nil {
+		return nil, err
+	}
+	f.snapshots.active.Add(1)
+	return &watchedFile{watchedWriter{SnapshotWriter: w, snapshots: f.snapshots}, f}, nil
+}
+
+// Publish implements host.Files.
+func (f *watchedFiles) Publish(m host.Manifest) error {
+	if err := f.Files.Publish(m); err != nil {
+		return err
+	}
+	f.snapshots.published.Add(int64(len(m.Checkpoints)))
+	f.note(m)
+	return nil
+}
+
+func (f *watchedFiles) note(m host.Manifest) {
+	var bytes int64
+	for _, file := range m.Files {
+		bytes += file.Bytes
+	}
+	f.published.Store(bytes)
+}
+
+// watchedFile is a file in progress.
+type watchedFile struct {
+	watchedWriter
+	files *watchedFiles
+}
+
+// Write implements host.SnapshotWriter.
+func (w *watchedFile) Write(slice []byte) error {
+	w.files.written.Add(int64(len(slice)))
+	return w.SnapshotWriter.Write(slice)
+}
+
+// Sync implements host.SnapshotWriter.
+func (w *watchedFile) Sync() error {
+	defer w.end()
+	return w.SnapshotWriter.Sync()
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -87,7 +88,7 @@ func runTakeovers(ctx context.Context, b *bench, callers int) error {
 
 func (b *bench) takeOver(ctx context.Context, c *cluster, name string, signal syscall.Signal) error {
 	b.progress.show("%s", name)
-	other, err := startChild(b.stderr, []string{"bench", "--workload", workloadNode, "--cluster", "-"}, clusterVariable+"="+c.config.Cluster)
+	other, err := startChild(b.stderr, []string{"bench", "--workload", workloadNode, "--cluster", "-", "--memory", strconv.FormatInt(b.options.Memory, 10)}, clusterVariable+"="+c.config.Cluster)
 	if err != nil {
 		return err
 	}

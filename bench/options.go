@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/holdfast-io/holdfast/server"
 )
 
 // Defaults and limits of Options.
@@ -20,11 +22,12 @@ const (
 	keysMax        = 100_000_000
 	concurrencyMax = 65_536
 	durationMax    = time.Hour
+	memoryMin      = 1 << 20 // as for a server
 )
 
 // Options has the options of the command bench.
 type Options struct {
-	Workload    string        // list of names; "all" has all except sleep, entities, schedules, cloudstate, and those of queues, Kafka, KAR and clusters
+	Workload    string        // list of names; "all" has all except sleep, entities, large, schedules, and those of views, queues, Kafka, KAR, Cloudstate and clusters
 	Concurrency string        // list of numbers of callers; empty: the default of the workload
 	Keys        int           // number of entities; 0: the default of the workload
 	Duration    time.Duration // of each line, without warm-up and comparisons
@@ -37,6 +40,9 @@ type Options struct {
 	CPUProfile  string        // file for a CPU profile of the work
 	KARApp      string        // command of an application for kar-actor, kar-service and kar-tell; empty: one in Go
 	Allocations string        // file for a profile of the allocations
+	Memory      int64         // of each server for state, in bytes; 0: the default
+	Keep        string        // directory that the workload large fills once, and does not remove
+	Checkpoints bool          // also measure a server that has all state in memory
 	JSON        bool          // print lines of JSON instead of a table
 
 	workloads []*workload
@@ -45,20 +51,33 @@ type Options struct {
 
 // Register defines the flags, except for that of JSON, which all commands of holdfast have.
 func (o *Options) Register(set *flag.FlagSet) {
-	set.StringVar(&o.Workload, "workload", "update", "`LIST` of "+strings.Join(workloadNames(), ", ")+"; all has all except sleep, entities, schedules, cloudstate, and those of queues, Kafka, KAR and clusters")
-	set.StringVar(&o.Concurrency, "concurrency", "", fmt.Sprintf("`LIST` of numbers of callers (default 1,64,256; for fanout and pingpong 1,%d; for sleep, entities, backlog and saturated 64; for cloudstate and queued1 1,64; for the sends beside source 256)", fanOutMany))
-	set.IntVar(&o.Keys, "keys", 0, fmt.Sprintf("`number` of entities (default %d, for the workloads entities and schedules %d); for sleep the number of workflows (default %d); for backlog the keys, with %d tickets each (default %d); source-memory has backlogs of %d and %d records for each entity",
-		keysDefault, keysDefaultMany, sleepers, ticketsPerKey, deepKeys, backlogPerKey, backlogPerKey*backlogFactor))
+	set.StringVar(&o.Workload, "workload", "update", "`LIST` of "+strings.Join(workloadNames(), ", ")+"; all has all except sleep, entities, large, schedules, and those of views, queues, Kafka, KAR, Cloudstate and clusters")
+	set.StringVar(&o.Concurrency, "concurrency", "", fmt.Sprintf("`LIST` of numbers of callers (default 1,64,256; for fanout and pingpong 1,%d; for sleep, entities, backlog and saturated 64; for cloudstate and queued1 1,64; for large, view and the sends beside source 256; for view-page 1)", fanOutMany))
+	set.IntVar(&o.Keys, "keys", 0, fmt.Sprintf("`number` of entities (default %d, for the workloads entities, large and schedules %d); for sleep the number of workflows (default %d); for view-page that of runs (default %d); for backlog the keys, with %d tickets each (default %d); source-memory has backlogs of %d and %d records for each entity",
+		keysDefault, keysDefaultMany, sleepers, keysDefaultMany, ticketsPerKey, deepKeys, backlogPerKey, backlogPerKey*backlogFactor))
 	set.DurationVar(&o.Duration, "duration", durationDefault, "`time` of each measurement")
 	set.StringVar(&o.Data, "data", "", "`directory` on the disk to measure, for temporary data (default the working directory)")
+	set.Func("memory", "`size` of each server's memory for state, such as 64MiB (default that of serve; for large 256MiB)", o.setMemory)
+	set.StringVar(&o.Keep, "keep", "", "`directory` for the data of large, which stays: the next run only repeats the measurements")
+	set.BoolVar(&o.Checkpoints, "checkpoints", false, "for the workloads of all, and sleep: also measure a server that has all state in memory and takes checkpoints")
 	set.StringVar(&o.Cluster, "cluster", "", "`URL` of a PostgreSQL database: measure a cluster, in a temporary schema")
 	set.IntVar(&o.Replicas, "replicas", 0, "measure this `number` of replicas, 3 or 5, all in this process and on one disk; callers use the leader")
 	set.IntVar(&o.Nodes, "nodes", 0, "`number` of nodes of the cluster, all in this process; callers use the first (default 1)")
 	set.IntVar(&o.Groups, "groups", 0, "`number` of log groups of the cluster (default 16)")
 	set.StringVar(&o.Kafka, "kafka", "", "`HOST:PORT` of a Kafka without TLS and login, for source, source-memory, sink and sink-once, which use temporary topics")
 	set.StringVar(&o.KARApp, "kar-app", "", "`command` of an application for the workloads of KAR, instead of one in Go; it gets KAR_RUNTIME_PORT and KAR_APP_PORT")
-	set.StringVar(&o.CPUProfile, "cpu-profile", "", "`file` for a CPU profile of the work, or for entities of the recovery, for go tool pprof; without comparisons")
+	set.StringVar(&o.CPUProfile, "cpu-profile", "", "`file` for a CPU profile of the work, or for entities of the recovery, for go tool pprof; without comparisons; large appends the name of each phase")
 	set.StringVar(&o.Allocations, "allocation-profile", "", "`file` for a profile of allocations, for go tool pprof -sample_index=alloc_objects")
+}
+
+// setMemory parses a size as the command serve does.
+func (o *Options) setMemory(text string) error {
+	var serve server.CommandLine
+	set := flag.NewFlagSet("serve", flag.ContinueOnError)
+	serve.Register(set)
+	err := set.Set("memory", text)
+	o.Memory = serve.Config.Memory
+	return err
 }
 
 // Validate returns an error with all invalid options. Run calls it, too.
@@ -79,9 +98,14 @@ func (o *Options) Validate() error {
 	mistake(o.Nodes >= 0 && o.Nodes <= partitions && o.Groups >= 0 && o.Groups <= partitions, "--nodes is %d and --groups is %d, want 1 to %d", o.Nodes, o.Groups, partitions)
 	mistake(o.Replicas == 0 || (o.Replicas == 3 || o.Replicas == 5) && o.Cluster == "", "--replicas is %d: want 3 or 5, without --cluster", o.Replicas)
 	mistake(o.Cluster != "" || o.Nodes+o.Groups == 0, "--nodes and --groups need --cluster")
+	mistake(o.Memory == 0 || o.Memory >= memoryMin, "--memory is %d bytes, want at least 1MiB", o.Memory)
+	mistake(!o.Checkpoints || o.Cluster == "" && o.Replicas == 0, "--checkpoints measures a data directory: remove --cluster and --replicas")
 	_, _, err = net.SplitHostPort(o.Kafka)
 	mistake(o.Kafka == "" || err == nil && !strings.ContainsAny(o.Kafka, "/@"), "--kafka is no address: want HOST:PORT, such as 127.0.0.1:9092")
 	for _, w := range o.workloads {
+		mistake(o.Keep == "" || w.name == workloadLarge, "the workload %s keeps no data: remove --keep", w.name)
+		mistake(!o.Checkpoints || w.special == nil || w.name == "sleep", "the workload %s has no comparison with checkpoints: remove --checkpoints", w.name)
+		mistake(w.name != workloadLarge || o.Keys == 0 || o.Keys >= keysMinLarge, "--keys is %d, want at least %d for the workload large", o.Keys, keysMinLarge)
 		mistake(o.Kafka != "" || !w.kafka, "the workload %s needs --kafka", w.name)
 		mistake(o.Cluster != "" || !w.cluster, "the workload %s needs --cluster", w.name)
 		mistake(o.Replicas == 0 || w.special == nil, "the workload %s does not measure replicas: remove --replicas", w.name)

@@ -88,7 +88,7 @@ func (b *bench) withQueue(ctx context.Context, limits holdfast.Limits, attempt f
 		queued.Handle(func(ctx *holdfast.WorkflowContext, n int64) (int64, error) { return job.Call(ctx, n) }),
 		direct.Handle(func(ctx *holdfast.WorkflowContext, n int64) (int64, error) { return greet.Call(ctx, n) }),
 		feed.Handle(sendAttempts))}
-	e := newEnvironment(app, 0, 0)
+	e := b.newEnvironment(app, 0, 0)
 	if err := e.startIn(ctx, directory, warnings(b.stderr)); err != nil {
 		return err
 	}

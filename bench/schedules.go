@@ -91,7 +91,7 @@ func (b *bench) measureStart(ctx context.Context, things string, count int, stor
 		b.progress.show("schedules: start %d with %d %s", n, count, things)
 		debug.FreeOSMemory() // of the last server
 		e, began, before := newEnvironment(schedulesApplication(), 0, 1), time.Now(), usageNow()
-		if err := e.start(ctx, server.Config{DataDir: directory, Logger: warnings(b.stderr)}); err != nil {
+		if err := e.start(ctx, server.Config{DataDir: directory, Memory: b.options.Memory, Logger: warnings(b.stderr)}); err != nil {
 			return best, err
 		}
 		if took := milliseconds(time.Since(began)); n == 0 {

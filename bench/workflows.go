@@ -69,13 +69,15 @@ func (a *application) workflowParts() holdfast.Parts {
 		greetFar.Handle(answerGreeting, holdfast.Pool(greeters)),
 		helloFar.Handle(func(ctx *holdfast.WorkflowContext, n int64) (int64, error) { return greetInTurn(ctx, greetFar, n) }),
 		spread.Handle(greetAtOnce),
-		rest.Handle(func(ctx *holdfast.WorkflowContext, _ holdfast.Void) (none holdfast.Void, err error) {
-			return none, ctx.Sleep(sleepTime)
-		}),
+		rest.Handle(sleepLong),
 		addBoth.Handle(addUnderLocks).Locks(pair.tallies),
 		holdfast.On(tallies, counted, func(ctx *holdfast.EventContext[tally], _ pair) error { ctx.State.N++; return nil }),
 		players.Handle(playing.When(hit.Do(a.hit))),
 	}
+}
+
+func sleepLong(ctx *holdfast.WorkflowContext, _ holdfast.Void) (none holdfast.Void, err error) {
+	return none, ctx.Sleep(sleepTime)
 }
 
 func answerGreeting(_ context.Context, n int64) (int64, error) { return n + 1, nil }

@@ -23,8 +23,10 @@ func (w *workload) callers(numbers []int) []int {
 		return numbers
 	case w.name == workloadCloudstate, w.name == workloadQueued:
 		return []int{1, 64}
-	case w.name == workloadSource:
+	case w.name == workloadSource, w.name == workloadLarge, w.name == workloadView:
 		return []int{256}
+	case w.name == workloadViewPage, w.name == workloadIdle:
+		return []int{1}
 	case w.special != nil:
 		return []int{64}
 	case w.operations > 1:
@@ -73,7 +75,10 @@ func workloads() []*workload {
 		{name: workloadNode, special: runNode, cluster: true, hidden: true},
 		{name: "sleep", special: runSleep},
 		{name: "entities", special: runEntities},
+		{name: workloadLarge, special: runLarge},
 		{name: "schedules", special: runSchedules},
+		{name: workloadView, special: runView},
+		{name: workloadViewPage, special: runViewPage},
 		{name: workloadQueued, special: runQueued},
 		{name: "backlog", special: runBacklog},
 		{name: "saturated", special: runSaturated},
@@ -85,6 +90,7 @@ func workloads() []*workload {
 		{name: "kar-service", special: runKAR("kar-service", karService, false)},
 		{name: "kar-tell", special: runKAR("kar-tell", karTell, true)},
 		{name: "kar-session", special: runKARSession},
+		{name: workloadIdle, special: runIdle},
 		{name: workloadCloudstate, special: runCloudstate},
 		{name: workloadProxy, special: runProxy, hidden: true},
 		{name: workloadNullProxy, special: runNullProxy, hidden: true},
@@ -95,6 +101,7 @@ func workloads() []*workload {
 		{name: workloadKARApp, special: runKARApp, hidden: true},
 		{name: workloadLoad, special: loadEntities, hidden: true},
 		{name: workloadRecover, special: recoverEntities, hidden: true},
+		{name: workloadPhase, special: runPhaseProcess, hidden: true},
 	}
 }
 

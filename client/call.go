@@ -46,6 +46,13 @@ func (c *httpConn) translate(r Request) (*call, error) {
 	if method := queueMethods[operation]; method != "" {
 		return to, to.queue(r, method)
 	}
+	if operation == Find || operation == Count {
+		return to, to.search(r)
+	}
+	if operation == SQL {
+		to.method, to.path, to.body = http.MethodPost, "/v1/query", r.Body
+		return to, nil
+	}
 	if operation == Publish {
 		return to, to.publish(r)
 	}

@@ -226,7 +226,7 @@ func (w *World) Rand() *rand.Rand { return w.random }
 func (w *World) Fatalf(format string, args ...any) { w.world.Fail(format, args...) }
 
 // State is the durable state at one moment. It can be used as a ClientContext for reads,
-// Inspect and List.
+// Inspect, List and views. It computes the rows of a view, and so never waits for a rebuild.
 type State struct {
 	*holdfast.ClientContext
 	state interface {

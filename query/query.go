@@ -72,20 +72,22 @@ type query struct {
 	ctx       context.Context
 	tables    []survey.Table
 	text      string
+	values    []any // of its parameters
 	keptBytes int
+	hasSought bool       // in a sorted table
 	failure   *msg.Error // of a table; SQLite keeps only its text
 }
 
 // run implements survey.SQL. SQLite cannot be interrupted within a call of a function, so the query
 // has a goroutine, which keeps its slot until it ends.
-func (l limits) run(ctx context.Context, tables []survey.Table, text string) (*answer.Rows, *msg.Error) {
-	text, err := oneSelect(text)
+func (l limits) run(ctx context.Context, tables []survey.Table, text string, parameters map[string]json.RawMessage) (*answer.Rows, *msg.Error) {
+	text, values, err := oneSelect(text, parameters)
 	if err != nil {
 		return nil, msg.Invalid("invalid SQL: %v", err)
 	}
 	ctx, cancel := context.WithTimeout(ctx, l.time)
 	defer cancel()
-	q, ended := &query{limits: l, ctx: ctx, tables: tables, text: text}, make(chan error, 1)
+	q, ended := &query{limits: l, ctx: ctx, tables: tables, text: text, values: values}, make(chan error, 1)
 	result := &answer.Rows{Rows: [][]json.RawMessage{}}
 	select {
 	case s := <-slots():
@@ -151,7 +153,7 @@ func (q *query) execute(s *slot, result *answer.Rows) error {
 	// The driver interrupts a statement only until its first row, so all rows are computed before
 	// that. In a subquery, anything but a SELECT is a syntax error.
 	rows, err := conn.QueryContext(q.ctx, fmt.Sprintf(
-		"WITH holdfast_result AS MATERIALIZED (SELECT * FROM (%s\n) LIMIT %d) SELECT * FROM holdfast_result", q.text, q.rows+1))
+		"WITH holdfast_result AS MATERIALIZED (SELECT * FROM (%s\n) LIMIT %d) SELECT * FROM holdfast_result", q.text, q.rows+1), q.values...)
 	if err != nil {
 		return err
 	}
@@ -161,11 +163,11 @@ func (q *query) execute(s *slot, result *answer.Rows) error {
 
 // declare creates the tables, and then forbids changes and files.
 func (q *query) declare(conn *sql.Conn) error {
-	statements := "PRAGMA temp_store = MEMORY;"
+	statements := []byte("PRAGMA temp_store = MEMORY;")
 	for _, t := range q.tables {
-		statements += fmt.Sprintf("CREATE VIRTUAL TABLE %s USING %s;", t.Name, moduleName)
+		statements = fmt.Appendf(statements, "CREATE VIRTUAL TABLE %q USING %s;", t.Name, moduleName)
 	}
-	_, err := conn.ExecContext(context.Background(), statements+"PRAGMA query_only = ON")
+	_, err := conn.ExecContext(context.Background(), string(statements)+"PRAGMA query_only = ON")
 	for id, value := range map[int]int{
 		sqlite3.SQLITE_LIMIT_ATTACHED:            0,
 		sqlite3.SQLITE_LIMIT_LENGTH:              2 * scan.StateBytesMax,

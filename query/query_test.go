@@ -2,6 +2,7 @@ package query
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"os"
 	"slices"
@@ -19,7 +20,9 @@ import (
 
 type fixture struct {
 	limits
-	reads []survey.Selection
+	reads      []survey.Selection
+	more       []survey.Table
+	parameters map[string]json.RawMessage
 }
 
 func newFixture() *fixture {
@@ -41,13 +44,13 @@ func (f *fixture) things(_ context.Context, s survey.Selection, yield survey.Yie
 
 // ask returns the rows of a query, or its error.
 func (f *fixture) ask(text string) string {
-	rows, err := f.run(context.Background(), []survey.Table{
+	rows, err := f.run(context.Background(), append([]survey.Table{
 		{Name: "things", Identity: 2, Columns: "kind key n# state", Rows: f.things},
 		{Name: "broken", Identity: 1, Columns: "n#", Rows: func(_ context.Context, _ survey.Selection, yield survey.Yield) *msg.Error {
 			yield(int64(1))
 			return msg.Errorf(msg.CodeUnavailable, "moved")
 		}},
-	}, text)
+	}, f.more...), text, f.parameters)
 	if err != nil {
 		return err.Code + ": " + err.Message
 	}
@@ -111,9 +114,27 @@ func TestTableIsAskedOnlyForWhatTheQueryNeeds(t *testing.T) {
 	} {
 		f := newFixture()
 		f.want(t, "SELECT n FROM things WHERE "+c[0], c[1])
-		if got := fmt.Sprint(f.reads); got != c[2] {
+		if got := strings.ReplaceAll(fmt.Sprint(f.reads), " <nil>", ""); got != c[2] {
 			t.Errorf("%s: got %q, want %q", c[0], got, c[2])
 		}
+	}
+}
+
+func TestParametersStayValues(t *testing.T) {
+	for _, c := range [][3]string{
+		{"SELECT ?, ?, ?1, ?, ?, ?, ?", `{"1":"a'); --\u0000b","2":9007199254740993,"3":1.5,"4":true,"5":null,"6":[1]}`, `[["a'); --\u0000b" 9007199254740993 "a'); --\u0000b" 1.5 1 null "[1]"]]`},
+		{"SELECT n, ':a ?' FROM things WHERE key = :a AND kind = :A /* :b */ LIMIT :n;", `{"a":"7","A":"b","n":5}`, `[[22 ":a ?"]]`},
+		{"SELECT sum(n) FROM things WHERE n IN (SELECT value FROM json_each(:all))", `{"all":[1,20]}`, "[[21]]"},
+		{"SELECT count(*) FROM things WHERE key = ?", `{"1":"7' OR '' = '"}`, "[[0]]"},
+		{"SELECT ?, ?", `{"1":1}`, "invalid_argument: invalid SQL: the parameter ?2 has no value"},
+		{"SELECT ':a'", `{"a":1}`, `invalid_argument: invalid SQL: the query has no parameter "a"`},
+		{"SELECT :a", `{"a":9223372036854775808}`, "invalid_argument: invalid SQL: the parameter :a is 9223372036854775808"},
+		{"SELECT @a", `{"a":1}`, "invalid_argument: invalid SQL: @ begins a parameter"},
+		{"SELECT :a(') ; SELECT 2 --')", `{"a":1}`, `invalid_argument: invalid SQL: near "("`},
+	} {
+		f := newFixture()
+		json.Unmarshal([]byte(c[1]), &f.parameters)
+		f.want(t, c[0], c[2])
 	}
 }
 

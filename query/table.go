@@ -20,7 +20,7 @@ const moduleName = "holdfast"
 // the inner loop of a join or a long IN: its rows are read once more, and kept with an index.
 const streamsMax = 2
 
-// lookupsMax replaces streamsMax if each read is for one key.
+// lookupsMax replaces streamsMax if each read is for one key. There is no limit if a view has chosen the keys.
 const lookupsMax = 64
 
 // hasAlternatives reports whether a query may compare a column with several values. SQLite would read
@@ -51,6 +51,7 @@ func (m module) Connect(ctx vtab.Context, arguments []string) (vtab.Table, error
 	// The driver does not show the collation of a comparison, so only the default one may occur.
 	text := strings.ToLower(q.text)
 	exact := !strings.Contains(text, "collate")
+	t.Sorted = t.Sorted && exact
 	var columns []string
 	for column := range strings.FieldsSeq(t.Columns) {
 		name, integer := strings.CutSuffix(column, "#")
@@ -58,7 +59,7 @@ func (m module) Connect(ctx vtab.Context, arguments []string) (vtab.Table, error
 		if integer {
 			kind = "INTEGER"
 		}
-		t.selects = append(t.selects, exact && !integer && (len(columns) < t.Identity || !hasAlternatives(text, name)))
+		t.selects = append(t.selects, exact && !integer && (len(columns) < t.Identity && !t.Sorted || !hasAlternatives(text, name)))
 		columns = append(columns, fmt.Sprintf("%q %s", name, kind))
 	}
 	return t, ctx.Declare("CREATE TABLE t(" + strings.Join(columns, ",") + ")")
@@ -75,8 +76,12 @@ type table struct {
 // plan is one use of a table in a query. It may yield too many rows: SQLite checks each.
 type plan struct {
 	*table
-	equal   []int    // columns whose values are the arguments
-	used    []string // names of columns
+	equal []int    // columns whose values are the arguments
+	used  []string // names of columns
+
+	conditions []survey.Condition // instead of equal, if it seeks in a sorted table; without their values
+	reverse    bool
+
 	streams int
 	kept    [][]any
 	index   map[string][][]any // of kept, by the columns in equal
@@ -90,15 +95,24 @@ func (t *table) BestIndex(info *vtab.IndexInfo) error {
 			p.used = append(p.used, name)
 		}
 	}
-	info.EstimatedRows = 1_000_000
+	if !t.Sorted || !p.useIndex(info) {
+		p.useEqual(info)
+	}
+	info.IdxNum, info.EstimatedCost, t.plans = int64(len(t.plans)), float64(info.EstimatedRows), append(t.plans, p)
+	return nil
+}
+
+// useEqual makes the values that columns must have arguments of the plan.
+func (p *plan) useEqual(info *vtab.IndexInfo) {
+	if info.EstimatedRows = 1_000_000; p.Sorted { // all its rows would be read, so SQLite must prefer a plan that seeks
+		info.EstimatedRows *= 1000
+	}
 	for n := range info.Constraints {
-		if c := &info.Constraints[n]; c.Usable && c.Op == vtab.OpEQ && c.Column >= 0 && t.selects[c.Column] {
+		if c := &info.Constraints[n]; c.Usable && c.Op == vtab.OpEQ && c.Column >= 0 && p.selects[c.Column] {
 			c.ArgIndex, p.equal = len(p.equal), append(p.equal, c.Column)
 			info.EstimatedRows = info.EstimatedRows/100 + 1
 		}
 	}
-	info.IdxNum, info.EstimatedCost, t.plans = int64(len(t.plans)), float64(info.EstimatedRows), append(t.plans, p)
-	return nil
 }
 
 // Open implements vtab.Table.
@@ -115,8 +129,11 @@ func (p *plan) rows(values []any) iter.Seq[[]any] {
 	if slices.Contains(values, nil) {
 		return slices.Values([][]any(nil))
 	}
+	if p.conditions != nil {
+		return p.seek(values)
+	}
 	s := p.selection(values)
-	if p.streams++; p.streams <= streamsMax || p.streams <= lookupsMax && s.Kind != "" && s.Key != "" {
+	if p.streams++; p.streams <= streamsMax || (p.streams <= lookupsMax || p.query.hasSought) && s.Kind != "" && s.Key != "" {
 		return p.stream(s)
 	}
 	if p.index == nil {
@@ -200,7 +217,7 @@ func (c *cursor) Filter(plan int, _ string, arguments []vtab.Value) error {
 	for n := range arguments {
 		values[n] = arguments[n]
 		if text, ok := values[n].(string); ok {
-			values[n] = strings.Clone(text) // see VolatileArgs; blobs are never read
+			values[n] = strings.Clone(text) // see VolatileArgs; blobs are read only within this call
 		}
 	}
 	c.stop()
@@ -226,7 +243,7 @@ func (c *cursor) Column(n int) (vtab.Value, error) { return valueOf(c.row[n]), n
 // the two can be compared.
 func valueOf(value any) any {
 	if t, ok := value.(msg.Time); ok {
-		return t.Std().Format("2006-01-02 15:04:05.000")
+		return t.Std().Format(survey.TimeLayout)
 	}
 	return value
 }

@@ -150,6 +150,7 @@ func TestRolesAndLimitsAllowExactlyTheirRequests(t *testing.T) {
 		"GET /v1/backups/a":                              "",
 		"GET /v1/session":                                "worker",
 		"GET /v1/s%65ssion":                              "",
+		"GET /v1/demand":                                 "call extra",
 		"GET /metrics":                                   "call extra",
 		"GET /healthz/../metrics":                        "",
 	} {

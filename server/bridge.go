@@ -43,8 +43,6 @@ func (c *connections) lendTo(f Frontend) {
 			f.UseBroker(c.Brokers[f.config.Broker])
 		}
 	case cloudstateFrontend:
-		if len(c.Brokers) > 0 {
-			f.UseBrokers(f.config.Broker)
-		}
+		f.UseBrokers(f.config.Broker)
 	}
 }

@@ -29,7 +29,7 @@ func (c Config) openBroker(address string) (broker.Conn, error) {
 	case driver == nil && (scheme == "kafka" || scheme == "nats"):
 		return nil, fmt.Errorf("this program has no client of %s: pass %[1]s.Brokers() to server.Main", scheme)
 	case driver == nil:
-		return nil, errors.New("the URL has no known scheme: want kafka://HOST:PORT or nats://HOST:PORT")
+		return nil, errors.New("the URL has no known scheme: want kafka://HOST:PORT, nats://HOST:PORT or postgres://USER@HOST/DATABASE")
 	}
 	config, err := brokerConfig(rest)
 	if err != nil {
@@ -112,7 +112,14 @@ func setBrokerLogin(c *broker.Config, values url.Values) error {
 	case c.TLS == nil && !values.Has("tls") && slices.ContainsFunc(c.Addresses, isRemote):
 		return errors.New("the login would cross the network without TLS: add tls=true, or allow it with tls=false")
 	}
-	c.Password = func() (string, error) {
+	c.Password = passwordIn(file)
+	_, err := c.Password()
+	return err
+}
+
+// passwordIn returns a function that reads a password from a file.
+func passwordIn(file string) func() (string, error) {
+	return func() (string, error) {
 		text, err := textfile.Read(file)
 		if failure, ok := errors.AsType[*fs.PathError](err); ok {
 			err = failure.Err // the name may be the password
@@ -126,6 +133,4 @@ func setBrokerLogin(c *broker.Config, values url.Values) error {
 		}
 		return secret, nil
 	}
-	_, err := c.Password()
-	return err
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/node/census"
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/program/workflow"
+	"github.com/holdfast-io/holdfast/internal/store/lsm"
 )
 
 // finding is a reason why a run could not continue with a program.
@@ -32,19 +33,28 @@ type finding struct {
 	Problem    string         `json:"problem"`
 }
 
+// cause counts findings that the overview would group.
+type cause struct {
+	first finding
+	count int
+}
+
 // check compares a program with the journals of running workflows.
 type check struct {
 	program    program.Program
 	kinds      map[string]*msg.Kind
 	activities map[string]bool
-	findings   []finding
+	report     func(finding)     // gets each finding at once; may be nil
+	causes     []cause           // in the order of their first findings
+	places     map[msg.Cause]int // in causes
+	findings   int
 	unknown    []*census.Finding // stored names that are not in the program
 	awaited    map[string]bool   // activities in the findings
 	runs       int
 }
 
 func newCheck(p program.Program) *check {
-	c := &check{program: p, kinds: map[string]*msg.Kind{}, activities: map[string]bool{}, awaited: map[string]bool{}}
+	c := &check{program: p, kinds: map[string]*msg.Kind{}, activities: map[string]bool{}, awaited: map[string]bool{}, places: map[msg.Cause]int{}}
 	d := p.Describe()
 	for n := range d.Kinds {
 		c.kinds[d.Kinds[n].Name] = &d.Kinds[n]
@@ -54,6 +64,9 @@ func newCheck(p program.Program) *check {
 	}
 	return c
 }
+
+// checkStoreBytes is the memory for the store of a directory, whose rows a check reads in order.
+const checkStoreBytes = 16 << 20
 
 // checkDirectory checks the runs in a data directory that no server uses.
 func (c *check) checkDirectory(ctx context.Context, dir string) (err error) {
@@ -69,12 +82,12 @@ func (c *check) checkDirectory(ctx context.Context, dir string) (err error) {
 		return explain("", err)
 	}
 	defer func() { err = cmp.Or(err, closeHost(h)) }()
-	turns, unknown, err := node.Unended(ctx, node.Config{Host: h, Program: c.program, Logger: slog.New(slog.DiscardHandler)})
+	stores := lsm.New(lsm.Config{Bytes: checkStoreBytes, Stores: 1, Keys: c.program.Describe().Keys})
+	defer func() { err = cmp.Or(err, stores.Close()) }()
+	config := node.Config{Host: h, Program: c.program, Logger: slog.New(slog.DiscardHandler), Rows: node.Rows{Open: stores.Open}}
+	unknown, err := node.Unended(ctx, config, func(t *msg.Turn) { c.checkRun(ctx, t) })
 	if err != nil {
 		return explain("read the data", err)
-	}
-	for _, t := range turns {
-		c.checkRun(ctx, t)
 	}
 	c.addUnknown(unknown)
 	return nil
@@ -105,7 +118,7 @@ func (c *check) checkRun(ctx context.Context, t *msg.Turn) {
 
 func (c *check) addFinding(t *msg.Turn, problem string) {
 	target := t.Message.Target
-	c.findings = append(c.findings, finding{Workflow: target.Kind, ID: target.Key, Problem: problem})
+	c.add(finding{Workflow: target.Kind, ID: target.Key, Problem: problem})
 }
 
 // addFault adds the fault of a run. If the program's steps differ from the journal, the
@@ -117,20 +130,19 @@ func (c *check) addFault(t *msg.Turn, o *msg.Outcome) {
 		f.Step, f.Recorded, f.Asked, f.Line = m.Step, m.Recorded, m.Asked, m.Line
 		f.Field, f.Old, f.New, f.Acceptable = m.Field, m.Old, m.New, o.Accept != nil
 	}
-	c.findings = append(c.findings, f)
+	c.add(f)
 }
 
-// byCause groups the findings as the overview does, in the order of their first ones.
-func (c *check) byCause() (groups [][]finding) {
-	places := map[msg.Cause]int{}
-	for _, f := range c.findings {
-		cause := scan.CauseOf(msg.ConditionParked, msg.Ref{Kind: f.Workflow, Key: f.ID}, "", &msg.Error{Message: f.Problem})
-		if _, known := places[cause]; !known {
-			places[cause], groups = len(groups), append(groups, nil)
-		}
-		groups[places[cause]] = append(groups[places[cause]], f)
+// add reports and counts a finding.
+func (c *check) add(f finding) {
+	key := scan.CauseOf(msg.ConditionParked, msg.Ref{Kind: f.Workflow, Key: f.ID}, "", &msg.Error{Message: f.Problem})
+	if _, known := c.places[key]; !known {
+		c.places[key], c.causes = len(c.causes), append(c.causes, cause{first: f})
 	}
-	return groups
+	c.causes[c.places[key]].count++
+	if c.findings++; c.report != nil {
+		c.report(f)
+	}
 }
 
 // checkNames finds pending activities and received signals in a journal that the program

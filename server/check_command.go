@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -54,6 +55,10 @@ func runWorkflow(ctx context.Context, app *holdfast.App, name string, arguments 
 		defer func() { _ = closer.Close() }() // a check writes nothing, so this cannot fail
 	}
 	c := newCheck(withKeys{p, keys})
+	var unwritten error
+	if lines {
+		c.report = func(f finding) { unwritten = cmp.Or(unwritten, json.NewEncoder(stdout).Encode(f)) }
+	}
 	if dir != "" {
 		err = c.checkDirectory(ctx, dir)
 	} else {
@@ -62,28 +67,25 @@ func runWorkflow(ctx context.Context, app *holdfast.App, name string, arguments 
 	if err != nil {
 		return exitCode(stderr, name, err)
 	}
-	if err := c.print(stdout, lines); err != nil {
+	if err := cmp.Or(unwritten, c.print(stdout, lines)); err != nil {
 		return exitCode(stderr, name, err)
 	}
-	if len(c.findings) > 0 || slices.ContainsFunc(c.unknown, (*census.Finding).Stops) {
+	if c.findings > 0 || slices.ContainsFunc(c.unknown, (*census.Finding).Stops) {
 		return 1
 	}
 	return 0
 }
 
-// print writes an object for each finding with --json. Otherwise it writes a line for each cause,
+// print writes an object for each unknown name with --json. Otherwise it writes a line for each cause,
 // and the totals.
 func (c *check) print(to io.Writer, lines bool) (err error) {
-	for _, same := range c.byCause() {
+	for _, same := range c.causes {
 		if lines {
-			for _, f := range same {
-				err = errors.Join(err, json.NewEncoder(to).Encode(f))
-			}
-			continue
+			break
 		}
-		f, count := same[0], ""
-		if len(same) > 1 {
-			count = fmt.Sprintf("%d runs, such as ", len(same))
+		f, count := same.first, ""
+		if same.count > 1 {
+			count = fmt.Sprintf("%d runs, such as ", same.count)
 		}
 		_, failed := fmt.Fprintf(to, "%s%s/%s: %s\n", count, f.Workflow, f.ID, f.Problem)
 		err = errors.Join(err, failed)
@@ -97,7 +99,7 @@ func (c *check) print(to io.Writer, lines bool) (err error) {
 		err = errors.Join(err, failed)
 	}
 	if !lines {
-		_, failed := fmt.Fprintf(to, "%d runs checked, %d problems\n", c.runs, len(c.findings)+len(c.unknown))
+		_, failed := fmt.Fprintf(to, "%d runs checked, %d problems\n", c.runs, c.findings+len(c.unknown))
 		err = errors.Join(err, failed)
 	}
 	return err

@@ -5,6 +5,8 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -180,5 +182,34 @@ func TestCheckHasTheDocumentedExitCodes(t *testing.T) {
 				t.Errorf("%s: exit code %d, want %d: %s", line, code, want, &stderr)
 			}
 		}
+	}
+}
+
+func TestCheckNamesDamagedRowsAndConvertsNothing(t *testing.T) {
+	t.Parallel()
+	golden, err := os.ReadFile("testdata/releases/2a95a3a/directory.txt")
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := Config{App: depotApp(), DataDir: unpack(t, golden), Memory: memoryMin, Retention: ages}
+	rowFiles := func() []string {
+		files, _ := filepath.Glob(filepath.Join(c.DataDir, "checkpoints", "rows-*"))
+		return files
+	}
+	if checked(t, depotApp(), 0, "--data", c.DataDir); len(rowFiles()) > 0 {
+		t.Fatal("a check has converted the data")
+	}
+	endAll(t, startServer(t, c).waitReady())
+	checked(t, depotApp(), 0, "--data", c.DataDir)
+	for _, file := range rowFiles() {
+		content, _ := os.ReadFile(file)
+		content[100]++
+		if err := os.WriteFile(file, content, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	var stdout, stderr bytes.Buffer
+	if code := run(t.Context(), depotApp(), []string{"depot", "workflow", "check", "--data", c.DataDir}, &stdout, &stderr); code != 1 || !strings.Contains(stderr.String(), "rows-") {
+		t.Errorf("got exit code %d and %s%s, want 1 and the name of a file", code, &stdout, &stderr)
 	}
 }

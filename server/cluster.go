@@ -59,7 +59,7 @@ func (b *clusterBackend) open(ctx context.Context) (running, *storage, error) {
 	n, err := node.Join(ctx, node.ClusterConfig{
 		Config:  s.nodeConfig(s.program, s.config.Logger),
 		Files:   spill.New(os.TempDir(), s.config.FinishedBytesMax, s.config.Logger),
-		Cluster: cluster, Listener: listener, Rejoin: b.join, ConfirmReplies: s.config.ConfirmReplies, Observers: observers,
+		Cluster: cluster, Listener: listener, Rejoin: b.join, ConfirmReplies: s.config.ConfirmReplies, Observers: observers, Demand: s.meter,
 		Entered: func(n *node.ClusterNode) {
 			b.joined.Store(n)
 			s.gate.explain(n.Door().Ready)
@@ -109,6 +109,9 @@ func (b *clusterBackend) join(ctx context.Context) (host.Cluster, net.Listener, 
 	})
 	if err != nil {
 		return nil, nil, errors.Join(err, listener.Close())
+	}
+	if err := cluster.CheckFiles(); err != nil && s.config.Memory > 0 {
+		return nil, nil, errors.Join(fmt.Errorf("%w: Config.Memory (--memory) needs the tables of files: %w", ErrInvalid, err), cluster.Close(), listener.Close())
 	}
 	b.lineage = cluster.Lineage()
 	b.cluster, b.partitions, b.groups = cluster, cluster.Identity().Partitions, cluster.Identity().Groups

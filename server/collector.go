@@ -24,6 +24,8 @@ type nodeCollector struct {
 	recovered  atomic.Int64            // likewise, of the end of recovery
 	rows       []collectorRow
 	activities []activityRow
+	stores     *stores // of the server; they are set before node
+	storeRows  []storeRow
 	syncs      *prometheus.Desc
 	full       *prometheus.Desc
 }
@@ -54,12 +56,14 @@ var _ prometheus.Collector = (*nodeCollector)(nil)
 
 func newNodeCollector() *nodeCollector {
 	c := &nodeCollector{
-		syncs: prometheus.NewDesc("holdfast_log_sync_duration_seconds", "Time to write and sync a frame.", nil, nil),
-		full:  prometheus.NewDesc("holdfast_log_full", "1 while new work is refused because the disk is full, otherwise 0.", nil, nil),
+		stores: new(stores),
+		syncs:  prometheus.NewDesc("holdfast_log_sync_duration_seconds", "Time to write and sync a frame.", nil, nil),
+		full:   prometheus.NewDesc("holdfast_log_full", "1 while new work is refused because the disk is full, otherwise 0.", nil, nil),
 	}
 	c.addTurns()
 	c.addLog()
 	c.addHeld()
+	c.addStore()
 	c.addExecutors()
 	c.addActivities()
 	c.addCluster()
@@ -100,10 +104,10 @@ func (c *nodeCollector) addLog() {
 	c.counter("holdfast_log_frame_bytes_total", "Bytes of the frames written.", func(s *node.Stats) float64 { return float64(s.Log.Bytes) })
 	c.gauge("holdfast_log_durable_lag_records", "Records that are appended but not durable yet.",
 		func(s *node.Stats) float64 { return float64(s.Log.Appended - min(s.Log.Durable, s.Log.Appended)) })
-	c.counter("holdfast_checkpoints_total", "Published checkpoints of partitions.", func(s *node.Stats) float64 { return float64(s.Loops.Checkpoints) })
-	c.counter("holdfast_checkpoint_failures_total", "Failed checkpoints of partitions.", func(s *node.Stats) float64 { return float64(s.Loops.CheckpointFailures) })
+	c.counter("holdfast_checkpoints_total", "Publications of rows, or checkpoints of partitions in older data.", func(s *node.Stats) float64 { return float64(s.Loops.Checkpoints) })
+	c.counter("holdfast_checkpoint_failures_total", "Failed publications or checkpoints.", func(s *node.Stats) float64 { return float64(s.Loops.CheckpointFailures) })
 	c.rows = append(c.rows, collectorRow{
-		prometheus.NewDesc("holdfast_checkpoint_age_seconds", "Time since this process published a checkpoint, or since it recovered.", nil, nil),
+		prometheus.NewDesc("holdfast_checkpoint_age_seconds", "Time since this process published its rows or a checkpoint, or since it recovered.", nil, nil),
 		prometheus.GaugeValue, func(*node.Stats) float64 {
 			return time.Since(time.Unix(0, cmp.Or(c.checkpoint.Load(), c.recovered.Load()))).Seconds()
 		},
@@ -113,8 +117,8 @@ func (c *nodeCollector) addLog() {
 }
 
 func (c *nodeCollector) addHeld() {
-	c.gauge("holdfast_entities", "Entities in memory.", func(s *node.Stats) float64 { return float64(s.Partitions.Entities) })
-	c.gauge("holdfast_archived_workflows", "Finished workflows on disk.", func(s *node.Stats) float64 { return float64(s.Partitions.Archived) })
+	c.gauge("holdfast_entities", "Entities, in memory or not.", func(s *node.Stats) float64 { return float64(s.Partitions.Entities) })
+	c.gauge("holdfast_archived_workflows", "Finished workflows on disk, in older data that is not converted.", func(s *node.Stats) float64 { return float64(s.Partitions.Archived) })
 	c.gauge("holdfast_locked_keys", "Keys that workflows hold.", func(s *node.Stats) float64 { return float64(s.Partitions.Locked) })
 	c.gauge("holdfast_lock_requests", "Pending requests for locks.", func(s *node.Stats) float64 { return float64(s.Partitions.LockRequests) })
 	c.counter("holdfast_deadlocks_total", "Deadlocks that were resolved by a refused request or a deferred event.",
@@ -122,7 +126,7 @@ func (c *nodeCollector) addHeld() {
 	c.gauge("holdfast_prepared_entities", "Entities with an event that is neither committed nor aborted.", func(s *node.Stats) float64 { return float64(s.Partitions.Prepared) })
 	c.gauge("holdfast_parked_entities", "Entities that process no inputs until they are resumed.", func(s *node.Stats) float64 { return float64(s.Partitions.Parked) })
 	c.gauge("holdfast_unfit_runs", "Parked runs whose journals do not fit the code.", func(s *node.Stats) float64 { return float64(s.Partitions.Unfit) })
-	c.gauge("holdfast_timers", "Pending reminders and delayed messages.", func(s *node.Stats) float64 { return float64(s.Partitions.Timers) })
+	c.gauge("holdfast_timers", "Pending reminders and delayed messages of entities and workflows in memory.", func(s *node.Stats) float64 { return float64(s.Partitions.Timers) })
 	c.gauge("holdfast_queue_inputs", "Inputs that wait for their entity.", func(s *node.Stats) float64 { return float64(s.Partitions.Queued) })
 	c.gauge("holdfast_deferred_inputs", "Inputs that machines have deferred.", func(s *node.Stats) float64 { return float64(s.Partitions.Aside) })
 	c.gauge("holdfast_outbox_messages", "Messages between partitions without an acknowledgement.", func(s *node.Stats) float64 { return float64(s.Partitions.OutboxMessages) })
@@ -232,6 +236,9 @@ func (c *nodeCollector) Describe(to chan<- *prometheus.Desc) {
 	for i := range c.rows {
 		to <- c.rows[i].desc
 	}
+	for i := range c.storeRows {
+		to <- c.storeRows[i].desc
+	}
 	for i := range c.activities {
 		to <- c.activities[i].desc
 	}
@@ -253,6 +260,10 @@ func (c *nodeCollector) Collect(to chan<- prometheus.Metric) {
 			from = &totals
 		}
 		to <- prometheus.MustNewConstMetric(row.desc, row.kind, row.value(from))
+	}
+	store := c.stores.describe(&s)
+	for _, row := range c.storeRows {
+		to <- prometheus.MustNewConstMetric(row.desc, row.kind, row.value(store))
 	}
 	c.collectActivities(&s.Activities, to)
 	buckets, count := syncBuckets(&totals)

@@ -47,7 +47,7 @@ type Config struct {
 	// SQL runs the queries of POST /v1/query. The option query.SQL sets it.
 	SQL survey.SQL
 
-	// DataDir is the directory of the log and the checkpoints. Run creates it if it does
+	// DataDir is the directory of the log and the stored state. Run creates it if it does
 	// not exist.
 	DataDir string
 	// Partitions is the number of partitions of a new data directory; default 64. It is
@@ -132,9 +132,19 @@ type Config struct {
 	// Retention is the time for which the server keeps idempotency keys and the results of
 	// sent requests; default 24 hours.
 	Retention time.Duration
-	// RetentionMin is the time for which it keeps them even if they exceed their memory;
-	// default 10 minutes.
+	// RetentionMin is the time for which it keeps them even if the disk is full, or if they exceed
+	// FinishedBytesMax; default 10 minutes.
 	RetentionMin time.Duration
+
+	// Memory bounds the memory for state, in bytes. State that is not in use is on disk, or in the
+	// database of a cluster. While much more than that cannot leave memory, requests that need
+	// more fail with holdfast.ErrResourceExhausted. The default, half of MemoryBytesMax, refuses nothing.
+	// At most two thirds of that limit are used, and more than all of it is ErrInvalid. [Main] also keeps
+	// Go's garbage collector within 64 MiB more than Memory, unless GOMEMLIMIT is set.
+	//
+	// Setting it converts data of a version that kept all state in memory. Those versions refuse
+	// the data afterwards.
+	Memory int64
 
 	// MemoryBytesMax is the limit for the memory of the process. The default is the lowest of its
 	// cgroup, its resource limits, GOMEMLIMIT and the memory of the machine. While 60% of it is in
@@ -149,6 +159,8 @@ type Config struct {
 	// applies to idempotency keys and results: above it, the server deletes the oldest
 	// after RetentionMin. A server with a Host has neither limit. A node of a cluster uses
 	// the directory for temporary files.
+	//
+	// It only applies to data of older versions that Memory has not converted.
 	FinishedBytesMax int64
 
 	// BackupLogBytesMax limits the log that the server keeps for the next backup; default 1 GiB.
@@ -266,6 +278,9 @@ func (c Config) Validate() error {
 		mistake(err == nil, "Config.AllowedURLs (--allow-url) has %q: %v", prefix, err)
 	}
 	mistake(c.BodyBytesMax >= 0, "Config.BodyBytesMax is %d: it must not be negative", c.BodyBytesMax)
+	mistake(c.Memory == 0 || c.Memory >= memoryMin, "Config.Memory (--memory) is %d bytes: it must be at least 1MiB", c.Memory)
+	mistake(c.Memory == 0 || c.Host == nil || host.FilesOf(c.Host) != nil,
+		"Config.Memory (--memory) is set, but Config.Host has no files: unset it, or let a wrapper pass them on; see host.FilesOf")
 	mistake(c.MemoryBytesMax == 0 || c.MemoryBytesMax == MemoryOff || c.MemoryBytesMax >= memoryBytesMin,
 		"Config.MemoryBytesMax (--memory-bytes) is %d bytes: it must be at least 64MiB", c.MemoryBytesMax)
 	mistake(c.FinishedBytesMax >= 0, "Config.FinishedBytesMax (--finished-bytes) is %d: it must not be negative", c.FinishedBytesMax)

@@ -15,9 +15,11 @@ import (
 	"github.com/holdfast-io/holdfast/internal/api/webhook"
 	"github.com/holdfast-io/holdfast/internal/base/textfile"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/node"
 	"github.com/holdfast-io/holdfast/internal/node/shortage"
 	"github.com/holdfast-io/holdfast/internal/program/broker"
 	"github.com/holdfast-io/holdfast/internal/program/connect"
+	"github.com/holdfast-io/holdfast/internal/program/viewsink"
 )
 
 // This file reads the configuration of sources and sinks.
@@ -34,7 +36,9 @@ type connectFile struct {
 type connections struct {
 	connect.Config
 	memory atomic.Pointer[shortage.Watch] // nil before Run
+	budget atomic.Pointer[node.Budget]    // likewise
 	hooks  map[string]webhook.Hook
+	door   connect.DoorFunc // for the sinks of views; New sets it
 }
 
 // registerConnect adds the flags. They refuse no value, because package flag would quote it with a password.
@@ -42,7 +46,7 @@ func (c *Config) registerConnect(set *flag.FlagSet) {
 	addTo := func(list *[]string) func(string) error {
 		return func(text string) error { *list = append(*list, text); return nil }
 	}
-	set.Func("broker", "`NAME=URL` of a broker for sources and sinks, such as main=kafka://127.0.0.1:9092; may be repeated", addTo(&c.Brokers))
+	set.Func("broker", "`NAME=URL` of a broker for sources and sinks, such as main=kafka://127.0.0.1:9092, or of a PostgreSQL for sinks of views; may be repeated", addTo(&c.Brokers))
 	set.Func("hook", "`NAME=SCHEME:FILE` of a signed webhook: standard, github or stripe, and the file of its secrets; may be repeated", addTo(&c.Hooks))
 	set.StringVar(&c.Connect, "connect", "", "`file` with brokers, webhooks, sources and sinks in JSON")
 }
@@ -53,17 +57,21 @@ func (c Config) openConnections() (*connections, error) {
 	if err != nil {
 		return nil, fmt.Errorf("Config.Connect (--connect): %w", err)
 	}
-	all := &connections{Config: connect.Config{Brokers: map[string]broker.Conn{}, Sources: file.Sources, Sinks: file.Sinks}}
-	all.Short = func() bool { return all.memory.Load().Status().Short }
+	all := &connections{Config: connect.Config{Brokers: map[string]broker.Conn{}, Sources: file.Sources, Sinks: file.Sinks, Databases: map[string]viewsink.Database{}}}
+	all.Short = func() bool { return all.memory.Load().Status().Short || all.budget.Load().IsShort() }
 	if all.Restored, err = c.restoredAt(); err != nil {
 		return nil, err
 	}
+	all.EventLogs = slices.ContainsFunc(c.Frontends, func(f Frontend) bool { _, ok := f.(cloudstateFrontend); return ok })
 	if c.App != nil {
 		all.App = c.App.Program().Describe()
 	}
 	err = eachNamed("broker", c.Brokers, file.Brokers, func(name, address string) error {
 		if slices.Contains(connect.Reserved(), name) {
 			return errors.New("rules use this word: choose another name")
+		}
+		if isDatabase(address) {
+			return all.addDatabase(name, address)
 		}
 		conn, err := c.openBroker(address)
 		if err == nil {

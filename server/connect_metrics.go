@@ -36,7 +36,7 @@ func newConnectCollector(g *gate, config *connect.Config) *connectCollector {
 	return &connectCollector{
 		gate: g, config: config,
 		source:  steering("source", "records", "Offsets that are not read, and open records. Absent while the broker does not answer."),
-		sink:    steering("sink", "events", "Events that the broker has not acknowledged."),
+		sink:    steering("sink", "events", "Events, or rows of a view, that the broker has not acknowledged."),
 		open:    describe("source", "open_records", "Records that are read, and whose target has not run."),
 		letters: describe("source", "dead_letters", "Dead letters that the source keeps."),
 		taken:   describe("source", "records_total", "Records that have taken effect."),

@@ -120,8 +120,8 @@ func TestEncryptedCluster(t *testing.T) {
 		plain := startWithKeys(t, c)
 		plain.count("Rapunzel", 1)
 		endAll(t, plain)
-		if got := tablesWith(t, schema, "Rapunzel"); got != "frame slice" {
-			t.Errorf("without keys: got plain text in the tables %q, want frame and slice", got)
+		if got := tablesWith(t, schema, "Rapunzel"); got != "frame store_manifest store_slice" {
+			t.Errorf("without keys: got plain text in the tables %q, want those of the log and the store", got)
 		}
 		first, second := startWithKeys(t, c, "old"), startWithKeys(t, c, "old")
 		first.count("Rapunzel", 2)

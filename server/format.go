@@ -11,6 +11,9 @@ import (
 	"github.com/holdfast-io/holdfast/host/raft"
 	"github.com/holdfast-io/holdfast/internal/base/readiness"
 	"github.com/holdfast-io/holdfast/internal/base/retry"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/node"
+	"github.com/holdfast-io/holdfast/internal/program"
 )
 
 const (
@@ -33,13 +36,50 @@ func olderWait(logger *slog.Logger, explain func(reason error)) func(refusal err
 	}
 }
 
-// awaitFormat raises the format to that of the program. While it is refused, an older replica leads
+// errConvert ends the node of a leader, so that its next one converts the data.
+var errConvert = errors.New("the data can be converted now")
+
+// postponeConversion keeps a node from a conversion that a member would refuse at its end. It then
+// returns a channel that is closed when all members know the format, and otherwise nil.
+func (n *replicaNode) postponeConversion(ctx context.Context, h *raft.Host, c *node.Config) <-chan struct{} {
+	if !c.Rows.Convert {
+		return nil
+	}
+	err := h.CheckRaise(ctx, msg.ReaderRows)
+	if err == nil {
+		return nil
+	}
+	c.Rows.Convert = false
+	c.Logger.Warn("--memory takes effect when all replicas know the new data format", "error", err)
+	possible := make(chan struct{})
+	n.leading.Go(func() {
+		for retry.Sleep(ctx, olderPause) {
+			if h.CheckRaise(ctx, msg.ReaderRows) == nil {
+				close(possible)
+				return
+			}
+		}
+	})
+	return possible
+}
+
+// awaitFormats raises the format to that of the program. One with views also waits until a conversion is possible.
+func (n *replicaNode) awaitFormats(ctx context.Context, h *raft.Host, d program.Description) error {
+	if len(d.Indexes) > 0 {
+		if err := n.awaitFormat(ctx, h, msg.ReaderRows, h.CheckRaise); err != nil {
+			return err
+		}
+	}
+	return n.awaitFormat(ctx, h, int(d.Reader), func(ctx context.Context, reader int) error { return host.Raise(ctx, h, reader) })
+}
+
+// awaitFormat repeats the raise of a format, or its check. While it is refused, an older replica leads
 // if one can.
-func (n *replicaNode) awaitFormat(ctx context.Context, h *raft.Host, reader int) error {
+func (n *replicaNode) awaitFormat(ctx context.Context, h *raft.Host, reader int, raise func(context.Context, int) error) error {
 	defer n.door.Explain(nil)
 	waits := olderWait(n.server.config.Logger, n.door.Explain)
 	for {
-		err := host.Raise(ctx, h, reader)
+		err := raise(ctx, reader)
 		if err == nil {
 			return nil
 		} else if !errors.Is(err, host.ErrOlderNode) {

@@ -42,12 +42,16 @@ func TestNodeWithANewerFormatWaitsVisiblyForOlderOnes(t *testing.T) {
 	fulltest.Slow(t, "starts a real database")
 	t.Parallel()
 	c := Config{Cluster: database.ForTest(t).URL(), Partitions: 2, Groups: 2}
-	old := startServer(t, c).waitReady()
 	conn, err := pgx.Connect(t.Context(), c.Cluster)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer conn.Close(t.Context())
+	// With tables of files, a new cluster would begin with the newest format.
+	if _, err := conn.Exec(t.Context(), "CREATE SCHEMA holdfast; CREATE TYPE holdfast.store_slice AS ENUM ()"); err != nil {
+		t.Fatal(err)
+	}
+	old := startServer(t, c).waitReady()
 	if _, err := conn.Exec(t.Context(), "UPDATE holdfast.node SET format = 1"); err != nil {
 		t.Fatal(err)
 	}

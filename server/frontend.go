@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/frontend/kar/frontend"
 	"github.com/holdfast-io/holdfast/internal/frontend/remote/pool"
 	"github.com/holdfast-io/holdfast/internal/node"
+	"github.com/holdfast-io/holdfast/internal/node/demand"
 	"github.com/holdfast-io/holdfast/internal/node/session"
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/program/connect"
@@ -102,7 +103,7 @@ func (c Config) withFrontends(p program.Program) program.Program {
 	topics := c.topics(p)
 	topics.Outlet = c.connections.Outlet
 	topics.Brokers, topics.Restored = c.connections.Brokers, c.connections.Restored
-	more := []program.Program{topic.New(topics), connect.New(c.connections.Config)}
+	more := []program.Program{topic.New(topics), connect.New(c.connections.Config), c.connections.newViewSinks()}
 	if !queue.IsServed(p.Describe()) {
 		more = append(more, queue.New(nil)) // for the tickets of earlier code
 	}
@@ -119,8 +120,11 @@ func (c Config) topics(p program.Program) topic.Config {
 	return topic.Config{Kinds: p.Describe().Kinds, Prefixes: c.AllowedURLs, Loopback: len(c.AllowedURLs) == 0 && topic.IsLoopback(name)}
 }
 
-func openFrontends(list []Frontend, d pool.Door, logger *slog.Logger) {
+func (s *Server) openFrontends(list []Frontend, d pool.Door, logger *slog.Logger) {
 	for _, f := range list {
+		if counts, ok := f.(interface{ CountDemand(*demand.Meter) }); ok {
+			counts.CountDemand(s.meter)
+		}
 		f.Open(d, logger)
 	}
 }

@@ -35,6 +35,8 @@ var refusals = [...]*msg.Error{
 type gate struct {
 	description program.Description
 	observe     func(o msg.Operation, e *msg.Error, d time.Duration)
+	shortFlag   func() string      // returns the flag that ends a shortage of memory
+	found       func(query []byte) // gets each view.Query that was answered; may be nil
 
 	phase  atomic.Int32
 	door   httpapi.Door                 // set before phaseOpen
@@ -49,7 +51,7 @@ type gate struct {
 var _ httpapi.Door = (*gate)(nil)
 
 func newGate(d program.Description, observe func(msg.Operation, *msg.Error, time.Duration)) *gate {
-	g := &gate{description: d, observe: observe, empty: make(chan struct{}, 1)}
+	g := &gate{description: d, observe: observe, empty: make(chan struct{}, 1), shortFlag: func() string { return eitherMemoryFlag }}
 	g.waiting, g.cancelWaiting = context.WithCancel(context.Background())
 	return g
 }
@@ -84,13 +86,20 @@ func (g *gate) Do(ctx context.Context, r *msg.Request) msg.Reply {
 	}
 	began := time.Now()
 	operation, watches := r.Operation, r.Operation == msg.OperationWatch || r.Operation == msg.OperationProgress && r.Wait
+	body := r.Payload.Body
 	var reply msg.Reply
 	if r.Wait {
 		reply = g.doWaiting(ctx, r)
 	} else {
 		reply = g.door.Do(ctx, r)
 	}
+	if e := reply.Err; e != nil && e.Has(msg.CodeMemoryShort) {
+		reply.Err = withFlag(e, g.shortFlag())
+	}
 	failed := reply.Err
+	if operation == msg.OperationFind && failed == nil && g.found != nil {
+		g.found(body)
+	}
 	if operation == msg.OperationResult && reply.Status != msg.StatusUnknown {
 		failed = nil // it is the error of the invocation, not of this request
 	}

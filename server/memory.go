@@ -2,12 +2,12 @@ package server
 
 import (
 	"errors"
-	"math"
-	"strconv"
 	"strings"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/holdfast-io/holdfast/internal/base/bytesize"
+	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node/shortage"
 )
 
@@ -36,13 +36,36 @@ func (s *Server) watchMemory() *shortage.Watch {
 	}
 	gauge("holdfast_memory_limit_bytes", "Limit for the memory of the process; 0 if there is none.", func(s shortage.Status) int64 { return s.Limit.Bytes })
 	gauge("holdfast_memory_used_bytes", "Memory in use, without garbage. New work is refused at 60% of the limit.", func(s shortage.Status) int64 { return s.Used })
-	gauge("holdfast_memory_short", "1 while new work is refused because memory is short, otherwise 0.", func(s shortage.Status) int64 {
-		if s.Short {
+	gauge("holdfast_memory_short", "1 while new work is refused because memory is short, otherwise 0.", func(status shortage.Status) int64 {
+		if status.Short || s.stores.rows.Budget.IsShort() {
 			return 1
 		}
 		return 0
 	})
 	return w
+}
+
+const eitherMemoryFlag = "--memory or --memory-bytes, whichever the logs of the nodes name"
+
+// shortFlag returns the flag whose limit makes this server short of memory. If it is not, another node has refused.
+func (s *Server) shortFlag() string {
+	switch {
+	case s.memory.Status().Short:
+		return "--memory-bytes"
+	case s.stores.rows.Budget.IsShort():
+		return "--memory"
+	}
+	return eitherMemoryFlag
+}
+
+// withFlag adds a flag to the refusal of a partition, which knows none. Other errors stay as they are.
+func withFlag(e *msg.Error, flag string) *msg.Error {
+	if !strings.HasSuffix(e.Message, "raise its limit") {
+		return e
+	}
+	named := *e
+	named.Message += " (" + flag + ")"
+	return &named
 }
 
 // setMemoryBytes parses the flag --memory-bytes.
@@ -51,12 +74,8 @@ func (c *Config) setMemoryBytes(text string) error {
 		c.MemoryBytesMax = MemoryOff
 		return nil
 	}
-	number := strings.TrimRight(text, "KMGTiB")
-	shift, known := map[string]int{"": 0, "B": 0, "KiB": 10, "MiB": 20, "GiB": 30, "TiB": 40}[text[len(number):]]
-	n, err := strconv.ParseInt(number, 10, 64)
-	if err != nil || !known || n < 0 || n > math.MaxInt64>>shift {
+	if bytesize.Setter(&c.MemoryBytesMax)(text) != nil {
 		return errors.New("want a size such as 512MiB or 4GiB, or off")
 	}
-	c.MemoryBytesMax = n << shift
 	return nil
 }

@@ -207,7 +207,8 @@ func TestFullServerStartsAgainUnderTheSameLimit(t *testing.T) {
 	if info, ok := debug.ReadBuildInfo(); ok && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"}) {
 		t.Skip("the race detector takes several times the memory that Go's runtime counts")
 	}
-	s := &limitedServer{t: t, dir: t.TempDir(), client: http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: limitedCallers}}}
+	// Rows would leave memory, and never fill it.
+	s := &limitedServer{t: t, dir: olderData(t, PartitionsDefault), client: http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: limitedCallers}}}
 	t.Cleanup(func() {
 		if s.Server != nil {
 			s.Kill()

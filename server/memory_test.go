@@ -78,13 +78,14 @@ func TestShortageOfMemoryRefusesNewWorkUntilItEnds(t *testing.T) {
 	free := shortagetest.Hoard(t, s.Addr())
 	s.expectWithin("POST", "/v1/entities/tally/new/add", "1", 429, refusal)
 	s.expectWithin("POST", old+"/add/send", "1", 429, refusal)
+	s.expectWithin("POST", old+"/add/send", "1", 429, "raise its limit (--memory-bytes)")
 	publish(429)
 	retried := make(chan error, 1)
 	go func() {
 		_, err := add.Call(s.Client().With(t.Context()), "new", 1)
 		retried <- err
 	}()
-	s.awaitFigure(`holdfast_request_errors_total{code="resource_exhausted"} `, func(n float64) bool { return n >= 5 })
+	s.awaitFigure(`holdfast_request_errors_total{code="resource_exhausted"} `, func(n float64) bool { return n >= 6 })
 	s.expect("POST", old+"/get", "", 200, "40")
 	s.expectWithin("GET", topic+"/events", "", 200, event)
 	s.expect("GET", "/readyz", "", 200, "")
@@ -152,14 +153,15 @@ func TestOwnerOfAPartitionDecidesWhetherMemoryIsShort(t *testing.T) {
 }
 
 func TestFlagForMemoryTakesSizes(t *testing.T) {
-	for text, want := range map[string]int64{"off": MemoryOff, "0": 0, "67108864": 64 << 20, "512MiB": 512 << 20, "4GiB": 4 << 30} {
+	for text, want := range map[string]int64{"off": MemoryOff, "0": 0, "67108864": 64 << 20, "512MiB": 512 << 20, "4GiB": 4 << 30,
+		"256M": 256 << 20, "256mb": 256 << 20, "256 MiB": 256 << 20, "256Mi": 256 << 20, "1.5GiB": 3 << 29, ".5g": 1 << 29} {
 		var c Config
 		if err := c.setMemoryBytes(text); err != nil || c.MemoryBytesMax != want {
 			t.Errorf("%s: got %d and %v, want %d", text, c.MemoryBytesMax, err, want)
 		}
 	}
 	for text, want := range map[string]string{
-		"4G": "such as 512MiB", "1.5GiB": "such as 512MiB", "": "such as 512MiB", "-1": "such as 512MiB", "9999999999TiB": "such as 512MiB",
+		"4X": "such as 512MiB", "1,5GiB": "such as 512MiB", "0.5": "such as 512MiB", "": "such as 512MiB", "-1": "such as 512MiB", "9999999999TiB": "such as 512MiB",
 		"512": "is 512 bytes: it must be at least 64MiB",
 	} {
 		if code, got := runLine(t, "--data", t.TempDir(), "--memory-bytes", text); code != 2 || !strings.Contains(got, want) {

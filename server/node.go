@@ -81,8 +81,9 @@ func (n liveNode) Close(ctx context.Context) error {
 // nodeConfig returns the part of a node's configuration that all backends share. Workers connect to
 // that node from now on.
 func (s *Server) nodeConfig(p program.Program, logger *slog.Logger) node.Config {
+	program.BoundWorkflows(p, s.stores.runsBytes)
 	return node.Config{
-		Program: withClient{s.wrap(p), s.conn}, Logger: logger, Memory: s.memory, Workers: s.newHub(logger),
+		Program: withClient{s.wrap(p), s.conn}, Logger: logger, Memory: s.memory, Rows: s.stores.rows, Workers: s.newHub(logger),
 		Limits:    engine.Limits{Retention: s.config.Retention, RetentionMin: s.config.RetentionMin},
 		Executors: s.config.Executors, BodyBytesMax: int(s.config.BodyBytesMax),
 	}

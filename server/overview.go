@@ -18,6 +18,9 @@ func (s *Server) describeNode() func(*answer.Overview) {
 		runtimemetrics.Read(heap)
 		o.StartedAt, o.MemoryBytes = started, int64(heap[0].Value.Uint64())
 		o.MemoryLimitBytes = s.memory.Status().Limit.Bytes
+		if o.Census != nil { // its word on this node may be old
+			o.MemoryShort = o.MemoryShort && s.config.Cluster != "" || s.memory.Status().Short || s.stores.rows.Budget.IsShort()
+		}
 		s.metrics.node.describeWrites(o)
 		if s.config.DataDir != "" {
 			o.DiskBytes = directoryBytes(s.config.DataDir)
@@ -25,7 +28,7 @@ func (s *Server) describeNode() func(*answer.Overview) {
 	}
 }
 
-// describeWrites adds the writes of the log and the time of the last checkpoint to an overview.
+// describeWrites adds the writes of the log, the time of the last checkpoint and the stores to an overview.
 func (c *nodeCollector) describeWrites(o *answer.Overview) {
 	if saved := c.checkpoint.Load(); saved > 0 {
 		o.SavedAt = time.Unix(0, saved).UTC()
@@ -33,7 +36,11 @@ func (c *nodeCollector) describeWrites(o *answer.Overview) {
 	if n := c.node.Load(); n != nil {
 		ctx, cancel := context.WithTimeout(context.Background(), collectTime)
 		defer cancel()
-		log := n.Stats(ctx).Totals().Log
+		s := n.Stats(ctx)
+		if o.Format = s.Format; s.Recovery.Rows {
+			o.Store = c.stores.describe(&s)
+		}
+		log := s.Totals().Log
 		o.Writes, o.WriteMicroseconds = log.Frames, uint64(log.SyncSeconds*1e6)
 	}
 }

@@ -68,6 +68,7 @@ func (s *Server) newHub(logger *slog.Logger) *live.Hub {
 	h := live.NewHub(live.HubConfig{
 		Description: s.program.Describe(), InServer: s.config.Pools, Lease: cmp.Or(s.config.WorkerLease, WorkerLeaseDefault),
 		LossesMax: engine.Limits{}.WithDefaults().AttemptsMax, Calls: s.callsOf("an activity on a worker"), Version: Version(), Logger: logger,
+		Demand: s.meter,
 	})
 	s.hub.Store(h)
 	return h

@@ -69,12 +69,12 @@ type shipment struct {
 	Parcel    crate
 }
 
-func depotApp() *holdfast.App {
+func depotApp(more ...holdfast.Part) *holdfast.App {
 	pass := func(m *holdfast.MachineContext[hatch], p crate) error {
 		m.Data.Passed = append(m.Data.Passed, p.Name)
 		return nil
 	}
-	return holdfast.NewApp("depot",
+	return holdfast.NewApp("depot", append(more,
 		stow.Handle(func(ctx *holdfast.UpdateContext[rack], p crate) (int, error) {
 			ctx.State.Count++
 			ctx.State.Parcels.Put(p.Name, p)
@@ -105,7 +105,7 @@ func depotApp() *holdfast.App {
 			return []holdfast.Ref{racks.Ref(s.Key + "-signal")}
 		}),
 		audit.Handle(func(ctx *holdfast.WorkflowContext, p crate) (int, error) { return stow.Call(ctx, "audits", p) }).
-			Retain(ages).Schedule("once", holdfast.After(soon), crateOf("audit")))
+			Retain(ages).Schedule("once", holdfast.After(soon), crateOf("audit")))...)
 }
 
 // runShipment takes some steps, and then waits as its input says.

@@ -52,6 +52,10 @@ var storedFormats = map[string]storedFormat{
 	"replicas" + raisedSuffix:  {writeReplicas, openReplicas},
 	"postgres" + raisedSuffix:  {writeSchema, openSchema},
 	"archive" + raisedSuffix:   {func(t *testing.T, c Config) []byte { return writeBackup(t, c, false) }, openArchive},
+
+	"directory" + yardSuffix: {writeDirectory, openDirectory},
+	"postgres" + yardSuffix:  {writeSchema, openSchema},
+	"archive" + yardSuffix:   {func(t *testing.T, c Config) []byte { return writeBackup(t, c, false) }, openArchive},
 }
 
 const (
@@ -74,24 +78,46 @@ func TestEachFormatOfEachReleaseIsOpenedAndContinued(t *testing.T) {
 	}
 	for _, file := range files {
 		release, name := filepath.Base(filepath.Dir(file)), strings.TrimSuffix(filepath.Base(file), ".txt")
-		t.Run(release+"/"+name, func(t *testing.T) {
-			t.Parallel()
-			golden, err := os.ReadFile(file)
-			if err != nil {
-				t.Fatal(err)
-			}
-			servers := startAll(t, storedFormats[name].open(t, depotConfig(t, name), golden))
-			for _, key := range depotKeys {
-				d := depot{servers[0], key, patience}
-				d.finishEntities()
-				d.finishRuns()
-				if release != "72538dc" { // it had no topics
-					d.finishTopic()
-				}
-			}
-			endAll(t, servers...)
-		})
+		t.Run(release+"/"+name, func(t *testing.T) { continueRelease(t, file, patience, false) })
+		if release != rowsRelease {
+			t.Run(release+"/"+name+"/converted", func(t *testing.T) { continueRelease(t, file, patience, true) })
+		}
 	}
+}
+
+// rowsRelease is the first data with rows.
+const rowsRelease = "format-3"
+
+// continueRelease opens golden data, checks it and finishes its runs. If it converts, a restart with the least
+// memory comes first.
+func continueRelease(t *testing.T, file string, patience time.Duration, converts bool) {
+	release, name := filepath.Base(filepath.Dir(file)), strings.TrimSuffix(filepath.Base(file), ".txt")
+	if name != "directory"+yardSuffix && (converts || release == "24ee1d43" || release == rowsRelease) {
+		fulltest.Slow(t, "opens one of many copies of the depot")
+	}
+	t.Parallel()
+	golden, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	configs := storedFormats[name].open(t, depotConfig(t, name), golden)
+	if converts {
+		convertAll(t, configs)
+		wantRows(t, configs)
+	}
+	servers := startAll(t, configs)
+	for _, key := range depotKeys {
+		d := depot{servers[0], key, patience}
+		d.finishEntities()
+		d.finishRuns()
+		if release != "72538dc" { // it had no topics
+			d.finishTopic()
+		}
+		if strings.HasSuffix(name, yardSuffix) {
+			d.finishYard()
+		}
+	}
+	endAll(t, servers...)
 }
 
 func writeFormats(t *testing.T) {
@@ -114,6 +140,9 @@ func depotConfig(t *testing.T, name string) Config {
 	c := Config{App: depotApp(), Partitions: 2, Retention: ages}
 	if strings.HasSuffix(name, raisedSuffix) {
 		c = raised(c)
+	}
+	if strings.HasSuffix(name, yardSuffix) {
+		c.App, c.Hooks = depotApp(yardParts()...), []string{"shop=stripe:" + hookFile(t, "old")}
 	}
 	if strings.HasSuffix(name, encryptedSuffix) {
 		c.EncryptionKeys = filepath.Join(t.TempDir(), "keys")
@@ -143,7 +172,9 @@ func fillDepot(t *testing.T, configs []Config, take func(*runningServer) []byte)
 		servers := startAll(t, configs)
 		d := depot{servers[0], key, soon}
 		d.fill()
-		d.fillTopic()
+		if d.fillTopic(); len(configs[0].Hooks) > 0 {
+			d.fillYard()
+		}
 		time.Sleep(3 * time.Second) // until the servers write no more
 		if key == "log" {
 			golden = take(servers[0])

@@ -79,10 +79,16 @@ func (b *replicaBackend) open(ctx context.Context) (running, *storage, error) {
 	if err != nil {
 		return nil, nil, b.explain(err)
 	}
+	if indexes := s.program.Describe().Indexes; len(indexes) > 0 && s.config.Memory == 0 && r.HasCheckpoints() { // or each leader would end in turn
+		return nil, nil, errors.Join(b.explain(node.UnconvertedError(indexes[0].View)), r.Close())
+	}
 	n := &replicaNode{server: s, replica: r, door: leader.New(r, s.program.Describe(), s.config.Logger), failed: make(chan error, 1)}
 	ctx, n.stop = context.WithCancel(context.WithoutCancel(ctx))
 	n.leading.Go(func() { n.failed <- n.keepLeading(ctx) })
 	n.leading.Go(func() { r.AskFormats(ctx, int(s.program.Describe().Reader)) })
+	if s.config.Memory > 0 {
+		n.leading.Go(func() { r.AskFormats(ctx, msg.ReaderRows) })
+	}
 	b.node.Store(n)
 	s.metrics.registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "holdfast_replica_leader", Help: "ID of the replica that leads; 0 if this one knows none.",
@@ -114,11 +120,11 @@ func (b *replicaBackend) configure(api *httpapi.Config) {
 	}
 }
 
-// route sends the paths of the frontends and of workers to the leader.
+// route sends the paths of the frontends, of workers and of the demand to the leader.
 func (b *replicaBackend) route(own http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		isSession := r.URL.Path == live.Path || slices.ContainsFunc(b.server.config.Frontends, func(f Frontend) bool { return f.Path() == r.URL.Path })
-		if n := b.node.Load(); n != nil && isSession {
+		if n := b.node.Load(); n != nil && (isSession || r.URL.Path == httpapi.DemandPath) {
 			n.door.ServeHTTP(w, r)
 			return
 		}
@@ -147,7 +153,9 @@ func (n *replicaNode) keepLeading(ctx context.Context) error {
 		err = n.serveTerm(ctx, h)
 		deposed := h.Context().Err() != nil
 		_ = h.Close() // never fails
-		if !deposed {
+		if errors.Is(err, errConvert) {
+			continue
+		} else if !deposed {
 			return err
 		}
 		n.server.config.Logger.Info("stopped leading")
@@ -170,7 +178,7 @@ func (n *replicaNode) serveTerm(ctx context.Context, h *raft.Host) error {
 	if closer, ok := p.(io.Closer); ok {
 		defer closer.Close()
 	}
-	if err := n.awaitFormat(ctx, h, int(p.Describe().Reader)); err != nil {
+	if err := n.awaitFormats(ctx, h, p.Describe()); err != nil {
 		return err
 	}
 	fed, endFeed := n.server.openFeed(h)
@@ -178,17 +186,21 @@ func (n *replicaNode) serveTerm(ctx context.Context, h *raft.Host) error {
 	c := n.server.nodeConfig(p, config.Logger)
 	defer func() { n.server.hub.Swap(nil).Close() }()
 	c.Shared = true
+	convertible := n.postponeConversion(ctx, h, &c)
 	started, err := n.server.startNode(ctx, fed, c)
 	if err != nil {
 		return err
 	}
-	t := &leader.Term{Host: h, Ingress: started.Door().(*ingress.Ingress), Frontends: routed(n.server.withWorkers(http.HandlerFunc(n.server.serveForwarded)), config.Frontends)}
-	openFrontends(config.Frontends, t, config.Logger)
+	t := &leader.Term{Host: h, Ingress: started.Door().(*ingress.Ingress), Frontends: routed(n.server.withWorkers(n.server.withDemand(ctx, n.server.serveForwarded)), config.Frontends)}
+	n.server.meter.Restart()
+	n.server.openFrontends(config.Frontends, t, config.Logger)
 	n.term.Store(&term{started, h})
 	n.door.Open(t)
 	config.Logger.Info("leading")
 	select {
 	case <-ctx.Done():
+	case <-convertible:
+		err = errConvert
 	case err = <-started.Failed():
 	}
 	n.door.Open(nil)

@@ -6,6 +6,7 @@ import (
 	"github.com/holdfast-io/holdfast/host/raft"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program/topic"
+	"github.com/holdfast-io/holdfast/internal/program/viewsink"
 	"github.com/holdfast-io/holdfast/internal/store/backup"
 )
 
@@ -32,5 +33,10 @@ func haltRestoredSinks(dir string) (func(msg.Ref, *msg.Snapshot) ([]msg.Change, 
 	if at == 0 {
 		return nil, err
 	}
-	return func(of msg.Ref, s *msg.Snapshot) ([]msg.Change, error) { return topic.HaltRestored(of, s, at) }, nil
+	return func(of msg.Ref, s *msg.Snapshot) ([]msg.Change, error) {
+		if of.Kind == viewsink.Kind {
+			return viewsink.HaltRestored(s, at)
+		}
+		return topic.HaltRestored(of, s, at)
+	}, nil
 }

@@ -23,6 +23,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/web"
 	"github.com/holdfast-io/holdfast/internal/frontend/remote/pool"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/node/demand"
 	"github.com/holdfast-io/holdfast/internal/node/pools/live"
 	"github.com/holdfast-io/holdfast/internal/node/shortage"
 	"github.com/holdfast-io/holdfast/internal/program"
@@ -40,9 +41,11 @@ type Server struct {
 	guard   *access.Guard
 	hooks   httpapi.Hooks
 	metrics *metrics
+	stores  stores          // zero before Run
 	memory  *shortage.Watch // nil before Run, and without a limit
 	client  *holdfast.Client
 	hub     atomic.Pointer[live.Hub] // of the node; nil without one, or without pools
+	meter   *demand.Meter
 	address atomic.Pointer[string]
 	ready   chan struct{}
 	ran     atomic.Bool
@@ -65,6 +68,7 @@ func New(c Config) (*Server, error) {
 		program: c.newProgram(),
 		wrap:    func(p program.Program) program.Program { return withKeys{p, keys} },
 		metrics: newMetrics(),
+		meter:   demand.NewMeter(),
 		ready:   make(chan struct{}),
 	}
 	if c.App != nil {
@@ -72,12 +76,13 @@ func New(c Config) (*Server, error) {
 			s.config.Logger.Warn("a type can lose data: turns and requests that would lose it fail", "field", warning)
 		}
 	}
-	s.backend = newBackend(s)
+	s.backend, s.metrics.node.stores = newBackend(s), &s.stores
 	s.guard = access.New(access.Config(c.Access), s.config.Logger)
 	s.gate = newGate(s.program.Describe(), s.metrics.request)
+	s.gate.shortFlag = s.shortFlag
 	s.metrics.ready, s.metrics.pools.hub = s.gate.Ready, &s.hub
-	s.metrics.registry.MustRegister(newQueueCollector(s.gate), newConnectCollector(s.gate, &c.connections.Config))
-	s.hooks = s.newHooks()
+	s.metrics.registry.MustRegister(newQueueCollector(s.gate), newViewCollector(s.gate), newConnectCollector(s.gate, &c.connections.Config))
+	s.hooks, c.connections.door = s.newHooks(), s.doWhenReady
 	s.conn = translate.NewConn(s.gate)
 	s.client = holdfast.NewClient(s.conn)
 	return s, nil
@@ -149,6 +154,12 @@ func (s *Server) Run(ctx context.Context) error {
 	defer s.config.connections.close()
 	defer s.gate.stop()
 	defer s.watchMemory().Close()
+	var err error
+	if s.stores, err = openStores(&s.config, s.memory.Status().Limit, s.wrap(s.program).Describe().Keys); err != nil {
+		return errors.Join(err, closeHost(s.config.Host))
+	}
+	s.config.connections.budget.Store(s.stores.rows.Budget)
+	defer func() { _ = s.stores.close() }() // the node has closed each store
 	end, err := s.observe()
 	if err != nil {
 		return errors.Join(fmt.Errorf("%w: %w", ErrInvalid, err), closeHost(s.config.Host))
@@ -196,13 +207,14 @@ func (s *Server) runNode(ctx context.Context, interfaces, site *interfaces) erro
 	}
 	s.metrics.node.watch(n, data.room)
 	if door, ok := n.Door().(pool.Door); ok { // not that of a replica, or a fake
-		openFrontends(s.config.Frontends, door, s.config.Logger)
+		s.openFrontends(s.config.Frontends, door, s.config.Logger)
 	}
+	s.meter.Restart()
 	s.gate.open(n.Door())
 	close(s.ready)
 	s.config.Logger.Info("serving", "address", s.Addr(), "app", s.program.Describe().App,
 		"data", data.name, "started_ms", time.Since(began).Milliseconds(), "console", s.consoleURL(),
-		"memory_limit_bytes", s.memory.Status().Limit.Bytes, "memory_limit", s.memory.Status().Limit.Source)
+		"memory_limit_bytes", s.memory.Status().Limit.Bytes, "memory_limit", s.memory.Status().Limit.Source, "state_memory_bytes", s.stores.bytes)
 	if s.config.WithoutApp && len(s.config.Frontends) == 0 {
 		s.config.Logger.Warn("this server has no application: run the program of an application instead, which includes a server")
 	}
@@ -281,7 +293,7 @@ func (s *Server) webConfig(loopback bool) web.Config {
 	api := httpapi.Config{
 		Door: s.publicDoor(loopback), SQL: s.config.SQL, DescribeNode: s.describeNode(), Version: Version(), Hooks: s.hooks,
 		Metrics: s.metrics.handler(), Observe: s.metrics.httpRequest, BodyBytesMax: s.config.BodyBytesMax, Pools: s.pools,
-		Connections: &s.config.connections.Config,
+		Demand: s.demand, Connections: &s.config.connections.Config,
 	}
 	s.backend.configure(&api)
 	handler := httpapi.New(api)

@@ -32,6 +32,9 @@ const childVariable = "HOLDFAST_TEST_CHILD"
 
 // TestMain runs a server instead of the tests in a child process.
 func TestMain(m *testing.M) {
+	if url := os.Getenv(sinkDatabaseVariable); url != "" {
+		os.Exit(serveBenches(os.Getenv(childVariable), url))
+	}
 	if dir := os.Getenv(childVariable); dir != "" {
 		os.Exit(serveAsChild(dir))
 	}
@@ -41,7 +44,7 @@ func TestMain(m *testing.M) {
 // serveAsChild runs a server like Main, but with a short LockWait.
 func serveAsChild(dir string) (code int) {
 	line := CommandLine{LogFormat: "json", Config: Config{DataDir: dir, Listen: "127.0.0.1:0", LockWait: 50 * time.Millisecond}}
-	err := line.Serve(context.Background(), mortalApp(), os.Stderr)
+	err := line.Serve(context.Background(), childApp(), os.Stderr)
 	return exitCode(os.Stderr, "tally", err)
 }
 

@@ -107,8 +107,8 @@ func TestDataMovesToAClusterAndBack(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer past.Close()
-	if !past.Look(msg.Ref{Kind: "jar", Key: "a"}).Found {
-		t.Error("a replay of the exported directory lacks its entities")
+	if reply, err := past.Look(msg.Ref{Kind: "jar", Key: "a"}); !reply.Found {
+		t.Error("a replay of the exported directory lacks its entities:", err)
 	}
 	changed.serve(t, Config{DataDir: last}, 3, results)
 }

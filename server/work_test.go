@@ -296,6 +296,7 @@ func (p *press) checkTakeover(nodes []*runningServer, ending func() int) {
 	p.await("begin", 12)
 	for _, s := range nodes {
 		awaitPool(s, `"slots":12,"running":12,"waiting":0`)
+		awaitDemand(s, 12)
 	}
 	p.checkQueueRoutes(nodes)
 	p.checkSites(nodes)
@@ -307,10 +308,12 @@ func (p *press) checkTakeover(nodes []*runningServer, ending func() int) {
 	}
 	p.submit(other, texts[12:]...)
 	awaitPool(other, `"slots":12,"running":12,"waiting":12`)
+	awaitDemand(other, 24)
 	close(p.release)
 	for _, text := range texts {
 		p.expect(other, text, "w1 1, attempt 1")
 	}
+	awaitDemand(other, 0)
 	if p.count("begin") != len(texts) {
 		p.t.Errorf("got %q, want each attempt once", p.events)
 	}

@@ -402,7 +402,7 @@ func TestWorkflowsSurviveARestart(t *testing.T) {
 }
 
 func TestFinishedWorkflowsAreReadFromDisk(t *testing.T) {
-	s := serveApprovals(t, t.TempDir())
+	s := serveApprovals(t, olderData(t, 4))
 	d := &door{t, s.Client().Conn()}
 	for n := range 20 {
 		id := strconv.Itoa(n)

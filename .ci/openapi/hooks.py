@@ -46,7 +46,10 @@ RULES = [
     "invalid limits: json: cannot unmarshal number",  # as below
     "invalid (id of a )?schedule|the body is no schedule|the backfill|has only one time|after 1970",
     "the topic has no event",
+    r"^\?attribute=\.\.?[=:]",  # no names, as in URLs
+    "is no cursor of a view|the cursor is of|^invalid bound|^the (bound|group) .* has \\d+ bytes",  # searches in views
     "invalid name of a (source|sink)|the server has no (broker|webhook)|^(from|to|key) is .*: want",  # rules and seeks
+    "invalid name of a view|^(group|order|a value|app) is .*: want|set (app|order) too|a name of its own|^the rule has",  # rules of views
     "invalid body: json: cannot unmarshal number",  # as below
     r"\.0+, want an integer",  # an integer in JSON Schema, and none in encoding/json
 ]

@@ -19,7 +19,21 @@ func benchCommand() *cobra.Command {
 		Long: "Measure what Holdfast does on this machine, with every answer as durable as in\n" +
 			"production, beside what the disk and a bare HTTP server do in the same run.\n\n" +
 			"A directory for the log is made in --data and removed at the end. With --json\n" +
-			"every line is one object.",
+			"every line is one object.\n\n" +
+			"The workload large measures state beyond --memory, with a process and a line for\n" +
+			"each phase. It stores --keys entities of 200 bytes, a tenth as many sleeping\n" +
+			"workflows with idempotency keys, and a Map with half as many entries: most of\n" +
+			"them without a server (seed), and up to 100,000 entities by requests. It updates\n" +
+			"1,000 hot keys, and then random cold ones until it is killed. Then it measures the\n" +
+			"first answer after a restart, checks a sample of all state, and idles. \"written\"\n" +
+			"is the bytes written to files of state, as a multiple of the changed bytes.\n" +
+			"The data of --keep is of use for a day: then its workflows end.\n\n" +
+			"The workload view measures updates of --keys entities with one view, also while\n" +
+			"it is rebuilt for ten times as many, in turn with updates without a view.\n" +
+			"view-page reads the newest 20 open orders of random customers among --keys runs,\n" +
+			"in turn with the same among a hundredth of them.\n\n" +
+			"The workload idle-cloudstate measures the first call after an idle stop of a user\n" +
+			"function in Go, in turn with that function's own start, up to its first answer.",
 		Args: func(cmd *cobra.Command, arguments []string) error {
 			if len(arguments) > 0 {
 				return fmt.Errorf("%q is too much; usage: %s", arguments[0], cmd.UseLine())

@@ -3,12 +3,14 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"os"
 
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-io/holdfast/internal/cli"
 	"github.com/holdfast-io/holdfast/internal/cli/karcli"
+	"github.com/holdfast-io/holdfast/internal/cli/runner"
 	"github.com/holdfast-io/holdfast/internal/store/backup/s3"
 	"github.com/holdfast-io/holdfast/kafka"
 	"github.com/holdfast-io/holdfast/nats"
@@ -26,7 +28,7 @@ func main() {
 	}
 	os.Exit(cli.Run(context.Background(), cli.Process{
 		Arguments: os.Args[1:],
-		Getenv:    os.Getenv,
+		Getenv:    environment(),
 		S3:        s3.Open,
 		Stdin:     os.Stdin,
 		Stdout:    os.Stdout,
@@ -35,13 +37,23 @@ func main() {
 	}, extraCommands()...))
 }
 
+// environment returns the variables of the process, or ends it.
+func environment() func(string) string {
+	getenv, err := runner.Environment(os.Getenv)
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "holdfast:", err)
+		os.Exit(1)
+	}
+	return getenv
+}
+
 // extraCommands returns the commands that package cli does not have.
 func extraCommands() []*cobra.Command {
 	return []*cobra.Command{benchCommand(), karCommand(), mcpCommand()}
 }
 
 func runKAR(arguments []string) (code int) {
-	return karcli.Run(context.Background(), karcli.Process{Arguments: arguments, Getenv: os.Getenv, Stdout: os.Stdout, Stderr: os.Stderr, Options: options})
+	return karcli.Run(context.Background(), karcli.Process{Arguments: arguments, Getenv: environment(), Stdout: os.Stdout, Stderr: os.Stderr, Options: options})
 }
 
 // karCommand shows KAR's command line in the help. Its flags are read by package

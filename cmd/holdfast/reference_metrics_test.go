@@ -36,8 +36,10 @@ var metricNotes = map[string]string{
 	"holdfast_replica_leader":            "Only replicas have it.",
 	"holdfast_request_errors_total":      "The codes of the application count, too.",
 	"holdfast_source_problem":            "Every node reports all sources and sinks: aggregate them with `max`.",
+	"holdfast_store_memory_bytes":        "It may have two thirds of the limit; the rest is for work in progress.",
 	"holdfast_turns_total":               "The modes are `update` and `read`.",
 	"holdfast_unfit_runs":                "They also count as parked entities.",
+	"holdfast_view_builds":               "Every node reports all views: aggregate them with `max`.",
 	"cloudstate_commands_in_progress":    "It suits an autoscaler.",
 }
 
@@ -51,6 +53,9 @@ func allMetrics(t *testing.T, code *source) map[string][]metric {
 		m := all[name]
 		m.Note = metricNotes[name]
 		prefix, _, _ := strings.Cut(name, "_")
+		if strings.HasPrefix(name, "holdfast_operator_") {
+			prefix = "operator"
+		}
 		byPrefix[prefix] = append(byPrefix[prefix], m)
 	}
 	return byPrefix

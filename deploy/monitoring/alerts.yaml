@@ -23,7 +23,13 @@ groups:
         for: 1m
         labels: {severity: page}
         annotations:
-          summary: New work is refused. Delete data, or raise the limit of the memory.
+          summary: New work is refused. Delete data, or raise --memory or --memory-bytes, whichever the log names.
+      - alert: HoldfastStoreDamaged
+        expr: holdfast_store_damaged > 0
+        for: 0m
+        labels: {severity: page}
+        annotations:
+          summary: A file of the stored state is damaged. The log names it. Restore a backup, or replace the replica.
       - alert: HoldfastUnavailable
         expr: sum by (job) (rate(holdfast_request_errors_total{code="unavailable"}[3m])) > 0
         for: 5m
@@ -109,6 +115,12 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: Half of the memory is in use, and new work is refused at 60%. Raise the limit.
+      - alert: HoldfastStoreBehind
+        expr: rate(holdfast_store_write_wait_seconds_total[5m]) > 0.5 or holdfast_store_stalled_commands > 0
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: State changes faster than it is written, so requests wait. Use a faster disk, or raise --memory.
       - alert: HoldfastCheckpointsFail
         expr: increase(holdfast_checkpoint_failures_total[15m]) > 0
         for: 15m

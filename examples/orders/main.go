@@ -1,5 +1,5 @@
-// Command orders is an order service for several tenants, with a queue, workers, schedules and
-// progress. See README.md beside this file. The carrier and the renderer are fakes.
+// Command orders is an order service for several tenants, with a queue, workers, schedules,
+// progress and a view. See README.md beside this file. The carrier and the renderer are fakes.
 //
 //	go run ./examples/orders serve --pool documents
 //
@@ -9,6 +9,7 @@
 //
 //  1. The carrier gets at most five requests in any second for each tenant, important orders first.
 //  2. Each shipped order is counted in one report.
+//  3. An order is in the list of its customer from its start until its end.
 package main
 
 import (

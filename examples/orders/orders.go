@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"net/url"
 	"time"
 
 	"github.com/holdfast-io/holdfast"
@@ -13,6 +14,13 @@ type Order struct {
 	Tenant    string `json:"tenant"`
 	Article   string `json:"article"`
 	Important bool   `json:"important"` // of an important customer
+	Customer  string `json:"customer"`  // empty: the order is in no list
+}
+
+// Line is an order in the list of its customer.
+type Line struct {
+	Article string `json:"article"`
+	Parcel  string `json:"parcel,omitempty"`
 }
 
 // Stage is all that a customer sees of an order.
@@ -44,7 +52,10 @@ type Renderer func(ctx context.Context, title string) (string, error)
 var (
 	orders   = holdfast.NewWorkflow[Order, []string]("order", holdfast.Doc("Ships an article, and returns its documents."))
 	tracking = holdfast.NewProgress[Stage](orders)
+	parcel   = holdfast.NewAttribute[string](orders, "parcel")
 	reports  = holdfast.NewWorkflow[string, Report]("report", holdfast.Doc("Reports the orders of a tenant since its last report."))
+
+	openOrders = holdfast.NewView[time.Time, Line]("open-orders", holdfast.Doc("The orders of TENANT/CUSTOMER that have not ended, by their start."))
 
 	book   = holdfast.NewActivity[Order, string]("book")
 	render = holdfast.NewActivity[string, string]("render")
@@ -87,11 +98,41 @@ func join(c *holdfast.ClientContext, tenant, zone string) error {
 	return err
 }
 
-const articleBytesMax = 200 // the article is in the progress, which has at most 4 KiB
+// The list of a customer.
+
+const pageOrders = 10
+
+// groupOf escapes the tenant, so that no two customers have the same group.
+func groupOf(tenant, customer string) string { return url.PathEscape(tenant) + "/" + customer }
+
+// enlist is called whenever a run changes, also when it is terminated.
+func enlist(run holdfast.RunInfo, o Order, rows *holdfast.Rows[time.Time, Line]) {
+	if !run.Ended && o.Customer != "" && o.check() == nil {
+		label, _ := parcel.Get(run)
+		rows.Add(groupOf(o.Tenant, o.Customer), run.StartedAt, Line{o.Article, label})
+	}
+}
+
+// listOpen returns a page of open orders, newest first. After is empty, or Next of the page before.
+func listOpen(c *holdfast.ClientContext, tenant, customer, after string) (holdfast.Page[time.Time, Line], error) {
+	return openOrders.Page(c, groupOf(tenant, customer), holdfast.Span[time.Time]{Reverse: true, Limit: pageOrders, After: after})
+}
+
+const textBytesMax = 200 // the article is in the progress, which has at most 4 KiB, and a group has at most 1 KiB
+
+func (o Order) check() error {
+	if o.Article == "" || len(o.Article) > textBytesMax {
+		return holdfast.ErrInvalidArgument.Withf("the article has %d bytes, want 1 to %d", len(o.Article), textBytesMax)
+	}
+	if bytes := max(len(o.Tenant), len(o.Customer)); bytes > textBytesMax {
+		return holdfast.ErrInvalidArgument.Withf("a name has %d bytes, want at most %d", bytes, textBytesMax)
+	}
+	return nil
+}
 
 func order(ctx *holdfast.WorkflowContext, o Order) (documents []string, err error) {
-	if o.Article == "" || len(o.Article) > articleBytesMax {
-		return nil, holdfast.ErrInvalidArgument.Withf("the article has %d bytes, want 1 to %d", len(o.Article), articleBytesMax)
+	if err := o.check(); err != nil {
+		return nil, err
 	}
 	if known, err := isOpen.Call(ctx, o.Tenant, holdfast.None); err != nil {
 		return nil, err
@@ -106,6 +147,7 @@ func order(ctx *holdfast.WorkflowContext, o Order) (documents []string, err erro
 	if err != nil {
 		return nil, err
 	}
+	parcel.Set(ctx, label)
 	for n, kind := range kinds {
 		show(1+n, "rendering the "+kind)
 		document, err := render.Call(ctx, kind+" for "+label)
@@ -129,6 +171,7 @@ func report(ctx *holdfast.WorkflowContext, tenant string) (r Report, err error) 
 func app(carrier Carrier, renderer Renderer) *holdfast.App {
 	type update = holdfast.UpdateContext[Books]
 	return holdfast.NewApp("orders", operations(renderer), orders.Handle(order), reports.Handle(report),
+		holdfast.IndexRuns(orders, openOrders, 1, enlist),
 		book.Handle(func(ctx context.Context, o Order) (string, error) {
 			label, pause, err := carrier(ctx, holdfast.AttemptFrom(ctx).ID, o)
 			if pause > 0 {

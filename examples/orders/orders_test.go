@@ -21,7 +21,7 @@ type request struct {
 	at  time.Time
 }
 
-// depot is a carrier that answers the first request for glass with a pause.
+// depot is a carrier that answers the first request for glass with a pause. It refuses lead, and never has room for a piano.
 type depot struct {
 	world    *holdfasttest.World
 	requests []request
@@ -31,6 +31,11 @@ func (d *depot) book(_ context.Context, key string, o Order) (string, time.Durat
 	repeated := slices.ContainsFunc(d.requests, func(r request) bool { return r.key == key })
 	if d.requests = append(d.requests, request{o, key, d.world.Now()}); o.Article == "glass" && !repeated {
 		return "", pause, nil
+	}
+	if o.Article == "lead" {
+		return "", 0, holdfast.ErrInvalidArgument.Withf("too heavy")
+	} else if o.Article == "piano" {
+		return "", time.Hour, nil
 	}
 	return key, 0, nil
 }
@@ -52,6 +57,7 @@ func ship(w *holdfasttest.World, c *holdfast.ClientContext, list []Order) {
 		if _, err := orders.Submit(c, fmt.Sprint(n), o); err != nil {
 			w.Fatalf("place order %d: %v", n, err)
 		}
+		w.Sleep(c, 30*time.Millisecond) // permits that return together would race to the carrier
 	}
 	for n, o := range list {
 		var last holdfast.RunProgress[Stage]
@@ -73,7 +79,7 @@ func TestEachOrderIsShippedOnceAndInTheReportOfItsNightDespiteFaults(t *testing.
 		if err := errors.Join(join(c, "acme", "Europe/Berlin"), join(c, "kiwi", "Asia/Tokyo")); err != nil {
 			w.Fatalf("join: %v", err)
 		}
-		list := append(slices.Repeat([]Order{{"acme", "anvil", false}}, 7), Order{"acme", "glass", true}, Order{"kiwi", "glass", false})
+		list := append(slices.Repeat([]Order{{"acme", "anvil", false, ""}}, 7), Order{"acme", "glass", true, ""}, Order{"kiwi", "glass", false, ""})
 		ship(w, c, list)
 		keys := map[string]bool{}
 		for _, r := range d.requests {
@@ -99,7 +105,7 @@ func TestCarrierGetsFiveRequestsASecondWithImportantOrdersFirst(t *testing.T) {
 		if err := join(c, "acme", "UTC"); err != nil {
 			w.Fatalf("join: %v", err)
 		}
-		ship(w, c, append(slices.Repeat([]Order{{"acme", "anvil", false}}, 15), Order{"acme", "glass", true}))
+		ship(w, c, append(slices.Repeat([]Order{{"acme", "anvil", false, ""}}, 15), Order{"acme", "glass", true, ""}))
 		for n, r := range d.requests[5:] {
 			if window := r.at.Sub(d.requests[n].at); window < time.Second {
 				w.Fatalf("got six requests within %v", window)
@@ -110,6 +116,55 @@ func TestCarrierGetsFiveRequestsASecondWithImportantOrdersFirst(t *testing.T) {
 			w.Fatalf("got %+v as the first request that has waited and %+v as the last; want the important one, and again after its pause", first, again)
 		}
 	}, holdfasttest.Seeds(1))
+}
+
+// listed returns the ids in all pages of a customer's list.
+func listed(w *holdfasttest.World, c *holdfast.ClientContext, tenant, customer string) (ids []string) {
+	for after := ""; ; {
+		page, err := listOpen(c, tenant, customer, after)
+		if err != nil || len(page.Rows) > pageOrders {
+			w.Fatalf("list: got %d rows, %v", len(page.Rows), err)
+		}
+		for _, row := range page.Rows {
+			ids = append(ids, row.Key)
+		}
+		if after = page.Next; after == "" {
+			return ids
+		}
+	}
+}
+
+func TestListHasTheOpenOrdersOfOneCustomerNewestFirst(t *testing.T) {
+	simulate(t, func(w *holdfasttest.World, c *holdfast.ClientContext, _ *depot) {
+		if err := join(c, "acme", "UTC"); err != nil {
+			w.Fatalf("join: %v", err)
+		}
+		var want []string
+		for n := range pageOrders + 3 {
+			id := fmt.Sprint("o", n)
+			if _, err := orders.Submit(c, id, Order{Tenant: "acme", Customer: "a/da", Article: "piano"}); err != nil {
+				w.Fatalf("place %s: %v", id, err)
+			}
+			want = slices.Insert(want, 0, id)
+			w.Sleep(c, time.Second)
+		}
+		if got, other := listed(w, c, "acme", "a/da"), listed(w, c, "acme/a", "da"); !slices.Equal(got, want) || other != nil {
+			w.Fatalf("got %q, and %q for another tenant; want %q", got, other, want)
+		}
+		_, shipped := orders.Call(c, "shipped", Order{Tenant: "acme", Customer: "a/da", Article: "anvil"})
+		_, failed := orders.Call(c, "failed", Order{Tenant: "acme", Customer: "a/da", Article: "lead"})
+		if err := errors.Join(shipped, orders.Terminate(c, want[0])); err != nil || !errors.Is(failed, holdfast.ErrInvalidArgument) {
+			w.Fatalf("got %v, and %v for lead", err, failed)
+		}
+		if got := listed(w, c, "acme", "a/da"); !slices.Equal(got, want[1:]) {
+			w.Fatalf("got %q after an order was shipped, one failed and one was terminated; want %q", got, want[1:])
+		}
+		for _, id := range want[1:] {
+			if err := orders.Terminate(c, id); err != nil {
+				w.Fatalf("terminate %s: %v", id, err)
+			}
+		}
+	}, holdfasttest.Seeds(2))
 }
 
 func TestBadInputIsRefused(t *testing.T) {

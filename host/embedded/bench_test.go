@@ -158,3 +158,24 @@ func writeCheckpoints(b *testing.B, h *Host, stop chan struct{}) (bytes int64) {
 		}
 	}
 }
+
+// BenchmarkReadSlice asks what a slice of 8 kB costs from the page cache, in a file of 8 MB that is
+// open, and in one that must be opened first.
+func BenchmarkReadSlice(b *testing.B) {
+	h := mustOpenHost(b, Config{Dir: b.TempDir(), Identity: host.Identity{Partitions: 1}})
+	defer mustClose(b, h)
+	f := storeFile(b, h, 1, 1000, 8000)
+	for _, state := range []string{"open", "closed"} {
+		b.Run(state, func(b *testing.B) {
+			b.ReportAllocs()
+			for i := 0; b.Loop(); i++ {
+				if _, err := h.Files().Read(f.ID, i%f.Slices, 1); err != nil {
+					b.Fatal(err)
+				}
+				if state == "closed" {
+					h.files.takeReader(h.files.known[f.ID]).release()
+				}
+			}
+		})
+	}
+}

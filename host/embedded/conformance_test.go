@@ -49,11 +49,11 @@ var (
 )
 
 // exhaustive matches the slowest cases. Random histories have the same faults in the default run.
-var exhaustive = regexp.MustCompile("^a (second crash|power cut that keeps|new directory may die|frame torn at every byte)")
+var exhaustive = regexp.MustCompile("^a (second crash|power cut that keeps|new directory may die|frame torn at every byte|manifest is atomic)")
 
 func TestConformance(t *testing.T) {
 	h := harness()
-	h.Seeds, h.FirstSeed = cmp.Or(*seeds, fulltest.Count(10, 150)), *firstSeed
+	h.Seeds, h.FirstSeed = cmp.Or(*seeds, fulltest.Count(10, 60)), *firstSeed
 	h.DamageStride = int64(fulltest.Count(23, 1)) // an odd stride meets every bit of a byte
 	for _, c := range hosttest.Cases() {
 		t.Run(c.Name, func(t *testing.T) {

@@ -34,6 +34,10 @@ func (s *Site) OpenCopy(identity host.Identity) (Copy, error) {
 // Last returns the last frame; the zero value if there is none.
 func (c Copy) Last() (host.Frame, error) { return c.log.readLast() }
 
+// ForgetWriter does to the files what Log.Acquire does: it deletes those that neither the manifest
+// nor a hold names, and takes back the removal of those in the manifest.
+func (c Copy) ForgetWriter() { c.files.forgetWriter() }
+
 // Append stores frames and returns when all are durable. It replaces Log.Acquire and Log.Append.
 // After any error, the log is poisoned.
 func (c Copy) Append(frames []host.Frame) error {

@@ -16,6 +16,8 @@
 //     after a sync of the directory.
 //  5. Frames from an earlier use of a file are never read: each use has its own salt.
 //  6. After a failed write or sync, nothing more is written.
+//  7. A file of host.Files never changes. It stays while a manifest that a restart may find
+//     names it.
 //
 // The package does not interpret frames and slices, and does not retry writes.
 package embedded

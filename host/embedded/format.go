@@ -25,7 +25,7 @@ const (
 
 const hostName = "embedded"
 
-// smallFileBytesMax is the largest size of FORMAT, MANIFEST and MARKS.
+// smallFileBytesMax is the largest size of FORMAT and MARKS.
 const smallFileBytesMax = 1 << 20
 
 // formatText returns the content of the FORMAT file.
@@ -105,6 +105,11 @@ func checkIdentity(directory string, found, wanted host.Identity) error {
 
 // readSmall reads a whole file of at most smallFileBytesMax bytes.
 func readSmall(files FS, name string) ([]byte, error) {
+	return readWhole(files, name, smallFileBytesMax)
+}
+
+// readWhole reads a whole file of at most bytesMax bytes.
+func readWhole(files FS, name string, bytesMax int64) ([]byte, error) {
 	f, err := files.OpenFile(name, os.O_RDONLY)
 	if err != nil {
 		return nil, err
@@ -114,8 +119,8 @@ func readSmall(files FS, name string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if size > smallFileBytesMax {
-		return nil, corrupt(name, smallFileBytesMax, "the file has %d bytes, want at most %d", size, smallFileBytesMax)
+	if size > bytesMax {
+		return nil, corrupt(name, bytesMax, "the file has %d bytes, want at most %d", size, bytesMax)
 	}
 	b := make([]byte, size)
 	n, err := f.ReadAt(b, 0)
@@ -184,15 +189,12 @@ func checkEmpty(config *Config) error {
 
 // hasData reports whether the directory has a frame or a checkpoint.
 func hasData(config *Config) (bool, error) {
-	name := filepath.Join(config.Dir, checkpointDirectory, manifestName)
-	text, err := readSmall(config.FS, name)
+	found, err := readManifest(config)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return false, err
 	}
-	if err == nil {
-		if current, err := decodeManifest(name, text); len(current) > 0 || err != nil {
-			return true, err
-		}
+	if len(found.checkpoints) > 0 || found.files.exists() {
+		return true, nil
 	}
 	segments, err := readSegmentHeaders(config.FS, config.Dir)
 	if errors.Is(err, fs.ErrNotExist) {

@@ -181,6 +181,7 @@ func FuzzDecode(f *testing.F) {
 		}
 		_, _ = decodeManifest("MANIFEST", b)
 		_, _ = decodeManifest("MANIFEST", sumLine(b))
+		_, _ = decodeFileManifest("MANIFEST", sumLine(b))
 		_, _ = cutSumLine(b)
 	})
 }

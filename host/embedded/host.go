@@ -18,6 +18,7 @@ type Host struct {
 	format    format
 	log       *log
 	snapshots *snapshots
+	files     *files
 	marks     Mapping
 	recovered Recovered
 	closed    bool
@@ -157,19 +158,24 @@ func (h *Host) openParts() error {
 	if err != nil {
 		return err
 	}
-	if h.snapshots, err = openSnapshots(&h.config); err != nil {
+	var current fileManifest
+	if h.snapshots, current, err = openSnapshots(&h.config); err != nil {
 		return err
 	}
-	spares, err := openSpares(&h.config, h.snapshots.bytes)
+	h.files = newFiles(h, current)
+	spares, err := openSpares(&h.config, h.files.reserve)
 	if err != nil {
 		return err
 	}
+	h.files.spares = spares
 	if h.marks, err = openMarks(h.config.FS, h.config.Dir); err != nil {
 		return err
 	}
-	if h.log, err = recoverLog(&h.config, spares, segments, notesOf(&h.config), h.snapshots.newestFrame(), &h.recovered); err != nil {
+	needed := max(h.snapshots.newestFrame(), current.newestFrame())
+	if h.log, err = recoverLog(&h.config, spares, segments, notesOf(&h.config), needed, &h.recovered); err != nil {
 		return err
 	}
+	h.log.files = h.files
 	return h.startNotes()
 }
 
@@ -265,6 +271,7 @@ func (h *Host) Close() error {
 	err := h.log.close()
 	h.log.notes.close(h.log.lastNumber)
 	h.snapshots.close()
+	h.files.close()
 	err = errors.Join(err, closeMarks(h.marks), h.lock.Close())
 	if err != nil {
 		return fmt.Errorf("close data directory %s: %w", h.config.Dir, err)

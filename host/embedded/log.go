@@ -18,6 +18,7 @@ import (
 type log struct {
 	config *Config
 	spares *spares
+	files  *files
 
 	file     File    // of the last segment
 	offset   int64   // of the next item in file
@@ -71,6 +72,7 @@ func (l *log) Acquire(ctx context.Context) (msg.Epoch, host.Frame, error) {
 		l.mu.Unlock()
 	}
 	l.acquired = true
+	l.files.forgetWriter()
 	last, err := l.readLast()
 	return epoch, last, err
 }
@@ -350,14 +352,17 @@ func (l *log) Confirm(epoch msg.Epoch) error {
 
 // Room implements host.Log. It returns an error if there is no room for the next segment
 // and the current one has less room left than the smallest segment. The rest is
-// reserved for work in progress.
+// reserved for work in progress. It also returns an error if files lack room; see files.room.
 func (l *log) Room() error {
 	l.mu.Lock()
 	current := l.segments[len(l.segments)-1]
 	l.mu.Unlock()
-	err := l.spares.room()
-	if invariant.Mutated(invariant.IgnoreFullDisk) || current.bytes-current.end > l.config.spareBytes(0) {
+	full, err := l.files.room(), l.spares.room()
+	if invariant.Mutated(invariant.IgnoreFullDisk) {
 		return nil
+	}
+	if err == nil || current.bytes-current.end > l.config.spareBytes(0) {
+		return full
 	}
 	return err
 }

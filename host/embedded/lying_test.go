@@ -74,6 +74,7 @@ const (
 	damageSealed      = "a flipped bit anywhere in a sealed log is reported or harmless"
 	failedSync        = "a failed sync poisons the log for good"
 	atomicPublication = "a publication is atomic wherever the process dies and the power is cut"
+	atomicManifest    = "a manifest is atomic wherever the process dies and the power is cut"
 	earlierLap        = "frames of an earlier lap are never accepted"
 	dyingClose        = "closing may die at any point"
 	dyingNew          = "a new directory may die at any point of its making"
@@ -115,7 +116,8 @@ func TestSuiteReportsDisksThatDoNotSync(t *testing.T) {
 		{"the names in the log directory", logDirectory, 0, []string{histories}},
 		{"checkpoints", checkpointSuffix, 0, []string{atomicPublication}},
 		{"the manifest before it gets its name", manifestName + newSuffix, 0, []string{atomicPublication}},
-		{"the names of checkpoints", checkpointDirectory, 0, []string{atomicPublication}},
+		{"the names of checkpoints", checkpointDirectory, 0, []string{atomicPublication, atomicManifest}},
+		{"a file before it gets its name", checkpointSuffix + ".1" + newSuffix, 0, []string{atomicManifest}},
 		{"the names in the data directory", "data", 0, []string{dyingNew}},
 	} {
 		reported(t, "not synced: "+lie.unsynced, lyingHarness(lie.suffix, lie.honest), lie.names...)

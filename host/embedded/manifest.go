@@ -62,6 +62,28 @@ func (m manifest) encode() []byte {
 	return sumLine(text)
 }
 
+// manifestFile is the manifest of a directory. It has either checkpoints or files.
+type manifestFile struct {
+	name        string
+	text        []byte
+	checkpoints manifest
+	files       fileManifest
+}
+
+// readManifest reads the manifest file. It sets the name also if it fails.
+func readManifest(config *Config) (m manifestFile, err error) {
+	m.name = filepath.Join(config.Dir, checkpointDirectory, manifestName)
+	if m.text, err = readWhole(config.FS, m.name, manifestBytesMax); err != nil {
+		return m, err
+	}
+	if bytes.HasPrefix(m.text, fileManifestHead()) {
+		m.files, err = decodeFileManifest(m.name, m.text)
+	} else {
+		m.checkpoints, err = decodeManifest(m.name, m.text)
+	}
+	return m, err
+}
+
 // decodeManifest decodes the content of the manifest file.
 func decodeManifest(name string, text []byte) (manifest, error) {
 	lines, err := cutSumLine(text)
@@ -74,7 +96,7 @@ func decodeManifest(name string, text []byte) (manifest, error) {
 		return nil, corrupt(name, 0, "the text is not that of a manifest")
 	}
 	if reader > formatVersion {
-		return nil, newerFormat(name, format, reader, formatVersion)
+		return nil, newerFormat(name, format, reader, msg.ReaderNewest)
 	}
 	m := make(manifest)
 	entries := strings.Split(strings.TrimSuffix(string(body), "\n"), "\n")[2:]

@@ -12,6 +12,11 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/invariant"
 )
 
+const (
+	neededFiles    = "a file stays while its writer, the manifest or a hold needs it"
+	damageManifest = "damage to a file or the manifest is reported or harmless"
+)
+
 func TestSuiteReportsPlantedBugs(t *testing.T) {
 	defer invariant.Plant(invariant.None)
 	unsynced := lyingHarness(segmentSuffix, 0)
@@ -32,6 +37,8 @@ func TestSuiteReportsPlantedBugs(t *testing.T) {
 		{invariant.IgnoreFullDisk, harness(), []string{fullDisk}},
 		{invariant.KeepMarks, harness(), []string{marksOutlive}},
 		{invariant.PublishOneByOne, harness(), []string{atomicPublication}},
+		{invariant.RemoveNamedFile, harness(), []string{neededFiles, atomicManifest}},
+		{invariant.SkipChecksum, harness(), []string{damageManifest}},
 	} {
 		invariant.Plant(bug.mutant)
 		reported(t, bug.mutant.String(), bug.harness, bug.names...)

@@ -33,36 +33,33 @@ type snapshots struct {
 	current  manifest
 	sequence uint64              // of the next file
 	garbage  map[string]struct{} // files to remove after the next manifest is durable
+	retired  bool                // the manifest is that of Files
 	closed   bool
 }
 
 var _ host.Snapshots = (*snapshots)(nil)
 
-// openSnapshots reads the manifest and removes the checkpoints that it does not name.
-func openSnapshots(config *Config) (*snapshots, error) {
-	s := &snapshots{config: config, current: make(manifest), sequence: 1, garbage: make(map[string]struct{})}
-	directory := filepath.Join(config.Dir, checkpointDirectory)
-	name := filepath.Join(directory, manifestName)
-	text, err := readSmall(config.FS, name)
+// openSnapshots reads the manifest and removes the checkpoints and files that it does not name.
+func openSnapshots(config *Config) (*snapshots, fileManifest, error) {
+	found, err := readManifest(config)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, missingFile(name, "every data directory has one")
+		err = missingFile(found.name, "every data directory has one")
 	}
 	if err != nil {
-		return nil, err
+		return nil, fileManifest{}, err
 	}
-	if s.current, err = decodeManifest(name, text); err != nil {
-		return nil, err
-	}
+	s := &snapshots{config: config, current: found.checkpoints, sequence: 1, garbage: make(map[string]struct{}), retired: found.files.exists()}
 	// The name of this manifest may not be durable yet. If it were lost after
 	// removeUnnamed, the older manifest would name missing files.
-	if _, err := replaceFile(config.FS, name, text); err != nil {
-		return nil, err
+	if _, err := replaceFile(config.FS, found.name, found.text); err != nil {
+		return nil, fileManifest{}, err
 	}
-	return s, s.removeUnnamed(directory)
+	return s, found.files, s.removeUnnamed(filepath.Dir(found.name), found.files.files)
 }
 
-// removeUnnamed removes the files of checkpoints that are not current.
-func (s *snapshots) removeUnnamed(directory string) error {
+// removeUnnamed removes the checkpoints and files that are not current. If a current file is
+// missing, it removes nothing, because the manifest may be older than the files.
+func (s *snapshots) removeUnnamed(directory string, files []storedFile) error {
 	named := make(map[string]bool, len(s.current))
 	for p, c := range s.current {
 		named[checkpointName(s.config.Dir, p, c.sequence)] = true
@@ -71,6 +68,13 @@ func (s *snapshots) removeUnnamed(directory string) error {
 	names, err := s.config.FS.ReadDir(directory)
 	if err != nil {
 		return err
+	}
+	for _, stored := range files {
+		path := fileName(s.config.Dir, stored.ID)
+		if _, ok := slices.BinarySearch(names, filepath.Base(path)); !ok {
+			return missingFile(path, "the manifest names it")
+		}
+		named[path] = true
 	}
 	for _, name := range names {
 		path := filepath.Join(directory, name)
@@ -84,10 +88,36 @@ func (s *snapshots) removeUnnamed(directory string) error {
 	return nil
 }
 
+// errRetired is the error of Snapshots after the first manifest of Files.
+var errRetired = fmt.Errorf("%w: the state is in files, not in checkpoints: the host needs the method Files", host.ErrIncompatible)
+
+// retire ends the use of checkpoints, and returns their files. The caller holds the lock.
+func (s *snapshots) retire() (garbage []string) {
+	s.retired = true
+	return s.replace(nil)
+}
+
+// replace makes the checkpoints of a durable manifest current, and returns the files that are not
+// needed any more. The caller holds the lock.
+func (s *snapshots) replace(next manifest) (garbage []string) {
+	for p, c := range s.current {
+		if next[p].sequence != c.sequence {
+			s.garbage[checkpointName(s.config.Dir, p, c.sequence)] = struct{}{}
+		}
+	}
+	s.current = next
+	garbage = slices.Sorted(maps.Keys(s.garbage))
+	clear(s.garbage)
+	return garbage
+}
+
 // Current implements host.Snapshots.
 func (s *snapshots) Current() ([]host.Checkpoint, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.retired {
+		return nil, errRetired
+	}
 	list := make([]host.Checkpoint, 0, len(s.current))
 	for _, c := range s.current.sorted() {
 		list = append(list, c.Checkpoint)
@@ -168,6 +198,9 @@ func (s *snapshots) publish(list []host.Published) (garbage []string, err error)
 	if s.closed {
 		return nil, fmt.Errorf("publish checkpoints: %w", fs.ErrClosed)
 	}
+	if s.retired {
+		return nil, fmt.Errorf("publish checkpoints: %w", errRetired)
+	}
 	next, err := s.next(list)
 	if err != nil {
 		return nil, err
@@ -182,15 +215,7 @@ func (s *snapshots) publish(list []host.Published) (garbage []string, err error)
 		s.unpublish(list, renamed)
 		return nil, fmt.Errorf("publish %d checkpoints: %w", len(list), err)
 	}
-	for p, c := range s.current {
-		if next[p].sequence != c.sequence {
-			s.garbage[checkpointName(s.config.Dir, p, c.sequence)] = struct{}{}
-		}
-	}
-	s.current = next
-	garbage = slices.Sorted(maps.Keys(s.garbage))
-	clear(s.garbage)
-	return garbage, nil
+	return s.replace(next), nil
 }
 
 // next returns the current manifest with the changes of a list.
@@ -318,20 +343,38 @@ func (w *snapshotWriter) Write(slice []byte) error {
 // flush writes and syncs the buffer in parts of writeBytes. It leaves the room that the
 // next start needs.
 func (w *snapshotWriter) flush() error {
-	if free, err := w.owner.config.FS.Free(filepath.Dir(w.name)); err == nil && free-int64(len(w.buffer)) < w.owner.config.startBytes() {
-		w.err = fmt.Errorf("%w: %d bytes are free, the next start needs %d of them: make room on the disk", syscall.ENOSPC, free, w.owner.config.startBytes())
+	if err := checkLeaves(w.owner.config, len(w.buffer), w.owner.config.startBytes()); err != nil {
+		w.err = err
 	}
-	for rest := w.buffer; len(rest) > 0 && w.err == nil; {
-		part := rest[:min(len(rest), writeBytes)]
-		if _, w.err = w.file.WriteAt(part, w.offset); w.err == nil {
-			w.err = w.file.Datasync()
-		}
-		w.offset += int64(len(part))
-		rest = rest[len(part):]
+	if w.err == nil {
+		w.err = writeInSteps(w.file, w.buffer, w.offset)
 	}
+	w.offset += int64(len(w.buffer))
 	w.buffer = w.buffer[:0]
 	if w.err != nil {
 		return fmt.Errorf("write checkpoint of partition %d: %w", w.partition, w.err)
+	}
+	return nil
+}
+
+// checkLeaves returns an error if writing the bytes would take the room that the next start needs.
+func checkLeaves(config *Config, bytes int, start int64) error {
+	if free, err := config.FS.Free(filepath.Join(config.Dir, checkpointDirectory)); err == nil && free-int64(bytes) < start {
+		return fmt.Errorf("%w: %d bytes are free, the next start needs %d of them: make room on the disk", syscall.ENOSPC, free, start)
+	}
+	return nil
+}
+
+// writeInSteps writes and syncs bytes in parts of writeBytes.
+func writeInSteps(file File, b []byte, offset int64) error {
+	for part := range slices.Chunk(b, writeBytes) {
+		if _, err := file.WriteAt(part, offset); err != nil {
+			return err
+		}
+		if err := file.Datasync(); err != nil {
+			return err
+		}
+		offset += int64(len(part))
 	}
 	return nil
 }

@@ -37,7 +37,7 @@ type spare struct {
 // use.
 type spares struct {
 	config      *Config
-	checkpoints func() int64 // returns the size of the current checkpoints
+	checkpoints func() int64 // returns the room for the next checkpoints; see files.reserve
 	logged      func() int64 // returns the size of all segments
 
 	mu       sync.Mutex

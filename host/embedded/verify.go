@@ -30,6 +30,10 @@ type Report struct {
 	Epoch       msg.Epoch
 	Checkpoints []CheckpointReport
 
+	// HasManifest reports whether the state is in Files. Checkpoints are then those of the manifest.
+	HasManifest bool
+	Files       []FileReport
+
 	// Sealed reports whether the last frame is known to be complete.
 	Sealed bool
 	// Complete reports whether the log is known to have every acknowledged frame. If it
@@ -66,7 +70,7 @@ type CheckpointReport struct {
 // reports damage. The process may remove a file or write a frame while Verify reads it.
 const verifyAttempts = 3
 
-// Verify checks all segments, frames, seals and checkpoints in a data directory, the
+// Verify checks all segments, frames, seals, checkpoints and files in a data directory, the
 // hashes that link the frames, and that the log has all frames that the checkpoints need.
 // It changes nothing and only needs permission to read. Another process may have the
 // directory open; see Report.Running.
@@ -76,10 +80,15 @@ func Verify(dir string) (Report, error) { return verify(osFS{}, dir) }
 
 // verify is Verify for any file system.
 func verify(files FS, dir string) (Report, error) {
+	return verifyWithProgress(files, dir, func(int64, int64) {})
+}
+
+// verifyWithProgress is VerifyWithProgress for any file system.
+func verifyWithProgress(files FS, dir string, progress func(done, total int64)) (Report, error) {
 	var report Report
 	var seen []string
 	for attempt := 1; ; attempt++ {
-		v := verifier{config: Config{Dir: dir, FS: files}}
+		v := verifier{config: Config{Dir: dir, FS: files}, progress: progress}
 		if err := v.run(); err != nil {
 			return v.report, fmt.Errorf("verify data directory %s: %w", dir, withRemedy(err))
 		}
@@ -105,6 +114,9 @@ func verify(files FS, dir string) (Report, error) {
 type verifier struct {
 	config Config
 	report Report
+
+	progress func(done, total int64)
+	newer    *fileManifest // read after the one that is checked; may be nil
 }
 
 // run reads the directory once. It returns an error only if the directory cannot be read
@@ -242,22 +254,18 @@ func (v *verifier) segment(s *segment) {
 
 // checkpoints checks the checkpoints that the manifest names.
 func (v *verifier) checkpoints() {
-	name := filepath.Join(v.config.Dir, checkpointDirectory, manifestName)
-	text, err := readSmall(v.config.FS, name)
-	var current manifest
-	if err == nil {
-		current, err = decodeManifest(name, text)
-	}
+	found, err := readManifest(&v.config)
 	if errors.Is(err, fs.ErrNotExist) {
-		err = missingFile(name, "every data directory has one")
+		err = missingFile(found.name, "every data directory has one")
 	}
 	if err != nil {
 		v.problem(err)
 		return
 	}
-	for _, c := range current.sorted() {
+	for _, c := range found.checkpoints.sorted() {
 		v.checkpoint(c)
 	}
+	v.files(found)
 }
 
 // checkpoint reads one checkpoint, and checks that the log has the frames that it needs.
@@ -272,6 +280,11 @@ func (v *verifier) checkpoint(c published) {
 		return true
 	})
 	v.report.Checkpoints = append(v.report.Checkpoints, found)
+	v.framesOf(c.Checkpoint)
+}
+
+// framesOf checks that the log has the frames that a checkpoint needs.
+func (v *verifier) framesOf(c host.Checkpoint) {
 	if len(v.report.Segments) == 0 {
 		return
 	}

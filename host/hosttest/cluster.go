@@ -28,6 +28,7 @@ var clusterCases = []struct {
 	{"the last node to acquire a group is its only writer", lastWins},
 	{"a node that knows an old epoch acquires nothing", staleAcquire},
 	{"a deposed owner publishes and trims nothing", deposedPublishes},
+	{"a deposed owner publishes and deletes no file", deposedFiles},
 	{"groups are independent", independentGroups},
 	{"a dead node loses its groups and changes nothing", deadNode},
 	{"the next owner gets the marks of a dead node, once", marksTravel},

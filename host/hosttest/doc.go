@@ -14,6 +14,7 @@
 //     one exception: damage to the last frame, if it is not sealed, may look like a torn
 //     write, and the frame is lost.
 //  5. The checkpoints of one Publish become current together or not at all.
+//  6. If the host has Files: the current manifest is a published one, and its files are whole.
 //
 // The package does not measure speed. It does not test what only one host does, such as
 // its files and error texts; the tests of that host do.

@@ -87,7 +87,7 @@ type Case struct {
 // Cases returns all cases of the suite.
 func Cases() []Case {
 	var cases []Case
-	for _, group := range [][]Case{logCases, snapshotCases, lifeCases, tornCases, faultCases, damageCases, historyCases, formatCases} {
+	for _, group := range [][]Case{logCases, snapshotCases, lifeCases, tornCases, faultCases, damageCases, historyCases, formatCases, fileCases} {
 		cases = append(cases, group...)
 	}
 	return cases

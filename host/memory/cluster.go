@@ -66,6 +66,10 @@ func (c *Cluster) Copy() *Cluster {
 	for number, group := range c.groups {
 		copied := *group
 		copied.mu, copied.frames, copied.current = &standby.mu, slices.Clone(group.frames), maps.Clone(group.current)
+		copied.files = map[host.FileID]*file{}
+		for id, f := range group.files {
+			copied.files[id] = &file{slices: f.slices}
+		}
 		standby.groups[number] = &copied
 	}
 	for id, node := range c.nodes {

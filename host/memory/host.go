@@ -112,6 +112,7 @@ func (h *Host) acquire() error {
 		return fmt.Errorf("acquire memory log after epoch %d: %w", h.epoch, host.ErrFenced)
 	}
 	h.store.epoch++
+	h.store.sweep(true)
 	if h.epoch = h.store.epoch; h.member != nil {
 		h.owner = h.member.id
 		h.store.owner, h.store.marks = h.owner, nil

@@ -21,8 +21,10 @@ func storeOf(d *hosttest.Data) *Store {
 	return d.Kept.(*Store)
 }
 
-func TestConformance(t *testing.T) {
-	hosttest.Run(t, hosttest.Harness{
+func TestConformance(t *testing.T) { hosttest.Run(t, harness()) }
+
+func harness() hosttest.Harness {
+	return hosttest.Harness{
 		Open: func(d *hosttest.Data) (host.Host, error) {
 			h, err := storeOf(d).Open()
 			if err != nil {
@@ -31,7 +33,7 @@ func TestConformance(t *testing.T) {
 			return h, nil
 		},
 		Crash: func(d *hosttest.Data) { storeOf(d).Crash() },
-	})
+	}
 }
 
 func TestFailedAppendPoisonsUntilTheStoreIsOpenedAgain(t *testing.T) {

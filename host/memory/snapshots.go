@@ -15,12 +15,18 @@ import (
 // snapshots implements host.Snapshots for a Host.
 type snapshots Host
 
+// errRetired is the error of Snapshots after the first manifest.
+var errRetired = fmt.Errorf("%w: the state is in files, not in checkpoints: the host needs the method Files", host.ErrIncompatible)
+
 // Current implements host.Snapshots.
 func (s *snapshots) Current() ([]host.Checkpoint, error) {
 	s.store.mu.Lock()
 	defer s.store.mu.Unlock()
 	if err := (*Host)(s).checkOpen(); err != nil {
 		return nil, err
+	}
+	if !s.store.manifest.IsZero() {
+		return nil, errRetired
 	}
 	list := make([]host.Checkpoint, 0, len(s.store.current))
 	for _, c := range s.store.current {
@@ -71,6 +77,9 @@ func (s *snapshots) Publish(list []host.Published) error {
 	}
 	if err := (*Host)(s).checkOwner(); err != nil && !invariant.Mutated(invariant.PublishDeposed) {
 		return fmt.Errorf("publish checkpoints: %w", err)
+	}
+	if !s.store.manifest.IsZero() {
+		return fmt.Errorf("publish checkpoints: %w", errRetired)
 	}
 	next := make(map[msg.Partition]stored, len(list))
 	for _, p := range list {

@@ -39,7 +39,9 @@ type Store struct {
 	marks  []byte
 	reader int
 
-	current map[msg.Partition]stored
+	current  map[msg.Partition]stored
+	files    map[host.FileID]*file
+	manifest host.Manifest
 }
 
 // failure describes an append that fails.
@@ -67,6 +69,7 @@ func New(c Config) *Store {
 		reader:        1,
 		marks:         make([]byte, marksBytes),
 		current:       make(map[msg.Partition]stored),
+		files:         make(map[host.FileID]*file),
 	}
 }
 

@@ -29,7 +29,8 @@ func (c *Cluster) Lineage() Lineage {
 // admit adds this node to the cluster, unless it does not fit. The tables are locked.
 func (c *Cluster) admit(ctx context.Context, tx pgx.Tx) error {
 	for _, step := range []func(context.Context, pgx.Tx) error{
-		c.checkRights, c.checkLineage, c.checkClock, c.forgetUnused, c.checkApp, c.checkKeys, c.addKinds, c.addNode, c.raiseForProgram,
+		c.checkRights, c.checkLineage, c.checkClock, c.addFileTables,
+		c.forgetUnused, c.checkApp, c.checkKeys, c.addKinds, c.addNode, c.raiseForProgram,
 	} {
 		if err := step(ctx, tx); err != nil {
 			return err
@@ -181,7 +182,7 @@ func (c *Cluster) addNode(ctx context.Context, tx pgx.Tx) error {
 	batch := &pgx.Batch{}
 	batch.Queue(`INSERT INTO program SELECT $1, $2, coalesce(max(rank) + 1, 0) FROM program ON CONFLICT DO NOTHING`, c.config.Version, c.config.App)
 	batch.Queue(`INSERT INTO node (id, lock, address, url, format, version, rank) SELECT $1, $2, $3, $4, $5, version, rank FROM program WHERE version = $6`,
-		c.self[:], lockKey(c.self), c.config.Address, c.config.NodeURL, msg.ReaderNewest, c.config.Version)
+		c.self[:], lockKey(c.self), c.config.Address, c.config.NodeURL, c.readerKnown(), c.config.Version)
 	if err := tx.SendBatch(ctx, batch).Close(); err != nil {
 		return fmt.Errorf("add this node: %w", err)
 	}

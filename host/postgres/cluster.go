@@ -39,6 +39,9 @@ type Cluster struct {
 	identity  host.Identity
 	authority authority.Authority
 	readers   chan struct{} // has an element for each long result that is being read
+	fileReads chan struct{} // has an element for each statement that reads a file
+	fileWork  chan struct{} // has an element for each statement that writes, counts or deletes slices of files
+	noFiles   error         // why the tables of files cannot be used; nil: they can
 	pooled    bool          // the primary is behind a pooler
 	full      atomic.Int32  // appends that wait for space
 
@@ -227,7 +230,7 @@ func (c *Cluster) Host(ctx context.Context, number uint16, last msg.Epoch) (host
 		c.writers.removeGroup()
 		return nil, fmt.Errorf("open log group %d: %w", number, err)
 	}
-	g.oldest = msg.FrameNumber(oldest)
+	g.oldest, g.files = msg.FrameNumber(oldest), newFiles(g)
 	g.ctx, g.cancel = context.WithCancel(context.Background())
 	return g, nil
 }

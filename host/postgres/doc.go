@@ -1,4 +1,4 @@
-// Package postgres keeps the logs and checkpoints of a cluster in one PostgreSQL database.
+// Package postgres keeps the logs, checkpoints and files of a cluster in one PostgreSQL database.
 //
 // Open connects a node to the database, and creates the tables if there are none. Each log
 // group is a host.Host, which any node may open. The node that acquires a group last is its
@@ -11,7 +11,7 @@
 //  2. Each write names the epoch of its owner and is refused if there is a newer one.
 //  3. A transaction that locks a row of log_group is sent whole, with its commit, so that a
 //     node that stops in the middle holds no lock.
-//  4. Rows are locked in the order node, log_group, frame.
+//  4. Rows are locked in the order node, log_group, frame. A publication locks its files first.
 //  5. An error of the connection does not poison a log: the log connects again and finds out
 //     whether the frame was stored. It gives up only if it gets no writer while beats succeed.
 //  6. A node uses one timeline. At a server with a later one it is dead, and only removes itself.
@@ -24,6 +24,10 @@
 //     one reads the files with the password and the certificates anew.
 //  10. A parameter of the address is applied, refused by name, or named in a warning. No error or
 //     warning has a secret.
+//  11. A manifest replaces only an older one, and only while all its files are synced and not dropped.
+//     Only the owner drops a file, and never one that the manifest names. Only dropped files lose slices.
+//  12. A read or write of a file waits while the database is away, until its host is closed. It uses the
+//     pool, and so takes no connection from appends or beats (docs/adr/0073).
 //
 // The package does not decide who owns a group.
 package postgres

@@ -44,7 +44,7 @@ func (f *format) Raise(ctx context.Context, reader int) error {
 	if err == nil {
 		f.note(reader)
 	}
-	return err
+	return c.advise(err)
 }
 
 // note records a committed reader.
@@ -56,6 +56,9 @@ func (f *format) note(reader int) {
 
 // raise raises the format of the cluster, unless a node does not know it. The tables are locked.
 func (c *Cluster) raise(ctx context.Context, tx pgx.Tx, reader int) error {
+	if err := c.checkFiles(reader); err != nil {
+		return err
+	}
 	older, err := c.olderNodes(ctx, tx, reader)
 	if err != nil {
 		return err

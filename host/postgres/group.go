@@ -18,6 +18,7 @@ type group struct {
 	marks   []byte          // of the last owner
 	ctx     context.Context // until Close
 	cancel  context.CancelFunc
+	files   *files
 
 	writing sync.Mutex // held by Acquire and Append
 	closed  sync.Once
@@ -73,6 +74,7 @@ func (g *group) Close() error {
 	defer g.writing.Unlock()
 	g.closed.Do(g.cluster.writers.removeGroup)
 	g.sweeper.Wait()
+	g.files.awaitSweeper()
 	return nil
 }
 

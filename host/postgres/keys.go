@@ -20,6 +20,11 @@ SELECT payload FROM frame JOIN (
 SELECT body FROM slice JOIN (
 	SELECT DISTINCT ON (grp, epoch) grp, epoch, id FROM checkpoint WHERE slices > 0 ORDER BY grp, epoch, bytes
 ) sample USING (grp, epoch, id) WHERE n = 0`
+	// A file outlives its epoch, and a copy has the epoch of the original in its id.
+	fileSamplesSQL = `
+SELECT body FROM store_manifest UNION ALL SELECT body FROM store_slice JOIN (
+	SELECT min(key) AS key FROM store_file WHERE named AND slices > 0 GROUP BY grp, epoch, substr(id, 1, 8)
+) sample USING (key) WHERE n = 0`
 )
 
 // checkKeys refuses a new process that cannot decrypt the data. A running one is not checked again,
@@ -32,9 +37,14 @@ func (c *Cluster) checkKeys(ctx context.Context, tx pgx.Tx) error {
 	var stored []byte
 	rows, _ := tx.Query(ctx, frameSamplesSQL) // ForEachRow returns the error
 	_, err := pgx.ForEachRow(rows, []any{&stored}, func() error { return check.Frame(&host.Frame{Payload: stored}) })
-	if err == nil {
-		rows, _ = tx.Query(ctx, sliceSamplesSQL)
-		_, err = pgx.ForEachRow(rows, []any{&stored}, func() error { return check.Slice(stored) })
+	checkSlices := func(sql string) {
+		if err == nil {
+			rows, _ = tx.Query(ctx, sql)
+			_, err = pgx.ForEachRow(rows, []any{&stored}, func() error { return check.Slice(stored) })
+		}
+	}
+	if checkSlices(sliceSamplesSQL); c.noFiles == nil {
+		checkSlices(fileSamplesSQL)
 	}
 	if err != nil {
 		return fmt.Errorf("check the encryption keys: %w", err)

@@ -50,6 +50,8 @@ func (c *Cluster) openConnections(ctx context.Context) error {
 	pooled := min((count-1)/2, pooledMax)
 	c.writers.slots = make(chan struct{}, count-1-pooled)
 	c.readers = make(chan struct{}, pooled*2/3) // the others stay free for short statements
+	// Files do not count as readers: recovery reads them while it reads the log.
+	c.fileReads, c.fileWork = make(chan struct{}, pooled*2/3), make(chan struct{}, max(pooled/3, 1))
 	return c.openPool(context.WithoutCancel(ctx), pooled)
 }
 

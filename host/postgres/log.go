@@ -84,6 +84,7 @@ func (g *group) acquire(ctx context.Context) (msg.Epoch, host.Frame, error) {
 	}
 	g.garbage.began, g.garbage.cleaned = g.cluster.config.Now(), false
 	g.garbage.frames = append(g.garbage.frames, trimmed{g.oldest, g.garbage.began}) // of earlier owners
+	g.files.noteAcquired()
 	if last.Number > 0 {
 		g.last = place{last.Number, last.Hash()}
 	}

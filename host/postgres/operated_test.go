@@ -104,7 +104,9 @@ func (w *writer) work(ctx context.Context) error {
 	_, beat := c.Beat(ctx)
 	_, bury := c.Bury(ctx, host.NodeID{1}, 0)
 	_, shared := c.insertAll(ctx, &frameArrays{})
-	return errors.Join(beat, bury, shared, w.append(1), slices.Write([]byte("slice")), slices.Sync(),
+	file, written := w.writeFile(1, 1)
+	g.files.discard(0)
+	return errors.Join(beat, bury, shared, written, w.read(file), g.files.sweep(), w.append(1), slices.Write([]byte("slice")), slices.Sync(),
 		g.Publish([]host.Published{{Writer: slices}}), g.Trim(2), g.Confirm(w.epoch),
 		g.delete(deleteFramesSQL, 2), g.delete(deleteSlicesSQL, 1, 0), g.delete(deleteEarlierSQL, 1, []int64{}),
 		c.Mark(ctx, []byte("mark")), c.Calm(ctx), c.Pin(ctx, 0, c.self), c.Drain(ctx, c.self, true), c.Leave(ctx))

@@ -72,6 +72,9 @@ func (g *group) readCurrent() (map[msg.Partition]published, error) {
 	if err := rows.Err(); err != nil {
 		return nil, err
 	}
+	if err := g.refuseConverted(ctx); err != nil { // after the list, which the first manifest deletes
+		return nil, err
+	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.current = maps.Clone(current)
@@ -113,6 +116,8 @@ func (g *group) eachSlice(c host.Checkpoint, yield func([]byte) bool) error {
 		return err
 	}
 	switch current, err := g.readCurrent(); {
+	case errors.Is(err, errConverted):
+		return fmt.Errorf("%w: a manifest has replaced it", host.ErrTrimmed)
 	case err != nil:
 		return err
 	case current[c.Partition].name != listed.name:

@@ -30,6 +30,8 @@ type localCopy struct {
 	keys   *keyWatch
 	full   chan struct{} // has a token if flushBytes are pending
 
+	unnamed map[host.FileID]bool // fetched files that no manifest names yet; guarded by takeCopy
+
 	writing sync.Mutex // held while the log of data is written; taken before mu
 	failure error      // of a write
 
@@ -41,6 +43,8 @@ type localCopy struct {
 	pendingBytes int
 	trimmed      msg.FrameNumber             // frames below it may be gone
 	published    msg.FrameNumber             // the checkpoints need no later frame
+	needed       msg.FrameNumber             // the manifest needs no earlier frame; 0: there is none
+	manifests    uint64                      // number of those that this process has published
 	pins         map[*sender]msg.FrameNumber // first frame that each follower still has to fetch
 }
 
@@ -80,6 +84,11 @@ func (c *localCopy) open(partitions int) error {
 	if err != nil {
 		return errors.Join(err, data.Close())
 	}
+	m, err := data.Files().Manifest()
+	if err != nil {
+		return errors.Join(err, data.Close())
+	}
+	c.needed, c.unnamed = firstFrame(m), map[host.FileID]bool{}
 	c.data, c.last, c.trimmed, c.published, c.pending, c.pendingBytes = data, last, data.Log().Oldest(), last.Number, nil, 0
 	if last.Number > 0 {
 		c.hash = last.Hash()
@@ -95,7 +104,10 @@ func (c *localCopy) createIncoming(partitions int, first host.Frame) (*localCopy
 	if err != nil {
 		return nil, err
 	}
-	return &localCopy{keys: c.keys, data: data, last: host.Frame{Number: first.Number - 1}, hash: first.Previous, trimmed: first.Number}, nil
+	return &localCopy{
+		keys: c.keys, data: data, last: host.Frame{Number: first.Number - 1}, hash: first.Previous, trimmed: first.Number,
+		unnamed: map[host.FileID]bool{},
+	}, nil
 }
 
 // replace puts the incoming copy, which must be complete and closed, in the place of this one. It
@@ -212,14 +224,20 @@ func (c *localCopy) seal() error {
 
 // publish makes checkpoints current, after the frames that they need.
 func (c *localCopy) publish(list []host.Published) error {
+	data, err := c.preparePublish()
+	if err != nil {
+		return err
+	}
+	return data.Snapshots().Publish(list)
+}
+
+// preparePublish makes the frames durable that a publication may need, and returns the directory.
+func (c *localCopy) preparePublish() (embedded.Copy, error) {
 	c.mu.Lock()
 	data := c.data
 	c.published = c.last.Number
 	c.mu.Unlock()
-	if err := c.flush(); err != nil {
-		return err
-	}
-	return data.Snapshots().Publish(list)
+	return data, c.flush()
 }
 
 // trim trims the log. While the disk has room, it keeps the frames that followers are fetching.
@@ -230,7 +248,7 @@ func (c *localCopy) trim(before msg.FrameNumber) error {
 	data, last := c.current()
 	hasRoom := data.Log().Room() == nil
 	c.mu.Lock()
-	before = min(before, last.Number)
+	before = min(before, last.Number, cmp.Or(c.needed, before))
 	for _, needed := range c.pins {
 		if hasRoom {
 			before = min(before, needed)
@@ -257,18 +275,39 @@ type contents struct {
 	// First and Last are the frames that the checkpoints need. A partition without a checkpoint
 	// has no record before First.
 	First, Last msg.FrameNumber
+
+	Manifest uint64        // changes with the manifest; 0: there is none
+	Held     host.Manifest // only for request.Hold
+	Reader   int           // only for a follower
 }
 
 // contents reads First before the checkpoints and Last after them, so that a concurrent
 // publication only widens the range.
 func (c *localCopy) contents() (contents, error) {
 	c.mu.Lock()
-	data, first := c.data, c.trimmed
+	data, found := c.data, contents{First: c.trimmed, Manifest: c.manifests + 1}
 	c.mu.Unlock()
 	list, err := data.Snapshots().Current()
+	if errors.Is(err, host.ErrIncompatible) {
+		err = nil
+	} else {
+		found.Manifest = 0
+	}
+	found.Partitions, found.Checkpoints, found.Last = data.Identity().Partitions, list, max(c.lastPublished(), found.First-1)
+	return found, err
+}
+
+func (c *localCopy) lastPublished() msg.FrameNumber {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return contents{Partitions: data.Identity().Partitions, Checkpoints: list, First: first, Last: max(c.published, first-1)}, err
+	return c.published
 }
 
 func (c *localCopy) close() error { return errors.Join(c.flush(), c.data.Close()) }
+
+// raise raises the reader of the copy, which is not replaced meanwhile.
+func (c *localCopy) raise(ctx context.Context, reader int) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return host.Raise(ctx, c.data.Host, reader)
+}

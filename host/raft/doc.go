@@ -3,8 +3,9 @@
 // docs/adr/0033 gives the reasons for the design.
 //
 // Frames and epochs go through a log of package replica/raft. Each replica applies them to its
-// copy, which is a data directory of package embedded. Followers fetch checkpoints from the
-// leader's copy, and also frames that the log does not have any more.
+// copy, which is a data directory of package embedded. Followers fetch checkpoints, or a manifest
+// and its files (docs/adr/0074), from the leader's copy, and also frames that the log does not have
+// any more.
 //
 // Invariants:
 //
@@ -12,12 +13,15 @@
 //  2. A copy has only committed frames.
 //  3. A replica drops entries of the log, or accepts a snapshot of it, only when their frames are
 //     durable in its copy. So each replica can lead without fetching anything.
-//  4. A copy has all frames that its checkpoints need. A new leader may have older checkpoints
-//     than the last one had published, with a longer log.
+//  4. A copy has all frames that its checkpoints or its manifest need. A new leader may have older
+//     ones than the last one had published, with a longer log.
 //  5. A Host belongs to one term. It refuses all work when its replica has stopped leading.
 //  6. Confirm asks a majority. No clock is trusted.
 //  7. A copy has the format of a frame before it has the frame. A replica that does not know the
 //     format stops at the frame, and gets no data from other copies.
+//  8. The log has the raise to the format of files before any copy has a manifest, and a copy has
+//     that format before it has one. The leader keeps the files of a manifest while a follower
+//     fetches them.
 //
 // The package does not divide work among the replicas, and does not repair a damaged replica: a
 // new one replaces it, under a new ID.

@@ -32,8 +32,10 @@ var errRefused = errors.New("the leader could not read its copy")
 
 // keepFollowing keeps the copy like that of the leader, until the replica stops.
 func (r *Replica) keepFollowing() {
+	defer r.abandon()
 	failures := 0
 	for retry.Sleep(r.context, followEvery) {
+		r.abandonIfOvertaken()
 		v := r.view.Load()
 		if v.leader == 0 || v.leader == r.label.id {
 			continue
@@ -61,12 +63,13 @@ func (r *Replica) follow(v *view) error {
 		return err
 	}
 	defer conn.Close()
-	f := &follower{replica: r, conn: conn, encoder: gob.NewEncoder(conn), decoder: gob.NewDecoder(conn)}
+	f := &follower{replica: r, context: v.context, conn: conn, encoder: gob.NewEncoder(conn), decoder: gob.NewDecoder(conn)}
 	for {
 		if r.behind.Load() {
 			err = f.catchUp()
 		} else {
 			f.needs = 0
+			r.abandonIfOvertaken()
 			err = f.mirror(r.copy)
 		}
 		if err != nil || !retry.Sleep(v.context, followEvery) {
@@ -76,7 +79,7 @@ func (r *Replica) follow(v *view) error {
 	}
 }
 
-// takeCopy waits for the sole right to write checkpoints. It reports false if ctx ends.
+// takeCopy waits for the sole right to write checkpoints and files. It reports false if ctx ends.
 func (r *Replica) takeCopy(ctx context.Context) bool {
 	select {
 	case r.copyTaken <- struct{}{}:
@@ -88,13 +91,15 @@ func (r *Replica) takeCopy(ctx context.Context) bool {
 
 func (r *Replica) releaseCopy() { <-r.copyTaken }
 
-// follower fetches frames and checkpoints from the leader.
+// follower fetches frames, checkpoints and files from the leader.
 type follower struct {
 	replica *Replica
+	context context.Context // ends with the view
 	conn    net.Conn
 	encoder *gob.Encoder
 	decoder *gob.Decoder
 	needs   msg.FrameNumber // see request.Needs
+	seen    uint64          // last contents.Manifest that was adopted or skipped
 }
 
 // ask sends a request, and calls take with each piece of the answer but the last.
@@ -132,7 +137,10 @@ func (f *follower) catchUp() error {
 		return err
 	}
 	if f.needs == 1 || f.needs < leader.First {
-		return errors.Join(f.rebuild(leader), removeLeftovers(f.replica.config.Dir))
+		if err = f.rebuild(leader); f.replica.unfinished.copy == nil {
+			err = errors.Join(err, removeLeftovers(f.replica.config.Dir))
+		}
+		return err
 	}
 	return f.fetchFrames(c.add)
 }
@@ -152,10 +160,14 @@ func (f *follower) fetchFrames(add func(host.Frame, host.FrameHash, int) error) 
 // rebuild builds a new copy beside the old one, and replaces that when the new one is complete.
 func (f *follower) rebuild(leader contents) error {
 	r, began := f.replica, time.Now()
-	r.config.Logger.Info("copying all data from the leader", "checkpoints", len(leader.Checkpoints), "first_frame", leader.First)
-	r.fetched.Store(0)
-	var incoming *localCopy
-	f.needs = leader.First
+	incoming := r.resume(leader)
+	if incoming != nil {
+		f.needs = incoming.state().Last + 1
+	} else {
+		r.config.Logger.Info("copying all data from the leader", "checkpoints", len(leader.Checkpoints), "first_frame", leader.First)
+		r.fetched.Store(0)
+		f.needs = leader.First
+	}
 	err := f.fetchFrames(func(frame host.Frame, hash host.FrameHash, reader int) (err error) {
 		if incoming == nil {
 			if incoming, err = r.copy.createIncoming(leader.Partitions, frame); err != nil {
@@ -170,6 +182,9 @@ func (f *follower) rebuild(leader contents) error {
 	if err == nil {
 		err = f.mirror(incoming)
 	}
+	if r.suspend(incoming, err) {
+		return err
+	}
 	if err = errors.Join(err, incoming.close()); err == nil {
 		err = r.copy.replace(incoming.state())
 	}
@@ -179,14 +194,17 @@ func (f *follower) rebuild(leader contents) error {
 	return err
 }
 
-// mirror gives a copy the leader's checkpoints. An incoming copy fetches the frames that they
-// need, and is complete afterwards. The replica's own copy gets them through the log.
+// mirror gives a copy the leader's checkpoints or manifest. An incoming copy fetches the frames that
+// they need, and is complete afterwards. The replica's own copy gets them through the log.
 func (f *follower) mirror(c *localCopy) (err error) {
 	incoming := c != f.replica.copy
 	for range refusalsMax {
 		var leader contents
 		if leader, err = f.contents(); err == nil && incoming {
 			err = f.fetchFrames(c.add)
+		}
+		if err == nil && (leader.Manifest != 0 || c.firstNeeded() != 0) {
+			return f.mirrorFiles(c, leader)
 		}
 		own := c.state()
 		if err != nil || !incoming && (own.Last < leader.Last || int(own.Partitions) != leader.Partitions) {

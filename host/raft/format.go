@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/base/retry"
+	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/replica"
 	"github.com/holdfast-io/holdfast/replica/raft"
 )
@@ -20,19 +21,36 @@ type format struct {
 	host *Host
 }
 
-// Raise implements host.Format. A member that is down may be an older one, so its last answer counts.
+// Raise implements host.Format.
 func (f format) Raise(ctx context.Context, reader int) error {
+	h := f.host
 	if reader <= f.Reader() {
 		return nil
 	}
-	if err := context.Cause(f.host.context); err != nil {
+	if err := h.CheckRaise(ctx, reader); err != nil {
 		return err
 	}
-	members, answers := f.host.replica.askAll(ctx)
+	if reader < msg.ReaderRows {
+		return f.Format.Raise(ctx, reader)
+	}
+	// A manifest may come before the next frame. By then, no later leader may be an older one.
+	return h.replica.call(h.context, func(m *machine, done func(error)) { m.propose(h.view, encodeRaise(reader), done) })
+}
+
+// CheckRaise returns host.ErrOlderNode if a raise to a format would be refused now. A member that is
+// down may be an older one, so its last answer counts. New data gets the format of files without
+// those that have never answered: the first leader is elected before all replicas run.
+func (h *Host) CheckRaise(ctx context.Context, reader int) error {
+	if err := context.Cause(h.context); err != nil || reader <= host.ReaderOf(h.data) {
+		return err
+	}
+	isNew := reader >= msg.ReaderRows && h.replica.copy.state().Last == 0
+	members, answers := h.replica.askAll(ctx)
 	var problems []string
 	for i, m := range members {
+		_, answered := h.replica.formats.Load(m.ID)
 		switch name := fmt.Sprintf("replica %d at %s", m.ID, withoutKey(m.Address)); {
-		case answers[i].Knows >= reader:
+		case answers[i].Knows >= reader, isNew && !answered:
 		case answers[i].silent:
 			problems = append(problems, fmt.Sprintf("%s may not know format %d (%s): start or remove it", name, reader, answers[i].Problem))
 		default:
@@ -42,7 +60,7 @@ func (f format) Raise(ctx context.Context, reader int) error {
 	if len(problems) > 0 {
 		return fmt.Errorf("%w: %s", host.ErrOlderNode, strings.Join(problems, "; "))
 	}
-	return f.Format.Raise(ctx, reader)
+	return nil
 }
 
 // AskFormats asks the members until each has said that it knows a format, or the data has it, or ctx
@@ -58,6 +76,12 @@ func (r *Replica) AskFormats(ctx context.Context, reader int) {
 			return
 		}
 	}
+}
+
+// HasCheckpoints reports whether this replica has data, in a format from before that of files.
+func (r *Replica) HasCheckpoints() bool {
+	data, _ := r.copy.current()
+	return r.copy.state().Last > 0 && host.ReaderOf(data) < msg.ReaderRows
 }
 
 // askAll returns the members and their answers. A silent one knows the format that it has named last.

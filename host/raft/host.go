@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/host/embedded"
+	"github.com/holdfast-io/holdfast/internal/base/retry"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -24,6 +25,8 @@ type Host struct {
 	context context.Context // ends with the view, or with Close
 	end     context.CancelCauseFunc
 	closing sync.Once
+
+	changing sync.RWMutex // see inTerm
 
 	epoch     atomic.Uint64 // newest that this Host has acquired
 	begun     atomic.Uint64 // number of appends
@@ -82,6 +85,9 @@ func (h *Host) Marks() []byte { return h.data.Marks() }
 func (h *Host) Close() error {
 	h.closing.Do(func() {
 		h.end(fmt.Errorf("host: %w", fs.ErrClosed))
+		h.changing.Lock()
+		defer h.changing.Unlock()
+		h.replica.copy.forgetFiles()
 		clear(h.Marks())
 		h.replica.releaseCopy()
 		h.replica.hosting.Store(false)
@@ -117,15 +123,14 @@ func (l log) Acquire(ctx context.Context) (msg.Epoch, host.Frame, error) {
 	h, c := l.host, l.host.replica.copy
 	err := ctx.Err()
 	if err == nil {
-		err = h.replica.call(h.context, func(m *machine, done func(error)) {
-			m.propose(h.view, m.state.append([]byte{entryAcquire}), func(error) {
-				if own := c.state(); !own.sameData(m.state) {
-					m.must(differs(own, m.state))
-				}
-				h.epoch.Store(uint64(m.state.Epoch))
-				done(nil)
-			})
-		})
+		err = h.acquire()
+	}
+	for errors.Is(err, errProposed) {
+		retry.Sleep(h.context, h.replica.config.Heartbeat)
+		err = h.acquire()
+	}
+	if err == nil {
+		err = h.inTerm(func() error { c.forgetFiles(); return nil })
 	}
 	if err != nil {
 		return 0, host.Frame{}, fmt.Errorf("acquire log: %w", err)
@@ -133,6 +138,26 @@ func (l log) Acquire(ctx context.Context) (msg.Epoch, host.Frame, error) {
 	_, last := c.current()
 	last.Payload = bytes.Clone(last.Payload)
 	return msg.Epoch(h.epoch.Load()), last, nil
+}
+
+// errProposed reports that an entry of the last Host is not committed yet.
+var errProposed = errors.New("an entry is in progress")
+
+// acquire commits the next epoch. Its entry names the last frame, so no other one may be before it.
+func (h *Host) acquire() error {
+	return h.replica.call(h.context, func(m *machine, done func(error)) {
+		if len(m.proposed) > 0 {
+			done(errProposed)
+			return
+		}
+		m.propose(h.view, m.state.append([]byte{entryAcquire}), func(error) {
+			if own := h.replica.copy.state(); !own.sameData(m.state) {
+				m.must(differs(own, m.state))
+			}
+			h.epoch.Store(uint64(m.state.Epoch))
+			done(nil)
+		})
+	})
 }
 
 // Frames implements host.Log.

@@ -33,10 +33,16 @@ func (w *keyWatch) slice(slice []byte) error {
 	return w.check.Slice(slice)
 }
 
-// stored checks the checkpoints of a copy, and the frames that a recovery would read.
+// stored checks the manifest or the checkpoints of a copy, and the frames that a recovery would read.
 func (w *keyWatch) stored(data host.Host) error {
 	if w.check == nil {
 		return nil
+	}
+	files := host.FilesOf(data)
+	if m, err := files.Manifest(); err != nil {
+		return err
+	} else if !m.IsZero() {
+		return cmp.Or(w.manifest(files, m), w.frames(data, firstFrame(m)))
 	}
 	checkpoints, err := data.Snapshots().Current()
 	if err != nil {
@@ -54,6 +60,29 @@ func (w *keyWatch) stored(data host.Host) error {
 	if len(checkpoints) == data.Identity().Partitions {
 		from = slices.MinFunc(checkpoints, func(a, b host.Checkpoint) int { return cmp.Compare(a.Frame, b.Frame) }).Frame
 	}
+	return w.frames(data, from)
+}
+
+// manifest checks a manifest, and one slice of each epoch that has written one of its files.
+func (w *keyWatch) manifest(files host.Files, m host.Manifest) error {
+	checked := map[msg.Epoch]bool{}
+	for _, file := range m.Files {
+		if checked[file.ID.Epoch] || file.Slices == 0 {
+			continue
+		}
+		checked[file.ID.Epoch] = true
+		read, err := files.Read(file.ID, 0, 1)
+		if err == nil {
+			err = w.slice(read[0])
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return w.slice(m.Bytes)
+}
+
+func (w *keyWatch) frames(data host.Host, from msg.FrameNumber) error {
 	for f, err := range data.Log().Frames(max(from, data.Log().Oldest())) {
 		if err := cmp.Or(err, w.frame(&f)); err != nil {
 			return err

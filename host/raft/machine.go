@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/replica"
 	"github.com/holdfast-io/holdfast/replica/raft"
 )
@@ -63,6 +64,8 @@ func (m *machine) apply(_ uint64, entry []byte) {
 	case m.detached:
 	case entry[0] == entryAcquire:
 		m.acquire(entry[1:])
+	case readerOf(entry) >= msg.ReaderRows && len(entry) == 1:
+		m.must(m.replica.copy.raise(m.replica.context, readerOf(entry)))
 	case readerOf(entry) > 0:
 		result = m.append(entry[1:], readerOf(entry))
 	default:

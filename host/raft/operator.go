@@ -239,6 +239,9 @@ func (m *machine) answer(q question) report {
 		answer.Problem = "cannot copy the leader's data: " + *failure
 	} else if m.replica.behind.Load() {
 		answer.Problem = fmt.Sprintf("copying the leader's data: %d MiB so far", m.replica.fetched.Load()>>20)
+		if lacking := m.replica.lacking.Load(); lacking > 0 {
+			answer.Problem += fmt.Sprintf(", %d MiB to go", (lacking-1)>>20+1)
+		}
 	}
 	if q.Change == nil {
 		return answer

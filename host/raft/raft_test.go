@@ -44,7 +44,7 @@ func TestConformance(t *testing.T) {
 							r.replicas[id].hosting.Store(false)
 							return
 						}
-						if found, _ := r.replicas[id].copy.contents(); len(found.Checkpoints) > 0 {
+						if found, _ := r.replicas[id].copy.contents(); len(found.Checkpoints) > 0 || found.Manifest != 0 {
 							r.settle()
 						}
 						r.kill(id)
@@ -126,6 +126,21 @@ func TestProposalOfAFrozenLeaderDoesNotReachTheNextOne(t *testing.T) {
 		r.append(1)
 		r.must(old.Close())
 		r.settle()
+	})
+}
+
+func TestNextHostOfATermAcquiresAfterTheLastFrameOfTheOneBefore(t *testing.T) {
+	simulate(t, func(r *rig) {
+		r.start(1, 2)
+		follower := r.replicas[3-r.lead()]
+		r.must(follower.call(r.Context(), func(_ *machine, done func(error)) { done(nil); time.Sleep(2 * HeartbeatDefault) }))
+		old, f := r.host, r.next(1)
+		go old.Log().Append(f)
+		synctest.Wait()
+		r.must(old.Close())
+		r.last = *f
+		r.lead()
+		r.append(1)
 	})
 }
 
@@ -371,6 +386,7 @@ func TestStoredBytesStay(t *testing.T) {
 	for want, got := range map[string][]byte{
 		"02 0001 0000000000000002 0000000000000003 0000000000000004 00000005" + hash + "07": encodeAppend(
 			&host.Frame{Group: 1, Epoch: 2, Number: 3, First: 4, Count: 5, Previous: host.FrameHash{6}, Payload: []byte{7}}, 1),
+		"04": encodeRaise(3),
 		"01 00000003 0000000000000004 0000000000000005" + hash: state{Partitions: 3, Epoch: 4, Last: 5, Hash: host.FrameHash{6}}.append([]byte{entryAcquire}),
 	} {
 		if hex.EncodeToString(got) != strings.ReplaceAll(want, " ", "") {

@@ -42,6 +42,8 @@ type Replica struct {
 	formats     sync.Map                        // by the ID of a member: its last report.Knows
 	behind      atomic.Bool                     // the copy lacks frames that the leader's log does not have any more
 	fetched     atomic.Int64                    // bytes from the copies of leaders
+	lacking     atomic.Int64                    // bytes of the files that are still to be fetched
+	unfinished  unfinished                      // see suspend
 	copyFailure atomic.Pointer[string]          // why the leader's data is not copied; nil: it is
 	hosting     atomic.Bool                     // Lead runs, or its Host is open
 	copyTaken   chan struct{}                   // see takeCopy
@@ -113,7 +115,7 @@ func (r *Replica) create(id replica.ID) error {
 	switch {
 	case err != nil:
 		return err
-	case r.label.first.Last == 0 && len(found.Checkpoints) > 0:
+	case r.label.first.Last == 0 && (len(found.Checkpoints) > 0 || found.Manifest != 0):
 		return fmt.Errorf("%w: the copy has checkpoints but no frame: run a single server on the data once, before you copy it", host.ErrIncompatible)
 	case r.label.first.Last > 0 && !r.peers.areFirst():
 		return fmt.Errorf("%w: a replica that joins gets its data from the leader: use an empty directory", host.ErrIncompatible)

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"path/filepath"
+	"reflect"
 	"runtime"
 	"runtime/debug"
 	"slices"
@@ -164,11 +165,18 @@ func (p *pipe) Close() error {
 func (r *rig) isolate(id replica.ID) {
 	r.mu.Lock()
 	r.isolated = addressOf(id)
-	for _, conn := range r.pipes[r.isolated] {
+	r.mu.Unlock()
+	r.cut(addressOf(id))
+	time.Sleep(2 * time.Millisecond) // the pipes end
+}
+
+// cut closes the connections of an address.
+func (r *rig) cut(address string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, conn := range r.pipes[address] {
 		_ = conn.Close()
 	}
-	r.mu.Unlock()
-	time.Sleep(2 * time.Millisecond) // the pipes end
 }
 
 func (r *rig) start(ids ...replica.ID) {
@@ -265,7 +273,7 @@ func (r *rig) checkpoint() {
 	r.must(r.host.Log().Trim(r.last.Number))
 }
 
-// settle waits until all replicas have the frames and checkpoints of the leader.
+// settle waits until all replicas have the frames, and the checkpoints or the manifest, of the leader.
 func (r *rig) settle() {
 	r.Helper()
 	leader := r.replicas[r.leader()].copy
@@ -273,7 +281,8 @@ func (r *rig) settle() {
 		r.await("the copy of "+id.String(), func() bool {
 			want, _ := leader.contents()
 			got, _ := one.copy.contents()
-			return one.copy.state() == leader.state() && slices.Equal(got.Checkpoints, want.Checkpoints) && got.First >= want.First && !one.behind.Load()
+			return one.copy.state() == leader.state() && slices.Equal(got.Checkpoints, want.Checkpoints) && got.First >= want.First && !one.behind.Load() &&
+				reflect.DeepEqual(r.manifestOf(one.copy), r.manifestOf(leader))
 		})
 	}
 }

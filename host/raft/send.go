@@ -15,6 +15,8 @@ type request struct {
 	Needs      msg.FrameNumber  // first frame that the follower has to fetch; 0: none
 	Frames     bool             // send the frames from Needs on
 	Checkpoint *host.Checkpoint // send its slices
+	Hold       bool             // add the manifest to the contents, and keep its files until the next contents
+	File       *host.File       // send its slices
 	Knows      int              // the newest format of the follower; 0 means 1
 }
 
@@ -35,7 +37,8 @@ const sendBytes = 64 << 10
 type sender struct {
 	copy    *localCopy
 	encoder *gob.Encoder
-	knows   int // see request.Knows
+	knows   int    // see request.Knows
+	release func() // ends the hold of the follower; may be nil
 }
 
 // serve answers requests until the connection ends.
@@ -43,6 +46,7 @@ func (c *localCopy) serve(conn net.Conn) {
 	buffer, decoder := bufio.NewWriterSize(conn, sendBytes), gob.NewDecoder(conn)
 	s := &sender{copy: c, encoder: gob.NewEncoder(buffer)}
 	defer c.pin(s, 0)
+	defer s.endHold()
 	for {
 		var r request
 		if decoder.Decode(&r) != nil {
@@ -57,8 +61,10 @@ func (c *localCopy) serve(conn net.Conn) {
 			err = s.sendFrames(r.Needs)
 		case r.Checkpoint != nil:
 			err = s.sendSlices(*r.Checkpoint)
+		case r.File != nil:
+			err = c.readFile(*r.File, func(slice []byte) error { return s.send(piece{Slice: slice}, nil) })
 		default:
-			end.Contents, err = c.contents()
+			end.Contents, err = s.contents(r.Hold)
 		}
 		if err != nil {
 			end.Failure = err.Error()
@@ -66,6 +72,31 @@ func (c *localCopy) serve(conn net.Conn) {
 		if s.encoder.Encode(end) != nil || buffer.Flush() != nil {
 			return
 		}
+	}
+}
+
+// contents describes the copy. An older follower gets no answer: it would take a manifest for the
+// absence of new checkpoints, and trim the frames that its own ones need.
+func (s *sender) contents(hold bool) (contents, error) {
+	s.endHold()
+	found, err := s.copy.contents()
+	if data, _ := s.copy.current(); err == nil && hold {
+		found.Held, s.release, err = data.Files().Hold()
+		found.Last = max(found.Last, s.copy.lastPublished()) // the manifest may be a newer one by now
+	}
+	if err == nil {
+		found.Reader, err = s.reader()
+	}
+	if err != nil {
+		return contents{}, err
+	}
+	return found, nil
+}
+
+func (s *sender) endHold() {
+	if s.release != nil {
+		s.release()
+		s.release = nil
 	}
 }
 
@@ -100,14 +131,23 @@ func (s *sender) sendSlices(wanted host.Checkpoint) error {
 
 // send sends a piece, unless reading it has failed, or the follower would misread it.
 func (s *sender) send(p piece, err error) error {
+	if err == nil {
+		p.Reader, err = s.reader()
+	}
 	if err != nil {
 		return err
 	}
-	data, _ := s.copy.current()
-	if p.Reader = host.ReaderOf(data.Host); p.Reader > s.knows {
-		return fmt.Errorf("it has format %d, which this replica does not know: upgrade its Holdfast", p.Reader)
-	}
 	return s.encoder.Encode(p)
+}
+
+// reader returns the reader of the copy, or an error if the follower does not know that format.
+func (s *sender) reader() (int, error) {
+	data, _ := s.copy.current()
+	reader := host.ReaderOf(data.Host)
+	if reader > s.knows {
+		return 0, fmt.Errorf("it has format %d, which this replica does not know: upgrade its Holdfast", reader)
+	}
+	return reader, nil
 }
 
 // sameSlices reports whether the slices of one checkpoint can stand for those of another.

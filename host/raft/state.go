@@ -15,6 +15,10 @@ const (
 	entryAppend  = 2 // followed by a frameHeader and the payload; 3 for a frame of reader 2, and so on
 )
 
+// encodeRaise returns the entry that raises all copies to a reader of msg.ReaderRows or more: the
+// kind of a frame, alone.
+func encodeRaise(reader int) []byte { return []byte{byte(entryAppend + reader - 1)} }
+
 // readerOf returns the reader of the frame in an entry; 0 if this version knows no such entry. So
 // each version stops at the first frame that it would misread.
 func readerOf(entry []byte) int {

@@ -122,7 +122,7 @@ func (c *commands) token() *cobra.Command {
 // tokenLine has the flags of the command "token add".
 type tokenLine struct {
 	role, prefix                    string
-	cancels                         []string
+	cancels, views                  []string
 	kinds, handlers, topics, events []string
 	metrics, certificate            bool
 	expires                         time.Duration
@@ -160,7 +160,8 @@ func (c *commands) addToken(file *string) *cobra.Command {
 	f.StringVar(&l.prefix, "prefix", "", "narrow it to the keys and ids that begin with this `text`")
 	f.StringArrayVar(&l.topics, "topic", nil, "limit it to a topic: `NAME`, NAME/publish or NAME/read")
 	f.StringArrayVar(&l.events, "event", nil, "limit it to raising the event with this `name`")
-	f.BoolVar(&l.metrics, "metrics", false, "limit it to /metrics")
+	f.StringArrayVar(&l.views, "view", nil, "limit it to the view with this `name`; --prefix narrows its groups")
+	f.BoolVar(&l.metrics, "metrics", false, "limit it to /metrics and /v1/demand")
 	f.DurationVar(&l.expires, "expires", 0, "time after which the token is invalid, such as 720h (default never)")
 	f.BoolVar(&l.certificate, "certificate", false, "make no token: give the role to client certificates with the common name NAME")
 	return cmd
@@ -189,6 +190,7 @@ func (l *tokenLine) entry(name string) (access.Entry, error) {
 	add("", l.cancels, "/cancel")
 	add(access.TopicPrefix, l.topics, "")
 	add(access.EventPrefix, l.events, "")
+	add(access.ViewPrefix, l.views, "")
 	if l.metrics {
 		e.Only = append(e.Only, access.Metrics)
 	}

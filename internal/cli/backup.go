@@ -143,6 +143,9 @@ func describeProgress(p backup.Progress) string {
 	if !p.Until.IsZero() {
 		text = fmt.Sprintf("%.2fs behind: %s", p.BehindSeconds, text)
 	}
+	if p.FilesLeft > 0 {
+		text += fmt.Sprintf(", files left: %d with %s", p.FilesLeft, size(p.BytesLeft))
+	}
 	if p.Gaps > 0 {
 		text += fmt.Sprintf(", gaps: %d", p.Gaps)
 	}
@@ -183,9 +186,19 @@ func (c *backups) list(verb, short string) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		ctx, cancel := c.bounded(cmd.Context())
-		defer cancel()
-		contents, err := backup.List(ctx, l, verb == "verify")
+		var contents backup.Contents
+		var verify *backup.Verification
+		if verb == "verify" {
+			verify = new(backup.Verification)
+		}
+		err = c.run(cmd, func(ctx context.Context) (err error) {
+			contents, err = backup.List(ctx, l, verify)
+			return err
+		}, func() {
+			if verify != nil && verify.Total.Load() > 0 {
+				c.note(cmd, "%s of %s verified so far", size(verify.Bytes.Load()), size(verify.Total.Load()))
+			}
+		})
 		if err != nil {
 			return err
 		}
@@ -193,7 +206,10 @@ func (c *backups) list(verb, short string) *cobra.Command {
 			return fmt.Errorf("%s restores nothing yet: its first backup has not finished", l.Name)
 		}
 		text := fmt.Sprintf("target %s: %d objects, %s", contents.Target, contents.Objects, size(contents.Bytes))
-		if verb == "verify" {
+		if contents.Files > 0 {
+			text += fmt.Sprintf(", files of rows: %d", contents.Files)
+		}
+		if verify != nil {
 			text += ", all intact"
 		}
 		lines := []string{text}
@@ -282,7 +298,13 @@ func (c *backups) restore(cmd *cobra.Command, r *backup.Restore) error {
 	err := c.run(cmd, func(ctx context.Context) (err error) {
 		done, err = r.Run(ctx)
 		return err
-	}, func() { c.note(cmd, "%s written so far", size(r.Bytes.Load())) })
+	}, func() {
+		text := size(r.Bytes.Load()) + " written so far"
+		if left := r.Left.Load(); left > 0 {
+			text += ", " + size(left) + " left"
+		}
+		c.note(cmd, "%s", text)
+	})
 	if err != nil {
 		return fmt.Errorf("restore from %s: %w", r.From.Name, err)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-io/holdfast/internal/api/access"
+	"github.com/holdfast-io/holdfast/internal/base/idle"
 	"github.com/holdfast-io/holdfast/internal/base/launcher"
 	"github.com/holdfast-io/holdfast/internal/base/terminal"
 	"github.com/holdfast-io/holdfast/internal/base/web"
@@ -43,7 +44,10 @@ func (c *commands) cloudstate() *cobra.Command {
 		Long: "Run the proxy of a user function, until SIGINT or SIGTERM. The state is in the server at\n" +
 			"--server. With --data, that server runs in this process.\n\n" +
 			"COMMAND starts the user function, with HOST, PORT and USER_FUNCTION_PORT. Each of the\n" +
-			"two ends with the other.",
+			"two ends with the other.\n\n" +
+			"With --idle, the proxy stops COMMAND while nothing needs it, and starts it for the next\n" +
+			"call. Without a COMMAND it only disconnects, holds calls until the user function is back,\n" +
+			"and reports them to the server as demand.",
 		Example: "  holdfast cloudstate run --data data -- node index.js",
 		RunE:    func(cmd *cobra.Command, arguments []string) error { return c.runProxy(cmd.Context(), &l, arguments) },
 	}
@@ -67,6 +71,7 @@ func (l *proxyLine) register(cmd *cobra.Command, getenv func(string) string) {
 	f.BoolVar(&p.RestartOnFailure, "restart-on-failure", false, "load an event-sourced or value entity again after each failed command")
 	f.DurationVar(&p.CommandTimeout, "command-timeout", proxy.CommandTimeoutDefault, "time for which a command waits for the user function")
 	f.DurationVar(&p.PassivateAfter, "passivate-after", proxy.PassivateAfterDefault, "idle time of an entity whose service sets none")
+	f.DurationVar(&p.Idle, "idle", 0, "stop the user function after this time without work, until the next; 0: never")
 	f.DurationVar(&p.AwayMax, "server-away-limit", time.Minute, "end after this time without a server; 0: never")
 	f.IntVar(&p.QueueMax, "queue", proxy.QueueMaxDefault, "`number` of commands in progress for one entity")
 	f.StringSliceVar(&l.gateway.Hosts, "host", nil, "other `names` than localhost for the public port")
@@ -99,6 +104,9 @@ func (l *proxyLine) check() error {
 	}
 	if p := l.proxy; p.CommandTimeout <= 0 || p.PassivateAfter <= 0 || p.QueueMax <= 0 || p.AwayMax < 0 {
 		return usagef("--command-timeout, --passivate-after and --queue must be above 0, and --server-away-limit at least 0")
+	}
+	if l.proxy.Idle != 0 && l.proxy.Idle < idle.Min {
+		return usagef("--idle is %v, want at least %v, or 0 for never", l.proxy.Idle, idle.Min)
 	}
 	return nil
 }
@@ -140,7 +148,13 @@ func (l *proxyLine) serve(ctx context.Context, to runner.Access) (code int, err 
 	var port *gateway.Gateway
 	l.proxy.Server, l.proxy.Local = to.Address, to.Proxies
 	l.proxy.Version, l.proxy.Discovered = server.Version(), func(s *spec.Spec) { port.SetSpec(s) }
+	if len(l.function.Command) > 0 && l.proxy.Idle > 0 {
+		l.proxy.Gate = idle.NewGate()
+	}
 	p, logger := proxy.New(l.proxy), l.proxy.Logger
+	if l.proxy.Idle > 0 {
+		l.gateway.Wake = p.Wake
+	}
 	l.gateway.Backend, l.gateway.Listener, l.gateway.Logger, l.gateway.DiscoveryWait = p, listener, logger, l.proxy.CommandTimeout
 	port = gateway.New(l.gateway)
 	ctx, cancel := context.WithCancel(ctx)
@@ -156,11 +170,25 @@ func (l *proxyLine) serve(ctx context.Context, to runner.Access) (code int, err 
 	}
 	code, err = runner.Run(ctx, runner.Config{Worker: p, Server: to.Address, Logger: logger, Application: l.function, Drain: port.Shutdown, Exited: exited, Ready: func() {
 		logger.Info("proxy is serving", "listen", listener.Addr().String(), "user_function", l.proxy.UserFunction, "server", to.Address)
-	}})
+	}, Idle: l.proxy.Idle, Gate: l.proxy.Gate, Stopping: p.Release})
 	if ctx.Err() != nil {
 		code = 0
 	}
 	cancel()
-	port.Shutdown(ctx)
+	l.closePort(ctx, port)
 	return code, cmp.Or(err, <-served)
+}
+
+// answerMax bounds the time in which calls get their errors after a start that has failed.
+const answerMax = time.Second
+
+// closePort closes the port. With --idle, calls may have waited for a start, and get their errors first.
+func (l *proxyLine) closePort(ended context.Context, port *gateway.Gateway) {
+	if l.proxy.Gate == nil {
+		port.Shutdown(ended)
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ended), answerMax)
+	defer cancel()
+	port.Shutdown(ctx)
 }

@@ -28,6 +28,7 @@ func TestProxyNamesMistakesInItsCommandLine(t *testing.T) {
 		"run --allow-origin shop.example":          `--allow-origin is "shop.example", want`,
 		"run --allow-origin https://shop.example/": "without a path",
 		"run --app a/b":                            "--app: ",
+		"run --idle 10ms":                          "--idle is 10ms, want at least 1s",
 		"run --queue 0":                            "must be above 0",
 		"run --allow-url a.example":                "want http:// or https://",
 		"walk":                                     `unexpected argument "walk"`,

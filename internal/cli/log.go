@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -43,10 +44,10 @@ func (c *commands) logVerify(dir *string) *cobra.Command {
 		Use:   "verify",
 		Short: "Check the files in a data directory",
 		Long: "Check the files in a data directory: segments, frames, the chain of hashes,\n" +
-			"checkpoints, and every record. The exit code is 0 if nothing is damaged.",
+			"checkpoints or state files, and every record. The exit code is 0 if nothing is damaged.",
 		Args: positional(0),
-		RunE: func(*cobra.Command, []string) error {
-			report, err := embedded.Verify(*dir)
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			report, err := embedded.VerifyWithProgress(*dir, c.verifyProgress(cmd, time.Tick(time.Second)))
 			if err == nil {
 				err = c.decodeAll(*dir)
 			}
@@ -55,6 +56,19 @@ func (c *commands) logVerify(dir *string) *cobra.Command {
 			}
 			return errors.Join(c.printReport(&report), err)
 		},
+	}
+}
+
+// verifyProgress returns a function that shows the progress on standard error, once for each tick.
+func (c *commands) verifyProgress(cmd *cobra.Command, ticks <-chan time.Time) func(done, total int64) {
+	return func(done, total int64) {
+		select {
+		case <-ticks:
+			if !c.json {
+				cmd.PrintErrf("checked %s of %s in state files\n", size(done), size(total))
+			}
+		default:
+		}
 	}
 }
 
@@ -98,10 +112,17 @@ type reportLine struct {
 	Records     int64           `json:"records"`
 	FrameBytes  int64           `json:"frame_bytes"`
 	Checkpoints int             `json:"checkpoints"`
+	Manifest    *manifestLine   `json:"manifest,omitempty"`
 	Sealed      bool            `json:"sealed"`
 	Complete    bool            `json:"complete"`
 	Torn        string          `json:"torn,omitempty"`
 	Problems    []string        `json:"problems,omitempty"`
+}
+
+// manifestLine describes the state files of a directory.
+type manifestLine struct {
+	Files int   `json:"files"`
+	Bytes int64 `json:"bytes"` // on the disk
 }
 
 func (c *commands) printReport(r *embedded.Report) error {
@@ -109,6 +130,12 @@ func (c *commands) printReport(r *embedded.Report) error {
 		Dir: r.Dir, OK: len(r.Problems) == 0, Partitions: r.Identity.Partitions, Running: r.Running, Holder: r.Holder,
 		Epoch: r.Epoch, Segments: len(r.Segments), FirstFrame: r.FirstFrame, LastFrame: r.LastFrame, Frames: r.Frames,
 		Records: r.Records, FrameBytes: r.FrameBytes, Checkpoints: len(r.Checkpoints), Sealed: r.Sealed, Complete: r.Complete,
+	}
+	if r.HasManifest {
+		line.Manifest = &manifestLine{Files: len(r.Files)}
+		for _, f := range r.Files {
+			line.Manifest.Bytes += f.DiskBytes
+		}
 	}
 	if r.TornFile != "" {
 		line.Torn = fmt.Sprintf("%s at offset %d: %v", r.TornFile, r.TornOffset, r.TornReason)
@@ -132,6 +159,9 @@ func (l *reportLine) write(to io.Writer) error {
 	fmt.Fprintf(w, "log          %d segments, frames %d to %d, %d records, %d bytes, epoch %d\n",
 		l.Segments, l.FirstFrame, l.LastFrame, l.Records, l.FrameBytes, l.Epoch)
 	fmt.Fprintf(w, "checkpoints  %d\n", l.Checkpoints)
+	if l.Manifest != nil {
+		fmt.Fprintf(w, "manifest     %d state files, %d bytes\n", l.Manifest.Files, l.Manifest.Bytes)
+	}
 	if l.Torn != "" {
 		fmt.Fprintf(w, "unfinished   %s; the next start removes this write\n", l.Torn)
 	}

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -30,9 +31,10 @@ const (
 // operatorList is a list of the HTTP interface for operators.
 type operatorList struct {
 	path    string
-	header  string   // of the table
-	empty   string   // message for an empty list
-	filters []string // flags that become parameters
+	query   url.Values // further parameters; may be nil
+	header  string     // of the table
+	empty   string     // message for an empty list
+	filters []string   // flags that become parameters
 	rows    func(page []byte) (rows []string, next string, err error)
 	footer  func(*commands, *cobra.Command) // follows a table without filters; may be nil
 }
@@ -229,6 +231,7 @@ func (c *commands) printPages(cmd *cobra.Command, l operatorList, p *pages) erro
 // printPage prints one page and returns the cursor of the next page, if there is one.
 func (c *commands) printPage(cmd *cobra.Command, l operatorList, p *pages, first bool) (next string, err error) {
 	query := filtersOf(cmd, l.filters)
+	maps.Copy(query, l.query)
 	query.Set("limit", strconv.Itoa(p.limit))
 	if p.after != "" {
 		query.Set("after", p.after)

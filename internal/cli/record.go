@@ -42,6 +42,7 @@ type recordLine struct {
 	Prepared    *preparedLine    `json:"prepared,omitempty"`
 	Decided     string           `json:"decided,omitempty"`
 	Kinds       []kindLine       `json:"kinds,omitempty"`
+	Views       []string         `json:"views,omitempty"`
 	Epoch       msg.Epoch        `json:"epoch,omitempty"`
 	CodeVersion string           `json:"code_version,omitempty"`
 }
@@ -224,6 +225,7 @@ func lineOf(frame *host.Frame, position msg.Position, r *msg.Record) recordLine 
 		Workflow: workflowOf(r.Workflow), Tasks: each(r.Tasks, taskOf), TasksEnded: each(r.TasksEnded, taskText),
 		Locks: each(r.Locks, lockOf), Prepared: preparedOf(r.Prepared), Decided: invocationText(r.Decided),
 		Pruned: r.Pruned, Kinds: each(r.Kinds, kindOf), Epoch: r.Epoch, CodeVersion: r.CodeVersion,
+		Views: each(r.Views, func(s msg.Header) string { return s.Name + "=" + s.Value }),
 	}
 	if r.Accepted != nil {
 		accepted := messageOf(r.Accepted)
@@ -292,6 +294,7 @@ func kindOf(k msg.KindRule) kindLine { return kindLine{k.Kind, k.Affinity, k.Has
 var recordKindNames = [...]string{
 	msg.RecordStep: "step", msg.RecordAccept: "accept", msg.RecordAck: "ack", msg.RecordAttempt: "attempt",
 	msg.RecordEpoch: "epoch", msg.RecordKinds: "kinds", msg.RecordCheckpoint: "checkpoint", msg.RecordUpgrade: "upgrade",
+	msg.RecordViews: "views",
 }
 
 var messageKindNames = [...]string{

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -205,7 +204,10 @@ func (p player) find(forwards bool, words []string) error {
 
 // show prints the state of an entity or workflow as the server's answer would have it.
 func (p player) show(ref msg.Ref) error {
-	reply := p.Look(ref)
+	reply, err := p.Look(ref)
+	if err != nil {
+		return err
+	}
 	if !reply.Found {
 		return fmt.Errorf("%s does not exist at position %d", ref, p.Position())
 	}
@@ -224,24 +226,16 @@ func (p player) show(ref msg.Ref) error {
 }
 
 func (p player) list(words []string) error {
-	var refs []msg.Ref
-	p.Entities(func(ref msg.Ref) bool {
-		if len(words) == 0 || ref.Kind == words[0] {
-			refs = append(refs, ref)
+	return p.Entities(func(ref msg.Ref) error {
+		if len(words) > 0 && ref.Kind != words[0] {
+			return nil
 		}
-		return true
-	})
-	slices.SortFunc(refs, msg.Ref.Compare)
-	for _, ref := range refs {
 		line := []byte(ref.Kind + " " + ref.Key)
 		if p.json {
 			line, _ = json.Marshal(refLine{ref.Kind, ref.Key}) // strings always encode
 		}
-		if err := p.print(line); err != nil {
-			return err
-		}
-	}
-	return nil
+		return p.print(line)
+	})
 }
 
 // pendingLine is a message that is not processed yet. It waits at its target, or is on its
@@ -252,8 +246,8 @@ type pendingLine struct {
 }
 
 func (p player) messages() (err error) {
-	p.Messages(func(m *msg.Message, waits bool) {
+	failed := p.Messages(func(m *msg.Message, waits bool) {
 		err = errors.Join(err, p.printValue(pendingLine{waits, messageOf(m)}))
 	})
-	return err
+	return errors.Join(err, failed)
 }

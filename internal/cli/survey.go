@@ -19,7 +19,7 @@ import (
 
 // The filters of lists. Each flag has the name of its parameter in the HTTP interface.
 var (
-	runFilters   = []string{"name", "is", "find", "since", "until", "cause"}
+	runFilters   = []string{"name", "is", "find", "since", "until", "cause", "attribute"}
 	stuckFilters = []string{"kind", "key", "find", "since", "until", "cause"}
 
 	filterHelp = map[string]string{
@@ -35,6 +35,8 @@ var (
 		"until":  "only those up to this `time`",
 		"cause":  "only those with this `cause`, which holdfast overview prints",
 		"order":  "`newest` or oldest first",
+
+		"attribute": "only runs with this attribute: `NAME=VALUE`, or NAME for any value",
 	}
 )
 
@@ -184,6 +186,9 @@ func (c *commands) overview() *cobra.Command {
 		if err == nil && len(o.Unavailable) > 0 {
 			return errors.New("the overview leaves out unavailable log groups: see holdfast cluster status")
 		}
+		if err == nil && o.Census != nil && o.Census.Incomplete {
+			return errors.New("the overview covers only a part, because the first count has not ended: ask again later")
+		}
 		return err
 	}
 	return cmd
@@ -197,13 +202,15 @@ func printOverview(w io.Writer, o *answer.Overview) {
 		}
 		fmt.Fprintln(w)
 	}
+	printCensus(w, o)
 	fmt.Fprintf(w, "app\t%s %s\nholdfast\t%s\nstarted\t%s\ndisk bytes\t%d\nentities\t%d\nwaiting inputs\t%d\n",
 		o.App, o.CodeVersion, o.Version, clock(o.StartedAt), o.DiskBytes, o.Entities, o.Waiting)
 	if o.MemoryLimitBytes > 0 {
 		fmt.Fprintf(w, "memory bytes\t%d of %d\n", o.MemoryBytes, o.MemoryLimitBytes)
 	}
+	printStore(w, o)
 	if o.MemoryShort {
-		fmt.Fprintln(w, "short of memory\tnew work is refused: delete data, or raise the limit")
+		fmt.Fprintln(w, "short of memory\tnew work is refused: delete data, or raise --memory or --memory-bytes, whichever the log names")
 	}
 	if o.Writes > 0 {
 		fmt.Fprintf(w, "writes\t%d, %d µs each\n", o.Writes, o.WriteMicroseconds/o.Writes)

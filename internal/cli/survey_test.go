@@ -50,6 +50,11 @@ func TestCommandsFindAndMendAcrossPartitions(t *testing.T) {
 		{"bulk workflows restart --is failed", 0, "1 matched, 1 done, 0 failed"},
 		{"workflow start find f1 3 --wait", 1, "not_found"},
 		{"overview", 0, "not_found 1 find"},
+		{"workflows --attribute carrier=acme", 0, "no run matches"},
+		{"bulk workflows restart --attribute carrier", 0, "0 matched"},
+		{"sql x --text a", 2, "want NAME=VALUE"},
+		{"sql x --number a=07", 2, "has no number"},
+		{"sql x --text a= --number a=1", 2, "two values"},
 		{"sql --tables", 1, "server.Main(app, query.SQL())"},
 	} {
 		got := runAt(t, s.Addr(), "", strings.Fields(c.line)...)
@@ -60,7 +65,8 @@ func TestCommandsFindAndMendAcrossPartitions(t *testing.T) {
 }
 
 func TestSQLPrintsRowsAndSaysIfTheyAreCut(t *testing.T) {
-	s := httptest.NewServer(httpapi.New(httpapi.Config{Door: always(msg.Reply{}), SQL: func(_ context.Context, _ []survey.Table, text string) (*answer.Rows, *msg.Error) {
+	s := httptest.NewServer(httpapi.New(httpapi.Config{Door: always(msg.Reply{Payload: msg.Payload{Body: []byte("{}")}}), SQL: func(_ context.Context, _ []survey.Table, text string, parameters map[string]json.RawMessage) (*answer.Rows, *msg.Error) {
+		text += string(parameters["a"]) + string(parameters["1"])
 		row := []json.RawMessage{answer.AppendString(nil, text), []byte("1.5"), []byte("null")}
 		return &answer.Rows{Columns: []string{"a", "b", "c"}, Rows: [][]json.RawMessage{row}, Truncated: true}, nil
 	}}))
@@ -68,6 +74,9 @@ func TestSQLPrintsRowsAndSaysIfTheyAreCut(t *testing.T) {
 	got := runAt(t, s.URL, "SELECT\n1", "sql", "-")
 	if want := "a         b    c\nSELECT 1  1.5  NULL\n"; got.stdout != want || !strings.Contains(got.stderr, "only the first 1 rows") {
 		t.Errorf("got %+v, want %q and a warning", got, want)
+	}
+	if got := runAt(t, s.URL, "", "sql", "x", "--text", "a=0,7='", "--number", "1=9007199254740993"); !strings.Contains(got.stdout, `x"0,7='"9007199254740993 `) {
+		t.Errorf("got %+v, want the parameters unchanged", got)
 	}
 	if got := runAt(t, s.URL, "", "sql", "--tables"); !strings.Contains(got.stdout, "kind, key, version, bytes") {
 		t.Errorf("got %+v, want the columns of entities", got)

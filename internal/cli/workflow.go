@@ -3,6 +3,8 @@ package cli
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"text/tabwriter"
 	"time"
@@ -205,6 +207,9 @@ func (c *commands) printRun(r *history) error {
 	}
 	if r.Progress != nil {
 		row("progress", compact(r.Progress))
+	}
+	for _, name := range slices.Sorted(maps.Keys(r.Attributes)) {
+		row("attribute", printable(name)+" "+compact(r.Attributes[name]))
 	}
 	if r.Parked != nil {
 		row("parked", paragraph(r.Parked.Reason))

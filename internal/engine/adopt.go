@@ -10,10 +10,11 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/lock"
 	"github.com/holdfast-io/holdfast/internal/engine/ordered"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/view"
 )
 
 // This file lets package repartition take partitions apart and put others together. They have no
-// archive and never run: their only use is a checkpoint.
+// archive and never run: their only use is a checkpoint, or a Refill.
 
 // Tables is the durable state of a partition without its instances.
 type Tables struct {
@@ -24,11 +25,12 @@ type Tables struct {
 	DeadLetters *deadletter.Table
 	Rules       *btree.Map[string, msg.KindRule]
 	Locks       *lock.Table
+	Declared    *btree.Map[string, view.Index]
 }
 
 // Tables returns the tables of the partition, not copies.
 func (p *Partition) Tables() Tables {
-	return Tables{p.time, p.channels, p.answers, &p.attempts, &p.deadLetters, &p.rules, p.locks}
+	return Tables{p.time, p.channels, p.answers, &p.attempts, &p.deadLetters, &p.rules, p.locks, &p.indexing.declared}
 }
 
 // NewAfter returns an empty partition whose records follow an index and a time.
@@ -44,7 +46,15 @@ type Instance struct{ i *instance }
 // Instances yields all instances but tombstones, in order.
 func (p *Partition) Instances(yield func(Instance) bool) {
 	c := checkpoint{p: p, start: p.index}
-	p.instances.order.Scan(func(i *instance) bool { return c.isForgotten(i) || yield(Instance{i}) })
+	p.allInstances(func(i *instance) bool { return c.isForgotten(i) || yield(Instance{i}) })
+}
+
+// Header returns the header of a workflow, or nil.
+func (p *Partition) Header(ref msg.Ref) *msg.Workflow {
+	if i := p.peekInstance(ref); i != nil {
+		return i.workflow()
+	}
+	return nil
 }
 
 // Ref returns the name of the instance.
@@ -80,8 +90,9 @@ func (x Instance) Fingerprints() (list []msg.Fingerprint) {
 }
 
 // Adopt adds an instance of another partition, with its state, reminders, workflow and tasks. It
-// empties the inbox, whose ids belong to the other partition.
+// empties the inbox, whose ids belong to the other partition. The first start rebuilds the rows of views.
 func (p *Partition) Adopt(x Instance) {
+	x.i.fields = x.i.fields[x.i.viewFields():]
 	if x.i.owned != nil {
 		x.i.owned.inbox = ordered.Table[msg.Index, *accepted]{}
 	}

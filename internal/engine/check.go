@@ -20,6 +20,13 @@ type checks struct {
 // checkBatch bounds the instances that one OperationCheck looks at.
 const checkBatch = 1024
 
+// checkRows is the number of runs that one OperationCheck reads from the store. It checks only one of them.
+const checkRows = 8
+
+// unfitMax is the number of unfit runs above which the check of all leaves others in the store. Their next turn
+// parks them.
+const unfitMax = 256
+
 // checkDeathsMax is the number of processes that may end during the check of one run. The run is then
 // left alone, so that it does not end every later start.
 const checkDeathsMax = 2
@@ -35,19 +42,17 @@ func (i *instance) needsCheck() bool {
 func (q request) checkNext() {
 	p, c := q.p, &q.p.checks
 	var found *instance
-	for seen := 0; !c.done && found == nil && seen < checkBatch; seen++ {
-		var i *instance
-		p.instances.order.Ascend(&instance{ref: c.from}, func(next *instance) bool { i = next; return false })
-		switch {
-		case i == nil:
-			c.done = true
-		case !i.kind.isWorkflow():
-			c.from = msg.Ref{Namespace: i.ref.Namespace, Kind: i.ref.Kind + "\x00"} // the next kind
-		default:
+	if seen := 0; !c.done {
+		rest := p.ascend(c.from, p.isEntityKind, func(i *instance) bool {
 			c.from = i.ref
-			if c.from.Key += "\x00"; i.needsCheck() {
+			if c.from.Key += "\x00"; i.kind != nil && i.needsCheck() {
 				found = i
 			}
+			seen++
+			return found == nil && seen < checkBatch
+		})
+		if found == nil && seen < checkBatch {
+			c.from, c.done = rest, rest.Kind == ""
 		}
 	}
 	if found == nil {
@@ -87,7 +92,10 @@ func (q request) beginCheck(i *instance, handler string) {
 func (p *Partition) endCheck(t *msg.Turn, o *msg.Outcome) {
 	p.forgetAttempts(t.Fingerprint())
 	ref, accepts := t.Message.Target, t.Message.Handler == msg.HandlerAccept
-	i, reply := p.findInstance(ref), msg.Reply{Found: !accepts, Workflow: t.Workflow}
+	i, reply := p.instances.get(ref), msg.Reply{Found: !accepts, Workflow: t.Workflow}
+	if o.Unfit && (accepts || p.checks.unfit < unfitMax) {
+		i = p.findInstance(ref)
+	}
 	switch {
 	case o.Fault == "":
 	case !o.Unfit:

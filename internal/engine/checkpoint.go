@@ -62,6 +62,10 @@ const (
 	sliceTask
 	sliceReminder
 	sliceTicket
+	sliceRow // only rows have these four
+	sliceTotals
+	sliceAnswers
+	sliceView
 )
 
 // skipBytes is the number of bytes that an instance counts in a slice if nothing is written
@@ -94,7 +98,7 @@ func (p *Partition) BeginCheckpoint() msg.Index {
 	p.answers.Ended.BeginWalk()
 	p.answers.Pending.BeginWalk()
 	c.stages = []func([]byte, int) ([]byte, bool){
-		c.saveHead,
+		func(b []byte, _ int) ([]byte, bool) { return p.saveHead(b, c.start), true },
 		func(b []byte, limit int) ([]byte, bool) { return messages.Save(b, sliceMessage, limit) },
 		func(b []byte, limit int) (_ []byte, done bool) {
 			b, c.key, done = p.attempts.Save(b, sliceAttempt, c.key, limit)
@@ -133,11 +137,10 @@ func (p *Partition) Slice(b []byte, budget int) ([]byte, bool) {
 
 // saveHead writes the header of the checkpoint, the state of the channels, and the rules of
 // the kinds.
-func (c *checkpoint) saveHead(b []byte, _ int) ([]byte, bool) {
-	p := c.p
+func (p *Partition) saveHead(b []byte, start msg.Index) []byte {
 	b, mark := msg.OpenMessage(b, sliceHeader, 32)
 	b = msg.AppendUvarintField(b, 1, uint64(p.config.Partition))
-	b = msg.AppendUvarintField(b, 2, uint64(c.start))
+	b = msg.AppendUvarintField(b, 2, uint64(start))
 	b = msg.AppendTimeField(b, 3, p.time)
 	b = msg.AppendUvarintField(b, 4, uint64(p.epoch))
 	b = msg.AppendUvarintField(b, 5, uint64(p.config.Partitions))
@@ -147,7 +150,7 @@ func (c *checkpoint) saveHead(b []byte, _ int) ([]byte, bool) {
 		b = msg.AppendKindRuleField(b, sliceRule, &r)
 		return true
 	})
-	return b, true
+	return b
 }
 
 // saveInstances writes all instances in the order of their refs, with those in the archive.
@@ -234,13 +237,16 @@ func (c *checkpoint) saveContent(b []byte, i *instance, limit int) ([]byte, bool
 // isForgotten reports whether an instance is a tombstone that no replay onto this
 // checkpoint needs.
 func (c *checkpoint) isForgotten(i *instance) bool {
-	return !i.exists && i.index <= c.start && i.live == nil && len(i.fields) == 0 && !c.p.locks.Has(i.ref) && !i.hasTickets() &&
-		(i.owned == nil || i.owned.inbox.Len() == 0 && i.owned.reminders.Len() == 0 && i.owned.ttl == nil &&
-			i.owned.workflow == nil && i.owned.tasks.Len() == 0)
+	return i.index <= c.start && i.live == nil && c.p.isEmpty(i) && (i.owned == nil || i.owned.ttl == nil)
 }
 
 // saveInstance writes an instance without the parts of saveContent.
 func saveInstance(b []byte, i *instance, locks *lock.Table) []byte {
+	return saveBareInstance(b, i, locks, i.owned != nil && !i.hasManyReminders())
+}
+
+// saveBareInstance is saveInstance with or without the reminders.
+func saveBareInstance(b []byte, i *instance, locks *lock.Table, reminders bool) []byte {
 	b, mark := msg.OpenMessage(b, sliceInstance, 64+len(i.ref.Key)+len(i.root.Body))
 	b = msg.AppendRefField(b, 1, &i.ref)
 	b = msg.AppendUvarintField(b, 2, uint64(i.index))
@@ -250,7 +256,7 @@ func saveInstance(b []byte, i *instance, locks *lock.Table) []byte {
 	b = msg.AppendUvarintField(b, 6, uint64(i.stateVersion))
 	b = msg.AppendPayloadField(b, 7, &i.root)
 	b = msg.AppendUvarintField(b, 8, uint64(i.rootIndex))
-	if i.owned != nil && !i.hasManyReminders() {
+	if reminders {
 		for r := range i.owned.reminders.All() {
 			b = msg.AppendReminderField(b, 9, &r.Reminder)
 		}

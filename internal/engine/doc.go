@@ -32,7 +32,7 @@
 //     even if the transport reorders or repeats them.
 //  7. Time, as handlers see it, never runs backwards.
 //  8. The package uses no clock, randomness, goroutine, channel, I/O or map order: the
-//     same commands give the same records and effects.
+//     same commands give the same records and effects. It reads its archive and its rows through ports.
 //  9. The outcome of an activity counts once, and only if it comes from the current
 //     attempt. A workflow gets only inputs of its current run.
 //  10. Everything that is kept beside entities has a bound: a constant beside it, or a
@@ -61,6 +61,8 @@
 //     record that consumes it has a dead letter (docs/adr/0055).
 //  19. An attempt or run in a queue begins only after the record of its grant. Each ticket is released
 //     once, and not while a function may use its permit (docs/adr/0062).
+//  20. With rows, no decision depends on what is in memory, and a row that cannot be read is never
+//     taken for absent (docs/adr/0071).
 //
 // Under the build tag "invariants", Step compares everything that the partition keeps
 // twice (verify.go). The tests simulate partitions with crashes, and show that they find

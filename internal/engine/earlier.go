@@ -122,7 +122,7 @@ func (i *instance) oldestRun() *msg.Workflow {
 
 // wholeView returns a view of all fields. The view of a snapshot has no earlier runs.
 func (i *instance) wholeView() *field.View {
-	if len(i.earlierRuns()) > 0 {
+	if len(i.earlierRuns())+i.viewFields() > 0 {
 		return field.ViewOf(i.fields)
 	}
 	i.snapshot()

@@ -239,7 +239,7 @@ func (p *Partition) receiveDecision(m *msg.Message) {
 		if !isEmpty(r) {
 			p.commit(r)
 		}
-		if i := p.findInstance(key); i != nil {
+		if i := p.instances.get(key); i != nil {
 			p.queues.returnDeferred(i) // its state may have changed
 		}
 		p.resumeInputsAt(p.locks.Of(key))

@@ -31,7 +31,7 @@ func (i *instance) mapField(name string) *field.Field {
 	place, f := i.field(name)
 	if f == nil {
 		f = field.Map(name)
-		i.fields = slices.Insert(i.fields, place, f)
+		i.insertField(place, f)
 	}
 	return f
 }
@@ -41,14 +41,19 @@ func (i *instance) listField(name string) *field.Field {
 	place, f := i.field(name)
 	if f == nil {
 		f = field.List(name)
-		i.fields = slices.Insert(i.fields, place, f)
+		i.insertField(place, f)
 	}
 	return f
+}
+
+func (i *instance) insertField(place int, f *field.Field) {
+	i.fields = slices.Insert(i.fields, place, f)
 }
 
 // clear deletes a field. Snapshots that were taken before keep it.
 func (i *instance) clear(name string) {
 	if place, f := i.field(name); f != nil {
+		i.noteCleared(f)
 		i.fields = append(i.fields[:place:place], i.fields[place+1:]...)
 	}
 }
@@ -63,8 +68,12 @@ func (i *instance) before() change.Before {
 func (i *instance) snapshot() msg.Snapshot {
 	s := msg.Snapshot{Exists: i.exists, Version: i.version, StateVersion: i.stateVersion, Root: i.root,
 		Machine: i.kind.isMachine()}
-	present := i.fields[:len(i.fields)-len(i.earlierRuns())]
+	present := i.fields[i.viewFields() : len(i.fields)-len(i.earlierRuns())]
 	if len(present) == 0 {
+		return s
+	}
+	if i.isPartial() { // a kept view would keep old rows in the store
+		s.Fields = field.ViewOf(present)
 		return s
 	}
 	if i.view == nil {
@@ -77,8 +86,28 @@ func (i *instance) snapshot() msg.Snapshot {
 // snapshotFor is snapshot for a turn. The update of a queue gets the maps themselves: it is Prompt, and keeps
 // no pointer to them. After a view, each write would copy its path through a map of a million tickets.
 func (i *instance) snapshotFor(mode msg.Mode) msg.Snapshot {
-	if mode != msg.ModeUpdate || i.ref.Kind != msg.QueueKind {
+	if mode != msg.ModeUpdate || i.ref.Kind != msg.QueueKind || i.isPartial() {
 		return i.snapshot()
 	}
 	return msg.Snapshot{Exists: i.exists, Version: i.version, Root: i.root, Fields: &field.View{Fields: i.fields}}
+}
+
+// isPartial reports whether memory lacks entries or items of the instance.
+func (i *instance) isPartial() bool {
+	return i.row != nil && slices.ContainsFunc(i.fields, (*field.Field).IsPartial)
+}
+
+// checkRead returns the outcome of a turn, or a fault if a read of its state has failed.
+func checkRead(fields msg.Fields, o *msg.Outcome) *msg.Outcome {
+	if err := field.FailureOf(fields); err != nil {
+		return &msg.Outcome{Run: o.Run, Fault: "the stored state cannot be read: " + err.Error(), Passing: true}
+	}
+	return o
+}
+
+// learn keeps in memory the entries that a turn has read. The instance may be nil.
+func (p *Partition) learn(i *instance, fields msg.Fields) {
+	if i != nil && field.Learn(i.fields, fields) {
+		p.resize(i)
+	}
 }

@@ -2,16 +2,20 @@ package engine
 
 import (
 	"fmt"
+	"slices"
 
+	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/base/invariant"
 	"github.com/holdfast-io/holdfast/internal/engine/change"
+	"github.com/holdfast-io/holdfast/internal/engine/rows"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/placement"
 )
 
 // Apply applies a record that was read back from the log. The caller applies all records
 // after the start of the checkpoint, in order, between Load and Recover.
-func (p *Partition) Apply(r *msg.Record) error {
+func (p *Partition) Apply(r *msg.Record) (err error) {
+	defer rows.Catch(&err)
 	if r.Partition != p.config.Partition {
 		return fmt.Errorf("record of partition %d applied to %d", r.Partition, p.config.Partition)
 	}
@@ -58,6 +62,14 @@ func (p *Partition) fold(r *msg.Record) {
 	p.deadLetters.Fold(r)
 	for _, rule := range r.Kinds {
 		p.rules.Set(rule.Kind, rule)
+	}
+	for _, s := range r.Views {
+		if err := p.setView(s, true); err != nil {
+			rows.Must(fmt.Errorf("%w: record %d: %w", host.ErrCorrupt, r.Index, err))
+		}
+	}
+	if p.cache != nil {
+		p.noteRecord(r)
 	}
 }
 
@@ -132,7 +144,7 @@ func (f folding) apply() {
 	for n := range r.Changes {
 		f.applyChange(&r.Changes[n])
 	}
-	if len(r.Changes) > 0 {
+	if slices.ContainsFunc(r.Changes, changesState) {
 		if i.version, i.view = r.Index, nil; existed || i.exists {
 			p.revisions.Add(r, before, i.root)
 		}
@@ -243,17 +255,23 @@ func (f folding) applyChange(c *msg.Change) {
 	case msg.ChangePatch:
 		f.patchRoot(c)
 	case msg.ChangePut:
-		if c.Field != msg.PromisesField { // promises are not the state of an entity
+		if c.Field != msg.PromisesField && changesState(*c) { // promises are not the state of an entity
 			f.createEntity()
 		}
-		i.mapField(c.Field).Put(c.Key, c.Value)
+		to := i.mapField(c.Field)
+		f.p.fillEntry(to, c.Key)
+		f.replaceRows(to, c.Key, c.Value)
+		to.Put(c.Key, c.Value)
 	case msg.ChangeRemove:
 		if _, known := i.field(c.Field); known != nil && !known.List {
+			f.p.fillEntry(known, c.Key)
+			f.replaceRows(known, c.Key, nil)
 			if known.Remove(c.Key); known.Len() == 0 {
 				i.clear(c.Field)
 			}
 		}
 	case msg.ChangeClear:
+		f.clearRows(i.fieldNamed(c.Field))
 		i.clear(c.Field)
 	case msg.ChangeAppend:
 		if c.Field != msg.JournalField { // a journal is not the state of an entity
@@ -298,6 +316,10 @@ func (f folding) deleteInstance() {
 	if i.exists {
 		i.exists = false
 		f.p.stats.Entities--
+	}
+	for _, old := range i.fields {
+		f.clearRows(old)
+		i.noteCleared(old)
 	}
 	i.root, i.rootIndex, i.stateVersion, i.fields = msg.Payload{}, 0, 0, nil
 	if i.owned != nil {

@@ -18,6 +18,7 @@ type instance struct {
 	version      msg.Index // of the last change of the state
 	touched      msg.Time  // of the last record of a turn, for the TTL
 	exists       bool
+	recent       bool // volatile: it was used since the last round of evictions
 	stateVersion uint32
 	root         msg.Payload
 	rootIndex    msg.Index      // of the change that made the root: a patch names it
@@ -28,6 +29,7 @@ type instance struct {
 	kind *kind       // nil: the application does not serve it
 	live *live       // nil: nothing runs or waits
 	view *field.View // a snapshot of the fields, until they change; nil: none
+	row  *row        // nil: the partition has no rows, or no record has changed the instance
 }
 
 // owned holds the parts that few instances have.

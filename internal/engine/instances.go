@@ -35,11 +35,12 @@ func newInstances() instances {
 // get returns the instance of a ref, or nil.
 func (s *instances) get(ref msg.Ref) *instance {
 	if s.recent != nil && s.recent.ref == ref {
+		s.recent.recent = true
 		return s.recent
 	}
 	i := s.byRef[ref]
 	if i != nil {
-		s.recent = i
+		s.recent, i.recent = i, true
 	}
 	return i
 }
@@ -51,10 +52,15 @@ func (s *instances) add(ref msg.Ref, k *kind) *instance {
 	if i.ref.Key = strings.Clone(ref.Key); k != nil {
 		i.ref.Kind = k.Name
 	}
+	s.put(i)
+	return i
+}
+
+// put adds an instance.
+func (s *instances) put(i *instance) {
 	s.byRef[i.ref] = i
 	s.order.Add(i)
 	s.recent = i
-	return i
 }
 
 // remove removes an instance.

@@ -86,3 +86,36 @@ func (q request) refuseWhileRunning(id answers.Identity) bool {
 func errNoResultYet() *msg.Error {
 	return msg.Errorf(msg.CodeUnavailable, "a request with this idempotency key has no result yet: try again later")
 }
+
+// mayBeSubmitted reports whether an input may be a submission, whose answer is remembered under its invocation.
+func (in *input) mayBeSubmitted() bool {
+	m := in.message
+	return in.inbox > 0 && m.ID.Number == 0 && m.Kind != msg.MessageReply && m.Kind != msg.MessageActivityOutcome && m.Kind != msg.MessageCancel
+}
+
+// answerTo returns the answer that is remembered under the invocation of an input, or nil. Only a submission
+// can have one outside of memory.
+func (p *Partition) answerTo(in *input) *answers.Entry {
+	if in.mayBeSubmitted() {
+		return p.answers.Invocation(in.message.Invocation)
+	}
+	if len(p.answers.ByInvocation) == 0 {
+		return nil
+	}
+	return p.answers.ByInvocation[in.message.Invocation]
+}
+
+// isSubmitted reports whether an input is a submission. With rows it looks for no answer, or the start of each run
+// might wait for the store. So a reminder that was a dead letter counts, too, and a reply to it is dropped.
+func (p *Partition) isSubmitted(in *input) bool {
+	if p.cache != nil {
+		return in.mayBeSubmitted() && in.message.Kind == msg.MessageSend && in.message.Sender.Kind == ""
+	}
+	return p.answerTo(in) != nil
+}
+
+// isPending reports whether callers may wait for the result of an input under its invocation.
+func (p *Partition) isPending(in *input) bool {
+	known := p.answerTo(in)
+	return known != nil && known.Pending()
+}

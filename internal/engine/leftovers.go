@@ -21,6 +21,7 @@ const leftoverBatch = 1024
 
 // dropReminders deletes all reminders of an instance.
 func (p *Partition) dropReminders(i *instance) {
+	i.noteDropped()
 	dropped := i.owned.reminders
 	i.owned.reminders = ordered.Table[reminderName, *reminder]{}
 	for r := range dropped.All() {
@@ -33,6 +34,7 @@ func (p *Partition) dropReminders(i *instance) {
 
 // dropTasks deletes the tasks of a run that has ended. Tasks of handlers stay.
 func (p *Partition) dropTasks(i *instance) {
+	i.noteDropped()
 	all := i.owned.tasks
 	i.owned.tasks = ordered.Table[msg.TaskName, *task]{}
 	for t := range all.All() {

@@ -32,12 +32,12 @@ func (q request) list() {
 	var list listPart
 	if q.Parked {
 		list = q.parkedWorkflows()
-	} else if list = q.inMemory(); p.archive.Len() > 0 && p.kinds[q.Target.Kind].isWorkflow() {
+	} else if list = q.present(); p.archive.Len() > 0 && p.kinds[q.Target.Kind].isWorkflow() {
 		list = mergeParts(list, q.archived(), q.Limit)
 	}
 	reply := msg.Reply{Found: true, Keys: list.Keys, Workflows: list.Workflows, More: list.More}
 	for n := range list.Workflows {
-		if i := p.findInstance(msg.Ref{Namespace: q.Target.Namespace, Kind: q.Target.Kind, Key: list.Keys[n]}); i != nil && i.live != nil && i.live.parked != nil {
+		if i := p.instances.get(msg.Ref{Namespace: q.Target.Namespace, Kind: q.Target.Kind, Key: list.Keys[n]}); i != nil && i.live != nil && i.live.parked != nil {
 			reply.Parked = append(reply.Parked, *i.live.parked)
 		}
 	}
@@ -69,11 +69,11 @@ func (q request) parkedWorkflows() (l listPart) {
 	return l
 }
 
-// inMemory lists the instances in memory.
-func (q request) inMemory() (l listPart) {
+// present lists the instances in memory and in the store.
+func (q request) present() (l listPart) {
 	scanned, last := 0, q.After
 	workflows := q.p.kinds[q.Target.Kind].isWorkflow()
-	q.p.instances.order.Ascend(&instance{ref: q.start()}, func(i *instance) bool {
+	rest := q.p.ascend(q.start(), nil, func(i *instance) bool {
 		if i.ref.Kind != q.Target.Kind || i.ref.Namespace != q.Target.Namespace {
 			return false
 		}
@@ -91,6 +91,9 @@ func (q request) inMemory() (l listPart) {
 		}
 		return true
 	})
+	if rest.Kind == q.Target.Kind && rest.Namespace == q.Target.Namespace {
+		l.More = last
+	}
 	return l
 }
 

@@ -38,7 +38,9 @@ func (p *Partition) Load(slice []byte) error {
 			}
 			d.loaded = l.instance()
 		case sliceEntry, sliceItem, sliceAccepted, sliceTask, sliceReminder, sliceTicket:
-			l.content(l.Field())
+			l.content(d.loaded, l.Field())
+		case sliceTotals, sliceAnswers, sliceView:
+			l.headOfRows()
 		default:
 			l.Unknown()
 		}
@@ -99,9 +101,9 @@ func (l *loader) instance() *instance {
 	return i
 }
 
-// content adds an accepted message, a task, a ticket, a reminder, an entry or an item to the last instance.
-func (l *loader) content(kind msg.FieldNumber) {
-	switch i := l.p.instances.loaded; {
+// content adds an accepted message, a task, a ticket, a reminder, an entry or an item to an instance.
+func (l *loader) content(i *instance, kind msg.FieldNumber) {
+	switch {
 	case i == nil:
 		l.Fail(fmt.Errorf("field %d before any instance", kind))
 	case kind == sliceAccepted:

@@ -16,11 +16,11 @@ import (
 // kind has the name of the space. For a kind without affinity that is the locked entity
 // itself.
 
-// coveredInstances yields the instances that the lock of a key covers.
+// coveredInstances yields the instances that the lock of a key covers. Only those in memory can have work.
 func (p *Partition) coveredInstances(key msg.Ref) iter.Seq[*instance] {
 	return func(yield func(*instance) bool) {
 		for ref := range p.locks.Members(key) {
-			if i := p.findInstance(ref); i != nil && !yield(i) {
+			if i := p.instances.get(ref); i != nil && !yield(i) {
 				return
 			}
 		}
@@ -39,7 +39,7 @@ func (p *Partition) fenceOf(i *instance) fence {
 	if p.locks.Requests == 0 {
 		return f
 	}
-	if owner := p.findInstance(p.locks.Of(i.ref)); owner != nil && owner != i && owner.live != nil && owner.live.queue.Len() > 0 {
+	if owner := p.instances.get(p.locks.Of(i.ref)); owner != nil && owner != i && owner.live != nil && owner.live.queue.Len() > 0 {
 		if first := *owner.live.queue.At(0); first.message.Kind == msg.MessageLockRequest {
 			f.request = first
 		}
@@ -111,7 +111,7 @@ func (p *Partition) resumeInputsAt(key msg.Ref) {
 			p.resumeQueue(i)
 		}
 	}
-	if owner := p.findInstance(key); owner != nil {
+	if owner := p.instances.get(key); owner != nil {
 		p.resumeQueue(owner)
 	}
 }
@@ -129,7 +129,7 @@ func (p *Partition) resumeLockRequest(i *instance) {
 	if p.locks.Requests == 0 {
 		return
 	}
-	if owner := p.findInstance(p.locks.Of(i.ref)); owner != nil && owner != i {
+	if owner := p.instances.get(p.locks.Of(i.ref)); owner != nil && owner != i {
 		p.resumeQueue(owner)
 	}
 }

@@ -2,11 +2,14 @@ package engine
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/engine/answers"
 	"github.com/holdfast-io/holdfast/internal/engine/archive"
 	"github.com/holdfast-io/holdfast/internal/engine/attempts"
+	"github.com/holdfast-io/holdfast/internal/engine/field"
+	"github.com/holdfast-io/holdfast/internal/engine/rows"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -37,25 +40,61 @@ func (p *Partition) Dump() string {
 	p.Messages(func(m *msg.Message, waits bool) {
 		line("message %v, waits %v: %x", m.ID, waits, msg.AppendMessage(nil, m))
 	})
-	for _, list := range []*answers.List{&p.answers.Ended, &p.answers.Pending} {
-		line("answers: %d, %d bytes", list.Len, list.Bytes)
-		for a := list.Front(); a != nil; a = list.After(a) {
-			line("  %d at %d: %x", a.Index, a.Time, msg.AppendAnswer(nil, &a.Answer))
-		}
-	}
+	p.dumpAnswers(line)
 	p.attempts.Scan(func(f string, a attempts.Count) bool { return line("attempts %x %+v", f, a) })
 	p.deadLetters.Scan(func(id string, d *msg.DeadLetter) bool {
 		return line("dead letter %x %s %d %x", id, d.Reason, d.Time, msg.AppendMessage(nil, &d.Message))
 	})
 	p.rules.Scan(func(_ string, r msg.KindRule) bool { return line("rule %+v", r) })
-	p.instances.order.Scan(func(i *instance) bool {
+	p.allInstances(func(i *instance) bool {
 		i.dump(line)
 		if p.locks.Has(i.ref) {
 			line("  locks of %s %x", i.ref, p.locks.Save(nil, i.ref, 1, 2))
 		}
 		return true
 	})
+	line("%d entities, %d runs, %d tasks, %d tickets, %d accepted bytes", p.stats.Entities, p.stats.Workflows, p.stats.Tasks, p.stats.Tickets, p.inboxes.bytes)
 	return b.String()
+}
+
+// dumpAnswers writes the answers in the order of their records. Rows do not keep the order within one.
+func (p *Partition) dumpAnswers(line func(string, ...any) bool) {
+	var lines [2][]string
+	var bytes [2]int
+	for a := range p.allAnswers {
+		list := 0
+		if a.Pending() {
+			list = 1
+		}
+		lines[list] = append(lines[list], fmt.Sprintf("  %20d at %d: %x", a.Index, a.Time, msg.AppendAnswer(nil, &a.Answer)))
+		bytes[list] += a.Bytes
+	}
+	for list, count := range []int{len(lines[0]), p.answers.PendingLen()} {
+		line("answers: %d, %d bytes", count, bytes[list])
+		for _, text := range slices.Sorted(slices.Values(lines[list])) {
+			line("%s", text)
+		}
+	}
+}
+
+// allAnswers yields the answers in memory, and then those in the store.
+func (p *Partition) allAnswers(yield func(*answers.Entry) bool) {
+	for _, list := range []*answers.List{&p.answers.Ended, &p.answers.Pending} {
+		for a := list.Front(); a != nil; a = list.After(a) {
+			if !p.answers.IsPruned(a) && !yield(a) {
+				return
+			}
+		}
+	}
+	if p.answers.IsWhole() {
+		return
+	}
+	table := p.cache.keys.table(tableAnswer)
+	rows.Must(p.cache.Source.Scan(table, rows.End(table), func(key, value []byte) bool {
+		a, err := answers.DecodeRow(value)
+		rows.Must(err)
+		return !p.answers.IsLiveUnder(a, answers.Key(key[tableBytes:])) || yield(a)
+	}))
 }
 
 // dump writes the durable state of an instance.
@@ -65,9 +104,7 @@ func (i *instance) dump(line func(string, ...any) bool) {
 			i.stateVersion, i.rootIndex, i.root.ContentType, i.root.Body)
 	}
 	for _, f := range i.fields {
-		if line("  %s of %s, %d: %q", f.Name, i.ref, f.Len(), f.Items); !f.List {
-			f.Entries.Scan(func(key string, value []byte) bool { return line("    %s=%q", key, value) })
-		}
+		dumpField(i.ref, f, line)
 	}
 	if i.owned == nil {
 		return
@@ -89,13 +126,28 @@ func (i *instance) dump(line func(string, ...any) bool) {
 	}
 }
 
+// dumpField writes a map or list. The size of a partial one is a counter, so it is shown if it is wrong.
+func dumpField(of msg.Ref, f *field.Field, line func(string, ...any) bool) {
+	var items [][]byte
+	v, bytes := field.ViewOf([]*field.Field{f}), 0
+	v.Items(f.Name, func(_ int, item []byte) bool { items, bytes = append(items, item), bytes+len(item); return true })
+	line("  %s of %s, %d: %q", f.Name, of, f.Len(), items)
+	v.Entries(f.Name, func(key string, value []byte) bool {
+		bytes += len(key) + len(value)
+		return line("    %s=%q", key, value)
+	})
+	if f.IsPartial() && bytes != f.Bytes {
+		line("  it has %d bytes and counts %d", bytes, f.Bytes)
+	}
+}
+
 // Messages yields the messages in the outboxes, by destination and number, and then the
 // messages in the inboxes. Waits reports whether a message is in an inbox.
 func (p *Partition) Messages(yield func(m *msg.Message, waits bool)) {
 	for m := range p.channels.All() {
 		yield(m, false)
 	}
-	p.instances.order.Scan(func(i *instance) bool {
+	p.allInstances(func(i *instance) bool {
 		if i.owned != nil {
 			for a := range i.owned.inbox.All() {
 				yield(p.inboxes.fullMessage(a), true)
@@ -112,7 +164,7 @@ func (p *Partition) HasConsumed(id msg.MessageID) bool {
 
 // Entities yields the refs of all entities that exist, in order.
 func (p *Partition) Entities(yield func(msg.Ref) bool) {
-	p.instances.order.Scan(func(i *instance) bool { return !i.exists || yield(i.ref) })
+	p.allInstances(func(i *instance) bool { return !i.exists || yield(i.ref) })
 }
 
 // Closed reports whether reads of an entity have to wait, because a workflow has locked it
@@ -123,7 +175,7 @@ func (p *Partition) Closed(ref msg.Ref) bool {
 
 // State returns the state of an entity. The snapshot never changes.
 func (p *Partition) State(ref msg.Ref) msg.Snapshot {
-	if i := p.findInstance(ref); i != nil {
+	if i := p.peekInstance(ref); i != nil {
 		return i.snapshot()
 	}
 	return msg.Snapshot{}
@@ -131,7 +183,7 @@ func (p *Partition) State(ref msg.Ref) msg.Snapshot {
 
 // Look returns the reply to a request that describes an instance, with its state.
 func (p *Partition) Look(ref msg.Ref) (reply msg.Reply) {
-	if i := p.findInstance(ref); i != nil {
+	if i := p.peekInstance(ref); i != nil {
 		state := i.snapshot()
 		reply = descriptionOf(i)
 		reply.State, reply.Found = &state, i.exists || reply.Workflow != nil
@@ -139,17 +191,15 @@ func (p *Partition) Look(ref msg.Ref) (reply msg.Reply) {
 	return reply
 }
 
-// Unended returns a turn for each workflow that has not ended, and for each entity whose
+// Unended yields a turn for each workflow that has not ended, and for each entity whose
 // initialiser has not. The turn is a query without a handler: a program runs it to check
 // that it fits the journal. The partition must not be running.
-func (p *Partition) Unended() (turns []*msg.Turn) {
-	p.instances.order.Scan(func(i *instance) bool {
-		if w := i.workflow(); w != nil && !w.Status.Ended() && !w.HandedOver() {
-			turns = append(turns, &msg.Turn{Mode: msg.ModeQuery, Message: &msg.Message{Target: i.ref}, State: i.snapshot(), Now: p.now, Workflow: w})
-		}
-		return true
+func (p *Partition) Unended(yield func(*msg.Turn) bool) {
+	p.allInstances(func(i *instance) bool {
+		w := i.workflow()
+		return w == nil || w.Status.Ended() || w.HandedOver() ||
+			yield(&msg.Turn{Mode: msg.ModeQuery, Message: &msg.Message{Target: i.ref}, State: i.snapshot(), Now: p.now, Workflow: w})
 	})
-	return turns
 }
 
 // Held describes the parts of an instance that need code.
@@ -165,7 +215,7 @@ type Held struct {
 // each time. The partition must not be running.
 func (p *Partition) Survey(yield func(*Held)) {
 	var held Held
-	p.instances.order.Scan(func(i *instance) bool {
+	p.allInstances(func(i *instance) bool {
 		held = Held{Ref: i.ref, Exists: i.exists, Handlers: held.Handlers[:0], Activities: held.Activities[:0]}
 		if i.owned != nil {
 			held.Running = i.owned.workflow != nil && !i.owned.workflow.Status.Ended()

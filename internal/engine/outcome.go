@@ -189,7 +189,7 @@ func messageTo(sender msg.Ref, out *msg.Outgoing, kind msg.MessageKind, to msg.R
 func (p *Partition) commitAndReply(r *msg.Record, in *input, o *msg.Outcome) {
 	id := in.message.Invocation
 	answer := answerOf(id, o.Output, o.Err)
-	waits := o.Err == nil && (o.Tail != nil || o.Later && (wantsReply(in.message) || p.answers.IsPending(id)))
+	waits := o.Err == nil && (o.Tail != nil || o.Later && (wantsReply(in.message) || p.isPending(in)))
 	switch {
 	case waits && o.Tail != nil:
 		p.sendTail(r, in, o.Tail)
@@ -202,13 +202,14 @@ func (p *Partition) commitAndReply(r *msg.Record, in *input, o *msg.Outcome) {
 		p.sendReceipt(r, in.target.ref, &in.message.ReplyTo)
 	case wantsReply(in.message):
 		p.sendReply(r, in.target.ref, &in.message.ReplyTo, &answer, in.message.Traceparent)
-	default:
+	case p.isPending(in):
 		p.answers.Complete(r, answer)
 	}
 	if in.ran && in.isKeyed() {
 		p.rememberKey(r, in, answer, waits)
 	}
 	if !isEmpty(r) {
+		p.indexing.supplied = o.Rows
 		p.commit(r)
 		p.revisions.Explain(r.Index, in.message)
 	}
@@ -242,7 +243,7 @@ func isEmpty(r *msg.Record) bool {
 func (p *Partition) postponeReply(r *msg.Record, in *input) msg.ReplyTo {
 	id := in.message.Invocation
 	switch {
-	case p.answers.IsPending(id):
+	case p.isPending(in):
 		return p.replyHere(id)
 	case in.external:
 		p.answers.Remember(r, msg.Answer{Invocation: id, Status: msg.StatusPending, Body: in.flight.Body, Target: in.target.ref}, in.flight.Identity)

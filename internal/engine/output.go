@@ -14,6 +14,11 @@ type Output struct {
 	Records []*msg.Record
 	Effects []msg.Effect
 
+	// Of a partition with rows.
+	Loads []*Load
+	Batch *Batch // nil: none
+	Cost  int    // of the changed rows at the next start, in bytes of the log that take as long
+
 	used, spare []*recordBuffer
 }
 
@@ -37,7 +42,8 @@ type recordBuffer struct {
 func (o *Output) Reset() {
 	clear(o.Records)
 	clear(o.Effects)
-	o.Records, o.Effects = o.Records[:0], o.Effects[:0]
+	clear(o.Loads)
+	o.Records, o.Effects, o.Loads, o.Batch, o.Cost = o.Records[:0], o.Effects[:0], o.Loads[:0], nil, 0
 	for n, b := range o.used {
 		if *b = (recordBuffer{}); len(o.spare) < spareRecordsMax {
 			o.spare = append(o.spare, b)

@@ -35,6 +35,7 @@ type Partition struct {
 	attempts    attempts.Table
 	deadLetters deadletter.Table
 	rules       btree.Map[string, msg.KindRule]
+	indexing    indexing
 	locks       *lock.Table // with the prepared events
 
 	// Volatile: rebuilt by Recover.
@@ -49,12 +50,14 @@ type Partition struct {
 	watchers, progressWatchers watch.Watchers
 	revisions                  watch.Revisions
 	archive                    runArchive
+	cache                      *cache // nil: the partition has no rows
 	leftovers                  fifo.Queue[leftover]
 	checkpoint                 *checkpoint // nil: none is being taken
 	scratch                    []byte      // for the encoding of journal entries
 	groups                     []*group    // free
 	externals                  externals
 	stats                      stats.Partition
+	started                    msg.Time  // of Recover; 0 before
 	short                      bool      // of memory; see shortage.go
 	verified                   msg.Index // see verifySome
 
@@ -125,10 +128,9 @@ func (p *Partition) Stats() stats.Partition {
 	s.Locked, s.LockRequests = p.locks.Locked(), p.locks.Requests
 	s.Prepared, s.Archived = p.locks.Prepared(), p.archive.Len()
 	s.Parked, s.Unfit, s.Timers = p.parked.Len(), p.checks.unfit, p.timers.Len()
-	s.Answers = p.answers.Ended.Len + p.answers.Pending.Len
-	s.AnswerBytes = p.answers.Ended.Bytes + p.answers.Pending.Bytes
-	if oldest := p.answers.Ended.Front(); oldest != nil {
-		s.OldestAnswer = oldest.Time
+	s.Answers, s.AnswerBytes, s.OldestAnswer = p.answers.Len(), p.answerBytes(), p.answers.Oldest()
+	if s.Cached = len(p.instances.byRef); p.cache != nil {
+		s.CacheBytes, s.Held, s.Stalled = p.usedBytes(), p.cache.held.Len(), p.cache.stalled.Len()
 	}
 	for i := range p.channels.Outboxes {
 		s.OutboxMessages += p.channels.Outboxes[i].Count
@@ -159,8 +161,12 @@ var steps = [msg.CommandCount]func(*Partition, *msg.Command){
 func (p *Partition) Step(c *msg.Command, out *Output) {
 	p.beginStep(c.Now, out)
 	p.load = stepLoad{records: len(out.Records)}
-	steps[c.Kind](p, c)
-	p.archiveRuns()
+	if p.cache != nil {
+		p.stepCached(c)
+	} else {
+		steps[c.Kind](p, c)
+		p.archiveRuns()
+	}
 	p.out = nil
 	if invariant.Enabled {
 		p.verifySome()
@@ -197,12 +203,15 @@ func (p *Partition) commit(r *msg.Record) {
 	if p.concernsTickets(r) {
 		p.settleTickets(r)
 	}
-	if upTo := p.prunable(); upTo > 0 {
-		r.Pruned = upTo
-	}
+	r.Pruned = max(r.Pruned, p.prunable())
 	p.channels.WriteAcks(r)
 	r.Index = p.index + 1
-	p.fold(r)
+	if indexes := p.indexing.ofKind[r.Instance.Kind]; indexes != nil {
+		p.foldIndexed(r, indexes)
+	} else {
+		p.fold(r)
+	}
+	p.indexing.supplied = nil
 	p.out.Records = append(p.out.Records, r)
 	if p.watchers.Has(r.Instance) {
 		p.replyWatchers(r)
@@ -224,7 +233,7 @@ func (p *Partition) commit(r *msg.Record) {
 
 // prunable returns the index up to which the next record deletes answers, or 0.
 func (p *Partition) prunable() msg.Index {
-	return p.answers.Prunable(p.now, p.archive.AddAnswerBytes(p.answers.Growth()))
+	return p.answers.Prunable(p.now, p.cache == nil && p.archive.AddAnswerBytes(p.answers.Growth()))
 }
 
 // deliverOutbox sends the messages to a partition that the window of the channel allows.
@@ -234,12 +243,16 @@ func (p *Partition) deliverOutbox(destination msg.Partition) {
 	}
 }
 
-// findInstance returns the instance of a ref, or nil. An archived run comes back into
-// memory.
+// findInstance returns the instance of a ref, or nil. One from the archive or the store comes
+// into memory.
 func (p *Partition) findInstance(ref msg.Ref) *instance {
 	i := p.instances.get(ref)
-	if i == nil && p.archive.Len() > 0 {
+	switch {
+	case i != nil:
+	case p.archive.Len() > 0:
 		i = p.restoreRun(ref)
+	case !p.isWhole():
+		i = p.loadInstance(ref)
 	}
 	return i
 }

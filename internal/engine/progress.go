@@ -3,6 +3,8 @@ package engine
 import (
 	"bytes"
 	"encoding/binary"
+	"slices"
+	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
@@ -16,6 +18,16 @@ func progressAfter(w *msg.Workflow, o *msg.Outcome) *msg.Payload {
 		return known
 	}
 	return set
+}
+
+// attributesAfter returns the attributes of a run after a turn. Those of the run before a tail call to itself stay until they are set.
+func attributesAfter(w *msg.Workflow, o *msg.Outcome) []msg.Header {
+	if len(o.Attributes) == 0 || slices.Equal(o.Attributes, w.Attributes) {
+		return w.Attributes
+	}
+	all := slices.Concat(o.Attributes, w.Attributes)
+	slices.SortStableFunc(all, func(a, b msg.Header) int { return strings.Compare(a.Name, b.Name) })
+	return slices.CompactFunc(all, func(a, b msg.Header) bool { return a.Name == b.Name })
 }
 
 // progressOf returns the status and the progress of a run, and nothing else of it. The version is

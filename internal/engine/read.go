@@ -2,6 +2,7 @@ package engine
 
 import (
 	"github.com/holdfast-io/holdfast/internal/engine/answers"
+	"github.com/holdfast-io/holdfast/internal/engine/field"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -57,7 +58,7 @@ func (q request) beginRead(target *instance, h *handler) *msg.Turn {
 	target.noteUse(p.now)
 	*turn.Message = messageOf(q.Request, h, msg.MessageCall)
 	*turn = msg.Turn{Mode: msg.ModeRead, Message: turn.Message, State: target.snapshot(), Now: p.now, Attempt: 1,
-		Waiter: q.waiter, Seen: p.replyIndex(target), Direct: p.attempts.Len() == 0} // a count is deleted when the read returns
+		Waiter: q.waiter, Seen: p.replyIndex(target), Direct: p.attempts.Len() == 0 && !target.isPartial()} // a count is deleted when the read returns
 	return turn
 }
 
@@ -66,7 +67,7 @@ func (q request) beginRead(target *instance, h *handler) *msg.Turn {
 func (p *Partition) Read(c *msg.Command) *msg.Turn {
 	r := c.Request
 	target := p.instances.get(r.Target)
-	if target == nil || !target.exists || target.kind == nil || p.attempts.Len() > 0 || p.locks.IsClosed(r.Target) {
+	if target == nil || !target.exists || target.kind == nil || p.attempts.Len() > 0 || p.locks.IsClosed(r.Target) || p.cache != nil && p.cache.held.Len() > 0 {
 		return nil
 	}
 	p.beginStep(c.Now, nil)
@@ -74,6 +75,7 @@ func (p *Partition) Read(c *msg.Command) *msg.Turn {
 	if h == nil || h.Mode != msg.ModeRead || r.Deadline > 0 && p.now > r.Deadline {
 		return nil
 	}
+	p.stats.Hits++
 	return request{r, p, c.Waiter, c.Turn}.beginRead(target, h)
 }
 
@@ -96,7 +98,11 @@ func (p *Partition) stepRead(c *msg.Command) {
 		p.endCheck(c.Turn, c.Outcome)
 		return
 	}
-	o, reply := c.Outcome, c.Turn.Answer(c.Outcome)
+	if fields := c.Turn.State.Fields; field.ReadsRows(fields) {
+		p.learn(p.instances.get(c.Turn.Message.Target), fields)
+	}
+	o := checkRead(c.Turn.State.Fields, c.Outcome)
+	reply := c.Turn.Answer(o)
 	switch {
 	case o.Fault != "":
 		p.stats.Faults++

@@ -17,6 +17,9 @@ func (p *Partition) Recover(now msg.Time, epoch msg.Epoch, interrupted []msg.Fin
 	if invariant.Mutated(invariant.ForgetAnswers) {
 		p.answers = answers.New(&p.config.Limits)
 	}
+	if p.started = p.now; p.cache != nil {
+		p.beginReview()
+	}
 	var busy []*instance
 	p.instances.order.Scan(func(i *instance) bool {
 		if i.owned != nil || i.kind != nil && i.kind.IdleTTL > 0 {
@@ -27,6 +30,9 @@ func (p *Partition) Recover(now msg.Time, epoch msg.Epoch, interrupted []msg.Fin
 	p.countInterrupted(epoch, interrupted, busy)
 	for _, i := range busy {
 		p.recoverInstance(i)
+	}
+	if p.cache != nil {
+		p.startBuilds()
 	}
 	p.checks.done = p.stats.Workflows == 0
 	for i := range p.channels.Outboxes {
@@ -55,7 +61,7 @@ func (p *Partition) countInterrupted(epoch msg.Epoch, interrupted []msg.Fingerpr
 	// for messages; a request from outside may still be repeated.
 	p.attempts.Interrupt(r, interrupted, func(f msg.Fingerprint) bool {
 		inInbox, source, number, known := attempts.Origin(f)
-		return known && !accepted[f] && (inInbox || source < len(p.channels.Consumed) && p.channels.Consumed[source].Has(number))
+		return known && p.isWhole() && !accepted[f] && (inInbox || source < len(p.channels.Consumed) && p.channels.Consumed[source].Has(number))
 	})
 	if len(r.Attempts) > 0 {
 		p.commit(r)
@@ -66,7 +72,9 @@ func (p *Partition) countInterrupted(epoch msg.Epoch, interrupted []msg.Fingerpr
 // by the first input that has to wait behind it. So a million inboxes do not become a
 // million runs at once.
 func (p *Partition) recoverInstance(i *instance) {
-	p.armTTL(i)
+	if p.armTTL(i); p.cache != nil {
+		p.checkDue(i)
+	}
 	if i.owned == nil {
 		return
 	}
@@ -77,7 +85,7 @@ func (p *Partition) recoverInstance(i *instance) {
 	p.recoverTickets(i)
 	for t := range i.owned.tasks.All() {
 		if !t.running {
-			t.inherited = t.Due <= p.now
+			t.inherited = t.Due <= p.started
 			activity{t, i, p}.scheduleAt(max(t.Due, atOnce))
 		}
 	}

@@ -52,6 +52,9 @@ var operations = [...]func(request){
 	msg.OperationCheck:       request.checkNext,
 	msg.OperationAccept:      request.accept,
 	msg.OperationProgress:    request.progress,
+	msg.OperationFind:        request.find,
+	msg.OperationViews:       request.controlViews,
+	msg.OperationRebuild:     request.rebuild,
 }
 
 // stepRequest calls the method of the requested operation.
@@ -287,7 +290,7 @@ func (q request) listReminders() {
 
 // result replies with the status of an invocation, or with its result once it has ended.
 func (q request) result() {
-	known := q.p.answers.ByInvocation[q.Invocation]
+	known := q.p.answers.Invocation(q.Invocation)
 	switch {
 	case known == nil:
 		q.reply(q.p.index, msg.Reply{Err: msg.NotFound("invocation %s is not known: it was never submitted, or its result has expired", q.Invocation)})

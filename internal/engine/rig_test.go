@@ -31,7 +31,9 @@ type rig struct {
 	invocations uint64
 	crashAfter  int // records from now on; 0: no crash
 	out         Output
-	unverified  bool // partitions are not verified after each step, which takes too long in a test
+	disks       []*disk // by partition; nil: the partitions have no rows
+	eager       bool    // see settle
+	unverified  bool    // partitions are not verified after each step, which takes too long in a test
 }
 
 // caller records the replies to one request.
@@ -70,7 +72,7 @@ func (r *rig) rebuild(n msg.Partition) *Partition {
 	r.t.Helper()
 	c := r.config
 	c.Partition = n
-	p := New(c)
+	p := r.open(c)
 	r.replay(p)
 	return p
 }
@@ -111,7 +113,9 @@ func (r *rig) stepOnly(to msg.Partition, c msg.Command) {
 	c.Now = r.now
 	r.out.Reset()
 	r.partitions[to].Step(&c, &r.out)
-	r.dispatch(r.partitions[to])
+	if r.dispatch(r.partitions[to]); r.eager {
+		r.settle(to, c.Kind)
+	}
 }
 
 func (r *rig) dispatch(p *Partition) {
@@ -123,6 +127,9 @@ func (r *rig) dispatch(p *Partition) {
 			r.restart(nil) // the effects and all later records are lost
 			return
 		}
+	}
+	if r.disks != nil {
+		r.disks[p.config.Partition].take(&r.out)
 	}
 	for n := range r.out.Effects {
 		switch e := &r.out.Effects[n]; e.Kind {
@@ -183,6 +190,7 @@ func (r *rig) drain() {
 			break
 		}
 		for n, p := range r.partitions {
+			r.serve(p)
 			if due := p.NextDue(); due > 0 && due <= r.now {
 				r.stepOnly(msg.Partition(n), msg.Command{Kind: msg.CommandTick})
 				busy = true

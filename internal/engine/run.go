@@ -15,9 +15,10 @@ import (
 type run struct {
 	id      uint64
 	target  *instance
-	input   *input // nil: a turn of a workflow
-	group   *group // of a turn of a workflow
-	backlog bool   // the input comes from an inbox or a timer
+	input   *input     // nil: a turn of a workflow
+	group   *group     // of a turn of a workflow
+	backlog bool       // the input comes from an inbox or a timer
+	fields  msg.Fields // of the turn of an input
 }
 
 // firstInput returns the input whose memory the turn may have, or nil.
@@ -173,7 +174,7 @@ func (p *Partition) runHandler(in *input) {
 	p.stats.Turns++
 	*turn = msg.Turn{Run: entry.id, Mode: in.handler.Mode, Message: p.shownMessage(in), State: in.target.snapshotFor(in.handler.Mode), Now: p.now,
 		Attempt: in.attempts}
-	if !in.isAnonymous() {
+	if entry.fields = turn.State.Fields; !in.isAnonymous() {
 		turn.Input = p.fingerprint(in)
 	}
 	if turn.Mode == msg.ModeQuery {
@@ -186,7 +187,7 @@ func (p *Partition) runHandler(in *input) {
 // message visits, and a submitted message has an address for a later reply.
 func (p *Partition) shownMessage(in *input) *msg.Message {
 	m := in.message
-	submitted := m.ReplyTo.IsZero() && len(p.answers.ByInvocation) > 0 && p.answers.ByInvocation[m.Invocation] != nil
+	submitted := m.ReplyTo.IsZero() && p.isSubmitted(in)
 	if m.Target == in.target.ref && !submitted {
 		return m
 	}
@@ -210,7 +211,8 @@ func (p *Partition) stepOutcome(c *msg.Command) {
 	if p.shortenTexts(c.Outcome); entry.group != nil {
 		p.endTurn(entry.group, c.Outcome)
 	} else {
-		p.endRun(entry.input, c.Outcome)
+		p.learn(i, entry.fields)
+		p.endRun(entry.input, checkRead(entry.fields, c.Outcome))
 	}
 	p.startNext(i)
 	p.resumeLockRequest(i)

@@ -32,7 +32,7 @@ func (q request) survey() {
 	q.reply(p.index, msg.Reply{Found: true, Findings: f})
 }
 
-// visitInstances visits the instances in memory and in the archive, in the order of their refs.
+// visitInstances visits the instances in memory, in the archive and in the store, in the order of their refs.
 func (p *Partition) visitInstances(s *scan.Scan) {
 	runs, shown, header := p.archive.From(s.Start()), new(scan.Instance), new(msg.Workflow)
 	load := func(whole *scan.Instance) { p.readRun(runs.Run).show(whole) }
@@ -47,18 +47,13 @@ func (p *Partition) visitInstances(s *scan.Scan) {
 		return true
 	}
 	more := true
-	for from, skips := s.Start(), true; more && skips; {
-		skips = false
-		p.instances.order.Ascend(&instance{ref: from}, func(i *instance) bool {
-			if skips = s.Subject == msg.SubjectRuns && i.kind != nil && !i.kind.isWorkflow(); skips {
-				from = msg.Ref{Namespace: i.ref.Namespace, Kind: i.ref.Kind + "\x00"} // the next kind
-			} else {
-				more = visitArchived(&i.ref) && s.Visit(i.showTo(s, shown))
-			}
-			return more && !skips
-		})
-	}
-	if more {
+	rest := p.ascend(s.Start(), p.skippedBy(s), func(i *instance) bool {
+		more = visitArchived(&i.ref) && s.Visit(i.showTo(s, shown))
+		return more
+	})
+	if rest.Kind != "" {
+		s.EndBefore(rest)
+	} else if more {
 		visitArchived(nil)
 	}
 }
@@ -90,7 +85,7 @@ func (p *Partition) showChanging(own, target *instance) {
 // bytes returns the size of the state or journal.
 func (i *instance) bytes() int {
 	bytes := len(i.root.Body)
-	for _, f := range i.fields {
+	for _, f := range i.fields[i.viewFields():] {
 		bytes += f.Bytes
 	}
 	return bytes

@@ -147,7 +147,7 @@ func (a activity) perform(index msg.Index) {
 // runningTask returns the task of an attempt. It reports false if a newer attempt has
 // superseded this one, or the task has ended.
 func (p *Partition) runningTask(o *msg.TaskOutcome) (a activity, ok bool) {
-	i := p.findInstance(o.Target)
+	i := p.instances.get(o.Target) // an instance stays in memory while an attempt runs
 	if i == nil {
 		return a, false
 	}

@@ -191,7 +191,7 @@ func (p *Partition) ticketRecord(ref msg.Ref) *msg.Record {
 func (p *Partition) receivePermit(m *msg.Message) {
 	note, err := msg.DecodeNote(m.Payload.Body)
 	invariant.Check(err == nil, "message of %s to %s: %v", m.Sender, m.Target, err)
-	i := p.instances.get(m.Target) // an archived run has no tickets
+	i := p.findInstance(m.Target)
 	switch t := i.ticket(note.Name); {
 	case t == nil:
 		r := p.ticketRecord(m.Target)

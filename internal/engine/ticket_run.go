@@ -59,7 +59,7 @@ func (p *Partition) askForRun(i *instance, claim *msg.Claim, turn msg.Fingerprin
 // reports whether that changes it.
 func (p *Partition) noteStart(w *msg.Workflow, in *input) bool {
 	sent, permits := w.Sent, w.Permits
-	w.Sent = sent || w.Queued && !in.isAwaited() && !in.wantsReceipt() && !p.answers.IsPending(in.message.Invocation)
+	w.Sent = sent || w.Queued && !in.isAwaited() && !in.wantsReceipt() && !p.isPending(in)
 	for queue := range strings.SplitAfterSeq(msg.HeaderOf(in.message.Headers, msg.HeaderPermits), "/") {
 		if !holdsPermit(w.Permits, strings.TrimSuffix(queue, "/")) {
 			w.Permits += queue

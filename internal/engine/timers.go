@@ -50,6 +50,12 @@ func (p *Partition) NextDue() (due msg.Time) {
 			due = 0
 		}
 	}
+	if p.cache != nil {
+		if p.cache.tending || p.mayResume() {
+			return atOnce
+		}
+		due = earlier(due, earlier(p.wakeDue(), p.cache.retryDue()))
+	}
 	due = earlier(due, p.channels.AckDue())
 	if oldest := p.aging.First(); oldest != nil {
 		due = earlier(due, p.acceptDue(oldest))

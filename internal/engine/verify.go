@@ -32,6 +32,7 @@ func (p *Partition) verify() {
 // counters of the partition.
 type verifier struct {
 	p                                                    *Partition
+	rows, rowBytes                                       int
 	inbox, queued, aside, parked                         int
 	entities, workflows, tasks, tickets, requests, locks int
 }
@@ -48,15 +49,21 @@ func (v *verifier) verifyInstances() {
 	})
 	count := len(p.instances.byRef)
 	invariant.Check(p.instances.order.Len() == count, "%d instances are in the order, %d in the map", p.instances.order.Len(), count)
-	invariant.Check(v.inbox == p.inboxes.bytes, "inboxes hold %d bytes and count %d", v.inbox, p.inboxes.bytes)
 	invariant.Check(v.queued == p.queues.waiting, "%d inputs are queued, %d counted", v.queued, p.queues.waiting)
 	invariant.Check(v.aside == p.queues.aside, "%d inputs wait aside, %d counted", v.aside, p.queues.aside)
 	invariant.Check(v.parked == p.parked.Len(), "%d instances are parked, %d listed", v.parked, p.parked.Len())
+	p.locks.Check(v.requests, v.locks)
+	if c := p.cache; c != nil {
+		invariant.Check(v.rows == c.clock.Len() && v.rowBytes == c.bytes, "%d rows have %d bytes, %d and %d are counted", v.rows, v.rowBytes, c.clock.Len(), c.bytes)
+	}
+	if !p.isWhole() {
+		return // Dump shows the totals
+	}
+	invariant.Check(v.inbox == p.inboxes.bytes, "inboxes hold %d bytes and count %d", v.inbox, p.inboxes.bytes)
 	invariant.Check(v.workflows == p.stats.Workflows && v.tasks == p.stats.Tasks, "%d workflows run with %d tasks, %d and %d are counted",
 		v.workflows, v.tasks, p.stats.Workflows, p.stats.Tasks)
 	invariant.Check(v.tickets == p.stats.Tickets, "%d tickets exist, %d counted", v.tickets, p.stats.Tickets)
 	invariant.Check(v.entities == p.stats.Entities, "%d entities exist, %d counted", v.entities, p.stats.Entities)
-	p.locks.Check(v.requests, v.locks)
 }
 
 // verifyState checks and counts the durable part of an instance.
@@ -71,6 +78,9 @@ func (v *verifier) verifyState(i *instance) {
 	}
 	if i.exists {
 		v.entities++
+	}
+	if i.row != nil {
+		v.rows, v.rowBytes = v.rows+1, v.rowBytes+i.row.bytes
 	}
 	v.locks += p.locks.CountAt(i.ref)
 	if i.owned == nil {

@@ -403,7 +403,7 @@ func (g *group) handleFault(reason string, park bool) {
 func (g *group) completeTurn(o *msg.Outcome) {
 	p, i, r := g.p, g.i, g.p.recordOf(g.i)
 	for _, in := range g.inputs {
-		if p.consumeInput(r, in, o); in.mode() == msg.ModeSignal {
+		if p.consumeInput(r, in, o); in.mode() == msg.ModeSignal && p.isPending(in) {
 			p.answers.Complete(r, answerOf(in.message.Invocation, msg.Payload{}, nil))
 		}
 	}
@@ -464,13 +464,13 @@ func (g *group) nextHeader(o *msg.Outcome) (next *msg.Workflow, changed bool) {
 	cancelling := w.Cancelling || slices.ContainsFunc(g.deliveries, func(d msg.Delivery) bool { return d.Kind == msg.DeliveryCancel })
 	lineage := g.lineageAfter(w)
 	changed = len(w.Begin) > 0 || o.Ended || w.Marked == o.Unmarked || lineage != w.LineageOrZero() || cancelling != w.Cancelling || o.Unfinished != w.Unfinished
-	progress := progressAfter(w, o)
-	if changed = changed || progress != w.Progress; !changed && o.Lock == nil {
+	progress, attributes := progressAfter(w, o), attributesAfter(w, o)
+	if changed = changed || progress != w.Progress || !slices.Equal(attributes, w.Attributes); !changed && o.Lock == nil {
 		return w, false
 	}
 	header := *w
 	header.Begin, header.Cancelling, header.Unfinished = nil, cancelling, o.Unfinished
-	header.Marked, header.Progress = !o.Unmarked, progress
+	header.Marked, header.Progress, header.Attributes = !o.Unmarked, progress, attributes
 	header.SetLineage(lineage)
 	return &header, changed
 }

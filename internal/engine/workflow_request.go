@@ -275,10 +275,13 @@ func (i *instance) firstDelivery() (d msg.Delivery, ok bool) {
 	return entry.Deliveries[0], true
 }
 
+// promiseName is the name of the operation that completes a promise.
+func (q request) promiseName() string { return fmt.Sprint(" promise ", q.Promise.Run, q.Promise.Step) }
+
 // resolvePromise completes a promise of a workflow.
 func (q request) resolvePromise() {
 	p := q.p
-	id, body := q.identityOf(fmt.Sprint(" promise ", q.Promise.Run, q.Promise.Step)), answers.CompletionOf(q.Request)
+	id, body := q.identityOf(q.promiseName()), answers.CompletionOf(q.Request)
 	if q.isRepeat(id, body) || !q.admit(id) {
 		return
 	}

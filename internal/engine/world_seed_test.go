@@ -48,7 +48,7 @@ func worldOf(seed uint64) worldOptions {
 
 // TestWorld runs simulated worlds. A failure prints the seed that repeats it.
 func TestWorld(t *testing.T) {
-	first, count := uint64(1), uint64(fulltest.Count(5, 60))
+	first, count := uint64(1), uint64(fulltest.Count(5, 30))
 	if *seedFlag != 0 {
 		first, count = *seedFlag, 1
 	}

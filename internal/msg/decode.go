@@ -85,6 +85,8 @@ func (r *Record) decodeRareField(d *Decoder) {
 		r.Tickets = append(r.Tickets, d.Ticket())
 	case 39:
 		r.Released = append(r.Released, d.taskName())
+	case 40:
+		r.Views = append(r.Views, d.Header())
 	default:
 		d.Unknown()
 	}
@@ -121,7 +123,7 @@ func (d *Decoder) Message() *Message {
 		case 6:
 			m.Payload = s.Payload()
 		case 7:
-			m.Headers = append(m.Headers, s.header())
+			m.Headers = append(m.Headers, s.Header())
 		case 8:
 			m.Traceparent = s.Text()
 		case 9:
@@ -413,7 +415,8 @@ func (d *Decoder) attemptCount() (a AttemptCount) {
 	return a
 }
 
-func (d *Decoder) header() (h Header) {
+// Header reads a header.
+func (d *Decoder) Header() (h Header) {
 	for s := range d.nested("Header") {
 		switch s.Field() {
 		case 1:

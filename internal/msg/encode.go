@@ -75,6 +75,9 @@ func appendRareFields(b []byte, r *Record) []byte {
 	for i := range r.Released {
 		b = appendTaskNameElement(b, 39, &r.Released[i])
 	}
+	for i := range r.Views {
+		b = AppendHeaderField(b, 40, &r.Views[i])
+	}
 	return b
 }
 
@@ -87,7 +90,7 @@ func AppendMessage(b []byte, m *Message) []byte {
 	b = AppendStringField(b, 5, m.Handler)
 	b = AppendPayloadField(b, 6, &m.Payload)
 	for i := range m.Headers {
-		b = appendHeaderField(b, 7, &m.Headers[i])
+		b = AppendHeaderField(b, 7, &m.Headers[i])
 	}
 	b = AppendStringField(b, 8, m.Traceparent)
 	b = AppendTimeField(b, 9, m.Deadline)
@@ -299,7 +302,8 @@ func appendAttemptCountField(b []byte, field FieldNumber, a *AttemptCount) []byt
 	return CloseMessage(b, mark)
 }
 
-func appendHeaderField(b []byte, field FieldNumber, h *Header) []byte {
+// AppendHeaderField appends a header as a sub-message.
+func AppendHeaderField(b []byte, field FieldNumber, h *Header) []byte {
 	b, mark := OpenMessage(b, field, 0)
 	b = AppendStringField(b, 1, h.Name)
 	b = AppendStringField(b, 2, h.Value)

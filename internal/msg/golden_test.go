@@ -122,6 +122,8 @@ func goldenWorkflows(account Ref) []goldenRecord {
 			Outbox: []*Message{{Kind: MessagePermit, Target: account, Handler: PermitRefuse, Payload: (&Note{Name: TicketName{Run: 32, Step: 2}, Key: "acme", Priority: -1,
 				Activity: "deliver", Affinity: "bank", Since: 5, Again: true, Confirm: true, Began: true, Ago: 6, TellAfter: 7, Err: &Error{Code: CodeSuperseded}}).Payload()}}}},
 		{"workflow-progress", &Record{Kind: RecordStep, Index: 33, Instance: account, Workflow: &Workflow{Run: 19, Progress: &Payload{Body: []byte(`"packed"`)}}}},
+		{"views", &Record{Kind: RecordViews, Index: 34, Instance: account, Workflow: &Workflow{Run: 19, Attributes: []Header{{Name: "stage", Value: `"paid"`}}},
+			Views: []Header{{Name: "feed/export", Value: `{"name":"export","open":34}`}, {Name: "declared/carts"}}}},
 		{"workflow-carried", &Record{Kind: RecordStep, Index: 31, Instance: account,
 			Changes: []Change{{Kind: ChangeCarry, Field: CarriedField, Key: "page", Offset: 200}}}},
 	}

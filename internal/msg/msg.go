@@ -177,6 +177,9 @@ const (
 	OperationCheck                        // execute the journal of the partition's next open run, and park the run if it is unfit; Reply.Found if there was one, Parked
 	OperationAccept                       // let an unfit run continue with the steps that it has recorded; Reply.Found if it was unfit
 	OperationProgress                     // return Status, Due and Progress of a run in Reply.Workflow, and their version; with Wait, when that is not Version or the run has ended
+	OperationFind                         // return a page of a view in one partition; see package view
+	OperationViews                        // change or describe the views of one partition; see package view
+	OperationRebuild                      // do the next slice of a view's build
 	OperationCount                        // number of operations
 )
 
@@ -235,6 +238,9 @@ type Reply struct {
 	Pending     []Pending // OperationPending: the steps that Target knows, in order
 	Unheard     *Unheard  // EffectReport
 	Ticket      *Ticket   // OperationDescribe, OperationHistory: of a run that waits for a permit
+
+	// Read returns the real reply, and may wait for storage. The node of the partition calls it; see field.WithRows.
+	Read func() Reply `json:"-"`
 }
 
 // Unheard describes a failed input, or a part of one, whose error has no receiver.
@@ -421,6 +427,7 @@ const (
 	RecordKinds                            // the kind table
 	RecordCheckpoint                       // a checkpoint became current
 	RecordUpgrade                          // the format or hash version changed
+	RecordViews                            // a view was changed or rebuilt
 )
 
 // Record is the result of one step of a partition. The durable state follows from the
@@ -455,6 +462,7 @@ type Record struct {
 	Locks       []LockChange // to the instance
 	Prepared    *Prepared    // changes of an event to the instance, if the event is committed
 	Decided     InvocationID // the event that was committed or aborted at the instance
+	Views       []Header     // settings of views, as JSON; an empty value deletes one
 }
 
 // AttemptCount is the number of attempts of an input. Count 0 deletes the entry.
@@ -725,8 +733,11 @@ type Outgoing struct {
 // ReaderQueues is the format that has tickets, time zones, plans, stored schedules, sources and sinks.
 const ReaderQueues = 2
 
+// ReaderRows is the format that keeps state as rows in files, in place of checkpoints.
+const ReaderRows = 3
+
 // ReaderNewest is the newest format that this version reads.
-const ReaderNewest = ReaderQueues
+const ReaderNewest = ReaderRows
 
 // Outcome is the result of a turn.
 type Outcome struct {
@@ -739,6 +750,7 @@ type Outcome struct {
 	Root     *Payload   // the state after the turn; nil means unchanged
 	Version  uint32     // version of the state's type
 	Changes  []Change   // of maps and lists, in order
+	Rows     []Change   // of the indexes, for the sources that the turn has changed; the engine asks for those of a view without any
 	Delete   bool       // delete the instance
 	Sends    []Outgoing // in order
 	Tail     *Outgoing  // the reply to this message is the reply to the input
@@ -771,6 +783,7 @@ type Outcome struct {
 	AwaitsSteps   []StepNumber // results for which the run waits; empty means that other inputs continue it, too
 	Begin         []Delivery   // with Tail to itself: inputs of the new run after the first
 	Progress      *Payload     // the last value that the code has set, also in an earlier turn; may be nil
+	Attributes    []Header     // that the code has set, also in an earlier turn; sorted
 	Unmarked      bool         // the journal has a step of a compensation without Step.Undo
 	Unfit         bool         // with Fault: the journal does not fit the code
 	Accept        *Delivery    // with Unfit: lets the run continue all the same; nil if nothing does

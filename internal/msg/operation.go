@@ -69,6 +69,9 @@ var operations = [OperationCount]struct {
 	OperationCheck:       {"check", ScopeNone, 0},
 	OperationAccept:      {"accept", ScopeEntity, 0}, // always has a Mode
 	OperationProgress:    {"progress", ScopeWorkflow, 0},
+	OperationFind:        {"find", ScopeSurvey, 0},
+	OperationViews:       {"views", ScopeSurvey, 0},
+	OperationRebuild:     {"rebuild", ScopeNone, 0},
 }
 
 // Name returns the name of the operation. Like the other methods, it panics unless o is below

@@ -210,6 +210,7 @@ var shown = map[protoreflect.FullName]bool{
 	"holdfast.log.v1.Step.input_bytes":     true,
 	"holdfast.log.v1.Step.value_hash":      true,
 	"holdfast.log.v1.Workflow.progress":    true,
+	"holdfast.log.v1.Workflow.attributes":  true,
 }
 
 func TestSchemaNumbersAllFieldsAsCritical(t *testing.T) {

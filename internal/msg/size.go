@@ -41,9 +41,10 @@ func (o *Outcome) Size() int {
 	if o.Root != nil {
 		total += len(o.Root.Body)
 	}
-	for n := range o.Changes {
-		c := &o.Changes[n]
-		total += changeBytes + len(c.Field) + len(c.Key) + len(c.Value)
+	for _, list := range [...][]Change{o.Changes, o.Rows} {
+		for n := range list {
+			total += changeBytes + len(list[n].Field) + len(list[n].Key) + len(list[n].Value)
+		}
 	}
 	for n := range o.Sends {
 		total += o.Sends[n].size()

@@ -78,6 +78,7 @@ type Survey struct {
 	Conditions   uint32 // a bit for each Condition
 	Cause        Cause
 	Find         string // in lower case
+	Attribute    string // of a run: NAME, or NAME=VALUE with JSON or the text of a string
 	Since, Until Time   // of Place.Time, both included
 	Counted      bool   // tally the runs that match all filters but Kind and Conditions
 

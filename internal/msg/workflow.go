@@ -113,17 +113,24 @@ type Workflow struct {
 	Sent        bool        // with Queued: another instance has sent a start, and does not wait for the result
 	Permits     string      // the queues whose permits are held by the runs that wait for it, each with a slash behind it
 	Progress    *Payload    // the last value that the run has published; may be nil; replaced and never changed
+	Attributes  []Header    // that the run has set, as JSON, sorted; replaced and never changed
 }
+
+// AttributeBytesMax limits the names and values of a run's attributes together. Each record that changes the header contains them.
+const AttributeBytesMax = 4 << 10
 
 // ProgressBytesMax limits the progress of a run. Each record that changes the header contains it.
 const ProgressBytesMax = 4 << 10
 
-// ProgressBytes returns the size of the progress.
-func (w *Workflow) ProgressBytes() int {
-	if w.Progress == nil {
-		return 0
+// ProgressBytes returns the size of the progress and the attributes.
+func (w *Workflow) ProgressBytes() (bytes int) {
+	for _, a := range w.Attributes {
+		bytes += len(a.Name) + len(a.Value)
 	}
-	return len(w.Progress.Body)
+	if w.Progress == nil {
+		return bytes
+	}
+	return bytes + len(w.Progress.Body)
 }
 
 // Scheduled reports whether the run waits for the time of its delayed start.

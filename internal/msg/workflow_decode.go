@@ -75,6 +75,8 @@ func (w *Workflow) decodeField(d *Decoder) {
 		w.Sent = d.Bool()
 	case 1010:
 		w.Progress = new(d.Payload())
+	case 1011:
+		w.Attributes = append(w.Attributes, d.Header())
 	default:
 		d.Unknown()
 	}
@@ -213,7 +215,7 @@ func (d *Decoder) Task() (t Task) {
 		case 4:
 			t.Input = s.Payload()
 		case 5:
-			t.Headers = append(t.Headers, s.header())
+			t.Headers = append(t.Headers, s.Header())
 		case 6:
 			t.Traceparent = s.Text()
 		case 7:

@@ -41,11 +41,14 @@ func AppendWorkflow(b []byte, w *Workflow) []byte {
 	b = AppendBoolField(b, 27, w.Queued)
 	b = AppendStringField(b, 28, w.Permits)
 	b = AppendBoolField(b, 29, w.Sent)
-	if w.Progress == nil {
-		return b
+	if w.Progress != nil {
+		open, mark := OpenMessage(b, 1010, len(w.Progress.Body)) // also if it is empty
+		b = CloseMessage(AppendBytesField(AppendStringField(open, 1, w.Progress.ContentType), 2, w.Progress.Body), mark)
 	}
-	b, mark := OpenMessage(b, 1010, len(w.Progress.Body)) // also if it is empty
-	return CloseMessage(AppendBytesField(AppendStringField(b, 1, w.Progress.ContentType), 2, w.Progress.Body), mark)
+	for i := range w.Attributes {
+		b = AppendHeaderField(b, 1011, &w.Attributes[i])
+	}
+	return b
 }
 
 // AppendWorkflowField appends the state of a workflow as a sub-message.
@@ -121,7 +124,7 @@ func AppendTask(b []byte, t *Task) []byte {
 	b = AppendStringField(b, 3, t.Activity)
 	b = AppendPayloadField(b, 4, &t.Input)
 	for i := range t.Headers {
-		b = appendHeaderField(b, 5, &t.Headers[i])
+		b = AppendHeaderField(b, 5, &t.Headers[i])
 	}
 	b = AppendStringField(b, 6, t.Traceparent)
 	b = AppendVarintField(b, 7, int64(t.Timeout))

@@ -72,7 +72,7 @@ func (c *runCheck) slice(ctx context.Context, left []msg.Partition) []msg.Partit
 			return left
 		}
 	}
-	if c.runs > before {
+	if c.runs > before || c.group.store != nil && len(left) > 0 {
 		select {
 		case <-time.After(min(checkPauses*time.Since(begun), checkPauseMax)):
 		case <-ctx.Done():

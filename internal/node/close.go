@@ -17,6 +17,7 @@ import (
 // takes a checkpoint of every partition, so that the next start is fast.
 func (g *group) close(ctx, work context.Context) error {
 	g.check.close()
+	g.builds.close()
 	unfinished := g.activities.Close(work)
 	g.waitForRest(ctx) // the result of an activity becomes durable when its workflow receives it
 	g.workers.Close()
@@ -25,7 +26,7 @@ func (g *group) close(ctx, work context.Context) error {
 		unfinished = err
 	}
 	g.stop()
-	if !g.hasFailed() {
+	if !g.hasFailed() && g.store == nil {
 		g.saver.Last(g.loops)
 	}
 	return unfinished
@@ -35,9 +36,16 @@ func (g *group) close(ctx, work context.Context) error {
 func (g *group) stop() {
 	g.unlisten()
 	g.check.close()
+	g.builds.close()
 	g.revisions.stop()
 	g.raiser.stop()
+	g.stopping.Store(true)
+	late := time.AfterFunc(leaveHandlers, g.closeStore) // ends a read for which a loop waits
 	g.driver.Stop()
+	late.Stop()
+	g.closeStore()
+	g.account.close()
+	g.loads.close()
 	for i := range g.loops {
 		g.report(i) // for later calls of Stats
 	}

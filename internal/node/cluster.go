@@ -20,6 +20,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/node/cluster/relay"
 	"github.com/holdfast-io/holdfast/internal/node/cluster/watch"
 	"github.com/holdfast-io/holdfast/internal/node/cluster/wire"
+	"github.com/holdfast-io/holdfast/internal/node/demand"
 	"github.com/holdfast-io/holdfast/internal/node/ingress"
 	"github.com/holdfast-io/holdfast/internal/store/spill"
 )
@@ -45,6 +46,9 @@ type ClusterConfig struct {
 	Entered func(*ClusterNode)
 
 	Observers []Observer
+
+	// Demand gets the demand of the other nodes, and they get its own. Nil: a new one.
+	Demand *demand.Meter
 }
 
 // ClusterNode runs the log groups that this process owns in a cluster, and forwards requests
@@ -67,6 +71,8 @@ type ClusterNode struct {
 
 	died          chan struct{} // gets a token when dead is set
 	stopRejoining func()        // returns when the node cannot join again
+	leaving       atomic.Bool   // stopRejoining has returned
+	failing       sync.Once     // of the ingress
 
 	// These are new each time that the node joins.
 	running context.Context // until the last log group is closed
@@ -96,6 +102,9 @@ func Join(ctx context.Context, c ClusterConfig) (*ClusterNode, error) {
 	}
 	if n.config.Logger == nil {
 		n.config.Logger = slog.Default()
+	}
+	if n.config.Demand == nil {
+		n.config.Demand = demand.NewMeter()
 	}
 	n.clock.set(msg.TimeOf(time.Now()), time.Now()) // until the first beat
 	n.assemble()
@@ -178,6 +187,7 @@ func (n *ClusterNode) beat() {
 		case errors.Is(err, host.ErrDead):
 			n.dead.Store(true)
 			n.died <- struct{}{}
+			n.failIfGone()
 			return
 		case err != nil:
 			if n.running.Err() == nil {
@@ -203,6 +213,7 @@ func (n *ClusterNode) follow(d *host.Directory) {
 	n.mesh.Load().SetNodes(d.Nodes)
 	n.notify(func(o Observer) { o.Beat(d) })
 	n.config.Workers.Beat(d)
+	n.followDemand(d)
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.alone = true
@@ -297,6 +308,6 @@ func (n *ClusterNode) close(ctx context.Context) error {
 	_ = n.activities.Close(ctx) // the log groups have reported their unfinished attempts
 	n.ledger.search.stop()
 	n.lease.overdue.Stop()
-	n.ingress.Fail(errStopped)
+	n.failRequests()
 	return err
 }

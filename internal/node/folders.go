@@ -11,10 +11,11 @@ import (
 // folders fold records into partitions in parallel. One goroutine folds all records of a
 // partition, in order.
 type folders struct {
-	into    *recovery.Recovery
-	workers []*folder
-	ended   sync.WaitGroup
-	failed  chan error // one error for each folder that has failed
+	into       *recovery.Recovery
+	workers    []*folder
+	ended      sync.WaitGroup
+	failed     chan error // one error for each folder that has failed
+	readsAhead bool       // the store is far away, so the rows of a batch are read in parallel first
 }
 
 // folder is a goroutine with its input.
@@ -34,8 +35,8 @@ const (
 	batchesAhead = 8         // queue of a folder: 2 MiB
 )
 
-func newFolders(into *recovery.Recovery, count int) *folders {
-	f := &folders{into: into, failed: make(chan error, count)}
+func newFolders(into *recovery.Recovery, count int, readsAhead bool) *folders {
+	f := &folders{into: into, readsAhead: readsAhead, failed: make(chan error, count)}
 	for range count {
 		w := &folder{batches: make(chan batch, batchesAhead)}
 		f.workers = append(f.workers, w)
@@ -93,6 +94,9 @@ func (f *folders) close() error {
 func (f *folders) run(w *folder) {
 	defer f.ended.Done()
 	for b := range w.batches {
+		if f.readsAhead {
+			f.readAhead(b)
+		}
 		begin := 0
 		for _, end := range b.ends {
 			if err := f.into.Fold(b.bytes[begin:end]); err != nil {
@@ -102,4 +106,20 @@ func (f *folders) run(w *folder) {
 			begin = end
 		}
 	}
+}
+
+func (f *folders) readAhead(b batch) {
+	var wait sync.WaitGroup
+	for first := range min(loadersMax, len(b.ends)) {
+		wait.Go(func() {
+			for n := first; n < len(b.ends); n += loadersMax {
+				begin := 0
+				if n > 0 {
+					begin = b.ends[n-1]
+				}
+				f.into.ReadAhead(b.bytes[begin:b.ends[n]])
+			}
+		})
+	}
+	wait.Wait()
 }

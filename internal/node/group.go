@@ -4,12 +4,16 @@ import (
 	"context"
 	"log/slog"
 	"runtime"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/engine"
 	"github.com/holdfast-io/holdfast/internal/engine/archive"
+	"github.com/holdfast-io/holdfast/internal/engine/field"
 	"github.com/holdfast-io/holdfast/internal/engine/partition"
+	"github.com/holdfast-io/holdfast/internal/engine/rows"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node/activity"
 	"github.com/holdfast-io/holdfast/internal/node/driver"
@@ -28,7 +32,8 @@ type Config struct {
 	Program         program.Program
 	Logger          *slog.Logger
 	Limits          engine.Limits
-	Archive         archive.Store   // of finished workflows; nil: they stay in memory
+	Archive         archive.Store // of finished workflows; nil: they stay in memory
+	Rows            Rows
 	Loops           int             // default half of GOMAXPROCS
 	Executors       int             // default GOMAXPROCS
 	WrittenOffMax   int             // handlers that may block at the same time; default 1,000
@@ -83,12 +88,20 @@ type group struct {
 	search     *search         // set before run
 	pooled     program.Program // as executors call it
 	saver      *saver
+	store      rows.Store // nil: the partitions take checkpoints
+	account    *account   // nil without Config.Rows
+	loads      *loads     // nil without a store
+	partitions []partition.Recovered
+	stopping   atomic.Bool // the store is closed, so its errors are no failures
+	announcing sync.Mutex  // keeps announcements of shortages in order
 	raiser     *raiser
 	revisions  *revisions
 	check      *runCheck
+	builds     *buildLog     // nil without a store
 	checking   chan struct{} // has an element while a log group of the node checks runs
-	observed   []observed    // by loop
-	problems   []problems    // by loop
+	published  publications
+	observed   []observed // by loop
+	problems   []problems // by loop
 	recovery   Recovery
 	prompt     map[string]bool     // kinds whose turns run on the loop
 	first      []*partition.Output // by loop: its output of before the first turn
@@ -122,6 +135,7 @@ type Recovery struct {
 	Frames, Records            uint64
 	Entities                   int
 	Interrupted                int
+	Rows                       bool // the state is in a store
 }
 
 // add returns the counters of two recoveries together.
@@ -129,6 +143,7 @@ func (r Recovery) add(o Recovery) Recovery {
 	return Recovery{
 		Took: max(r.Took, o.Took), Checkpoints: r.Checkpoints + o.Checkpoints, CheckpointMiB: r.CheckpointMiB + o.CheckpointMiB,
 		Frames: r.Frames + o.Frames, Records: r.Records + o.Records, Entities: r.Entities + o.Entities, Interrupted: r.Interrupted + o.Interrupted,
+		Rows: r.Rows || o.Rows,
 	}
 }
 
@@ -137,7 +152,9 @@ func newGroup(c Config) *group {
 		config: c, broken: make(chan struct{}), flushed: make(chan int, c.Loops), stopped: make(chan struct{}), prompt: map[string]bool{},
 		observed: make([]observed, c.Loops), problems: make([]problems, c.Loops), pooled: c.Program, checking: make(chan struct{}, 1),
 	}
-	g.raiser = newRaiser(&g.config)
+	if g.raiser = newRaiser(&g.config); c.Rows.Budget != nil {
+		g.account = &account{budget: c.Rows.Budget, partitions: int64(len(c.Host.Identity().Owned()))}
+	}
 	for _, k := range c.Program.Describe().Kinds {
 		g.prompt[k.Name] = k.Prompt
 	}
@@ -147,9 +164,14 @@ func newGroup(c Config) *group {
 // open acquires the log group and recovers its partitions. If another node owns the group,
 // yield makes it stop: open calls it when it has almost caught up with the log. The caller
 // then calls run, or closes the host.
-func (g *group) open(ctx context.Context, yield func(context.Context) error) error {
+func (g *group) open(ctx context.Context, yield func(context.Context) error) (err error) {
+	defer func() {
+		if err != nil {
+			g.closeStore()
+		}
+	}()
 	c, begun := g.config, time.Now()
-	epoch, last, recovered, err := g.recover(ctx, yield)
+	epoch, last, recovered, err := g.recover(ctx, yield, true)
 	if err != nil {
 		return err
 	}
@@ -160,17 +182,20 @@ func (g *group) open(ctx context.Context, yield func(context.Context) error) err
 	if err := g.raiser.raise(ctx, c.Program.Describe().Reader); err != nil {
 		return err
 	}
-	if yield == nil { // else follow has done it
+	if yield == nil || g.store != nil { // else follow has done it
 		g.logCensus(recovered)
 	}
 	identity := c.Host.Identity()
-	g.epoch, g.recovered = epoch, map[msg.Partition]msg.Index{}
+	g.epoch, g.partitions, g.recovered = epoch, recovered, map[msg.Partition]msg.Index{}
 	for _, r := range recovered {
 		g.recovered[r.ID] = r.Engine.Index()
 	}
 	g.buffer = driver.NewBuffer(partition.NewCommitter(epoch, last, c.Host.Capabilities().FrameBytesMax))
 	loop := partition.Config{
 		Buffer: g.buffer, CheckpointBytes: c.CheckpointBytes, Foreign: func(p msg.Partition) bool { return !identity.Owns(p) },
+	}
+	if g.store != nil {
+		loop.Rows, loop.CheckpointBytes = true, c.publishBytes()
 	}
 	if keys := c.Program.Describe().Keys; keys != nil {
 		loop.Encrypt = keys.EncryptRecord
@@ -200,14 +225,21 @@ func (g *group) run(opened func()) {
 	}
 	checkpoints := recovery.NewSaver(c.Host, c.Loops, g.driver.Tell, c.Logger)
 	checkpoints.Keys = keys
-	g.saver, g.revisions = newSaver(checkpoints), newRevisions(g)
+	g.saver, g.revisions = newSaver(checkpoints, len(g.partitions)), newRevisions(g)
+	if g.store != nil {
+		g.openRows(g.partitions)
+	}
 	g.executors = executor.New(executor.Config{
-		Program: g.pooled, Executors: c.Executors, WrittenOffMax: c.WrittenOffMax, AbandonAfter: c.AbandonAfter,
+		Program: readingRows{g.pooled}, Executors: c.Executors, WrittenOffMax: c.WrittenOffMax, AbandonAfter: c.AbandonAfter,
 		Marks: newMarks(handlers), Logger: c.Logger, NoSpin: c.Host.Identity().Groups > 1,
 		Done: g.turnEnded, Abandon: func(t *msg.Turn) { g.driver.Command(t.Partition, t.GivenUp()) },
 	})
 	g.openWorkers() // before the check, whose commands read g.workers
+	g.builds = startBuildLog(g)
 	g.check, g.unlisten = startCheck(g), c.Memory.Listen(g.announceShortage)
+	if c.Rows.Budget.IsShort() {
+		g.announceShortage(false)
+	}
 	opened()
 	g.driver.Start()
 }
@@ -223,6 +255,9 @@ func (g *group) command(p msg.Partition, c msg.Command) {
 	if c.Kind == msg.CommandRequest && c.Turn != nil {
 		g.driver.Read(p, c, func(t *msg.Turn) { g.startTurns([]*msg.Turn{t}) })
 		return
+	}
+	if c.Kind == msg.CommandRequest && c.Request.Operation == msg.OperationViews {
+		defer g.builds.note(c.Request.Payload.Body)
 	}
 	g.driver.Command(p, c)
 }
@@ -282,6 +317,9 @@ func (g *group) handleOutput(loop int, o *partition.Output) {
 	for _, r := range o.Departing {
 		g.depart(r.Partition, r.Command)
 	}
+	if g.store != nil {
+		g.handleRows(loop, o)
+	}
 	for _, s := range o.Slices {
 		g.saver.slice(loop, s)
 	}
@@ -301,15 +339,17 @@ func (g *group) handleOutput(loop int, o *partition.Output) {
 	g.observe(loop)
 }
 
-// startTurns runs prompt turns and submits the others. It changes the slice.
+// startTurns runs prompt turns that cannot wait for the store, and submits the others. It changes the slice.
 func (g *group) startTurns(turns []*msg.Turn) {
 	others := turns[:0]
 	for _, t := range turns {
-		if g.prompt[t.Message.Target.Kind] {
+		if field.ReadsRows(t.State.Fields) {
+			field.Share(t.State.Fields, new(sync.Mutex))
+		} else if g.prompt[t.Message.Target.Kind] {
 			g.runPrompt(t)
-		} else {
-			others = append(others, t)
+			continue
 		}
+		others = append(others, t)
 	}
 	g.search.submitTurns(g, others)
 }

@@ -80,6 +80,18 @@ func (n *ClusterNode) startRejoining() {
 	})
 }
 
+// failIfGone reports whether the node is dead and will not join again. No reply can reach it then, so it fails its
+// requests, and their callers can try another node.
+func (n *ClusterNode) failIfGone() bool {
+	gone := n.dead.Load() && n.leaving.Load()
+	if gone {
+		n.failRequests()
+	}
+	return gone
+}
+
+func (n *ClusterNode) failRequests() { n.failing.Do(func() { n.ingress.Fail(errStopped) }) }
+
 // rejoinPause is the time between two attempts to join again.
 const rejoinPause = time.Second
 

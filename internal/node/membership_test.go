@@ -75,3 +75,19 @@ func TestNodeForwardsRequestsAfterItsHandOver(t *testing.T) {
 	r.do(m, "a", order{Write: "x"})
 	r.check(map[string]int{"a": 1})
 }
+
+func TestNodeThatDiesAfterItsHandOverFailsItsRequests(t *testing.T) {
+	t.Parallel()
+	r := newClusterRig(t)
+	m := r.join()
+	if err := m.HandOver(t.Context()); err != nil { // it is alone, and keeps its log groups
+		t.Fatal(err)
+	}
+	_ = m.storage.Member.Close()
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	reply := m.Door().Do(ctx, &msg.Request{Target: msg.Ref{Kind: "cell", Key: "a"}, Handler: "do", Payload: payload(order{Write: "x"})})
+	if reply.Err == nil || reply.Err.Code != msg.CodeUnavailable || ctx.Err() != nil {
+		t.Errorf("got %v, want unavailable without a wait for the caller's limit", reply.Err)
+	}
+}

@@ -27,6 +27,8 @@ const (
 	groupCheckpointBytes = 16 << 20
 	// yieldWait is how long a node waits for the owner of a log group to yield it.
 	yieldWait = 3 * time.Second
+	// publishWait is the part of that time in which the owner publishes its rows, while it still serves.
+	publishWait = time.Second
 )
 
 // openGroup acquires a log group and runs it. If it has an owner, that node yields it when this
@@ -60,6 +62,12 @@ func (n *ClusterNode) openGroup(a member.Action) {
 
 // notOpened notes that a log group was not opened.
 func (n *ClusterNode) notOpened(number uint16, err error) {
+	if errors.Is(err, errLacksRows) {
+		select {
+		case n.failed <- err:
+		default: // another log group was first
+		}
+	}
 	n.mu.Lock()
 	fault := n.member.NotOpened(number, sinceBoot(), err) && n.running.Err() == nil
 	if fault {
@@ -201,6 +209,8 @@ func (n *ClusterNode) receive(peer host.NodeID, f *wire.Frame) {
 		n.setLoad(f.Group, f.Load)
 	case wire.KindPools:
 		n.config.Workers.Learn(peer, f.Pools)
+	case wire.KindDemand:
+		n.config.Demand.Learn(peer.String(), f.Demand)
 	case wire.KindOpened:
 		n.relay.Receive(peer, f)
 		n.mu.Lock()
@@ -218,10 +228,13 @@ func (n *ClusterNode) yieldGroup(to host.NodeID, number uint16, epoch msg.Epoch)
 	defer n.yielding.Add(-1)
 	began := time.Now()
 	n.mu.Lock()
-	agreed := n.member.Yield(number, epoch)
+	agreed, g := n.member.Yield(number, epoch), n.groups[number]
 	n.mu.Unlock()
 	if !agreed {
 		return
+	}
+	if g != nil && g.store != nil {
+		g.publish(publishWait)
 	}
 	if !n.stopGroup(number) {
 		return // the node stops, and closes its log groups itself
@@ -318,7 +331,9 @@ func (g *group) abandon() {
 // HandOver begins the end of the node: it waits until other nodes have its log groups, there
 // are no others, or ctx ends. The node still admits requests. Close calls it, too.
 func (n *ClusterNode) HandOver(ctx context.Context) error {
-	if n.stopRejoining(); n.dead.Load() {
+	n.stopRejoining()
+	n.leaving.Store(true)
+	if n.failIfGone() {
 		return nil
 	}
 	var err error

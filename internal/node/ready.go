@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/base/readiness"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/node/cluster/watch"
@@ -24,6 +25,9 @@ var errBlocked = errors.New("too many handlers have not returned, and no other o
 func (g *group) stuck() error {
 	if waited := g.buffer.Writing(); waited > g.config.stuckAfter() && g.config.Host.Log().Room() == nil {
 		return fmt.Errorf("the storage has not confirmed a write for %v", waited.Round(time.Second))
+	}
+	if fault := g.config.Rows.Fault; fault != nil && fault() != nil && (g.config.Host.Log().Room() == nil || errors.Is(fault(), host.ErrCorrupt)) {
+		return readiness.WithCause("the stored state cannot be used", fault())
 	}
 	if g.executors.Blocked() {
 		return errBlocked

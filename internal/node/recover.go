@@ -16,10 +16,13 @@ import (
 )
 
 // recover acquires the log and rebuilds every partition from its checkpoint and the records
-// after it. See open for yield.
-func (g *group) recover(ctx context.Context, yield func(context.Context) error) (epoch msg.Epoch, last host.Frame, list []partition.Recovered, err error) {
+// after it. See open for yield. Unless it writes, the data keeps its format. The caller closes g.store.
+func (g *group) recover(ctx context.Context, yield func(context.Context) error, writes bool) (epoch msg.Epoch, last host.Frame, list []partition.Recovered, err error) {
 	var f *recovery.Follower
 	if yield != nil {
+		if err := g.checkRowsForViews(true); err != nil { // the owner keeps the group
+			return 0, last, nil, err
+		}
 		if f, err = g.follow(ctx); err == nil {
 			err = yield(ctx)
 		}
@@ -30,8 +33,17 @@ func (g *group) recover(ctx context.Context, yield func(context.Context) error) 
 	if epoch, last, err = g.config.Host.Log().Acquire(ctx); err != nil {
 		return 0, last, nil, fmt.Errorf("acquire the log: %w", err)
 	}
-	if f == nil {
-		f, err = g.beginRecovery(last.Number)
+	switch {
+	case f != nil:
+	case !writes:
+		f, err = g.beginRecovery(last.Number, 0)
+	default:
+		if err = g.convert(ctx, epoch, last.Number); err == nil {
+			err = g.checkRowsForViews(false)
+		}
+		if err == nil {
+			f, err = g.beginRecovery(last.Number, epoch)
+		}
 	}
 	if err == nil {
 		err = g.readLog(ctx, f)
@@ -47,13 +59,12 @@ func (g *group) recover(ctx context.Context, yield func(context.Context) error) 
 }
 
 // beginRecovery loads the checkpoints. Last is the last frame of the log.
-func (g *group) beginRecovery(last msg.FrameNumber) (*recovery.Follower, error) {
-	r, err := recovery.Begin(recovery.Config{
-		Host: g.config.Host, Description: g.config.Program.Describe(), Limits: g.config.Limits, Archive: g.config.Archive,
-	})
+func (g *group) beginRecovery(last msg.FrameNumber, epoch msg.Epoch) (*recovery.Follower, error) {
+	r, err := recovery.Begin(g.recoveryConfig(epoch))
 	if err != nil {
 		return nil, err
 	}
+	g.store, g.recovery.Rows = r.Store(), r.Store() != nil
 	if err := g.load(r); err != nil {
 		return nil, err
 	}
@@ -68,9 +79,13 @@ const (
 	followRounds = 50
 )
 
-// follow loads the checkpoints and reads the log of another node until it is close to its end.
+// follow loads the checkpoints and reads the log of another node until it is close to its end. It returns
+// nil for rows: their owner publishes them before it yields, and may delete their files until then.
 func (g *group) follow(ctx context.Context) (*recovery.Follower, error) {
-	f, err := g.beginRecovery(math.MaxUint64 - 1) // the last frame changes
+	if has, wants, err := g.wantsRows(); has || wants || err != nil {
+		return nil, err
+	}
+	f, err := g.beginRecovery(math.MaxUint64-1, 0) // the last frame changes
 	if err != nil {
 		return nil, err
 	}
@@ -100,7 +115,11 @@ func (g *group) load(r *recovery.Recovery) error {
 	close(next)
 	errs := make(chan error, len(partitions))
 	var wait sync.WaitGroup
-	for range g.config.Loops {
+	loaders := g.config.Loops
+	if g.store != nil { // they mostly wait
+		loaders = loadersMax
+	}
+	for range min(loaders, len(partitions)) {
 		wait.Go(func() {
 			for p := range next {
 				if err := r.Load(p); err != nil {
@@ -172,7 +191,7 @@ const progressEvery = 2 * time.Second
 
 // readLog reads the rest of the log and folds its records.
 func (g *group) readLog(ctx context.Context, f *recovery.Follower) (err error) {
-	folders := newFolders(f.Recovery, g.config.Loops)
+	folders := newFolders(f.Recovery, g.config.Loops, g.store != nil && g.config.Host.Capabilities().Shared)
 	defer func() { err = errors.Join(err, folders.close()) }()
 	logged := time.Now()
 	return f.ReadOn(folders.add, func(frame *host.Frame) error {

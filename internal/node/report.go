@@ -1,6 +1,7 @@
 package node
 
 import (
+	"strings"
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -66,6 +67,8 @@ func (g *group) logProblems(loop int, r *msg.Reply) {
 	}
 	if u := r.Unheard; u != nil && u.Target.Kind == msg.SourceKind {
 		logger.Warn("a source needs attention: see holdfast source show", "source", u.Target.Key, "reason", u.Reason)
+	} else if u != nil && strings.HasPrefix(u.Handler, "index of view ") {
+		logger.Warn("a view needs attention: see holdfast view show", "view", strings.TrimPrefix(u.Handler, "index of view "), "kind", u.Target.Kind, "key", u.Target.Key, "reason", u.Reason)
 	} else if u != nil {
 		logger.Warn("input failed and no caller waits for its result", "kind", u.Target.Kind, "key", u.Target.Key, "handler", u.Handler, "reason", u.Reason)
 	}

@@ -11,8 +11,9 @@ import (
 // saver runs a recovery.Saver in a goroutine.
 type saver struct {
 	*recovery.Saver
-	jobs  chan job
-	ended sync.WaitGroup
+	publisher *recovery.Publisher // nil: the partitions take checkpoints
+	jobs      chan job
+	ended     sync.WaitGroup
 }
 
 type job struct {
@@ -20,13 +21,15 @@ type job struct {
 	slice     partition.Slice
 	published *host.Checkpoint
 	trim      bool
+	batch     partition.Batch
+	reasons   partition.Reason
 }
 
-// jobsMax is the size of the queue. Each loop has only a few slices in it at a time.
+// jobsMax is the size of the queue, beside a batch of each partition. Each loop has only a few slices in it at a time.
 const jobsMax = 1024
 
-func newSaver(passive *recovery.Saver) *saver {
-	s := &saver{Saver: passive, jobs: make(chan job, jobsMax)}
+func newSaver(passive *recovery.Saver, partitions int) *saver {
+	s := &saver{Saver: passive, jobs: make(chan job, jobsMax+partitions)}
 	s.ended.Add(1)
 	go s.run()
 	return s
@@ -51,6 +54,10 @@ func (s *saver) run() {
 		switch {
 		case j.published != nil:
 			s.Publish(j.loop, *j.published)
+		case j.batch.Batch != nil:
+			s.publisher.Write(j.loop, j.batch)
+		case j.reasons != 0:
+			s.publisher.Request(j.loop, j.reasons)
 		case j.trim:
 			s.Trim()
 		default:

@@ -18,7 +18,7 @@ import (
 type search struct {
 	remote map[string]bool // activities that run in other processes
 	began  time.Time
-	view   atomic.Pointer[view]
+	view   atomic.Pointer[gateView]
 
 	// order is held from the moment at which the gate starts runs until the pools have them,
 	// so that an activity cannot end before it was submitted. Meanwhile, a pool may wait for
@@ -40,15 +40,15 @@ func (g *group) runOf(r suspects.Run[suspects.Local]) suspects.Run[localRun] {
 	return suspects.Run[localRun]{Input: r.Input, Task: r.Task, Value: localRun{r.Value, g}}
 }
 
-// view is a copy of the state of the gate, so that most runs can pass it without a lock.
-type view struct {
+// gateView is a copy of the state of the gate, so that most runs can pass it without a lock.
+type gateView struct {
 	open   bool
 	absent map[msg.Fingerprint]struct{} // suspects that have not arrived
 	trial  msg.Trial
 }
 
 // passes reports whether a run need not be submitted to the gate.
-func (v *view) passes(input func() msg.Fingerprint) bool {
+func (v *gateView) passes(input func() msg.Fingerprint) bool {
 	if !v.open || len(v.absent) == 0 {
 		return v.open
 	}
@@ -214,7 +214,7 @@ func (s *search) logSuspect(r *suspects.Run[localRun]) {
 
 // update publishes a new view of the gate and sets the timer for its next step.
 func (s *search) update() {
-	v := &view{open: s.gate.Open(), absent: map[msg.Fingerprint]struct{}{}, trial: s.gate.Trial()}
+	v := &gateView{open: s.gate.Open(), absent: map[msg.Fingerprint]struct{}{}, trial: s.gate.Trial()}
 	for input := range s.gate.Absent() {
 		v.absent[input] = struct{}{}
 	}

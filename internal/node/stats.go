@@ -5,6 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/engine/partition"
 	"github.com/holdfast-io/holdfast/internal/engine/stats"
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -22,6 +23,7 @@ type Stats struct {
 	Activities activity.Stats
 	Inflight   int
 	Recovery   Recovery
+	Format     int // the reader of the data
 
 	// Of a ClusterNode.
 	Cluster answer.Cluster
@@ -42,13 +44,14 @@ func (s *Stats) add(o Stats) {
 	s.Loops = s.Loops.Add(o.Loops)
 	s.Log = s.Log.Add(o.Log)
 	s.Executors = s.Executors.Add(o.Executors)
-	s.Recovery = s.Recovery.add(o.Recovery)
+	s.Recovery, s.Format = s.Recovery.add(o.Recovery), max(s.Format, o.Format)
 }
 
 // stats returns the current counters, without those of ingress and activities. If ctx ends or the node is closed before a loop has
 // reported, stats returns the last report of that loop.
 func (g *group) stats(ctx context.Context) Stats {
-	s := Stats{Executors: g.executors.Stats(), Recovery: g.recovery}
+	s := Stats{Executors: g.executors.Stats(), Recovery: g.recovery, Format: host.ReaderOf(g.config.Host)}
+	s.Loops.Checkpoints, s.Loops.CheckpointFailures = g.published.done.Load(), g.published.failed.Load()
 	g.buffer.With(func(c *partition.Committer) { s.Log = c.Stats() })
 	for i := range g.observed {
 		g.requestReport(ctx, i)
@@ -59,6 +62,17 @@ func (g *group) stats(ctx context.Context) Stats {
 		o.mu.Unlock()
 	}
 	return s
+}
+
+// publications counts the publications of rows, which take the place of checkpoints.
+type publications struct{ done, failed atomic.Uint64 }
+
+func (p *publications) count(err error) {
+	if err != nil {
+		p.failed.Add(1)
+	} else {
+		p.done.Add(1)
+	}
 }
 
 // observed is the last report of a loop.

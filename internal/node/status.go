@@ -30,7 +30,26 @@ func (n *ClusterNode) shareLoads() {
 		if status := n.config.Workers.Share(); status != nil {
 			n.broadcast(&wire.Frame{Kind: wire.KindPools, Pools: status})
 		}
+		n.shareDemand()
 	}
+}
+
+// shareDemand tells the other nodes the demand at this one.
+func (n *ClusterNode) shareDemand() {
+	epochs := map[uint16]uint64{}
+	for _, g := range n.local() {
+		epochs[g.config.Host.Identity().Group] = uint64(g.epoch)
+	}
+	n.broadcast(&wire.Frame{Kind: wire.KindDemand, Demand: n.config.Demand.Share(epochs)})
+}
+
+// followDemand tells the meter whose reports it needs.
+func (n *ClusterNode) followDemand(d *host.Directory) {
+	epochs := make([]uint64, len(d.Groups))
+	for number := range d.Groups {
+		epochs[number] = uint64(d.Groups[number].Epoch)
+	}
+	n.config.Demand.Follow(epochs)
 }
 
 // broadcast sends a frame to all connected nodes.

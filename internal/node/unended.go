@@ -2,41 +2,55 @@ package node
 
 import (
 	"context"
+	"errors"
 
+	"github.com/holdfast-io/holdfast/internal/engine/field"
 	"github.com/holdfast-io/holdfast/internal/engine/partition"
+	"github.com/holdfast-io/holdfast/internal/engine/rows"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node/census"
 	"github.com/holdfast-io/holdfast/internal/store/recovery"
 )
 
-// Unended reads the data of a host. It returns a turn for each workflow that has not
-// ended, as engine.Partition.Unended does, and the data for which the program has no code.
+// Unended reads the data of a host. It calls each with a turn for each workflow that has not
+// ended, as engine.Partition.Unended does, and returns the data for which the program has no code.
 // It runs no code of the program and writes nothing. The caller closes the host.
-func Unended(ctx context.Context, c Config) (turns []*msg.Turn, unknown []*census.Finding, err error) {
+func Unended(ctx context.Context, c Config, each func(*msg.Turn)) (unknown []*census.Finding, err error) {
 	g := newGroup(c.withDefaults())
-	_, _, recovered, err := g.recover(ctx, nil)
+	defer g.closeStore()
+	defer rows.Catch(&err)
+	_, _, recovered, err := g.recover(ctx, nil, false)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	if _, err := recovery.CheckKinds(recovered, c.Program.Describe().Kinds); err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	all := census.New(c.Program.Describe())
 	for _, r := range recovered {
-		turns = append(turns, r.Engine.Unended()...)
+		for t := range r.Engine.Unended {
+			each(t)
+			if err := errors.Join(ctx.Err(), field.FailureOf(t.State.Fields)); err != nil { // a program recovers from panics
+				return nil, err
+			}
+		}
 		all.Partition(r.Engine)
 	}
-	return turns, all.Findings(), nil
+	return all.Findings(), nil
 }
 
 // censusLinesMax is the largest number of lines that logCensus writes.
 const censusLinesMax = 50
 
+// censusRows is the number of instances of each kind that a start reads from the store of a partition.
+const censusRows = 8
+
 // logCensus writes to the log which stored data has no code in the program.
 func (g *group) logCensus(recovered []partition.Recovered) {
+	defer rows.Catch(new(error)) // the store reports damage
 	all := census.New(g.config.Program.Describe())
 	for _, r := range recovered {
-		all.Partition(r.Engine)
+		r.Engine.Sample(censusRows, func() { all.Partition(r.Engine) })
 	}
 	findings := all.Findings()
 	if more := len(findings) - censusLinesMax; more > 0 {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/view"
 )
 
 // joined combines several programs.
@@ -17,6 +18,7 @@ type joined struct {
 	kinds       map[string]Program
 	activities  map[string]Program
 	refusals    map[string]func(*msg.Request) *msg.Error // by kind, and by event after a space
+	indexes     map[string]view.Func                     // by kind
 	description Description
 }
 
@@ -25,14 +27,14 @@ type joined struct {
 // version. Descriptions must not overlap.
 func Join(first Program, more ...Program) Program {
 	j := &joined{first: first, all: append([]Program{first}, more...), kinds: map[string]Program{}, activities: map[string]Program{},
-		refusals: map[string]func(*msg.Request) *msg.Error{}}
+		refusals: map[string]func(*msg.Request) *msg.Error{}, indexes: map[string]view.Func{}}
 	j.description = first.Describe()
 	j.description.Kinds = slices.Clone(j.description.Kinds)
 	j.description.Activities = slices.Clone(j.description.Activities)
 	for n, p := range j.all {
 		d := p.Describe()
 		for _, k := range d.Kinds {
-			j.kinds[k.Name], j.refusals[k.Name] = p, d.Refuse
+			j.kinds[k.Name], j.refusals[k.Name], j.indexes[k.Name] = p, d.Refuse, d.Index
 		}
 		for _, e := range d.Events {
 			j.refusals[" "+e.Name] = d.Refuse
@@ -46,11 +48,12 @@ func Join(first Program, more ...Program) Program {
 			j.description.Activities = append(j.description.Activities, d.Activities...)
 			j.description.Events = append(slices.Clone(j.description.Events), d.Events...)
 			j.description.Views = append(slices.Clone(j.description.Views), d.Views...)
+			j.description.Indexes = append(slices.Clone(j.description.Indexes), d.Indexes...)
 			j.description.Startup = append(slices.Clone(j.description.Startup), d.Startup...)
 		}
 	}
 	j.description.Refuse = j.refuse
-	j.description.Unknown = j.unknown
+	j.description.Unknown, j.description.Index = j.unknown, j.index
 	slices.SortFunc(j.description.Kinds, func(a, b msg.Kind) int { return strings.Compare(a.Name, b.Name) })
 	slices.SortFunc(j.description.Activities, func(a, b Activity) int { return strings.Compare(a.Name, b.Name) })
 	slices.SortFunc(j.description.Events, func(a, b Event) int { return strings.Compare(a.Name, b.Name) })
@@ -82,6 +85,14 @@ func (j *joined) refuse(r *msg.Request) *msg.Error {
 	return refuse(r)
 }
 
+// index is Description.Index of the program that serves the kind.
+func (j *joined) index(c *view.Call) view.Result {
+	if index := j.indexes[c.Ref.Kind]; index != nil {
+		return index(c)
+	}
+	return view.Result{Err: errors.New("kind " + c.Ref.Kind + " has no indexes")}
+}
+
 // Turn implements Program.
 func (j *joined) Turn(ctx context.Context, t *msg.Turn) *msg.Outcome {
 	if p := j.kinds[t.Message.Target.Kind]; p != nil {
@@ -106,4 +117,14 @@ func (j *joined) Close() (err error) {
 		}
 	}
 	return err
+}
+
+// BoundWorkflows lowers the memory in which a program keeps workflows between their turns, if it keeps any.
+func BoundWorkflows(p Program, bytes int) {
+	switch p := p.(type) {
+	case *joined:
+		BoundWorkflows(p.first, bytes)
+	case interface{ BoundWorkflows(bytes int) }:
+		p.BoundWorkflows(bytes)
+	}
 }

@@ -21,6 +21,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/base/keyring"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/view"
 )
 
 // Program serves kinds and activities. A program that keeps state in memory between
@@ -94,6 +95,7 @@ type Description struct {
 	Activities  []Activity // sorted by name
 	Events      []Event    // sorted by name
 	Views       []View
+	Indexes     []view.Index  // of the code, sorted by view and kind
 	Expected    []string      // codes of errors that are ordinary outcomes of runs
 	Keys        *keyring.Ring // encrypt the data; may be nil
 	Reader      uint8         // as in msg.Outcome, for what the program declares
@@ -107,6 +109,9 @@ type Description struct {
 	// Unknown yields the names in the state of an entity that the code does not
 	// define. It runs no user code. Nil: states have no types.
 	Unknown func(of msg.Ref, s *msg.Snapshot, yield func(what Unknown, name string))
+
+	// Index computes rows for Indexes, and for the declared indexes of the program's kinds. Nil: there are none.
+	Index view.Func
 
 	// Startup lists requests for every start. They run one after the other, before
 	// others are admitted, and may address hidden kinds.

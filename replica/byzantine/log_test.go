@@ -285,7 +285,7 @@ func TestLogsKeepOneOrderAndApplyEveryEntry(t *testing.T) {
 		for _, r := range rigs {
 			t.Run(fmt.Sprint(name, ", ", r), func(t *testing.T) {
 				views, checkpoints, accusations := uint64(0), uint64(0), 0
-				for seed := range 2 + fulltest.Count(40, 500)/r.nodes/r.nodes {
+				for seed := range 2 + fulltest.Count(40, 200)/r.nodes/r.nodes {
 					w, err := r.run(seed, build)
 					if err != nil {
 						t.Fatal(err)

@@ -14,16 +14,33 @@ insecure: false
 # More than one needs databaseSecret. Set null if an autoscaler decides.
 nodes: 1
 
+# 3 or 5 replicas keep the data on their own volumes, without a database. The number is fixed at the installation.
+replicas: 0
+# Replicas make their keys at the first start, so each must trust the first key that it sees for another one.
+# Set this to agree, unless insecure is set. Until they have met, only they should reach their port 7071.
+trustFirstKeys: false
+# The ID of each pod's replica; default 1, 2, 3. A replica that has lost its volume needs a new one: [1, 2, 4].
+replicaIDs: []
+# Let replicas share a machine, for a trial. Nodes and replicas always prefer different machines and zones.
+shareMachines: false
+
+# As in a Pod.
+nodeSelector: {}
+tolerations: []
+
 # A pod that is to stop serves for this time, until no Service or load balancer sends it requests.
 # More than 0 needs Kubernetes 1.30.
 drainSeconds: 5
 
-# The volume of a single node.
+# The volume of a single node, and of each replica.
 storage:
   size: 10Gi
   class: ""
 
-# All state is in memory: set a request that it fits into.
+# The memory for state, such as 256MiB; the rest is on disk. Give the pod half as much again, and at least 128Mi more.
+# Setting it converts older data, which older versions then refuse. Empty: half of the pod's limit, or of its machine.
+memory: ""
+
 resources:
   requests: {cpu: 500m, memory: 512Mi}
 
@@ -37,7 +54,8 @@ volumeMounts: []
 
 # A Deployment of workers for each pool, such as {mailers: {replicas: 2, slots: 4}}. A pool can also set each
 # member of workers. Leave replicas out, or set null, if an autoscaler decides: it needs a pod for every
-# "slots" of sum(holdfast_pool_demand{pool="mailers"}), a metric of the nodes.
+# "slots" of sum(holdfast_pool_demand{pool="mailers"}), a metric of the nodes. With idle in place of replicas, such
+# as {idle: 5m}, the operator stops the workers after that time without work, and starts one when work comes.
 pools: {}
 
 # The defaults of all pools.
@@ -56,3 +74,25 @@ workers:
   env: []
   volumes: []
   volumeMounts: []
+
+# Adds sidecars to the pods of KAR and Cloudstate, runs each StatefulService, and scales to zero. It serves all
+# namespaces, so only one release in a Kubernetes cluster can have it.
+operator:
+  enabled: false
+  image: ""        # the command holdfast, also for the sidecars; default: that of the chart's version
+  server: ""       # default: the Service as RELEASE.NAMESPACE.svc, a name that the certificate must have
+  tokenSecret: ""  # with token, which may read metrics; needed with tokensSecret
+  caSecret: ""     # with ca.crt, the authority of the certificate; default: those of the image
+  url: ""          # such as https://10.0.0.7:9443, if the API server cannot reach the operator's Service
+  resources:
+    requests: {cpu: 50m, memory: 64Mi}
+  nodeSelector: {}
+  tolerations: []
+
+# Lets the Prometheus Operator scrape each node or replica.
+serviceMonitor:
+  enabled: false
+  labels: {}       # by which your Prometheus selects monitors
+  tokenSecret: ""  # with token, which may read metrics; needed with tokensSecret
+  caSecret: ""     # with ca.crt, the authority of the certificate; default: those of Prometheus
+  serverName: ""   # a name in the certificate; default: that of the release

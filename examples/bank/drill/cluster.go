@@ -121,16 +121,39 @@ func (d *clusterDrill) run(ctx context.Context) (err error) {
 		return err
 	}
 	d.progress.say("open", "%d accounts", d.config.accounts)
-	for i := range d.config.accounts {
-		if _, err := bank.Deposit.Call(d.bank.With(ctx), accountName(i), openingBalance, holdfast.IdempotencyKey("open")); err != nil {
-			return fmt.Errorf("open %s: %w", accountName(i), err)
-		}
+	if err := d.openAccounts(ctx); err != nil {
+		return err
 	}
 	if err := d.work(ctx); err != nil {
 		return err
 	}
 	d.progress.say("check", "every account, once all deposits have arrived")
-	return d.check(ctx)
+	if err := d.check(ctx); err != nil {
+		return err
+	}
+	var addresses []string
+	for _, n := range d.nodes {
+		addresses = append(addresses, n.listen)
+	}
+	return d.config.checkEvictions(ctx, addresses...)
+}
+
+// openAccounts divides the accounts among the clients.
+func (d *clusterDrill) openAccounts(ctx context.Context) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	var opening sync.WaitGroup
+	for first := range d.config.clients {
+		opening.Go(func() {
+			for i := first; i < d.config.accounts && ctx.Err() == nil; i += d.config.clients {
+				if _, err := bank.Deposit.Call(d.bank.With(ctx), accountName(i), openingBalance, holdfast.IdempotencyKey("open")); err != nil {
+					cancel(fmt.Errorf("open %s: %w", accountName(i), err))
+				}
+			}
+		})
+	}
+	opening.Wait()
+	return context.Cause(ctx)
 }
 
 // work makes transfers and disturbs the nodes meanwhile.

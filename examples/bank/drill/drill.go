@@ -27,9 +27,11 @@ import (
 	"math/rand/v2"
 	"os"
 	"os/signal"
+	"slices"
 	"syscall"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/base/launcher"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/child"
 )
 
@@ -52,6 +54,7 @@ type load struct {
 	accounts, clients int
 	duration          time.Duration
 	seed              uint64
+	memory            string
 }
 
 func (l *load) register(set *flag.FlagSet, duration time.Duration) {
@@ -59,6 +62,23 @@ func (l *load) register(set *flag.FlagSet, duration time.Duration) {
 	set.IntVar(&l.clients, "clients", 16, "`number` of clients that transfer at the same time")
 	set.DurationVar(&l.duration, "duration", duration, "how long the clients work")
 	set.Uint64Var(&l.seed, "seed", 0, "`number` that decides amounts, accounts and pauses; 0 draws one")
+	set.StringVar(&l.memory, "memory", "", "`size` for --memory of the servers, such as 1MiB; the drill then also fails if no state has left memory")
+}
+
+// serve returns the command of a server with some more flags.
+func (l *load) serve(flags ...string) []string {
+	if l.memory != "" {
+		flags = append(flags, "--memory", l.memory)
+	}
+	return append(launcher.Self("serve", "--log-format", "json"), flags...)
+}
+
+// checkEvictions returns an error if --memory has had no effect on any of the servers.
+func (l *load) checkEvictions(ctx context.Context, addresses ...string) error {
+	if l.memory == "" || slices.ContainsFunc(addresses, func(address string) bool { return child.HasEvicted(ctx, address) }) {
+		return nil
+	}
+	return fmt.Errorf("no state has left the memory of %s: raise --accounts, or lower --memory", l.memory)
 }
 
 // parse parses the arguments, checks the load, and draws a seed if there is none.

@@ -132,6 +132,14 @@ func TestAFaultyBankFails(t *testing.T) {
 	}
 }
 
+func TestDrillFailsIfItsMemoryHasNoEffect(t *testing.T) {
+	fulltest.Slow(t, "starts a process")
+	code, stdout, _ := runDrill(t, t.Context(), "", "--accounts", "2", "--clients", "1", "--kills", "0", "--duration", "1ns", "--memory", "1GiB")
+	if code != 1 || !strings.Contains(stdout, "no state has left the memory of 1GiB") {
+		t.Errorf("got exit code %d and %q, want 1 and the reason", code, stdout)
+	}
+}
+
 // TestAnInterruptedDrillCleansUp cancels the context, as Ctrl-C does.
 func TestAnInterruptedDrillCleansUp(t *testing.T) {
 	why := errors.New("interrupted by the test")

@@ -6,13 +6,13 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/url"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"syscall"
 	"time"
 
 	"github.com/holdfast-io/holdfast"
-	"github.com/holdfast-io/holdfast/internal/base/launcher"
 	"github.com/holdfast-io/holdfast/internal/base/retry"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/child"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/database"
@@ -66,17 +66,18 @@ func (s *storage) close() (err error) {
 
 // node is a place for one process of the bank after another.
 type node struct {
-	number int
-	listen string // after the first start, the address of the first
-	server *child.Server
-	log    child.Log
-	moves  atomic.Int64 // log groups that it has given to other nodes
+	number  int
+	command []string
+	listen  string // after the first start, the address of the first
+	server  *child.Server
+	log     child.Log
+	moves   atomic.Int64 // log groups that it has given to other nodes
 }
 
 // start starts a process and waits until it serves.
-func (n *node) start(ctx context.Context, database string) (err error) {
+func (n *node) start(ctx context.Context) (err error) {
 	n.server, err = child.Start(child.Config{
-		Command:     launcher.Self("serve", "--cluster", database, "--listen", n.listen, "--log-format", "json"),
+		Command:     slices.Concat(n.command, []string{"--listen", n.listen}),
 		Environment: []string{serverVariable + "=1"}, Log: &n.log,
 		Message: func(message string) {
 			if message == "log group yielded" {
@@ -98,9 +99,9 @@ func (n *node) start(ctx context.Context, database string) (err error) {
 func (d *clusterDrill) startAll(ctx context.Context) error {
 	var addresses []string
 	for number := range d.config.nodes {
-		n := &node{number: number + 1, listen: "127.0.0.1:0"}
+		n := &node{number: number + 1, command: d.config.serve("--cluster", d.database.url), listen: "127.0.0.1:0"}
 		d.nodes = append(d.nodes, n)
-		if err := n.start(ctx, d.database.url); err != nil {
+		if err := n.start(ctx); err != nil {
 			return err
 		}
 		addresses = append(addresses, n.listen)
@@ -173,7 +174,7 @@ func (d *clusterDrill) kill(ctx context.Context, n *node) error {
 	d.progress.say(fmt.Sprintf("kill node %d", n.number), "SIGKILL")
 	n.server.Kill()
 	d.report.kills++
-	return n.start(ctx, d.database.url)
+	return n.start(ctx)
 }
 
 func (d *clusterDrill) stop(ctx context.Context, n *node) error {
@@ -181,7 +182,7 @@ func (d *clusterDrill) stop(ctx context.Context, n *node) error {
 	if err := stopServer(n.server); err != nil {
 		return fmt.Errorf("node %d: %w", n.number, err)
 	}
-	return n.start(ctx, d.database.url)
+	return n.start(ctx)
 }
 
 // freeze stops the process of a node for longer than its leases. It joins again by itself.

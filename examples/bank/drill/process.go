@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/holdfast-io/holdfast/internal/base/launcher"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/child"
 )
 
@@ -22,9 +21,9 @@ const (
 const serverVariable = "HOLDFAST_DRILL_SERVER"
 
 // startServer starts this program as a server on a directory and waits until it is ready.
-func startServer(ctx context.Context, directory string, log *child.Log) (*child.Server, error) {
+func (l *load) startServer(ctx context.Context, directory string, log *child.Log) (*child.Server, error) {
 	s, err := child.Start(child.Config{
-		Command:     launcher.Self("serve", "--data", directory, "--listen", "127.0.0.1:0", "--log-format", "json"),
+		Command:     l.serve("--data", directory, "--listen", "127.0.0.1:0"),
 		Environment: []string{serverVariable + "=1"}, Log: log,
 	})
 	if err != nil {

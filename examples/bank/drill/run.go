@@ -102,6 +102,9 @@ func (d *drill) work(ctx context.Context, directory string) error {
 	if !d.report.sound() {
 		return nil
 	}
+	if err := d.config.checkEvictions(ctx, d.server.Address()); err != nil {
+		return err
+	}
 	d.progress.say("restart", "stop in order and look again")
 	d.unwatch()
 	if err := stopServer(d.server); err != nil {
@@ -116,7 +119,7 @@ func (d *drill) work(ctx context.Context, directory string) error {
 
 // start starts a server and gives its address to the clients.
 func (d *drill) start(ctx context.Context, directory string) (err error) {
-	if d.server, err = startServer(ctx, directory, &d.log); err == nil {
+	if d.server, err = d.config.startServer(ctx, directory, &d.log); err == nil {
 		d.door.open(d.server.Address(), d.server.Began())
 		d.unwatch = d.watchServer(ctx, d.server)
 	}

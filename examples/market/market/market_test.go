@@ -66,17 +66,28 @@ type drill struct {
 	kills, audits, sittings int
 }
 
+// The market begins with checkpoints. After a quarter of the time its data is converted, and from then
+// on most of it is not in memory.
 func TestKilledMarketIsInOrder(t *testing.T) {
 	fulltest.Slow(t, "kills processes")
 	t.Parallel()
-	runDrill(t, func(s *crashtest.Server, _ *rand.Rand) { s.Kill() })
+	converted, convertAt := false, time.Now().Add(*killFor/4)
+	runDrill(t, crashtest.StartWithCheckpoints, func(s *crashtest.Server, _ *rand.Rand) {
+		if converted || time.Now().Before(convertAt) {
+			s.Kill()
+			return
+		}
+		converted = true
+		t.Logf("%d kills during the conversion", s.Convert())
+		s.ProveEvictions()
+	})
 }
 
 // After each kill the data goes into a cluster and back, each time to other partitions.
 func TestMovedMarketIsInOrder(t *testing.T) {
 	fulltest.Drill(t)
 	postgres := database.ForTest(t)
-	runDrill(t, func(s *crashtest.Server, r *rand.Rand) {
+	runDrill(t, crashtest.Start, func(s *crashtest.Server, r *rand.Rand) {
 		url := fmt.Sprintf("%s?schema=s%d", postgres.URL(), r.Uint64())
 		s.Move(func(from, to string) {
 			for _, step := range []server.Transfer{{DataDir: from}, {DataDir: to, Export: true}} {
@@ -90,13 +101,13 @@ func TestMovedMarketIsInOrder(t *testing.T) {
 }
 
 // runDrill lets the users work while kill replaces the process again and again.
-func runDrill(t *testing.T, kill func(*crashtest.Server, *rand.Rand)) {
+func runDrill(t *testing.T, start func(*testing.T, uint64) *crashtest.Server, kill func(*crashtest.Server, *rand.Rand)) {
 	seed := *killSeed
 	if seed == 0 {
 		seed = rand.Uint64()
 	}
 	t.Logf("-kill-seed=%d", seed)
-	d := begin(t, seed)
+	d := begin(t, start(t, seed))
 	for n, user := range d.roles() {
 		d.users.Go(func() { d.work(user, rand.New(rand.NewPCG(seed, uint64(n)))) })
 	}
@@ -140,9 +151,8 @@ func (d *drill) sawEverything() bool {
 	return len(d.completed) > 0 && len(d.failed) > 0 && len(d.applied) > 0 && d.audits > 0
 }
 
-// begin starts a server, and opens wallets and shops.
-func begin(t *testing.T, seed uint64) *drill {
-	s := crashtest.Start(t, seed)
+// begin opens wallets and shops.
+func begin(t *testing.T, s *crashtest.Server) *drill {
 	d := &drill{T: t, server: s, client: s.Client(), stop: make(chan struct{}), ledger: newLedger()}
 	if _, err := Hold.Call(d.client, "nobody", Claim{}); !errors.Is(err, holdfast.ErrNotFound) {
 		t.Errorf("a wallet that is not open: %v, want %v", err, holdfast.ErrNotFound)

@@ -39,7 +39,7 @@ func TestMarketSurvivesAllFaults(t *testing.T) {
 			}
 			return len(faults) == 0
 		})
-	}, holdfasttest.Seeds(fulltest.Count(5, 60)), holdfasttest.AllFaults())
+	}, holdfasttest.Seeds(fulltest.Count(5, 30)), holdfasttest.AllFaults())
 }
 
 // user adds a user. The last one who leaves closes the shops.

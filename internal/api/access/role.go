@@ -25,6 +25,7 @@ const (
 const (
 	TopicPrefix = "topic:"
 	EventPrefix = "event:"
+	ViewPrefix  = "view:"
 	Metrics     = "server:metrics"
 )
 
@@ -71,6 +72,9 @@ func (g Grant) Validate() error {
 		if len(parts) > 2 || slices.Contains(parts, "") || strings.ContainsAny(limit, "*, ") {
 			return fmt.Errorf("the limit is %q, want KIND or KIND/HANDLER, without wildcards", limit)
 		}
+		if len(parts) > 1 && strings.HasPrefix(limit, ViewPrefix) {
+			return fmt.Errorf("the limit is %q, want the name of a view alone: --prefix limits its groups", limit)
+		}
 		if g.Prefix != "" && (limit == Metrics || strings.HasPrefix(limit, TopicPrefix)) {
 			return fmt.Errorf("%s has no keys, so a prefix cannot limit it: use a second token", limit)
 		}
@@ -88,6 +92,7 @@ type Need struct {
 
 	KeysInBody bool // replaces Key: the handler of the port compares the keys with the caller's prefix
 	Grantable  bool // the role call is enough, if a limit names Subject and Handler
+	Named      bool // a prefix is not enough: a limit must name Subject, because the answer has other keys than Key
 
 	// Owner replaces Subject and Key. It reports whether the object of the request belongs to a caller.
 	Owner func(name string) bool
@@ -120,6 +125,8 @@ func (c *Caller) check(n Need) error {
 		return fmt.Errorf("%s has the role %s: this request needs the role %s", c.Name, c.Role, role)
 	case c.Only == nil && c.Prefix == "", n.Owner != nil && n.Owner(c.Name):
 		return nil
+	case n.Named && c.Only == nil:
+		return fmt.Errorf("%s is limited to a prefix of keys: this request needs the limit %s, too", c.Name, n.Subject)
 	case !n.KeysInBody && !c.Covers(n.Key):
 		return c.PrefixError()
 	case c.Only == nil, slices.ContainsFunc(c.Only, n.isWithin):

@@ -118,6 +118,11 @@ func (a *api) read(c call, into any) error {
 	ctx, cancel := context.WithTimeout(a.browser.Context(), readTimeout)
 	defer cancel()
 	body, err := a.send(ctx, c)
+	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) && len(a.unavailable) == 0 {
+		p := *problemOf(err)
+		p.Message += fmt.Sprintf(" (after %v; the command line can wait longer for a list or query that reads millions of rows)", readTimeout)
+		return &p
+	}
 	if err != nil || len(body) == 0 {
 		return err
 	}

@@ -23,6 +23,8 @@ const (
 	// longer than restMax.
 	restPerWork = 20
 	restMax     = 10 * time.Second
+	// restPerWorkMin also holds beyond restMax, for lists that read millions of rows.
+	restPerWorkMin = 4
 	// livePrefix begins the names of templates that are live parts. A live part is one element
 	// with an id.
 	livePrefix = "live "
@@ -48,7 +50,8 @@ func (v *visit) stream() error {
 	v.w.Header().Set("X-Accel-Buffering", "no")
 	sent := map[string]string{}
 	for began := time.Now(); v.update(p, err, sent) == nil && !isRefusal(err); {
-		rest := min(max(restPerWork*time.Since(began), restMin), restMax)
+		work := time.Since(began)
+		rest := max(min(restPerWork*work, restMax), restPerWorkMin*work, restMin)
 		if !v.wait(rest, nil) || !v.wait(refreshEvery-rest, changed) {
 			break
 		}

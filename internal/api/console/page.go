@@ -79,6 +79,8 @@ var screens = []screen{
 	{"entities", "entities", "Entities", (*visit).entities},
 	{"entities/*", "entities", "Entities", (*visit).entities},
 	{"entities/*/*", "entity", "", (*visit).entity},
+	{"views", "views", "Views", (*visit).views},
+	{"views/*", "view", "", (*visit).view},
 	{"stuck", "stuck", "Stuck", (*visit).stuck},
 	{"schedules", "schedules", "Schedules", (*visit).schedules},
 	{"queues", "queues", "Queues", (*visit).queues},

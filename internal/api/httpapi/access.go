@@ -43,6 +43,7 @@ var rights = []right{
 	newRight("POST events/{event}/send", needEvent),
 	newRight("POST topics/{topic}", access.Need{Role: access.Call, Handler: "publish"}),
 	newRight("GET topics/{topic}/events", access.Need{Role: access.Call, Handler: "read"}),
+	newRight("GET views/{view}/{key}", access.Need{Role: access.Call, Named: true}),
 	newRight("GET entities/{kind}?prefix", needCall),
 	newRight("GET entities/{kind}/{key}/reminders", needCall),
 	newRight("GET workflows/{kind}", needCall),
@@ -51,6 +52,7 @@ var rights = []right{
 	newRight("GET workflows/{kind}/{key}/runs", needCall),
 
 	newRight("GET whoami", access.Need{Anyone: true}),
+	newRight("GET demand", access.Need{Role: access.Call, Subject: access.Metrics}),
 	newRight("GET session", access.Need{Role: access.Worker}),
 	newRight("GET session/*", access.Need{Role: access.Worker}),
 
@@ -65,6 +67,8 @@ var rights = []right{
 	newRight("GET entities/{kind}/*/_details", needOperate),
 	newRight("POST parked/{kind}/{key}/*", needOperate),
 	newRight("POST locks/{kind}/{key}/release", needOperate),
+	newRight("GET views/{view}", needOperate),
+	newRight("POST views/{view}/rebuild", needOperate),
 	newRight("GET workflows?name", needOperate),
 	newRight("GET timers?kind", needOperate),
 	newRight("GET parked?kind", needOperate),
@@ -143,6 +147,8 @@ func (x *right) needOf(r *http.Request, path *segments, d Door) access.Need {
 			need.Handler = path.text(i)
 		case "{topic}":
 			need.Subject = access.TopicPrefix + path.text(i)
+		case "{view}":
+			need.Subject = access.ViewPrefix + path.text(i)
 		case "{event}":
 			need.Subject = access.EventPrefix + path.text(i)
 		case "{promise}":

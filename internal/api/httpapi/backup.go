@@ -41,7 +41,7 @@ func (b Backups) serve(w http.ResponseWriter, r *http.Request) int {
 	}
 	rest, named := strings.CutPrefix(r.URL.EscapedPath(), feed.Path+"/")
 	target, part, _ := strings.Cut(rest, "/")
-	switch changes := named && part == ""; {
+	switch changes := named && (part == "" || part == "hold"); {
 	case changes && r.Method != http.MethodPut && r.Method != http.MethodDelete:
 		return refuseMethod(w, r, http.MethodPut, http.MethodDelete)
 	case !changes && !isGet(r):
@@ -51,6 +51,8 @@ func (b Backups) serve(w http.ResponseWriter, r *http.Request) int {
 		return writeJSON(w, http.StatusOK, text)
 	case !targetPattern.MatchString(target):
 		return writeError(w, msg.Invalid("the target is %.100q, want 16 hexadecimal digits", target))
+	case part == "hold":
+		return serveHold(w, r, f, target)
 	case r.Method == http.MethodDelete:
 		if err := f.Forget(target); err != nil {
 			return writeError(w, err)
@@ -65,6 +67,8 @@ func (b Backups) serve(w http.ResponseWriter, r *http.Request) int {
 		return serveItems(w, r, f, "from", f.SendFrames)
 	case part == "checkpoint":
 		return serveItems(w, r, f, "partition", f.SendCheckpoint)
+	case part == "file":
+		return serveItems(w, r, f, "number", func(w io.Writer, number, reader uint64) { f.SendFile(w, target, number, reader) })
 	}
 	return writeError(w, unknownPath(r.URL.EscapedPath()))
 }
@@ -108,6 +112,25 @@ func serveItems(w http.ResponseWriter, r *http.Request, f *feed.Feed, name strin
 	return http.StatusOK
 }
 
+// serveHold begins or ends the hold of a target.
+func serveHold(w http.ResponseWriter, r *http.Request, f *feed.Feed, target string) int {
+	timeline, numbers, err := backupParameters(r, "reader")
+	if err == nil {
+		err = f.CheckTimeline(timeline)
+	}
+	if err != nil {
+		return writeError(w, err)
+	}
+	if r.Method == http.MethodDelete {
+		f.Release(target)
+		w.WriteHeader(http.StatusNoContent)
+		return http.StatusNoContent
+	}
+	w.Header().Set("Content-Type", "application/octet-stream")
+	f.SendManifest(deadlineWriter{w}, target, numbers[0])
+	return http.StatusOK
+}
+
 // backupWriteMax is the time after which a backup that does not read is disconnected. It may be
 // uploading an object.
 const backupWriteMax = 10 * time.Minute
@@ -140,4 +163,9 @@ func addBackups(paths object) {
 	paths[feed.Path+"/{target}/status"] = object{"get": serverOperation("backupStatus", "Compare a target with the server", status, report...)}
 	paths[feed.Path+"/{target}/log"] = object{"get": serverOperation("backupLog", "Read the log", items, target, timeline, number("from", "The first frame"), reader)}
 	paths[feed.Path+"/{target}/checkpoint"] = object{"get": serverOperation("backupCheckpoint", "Read a current checkpoint", items, target, timeline, number("partition", ""), reader)}
+	paths[feed.Path+"/{target}/hold"] = object{
+		"put":    serverOperation("backupHold", "Read the manifest, and keep its files for a target", items, target, timeline, reader),
+		"delete": serverOperation("backupRelease", "Stop keeping files for a target", object{"204": emptyResponse("Done")}, target, timeline),
+	}
+	paths[feed.Path+"/{target}/file"] = object{"get": serverOperation("backupFile", "Read a file that is kept for a target", items, target, timeline, number("number", "Its place in the manifest, from 0 on"), reader)}
 }

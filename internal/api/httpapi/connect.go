@@ -93,24 +93,32 @@ func (s steering[Rule, Shown]) routes(member string) []connectRoute {
 	}
 }
 
-// withObject returns a change that takes the body. It refuses unknown fields, which may be misspelt options.
+// withObject returns a change that takes the body.
 func withObject[T any](change func(connect.Operator, context.Context, string, T) *msg.Error, example string) func(context.Context, *connectRequest) *msg.Error {
 	return func(ctx context.Context, c *connectRequest) *msg.Error {
-		input, err := translate.Input("", c.body)
+		value, err := objectIn[T](c.body, example)
 		if err != nil {
 			return err
 		}
-		if !bytes.HasPrefix(input.Body, []byte("{")) {
-			return msg.Invalid("the body is no JSON object: want one such as %s", example)
-		}
-		var value T
-		decoder := json.NewDecoder(bytes.NewReader(input.Body))
-		decoder.DisallowUnknownFields()
-		if err := decoder.Decode(&value); err != nil {
-			return msg.Invalid("invalid body: %v; want an object such as %s", err, example)
-		}
 		return change(c.operator, ctx, c.name, value)
 	}
+}
+
+// objectIn decodes a body. It refuses unknown fields, which may be misspelt options.
+func objectIn[T any](body []byte, example string) (value T, _ *msg.Error) {
+	input, err := translate.Input("", body)
+	if err != nil {
+		return value, err
+	}
+	if !bytes.HasPrefix(input.Body, []byte("{")) {
+		return value, msg.Invalid("the body is no JSON object: want one such as %s", example)
+	}
+	decoder := json.NewDecoder(bytes.NewReader(input.Body))
+	decoder.DisallowUnknownFields()
+	if err := decoder.Decode(&value); err != nil {
+		return value, msg.Invalid("invalid body: %v; want an object such as %s", err, example)
+	}
+	return value, nil
 }
 
 func listLetters(ctx context.Context, c *connectRequest) (any, *msg.Error) {

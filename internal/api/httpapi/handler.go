@@ -8,6 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/api/survey"
 	"github.com/holdfast-io/holdfast/internal/api/translate"
+	"github.com/holdfast-io/holdfast/internal/api/views"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/program/connect"
@@ -24,6 +25,7 @@ type Config struct {
 	Door         Door
 	Cluster      func() (Cluster, *msg.Error)                   // returns the node once it has joined; default: there is no cluster
 	Pools        Pools                                          // default: there are none
+	Demand       Demand                                         // default: there is none
 	Connections  *connect.Config                                // of sources and sinks; default: there are none
 	Replicas     func() (Replicas, *msg.Error)                  // returns the replica once it runs; default: there are none
 	SQL          survey.SQL                                     // serves /v1/query; default: the answer says how to get it
@@ -43,9 +45,11 @@ type Handler struct {
 	door         Door
 	cluster      func() (Cluster, *msg.Error)
 	pools        Pools
+	demand       Demand
 	connections  *connect.Config
 	replicas     func() (Replicas, *msg.Error)
 	survey       *survey.Reader
+	views        *views.Views
 	sql          survey.SQL
 	describeNode func(*answer.Overview)
 	backups      Backups
@@ -67,7 +71,9 @@ func New(c Config) *Handler {
 		cluster:      c.Cluster,
 		replicas:     c.Replicas,
 		pools:        c.Pools,
+		demand:       c.Demand,
 		connections:  c.Connections,
+		views:        views.New(c.Door.Do),
 		sql:          c.SQL,
 		describeNode: c.DescribeNode,
 		backups:      c.Backups,
@@ -133,6 +139,7 @@ const (
 	RouteMetrics
 	RouteOpenAPI
 	RouteHook
+	RouteView
 	RouteCount // number of routes
 )
 
@@ -140,7 +147,7 @@ var routeNames = [RouteCount]string{
 	"other", "call", "peek", "submit", "inspect", "exists", "delete", "list",
 	"reminders", "invocation", "start", "describe", "history", "runs", "signal", "query",
 	"control", "promise", "event", "topic", "survey", "watch", "operator", "health", "metrics", "openapi",
-	"hook",
+	"hook", "view",
 }
 
 func (r Route) String() string { return routeNames[r] }
@@ -182,6 +189,9 @@ func (h *Handler) serve(w http.ResponseWriter, r *http.Request) (Route, int) {
 	if rest, ok := strings.CutPrefix(path, "/v1/topics/"); ok {
 		return RouteTopic, h.serveTopic(w, r, cutPath(rest))
 	}
+	if rest, ok := strings.CutPrefix(path, "/v1/views/"); ok {
+		return RouteView, h.serveView(w, r, cutPath(rest))
+	}
 	return h.serveSurvey(w, r, path)
 }
 
@@ -190,6 +200,9 @@ func (h *Handler) serve(w http.ResponseWriter, r *http.Request) (Route, int) {
 func (h *Handler) serveOperator(w http.ResponseWriter, r *http.Request, path string) (Route, int) {
 	if path == PoolsPath {
 		return RouteOperator, h.pools.serve(w, r)
+	}
+	if path == DemandPath {
+		return RouteWatch, h.demand.serve(w, r)
 	}
 	if path == "/v1/replicas" {
 		return RouteOperator, h.serveReplicas(w, r)

@@ -24,6 +24,7 @@ func OpenAPI(d program.Description, version string) []byte {
 	addHooks(paths)
 	addTopics(paths)
 	addQueues(paths)
+	addViews(paths)
 	addConnections(paths)
 	tags := []object{}
 	for i := range d.Kinds {
@@ -161,6 +162,10 @@ func serverPaths() object {
 		"/v1/cluster/nodes/{node}/undrain": object{"post": operation("undrain", "Let a drained node own log groups again", planned, node)},
 		PoolsPath: object{"get": operation("pools", "Return the pools with their workers and attempts",
 			object{"200": jsonResponse("The pools, over all nodes", reference("Pools"))})},
+		DemandPath: object{"get": operation("demand", "Return the work for pools, KAR and Cloudstate, or wait for a change",
+			object{"200": jsonResponse("The demand, over all nodes", reference("Demand"))},
+			described(queryParameter("after", object{"type": "string"}), "The member state of an earlier answer: wait while it is the same"),
+			queryParameter("wait", durationSchema))},
 		"/v1/replicas": object{"get": operation("replicas", "Return the replicas and their leader",
 			object{"200": jsonResponse("The replicas as this one sees them", reference("Replicas"))})},
 		"/v1/replicas/{replica}/add": object{"post": operation("addReplica", "Add a replica under a new ID", done,

@@ -16,12 +16,13 @@ func addConnections(paths object) {
 	}
 	start := choice("The first position of a new one; default oldest", connect.Oldest, connect.Newest)
 	addSteering(paths, "source", "Source", object{
-		"from": text("BROKER/TOPIC or hook/NAME"), "to": text("topic/NAME, entity/KIND/UPDATE, machine/KIND/MESSAGE or workflow/NAME"),
+		"from": text("BROKER/TOPIC, hook/NAME or events/APP/PERSISTENCE-ID"), "to": text("topic/NAME, entity/KIND/UPDATE, machine/KIND/MESSAGE or workflow/NAME"),
 		"key": text("hex, subject or data.FIELD; default: the key of the record"), "start": start, "raw": flag("A topic gets only the value"),
 		"tombstones": choice("For null values; by default they are dead letters", "delete", "skip", "deliver"),
+		"type":       text("Of the events of a log, with commas between several; default: all"),
 	}, object{"to": text("oldest, newest, nearest, an offset, or an RFC 3339 time"), "partition": described(number(0, math.MaxUint32), "Default: all")})
 	addSteering(paths, "sink", "Sink", object{
-		"from": text("topic/NAME or events/APP/PERSISTENCE-ID"), "to": text("BROKER/TOPIC"), "start": start,
+		"from": text("topic/NAME, events/APP/PERSISTENCE-ID or view/NAME"), "to": text("BROKER/TOPIC; for a view also DATABASE/TABLE or topic/NAME"), "start": start,
 		"exactly_once": flag("With Kafka's transactions"), "raw": flag("A record has only the body of its event"),
 	}, object{"to": text("oldest, newest, or the number of an event")})
 

@@ -1,9 +1,12 @@
 package httpapi
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
 // addSurveys adds the paths that read across partitions.
@@ -22,7 +25,11 @@ func addSurveys(paths object) {
 	tables := object{"get": serverOperation("tables", "List the tables of SQL queries", object{"200": jsonResponse("The tables", reference("Tables"))})}
 	query := serverOperation("sql", "Run a read-only SQL query", object{"200": jsonResponse("The rows", reference("Rows"))})
 	query["requestBody"] = object{"required": true, "content": jsonContent(object{
-		"type": "object", "required": []string{"sql"}, "properties": object{"sql": object{"type": "string", "format": "sql", "minLength": 1}},
+		"type": "object", "required": []string{"sql"}, "properties": object{
+			"sql": object{"type": "string", "format": "sql", "minLength": 1},
+			"parameters": described(object{"anyOf": []object{{"type": "array", "items": object{}}, {"type": "object"}, {"type": "null"}}},
+				"An array with the value of each ?, or an object with that of each :NAME"),
+		},
 	})}
 	tables["post"], paths["/v1/query"] = query, tables
 
@@ -61,6 +68,9 @@ func filterParameter(name string) object {
 		return described(queryParameter(name, object{"type": "string", "pattern": "^[0-9a-fA-F]{16}$"}), "A cause from /v1/overview")
 	case "find":
 		return described(queryParameter(name, nameSchema), "A text in the key, the input or the error, in any case")
+	case "attribute":
+		return described(queryParameter(name, object{"type": "string", "pattern": fmt.Sprintf("^[A-Za-z0-9_.-]{1,%d}(=|$)", msg.NameBytesMax)}),
+			"NAME for the runs that have set an attribute, or NAME=VALUE with its JSON or its text")
 	case "is", "type":
 		word := "(" + strings.Join(slices.Sorted(maps.Keys(conditionWords(name))), "|") + ")"
 		return queryParameter(name, object{"type": "string", "pattern": "^" + word + "(," + word + ")*$"})

@@ -21,7 +21,7 @@ func mayBePartial(r *http.Request) bool {
 }
 
 // servePartial serves a request that has headerPartial. If that is true, it does not wait for the log
-// groups that are unavailable.
+// groups that are unavailable, nor for a long census.
 func (h *Handler) servePartial(w http.ResponseWriter, r *http.Request) (Route, int) {
 	allowed, err := booleanHeader(headerPartial, r.Header[headerPartial])
 	if err != nil {
@@ -30,14 +30,13 @@ func (h *Handler) servePartial(w http.ResponseWriter, r *http.Request) (Route, i
 	if !allowed || !mayBePartial(r) {
 		return h.serve(w, r)
 	}
-	cluster, err := h.cluster()
-	if err != nil { // a single server has all partitions, and a starting node refuses the request
-		return h.serve(w, r)
-	}
-	reader, stop := h.survey.Partial(cluster.Status)
-	defer stop()
 	partial := *h
-	partial.survey, partial.door = reader, partialDoor{h.door, reader}
+	if cluster, err := h.cluster(); err == nil { // a single server has all partitions, and a starting node refuses the request
+		reader, stop := h.survey.Partial(cluster.Status)
+		defer stop()
+		partial.survey, partial.door = reader, partialDoor{h.door, reader}
+	}
+	partial.survey = partial.survey.Prompt()
 	return partial.serve(w, r)
 }
 

@@ -205,6 +205,11 @@ var mayBeEmpty = []string{"after", "limit", "status", "on_conflict", "journal"}
 // parameters parses the query. Unknown parameters are errors: otherwise a misspelt
 // ?delay= would be ignored. Each parameter has one value.
 func parameters(r *http.Request, known ...string) (url.Values, *msg.Error) {
+	return parametersWithEmpty(r, mayBeEmpty, known)
+}
+
+// parametersWithEmpty is parameters with the names of those that need no value.
+func parametersWithEmpty(r *http.Request, mayBeEmpty, known []string) (url.Values, *msg.Error) {
 	if r.URL.RawQuery == "" {
 		return nil, nil
 	}

@@ -7,7 +7,9 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/api/views"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
+	"github.com/holdfast-io/holdfast/internal/node/demand"
 	"github.com/holdfast-io/holdfast/internal/program/connect"
 )
 
@@ -30,6 +32,7 @@ var schemaNames = map[reflect.Type]string{
 	reflect.TypeFor[answer.Tables]():                          "Tables",
 	reflect.TypeFor[answer.Cluster]():                         "Cluster",
 	reflect.TypeFor[answer.Pools]():                           "Pools",
+	reflect.TypeFor[demand.Answer]():                          "Demand",
 	reflect.TypeFor[answer.Replicas]():                        "Replicas",
 	reflect.TypeFor[answer.Backups]():                         "Backups",
 	reflect.TypeFor[answer.LockPage]():                        "LockPage",
@@ -40,6 +43,10 @@ var schemaNames = map[reflect.Type]string{
 	reflect.TypeFor[answer.Queues]():                          "Queues",
 	reflect.TypeFor[answer.QueueKeys]():                       "QueueKeys",
 	reflect.TypeFor[answer.PermitPage]():                      "PermitPage",
+	reflect.TypeFor[views.List]():                             "Views",
+	reflect.TypeFor[views.View]():                             "View",
+	reflect.TypeFor[views.Rows]():                             "ViewRows",
+	reflect.TypeFor[views.Total]():                            "ViewCount",
 	reflect.TypeFor[connect.Source]():                         "Source",
 	reflect.TypeFor[connect.Sink]():                           "Sink",
 	reflect.TypeFor[connect.Letters]():                        "Letters",
@@ -72,6 +79,7 @@ var schemaNotes = map[string]object{
 		"A run is scheduled until the time of its delayed start"),
 	"Workflow.tombstone":    described(object{}, "Its retention is over: result, error and history are deleted"),
 	"Workflow.run_count":    described(object{}, "The count of runs of this id up to this one; 1 for the first"),
+	"Workflow.attributes":   described(object{"type": "object"}, "The values that the run has set, by name; absent in lists"),
 	"Progress.version":      described(object{}, "Changes with the status or the progress, and has no order"),
 	"Progress.progress":     described(object{}, "Absent until the run has published a value"),
 	"Compensation.kind":     {"enum": []string{"on_failure", "cleanup"}},
@@ -87,6 +95,10 @@ var schemaNotes = map[string]object{
 		"The reason for the wait; absent if the step is on its way"),
 	"Queued.why":         {"enum": []string{"concurrency", "key_concurrency", "rate", "key_rate", "debounce", "paused", "undeclared"}},
 	"Queued.position":    described(object{}, "In its key, from 1; with farther, the true position is higher"),
+	"View.state":         {"enum": []string{views.StateReady, views.StateRebuilding, views.StateMixed, views.StateDeleting}},
+	"Key.of":             {"enum": []string{demand.OfPool, demand.OfKAR, demand.OfCloudstate}},
+	"Answer.idle_ms":     described(object{}, "The time without work of each name that is not listed"),
+	"Answer.unknown":     described(object{}, "Why the counts may be too low; absent if they are complete"),
 	"Source.lag":         described(object{}, "Offsets that are not read, and open records; absent if the broker does not answer"),
 	"Source.open":        described(object{}, "Records that are read, and whose target has not run"),
 	"PendingStep.reason": described(object{}, "Why the target is parked"),

@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/api/survey"
 	"github.com/holdfast-io/holdfast/internal/api/translate"
+	"github.com/holdfast-io/holdfast/internal/api/views"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
@@ -26,11 +27,7 @@ func (h *Handler) serveSQL(w http.ResponseWriter, r *http.Request) int {
 		return writeError(w, msg.NotFound("this program has no SQL: import github.com/holdfast-io/holdfast/query and call server.Main(app, query.SQL())"))
 	}
 	if isGet(r) {
-		var list answer.Tables
-		for _, t := range h.tables(r) {
-			list.Tables = append(list.Tables, answer.Table{Name: t.Name, Doc: t.Doc, Columns: t.Names()})
-		}
-		return writeSurveyed(w, &list, nil)
+		return h.listTables(w, r)
 	}
 	body, err := h.readBody(w, r)
 	if err != nil {
@@ -40,15 +37,55 @@ func (h *Handler) serveSQL(w http.ResponseWriter, r *http.Request) int {
 	if err != nil {
 		return writeError(w, err)
 	}
-	var asked struct{ SQL string }
+	var asked struct {
+		SQL        string
+		Parameters json.RawMessage
+	}
 	if json.Unmarshal(input.Body, &asked) != nil || asked.SQL == "" {
 		return writeError(w, msg.Invalid(`the body has no query: want {"sql": "SELECT …"}`))
 	}
-	rows, err := h.sql(r.Context(), h.tables(r), asked.SQL)
+	values, err := sqlParameters(asked.Parameters)
+	if err != nil {
+		return writeError(w, err)
+	}
+	ofViews, err := survey.ViewTablesIn(r.Context(), h.views, asked.SQL)
+	if err != nil {
+		return writeError(w, err)
+	}
+	rows, err := h.sql(r.Context(), append(h.tables(r), ofViews...), asked.SQL, values)
 	return writeSurveyed(w, rows, err)
 }
 
-// tables returns the tables of a query.
+// sqlParameters returns the members of an object, or the elements of an array by their numbers.
+func sqlParameters(text json.RawMessage) (values map[string]json.RawMessage, _ *msg.Error) {
+	var list []json.RawMessage
+	if len(text) == 0 || json.Unmarshal(text, &values) == nil {
+		return values, nil
+	}
+	if json.Unmarshal(text, &list) != nil {
+		return nil, msg.Invalid("the parameters are %.40s: want an array for ?, or an object for :NAME", text)
+	}
+	values = map[string]json.RawMessage{}
+	for n, value := range list {
+		values[strconv.Itoa(n+1)] = value
+	}
+	return values, nil
+}
+
+// listTables serves GET /v1/query. A partial answer leaves out the views while their log group is unavailable.
+func (h *Handler) listTables(w http.ResponseWriter, r *http.Request) int {
+	ofViews, err := survey.ViewTables(r.Context(), views.New(h.door.Do))
+	if _, isPartial := h.door.(partialDoor); err != nil && !isPartial {
+		return writeError(w, err)
+	}
+	var list answer.Tables
+	for _, t := range append(h.tables(r), ofViews...) {
+		list.Tables = append(list.Tables, answer.Table{Name: t.Name, Doc: t.Doc, Columns: t.Names()})
+	}
+	return writeSurveyed(w, &list, nil)
+}
+
+// tables returns the tables of a query, without those of views.
 func (h *Handler) tables(r *http.Request) []survey.Table {
 	return append(slices.Concat(h.survey.Tables(), h.queueTables(), h.pools.tables()), survey.Table{
 		Name: "nodes", Doc: "The nodes of the cluster, the replicas, or the one server", Columns: "id role state address version log_groups# self#", Identity: 1,

@@ -21,7 +21,7 @@ import (
 
 // The parameters of lists across partitions.
 var (
-	runFilters   = []string{"name", "is", "find", "since", "until", "cause"}
+	runFilters   = []string{"name", "is", "find", "since", "until", "cause", "attribute"}
 	stuckFilters = []string{"kind", "key", "find", "since", "until", "cause"}
 	timerFilters = []string{"type", "kind", "key", "limit", "after"}
 	pageFilters  = []string{"order", "limit", "after"}
@@ -57,6 +57,8 @@ func (h *Handler) serveSurvey(w http.ResponseWriter, r *http.Request, path strin
 		return RouteSurvey, h.listSchedules(w, r)
 	case path == "/v1/queues":
 		return RouteSurvey, serveList(h, w, r, nil, h.queues)
+	case path == "/v1/views":
+		return RouteSurvey, serveList(h, w, r, nil, h.listViews)
 	case path == "/v1/timers":
 		return RouteSurvey, serveList(h, w, r, timerFilters, h.survey.Timers)
 	case path == "/v1/parked" && isFiltered(r):
@@ -235,6 +237,10 @@ func (h *Handler) setFilter(q *msg.Survey, name, value string) (want string, ok 
 	case "cause":
 		q.Cause, ok = survey.ParseCause(value)
 		return "a cause from /v1/overview", ok
+	case "attribute":
+		name, _, _ := strings.Cut(value, "=")
+		q.Attribute = value
+		return "NAME or NAME=VALUE, such as carrier=acme", msg.ValidName(name) == nil
 	case "after":
 		q.After, ok = survey.ParseCursor(value)
 		return "the next of the previous page, unchanged", ok

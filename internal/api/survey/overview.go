@@ -5,62 +5,14 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"sync/atomic"
-	"time"
 
 	"github.com/holdfast-io/holdfast/internal/engine/scan"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
-const (
-	// A census of more than censusFreshMax instances is used again for censusAge per instance:
-	// 1 s for 100,000. Taking it needs about 1 µs for each, so any number of callers together
-	// use about a tenth of a processor.
-	censusFreshMax = 10_000
-	censusAge      = 10 * time.Microsecond
-	// troublesMax bounds the troubles of one type in the overview.
-	troublesMax = 50
-)
-
-// census has the tallies of everything. It must not be modified.
-type census struct {
-	*scan.Sum
-	asOf     time.Time
-	coverage answer.Coverage
-}
-
-// lastCensus keeps a census for later callers.
-type lastCensus struct {
-	slot  chan *census // has the last one, or nil; empty while one is taken
-	stale atomic.Bool  // an action has ended since the last census began
-}
-
-func newLastCensus() *lastCensus {
-	last := &lastCensus{slot: make(chan *census, 1)}
-	last.slot <- nil
-	return last
-}
-
-// takeCensus returns a new census, or a recent one of a large deployment.
-func (r *Reader) takeCensus(ctx context.Context) (c *census, err *msg.Error) {
-	select {
-	case c = <-r.census.slot:
-	case <-ctx.Done():
-		return nil, msg.Errorf(msg.CodeCancelled, "the caller stopped waiting")
-	}
-	defer func() { r.census.slot <- c }()
-	now := r.config.Now()
-	if !r.census.stale.Swap(false) && c != nil && c.Examined > censusFreshMax && now.Sub(c.asOf) < time.Duration(c.Examined)*censusAge &&
-		slices.Equal(c.coverage.Unavailable, r.Coverage().Unavailable) {
-		return c, nil
-	}
-	sum, err := r.gather(ctx, msg.Survey{Subject: msg.SubjectOverview})
-	if err != nil {
-		return nil, err
-	}
-	return &census{sum, now, r.Coverage()}, nil
-}
+// troublesMax bounds the troubles of one type in the overview.
+const troublesMax = 50
 
 // Overview returns the overview, without the members about the node.
 func (r *Reader) Overview(ctx context.Context) (*answer.Overview, *msg.Error) {
@@ -72,8 +24,8 @@ func (r *Reader) Overview(ctx context.Context) (*answer.Overview, *msg.Error) {
 	o := &answer.Overview{
 		App: d.App, CodeVersion: d.CodeVersion, AsOf: c.asOf.UTC(), Waiting: c.Waiting, Workflows: runCounts(c.Tallies),
 		Counters: answer.Counters{Turns: c.Turns, Reads: c.Reads, Activities: c.Activities, Records: c.Records},
-		Troubles: []answer.Trouble{}, Omitted: c.Omitted, Coverage: c.coverage, Partitions: c.Partitions, Unfit: c.Unfit, Checking: c.Checking,
-		MemoryShort: c.Short,
+		Troubles: []answer.Trouble{}, Omitted: c.omitted, Coverage: c.coverage, Partitions: c.Partitions, Unfit: c.Unfit, Checking: c.Checking,
+		MemoryShort: c.Short, Census: c.described(),
 	}
 	if c.Oldest.Time > 0 {
 		o.OldestWaiting = &answer.OldestInput{Kind: c.Oldest.Ref.Kind, Key: c.Oldest.Ref.Key, Handler: c.Oldest.Name, Since: c.Oldest.Time.Std()}
@@ -140,7 +92,7 @@ func (r *Reader) Kinds(ctx context.Context) (*answer.Kinds, *msg.Error) {
 		}
 	}
 	delete(kinds, "")
-	return &answer.Kinds{Coverage: c.coverage, Kinds: each(slices.Sorted(maps.Keys(kinds)), func(name *string) answer.Kind { return *kinds[*name] })}, nil
+	return &answer.Kinds{Coverage: c.coverage, Census: c.described(), Kinds: each(slices.Sorted(maps.Keys(kinds)), func(name *string) answer.Kind { return *kinds[*name] })}, nil
 }
 
 func handlerOf(h *msg.Handler) answer.Handler {

@@ -18,6 +18,7 @@ const (
 
 // outage has the log groups that were found unavailable during one read.
 type outage struct {
+	status     func() answer.Cluster
 	partitions int
 	lost       []context.Context // by log group; its cause is a *groupError
 	lose       []context.CancelCauseFunc
@@ -33,7 +34,7 @@ func (e *groupError) Error() string { return "the log group is " + e.State }
 // stop after the read.
 func (r *Reader) Partial(status func() answer.Cluster) (partial *Reader, stop func()) {
 	cluster := status()
-	o := &outage{partitions: cluster.Partitions}
+	o := &outage{status: status, partitions: cluster.Partitions}
 	for range cluster.Groups {
 		lost, lose := context.WithCancelCause(context.Background())
 		o.lost, o.lose = append(o.lost, lost), append(o.lose, lose)
@@ -51,7 +52,7 @@ func (r *Reader) Partial(status func() answer.Cluster) (partial *Reader, stop fu
 			}
 		}
 	})
-	return &Reader{config: r.config, census: r.partialCensus, outage: o}, func() { close(stopped); watching.Wait(); ticker.Stop() }
+	return &Reader{config: r.config, census: r.partialCensus, partialCensus: r.partialCensus, outage: o}, func() { close(stopped); watching.Wait(); ticker.Stop() }
 }
 
 // note ends the contexts of the log groups that are unavailable.

@@ -35,6 +35,7 @@ type Reader struct {
 	// partialCensus is the census of partial Readers, which must not wait for a complete one.
 	partialCensus *lastCensus
 	outage        *outage // nil: the Reader is not partial
+	prompt        bool    // see Prompt
 }
 
 // New returns a Reader.
@@ -63,6 +64,11 @@ func (r *Reader) slices(ctx context.Context, q *msg.Survey, yield func(*msg.Find
 
 // gather returns the sum of the findings of all partitions. The first one reports their number.
 func (r *Reader) gather(ctx context.Context, q msg.Survey) (*scan.Sum, *msg.Error) {
+	return r.gatherWith(ctx, q, func(*scan.Sum) {})
+}
+
+// gatherWith is gather with a function that sees the sum after each slice, one at a time.
+func (r *Reader) gatherWith(ctx context.Context, q msg.Survey, progress func(*scan.Sum)) (*scan.Sum, *msg.Error) {
 	var mutex sync.Mutex
 	sum := &scan.Sum{Survey: q}
 	read := func(partition int) *msg.Error {
@@ -75,6 +81,7 @@ func (r *Reader) gather(ctx context.Context, q msg.Survey) (*scan.Sum, *msg.Erro
 			defer mutex.Unlock()
 			sum.Partitions = f.Partitions
 			sum.Add(f)
+			progress(sum)
 			one.Before = sum.Before
 			return true
 		})

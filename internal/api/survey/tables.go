@@ -2,6 +2,7 @@ package survey
 
 import (
 	"context"
+	"encoding/json"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -12,19 +13,25 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
-// SQL runs a query over tables. Package query implements it.
-type SQL func(ctx context.Context, tables []Table, text string) (*answer.Rows, *msg.Error)
+// TimeLayout is the form of times in SQL, that of SQLite's datetime with milliseconds.
+const TimeLayout = "2006-01-02 15:04:05.000"
+
+// SQL runs a query over tables. The parameters of its question marks have the names 1, 2 and so on.
+// Package query implements it.
+type SQL func(ctx context.Context, tables []Table, text string, parameters map[string]json.RawMessage) (*answer.Rows, *msg.Error)
 
 // Table is a table of SQL queries.
 type Table struct {
 	Name, Doc string
-	// Columns has the names of the columns, with spaces between them. Those of integers end with #;
+	// Columns has the names of the columns, with spaces between them. Those of numbers end with #;
 	// the others have texts.
 	Columns string
-	// Identity is the number of first columns that identify a row.
+	// Identity is the number of first values that identify a row. The last of them may have no column.
 	Identity int
-	// Rows yields rows until yield returns false. A value is nil, an int64, a string or a msg.Time.
+	// Rows yields rows until yield returns false. A value is nil, an int64, a float64, a string or a msg.Time.
 	Rows func(ctx context.Context, s Selection, yield Yield) *msg.Error
+	// Sorted means that Rows yields in the order of the first two columns, and obeys Selection.Range.
+	Sorted bool
 }
 
 // Yield receives the values of a row, and reports whether it wants more.
@@ -37,22 +44,36 @@ func (t *Table) Names() []string { return strings.Fields(strings.ReplaceAll(t.Co
 type Selection struct {
 	Kind, Key string   // the values of the first two columns; empty means all
 	Columns   []string // that are used
+	Range     *Range   // of a sorted table; nil means all
+}
+
+// Range selects rows of a sorted table.
+type Range struct {
+	Conditions []Condition // on the first column; if one of them is =, those on the second may follow
+	Reverse    bool
+}
+
+// Condition compares a column with a value that is not nil.
+type Condition struct {
+	Column   int
+	Operator string // =, <, <=, > or >=
+	Value    any
 }
 
 // Tables returns the tables of the state of the partitions.
 func (r *Reader) Tables() []Table {
 	return []Table{
-		{"workflows", "The latest run of each workflow and id, until its retention ends",
-			"name id run# status condition started_at ended_at duration_ms# code_version input result error_code error cause activity attempts# next_try bytes# progress" + holdupColumns, 2, r.workflowRows},
-		{"steps", "The steps of these runs",
-			"workflow id number# kind name status started_at ended_at duration_ms# attempts# result error_code error" + holdupColumns, 3, r.stepRows},
-		{"activities", "The activities of workflows and entities that have no outcome yet",
-			"kind key run# step# name status attempts# started_at next_try deadline error_code error" + holdupColumns, 4, r.activityRows},
-		{"entities", "The entities, with their state as JSON", "kind key version# bytes# touched_at waiting# parked state", 2, r.entityRows},
-		{"promises", "The promises that are neither resolved nor rejected", "workflow id step# promise created_at", 3, r.promiseRows},
-		{"locks", "The locks, with a row for each holder", "kind key workflow id run# shared# since waiting#", 5, r.lockRows},
-		{"dead_letters", "The messages that are not retried", "kind key id handler sender input reason cause time", 3, r.deadLetterRows},
-		{"timers", "The reminders, timers of workflows and delayed messages", "kind key type name handler due", 4, r.timerRows},
+		{Name: "workflows", Doc: "The latest run of each workflow and id, until its retention ends",
+			Columns: "name id run# status condition started_at ended_at duration_ms# code_version input result error_code error cause activity attempts# next_try bytes# progress" + holdupColumns + " attributes", Identity: 2, Rows: r.workflowRows},
+		{Name: "steps", Doc: "The steps of these runs",
+			Columns: "workflow id number# kind name status started_at ended_at duration_ms# attempts# result error_code error" + holdupColumns, Identity: 3, Rows: r.stepRows},
+		{Name: "activities", Doc: "The activities of workflows and entities that have no outcome yet",
+			Columns: "kind key run# step# name status attempts# started_at next_try deadline error_code error" + holdupColumns, Identity: 4, Rows: r.activityRows},
+		{Name: "entities", Doc: "The entities, with their state as JSON", Columns: "kind key version# bytes# touched_at waiting# parked state", Identity: 2, Rows: r.entityRows},
+		{Name: "promises", Doc: "The promises that are neither resolved nor rejected", Columns: "workflow id step# promise created_at", Identity: 3, Rows: r.promiseRows},
+		{Name: "locks", Doc: "The locks, with a row for each holder", Columns: "kind key workflow id run# shared# since waiting#", Identity: 5, Rows: r.lockRows},
+		{Name: "dead_letters", Doc: "The messages that are not retried", Columns: "kind key id handler sender input reason cause time", Identity: 3, Rows: r.deadLetterRows},
+		{Name: "timers", Doc: "The reminders, timers of workflows and delayed messages", Columns: "kind key type name handler due", Identity: 4, Rows: r.timerRows},
 	}
 }
 
@@ -101,10 +122,22 @@ func (r *Reader) workflowRows(ctx context.Context, s Selection, y Yield) *msg.Er
 		}
 		code, message := errorValues(failure)
 		held := r.selectedHoldups(ctx, s, &msg.Row{Place: row.Place, Detail: &msg.Detail{Workflow: w}})[msg.TaskName{}] // without its tasks
-		return y.row(held.after(row.Ref.Kind, row.Ref.Key, int64(w.Run), w.ShownStatus(), row.Condition.String(),
+		return y.row(append(held.after(row.Ref.Kind, row.Ref.Key, int64(w.Run), w.ShownStatus(), row.Condition.String(),
 			instant(w.StartedAt), instant(w.EndedAt), milliseconds(w.StartedAt, w.EndedAt), Text(w.CodeVersion), r.payload(row.Input), r.payload(w.Output),
-			code, message, Text(causeText(row.Cause)), activity, attempts, next, int64(row.Bytes), progress)...)
+			code, message, Text(causeText(row.Cause)), activity, attempts, next, int64(row.Bytes), progress), attributesOf(w))...)
 	})
+}
+
+// attributesOf returns the attributes of a run as a JSON object, or nil.
+func attributesOf(w *msg.Workflow) any {
+	if len(w.Attributes) == 0 {
+		return nil
+	}
+	var text []byte
+	for _, a := range w.Attributes {
+		text = append(append(answer.AppendString(append(text, ','), a.Name), ':'), a.Value...)
+	}
+	return "{" + string(text[1:]) + "}"
 }
 
 // walkJournals visits the runs in some conditions with their journals.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/api/views"
 	"github.com/holdfast-io/holdfast/internal/base/retry"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node/ingress"
@@ -49,10 +50,15 @@ func NewConnWith(c ConnConfig) client.Conn {
 	for _, k := range c.Door.Describe().Kinds {
 		affinities[k.Name] = k.Affinity
 	}
-	return &conn{
+	to := &conn{
 		door: c.Door, sessions: sessions, affinities: affinities, changes: ingress.Changes(c.Door.Describe()),
 		retry: retry.Policy{Now: c.Now, Sleep: c.Sleep, Jitter: c.Jitter}.WithDefaults(),
 	}
+	to.views = views.New(func(ctx context.Context, r *msg.Request) msg.Reply {
+		reply, _ := to.repeat(ctx, r)
+		return reply
+	})
+	return to
 }
 
 // sessionPools is the default number of partitions. A partition remembers an answer for each
@@ -67,6 +73,7 @@ type conn struct {
 	affinities map[string]string // by kind
 	changes    func(*msg.Request) bool
 	retry      retry.Policy
+	views      *views.Views
 }
 
 var _ client.Conn = (*conn)(nil)
@@ -75,6 +82,12 @@ var _ client.Conn = (*conn)(nil)
 func (c *conn) Invoke(ctx context.Context, r client.Request) (client.Reply, error) {
 	if isAboutSchedule(r.Operation) {
 		return c.invokeSchedule(ctx, &Parsed{Request: r, Traceparent: client.Traceparent(ctx)})
+	}
+	if r.Operation == client.Find || r.Operation == client.Count {
+		return c.invokeSearch(ctx, r)
+	}
+	if r.Operation == client.SQL {
+		return client.Reply{}, clientError(msg.Invalid("SQL needs the HTTP interface: connect with client.HTTP"), false)
 	}
 	request := newRequest()
 	defer freeRequest(request)   // the Door gets copies

@@ -70,7 +70,7 @@ func startedRun(r *msg.Request, reply *msg.Reply) *answer.Workflow {
 func describe(target msg.Ref, reply *msg.Reply) answer.Workflow {
 	w := reply.Workflow
 	run := summarise(target, w)
-	run.Progress = publishedBy(w)
+	run.Progress, run.Attributes = publishedBy(w), attributesOf(w)
 	if w.HandedOver() {
 		run.TailCall = &answer.Target{Kind: w.Next.Kind, Key: w.Next.Key}
 	}
@@ -90,6 +90,18 @@ func describe(target msg.Ref, reply *msg.Reply) answer.Workflow {
 		}
 	}
 	return run
+}
+
+// attributesOf returns the attributes of a run by their names, or nil.
+func attributesOf(w *msg.Workflow) map[string]json.RawMessage {
+	if len(w.Attributes) == 0 {
+		return nil
+	}
+	values := make(map[string]json.RawMessage, len(w.Attributes))
+	for _, a := range w.Attributes {
+		values[a.Name] = valueOf(msg.Payload{Body: []byte(a.Value)})
+	}
+	return values
 }
 
 // summarise describes a run as lists do.

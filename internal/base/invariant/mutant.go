@@ -88,6 +88,26 @@ const (
 	KeepPosition               // connect: a source sends a batch without moving its position
 	DropRefused                // connect: a source forgets records that a full target has refused
 	IgnoreMark                 // topic: a sink does not skip the events that its broker has
+	MissAsAbsent               // engine: a load that has failed counts as an absent row
+	KeepStaleLoad              // engine: a load counts although its row was saved since
+	EvictUnsaved               // engine: a row leaves memory before its batch is written
+	EvictUnderPage             // engine: a row leaves memory while a list reads its page
+	OvertakeHeld               // engine: a request passes one that waits for its rows
+	ForgetDue                  // engine: an eviction does not lower the earliest due time
+	ForgetUse                  // engine: an eviction loses the time of the last read
+	ForgetPins                 // engine: instances with locks are not loaded at a start
+	KeepLifetimes              // engine: due rows stay as they are after a TTL has changed
+	KeepClearedRows            // engine: the rows of a cleared field stay
+	KeepViewRows               // engine: the rows of a view stay when their instance is deleted
+	IndexOnlyStarts            // engine: a run is not indexed again when its header changes
+	KeepBuild                  // engine: code without a view does not mark it for a rebuild
+	ShowPurgedRows             // viewrows: a query shows rows that the next batch deletes
+	ForgetFeedDeletion         // viewrows: a feed does not get deletions
+	ShedChanged                // field: changed entries leave memory with the saved ones
+	ReviveAnswers              // answers: a deleted answer is read from its row again
+	WriteBatchEarly            // loop: a batch is written before the log is durable at its index
+	TrimUnpublished            // recovery: the log is trimmed after a publication that has failed
+	RemoveNamedFile            // memory, embedded: a file is deleted while the manifest names it
 	MutantCount                // number of mutants
 )
 
@@ -174,6 +194,26 @@ var mutantNames = [MutantCount]string{
 	KeepPosition:        "send a batch and keep the position",
 	DropRefused:         "drop the records that a full target refuses",
 	IgnoreMark:          "write again what a transaction has",
+	MissAsAbsent:        "take a failed load for an absent row",
+	KeepStaleLoad:       "use a load that is older than a batch",
+	EvictUnsaved:        "evict a row that is being saved",
+	EvictUnderPage:      "evict during the load of a page",
+	OvertakeHeld:        "overtake a command that waits for a load",
+	ForgetDue:           "forget the due time at an eviction",
+	ForgetUse:           "forget the last use at an eviction",
+	ForgetPins:          "start without the pinned instances",
+	KeepLifetimes:       "keep due rows of another lifetime",
+	KeepClearedRows:     "keep the rows of a cleared field",
+	KeepViewRows:        "keep the rows of a deleted instance in a view",
+	IndexOnlyStarts:     "index a run only at its start",
+	KeepBuild:           "trust a view after code without it",
+	ShowPurgedRows:      "show rows that are being deleted",
+	ForgetFeedDeletion:  "leave deletions out of a feed",
+	ShedChanged:         "shed entries that are not saved",
+	ReviveAnswers:       "read an answer whose deletion is not saved",
+	WriteBatchEarly:     "write a batch before durable",
+	TrimUnpublished:     "trim after a failed publication",
+	RemoveNamedFile:     "delete a file of the manifest",
 }
 
 // String returns a short description of the bug.

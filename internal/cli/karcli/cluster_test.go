@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/base/launcher"
+	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/ballasttest"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/database"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
@@ -25,13 +26,14 @@ import (
 func TestClusterDrill(t *testing.T) {
 	fulltest.Drill(t)
 	d := newDrill(t)
+	d.tiny = true
 	db := database.ForTest(t)
 	var nodes []*supervised
 	var addresses []string
 	for n := range 3 {
 		addresses = append(addresses, fmt.Sprintf("127.0.0.1:%d", livetest.FreePort(t)))
 		nodes = append(nodes, d.supervise(fmt.Sprint("node", n), launcher.Config{
-			Command: launcher.Self("serve", "--cluster", db.URL(), "--listen", addresses[n], "--partitions", "12", "--groups", "6")}))
+			Command: launcher.Self("serve", ballasttest.Flag, "--cluster", db.URL(), "--listen", addresses[n], "--partitions", "12", "--groups", "6")}))
 	}
 	d.address, d.locks = strings.Join(addresses[:2], ","), t.TempDir() // processes learn the third
 	d.startReplicas(3, "Counter", os.Args[0])

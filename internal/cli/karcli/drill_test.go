@@ -26,6 +26,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/codec"
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
+	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/ballasttest"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
@@ -45,6 +46,9 @@ func TestMain(m *testing.M) {
 	switch {
 	case len(os.Args) > 1 && (os.Args[1] == "serve" || os.Args[1] == "kar"):
 		os.Exit(runHoldfast())
+	case len(os.Args) > 2 && os.Args[1] == "relay":
+		serveRelay(os.Args[2])
+		return
 	case os.Getenv("KAR_DRILL_APP") != "":
 		serveApplication()
 		return
@@ -71,6 +75,7 @@ type drill struct {
 	server   *supervised
 	replicas []*replica
 	kills    map[string]int
+	tiny     bool   // the servers have the least memory
 	locks    string // directory for the locks of active actors; empty: none
 
 	invocations atomic.Int64
@@ -97,10 +102,14 @@ func newDrill(t *testing.T) *drill {
 	return &drill{t: t, dir: t.TempDir(), kills: map[string]int{}}
 }
 
-func startDrill(t *testing.T, replicas int, types string, command ...string) *drill {
+func startDrill(t *testing.T, tiny bool, replicas int, types string, command ...string) *drill {
 	d := newDrill(t)
 	d.address = fmt.Sprintf("127.0.0.1:%d", livetest.FreePort(t))
-	d.server = d.supervise("server", launcher.Config{Command: launcher.Self("serve", "--data", filepath.Join(d.dir, "data"), "--listen", d.address, "--partitions", "8")})
+	serve := launcher.Self("serve", "--data", filepath.Join(d.dir, "data"), "--listen", d.address, "--partitions", "8")
+	if d.tiny = tiny; tiny {
+		serve = append(serve, ballasttest.Flag)
+	}
+	d.server = d.supervise("server", launcher.Config{Command: serve})
 	d.startReplicas(replicas, types, command...)
 	return d
 }
@@ -256,6 +265,10 @@ func (d *drill) startCallers(clients int, stop <-chan struct{}) (counts map[stri
 		counts[fmt.Sprint("c", n)] = &atomic.Int64{}
 	}
 	var running sync.WaitGroup
+	if d.tiny {
+		c := d.caller()
+		running.Go(func() { d.addBallast(c, stop) })
+	}
 	for range clients {
 		c := d.caller()
 		running.Go(func() {
@@ -298,6 +311,21 @@ func (d *drill) startCallers(clients int, stop <-chan struct{}) (counts map[stri
 	return counts, func() int64 { running.Wait(); return d.invocations.Load() }
 }
 
+// addBallast rewrites the reminders of other actors until stop is closed. They are never due, and together
+// twice the memory, so they push the counters out of it.
+func (d *drill) addBallast(c *sidecar.Caller, stop <-chan struct{}) {
+	const actors = 32
+	reminder := &kar.Reminder{Path: "/add", Due: msg.TimeOf(time.Now().Add(24 * time.Hour)), Data: fmt.Appendf(nil, `["%*s"]`, 2*ballasttest.Memory/actors, "")}
+	for n := 0; ; n++ {
+		select {
+		case <-stop:
+			return
+		case <-time.After(20 * time.Millisecond):
+			d.change(c, fmt.Sprint("ballast", n%actors), kar.FieldReminders, "never", reminder)
+		}
+	}
+}
+
 func (d *drill) run(clients int) {
 	d.runWith(clients, func() {
 		for end := time.Now().Add(*killFor); time.Now().Before(end); {
@@ -313,7 +341,9 @@ func (d *drill) runWith(clients int, kill func()) {
 	counts, wait := d.startCallers(clients, calling.Done())
 	defer wait() // also if kill ends the test
 	defer stop()
-	kill()
+	if kill(); d.tiny {
+		ballasttest.Prove(d.t, strings.Split(d.address, ",")...)
+	}
 	stop()
 	invocations := wait()
 	c := d.caller()
@@ -336,7 +366,7 @@ func TestInvocationsTakeEffectOnce(t *testing.T) {
 	fulltest.Slow(t, "kills processes")
 	for _, replicas := range []int{3, 2}[:fulltest.Count(1, 2)] {
 		t.Run(fmt.Sprint(replicas, " replicas"), func(t *testing.T) {
-			startDrill(t, replicas, "Counter", os.Args[0]).run(4)
+			startDrill(t, replicas == 2, replicas, "Counter", os.Args[0]).run(4)
 		})
 	}
 }
@@ -351,5 +381,5 @@ func TestInvocationsTakeEffectOnceWithTheSDK(t *testing.T) {
 	if _, err := os.Stat("testdata/node/node_modules/kar-sdk"); err != nil {
 		t.Skip("kar-sdk is not installed: run npm ci in internal/cli/karcli/testdata/node")
 	}
-	startDrill(t, 2, "Counter", "node", script).run(4)
+	startDrill(t, false, 2, "Counter", "node", script).run(4)
 }

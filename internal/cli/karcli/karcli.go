@@ -70,7 +70,7 @@ type settings struct {
 	appPort, runtimePort                 int
 	kubernetes, h2c, sidecarMode, cancel bool
 	busy, missing, collect, retryLimit   time.Duration
-	away                                 time.Duration
+	away, idle                           time.Duration
 	subject, kind, id, output            string
 	memoryResident                       bool
 	contentType                          string
@@ -93,6 +93,7 @@ func commands() []command {
 		{"quarantine", "[OPTIONS] [list|release REQUEST|drop REQUEST]", "list, release or drop invocations that have crashed their process too often", nil, quarantine, true},
 		{"purge", "[OPTIONS]", "delete everything of an application", nil, purge, true},
 		{"drain", "[OPTIONS]", "delete the waiting invocations and the subscriptions of an application, and keep its state", nil, drain, true},
+		{"install", "FILE", "copy this program to a file with the name kar, which then is KAR's command line", nil, install, false},
 		{"version", "", "print the version", nil, version, false},
 	}
 }
@@ -150,6 +151,9 @@ func (c *command) do(ctx context.Context, p Process, arguments []string) int {
 	case strings.Contains(s.app, "/"):
 		return s.usageError("-app %q: want a name without a slash", s.app)
 	}
+	if namespace := p.Getenv(Namespace); namespace != "" {
+		s.app = namespace + "." + s.app
+	}
 	s.login, err = s.credentials.Login(p.Getenv)
 	if err = errors.Join(err, s.access.Validate()); err != nil {
 		return s.usageError("%v", err)
@@ -183,7 +187,7 @@ func (s *settings) globalFlags() {
 	f := s.set
 	f.StringVar(&s.server, "server", s.env("HOLDFAST_SERVER", server.ListenDefault), "`address` of the Holdfast server, or of nodes of a cluster, separated by commas (environment: HOLDFAST_SERVER)")
 	s.credentials.Register(f)
-	f.StringVar(&s.app, "app", "", "`name` of the application (required)")
+	f.StringVar(&s.app, "app", "", "`name` of the application (required); HOLDFAST_KAR_NAMESPACE and a dot go before it, if that is set")
 	f.StringVar(&s.verbosity, "v", "error", "`level` of the log: error, warning, info or debug")
 	f.DurationVar(&s.retryLimit, "request_retry_limit", -time.Second, "timeout of the application's requests, which gets it as KAR_REQUEST_TIMEOUT; below zero: none")
 	for _, name := range []string{"kafka_brokers", "kafka_username", "kafka_password", "kafka_version", "kafka_topic_config",

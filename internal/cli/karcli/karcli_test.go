@@ -20,9 +20,11 @@ import (
 )
 
 // serve starts a server on a free port.
-func serve(t *testing.T) (address string) {
+func serve(t *testing.T) (address string) { return serveWith(t, server.KARConfig{}) }
+
+func serveWith(t *testing.T, c server.KARConfig) (address string) {
 	t.Helper()
-	s, err := server.New(server.Config{WithoutApp: true, Frontends: []server.Frontend{server.KAR(server.KARConfig{})}, DataDir: t.TempDir(), Partitions: 2,
+	s, err := server.New(server.Config{WithoutApp: true, Frontends: []server.Frontend{server.KAR(c)}, DataDir: t.TempDir(), Partitions: 2,
 		Listen: "127.0.0.1:0", Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		t.Fatal(err)
@@ -102,8 +104,12 @@ func TestInvalidCommandLinesAreUsageErrors(t *testing.T) {
 	for _, c := range []struct{ line, says string }{
 		{"frobnicate", "unknown command"},
 		{"run", "-app is missing"},
+		{"install holdfast", "with the name kar"},
 		{"run -app a/b", "without a slash"},
 		{"run -app a -actors A/B", "without a slash"},
+		{"run -app a -actors A -idle -1s -- true", "want a time above 0"},
+		{"run -app a -actors A -idle 1m", "-idle needs a COMMAND"},
+		{"run -app a -idle 1m -- true", "-idle needs -service or -actors"},
 		{"run -app a -frobnicate", "not defined"},
 		{"get -app a -i id", "-t is missing"},
 		{"get -app a -s what", "want actors or sidecars"},

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/base/idle"
 	"github.com/holdfast-io/holdfast/internal/base/launcher"
 	"github.com/holdfast-io/holdfast/internal/base/login"
 	"github.com/holdfast-io/holdfast/internal/base/terminal"
@@ -35,7 +36,12 @@ func runFlags(s *settings) {
 	f.StringVar(&s.hostname, "hostname", "localhost", "`host` of the application")
 	f.BoolVar(&s.cancel, "cancel", false, "cancel calls from outside that have not started when this process ends")
 	f.DurationVar(&s.away, "server_away_limit", time.Minute, "end the application after this time without a server; 0: never")
+	f.DurationVar(&s.idle, "idle", 0, "stop the application after this time without work, and start it for the next; 0: never")
 }
+
+// dismissWait bounds the wait for running methods after SIGTERM, with -kubernetes_mode or -idle. A call that has
+// arrived during a scale-down usually ends within it; a longer one is repeated by the next process.
+const dismissWait = 2 * time.Second
 
 const timeoutHelp = "bound for the wait of a call for a process that offers its target; 0: none"
 
@@ -68,6 +74,14 @@ func run(ctx context.Context, s *settings) int {
 			return s.usageError("%q: want the name of a service or a type without a slash", name)
 		}
 	}
+	switch {
+	case s.idle < 0:
+		return s.usageError("-idle %v: want a time above 0, such as 5m", s.idle)
+	case s.idle > 0 && s.set.NArg() == 0:
+		return s.usageError("-idle needs a COMMAND to stop and start: on Kubernetes, annotate the Deployment with holdfast.io/idle")
+	case s.idle > 0 && s.service == "" && len(names(s.actors)) == 0:
+		return s.usageError("-idle needs -service or -actors: only their invocations start the application again")
+	}
 	if s.access.Insecure {
 		fmt.Fprintln(s.process.Stderr, "kar: warning: with -insecure, ports beyond loopback need neither TLS nor a login")
 	}
@@ -89,10 +103,14 @@ func (s *settings) runSidecar(ctx context.Context, to runner.Access) (code int, 
 		s.login = login.Login{} // the environment may have that of another server
 	}
 	exited := make(chan struct{})
+	var gate *idle.Gate
+	if s.idle > 0 {
+		gate = idle.NewGate()
+	}
 	side, err := sidecar.New(sidecar.Config{
 		App: s.app, Service: s.service, Types: names(s.actors), Server: to.Address, Listen: net.JoinHostPort(host, strconv.Itoa(s.runtimePort)),
 		Hosts: s.hosts, Application: net.JoinHostPort(s.hostname, strconv.Itoa(s.appPort)), H2C: s.h2c, Cancel: s.cancel, BusyTimeout: max(s.busy, 0), StartWithin: max(s.missing, 0),
-		CollectInterval: s.collect, AwayMax: s.away, Logger: s.logger(), Exited: exited, Login: s.login, Local: to.Sidecars, Access: s.access,
+		CollectInterval: s.collect, AwayMax: s.away, Logger: s.logger(), Exited: exited, Login: s.login, Local: to.Sidecars, Access: s.access, Gate: gate,
 	})
 	if err != nil {
 		return 0, fmt.Errorf("listen on port %d (-runtime_port): %w", s.runtimePort, err)
@@ -107,5 +125,14 @@ func (s *settings) runSidecar(ctx context.Context, to runner.Access) (code int, 
 		Ready:  func() { s.logger().Info("ready", "runtime_port", side.Port()) },
 		Exited: func() { close(exited) },
 		Fenced: func(err error) bool { return errors.Is(err, sidecar.ErrStale) },
+		Drain: func(ctx context.Context) {
+			ctx, cancel := context.WithTimeout(ctx, dismissWait)
+			defer cancel()
+			if !s.kubernetes && s.idle == 0 {
+				cancel()
+			}
+			side.Dismiss(ctx)
+		},
+		Idle: s.idle, Gate: gate, Stopping: side.Stopping, Stopped: side.Stopped,
 	})
 }

@@ -4,6 +4,7 @@
 //
 //  1. The application starts when there is a connection to the server, which may start later.
 //  2. If one of the three ends, the others end: the application first, the server last.
+//  3. An idle application is stopped only behind its closed gate, and that stop ends nothing else.
 package runner
 
 import (
@@ -15,6 +16,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/base/idle"
 	"github.com/holdfast-io/holdfast/internal/base/launcher"
 	"github.com/holdfast-io/holdfast/internal/node/session"
 )
@@ -37,6 +39,11 @@ type Config struct {
 	Drain  func(context.Context) // finishes calls before the application is stopped
 	Exited func()                // the application has ended
 	Fenced func(error) bool      // reports whether an error of the worker must end the application at once
+
+	Idle     time.Duration         // the application is stopped after this time without work, until the next; 0: never
+	Gate     *idle.Gate            // counts that work; required with Idle
+	Stopping func(context.Context) // the gate has closed, and the application still runs
+	Stopped  func()                // the idle application has ended; Exited is not called for that
 }
 
 // ConnectWait is the usual time for the first connection to the server. After it, a command fails, and a
@@ -98,11 +105,31 @@ func (c *Config) awaitServer(ctx context.Context, worker *task) (connected bool,
 }
 
 func (c *Config) runApplication(ctx context.Context, worker *task) (code int, err error) {
-	child, err := launcher.Start(c.Application)
-	if err != nil {
-		return 0, fmt.Errorf("start the application: %w", err)
+	for {
+		child, err := launcher.Start(c.Application)
+		if err != nil {
+			if c.Gate.Asleep() && c.Exited != nil { // work waits for it
+				c.Exited()
+			}
+			return 0, fmt.Errorf("start the application: %w", err)
+		}
+		if c.supervise(ctx, worker, child) {
+			return child.Code(), nil
+		}
+		if !c.awaitDemand(ctx, worker) {
+			return 0, nil
+		}
 	}
+}
+
+// supervise returns when the application has ended. It reports whether that is for good.
+func (c *Config) supervise(ctx context.Context, worker *task, child *launcher.Process) (final bool) {
+	isIdle, stop := c.watchIdle(ctx)
+	defer stop()
 	select {
+	case <-isIdle:
+		c.stopIdle(ctx, child)
+		return false
 	case <-child.Exited():
 	case <-ctx.Done():
 		c.drain(ctx)
@@ -119,7 +146,7 @@ func (c *Config) runApplication(ctx context.Context, worker *task) (code int, er
 	if child.Stop(stopGrace); c.Exited != nil {
 		c.Exited()
 	}
-	return child.Code(), nil
+	return true
 }
 
 func (c *Config) drain(ctx context.Context) {

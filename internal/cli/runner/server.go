@@ -14,8 +14,10 @@ import (
 	"syscall"
 
 	"github.com/holdfast-io/holdfast/internal/api/access"
+	"github.com/holdfast-io/holdfast/internal/base/bytesize"
 	"github.com/holdfast-io/holdfast/internal/base/heap"
 	"github.com/holdfast-io/holdfast/internal/base/keyring"
+	"github.com/holdfast-io/holdfast/internal/node/shortage"
 	"github.com/holdfast-io/holdfast/internal/program/topic"
 	"github.com/holdfast-io/holdfast/server"
 )
@@ -28,6 +30,7 @@ type Server struct {
 
 	AllowedURLs    []string        // with Data: see server.Config
 	EncryptionKeys string          // with Data: see server.Config
+	Memory         int64           // with Data: see server.Config
 	Options        []server.Option // with Data
 	Guard          access.Config   // with Data: of the port of the server
 }
@@ -37,6 +40,7 @@ func (s *Server) Register(set *flag.FlagSet) {
 	set.StringVar(&s.Data, "data", "", "`directory` for a server in this process, which listens at --server")
 	set.Var((*topic.Prefixes)(&s.AllowedURLs), "allow-url", "with --data: "+topic.PrefixesHelp)
 	set.StringVar(&s.EncryptionKeys, "encryption-keys", "", "with --data: "+keyring.FlagHelp)
+	set.Func("memory", "with --data: `size` of the memory for state, such as 256MiB; the rest is on disk; setting it converts older data", bytesize.Setter(&s.Memory))
 }
 
 // Access is the way to a server.
@@ -57,11 +61,14 @@ func (s Server) With(ctx context.Context, run func(context.Context, Access) (cod
 		if len(s.AllowedURLs) > 0 || s.EncryptionKeys != "" {
 			return 0, errors.New("--allow-url and --encryption-keys have no effect without --data: give them to the server")
 		}
+		if s.Memory != 0 {
+			return 0, errors.New("--memory has no effect without --data: give it to the server")
+		}
 		return run(ctx, Access{Address: s.Address})
 	}
 	sidecars, proxies := server.KAR(server.KARConfig{}), server.Cloudstate(server.CloudstateConfig{})
 	config := server.Config{WithoutApp: true, DataDir: s.Data, Listen: s.listen(), Logger: s.Logger, AllowedURLs: s.AllowedURLs,
-		EncryptionKeys: s.EncryptionKeys, Access: server.Access(s.Guard), Frontends: []server.Frontend{sidecars, proxies}}
+		EncryptionKeys: s.EncryptionKeys, Memory: s.Memory, Access: server.Access(s.Guard), Frontends: []server.Frontend{sidecars, proxies}}
 	for _, option := range s.Options {
 		option(&config)
 	}
@@ -69,6 +76,7 @@ func (s Server) With(ctx context.Context, run func(context.Context, Access) (cod
 	if err != nil {
 		return 0, withOwnFlag(err)
 	}
+	defer shortage.Confine(config.Memory)()
 	serving := begin(ctx, func(ctx context.Context) error {
 		defer stop()
 		return own.Run(ctx)

@@ -23,12 +23,15 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/textfile"
 )
 
-// templates has a directory for each Template. Go files end with .txt, which the project's lack.
+// templates has a directory for each Template, and one for all projects in Go. Go files end with .txt, which the project's lack.
 //
 //go:embed all:templates
 var templates embed.FS
 
 const module = "github.com/holdfast-io/holdfast"
+
+// releaseMax is the longest name of a StatefulSet whose pods Kubernetes can label, in bytes.
+const releaseMax = 52
 
 var (
 	released     = regexp.MustCompile(`^v\d+\.\d+\.\d+(-rc\.\d+)?$`)
@@ -87,16 +90,7 @@ func (p Project) Write() (readme string, err error) {
 			return "", err
 		}
 	}
-	root := "templates/" + string(cmp.Or(p.Template, Entity))
-	err = fs.WalkDir(templates, root, func(file string, entry fs.DirEntry, err error) error {
-		if err != nil || entry.IsDir() {
-			return err
-		}
-		text, err := templates.ReadFile(file)
-		files[strings.TrimSuffix(file[len(root)+1:], ".txt")] = strings.ReplaceAll(string(text), "NAME", name)
-		return err
-	})
-	if err != nil {
+	if err := addTemplate(files, string(cmp.Or(p.Template, Entity)), name); err != nil {
 		return "", err
 	}
 	if err := os.Mkdir(p.Dir, 0o777); err != nil {
@@ -109,7 +103,22 @@ func (p Project) Write() (readme string, err error) {
 	return files["README.md"] + note, err
 }
 
-// moduleFiles returns the files of a Go module that no template has, and a note if go.mod names a checkout.
+// addTemplate adds the files of a directory of templates. In them, NAME stands for the project's name, and RELEASE
+// for the form of it that Kubernetes accepts.
+func addTemplate(files map[string]string, directory, name string) error {
+	root := "templates/" + directory
+	names := strings.NewReplacer("NAME", name, "RELEASE", strings.TrimRight(strings.ReplaceAll(name[:min(len(name), releaseMax)], "_", "-"), "-"))
+	return fs.WalkDir(templates, root, func(file string, entry fs.DirEntry, err error) error {
+		if err != nil || entry.IsDir() {
+			return err
+		}
+		text, err := templates.ReadFile(file)
+		files[strings.TrimSuffix(file[len(root)+1:], ".txt")] = names.Replace(string(text))
+		return err
+	})
+}
+
+// moduleFiles returns the files that each project in Go has, and a note if go.mod names a checkout.
 func (p Project) moduleFiles(name string) (files map[string]string, note string, err error) {
 	if p.Module = cmp.Or(p.Module, "example.com/"+name); !validModule.MatchString(p.Module) {
 		return nil, "", fmt.Errorf("the module is %q: want a path such as github.com/acme/orders", p.Module)
@@ -118,7 +127,8 @@ func (p Project) moduleFiles(name string) (files map[string]string, note string,
 	if checkout != "" {
 		note = fmt.Sprintf("\ngo.mod points to the checkout %s. To build on another machine, require a version in place of its line replace.\n", checkout)
 	}
-	return map[string]string{"go.mod": "module " + p.Module + "\n\ngo 1.26.0\n\n" + requirement, ".gitignore": "/" + name + "\n/holdfast-data/\n"}, note, err
+	files = map[string]string{"go.mod": "module " + p.Module + "\n\ngo 1.26.0\n\n" + requirement, ".gitignore": "/" + name + "\n/holdfast-data/\n"}
+	return files, note, errors.Join(err, addTemplate(files, "go", name))
 }
 
 // requirement returns the lines of go.mod that name Holdfast, and the checkout in them.

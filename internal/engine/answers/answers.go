@@ -16,6 +16,8 @@ type Entry struct {
 	Bytes int
 
 	previous, next *Entry
+	batch          uint64 // that has its last change; see Rows
+	stored         bool   // a batch has its rows
 }
 
 // Pending reports whether the request has no result yet.
@@ -32,6 +34,7 @@ type Table struct {
 	Pending       List
 
 	callers
+	rows     *Rows // nil: all entries are in memory, and checkpoints have them
 	limits   *limits.Limits
 	reported int // bytes of ended entries that Growth has reported
 }
@@ -52,11 +55,17 @@ func New(l *limits.Limits) *Table {
 
 // Find returns the entry of an identity, or nil.
 func (t *Table) Find(id Identity) *Entry {
+	if t.rows != nil {
+		return t.Lookup(KeyOf(id))
+	}
 	if id.Number == 0 {
 		return t.ByIdempotency[id.ID]
 	}
 	return t.BySession[id.ID]
 }
+
+// Invocation returns the entry of a submitted or pending invocation, or nil.
+func (t *Table) Invocation(id msg.InvocationID) *Entry { return t.Lookup(InvocationKey(id)) }
 
 // superseded reports whether the session has already sent a newer request, so that
 // its client no longer waits for this one.
@@ -64,7 +73,7 @@ func (t *Table) superseded(id Identity) bool {
 	if id.Number == 0 {
 		return false
 	}
-	known := t.BySession[id.ID]
+	known := t.Find(id)
 	return known != nil && known.SessionNumber > id.Number
 }
 
@@ -72,7 +81,21 @@ func (t *Table) superseded(id Identity) bool {
 // on them, so a replay may put an entry again onto a later checkpoint.
 func (t *Table) Put(a msg.Answer, index msg.Index, at msg.Time) {
 	entry := t.displace(&a)
-	*entry = Entry{Answer: a, Index: index, Time: at, Bytes: answerBytes(&a)}
+	*entry = Entry{Answer: a, Index: index, Time: at, Bytes: answerBytes(&a), batch: entry.batch, stored: entry.stored}
+	if t.link(entry); t.rows == nil {
+		return
+	}
+	t.added(entry)
+	for range 2 { // more than were put, so that pruned entries leave
+		if oldest := t.Ended.Front(); oldest != nil && t.rows.isPruned(oldest) {
+			t.unlink(oldest)
+		}
+	}
+}
+
+// link adds an entry to its maps and its list.
+func (t *Table) link(entry *Entry) {
+	a := &entry.Answer
 	if !a.Session.IsZero() && t.BySession[a.Session] != entry {
 		t.BySession[a.Session] = entry
 	}
@@ -88,6 +111,9 @@ func (t *Table) Put(a msg.Answer, index msg.Index, at msg.Time) {
 // displace removes the entries that a new one supersedes, and returns memory for it.
 // In the usual case, the next answer of a session, it reuses the last entry.
 func (t *Table) displace(a *msg.Answer) *Entry {
+	if t.rows != nil {
+		t.Lookup(KeyOfDisplaced(a))
+	}
 	if len(t.ByInvocation) > 0 {
 		if old := t.ByInvocation[a.Invocation]; old != nil {
 			t.Remove(old)
@@ -107,10 +133,24 @@ func (t *Table) displace(a *msg.Answer) *Entry {
 	case old.Submitted || old.Pending():
 		t.endSession(old)
 	default:
-		t.Ended.remove(old)
+		if t.Ended.remove(old); t.rows != nil {
+			t.rows.uncount(old)
+		}
 		return old
 	}
 	return new(Entry)
+}
+
+// KeyOfDisplaced returns the key of the entry that an answer may supersede. An entry with the same
+// invocation has the same identity, so one key is enough.
+func KeyOfDisplaced(a *msg.Answer) Key {
+	switch {
+	case !a.Session.IsZero():
+		return keyOf(ofSession, a.Session)
+	case !a.Idempotency.IsZero():
+		return keyOf(ofIdempotency, a.Idempotency)
+	}
+	return InvocationKey(a.Invocation)
 }
 
 // endSession removes an entry that its session has superseded. A submitted one stays,
@@ -121,6 +161,11 @@ func (t *Table) endSession(a *Entry) {
 		return
 	}
 	delete(t.BySession, a.Session)
+	if t.rows != nil {
+		if t.rows.touch(a); a.stored { // the next answer may be deleted before it is saved
+			t.rows.delete(keyOf(ofSession, a.Session))
+		}
+	}
 	a.Session, a.SessionNumber = msg.SessionID{}, 0
 }
 
@@ -134,6 +179,14 @@ func (t *Table) ListOf(a *Entry) *List {
 
 // Remove deletes an entry.
 func (t *Table) Remove(a *Entry) {
+	if t.rows != nil {
+		t.rows.removed(a)
+	}
+	t.unlink(a)
+}
+
+// unlink takes an entry out of memory.
+func (t *Table) unlink(a *Entry) {
 	t.ListOf(a).remove(a)
 	if t.BySession[a.Session] == a {
 		delete(t.BySession, a.Session)
@@ -148,6 +201,10 @@ func (t *Table) Remove(a *Entry) {
 
 // Prune removes the ended entries that were put at or before the index.
 func (t *Table) Prune(upTo msg.Index) {
+	if t.rows != nil {
+		t.rows.prune(upTo)
+		return
+	}
 	for a := t.Ended.Front(); a != nil && a.Index <= upTo; a = t.Ended.Front() {
 		t.Remove(a)
 	}
@@ -171,8 +228,14 @@ func (t *Table) Growth() int {
 
 // Prunable returns the index up to which entries may be pruned now, or 0. Crowded means
 // that the tables of the node together exceed their limit: this one then shrinks to
-// shareMin.
+// shareMin. For rows it means that the disk is full: only RetentionMin counts then.
 func (t *Table) Prunable(now msg.Time, crowded bool) (upTo msg.Index) {
+	switch {
+	case t.rows != nil && crowded:
+		return t.rows.prunable(now, min(t.limits.Retention, t.limits.RetentionMin))
+	case t.rows != nil:
+		return t.rows.prunable(now, t.limits.Retention)
+	}
 	bytes := t.Ended.Bytes
 	a := t.Ended.Front()
 	for range pruneBatch {
@@ -199,27 +262,27 @@ func (t *Table) RefuseWork(id Identity, now msg.Time) *msg.Error {
 	case t.isFull(id, now):
 		return msg.Errorf(msg.CodeResourceExhausted,
 			"answers of the last %s use all of their %d bytes: try again later", t.limits.RetentionMin, t.limits.AnswerBytesMax)
-	case t.Pending.Len >= t.limits.SubmissionsMax:
+	case t.PendingLen() >= t.limits.SubmissionsMax:
 		return msg.Errorf(msg.CodeResourceExhausted,
-			"%d invocations have not ended: try again later", t.Pending.Len)
+			"%d invocations have not ended: try again later", t.PendingLen())
 	}
 	return nil
 }
 
 // RefuseSubmission returns an error if there is no room for another submission.
 func (t *Table) RefuseSubmission() *msg.Error {
-	if t.Pending.Len < t.limits.SubmissionsMax {
+	if t.PendingLen() < t.limits.SubmissionsMax {
 		return nil
 	}
 	return msg.Errorf(msg.CodeResourceExhausted,
-		"%d submitted invocations have not ended: try again later", t.Pending.Len)
+		"%d submitted invocations have not ended: try again later", t.PendingLen())
 }
 
 // isFull reports whether entries that must not be pruned yet exceed the limit. The next
 // answer of a known session always fits, because it replaces the last one.
 func (t *Table) isFull(id Identity, now msg.Time) bool {
 	oldest := t.Ended.Front()
-	if id.Number > 0 && t.BySession[id.ID] != nil {
+	if t.rows != nil || id.Number > 0 && t.BySession[id.ID] != nil {
 		return false
 	}
 	return t.Ended.Bytes > t.limits.AnswerBytesMax && oldest != nil && time.Duration(now-oldest.Time) <= t.limits.RetentionMin
@@ -236,7 +299,7 @@ func (t *Table) Remember(r *msg.Record, a msg.Answer, id Identity) {
 // Complete adds to a record the result of a pending invocation, under the identity of
 // its request. It does nothing if the invocation is not pending.
 func (t *Table) Complete(r *msg.Record, a msg.Answer) {
-	known := t.ByInvocation[a.Invocation]
+	known := t.Invocation(a.Invocation)
 	if known == nil || !known.Pending() {
 		return
 	}
@@ -248,7 +311,7 @@ func (t *Table) Complete(r *msg.Record, a msg.Answer) {
 
 // IsPending reports whether an invocation is remembered and has no result yet.
 func (t *Table) IsPending(id msg.InvocationID) bool {
-	known := t.ByInvocation[id]
+	known := t.Invocation(id)
 	return known != nil && known.Pending()
 }
 
@@ -258,7 +321,7 @@ func (t *Table) Check(index msg.Index) {
 		count, bytes, last := 0, 0, msg.Index(0)
 		for a := list.Front(); a != nil; a = list.After(a) {
 			count, bytes = count+1, bytes+a.Bytes
-			invariant.Check(a.Index >= last && a.Index <= index, "the answer of record %d is after that of %d", a.Index, last)
+			invariant.Check((a.Index >= last || t.rows != nil) && a.Index <= index, "the answer of record %d is after that of %d", a.Index, last)
 			invariant.Check(t.ListOf(a) == list, "the answer to %s is in the wrong list", a.Invocation)
 			found := t.BySession[a.Session] == a || t.ByIdempotency[a.Idempotency] == a || t.ByInvocation[a.Invocation] == a
 			invariant.Check(found, "the answer to %s is in no map", a.Invocation)

@@ -14,32 +14,38 @@ func (l *List) Save(b []byte, number msg.FieldNumber, start msg.Index, limit int
 		}
 		var mark msg.Mark
 		b, mark = msg.OpenMessage(b, number, 128)
-		b = msg.AppendAnswerField(b, 1, &a.Answer)
-		b = msg.AppendUvarintField(b, 2, uint64(a.Index))
-		b = msg.AppendTimeField(b, 3, a.Time)
-		b = msg.CloseMessage(b, mark)
+		b = msg.CloseMessage(appendEntry(b, a), mark)
 	}
 	return b, false
 }
 
+func appendEntry(b []byte, a *Entry) []byte {
+	b = msg.AppendAnswerField(b, 1, &a.Answer)
+	b = msg.AppendUvarintField(b, 2, uint64(a.Index))
+	return msg.AppendTimeField(b, 3, a.Time)
+}
+
 // Load reads an entry that Save has written.
 func (t *Table) Load(outer *msg.Decoder) {
-	var a msg.Answer
-	var index msg.Index
-	var at msg.Time
 	d := outer.Sub("answer entry")
+	a := decodeEntry(&d)
+	t.Put(a.Answer, a.Index, a.Time)
+	outer.Fail(d.Err())
+}
+
+func decodeEntry(d *msg.Decoder) (a Entry) {
 	for d.Next() {
 		switch d.Field() {
 		case 1:
-			a = d.Answer()
+			a.Answer = d.Answer()
 		case 2:
-			index = msg.Index(d.Uvarint())
+			a.Index = msg.Index(d.Uvarint())
 		case 3:
-			at = d.Time()
+			a.Time = d.Time()
 		default:
 			d.Unknown()
 		}
 	}
-	t.Put(a, index, at)
-	outer.Fail(d.Err())
+	a.Bytes = answerBytes(&a.Answer)
+	return a
 }

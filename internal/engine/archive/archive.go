@@ -143,6 +143,9 @@ func (t *Table) ReadAt(p Place) []byte {
 // Free deletes the value at a place.
 func (t *Table) Free(p Place) { t.store.Free(p.at, int(p.length)) }
 
+// FreeRun deletes the value of a run, in a table that is not used any more.
+func (t *Table) FreeRun(r *Run) { t.Free(r.place) }
+
 // After calls yield with the runs after ref, in order, until yield returns false.
 func (t *Table) After(ref msg.Ref, yield func(*Run) bool) {
 	if t.runs.Len() == 0 {

@@ -147,16 +147,25 @@ func (t *Table) Save(b []byte, number msg.FieldNumber, after string, limit int) 
 		if done = len(b) < limit; !done {
 			return false
 		}
-		var mark msg.Mark
-		b, mark = msg.OpenMessage(b, number, 32)
-		b = msg.AppendBytesField(b, 1, []byte(f))
-		b = msg.AppendUvarintField(b, 2, uint64(known.Count))
-		b = msg.AppendTimeField(b, 3, known.Time)
-		b = msg.CloseMessage(b, mark)
-		last = f
+		b, last = appendCount(b, number, f, known), f
 		return true
 	})
 	return b, last, done
+}
+
+// SaveOne returns the count of an input as Save writes it, or nil if there is none.
+func (t *Table) SaveOne(number msg.FieldNumber, f msg.Fingerprint) []byte {
+	if known, found := t.Get(string(f[:])); found {
+		return appendCount(nil, number, string(f[:]), known)
+	}
+	return nil
+}
+
+func appendCount(b []byte, number msg.FieldNumber, f string, c Count) []byte {
+	b, mark := msg.OpenMessage(b, number, 32)
+	b = msg.AppendBytesField(b, 1, []byte(f))
+	b = msg.AppendUvarintField(b, 2, uint64(c.Count))
+	return msg.CloseMessage(msg.AppendTimeField(b, 3, c.Time), mark)
 }
 
 // Load reads a count that Save has written.

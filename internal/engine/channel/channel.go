@@ -65,9 +65,14 @@ func (o *Outbox) slot(n msg.Number) **msg.Message {
 }
 
 // Has reports whether a message is stored and not acknowledged.
-func (o *Outbox) Has(n msg.Number) bool {
-	slot := o.slot(n)
-	return slot != nil && *slot != nil
+func (o *Outbox) Has(n msg.Number) bool { return o.Get(n) != nil }
+
+// Get returns a message that is stored and not acknowledged, or nil.
+func (o *Outbox) Get(n msg.Number) *msg.Message {
+	if slot := o.slot(n); slot != nil {
+		return *slot
+	}
+	return nil
 }
 
 // Remove deletes an acknowledged message, if it is stored.

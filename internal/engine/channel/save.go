@@ -146,7 +146,7 @@ func (w *Walk) Save(b []byte, number msg.FieldNumber, limit int) (_ []byte, done
 			if len(b) >= limit {
 				return b, false
 			}
-			if m := *box.Messages.At(int(n - box.Base - 1)); m != nil {
+			if m := box.Get(n); m != nil {
 				b = msg.AppendMessageField(b, number, m)
 			}
 			w.written = n

@@ -1,9 +1,12 @@
 package field
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/tidwall/btree"
+
+	"github.com/holdfast-io/holdfast/host"
 )
 
 // Field is a map or a list.
@@ -12,7 +15,8 @@ type Field struct {
 	List    bool
 	Entries *btree.Map[string, []byte]
 	Items   [][]byte
-	Bytes   int // of the keys and values
+	Bytes   int   // of the keys and values
+	Rows    *Rows // nil: the field is stored with its instance
 }
 
 // Map returns an empty map.
@@ -25,6 +29,9 @@ func List(name string) *Field { return &Field{Name: name, List: true} }
 
 // Len returns the number of entries or items.
 func (f *Field) Len() int {
+	if f.IsPartial() {
+		return f.Rows.length + f.Rows.first + len(f.Items)
+	}
 	if f.List {
 		return len(f.Items)
 	}
@@ -33,6 +40,13 @@ func (f *Field) Len() int {
 
 // Put sets an entry of a map.
 func (f *Field) Put(key string, value []byte) {
+	if r := f.Rows; r != nil && len(r.gaps) > 0 {
+		r.gaps = r.gaps.without(r.Prefix + key)
+	}
+	if f.change(key); f.IsPartial() {
+		f.replace(key, present(value))
+		return
+	}
 	if old, found := f.Entries.Set(key, value); found {
 		f.Bytes -= len(key) + len(old)
 	}
@@ -41,7 +55,9 @@ func (f *Field) Put(key string, value []byte) {
 
 // Remove deletes an entry of a map.
 func (f *Field) Remove(key string) {
-	if old, found := f.Entries.Delete(key); found {
+	if f.change(key); f.IsPartial() {
+		f.replace(key, nil)
+	} else if old, found := f.Entries.Delete(key); found {
 		f.Bytes -= len(key) + len(old)
 	}
 }
@@ -49,11 +65,26 @@ func (f *Field) Remove(key string) {
 // Append adds an item to a list.
 func (f *Field) Append(item []byte) {
 	f.Items = append(f.Items, item)
-	f.Bytes += len(item)
+	if f.Bytes += len(item); f.IsPartial() {
+		f.Rows.held += entryBytes + len(item)
+	}
 }
 
-func (f *Field) copyOf(of *Field) {
+func (f *Field) change(key string) {
+	if f.Rows != nil {
+		f.Rows.changed, f.Rows.changes = append(f.Rows.changed, key), f.Rows.changes+1
+	}
+}
+
+// copyInto makes f a copy of another field for a view.
+func (f *Field) copyInto(v *View, of *Field) {
 	*f = *of
+	if f.Rows = nil; of.IsPartial() {
+		if f.Rows = new(*of.Rows); v.stored == nil {
+			v.stored = &stored{rows: f.Rows.source.Snapshot(), room: notesBytesMax}
+		}
+		f.Rows.gaps, f.Rows.notes = slices.Clone(of.Rows.gaps), &notes{of: of.Rows}
+	}
 	if f.List {
 		f.Items = slices.Clip(f.Items)
 	} else {
@@ -63,7 +94,10 @@ func (f *Field) copyOf(of *Field) {
 
 // View shows fields as they were when it was made. One goroutine may read it while another
 // one changes the fields.
-type View struct{ Fields []*Field }
+type View struct {
+	Fields []*Field
+	stored *stored // nil: no field is partial
+}
 
 // ViewOf returns a view of fields, which must be sorted by name.
 func ViewOf(fields []*Field) *View {
@@ -73,7 +107,7 @@ func ViewOf(fields []*Field) *View {
 			one   [1]*Field
 			field Field
 		})
-		v.field.copyOf(fields[0])
+		v.field.copyInto(&v.View, fields[0])
 		v.one[0] = &v.field
 		v.View.Fields = v.one[:]
 		return &v.View
@@ -81,7 +115,7 @@ func ViewOf(fields []*Field) *View {
 	v := &View{Fields: make([]*Field, len(fields))}
 	for i, f := range fields {
 		v.Fields[i] = new(Field)
-		v.Fields[i].copyOf(f)
+		v.Fields[i].copyInto(v, f)
 	}
 	return v
 }
@@ -112,41 +146,72 @@ func (v *View) IsList(name string) bool {
 
 // Entry returns an entry of a map.
 func (v *View) Entry(name, key string) ([]byte, bool) {
-	if f := v.find(name); f != nil && !f.List {
+	switch f := v.find(name); {
+	case f == nil || f.List:
+		return nil, false
+	case f.IsPartial():
+		return v.stored.entry(f, key)
+	default:
 		return f.Entries.Get(key)
 	}
-	return nil, false
 }
 
 // Entries yields a map in the order of its keys.
 func (v *View) Entries(name string, yield func(string, []byte) bool) {
-	if f := v.find(name); f != nil && !f.List {
-		f.Entries.Scan(yield)
-	}
+	v.EntriesFrom(name, "", yield)
 }
 
 // EntriesFrom is Entries from a key on.
 func (v *View) EntriesFrom(name, key string, yield func(string, []byte) bool) {
-	if f := v.find(name); f != nil && !f.List {
-		f.Entries.Ascend(key, yield)
+	v.EntriesIn(name, key, "", false, yield)
+}
+
+// EntriesIn yields the entries from one key up to another, which is left out and may be empty for no bound.
+// With reverse, the last one comes first.
+func (v *View) EntriesIn(name, from, before string, reverse bool, yield func(string, []byte) bool) {
+	switch f := v.find(name); {
+	case f == nil || f.List:
+	case f.IsPartial() && reverse:
+		v.stored.entriesBack(f, from, before, yield)
+	case f.IsPartial():
+		v.stored.entries(f, from, before, yield)
+	case before == "" && !reverse:
+		f.Entries.Ascend(from, yield)
+	case before == "":
+		f.Entries.Reverse(func(key string, value []byte) bool { return key >= from && yield(key, value) })
+	case reverse:
+		f.Entries.Descend(before, func(key string, value []byte) bool { return key == before || key >= from && yield(key, value) })
+	default:
+		f.Entries.Ascend(from, func(key string, value []byte) bool { return key < before && yield(key, value) })
 	}
 }
 
 // Items yields a list in order.
 func (v *View) Items(name string, yield func(int, []byte) bool) {
 	f := v.find(name)
-	if f == nil {
+	if f == nil || f.List && f.IsPartial() && !v.stored.items(f, yield) {
 		return
 	}
+	first := f.Len() - len(f.Items)
 	for i, item := range f.Items {
-		if !yield(i, item) {
+		if !yield(first+i, item) {
 			return
 		}
 	}
 }
 
 // Item returns an item of a list. It must exist.
-func (v *View) Item(name string, index int) []byte { return v.find(name).Items[index] }
+func (v *View) Item(name string, index int) []byte {
+	f := v.find(name)
+	if first := f.Len() - len(f.Items); index >= first {
+		return f.Items[index-first]
+	}
+	item, found := v.stored.row(f.Rows.itemKey(index))
+	if !found {
+		v.stored.must(fmt.Errorf("%w: list %s lacks the row of item %d", host.ErrCorrupt, name, index))
+	}
+	return item
+}
 
 // Len returns the number of entries or items of a field.
 func (v *View) Len(name string) int {

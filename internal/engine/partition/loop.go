@@ -27,6 +27,9 @@ type Config struct {
 	CheckpointBytes int64 // bytes of log after which every partition has been checkpointed once
 	SliceBytes      int   // bytes of a checkpoint that are taken between commands; default 64 KiB
 
+	// Rows says that the partitions have rows. CheckpointBytes is then the growth after which they are published.
+	Rows bool
+
 	// Foreign reports whether a partition belongs to another log group. Nil: none does.
 	Foreign func(msg.Partition) bool
 	// Encrypt returns the stored form of a record, in the memory of buffer. Nil: records are plain.
@@ -47,6 +50,13 @@ const (
 	InputCheckpoint                  // begin a checkpoint, however little the log has grown
 	InputSweep                       // begin a checkpoint of every changed partition, then set Output.Swept
 	InputNudge                       // look at the clock again
+
+	// Of partitions with rows. For them, InputFlush, InputCheckpoint and InputSweep set Output.Publish.
+	InputLoaded  // Partition, Load
+	InputWritten // Partition, Err: its batch
+	InputBatches // each partition makes a batch for a publication; Command.Short: the disk is full
+	InputRelieve // take rows out of memory if the node holds too many
+	inputKinds
 )
 
 // Input is an input of a loop.
@@ -57,6 +67,7 @@ type Input struct {
 	Cause     msg.Position // the records of the command come after it in the log
 	Position  msg.Position
 	Saved     Slice
+	Load      *engine.Load
 	Err       error
 }
 
@@ -87,6 +98,12 @@ type Output struct {
 	Appended   bool              // the committer has work: new records, or a wait for older ones
 	Flushed    bool              // InputFlush is done
 	Swept      bool              // InputSweep is done
+
+	// Of partitions with rows.
+	Loads   []Load
+	Batches []Batch
+	Publish Reason
+	Failed  error // the store has failed, and the loop has stopped
 }
 
 func (o *Output) reset() {
@@ -98,9 +115,12 @@ func (o *Output) reset() {
 	clear(o.Tasks)
 	clear(o.Interrupts)
 	clear(o.Slices)
+	clear(o.Loads)
+	clear(o.Batches)
 	*o = Output{
 		Turns: o.Turns[:0], Routed: o.Routed[:0], Departing: o.Departing[:0], Answers: o.Answers[:0], Reports: o.Reports[:0],
 		Tasks: o.Tasks[:0], Interrupts: o.Interrupts[:0], Slices: o.Slices[:0], Published: o.Published[:0],
+		Loads: o.Loads[:0], Batches: o.Batches[:0],
 	}
 }
 
@@ -138,6 +158,8 @@ type Loop struct {
 	answers  fifo.Queue[heldAnswer] // by position
 	tasks    fifo.Queue[heldTask]   // by position
 	abroad   fifo.Queue[Routed]     // commands for other log groups, held until Cause is durable
+	batches  fifo.Queue[heldBatch]  // by position
+	batched  uint64                 // Stats.RecordBytes at the last batch
 	position msg.Position           // of the last record that this loop appended
 	durable  msg.Position
 	soonest  msg.Time // earliest time at which a partition is due; 0: none is
@@ -243,7 +265,9 @@ func (l *Loop) Recover(now msg.Time, epoch msg.Epoch, interrupted map[msg.Partit
 		l.step.Reset()
 		m.engine.Recover(now, epoch, interrupted[m.id], &l.step)
 		l.finishStep(m, now, 0)
-		l.schedule(m)
+		if l.schedule(m); l.config.Rows && m.changed() { // or each start would replay more than the last
+			l.out.Publish = ReasonGrowth
+		}
 	}
 	return &l.out
 }
@@ -307,23 +331,32 @@ func (l *Loop) Ready(now msg.Time) (ready bool, wait time.Duration) {
 // due. The output is valid until the next turn.
 func (l *Loop) Turn(now msg.Time, budget int) *Output {
 	l.out.reset()
+	if l.config.Rows {
+		l.turnWithRows(now, budget)
+	} else if l.turn(now, budget); l.poisoned == nil {
+		l.checkpoint()
+	}
+	return &l.out
+}
+
+func (l *Loop) turn(now msg.Time, budget int) {
 	for l.control.Len() > 0 {
-		in := l.control.Pop()
-		controls[in.Kind](l, &in, now)
+		l.input = l.control.Pop()
+		control := controls[l.input.Kind]
+		if l.config.Rows && rowControls[l.input.Kind] != nil {
+			control = rowControls[l.input.Kind]
+		}
+		control(l, &l.input, now)
 	}
 	for ; budget > 0 && l.commands.Len() > 0 && (l.poisoned != nil || l.config.Buffer.Reserve(stepRoom)); budget-- {
 		l.input = l.commands.Pop() // a local variable would escape, and be allocated
 		l.stepCommand(&l.input, now)
 	}
 	l.tick(now)
-	if l.poisoned == nil {
-		l.checkpoint()
-	}
-	return &l.out
 }
 
 // controls has a method for each kind of input but commands.
-var controls = [...]func(*Loop, *Input, msg.Time){
+var controls = [inputKinds]func(*Loop, *Input, msg.Time){
 	InputDurable:    (*Loop).releaseDurable,
 	InputPoisoned:   (*Loop).poison,
 	InputSaved:      (*Loop).sliceSaved,
@@ -377,7 +410,9 @@ func (l *Loop) finishStep(m *member, now msg.Time, cause msg.Position) {
 		l.step.Effects = l.step.Effects[:0]
 	}
 	l.appendRecords(m, now, cause)
-	l.releaseEffects(m)
+	if l.releaseEffects(m); l.config.Rows {
+		l.releaseRows(m)
+	}
 }
 
 func (l *Loop) appendRecords(m *member, now msg.Time, cause msg.Position) {
@@ -506,6 +541,9 @@ func (l *Loop) releaseDurable(in *Input, _ msg.Time) {
 	for l.answers.Len() > 0 && l.answers.At(0).position <= l.durable {
 		l.out.Answers = append(l.out.Answers, l.answers.Pop().answer)
 	}
+	for l.batches.Len() > 0 && l.batches.At(0).position <= l.durable {
+		l.out.Batches = append(l.out.Batches, l.batches.Pop().batch)
+	}
 	for l.abroad.Len() > 0 && l.abroad.At(0).Cause <= l.durable {
 		l.out.Departing = append(l.out.Departing, l.abroad.Pop())
 	}
@@ -520,7 +558,7 @@ func (l *Loop) releaseDurable(in *Input, _ msg.Time) {
 // pending records are durable, so held activities are dropped.
 func (l *Loop) poison(in *Input, _ msg.Time) {
 	l.poisoned = in.Err
-	l.tasks, l.abroad = fifo.Queue[heldTask]{}, fifo.Queue[Routed]{}
+	l.tasks, l.abroad, l.batches = fifo.Queue[heldTask]{}, fifo.Queue[Routed]{}, fifo.Queue[heldBatch]{}
 	for l.answers.Len() > 0 {
 		held := l.answers.Pop()
 		l.out.Answers = append(l.out.Answers, Answer{held.answer.Waiter, msg.Reply{Err: poisonedError(in.Err)}})
@@ -562,7 +600,7 @@ func (l *Loop) Idle(now msg.Time) bool {
 	due := l.Due()
 	return l.control.Len() == 0 && l.commands.Len() == 0 && l.pending.Len() == 0 && l.answers.Len() == 0 && l.tasks.Len() == 0 &&
 		l.abroad.Len() == 0 && (due == 0 || due > now) &&
-		!slices.ContainsFunc(l.owned, func(m *member) bool { return m.engine.Stats().Running > 0 })
+		!slices.ContainsFunc(l.owned, func(m *member) bool { return m.engine.Stats().Running > 0 || m.engine.IsLoading() })
 }
 
 // Stats returns the numbers of the loop.

@@ -1,109 +1,149 @@
 package repartition
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
-	"github.com/holdfast-io/holdfast/internal/engine/answers"
+	"github.com/holdfast-io/holdfast/internal/engine"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// copyBytesMax bounds the memory of all copies of answers whose target is unknown. It is enough
+// copyBytesMax bounds the memory of all copies of answers whose target is unknown, unless they are rows. It is enough
 // for 40,000 sessions in 64 partitions.
 const copyBytesMax = 1 << 30
 
 // remembered is an answer with its old partition.
 type remembered struct {
-	*answers.Entry
+	msg.Answer
+	time   msg.Time
+	bytes  int
+	number uint64 // orders the answers of one time
 	at     msg.Partition
 	copies []msg.Partition // old partitions with a copy from the last time that entities were placed
 }
 
+func (a *remembered) isPending() bool { return a.Status == msg.StatusPending }
+
 // merge adds another entry of the same invocation. The original is the one that is pending,
 // has the result, or was completed after the copies were made.
-func (a *remembered) merge(other *answers.Entry, at msg.Partition) {
-	if other.Pending() || other.Submitted || other.Time > a.Time {
-		a.Entry, a.at, at = other, at, a.at
+func (a *remembered) merge(other *remembered) {
+	at := other.at
+	if other.isPending() || other.Submitted || other.time > a.time {
+		a.Answer, a.time, a.bytes, a.at, at = other.Answer, other.time, other.bytes, at, a.at
 	}
 	a.copies = append(a.copies, at)
 }
 
-// placeAnswers gives each answer to one partition, and a copy to each other one at which a
+// placeAnswers gives each answer to one partition, oldest first, and a copy to each other one at which a
 // repeat of its request may arrive.
 func (j *job) placeAnswers() error {
+	if slices.ContainsFunc(j.old, func(p *engine.Partition) bool { return p.Tables().Answers.PendingLen() > 0 }) {
+		j.noteAwaited()
+	}
+	j.noteAnswers()
+	j.mergeAnswers()
 	copied := 0
-	for _, a := range j.collectAnswers() {
-		home := j.homeOf(a)
-		if a.Pending() {
-			j.origins[a.Invocation] = home
+	j.notes.scan(noteTime, func(value []byte) {
+		if j.refills != nil || copied <= copyBytesMax {
+			copied += j.placeAnswer(decodeRemembered(value))
 		}
-		j.apply(home, &msg.Record{Time: a.Time, Answers: []msg.Answer{a.Answer}})
-		for _, to := range j.repeatsAt(a) {
-			if to != home {
-				j.apply(to, &msg.Record{Time: a.Time, Answers: []msg.Answer{copyOf(a.Answer)}})
-				copied += a.Bytes
-			}
-		}
-		if copied > copyBytesMax {
-			return fmt.Errorf("answers without a stored target need more than %d MiB: earlier versions stored none; "+
-				"serve with this version until they have expired (--retention)", copyBytesMax>>20)
-		}
+	})
+	if j.refills == nil && copied > copyBytesMax {
+		return fmt.Errorf("answers without a stored target need more than %d MiB: earlier versions stored none; "+
+			"serve with this version until they have expired (--retention)", copyBytesMax>>20)
 	}
 	return nil
 }
 
-// collectAnswers returns the answers that a client can still ask for, oldest first.
-func (j *job) collectAnswers() (list []remembered) {
-	last, places := map[msg.SessionID]uint64{}, map[msg.InvocationID]int{}
+// placeAnswer returns the bytes of the copies.
+func (j *job) placeAnswer(a *remembered) (copied int) {
+	home := j.homeOf(a)
+	if a.isPending() {
+		j.notes.setOrigin(a.Invocation, home)
+	}
+	j.apply(home, &msg.Record{Time: a.time, Answers: []msg.Answer{a.Answer}})
+	j.spill(home)
+	for _, to := range j.repeatsAt(a) {
+		if to != home {
+			j.apply(to, &msg.Record{Time: a.time, Answers: []msg.Answer{copyOf(a.Answer)}})
+			j.spill(to)
+			copied += a.bytes
+		}
+	}
+	return copied
+}
+
+// noteAnswers sorts the answers of all partitions by invocation.
+func (j *job) noteAnswers() {
+	var number uint64
 	for n, p := range j.old {
-		t := p.Tables().Answers
-		for _, l := range []*answers.List{&t.Ended, &t.Pending} {
-			for a := l.Front(); a != nil; a = l.After(a) {
-				last[a.Session] = max(last[a.Session], a.SessionNumber)
-				if place, known := places[a.Invocation]; known {
-					list[place].merge(a, msg.Partition(n))
-					continue
-				}
-				places[a.Invocation] = len(list)
-				list = append(list, remembered{Entry: a, at: msg.Partition(n)})
+		j.config.Progress("sorting", n, len(j.old))
+		for a := range p.Answers {
+			number++
+			one := remembered{Answer: a.Answer, time: a.Time, bytes: a.Bytes, number: number, at: msg.Partition(n)}
+			if j.notes.set(numbered(keyOf(noteAnswer, a.Invocation), number), one.encode()); !a.Session.IsZero() {
+				j.notes.set(numbered(keyOf(noteSession, a.Session), a.SessionNumber), []byte{})
 			}
 		}
 	}
-	for _, a := range list {
-		// A session repeats only its last request, and only within the guaranteed retention.
-		if a.SessionNumber < last[a.Session] || !a.Pending() && j.time-a.Time > msg.Time(j.limits.RetentionMin) {
-			a.Session, a.SessionNumber = msg.SessionID{}, 0
-		}
-		if a.Pending() {
-			a.Time = j.time // its copies are kept for the whole retention
-		}
-	}
-	list = slices.DeleteFunc(list, func(a remembered) bool { return !a.isRepeatable() && !a.Submitted && !a.Pending() })
-	slices.SortStableFunc(list, func(a, b remembered) int { return cmp.Compare(a.Time, b.Time) })
-	return list
 }
 
-func (a remembered) isRepeatable() bool { return !a.Session.IsZero() || !a.Idempotency.IsZero() }
+// mergeAnswers sorts the answers that a client can still ask for by time.
+func (j *job) mergeAnswers() {
+	var last *remembered
+	j.notes.scan(noteAnswer, func(value []byte) {
+		a := decodeRemembered(value)
+		if last != nil && last.Invocation == a.Invocation {
+			last.merge(a)
+			return
+		}
+		j.noteMerged(last)
+		last = a
+	})
+	j.noteMerged(last)
+}
+
+// noteMerged notes an answer, which may be nil, if it is still of use.
+func (j *job) noteMerged(a *remembered) {
+	if a == nil {
+		return
+	}
+	// A session repeats only its last request, and only within the guaranteed retention.
+	if !a.Session.IsZero() && (!a.isPending() && j.time-a.time > msg.Time(j.limits.RetentionMin) || j.notes.isSuperseded(&a.Answer)) {
+		a.Session, a.SessionNumber = msg.SessionID{}, 0
+	}
+	if a.isPending() {
+		a.time = j.time // its copies are kept for the whole retention
+	}
+	if a.isRepeatable() || a.Submitted || a.isPending() {
+		j.notes.set(numbered(numbered(noteTime, uint64(a.time)), a.number), a.encode())
+	}
+}
+
+func (a *remembered) isRepeatable() bool { return !a.Session.IsZero() || !a.Idempotency.IsZero() }
 
 // homeOf returns the partition that completes an answer, and has it for requests for the result.
-func (j *job) homeOf(a remembered) msg.Partition {
-	probable, awaited := j.awaited[a.Invocation]
-	switch {
-	case a.Pending() && !awaited: // a program has the address in its state, where it cannot be changed
-		return a.at.Within(len(j.next))
-	case a.Target != msg.Ref{}:
-		return j.place(a.Target)
-	case a.Pending():
-		return j.place(probable)
+func (j *job) homeOf(a *remembered) msg.Partition {
+	target := a.Target
+	if a.isPending() {
+		probable, awaited := j.notes.awaited(a.Invocation)
+		switch {
+		case !awaited: // a program has the address in its state, where it cannot be changed
+			return a.at.Within(len(j.next))
+		case target == msg.Ref{}:
+			return j.place(probable)
+		}
 	}
-	return a.at.Within(len(j.next))
+	if target == (msg.Ref{}) {
+		return a.at.Within(len(j.next))
+	}
+	return j.place(target)
 }
 
 // repeatsAt returns the partitions at which a repeat of a request may arrive. A partition is a
 // hash modulo the number of partitions, so an unknown target keeps its remainder by each common
 // divisor of the two numbers, unless its affinity changes.
-func (j *job) repeatsAt(a remembered) (list []msg.Partition) {
+func (j *job) repeatsAt(a *remembered) (list []msg.Partition) {
 	switch {
 	case !a.isRepeatable():
 		return nil

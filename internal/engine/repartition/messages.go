@@ -3,6 +3,7 @@ package repartition
 import (
 	"slices"
 
+	"github.com/holdfast-io/holdfast/internal/engine"
 	"github.com/holdfast-io/holdfast/internal/engine/attempts"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
@@ -10,46 +11,104 @@ import (
 // waiting is a message that is not consumed.
 type waiting struct {
 	*msg.Message
-	at    msg.Partition // old partition of its target
+	inboxPlace
+}
+
+// inboxPlace is the old place of a message.
+type inboxPlace struct {
+	at    msg.Partition // of its target
 	inbox msg.Index     // its id there; 0: it is in the outbox of its sender
-	after *msg.Workflow // the header of its target, if that is of a delayed start and younger than the message
 }
 
-// addMessage collects a message, and notes the invocation that it completes.
-func (j *job) addMessage(m waiting) {
-	j.messages = append(j.messages, m)
-	if m.ReplyTo.IsZero() {
-		j.awaited[m.Invocation] = m.Target // if it is a submission
-	} else {
-		j.awaited[m.ReplyTo.Invocation] = m.Sender
+// addMessage collects a message, unless it stays with the inbox in which it is.
+func (j *job) addMessage(m waiting) error {
+	sorted, err := j.sortLockRequest(m.Message)
+	if sorted != nil {
+		m.Message = new(*m.Message)
+		m.Keys, m.Target = sorted, sorted[0].Ref
+		j.restarted[m.Hold], j.left[m.inboxPlace] = sorted, true
 	}
+	if sorted != nil || m.inbox == 0 {
+		j.messages = append(j.messages, m)
+	}
+	return err
 }
 
-// sortLockRequests lets a request for locks begin again if its keys now have another order, in
-// which it could deadlock with later ones. Its run has not used any of the locks yet. Events keep
-// their order, because they step back by themselves.
-func (j *job) sortLockRequests() error {
-	for _, m := range j.messages {
-		if m.Kind != msg.MessageLockRequest {
-			continue
+// sortLockRequest returns the keys of a request for locks if they now have another order, in which it could deadlock
+// with later ones. The request then begins again. Its run has not used any of the locks yet. Events keep their order,
+// because they step back by themselves.
+func (j *job) sortLockRequest(m *msg.Message) ([]msg.LockKey, error) {
+	if m.Kind != msg.MessageLockRequest {
+		return nil, nil
+	}
+	for _, key := range m.Keys {
+		if err := j.kinds.checkLock(m.Hold, key.Ref); err != nil {
+			return nil, err
 		}
-		for _, key := range m.Keys {
-			if err := j.kinds.checkLock(m.Hold, key.Ref); err != nil {
-				return err
+	}
+	sorted := j.kinds.after.Sort(slices.Clone(m.Keys))
+	if slices.Equal(sorted, m.Keys) {
+		return nil, nil
+	}
+	w := j.old[j.kinds.before.Place(m.Hold.Workflow, "")].Header(m.Hold.Workflow)
+	if w == nil || w.Run != m.Hold.Run || w.Status.Ended() { // after its end, a release follows in the old order
+		return nil, nil
+	}
+	return sorted, nil
+}
+
+// noteAwaited notes the invocations that a message or a run completes.
+func (j *job) noteAwaited() {
+	note := func(m *msg.Message) {
+		if m.ReplyTo.IsZero() {
+			j.notes.setAwaited(m.Invocation, m.Target) // if it is a submission
+		} else {
+			j.notes.setAwaited(m.ReplyTo.Invocation, m.Sender)
+		}
+	}
+	for at, x := range j.instances("tracing") {
+		if w := x.Workflow(); w != nil {
+			for _, caller := range w.Callers {
+				j.notes.setAwaited(caller.Invocation, x.Ref())
 			}
 		}
-		sorted := j.kinds.after.Sort(slices.Clone(m.Keys))
-		if w := j.running[m.Hold]; w != nil && !slices.Equal(sorted, m.Keys) { // after its end, a release follows in the old order
-			m.Keys, m.Target, w.Locks = sorted, sorted[0].Ref, sorted
-			j.restarted[m.Hold] = true
+		for _, m := range j.inboxOf(at, x) {
+			note(m.Message)
 		}
 	}
-	return nil
+	for _, m := range j.messages {
+		note(m.Message)
+	}
 }
 
-// placeMessages accepts each message into the inbox of its target, where it precedes all later
+// inboxOf returns the messages that stay with an instance.
+func (j *job) inboxOf(at msg.Partition, x engine.Instance) (list []waiting) {
+	for id, m := range x.Inbox {
+		if place := (inboxPlace{at, id}); !j.left[place] {
+			list = append(list, waiting{m, place})
+		}
+	}
+	return list
+}
+
+// placeInbox accepts the messages of an adopted instance again. W is its header, or nil.
+func (j *job) placeInbox(inbox []waiting, w *msg.Workflow, to msg.Partition) {
+	var run msg.Index
+	if w != nil && w.Due > 0 {
+		run = w.Run
+	}
+	for _, m := range inbox {
+		j.redirect(&m.ReplyTo)
+		if j.accept(m, to); m.inbox <= run && m.NotBefore > 0 {
+			w.Run = j.next[to].Index() // a younger start would replace the run at once; the run has no step with its number
+		}
+	}
+}
+
+// placeMessages accepts each collected message into the inbox of its target, where it precedes all later
 // ones. A message that never waits in an inbox is sent by its new partition to itself.
-func (j *job) placeMessages() error {
+func (j *job) placeMessages() {
+	var accepted []waiting
 	for _, m := range j.messages {
 		j.redirect(&m.ReplyTo)
 		switch {
@@ -58,10 +117,16 @@ func (j *job) placeMessages() error {
 		case m.Kind == msg.MessageLockRelease, m.Kind == msg.MessageEventCommit, m.Kind == msg.MessageEventAbort, m.Kind == msg.MessagePermit:
 			j.send(m.Message, j.place(m.Target))
 		default:
-			j.accept(m, j.place(m.Target))
+			accepted = append(accepted, m)
 		}
 	}
-	return nil
+	slices.SortStableFunc(accepted, func(a, b waiting) int { return a.Target.Compare(b.Target) }) // each target is loaded once
+	for n, m := range accepted {
+		to := j.place(m.Target)
+		if j.accept(m, to); n+1 < len(accepted) && accepted[n+1].Target != m.Target {
+			j.spill(to)
+		}
+	}
 }
 
 func (j *job) send(m *msg.Message, to msg.Partition) {
@@ -78,9 +143,6 @@ func (j *job) accept(m waiting, to msg.Partition) {
 	} else {
 		j.copyAttempts(m.at, attempts.OfAccepted(m.at, m.inbox), to, attempts.OfAccepted(to, r.Index))
 	}
-	if m.after != nil && m.NotBefore > 0 { // a younger start would replace the run at once; the run has no step with its number
-		m.after.Run = r.Index
-	}
 }
 
 // redirect changes an address to the new partition of its workflow or pending answer. If there
@@ -88,7 +150,7 @@ func (j *job) accept(m waiting, to msg.Partition) {
 func (j *job) redirect(to *msg.ReplyTo) {
 	if to.Workflow() {
 		to.Origin = j.place(to.Target)
-	} else {
-		to.Origin = j.origins[to.Invocation]
+	} else if !to.IsZero() {
+		to.Origin = j.notes.origin(to.Invocation)
 	}
 }

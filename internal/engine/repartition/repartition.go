@@ -1,13 +1,17 @@
 package repartition
 
 import (
+	"errors"
 	"fmt"
+	"iter"
 
 	"github.com/holdfast-io/holdfast/internal/base/invariant"
 	"github.com/holdfast-io/holdfast/internal/engine"
 	"github.com/holdfast-io/holdfast/internal/engine/limits"
 	"github.com/holdfast-io/holdfast/internal/engine/lock"
+	"github.com/holdfast-io/holdfast/internal/engine/rows"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/view"
 )
 
 // Config describes the new deployment.
@@ -15,32 +19,41 @@ type Config struct {
 	Partitions int
 	Groups     int        // log groups, at least 1
 	Kinds      []msg.Kind // of the program; other kinds keep their affinity
+
+	// Rows opens the stores to which Run writes the partitions, after it has found no data in the way. If it is nil,
+	// the partitions stay in memory, and the old ones must not have rows.
+	Rows func() (*Target, error)
+
+	// Progress is called with the number of old partitions that a phase has done. It may be nil.
+	Progress func(phase string, done, all int)
 }
 
 // Result is the new deployment.
 type Result struct {
-	Partitions []*engine.Partition // for checkpoints; they cannot run
+	Partitions []*engine.Partition // for checkpoints, or with Config.Rows only for their indexes; they cannot run
 	Changed    []string            // kinds with another affinity
 	Anew       bool                // the entities were placed anew
 }
 
 // Run returns the partitions of a new deployment. Old holds all partitions of the old one, loaded
 // without kinds and without an archive; they must not be used afterwards. An error names the data
-// that is in the way.
-func Run(old []*engine.Partition, c Config) (Result, error) {
+// that is in the way, or is that of a store.
+func Run(old []*engine.Partition, c Config) (r Result, err error) {
+	defer rows.Catch(&err)
+	if c.Progress == nil {
+		c.Progress = func(string, int, int) {}
+	}
 	k, err := readKinds(old, c)
 	if err != nil {
-		return Result{}, err
+		return r, err
 	}
 	for _, p := range old {
 		p.Tables().Channels.EndReplay()
 	}
-	r := Result{Partitions: old, Changed: k.changed, Anew: c.Partitions != len(old) || len(k.changed) > 0}
+	r = Result{Partitions: old, Changed: k.changed, Anew: c.Partitions != len(old) || len(k.changed) > 0}
+	var j *job
 	if r.Anew {
-		j := newJob(old, k, c.Partitions)
-		if err := j.run(); err != nil {
-			return Result{}, err
-		}
+		j = newJob(old, k, &c)
 		r.Partitions = j.next
 	}
 	for n, p := range r.Partitions {
@@ -49,26 +62,34 @@ func Run(old []*engine.Partition, c Config) (Result, error) {
 			*rules = *k.rules.Copy()
 		}
 	}
-	return r, nil
+	if r.Anew {
+		err = j.run()
+	} else if c.Rows != nil {
+		err = copyRows(old, k, &c)
+	}
+	return r, err
 }
 
 // job places the entities of one deployment.
 type job struct {
+	config    *Config
 	old, next []*engine.Partition
 	kinds     *kinds
 	limits    limits.Limits
 	time      msg.Time // of the last record
 
-	messages  []waiting                          // that are not consumed: those of inboxes, then those of outboxes
-	running   map[msg.Holder]*msg.Workflow       // runs that have not ended
-	restarted map[msg.Holder]bool                // runs whose request for locks begins again
-	awaited   map[msg.InvocationID]msg.Ref       // invocations that a message or a run completes, with their probable target
-	origins   map[msg.InvocationID]msg.Partition // new partitions of pending answers
+	refills   []*engine.Refill // of the new partitions; nil: they stay in memory
+	heldBytes int
+	notes     notes
+
+	// The old partitions have these in memory, too.
+	messages  []waiting                    // requests for locks that leave their inbox, then the outboxes
+	left      map[inboxPlace]bool          // those requests
+	restarted map[msg.Holder][]msg.LockKey // runs whose request for locks begins again, with its keys
 }
 
-func newJob(old []*engine.Partition, k *kinds, partitions int) *job {
-	j := &job{old: old, kinds: k, limits: limits.Limits{}.WithDefaults(), running: map[msg.Holder]*msg.Workflow{},
-		restarted: map[msg.Holder]bool{}, awaited: map[msg.InvocationID]msg.Ref{}, origins: map[msg.InvocationID]msg.Partition{}}
+func newJob(old []*engine.Partition, k *kinds, c *Config) *job {
+	j := &job{config: c, old: old, kinds: k, limits: limits.Limits{}.WithDefaults(), left: map[inboxPlace]bool{}, restarted: map[msg.Holder][]msg.LockKey{}}
 	index, number := msg.Index(0), msg.Number(0)
 	for _, p := range old {
 		t := p.Tables()
@@ -77,22 +98,54 @@ func newJob(old []*engine.Partition, k *kinds, partitions int) *job {
 			number = max(number, t.Channels.Outboxes[n].Next)
 		}
 	}
-	for n := range partitions {
-		p := engine.NewAfter(engine.Config{Partition: msg.Partition(n), Partitions: partitions}, index, j.time)
+	for n := range c.Partitions {
+		p := engine.NewAfter(engine.Config{Partition: msg.Partition(n), Partitions: c.Partitions}, index, j.time)
 		p.Tables().Channels.BeginAfter(number)
 		j.next = append(j.next, p)
 	}
+	j.copyDeclarations()
 	return j
+}
+
+// copyDeclarations gives each new partition the declared views of all old ones. The first start rebuilds their rows.
+func (j *job) copyDeclarations() {
+	for _, from := range j.old {
+		from.Tables().Declared.Scan(func(name string, x view.Index) bool {
+			for _, to := range j.next {
+				to.Tables().Declared.Set(name, x)
+			}
+			return true
+		})
+	}
 }
 
 // run performs the steps. Each one uses the results of those before it.
 func (j *job) run() error {
-	for _, step := range []func() error{j.survey, j.sortLockRequests, j.placeAnswers, j.placeInstances, j.placeMessages, j.placeDeadLetters} {
+	for _, step := range []func() error{j.survey, j.placeDeadLetters, j.openTarget, j.placeAnswers} {
 		if err := step(); err != nil {
 			return err
 		}
 	}
+	j.placeInstances()
+	j.placeMessages()
+	for _, f := range j.refills {
+		f.Finish()
+	}
 	return nil
+}
+
+// instances yields the instances with their old partitions, and reports the progress of a phase.
+func (j *job) instances(phase string) iter.Seq2[msg.Partition, engine.Instance] {
+	return func(yield func(msg.Partition, engine.Instance) bool) {
+		for n, p := range j.old {
+			j.config.Progress(phase, n, len(j.old))
+			for x := range p.Instances {
+				if !yield(msg.Partition(n), x) {
+					return
+				}
+			}
+		}
+	}
 }
 
 // place returns the new partition of an instance.
@@ -102,66 +155,64 @@ func (j *job) place(ref msg.Ref) msg.Partition { return j.kinds.after.Place(ref,
 func (j *job) apply(to msg.Partition, r *msg.Record) {
 	r.Partition, r.Index = to, j.next[to].Index()+1
 	err := j.next[to].Apply(r)
+	if failure := (rows.Failure{}); errors.As(err, &failure) {
+		rows.Must(failure.Err)
+	}
 	invariant.Check(err == nil, "place entities anew: %v", err)
 }
 
-// survey collects the running workflows and the messages that are not consumed.
+// survey looks for instances and locks that are in the way, and collects the messages of placeMessages.
 func (j *job) survey() error {
-	for n, p := range j.old {
-		for x := range p.Instances {
-			if j.kinds.before.Place(x.Ref(), "") != msg.Partition(n) {
-				return fmt.Errorf("the affinity of %s is not recorded: first start a server with a program that has this kind", x.Ref())
+	for at, x := range j.instances("checking") {
+		if j.kinds.before.Place(x.Ref(), "") != at {
+			return fmt.Errorf("the affinity of %s is not recorded: first start a server with a program that has this kind", x.Ref())
+		}
+		if k := j.old[at].Tables().Locks.KeyOf(x.Ref()); k != nil && len(k.Holders) > 0 {
+			if err := j.kinds.checkLock(k.Holders[0].Holder, k.Ref); err != nil {
+				return err
 			}
-			if w := x.Workflow(); w != nil {
-				if !w.Status.Ended() {
-					j.running[msg.Holder{Workflow: x.Ref(), Run: w.Run}] = w
-				}
-				for _, caller := range w.Callers {
-					j.awaited[caller.Invocation] = x.Ref()
-				}
-			}
-			for id, m := range x.Inbox {
-				next := waiting{Message: m, at: msg.Partition(n), inbox: id}
-				if w := x.Workflow(); w != nil && w.Due > 0 && id <= w.Run {
-					next.after = w
-				}
-				j.addMessage(next)
+		}
+		for id, m := range x.Inbox {
+			if err := j.addMessage(waiting{m, inboxPlace{at, id}}); err != nil {
+				return err
 			}
 		}
 	}
 	for _, p := range j.old {
 		for m := range p.Tables().Channels.All() {
-			if !j.old[m.ID.Destination].HasConsumed(m.ID) {
-				j.addMessage(waiting{Message: m, at: m.ID.Destination})
+			if j.old[m.ID.Destination].HasConsumed(m.ID) {
+				continue
+			}
+			if err := j.addMessage(waiting{m, inboxPlace{at: m.ID.Destination}}); err != nil {
+				return err
 			}
 		}
 	}
 	return nil
 }
 
-// placeInstances gives each instance to its new partition.
-func (j *job) placeInstances() error {
-	for n, p := range j.old {
-		from := p.Tables()
-		for x := range p.Instances {
-			to := j.place(x.Ref())
-			if w := x.Workflow(); w != nil {
-				for c := range w.Callers {
-					j.redirect(&w.Callers[c])
-				}
+// placeInstances gives each instance to its new partition, with its inbox.
+func (j *job) placeInstances() {
+	for at, x := range j.instances("moving") {
+		from, to, w, inbox := j.old[at].Tables(), j.place(x.Ref()), x.Workflow(), j.inboxOf(at, x)
+		if w != nil {
+			for c := range w.Callers {
+				j.redirect(&w.Callers[c])
 			}
-			if from.Attempts.Len() > 0 {
-				for _, f := range x.Fingerprints() {
-					j.copyAttempts(msg.Partition(n), f, to, f)
-				}
+			if keys, ok := j.restarted[msg.Holder{Workflow: x.Ref(), Run: w.Run}]; ok {
+				w.Locks = keys
 			}
-			if err := j.placeLocks(from.Locks.KeyOf(x.Ref()), to); err != nil {
-				return err
-			}
-			j.next[to].Adopt(x)
 		}
+		if from.Attempts.Len() > 0 {
+			for _, f := range x.Fingerprints() {
+				j.copyAttempts(at, f, to, f)
+			}
+		}
+		j.placeLocks(from.Locks.KeyOf(x.Ref()), to)
+		j.adopt(to, x)
+		j.placeInbox(inbox, w, to)
+		j.spill(to)
 	}
-	return nil
 }
 
 // copyAttempts copies the number of attempts at an input, if they were counted.
@@ -172,16 +223,13 @@ func (j *job) copyAttempts(from msg.Partition, before msg.Fingerprint, to msg.Pa
 }
 
 // placeLocks gives a partition the holders and the prepared event that are stored with an instance.
-func (j *job) placeLocks(k *lock.Key, to msg.Partition) error {
+func (j *job) placeLocks(k *lock.Key, to msg.Partition) {
 	if k == nil {
-		return nil
+		return
 	}
 	locks := j.next[to].Tables().Locks
 	for _, h := range k.Holders {
-		if err := j.kinds.checkLock(h.Holder, k.Ref); err != nil {
-			return err
-		}
-		if !j.restarted[h.Holder] {
+		if j.restarted[h.Holder] == nil {
 			locks.AddHolder(k.Ref, h)
 		}
 	}
@@ -191,7 +239,6 @@ func (j *job) placeLocks(k *lock.Key, to msg.Partition) error {
 		}
 		locks.Prepare(k.Ref, event)
 	}
-	return nil
 }
 
 // placeDeadLetters gives each dead letter to the partition of its target. Above the limits, the

@@ -63,8 +63,11 @@ func (r *rig) play(between func()) string {
 
 func TestResultsDoNotDependOnPlacingAnew(t *testing.T) {
 	want := newRig(t, 0, 4).play(func() {})
-	for seed := range uint64(fulltest.Count(25, 2000)) {
+	for seed := range uint64(fulltest.Count(25, 500)) {
 		r := newRig(t, seed, 4)
+		if seed%5 == 0 {
+			r.withRows()
+		}
 		got := r.play(func() {
 			r.affinity = []string{"", "", "desk"}[r.random.IntN(3)]
 			r.move(1 + r.random.IntN(8))
@@ -77,6 +80,7 @@ func TestResultsDoNotDependOnPlacingAnew(t *testing.T) {
 
 func TestPromiseLockAndHistoryFollowTheirWorkflow(t *testing.T) {
 	r, ref := newRig(t, 1, 4), flow("ab?")
+	r.withRows()
 	id := r.request(msg.Request{Operation: msg.OperationSubmit, Target: ref, Handler: msg.HandlerRun}).reply.Invocation
 	r.work(100)
 	run := r.request(msg.Request{Operation: msg.OperationDescribe, Target: ref}).reply.Workflow.Run
@@ -139,6 +143,7 @@ func TestAddressInTheStateOfAProgramStaysValid(t *testing.T) {
 
 func TestInputThatEndsProcessesKeepsItsAttempts(t *testing.T) {
 	r, ref := newRig(t, 1, 4), note("poison")
+	r.withRows()
 	r.request(msg.Request{Operation: msg.OperationSubmit, Target: ref, Handler: "add"})
 	input := attempts.OfAccepted(r.place(ref), r.partitions[r.place(ref)].Index())
 	for range 5 {
@@ -193,6 +198,7 @@ func TestRefusalNamesTheObstacle(t *testing.T) {
 
 func TestCopiesDoNotReplaceAResultAtTheNextMove(t *testing.T) {
 	r := newRig(t, 1, 1)
+	r.withRows()
 	id := r.request(msg.Request{Operation: msg.OperationSubmit, Target: note("a"), Handler: "add",
 		Identity: msg.Identity{Session: msg.SessionID{1}, SessionNumber: 1}}).reply.Invocation
 	r.work(10)

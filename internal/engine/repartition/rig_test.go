@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/engine"
+	"github.com/holdfast-io/holdfast/internal/engine/rows"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -23,6 +24,9 @@ type rig struct {
 	commands   []command
 	requests   uint64
 	handled    map[msg.InvocationID]string // inputs of the handler "add"
+	ttl        time.Duration               // of the kind "note"
+	stored     *rows.Memory                // see withRows; nil: there are only checkpoints
+	log        [][]byte
 }
 
 type command struct {
@@ -48,7 +52,7 @@ func (r *rig) kinds() []msg.Kind {
 	return []msg.Kind{
 		{Name: "account", Affinity: "customer", Handlers: handlers},
 		{Name: "flow", Form: msg.FormWorkflow, Handlers: []msg.Handler{{Name: msg.HandlerRun, Mode: msg.ModeWorkflow}}},
-		{Name: "note", Affinity: r.affinity, Handlers: handlers},
+		{Name: "note", Affinity: r.affinity, IdleTTL: r.ttl, Handlers: handlers},
 	}
 }
 
@@ -80,6 +84,9 @@ func (r *rig) reload(all []*engine.Partition, c engine.Config) (list []*engine.P
 func (r *rig) start(all []*engine.Partition, interrupted ...msg.Fingerprint) {
 	events := []msg.Event{{Name: "paid", Subscribers: []msg.Subscriber{{Kind: "account"}, {Kind: "note"}}}}
 	r.partitions, r.commands = r.reload(all, engine.Config{Kinds: r.kinds(), Events: events}), nil
+	if r.stored != nil {
+		r.withRows()
+	}
 	for n, p := range r.partitions {
 		var out engine.Output
 		p.Recover(r.now, 1, interrupted, &out)
@@ -90,6 +97,9 @@ func (r *rig) start(all []*engine.Partition, interrupted ...msg.Fingerprint) {
 // tryMove ends the process at once, places the entities anew, and starts another.
 func (r *rig) tryMove(partitions int) error {
 	next, err := Run(r.reload(r.partitions, engine.Config{}), Config{Partitions: partitions, Groups: 1, Kinds: r.kinds()})
+	if err == nil && r.stored != nil {
+		r.compareRows(r.recoverRows(r.stored), next.Partitions)
+	}
 	if err == nil {
 		r.start(next.Partitions)
 	}
@@ -124,6 +134,11 @@ func (r *rig) step(c command) {
 
 // dispatch carries out effects. It drops probes, so that a deadlock between runs stays.
 func (r *rig) dispatch(at msg.Partition, out *engine.Output) {
+	for _, record := range out.Records {
+		if r.stored != nil {
+			r.log = append(r.log, msg.AppendRecord(nil, record))
+		}
+	}
 	for _, e := range out.Effects {
 		switch e.Kind {
 		case msg.EffectDeliver:

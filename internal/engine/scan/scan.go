@@ -1,6 +1,7 @@
 package scan
 
 import (
+	"encoding/json"
 	"strconv"
 	"strings"
 
@@ -45,16 +46,14 @@ func (s *Scan) WantsRuns() bool {
 
 // WantsPlacesOfRuns reports whether the header of an ended run is enough for the survey.
 func (s *Scan) WantsPlacesOfRuns() bool {
-	return s.Subject == msg.SubjectRuns && s.Depth == msg.DepthPlace && s.Find == ""
+	return s.Subject == msg.SubjectRuns && s.Depth == msg.DepthPlace && s.Find == "" && s.Attribute == ""
 }
 
 // Visit examines the next instance in the order of refs. It reports false if the slice ends
 // before this instance.
 func (s *Scan) Visit(i *Instance) bool {
 	switch {
-	case s.Kind != "" && !s.Counted && (i.Ref.Kind != s.Kind || !s.matchesKey(i.Ref.Key)):
-		return false
-	case s.Subject == msg.SubjectEntities && s.Limit > 0 && (len(s.Rows) >= s.Limit || s.Before.Ref.Kind != "" && i.Ref.Key > s.Before.Ref.Key):
+	case s.isComplete(i.Ref):
 		return false
 	case s.work >= sliceWork:
 		s.Next = i.Ref
@@ -64,6 +63,19 @@ func (s *Scan) Visit(i *Instance) bool {
 	s.Examined++
 	s.examine(i)
 	return true
+}
+
+// isComplete reports whether the survey wants no instance from a ref on.
+func (s *Scan) isComplete(next msg.Ref) bool {
+	return s.Kind != "" && !s.Counted && (next.Kind != s.Kind || !s.matchesKey(next.Key)) ||
+		s.Subject == msg.SubjectEntities && s.Limit > 0 && (len(s.Rows) >= s.Limit || s.Before.Ref.Kind != "" && next.Key > s.Before.Ref.Key)
+}
+
+// EndBefore ends the slice before the next instance.
+func (s *Scan) EndBefore(next msg.Ref) {
+	if !s.isComplete(next) {
+		s.Next = next
+	}
 }
 
 // subjects holds the method that examines an instance for each subject.
@@ -146,7 +158,7 @@ func (s *Scan) run(i *Instance) {
 	}
 	trouble := s.trouble(i)
 	r := msg.Row{Place: msg.Place{Time: i.Workflow.StartedAt, Ref: i.Ref}, Condition: s.condition(i, trouble.Condition), Cause: trouble.Cause}
-	if !s.matches(&r) || s.Find != "" && !s.findsRun(i, trouble.Err) {
+	if !s.matches(&r) || s.Find != "" && !s.findsRun(i, trouble.Err) || s.Attribute != "" && !s.hasAttribute(i) {
 		return
 	}
 	if s.Counted {
@@ -169,6 +181,20 @@ func (s *Scan) findsRun(i *Instance, err *msg.Error) bool {
 		err = i.Workflow.Err
 	}
 	return s.finds(i.Ref.Key, s.input(i), err)
+}
+
+// hasAttribute reports whether a run has the attribute that the survey searches.
+func (s *Scan) hasAttribute(i *Instance) bool {
+	s.load(i)
+	name, value, hasValue := strings.Cut(s.Attribute, "=")
+	for _, a := range i.Workflow.Attributes {
+		if a.Name == name {
+			s.work += textWork
+			var text *string
+			return !hasValue || a.Value == value || json.Unmarshal([]byte(a.Value), &text) == nil && text != nil && *text == value
+		}
+	}
+	return false
 }
 
 func (s *Scan) entity(i *Instance) {

@@ -20,6 +20,15 @@ type Partition struct {
 	TaskFaults   uint64 // attempts whose activity is not bound
 	Deadlocks    uint64 // deadlocks that were resolved
 
+	// Of rows.
+	Hits                uint64 // requests and messages that needed no load
+	Loads, LoadFailures uint64
+	BlockingReads       uint64 // for which the loop has waited
+	Evictions           uint64 // of instances
+	Batches             uint64
+	Cached, CacheBytes  int // instances in memory; bytes that count against the budget
+	Held, Stalled       int // commands that wait for a load, and for a batch
+
 	OutboxBytes, OutboxMessages int // messages that are not acknowledged
 	Queued                      int // inputs that wait in queues
 	Aside                       int // deferred inputs
@@ -68,6 +77,16 @@ func (s Partition) Add(o Partition) Partition {
 	s.TaskRetries += o.TaskRetries
 	s.TaskFaults += o.TaskFaults
 	s.Deadlocks += o.Deadlocks
+	s.Hits += o.Hits
+	s.Loads += o.Loads
+	s.LoadFailures += o.LoadFailures
+	s.BlockingReads += o.BlockingReads
+	s.Evictions += o.Evictions
+	s.Batches += o.Batches
+	s.Cached += o.Cached
+	s.CacheBytes += o.CacheBytes
+	s.Held += o.Held
+	s.Stalled += o.Stalled
 	if s.OldestAnswer == 0 || o.OldestAnswer != 0 && o.OldestAnswer < s.OldestAnswer {
 		s.OldestAnswer = o.OldestAnswer
 	}

@@ -2,8 +2,10 @@ package watch
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/view"
 )
 
 // ShownMax limits the revisions in the details of an entity.
@@ -51,7 +53,8 @@ func (t *Revisions) Add(r *msg.Record, before, after msg.Payload) {
 		s.Before, s.After = before, after
 	}
 	for n := range r.Changes {
-		if c := &r.Changes[n]; c.Kind != msg.ChangeRoot && c.Kind != msg.ChangePatch && s.fits(len(c.Key)+len(c.Value)) {
+		if c := &r.Changes[n]; c.Kind != msg.ChangeRoot && c.Kind != msg.ChangePatch && !strings.HasPrefix(c.Field, view.FieldPrefix) &&
+			s.fits(len(c.Key)+len(c.Value)) {
 			s.Changes = append(s.Changes, *c)
 		}
 	}

@@ -16,8 +16,8 @@
 //  4. Each step is taken once, and after the synchronous effects and forwards before it have ended.
 //  5. A turn depends on its input only, and its cost does not depend on the number of events.
 //  6. A consumer gets the events of an entity or topic in order, each as one queued command.
-//  7. An export publishes each event of an entity once and in order, and waits while its topic is full.
+//  7. An export publishes each event of an entity once and in order, and waits while its topic or source is full.
 //
-// The package does not parse payloads, and knows neither gRPC nor the services of a user function:
-// package proxy does.
+// The package parses payloads only for views and sources. It knows neither gRPC nor the services of a user
+// function: package proxy does.
 package cloudstate

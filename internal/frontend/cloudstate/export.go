@@ -4,11 +4,12 @@ import (
 	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program/connect"
 	"github.com/holdfast-io/holdfast/internal/program/topic"
 )
 
-// This file gives the events of an entity to the topic of its event log, for sinks (docs/adr/0070). An export is a
-// follower without a service. It has one batch on its way, and moves with the topic's answer.
+// This file gives the events of an entity to the topic of its event log, for sinks (docs/adr/0070), or to a source.
+// An export is a follower without a service. It has one batch on its way, and moves with the answer.
 
 const (
 	exportPrefix = "sinks " // and the id of the export make the group
@@ -29,33 +30,52 @@ func ExportHeader(id string) msg.Header { return msg.Header{Name: headerExport, 
 func (c *Consumer) isExporter() bool { return c.Service == "" && c.Group != "" }
 
 // exporters returns the consumers that the headers of a commit add.
-func (t *turn) exporters() []Consumer {
-	if id := msg.HeaderOf(t.Message.Headers, headerExport); id != "" {
-		return []Consumer{Exporter(id)}
+func (t *turn) exporters() (all []Consumer) {
+	for _, h := range t.Message.Headers {
+		if h.Name == headerExport && h.Value != "" {
+			all = append(all, Exporter(h.Value))
+		}
 	}
-	return nil
+	return all
 }
 
 // exportNext sends the events behind the position of an export, if there are any.
 func (t *turn) exportNext(f *Follower, refusals uint32) error {
-	app, id := SplitKey(t.Message.Target.Key)
-	log := persistenceID(t.Message.Target.Key)
-	x := topic.Export{ID: strings.TrimPrefix(f.Consumer.Group, exportPrefix), Refusals: refusals}
-	for n, bytes := f.Sent+1, 0; n <= f.Until && len(x.Events) < exportEventsMax; n++ {
+	var events []Any
+	for n, bytes := f.Sent+1, 0; n <= f.Until && len(events) < exportEventsMax; n++ {
 		event, err := t.event(n)
 		if err != nil {
 			return err
 		}
-		if bytes += len(event.Type) + len(event.Value); bytes > exportBytesMax && len(x.Events) > 0 {
+		if bytes += len(event.Type) + len(event.Value); bytes > exportBytesMax && len(events) > 0 {
 			break
 		}
-		x.Events = append(x.Events, *loggedEvent(log, id, n, event))
+		events = append(events, event)
 	}
-	if f.Busy = len(x.Events) > 0; f.Busy {
-		t.send(topic.Ref("events/"+app+"/"+log), topic.HandlerExport, &x)
+	if f.Busy = len(events) > 0; f.Busy {
+		t.export(f, events, refusals)
 	}
 	t.change(msg.ChangePut, fieldFollowers, f.Consumer.Group, f)
 	return nil
+}
+
+// export sends events to the topic of the log, or through the schema to a source.
+func (t *turn) export(f *Follower, events []Any, refusals uint32) {
+	app, id := SplitKey(t.Message.Target.Key)
+	log, export := persistenceID(t.Message.Target.Key), strings.TrimPrefix(f.Consumer.Group, exportPrefix)
+	if connect.IsOfSource(export) {
+		l := connect.Logged{Export: export, Entity: t.Message.Target, ID: id, Sent: f.Sent, Until: f.Until, Refusals: refusals}
+		for _, e := range events {
+			l.Events = append(l.Events, connect.LoggedEvent{Type: e.Type, Data: e.Value})
+		}
+		t.send(SchemaRef(app), handlerConvert, &l)
+		return
+	}
+	x := topic.Export{ID: export, Refusals: refusals}
+	for n, e := range events {
+		x.Events = append(x.Events, *loggedEvent(log, id, f.Sent+uint64(n)+1, e))
+	}
+	t.send(topic.Ref("events/"+app+"/"+log), topic.HandlerExport, &x)
 }
 
 func (t *turn) handleExported(a *topic.Exported) error {

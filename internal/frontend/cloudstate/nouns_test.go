@@ -32,6 +32,7 @@ func samples() []codec.Noun {
 		&Plan{Steps: steps, Result: r, To: to, Awaited: true, Of: "of"},
 		&Command{Consumer: consumer, Retried: true, Failures: 2, Topics: []string{"topic"}}, &Follower{consumer, 2, 3, true},
 		&Commit{Consumers: []Consumer{consumer}, Steps: []Step{{Kind: StepPublish}}}, &Page{Deleted: true}, &Root{Deleted: true}, &Names{[]string{"name"}},
+		&Schema{[]byte("descriptors")},
 		&replicated.Delta{Type: replicated.ORMap, Number: 2, Content: []byte("content"), Wins: true, Cleared: true, Removed: entries[1:], Updated: entries[:1], Added: entries},
 	}
 }

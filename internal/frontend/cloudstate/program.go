@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/codec"
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/program/connect"
+	"github.com/holdfast-io/holdfast/internal/program/declared"
 	"github.com/holdfast-io/holdfast/internal/program/topic"
 )
 
@@ -114,6 +115,7 @@ func persistenceID(key string) string {
 type Program struct {
 	program.Performer
 	Bridge connect.Bridge // of the topics that get replies
+	Types  *Types         // may be nil
 }
 
 var _ program.Program = Program{}
@@ -124,11 +126,12 @@ func (p Program) Describe() program.Description {
 	for _, name := range slices.Sorted(maps.Keys(handlers)) {
 		all = append(all, msg.Handler{Name: name, Mode: handlers[name].mode})
 	}
-	d := program.Description{App: "cloudstate", Activities: []program.Activity{{Name: Activity, Remote: true}}}
+	d := program.Description{App: "cloudstate", Activities: []program.Activity{{Name: Activity, Remote: true}}, Index: indexValues()}
 	for _, kind := range []string{KindAction, KindCRDT, KindEventSourced, KindValue} {
 		d.Kinds = append(d.Kinds, msg.Kind{Name: kind, Prompt: true, Handlers: all})
 		d.Views = append(d.Views, program.View{Kind: kind, Show: show, Explain: explain})
 	}
+	d.Kinds = slices.Insert(d.Kinds, len(d.Kinds)-1, schemaKind())
 	if p.Bridge.Broker != "" {
 		d.Reader = msg.ReaderQueues
 	}
@@ -138,6 +141,9 @@ func (p Program) Describe() program.Description {
 // Turn implements program.Program.
 func (p Program) Turn(_ context.Context, t *msg.Turn) *msg.Outcome {
 	return program.RunOwn(t, func(o *msg.Outcome) error {
+		if t.Message.Target.Kind == declared.KindSchema {
+			return p.schemaTurn(t, o)
+		}
 		h, known := handlers[t.Message.Handler]
 		if !known {
 			return fmt.Errorf("no handler %q in this version", t.Message.Handler)

@@ -46,7 +46,7 @@ func Open(config broker.Config) (broker.Conn, error) {
 
 // Traits implements broker.Conn.
 func (*conn) Traits() broker.Traits {
-	return broker.Traits{Transactions: true, Administers: true, HeaderPrefix: "ce_"}
+	return broker.Traits{Transactions: true, Administers: true, Tombstones: true, HeaderPrefix: "ce_"}
 }
 
 // description is a topic, as fresh metadata has it.

@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/codec"
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
 	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/program/declared"
 	"github.com/holdfast-io/holdfast/internal/program/topic"
 )
 
@@ -84,6 +85,7 @@ func (p *Program) Describe() program.Description {
 			{Name: KindService, Prompt: true, Handlers: updates(HandlerDone, HandlerInvoke, HandlerOperate, HandlerPurge, HandlerResult, HandlerSettled)},
 		},
 		Activities: []program.Activity{{Name: Activity, Remote: true}},
+		Index:      declared.Index(indexedState),
 	}
 	if p.config.Broker != "" {
 		d.Reader = msg.ReaderQueues

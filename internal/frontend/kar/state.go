@@ -95,43 +95,39 @@ func (o *overlay) clear(field string) (count int) {
 	return count
 }
 
-// keys returns the keys of a field, in order.
-func (o *overlay) keys(field string) (keys []string) {
-	changed := o.now[field]
+// each yields the entries of a field in the order of their keys. It reads no further than yield asks.
+func (o *overlay) each(field string, yield func(key string, value []byte) bool) {
+	changed, more := o.now[field], true
+	fresh := slices.Sorted(maps.Keys(changed))
+	next := func() {
+		more = changed[fresh[0]] == nil || yield(fresh[0], changed[fresh[0]])
+		fresh = fresh[1:]
+	}
 	if o.fields != nil && !o.cleared[field] {
-		o.fields.Entries(field, func(key string, _ []byte) bool {
-			if _, known := changed[key]; !known {
-				keys = append(keys, key)
+		o.fields.Entries(field, func(key string, value []byte) bool {
+			for more && len(fresh) > 0 && fresh[0] <= key {
+				next()
 			}
-			return true
+			if _, known := changed[key]; more && !known {
+				more = yield(key, value)
+			}
+			return more
 		})
 	}
-	for _, key := range slices.Sorted(maps.Keys(changed)) {
-		if changed[key] != nil {
-			keys = append(keys, key)
-		}
+	for more && len(fresh) > 0 {
+		next()
 	}
-	slices.Sort(keys)
+}
+
+// keys returns the keys of a field, in order.
+func (o *overlay) keys(field string) (keys []string) {
+	o.each(field, func(key string, _ []byte) bool { keys = append(keys, key); return true })
 	return keys
 }
 
-// first returns the entry with the least key. It does not read the whole field: a queue
-// may be long.
+// first returns the entry with the least key.
 func (o *overlay) first(field string) (key string, value []byte, ok bool) {
-	if o.fields != nil && !o.cleared[field] {
-		o.fields.Entries(field, func(k string, v []byte) bool {
-			if changed, known := o.now[field][k]; known {
-				v = changed
-			}
-			key, value, ok = k, v, v != nil
-			return !ok
-		})
-	}
-	for _, k := range slices.Sorted(maps.Keys(o.now[field])) {
-		if v := o.now[field][k]; v != nil && (!ok || k < key) {
-			key, value, ok = k, v, true
-		}
-	}
+	o.each(field, func(k string, v []byte) bool { key, value, ok = k, v, true; return false })
 	return key, value, ok
 }
 
@@ -152,12 +148,16 @@ func (o *overlay) small(bytesMax int) (entries []remote.Entry, whole bool) {
 		if !remote.IsState(field) {
 			continue
 		}
-		for _, key := range o.keys(field) {
-			value, _ := o.entry(field, key)
-			if size += len(field) + len(key) + len(value); size > bytesMax {
-				return nil, false
-			}
+		if o.size(field) > bytesMax {
+			return nil, false
+		}
+		o.each(field, func(key string, value []byte) bool {
 			entries = append(entries, remote.Entry{Field: field, Key: key, Value: value})
+			size += len(field) + len(key) + len(value)
+			return size <= bytesMax
+		})
+		if size > bytesMax {
+			return nil, false
 		}
 	}
 	return entries, true
@@ -263,10 +263,10 @@ func (a *actorTurn) handleQuery() error {
 	}
 	var r remote.Answer
 	add := func(field string) {
-		for _, key := range a.state.keys(field) {
-			value, _ := a.state.entry(field, key)
+		a.state.each(field, func(key string, value []byte) bool {
 			r.Entries = append(r.Entries, remote.Entry{Field: field, Key: key, Value: value})
-		}
+			return true
+		})
 	}
 	switch q.Kind {
 	case remote.QueryEntry:

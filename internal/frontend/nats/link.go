@@ -115,6 +115,9 @@ func (l *link) do(ctx context.Context, step func(context.Context) error) error {
 	if err != nil && ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
+	if err != nil && l.alive.Err() != nil { // the closed socket can end the step before ctx is cancelled
+		return context.Cause(l.alive)
+	}
 	return advise(err)
 }
 

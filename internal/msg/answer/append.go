@@ -22,7 +22,7 @@ func Encode(answer any) ([]byte, error) {
 	case *Entity:
 		return a.appendTo(nil), nil
 	case *Workflow:
-		if a.Error == nil && a.Parked == nil && a.Promises == nil && a.TailCall == nil && a.Queued == nil {
+		if a.Error == nil && a.Parked == nil && a.Promises == nil && a.TailCall == nil && a.Queued == nil && a.Attributes == nil {
 			return a.appendTo(nil), nil
 		}
 	}
@@ -51,7 +51,7 @@ func (e *Entity) appendTo(b []byte) []byte {
 	return append(appendValue(b, `,"state":`, e.State), '}')
 }
 
-// appendTo omits Error, Parked, Queued, Promises and TailCall: Encode uses it for runs without them.
+// appendTo omits Attributes, Error, Parked, Queued, Promises and TailCall: Encode uses it for runs without them.
 func (w *Workflow) appendTo(b []byte) []byte {
 	b = AppendString(append(b, `{"id":`...), w.ID)
 	b = AppendString(append(b, `,"name":`...), w.Name)

@@ -89,7 +89,11 @@ type Overview struct {
 
 	Writes            uint64    `json:"writes"`            // frames that that node has written and synced since its start
 	WriteMicroseconds uint64    `json:"write_us"`          // that they took together
-	SavedAt           time.Time `json:"saved_at,omitzero"` // of its last checkpoint; zero if it has taken none since its start
+	SavedAt           time.Time `json:"saved_at,omitzero"` // of its last checkpoint or publication; zero without one since its start
+
+	Format int     `json:"format,omitempty"` // of the data; 0 if that node has none
+	Store  *Store  `json:"store,omitempty"`  // of that node; nil if it has no rows
+	Census *Census `json:"census,omitempty"`
 
 	Partitions    int          `json:"partitions"`
 	Counters      Counters     `json:"counters"`
@@ -106,6 +110,39 @@ type Overview struct {
 	Queues        []Queue        `json:"queues,omitempty"` // those of the code in which tickets wait
 	UnservedPools []UnservedPool `json:"unserved_pools,omitempty"`
 	Connections   []Connection   `json:"connections,omitempty"`
+}
+
+// Census describes the counts of a deployment that is so large that they are taken in the background.
+type Census struct {
+	Counted    int    `json:"counted,omitempty"`    // entities and runs that the count in progress has seen
+	Incomplete bool   `json:"incomplete,omitempty"` // no count has ended yet, so the answer covers only a part
+	Problem    string `json:"problem,omitempty"`    // why the last count has failed
+}
+
+// Store describes the rows of a node. Its counters begin at the start of the node.
+type Store struct {
+	MemoryBytes      int64 `json:"memory_bytes"`       // of rows, and of the cache of their files
+	MemoryLimitBytes int64 `json:"memory_limit_bytes"` // --memory, or its default
+	InMemory         int   `json:"in_memory"`          // entities and runs
+
+	Hits          uint64 `json:"hits"` // requests and messages that needed no load
+	Loads         uint64 `json:"loads"`
+	FailedLoads   uint64 `json:"failed_loads"`
+	BlockingReads uint64 `json:"blocking_reads"` // for which whole partitions have waited
+	Evictions     uint64 `json:"evictions"`
+	Held          int    `json:"held"`    // commands that wait for a load
+	Stalled       int    `json:"stalled"` // commands that wait until changed rows are written
+
+	DiskBytes        int64 `json:"disk_bytes"`
+	ObsoleteBytes    int64 `json:"obsolete_bytes"` // the part of DiskBytes that the next publications delete
+	Files            int   `json:"files"`
+	OldKeyFiles      int   `json:"old_key_files"` // not encrypted with the last key yet
+	ChangedBytes     int64 `json:"changed_bytes"` // of rows
+	WrittenBytes     int64 `json:"written_bytes"` // to files, also by compactions
+	WaitMicroseconds int64 `json:"write_wait_us"` // of changed rows, because a store was behind
+
+	Problem string `json:"problem,omitempty"` // why rows cannot be read or written
+	Damaged bool   `json:"damaged,omitempty"` // the problem is a damaged file
 }
 
 // Connection is a source or a sink that is paused, or has a problem or dead letters.
@@ -169,7 +206,8 @@ type Trouble struct {
 // Kinds lists the kinds and workflows of a program, and others that have data.
 type Kinds struct {
 	Coverage
-	Kinds []Kind `json:"kinds"`
+	Census *Census `json:"census,omitempty"`
+	Kinds  []Kind  `json:"kinds"`
 }
 
 // Kind describes a kind or a workflow.

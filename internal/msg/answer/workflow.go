@@ -6,7 +6,7 @@ import (
 )
 
 // Workflow describes a run of a workflow. A run that has ended has a result or an
-// error; lists omit these, the progress and the promises.
+// error; lists omit these, the progress, the attributes and the promises.
 type Workflow struct {
 	ID           string          `json:"id"`
 	Name         string          `json:"name"`
@@ -28,6 +28,8 @@ type Workflow struct {
 	Queued       *QueuePlace     `json:"queued,omitempty"` // it waits for a permit; lists omit this
 	Promises     []Promise       `json:"promises,omitempty"`
 	InvocationID string          `json:"invocation_id,omitempty"` // of the start
+
+	Attributes map[string]json.RawMessage `json:"attributes,omitempty"` // that the run has set
 }
 
 // Progress is the status of a run with the last value that it has published. Version changes if and only

@@ -343,7 +343,7 @@ type Ping struct {
 	Unready string // why requests would hang or be refused; it counts until the next Ping
 }
 
-// Goodbye ends a session.
+// Goodbye ends a session. With the reason "dismissed", the process was asked to end, and none of its attempts is blamed for that.
 type Goodbye struct{ Reason string }
 
 // Taken names completions that are durable. The process may forget them.

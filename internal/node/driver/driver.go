@@ -33,6 +33,7 @@ type Driver struct {
 	running context.Context // until Stop
 	stop    context.CancelFunc
 	ended   sync.WaitGroup
+	failing sync.Once
 }
 
 const (
@@ -112,7 +113,8 @@ func (d *Driver) Read(p msg.Partition, c msg.Command, start func(*msg.Turn)) {
 // Tell sends an input to a loop.
 func (d *Driver) Tell(loop int, in partition.Input) { d.desks[loop].Put(in) }
 
-func (d *Driver) tellAll(in partition.Input) {
+// TellAll sends an input to all loops.
+func (d *Driver) TellAll(in partition.Input) {
 	for i := range d.desks {
 		d.Tell(i, in)
 	}
@@ -169,8 +171,7 @@ func (d *Driver) runCommitter() {
 		switch {
 		case next.Frame != nil || next.Seal:
 			if err := Write(d.config.Buffer, d.config.Log, d.config.Now, next, d.durable); err != nil {
-				d.config.Failed(err)
-				d.tellAll(partition.Input{Kind: partition.InputPoisoned, Err: err})
+				d.Fail(err)
 				return
 			}
 		case next.Wait > 0 && next.Wait < spinBelow:
@@ -181,8 +182,16 @@ func (d *Driver) runCommitter() {
 	}
 }
 
+// Fail stops all loops after the log or the store has failed. Later calls do nothing.
+func (d *Driver) Fail(err error) {
+	d.failing.Do(func() {
+		d.config.Failed(err)
+		d.TellAll(partition.Input{Kind: partition.InputPoisoned, Err: err})
+	})
+}
+
 func (d *Driver) durable(position msg.Position) {
-	d.tellAll(partition.Input{Kind: partition.InputDurable, Position: position})
+	d.TellAll(partition.Input{Kind: partition.InputDurable, Position: position})
 }
 
 // Write writes a frame to the log, or seals the last one. It calls durable with

@@ -21,10 +21,10 @@ func (i *Ingress) admit(r *msg.Request) *msg.Error {
 	case msg.ScopeAll, msg.ScopeSteps, msg.ScopeInvocation:
 		return i.checkRoomFor(r)
 	case msg.ScopeSurvey:
-		if r.Survey == nil || int(r.Survey.Partition) >= i.config.Partitions {
+		if !isForAllViews(r) && (r.Survey == nil || int(r.Survey.Partition) >= i.config.Partitions) {
 			return msg.Invalid("the survey names none of the %d partitions", i.config.Partitions)
 		}
-		return nil
+		return i.checkRoomForViews(r)
 	case msg.ScopeEvent:
 		return i.admitRaise(r)
 	case msg.ScopeLock:

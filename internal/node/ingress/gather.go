@@ -29,12 +29,16 @@ type gatherer struct {
 	keys      []string           // of the previous parts
 	workflows []*msg.Workflow
 	parked    []msg.Parked
+	counted   int // rows of a view
 }
 
 var _ msg.Waiter = (*gatherer)(nil)
 
 // Answer implements msg.Waiter.
 func (g *gatherer) Answer(r msg.Reply) {
+	if g.request.Operation == msg.OperationFind && r.Err == nil && g.countOn(&r) {
+		return
+	}
 	r.Keys, r.Workflows, r.Parked = append(g.keys, r.Keys...), append(g.workflows, r.Workflows...), append(g.parked, r.Parked...)
 	if r.More != "" && len(r.Keys) < g.request.Limit {
 		g.keys, g.workflows, g.parked = r.Keys, r.Workflows, r.Parked

@@ -279,7 +279,7 @@ func (i *Ingress) sendAdmitted(r *msg.Request, w msg.Waiter, refused *msg.Error)
 
 // isForAll reports whether a request is for all partitions.
 func (i *Ingress) isForAll(r *msg.Request) bool {
-	return r.Operation.IsList() || i.hasUnknownPlace(r)
+	return r.Operation.IsList() || i.hasUnknownPlace(r) || isForAllViews(r)
 }
 
 // route sends an admitted request to its partition, or to all.
@@ -292,6 +292,9 @@ func (i *Ingress) route(r *msg.Request, w msg.Waiter) []sent {
 	}
 	if i.hasUnknownPlace(r) {
 		return i.sendToAll(r, w, chooseSuccess)
+	}
+	if isForAllViews(r) {
+		return i.sendToViews(r, w)
 	}
 	return []sent{i.sendTo(i.partition(r), r, w)}
 }

@@ -53,6 +53,11 @@ type attempt struct {
 
 // move changes the stage.
 func (a *attempt) move(to stage) {
+	if a.stage == stageNone && to != stageNone {
+		a.group.count(a.line, 1)
+	} else if a.stage != stageNone && to == stageNone {
+		a.group.count(a.line, -1)
+	}
 	switch a.stage {
 	case stageWaiting:
 		a.line.waiting.Remove(&a.link)

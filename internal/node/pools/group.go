@@ -43,6 +43,15 @@ type line struct {
 	*program.Activity
 	waiting chain.List[*attempt]
 	aside   int // attempts that are inherited or rest
+	count   int // of all its attempts
+}
+
+// count changes the number of the attempts of a line.
+func (g *Group) count(l *line, delta int) {
+	if report := g.table.config.Counted; report != nil && !g.closed && delta != 0 {
+		l.count += delta
+		report(l.Pool, delta)
+	}
 }
 
 // Open adds a log group.
@@ -84,6 +93,9 @@ func (g *Group) Close() {
 	}
 	for _, token := range slices.Sorted(maps.Keys(g.byToken)) {
 		g.table.timers.Disarm(g.byToken[token].expiry) // it would keep the input for as long as Within
+	}
+	for n := range g.lines {
+		g.count(&g.lines[n], -g.lines[n].count)
 	}
 	g.closed, g.table.groups[g.Group] = true, nil
 	g.seats, g.byToken, g.byTask, g.strays = nil, nil, nil, nil

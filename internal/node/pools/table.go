@@ -25,8 +25,9 @@ func SilenceMax(lease time.Duration) time.Duration { return lease / 3 }
 type Config struct {
 	Activities []program.Activity // that run on workers, sorted by name
 	Lease      time.Duration
-	LossesMax  uint32                      // workers that attempts of a task may lose in a row, before it is quarantined
-	GivenUp    func(p *Peer, attempts int) // reports a worker that is forgotten, and the attempts that it ran
+	LossesMax  uint32                       // workers that attempts of a task may lose in a row, before it is quarantined
+	GivenUp    func(p *Peer, attempts int)  // reports a worker that is forgotten, and the attempts that it ran
+	Counted    func(pool string, delta int) // reports a change of the attempts that wait or run; may be nil
 }
 
 // Table has the workers of a node, and its attempts for them. Its owner calls Tick before other methods,

@@ -101,6 +101,7 @@ type Client struct {
 	homeToken uint64         // random; see chooseHome
 	connected chan struct{}  // closed when requests have a route for the first time
 	takes     atomic.Bool    // the server sends Taken
+	dismissed atomic.Bool    // see Dismiss
 	failed    chan error     // ends Run
 	tasks     sync.WaitGroup // goroutines of Run
 
@@ -160,6 +161,15 @@ func (c *Client) Reintroduce() {
 		}
 	}
 }
+
+// ReasonDismissed is the reason in the Goodbye of a process that was asked to end.
+const ReasonDismissed = "dismissed"
+
+// Dismiss makes the Goodbye say that the process was asked to end: none of its attempts is the cause.
+func (c *Client) Dismiss() { c.dismissed.Store(true) }
+
+// Dismissed reports whether Dismiss was called.
+func (c *Client) Dismissed() bool { return c.dismissed.Load() }
 
 // ReportsTaken reports whether the server sends Taken. Older servers do not.
 func (c *Client) ReportsTaken() bool { return c.takes.Load() }

@@ -208,7 +208,11 @@ func (c *Client) disconnected(ctx context.Context, l *link, err error) (needed b
 // serve handles a connection until it ends.
 func (c *Client) serve(ctx context.Context, l *link, conn *Conn) error {
 	goodbye := func() {
-		_ = conn.Send(FrameGoodbye, &remote.Goodbye{Reason: "the process ends"})
+		reason := "the process ends"
+		if c.Dismissed() {
+			reason = ReasonDismissed
+		}
+		_ = conn.Send(FrameGoodbye, &remote.Goodbye{Reason: reason})
 		conn.End()
 	}
 	defer context.AfterFunc(ctx, goodbye)()

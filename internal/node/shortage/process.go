@@ -13,6 +13,8 @@ var collector struct {
 	sync.Mutex
 	watches int
 	own     int64 // the limit from before the first Watch: GOMEMLIMIT, or one that the program has set
+	watched int64 // the limit that the last Watch wants
+	ceiling *ceiling
 }
 
 // ownProcess is the process in which the package runs.
@@ -29,6 +31,7 @@ func openProcess(configured int64) *ownProcess {
 	defer collector.Unlock()
 	if collector.watches++; collector.watches == 1 {
 		collector.own = debug.SetMemoryLimit(-1)
+		collector.watched = collector.own
 	}
 	return &ownProcess{configured: configured, own: collector.own, system: system{root: os.DirFS("/")}}
 }
@@ -51,7 +54,12 @@ func (p *ownProcess) limit() Limit {
 	return l
 }
 
-func (p *ownProcess) keepBelow(bytes int64) { debug.SetMemoryLimit(min(bytes, p.own)) }
+func (*ownProcess) keepBelow(bytes int64) {
+	collector.Lock()
+	defer collector.Unlock()
+	collector.watched = bytes
+	limitCollector()
+}
 
 func (*ownProcess) collect() { runtime.GC() }
 

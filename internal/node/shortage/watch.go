@@ -196,7 +196,7 @@ func (w *Watch) announce(s Status, was bool) {
 	facts := []any{"used_bytes", s.Used, "limit_bytes", s.Limit.Bytes, "limit", s.Limit.Source}
 	switch {
 	case !was:
-		w.logger.Error("short of memory: new work is refused; delete data, or raise the limit", facts...)
+		w.logger.Error("short of memory: new work is refused; delete data, or raise the limit of the process (--memory-bytes)", facts...)
 	case !s.Short:
 		w.logger.Info("memory is free again: new work is accepted", facts...)
 	}

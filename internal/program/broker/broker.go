@@ -73,6 +73,7 @@ type Conn interface {
 type Traits struct {
 	Transactions bool   // OpenWriter takes exactlyOnce
 	Administers  bool   // it creates and deletes topics
+	Tombstones   bool   // it has records with a null value, which compaction takes for deletions
 	HeaderPrefix string // of the attributes of CloudEvents: "ce_" or "ce-"
 }
 

@@ -33,6 +33,8 @@ func (c *converter) convert(r *broker.Record) (e topic.Event, m msg.Outgoing, er
 	switch {
 	case r.Size() > inputBytesMax:
 		return e, m, fmt.Errorf("the record has %d bytes: want at most %d", r.Size(), inputBytesMax)
+	case c.rule.IsLog() && msg.HeaderOf(r.Headers, headerUnread) != "":
+		return e, m, errors.New(msg.HeaderOf(r.Headers, headerUnread))
 	case r.Null && c.rule.Tombstones == "":
 		return e, m, errors.New("the value is null: set tombstones to delete, skip or deliver, and redeliver it")
 	case c.rule.Raw:

@@ -1,5 +1,5 @@
-// Package connect implements sources, which take the records of a broker or a webhook, and lets operators
-// manage them and sinks (docs/adr/0068). A source is one entity of a hidden kind, and reads in an activity.
+// Package connect implements sources, which take the records of a broker, a webhook or an event log, and lets
+// operators manage them and sinks (docs/adr/0068). A source is one entity of a hidden kind, and reads in an activity.
 //
 // Invariants:
 //
@@ -13,6 +13,7 @@
 //  5. A source whose position is lost reads nothing until a seek.
 //  6. The id of a webhook's delivery is stored in the record that takes it, and is kept for a week.
 //  7. An idle source writes nothing.
+//  8. The record that takes the events of an entity tells that entity how many. So each event is taken once in an export.
 //
 // A source is one entity, so it does not grow with the number of partitions.
 package connect

@@ -19,7 +19,8 @@ type root struct {
 	Letter      uint64 // last id of a dead letter
 	LetterBytes uint64
 	Taken       uint64 // records that have taken effect
-	Skipped     uint64 // tombstones
+	Skipped     uint64 // tombstones, and events of other types
+	Behind      uint64 // events that the entities of a log have announced, and that are not taken
 	Failures    uint32 // of reads, in a row
 	Refusals    uint32 // rounds of waiting records since the last success
 	Window      uint32 // waiting records for the next round; 0: a batch
@@ -43,6 +44,7 @@ func (r *root) Fields(v *codec.Visitor) {
 	v.Text(14, &r.Problem)
 	v.Text(15, &r.Refusal)
 	codec.Number(v, 16, 32, &r.Window)
+	codec.Number(v, 17, 64, &r.Behind)
 }
 
 // sent counts the receipts that a batch lacks.
@@ -108,6 +110,7 @@ type request struct {
 	Offset    uint64         `json:"offset,omitempty"`
 	Partition *uint32        `json:"partition,omitempty"`
 	Force     bool           `json:"force,omitempty"`
+	Startup   bool           `json:"startup,omitempty"`
 	After     uint64         `json:"after,omitempty"` // the dead letters with ids above After, up to Until
 	Until     uint64         `json:"until,omitempty"`
 }

@@ -118,7 +118,7 @@ func (o Operator) SetSource(ctx context.Context, name string, rule SourceRule) (
 		return err
 	}
 	r := &request{Rule: &rule}
-	if !rule.isHook() {
+	if !rule.isHook() && !rule.IsLog() {
 		if r.Bounds, err = o.bounds(ctx, rule.From, time.Time{}, brokerWait); err != nil {
 			return err
 		}
@@ -151,8 +151,13 @@ func (o Operator) SeekSource(ctx context.Context, name string, to Seek) (err *ms
 	if err = o.call(ctx, name, handlerShow, &request{}, &s); err != nil {
 		return err
 	}
-	if s.isHook() {
+	switch {
+	case s.isHook():
 		return msg.Invalid("source %s is a webhook: it has no position", name)
+	case s.IsLog() && (to.To != Oldest || to.Partition != nil):
+		return msg.Invalid("each entity of an event log has its own position: seek all to oldest")
+	case s.IsLog():
+		return o.call(ctx, name, handlerSeek, r, nil)
 	}
 	if r.Bounds, err = o.bounds(ctx, s.From, since, brokerWait); err != nil {
 		return err
@@ -193,6 +198,8 @@ func (o Operator) Source(ctx context.Context, name string) (s Source, err *msg.E
 	var problem *msg.Error
 	if hook, ok := strings.CutPrefix(s.From, fromHook+"/"); ok {
 		s.Lag, problem = new(s.Open), o.Config.checkHook(hook)
+	} else if s.IsLog() {
+		problem = o.Config.checkLog(&s.SourceRule)
 	} else if o.NoLag {
 		problem = o.Config.checkPlace("from", s.From)
 	} else if b, err := o.bounds(ctx, s.From, time.Time{}, lagWait); err != nil {

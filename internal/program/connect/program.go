@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/program/broker"
 	"github.com/holdfast-io/holdfast/internal/program/topic"
+	"github.com/holdfast-io/holdfast/internal/program/viewsink"
 )
 
 // Names in the log.
@@ -34,6 +35,7 @@ const (
 	handlerBatch     = "batch"  // the outcome of a read
 	handlerRetry     = "retry"  // the reminder for waiting records
 	handlerPush      = "push"   // a record of a webhook
+	handlerLogged    = "logged" // the events of an entity
 	handlerExpire    = "expire" // the reminder for the ids of webhooks
 )
 
@@ -56,6 +58,7 @@ var handlers = map[string]handler{
 	handlerBatch:       {msg.ModeUpdate, (*turn).handleBatch},
 	handlerRetry:       {msg.ModeUpdate, (*turn).handleRetry},
 	handlerPush:        {msg.ModeUpdate, (*turn).handlePush},
+	handlerLogged:      {msg.ModeUpdate, (*turn).handleLogged},
 	handlerExpire:      {msg.ModeUpdate, (*turn).handleExpire},
 	msg.HandlerReplied: {msg.ModeUpdate, (*turn).handleReceipt},
 }
@@ -92,6 +95,9 @@ type Config struct {
 	Restored msg.Time               // see topic.Config
 	Short    func() bool            // reports whether the process is short of memory, so that no source reads; may be nil
 	Limits   Limits
+
+	EventLogs bool                         // the server has those of Cloudstate
+	Databases map[string]viewsink.Database // by name, which no broker has
 }
 
 // Limits bound a source. Only tests change the defaults, which zero values stand for.
@@ -125,7 +131,7 @@ func (p *Program) Describe() program.Description {
 	}
 	d := program.Description{App: "sources", Kinds: []msg.Kind{directoryKind(), source}, Activities: []program.Activity{{Name: activityRead, Remote: true}}}
 	for _, name := range slices.Sorted(maps.Keys(p.config.Sources)) {
-		d.Reader, d.Startup = msg.ReaderQueues, append(d.Startup, *newRequest(name, handlerSet, &request{Rule: new(p.config.Sources[name])}))
+		d.Reader, d.Startup = msg.ReaderQueues, append(d.Startup, *newRequest(name, handlerSet, &request{Rule: new(p.config.Sources[name]), Startup: true}))
 	}
 	p.config.describeSinks(&d)
 	return d

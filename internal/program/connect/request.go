@@ -15,6 +15,9 @@ import (
 // handleSet makes a source, or changes its rule and keeps its position.
 func (t *turn) handleSet(r *request) (any, *msg.Error) {
 	own := t.own()
+	if t.State.Exists && r.Rule.From != own.rule.From && (r.Rule.IsLog() || own.rule.IsLog()) {
+		return nil, t.refuseFrom(r)
+	}
 	t.outcome.Tail = noting(entry{Map: mapSources, Name: t.name(), From: r.Rule.From})
 	switch at := own.position; {
 	case !t.State.Exists:
@@ -22,7 +25,7 @@ func (t *turn) handleSet(r *request) (any, *msg.Error) {
 	case own.rule == *r.Rule:
 		return nil, nil
 	case r.Bounds != nil && at.ID != "" && r.Bounds.ID != at.ID && r.Rule.From != own.rule.From:
-		return nil, msg.Errorf(msg.CodeConflict, "source %s has a position in %s: delete it first, or use another name", t.name(), own.rule.From)
+		return nil, t.refuseFrom(r)
 	}
 	if t.stopRead(); !t.Lost {
 		t.Failures, t.Problem = 0, ""
@@ -31,8 +34,20 @@ func (t *turn) handleSet(r *request) (any, *msg.Error) {
 	t.put(fieldOwn, keyRule, jsonPayload(r.Rule).Body)
 	if r.Bounds != nil && own.position.ID == "" {
 		t.moveTo(startOf(r.Bounds, r.Rule.Start == Newest))
+	} else if r.Rule.IsLog() && own.position.ID == "" {
+		t.beginExport()
 	}
 	return nil, nil
+}
+
+// refuseFrom refuses a rule with another From. A refusal must not stop a server that starts, so that is only logged.
+func (t *turn) refuseFrom(r *request) *msg.Error {
+	err := msg.Errorf(msg.CodeConflict, "source %s has a position in %s: delete it first, or use another name", t.name(), t.own().rule.From)
+	if r.Startup {
+		t.report("%s", err.Message)
+		return nil
+	}
+	return err
 }
 
 func startOf(b *broker.Bounds, newest bool) broker.Position {
@@ -60,6 +75,11 @@ func (t *turn) handlePause(*request) (any, *msg.Error) {
 
 // handleSeek moves the position. Records that are read already stay on their way.
 func (t *turn) handleSeek(r *request) (any, *msg.Error) {
+	if t.own().rule.IsLog() {
+		t.report("an operator has moved the position to the oldest events")
+		t.beginExport()
+		return nil, nil
+	}
 	at, b := t.own().position, r.Bounds
 	if b.ID != at.ID && (r.To == Nearest || r.Partition != nil && len(b.End) > 1) {
 		return nil, msg.Errorf(msg.CodeConflict, "the topic is not the one of the position: seek all partitions to oldest, newest or a time")
@@ -88,7 +108,10 @@ func (t *turn) handleSeek(r *request) (any, *msg.Error) {
 func (t *turn) handleShow(*request) (any, *msg.Error) {
 	own := t.own()
 	s := Source{Name: t.name(), SourceRule: own.rule, Paused: t.Paused, Open: t.Open, Taken: t.Taken, Skipped: t.Skipped,
-		DeadLetters: t.letters, Problem: cmp.Or(t.Problem, t.obstacle()), TopicID: own.position.ID}
+		DeadLetters: t.letters, Problem: cmp.Or(t.Problem, t.obstacle(), t.blocked()), TopicID: own.position.ID}
+	if own.rule.IsLog() {
+		s.Lag = new(t.Open + t.Behind)
+	}
 	for p, next := range own.position.Next {
 		s.Partitions = append(s.Partitions, Partition{Partition: p, Next: next})
 	}

@@ -13,12 +13,13 @@ import (
 
 // SourceRule is the definition of a source. Its JSON is stored.
 type SourceRule struct {
-	From       string `json:"from"`                 // BROKER/TOPIC or hook/NAME
+	From       string `json:"from"`                 // BROKER/TOPIC, hook/NAME or events/APP/PERSISTENCE-ID
 	To         string `json:"to"`                   // topic/NAME, entity/KIND/UPDATE, machine/KIND/MESSAGE or workflow/NAME
 	Key        string `json:"key,omitempty"`        // hex, subject or data.FIELD; empty: the key of the record
 	Start      string `json:"start,omitempty"`      // oldest or newest, for a new source; empty: oldest
 	Tombstones string `json:"tombstones,omitempty"` // delete, skip or deliver; empty: they are dead letters
 	Raw        bool   `json:"raw,omitempty"`        // a topic gets only the value, as from KAR
+	Type       string `json:"type,omitempty"`       // of the events of a log, with commas between several; empty: all
 }
 
 // The words of rules and seeks.
@@ -76,6 +77,8 @@ func (c *Config) checkPlace(field, place string) *msg.Error {
 	switch {
 	case !found || !topicName.MatchString(topic):
 		return msg.Invalid("%s is %.100q: want BROKER/TOPIC, such as main/sales", field, place)
+	case c.Databases[name] != nil:
+		return msg.Invalid("%s is %.100q: a database takes only sinks from view/NAME", field, place)
 	case c.Brokers[name] == nil:
 		return msg.Invalid("the server has no broker %.64q: start it with --broker %.64s=URL%s", name, name, others(slices.Sorted(maps.Keys(c.Brokers))))
 	}
@@ -104,6 +107,8 @@ func (c *Config) CheckSource(name string, r *SourceRule) *msg.Error {
 	from := c.checkPlace("from", r.From)
 	if hook, ok := strings.CutPrefix(r.From, fromHook+"/"); ok {
 		from = c.checkHook(hook)
+	} else if r.IsLog() {
+		from = c.checkLog(r)
 	}
 	return cmp.Or(from, c.checkTarget(r), r.checkOptions())
 }
@@ -141,6 +146,8 @@ func (r *SourceRule) checkOptions() *msg.Error {
 		return msg.Invalid("tombstones can only delete entities whose key is not in the data: use skip or deliver")
 	case r.Raw && (sort != toTopic || r.Key != ""):
 		return msg.Invalid("raw records go only to a topic, and have no key: leave raw out")
+	case r.Type != "" && !r.IsLog():
+		return msg.Invalid("only the events of a log are chosen by type: leave type out")
 	case r.isHook() && sort == toEntity && (r.Key == "" || r.Key == keyHex):
 		return msg.Invalid("a webhook has no key for an entity: set key to data.FIELD or subject")
 	}

@@ -9,14 +9,15 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/program/topic"
+	"github.com/holdfast-io/holdfast/internal/program/viewsink"
 )
 
-// This file has the rules and the names of sinks. Package topic runs them.
+// This file has the rules and the names of sinks. Packages topic and viewsink run them.
 
 // SinkRule is the definition of a sink.
 type SinkRule struct {
-	From        string `json:"from"`                   // topic/NAME or events/APP/PERSISTENCE-ID
-	To          string `json:"to"`                     // BROKER/TOPIC
+	From        string `json:"from"`                   // topic/NAME, events/APP/PERSISTENCE-ID or view/NAME
+	To          string `json:"to"`                     // BROKER/TOPIC; for a view also DATABASE/TABLE or topic/NAME
 	Start       string `json:"start,omitempty"`        // oldest or newest, for a new sink; empty: oldest
 	ExactlyOnce bool   `json:"exactly_once,omitempty"` // with Kafka's transactions
 	Raw         bool   `json:"raw,omitempty"`          // a record has only the body of its event, as for KAR
@@ -27,8 +28,9 @@ type Sink struct {
 	Name string `json:"name"`
 	SinkRule
 	Paused      bool   `json:"paused,omitempty"`
-	Lag         uint64 `json:"lag"`  // events that the broker has not acknowledged
-	Next        uint64 `json:"next"` // number of the first one
+	Lag         uint64 `json:"lag"`               // events, or rows of a view, that the broker has not acknowledged
+	Next        uint64 `json:"next"`              // number of the first one
+	Copying     bool   `json:"copying,omitempty"` // it has not yet written all rows of its view once
 	Incarnation string `json:"incarnation,omitempty"`
 	Problem     string `json:"problem,omitempty"`
 }
@@ -37,9 +39,18 @@ type Sink struct {
 const (
 	fromTopic  = "topic/"
 	fromEvents = "events/" // the topic has the whole text as its name
+	fromView   = "view/"
 )
 
 func topicOf(from string) msg.Ref { return topic.Ref(strings.TrimPrefix(from, fromTopic)) }
+
+// sinkRef returns the entity that runs a sink.
+func sinkRef(name, from string) msg.Ref {
+	if of, ok := strings.CutPrefix(from, fromView); ok {
+		return viewsink.Ref(name, of)
+	}
+	return topicOf(from)
+}
 
 // CheckSink returns an error unless this server can run a sink. It asks no broker.
 func (c *Config) CheckSink(name string, r *SinkRule) *msg.Error {
@@ -48,8 +59,10 @@ func (c *Config) CheckSink(name string, r *SinkRule) *msg.Error {
 	switch err := msg.ValidName(name); {
 	case err != nil:
 		return msg.Invalid("invalid name of a sink: %s", reason(err))
+	case r.View() != "":
+		return c.checkViewSink(r)
 	case !strings.HasPrefix(r.From, fromTopic) && (!isLog || app == "" || id == ""), msg.ValidKey(topicOf(r.From).Key) != nil:
-		return msg.Invalid("from is %.100q: want topic/NAME or events/APP/PERSISTENCE-ID", r.From)
+		return msg.Invalid("from is %.100q: want topic/NAME, events/APP/PERSISTENCE-ID or view/NAME", r.From)
 	case !slices.Contains([]string{"", Oldest, Newest}, r.Start):
 		return msg.Invalid("start is %.100q: want oldest or newest", r.Start)
 	}
@@ -83,7 +96,7 @@ func (r *SinkRule) setting(name string, notice *topic.Notice) msg.Outgoing {
 }
 
 func toSink(from, handler string, r *topic.SinkRequest) msg.Outgoing {
-	return msg.Outgoing{Target: topicOf(from), Handler: handler, Payload: payload(r)}
+	return msg.Outgoing{Target: sinkRef(r.Name, from), Handler: handler, Payload: payload(r)}
 }
 
 // The handlers of the directory for sinks. Creations and deletions pass it, so topics get them in its order.

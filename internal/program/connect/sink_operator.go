@@ -22,11 +22,15 @@ func (o Operator) SetSink(ctx context.Context, name string, rule SinkRule) *msg.
 	if err := cmp.Or(o.checkRoom(ctx, mapSinks, name), o.checkStart(ctx, name, &rule)); err != nil {
 		return err
 	}
-	broker, to, _ := strings.Cut(rule.To, "/")
 	asking, cancel := context.WithTimeout(ctx, brokerWait)
 	defer cancel()
-	if err := o.Config.Brokers[broker].CheckWritable(asking, to); err != nil {
-		return brokerError(broker, err)
+	if err := o.checkEndsOfView(asking, name, &rule); err != nil {
+		return err
+	}
+	if broker, to, _ := strings.Cut(rule.To, "/"); o.Config.Brokers[broker] != nil {
+		if err := o.Config.Brokers[broker].CheckWritable(asking, to); err != nil {
+			return brokerError(broker, err)
+		}
 	}
 	return o.do(ctx, directoryRequest(handlerSetSink, sinkEntry{Name: name, Rule: rule}), nil)
 }
@@ -39,7 +43,7 @@ func (o Operator) DeleteSink(ctx context.Context, name string, force bool) *msg.
 			return err
 		}
 		if s.Lag > 0 {
-			return msg.Errorf(msg.CodeConflict, "sink %s has not written %d events: wait, or delete it with force", name, s.Lag)
+			return msg.Errorf(msg.CodeConflict, "sink %s has not written %d %s: wait, or delete it with force", name, s.Lag, s.unit())
 		}
 	}
 	return o.do(ctx, directoryRequest(handlerDeleteSink, sinkEntry{Name: name}), nil)
@@ -74,7 +78,7 @@ func (o Operator) steerSink(ctx context.Context, handler string, r *topic.SinkRe
 	if err != nil {
 		return err
 	}
-	return o.do(ctx, &msg.Request{Hidden: true, Target: topicOf(from), Handler: handler, Payload: payload(r)}, nil)
+	return o.do(ctx, &msg.Request{Hidden: true, Target: sinkRef(r.Name, from), Handler: handler, Payload: payload(r)}, nil)
 }
 
 func (o Operator) fromOfSink(ctx context.Context, name string) (string, *msg.Error) {
@@ -95,7 +99,7 @@ func (o Operator) Sink(ctx context.Context, name string) (Sink, *msg.Error) {
 }
 
 func (o Operator) showSink(ctx context.Context, name, from string) (Sink, *msg.Error) {
-	reply := o.Door.Do(ctx, &msg.Request{Operation: msg.OperationPeek, Hidden: true, Target: topicOf(from), Handler: topic.HandlerSinkShow,
+	reply := o.Door.Do(ctx, &msg.Request{Operation: msg.OperationPeek, Hidden: true, Target: sinkRef(name, from), Handler: topic.HandlerSinkShow,
 		Payload: payload(&topic.SinkRequest{Name: name})})
 	if reply.Err != nil {
 		return Sink{}, reply.Err
@@ -110,6 +114,10 @@ func (o Operator) showSink(ctx context.Context, name, from string) (Sink, *msg.E
 		s.Start = Newest
 	}
 	problem := o.Config.checkPlace("to", s.To)
+	if s.View() != "" {
+		problem = o.Config.checkViewSink(&s.SinkRule)
+		o.addLagOfView(ctx, &s)
+	}
 	if wanted, ok := o.Config.Sinks[name]; ok && wanted.From != from {
 		problem = otherFrom(name, from, wanted.From)
 	}

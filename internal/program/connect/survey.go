@@ -22,7 +22,7 @@ type Count struct {
 // Survey returns the sources and sinks, or none if the directory does not answer. A server that never had one
 // runs no handler for it.
 func (o Operator) Survey(ctx context.Context) (all List) {
-	if !o.Door.Do(ctx, &msg.Request{Operation: msg.OperationExists, Hidden: true, Target: directoryRef}).Found {
+	if !o.IsUsed(ctx) {
 		return all
 	}
 	var sinks sync.WaitGroup // a broker that is away may use up the time of ctx
@@ -30,6 +30,11 @@ func (o Operator) Survey(ctx context.Context) (all List) {
 	all.Sources, _ = o.Sources(ctx)
 	sinks.Wait()
 	return all
+}
+
+// IsUsed reports whether the directory answers that the server has had a source or a sink. It runs no handler.
+func (o Operator) IsUsed(ctx context.Context) bool {
+	return o.Door.Do(ctx, &msg.Request{Operation: msg.OperationExists, Hidden: true, Target: directoryRef}).Found
 }
 
 // Troubled returns those that are paused, or have a problem or dead letters.

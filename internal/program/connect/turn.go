@@ -130,7 +130,7 @@ func (t *turn) mayRead() bool {
 		return false
 	}
 	rule := &t.own().rule
-	return !rule.isHook() && (t.Open == 0 || rule.target().sort != toTopic) // a later batch would pass one that the topic refuses
+	return !rule.isHook() && !rule.IsLog() && (t.Open == 0 || rule.target().sort != toTopic) // a later batch would pass one that the topic refuses
 }
 
 // hasRoom reports whether a number of records may become open.

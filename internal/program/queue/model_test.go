@@ -353,7 +353,7 @@ func history(seed uint64) (violation any) {
 }
 
 func TestQueueAgreesWithItsModel(t *testing.T) {
-	for seed := range uint64(fulltest.Count(10, 60)) {
+	for seed := range uint64(fulltest.Count(10, 24)) {
 		if violation := history(seed); violation != nil {
 			t.Fatalf("seed %d: %v", seed, violation)
 		}

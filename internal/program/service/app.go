@@ -31,6 +31,7 @@ type App struct {
 	expected     []*Expected
 	queueOptions []*QueueOptions
 	queued       []*InQueue
+	indexes      []*Index
 }
 
 // AddTo makes the app a part of another one, whose name and version count.
@@ -44,6 +45,7 @@ func (a *App) AddTo(to *App) {
 	addAll(to, a.expected)
 	addAll(to, a.queueOptions)
 	addAll(to, a.queued)
+	addAll(to, a.indexes)
 	to.Codecs = append(to.Codecs, a.Codecs...)
 	to.NilParts += a.NilParts
 	to.Exact = to.Exact || a.Exact

@@ -50,6 +50,8 @@ type Kind struct {
 	handlers []*Handler
 	states   []*State    // of a machine
 	progress []*Progress // of a workflow
+
+	attributes []*Attribute // of a workflow
 }
 
 // FieldOf returns the untyped half of a field that is a Map or a List. The pointer

@@ -11,6 +11,7 @@
 //  2. After the end of a turn its methods panic.
 //  3. The typed half of a turn is one Call, which only the goroutine of the turn uses.
 //  4. Declarations do not change once an App is validated. An App has no state.
+//  5. An index gets its source decoded from the stored form, so a turn and a rebuild make the same rows.
 //
 // The package stores and sends nothing: an outcome is data. Package workflow runs
 // workflows and activities.

@@ -138,6 +138,15 @@ func openMachine(body []byte) (root machineRoot, err error) {
 	return root, err
 }
 
+// openData returns the states and the data in the stored root of a machine.
+func (k *Kind) openData(body []byte) (stack []string, data msg.Payload, err error) {
+	root, err := openMachine(body)
+	if data.Body = root.Data; err == nil && k.Codec != nil {
+		data, err = shape.Unwrap(root.Data)
+	}
+	return root.Stack, data, err
+}
+
 // DecodeMachine stores the data of a machine as the HTTP interface shows it at the
 // pointer, and returns the names of its states.
 func (k *Kind) DecodeMachine(body []byte, data any) (stack []string, err error) {
@@ -189,12 +198,8 @@ func (t *MachineTurn) loadState() error {
 	if !t.turn.State.Exists || len(t.turn.State.Root.Body) == 0 {
 		return codec.load(&t.Turn, t.data)
 	}
-	root, err := openMachine(t.turn.State.Root.Body)
-	data := msg.Payload{Body: root.Data}
-	if err == nil && codec.Codec != nil {
-		data, err = shape.Unwrap(root.Data)
-	}
-	for _, name := range root.Stack {
+	stack, data, err := codec.openData(t.turn.State.Root.Body)
+	for _, name := range stack {
 		state := t.table.states[name]
 		if state == nil && err == nil {
 			err = fmt.Errorf("the code does not declare state %q: add Alias(%q) to the state that replaces it", name, name)

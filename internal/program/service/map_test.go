@@ -453,3 +453,28 @@ func TestZeroMapAndListAreEmpty(t *testing.T) {
 		t.Error("not usable")
 	}
 }
+
+func TestRangesOfAMapShowTheChangesOfTheUpdate(t *testing.T) {
+	s := newShop()
+	for _, c := range [][2]string{{"abcd", "b0 d0 |d0 b0 a0 "}, {"bef", "b1 d0 |d0 b1 a0 "}} {
+		s.do(t, func(ctx *holdfast.UpdateContext[basket]) error {
+			items, got := &ctx.State.Items, ""
+			n := min(items.Len(), 1)
+			for _, key := range c[0] {
+				items.Put(string(key), n)
+			}
+			items.Delete("c")
+			for key, n := range items.Range("b", "e") {
+				got += fmt.Sprint(key, n, " ")
+			}
+			got += "|"
+			for key, n := range items.Backward("", "e") {
+				got += fmt.Sprint(key, n, " ")
+			}
+			if got != c[1] {
+				t.Errorf("after putting %s: got %s, want %s", c[0], got, c[1])
+			}
+			return nil
+		})
+	}
+}

@@ -40,6 +40,7 @@ type servedKind struct {
 	handlers   map[string]*boundHandler // by name and alias
 	events     map[string]*boundHandler // by event
 	definition *workflow.Definition     // of a workflow, or of an initialiser
+	indexes    []*boundIndex
 }
 
 // Program returns the program of an app that Validate accepts.
@@ -64,6 +65,7 @@ func (a *App) Program() *Program {
 			p.addKind(k)
 		}
 	}
+	p.addIndexes(a)
 	for _, b := range a.events {
 		p.inputs[[2]string{"", b.Event.Name}] = shape.NewInput("event "+b.Event.Name, &b.Event.Shape)
 	}
@@ -208,6 +210,9 @@ func (p *Program) turn(ctx context.Context, t *msg.Turn) *msg.Outcome {
 	if t.Mode == msg.ModeRead && h.declaration.Mode != msg.ModeRead {
 		return &msg.Outcome{Run: t.Run, Err: msg.Invalid("%s is an update; want a read", h.name)}
 	}
+	if k.indexes != nil && t.Mode == msg.ModeUpdate {
+		return k.withRows(ctx, t, h.run(ctx, h, t))
+	}
 	return h.run(ctx, h, t)
 }
 
@@ -223,6 +228,9 @@ func (p *Program) Perform(ctx context.Context, t *msg.TaskRun, heartbeat func(ms
 	}
 	return p.runtime.Perform(ctx, t, code, heartbeat)
 }
+
+// BoundWorkflows lowers the memory for the workflows that are kept between their turns.
+func (p *Program) BoundWorkflows(bytes int) { p.runtime.Bound(bytes) }
 
 // Close removes the workflows that are kept in memory. The program can still be used.
 func (p *Program) Close() error {

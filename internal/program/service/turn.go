@@ -246,6 +246,9 @@ func (t *Turn) finish() {
 	if p := recover(); p != nil {
 		cause = panicText(p)
 	}
+	if f, ok := t.turn.State.Fields.(interface{ Failure() error }); ok && f.Failure() != nil { // no bug of the handler
+		t.fault = cause
+	}
 	switch {
 	case t.fault != "":
 		t.setFault(t.fault)

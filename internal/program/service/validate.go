@@ -24,6 +24,7 @@ func (a *App) Validate() error {
 	v.checkActivities()
 	v.checkEvents()
 	v.checkQueues()
+	v.checkIndexes()
 	for _, k := range a.kinds() {
 		v.checkKind(k)
 	}
@@ -107,6 +108,7 @@ func (v *validation) checkKind(k *boundKind) {
 	}
 	v.checkNames(k)
 	v.checkProgress(d)
+	v.checkAttributes(d)
 }
 
 // checkUndeclared reports the parts of a kind whose handle is a zero value.

@@ -21,6 +21,9 @@ func (a *App) Warnings() []string {
 		for _, h := range d.declared() {
 			w.addShapes(h.At, h.word()+" "+h.String(), &h.Input, &h.Output)
 		}
+		for _, attribute := range d.declaredAttributes() {
+			w.add(attribute.At, "attribute "+attribute.Name+":", attribute.Value.Value, attribute.Value.Warnings())
+		}
 		if workflow := k.workflow(); workflow != nil {
 			w.addSchedules(d, workflow.Schedules)
 		}
@@ -30,6 +33,11 @@ func (a *App) Warnings() []string {
 	}
 	for _, b := range a.events {
 		w.add(b.Event.At, "event "+b.Event.Name+":", b.Event.Shape.Value, b.Event.Shape.Warnings())
+	}
+	for _, x := range a.indexes {
+		if d := x.View; d != nil {
+			w.add(d.At, "view "+d.Name+": value", d.Value.Value, d.Value.Warnings())
+		}
 	}
 	return w
 }

@@ -119,14 +119,19 @@ func (w *write) covered(m broker.Mark) (int, error) {
 	return 0, errDiverged
 }
 
-// record returns an event in the binary mode of Kafka's or NATS's binding; see Event.message for the exception.
 func (w *write) record(e *Event, headerPrefix string) broker.Record {
-	r := broker.Record{ID: w.Incarnation + "-" + strconv.FormatUint(e.Number, 10), Value: e.Body}
+	id := w.Incarnation + "-" + strconv.FormatUint(e.Number, 10)
 	if w.Output.Raw {
-		return r
+		return broker.Record{ID: id, Value: e.Body}
 	}
-	e.completeAs(r.ID)
-	r.Key, r.Value = []byte(e.Attribute("subject")), e.Body
+	return e.Record(id, headerPrefix)
+}
+
+// Record returns an event in the binary mode of Kafka's or NATS's binding; see Event.message for the exception. It uses
+// up the event.
+func (e *Event) Record(id, headerPrefix string) broker.Record {
+	e.completeAs(id)
+	r := broker.Record{ID: id, Key: []byte(e.Attribute("subject")), Value: e.Body}
 	if strings.HasPrefix(MediaType(e.ContentType), typesOfEvents) {
 		r.Headers, r.Value = []msg.Header{{Name: "content-type", Value: TypeStructured}}, e.Structured()
 		return r

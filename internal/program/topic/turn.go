@@ -16,7 +16,7 @@ const (
 	fieldEvents        = "l" // Event by number
 )
 
-// Bounds of a topic, whose events are in memory, and of a turn, whose record has 8 MiB.
+// Bounds of a topic, and of a turn, whose record has 8 MiB.
 const (
 	bytesKept      = 64 << 20  // beside Config.EventsKept
 	bytesMax       = 256 << 20 // beside Config.EventsMax

@@ -23,6 +23,13 @@ func (c *cache) init(max, bytesMax int) {
 	c.recent.Init()
 }
 
+// bound lowers the bytes that the cache may keep, from the next put on.
+func (c *cache) bound(bytesMax int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.bytesMax = min(c.bytesMax, bytesMax)
+}
+
 func (c *cache) size() (runs, bytes int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

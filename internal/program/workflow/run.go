@@ -82,7 +82,10 @@ type run struct {
 	ids           uint64 // the number of ids made by NewID and Rand
 	random        *rand.Rand
 	progress      *msg.Payload // the last value that the code has set; may be nil
-	delivered     int          // bytes
+
+	// The attributes that the code has set, and those of the header. Both are sorted, replaced and never changed.
+	attributes, storedAttributes []msg.Header
+	delivered                    int // bytes
 
 	undoing
 
@@ -170,9 +173,13 @@ func (r *run) resumesSoon() bool {
 }
 
 func (r *run) bytes() int {
-	bytes := runBytes + coroutineBytes*len(r.coroutines) + futureBytes*len(r.open) + r.delivered
+	bytes := runBytes + coroutineBytes*len(r.coroutines) + futureBytes*len(r.open) + r.delivered + len(r.executed)
 	if r.progress != nil {
 		bytes += len(r.progress.Body)
+	}
+	bytes += attributeBytes(r.attributes, nil)
+	if r.memory != nil {
+		bytes += r.memory.Size()
 	}
 	return bytes
 }
@@ -198,11 +205,11 @@ func (r *run) newOutcome(t *msg.Turn) *msg.Outcome {
 
 // turn delivers the events of a turn and runs the workflow.
 func (r *run) turn(t *msg.Turn, outcome *msg.Outcome) {
-	r.outcome, r.cut = outcome, false
+	r.outcome, r.cut, r.storedAttributes = outcome, false, t.Workflow.Attributes
 	r.beginEntry(t.Now, false)
 	r.deliver(t.Deliveries)
 	r.entries++
-	r.last, outcome.Unmarked, outcome.Progress = t.Run, r.unmarked, r.progress
+	r.last, outcome.Unmarked, outcome.Progress, outcome.Attributes = t.Run, r.unmarked, r.progress, r.attributes
 	if outcome.Unfinished = r.continues; r.continues {
 		return
 	}

@@ -81,6 +81,9 @@ func New(c Config) *Runtime {
 	return r
 }
 
+// Bound lowers Config.HotBytesMax.
+func (r *Runtime) Bound(bytesMax int) { r.hot.bound(bytesMax) }
+
 // Stats returns the numbers of runs.
 func (r *Runtime) Stats() Stats {
 	s := Stats{

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io/fs"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/holdfast-io/holdfast/host"
@@ -32,13 +33,9 @@ type catalog struct {
 	Writer  int    // number of the last process that has written
 	Nonce   string // makes the catalogs of two processes differ that begin at once
 	Spans   []span
-	Earlier []earlier `json:",omitempty"` // oldest first
-}
-
-// earlier is a format that the archive has had, up to a frame.
-type earlier struct {
-	Format int
-	Last   msg.FrameNumber
+	Earlier []feed.Earlier `json:",omitempty"` // oldest first
+	// Unfinished is a storedManifest with only the files that the next base may share. No restore reads it.
+	Unfinished object `json:",omitzero"`
 }
 
 // readerAt returns the reader of the data up to a frame.
@@ -60,11 +57,12 @@ type span struct {
 	Log         []extent
 }
 
-// base is a set of checkpoints. Its object is a list of storedCheckpoint.
+// base is a set of checkpoints, or a manifest. Its object is a list of storedCheckpoint, or a storedManifest.
 type base struct {
 	object
 	Needed msg.FrameNumber
 	Ready  feed.Moment
+	Rows   bool `json:",omitempty"` // it is a manifest
 }
 
 type storedCheckpoint struct {
@@ -92,12 +90,14 @@ type archive struct {
 	catalog
 	store   Store
 	version string                        // of catalog
-	lists   map[string][]storedCheckpoint // of the bases that were read
+	lists   map[string][]storedCheckpoint // of the bases with checkpoints that were read
+	indexed map[string]bool               // the bases with rows that were read
+	shared  map[string]sharedPart         // of their files
 }
 
 // openArchive reads the catalog. If there is none, it returns an empty archive and fs.ErrNotExist.
 func openArchive(ctx context.Context, l Location) (*archive, error) {
-	a := &archive{store: l.Store, lists: map[string][]storedCheckpoint{}}
+	a := &archive{store: l.Store, lists: map[string][]storedCheckpoint{}, indexed: map[string]bool{}, shared: map[string]sharedPart{}}
 	if a.store == nil {
 		a.store = files(l.Name)
 	}
@@ -142,6 +142,14 @@ func (a *archive) items(ctx context.Context, o object, take func([]byte) error) 
 		if item, err = feed.ReadItem(r); err == nil {
 			err = take(item)
 		}
+	}
+	return err
+}
+
+// parts calls take with each item of several objects.
+func (a *archive) parts(ctx context.Context, parts []object, take func([]byte) error) (err error) {
+	for i := 0; i < len(parts) && err == nil; i++ {
+		err = a.items(ctx, parts[i], take)
 	}
 	return err
 }
@@ -201,7 +209,7 @@ func (c *catalog) extentOf(n msg.FrameNumber) extent {
 	return extent{}
 }
 
-// objects returns all objects that the catalog names, directly or not.
+// objects returns all objects that the spans name, directly or not.
 func (a *archive) objects(ctx context.Context) (map[string]object, error) {
 	all := map[string]object{}
 	for _, s := range a.Spans {
@@ -209,11 +217,16 @@ func (a *archive) objects(ctx context.Context) (map[string]object, error) {
 			all[e.Name] = e.object
 		}
 		for _, b := range s.Bases {
+			if all[b.Name] = b.object; b.Rows {
+				if err := a.index(ctx, b); err != nil {
+					return nil, err
+				}
+				continue
+			}
 			list, err := a.checkpoints(ctx, b)
 			if err != nil {
 				return nil, err
 			}
-			all[b.Name] = b.object
 			for _, c := range list {
 				for _, part := range c.Parts {
 					all[part.Name] = part
@@ -221,6 +234,7 @@ func (a *archive) objects(ctx context.Context) (map[string]object, error) {
 			}
 		}
 	}
+	a.addShared(all)
 	return all, nil
 }
 
@@ -267,6 +281,7 @@ type Contents struct {
 	Periods []Period `json:"periods"` // oldest first, with gaps between them
 	Objects int      `json:"objects"`
 	Bytes   int64    `json:"bytes"`
+	Files   int      `json:"files,omitzero"` // of rows; one counts once, however many bases share it
 }
 
 // Period is a time of which each moment can be restored.
@@ -285,9 +300,12 @@ func (s *span) period() Period {
 	return Period{from.Std(), max(from, s.Until).Std()}
 }
 
-// List describes an archive. With verify, it reads all objects, and returns host.ErrCorrupt if one
+// Verification is the progress of a check of all objects.
+type Verification struct{ Bytes, Total atomic.Int64 }
+
+// List describes an archive. Unless verify is nil, it reads all objects, and returns host.ErrCorrupt if one
 // is damaged or missing.
-func List(ctx context.Context, l Location, verify bool) (Contents, error) {
+func List(ctx context.Context, l Location, verify *Verification) (Contents, error) {
 	if l.Store == nil && exists(l.Name, followerName) {
 		return Contents{}, fmt.Errorf("%s is a follower, not an archive: use holdfast log verify --data %[1]s", l.Name)
 	}
@@ -303,7 +321,13 @@ func List(ctx context.Context, l Location, verify bool) (Contents, error) {
 	for _, s := range a.complete() {
 		c.Periods = append(c.Periods, s.period())
 	}
-	if err == nil && verify {
+	files := map[host.FileID]bool{}
+	for _, part := range a.shared {
+		files[part.file] = true
+	}
+	if c.Files = len(files); err == nil && verify != nil {
+		verify.Total.Store(c.Bytes)
+		a.store = countedStore{a.store, &verify.Bytes}
 		err = a.verify(ctx, all)
 	}
 	return c, err
@@ -326,9 +350,26 @@ func (a *archive) verify(ctx context.Context, all map[string]object) error {
 		}
 	}
 	for _, o := range all {
-		if _, err := a.get(ctx, o); err != nil {
+		_, err := a.get(ctx, o)
+		if part, shared := a.shared[o.Name]; shared && err != nil {
+			err = fmt.Errorf("read file %v: %w", part.file, err)
+		}
+		if err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// countedStore counts the bytes that are read.
+type countedStore struct {
+	Store
+	bytes *atomic.Int64
+}
+
+// Get implements Store.
+func (s countedStore) Get(ctx context.Context, name string) ([]byte, string, error) {
+	content, version, err := s.Store.Get(ctx, name)
+	s.bytes.Add(int64(len(content)))
+	return content, version, err
 }

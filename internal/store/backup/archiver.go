@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
+	"math"
 	"regexp"
 	"slices"
 	"strconv"
@@ -27,7 +28,7 @@ const (
 	// idleEvery is the time after which the catalog is written although there is no new frame.
 	idleEvery = time.Minute
 	// baseBytesMin is the least log between two bases, which a server reads in about a second.
-	// Above it, a base is due when the log has grown by the size of the checkpoints.
+	// Above it, a base is due when the log has grown by the size of the checkpoints, or of the new files.
 	baseBytesMin = 64 << 20
 	// baseEvery is the time after which changed checkpoints are copied anyway, so that Config.Keep
 	// can remove the log before them.
@@ -48,6 +49,7 @@ type archiver struct {
 	claimed bool
 	changed bool         // the catalog has frames that are not saved
 	numbers atomic.Int64 // of objects
+	files   archiveShelf
 
 	small      []byte   // content of the last extents, which will be merged
 	smallCount int      // number of these extents
@@ -103,7 +105,10 @@ func (a *archiver) checkObjects(ctx context.Context) error {
 			return fmt.Errorf("%w: %s has %d bytes, want %d: choose a new target", host.ErrCorrupt, name, stored[name], o.Bytes)
 		}
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return a.loadShelf(ctx, stored)
 }
 
 // writerOf returns the writer in a name, and reports whether it is that of an object.
@@ -158,14 +163,20 @@ func (a *archiver) claim(ctx context.Context, s *feed.Status) error {
 
 // raise also notes the frames before, so that a restore of these gives data for an older program. An
 // incomplete archive notes none: its first checkpoints may be imported, and newer than all frames.
-func (a *archiver) raise(ctx context.Context, reader int) error {
-	if reader <= a.Format {
+func (a *archiver) raise(ctx context.Context, s *feed.Status) error {
+	if s.Reader <= a.Format {
 		return nil
 	}
 	if spans := a.complete(); len(spans) > 0 {
-		a.Earlier = append(a.Earlier, earlier{a.Format, spans[len(spans)-1].Last})
+		last := spans[len(spans)-1].Last
+		a.Earlier = append(a.Earlier, feed.Earlier{Format: a.Format, Last: last})
+		for _, e := range s.Earlier { // the frames between the last backup and the raise
+			if e.Format >= a.Format && e.Last > last {
+				a.Earlier = append(a.Earlier, e)
+			}
+		}
 	}
-	a.Format = reader
+	a.Format = s.Reader
 	return a.save(ctx)
 }
 
@@ -247,6 +258,9 @@ func (a *archiver) scan(frames []host.Frame) (latest msg.Time, err error) {
 }
 
 func (a *archiver) commit(ctx context.Context, until msg.Time) error {
+	if err := a.listUnfinished(ctx, cmp.Or(a.config.bytesMin, unlistedBytesMax)); err != nil {
+		return err
+	}
 	s := a.span()
 	if a.changed || !a.config.Follow || time.Duration(until-s.Until) >= idleEvery {
 		s.Until = max(s.Until, until)
@@ -263,26 +277,33 @@ func (a *archiver) commit(ctx context.Context, until msg.Time) error {
 	return nil
 }
 
-func (a *archiver) due(s *feed.Status) bool {
+// budget is the size of the log that a new base would spare a restore. The first manifest is taken at any
+// price, because it spares a conversion.
+func (a *archiver) budget(s *feed.Status) int64 {
 	newest := a.newest()
-	var state, log int64
-	for _, c := range s.Checkpoints {
-		state += c.Bytes
-	}
+	var log int64
 	for _, e := range a.span().Log {
 		if e.Last >= newest.Needed && e.First < s.Needed {
 			log += e.Bytes
 		}
 	}
-	grown := log >= cmp.Or(a.config.baseBytes, max(state, baseBytesMin))
-	return s.Needed > newest.Needed && (grown || time.Duration(s.Time-newest.Ready.Time) >= baseEvery)
+	switch {
+	case s.Rows && !newest.Rows && s.Needed >= newest.Needed:
+		return math.MaxInt64
+	case s.Needed <= newest.Needed:
+		return 0
+	case time.Duration(s.Time-newest.Ready.Time) >= baseEvery, a.config.baseBytes > 0 && log >= a.config.baseBytes:
+		return math.MaxInt64
+	case log < cmp.Or(a.config.bytesMin, baseBytesMin):
+		return 0
+	}
+	return log
 }
 
 func (a *archiver) publish(ctx context.Context, f *fetch) error {
 	s, before := a.span(), a.lists[a.newest().Name]
-	// A log that has the first record of each partition needs no checkpoints. Imported data lacks it.
-	whole := len(s.Bases) == 0 && s.First == 1 && a.began != 0 && len(f.list) > 0
 	var list []storedCheckpoint
+	checkpoints := slices.Clone(f.manifest.Checkpoints)
 	for _, p := range f.list {
 		c := storedCheckpoint{Checkpoint: p.Checkpoint}
 		if w, ok := p.Writer.(*partWriter); ok {
@@ -290,26 +311,37 @@ func (a *archiver) publish(ctx context.Context, f *fetch) error {
 		} else {
 			c.Parts = before[slices.IndexFunc(before, func(old storedCheckpoint) bool { return old.Partition == c.Partition })].Parts
 		}
-		list, whole = append(list, c), whole && (c.Start == 0 || a.firsts[c.Partition])
+		list, checkpoints = append(list, c), append(checkpoints, c.Checkpoint)
 	}
-	if len(list) == 0 && f.needed == 1 && a.began != 0 {
-		f.ready = feed.Moment{Time: min(a.began, f.ready.Time)}
+	// A log that has the first record of each partition needs no checkpoints. Imported data lacks it.
+	whole := len(s.Bases) == 0 && s.First == 1 && a.began != 0 && len(checkpoints) > 0 &&
+		!slices.ContainsFunc(checkpoints, func(c host.Checkpoint) bool { return c.Start != 0 && !a.firsts[c.Partition] })
+	b := base{Needed: f.needed, Ready: f.ready, Rows: !f.manifest.IsZero()}
+	if len(checkpoints) == 0 && f.needed == 1 && a.began != 0 {
+		b.Ready = feed.Moment{Time: min(a.began, f.ready.Time)}
 	}
 	if whole {
-		if err := a.addBase(ctx, nil, base{Needed: 1, Ready: feed.Moment{Time: a.began}}); err != nil {
+		if err := a.addBase(ctx, []storedCheckpoint(nil), base{Needed: 1, Ready: feed.Moment{Time: a.began}}); err != nil {
 			return err
 		}
 	}
-	if err := a.addBase(ctx, list, base{Needed: f.needed, Ready: f.ready}); err != nil {
+	var content any = list
+	if b.Rows {
+		content, a.Unfinished = a.files.stored(f.manifest), object{}
+	}
+	if err := a.addBase(ctx, content, b); err != nil {
 		return err
 	}
 	return a.tidy(ctx, s.Until)
 }
 
-func (a *archiver) addBase(ctx context.Context, list []storedCheckpoint, b base) (err error) {
-	text, _ := json.Marshal(list) // texts and numbers have a JSON form
+func (a *archiver) addBase(ctx context.Context, content any, b base) (err error) {
+	text, _ := json.Marshal(content) // texts and numbers have a JSON form
 	b.object, err = a.put(ctx, "base", text)
-	a.lists[b.Name], a.span().Bases = list, append(a.span().Bases, b)
+	if list, ok := content.([]storedCheckpoint); ok {
+		a.lists[b.Name] = list
+	}
+	a.span().Bases = append(a.span().Bases, b)
 	return err
 }
 
@@ -318,6 +350,9 @@ func (a *archiver) addBase(ctx context.Context, list []storedCheckpoint, b base)
 func (a *archiver) tidy(ctx context.Context, now msg.Time) error {
 	if a.config.Keep > 0 {
 		a.prune(now.Add(-a.config.Keep))
+	}
+	if err := a.listUnfinished(ctx, 0); err != nil {
+		return err
 	}
 	a.small, a.smallCount, a.merged = nil, 0, nil
 	if err := a.save(ctx); err != nil {
@@ -328,6 +363,8 @@ func (a *archiver) tidy(ctx context.Context, now msg.Time) error {
 		return err
 	}
 	maps.DeleteFunc(a.lists, func(name string, _ []storedCheckpoint) bool { return all[name].Name == "" })
+	a.files.addParts(all)
+	all[a.Unfinished.Name] = a.Unfinished
 	stored, err := a.store.List(ctx)
 	for name := range stored {
 		if writer, ours := writerOf(name); err == nil && ours && writer <= a.Writer && all[name].Name == "" {
@@ -359,7 +396,7 @@ func (a *archiver) creator(ctx context.Context) func(msg.Partition) (host.Snapsh
 	return func(msg.Partition) (host.SnapshotWriter, error) { return &partWriter{put: put}, nil }
 }
 
-// partWriter writes a checkpoint as objects of batchBytes.
+// partWriter writes a checkpoint or a file as objects of batchBytes.
 type partWriter struct {
 	put    func([]byte) (object, error)
 	buffer []byte

@@ -46,6 +46,7 @@ type Config struct {
 
 	pause     time.Duration // replaces all pauses in tests
 	baseBytes int64         // replaces the bytes of log between two bases in tests
+	bytesMin  int64         // replaces baseBytesMin and unlistedBytesMax in tests
 }
 
 // Progress is the state of a backup.
@@ -53,6 +54,9 @@ type Progress struct {
 	Target        string          `json:"target"`
 	Frame         msg.FrameNumber `json:"frame"`                   // last one in the target
 	Bytes         int64           `json:"bytes"`                   // copied by this backup
+	Files         int             `json:"files,omitzero"`          // of rows, copied by this backup
+	FilesLeft     int             `json:"files_left,omitzero"`     // of the manifest that is being copied
+	BytesLeft     int64           `json:"bytes_left,omitzero"`     // of these files
 	Until         time.Time       `json:"until,omitzero"`          // the target has all that was acknowledged before; zero: not known yet
 	BehindSeconds float64         `json:"behind_seconds,omitzero"` // since Until
 	Gaps          int             `json:"gaps"`                    // times that the server had trimmed the next frame

@@ -120,7 +120,7 @@ func TestGapIsReportedRefusedAndPruned(t *testing.T) {
 	m.write(1)
 	within := time.Now()
 	m.advance()
-	if p, c := must(m.backUp(Config{To: to, Keep: time.Hour})), must(List(t.Context(), to, true)); p.Gaps != 1 || len(c.Periods) != 2 {
+	if p, c := must(m.backUp(Config{To: to, Keep: time.Hour})), must(List(t.Context(), to, new(Verification))); p.Gaps != 1 || len(c.Periods) != 2 {
 		t.Fatalf("got %+v and %+v, want a gap between two periods", p, c)
 	}
 	wantRestored(t, to, before, 1)
@@ -182,7 +182,7 @@ func TestArchiveIsWholeAfterEachWrite(t *testing.T) {
 	store.changed = func() error { return nil }
 	catalogs := map[string]bool{}
 	for _, store.objects = range states {
-		must(List(t.Context(), to, true))
+		must(List(t.Context(), to, new(Verification)))
 		if text := string(store.objects[catalogName]); !catalogs[text] && len(catalogs) < 4 {
 			catalogs[text] = true
 			if got := numberIn(t, must(restore(t, to, latest))); got < old {
@@ -190,7 +190,7 @@ func TestArchiveIsWholeAfterEachWrite(t *testing.T) {
 			}
 		}
 		must(m.backUp(config))
-		if c, a := must(List(t.Context(), to, true)), must(openArchive(t.Context(), to)); c.Objects+1 != len(store.objects) || len(a.Spans[0].Bases) != 1 {
+		if c, a := must(List(t.Context(), to, new(Verification))), must(openArchive(t.Context(), to)); c.Objects+1 != len(store.objects) || len(a.Spans[0].Bases) != 1 {
 			t.Fatalf("%d objects are left for %+v, want only those of one base", len(store.objects), a.catalog)
 		}
 	}
@@ -205,7 +205,7 @@ func TestDamageToAnyObjectIsFound(t *testing.T) {
 	must(m.backUp(Config{To: to}))
 	for name, content := range maps.Clone(store.objects) {
 		content[len(content)/2]++
-		_, err := List(t.Context(), to, true)
+		_, err := List(t.Context(), to, new(Verification))
 		wantError(t, err, host.ErrCorrupt)
 		dir, err := restore(t, to, latest)
 		if wantError(t, err, host.ErrCorrupt); exists(dir, formatName) {

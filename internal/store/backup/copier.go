@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -16,25 +17,27 @@ import (
 const (
 	// batchBytes is the size at which frames or slices are written, and so that of most objects.
 	batchBytes = 8 << 20
-	// fetchesMax is how often a checkpoint is read. The server may replace it during each read.
+	// fetchesMax is how often a checkpoint or a manifest is read. The server may replace a checkpoint,
+	// or end a hold, during each read.
 	fetchesMax = 5
 )
 
-// target is an archive or a follower. Only the writers of create run beside the other methods.
+// target is an archive or a follower. Only its shelf and the writers of creator run beside the other methods.
 type target interface {
 	position() position
 	// claim notes that the target belongs to the history of a server.
 	claim(ctx context.Context, s *feed.Status) error
 	// raise records durably that all later data has a newer format; see host.Format.
-	raise(ctx context.Context, reader int) error
+	raise(ctx context.Context, s *feed.Status) error
 	// begin starts an incomplete log with a frame, which is appended next.
 	begin(first *host.Frame) error
 	append(ctx context.Context, frames []host.Frame) error
-	// due reports whether a complete target wants new checkpoints.
-	due(s *feed.Status) bool
+	// budget returns the bytes that a complete target would copy for new checkpoints or files; 0: it wants none.
+	budget(s *feed.Status) int64
+	shelf() shelf
 	// creator returns a function like host.Snapshots.Create.
 	creator(ctx context.Context) func(msg.Partition) (host.SnapshotWriter, error)
-	// publish adds checkpoints, and makes the target complete.
+	// publish adds checkpoints or a manifest, and makes the target complete.
 	publish(ctx context.Context, f *fetch) error
 	// commit makes the frames durable. They have all that was acknowledged before a time.
 	commit(ctx context.Context, until msg.Time) error
@@ -76,16 +79,20 @@ type copier struct {
 	registered bool
 	fetch      *fetch   // nil: none is in progress
 	reached    msg.Time // see feed.Report.Until
+	cost       int64    // of the last manifest that has exceeded its budget; 0 after each base
 }
 
-// fetch is a set of checkpoints that a goroutine copies. It owns the fields until done is closed.
+// fetch is a set of checkpoints, or a manifest, that a goroutine copies. It owns the fields until done is closed.
 type fetch struct {
-	needed msg.FrameNumber
-	ready  feed.Moment
-	list   []host.Published
-	err    error
-	done   chan struct{}
-	cancel context.CancelFunc
+	needed   msg.FrameNumber
+	ready    feed.Moment
+	list     []host.Published
+	budget   int64         // see target.budget
+	cost     int64         // bytes of the files that the target has lacked
+	manifest host.Manifest // zero if cost exceeds budget
+	err      error
+	done     chan struct{}
+	cancel   context.CancelFunc
 }
 
 func (c *copier) run(ctx context.Context) error {
@@ -176,7 +183,7 @@ func (c *copier) round(ctx context.Context) error {
 	asked := time.Now()
 	s, err := c.source.report(ctx, false, c.target.position().last, c.reached)
 	if err == nil && s.Reader > c.source.reader {
-		err = c.raise(ctx, s.Reader)
+		err = c.raise(ctx, &s)
 	}
 	if err == nil {
 		err = c.copyFrames(ctx, &s)
@@ -202,14 +209,14 @@ func (c *copier) round(ctx context.Context) error {
 }
 
 // raise gives the target the format of the server, which sends no data before that.
-func (c *copier) raise(ctx context.Context, reader int) error {
-	if reader > msg.ReaderNewest {
-		return fmt.Errorf("%w: the server has format %d, this program reads up to %d: upgrade it", host.ErrIncompatible, reader, msg.ReaderNewest)
+func (c *copier) raise(ctx context.Context, s *feed.Status) error {
+	if s.Reader > msg.ReaderNewest {
+		return fmt.Errorf("%w: the server has format %d, this program reads up to %d: upgrade it", host.ErrIncompatible, s.Reader, msg.ReaderNewest)
 	}
 	c.dropFetch() // it reads the source
-	err := c.target.raise(ctx, reader)
+	err := c.target.raise(ctx, s)
 	if err == nil {
-		c.source.reader = reader
+		c.source.reader = s.Reader
 	}
 	return err
 }
@@ -282,8 +289,12 @@ func (b *batch) flush() error {
 func (c *copier) copyCheckpoints(ctx context.Context, s *feed.Status) error {
 	p, f := c.target.position(), c.fetch
 	if f == nil {
-		if s.Needed >= p.first && (!p.complete || c.target.due(s)) {
-			c.startFetch(ctx, p, s)
+		budget := int64(math.MaxInt64)
+		if p.complete {
+			budget = c.target.budget(s)
+		}
+		if s.Needed >= p.first && budget > 0 && budget >= c.costOf(s) {
+			c.startFetch(ctx, p, s, budget)
 		}
 		return nil
 	}
@@ -296,16 +307,39 @@ func (c *copier) copyCheckpoints(ctx context.Context, s *feed.Status) error {
 		return f.err
 	}
 	defer c.dropFetch()
+	if c.cost = 0; f.cost > f.budget {
+		c.cost = f.cost
+		return nil
+	}
 	return c.target.publish(ctx, f)
 }
 
-func (c *copier) startFetch(ctx context.Context, p position, s *feed.Status) {
-	f := &fetch{needed: s.Needed, ready: s.Ready, done: make(chan struct{})}
+// costOf returns the bytes that a fetch is expected to copy. Only a fetch finds out which files the target lacks.
+func (c *copier) costOf(s *feed.Status) (bytes int64) {
+	if s.Rows {
+		return c.cost
+	}
+	for _, own := range s.Checkpoints {
+		bytes += own.Bytes
+	}
+	return bytes
+}
+
+func (c *copier) startFetch(ctx context.Context, p position, s *feed.Status, budget int64) {
+	f := &fetch{needed: s.Needed, ready: s.Ready, budget: budget, done: make(chan struct{})}
 	ctx, f.cancel = context.WithCancel(ctx)
 	c.fetch = f
-	create := c.target.creator(ctx)
+	create, to := c.target.creator(ctx), c.target.shelf()
 	go func() {
 		defer close(f.done)
+		if s.Rows {
+			for range fetchesMax {
+				if f.err = c.fetchFiles(ctx, f, to, p.first); !isFromSource(f.err) || ctx.Err() != nil {
+					break
+				}
+			}
+			return
+		}
 		for _, wanted := range s.Checkpoints {
 			if p.has(wanted) {
 				f.list = append(f.list, host.Published{Checkpoint: wanted})

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"math/rand/v2"
@@ -32,17 +33,17 @@ func overHTTP(address string) Server {
 	}
 }
 
-// runChild follows to a directory from an address. Without one, it serves the directory on the
-// port that is its standard input.
+// runChild follows to a directory from an address. Without one, or with the word "rows", it serves the
+// directory on the port that is its standard input.
 func runChild(arguments []string) {
-	if len(arguments) == 2 {
+	if len(arguments) == 2 && arguments[1] != "rows" {
 		c := Config{Server: overHTTP(arguments[1]), To: Location{Name: arguments[0]}, Follow: true, pause: 5 * time.Millisecond, baseBytes: 1}
 		if exists(c.To.Name, catalogName) {
 			c.Keep = time.Second
 		}
 		panic(New(c).Run(context.Background()))
 	}
-	m := &machine{dir: arguments[0], logBytes: 256 << 10}
+	m := &machine{dir: arguments[0], logBytes: 256 << 10, converts: len(arguments) == 2}
 	m.start()
 	panic(http.Serve(must(net.FileListener(os.Stdin)), httpapi.New(httpapi.Config{Door: m.door, Backups: m.backups})))
 }
@@ -52,6 +53,17 @@ func runChild(arguments []string) {
 // end, both must have exactly the server's state.
 func TestKillsLoseNothingThatWasCopied(t *testing.T) {
 	t.Parallel()
+	killUnderLoad(t, fulltest.Count(3, 18), false)
+}
+
+// The targets begin with checkpoints, and the server converts its data.
+func TestKillsLoseNoRowsThatWereCopied(t *testing.T) {
+	fulltest.Drill(t)
+	t.Parallel()
+	killUnderLoad(t, fulltest.Count(3, 6), true)
+}
+
+func killUnderLoad(t *testing.T, rounds int, rows bool) {
 	listener := must(net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)}))
 	address, port := listener.Addr().String(), must(listener.File())
 	check(listener.Close())
@@ -67,6 +79,9 @@ func TestKillsLoseNothingThatWasCopied(t *testing.T) {
 	var log child.Log
 	var processes [3]*child.Server
 	arguments := [3][]string{{targets[0].Name, address}, {targets[1].Name, address}, {m.dir}}
+	if rows {
+		arguments[2] = append(arguments[2], "rows")
+	}
 	start := func(i int) {
 		c := child.Config{Command: append([]string{os.Args[0], "child"}, arguments[i]...), Log: &log}
 		if i == 2 {
@@ -85,7 +100,7 @@ func TestKillsLoseNothingThatWasCopied(t *testing.T) {
 		start(i)
 	}
 	w := startWriter(t, address)
-	for round := range fulltest.Count(3, 18) {
+	for round := range rounds {
 		wanted := w.acknowledged(time.Now()) + 1 + rand.IntN(60)
 		livetest.Eventually(t, "the server works", func() bool { return w.acknowledged(time.Now()) >= wanted })
 		least, i := w.acknowledged(reportedUntil(t, address)), round%3
@@ -109,7 +124,11 @@ func TestKillsLoseNothingThatWasCopied(t *testing.T) {
 	must(m.backUp(Config{To: targets[0]}))
 	must(m.backUp(Config{To: targets[1]}))
 	check(data.Close())
-	if want := dump(m.dir); dump(must(restore(t, targets[0], latest))) != want || dump(targets[1].Name) != want {
+	state, restored := dump, must(restore(t, targets[0], latest))
+	if rows {
+		state = func(dir string) string { return fmt.Sprint(len(filesIn(dir)) > 0, numberIn(t, dir)) }
+	}
+	if want := state(m.dir); state(restored) != want || state(targets[1].Name) != want {
 		t.Error("the state of a target differs from the server's")
 	}
 }

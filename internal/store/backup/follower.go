@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"math"
 	"os"
 	"slices"
 	"time"
@@ -23,6 +24,8 @@ const followEvery = 100 * time.Millisecond
 type follower struct {
 	directory
 	data   embedded.Copy // the unfinished data while at is not complete; no Host: none
+	files  *dataShelf    // of data
+	rows   bool          // data has a manifest
 	at     position
 	reader int // of new data
 }
@@ -76,9 +79,19 @@ func (f *follower) openData() (err error) {
 	if f.at.first, f.at.last, f.at.complete = f.data.Log().Oldest(), last.Number, true; last.Number > 0 {
 		f.at.hash = last.Hash()
 	}
-	f.at.checkpoints, err = f.data.Snapshots().Current()
+	return f.readState()
+}
+
+// readState reads the manifest or the checkpoints of the data.
+func (f *follower) readState() error {
+	m, err := f.data.Files().Manifest()
+	if f.files, f.rows, f.at.checkpoints = newDataShelf(f.data, m), !m.IsZero(), m.Checkpoints; err == nil && !f.rows {
+		f.at.checkpoints, err = f.data.Snapshots().Current()
+	}
 	return err
 }
+
+func (f *follower) shelf() shelf { return f.files }
 
 func (f *follower) position() position { return f.at }
 
@@ -90,11 +103,11 @@ func (f *follower) claim(_ context.Context, s *feed.Status) error {
 	return feed.WriteFile(f.path(followerName), text)
 }
 
-func (f *follower) raise(ctx context.Context, reader int) error {
-	if f.reader = reader; f.data.Host == nil {
+func (f *follower) raise(ctx context.Context, s *feed.Status) error {
+	if f.reader = s.Reader; f.data.Host == nil {
 		return nil
 	}
-	return host.Raise(ctx, f.data, reader)
+	return host.Raise(ctx, f.data, f.reader)
 }
 
 // begin keeps the old data until the new one is complete.
@@ -103,8 +116,10 @@ func (f *follower) begin(first *host.Frame) (err error) {
 		return err
 	}
 	f.at = position{label: f.at.label, first: first.Number, last: first.Number - 1, hash: first.Previous}
-	f.data, err = f.create(f.at.Partitions, f.reader, first)
-	return err
+	if f.data, err = f.create(f.at.Partitions, f.reader, first); err != nil {
+		return err
+	}
+	return f.readState()
 }
 
 func (f *follower) append(_ context.Context, frames []host.Frame) error {
@@ -113,8 +128,13 @@ func (f *follower) append(_ context.Context, frames []host.Frame) error {
 	return f.data.Append(frames)
 }
 
-func (f *follower) due(s *feed.Status) bool {
-	return s.Needed > f.at.first || slices.ContainsFunc(s.Checkpoints, func(c host.Checkpoint) bool { return !f.at.has(c) })
+// budget has no limit. But a follower with a manifest takes no checkpoints, which a new leader may still have.
+func (f *follower) budget(s *feed.Status) int64 {
+	changed := s.Needed > f.at.first || slices.ContainsFunc(s.Checkpoints, func(c host.Checkpoint) bool { return !f.at.has(c) })
+	if s.Rows && !f.rows || s.Rows == f.rows && changed {
+		return math.MaxInt64
+	}
+	return 0
 }
 
 func (f *follower) creator(context.Context) func(msg.Partition) (host.SnapshotWriter, error) {
@@ -122,20 +142,12 @@ func (f *follower) creator(context.Context) func(msg.Partition) (host.SnapshotWr
 }
 
 func (f *follower) publish(_ context.Context, fetched *fetch) error {
-	list := slices.Clone(fetched.list)
-	for _, own := range f.at.checkpoints {
-		// A new leader may lack the checkpoint. The partition then has no record before needed.
-		if !slices.ContainsFunc(list, func(p host.Published) bool { return p.Checkpoint.Partition == own.Partition }) {
-			own.Frame = max(own.Frame, fetched.needed)
-			list = append(list, host.Published{Checkpoint: own})
-		}
-	}
-	err := publishAt(f.data, list, f.at.last)
+	err := f.publishState(fetched)
 	if err != nil {
 		return err
 	}
 	if f.at.complete {
-		f.at.checkpoints, err = f.data.Snapshots().Current()
+		err = f.readState()
 	} else if err = f.finish(f.data); err == nil {
 		err = f.openData()
 	}
@@ -144,6 +156,21 @@ func (f *follower) publish(_ context.Context, fetched *fetch) error {
 	}
 	f.at.first = fetched.needed
 	return f.data.Log().Trim(fetched.needed)
+}
+
+func (f *follower) publishState(fetched *fetch) error {
+	if !fetched.manifest.IsZero() {
+		return f.files.publish(fetched.manifest, f.at.last)
+	}
+	list := slices.Clone(fetched.list)
+	for _, own := range f.at.checkpoints {
+		// A new leader may lack the checkpoint. The partition then has no record before needed.
+		if !slices.ContainsFunc(list, func(p host.Published) bool { return p.Checkpoint.Partition == own.Partition }) {
+			own.Frame = max(own.Frame, fetched.needed)
+			list = append(list, host.Published{Checkpoint: own})
+		}
+	}
+	return publishAt(f.data, list, f.at.last)
 }
 
 // publishAt publishes checkpoints for a log that ends with a frame. The checkpoint of an unchanged

@@ -11,5 +11,5 @@ func TestArchiveOfFormatOneIsRestored(t *testing.T) {
 	t.Parallel()
 	store, from := newMemory()
 	check(json.Unmarshal(must(os.ReadFile("testdata/format-1.json")), &store.objects))
-	wantRestored(t, from, must(List(t.Context(), from, true)).Periods[0].Until, 14)
+	wantRestored(t, from, must(List(t.Context(), from, new(Verification))).Periods[0].Until, 14)
 }

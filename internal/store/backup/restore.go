@@ -27,6 +27,7 @@ type Restore struct {
 	Dir   string       // must be empty or new
 	At    time.Time    // zero or after the end of the backup: its end
 	Bytes atomic.Int64 // written so far
+	Left  atomic.Int64 // bytes of the files that are not complete yet
 }
 
 // Restored is the result of a restore.
@@ -45,6 +46,8 @@ type cut struct {
 	checkpoints []storedCheckpoint
 	frames      func(ctx context.Context, first, last msg.FrameNumber, take func(*host.Frame) error) error
 	slices      func(c storedCheckpoint, take func([]byte) error) error
+	manifest    *storedManifest // nil: the cut has checkpoints
+	file        func(f storedFile, take func([]byte) error) error
 }
 
 // Run writes a data directory with the log before the first frame that has a record after r.At. No
@@ -93,7 +96,9 @@ func (r *Restore) write(ctx context.Context, c *cut) (err error) {
 		return err
 	}
 	data, err := r.writeLog(ctx, d, c)
-	if err == nil {
+	if err == nil && c.manifest != nil {
+		err = r.writeFiles(ctx, data, c)
+	} else if err == nil {
 		err = r.writeCheckpoints(data, c)
 	}
 	if err == nil {
@@ -184,24 +189,28 @@ func cutArchive(ctx context.Context, l Location, at msg.Time) (cut, error) {
 		return cut{}, err
 	}
 	c := cut{partitions: a.Partitions, last: s.Last, until: min(at, s.Until), frames: a.frames}
-	c.slices = func(stored storedCheckpoint, take func([]byte) error) (err error) {
-		for i := 0; i < len(stored.Parts) && err == nil; i++ {
-			err = a.items(ctx, stored.Parts[i], take)
-		}
-		return err
-	}
+	c.slices = func(stored storedCheckpoint, take func([]byte) error) error { return a.parts(ctx, stored.Parts, take) }
+	c.file = func(stored storedFile, take func([]byte) error) error { return a.parts(ctx, stored.Parts, take) }
 	if i := slices.IndexFunc(s.Log, func(e extent) bool { return e.Time > at }); i >= 0 {
 		// The first record may begin in the frame before.
 		if _, _, err := c.shorten(ctx, max(s.Log[i].First-1, s.First), s.Log[i].Last, at); err != nil {
 			return c, err
 		}
 	}
+	c.reader = a.readerAt(c.last)
 	for _, b := range slices.Backward(s.Bases) {
-		if b.Ready.Frame <= c.last && b.Needed <= c.last+1 {
-			c.first, c.reader = b.Needed, a.readerAt(c.last)
-			c.checkpoints, err = a.checkpoints(ctx, b)
-			return c, err
+		// A conversion writes no frame, so only the time tells a moment before it from one after it.
+		early := b.Rows && c.reader < msg.ReaderRows && at < b.Ready.Time
+		if early || b.Ready.Frame > c.last || b.Needed > c.last+1 {
+			continue
 		}
+		if c.first = b.Needed; b.Rows {
+			c.reader = max(c.reader, msg.ReaderRows)
+			c.manifest, err = a.manifest(ctx, b.object)
+		} else {
+			c.checkpoints, err = a.checkpoints(ctx, b)
+		}
+		return c, err
 	}
 	return c, fmt.Errorf("%w: its checkpoints are newer: choose a later time", ErrMoment)
 }
@@ -245,6 +254,9 @@ func (f *follower) cut(ctx context.Context, at msg.Time) (cut, error) {
 	}
 	if err == nil && early {
 		err = fmt.Errorf("%w: a follower has only the time since its last checkpoint: use an archive", ErrMoment)
+	}
+	if err == nil {
+		err = f.cutFiles(ctx, &c)
 	}
 	return c, err
 }

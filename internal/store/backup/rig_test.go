@@ -26,6 +26,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/node"
 	"github.com/holdfast-io/holdfast/internal/node/ingress"
 	"github.com/holdfast-io/holdfast/internal/store/backup/feed"
+	"github.com/holdfast-io/holdfast/internal/store/lsm"
 	"github.com/holdfast-io/holdfast/internal/store/recovery"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
@@ -84,7 +85,8 @@ type machine struct {
 	dir      string
 	logBytes int64 // default no limit
 	padding  int
-	number   int // last one that was acknowledged
+	converts bool // the data gets rows; data with rows keeps them anyway
+	number   int  // last one that was acknowledged
 	feed     atomic.Pointer[feed.Feed]
 	client   *holdfast.ClientContext
 	door     *ingress.Ingress
@@ -101,12 +103,18 @@ func startMachine(t *testing.T, dir string, logBytes int64) *machine {
 func (m *machine) start() {
 	ctx, logger, data := context.Background(), slog.New(slog.DiscardHandler), must(openData(m.dir))
 	f := feed.New(feed.Config{Host: data, Dir: m.dir, LogBytesMax: cmp.Or(m.logBytes, math.MaxInt64), Logger: logger})
-	n := must(node.Start(ctx, node.Config{Host: f.Host(), Program: app.Program(), Logger: logger, CheckpointBytes: 1, Loops: 1}))
+	c, closeStores := node.Config{Host: f.Host(), Program: app.Program(), Logger: logger, CheckpointBytes: 1, Loops: 1}, func() error { return nil }
+	if m.converts || host.ReaderOf(data) >= msg.ReaderRows {
+		stores := lsm.New(lsm.Config{Stores: 1})
+		c.Rows, closeStores = node.Rows{Open: stores.Open, Budget: node.NewBudget(1<<20, false), Convert: true, PublishBytes: 256 << 10}, stores.Close
+	}
+	n := must(node.Start(ctx, c))
 	m.feed.Store(f)
 	m.door, m.client = n.Door(), holdfast.NewClient(translate.NewConn(n.Door())).With(ctx)
 	m.stop = func() {
 		m.stop = func() {}
 		check(n.Close(ctx))
+		check(closeStores())
 		f.Close()
 		check(data.Close())
 	}

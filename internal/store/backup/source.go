@@ -19,6 +19,8 @@ import (
 const (
 	// silenceMax is the time after which a server that sends nothing counts as gone.
 	silenceMax = 30 * time.Second
+	// releaseMax is the time that a backup waits for the end of a hold, and so delays its own end.
+	releaseMax = 2 * time.Second
 	// statusBytesMax is eight times a status with 1,024 checkpoints.
 	statusBytesMax = 1 << 20
 	// readBytes is the size in which answers are read.
@@ -101,11 +103,11 @@ func (s source) forget(ctx context.Context) error {
 }
 
 // items calls take with each item of an answer.
-func (s source) items(ctx context.Context, part, query string, take func([]byte) error) error {
+func (s source) items(ctx context.Context, method, part, query string, take func([]byte) error) error {
 	if s.reader > 1 { // older servers refuse the parameter
 		query += fmt.Sprint("&reader=", s.reader)
 	}
-	return s.request(ctx, http.MethodGet, part, query, func(r io.Reader) error {
+	return s.request(ctx, method, part, query, func(r io.Reader) error {
 		for {
 			item, err := feed.ReadItem(r)
 			if err != nil {
@@ -125,7 +127,7 @@ func (s source) items(ctx context.Context, part, query string, take func([]byte)
 // frames calls take with each frame from a number on, at least once. The frames stay valid.
 func (s source) frames(ctx context.Context, from msg.FrameNumber, take func(*host.Frame) error) error {
 	next := from
-	err := s.items(ctx, "/log", fmt.Sprint("from=", uint64(from)), func(item []byte) error {
+	err := s.items(ctx, http.MethodGet, "/log", fmt.Sprint("from=", uint64(from)), func(item []byte) error {
 		f, err := feed.DecodeFrame(item)
 		if err == nil && f.Number != next {
 			err = fmt.Errorf("read frame %d: %w", next, host.ErrTrimmed)
@@ -144,7 +146,7 @@ func (s source) frames(ctx context.Context, from msg.FrameNumber, take func(*hos
 // checkpoint calls take with each slice of the current checkpoint of a partition.
 func (s source) checkpoint(ctx context.Context, p msg.Partition, take func([]byte) error) (head feed.Head, err error) {
 	begun := false
-	err = s.items(ctx, "/checkpoint", fmt.Sprint("partition=", int(p)), func(item []byte) error {
+	err = s.items(ctx, http.MethodGet, "/checkpoint", fmt.Sprint("partition=", int(p)), func(item []byte) error {
 		if begun {
 			return take(item)
 		}
@@ -152,4 +154,39 @@ func (s source) checkpoint(ctx context.Context, p msg.Partition, take func([]byt
 		return fromSource(json.Unmarshal(item, &head))
 	})
 	return head, err
+}
+
+// hold returns the current manifest. The server keeps its files until release.
+func (s source) hold(ctx context.Context) (held feed.Held, err error) {
+	err = s.items(ctx, http.MethodPut, "/hold", "", func(item []byte) error { return fromSource(json.Unmarshal(item, &held)) })
+	if err == nil && held.Manifest.IsZero() {
+		err = fromSource(errors.New("the server has not sent its manifest"))
+	}
+	return held, err
+}
+
+// release ends the hold, also after the end of ctx. If it fails, the server ends the hold later.
+func (s source) release(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), releaseMax)
+	defer cancel()
+	_ = s.request(ctx, http.MethodDelete, "/hold", "", func(io.Reader) error { return nil })
+}
+
+// file calls take with each slice of a file, which has a number in the manifest that is held.
+func (s source) file(ctx context.Context, number int, wanted host.File, take func([]byte) error) error {
+	count := -1
+	err := s.items(ctx, http.MethodGet, "/file", fmt.Sprint("number=", number), func(item []byte) error {
+		if count++; count > 0 {
+			return take(item)
+		}
+		var sent host.File
+		if json.Unmarshal(item, &sent) != nil || sent != wanted {
+			return fromSource(fmt.Errorf("the server has sent another file: %.200s", item))
+		}
+		return nil
+	})
+	if err == nil && count != wanted.Slices {
+		return fromSource(fmt.Errorf("the server has sent %d slices, want %d", max(count, 0), wanted.Slices))
+	}
+	return err
 }

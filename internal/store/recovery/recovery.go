@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"errors"
 	"fmt"
 
 	"github.com/holdfast-io/holdfast/host"
@@ -9,6 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine"
 	"github.com/holdfast-io/holdfast/internal/engine/archive"
 	"github.com/holdfast-io/holdfast/internal/engine/partition"
+	"github.com/holdfast-io/holdfast/internal/engine/rows"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
 )
@@ -20,6 +22,19 @@ type Config struct {
 	Limits      engine.Limits
 	Archive     archive.Store // for finished runs; nil: they stay in memory
 	LogOnly     bool          // ignore checkpoints: the log has all records
+	Rows        Rows
+}
+
+// Rows says how to open a host whose state is in rows. Archive is then not used.
+type Rows struct {
+	Open               rows.Open   // nil: such a host is refused
+	Epoch              msg.Epoch   // see rows.Open
+	Budget             rows.Budget // nil: nothing leaves memory
+	RowBytes, PageRows int         // see engine.Rows
+}
+
+func (r *Rows) sizes() engine.Rows {
+	return engine.Rows{Budget: r.Budget, RowBytes: r.RowBytes, PageRows: r.PageRows}
 }
 
 // Recovery rebuilds the partitions of a host. Call its methods in this order: Load
@@ -31,23 +46,48 @@ type Recovery struct {
 	identity host.Identity
 	list     []partition.Recovered // of the log group
 	reader   partition.Reader
+	store    rows.Store // nil: the host has checkpoints
 }
 
-// Begin creates empty partitions and lists their checkpoints.
+// Begin creates empty partitions and lists their checkpoints. The caller closes the Store, if there is one.
 func Begin(c Config) (*Recovery, error) {
-	activities := c.Description.EngineActivities() // shared: engines only read it
 	r := &Recovery{host: c.Host, keys: c.Description.Keys, identity: c.Host.Identity()}
-	for _, p := range r.identity.Owned() {
-		r.list = append(r.list, partition.Recovered{ID: p, Engine: engine.New(engine.Config{
-			Partition: p, Partitions: r.identity.Partitions, Kinds: c.Description.Kinds, Events: c.Description.EngineEvents(),
-			Activities:  activities,
-			CodeVersion: c.Description.CodeVersion, Limits: c.Limits, Archive: c.Archive,
-		})})
+	checkpoints, err := r.open(&c)
+	if err != nil {
+		return nil, err
 	}
+	config := engine.Config{
+		Partitions: r.identity.Partitions, Kinds: c.Description.Kinds, Events: c.Description.EngineEvents(),
+		Activities:  c.Description.EngineActivities(), // shared: engines only read it
+		CodeVersion: c.Description.CodeVersion, Limits: c.Limits, Archive: c.Archive,
+		Indexes: c.Description.Indexes, Index: c.Description.Index,
+	}
+	if r.store != nil {
+		config.Archive, config.Rows = nil, c.Rows.sizes()
+		config.Rows.Source = r.store
+	}
+	for _, config.Partition = range r.identity.Owned() {
+		r.list = append(r.list, partition.Recovered{ID: config.Partition, Engine: engine.New(config)})
+	}
+	for _, found := range checkpoints {
+		r.at(found.Partition).Checkpoint = found
+	}
+	return r, nil
+}
+
+// open returns the checkpoints of the host, and opens its rows if it has any.
+func (r *Recovery) open(c *Config) (checkpoints []host.Checkpoint, err error) {
+	var m host.Manifest
+	files := host.FilesOf(c.Host)
 	if c.LogOnly {
-		return r, nil
+		return nil, nil
 	}
-	checkpoints, err := c.Host.Snapshots().Current()
+	if files != nil && c.Rows.Open != nil {
+		m, err = files.Manifest()
+	}
+	if checkpoints = m.Checkpoints; m.IsZero() && err == nil {
+		checkpoints, err = c.Host.Snapshots().Current()
+	}
 	if err != nil {
 		return nil, fmt.Errorf("list checkpoints: %w", err)
 	}
@@ -55,9 +95,27 @@ func Begin(c Config) (*Recovery, error) {
 		if err := r.checkPartition(found.Partition); err != nil {
 			return nil, fmt.Errorf("checkpoint: %w", err)
 		}
-		r.at(found.Partition).Checkpoint = found
 	}
-	return r, nil
+	if m.IsZero() {
+		return checkpoints, nil
+	}
+	if want := len(r.identity.Owned()); len(checkpoints) != want {
+		return nil, fmt.Errorf("%w: the manifest has %d partitions, want %d", host.ErrCorrupt, len(checkpoints), want)
+	}
+	if r.store, err = c.Rows.Open(files, m, c.Rows.Epoch); err != nil {
+		return nil, fmt.Errorf("open the stored state: %w", err)
+	}
+	return checkpoints, nil
+}
+
+// Store returns the rows of the log group, or nil if it has checkpoints. The partitions read it for as long as they are used.
+func (r *Recovery) Store() rows.Store { return r.store }
+
+// ReadAhead reads the rows that Fold will need for an encoded record. It is safe for concurrent use.
+func (r *Recovery) ReadAhead(record []byte) {
+	if decoded, err := Decode(r.keys, record); err == nil && r.checkPartition(decoded.Partition) == nil && decoded.Index > r.at(decoded.Partition).Checkpoint.Start {
+		engine.ReadAhead(r.store, decoded)
+	}
 }
 
 // at returns a partition of the log group.
@@ -74,6 +132,12 @@ func (r *Recovery) Load(p msg.Partition) error {
 	if one.Checkpoint.Frame == 0 {
 		return nil
 	}
+	if r.store != nil {
+		if err := one.Engine.Open(); err != nil {
+			return fmt.Errorf("read the head of partition %d: %w", p, err)
+		}
+		return checkStart(one)
+	}
 	for slice, err := range r.host.Snapshots().Slices(one.Checkpoint) {
 		if err != nil {
 			return fmt.Errorf("read the checkpoint of partition %d: %w", p, err)
@@ -85,8 +149,13 @@ func (r *Recovery) Load(p msg.Partition) error {
 			return fmt.Errorf("%w: %w", host.ErrCorrupt, err)
 		}
 	}
+	return checkStart(one)
+}
+
+// checkStart compares a loaded partition with its checkpoint.
+func checkStart(one *partition.Recovered) error {
 	if got := one.Engine.Index(); got != one.Checkpoint.Start {
-		return fmt.Errorf("%w: the checkpoint of partition %d begins at record %d, its manifest says %d", host.ErrCorrupt, p, got, one.Checkpoint.Start)
+		return fmt.Errorf("%w: the checkpoint of partition %d begins at record %d, its manifest says %d", host.ErrCorrupt, one.ID, got, one.Checkpoint.Start)
 	}
 	return nil
 }
@@ -171,10 +240,10 @@ func (r *Recovery) Fold(record []byte) error {
 	if decoded.Index <= one.Checkpoint.Start {
 		return nil
 	}
-	if err := one.Engine.Apply(decoded); err != nil {
+	if err = one.Engine.Apply(decoded); err != nil && !errors.As(err, new(rows.Failure)) {
 		return fmt.Errorf("%w: %w", host.ErrCorrupt, err)
 	}
-	return nil
+	return err
 }
 
 // Decode returns a record of the log.
@@ -189,13 +258,20 @@ func Decode(keys *keyring.Ring, stored []byte) (*msg.Record, error) {
 // Done returns the partitions after the last Fold. It fails if the log has ended
 // before a record that a checkpoint has seen.
 func (r *Recovery) Done() ([]partition.Recovered, error) {
-	for i := range r.list {
-		if one := &r.list[i]; one.Engine.Index() < one.Checkpoint.End {
-			return nil, fmt.Errorf("%w: the checkpoint of partition %d has seen record %d, the last record in the log is %d",
+	if err := checkEnds(r.list); err != nil {
+		return nil, err
+	}
+	return r.list, nil
+}
+
+func checkEnds(list []partition.Recovered) error {
+	for i := range list {
+		if one := &list[i]; one.Engine.Index() < one.Checkpoint.End {
+			return fmt.Errorf("%w: the checkpoint of partition %d has seen record %d, the last record in the log is %d",
 				host.ErrCorrupt, one.ID, one.Checkpoint.End, one.Engine.Index())
 		}
 	}
-	return r.list, nil
+	return nil
 }
 
 // NewKinds are rules of kinds that a program has added. The first partition of a log group

@@ -1,12 +1,12 @@
 // Package transfer moves the data of a stopped deployment from one site to another: from a data
-// directory to a cluster, or back. It loads all partitions, places the entities anew if necessary,
-// and writes a checkpoint of each partition. The log of the target begins empty.
+// directory to a cluster, or back. It recovers all partitions, places the entities anew if necessary,
+// and writes them: as rows if the source has any, and otherwise as checkpoints. The log of the target begins empty.
 //
 // Invariants:
 //
 //  1. At most one of the two sites is live: the target becomes live after the source is marked as
 //     moved.
-//  2. The source is marked after all checkpoints of the target were published and read back.
+//  2. The source is marked after all state of the target was published and read back.
 //  3. A transfer that ends at any point can be repeated. Before the mark it begins again; after the
 //     mark it only makes the target live.
 //  4. A refused transfer changes the data of neither site, and no transfer deletes that of its source.

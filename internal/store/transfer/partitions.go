@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"hash/crc32"
 	"math"
-	"slices"
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/engine"
+	"github.com/holdfast-io/holdfast/internal/engine/rows"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/store/recovery"
@@ -37,33 +37,41 @@ func (c *Config) eachGroup(ctx context.Context, s host.Site, phase string, work 
 	return err
 }
 
-// load returns all partitions of the source: their checkpoints with the rest of the log. It also
+// load returns all partitions of a site: their checkpoints or rows with the rest of the log. It also
 // returns their reader.
-func load(ctx context.Context, c *Config) (all []*engine.Partition, reader int, err error) {
-	err = c.eachGroup(ctx, c.Source, "reading", func(h host.Host, next func() error) error {
+func load(ctx context.Context, c *Config, s *site, progress func(done, all int)) (all []*engine.Partition, reader int, err error) {
+	all = make([]*engine.Partition, s.hosts[0].Identity().Partitions)
+	done := 0
+	for _, h := range s.hosts {
 		reader = max(reader, host.ReaderOf(h))
-		r, err := recovery.Begin(recovery.Config{Host: h, Description: program.Description{Keys: c.Keys}})
+		r, err := recovery.Begin(recovery.Config{Host: h, Description: program.Description{Keys: c.Keys}, Rows: recovery.Rows{Open: s.open, RowBytes: c.rowBytes}})
 		if err != nil {
-			return err
+			return nil, 0, err
+		}
+		if r.Store() != nil {
+			s.stores = append(s.stores, r.Store())
 		}
 		for _, p := range h.Identity().Owned() {
-			if err := errors.Join(next(), r.Load(p)); err != nil {
-				return err
+			progress(done, len(all))
+			if done++; ctx.Err() != nil {
+				return nil, 0, ctx.Err()
+			}
+			if err := r.Load(p); err != nil {
+				return nil, 0, err
 			}
 		}
 		if err := foldLog(ctx, r); err != nil {
-			return err
-		}
-		if all == nil {
-			all = make([]*engine.Partition, h.Identity().Partitions)
+			return nil, 0, err
 		}
 		list, err := r.Done()
+		if err != nil {
+			return nil, 0, err
+		}
 		for _, p := range list {
 			all[p.ID] = p.Engine
 		}
-		return err
-	})
-	return all, reader, err
+	}
+	return all, reader, nil
 }
 
 // foldLog applies the records after the checkpoints.
@@ -76,17 +84,25 @@ func foldLog(ctx context.Context, r *recovery.Recovery) error {
 }
 
 // amend applies Config.Amend to the entities of a partition. It is no method: see docs/adr/0042.
-func amend(c *Config, p *engine.Partition, id msg.Partition) error {
+func amend(c *Config, p *engine.Partition, id msg.Partition) (err error) {
 	if c.Amend == nil {
 		return nil
 	}
-	for _, ref := range slices.Collect(p.Entities) {
+	defer rows.Catch(&err)
+	var records []*msg.Record
+	for ref := range p.Entities {
 		changes, err := c.Amend(ref, new(p.State(ref)))
-		if err == nil && len(changes) > 0 {
-			err = p.Apply(&msg.Record{Partition: id, Index: p.Index() + 1, Time: p.Tables().Time, Instance: ref, Changes: changes})
-		}
 		if err != nil {
 			return fmt.Errorf("amend %v: %w", ref, err)
+		}
+		if len(changes) > 0 {
+			records = append(records, &msg.Record{Partition: id, Time: p.Tables().Time, Instance: ref, Changes: changes})
+		}
+	}
+	for _, r := range records {
+		r.Index = p.Index() + 1
+		if err := p.Apply(r); err != nil {
+			return fmt.Errorf("amend %v: %w", r.Instance, err)
 		}
 	}
 	return nil

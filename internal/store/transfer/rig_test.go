@@ -86,7 +86,15 @@ func (s *memorySite) Retire(_ context.Context, t host.Transfer) error {
 func quiet(string, int, int) {}
 
 // readerOf returns the format that fill gives to a number of entities.
-func readerOf(entities int) int { return 1 + entities%2 }
+func readerOf(entities int) int {
+	if entities%rowEntities == 0 {
+		return msg.ReaderRows
+	}
+	return 1 + entities%2
+}
+
+// rowEntities and its multiples are numbers of entities that fill stores as rows.
+const rowEntities = 50
 
 // fill makes an empty site live, with entities that have 100 bytes of state.
 func fill(t testing.TB, s host.Site, partitions, entities int) {
@@ -102,6 +110,11 @@ func fill(t testing.TB, s host.Site, partitions, entities int) {
 			Changes: []msg.Change{{Kind: msg.ChangeRoot, Value: fmt.Appendf(nil, "%100d", n)}}}))
 	}
 	entry := host.Transfer{Stage: host.StageIncoming, ID: "first", Partitions: partitions, Groups: 1}
+	if readerOf(entities) == msg.ReaderRows {
+		must(t, writeRows(t.Context(), &Config{Target: s, Progress: quiet}, entry, all, 0, &Report{Entities: entities}))
+		must(t, s.Finish(t.Context(), entry))
+		return
+	}
 	must(t, s.Begin(t.Context(), entry))
 	_, err := store(t.Context(), &Config{Target: s, Progress: quiet}, all, readerOf(entities))
 	must(t, errors.Join(err, s.Finish(t.Context(), entry)))
@@ -113,7 +126,10 @@ func wantFilled(t *testing.T, s host.Site, entities int) {
 	if entry, err := s.Transfer(t.Context()); entry.Stage != host.StageLive {
 		t.Fatalf("%s is %q, want live: %v", s.Name(), entry.Stage, err)
 	}
-	all, reader, err := load(t.Context(), &Config{Source: s, Progress: quiet})
+	opened, err := openSite(t.Context(), &Config{}, s)
+	must(t, err)
+	defer func() { must(t, opened.close(nil)) }()
+	all, reader, err := load(t.Context(), &Config{}, opened, func(int, int) {})
 	if must(t, err); reader != readerOf(entities) {
 		t.Fatalf("%s has reader %d, want %d", s.Name(), reader, readerOf(entities))
 	}

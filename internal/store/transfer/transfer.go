@@ -9,6 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/base/keyring"
 	"github.com/holdfast-io/holdfast/internal/engine/repartition"
+	"github.com/holdfast-io/holdfast/internal/engine/rows"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -27,6 +28,10 @@ type Config struct {
 
 	// Progress is called with the number of partitions that a phase has done. It may be nil.
 	Progress func(phase string, done, all int)
+
+	// Tests set these.
+	open                rows.Open // default lsm
+	rowBytes, heldBytes int       // see repartition.Target
 }
 
 // groupsDefault is the number of log groups of a new cluster.
@@ -44,7 +49,7 @@ type Report struct {
 	Changed    []string `json:"changed_affinities,omitempty"` // kinds
 	Entities   int      `json:"entities"`
 	Workflows  int      `json:"running_workflows"`
-	Bytes      int64    `json:"bytes"` // of the checkpoints
+	Bytes      int64    `json:"bytes"` // of the checkpoints, or of the files with rows
 }
 
 // Run performs a transfer, or the rest of an interrupted one.
@@ -102,7 +107,26 @@ func (c *Config) checkRepeat(t host.Transfer) error {
 
 // copy writes the data to the target and retires the source. It returns the entry of the target.
 func (c *Config) copy(ctx context.Context, r *Report) (t host.Transfer, err error) {
-	old, reader, err := load(ctx, c)
+	source, err := openSite(ctx, c, c.Source)
+	if err != nil {
+		err = fmt.Errorf("read %s: %w", r.From, err)
+	} else {
+		t, err = copyFrom(ctx, c, source, r)
+	}
+	if err = source.close(err); err != nil {
+		return t, err
+	}
+	moved := t
+	moved.Stage, moved.Peer = host.StageMoved, r.To
+	if err := c.Source.Retire(ctx, moved); err != nil {
+		return t, fmt.Errorf("mark %s as moved: %w; repeat the command", r.From, err)
+	}
+	return t, nil
+}
+
+// copyFrom writes the data of an open source to the target, and verifies it.
+func copyFrom(ctx context.Context, c *Config, source *site, r *Report) (t host.Transfer, err error) {
+	old, reader, err := load(ctx, c, source, func(done, all int) { c.Progress("reading", done, all) })
 	if err != nil {
 		return t, fmt.Errorf("read %s: %w", r.From, err)
 	}
@@ -118,6 +142,9 @@ func (c *Config) copy(ctx context.Context, r *Report) (t host.Transfer, err erro
 		return t, fmt.Errorf("%d log groups for %d partitions: each group needs a partition", t.Groups, t.Partitions)
 	}
 	c.Progress("placing", 0, t.Partitions)
+	if len(source.stores) > 0 { // also if the conversion of a cluster has not ended
+		return t, writeRows(ctx, c, t, old, reader, r)
+	}
 	next, err := repartition.Run(old, repartition.Config{Partitions: t.Partitions, Groups: t.Groups, Kinds: c.Kinds})
 	if err != nil {
 		return t, fmt.Errorf("place the entities: %w", err)
@@ -126,13 +153,12 @@ func (c *Config) copy(ctx context.Context, r *Report) (t host.Transfer, err erro
 	if err = c.Target.Begin(ctx, t); err == nil {
 		r.Bytes, err = store(ctx, c, next.Partitions, reader)
 	}
+	return t, r.explainWrite(err)
+}
+
+func (r *Report) explainWrite(err error) error {
 	if err != nil {
-		return t, fmt.Errorf("write %s: %w; the source is unchanged", r.To, err)
+		return fmt.Errorf("write %s: %w; the source is unchanged", r.To, err)
 	}
-	moved := t
-	moved.Stage, moved.Peer = host.StageMoved, r.To
-	if err := c.Source.Retire(ctx, moved); err != nil {
-		return t, fmt.Errorf("mark %s as moved: %w; repeat the command", r.From, err)
-	}
-	return t, nil
+	return nil
 }

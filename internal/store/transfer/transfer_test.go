@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"testing"
+	"testing/synctest"
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/host/embedded"
@@ -42,7 +43,11 @@ func hasLiveData(t *testing.T, disk *simdisk.Disk, partitions int) bool {
 	}
 	must(t, err)
 	defer h.Close()
-	list, err := h.Snapshots().Current()
+	m, err := h.Files().Manifest()
+	list := m.Checkpoints
+	if must(t, err); m.IsZero() {
+		list, err = h.Snapshots().Current()
+	}
 	if must(t, err); !h.Recovered().New && len(list) != partitions {
 		t.Fatalf("a server starts with %d of %d partitions", len(list), partitions)
 	}
@@ -55,26 +60,29 @@ var ends = map[string]func(*simdisk.Disk){"kill": (*simdisk.Disk).Crash, "power 
 func TestTransferSurvivesAnEndAtEachOperationOfTheDisk(t *testing.T) {
 	for name, end := range ends {
 		for _, export := range []bool{false, true} {
-			for n, done := 0, false; !done && !t.Failed(); n += fulltest.Count(1+n/2, 1) {
-				t.Run(fmt.Sprintf("%s, export %v, after %d", name, export, n), func(t *testing.T) { done = endOnDisk(t, export, n, end) })
+			for _, entities := range []int{entities + 1, rowEntities} { // with a raised format, and with rows
+				for n, done := 0, false; !done && !t.Failed(); n += fulltest.Count(1+n/2, 1) {
+					t.Run(fmt.Sprintf("%s, export %v, %d entities, after %d", name, export, entities, n), func(t *testing.T) {
+						synctest.Test(t, func(t *testing.T) { done = endOnDisk(t, export, entities, n, end) })
+					})
+				}
 			}
 		}
 	}
 }
 
 // endOnDisk ends a transfer after some operations, and reports whether it had finished.
-func endOnDisk(t *testing.T, export bool, operations int, end func(*simdisk.Disk)) (finished bool) {
+func endOnDisk(t *testing.T, export bool, entities, operations int, end func(*simdisk.Disk)) (finished bool) {
 	disk, cluster := simdisk.NewDisk(uint64(operations)), &memorySite{name: "cluster"}
 	with := func(work func(Config) error) error {
 		return withDirectory(disk, func(directory host.Site) error {
 			if export {
 				return work(Config{Source: cluster, Target: directory, Groups: 1})
 			}
-			return work(Config{Source: directory, Target: cluster, Partitions: 5, Groups: 2})
+			return work(Config{Source: directory, Target: cluster, Partitions: 5, Groups: 2, heldBytes: 10_000})
 		})
 	}
 	transfer := func(c Config) error { return run(t, c) }
-	entities := entities + 1 // with a raised format
 	must(t, with(func(c Config) error { fill(t, c.Source, 2, entities); return nil }))
 	disk.StopAfter(int64(operations))
 	finished = with(transfer) == nil

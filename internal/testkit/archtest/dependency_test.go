@@ -23,10 +23,11 @@ var budget = []struct {
 	{"github.com/coreos/go-oidc/v3", []string{"internal/api/access"}},
 	{"github.com/go-jose/go-jose/v4", []string{"internal/api/access"}},
 	{"github.com/tidwall/btree", []string{"internal/engine", "internal/msg/placement", "internal/engine/partition", "internal/testkit/world"}},
+	{"github.com/cockroachdb/pebble/v2", []string{"internal/store/lsm"}},
 	{"golang.org/x/sys", []string{"host/embedded", "internal/node/executor", "internal/node", "internal/cli", "bench"}},
 	{"golang.org/x/text", []string{"internal/program/topic"}},                             // the charsets of events
 	{"golang.org/x/tools", []string{"cmd/holdfast-vet", "internal/cli/vet", ".ci/types"}}, // the protocol of go vet -vettool, facts across packages
-	{"github.com/jackc/pgx/v5", []string{"host/postgres", "internal/testkit/crashtest/database"}},
+	{"github.com/jackc/pgx/v5", []string{"host/postgres", "internal/frontend/table", "internal/testkit/crashtest/database"}},
 	{"google.golang.org/protobuf", []string{"internal/frontend/cloudstate", "replica/raft"}},
 	{"modernc.org/sqlite", []string{"query"}},
 	{"modernc.org/libc", []string{"query"}}, // to limit the memory of SQLite
@@ -39,9 +40,11 @@ var budget = []struct {
 	{"go.etcd.io/raft/v3", []string{"replica/raft"}},
 	{"google.golang.org/grpc", []string{"internal/frontend/cloudstate"}},
 	{"google.golang.org/genproto/googleapis/api", []string{"internal/frontend/cloudstate"}}, // the option google.api.http
+	{"google.golang.org/genproto", nil},                                                     // only for its version: see pin_test.go
 	{"go.opentelemetry.io/otel", []string{"tracing"}},
 	{"golang.org/x/oauth2", []string{"internal/api/access"}},
 	{"github.com/modelcontextprotocol/go-sdk", []string{"internal/cli/mcp"}},
+	{"go.yaml.in/yaml/v3", []string{"internal/testkit/kubetest"}}, // minio-go needs it too
 	{"pgregory.net/rapid", nil},
 	{"github.com/cockroachdb/datadriven", nil},
 	{"github.com/anishathalye/porcupine", nil},
@@ -49,7 +52,7 @@ var budget = []struct {
 }
 
 // underneath are modules that those of the budget bring along.
-var underneath = []string{
+var underneath = append([]string{
 	"github.com/beorn7/perks", "github.com/cespare/xxhash/v2", "github.com/inconshreveable/mousetrap",
 	"github.com/munnerz/goautoneg", "github.com/pmezard/go-difflib", "github.com/prometheus/common",
 	"github.com/prometheus/procfs", "go.yaml.in/yaml/v2", "github.com/kylelemons/godebug",
@@ -58,7 +61,7 @@ var underneath = []string{
 	"github.com/remyoudompheng/bigfft", "modernc.org/mathutil", "modernc.org/memory",
 	"github.com/dustin/go-humanize", "github.com/go-ini/ini", "github.com/google/uuid", "github.com/klauspost/compress", "github.com/rs/xid",
 	"github.com/klauspost/cpuid/v2", "github.com/klauspost/crc32", "github.com/minio/crc64nvme", "github.com/minio/md5-simd",
-	"github.com/philhofer/fwd", "github.com/tinylib/msgp", "go.yaml.in/yaml/v3", "golang.org/x/crypto", // under minio-go
+	"github.com/philhofer/fwd", "github.com/tinylib/msgp", "golang.org/x/crypto", // under minio-go
 	"github.com/pierrec/lz4/v4",                           // under franz-go
 	"github.com/nats-io/nkeys", "github.com/nats-io/nuid", // under nats.go
 	"github.com/jackc/pgpassfile", "github.com/jackc/pgservicefile", "github.com/jackc/puddle/v2", // under pgx
@@ -70,6 +73,15 @@ var underneath = []string{
 	"go.opentelemetry.io/otel/log", "go.opentelemetry.io/otel/metric", "go.opentelemetry.io/proto/otlp", // under OpenTelemetry
 	"github.com/google/jsonschema-go", "github.com/segmentio/asm", "github.com/segmentio/encoding",
 	"github.com/yosida95/uritemplate/v3", "golang.org/x/time", // under the SDK of MCP
+}, underPebble...)
+
+// underPebble are the modules that Pebble brings along. Only a build with cgo uses the first.
+var underPebble = []string{
+	"github.com/DataDog/zstd", "github.com/RaduBerinde/axisds", "github.com/RaduBerinde/btreemap", "github.com/cockroachdb/crlib",
+	"github.com/cockroachdb/errors", "github.com/cockroachdb/logtags", "github.com/cockroachdb/redact", "github.com/cockroachdb/swiss",
+	"github.com/cockroachdb/tokenbucket", "github.com/getsentry/sentry-go", "github.com/gogo/protobuf", "github.com/golang/snappy",
+	"github.com/klauspost/compress", "github.com/kr/pretty", "github.com/kr/text", "github.com/minio/minlz", "github.com/pkg/errors",
+	"github.com/rogpeppe/go-internal", "golang.org/x/exp",
 }
 
 // analyzer is the package with the rules of holdfast-vet. Only analyzerUser may be
@@ -90,7 +102,7 @@ var reach = []struct {
 	{"replica/explore", nil}, // with replica, codec and sim
 	{"replica/lab", []string{"golang.org/x/sys"}},                              // for the disk of its command live
 	{"holdfasttest", []string{"github.com/tidwall/btree", "golang.org/x/sys"}}, // it simulates a server
-	{"server", []string{
+	{"server", append([]string{
 		"github.com/tidwall/btree", "golang.org/x/sys",
 		"github.com/prometheus/client_golang", "github.com/prometheus/client_model", "github.com/prometheus/common",
 		"github.com/prometheus/procfs", "github.com/beorn7/perks", "github.com/cespare/xxhash/v2",
@@ -99,7 +111,8 @@ var reach = []struct {
 		"golang.org/x/sync", "golang.org/x/text", // for clusters
 		"go.etcd.io/raft/v3",                                                                   // for replicas
 		"github.com/coreos/go-oidc/v3", "github.com/go-jose/go-jose/v4", "golang.org/x/oauth2", // for OpenID Connect
-	}},
+		"github.com/cockroachdb/pebble/v2", // for state beyond memory
+	}, underPebble...)},
 }
 
 func dependencyRules() []rule {

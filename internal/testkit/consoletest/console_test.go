@@ -238,7 +238,7 @@ func TestInABrowser(t *testing.T) {
 	if !*browser {
 		t.Skip("needs Chromium and Node: -browser runs it, as .ci/run does")
 	}
-	s := serve(t, query.SQL(), withErrands(1), withQueues(t), withPools, withBroker).troubled().crowded().shortOfWorkers().connected()
+	s := serve(t, query.SQL(), withErrands(1), withQueues(t), withPools, withBroker, withViews).troubled().crowded().shortOfWorkers().connected().indexed(3)
 	s.errand("long", "It failed")
 	s.errand("undo", "It failed")
 	s.errand("declined", "It failed")

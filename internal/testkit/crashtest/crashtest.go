@@ -12,7 +12,10 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast"
+	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/host/embedded"
 	"github.com/holdfast-io/holdfast/internal/base/launcher"
+	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/ballasttest"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/child"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/server"
@@ -22,6 +25,7 @@ import (
 const (
 	dataVariable   = "HOLDFAST_CRASHTEST_DATA"
 	listenVariable = "HOLDFAST_CRASHTEST_LISTEN"
+	memoryVariable = "HOLDFAST_CRASHTEST_MEMORY"
 )
 
 // aliveMax is the longest time between giving work to a process and killing it.
@@ -39,14 +43,27 @@ func Main(m *testing.M, app *holdfast.App) {
 		_, _ = io.Copy(io.Discard, os.Stdin)
 		os.Exit(0)
 	}()
-	s, err := server.New(server.Config{
-		App: app, DataDir: os.Getenv(dataVariable), Listen: os.Getenv(listenVariable), Logger: slog.New(slog.NewJSONHandler(os.Stderr, nil)),
-	})
-	if err == nil {
-		err = s.Run(context.Background())
-	}
-	fmt.Fprintln(os.Stderr, err)
+	fmt.Fprintln(os.Stderr, serve(app))
 	os.Exit(1)
+}
+
+func serve(app *holdfast.App) error {
+	c := server.Config{App: app, DataDir: os.Getenv(dataVariable), Listen: os.Getenv(listenVariable), Logger: slog.New(slog.NewJSONHandler(os.Stderr, nil))}
+	switch os.Getenv(memoryVariable) {
+	case memoryTiny:
+		c.Memory = ballasttest.Memory
+	case memoryWhole:
+		data, err := embedded.Open(embedded.Config{Dir: c.DataDir, Identity: host.Identity{Partitions: server.PartitionsDefault}})
+		if err != nil {
+			return err
+		}
+		c.DataDir, c.Host = "", struct{ host.Host }{data}
+	}
+	s, err := server.New(c)
+	if err != nil {
+		return err
+	}
+	return s.Run(context.Background())
 }
 
 // Server serves an application on one data directory and address, by one process
@@ -59,13 +76,20 @@ type Server struct {
 	parent  *os.File // standard input of the processes
 	log     child.Log
 	random  *rand.Rand
+	memory  string       // see memoryVariable
+	message func(string) // see child.Config
 }
 
 // Start serves the app that the package's TestMain gives to Main, until the end of
 // the test. The seed decides when Survive kills.
 func Start(t *testing.T, seed uint64) *Server {
 	t.Helper()
-	s := &Server{t: t, dir: t.TempDir(), address: "127.0.0.1:0", random: rand.New(rand.NewPCG(seed, 1))}
+	return start(t, seed, "")
+}
+
+func start(t *testing.T, seed uint64, memory string) *Server {
+	t.Helper()
+	s := &Server{t: t, memory: memory, dir: t.TempDir(), address: "127.0.0.1:0", random: rand.New(rand.NewPCG(seed, 1))}
 	input, parent, err := os.Pipe()
 	if err != nil {
 		t.Fatal(err)
@@ -88,7 +112,8 @@ func Start(t *testing.T, seed uint64) *Server {
 func (s *Server) startProcess() {
 	s.t.Helper()
 	process, err := child.Start(child.Config{
-		Command: launcher.Self(), Environment: []string{dataVariable + "=" + s.dir, listenVariable + "=" + s.address}, Stdin: s.parent, Log: &s.log,
+		Command: launcher.Self(), Environment: []string{dataVariable + "=" + s.dir, listenVariable + "=" + s.address, memoryVariable + "=" + s.memory},
+		Stdin: s.parent, Log: &s.log, Message: s.message,
 	})
 	if err != nil {
 		s.t.Fatal(err)

@@ -16,7 +16,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"testing"
 	"time"
 
@@ -83,24 +82,12 @@ func (b *Broker) Restart(t testing.TB) {
 	t.Helper()
 	b.Kill()
 	command, output := b.java("kafka.Kafka", "server.properties"), &livetest.Buffer{}
-	command.Stdout, command.Stderr, command.SysProcAttr = output, output, withParent()
-	running, end := context.WithCancelCause(context.Background())
-	started := make(chan error)
-	go func() {
-		runtime.LockOSThread() // see withParent
-		err := command.Start()
-		if started <- err; err == nil {
-			err = command.Wait()
-		}
-		end(err)
-	}()
-	if err := <-started; err != nil {
+	command.Stdout, command.Stderr = output, output
+	running, kill, err := livetest.Spawn(command)
+	if err != nil {
 		t.Fatalf("start Kafka: %v", err)
 	}
-	b.kill = func() {
-		_ = command.Process.Kill() // it may have ended
-		<-running.Done()
-	}
+	b.kill = kill
 	if !livetest.Wait(func() bool { return running.Err() != nil || b.answers(running) }) || running.Err() != nil {
 		t.Fatalf("Kafka does not answer: %v\n%s", context.Cause(running), output)
 	}

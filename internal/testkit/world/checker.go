@@ -33,6 +33,7 @@ const (
 	ByFreshness                 // no reply is older than a write that was durable before its request
 	ByMembership                // only a node with a fault of its own is declared dead
 	ByQueues                    // work in queues keeps their limits and their order
+	ByViews                     // a view has the rows that its indexes make of the states
 	CheckerCount                // number of checkers
 )
 
@@ -41,7 +42,7 @@ var checkerNames = [CheckerCount]string{
 	ByTimers: "timers", ByOrder: "order", ByDurability: "durability", ByCheckpoint: "checkpoints", ByRebuild: "rebuild",
 	ByStart: "start", ByAlways: "always", ByFinally: "finally", ByLiveness: "liveness", ByBounds: "bounds",
 	ByStandstill: "standstill", ByRelease: "release", ByOwnership: "ownership", ByFreshness: "freshness", ByMembership: "membership",
-	ByQueues: "queues",
+	ByQueues: "queues", ByViews: "views",
 }
 
 // String returns the name of the checker.
@@ -51,7 +52,7 @@ func (c Checker) String() string { return checkerNames[c] }
 func (c Checker) looksInside() bool {
 	switch c {
 	case ByLog, ByMessages, ByInboxes, ByTimers, ByOrder, ByDurability, ByCheckpoint, ByRebuild, ByBounds,
-		ByRelease, ByOwnership, ByFreshness, ByMembership, ByQueues:
+		ByRelease, ByOwnership, ByFreshness, ByMembership, ByQueues, ByViews:
 		return true
 	}
 	return false

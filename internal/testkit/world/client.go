@@ -81,6 +81,9 @@ func (c *Client) Conn() client.Conn {
 	return c.conn
 }
 
+// Do makes one request, and does not repeat it.
+func (c *Client) Do(r msg.Request) msg.Reply { return door{c}.Do(c.context, &r) }
+
 // DoHidden makes one request of a hidden kind, as a frontend does for a program in another
 // process. It does not repeat the request.
 func (c *Client) DoHidden(r msg.Request) msg.Reply {

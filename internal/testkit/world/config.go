@@ -22,6 +22,7 @@ type Config struct {
 	Limits     engine.Limits
 	Start      msg.Time // of virtual time; default the beginning of 2026 in UTC
 	Memory     bool     // use the host in memory, not a simulated disk: faster, without most faults of disks
+	Rows       bool     // the state is in a store, and memory is a cache of it; always if a version has indexes
 
 	// Nodes is the number of machines of a cluster; 0: one node alone, on its disk. Groups is
 	// the number of its log groups; default Partitions.
@@ -79,6 +80,7 @@ const (
 )
 
 func (c Config) withDefaults() Config {
+	c.Rows = c.Rows || len(c.viewNames()) > 0
 	set(&c.Start, beginning)
 	set(&c.Partitions, 4)
 	if set(&c.Groups, c.Partitions); c.Nodes == 0 {
@@ -91,6 +93,8 @@ func (c Config) withDefaults() Config {
 	set(&c.Patience, 24*time.Hour)
 	set(&c.Calm, FaultsMax)
 	set(&c.Limits.AttemptsMax, attemptsMax)
+	// A full disk deletes answers after RetentionMin, and clients retry across jumps of the clock.
+	set(&c.Limits.RetentionMin, c.Limits.WithDefaults().Retention)
 	return c
 }
 

@@ -106,7 +106,7 @@ func (f *flipped) checkStart(last host.Frame) {
 		outcome = "is harmless"
 		w.compareTwins(fmt.Sprintf("was rebuilt although %v", f), found.engines)
 	default:
-		cut, end := found.host.(*embedded.Host).Recovered(), found.last.First+msg.Position(found.last.Count)
+		cut, end := found.host.(*embedded.Host).Recovered(), endOf(&found.last)+1
 		if end > f.durable {
 			outcome = "cuts off only frames that were not known to be durable"
 			break

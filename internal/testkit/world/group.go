@@ -24,10 +24,11 @@ type group struct {
 	loops      []*partition.Loop
 	boxes      []mailbox // by loop
 	saver      *recovery.Saver
-	jobs       []job         // of the saver
-	saving     bool          // the next job is planned
-	writing    bool          // a frame is being written
-	commitAt   time.Duration // when the next look of the committer is planned; 0: it is not
+	publisher  *recovery.Publisher // nil without a store
+	jobs       []job               // of the saver
+	saving     bool                // the next job is planned
+	writing    bool                // a frame is being written
+	commitAt   time.Duration       // when the next look of the committer is planned; 0: it is not
 	executors  executors
 	activities activities
 	workers    *pools.Group      // nil: the program has no pools
@@ -51,6 +52,9 @@ func (g *group) owner(n msg.Partition) int { return int(n) / g.world.config.Grou
 
 // end drops all events of the opening.
 func (g *group) end() {
+	if !g.over && g.store != nil {
+		g.countRows()
+	}
 	g.over = true
 	g.closeWorkers()
 	g.stopGuests()
@@ -63,12 +67,14 @@ type mailbox struct {
 	wakeAt time.Duration // when the loop wakes up by itself; 0: never
 }
 
-// job is one task of the saver; one of its last three fields is set.
+// job is one task of the saver; one field after loop is set.
 type job struct {
 	loop      int
 	slice     *partition.Slice
 	published *host.Checkpoint
 	trim      bool
+	batch     partition.Batch
+	reasons   partition.Reason
 }
 
 // Inputs that the world makes itself.
@@ -225,6 +231,7 @@ func (g *group) carryOut(i int, out *partition.Output) {
 		c := out.Published[n]
 		g.jobs = append(g.jobs, job{loop: i, published: &c})
 	}
+	g.carryOutRows(i, out)
 	if out.Flushed && g.flushing > 0 {
 		g.flushing--
 	}
@@ -242,6 +249,9 @@ func (g *group) carryOut(i int, out *partition.Output) {
 func (g *group) answerWaiter(to msg.Waiter, r msg.Reply) {
 	if n := g.process.node; n != nil && !n.rewound() {
 		g.world.watch.answered(r.Invocation, g.epoch)
+	}
+	if r.Read != nil {
+		r = r.Read()
 	}
 	to.Answer(r)
 }
@@ -377,6 +387,10 @@ func (g *group) save() {
 	j := g.jobs[0]
 	g.jobs = g.jobs[1:]
 	switch {
+	case j.batch.Batch != nil:
+		g.publisher.Write(j.loop, j.batch)
+	case j.reasons != 0:
+		g.publisher.Request(j.loop, j.reasons)
 	case j.trim:
 		g.saver.Trim()
 	case j.slice != nil:

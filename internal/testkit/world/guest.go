@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
 // guest runs the code of an activity as a coroutine, so that the world goes on while
@@ -84,4 +85,14 @@ func Sleep(ctx context.Context, d time.Duration) error {
 		return context.Canceled
 	}
 	return nil
+}
+
+// Do makes one request from the activity that has a context, as the server's own activities do. It does not
+// repeat the request.
+func Do(ctx context.Context, r *msg.Request) msg.Reply {
+	g := client.FromContext(ctx).(*guest)
+	if g.left {
+		return msg.Reply{Err: errGone}
+	}
+	return door{g.Client}.Do(&until{Context: ctx, world: g.world, deadline: g.deadline, left: &g.left}, new(*r))
 }

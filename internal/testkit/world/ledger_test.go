@@ -65,6 +65,11 @@ func newWorldOf(do deed, c world.Config, clients, operations int) (*world.World,
 	first, second := versions(l.outside)
 	c.Program, c.Upgrades = first.Program(), []program.Program{second.Program()}
 	c.NewProgram = func(version int) program.Program { return []*holdfast.App{first, second}[version].Program() }
+	return l.populate(do, c, clients, operations), l
+}
+
+// populate returns a world with the programs of a configuration, and with the clients and checks of the ledger.
+func (l *ledger) populate(do deed, c world.Config, clients, operations int) *world.World {
 	w := world.New(c)
 	for n := range clients {
 		w.Go(fmt.Sprint("client ", n), func(c *world.Client) {
@@ -75,6 +80,9 @@ func newWorldOf(do deed, c world.Config, clients, operations int) (*world.World,
 			}
 			c.Sleep(5 * time.Second) // longer than every delay
 		})
+	}
+	if c.Rows {
+		l.addCensus(w, c.Partitions, operations)
 	}
 	w.Always("money is conserved", conserved)
 	w.Eventually("every acknowledged token exists", l.checkAcked)
@@ -87,7 +95,7 @@ func newWorldOf(do deed, c world.Config, clients, operations int) (*world.World,
 	w.Finally("inns were opened", l.checkInns)
 	w.Finally("gates processed tokens in order", l.checkGates)
 	w.Finally("every token is in its cell, once", l.check)
-	return w, l
+	return w
 }
 
 // act does one random operation.

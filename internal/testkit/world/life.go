@@ -220,15 +220,17 @@ func (w *World) restartInOrder() {
 	for _, m := range w.machines {
 		m.start()
 	}
-	w.stepUntil(w.Settled)
+	w.stepUntil(func() bool { return w.Settled() && !w.building() })
+	w.compareLiveViews()
 }
 
 // close closes an idle log group after its last checkpoints.
 func (g *group) close() {
 	w := g.world
 	w.compareTwins("lives", g.engines)
-	g.saver.Close()
-	g.saver.Last(g.loops)
+	if g.saver.Close(); g.store == nil {
+		g.saver.Last(g.loops)
+	}
 	if g.process.node != nil {
 		g.checkTrimmed()
 	}

@@ -33,7 +33,11 @@ func (o *opening) beginOpening() {
 		if n.isBarred() && (!n.barredLate || o.Kind == member.Take) {
 			return errBarred
 		}
-		if o.host, err = n.session.Host(endless{}, o.Group, o.Epoch); err == nil && o.Kind == member.Take {
+		if o.host, err = n.session.Host(endless{}, o.Group, o.Epoch); err != nil || o.Kind != member.Take {
+			return err
+		}
+		has, err := recovery.HasRows(o.host)
+		if !has && err == nil && !n.world.wantsRows() {
 			o.load(math.MaxUint64 - 1)
 		}
 		return err
@@ -70,7 +74,7 @@ func (o *opening) fail(err error) {
 
 func (o *opening) load(last msg.FrameNumber) {
 	var err error
-	if o.follower, err = o.node.world.load(o.node.process.program, o.host, last); err != nil {
+	if o.follower, err = o.node.world.load(o.node.process.program, &o.recovered, last); err != nil {
 		o.node.world.fail(ByStart, "log group %d cannot be loaded: %v", o.Group, err)
 	}
 }
@@ -105,6 +109,9 @@ func (o *opening) acquire() (err error) {
 		return errBarred
 	}
 	if o.follower == nil {
+		if err := w.convert(o.node.process.program, &o.recovered); err != nil {
+			return err
+		}
 		o.load(o.last.Number)
 	}
 	if err := readOn(o.follower); err != nil {
@@ -167,9 +174,11 @@ func (n *node) waitUntil(most time.Duration, holds func() bool, next func()) {
 func (n *node) Receive(peer host.NodeID, f *wire.Frame) {
 	switch {
 	case f.Kind == wire.KindYield && n.member.Yield(f.Group, f.Epoch):
-		n.stopGroup(f.Group, func() {
-			n.member.Yielded(f.Group, n.clock())
-			n.mesh.Send(peer, &wire.Frame{Kind: wire.KindYielded, Group: f.Group, Epoch: f.Epoch})
+		n.publish(n.open[f.Group], func() {
+			n.stopGroup(f.Group, func() {
+				n.member.Yielded(f.Group, n.clock())
+				n.mesh.Send(peer, &wire.Frame{Kind: wire.KindYielded, Group: f.Group, Epoch: f.Epoch})
+			})
 		})
 	case f.Kind == wire.KindYielded:
 		n.member.Offered(f.Group, f.Epoch)

@@ -9,6 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/engine/archive"
 	"github.com/holdfast-io/holdfast/internal/engine/partition"
+	"github.com/holdfast-io/holdfast/internal/engine/rows"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node/ingress"
 	"github.com/holdfast-io/holdfast/internal/node/marks"
@@ -124,6 +125,7 @@ type recovered struct {
 	epoch   msg.Epoch
 	last    host.Frame
 	engines []partition.Recovered
+	store   rows.Store // nil: the partitions take checkpoints
 }
 
 // retainedBytes times 0 to 3 is the memory for ended runs in a world; others are
@@ -139,21 +141,29 @@ func (w *World) recover(s storage) (_ *recovered, err error) {
 	if found.epoch, found.last, err = found.host.Log().Acquire(endless{}); err != nil {
 		return nil, fmt.Errorf("acquire the log: %w", err)
 	}
-	f, err := w.load(w.program, found.host, found.last.Number)
+	if err := w.convert(w.program, found); err != nil {
+		return nil, err
+	}
+	f, err := w.load(w.program, found, found.last.Number)
 	if err == nil {
 		found.engines, err = f.DoneAt(&found.last)
 	}
 	return found, err
 }
 
+func (w *World) recoveryOf(code program.Program, h host.Host, epoch msg.Epoch) recovery.Config {
+	return recovery.Config{Host: h, Description: code.Describe(), Limits: w.config.Limits, Rows: w.rowsOf(epoch),
+		Archive: &archive.Memory{BytesMax: int(w.config.Seed%4) * retainedBytes}}
+}
+
 // load loads checkpoints and reads the log as a node does, but one partition after the other.
-func (w *World) load(code program.Program, h host.Host, last msg.FrameNumber) (*recovery.Follower, error) {
-	r, err := recovery.Begin(recovery.Config{Host: h, Description: code.Describe(), Limits: w.config.Limits,
-		Archive: &archive.Memory{BytesMax: int(w.config.Seed%4) * retainedBytes}})
+func (w *World) load(code program.Program, found *recovered, last msg.FrameNumber) (*recovery.Follower, error) {
+	r, err := recovery.Begin(w.recoveryOf(code, found.host, found.epoch))
 	if err != nil {
 		return nil, err
 	}
-	for _, p := range h.Identity().Owned() {
+	found.store = r.Store()
+	for _, p := range found.host.Identity().Owned() {
 		if err := r.Load(p); err != nil {
 			return nil, err
 		}
@@ -176,10 +186,16 @@ func (p *process) newGroup(found *recovered) *group {
 	loops := min(w.config.Loops, len(found.engines))
 	g := &group{life: life{process: p}, recovered: *found, world: w, number: identity.Group, boxes: make([]mailbox, loops), halted: true}
 	g.committer = partition.NewCommitter(g.epoch, g.last, g.host.Capabilities().FrameBytesMax)
-	g.loops = partition.NewLoops(partition.Config{
+	config := partition.Config{
 		Buffer: buffer{g}, CheckpointBytes: 1 << 40, SliceBytes: 64 << p.random.IntN(11),
 		Foreign: func(p msg.Partition) bool { return !identity.Owns(p) },
-	}, loops, w.config.Partitions, g.engines)
+	}
+	if g.store != nil {
+		config.Rows, config.CheckpointBytes = true, p.publishBytes()
+	}
+	if g.loops = partition.NewLoops(config, loops, w.config.Partitions, g.engines); g.store != nil {
+		g.publisher = g.newPublisher()
+	}
 	g.saver = recovery.NewSaver(g.host, loops, g.saved, slog.New(slog.DiscardHandler))
 	p.groups = append(p.groups, g)
 	p.openings++

@@ -1,8 +1,11 @@
 package world
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 
+	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -27,6 +30,9 @@ func (w *World) busy() string {
 	}
 	if !w.Settled() {
 		return "a process does not start, or a log group has no lasting owner"
+	}
+	if w.building() {
+		return "a view is being rebuilt"
 	}
 	if late, kept := w.leftOver(); late+kept > 0 {
 		return fmt.Sprintf("%d messages and reminders are due and do not run, %d consumed messages are in outboxes", late, kept)
@@ -84,6 +90,9 @@ func (g *group) checkTrimmed() {
 	for _, l := range g.loops {
 		oldest, _ := l.Needs()
 		needed = min(needed, oldest)
+	}
+	if m, _ := host.FilesOf(g.host).Manifest(); !m.IsZero() { // the host is open
+		needed = slices.MinFunc(m.Checkpoints, func(a, b host.Checkpoint) int { return cmp.Compare(a.Frame, b.Frame) }).Frame
 	}
 	if oldest := g.host.Log().Oldest(); oldest < needed {
 		g.world.fail(ByBounds, "log group %d keeps the frames from %d on, but needs only those from %d on", g.number, oldest, needed)

@@ -176,7 +176,7 @@ func (w *World) atRest() bool {
 		return false
 	}
 	late, kept := w.leftOver()
-	return late+kept == 0
+	return late+kept == 0 && !w.building()
 }
 
 // hopesHold reports whether the checks of Eventually hold.

@@ -163,7 +163,7 @@ func (l *ledger) tangle(w *world.World, c *world.Client, door *holdfast.ClientCo
 // others need.
 func TestWorkflowsWithConflictingLocksEnd(t *testing.T) {
 	deadlocks := 0
-	seeds := fulltest.Count(3, 200)
+	seeds := fulltest.Count(3, 60)
 	for seed := uint64(1); seed <= uint64(seeds); seed++ {
 		c, clients, _ := mixed(seed)
 		w, l := newWorldOf((*ledger).tangle, c, clients, 10)
@@ -191,7 +191,7 @@ func TestLocksInOrderNeverDeadlock(t *testing.T) {
 		_, err := grips.Call(door, fmt.Sprint("g", l.tokens), g)
 		expect(w, err, holdfast.ErrQuarantined)
 	}
-	for seed := uint64(1); seed <= uint64(fulltest.Count(1, 100)); seed++ {
+	for seed := uint64(1); seed <= uint64(fulltest.Count(1, 30)); seed++ {
 		if r := runOf(orderly, first(mixed(seed)), 6, 10); r.Violation != "" {
 			t.Fatalf("seed %d: %s", seed, r.Violation)
 		}

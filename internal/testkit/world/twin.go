@@ -37,6 +37,7 @@ func (w *World) compareTwins(how string, list []partition.Recovered) {
 		if text := difference(one.Engine.Dump(), w.twins[one.ID].engine.Dump()); text != "" {
 			w.fail(ByRebuild, "partition %d %s, with its last checkpoint at record %d, and %s", one.ID, how, one.Checkpoint.Start, text)
 		}
+		w.compareViews(how, one)
 	}
 }
 

@@ -73,14 +73,14 @@ func doChime(ctx *holdfast.WorkflowContext, _ string) (holdfast.Void, error) {
 }
 
 // versions returns the programs that are deployed one after the other.
-func versions(o outside) (first, second *holdfast.App) {
-	first = holdfast.NewApp("world", holdfast.Version("1"), o.parts(), toll.Handle(doToll),
+func versions(o outside, more ...holdfast.Part) (first, second *holdfast.App) {
+	first = holdfast.NewApp("world", holdfast.Version("1"), o.parts(), holdfast.Parts(more), toll.Handle(doToll),
 		parcels.parts(doParcel), pass.Handle(doPass), flow.Handle(doFlow), scratches.Options(holdfast.EntityOptions[scratch]{}),
 		chimes.Handle(doChime).
 			Schedule("pulse", holdfast.Every(3*time.Second), "").
 			Schedule("gone", holdfast.Every(2*time.Second), "").
 			Schedule("once", holdfast.After(time.Second), ""))
-	second = holdfast.NewApp("world", holdfast.Version("2"), o.parts(), renamedToll.Handle(doRenamedToll),
+	second = holdfast.NewApp("world", holdfast.Version("2"), o.parts(), holdfast.Parts(more), renamedToll.Handle(doRenamedToll),
 		newParcels.parts(doNewParcel), forward.Handle(doForward), flow.Handle(doFlowAndThank),
 		registers.Options(holdfast.EntityOptions[register]{Version: 2, Migrate: migrate}),
 		scratches.Options(holdfast.EntityOptions[scratch]{IdleTTL: guestTTL}),

@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program"
 )
 
-// Conn returns a connection to the state. It serves reads, inspections and lists, and
+// Conn returns a connection to the state. It serves reads, inspections, lists and views, and
 // refuses every other request.
 func (s State) Conn() client.Conn {
 	return translate.NewConnWith(translate.ConnConfig{Door: window{s}, Now: s.world.Now})
@@ -33,6 +33,10 @@ func (v window) Do(_ context.Context, r *msg.Request) msg.Reply {
 		return msg.Reply{Found: state.Exists, Version: state.Version, State: &state}
 	case msg.OperationList:
 		return v.list(r)
+	case msg.OperationFind:
+		return v.find(r)
+	case msg.OperationViews:
+		return v.views()
 	}
 	return refuseChange()
 }

@@ -71,8 +71,13 @@ type Result struct {
 	Deleted    int // entities
 	Requests   int
 	Answers    int
-	Published  int // checkpoints
+	Published  int // checkpoints and manifests
+	Loads      int
+	Blocked    int // reads of the store for which a loop has waited
+	Evicted    int // instances
+	Converted  int // log groups that had records
 	Rebuilt    int // partitions that were compared after a start
+	ViewRows   int // that were compared with the states
 	Operations int // calls of More that returned true
 	Moved      int // log groups that a living node has handed over
 	Buried     int // nodes that were declared dead

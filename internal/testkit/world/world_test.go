@@ -22,10 +22,16 @@ var (
 	onlyFlag       = flag.String("only", "", "faults for the world of the seed, in place of random ones, as in crash:17,sync:3; - is none")
 	operationsFlag = flag.Int("operations", 0, "operations of clients in the world of the seed; 0 is all")
 	nodesFlag      = flag.Int("nodes", -1, "nodes of the cluster; 0 is a node alone on its disk; -1 lets the seed decide")
+	rowsFlag       = flag.Bool("rows", false, "all worlds have their state in rows, not only half of them")
+	viewsFlag      = flag.Bool("views", false, "all worlds have views")
+	briefFlag      = flag.Bool("brief", false, "worlds are those of TestBriefWorldsWithRows")
 	eventsFlag     = flag.Bool("events", false, "print the events in the world of the seed")
 )
 
 var _ = fulltest.Spacious()
+
+// hasRows reports whether the world of a seed has its state in rows. Other sizes of a world repeat with other periods.
+func hasRows(seed uint64) bool { return *rowsFlag || seed/4%2 == 1 }
 
 // sorts returns the configuration of a seed. Sizes and rates differ by seed.
 func sorts(seed uint64) (c world.Config, clients, operations int) {
@@ -34,7 +40,7 @@ func sorts(seed uint64) (c world.Config, clients, operations int) {
 		Rates: fault.All(), Patience: time.Minute, Calm: 10 * time.Minute,
 	}
 	c.Rates[fault.Vanish], c.Rates[fault.CallPanic], c.Rates[fault.Hang] = 0.02, 0.01, 0.002
-	c.Rates[fault.Flip] = 0.2
+	c.Rates[fault.Flip], c.Rows = 0.2, hasRows(seed)
 	c.Limits.AcceptAfter = time.Duration(50+seed%3*400) * time.Millisecond
 	return c, 3 + int(seed%4), 25
 }
@@ -57,6 +63,14 @@ func onNodes(seed uint64, nodes int) (c world.Config, clients, operations int) {
 // mixed returns the configuration of a seed in TestSeeds. Every third one has a cluster, of 1 to
 // 5 nodes.
 func mixed(seed uint64) (c world.Config, clients, operations int) {
+	if c, clients, operations = sized(seed); *briefFlag {
+		return shortened(c)
+	}
+	return c, clients, operations
+}
+
+// sized is mixed at its full length.
+func sized(seed uint64) (c world.Config, clients, operations int) {
 	switch {
 	case *nodesFlag >= 0:
 		return onNodes(seed, *nodesFlag)
@@ -78,7 +92,7 @@ var lived = map[uint64]world.Result{}
 func live(seed uint64) world.Result {
 	result, known := lived[seed]
 	if !known {
-		result = run(mixed(seed))
+		result = runSeed(mixed(seed))
 		lived[seed] = result
 	}
 	return result
@@ -87,6 +101,11 @@ func live(seed uint64) world.Result {
 // runOf runs a world whose clients repeat one operation.
 func runOf(do deed, c world.Config, clients, operations int) world.Result {
 	w, l := newWorldOf(do, c, clients, operations)
+	return l.run(w)
+}
+
+// run runs the ledger's world, and checks its history.
+func (l *ledger) run(w *world.World) world.Result {
 	result := w.Run()
 	if result.Violation == "" {
 		if err := l.history.check(); err != nil {
@@ -108,16 +127,16 @@ func explain(seed uint64, result world.Result) string {
 	c, clients, operations := mixed(seed)
 	whole := fault.Schedule{Faults: result.Faults, Operations: result.Operations}
 	small := fault.Shrink(whole, func(s fault.Schedule) bool {
-		again := run(scheduled(c, s), clients, operations)
+		again := runSeed(scheduled(c, s), clients, operations)
 		return again.Resembles(&result)
 	})
 	var trace bytes.Buffer
 	c = scheduled(c, small)
 	c.Trace = &trace
-	violation := run(c, clients, operations).Violation
+	violation := runSeed(c, clients, operations).Violation
 	only := cmp.Or(fault.Format(small.Faults), "-")
-	return fmt.Sprintf("%s\nshrunk from %d to %d faults and from %d to %d operations: %s\n%s\nrepeat with: go test ./internal/testkit/world -run 'TestSeeds$' -seed=%d -only=%s -operations=%d -events -nodes=%d",
-		result.Violation, len(whole.Faults), len(small.Faults), whole.Operations, small.Operations, violation, tail(trace.String(), 40), seed, only, small.Operations, c.Nodes)
+	return fmt.Sprintf("%s\nshrunk from %d to %d faults and from %d to %d operations: %s\n%s\nrepeat with: go test ./internal/testkit/world -run 'TestSeeds$' -seed=%d -only=%s -operations=%d -events -nodes=%d -rows=%v -brief=%v -views=%v",
+		result.Violation, len(whole.Faults), len(small.Faults), whole.Operations, small.Operations, violation, tail(trace.String(), 40), seed, only, small.Operations, c.Nodes, *rowsFlag, *briefFlag, *viewsFlag)
 }
 
 // tail returns the last lines of a text.
@@ -161,7 +180,7 @@ func testSeed(t *testing.T, seed uint64) {
 	if *eventsFlag {
 		c.Trace = os.Stdout
 	}
-	result := run(c, clients, operations)
+	result := runSeed(c, clients, operations)
 	if result.Violation != "" && *onlyFlag == "" {
 		t.Fatalf("seed %d: %s", seed, explain(seed, result))
 	}
@@ -187,6 +206,10 @@ func (s *tally) add(r *world.Result) {
 	s.Requests += r.Requests
 	s.Answers += r.Answers
 	s.Published += r.Published
+	s.Loads += r.Loads
+	s.Blocked += r.Blocked
+	s.Evicted += r.Evicted
+	s.Converted += r.Converted
 	s.Rebuilt += r.Rebuilt
 	s.Crashes += r.Crashes
 	s.Split += r.Split
@@ -206,8 +229,8 @@ func (s *tally) faultCount() (count int) {
 
 func (s *tally) String() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%d events, %d requests, %d answers, %d starts, %d checkpoints, %d partitions compared, %d records (%d split, %d acceptances, %d attempts, %d deletions), %d hand-overs, %d buried nodes; faults:",
-		s.Events, s.Requests, s.Answers, s.Starts, s.Published, s.Rebuilt, s.Records, s.Split, s.Accepted, s.Attempts, s.Deleted, s.Moved, s.Buried)
+	fmt.Fprintf(&b, "%d events, %d requests, %d answers, %d starts, %d checkpoints, %d loads, %d blocking reads, %d evictions, %d conversions, %d partitions compared, %d records (%d split, %d acceptances, %d attempts, %d deletions), %d hand-overs, %d buried nodes; faults:",
+		s.Events, s.Requests, s.Answers, s.Starts, s.Published, s.Loads, s.Blocked, s.Evicted, s.Converted, s.Rebuilt, s.Records, s.Split, s.Accepted, s.Attempts, s.Deleted, s.Moved, s.Buried)
 	for kind, n := range s.faults {
 		fmt.Fprintf(&b, " %v %d", fault.Kind(kind), n)
 	}

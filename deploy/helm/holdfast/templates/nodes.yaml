@@ -1,13 +1,15 @@
 {{- $cluster := .Values.databaseSecret }}
 {{- $secrets := dict "tls" .Values.tlsSecret "tokens" .Values.tokensSecret "encryption" .Values.encryptionSecret "database" $cluster }}
+{{- $replicas := int .Values.replicas }}
 {{- $drain := int .Values.drainSeconds }}
 {{- $scheme := ternary "HTTP" "HTTPS" (empty .Values.tlsSecret) }}
 {{- if not (or .Values.insecure (and .Values.tlsSecret .Values.tokensSecret)) }}
 {{- fail "set tlsSecret and tokensSecret, or insecure=true" }}
 {{- end }}
 {{- if and (not $cluster) (gt (int .Values.nodes) 1) }}
-{{- fail "several nodes need PostgreSQL: set databaseSecret" }}
+{{- fail "several nodes need PostgreSQL: set databaseSecret, or replicas=3 in place of nodes" }}
 {{- end }}
+{{- include "holdfast.checkReplicas" . }}
 {{- if and $drain (semverCompare "<1.30.0-0" .Capabilities.KubeVersion.Version) }}
 {{- fail "the pause before a stop needs Kubernetes 1.30: set drainSeconds=0" }}
 {{- end }}
@@ -17,7 +19,9 @@ metadata:
   name: {{ .Release.Name }}
   labels: {{ include "holdfast.labels" . }}
 spec:
-  {{- if not (kindIs "invalid" .Values.nodes) }}
+  {{- if $replicas }}
+  replicas: {{ $replicas }}
+  {{- else if not (kindIs "invalid" .Values.nodes) }}
   replicas: {{ .Values.nodes }}
   {{- end }}
   selector:
@@ -26,7 +30,12 @@ spec:
   strategy:
     rollingUpdate: {maxSurge: 1, maxUnavailable: 0}
   {{- else }}
+  {{- if $replicas }}
+  serviceName: {{ .Release.Name }}-all
+  podManagementPolicy: Parallel {{- /* none is ready before a majority runs */}}
+  {{- else }}
   serviceName: {{ .Release.Name }}
+  {{- end }}
   volumeClaimTemplates:
     - metadata: {name: data}
       spec:
@@ -48,6 +57,28 @@ spec:
       {{- with .Values.imagePullSecrets }}
       imagePullSecrets: {{ toJson . }}
       {{- end }}
+      {{- with .Values.nodeSelector }}
+      nodeSelector: {{ toJson . }}
+      {{- end }}
+      {{- with .Values.tolerations }}
+      tolerations: {{ toJson . }}
+      {{- end }}
+      {{- if or $cluster $replicas }}
+      affinity:
+        podAntiAffinity:
+          {{- if and $replicas (not .Values.shareMachines) }}
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector: {matchLabels: {{ include "holdfast.labels" . }} }
+          {{- end }}
+          preferredDuringSchedulingIgnoredDuringExecution:
+            {{- range list "kubernetes.io/hostname" "topology.kubernetes.io/zone" }}
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: {{ . }}
+                labelSelector: {matchLabels: {{ include "holdfast.labels" $ }} }
+            {{- end }}
+      {{- end }}
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532
@@ -61,6 +92,10 @@ spec:
             - serve
             - --listen=:7070
             - {{ if $cluster }}--cluster-file=/secrets/database/url{{ else }}--data=/data/holdfast-data{{ end }}
+            {{- if $replicas }}
+            - --replicas={{ include "holdfast.replicas" . }}
+            - --advertise=$(POD_NAME).{{ .Release.Name }}-all:7071
+            {{- end }}
             {{- if .Values.tlsSecret }}
             - --tls-cert=/secrets/tls/tls.crt
             - --tls-key=/secrets/tls/tls.key
@@ -71,13 +106,20 @@ spec:
             {{- if .Values.encryptionSecret }}
             - --encryption-keys=/secrets/encryption/keys
             {{- end }}
-            {{- if .Values.insecure }}
-            - --insecure
+            {{- with .Values.memory }}
+            - {{ printf "--memory=%v" . | quote }}
+            {{- end }}
+            {{- if or .Values.insecure $replicas }}
+            - --insecure {{- /* replicas need it for trustFirstKeys; TLS and tokens stay on */}}
             {{- end }}
             {{- range .Values.args }}
             - {{ quote . }}
             {{- end }}
-          {{- with .Values.env }}
+          {{- $env := .Values.env | default list }}
+          {{- if $replicas }}
+          {{- $env = prepend $env (fromYaml "{name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}") }}
+          {{- end }}
+          {{- with $env }}
           env: {{ toJson . }}
           {{- end }}
           {{- if $drain }}
@@ -86,6 +128,9 @@ spec:
           {{- end }}
           ports:
             - {name: api, containerPort: 7070}
+            {{- if $replicas }}
+            - {name: replicas, containerPort: 7071}
+            {{- end }}
           readinessProbe:
             httpGet: {scheme: {{ $scheme }}, path: /readyz, port: api}
             periodSeconds: 2

@@ -1,8 +1,12 @@
+{{- $taken := dict }}
+{{- if (.Values.operator).enabled }}
+{{- $_ := set $taken "operator" "the operator" }}
+{{- end }}
 {{- range $name, $own := .Values.pools }}
 {{- $pool := deepCopy $.Values.workers }}
 {{- range $key, $value := $own }}
-{{- if not (or (hasKey $pool $key) (eq $key "replicas")) }}
-{{- fail (printf "pools.%s.%s is unknown: a pool has replicas, and the members of workers" $name $key) }}
+{{- if not (or (hasKey $pool $key) (has $key (list "replicas" "idle"))) }}
+{{- fail (printf "pools.%s.%s is unknown: a pool has replicas, idle, and the members of workers" $name $key) }}
 {{- end }}
 {{- $_ := set $pool $key $value }}
 {{- end }}
@@ -10,6 +14,19 @@
 {{- fail (printf "the workers of %s need a token: set workers.tokenSecret" $name) }}
 {{- end }}
 {{- $short := regexReplaceAll "[^a-z0-9]+" (lower $name) "-" | trimAll "-" }}
+{{- with get $taken $short }}
+{{- fail (printf "pools.%s and %s would both be the Deployment %s-%s: rename the pool" $name . $.Release.Name $short) }}
+{{- end }}
+{{- $_ := set $taken $short (print "pools." $name) }}
+{{- if not (kindIs "invalid" $pool.idle) }}
+{{- if not (and (regexMatch "^([0-9]+d)?([0-9]+([.][0-9]+)?(ms|s|m|h))*$" (toString $pool.idle)) (regexMatch "[1-9]" (toString $pool.idle))) }}
+{{- fail (printf "pools.%s.idle is %v: want a time above zero, such as 90s or 5m" $name $pool.idle) }}
+{{- else if not ($.Values.operator).enabled }}
+{{- fail (printf "pools.%s.idle needs the operator: set operator.enabled=true" $name) }}
+{{- else if not (kindIs "invalid" $pool.replicas) }}
+{{- fail (printf "pools.%s has idle and replicas: leave out replicas, which the operator sets" $name) }}
+{{- end }}
+{{- end }}
 {{- /* No Service selects these labels. */}}
 {{- $labels := dict "app.kubernetes.io/name" "holdfast-worker" "app.kubernetes.io/instance" $.Release.Name "app.kubernetes.io/component" $short | toJson }}
 {{- $server := $pool.server | default (printf "%s://%s:7070" (ternary "http" "https" (empty $.Values.tlsSecret)) $.Release.Name) }}
@@ -20,6 +37,9 @@ kind: Deployment
 metadata:
   name: {{ $.Release.Name }}-{{ $short }}
   labels: {{ $labels }}
+  {{- with $pool.idle }}
+  annotations: {holdfast.io/idle: {{ quote . }}, holdfast.io/demand: {{ print "pool/" $name | quote }} }
+  {{- end }}
 spec:
   {{- if not (kindIs "invalid" $pool.replicas) }}
   replicas: {{ int $pool.replicas }}

@@ -8,8 +8,8 @@ spec:
   ports:
     - {name: api, port: 7070}
 ---
-# For operators: it also has the pods that are not ready. It lacks the labels of the first, so that
-# a monitor finds each pod once.
+# It also has the pods that are not ready, and gives each replica its name. It lacks the labels of the first,
+# so that a monitor finds each pod once.
 apiVersion: v1
 kind: Service
 metadata:
@@ -21,7 +21,7 @@ spec:
   selector: {{ include "holdfast.labels" . }}
   ports:
     - {name: api, port: 7070}
-{{- if .Values.databaseSecret }}
+{{- if or .Values.databaseSecret (int .Values.replicas) }}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget

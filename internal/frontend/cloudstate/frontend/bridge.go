@@ -13,25 +13,21 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/topic"
 )
 
-// brokers has the part of a Frontend that only a server with brokers uses (docs/adr/0070).
+// brokers has the part of a Frontend for brokers, sources and sinks (docs/adr/0070).
 type brokers struct {
 	bridge  connect.Bridge
 	exports exports
-	used    bool
 	end     context.CancelFunc // nil before Open
 }
 
-// UseBrokers lets the Frontend look for sinks of event logs. With the name of a broker, the topics of user functions
-// are that broker's. Call it before Program and Open.
+// UseBrokers makes the topics of user functions those of a broker, unless its name is empty. Call it before Program and Open.
 func (f Frontend) UseBrokers(ofTopics string) {
-	f.brokers.used, f.brokers.bridge = true, connect.Bridge{Frontend: connect.Cloudstate, Broker: ofTopics}
+	f.brokers.bridge = connect.Bridge{Frontend: connect.Cloudstate, Broker: ofTopics}
 }
 
 // Open starts to accept proxies.
 func (f Frontend) Open(d pool.Door, logger *slog.Logger) {
-	if f.Pool.Open(d, logger); !f.brokers.used {
-		return
-	}
+	f.Pool.Open(d, logger)
 	ctx, end := context.WithCancel(context.Background())
 	x := &f.brokers.exports
 	f.brokers.end, x.do, x.logger = end, f.DoRequest, logger

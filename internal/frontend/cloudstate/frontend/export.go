@@ -17,11 +17,11 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/topic"
 )
 
-// This file finds the event logs that have sinks (docs/adr/0070). It names their exports in the commits that pass, and
+// This file finds the event logs that have sinks (docs/adr/0070) or sources. It names their exports in the commits that pass, and
 // then lists their entities for the older events. Each node does both, so none misses the commits that it has passed.
 
 const (
-	watchPause = time.Second // between two reads of the directory, and while a topic is busy
+	watchPause = time.Second // between two reads of the directory, and while a topic or a source is busy
 	// The pauses between the lists of a log. A later one finds the commits that were on their way during the first.
 	listFirst = 10 * time.Second
 	listMax   = time.Hour
@@ -32,43 +32,58 @@ type exports struct {
 	do      connect.DoorFunc
 	logger  *slog.Logger
 	running sync.WaitGroup
-	current atomic.Pointer[map[string]*export] // by the prefix of the keys of a log; may be nil
+	current atomic.Pointer[map[string][]msg.Header] // by the prefix of the keys of a log; may be nil
 }
 
-// export is the export of one log.
+// export is an export of one log.
 type export struct {
-	id, topic, prefix string
-	end               context.CancelFunc
+	receiver
+	id  string
+	end context.CancelFunc
+}
+
+// receiver is the topic of a log, or one of its sources.
+type receiver struct {
+	topic  string // events/APP/PERSISTENCE-ID
+	source string // empty: the topic receives
+}
+
+// prefix returns the beginning of the keys of the log.
+func (r receiver) prefix() string {
+	app, log, _ := strings.Cut(strings.TrimPrefix(r.topic, "events/"), "/")
+	return cloudstate.EntityRef(cloudstate.KindEventSourced, app, log, "").Key
 }
 
 // headers returns the headers that a commit of an entity needs.
 func (x *exports) headers(of msg.Ref) []msg.Header {
 	if all := x.current.Load(); all != nil && of.Kind == cloudstate.KindEventSourced {
 		_, id := cloudstate.SplitKey(of.Key)
-		if e := (*all)[of.Key[:len(of.Key)-len(id)]]; e != nil {
-			return []msg.Header{cloudstate.ExportHeader(e.id)}
-		}
+		return (*all)[of.Key[:len(of.Key)-len(id)]]
 	}
 	return nil
 }
 
 // watch follows the directory until its context ends. Without an answer it keeps what it knows.
 func (x *exports) watch(ctx context.Context) {
-	known := map[string]*export{}
+	known := map[receiver]*export{}
 	for again := true; again; again = retry.Sleep(ctx, watchPause) {
 		asking, cancel := context.WithTimeout(ctx, pageTimeout)
 		next, ok := x.find(asking, known)
 		if cancel(); !ok || maps.Equal(next, known) {
 			continue
 		}
-		x.current.Store(&next)
-		for prefix, e := range known {
-			if next[prefix] != e {
+		headers := map[string][]msg.Header{}
+		for _, e := range next {
+			headers[e.prefix()] = append(headers[e.prefix()], cloudstate.ExportHeader(e.id))
+		}
+		x.current.Store(&headers)
+		for to, e := range known {
+			if next[to] != e {
 				e.end()
 			}
 		}
-		for prefix, e := range next {
-			if known[prefix] != e {
+		for to, e := range next {
+			if known[to] != e {
 				listing, end := context.WithCancel(ctx)
 				e.end = end
 				x.running.Go(func() { x.keepListing(listing, e) })
@@ -79,21 +94,38 @@ func (x *exports) watch(ctx context.Context) {
 }
 
 // find returns the present exports. Those that are known stay the same.
-func (x *exports) find(ctx context.Context, known map[string]*export) (next map[string]*export, ok bool) {
-	names, err := connect.Operator{Door: x.do}.ExportedLogs(ctx)
-	next = map[string]*export{}
+func (x *exports) find(ctx context.Context, known map[receiver]*export) (next map[receiver]*export, ok bool) {
+	operator := connect.Operator{Door: x.do}
+	if !operator.IsUsed(ctx) {
+		return nil, false
+	}
+	names, ofSinks := operator.ExportedLogs(ctx)
+	sources, ofSources := operator.LogSources(ctx)
+	var all []receiver
 	for _, name := range names {
-		app, log, _ := strings.Cut(strings.TrimPrefix(name, "events/"), "/")
-		prefix := cloudstate.EntityRef(cloudstate.KindEventSourced, app, log, "").Key
-		var s topic.ExportStatus
-		switch e, err := known[prefix], x.call(ctx, topic.Ref(name), topic.HandlerExportShow, &topic.Batch{}, &s); {
-		case e != nil && (err != nil || e.id == s.ID):
-			next[prefix] = e
+		all = append(all, receiver{topic: name})
+	}
+	for name, from := range sources {
+		all = append(all, receiver{from, name})
+	}
+	next = map[receiver]*export{}
+	for _, to := range all {
+		switch s, err := x.status(ctx, to); {
+		case known[to] != nil && (err != nil || known[to].id == s.ID):
+			next[to] = known[to]
 		case s.ID != "":
-			next[prefix] = &export{id: s.ID, topic: name, prefix: prefix}
+			next[to] = &export{receiver: to, id: s.ID}
 		}
 	}
-	return next, err == nil
+	return next, ofSinks == nil && ofSources == nil
+}
+
+func (x *exports) status(ctx context.Context, of receiver) (s topic.ExportStatus, err error) {
+	if of.source == "" {
+		err = x.call(ctx, topic.Ref(of.topic), topic.HandlerExportShow, &topic.Batch{}, &s)
+		return s, err
+	}
+	return connect.Operator{Door: x.do}.LogExport(ctx, of.source, of.topic)
 }
 
 func (x *exports) call(ctx context.Context, to msg.Ref, handler string, input, output codec.Noun) error {
@@ -109,10 +141,10 @@ func (x *exports) keepListing(ctx context.Context, e *export) {
 		switch found, err := x.list(ctx, e); {
 		case ctx.Err() != nil:
 		case err != nil:
-			x.logger.Warn("older events of a log have not reached its sinks: trying again", "log", e.topic, "error", err)
+			x.logger.Warn("older events of a log have not reached its sinks or a source: trying again", "log", e.topic, "source", e.source, "error", err)
 			pause = listFirst
 		case first && !found:
-			x.logger.Warn("a sink's event log has no entities yet: check its application and persistence id", "log", e.topic)
+			x.logger.Warn("the event log of a sink or a source has no entities yet: check its application and persistence id", "log", e.topic)
 		}
 		if first = false; !retry.Sleep(ctx, pause) {
 			return
@@ -123,12 +155,13 @@ func (x *exports) keepListing(ctx context.Context, e *export) {
 // list lets the export follow each entity of its log. It reports whether there is one. An entity that does not
 // answer keeps no other waiting for long.
 func (x *exports) list(ctx context.Context, e *export) (found bool, failure error) {
-	for keys := []string{e.prefix}; len(keys) > 0; { // an id may be empty
+	prefix := e.prefix()
+	for keys := []string{prefix}; len(keys) > 0; { // an id may be empty
 		if err := x.awaitRoom(ctx, e); err != nil {
 			return found, err
 		}
 		for _, key := range keys {
-			if !strings.HasPrefix(key, e.prefix) || ctx.Err() != nil {
+			if !strings.HasPrefix(key, prefix) || ctx.Err() != nil {
 				return found, failure
 			}
 			exists, err := x.follow(ctx, e, msg.Ref{Kind: cloudstate.KindEventSourced, Key: key})
@@ -144,11 +177,10 @@ func (x *exports) list(ctx context.Context, e *export) (found bool, failure erro
 	return found, failure
 }
 
-// awaitRoom waits while the topic is busy, so that old events leave room for new ones.
+// awaitRoom waits while the receiver is busy, so that old events leave room for new ones.
 func (x *exports) awaitRoom(ctx context.Context, e *export) error {
 	for {
-		var s topic.ExportStatus
-		if err := x.call(ctx, topic.Ref(e.topic), topic.HandlerExportShow, &topic.Batch{}, &s); err != nil || !s.Busy {
+		if s, err := x.status(ctx, e.receiver); err != nil || !s.Busy {
 			return err
 		}
 		if !retry.Sleep(ctx, watchPause) {

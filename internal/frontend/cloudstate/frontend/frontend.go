@@ -3,8 +3,8 @@
 //
 // Invariants:
 //
-//  1. A request of a proxy becomes one request of one entity of a hidden kind, or lists
-//     proxies or keys. A subscription to a broker's topic becomes two, which may be repeated.
+//  1. A request of a proxy becomes one request of one entity of a hidden kind, lists
+//     proxies or keys, or reports demand. A subscription to a broker's topic becomes two, which may be repeated, and so do descriptors.
 //  2. A node names an export in the commits of a log before it lists the entities of that log.
 //
 // Package cloudstate decides what a request does; package pool decides which proxy attempts a
@@ -21,6 +21,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/codec"
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
+	"github.com/holdfast-io/holdfast/internal/node/demand"
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/program/topic"
 )
@@ -36,7 +37,8 @@ var _ pool.Model = Frontend{}
 // New returns a Frontend. The arguments are those of pool.Config.
 func New(version string, lease time.Duration, attemptsMax uint32) Frontend {
 	f := &Frontend{brokers: new(brokers)}
-	f.Pool = pool.New(pool.Config{Model: f, Version: version, Lease: lease, AttemptsMax: attemptsMax})
+	f.Pool = pool.New(pool.Config{Model: f, Version: version, Lease: lease, AttemptsMax: attemptsMax,
+		DemandOf: func(t remote.Target) demand.Key { return demand.Key{Of: demand.OfCloudstate, Name: t.App} }})
 	return *f
 }
 
@@ -45,7 +47,7 @@ func (Frontend) Path() string { return cloudstate.SessionPath }
 
 // Program returns the program of the entities.
 func (f Frontend) Program() program.Program {
-	return cloudstate.Program{Performer: f.Pool, Bridge: f.brokers.bridge}
+	return cloudstate.Program{Performer: f.Pool, Bridge: f.brokers.bridge, Types: new(cloudstate.Types)}
 }
 
 // WaitSettled implements pool.Model. An attempt sends nothing before its commit.
@@ -59,7 +61,9 @@ func (f Frontend) HandleRequest(s *pool.Session, r *remote.Request) {
 	case remote.RequestInstances:
 		go func() { s.Answer(r, f.keysAfter(r.Name)) }()
 	default:
-		f.call(s, r)
+		if !s.TakeReport(r) {
+			f.call(s, r)
+		}
 	}
 }
 
@@ -102,6 +106,10 @@ func (f Frontend) call(s *pool.Session, r *remote.Request) {
 	}
 	if f.brokers.bridge.Broker != "" && r.Target.Type == topic.Kind && r.Name == topic.HandlerSubscribe {
 		go func() { s.Answer(r, f.subscribe(r)) }()
+		return
+	}
+	if r.Name == cloudstate.HandlerDescribe {
+		go func() { s.Answer(r, f.describe(r)) }()
 		return
 	}
 	q := &msg.Request{Operation: msg.OperationCall, Target: msg.Ref{Kind: r.Target.Type, Key: r.Target.ID}, Handler: r.Name,

@@ -39,6 +39,9 @@ type Config struct {
 	Origins       []string      // of web pages that may call; "*": all
 	DiscoveryWait time.Duration // bound for the wait of a call for the first discovery; 0: a minute
 	Logger        *slog.Logger
+
+	// Wake waits for a user function that is stopped, because it may come back with other services. It may be nil.
+	Wake func(context.Context) error
 }
 
 // messageBytesMax bounds a request, as in Cloudstate.
@@ -131,6 +134,11 @@ var errStopping = status.Error(codes.Unavailable, "the proxy is stopping: call a
 
 // services waits for the first discovery.
 func (g *Gateway) services(ctx context.Context) (*services, error) {
+	if g.config.Wake != nil {
+		if err := g.config.Wake(ctx); err != nil {
+			return nil, err
+		}
+	}
 	if s := g.latest.Load(); s != nil {
 		return s, nil
 	}

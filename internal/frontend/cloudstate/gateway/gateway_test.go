@@ -232,3 +232,24 @@ func TestReflectionDescribesTheUserFunction(t *testing.T) {
 		}
 	}
 }
+
+func TestCallsWakeTheFunctionBeforeTheirMethodIsChosen(t *testing.T) {
+	r, store := newRig(t), shopSpec(t, "Store")
+	var wakes atomic.Int64
+	r.wake.Store(new(func() error {
+		if wakes.Add(1) > 2 {
+			return status.Error(codes.Unavailable, "it cannot start")
+		}
+		r.SetSpec(store)
+		return nil
+	}))
+	for _, probe := range []string{"GET /readyz", "GET /healthz", "GET /metrics"} {
+		r.ask(t, probe)
+	}
+	must(t, r.client.Invoke(t.Context(), "/shop.Store/One", text(""), text("")))
+	for _, want := range []string{"200 ", "503 "} {
+		if got, _ := r.ask(t, "GET /items/a"); !strings.HasPrefix(got, want) {
+			t.Errorf("got %q, want %s", got, want)
+		}
+	}
+}

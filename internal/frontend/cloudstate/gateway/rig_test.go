@@ -70,6 +70,7 @@ type rig struct {
 	*Gateway
 	client  *grpc.ClientConn
 	away    atomic.Bool
+	wake    atomic.Pointer[func() error]
 	waiting chan struct{} // an input with "wait" sends on it
 	release chan struct{} // and waits for this
 }
@@ -84,7 +85,7 @@ func newUndiscovered(t *testing.T) *rig {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
 	r := &rig{waiting: make(chan struct{}), release: make(chan struct{})}
-	r.Gateway = New(Config{Backend: r, Listener: listener, Origins: []string{"https://shop.example"}, Logger: slog.New(slog.DiscardHandler)})
+	r.Gateway = New(Config{Backend: r, Wake: r.Wake, Listener: listener, Origins: []string{"https://shop.example"}, Logger: slog.New(slog.DiscardHandler)})
 	go r.Gateway.Serve()
 	r.client, err = grpc.NewClient(listener.Addr().String(), grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy())
 	must(t, err)
@@ -96,6 +97,13 @@ func newUndiscovered(t *testing.T) *rig {
 }
 
 func (r *rig) Metrics() http.Handler { return http.NotFoundHandler() }
+
+func (r *rig) Wake(context.Context) error {
+	if wake := r.wake.Load(); wake != nil {
+		return (*wake)()
+	}
+	return nil
+}
 
 func (r *rig) Ready() error {
 	if r.away.Load() {

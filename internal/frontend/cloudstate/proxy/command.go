@@ -87,6 +87,11 @@ func (j *job) mustQueue() bool { return j.key != "" || j.entity.isContended(j.be
 
 // run gives a command to the user function and commits the outcome.
 func (p *Proxy) run(ctx context.Context, j *job) (err error) {
+	leave, err := p.gate.Enter(ctx)
+	if err != nil {
+		return status.FromContextError(err).Err()
+	}
+	defer leave()
 	m := j.entity.metrics
 	m.count(receivedCommands, 1)
 	switch {

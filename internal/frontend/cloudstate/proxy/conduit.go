@@ -24,7 +24,9 @@ func (r *replica) connect(whole *wire.CrdtDelta) {
 	c := &conduit{out: make(chan *wire.CrdtStreamIn, 1), in: make(chan *wire.CrdtStreamOut), abort: abort}
 	c.out <- &wire.CrdtStreamIn{Message: &wire.CrdtStreamIn_Init{Init: &wire.CrdtInit{ServiceName: r.entity.key.service, EntityId: r.entity.id, Delta: whole}}}
 	r.conduit = c
+	r.function.streams.Add(1)
 	r.proxy.tasks.Go(func() {
+		defer r.function.streams.Add(-1)
 		defer close(c.in)
 		if err := c.carry(ctx, r.proxy, r.function); errors.Is(err, legacy.ErrCreatedTwice) {
 			c.broke = violation("%v", err)

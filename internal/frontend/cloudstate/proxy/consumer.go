@@ -103,11 +103,7 @@ func (p *Proxy) keepSubscribed(f *function, c cloudstate.Consumer) {
 			p.config.Logger.Warn("a consumer is not subscribed: trying again", "service", c.Service, "source", cmp.Or(c.Topic, c.EventLog), "error", err)
 			pause = subscribeRetry
 		}
-		select {
-		case <-time.After(pause):
-		case <-f.replaced:
-			return
-		case <-p.life.Done():
+		if !p.keepsSpec(f.spec, pause) {
 			return
 		}
 	}
@@ -142,7 +138,7 @@ func (p *Proxy) subscribe(f *function, c cloudstate.Consumer) error {
 func (p *Proxy) follow(f *function, c cloudstate.Consumer, of msg.Ref) error {
 	for p.isBusy(c.Service) && retry.Sleep(p.life, handBackPause) {
 	}
-	if !f.isAlive() {
+	if p.Spec() != f.spec || p.gate == nil && !f.isAlive() { // an idle one is started by the events
 		return errDisconnected
 	}
 	var page cloudstate.Page

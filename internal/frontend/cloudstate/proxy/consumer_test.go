@@ -21,6 +21,11 @@ import (
 
 // joinWith starts a proxy whose user function has only the given eventing, by "service/method".
 func (r *rig) joinWith(eventing map[string]string) *process {
+	return startProxy(r.t, r.address, r.consuming(eventing), proxy.Config{})
+}
+
+// consuming returns the user function for joinWith.
+func (r *rig) consuming(eventing map[string]string) *function {
 	f := newFunction(r.t)
 	on(f, func(_ context.Context, s *wire.EntitySpec) (err error) {
 		var set descriptorpb.FileDescriptorSet
@@ -38,7 +43,7 @@ func (r *rig) joinWith(eventing map[string]string) *process {
 		s.Proto, err = proto.Marshal(&set)
 		return err
 	})
-	return startProxy(r.t, r.address, f, proxy.Config{})
+	return f
 }
 
 // emit stores an event whose consumer appends each text to the entity of model.Sourced with the same id.
@@ -93,23 +98,24 @@ func TestFailuresOfAConsumerRepeatNoChange(t *testing.T) {
 	p.await("a", "123")
 }
 
+func (r *rig) publish(name string, m proto.Message) {
+	request, _ := http.NewRequest(http.MethodPost, "http://"+r.direct+"/v1/topics/"+name, strings.NewReader(string(model.Pack(m).Value)))
+	request.Close, request.Header = true, http.Header{"Content-Type": {"application/protobuf"},
+		"Ce-Specversion": {"1.0"}, "Ce-Id": {"1"}, "Ce-Source": {"test"}, "Ce-Type": {string(proto.MessageName(m))}}
+	if response, err := http.DefaultClient.Do(request); err != nil || response.StatusCode != http.StatusNoContent {
+		r.t.Fatalf("got %v and error %v, want status 204", response, err)
+	}
+}
+
 func TestEventsFlowThroughTopics(t *testing.T) {
 	r := newRig(t)
-	publish := func(name string, m proto.Message) {
-		request, _ := http.NewRequest(http.MethodPost, "http://"+r.direct+"/v1/topics/"+name, strings.NewReader(string(model.Pack(m).Value)))
-		request.Close, request.Header = true, http.Header{"Content-Type": {"application/protobuf"},
-			"Ce-Specversion": {"1.0"}, "Ce-Id": {"1"}, "Ce-Source": {"test"}, "Ce-Type": {string(proto.MessageName(m))}}
-		if response, err := http.DefaultClient.Do(request); err != nil || response.StatusCode != http.StatusNoContent {
-			t.Fatalf("got %v and error %v, want status 204", response, err)
-		}
-	}
-	publish("entities", sourced("a", "emit 1"))
+	r.publish("entities", sourced("a", "emit 1"))
 	p := r.joinWith(map[string]string{
 		model.Sourced + "/Process":     `in {topic: "entities"}`,
 		model.Action + "/ProcessUnary": `in {topic: "actions"} out {topic: "replies"}`,
 	})
-	publish("entities", new(logmodel.EventOne))
-	publish("entities", sourced("a", "emit 2"))
+	r.publish("entities", new(logmodel.EventOne))
+	r.publish("entities", sourced("a", "emit 2"))
 	p.await("a", "12")
 	if !p.hasMetric("action_skipped_events_total", 1) {
 		t.Error("the event without a method is not counted")
@@ -119,7 +125,7 @@ func TestEventsFlowThroughTopics(t *testing.T) {
 	})
 	forward := parsed(new(actionmodel.Request), fmt.Sprintf("groups {steps {forward {id: %q}}}", to("b", "x")))
 	p.want("x", forward)
-	publish("actions", forward)
+	r.publish("actions", forward)
 	events := func() string { return r.http(http.MethodGet, "/v1/topics/replies/events") }
 	livetest.Eventually(t, "both replies are published", func() bool { return strings.Contains(events(), `"next":2`) })
 	wantIn(t, events(), `"CgF4"`, `"CgJ4eA=="`, `"subject":"b"`, `"type":"cloudstate.tck.model.Response"`)

@@ -16,6 +16,8 @@
 //  4. A command waits only for its own entity. The numbers of commands, of their bytes and of
 //     their attempts are bounded.
 //  5. The proxy is not ready while commands would be refused or hang: see package readiness.
+//  6. An idle user function is released only while no command runs. The proxy keeps its offers and its
+//     subscriptions, stays ready, and holds the next commands until the user function is back (idle.go).
 //
 // The proxy stores nothing, and may die at any time. Package gateway serves its clients.
 package proxy

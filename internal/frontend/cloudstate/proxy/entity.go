@@ -159,6 +159,7 @@ func (p *Proxy) openStream(f *function, e *entity) (err error) {
 		return streamError(err)
 	}
 	e.stream = s
+	f.streams.Add(1)
 	e.metrics.count(activatedEntities, 1)
 	defer e.metrics.observe(recoveryTime, s.opened)
 	if err = p.replay(e); err != nil {
@@ -204,6 +205,7 @@ func (p *Proxy) closeStream(e *entity) {
 	e.metrics.observe(activeTime, s.opened)
 	_ = s.CloseSend() // never fails
 	p.spawn(func() {
+		defer s.function.streams.Add(-1)
 		defer s.cancel()
 		defer time.AfterFunc(callTimeout, s.cancel).Stop()
 		for s.RecvMsg(new(emptypb.Empty)) == nil {

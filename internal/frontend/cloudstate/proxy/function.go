@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,6 +18,7 @@ import (
 	"google.golang.org/grpc/connectivity"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-io/holdfast/internal/base/readiness"
 	"github.com/holdfast-io/holdfast/internal/base/retry"
@@ -43,13 +45,19 @@ const (
 type function struct {
 	conn     *grpc.ClientConn // nil: there was no discovery yet
 	spec     *spec.Spec
-	replaced chan struct{} // closed when Proxy.latest is another function
-	warned   sync.Map      // methods that have replied with a wrong type
+	source   *wire.EntitySpec // of spec
+	replaced chan struct{}    // closed when Proxy.latest is another function
+	released atomic.Bool      // it gets no more commands, because it was idle
+	mayEnd   bool             // it runs elsewhere and was idle, so it may have been told to end
+	streams  atomic.Int64     // of entities, until they have ended
+	warned   sync.Map         // methods that have replied with a wrong type
 	probe    readiness.Probe
 	timeouts timeouts
 }
 
-func (f *function) isAlive() bool { return f.conn != nil && f.conn.GetState() == connectivity.Ready }
+func (f *function) isAlive() bool {
+	return f.conn != nil && !f.released.Load() && f.conn.GetState() == connectivity.Ready
+}
 
 // keepFunction connects to the user function, again after each break, until the proxy stops.
 func (p *Proxy) keepFunction() error {
@@ -83,36 +91,64 @@ func (p *Proxy) useConnection() (reached bool, err error) {
 		return false, err
 	}
 	defer conn.Close()
-	ctx, cancel := context.WithTimeout(p.life, callTimeout)
-	defer cancel()
-	described, err := wire.NewEntityDiscoveryClient(conn).Discover(ctx, p.info())
-	if err != nil {
-		return false, errors.New(status.Convert(err).Message())
+	f, err := p.discover(conn)
+	switch {
+	case f == nil:
+		return false, err
+	case err != nil:
+		return true, cmp.Or(p.awaitAnother(f, err), errDisconnected)
 	}
-	f := &function{conn: conn, replaced: make(chan struct{})}
-	if f.spec, err = spec.New(described); err == nil {
-		p.adopt(f)
-	} else {
-		p.reportError(f, err.Error())
-		if err = fmt.Errorf("the user function at %s is invalid: %w", p.config.UserFunction, err); p.Spec() == nil {
-			return true, err
-		}
-		p.setAbsence(err)
-		p.offer(nil)
-		p.config.Logger.Error("the user function is invalid: waiting for another one", "error", err)
-	}
+	p.adopt(f)
 	conn.WaitForStateChange(p.life, connectivity.Ready)
 	return true, errDisconnected
 }
 
+// awaitAnother waits for the end of the connection to an invalid user function. For the first one it
+// returns the mistake at once.
+func (p *Proxy) awaitAnother(f *function, mistake error) error {
+	defer f.conn.Close()
+	if p.Spec() == nil {
+		return mistake
+	}
+	p.setAbsence(mistake)
+	p.offer(nil)
+	p.config.Logger.Error("the user function is invalid: waiting for another one", "error", mistake)
+	f.conn.WaitForStateChange(p.life, connectivity.Ready)
+	return nil
+}
+
+// discover returns the user function of a connection, or nil if it has not answered. An invalid one comes
+// with an error. With Config.Idle, an unchanged one keeps its spec, and so its subscriptions.
+func (p *Proxy) discover(conn *grpc.ClientConn) (*function, error) {
+	ctx, cancel := context.WithTimeout(p.life, callTimeout)
+	defer cancel()
+	described, err := wire.NewEntityDiscoveryClient(conn).Discover(ctx, p.info())
+	if err != nil {
+		return nil, errors.New(status.Convert(err).Message())
+	}
+	f := &function{conn: conn, source: described, replaced: make(chan struct{})}
+	if last := p.latest.Load(); p.gate != nil && proto.Equal(last.source, described) {
+		f.spec = last.spec
+	} else if f.spec, err = spec.New(described); err != nil {
+		p.reportError(f, err.Error())
+		return f, fmt.Errorf("the user function at %s is invalid: %w", p.config.UserFunction, err)
+	}
+	return f, nil
+}
+
 // DialOnce returns a client that never makes a second connection.
 func DialOnce(address string) (*grpc.ClientConn, error) {
+	return clientOf(address, func(ctx context.Context) (net.Conn, error) { return new(net.Dialer).DialContext(ctx, "tcp", address) })
+}
+
+// clientOf returns a client that calls connect at most once.
+func clientOf(address string, connect func(context.Context) (net.Conn, error)) (*grpc.ClientConn, error) {
 	var used atomic.Bool
 	dial := func(ctx context.Context, _ string) (net.Conn, error) {
 		if used.Swap(true) {
 			return nil, errDisconnected
 		}
-		return new(net.Dialer).DialContext(ctx, "tcp", address)
+		return connect(ctx)
 	}
 	return grpc.NewClient("passthrough:///"+address, grpc.WithContextDialer(dial), grpc.WithTransportCredentials(insecure.NewCredentials()),
 		grpc.WithIdleTimeout(0), grpc.WithDisableRetry(), grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(replyBytesMax)),
@@ -132,14 +168,33 @@ func (p *Proxy) adopt(f *function) {
 	}
 	p.offer(names)
 	p.setAbsence(errDisconnected)
-	close(p.latest.Swap(f).replaced)
+	isNew := f.spec != p.Spec()
+	if isNew && p.config.Discovered != nil {
+		p.config.Discovered(f.spec) // before Wake returns
+	}
+	if close(p.latest.Swap(f).replaced); !isNew {
+		return
+	}
 	p.config.Logger.Info("discovered the user function", "address", p.config.UserFunction, "services", names)
+	p.spawn(func() { p.describe(f) })
 	for _, c := range f.spec.Consumers {
 		p.spawn(func() { p.keepSubscribed(f, cloudstate.Consumer(c)) })
 	}
-	if p.config.Discovered != nil {
-		p.config.Discovered(f.spec)
+}
+
+// keepsSpec waits for a time. It returns false as soon as the proxy has another spec, or stops.
+func (p *Proxy) keepsSpec(s *spec.Spec, pause time.Duration) bool {
+	over := time.After(pause)
+	for f := p.latest.Load(); f.spec == s; f = p.latest.Load() {
+		select {
+		case <-over:
+			return true
+		case <-f.replaced:
+		case <-p.life.Done():
+			return false
+		}
 	}
+	return false
 }
 
 func (p *Proxy) setAbsence(why error) {
@@ -164,14 +219,24 @@ func (p *Proxy) function(ctx context.Context, until time.Time) (*function, error
 		select {
 		case <-f.replaced:
 		case <-p.gone:
-			return nil, status.Error(codes.Unavailable, p.noFunction().Error())
+			return nil, p.endOfWaits()
 		case <-time.After(time.Until(until)):
 			return nil, status.Error(codes.Unavailable, p.noFunction().Error())
 		case <-ctx.Done():
 			return nil, status.FromContextError(ctx.Err()).Err()
 		case <-p.life.Done():
-			return nil, errStopped
+			return nil, p.endOfWaits()
 		}
+	}
+}
+
+// endOfWaits returns why no user function will come. The proxy stops right after one that has ended for good.
+func (p *Proxy) endOfWaits() error {
+	select {
+	case <-p.gone:
+		return status.Errorf(codes.Unavailable, "no user function at %s: it has ended or cannot start: see the log of the proxy", p.config.UserFunction)
+	default:
+		return errStopped
 	}
 }
 
@@ -231,11 +296,14 @@ func (p *Proxy) repeat(ctx context.Context, j *job, try func(*function) error) e
 		if !errors.Is(err, errBroken) {
 			return err
 		}
+		if f.wasScaledDown(ctx) {
+			continue
+		}
 		if j.breaks++; j.breaks >= attemptsMax {
 			return &problem{code: codes.Unknown, text: fmt.Sprintf("the command was given up after %d attempts: %v", j.breaks, err)}
 		}
 		if j.queued != "" {
-			j.startBy = time.Now().Add(awayAfter + 2*connectMax) // by then the proxy offers nothing
+			j.startBy = time.Now().Add(p.patience()).Add(2 * connectMax) // by then the proxy offers nothing
 		}
 		if _, err := p.function(ctx, j.startBy); err != nil {
 			return err

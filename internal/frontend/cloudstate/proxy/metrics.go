@@ -89,6 +89,9 @@ type metrics struct {
 	registry *prometheus.Registry
 	commands prometheus.Gauge
 	services map[entityKey]*series // without the key of the target; Proxy.mu guards it
+
+	starts            prometheus.Histogram // these three are nil before addStarts
+	lateStarts, stops prometheus.Counter
 }
 
 // series has the metrics of one service.
@@ -102,6 +105,21 @@ func newMetrics() *metrics {
 		commands: prometheus.NewGauge(prometheus.GaugeOpts{Name: "cloudstate_commands_in_progress", Help: "Commands that run or wait in the proxy."})}
 	m.registry.MustRegister(m.commands)
 	return m
+}
+
+// addStarts adds the metrics of a user function that runs on demand.
+func (m *metrics) addStarts(isConnected func() bool) {
+	m.starts = prometheus.NewHistogram(prometheus.HistogramOpts{Name: "cloudstate_function_start_seconds", Help: "With --idle: waits for a start of the user function.",
+		Buckets: prometheus.ExponentialBuckets(0.01, 2, 14)}) // up to 82 s
+	m.lateStarts = prometheus.NewCounter(prometheus.CounterOpts{Name: "cloudstate_function_late_starts_total", Help: "With --idle: starts that have exceeded --command-timeout."})
+	m.stops = prometheus.NewCounter(prometheus.CounterOpts{Name: "cloudstate_function_idle_stops_total", Help: "With --idle: times that the idle user function was stopped or released."})
+	connected := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "cloudstate_function_connected", Help: "With --idle: 1 while the proxy has a user function."}, func() float64 {
+		if isConnected() {
+			return 1
+		}
+		return 0
+	})
+	m.registry.MustRegister(m.starts, m.lateStarts, m.stops, connected)
 }
 
 // Metrics returns a handler that serves the metrics in the format of Prometheus.

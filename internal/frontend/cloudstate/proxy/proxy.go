@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/holdfast-io/holdfast/internal/base/idle"
 	"github.com/holdfast-io/holdfast/internal/base/login"
 	"github.com/holdfast-io/holdfast/internal/base/retry"
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate"
@@ -42,7 +43,12 @@ type Config struct {
 	AwayMax          time.Duration // bound for the absence of the server; 0: none
 	QueueMax         int           // commands in progress for one entity or one service of actions; 0: QueueMaxDefault
 	Logger           *slog.Logger
-	Discovered       func(*spec.Spec) // called after each discovery; may be nil
+	Discovered       func(*spec.Spec) // called with each new spec; may be nil
+
+	Idle time.Duration // time without commands after which the proxy releases the user function; 0: never
+	// Gate is for a caller that stops the user function after Idle. It closes the gate, calls Release, and opens
+	// the gate at the next start. Nil: the user function runs elsewhere, and follows the demand at the server.
+	Gate *idle.Gate
 }
 
 // The defaults of Config. The times are those of Cloudstate.
@@ -72,6 +78,7 @@ type Proxy struct {
 	end     context.CancelCauseFunc
 	tasks   sync.WaitGroup
 	latest  atomic.Pointer[function] // never nil; it may have ended
+	gate    *idle.Gate               // nil without Config.Idle
 	polling atomic.Int64             // replicas that look for changes
 
 	attempts atomic.Int64  // queued commands in progress
@@ -90,6 +97,10 @@ func New(c Config) *Proxy {
 	p := &Proxy{config: c, name: "proxy-" + rand.Text(), metrics: newMetrics(), entities: map[entityKey]*entity{}, absence: errors.New("the proxy is starting")}
 	p.life, p.end = context.WithCancelCause(context.Background())
 	p.gone = make(chan struct{})
+	if c.Idle > 0 {
+		p.gate = cmp.Or(c.Gate, idle.NewGate())
+		p.metrics.addStarts(func() bool { return p.latest.Load().isAlive() })
+	}
 	p.worker = worker.New(worker.Config{Application: application{p}, Server: c.Server, Login: c.Login, Local: c.Local, Path: cloudstate.SessionPath, Overlaps: true, Logger: c.Logger, AwayMax: c.AwayMax})
 	p.latest.Store(&function{replaced: make(chan struct{})})
 	return p
@@ -105,7 +116,11 @@ func (p *Proxy) Run(ctx context.Context) error {
 	}
 	defer context.AfterFunc(ctx, func() { p.end(nil) })()
 	p.spawn(func() { p.end(p.worker.Run(p.life)) })
-	p.spawn(func() { p.end(p.keepFunction()) })
+	keep := p.keepFunction
+	if p.gate != nil {
+		keep = p.keepOnDemand
+	}
+	p.spawn(func() { p.end(keep()) })
 	for retry.Sleep(p.life, time.Second) {
 		p.worker.Forget(time.Now())
 	}

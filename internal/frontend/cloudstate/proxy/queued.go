@@ -69,7 +69,7 @@ func (p *Proxy) attempt(a *remote.Assignment) {
 		return
 	}
 	defer p.release(j)
-	j.startBy = j.began.Add(awayAfter)
+	j.startBy = j.began.Add(p.patience())
 	if err = p.run(p.life, j); err == nil || errors.Is(err, errStale) {
 		p.worker.Complete(a, &remote.Completion{})
 		return
@@ -100,7 +100,10 @@ const handBackMax = 3 * time.Second
 // at most once, before the end of Run.
 func (p *Proxy) FunctionEnded() {
 	p.offer(nil)
-	close(p.gone)
+	if close(p.gone); p.gate != nil {
+		p.config.Logger.Error("the user function has ended or cannot start: the proxy ends too", "address", p.config.UserFunction)
+		p.gate.Open()
+	}
 	until := time.Now().Add(handBackMax)
 	for busy := p.attempts.Load() > 0; busy && time.Now().Before(until); {
 		busy = p.attempts.Load() > 0 // after the last attempt, the server has one pause to store the counts

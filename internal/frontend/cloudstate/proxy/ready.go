@@ -22,9 +22,12 @@ func (p *Proxy) Ready() error {
 	}
 	f := p.latest.Load()
 	if !f.isAlive() {
-		return p.noFunction()
+		return p.unlessOnDemand()
 	}
 	err := f.probe.Check(f.askHealth)
+	if err != nil && p.gate != nil && !f.isAlive() {
+		return p.unlessOnDemand()
+	}
 	if err == nil && f.timeouts.areAllWithin(p.config.CommandTimeout) {
 		err = fmt.Errorf("it has replied to no command of the last %d entities within %v", timeoutsMax, p.config.CommandTimeout)
 	}

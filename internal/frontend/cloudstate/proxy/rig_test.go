@@ -1,6 +1,7 @@
 package proxy_test
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -298,7 +299,7 @@ type process struct {
 func (r *rig) join(c proxy.Config) *process { return startProxy(r.t, r.address, newFunction(r.t), c) }
 
 func startProxy(t testing.TB, server string, f *function, c proxy.Config) *process {
-	c.Server, c.UserFunction, c.Logger = server, f.address, quiet
+	c.Server, c.UserFunction, c.Logger = server, f.address, cmp.Or(c.Logger, quiet)
 	if c.PassivateAfter == 0 {
 		c.PassivateAfter = time.Hour
 	}

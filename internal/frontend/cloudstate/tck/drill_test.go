@@ -24,6 +24,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/launcher"
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/model"
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/wire/crdtmodel"
+	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/ballasttest"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
@@ -237,17 +238,31 @@ func mixedDrill(t *testing.T, proxy *process, victims ...[]*process) {
 	d.check()
 }
 
-func startAll(t *testing.T) (function, server, proxy *process) {
+// addBallast creates large entities until the test ends. They push the others out of the server's memory.
+func (d *drill) addBallast() {
+	text := strings.Repeat("x", ballasttest.Memory/8)
+	for n := 0; d.t.Context().Err() == nil; n++ {
+		_, _ = d.invoke(d.t.Context(), "/"+model.Value+"/Process", model.Append(model.Value, fmt.Sprint("ballast-", n), text)) // ballasttest.Prove checks the effect
+		time.Sleep(20 * time.Millisecond)
+	}
+}
+
+func startAll(t *testing.T, flags ...string) (function, server, proxy *process) {
 	function, address := startModel(t), newAddress(t)
-	server = startProcess(t, address, launcher.Self("serve", "--data", t.TempDir(), "--listen", address, "--partitions", "4")...).listening()
+	server = startProcess(t, address, append(launcher.Self("serve", "--data", t.TempDir(), "--listen", address, "--partitions", "4"), flags...)...).listening()
 	return function, server, startProxy(t, function.address, "--server", address)
 }
 
 func TestNoCallFailsWhenFunctionAndServerAreKilled(t *testing.T) {
 	fulltest.Slow(t, "kills processes")
 	t.Parallel()
-	function, server, proxy := startAll(t)
+	function, server, proxy := startAll(t, ballasttest.Flag)
+	var adding sync.WaitGroup
+	t.Cleanup(adding.Wait)
+	d := &drill{t: t, proxy: dial(t, proxy.listening().address)}
+	adding.Go(d.addBallast)
 	mixedDrill(t, proxy, []*process{function}, []*process{server}, []*process{server, function})
+	ballasttest.Prove(t, server.address)
 }
 
 func TestCommandsTakeEffectOnceWhenTheProxyIsKilled(t *testing.T) {

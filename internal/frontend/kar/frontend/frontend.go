@@ -9,6 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/codec"
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
+	"github.com/holdfast-io/holdfast/internal/node/demand"
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/program/topic"
 )
@@ -35,7 +36,8 @@ var _ pool.Model = (*Frontend)(nil)
 // New returns a Frontend.
 func New(c Config) *Frontend {
 	f := new(Frontend)
-	f.Pool = pool.New(pool.Config{Model: f, Version: c.Version, Lease: c.Lease, AttemptsMax: c.AttemptsMax, Quarantine: "holdfast kar quarantine"})
+	f.Pool = pool.New(pool.Config{Model: f, Version: c.Version, Lease: c.Lease, AttemptsMax: c.AttemptsMax, Quarantine: "holdfast kar quarantine",
+		DemandOf: func(t remote.Target) demand.Key { return demand.KAR(t.App, t.IsService(), t.Type) }})
 	f.program = kar.New(kar.Config{Attempts: f.Pool, Retention: c.Retention, Broker: c.Broker})
 	if c.Broker != "" {
 		f.bridge = newBridge(f, c.Broker)

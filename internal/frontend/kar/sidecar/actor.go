@@ -85,7 +85,8 @@ func (s *Sidecar) leaveHold(a *attempt, c *remote.Completion) {
 // actor.activation held.
 func (s *Sidecar) deactivate(a *actor) {
 	began := time.Now()
-	c := s.callBack(callback{method: http.MethodDelete, path: actorPath(a.target)})
+	stopped := func() bool { return !s.isActive(a) } // the instance has ended with an idle application
+	c := s.callBack(callback{method: http.MethodDelete, path: actorPath(a.target), obsolete: stopped})
 	s.metrics.observe(a.target.Type+":deactivate", time.Since(began))
 	if c != nil && (c.Lost != "" || c.Result.Status >= 400) {
 		s.errorf("the application failed to deactivate %s: status %d %s", a.target, c.Result.Status, c.Lost)

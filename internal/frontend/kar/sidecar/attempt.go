@@ -23,6 +23,7 @@ type attempt struct {
 	actor  *actor // nil: of a service
 	first  bool   // no other attempt of the actor was in progress when this one came
 	before int    // attempts that had entered the actor when this one came
+	late   bool   // it came after Sidecar.Dismiss
 	enter  sync.Once
 
 	mu     sync.Mutex
@@ -37,7 +38,7 @@ type attempt struct {
 func (s *Sidecar) newAttempt(a *remote.Assignment) *attempt {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	at := &attempt{Assignment: *a, s: s, counts: map[msg.Fingerprint]uint32{}}
+	at := &attempt{Assignment: *a, s: s, late: s.dismissed, counts: map[msg.Fingerprint]uint32{}}
 	s.attempts[a.Invocation.Request] = at
 	if !a.Invocation.Target.IsService() {
 		key := a.Invocation.Target.Key()
@@ -59,6 +60,10 @@ func (a *attempt) sessionText() string {
 
 // run makes the attempt and delivers its completion.
 func (a *attempt) run() {
+	if a.late {
+		return // the server assigns it again when the session has ended
+	}
+	defer a.s.wake(context.Background())()
 	var c *remote.Completion
 	switch {
 	case a.Invocation.Target.IsService():

@@ -68,6 +68,8 @@ type callback struct {
 	body         []byte
 	all          bool   // return the headers of the response, too
 	begins       func() // see exchange
+
+	obsolete func() bool // reports that a request which was not sent needs no repeat; may be nil
 }
 
 // The pauses while the application does not listen.
@@ -81,8 +83,8 @@ const (
 const exitGrace = 500 * time.Millisecond
 
 // callBack makes a request to the application. It repeats a request that could not be
-// sent, until the application has ended: then it returns nil. A request that was sent
-// and not answered is a lost attempt.
+// sent, until the application has ended or the request is obsolete: then it returns nil.
+// A request that was sent and not answered is a lost attempt.
 func (s *Sidecar) callBack(c callback) *remote.Completion {
 	for pause := refusedFirst; ; pause = min(2*pause, refusedMax) {
 		r, err := s.callBackOnce(c)
@@ -95,9 +97,9 @@ func (s *Sidecar) callBack(c callback) *remote.Completion {
 			if s.endsWithin(exitGrace) {
 				return nil
 			}
-			return &remote.Completion{Lost: "the application broke off the request: " + err.Error()}
+			return &remote.Completion{Lost: "the application broke off the request: " + err.Error(), Unsent: s.client.Dismissed()}
 		}
-		if s.endsWithin(pause) {
+		if s.endsWithin(pause) || c.obsolete != nil && c.obsolete() {
 			return nil
 		}
 	}

@@ -17,6 +17,8 @@
 //  5. The sidecar passes arguments and results on unchanged. It looks at a result
 //     only to find a tail call.
 //  6. The sidecar is not ready while requests would be refused or hang: see package readiness.
+//  7. An idle application is stopped only while no attempt has reached it, and the next one gets no method of an
+//     actor before its activation.
 //
 // Package kar decides what an invocation does to its actor, and package
 // internal/frontend/remote/pool which process attempts it.

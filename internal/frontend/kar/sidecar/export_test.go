@@ -1,5 +1,10 @@
 package sidecar
 
+import "time"
+
+// ForgetRecent does what the sidecar does each second, as if it were a later time.
+func (s *Sidecar) ForgetRecent(now time.Time) { s.forgetRecent(now) }
+
 // InProgress returns the number of attempts in progress.
 func (s *Sidecar) InProgress() int {
 	s.mu.Lock()

@@ -92,6 +92,9 @@ func (s *Sidecar) handle(w http.ResponseWriter, r *http.Request, h func(w http.R
 		return
 	}
 	q.body = body
+	if !strings.HasPrefix(r.URL.Path, base+"/system/") {
+		defer s.config.Gate.Keep()() // the application may be the client
+	}
 	h(w, q)
 }
 

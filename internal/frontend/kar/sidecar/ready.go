@@ -19,7 +19,7 @@ func (s *Sidecar) Ready() error {
 	if err := s.client.Ready(); err != nil {
 		return err
 	}
-	if s.config.Service == "" && len(s.config.Types) == 0 {
+	if s.config.Service == "" && len(s.config.Types) == 0 || s.config.Gate.Asleep() {
 		return nil // the application need not listen
 	}
 	if err := s.probe.Check(s.askHealth); err != nil {

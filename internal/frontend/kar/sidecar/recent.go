@@ -5,12 +5,13 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/frontend/remote/worker"
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
 )
 
 // recent has the recent changes of an actor through this sidecar, which the server or the
 // state in the next assignment may not have yet. The sidecar deletes it when the next flow
-// enters the actor, because the server has them then, or after worker.KeptFor. Sidecar.mu
+// enters the actor, because the server has them then, or in forgetRecent. Sidecar.mu
 // guards it.
 type recent struct {
 	ended   []remote.Invocation // whose completions may not be durable: Target, Request and Sequence
@@ -27,6 +28,20 @@ func (s *Sidecar) recentOf(t remote.Target) *recent {
 	}
 	r.at = time.Now()
 	return r
+}
+
+// forgetRecent forgets old changes, unless an attempt with an older state may still wait for the application.
+func (s *Sidecar) forgetRecent(now time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for key, r := range s.recent {
+		if a := s.actors[key]; r.changed && a != nil && a.running > 0 {
+			continue
+		}
+		if now.Sub(r.at) > worker.KeptFor {
+			delete(s.recent, key)
+		}
+	}
 }
 
 // noteChanged notes that the server has changed state or reminders of an actor outside of

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/api/access"
+	"github.com/holdfast-io/holdfast/internal/base/idle"
 	"github.com/holdfast-io/holdfast/internal/base/login"
 	"github.com/holdfast-io/holdfast/internal/base/readiness"
 	"github.com/holdfast-io/holdfast/internal/frontend/remote/worker"
@@ -38,6 +39,7 @@ type Config struct {
 	BodyBytesMax    int64         // of a request; 0: worker.RecordBytesMax
 	Logger          *slog.Logger
 	Exited          <-chan struct{} // closed when the application has ended; nil: this process does not run it
+	Gate            *idle.Gate      // closes while the application is idle: see Stopping; nil: it always runs
 
 	Login  login.Login   // at the server
 	Local  http.Handler  // see session.ClientConfig
@@ -61,12 +63,15 @@ type Sidecar struct {
 	stale    chan struct{} // closed when another process has taken over actors
 	once     sync.Once
 	staled   sync.Once
+	rest     rest
 
 	mu       sync.Mutex
 	attempts map[string]*attempt // in progress, by request
 	actors   map[string]*actor   // by key
 	recent   map[string]*recent  // by key of the actor
 	promised map[string]*attempt // by name of a promise that the attempt has not sent yet
+
+	dismissed bool // no more attempts start
 }
 
 var _ worker.Application = (*Sidecar)(nil)
@@ -138,7 +143,8 @@ func (s *Sidecar) Run(ctx context.Context) error {
 		}
 	}()
 	go func() {
-		s.checkTypes(ctx) // waits until the application answers
+		defer s.wake(ctx)() // an application is not idle before it listens
+		s.checkTypes(ctx)   // waits until the application answers
 		if s.config.CollectInterval > 0 {
 			s.client.Balance()
 		}
@@ -235,13 +241,7 @@ func (s *Sidecar) collect(ctx context.Context) {
 		}
 		now := time.Now()
 		s.client.Forget(now)
-		s.mu.Lock()
-		for key, r := range s.recent {
-			if now.Sub(r.at) > worker.KeptFor {
-				delete(s.recent, key)
-			}
-		}
-		s.mu.Unlock()
+		s.forgetRecent(now)
 		if every := s.config.CollectInterval; every > 0 && now.Sub(last) >= every {
 			last = now
 			s.collectActors(ctx, now.Add(-every))

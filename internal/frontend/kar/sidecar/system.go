@@ -120,6 +120,9 @@ func (s *Sidecar) systemRoutes(handle routeAdder) {
 	handle("POST /system/shutdown", func(w http.ResponseWriter, _ *request) {
 		writeText(w, http.StatusOK, "OK")
 		_ = http.NewResponseController(w).Flush()
+		if s.isStopping() { // SDKs ask for it at SIGTERM
+			return
+		}
 		s.once.Do(func() { time.AfterFunc(10*time.Millisecond, func() { close(s.shutdown) }) })
 	})
 	handle("GET /system/information/{what}", s.information)

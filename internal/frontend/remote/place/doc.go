@@ -20,7 +20,7 @@
 //  4. A node of a cluster places no actor of a log group before each process has reported on the
 //     group, or has been out of reach for a lease. A single server waits for that only with
 //     attempts that it has inherited.
-//  5. An attempt is blamed only for the end of a process to which it was sent.
+//  5. An attempt is blamed only for the end of a process to which it was sent, and which was not dismissed.
 //  6. A suspect stays one until its next attempt has reached a gate, and an idle process starts
 //     nothing before the suspects have arrived or are overdue.
 //  7. An attempt that waits has a reason, its Wait. Beside healthy, idle processes that offer its

@@ -19,6 +19,7 @@ type Process struct {
 
 	connected bool
 	expired   bool              // the process must end
+	dismissed bool              // the process was asked to end
 	balances  bool              // actors may move to and from the process
 	load      map[string]int    // number of actors, by type
 	slots     map[string]slots  // by service
@@ -69,6 +70,9 @@ func (t *Table) Disconnect(p *Process) {
 // Goodbye ends the session of a process that has ended.
 func (t *Table) Goodbye(p *Process) { t.remove(p, "the process has ended") }
 
+// Dismiss notes that a process was asked to end. No attempt is blamed for its end.
+func (t *Table) Dismiss(p *Process) { p.dismissed = true }
+
 // remove ends a session. Its attempts are lost.
 func (t *Table) remove(p *Process, why string) {
 	if p.Left != "" {
@@ -79,7 +83,11 @@ func (t *Table) remove(p *Process, why string) {
 	t.timers.Disarm(p.gateCheck)
 	t.emit(Effect{Kind: EffectLeft, Process: p})
 	lost := t.runningIf(func(a *Attempt) bool { return a.at == p })
-	t.accuse(p, lost)
+	if p.dismissed {
+		t.accuse(p, nil)
+	} else {
+		t.accuse(p, lost)
+	}
 	for _, a := range lost {
 		t.end(a, &remote.Completion{Lost: "its process has ended"})
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/codec"
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
+	"github.com/holdfast-io/holdfast/internal/node/demand"
 )
 
 // attempt is an attempt with the call of Perform that waits for it.
@@ -21,6 +22,8 @@ type attempt struct {
 	next    chan place.EffectKind // receives at most one EffectSettle, and then EffectEnded
 	by      *Session              // sent the completion; nil: none did
 	encoded []byte                // of the completion, as the process has sent it; nil: it must be encoded
+	counted bool                  // in the demand of key
+	key     demand.Key
 }
 
 func attemptOf(a *place.Attempt) *attempt {
@@ -89,6 +92,7 @@ func (p *Pool) perform(ctx context.Context, a *attempt) (err error) {
 	p.lock()
 	defer p.unlock()
 	p.table.Withdraw(&a.Attempt)
+	p.count(a, false)
 	return err
 }
 
@@ -108,6 +112,7 @@ func (p *Pool) submit(ctx context.Context, a *attempt) {
 	if i := &a.Invocation; i.StartBy > 0 && i.IsAwaited() {
 		a.StartBy = now.Add(max(time.Until(i.StartBy.Std()), 0))
 	}
+	p.count(a, true)
 	p.table.Submit(&a.Attempt)
 }
 

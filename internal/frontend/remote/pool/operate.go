@@ -68,6 +68,12 @@ func (p *Pool) Waiting(app string, token uint64, all bool) []Waiting {
 func (p *Pool) Decide(request string, token uint64, again bool) bool {
 	p.lock()
 	defer p.unlock()
+	for a := range p.table.Waiting {
+		if a.Invocation.Request == request && a.Wait == place.WaitQuarantine && p.table.GroupOf(a.Token) == p.table.GroupOf(token) {
+			p.count(attemptOf(a), true) // until it ends
+			break
+		}
+	}
 	return p.table.Decide(request, token, again)
 }
 

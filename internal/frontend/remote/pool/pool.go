@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/frontend/remote/place"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
+	"github.com/holdfast-io/holdfast/internal/node/demand"
 	"github.com/holdfast-io/holdfast/internal/node/session"
 )
 
@@ -44,6 +45,8 @@ type Config struct {
 	Lease       time.Duration // of a process whose connection broke; 0: session.LeaseDefault
 	AttemptsMax uint32        // of an invocation whose attempts end their process, before it is quarantined; 0: AttemptsMaxDefault
 	Quarantine  string        // command line that releases invocations from quarantine, for the log; empty: they are dropped at once
+
+	DemandOf func(remote.Target) demand.Key // required with CountDemand
 }
 
 // AttemptsMaxDefault is the default of Config.AttemptsMax.
@@ -62,6 +65,7 @@ type Pool struct {
 	door    Door        // nil: not open
 	opened  msg.Time    // on the wall clock
 	closing bool
+	meter   *demand.Meter // nil: none counts
 
 	view      *remote.View // nil: the server is not a node of a cluster
 	self      host.NodeID

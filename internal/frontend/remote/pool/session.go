@@ -94,6 +94,10 @@ func (s *Session) handleFrame(reports *session.ReportReader, t session.FrameType
 		table.Balance(s.process)
 		return nil
 	case session.FrameGoodbye:
+		var g remote.Goodbye
+		if codec.Decode("Goodbye", body, &g) == nil && g.Reason == session.ReasonDismissed {
+			table.Dismiss(s.process)
+		}
 		table.Goodbye(s.process)
 		return errors.New("the process has ended the session")
 	}

@@ -60,8 +60,12 @@ func (p *Pool) performEffect(e *place.Effect) {
 			s.send(session.FrameAssignment, &codec.Encoded{Head: &remote.Assignment{Token: a.Token, Attempt: a.Attempt}, Rest: a.Encoded})
 		}
 	case place.EffectSettle, place.EffectEnded:
+		if e.Kind == place.EffectEnded {
+			p.count(attemptOf(a), false)
+		}
 		attemptOf(a).next <- e.Kind
 	case place.EffectQuarantined:
+		p.count(attemptOf(a), false)
 		p.logger.Error("an invocation is in quarantine: every attempt has ended its process; release or drop it with '"+p.config.Quarantine+"'",
 			"app", a.Invocation.Target.App, "request", a.Invocation.Request, "target", a.Invocation.Target.String(), "path", a.Invocation.Path, "attempts", a.Blame)
 	case place.EffectForward:

@@ -62,6 +62,7 @@ func (f *frame) Fields(v *codec.Visitor) {
 	codec.OptionalAs(v, 10, &f.Probe, func(p *msg.Probe) codec.Noun { return (*probe)(p) })
 	codec.OptionalAs(v, 11, &f.Load, func(l *Load) codec.Noun { return (*load)(l) })
 	v.Bytes(20, &f.Pools)
+	v.Bytes(21, &f.Demand)
 }
 
 type load Load

@@ -49,6 +49,8 @@ func (f *filler) fill(v reflect.Value) {
 		v.Set(reflect.ValueOf(&tables{{name: "list", list: true, entries: []entry{{"", []byte("1")}}}, {name: "map", entries: []entry{{"k", []byte("2")}, {"l", []byte("3")}}}}))
 	case reflect.Map:
 		// Places of a search follow from its other fields.
+	case reflect.Func:
+		// The node of the partition calls Reply.Read.
 	default:
 		f.t.Fatalf("cannot fill a %v", v.Type())
 	}

@@ -19,6 +19,7 @@ const (
 	KindYielded                 // Group, Epoch: the sender has stopped the log group, and the other node may acquire it
 	KindLoad                    // Group, Epoch, Load: of a log group at the sender
 	KindPools                   // Pools
+	KindDemand                  // Demand
 )
 
 // Frame is a message from one node of a cluster to another.
@@ -35,6 +36,7 @@ type Frame struct {
 	Probe     *msg.Probe
 	Load      *Load
 	Pools     []byte // the pools of workers at the sender, as JSON of a list of answer.Pool
+	Demand    []byte // the result of demand.Meter.Share at the sender
 }
 
 // Load is the work of a log group at one moment.

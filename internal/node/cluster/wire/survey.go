@@ -27,6 +27,7 @@ func (s *survey) Fields(v *codec.Visitor) {
 	v.Bool(17, &s.Descending)
 	v.Sub(18, (*rowPlace)(&s.After))
 	v.Sub(19, (*rowPlace)(&s.Before))
+	v.Text(20, &s.Attribute)
 }
 
 type rowPlace msg.Place

@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
 	"github.com/holdfast-io/holdfast/internal/node/activity"
+	"github.com/holdfast-io/holdfast/internal/node/demand"
 	"github.com/holdfast-io/holdfast/internal/node/pools"
 	"github.com/holdfast-io/holdfast/internal/node/session"
 	"github.com/holdfast-io/holdfast/internal/program"
@@ -23,7 +24,7 @@ import (
 // SlotsMax bounds the slots of a worker, as a node bounds its own attempts.
 const SlotsMax = 10_000
 
-// HubConfig configures a Hub. All fields but InServer are required.
+// HubConfig configures a Hub. All fields but InServer and Demand are required.
 type HubConfig struct {
 	Description program.Description
 	InServer    []string // pools whose activities the node runs itself
@@ -32,6 +33,7 @@ type HubConfig struct {
 	Calls       http.Handler // serves the requests of activities
 	Version     string       // of the server
 	Logger      *slog.Logger
+	Demand      *demand.Meter // counts the attempts for workers
 }
 
 // Hub has the sessions of workers at one node. It is safe for concurrent use. A nil Hub has no pools.
@@ -64,6 +66,9 @@ func NewHub(c HubConfig) *Hub {
 	}
 	h := &Hub{config: c, remote: map[string]bool{}, conns: map[*pools.Peer]*session.Conn{}, others: map[host.NodeID][]answer.Pool{}}
 	table := pools.Config{Lease: c.Lease, LossesMax: c.LossesMax, GivenUp: h.logGivenUp}
+	if c.Demand != nil {
+		table.Counted = func(pool string, delta int) { c.Demand.Add(demand.Key{Of: demand.OfPool, Name: pool}, delta) }
+	}
 	for _, a := range c.Description.Activities {
 		if a.Pool != "" && !slices.Contains(c.InServer, a.Pool) {
 			h.remote[a.Name], table.Activities = true, append(table.Activities, a)

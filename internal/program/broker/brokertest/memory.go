@@ -105,7 +105,7 @@ func (m *Memory) Records(name string) []broker.Record {
 
 // Traits implements broker.Conn.
 func (*Memory) Traits() broker.Traits {
-	return broker.Traits{Transactions: true, Administers: true, HeaderPrefix: "ce_"}
+	return broker.Traits{Transactions: true, Administers: true, Tombstones: true, HeaderPrefix: "ce_"}
 }
 
 // CreateTopic implements broker.Conn.

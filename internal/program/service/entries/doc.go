@@ -9,6 +9,7 @@
 //     the same.
 //  3. Site.Migrate converts an entry of older code before the handler reads it. The entry
 //     is stored again only when it is written.
+//  4. A range costs the entries that it yields, and once in a turn those that the turn has changed.
 //
 // White space after an entry stores the version of the code that has written it; see
 // stamp. Every reader of JSON accepts it, and version 0 takes no space.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program/service/loss"
@@ -18,6 +19,10 @@ type Map struct {
 	source  msg.Fields        // nil: nothing is stored
 	changed map[string][]byte // over source, without stamps; a nil value is a removed entry
 	lost    error             // see Loss
+
+	mutex sync.Mutex // lets goroutines that only read share the rest
+	order *order     // of changed; nil until a Range needs it
+	skips map[skip]string
 }
 
 var _ loss.Collection = (*Map)(nil)
@@ -123,6 +128,7 @@ func (m *Map) Put(key string, entry []byte) {
 		}
 	}
 	m.changed[key] = entry
+	m.order.add(key)
 	if m.turn != nil {
 		m.turn.Change(msg.Change{Kind: msg.ChangePut, Field: site.Field, Key: key, Value: stamp(entry, site.Version)})
 	}
@@ -134,6 +140,7 @@ func (m *Map) Delete(key string) {
 		return
 	}
 	m.changed[key] = nil
+	m.order.remove(key)
 	if m.turn != nil {
 		m.turn.Change(msg.Change{Kind: msg.ChangeRemove, Field: m.site.Field, Key: key})
 	}
@@ -158,7 +165,7 @@ func (m *Map) isStored(key string) bool {
 // Clear removes all entries of a writable map in one change.
 func (m *Map) Clear() {
 	m.source = nil
-	m.lost = nil
+	m.lost, m.order = nil, nil
 	clear(m.changed)
 	if m.turn != nil {
 		m.turn.Change(msg.Change{Kind: msg.ChangeClear, Field: m.site.Field})
@@ -189,40 +196,8 @@ func (m *Map) live() {
 	}
 }
 
-// Each yields the entries in the order of their keys. It may miss entries that are put
-// meanwhile, and does not yield those that are deleted.
-func (m *Map) Each(yield func(key string, entry []byte) bool) {
-	m.live()
-	fresh, more := slices.Sorted(maps.Keys(m.changed)), true
-	give := func(key string, stored []byte) bool {
-		entry, ok := m.changed[key]
-		if !ok && stored != nil {
-			entry, _ = m.present(key, stored)
-		}
-		return entry == nil || yield(key, entry)
-	}
-	giveFresh := func(before func(key string) bool) {
-		for more && len(fresh) > 0 && before(fresh[0]) {
-			key := fresh[0]
-			fresh = fresh[1:]
-			more = give(key, nil)
-		}
-	}
-	if m.source != nil {
-		m.source.Entries(m.site.Field, func(key string, stored []byte) bool {
-			giveFresh(func(k string) bool { return k < key })
-			if len(fresh) > 0 && fresh[0] == key {
-				fresh = fresh[1:]
-			}
-			if m.source == nil { // cleared meanwhile
-				stored = nil
-			}
-			more = more && give(key, stored)
-			return more
-		})
-	}
-	giveFresh(func(string) bool { return true })
-}
+// Each yields all entries, as Range does.
+func (m *Map) Each(yield func(key string, entry []byte) bool) { m.Range(Span{}, yield) }
 
 // JSON returns the map as an object. In the stored root of its state it is null.
 func (m *Map) JSON() []byte {
@@ -265,7 +240,7 @@ func (m *Map) replace(by *Map, carry bool) {
 	if !m.turn.ReadOnly() {
 		m.recordChanges(entries)
 	}
-	m.source, m.changed = nil, entries
+	m.source, m.changed, m.order = nil, entries, nil
 }
 
 // recordChanges records the changes that give m other entries. If none of the old

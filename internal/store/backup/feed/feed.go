@@ -1,4 +1,4 @@
-// Package feed is the server's side of backups. It sends the frames and checkpoints of a running
+// Package feed is the server's side of backups. It sends the frames, checkpoints and files of a running
 // node, and keeps the log that the targets of backups have not copied yet.
 //
 // Invariants:
@@ -7,6 +7,7 @@
 //  2. The log is kept for a target only up to Config.LogBytesMax, and only while the disk has room.
 //  3. Status.Known is true only if the last frame of the target is part of this history.
 //  4. A target gets no data of a newer format than its request names.
+//  5. Files are held for a target only while it reads them: a hold ends after holdIdleMax without a read.
 //
 // The package never makes Append wait, and writes no file before the first backup.
 package feed
@@ -15,6 +16,7 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/hex"
+	"errors"
 	"log/slog"
 	"sync"
 	"sync/atomic"
@@ -57,7 +59,8 @@ type Feed struct {
 	ready     Moment          // see Status.Ready
 	shortages uint64          // of the log, at the last trim
 	registry  registry
-	saved     time.Time // of registry
+	saved     time.Time        // of registry
+	holds     map[string]*hold // by target
 }
 
 // Moment is a time, with the last frame that was durable then.
@@ -76,20 +79,24 @@ type Report struct {
 
 // Status describes the data of a server.
 type Status struct {
-	Timeline    string // random name of this run of the node
-	Known       bool   // the timeline and frame of the report are part of this history
-	Partitions  int
-	Reader      int `json:",omitempty"` // of the data, see host.Format; 0 means 1
-	Time        msg.Time
-	Oldest      msg.FrameNumber // in the log
-	Needed      msg.FrameNumber // recovery from the checkpoints reads no earlier frame
-	Last        msg.FrameNumber
-	Ready       Moment // the checkpoints have seen no later frame
+	Timeline   string // random name of this run of the node
+	Known      bool   // the timeline and frame of the report are part of this history
+	Partitions int
+	Reader     int `json:",omitempty"` // of the data, see host.Format; 0 means 1
+	Time       msg.Time
+	Oldest     msg.FrameNumber // in the log
+	Needed     msg.FrameNumber // recovery from the checkpoints reads no earlier frame
+	Last       msg.FrameNumber
+	Ready      Moment // the checkpoints have seen no later frame
+	// Checkpoints are those of the manifest if Rows is set. An older follower asks for them and is
+	// refused. Without them, it would trim its log.
 	Checkpoints []host.Checkpoint
+	Rows        bool      `json:",omitempty"` // the state is in the files of a manifest
+	Earlier     []Earlier `json:",omitempty"` // oldest first; the server may not know all
 }
 
 // New returns a feed. It serves when a node has acquired the log of Feed.Host.
-func New(c Config) *Feed { return &Feed{config: c, timeline: NewID()} }
+func New(c Config) *Feed { return &Feed{config: c, timeline: NewID(), holds: map[string]*hold{}} }
 
 // NewID returns a random name for a target or a timeline.
 func NewID() string {
@@ -103,12 +110,16 @@ func (f *Feed) Host() host.Host {
 	return watchedHost{f.config.Host, &watchedLog{f.config.Host.Log(), f}}
 }
 
-// Close saves the progress of the targets, and refuses later reports. It does not close the host.
+// Close saves the progress of the targets, ends their holds, and refuses later reports. It does not
+// close the host.
 func (f *Feed) Close() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.epoch != 0 && len(f.registry.Targets) > 0 {
 		f.save()
+	}
+	for target := range f.holds {
+		f.endHold(target)
 	}
 	f.epoch = 0
 }
@@ -143,6 +154,11 @@ func (f *Feed) report(r Report, register bool) (Status, *msg.Error) {
 	if err == nil {
 		s.Checkpoints, s.Ready, err = f.checkpoints()
 	}
+	if files := host.FilesOf(h); files != nil && errors.Is(err, host.ErrIncompatible) {
+		var m host.Manifest
+		m, err = files.Manifest()
+		s.Checkpoints, s.Ready, s.Rows = m.Checkpoints, f.readyAt(), true
+	}
 	if err != nil {
 		return s, msg.Errorf(msg.CodeUnavailable, "%v", err)
 	}
@@ -163,9 +179,20 @@ func (f *Feed) report(r Report, register bool) (Status, *msg.Error) {
 // checkpoints reads the moment after the list, so that a concurrent publication only makes it later.
 func (f *Feed) checkpoints() ([]host.Checkpoint, Moment, error) {
 	list, err := f.config.Host.Snapshots().Current()
+	return list, f.readyAt(), err
+}
+
+func (f *Feed) readyAt() Moment {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return list, f.ready, err
+	return f.ready
+}
+
+// notePublication is called before checkpoints or a manifest become current.
+func (f *Feed) notePublication() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.ready = f.now()
 }
 
 func (f *Feed) now() Moment { return Moment{msg.FrameNumber(f.last.Load()), msg.TimeOf(time.Now())} }
@@ -220,8 +247,6 @@ type watchedSnapshots struct {
 
 // Publish implements host.Snapshots.
 func (s watchedSnapshots) Publish(list []host.Published) error {
-	s.feed.mu.Lock()
-	s.feed.ready = s.feed.now()
-	s.feed.mu.Unlock()
+	s.feed.notePublication()
 	return s.Snapshots.Publish(list)
 }

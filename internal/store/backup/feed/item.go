@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"cmp"
 	"encoding/binary"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"hash/crc32"
@@ -145,8 +144,8 @@ func (f *Feed) SendCheckpoint(w io.Writer, partition, reader uint64) {
 }
 
 func (f *Feed) sendSlices(w *bufio.Writer, head Head) error {
-	item, _ := json.Marshal(head)          // numbers have a JSON form
-	_, _ = w.Write(AppendSlice(nil, item)) // the next write returns the error again
+	_ = writeJSON(w, head) // the next write returns the error again
+	var item []byte
 	for slice, err := range f.config.Host.Snapshots().Slices(head.Checkpoint) {
 		if err == nil {
 			item = AppendSlice(item[:0], slice)

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
@@ -29,6 +30,7 @@ const (
 type registry struct {
 	Timelines []timeline // oldest first
 	Targets   []answer.BackupTarget
+	Earlier   []Earlier `json:",omitempty"` // oldest first
 }
 
 // timeline is a run of a node that has served a backup. It proves that a target belongs to this
@@ -56,6 +58,9 @@ func (f *Feed) load(last msg.FrameNumber) {
 	for i, t := range f.registry.Timelines {
 		f.registry.Timelines[i].Last = min(t.Last, last)
 	}
+	// Frames that the directory has lost are written again, maybe in a newer format.
+	reader := host.ReaderOf(f.config.Host)
+	f.registry.Earlier = slices.DeleteFunc(f.registry.Earlier, func(e Earlier) bool { return e.Last > last || e.Format >= reader })
 	f.save()
 }
 
@@ -87,7 +92,7 @@ func (f *Feed) note(r Report, register bool, now time.Time, s *Status) (msg.Epoc
 	if at < 0 {
 		return 0, unknownTarget(r.Target)
 	}
-	s.Oldest = f.config.Host.Log().Oldest()
+	s.Oldest, s.Earlier = f.config.Host.Log().Oldest(), slices.Clone(f.registry.Earlier)
 	s.Needed = max(s.Oldest, f.trimmed)
 	s.Known = slices.ContainsFunc(f.registry.Timelines, func(t timeline) bool { return t.ID == r.Timeline && r.Last <= t.Last })
 	t := &f.registry.Targets[at]
@@ -112,6 +117,7 @@ func (f *Feed) add(target string) {
 	if len(r.Targets) >= targetsMax {
 		slices.SortStableFunc(r.Targets, func(a, b answer.BackupTarget) int { return a.Seen.Compare(b.Seen) })
 		f.config.Logger.Warn("too many targets of backups: the oldest is forgotten", "target", r.Targets[0].ID)
+		f.endHold(r.Targets[0].ID)
 		r.Targets = r.Targets[1:]
 	}
 	r.Targets = append(r.Targets, answer.BackupTarget{ID: target})
@@ -121,7 +127,7 @@ func unknownTarget(id string) *msg.Error {
 	return msg.NotFound("the server has no target %s: holdfast backup status lists the targets", id)
 }
 
-// Forget removes a target. The next trim removes the log that was kept for it.
+// Forget removes a target and ends its hold. The next trim removes the log that was kept for it.
 func (f *Feed) Forget(target string) *msg.Error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -133,6 +139,7 @@ func (f *Feed) Forget(target string) *msg.Error {
 		return unknownTarget(target)
 	}
 	f.registry.Targets = slices.Delete(f.registry.Targets, at, at+1)
+	f.endHold(target)
 	f.save()
 	return nil
 }

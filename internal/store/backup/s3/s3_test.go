@@ -3,6 +3,7 @@ package s3
 import (
 	"bytes"
 	"crypto/md5"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -10,6 +11,7 @@ import (
 	"maps"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -17,6 +19,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/store/backup"
 )
 
 // fake is an S3 server with one bucket. It lists one object on each page.
@@ -71,12 +74,37 @@ func (f *fake) list(w io.Writer, prefix, after string) {
 	fmt.Fprint(w, "</ListBucketResult>")
 }
 
+func environmentOf(server *httptest.Server) func(string) string {
+	return func(name string) string {
+		return map[string]string{"AWS_ENDPOINT_URL": server.URL, "AWS_REGION": "here", "AWS_ACCESS_KEY_ID": "id", "AWS_SECRET_ACCESS_KEY": "key"}[name]
+	}
+}
+
+func TestArchiveWithSharedFilesIsVerifiedAndRestoredFromABucket(t *testing.T) {
+	bucket := new(fake)
+	text, err := os.ReadFile("../testdata/format-3.json")
+	if err := errors.Join(err, json.Unmarshal(text, &bucket.objects)); err != nil {
+		t.Fatal(err)
+	}
+	server := httptest.NewServer(bucket)
+	defer server.Close()
+	s, err := Open("s3://bucket", environmentOf(server))
+	if err != nil {
+		t.Fatal(err)
+	}
+	r := backup.Restore{From: backup.Location{Store: s}, Dir: t.TempDir()}
+	if c, err := backup.List(t.Context(), r.From, new(backup.Verification)); err != nil || c.Files != 3 {
+		t.Errorf("got %+v and %v, want 3 files", c, err)
+	}
+	if got, err := r.Run(t.Context()); err != nil || got.Frame != 3 {
+		t.Errorf("got %+v and %v, want frame 3", got, err)
+	}
+}
+
 func TestStoreKeepsItsContractBelowItsPrefix(t *testing.T) {
 	server := httptest.NewServer(&fake{objects: map[string][]byte{"shop2/a": nil}})
 	defer server.Close()
-	getenv := func(name string) string {
-		return map[string]string{"AWS_ENDPOINT_URL": server.URL, "AWS_REGION": "here", "AWS_ACCESS_KEY_ID": "id", "AWS_SECRET_ACCESS_KEY": "key"}[name]
-	}
+	getenv := environmentOf(server)
 	want := func(got, want error) {
 		t.Helper()
 		if !errors.Is(got, want) {

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/host/embedded"
@@ -15,6 +16,9 @@ import (
 // copyAttempts is how often openCopy copies a directory. If a server uses the directory, it
 // may remove a file or append a frame during the copy, which makes the copy invalid.
 const copyAttempts = 5
+
+// rowsPrefix begins the names of the files with rows, which a host never changes or truncates (docs/rfc/0001-log-format.md).
+const rowsPrefix = "rows-"
 
 // openCopy copies a data directory and opens the copy.
 func openCopy(dir, to string) (*embedded.Host, error) {
@@ -45,7 +49,7 @@ func openCopy(dir, to string) (*embedded.Host, error) {
 }
 
 // copyAll copies a directory. It copies the checkpoints before the log, so that the copied
-// log has all frames that the checkpoints need.
+// log has all frames that the checkpoints need. It links the files with rows if it can.
 func copyAll(from, to string) error {
 	var names []string
 	err := filepath.WalkDir(from, func(path string, entry fs.DirEntry, err error) error {
@@ -64,8 +68,11 @@ func copyAll(from, to string) error {
 		return nil
 	})
 	for _, name := range names { // in lexical order: "checkpoints" before "log"
-		if err == nil {
-			err = copyFile(from, to, name)
+		if err != nil {
+			break
+		}
+		if err = copyFile(from, to, name); errors.Is(err, fs.ErrNotExist) && filepath.Base(filepath.Dir(name)) == "checkpoints" && filepath.Ext(name) != "" {
+			err = nil // the host notices if the manifest names the file
 		}
 	}
 	return err
@@ -75,6 +82,9 @@ func copyFile(from, to, path string) (err error) {
 	name, err := filepath.Rel(from, path)
 	if err != nil {
 		return err
+	}
+	if strings.HasPrefix(filepath.Base(name), rowsPrefix) && os.Link(path, filepath.Join(to, name)) == nil {
+		return nil
 	}
 	in, err := os.Open(path)
 	if err != nil {

@@ -10,13 +10,21 @@ import (
 	"github.com/holdfast-io/holdfast/host/embedded"
 	"github.com/holdfast-io/holdfast/internal/base/keyring"
 	"github.com/holdfast-io/holdfast/internal/engine/partition"
+	"github.com/holdfast-io/holdfast/internal/engine/rows"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/store/lsm"
 	"github.com/holdfast-io/holdfast/internal/store/recovery"
 )
 
 // ErrRange reports a position that is not in the log, or whose state is not known.
 var ErrRange = errors.New("no such position")
+
+// errBroken reports a look at the state after a move that has failed.
+var errBroken = errors.New("the last move has failed: go to another position")
+
+// storeBytes is the memory for the store of rows.
+const storeBytes = 32 << 20
 
 // Record is a record with its place in the log.
 type Record struct {
@@ -31,10 +39,13 @@ type Replay struct {
 	keys       *keyring.Ring
 	scratch    string
 	host       *embedded.Host
+	stores     *lsm.Shared
+	store      rows.Store // nil: it is not open
 	records    []place
 	first      int  // records at the front that checkpoints contain only together
 	whole      bool // the log has all records
 	at         int  // records that are folded
+	broken     bool // the last move has failed, so the partitions have no valid state
 	recovery   *recovery.Recovery
 	partitions []partition.Recovered
 }
@@ -54,6 +65,7 @@ func Open(dir string, keys *keyring.Ring) (r *Replay, err error) {
 	if r.scratch, err = os.MkdirTemp("", "holdfast-replay-"); err != nil {
 		return nil, err
 	}
+	r.stores = lsm.New(lsm.Config{Bytes: storeBytes, Stores: 1, Keys: keys})
 	if r.host, err = openCopy(dir, r.scratch); err == nil {
 		err = r.read()
 	}
@@ -68,9 +80,9 @@ func Open(dir string, keys *keyring.Ring) (r *Replay, err error) {
 
 // Close removes the copy.
 func (r *Replay) Close() error {
-	var err error
+	err := r.stores.Close()
 	if r.host != nil {
-		err = r.host.Close()
+		err = errors.Join(err, r.host.Close())
 	}
 	return errors.Join(err, os.RemoveAll(r.scratch))
 }
@@ -105,7 +117,11 @@ func (r *Replay) read() (err error) {
 // isWhole reports whether the log has all records. It has not after it was trimmed, or if it
 // follows the checkpoints of an export.
 func (r *Replay) isWhole(h host.Host) (bool, error) {
-	checkpoints, err := h.Snapshots().Current()
+	m, err := host.FilesOf(h).Manifest()
+	checkpoints := m.Checkpoints
+	if m.IsZero() && err == nil {
+		checkpoints, err = h.Snapshots().Current()
+	}
 	if err != nil || h.Log().Oldest() > 1 {
 		return false, err
 	}
@@ -125,12 +141,13 @@ func (r *Replay) isWhole(h host.Host) (bool, error) {
 
 // rewind moves to the front: to empty partitions if the log has all records, to the
 // checkpoints otherwise.
-func (r *Replay) rewind() (err error) {
-	r.at = 0
-	r.recovery, err = recovery.Begin(recovery.Config{Host: r.host, Description: program.Description{Keys: r.keys}, LogOnly: r.whole})
+func (r *Replay) rewind() error {
+	next, err := recovery.Begin(recovery.Config{Host: r.host, Description: program.Description{Keys: r.keys}, LogOnly: r.whole,
+		Rows: recovery.Rows{Open: r.openStore}})
 	if err != nil {
 		return err
 	}
+	r.at, r.recovery = 0, next
 	for _, p := range r.host.Identity().Owned() {
 		if err := r.recovery.Load(p); err != nil {
 			return err
@@ -142,7 +159,7 @@ func (r *Replay) rewind() (err error) {
 // seek moves to the place after the first n records. Moving backwards folds all of
 // them again.
 func (r *Replay) seek(n int) (err error) {
-	if n < r.at {
+	if n < r.at || r.broken {
 		err = r.rewind()
 	}
 	for ; r.at < n && err == nil; r.at++ {
@@ -153,7 +170,16 @@ func (r *Replay) seek(n int) (err error) {
 	if err == nil {
 		r.partitions, err = r.recovery.Done()
 	}
+	r.broken = err != nil
 	return err
+}
+
+// openStore opens the rows once, only for reading.
+func (r *Replay) openStore(files host.Files, m host.Manifest, _ msg.Epoch) (_ rows.Store, err error) {
+	if r.store == nil {
+		r.store, err = r.stores.Open(files, m, 0)
+	}
+	return r.store, err
 }
 
 func (r *Replay) record(n int) (Record, error) {
@@ -265,32 +291,4 @@ func (r *Record) Touches(ref msg.Ref) bool {
 		return true
 	}
 	return slices.ContainsFunc(r.Outbox, func(m *msg.Message) bool { return m.Target == ref })
-}
-
-// Look returns the state of an instance, like the reply to msg.OperationHistory.
-func (r *Replay) Look(ref msg.Ref) msg.Reply {
-	for _, p := range r.partitions {
-		if reply := p.Engine.Look(ref); reply.Found {
-			return reply
-		}
-	}
-	return msg.Reply{}
-}
-
-// Entities yields the refs of all entities.
-func (r *Replay) Entities(yield func(msg.Ref) bool) {
-	for _, p := range r.partitions {
-		more := true
-		p.Engine.Entities(func(ref msg.Ref) bool { more = yield(ref); return more })
-		if !more {
-			return
-		}
-	}
-}
-
-// Messages yields the messages in outboxes, and those that wait in inboxes.
-func (r *Replay) Messages(yield func(m *msg.Message, waits bool)) {
-	for _, p := range r.partitions {
-		p.Engine.Messages(yield)
-	}
 }

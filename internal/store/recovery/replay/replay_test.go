@@ -2,12 +2,15 @@ package replay_test
 
 import (
 	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -89,10 +92,19 @@ func open(t *testing.T, dir string) *replay.Replay {
 	return r
 }
 
+func look(t *testing.T, r *replay.Replay, kind, key string) msg.Reply {
+	t.Helper()
+	reply, err := r.Look(msg.Ref{Kind: kind, Key: key})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return reply
+}
+
 // valueOf returns the value of a tally; -1 if it does not exist.
 func valueOf(t *testing.T, r *replay.Replay, key string) int {
 	t.Helper()
-	reply := r.Look(msg.Ref{Kind: "tally", Key: key})
+	reply := look(t, r, "tally", key)
 	if !reply.Found {
 		return -1
 	}
@@ -127,13 +139,13 @@ func TestStepShowsTheSameStatesForwardsAndBackwards(t *testing.T) {
 		if err := r.Step(1); err != nil {
 			t.Fatal(err)
 		}
-		seen = append(seen, fmt.Sprint(r.Position(), valueOf(t, r, "a"), valueOf(t, r, "b"), r.Look(msg.Ref{Kind: "twice", Key: "w"}).Found))
+		seen = append(seen, fmt.Sprint(r.Position(), valueOf(t, r, "a"), valueOf(t, r, "b"), look(t, r, "twice", "w").Found))
 		if record, ok := r.Record(); !ok || record.Position != r.Position() {
 			t.Fatalf("Position is %d, that of Record %d", r.Position(), record.Position)
 		}
 	}
 	for n := len(seen) - 1; n >= 0; n-- {
-		if got := fmt.Sprint(r.Position(), valueOf(t, r, "a"), valueOf(t, r, "b"), r.Look(msg.Ref{Kind: "twice", Key: "w"}).Found); got != seen[n] {
+		if got := fmt.Sprint(r.Position(), valueOf(t, r, "a"), valueOf(t, r, "b"), look(t, r, "twice", "w").Found); got != seen[n] {
 			t.Fatalf("backwards: got %s, want %s", got, seen[n])
 		}
 		if err := r.Step(-1); err != nil {
@@ -261,5 +273,36 @@ func TestOpenRefusesOtherDirectories(t *testing.T) {
 	left, err := filepath.Glob(filepath.Join(os.TempDir(), "holdfast-replay-*"))
 	if err != nil || len(left) > 0 {
 		t.Logf("copies that other tests may be using: %v, %v", left, err)
+	}
+}
+
+// TestRowsAreLinkedListedInOrderAndNeverReadAsAbsent damages a file while a Replay has not read it yet.
+func TestRowsAreLinkedListedInOrderAndNeverReadAsAbsent(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "data")
+	var want, got []string
+	serve(t, dir, func(c *holdfast.ClientContext) {
+		for n := range 160 { // long keys fill several segments and slices
+			want = append(want, fmt.Sprintf("%03d%s", n, strings.Repeat(fmt.Sprintf("%x", sha256.Sum256([]byte{byte(n)})), 15)))
+			increase(t, c, want[n], 1)
+		}
+	})
+	t.Setenv("TMPDIR", t.TempDir())
+	listed, damaged := open(t, dir), open(t, dir)
+	err := listed.Entities(func(ref msg.Ref) error { got = append(got, ref.Key); return nil })
+	if first, _ := listed.Range(); err != nil || !slices.Equal(got, want) || first == 0 {
+		t.Fatalf("from position %d: got %d entities and %v, want %d of rows, in order", first, len(got), err, len(want))
+	}
+	files, _ := filepath.Glob(filepath.Join(dir, "checkpoints", "rows-*"))
+	for _, file := range files {
+		if err := os.Truncate(file, 10); err != nil { // the links change, too
+			t.Fatal(err)
+		}
+	}
+	_, looked := damaged.Look(msg.Ref{Kind: "tally", Key: want[80]})
+	_, opened := replay.Open(dir, nil)
+	for n, err := range []error{looked, damaged.Entities(func(msg.Ref) error { return nil }), damaged.Messages(func(*msg.Message, bool) {}), opened} {
+		if err == nil || !strings.Contains(err.Error(), "rows-") {
+			t.Errorf("read %d of damaged rows: got %v, want an error that names the file", n, err)
+		}
 	}
 }

@@ -17,6 +17,7 @@ import (
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/internal/base/launcher"
+	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/ballasttest"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/child"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
@@ -81,7 +82,7 @@ func limitedApp(file string) *holdfast.App {
 	run := func(ctx *holdfast.WorkflowContext, j job) (string, error) {
 		return activities[job{Queue: j.Queue, OnWorker: j.OnWorker}].Call(ctx, j)
 	}
-	return holdfast.NewApp("limits", parts, jobs.Handle(run), queued.Handle(run))
+	return holdfast.NewApp("limits", parts, ballasttest.Part(), jobs.Handle(run), queued.Handle(run))
 }
 
 // perform shows itself to the witness until its time is over or its context ends.
@@ -147,7 +148,7 @@ func newDrill(t *testing.T, nodes int, storage ...string) *drill {
 	}
 	var addresses []string
 	for range nodes {
-		m := d.add(append([]string{"serve", "--partitions", "4", "--worker-lease", workerLease.String(), "--listen", "127.0.0.1:0"}, storage...)...)
+		m := d.add(append([]string{"serve", ballasttest.Flag, "--partitions", "4", "--worker-lease", workerLease.String(), "--listen", "127.0.0.1:0"}, storage...)...)
 		m.arguments = append(m.arguments, "--listen", m.Address()) // for its successors
 		d.nodes, addresses = append(d.nodes, m), append(addresses, m.Address())
 	}
@@ -156,6 +157,7 @@ func newDrill(t *testing.T, nodes int, storage ...string) *drill {
 		d.workers = append(d.workers, d.add("work", "--pool", "drill", "--server", servers))
 	}
 	d.client = holdfast.Dial(servers).With(t.Context())
+	ballasttest.Start(t, d.client)
 	return d
 }
 
@@ -247,6 +249,11 @@ func (d *drill) run() {
 		d.replace(d.workers[rounds%len(d.workers)], rounds%3 == 1)
 	}
 	d.awaitEachClient()
+	var addresses []string
+	for _, m := range d.nodes {
+		addresses = append(addresses, m.Address())
+	}
+	ballasttest.Prove(d.t, addresses...)
 	d.stopped.Store(true)
 	d.await("every run has ended", func() bool { return active.Load() == 0 })
 	d.await("no permit remains", func() bool { return d.allQueues(func(s holdfast.QueueStatus) bool { return s.Running+s.Waiting == 0 }) })

@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/launcher"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/program/connect"
+	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/ballasttest"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/child"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/database"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
@@ -26,7 +27,7 @@ import (
 // Goal: a record counts once from Kafka to Kafka, in the order of its key, whichever process fails.
 // Method: a producer writes all the time. A source gives its records to entities on three nodes, whose
 // updates publish to a topic, which a sink writes exactly once. After each fault, the consumer must get
-// records that were produced later.
+// records that were produced later. The nodes have the least memory, and ballast.
 
 const rules = `{
 	"brokers": {"main": "kafka://%s"},
@@ -42,6 +43,7 @@ func TestRecordsPassOnceAndInOrderWhileNodesAndKafkaAreKilled(t *testing.T) {
 	kafka := kafkatest.Start(t)
 	d := newDrill(t, kafka.Address)
 	d.recover("the start")
+	ballasttest.Start(t, holdfast.Dial(d.nodes[0].Address()).With(t.Context()))
 
 	for _, p := range []trap{afterRead, afterWrite} {
 		<-d.spring(p).Exited()
@@ -70,6 +72,7 @@ func TestRecordsPassOnceAndInOrderWhileNodesAndKafkaAreKilled(t *testing.T) {
 	}
 	d.recover("a kill of all nodes")
 
+	ballasttest.Prove(t, d.nodes[0].Address(), d.nodes[1].Address(), d.nodes[2].Address())
 	d.stopProducer()
 	d.checkEnd()
 }

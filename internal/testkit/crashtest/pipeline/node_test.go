@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/internal/frontend/kafka"
 	"github.com/holdfast-io/holdfast/internal/program/broker"
+	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/ballasttest"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -43,7 +44,7 @@ func TestMain(m *testing.M) {
 		_, _ = io.Copy(io.Discard, os.Stdin)
 		os.Exit(0)
 	}()
-	app := holdfast.NewApp("pipeline",
+	app := holdfast.NewApp("pipeline", ballasttest.Part(),
 		count.Handle(func(ctx *holdfast.UpdateContext[int], number int) (holdfast.Void, error) {
 			ctx.State++
 			counts.Publish(ctx, ctx.Key(), counted{number, ctx.State})
@@ -51,7 +52,7 @@ func TestMain(m *testing.M) {
 		}),
 		total.Handle(holdfast.NoInput(func(ctx *holdfast.ReadContext[int]) (int, error) { return ctx.State, nil })))
 	line := server.CommandLine{LogFormat: "json", Config: server.Config{
-		Cluster: url, Listen: "127.0.0.1:0", Partitions: 6, Groups: 6, Connect: filepath.Join(os.Getenv(directoryVariable), connectFile),
+		Cluster: url, Listen: "127.0.0.1:0", Partitions: 6, Groups: 6, Memory: ballasttest.Memory, Connect: filepath.Join(os.Getenv(directoryVariable), connectFile),
 		Drivers: map[string]broker.Driver{"kafka": func(c broker.Config) (broker.Conn, error) {
 			conn, err := kafka.Open(c)
 			return trappedConn{conn}, err

@@ -22,11 +22,14 @@ import (
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/host/embedded"
 	"github.com/holdfast-io/holdfast/internal/base/keyring"
 	"github.com/holdfast-io/holdfast/internal/cli"
 	"github.com/holdfast-io/holdfast/internal/cli/karcli"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/node/session"
+	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/ballasttest"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/child"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 	"github.com/holdfast-io/holdfast/server"
@@ -54,10 +57,18 @@ func serve(arguments []string) {
 	var line server.CommandLine
 	set := flag.NewFlagSet("serve", flag.ExitOnError)
 	line.Register(set)
+	checkpoints := set.Bool("checkpoints", false, "write the data as a version without files does")
 	_ = set.Parse(arguments)
+	if *checkpoints {
+		h, err := embedded.Open(embedded.Config{Dir: line.Config.DataDir, Identity: host.Identity{Partitions: line.Config.Partitions}})
+		if err != nil {
+			panic(err)
+		}
+		line.Config.Host, line.Config.DataDir = struct{ host.Host }{h}, ""
+	}
 	line.Config.Frontends = []server.Frontend{server.KAR(server.KARConfig{})}
 	line.Config.ListenForReplicas = func(context.Context, string, string) (net.Listener, error) { return net.FileListener(os.Stdin) }
-	app := holdfast.NewApp("drill", add.Handle(func(ctx *holdfast.UpdateContext[counter], n int64) (int64, error) {
+	app := holdfast.NewApp("drill", ballasttest.Part(), add.Handle(func(ctx *holdfast.UpdateContext[counter], n int64) (int64, error) {
 		ctx.State.Count += n
 		return ctx.State.Count, nil
 	}))
@@ -127,8 +138,8 @@ func (d *drill) must(err error) {
 	}
 }
 
-func (d *drill) start(id int) {
-	d.run(id, "--data", filepath.Join(d.dir, fmt.Sprint(id)), "--replicas", d.list, "--advertise", d.machines[id].address)
+func (d *drill) start(id int, flags ...string) {
+	d.run(id, append(flags, "--data", filepath.Join(d.dir, fmt.Sprint(id)), "--replicas", d.list, "--advertise", d.machines[id].address)...)
 }
 
 func (d *drill) run(id int, flags ...string) {
@@ -317,11 +328,29 @@ func TestKilledLeaderLosesAndRepeatsNothing(t *testing.T) {
 	}
 }
 
+// convert restarts replicas with --memory, and kills their leader when the data is converted.
+func (d *drill) convert(ids ...int) {
+	converted := func(id int) bool { return strings.Contains(d.machines[id].log.String(), "converted") }
+	if slices.ContainsFunc(ids, converted) {
+		d.Error("the data was converted without --memory")
+	}
+	ballasttest.Start(d, d.client.With(d.ctx))
+	for _, id := range ids {
+		d.kill(id)
+		d.start(id, ballasttest.Flag)
+	}
+	d.await("the conversion", func() bool { return slices.ContainsFunc(ids, converted) })
+	d.progress()
+	ballasttest.Prove(d, d.machines[d.healthy(ids[0])].process.Load().Address())
+	d.kill(d.healthy(ids[0]))
+	d.progress()
+}
+
 func TestReplicasSurviveFreezesShutdownsAndReplacement(t *testing.T) {
 	fulltest.Drill(t)
 	d := newDrill(t)
 	single := filepath.Join(d.dir, "single") // its checkpoints must reach the new replica
-	d.run(1, "--data", single)
+	d.run(1, "--data", single, "--checkpoints")
 	d.call(d.ctx, 0)
 	d.shutDown(1)
 	for id := 1; id <= 3; id++ {
@@ -360,5 +389,6 @@ func TestReplicasSurviveFreezesShutdownsAndReplacement(t *testing.T) {
 		if got := d.command(4, "replicas"); !strings.Contains(got, d.machines[4].address) {
 			t.Errorf("got\n%s\nwant the address of replica 4", got)
 		}
+		d.convert(1, 2, 4)
 	})
 }

@@ -73,7 +73,11 @@ const (
 	WorkerCrash // it dies, and another one starts
 	WorkerCut   // it reaches no node for up to three leases
 	WorkerDrain // it gets SIGTERM, and another one starts when it has ended
-	Count       // number of kinds
+
+	// Only worlds with rows have these. They happen at any load.
+	SlowLoad // batches and evictions pass it
+	FailedLoad
+	Count // number of kinds
 )
 
 var names = [Count]string{
@@ -86,6 +90,7 @@ var names = [Count]string{
 	Leave: "leave", Move: "move", Bare: "bare", LinkDelay: "link-delay", LinkReset: "link-reset", LinkCut: "link-cut", LinkFull: "link-full",
 	Outage: "outage", Failover: "failover", Rewind: "rewind", Isolation: "isolation", LateCommit: "late-commit", LostCommit: "lost-commit", LateBeat: "late-beat",
 	Barred: "barred", WorkerCrash: "worker-crash", WorkerCut: "worker-cut", WorkerDrain: "worker-drain",
+	SlowLoad: "slow-load", FailedLoad: "failed-load",
 }
 
 // Kinds returns all kinds.
@@ -118,7 +123,7 @@ func All() Rates {
 		Pause: 0.0001, Drift: 0.0002, Delay: 0.005, Cut: 0.001, Buggify: 0.01,
 		Leave: 0.0005, Move: 0.002, LinkDelay: 0.002, LinkReset: 0.002, LinkCut: 0.0005, LinkFull: 0.002, Outage: 0.001,
 		Failover: 0.0005, Isolation: 0.001, LateCommit: 0.002, LostCommit: 0.003, LateBeat: 0.002, Barred: 0.01,
-		WorkerCrash: 0.003, WorkerCut: 0.005, WorkerDrain: 0.003,
+		WorkerCrash: 0.003, WorkerCut: 0.005, WorkerDrain: 0.003, SlowLoad: 0.02, FailedLoad: 0.005,
 	}
 }
 

@@ -51,6 +51,7 @@ async function screens() {
   for (const address of ['./', 'workflows', 'workflows/new?name=order', ...[1, 2, 3, 4].map((n) => `workflows/order/o-${n}`), `workflows/visit/${long}`, 'workflows/errand/long',
     'entities/desk', 'entities/till/front?handler=count', 'entities/desk/front', `entities/desk/${long}`, 'stuck', 'schedules',
     'queues', 'queues/carrier', `queues/carrier?key=${long}`, 'pools', 'sources', 'sources/pays', 'workflows/shipment/h2', 'workflows/import/i2',
+    'views', 'views/parcels', `views/rooms-of?group=${encodeURIComponent('<script>alert("x")</script>/?#%.json')}`, 'workflows/parcel/p1',
     'query?sql=SELECT * FROM workflows', 'goto?q=o-']) {
     assert.equal((await page.goto(address)).status(), 200, address);
     await inspect(page, address.slice(0, 24));
@@ -128,11 +129,15 @@ async function override() {
 
 async function withoutScript() {
   const page = await newPage({ javaScriptEnabled: false });
+  await page.goto('views/rooms-of');
+  await page.getByLabel('Group').fill('ada');
+  await button(page, 'Find').click();
+  await see(page, 'room/r2');
   await page.goto('workflows');
   await page.getByLabel('In id, input or error').fill('script');
   await button(page, 'Filter').click();
   await page.waitForURL(/find=script/);
-  await page.locator('[data-row]', { hasText: '<script>' }).click();
+  await page.locator('[data-row][href*="/visit/"]', { hasText: '<script>' }).click();
   await button(page, 'Cancel…').click();
   await button(page, 'Cancel visit/').click();
   await see(page, 'to stop.');

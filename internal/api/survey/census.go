@@ -1,0 +1,168 @@
+package survey
+
+import (
+	"context"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/engine/scan"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
+)
+
+const (
+	// A census of more than censusFreshMax instances is used again for censusAge per instance:
+	// 1 s for 100,000. Taking it needs about 1 µs for each in memory, so any number of callers together
+	// use about a tenth of a processor.
+	censusFreshMax = 10_000
+	censusAge      = 10 * time.Microsecond
+	// censusRest keeps that share for rows on disk: a census is also used for so many times its duration.
+	censusRest = 10
+	// A census of more than censusShortMax instances, a few seconds on disk, is long: it goes on without its caller.
+	censusShortMax = 1_000_000
+)
+
+// census has the tallies of everything. It must not be modified.
+type census struct {
+	msg.Findings
+	omitted     int
+	asOf, until time.Time // it may be used again before until
+	coverage    answer.Coverage
+	note        answer.Census
+}
+
+// lastCensus keeps a census for later callers.
+type lastCensus struct {
+	slot    chan *census // has the last one, or nil; empty while one is taken
+	stale   atomic.Bool  // an action has ended since the last census began
+	interim atomic.Pointer[interim]
+}
+
+// interim is the answer to prompt Readers while a long census is taken.
+type interim struct {
+	long     chan struct{} // is closed when census is set
+	census   *census       // the last one, or the beginning of the first
+	examined atomic.Int64
+}
+
+func newLastCensus() *lastCensus {
+	last := &lastCensus{slot: make(chan *census, 1)}
+	last.slot <- nil
+	last.interim.Store(&interim{long: make(chan struct{})})
+	return last
+}
+
+// Prompt returns a Reader that does not wait for a long census. Its answers then have an answer.Census.
+func (r *Reader) Prompt() *Reader {
+	prompt := *r
+	prompt.prompt = true
+	return &prompt
+}
+
+// takeCensus returns a new census, or a recent one of a large deployment.
+func (r *Reader) takeCensus(ctx context.Context) (*census, *msg.Error) {
+	type result struct {
+		census *census
+		err    *msg.Error
+	}
+	for slot, taken := r.census.slot, make(chan result, 1); ; { // twice
+		i, long := r.census.interim.Load(), chan struct{}(nil)
+		if r.prompt {
+			long = i.long
+		}
+		select {
+		case last := <-slot:
+			if !r.census.stale.Swap(false) && r.mayUse(last) {
+				slot <- last
+				return last, nil
+			}
+			slot = nil
+			go func() {
+				c, err := r.replaceCensus(ctx, last)
+				taken <- result{c, err}
+			}()
+		case t := <-taken:
+			return t.census, t.err
+		case <-long:
+			c := *i.census
+			c.note.Counted = int(i.examined.Load())
+			return &c, nil
+		case <-ctx.Done():
+			if slot == nil { // a short census ends with ctx, and its error has the reason
+				select {
+				case t := <-taken:
+					return t.census, t.err
+				case <-i.long:
+				}
+			}
+			if n := i.examined.Load(); n > censusShortMax || slot == nil {
+				return nil, msg.Errorf(msg.CodeCancelled, "the count is not finished: it has reached %d and goes on, so ask again later", n)
+			}
+			return nil, msg.Errorf(msg.CodeCancelled, "the caller stopped waiting")
+		}
+	}
+}
+
+func (r *Reader) mayUse(c *census) bool {
+	return c != nil && c.Examined > censusFreshMax && r.config.Now().Before(c.until) && (r.prompt || c.note.Problem == "") &&
+		slices.Equal(c.coverage.Unavailable, r.Coverage().Unavailable)
+}
+
+// replaceCensus takes a census, and fills the slot. A long one does not end with ctx, but at the latest with the Door.
+func (r *Reader) replaceCensus(ctx context.Context, last *census) (*census, *msg.Error) {
+	detached, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	defer cancel()
+	detach := context.AfterFunc(ctx, cancel)
+	defer detach()
+	if r.outage != nil { // that of the caller ends with its read
+		var stop func()
+		r, stop = r.Partial(r.outage.status)
+		defer stop()
+	}
+	i, began := r.census.interim.Load(), r.config.Now()
+	i.examined.Store(0)
+	sum, err := r.gatherWith(detached, msg.Survey{Subject: msg.SubjectOverview}, func(sum *scan.Sum) {
+		i.examined.Store(int64(sum.Examined))
+		usable := last != nil && !last.note.Incomplete && slices.Equal(last.coverage.Unavailable, r.Coverage().Unavailable)
+		if i.census != nil || sum.Examined <= censusShortMax && (!usable || last.Examined <= censusShortMax) {
+			return
+		}
+		if i.census = last; !usable {
+			i.census = r.newCensus(sum, began)
+			i.census.note.Incomplete = true
+		}
+		detach()
+		close(i.long)
+	})
+	c := r.newCensus(sum, began)
+	switch {
+	case err == nil:
+		last = c
+	case i.census != nil: // the next one must not begin at once
+		failed := *i.census
+		failed.until, failed.note.Problem = c.until, err.Message
+		last = &failed
+	}
+	if i.census != nil {
+		r.census.interim.Store(&interim{long: make(chan struct{})})
+	}
+	r.census.slot <- last
+	return c, err
+}
+
+func (r *Reader) newCensus(sum *scan.Sum, began time.Time) *census {
+	least := time.Duration(sum.Examined) * censusAge
+	rest := min(max(censusRest*r.config.Now().Sub(began), least), censusRest*least) // a census may also wait for a node
+	c := &census{Findings: sum.Findings, omitted: sum.Omitted, asOf: began, until: began.Add(rest), coverage: r.Coverage()}
+	c.Tallies = slices.Clone(c.Tallies)
+	return c
+}
+
+// described returns the description of a census that may be old or incomplete, or nil.
+func (c *census) described() *answer.Census {
+	if c.Examined <= censusShortMax && c.note == (answer.Census{}) {
+		return nil
+	}
+	return new(c.note)
+}

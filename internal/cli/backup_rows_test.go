@@ -1,0 +1,97 @@
+package cli
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/host/embedded"
+	"github.com/holdfast-io/holdfast/internal/store/backup"
+	"github.com/holdfast-io/holdfast/internal/store/backup/feed"
+	"github.com/holdfast-io/holdfast/server"
+)
+
+// aDayLater returns a server whose status is that of the next day, on which an archive takes a base.
+func aDayLater(address string) backup.Server {
+	return func(ctx context.Context, method, path string) (io.ReadCloser, error) {
+		body, err := (&httpRequest{method: method, path: path}).open(ctx, http.DefaultClient, address)
+		if err != nil || !strings.Contains(path, "/status") {
+			return body, err
+		}
+		defer body.Close()
+		var s feed.Status
+		err = json.NewDecoder(body).Decode(&s)
+		s.Time = s.Time.Add(25 * time.Hour)
+		text, _ := json.Marshal(s)
+		return io.NopCloser(bytes.NewReader(text)), err
+	}
+}
+
+func TestArchiveContinuesAcrossTheConversionOfAnEncryptedServer(t *testing.T) {
+	t.Parallel()
+	keys, data, to := filepath.Join(t.TempDir(), "keys"), t.TempDir(), t.TempDir()
+	wantBackupOutput(t, "", 0, "", "key", "add", "a", "--encryption-keys", keys)
+	var address string
+	stop := func() {}
+	restart := func(c server.Config) {
+		stop()
+		c.EncryptionKeys = keys
+		address, stop = serveTally(t, c)
+	}
+	add := func(key string, want int) (after string) {
+		t.Helper()
+		wantBackupOutput(t, address, 0, fmt.Sprint(want), "call", "tally", key, "add", "100")
+		return time.Now().Format(time.RFC3339Nano)
+	}
+	old, err := embedded.Open(embedded.Config{Dir: data, Identity: host.Identity{Partitions: 2}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	restart(server.Config{Host: struct{ host.Host }{old}}) // without files, it writes checkpoints
+	add(classified, 100)
+	stop()
+	_ = old.Close()
+
+	restart(server.Config{DataDir: data})
+	wantBackupOutput(t, address, 0, "verified", "backup", "--to", to)
+	before := add(classified, 200)
+	converted := server.Config{DataDir: data, Memory: 1 << 20}
+	restart(converted)
+	after := add(classified, 300)
+	wantBackupOutput(t, address, 0, `"files":`, "backup", "--to", to, "--json")
+	add("other", 100)
+	restart(converted)
+	add(classified, 400)
+	second := backup.New(backup.Config{To: backup.Location{Name: to}, Server: aDayLater(address)})
+	if err := second.Run(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	wantBackupOutput(t, "", 0, "files of rows: 2, all intact", "backup", "verify", "--from", to)
+	if hasPlainText(t, to) {
+		t.Error("the archive has plain text")
+	}
+
+	for _, want := range []struct {
+		at                 string
+		reader, files, sum int
+	}{{before, 1, 0, 300}, {after, 3, 1, 400}, {time.Now().Format(time.RFC3339Nano), 3, second.Progress().Files + 1, 500}} {
+		dir := t.TempDir()
+		wantBackupOutput(t, "", 0, "", "restore", "--from", to, "--data", dir, "--at", want.at)
+		format, _ := os.ReadFile(filepath.Join(dir, "FORMAT"))
+		files, _ := filepath.Glob(filepath.Join(dir, "checkpoints", "rows-*"))
+		if !bytes.Contains(format, fmt.Appendf(nil, "\nreader %d\n", want.reader)) || len(files) != want.files {
+			t.Errorf("got %q and the files %q, want %+v", format, files, want)
+		}
+		restart(server.Config{DataDir: dir})
+		add(classified, want.sum)
+	}
+}

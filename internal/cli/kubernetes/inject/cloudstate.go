@@ -1,0 +1,181 @@
+package inject
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/base/idle"
+)
+
+// ProxyPort is the public port of a proxy whose user function declares none.
+const ProxyPort = 8013
+
+// The names and the port that Cloudstate's manifests rely on.
+const (
+	proxyName         = "cloudstate-sidecar"
+	functionName      = "user-function"
+	functionPortName  = "user-port"
+	functionPortFirst = 8080
+)
+
+// The Secrets of a proxy, which are also the names of their volumes, and their directories.
+const (
+	clientSecret    = "holdfast-client"
+	clientDirectory = "/var/run/secrets/holdfast.io/client"
+	portSecret      = "holdfast-proxy"
+	portDirectory   = "/var/run/secrets/holdfast.io/proxy"
+)
+
+// CloudstateApp returns the name in Holdfast of a service. The annotations, which may be nil, are those of
+// its pod or its StatefulService.
+func CloudstateApp(namespace, name string, of map[string]string) string {
+	return annotations(of).app(namespace, name)
+}
+
+// ForPods returns those annotations of a StatefulService that the template of its pods needs for the proxy.
+func ForPods(ofService map[string]string) map[string]string {
+	found := map[string]string{cloudstateEnabled: "true"}
+	for _, name := range []string{ownNamespace, ownInsecure} {
+		if value, ok := ofService[name]; ok {
+			found[name] = value
+		}
+	}
+	return found
+}
+
+// Proxy describes the proxy of a user function.
+type Proxy struct {
+	App         string
+	Function    string            // its address
+	Idle        time.Duration     // above 0: the function runs only on demand
+	Annotations map[string]string // of the pod or the StatefulService
+}
+
+// CloudstateProxy returns the container of a proxy at ProxyPort, and the volumes that its pod needs.
+func CloudstateProxy(c Config, p Proxy) (container Object, volumes []Object) {
+	return c.proxy(p, port{Name: functionPortName, ContainerPort: ProxyPort}, 0)
+}
+
+func (c Config) proxy(p Proxy, public port, user int64) (container Object, volumes []Object) {
+	arguments := []string{"cloudstate", "run", "--app=" + p.App, "--listen=:" + strconv.Itoa(public.ContainerPort), "--user-function=" + p.Function}
+	if p.Idle > 0 {
+		arguments = append(arguments, "--idle="+max(p.Idle, idle.Min).String())
+	}
+	mounts := []mount{{Name: clientSecret, MountPath: clientDirectory, ReadOnly: true}}
+	volumes = []Object{optionalSecret(clientSecret, clientSecret)}
+	secure := cmp.Or(p.Annotations[ownInsecure], strconv.FormatBool(c.Insecure)) != "true"
+	if secure {
+		arguments = append(arguments, "--tls-cert="+portDirectory+"/tls.crt", "--tls-key="+portDirectory+"/tls.key", "--tokens="+portDirectory+"/tokens")
+		mounts = append(mounts, mount{Name: portSecret, MountPath: portDirectory, ReadOnly: true})
+		volumes = append(volumes, Object{"name": portSecret, "secret": Object{"secretName": portSecret, "defaultMode": 0o440}})
+	} else {
+		arguments = append(arguments, "--insecure")
+	}
+	container = c.container(proxyName, user, clientDirectory, arguments)
+	if secure {
+		// Only the group may read tokens. It is the pod's fsGroup, which each container has, or else 0.
+		container["securityContext"].(Object)["runAsGroup"] = 0
+	}
+	container["ports"], container["volumeMounts"] = []port{public}, mounts
+	container["livenessProbe"] = liveness(httpGet("/healthz", public.ContainerPort, secure))
+	container["readinessProbe"] = Object{"httpGet": httpGet("/readyz", public.ContainerPort, secure), "periodSeconds": 2, "timeoutSeconds": 5}
+	return container, volumes
+}
+
+func (p *pod) injectCloudstate(a annotations) {
+	p.boolean(a, ownInsecure, false)
+	service := p.serviceName(a)
+	if p.has(proxyName, cloudstateEnabled) {
+		return
+	}
+	function, taken := p.function()
+	public := port{Name: functionPortName, ContainerPort: ProxyPort}
+	if taken >= 0 {
+		public = p.Containers[function].Ports[taken]
+	}
+	private := functionPortFirst
+	for private == public.ContainerPort || p.declares(private) {
+		private++
+	}
+	if taken >= 0 {
+		p.patch = append(p.patch, operation{"replace", containerPath(function, "ports/"+strconv.Itoa(taken)), port{ContainerPort: private}})
+		p.keepProbes(function, public)
+	}
+	if _, own := p.Containers[function].lookUp("HOST"); !own {
+		p.moveProbes(function, private, public.ContainerPort)
+	}
+	p.setVariable(function, "PORT", strconv.Itoa(private))
+	p.defaultVariable(function, "HOST", "127.0.0.1") // on other addresses, callers would get past the proxy's login
+	sidecar, volumes := p.config.proxy(Proxy{App: a.app(p.namespace, service), Function: "127.0.0.1:" + strconv.Itoa(private), Annotations: a},
+		public, p.SecurityContext.RunAsUser)
+	for _, volume := range volumes {
+		p.addVolume(volume)
+	}
+	p.addSidecar("-", sidecar)
+}
+
+// serviceName returns the name under which the pod's state is kept in its namespace.
+func (p *pod) serviceName(a annotations) string {
+	if a.has(cloudstateService) {
+		p.checkLabel(a, cloudstateService)
+	}
+	if name := cmp.Or(a[cloudstateService], p.Labels[cloudstateService]); name != "" {
+		return name
+	}
+	for _, label := range []string{"app", "app.kubernetes.io/name"} {
+		if name := p.Labels[label]; name != "" {
+			p.warn("the label %s names the pod's state, so all functions with its value share it: keep it, or add the label %s: %s", label, cloudstateService, name)
+			return name
+		}
+	}
+	p.refuse(a, cloudstateEnabled, "the state of the pod needs a name: add the label %s", cloudstateService)
+	return ""
+}
+
+// function returns the index of the user function's container, and that of its port or -1.
+func (p *pod) function() (function, taken int) {
+	for i, c := range p.Containers {
+		if taken := slices.IndexFunc(c.Ports, func(p port) bool { return p.Name == functionPortName }); taken >= 0 {
+			return i, taken
+		}
+	}
+	function = max(0, slices.IndexFunc(p.Containers, func(c container) bool { return c.Name == functionName }))
+	return function, slices.IndexFunc(p.Containers[function].Ports, func(p port) bool { return p.Protocol == "" || p.Protocol == "TCP" })
+}
+
+func (p *pod) declares(number int) bool {
+	return slices.ContainsFunc(slices.Concat(p.Containers, p.InitContainers), func(c container) bool {
+		return slices.ContainsFunc(c.Ports, func(p port) bool { return p.ContainerPort == number })
+	})
+}
+
+// keepProbes gives the probes of a container the number of a port that has left it. The kubelet looks for
+// the name only in that container.
+func (p *pod) keepProbes(index int, moved port) {
+	for i, probe := range p.Containers[index].probes() {
+		if probe.HTTPGet.Port == moved.Name {
+			p.add(containerPath(index, probeNames[i]+"/httpGet/port"), moved.ContainerPort)
+		} else if probe.TCPSocket.Port == moved.Name {
+			p.add(containerPath(index, probeNames[i]+"/tcpSocket/port"), moved.ContainerPort)
+		}
+	}
+}
+
+// moveProbes leads the TCP probes of a function's port to the proxy. The kubelet connects to the address of
+// the pod, so it would never reach a function at 127.0.0.1.
+func (p *pod) moveProbes(index, private, public int) {
+	for i, probe := range p.Containers[index].probes() {
+		if probe.TCPSocket.Port == float64(private) {
+			p.add(containerPath(index, probeNames[i]+"/tcpSocket/port"), public)
+		}
+	}
+}
+
+var probeNames = []string{"startupProbe", "livenessProbe", "readinessProbe"}
+
+// probes returns the probes in the order of probeNames.
+func (c *container) probes() []probe {
+	return []probe{c.StartupProbe, c.LivenessProbe, c.ReadinessProbe}
+}

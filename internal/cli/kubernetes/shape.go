@@ -1,0 +1,257 @@
+package kubernetes
+
+import (
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/base/days"
+	"github.com/holdfast-io/holdfast/internal/cli/kubernetes/inject"
+	"github.com/holdfast-io/holdfast/internal/cli/kubernetes/kube"
+)
+
+const (
+	// labelService is on each child of a StatefulService, and on the pods of its function.
+	labelService = "cloudstate.io/stateful-service"
+	// labelProxy is on the pods with a proxy, in both shapes. The public Service selects by it, so
+	// during a change of the shape it has the pods that are ready.
+	labelProxy = "holdfast.io/proxy-of"
+	// labelAlone is on the pods that have only the "function" or only the "proxy".
+	labelAlone = "holdfast.io/alone"
+
+	annotationIdle   = "holdfast.io/idle"
+	annotationDemand = "holdfast.io/demand"
+
+	publicPort        = 80
+	functionPortName  = "user-port"
+	functionPortFirst = 8080
+	// handoverSeconds is the time for which a pod with a sidecar outlives the start of the first
+	// function without one. The separate proxy needs that function to become ready.
+	handoverSeconds = 10
+	nameBytesMax    = 63
+)
+
+// Members of a StatefulService's spec that go to its pods: to all, or to those of the function.
+var (
+	forAllPods   = []string{"serviceAccountName", "imagePullSecrets", "nodeSelector", "tolerations", "priorityClassName"}
+	forFunctions = append([]string{"containers", "volumes", "initContainers", "affinity", "securityContext"}, forAllPods...)
+)
+
+// statefulService is Cloudstate's resource.
+type statefulService struct {
+	Metadata kube.Metadata
+	Spec     object
+	Status   status
+}
+
+func (s *statefulService) isIdle() bool {
+	_, ok := s.Metadata.Annotations[annotationIdle]
+	return ok
+}
+
+func (s *statefulService) replicas() int {
+	if n, ok := s.Spec["replicas"].(float64); ok {
+		return int(n)
+	}
+	return 1
+}
+
+func (s *statefulService) app() string {
+	return inject.CloudstateApp(s.Metadata.Namespace, s.Metadata.Name, s.Metadata.Annotations)
+}
+
+// ignored returns the members of the spec that have no effect.
+func (s *statefulService) ignored() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.Spec)), func(name string) bool {
+		return slices.Contains(forFunctions, name) || name == "replicas" && (!s.isIdle() || s.replicas() == 1)
+	})
+}
+
+// child is an object that a StatefulService may own.
+type child struct {
+	kind, name string
+	// shape sets the members that the controller decides, in a new object or in a stored one. It is
+	// nil if the object should not exist.
+	shape func(o object, isNew bool)
+
+	stored object // nil if there is none
+	seen   observed
+}
+
+// children has the objects of both shapes.
+type children struct{ private, proxy, function, public child }
+
+// all returns the children in the order of their changes: the function loses its sidecar only if
+// the separate proxy was accepted.
+func (c *children) all() []*child { return []*child{&c.private, &c.proxy, &c.function, &c.public} }
+
+func (s *statefulService) children() *children {
+	name := s.Metadata.Name
+	return &children{
+		private: child{kind: "Service", name: withSuffix(name, "-function")}, proxy: child{kind: "Deployment", name: withSuffix(name, "-proxy")},
+		function: child{kind: "Deployment", name: name}, public: child{kind: "Service", name: name},
+	}
+}
+
+// withSuffix returns a name that suits a Service. A hash replaces the end of a long one.
+func withSuffix(name, suffix string) string {
+	if len(name+suffix) <= nameBytesMax {
+		return name + suffix
+	}
+	hash := sha256.Sum256([]byte(name))
+	suffix = fmt.Sprintf("-%x%s", hash[:4], suffix)
+	return name[:nameBytesMax-len(suffix)] + suffix
+}
+
+// plan gives a shape to the children that should exist. It changes the containers of the spec.
+func (s *statefulService) plan(c *children, sidecars inject.Config) error {
+	name := s.Metadata.Name
+	pod := s.pod(forFunctions)
+	containers := objects(pod["containers"])
+	if len(containers) == 0 {
+		return errors.New("spec.containers is empty: add the container of the function")
+	}
+	function := containers[0]
+	if function["name"] == nil || function["name"] == "" {
+		function["name"] = "user-function"
+	}
+	c.public.shape = serviceShape(object{labelProxy: name}, publicPort, inject.ProxyPort)
+	own := object{labelService: name}
+	if !s.isIdle() {
+		setPort(function, inject.ProxyPort) // the webhook gives it to the proxy
+		c.function.shape = deployment{selector: own, labels: object{labelProxy: name}, pod: pod, replicas: s.replicas(),
+			podAnnotations: inject.ForPods(s.Metadata.Annotations)}.shape
+		return nil
+	}
+	text := s.Metadata.Annotations[annotationIdle]
+	idle, err := days.Parse(text)
+	if err != nil || idle <= 0 {
+		return fmt.Errorf("annotation %s is %.100q: want a duration above 0, such as 30s or 5m", annotationIdle, text)
+	}
+	port := freePort(containers[1:])
+	setPort(function, port)
+	setVariable(function, "PORT", strconv.Itoa(port))
+	setVariable(function, "HOST", "0.0.0.0")
+	c.function.shape = deployment{selector: own, labels: object{labelAlone: "function"}, pod: pod, replicas: 1, scaled: true,
+		annotations: map[string]string{annotationIdle: text, annotationDemand: "cloudstate/" + s.app()}}.shape
+	c.private.shape = serviceShape(object{labelService: name, labelAlone: "function"}, port, port)
+	c.proxy.shape = s.proxy(sidecars, fmt.Sprintf("%s.%s.svc:%d", c.private.name, s.Metadata.Namespace, port), idle).shape
+	return nil
+}
+
+// proxy returns the Deployment of the separate proxy for the function at an address.
+func (s *statefulService) proxy(sidecars inject.Config, function string, idle time.Duration) deployment {
+	proxy, volumes := inject.CloudstateProxy(sidecars, inject.Proxy{App: s.app(), Function: function, Idle: idle, Annotations: s.Metadata.Annotations})
+	pod := s.pod(forAllPods)
+	pod["containers"], pod["volumes"], pod["automountServiceAccountToken"] = []object{proxy}, volumes, false
+	return deployment{selector: object{labelProxy: s.Metadata.Name, labelAlone: "proxy"}, pod: pod, replicas: 1}
+}
+
+// pod returns some members of the spec. It shares their values.
+func (s *statefulService) pod(names []string) object {
+	pod := maps.Clone(s.Spec)
+	maps.DeleteFunc(pod, func(name string, _ any) bool { return !slices.Contains(names, name) })
+	return pod
+}
+
+// setPort makes a number the function's port user-port. It replaces the ports that the manifest has for the
+// same purpose, so that the proxy is always at 8013, and the function at 8080 if no other container is.
+func setPort(function object, number int) {
+	ports := []object{{"name": functionPortName, "containerPort": number}}
+	for _, port := range objects(function["ports"]) {
+		name, _ := port["name"].(string)
+		n, _ := port["containerPort"].(float64)
+		if name != functionPortName && !slices.Contains([]int{number, inject.ProxyPort, functionPortFirst}, int(n)) {
+			ports = append(ports, port)
+			continue
+		}
+		for _, kind := range []string{"startupProbe", "livenessProbe", "readinessProbe"} {
+			probe, _ := function[kind].(object)
+			for _, action := range objects([]any{probe["httpGet"], probe["tcpSocket"]}) {
+				if action["port"] == name || action["port"] == n {
+					action["port"] = functionPortName
+				}
+			}
+		}
+	}
+	function["ports"] = ports
+}
+
+// freePort returns the first port from 8080 that none of the containers declares.
+func freePort(containers []object) int {
+	declared := map[float64]bool{}
+	for _, c := range containers {
+		for _, port := range objects(c["ports"]) {
+			number, _ := port["containerPort"].(float64)
+			declared[number] = true
+		}
+	}
+	port := functionPortFirst
+	for declared[float64(port)] {
+		port++
+	}
+	return port
+}
+
+func setVariable(container object, name, value string) {
+	variables, _ := container["env"].([]any)
+	container["env"] = append(slices.DeleteFunc(variables, func(v any) bool {
+		variable, _ := v.(object)
+		return variable["name"] == name
+	}), object{"name": name, "value": value})
+}
+
+// deployment has the parts of a Deployment that the controller decides.
+type deployment struct {
+	selector, labels, pod       object // the pods have the selector and the labels
+	annotations, podAnnotations map[string]string
+	replicas                    int
+	scaled                      bool // the scaler decides the replicas after the creation
+}
+
+func (d deployment) shape(o object, isNew bool) {
+	spec := member(o, "spec")
+	if isNew {
+		spec["selector"] = object{"matchLabels": d.selector}
+	}
+	if isNew || !d.scaled {
+		spec["replicas"] = d.replicas
+	}
+	if delete(spec, "minReadySeconds"); d.scaled {
+		spec["minReadySeconds"] = handoverSeconds
+	}
+	template := member(spec, "template")
+	template["spec"] = d.pod
+	setOwn(member(o, "metadata", "annotations"), d.annotations)
+	setOwn(member(template, "metadata", "annotations"), d.podAnnotations)
+	labels := member(template, "metadata", "labels")
+	setOwn(labels, d.labels)
+	maps.Copy(labels, d.selector)
+}
+
+// setOwn replaces the labels or annotations of Holdfast and Cloudstate. Those of other tools stay, such as
+// the one of kubectl rollout restart.
+func setOwn[V any](all object, own map[string]V) {
+	maps.DeleteFunc(all, func(name string, _ any) bool {
+		return strings.HasPrefix(name, "holdfast.io/") || strings.HasPrefix(name, "cloudstate.io/")
+	})
+	for name, value := range own {
+		all[name] = value
+	}
+}
+
+// serviceShape returns the shape of a Service. Its type and its addresses are left to the user.
+func serviceShape(selector object, port, target int) func(object, bool) {
+	return func(o object, _ bool) {
+		spec, wanted := member(o, "spec"), object{"name": "grpc", "port": port, "targetPort": target}
+		if old := objects(spec["ports"]); len(old) > 0 && old[0]["nodePort"] != nil {
+			wanted["nodePort"] = old[0]["nodePort"]
+		}
+		spec["selector"], spec["ports"] = selector, []object{wanted}
+	}
+}

@@ -1,0 +1,353 @@
+package engine
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+
+	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/base/chain"
+	"github.com/holdfast-io/holdfast/internal/base/invariant"
+	"github.com/holdfast-io/holdfast/internal/engine/answers"
+	"github.com/holdfast-io/holdfast/internal/engine/field"
+	"github.com/holdfast-io/holdfast/internal/engine/rows"
+	"github.com/holdfast-io/holdfast/internal/engine/viewrows"
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// cache makes the memory of a partition a cache of rows (docs/adr/0071). Batches write the rows (batch.go),
+// commands wait for them (held.go), and due rows wake instances (due.go).
+//
+// Invariants:
+//
+//  1. Memory wins. An instance stays in memory from a change until its batch is written, also if it is deleted.
+//  2. So the store has the present row of each instance that is not in memory, and a step may read it at any time.
+//     Loads only keep steps from waiting: no decision depends on them.
+//  3. A read that fails ends the step with a rows.Failure. The partition must not be used afterwards.
+type cache struct {
+	Rows
+	keys    keys
+	views   *viewrows.Table
+	whole   bool // memory has all instances
+	tending bool // tend has work, although no command may come
+
+	clock           chain.List[*instance] // those with a row; the first is the next to leave
+	bytes, reported int                   // of those instances; of all, as the budget knows them
+	snapshot        rows.Reader           // nil: none was needed since the last batch was written
+	sample          int                   // see Partition.Sample
+	crowded         bool                  // the disk is full
+
+	saving
+	holding
+	waking
+}
+
+// Rows configures a partition whose state is in a store.
+type Rows struct {
+	Source rows.Source // nil: all state is in memory, and checkpoints have it
+	Budget rows.Budget // nil: nothing leaves memory
+
+	// Tests make these small.
+	RowBytes int // of a field, or of the parts of an instance, above which they get rows of their own; default 16 KiB
+	PageRows int // instances that one load reads for a list; default 512, at least 2
+}
+
+// row describes the rows of an instance in memory.
+type row struct {
+	link      chain.Link[*instance]
+	bytes     int      // of the instance in memory
+	partBytes int      // those of its inbox, tasks, tickets and reminders; too many until the next batch
+	batch     uint64   // number of the batch that has its last change, or will have it
+	last      uint64   // number of the last batch that has it
+	due       msg.Time // in its due row; 0: it has none
+	used      msg.Time // owned.used in its row
+	stored    bool     // there is a row
+	split     *split   // nil: its parts are in that row
+	cleared   []string // prefixes of the rows that the next batch deletes
+}
+
+// The bytes in memory beside keys and values, as BenchmarkCacheBytes measures them.
+const (
+	instanceBytes = 455 // the instance, its row, and their places in tables
+	ownedBytes    = 200 // with a timer
+	headerBytes   = 340
+	fieldBytes    = 240 // with a view
+	partBytes     = 300 // a task, ticket, reminder or accepted message, with its timer
+	inputBytes    = 800 // in a queue
+)
+
+func newCache(p *Partition) *cache {
+	c := &cache{Rows: p.config.Rows, keys: keys(p.config.Partition)}
+	c.views = viewrows.New(c.keys.table(tableView), c.keys.table(tableChanged))
+	c.RowBytes, c.PageRows = cmp.Or(c.RowBytes, 16<<10), max(cmp.Or(c.PageRows, 512), 2)
+	if c.Budget == nil {
+		c.Budget = rows.Keep(math.MaxInt)
+	}
+	c.next, c.sent, c.fetched = 1, make([]msg.Number, p.config.Partitions), map[string]*Load{}
+	return c
+}
+
+// Open reads the head of a new partition with Config.Rows, and the instances that are always in memory.
+// The caller then applies the records after Index.
+func (p *Partition) Open() (err error) {
+	defer rows.Catch(&err)
+	c := newCache(p)
+	p.cache, c.whole = c, true
+	table := c.keys.table(tableHead)
+	_, stored, err := c.Source.Get(table)
+	if err != nil {
+		return err
+	}
+	c.whole = !stored
+	p.useAnswerRows(!stored)
+	rows.Must(c.Source.Scan(table, rows.End(table), func(_, value []byte) bool {
+		if err := p.Load(value); err != nil {
+			rows.Must(fmt.Errorf("%w: %w", host.ErrCorrupt, err))
+		}
+		return true
+	}))
+	c.savedIndex = p.index
+	p.listIndexes()
+	for n := range c.sent {
+		c.sent[n] = p.channels.Outboxes[n].Next
+	}
+	p.loadPinned()
+	return nil
+}
+
+func (p *Partition) useAnswerRows(whole bool) {
+	p.answers.UseRows(whole, func(k answers.Key) ([]byte, bool) { return p.read(p.cache.keys.answer(k), readRow) },
+		func(err error) {
+			rows.Must(fmt.Errorf("%w: partition %d: %w", host.ErrCorrupt, p.config.Partition, err))
+		})
+}
+
+// isWhole reports whether all instances are in memory, or in the archive.
+func (p *Partition) isWhole() bool { return p.cache == nil || p.cache.whole }
+
+// Snapshot implements field.Snapshots.
+func (c *cache) Snapshot() rows.Reader {
+	if c.snapshot == nil {
+		c.snapshot = c.Source.Snapshot()
+	}
+	return c.snapshot
+}
+
+// loadInstance brings an instance into memory. It returns nil if there is none.
+func (p *Partition) loadInstance(ref msg.Ref) *instance {
+	encoded, found := p.read(p.cache.keys.of(tableInstance, ref), readInstance)
+	if !found {
+		return nil
+	}
+	return p.install(encoded)
+}
+
+// install puts an instance that readInstance has read into memory, and continues its work.
+func (p *Partition) install(encoded []byte) *instance {
+	i := p.decodeRow(encoded)
+	p.instances.put(i)
+	p.cache.clock.Push(&i.row.link, i)
+	i.row.partBytes = i.sizeOfParts()
+	if p.resize(i); p.started > 0 {
+		p.recoverInstance(i)
+	}
+	return i
+}
+
+// peekInstance returns an instance in memory or a copy of its row, or nil. The caller changes nothing.
+func (p *Partition) peekInstance(ref msg.Ref) *instance {
+	if p.isWhole() || p.instances.get(ref) != nil {
+		return p.findInstance(ref)
+	}
+	if encoded, found := p.read(p.cache.keys.of(tableInstance, ref), readInstance); found {
+		return p.decodeRow(encoded)
+	}
+	return nil
+}
+
+// fillEntry brings the entry that a change replaces into memory.
+func (p *Partition) fillEntry(f *field.Field, key string) {
+	if f.Lacks(key) {
+		value, found := p.read(f.Rows.Prefix+key, readRow)
+		f.Fill(key, value, found)
+	}
+}
+
+// resize counts the bytes of an instance that has a row.
+func (p *Partition) resize(i *instance) {
+	bytes := instanceBytes + len(i.ref.Key) + len(i.root.Body) + i.row.partBytes
+	for _, f := range i.fields {
+		bytes += fieldBytes + f.Held()
+	}
+	if i.owned != nil {
+		bytes += ownedBytes
+	}
+	if w := i.workflow(); w != nil {
+		bytes += headerBytes + len(w.Output.Body) + w.Err.Size() + w.ProgressBytes() + msg.SizeOf(w.Begin)
+	}
+	p.cache.bytes += bytes - i.row.bytes
+	i.row.bytes = bytes
+}
+
+func (p *Partition) answerBytes() int { return p.answers.Ended.Bytes + p.answers.Pending.Bytes }
+
+// usedBytes returns the memory that the partition counts against its budget.
+func (p *Partition) usedBytes() int {
+	c := p.cache
+	bytes := c.bytes + c.views.Bytes() + p.answerBytes() + p.channels.Bytes + p.deadLetters.Bytes + (p.queues.waiting+p.queues.aside)*inputBytes
+	if c.flying != nil {
+		bytes += c.flying.Bytes
+	}
+	return bytes
+}
+
+// reportBytes is the change of the used bytes that is worth a write to memory that all loops share.
+const reportBytes = 4 << 10
+
+// keptBytes returns the bytes that the partition may keep now.
+func (p *Partition) keptBytes() int {
+	c := p.cache
+	change := p.usedBytes() - c.reported
+	if -reportBytes < change && change < reportBytes {
+		change = 0
+	}
+	c.reported += change
+	return c.Budget.Use(change)
+}
+
+// Relieve lets the next tick take rows out of memory if the node holds too many.
+func (p *Partition) Relieve() { p.cache.tending = true }
+
+// evictBatch bounds the rows that one step examines, in about 1 µs each. A step brings fewer into memory.
+const evictBatch = 32
+
+// tend does the work of the cache at the end of a step.
+func (p *Partition) tend() {
+	c := p.cache
+	c.tending = false
+	if c.crowded {
+		p.pruneCrowded()
+	}
+	p.resumeHeld()
+	p.wake()
+	if p.evict(evictBatch) {
+		c.tending = true
+	}
+	if c.flying == nil && p.wantsBatch() {
+		p.out.Batch = p.save()
+	}
+}
+
+// evict examines rows, oldest first, while the partition holds too many. It reports whether more may leave.
+func (p *Partition) evict(count int) (more bool) {
+	c := p.cache
+	if c.page != nil && !invariant.Mutated(invariant.EvictUnderPage) {
+		return false
+	}
+	for n := range count {
+		keep := p.keptBytes()
+		switch {
+		case p.usedBytes() <= keep:
+			return false
+		case (n%2 == 0 || c.clock.Len() == 0) && p.answerBytes() > min(keep, c.bytes)/4: // few answers are read again
+			evicted, changed := p.answers.Evict(c.written)
+			more, c.wanted = more || evicted, c.wanted || changed
+		case c.clock.Len() > 0:
+			more = p.evictInstance(c.clock.First(), keep) || more
+		}
+	}
+	return more
+}
+
+// evictInstance takes an instance out of memory, or gives it another round. It reports false if it has come no closer.
+func (p *Partition) evictInstance(i *instance, keep int) bool {
+	c, r := p.cache, i.row
+	c.clock.Remove(&r.link)
+	c.clock.Push(&r.link, i)
+	switch p.shed(i, keep); {
+	case i.recent:
+		i.recent = false
+		return true
+	case r.batch == c.next:
+		c.wanted = true
+		return false
+	case r.batch > c.written && !invariant.Mutated(invariant.EvictUnsaved), !p.mayLeave(i):
+		return false
+	case r.due != 0 && r.due <= p.now, i.hasUnsavedUse():
+		p.markChanged(i)
+		c.wanted = true
+		return false
+	}
+	p.noteLeaving(i)
+	p.stats.Evictions++
+	p.drop(i)
+	return true
+}
+
+// mayLeave reports whether nothing runs or waits at an instance, and nothing is due there.
+func (p *Partition) mayLeave(i *instance) bool {
+	if i.live != nil && !i.live.idle() {
+		return false
+	}
+	if due := p.dueOf(i); due != 0 && due <= p.now {
+		return false
+	}
+	o := i.owned
+	if o == nil {
+		return true
+	}
+	for t := range o.tasks.All() {
+		if t.running || t.timer != nil && t.timer.Due <= p.now {
+			return false
+		}
+	}
+	return !o.asleep && (o.tickets == nil || len(o.tickets.starts) == 0)
+}
+
+// hasUnsavedUse reports whether a read has restarted the TTL of an entity since its last batch.
+func (i *instance) hasUnsavedUse() bool {
+	return i.kind != nil && i.kind.IdleTTL > 0 && i.owned != nil && i.owned.used > max(i.touched, i.row.used) &&
+		!invariant.Mutated(invariant.ForgetUse)
+}
+
+// drop takes an instance out of memory, with its timers.
+func (p *Partition) drop(i *instance) {
+	c := p.cache
+	if o := i.owned; o != nil {
+		p.timers.Disarm(o.ttl)
+		for r := range o.reminders.All() {
+			p.timers.Disarm(r.timer)
+		}
+		for t := range o.tasks.All() {
+			p.timers.Disarm(t.timer)
+		}
+		for a := range o.inbox.All() {
+			p.timers.Disarm(a.timer)
+			a.timer = nil
+		}
+		for _, t := range i.allTickets() {
+			p.timers.Disarm(t.timer)
+		}
+	}
+	if c.left != nil {
+		c.left[i.ref] = true
+	}
+	i.live = nil // a timer of startNextAt may still have the instance
+	c.clock.Remove(&i.row.link)
+	c.bytes -= i.row.bytes
+	p.instances.remove(i)
+}
+
+// shed takes the saved entries and items of a large entity out of memory.
+func (p *Partition) shed(i *instance, keep int) {
+	if i.row.bytes <= keep/4 || i.row.last > p.cache.written || i.workflow() != nil {
+		return
+	}
+	for n, f := range i.fields {
+		if f.Rows != nil && f.Held() > 0 {
+			i.fields, i.view = append(i.fields[:0:0], i.fields...), nil // a turn may have the slice
+			i.fields[n] = f.Shed(p.cache)
+		}
+	}
+	p.resize(i)
+}

@@ -1,0 +1,225 @@
+package engine
+
+import (
+	"github.com/holdfast-io/holdfast/internal/engine/answers"
+	"github.com/holdfast-io/holdfast/internal/engine/rows"
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// needs loads the rows that a command will read and that memory lacks. A row that it leaves out costs a
+// blocking read, and changes no result.
+type needs struct {
+	p     *Partition
+	loads []*Load
+	page  *page // that the command lists; it is not loaded yet
+}
+
+// mayMiss reports whether a command may need a load.
+func (n *needs) mayMiss(c *msg.Command) bool {
+	return !n.p.cache.whole || !n.p.answers.IsWhole() || c.Kind == msg.CommandOutcome && len(c.Outcome.Changes)+len(c.Outcome.Rows) > 0
+}
+
+func (n *needs) of(c *msg.Command) {
+	switch c.Kind {
+	case msg.CommandRequest:
+		n.request(request{Request: c.Request, p: n.p})
+	case msg.CommandDeliver:
+		n.message(c.Message)
+	case msg.CommandOutcome:
+		if entry := n.p.runs.get(c.Outcome.Run); entry != nil && c.Outcome.Fault == "" {
+			n.outcome(entry, c.Outcome)
+		}
+	case msg.CommandProbe:
+		n.instance(c.Probe.Waiter.Target)
+	default:
+	}
+}
+
+func (n *needs) request(q request) {
+	if n.page = q.listedPage(); n.page != nil {
+		return
+	}
+	if q.Operation == msg.OperationResult {
+		n.answer(answers.InvocationKey(q.Invocation))
+		return
+	}
+	if q.Operation != msg.OperationList {
+		n.instance(q.Target)
+	}
+	if q.Operation == msg.OperationTerminate || q.Operation == msg.OperationCancel || q.OnConflict == msg.ConflictReplace {
+		n.stopped(q.Target)
+	}
+	if q.Operation == msg.OperationResolve {
+		n.identity(q.Request, q.promiseName(), nil)
+	} else {
+		n.identity(q.Request, q.Handler, q.handler())
+	}
+}
+
+func (n *needs) message(m *msg.Message) {
+	switch {
+	case n.p.HasConsumed(m.ID):
+	case m.Kind == msg.MessageReply && !m.ReplyTo.Workflow():
+		n.answer(answers.InvocationKey(m.ReplyTo.Invocation))
+	default:
+		n.instance(m.Target)
+		n.visited(m)
+		if n.key(m); m.Kind == msg.MessageCancel || m.Kind == msg.MessagePermit && m.Handler == msg.PermitRefuse {
+			n.stopped(m.Target)
+		}
+	}
+}
+
+// visited loads the instances of this partition that a lock request or an event visits.
+func (n *needs) visited(m *msg.Message) {
+	for _, key := range m.Keys {
+		if n.p.partitionOf(key.Ref, "") == n.p.config.Partition {
+			n.instance(key.Ref)
+		}
+	}
+}
+
+// key loads the answer to a message with an idempotency key.
+func (n *needs) key(m *msg.Message) {
+	if m.Identity.IdempotencyKey != "" && m.Sender.Kind != "" {
+		q := request{Request: &msg.Request{Target: m.Target, Handler: m.Handler, Identity: m.Identity}, p: n.p}
+		n.identity(q.Request, m.Handler, q.handler())
+	}
+}
+
+// identity loads the answers to a request under the names of its handler, which may be nil.
+func (n *needs) identity(r *msg.Request, name string, h *handler) {
+	if n.p.answers.IsWhole() {
+		return
+	}
+	if h != nil && r.Identity.IdempotencyKey != "" {
+		name = h.Name
+		for _, alias := range h.Aliases {
+			n.identity(r, alias, nil)
+		}
+	}
+	if id := answers.IdentityOf(r, name); id != (answers.Identity{}) {
+		n.answer(answers.KeyOf(id))
+	} else if r.Operation == msg.OperationSubmit || r.Operation == msg.OperationRaise {
+		n.answer(answers.InvocationKey(r.Invocation))
+	}
+}
+
+func (n *needs) outcome(entry *run, o *msg.Outcome) {
+	i := entry.target
+	n.p.learn(i, entry.fields)
+	n.entries(i, o.Changes)
+	n.entries(i, o.Rows)
+	if entry.input != nil {
+		n.visited(entry.input.message)
+	}
+	if n.p.answers.IsWhole() {
+		return
+	}
+	for r := range o.Replies {
+		n.caller(&o.Replies[r].To)
+	}
+	if entry.group == nil {
+		n.input(entry.input)
+		return
+	}
+	for _, in := range entry.group.inputs {
+		n.input(in)
+	}
+	if o.Ended {
+		n.callers(i.workflow())
+	}
+}
+
+// entries loads the entries that changes replace.
+func (n *needs) entries(i *instance, changes []msg.Change) {
+	for c := range changes {
+		if change := &changes[c]; change.Kind == msg.ChangePut || change.Kind == msg.ChangeRemove {
+			if f := i.fieldNamed(change.Field); f.Lacks(change.Key) {
+				n.row(f.Rows.Prefix+change.Key, readRow)
+			}
+		}
+	}
+}
+
+// callers loads the answers that the end of a run completes.
+func (n *needs) callers(w *msg.Workflow) {
+	for c := range w.Callers {
+		n.caller(&w.Callers[c])
+	}
+}
+
+// stopped loads the answers of a run that a command may end without a turn. Their keys are in the row of the run.
+func (n *needs) stopped(ref msg.Ref) {
+	if n.p.answers.IsWhole() {
+		return
+	}
+	i := n.p.instances.get(ref)
+	if i == nil {
+		if l := n.p.cache.fetched[n.p.cache.keys.of(tableInstance, ref)]; l != nil && l.done && l.found {
+			i = n.p.install(l.value)
+		}
+	}
+	if i != nil && i.workflow() != nil {
+		n.callers(i.workflow())
+	}
+}
+
+func (n *needs) input(in *input) {
+	switch {
+	case in.flight.Identity != answers.Identity{}:
+		n.answer(answers.KeyOf(in.flight.Identity))
+	case in.mayBeSubmitted():
+		n.answer(answers.InvocationKey(in.message.Invocation))
+	default:
+		n.key(in.message)
+	}
+}
+
+func (n *needs) caller(to *msg.ReplyTo) {
+	if !to.IsZero() && n.p.isHere(to) {
+		n.answer(answers.InvocationKey(to.Invocation))
+	}
+}
+
+func (n *needs) instance(ref msg.Ref) {
+	if c := n.p.cache; ref.Kind != "" && !c.whole && n.p.instances.get(ref) == nil {
+		n.row(c.keys.of(tableInstance, ref), readInstance)
+	}
+}
+
+func (n *needs) answer(k answers.Key) {
+	if n.p.answers.Lacks(k) {
+		n.row(n.p.cache.keys.answer(k), readRow)
+	}
+}
+
+func (n *needs) row(key string, read func(rows.Reader, string) ([]byte, bool, error)) {
+	l := n.p.cache.fetched[key]
+	if l == nil {
+		l = n.p.beginLoad(key, read)
+		n.p.cache.fetched[key] = l
+	}
+	l.users++
+	n.loads = append(n.loads, l)
+}
+
+// ReadAhead reads the rows that the fold of a record will need, so that the store has them at hand. Any goroutine
+// may call it. The fold reports errors.
+func ReadAhead(source rows.Reader, r *msg.Record) {
+	k := keys(r.Partition)
+	if r.Instance.Kind != "" {
+		_, _, _ = readInstance(source, k.of(tableInstance, r.Instance))
+	}
+	if r.Accepted != nil && r.Accepted.Target != r.Instance {
+		_, _, _ = readInstance(source, k.of(tableInstance, r.Accepted.Target))
+	}
+	for n := range r.Changes {
+		if c := &r.Changes[n]; c.Kind == msg.ChangePut || c.Kind == msg.ChangeRemove {
+			_, _, _ = source.Get(k.field(r.Instance, c.Field) + c.Key)
+		}
+	}
+	for n := range r.Answers {
+		_, _, _ = source.Get(k.answer(answers.KeyOfDisplaced(&r.Answers[n])))
+	}
+}

@@ -1,0 +1,152 @@
+package engine
+
+import (
+	"slices"
+
+	"github.com/holdfast-io/holdfast/internal/engine/answers"
+	"github.com/holdfast-io/holdfast/internal/engine/rows"
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// Refill writes a partition that never runs to the store of another deployment, without a program (docs/adr/0027).
+// Its methods panic with a rows.Failure if a read or a write fails.
+//
+// Invariants:
+//
+//  1. Due rows depend on the forms of kinds, which the rules have, and on lifetimes, which only a program has. So a
+//     head has no lifetimes if Refill has changed an instance, and the first start reviews the due rows.
+//  2. After Spill, memory has only the head, the instances with locks, and less than a number of other bytes.
+type Refill struct {
+	p     *Partition
+	sizes Rows
+	write func([]rows.Change) error
+	kept  int // bytes that the last batch has left in memory
+}
+
+// Refill returns a Refill for a partition without kinds. Write changes the rows of target.Source.
+func (p *Partition) Refill(target Rows, rules []msg.KindRule, write func([]rows.Change) error) *Refill {
+	for _, r := range rules {
+		p.kinds[r.Kind] = newKind(msg.Kind{Name: r.Kind, Form: r.Form})
+	}
+	p.instances.order.Scan(func(i *instance) bool { i.kind = p.kinds[i.ref.Kind]; return true })
+	return &Refill{p: p, sizes: target, write: write}
+}
+
+// Copy writes a recovered partition as it is. The partition is of no use afterwards.
+func (f *Refill) Copy() {
+	c, b := f.p.cache, &Batch{spill: f.write}
+	if c == nil {
+		f.sizes.Source = nil
+		rows.Must(f.p.WriteRows(f.sizes, f.write))
+		return
+	}
+	rows.Must(c.Source.Scan(c.keys.table(0), c.keys.table(0xff), func(key, value []byte) bool {
+		b.set(string(key), append([]byte{}, value...))
+		return true
+	}))
+	rows.Must(b.Write(nil, f.write))
+	f.Finish()
+}
+
+// Begin prepares a partition of NewAfter, which has no instances and no answers yet, for Adopt and Spill.
+func (f *Refill) Begin() {
+	p := f.p
+	p.config.Rows = f.sizes
+	p.cache = newCache(p)
+	p.cache.whole = true
+	p.useAnswerRows(true)
+	for _, x := range p.indexing.declared.Values() {
+		p.cache.settings = append(p.cache.settings, setting(settingDeclared+x.View, &x))
+	}
+}
+
+// Adopt is Partition.Adopt. It copies the entries and items that are not in memory.
+func (f *Refill) Adopt(x Instance) {
+	p, i, old, b := f.p, x.i, x.i.row, &Batch{spill: f.write}
+	i.kind, i.view, i.row, i.fields = p.kinds[i.ref.Kind], nil, nil, slices.Clone(i.fields[i.viewFields():])
+	for n, one := range i.fields {
+		if one.IsPartial() {
+			i.fields[n] = one.CopyTo(p.cache.keys.field(i.ref, one.Name), p.cache, b.set)
+		} else {
+			one.Rows = nil
+		}
+	}
+	rows.Must(b.Write(nil, f.write))
+	p.Adopt(x)
+	if p.markChanged(i); old != nil {
+		i.row.used = old.used
+	}
+	i.row.partBytes = i.sizeOfParts()
+	p.resize(i)
+	p.count(i)
+}
+
+// count adds an instance without an inbox to the totals.
+func (p *Partition) count(i *instance) {
+	if i.exists {
+		p.stats.Entities++
+	}
+	if w := i.workflow(); w != nil && !w.Status.Ended() {
+		p.stats.Workflows++
+	}
+	if i.owned != nil {
+		p.stats.Tasks, p.stats.Tickets = p.stats.Tasks+i.owned.tasks.Len(), p.stats.Tickets+len(i.allTickets())
+	}
+}
+
+// Spill writes the changes and empties the memory, if that has grown by more than some bytes.
+func (f *Refill) Spill(above int) {
+	p := f.p
+	if p.usedBytes()-f.kept <= above {
+		return
+	}
+	for _, i := range f.save() {
+		if i.row.link.Listed() && !p.locks.Has(i.ref) { // the table of locks would get them twice
+			p.cache.whole = false
+			p.drop(i)
+		}
+	}
+	for evicted := true; evicted; {
+		evicted, _ = p.answers.Evict(p.cache.written)
+	}
+	f.kept = p.usedBytes()
+}
+
+// Finish writes the rest, with all of Tables.
+func (f *Refill) Finish() {
+	f.p.noteTables()
+	f.save()
+}
+
+// save writes a batch, and returns its instances.
+func (f *Refill) save() []*instance {
+	p, c := f.p, f.p.cache
+	if p.now, c.headChanged = p.time, true; len(c.changed) > 0 {
+		c.lifetimes = nil
+	}
+	b := p.save()
+	rows.Must(b.Write(c.Source, f.write))
+	p.Written()
+	return b.instances
+}
+
+// Answers yields the answers that a request can find.
+func (p *Partition) Answers(yield func(*answers.Entry) bool) { p.allAnswers(yield) }
+
+// CountRows reads all rows of a partition, and counts its entities and the runs that have not ended. It panics with
+// a rows.Failure if a read fails.
+func (p *Partition) CountRows() (entities, runs int) {
+	c := p.cache
+	for _, span := range [][2]byte{{0, tableInstance}, {tableInstance + 1, 0xff}} {
+		rows.Must(c.Source.Scan(c.keys.table(span[0]), c.keys.table(span[1]), func(_, _ []byte) bool { return true }))
+	}
+	p.Survey(func(h *Held) {
+		if h.Exists {
+			entities++
+		}
+		if h.Running {
+			runs++
+		}
+	})
+	return entities, runs
+}

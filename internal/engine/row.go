@@ -1,0 +1,334 @@
+package engine
+
+import (
+	"encoding/binary"
+	"fmt"
+	"iter"
+
+	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/engine/field"
+	"github.com/holdfast-io/holdfast/internal/engine/rows"
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// This file writes and reads the rows of an instance. They have the fields of a checkpoint's slice.
+
+// part names an accepted message, a task, a ticket or a reminder of an instance.
+type part struct {
+	sort     msg.FieldNumber
+	name     msg.TaskName // Run is the id of an accepted message
+	reminder string
+}
+
+// split describes parts that are too large for the row of their instance. Each has its own.
+type split struct {
+	changed []part // some occur twice
+	all     bool   // many are deleted: the next batch writes the rest again
+}
+
+func (x part) key(prefix string) string {
+	b := binary.BigEndian.AppendUint64(append([]byte(prefix), byte(x.sort)), uint64(x.name.Run))
+	return string(append(binary.BigEndian.AppendUint64(b, uint64(x.name.Step)), x.reminder...))
+}
+
+// allParts yields the parts of an instance, with the bytes of their values.
+func (i *instance) allParts() iter.Seq2[part, int] {
+	return func(yield func(part, int) bool) {
+		if i.owned == nil {
+			return
+		}
+		more := true
+		for a := range i.owned.inbox.All() {
+			more = more && yield(part{sort: sliceAccepted, name: msg.TaskName{Run: a.id}}, a.size)
+		}
+		for t := range i.owned.tasks.All() {
+			more = more && yield(part{sort: sliceTask, name: t.Name()}, len(t.Input.Body)+len(t.Detail.Body)+t.Err.Size())
+		}
+		for _, t := range i.allTickets() {
+			more = more && yield(part{sort: sliceTicket, name: t.Name}, len(t.Key))
+		}
+		for r := range i.owned.reminders.All() {
+			more = more && yield(part{sort: sliceReminder, reminder: r.Name}, len(r.Name)+len(r.Payload.Body))
+		}
+	}
+}
+
+// sizeOfParts returns the memory of the parts of an instance.
+func (i *instance) sizeOfParts() (bytes int) {
+	for _, size := range i.allParts() {
+		bytes += partBytes + size
+	}
+	return bytes
+}
+
+// noteParts notes the parts of its instance that a record has changed.
+func (r *row) noteParts(record *msg.Record) {
+	if count := len(record.Remind) + len(record.Tasks) + len(record.Tickets); count > 0 {
+		r.partBytes += count*partBytes + (&msg.Outcome{Remind: record.Remind, Tasks: record.Tasks}).Size()
+	}
+	s := r.split
+	if s == nil {
+		return
+	}
+	add := func(sort msg.FieldNumber, names ...msg.TaskName) {
+		for _, name := range names {
+			s.changed = append(s.changed, part{sort: sort, name: name})
+		}
+	}
+	for _, id := range record.Finished {
+		add(sliceAccepted, msg.TaskName{Run: id})
+	}
+	add(sliceTask, record.TasksEnded...)
+	for n := range record.Tasks {
+		add(sliceTask, record.Tasks[n].Name())
+	}
+	add(sliceTicket, record.Released...)
+	for n := range record.Tickets {
+		add(sliceTicket, record.Tickets[n].Name)
+	}
+	for _, name := range record.Forget {
+		s.changed = append(s.changed, part{sort: sliceReminder, reminder: name})
+	}
+	for n := range record.Remind {
+		s.changed = append(s.changed, part{sort: sliceReminder, reminder: record.Remind[n].Name})
+	}
+}
+
+// noteAccepted notes the message that a record has added to the inbox of the instance.
+func (r *row) noteAccepted(record *msg.Record) {
+	if r.partBytes += partBytes + record.Accepted.Size(); r.split != nil {
+		r.split.changed = append(r.split.changed, part{sort: sliceAccepted, name: msg.TaskName{Run: record.Index}})
+	}
+}
+
+// noteDropped notes that an instance loses any number of its parts.
+func (i *instance) noteDropped() {
+	if i.row != nil && i.row.split != nil {
+		i.row.split.all = true
+	}
+}
+
+// noteCleared notes that an instance loses a field.
+func (i *instance) noteCleared(f *field.Field) {
+	if f.Rows != nil {
+		i.row.cleared = append(i.row.cleared, f.Rows.Prefix)
+	}
+}
+
+// appendPart appends a part, if the instance has it.
+func (p *Partition) appendPart(b []byte, i *instance, x part) []byte {
+	switch x.sort {
+	case sliceAccepted:
+		if a := i.owned.inbox.Get(x.name.Run); a != nil {
+			return saveAccepted(b, a.id, p.inboxes.fullMessage(a))
+		}
+	case sliceTask:
+		if t := i.task(x.name); t != nil {
+			return msg.AppendTaskField(b, sliceTask, &t.Task)
+		}
+	case sliceTicket:
+		if t := i.ticket(x.name); t != nil {
+			return msg.AppendTicketField(b, sliceTicket, &t.Ticket)
+		}
+	default:
+		if r := i.reminder(x.reminder); r != nil {
+			return msg.AppendReminderField(b, sliceReminder, &r.Reminder)
+		}
+	}
+	return b
+}
+
+// wholeRows times Rows.RowBytes is the size of the largest field of an entity that is loaded with it.
+const wholeRows = 4
+
+// encodeRow returns the row of an instance whose other rows are saved.
+func (p *Partition) encodeRow(i *instance) []byte {
+	r, size := i.row, 96+len(i.ref.Key)+len(i.root.Body)
+	if i.owned != nil || len(i.fields) > 0 {
+		size = min(r.bytes-instanceBytes, size+p.cache.RowBytes)
+	}
+	b, mark := msg.OpenMessage(make([]byte, 0, size), sliceRow, 16)
+	b = msg.AppendTimeField(b, 1, r.due)
+	b = msg.AppendTimeField(b, 2, r.used)
+	b = msg.AppendBoolField(b, 3, r.split != nil)
+	for _, f := range i.fields {
+		if f.Rows != nil {
+			whole := i.workflow() != nil && !f.IsPartial() || f.Bytes <= wholeRows*p.cache.RowBytes
+			b = largeField{f.Name, f.List, whole, f.Len(), f.Bytes}.append(b, 4)
+		}
+	}
+	b = saveBareInstance(msg.CloseMessage(b, mark), i, p.locks, false)
+	if r.split == nil {
+		for x := range i.allParts() {
+			b = p.appendPart(b, i, x)
+		}
+	}
+	for _, f := range i.fields {
+		switch {
+		case f.Rows != nil:
+		case f.List:
+			for _, item := range f.Items {
+				b = saveEntry(b, sliceItem, f.Name, "", item)
+			}
+		default:
+			f.Entries.Scan(func(key string, value []byte) bool { b = saveEntry(b, sliceEntry, f.Name, key, value); return true })
+		}
+	}
+	return b
+}
+
+// largeField describes a field with rows in the row of its instance.
+type largeField struct {
+	name          string
+	list, whole   bool // whole: it is loaded with the instance
+	length, bytes int
+}
+
+func (f largeField) append(b []byte, number msg.FieldNumber) []byte {
+	b, mark := msg.OpenMessage(b, number, 16+len(f.name))
+	b = msg.AppendStringField(b, 1, f.name)
+	b = msg.AppendBoolField(b, 2, f.list)
+	b = msg.AppendBoolField(b, 3, f.whole)
+	b = msg.AppendUvarintField(b, 4, uint64(f.length))
+	b = msg.AppendUvarintField(b, 5, uint64(f.bytes))
+	return msg.CloseMessage(b, mark)
+}
+
+func decodeLargeField(outer *msg.Decoder) (f largeField) {
+	d := outer.Sub("field")
+	for d.Next() {
+		switch d.Field() {
+		case 1:
+			f.name = d.Text()
+		case 2:
+			f.list = d.Bool()
+		case 3:
+			f.whole = d.Bool()
+		case 4:
+			f.length = int(d.Uvarint())
+		case 5:
+			f.bytes = int(d.Uvarint())
+		default:
+			d.Unknown()
+		}
+	}
+	outer.Fail(d.Err())
+	return f
+}
+
+// rowHeader is the first field of the row of an instance.
+type rowHeader struct {
+	due, used msg.Time
+	split     bool
+	fields    []largeField
+}
+
+func decodeRowHeader(outer *msg.Decoder) (h rowHeader) {
+	d := outer.Sub("header")
+	for d.Next() {
+		switch d.Field() {
+		case 1:
+			h.due = d.Time()
+		case 2:
+			h.used = d.Time()
+		case 3:
+			h.split = d.Bool()
+		case 4:
+			h.fields = append(h.fields, decodeLargeField(&d))
+		default:
+			d.Unknown()
+		}
+	}
+	outer.Fail(d.Err())
+	return h
+}
+
+// readRow reads one row.
+func readRow(r rows.Reader, key string) ([]byte, bool, error) { return r.Get(key) }
+
+// readInstance reads the row of an instance, followed by its other rows that belong into memory.
+func readInstance(r rows.Reader, key string) (encoded []byte, found bool, err error) {
+	if encoded, found, err = r.Get(key); found && err == nil {
+		encoded, err = withOtherRows(r, key, encoded)
+	}
+	return encoded, found, err
+}
+
+// withOtherRows appends its parts and whole fields to the row of an instance. It checks nothing: if a batch changes
+// the instance meanwhile, memory has it, and the result is not used.
+func withOtherRows(r rows.Reader, key string, b []byte) (_ []byte, err error) {
+	var h rowHeader
+	if d := msg.NewDecoder("row", b); d.Next() && d.Field() == sliceRow {
+		h = decodeRowHeader(&d)
+	}
+	in := func(table byte) []byte { return append(append([]byte(key[:tableBytes-1]), table), key[tableBytes:]...) }
+	if h.split {
+		prefix := string(in(tablePart))
+		err = r.Scan(prefix, rows.End(prefix), func(_, value []byte) bool { b = append(b, value...); return true })
+	}
+	for _, f := range h.fields {
+		if !f.whole || err != nil {
+			continue
+		}
+		prefix := string(appendText(in(tableEntry), f.name))
+		err = r.Scan(prefix, rows.End(prefix), func(key, value []byte) bool {
+			if f.list {
+				b = saveEntry(b, sliceItem, f.name, "", value)
+			} else {
+				b = saveEntry(b, sliceEntry, f.name, string(key[len(prefix):]), value)
+			}
+			return true
+		})
+	}
+	return b, err
+}
+
+// decodeRow returns the instance that readInstance has read. The counters of the partition include it already.
+func (p *Partition) decodeRow(encoded []byte) *instance {
+	i, l := &instance{row: &row{stored: true}}, loader{p, msg.NewDecoder("row", encoded)}
+	tasks, tickets, accepted := p.stats.Tasks, p.stats.Tickets, p.inboxes.bytes
+	var h rowHeader
+	for l.Next() {
+		switch l.Field() {
+		case sliceRow:
+			h = decodeRowHeader(&l.Decoder)
+		case sliceInstance:
+			i.decode(&l.Decoder, p.locks)
+		case sliceEntry, sliceItem, sliceAccepted, sliceTask, sliceReminder, sliceTicket:
+			l.content(i, l.Field())
+		default:
+			l.Unknown()
+		}
+	}
+	p.stats.Tasks, p.stats.Tickets, p.inboxes.bytes = tasks, tickets, accepted
+	for _, large := range h.fields {
+		l.Fail(p.addLargeField(i, large))
+	}
+	if l.Err() != nil || i.index == 0 {
+		rows.Must(fmt.Errorf("%w: partition %d: the row of %s: %w", host.ErrCorrupt, p.config.Partition, i.ref, l.Err()))
+	}
+	if i.kind = p.kinds[i.ref.Kind]; i.kind != nil {
+		i.ref.Kind = i.kind.Name
+	}
+	if i.row.due, i.row.used = h.due, h.used; h.used > 0 {
+		i.ensureOwned().used = h.used
+	}
+	if h.split {
+		i.row.split = new(split)
+	}
+	return i
+}
+
+// addLargeField adds a field with rows to an instance, which has its entries already if it is whole.
+func (p *Partition) addLargeField(i *instance, large largeField) error {
+	prefix := p.cache.keys.field(i.ref, large.name)
+	switch place, f := i.field(large.name); {
+	case !large.whole && f == nil:
+		i.insertField(place, field.Stored(large.name, large.list, large.length, large.bytes, prefix, p.cache))
+	case large.whole && f != nil && f.Len() == large.length:
+		f.MarkSaved(prefix)
+	default:
+		return fmt.Errorf("field %s lacks some of its %d rows", large.name, large.length)
+	}
+	return nil
+}

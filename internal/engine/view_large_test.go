@@ -1,0 +1,65 @@
+package engine
+
+import (
+	"math"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/view"
+)
+
+// Each entry fits into a record with its rows, except for one, but the entries of a slice do not.
+func TestBuildTakesFewerEntriesIfTheirRowsAreLarge(t *testing.T) {
+	r, _ := newRowsRig(t, Limits{RecordBytesMax: 400})
+	for n, c := range puts(0, 8) {
+		if n == 0 {
+			c.Value = []byte(strings.Repeat("x", 250))
+		}
+		r.apply("a", msg.Outcome{Changes: []msg.Change{c}})
+	}
+	r.useIndex("thing", "m", strings.Repeat("1", 130))
+	r.advance(time.Second)
+	all, _ := r.page(view.Query{Span: view.All, Count: true})
+	failed, _ := r.pages(view.Query{Span: view.SpanOf("", "", "")})
+	wantText(t, "rows and failures", "7 1", all.Count, len(failed))
+	r.apply("a", msg.Outcome{Changes: []msg.Change{{Kind: msg.ChangeRemove, Field: "m", Key: "0"}}})
+	wantText(t, "failures after the removal of the large entry", "[]", r.found(""))
+}
+
+func TestDeletingLargeMapInMemoryLeavesItsSavedRowsToTheBatch(t *testing.T) {
+	r, d := newRowsRig(t, Limits{})
+	d.keep = math.MaxInt
+	r.useIndex("thing", "m", "1")
+	r.apply("a", msg.Outcome{Changes: puts(0, 100)})
+	m := mirror{rows: map[string][]byte{}}
+	before := len(m.caughtUp(r))
+	r.saveAll()
+	d.stuck = true
+	r.apply("a", msg.Outcome{Changes: []msg.Change{{Kind: msg.ChangePut, Field: "m", Key: "7", Value: []byte("unsaved")}}})
+	r.apply("a", msg.Outcome{Changes: append([]msg.Change{{Kind: msg.ChangeClear, Field: "m"}}, puts(3, 4)...)})
+	const left = "[a value of some length a/3 1]"
+	wantText(t, "before the batch", "100 true "+left, before, d.owner.cache.views.Bytes() < 2000, r.found("g"))
+	d.stuck = false
+	r.saveAll()
+	wantText(t, "after it", "1 "+left+" "+left, d.count(tableView), r.found("g"), showRows(m.caughtUp(r)))
+	r.sameAsLog()
+}
+
+// All partitions of a node may be on one loop, where requests would wait behind their slices.
+func TestPartitionsTakeTurnsInBuild(t *testing.T) {
+	const partitions, round = 64, 64 * slicePause
+	for isBusy, least := range map[bool]time.Duration{false: 0, true: busyRounds * round} {
+		slots := map[time.Duration]bool{}
+		for id := range msg.Partition(partitions) {
+			p := New(Config{Partition: id, Partitions: partitions})
+			p.now = msg.Time(time.Hour) + 777*msg.Time(id)
+			pause := p.untilSlot(isBusy)
+			if slots[(time.Duration(p.now)+pause)%round/slicePause] = true; pause <= least || pause > least+round {
+				t.Errorf("partition %d pauses for %v, want up to a round more than %v", id, pause, least)
+			}
+		}
+		wantText(t, "different slots", "64", len(slots))
+	}
+}

@@ -1,0 +1,130 @@
+package sidecar
+
+import (
+	"context"
+	"maps"
+	"net"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/msg/remote"
+)
+
+// This file lets the application be stopped on purpose: while it is idle, and for good (docs/adr/0080).
+
+const (
+	// listenPauseMin and listenPausePart give the pause between two checks whether a new application listens: a
+	// twentieth of the time that it has taken so far, which the first call loses at most.
+	listenPauseMin  = 2 * time.Millisecond
+	listenPausePart = 20
+	// lastWords is the time after an idle stop in which requests of the stopped application may still be read.
+	lastWords = time.Second
+	// drainEvery is how often Dismiss looks for attempts in progress.
+	drainEvery = 5 * time.Millisecond
+)
+
+// rest is the state of a sidecar whose application is stopped while it is idle.
+type rest struct {
+	starting sync.Mutex // held while one attempt waits for the application, on behalf of all
+
+	listens  bool      // the application has accepted a connection since its start; guarded by Sidecar.mu, as the next two
+	stopping bool      // between Stopping and Stopped
+	stopped  time.Time // of the last Stopped
+}
+
+// wake keeps the application running until leave is called. It returns when the application listens, or has ended.
+func (s *Sidecar) wake(ctx context.Context) (leave func()) {
+	leave, err := s.config.Gate.Enter(ctx)
+	if err != nil {
+		return func() {}
+	}
+	if s.config.Gate != nil {
+		s.awaitListening(ctx)
+	}
+	return leave
+}
+
+func (s *Sidecar) awaitListening(ctx context.Context) {
+	s.rest.starting.Lock()
+	defer s.rest.starting.Unlock()
+	s.mu.Lock()
+	listens := s.rest.listens
+	s.mu.Unlock()
+	for began, d := time.Now(), (net.Dialer{Timeout: dialTime}); !listens; {
+		conn, err := d.DialContext(ctx, "tcp", s.config.Application)
+		if listens = err == nil; listens {
+			_ = conn.Close() // nothing was sent
+		} else if ctx.Err() != nil || s.endsWithin(min(max(time.Since(began)/listenPausePart, listenPauseMin), refusedMax)) {
+			return
+		}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.rest.listens = true
+}
+
+// Stopping deactivates all actors, until ctx ends. Call it when Config.Gate has closed, and end ctx before Stopped.
+func (s *Sidecar) Stopping(ctx context.Context) {
+	s.mu.Lock()
+	s.rest.stopping = true
+	actors := slices.Collect(maps.Values(s.actors))
+	s.mu.Unlock()
+	done := make(chan struct{})
+	go func() { // a callback that hangs ends with the application
+		defer close(done)
+		for _, a := range actors {
+			a.activation.Lock()
+			if ctx.Err() == nil && s.isActive(a) { // its attempts wait at the gate
+				s.deactivate(a)
+			}
+			a.activation.Unlock()
+		}
+	}()
+	select {
+	case <-done:
+	case <-ctx.Done():
+		s.errorf("the idle application has not deactivated its actors in time, and is stopped")
+	}
+}
+
+// Stopped forgets the instances and connections of an idle application that has ended, and gives its actors back
+// to the server.
+func (s *Sidecar) Stopped() {
+	if s.wires.close(); s.callback != nil {
+		s.callback.CloseIdleConnections()
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.rest.listens, s.rest.stopping, s.rest.stopped = false, false, time.Now()
+	for key, a := range s.actors {
+		if a.active = false; a.running == 0 && a.activation.TryLock() { // a late deactivation must precede the next activation
+			delete(s.actors, key)
+			s.client.Inactive(remote.Inactive{Actor: a.target, Token: a.token})
+			a.activation.Unlock()
+		}
+	}
+}
+
+// isStopping reports whether a request may come from an idle application that is being stopped.
+func (s *Sidecar) isStopping() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.rest.stopping || time.Since(s.rest.stopped) < lastWords
+}
+
+// Dismiss notes that the process was asked to end, so that no invocation is blamed for its end. It waits until no
+// attempt is in progress, or ctx ends. Later attempts do not start here.
+func (s *Sidecar) Dismiss(ctx context.Context) {
+	s.client.Dismiss()
+	for {
+		s.mu.Lock()
+		s.dismissed = len(s.attempts) == 0 || ctx.Err() != nil
+		done := s.dismissed
+		s.mu.Unlock()
+		if done {
+			return
+		}
+		time.Sleep(drainEvery)
+	}
+}

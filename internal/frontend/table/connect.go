@@ -1,0 +1,90 @@
+package table
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/holdfast-io/holdfast/internal/base/login"
+	"github.com/holdfast-io/holdfast/internal/program/viewsink"
+)
+
+// connectTimeout is the default of connect_timeout.
+const connectTimeout = 5 * time.Second
+
+// database says how to connect.
+type database struct {
+	address  string
+	password func() (string, error) // nil: PostgreSQL's own variables and files have it, if one is needed
+}
+
+// Open returns the database of a URL of libpq, which may also have the parameter password-file. It does not connect.
+func Open(address string, passwordIn func(file string) func() (string, error)) (viewsink.Database, error) {
+	u, err := url.Parse(strings.TrimSpace(address))
+	if err != nil || u.Fragment != "" || strings.Contains(u.Path+u.RawQuery, "@") { // a password may have become another part
+		return nil, errors.New("the URL is invalid: want postgres://USER@HOST:PORT/DATABASE?password-file=FILE")
+	}
+	values, err := url.ParseQuery(strings.ReplaceAll(u.RawQuery, "+", "%2B"))
+	if _, has := u.User.Password(); has || err != nil || values.Has("password") {
+		return nil, errors.New("the URL has a password or an invalid parameter: put the password into a file, and add ?password-file=FILE")
+	}
+	d := new(database)
+	if file := values.Get("password-file"); file != "" {
+		d.password = passwordIn(file)
+	}
+	values.Del("password-file")
+	u.RawQuery = values.Encode()
+	d.address = u.String()
+	_, err = d.config()
+	return func(name string, c viewsink.Claim) viewsink.Table { return newTable(d, name, c) }, err
+}
+
+// config reads the files for one connection, so a new secret needs no restart.
+func (d *database) config() (*pgx.ConnConfig, error) {
+	c, err := pgx.ParseConfig(d.address)
+	if e, ok := errors.AsType[*pgconn.ParseConfigError](err); ok {
+		e.ConnString = ""
+		return nil, errors.New(strings.TrimPrefix(e.Error(), "cannot parse ``: "))
+	} else if err != nil {
+		return nil, err
+	}
+	if d.password != nil {
+		c.Password, err = d.password()
+	}
+	requireTLS(&c.Config)
+	c.ConnectTimeout = cmp.Or(c.ConnectTimeout, connectTimeout)
+	c.DefaultQueryExecMode = pgx.QueryExecModeDescribeExec // names no statement, which a pooler would lose
+	c.RuntimeParams["application_name"] = cmp.Or(c.RuntimeParams["application_name"], "holdfast sink")
+	c.RuntimeParams["client_encoding"] = "UTF8"
+	return c, err
+}
+
+// requireTLS lets the modes prefer and allow reach other machines only with TLS.
+func requireTLS(c *pgconn.Config) {
+	all := append([]*pgconn.FallbackConfig{{Host: c.Host, Port: c.Port, TLSConfig: c.TLSConfig}}, c.Fallbacks...)
+	var kept []*pgconn.FallbackConfig
+	hasTLS := false
+	for _, way := range all {
+		if way.TLSConfig != nil || strings.HasPrefix(way.Host, "/") || login.IsLoopback(net.JoinHostPort(way.Host, "0")) {
+			kept, hasTLS = append(kept, way), hasTLS || way.TLSConfig != nil
+		}
+	}
+	if hasTLS {
+		c.Host, c.Port, c.TLSConfig, c.Fallbacks = kept[0].Host, kept[0].Port, kept[0].TLSConfig, kept[1:]
+	}
+}
+
+func (d *database) connect(ctx context.Context) (*pgx.Conn, error) {
+	c, err := d.config()
+	if err != nil {
+		return nil, err
+	}
+	return pgx.ConnectConfig(ctx, c)
+}

@@ -1,0 +1,172 @@
+package table
+
+import (
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/view"
+	"github.com/holdfast-io/holdfast/internal/program/viewsink"
+	testdb "github.com/holdfast-io/holdfast/internal/testkit/crashtest/database"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
+)
+
+// Goal: the invariants of the package. Method: batches by hand, and a real PostgreSQL.
+
+func TestURLWithAPasswordIsRefusedAndNotRepeated(t *testing.T) {
+	for _, address := range []string{"postgres://u:secret@127.0.0.1/d", "postgres://u@127.0.0.1/d?password=secret", "postgres://u:1/secret@127.0.0.1/d",
+		"postgres://u:1#secret@127.0.0.1/d", "postgres://127.0.0.1/d?sslmode=wrong&sslpassword=secret"} {
+		if _, err := Open(address, nil); err == nil || strings.Contains(err.Error(), "secret") {
+			t.Errorf("%s: got %v, want an error without the password", address, err)
+		}
+	}
+}
+
+func TestOtherMachinesNeedTLSUnlessItIsDisabled(t *testing.T) {
+	for address, want := range map[string]bool{"db.invalid/d?sslmode=prefer": false, "db.invalid/d?sslmode=allow": false,
+		"db.invalid/d?sslmode=disable": true, "127.0.0.1/d?sslmode=prefer": true} {
+		c, err := (&database{address: "postgres://u@" + address}).config() // it does not connect
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := c.TLSConfig == nil || len(c.Fallbacks) > 0; got != want {
+			t.Errorf("%s: got a way without TLS %t, want %t", address, got, want)
+		}
+	}
+}
+
+type rig struct {
+	*testing.T
+	open viewsink.Database
+	conn *pgx.Conn
+}
+
+var texts = viewsink.Source{Order: view.TypeString, Partitions: 2}
+
+func (r rig) table(name, sink string, incarnation int64) viewsink.Table {
+	t := r.open(name, viewsink.Claim{Sink: sink, View: "v", Incarnation: incarnation})
+	r.Cleanup(t.Close)
+	return t
+}
+
+// want checks that an error has a text, or is nil for "".
+func (r rig) want(text string, err error) {
+	r.Helper()
+	if (err == nil) != (text == "") || err != nil && !strings.Contains(err.Error(), text) {
+		r.Fatalf("got error %v, want %q", err, text)
+	}
+}
+
+func (r rig) execute(sql string) {
+	r.Helper()
+	_, err := r.conn.Exec(r.Context(), sql)
+	r.want("", err)
+}
+
+func (r rig) wantRows(want, columns, table string) {
+	r.Helper()
+	var got string
+	r.want("", r.conn.QueryRow(r.Context(), `SELECT coalesce(string_agg(concat_ws(' ', `+columns+`), ', ' ORDER BY grp, ord), '') FROM `+table).Scan(&got))
+	if got != want {
+		r.Fatalf("got the rows %q, want %q", got, want)
+	}
+}
+
+// rowOf returns a row, which is deleted if its value is empty.
+func rowOf(group string, order view.Order, value string) viewsink.Row {
+	r := viewsink.Row{Key: group + string(order), Place: view.Place{Group: group, Order: order, Ref: msg.Ref{Kind: `\kar-actor`, Key: group}}}
+	if value != "" {
+		r.Value = []byte(value)
+	}
+	return r
+}
+
+// write writes a whole set of the first partition.
+func (r rig) write(to viewsink.Table, sealed, open msg.Index, rows ...viewsink.Row) error {
+	_, err := to.Write(r.Context(), &viewsink.Batch{Feed: view.Feed{Sealed: sealed, Open: open}, Rows: rows, Last: viewsink.End})
+	return err
+}
+
+func TestTableInPostgreSQL(t *testing.T) {
+	fulltest.Slow(t, "starts PostgreSQL")
+	url := testdb.ForTest(t).URL()
+	open, err := Open(url, nil)
+	conn, failure := pgx.Connect(t.Context(), url)
+	if err = errors.Join(err, failure); err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close(t.Context())
+	t.Run("takes only the next set of its last writer", func(t *testing.T) { rig{t, open, conn}.testOrder() })
+	t.Run("takes each text, number and time", func(t *testing.T) { rig{t, open, conn}.testValues() })
+	t.Run("is refused with other rows or columns", func(t *testing.T) { rig{t, open, conn}.testUnfit() })
+}
+
+func (r rig) testOrder() {
+	ctx, old, next, o := r.Context(), r.table("seats", "s", 1), r.table("seats", "s", 2), view.Text("o")
+	r.want("", old.Begin(ctx, texts))
+	r.want("", r.write(old, 0, 5, rowOf("a", o, "1"), rowOf("b", o, "1"), rowOf("c", o, "1")))
+	r.want("", old.Begin(ctx, texts))
+	r.want("", r.write(old, 5, 7, rowOf("a", o, "2"), rowOf("b", o, "")))
+	r.want("", r.write(old, 5, 7, rowOf("a", o, "0")))
+	r.want("written later", r.write(old, 0, 5, rowOf("b", o, "0")))
+	r.want("set back", r.write(old, 8, 9, rowOf("b", o, "0")))
+	r.want("invalid input", r.write(old, 7, 8, rowOf("a", o, ""), rowOf("b", o, "no JSON")))
+	r.wantRows("a 2, c 1", "grp, value", "seats")
+	r.want("", r.write(old, 7, 8, rowOf("b", o, "3")))
+
+	r.want("", next.Begin(ctx, texts))
+	r.want("", r.write(next, 0, 3, rowOf("a", o, "4")))
+	r.wantRows("a 4, b 3, c 1", "grp, value", "seats")
+	for _, err := range []error{old.Begin(ctx, texts), r.write(old, 8, 9, rowOf("a", o, "0")), old.Complete(ctx)} {
+		r.want("written later", err)
+	}
+	r.want("", next.Complete(ctx))
+	r.wantRows("a 4", "grp, value", "seats")
+
+	r.execute(`CREATE TABLE twin (LIKE seats INCLUDING ALL); DROP TABLE seats; ALTER TABLE twin RENAME TO seats`)
+	r.want("position is lost", r.write(next, 3, 4))
+	r.execute(`DROP TABLE holdfast_sinks`)
+	r.want("position is lost", r.write(next, 3, 4))
+}
+
+func (r rig) testValues() {
+	const quoted = `it's "a"; $1 \ {,}`
+	huge, _ := view.Float(1e300)
+	long := strings.Repeat("x", view.GroupBytesMax)
+	r.execute(`SET TIME ZONE 'UTC'`)
+	for _, c := range []struct {
+		table, columns, want string
+		rows                 []viewsink.Row
+	}{
+		{"order", "grp, ord, key, value", "a\x1a \x1a a\x1a [\"\\u001a\", \"\ufffd\", \"😀\", \"\\\\u0000\", \"1e999999\"], " + quoted + " NULL " + quoted + " null",
+			[]viewsink.Row{rowOf("a\x00", view.Text("\x00"), `["\u0000","\ud800","\ud83d\ude00","\\u0000",1e999999]`), rowOf(quoted, view.Text("NULL"), "null")}},
+		{"long", "length(grp), length(ord), kind", "1024 1024 kar-actor", []viewsink.Row{rowOf(long, view.Text(long), "1")}},
+		{"numbers", "left(ord::text, 22)", "-9223372036854775807, 1000000000000000000000",
+			[]viewsink.Row{rowOf("g", view.Int(-1<<63+1), "1"), rowOf("g", huge, "1")}},
+		{"times", "ord", "-infinity, 1970-01-01 00:00:01.5+00, infinity", []viewsink.Row{rowOf("g", view.Time(time.Time{}.Add(-1)), "1"),
+			rowOf("g", view.Time(time.Unix(1, 5e8)), "1"), rowOf("g", view.Time(time.Unix(1<<40, 0)), "1")}},
+	} {
+		to := r.table(c.table, c.table, 1)
+		r.want("", to.Begin(r.Context(), viewsink.Source{Order: c.rows[0].Order.Type(), Partitions: 1}))
+		r.want("", r.write(to, 0, 1, c.rows...))
+		r.wantRows(c.want, c.columns, `"`+c.table+`"`)
+	}
+}
+
+func (r rig) testUnfit() {
+	first := r.table("taken", "first", 1)
+	r.want("", first.Begin(r.Context(), texts))
+	r.want("", r.write(first, 0, 1, rowOf("a", view.Text("o"), "1")))
+	r.want("column ord is text, want numeric", r.write(first, 1, 2, rowOf("a", view.Int(1), "1")))
+	r.execute(`CREATE TABLE users (name text); CREATE TABLE keyless (LIKE taken); CREATE TABLE filled (LIKE taken INCLUDING ALL); INSERT INTO filled TABLE taken`)
+	for name, want := range map[string]string{"users": "column grp is missing", "keyless": "not the primary key", "filled": "has not written",
+		"taken": "the rows of sink first", "missing.seats": "no schema missing"} {
+		r.want(want, r.table(name, "second", 2).Check(r.Context(), texts))
+		r.want(want, r.table(name, "second", 2).Begin(r.Context(), texts))
+	}
+	r.wantRows("a 1", "grp, value", "taken")
+}

@@ -1,0 +1,126 @@
+package node
+
+import (
+	"math"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/engine/rows"
+)
+
+// Budget bounds the memory for the rows of all log groups of a process. It is safe for concurrent use.
+//
+// Invariants:
+//
+//  1. While the partitions together are within the limit, each may keep any number of bytes. Above it, each may keep
+//     an equal share. So a busy partition gets the memory that others do not need.
+//  2. Idle partitions learn within lookPause that the limit is passed.
+//  3. A strict budget announces a shortage while much more than its limit cannot leave.
+type Budget struct {
+	// Changed is called when a shortage has begun or ended. It may be nil, and is set before the first use.
+	Changed func(short bool, usedBytes int64)
+
+	limit  int64
+	strict bool
+
+	used, partitions atomic.Int64
+	looking, short   atomic.Bool
+
+	mu       sync.Mutex
+	accounts map[*account]struct{}
+	over     int // looks in a row that have found too much
+}
+
+const (
+	lookPause = 100 * time.Millisecond
+	// shortLooks is the number of looks after which a shortage begins. Batches free memory sooner.
+	shortLooks = 10
+	// excessMin is the memory above the limit that never begins a shortage: that of a few thousand requests.
+	excessMin = 16 << 20
+)
+
+// NewBudget returns a budget of some bytes. Unless it is strict, it never announces a shortage.
+func NewBudget(bytes int64, strict bool) *Budget {
+	return &Budget{limit: bytes, strict: strict, accounts: map[*account]struct{}{}}
+}
+
+// Limit returns the bytes of the budget.
+func (b *Budget) Limit() int64 { return b.limit }
+
+// IsShort reports whether new work is refused. The budget may be nil.
+func (b *Budget) IsShort() bool { return b != nil && b.short.Load() }
+
+// account is the part of a budget that one log group uses.
+type account struct {
+	budget     *Budget
+	partitions int64
+	used       atomic.Int64
+	look       func(changed bool) // is called above the limit, and when a shortage has begun or ended
+}
+
+var _ rows.Budget = (*account)(nil)
+
+// Use implements rows.Budget.
+func (a *account) Use(bytes int) int {
+	b := a.budget
+	if bytes != 0 {
+		a.used.Add(int64(bytes))
+		b.used.Add(int64(bytes))
+	}
+	if b.used.Load() <= b.limit {
+		return math.MaxInt
+	}
+	if !b.looking.Load() && b.looking.CompareAndSwap(false, true) {
+		time.AfterFunc(lookPause, b.look)
+	}
+	return int(b.limit / max(b.partitions.Load(), 1))
+}
+
+// open adds the account to its budget, before the loops start.
+func (a *account) open(look func(changed bool)) {
+	b := a.budget
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	a.look, b.accounts[a] = look, struct{}{}
+	b.partitions.Add(a.partitions)
+}
+
+// close gives the memory of an account back, after the loops have ended. The account may be nil.
+func (a *account) close() {
+	if a == nil {
+		return
+	}
+	b := a.budget
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if _, open := b.accounts[a]; open {
+		delete(b.accounts, a)
+		b.partitions.Add(-a.partitions)
+	}
+	b.used.Add(-a.used.Swap(0))
+}
+
+// look asks all log groups to free memory, and begins or ends a shortage. It repeats itself while the limit is passed.
+func (b *Budget) look() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	excess, allowed, was := b.used.Load()-b.limit, max(b.limit/4, excessMin), b.short.Load()
+	if b.over++; excess <= allowed/2 || !was && excess <= allowed {
+		b.over = 0
+	}
+	short := b.strict && b.over >= shortLooks
+	if b.short.Store(short); short != was && b.Changed != nil {
+		b.Changed(short, b.used.Load())
+	}
+	if excess > 0 || short != was {
+		for a := range b.accounts {
+			a.look(short != was)
+		}
+	}
+	if excess <= 0 {
+		b.looking.Store(false)
+		return
+	}
+	time.AfterFunc(lookPause, b.look)
+}

@@ -1,0 +1,105 @@
+package node
+
+import (
+	"context"
+	"encoding/json"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/base/retry"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/view"
+)
+
+// buildsPause is the time between two looks at the builds of a log group, while any run.
+const buildsPause = 500 * time.Millisecond
+
+// buildLog writes the beginning and the end of each rebuild of a view in a log group to the log. It misses one that
+// ends before its first look.
+type buildLog struct {
+	group   *group
+	wake    chan struct{}
+	replies chan msg.Reply
+	stop    context.CancelFunc
+	done    chan struct{}
+	begun   map[string]time.Time // by view
+}
+
+// startBuildLog starts the buildLog of a group that runs. It returns nil for a group without rows.
+func startBuildLog(g *group) *buildLog {
+	if g.store == nil {
+		return nil
+	}
+	ctx, stop := context.WithCancel(context.Background())
+	b := &buildLog{group: g, wake: make(chan struct{}, 1), replies: make(chan msg.Reply, 1), stop: stop, done: make(chan struct{}), begun: map[string]time.Time{}}
+	go func() {
+		defer close(b.done)
+		for ctx.Err() == nil {
+			if b.look(ctx); len(b.begun) > 0 {
+				retry.Sleep(ctx, buildsPause)
+				continue
+			}
+			select {
+			case <-b.wake:
+			case <-ctx.Done():
+			}
+		}
+	}()
+	return b
+}
+
+// close may be called on nil, and twice.
+func (b *buildLog) close() {
+	if b != nil {
+		b.stop()
+		<-b.done
+	}
+}
+
+// note looks at the builds again if a view.Control, which a partition has got, may begin one. It may be called on nil.
+func (b *buildLog) note(control []byte) {
+	var c view.Control
+	if b != nil && json.Unmarshal(control, &c) == nil && c.Action != view.ActionNone && c.Feed.Name == "" {
+		select {
+		case b.wake <- struct{}{}:
+		default:
+		}
+	}
+}
+
+// Answer implements msg.Waiter.
+func (b *buildLog) Answer(r msg.Reply) { b.replies <- r }
+
+// look asks each partition for its builds, and logs the changes.
+func (b *buildLog) look(ctx context.Context) {
+	identity, running, done := b.group.config.Host.Identity(), map[string]bool{}, map[string]int{}
+	for _, p := range identity.Owned() {
+		var status view.Status
+		b.group.driver.Command(p, msg.Command{Kind: msg.CommandRequest, Request: new(view.Control).Request(p), Waiter: b})
+		select {
+		case r := <-b.replies:
+			if json.Unmarshal(r.Payload.Body, &status) != nil {
+				return // it has refused, and gets asked again
+			}
+		case <-ctx.Done():
+			return
+		}
+		for _, build := range status.Builds {
+			running[build.View], done[build.View] = running[build.View] || build.Running, done[build.View]+build.Done
+		}
+	}
+	logger := b.group.config.Logger.With("group", identity.Group)
+	for _, name := range slices.Sorted(maps.Keys(b.begun)) {
+		if !running[name] {
+			logger.Info("view rebuilt", "view", name, "done", done[name], "took_ms", time.Since(b.begun[name]).Milliseconds())
+			delete(b.begun, name)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(running)) {
+		if _, isKnown := b.begun[name]; running[name] && !isKnown {
+			logger.Info("rebuilding a view: only stale queries are answered until that ends", "view", name, "done", done[name])
+			b.begun[name] = time.Now()
+		}
+	}
+}

@@ -1,0 +1,229 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/base/fifo"
+	"github.com/holdfast-io/holdfast/internal/engine/field"
+	"github.com/holdfast-io/holdfast/internal/engine/partition"
+	"github.com/holdfast-io/holdfast/internal/engine/rows"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/store/recovery"
+)
+
+// Rows configures the state of log groups whose hosts have files.
+type Rows struct {
+	Open    rows.Open // nil: all state is in memory, and data with rows is refused
+	Budget  *Budget
+	Convert bool         // data with checkpoints becomes rows; new data always does
+	Fault   func() error // returns the damage that a store has found; may be nil
+	Kept    func()       // is called for each log group that keeps its checkpoints for lack of Convert; may be nil
+
+	// PublishBytes is the growth of the log, with the cost of changed rows, after which a log group publishes
+	// its rows. It bounds the time of a start. The default is publishBytes for all log groups together.
+	PublishBytes int64
+}
+
+const (
+	// publishBytes is about a second of replay: 170,000 small records, or 13,000 rows that have to be read.
+	publishBytes = 16 << 20
+	// publishBytesMin keeps the files of many log groups from being tiny.
+	publishBytesMin = 2 << 20
+	// keptLogBytes is the log that all log groups together keep for the last changes of entities.
+	keptLogBytes = 64 << 20
+	// roundPart is the part of the budget that the checkpoints in one round of a conversion have: in memory they
+	// need about five times their size.
+	roundPart = 5
+)
+
+func (c *Config) publishBytes() int64 {
+	if c.Rows.PublishBytes > 0 {
+		return c.Rows.PublishBytes
+	}
+	return max(publishBytes/int64(max(c.Host.Identity().Groups, 1)), publishBytesMin)
+}
+
+// recoveryConfig describes the partitions of the group. Without an epoch, rows are only read.
+func (g *group) recoveryConfig(epoch msg.Epoch) recovery.Config {
+	c := &g.config
+	r := recovery.Config{Host: c.Host, Description: c.Program.Describe(), Limits: c.Limits, Archive: c.Archive}
+	r.Description.Index = guardIndexes(r.Description.Index, c.Logger)
+	if r.Rows.Open, r.Rows.Epoch = c.Rows.Open, epoch; g.account != nil {
+		r.Rows.Budget = g.account
+	}
+	return r
+}
+
+// wantsRows reports whether the group has rows, and otherwise whether an operator or another log group has decided
+// that it gets them.
+func (g *group) wantsRows() (has, wants bool, err error) {
+	c := &g.config
+	if c.Rows.Open == nil || host.FilesOf(c.Host) == nil {
+		return false, false, nil
+	}
+	has, err = recovery.HasRows(c.Host)
+	return has, c.Rows.Convert || host.ReaderOf(c.Host) >= msg.ReaderRows, err
+}
+
+// convert gives an acquired log group rows if it is new or wants them. If that fails harmlessly, it goes on without.
+func (g *group) convert(ctx context.Context, epoch msg.Epoch, last msg.FrameNumber) error {
+	c := &g.config
+	has, wants, err := g.wantsRows()
+	if has || err != nil || c.Rows.Open == nil || host.FilesOf(c.Host) == nil {
+		return err
+	}
+	checkpoints, err := c.Host.Snapshots().Current()
+	if err != nil {
+		return fmt.Errorf("list checkpoints: %w", err)
+	}
+	isNew, logger := last == 0 && len(checkpoints) == 0, c.Logger.With("group", c.Host.Identity().Group)
+	if !isNew && !wants {
+		if c.Rows.Kept != nil {
+			c.Rows.Kept()
+		}
+		return nil
+	}
+	began := time.Now()
+	conversion := recovery.Conversion{Config: g.recoveryConfig(epoch), Last: last, RoundBytes: c.Rows.Budget.Limit() / roundPart, Fault: c.Rows.Fault}
+	if logged := began; !isNew {
+		logger.Info("converting the data, so that state need not fit into memory: older versions of Holdfast will refuse it")
+		conversion.Progress = func(done, total int) {
+			if time.Since(logged) > progressEvery {
+				logged = time.Now()
+				logger.Info("converting", "partitions", done, "of", total)
+			}
+		}
+	}
+	switch err = recovery.Convert(ctx, conversion); {
+	case errors.Is(err, recovery.ErrNotConverted) && ctx.Err() == nil:
+		logger.Warn("the data was not converted, and all state stays in memory: remove the cause, and start again with --memory", "error", err)
+		return nil
+	case err != nil:
+		return fmt.Errorf("convert the data: %w", err)
+	case !isNew:
+		logger.Info("converted", "took_ms", time.Since(began).Milliseconds())
+	}
+	return nil
+}
+
+// closeStore closes the store, which ends the calls that wait for it.
+func (g *group) closeStore() {
+	if g.store != nil {
+		_ = g.store.Close() // it only drops what is not published
+	}
+}
+
+// openRows starts the work for the store of the group.
+func (g *group) openRows(recovered []partition.Recovered) {
+	c := &g.config
+	g.loads = &loads{}
+	g.loads.more.L = &g.loads.mu
+	g.saver.publisher = recovery.NewPublisher(recovery.PublisherConfig{
+		Host: c.Host, Store: g.store, Loops: c.Loops, KeepBytes: keptLogBytes / int64(max(c.Host.Identity().Groups, 1)), Send: g.driver.Tell, Logger: c.Logger,
+		Published: g.published.count,
+	}, recovered)
+	g.account.open(func(changed bool) {
+		g.driver.TellAll(partition.Input{Kind: partition.InputRelieve})
+		if changed {
+			g.announceShortage(g.config.Memory.Status().Short)
+		}
+	})
+}
+
+// handleRows carries out the part of a loop's output that is about rows.
+func (g *group) handleRows(loop int, o *partition.Output) {
+	for _, l := range o.Loads {
+		g.loads.add(func() {
+			l.Run()
+			g.driver.Tell(loop, partition.Input{Kind: partition.InputLoaded, Partition: l.Partition, Load: l.Load})
+		})
+	}
+	for _, b := range o.Batches {
+		g.saver.jobs <- job{loop: loop, batch: b}
+	}
+	if o.Publish&partition.ReasonFlush != 0 || o.Publish != 0 && len(g.saver.jobs) < jobsMax/2 { // they pile up while the disk is full
+		g.saver.jobs <- job{loop: loop, reasons: o.Publish}
+	}
+	if o.Failed != nil && !g.stopping.Load() {
+		g.driver.Fail(fmt.Errorf("use the stored state: %w", o.Failed))
+	}
+	direct := o.Answers[:0]
+	for _, a := range o.Answers {
+		if field.ShowsRows(&a.Reply) {
+			g.answerLoaded(a)
+		} else {
+			direct = append(direct, a)
+		}
+	}
+	o.Answers = direct
+}
+
+func (g *group) answerLoaded(a partition.Answer) {
+	g.loads.add(func() { a.Waiter.Answer(field.WithRows(a.Reply)) })
+}
+
+// publish publishes the rows of a group that runs, so that its next owner has little to replay.
+func (g *group) publish(within time.Duration) {
+	ctx, cancel := context.WithTimeout(context.Background(), within)
+	defer cancel()
+	_ = g.flush(ctx) // the log has the rest
+}
+
+// loads runs reads of the store on goroutines that it starts as needed. Loops never wait for it.
+type loads struct {
+	mu            sync.Mutex
+	more          sync.Cond
+	waiting       fifo.Queue[func()] // bounded by the requests in progress and the windows of the channels
+	started, idle int
+	closed        bool
+	ended         sync.WaitGroup
+}
+
+// loadersMax is the number of reads of a log group at one time. It fills the queue of an SSD.
+const loadersMax = 16
+
+func (l *loads) add(run func()) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.waiting.Push(run)
+	if l.idle > 0 {
+		l.idle--
+		l.more.Signal()
+	} else if l.started < loadersMax {
+		l.started++
+		l.ended.Go(l.work)
+	}
+}
+
+func (l *loads) work() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for l.waiting.Len() > 0 || !l.closed {
+		if l.waiting.Len() == 0 {
+			l.idle++
+			l.more.Wait()
+			continue
+		}
+		run := l.waiting.Pop()
+		l.mu.Unlock()
+		run()
+		l.mu.Lock()
+	}
+}
+
+// close waits for the reads, which fail at once after the store is closed. It may be called on nil.
+func (l *loads) close() {
+	if l == nil {
+		return
+	}
+	l.mu.Lock()
+	l.closed = true
+	l.more.Broadcast()
+	l.mu.Unlock()
+	l.ended.Wait()
+}

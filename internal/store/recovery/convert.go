@@ -1,0 +1,145 @@
+package recovery
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+
+	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/engine/partition"
+	"github.com/holdfast-io/holdfast/internal/engine/rows"
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// ErrNotConverted reports a conversion that has left the data as it was, so that it can be used as before.
+var ErrNotConverted = errors.New("the data keeps its format")
+
+// Conversion configures Convert.
+type Conversion struct {
+	Config     // Rows.Epoch is that of the caller, who has acquired the log
+	Last       msg.FrameNumber
+	RoundBytes int64                       // of the checkpoints that are in memory together; at least one is
+	Progress   func(partitions, total int) // may be nil
+	Fault      func() error                // of the store, such as a full disk, which ends the conversion; may be nil
+}
+
+// HasRows reports whether the state of a host is in rows.
+func HasRows(h host.Host) (bool, error) {
+	files := host.FilesOf(h)
+	if files == nil {
+		return false, nil
+	}
+	m, err := files.Manifest()
+	return !m.IsZero(), err
+}
+
+// Convert writes the checkpoints and the log of a host with files as rows, and publishes them in one step. Until
+// then the data is as it was. After an error other than ErrNotConverted, the host has to be opened again.
+func Convert(ctx context.Context, c Conversion) (err error) {
+	files := &firstManifest{Files: host.FilesOf(c.Host), raise: func() error { return host.Raise(ctx, c.Host, msg.ReaderRows) }}
+	defer func() {
+		if err != nil && !files.begun {
+			err = fmt.Errorf("%w: %w", ErrNotConverted, err)
+		}
+	}()
+	r, err := Begin(c.Config)
+	if err != nil {
+		return err
+	}
+	from, err := r.From(c.Last)
+	if err != nil {
+		return err
+	}
+	store, err := c.Rows.Open(files, host.Manifest{}, c.Rows.Epoch)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, store.Close()) }()
+	if c.Fault != nil {
+		stop := Watch(ctx, c.Fault, store.Close)
+		defer func() {
+			if reason := stop(); errors.Is(err, fs.ErrClosed) {
+				err = cmp.Or(reason, err)
+			}
+		}()
+	}
+	write := func(changes []rows.Change) error {
+		if err := errors.Join(ctx.Err(), c.Host.Log().Room()); err != nil {
+			return err
+		}
+		return store.Write(changes)
+	}
+	var checkpoints []host.Checkpoint
+	for left := r.list; len(left) > 0; {
+		round := left[:roundLength(left, c.RoundBytes)]
+		if err := r.rebuild(ctx, round, from); err != nil {
+			return err
+		}
+		if len(checkpoints) == 0 { // a program that does not fit the data must not change it
+			if _, err := CheckKinds(round, c.Description.Kinds); err != nil {
+				return err
+			}
+		}
+		for n := range round {
+			one, index := &round[n], round[n].Engine.Index()
+			if index > 0 {
+				if err := one.Engine.WriteRows(c.Rows.sizes(), write); err != nil {
+					return fmt.Errorf("write partition %d: %w", one.ID, err)
+				}
+			}
+			one.Engine, checkpoints = nil, append(checkpoints, host.Checkpoint{Partition: one.ID, Start: index, End: index, Frame: c.Last + 1})
+			if c.Progress != nil {
+				c.Progress(len(checkpoints), len(r.list))
+			}
+		}
+		left = left[len(round):]
+	}
+	return store.Publish(checkpoints)
+}
+
+// roundLength returns the number of partitions at the front of a list whose checkpoints have at most some bytes, or 1.
+func roundLength(list []partition.Recovered, bytes int64) (n int) {
+	for ; n < len(list) && (n == 0 || list[n].Checkpoint.Bytes <= bytes); n++ {
+		bytes -= list[n].Checkpoint.Bytes
+	}
+	return n
+}
+
+// rebuild recovers some partitions that follow each other. It reads the whole log from a frame on.
+func (r *Recovery) rebuild(ctx context.Context, round []partition.Recovered, from msg.FrameNumber) error {
+	for _, one := range round {
+		if err := errors.Join(ctx.Err(), r.Load(one.ID)); err != nil {
+			return err
+		}
+	}
+	r.reader = partition.Reader{}
+	err := r.Read(from, func(_ msg.Position, record []byte) error {
+		p, err := r.PartitionOf(record)
+		if err != nil || p < round[0].ID || p > round[len(round)-1].ID {
+			return err
+		}
+		return r.Fold(record)
+	}, func(*host.Frame) error { return ctx.Err() })
+	if err != nil {
+		return err
+	}
+	return checkEnds(round)
+}
+
+// firstManifest raises the reader of the data when all files are written, and not before.
+type firstManifest struct {
+	host.Files
+	raise func() error
+	begun bool // the host may have the manifest
+}
+
+// Publish implements host.Files.
+func (f *firstManifest) Publish(m host.Manifest) error {
+	if err := f.raise(); err != nil {
+		return err
+	}
+	f.begun = true
+	return f.Files.Publish(m)
+}
