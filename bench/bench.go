@@ -26,6 +26,9 @@ func Run(ctx context.Context, options Options, stdout, stderr io.Writer) (err er
 	b := &bench{options: options, stdout: stdout, stderr: &lockedWriter{to: stderr}, progress: newProgress(stderr)}
 	b.table.to = stdout
 	defer b.progress.end()
+	if options.Against != "" {
+		return b.against(ctx)
+	}
 	if b.profiles, err = startProfiles(&options); err != nil {
 		return err
 	}

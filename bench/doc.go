@@ -15,5 +15,6 @@
 //  3. CPU time is that of the whole process, with callers and clients.
 //  4. A run removes the files and the topics of Kafka that it has made, except those of --keep.
 //
-// The package does not compare with earlier runs or with other systems.
+// With Options.Against, the package runs two versions in turn. It does not compare with stored
+// results or with other systems.
 package bench

@@ -43,6 +43,8 @@ type Options struct {
 	Memory      int64         // of each server for state, in bytes; 0: the default
 	Keep        string        // directory that the workload large fills once, and does not remove
 	Checkpoints bool          // also measure a server that has all state in memory
+	Against     string        // another binary of holdfast to compare with; empty: none
+	Pairs       int           // of measurements with Against; 0: 6
 	JSON        bool          // print lines of JSON instead of a table
 
 	workloads []*workload
@@ -66,6 +68,8 @@ func (o *Options) Register(set *flag.FlagSet) {
 	set.IntVar(&o.Groups, "groups", 0, "`number` of log groups of the cluster (default 16)")
 	set.StringVar(&o.Kafka, "kafka", "", "`HOST:PORT` of a Kafka without TLS and login, for source, source-memory, sink and sink-once, which use temporary topics")
 	set.StringVar(&o.KARApp, "kar-app", "", "`command` of an application for the workloads of KAR, instead of one in Go; it gets KAR_RUNTIME_PORT and KAR_APP_PORT")
+	set.StringVar(&o.Against, "against", "", "`binary` of another version of holdfast: run both in turn, and print ratios")
+	set.IntVar(&o.Pairs, "pairs", 0, fmt.Sprintf("`number` of measurements of each version, with --against (default %d)", pairsDefault))
 	set.StringVar(&o.CPUProfile, "cpu-profile", "", "`file` for a CPU profile of the work, or for entities of the recovery, for go tool pprof; without comparisons; large appends the name of each phase")
 	set.StringVar(&o.Allocations, "allocation-profile", "", "`file` for a profile of allocations, for go tool pprof -sample_index=alloc_objects")
 }
@@ -100,6 +104,9 @@ func (o *Options) Validate() error {
 	mistake(o.Cluster != "" || o.Nodes+o.Groups == 0, "--nodes and --groups need --cluster")
 	mistake(o.Memory == 0 || o.Memory >= memoryMin, "--memory is %d bytes, want at least 1MiB", o.Memory)
 	mistake(!o.Checkpoints || o.Cluster == "" && o.Replicas == 0, "--checkpoints measures a data directory: remove --cluster and --replicas")
+	mistake(o.Pairs >= 0 && o.Pairs <= pairsMax, "--pairs is %d, want 1 to %d", o.Pairs, pairsMax)
+	mistake(o.Pairs == 0 || o.Against != "", "--pairs needs --against")
+	mistake(o.Against == "" || o.CPUProfile+o.Allocations+o.Keep == "", "the versions of --against cannot share files: remove --cpu-profile, --allocation-profile and --keep")
 	_, _, err = net.SplitHostPort(o.Kafka)
 	mistake(o.Kafka == "" || err == nil && !strings.ContainsAny(o.Kafka, "/@"), "--kafka is no address: want HOST:PORT, such as 127.0.0.1:9092")
 	for _, w := range o.workloads {

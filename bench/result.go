@@ -32,6 +32,7 @@ type result struct {
 	FdatasyncP99    float64 `json:"fdatasync_p99_us"`
 	FdatasyncCPU    float64 `json:"fdatasync_cpu_us"` // CPU time of one sync, which each frame has
 	SyncsPerOp      float64 `json:"syncs_per_op"`
+	RecordsPerOp    float64 `json:"records_per_op"`
 	LogBytesPerOp   float64 `json:"log_bytes_per_op"`
 	AllocsPerOp     float64 `json:"allocs_per_op"`
 	BareHTTP        float64 `json:"bare_http_ops_per_second,omitempty"`
@@ -98,6 +99,7 @@ func (l *lineRun) result(keys int) *result {
 		FdatasyncP99:   microseconds(l.probe.times.quantile(0.99)),
 		FdatasyncCPU:   round(per(float64(l.probe.cpu.Nanoseconds())/1e3, l.probe.times.total), 2),
 		SyncsPerOp:     round(per(float64(w.written.frames), w.operations), 3),
+		RecordsPerOp:   round(per(float64(w.written.records), w.operations), 3),
 		LogBytesPerOp:  round(per(float64(w.written.bytes), w.operations), 1),
 		AllocsPerOp:    round(per(float64(w.allocations), w.operations), 1),
 	}

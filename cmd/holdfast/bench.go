@@ -20,6 +20,10 @@ func benchCommand() *cobra.Command {
 			"production, beside what the disk and a bare HTTP server do in the same run.\n\n" +
 			"A directory for the log is made in --data and removed at the end. With --json\n" +
 			"every line is one object.\n\n" +
+			"With --against, this binary and another version measure each line in turn, --pairs\n" +
+			"times, each time in a new process. A ratio is this version's figure divided by the\n" +
+			"other's: the median of the pairs, then the lowest and the highest. If these two\n" +
+			"enclose 1, the run shows no difference.\n\n" +
 			"The workload large measures state beyond --memory, with a process and a line for\n" +
 			"each phase. It stores --keys entities of 200 bytes, a tenth as many sleeping\n" +
 			"workflows with idempotency keys, and a Map with half as many entries: most of\n" +
