@@ -66,6 +66,8 @@ type mortalHost struct {
 
 func (h mortalHost) Log() host.Log { return mortalLog{h.Host.Log(), h.member} }
 
+func (h mortalHost) Files() host.Files { return host.FilesOf(h.Host) }
+
 type mortalLog struct {
 	host.Log
 	member *mortal

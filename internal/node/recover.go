@@ -20,9 +20,6 @@ import (
 func (g *group) recover(ctx context.Context, yield func(context.Context) error, writes bool) (epoch msg.Epoch, last host.Frame, list []partition.Recovered, err error) {
 	var f *recovery.Follower
 	if yield != nil {
-		if err := g.checkRowsForViews(true); err != nil { // the owner keeps the group
-			return 0, last, nil, err
-		}
 		if f, err = g.follow(ctx); err == nil {
 			err = yield(ctx)
 		}
@@ -33,8 +30,11 @@ func (g *group) recover(ctx context.Context, yield func(context.Context) error, 
 	if epoch, last, err = g.config.Host.Log().Acquire(ctx); err != nil {
 		return 0, last, nil, fmt.Errorf("acquire the log: %w", err)
 	}
+	if f != nil {
+		f, err = g.unlessConverted(f)
+	}
 	switch {
-	case f != nil:
+	case f != nil, err != nil:
 	case !writes:
 		f, err = g.beginRecovery(last.Number, 0)
 	default:
@@ -81,7 +81,14 @@ const (
 
 // follow loads the checkpoints and reads the log of another node until it is close to its end. It returns
 // nil for rows: their owner publishes them before it yields, and may delete their files until then.
+// So it does for an empty log group, whose owner may be about to give it rows.
 func (g *group) follow(ctx context.Context) (*recovery.Follower, error) {
+	if empty, err := g.isEmpty(); empty || err != nil {
+		return nil, err
+	}
+	if err := g.checkRowsForViews(true); err != nil { // the owner keeps the group
+		return nil, err
+	}
 	if has, wants, err := g.wantsRows(); has || wants || err != nil {
 		return nil, err
 	}
@@ -97,6 +104,24 @@ func (g *group) follow(ctx context.Context) (*recovery.Follower, error) {
 		if list, err := f.Done(); err == nil && round == 0 {
 			g.logCensus(list) // it decodes thousands of states, which must not be part of the pause
 		}
+	}
+	return f, nil
+}
+
+// isEmpty reports whether the log has no frame, and never had one.
+func (g *group) isEmpty() (bool, error) {
+	log := g.config.Host.Log()
+	oldest := log.Oldest()
+	for _, err := range log.Frames(oldest) {
+		return false, err
+	}
+	return oldest <= 1, nil
+}
+
+// unlessConverted returns nil if the last owner has converted the data since f began to follow.
+func (g *group) unlessConverted(f *recovery.Follower) (*recovery.Follower, error) {
+	if has, err := recovery.HasRows(g.config.Host); has || err != nil {
+		return nil, err
 	}
 	return f, nil
 }
