@@ -181,7 +181,7 @@ func TestAMistakeInACommandIsFound(t *testing.T) {
 	s := newShell(t)
 	for _, text := range []string{
 		"frobnicate", "HOLDFAST_FROBNICATE=1 go test", "HOLDFAST_UPDATE=1 frobnicate", "go frobnicate", "go run ./examples/missing", "go run ./internal/msg", "go test ./missing/...",
-		"go vet -vettool=./frobnicate ./...", "go test ./internal/msg -run Frobnicate",
+		"go run -C bench/missing .", "go vet -vettool=./frobnicate ./...", "go test ./internal/msg -run Frobnicate",
 		"go get " + modulePath, "go mod edit -replace elsewhere=../holdfast",
 		"go run ./examples/counter serve --dada x", "holdfast frobnicate", "holdfast call --frobnicate", ".ci/walk",
 		"curl http://elsewhere.example.com/", "npm ci --prefix elsewhere", "npm install something",
@@ -254,6 +254,8 @@ func (s *shell) checkGo(words []string) error {
 		return nil
 	case slices.Equal(words, []string{"doc", "-all", modulePath}):
 		return nil
+	case len(words) == 4 && words[0] == "run" && words[1] == "-C" && words[3] == ".": // a module of its own
+		return s.checkRun(words[2], nil)
 	case len(words) > 1 && (words[0] == "run" || words[0] == "install"):
 		return s.checkRun(words[1], words[2:])
 	case len(words) > 0 && slices.Contains([]string{"build", "test", "vet"}, words[0]):
