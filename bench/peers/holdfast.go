@@ -1,0 +1,96 @@
+//go:build linux
+
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"path/filepath"
+
+	"github.com/holdfast-io/holdfast"
+	"github.com/holdfast-io/holdfast/server"
+)
+
+var (
+	holdfastDial = system{name: "holdfast", note: "this checkout, through holdfast.Dial", start: startHoldfast, connect: dialHoldfast, serve: serveHoldfast}
+	holdfastHTTP = system{name: "holdfast-http", note: "this checkout, through net/http and JSON", start: startHoldfast, connect: postHoldfast, serve: serveHoldfast}
+
+	counters  = holdfast.NewEntity[int64]("counter")
+	add       = holdfast.NewUpdate[int64, int64](counters, "add")
+	pass      = holdfast.NewUpdate[hop, int64](counters, "pass")
+	increment = holdfast.NewActivity[int64, int64]("increment")
+	five      = holdfast.NewWorkflow[int64, int64]("five")
+)
+
+// plusOne is the activity of all systems.
+func plusOne(_ context.Context, n int64) (int64, error) { return n + 1, nil }
+
+func serveHoldfast([]string) error {
+	server.Main(holdfast.NewApp("peers",
+		add.Handle(func(ctx *holdfast.UpdateContext[int64], n int64) (int64, error) {
+			ctx.State += n
+			return ctx.State, nil
+		}),
+		pass.Handle(func(ctx *holdfast.UpdateContext[int64], at hop) (int64, error) {
+			ctx.State++
+			if next, ok := at.next(); ok {
+				return pass.Tail(ctx, next.key(), next)
+			}
+			return ctx.State, nil
+		}),
+		increment.Handle(plusOne),
+		five.Handle(func(ctx *holdfast.WorkflowContext, n int64) (_ int64, err error) {
+			for i := 0; i < activities && err == nil; i++ {
+				n, err = increment.Call(ctx, n)
+			}
+			return n, err
+		})))
+
+	return nil
+}
+
+func startHoldfast(_ context.Context, s *site) error {
+	return s.startSelf("serve", "--data", filepath.Join(s.directory, "data"), "--listen", s.addresses[0])
+}
+
+func dialHoldfast(_ context.Context, s *site) (*connection, error) {
+	c := holdfast.Dial("http://" + s.addresses[0])
+	return &connection{
+		add:      func(ctx context.Context, key string, n int64) (int64, error) { return add.Call(c.With(ctx), key, n) },
+		workflow: func(ctx context.Context, id string, n int64) (int64, error) { return five.Call(c.With(ctx), id, n) },
+		chain: func(ctx context.Context, name string) (int64, error) {
+			first := hop{Chain: name}
+			return pass.Call(c.With(ctx), first.key(), first)
+		},
+		close: func() {
+			if closer, ok := c.Conn().(io.Closer); ok {
+				closer.Close()
+			}
+		},
+	}, nil
+}
+
+func postHoldfast(_ context.Context, s *site) (*connection, error) {
+	c, base := newHTTPClient(s), "http://"+s.addresses[0]+"/v1/"
+	return &connection{
+		add: func(ctx context.Context, key string, n int64) (int64, error) {
+			return post[int64](ctx, c, base+"entities/counter/"+key+"/add", n)
+		},
+		workflow: func(ctx context.Context, id string, n int64) (int64, error) {
+			run, err := post[struct {
+				Status string
+				Result int64
+			}](ctx, c, base+"workflows/five/"+id+"?wait=5m", n)
+			if err == nil && run.Status != "completed" {
+				err = fmt.Errorf("workflow %s is %s", id, run.Status)
+			}
+			return run.Result, err
+		},
+		chain: func(ctx context.Context, name string) (int64, error) {
+			first := hop{Chain: name}
+			return post[int64](ctx, c, base+"entities/counter/"+first.key()+"/pass", first)
+		},
+		close: c.CloseIdleConnections,
+	}, nil
+}

@@ -1,0 +1,76 @@
+//go:build linux
+
+package main
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+)
+
+// newHTTPClient returns a client that keeps a connection for each caller.
+func newHTTPClient(s *site) *http.Client {
+	return &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: s.callers}}
+}
+
+func post[Out any](ctx context.Context, c *http.Client, url string, in any) (out Out, err error) {
+	body, err := json.Marshal(in)
+	if err != nil {
+		return out, err
+	}
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, url, bytes.NewReader(body))
+	if err != nil {
+		return out, err
+	}
+	request.Header.Set("Content-Type", "application/json")
+	response, err := c.Do(request)
+	if err != nil {
+		return out, err
+	}
+	defer response.Body.Close()
+	if body, err = io.ReadAll(response.Body); err != nil {
+		return out, err
+	}
+	if response.StatusCode/100 != 2 {
+		return out, fmt.Errorf("POST %s: %s: %s", url, response.Status, body)
+	}
+	err = json.Unmarshal(body, &out)
+	return out, err
+}
+
+// handle serves POST /NAME/KEY, with a number as input and output, for the systems that have no interface of their own.
+func handle(name string, do func(key string, n int64) (int64, error)) {
+	http.HandleFunc("POST /"+name+"/{key}", func(w http.ResponseWriter, r *http.Request) {
+		var n int64
+		err := json.NewDecoder(r.Body).Decode(&n)
+		if err == nil {
+			n, err = do(r.PathValue("key"), n)
+		}
+		if err != nil {
+			http.Error(w, err.Error(), http.StatusInternalServerError)
+			return
+		}
+		w.Header().Set("Content-Type", "application/json")
+		fmt.Fprint(w, n)
+	})
+}
+
+// connectHandlers is the client of handle.
+func connectHandlers(_ context.Context, s *site) (*connection, error) {
+	c, base := newHTTPClient(s), "http://"+s.addresses[0]
+	return &connection{
+		add: func(ctx context.Context, key string, n int64) (int64, error) {
+			return post[int64](ctx, c, base+"/add/"+key, n)
+		},
+		workflow: func(ctx context.Context, id string, n int64) (int64, error) {
+			return post[int64](ctx, c, base+"/five/"+id, n)
+		},
+		chain: func(ctx context.Context, name string) (int64, error) {
+			return post[int64](ctx, c, base+"/chain/"+name, 0)
+		},
+		close: c.CloseIdleConnections,
+	}, nil
+}

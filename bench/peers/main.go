@@ -1,0 +1,209 @@
+//go:build linux
+
+// Command peers runs the same work on Holdfast and on its peers, and prints a table with ratios.
+// README.md has the method.
+//
+// Invariants:
+//
+//  1. One system runs at a time, and it syncs before each answer.
+//  2. A figure counts only if the stored counters equal the acknowledged updates.
+//  3. A system that fails is named in the report, and the exit code is 1.
+//  4. Processes and data are removed at the end, also after Ctrl-C.
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/spf13/pflag"
+)
+
+// system is Holdfast or a peer.
+type system struct {
+	name        string
+	peer        bool   // false for the rows that get no headline
+	updatesOnly bool   // it has no workflows, and no calls between entities
+	note        string // a caveat that the report repeats
+	modules     []string
+	// install returns the server's program. It is nil if this program is the only one.
+	install func(ctx context.Context, cache string) (program string, err error)
+	// start starts all processes, on new data or after a kill. Callers connect to s.addresses[0].
+	start   func(ctx context.Context, s *site) error
+	connect func(ctx context.Context, s *site) (*connection, error)
+	// serve is the main function of the process that site.startSelf starts.
+	serve func(arguments []string) error
+}
+
+// connection is a client of a system, which all callers share.
+type connection struct {
+	// add adds n to a counter and returns its value. Adding 0 creates a counter, or reads it.
+	add func(ctx context.Context, key string, n int64) (int64, error)
+	// workflow runs five activities that each add 1 to n, under a new id.
+	workflow func(ctx context.Context, id string, n int64) (int64, error)
+	// chain adds 1 to each of the ten counters of a chain in turn, and returns the value of the last.
+	chain func(ctx context.Context, name string) (int64, error)
+	close func()
+}
+
+var systems = []*system{&holdfastDial, &holdfastHTTP, &restateSystem, &dbosSystem, &temporalSystem, &redisSystem, &redisPipelined, &postgresSystem, &limitSystem}
+
+// Bounds of the flags.
+const (
+	callersMax  = 4096 // each may have a connection, and Redis accepts 10,000
+	roundsMax   = 100
+	durationMin = 100 * time.Millisecond // the kernel counts CPU in ticks of 10 ms
+	durationMax = 10 * time.Minute       // each latency stays in memory
+)
+
+type options struct {
+	systems, workloads []string
+	callers            []int
+	rounds             int
+	duration           time.Duration
+	data, cache        string
+	json               bool
+}
+
+func main() {
+	if s := find(os.Getenv(serveVariable)); s != nil {
+		fmt.Fprintln(os.Stderr, s.serve(os.Args[1:]))
+		os.Exit(1)
+	}
+	o, err := parse(os.Args[1:])
+	if errors.Is(err, pflag.ErrHelp) {
+		return
+	}
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "peers:", err)
+		os.Exit(2)
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // a closed stderr must not prevent the cleanup
+	err = run(ctx, o)
+	stop()
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "peers:", err)
+		os.Exit(1)
+	}
+}
+
+func find(name string) *system {
+	for _, s := range systems {
+		if s.name == name {
+			return s
+		}
+	}
+	return nil
+}
+
+func parse(arguments []string) (o options, err error) {
+	var names []string
+	for _, s := range systems {
+		names = append(names, s.name)
+	}
+	flags := pflag.NewFlagSet("peers", pflag.ContinueOnError)
+	flags.SortFlags = false
+	flags.StringSliceVar(&o.systems, "systems", names, "systems to measure")
+	flags.StringSliceVar(&o.workloads, "workloads", workloads, "workloads to run")
+	flags.IntSliceVar(&o.callers, "callers", []int{1, 64}, "numbers of callers")
+	flags.IntVar(&o.rounds, "rounds", 3, "number of turns of each system")
+	flags.DurationVar(&o.duration, "duration", 1500*time.Millisecond, "time of one measurement")
+	flags.StringVar(&o.data, "data", "", "directory on the disk to measure (default: that of --cache)")
+	flags.StringVar(&o.cache, "cache", defaultCache(), "directory for the installed peers")
+	flags.BoolVar(&o.json, "json", false, "print JSON, with the figures of each round")
+	if err := flags.Parse(arguments); err != nil {
+		return o, err
+	}
+	slices.Sort(o.callers)
+	o.callers = slices.Compact(o.callers)
+	switch {
+	case flags.NArg() > 0:
+		return o, fmt.Errorf("unexpected argument %q: see --help", flags.Arg(0))
+	case o.callers[0] < 1 || slices.Max(o.callers) > callersMax:
+		return o, fmt.Errorf("--callers is %v: want 1 to %d", o.callers, callersMax)
+	case o.rounds < 1 || o.rounds > roundsMax:
+		return o, fmt.Errorf("--rounds is %d: want 1 to %d", o.rounds, roundsMax)
+	case o.duration < durationMin || o.duration > durationMax:
+		return o, fmt.Errorf("--duration is %v: want %v to %v", o.duration, durationMin, durationMax)
+	case o.cache == "":
+		return o, errors.New("no cache directory: name one with --cache")
+	}
+	if o.systems, err = choose("--systems", o.systems, names); err != nil {
+		return o, err
+	}
+	if o.workloads, err = choose("--workloads", o.workloads, workloads); err != nil {
+		return o, err
+	}
+	if !slices.ContainsFunc(o.systems, func(name string) bool { return len(find(name).runs(o.workloads)) > 0 }) {
+		return o, fmt.Errorf("none of %v runs %v: choose update, hot or kill", o.systems, o.workloads)
+	}
+	if o.cache, err = filepath.Abs(o.cache); o.data == "" {
+		o.data = o.cache
+	}
+	return o, err
+}
+
+// choose returns the chosen names in the order of the known ones.
+func choose(flag string, chosen, known []string) ([]string, error) {
+	unknown := func(name string) bool { return !slices.Contains(known, name) }
+	if len(chosen) == 0 || slices.ContainsFunc(chosen, unknown) {
+		return nil, fmt.Errorf("%s is %q: want some of %s", flag, strings.Join(chosen, ","), strings.Join(known, ","))
+	}
+	return slices.DeleteFunc(slices.Clone(known), func(name string) bool { return !slices.Contains(chosen, name) }), nil
+}
+
+func defaultCache() string {
+	if os.Getuid() == 0 {
+		return "/var/cache/holdfast-peers" // PostgreSQL runs as another user, who cannot enter root's home
+	}
+	if directory, err := os.UserCacheDir(); err == nil {
+		return filepath.Join(directory, "holdfast-peers")
+	}
+	return ""
+}
+
+func progress(format string, arguments ...any) { fmt.Fprintf(os.Stderr, format+"\n", arguments...) }
+
+// run installs the systems, gives each its turns, and prints the report.
+func run(ctx context.Context, o options) (err error) {
+	data, err := makeData(o.data)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(data)) }()
+	r := newReport(o)
+	programs := map[string]string{}
+	for _, name := range o.systems {
+		var err error
+		if programs[name], r.Versions[name], err = find(name).prepare(ctx, o.cache); ctx.Err() != nil {
+			return context.Cause(ctx)
+		} else if err != nil {
+			r.fail(name, fmt.Errorf("install: %w", err))
+		}
+	}
+	order := slices.Clone(o.systems)
+	for round := 1; round <= o.rounds; round++ {
+		for _, name := range order {
+			if r.Failures[name] != "" || len(find(name).runs(o.workloads)) == 0 {
+				continue
+			}
+			progress("round %d of %d: %s", round, o.rounds, name)
+			s := &site{system: find(name), program: programs[name], directory: filepath.Join(data, name), callers: slices.Max(o.callers)}
+			if err := s.turn(ctx, o, r); ctx.Err() != nil {
+				return context.Cause(ctx)
+			} else if err != nil {
+				r.fail(name, err)
+			}
+		}
+		slices.Reverse(order) // so that a drift of the machine favours no system
+	}
+	return r.print(os.Stdout, o)
+}

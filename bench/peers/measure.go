@@ -1,0 +1,315 @@
+//go:build linux
+
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"runtime/debug"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+)
+
+var workloads = []string{"update", "hot", "workflow5", "chain", "kill"}
+
+const (
+	activities = 5
+	chainLinks = 10
+	warmUp     = 300 * time.Millisecond // opens the connections
+	killAfter  = 500 * time.Millisecond // of updates
+	patience   = 5 * time.Minute        // for a start or for pending answers; Temporal needs minutes for 1,024 chains
+)
+
+// runs returns the workloads that a system has. Kills come first: later, a faster system would have more to recover.
+func (s *system) runs(chosen []string) (list []string) {
+	for _, w := range chosen {
+		switch {
+		case w == "kill":
+			list = slices.Insert(list, 0, w)
+		case !s.updatesOnly || w == "update" || w == "hot":
+			list = append(list, w)
+		}
+	}
+	return list
+}
+
+// hop names a counter of a chain.
+type hop struct {
+	Chain string
+	Link  int
+}
+
+func (h hop) key() string { return h.Chain + "-" + strconv.Itoa(h.Link) }
+
+func (h hop) next() (_ hop, ok bool) { return hop{h.Chain, h.Link + 1}, h.Link+1 < chainLinks }
+
+// sample has the figures of one measurement. A kill has only Restart and Operations.
+type sample struct {
+	Operations int     `json:"operations"`
+	Rate       float64 `json:"ops_per_second,omitempty"`
+	P50        float64 `json:"p50_ms,omitempty"`
+	P99        float64 `json:"p99_ms,omitempty"`
+	CPU        float64 `json:"cpu_us_per_op,omitempty"`
+	Memory     float64 `json:"memory_mib,omitempty"`
+	Restart    float64 `json:"kill_to_answer_ms,omitempty"`
+}
+
+func milliseconds(d time.Duration) float64 { return d.Seconds() * 1e3 }
+
+// turn starts a system on new data, runs its workloads, and removes it.
+func (s *site) turn(ctx context.Context, o options, r *report) (err error) {
+	defer func() {
+		if err != nil {
+			err = fmt.Errorf("%w%s", err, s.lastOutput())
+		}
+		err = errors.Join(err, s.remove())
+	}()
+	if err := s.create(); err != nil {
+		return err
+	}
+	if err := s.open(ctx, "first"); err != nil {
+		return fmt.Errorf("start: %w", err)
+	}
+	for _, workload := range s.system.runs(o.workloads) {
+		for _, callers := range o.callers {
+			l := newLoad(workload, callers)
+			var result sample
+			if workload == "kill" {
+				result, err = s.crash(ctx, l)
+			} else {
+				result, err = l.measure(ctx, s.connection, o.duration)
+			}
+			if err != nil {
+				return fmt.Errorf("%s at %d callers: %w", workload, callers, err)
+			}
+			r.add(s.system.name, workload, callers, result)
+		}
+	}
+	return nil
+}
+
+// open starts the processes, and returns at the first acknowledged update of a key.
+func (s *site) open(ctx context.Context, key string) error {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	if err := s.system.start(ctx, s); err != nil {
+		return err
+	}
+	if err := s.awaitPort(ctx, s.addresses[0]); err != nil {
+		return err
+	}
+	// The client is new, so that the pauses between the retries of an old one do not count.
+	err := s.await(ctx, func() (err error) { s.connection, err = s.system.connect(ctx, s); return err })
+	if err != nil {
+		return err
+	}
+	n := int64(1)
+	if !s.restarted {
+		n = 0
+	}
+	return s.await(ctx, func() error { _, err := s.connection.add(ctx, key, n); return err })
+}
+
+// crash kills all processes while callers update, and measures the time to the next answer.
+func (s *site) crash(ctx context.Context, l *load) (sample, error) {
+	if err := l.warm(ctx, s.connection); err != nil {
+		return sample{}, err
+	}
+	idle := l.name + "-idle"
+	if _, err := s.connection.add(ctx, idle, 0); err != nil {
+		return sample{}, err
+	}
+	calling, cancel := context.WithCancel(ctx)
+	defer cancel()
+	ended := make(chan error, 1)
+	go func() { ended <- l.run(calling, s.connection, patience) }()
+	select {
+	case err := <-ended:
+		return sample{}, fmt.Errorf("before the kill: %w", err)
+	case <-time.After(killAfter):
+	}
+	killed := time.Now()
+	s.kill()
+	cancel()
+	if err := <-ended; errors.Is(err, errWrong) {
+		return sample{}, err
+	}
+	s.disconnect()
+	s.restarted = true
+	if err := s.open(ctx, idle); err != nil {
+		return sample{}, fmt.Errorf("start after the kill: %w", err)
+	}
+	result := sample{Restart: milliseconds(time.Since(killed))}
+	for _, c := range l.callers {
+		result.Operations += int(c.acknowledged)
+	}
+	return result, l.check(ctx, s.connection, 1)
+}
+
+// load is a workload with its callers. Each caller waits for an answer before its next request.
+type load struct {
+	workload string
+	name     string // the prefix of its keys
+	callers  []*caller
+}
+
+type caller struct {
+	key          string
+	acknowledged int64
+	last         int64 // answer
+	latencies    []time.Duration
+}
+
+var errWrong = errors.New("wrong result")
+
+func newLoad(workload string, callers int) *load {
+	l := &load{workload: workload, name: workload + strconv.Itoa(callers)}
+	for i := range callers {
+		if workload == "hot" {
+			i = 0
+		}
+		l.callers = append(l.callers, &caller{key: l.name + "-" + strconv.Itoa(i)})
+	}
+	return l
+}
+
+// each runs a function for all callers at once. The first error cancels the others.
+func (l *load) each(ctx context.Context, limit time.Duration, do func(context.Context, *caller) error) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	// Some clients would send a deadline with each request.
+	defer time.AfterFunc(limit, func() { cancel(fmt.Errorf("no answer within %v", limit)) }).Stop()
+	var group sync.WaitGroup
+	for _, c := range l.callers {
+		group.Go(func() {
+			own, release := context.WithCancel(ctx) // callers do not share the lock of one context
+			defer release()
+			if err := do(own, c); err != nil {
+				cancel(err)
+			}
+		})
+	}
+	group.Wait()
+	return context.Cause(ctx)
+}
+
+// call makes one request, and checks its answer.
+func (l *load) call(ctx context.Context, to *connection, c *caller) (err error) {
+	var got int64
+	want := c.acknowledged + 1
+	switch l.workload {
+	case "workflow5":
+		want = c.acknowledged + activities
+		got, err = to.workflow(ctx, c.key+"-"+strconv.FormatInt(c.acknowledged, 10), c.acknowledged)
+	case "chain":
+		got, err = to.chain(ctx, c.key)
+	default:
+		got, err = to.add(ctx, c.key, 1)
+	}
+	if err != nil {
+		return err
+	}
+	if l.workload == "hot" {
+		want = max(got, c.last+1) // other callers add, too
+	}
+	if got != want {
+		return fmt.Errorf("%w: %s answered %d, want %d", errWrong, c.key, got, want)
+	}
+	c.acknowledged++
+	c.last = got
+	return nil
+}
+
+// run lets each caller make requests for a time, and at least one. It waits for all answers.
+func (l *load) run(ctx context.Context, to *connection, duration time.Duration) error {
+	end := time.Now().Add(duration)
+	return l.each(ctx, duration+patience, func(ctx context.Context, c *caller) error {
+		c.latencies = c.latencies[:0]
+		for began := time.Now(); ctx.Err() == nil; {
+			if err := l.call(ctx, to, c); err != nil {
+				return err
+			}
+			now := time.Now()
+			c.latencies = append(c.latencies, now.Sub(began))
+			if began = now; now.After(end) {
+				break
+			}
+		}
+		return nil
+	})
+}
+
+// check compares each counter with its acknowledged updates. It may be higher by the number of unanswered ones.
+func (l *load) check(ctx context.Context, to *connection, unanswered int64) error {
+	acknowledged := map[string]int64{}
+	for _, c := range l.callers {
+		acknowledged[c.key] += c.acknowledged
+	}
+	return l.each(ctx, patience, func(ctx context.Context, c *caller) error {
+		for _, key := range l.counters(c) {
+			got, err := to.add(ctx, key, 0)
+			if err != nil {
+				return fmt.Errorf("read %s: %w", key, err)
+			}
+			if want := acknowledged[c.key]; got < want || got > want+unanswered {
+				return fmt.Errorf("%w: %s is %d after %d acknowledged updates", errWrong, key, got, want)
+			}
+		}
+		return nil
+	})
+}
+
+// counters returns the keys that check reads for a caller.
+func (l *load) counters(c *caller) (keys []string) {
+	switch {
+	case l.workload == "workflow5", l.workload == "hot" && c != l.callers[0]:
+		return nil
+	case l.workload == "chain":
+		for at, ok := (hop{Chain: c.key}), true; ok; at, ok = at.next() {
+			keys = append(keys, at.key())
+		}
+		return keys
+	}
+	return []string{c.key}
+}
+
+// warm creates the counters, and runs the workload for a moment.
+func (l *load) warm(ctx context.Context, to *connection) error {
+	if err := l.check(ctx, to, 0); err != nil {
+		return err
+	}
+	return l.run(ctx, to, warmUp)
+}
+
+func (l *load) measure(ctx context.Context, to *connection, duration time.Duration) (sample, error) {
+	debug.FreeOSMemory() // of earlier callers
+	if err := l.warm(ctx, to); err != nil {
+		return sample{}, err
+	}
+	all := family()
+	cpu, began := cpuTime(all), time.Now()
+	if err := l.run(ctx, to, duration); err != nil {
+		return sample{}, err
+	}
+	elapsed := time.Since(began)
+	all = family()
+	cpu = cpuTime(all) - cpu
+	memory, err := memoryBytes(all)
+	if err != nil {
+		return sample{}, err
+	}
+	var latencies []time.Duration
+	for _, c := range l.callers {
+		latencies = append(latencies, c.latencies...)
+	}
+	slices.Sort(latencies)
+	n := len(latencies)
+	return sample{
+		Operations: n, Rate: float64(n) / elapsed.Seconds(),
+		P50: milliseconds(latencies[n/2]), P99: milliseconds(latencies[n*99/100]),
+		CPU: cpu.Seconds() * 1e6 / float64(n), Memory: float64(memory) / (1 << 20),
+	}, l.check(ctx, to, 0)
+}

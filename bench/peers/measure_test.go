@@ -1,0 +1,65 @@
+//go:build linux
+
+package main
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+)
+
+// inMemory returns a system that applies each update a number of times, and whose chains have a length.
+func inMemory(times int64, links int) *connection {
+	var mu sync.Mutex
+	values := map[string]int64{}
+	add := func(_ context.Context, key string, n int64) (int64, error) {
+		mu.Lock()
+		defer mu.Unlock()
+		values[key] += n * times
+		return values[key], nil
+	}
+	return &connection{
+		add:      add,
+		workflow: func(_ context.Context, _ string, n int64) (int64, error) { return n + activities*times, nil },
+		chain: func(ctx context.Context, name string) (value int64, err error) {
+			for link := range links {
+				value, err = add(ctx, hop{name, link}.key(), 1)
+			}
+			return value, err
+		},
+	}
+}
+
+func TestWrongWorkGetsNoFigure(t *testing.T) {
+	for _, c := range []struct {
+		workload string
+		times    int64
+		links    int
+		want     error
+	}{
+		{"hot", 1, 0, nil}, {"chain", 1, chainLinks, nil},
+		{"update", 0, 0, errWrong}, {"hot", 2, 0, errWrong}, {"workflow5", 0, 0, errWrong}, {"chain", 1, chainLinks - 1, errWrong},
+	} {
+		if _, err := newLoad(c.workload, 2).measure(t.Context(), inMemory(c.times, c.links), time.Millisecond); !errors.Is(err, c.want) {
+			t.Errorf("%+v: got %v", c, err)
+		}
+	}
+}
+
+func TestReportNamesLossesAndFailures(t *testing.T) {
+	o := options{systems: []string{"holdfast", "restate", "redis"}, callers: []int{64}}
+	r := newReport(o)
+	r.add("holdfast", "update", 64, sample{Rate: 100})
+	r.add("holdfast", "kill", 64, sample{Restart: 10})
+	r.add("redis", "update", 64, sample{Rate: 400})
+	r.add("redis", "kill", 64, sample{Restart: 20})
+	r.fail("restate", errWrong)
+	var out strings.Builder
+	err := r.print(&out, o)
+	if want := "  restate         FAILED\n  redis           update 0.250 LOSS, kill 2.00\n"; err == nil || !strings.HasSuffix(out.String(), want) {
+		t.Errorf("got %v and\n%s\nwant an error, and at the end\n%s", err, &out, want)
+	}
+}

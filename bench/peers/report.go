@@ -1,0 +1,223 @@
+//go:build linux
+
+package main
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"io"
+	"maps"
+	"math"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+	"text/tabwriter"
+)
+
+// report is the result of a run, and the form of --json.
+type report struct {
+	Machine  string            `json:"machine"`
+	Rounds   int               `json:"rounds"`
+	Seconds  float64           `json:"seconds_per_measurement"`
+	Versions map[string]string `json:"versions"`
+	Notes    map[string]string `json:"notes"`
+	Rows     []*row            `json:"rows"`
+	Failures map[string]string `json:"failures"`
+}
+
+type row struct {
+	System   string   `json:"system"`
+	Workload string   `json:"workload"`
+	Callers  int      `json:"callers"`
+	Samples  []sample `json:"rounds"`
+	// Ratio is the speed of Holdfast divided by that of this system. Below 1, Holdfast loses.
+	Ratio *spread `json:"holdfast_ratio,omitempty"`
+}
+
+// spread summarizes the rounds.
+type spread struct {
+	Median float64 `json:"median"`
+	Min    float64 `json:"min"`
+	Max    float64 `json:"max"`
+}
+
+func spreadOf(values []float64) *spread {
+	slices.Sort(values)
+	n := len(values)
+	return &spread{(values[(n-1)/2] + values[n/2]) / 2, values[0], values[n-1]}
+}
+
+func (s *spread) String() string {
+	return fmt.Sprintf("%s (%s-%s)", number(s.Median), number(s.Min), number(s.Max))
+}
+
+// number returns three significant digits, or all before the point.
+func number(x float64) string {
+	if x <= 0 {
+		return "0"
+	}
+	return strconv.FormatFloat(x, 'f', max(0, 2-int(math.Floor(math.Log10(x)))), 64)
+}
+
+func newReport(o options) *report {
+	r := &report{
+		Machine: fmt.Sprintf("%d processors, %s/%s, %s", runtime.NumCPU(), runtime.GOOS, runtime.GOARCH, runtime.Version()),
+		Rounds:  o.rounds, Seconds: o.duration.Seconds(),
+		Versions: map[string]string{}, Notes: map[string]string{}, Failures: map[string]string{},
+	}
+	for _, name := range o.systems {
+		r.Notes[name] = find(name).note
+	}
+	return r
+}
+
+func (r *report) row(system, workload string, callers int) *row {
+	for _, w := range r.Rows {
+		if w.System == system && w.Workload == workload && w.Callers == callers {
+			return w
+		}
+	}
+	return nil
+}
+
+func (r *report) add(system, workload string, callers int, s sample) {
+	w := r.row(system, workload, callers)
+	if w == nil {
+		w = &row{System: system, Workload: workload, Callers: callers}
+		r.Rows = append(r.Rows, w)
+	}
+	w.Samples = append(w.Samples, s)
+	if workload == "kill" {
+		progress("  %-9s at %4d: %8s ms", workload, callers, number(s.Restart))
+	} else {
+		progress("  %-9s at %4d: %8s a second", workload, callers, number(s.Rate))
+	}
+}
+
+// fail drops the figures of a system.
+func (r *report) fail(system string, err error) {
+	progress("FAILED: %s: %v", system, err)
+	r.Failures[system] = err.Error()
+	r.Rows = slices.DeleteFunc(r.Rows, func(w *row) bool { return w.System == system })
+}
+
+// compare sets the ratios, from the pairs of samples of the same round.
+func (r *report) compare() {
+	for _, w := range r.Rows {
+		ours := r.row(holdfastDial.name, w.Workload, w.Callers)
+		if ours == nil || ours == w {
+			continue
+		}
+		var ratios []float64
+		for i, theirs := range w.Samples {
+			if w.Workload == "kill" {
+				ratios = append(ratios, theirs.Restart/ours.Samples[i].Restart)
+			} else {
+				ratios = append(ratios, ours.Samples[i].Rate/theirs.Rate)
+			}
+		}
+		w.Ratio = spreadOf(ratios)
+	}
+}
+
+// verdict marks a ratio that is no win in every round.
+func (s *spread) verdict() string {
+	switch {
+	case s.Max < 1:
+		return " LOSS"
+	case s.Min <= 1:
+		return " even"
+	}
+	return ""
+}
+
+// print writes the report, and returns an error if a system has failed.
+func (r *report) print(out io.Writer, o options) error {
+	r.compare()
+	slices.SortStableFunc(r.Rows, func(a, b *row) int {
+		return cmp.Or(slices.Index(workloads, a.Workload)-slices.Index(workloads, b.Workload), a.Callers-b.Callers)
+	})
+	var text strings.Builder
+	if o.json {
+		encoder := json.NewEncoder(&text)
+		encoder.SetIndent("", "  ")
+		if err := encoder.Encode(r); err != nil {
+			return err
+		}
+	} else {
+		r.header(&text, o)
+		r.table(&text)
+		r.headlines(&text, o)
+	}
+	if _, err := io.WriteString(out, text.String()); err != nil || len(r.Failures) == 0 {
+		return err
+	}
+	return fmt.Errorf("FAILED, and missing from the report: %s", strings.Join(slices.Sorted(maps.Keys(r.Failures)), ", "))
+}
+
+func (r *report) header(out *strings.Builder, o options) {
+	fmt.Fprintf(out, "%s. Median (lowest-highest) of %d rounds of %v.\n", r.Machine, r.Rounds, o.duration)
+	fmt.Fprintln(out, "CPU and memory are those of all processes, with the callers. A ratio above 1 means that Holdfast is faster.")
+	for _, name := range o.systems {
+		about := strings.TrimPrefix(r.Versions[name]+"; "+r.Notes[name], "; ")
+		if failure := r.Failures[name]; failure != "" {
+			about = "FAILED: " + failure
+		}
+		fmt.Fprintf(out, "  %-16s%s\n", name, about)
+	}
+}
+
+func (r *report) table(out *strings.Builder) {
+	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	for i, w := range r.Rows {
+		of := func(figure func(sample) float64) *spread {
+			var values []float64
+			for _, s := range w.Samples {
+				values = append(values, figure(s))
+			}
+			return spreadOf(values)
+		}
+		median := func(figure func(sample) float64) string { return number(of(figure).Median) }
+		columns, figures := "ms to an answer", of(func(s sample) float64 { return s.Restart }).String()
+		if w.Workload != "kill" {
+			columns = "per second\tp50 ms\tp99 ms\tCPU µs/op\tMiB"
+			figures = strings.Join([]string{
+				of(func(s sample) float64 { return s.Rate }).String(),
+				median(func(s sample) float64 { return s.P50 }), median(func(s sample) float64 { return s.P99 }),
+				median(func(s sample) float64 { return s.CPU }), median(func(s sample) float64 { return s.Memory }),
+			}, "\t")
+		}
+		if i == 0 || w.Workload != r.Rows[i-1].Workload {
+			fmt.Fprintf(table, "\n%s\tcallers\t%s\tratio\n", strings.ToUpper(w.Workload), columns)
+		}
+		ratio := "-"
+		if w.Ratio != nil {
+			ratio = w.Ratio.String() + w.Ratio.verdict()
+		}
+		fmt.Fprintf(table, "%s\t%d\t%s\t%s\n", w.System, w.Callers, figures, ratio)
+	}
+	_ = table.Flush() // a Builder has no errors
+}
+
+func (r *report) headlines(out *strings.Builder, o options) {
+	for _, callers := range o.callers {
+		title := fmt.Sprintf("\nHoldfast's speed as a multiple of each peer's, at %d callers:\n", callers)
+		for _, name := range o.systems {
+			var ratios []string
+			for _, w := range r.Rows {
+				if w.System == name && w.Callers == callers && w.Ratio != nil && find(name).peer {
+					ratios = append(ratios, w.Workload+" "+number(w.Ratio.Median)+w.Ratio.verdict())
+				}
+			}
+			if r.Failures[name] != "" {
+				ratios = []string{"FAILED"}
+			}
+			if len(ratios) > 0 {
+				fmt.Fprintf(out, "%s  %-16s%s\n", title, name, strings.Join(ratios, ", "))
+				title = ""
+			}
+		}
+	}
+}

@@ -1,0 +1,173 @@
+//go:build linux
+
+package main
+
+import (
+	"context"
+	"log/slog"
+	"path/filepath"
+	"time"
+
+	"go.temporal.io/api/enums/v1"
+	"go.temporal.io/api/workflowservice/v1"
+	"go.temporal.io/sdk/client"
+	"go.temporal.io/sdk/log"
+	"go.temporal.io/sdk/worker"
+	"go.temporal.io/sdk/workflow"
+
+	"github.com/holdfast-io/holdfast/internal/base/launcher"
+)
+
+var temporalSystem = system{
+	name: "temporal", peer: true, note: "STAND-IN: the development server on a synced SQLite file, not a production cluster",
+	modules: []string{"go.temporal.io/sdk"},
+	install: fromConda("temporalio-cli", "1.7.0", "temporal"), start: startTemporal, connect: connectTemporal, serve: serveTemporal,
+}
+
+const temporalQueue = "peers"
+
+var temporalSettings = []string{
+	"frontend.enableServerVersionCheck=false",
+	"system.enableActivityEagerExecution=true",
+	// No limit of the server holds the callers back.
+	"history.maxInFlightUpdates=10000", "history.maxTotalUpdates=10000",
+	"frontend.rps=100000", "frontend.namespaceRPS=100000", "frontend.namespaceCount=100000", "history.rps=100000", "matching.rps=100000",
+	// One worker polls, and one partition spares its tasks the forwarding.
+	"matching.numTaskqueueReadPartitions=1", "matching.numTaskqueueWritePartitions=1",
+}
+
+func startTemporal(ctx context.Context, s *site) error {
+	command := []string{s.program, "server", "start-dev", "--headless", "--log-level", "error", "--ip", "127.0.0.1", "--port", port(s.addresses[0]),
+		"--db-filename", filepath.Join(s.directory, "temporal.db"), "--sqlite-pragma", "journal_mode=WAL", "--sqlite-pragma", "synchronous=FULL"}
+	for _, setting := range temporalSettings {
+		command = append(command, "--dynamic-config-value", setting)
+	}
+	if err := s.launch(launcher.Config{Command: command, Environment: []string{"TEMPORAL_VERSION_CHECK_DISABLED=1"}}); err != nil {
+		return err
+	}
+	if err := s.awaitPort(ctx, s.addresses[0]); err != nil {
+		return err
+	}
+	err := s.await(ctx, func() error { // a worker ends if its namespace is missing
+		c, err := dialTemporal(ctx, s.addresses[0], slog.New(slog.DiscardHandler))
+		if err != nil {
+			return err
+		}
+		defer c.Close()
+		_, err = c.WorkflowService().DescribeNamespace(ctx, &workflowservice.DescribeNamespaceRequest{Namespace: client.DefaultNamespace})
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return s.startSelf(s.addresses[0])
+}
+
+func dialTemporal(ctx context.Context, address string, logger *slog.Logger) (client.Client, error) {
+	return client.DialContext(ctx, client.Options{HostPort: address, Logger: log.NewStructuredLogger(logger)})
+}
+
+func serveTemporal(arguments []string) error {
+	c, err := dialTemporal(context.Background(), arguments[0], warnings())
+	if err != nil {
+		return err
+	}
+	worker.SetStickyWorkflowCacheSize(2 * callersMax * chainLinks) // no counter is replayed
+	pollers := worker.NewPollerBehaviorAutoscaling(worker.PollerBehaviorAutoscalingOptions{InitialNumberOfPollers: 16})
+	w := worker.New(c, temporalQueue, worker.Options{WorkflowTaskPollerBehavior: pollers, ActivityTaskPollerBehavior: pollers})
+	w.RegisterWorkflow(temporalCounter)
+	w.RegisterWorkflow(temporalFive)
+	w.RegisterWorkflow(temporalChain)
+	w.RegisterActivity(plusOne)
+	return w.Run(nil)
+}
+
+// baton is the signal that passes along a chain.
+type baton struct {
+	At     hop
+	Origin string // the workflow that gets the last value
+}
+
+// temporalCounter is an entity workflow: it takes updates and signals, and continues as new when its history is long.
+func temporalCounter(ctx workflow.Context, value int64) error {
+	err := workflow.SetUpdateHandler(ctx, "add", func(_ workflow.Context, n int64) (int64, error) {
+		value += n
+		return value, nil
+	})
+	batons := workflow.GetSignalChannel(ctx, "pass")
+	for err == nil {
+		err = workflow.Await(ctx, func() bool {
+			return batons.Len() > 0 || workflow.GetInfo(ctx).GetContinueAsNewSuggested() && workflow.AllHandlersFinished(ctx)
+		})
+		var b baton
+		if err != nil {
+			break
+		}
+		if !batons.ReceiveAsync(&b) {
+			return workflow.NewContinueAsNewError(ctx, temporalCounter, value)
+		}
+		value++
+		if next, ok := b.At.next(); ok {
+			err = workflow.SignalExternalWorkflow(ctx, next.key(), "", "pass", baton{next, b.Origin}).Get(ctx, nil)
+		} else {
+			err = workflow.SignalExternalWorkflow(ctx, b.Origin, "", "done", value).Get(ctx, nil)
+		}
+	}
+	return err
+}
+
+func temporalChain(ctx workflow.Context, first hop) (value int64, err error) {
+	b := baton{first, workflow.GetInfo(ctx).WorkflowExecution.ID}
+	if err := workflow.SignalExternalWorkflow(ctx, first.key(), "", "pass", b).Get(ctx, nil); err != nil {
+		return 0, err
+	}
+	workflow.GetSignalChannel(ctx, "done").Receive(ctx, &value)
+	return value, nil
+}
+
+func temporalFive(ctx workflow.Context, n int64) (_ int64, err error) {
+	ctx = workflow.WithStartToCloseTimeout(ctx, time.Minute)
+	for i := 0; i < activities && err == nil; i++ {
+		err = workflow.ExecuteActivity(ctx, plusOne, n).Get(ctx, &n)
+	}
+	return n, err
+}
+
+func connectTemporal(ctx context.Context, s *site) (*connection, error) {
+	c, err := dialTemporal(ctx, s.addresses[0], slog.New(slog.DiscardHandler))
+	if err != nil {
+		return nil, err
+	}
+	execute := func(ctx context.Context, id string, function, input any) (value int64, err error) {
+		run, err := c.ExecuteWorkflow(ctx, client.StartWorkflowOptions{ID: id, TaskQueue: temporalQueue}, function, input)
+		if err == nil {
+			err = run.Get(ctx, &value)
+		}
+		return value, err
+	}
+	return &connection{
+		add:      func(ctx context.Context, key string, n int64) (int64, error) { return temporalAdd(ctx, c, key, n) },
+		workflow: func(ctx context.Context, id string, n int64) (int64, error) { return execute(ctx, id, temporalFive, n) },
+		chain: func(ctx context.Context, name string) (int64, error) {
+			return execute(ctx, "", temporalChain, hop{Chain: name})
+		},
+		close: c.Close,
+	}, nil
+}
+
+// temporalAdd uses the cheaper request for the updates that are measured.
+func temporalAdd(ctx context.Context, c client.Client, key string, n int64) (value int64, err error) {
+	update := client.UpdateWorkflowOptions{WorkflowID: key, UpdateName: "add", Args: []any{n}, WaitForStage: client.WorkflowUpdateStageCompleted}
+	var handle client.WorkflowUpdateHandle
+	if n == 0 {
+		options := client.StartWorkflowOptions{ID: key, TaskQueue: temporalQueue, WorkflowIDConflictPolicy: enums.WORKFLOW_ID_CONFLICT_POLICY_USE_EXISTING}
+		start := c.NewWithStartWorkflowOperation(options, temporalCounter, int64(0))
+		handle, err = c.UpdateWithStartWorkflow(ctx, client.UpdateWithStartWorkflowOptions{StartWorkflowOperation: start, UpdateOptions: update})
+	} else {
+		handle, err = c.UpdateWorkflow(ctx, update)
+	}
+	if err == nil {
+		err = handle.Get(ctx, &value)
+	}
+	return value, err
+}
