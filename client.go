@@ -20,9 +20,9 @@ type Client struct{ conn client.Conn }
 // NewClient returns a client that uses a connection.
 func NewClient(c client.Conn) *Client { return &Client{c} }
 
-// Dial returns a client over HTTP. It connects with the first request.
+// Dial returns a client of a server; see [client.Dial]. It connects with the first request.
 func Dial(url string, options ...client.HTTPOption) *Client {
-	return NewClient(client.HTTP(url, options...))
+	return NewClient(client.Dial(url, options...))
 }
 
 // Conn returns the untyped connection.

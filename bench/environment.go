@@ -27,8 +27,9 @@ type environment struct {
 	log    meter
 	server *server.Server
 	typed  *holdfast.Client
-	base   string   // of URLs
-	keys   []string // of the entities
+	dialed *holdfast.Client // nil: no caller needs it
+	base   string           // of URLs
+	keys   []string         // of the entities
 	web    *http.Client
 	option server.Option // changes the configuration; may be nil
 

@@ -62,6 +62,7 @@ func workloads() []*workload {
 		{name: "chain", newCaller: newChainCaller, chain: true, beside: true},
 		{name: "http", newCaller: newHTTPCaller, http: true},
 		{name: "http-send", newCaller: newHTTPSendCaller, http: true, oneWay: true},
+		{name: "dial", newCaller: newDialCaller, beside: true},
 		{name: "workflow5", newCaller: newWorkflowCaller(hello, greetedInTurn), beside: true},
 		{name: "local5", newCaller: newWorkflowCaller(helloLocal, greetedInTurn), beside: true},
 		{name: "worker5", newCaller: newWorkerCaller, beside: true},

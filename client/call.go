@@ -15,6 +15,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
+const contentTypeJSON = "application/json"
+
 // call is a request of the HTTP interface.
 type call struct {
 	operation Operation
@@ -28,7 +30,7 @@ type call struct {
 
 // translate returns the HTTP form of a request. It contains the deadline of the request,
 // but not that of the context, which ends only the waiting.
-func (c *httpConn) translate(r Request) (*call, error) {
+func translate(r Request) (*call, error) {
 	operation := r.Operation
 	if r.OneWay && operation == Call {
 		operation = Submit
@@ -176,7 +178,7 @@ func (to *call) setBody(r Request) error {
 	if len(r.Body) > 0 {
 		contentType := r.ContentType
 		if contentType == "" {
-			contentType = "application/json"
+			contentType = contentTypeJSON
 		}
 		to.header.Set("Content-Type", contentType)
 	}
@@ -225,34 +227,48 @@ func (to *call) request(ctx context.Context, base string) (*http.Request, error)
 	if len(to.body) == 0 {
 		request.Body = http.NoBody
 	}
-	request.Header = to.header
-	if !to.deadline.IsZero() {
-		// A duration does not depend on the clocks of client and server.
-		left := max(time.Until(to.deadline), time.Millisecond)
-		request.Header = to.header.Clone() // the transport may still read that of the previous attempt
-		request.Header.Set("Request-Timeout", left.Round(time.Microsecond).String())
-	}
+	request.Header = to.headerNow()
 	return request, nil
 }
 
-// decode returns the reply or the error in an answer.
-func (to *call) decode(response *http.Response, body []byte) (Reply, *Error) {
+// headerNow returns the header of one attempt.
+func (to *call) headerNow() http.Header {
+	if to.deadline.IsZero() {
+		return to.header
+	}
+	// A duration does not depend on the clocks of client and server.
+	left := max(time.Until(to.deadline), time.Millisecond)
+	header := to.header.Clone() // the transport may still read that of the previous attempt
+	header.Set("Request-Timeout", left.Round(time.Microsecond).String())
+	return header
+}
+
+// decode returns the reply or the error in an answer, which has a status with its text.
+func (to *call) decode(status int, text string, reply Reply) (Reply, *Error) {
+	if len(reply.Body) > answerBytesMax {
+		return Reply{}, invalid(fmt.Errorf("the answer has more than %d bytes", answerBytesMax))
+	}
 	if to.operation == Exists {
-		switch response.StatusCode {
+		switch status {
 		case http.StatusOK:
 			return Reply{Body: []byte("true")}, nil
 		case http.StatusNotFound:
 			return Reply{Body: []byte("false")}, nil
 		}
 	}
-	if response.StatusCode < 200 || response.StatusCode > 299 {
-		return Reply{}, decodeError(response, body)
+	if status < 200 || status > 299 {
+		return Reply{}, decodeError(status, text, reply.Body)
 	}
-	reply := Reply{Body: body, ContentType: response.Header.Get("Content-Type")}
-	if reply.ContentType == "application/json" {
-		reply.Body = bytes.TrimSuffix(body, []byte("\n")) // which the server adds
+	if reply.ContentType == contentTypeJSON {
+		reply.Body = bytes.TrimSuffix(reply.Body, []byte("\n")) // which the server adds
 	}
+	return to.decodeBody(reply)
+}
+
+// decodeBody sets the fields of a reply that are in its body.
+func (to *call) decodeBody(reply Reply) (Reply, *Error) {
 	var err error
+	body := reply.Body
 	switch to.operation {
 	case Submit, Start:
 		var submitted answer.Submitted

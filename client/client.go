@@ -1,8 +1,8 @@
-// Package client sends requests to Holdfast by names and bytes, over HTTP or within
+// Package client sends requests to Holdfast by names and bytes, over the network or within
 // the process. It is for gateways and tools; programs in Go use the typed handles of
 // package holdfast, which are built on it.
 //
-// [HTTP] returns a connection to a server. [Conn.Invoke] sends a [Request] and returns
+// [Dial] and [HTTP] return a connection to a server. [Conn.Invoke] sends a [Request] and returns
 // a [Reply] or an [Error]. The request's [Operation] chooses between entities,
 // workflows, promises and events; the zero value calls a handler.
 //

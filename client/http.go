@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/retry"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
+	"github.com/holdfast-io/holdfast/internal/msg/clientwire"
 )
 
 const (
@@ -23,21 +24,21 @@ const (
 	waitMax = 30 * time.Second
 
 	// answerBytesMax limits the body of an answer. Servers send far less.
-	answerBytesMax = 256 << 20
+	answerBytesMax = clientwire.AnswerBytesMax
 
 	// idleConnectionsMax keeps a connection for each caller of a busy process. With
 	// the default of net/http, two, the others would reconnect for each request.
 	idleConnectionsMax = 1024
 )
 
-// HTTPOption configures [HTTP].
+// HTTPOption configures [HTTP] and [Dial].
 type HTTPOption func(*httpConn)
 
 // RetryFor limits retries without success if the context has no deadline. The default
 // is a minute.
 func RetryFor(d time.Duration) HTTPOption { return func(c *httpConn) { c.retry.Limit = d } }
 
-// WithHTTPClient sends requests through h.
+// WithHTTPClient sends requests through h, each over HTTP.
 func WithHTTPClient(h *http.Client) HTTPOption { return func(c *httpConn) { c.http = h } }
 
 // httpConn sends requests to the HTTP interface of a server, or of the nodes of a cluster.
@@ -46,8 +47,12 @@ type httpConn struct {
 	invalid  error // of the address
 	http     *http.Client
 	login    login.Login
-	sessions *Sessions
+	sessions []*Sessions // see sessionsOf
 	retry    retry.Policy
+
+	transport *http.Transport // nil: the user has given a client
+	onlyHTTP  bool
+	homes     []*peer // for each of the servers; nil: all requests use HTTP
 }
 
 var _ Conn = (*httpConn)(nil)
@@ -66,15 +71,18 @@ var _ Conn = (*httpConn)(nil)
 // deadline, for the time of [RetryFor].
 //
 // The connection is also an [io.Closer]; Close closes idle connections.
-func HTTP(address string, options ...HTTPOption) Conn {
-	c := &httpConn{sessions: NewSessions()}
+func HTTP(address string, options ...HTTPOption) Conn { return newHTTPConn(address, options) }
+
+func newHTTPConn(address string, options []HTTPOption) *httpConn {
+	c := &httpConn{sessions: []*Sessions{NewSessions()}}
 	for _, o := range options {
 		o(c)
 	}
 	c.servers.urls, c.invalid = parseServers(c.login.Addresses(address))
 	c.retry = c.retry.WithDefaults()
 	if c.http == nil {
-		c.http = &http.Client{Transport: newTransport(c.login.TLS)}
+		c.transport = newTransport(c.login.TLS)
+		c.http = &http.Client{Transport: c.transport}
 	}
 	c.http = c.login.Wrap(c.http)
 	return c
@@ -93,8 +101,11 @@ func newTransport(secure *tls.Config) *http.Transport {
 	}
 }
 
-// Close closes idle connections.
+// Close closes idle connections, and binary ones when their requests have ended.
 func (c *httpConn) Close() error {
+	for _, p := range c.homes {
+		p.close()
+	}
 	c.http.CloseIdleConnections()
 	return nil
 }
@@ -111,35 +122,41 @@ func (c *httpConn) Invoke(ctx context.Context, r Request) (Reply, error) {
 }
 
 // invokeOnce translates a request and sends it until it has an answer.
-func (c *httpConn) invokeOnce(ctx context.Context, r Request) (Reply, error) {
-	call, err := c.translate(r)
-	if err != nil {
-		return Reply{}, invalid(err)
+func (c *httpConn) invokeOnce(ctx context.Context, r Request) (reply Reply, err error) {
+	o := outgoing{request: &r, trace: Traceparent(ctx)}
+	o.does, o.plain = plainCall(&r)
+	changes := o.does != msg.OperationPeek
+	if !o.plain {
+		if o.call, err = translate(r); err != nil {
+			return Reply{}, invalid(err)
+		}
+		changes = o.call.changes
 	}
-	if trace := Traceparent(ctx); trace != "" {
-		call.header.Set("Traceparent", trace)
-	}
-	if !call.changes || r.IdempotencyKey != "" {
-		reply, _, err := c.send(ctx, call)
+	if !changes || r.IdempotencyKey != "" {
+		reply, _, err := c.send(ctx, &o)
 		return reply, err
 	}
-	session := c.sessions.Take()
-	call.header.Set("Holdfast-Session", session.String())
-	reply, known, err := c.send(ctx, call)
+	o.session = c.sessionsOf(&r).Take()
+	reply, known, err := c.send(ctx, &o)
 	if known {
-		session.Done()
+		o.session.Done()
 	} else {
-		session.Drop()
+		o.session.Drop()
 	}
 	return reply, err
 }
 
-// send sends a call until it has a final answer. It reports whether the result of the
+// sessionsOf returns the pool of sessions for a request.
+func (c *httpConn) sessionsOf(r *Request) *Sessions {
+	return c.sessions[msg.PartitionOf(msg.Ref{Kind: r.Kind, Key: r.Key}, r.Affinity, len(c.sessions))]
+}
+
+// send sends a request until it has a final answer. It reports whether the result of the
 // request is known.
-func (c *httpConn) send(ctx context.Context, call *call) (reply Reply, known bool, err error) {
+func (c *httpConn) send(ctx context.Context, o *outgoing) (reply Reply, known bool, err error) {
 	var failure *Error
 	known = c.retry.Repeat(ctx, func() (result retry.Result) {
-		if reply, failure = c.attempt(ctx, call); failure != nil {
+		if reply, failure = c.attempt(ctx, o); failure != nil {
 			result.Retryable, result.Unknown = failure.Retryable, failure.Unknown
 			result.Refused = failure.Code == msg.CodeUnauthenticated || failure.Code == msg.CodeDenied // says nothing about earlier attempts
 		}
@@ -151,14 +168,30 @@ func (c *httpConn) send(ctx context.Context, call *call) (reply Reply, known boo
 	temporary := failure.Retryable || failure.Unknown
 	failure.Unknown = !known
 	if temporary && ctx.Err() != nil {
+		call := o.overHTTP()
 		return reply, known, fmt.Errorf("wait for the answer to %s %s: %w; last attempt: %w", call.method, call.path, ctx.Err(), failure)
 	}
 	return reply, known, failure
 }
 
-// attempt sends the call once.
-func (c *httpConn) attempt(ctx context.Context, call *call) (Reply, *Error) {
+// attempt sends the request once.
+func (c *httpConn) attempt(ctx context.Context, o *outgoing) (Reply, *Error) {
 	base, used := c.servers.current()
+	if c.homes == nil {
+		return c.attemptHTTP(ctx, o.overHTTP(), base, used)
+	}
+	token, err := c.login.TokenNow(ctx)
+	if err != nil {
+		return Reply{}, connectionError(err)
+	}
+	if reply, failure, sent := c.attemptFrame(ctx, o, used, token); sent {
+		return reply, failure
+	}
+	return c.attemptHTTP(login.WithToken(ctx, token), o.overHTTP(), base, used)
+}
+
+// attemptHTTP sends a call once over HTTP.
+func (c *httpConn) attemptHTTP(ctx context.Context, call *call, base string, used uint32) (Reply, *Error) {
 	ctx, end := c.watch(ctx, base)
 	defer end()
 	request, err := call.request(ctx, base)
@@ -179,10 +212,7 @@ func (c *httpConn) attempt(ctx context.Context, call *call) (Reply, *Error) {
 	if response.StatusCode == http.StatusServiceUnavailable {
 		c.servers.useNext(used) // it is starting or stopping
 	}
-	if len(body) > answerBytesMax {
-		return Reply{}, invalid(fmt.Errorf("the answer has more than %d bytes", answerBytesMax))
-	}
-	return call.decode(response, body)
+	return call.decode(response.StatusCode, response.Status, Reply{Body: body, ContentType: response.Header.Get("Content-Type")})
 }
 
 // errorOf returns an error with the properties of its code.
@@ -210,16 +240,16 @@ func connectionError(err error) *Error {
 }
 
 // decodeError returns the error in an answer.
-func decodeError(response *http.Response, body []byte) *Error {
-	class := msg.ClassOfStatus(response.StatusCode)
+func decodeError(status int, text string, body []byte) *Error {
+	class := msg.ClassOfStatus(status)
 	var failure answer.Failure
 	if json.Unmarshal(body, &failure) == nil && failure.Error.Code != "" {
 		e := &failure.Error
 		return errorOf(&msg.Error{Code: e.Code, Class: class, Message: e.Message, Detail: e.DetailBytes(), Also: e.Also})
 	}
 	// A proxy has answered.
-	e := &msg.Error{Code: msg.CodeFailed, Class: class, Message: fmt.Sprintf("HTTP %s: %.200s", response.Status, body)}
-	switch response.StatusCode {
+	e := &msg.Error{Code: msg.CodeFailed, Class: class, Message: fmt.Sprintf("HTTP %s: %.200s", text, body)}
+	switch status {
 	case http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
 		e.Code = msg.CodeUnavailable
 	}

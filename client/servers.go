@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -42,6 +43,9 @@ func (s *servers) current() (base string, used uint32) {
 	used = s.used.Load()
 	return s.urls[int(used)%len(s.urls)], used
 }
+
+// has reports whether a URL is that of one of the nodes.
+func (s *servers) has(base string) bool { return slices.Contains(s.urls, base) }
 
 // useNext makes the connection use the next node, unless another request has done so.
 func (s *servers) useNext(used uint32) { s.used.CompareAndSwap(used, used+1) }

@@ -71,9 +71,13 @@ func (s *Server) openPort(ctx context.Context) (l net.Listener, err error) {
 	return l, nil
 }
 
-// guarded returns the HTTP interface with the frontends, behind the login.
-func (s *Server) guarded(api *httpapi.Handler) http.Handler {
-	return s.guard.Wrap(access.Port{Handler: s.backend.route(routed(s.withWorkers(api), s.config.Frontends)), Need: api.Need, Refuse: api.Deny})
+// guarded returns the HTTP interface with the frontends, behind the login. The upgrader may be nil.
+func (s *Server) guarded(api *httpapi.Handler, upgrader *httpapi.Upgrader) http.Handler {
+	handler := s.backend.route(routed(s.withWorkers(api), s.config.Frontends))
+	if upgrader != nil {
+		handler = upgrader.Wrap(handler)
+	}
+	return s.guard.Wrap(access.Port{Handler: handler, Need: api.Need, Refuse: api.Deny})
 }
 
 // refuse returns web.Config.Refuse.
@@ -119,9 +123,10 @@ var errExposed = errors.New("a request beyond loopback needs TLS and a login: se
 //
 // The logins of Config.Access and Config.Hosts apply; TLS is the task of that server. The handler
 // refuses requests that arrive at an address beyond loopback without TLS or while there is no
-// login, unless Access.Insecure is set. The default of Config.VerboseErrors is false.
+// login, unless Access.Insecure is set. The default of Config.VerboseErrors is false. Clients of
+// holdfast.Dial use HTTP with it, so that the program's middleware sees each request.
 func (s *Server) Handler() http.Handler {
-	config := s.webConfig(false)
+	config, _ := s.webConfig(false, false)
 	config.Address = &net.TCPAddr{IP: net.IPv6loopback}
 	local := web.NewHandler(config)
 	config.Address = new(net.TCPAddr)

@@ -207,6 +207,7 @@ func (l *CommandLine) Register(set *flag.FlagSet) {
 	set.Int64Var(&c.BackupLogBytesMax, "backup-log-bytes", BackupLogBytesMaxDefault, "maximum `bytes` of the log that are kept for the next backup")
 	set.DurationVar(&c.ShutdownTimeout, "shutdown-timeout", ShutdownTimeoutDefault, "`time` for which a shutdown waits for requests and handlers")
 	set.StringVar(&c.Console, "console", ConsoleFull, "`mode` of the web console at /ui/: off, read or full")
+	set.BoolVar(&c.OnlyHTTP, "only-http", false, "refuse the binary connection of Go clients, which then use HTTP")
 	set.IntVar(&c.Executors, "executors", 0, "`number` of handlers that run at the same time (default the number of processors)")
 	set.Func("pool", "`name` of a pool whose activities this server runs itself, instead of workers; may be repeated", func(name string) error {
 		c.Pools = append(c.Pools, name)

@@ -9,7 +9,6 @@ import (
 	"sync"
 
 	"github.com/holdfast-io/holdfast/internal/api/access"
-	"github.com/holdfast-io/holdfast/internal/api/httpapi"
 	"github.com/holdfast-io/holdfast/internal/base/readiness"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
@@ -23,7 +22,7 @@ const concealedMax = 1024
 // text with this id. Errors with a code of the application are meant for callers and are
 // not changed.
 type concealing struct {
-	httpapi.Door
+	publicDoor
 	logger *slog.Logger
 	seed   maphash.Seed
 
@@ -31,19 +30,19 @@ type concealing struct {
 	logged []string // ids, the oldest first
 }
 
-func newConcealing(d httpapi.Door, logger *slog.Logger) *concealing {
-	return &concealing{Door: d, logger: logger, seed: maphash.MakeSeed()}
+func newConcealing(d publicDoor, logger *slog.Logger) *concealing {
+	return &concealing{publicDoor: d, logger: logger, seed: maphash.MakeSeed()}
 }
 
 // Ready implements httpapi.Door.
-func (c *concealing) Ready() error { return readiness.Public(c.Door.Ready()) }
+func (c *concealing) Ready() error { return readiness.Public(c.publicDoor.Ready()) }
 
 // Do implements httpapi.Door. It does not change inputs, states, histories and the lists
 // for operators, or anything for an operator who has logged in.
 func (c *concealing) Do(ctx context.Context, r *msg.Request) msg.Reply {
 	operation, target, handler := r.Operation, r.Target, r.Handler
-	reply := c.Door.Do(ctx, r)
-	if caller := access.CallerFrom(ctx); caller != nil && caller.Role == access.Operate || operation == msg.OperationHistory && reply.Err == nil {
+	reply := c.publicDoor.Do(ctx, r)
+	if isOperator(ctx) || operation == msg.OperationHistory && reply.Err == nil {
 		return reply
 	}
 	if quotes(reply.Err, reply.Status == msg.StatusFailed) {
@@ -59,6 +58,12 @@ func (c *concealing) Do(ctx context.Context, r *msg.Request) msg.Reply {
 	}
 	c.concealPending(reply.Pending, r)
 	return reply
+}
+
+// isOperator reports whether the caller of a request has logged in with the role operate.
+func isOperator(ctx context.Context) bool {
+	caller := access.CallerFrom(ctx)
+	return caller != nil && caller.Role == access.Operate
 }
 
 // concealPending changes the errors of steps that are retried and the reasons of parked

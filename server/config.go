@@ -120,6 +120,9 @@ type Config struct {
 	// Console is the mode of the web console at /ui/: ConsoleFull, the default, ConsoleRead or
 	// ConsoleOff. It does not limit the HTTP interface.
 	Console string
+	// OnlyHTTP refuses the binary connection of holdfast.Dial, whose clients then use HTTP. Set it behind a
+	// proxy that must see each request, but passes upgrades and adds no header such as X-Forwarded-For.
+	OnlyHTTP bool
 	// BodyBytesMax limits the body of a request; default 8 MiB.
 	BodyBytesMax int64
 

@@ -38,17 +38,18 @@ type gate struct {
 	shortFlag   func() string      // returns the flag that ends a shortage of memory
 	found       func(query []byte) // gets each view.Query that was answered; may be nil
 
-	phase  atomic.Int32
-	door   httpapi.Door                 // set before phaseOpen
-	reason atomic.Pointer[func() error] // see explain
-	inside atomic.Int64                 // requests in progress
-	empty  chan struct{}                // gets a token when a closing gate has no more requests
+	phase   atomic.Int32
+	door    httpapi.Door                 // set before phaseOpen
+	ingress *ingress.Ingress             // door; nil if that is the Door of a replica
+	reason  atomic.Pointer[func() error] // see explain
+	inside  atomic.Int64                 // requests in progress
+	empty   chan struct{}                // gets a token when a closing gate has no more requests
 
 	waiting       context.Context // of requests that wait for another one; ends when the gate closes
 	cancelWaiting context.CancelFunc
 }
 
-var _ httpapi.Door = (*gate)(nil)
+var _ publicDoor = (*gate)(nil)
 
 func newGate(d program.Description, observe func(msg.Operation, *msg.Error, time.Duration)) *gate {
 	g := &gate{description: d, observe: observe, empty: make(chan struct{}, 1), shortFlag: func() string { return eitherMemoryFlag }}
@@ -93,9 +94,7 @@ func (g *gate) Do(ctx context.Context, r *msg.Request) msg.Reply {
 	} else {
 		reply = g.door.Do(ctx, r)
 	}
-	if e := reply.Err; e != nil && e.Has(msg.CodeMemoryShort) {
-		reply.Err = withFlag(e, g.shortFlag())
-	}
+	g.adviseFlag(&reply)
 	failed := reply.Err
 	if operation == msg.OperationFind && failed == nil && g.found != nil {
 		g.found(body)
@@ -107,6 +106,13 @@ func (g *gate) Do(ctx context.Context, r *msg.Request) msg.Reply {
 		g.observe(operation, failed, time.Since(began))
 	}
 	return reply
+}
+
+// adviseFlag adds the flag that ends a shortage of memory to its error.
+func (g *gate) adviseFlag(reply *msg.Reply) {
+	if e := reply.Err; e != nil && e.Has(msg.CodeMemoryShort) {
+		reply.Err = withFlag(e, g.shortFlag())
+	}
 }
 
 // doWaiting forwards a request that waits for the end of another one. It cancels the wait
@@ -134,6 +140,7 @@ func (g *gate) endRequest() {
 // open starts to forward requests to the node's Door.
 func (g *gate) open(d httpapi.Door) {
 	g.door = d
+	g.ingress, _ = d.(*ingress.Ingress)
 	g.phase.Store(int32(phaseOpen))
 	g.reason.Store(nil)
 }

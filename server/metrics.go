@@ -35,6 +35,7 @@ type metrics struct {
 	backups     backupCollector
 	pools       poolCollector
 	ready       func() error // see gate.Ready
+	upgrader    atomic.Pointer[httpapi.Upgrader]
 }
 
 func newMetrics() *metrics {
@@ -42,7 +43,10 @@ func newMetrics() *metrics {
 	m.registry.MustRegister(&m.backups, &m.pools, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "holdfast_ready",
 		Help: "1 while /readyz answers 200, otherwise 0.",
-	}, m.readiness))
+	}, m.readiness), prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "holdfast_client_connections",
+		Help: "Open binary connections of Go clients. Their requests count as HTTP requests.",
+	}, m.connections))
 	requestTime := prometheus.NewHistogramVec(prometheus.HistogramOpts{
 		Name:    "holdfast_request_duration_seconds",
 		Help:    "Time from the admission of a request, over HTTP or in process, until its answer.",
@@ -76,6 +80,13 @@ func (m *metrics) readiness() float64 {
 		return 0
 	}
 	return 1
+}
+
+func (m *metrics) connections() float64 {
+	if u := m.upgrader.Load(); u != nil {
+		return float64(u.Connections())
+	}
+	return 0
 }
 
 func (m *metrics) handler() http.Handler { return metricsHandler(m.registry) }

@@ -270,6 +270,8 @@ type interfaces struct {
 	server *http.Server
 	ended  chan struct{}
 	err    error // result of Serve; set before ended is closed
+
+	upgrader *httpapi.Upgrader // has the connections that have left server; may be nil
 }
 
 // httpGrace is the time for writing the last answers. It is also the time for which a
@@ -277,7 +279,7 @@ type interfaces struct {
 const httpGrace = time.Second
 
 // publicDoor returns the gate for callers over HTTP, which may conceal errors.
-func (s *Server) publicDoor(loopback bool) httpapi.Door {
+func (s *Server) publicDoor(loopback bool) publicDoor {
 	verbose := loopback
 	if s.config.VerboseErrors != nil {
 		verbose = *s.config.VerboseErrors
@@ -288,22 +290,27 @@ func (s *Server) publicDoor(loopback bool) httpapi.Door {
 	return newConcealing(s.gate, s.config.Logger)
 }
 
-// webConfig returns everything that is served over HTTP. It has no address.
-func (s *Server) webConfig(loopback bool) web.Config {
+// webConfig returns everything that is served over HTTP. It has no address. With upgrades, the
+// caller must close the Upgrader.
+func (s *Server) webConfig(loopback, upgrades bool) (_ web.Config, upgrader *httpapi.Upgrader) {
+	door := s.publicDoor(loopback)
 	api := httpapi.Config{
-		Door: s.publicDoor(loopback), SQL: s.config.SQL, DescribeNode: s.describeNode(), Version: Version(), Hooks: s.hooks,
+		Door: door, SQL: s.config.SQL, DescribeNode: s.describeNode(), Version: Version(), Hooks: s.hooks,
 		Metrics: s.metrics.handler(), Observe: s.metrics.httpRequest, BodyBytesMax: s.config.BodyBytesMax, Pools: s.pools,
 		Demand: s.demand, Connections: &s.config.connections.Config,
 	}
 	s.backend.configure(&api)
 	handler := httpapi.New(api)
+	if upgrades {
+		upgrader = s.newUpgrader(handler, door)
+	}
 	return web.Config{
-		Handler:  s.withConsole(s.guarded(handler)),
+		Handler:  s.withConsole(s.guarded(handler, upgrader)),
 		Refuse:   s.refuse(handler),
 		Hosts:    s.config.Hosts,
 		Links:    true,
 		ErrorLog: slog.NewLogLogger(s.config.Logger.Handler(), slog.LevelDebug),
-	}
+	}, upgrader
 }
 
 // serveHTTP serves a listener, or nothing for nil.
@@ -311,7 +318,10 @@ func (s *Server) serveHTTP(l net.Listener) *interfaces {
 	if l == nil {
 		return new(interfaces)
 	}
-	return serveWeb(l, s.webConfig(web.IsLoopback(l.Addr())))
+	config, upgrader := s.webConfig(web.IsLoopback(l.Addr()), !s.config.OnlyHTTP)
+	w := serveWeb(l, config)
+	w.upgrader = upgrader
+	return w
 }
 
 func serveWeb(l net.Listener, config web.Config) *interfaces {
@@ -328,6 +338,9 @@ func serveWeb(l net.Listener, config web.Config) *interfaces {
 func (w *interfaces) close() error {
 	if w.server == nil {
 		return nil
+	}
+	if w.upgrader != nil {
+		defer w.upgrader.Close()
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), httpGrace)
 	defer cancel()

@@ -274,6 +274,13 @@ func (n *ClusterNode) Failed() <-chan error { return n.failed }
 // Directory returns the cluster as the last beat has found it. The caller must not change it.
 func (n *ClusterNode) Directory() host.Directory { return *n.directory.Load() }
 
+// Identity returns the id of the node, which changes when it joins again, and the number of partitions.
+func (n *ClusterNode) Identity() (self host.NodeID, partitions int) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.config.Cluster.Self(), n.config.Cluster.Identity().Partitions
+}
+
 // Groups returns the numbers of the log groups at this node, in order.
 func (n *ClusterNode) Groups() []uint16 {
 	n.mu.Lock()

@@ -15,6 +15,9 @@ import (
 // recheckEvery is the longest time for which a request outlives the right of its caller.
 const recheckEvery = time.Second
 
+// deniedByApplication is in the audit log in place of the text of such an error, which may have a payload.
+const deniedByApplication = "denied by the application"
+
 // exchange is the http.ResponseWriter of a request that has a caller or is audited.
 type exchange struct {
 	http.ResponseWriter
@@ -30,6 +33,8 @@ type exchange struct {
 	timer *time.Timer // nil: the handler has returned
 	conn  net.Conn    // of a session
 	keys  int         // version of the provider's keys with which the caller was checked again last
+
+	refused *msg.Error // see readmit; guarded by mu
 }
 
 func (x *exchange) serve(h http.Handler, r *http.Request) {
@@ -44,7 +49,7 @@ func (x *exchange) answer(status int) {
 	switch {
 	case x.answered:
 	case status == http.StatusForbidden:
-		x.guard.audit.refused(x.request, x.caller, status, "denied by the application") // its text may have a payload
+		x.guard.audit.refused(x.request, x.caller, status, deniedByApplication)
 	case isAudited(x.request, x.need), status == http.StatusSwitchingProtocols:
 		x.guard.audit.allowed(x.request, x.caller, status)
 	}
@@ -121,7 +126,15 @@ func (x *exchange) recheck() {
 	}
 }
 
+// readmit returns the reason why the caller may no longer make the request, or nil. A refusal is final.
 func (x *exchange) readmit() *msg.Error {
+	if x.refused == nil {
+		x.refused = x.checkCaller()
+	}
+	return x.refused
+}
+
+func (x *exchange) checkCaller() *msg.Error {
 	switch {
 	case x.caller.isExpired():
 		return errExpired

@@ -3,6 +3,8 @@ package translate_test
 import (
 	"context"
 	"errors"
+	"io"
+	"log/slog"
 	"net/http/httptest"
 	"reflect"
 	"slices"
@@ -129,7 +131,7 @@ func TestConnAndHTTPAreEqual(t *testing.T) {
 	}
 }
 
-// compareConnections sends a request within the process and over HTTP, to equal Doors.
+// compareConnections sends a request within the process, over HTTP and on a binary connection, to equal Doors.
 func compareConnections(t *testing.T, r client.Request, inside, outside *scriptedDoor) (client.Reply, error) {
 	t.Helper()
 	server := httptest.NewServer(httpapi.New(httpapi.Config{Door: outside}))
@@ -139,7 +141,33 @@ func compareConnections(t *testing.T, r client.Request, inside, outside *scripte
 	compareReplies(t, gotInside, gotOutside)
 	compareErrors(t, errInside, errOutside)
 	compareAsked(t, inside.asked, outside.asked)
+	binary := &scriptedDoor{answer: outside.answer}
+	gotBinary, errBinary := invokeOnBinary(t, r, binary)
+	if string(gotBinary.Body) != string(gotOutside.Body) || gotBinary.ContentType != gotOutside.ContentType || gotBinary.Version != gotOutside.Version ||
+		gotBinary.InvocationID != gotOutside.InvocationID || !reflect.DeepEqual(errBinary, errOutside) {
+		t.Errorf("over HTTP %+v, %v; on a binary connection %+v, %v", gotOutside, errOutside, gotBinary, errBinary)
+	}
+	compareAsked(t, inside.asked, binary.asked)
 	return gotInside, errInside
+}
+
+func invokeOnBinary(t *testing.T, r client.Request, d *scriptedDoor) (client.Reply, error) {
+	api := httpapi.New(httpapi.Config{Door: d})
+	upgrader := httpapi.NewUpgrader(httpapi.UpgraderConfig{Handler: api, Door: d, Guarded: api, Logger: slog.New(slog.DiscardHandler)})
+	defer upgrader.Close()
+	server := httptest.NewServer(upgrader.Wrap(api))
+	defer server.Close()
+	conn := client.Dial(server.URL)
+	defer conn.(io.Closer).Close()
+	return conn.Invoke(t.Context(), r)
+}
+
+func (d *scriptedDoor) Open() (<-chan struct{}, bool)                                 { return nil, true }
+func (d *scriptedDoor) End(context.Context, *ingress.Call, *msg.Reply, time.Duration) {}
+
+func (d *scriptedDoor) Begin(c *ingress.Call) bool {
+	c.Waiter.Answer(d.Do(context.Background(), &c.Request))
+	return true
 }
 
 func compareReplies(t *testing.T, inside, outside client.Reply) {

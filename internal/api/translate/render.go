@@ -93,6 +93,14 @@ func Answer(r *msg.Request, reply *msg.Reply, details Details) (client.Reply, *m
 	return client.Reply{}, nil
 }
 
+// Output is Answer for a request that calls, peeks or submits to an entity.
+func Output(operation msg.Operation, reply *msg.Reply) client.Reply {
+	if operation == msg.OperationSubmit {
+		return submitted(reply)
+	}
+	return outputOf(reply)
+}
+
 // encode returns an answer in JSON. It fails if a stored payload with the content type
 // JSON is invalid.
 func encode(body any) (client.Reply, *msg.Error) {

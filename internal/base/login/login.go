@@ -65,15 +65,37 @@ func (l Login) AddTo(ctx context.Context, h http.Header) error {
 	if l.Token == nil {
 		return nil
 	}
-	token, err := l.Token(ctx)
-	if err != nil {
-		return fmt.Errorf("%w: %w", ErrToken, err)
-	}
-	if token = strings.TrimSpace(token); strings.ContainsFunc(token, unicode.IsControl) {
-		return fmt.Errorf("%w: it has several lines or control characters, want only the token", ErrToken)
+	token, known := ctx.Value(tokenKey{}).(string)
+	if !known {
+		var err error
+		if token, err = l.TokenNow(ctx); err != nil {
+			return err
+		}
 	}
 	h.Set("Authorization", "Bearer "+token)
 	return nil
+}
+
+// TokenNow returns the token for one request, or "" if the login has none.
+func (l Login) TokenNow(ctx context.Context) (string, error) {
+	if l.Token == nil {
+		return "", nil
+	}
+	token, err := l.Token(ctx)
+	if err != nil {
+		return "", fmt.Errorf("%w: %w", ErrToken, err)
+	}
+	if token = strings.TrimSpace(token); strings.ContainsFunc(token, unicode.IsControl) {
+		return "", fmt.Errorf("%w: it has several lines or control characters, want only the token", ErrToken)
+	}
+	return token, nil
+}
+
+type tokenKey struct{}
+
+// WithToken returns the context of a request that has its result of TokenNow. AddTo does not ask again.
+func WithToken(ctx context.Context, token string) context.Context {
+	return context.WithValue(ctx, tokenKey{}, token)
 }
 
 // IsRejected reports whether a request was not sent, for a reason that a retry does not change.

@@ -142,7 +142,7 @@ func (i *Ingress) Fail(cause error) {
 	close(i.broken)
 }
 
-// Inflight returns the number of calls to Do that wait for a reply.
+// Inflight returns the number of calls to Do and Begin that wait for a reply.
 func (i *Ingress) Inflight() int { return int(i.inflight.Load()) }
 
 // Ready returns an error before Open, after Stop, and while requests would hang. In that last case the
@@ -316,11 +316,16 @@ func (i *Ingress) sendToAll(r *msg.Request, w msg.Waiter, merge func([]msg.Reply
 
 // sendTo sends a request to a partition, with a new invocation id if it has none.
 func (i *Ingress) sendTo(p msg.Partition, r *msg.Request, w msg.Waiter) sent {
+	i.name(p, r)
+	i.config.Command(p, msg.Command{Kind: msg.CommandRequest, Request: r, Waiter: w, Turn: i.readMemory(r, w)})
+	return sent{p, r.Invocation, w}
+}
+
+// name gives a request a new invocation id, if it has none.
+func (i *Ingress) name(p msg.Partition, r *msg.Request) {
 	if r.Invocation.IsZero() {
 		r.Invocation = forCaller(msg.NewInvocationID(p, i.config.Nonce, i.counter.Add(1)), r)
 	}
-	i.config.Command(p, msg.Command{Kind: msg.CommandRequest, Request: r, Waiter: w, Turn: i.readMemory(r, w)})
-	return sent{p, r.Invocation, w}
 }
 
 // wait waits for a reply until ctx is done or Fail is called. A reply that has arrived

@@ -1,0 +1,202 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/base/duplex"
+	"github.com/holdfast-io/holdfast/internal/msg/clientwire"
+)
+
+// A link looks at its connection once in each beat. A server pings as often.
+const (
+	beatEvery = time.Second
+	// silentBeats ends a connection on which nothing arrives, if requests can go elsewhere.
+	silentBeats = int((silentAfter + healthMax) / beatEvery)
+	// idleBeats closes a connection without requests, as net/http does.
+	idleBeats = 90
+	// pingBeats is a quarter of the time for which a server keeps a silent connection.
+	pingBeats = 30
+)
+
+// link is a binary connection. It is safe for concurrent use.
+type link struct {
+	peer   *peer
+	token  string // of its login
+	conn   *duplex.Conn
+	owners atomic.Pointer[owners]
+	used   atomic.Bool // a request has chosen the link in this beat
+	unused atomic.Bool // none has in the last one
+
+	mu      sync.Mutex
+	waiting map[uint64]*waiter // by number; the goroutine that removes a waiter ends its wait
+	numbers uint64
+	retired bool  // it takes no more requests
+	silent  error // errSilent, if that has ended it
+}
+
+// waiter waits for one answer.
+type waiter struct {
+	answer clientwire.Answer
+	err    error
+	ready  chan struct{}
+}
+
+// freeWaiters holds empty waiters. The garbage collector bounds it.
+var freeWaiters = sync.Pool{New: func() any { return &waiter{ready: make(chan struct{}, 1)} }}
+
+func newLink(p *peer, conn io.ReadWriteCloser, token string) *link {
+	l := &link{peer: p, token: token, conn: duplex.New(conn), waiting: map[uint64]*waiter{}}
+	l.owners.Store(new(owners))
+	return l
+}
+
+// errDeclined reports that a request was not processed, and needs HTTP.
+var errDeclined = errors.New("the binary connection has declined the request")
+
+// exchange sends a request and waits for its answer.
+func (l *link) exchange(ctx context.Context, r *clientwire.Request) (clientwire.Answer, error) {
+	w := freeWaiters.Get().(*waiter)
+	defer freeWaiters.Put(w)
+	if r.Number = l.add(w); r.Number == 0 {
+		return clientwire.Answer{}, errDeclined
+	}
+	if !l.conn.Post(r.Append) {
+		if l.remove(r.Number) == nil {
+			<-w.ready
+		}
+		return clientwire.Answer{}, errDeclined
+	}
+	select {
+	case <-w.ready:
+	case <-ctx.Done():
+		if l.remove(r.Number) != nil {
+			l.conn.Push((&clientwire.Request{Kind: clientwire.KindLeave, Number: r.Number}).Append)
+			return clientwire.Answer{}, context.Cause(ctx)
+		}
+		<-w.ready
+	}
+	answer := w.answer
+	w.answer = clientwire.Answer{}
+	return answer, w.err
+}
+
+// add returns the number of a new request, or 0 if the link takes none.
+func (l *link) add(w *waiter) uint64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.retired || len(l.waiting) >= clientwire.OpenMax {
+		return 0
+	}
+	l.numbers++
+	l.waiting[l.numbers] = w
+	return l.numbers
+}
+
+// remove returns the waiter of a request, or nil if it has none any more.
+func (l *link) remove(number uint64) *waiter {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	w := l.waiting[number]
+	if delete(l.waiting, number); l.retired && len(l.waiting) == 0 {
+		l.conn.End()
+	}
+	return w
+}
+
+// retire closes the connection when its requests have ended.
+func (l *link) retire() {
+	l.peer.link.CompareAndSwap(l, nil)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.retired = true; len(l.waiting) == 0 {
+		l.conn.End()
+	}
+}
+
+// use keeps the link from counting as idle.
+func (l *link) use() {
+	if !l.used.Load() { // a store by each request would move its cache line between processors
+		l.used.Store(true)
+	}
+}
+
+// isUnused reports whether no request has chosen the link for a whole beat.
+func (l *link) isUnused() bool { return l.unused.Load() && !l.used.Load() }
+
+// run reads answers until the connection ends, and then fails the requests that have none.
+func (l *link) run() {
+	ended := make(chan struct{})
+	var watching sync.WaitGroup
+	watching.Go(func() { l.watch(ended) })
+	err := l.conn.Run(answerBytesMax+clientwire.HeadBytesMax, l.receive)
+	l.retire()
+	l.mu.Lock()
+	left := l.waiting
+	l.waiting, err = nil, cmp.Or(l.silent, err)
+	l.mu.Unlock()
+	for _, w := range left {
+		w.err = fmt.Errorf("the connection to %s has ended: %w", l.peer.base, err)
+		w.ready <- struct{}{}
+	}
+	l.owners.Store(newOwners(l.peer, new(clientwire.Owners), l.owners.Load()))
+	close(ended)
+	watching.Wait()
+}
+
+// receive handles a frame. It ignores the kinds of newer servers.
+func (l *link) receive(body []byte) error {
+	var a clientwire.Answer
+	if err := a.Decode(body); err != nil {
+		return err
+	}
+	switch a.Kind {
+	case clientwire.KindOwners:
+		if l.peer.node == "" {
+			l.owners.Store(newOwners(l.peer, &a.Owners, l.owners.Load()))
+		}
+	case clientwire.KindReply, clientwire.KindDeclined:
+		if w := l.remove(a.Number); w != nil {
+			if w.answer, w.err = a, nil; a.Kind == clientwire.KindDeclined {
+				w.err = errDeclined
+			}
+			w.ready <- struct{}{}
+		}
+	}
+	return nil
+}
+
+// watch pings, and ends a connection that is silent or idle.
+func (l *link) watch(ended <-chan struct{}) {
+	beat := time.NewTicker(beatEvery)
+	defer beat.Stop()
+	var reads duplex.Silence
+	for beats, idle := 1, 0; ; beats++ {
+		select {
+		case <-ended:
+			return
+		case <-beat.C:
+		}
+		if idle++; l.used.Swap(false) {
+			idle = 0
+		}
+		l.unused.Store(idle > 0)
+		switch {
+		case reads.Beat(l.conn.Reads()) >= silentBeats && l.peer.watched:
+			l.mu.Lock()
+			l.silent = errSilent
+			l.mu.Unlock()
+			l.conn.Close()
+		case idle == idleBeats:
+			l.retire()
+		case beats%pingBeats == 0:
+			l.conn.Ping()
+		}
+	}
+}

@@ -1,0 +1,201 @@
+package httpapi
+
+import (
+	"bytes"
+	"context"
+	"io"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/api/translate"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
+	"github.com/holdfast-io/holdfast/internal/msg/clientwire"
+	"github.com/holdfast-io/holdfast/internal/node/ingress"
+)
+
+// callForms has the operations that a frame of a call may have.
+var callForms = [...]struct {
+	operation client.Operation
+	route     Route
+	status    int
+}{
+	msg.OperationCall:   {client.Call, RouteCall, http.StatusOK},
+	msg.OperationSubmit: {client.Submit, RouteSubmit, http.StatusAccepted},
+	msg.OperationPeek:   {client.Peek, RoutePeek, http.StatusOK},
+}
+
+// prepareCall sets the request for a frame. It reports false if the Guard or the Handler would
+// refuse the same call over HTTP.
+func (c *connection) prepareCall(r *request, f *clientwire.Request) bool {
+	need := needCall
+	need.Subject, need.Key, need.Handler = kindSubject(f.Target.Kind), f.Target.Key, f.Handler
+	if int(f.Operation) >= len(callForms) || f.Handler == "reminders" || !isHeaderValue(f.Payload.ContentType) ||
+		!isHeaderValue(f.Traceparent) || !isIdentity(&f.Identity) || int64(len(f.Payload.Body)) > c.Handler.bodyBytesMax || !c.pass.Allows(need) {
+		return false
+	}
+	form, request := &callForms[f.Operation], &r.call.Request
+	if translate.Translate(request, &client.Request{
+		Operation: form.operation, Kind: f.Target.Kind, Key: f.Target.Key, Handler: f.Handler,
+		Body: f.Payload.Body, ContentType: f.Payload.ContentType, IdempotencyKey: f.Identity.IdempotencyKey,
+	}, c.Handler.now) != nil {
+		return false
+	}
+	if isTraceparent(f.Traceparent) {
+		request.Traceparent = f.Traceparent
+	}
+	request.Identity, r.route, r.call.Waiter = f.Identity, form.route, r
+	r.call.Operation, r.call.Target, r.call.Handler = f.Operation, f.Target, f.Handler
+	translate.SetCaller(request, c.caller)
+	return true
+}
+
+// isIdentity reports whether a request has a whole session, an idempotency key, or neither.
+func isIdentity(i *msg.Identity) bool {
+	return i.Session.IsZero() == (i.SessionNumber == 0) && (i.Session.IsZero() || i.IdempotencyKey == "")
+}
+
+// isHeaderValue reports whether a header of HTTP can carry a text unchanged.
+func isHeaderValue(text string) bool {
+	return text == "" || strings.Trim(text, " \t") == text && !strings.ContainsFunc(text, func(r rune) bool { return r < ' ' && r != '\t' || r == 0x7f })
+}
+
+// beginCall gives a call to the Door: without a goroutine, if the Door takes it that way.
+func (r *request) beginCall() {
+	c := r.connection
+	if c.Door.Begin(&r.call) {
+		return
+	}
+	r.spawn(c.values, func(ctx context.Context) (int, msg.Payload) {
+		r.reply = c.Handler.door.Do(ctx, &r.call.Request)
+		status, body := r.render()
+		if ctx.Err() != nil {
+			status = statusClientClosed
+		}
+		c.Handler.observe(r.route, status, c.Handler.now().Sub(r.arrived))
+		return status, body
+	})
+}
+
+// Answer implements msg.Waiter. It runs in the loop of a partition, so it leaves all that may wait
+// to another goroutine.
+func (r *request) Answer(reply msg.Reply) {
+	c := r.connection
+	if !c.take(r) {
+		return
+	}
+	if r.reply = reply; reply.Err != nil { // the partition may keep the request, so its memory is not used again
+		go func() { c.sendLate(r.finish()) }()
+		return
+	}
+	a := r.finish()
+	*r = request{}
+	freeRequests.Put(r)
+	if c.conn.Post(a.Append) {
+		c.end()
+		return
+	}
+	go c.sendLate(a)
+}
+
+// finish ends the call at the Door, and returns its answer.
+func (r *request) finish() clientwire.Answer {
+	c := r.connection
+	took := c.Handler.now().Sub(r.arrived)
+	c.Door.End(c.values, &r.call, &r.reply, took)
+	status, body := r.render()
+	c.Handler.observe(r.route, status, took)
+	return clientwire.Answer{Kind: clientwire.KindReply, Number: r.number, Status: status, Payload: body}
+}
+
+func (c *connection) sendLate(a clientwire.Answer) {
+	c.conn.Send(a.Append)
+	c.end()
+}
+
+// render returns the status and the body of the same call over HTTP, and audits it likewise.
+func (r *request) render() (status int, body msg.Payload) {
+	failed := r.reply.Err
+	if failed == nil {
+		output := translate.Output(r.call.Operation, &r.reply)
+		return callForms[r.call.Operation].status, msg.Payload{ContentType: output.ContentType, Body: output.Body}
+	}
+	if status = failed.HTTPStatus(); status == http.StatusForbidden {
+		r.connection.pass.Denied(urlOf(&r.call))
+	}
+	text, _ := answer.Encode(translate.Failure(failed)) // Failure checks the detail, so it has a JSON form
+	return status, msg.Payload{ContentType: translate.ContentTypeJSON, Body: text}
+}
+
+// urlOf returns the path of a call over HTTP.
+func urlOf(c *ingress.Call) *url.URL {
+	path := "/v1/entities/" + url.PathEscape(c.Target.Kind) + "/" + url.PathEscape(c.Target.Key) + "/" + url.PathEscape(c.Handler)
+	if c.Operation == msg.OperationSubmit {
+		path += "/send"
+	}
+	parsed, _ := url.ParseRequestURI(path) // it is escaped
+	return parsed
+}
+
+// exchangePaths has the paths below /v1/ that package client uses. The others are for operators, and
+// some have answers without a bound.
+var exchangePaths = []string{"entities/", "workflows/", "invocations/", "promises/", "events/", "topics/", "views/", "schedules/", "queues/", "query"}
+
+var exchangeMethods = []string{http.MethodPost, http.MethodGet, http.MethodHead, http.MethodPut, http.MethodDelete}
+
+// prepareExchange returns the function that passes the request of a frame through the Guard and the
+// Handler, or nil if it needs HTTP.
+func (c *connection) prepareExchange(f *clientwire.Request) func(*request) {
+	rest, ok := strings.CutPrefix(f.Path, "/v1/")
+	target, err := url.ParseRequestURI(f.Path)
+	if !ok || err != nil || !slices.Contains(exchangeMethods, f.Method) ||
+		!slices.ContainsFunc(exchangePaths, func(prefix string) bool { return strings.HasPrefix(rest, prefix) }) {
+		return nil
+	}
+	inner := &http.Request{
+		Method: f.Method, URL: target, RequestURI: f.Path, Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1, Header: make(http.Header, len(f.Headers)+1),
+		Body: io.NopCloser(bytes.NewReader(f.Payload.Body)), ContentLength: int64(len(f.Payload.Body)),
+		Host: c.upgrade.Host, RemoteAddr: c.upgrade.RemoteAddr, TLS: c.upgrade.TLS,
+	}
+	for _, h := range f.Headers {
+		if !isHeaderValue(h.Value) {
+			return nil
+		}
+		inner.Header.Add(h.Name, h.Value) // package translate checks the names that it keeps
+	}
+	c.pass.Sign(inner)
+	return func(r *request) {
+		r.spawn(context.Background(), func(ctx context.Context) (int, msg.Payload) {
+			w := &recorder{header: http.Header{}, status: http.StatusOK}
+			if c.Guarded.ServeHTTP(w, inner.WithContext(ctx)); inner.Method == http.MethodHead {
+				w.body = nil
+			}
+			return w.status, msg.Payload{ContentType: w.header.Get(headerContentType), Body: w.body}
+		})
+	}
+}
+
+// recorder is the http.ResponseWriter of an exchange. It cannot flush, so a stream ends after its first event.
+type recorder struct {
+	header http.Header
+	status int
+	body   []byte
+}
+
+// Header implements http.ResponseWriter.
+func (w *recorder) Header() http.Header { return w.header }
+
+// WriteHeader implements http.ResponseWriter.
+func (w *recorder) WriteHeader(status int) { w.status = status }
+
+// Write keeps one byte beyond the limit, by which the client knows that the answer is too large.
+func (w *recorder) Write(b []byte) (int, error) {
+	n := min(len(b), clientwire.AnswerBytesMax+1-len(w.body))
+	if w.body = append(w.body, b[:n]...); n < len(b) {
+		return n, io.ErrShortWrite
+	}
+	return n, nil
+}

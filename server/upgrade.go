@@ -1,0 +1,88 @@
+package server
+
+import (
+	"context"
+	"time"
+
+	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/api/access"
+	"github.com/holdfast-io/holdfast/internal/api/httpapi"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/clientwire"
+	"github.com/holdfast-io/holdfast/internal/node/ingress"
+)
+
+// publicDoor is the Door of callers over the network.
+type publicDoor interface {
+	httpapi.Door
+	httpapi.CallDoor
+}
+
+// newUpgrader returns the Upgrader of the server's own port.
+func (s *Server) newUpgrader(api *httpapi.Handler, door publicDoor) *httpapi.Upgrader {
+	c := httpapi.UpgraderConfig{
+		Handler: api, Door: door, Logger: s.config.Logger,
+		Guarded: s.guard.Wrap(access.Port{Handler: api, Need: api.Need, Refuse: api.Deny}),
+	}
+	if cluster, ok := s.backend.(*clusterBackend); ok {
+		c.Owners = cluster.owners
+	}
+	u := httpapi.NewUpgrader(c)
+	s.metrics.upgrader.Store(u)
+	return u
+}
+
+// owners is httpapi.UpgraderConfig.Owners. The node has joined, because the gate has opened.
+func (b *clusterBackend) owners() (node string, owners clientwire.Owners) {
+	n := b.joined.Load()
+	self, partitions := n.Identity()
+	directory := n.Directory()
+	others := map[host.NodeID]clientwire.Node{}
+	for _, other := range directory.Nodes {
+		if other.ID != self && other.URL != "" {
+			others[other.ID] = clientwire.Node{ID: other.ID.String(), URL: other.URL}
+		}
+	}
+	owners.Partitions = partitions
+	for _, g := range directory.Groups {
+		owners.Groups = append(owners.Groups, others[g.Owner])
+	}
+	return self.String(), owners
+}
+
+// Open implements httpapi.CallDoor.
+func (g *gate) Open() (broken <-chan struct{}, open bool) {
+	if phase(g.phase.Load()) != phaseOpen {
+		return nil, false
+	}
+	if g.ingress != nil {
+		broken = g.ingress.Broken()
+	}
+	return broken, true
+}
+
+// Begin implements httpapi.CallDoor. It counts the request as Do does.
+func (g *gate) Begin(c *ingress.Call) bool {
+	g.inside.Add(1)
+	if phase(g.phase.Load()) == phaseOpen && g.ingress != nil && g.ingress.Begin(c) {
+		return true
+	}
+	g.endRequest()
+	return false
+}
+
+// End implements httpapi.CallDoor.
+func (g *gate) End(_ context.Context, c *ingress.Call, reply *msg.Reply, took time.Duration) {
+	defer g.endRequest()
+	g.ingress.End(c, reply.Err != ingress.ErrLeft)
+	g.adviseFlag(reply)
+	g.observe(c.Operation, reply.Err, took)
+}
+
+// End implements httpapi.CallDoor.
+func (c *concealing) End(ctx context.Context, call *ingress.Call, reply *msg.Reply, took time.Duration) {
+	c.publicDoor.End(ctx, call, reply, took)
+	if quotes(reply.Err, reply.Status == msg.StatusFailed) && !isOperator(ctx) {
+		reply.Err = c.conceal(reply.Err, call.Target, call.Handler)
+	}
+}
