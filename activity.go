@@ -52,17 +52,30 @@ func (a Activity[In, Out]) Handle(fn func(ctx context.Context, in In) (Out, erro
 
 // Call runs the activity and waits for its outcome.
 func (a Activity[In, Out]) Call(ctx Performer, in In, opts ...ActivityOption) (out Out, err error) {
-	return a.Start(ctx, in, opts...).Await(ctx)
+	f := a.start(ctx, in, opts)
+	return f.Await(ctx)
 }
 
 // Start starts the activity and returns at once.
 func (a Activity[In, Out]) Start(ctx Performer, in In, opts ...ActivityOption) *Future[Out] {
+	return new(a.start(ctx, in, opts))
+}
+
+// start returns the future as a value, so that Call need not allocate it.
+func (a Activity[In, Out]) start(ctx Performer, in In, opts []ActivityOption) Future[Out] {
 	input, err := a.declaration.EncodeInput(&in)
 	if err := refusal(ctx.canPerform(), err); err != nil {
-		return failed[Out](err)
+		return *failed[Out](err)
 	}
-	f := ctx.canPerform().run.Start(a.declaration, input, func(o *workflow.Options) { setOptions(o, opts) })
-	return &Future[Out]{inner: f, output: &a.declaration.Output}
+	f := ctx.canPerform().run.Start(a.declaration, input, func(defaults workflow.Options) workflow.Options {
+		if len(opts) == 0 {
+			return defaults
+		}
+		o := defaults // the options make it escape
+		setOptions(&o, opts)
+		return o
+	})
+	return Future[Out]{inner: f, output: &a.declaration.Output}
 }
 
 // Send starts the activity when the current turn commits. Its outcome is lost.

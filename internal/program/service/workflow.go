@@ -212,11 +212,11 @@ func (r *Run) Timer(after time.Duration, at time.Time) *workflow.Future {
 }
 
 // Start starts an activity. A local one has ended when Start returns.
-func (r *Run) Start(a *Activity, input msg.Payload, configure func(*workflow.Options)) *workflow.Future {
+func (r *Run) Start(a *Activity, input msg.Payload, configure func(workflow.Options) workflow.Options) *workflow.Future {
 	bound := r.program.activities[a.Name]
 	o := bound.defaults()
 	concurrency, pool := o.Concurrency, o.Pool
-	if configure(&o); o.Concurrency != concurrency {
+	if o = configure(o); o.Concurrency != concurrency {
 		reportIgnored(r.Std(), "Concurrency", a.Name, "it is an option of an activity's Handle: set it there")
 	}
 	if o.Pool != pool {

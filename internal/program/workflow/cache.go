@@ -1,26 +1,25 @@
 package workflow
 
 import (
-	"container/list"
 	"sync"
 
+	"github.com/holdfast-io/holdfast/internal/base/chain"
 	"github.com/holdfast-io/holdfast/internal/base/invariant"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// cache keeps runs that wait, the most recently used first. No user code runs while its
+// cache keeps runs that wait, the least recently used first. No user code runs while its
 // lock is held.
 type cache struct {
 	mu            sync.Mutex
 	max, bytesMax int
 	bytes         int
-	recent        list.List // of *run
-	of            map[msg.Ref]*list.Element
+	recent        chain.List[*run]
+	of            map[msg.Ref]*run
 }
 
 func (c *cache) init(max, bytesMax int) {
-	c.max, c.bytesMax, c.of = max, bytesMax, map[msg.Ref]*list.Element{}
-	c.recent.Init()
+	c.max, c.bytesMax, c.of = max, bytesMax, map[msg.Ref]*run{}
 }
 
 // bound lowers the bytes that the cache may keep, from the next put on.
@@ -40,15 +39,15 @@ func (c *cache) size() (runs, bytes int) {
 func (c *cache) takeRun(target msg.Ref) *run {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	e := c.of[target]
-	if e == nil {
+	r := c.of[target]
+	if r == nil {
 		return nil
 	}
-	return c.remove(e)
+	return c.remove(r)
 }
 
-func (c *cache) remove(e *list.Element) *run {
-	r := c.recent.Remove(e).(*run)
+func (c *cache) remove(r *run) *run {
+	c.recent.Remove(&r.link)
 	delete(c.of, r.target)
 	c.bytes -= r.kept
 	return r
@@ -60,20 +59,21 @@ func (c *cache) put(r *run) (kept bool, evicted []*run) {
 	size := r.bytes()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if e := c.of[r.target]; e != nil {
-		if e.Value.(*run).ahead(r) {
+	if known := c.of[r.target]; known != nil {
+		if known.ahead(r) {
 			return false, nil
 		}
-		evicted = append(evicted, c.remove(e))
+		evicted = append(evicted, c.remove(known))
 	}
 	if size > c.bytesMax || invariant.Sometimes(invariant.ForgetRun) {
 		return false, evicted
 	}
 	r.kept = size
 	c.bytes += size
-	c.of[r.target] = c.recent.PushFront(r)
+	c.of[r.target] = r
+	c.recent.Push(&r.link, r)
 	for c.recent.Len() > c.max || c.bytes > c.bytesMax {
-		evicted = append(evicted, c.remove(c.recent.Back()))
+		evicted = append(evicted, c.remove(c.recent.First()))
 	}
 	return true, evicted
 }
@@ -82,8 +82,8 @@ func (c *cache) put(r *run) (kept bool, evicted []*run) {
 func (c *cache) drain() (all []*run) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for e := c.recent.Back(); e != nil; e = c.recent.Back() {
-		all = append(all, c.remove(e))
+	for r := range c.recent.All() {
+		all = append(all, c.remove(r))
 	}
 	return all
 }

@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/base/chain"
 	"github.com/holdfast-io/holdfast/internal/base/invariant"
 	"github.com/holdfast-io/holdfast/internal/base/value"
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -97,7 +98,8 @@ type run struct {
 	failure   error // parks the run
 	unfit     bool  // the failure is in the execution of the journal
 	stack     string
-	kept      int // bytes, while it is in the cache
+	kept      int              // bytes, while it is in the cache
+	link      chain.Link[*run] // in the cache
 }
 
 func newRun(of *Runtime, d *Definition, target msg.Ref, number msg.Index, logger *slog.Logger) *run {
