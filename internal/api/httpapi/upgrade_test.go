@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"encoding/binary"
@@ -16,6 +17,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/api/access"
+	"github.com/holdfast-io/holdfast/internal/api/access/accesstest"
 	"github.com/holdfast-io/holdfast/internal/base/duplex"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/clientwire"
@@ -39,8 +41,7 @@ func (d callDoor) End(_ context.Context, c *ingress.Call, reply *msg.Reply, _ ti
 	d.Ingress.End(c, reply.Err != ingress.ErrLeft)
 }
 
-// serveFrames serves a connection, and closes the channel of the door at its end.
-func serveFrames(conn net.Conn, command func(msg.Partition, msg.Command)) callDoor {
+func newUpgrader(command func(msg.Partition, msg.Command)) (*Upgrader, callDoor) {
 	handlers := []msg.Handler{{Name: "add", Mode: msg.ModeUpdate}}
 	door := callDoor{ingress.New(ingress.Config{
 		Partitions: 2, Command: command, Room: func() error { return nil }, Now: func() msg.Time { return msg.TimeOf(time.Now()) },
@@ -48,7 +49,12 @@ func serveFrames(conn net.Conn, command func(msg.Partition, msg.Command)) callDo
 	}), make(chan struct{})}
 	door.Ingress.Open()
 	h := New(Config{Door: door})
-	u := NewUpgrader(UpgraderConfig{Handler: h, Door: door, Guarded: h, Logger: slog.New(panicking{slog.DiscardHandler})})
+	return NewUpgrader(UpgraderConfig{Handler: h, Door: door, Guarded: h, Logger: slog.New(panicking{slog.DiscardHandler})}), door
+}
+
+// serveFrames serves a connection, and closes the channel of the door at its end.
+func serveFrames(conn net.Conn, command func(msg.Partition, msg.Command)) callDoor {
+	u, door := newUpgrader(command)
 	go func() {
 		defer close(door.closed)
 		u.serve(conn, httptest.NewRequest(http.MethodGet, clientwire.Path, nil), access.Pass{}, door.Broken())
@@ -165,6 +171,64 @@ func TestConnectionEndsWhenItsNodeFails(t *testing.T) {
 		door.Fail(io.ErrClosedPipe)
 		if <-door.closed; time.Since(began) > 0 || door.Inflight() != 0 {
 			t.Errorf("the connection has ended after %v with %d requests", time.Since(began), door.Inflight())
+		}
+	})
+}
+
+// hijackable is the http.ResponseWriter of a request that has arrived on a connection.
+type hijackable struct {
+	http.ResponseWriter
+	conn net.Conn
+}
+
+func (h hijackable) Hijack() (net.Conn, *bufio.ReadWriter, error) {
+	return h.conn, bufio.NewReadWriter(bufio.NewReader(h.conn), nil), nil
+}
+
+func TestConnectionDeclinesCallsAndEndsWhenItsTokenExpires(t *testing.T) {
+	const life = 5500 * time.Millisecond // it ends between two checks of the Guard
+	synctest.Test(t, func(t *testing.T) {
+		site := accesstest.NewSite(t)
+		token, err := access.AddToken(site.Tokens, access.Entry{Name: "ada", Grant: access.Grant{Role: access.Call}, Expires: time.Now().Add(life)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		var calls atomic.Int64
+		u, door := newUpgrader(func(_ msg.Partition, c msg.Command) { calls.Add(1); c.Waiter.Answer(msg.Reply{}) })
+		h, guard := u.config.Handler, access.New(site.Config, slog.New(slog.DiscardHandler))
+		defer guard.Flush()
+		r := httptest.NewRequest(http.MethodGet, clientwire.Path, nil)
+		r.Header = http.Header{"Connection": {"Upgrade"}, "Upgrade": {clientwire.Protocol}, "Authorization": {"Bearer " + token}}
+		near, far := net.Pipe()
+		go func() {
+			defer close(door.closed)
+			guard.Wrap(access.Port{Handler: u.Wrap(h), Need: h.Need, Refuse: h.Deny}).ServeHTTP(hijackable{httptest.NewRecorder(), far}, r)
+		}()
+		if _, err := http.ReadResponse(bufio.NewReader(near), r); err != nil { //nolint:bodyclose // status 101 has no body
+			t.Fatal(err)
+		}
+		conn, answers := duplex.New(near), make(chan clientwire.Answer, 1)
+		go func() {
+			_ = conn.Run(100, func(body []byte) error {
+				var a clientwire.Answer
+				err := a.Decode(body)
+				answers <- a
+				return err
+			})
+		}()
+		time.Sleep(life - time.Millisecond)
+		conn.Send(addCall(1).Append)
+		if a := <-answers; a.Status != http.StatusOK {
+			t.Errorf("got %+v before the expiry, want status 200", a)
+		}
+		time.Sleep(time.Millisecond)
+		conn.Send(addCall(2).Append)
+		if a := <-answers; a.Kind != clientwire.KindDeclined || calls.Load() != 1 {
+			t.Errorf("got %+v at the expiry, and %d calls in all, want it declined", a, calls.Load())
+		}
+		expired := time.Now()
+		if <-door.closed; time.Since(expired) > time.Second || !strings.Contains(site.Audit(), "the login has expired") {
+			t.Errorf("the connection has ended after %v, and the audit log is %q", time.Since(expired), site.Audit())
 		}
 	})
 }
