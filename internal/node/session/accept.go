@@ -215,6 +215,9 @@ func (c *Conn) expect(want FrameType, name string, n noun) error {
 	}
 }
 
+// errUpgradeLost reports that the server got the request of dial without its upgrade.
+var errUpgradeLost = errors.New("a proxy has dropped the upgrade: let it pass the headers Upgrade and Connection over HTTP/1.1, or use the server's own address")
+
 // dial connects to a server and exchanges Hello and Welcome.
 func dial(ctx context.Context, config *ClientConfig, server string, greet func(replica bool) (*remote.Hello, error)) (*Conn, *remote.Welcome, error) {
 	c, err := config.open(ctx, server)
@@ -236,6 +239,9 @@ func dial(ctx context.Context, config *ClientConfig, server string, greet func(r
 		text, _ := io.ReadAll(io.LimitReader(answer.Body, 500)) // the reason, from a Holdfast server
 		if answer.StatusCode == http.StatusForbidden || answer.StatusCode == http.StatusUnauthorized {
 			return nil, nil, closeWith(c, fmt.Errorf("%w: %s: %s", ErrRefused, server, bytes.TrimSpace(text)))
+		}
+		if answer.StatusCode == http.StatusUpgradeRequired {
+			return nil, nil, closeWith(c, fmt.Errorf("%s: %w", server, errUpgradeLost))
 		}
 		return nil, nil, closeWith(c, fmt.Errorf("%s refuses the session with %s: check that it is a holdfast server of this version: %s",
 			server, answer.Status, bytes.TrimSpace(text)))

@@ -9,11 +9,13 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/node/session"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 // pipe is a listener for one connection in memory.
@@ -68,4 +70,20 @@ func TestForbiddenSessionIsNotRetried(t *testing.T) {
 	if err := c.Run(t.Context()); !errors.Is(err, session.ErrRefused) || !strings.Contains(err.Error(), "start it with --host") {
 		t.Errorf("got %v, want ErrRefused with the reason", err)
 	}
+}
+
+func TestClientNamesAProxyThatDropsTheUpgrade(t *testing.T) {
+	h := newHost(t)
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		r.Header.Del("Upgrade")
+		h.web.Config.Handler.ServeHTTP(w, r)
+	}))
+	defer proxy.Close()
+	c := session.NewClient(session.ClientConfig{Server: proxy.URL, Handler: &handler{}, Logger: slog.New(slog.DiscardHandler)})
+	var running sync.WaitGroup
+	t.Cleanup(running.Wait)
+	running.Go(func() { _ = c.Run(t.Context()) })
+	livetest.Eventually(t, "the client has advice about the proxy", func() bool {
+		return strings.Contains(c.Ready().Error(), "let it pass the headers Upgrade and Connection")
+	})
 }
