@@ -27,7 +27,7 @@ func Dial(address string, options ...HTTPOption) Conn {
 	c := newHTTPConn(address, options)
 	if c.transport != nil && !c.onlyHTTP {
 		for _, base := range c.servers.urls {
-			c.homes = append(c.homes, &peer{client: c, base: base, watched: len(c.servers.urls) > 1})
+			c.homes = append(c.homes, &peer{client: c, base: base})
 		}
 		for len(c.sessions) < sessionPools {
 			c.sessions = append(c.sessions, NewSessions())
@@ -56,10 +56,9 @@ const (
 
 // peer is an address, with its binary connection. It is safe for concurrent use.
 type peer struct {
-	client  *httpConn
-	base    string // URL without a slash at the end
-	node    string // id of the owner that must answer there; empty: the user has given the address
-	watched bool   // requests can go elsewhere if it is silent
+	client *httpConn
+	base   string // URL without a slash at the end
+	node   string // id of the owner that must answer there; empty: the user has given the address
 
 	link atomic.Pointer[link] // nil: there is none
 
@@ -209,7 +208,7 @@ func newOwners(home *peer, frame *clientwire.Owners, old *owners) *owners {
 			peers[n] = unused[n]
 			delete(unused, n)
 		case peers[n] == nil && n.ID != "" && home.mayFollow(n.URL):
-			peers[n] = &peer{client: home.client, base: n.URL, node: n.ID, watched: true}
+			peers[n] = &peer{client: home.client, base: n.URL, node: n.ID}
 		}
 		o.groups[group] = peers[n]
 	}

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/holdfast-io/holdfast/internal/base/duplex"
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -176,5 +177,24 @@ func TestDialLeavesANodeWhoseConnectionIsSilent(t *testing.T) {
 	a := (&standIn{name: "a", lose: func(*clientwire.Request) bool { <-frozen; return true }}).start(t)
 	if got := way(t, a.URL+","+(&standIn{name: "b"}).start(t).URL)(nil); got != "b frame" {
 		t.Errorf("got %q, want b frame", got)
+	}
+}
+
+func TestDialReplacesASilentConnectionToItsOnlyAddress(t *testing.T) {
+	t.Parallel()
+	frozen := make(chan struct{})
+	defer close(frozen)
+	var calls atomic.Int32
+	c := Dial((&standIn{name: "a", lose: func(*clientwire.Request) bool {
+		if calls.Add(1) == 1 { // its machine is gone, and another one has the address
+			<-frozen
+		}
+		return false
+	}}).start(t).URL)
+	defer c.(io.Closer).Close()
+	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	defer cancel()
+	if _, err := c.Invoke(ctx, Request{Kind: "k", Key: "a", Handler: "h"}); err != nil {
+		t.Error(err)
 	}
 }

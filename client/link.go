@@ -17,7 +17,7 @@ import (
 // A link looks at its connection once in each beat. A server pings as often.
 const (
 	beatEvery = time.Second
-	// silentBeats ends a connection on which nothing arrives, if requests can go elsewhere.
+	// silentBeats ends a connection on which nothing arrives. Another machine may have its address by now.
 	silentBeats = int((silentAfter + healthMax) / beatEvery)
 	// idleBeats closes a connection without requests, as net/http does.
 	idleBeats = 90
@@ -188,7 +188,7 @@ func (l *link) watch(ended <-chan struct{}) {
 		}
 		l.unused.Store(idle > 0)
 		switch {
-		case reads.Beat(l.conn.Reads()) >= silentBeats && l.peer.watched:
+		case reads.Beat(l.conn.Reads()) >= silentBeats:
 			l.mu.Lock()
 			l.silent = errSilent
 			l.mu.Unlock()
