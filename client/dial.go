@@ -227,7 +227,7 @@ func (p *peer) mayFollow(base string) bool {
 	if err != nil || to.Scheme != from.Scheme || login.IsLoopback(to.Host) != login.IsLoopback(from.Host) {
 		return false
 	}
-	return to.Scheme == "https" || p.client.login.Token == nil || login.IsLoopback(to.Host) || p.client.servers.has(base)
+	return to.Scheme == "https" || p.client.login.Token == nil || p.client.servers.has(base)
 }
 
 // of returns the owner of a request's target, or nil.
