@@ -8,14 +8,17 @@ import (
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/api/access"
 	"github.com/holdfast-io/holdfast/internal/api/access/accesstest"
+	"github.com/holdfast-io/holdfast/internal/msg/clientwire"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/database"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
@@ -175,4 +178,15 @@ func TestClientOfAClusterCallsTheOwnersAndOutlastsThem(t *testing.T) {
 	}
 	round()
 	endAll(t, second, first)
+}
+
+func TestClientsLearnOnlyOwnersWithTheVersionOfTheirNode(t *testing.T) {
+	self, same, older := host.NodeID{1}, host.NodeID{2}, host.NodeID{3}
+	got := directOwners(host.Directory{
+		Nodes:  []host.Node{{ID: self, URL: "a", Version: "2"}, {ID: same, URL: "b", Version: "2"}, {ID: older, URL: "c", Version: "1"}},
+		Groups: []host.Ownership{{Owner: self}, {Owner: same}, {Owner: older}, {}},
+	}, self)
+	if want := []clientwire.Node{{}, {ID: same.String(), URL: "b"}, {}, {}}; !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
 }

@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/holdfast-io/holdfast/host"
@@ -36,18 +37,23 @@ func (s *Server) newUpgrader(api *httpapi.Handler, door publicDoor) *httpapi.Upg
 func (b *clusterBackend) owners() (node string, owners clientwire.Owners) {
 	n := b.joined.Load()
 	self, partitions := n.Identity()
-	directory := n.Directory()
+	return self.String(), clientwire.Owners{Partitions: partitions, Groups: directOwners(n.Directory(), self)}
+}
+
+// directOwners returns the owner of each log group, if the clients of a node may call it. An owner with
+// another version would refuse a new handler for good; a forwarded request is repeated until it has it.
+func directOwners(directory host.Directory, self host.NodeID) (groups []clientwire.Node) {
+	own := slices.IndexFunc(directory.Nodes, func(n host.Node) bool { return n.ID == self })
 	others := map[host.NodeID]clientwire.Node{}
 	for _, other := range directory.Nodes {
-		if other.ID != self && other.URL != "" {
+		if own >= 0 && other.ID != self && other.URL != "" && other.Version == directory.Nodes[own].Version {
 			others[other.ID] = clientwire.Node{ID: other.ID.String(), URL: other.URL}
 		}
 	}
-	owners.Partitions = partitions
 	for _, g := range directory.Groups {
-		owners.Groups = append(owners.Groups, others[g.Owner])
+		groups = append(groups, others[g.Owner])
 	}
-	return self.String(), owners
+	return groups
 }
 
 // Open implements httpapi.CallDoor.
