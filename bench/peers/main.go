@@ -51,6 +51,8 @@ type connection struct {
 	// chain adds 1 to each of the ten counters of a chain in turn, and returns the value of the last.
 	chain func(ctx context.Context, name string) (int64, error)
 	close func()
+	// warmAlone lets one caller do the warm-up, because one operation of each would take many seconds.
+	warmAlone bool
 }
 
 var systems = []*system{&holdfastDial, &holdfastHTTP, &restateSystem, &dbosSystem, &temporalSystem, &redisSystem, &redisPipelined, &postgresSystem, &limitSystem}

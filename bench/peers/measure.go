@@ -281,7 +281,11 @@ func (l *load) warm(ctx context.Context, to *connection) error {
 	if err := l.check(ctx, to, 0); err != nil {
 		return err
 	}
-	return l.run(ctx, to, warmUp)
+	warming := *l
+	if to.warmAlone {
+		warming.callers = l.callers[:1]
+	}
+	return warming.run(ctx, to, warmUp)
 }
 
 func (l *load) measure(ctx context.Context, to *connection, duration time.Duration) (sample, error) {

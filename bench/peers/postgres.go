@@ -63,11 +63,12 @@ func startPostgres(ctx context.Context, s *site, address string) error {
 				return err
 			}
 		}
-		initdb := exec.CommandContext(ctx, filepath.Join(filepath.Dir(s.program), "initdb"), "--username=peers", "--auth=trust", "--locale=C", "--encoding=UTF8", data)
+		initdb := exec.CommandContext(ctx, filepath.Join(filepath.Dir(s.program), "initdb"), "--username=peers", "--auth=trust", "--locale=C", "--encoding=UTF8", "--no-sync", data)
 		initdb.Dir, initdb.SysProcAttr = "/", &syscall.SysProcAttr{Credential: owner}
 		if text, err := initdb.CombinedOutput(); err != nil {
 			return fmt.Errorf("initdb: %w: %s (for root it runs as the user nobody, who must reach --cache and --data)", err, text)
 		}
+		syscall.Sync() // once, not for each file
 	}
 	err = s.launch(launcher.Config{Credential: owner, Command: []string{s.program, "-D", data, "-h", "127.0.0.1", "-p", port(address), "-k", "",
 		"-c", "fsync=on", "-c", "synchronous_commit=on", "-c", "shared_buffers=512MB", "-c", "max_wal_size=4GB"}})

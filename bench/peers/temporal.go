@@ -151,7 +151,7 @@ func connectTemporal(ctx context.Context, s *site) (*connection, error) {
 		chain: func(ctx context.Context, name string) (int64, error) {
 			return execute(ctx, "", temporalChain, hop{Chain: name})
 		},
-		close: c.Close,
+		close: c.Close, warmAlone: true,
 	}, nil
 }
 
