@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"os/user"
 	"path/filepath"
+	"runtime"
 	"strconv"
 	"syscall"
 
@@ -28,8 +29,6 @@ var (
 )
 
 const (
-	postgresPool = 64 // connections: commits share a sync only if they are on different ones
-
 	createSQL = `INSERT INTO counters VALUES ($1, $2) ON CONFLICT (key) DO UPDATE SET n = counters.n + $2 RETURNING n`
 	updateSQL = `UPDATE counters SET n = n + $2 WHERE key = $1 RETURNING n`
 )
@@ -47,7 +46,9 @@ func postgresURL(address string) string {
 }
 
 func newPool(ctx context.Context, address string) (*pgxpool.Pool, error) {
-	return pgxpool.New(ctx, postgresURL(address)+"&pool_max_conns="+strconv.Itoa(postgresPool))
+	// DBOS's default of 20 beats 64 on two cores. PostgreSQL accepts 100.
+	connections := min(max(20, 4*runtime.NumCPU()), 80)
+	return pgxpool.New(ctx, postgresURL(address)+"&pool_max_conns="+strconv.Itoa(connections))
 }
 
 // startPostgres returns when the database accepts queries.

@@ -50,6 +50,9 @@ func spreadOf(values []float64) *spread {
 }
 
 func (s *spread) String() string {
+	if s.Min == s.Max {
+		return number(s.Median)
+	}
 	return fmt.Sprintf("%s (%s-%s)", number(s.Median), number(s.Min), number(s.Max))
 }
 
@@ -203,7 +206,7 @@ func (r *report) table(out *strings.Builder) {
 
 func (r *report) headlines(out *strings.Builder, o options) {
 	for _, callers := range o.callers {
-		title := fmt.Sprintf("\nHoldfast's speed as a multiple of each peer's, at %d callers:\n", callers)
+		title := fmt.Sprintf("\nHoldfast's speed as a multiple of each peer's, callers = %d:\n", callers)
 		for _, name := range o.systems {
 			var ratios []string
 			for _, w := range r.Rows {

@@ -35,6 +35,7 @@ func installRestate(ctx context.Context, cache string) (string, error) {
 }
 
 const restateConfig = `base-dir = %q
+default-num-partitions = %d
 node-name = "peers"
 disable-telemetry = true
 log-filter = "warn"
@@ -54,7 +55,9 @@ rocksdb-disable-wal-fsync = false
 func startRestate(ctx context.Context, s *site) error {
 	front, admin, service, fabric := s.addresses[0], s.addresses[1], s.addresses[2], s.addresses[3]
 	config := filepath.Join(s.directory, "restate.toml")
-	if err := os.WriteFile(config, fmt.Appendf(nil, restateConfig, filepath.Join(s.directory, "data"), port(fabric), admin, front), 0o644); err != nil {
+	partitions := max(1, runtime.NumCPU()/2) // on two cores, the default of 24 doubles the CPU of an update
+	text := fmt.Appendf(nil, restateConfig, filepath.Join(s.directory, "data"), partitions, port(fabric), admin, front)
+	if err := os.WriteFile(config, text, 0o644); err != nil {
 		return err
 	}
 	if err := s.startSelf(service); err != nil {
@@ -73,10 +76,10 @@ func startRestate(ctx context.Context, s *site) error {
 
 func serveRestate(arguments []string) error {
 	// Holdfast keeps the history of a workflow, but not that of an update.
-	counter := restate.NewObject("counter", restate.WithJournalRetention(0)).
-		Handler("add", restate.NewObjectHandler(restateAdd)).Handler("pass", restate.NewObjectHandler(restatePass))
+	counter := restate.NewObject("counter", restate.WithJournalRetention(0)).Handler("add", restate.NewObjectHandler(restateAdd))
+	chain := restate.NewService("chain", restate.WithJournalRetention(0)).Handler("run", restate.NewServiceHandler(restateChain))
 	workflow := restate.NewWorkflow("five").Handler("run", restate.NewWorkflowHandler(restateFive))
-	return server.NewRestate().WithLogger(warnings().Handler(), true).Bind(counter).Bind(workflow).Start(context.Background(), arguments[0])
+	return server.NewRestate().WithLogger(warnings().Handler(), true).Bind(counter).Bind(chain).Bind(workflow).Start(context.Background(), arguments[0])
 }
 
 func restateAdd(ctx restate.ObjectContext, n int64) (int64, error) {
@@ -88,10 +91,10 @@ func restateAdd(ctx restate.ObjectContext, n int64) (int64, error) {
 	return value + n, nil
 }
 
-func restatePass(ctx restate.ObjectContext, at hop) (int64, error) {
-	value, err := restateAdd(ctx, 1)
-	if next, ok := at.next(); ok && err == nil {
-		return restate.Object[int64](ctx, "counter", next.key(), "pass").Request(next)
+// restateChain calls the counters from a service. Without tail calls, nested calls would keep ten invocations open.
+func restateChain(ctx restate.Context, name string) (value int64, err error) {
+	for at, ok := (hop{Chain: name}), true; ok && err == nil; at, ok = at.next() {
+		value, err = restate.Object[int64](ctx, "counter", at.key(), "add").Request(1)
 	}
 	return value, err
 }
@@ -114,8 +117,7 @@ func connectRestate(_ context.Context, s *site) (*connection, error) {
 			return ingress.Workflow[int64, int64](c, "five", id, "run").Request(ctx, n)
 		},
 		chain: func(ctx context.Context, name string) (int64, error) {
-			first := hop{Chain: name}
-			return ingress.Object[hop, int64](c, "counter", first.key(), "pass").Request(ctx, first)
+			return ingress.Service[string, int64](c, "chain", "run").Request(ctx, name)
 		},
 		close: h.CloseIdleConnections,
 	}, nil
