@@ -13,6 +13,7 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -92,7 +93,9 @@ func main() {
 	err = run(ctx, o)
 	stop()
 	if err != nil {
-		fmt.Fprintln(os.Stderr, "peers:", err)
+		if !errors.Is(err, errReported) {
+			fmt.Fprintln(os.Stderr, "peers:", err)
+		}
 		os.Exit(1)
 	}
 }
@@ -174,21 +177,50 @@ func defaultCache() string {
 
 func progress(format string, arguments ...any) { fmt.Fprintf(os.Stderr, format+"\n", arguments...) }
 
-// run installs the systems, gives each its turns, and prints the report.
-func run(ctx context.Context, o options) (err error) {
+// installation is the result of installing a system.
+type installation struct{ Program, Version, Failure string }
+
+// run installs the systems, and measures them in a process without a network.
+func run(ctx context.Context, o options) error {
+	installed := map[string]installation{}
+	if text := os.Getenv(isolatedVariable); text != "" {
+		if raiseLoopback() != nil {
+			os.Exit(exitNoLoopback)
+		}
+		if err := json.Unmarshal([]byte(text), &installed); err != nil {
+			return err
+		}
+		return runRounds(ctx, o, installed)
+	}
+	for _, name := range o.systems {
+		program, version, err := find(name).prepare(ctx, o.cache)
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		installed[name] = installation{Program: program, Version: version}
+		if err != nil {
+			installed[name] = installation{Failure: err.Error()}
+		}
+	}
+	err := isolate(ctx, installed)
+	if !errors.Is(err, errNoLoopback) {
+		return err
+	}
+	progress("WARNING: %v\nUsing the machine's loopback. Restate will ask api.github.com for its latest release.", err)
+	return runRounds(ctx, o, installed)
+}
+
+// runRounds gives each system its turns, and prints the report.
+func runRounds(ctx context.Context, o options, installed map[string]installation) (err error) {
 	data, err := makeData(o.data)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(data)) }()
 	r := newReport(o)
-	programs := map[string]string{}
-	for _, name := range o.systems {
-		var err error
-		if programs[name], r.Versions[name], err = find(name).prepare(ctx, o.cache); ctx.Err() != nil {
-			return context.Cause(ctx)
-		} else if err != nil {
-			r.fail(name, fmt.Errorf("install: %w", err))
+	for name, i := range installed {
+		if r.Versions[name] = i.Version; i.Failure != "" {
+			r.fail(name, fmt.Errorf("install: %s", i.Failure))
 		}
 	}
 	order := slices.Clone(o.systems)
@@ -198,7 +230,7 @@ func run(ctx context.Context, o options) (err error) {
 				continue
 			}
 			progress("round %d of %d: %s", round, o.rounds, name)
-			s := &site{system: find(name), program: programs[name], directory: filepath.Join(data, name), callers: slices.Max(o.callers)}
+			s := &site{system: find(name), program: installed[name].Program, directory: filepath.Join(data, name), callers: slices.Max(o.callers)}
 			if err := s.turn(ctx, o, r); ctx.Err() != nil {
 				return context.Cause(ctx)
 			} else if err != nil {

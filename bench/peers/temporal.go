@@ -4,11 +4,12 @@ package main
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"path/filepath"
 	"time"
 
-	"go.temporal.io/api/enums/v1"
+	"go.temporal.io/api/serviceerror"
 	"go.temporal.io/api/workflowservice/v1"
 	"go.temporal.io/sdk/client"
 	"go.temporal.io/sdk/log"
@@ -74,7 +75,7 @@ func serveTemporal(arguments []string) error {
 	}
 	worker.SetStickyWorkflowCacheSize(2 * callersMax * chainLinks) // no counter is replayed
 	pollers := worker.NewPollerBehaviorAutoscaling(worker.PollerBehaviorAutoscalingOptions{InitialNumberOfPollers: 16})
-	w := worker.New(c, temporalQueue, worker.Options{WorkflowTaskPollerBehavior: pollers, ActivityTaskPollerBehavior: pollers})
+	w := worker.New(c, temporalQueue, worker.Options{WorkflowTaskPollerBehavior: pollers, ActivityTaskPollerBehavior: pollers, DeadlockDetectionTimeout: time.Minute})
 	w.RegisterWorkflow(temporalCounter)
 	w.RegisterWorkflow(temporalFive)
 	w.RegisterWorkflow(temporalChain)
@@ -94,6 +95,7 @@ func temporalCounter(ctx workflow.Context, value int64) error {
 		value += n
 		return value, nil
 	})
+	err = errors.Join(err, workflow.SetQueryHandler(ctx, "value", func() (int64, error) { return value, nil }))
 	batons := workflow.GetSignalChannel(ctx, "pass")
 	for err == nil {
 		err = workflow.Await(ctx, func() bool {
@@ -155,19 +157,33 @@ func connectTemporal(ctx context.Context, s *site) (*connection, error) {
 	}, nil
 }
 
-// temporalAdd uses the cheaper request for the updates that are measured.
 func temporalAdd(ctx context.Context, c client.Client, key string, n int64) (value int64, err error) {
-	update := client.UpdateWorkflowOptions{WorkflowID: key, UpdateName: "add", Args: []any{n}, WaitForStage: client.WorkflowUpdateStageCompleted}
-	var handle client.WorkflowUpdateHandle
 	if n == 0 {
-		options := client.StartWorkflowOptions{ID: key, TaskQueue: temporalQueue, WorkflowIDConflictPolicy: enums.WORKFLOW_ID_CONFLICT_POLICY_USE_EXISTING}
-		start := c.NewWithStartWorkflowOperation(options, temporalCounter, int64(0))
-		handle, err = c.UpdateWithStartWorkflow(ctx, client.UpdateWithStartWorkflowOptions{StartWorkflowOperation: start, UpdateOptions: update})
-	} else {
-		handle, err = c.UpdateWorkflow(ctx, update)
+		return temporalRead(ctx, c, key)
 	}
+	handle, err := c.UpdateWorkflow(ctx, client.UpdateWorkflowOptions{
+		WorkflowID: key, UpdateName: "add", Args: []any{n}, WaitForStage: client.WorkflowUpdateStageCompleted,
+	})
 	if err == nil {
 		err = handle.Get(ctx, &value)
 	}
 	return value, err
+}
+
+// temporalRead queries a counter, and starts a missing one. After an overload, queries fail until a task has been retried.
+func temporalRead(ctx context.Context, c client.Client, key string) (value int64, err error) {
+	for end := time.Now().Add(time.Minute); ; time.Sleep(100 * time.Millisecond) {
+		answer, err := c.QueryWorkflow(ctx, key, "", "value")
+		if _, missing := errors.AsType[*serviceerror.NotFound](err); missing {
+			if _, err = c.ExecuteWorkflow(ctx, client.StartWorkflowOptions{ID: key, TaskQueue: temporalQueue}, temporalCounter, int64(0)); err == nil {
+				answer, err = c.QueryWorkflow(ctx, key, "", "value")
+			}
+		}
+		if err == nil {
+			err = answer.Get(&value)
+		}
+		if err == nil || ctx.Err() != nil || time.Now().After(end) {
+			return value, err
+		}
+	}
 }
