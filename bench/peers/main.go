@@ -33,6 +33,7 @@ type system struct {
 	peer        bool   // false for the rows that get no headline
 	updatesOnly bool   // it has no workflows, and no calls between entities
 	note        string // a caveat that the report repeats
+	chainsMax   int    // if not 0, chain runs with more callers only if --workloads names it
 	modules     []string
 	// install returns the server's program. It is nil if this program is the only one.
 	install func(ctx context.Context, cache string) (program string, err error)
@@ -73,6 +74,7 @@ type options struct {
 	duration           time.Duration
 	data, cache        string
 	json               bool
+	named              bool // --workloads is set
 }
 
 func main() {
@@ -127,6 +129,7 @@ func parse(arguments []string) (o options, err error) {
 	if err := flags.Parse(arguments); err != nil {
 		return o, err
 	}
+	o.named = flags.Changed("workloads")
 	slices.Sort(o.callers)
 	o.callers = slices.Compact(o.callers)
 	switch {

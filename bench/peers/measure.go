@@ -75,6 +75,10 @@ func (s *site) turn(ctx context.Context, o options, r *report) (err error) {
 	}
 	for _, workload := range s.system.runs(o.workloads) {
 		for _, callers := range o.callers {
+			if most := s.system.chainsMax; workload == "chain" && !o.named && most > 0 && callers > most {
+				progress("  %-9s at %4d: NOT RUN, unless --workloads names it", workload, callers)
+				continue
+			}
 			l := newLoad(workload, callers)
 			var result sample
 			if workload == "kill" {

@@ -20,7 +20,8 @@ import (
 )
 
 var temporalSystem = system{
-	name: "temporal", peer: true, note: "STAND-IN: the development server on a synced SQLite file, not a production cluster",
+	name: "temporal", peer: true, chainsMax: 16,
+	note:    "STAND-IN: the development server on a synced SQLite file, not a production cluster; chain above 16 callers runs only if --workloads names it",
 	modules: []string{"go.temporal.io/sdk"},
 	install: fromConda("temporalio-cli", "1.7.0", "temporal"), start: startTemporal, connect: connectTemporal, serve: serveTemporal,
 }
