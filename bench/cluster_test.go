@@ -3,6 +3,8 @@ package bench
 import (
 	"bytes"
 	"encoding/json"
+	"io"
+	"math/rand/v2"
 	"os"
 	"strings"
 	"testing"
@@ -47,4 +49,44 @@ func TestClusterLinesHaveComparisonsAndLeaveNoSchema(t *testing.T) {
 	if err := conn.QueryRow(t.Context(), `SELECT count(*) FROM pg_namespace WHERE nspname LIKE 'holdfast%'`).Scan(&left); err != nil || left != 0 {
 		t.Errorf("got %d schemas and error %v, want none", left, err)
 	}
+}
+
+// TestChainThroughTenLogGroupsSharesCommits counts the transactions that store the records of a call. A
+// slow call has one more for each 5 ms, so the best call counts.
+func TestChainThroughTenLogGroupsSharesCommits(t *testing.T) {
+	fulltest.Drill(t)
+	ctx, b := t.Context(), &bench{stderr: io.Discard}
+	b.options.Cluster, b.options.Groups = database.ForTest(t).URL(), 16
+	c, err := b.newCluster(ctx, 1, 1, 1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.close()
+	if err := c.start(ctx, 1); err != nil {
+		t.Fatal(err)
+	}
+	conn, err := c.schema.Connect(ctx)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close(ctx)
+	call := newChainCaller(ctx, c.nodes[0], rand.New(rand.NewPCG(1, 1)))
+	var before, commits, groups int64
+	for range 500 {
+		if err := conn.QueryRow(ctx, `SELECT coalesce(max(xmin::text::bigint), 0) FROM frame`).Scan(&before); err != nil {
+			t.Fatal(err)
+		}
+		if err := call(); err != nil {
+			t.Fatal(err)
+		}
+		const count = `SELECT count(DISTINCT xmin::text), count(DISTINCT grp) FROM frame WHERE xmin::text::bigint > $1`
+		if err := conn.QueryRow(ctx, count, before).Scan(&commits, &groups); err != nil {
+			t.Fatal(err)
+		}
+		if commits <= 2 && groups >= chainLinks {
+			t.Logf("%d commits for %d log groups", commits, groups)
+			return
+		}
+	}
+	t.Errorf("got %d commits for %d log groups, want at most 2 for %d", commits, groups, chainLinks)
 }

@@ -66,17 +66,8 @@ func (l *log) Append(f *host.Frame) error {
 	s := l.store
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if err := (*Host)(l).checkOpen(); err != nil {
+	if err := l.checkAppend(f); err != nil {
 		return err
-	}
-	if l.poison != nil {
-		return l.poison
-	}
-	if err := s.checkNext(f); err != nil {
-		return err
-	}
-	if err := (*Host)(l).checkOwner(); err != nil {
-		return fmt.Errorf("append frame %d: %w", f.Number, err)
 	}
 	if s.fail == nil {
 		s.storeFrame(f)
@@ -88,6 +79,23 @@ func (l *log) Append(f *host.Frame) error {
 	l.poison = fmt.Errorf("append frame %d: %w: %w", f.Number, host.ErrPoisoned, s.fail.cause)
 	s.fail = nil
 	return l.poison
+}
+
+// checkAppend returns an error unless this host may store f now.
+func (l *log) checkAppend(f *host.Frame) error {
+	if err := (*Host)(l).checkOpen(); err != nil {
+		return err
+	}
+	if l.poison != nil {
+		return l.poison
+	}
+	if err := l.store.checkNext(f); err != nil {
+		return err
+	}
+	if err := (*Host)(l).checkOwner(); err != nil {
+		return fmt.Errorf("append frame %d: %w", f.Number, err)
+	}
+	return nil
 }
 
 // checkNext returns an error unless f is the next frame of the newest epoch.
@@ -181,3 +189,33 @@ func clone(f host.Frame) host.Frame {
 
 // Shortages implements host.Log. Memory is never short.
 func (l *log) Shortages() uint64 { return 0 }
+
+var _ host.JointLog = (*log)(nil)
+
+// TryAll implements host.JointLog.
+func (l *log) TryAll(list []host.Entry) bool { return l.AppendAll(list) == nil }
+
+// AppendAll implements host.JointLog. The log groups of a cluster have one lock.
+func (l *log) AppendAll(list []host.Entry) error {
+	l.store.mu.Lock()
+	defer l.store.mu.Unlock()
+	for _, e := range list {
+		if err := e.Log.(*log).checkAppend(e.Frame); err != nil && !e.Log.(*log).has(e.Frame) {
+			return err
+		}
+	}
+	for _, e := range list {
+		if other := e.Log.(*log); !other.has(e.Frame) {
+			other.store.storeFrame(e.Frame)
+		}
+	}
+	return nil
+}
+
+// has reports whether a frame is the last one.
+func (l *log) has(f *host.Frame) bool {
+	return l.store.last.Number == f.Number && l.store.lastHash() == f.Hash()
+}
+
+// Commits implements host.JointLog.
+func (l *log) Commits() int { return max(l.store.identity.Groups, 1) }

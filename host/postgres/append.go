@@ -28,19 +28,10 @@ func (g *group) Append(f *host.Frame) error {
 	if err := g.accepts(f); err != nil {
 		return fmt.Errorf("append frame %d to log group %d: %w", f.Number, g.number, err)
 	}
-	defer g.noteFull(false)
 	hash := f.Hash()
-	stored, err := g.store(f, hash)
-	var starved starvation
-	for pause := (backoff{}); err != nil && isTransient(err); {
-		g.noteFull(g.full || hasCode(err, diskFull))
-		if pause == (backoff{}) { // once for each outage
-			g.cluster.config.Logger.Warn("database did not confirm a frame", "group", g.number, "frame", f.Number, "error", err)
-		}
-		if starved.lasts(g.cluster, err) || !pause.wait(g.ctx) {
-			return fmt.Errorf("append frame %d to log group %d: %w: %w", f.Number, g.number, host.ErrPoisoned, err)
-		}
-		stored, err = g.resolveAppend(f, hash)
+	stored, err := g.insert(f, hash)
+	if err != nil && isTransient(err) {
+		stored, err = g.insist(g.ctx, f, err, func() (bool, error) { return g.resolveAppend(f, hash) })
 	}
 	if err == nil && !stored || hasCode(err, uniqueViolation) {
 		err = g.refusal(f)
@@ -48,10 +39,28 @@ func (g *group) Append(f *host.Frame) error {
 	if err != nil {
 		return fmt.Errorf("append frame %d to log group %d: %w", f.Number, g.number, err)
 	}
+	g.noteStored(f.Number, hash)
+	return nil
+}
+
+// insist calls resolve after a transient error, until the database answers. The caller holds g.writing.
+func (g *group) insist(ctx context.Context, f *host.Frame, err error, resolve func() (bool, error)) (stored bool, _ error) {
+	defer g.noteFull(false)
+	g.cluster.config.Logger.WarnContext(ctx, "database did not confirm a frame", "group", g.number, "frame", f.Number, "error", err)
+	var starved starvation
+	for pause := (backoff{}); err != nil && isTransient(err); stored, err = resolve() {
+		g.noteFull(g.full || hasCode(err, diskFull))
+		if starved.lasts(g.cluster, err) || !pause.wait(ctx) {
+			return false, fmt.Errorf("%w: %w", host.ErrPoisoned, err)
+		}
+	}
+	return stored, err
+}
+
+func (g *group) noteStored(number msg.FrameNumber, hash host.FrameHash) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.last = place{f.Number, hash}
-	return nil
+	g.last = place{number, hash}
 }
 
 // uniqueViolation is the code of an error for a frame whose number is taken.
@@ -84,7 +93,7 @@ func payloadOf(f *host.Frame) []byte {
 	return f.Payload
 }
 
-// insert is store with a commit for this frame alone.
+// insert reports whether the frame was stored. After an error it may have been stored.
 func (g *group) insert(f *host.Frame, hash host.FrameHash) (stored bool, err error) {
 	err = g.cluster.write(g.ctx, func(ctx context.Context, s *session) (err error) {
 		stored, err = s.change(ctx, insertSQL+` FOR SHARE OF g`, g.arguments(f, hash)...)

@@ -35,7 +35,6 @@ type Cluster struct {
 	format    format
 	pool      *pgxpool.Pool // for all but Acquire and Append
 	writers   writers
-	commits   commits
 	identity  host.Identity
 	authority authority.Authority
 	readers   chan struct{} // has an element for each long result that is being read

@@ -4,110 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
-	"sync"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 
 	"github.com/holdfast-io/holdfast/host"
 )
 
-const (
-	// gatherTimeDefault bounds how long a commit waits for the one before it, which may hang
-	// or have a distant standby.
-	gatherTimeDefault = 2 * time.Millisecond
-	// sharedBytesMax is the largest payload that shares a commit. A larger one would delay the
-	// others by more than a commit costs.
-	sharedBytesMax = 256 << 10
-)
-
-// commit is one transaction with the frames of several log groups, at most one of each. The log
-// group of its first frame leads it: it waits for the commit before, and sends the statement.
-type commit struct {
-	frames frameArrays
-	done   chan struct{} // closed when stored and err are set
-	stored []int32       // log groups
-	err    error
-}
-
-// commits groups the appends of a node that arrive while a commit runs.
-type commits struct {
-	mu   sync.Mutex
-	open *commit         // takes more frames; nil: none does
-	sent <-chan struct{} // done of the last commit that was sent
-}
-
-// join adds a frame to the open commit. Its leader gets the end of the commit before, or nil.
-// There is no commit for a second frame of a log group, which a node may have opened again.
-func (q *commits) join(f *host.Frame, hash host.FrameHash) (c *commit, leads bool, before <-chan struct{}) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	if leads = q.open == nil; leads {
-		q.open = &commit{done: make(chan struct{})}
-	} else if slices.Contains(q.open.frames.groups, int32(f.Group)) {
-		return nil, false, nil
-	}
-	q.open.frames.add(f, hash)
-	return q.open, leads, q.sent
-}
-
-// seal ends the gathering of the open commit.
-func (q *commits) seal() {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	q.open, q.sent = nil, q.open.done
-}
-
-// errSharedCommit hides the kind of an error that may be about the frame of another log group.
-// It is transient, so each log group finds out the fate of its own frame.
-var errSharedCommit = errors.New("commit with other log groups")
-
-// store reports whether the frame was stored. After an error it may have been stored.
-func (g *group) store(f *host.Frame, hash host.FrameHash) (stored bool, err error) {
-	if len(f.Payload) > sharedBytesMax {
-		return g.insert(f, hash)
-	}
-	c, leads, before := g.cluster.commits.join(f, hash)
-	if c == nil {
-		return g.insert(f, hash)
-	}
-	if leads {
-		g.gather(before)
-		g.cluster.writers.await(g.ctx) // frames join while all writers are busy
-		g.cluster.commits.seal()
-		if len(c.frames.groups) == 1 {
-			defer close(c.done)
-			return g.insert(f, hash)
-		}
-		c.stored, c.err = g.cluster.insertAll(g.ctx, &c.frames)
-		close(c.done)
-	}
-	select {
-	case <-c.done:
-	case <-g.ctx.Done():
-		return false, errSharedCommit
-	}
-	switch {
-	case c.err != nil:
-		return false, fmt.Errorf("%w: %v", errSharedCommit, c.err)
-	case slices.Contains(c.stored, int32(g.number)):
-		return true, nil
-	}
-	return g.insert(f, hash) // its row may have been locked
-}
-
-// gather waits for the end of the commit before.
-func (g *group) gather(before <-chan struct{}) {
-	if before == nil {
-		return
-	}
-	select {
-	case <-before:
-	case <-g.ctx.Done():
-	case <-time.After(g.cluster.config.gatherTime):
-	}
-}
+var _ host.JointLog = (*group)(nil)
 
 // frameArrays has frames as the arguments of insertAllSQL.
 type frameArrays struct {
@@ -116,39 +19,138 @@ type frameArrays struct {
 	previous, hashes, payloads      [][]byte
 }
 
-// add copies a frame, because Close may end its Append before the commit is sent.
-func (c *frameArrays) add(f *host.Frame, hash host.FrameHash) {
-	c.groups = append(c.groups, int32(f.Group))
-	c.numbers = append(c.numbers, int64(f.Number))
-	c.epochs = append(c.epochs, int64(f.Epoch))
-	c.firsts = append(c.firsts, int64(f.First))
-	c.counts = append(c.counts, int64(f.Count))
-	c.previous = append(c.previous, slices.Clone(f.Previous[:]))
-	c.hashes = append(c.hashes, hash[:])
-	c.payloads = append(c.payloads, slices.Clone(payloadOf(f)))
+// arraysOf returns an error for a frame that no database could make right.
+func arraysOf(list []host.Entry) (*frameArrays, error) {
+	n := len(list)
+	numbers, bytes, hashes := make([]int64, 4*n), make([][]byte, 3*n), make([]host.FrameHash, n)
+	a := &frameArrays{make([]int32, n), numbers[:n], numbers[n : 2*n], numbers[2*n : 3*n], numbers[3*n:], bytes[:n], bytes[n : 2*n], bytes[2*n:]}
+	for i, e := range list {
+		f := e.Frame
+		if err := e.Log.(*group).accepts(f); err != nil {
+			return nil, appendError(f, err)
+		}
+		hashes[i] = f.Hash()
+		a.groups[i], a.numbers[i], a.epochs[i], a.firsts[i], a.counts[i] = int32(f.Group), int64(f.Number), int64(f.Epoch), int64(f.First), int64(f.Count)
+		a.previous[i], a.hashes[i], a.payloads[i] = f.Previous[:], hashes[i][:], payloadOf(f)
+	}
+	return a, nil
 }
 
-func (c *frameArrays) arguments(owner host.NodeID) []any {
-	return []any{c.groups, c.numbers, c.epochs, c.firsts, c.counts, c.previous, c.hashes, c.payloads, owner[:]}
+func appendError(f *host.Frame, err error) error {
+	return fmt.Errorf("append frame %d to log group %d: %w", f.Number, f.Group, err)
 }
 
-// insertAllSQL is insertSQL for several log groups. It leaves out those whose row is locked, so
-// that they delay no other and the order of its locks does not matter.
-const insertAllSQL = `
+func (a *frameArrays) arguments(owner host.NodeID) []any {
+	return []any{a.groups, a.numbers, a.epochs, a.firsts, a.counts, a.previous, a.hashes, a.payloads, owner[:]}
+}
+
+// noteStored notes the last frame of each log group.
+func (a *frameArrays) noteStored(list []host.Entry) {
+	for i, e := range list {
+		e.Log.(*group).noteStored(e.Frame.Number, host.FrameHash(a.hashes[i]))
+	}
+}
+
+// These are the parts of insertSQL for several log groups. The statement stores nothing unless all frames
+// pass, and it holds the locks of all groups until its commit. So no Acquire comes between two frames.
+const (
+	passingSQL = `
+WITH passing AS (
+	SELECT f.* FROM unnest($1::integer[], $2::bigint[], $3::bigint[], $4::bigint[], $5::bigint[], $6::bytea[], $7::bytea[], $8::bytea[])
+		AS f (grp, number, epoch, first, count, previous, hash, payload),
+		LATERAL (SELECT FROM log_group WHERE id = f.grp AND epoch = f.epoch AND owner = $9 `
+	followsSQL = `) g
+	WHERE (f.number = 1 OR f.previous = (SELECT hash FROM frame p WHERE p.grp = f.grp AND p.number = f.number - 1))`
+	allOrNoneSQL = `)
 INSERT INTO frame (grp, number, epoch, first, count, previous, hash, payload)
-SELECT f.* FROM unnest($1::integer[], $2::bigint[], $3::bigint[], $4::bigint[], $5::bigint[], $6::bytea[], $7::bytea[], $8::bytea[])
-	AS f (grp, number, epoch, first, count, previous, hash, payload),
-	LATERAL (SELECT FROM log_group WHERE id = f.grp AND epoch = f.epoch AND owner = $9 FOR SHARE SKIP LOCKED) g
-WHERE f.number = 1 OR f.previous = (SELECT hash FROM frame p WHERE p.grp = f.grp AND p.number = f.number - 1)
-RETURNING grp`
+SELECT * FROM passing WHERE (SELECT count(*) FROM passing) = cardinality($1)`
 
-// insertAll returns the log groups whose frames were stored.
-func (c *Cluster) insertAll(ctx context.Context, frames *frameArrays) (stored []int32, err error) {
-	batch := &pgx.Batch{}
-	batch.Queue(insertAllSQL, frames.arguments(c.self)...).Query(func(rows pgx.Rows) (err error) {
-		stored, err = pgx.CollectRows(rows, pgx.RowTo[int32])
+	// insertAllSQL waits for no lock, so the order of its locks does not matter.
+	insertAllSQL = passingSQL + `FOR SHARE SKIP LOCKED` + followsSQL + allOrNoneSQL
+	// resolveAllSQL has no ON CONFLICT, which would store the frames without a conflict.
+	resolveAllSQL = passingSQL + `FOR UPDATE` + followsSQL + `
+		AND (SELECT true FROM frame p WHERE p.grp = f.grp AND p.number = f.number) IS NULL` + allOrNoneSQL
+	foundAllSQL = `
+SELECT count(*) = cardinality($1) FROM unnest($1::integer[], $2::bigint[], $3::bytea[]) AS f (grp, number, hash)
+WHERE f.hash = (SELECT hash FROM frame p WHERE p.grp = f.grp AND p.number = f.number)`
+)
+
+// Commits implements host.JointLog.
+func (g *group) Commits() int { return cap(g.cluster.writers.slots) }
+
+// TryAll implements host.JointLog.
+func (g *group) TryAll(list []host.Entry) bool {
+	frames, err := arraysOf(list)
+	if err != nil {
+		return false
+	}
+	if stored, err := g.cluster.insertAll(g.ctx, frames); err != nil || !stored {
+		return false // AppendAll finds the reason
+	}
+	frames.noteStored(list)
+	return true
+}
+
+// insertAll reports whether the frames were stored. After an error they may have been stored.
+func (c *Cluster) insertAll(ctx context.Context, frames *frameArrays) (stored bool, err error) {
+	err = c.write(ctx, func(ctx context.Context, s *session) (err error) {
+		stored, err = s.change(ctx, insertAllSQL, frames.arguments(c.self)...)
 		return err
 	})
-	err = c.write(ctx, func(ctx context.Context, s *session) error { return s.send(ctx, batch) })
 	return stored, err
+}
+
+// AppendAll implements host.JointLog. It ends when the host of any of the logs is closed.
+func (g *group) AppendAll(list []host.Entry) error {
+	ctx, cancel := context.WithCancel(g.ctx)
+	defer cancel()
+	for _, e := range list {
+		other := e.Log.(*group)
+		defer context.AfterFunc(other.ctx, cancel)()
+		other.writing.Lock()
+		defer other.writing.Unlock()
+	}
+	frames, err := arraysOf(list)
+	if err != nil {
+		return err
+	}
+	resolve := func() (bool, error) { return g.cluster.resolveAll(ctx, frames) }
+	stored, err := resolve()
+	if err != nil && isTransient(err) {
+		stored, err = list[0].Log.(*group).insist(ctx, list[0].Frame, err, resolve)
+	}
+	switch {
+	case err != nil:
+		return appendError(list[0].Frame, err)
+	case !stored:
+		return refusalOf(list)
+	}
+	frames.noteStored(list)
+	return nil
+}
+
+// resolveAll is resolveAppend for several frames. If the session that it waits for stores them, the
+// statement does not see that, and fails at their numbers. A second one sees them.
+func (c *Cluster) resolveAll(ctx context.Context, frames *frameArrays) (stored bool, err error) {
+	for range 2 {
+		batch := &pgx.Batch{} // one transaction
+		batch.Queue(resolveAllSQL, frames.arguments(c.self)...)
+		batch.Queue(`UPDATE log_group SET writes = writes + 1 WHERE id = $1`, frames.groups[0])
+		batch.Queue(foundAllSQL, frames.groups, frames.numbers, frames.hashes).QueryRow(func(row pgx.Row) error { return row.Scan(&stored) })
+		if err = c.write(ctx, func(ctx context.Context, s *session) error { return s.send(ctx, batch) }); !hasCode(err, uniqueViolation) {
+			break
+		}
+	}
+	return stored, err
+}
+
+// refusalOf returns the reason why the database has not stored a list. The refusal of a frame
+// without a fault of its own is host.ErrConflict.
+func refusalOf(list []host.Entry) error {
+	for _, e := range list {
+		if err := e.Log.(*group).refusal(e.Frame); len(list) == 1 || !errors.Is(err, host.ErrConflict) {
+			return appendError(e.Frame, err)
+		}
+	}
+	return appendError(list[0].Frame, fmt.Errorf("%w: it or another one of its commit", host.ErrConflict))
 }

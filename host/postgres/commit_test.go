@@ -1,7 +1,7 @@
 package postgres
 
-// Goal: log groups share a commit, and the trouble of one does not harm the others. Method: the
-// test plays a running commit until all frames wait for it.
+// Goal: the frames of a list are stored all or none, and the trouble of one log group does not harm
+// the others. Method: three log groups of one node, which the test writes as a node does.
 
 import (
 	"errors"
@@ -16,9 +16,7 @@ import (
 // ownThree returns the writers of the three log groups of a node. They have shared one commit.
 func ownThree(t *testing.T, address string) []*writer {
 	t.Helper()
-	first := own(t, address, func(c *Config) {
-		c.Partitions, c.Groups, c.gatherTime, c.answerTimeout = 3, 3, time.Hour, time.Hour
-	})
+	first := own(t, address, func(c *Config) { c.Partitions, c.Groups, c.answerTimeout = 3, 3, time.Hour })
 	all := []*writer{first}
 	for number := uint16(1); number < 3; number++ {
 		h, err := first.cluster.Host(t.Context(), number, 0)
@@ -28,28 +26,45 @@ func ownThree(t *testing.T, address string) []*writer {
 		must(t, errors.Join(w.acquire(), w.append(0)))
 		all = append(all, w)
 	}
-	for _, result := range appendTogether(t, all, func() {}) {
-		must(t, <-result)
+	list := nextOf(all)
+	if !all[0].group().TryAll(list) {
+		t.Fatal("three frames were not stored")
 	}
+	confirm(all, list)
 	return all
 }
 
-// appendTogether puts a frame of each writer into one commit, which the first one leads.
-func appendTogether(t *testing.T, all []*writer, beforeSending func()) (results []<-chan error) {
-	t.Helper()
-	q, running := &all[0].cluster.commits, make(chan struct{})
-	defer close(running)
-	q.sent = running
-	for i, w := range all {
-		results = append(results, start(func() error { return w.append(uint64(i)) }))
-		livetest.Eventually(t, "the frame waits for the commit", func() bool {
-			q.mu.Lock()
-			defer q.mu.Unlock()
-			return q.open != nil && len(q.open.frames.groups) == i+1
-		})
+// nextOf returns the next frame of each writer.
+func nextOf(all []*writer) (list []host.Entry) {
+	for _, w := range all {
+		f := w.next(7)
+		list = append(list, host.Entry{Log: w.group(), Frame: &f})
 	}
-	beforeSending()
-	return results
+	return list
+}
+
+func confirm(all []*writer, list []host.Entry) {
+	for i, w := range all {
+		w.last, w.confirmed[list[i].Frame.Number] = *list[i].Frame, 7
+	}
+}
+
+// appendAll appends the next frame of each writer, all or none.
+func appendAll(all ...*writer) error {
+	list := nextOf(all)
+	err := all[0].group().AppendAll(list)
+	if err == nil {
+		confirm(all, list)
+	}
+	return err
+}
+
+// wantThird fails unless the database has a number of third frames from the writers.
+func wantThird(t *testing.T, w *writer, want int) {
+	t.Helper()
+	if got := w.number(t, `SELECT count(*) FROM frame WHERE number = 3 AND count > 0`); got != want {
+		t.Errorf("got %d frames, want %d", got, want)
+	}
 }
 
 func TestLogGroupsOfANodeShareACommit(t *testing.T) {
@@ -62,7 +77,7 @@ func TestLogGroupsOfANodeShareACommit(t *testing.T) {
 	}
 }
 
-func TestRefusedFrameDoesNotHarmTheOthersOfItsCommit(t *testing.T) {
+func TestRefusedFrameStopsItsListButNoOther(t *testing.T) {
 	for _, c := range []struct {
 		name, sql string
 		want      error
@@ -75,67 +90,106 @@ func TestRefusedFrameDoesNotHarmTheOthersOfItsCommit(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			all := ownThree(t, newURL(t))
-			results := appendTogether(t, all, func() { all[0].run(t, c.sql) })
-			if err := <-results[1]; !errors.Is(err, c.want) {
-				t.Errorf("got %v, want %v", err, c.want)
+			all[0].run(t, c.sql)
+			if all[0].group().TryAll(nextOf(all)) {
+				t.Error("TryAll has reported true")
 			}
-			for _, i := range []int{0, 2} {
-				must(t, <-results[i])
-				check(t, all[i].log, all[i])
+			for _, list := range [][]*writer{all, all[:2], all[1:2]} {
+				if err := appendAll(list...); !errors.Is(err, c.want) {
+					t.Errorf("%d frames: got %v, want %v", len(list), err, c.want)
+				}
 			}
+			wantThird(t, all[0], 0)
+			must(t, appendAll(all[0], all[2]))
+			check(t, all[0].log, all[0])
+			check(t, all[2].log, all[2])
 		})
 	}
 }
 
-func TestLockedLogGroupDoesNotDelayTheOthersOfItsCommit(t *testing.T) {
+func TestLockedLogGroupDelaysOnlyItsList(t *testing.T) {
 	for end, want := range map[string]error{"COMMIT": host.ErrFenced, "ROLLBACK": nil} {
 		all := ownThree(t, newURL(t))
 		holder, err := all[0].cluster.connect(t.Context())
 		must(t, err)
 		defer holder.hangUp()
-		_, err = holder.Exec(t.Context(), `BEGIN; SET idle_in_transaction_session_timeout = 0; UPDATE log_group SET epoch = 2 WHERE id = 0`)
+		_, err = holder.Exec(t.Context(), `BEGIN; SET idle_in_transaction_session_timeout = 0; UPDATE log_group SET epoch = 2 WHERE id = 1`)
 		must(t, err)
-		results := appendTogether(t, all, func() {})
-		livetest.Eventually(t, "the other frames are stored", func() bool { return len(results[1])+len(results[2]) == 2 })
+		if all[0].group().TryAll(nextOf(all)) {
+			t.Error("TryAll has reported true")
+		}
+		locked := start(func() error { return appendAll(all[:2]...) })
+		awaitLock(t, all[2], 1)
+		must(t, appendAll(all[2]))
 		_, err = holder.Exec(t.Context(), end)
-		must(t, errors.Join(err, <-results[1], <-results[2]))
-		if err := <-results[0]; !errors.Is(err, want) {
+		must(t, err)
+		if err := <-locked; !errors.Is(err, want) {
 			t.Errorf("%s: got %v, want %v", end, err, want)
 		}
+		wantThird(t, all[0], map[string]int{"COMMIT": 1, "ROLLBACK": 3}[end])
 	}
 }
 
-func TestEachLogGroupResolvesASharedCommitWithoutAnAnswer(t *testing.T) {
+func awaitLock(t *testing.T, w *writer, statements int) {
+	t.Helper()
+	livetest.Eventually(t, "statements wait for a lock", func() bool {
+		return w.number(t, `SELECT count(*) FROM pg_locks WHERE NOT granted`) >= statements
+	})
+}
+
+func TestEachListResolvesASharedCommitWithoutAnAnswer(t *testing.T) {
 	p, address := newProxy(t, newURL(t))
 	all := ownThree(t, address)
 	for _, disturb := range []func(){p.loseAnswer, p.cut} {
-		for _, result := range appendTogether(t, all, disturb) {
-			must(t, <-result)
+		if disturb(); all[0].group().TryAll(nextOf(all)) {
+			t.Fatal("TryAll has reported true")
 		}
+		must(t, appendAll(all[:2]...))
+		p.cut()
+		must(t, appendAll(all[2]))
 	}
 	for _, w := range all {
 		check(t, w.log, w)
 	}
 }
 
-func TestClosedLogGroupDoesNotHarmTheOthersOfItsCommit(t *testing.T) {
-	for closed := range 2 {
-		all := ownThree(t, newURL(t))
-		for i, result := range appendTogether(t, all, func() { all[closed].group().Close() }) {
-			if err := <-result; i != closed {
-				must(t, err)
-				check(t, all[i].log, all[i])
-			} else if !errors.Is(err, host.ErrPoisoned) {
-				t.Errorf("closed log group %d: got %v, want ErrPoisoned", i, err)
-			}
+// TestListWaitsForItsAttemptThatIsStillRunning stops TryAll before its commit, and cuts its connection.
+func TestListWaitsForItsAttemptThatIsStillRunning(t *testing.T) {
+	database := newURL(t)
+	p, address := newProxy(t, database)
+	all, other := ownThree(t, address), join(t, database, func(c *Config) { c.Partitions, c.Groups = 3, 3 })
+	other.onInsert(t, `LOOP BEGIN PERFORM pg_advisory_xact_lock(1); EXIT; EXCEPTION WHEN query_canceled THEN END; END LOOP`)
+	holder, err := other.cluster.connect(t.Context())
+	must(t, err)
+	defer holder.hangUp()
+	_, err = holder.Exec(t.Context(), `SELECT pg_advisory_lock(1)`)
+	must(t, err)
+	appended := start(func() error {
+		if all[0].group().TryAll(nextOf(all)) {
+			return errors.New("TryAll has reported true")
 		}
-	}
+		return appendAll(all...)
+	})
+	awaitLock(t, other, 1)
+	p.cut()
+	awaitLock(t, other, 2)
+	holder.hangUp()
+	must(t, <-appended)
+	wantThird(t, other, 3)
 }
 
-func TestCommitThatHangsDoesNotStopTheNext(t *testing.T) {
-	w := own(t, newURLInEachRun(t))
-	w.cluster.commits.sent = make(chan struct{})
-	appended := start(func() error { return w.append(1) })
-	livetest.Eventually(t, "the frame is stored", func() bool { return len(appended) > 0 })
-	must(t, <-appended)
+func TestClosedLogGroupStopsItsListButNoOther(t *testing.T) {
+	for closed := range 2 {
+		all := ownThree(t, newURL(t))
+		free := all[2].onInsert(t, `RAISE disk_full`)
+		appended := start(func() error { return appendAll(all[:2]...) })
+		livetest.Eventually(t, "the list waits for space", func() bool { return all[2].log.Room() != nil })
+		must(t, all[closed].group().Close())
+		if err := <-appended; !errors.Is(err, host.ErrPoisoned) {
+			t.Errorf("closed log group %d: got %v, want ErrPoisoned", closed, err)
+		}
+		free()
+		must(t, appendAll(all[2]))
+		check(t, all[2].log, all[2])
+	}
 }

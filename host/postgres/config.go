@@ -42,7 +42,6 @@ type Config struct {
 
 	// Tests change these times.
 	answerTimeout time.Duration // after which an answer of the database counts as lost
-	gatherTime    time.Duration // for which a commit waits for the one before it
 	writerWait    time.Duration // for which a log group waits for a writer while beats succeed
 	sweepEvery    time.Duration // between two searches for garbage
 }
@@ -65,6 +64,6 @@ func (c Config) withDefaults() Config {
 		c.Logger = slog.Default()
 	}
 	c.answerTimeout, c.sweepEvery = cmp.Or(c.answerTimeout, 5*time.Second), cmp.Or(c.sweepEvery, garbageAge/4)
-	c.gatherTime, c.writerWait = cmp.Or(c.gatherTime, gatherTimeDefault), cmp.Or(c.writerWait, writerWaitDefault)
+	c.writerWait = cmp.Or(c.writerWait, writerWaitDefault)
 	return c
 }

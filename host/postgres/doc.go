@@ -15,8 +15,8 @@
 //  5. An error of the connection does not poison a log: the log connects again and finds out
 //     whether the frame was stored. It gives up only if it gets no writer while beats succeed.
 //  6. A node uses one timeline. At a server with a later one it is dead, and only removes itself.
-//  7. Log groups of a node share commits, but a frame that is refused or waits for a lock neither
-//     fails the others nor, while the node has another writer, blocks them.
+//  7. The frames of a list are stored all or none. TryAll waits for no lock, so a log group whose row
+//     is locked blocks only the list that the caller repeats it in, while the node has another writer.
 //  8. A connection reads or writes a table only after it has applied the settings and read them
 //     back. A pooler that shares server processes is refused before one of them gets a setting.
 //     Behind a pooler, a beat or a commit of a writer counts only if it has read them back itself.

@@ -274,12 +274,12 @@ func ownAll(t *testing.T, address string, changes ...func(*Config)) []*writer {
 	return all
 }
 
-// strain lets all log groups write and read at once. Half of the frames are too large to share a commit.
+// strain lets all log groups write and read at once. Half of the frames are large.
 func strain(t *testing.T, all []*writer) {
 	t.Helper()
 	var running sync.WaitGroup
 	for n, w := range all {
-		w.padding = n % 2 * sharedBytesMax
+		w.padding = n % 2 * 256 << 10
 		running.Go(func() {
 			_, listed := w.group().Current()
 			if err := errors.Join(listed, w.append(1), w.append(2)); err != nil {

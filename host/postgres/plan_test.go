@@ -12,7 +12,7 @@ func TestAppendUsesTheIndexOfASmallTable(t *testing.T) {
 	w := own(t, newURL(t))
 	must(t, w.append(1))
 	w.run(t, `ANALYZE frame`)
-	for name, sql := range map[string]string{"one": insertSQL, "several": insertAllSQL} {
+	for name, sql := range map[string]string{"one": insertSQL, "several": insertAllSQL, "again": resolveAllSQL} {
 		s := w.cluster.writers.idle[0]
 		_, err := s.Prepare(t.Context(), name, sql)
 		must(t, err)

@@ -119,12 +119,18 @@ func (w *writer) acquire() error {
 	return err
 }
 
-func (w *writer) append(value uint64) error {
+// next returns the next frame.
+func (w *writer) next(value uint64) host.Frame {
 	f := host.Frame{Group: w.group().number, Epoch: w.epoch, Number: w.last.Number + 1, First: w.last.First + msg.Position(w.last.Count), Count: 1,
 		Payload: append(binary.BigEndian.AppendUint64(nil, value), make([]byte, w.padding)...)}
 	if w.last.Number > 0 {
 		f.Previous = w.last.Hash()
 	}
+	return f
+}
+
+func (w *writer) append(value uint64) error {
+	f := w.next(value)
 	if err := w.log.Append(&f); err != nil {
 		return err
 	}

@@ -35,15 +35,6 @@ func (w *writers) removeGroup() {
 	w.keep(w.groups)
 }
 
-// await waits until a slot is free.
-func (w *writers) await(ctx context.Context) {
-	select {
-	case w.slots <- struct{}{}:
-		<-w.slots
-	case <-ctx.Done():
-	}
-}
-
 // take returns nil if no session is idle. The caller has a slot.
 func (w *writers) take() (s *session) {
 	w.mu.Lock()

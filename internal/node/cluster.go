@@ -21,6 +21,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/node/cluster/watch"
 	"github.com/holdfast-io/holdfast/internal/node/cluster/wire"
 	"github.com/holdfast-io/holdfast/internal/node/demand"
+	"github.com/holdfast-io/holdfast/internal/node/driver"
 	"github.com/holdfast-io/holdfast/internal/node/ingress"
 	"github.com/holdfast-io/holdfast/internal/store/spill"
 )
@@ -57,6 +58,7 @@ type ClusterNode struct {
 	config     ClusterConfig
 	ingress    *ingress.Ingress
 	relay      *relay.Relay
+	neighbours neighbours
 	mesh       atomic.Pointer[link.Mesh]
 	ledger     *ledger
 	activities *activity.Pool // of all log groups
@@ -140,6 +142,7 @@ func (n *ClusterNode) assemble() {
 		Lease:   n.hasLease,
 		Now:     n.now,
 	})
+	n.neighbours = neighbours{n.relay, driver.NewJoint(n.now)}
 	n.ingress = ingress.New(ingress.Config{
 		Description: description, Partitions: identity.Partitions, Room: n.Room, Command: n.relay.Command, Stuck: n.stuck,
 		Now: n.now, Nonce: nonce(), BodyBytesMax: n.config.BodyBytesMax,

@@ -64,20 +64,30 @@ type mortalHost struct {
 	member *mortal
 }
 
-func (h mortalHost) Log() host.Log { return mortalLog{h.Host.Log(), h.member} }
+func (h mortalHost) Log() host.Log { return mortalLog{h.Host.Log().(host.JointLog), h.member} }
 
 func (h mortalHost) Files() host.Files { return host.FilesOf(h.Host) }
 
 type mortalLog struct {
-	host.Log
+	host.JointLog
 	member *mortal
 }
 
-func (l mortalLog) Append(f *host.Frame) error {
+func (l mortalLog) Append(f *host.Frame) error { return l.AppendAll([]host.Entry{{Log: l, Frame: f}}) }
+
+func (l mortalLog) TryAll(list []host.Entry) bool {
+	return !l.member.fails.Load() && l.AppendAll(list) == nil
+}
+
+func (l mortalLog) AppendAll(list []host.Entry) error {
 	if l.member.fails.CompareAndSwap(true, false) {
 		return errCrashed
 	}
-	return l.Log.Append(f)
+	list = slices.Clone(list)
+	for i := range list {
+		list[i].Log = list[i].Log.(mortalLog).JointLog
+	}
+	return l.JointLog.AppendAll(list)
 }
 
 var errCrashed = errors.New("the node has crashed")
@@ -316,6 +326,22 @@ func TestRequestsOutliveAFailureOfTheLog(t *testing.T) {
 		r.do(m, key, order{Write: "x"})
 		want[key]++
 	}
+	r.check(want)
+}
+
+// TestMessagesOutliveAFailedCommitOfTiedLogGroups: the receivers have run them already, and are opened again, too.
+func TestMessagesOutliveAFailedCommitOfTiedLogGroups(t *testing.T) {
+	t.Parallel()
+	r := newClusterRig(t)
+	m := r.join()
+	want, send := map[string]int{"from": 2}, map[string]string{}
+	for n := range 12 {
+		key := fmt.Sprint("to-", n)
+		send[key], want[key] = "y", 2
+	}
+	r.do(m, "from", order{Write: "x", Send: send})
+	m.storage.fails.Store(true)
+	r.do(m, "from", order{Write: "x", Send: send})
 	r.check(want)
 }
 

@@ -75,10 +75,10 @@ func (c Config) withDefaults() Config {
 type group struct {
 	config     Config
 	epoch      msg.Epoch
-	depart     func(msg.Partition, msg.Command) // sends a command to another log group; nil: there is none
-	fails      func(error)                      // called once when the log has failed; may be nil
-	release    func() error                     // closes the host and the archive of a cluster's group
-	unlisten   func()                           // ends the announcements of Config.Memory
+	neighbours *neighbours  // nil: there is no other log group
+	fails      func(error)  // called once when the log has failed; may be nil
+	release    func() error // closes the host and the archive of a cluster's group
+	unlisten   func()       // ends the announcements of Config.Memory
 	loops      []*partition.Loop
 	buffer     *driver.Buffer
 	driver     *driver.Driver
@@ -190,10 +190,9 @@ func (g *group) open(ctx context.Context, yield func(context.Context) error) (er
 	for _, r := range recovered {
 		g.recovered[r.ID] = r.Engine.Index()
 	}
-	g.buffer = driver.NewBuffer(partition.NewCommitter(epoch, last, c.Host.Capabilities().FrameBytesMax))
-	loop := partition.Config{
-		Buffer: g.buffer, CheckpointBytes: c.CheckpointBytes, Foreign: func(p msg.Partition) bool { return !identity.Owns(p) },
-	}
+	loop := partition.Config{CheckpointBytes: c.CheckpointBytes, Foreign: func(p msg.Partition) bool { return !identity.Owns(p) }}
+	g.buffer, loop.Tie = g.neighbours.newBuffer(c.Host, partition.NewCommitter(epoch, last, c.Host.Capabilities().FrameBytesMax))
+	loop.Buffer = g.buffer
 	if g.store != nil {
 		loop.Rows, loop.CheckpointBytes = true, c.publishBytes()
 	}
@@ -314,8 +313,8 @@ func (g *group) handleOutput(loop int, o *partition.Output) {
 			g.search.interrupt(g, r)
 		}
 	}
-	for _, r := range o.Departing {
-		g.depart(r.Partition, r.Command)
+	for i := range o.Departing {
+		g.neighbours.send(&o.Departing[i])
 	}
 	if g.store != nil {
 		g.handleRows(loop, o)

@@ -58,6 +58,7 @@ func (n *ClusterNode) exit() {
 		rest.Go(func() { n.stopGroup(number) })
 	}
 	rest.Wait()
+	n.neighbours.joint.Wait()
 }
 
 // startRejoining lets the node join again after each death, until stopRejoining.

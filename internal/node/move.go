@@ -129,7 +129,7 @@ func (n *ClusterNode) loadGroup(a *member.Action) (*group, error) {
 	c.CheckpointBytes = cmp.Or(c.CheckpointBytes, groupCheckpointBytes)
 	g := newGroup(c.withDefaults())
 	g.release, g.checking = release, n.checking
-	g.depart = n.relay.Command
+	g.neighbours = &n.neighbours
 	g.fails = func(error) { n.closeRoute(a.Group, g) }
 	var yield func(context.Context) error
 	if a.Kind == member.Take {
@@ -323,7 +323,7 @@ func (g *group) abandon() {
 	defer cancel()
 	_ = g.executors.Close(ctx)
 	g.stop()
-	if !g.hasFailed() {
+	if !g.hasFailed() && !g.buffer.IsJoint() {
 		_ = g.writeBuffer() // the next owner runs their handlers again
 	}
 }

@@ -40,6 +40,9 @@ const (
 	DepartEarly                // loop: a message leaves for another log group before it is durable
 	AckEarly                   // loop: the same with an acknowledgement
 	SkipWant                   // loop: the committer does not know that a message waits for its frame
+	SplitTie                   // joint: the frames of tied log groups are stored one by one
+	OutliveTie                 // joint: a log group goes on when one that is tied to it is lost
+	OutgrowTie                 // joint: a log group is tied to records that its next frame will lack
 	SkipResend                 // relay: messages are not sent again to a new owner
 	KeepRoute                  // relay: nothing is sent again after a connection broke
 	ForgetDropped              // relay: messages that a full link has dropped are not sent again
@@ -146,6 +149,9 @@ var mutantNames = [MutantCount]string{
 	DepartEarly:         "send to another log group before durable",
 	AckEarly:            "acknowledge to another log group early",
 	SkipWant:            "let a held message wait for more records",
+	SplitTie:            "store the frames of tied log groups apart",
+	OutliveTie:          "outlive a tied log group",
+	OutgrowTie:          "tie to a record beyond the next frame",
 	SkipResend:          "no resend to a new owner",
 	KeepRoute:           "no resend after a broken connection",
 	ForgetDropped:       "no resend after a full link",

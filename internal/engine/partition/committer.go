@@ -36,21 +36,27 @@ type Committer struct {
 	position msg.Position // of the last record that was appended
 	durable  msg.Position
 
-	open      []byte
-	spare     []byte
-	openSince msg.Time
-	written   msg.Position // last position in a frame that was handed out
-	wanted    int          // answers that wait for the open buffer
+	open    []byte
+	spare   []byte
+	written msg.Position // last position in a frame that was handed out
 
 	flying    *host.Frame
 	frame     host.Frame
 	flyingEnd msg.Position
-	flown     int // answers that waited for the last frame
+	left      bool // the last frame had no room for all of the open buffer
+	sealed    bool // the last frame is sealed, or older than this committer
+	stats     CommitterStats
+	pace
+	membership
+}
+
+// pace decides when records that are not urgent are written.
+type pace struct {
+	openSince msg.Time // of the oldest record that waits
+	wanted    int      // answers that wait for the open buffer
+	flown     int      // answers that waited for the last frame
 	syncTime  time.Duration
 	landed    msg.Time // when the last frame became durable
-	left      bool     // the last frame had no room for all of the open buffer
-	sealed    bool     // the last frame is sealed, or older than this committer
-	stats     CommitterStats
 }
 
 // Work is the next task of the goroutine that writes the log. At most one field is set;
@@ -160,10 +166,14 @@ func (c *Committer) Next(now msg.Time) Work {
 	case len(c.open) == 0:
 		return c.rest(now)
 	}
-	if wait := c.wait(now); wait > 0 {
+	if wait := c.wait(now); !c.urgent() && wait > 0 {
 		return Work{Wait: wait}
 	}
-	payload, count := c.swap()
+	return Work{Frame: c.handOut(c.swap(c.limit))}
+}
+
+// handOut returns the next frame.
+func (c *Committer) handOut(payload []byte, count int) *host.Frame {
 	c.number++
 	c.frame = host.Frame{
 		Group: c.group, Epoch: c.epoch, Number: c.number, First: c.written + 1, Count: uint32(count),
@@ -173,7 +183,7 @@ func (c *Committer) Next(now msg.Time) Work {
 	c.written += msg.Position(count)
 	c.flyingEnd = c.written
 	c.flown, c.wanted = c.wanted, 0
-	return Work{Frame: c.flying}
+	return c.flying
 }
 
 // rest returns the work without new records: the seal, after sealAfter.
@@ -187,45 +197,48 @@ func (c *Committer) rest(now msg.Time) Work {
 	return Work{Seal: true}
 }
 
+// urgent reports whether the open buffer must not wait for more records.
+func (c *Committer) urgent() bool {
+	return len(c.open) >= lazyBytes || c.left || invariant.Sometimes(invariant.WriteAtOnce)
+}
+
 // wait returns how long the open buffer may wait for more records.
-func (c *Committer) wait(now msg.Time) time.Duration {
+func (p *pace) wait(now msg.Time) time.Duration {
 	switch {
-	case len(c.open) >= lazyBytes || c.left || invariant.Sometimes(invariant.WriteAtOnce):
-		return 0
-	case c.wanted == 0:
-		return time.Duration(c.openSince-now) + lazyDelay
-	case c.wanted < c.flown:
-		return time.Duration(max(c.landed, c.openSince)-now) + c.syncTime/gatherPart
+	case p.wanted == 0:
+		return time.Duration(p.openSince-now) + lazyDelay
+	case p.wanted < p.flown:
+		return time.Duration(max(p.landed, p.openSince)-now) + p.syncTime/gatherPart
 	}
 	return 0
 }
 
 // swap takes the payload of one frame out of the open buffer. It returns the
 // number of records that end in it, too.
-func (c *Committer) swap() (payload []byte, count int) {
-	c.left = len(c.open) > c.limit
+func (c *Committer) swap(limit int) (payload []byte, count int) {
+	c.left = len(c.open) > limit
 	if c.left {
-		return c.split()
+		return c.split(limit)
 	}
 	payload, c.open, c.spare = c.open, c.spare[:0], nil
 	return payload, int(c.position - c.written)
 }
 
 // split is swap for an open buffer that is larger than a frame.
-func (c *Committer) split() (payload []byte, count int) {
+func (c *Committer) split(limit int) (payload []byte, count int) {
 	end := 0
 	for {
 		_, _, rest, err := chunkAt(c.open[end:])
 		invariant.Check(err == nil, "open buffer: %v", err)
 		next := len(c.open) - len(rest)
-		if next > c.limit {
+		if next > limit {
 			break
 		}
 		end = next
 		count++
 	}
 	if count == 0 {
-		return c.cut(), 0
+		return c.cut(limit), 0
 	}
 	payload = c.open[:end]
 	c.open, c.spare = append(c.spare[:0], c.open[end:]...), nil
@@ -233,10 +246,10 @@ func (c *Committer) split() (payload []byte, count int) {
 }
 
 // cut takes the first part of a record that is larger than a frame.
-func (c *Committer) cut() (payload []byte) {
+func (c *Committer) cut(limit int) (payload []byte) {
 	record, flags, rest, err := chunkAt(c.open)
 	invariant.Check(err == nil && flags&chunkUnfinished == 0, "open buffer: flags %d, %v", flags, err)
-	part := c.limit - chunkHeadMax
+	part := limit - chunkHeadMax
 	payload = appendPart(nil, record[:part], flags|chunkUnfinished)
 	open := make([]byte, 0, chunkHeadMax+len(record)-part+len(rest))
 	c.open = append(appendPart(open, record[part:], chunkContinued), rest...)

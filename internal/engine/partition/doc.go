@@ -15,6 +15,8 @@
 //  5. After a failed write nothing is released any more: held requests get the
 //     error that their outcome is unknown, and no activity begins.
 //  6. An activity that was interrupted before it left the loop never begins.
+//  7. A command leaves for another log group only when the loop's records are durable,
+//     or when a Joint has tied the two groups.
 //
 // The package does not start goroutines, read clocks, lock or wait, and it does
 // not run handlers.

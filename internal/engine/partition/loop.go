@@ -32,6 +32,9 @@ type Config struct {
 
 	// Foreign reports whether a partition belongs to another log group. Nil: none does.
 	Foreign func(msg.Partition) bool
+	// Tie returns the epoch of the log group of a foreign partition, if Joint.Tie lets that opening
+	// see the records in Buffer now, and otherwise 0. It may be nil.
+	Tie func(msg.Partition) msg.Epoch
 	// Encrypt returns the stored form of a record, in the memory of buffer. Nil: records are plain.
 	Encrypt func(buffer []byte, partition uint16, index uint64, time int64, record []byte) []byte
 }
@@ -76,6 +79,7 @@ type Routed struct {
 	Partition msg.Partition
 	Command   msg.Command
 	Cause     msg.Position // of the newest record of the loop that sends it
+	Tied      msg.Epoch    // not 0: Cause is not durable, and only this opening at this node may get the command
 }
 
 // Answer is a reply with its waiter.
@@ -88,7 +92,7 @@ type Answer struct {
 type Output struct {
 	Turns      []*msg.Turn // handlers to run
 	Routed     []Routed
-	Departing  []Routed       // commands for other log groups; the records that cause them are durable
+	Departing  []Routed       // commands for other log groups; the records that cause them are durable, unless Tied
 	Answers    []Answer       // replies to send
 	Reports    []msg.Reply    // parked entities and dead letters, for operators
 	Tasks      []*msg.TaskRun // activities to run; the records that ask for them are durable
@@ -472,9 +476,9 @@ func (l *Loop) releaseEffect(m *member, e *msg.Effect) (held int) {
 
 // routeCommand sends a command to another partition. Another log group may outlive records
 // of this one, so a command for it is held until they are durable: a message whose record was
-// lost would share its number with a later one.
+// lost would share its number with a later one. A log group that is tied to this one outlives none.
 func (l *Loop) routeCommand(p msg.Partition, c msg.Command) (held int) {
-	switch routed := (Routed{p, c, l.position}); {
+	switch routed := (Routed{Partition: p, Command: c, Cause: l.position}); {
 	case l.members[p] != nil:
 		l.commands.Push(Input{Kind: InputCommand, Partition: p, Command: c, Cause: l.position})
 	case l.config.Foreign == nil || !l.config.Foreign(p):
@@ -483,6 +487,8 @@ func (l *Loop) routeCommand(p msg.Partition, c msg.Command) (held int) {
 		invariant.Mutated(invariant.DepartEarly) && c.Kind == msg.CommandDeliver,
 		invariant.Mutated(invariant.AckEarly) && c.Kind == msg.CommandAck:
 		l.out.Departing = append(l.out.Departing, routed)
+	case l.tie(&routed):
+		l.out.Departing = append(l.out.Departing, routed)
 	case invariant.Mutated(invariant.SkipWant):
 		l.abroad.Push(routed)
 	default:
@@ -490,6 +496,15 @@ func (l *Loop) routeCommand(p msg.Partition, c msg.Command) (held int) {
 		return 1
 	}
 	return 0
+}
+
+// tie reports whether a command may leave for another log group before its cause is durable. A probe
+// may not, because its receiver passes it on without a record.
+func (l *Loop) tie(r *Routed) bool {
+	if l.config.Tie != nil && r.Command.Kind != msg.CommandProbe {
+		r.Tied = l.config.Tie(r.Partition)
+	}
+	return r.Tied != 0
 }
 
 // releaseReply releases a reply if every record that it has seen is durable.

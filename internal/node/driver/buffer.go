@@ -14,7 +14,8 @@ import (
 type Buffer struct {
 	share.Signal // set after an append
 
-	mu        sync.Mutex
+	joint     *Joint // nil: the driver writes the frames
+	mu        *sync.Mutex
 	committer *partition.Committer
 	writing   time.Time // when the write in progress began; zero: there is none
 }
@@ -23,8 +24,11 @@ var _ partition.Buffer = (*Buffer)(nil)
 
 // NewBuffer returns a buffer that owns the committer.
 func NewBuffer(c *partition.Committer) *Buffer {
-	return &Buffer{Signal: share.NewSignal(), committer: c}
+	return &Buffer{Signal: share.NewSignal(), mu: new(sync.Mutex), committer: c}
 }
+
+// IsJoint reports whether a Joint writes the frames.
+func (b *Buffer) IsJoint() bool { return b.joint != nil }
 
 // With calls a function with the committer, under the lock.
 func (b *Buffer) With(use func(*partition.Committer)) {

@@ -58,20 +58,28 @@ func New(c Config) *Driver {
 
 // Start starts the goroutines.
 func (d *Driver) Start() {
-	d.ended.Add(len(d.config.Loops) + 1)
+	if j := d.config.Buffer.joint; j != nil {
+		j.add(d)
+	} else {
+		d.ended.Add(1)
+		go d.runCommitter()
+	}
+	d.ended.Add(len(d.config.Loops))
 	for i := range d.config.Loops {
 		go d.runLoop(i)
 	}
-	go d.runCommitter()
 }
 
 // Stop ends the goroutines and waits for them, and for turns on the goroutines of
-// others. Records that are not durable are lost.
+// others. Records that are not durable are lost, but a Joint first tries to write them.
 func (d *Driver) Stop() {
 	d.stop()
 	d.ended.Wait()
 	for _, desk := range d.desks {
 		desk.Exclude(func() {}) // waits for the turn of another goroutine
+	}
+	if j := d.config.Buffer.joint; j != nil {
+		j.remove(d)
 	}
 }
 

@@ -28,7 +28,7 @@ const (
 	ByLiveness                  // every request and workflow ends, and the checks of Eventually hold
 	ByBounds                    // queues are empty at rest, and bookkeeping is bounded
 	ByStandstill                // code of the program or of a client does not block in real time
-	ByRelease                   // nothing reaches another log group before it is durable
+	ByRelease                   // no log group makes durable, or sends to another node, an effect of a record that is not
 	ByOwnership                 // an epoch has one owner, and only the newest one writes or has a lease
 	ByFreshness                 // no reply is older than a write that was durable before its request
 	ByMembership                // only a node with a fault of its own is declared dead

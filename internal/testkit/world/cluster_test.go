@@ -95,7 +95,15 @@ var (
 	outages     = ordealOf(slowly((*ledger).errand), 10, fault.Rates{fault.Outage: 0.05, fault.Drift: 0.01})
 	handOvers   = ordealOf((*ledger).act, 20, fault.Rates{
 		fault.Move: 0.01, fault.Leave: 0.0003, fault.Bare: 0.8, fault.LinkDelay: 0.005, fault.LateCommit: 0.005, fault.Checkpoint: 0.02})
-	rewinds        = ordealOf((*ledger).unpromised, 5, fault.Rates{fault.Rewind: 0.01, fault.Move: 0.01, fault.Crash: 0.0003, fault.Checkpoint: 0.01})
+	rewinds = ordealOf((*ledger).unpromised, 5, fault.Rates{fault.Rewind: 0.01, fault.Move: 0.01, fault.Crash: 0.0003, fault.Checkpoint: 0.01})
+	// ties has several log groups on each node, which fail, move and are fenced while they send to each other.
+	ties ordeal = func(seed uint64, blind bool) world.Result {
+		c, clients, _ := onNodes(seed, 1+int(seed%2))
+		c.Groups, c.Partitions, c.Blind, c.Calm, c.Bound = 6, 6+int(seed%7), blind, time.Minute, 3*time.Minute
+		c.Rates = fault.Rates{
+			fault.Sync: 0.05, fault.LostCommit: 0.05, fault.LateCommit: 0.02, fault.Isolation: 0.005, fault.Move: 0.005, fault.Crash: 0.001, fault.Checkpoint: 0.02}
+		return runOf((*ledger).errand, c, clients, 15)
+	}
 	poisons ordeal = func(seed uint64, _ bool) world.Result { return poisoned(seed, 1+int(seed%5)) }
 )
 
@@ -109,6 +117,17 @@ func wantSome(t *testing.T, what string, count int) {
 
 func TestMessagesBetweenGroupsOutliveKills(t *testing.T) {
 	wantSome(t, "dead nodes", kills.pass(t).Buried)
+}
+
+func TestNoRecordIsDurableWithoutItsCauseInAnotherLogGroup(t *testing.T) {
+	tied := 0
+	sum := ordeal(func(seed uint64, blind bool) world.Result {
+		r := ties(seed, blind)
+		tied += r.Tied
+		return r
+	}).passAtLeast(t, 3)
+	wantSome(t, "messages between tied log groups", tied)
+	wantSome(t, "failed commits", sum.faults[fault.Sync])
 }
 
 func TestMessagesOutliveBrokenAndFullLinks(t *testing.T) {
@@ -175,3 +194,20 @@ func hops(seed uint64, _ bool) world.Result {
 }
 
 func TestHopBetweenGroupsTakesOneCommit(t *testing.T) { ordeal(hops).pass(t) }
+
+func TestChainThroughTheLogGroupsOfOneNodeTakesAtMostTwoCommits(t *testing.T) {
+	ordeal(func(seed uint64, _ bool) world.Result {
+		return quietCluster(world.Config{Seed: seed, Nodes: 1, Groups: 16, Partitions: 16, Rows: hasRows(seed)}, func(w *world.World, c *world.Client) {
+			e, door := errand{Token: "t"}, holdfast.NewClient(c.Conn()).With(c.Context())
+			for n := range 10 {
+				e.To = append(e.To, fmt.Sprint("k", n))
+			}
+			c.Sleep(time.Second)
+			w.TakeTraffic()
+			_, err := pass.Call(door, "k", e)
+			if commits := w.TakeTraffic().Commits; err != nil || commits > 2 { // with loads, it may outlast the wait for more records
+				w.Fail("got %d commits, want one or two; error: %v", commits, err)
+			}
+		}).Run()
+	}).pass(t)
+}

@@ -39,16 +39,29 @@ func (o *watch) acquired(epoch msg.Epoch, last *host.Frame) {
 	o.recovered(last.Group, epoch, endOf(last))
 }
 
-// stored checks that a frame which the database has accepted is one of the newest epoch.
-func (o *watch) stored(f *host.Frame) {
-	l := &o.logs[f.Group]
-	if f.Epoch != l.epoch {
-		o.world.fail(ByOwnership, "log group %d stores a frame of epoch %d in epoch %d", f.Group, f.Epoch, l.epoch)
+// stored checks that the frames which the database has accepted together are of the newest epochs. The
+// twins get their records in the order in which they were made, so that they have each cause before its effect.
+func (o *watch) stored(list []host.Entry) {
+	var all []*entry
+	for _, e := range list {
+		f, l := e.Frame, &o.logs[e.Frame.Group]
+		if f.Epoch != l.epoch {
+			o.world.fail(ByOwnership, "log group %d stores a frame of epoch %d in epoch %d", f.Group, f.Epoch, l.epoch)
+		}
+		if n := len(l.writes); n == 0 || l.writes[n-1].epoch != f.Epoch {
+			l.writes = append(l.writes, firstWrite{f.Epoch, o.world.clock})
+		}
+		for n := 0; n < len(l.open) && l.open[n].position <= endOf(f); n++ {
+			all = append(all, l.open[n])
+		}
 	}
-	if n := len(l.writes); n == 0 || l.writes[n-1].epoch != f.Epoch {
-		l.writes = append(l.writes, firstWrite{f.Epoch, o.world.clock})
+	slices.SortFunc(all, func(a, b *entry) int { return a.order - b.order })
+	for _, e := range all {
+		o.foldDurable(o.logOf(e.record.Partition), e.position)
 	}
-	o.durable(f.Group, endOf(f))
+	for _, e := range list {
+		o.durable(e.Frame.Group, endOf(e.Frame))
+	}
 }
 
 // answered notes that the owner of an epoch has made a reply, which its node may hold or drop.

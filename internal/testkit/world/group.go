@@ -18,6 +18,7 @@ import (
 type group struct {
 	life
 	recovered
+	causes
 	world      *World
 	number     uint16
 	committer  *partition.Committer
@@ -95,7 +96,7 @@ func (b buffer) Frame() msg.FrameNumber            { return b.committer.Frame() 
 
 func (b buffer) Append(now msg.Time, record []byte) msg.Position {
 	position := b.committer.Append(now, record)
-	if !b.deposed() {
+	if !b.doomed() {
 		b.world.watch.append(position, record)
 	}
 	return position
@@ -191,7 +192,7 @@ func (g *group) noteReports(reports []msg.Reply) {
 
 // carryOut carries out the output of a turn, as the live driver and the node do.
 func (g *group) carryOut(i int, out *partition.Output) {
-	if !g.deposed() {
+	if !g.doomed() {
 		g.world.watch.output(out)
 	}
 	if out.Appended {
@@ -205,6 +206,10 @@ func (g *group) carryOut(i int, out *partition.Output) {
 	}
 	for n := range out.Departing {
 		r := &out.Departing[n]
+		if r.Tied != 0 {
+			g.pass(r)
+			continue
+		}
 		if !g.process.node.rewound() {
 			g.world.watch.departing(&r.Command)
 		}
@@ -276,12 +281,14 @@ func (g *group) commitIn(d time.Duration) {
 
 // commit does the next work of the committer.
 func (g *group) commit() {
+	if n := g.process.node; n != nil {
+		n.commit()
+		return
+	}
 	if g.writing || g.failed {
 		return
 	}
 	switch work := g.committer.Next(g.now()); {
-	case work.Frame != nil && g.process.node != nil:
-		g.process.node.append(g, work.Frame)
 	case work.Frame != nil:
 		g.writing = true
 		took := g.world.writeTime()
@@ -405,7 +412,7 @@ func (g *group) save() {
 
 // idle reports whether nothing runs, nothing is due and every record is durable.
 func (g *group) idle() bool {
-	if g.failed || g.writing || g.saving || len(g.jobs) > 0 || g.halted || !g.process.search.gate.Idle() || !g.executors.idle() || g.activities.running > 0 || !g.committer.Empty() {
+	if g.failed || g.writing || g.saving || len(g.jobs) > 0 || g.halted || !g.process.search.gate.Idle() || !g.executors.idle() || g.activities.running > 0 || !g.committer.Settled() {
 		return false
 	}
 	if g.workers != nil && !g.workers.Idle() {

@@ -155,7 +155,7 @@ func (o *opening) run() {
 func (g *group) writeBuffer() bool {
 	g.committer.Want(g.committer.Stats().Appended, 1)
 	g.commit()
-	return g.failed || g.committer.Empty()
+	return g.failed || g.committer.Settled()
 }
 
 // pollEvery is the time between two looks of waitUntil.
@@ -228,6 +228,7 @@ func (n *node) stopGroup(number uint16, stopped func()) {
 
 func (n *node) endGroup(g *group) {
 	g.end()
+	n.leave(g)
 	for _, ticket := range g.tickets {
 		n.process.ledger.End(ticket)
 	}

@@ -35,6 +35,7 @@ type node struct {
 	directory host.Directory      // of the last beat
 	beating   bool                // a beat is under way
 	barring
+	commits
 
 	// Times on the machine's clock.
 	joined time.Duration
@@ -262,27 +263,4 @@ func (n *node) settled() bool {
 		}
 	}
 	return len(n.member.Moves(&n.directory)) == 0 && n.world.center.Current(n.session)
-}
-
-// append writes a frame to the database. After fault.Sync the log fails, and the frame may
-// still arrive.
-func (n *node) append(g *group, f *host.Frame) {
-	w, begun := n.world, n.clock()
-	g.writing = true
-	var err error
-	n.session.Commit(g.after, func() {
-		if err = g.host.Log().Append(f); err == nil {
-			w.watch.stored(f)
-		}
-	}, func() {
-		if g.writing = false; err != nil || g.failed {
-			n.groupFailed(g, err)
-			return
-		}
-		g.durable(f, n.clock()-begun)
-		g.commit()
-	})
-	if w.faults.Happen(fault.Sync) {
-		n.groupFailed(g, datacenter.ErrUnanswered)
-	}
 }

@@ -190,6 +190,9 @@ func (p *process) newGroup(found *recovered) *group {
 		Buffer: buffer{g}, CheckpointBytes: 1 << 40, SliceBytes: 64 << p.random.IntN(11),
 		Foreign: func(p msg.Partition) bool { return !identity.Owns(p) },
 	}
+	if g.stored = endOf(&g.last); p.node != nil {
+		config.Tie = p.node.join(g)
+	}
 	if g.store != nil {
 		config.Rows, config.CheckpointBytes = true, p.publishBytes()
 	}

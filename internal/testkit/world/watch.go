@@ -77,6 +77,7 @@ type entry struct {
 	position msg.Position
 	record   *msg.Record
 	at       time.Duration // when it was appended
+	order    int           // among the records of all log groups
 	before   recorded
 	undo     []func()
 }
@@ -108,7 +109,7 @@ func (o *watch) append(position msg.Position, encoded []byte) {
 	if w.trace.On() {
 		w.trace.Line(w.clock, "record %d is %s", position, trace.Record(r))
 	}
-	e := &entry{position: position, record: r, at: w.clock, before: o.last[r.Partition]}
+	e := &entry{position: position, record: r, at: w.clock, order: w.result.Records, before: o.last[r.Partition]}
 	l := o.logOf(r.Partition)
 	l.open = append(l.open, e)
 	if before := e.before; r.Index != before.index+1 || r.Time < before.time {

@@ -80,6 +80,7 @@ type Result struct {
 	ViewRows   int // that were compared with the states
 	Operations int // calls of More that returned true
 	Moved      int // log groups that a living node has handed over
+	Tied       int // commands that another log group got before their records were durable
 	Buried     int // nodes that were declared dead
 	Overlaps   int // attempts that began on a worker while the context of another one of their task had not ended
 	Virtual    time.Duration
