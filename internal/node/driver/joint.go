@@ -67,6 +67,9 @@ func (d *Driver) jointLog() host.JointLog { return d.config.Log.(host.JointLog) 
 func (j *Joint) add(d *Driver) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
+	if d.stopped() {
+		return // nothing would remove it
+	}
 	j.joint.Add(d.config.Buffer.committer)
 	j.drivers[d.config.Buffer.committer], j.most = d, d.jointLog().Commits()
 	if j.signal.Set(); !j.running {

@@ -127,3 +127,19 @@ func TestLogGroupThatStopsWritesItsRecordsOrStopsTheTiedOnes(t *testing.T) {
 		all[2].want(t, 0, 1)
 	})
 }
+
+// A node may stop a log group as soon as it has a route, which is before the start of its driver.
+func TestDriverThatWasStoppedBeforeItsStartDoesNotKeepTheJointRunning(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		j := driver.NewJoint(jointNow)
+		buffer := j.NewBuffer(partition.NewCommitter(1, host.Frame{}, 1<<20))
+		d := driver.New(driver.Config{Buffer: buffer, Log: oneCommit{}, Now: jointNow})
+		d.Stop()
+		d.Start()
+		j.Wait() // synctest reports a deadlock
+	})
+}
+
+type oneCommit struct{ host.JointLog }
+
+func (oneCommit) Commits() int { return 1 }
