@@ -60,9 +60,9 @@ func (j *Joint) Add(c *Committer) {
 	j.members, c.joint = slices.Insert(j.members, at, c), j
 }
 
-// Remove removes a committer. Unless it is settled, that is Lose.
+// Remove removes a committer. Unless all its records are durable, that is Lose.
 func (j *Joint) Remove(c *Committer) (lost []*Committer) {
-	if c.Settled() {
+	if c.Empty() {
 		c.tied = false
 	}
 	return j.Lose(c)

@@ -86,7 +86,7 @@ func (j *Joint) remove(d *Driver) {
 		defer j.mu.Unlock()
 		c.Want(c.Stats().Appended, 1)
 		j.signal.Set()
-		return c.Settled() || j.drivers[c] == nil
+		return c.Empty() || j.drivers[c] == nil
 	}
 	for end := time.Now().Add(settleMax); !settled() && time.Now().Before(end); {
 		time.Sleep(settleEvery)

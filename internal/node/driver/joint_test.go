@@ -143,3 +143,22 @@ func TestDriverThatWasStoppedBeforeItsStartDoesNotKeepTheJointRunning(t *testing
 type oneCommit struct{ host.JointLog }
 
 func (oneCommit) Commits() int { return 1 }
+
+func TestLogGroupWithoutRecordsStopsAtOnceAndAlone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		j, all := joinThree(t)
+		all[0].result = make(chan error)
+		j.Tie(all[0].buffer, 1, 1)
+		all[0].write() // the commit hangs, and has log group 1 without a frame
+		j.Tie(all[2].buffer, 1, 1)
+		all[2].write()
+		begun := time.Now()
+		if all[1].driver.Stop(); time.Since(begun) > 0 {
+			t.Errorf("Stop has waited for %v", time.Since(begun))
+		}
+		close(all[0].result)
+		time.Sleep(10 * time.Millisecond)
+		all[0].want(t, 1, 0)
+		all[2].want(t, 1, 0)
+	})
+}

@@ -155,7 +155,7 @@ func (o *opening) run() {
 func (g *group) writeBuffer() bool {
 	g.committer.Want(g.committer.Stats().Appended, 1)
 	g.commit()
-	return g.failed || g.committer.Settled()
+	return g.failed || g.committer.Empty()
 }
 
 // pollEvery is the time between two looks of waitUntil.
