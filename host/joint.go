@@ -11,7 +11,8 @@ type Entry struct {
 //
 // The logs of a list are from one Cluster, and each of them occurs once. The receiver is one of them.
 // Each frame has to meet the conditions of Log.Append. The methods do not keep the payloads, and lists
-// without a common log may be stored concurrently.
+// without a common log may be stored concurrently. A wrapper of such a log passes on entries with the
+// inner logs.
 type JointLog interface {
 	Log
 
