@@ -8,4 +8,5 @@
 //     gRPC itself: the library's handler for net/http buffers without a bound.
 //  3. A call uses the services of one discovery. Before the first one, it waits.
 //  4. The metadata of a reply cannot set a header of HTTP or gRPC itself.
+//  5. Merged writes keep their order and have a bound. None waits for a timer or for a later write.
 package gateway

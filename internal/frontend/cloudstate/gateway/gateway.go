@@ -116,7 +116,7 @@ func (g *Gateway) SetSpec(s *spec.Spec) {
 
 // Serve accepts connections until Shutdown.
 func (g *Gateway) Serve() error {
-	if err := g.server.Serve(g.config.Listener); !errors.Is(err, http.ErrServerClosed) {
+	if err := g.server.Serve(mergingListener{g.config.Listener}); !errors.Is(err, http.ErrServerClosed) {
 		return err
 	}
 	return nil
