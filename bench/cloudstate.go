@@ -23,7 +23,7 @@ import (
 // In the workload cloudstate, each caller sends commands to its own event-sourced entity. The proxy
 // with its server, the user function and the callers are three processes. For comparison, the same
 // commands go through a null proxy, which has the same port and stores nothing. With one caller,
-// they also go through a null proxy that syncs a file before each reply.
+// they also go through a null proxy that syncs a file before each reply, which is the yardstick.
 const (
 	workloadCloudstate = "cloudstate"
 	workloadProxy      = "cloudstate-proxy"
@@ -40,9 +40,6 @@ type cloudstateResult struct {
 	nullComparison
 	ShareOfNull float64 `json:"share_of_null"` // of its operations per second
 }
-
-// proxyTime is the goal for the time that the proxy adds to one fdatasync, in µs.
-const proxyTime = 200
 
 func runCloudstate(ctx context.Context, b *bench, callers int) error {
 	function, port, err := b.startListener(ctx, workloadFunction, "")
@@ -61,7 +58,7 @@ func runCloudstate(ctx context.Context, b *bench, callers int) error {
 		return err
 	}
 	r := &cloudstateResult{*c, round(c.OpsPerSecond/c.NullOps, 3)}
-	r.Keys, r.App, r.P50Limit = callers, "go", round(r.NullP50+r.FdatasyncP50+proxyTime, 1)
+	r.Keys, r.App, r.P50Limit = callers, "go", r.SyncingP50
 	return b.print(r, func() error { return b.printComparison(c, "proxy") })
 }
 

@@ -29,7 +29,8 @@ type nullComparison struct {
 	CPUInNull    float64 `json:"cpu_in_null"` // CPUPerOp divided by NullCPU
 	// SyncingP50 is NullP50 with one write and fdatasync before each reply: the least that durability costs.
 	SyncingP50 float64 `json:"syncing_null_p50_us,omitempty"`
-	// P50Limit is the goal for the p50 of one caller.
+	InSyncing  float64 `json:"p50_in_syncing_null,omitempty"` // P50 divided by SyncingP50
+	// P50Limit is the goal for the p50 of one caller. For Cloudstate it is SyncingP50.
 	P50Limit float64 `json:"p50_limit_us"`
 }
 
@@ -118,6 +119,7 @@ func (b *bench) compareWithNull(name string, callers int, workloads []string,
 	b.progress.clear()
 	r := newComparison(name, callers, &sums[0], &sums[1], probe)
 	r.SyncingP50 = microseconds(sums[2].times.quantile(0.5))
+	r.InSyncing = round(r.P50/r.SyncingP50, 2)
 	return r, nil
 }
 
@@ -140,7 +142,7 @@ func newComparison(name string, callers int, work, bare *measured, probe *probe)
 func (b *bench) printComparison(r *nullComparison, null string) error {
 	var syncing string
 	if r.SyncingP50 > 0 {
-		syncing = fmt.Sprintf("   null %s with one fdatasync: p50 %.1f µs", null, r.SyncingP50)
+		syncing = fmt.Sprintf("   null %s with one fdatasync: p50 %.1f µs (%.2f times)", null, r.SyncingP50, r.InSyncing)
 	}
 	_, err := fmt.Fprintf(b.stdout, "%-11s %6d callers %9.0f ops/s  p50 %8.1f µs  p99 %9.1f µs  CPU %7.1f µs   null %s: %9.0f ops/s  p50 %8.1f µs  CPU %7.1f µs (%.2f times)  fdatasync %.1f µs%s\n",
 		r.Workload, r.Concurrency, r.OpsPerSecond, r.P50, r.P99, r.CPUPerOp, null, r.NullOps, r.NullP50, r.NullCPU, r.CPUInNull, r.FdatasyncP50, syncing)
