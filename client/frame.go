@@ -75,7 +75,7 @@ func (o *outgoing) setFrame(f *clientwire.Request) {
 func (c *httpConn) attemptFrame(ctx context.Context, o *outgoing, used uint32, token string) (_ Reply, _ *Error, sent bool) {
 	var frame clientwire.Request
 	if o.setFrame(&frame); !frame.Fits() || ctx.Err() != nil {
-		return Reply{}, nil, false
+		return Reply{}, nil, false //nolint:nilerr // the attempt over HTTP reports the end of the context
 	}
 	home := c.homes[int(used)%len(c.homes)].await(ctx, token)
 	if home == nil {
