@@ -20,8 +20,10 @@ func TestProcessStopsOnlyWithoutWorkAndAllWorkGetsIn(t *testing.T) {
 			g, random := idle.NewGate(), rand.New(rand.NewPCG(seed, 0))
 			var inside, left atomic.Int64
 			var stopped atomic.Bool
-			go func() {
-				for g.CloseWhenIdle(t.Context(), idleTime) {
+			var supervisor, work sync.WaitGroup
+			supervised, stop := context.WithCancel(t.Context())
+			supervisor.Go(func() {
+				for g.CloseWhenIdle(supervised, idleTime) {
 					if stopped.Store(true); inside.Load() > 0 || time.Since(time.Unix(left.Load(), 0)) < idleTime {
 						t.Errorf("seed %d: the gate has closed too early", seed)
 					}
@@ -29,14 +31,13 @@ func TestProcessStopsOnlyWithoutWorkAndAllWorkGetsIn(t *testing.T) {
 					time.Sleep(time.Second)
 					select {
 					case <-g.Demanded():
-					case <-t.Context().Done():
+					case <-supervised.Done():
 						return
 					}
 					stopped.Store(false)
 					g.Open()
 				}
-			}()
-			var work sync.WaitGroup
+			})
 			for range 50 {
 				time.Sleep(time.Duration(random.IntN(7)) * time.Second)
 				lasts := time.Duration(random.IntN(3)) * time.Second
@@ -55,9 +56,9 @@ func TestProcessStopsOnlyWithoutWorkAndAllWorkGetsIn(t *testing.T) {
 			if time.Sleep(idleTime + 2*time.Second); !g.Asleep() {
 				t.Errorf("seed %d: the gate is still open", seed)
 			}
-			ended, cancel := context.WithCancel(t.Context())
-			cancel()
-			_, err := g.Enter(ended)
+			stop()
+			supervisor.Wait() // it would open the gate for the last call
+			_, err := g.Enter(supervised)
 			if count, entered := g.Count(); err == nil || count != 0 || entered != 51 {
 				t.Errorf("seed %d: got %v, and %d of %d inside, want an error, and 0 of 51", seed, err, count, entered)
 			}
