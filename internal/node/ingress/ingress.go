@@ -403,7 +403,7 @@ func errorAfter(ctx context.Context) *msg.Error {
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		return msg.Errorf(msg.CodeDeadlineExceeded, "no reply before the deadline; the request may still be processed")
 	}
-	return msg.Errorf(msg.CodeCancelled, "the caller stopped waiting; the request may still be processed")
+	return ErrLeft
 }
 
 // partition returns the partition of a request.
