@@ -66,6 +66,7 @@ type peer struct {
 	settled  chan struct{} // of the upgrade in progress, closed when it ends or after upgradeWait; nil: there is none
 	refused  bool          // the last upgrade has reached a server, and failed: no request waits for the next one
 	earliest time.Time     // of the next upgrade
+	pause    time.Duration // after the last upgrade; it doubles while an owner fails
 	closes   int           // calls of close
 }
 
@@ -116,8 +117,9 @@ func (p *peer) connect(token string, settled chan struct{}, closes int) {
 	var l, old *link
 	p.mu.Lock()
 	if p.refused = pause > 0; conn == nil && p.node != "" {
-		pause = max(pause, pauseShort) // no request fails for it, so none backs off
+		pause = min(max(pause, pauseShort, 2*p.pause), pauseLong) // no request fails for it, so none backs off
 	}
+	p.pause = pause
 	p.settled, p.earliest = nil, time.Now().Add(pause)
 	if conn != nil {
 		if l = newLink(p, conn, token); closes == p.closes {

@@ -3,11 +3,15 @@ package client
 import (
 	"context"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
+	"net/url"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/base/duplex"
@@ -146,6 +150,26 @@ func TestCallsGoToTheOwnerWhileItCanBeReached(t *testing.T) {
 	if got := call(nil); got != "a frame" {
 		t.Errorf("got %q after the end of the owner, want a frame", got)
 	}
+}
+
+func TestUnreachableOwnerIsDialledLessAndLessOften(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		owner, began := &peer{client: newHTTPConn("a:1", nil), base: "http://b:1", node: "b"}, time.Now()
+		var seconds []int
+		owner.client.transport.Proxy = func(*http.Request) (*url.URL, error) { return nil, nil }
+		owner.client.transport.DialContext = func(context.Context, string, string) (net.Conn, error) {
+			seconds = append(seconds, int(time.Since(began).Seconds()))
+			return nil, &net.OpError{Op: "dial", Err: io.EOF}
+		}
+		for range 200 {
+			owner.ready("")
+			synctest.Wait()
+			time.Sleep(time.Second)
+		}
+		if want := []int{0, 1, 3, 7, 15, 31, 63, 123, 183}; !slices.Equal(seconds, want) {
+			t.Errorf("got dials after %v seconds, want %v", seconds, want)
+		}
+	})
 }
 
 func TestOwnerIsFollowedOnlyWithEqualSecurity(t *testing.T) {
