@@ -5,23 +5,20 @@ import (
 	"bytes"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"regexp"
 	"strings"
-	"syscall"
 	"testing"
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/api/access/accesstest"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -110,26 +107,9 @@ func (s *site) behindProxy() string {
 // startNginx runs the configuration of the guide before a server, and returns its URL without the prefix.
 func startNginx(t *testing.T, address string) string {
 	t.Helper()
-	program, err := exec.LookPath("nginx")
-	if err != nil {
-		t.Skip("nginx is not installed; Debian has it in the package nginx-light")
-	}
-	listener := must(net.Listen("tcp", "127.0.0.1:0"))
-	defer listener.Close()
-	port := must(listener.(*net.TCPListener).File())
-	defer port.Close()
+	listener := livetest.Listen(t)
 	guide := regexp.MustCompile("(?s)For nginx:\n\n```text\n(.*?)```").FindSubmatch(must(os.ReadFile("../../../docs/guide/how-to/console.md")))[1]
-	config := "daemon off; pid pid; error_log stderr; events {} http { access_log off;" +
-		"client_body_temp_path tmp; proxy_temp_path tmp; fastcgi_temp_path tmp; uwsgi_temp_path tmp; scgi_temp_path tmp;"
-	config += fmt.Sprintf("server { listen %s;\n%s}}", listener.Addr(), strings.ReplaceAll(string(guide), "127.0.0.1:7070", address))
-	dir := t.TempDir()
-	must(0, os.WriteFile(filepath.Join(dir, "nginx.conf"), []byte(config), 0o600))
-	must(0, syscall.SetNonblock(int(port.Fd()), true))
-	nginx := exec.CommandContext(t.Context(), program, "-p", dir, "-c", "nginx.conf", "-e", "stderr")
-	nginx.Env, nginx.ExtraFiles, nginx.Stderr = []string{"NGINX=3;"}, []*os.File{port}, t.Output() // it inherits the listener
-	nginx.Cancel = func() error { return nginx.Process.Signal(syscall.SIGTERM) }                   // which also ends its worker
-	must(0, nginx.Start())
-	t.Cleanup(func() { _ = nginx.Wait() }) // returns the error of the context
+	livetest.Nginx(t, listener, strings.ReplaceAll(string(guide), "127.0.0.1:7070", address))
 	return "http://" + listener.Addr().String()
 }
 
