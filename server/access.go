@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/login"
 	"github.com/holdfast-io/holdfast/internal/base/web"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/node/session"
 	"github.com/holdfast-io/holdfast/replica/live"
 )
 
@@ -77,7 +78,28 @@ func (s *Server) guarded(api *httpapi.Handler, upgrader *httpapi.Upgrader) http.
 	if upgrader != nil {
 		handler = upgrader.Wrap(handler)
 	}
-	return s.guard.Wrap(access.Port{Handler: handler, Need: api.Need, Refuse: api.Deny})
+	guard := func(h http.Handler) http.Handler {
+		return s.guard.Wrap(access.Port{Handler: h, Need: api.Need, Refuse: api.Deny})
+	}
+	return s.withPolls(guard(handler), guard)
+}
+
+// withPolls adds polled connections to a guarded handler. Each of their requests passes the guard. So
+// does the upgrade that they carry, which therefore ends with its login.
+func (s *Server) withPolls(guarded http.Handler, guard func(http.Handler) http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if !session.IsPoll(r) {
+			guarded.ServeHTTP(w, r)
+			return
+		}
+		guard(http.HandlerFunc(func(w http.ResponseWriter, admitted *http.Request) {
+			var caller string
+			if c := access.CallerFrom(admitted.Context()); c != nil {
+				caller = c.Login + " " + c.Name
+			}
+			s.poller.Serve(w, r.WithContext(admitted.Context()), caller, guarded) // r still has the token
+		})).ServeHTTP(w, r)
+	})
 }
 
 // refuse returns web.Config.Refuse.

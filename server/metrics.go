@@ -35,18 +35,22 @@ type metrics struct {
 	backups     backupCollector
 	pools       poolCollector
 	ready       func() error // see gate.Ready
+	polled      func() int   // see session.Poller.Connections
 	upgrader    atomic.Pointer[httpapi.Upgrader]
 }
 
 func newMetrics() *metrics {
-	m := &metrics{registry: prometheus.NewRegistry(), node: newNodeCollector(), ready: func() error { return nil }}
+	m := &metrics{registry: prometheus.NewRegistry(), node: newNodeCollector(), ready: func() error { return nil }, polled: func() int { return 0 }}
 	m.registry.MustRegister(&m.backups, &m.pools, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "holdfast_ready",
 		Help: "1 while /readyz answers 200, otherwise 0.",
 	}, m.readiness), prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "holdfast_client_connections",
 		Help: "Open binary connections of Go clients. Their requests count as HTTP requests.",
-	}, m.connections))
+	}, m.connections), prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "holdfast_polled_connections",
+		Help: "Connections of workers, sidecars and Cloudstate's proxies that use plain HTTP, because a proxy drops their upgrade.",
+	}, func() float64 { return float64(m.polled()) }))
 	requestTime := prometheus.NewHistogramVec(prometheus.HistogramOpts{
 		Name:    "holdfast_request_duration_seconds",
 		Help:    "Time from the admission of a request, over HTTP or in process, until its answer.",

@@ -25,6 +25,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node/demand"
 	"github.com/holdfast-io/holdfast/internal/node/pools/live"
+	"github.com/holdfast-io/holdfast/internal/node/session"
 	"github.com/holdfast-io/holdfast/internal/node/shortage"
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/store/recovery"
@@ -39,6 +40,7 @@ type Server struct {
 	backend backend
 	gate    *gate
 	guard   *access.Guard
+	poller  *session.Poller
 	hooks   httpapi.Hooks
 	metrics *metrics
 	stores  stores          // zero before Run
@@ -78,9 +80,10 @@ func New(c Config) (*Server, error) {
 	}
 	s.backend, s.metrics.node.stores = newBackend(s), &s.stores
 	s.guard = access.New(access.Config(c.Access), s.config.Logger)
+	s.poller = session.NewPoller(s.config.Logger)
 	s.gate = newGate(s.program.Describe(), s.metrics.request)
 	s.gate.shortFlag = s.shortFlag
-	s.metrics.ready, s.metrics.pools.hub = s.gate.Ready, &s.hub
+	s.metrics.ready, s.metrics.pools.hub, s.metrics.polled = s.gate.Ready, &s.hub, s.poller.Connections
 	s.metrics.registry.MustRegister(newQueueCollector(s.gate), newViewCollector(s.gate), newConnectCollector(s.gate, &c.connections.Config))
 	s.hooks, c.connections.door = s.newHooks(), s.doWhenReady
 	s.conn = translate.NewConn(s.gate)
@@ -180,6 +183,7 @@ func (s *Server) Run(ctx context.Context) error {
 	if closer, ok := s.program.(io.Closer); ok {
 		err = errors.Join(err, closer.Close())
 	}
+	s.poller.Close()
 	return errors.Join(err, site.close(), interfaces.close())
 }
 

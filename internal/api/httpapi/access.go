@@ -55,6 +55,8 @@ var rights = []right{
 	newRight("GET demand", access.Need{Role: access.Call, Subject: access.Metrics}),
 	newRight("GET session", access.Need{Role: access.Worker}),
 	newRight("GET session/*", access.Need{Role: access.Worker}),
+	newRight("POST session", access.Need{Role: access.Worker}),
+	newRight("POST session/*", access.Need{Role: access.Worker}),
 
 	newRight("DELETE entities/{kind}/{key}", needOperate),
 	newRight("POST workflows/{kind}/{key}/{action}", needOperate),

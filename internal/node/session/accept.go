@@ -215,43 +215,79 @@ func (c *Conn) expect(want FrameType, name string, n noun) error {
 	}
 }
 
-// errUpgradeLost reports that the server got the request of dial without its upgrade.
-var errUpgradeLost = errors.New("a proxy has dropped the upgrade: let it pass the headers Upgrade and Connection over HTTP/1.1, or use the server's own address")
+// handshakeTime bounds the wait for the answer to an upgrade.
+const handshakeTime = 10 * time.Second
 
-// dial connects to a server and exchanges Hello and Welcome.
-func dial(ctx context.Context, config *ClientConfig, server string, greet func(replica bool) (*remote.Hello, error)) (*Conn, *remote.Welcome, error) {
-	c, err := config.open(ctx, server)
+// upgraded is a connection with the answer to its upgrade.
+type upgraded struct {
+	net.Conn
+	in     *bufio.Reader
+	answer *http.Response
+}
+
+// handshake opens a connection and reads the answer to its upgrade. If that is a refusal, it returns the
+// status with the error.
+func handshake(ctx context.Context, server string, open func(context.Context, string) (net.Conn, error)) (_ *upgraded, status int, _ error) {
+	c, err := open(ctx, server)
 	if err != nil {
-		return nil, nil, err
+		return nil, 0, err
 	}
-	stop := context.AfterFunc(ctx, func() { _ = c.Close() })
-	defer stop()
-	_ = c.SetDeadline(time.Now().Add(10 * time.Second))
-	if err := config.requestUpgrade(ctx, c, server); err != nil {
-		return nil, nil, closeWith(c, err)
-	}
+	defer context.AfterFunc(ctx, func() { _ = c.Close() })()
+	_ = c.SetDeadline(time.Now().Add(handshakeTime))
 	in := bufio.NewReaderSize(c, 64<<10)
 	answer, err := http.ReadResponse(in, nil)
 	if err != nil {
-		return nil, nil, closeWith(c, err)
+		return nil, 0, closeWith(c, err)
 	}
-	if answer.StatusCode != http.StatusSwitchingProtocols {
-		text, _ := io.ReadAll(io.LimitReader(answer.Body, 500)) // the reason, from a Holdfast server
-		if answer.StatusCode == http.StatusForbidden || answer.StatusCode == http.StatusUnauthorized {
-			return nil, nil, closeWith(c, fmt.Errorf("%w: %s: %s", ErrRefused, server, bytes.TrimSpace(text)))
-		}
-		if answer.StatusCode == http.StatusUpgradeRequired {
-			return nil, nil, closeWith(c, fmt.Errorf("%s: %w", server, errUpgradeLost))
-		}
-		return nil, nil, closeWith(c, fmt.Errorf("%s refuses the session with %s: check that it is a holdfast server of this version: %s",
-			server, answer.Status, bytes.TrimSpace(text)))
+	if answer.StatusCode == http.StatusSwitchingProtocols {
+		return &upgraded{c, in, answer}, 0, nil
 	}
-	hello, err := greet(answer.Header.Get(ReplicaHeader) != "")
+	text, _ := io.ReadAll(io.LimitReader(answer.Body, 500)) // the reason, from a Holdfast server
+	switch text = bytes.TrimSpace(text); answer.StatusCode {
+	case http.StatusForbidden, http.StatusUnauthorized:
+		err = fmt.Errorf("%w: %s: %s", ErrRefused, server, text)
+	default:
+		err = fmt.Errorf("%s refuses the session with %s: check that it is a holdfast server of this version: %s", server, answer.Status, text)
+	}
+	return nil, answer.StatusCode, closeWith(c, err)
+}
+
+// errUpgradeLost reports that the server got a request without its upgrade, and that polling has failed, too.
+var errUpgradeLost = errors.New("a proxy has dropped the upgrade, and polling has failed: " +
+	"let it pass the headers Upgrade and Connection over HTTP/1.1, or update an older server")
+
+// upgradeOrPoll returns an upgraded connection, or a polled one if a proxy has dropped or refused the upgrade.
+func (c *ClientConfig) upgradeOrPoll(ctx context.Context, server string) (*upgraded, error) {
+	u, status, err := handshake(ctx, server, c.openUpgrade)
+	switch status {
+	case http.StatusUpgradeRequired, http.StatusBadRequest, http.StatusForbidden, http.StatusNotImplemented:
+	default:
+		return u, err
+	}
+	u, answered, pollErr := handshake(ctx, server, c.openPolled)
+	switch {
+	case pollErr == nil || answered != 0:
+		return u, pollErr
+	case status == http.StatusUpgradeRequired:
+		return nil, fmt.Errorf("%s: %w: %w", server, errUpgradeLost, pollErr)
+	}
+	return nil, err
+}
+
+// dial connects to a server and exchanges Hello and Welcome.
+func dial(ctx context.Context, config *ClientConfig, server string, greet func(replica bool) (*remote.Hello, error)) (*Conn, *remote.Welcome, error) {
+	u, err := config.upgradeOrPoll(ctx, server)
+	if err != nil {
+		return nil, nil, err
+	}
+	c := u.Conn
+	defer context.AfterFunc(ctx, func() { _ = c.Close() })()
+	hello, err := greet(u.answer.Header.Get(ReplicaHeader) != "")
 	if err != nil {
 		return nil, nil, closeWith(c, err)
 	}
 	_ = c.SetDeadline(time.Time{})
-	conn := newConn(c, in, LeaseDefault)
+	conn := newConn(c, u.in, LeaseDefault)
 	welcome := new(remote.Welcome)
 	err = conn.sendHello(hello)
 	if err == nil {

@@ -54,17 +54,30 @@ func (c *ClientConfig) dialNetwork(ctx context.Context, address string) (net.Con
 	return tls.Client(conn, config), nil
 }
 
-// requestUpgrade writes the HTTP request that begins a connection.
-func (c *ClientConfig) requestUpgrade(ctx context.Context, conn net.Conn, address string) error {
+// pathAt returns the path of sessions at an address.
+func (c *ClientConfig) pathAt(address string) string {
+	return c.prefixes[address] + cmp.Or(c.Path, Path)
+}
+
+// openUpgrade connects to a server, and writes the HTTP request that begins a connection.
+func (c *ClientConfig) openUpgrade(ctx context.Context, address string) (net.Conn, error) {
+	conn, err := c.open(ctx, address)
+	if err != nil {
+		return nil, err
+	}
+	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
+	_ = conn.SetDeadline(time.Now().Add(handshakeTime))
 	header := http.Header{"Host": {address}, "Connection": {"Upgrade"}, "Upgrade": {Protocol}}
 	if err := c.Login.AddTo(ctx, header); err != nil {
-		return err
+		return nil, closeWith(conn, err)
 	}
-	request := bytes.NewBufferString("GET " + c.prefixes[address] + cmp.Or(c.Path, Path) + " HTTP/1.1\r\n")
+	request := bytes.NewBufferString("GET " + c.pathAt(address) + " HTTP/1.1\r\n")
 	_ = header.Write(request) // writes to memory
 	request.WriteString("\r\n")
-	_, err := request.WriteTo(conn)
-	return err
+	if _, err := request.WriteTo(conn); err != nil {
+		return nil, closeWith(conn, err)
+	}
+	return conn, nil
 }
 
 // IsServer reports whether a text can be ClientConfig.Server.

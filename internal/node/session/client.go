@@ -104,6 +104,7 @@ type Client struct {
 	dismissed atomic.Bool    // see Dismiss
 	failed    chan error     // ends Run
 	tasks     sync.WaitGroup // goroutines of Run
+	polling   sync.Once      // logs the first polled connection
 
 	replica atomic.Pointer[link] // the one link that may have a session through a replica; nil: none
 

@@ -4,7 +4,7 @@
 // A connection starts as an HTTP/1.1 request with "Upgrade: holdfast-session/1". From then
 // on both sides send frames: four bytes with the length (big-endian, of the rest), one byte
 // with the type, and a message. The client starts with Hello, and the server answers with
-// Welcome.
+// Welcome. Behind a proxy that drops upgrades, plain requests to a Poller carry the same bytes.
 //
 // Invariants:
 //
@@ -18,6 +18,7 @@
 //  5. In a cluster, a Client has a connection to each node. For each log group it obeys the
 //     node with the highest epoch that it has seen, and only after it has reported to it.
 //  6. A Client is ready only while the servers that get its requests are. Their pings say so.
+//  7. A polled connection delivers its bytes once and in order, or ends. Only its caller can use it.
 //
 // Packages pool and worker handle the messages.
 package session

@@ -113,6 +113,11 @@ func (c *Client) connect(ctx context.Context, l *link) (*Conn, error) {
 		conn.End()
 		return nil, err
 	}
+	if _, ok := conn.conn.(*polled); ok {
+		c.polling.Do(func() {
+			c.config.Logger.Warn("a proxy does not pass upgrades: polling over plain HTTP, which is slower", "server", l.address)
+		})
+	}
 	if welcome.Stale {
 		c.handling.Lock()
 		defer c.handling.Unlock()
