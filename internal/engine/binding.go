@@ -11,24 +11,14 @@ import "github.com/holdfast-io/holdfast/internal/msg"
 //     restarted.
 //  2. The error names the missing binding and says how to add it.
 type bindingTable struct {
-	kinds      map[string]map[string]bool // handlers, by kind
+	kinds      map[string]*kind
 	events     map[string]bool
 	activities map[string]bool
 }
 
 // newBindingTable returns a table. If activities is nil, the table accepts every activity.
-func newBindingTable(kinds []msg.Kind, events []msg.Event, activities map[string]bool) *bindingTable {
-	t := &bindingTable{kinds: map[string]map[string]bool{}, events: map[string]bool{}, activities: activities}
-	for k := range kinds {
-		handlers := map[string]bool{}
-		for _, h := range kinds[k].Handlers {
-			handlers[h.Name] = true
-			for _, alias := range h.Aliases {
-				handlers[alias] = true
-			}
-		}
-		t.kinds[kinds[k].Name] = handlers
-	}
+func newBindingTable(kinds map[string]*kind, events []msg.Event, activities map[string]bool) *bindingTable {
+	t := &bindingTable{kinds: kinds, events: map[string]bool{}, activities: activities}
 	for n := range events {
 		t.events[events[n].Name] = true
 	}
@@ -66,12 +56,12 @@ func (t *bindingTable) checkTarget(out *msg.Outgoing) *msg.Error {
 	case msg.MessageCancel, msg.MessageDelete, msg.MessageExists, msg.MessagePermit: // they need no handler
 		return nil
 	}
-	switch handlers := t.kinds[out.Target.Kind]; {
-	case handlers[out.Handler]:
+	switch k := t.kinds[out.Target.Kind]; {
+	case k != nil && k.handlers[out.Handler] != nil && out.Handler != msg.HandlerPromise:
 		return nil
-	case out.Handler == msg.HandlerRun && handlers == nil:
+	case out.Handler == msg.HandlerRun && k == nil:
 		return missingBinding("workflow " + out.Target.Kind)
-	case handlers == nil:
+	case k == nil:
 		return missingBinding("kind " + out.Target.Kind)
 	default:
 		return missingBinding("handler " + out.Handler + " of " + out.Target.Kind)

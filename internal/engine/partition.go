@@ -21,7 +21,7 @@ import (
 // Partition is the state of one partition. It is not safe for concurrent use.
 type Partition struct {
 	config Config
-	kinds  map[string]*kind
+	kinds  map[string]*kind // shared with other partitions
 	bound  *bindingTable
 
 	// Durable: the fold of the records.
@@ -95,24 +95,32 @@ func (k *kind) isWorkflow() bool { return k != nil && k.Form == msg.FormWorkflow
 func (k *kind) isMachine() bool { return k != nil && k.Form == msg.FormMachine }
 
 // New returns an empty partition. Load and Apply fill it, Recover starts it.
-func New(c Config) *Partition {
+func New(c Config) *Partition { return NewAll(c, []msg.Partition{c.Partition})[0] }
+
+// NewAll is New for several partitions. They share the tables of the program, which each step reads: a
+// copy for each partition would not stay in the processor's cache.
+func NewAll(c Config, ids []msg.Partition) (all []*Partition) {
 	c.Limits = c.Limits.WithDefaults()
+	kinds := map[string]*kind{}
+	for _, k := range c.Kinds {
+		kinds[k.Name] = newKind(k)
+	}
+	bound := newBindingTable(kinds, c.Events, c.Activities)
+	locks := lock.New(lock.Config{Partitions: c.Partitions, Kinds: c.Kinds, Events: c.Events, HoldersMax: c.Limits.WaitersMax})
+	for _, c.Partition = range ids {
+		all = append(all, newPartition(c, bound, locks.For(c.Partition)))
+	}
+	return all
+}
+
+func newPartition(c Config, bound *bindingTable, locks *lock.Table) *Partition {
 	p := &Partition{
-		config: c,
-		kinds:  map[string]*kind{},
-		locks: lock.New(lock.Config{Partition: c.Partition, Partitions: c.Partitions, Kinds: c.Kinds, Events: c.Events,
-			HoldersMax: c.Limits.WaitersMax}),
-		bound:     newBindingTable(c.Kinds, c.Events, c.Activities),
-		instances: newInstances(),
-		archive:   newRunArchive(c.Archive),
-		timers:    timers.New[*Partition](),
+		config: c, kinds: bound.kinds, bound: bound, locks: locks,
+		instances: newInstances(), archive: newRunArchive(c.Archive), timers: timers.New[*Partition](),
 	}
 	limits := &p.config.Limits
 	p.channels, p.answers = channel.New(c.Partition, c.Partitions, limits), answers.New(limits)
 	p.attempts, p.deadLetters = attempts.New(limits), deadletter.New(limits)
-	for _, k := range c.Kinds {
-		p.kinds[k.Name] = newKind(k)
-	}
 	p.inboxes.archive, p.queues.locks, p.deadlocks.p = p.archive.Table, p.locks, p
 	return p
 }

@@ -1,6 +1,8 @@
 package engine
 
 import (
+	"maps"
+
 	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/engine/answers"
@@ -25,6 +27,7 @@ type Refill struct {
 
 // Refill returns a Refill for a partition without kinds. Write changes the rows of target.Source.
 func (p *Partition) Refill(target Rows, rules []msg.KindRule, write func([]rows.Change) error) *Refill {
+	p.kinds = maps.Clone(p.kinds)
 	for _, r := range rules {
 		p.kinds[r.Kind] = newKind(msg.Kind{Name: r.Kind, Form: r.Form})
 	}

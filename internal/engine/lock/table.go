@@ -40,9 +40,16 @@ type prepared struct {
 
 // New returns an empty table.
 func New(c Config) *Table {
+	return (&Table{Spaces: newSpaces(&c), holdersMax: c.HoldersMax}).For(c.Partition)
+}
+
+// For returns an empty table of a partition, which shares the maps of Spaces with t.
+func (t *Table) For(p msg.Partition) *Table {
 	byPlace := func(a, b *Key) bool { return a.place < b.place }
-	return &Table{Spaces: newSpaces(&c), holdersMax: c.HoldersMax, keys: map[msg.Ref]*Key{},
+	empty := &Table{Spaces: t.Spaces, holdersMax: t.holdersMax, keys: map[msg.Ref]*Key{},
 		order: btree.NewBTreeGOptions(byPlace, btree.Options{NoLocks: true})}
+	empty.partition = p
+	return empty
 }
 
 // Locked returns the number of locked keys.

@@ -66,8 +66,9 @@ func Begin(c Config) (*Recovery, error) {
 		config.Archive, config.Rows = nil, c.Rows.sizes()
 		config.Rows.Source = r.store
 	}
-	for _, config.Partition = range r.identity.Owned() {
-		r.list = append(r.list, partition.Recovered{ID: config.Partition, Engine: engine.New(config)})
+	owned := r.identity.Owned()
+	for n, p := range engine.NewAll(config, owned) {
+		r.list = append(r.list, partition.Recovered{ID: owned[n], Engine: p})
 	}
 	for _, found := range checkpoints {
 		r.at(found.Partition).Checkpoint = found
