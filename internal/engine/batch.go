@@ -118,10 +118,10 @@ func (p *Partition) markChanged(i *instance) {
 		i.row = new(row)
 		c.clock.Push(&i.row.link, i)
 	}
-	if i.row.batch == c.next {
+	if i.unsaved {
 		return
 	}
-	i.row.batch, c.changed = c.next, append(c.changed, i)
+	i.unsaved, c.changed = true, append(c.changed, i)
 	if p.out != nil {
 		cost := p.costOf(i.row)
 		p.out.Cost, c.cost = p.out.Cost+cost, c.cost+cost
@@ -213,7 +213,7 @@ func (p *Partition) saveRows(b *Batch, i *instance) {
 			b.clear(prefix)
 		}
 	}
-	r.cleared, r.last = nil, c.next
+	r.cleared, r.last, i.unsaved = nil, c.next, false
 	for _, f := range i.fields {
 		if f.Rows != nil {
 			f.Save(b.set)
@@ -419,7 +419,7 @@ func (p *Partition) dropDeleted() {
 		return
 	}
 	for _, i := range c.deleted {
-		if r := i.row; r.link.Listed() && !r.stored && r.batch <= c.written && i.live == nil && (i.owned == nil || !i.owned.asleep) {
+		if r := i.row; r.link.Listed() && !r.stored && !i.unsaved && r.last <= c.written && i.live == nil && (i.owned == nil || !i.owned.asleep) {
 			p.drop(i)
 		}
 	}

@@ -57,7 +57,6 @@ type row struct {
 	link      chain.Link[*instance]
 	bytes     int      // of the instance in memory
 	partBytes int      // those of its inbox, tasks, tickets and reminders; too many until the next batch
-	batch     uint64   // number of the batch that has its last change, or will have it
 	last      uint64   // number of the last batch that has it
 	due       msg.Time // in its due row; 0: it has none
 	used      msg.Time // owned.used in its row
@@ -268,10 +267,10 @@ func (p *Partition) evictInstance(i *instance, keep int) bool {
 	case i.recent:
 		i.recent = false
 		return true
-	case r.batch == c.next:
+	case i.unsaved:
 		c.wanted = true
 		return false
-	case r.batch > c.written && !invariant.Mutated(invariant.EvictUnsaved), !p.mayLeave(i):
+	case r.last > c.written && !invariant.Mutated(invariant.EvictUnsaved), !p.mayLeave(i):
 		return false
 	case r.due != 0 && r.due <= p.now, i.hasUnsavedUse():
 		p.markChanged(i)

@@ -19,6 +19,7 @@ type instance struct {
 	touched      msg.Time  // of the last record of a turn, for the TTL
 	exists       bool
 	recent       bool // volatile: it was used since the last round of evictions
+	unsaved      bool // volatile: it is in saving.changed. Each change reads this, and so it is not in row
 	stateVersion uint32
 	root         msg.Payload
 	rootIndex    msg.Index      // of the change that made the root: a patch names it

@@ -2,7 +2,6 @@ package engine
 
 import (
 	"maps"
-
 	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/engine/answers"
@@ -66,7 +65,7 @@ func (f *Refill) Begin() {
 // Adopt is Partition.Adopt. It copies the entries and items that are not in memory.
 func (f *Refill) Adopt(x Instance) {
 	p, i, old, b := f.p, x.i, x.i.row, &Batch{spill: f.write}
-	i.kind, i.view, i.row, i.fields = p.kinds[i.ref.Kind], nil, nil, slices.Clone(i.fields[i.viewFields():])
+	i.kind, i.view, i.row, i.unsaved, i.fields = p.kinds[i.ref.Kind], nil, nil, false, slices.Clone(i.fields[i.viewFields():])
 	for n, one := range i.fields {
 		if one.IsPartial() {
 			i.fields[n] = one.CopyTo(p.cache.keys.field(i.ref, one.Name), p.cache, b.set)
