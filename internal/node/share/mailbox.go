@@ -1,10 +1,8 @@
 package share
 
 import (
-	"runtime"
 	"sync"
 	"sync/atomic"
-	"time"
 )
 
 // Mailbox is a queue from many goroutines to one. It has no bound of its own:
@@ -59,19 +57,4 @@ func (m *Mailbox[T]) Take(take func(T)) bool {
 	m.spare = items[:0]
 	m.mu.Unlock()
 	return true
-}
-
-// spins is how often an idle goroutine looks for work before it sleeps: for about
-// 10 µs, which is the cost of waking it.
-const spins = 64
-
-// Wait is Signal.Wait, but spins for a moment before it sleeps.
-func (m *Mailbox[T]) Wait(done <-chan struct{}, timer *time.Timer, limit time.Duration) bool {
-	for range spins {
-		if len(m.Signal) > 0 {
-			break
-		}
-		runtime.Gosched()
-	}
-	return m.Signal.Wait(done, timer, limit)
 }
