@@ -45,6 +45,7 @@ type Committer struct {
 	flyingEnd msg.Position
 	left      bool // the last frame had no room for all of the open buffer
 	sealed    bool // the last frame is sealed, or older than this committer
+	news      bool // see TakeNews
 	stats     CommitterStats
 	pace
 	membership
@@ -122,9 +123,10 @@ func (c *Committer) Reserve(n int) bool {
 // Append copies a record into the open buffer and returns its position.
 func (c *Committer) Append(now msg.Time, record []byte) msg.Position {
 	if len(c.open) == 0 {
-		c.openSince = now
+		c.openSince, c.news = now, true
 	}
 	c.open = appendChunk(c.open, record)
+	c.news = c.news || len(c.open) >= lazyBytes
 	c.position++
 	c.stats.Records++
 	return c.position
@@ -133,8 +135,15 @@ func (c *Committer) Append(now msg.Time, record []byte) msg.Position {
 // Want notes that n answers or activities wait until the position is durable.
 func (c *Committer) Want(position msg.Position, n int) {
 	if position > c.written {
-		c.wanted += n
+		c.wanted, c.news = c.wanted+n, true
 	}
+}
+
+// TakeNews reports whether Append and Want, since the last call, may have shortened the wait that Next
+// has returned. Most records of a chain have no waiter, and need not wake the writer.
+func (c *Committer) TakeNews() (news bool) {
+	news, c.news = c.news, false
+	return news
 }
 
 // Frame returns the number of the first frame that is not durable. The next

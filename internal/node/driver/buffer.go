@@ -27,6 +27,16 @@ func NewBuffer(c *partition.Committer) *Buffer {
 	return &Buffer{Signal: share.NewSignal(), mu: new(sync.Mutex), committer: c}
 }
 
+// notify wakes the writer after appends, if it has something new to decide.
+func (b *Buffer) notify() {
+	b.mu.Lock()
+	news := b.committer.TakeNews() || b.joint != nil // ties are news, too
+	b.mu.Unlock()
+	if news {
+		b.Set()
+	}
+}
+
 // IsJoint reports whether a Joint writes the frames.
 func (b *Buffer) IsJoint() bool { return b.joint != nil }
 

@@ -159,7 +159,7 @@ func (d *Driver) turn(i int) (ready bool, wait time.Duration) {
 
 func (d *Driver) carryOut(i int, out *partition.Output) {
 	if out.Appended {
-		d.config.Buffer.Set()
+		d.config.Buffer.notify()
 	}
 	for _, r := range out.Routed {
 		d.route(r)
