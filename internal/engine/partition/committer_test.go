@@ -184,6 +184,37 @@ func TestRecordsAreReadBackFromAnyFrame(t *testing.T) {
 	})
 }
 
+func TestWriterMaySleepOnWithoutNews(t *testing.T) {
+	seedtest.Check(t, func(t *seedtest.T) {
+		c := NewCommitter(1, host.Frame{}, 4*lazyBytes)
+		var work Work
+		for range 50 {
+			if c.Append(noon, make([]byte, seedtest.Of(t, 10, 10, lazyBytes/3))); seedtest.In(t, 0, 3) == 0 {
+				c.Want(c.Stats().Appended, seedtest.In(t, 1, 3))
+			}
+			before, news := work, c.TakeNews()
+			if work = c.Next(noon); !news && work != before {
+				t.Fatalf("got %+v without news, while the writer waits with %+v", work, before)
+			}
+			if c.TakeNews() {
+				t.Fatalf("got the same news twice")
+			}
+			if work.Frame != nil {
+				c.Written(noon, time.Millisecond, host.FrameHash{})
+				work = c.Next(noon)
+			}
+		}
+	})
+}
+
+func TestFurtherUnwantedRecordsAreNoNews(t *testing.T) {
+	c := committer(t, 1<<20, 10)
+	first := c.TakeNews()
+	if c.Append(noon, nil); !first || c.TakeNews() {
+		t.Errorf("the first record is news: %v; want news of it alone", first)
+	}
+}
+
 // committer returns a committer with records of the given sizes.
 func committer(t *testing.T, payloadMax int, records ...int) *Committer {
 	t.Helper()
