@@ -185,6 +185,7 @@ func (p *Partition) Step(c *msg.Command, out *Output) {
 // the clock does.
 func (p *Partition) beginStep(now msg.Time, out *Output) {
 	p.now, p.out = max(now, p.time, p.now), out
+	p.instances.recent = nil // that of the last step has left the processor's cache, and is rarely the right one
 }
 
 // record returns a new record, which the caller fills and passes to commit.

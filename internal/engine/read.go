@@ -66,11 +66,11 @@ func (q request) beginRead(target *instance, h *handler) *msg.Turn {
 // turn. If the request may have to wait or be refused, Read does nothing and returns nil.
 func (p *Partition) Read(c *msg.Command) *msg.Turn {
 	r := c.Request
+	p.beginStep(c.Now, nil)
 	target := p.instances.get(r.Target)
 	if target == nil || !target.exists || target.kind == nil || p.attempts.Len() > 0 || p.locks.IsClosed(r.Target) || p.cache != nil && p.cache.held.Len() > 0 {
 		return nil
 	}
-	p.beginStep(c.Now, nil)
 	h := target.kind.handlers[r.Handler]
 	if h == nil || h.Mode != msg.ModeRead || r.Deadline > 0 && p.now > r.Deadline {
 		return nil
