@@ -147,10 +147,9 @@ func TestCallsGoToTheOwnerWhileItCanBeReached(t *testing.T) {
 	reach("c frame")
 	c.Close()
 	c.conn.Load().Close()
-	if got := call(nil); got != "a frame" && got != "a http" { // a call that has chosen a link which is ending uses HTTP
-		t.Errorf("got %q after the end of the owner, want an answer of a", got)
+	if got := call(nil); got != "a frame" {
+		t.Errorf("got %q after the end of the owner, want a frame", got)
 	}
-	reach("a frame")
 }
 
 func TestUnreachableOwnerIsDialledLessAndLessOften(t *testing.T) {

@@ -83,7 +83,11 @@ func (c *httpConn) attemptFrame(ctx context.Context, o *outgoing, used uint32, t
 	}
 	l := home.route(o.request, token)
 	answer, err := l.exchange(ctx, &frame)
-	if errors.Is(err, errDeclined) {
+	if errors.Is(err, errUnsent) && l != home {
+		l = home
+		answer, err = l.exchange(ctx, &frame)
+	}
+	if errors.Is(err, errUnsent) || errors.Is(err, errDeclined) {
 		return Reply{}, nil, false
 	}
 	if err != nil && ctx.Err() == nil || answer.Status == http.StatusServiceUnavailable { // it is gone, or stopping

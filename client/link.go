@@ -60,18 +60,21 @@ func newLink(p *peer, conn io.ReadWriteCloser, token string) *link {
 // errDeclined reports that a request was not processed, and needs HTTP.
 var errDeclined = errors.New("the binary connection has declined the request")
 
+// errUnsent reports that a link has not taken a request, because it is ending or full.
+var errUnsent = errors.New("the binary connection takes no request")
+
 // exchange sends a request and waits for its answer.
 func (l *link) exchange(ctx context.Context, r *clientwire.Request) (clientwire.Answer, error) {
 	w := freeWaiters.Get().(*waiter)
 	defer freeWaiters.Put(w)
 	if r.Number = l.add(w); r.Number == 0 {
-		return clientwire.Answer{}, errDeclined
+		return clientwire.Answer{}, errUnsent
 	}
 	if !l.conn.Post(r.Append) {
 		if l.remove(r.Number) == nil {
 			<-w.ready
 		}
-		return clientwire.Answer{}, errDeclined
+		return clientwire.Answer{}, errUnsent
 	}
 	select {
 	case <-w.ready:
