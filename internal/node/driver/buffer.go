@@ -29,9 +29,10 @@ func NewBuffer(c *partition.Committer) *Buffer {
 
 // notify wakes the writer after appends, if it has something new to decide.
 func (b *Buffer) notify() {
-	b.mu.Lock()
-	news := b.committer.TakeNews() || b.joint != nil // ties are news, too
-	b.mu.Unlock()
+	news := b.IsJoint() // ties are news, too
+	if !news {
+		b.With(func(c *partition.Committer) { news = c.TakeNews() })
+	}
 	if news {
 		b.Set()
 	}
