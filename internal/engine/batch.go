@@ -173,7 +173,7 @@ func (p *Partition) save() *Batch {
 	c := p.cache
 	b := &Batch{Index: p.index, Asked: c.asked, instances: c.changed}
 	if c.sweepFrom == "" && p.answers.BeginSweep() {
-		c.sweepFrom, c.headChanged = c.keys.table(tableAnswer), true
+		c.sweepFrom, c.headChanged = c.keys.Table(rows.TableAnswer), true
 	}
 	if c.sweepFrom != "" {
 		b.sweepFrom, b.isExpired = c.sweepFrom, p.answers.Sweeper()
@@ -218,7 +218,7 @@ func (p *Partition) saveRows(b *Batch, i *instance) {
 		if f.Rows != nil {
 			f.Save(b.set)
 		} else if f.Bytes+f.Len() > c.RowBytes {
-			f.SaveAll(c.keys.field(i.ref, f.Name), b.set)
+			f.SaveAll(c.keys.Field(i.ref, f.Name), b.set)
 		}
 	}
 	p.saveParts(b, i)
@@ -229,9 +229,9 @@ func (p *Partition) saveRows(b *Batch, i *instance) {
 	p.resize(i)
 	exists := !p.isEmpty(i)
 	if exists {
-		b.set(c.keys.of(tableInstance, i.ref), p.encodeRow(i))
+		b.set(c.keys.Of(rows.TableInstance, i.ref), p.encodeRow(i))
 	} else if r.stored {
-		b.set(c.keys.of(tableInstance, i.ref), nil)
+		b.set(c.keys.Of(rows.TableInstance, i.ref), nil)
 	}
 	r.stored = exists
 }
@@ -248,7 +248,7 @@ func (p *Partition) saveParts(b *Batch, i *instance) {
 	if r.partBytes = i.sizeOfParts(); r.split == nil && r.partBytes <= p.cache.RowBytes {
 		return
 	}
-	prefix := p.cache.keys.of(tablePart, i.ref)
+	prefix := p.cache.keys.Of(rows.TablePart, i.ref)
 	if r.split != nil && !r.split.all && r.partBytes > 0 {
 		slices.SortFunc(r.split.changed, func(x, y part) int {
 			return cmp.Or(cmp.Compare(x.sort, y.sort), x.name.Compare(y.name), strings.Compare(x.reminder, y.reminder))
@@ -273,16 +273,16 @@ func (p *Partition) saveParts(b *Batch, i *instance) {
 // saveTables adds the changed answers and the head to a batch.
 func (p *Partition) saveTables(b *Batch) {
 	c := p.cache
-	p.answers.SaveRows(func(k answers.Key, value []byte) { b.set(c.keys.answer(k), value) })
+	p.answers.SaveRows(func(k answers.Key, value []byte) { b.set(c.keys.Answer(k), value) })
 	for _, f := range c.attempts {
-		b.set(c.keys.head(headAttempt, string(f[:])), p.attempts.SaveOne(sliceAttempt, f))
+		b.set(c.keys.Head(rows.HeadAttempt, string(f[:])), p.attempts.SaveOne(sliceAttempt, f))
 	}
 	for _, id := range c.deadLetters {
 		var value []byte
 		if d := p.deadLetters.Find(id); d != nil {
 			value = msg.AppendDeadLetterField(nil, sliceDeadLetter, d)
 		}
-		b.set(c.keys.head(headDeadLetter, string(id[:])), value)
+		b.set(c.keys.Head(rows.HeadDeadLetter, string(id[:])), value)
 	}
 	b.purges = c.views.Save(b.set)
 	for _, s := range c.settings {
@@ -290,22 +290,22 @@ func (p *Partition) saveTables(b *Batch) {
 		if s.Value != "" {
 			value = msg.AppendHeaderField(nil, sliceView, &s)
 		}
-		b.set(c.keys.head(headView, s.Name), value)
+		b.set(c.keys.Head(rows.HeadView, s.Name), value)
 	}
 	for _, id := range c.acked {
-		b.set(c.keys.message(id.Destination, id.Number), nil)
+		b.set(c.keys.Message(id.Destination, id.Number), nil)
 	}
 	for to := range c.sent {
 		box := &p.channels.Outboxes[to]
 		for n := max(c.sent[to], box.Base) + 1; n <= box.Next; n++ {
 			if m := box.Get(n); m != nil {
-				b.set(c.keys.message(msg.Partition(to), n), msg.AppendMessageField(nil, sliceMessage, m))
+				b.set(c.keys.Message(msg.Partition(to), n), msg.AppendMessageField(nil, sliceMessage, m))
 			}
 		}
 		c.sent[to] = box.Next
 	}
 	if len(b.changes) > 0 || c.headChanged || p.index > c.savedIndex {
-		b.set(c.keys.table(tableHead), p.saveTotals(p.answers.SaveHead(p.saveHead(nil, p.index), sliceAnswers)))
+		b.set(c.keys.Table(rows.TableHead), p.saveTotals(p.answers.SaveHead(p.saveHead(nil, p.index), sliceAnswers)))
 	}
 	c.attempts, c.deadLetters, c.acked, c.settings, c.headChanged, c.savedIndex = nil, nil, nil, nil, false, p.index
 }
@@ -372,7 +372,7 @@ func (b *Batch) Write(source rows.Reader, write func([]rows.Change) error) error
 	var expired []rows.Change
 	if from, seen := b.sweepFrom, 0; from != "" {
 		b.sweepFrom = ""
-		_ = source.Scan(from, rows.End(from[:tableBytes]), func(key, value []byte) bool { // the store reports damage, and the next pass tries again
+		_ = source.Scan(from, rows.End(from[:rows.TableBytes]), func(key, value []byte) bool { // the store reports damage, and the next pass tries again
 			if seen++; seen > sweepRows {
 				b.sweepFrom = string(key)
 			} else if b.isExpired(value) {

@@ -26,7 +26,7 @@ import (
 //  3. A read that fails ends the step with a rows.Failure. The partition must not be used afterwards.
 type cache struct {
 	Rows
-	keys    keys
+	keys    rows.Keys
 	views   *viewrows.Table
 	whole   bool // memory has all instances
 	tending bool // tend has work, although no command may come
@@ -76,8 +76,8 @@ const (
 )
 
 func newCache(p *Partition) *cache {
-	c := &cache{Rows: p.config.Rows, keys: keys(p.config.Partition)}
-	c.views = viewrows.New(c.keys.table(tableView), c.keys.table(tableChanged))
+	c := &cache{Rows: p.config.Rows, keys: rows.Keys(p.config.Partition)}
+	c.views = viewrows.New(c.keys.Table(rows.TableView), c.keys.Table(rows.TableChanged))
 	c.RowBytes, c.PageRows = cmp.Or(c.RowBytes, 16<<10), max(cmp.Or(c.PageRows, 512), 2)
 	if c.Budget == nil {
 		c.Budget = rows.Keep(math.MaxInt)
@@ -92,7 +92,7 @@ func (p *Partition) Open() (err error) {
 	defer rows.Catch(&err)
 	c := newCache(p)
 	p.cache, c.whole = c, true
-	table := c.keys.table(tableHead)
+	table := c.keys.Table(rows.TableHead)
 	_, stored, err := c.Source.Get(table)
 	if err != nil {
 		return err
@@ -115,7 +115,7 @@ func (p *Partition) Open() (err error) {
 }
 
 func (p *Partition) useAnswerRows(whole bool) {
-	p.answers.UseRows(whole, func(k answers.Key) ([]byte, bool) { return p.read(p.cache.keys.answer(k), readRow) },
+	p.answers.UseRows(whole, func(k answers.Key) ([]byte, bool) { return p.read(p.cache.keys.Answer(k), rows.ReadRow) },
 		func(err error) {
 			rows.Must(fmt.Errorf("%w: partition %d: %w", host.ErrCorrupt, p.config.Partition, err))
 		})
@@ -134,14 +134,14 @@ func (c *cache) Snapshot() rows.Reader {
 
 // loadInstance brings an instance into memory. It returns nil if there is none.
 func (p *Partition) loadInstance(ref msg.Ref) *instance {
-	encoded, found := p.read(p.cache.keys.of(tableInstance, ref), readInstance)
+	encoded, found := p.read(p.cache.keys.Of(rows.TableInstance, ref), rows.ReadInstance)
 	if !found {
 		return nil
 	}
 	return p.install(encoded)
 }
 
-// install puts an instance that readInstance has read into memory, and continues its work.
+// install puts an instance that rows.ReadInstance has read into memory, and continues its work.
 func (p *Partition) install(encoded []byte) *instance {
 	i := p.decodeRow(encoded)
 	p.instances.put(i)
@@ -158,7 +158,7 @@ func (p *Partition) peekInstance(ref msg.Ref) *instance {
 	if p.isWhole() || p.instances.get(ref) != nil {
 		return p.findInstance(ref)
 	}
-	if encoded, found := p.read(p.cache.keys.of(tableInstance, ref), readInstance); found {
+	if encoded, found := p.read(p.cache.keys.Of(rows.TableInstance, ref), rows.ReadInstance); found {
 		return p.decodeRow(encoded)
 	}
 	return nil
@@ -167,7 +167,7 @@ func (p *Partition) peekInstance(ref msg.Ref) *instance {
 // fillEntry brings the entry that a change replaces into memory.
 func (p *Partition) fillEntry(f *field.Field, key string) {
 	if f.Lacks(key) {
-		value, found := p.read(f.Rows.Prefix+key, readRow)
+		value, found := p.read(f.Rows.Prefix+key, rows.ReadRow)
 		f.Fill(key, value, found)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/base/invariant"
+	"github.com/holdfast-io/holdfast/internal/engine/rows"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -105,20 +106,20 @@ var cacheRules = []struct {
 		}
 		r.config.Limits.WorkflowRetention = time.Hour
 		r.restart(nil)
-		return r.crashInReview(func() int { return d.count(tableInstance) })
+		return r.crashInReview(func() int { return d.count(rows.TableInstance) })
 	}},
 	{"a cleared map loses its rows", invariant.KeepClearedRows, "30 20", func(r *rig, d *disk) string {
 		r.apply("a", msg.Outcome{Changes: puts(0, 30)})
-		before := d.count(tableEntry)
+		before := d.count(rows.TableEntry)
 		r.apply("a", msg.Outcome{Changes: append([]msg.Change{{Kind: msg.ChangeClear, Field: "m"}}, puts(30, 50)...)})
-		return fmt.Sprint(before, d.count(tableEntry))
+		return fmt.Sprint(before, d.count(rows.TableEntry))
 	}},
 	{"a view loses the rows of a stored map at once", invariant.ShowPurgedRows, "[] 30", func(r *rig, d *disk) string {
 		r.useIndex("thing", "m", "1")
 		r.apply("a", msg.Outcome{Changes: puts(0, 30)})
 		d.stuck = true
 		r.apply("a", msg.Outcome{Delete: true})
-		return fmt.Sprint(r.found("g"), " ", d.count(tableView))
+		return fmt.Sprint(r.found("g"), " ", d.count(rows.TableView))
 	}},
 	{"a feed carries deletions", invariant.ForgetFeedDeletion, "30 0", func(r *rig, _ *disk) string {
 		r.useIndex("thing", "m", "1")
@@ -178,7 +179,7 @@ func TestKeysKeepTheirWholeRetentionAndThenLoseTheirRows(t *testing.T) {
 	r.advance(time.Hour)
 	r.mustCall("b", "add")
 	r.restart(nil)
-	wantText(t, "at the end of the retention", "[1] [40] 40", r.askOnce("a", "0"), r.askOnce("a", "39"), d.count(tableAnswer))
+	wantText(t, "at the end of the retention", "[1] [40] 40", r.askOnce("a", "0"), r.askOnce("a", "39"), d.count(rows.TableAnswer))
 	r.advance(time.Second)
 	d.stuck = true // so the new answer meets the sweep of the old one
 	r.mustCall("b", "add")
@@ -186,7 +187,7 @@ func TestKeysKeepTheirWholeRetentionAndThenLoseTheirRows(t *testing.T) {
 	d.stuck = false
 	r.saveAll()
 	r.restart(nil)
-	wantText(t, "after the sweep", "1 1 [41]", d.count(tableAnswer), r.stats().Answers, r.askOnce("a", "0"))
+	wantText(t, "after the sweep", "1 1 [41]", d.count(rows.TableAnswer), r.stats().Answers, r.askOnce("a", "0"))
 	r.sameAsLog()
 }
 
@@ -198,7 +199,7 @@ func TestFullDiskKeepsAnswersOnlyForTheLeastRetention(t *testing.T) {
 	r.advance(time.Minute)
 	r.partitions[0].RequestBatch(true) // no request follows: a full disk refuses them
 	r.drain()
-	wantText(t, "rows and repeats", "1 [2] [3]", d.count(tableAnswer), r.askOnce("a", "new"), r.askOnce("a", "old"))
+	wantText(t, "rows and repeats", "1 [2] [3]", d.count(rows.TableAnswer), r.askOnce("a", "new"), r.askOnce("a", "old"))
 	r.sameAsLog()
 }
 
@@ -360,7 +361,7 @@ func TestTombstonesLeaveMemoryAndStoreWithoutPressure(t *testing.T) {
 	r.saveAll()
 	r.call(msg.Request{Operation: msg.OperationDelete, Target: ref("a")})
 	r.saveAll()
-	wantText(t, "cached, and rows", "0 0 0 0 0", r.stats().Cached, d.count(tableInstance), d.count(tableEntry), d.count(tablePart), d.count(tableDue))
+	wantText(t, "cached, and rows", "0 0 0 0 0", r.stats().Cached, d.count(rows.TableInstance), d.count(rows.TableEntry), d.count(rows.TablePart), d.count(rows.TableDue))
 }
 
 func TestTombstoneLeavesAfterThePageThatKeptIt(t *testing.T) {
@@ -396,8 +397,8 @@ func TestLargeInboxesAndRemindersCostWhatHasChanged(t *testing.T) {
 	grow(100)
 	r.advance(time.Hour)
 	r.saveAll()
-	if d.written > 12 || d.count(tablePart) != 200 {
-		t.Errorf("got %d changes of %d parts, want at most 12 of 200", d.written, d.count(tablePart))
+	if d.written > 12 || d.count(rows.TablePart) != 200 {
+		t.Errorf("got %d changes of %d parts, want at most 12 of 200", d.written, d.count(rows.TablePart))
 	}
 	r.restart(nil)
 	r.sameAsLog()

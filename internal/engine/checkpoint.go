@@ -7,6 +7,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/archive"
 	"github.com/holdfast-io/holdfast/internal/engine/field"
 	"github.com/holdfast-io/holdfast/internal/engine/lock"
+	"github.com/holdfast-io/holdfast/internal/engine/rows"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -56,14 +57,14 @@ const (
 	sliceDeadLetter
 	sliceAnswer
 	sliceInstance
-	sliceEntry
-	sliceItem
-	sliceAccepted
+	sliceEntry                    = rows.FieldEntry
+	sliceItem                     = rows.FieldItem
+	sliceAccepted msg.FieldNumber = iota + 1
 	sliceTask
 	sliceReminder
 	sliceTicket
-	sliceRow // only rows have these four
-	sliceTotals
+	sliceRow                    = rows.FieldHeader // only rows have these four
+	sliceTotals msg.FieldNumber = iota + 1
 	sliceAnswers
 	sliceView
 )
@@ -317,7 +318,7 @@ func (s *partial) saveList(b []byte, f *field.Field, limit int) ([]byte, bool) {
 		if len(b) >= limit {
 			return b, false
 		}
-		b = saveEntry(b, sliceItem, f.Name, "", f.Items[s.item])
+		b = rows.AppendEntry(b, sliceItem, f.Name, "", f.Items[s.item])
 	}
 	return b, true
 }
@@ -329,7 +330,7 @@ func (s *partial) saveMap(b []byte, f *field.Field, limit int) ([]byte, bool) {
 			return true
 		}
 		if done = len(b) < limit; done {
-			b = saveEntry(b, sliceEntry, f.Name, key, value)
+			b = rows.AppendEntry(b, sliceEntry, f.Name, key, value)
 			s.key, s.begun = key, true
 		}
 		return done
@@ -341,13 +342,5 @@ func saveAccepted(b []byte, id msg.Index, m *msg.Message) []byte {
 	b, mark := msg.OpenMessage(b, sliceAccepted, 64+len(m.Payload.Body))
 	b = msg.AppendUvarintField(b, 1, uint64(id))
 	b = msg.AppendMessageField(b, 2, m)
-	return msg.CloseMessage(b, mark)
-}
-
-func saveEntry(b []byte, kind msg.FieldNumber, field, key string, value []byte) []byte {
-	b, mark := msg.OpenMessage(b, kind, 16+len(field)+len(key)+len(value))
-	b = msg.AppendStringField(b, 1, field)
-	b = msg.AppendStringField(b, 2, key)
-	b = msg.AppendBytesField(b, 3, value)
 	return msg.CloseMessage(b, mark)
 }

@@ -57,7 +57,7 @@ func (d *disk) take(out *Output) {
 
 // count returns the number of rows in a table of partition 0.
 func (d *disk) count(table byte) (n int) {
-	prefix := keys(0).table(table)
+	prefix := rows.Keys(0).Table(table)
 	d.Memory.Scan(prefix, rows.End(prefix), func(_, _ []byte) bool { n++; return true })
 	return n
 }

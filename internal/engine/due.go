@@ -117,10 +117,10 @@ func (p *Partition) saveDue(b *Batch, i *instance) {
 		return
 	}
 	if r.due != 0 {
-		b.set(p.cache.keys.due(r.due, i.ref), nil)
+		b.set(p.cache.keys.Due(r.due, i.ref), nil)
 	}
 	if r.due = due; due != 0 {
-		b.set(p.cache.keys.due(due, i.ref), []byte{})
+		b.set(p.cache.keys.Due(due, i.ref), []byte{})
 	}
 }
 
@@ -135,7 +135,7 @@ func (p *Partition) checkDue(i *instance) {
 func (p *Partition) noteLeaving(i *instance) {
 	c := p.cache
 	if c.whole {
-		c.whole, c.dueFrom = false, c.keys.dueFrom(p.now)
+		c.whole, c.dueFrom = false, c.keys.DueFrom(p.now)
 	}
 	if !invariant.Mutated(invariant.ForgetDue) {
 		c.nextDue = earlier(c.nextDue, i.row.due)
@@ -145,12 +145,12 @@ func (p *Partition) noteLeaving(i *instance) {
 // loadPinned loads the instances that are always in memory.
 func (p *Partition) loadPinned() {
 	c := p.cache
-	if c.dueFrom = c.keys.dueFrom(duePinned + 1); c.whole {
+	if c.dueFrom = c.keys.DueFrom(duePinned + 1); c.whole {
 		return
 	}
 	c.nextDue = atOnce
-	rows.Must(c.Source.Scan(c.keys.dueFrom(duePinned), c.dueFrom, func(key, _ []byte) bool {
-		_, ref, err := parseDue(key)
+	rows.Must(c.Source.Scan(c.keys.DueFrom(duePinned), c.dueFrom, func(key, _ []byte) bool {
+		_, ref, err := rows.ParseDue(key)
 		if rows.Must(err); !invariant.Mutated(invariant.ForgetPins) {
 			p.findInstance(ref)
 		}
@@ -213,7 +213,7 @@ func (p *Partition) beginReview() {
 		switch {
 		case c.whole || invariant.Mutated(invariant.KeepLifetimes):
 		case old < 0 || next[n].after < c.lifetimes[old].after:
-			next[n].stale, c.reviewFrom = true, c.keys.table(tableInstance)
+			next[n].stale, c.reviewFrom = true, c.keys.Table(rows.TableInstance)
 		default:
 			next[n].stale = c.lifetimes[old].stale
 		}
@@ -221,14 +221,10 @@ func (p *Partition) beginReview() {
 	c.headChanged, c.lifetimes = !slices.Equal(c.lifetimes, next), next
 }
 
-// wakeUp is the load of the next instances that are due, or of the next ones of a review.
+// wakeUp is the load of the next instances that are due, or of the next ones of a review. For a review, Until is 0.
 type wakeUp struct {
 	*Load
-	page
-	keys  keys
-	until msg.Time // it has the due rows up to this time; 0 for a review
-	after string   // the key at which the next wake-up begins
-	next  msg.Time // of the first due row that it does not have, or 0
+	rows.DuePage
 }
 
 const (
@@ -266,61 +262,42 @@ func (p *Partition) wake() {
 		c.wakeUp, c.left = nil, nil
 		return
 	}
-	a := &wakeUp{keys: c.keys, page: page{rowsMax: min(wakeRows, c.PageRows)}}
+	a := &wakeUp{DuePage: rows.DuePage{Keys: c.keys, Page: rows.Page{RowsMax: min(wakeRows, c.PageRows)}}}
 	c.wakeUp, c.left = a, map[msg.Ref]bool{}
 	if c.nextDue != 0 && c.nextDue <= p.now {
-		a.until, c.nextDue = p.now, 0
-		a.Load = p.beginLoad(c.dueFrom, a.readDue)
+		a.Until, c.nextDue = p.now, 0
+		a.Load = p.beginLoad(c.dueFrom, a.ReadDue)
 		return
 	}
 	lifetimes := c.lifetimes
-	a.first, a.end = c.reviewFrom, rows.End(c.keys.table(tableInstance))
-	a.skips = func(kind string) bool {
+	a.First, a.End = c.reviewFrom, rows.End(c.keys.Table(rows.TableInstance))
+	a.Skips = func(kind string) bool {
 		return !slices.ContainsFunc(lifetimes, func(l lifetime) bool { return l.stale && l.kind == kind })
 	}
-	a.Load = p.beginLoad("", a.page.read)
-}
-
-// readDue reads the due rows from a key on, and their instances.
-func (a *wakeUp) readDue(r rows.Reader, from string) (_ []byte, _ bool, err error) {
-	defer rows.Catch(&err)
-	a.after = a.keys.dueFrom(a.until + 1)
-	rows.Must(r.Scan(from, rows.End(a.keys.table(tableDue)), func(key, _ []byte) bool {
-		due, ref, err := parseDue(key)
-		if rows.Must(err); due > a.until || a.isFull() {
-			a.after, a.next = min(a.after, string(key)), due
-			return false
-		}
-		encoded, found, err := readInstance(r, a.keys.of(tableInstance, ref))
-		if rows.Must(err); found {
-			a.add(ref, encoded)
-		}
-		return true
-	}))
-	return nil, false, nil
+	a.Load = p.beginLoad("", a.Read)
 }
 
 // endWakeUp brings the instances of a wake-up into memory. One that has been there meanwhile has a newer row.
 func (p *Partition) endWakeUp(a *wakeUp) {
 	c := p.cache
 	if a.err != nil {
-		c.wakeAt, c.nextDue = p.now.Add(loadPause), earlier(c.nextDue, a.until)
+		c.wakeAt, c.nextDue = p.now.Add(loadPause), earlier(c.nextDue, a.Until)
 		return
 	}
-	for _, one := range a.rows {
-		if p.instances.byRef[one.ref] == nil && !c.left[one.ref] {
-			p.install(one.encoded)
+	for _, one := range a.Rows {
+		if p.instances.byRef[one.Ref] == nil && !c.left[one.Ref] {
+			p.install(one.Encoded)
 		}
 	}
 	keep := p.keptBytes()
-	if a.until == 0 || a.isFull() && keep < math.MaxInt && p.usedBytes()/2 > keep {
+	if a.Until == 0 || a.IsFull() && keep < math.MaxInt && p.usedBytes()/2 > keep {
 		c.wakeAt = p.now.Add(wakePause)
 	}
 	switch {
-	case a.until > 0:
-		c.dueFrom, c.nextDue = a.after, earlier(c.nextDue, a.next)
-	case a.rest.Kind != "":
-		c.reviewFrom = c.keys.of(tableInstance, a.rest)
+	case a.Until > 0:
+		c.dueFrom, c.nextDue = a.After, earlier(c.nextDue, a.Next)
+	case a.Rest.Kind != "":
+		c.reviewFrom = c.keys.Of(rows.TableInstance, a.Rest)
 	default:
 		c.reviewFrom, c.lifetimes, c.headChanged = "", p.lifetimes(), true
 	}

@@ -24,7 +24,7 @@ type holding struct {
 	stalled   fifo.Queue[msg.Command]
 	failed    fifo.Queue[msg.Command] // whose loads have failed; Now is the time of the next attempt
 	fetched   map[string]*Load        // by key
-	page      *page                   // for the first held command; no instance leaves memory meanwhile
+	page      *rows.Page              // for the first held command; no instance leaves memory meanwhile
 	executing bool                    // that command is being executed, so its page is loaded
 }
 
@@ -39,7 +39,7 @@ type heldCommand struct {
 type Load struct {
 	source rows.Reader
 	key    string
-	read   func(rows.Reader, string) ([]byte, bool, error)
+	read   rows.Read
 
 	value []byte
 	found bool
@@ -83,7 +83,7 @@ func (p *Partition) forgetLoads(b *Batch) {
 }
 
 // read returns a row that memory lacks. If no load has it, the loop waits for the store.
-func (p *Partition) read(key string, read func(rows.Reader, string) ([]byte, bool, error)) ([]byte, bool) {
+func (p *Partition) read(key string, read rows.Read) ([]byte, bool) {
 	c := p.cache
 	if l := c.fetched[key]; l != nil && l.done {
 		return l.value, l.found
@@ -97,7 +97,7 @@ func (p *Partition) read(key string, read func(rows.Reader, string) ([]byte, boo
 }
 
 // beginLoad adds a load to the output of the step.
-func (p *Partition) beginLoad(key string, read func(rows.Reader, string) ([]byte, bool, error)) *Load {
+func (p *Partition) beginLoad(key string, read rows.Read) *Load {
 	l := &Load{source: p.cache.Source, key: key, read: read}
 	p.out.Loads = append(p.out.Loads, l)
 	p.stats.Loads++
@@ -214,7 +214,7 @@ func (p *Partition) hasRows(h *heldCommand) bool {
 	if n.page != nil && p.cache.page == nil {
 		p.evict(2 * p.cache.clock.Len()) // one list after the other must not keep rows in memory
 		p.cache.page = n.page
-		n.loads = append(n.loads, p.beginLoad("", n.page.read))
+		n.loads = append(n.loads, p.beginLoad("", n.page.Read))
 	}
 	h.loads = n.loads
 	h.rounds++
@@ -224,8 +224,8 @@ func (p *Partition) hasRows(h *heldCommand) bool {
 // executeLoaded executes a command. Its answers come into memory first, because its input may look for them later.
 func (p *Partition) executeLoaded(h *heldCommand) {
 	for _, l := range h.loads {
-		if len(l.key) > tableBytes && l.key[tableBytes-1] == tableAnswer {
-			p.answers.Lookup(answers.Key([]byte(l.key[tableBytes:])))
+		if len(l.key) > rows.TableBytes && l.key[rows.TableBytes-1] == rows.TableAnswer {
+			p.answers.Lookup(answers.Key([]byte(l.key[rows.TableBytes:])))
 		}
 	}
 	p.cache.executing = true

@@ -89,11 +89,11 @@ func (p *Partition) allAnswers(yield func(*answers.Entry) bool) {
 	if p.answers.IsWhole() {
 		return
 	}
-	table := p.cache.keys.table(tableAnswer)
+	table := p.cache.keys.Table(rows.TableAnswer)
 	rows.Must(p.cache.Source.Scan(table, rows.End(table), func(key, value []byte) bool {
 		a, err := answers.DecodeRow(value)
 		rows.Must(err)
-		return !p.answers.IsLiveUnder(a, answers.Key(key[tableBytes:])) || yield(a)
+		return !p.answers.IsLiveUnder(a, answers.Key(key[rows.TableBytes:])) || yield(a)
 	}))
 }
 

@@ -11,7 +11,7 @@ import (
 type needs struct {
 	p     *Partition
 	loads []*Load
-	page  *page // that the command lists; it is not loaded yet
+	page  *rows.Page // that the command lists; it is not loaded yet
 }
 
 // mayMiss reports whether a command may need a load.
@@ -136,7 +136,7 @@ func (n *needs) entries(i *instance, changes []msg.Change) {
 	for c := range changes {
 		if change := &changes[c]; change.Kind == msg.ChangePut || change.Kind == msg.ChangeRemove {
 			if f := i.fieldNamed(change.Field); f.Lacks(change.Key) {
-				n.row(f.Rows.Prefix+change.Key, readRow)
+				n.row(f.Rows.Prefix+change.Key, rows.ReadRow)
 			}
 		}
 	}
@@ -156,7 +156,7 @@ func (n *needs) stopped(ref msg.Ref) {
 	}
 	i := n.p.instances.get(ref)
 	if i == nil {
-		if l := n.p.cache.fetched[n.p.cache.keys.of(tableInstance, ref)]; l != nil && l.done && l.found {
+		if l := n.p.cache.fetched[n.p.cache.keys.Of(rows.TableInstance, ref)]; l != nil && l.done && l.found {
 			i = n.p.install(l.value)
 		}
 	}
@@ -184,17 +184,17 @@ func (n *needs) caller(to *msg.ReplyTo) {
 
 func (n *needs) instance(ref msg.Ref) {
 	if c := n.p.cache; ref.Kind != "" && !c.whole && n.p.instances.get(ref) == nil {
-		n.row(c.keys.of(tableInstance, ref), readInstance)
+		n.row(c.keys.Of(rows.TableInstance, ref), rows.ReadInstance)
 	}
 }
 
 func (n *needs) answer(k answers.Key) {
 	if n.p.answers.Lacks(k) {
-		n.row(n.p.cache.keys.answer(k), readRow)
+		n.row(n.p.cache.keys.Answer(k), rows.ReadRow)
 	}
 }
 
-func (n *needs) row(key string, read func(rows.Reader, string) ([]byte, bool, error)) {
+func (n *needs) row(key string, read rows.Read) {
 	l := n.p.cache.fetched[key]
 	if l == nil {
 		l = n.p.beginLoad(key, read)
@@ -207,19 +207,19 @@ func (n *needs) row(key string, read func(rows.Reader, string) ([]byte, bool, er
 // ReadAhead reads the rows that the fold of a record will need, so that the store has them at hand. Any goroutine
 // may call it. The fold reports errors.
 func ReadAhead(source rows.Reader, r *msg.Record) {
-	k := keys(r.Partition)
+	k := rows.Keys(r.Partition)
 	if r.Instance.Kind != "" {
-		_, _, _ = readInstance(source, k.of(tableInstance, r.Instance))
+		_, _, _ = rows.ReadInstance(source, k.Of(rows.TableInstance, r.Instance))
 	}
 	if r.Accepted != nil && r.Accepted.Target != r.Instance {
-		_, _, _ = readInstance(source, k.of(tableInstance, r.Accepted.Target))
+		_, _, _ = rows.ReadInstance(source, k.Of(rows.TableInstance, r.Accepted.Target))
 	}
 	for n := range r.Changes {
 		if c := &r.Changes[n]; c.Kind == msg.ChangePut || c.Kind == msg.ChangeRemove {
-			_, _, _ = source.Get(k.field(r.Instance, c.Field) + c.Key)
+			_, _, _ = source.Get(k.Field(r.Instance, c.Field) + c.Key)
 		}
 	}
 	for n := range r.Answers {
-		_, _, _ = source.Get(k.answer(answers.KeyOfDisplaced(&r.Answers[n])))
+		_, _, _ = source.Get(k.Answer(answers.KeyOfDisplaced(&r.Answers[n])))
 	}
 }

@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"bytes"
 	"cmp"
 
 	"github.com/holdfast-io/holdfast/internal/engine/rows"
@@ -9,67 +8,14 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// page holds the rows of some instances that follow each other. Lists merge it with memory, and install nothing.
-type page struct {
-	first, end string                 // keys
-	skips      func(kind string) bool // nil: it has all kinds
-	rowsMax    int
-
-	rows  []pageRow
-	bytes int
-	rest  msg.Ref // the first instance that it does not have; zero at the end of the table
-}
-
-type pageRow struct {
-	ref     msg.Ref
-	encoded []byte
-}
-
-// pageBytes is the size at which a page ends, like a slice of a survey.
-const pageBytes = 1 << 20
-
 // newPage returns an empty page of at most count instances from a ref on.
-func (p *Partition) newPage(from msg.Ref, count int, skips func(string) bool) *page {
+func (p *Partition) newPage(from msg.Ref, count int, skips func(string) bool) *rows.Page {
 	c := p.cache
-	return &page{first: c.keys.of(tableInstance, from), end: rows.End(c.keys.table(tableInstance)), skips: skips, rowsMax: min(count, c.PageRows)}
-}
-
-// isFull is false below two rows, because a list begins with the last key of the page before.
-func (g *page) isFull() bool {
-	return len(g.rows) >= 2 && (len(g.rows) >= g.rowsMax || g.bytes >= pageBytes)
-}
-
-func (g *page) add(ref msg.Ref, encoded []byte) {
-	g.rows, g.bytes = append(g.rows, pageRow{ref, encoded}), g.bytes+len(encoded)
-}
-
-// read fills the page. It has the signature of a load.
-func (g *page) read(r rows.Reader, _ string) (_ []byte, _ bool, err error) {
-	defer rows.Catch(&err)
-	for next := g.first; next != ""; {
-		from := next
-		next = ""
-		rows.Must(r.Scan(from, g.end, func(key, value []byte) bool {
-			ref, err := parseRef(key[tableBytes:])
-			switch rows.Must(err); {
-			case g.skips != nil && g.skips(ref.Kind):
-				next = string(appendRef([]byte(from[:tableBytes]), nextKind(ref)))
-			case g.isFull():
-				g.rest = ref
-			default:
-				encoded, err := withOtherRows(r, string(key), bytes.Clone(value))
-				rows.Must(err)
-				g.add(ref, encoded)
-				return true
-			}
-			return false
-		}))
-	}
-	return nil, false, nil
+	return &rows.Page{First: c.keys.Of(rows.TableInstance, from), End: rows.End(c.keys.Table(rows.TableInstance)), Skips: skips, RowsMax: min(count, c.PageRows)}
 }
 
 // listedPage returns the page that a request will merge with memory, or nil.
-func (q request) listedPage() *page {
+func (q request) listedPage() *rows.Page {
 	p := q.p
 	switch {
 	case p.cache.whole:
@@ -110,22 +56,22 @@ func (p *Partition) skippedBy(s *scan.Scan) func(string) bool {
 // copies, and end with one page: unless yield has returned false, the result is the ref at which to go on, or zero.
 func (p *Partition) ascend(from msg.Ref, skips func(string) bool, yield func(*instance) bool) (rest msg.Ref) {
 	g := p.pageAt(from, skips)
-	stored, more := g.rows, true
+	stored, more := g.Rows, true
 	yieldStored := func(before *msg.Ref) {
-		for ; more && len(stored) > 0 && (before == nil || stored[0].ref.Compare(*before) <= 0); stored = stored[1:] {
-			if p.instances.byRef[stored[0].ref] == nil {
-				more = yield(p.decodeRow(stored[0].encoded))
+		for ; more && len(stored) > 0 && (before == nil || stored[0].Ref.Compare(*before) <= 0); stored = stored[1:] {
+			if p.instances.byRef[stored[0].Ref] == nil {
+				more = yield(p.decodeRow(stored[0].Encoded))
 			}
 		}
 	}
 	for skipped := true; more && skipped; {
 		skipped = false
 		p.instances.order.Ascend(&instance{ref: from}, func(i *instance) bool {
-			if g.rest.Kind != "" && i.ref.Compare(g.rest) >= 0 {
+			if g.Rest.Kind != "" && i.ref.Compare(g.Rest) >= 0 {
 				return false
 			}
 			if skipped = skips != nil && skips(i.ref.Kind); skipped {
-				from = nextKind(i.ref)
+				from = rows.NextKind(i.ref)
 				return false
 			}
 			yieldStored(&i.ref)
@@ -136,19 +82,19 @@ func (p *Partition) ascend(from msg.Ref, skips func(string) bool, yield func(*in
 	if yieldStored(nil); !more {
 		return msg.Ref{}
 	}
-	return g.rest
+	return g.Rest
 }
 
 // pageAt returns the page that begins at a ref. Unless it was loaded for the command, the loop waits for the store.
-func (p *Partition) pageAt(from msg.Ref, skips func(string) bool) page {
+func (p *Partition) pageAt(from msg.Ref, skips func(string) bool) rows.Page {
 	if p.isWhole() {
-		return page{}
+		return rows.Page{}
 	}
 	g := p.newPage(from, p.cache.PageRows, skips)
-	if loaded := p.cache.page; loaded != nil && loaded.first == g.first && p.cache.executing {
+	if loaded := p.cache.page; loaded != nil && loaded.First == g.First && p.cache.executing {
 		return *loaded
 	}
-	p.read("", g.read)
+	p.read("", g.Read)
 	return *g
 }
 
@@ -159,8 +105,8 @@ func (p *Partition) allInstances(yield func(*instance) bool) {
 	for from, count, more := (msg.Ref{}), 0, true; more; more = from.Kind != "" {
 		var skip msg.Ref
 		rest := p.ascend(from, nil, func(i *instance) bool {
-			if count++; nextKind(i.ref) != last {
-				count, last = 1, nextKind(i.ref)
+			if count++; rows.NextKind(i.ref) != last {
+				count, last = 1, rows.NextKind(i.ref)
 			}
 			if !p.isWhole() && p.cache.sample > 0 && count > p.cache.sample {
 				skip = last

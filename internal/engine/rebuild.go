@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/base/invariant"
+	"github.com/holdfast-io/holdfast/internal/engine/rows"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/view"
 )
@@ -192,8 +193,8 @@ func (q request) rebuild() {
 // installListed returns an instance that the page of the command may have.
 func (p *Partition) installListed(ref msg.Ref) *instance {
 	if g := p.cache.page; g != nil && p.cache.executing && p.instances.byRef[ref] == nil {
-		if n := slices.IndexFunc(g.rows, func(r pageRow) bool { return r.ref == ref }); n >= 0 {
-			return p.install(g.rows[n].encoded)
+		if n := slices.IndexFunc(g.Rows, func(r rows.PageRow) bool { return r.Ref == ref }); n >= 0 {
+			return p.install(g.Rows[n].Encoded)
 		}
 	}
 	return p.findInstance(ref)
@@ -208,7 +209,7 @@ func (p *Partition) slice(b *view.Build) (found []rebuilt) {
 		if next = i.ref; i.ref != from {
 			entry = ""
 		}
-		if !isOfBuild(i.ref) || left <= 0 || bytes >= pageBytes {
+		if !isOfBuild(i.ref) || left <= 0 || bytes >= rows.PageBytes {
 			return false
 		}
 		result := p.rebuildInstance(b, i, entry, left)

@@ -42,7 +42,7 @@ func (f *Refill) Copy() {
 		rows.Must(f.p.WriteRows(f.sizes, f.write))
 		return
 	}
-	rows.Must(c.Source.Scan(c.keys.table(0), c.keys.table(0xff), func(key, value []byte) bool {
+	rows.Must(c.Source.Scan(c.keys.Table(0), c.keys.Table(0xff), func(key, value []byte) bool {
 		b.set(string(key), append([]byte{}, value...))
 		return true
 	}))
@@ -68,7 +68,7 @@ func (f *Refill) Adopt(x Instance) {
 	i.kind, i.view, i.row, i.unsaved, i.fields = p.kinds[i.ref.Kind], nil, nil, false, slices.Clone(i.fields[i.viewFields():])
 	for n, one := range i.fields {
 		if one.IsPartial() {
-			i.fields[n] = one.CopyTo(p.cache.keys.field(i.ref, one.Name), p.cache, b.set)
+			i.fields[n] = one.CopyTo(p.cache.keys.Field(i.ref, one.Name), p.cache, b.set)
 		} else {
 			one.Rows = nil
 		}
@@ -139,8 +139,8 @@ func (p *Partition) Answers(yield func(*answers.Entry) bool) { p.allAnswers(yiel
 // a rows.Failure if a read fails.
 func (p *Partition) CountRows() (entities, runs int) {
 	c := p.cache
-	for _, span := range [][2]byte{{0, tableInstance}, {tableInstance + 1, 0xff}} {
-		rows.Must(c.Source.Scan(c.keys.table(span[0]), c.keys.table(span[1]), func(_, _ []byte) bool { return true }))
+	for _, span := range [][2]byte{{0, rows.TableInstance}, {rows.TableInstance + 1, 0xff}} {
+		rows.Must(c.Source.Scan(c.keys.Table(span[0]), c.keys.Table(span[1]), func(_, _ []byte) bool { return true }))
 	}
 	p.Survey(func(h *Held) {
 		if h.Exists {

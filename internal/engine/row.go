@@ -154,7 +154,7 @@ func (p *Partition) encodeRow(i *instance) []byte {
 	for _, f := range i.fields {
 		if f.Rows != nil {
 			whole := i.workflow() != nil && !f.IsPartial() || f.Bytes <= wholeRows*p.cache.RowBytes
-			b = largeField{f.Name, f.List, whole, f.Len(), f.Bytes}.append(b, 4)
+			b = rows.LargeField{Name: f.Name, List: f.List, Whole: whole, Length: f.Len(), Bytes: f.Bytes}.Append(b, 4)
 		}
 	}
 	b = saveBareInstance(msg.CloseMessage(b, mark), i, p.locks, false)
@@ -168,130 +168,27 @@ func (p *Partition) encodeRow(i *instance) []byte {
 		case f.Rows != nil:
 		case f.List:
 			for _, item := range f.Items {
-				b = saveEntry(b, sliceItem, f.Name, "", item)
+				b = rows.AppendEntry(b, sliceItem, f.Name, "", item)
 			}
 		default:
-			f.Entries.Scan(func(key string, value []byte) bool { b = saveEntry(b, sliceEntry, f.Name, key, value); return true })
+			f.Entries.Scan(func(key string, value []byte) bool {
+				b = rows.AppendEntry(b, sliceEntry, f.Name, key, value)
+				return true
+			})
 		}
 	}
 	return b
 }
 
-// largeField describes a field with rows in the row of its instance.
-type largeField struct {
-	name          string
-	list, whole   bool // whole: it is loaded with the instance
-	length, bytes int
-}
-
-func (f largeField) append(b []byte, number msg.FieldNumber) []byte {
-	b, mark := msg.OpenMessage(b, number, 16+len(f.name))
-	b = msg.AppendStringField(b, 1, f.name)
-	b = msg.AppendBoolField(b, 2, f.list)
-	b = msg.AppendBoolField(b, 3, f.whole)
-	b = msg.AppendUvarintField(b, 4, uint64(f.length))
-	b = msg.AppendUvarintField(b, 5, uint64(f.bytes))
-	return msg.CloseMessage(b, mark)
-}
-
-func decodeLargeField(outer *msg.Decoder) (f largeField) {
-	d := outer.Sub("field")
-	for d.Next() {
-		switch d.Field() {
-		case 1:
-			f.name = d.Text()
-		case 2:
-			f.list = d.Bool()
-		case 3:
-			f.whole = d.Bool()
-		case 4:
-			f.length = int(d.Uvarint())
-		case 5:
-			f.bytes = int(d.Uvarint())
-		default:
-			d.Unknown()
-		}
-	}
-	outer.Fail(d.Err())
-	return f
-}
-
-// rowHeader is the first field of the row of an instance.
-type rowHeader struct {
-	due, used msg.Time
-	split     bool
-	fields    []largeField
-}
-
-func decodeRowHeader(outer *msg.Decoder) (h rowHeader) {
-	d := outer.Sub("header")
-	for d.Next() {
-		switch d.Field() {
-		case 1:
-			h.due = d.Time()
-		case 2:
-			h.used = d.Time()
-		case 3:
-			h.split = d.Bool()
-		case 4:
-			h.fields = append(h.fields, decodeLargeField(&d))
-		default:
-			d.Unknown()
-		}
-	}
-	outer.Fail(d.Err())
-	return h
-}
-
-// readRow reads one row.
-func readRow(r rows.Reader, key string) ([]byte, bool, error) { return r.Get(key) }
-
-// readInstance reads the row of an instance, followed by its other rows that belong into memory.
-func readInstance(r rows.Reader, key string) (encoded []byte, found bool, err error) {
-	if encoded, found, err = r.Get(key); found && err == nil {
-		encoded, err = withOtherRows(r, key, encoded)
-	}
-	return encoded, found, err
-}
-
-// withOtherRows appends its parts and whole fields to the row of an instance. It checks nothing: if a batch changes
-// the instance meanwhile, memory has it, and the result is not used.
-func withOtherRows(r rows.Reader, key string, b []byte) (_ []byte, err error) {
-	var h rowHeader
-	if d := msg.NewDecoder("row", b); d.Next() && d.Field() == sliceRow {
-		h = decodeRowHeader(&d)
-	}
-	in := func(table byte) []byte { return append(append([]byte(key[:tableBytes-1]), table), key[tableBytes:]...) }
-	if h.split {
-		prefix := string(in(tablePart))
-		err = r.Scan(prefix, rows.End(prefix), func(_, value []byte) bool { b = append(b, value...); return true })
-	}
-	for _, f := range h.fields {
-		if !f.whole || err != nil {
-			continue
-		}
-		prefix := string(appendText(in(tableEntry), f.name))
-		err = r.Scan(prefix, rows.End(prefix), func(key, value []byte) bool {
-			if f.list {
-				b = saveEntry(b, sliceItem, f.name, "", value)
-			} else {
-				b = saveEntry(b, sliceEntry, f.name, string(key[len(prefix):]), value)
-			}
-			return true
-		})
-	}
-	return b, err
-}
-
-// decodeRow returns the instance that readInstance has read. The counters of the partition include it already.
+// decodeRow returns the instance that rows.ReadInstance has read. The counters of the partition include it already.
 func (p *Partition) decodeRow(encoded []byte) *instance {
 	i, l := &instance{row: &row{stored: true}}, loader{p, msg.NewDecoder("row", encoded)}
 	tasks, tickets, accepted := p.stats.Tasks, p.stats.Tickets, p.inboxes.bytes
-	var h rowHeader
+	var h rows.Header
 	for l.Next() {
 		switch l.Field() {
 		case sliceRow:
-			h = decodeRowHeader(&l.Decoder)
+			h = rows.DecodeHeader(&l.Decoder)
 		case sliceInstance:
 			i.decode(&l.Decoder, p.locks)
 		case sliceEntry, sliceItem, sliceAccepted, sliceTask, sliceReminder, sliceTicket:
@@ -301,7 +198,7 @@ func (p *Partition) decodeRow(encoded []byte) *instance {
 		}
 	}
 	p.stats.Tasks, p.stats.Tickets, p.inboxes.bytes = tasks, tickets, accepted
-	for _, large := range h.fields {
+	for _, large := range h.Fields {
 		l.Fail(p.addLargeField(i, large))
 	}
 	if l.Err() != nil || i.index == 0 {
@@ -310,25 +207,25 @@ func (p *Partition) decodeRow(encoded []byte) *instance {
 	if i.kind = p.kinds[i.ref.Kind]; i.kind != nil {
 		i.ref.Kind = i.kind.Name
 	}
-	if i.row.due, i.row.used = h.due, h.used; h.used > 0 {
-		i.ensureOwned().used = h.used
+	if i.row.due, i.row.used = h.Due, h.Used; h.Used > 0 {
+		i.ensureOwned().used = h.Used
 	}
-	if h.split {
+	if h.Split {
 		i.row.split = new(split)
 	}
 	return i
 }
 
 // addLargeField adds a field with rows to an instance, which has its entries already if it is whole.
-func (p *Partition) addLargeField(i *instance, large largeField) error {
-	prefix := p.cache.keys.field(i.ref, large.name)
-	switch place, f := i.field(large.name); {
-	case !large.whole && f == nil:
-		i.insertField(place, field.Stored(large.name, large.list, large.length, large.bytes, prefix, p.cache))
-	case large.whole && f != nil && f.Len() == large.length:
+func (p *Partition) addLargeField(i *instance, large rows.LargeField) error {
+	prefix := p.cache.keys.Field(i.ref, large.Name)
+	switch place, f := i.field(large.Name); {
+	case !large.Whole && f == nil:
+		i.insertField(place, field.Stored(large.Name, large.List, large.Length, large.Bytes, prefix, p.cache))
+	case large.Whole && f != nil && f.Len() == large.Length:
 		f.MarkSaved(prefix)
 	default:
-		return fmt.Errorf("field %s lacks some of its %d rows", large.name, large.length)
+		return fmt.Errorf("field %s lacks some of its %d rows", large.Name, large.Length)
 	}
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/engine/rows"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/view"
 )
@@ -43,7 +44,7 @@ func TestDeletingLargeMapInMemoryLeavesItsSavedRowsToTheBatch(t *testing.T) {
 	wantText(t, "before the batch", "100 true "+left, before, d.owner.cache.views.Bytes() < 2000, r.found("g"))
 	d.stuck = false
 	r.saveAll()
-	wantText(t, "after it", "1 "+left+" "+left, d.count(tableView), r.found("g"), showRows(m.caughtUp(r)))
+	wantText(t, "after it", "1 "+left+" "+left, d.count(rows.TableView), r.found("g"), showRows(m.caughtUp(r)))
 	r.sameAsLog()
 }
 

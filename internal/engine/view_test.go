@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/engine/rows"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/view"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
@@ -244,7 +245,7 @@ func TestViewAndFeedAgreeWithModel(t *testing.T) {
 		r.useIndex("thing", "m", "")
 		r.advance(10 * time.Second)
 		r.saveAll()
-		wantText(t, "after the removal", "0 0 []", d.count(tableView), d.count(tableChanged), r.control(view.Control{}).Builds)
+		wantText(t, "after the removal", "0 0 []", d.count(rows.TableView), d.count(rows.TableChanged), r.control(view.Control{}).Builds)
 		r.sameAsLog()
 	}
 }
@@ -316,9 +317,9 @@ func TestDeclaredViewOutlivesRestartAndLeavesNothing(t *testing.T) {
 	r.restart(nil)
 	r.mustCall("in", "add")
 	r.mustCall("out", "add")
-	rows := r.found("g")
+	found := r.found("g")
 	r.control(view.Control{Action: view.ActionDelete, View: "v"})
 	r.advance(time.Second)
 	r.saveAll()
-	wantText(t, "before and after the deletion", "[2 in/ 1] not_found 0 1", rows, r.found("g"), d.count(tableView), d.count(tableHead))
+	wantText(t, "before and after the deletion", "[2 in/ 1] not_found 0 1", found, r.found("g"), d.count(rows.TableView), d.count(rows.TableHead))
 }

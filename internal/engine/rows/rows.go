@@ -6,8 +6,10 @@
 //  1. A read that fails returns an error. It never looks like an absent row.
 //  2. A write is atomic. Reads that begin after it has returned see it.
 //  3. After a crash, the rows are those of the last publication.
+//  4. The keys of instances are in the order of msg.Ref.Compare.
 //
-// The package does not interpret keys or values.
+// A store does not interpret keys or values. For partitions, the package also makes the keys, and reads the rows of
+// instances. That needs no partition, so any goroutine may do it.
 package rows
 
 import (

@@ -1,0 +1,132 @@
+package rows
+
+import (
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// The row of an instance has the fields of a checkpoint's slice. The readers know these three. The values are stored.
+const (
+	FieldEntry  msg.FieldNumber = 10
+	FieldItem   msg.FieldNumber = 11
+	FieldHeader msg.FieldNumber = 16
+)
+
+// LargeField describes a field with rows in the row of its instance.
+type LargeField struct {
+	Name          string
+	List, Whole   bool // Whole: it is loaded with the instance
+	Length, Bytes int
+}
+
+// Append appends the description as a field of a Header.
+func (f LargeField) Append(b []byte, number msg.FieldNumber) []byte {
+	b, mark := msg.OpenMessage(b, number, 16+len(f.Name))
+	b = msg.AppendStringField(b, 1, f.Name)
+	b = msg.AppendBoolField(b, 2, f.List)
+	b = msg.AppendBoolField(b, 3, f.Whole)
+	b = msg.AppendUvarintField(b, 4, uint64(f.Length))
+	b = msg.AppendUvarintField(b, 5, uint64(f.Bytes))
+	return msg.CloseMessage(b, mark)
+}
+
+func decodeLargeField(outer *msg.Decoder) (f LargeField) {
+	d := outer.Sub("field")
+	for d.Next() {
+		switch d.Field() {
+		case 1:
+			f.Name = d.Text()
+		case 2:
+			f.List = d.Bool()
+		case 3:
+			f.Whole = d.Bool()
+		case 4:
+			f.Length = int(d.Uvarint())
+		case 5:
+			f.Bytes = int(d.Uvarint())
+		default:
+			d.Unknown()
+		}
+	}
+	outer.Fail(d.Err())
+	return f
+}
+
+// Header is the first field of the row of an instance.
+type Header struct {
+	Due, Used msg.Time
+	Split     bool
+	Fields    []LargeField
+}
+
+// DecodeHeader reads the field FieldHeader.
+func DecodeHeader(outer *msg.Decoder) (h Header) {
+	d := outer.Sub("header")
+	for d.Next() {
+		switch d.Field() {
+		case 1:
+			h.Due = d.Time()
+		case 2:
+			h.Used = d.Time()
+		case 3:
+			h.Split = d.Bool()
+		case 4:
+			h.Fields = append(h.Fields, decodeLargeField(&d))
+		default:
+			d.Unknown()
+		}
+	}
+	outer.Fail(d.Err())
+	return h
+}
+
+// Read reads the rows that belong to a key. Any goroutine may call it.
+type Read func(r Reader, key string) (value []byte, found bool, err error)
+
+// ReadRow reads one row.
+func ReadRow(r Reader, key string) ([]byte, bool, error) { return r.Get(key) }
+
+// ReadInstance reads the row of an instance, followed by its other rows that belong into memory.
+func ReadInstance(r Reader, key string) (encoded []byte, found bool, err error) {
+	if encoded, found, err = r.Get(key); found && err == nil {
+		encoded, err = withOtherRows(r, key, encoded)
+	}
+	return encoded, found, err
+}
+
+// withOtherRows appends its parts and whole fields to the row of an instance. It checks nothing: if a batch changes
+// the instance meanwhile, memory has it, and the result is not used.
+func withOtherRows(r Reader, key string, b []byte) (_ []byte, err error) {
+	var h Header
+	if d := msg.NewDecoder("row", b); d.Next() && d.Field() == FieldHeader {
+		h = DecodeHeader(&d)
+	}
+	in := func(table byte) []byte { return append(append([]byte(key[:TableBytes-1]), table), key[TableBytes:]...) }
+	if h.Split {
+		prefix := string(in(TablePart))
+		err = r.Scan(prefix, End(prefix), func(_, value []byte) bool { b = append(b, value...); return true })
+	}
+	for _, f := range h.Fields {
+		if !f.Whole || err != nil {
+			continue
+		}
+		prefix := string(appendText(in(TableEntry), f.Name))
+		err = r.Scan(prefix, End(prefix), func(key, value []byte) bool {
+			if f.List {
+				b = AppendEntry(b, FieldItem, f.Name, "", value)
+			} else {
+				b = AppendEntry(b, FieldEntry, f.Name, string(key[len(prefix):]), value)
+			}
+			return true
+		})
+	}
+	return b, err
+}
+
+// AppendEntry appends an entry of a map, or an item of a list.
+func AppendEntry(b []byte, kind msg.FieldNumber, field, key string, value []byte) []byte {
+	b, mark := msg.OpenMessage(b, kind, 16+len(field)+len(key)+len(value))
+	b = msg.AppendStringField(b, 1, field)
+	b = msg.AppendStringField(b, 2, key)
+	b = msg.AppendBytesField(b, 3, value)
+	return msg.CloseMessage(b, mark)
+}

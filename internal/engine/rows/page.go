@@ -1,0 +1,89 @@
+package rows
+
+import (
+	"bytes"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// Page holds the rows of some instances that follow each other. Lists merge it with memory, and install nothing.
+type Page struct {
+	First, End string                 // keys
+	Skips      func(kind string) bool // nil: it has all kinds
+	RowsMax    int
+
+	Rows  []PageRow
+	bytes int
+	Rest  msg.Ref // the first instance that it does not have; zero at the end of the table
+}
+
+// PageRow is an instance as ReadInstance returns it.
+type PageRow struct {
+	Ref     msg.Ref
+	Encoded []byte
+}
+
+// PageBytes is the size at which a page ends, like a slice of a survey.
+const PageBytes = 1 << 20
+
+// IsFull is false below two rows, because a list begins with the last key of the page before.
+func (g *Page) IsFull() bool {
+	return len(g.Rows) >= 2 && (len(g.Rows) >= g.RowsMax || g.bytes >= PageBytes)
+}
+
+func (g *Page) add(ref msg.Ref, encoded []byte) {
+	g.Rows, g.bytes = append(g.Rows, PageRow{ref, encoded}), g.bytes+len(encoded)
+}
+
+// Read fills the page. It is a Read.
+func (g *Page) Read(r Reader, _ string) (_ []byte, _ bool, err error) {
+	defer Catch(&err)
+	for next := g.First; next != ""; {
+		from := next
+		next = ""
+		Must(r.Scan(from, g.End, func(key, value []byte) bool {
+			ref, err := parseRef(key[TableBytes:])
+			switch Must(err); {
+			case g.Skips != nil && g.Skips(ref.Kind):
+				next = string(appendRef([]byte(from[:TableBytes]), NextKind(ref)))
+			case g.IsFull():
+				g.Rest = ref
+			default:
+				encoded, err := withOtherRows(r, string(key), bytes.Clone(value))
+				Must(err)
+				g.add(ref, encoded)
+				return true
+			}
+			return false
+		}))
+	}
+	return nil, false, nil
+}
+
+// DuePage holds the instances that are due.
+type DuePage struct {
+	Page
+	Keys  Keys
+	Until msg.Time // it has the due rows up to this time
+	After string   // the key at which the next page begins
+	Next  msg.Time // of the first due row that it does not have, or 0
+}
+
+// ReadDue reads the due rows from a key on, and their instances.
+func (a *DuePage) ReadDue(r Reader, from string) (_ []byte, _ bool, err error) {
+	defer Catch(&err)
+	a.After = a.Keys.DueFrom(a.Until + 1)
+	Must(r.Scan(from, End(a.Keys.Table(TableDue)), func(key, _ []byte) bool {
+		due, ref, err := ParseDue(key)
+		if Must(err); due > a.Until || a.IsFull() {
+			a.After, a.Next = min(a.After, string(key)), due
+			return false
+		}
+		encoded, found, err := ReadInstance(r, a.Keys.Of(TableInstance, ref))
+		if Must(err); found {
+			a.add(ref, encoded)
+		}
+		return true
+	}))
+	return nil, false, nil
+}
