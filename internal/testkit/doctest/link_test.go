@@ -13,6 +13,7 @@ import (
 var (
 	linkPattern    = regexp.MustCompile(`\]\(([^)\s]+)\)`)
 	headingPattern = regexp.MustCompile(`(?m)^#+ +(.+)$`)
+	idPattern      = regexp.MustCompile(`<a id="([\w-]+)"></a>`)
 	notInAnchors   = regexp.MustCompile(`[^\w\- ]`)
 )
 
@@ -49,12 +50,15 @@ func prose(document, text string) string {
 	return text
 }
 
-// anchors returns the anchors that a renderer makes for the headings of a document.
+// anchors returns the anchors that a renderer makes for the headings of a document, and those in HTML.
 func anchors(text string) map[string]bool {
 	set := map[string]bool{}
 	for _, heading := range headingPattern.FindAllStringSubmatch(text, -1) {
 		anchor := notInAnchors.ReplaceAllString(strings.ToLower(heading[1]), "")
 		set[strings.ReplaceAll(anchor, " ", "-")] = true
+	}
+	for _, id := range idPattern.FindAllStringSubmatch(text, -1) {
+		set[id[1]] = true
 	}
 	return set
 }
@@ -76,7 +80,7 @@ func TestLinksBetweenDocumentsLead(t *testing.T) {
 			if _, err := os.Stat(filepath.Join(root, filepath.FromSlash(target))); err != nil {
 				t.Errorf("%s: link to %s: %v", document, link[1], err)
 			} else if anchor != "" && !anchors(texts[target])[anchor] {
-				t.Errorf("%s: link to %s: no such heading", document, link[1])
+				t.Errorf("%s: link to %s: no such heading or anchor", document, link[1])
 			}
 		}
 	}
