@@ -87,7 +87,7 @@ func (p *Partition) archiveRun(i *instance) bool {
 	}
 	encoded, _ := rest.save(saveInstance(nil, i, p.locks), math.MaxInt)
 	w := o.workflow
-	entry := archive.Run{Ref: i.ref, Due: p.retainedUntil(i), Status: w.Status,
+	entry := archive.Run{Ref: i.ref, Due: i.retainedUntil(&p.config.Limits), Status: w.Status,
 		Bytes: uint32(i.bytes()), StartedAt: w.StartedAt, EndedAt: w.EndedAt, Cause: scan.RunCause(i.ref, w)}
 	if !p.archive.Put(entry, encoded) {
 		return false

@@ -28,15 +28,15 @@ type saving struct {
 	wanted        bool // rows wait for a batch to leave memory
 
 	// The changes that no batch has.
-	changed     []*instance
-	unsaved     int // bytes of their records
-	cost        int // of their rows at the next start
-	attempts    []msg.Fingerprint
-	deadLetters []msg.InvocationID
-	acked       []msg.MessageID
-	settings    []msg.Header
-	sent        []msg.Number // by destination: the last message that batches know
-	headChanged bool         // although there is no record
+	changed         []*instance
+	unsaved         int // bytes of their records
+	cost            int // of their rows at the next start
+	changedAttempts []msg.Fingerprint
+	changedLetters  []msg.InvocationID
+	acked           []msg.MessageID
+	settings        []msg.Header
+	sent            []msg.Number // by destination: the last message that batches know
+	headChanged     bool         // although there is no record
 
 	deleted []*instance // whose rows are deleted; they leave memory when no page is loading
 
@@ -83,27 +83,26 @@ const (
 )
 
 // noteRecord notes the rows that a record has changed. The answers note their own.
-func (p *Partition) noteRecord(r *msg.Record) {
-	c := p.cache
+func (c *cache) noteRecord(r *msg.Record) {
 	c.unsaved += 64 + r.Size()
-	if i := p.instances.get(r.Instance); i != nil && i.index > 0 && (i.index == r.Index || i.touched == r.Time) {
-		p.markChanged(i)
+	if i := c.instances.get(r.Instance); i != nil && i.index > 0 && (i.index == r.Index || i.touched == r.Time) {
+		c.markChanged(i)
 		i.row.noteParts(r)
-		p.resize(i)
+		c.resize(i)
 	}
 	if r.Accepted != nil {
-		i := p.instances.get(r.Accepted.Target)
-		p.markChanged(i)
+		i := c.instances.get(r.Accepted.Target)
+		c.markChanged(i)
 		i.row.noteAccepted(r)
-		p.resize(i)
+		c.resize(i)
 	}
 	for _, a := range r.Attempts {
-		c.attempts = append(c.attempts, a.Input)
+		c.changedAttempts = append(c.changedAttempts, a.Input)
 	}
 	for n := range r.DeadLetters {
-		c.deadLetters = append(c.deadLetters, r.DeadLetters[n].ID)
+		c.changedLetters = append(c.changedLetters, r.DeadLetters[n].ID)
 	}
-	c.deadLetters, c.settings = append(c.deadLetters, r.Discarded...), append(c.settings, r.Views...)
+	c.changedLetters, c.settings = append(c.changedLetters, r.Discarded...), append(c.settings, r.Views...)
 	for _, id := range r.Acked {
 		if id.Number <= c.sent[id.Destination] {
 			c.acked = append(c.acked, id)
@@ -112,8 +111,7 @@ func (p *Partition) noteRecord(r *msg.Record) {
 }
 
 // markChanged adds an instance to the next batch.
-func (p *Partition) markChanged(i *instance) {
-	c := p.cache
+func (c *cache) markChanged(i *instance) {
 	if i.row == nil {
 		i.row = new(row)
 		c.clock.Push(&i.row.link, i)
@@ -122,17 +120,17 @@ func (p *Partition) markChanged(i *instance) {
 		return
 	}
 	i.unsaved, c.changed = true, append(c.changed, i)
-	if p.out != nil {
-		cost := p.costOf(i.row)
-		p.out.Cost, c.cost = p.out.Cost+cost, c.cost+cost
+	if c.out != nil {
+		cost := c.costOf(i.row)
+		c.out.Cost, c.cost = c.out.Cost+cost, c.cost+cost
 	}
 }
 
-func (p *Partition) costOf(r *row) int {
+func (c *cache) costOf(r *row) int {
 	switch {
 	case !r.stored:
 		return newRowCost
-	case r.last == 0 && (p.stats.Entities+p.stats.Workflows)*p.config.Partitions >= largeStore:
+	case r.last == 0 && (c.stats.Entities+c.stats.Workflows)*c.config.Partitions >= largeStore:
 		return coldRowCost
 	default:
 		return storedRowCost
@@ -140,14 +138,12 @@ func (p *Partition) costOf(r *row) int {
 }
 
 // hasUnsaved reports whether the changes that no batch has would fill a number of batches.
-func (p *Partition) hasUnsaved(batches int) bool {
-	c := p.cache
-	return c.unsaved >= batches*batchBytes || max(len(c.changed)+p.answers.Changed(), c.views.Changed()/viewRowsPerRow) >= batches*batchRows
+func (c *cache) hasUnsaved(batches int) bool {
+	return c.unsaved >= batches*batchBytes || max(len(c.changed)+c.answers.Changed(), c.views.Changed()/viewRowsPerRow) >= batches*batchRows
 }
 
-func (p *Partition) wantsBatch() bool {
-	c := p.cache
-	return c.asked || c.wanted || c.sweepFrom != "" || p.hasUnsaved(1)
+func (c *cache) wantsBatch() bool {
+	return c.asked || c.wanted || c.sweepFrom != "" || c.hasUnsaved(1)
 }
 
 // RequestBatch lets one of the next ticks make a batch, also if nothing has changed. Crowded says that the
@@ -157,34 +153,22 @@ func (p *Partition) RequestBatch(crowded bool) {
 	c.asked, c.tending, c.crowded = true, true, c.crowded || crowded
 }
 
-// pruneCrowded deletes the answers that are older than Limits.RetentionMin. It writes a record of its own, because
-// there may be no other one while the disk is full.
-func (p *Partition) pruneCrowded() {
-	p.cache.crowded = false
-	if upTo := p.answers.Prunable(p.now, true); upTo > 0 {
-		r := p.record(msg.RecordStep)
-		r.Pruned = upTo
-		p.commit(r)
-	}
-}
-
 // save returns the next batch.
-func (p *Partition) save() *Batch {
-	c := p.cache
-	b := &Batch{Index: p.index, Asked: c.asked, instances: c.changed}
-	if c.sweepFrom == "" && p.answers.BeginSweep() {
+func (c *cache) save() *Batch {
+	b := &Batch{Index: c.index, Asked: c.asked, instances: c.changed}
+	if c.sweepFrom == "" && c.answers.BeginSweep() {
 		c.sweepFrom, c.headChanged = c.keys.Table(rows.TableAnswer), true
 	}
 	if c.sweepFrom != "" {
-		b.sweepFrom, b.isExpired = c.sweepFrom, p.answers.Sweeper()
+		b.sweepFrom, b.isExpired = c.sweepFrom, c.answers.Sweeper()
 	}
-	b.changes = make([]rows.Change, 0, 2*(len(c.changed)+p.answers.Changed())+1)
+	b.changes = make([]rows.Change, 0, 2*(len(c.changed)+c.answers.Changed())+1)
 	for _, i := range c.changed {
-		p.saveRows(b, i)
+		c.saveRows(b, i)
 	}
-	p.saveTables(b)
-	p.forgetLoads(b)
-	p.stats.Batches++
+	c.saveTables(b)
+	c.held.ForgetLoads(b.changes)
+	c.stats.Batches++
 	c.flying, c.next, c.changed, c.unsaved, c.cost, c.asked, c.wanted = b, c.next+1, nil, 0, 0, false, false
 	return b
 }
@@ -206,8 +190,8 @@ func (b *Batch) clear(prefix string) {
 }
 
 // saveRows adds the changed rows of an instance to a batch.
-func (p *Partition) saveRows(b *Batch, i *instance) {
-	c, r := p.cache, i.row
+func (c *cache) saveRows(b *Batch, i *instance) {
+	r := i.row
 	for _, prefix := range r.cleared {
 		if !invariant.Mutated(invariant.KeepClearedRows) {
 			b.clear(prefix)
@@ -221,40 +205,34 @@ func (p *Partition) saveRows(b *Batch, i *instance) {
 			f.SaveAll(c.keys.Field(i.ref, f.Name), b.set)
 		}
 	}
-	p.saveParts(b, i)
-	p.saveDue(b, i)
+	c.saveParts(b, i)
+	c.saveDue(b, i)
 	if i.hasUnsavedUse() {
 		r.used = i.owned.used
 	}
-	p.resize(i)
-	exists := !p.isEmpty(i)
+	c.resize(i)
+	exists := !i.isEmpty(c.locks)
 	if exists {
-		b.set(c.keys.Of(rows.TableInstance, i.ref), p.encodeRow(i))
+		b.set(c.keys.Of(rows.TableInstance, i.ref), c.encodeRow(i))
 	} else if r.stored {
 		b.set(c.keys.Of(rows.TableInstance, i.ref), nil)
 	}
 	r.stored = exists
 }
 
-// isEmpty reports whether an instance has nothing durable.
-func (p *Partition) isEmpty(i *instance) bool {
-	return !i.exists && len(i.fields) == 0 && !p.locks.Has(i.ref) && !i.hasTickets() &&
-		(i.owned == nil || i.owned.inbox.Len()+i.owned.reminders.Len()+i.owned.tasks.Len() == 0 && i.owned.workflow == nil)
-}
-
 // saveParts adds the parts of an instance to a batch if they have rows of their own.
-func (p *Partition) saveParts(b *Batch, i *instance) {
+func (c *cache) saveParts(b *Batch, i *instance) {
 	r := i.row
-	if r.partBytes = i.sizeOfParts(); r.split == nil && r.partBytes <= p.cache.RowBytes {
+	if r.partBytes = i.sizeOfParts(); r.split == nil && r.partBytes <= c.RowBytes {
 		return
 	}
-	prefix := p.cache.keys.Of(rows.TablePart, i.ref)
+	prefix := c.keys.Of(rows.TablePart, i.ref)
 	if r.split != nil && !r.split.all && r.partBytes > 0 {
 		slices.SortFunc(r.split.changed, func(x, y part) int {
 			return cmp.Or(cmp.Compare(x.sort, y.sort), x.name.Compare(y.name), strings.Compare(x.reminder, y.reminder))
 		})
 		for _, x := range slices.Compact(r.split.changed) {
-			b.set(x.key(prefix), p.appendPart(nil, i, x))
+			b.set(x.key(prefix), c.appendPart(nil, i, x))
 		}
 		r.split.changed = nil
 		return
@@ -262,24 +240,23 @@ func (p *Partition) saveParts(b *Batch, i *instance) {
 	if r.split != nil {
 		b.clear(prefix)
 	}
-	if r.split = nil; r.partBytes > p.cache.RowBytes {
+	if r.split = nil; r.partBytes > c.RowBytes {
 		r.split = new(split)
 		for x := range i.allParts() {
-			b.set(x.key(prefix), p.appendPart(nil, i, x))
+			b.set(x.key(prefix), c.appendPart(nil, i, x))
 		}
 	}
 }
 
 // saveTables adds the changed answers and the head to a batch.
-func (p *Partition) saveTables(b *Batch) {
-	c := p.cache
-	p.answers.SaveRows(func(k answers.Key, value []byte) { b.set(c.keys.Answer(k), value) })
-	for _, f := range c.attempts {
-		b.set(c.keys.Head(rows.HeadAttempt, string(f[:])), p.attempts.SaveOne(sliceAttempt, f))
+func (c *cache) saveTables(b *Batch) {
+	c.answers.SaveRows(func(k answers.Key, value []byte) { b.set(c.keys.Answer(k), value) })
+	for _, f := range c.changedAttempts {
+		b.set(c.keys.Head(rows.HeadAttempt, string(f[:])), c.attempts.SaveOne(sliceAttempt, f))
 	}
-	for _, id := range c.deadLetters {
+	for _, id := range c.changedLetters {
 		var value []byte
-		if d := p.deadLetters.Find(id); d != nil {
+		if d := c.deadLetters.Find(id); d != nil {
 			value = msg.AppendDeadLetterField(nil, sliceDeadLetter, d)
 		}
 		b.set(c.keys.Head(rows.HeadDeadLetter, string(id[:])), value)
@@ -296,7 +273,7 @@ func (p *Partition) saveTables(b *Batch) {
 		b.set(c.keys.Message(id.Destination, id.Number), nil)
 	}
 	for to := range c.sent {
-		box := &p.channels.Outboxes[to]
+		box := &c.channels.Outboxes[to]
 		for n := max(c.sent[to], box.Base) + 1; n <= box.Next; n++ {
 			if m := box.Get(n); m != nil {
 				b.set(c.keys.Message(msg.Partition(to), n), msg.AppendMessageField(nil, sliceMessage, m))
@@ -304,29 +281,29 @@ func (p *Partition) saveTables(b *Batch) {
 		}
 		c.sent[to] = box.Next
 	}
-	if len(b.changes) > 0 || c.headChanged || p.index > c.savedIndex {
-		b.set(c.keys.Table(rows.TableHead), p.saveTotals(p.answers.SaveHead(p.saveHead(nil, p.index), sliceAnswers)))
+	if len(b.changes) > 0 || c.headChanged || c.index > c.savedIndex {
+		b.set(c.keys.Table(rows.TableHead), c.saveTotals(c.answers.SaveHead(c.saveHead(nil, c.index), sliceAnswers)))
 	}
-	c.attempts, c.deadLetters, c.acked, c.settings, c.headChanged, c.savedIndex = nil, nil, nil, nil, false, p.index
+	c.changedAttempts, c.changedLetters, c.acked, c.settings, c.headChanged, c.savedIndex = nil, nil, nil, nil, false, c.index
 }
 
 // saveTotals appends the counters of all instances, and the state of the passes.
-func (p *Partition) saveTotals(b []byte) []byte {
+func (c *cache) saveTotals(b []byte) []byte {
 	b, mark := msg.OpenMessage(b, sliceTotals, 64)
-	for n, total := range p.totals() {
+	for n, total := range c.totals() {
 		b = msg.AppendUvarintField(b, msg.FieldNumber(n+1), uint64(*total))
 	}
-	b = msg.AppendStringField(b, 6, p.cache.sweepFrom)
-	b = msg.AppendStringField(b, 7, p.cache.reviewFrom)
-	for _, l := range p.cache.lifetimes {
+	b = msg.AppendStringField(b, 6, c.sweepFrom)
+	b = msg.AppendStringField(b, 7, c.reviewFrom)
+	for _, l := range c.lifetimes {
 		b = l.append(b, 8)
 	}
 	return msg.CloseMessage(b, mark)
 }
 
 // totals returns the counters that include the instances which are not in memory.
-func (p *Partition) totals() [5]*int {
-	return [...]*int{&p.stats.Entities, &p.stats.Workflows, &p.stats.Tasks, &p.stats.Tickets, &p.inboxes.bytes}
+func (c *cache) totals() [5]*int {
+	return [...]*int{&c.stats.Entities, &c.stats.Workflows, &c.stats.Tasks, &c.stats.Tickets, &c.inboxes.bytes}
 }
 
 // headOfRows reads a field of the head that no checkpoint has.
@@ -345,7 +322,7 @@ func (l *loader) headOfRows() {
 
 // totals reads the field that saveTotals has written.
 func (l *loader) totals() {
-	c, totals, d := l.p.cache, l.p.totals(), l.Sub("totals")
+	c, totals, d := l.p.cache, l.p.cache.totals(), l.Sub("totals")
 	for d.Next() {
 		switch n := d.Field(); n {
 		case 1, 2, 3, 4, 5:
@@ -391,36 +368,36 @@ func (b *Batch) Write(source rows.Reader, write func([]rows.Change) error) error
 }
 
 // Written notes that the last batch is written. Its rows may leave memory now.
-func (p *Partition) Written() {
-	c := p.cache
+func (p *Partition) Written() { p.cache.noteWritten() }
+
+func (c *cache) noteWritten() {
 	b := c.flying
 	c.flying, c.written, c.snapshot, c.tending = nil, c.written+1, nil, true
 	c.headChanged = c.headChanged || c.sweepFrom != b.sweepFrom
 	c.sweepFrom = b.sweepFrom
-	p.answers.Written()
+	c.answers.Written()
 	c.views.Written()
-	keep := p.keptBytes()
+	keep := c.keptBytes()
 	for _, i := range b.instances {
 		switch {
 		case !i.row.link.Listed():
 		case !i.row.stored:
 			c.deleted = append(c.deleted, i)
-		case len(i.fields) > 0 && p.usedBytes() > keep:
-			p.shed(i, keep)
+		case len(i.fields) > 0 && c.usedBytes() > keep:
+			c.shed(i, keep)
 		}
 	}
-	p.dropDeleted()
+	c.dropDeleted()
 }
 
 // dropDeleted takes deleted instances out of memory, unless a page may still have their old rows.
-func (p *Partition) dropDeleted() {
-	c := p.cache
+func (c *cache) dropDeleted() {
 	if c.page != nil {
 		return
 	}
 	for _, i := range c.deleted {
 		if r := i.row; r.link.Listed() && !r.stored && !i.unsaved && r.last <= c.written && i.live == nil && (i.owned == nil || !i.owned.asleep) {
-			p.drop(i)
+			c.drop(i)
 		}
 	}
 	c.deleted = nil
@@ -432,12 +409,12 @@ func (p *Partition) WriteRows(sizes Rows, write func([]rows.Change) error) (err 
 	defer rows.Catch(&err)
 	p.config.Rows, p.now = sizes, p.time
 	c, b := newCache(p), &Batch{spill: write}
-	p.cache, c.whole, c.headChanged, c.lifetimes = c, true, true, p.lifetimes()
-	p.useAnswerRows(true)
+	p.cache, c.whole, c.headChanged, c.lifetimes = c, true, true, c.wantedLifetimes()
+	p.cache.useAnswerRows(true)
 	save := func(i *instance) bool {
 		if i.index > 0 {
 			i.row, i.fields = new(row), i.fields[i.viewFields():]
-			p.saveRows(b, i)
+			p.cache.saveRows(b, i)
 		}
 		return true
 	}
@@ -448,18 +425,22 @@ func (p *Partition) WriteRows(sizes Rows, write func([]rows.Change) error) (err 
 		p.archive.FreeRun(r)
 		return save(i)
 	})
-	p.noteTables()
-	p.saveTables(b)
+	p.cache.noteTables()
+	p.cache.saveTables(b)
 	return b.Write(nil, write)
 }
 
 // noteTables adds all attempts and dead letters to the next batch.
-func (p *Partition) noteTables() {
-	c := p.cache
-	for _, f := range p.attempts.Keys() {
-		c.attempts = append(c.attempts, msg.Fingerprint([]byte(f)))
+func (c *cache) noteTables() {
+	for _, f := range c.attempts.Keys() {
+		c.changedAttempts = append(c.changedAttempts, msg.Fingerprint([]byte(f)))
 	}
-	for _, d := range p.deadLetters.Values() {
-		c.deadLetters = append(c.deadLetters, d.ID)
+	for _, d := range c.deadLetters.Values() {
+		c.changedLetters = append(c.changedLetters, d.ID)
 	}
+}
+
+// isStalled reports whether the store is so far behind that new work has to wait.
+func (c *cache) isStalled() bool {
+	return c.flying != nil && (c.hasUnsaved(stallBatches) || c.cost >= stallCost)
 }

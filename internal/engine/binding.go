@@ -1,6 +1,9 @@
 package engine
 
-import "github.com/holdfast-io/holdfast/internal/msg"
+import (
+	"github.com/holdfast-io/holdfast/internal/engine/scan"
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
 
 // bindingTable holds the names of bound kinds, handlers, events and activities. It refuses
 // outcomes that use other names, because this process could not execute them.
@@ -81,4 +84,18 @@ func (t *bindingTable) refuseInput(m *msg.Message) string {
 // as in "activity pay".
 func missingBinding(name string) *msg.Error {
 	return msg.NotFound("%s is not bound: add its Handle to the app and restart the server", name)
+}
+
+// isEntityKind reports whether the program serves a kind, and that is no workflow. Any goroutine may call it.
+func (t *bindingTable) isEntityKind(name string) bool {
+	k := t.kinds[name]
+	return k != nil && !k.isWorkflow()
+}
+
+// skippedBy returns the kinds that a survey need not look at.
+func (t *bindingTable) skippedBy(s *scan.Scan) func(string) bool {
+	if s.Subject == msg.SubjectRuns {
+		return t.isEntityKind
+	}
+	return nil
 }

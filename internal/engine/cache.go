@@ -9,8 +9,15 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/chain"
 	"github.com/holdfast-io/holdfast/internal/base/invariant"
 	"github.com/holdfast-io/holdfast/internal/engine/answers"
+	"github.com/holdfast-io/holdfast/internal/engine/attempts"
+	"github.com/holdfast-io/holdfast/internal/engine/channel"
+	"github.com/holdfast-io/holdfast/internal/engine/deadletter"
 	"github.com/holdfast-io/holdfast/internal/engine/field"
+	"github.com/holdfast-io/holdfast/internal/engine/held"
+	"github.com/holdfast-io/holdfast/internal/engine/lock"
 	"github.com/holdfast-io/holdfast/internal/engine/rows"
+	"github.com/holdfast-io/holdfast/internal/engine/stats"
+	"github.com/holdfast-io/holdfast/internal/engine/timers"
 	"github.com/holdfast-io/holdfast/internal/engine/viewrows"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
@@ -24,8 +31,10 @@ import (
 //  2. So the store has the present row of each instance that is not in memory, and a step may read it at any time.
 //     Loads only keep steps from waiting: no decision depends on them.
 //  3. A read that fails ends the step with a rows.Failure. The partition must not be used afterwards.
+//  4. The cache commits no record and executes no command. It sees only its cacheEnv of the partition.
 type cache struct {
 	Rows
+	cacheEnv
 	keys    rows.Keys
 	views   *viewrows.Table
 	whole   bool // memory has all instances
@@ -38,8 +47,30 @@ type cache struct {
 	crowded         bool                  // the disk is full
 
 	saving
-	holding
+	paging
 	waking
+}
+
+// cacheEnv has the tables that the cache saves, counts or evicts from, and the three functions that it calls.
+type cacheEnv struct {
+	*present
+	config      *Config
+	instances   *instances
+	inboxes     *inboxes
+	channels    *channel.Table
+	answers     *answers.Table
+	attempts    *attempts.Table
+	deadLetters *deadletter.Table
+	locks       *lock.Table
+	timers      *timers.Set[*Partition]
+	runs        *runTable
+	queues      *queues
+	held        *held.Queue
+	stats       *stats.Partition
+
+	decode   func(row []byte) (*instance, rows.Header, error)
+	resume   func(*instance) // continues the work of an instance that has come into memory
+	saveHead func(b []byte, start msg.Index) []byte
 }
 
 // Rows configures a partition whose state is in a store.
@@ -76,13 +107,27 @@ const (
 )
 
 func newCache(p *Partition) *cache {
-	c := &cache{Rows: p.config.Rows, keys: rows.Keys(p.config.Partition)}
+	c := &cache{Rows: p.config.Rows, keys: rows.Keys(p.config.Partition), cacheEnv: cacheEnv{
+		present: &p.present, config: &p.config, instances: &p.instances, inboxes: &p.inboxes, channels: p.channels,
+		answers: p.answers, attempts: &p.attempts, deadLetters: &p.deadLetters, locks: p.locks,
+		timers: &p.timers, runs: &p.runs, queues: &p.queues, held: &p.holding.Queue, stats: &p.stats,
+		decode: func(row []byte) (*instance, rows.Header, error) {
+			l := loader{p, msg.NewDecoder("row", row)}
+			return l.row()
+		},
+		resume: func(i *instance) {
+			if p.started > 0 {
+				p.recoverInstance(i)
+			}
+		},
+		saveHead: p.saveHead,
+	}}
 	c.views = viewrows.New(c.keys.Table(rows.TableView), c.keys.Table(rows.TableChanged))
 	c.RowBytes, c.PageRows = cmp.Or(c.RowBytes, 16<<10), max(cmp.Or(c.PageRows, 512), 2)
 	if c.Budget == nil {
 		c.Budget = rows.Keep(math.MaxInt)
 	}
-	c.next, c.sent, c.fetched = 1, make([]msg.Number, p.config.Partitions), map[string]*Load{}
+	c.next, c.sent = 1, make([]msg.Number, p.config.Partitions)
 	return c
 }
 
@@ -98,7 +143,7 @@ func (p *Partition) Open() (err error) {
 		return err
 	}
 	c.whole = !stored
-	p.useAnswerRows(!stored)
+	c.useAnswerRows(!stored)
 	rows.Must(c.Source.Scan(table, rows.End(table), func(_, value []byte) bool {
 		if err := p.Load(value); err != nil {
 			rows.Must(fmt.Errorf("%w: %w", host.ErrCorrupt, err))
@@ -110,19 +155,19 @@ func (p *Partition) Open() (err error) {
 	for n := range c.sent {
 		c.sent[n] = p.channels.Outboxes[n].Next
 	}
-	p.loadPinned()
+	c.loadPinned()
 	return nil
 }
 
-func (p *Partition) useAnswerRows(whole bool) {
-	p.answers.UseRows(whole, func(k answers.Key) ([]byte, bool) { return p.read(p.cache.keys.Answer(k), rows.ReadRow) },
+func (c *cache) useAnswerRows(whole bool) {
+	c.answers.UseRows(whole, func(k answers.Key) ([]byte, bool) { return c.read(c.keys.Answer(k), rows.ReadRow) },
 		func(err error) {
-			rows.Must(fmt.Errorf("%w: partition %d: %w", host.ErrCorrupt, p.config.Partition, err))
+			rows.Must(fmt.Errorf("%w: partition %d: %w", host.ErrCorrupt, c.config.Partition, err))
 		})
 }
 
-// isWhole reports whether all instances are in memory, or in the archive.
-func (p *Partition) isWhole() bool { return p.cache == nil || p.cache.whole }
+// isWhole reports whether all instances are in memory, or in the archive. The cache may be nil.
+func (c *cache) isWhole() bool { return c == nil || c.whole }
 
 // Snapshot implements field.Snapshots.
 func (c *cache) Snapshot() rows.Reader {
@@ -133,47 +178,43 @@ func (c *cache) Snapshot() rows.Reader {
 }
 
 // loadInstance brings an instance into memory. It returns nil if there is none.
-func (p *Partition) loadInstance(ref msg.Ref) *instance {
-	encoded, found := p.read(p.cache.keys.Of(rows.TableInstance, ref), rows.ReadInstance)
+func (c *cache) loadInstance(ref msg.Ref) *instance {
+	encoded, found := c.read(c.keys.Of(rows.TableInstance, ref), rows.ReadInstance)
 	if !found {
 		return nil
 	}
-	return p.install(encoded)
+	return c.install(encoded)
 }
 
 // install puts an instance that rows.ReadInstance has read into memory, and continues its work.
-func (p *Partition) install(encoded []byte) *instance {
-	i := p.decodeRow(encoded)
-	p.instances.put(i)
-	p.cache.clock.Push(&i.row.link, i)
+func (c *cache) install(encoded []byte) *instance {
+	i := c.decodeRow(encoded)
+	c.instances.put(i)
+	c.clock.Push(&i.row.link, i)
 	i.row.partBytes = i.sizeOfParts()
-	if p.resize(i); p.started > 0 {
-		p.recoverInstance(i)
-	}
+	c.resize(i)
+	c.resume(i)
 	return i
 }
 
-// peekInstance returns an instance in memory or a copy of its row, or nil. The caller changes nothing.
-func (p *Partition) peekInstance(ref msg.Ref) *instance {
-	if p.isWhole() || p.instances.get(ref) != nil {
-		return p.findInstance(ref)
-	}
-	if encoded, found := p.read(p.cache.keys.Of(rows.TableInstance, ref), rows.ReadInstance); found {
-		return p.decodeRow(encoded)
+// peekRow returns a copy of an instance that is not in memory, or nil.
+func (c *cache) peekRow(ref msg.Ref) *instance {
+	if encoded, found := c.read(c.keys.Of(rows.TableInstance, ref), rows.ReadInstance); found {
+		return c.decodeRow(encoded)
 	}
 	return nil
 }
 
 // fillEntry brings the entry that a change replaces into memory.
-func (p *Partition) fillEntry(f *field.Field, key string) {
+func (c *cache) fillEntry(f *field.Field, key string) {
 	if f.Lacks(key) {
-		value, found := p.read(f.Rows.Prefix+key, rows.ReadRow)
+		value, found := c.read(f.Rows.Prefix+key, rows.ReadRow)
 		f.Fill(key, value, found)
 	}
 }
 
 // resize counts the bytes of an instance that has a row.
-func (p *Partition) resize(i *instance) {
+func (c *cache) resize(i *instance) {
 	bytes := instanceBytes + len(i.ref.Key) + len(i.root.Body) + i.row.partBytes
 	for _, f := range i.fields {
 		bytes += fieldBytes + f.Held()
@@ -184,16 +225,13 @@ func (p *Partition) resize(i *instance) {
 	if w := i.workflow(); w != nil {
 		bytes += headerBytes + len(w.Output.Body) + w.Err.Size() + w.ProgressBytes() + msg.SizeOf(w.Begin)
 	}
-	p.cache.bytes += bytes - i.row.bytes
+	c.bytes += bytes - i.row.bytes
 	i.row.bytes = bytes
 }
 
-func (p *Partition) answerBytes() int { return p.answers.Ended.Bytes + p.answers.Pending.Bytes }
-
 // usedBytes returns the memory that the partition counts against its budget.
-func (p *Partition) usedBytes() int {
-	c := p.cache
-	bytes := c.bytes + c.views.Bytes() + p.answerBytes() + p.channels.Bytes + p.deadLetters.Bytes + (p.queues.waiting+p.queues.aside)*inputBytes
+func (c *cache) usedBytes() int {
+	bytes := c.bytes + c.views.Bytes() + c.answers.Bytes() + c.channels.Bytes + c.deadLetters.Bytes + (c.queues.waiting+c.queues.aside)*inputBytes
 	if c.flying != nil {
 		bytes += c.flying.Bytes
 	}
@@ -204,9 +242,8 @@ func (p *Partition) usedBytes() int {
 const reportBytes = 4 << 10
 
 // keptBytes returns the bytes that the partition may keep now.
-func (p *Partition) keptBytes() int {
-	c := p.cache
-	change := p.usedBytes() - c.reported
+func (c *cache) keptBytes() int {
+	change := c.usedBytes() - c.reported
 	if -reportBytes < change && change < reportBytes {
 		change = 0
 	}
@@ -220,75 +257,82 @@ func (p *Partition) Relieve() { p.cache.tending = true }
 // evictBatch bounds the rows that one step examines, in about 1 µs each. A step brings fewer into memory.
 const evictBatch = 32
 
-// tend does the work of the cache at the end of a step.
-func (p *Partition) tend() {
-	c := p.cache
-	c.tending = false
-	if c.crowded {
-		p.pruneCrowded()
+// beginTending comes before the held commands of a step. It reports whether the disk has become full.
+func (c *cache) beginTending() (crowded bool) {
+	crowded, c.tending, c.crowded = c.crowded, false, false
+	return crowded
+}
+
+// tickDue returns the time at which tend has work, or 0.
+func (c *cache) tickDue() msg.Time {
+	if c.tending {
+		return atOnce
 	}
-	p.resumeHeld()
-	p.wake()
-	if p.evict(evictBatch) {
+	return c.wakeDue()
+}
+
+// tend does the work of the cache at the end of a step.
+func (c *cache) tend() {
+	c.wake()
+	if c.evict(evictBatch) {
 		c.tending = true
 	}
-	if c.flying == nil && p.wantsBatch() {
-		p.out.Batch = p.save()
+	if c.flying == nil && c.wantsBatch() {
+		c.out.Batch = c.save()
 	}
 }
 
 // evict examines rows, oldest first, while the partition holds too many. It reports whether more may leave.
-func (p *Partition) evict(count int) (more bool) {
-	c := p.cache
+func (c *cache) evict(count int) (more bool) {
 	if c.page != nil && !invariant.Mutated(invariant.EvictUnderPage) {
 		return false
 	}
 	for n := range count {
-		keep := p.keptBytes()
+		keep := c.keptBytes()
 		switch {
-		case p.usedBytes() <= keep:
+		case c.usedBytes() <= keep:
 			return false
-		case (n%2 == 0 || c.clock.Len() == 0) && p.answerBytes() > min(keep, c.bytes)/4: // few answers are read again
-			evicted, changed := p.answers.Evict(c.written)
+		case (n%2 == 0 || c.clock.Len() == 0) && c.answers.Bytes() > min(keep, c.bytes)/4: // few answers are read again
+			evicted, changed := c.answers.Evict(c.written)
 			more, c.wanted = more || evicted, c.wanted || changed
 		case c.clock.Len() > 0:
-			more = p.evictInstance(c.clock.First(), keep) || more
+			more = c.evictInstance(c.clock.First(), keep) || more
 		}
 	}
 	return more
 }
 
 // evictInstance takes an instance out of memory, or gives it another round. It reports false if it has come no closer.
-func (p *Partition) evictInstance(i *instance, keep int) bool {
-	c, r := p.cache, i.row
+func (c *cache) evictInstance(i *instance, keep int) bool {
+	r := i.row
 	c.clock.Remove(&r.link)
 	c.clock.Push(&r.link, i)
-	switch p.shed(i, keep); {
+	switch c.shed(i, keep); {
 	case i.recent:
 		i.recent = false
 		return true
 	case i.unsaved:
 		c.wanted = true
 		return false
-	case r.last > c.written && !invariant.Mutated(invariant.EvictUnsaved), !p.mayLeave(i):
+	case r.last > c.written && !invariant.Mutated(invariant.EvictUnsaved), !c.mayLeave(i):
 		return false
-	case r.due != 0 && r.due <= p.now, i.hasUnsavedUse():
-		p.markChanged(i)
+	case r.due != 0 && r.due <= c.now, i.hasUnsavedUse():
+		c.markChanged(i)
 		c.wanted = true
 		return false
 	}
-	p.noteLeaving(i)
-	p.stats.Evictions++
-	p.drop(i)
+	c.noteLeaving(i)
+	c.stats.Evictions++
+	c.drop(i)
 	return true
 }
 
 // mayLeave reports whether nothing runs or waits at an instance, and nothing is due there.
-func (p *Partition) mayLeave(i *instance) bool {
+func (c *cache) mayLeave(i *instance) bool {
 	if i.live != nil && !i.live.idle() {
 		return false
 	}
-	if due := p.dueOf(i); due != 0 && due <= p.now {
+	if due := c.dueOf(i); due != 0 && due <= c.now {
 		return false
 	}
 	o := i.owned
@@ -296,7 +340,7 @@ func (p *Partition) mayLeave(i *instance) bool {
 		return true
 	}
 	for t := range o.tasks.All() {
-		if t.running || t.timer != nil && t.timer.Due <= p.now {
+		if t.running || t.timer != nil && t.timer.Due <= c.now {
 			return false
 		}
 	}
@@ -310,22 +354,21 @@ func (i *instance) hasUnsavedUse() bool {
 }
 
 // drop takes an instance out of memory, with its timers.
-func (p *Partition) drop(i *instance) {
-	c := p.cache
+func (c *cache) drop(i *instance) {
 	if o := i.owned; o != nil {
-		p.timers.Disarm(o.ttl)
+		c.timers.Disarm(o.ttl)
 		for r := range o.reminders.All() {
-			p.timers.Disarm(r.timer)
+			c.timers.Disarm(r.timer)
 		}
 		for t := range o.tasks.All() {
-			p.timers.Disarm(t.timer)
+			c.timers.Disarm(t.timer)
 		}
 		for a := range o.inbox.All() {
-			p.timers.Disarm(a.timer)
+			c.timers.Disarm(a.timer)
 			a.timer = nil
 		}
 		for _, t := range i.allTickets() {
-			p.timers.Disarm(t.timer)
+			c.timers.Disarm(t.timer)
 		}
 	}
 	if c.left != nil {
@@ -334,19 +377,58 @@ func (p *Partition) drop(i *instance) {
 	i.live = nil // a timer of startNextAt may still have the instance
 	c.clock.Remove(&i.row.link)
 	c.bytes -= i.row.bytes
-	p.instances.remove(i)
+	c.instances.remove(i)
 }
 
 // shed takes the saved entries and items of a large entity out of memory.
-func (p *Partition) shed(i *instance, keep int) {
-	if i.row.bytes <= keep/4 || i.row.last > p.cache.written || i.workflow() != nil {
+func (c *cache) shed(i *instance, keep int) {
+	if i.row.bytes <= keep/4 || i.row.last > c.written || i.workflow() != nil {
 		return
 	}
 	for n, f := range i.fields {
 		if f.Rows != nil && f.Held() > 0 {
 			i.fields, i.view = append(i.fields[:0:0], i.fields...), nil // a turn may have the slice
-			i.fields[n] = f.Shed(p.cache)
+			i.fields[n] = f.Shed(c)
 		}
 	}
-	p.resize(i)
+	c.resize(i)
+}
+
+// read returns a row that memory lacks. If no load has it, the loop waits for the store.
+func (c *cache) read(key string, read rows.Read) ([]byte, bool) {
+	if value, found, known := c.held.Fetched(key); known {
+		return value, found
+	}
+	if c.out != nil {
+		c.stats.BlockingReads++
+	}
+	value, found, err := read(c.Source, key)
+	rows.Must(err)
+	return value, found
+}
+
+// beginLoad adds a load to the output of the step.
+func (c *cache) beginLoad(l *Load) *Load {
+	c.out.Loads = append(c.out.Loads, l)
+	c.stats.Loads++
+	return l
+}
+
+// check compares the counters with the rows of the instances in memory.
+func (c *cache) check() {
+	count, bytes := 0, 0
+	c.instances.order.Scan(func(i *instance) bool {
+		if i.row != nil {
+			count, bytes = count+1, bytes+i.row.bytes
+		}
+		return true
+	})
+	invariant.Check(count == c.clock.Len() && bytes == c.bytes, "%d rows have %d bytes, %d and %d are counted", count, bytes, c.clock.Len(), c.bytes)
+}
+
+// learn keeps in memory the entries that a turn has read. The instance may be nil.
+func (c *cache) learn(i *instance, fields msg.Fields) {
+	if i != nil && field.Learn(i.fields, fields) {
+		c.resize(i)
+	}
 }

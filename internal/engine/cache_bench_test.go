@@ -55,7 +55,7 @@ func BenchmarkCacheBytes(b *testing.B) {
 					sort.load(p, fmt.Sprint("key", n))
 				}
 				b.ReportMetric((liveHeap()-before)/count, "heap-B/row")
-				b.ReportMetric(float64(p.usedBytes())/count, "counted-B/row")
+				b.ReportMetric(float64(p.cache.usedBytes())/count, "counted-B/row")
 			}
 		})
 	}

@@ -35,7 +35,7 @@ var cacheRules = []struct {
 	}},
 	{"a batch outdates a load", invariant.KeepStaleLoad, "[2]", func(r *rig, d *disk) string {
 		r.apply("a", msg.Outcome{Remind: []msg.Reminder{{Name: "n", Handler: "add", Due: r.now.Add(time.Second)}}})
-		d.late = func(l *Load) bool { return strings.Contains(l.key, "slow") }
+		d.late = func(l *Load) bool { return strings.Contains(l.Key(), "slow") }
 		r.ask("slow", "get")
 		behind := r.ask("a", "get")
 		r.advance(time.Second)

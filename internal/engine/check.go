@@ -43,7 +43,7 @@ func (q request) checkNext() {
 	p, c := q.p, &q.p.checks
 	var found *instance
 	if seen := 0; !c.done {
-		rest := p.ascend(c.from, p.isEntityKind, func(i *instance) bool {
+		rest := p.ascend(c.from, p.bound.isEntityKind, func(i *instance) bool {
 			c.from = i.ref
 			if c.from.Key += "\x00"; i.kind != nil && i.needsCheck() {
 				found = i

@@ -238,7 +238,7 @@ func (c *checkpoint) saveContent(b []byte, i *instance, limit int) ([]byte, bool
 // isForgotten reports whether an instance is a tombstone that no replay onto this
 // checkpoint needs.
 func (c *checkpoint) isForgotten(i *instance) bool {
-	return i.index <= c.start && i.live == nil && c.p.isEmpty(i) && (i.owned == nil || i.owned.ttl == nil)
+	return i.index <= c.start && i.live == nil && i.isEmpty(c.p.locks) && (i.owned == nil || i.owned.ttl == nil)
 }
 
 // saveInstance writes an instance without the parts of saveContent.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/base/invariant"
+	"github.com/holdfast-io/holdfast/internal/engine/held"
 	"github.com/holdfast-io/holdfast/internal/engine/rows"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
@@ -38,8 +39,8 @@ const (
 
 // dueOf returns the first time at which an instance has work without a command, or 0. It says when one of
 // the timers of recoverInstance would have an effect.
-func (p *Partition) dueOf(i *instance) (due msg.Time) {
-	if p.locks.Has(i.ref) || i.initialising() {
+func (c *cache) dueOf(i *instance) (due msg.Time) {
+	if c.locks.Has(i.ref) || i.initialising() {
 		return duePinned
 	}
 	add := func(at msg.Time) { due = earlier(due, max(at, dueAttempt)) }
@@ -55,7 +56,7 @@ func (p *Partition) dueOf(i *instance) (due msg.Time) {
 		return due
 	}
 	if w != nil {
-		p.addDueOfRun(i, add)
+		c.addDueOfRun(i, add)
 	}
 	i.addDueOfTasks(add)
 	for r := range o.reminders.All() {
@@ -70,7 +71,7 @@ func (p *Partition) dueOf(i *instance) (due msg.Time) {
 	return due
 }
 
-func (p *Partition) addDueOfRun(i *instance, add func(msg.Time)) {
+func (c *cache) addDueOfRun(i *instance, add func(msg.Time)) {
 	w := i.workflow()
 	if i.isDue() || w.Joined && !w.Status.Ended() && slices.ContainsFunc(w.Callers, func(to msg.ReplyTo) bool { return to.Workflow() }) {
 		add(dueInput)
@@ -79,7 +80,7 @@ func (p *Partition) addDueOfRun(i *instance, add func(msg.Time)) {
 		add(w.Due)
 	}
 	if i.hasEndedRun() {
-		add(p.retainedUntil(i))
+		add(i.retainedUntil(&c.config.Limits))
 	}
 	if t := i.runTicket(); t != nil && !t.Granted && w.Deadline > 0 {
 		add(w.Deadline)
@@ -111,31 +112,30 @@ func (i *instance) addDueOfTasks(add func(msg.Time)) {
 
 // saveDue adds the due row of an instance to a batch. One that is too early stays, because the TTL of a busy entity
 // moves with each turn.
-func (p *Partition) saveDue(b *Batch, i *instance) {
-	r, due := i.row, p.dueOf(i)
-	if due == r.due || p.now < r.due && r.due < due {
+func (c *cache) saveDue(b *Batch, i *instance) {
+	r, due := i.row, c.dueOf(i)
+	if due == r.due || c.now < r.due && r.due < due {
 		return
 	}
 	if r.due != 0 {
-		b.set(p.cache.keys.Due(r.due, i.ref), nil)
+		b.set(c.keys.Due(r.due, i.ref), nil)
 	}
 	if r.due = due; due != 0 {
-		b.set(p.cache.keys.Due(due, i.ref), []byte{})
+		b.set(c.keys.Due(due, i.ref), []byte{})
 	}
 }
 
 // checkDue lets the next batch correct the due row of an instance if that is too late.
-func (p *Partition) checkDue(i *instance) {
-	if due := p.dueOf(i); i.row != nil && due != 0 && (i.row.due == 0 || due < i.row.due) {
-		p.markChanged(i)
+func (c *cache) checkDue(i *instance) {
+	if due := c.dueOf(i); i.row != nil && due != 0 && (i.row.due == 0 || due < i.row.due) {
+		c.markChanged(i)
 	}
 }
 
 // noteLeaving notes that an instance leaves memory.
-func (p *Partition) noteLeaving(i *instance) {
-	c := p.cache
+func (c *cache) noteLeaving(i *instance) {
 	if c.whole {
-		c.whole, c.dueFrom = false, c.keys.DueFrom(p.now)
+		c.whole, c.dueFrom = false, c.keys.DueFrom(c.now)
 	}
 	if !invariant.Mutated(invariant.ForgetDue) {
 		c.nextDue = earlier(c.nextDue, i.row.due)
@@ -143,16 +143,15 @@ func (p *Partition) noteLeaving(i *instance) {
 }
 
 // loadPinned loads the instances that are always in memory.
-func (p *Partition) loadPinned() {
-	c := p.cache
+func (c *cache) loadPinned() {
 	if c.dueFrom = c.keys.DueFrom(duePinned + 1); c.whole {
 		return
 	}
 	c.nextDue = atOnce
 	rows.Must(c.Source.Scan(c.keys.DueFrom(duePinned), c.dueFrom, func(key, _ []byte) bool {
 		_, ref, err := rows.ParseDue(key)
-		if rows.Must(err); !invariant.Mutated(invariant.ForgetPins) {
-			p.findInstance(ref)
+		if rows.Must(err); c.instances.get(ref) == nil && !invariant.Mutated(invariant.ForgetPins) {
+			c.loadInstance(ref)
 		}
 		return true
 	}))
@@ -190,13 +189,13 @@ func decodeLifetime(outer *msg.Decoder) (l lifetime) {
 	return l
 }
 
-// lifetimes returns the lifetimes that the program gives its kinds.
-func (p *Partition) lifetimes() (list []lifetime) {
-	for n := range p.config.Kinds {
-		k := &p.config.Kinds[n]
+// wantedLifetimes returns the lifetimes that the program gives its kinds.
+func (c *cache) wantedLifetimes() (list []lifetime) {
+	for n := range c.config.Kinds {
+		k := &c.config.Kinds[n]
 		after := k.IdleTTL
 		if k.Form == msg.FormWorkflow {
-			after = cmp.Or(max(k.Retention, 0), p.config.Limits.WorkflowRetention)
+			after = cmp.Or(max(k.Retention, 0), c.config.Limits.WorkflowRetention)
 		}
 		if after > 0 {
 			list = append(list, lifetime{kind: k.Name, after: after})
@@ -206,8 +205,8 @@ func (p *Partition) lifetimes() (list []lifetime) {
 }
 
 // beginReview begins a review if a lifetime is new or shorter, or continues that of the last process.
-func (p *Partition) beginReview() {
-	c, next := p.cache, p.lifetimes()
+func (c *cache) beginReview() {
+	next := c.wantedLifetimes()
 	for n := range next {
 		old := slices.IndexFunc(c.lifetimes, func(l lifetime) bool { return l.kind == next[n].kind })
 		switch {
@@ -236,11 +235,11 @@ const (
 )
 
 // wakeDue returns the time at which wake has work, or 0.
-func (p *Partition) wakeDue() msg.Time {
-	switch c := p.cache; {
-	case c.wakeUp != nil && c.wakeUp.done:
+func (c *cache) wakeDue() msg.Time {
+	switch {
+	case c.wakeUp != nil && c.wakeUp.IsDone():
 		return atOnce
-	case c.wakeUp != nil, p.runs.isFull(), p.inboxes.asleep.Len() > 0, p.isStalled():
+	case c.wakeUp != nil, c.runs.isFull(), c.inboxes.asleep.Len() > 0, c.isStalled():
 		return 0
 	case c.reviewFrom != "":
 		return max(c.wakeAt, atOnce)
@@ -251,22 +250,24 @@ func (p *Partition) wakeDue() msg.Time {
 	}
 }
 
+// isWaking reports whether a wake-up is being loaded.
+func (c *cache) isWaking() bool { return c.wakeUp != nil }
+
 // wake ends or begins a wake-up.
-func (p *Partition) wake() {
-	c := p.cache
-	if due := p.wakeDue(); due == 0 || due > p.now {
+func (c *cache) wake() {
+	if due := c.wakeDue(); due == 0 || due > c.now {
 		return
 	}
 	if c.wakeUp != nil {
-		p.endWakeUp(c.wakeUp)
+		c.endWakeUp(c.wakeUp)
 		c.wakeUp, c.left = nil, nil
 		return
 	}
 	a := &wakeUp{DuePage: rows.DuePage{Keys: c.keys, Page: rows.Page{RowsMax: min(wakeRows, c.PageRows)}}}
 	c.wakeUp, c.left = a, map[msg.Ref]bool{}
-	if c.nextDue != 0 && c.nextDue <= p.now {
-		a.Until, c.nextDue = p.now, 0
-		a.Load = p.beginLoad(c.dueFrom, a.ReadDue)
+	if c.nextDue != 0 && c.nextDue <= c.now {
+		a.Until, c.nextDue = c.now, 0
+		a.Load = c.beginLoad(held.NewLoad(c.Source, c.dueFrom, a.ReadDue))
 		return
 	}
 	lifetimes := c.lifetimes
@@ -274,24 +275,23 @@ func (p *Partition) wake() {
 	a.Skips = func(kind string) bool {
 		return !slices.ContainsFunc(lifetimes, func(l lifetime) bool { return l.stale && l.kind == kind })
 	}
-	a.Load = p.beginLoad("", a.Read)
+	a.Load = c.beginLoad(held.NewLoad(c.Source, "", a.Read))
 }
 
 // endWakeUp brings the instances of a wake-up into memory. One that has been there meanwhile has a newer row.
-func (p *Partition) endWakeUp(a *wakeUp) {
-	c := p.cache
-	if a.err != nil {
-		c.wakeAt, c.nextDue = p.now.Add(loadPause), earlier(c.nextDue, a.Until)
+func (c *cache) endWakeUp(a *wakeUp) {
+	if a.Err() != nil {
+		c.wakeAt, c.nextDue = c.now.Add(loadPause), earlier(c.nextDue, a.Until)
 		return
 	}
 	for _, one := range a.Rows {
-		if p.instances.byRef[one.Ref] == nil && !c.left[one.Ref] {
-			p.install(one.Encoded)
+		if c.instances.byRef[one.Ref] == nil && !c.left[one.Ref] {
+			c.install(one.Encoded)
 		}
 	}
-	keep := p.keptBytes()
-	if a.Until == 0 || a.IsFull() && keep < math.MaxInt && p.usedBytes()/2 > keep {
-		c.wakeAt = p.now.Add(wakePause)
+	keep := c.keptBytes()
+	if a.Until == 0 || a.IsFull() && keep < math.MaxInt && c.usedBytes()/2 > keep {
+		c.wakeAt = c.now.Add(wakePause)
 	}
 	switch {
 	case a.Until > 0:
@@ -299,6 +299,6 @@ func (p *Partition) endWakeUp(a *wakeUp) {
 	case a.Rest.Kind != "":
 		c.reviewFrom = c.keys.Of(rows.TableInstance, a.Rest)
 	default:
-		c.reviewFrom, c.lifetimes, c.headChanged = "", p.lifetimes(), true
+		c.reviewFrom, c.lifetimes, c.headChanged = "", c.wantedLifetimes(), true
 	}
 }

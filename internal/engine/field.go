@@ -104,10 +104,3 @@ func checkRead(fields msg.Fields, o *msg.Outcome) *msg.Outcome {
 	}
 	return o
 }
-
-// learn keeps in memory the entries that a turn has read. The instance may be nil.
-func (p *Partition) learn(i *instance, fields msg.Fields) {
-	if i != nil && field.Learn(i.fields, fields) {
-		p.resize(i)
-	}
-}

@@ -69,7 +69,7 @@ func (p *Partition) fold(r *msg.Record) {
 		}
 	}
 	if p.cache != nil {
-		p.noteRecord(r)
+		p.cache.noteRecord(r)
 	}
 }
 
@@ -259,12 +259,12 @@ func (f folding) applyChange(c *msg.Change) {
 			f.createEntity()
 		}
 		to := i.mapField(c.Field)
-		f.p.fillEntry(to, c.Key)
+		f.p.cache.fillEntry(to, c.Key)
 		f.replaceRows(to, c.Key, c.Value)
 		to.Put(c.Key, c.Value)
 	case msg.ChangeRemove:
 		if _, known := i.field(c.Field); known != nil && !known.List {
-			f.p.fillEntry(known, c.Key)
+			f.p.cache.fillEntry(known, c.Key)
 			f.replaceRows(known, c.Key, nil)
 			if known.Remove(c.Key); known.Len() == 0 {
 				i.clear(c.Field)

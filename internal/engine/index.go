@@ -137,7 +137,7 @@ func (p *Partition) foldIndexed(r *msg.Record, indexes []*view.Index) {
 		}
 		for _, c := range p.rowsAfter(x, i, own, before) {
 			if f := i.fieldNamed(c.Field); f != nil && c.Kind != msg.ChangeClear {
-				p.fillEntry(f, c.Key)
+				p.cache.fillEntry(f, c.Key)
 			}
 			if !i.hasRows(&c) {
 				r.Changes, p.cache.unsaved = append(r.Changes, c), p.cache.unsaved+len(c.Value)
@@ -145,7 +145,7 @@ func (p *Partition) foldIndexed(r *msg.Record, indexes []*view.Index) {
 			}
 		}
 	}
-	p.resize(i)
+	p.cache.resize(i)
 }
 
 // rowsAfter returns the rows of the sources that a record has changed. Before is the earlier header.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/base/fifo"
 	"github.com/holdfast-io/holdfast/internal/engine/field"
+	"github.com/holdfast-io/holdfast/internal/engine/lock"
 	"github.com/holdfast-io/holdfast/internal/engine/ordered"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
@@ -116,4 +117,10 @@ func (i *instance) task(name msg.TaskName) *task {
 		return nil
 	}
 	return i.owned.tasks.Get(name)
+}
+
+// isEmpty reports whether an instance has nothing durable.
+func (i *instance) isEmpty(locks *lock.Table) bool {
+	return !i.exists && len(i.fields) == 0 && !locks.Has(i.ref) && !i.hasTickets() &&
+		(i.owned == nil || i.owned.inbox.Len()+i.owned.reminders.Len()+i.owned.tasks.Len() == 0 && i.owned.workflow == nil)
 }

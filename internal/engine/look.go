@@ -9,7 +9,6 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/archive"
 	"github.com/holdfast-io/holdfast/internal/engine/attempts"
 	"github.com/holdfast-io/holdfast/internal/engine/field"
-	"github.com/holdfast-io/holdfast/internal/engine/rows"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -86,15 +85,9 @@ func (p *Partition) allAnswers(yield func(*answers.Entry) bool) {
 			}
 		}
 	}
-	if p.answers.IsWhole() {
-		return
+	if !p.answers.IsWhole() {
+		p.cache.storedAnswers(yield)
 	}
-	table := p.cache.keys.Table(rows.TableAnswer)
-	rows.Must(p.cache.Source.Scan(table, rows.End(table), func(key, value []byte) bool {
-		a, err := answers.DecodeRow(value)
-		rows.Must(err)
-		return !p.answers.IsLiveUnder(a, answers.Key(key[rows.TableBytes:])) || yield(a)
-	}))
 }
 
 // dump writes the durable state of an instance.
@@ -229,4 +222,12 @@ func (p *Partition) Survey(yield func(*Held)) {
 		yield(&held)
 		return true
 	})
+}
+
+// peekInstance returns an instance in memory or a copy of its row, or nil. The caller changes nothing.
+func (p *Partition) peekInstance(ref msg.Ref) *instance {
+	if p.cache.isWhole() || p.instances.get(ref) != nil {
+		return p.findInstance(ref)
+	}
+	return p.cache.peekRow(ref)
 }

@@ -107,7 +107,7 @@ func (n *needs) identity(r *msg.Request, name string, h *handler) {
 
 func (n *needs) outcome(entry *run, o *msg.Outcome) {
 	i := entry.target
-	n.p.learn(i, entry.fields)
+	n.p.cache.learn(i, entry.fields)
 	n.entries(i, o.Changes)
 	n.entries(i, o.Rows)
 	if entry.input != nil {
@@ -156,8 +156,8 @@ func (n *needs) stopped(ref msg.Ref) {
 	}
 	i := n.p.instances.get(ref)
 	if i == nil {
-		if l := n.p.cache.fetched[n.p.cache.keys.Of(rows.TableInstance, ref)]; l != nil && l.done && l.found {
-			i = n.p.install(l.value)
+		if value, found, _ := n.p.holding.Fetched(n.p.cache.keys.Of(rows.TableInstance, ref)); found {
+			i = n.p.cache.install(value)
 		}
 	}
 	if i != nil && i.workflow() != nil {
@@ -195,12 +195,10 @@ func (n *needs) answer(k answers.Key) {
 }
 
 func (n *needs) row(key string, read rows.Read) {
-	l := n.p.cache.fetched[key]
-	if l == nil {
-		l = n.p.beginLoad(key, read)
-		n.p.cache.fetched[key] = l
+	l, isNew := n.p.holding.Fetch(n.p.cache.Source, key, read)
+	if isNew {
+		n.p.cache.beginLoad(l)
 	}
-	l.users++
 	n.loads = append(n.loads, l)
 }
 

@@ -2,15 +2,42 @@ package engine
 
 import (
 	"cmp"
+	"slices"
 
+	"github.com/holdfast-io/holdfast/internal/engine/answers"
+	"github.com/holdfast-io/holdfast/internal/engine/held"
 	"github.com/holdfast-io/holdfast/internal/engine/rows"
 	"github.com/holdfast-io/holdfast/internal/engine/scan"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
+// paging is the part of the cache that has the page of the first held command. No instance leaves memory meanwhile.
+type paging struct {
+	page      *rows.Page
+	executing bool // that command is being executed, so its page is loaded
+}
+
+// loadPage appends the load of a page, which may be nil, unless the command has its page already.
+func (c *cache) loadPage(g *rows.Page, loads []*Load) []*Load {
+	if g == nil || c.page != nil {
+		return loads
+	}
+	c.evict(2 * c.clock.Len()) // one list after the other must not keep rows in memory
+	c.page = g
+	return append(loads, c.beginLoad(held.NewLoad(c.Source, "", g.Read)))
+}
+
+// usePage notes that the first held command is being executed.
+func (c *cache) usePage() { c.executing = true }
+
+// endPage notes that the first held command has ended.
+func (c *cache) endPage() {
+	c.paging = paging{}
+	c.dropDeleted()
+}
+
 // newPage returns an empty page of at most count instances from a ref on.
-func (p *Partition) newPage(from msg.Ref, count int, skips func(string) bool) *rows.Page {
-	c := p.cache
+func (c *cache) newPage(from msg.Ref, count int, skips func(string) bool) *rows.Page {
 	return &rows.Page{First: c.keys.Of(rows.TableInstance, from), End: rows.End(c.keys.Table(rows.TableInstance)), Skips: skips, RowsMax: min(count, c.PageRows)}
 }
 
@@ -20,34 +47,20 @@ func (q request) listedPage() *rows.Page {
 	switch {
 	case p.cache.whole:
 	case q.Operation == msg.OperationList && !q.Parked && q.Status == msg.WorkflowNone:
-		return p.newPage(q.start(), q.Limit+2, nil)
+		return p.cache.newPage(q.start(), q.Limit+2, nil)
 	case q.Operation == msg.OperationList && !q.Parked:
-		return p.newPage(q.start(), p.cache.PageRows, nil)
+		return p.cache.newPage(q.start(), p.cache.PageRows, nil)
 	case q.Operation == msg.OperationRebuild && p.nextBuild() != nil:
 		from, sources := p.sliceOf(p.nextBuild())
-		return p.newPage(from, sources, nil)
+		return p.cache.newPage(from, sources, nil)
 	case q.Operation == msg.OperationCheck && !p.checks.done:
-		return p.newPage(p.checks.from, checkRows, p.isEntityKind)
+		return p.cache.newPage(p.checks.from, checkRows, p.bound.isEntityKind)
 	case q.Operation == msg.OperationSurvey && q.Survey.Subject != msg.SubjectParked && q.Survey.Subject != msg.SubjectDeadLetters:
 		s, count := &scan.Scan{Sum: scan.Sum{Survey: *q.Survey}}, p.cache.PageRows
 		if s.Kind != "" && !s.Counted && (s.Key != "" || s.Subject == msg.SubjectEntities && s.Limit > 0) {
 			count = s.Limit + 2
 		}
-		return p.newPage(s.Start(), count, p.skippedBy(s))
-	}
-	return nil
-}
-
-// isEntityKind reports whether the program serves a kind, and that is no workflow. Any goroutine may call it.
-func (p *Partition) isEntityKind(name string) bool {
-	k := p.kinds[name]
-	return k != nil && !k.isWorkflow()
-}
-
-// skippedBy returns the kinds that a survey need not look at.
-func (p *Partition) skippedBy(s *scan.Scan) func(string) bool {
-	if s.Subject == msg.SubjectRuns {
-		return p.isEntityKind
+		return p.cache.newPage(s.Start(), count, p.bound.skippedBy(s))
 	}
 	return nil
 }
@@ -55,12 +68,12 @@ func (p *Partition) skippedBy(s *scan.Scan) func(string) bool {
 // ascend yields instances in order from a ref on, without the kinds that skips names. Those outside of memory are
 // copies, and end with one page: unless yield has returned false, the result is the ref at which to go on, or zero.
 func (p *Partition) ascend(from msg.Ref, skips func(string) bool, yield func(*instance) bool) (rest msg.Ref) {
-	g := p.pageAt(from, skips)
+	g := p.cache.pageAt(from, skips)
 	stored, more := g.Rows, true
 	yieldStored := func(before *msg.Ref) {
 		for ; more && len(stored) > 0 && (before == nil || stored[0].Ref.Compare(*before) <= 0); stored = stored[1:] {
 			if p.instances.byRef[stored[0].Ref] == nil {
-				more = yield(p.decodeRow(stored[0].Encoded))
+				more = yield(p.cache.decodeRow(stored[0].Encoded))
 			}
 		}
 	}
@@ -86,15 +99,15 @@ func (p *Partition) ascend(from msg.Ref, skips func(string) bool, yield func(*in
 }
 
 // pageAt returns the page that begins at a ref. Unless it was loaded for the command, the loop waits for the store.
-func (p *Partition) pageAt(from msg.Ref, skips func(string) bool) rows.Page {
-	if p.isWhole() {
+func (c *cache) pageAt(from msg.Ref, skips func(string) bool) rows.Page {
+	if c.isWhole() {
 		return rows.Page{}
 	}
-	g := p.newPage(from, p.cache.PageRows, skips)
-	if loaded := p.cache.page; loaded != nil && loaded.First == g.First && p.cache.executing {
+	g := c.newPage(from, c.PageRows, skips)
+	if loaded := c.page; loaded != nil && loaded.First == g.First && c.executing {
 		return *loaded
 	}
-	p.read("", g.Read)
+	c.read("", g.Read)
 	return *g
 }
 
@@ -108,7 +121,7 @@ func (p *Partition) allInstances(yield func(*instance) bool) {
 			if count++; rows.NextKind(i.ref) != last {
 				count, last = 1, rows.NextKind(i.ref)
 			}
-			if !p.isWhole() && p.cache.sample > 0 && count > p.cache.sample {
+			if !p.cache.isWhole() && p.cache.sample > 0 && count > p.cache.sample {
 				skip = last
 			}
 			return skip.Kind == "" && yield(i)
@@ -125,4 +138,24 @@ func (p *Partition) Sample(count int, do func()) {
 		c.sample, c.PageRows = count, count+1
 	}
 	do()
+}
+
+// storedAnswers yields the answers that only the store has.
+func (c *cache) storedAnswers(yield func(*answers.Entry) bool) {
+	table := c.keys.Table(rows.TableAnswer)
+	rows.Must(c.Source.Scan(table, rows.End(table), func(key, value []byte) bool {
+		a, err := answers.DecodeRow(value)
+		rows.Must(err)
+		return !c.answers.IsLiveUnder(a, answers.Key(key[rows.TableBytes:])) || yield(a)
+	}))
+}
+
+// installListed brings an instance into memory if the page of the command has it. Otherwise it returns nil.
+func (c *cache) installListed(ref msg.Ref) *instance {
+	if g := c.page; g != nil && c.executing && c.instances.byRef[ref] == nil {
+		if n := slices.IndexFunc(g.Rows, func(r rows.PageRow) bool { return r.Ref == ref }); n >= 0 {
+			return c.install(g.Rows[n].Encoded)
+		}
+	}
+	return nil
 }

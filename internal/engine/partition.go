@@ -25,8 +25,7 @@ type Partition struct {
 	bound  *bindingTable
 
 	// Durable: the fold of the records.
-	index       msg.Index // of the last record
-	time        msg.Time  // of the latest record
+	time        msg.Time // of the latest record
 	epoch       msg.Epoch
 	instances   instances
 	inboxes     inboxes
@@ -51,6 +50,7 @@ type Partition struct {
 	revisions                  watch.Revisions
 	archive                    runArchive
 	cache                      *cache // nil: the partition has no rows
+	holding                    holding
 	leftovers                  fifo.Queue[leftover]
 	checkpoint                 *checkpoint // nil: none is being taken
 	scratch                    []byte      // for the encoding of journal entries
@@ -63,8 +63,14 @@ type Partition struct {
 
 	// Of the step in progress.
 	load stepLoad
-	now  msg.Time
-	out  *Output // nil between steps, and while records are replayed
+	present
+}
+
+// present is the position of a partition, which its parts read.
+type present struct {
+	index msg.Index // of the last record; durable
+	now   msg.Time  // of the step in progress
+	out   *Output   // nil between steps, and while records are replayed
 }
 
 // kind is a kind that the application serves.
@@ -121,7 +127,7 @@ func newPartition(c Config, bound *bindingTable, locks *lock.Table) *Partition {
 	limits := &p.config.Limits
 	p.channels, p.answers = channel.New(c.Partition, c.Partitions, limits), answers.New(limits)
 	p.attempts, p.deadLetters = attempts.New(limits), deadletter.New(limits)
-	p.inboxes.archive, p.queues.locks, p.deadlocks.p = p.archive.Table, p.locks, p
+	p.inboxes.archive, p.queues.locks, p.deadlocks.p, p.holding.p = p.archive.Table, p.locks, p, p
 	return p
 }
 
@@ -136,9 +142,9 @@ func (p *Partition) Stats() stats.Partition {
 	s.Locked, s.LockRequests = p.locks.Locked(), p.locks.Requests
 	s.Prepared, s.Archived = p.locks.Prepared(), p.archive.Len()
 	s.Parked, s.Unfit, s.Timers = p.parked.Len(), p.checks.unfit, p.timers.Len()
-	s.Answers, s.AnswerBytes, s.OldestAnswer = p.answers.Len(), p.answerBytes(), p.answers.Oldest()
+	s.Answers, s.AnswerBytes, s.OldestAnswer = p.answers.Len(), p.answers.Bytes(), p.answers.Oldest()
 	if s.Cached = len(p.instances.byRef); p.cache != nil {
-		s.CacheBytes, s.Held, s.Stalled = p.usedBytes(), p.cache.held.Len(), p.cache.stalled.Len()
+		s.CacheBytes, s.Held, s.Stalled = p.cache.usedBytes(), p.holding.Len(), p.holding.Stalled()
 	}
 	for i := range p.channels.Outboxes {
 		s.OutboxMessages += p.channels.Outboxes[i].Count
@@ -170,7 +176,7 @@ func (p *Partition) Step(c *msg.Command, out *Output) {
 	p.beginStep(c.Now, out)
 	p.load = stepLoad{records: len(out.Records)}
 	if p.cache != nil {
-		p.stepCached(c)
+		p.holding.step(c)
 	} else {
 		steps[c.Kind](p, c)
 		p.archiveRuns()
@@ -260,8 +266,8 @@ func (p *Partition) findInstance(ref msg.Ref) *instance {
 	case i != nil:
 	case p.archive.Len() > 0:
 		i = p.restoreRun(ref)
-	case !p.isWhole():
-		i = p.loadInstance(ref)
+	case !p.cache.isWhole():
+		i = p.cache.loadInstance(ref)
 	}
 	return i
 }

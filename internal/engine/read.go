@@ -68,7 +68,7 @@ func (p *Partition) Read(c *msg.Command) *msg.Turn {
 	r := c.Request
 	p.beginStep(c.Now, nil)
 	target := p.instances.get(r.Target)
-	if target == nil || !target.exists || target.kind == nil || p.attempts.Len() > 0 || p.locks.IsClosed(r.Target) || p.cache != nil && p.cache.held.Len() > 0 {
+	if target == nil || !target.exists || target.kind == nil || p.attempts.Len() > 0 || p.locks.IsClosed(r.Target) || p.holding.Len() > 0 {
 		return nil
 	}
 	h := target.kind.handlers[r.Handler]
@@ -99,7 +99,7 @@ func (p *Partition) stepRead(c *msg.Command) {
 		return
 	}
 	if fields := c.Turn.State.Fields; field.ReadsRows(fields) {
-		p.learn(p.instances.get(c.Turn.Message.Target), fields)
+		p.cache.learn(p.instances.get(c.Turn.Message.Target), fields)
 	}
 	o := checkRead(c.Turn.State.Fields, c.Outcome)
 	reply := c.Turn.Answer(o)

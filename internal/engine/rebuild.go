@@ -75,7 +75,7 @@ func (p *Partition) neededBuilds(again string) (list []msg.Header) {
 
 // lacksKind reports whether the partition is known to have no instance of a kind.
 func (p *Partition) lacksKind(kind string) bool {
-	lacks := p.isWhole()
+	lacks := p.cache.isWhole()
 	p.instances.order.Ascend(&instance{ref: msg.Ref{Kind: kind}}, func(i *instance) bool {
 		lacks = lacks && i.ref.Kind != kind
 		return false
@@ -123,8 +123,8 @@ func (p *Partition) armSlice(pause time.Duration) {
 	}
 	x.timer = p.timers.Arm(p.now.Add(pause), func(p *Partition) {
 		x.timer = nil
-		if p.armSlice(loadPause); !p.isStalled() && p.cache.held.Len() < heldSlicesMax {
-			p.cache.held.Push(heldCommand{Command: msg.Command{Kind: msg.CommandRequest, Request: &msg.Request{Operation: msg.OperationRebuild}, Waiter: noWaiter{}}})
+		if p.armSlice(loadPause); !p.cache.isStalled() && p.holding.Len() < heldSlicesMax {
+			p.holding.Hold(&msg.Command{Kind: msg.CommandRequest, Request: &msg.Request{Operation: msg.OperationRebuild}, Waiter: noWaiter{}}, nil)
 		}
 	})
 }
@@ -177,8 +177,12 @@ func (q request) rebuild() {
 		x.samples = x.samples[1:]
 	default:
 		for _, one := range found {
+			i := p.cache.installListed(one.ref)
+			if i == nil {
+				i = p.findInstance(one.ref)
+			}
 			r := p.record(msg.RecordViews)
-			r.Instance, r.Changes = p.installListed(one.ref).ref, one.changes
+			r.Instance, r.Changes = i.ref, one.changes
 			p.commit(r)
 		}
 		if delete(x.differs, name); !b.Running && b.Version == "" {
@@ -188,16 +192,6 @@ func (q request) rebuild() {
 	}
 	x.lastIndex = p.index
 	p.armSlice(pause)
-}
-
-// installListed returns an instance that the page of the command may have.
-func (p *Partition) installListed(ref msg.Ref) *instance {
-	if g := p.cache.page; g != nil && p.cache.executing && p.instances.byRef[ref] == nil {
-		if n := slices.IndexFunc(g.Rows, func(r rows.PageRow) bool { return r.Ref == ref }); n >= 0 {
-			return p.install(g.Rows[n].Encoded)
-		}
-	}
-	return p.findInstance(ref)
 }
 
 // slice returns the changes for the next instances of a build, and moves the build past them.

@@ -18,7 +18,7 @@ func (p *Partition) Recover(now msg.Time, epoch msg.Epoch, interrupted []msg.Fin
 		p.answers = answers.New(&p.config.Limits)
 	}
 	if p.started = p.now; p.cache != nil {
-		p.beginReview()
+		p.cache.beginReview()
 	}
 	var busy []*instance
 	p.instances.order.Scan(func(i *instance) bool {
@@ -61,7 +61,7 @@ func (p *Partition) countInterrupted(epoch msg.Epoch, interrupted []msg.Fingerpr
 	// for messages; a request from outside may still be repeated.
 	p.attempts.Interrupt(r, interrupted, func(f msg.Fingerprint) bool {
 		inInbox, source, number, known := attempts.Origin(f)
-		return known && p.isWhole() && !accepted[f] && (inInbox || source < len(p.channels.Consumed) && p.channels.Consumed[source].Has(number))
+		return known && p.cache.isWhole() && !accepted[f] && (inInbox || source < len(p.channels.Consumed) && p.channels.Consumed[source].Has(number))
 	})
 	if len(r.Attempts) > 0 {
 		p.commit(r)
@@ -73,7 +73,7 @@ func (p *Partition) countInterrupted(epoch msg.Epoch, interrupted []msg.Fingerpr
 // million runs at once.
 func (p *Partition) recoverInstance(i *instance) {
 	if p.armTTL(i); p.cache != nil {
-		p.checkDue(i)
+		p.cache.checkDue(i)
 	}
 	if i.owned == nil {
 		return

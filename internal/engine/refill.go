@@ -56,7 +56,7 @@ func (f *Refill) Begin() {
 	p.config.Rows = f.sizes
 	p.cache = newCache(p)
 	p.cache.whole = true
-	p.useAnswerRows(true)
+	p.cache.useAnswerRows(true)
 	for _, x := range p.indexing.declared.Values() {
 		p.cache.settings = append(p.cache.settings, setting(settingDeclared+x.View, &x))
 	}
@@ -75,16 +75,17 @@ func (f *Refill) Adopt(x Instance) {
 	}
 	rows.Must(b.Write(nil, f.write))
 	p.Adopt(x)
-	if p.markChanged(i); old != nil {
+	if p.cache.markChanged(i); old != nil {
 		i.row.used = old.used
 	}
 	i.row.partBytes = i.sizeOfParts()
-	p.resize(i)
-	p.count(i)
+	p.cache.resize(i)
+	f.count(i)
 }
 
 // count adds an instance without an inbox to the totals.
-func (p *Partition) count(i *instance) {
+func (f *Refill) count(i *instance) {
+	p := f.p
 	if i.exists {
 		p.stats.Entities++
 	}
@@ -99,24 +100,24 @@ func (p *Partition) count(i *instance) {
 // Spill writes the changes and empties the memory, if that has grown by more than some bytes.
 func (f *Refill) Spill(above int) {
 	p := f.p
-	if p.usedBytes()-f.kept <= above {
+	if p.cache.usedBytes()-f.kept <= above {
 		return
 	}
 	for _, i := range f.save() {
 		if i.row.link.Listed() && !p.locks.Has(i.ref) { // the table of locks would get them twice
 			p.cache.whole = false
-			p.drop(i)
+			p.cache.drop(i)
 		}
 	}
 	for evicted := true; evicted; {
 		evicted, _ = p.answers.Evict(p.cache.written)
 	}
-	f.kept = p.usedBytes()
+	f.kept = p.cache.usedBytes()
 }
 
 // Finish writes the rest, with all of Tables.
 func (f *Refill) Finish() {
-	f.p.noteTables()
+	f.p.cache.noteTables()
 	f.save()
 }
 
@@ -126,7 +127,7 @@ func (f *Refill) save() []*instance {
 	if p.now, c.headChanged = p.time, true; len(c.changed) > 0 {
 		c.lifetimes = nil
 	}
-	b := p.save()
+	b := p.cache.save()
 	rows.Must(b.Write(c.Source, f.write))
 	p.Written()
 	return b.instances

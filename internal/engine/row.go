@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"iter"
@@ -116,11 +117,11 @@ func (i *instance) noteCleared(f *field.Field) {
 }
 
 // appendPart appends a part, if the instance has it.
-func (p *Partition) appendPart(b []byte, i *instance, x part) []byte {
+func (c *cache) appendPart(b []byte, i *instance, x part) []byte {
 	switch x.sort {
 	case sliceAccepted:
 		if a := i.owned.inbox.Get(x.name.Run); a != nil {
-			return saveAccepted(b, a.id, p.inboxes.fullMessage(a))
+			return saveAccepted(b, a.id, c.inboxes.fullMessage(a))
 		}
 	case sliceTask:
 		if t := i.task(x.name); t != nil {
@@ -142,10 +143,10 @@ func (p *Partition) appendPart(b []byte, i *instance, x part) []byte {
 const wholeRows = 4
 
 // encodeRow returns the row of an instance whose other rows are saved.
-func (p *Partition) encodeRow(i *instance) []byte {
+func (c *cache) encodeRow(i *instance) []byte {
 	r, size := i.row, 96+len(i.ref.Key)+len(i.root.Body)
 	if i.owned != nil || len(i.fields) > 0 {
-		size = min(r.bytes-instanceBytes, size+p.cache.RowBytes)
+		size = min(r.bytes-instanceBytes, size+c.RowBytes)
 	}
 	b, mark := msg.OpenMessage(make([]byte, 0, size), sliceRow, 16)
 	b = msg.AppendTimeField(b, 1, r.due)
@@ -153,14 +154,14 @@ func (p *Partition) encodeRow(i *instance) []byte {
 	b = msg.AppendBoolField(b, 3, r.split != nil)
 	for _, f := range i.fields {
 		if f.Rows != nil {
-			whole := i.workflow() != nil && !f.IsPartial() || f.Bytes <= wholeRows*p.cache.RowBytes
+			whole := i.workflow() != nil && !f.IsPartial() || f.Bytes <= wholeRows*c.RowBytes
 			b = rows.LargeField{Name: f.Name, List: f.List, Whole: whole, Length: f.Len(), Bytes: f.Bytes}.Append(b, 4)
 		}
 	}
-	b = saveBareInstance(msg.CloseMessage(b, mark), i, p.locks, false)
+	b = saveBareInstance(msg.CloseMessage(b, mark), i, c.locks, false)
 	if r.split == nil {
 		for x := range i.allParts() {
-			b = p.appendPart(b, i, x)
+			b = c.appendPart(b, i, x)
 		}
 	}
 	for _, f := range i.fields {
@@ -180,11 +181,10 @@ func (p *Partition) encodeRow(i *instance) []byte {
 	return b
 }
 
-// decodeRow returns the instance that rows.ReadInstance has read. The counters of the partition include it already.
-func (p *Partition) decodeRow(encoded []byte) *instance {
-	i, l := &instance{row: &row{stored: true}}, loader{p, msg.NewDecoder("row", encoded)}
+// row reads an instance without its large fields. The counters of the partition include it already.
+func (l *loader) row() (_ *instance, h rows.Header, _ error) {
+	p, i := l.p, &instance{row: &row{stored: true}}
 	tasks, tickets, accepted := p.stats.Tasks, p.stats.Tickets, p.inboxes.bytes
-	var h rows.Header
 	for l.Next() {
 		switch l.Field() {
 		case sliceRow:
@@ -198,14 +198,20 @@ func (p *Partition) decodeRow(encoded []byte) *instance {
 		}
 	}
 	p.stats.Tasks, p.stats.Tickets, p.inboxes.bytes = tasks, tickets, accepted
-	for _, large := range h.Fields {
-		l.Fail(p.addLargeField(i, large))
-	}
-	if l.Err() != nil || i.index == 0 {
-		rows.Must(fmt.Errorf("%w: partition %d: the row of %s: %w", host.ErrCorrupt, p.config.Partition, i.ref, l.Err()))
-	}
 	if i.kind = p.kinds[i.ref.Kind]; i.kind != nil {
 		i.ref.Kind = i.kind.Name
+	}
+	return i, h, l.Err()
+}
+
+// decodeRow returns the instance that rows.ReadInstance has read.
+func (c *cache) decodeRow(encoded []byte) *instance {
+	i, h, err := c.decode(encoded)
+	for _, large := range h.Fields {
+		err = cmp.Or(err, c.addLargeField(i, large))
+	}
+	if err != nil || i.index == 0 {
+		rows.Must(fmt.Errorf("%w: partition %d: the row of %s: %w", host.ErrCorrupt, c.config.Partition, i.ref, err))
 	}
 	if i.row.due, i.row.used = h.Due, h.Used; h.Used > 0 {
 		i.ensureOwned().used = h.Used
@@ -217,11 +223,11 @@ func (p *Partition) decodeRow(encoded []byte) *instance {
 }
 
 // addLargeField adds a field with rows to an instance, which has its entries already if it is whole.
-func (p *Partition) addLargeField(i *instance, large rows.LargeField) error {
-	prefix := p.cache.keys.Field(i.ref, large.Name)
+func (c *cache) addLargeField(i *instance, large rows.LargeField) error {
+	prefix := c.keys.Field(i.ref, large.Name)
 	switch place, f := i.field(large.Name); {
 	case !large.Whole && f == nil:
-		i.insertField(place, field.Stored(large.Name, large.List, large.Length, large.Bytes, prefix, p.cache))
+		i.insertField(place, field.Stored(large.Name, large.List, large.Length, large.Bytes, prefix, c))
 	case large.Whole && f != nil && f.Len() == large.Length:
 		f.MarkSaved(prefix)
 	default:

@@ -211,7 +211,7 @@ func (p *Partition) stepOutcome(c *msg.Command) {
 	if p.shortenTexts(c.Outcome); entry.group != nil {
 		p.endTurn(entry.group, c.Outcome)
 	} else {
-		p.learn(i, entry.fields)
+		p.cache.learn(i, entry.fields)
 		p.endRun(entry.input, checkRead(entry.fields, c.Outcome))
 	}
 	p.startNext(i)

@@ -47,7 +47,7 @@ func (p *Partition) visitInstances(s *scan.Scan) {
 		return true
 	}
 	more := true
-	rest := p.ascend(s.Start(), p.skippedBy(s), func(i *instance) bool {
+	rest := p.ascend(s.Start(), p.bound.skippedBy(s), func(i *instance) bool {
 		more = visitArchived(&i.ref) && s.Visit(i.showTo(s, shown))
 		return more
 	})

@@ -51,10 +51,11 @@ func (p *Partition) NextDue() (due msg.Time) {
 		}
 	}
 	if p.cache != nil {
-		if p.cache.tending || p.mayResume() {
+		cacheDue := p.cache.tickDue()
+		if cacheDue == atOnce || p.holding.mayResume() {
 			return atOnce
 		}
-		due = earlier(due, earlier(p.wakeDue(), p.cache.retryDue()))
+		due = earlier(due, earlier(cacheDue, p.holding.RetryDue()))
 	}
 	due = earlier(due, p.channels.AckDue())
 	if oldest := p.aging.First(); oldest != nil {
@@ -108,7 +109,7 @@ func (p *Partition) armDelayed(a *accepted) {
 // armTTL arms the timer that deletes an idle entity or an ended workflow, or that begins a
 // scheduled run.
 func (p *Partition) armTTL(i *instance) {
-	if w := i.workflow(); w != nil && w.Scheduled() && (!i.hasEndedRun() || w.Due <= p.retainedUntil(i)) {
+	if w := i.workflow(); w != nil && w.Scheduled() && (!i.hasEndedRun() || w.Due <= i.retainedUntil(&p.config.Limits)) {
 		p.armStart(i, w.Due)
 		return
 	} else if w != nil {
@@ -151,15 +152,15 @@ func (p *Partition) armRetention(i *instance) {
 	if i.owned.ttl != nil || !i.hasEndedRun() || i.owesMessages() {
 		return
 	}
-	i.owned.ttl = p.timers.Arm(p.retainedUntil(i), func(p *Partition) {
+	i.owned.ttl = p.timers.Arm(i.retainedUntil(&p.config.Limits), func(p *Partition) {
 		i.owned.ttl = nil
 		p.expireRun(i)
 	})
 }
 
 // retainedUntil returns the time at which the retention of the oldest ended run is over.
-func (p *Partition) retainedUntil(i *instance) msg.Time {
-	retention := p.config.Limits.WorkflowRetention
+func (i *instance) retainedUntil(limits *Limits) msg.Time {
+	retention := limits.WorkflowRetention
 	if i.kind != nil && i.kind.Retention > 0 {
 		retention = i.kind.Retention
 	}

@@ -32,7 +32,6 @@ func (p *Partition) verify() {
 // counters of the partition.
 type verifier struct {
 	p                                                    *Partition
-	rows, rowBytes                                       int
 	inbox, queued, aside, parked                         int
 	entities, workflows, tasks, tickets, requests, locks int
 }
@@ -53,10 +52,10 @@ func (v *verifier) verifyInstances() {
 	invariant.Check(v.aside == p.queues.aside, "%d inputs wait aside, %d counted", v.aside, p.queues.aside)
 	invariant.Check(v.parked == p.parked.Len(), "%d instances are parked, %d listed", v.parked, p.parked.Len())
 	p.locks.Check(v.requests, v.locks)
-	if c := p.cache; c != nil {
-		invariant.Check(v.rows == c.clock.Len() && v.rowBytes == c.bytes, "%d rows have %d bytes, %d and %d are counted", v.rows, v.rowBytes, c.clock.Len(), c.bytes)
+	if p.cache != nil {
+		p.cache.check()
 	}
-	if !p.isWhole() {
+	if !p.cache.isWhole() {
 		return // Dump shows the totals
 	}
 	invariant.Check(v.inbox == p.inboxes.bytes, "inboxes hold %d bytes and count %d", v.inbox, p.inboxes.bytes)
@@ -78,9 +77,6 @@ func (v *verifier) verifyState(i *instance) {
 	}
 	if i.exists {
 		v.entities++
-	}
-	if i.row != nil {
-		v.rows, v.rowBytes = v.rows+1, v.rowBytes+i.row.bytes
 	}
 	v.locks += p.locks.CountAt(i.ref)
 	if i.owned == nil {

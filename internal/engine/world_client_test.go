@@ -263,7 +263,7 @@ func (c *client) conclude() bool {
 }
 
 // answer gives a reply to its caller.
-func (wt *waiter) answer(h *held) {
+func (wt *waiter) answer(h *heldReply) {
 	if wt.operator != nil {
 		if h.reply.Err != nil && !retryable(&h.reply) {
 			wt.operator.violate("an operator was refused: %v", h.reply.Err)

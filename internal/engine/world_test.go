@@ -32,7 +32,7 @@ type world struct {
 
 	network []parcel
 	runs    []running
-	held    []held
+	held    []heldReply
 	savers  []saver
 	tasks   []taskAttempt
 	tokens  map[string]string // inputs of activities, by token
@@ -145,8 +145,8 @@ type taskAttempt struct {
 	run       *msg.TaskRun
 }
 
-// held is a reply that waits until its record is durable.
-type held struct {
+// heldReply is a reply that waits until its record is durable.
+type heldReply struct {
 	partition msg.Partition
 	index     msg.Index
 	waiter    *waiter
@@ -336,7 +336,7 @@ func (w *world) effect(p *Partition, e *msg.Effect) {
 		if e.Index > p.Index() {
 			w.violate("a reply depends on record %d of partition %d, which ends at %d", e.Index, p.config.Partition, p.Index())
 		}
-		h := held{p.config.Partition, e.Index, e.Waiter.(*waiter), e.Reply}
+		h := heldReply{p.config.Partition, e.Index, e.Waiter.(*waiter), e.Reply}
 		if e.Index <= w.indexes[h.partition] || w.options.mutation.releaseEarly {
 			h.waiter.answer(&h)
 			return
@@ -462,7 +462,7 @@ func (w *world) answerRead(r *running, o *msg.Outcome) {
 		if durable := w.indexes[r.partition]; r.turn.Seen > durable {
 			w.violate("the answer of a read depends on record %d of partition %d, which is durable up to %d", r.turn.Seen, r.partition, durable)
 		}
-		h := held{r.partition, r.turn.Seen, r.turn.Waiter.(*waiter), r.turn.Answer(o)}
+		h := heldReply{r.partition, r.turn.Seen, r.turn.Waiter.(*waiter), r.turn.Answer(o)}
 		h.waiter.answer(&h)
 	default:
 		w.stats.indirect++

@@ -53,6 +53,9 @@ func New(l *limits.Limits) *Table {
 	return t
 }
 
+// Bytes returns the size of the entries in memory.
+func (t *Table) Bytes() int { return t.Ended.Bytes + t.Pending.Bytes }
+
 // Find returns the entry of an identity, or nil.
 func (t *Table) Find(id Identity) *Entry {
 	if t.rows != nil {

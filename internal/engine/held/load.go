@@ -1,0 +1,95 @@
+package held
+
+import (
+	"github.com/holdfast-io/holdfast/internal/base/invariant"
+	"github.com/holdfast-io/holdfast/internal/engine/rows"
+)
+
+// Load is work for a goroutine that may wait for storage. It calls Run, and then the loop calls Queue.Loaded.
+type Load struct {
+	source rows.Reader
+	key    string
+	read   rows.Read
+
+	value []byte
+	found bool
+	err   error
+
+	done  bool
+	users int // held commands
+}
+
+// NewLoad returns a load that no other command shares.
+func NewLoad(source rows.Reader, key string, read rows.Read) *Load {
+	return &Load{source: source, key: key, read: read}
+}
+
+// Run reads the rows.
+func (l *Load) Run() { l.value, l.found, l.err = l.read(l.source, l.key) }
+
+// Fail ends a load with an error, in place of Run.
+func (l *Load) Fail(err error) { l.err = err }
+
+// Key returns the key that the load reads.
+func (l *Load) Key() string { return l.key }
+
+// IsDone reports whether Queue.Loaded was called.
+func (l *Load) IsDone() bool { return l.done }
+
+// Err returns the error of a load that is done, or nil.
+func (l *Load) Err() error { return l.err }
+
+// Fetch returns the load of a row for one more command. The caller begins the load if it is new.
+func (q *Queue) Fetch(source rows.Reader, key string, read rows.Read) (l *Load, isNew bool) {
+	if q.fetched == nil {
+		q.fetched = map[string]*Load{}
+	}
+	if l = q.fetched[key]; l == nil {
+		l, isNew = NewLoad(source, key, read), true
+		q.fetched[key] = l
+	}
+	l.users++
+	return l, isNew
+}
+
+// Loaded notes that a load has run.
+func (q *Queue) Loaded(l *Load) {
+	if l.done = true; invariant.Mutated(invariant.MissAsAbsent) {
+		l.err = nil
+	}
+	if l.err != nil {
+		q.forget(l)
+	}
+}
+
+// Fetched returns a row. Known is false unless a load has read it.
+func (q *Queue) Fetched(key string) (value []byte, found, known bool) {
+	if l := q.fetched[key]; l != nil && l.done {
+		return l.value, l.found, true
+	}
+	return nil, false, false
+}
+
+// Release removes the loads that only this command has needed.
+func (q *Queue) Release(h *Command) {
+	for _, l := range h.Loads {
+		if l.users--; l.users == 0 {
+			q.forget(l)
+		}
+	}
+}
+
+func (q *Queue) forget(l *Load) {
+	if q.fetched[l.key] == l {
+		delete(q.fetched, l.key)
+	}
+}
+
+// ForgetLoads removes the loads whose rows a batch changes.
+func (q *Queue) ForgetLoads(changes []rows.Change) {
+	for n := 0; n < len(changes) && len(q.fetched) > 0 && !invariant.Mutated(invariant.KeepStaleLoad); n++ {
+		if delete(q.fetched, changes[n].Key); changes[n].Before != "" {
+			clear(q.fetched)
+		}
+	}
+}
