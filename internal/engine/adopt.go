@@ -30,7 +30,7 @@ type Tables struct {
 
 // Tables returns the tables of the partition, not copies.
 func (p *Partition) Tables() Tables {
-	return Tables{p.time, p.channels, p.answers, &p.attempts, &p.deadLetters, &p.rules, p.locks, &p.indexing.declared}
+	return Tables{p.time, p.channels, p.answers, &p.attempts, &p.deadLetters, &p.rules, p.locks, p.indexes.Declared()}
 }
 
 // NewAfter returns an empty partition whose records follow an index and a time.

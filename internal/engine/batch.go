@@ -110,6 +110,9 @@ func (c *cache) noteRecord(r *msg.Record) {
 	}
 }
 
+// noteUnsaved counts bytes that were added to a record after noteRecord.
+func (c *cache) noteUnsaved(bytes int) { c.unsaved += bytes }
+
 // markChanged adds an instance to the next batch.
 func (c *cache) markChanged(i *instance) {
 	if i.row == nil {
@@ -145,6 +148,9 @@ func (c *cache) hasUnsaved(batches int) bool {
 func (c *cache) wantsBatch() bool {
 	return c.asked || c.wanted || c.sweepFrom != "" || c.hasUnsaved(1)
 }
+
+// wantBatch lets this step make a batch, or the first one after the last batch is written.
+func (c *cache) wantBatch() { c.wanted, c.tending = true, true }
 
 // RequestBatch lets one of the next ticks make a batch, also if nothing has changed. Crowded says that the
 // disk is full: answers are then kept only for Limits.RetentionMin.
@@ -312,7 +318,7 @@ func (l *loader) headOfRows() {
 	case l.p.cache == nil:
 		l.Unknown()
 	case l.Field() == sliceView:
-		l.Fail(l.p.setView(l.Header(), false))
+		l.Fail(l.p.indexes.Apply(l.Header(), false))
 	case l.Field() == sliceAnswers:
 		l.p.answers.LoadHead(&l.Decoder)
 	default:

@@ -123,6 +123,7 @@ func newCache(p *Partition) *cache {
 		saveHead: p.saveHead,
 	}}
 	c.views = viewrows.New(c.keys.Table(rows.TableView), c.keys.Table(rows.TableChanged))
+	p.indexes.UseRows(c.views)
 	c.RowBytes, c.PageRows = cmp.Or(c.RowBytes, 16<<10), max(cmp.Or(c.PageRows, 512), 2)
 	if c.Budget == nil {
 		c.Budget = rows.Keep(math.MaxInt)
@@ -151,7 +152,6 @@ func (p *Partition) Open() (err error) {
 		return true
 	}))
 	c.savedIndex = p.index
-	p.listIndexes()
 	for n := range c.sent {
 		c.sent[n] = p.channels.Outboxes[n].Next
 	}
@@ -392,6 +392,14 @@ func (c *cache) shed(i *instance, keep int) {
 		}
 	}
 	c.resize(i)
+}
+
+// shedLarge returns a copy of a large field without its saved entries, or else the field.
+func (c *cache) shedLarge(i *instance, f *field.Field) *field.Field {
+	if f.Rows != nil && f.Held() > wholeRows*c.RowBytes && i.row.last <= c.written {
+		return f.Shed(c)
+	}
+	return f
 }
 
 // read returns a row that memory lacks. If no load has it, the loop waits for the store.

@@ -64,7 +64,7 @@ func (p *Partition) fold(r *msg.Record) {
 		p.rules.Set(rule.Kind, rule)
 	}
 	for _, s := range r.Views {
-		if err := p.setView(s, true); err != nil {
+		if err := p.indexes.Apply(s, true); err != nil {
 			rows.Must(fmt.Errorf("%w: record %d: %w", host.ErrCorrupt, r.Index, err))
 		}
 	}

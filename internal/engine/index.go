@@ -2,12 +2,9 @@ package engine
 
 import (
 	"bytes"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
-
-	"github.com/tidwall/btree"
 
 	"github.com/holdfast-io/holdfast/internal/base/invariant"
 	"github.com/holdfast-io/holdfast/internal/engine/field"
@@ -16,98 +13,23 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/view"
 )
 
-// indexing keeps the rows of views in step with the instances (docs/adr/0076).
+// indexer computes the rows of views for instances (docs/adr/0076). Package views has the indexes.
 //
 // Invariants:
 //
 //  1. A record that changes a source has its rows, by all present indexes. So a fold calls no index.
 //  2. Other sources have those rows, too, unless a running build has not passed them (rebuild.go).
 //  3. The sorted rows are those in the hidden maps of the instances.
-type indexing struct {
-	// Durable: the settings in msg.Record.Views.
-	builds   btree.Map[string, view.Build] // by the name of the setting
-	declared btree.Map[string, view.Index]
+type indexer struct {
+	config *Config
+	report func(m *msg.Message, reason string)
 
-	// Volatile.
-	all      []*view.Index // those of the code, and the declared ones
-	ofKind   map[string][]*view.Index
 	supplied []msg.Change // by the turn whose record is the next one
 	reported bool         // a source that could not be indexed
-	rebuilding
 }
 
-// The beginnings of the names of settings. They are stored.
-const (
-	settingBuild    = "build/"
-	settingDeclared = "declared/"
-	settingFeed     = "feed/"
-)
-
-func buildName(of, kind string) string { return settingBuild + of + "/" + kind }
-
-// setting returns a setting, or its deletion if the value is nil.
-func setting[T any](name string, value *T) msg.Header {
-	if value == nil {
-		return msg.Header{Name: name}
-	}
-	b, err := json.Marshal(value)
-	invariant.Check(err == nil, "setting %s: %v", name, err)
-	return msg.Header{Name: name, Value: string(b)}
-}
-
-// setView applies a setting. IsNew is false if the head has it.
-func (p *Partition) setView(s msg.Header, isNew bool) (err error) {
-	switch x := &p.indexing; {
-	case strings.HasPrefix(s.Name, settingBuild):
-		err = setDecoded(&x.builds, s)
-	case strings.HasPrefix(s.Name, settingDeclared):
-		err = setDecoded(&x.declared, s)
-		p.listIndexes()
-	case p.cache == nil:
-	case s.Value == "":
-		p.cache.views.SetFeed(strings.TrimPrefix(s.Name, settingFeed), nil, isNew)
-	default:
-		f := new(view.Feed)
-		err = json.Unmarshal([]byte(s.Value), f)
-		p.cache.views.SetFeed(f.Name, f, isNew)
-	}
-	if err != nil {
-		return fmt.Errorf("setting %s: %w", s.Name, err)
-	}
-	return nil
-}
-
-func setDecoded[T any](table *btree.Map[string, T], s msg.Header) error {
-	if s.Value == "" {
-		table.Delete(s.Name)
-		return nil
-	}
-	var value T
-	err := json.Unmarshal([]byte(s.Value), &value)
-	table.Set(s.Name, value)
-	return err
-}
-
-// listIndexes lists the indexes. A view of the code hides a declared one.
-func (p *Partition) listIndexes() {
-	x := &p.indexing
-	x.all, x.ofKind = nil, map[string][]*view.Index{}
-	for n := range p.config.Indexes {
-		x.all = append(x.all, &p.config.Indexes[n])
-	}
-	for _, declared := range x.declared.Values() {
-		if !p.isViewOfCode(declared.View) {
-			x.all = append(x.all, &declared)
-		}
-	}
-	for _, index := range x.all {
-		x.ofKind[index.Kind] = append(x.ofKind[index.Kind], index)
-	}
-}
-
-func (p *Partition) isViewOfCode(name string) bool {
-	return slices.ContainsFunc(p.config.Indexes, func(x view.Index) bool { return x.View == name })
-}
+// supply sets the rows that a turn has computed for the next record. Commit removes them.
+func (d *indexer) supply(rows []msg.Change) { d.supplied = rows }
 
 // viewFields returns the number of hidden maps, which are the first fields.
 func (i *instance) viewFields() (count int) {
@@ -135,12 +57,13 @@ func (p *Partition) foldIndexed(r *msg.Record, indexes []*view.Index) {
 		if !strings.HasPrefix(i.ref.Key, x.Prefix) {
 			continue
 		}
-		for _, c := range p.rowsAfter(x, i, own, before) {
+		for _, c := range p.indexer.rowsAfter(x, i, own, before) {
 			if f := i.fieldNamed(c.Field); f != nil && c.Kind != msg.ChangeClear {
 				p.cache.fillEntry(f, c.Key)
 			}
 			if !i.hasRows(&c) {
-				r.Changes, p.cache.unsaved = append(r.Changes, c), p.cache.unsaved+len(c.Value)
+				r.Changes = append(r.Changes, c)
+				p.cache.noteUnsaved(len(c.Value))
 				folding{p, i, r}.applyChange(&c)
 			}
 		}
@@ -149,7 +72,7 @@ func (p *Partition) foldIndexed(r *msg.Record, indexes []*view.Index) {
 }
 
 // rowsAfter returns the rows of the sources that a record has changed. Before is the earlier header.
-func (p *Partition) rowsAfter(x *view.Index, i *instance, own []msg.Change, before *msg.Workflow) (list []msg.Change) {
+func (d *indexer) rowsAfter(x *view.Index, i *instance, own []msg.Change, before *msg.Workflow) (list []msg.Change) {
 	call := view.Call{Index: x}
 	switch {
 	case i.kind.isWorkflow():
@@ -172,7 +95,7 @@ func (p *Partition) rowsAfter(x *view.Index, i *instance, own []msg.Change, befo
 		call.Keys = slices.Compact(call.Keys)
 	}
 	cleared := len(list)
-	for _, c := range p.indexing.supplied {
+	for _, c := range d.supplied {
 		if name, _ := view.Of(c.Field); name == x.View {
 			list = append(list, c)
 		}
@@ -180,7 +103,7 @@ func (p *Partition) rowsAfter(x *view.Index, i *instance, own []msg.Change, befo
 	if len(list) > cleared {
 		return list
 	}
-	return append(list, p.callIndex(i, &call).Changes...)
+	return append(list, d.callIndex(i, &call).Changes...)
 }
 
 // isSameForIndex reports whether an index sees no difference between two headers, which may be nil.
@@ -193,7 +116,7 @@ func isSameForIndex(a, b *msg.Workflow) bool {
 }
 
 // callIndex calls an index for an instance. A source that fails gets a row that says so.
-func (p *Partition) callIndex(i *instance, call *view.Call) (result view.Result) {
+func (d *indexer) callIndex(i *instance, call *view.Call) (result view.Result) {
 	x, w := call.Index, i.workflow()
 	switch call.Ref = i.ref; {
 	case i.kind.isWorkflow() && w != nil && !w.Tombstone:
@@ -204,16 +127,16 @@ func (p *Partition) callIndex(i *instance, call *view.Call) (result view.Result)
 	default:
 		return view.Result{Changes: []msg.Change{{Kind: msg.ChangeClear, Field: view.FieldPrefix + x.View}}}
 	}
-	result = p.config.Index(call)
+	result = d.config.Index(call)
 	rows.Must(field.FailureOf(call.State.Fields))
-	if size := (&msg.Outcome{Changes: result.Changes}).Size(); size > p.config.Limits.RecordBytesMax {
+	if size := (&msg.Outcome{Changes: result.Changes}).Size(); size > d.config.Limits.RecordBytesMax {
 		if count := len(result.Changes); count == 1 {
 			call.Keys = []string{result.Changes[0].Key}
 		} else if call.Limit > 1 { // a slice of a build takes fewer entries
 			call.Limit /= 2
-			return p.callIndex(i, call)
+			return d.callIndex(i, call)
 		}
-		result.Err = fmt.Errorf("the rows have %d bytes, the limit is %d: put less into their values", size, p.config.Limits.RecordBytesMax)
+		result.Err = fmt.Errorf("the rows have %d bytes, the limit is %d: put less into their values", size, d.config.Limits.RecordBytesMax)
 	}
 	if result.Err != nil {
 		if result.Changes = nil; call.Keys == nil {
@@ -223,10 +146,10 @@ func (p *Partition) callIndex(i *instance, call *view.Call) (result view.Result)
 			result.Changes = append(result.Changes, x.Failed(key, result.Err))
 		}
 	}
-	for n := 0; n < len(result.Changes) && !p.indexing.reported; n++ {
+	for n := 0; n < len(result.Changes) && !d.reported; n++ {
 		if reason := view.Failure(&result.Changes[n]); reason != "" {
-			p.indexing.reported = true
-			p.reportUnheard(&msg.Message{Target: i.ref, Handler: "index of view " + x.View}, reason)
+			d.reported = true
+			d.report(&msg.Message{Target: i.ref, Handler: "index of view " + x.View}, reason)
 		}
 	}
 	return result
@@ -249,7 +172,7 @@ func (i *instance) hasRows(c *msg.Change) bool {
 func (f folding) replaceRows(of *field.Field, key string, value []byte) {
 	if name, ok := view.Of(of.Name); ok && f.p.cache != nil {
 		old, _ := of.Entries.Get(key)
-		f.p.cache.views.Replace(name, f.i.ref, key, old, value)
+		f.p.indexes.Rows().Replace(name, f.i.ref, key, old, value)
 	}
 }
 
@@ -259,13 +182,27 @@ func (f folding) clearRows(of *field.Field) {
 		return
 	}
 	if name, ok := view.Of(of.Name); ok {
-		if c := f.p.cache; of.Rows != nil && of.Held() > wholeRows*c.RowBytes && f.i.row.last <= c.written {
-			of = of.Shed(c) // the writer of the batch finds the saved entries, so that the step is short
-		}
+		of = f.p.cache.shedLarge(f.i, of) // the writer of the batch finds the saved entries, so that the step is short
 		of.Entries.Scan(func(key string, _ []byte) bool { f.replaceRows(of, key, nil); return true })
 		if of.IsPartial() {
-			f.p.cache.views.Purge(name, f.i.ref, of.Rows.Prefix)
-			f.p.cache.wanted, f.p.cache.tending = true, true
+			f.p.indexes.Rows().Purge(name, f.i.ref, of.Rows.Prefix)
+			f.p.cache.wantBatch()
 		}
 	}
+}
+
+// rebuildInstance returns the rows of some sources of an instance. It first deletes rows that may be of other sources.
+// The index is nil if the build has none.
+func (d *indexer) rebuildInstance(b *view.Build, x *view.Index, i *instance, entry string, limit int) view.Result {
+	deletion := []msg.Change{{Kind: msg.ChangeClear, Field: view.FieldPrefix + b.View}}
+	if x == nil || !strings.HasPrefix(i.ref.Key, x.Prefix) {
+		return view.Result{Changes: deletion}
+	}
+	result := d.callIndex(i, &view.Call{Index: x, From: entry, Limit: limit})
+	if f := i.fieldNamed(deletion[0].Field); f != nil && entry == "" && b.Running {
+		if root, _ := f.Entries.Get(""); x.Field != "" || f.Len() > 1 || root == nil {
+			result.Changes = append(deletion, result.Changes...)
+		}
+	}
+	return result
 }

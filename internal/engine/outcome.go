@@ -209,7 +209,7 @@ func (p *Partition) commitAndReply(r *msg.Record, in *input, o *msg.Outcome) {
 		p.rememberKey(r, in, answer, waits)
 	}
 	if !isEmpty(r) {
-		p.indexing.supplied = o.Rows
+		p.indexer.supply(o.Rows)
 		p.commit(r)
 		p.revisions.Explain(r.Index, in.message)
 	}

@@ -36,9 +36,12 @@ func (c *cache) endPage() {
 	c.dropDeleted()
 }
 
+// pageRows returns a number of instances, or fewer if one page cannot have them.
+func (c *cache) pageRows(count int) int { return min(count, c.PageRows) }
+
 // newPage returns an empty page of at most count instances from a ref on.
 func (c *cache) newPage(from msg.Ref, count int, skips func(string) bool) *rows.Page {
-	return &rows.Page{First: c.keys.Of(rows.TableInstance, from), End: rows.End(c.keys.Table(rows.TableInstance)), Skips: skips, RowsMax: min(count, c.PageRows)}
+	return &rows.Page{First: c.keys.Of(rows.TableInstance, from), End: rows.End(c.keys.Table(rows.TableInstance)), Skips: skips, RowsMax: c.pageRows(count)}
 }
 
 // listedPage returns the page that a request will merge with memory, or nil.
@@ -50,8 +53,8 @@ func (q request) listedPage() *rows.Page {
 		return p.cache.newPage(q.start(), q.Limit+2, nil)
 	case q.Operation == msg.OperationList && !q.Parked:
 		return p.cache.newPage(q.start(), p.cache.PageRows, nil)
-	case q.Operation == msg.OperationRebuild && p.nextBuild() != nil:
-		from, sources := p.sliceOf(p.nextBuild())
+	case q.Operation == msg.OperationRebuild && p.indexes.NextBuild() != nil:
+		from, sources := p.indexes.SliceOf(p.indexes.NextBuild())
 		return p.cache.newPage(from, sources, nil)
 	case q.Operation == msg.OperationCheck && !p.checks.done:
 		return p.cache.newPage(p.checks.from, checkRows, p.bound.isEntityKind)

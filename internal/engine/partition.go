@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/scan"
 	"github.com/holdfast-io/holdfast/internal/engine/stats"
 	"github.com/holdfast-io/holdfast/internal/engine/timers"
+	"github.com/holdfast-io/holdfast/internal/engine/views"
 	"github.com/holdfast-io/holdfast/internal/engine/watch"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
@@ -34,7 +35,7 @@ type Partition struct {
 	attempts    attempts.Table
 	deadLetters deadletter.Table
 	rules       btree.Map[string, msg.KindRule]
-	indexing    indexing
+	indexes     views.Table // the settings of views
 	locks       *lock.Table // with the prepared events
 
 	// Volatile: rebuilt by Recover.
@@ -45,6 +46,8 @@ type Partition struct {
 	parked                     btree.Map[string, *instance]
 	checks                     checks
 	deadlocks                  deadlocks
+	indexer                    indexer
+	builder                    builder
 	views                      scan.Views
 	watchers, progressWatchers watch.Watchers
 	revisions                  watch.Revisions
@@ -128,6 +131,11 @@ func newPartition(c Config, bound *bindingTable, locks *lock.Table) *Partition {
 	p.channels, p.answers = channel.New(c.Partition, c.Partitions, limits), answers.New(limits)
 	p.attempts, p.deadLetters = attempts.New(limits), deadletter.New(limits)
 	p.inboxes.archive, p.queues.locks, p.deadlocks.p, p.holding.p = p.archive.Table, p.locks, p, p
+	indexed := views.Config{Partition: c.Partition, Partitions: c.Partitions, Indexes: c.Indexes}
+	if c.Index != nil {
+		indexed.Kinds = c.Kinds
+	}
+	p.indexes, p.indexer, p.builder = views.New(indexed), indexer{config: &p.config, report: p.reportUnheard}, builder{p: p}
 	return p
 }
 
@@ -221,12 +229,12 @@ func (p *Partition) commit(r *msg.Record) {
 	r.Pruned = max(r.Pruned, p.prunable())
 	p.channels.WriteAcks(r)
 	r.Index = p.index + 1
-	if indexes := p.indexing.ofKind[r.Instance.Kind]; indexes != nil {
+	if indexes := p.indexes.OfKind(r.Instance.Kind); indexes != nil {
 		p.foldIndexed(r, indexes)
 	} else {
 		p.fold(r)
 	}
-	p.indexing.supplied = nil
+	p.indexer.supply(nil)
 	p.out.Records = append(p.out.Records, r)
 	if p.watchers.Has(r.Instance) {
 		p.replyWatchers(r)

@@ -32,7 +32,7 @@ func (p *Partition) Recover(now msg.Time, epoch msg.Epoch, interrupted []msg.Fin
 		p.recoverInstance(i)
 	}
 	if p.cache != nil {
-		p.startBuilds()
+		p.builder.startBuilds()
 	}
 	p.checks.done = p.stats.Workflows == 0
 	for i := range p.channels.Outboxes {

@@ -57,9 +57,7 @@ func (f *Refill) Begin() {
 	p.cache = newCache(p)
 	p.cache.whole = true
 	p.cache.useAnswerRows(true)
-	for _, x := range p.indexing.declared.Values() {
-		p.cache.settings = append(p.cache.settings, setting(settingDeclared+x.View, &x))
-	}
+	p.cache.settings = p.indexes.DeclaredSettings()
 }
 
 // Adopt is Partition.Adopt. It copies the entries and items that are not in memory.

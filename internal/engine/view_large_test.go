@@ -47,20 +47,3 @@ func TestDeletingLargeMapInMemoryLeavesItsSavedRowsToTheBatch(t *testing.T) {
 	wantText(t, "after it", "1 "+left+" "+left, d.count(rows.TableView), r.found("g"), showRows(m.caughtUp(r)))
 	r.sameAsLog()
 }
-
-// All partitions of a node may be on one loop, where requests would wait behind their slices.
-func TestPartitionsTakeTurnsInBuild(t *testing.T) {
-	const partitions, round = 64, 64 * slicePause
-	for isBusy, least := range map[bool]time.Duration{false: 0, true: busyRounds * round} {
-		slots := map[time.Duration]bool{}
-		for id := range msg.Partition(partitions) {
-			p := New(Config{Partition: id, Partitions: partitions})
-			p.now = msg.Time(time.Hour) + 777*msg.Time(id)
-			pause := p.untilSlot(isBusy)
-			if slots[(time.Duration(p.now)+pause)%round/slicePause] = true; pause <= least || pause > least+round {
-				t.Errorf("partition %d pauses for %v, want up to a round more than %v", id, pause, least)
-			}
-		}
-		wantText(t, "different slots", "64", len(slots))
-	}
-}

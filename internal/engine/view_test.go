@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/engine/rows"
+	"github.com/holdfast-io/holdfast/internal/engine/views"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/view"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
@@ -231,7 +232,7 @@ func TestViewAndFeedAgreeWithModel(t *testing.T) {
 			case n < 14:
 				h.mirror.follow(r)
 			case n < 20:
-				r.advance(slicePauseBusy)
+				r.advance(views.SlicePauseBusy)
 			default:
 				h.turn()
 			}
@@ -271,7 +272,7 @@ func TestRebuildKeepsVersionsOfStatesAndResumesAfterCrash(t *testing.T) {
 	}
 	before := version()
 	r.useIndex("thing", "", "1")
-	r.advance(slicePauseBusy + slicePause)
+	r.advance(views.SlicePauseBusy + views.SlicePause)
 	done := r.control(view.Control{}).Builds[0].Done
 	stale, _ := r.page(view.Query{Span: view.All, Count: true, Stale: true})
 	wantText(t, "within the build", "unavailable true true", r.found("g"), 0 < done && done < 20, stale.Count == done)

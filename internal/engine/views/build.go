@@ -1,0 +1,124 @@
+package views
+
+import (
+	"slices"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/base/invariant"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/view"
+)
+
+const (
+	// sliceSources is the number of sources in a slice, which takes about 2 ms.
+	sliceSources = 64
+	// Partitions share loops, so they take turns: a round has a slot of SlicePause for each. One with other work
+	// leaves out busyRounds, and pauses for at least SlicePauseBusy.
+	SlicePause     = 2 * time.Millisecond
+	SlicePauseBusy = 100 * time.Millisecond
+	busyRounds     = 3
+	// sampleSources is the number of sources of an index that a start compares, in all partitions together.
+	sampleSources = 100
+)
+
+// NeededBuilds returns the settings that begin a build for each index that has changed, and for those of one view.
+// LacksKind reports whether the partition is known to have no instance of a kind.
+func (t *Table) NeededBuilds(again string, lacksKind func(string) bool) (list []msg.Header) {
+	for _, index := range t.all {
+		name := buildName(index.View, index.Kind)
+		if known, _ := t.builds.Get(name); known.Version != index.Version || index.View == again {
+			b := view.Build{View: index.View, Kind: index.Kind, Prefix: index.Prefix, Version: index.Version, Running: !lacksKind(index.Kind)}
+			if known.View != "" && known.Prefix != b.Prefix { // it deletes the rows of the other keys, too
+				b.Prefix = ""
+			}
+			list = append(list, setting(name, &b))
+		}
+	}
+	t.builds.Scan(func(name string, b view.Build) bool {
+		if b.Version != "" && t.IndexOf(&b) == nil && !invariant.Mutated(invariant.KeepBuild) {
+			list = append(list, setting(name, &view.Build{View: b.View, Kind: b.Kind, Prefix: b.Prefix, Running: true}))
+		}
+		return true
+	})
+	return list
+}
+
+// IndexOf returns the index of a build, or nil.
+func (t *Table) IndexOf(b *view.Build) *view.Index {
+	for _, x := range t.ofKind[b.Kind] {
+		if x.View == b.View {
+			return x
+		}
+	}
+	return nil
+}
+
+// NextBuild returns the build that gets the next slice, or nil. One whose kind is not served waits for other code.
+func (t *Table) NextBuild() *view.Build {
+	for _, b := range t.builds.Values() {
+		if b.Running && (b.Version == "" || t.serves(b.Kind)) {
+			return &b
+		}
+	}
+	if samples := t.samples; len(samples) > 0 {
+		return new(samples[0])
+	}
+	return nil
+}
+
+// SliceOf returns the first instance of a build's next slice, and the number of its sources.
+func (t *Table) SliceOf(b *view.Build) (from msg.Ref, sources int) {
+	if sources = sliceSources; !b.Running {
+		sources = sampleSources/t.config.Partitions + 1
+	}
+	return msg.Ref{Kind: b.Kind, Key: max(b.Prefix, string(b.Key))}, sources
+}
+
+// untilSlot returns the pause after a slice. So all builds together take about one processor, or beside other work a quarter.
+func (t *Table) untilSlot(now msg.Time, isBusy bool) time.Duration {
+	round, least := time.Duration(t.config.Partitions)*SlicePause, time.Duration(0)
+	if isBusy {
+		least = max(busyRounds*round, SlicePauseBusy)
+	}
+	slot := time.Duration(t.config.Partition) * SlicePause
+	return least + round - (time.Duration(now)+least+round-slot)%round
+}
+
+// BeginSamples lists the finished builds of the code for a comparison. A start calls it after it has committed
+// the needed builds.
+func (t *Table) BeginSamples(lacksKind func(string) bool) {
+	t.differs = map[string]string{}
+	for _, b := range t.builds.Values() {
+		if !b.Running && t.isViewOfCode(b.View) && !lacksKind(b.Kind) {
+			t.samples = append(t.samples, b)
+		}
+	}
+}
+
+// NoteDifference notes a key whose rows in the sample of a build are not those that the code makes.
+func (t *Table) NoteDifference(b *view.Build, key string) { t.differs[buildName(b.View, b.Kind)] = key }
+
+// EndSample removes the sample that NextBuild has returned.
+func (t *Table) EndSample() { t.samples = t.samples[1:] }
+
+// DropSamples removes the samples of a view.
+func (t *Table) DropSamples(name string) {
+	t.samples = slices.DeleteFunc(t.samples, func(b view.Build) bool { return b.View == name })
+}
+
+// Progress returns the settings for a build that a slice has advanced.
+func (t *Table) Progress(b *view.Build) []msg.Header {
+	name := buildName(b.View, b.Kind)
+	delete(t.differs, name)
+	if !b.Running && b.Version == "" {
+		b = nil
+	}
+	return []msg.Header{setting(name, b)}
+}
+
+// EndSlice returns the pause after a slice. Before and after are the indexes of the partition's last record around it.
+func (t *Table) EndSlice(now msg.Time, before, after msg.Index) time.Duration {
+	isBusy := before != t.lastIndex
+	t.lastIndex = after
+	return t.untilSlot(now, isBusy)
+}
