@@ -11,6 +11,8 @@ package seedtest
 import (
 	"flag"
 	"math/rand/v2"
+	"os"
+	"strconv"
 	"testing"
 	"unicode"
 )
@@ -23,10 +25,15 @@ type T struct {
 	random *rand.Rand
 }
 
-// Check runs a property with 100 new seeds, or 20 with -short, until it fails.
+// Check runs a property with 100 new seeds, or 20 with -short, until it fails. The variable RAPID_SEED
+// sets the first of them, as it does for the properties of package laws.
 func Check(t *testing.T, property func(*T)) {
 	t.Helper()
-	seed, count := rand.Uint64(), 100
+	count := 100
+	seed, err := strconv.ParseUint(os.Getenv("RAPID_SEED"), 10, 64)
+	if err != nil {
+		seed = rand.Uint64()
+	}
 	if *only != 0 {
 		seed, count = *only, 1
 	} else if testing.Short() {

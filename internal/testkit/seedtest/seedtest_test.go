@@ -20,6 +20,7 @@ func TestDrawsReachAllValuesAndMagnitudesWithinTheirBounds(t *testing.T) {
 }
 
 func TestSeedRepeatsItsDraws(t *testing.T) {
+	t.Setenv("RAPID_SEED", "")
 	defer func(before uint64) { *only = before }(*only)
 	for seed, wantOne := range map[uint64]bool{0: false, 7: true} {
 		*only = seed
@@ -31,4 +32,15 @@ func TestSeedRepeatsItsDraws(t *testing.T) {
 			t.Errorf("-property-seed=%d: got %d different texts", seed, len(texts))
 		}
 	}
+}
+
+func TestVariableSetsTheFirstSeed(t *testing.T) {
+	t.Setenv("RAPID_SEED", "7")
+	seed := uint64(7)
+	Check(t, func(t *T) {
+		if got, want := t.random.Uint64(), rand.NewPCG(seed, 0).Uint64(); got != want {
+			t.Errorf("got %d, want %d, the first draw of seed %d", got, want, seed)
+		}
+		seed++
+	})
 }
