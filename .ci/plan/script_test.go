@@ -1,0 +1,82 @@
+package main
+
+// Goal: .ci/run loses no failure and no skip. Method: a copy of it runs a table of small steps.
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+const smallTable = `early core front - -
+beside core back - -
+needy core front history -
+late core front - -
+parts share front - -
+`
+
+const smallSteps = `baseline=none
+step_early() { false; echo 'after a failed command'; }
+step_beside() { false | true; }
+step_needy() { echo 'without its tool'; }
+step_late() { echo "late has $seed"; }
+packages_parts() { echo ./a; echo ./b; }
+step_parts() { echo "parts has $*"; printf '%s 3.2\n' "$@" >"$work/packages"; }
+`
+
+// small changes to a new module that has the script and the small steps.
+func small(t *testing.T) {
+	root := t.TempDir()
+	check(t, os.CopyFS(filepath.Join(root, ".ci", "plan"), os.DirFS(".")))
+	output(t, "cp", "-R", "../run", "../tools", "../report", "../kafka", filepath.Join(root, ".ci"))
+	t.Setenv("GOCACHE", strings.TrimSpace(output(t, "go", "env", "GOCACHE")))
+	t.Setenv("XDG_CACHE_HOME", t.TempDir())
+	t.Setenv("CI_SEED", "7")
+	t.Setenv("CI_BASE", "")
+	t.Chdir(root)
+	for name, text := range map[string]string{
+		"go.mod": "module small\n\ngo 1.26\n", ".ci/table": smallTable, ".ci/steps": smallSteps, ".ci/costs": "# costs\nparts ./b 9\nparts ./gone 1\n", "a/x": "", "b/x": "",
+	} {
+		check(t, os.MkdirAll(filepath.Dir(name), 0o700))
+		check(t, os.WriteFile(name, []byte(text), 0o600))
+	}
+	output(t, "git", "init", "--quiet")
+	output(t, "git", "-c", "user.name=test", "-c", "user.email=test@example.com", "-c", "commit.gpgsign=false", "commit", "--quiet", "--allow-empty", "--message=begin")
+}
+
+func TestRunGoesOnAfterFailuresAndNamesThem(t *testing.T) {
+	small(t)
+	bytes, err := exec.CommandContext(t.Context(), ".ci/run").CombinedOutput()
+	out := string(bytes)
+	if err == nil || !strings.HasSuffix(out, "\n2 passed, 2 failed, 1 skipped\n") {
+		t.Errorf("got %v, want a failure with 2 passed, 2 failed, 1 skipped", err)
+	}
+	for text, want := range map[string]bool{
+		"CI_SEED=7 .ci/run early\n": true, "CI_SEED=7 .ci/run beside\n": true, "skipped: needy: this clone lacks": true,
+		"late has 7\n": true, "parts has ./a ./b\n": true, "after a failed command": false, "without its tool": false,
+	} {
+		if strings.Contains(out, text) != want {
+			t.Errorf("the output has %q: got %v, want %v", text, !want, want)
+		}
+	}
+	t.Log(out)
+}
+
+func TestStepRunsAloneAndItsCostIsRecorded(t *testing.T) {
+	small(t)
+	out := output(t, ".ci/run", "parts", "./a/")
+	if !strings.Contains(out, "parts has ./a\n") || !strings.HasSuffix(out, "\n1 passed, 0 failed, 0 skipped\n") {
+		t.Errorf("got\n%s\nwant only parts, with ./a", out)
+	}
+	output(t, ".ci/run", "record")
+	if got, want := output(t, "cat", ".ci/costs"), "# costs\nparts ./a 3\nparts ./b 9\n"; got != want {
+		t.Errorf("got the costs %q, want %q", got, want)
+	}
+	for _, words := range [][]string{{"lat"}, {"late", "./a"}} {
+		if exec.CommandContext(t.Context(), ".ci/run", words...).Run() == nil {
+			t.Errorf("%v: got no error, want one", words)
+		}
+	}
+}
