@@ -23,7 +23,7 @@ step_beside() { false | true; }
 step_needy() { echo 'without its tool'; }
 step_late() { echo "late has $seed"; }
 packages_parts() { echo ./a; echo ./b; }
-step_parts() { echo "parts has $*"; printf '%s 3.2\n' "$@" >"$work/packages"; }
+step_parts() { echo "parts has $*"; printf 'pass small%s 3.2s\n' "${@#.}" >"$work/report"; }
 `
 
 // small changes to a new module that has the script and the small steps.
