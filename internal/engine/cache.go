@@ -344,7 +344,7 @@ func (c *cache) mayLeave(i *instance) bool {
 			return false
 		}
 	}
-	return !o.asleep && (o.tickets == nil || len(o.tickets.starts) == 0)
+	return !o.asleep && !i.hasWaitingStarts()
 }
 
 // hasUnsavedUse reports whether a read has restarted the TTL of an entity since its last batch.
@@ -367,9 +367,7 @@ func (c *cache) drop(i *instance) {
 			c.timers.Disarm(a.timer)
 			a.timer = nil
 		}
-		for _, t := range i.allTickets() {
-			c.timers.Disarm(t.timer)
-		}
+		i.disarmTickets(c.timers)
 	}
 	if c.left != nil {
 		c.left[i.ref] = true

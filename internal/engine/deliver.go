@@ -36,7 +36,7 @@ func (p *Partition) receive(m *msg.Message) {
 	case m.Kind == msg.MessageReply && !m.ReplyTo.Workflow():
 		p.receiveReply(m)
 	case m.Kind == msg.MessagePermit:
-		p.receivePermit(m)
+		permits{p, p.findInstance(m.Target)}.receivePermit(m)
 	case m.Kind == msg.MessageLockRelease:
 		p.receiveRelease(m)
 	case m.Kind == msg.MessageEventCommit || m.Kind == msg.MessageEventAbort:

@@ -183,7 +183,7 @@ func (f folding) applyTasks() {
 		}
 	}
 	for n := range r.Tickets {
-		p.setTicket(i, r.Tickets[n])
+		p.tickets.setTicket(i, r.Tickets[n])
 	}
 	if p.out != nil {
 		f.linkTickets()

@@ -111,7 +111,7 @@ func (l *loader) content(i *instance, kind msg.FieldNumber) {
 	case kind == sliceTask:
 		l.p.setTask(i, l.Task())
 	case kind == sliceTicket:
-		l.p.setTicket(i, l.Ticket())
+		l.p.tickets.setTicket(i, l.Ticket())
 	case kind == sliceReminder:
 		i.ensureOwned().setReminder(l.Reminder())
 	default:

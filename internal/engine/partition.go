@@ -46,6 +46,7 @@ type Partition struct {
 	parked                     btree.Map[string, *instance]
 	checks                     checks
 	deadlocks                  deadlocks
+	tickets                    ticketBook
 	indexer                    indexer
 	builder                    builder
 	views                      scan.Views
@@ -131,6 +132,7 @@ func newPartition(c Config, bound *bindingTable, locks *lock.Table) *Partition {
 	p.channels, p.answers = channel.New(c.Partition, c.Partitions, limits), answers.New(limits)
 	p.attempts, p.deadLetters = attempts.New(limits), deadletter.New(limits)
 	p.inboxes.archive, p.queues.locks, p.deadlocks.p, p.holding.p = p.archive.Table, p.locks, p, p
+	p.tickets = ticketBook{present: &p.present, count: &p.stats.Tickets, rules: &p.rules, channels: p.channels, locks: locks, timers: &p.timers, log: p}
 	indexed := views.Config{Partition: c.Partition, Partitions: c.Partitions, Indexes: c.Indexes}
 	if c.Index != nil {
 		indexed.Kinds = c.Kinds
@@ -223,8 +225,8 @@ func (p *Partition) recordOf(i *instance) *msg.Record {
 // the caller of Step writes it to the log. Every change of durable state goes through here.
 // Then commit delivers the messages that may leave now.
 func (p *Partition) commit(r *msg.Record) {
-	if p.concernsTickets(r) {
-		p.settleTickets(r)
+	if p.tickets.concernsTickets(r) {
+		permits{p, p.instance(r.Instance)}.settleTickets(r)
 	}
 	r.Pruned = max(r.Pruned, p.prunable())
 	p.channels.WriteAcks(r)

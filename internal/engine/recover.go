@@ -82,7 +82,7 @@ func (p *Partition) recoverInstance(i *instance) {
 	for r := range i.owned.reminders.All() {
 		p.armReminder(i, r)
 	}
-	p.recoverTickets(i)
+	permits{p, i}.recoverTickets()
 	for t := range i.owned.tasks.All() {
 		if !t.running {
 			t.inherited = t.Due <= p.started

@@ -162,7 +162,7 @@ func (p *Partition) stepTask(c *msg.Command) {
 	a, ok := p.runningTask(o)
 	if o.Use != nil {
 		ok = ok && !o.Use.Alone && a.ticket != nil && a.ticket.Name == o.Use.Ticket // an attempt may have had several
-		p.noteUse(o)
+		permits{p, p.instances.get(o.Target)}.noteUse(o)
 	}
 	if !ok {
 		return

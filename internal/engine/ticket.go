@@ -4,8 +4,13 @@ import (
 	"slices"
 	"time"
 
+	"github.com/tidwall/btree"
+
 	"github.com/holdfast-io/holdfast/internal/base/invariant"
+	"github.com/holdfast-io/holdfast/internal/engine/channel"
+	"github.com/holdfast-io/holdfast/internal/engine/lock"
 	"github.com/holdfast-io/holdfast/internal/engine/ordered"
+	"github.com/holdfast-io/holdfast/internal/engine/timers"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -69,6 +74,18 @@ func (i *instance) ticket(name msg.TicketName) *ticket {
 	return i.owned.tickets.Get(name)
 }
 
+// hasWaitingStarts reports whether a submitted start waits for the queue of the instance.
+func (i *instance) hasWaitingStarts() bool {
+	return i.owned != nil && i.owned.tickets != nil && len(i.owned.tickets.starts) > 0
+}
+
+// disarmTickets stops the timers of the tickets of an instance that leaves memory.
+func (i *instance) disarmTickets(set *timers.Set[*Partition]) {
+	for _, t := range i.allTickets() {
+		set.Disarm(t.timer)
+	}
+}
+
 // allTickets returns the tickets of the instance, oldest first.
 func (i *instance) allTickets() []*ticket {
 	if !i.hasTickets() {
@@ -77,14 +94,36 @@ func (i *instance) allTickets() []*ticket {
 	return slices.Collect(i.owned.tickets.All())
 }
 
+// ticketBook writes the asks and releases of tickets into records, and so keeps invariant 1 of ticket. It decides
+// nothing about runs and attempts, and sees only these fields of the partition.
+type ticketBook struct {
+	*present
+	count    *int // of all tickets, also outside of memory
+	rules    *btree.Map[string, msg.KindRule]
+	channels *channel.Table
+	locks    *lock.Table // for the partition of a queue
+	timers   *timers.Set[*Partition]
+	log      interface {
+		record(msg.RecordKind) *msg.Record
+		commit(*msg.Record)
+	}
+}
+
+// permits is an instance with its partition. It lets the run and the attempts of the instance begin, wait or end by
+// the answers of queues, and so keeps invariants 2 and 3 of ticket.
+type permits struct {
+	p *Partition
+	i *instance // nil if a message or report names one that does not exist
+}
+
 // setTicket stores a ticket, or its new value.
-func (p *Partition) setTicket(i *instance, value msg.Ticket) {
+func (k *ticketBook) setTicket(i *instance, value msg.Ticket) {
 	all := i.ensureTickets()
 	t := all.Get(value.Name)
 	if t == nil {
 		t = new(ticket)
 		all.Put(value.Name, t)
-		p.stats.Tickets++
+		*k.count++
 	}
 	if t.Ticket = value; t.Task == (msg.TaskName{}) {
 		all.run = t
@@ -99,7 +138,7 @@ func (f folding) endTicket(name msg.TicketName) {
 	}
 	all := f.i.owned.tickets
 	all.Remove(name)
-	f.p.stats.Tickets--
+	*f.p.tickets.count--
 	f.p.timers.Disarm(t.timer)
 	if t.task = nil; all.run == t {
 		all.run = nil
@@ -111,18 +150,18 @@ func (f folding) endTicket(name msg.TicketName) {
 
 // settleTickets adds to a record the tickets of the attempts that it makes due, and the releases of those
 // whose work it ends. Commit calls it for each record that may need it, so no way to end work can forget.
-func (p *Partition) settleTickets(r *msg.Record) {
-	i := p.instance(r.Instance)
+func (q permits) settleTickets(r *msg.Record) {
+	p, i := q.p, q.i
 	if i.hasTickets() {
-		p.settleRun(r, i)
+		p.tickets.settleRun(r, i)
 		for _, name := range r.TasksEnded {
-			p.releaseEnded(r, i, i.task(name))
+			p.tickets.releaseEnded(r, i, i.task(name))
 		}
 	}
 	for n := range r.Tasks {
 		next := activity{&task{Task: r.Tasks[n]}, i, p}
 		if known := i.task(next.Name()); next.Claim != nil && (known == nil || known.Attempt != next.Attempt) {
-			if p.releaseEnded(r, i, known); next.isReady() {
+			if p.tickets.releaseEnded(r, i, known); next.isReady() {
 				next.writeAsk(r)
 			}
 		}
@@ -130,82 +169,83 @@ func (p *Partition) settleTickets(r *msg.Record) {
 }
 
 // concernsTickets reports whether a record may need settleTickets.
-func (p *Partition) concernsTickets(r *msg.Record) bool {
-	return p.stats.Tickets > 0 && changesInstance(r) || slices.ContainsFunc(r.Tasks, func(t msg.Task) bool { return t.Claim != nil })
+func (k *ticketBook) concernsTickets(r *msg.Record) bool {
+	return *k.count > 0 && changesInstance(r) || slices.ContainsFunc(r.Tasks, func(t msg.Task) bool { return t.Claim != nil })
 }
 
 // writeTicket writes a new ticket and its message into a record. The record has to be the next one.
-func (p *Partition) writeTicket(r *msg.Record, i *instance, t msg.Ticket, note msg.Note) {
-	t.Name = msg.TicketName{Run: p.index + 1, Step: msg.StepNumber(len(r.Tickets))}
-	rule, _ := p.rules.Get(i.ref.Kind) // the application may have lost the kind
+func (k *ticketBook) writeTicket(r *msg.Record, i *instance, t msg.Ticket, note msg.Note) {
+	t.Name = msg.TicketName{Run: k.index + 1, Step: msg.StepNumber(len(r.Tickets))}
+	rule, _ := k.rules.Get(i.ref.Kind) // the application may have lost the kind
 	if note.Affinity = rule.Affinity; i.kind != nil {
 		note.Affinity = i.kind.Affinity
 	}
 	note.Key, note.Priority, note.Activity, note.Confirm = t.Key, t.Priority, t.Activity, t.Unconfirmed
 	r.Tickets = append(r.Tickets, t)
-	p.tellQueue(r, &t, msg.QueueAsk, note)
+	k.tellQueue(r, &t, msg.QueueAsk, note)
 }
 
 // writeEnd writes into a record that a ticket is deleted. It reports false if the record says so already.
-func (p *Partition) writeEnd(r *msg.Record, t *ticket) bool {
-	if t.endAt > p.index {
+func (k *ticketBook) writeEnd(r *msg.Record, t *ticket) bool {
+	if t.endAt > k.index {
 		return false
 	}
-	t.endAt, r.Released = p.index+1, append(r.Released, t.Name)
+	t.endAt, r.Released = k.index+1, append(r.Released, t.Name)
 	return true
 }
 
 // writeRelease writes the end of a ticket and its message into a record.
-func (p *Partition) writeRelease(r *msg.Record, t *ticket) {
-	if !p.writeEnd(r, t) || !t.Granted && invariant.Mutated(invariant.KeepWaitingTicket) {
+func (k *ticketBook) writeRelease(r *msg.Record, t *ticket) {
+	if !k.writeEnd(r, t) || !t.Granted && invariant.Mutated(invariant.KeepWaitingTicket) {
 		return
 	}
-	p.tellQueue(r, &t.Ticket, msg.QueueRelease, p.useOf(t))
+	k.tellQueue(r, &t.Ticket, msg.QueueRelease, k.useOf(t))
 }
 
 // useOf returns a note that says when the work of a ticket began.
-func (p *Partition) useOf(t *ticket) msg.Note {
+func (k *ticketBook) useOf(t *ticket) msg.Note {
 	if t.began == 0 || invariant.Mutated(invariant.ForgetStart) {
 		return msg.Note{}
 	}
-	return msg.Note{Began: true, Ago: time.Duration(max(p.now-t.began, 0))}
+	return msg.Note{Began: true, Ago: time.Duration(max(k.now-t.began, 0))}
 }
 
 // tellQueue writes a message about a ticket of the record's instance into the record.
-func (p *Partition) tellQueue(r *msg.Record, t *msg.Ticket, handler string, note msg.Note) {
+func (k *ticketBook) tellQueue(r *msg.Record, t *msg.Ticket, handler string, note msg.Note) {
 	queue := msg.Ref{Namespace: r.Instance.Namespace, Kind: msg.QueueKind, Key: t.Queue}
 	note.Name = t.Name
-	p.channels.Send(r, &msg.Message{Kind: msg.MessageSend, Sender: r.Instance, Target: queue, Handler: handler, Payload: note.Payload()},
-		p.partitionOf(queue, ""))
+	k.channels.Send(r, &msg.Message{Kind: msg.MessageSend, Sender: r.Instance, Target: queue, Handler: handler, Payload: note.Payload()},
+		k.locks.Place(queue, ""))
 }
 
 // ticketRecord returns a record about the tickets of an instance. It is no turn, and does not count for the TTL.
-func (p *Partition) ticketRecord(ref msg.Ref) *msg.Record {
-	r := p.record(msg.RecordAttempt)
+func (k *ticketBook) ticketRecord(ref msg.Ref) *msg.Record {
+	r := k.log.record(msg.RecordAttempt)
 	r.Instance = ref
 	return r
 }
 
 // receivePermit processes the answer of a queue at once, also at a parked instance. It ignores one for a
 // ticket that was released.
-func (p *Partition) receivePermit(m *msg.Message) {
+func (q permits) receivePermit(m *msg.Message) {
+	p, i := q.p, q.i
 	note, err := msg.DecodeNote(m.Payload.Body)
 	invariant.Check(err == nil, "message of %s to %s: %v", m.Sender, m.Target, err)
-	i := p.findInstance(m.Target)
 	switch t := i.ticket(note.Name); {
 	case t == nil:
-		r := p.ticketRecord(m.Target)
+		r := p.tickets.ticketRecord(m.Target)
 		r.Consumed = append(r.Consumed, m.ID)
 		p.commit(r)
 	case t == i.owned.tickets.run:
-		p.answerRun(i, t, m, &note)
+		q.answerRun(t, m, &note)
 	default:
-		p.answerAttempt(i, t, m, &note)
+		q.answerAttempt(t, m, &note)
 	}
 }
 
 // recoverTickets gives each task its newest ticket, and finds an end for all others.
-func (p *Partition) recoverTickets(i *instance) {
+func (q permits) recoverTickets() {
+	p, i := q.p, q.i
 	list := i.allTickets()
 	for _, t := range slices.Backward(list) {
 		if x := i.task(t.Task); x != nil && x.ticket == nil && x.Attempt == t.Attempt {
@@ -215,13 +255,25 @@ func (p *Partition) recoverTickets(i *instance) {
 	for _, t := range list {
 		switch {
 		case t == i.owned.tickets.run:
-			p.armRunDeadline(i, t)
+			q.armRunDeadline(t)
 		case t.Granted && t.task == nil && invariant.Mutated(invariant.ForgetPermits):
 			t.inUse = true
 		case t.Granted:
-			p.inherit(i, t)
+			q.inherit(t)
 		case t.task == nil:
-			p.releaseAt(i, t, atOnce)
+			p.tickets.releaseAt(i, t, atOnce)
 		}
+	}
+}
+
+// verifyTickets checks and counts the tickets of an instance: something has to release each.
+func (v *verifier) verifyTickets(i *instance) {
+	for _, t := range i.allTickets() {
+		v.tickets++
+		if w := i.workflow(); t.Task == (msg.TaskName{}) {
+			invariant.Check(t == i.runTicket() && w != nil && w.Status == msg.WorkflowRunning && w.Queued != t.Granted, "%s has a ticket of no run", i.ref)
+			continue
+		}
+		invariant.Check(t.task != nil || t.inUse || t.timer != nil, "nothing releases the ticket of %s for %s", i.ref, t.Activity)
 	}
 }

@@ -37,22 +37,23 @@ func (g *group) requestClaim() {
 }
 
 // askForRun writes the ticket of a run. Without a claim the run needs no permit any more.
-func (p *Partition) askForRun(i *instance, claim *msg.Claim, turn msg.Fingerprint) {
+func (q permits) askForRun(claim *msg.Claim, turn msg.Fingerprint) {
+	p, i := q.p, q.i
 	w := *i.workflow()
 	r := p.recordOf(i)
 	if p.attempts.Of(turn, p.now) > 0 {
 		r.Attempts = append(r.Attempts, msg.AttemptCount{Input: turn})
 	}
 	if claim == nil {
-		p.admitRun(r, &w)
+		q.admitRun(r, &w)
 		p.commit(r)
 		return
 	}
 	// A run that replaces another one is never refused: that would lose both.
 	note := msg.Note{Since: w.StartedAt, Again: w.LineageOrZero().Earlier > 0}
-	p.writeTicket(r, i, msg.Ticket{Claim: *claim, Unconfirmed: !note.Again}, note)
+	p.tickets.writeTicket(r, i, msg.Ticket{Claim: *claim, Unconfirmed: !note.Again}, note)
 	p.commit(r)
-	p.armRunDeadline(i, i.runTicket())
+	q.armRunDeadline(i.runTicket())
 }
 
 // noteStart writes into a header what a queue has to know about a start that makes or joins the run, and
@@ -78,14 +79,15 @@ func (in *input) awaitsOwnQueue(w *msg.Workflow, same bool) bool {
 }
 
 // admitRun writes into a record that a run waits no longer.
-func (p *Partition) admitRun(r *msg.Record, w *msg.Workflow) {
-	w.Queued, w.Sent, w.Deadline, w.CodeVersion = false, false, 0, p.config.CodeVersion
-	p.sendReceipts(r, w)
+func (q permits) admitRun(r *msg.Record, w *msg.Workflow) {
+	w.Queued, w.Sent, w.Deadline, w.CodeVersion = false, false, 0, q.p.config.CodeVersion
+	q.p.sendReceipts(r, w)
 	r.Workflow = w
 }
 
 // armRunDeadline arms the timer that ends a run which has not got its permit by the deadline of its start.
-func (p *Partition) armRunDeadline(i *instance, t *ticket) {
+func (q permits) armRunDeadline(t *ticket) {
+	p, i := q.p, q.i
 	if deadline := i.workflow().Deadline; deadline > 0 && !t.Granted {
 		t.timer = p.timers.Arm(deadline, func(p *Partition) {
 			t.timer = nil
@@ -98,19 +100,20 @@ func (p *Partition) armRunDeadline(i *instance, t *ticket) {
 }
 
 // answerRun processes the answer of a queue to the ticket of a run.
-func (p *Partition) answerRun(i *instance, t *ticket, m *msg.Message, note *msg.Note) {
+func (q permits) answerRun(t *ticket, m *msg.Message, note *msg.Note) {
+	p, i := q.p, q.i
 	p.queueInbox(i)
-	refused := func(r *msg.Record) { r.Consumed = append(r.Consumed, m.ID); p.writeEnd(r, t) }
+	refused := func(r *msg.Record) { r.Consumed = append(r.Consumed, m.ID); p.tickets.writeEnd(r, t) }
 	switch {
 	case m.Handler == msg.PermitRefuse && note.Err.Code == msg.CodeResourceExhausted:
-		p.refuseRun(i, note.Err, refused)
+		q.refuseRun(note.Err, refused)
 	case m.Handler == msg.PermitRefuse:
 		p.stopRun(i, stop{status: msg.WorkflowFailed, err: note.Err}, refused)
 	default:
 		r, next := p.recordOf(i), t.Ticket
 		if next.Unconfirmed = false; m.Handler == msg.PermitGrant {
 			next.Granted, next.TellAfter = true, note.TellAfter
-			p.admitRun(r, new(*i.workflow()))
+			q.admitRun(r, new(*i.workflow()))
 			p.timers.Disarm(t.timer)
 			t.timer = nil
 		}
@@ -123,7 +126,8 @@ func (p *Partition) answerRun(i *instance, t *ticket, m *msg.Message, note *msg.
 // refuseRun deletes a run for which its queue has no room, so that its id and its idempotency keys can be
 // used again. Its start becomes a dead letter, unless each caller gets the error. An entity gets it with
 // the queue as sender, because a run that has begun may fail with the same error.
-func (p *Partition) refuseRun(i *instance, err *msg.Error, note func(*msg.Record)) {
+func (q permits) refuseRun(err *msg.Error, note func(*msg.Record)) {
+	p, i := q.p, q.i
 	p.stopTurn(i)
 	w, r := *i.workflow(), p.recordOf(i)
 	note(r)
@@ -134,7 +138,7 @@ func (p *Partition) refuseRun(i *instance, err *msg.Error, note func(*msg.Record
 			m.Sender = msg.Ref{Namespace: i.ref.Namespace, Kind: msg.QueueKind, Key: i.runTicket().Queue}
 		}
 	}
-	starts := p.takeStarts(i)
+	starts := q.takeStarts()
 	for n := range r.Answers {
 		a := &r.Answers[n]
 		if p.answers.ByInvocation[a.Invocation].Target != i.ref { // the request of an entity that has made a tail call is done
@@ -163,22 +167,22 @@ func (p *Partition) refuseRun(i *instance, err *msg.Error, note func(*msg.Record
 
 // settleRun adds to a record the release of the ticket of a run that it ends. The record of the first turn
 // tells a queue with a rate that the run has begun.
-func (p *Partition) settleRun(r *msg.Record, i *instance) {
+func (k *ticketBook) settleRun(r *msg.Record, i *instance) {
 	t, next := i.runTicket(), r.Workflow
 	if t == nil {
 		return
 	}
 	if t.Granted {
-		t.began = p.now // the queue keeps an earlier report
+		t.began = k.now // the queue keeps an earlier report
 	}
 	restarts := slices.ContainsFunc(r.Changes, func(c msg.Change) bool { return c.Kind == msg.ChangeRetire })
 	switch {
 	case restarts && !invariant.Mutated(invariant.KeepPermitAtRestart), next != nil && (next.Status.Ended() || next.HandedOver()):
-		p.writeRelease(r, t)
+		k.writeRelease(r, t)
 	case t.TellAfter > 0 && slices.ContainsFunc(r.Changes, func(c msg.Change) bool { return c.Field == msg.JournalField }):
 		r.Tickets = append(r.Tickets, t.Ticket)
 		r.Tickets[len(r.Tickets)-1].TellAfter = 0
-		p.tellQueue(r, &t.Ticket, msg.QueueBegan, p.useOf(t))
+		k.tellQueue(r, &t.Ticket, msg.QueueBegan, k.useOf(t))
 	}
 }
 
@@ -246,12 +250,12 @@ func (q request) replyStart(id msg.InvocationID) {
 	if all := i.ensureTickets(); !slices.Contains(all.starts, id) {
 		all.starts = append(all.starts, id)
 	}
-	q.waitFor(p.acceptanceOf(id))
+	q.waitFor(permits{p, i}.acceptanceOf(id))
 }
 
 // acceptanceOf returns the invocation that stands for the acceptance of a start by a queue.
-func (p *Partition) acceptanceOf(start msg.InvocationID) msg.InvocationID {
-	return p.derivedInvocation(msg.FingerprintOf([]byte("accepted"), start[:]))
+func (q permits) acceptanceOf(start msg.InvocationID) msg.InvocationID {
+	return q.p.derivedInvocation(msg.FingerprintOf([]byte("accepted"), start[:]))
 }
 
 // awaitsQueue reports whether a queue may still refuse the start of a run, and will answer soon.
@@ -285,10 +289,11 @@ type submitter struct {
 }
 
 // takeStarts removes and returns the clients that wait for the queue of a run.
-func (p *Partition) takeStarts(i *instance) (list []submitter) {
+func (q permits) takeStarts() (list []submitter) {
+	p, i := q.p, q.i
 	all := i.owned.tickets
 	for _, id := range all.starts {
-		for _, w := range p.answers.TakeWaiters(p.acceptanceOf(id)) {
+		for _, w := range p.answers.TakeWaiters(q.acceptanceOf(id)) {
 			list = append(list, submitter{w.Waiter, id})
 		}
 	}
@@ -297,11 +302,12 @@ func (p *Partition) takeStarts(i *instance) (list []submitter) {
 }
 
 // confirmStarts replies to the submitted starts of a run that its queue cannot refuse any more.
-func (p *Partition) confirmStarts(i *instance) {
-	if i.owned == nil || i.owned.tickets == nil || len(i.owned.tickets.starts) == 0 || i.awaitsQueue() {
+func (q permits) confirmStarts() {
+	p, i := q.p, q.i
+	if !i.hasWaitingStarts() || i.awaitsQueue() {
 		return
 	}
-	for _, s := range p.takeStarts(i) {
+	for _, s := range q.takeStarts() {
 		p.out.reply(s.waiter, p.index, msg.Reply{Invocation: s.invocation, Workflow: i.shownWorkflow()})
 	}
 }

@@ -29,7 +29,7 @@ func (t *task) wanted() *ticket {
 // awaitPermit asks for a permit unless the attempt has a ticket, and waits for it until the deadline.
 func (a activity) awaitPermit() {
 	if a.wanted() == nil {
-		r := a.p.ticketRecord(a.i.ref)
+		r := a.p.tickets.ticketRecord(a.i.ref)
 		a.writeAsk(r)
 		a.p.commit(r)
 	}
@@ -44,7 +44,7 @@ func (a activity) writeAsk(r *msg.Record) {
 	if a.Attempt == 1 {
 		note.Since = max(a.Asked, a.Due)
 	}
-	a.p.writeTicket(r, a.i, msg.Ticket{Claim: *a.Claim, Task: a.Name(), Activity: a.Activity, Attempt: a.Attempt}, note)
+	a.p.tickets.writeTicket(r, a.i, msg.Ticket{Claim: *a.Claim, Task: a.Name(), Activity: a.Activity, Attempt: a.Attempt}, note)
 }
 
 // linkTickets gives the tickets that a record has added to their tasks.
@@ -60,15 +60,16 @@ func (f folding) linkTickets() {
 }
 
 // answerAttempt processes the answer of a queue to the ticket of an attempt.
-func (p *Partition) answerAttempt(i *instance, t *ticket, m *msg.Message, note *msg.Note) {
-	r, a := p.ticketRecord(i.ref), activity{t.task, i, p}
+func (q permits) answerAttempt(t *ticket, m *msg.Message, note *msg.Note) {
+	p, i := q.p, q.i
+	r, a := p.tickets.ticketRecord(i.ref), activity{t.task, i, p}
 	r.Consumed = append(r.Consumed, m.ID)
 	switch {
 	case t.task == nil || i.task(t.Task) != t.task || a.isLate():
-		p.writeRelease(r, t) // in this record, or a crash would leave a ticket that waits for a second answer
+		p.tickets.writeRelease(r, t) // in this record, or a crash would leave a ticket that waits for a second answer
 		p.commit(r)
 	case m.Handler == msg.PermitRefuse:
-		p.writeEnd(r, t)
+		p.tickets.writeEnd(r, t)
 		a.endIn(r, note.Err)
 	default:
 		r.Tickets = append(r.Tickets, t.Ticket)
@@ -81,7 +82,8 @@ func (p *Partition) answerAttempt(i *instance, t *ticket, m *msg.Message, note *
 }
 
 // inherit hands a granted attempt of an earlier owner to a runner, which adopts it or reports its end.
-func (p *Partition) inherit(i *instance, t *ticket) {
+func (q permits) inherit(t *ticket) {
+	p, i := q.p, q.i
 	t.inUse, t.hold = true, p.now.Add(inheritedHold)
 	if t.task != nil {
 		t.task.inherited = !invariant.Mutated(invariant.RepeatUnderPermit)
@@ -93,8 +95,9 @@ func (p *Partition) inherit(i *instance, t *ticket) {
 }
 
 // noteUse processes the report of a runner on a permit. Repeats change nothing.
-func (p *Partition) noteUse(o *msg.TaskOutcome) {
-	use, i := o.Use, p.instances.get(o.Target)
+func (q permits) noteUse(o *msg.TaskOutcome) {
+	p, i := q.p, q.i
+	use := o.Use
 	t := i.ticket(use.Ticket)
 	if t == nil || !t.inUse {
 		return
@@ -105,8 +108,8 @@ func (p *Partition) noteUse(o *msg.TaskOutcome) {
 		}
 	}
 	if !use.Ended {
-		r := p.ticketRecord(i.ref)
-		p.tellQueue(r, &t.Ticket, msg.QueueBegan, p.useOf(t))
+		r := p.tickets.ticketRecord(i.ref)
+		p.tickets.tellQueue(r, &t.Ticket, msg.QueueBegan, p.tickets.useOf(t))
 		p.commit(r)
 		return
 	}
@@ -114,10 +117,10 @@ func (p *Partition) noteUse(o *msg.TaskOutcome) {
 	t.inUse, t.task = false, nil
 	if !use.Alone {
 		t.hold = 0
-		p.releaseAt(i, t, p.now.Add(releaseWait))
+		p.tickets.releaseAt(i, t, p.now.Add(releaseWait))
 		return
 	}
-	p.releaseAt(i, t, max(t.hold, atOnce))
+	p.tickets.releaseAt(i, t, max(t.hold, atOnce))
 	if x != nil && x.running && i.task(t.Task) == x { // the attempt is gone without an outcome
 		x.running = false
 		activity{x, i, p}.scheduleAt(atOnce)
@@ -131,28 +134,28 @@ func (a activity) spendTicket() {
 		return
 	}
 	if t.task = nil; !t.inUse || invariant.Mutated(invariant.ReleaseAtInterrupt) {
-		a.p.releaseAt(a.i, t, atOnce)
+		a.p.tickets.releaseAt(a.i, t, atOnce)
 	}
 }
 
 // releaseAt releases a ticket at a time, unless a record does so before.
-func (p *Partition) releaseAt(i *instance, t *ticket, due msg.Time) {
-	p.timers.Disarm(t.timer)
-	t.timer = p.timers.Arm(due, func(p *Partition) {
+func (k *ticketBook) releaseAt(i *instance, t *ticket, due msg.Time) {
+	k.timers.Disarm(t.timer)
+	t.timer = k.timers.Arm(due, func(*Partition) {
 		t.timer = nil
-		r := p.ticketRecord(i.ref)
-		p.writeRelease(r, t)
-		p.commit(r)
+		r := k.ticketRecord(i.ref)
+		k.writeRelease(r, t)
+		k.log.commit(r)
 	})
 }
 
 // releaseEnded adds the release of a task's ticket to the record that ends its attempt, unless a function
 // may still use the permit. The task may be nil.
-func (p *Partition) releaseEnded(r *msg.Record, i *instance, x *task) {
+func (k *ticketBook) releaseEnded(r *msg.Record, i *instance, x *task) {
 	if x == nil || x.ticket == nil {
 		return
 	}
-	if t := x.ticket; i.ticket(t.Name) == t && !t.inUse && t.hold <= p.now {
-		p.writeRelease(r, t)
+	if t := x.ticket; i.ticket(t.Name) == t && !t.inUse && t.hold <= k.now {
+		k.writeRelease(r, t)
 	}
 }

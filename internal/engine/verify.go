@@ -95,18 +95,6 @@ func (v *verifier) verifyState(i *instance) {
 	}
 }
 
-// verifyTickets checks and counts the tickets of an instance: something has to release each.
-func (v *verifier) verifyTickets(i *instance) {
-	for _, t := range i.allTickets() {
-		v.tickets++
-		if w := i.workflow(); t.Task == (msg.TaskName{}) {
-			invariant.Check(t == i.runTicket() && w != nil && w.Status == msg.WorkflowRunning && w.Queued != t.Granted, "%s has a ticket of no run", i.ref)
-			continue
-		}
-		invariant.Check(t.task != nil || t.inUse || t.timer != nil, "nothing releases the ticket of %s for %s", i.ref, t.Activity)
-	}
-}
-
 // verifyWorkflow checks that the tasks and callers of a workflow belong to its run, and
 // that an ended run has no tasks. A sent activity belongs to no run.
 func verifyWorkflow(i *instance, w *msg.Workflow) {

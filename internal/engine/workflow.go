@@ -76,7 +76,7 @@ func (p *Partition) startNextTurn(i *instance) {
 			break
 		}
 	}
-	p.confirmStarts(i)
+	permits{p, i}.confirmStarts()
 	p.releaseInstance(i)
 }
 
@@ -361,7 +361,7 @@ func (p *Partition) endTurn(g *group, o *msg.Outcome) {
 		g.handleFault(o.Err.Message, true)
 	case g.i.workflow().Queued:
 		g.i.live.faults = 0
-		p.askForRun(g.i, o.Claim, g.fingerprint)
+		permits{p, g.i}.askForRun(o.Claim, g.fingerprint)
 		g.free()
 	case p.bound.refuse(o) != nil:
 		g.handleFault(p.bound.refuse(o).Message, true)
