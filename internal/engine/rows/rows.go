@@ -9,7 +9,7 @@
 //  4. The keys of instances are in the order of msg.Ref.Compare.
 //
 // A store does not interpret keys or values. For partitions, the package also makes the keys, and reads the rows of
-// instances. That needs no partition, so any goroutine may do it.
+// instances. Those readers need no partition, so any goroutine may call them.
 package rows
 
 import (

@@ -15,7 +15,7 @@ const (
 	// Partitions share loops, so they take turns: a round has a slot of SlicePause for each. One with other work
 	// leaves out busyRounds, and pauses for at least SlicePauseBusy.
 	SlicePause     = 2 * time.Millisecond
-	SlicePauseBusy = 100 * time.Millisecond
+	SlicePauseBusy = 100 * time.Millisecond // the least pause beside other work
 	busyRounds     = 3
 	// sampleSources is the number of sources of an index that a start compares, in all partitions together.
 	sampleSources = 100
