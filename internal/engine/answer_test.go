@@ -227,7 +227,7 @@ func ptr[T any](v T) *T { return &v }
 // Answers younger than RetentionMin are kept. Then new requests with a key are refused;
 // requests without one, and repetitions, are not.
 func TestOldestAnswersAreForgottenAboveAnswerBytesMax(t *testing.T) {
-	r := answersRig(t, Limits{Retention: time.Hour, RetentionMin: time.Minute, AnswerBytesMax: 10_000})
+	r := answersRig(t, Limits{Retention: time.Hour, RetentionMin: time.Minute, AnswerBytesMax: 10_000}).withCheckpoints()
 	key := r.keysOn(0, 1)[0]
 	keyed := func(n int) msg.Request {
 		return msg.Request{Target: ref(key), Handler: "add", Identity: msg.Identity{IdempotencyKey: fmt.Sprint(n)}}
@@ -373,7 +373,7 @@ func TestAnswerDependsOnTheNewestRecordThatItRead(t *testing.T) {
 
 // The checkpoint forgets the deleted entity before the deletion is durable.
 func TestReadOfADeletedEntityDependsOnTheDeletion(t *testing.T) {
-	r := answersRig(t, Limits{})
+	r := answersRig(t, Limits{}).withCheckpoints()
 	r.mustCall("a", "add")
 	want(t, r.call(msg.Request{Operation: msg.OperationDelete, Target: ref("a")}), "")
 	p := r.partitions[r.place(ref("a"))]

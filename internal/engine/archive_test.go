@@ -18,7 +18,7 @@ import (
 func archiveOf(r *rig) *archive.Memory { return r.config.Archive.(*archive.Memory) }
 
 func TestArchivedRunsAnswerAsBefore(t *testing.T) {
-	r := newFlowRig(t, Limits{WorkflowRetention: time.Hour})
+	r := newFlowRig(t, Limits{WorkflowRetention: time.Hour}).withCheckpoints()
 	const runs = 60
 	for n := range runs {
 		r.startFlow(fmt.Sprintf("w%02d", n), action{Do: "call", Name: "x"})
@@ -55,7 +55,7 @@ func TestArchivedRunsAnswerAsBefore(t *testing.T) {
 
 // TestListsShowArchivedRuns compares pages of several lengths with the whole list.
 func TestListsShowArchivedRuns(t *testing.T) {
-	r := newRig(t, 1, Limits{}, thing("add"), flow)
+	r := newRig(t, 1, Limits{}, thing("add"), flow).withCheckpoints()
 	r.program["add"], r.program[msg.HandlerRun] = add, interpret
 	var all, running []string
 	for n := range 40 {
@@ -88,7 +88,7 @@ func TestListsShowArchivedRuns(t *testing.T) {
 }
 
 func TestRunsStayInMemoryIfTheArchiveHasNoRoom(t *testing.T) {
-	r := newFlowRig(t, Limits{})
+	r := newFlowRig(t, Limits{}).withCheckpoints()
 	archiveOf(r).Refuse = true
 	for n := range 20 {
 		r.startFlow(fmt.Sprint("w", n), action{Do: "call", Name: "x"})
@@ -133,7 +133,7 @@ func (*nowhere) Write([]byte) (uint64, bool) { return 1, true }
 
 // A checkpoint is taken while one of the messages is consumed.
 func TestLargeDelayedMessagesWaitInTheArchive(t *testing.T) {
-	r := newRig(t, 1, Limits{}, thing("note"))
+	r := newRig(t, 1, Limits{}, thing("note")).withCheckpoints()
 	r.program["note"] = func(t *msg.Turn) *msg.Outcome {
 		return become(string(t.State.Root.Body) + string(t.Message.Payload.Body[:1]))
 	}
@@ -170,7 +170,7 @@ const answerShare = 1 << 20
 
 // The node of the test may hold no answers.
 func TestAnswersShrinkToAShareWhileTheNodeHoldsTooMany(t *testing.T) {
-	r := newRig(t, 1, Limits{RetentionMin: time.Minute}, thing("say"))
+	r := newRig(t, 1, Limits{RetentionMin: time.Minute}, thing("say")).withCheckpoints()
 	r.program["say"] = func(*msg.Turn) *msg.Outcome { return &msg.Outcome{Output: body(strings.Repeat("x", 8<<10))} }
 	say := func(n int) {
 		want(t, r.call(msg.Request{Target: ref("a"), Handler: "say", Identity: msg.Identity{IdempotencyKey: fmt.Sprint(n)}}), "")

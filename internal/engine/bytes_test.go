@@ -246,7 +246,7 @@ func TestTextOfAPanicIsCut(t *testing.T) {
 }
 
 func TestStepLeavesFurtherLargeRecordsToATick(t *testing.T) {
-	r := newSmallRig(t)
+	r := newSmallRig(t).withRoom()
 	child := []action{{Do: "activity", Name: "render"}}
 	r.submitFlow("c", child...)
 	r.performAll(1, padded("x", valueMax-2))

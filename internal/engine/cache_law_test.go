@@ -39,7 +39,7 @@ func TestEvictingChangesNoReplyAndNoRecord(t *testing.T) {
 	}
 	for seed := first; seed < first+count; seed++ {
 		plain, cached := newLawRig(t, seed), newLawRig(t, seed)
-		cached.withRows()
+		plain.withCheckpoints()
 		for n := range 300 {
 			from := len(plain.log)
 			what := plain.act(true)
@@ -67,7 +67,7 @@ type lawRig struct {
 func newLawRig(t *testing.T, seed uint64) *lawRig {
 	r := newQueueRig(t, seed%4 == 3)
 	r.config.Kinds[0] = thing("add", "get", "mail", "do")
-	r.config.Archive, r.config.Limits.WorkflowRetention, r.eager, r.unverified = nil, 100*time.Second, true, true
+	r.config.Limits.WorkflowRetention, r.eager, r.unverified = 100*time.Second, true, true
 	r.program["add"], r.program["get"], r.program["do"] = add, get, doRandomly
 	r.setTTL(time.Duration(1-seed%2) * time.Minute)
 	return &lawRig{rig: r, random: rand.New(rand.NewPCG(seed, 3))}

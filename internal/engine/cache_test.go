@@ -276,7 +276,7 @@ func TestOutcomesWithFailedLoadsComeAgainWhileRunsAreFull(t *testing.T) {
 }
 
 func TestTasksThatWaitForPermitsLeaveMemoryAndStayOutAtAStart(t *testing.T) {
-	r := newQueueRig(t, false).withRows()
+	r := newQueueRig(t, false)
 	for _, key := range []string{"a", "b", "c"} {
 		r.mustCall(key, "mail")
 	}
@@ -421,4 +421,28 @@ func TestStartReadsNoMoreRowsForMoreState(t *testing.T) {
 	if few, many := read(2), read(50); many != few {
 		t.Errorf("got %d rows for much state, want %d as for little", many, few)
 	}
+}
+
+func TestDefaultRigEvictsRowsAndWaitsForLoads(t *testing.T) {
+	r := newRig(t, 1, Limits{}, thing("add"))
+	r.program["add"] = add
+	r.mustCall("a", "add")
+	wantText(t, "cached and evicted", "0 1", r.stats().Cached, r.stats().Evictions)
+	r.disks[0].late = func(*Load) bool { return true }
+	second := r.ask("a", "add")
+	wantText(t, "the reply, and held commands during the load", "[] 1", second, r.stats().Held)
+	r.disks[0].late = nil
+	r.drain()
+	wantText(t, "the reply after it", "[2]", second)
+}
+
+// TestStartCountsAnInterruptedInputInAStoredInbox has an inbox that the start does not see.
+func TestStartCountsAnInterruptedInputInAStoredInbox(t *testing.T) {
+	r, _ := newRowsRig(t, Limits{})
+	r.holding["add"] = true
+	r.call(msg.Request{Operation: msg.OperationSubmit, Target: ref("a"), Handler: "add"})
+	r.saveAll()
+	input := r.turns[0].Fingerprint()
+	r.restart([]msg.Fingerprint{input})
+	wantText(t, "its count", "1", r.partitions[0].attempts.Of(input, r.now))
 }

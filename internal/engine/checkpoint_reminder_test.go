@@ -11,7 +11,7 @@ import (
 
 func TestRemindersOfOneEntityTakeSeveralSlices(t *testing.T) {
 	const count, bytes, budget = 200, 1000, 4000
-	r := newRig(t, 1, Limits{}, thing("remind", "add"))
+	r := newRig(t, 1, Limits{}, thing("remind", "add")).withCheckpoints()
 	r.program["remind"] = func(turn *msg.Turn) *msg.Outcome {
 		o := &msg.Outcome{}
 		for n := range count {

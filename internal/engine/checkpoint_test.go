@@ -13,7 +13,7 @@ import (
 
 // full returns a rig that holds durable state of every sort.
 func full(t *testing.T) *rig {
-	r := newRig(t, 1, Limits{AttemptsMax: 2}, thing("set", "remind", "slow", "panic", "go", "add"))
+	r := newRig(t, 1, Limits{AttemptsMax: 2}, thing("set", "remind", "slow", "panic", "go", "add")).withCheckpoints()
 	r.program["set"], r.program["slow"], r.program["add"] = fields, add, add
 	r.program["remind"] = func(turn *msg.Turn) *msg.Outcome {
 		return &msg.Outcome{Remind: []msg.Reminder{{Name: "n", Handler: "add", Due: turn.Now + msg.Time(time.Hour), Schedule: msg.Schedule{Cron: "* * * * *"}}}}

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"math"
 	"strings"
 	"testing"
 	"time"
@@ -86,12 +87,13 @@ func crashEverywhere(t *testing.T, begin func(t *testing.T) *rig, steps []func(*
 	}
 	for cut := range records + 1 {
 		r := begin(t)
+		r.durableMax = cut
 		for n, step := range steps {
 			if began[n] < cut {
 				step(r)
 			}
 		}
-		r.log = r.log[:cut]
+		r.log, r.durableMax = r.log[:cut], math.MaxInt
 		r.restart(nil)
 		r.advance(2 * time.Second)
 		r.sameAfterReplay()

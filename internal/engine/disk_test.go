@@ -3,6 +3,7 @@ package engine
 import (
 	"errors"
 	"fmt"
+	"math"
 	"runtime/debug"
 	"slices"
 	"strings"
@@ -62,13 +63,11 @@ func (d *disk) count(table byte) (n int) {
 	return n
 }
 
-// withRows gives the partitions of a new rig small rows, which leave memory at every chance.
-func (r *rig) withRows() *rig {
-	r.config.Archive, r.config.Rows = nil, Rows{RowBytes: 64, PageRows: 3}
-	for range r.partitions {
-		r.disks = append(r.disks, new(disk))
+// withRoom gives the partitions of a rig memory for all their rows.
+func (r *rig) withRoom() *rig {
+	for _, d := range r.disks {
+		d.keep = math.MaxInt
 	}
-	r.restart(nil)
 	return r
 }
 
@@ -100,10 +99,17 @@ func (r *rig) serve(p *Partition) {
 		}
 		return !late
 	})
-	if d.batch != nil && !d.stuck {
+	if d.batch != nil && !d.stuck && len(r.log) <= r.durableMax {
 		d.batch.Write(d, func(changes []rows.Change) error { d.written += len(changes); return d.Write(changes) })
 		d.batch = nil
 		p.Written()
+	}
+}
+
+// awaitLoads lets a partition execute the commands that wait for rows. It carries out none of their effects.
+func (r *rig) awaitLoads(p *Partition) {
+	for r.serve(p); p.IsLoading(); r.serve(p) {
+		r.stepOnly(p.config.Partition, msg.Command{Kind: msg.CommandTick})
 	}
 }
 
@@ -135,23 +141,40 @@ func (r *rig) stats() (sum stats.Partition) {
 	return sum
 }
 
+// replayed returns a partition that has folded the whole log without rows.
+func (r *rig) replayed(c Config) *Partition {
+	r.t.Helper()
+	c.Rows = Rows{}
+	p := New(c)
+	r.replay(p)
+	return p
+}
+
+// reopened returns a partition that is built from a copy of the rows, and the later records.
+func (r *rig) reopened(c Config) *Partition {
+	r.t.Helper()
+	c.Rows.Source = r.disks[c.Partition].Copy()
+	p := New(c)
+	if err := p.Open(); err != nil {
+		r.t.Fatal(err)
+	}
+	r.replay(p)
+	return p
+}
+
 // sameAsLog compares each partition with one that has folded its log without rows.
 func (r *rig) sameAsLog() {
 	r.t.Helper()
-	for _, p := range r.partitions {
-		c := p.config
-		c.Rows = Rows{}
-		plain := New(c)
-		r.replay(plain)
-		if text := difference(p.Dump(), plain.Dump()); text != "" {
-			r.t.Fatalf("partition %d and its log: %s", c.Partition, text)
+	for n, p := range r.partitions {
+		if text := difference(p.Dump(), r.replayed(p.config).Dump()); text != "" {
+			r.t.Fatalf("partition %d and its log: %s", n, text)
 		}
 	}
 }
 
 // newRowsRig returns one partition with rows. The handler "do" counts, and has the effects that the test sets.
 func newRowsRig(t *testing.T, limits Limits) (*rig, *disk) {
-	r := newRig(t, 1, limits, thing("add", "get", "do"), flow).withRows()
+	r := newRig(t, 1, limits, thing("add", "get", "do"), flow)
 	r.program["add"], r.program["get"], r.program[msg.HandlerRun] = add, get, interpret
 	return r, r.disks[0]
 }
@@ -193,6 +216,20 @@ func (r *rig) listAll(p msg.Partition, kind string, limit int, between func()) (
 		keys, after, more = append(keys, reply.Keys...), reply.More, reply.More != ""
 	}
 	return keys
+}
+
+// list returns a page of a list. Like a node, it asks again while the page has room.
+func (r *rig) list(p msg.Partition, q msg.Request) (page msg.Reply) {
+	for q.Operation = msg.OperationList; ; {
+		a := &caller{}
+		r.step(p, msg.Command{Kind: msg.CommandRequest, Waiter: a, Request: new(q)})
+		part := a.reply(r.t)
+		page.Keys, page.Workflows = append(page.Keys, part.Keys...), append(page.Workflows, part.Workflows...)
+		q.After, q.Limit = part.More, q.Limit-len(part.Keys)
+		if q.After == "" || q.Limit <= 0 {
+			return page
+		}
+	}
 }
 
 // puts returns changes that put entries into the map "m".

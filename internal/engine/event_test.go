@@ -379,7 +379,7 @@ func TestOnlyCreatingEventsCreateEntitiesOfAStrictKind(t *testing.T) {
 
 // Here it waits for a parked entity. The event has no deadline, and is applied in the end.
 func TestEventThatWaitsLongReleasesItsOtherKeys(t *testing.T) {
-	r := newEventRig(t, Limits{AttemptsMax: 2})
+	r := newEventRig(t, Limits{AttemptsMax: 2}).withRoom() // an idle entity leaves memory with the count of its faults
 	keys := r.keyOnEach()
 	r.program["go"] = func(*msg.Turn) *msg.Outcome { return &msg.Outcome{Fault: "no"} }
 	r.mustCall(keys[2], "add")

@@ -20,7 +20,7 @@ import (
 
 // Goal: the work of the engine grows with the number of things, not with its square. Method:
 // each workload runs with n and with 10 n things, in processes that count the statements that
-// they execute.
+// they execute. Their rows stay in memory: each load of an instance costs its whole size.
 
 // workVariable is the environment variable that holds n.
 const workVariable = "HOLDFAST_ENGINE_WORK"
@@ -99,7 +99,7 @@ var workloads = map[string]func(t *testing.T, n int){
 		r.wantRoot("a", fmt.Sprint(n))
 	},
 	"a machine defers messages": func(t *testing.T, n int) {
-		r := newMachine(t, 1, Limits{})
+		r := newMachine(t, 1, Limits{}).withRoom()
 		r.unverified = true
 		for range n {
 			r.submit("a", "job", "x")
@@ -110,7 +110,7 @@ var workloads = map[string]func(t *testing.T, n int){
 		}
 	},
 	"an entity with reminders is deleted": func(t *testing.T, n int) {
-		r := newRig(t, 1, Limits{}, thing("set", "clear"))
+		r := newRig(t, 1, Limits{}, thing("set", "clear")).withRoom()
 		r.program["set"] = func(t *msg.Turn) *msg.Outcome {
 			o := add(t)
 			for i := range n {
@@ -122,7 +122,7 @@ var workloads = map[string]func(t *testing.T, n int){
 		want(t, r.call(msg.Request{Operation: msg.OperationDelete, Target: ref("a")}), "")
 	},
 	"delayed messages for one key fall due": func(t *testing.T, n int) {
-		r := newRig(t, 1, Limits{}, thing("add"))
+		r := newRig(t, 1, Limits{}, thing("add")).withRoom()
 		r.unverified = true
 		r.program["add"] = add
 		for i := range n {
@@ -135,7 +135,7 @@ var workloads = map[string]func(t *testing.T, n int){
 
 // newUnverifiedRig returns a rig whose steps do no extra work.
 func newUnverifiedRig(t *testing.T) *rig {
-	r := newFlowRig(t, Limits{})
+	r := newFlowRig(t, Limits{}).withRoom()
 	r.unverified = true
 	return r
 }

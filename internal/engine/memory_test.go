@@ -178,7 +178,7 @@ func TestKeysWithoutAnEntityUseNoMemory(t *testing.T) {
 }
 
 func TestCheckpointForgetsDeletedEntities(t *testing.T) {
-	r := newRig(t, 1, Limits{}, thing("add"))
+	r := newRig(t, 1, Limits{}, thing("add")).withCheckpoints()
 	r.program["add"] = add
 	for n := range 2000 {
 		key := ref(fmt.Sprint(n))

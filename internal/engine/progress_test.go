@@ -52,9 +52,12 @@ func TestWatcherOfProgressWakesOnlyForItsValueAndStatus(t *testing.T) {
 	r.signal("w", "1")
 	watcher = r.watchProgress(wantProgress(t, watcher.reply(t), "running 1"))
 
-	header := r.describe("w")
-	if r.signal("w", "1"); r.describe("w") != header {
-		t.Error("a turn with the same progress has written the header")
+	before := len(r.log)
+	r.signal("w", "1")
+	for _, l := range r.log[before:] {
+		if record, err := msg.DecodeRecord(l.bytes); err != nil || record.Workflow != nil {
+			t.Errorf("got %+v, %v of a turn with the same progress, want a record without the header", record, err)
+		}
 	}
 	r.operate(msg.OperationPause, "w")
 	r.operate(msg.OperationResume, "w")
@@ -71,8 +74,8 @@ func TestWatcherOfProgressWakesOnlyForItsValueAndStatus(t *testing.T) {
 	r.sameAfterReplay()
 }
 
-func TestProgressOutlastsItsRunInTheArchive(t *testing.T) {
-	crashAfterEachRecord(t, newProgressRig, func(t *testing.T, r *rig) {
+func TestProgressOutlastsItsRunInTheStoreAndTheArchive(t *testing.T) {
+	test := func(t *testing.T, r *rig) {
 		r.submitOnce("w", action{Do: "await"})
 		r.signalOnce("w", "7")
 		for n := range 12 {
@@ -80,11 +83,13 @@ func TestProgressOutlastsItsRunInTheArchive(t *testing.T) {
 		}
 		r.advance(time.Minute)
 		if r.partitions[r.place(flowRef("w"))].instances.byRef[flowRef("w")] != nil {
-			t.Fatal("the run is not archived")
+			t.Fatal("the run is still in memory")
 		}
 		clear(r.program)
 		wantProgress(t, r.operate(msg.OperationProgress, "w"), "completed 7")
-	})
+	}
+	crashAfterEachRecord(t, newProgressRig, test)
+	crashAfterEachRecord(t, func(t *testing.T) *rig { return newProgressRig(t).withCheckpoints() }, test)
 }
 
 func TestWatcherOfProgressWakesWhenItsRunIsRefused(t *testing.T) {

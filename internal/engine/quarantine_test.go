@@ -145,6 +145,7 @@ func TestQuarantineOfARequestWithoutIdentityEndsAfterTheRetention(t *testing.T) 
 // the count.
 func TestInterruptedInputThatIsDoneIsNotCounted(t *testing.T) {
 	r, from, to := twoPartitions(t, Limits{})
+	r.withRoom() // a start that finds stored rows does not see all inboxes, and keeps the count (docs/adr/0071)
 	r.program["go"] = sendTo("add", to[0])
 	r.mustCall(from, "go")
 	want(t, r.call(msg.Request{Operation: msg.OperationSubmit, Target: ref(to[0]), Handler: "add"}), "")

@@ -115,7 +115,7 @@ func TestEarlierRunsAreTheHistoriesThatWereReplaced(t *testing.T) {
 }
 
 func TestEarlierRunsSurviveTheArchiveAndExpireOneByOne(t *testing.T) {
-	r := newFlowRig(t, Limits{WorkflowRetention: time.Hour})
+	r := newFlowRig(t, Limits{WorkflowRetention: time.Hour}).withCheckpoints()
 	r.submitFlow("w", action{Do: "await"}, action{Do: "fail"})
 	r.signal("w", "1")
 	r.advance(20 * time.Minute)

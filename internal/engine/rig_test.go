@@ -2,6 +2,7 @@ package engine
 
 import (
 	"fmt"
+	"math"
 	"testing"
 	"time"
 
@@ -30,8 +31,9 @@ type rig struct {
 	reports     []msg.Reply                             // to operators
 	invocations uint64
 	crashAfter  int // records from now on; 0: no crash
+	durableMax  int // records; no batch is written after more, so a test may cut the log there
 	out         Output
-	disks       []*disk // by partition; nil: the partitions have no rows
+	disks       []*disk // by partition; nil: see withCheckpoints
 	eager       bool    // see settle
 	unverified  bool    // partitions are not verified after each step, which takes too long in a test
 }
@@ -45,9 +47,20 @@ type caller struct {
 // Answer implements msg.Waiter.
 func (a *caller) Answer(msg.Reply) {}
 
+// newRig returns partitions with small rows, which leave memory at every chance.
 func newRig(t *testing.T, partitions int, limits Limits, kinds ...msg.Kind) *rig {
-	r := &rig{t: t, now: startTime, program: map[string]func(*msg.Turn) *msg.Outcome{}, holding: map[string]bool{},
-		config: Config{Partitions: partitions, Kinds: kinds, Limits: limits, Archive: &archive.Memory{}}}
+	r := &rig{t: t, now: startTime, durableMax: math.MaxInt, program: map[string]func(*msg.Turn) *msg.Outcome{}, holding: map[string]bool{},
+		config: Config{Partitions: partitions, Kinds: kinds, Limits: limits, Rows: Rows{RowBytes: 64, PageRows: 3}}}
+	for range partitions {
+		r.disks = append(r.disks, new(disk))
+	}
+	r.restart(nil)
+	return r
+}
+
+// withCheckpoints gives a new rig the old format: no rows, all state in memory, and an archive.
+func (r *rig) withCheckpoints() *rig {
+	r.config.Archive, r.config.Rows, r.disks = &archive.Memory{}, Rows{}, nil
 	r.restart(nil)
 	return r
 }
@@ -312,19 +325,26 @@ func wantResult(t *testing.T, r msg.Reply, result string) {
 	}
 }
 
-// sameAfterReplay compares every partition with one that is built from its log, and with one
-// that is built from a checkpoint.
+// sameAfterReplay compares every partition with one that is built from its log, with one that is built from its rows
+// and the later records, and with one that is built from a checkpoint.
 func (r *rig) sameAfterReplay() {
 	r.t.Helper()
 	for n, p := range r.partitions {
 		state := p.Dump()
-		if text := difference(r.checkpoint(p).Dump(), state); text != "" {
-			r.t.Fatalf("partition %d from a checkpoint: %s", n, text)
+		same := func(source string, other *Partition) {
+			r.t.Helper()
+			if text := difference(other.Dump(), state); text != "" {
+				r.t.Fatalf("partition %d from %s: %s", n, source, text)
+			}
 		}
-		replayed := r.rebuild(msg.Partition(n))
-		if text := difference(replayed.Dump(), state); text != "" {
-			r.t.Fatalf("partition %d from its log: %s", n, text)
+		whole := r.replayed(p.config)
+		same("its log", whole)
+		if r.disks == nil {
+			whole = p
+		} else {
+			same("its rows", r.reopened(p.config))
 		}
+		same("a checkpoint", r.checkpoint(whole))
 	}
 }
 
@@ -394,8 +414,11 @@ func (r *rig) keysOn(p msg.Partition, count int) (keys []string) {
 	return keys
 }
 
+// instance returns an instance in memory or a copy of its row, or nil.
+func (r *rig) instance(ref msg.Ref) *instance { return r.partitions[r.place(ref)].peekInstance(ref) }
+
 func (r *rig) root(key string) string {
-	i := r.partitions[r.place(ref(key))].instances.byRef[ref(key)]
+	i := r.instance(ref(key))
 	if i == nil || !i.exists {
 		return ""
 	}

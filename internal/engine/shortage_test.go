@@ -177,7 +177,7 @@ func TestShortageDeletesExpiredAnswersWithoutRequests(t *testing.T) {
 }
 
 func TestReplayArchivesEndedRuns(t *testing.T) {
-	r := newFlowRig(t, Limits{})
+	r := newFlowRig(t, Limits{}).withCheckpoints()
 	for n := range 40 {
 		r.submitFlow(fmt.Sprint(n))
 	}

@@ -185,7 +185,7 @@ func TestChangesOfAFailedTurnAreKeptOnlyWithKeep(t *testing.T) {
 		if len(reply.Payload.Body) > 0 {
 			t.Fatalf("got output %q with an error, want none", reply.Payload.Body)
 		}
-		kept := r.root("a") == "r" && r.root("b") == "1" && r.partitions[0].instances.byRef[ref("a")].reminder("n") != nil
+		kept := r.root("a") == "r" && r.root("b") == "1" && r.instance(ref("a")).reminder("n") != nil
 		if kept != keep || !keep && r.root("a")+r.root("b") != "" {
 			t.Fatalf("keep %v: got roots %q and %q, want changes only if kept", keep, r.root("a"), r.root("b"))
 		}
@@ -259,7 +259,7 @@ func TestDeleteClearsStateAndRemindersAndLeavesTheKey(t *testing.T) {
 		want(t, gone.reply(t), "")
 		wantResult(t, behind.reply(t), "1")
 		version()
-		i := r.partitions[0].instances.byRef[ref("a")]
+		i := r.instance(ref("a"))
 		if len(i.fields) != 0 || i.owned != nil && i.owned.reminders.Len() > 0 {
 			t.Fatal("fields or reminders are left")
 		}
@@ -371,7 +371,7 @@ func TestListReturnsTheKeysOfAKindInOrderPageByPage(t *testing.T) {
 	}
 	want(t, r.call(msg.Request{Operation: msg.OperationDelete, Target: ref("c")}), "")
 	for after, expected := range map[string]string{"": "[a b d]", "a": "[b d e]", "bb": "[d e]", "e": "[]"} {
-		got := r.call(msg.Request{Operation: msg.OperationList, Target: msg.Ref{Kind: "thing"}, After: after, Limit: 3})
+		got := r.list(0, msg.Request{Target: msg.Ref{Kind: "thing"}, After: after, Limit: 3})
 		if fmt.Sprint(got.Keys) != expected {
 			t.Errorf("after %q: got %v, want %s", after, got.Keys, expected)
 		}

@@ -20,6 +20,8 @@ func (r *rig) survey(q msg.Survey) msg.Reply {
 // newCrowdedRig returns one partition with more things than a slice has.
 func newCrowdedRig(t *testing.T) (r *rig, roots map[string]string) {
 	r, roots = newRig(t, 1, Limits{}, thing("add")), map[string]string{}
+	r.config.Rows.PageRows = 0 // the default
+	r.restart(nil)
 	r.program["add"], r.unverified = add, true // a check after each call would read all entities
 	for n := range 3000 {
 		r.mustCall(fmt.Sprint(2*n), "add")
@@ -44,7 +46,7 @@ func TestViewShowsTheStateAtItsFirstSlice(t *testing.T) {
 			r.mustCall(fmt.Sprint(random.IntN(6000)), "add")
 			r.call(msg.Request{Operation: msg.OperationDelete, Target: ref(fmt.Sprint(random.IntN(6000)))})
 		}
-		r.checkpoint(r.partitions[0]) // removes tombstones
+		r.saveAll() // removes tombstones
 	}
 	if slices < 3 || !maps.Equal(got, roots) || len(r.partitions[0].views) > 0 {
 		t.Errorf("got %d rows in %d slices, equal: %v, open views: %d; want the %d first ones in at least 3, and no view",
@@ -74,7 +76,7 @@ func TestViewThatCannotContinueFails(t *testing.T) {
 }
 
 func TestSurveyFindsEachRunOnceAndLeavesItInTheArchive(t *testing.T) {
-	r := newFlowRig(t, Limits{WorkflowRetention: time.Hour})
+	r := newFlowRig(t, Limits{WorkflowRetention: time.Hour}).withCheckpoints()
 	r.unverified = !fulltest.On()
 	const runs = 1200
 	for n := range runs {

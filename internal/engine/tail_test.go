@@ -187,6 +187,7 @@ func TestCancellationDoesNotOvertakeTheStartOfAChild(t *testing.T) {
 	r.holding["parent"] = true
 	r.submitFlow("parent", action{Do: "child", Name: "w", Sub: []action{awaits}, Start: true}, action{Do: "cancel", Name: "w"})
 	r.finish(r.runs[0])
+	r.awaitLoads(r.partitions[r.place(flowRef("parent"))])
 	r.runs, r.queue[0], r.queue[1] = nil, r.queue[1], r.queue[0] // the transport reorders them
 	r.drain()
 	r.wantStatus("w", "cancelled")

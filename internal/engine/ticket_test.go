@@ -89,7 +89,7 @@ func newQueueRig(t *testing.T, queued bool) *rig {
 
 func (r *rig) toyQueue() *toyQueue {
 	at := msg.Ref{Kind: msg.QueueKind, Key: "q"}
-	return toyQueueOf(r.partitions[r.place(at)].instances.get(at).root)
+	return toyQueueOf(r.instance(at).root)
 }
 
 // wantTickets fails the test unless the queue and the instances have the tickets of these ids, in order.

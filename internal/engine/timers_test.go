@@ -183,7 +183,7 @@ func TestReminderInTheQueueFiresAgainAfterACrash(t *testing.T) {
 // its times.
 func TestBacklogRunsInPortions(t *testing.T) {
 	const count = 3 * backlogMax
-	r := newRig(t, 1, Limits{}, thing("slow", "ring", "set", "get"))
+	r := newRig(t, 1, Limits{}, thing("slow", "ring", "set", "get")).withRoom()
 	r.program["slow"], r.program["ring"], r.program["get"] = add, add, get
 	r.program["set"] = func(turn *msg.Turn) *msg.Outcome {
 		o := add(turn)
@@ -196,6 +196,7 @@ func TestBacklogRunsInPortions(t *testing.T) {
 			q = msg.Request{Operation: msg.OperationCall, Target: ref(fmt.Sprint("r", n)), Handler: "set"}
 		}
 		r.stepOnly(0, msg.Command{Kind: msg.CommandRequest, Request: &q, Waiter: &caller{}})
+		r.awaitLoads(r.partitions[0])
 		for len(r.runs) > 0 {
 			run := r.runs[0]
 			r.runs = r.runs[1:]
@@ -219,6 +220,7 @@ func TestBacklogRunsInPortions(t *testing.T) {
 		run := r.runs[0]
 		r.runs = r.runs[1:]
 		r.finish(run)
+		r.serve(r.partitions[0])
 		if due := r.partitions[0].NextDue(); due > 0 && due <= r.now {
 			r.stepOnly(0, msg.Command{Kind: msg.CommandTick})
 		}

@@ -396,16 +396,14 @@ func TestListReturnsWorkflowsWithAStatus(t *testing.T) {
 		ids[r.place(flowRef(id))] = append(ids[r.place(flowRef(id))], id)
 	}
 	for p := range ids {
-		a := &caller{}
-		r.step(p, msg.Command{Kind: msg.CommandRequest, Waiter: a, Request: &msg.Request{
-			Operation: msg.OperationList, Target: msg.Ref{Kind: "flow"}, Limit: 100, Status: msg.WorkflowRunning}})
+		reply := r.list(p, msg.Request{Target: msg.Ref{Kind: "flow"}, Limit: 100, Status: msg.WorkflowRunning})
 		var want []string
 		for _, id := range ids[p] {
 			if strings.ContainsAny(id[2:], "13579") {
 				want = append(want, id)
 			}
 		}
-		if reply := a.reply(t); fmt.Sprint(reply.Keys) != fmt.Sprint(want) || len(reply.Workflows) != len(want) {
+		if fmt.Sprint(reply.Keys) != fmt.Sprint(want) || len(reply.Workflows) != len(want) {
 			t.Errorf("partition %d: got %v with %d, want %v", p, reply.Keys, len(reply.Workflows), want)
 		}
 	}

@@ -86,13 +86,13 @@ func (w *world) finish() {
 func (w *world) done() (done map[string]bool, balance int) {
 	done = map[string]bool{}
 	for _, p := range w.partitions {
-		p.instances.order.Scan(func(i *instance) bool {
+		p.allInstances(func(i *instance) bool {
 			if !strict(i.ref.Kind) || !i.exists {
 				return true
 			}
 			balance += balanceOf(w, i)
-			if _, f := i.field("tokens"); f != nil {
-				f.Entries.Scan(func(token string, _ []byte) bool {
+			if fields := i.snapshot().Fields; fields != nil {
+				fields.Entries("tokens", func(token string, _ []byte) bool {
 					done[token] = true
 					return true
 				})
@@ -144,7 +144,7 @@ func (w *world) finishDeadLetters(done map[string]bool) {
 func (w *world) finishPartitions() {
 	for n, p := range w.partitions {
 		s := p.Stats()
-		p.instances.order.Scan(func(i *instance) bool {
+		p.allInstances(func(i *instance) bool {
 			if i.workflow() != nil {
 				w.stats.workflows++
 			}

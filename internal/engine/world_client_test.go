@@ -343,6 +343,8 @@ func (w *world) givenUp(e *msg.Error) bool {
 func (a *exchange) takeResult(r *msg.Reply) {
 	w := a.client.w
 	switch {
+	case r.Status == msg.StatusUnknown && r.Err != nil && r.Err.Code == msg.CodeUnavailable: // a load has failed
+		return
 	case r.Err != nil && r.Status == msg.StatusUnknown:
 		w.violate("submitted %s is unknown: %v", a.plan.Token, r.Err)
 	case r.Status == msg.StatusPending:

@@ -16,11 +16,12 @@ import (
 
 // mutant is a bug, with the violation that the world has to report.
 type mutant struct {
-	name     string
-	noticed  string // parts of the violation; one of them is enough
-	sort     uint64 // of worlds; see worldOf
-	alone    bool   // only worlds with one partition can find it
-	mutation mutation
+	name        string
+	noticed     string // parts of the violation; one of them is enough
+	sort        uint64 // of worlds; see worldOf
+	alone       bool   // only worlds with one partition can find it
+	checkpoints bool   // it needs the old format
+	mutation    mutation
 }
 
 var mutants = []mutant{{
@@ -44,7 +45,8 @@ var mutants = []mutant{{
 	name: "messages are processed in the order of their arrival", noticed: " does plan |two outcomes",
 	mutation: mutation{before: func(_ *world, p *Partition, c *msg.Command) {
 		if c.Kind == msg.CommandDeliver && !p.channels.Consumed[c.Message.ID.Source].Has(c.Message.ID.Number) && !ages(p, c.Message.ID) {
-			p.channels.Inlets[c.Message.ID.Source].Arrived = c.Message.ID.Number - 1
+			inlet := &p.channels.Inlets[c.Message.ID.Source]
+			inlet.Arrived = max(inlet.Arrived, c.Message.ID.Number-1)
 		}
 	}},
 }, {
@@ -63,7 +65,10 @@ var mutants = []mutant{{
 	name: "a read is answered before its state is durable", noticed: "the answer of a read depends on",
 	mutation: mutation{readEarly: true},
 }, {
-	name: "a checkpoint is published before the log is durable at its end", noticed: "", sort: 1,
+	name: "a checkpoint is published before the log is durable at its end", noticed: "", sort: 1, checkpoints: true,
+	mutation: mutation{publishEarly: true},
+}, {
+	name: "a batch is published before its records are durable", noticed: "", sort: 1,
 	mutation: mutation{publishEarly: true},
 }, {
 	name: "deferred inputs come back in another order", noticed: " does plan ", sort: 4,
@@ -114,7 +119,11 @@ var mutants = []mutant{{
 	}},
 }, {
 	name: "answers are lost by a crash", noticed: " twice|never submitted",
-	mutation: mutation{rebuilt: func(p *Partition) { p.answers = answers.New(&p.config.Limits) }},
+	mutation: mutation{rebuilt: func(p *Partition) {
+		p.answers = answers.New(&p.config.Limits)
+		p.cache.answers = p.answers
+		p.cache.useAnswerRows(true)
+	}},
 }, {
 	name: "the outcome of an abandoned run counts", noticed: "late outcome",
 	mutation: mutation{before: func(_ *world, p *Partition, c *msg.Command) {
@@ -133,9 +142,9 @@ var mutants = []mutant{{
 		}
 	}},
 }, {
-	name: "answers are forgotten without a record", noticed: "replay", sort: 3,
+	name: "answers are forgotten without a record", noticed: "replay",
 	mutation: mutation{replayed: true, after: func(_ *world, p *Partition) {
-		if a := p.answers.Ended.Front(); a != nil && p.answers.Ended.Len > 20 {
+		if a := p.answers.Ended.Front(); a != nil && p.answers.Ended.Len > 5 {
 			p.answers.Remove(a)
 		}
 	}},
@@ -231,7 +240,7 @@ func TestPlantedBugsAreFound(t *testing.T) {
 			}
 			for seed := uint64(0); seed < seedsMax; seed++ {
 				o := worldOf(seed*stride + m.sort)
-				o.crashes, o.mutation = 40, m.mutation
+				o.crashes, o.checkpoints, o.mutation = 40, m.checkpoints, m.mutation
 				violation := newWorld(o).run()
 				if violation == "" {
 					continue

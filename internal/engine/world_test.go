@@ -14,8 +14,8 @@ import (
 // world simulates a log group: partitions that take one command at a time, a log that is
 // durable up to some record, parcels between partitions that are delayed, reordered and
 // duplicated, runs that end in any order or are abandoned, clients that repeat requests,
-// checkpoints that are taken in slices between steps, and crashes. One seed gives one
-// history.
+// rows that leave memory and are loaded again (or checkpoints that are taken in slices
+// between steps), and crashes. One seed gives one history.
 //
 // The world checks the partitions after each step (check), and its program checks the turns
 // (execute). The method finish checks the final state.
@@ -33,6 +33,7 @@ type world struct {
 	network []parcel
 	runs    []running
 	held    []heldReply
+	stores  []store
 	savers  []saver
 	tasks   []taskAttempt
 	tokens  map[string]string // inputs of activities, by token
@@ -51,22 +52,23 @@ type world struct {
 
 // worldOptions configures a world.
 type worldOptions struct {
-	seed       uint64
-	partitions int
-	steps      int
-	keys       int // of accounts
-	fan        int // sends of a plan
-	clients    int
-	crashes    int           // per 10,000 steps
-	slow       string        // key of an entity whose turns take long
-	wide       int           // sends of some plans
-	pace       time.Duration // most that the time moves at once
-	faults     int           // percent of the turns
-	defers     int           // percent of the plans that wait for others
-	operator   bool          // an operator resumes, skips and redelivers
-	forgetful  bool          // clients repeat no request whose answer may be forgotten
-	limits     Limits
-	mutation   mutation
+	seed        uint64
+	partitions  int
+	steps       int
+	keys        int // of accounts
+	fan         int // sends of a plan
+	clients     int
+	crashes     int           // per 10,000 steps
+	slow        string        // key of an entity whose turns take long
+	wide        int           // sends of some plans
+	pace        time.Duration // most that the time moves at once
+	faults      int           // percent of the turns
+	defers      int           // percent of the plans that wait for others
+	operator    bool          // an operator resumes, skips and redelivers
+	forgetful   bool          // clients repeat no request whose answer may be forgotten
+	checkpoints bool          // the partitions have the old format, and no rows
+	limits      Limits
+	mutation    mutation
 }
 
 // mutation is a planted bug, which the world has to find.
@@ -76,7 +78,7 @@ type mutation struct {
 	releaseEarly bool // replies leave before their record is durable
 	performEarly bool // activities begin before the record that requests them is durable
 	readEarly    bool // a read is answered directly before the state that it read is durable
-	publishEarly bool // a checkpoint becomes current before the log is durable at its end
+	publishEarly bool // a batch or checkpoint is published before the log is durable at its end
 
 	before  func(w *world, p *Partition, c *msg.Command) // is called before each step
 	after   func(w *world, p *Partition)                 // is called after each step
@@ -88,6 +90,7 @@ type worldStats struct {
 	accepts, attempts, acks, resumed, skipped, redelivered, pruned, blocked, early int
 	performed, interrupted, workflows                                              int
 	direct, indirect                                                               int // reads
+	publications, loads, evictions                                                 int
 	deferred, bounced                                                              int
 	granted, prepared, aborted, cut                                                int
 }
@@ -175,11 +178,11 @@ func newWorld(o worldOptions) *world {
 		options: o, random: rand.New(rand.NewPCG(o.seed, 1)), now: startTime,
 		partitions: make([]*Partition, o.partitions), indexes: make([]msg.Index, o.partitions),
 		savers: make([]saver, o.partitions), stamps: map[string]msg.Index{}, states: map[string]string{}, trace: sha256.New(),
-		tokens: map[string]string{}, cut: map[string]bool{},
+		stores: make([]store, o.partitions), tokens: map[string]string{}, cut: map[string]bool{},
 	}
 	w.planner.w = w
 	for n := range w.partitions {
-		w.partitions[n] = w.empty(msg.Partition(n))
+		w.partitions[n] = w.restore(msg.Partition(n), true)
 		w.recover(msg.Partition(n), nil)
 	}
 	for n := range o.clients {
@@ -188,8 +191,8 @@ func newWorld(o worldOptions) *world {
 	return w
 }
 
-func (w *world) empty(p msg.Partition) *Partition {
-	return New(Config{Partition: p, Partitions: w.options.partitions, Kinds: kinds, Events: transfers, Limits: w.options.limits})
+func (w *world) config(p msg.Partition) Config {
+	return Config{Partition: p, Partitions: w.options.partitions, Kinds: kinds, Events: transfers, Limits: w.options.limits}
 }
 
 func (w *world) chance(percent int) bool { return w.random.IntN(100) < percent }
@@ -231,6 +234,7 @@ func (w *world) turn() {
 		w.crash()
 		return
 	}
+	w.serve()
 	switch n := w.random.IntN(1000); {
 	case n < 280:
 		w.clients[w.random.IntN(len(w.clients))].act()
@@ -285,6 +289,7 @@ func shortRead(p *Partition, c *msg.Command) *msg.Turn {
 
 // dispatch appends the records of a step to the log, and then carries out its effects.
 func (w *world) dispatch(p *Partition) {
+	w.takeRows(p)
 	for _, r := range w.out.Records {
 		bytes := msg.AppendRecord(nil, r)
 		w.trace.Write(bytes)
@@ -506,10 +511,14 @@ func (w *world) tick() {
 	}
 }
 
-// save takes a slice of a checkpoint, or begins one.
+// save requests a batch for a publication. In the old format, it takes a slice of a checkpoint, or begins one.
 func (w *world) save() {
 	n := w.random.IntN(len(w.partitions))
 	s, p := &w.savers[n], w.partitions[n]
+	if !w.options.checkpoints {
+		p.RequestBatch(false)
+		return
+	}
 	if !s.taking {
 		s.taking, s.start, s.slices = true, p.BeginCheckpoint(), nil
 		return
@@ -543,7 +552,7 @@ func (w *world) publish(n int) {
 
 // rebuild returns a partition that is built from the log, or from a checkpoint and the log.
 func (w *world) rebuild(n msg.Partition, from *saved) *Partition {
-	p := w.empty(n)
+	p := New(w.config(n))
 	if from != nil {
 		for _, slice := range from.slices {
 			if err := p.Load(slice); err != nil {
@@ -561,7 +570,7 @@ func (w *world) rebuild(n msg.Partition, from *saved) *Partition {
 }
 
 // replay compares each partition with one that is built from the log, and with those that
-// are built from the kept checkpoints.
+// are built from the kept rows or checkpoints.
 func (w *world) replay() {
 	if w.options.mutation.planted && !w.options.mutation.replayed {
 		return
@@ -569,6 +578,10 @@ func (w *world) replay() {
 	for n, p := range w.partitions {
 		want := p.Dump()
 		w.sameState("replay from nothing", w.rebuild(msg.Partition(n), nil).Dump(), want)
+		for _, published := range w.stores[n].published {
+			w.stats.replays++
+			w.sameState(fmt.Sprintf("replay of partition %d from its rows", n), w.open(msg.Partition(n), published).Dump(), want)
+		}
 		for _, s := range w.savers[n].kept {
 			w.stats.replays++
 			what := fmt.Sprintf("replay of partition %d from the checkpoint of %d to %d", n, s.start, s.end)
@@ -601,14 +614,9 @@ func (w *world) crash() {
 	}
 	w.network, w.runs, w.held, w.tasks = nil, nil, nil, nil
 	w.now += msg.Time(w.duration(2 * time.Second))
-	for n := range w.partitions {
-		s := &w.savers[n]
-		from := s.current
-		if w.chance(20) {
-			from = nil
-		}
-		s.taking, s.ready = false, nil
-		w.partitions[n] = w.rebuild(msg.Partition(n), from)
+	for n, p := range w.partitions {
+		w.stats.evictions += int(p.Stats().Evictions)
+		w.partitions[n] = w.restore(msg.Partition(n), w.chance(20))
 		if f := w.options.mutation.rebuilt; f != nil {
 			f(w.partitions[n])
 		}
@@ -620,6 +628,19 @@ func (w *world) crash() {
 		c.disconnect()
 	}
 	w.checkAll()
+}
+
+// restore returns a partition that is built from the log, and from the saved state unless it begins from nothing.
+func (w *world) restore(n msg.Partition, fromNothing bool) *Partition {
+	if !w.options.checkpoints {
+		return w.reopen(n, fromNothing)
+	}
+	s := &w.savers[n]
+	s.taking, s.ready = false, nil
+	if fromNothing {
+		return w.rebuild(n, nil)
+	}
+	return w.rebuild(n, s.current)
 }
 
 func (w *world) recover(n msg.Partition, interrupted []msg.Fingerprint) {
@@ -637,6 +658,7 @@ func (w *world) quiet() {
 		w.deliver()
 		w.execute()
 		w.perform()
+		w.serve()
 		if !busy {
 			if w.sync(); w.durable < len(w.log) {
 				continue
@@ -661,7 +683,12 @@ func (w *world) settled() bool {
 		done = c.conclude() && done
 	}
 	for _, p := range w.partitions {
-		p.instances.order.Scan(func(i *instance) bool {
+		if !done || p.IsLoading() || p.stats.Workflows+p.stats.Tasks+p.inboxes.bytes+p.queues.waiting > 0 {
+			return false // without reading all rows
+		}
+	}
+	for _, p := range w.partitions {
+		p.allInstances(func(i *instance) bool {
 			if i.live != nil && !i.live.idle() {
 				done = false
 			}
@@ -748,5 +775,8 @@ func (w *world) takeLock(p *Partition) {
 }
 
 func (w *world) operation(p *Partition, r *msg.Request) {
+	if p.IsLoading() {
+		return // an earlier operation may wait for its rows, and this one would repeat it
+	}
 	w.step(p.config.Partition, msg.Command{Kind: msg.CommandRequest, Request: r, Waiter: &waiter{operator: w}})
 }

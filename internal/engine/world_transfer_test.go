@@ -250,11 +250,16 @@ func (w *world) checkTransfers(done map[string]bool) {
 	}
 	after := map[string][]string{}
 	for _, p := range w.partitions {
-		p.instances.order.Scan(func(i *instance) bool {
-			if _, f := i.field("transfers"); f != nil && strict(i.ref.Kind) {
-				for n := 1; n < len(f.Items); n++ {
-					after[string(f.Items[n-1])] = append(after[string(f.Items[n-1])], string(f.Items[n]))
-				}
+		p.allInstances(func(i *instance) bool {
+			if fields := i.snapshot().Fields; fields != nil && strict(i.ref.Kind) {
+				last := ""
+				fields.Items("transfers", func(n int, item []byte) bool {
+					if n > 0 {
+						after[last] = append(after[last], string(item))
+					}
+					last = string(item)
+					return true
+				})
 			}
 			return true
 		})

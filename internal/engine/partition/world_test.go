@@ -22,6 +22,8 @@ import (
 // sends the entry to a sink; they repeat requests without a reply. The world can crash
 // before any step. It also gives the loops effects that begin and interrupt activities.
 //
+// The partitions have rows, which leave memory at every chance, or checkpoints.
+//
 // The world checks the order rule, the release rule and the rule of checkpoints in each
 // step. At the end it checks that every acknowledged entry is in its ledger and in its
 // sink, once.
@@ -36,6 +38,7 @@ type world struct {
 	now        msg.Time
 	full       bool // the buffer has no room
 	partitions int
+	rows       *worldRows // nil: the partitions take checkpoints
 
 	flying  *host.Frame
 	turns   []*msg.Turn
@@ -61,6 +64,7 @@ type world struct {
 	late    []byte // for plantLateAppend: the previous record
 
 	crashes, checkpoints, trims, failedSlices, routed, answers, begun, interrupted int
+	loads, publications                                                            int
 }
 
 // worldTask is an activity that its loop holds.
@@ -83,6 +87,7 @@ const (
 	plantLostDurable        // loops do not learn that a frame is durable
 	plantEarlyTask          // an activity begins before its record is durable
 	plantLostTask           // an activity is lost
+	plantLostLoad           // a load never ends; only worlds with rows have one
 	plantCount
 )
 
@@ -110,8 +115,9 @@ type worldClient struct {
 }
 
 type worldWaiter struct {
-	client *worldClient
+	client *worldClient // nil: the world inspects a state
 	done   bool
+	state  *msg.Snapshot
 }
 
 func (w *worldWaiter) Answer(msg.Reply) { panic("only the world answers") }
@@ -128,7 +134,7 @@ type worldFailure string
 
 func (w *world) fail(format string, args ...any) { panic(worldFailure(fmt.Sprintf(format, args...))) }
 
-func newWorld(seed uint64, partitions, loops int) *world {
+func newWorld(seed uint64, partitions, loops int, checkpoints bool) *world {
 	w := &world{
 		random: rand.New(rand.NewPCG(seed, 7)), now: noon, partitions: partitions, seen: map[string]int{}, trace: fnv.New64a(),
 		tasks: map[msg.StepNumber]*worldTask{},
@@ -142,6 +148,9 @@ func newWorld(seed uint64, partitions, loops int) *world {
 	}
 	for n := range 4 {
 		w.clients = append(w.clients, &worldClient{id: n})
+	}
+	if !checkpoints {
+		w.rows = new(worldRows)
 	}
 	w.start()
 	return w
@@ -206,7 +215,7 @@ func (w *world) start() {
 		for p := i; p < w.partitions; p += len(w.boxes) {
 			owned = append(owned, recovered[p])
 		}
-		l := New(Config{Buffer: worldBuffer{w}, CheckpointBytes: 1 << 40}, w.partitions, owned)
+		l := New(Config{Buffer: worldBuffer{w}, CheckpointBytes: 1 << 40, Rows: w.rows != nil}, w.partitions, owned)
 		l.saver.slice = 40
 		w.loops = append(w.loops, l)
 		w.take(i, l.Recover(w.now, epoch, nil))
@@ -215,6 +224,9 @@ func (w *world) start() {
 
 // recover recovers the partitions, as a node does.
 func (w *world) recover() []Recovered {
+	if w.rows != nil {
+		return w.replay(w.openRows())
+	}
 	list := make([]Recovered, w.partitions)
 	for p := range list {
 		list[p] = Recovered{ID: msg.Partition(p), Engine: engine.New(engine.Config{
@@ -226,12 +238,6 @@ func (w *world) recover() []Recovered {
 	}
 	for _, c := range current {
 		list[c.Partition].Checkpoint = c
-		if oldest := w.host.Log().Oldest(); c.Frame < oldest {
-			w.fail("partition %d needs the log from frame %d, it begins at frame %d", c.Partition, c.Frame, oldest)
-		}
-		if next := w.committer.Frame(); c.Frame > next {
-			w.fail("partition %d needs the log from frame %d, it ends before frame %d", c.Partition, c.Frame, next)
-		}
 		for slice, err := range w.host.Snapshots().Slices(c) {
 			if err == nil {
 				err = list[c.Partition].Engine.Load(slice)
@@ -239,6 +245,23 @@ func (w *world) recover() []Recovered {
 			if err != nil {
 				w.fail("%v", err)
 			}
+		}
+	}
+	return w.replay(list)
+}
+
+// replay applies the records after the checkpoints.
+func (w *world) replay(list []Recovered) []Recovered {
+	for _, r := range list {
+		c := r.Checkpoint
+		if c.Frame == 0 {
+			continue
+		}
+		if oldest := w.host.Log().Oldest(); c.Frame < oldest {
+			w.fail("partition %d needs the log from frame %d, it begins at frame %d", c.Partition, c.Frame, oldest)
+		}
+		if next := w.committer.Frame(); c.Frame > next {
+			w.fail("partition %d needs the log from frame %d, it ends before frame %d", c.Partition, c.Frame, next)
 		}
 	}
 	var r Reader
@@ -387,6 +410,7 @@ func (w *world) take(i int, o *Output) {
 		}
 		w.jobs = append(w.jobs, worldJob{loop: i, publish: &c})
 	}
+	w.takeRows(i, o)
 	for _, a := range o.Answers {
 		w.answer(i, &a)
 	}
@@ -463,6 +487,9 @@ func (w *world) answer(loop int, a *Answer) {
 	waiter := a.Waiter.(*worldWaiter)
 	c := waiter.client
 	switch {
+	case c == nil:
+		waiter.state = a.Reply.State
+		return
 	case waiter.done:
 		w.fail("client %d was answered twice", c.id)
 	case c.waiter != waiter:
@@ -571,8 +598,11 @@ func (w *world) execute() {
 
 var errDisk = errors.New("disk error")
 
-// save writes the oldest slice or publishes the oldest checkpoint.
+// save writes the oldest slice or publishes the oldest checkpoint, or does the work of the store.
 func (w *world) save() {
+	if w.rows != nil {
+		w.saveRows()
+	}
 	if len(w.jobs) == 0 {
 		return
 	}
@@ -649,6 +679,7 @@ func (w *world) publish(j worldJob) {
 
 // step runs one random step.
 func (w *world) step(crashes int) {
+	w.load()
 	switch n := w.random.IntN(1000); {
 	case n < crashes:
 		w.crash()
@@ -689,6 +720,7 @@ func (w *world) quiet() {
 		}
 		w.execute()
 		w.write()
+		w.load()
 		w.save()
 		for _, c := range w.clients {
 			if c.request.Target.Kind != "" {
@@ -710,7 +742,7 @@ func (w *world) atRest() bool {
 			return false
 		}
 	}
-	return w.committer.Empty() && len(w.turns) == 0 && len(w.jobs) == 0
+	return w.committer.Empty() && len(w.turns) == 0 && len(w.jobs) == 0 && (w.rows == nil || len(w.rows.batches) == 0)
 }
 
 // check compares the entities with the replies that clients got.
@@ -752,10 +784,11 @@ func (w *world) check() {
 func (w *world) stateOf(kind, key string) (list []string) {
 	ref := msg.Ref{Kind: kind, Key: key}
 	p := msg.PartitionOf(ref, "", w.partitions)
-	var out engine.Output
-	w.loops[w.owner(p)].members[p].engine.Step(&msg.Command{Kind: msg.CommandRequest, Now: w.now, Waiter: &worldWaiter{},
-		Request: &msg.Request{Operation: msg.OperationInspect, Target: ref}}, &out)
-	if s := out.Effects[0].Reply.State; s != nil {
+	waiter := &worldWaiter{}
+	w.tell(w.owner(p), Input{Kind: InputCommand, Partition: p, Command: msg.Command{Kind: msg.CommandRequest, Waiter: waiter,
+		Request: &msg.Request{Operation: msg.OperationInspect, Target: ref}}})
+	w.quiet()
+	if s := waiter.state; s != nil {
 		_ = json.Unmarshal(s.Root.Body, &list)
 	}
 	return list
