@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"os"
 	"slices"
@@ -32,7 +33,8 @@ import (
 //
 // A seed does not decide the wall clock, global randomness, goroutines, real waits, and
 // the order of maps: handlers and clients must not depend on them. The server and the
-// clients are real; the simulation has no network protocol.
+// clients are real; the simulation has no network protocol. Most worlds have so little
+// memory that entities leave it, and requests wait while they are loaded again.
 func Run(t testing.TB, app *holdfast.App, test func(w *World), opts ...Option) {
 	t.Helper()
 	r := &runner{t: t, app: app, test: test, options: options{seeds: seedsDefault}}
@@ -297,10 +299,15 @@ type runner struct {
 	virtual time.Duration
 }
 
+// cacheBytes has the memory of a partition, by seed. With 1, each entity leaves memory as soon as it can, so the first
+// seed already waits for loads. 4 KiB holds a few entities.
+var cacheBytes = [...]int{math.MaxInt, 1, 4 << 10, 1}
+
 // config returns the configuration of a seed's world.
 func (r *runner) config(seed uint64) world.Config {
 	c := world.Config{Seed: seed, Rates: r.options.rates, Memory: r.options.memory, Nodes: r.options.nodes, Start: r.options.start, Workers: r.options.workers}
 	c.Partitions, c.Loops = max(c.Nodes, 1)+int(seed%5), 1+int(seed%3)
+	c.CacheBytes = cacheBytes[seed%uint64(len(cacheBytes))]
 	return c
 }
 
@@ -411,10 +418,12 @@ func (r *runner) command(c world.Config, faults []fault.Fault) string {
 // near the end.
 const traceLines = 40
 
+// lastLines returns the end of a trace, after the last of its earlier faults.
 func lastLines(text string, count int) string {
 	lines := strings.Split(strings.TrimRight(text, "\n"), "\n")
-	if len(lines) > count {
-		lines = append([]string{fmt.Sprintf("… %d lines before", len(lines)-count)}, lines[len(lines)-count:]...)
+	if cut := len(lines) - count; cut > 0 {
+		faults := slices.DeleteFunc(lines[:cut], func(line string) bool { return !strings.Contains(line, "  fault: ") })
+		lines = slices.Concat(faults[max(0, len(faults)-count):], []string{fmt.Sprintf("… %d lines before", cut)}, lines[cut:])
 	}
 	return strings.Join(lines, "\n")
 }

@@ -107,7 +107,7 @@ func (r *rig) run(script func(ctx context.Context)) world.Result {
 		return program.Join(chat().Program(), connect.New(config),
 			viewsink.New(viewsink.Config{Door: world.Do, Sleep: world.Sleep, PageRows: 2, Brokers: config.Brokers, Databases: config.Databases}))
 	}
-	r.config.Program, r.config.Rows, r.config.Partitions, r.config.Bound = r.config.NewProgram(0), true, partitions, time.Hour
+	r.config.Program, r.config.Partitions, r.config.Bound = r.config.NewProgram(0), partitions, time.Hour
 	r.world, r.operator = world.New(r.config), connect.Operator{Door: r, Config: &config}
 	r.world.Go("operator", func(c *world.Client) {
 		r.client, c.Stays = c, true

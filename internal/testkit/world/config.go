@@ -22,7 +22,12 @@ type Config struct {
 	Limits     engine.Limits
 	Start      msg.Time // of virtual time; default the beginning of 2026 in UTC
 	Memory     bool     // use the host in memory, not a simulated disk: faster, without most faults of disks
-	Rows       bool     // the state is in a store, and memory is a cache of it; always if a version has indexes
+
+	// The state is in rows, and memory is a cache of them. Checkpoints gives a world the old format instead, unless a
+	// version has indexes. With Converts, it has that format until a restart.
+	Checkpoints, Converts bool
+	// CacheBytes is the memory for the rows of a partition; 0: the seed decides.
+	CacheBytes int
 
 	// Nodes is the number of machines of a cluster; 0: one node alone, on its disk. Groups is
 	// the number of its log groups; default Partitions.
@@ -80,7 +85,7 @@ const (
 )
 
 func (c Config) withDefaults() Config {
-	c.Rows = c.Rows || len(c.viewNames()) > 0
+	c.Checkpoints = c.Checkpoints && len(c.viewNames()) == 0
 	set(&c.Start, beginning)
 	set(&c.Partitions, 4)
 	if set(&c.Groups, c.Partitions); c.Nodes == 0 {

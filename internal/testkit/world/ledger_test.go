@@ -81,7 +81,7 @@ func (l *ledger) populate(do deed, c world.Config, clients, operations int) *wor
 			c.Sleep(5 * time.Second) // longer than every delay
 		})
 	}
-	if c.Rows {
+	if !c.Checkpoints {
 		l.addCensus(w, c.Partitions, operations)
 	}
 	w.Always("money is conserved", conserved)

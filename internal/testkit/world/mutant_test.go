@@ -140,7 +140,7 @@ func kill(do deed, blind bool, most uint64, luck []fault.Kind) (by world.Checker
 	}
 	for seed := uint64(1); seed <= most; seed++ {
 		c, clients, operations := sorts(seed)
-		c.Blind = blind
+		c.Blind, c.Checkpoints = blind, c.Checkpoints || invariant.Mutated(invariant.PublishEarly) // a bug of that format
 		for _, kind := range luck {
 			c.Rates[kind] *= 10
 		}

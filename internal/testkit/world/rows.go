@@ -1,6 +1,7 @@
 package world
 
 import (
+	"cmp"
 	"errors"
 	"log/slog"
 	"math"
@@ -22,13 +23,12 @@ import (
 func (w *World) rowsOf(epoch msg.Epoch) recovery.Rows {
 	r := w.newRandom(0, 1<<34)
 	keep := []int{0, 0, 4 << 10, 32 << 10, math.MaxInt}[r.IntN(5)]
-	return recovery.Rows{Open: flat.Open, Epoch: epoch, Budget: rows.Keep(keep), RowBytes: 8 << (3 * r.IntN(4)), PageRows: 2 << r.IntN(6)}
+	return recovery.Rows{Open: flat.Open, Epoch: epoch, Budget: rows.Keep(cmp.Or(w.config.CacheBytes, keep)), RowBytes: 8 << (3 * r.IntN(4)), PageRows: 2 << r.IntN(6)}
 }
 
-// wantsRows reports whether a log group that is opened now gets rows. Every fourth world begins with checkpoints,
-// unless its program has indexes.
+// wantsRows reports whether a log group that is opened now gets rows.
 func (w *World) wantsRows() bool {
-	return w.hasIndexes() || w.config.Rows && (w.newRandom(0, 1<<35).IntN(4) > 0 || w.result.Starts > len(w.machines)+1)
+	return w.hasIndexes() || !w.config.Checkpoints && (!w.config.Converts || w.result.Starts > len(w.machines)+1)
 }
 
 // convert gives an acquired log group rows, if it wants them.
@@ -37,13 +37,24 @@ func (w *World) convert(code program.Program, found *recovered) error {
 		return err
 	}
 	err := recovery.Convert(endless{}, recovery.Conversion{Config: w.recoveryOf(code, found.host, found.epoch), Last: found.last.Number, RoundBytes: 4 << 10})
-	if w.trace.Line(w.clock, "log group %d is converted at frame %d: %v", found.host.Identity().Group, found.last.Number, err); errors.Is(err, recovery.ErrNotConverted) && !w.hasIndexes() {
+	if err != nil || found.last.Number > 0 {
+		w.trace.Line(w.clock, "conversion of log group %d at frame %d: %v", found.host.Identity().Group, found.last.Number, outcomeOf(err))
+	}
+	if errors.Is(err, recovery.ErrNotConverted) && !w.hasIndexes() {
 		return nil
 	}
 	if err == nil && found.last.Number > 0 {
 		w.result.Converted++
 	}
 	return err
+}
+
+// outcomeOf returns the result of some work for the trace.
+func outcomeOf(err error) string {
+	if err != nil {
+		return err.Error()
+	}
+	return "done"
 }
 
 // countRows adds the counters of an opening that ends to the result.
@@ -81,7 +92,7 @@ func (g *group) newPublisher() *recovery.Publisher {
 				w.fail(ByOwnership, "a manifest of log group %d is published in epoch %d, which is over", g.number, g.epoch)
 			}
 			w.result.Published++
-			w.trace.Line(w.clock, "publication of log group %d: %v", g.number, err)
+			w.trace.Line(w.clock, "publication of log group %d: %v", g.number, outcomeOf(err))
 		},
 	}, g.engines)
 }

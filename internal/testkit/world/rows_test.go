@@ -20,7 +20,7 @@ import (
 
 // shortened returns a world with rows, few operations, and more crashes for each of them.
 func shortened(c world.Config) (_ world.Config, clients, operations int) {
-	c.Rows, c.Calm = true, 5*time.Second
+	c.Checkpoints, c.Calm = false, 5*time.Second
 	for _, kind := range []fault.Kind{fault.Crash, fault.PowerCut, fault.Checkpoint, fault.Move} {
 		c.Rates[kind] *= 2
 	}

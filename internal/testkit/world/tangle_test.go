@@ -163,7 +163,7 @@ func (l *ledger) tangle(w *world.World, c *world.Client, door *holdfast.ClientCo
 // others need.
 func TestWorkflowsWithConflictingLocksEnd(t *testing.T) {
 	deadlocks := 0
-	seeds := fulltest.Count(3, 60)
+	seeds := fulltest.Count(8, 60) // half of the worlds have no deadlock
 	for seed := uint64(1); seed <= uint64(seeds); seed++ {
 		c, clients, _ := mixed(seed)
 		w, l := newWorldOf((*ledger).tangle, c, clients, 10)

@@ -97,7 +97,7 @@ func (m *mill) order(c *world.Client, id string) {
 func (m *mill) run(seed uint64, c world.Config) world.Result {
 	c.Seed, c.Program, c.NewProgram = seed, m.app().Program(), func(int) program.Program { return m.app().Program() }
 	c.Memory, c.Slots, c.Calm, c.Nodes = true, 1+int(seed%4), 2*time.Minute, []int{0, 0, 3}[seed%3]
-	c.Rows = hasRows(seed)
+	c = withFormat(c)
 	m.world, m.starts = world.New(c), map[string]int{}
 	for n := range 4 {
 		m.world.Go(fmt.Sprint("farmer ", n), func(c *world.Client) {

@@ -22,7 +22,7 @@ var (
 	onlyFlag       = flag.String("only", "", "faults for the world of the seed, in place of random ones, as in crash:17,sync:3; - is none")
 	operationsFlag = flag.Int("operations", 0, "operations of clients in the world of the seed; 0 is all")
 	nodesFlag      = flag.Int("nodes", -1, "nodes of the cluster; 0 is a node alone on its disk; -1 lets the seed decide")
-	rowsFlag       = flag.Bool("rows", false, "all worlds have their state in rows, not only half of them")
+	rowsFlag       = flag.Bool("rows", false, "all worlds have their state in rows, not only seven of eight")
 	viewsFlag      = flag.Bool("views", false, "all worlds have views")
 	briefFlag      = flag.Bool("brief", false, "worlds are those of TestBriefWorldsWithRows")
 	eventsFlag     = flag.Bool("events", false, "print the events in the world of the seed")
@@ -30,8 +30,13 @@ var (
 
 var _ = fulltest.Spacious()
 
-// hasRows reports whether the world of a seed has its state in rows. Other sizes of a world repeat with other periods.
-func hasRows(seed uint64) bool { return *rowsFlag || seed/4%2 == 1 }
+// withFormat gives one world of eight checkpoints, and lets two convert them. Other sizes of a world repeat with
+// other periods.
+func withFormat(c world.Config) world.Config {
+	sort := (c.Seed + c.Seed/8) % 8
+	c.Checkpoints, c.Converts = sort == 3 && !*rowsFlag, sort == 2 || sort == 5
+	return c
+}
 
 // sorts returns the configuration of a seed. Sizes and rates differ by seed.
 func sorts(seed uint64) (c world.Config, clients, operations int) {
@@ -40,9 +45,9 @@ func sorts(seed uint64) (c world.Config, clients, operations int) {
 		Rates: fault.All(), Patience: time.Minute, Calm: 10 * time.Minute,
 	}
 	c.Rates[fault.Vanish], c.Rates[fault.CallPanic], c.Rates[fault.Hang] = 0.02, 0.01, 0.002
-	c.Rates[fault.Flip], c.Rows = 0.2, hasRows(seed)
+	c.Rates[fault.Flip] = 0.2
 	c.Limits.AcceptAfter = time.Duration(50+seed%3*400) * time.Millisecond
-	return c, 3 + int(seed%4), 25
+	return withFormat(c), 3 + int(seed%4), 25
 }
 
 // onNodes returns the configuration of a seed for a cluster; for 0 nodes, that of sorts.
