@@ -3,16 +3,19 @@ package server
 import (
 	"archive/zip"
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/base64"
 	"encoding/pem"
 	"errors"
 	"flag"
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -23,6 +26,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/store/backup"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/database"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 // Goal: every version opens the data of every release whole. Method: each release writes the depot in
@@ -31,40 +35,65 @@ import (
 
 var addRelease = flag.String("add-release", "", "write the golden data of this `version`")
 
+// releaseNumbers has the releases whose directories are named after their commits. The directories 24ee1d43, format-2
+// and format-3 have data of commits between 0.2.0 and 0.3.0.
+var releaseNumbers = map[string]string{"72538dc": "0.1.0", "2a95a3a": "0.2.0"}
+
 // storedFormat writes and opens golden data. Both get a configuration without a place for the data.
 type storedFormat struct {
-	write func(t *testing.T, c Config) []byte
+	write func(t *testing.T, c Config, w writing) []byte
 	open  func(t *testing.T, c Config, golden []byte) []Config
+	old   string // the file of release 0.2.0 that write continues for the formats 1 and 2
 }
 
+// storedFormats has the first word of each file's name. Suffixes follow it.
 var storedFormats = map[string]storedFormat{
-	"directory": {writeDirectory, openDirectory},
-	"replicas":  {writeReplicas, openReplicas},
-	"postgres":  {writeSchema, openSchema},
-	"export":    {writeExport, openDirectory},
-	"archive":   {func(t *testing.T, c Config) []byte { return writeBackup(t, c, false) }, openArchive},
-	"follower":  {func(t *testing.T, c Config) []byte { return writeBackup(t, c, true) }, openDirectory},
-
-	"directory" + encryptedSuffix: {writeDirectory, openDirectory},
-	"postgres" + encryptedSuffix:  {writeSchema, openSchema},
-
-	"directory" + raisedSuffix: {writeDirectory, openDirectory},
-	"replicas" + raisedSuffix:  {writeReplicas, openReplicas},
-	"postgres" + raisedSuffix:  {writeSchema, openSchema},
-	"archive" + raisedSuffix:   {func(t *testing.T, c Config) []byte { return writeBackup(t, c, false) }, openArchive},
-
-	"directory" + yardSuffix: {writeDirectory, openDirectory},
-	"postgres" + yardSuffix:  {writeSchema, openSchema},
-	"archive" + yardSuffix:   {func(t *testing.T, c Config) []byte { return writeBackup(t, c, false) }, openArchive},
+	"directory": {writeDirectory, openDirectory, "directory"},
+	"replicas":  {writeReplicas, openReplicas, "replicas"},
+	"postgres":  {writeSchema, openSchema, "postgres"},
+	"export":    {writeExport, openDirectory, "postgres"},
+	"archive":   {func(t *testing.T, c Config, w writing) []byte { return writeBackup(t, c, w, false) }, openArchive, "directory"},
+	"follower":  {func(t *testing.T, c Config, w writing) []byte { return writeBackup(t, c, w, true) }, openDirectory, "directory"},
 }
 
 const (
 	encryptedSuffix = "-encrypted"
 	raisedSuffix    = "-raised" // the data has reader 2
+	formatSuffix    = "-format" // with a digit: the data has that format, and the wharf
 )
 
-// depotKeys name the two parts of the data. A restart lies between them.
-var depotKeys = []string{"checkpoint", "log"}
+// releaseFiles are the files that a new release writes.
+var releaseFiles = []string{
+	"directory-format1", "replicas-format1", "postgres-format1", "archive-format1",
+	"directory-format2", "replicas-format2", "postgres-format2", "archive-format2", "export-format2",
+	"directory-format3", "replicas-format3", "postgres-format3", "archive-format3", "export-format3", "follower-format3",
+	"directory-format3" + encryptedSuffix, "postgres" + encryptedSuffix,
+}
+
+// depotKeys name the two parts of the data. A restart lies between them. New data has format 3, so a release
+// writes the older formats by adding the parts laterKeys to the data of release 0.2.0.
+var (
+	depotKeys = []string{"checkpoint", "log"}
+	laterKeys = []string{"later-checkpoint", "later-log"}
+)
+
+// writing says how the data of a file comes about.
+type writing struct {
+	format int      // 0: the newest, without the wharf
+	old    []byte   // the golden data to begin with, or nil
+	keys   []string // of the parts to write
+}
+
+// parseName returns the row of a file, and the digit after its formatSuffix or 0.
+func parseName(name string) (_ storedFormat, format int) {
+	place, _, _ := strings.Cut(name, "-")
+	if _, digit, ok := strings.Cut(name, formatSuffix); ok {
+		format = int(digit[0] - '0')
+	}
+	return storedFormats[place], format
+}
+
+func continuesOldData(format int) bool { return format == 1 || format == 2 }
 
 func TestEachFormatOfEachReleaseIsOpenedAndContinued(t *testing.T) {
 	patience := soon / 2 // a timer that begins anew is too late
@@ -73,63 +102,112 @@ func TestEachFormatOfEachReleaseIsOpenedAndContinued(t *testing.T) {
 		t.Run("write", writeFormats)
 	}
 	files, _ := filepath.Glob("testdata/releases/*/*.txt")
-	if len(files) < len(storedFormats) {
-		t.Fatalf("got %d files, want one of each format", len(files))
+	for _, name := range releaseFiles {
+		if !slices.ContainsFunc(files, func(file string) bool { return filepath.Base(file) == name+".txt" }) {
+			t.Errorf("no release has the file %s", name)
+		}
 	}
 	for _, file := range files {
-		release, name := filepath.Base(filepath.Dir(file)), strings.TrimSuffix(filepath.Base(file), ".txt")
-		t.Run(release+"/"+name, func(t *testing.T) { continueRelease(t, file, patience, false) })
-		if release != rowsRelease {
-			t.Run(release+"/"+name+"/converted", func(t *testing.T) { continueRelease(t, file, patience, true) })
+		dir, name := filepath.Base(filepath.Dir(file)), strings.TrimSuffix(filepath.Base(file), ".txt")
+		release := cmp.Or(releaseNumbers[dir], dir)
+		t.Run(release+"/"+name, func(t *testing.T) { continueRelease(t, release, file, patience, false) })
+		if !isInRows(release, name) {
+			t.Run(release+"/"+name+"/converted", func(t *testing.T) { continueRelease(t, release, file, patience, true) })
 		}
 	}
 }
 
-// rowsRelease is the first data with rows.
-const rowsRelease = "format-3"
+// isInRows reports whether a file has format 3.
+func isInRows(release, name string) bool {
+	if _, format := parseName(name); format != 0 {
+		return format >= 3
+	}
+	return !slices.Contains([]string{"0.1.0", "0.2.0", "24ee1d43", "format-2"}, release)
+}
 
 // continueRelease opens golden data, checks it and finishes its runs. If it converts, a restart with the least
 // memory comes first.
-func continueRelease(t *testing.T, file string, patience time.Duration, converts bool) {
-	release, name := filepath.Base(filepath.Dir(file)), strings.TrimSuffix(filepath.Base(file), ".txt")
-	if name != "directory"+yardSuffix && (converts || release == "24ee1d43" || release == rowsRelease) {
+func continueRelease(t *testing.T, release, file string, patience time.Duration, converts bool) {
+	name := strings.TrimSuffix(filepath.Base(file), ".txt")
+	quick := name == "directory"+yardSuffix || name == "directory-format3"
+	if !quick && (converts || !slices.Contains([]string{"0.1.0", "0.2.0", "format-2"}, release)) {
 		fulltest.Slow(t, "opens one of many copies of the depot")
 	}
 	t.Parallel()
-	golden, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
+	stored, format := parseName(name)
+	c := depotConfig(t, name)
+	if format != 0 {
+		c.Pools = []string{tugs}
 	}
-	configs := storedFormats[name].open(t, depotConfig(t, name), golden)
+	configs := stored.open(t, c, readGolden(t, file))
 	if converts {
 		convertAll(t, configs)
 		wantRows(t, configs)
 	}
 	servers := startAll(t, configs)
-	for _, key := range depotKeys {
+	keys, wharfKeys := depotKeys, depotKeys
+	if continuesOldData(format) {
+		keys, wharfKeys = slices.Concat(depotKeys, laterKeys), laterKeys
+	}
+	for _, key := range keys {
 		d := depot{servers[0], key, patience}
 		d.finishEntities()
 		d.finishRuns()
-		if release != "72538dc" { // it had no topics
+		if release != "0.1.0" { // it had no topics
 			d.finishTopic()
 		}
 		if strings.HasSuffix(name, yardSuffix) {
 			d.finishYard()
 		}
+		if format != 0 && slices.Contains(wharfKeys, key) {
+			d.finishWharf(format)
+		}
+	}
+	if !converts {
+		wantFormat(t, servers, format)
 	}
 	endAll(t, servers...)
 }
 
-func writeFormats(t *testing.T) {
-	dir := filepath.Join("testdata/releases", *addRelease)
-	if err := os.Mkdir(dir, 0o755); err != nil {
+// wantFormat checks the format of the data, unless the wanted one is 0. Of replicas, only the leader reports it.
+func wantFormat(t *testing.T, servers []*runningServer, format int) {
+	t.Helper()
+	livetest.Eventually(t, fmt.Sprint("the data has format ", format), func() bool {
+		return format == 0 || slices.ContainsFunc(servers, func(s *runningServer) bool { return int(s.overview().Format) == format })
+	})
+}
+
+func readGolden(t *testing.T, file string) []byte {
+	t.Helper()
+	golden, err := os.ReadFile(file)
+	if err != nil {
 		t.Fatal(err)
 	}
-	for name, format := range storedFormats {
+	return golden
+}
+
+// writeFormats writes the files that a release lacks, so that a repeat completes it.
+func writeFormats(t *testing.T) {
+	dir := filepath.Join("testdata/releases", *addRelease)
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range releaseFiles {
+		file := filepath.Join(dir, name+".txt")
+		if _, err := os.Stat(file); err == nil {
+			continue
+		}
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			if err := os.WriteFile(filepath.Join(dir, name+".txt"), format.write(t, depotConfig(t, name)), 0o644); err != nil {
-				t.Fatal(err)
+			stored, format := parseName(name)
+			w := writing{format: format, keys: depotKeys}
+			if continuesOldData(format) {
+				w.old, w.keys = readGolden(t, "testdata/releases/2a95a3a/"+stored.old+".txt"), laterKeys
+			}
+			if golden := stored.write(t, depotConfig(t, name), w); !t.Failed() {
+				if err := os.WriteFile(file, golden, 0o644); err != nil {
+					t.Fatal(err)
+				}
 			}
 		})
 	}
@@ -141,8 +219,15 @@ func depotConfig(t *testing.T, name string) Config {
 	if strings.HasSuffix(name, raisedSuffix) {
 		c = raised(c)
 	}
+	_, format := parseName(name)
+	if format != 0 {
+		c = wharfConfig(c, format)
+	}
 	if strings.HasSuffix(name, yardSuffix) {
-		c.App, c.Hooks = depotApp(yardParts()...), []string{"shop=stripe:" + hookFile(t, "old")}
+		c.App = depotApp(yardParts()...)
+	}
+	if format >= 2 || strings.HasSuffix(name, yardSuffix) {
+		c.Hooks = []string{"shop=stripe:" + hookFile(t, "old")}
 	}
 	if strings.HasSuffix(name, encryptedSuffix) {
 		c.EncryptionKeys = filepath.Join(t.TempDir(), "keys")
@@ -165,18 +250,20 @@ func startAll(t *testing.T, configs []Config) (servers []*runningServer) {
 }
 
 // fillDepot writes both parts of the data, and calls take while the servers are idle after the second.
-func fillDepot(t *testing.T, configs []Config, take func(*runningServer) []byte) (golden []byte) {
+func fillDepot(t *testing.T, configs []Config, w writing, take func(*runningServer) []byte) (golden []byte) {
 	t.Helper()
 	began := time.Now()
-	for _, key := range depotKeys {
+	for n, key := range w.keys {
 		servers := startAll(t, configs)
 		d := depot{servers[0], key, soon}
 		d.fill()
-		if d.fillTopic(); len(configs[0].Hooks) > 0 {
-			d.fillYard()
+		d.fillTopic()
+		if w.format != 0 {
+			d.fillWharf(w.format)
 		}
+		wantFormat(t, servers, w.format)
 		time.Sleep(3 * time.Second) // until the servers write no more
-		if key == "log" {
+		if n == len(w.keys)-1 {
 			golden = take(servers[0])
 		}
 		endAll(t, servers...)
@@ -198,9 +285,12 @@ func pack(t *testing.T, dir string) []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: "ZIP", Bytes: packed.Bytes()})
 }
 
-// unpack returns a new directory with the files of pack.
+// unpack returns a new directory with the files of pack, or an empty one for nil.
 func unpack(t *testing.T, text []byte) string {
 	t.Helper()
+	if text == nil {
+		return t.TempDir()
+	}
 	packed, _ := pem.Decode(text)
 	archive, err := zip.NewReader(bytes.NewReader(packed.Bytes), int64(len(packed.Bytes)))
 	dir := t.TempDir()
@@ -213,9 +303,9 @@ func unpack(t *testing.T, text []byte) string {
 	return dir
 }
 
-func writeDirectory(t *testing.T, c Config) []byte {
-	c.DataDir = t.TempDir()
-	return fillDepot(t, []Config{c}, func(*runningServer) []byte { return pack(t, c.DataDir) })
+func writeDirectory(t *testing.T, c Config, w writing) []byte {
+	c.DataDir = unpack(t, w.old)
+	return fillDepot(t, []Config{c}, w, func(*runningServer) []byte { return pack(t, c.DataDir) })
 }
 
 func openDirectory(t *testing.T, c Config, golden []byte) []Config {
@@ -228,24 +318,26 @@ func replicasIn(t *testing.T, c Config, dir string) []Config {
 	configs := replicaConfigs(t)
 	for i := range configs {
 		r := &configs[i]
-		r.App, r.Frontends, r.Retention, r.DataDir = depotApp(), c.Frontends, c.Retention, filepath.Join(dir, strconv.Itoa(i+1))
+		r.App, r.Frontends, r.Retention, r.DataDir = c.App, c.Frontends, c.Retention, filepath.Join(dir, strconv.Itoa(i+1))
+		r.Hooks, r.Brokers, r.Drivers, r.Pools = c.Hooks, c.Brokers, c.Drivers, c.Pools
 	}
 	return configs[:]
 }
 
-func writeReplicas(t *testing.T, c Config) []byte {
-	dir := t.TempDir()
-	return fillDepot(t, replicasIn(t, c, dir), func(*runningServer) []byte { return pack(t, dir) })
+func writeReplicas(t *testing.T, c Config, w writing) []byte {
+	dir := unpack(t, w.old)
+	return fillDepot(t, replicasIn(t, c, dir), w, func(*runningServer) []byte { return pack(t, dir) })
 }
 
 func openReplicas(t *testing.T, c Config, golden []byte) []Config {
 	return replicasIn(t, c, unpack(t, golden))
 }
 
-func writeSchema(t *testing.T, c Config) []byte {
-	db := database.ForTest(t)
-	c.Cluster, c.Groups = db.URL(), 2
-	return fillDepot(t, []Config{c}, func(*runningServer) []byte {
+func writeSchema(t *testing.T, c Config, w writing) []byte {
+	db := restoreSchema(t, w.old)
+	c = onDatabase(c, db)
+	c.Groups = 2
+	return fillDepot(t, []Config{c}, w, func(*runningServer) []byte {
 		dump, err := db.Dump("holdfast")
 		if err != nil {
 			t.Fatal(err)
@@ -256,8 +348,25 @@ func writeSchema(t *testing.T, c Config) []byte {
 
 func openSchema(t *testing.T, c Config, golden []byte) []Config {
 	fulltest.Slow(t, "starts a real database")
-	c.Cluster = database.ForTest(t).URL()
-	conn, err := pgx.Connect(t.Context(), c.Cluster)
+	return []Config{onDatabase(c, restoreSchema(t, golden))}
+}
+
+// onDatabase returns a node of a cluster. If it has brokers, the database is one of them, for the sink of a view.
+func onDatabase(c Config, db *database.Server) Config {
+	c.Cluster = db.URL()
+	if c.Brokers != nil {
+		c.Brokers = append(c.Brokers, "db="+c.Cluster)
+	}
+	return c
+}
+
+// restoreSchema returns a new database with a dump, or an empty one for nil.
+func restoreSchema(t *testing.T, golden []byte) *database.Server {
+	db := database.ForTest(t)
+	if golden == nil {
+		return db
+	}
+	conn, err := pgx.Connect(t.Context(), db.URL())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -270,12 +379,12 @@ func openSchema(t *testing.T, c Config, golden []byte) []Config {
 	if err := errors.Join(restored, moved); err != nil {
 		t.Fatal(err)
 	}
-	return []Config{c}
+	return db
 }
 
-func writeExport(t *testing.T, c Config) []byte {
-	c.Cluster, c.Groups = database.ForTest(t).URL(), 2
-	fillDepot(t, []Config{c}, func(*runningServer) []byte { return nil })
+func writeExport(t *testing.T, c Config, w writing) []byte {
+	c.Cluster, c.Groups = restoreSchema(t, w.old).URL(), 2
+	fillDepot(t, []Config{c}, w, func(*runningServer) []byte { return nil })
 	export := Transfer{Export: true, Cluster: c.Cluster, DataDir: t.TempDir(), EncryptionKeys: c.EncryptionKeys}
 	if err := export.Run(t.Context(), c.App, io.Discard, io.Discard); err != nil {
 		t.Fatal(err)
@@ -284,9 +393,9 @@ func writeExport(t *testing.T, c Config) []byte {
 }
 
 // writeBackup returns an archive or a follower.
-func writeBackup(t *testing.T, c Config, follow bool) []byte {
-	c.DataDir = t.TempDir()
-	return fillDepot(t, []Config{c}, func(s *runningServer) []byte {
+func writeBackup(t *testing.T, c Config, w writing, follow bool) []byte {
+	c.DataDir = unpack(t, w.old)
+	return fillDepot(t, []Config{c}, w, func(s *runningServer) []byte {
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second) // a follower has no end
 		defer cancel()
 		began, to := time.Now(), t.TempDir()

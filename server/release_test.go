@@ -13,7 +13,8 @@ import (
 )
 
 // The cellar is a data directory with plain checkpoints and a log that an EncryptingCodec has written
-// after them. Never change it, or the application below.
+// after them. Never change it, or the application below. Its file is named 0.1.0.txt, but the data of
+// release 0.1.0 is in the directory 72538dc.
 
 type cellar struct {
 	Bottles int
