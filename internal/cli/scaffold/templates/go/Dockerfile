@@ -5,7 +5,7 @@ ARG TARGETARCH
 WORKDIR /src
 COPY . .
 RUN --mount=type=cache,target=/go/pkg/mod --mount=type=cache,target=/root/.cache/go-build \
-    CGO_ENABLED=0 GOARCH=$TARGETARCH go build -trimpath -o image/program .
+    CGO_ENABLED=0 GOARCH=$TARGETARCH go build -trimpath -ldflags=-s -o image/program .
 RUN mkdir /empty
 
 FROM scratch
