@@ -246,7 +246,7 @@ func (m *machine) answer(q question) report {
 	if q.Change == nil {
 		return answer
 	}
-	err := checkChange(m.log.Status(), *q.Change)
+	err := checkChange(m.log.Status(), m.replica.peers, *q.Change)
 	if err == nil {
 		err = m.log.Change(*q.Change)
 	}
@@ -259,15 +259,18 @@ func (m *machine) answer(q question) report {
 	return report{}
 }
 
-// checkChange refuses changes that an operator cannot have meant.
-func checkChange(s raft.Status, change raft.Member) error {
+// checkChange refuses changes that an operator cannot have meant. A member that has moved has the address of the list,
+// while the log keeps the one with which it was added.
+func checkChange(s raft.Status, listed peers, change raft.Member) error {
 	if !s.Leading {
 		return raft.ErrNotLeader
 	}
 	voters, active, isVoter := 0, 0, false
 	for _, p := range s.Members {
-		if change.Role != raft.Removed && (p.ID == change.ID) != (withoutKey(p.Address) == withoutKey(change.Address)) {
-			return fmt.Errorf("replica %d has the address %s: remove it first, and give the new replica a new ID", p.ID, p.Address)
+		address, wanted := withoutKey(cmp.Or(listed[p.ID], p.Address)), withoutKey(change.Address)
+		repeated := p.ID == change.ID && withoutKey(p.Address) == wanted
+		if change.Role != raft.Removed && !repeated && (p.ID == change.ID) != (address == wanted) {
+			return fmt.Errorf("replica %d has the address %s: remove it first, and give the new replica a new ID", p.ID, address)
 		}
 		if p.ID == change.ID {
 			isVoter = p.Role == raft.Voter

@@ -297,6 +297,19 @@ func TestDeadReplicaIsReplacedUnderANewID(t *testing.T) {
 	})
 }
 
+func TestNewReplicaMayTakeTheAddressThatAnotherHasLeft(t *testing.T) {
+	simulate(t, func(r *rig) {
+		r.start(1, 2, 3)
+		r.settle()
+		r.kill(1, 2, 3)
+		r.list = "127.0.0.1:1,127.0.0.1:2,127.0.0.1:9"
+		r.start(1, 2)
+		leader := r.replicas[r.lead()]
+		r.wantError(leader.Add(r.Context(), 4, addressOf(9)), ErrInvalidChange, "replica 3 has the address 127.0.0.1:9")
+		r.must(leader.Add(r.Context(), 4, addressOf(3)))
+	})
+}
+
 // Replicas 1 and 2 begin with a frame of a single server, and 3 without.
 func TestReplicasMustBeginWithTheSameData(t *testing.T) {
 	simulate(t, func(r *rig) {
