@@ -169,7 +169,7 @@ func (s *Session) send(run Runner, late fault.Kind, do func(), done func(answere
 		}
 	}
 	d.After(ways[0], func() {
-		arrived := s.breaks == breaks && d.Clock() >= d.back
+		arrived := s.breaks == breaks && d.Clock() >= d.back && !s.replaced() // a failover does not count the breaks of a dead node
 		if arrived {
 			do()
 		}
