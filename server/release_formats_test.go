@@ -173,7 +173,7 @@ func continueRelease(t *testing.T, release, file string, patience time.Duration,
 func wantFormat(t *testing.T, servers []*runningServer, format int) {
 	t.Helper()
 	livetest.Eventually(t, fmt.Sprint("the data has format ", format), func() bool {
-		return format == 0 || slices.ContainsFunc(servers, func(s *runningServer) bool { return int(s.overview().Format) == format })
+		return format == 0 || slices.ContainsFunc(servers, func(s *runningServer) bool { return s.overview().Format == format })
 	})
 }
 

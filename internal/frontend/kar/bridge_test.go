@@ -171,7 +171,7 @@ func TestRecordsPassActorsOnceInEveryWorld(t *testing.T) {
 
 func TestEarlyAnswerToASubscriptionIsFound(t *testing.T) {
 	fulltest.Slow(t, "searches worlds")
-	for seed := range uint64(100) {
+	for seed := range uint64(1000) { // about one world in 150 finds it
 		if found := simulateBridge(seed, true).Violation; found != "" {
 			t.Logf("seed %d: %.200s", seed, found)
 			return

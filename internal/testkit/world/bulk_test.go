@@ -217,7 +217,7 @@ func awaitHaul(w *world.World, c *world.Client, id string, h haul, tooLarge bool
 		return // the run continues without this client
 	case tooLarge != (err != nil) || !tooLarge && len(got) != h.Result:
 		w.Fail("%s with %+v: got %d bytes and error %v, want %d bytes; a value is too large: %v", id, h.Burdens, len(got), err, h.Result, tooLarge)
-	case tooLarge:
+	case tooLarge && !errors.Is(err, holdfast.ErrPanic): // otherwise a fault has failed the compensation
 		want = 1
 	}
 	count, err := undone.Call(door, id, holdfast.Void{})

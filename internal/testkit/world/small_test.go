@@ -15,6 +15,9 @@ func TestSmallDiskIsEnough(t *testing.T) {
 	for seed := uint64(1); seed <= uint64(fulltest.Count(1, 4)); seed++ {
 		c, clients, operations := sorts(seed)
 		c.Memory, c.DiskBytes = false, smallDisk
+		if !c.Checkpoints {
+			c.DiskBytes *= 2 // rows are larger in the simulated store, and a compaction needs a second copy
+		}
 		for _, kind := range []fault.Kind{
 			fault.Checkpoint, fault.Flush, fault.Crash, fault.PowerCut, fault.Relapse,
 			fault.TornDisk, fault.TornPower, fault.Sync, fault.Upgrade, fault.FullDisk,
