@@ -75,6 +75,9 @@ func (x Instance) Inbox(yield func(msg.Index, *msg.Message) bool) {
 	}
 }
 
+// Since returns the time at which a message of the inbox was accepted, or 0.
+func (x Instance) Since(id msg.Index) msg.Time { return x.i.owned.inbox.Get(id).since }
+
 // Fingerprints returns the fingerprints of the activities and of the next turn of the workflow.
 func (x Instance) Fingerprints() (list []msg.Fingerprint) {
 	if x.i.owned == nil {

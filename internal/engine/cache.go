@@ -357,6 +357,7 @@ func (i *instance) hasUnsavedUse() bool {
 func (c *cache) drop(i *instance) {
 	if o := i.owned; o != nil {
 		c.timers.Disarm(o.ttl)
+		c.timers.Disarm(o.expiry)
 		for r := range o.reminders.All() {
 			c.timers.Disarm(r.timer)
 		}

@@ -266,6 +266,9 @@ func saveBareInstance(b []byte, i *instance, locks *lock.Table, reminders bool) 
 		b = msg.AppendWorkflowField(b, 10, w)
 	}
 	b = locks.Save(b, i.ref, 11, 12)
+	if i.owned != nil {
+		b = msg.AppendTimeField(b, 1000, i.owned.dated)
+	}
 	return msg.CloseMessage(b, mark)
 }
 
@@ -276,7 +279,7 @@ func (s *partial) save(b []byte, limit int) ([]byte, bool) {
 		if len(b) >= limit {
 			return b, false
 		}
-		b = saveAccepted(b, s.inbox[0].id, s.inboxes.fullMessage(s.inbox[0]))
+		b = saveAccepted(b, s.inbox[0], s.inboxes.fullMessage(s.inbox[0]))
 	}
 	for ; len(s.tasks) > 0; s.tasks = s.tasks[1:] {
 		if len(b) >= limit {
@@ -338,9 +341,10 @@ func (s *partial) saveMap(b []byte, f *field.Field, limit int) ([]byte, bool) {
 	return b, done
 }
 
-func saveAccepted(b []byte, id msg.Index, m *msg.Message) []byte {
+func saveAccepted(b []byte, a *accepted, m *msg.Message) []byte {
 	b, mark := msg.OpenMessage(b, sliceAccepted, 64+len(m.Payload.Body))
-	b = msg.AppendUvarintField(b, 1, uint64(id))
+	b = msg.AppendUvarintField(b, 1, uint64(a.id))
 	b = msg.AppendMessageField(b, 2, m)
+	b = msg.AppendTimeField(b, 1000, a.since)
 	return msg.CloseMessage(b, mark)
 }

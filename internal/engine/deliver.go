@@ -152,6 +152,9 @@ func (p *Partition) acceptInput(in *input, room *int) {
 	r.Accepted = in.message
 	r.Consumed = append(r.Consumed, in.message.ID)
 	p.commit(r)
+	i := p.instances.get(in.message.Target)
+	i.owned.inbox.Last().input = in
+	earlySignals{p, i}.watch()
 }
 
 // acceptDue returns the time at which an aging input is accepted.

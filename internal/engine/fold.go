@@ -103,7 +103,7 @@ func (p *Partition) foldInstances(r *msg.Record) {
 		folding{p, own, r}.apply()
 	}
 	if target != nil {
-		p.inboxes.add(target, r.Index, r.Accepted)
+		p.inboxes.add(target, r.Index, r.Time, r.Accepted)
 		target.index = r.Index
 	}
 	if own != nil {
@@ -115,7 +115,7 @@ func (p *Partition) foldInstances(r *msg.Record) {
 func changesInstance(r *msg.Record) bool {
 	return len(r.Changes) > 0 || len(r.Finished) > 0 || len(r.Remind) > 0 || len(r.Forget) > 0 ||
 		r.Workflow != nil || len(r.Tasks) > 0 || len(r.TasksEnded) > 0 || len(r.Locks) > 0 ||
-		len(r.Tickets) > 0 || len(r.Released) > 0 || r.Prepared != nil || r.Decided != (msg.InvocationID{})
+		len(r.Tickets) > 0 || len(r.Released) > 0 || r.Prepared != nil || r.Decided != (msg.InvocationID{}) || r.Dated
 }
 
 // folding applies a record to the instance that the record is about.
@@ -138,6 +138,9 @@ func (f folding) apply() {
 	if i.owned != nil {
 		for _, id := range r.Finished {
 			p.inboxes.remove(i, id, p.checkpoint != nil)
+		}
+		if r.Dated {
+			i.owned.dated = r.Time
 		}
 	}
 	before, existed := i.root, i.exists

@@ -24,7 +24,9 @@ type inboxes struct {
 // accepted is a message in an inbox.
 type accepted struct {
 	id      msg.Index // of the record that accepted it
+	since   msg.Time  // of that record; 0: an earlier release has stored the message without it
 	message *msg.Message
+	input   *input        // nil: the message is delayed, or the inbox is not queued yet
 	size    int           // of the message, with its body
 	held    int           // bytes of the body that are counted as in memory
 	body    archive.Place // of the body, if it is in the archive
@@ -37,8 +39,8 @@ type accepted struct {
 const bodyBytesMin = 4 << 10
 
 // add puts a message into the inbox of an instance.
-func (b *inboxes) add(i *instance, id msg.Index, m *msg.Message) {
-	a := &accepted{id: id, message: m, size: m.Size()}
+func (b *inboxes) add(i *instance, id msg.Index, since msg.Time, m *msg.Message) {
+	a := &accepted{id: id, since: since, message: m, size: m.Size()}
 	i.ensureOwned().inbox.Put(id, a)
 	b.bytes += a.size
 	if m.NotBefore > 0 && len(m.Payload.Body) >= bodyBytesMin && b.archive.Enabled() {
@@ -91,7 +93,9 @@ func (b *inboxes) remove(i *instance, id msg.Index, checkpointing bool) {
 	if a == nil {
 		return
 	}
-	b.bytes -= a.size
+	if b.bytes -= a.size; i.owned.inbox.Len() == 0 {
+		i.owned.dated = 0
+	}
 	if checkpointing {
 		b.restoreBody(a)
 	}

@@ -36,8 +36,8 @@ func TestInboxesCountEachMessageOnce(t *testing.T) {
 		b, store := newInboxes(full)
 		i := &instance{ref: ref("a")}
 		small, large := delayed(10), delayed(2*bodyBytesMin)
-		b.add(i, 1, small)
-		b.add(i, 2, large)
+		b.add(i, 1, startTime, small)
+		b.add(i, 2, startTime, large)
 		if want := small.Size() + large.Size(); b.bytes != want {
 			t.Errorf("full %v: got %d bytes, want %d", full, b.bytes, want)
 		}
@@ -55,7 +55,7 @@ func TestInboxesCountEachMessageOnce(t *testing.T) {
 func TestBodyOfADelayedMessageIsInMemoryOrInTheArchive(t *testing.T) {
 	b, store := newInboxes(true)
 	i, m := &instance{ref: ref("a")}, delayed(bodyBytesMin)
-	b.add(i, 1, m)
+	b.add(i, 1, startTime, m)
 	a := i.owned.inbox.Get(1)
 	if len(a.message.Payload.Body) != 0 || store.Len() != 1 || store.held != 0 {
 		t.Fatalf("got a body of %d bytes in memory, %d in the archive, %d held, want it in the archive alone",
@@ -76,7 +76,7 @@ func TestBodyOfADelayedMessageIsInMemoryOrInTheArchive(t *testing.T) {
 func TestBodyStaysForACheckpointInProgress(t *testing.T) {
 	b, store := newInboxes(true)
 	i := &instance{ref: ref("a")}
-	b.add(i, 1, delayed(bodyBytesMin))
+	b.add(i, 1, startTime, delayed(bodyBytesMin))
 	a := i.owned.inbox.Get(1)
 	b.remove(i, 1, true)
 	if got := b.fullMessage(a); len(got.Payload.Body) != bodyBytesMin || store.Len() != 0 || store.held != 0 {

@@ -42,9 +42,11 @@ type owned struct {
 	workflow  *msg.Workflow // its header, replaced and never changed; nil: there is no workflow
 	tasks     ordered.Table[msg.TaskName, *task]
 	tickets   *tickets // nil: there are none
+	dated     msg.Time // of the last record with Dated; 0: there was none since the inbox was empty
 
 	// Volatile.
 	ttl      *timer   // nil: not armed
+	expiry   *timer   // see earlySignals; nil: not armed
 	used     msg.Time // of the last turn that wrote nothing, for the TTL
 	asleep   bool     // the inbox is not queued yet after a start
 	held     int      // bytes of an ended run, as runArchive counts them

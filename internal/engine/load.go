@@ -148,6 +148,8 @@ func (i *instance) decode(outer *msg.Decoder, locks *lock.Table) {
 			locks.AddHolder(i.ref, d.LockHolder())
 		case 12:
 			locks.Prepare(i.ref, d.Prepared())
+		case 1000:
+			i.ensureOwned().dated = d.Time()
 		default:
 			d.Unknown()
 		}
@@ -168,6 +170,7 @@ func headerOf(encoded []byte, locks *lock.Table) *msg.Workflow {
 // accepted adds a message, which saveAccepted has written, to the inbox of an instance.
 func (l *loader) accepted(i *instance) {
 	var id msg.Index
+	var since msg.Time
 	var m *msg.Message
 	d := l.Sub("accepted message")
 	for d.Next() {
@@ -176,6 +179,8 @@ func (l *loader) accepted(i *instance) {
 			id = msg.Index(d.Uvarint())
 		case 2:
 			m = d.Message()
+		case 1000:
+			since = d.Time()
 		default:
 			d.Unknown()
 		}
@@ -184,7 +189,7 @@ func (l *loader) accepted(i *instance) {
 		d.Fail(fmt.Errorf("there is no message"))
 	}
 	if l.Fail(d.Err()); l.Err() == nil {
-		l.p.inboxes.add(i, id, m)
+		l.p.inboxes.add(i, id, since, m)
 	}
 }
 

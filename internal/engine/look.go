@@ -106,7 +106,7 @@ func (i *instance) dump(line func(string, ...any) bool) {
 		line("  reminder of %s %x", i.ref, msg.AppendReminder(nil, &r.Reminder))
 	}
 	for a := range i.owned.inbox.All() {
-		line("  inbox of %s: %d", i.ref, a.id)
+		line("  inbox of %s: %d at %d, dated %d", i.ref, a.id, a.since, i.owned.dated)
 	}
 	for t := range i.owned.tasks.All() {
 		line("  task of %s %x", i.ref, msg.AppendTask(nil, &t.Task))

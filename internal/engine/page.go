@@ -58,8 +58,8 @@ func (q request) listedPage() *rows.Page {
 		return p.cache.newPage(from, sources, nil)
 	case q.Operation == msg.OperationCheck && !p.checks.done:
 		return p.cache.newPage(p.checks.from, checkRows, p.bound.isEntityKind)
-	case q.Operation == msg.OperationSurvey && q.Survey.Subject != msg.SubjectParked && q.Survey.Subject != msg.SubjectDeadLetters:
-		s, count := &scan.Scan{Sum: scan.Sum{Survey: *q.Survey}}, p.cache.PageRows
+	case q.Operation == msg.OperationWaiting, q.Operation == msg.OperationSurvey && q.Survey.Subject != msg.SubjectParked && q.Survey.Subject != msg.SubjectDeadLetters:
+		s, count := &scan.Scan{Sum: scan.Sum{Survey: q.Surveyed()}}, p.cache.PageRows
 		if s.Kind != "" && !s.Counted && (s.Key != "" || s.Subject == msg.SubjectEntities && s.Limit > 0) {
 			count = s.Limit + 2
 		}

@@ -62,6 +62,16 @@ func (in *input) mode() msg.Mode {
 	return in.handler.Mode
 }
 
+// since returns the time from which an input has waited. That of an accepted message outlasts a start.
+func (in *input) since() msg.Time {
+	if in.inbox > 0 && in.target.owned != nil {
+		if a := in.target.owned.inbox.Get(in.inbox); a != nil && a.since > 0 {
+			return min(max(a.since, a.message.NotBefore), in.arrived)
+		}
+	}
+	return in.arrived
+}
+
 // reads reports whether an input changes nothing.
 func (in *input) reads() bool {
 	return in.operation == msg.OperationExists || in.mode() == msg.ModeRead
@@ -131,7 +141,7 @@ func (p *Partition) externalInput(r *msg.Request, h *handler) *input {
 func (p *Partition) acceptedInput(a *accepted) *input {
 	p.inboxes.restoreBody(a)
 	in := p.newInput(a.message)
-	in.inbox = a.id
+	in.inbox, a.input = a.id, in
 	return in
 }
 
@@ -276,6 +286,17 @@ func (q *queues) removeBehind(i *instance, place int) *input {
 	q.count(in, -1)
 	i.live.passed = place
 	return in
+}
+
+// withdraw removes an input that is in a queue or deferred.
+func (q *queues) withdraw(in *input) {
+	if in.queued {
+		q.remove(in.target, in.target.placeInQueue(in))
+		return
+	}
+	l := in.target.live
+	l.aside = slices.DeleteFunc(l.aside, func(other *input) bool { return other == in })
+	q.aside--
 }
 
 // setAside keeps an input that its run has deferred, until returnDeferred.

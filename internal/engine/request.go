@@ -55,6 +55,8 @@ var operations = [...]func(request){
 	msg.OperationFind:        request.find,
 	msg.OperationViews:       request.controlViews,
 	msg.OperationRebuild:     request.rebuild,
+	msg.OperationWaiting:     request.survey,
+	msg.OperationEnd:         request.endItem,
 }
 
 // stepRequest calls the method of the requested operation.

@@ -155,16 +155,33 @@ func (i *instance) undelivered() []msg.Delivery {
 
 // pendingActivity returns the activity that the request names, or replies with an error.
 func (q request) pendingActivity() (a activity, ok bool) {
-	i := q.namedRun()
-	if i == nil {
-		return a, false
+	step, i := cmp.Or(q.Steps...), q.p.findInstance(q.Target)
+	if t := i.pendingTask(q.Holder.Run, step); t != nil {
+		return activity{t, i, q.p}, true
 	}
-	step := cmp.Or(q.Steps...)
-	t := i.task(msg.TaskName{Run: i.workflow().Run, Step: step})
-	if ok = t != nil && !t.Silent && (t.running || t.timer != nil || t.wanted() != nil); !ok {
+	if i = q.namedRun(); i != nil {
 		q.reply(i.index, msg.Reply{Err: msg.Errorf(msg.CodeConflict, "step %d of %s is no pending activity", step, q.Target)})
 	}
-	return activity{t, i, q.p}, ok
+	return a, false
+}
+
+// pendingTask returns the activity of a step that has no outcome, or nil. A sent activity outlives its run, so run 0
+// stands for the latest run that has one. The instance may be nil.
+func (i *instance) pendingTask(run msg.Index, step msg.StepNumber) (found *task) {
+	if i == nil || i.owned == nil {
+		return nil
+	}
+	if w := i.workflow(); w != nil {
+		if t := i.task(msg.TaskName{Run: cmp.Or(run, w.Run), Step: step}); t != nil && t.isPending() {
+			return t
+		}
+	}
+	for t := range i.owned.tasks.All() {
+		if t.Silent && t.Step == step && (run == 0 || t.Run == run) {
+			found = t
+		}
+	}
+	return found
 }
 
 // retryStep ends the pause before the next attempt of an activity. It records nothing: after a crash,
@@ -185,7 +202,8 @@ func (q request) retryStep() {
 	}
 }
 
-// failStep ends an activity with the error of its last attempt, and interrupts a running one.
+// failStep ends an activity with the error of its last attempt, and interrupts a running one. A sent activity
+// becomes a dead letter.
 func (q request) failStep() {
 	id := q.identityOf(fmt.Sprint(" fail ", q.Steps))
 	if q.isRepeat(id, msg.Fingerprint{}) {
@@ -195,16 +213,8 @@ func (q request) failStep() {
 	if !ok {
 		return
 	}
-	record := q.p.record(msg.RecordAccept)
-	record.Instance, record.TasksEnded = q.Target, []msg.TaskName{a.Name()}
-	record.Accepted = &msg.Message{
-		Kind: msg.MessageActivityOutcome, Target: q.Target, Handler: msg.HandlerRun, Headers: q.Headers, Traceparent: a.Traceparent,
-		Err:     cmp.Or(a.Err, msg.Errorf(msg.CodeFailed, "an operator has ended activity %s", a.Activity)),
-		ReplyTo: msg.ReplyTo{Target: q.Target, Run: a.Run, Step: a.Step},
-	}
+	record := q.p.recordOf(a.i)
 	q.rememberReply(record, id, msg.Fingerprint{})
-	q.p.commitOutcome(a.i, record)
+	a.fail(record, q.Headers)
 	q.reply(record.Index, msg.Reply{Found: true})
-	q.p.queueAccepted(record)
-	a.noteBinding()
 }

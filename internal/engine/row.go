@@ -121,7 +121,7 @@ func (c *cache) appendPart(b []byte, i *instance, x part) []byte {
 	switch x.sort {
 	case sliceAccepted:
 		if a := i.owned.inbox.Get(x.name.Run); a != nil {
-			return saveAccepted(b, a.id, c.inboxes.fullMessage(a))
+			return saveAccepted(b, a, c.inboxes.fullMessage(a))
 		}
 	case sliceTask:
 		if t := i.task(x.name); t != nil {

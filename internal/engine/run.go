@@ -93,6 +93,7 @@ func (p *Partition) startNext(i *instance) {
 	}
 	if i.isWorkflow() {
 		p.startNextTurn(i)
+		earlySignals{p, i}.watch()
 		return
 	}
 	p.releaseInstance(i)

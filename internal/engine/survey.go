@@ -10,12 +10,12 @@ import (
 // survey replies with a slice of a survey. It shows instances to package scan, and changes none.
 func (q request) survey() {
 	p := q.p
-	s, err := p.views.Begin(q.Survey, p.index, p.now)
+	s, err := p.views.Begin(new(q.Surveyed()), p.index, p.now)
 	if err != nil {
 		q.refuse(err)
 		return
 	}
-	if s.WantsDeadLetters() {
+	if s.Items = itemsOf(p); s.WantsDeadLetters() {
 		p.deadLetters.Ascend(s.Name, s.DeadLetter)
 	}
 	if s.Subject == msg.SubjectParked {
@@ -119,7 +119,7 @@ func (i *instance) show(s *scan.Instance) *scan.Instance {
 		}
 		if l.queue.Len() > 0 {
 			first := *l.queue.At(0)
-			s.First = msg.Place{Time: first.arrived, Ref: i.ref, Name: first.message.Handler}
+			s.First = msg.Place{Time: first.since(), Ref: i.ref, Name: first.message.Handler}
 		}
 	}
 	return s

@@ -345,6 +345,7 @@ func (p *Partition) acceptOutcome(in *input) {
 	r.Instance, r.TasksEnded = in.target.ref, []msg.TaskName{in.task}
 	r.Accepted = in.message
 	p.commitOutcome(in.target, r)
+	in.target.owned.inbox.Last().input = in
 }
 
 // commitOutcome commits a record that ends a task and accepts its outcome. The inbox keeps the

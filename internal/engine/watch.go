@@ -79,7 +79,7 @@ func (p *Partition) addInputs(d *msg.Details, i *instance) {
 	add := func(in *input, obstacle msg.Obstacle) {
 		m := in.message
 		d.Queue = append(d.Queue, msg.Queued{Kind: m.Kind, Handler: m.Handler, Sender: cmp.Or(m.Sender, m.Hold.Workflow),
-			Since: in.arrived, Attempts: in.attempts, Obstacle: obstacle})
+			Since: in.since(), Attempts: in.attempts, Obstacle: obstacle})
 	}
 	if l.running != nil && l.running.input != nil {
 		add(l.running.input, msg.ObstacleRuns)

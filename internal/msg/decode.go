@@ -87,6 +87,8 @@ func (r *Record) decodeRareField(d *Decoder) {
 		r.Released = append(r.Released, d.taskName())
 	case 40:
 		r.Views = append(r.Views, d.Header())
+	case 1001:
+		r.Dated = d.Bool()
 	default:
 		d.Unknown()
 	}

@@ -78,7 +78,7 @@ func appendRareFields(b []byte, r *Record) []byte {
 	for i := range r.Views {
 		b = AppendHeaderField(b, 40, &r.Views[i])
 	}
-	return b
+	return AppendBoolField(b, 1001, r.Dated)
 }
 
 // AppendMessage appends the fields of a message.

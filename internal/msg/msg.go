@@ -180,6 +180,8 @@ const (
 	OperationFind                         // return a page of a view in one partition; see package view
 	OperationViews                        // change or describe the views of one partition; see package view
 	OperationRebuild                      // do the next slice of a view's build
+	OperationWaiting                      // return a slice of Survey with the subject SubjectWaiting; Reply.Findings
+	OperationEnd                          // end the item of Target whose ItemID is in Holder.Run and Steps
 	OperationCount                        // number of operations
 )
 
@@ -205,7 +207,7 @@ type Request struct {
 	Status      WorkflowStatus // OperationList: only runs with this status; WorkflowNone means all
 	Parked      bool           // OperationList: only parked runs
 	Version     Index          // OperationWatch: the last one seen; 0 means that the target did not exist
-	Survey      *Survey        // OperationSurvey
+	Survey      *Survey        // OperationSurvey, OperationWaiting
 	Refs        []Ref          // OperationRaise
 	Holder      Holder         // OperationRelease, OperationPending; with Steps of Target, a Run that is not 0 must be the present one
 	Steps       []StepNumber   // OperationPending, OperationRestart, OperationRetryStep, OperationFailStep
@@ -463,6 +465,7 @@ type Record struct {
 	Prepared    *Prepared    // changes of an event to the instance, if the event is committed
 	Decided     InvocationID // the event that was committed or aborted at the instance
 	Views       []Header     // settings of views, as JSON; an empty value deletes one
+	Dated       bool         // the retention of the signals in the inbox of the instance begins no earlier than Time
 }
 
 // AttemptCount is the number of attempts of an input. Count 0 deletes the entry.

@@ -71,6 +71,8 @@ var operations = [OperationCount]struct {
 	OperationProgress:    {"progress", ScopeWorkflow, 0},
 	OperationFind:        {"find", ScopeSurvey, 0},
 	OperationViews:       {"views", ScopeSurvey, 0},
+	OperationWaiting:     {"waiting", ScopeSurvey, 0},
+	OperationEnd:         {"end", ScopeInstance, 0},
 	OperationRebuild:     {"rebuild", ScopeNone, 0},
 }
 

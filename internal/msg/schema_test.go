@@ -203,9 +203,11 @@ func TestSchemaReaderRefusesUnknownStatements(t *testing.T) {
 }
 
 // shown are fields that no decision depends on: a reader may skip them. Without the input of a
-// step it compares hashes alone, which lets no other step pass.
+// step it compares hashes alone, which lets no other step pass. A reader that skips dated lets no
+// signal expire.
 var shown = map[protoreflect.FullName]bool{
 	"holdfast.log.v1.Entry.awaits_signals": true,
+	"holdfast.log.v1.Record.dated":         true,
 	"holdfast.log.v1.Step.input":           true,
 	"holdfast.log.v1.Step.input_bytes":     true,
 	"holdfast.log.v1.Step.value_hash":      true,

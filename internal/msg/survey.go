@@ -20,6 +20,7 @@ const (
 	SubjectTimers                     // by the time at which they are due
 	SubjectParked                     // by the time at which they were parked
 	SubjectDeadLetters                // by their time
+	SubjectWaiting                    // items, by the time of their arrival; see Survey.Request
 )
 
 // Condition is the status of a run in more detail, or the type of a timer or of a trouble.
@@ -58,7 +59,7 @@ type Depth uint8
 
 // The depths.
 const (
-	DepthPlace   Depth = iota // no Detail, except for timers
+	DepthPlace   Depth = iota // no Detail, except for timers and items
 	DepthSummary              // the first tasks and timers, the root, and a short journal or its last entry
 	DepthHeader               // all tasks, timers and promises, but no state and no journal
 	DepthAll
@@ -75,7 +76,7 @@ type Survey struct {
 	Kind, Key    string
 	Name         string // Place.Name
 	Prefix       string // of the key
-	Conditions   uint32 // a bit for each Condition
+	Conditions   uint32 // a bit for each Condition or, for SubjectWaiting, each Obstacle
 	Cause        Cause
 	Find         string // in lower case
 	Attribute    string // of a run: NAME, or NAME=VALUE with JSON or the text of a string
@@ -92,7 +93,7 @@ type Survey struct {
 type Place struct {
 	Time Time
 	Ref  Ref
-	Name string // of a timer, or the id of a dead letter
+	Name string // of a timer, or the id of a dead letter or item
 }
 
 // Compare orders places by time, ref and name.
@@ -121,7 +122,7 @@ type Findings struct {
 	Short                             bool   // in the last slice: the process of the partition is short of memory
 }
 
-// Row is an instance, a timer or a dead letter that a survey has found.
+// Row is an instance, a timer, an item or a dead letter that a survey has found.
 type Row struct {
 	Place
 	Partition Partition
@@ -147,6 +148,7 @@ type Detail struct {
 	Tasks      []Task    // Due is 0 while an attempt runs
 	Reminders  []Reminder
 	DeadLetter *DeadLetter
+	Item       *Item
 }
 
 // Tally counts the rows with one kind, condition and cause.

@@ -295,11 +295,13 @@ const (
 	ObstacleTold                     // none: the result exists, and the next turn delivers it
 	ObstaclePermit                   // the attempt or run waits for a permit of a queue
 	ObstacleWorker                   // the attempt waits for a slot of a worker
+	ObstacleTime                     // the item is delayed
+	ObstacleStart                    // the run of the signal has not begun
 )
 
 // String returns the word for the obstacle in answers.
 func (o Obstacle) String() string {
-	return [...]string{"", "running", "retrying", "queued", "locked", "event", "parked", "paused", "deferred", "answered", "permit", "no_worker"}[o]
+	return [...]string{"", "running", "retrying", "queued", "locked", "event", "parked", "paused", "deferred", "answered", "permit", "no_worker", "time", "start"}[o]
 }
 
 // Pending describes a step without a result, at the instance that processes it.

@@ -46,7 +46,7 @@ func New(c Config) *Reader {
 // slices yields the findings of one partition, until yield returns false. It advances q.From.
 func (r *Reader) slices(ctx context.Context, q *msg.Survey, yield func(*msg.Findings) bool) *msg.Error {
 	for { // each slice begins at a later instance
-		reply := r.Do(ctx, &msg.Request{Operation: msg.OperationSurvey, Survey: new(*q)})
+		reply := r.Do(ctx, q.Request())
 		switch f := reply.Findings; {
 		case reply.Err != nil && r.outage.leavesOut(q.Partition):
 			return nil

@@ -26,6 +26,7 @@ type Limits struct {
 	SubmissionsMax     int           // of pending invocations that are remembered
 	SubmissionBytes    int           // of messages in inboxes; above it, submissions are refused
 	WorkflowRetention  time.Duration // of ended workflows; a kind may set its own
+	SignalRetention    time.Duration // of a signal whose run has not started; then it becomes a dead letter
 }
 
 // WithDefaults returns the limits with defaults in place of zero values.
@@ -48,6 +49,7 @@ func (l Limits) WithDefaults() Limits {
 	set(&l.SubmissionsMax, 1_000_000)
 	set(&l.SubmissionBytes, 256<<20)
 	set(&l.WorkflowRetention, 7*24*time.Hour)
+	set(&l.SignalRetention, 7*24*time.Hour)
 	return l
 }
 

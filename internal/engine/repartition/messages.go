@@ -12,6 +12,7 @@ import (
 type waiting struct {
 	*msg.Message
 	inboxPlace
+	since msg.Time // of its arrival
 }
 
 // inboxPlace is the old place of a message.
@@ -85,7 +86,7 @@ func (j *job) noteAwaited() {
 func (j *job) inboxOf(at msg.Partition, x engine.Instance) (list []waiting) {
 	for id, m := range x.Inbox {
 		if place := (inboxPlace{at, id}); !j.left[place] {
-			list = append(list, waiting{m, place})
+			list = append(list, waiting{m, place, x.Since(id)})
 		}
 	}
 	return list
@@ -137,7 +138,7 @@ func (j *job) send(m *msg.Message, to msg.Partition) {
 
 // accept puts a message into an inbox. The message keeps its old id, which no channel gives again.
 func (j *job) accept(m waiting, to msg.Partition) {
-	r := &msg.Record{Accepted: m.Message}
+	r := &msg.Record{Time: m.since, Accepted: m.Message}
 	if j.apply(to, r); m.ID.Number > 0 {
 		j.copyAttempts(m.at, attempts.OfMessage(m.ID), to, attempts.OfMessage(m.ID))
 	} else {

@@ -173,7 +173,7 @@ func (j *job) survey() error {
 			}
 		}
 		for id, m := range x.Inbox {
-			if err := j.addMessage(waiting{m, inboxPlace{at, id}}); err != nil {
+			if err := j.addMessage(waiting{m, inboxPlace{at, id}, x.Since(id)}); err != nil {
 				return err
 			}
 		}
@@ -183,7 +183,7 @@ func (j *job) survey() error {
 			if j.old[m.ID.Destination].HasConsumed(m.ID) {
 				continue
 			}
-			if err := j.addMessage(waiting{m, inboxPlace{at: m.ID.Destination}}); err != nil {
+			if err := j.addMessage(waiting{m, inboxPlace{at: m.ID.Destination}, p.Tables().Time}); err != nil {
 				return err
 			}
 		}

@@ -22,10 +22,15 @@ const FindBytesMax = 1024
 // Scan computes one slice of a survey.
 type Scan struct {
 	Sum
+	Items Items // for SubjectWaiting
+
 	now   msg.Time
 	index msg.Index // of the state that a view shows
 	work  int
 }
+
+// Items yields the items of an instance that has an inbox or tasks, with the times of their arrival. It uses the same Item each time.
+type Items func(i *Instance, yield func(msg.ItemID, msg.Time, *msg.Item))
 
 // Start returns the ref at which the slice begins.
 func (s *Scan) Start() msg.Ref {
@@ -87,6 +92,7 @@ var subjects = [...]func(*Scan, *Instance){
 	msg.SubjectTimers:      (*Scan).timers,
 	msg.SubjectParked:      (*Scan).parked,
 	msg.SubjectDeadLetters: func(*Scan, *Instance) {},
+	msg.SubjectWaiting:     (*Scan).waiting,
 }
 
 func (s *Scan) examine(i *Instance) {
@@ -248,6 +254,24 @@ func (s *Scan) timer(i *Instance, condition msg.Condition, timer msg.Reminder) {
 		r.Detail = &msg.Detail{Reminders: []msg.Reminder{timer}}
 		s.keep(&r)
 	}
+}
+
+func (s *Scan) waiting(i *Instance) {
+	if kind := (msg.Kind{Name: i.Ref.Kind}); kind.Hidden() || !i.HasInbox && !i.HasTasks {
+		return
+	}
+	s.Items(i, func(id msg.ItemID, since msg.Time, item *msg.Item) {
+		s.work++
+		r := msg.Row{Place: msg.Place{Time: since, Ref: i.Ref, Name: id.String()}, Partition: s.Partition}
+		if s.Conditions != 0 && s.Conditions&(1<<item.Pending.Obstacle) == 0 || !s.matches(&r) || !s.finds(i.Ref.Key, item.Input, item.Pending.Err) {
+			return
+		}
+		if s.Total++; s.wants(&r.Place) {
+			s.work += len(item.Input.Body) / bytesPerWork
+			r.Detail = &msg.Detail{Item: new(*item)}
+			s.keep(&r)
+		}
+	})
 }
 
 func (s *Scan) parked(i *Instance) {

@@ -86,6 +86,18 @@ func (d *detail) Fields(v *codec.Visitor) {
 	codec.StoredList(v, 12, &d.Tasks, msg.AppendTaskField, (*msg.Decoder).Task)
 	codec.StoredList(v, 13, &d.Reminders, msg.AppendReminderField, (*msg.Decoder).Reminder)
 	codec.Stored(v, 14, &d.DeadLetter, codec.Pointer(msg.AppendDeadLetterField), func(from *msg.Decoder) *msg.DeadLetter { return new(from.DeadLetter()) })
+	codec.OptionalAs(v, 1000, &d.Item, func(i *msg.Item) codec.Noun { return (*item)(i) })
+}
+
+type item msg.Item
+
+func (i *item) Fields(v *codec.Visitor) {
+	codec.Number(v, 1, 8, &i.Kind)
+	v.Text(2, &i.Handler)
+	codec.Stored(v, 3, &i.Sender, msg.AppendRefField, (*msg.Decoder).Ref)
+	codec.Stored(v, 4, &i.Input, msg.AppendPayloadField, (*msg.Decoder).Payload)
+	v.Bool(5, &i.Sent)
+	v.Sub(6, (*pending)(&i.Pending))
 }
 
 type tally msg.Tally
