@@ -26,7 +26,8 @@ import (
 // Run simulates an app with its server, disk and clients, in one goroutine and in
 // virtual time, once for each seed. The function test prepares each world: it adds
 // clients and checks. Faults end when all clients have ended. The world then continues
-// until nothing is pending.
+// until nothing is pending. Besides the checks of the test, it fails if accepted work
+// vanishes without an effect, an error or a dead letter, or if a wait can never end.
 //
 // Run repeats a failure with fewer faults, and prints the smallest one with a command
 // that repeats it.

@@ -34,6 +34,8 @@ const (
 	ByMembership                // only a node with a fault of its own is declared dead
 	ByQueues                    // work in queues keeps their limits and their order
 	ByViews                     // a view has the rows that its indexes make of the states
+	ByFates                     // accepted work takes effect, fails at its caller, becomes a dead letter, or still waits
+	ByWaits                     // every wait can end
 	CheckerCount                // number of checkers
 )
 
@@ -42,7 +44,7 @@ var checkerNames = [CheckerCount]string{
 	ByTimers: "timers", ByOrder: "order", ByDurability: "durability", ByCheckpoint: "checkpoints", ByRebuild: "rebuild",
 	ByStart: "start", ByAlways: "always", ByFinally: "finally", ByLiveness: "liveness", ByBounds: "bounds",
 	ByStandstill: "standstill", ByRelease: "release", ByOwnership: "ownership", ByFreshness: "freshness", ByMembership: "membership",
-	ByQueues: "queues", ByViews: "views",
+	ByQueues: "queues", ByViews: "views", ByFates: "fates", ByWaits: "waits",
 }
 
 // String returns the name of the checker.
@@ -52,7 +54,7 @@ func (c Checker) String() string { return checkerNames[c] }
 func (c Checker) looksInside() bool {
 	switch c {
 	case ByLog, ByMessages, ByInboxes, ByTimers, ByOrder, ByDurability, ByCheckpoint, ByRebuild, ByBounds,
-		ByRelease, ByOwnership, ByFreshness, ByMembership, ByQueues, ByViews:
+		ByRelease, ByOwnership, ByFreshness, ByMembership, ByQueues, ByViews, ByFates, ByWaits:
 		return true
 	}
 	return false

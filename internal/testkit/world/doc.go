@@ -17,6 +17,8 @@
 //     byte, on any machine.
 //  2. A process that has died has no effect outside, and only its disk is left.
 //  3. After the last fault, every request ends within a bound of virtual time.
+//  4. A world passes only if all accepted work has a Fate or still waits, and every wait
+//     can end.
 //
 // The package does not simulate nodes with different versions. A seed does not repeat a
 // handler that reads the wall clock or global randomness, starts goroutines,

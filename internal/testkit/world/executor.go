@@ -61,6 +61,7 @@ func (e *executors) dispatch() {
 func (e *executors) run(t *msg.Turn, clear func()) {
 	w, g := e.group.world, e.group
 	outcome := g.process.runHandler(e.context, t)
+	w.evidence.noteOutcome(t, outcome)
 	took := w.turnTime(t)
 	if w.exits(g.process, took) {
 		return

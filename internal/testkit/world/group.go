@@ -105,6 +105,7 @@ func (b buffer) Append(now msg.Time, record []byte) msg.Position {
 // command sends a command to the loop of its partition.
 func (g *group) command(n msg.Partition, c msg.Command) {
 	c.Waiter = g.explaining(&c)
+	g.world.evidence.noteCommand(&c)
 	g.tell(g.owner(n), partition.Input{Kind: partition.InputCommand, Partition: n, Command: c})
 }
 

@@ -182,6 +182,25 @@ func (w *World) crashAll(kind fault.Kind) {
 	}
 }
 
+// Deploy deploys the next of Config.Upgrades soon, as fault.Upgrade does. It reports false if none is left.
+func (w *World) Deploy() bool {
+	if w.upgrades == len(w.config.Upgrades) {
+		return false
+	}
+	w.after(0, nil, func() {
+		if w.upgrades < len(w.config.Upgrades) {
+			w.upgrade()
+		}
+	})
+	return true
+}
+
+func (w *World) upgrade() {
+	w.crashAll(fault.Upgrade)
+	w.program = w.config.Upgrades[w.upgrades]
+	w.upgrades++
+}
+
 // stepUntil runs events without faults until a condition holds.
 func (w *World) stepUntil(holds func() bool) {
 	for end := w.clock + w.config.Bound; !holds(); w.step() {

@@ -14,7 +14,7 @@ import (
 //   - Work begins with a grant, and each grant is used once.
 //   - No start exceeds the concurrency or the rate that its queue and its key had at the grant.
 //
-// A frozen process and a clock that gains time may exceed a limit, as the guide says. So may a failover of
+// A frozen process, a revoked permit and a clock that gains time may exceed a limit, as the guide says. So may a failover of
 // the database that loses commits.
 type permits struct {
 	world   *World
@@ -76,7 +76,7 @@ func (p *permits) add(s *start) *start {
 func (p *permits) checkConcurrency(s *start, level int) {
 	count, last := 0, s
 	for _, o := range p.running {
-		excused := o.in != nil && (o.in.process.paused > o.at || s.gained-o.gained > jumpExcused && o.in != s.in)
+		excused := o.revoked || o.in != nil && (o.in.process.paused > o.at || s.gained-o.gained > jumpExcused && o.in != s.in)
 		if s.shares(o.ticket, level) && !excused {
 			if count++; o.grant > last.grant {
 				last = o

@@ -35,7 +35,7 @@ func (w *World) busy() string {
 		return "a view is being rebuilt"
 	}
 	if late, kept := w.leftOver(); late+kept > 0 {
-		return fmt.Sprintf("%d messages and reminders are due and do not run, %d consumed messages are in outboxes", late, kept)
+		return fmt.Sprintf("%d messages and reminders are due and do not run%s, %d consumed messages are in outboxes", late, w.watch.account.oldestDue(), kept)
 	}
 	return fmt.Sprintf("%d handlers run, %d jobs of the saver", running, jobs)
 }

@@ -176,7 +176,7 @@ func (w *World) atRest() bool {
 		return false
 	}
 	late, kept := w.leftOver()
-	return late+kept == 0 && !w.building()
+	return late+kept == 0 && !w.building() && w.endlessWait() == ""
 }
 
 // hopesHold reports whether the checks of Eventually hold.

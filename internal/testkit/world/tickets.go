@@ -14,16 +14,17 @@ import (
 //   - No grant passes a ticket of higher priority that could have it, nor an older one of its key and priority.
 //   - At rest no attempt has a permit, and no queue has a ticket of work that has ended.
 type tickets struct {
-	world   *World
-	open    []*ticket // until their queue has refused them or taken their release, oldest first
-	byID    map[ticketID]*ticket
-	runs    map[msg.Ref]*ticket // of runs that have not ended
-	coming  map[msg.MessageID]*msg.Message
-	inbox   map[inboxID]*msg.Message
-	grants  int
-	rates   map[string]era  // by scope
-	offsets []time.Duration // by partition: the lead of its clock at its last record
-	gained  time.Duration   // by the clocks of all partitions
+	world      *World
+	open       []*ticket // until their queue has refused them or taken their release, oldest first
+	byID       map[ticketID]*ticket
+	runs       map[msg.Ref]*ticket // of runs that have not ended
+	coming     map[msg.MessageID]*msg.Message
+	inbox      map[inboxID]*msg.Message
+	superseded map[ticketID]bool // by a debounce
+	grants     int
+	rates      map[string]era  // by scope
+	offsets    []time.Duration // by partition: the lead of its clock at its last record
+	gained     time.Duration   // by the clocks of all partitions
 }
 
 type ticketID struct {
@@ -35,13 +36,16 @@ type ticketID struct {
 type ticket struct {
 	ticketID
 	msg.Note
-	queue  string
-	waits  bool            // in its queue
-	done   bool            // its work has ended
-	grant  int             // its number among all grants; 0: it has none
-	limits [2]queue.Limits // of the queue and the key, at the grant
-	era    [2]int
-	used   *start
+	queue   string
+	waits   bool            // in its queue
+	done    bool            // its work has ended
+	taken   bool            // its run has got the grant
+	idle    bool            // its run was paused then
+	revoked bool            // an operator has freed its permit
+	grant   int             // its number among all grants; 0: it has none
+	limits  [2]queue.Limits // of the queue and the key, at the grant
+	era     [2]int
+	used    *start
 }
 
 // era is a series of grants under one rate.
@@ -52,7 +56,7 @@ type era struct {
 
 func newTickets(w *World) tickets {
 	return tickets{world: w, byID: map[ticketID]*ticket{}, runs: map[msg.Ref]*ticket{}, coming: map[msg.MessageID]*msg.Message{},
-		inbox: map[inboxID]*msg.Message{}, rates: map[string]era{}, offsets: make([]time.Duration, w.config.Partitions)}
+		inbox: map[inboxID]*msg.Message{}, superseded: map[ticketID]bool{}, rates: map[string]era{}, offsets: make([]time.Duration, w.config.Partitions)}
 }
 
 // fold follows a record that has become durable, after its twin.
@@ -65,6 +69,9 @@ func (all *tickets) fold(e *entry) {
 	for _, name := range r.Released {
 		if t := all.byID[ticketID{r.Instance, name}]; t != nil {
 			t.done = true
+		}
+		if t := all.runs[r.Instance]; t != nil && t.name == name { // the run gives its ticket back
+			delete(all.runs, r.Instance)
 		}
 	}
 	for _, m := range r.Outbox {
@@ -103,6 +110,9 @@ func (all *tickets) followRun(e *entry) {
 	if t == nil {
 		return
 	}
+	if w := r.Workflow; w != nil && !w.Queued && !t.taken {
+		t.taken, t.idle = true, w.Paused
+	}
 	replaced := slices.ContainsFunc(r.Changes, func(c msg.Change) bool { return c.Kind == msg.ChangeRetire || c.Kind == msg.ChangeDelete })
 	if !replaced && t.used == nil && slices.ContainsFunc(r.Changes, func(c msg.Change) bool { return c.Field == msg.JournalField }) {
 		t.used = all.world.permits.add(&start{ticket: t, at: e.at})
@@ -129,12 +139,16 @@ func (all *tickets) followQueue(r *msg.Record) {
 			all.close(own)
 		}
 	}
+	if input == nil {
+		all.noteRevoked(r)
+	}
 	for _, m := range r.Outbox {
 		switch t := all.byID[ticketID{m.Target, noteOf(m).Name}]; {
 		case m.Kind != msg.MessagePermit:
 		case t == nil || t.grant > 0:
 			all.world.fail(ByQueues, "queue %s sends %s for a ticket of %s that does not wait", r.Instance.Key, m.Handler, m.Target)
 		case m.Handler == msg.PermitRefuse:
+			all.superseded[t.ticketID] = noteOf(m).Err.Code == msg.CodeSuperseded
 			all.close(t)
 		case m.Handler == msg.PermitGrant:
 			all.grantTo(t)
@@ -145,6 +159,26 @@ func (all *tickets) followQueue(r *msg.Record) {
 	}
 }
 
+// noteRevoked marks the permits that a turn of a queue deletes without a message of their holders.
+func (all *tickets) noteRevoked(r *msg.Record) {
+	for _, t := range all.open {
+		if t.grant > 0 && t.queue == r.Instance.Key {
+			id := queue.TicketID(t.holder, t.name)
+			t.revoked = t.revoked || slices.ContainsFunc(r.Changes, func(c msg.Change) bool { return c.Kind == msg.ChangeRemove && c.Key == id })
+		}
+	}
+}
+
+// contents returns the durable state of a queue.
+func (all *tickets) contents(name string) *queue.Contents {
+	w, ref := all.world, queue.Ref(name)
+	contents, err := queue.Inspect(new(w.twins[msg.PartitionOf(ref, "", len(w.twins))].engine.State(ref)))
+	if err != nil {
+		w.fail(ByQueues, "read queue %s: %v", name, err)
+	}
+	return contents
+}
+
 func (all *tickets) close(t *ticket) {
 	delete(all.byID, t.ticketID)
 	all.open = slices.DeleteFunc(all.open, func(o *ticket) bool { return o == t })
@@ -152,11 +186,7 @@ func (all *tickets) close(t *ticket) {
 
 // grantTo checks the order of a grant, and notes its limits.
 func (all *tickets) grantTo(t *ticket) {
-	w, ref := all.world, msg.Ref{Kind: msg.QueueKind, Key: t.queue}
-	contents, err := queue.Inspect(new(w.twins[msg.PartitionOf(ref, "", len(w.twins))].engine.State(ref)))
-	if err != nil {
-		w.fail(ByQueues, "read queue %s: %v", t.queue, err)
-	}
+	w, contents := all.world, all.contents(t.queue)
 	all.grants++
 	t.waits, t.grant, t.limits = false, all.grants, [2]queue.Limits{contents.Total.Limits, contents.Key(t.Key).Limits}
 	for level, l := range t.limits {

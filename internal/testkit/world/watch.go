@@ -39,6 +39,7 @@ type watch struct {
 	logs      []watchedLog                   // by log group
 	answers   map[msg.InvocationID]msg.Epoch // the newest epoch that has answered
 	tickets   tickets
+	account   account
 	kept      []*entry // of a cluster: all durable records, in the order in which they became so
 }
 
@@ -91,7 +92,7 @@ func (o *watch) init(w *World) {
 		world: w, sent: map[msg.MessageID]msg.Position{}, consumed: map[msg.MessageID]msg.Position{},
 		inbox: map[inboxID]bool{}, reminders: map[reminderID]msg.Time{}, last: make([]recorded, w.config.Partitions),
 		hashes: make([]uint64, w.config.Partitions), logs: make([]watchedLog, w.config.Groups), answers: map[msg.InvocationID]msg.Epoch{},
-		tickets: newTickets(w), dueTimes: o.dueTimes.withoutRecords(),
+		tickets: newTickets(w), account: newAccount(w), dueTimes: o.dueTimes.withoutRecords(),
 	}
 }
 
@@ -352,6 +353,7 @@ func (o *watch) foldDurable(l *watchedLog, position msg.Position) {
 		if o.world.hasTwins() {
 			o.world.twins[l.open[n].record.Partition].fold(l.open[n].record)
 			o.tickets.fold(l.open[n])
+			o.account.fold(l.open[n].record)
 			o.world.checkOwed(l.open[n].record)
 		}
 	}

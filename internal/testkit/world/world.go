@@ -36,6 +36,7 @@ type World struct {
 	machines []*machine
 	exiting  bool // the running code has called Exit
 	watch    watch
+	evidence evidence
 	permits  permits
 	fleet    fleet
 	upgrades int     // versions that were deployed after the first
@@ -73,16 +74,17 @@ type Result struct {
 	Answers    int
 	Published  int // checkpoints and manifests
 	Loads      int
-	Blocked    int // reads of the store for which a loop has waited
-	Evicted    int // instances
-	Converted  int // log groups that had records
-	Rebuilt    int // partitions that were compared after a start
-	ViewRows   int // that were compared with the states
-	Operations int // calls of More that returned true
-	Moved      int // log groups that a living node has handed over
-	Tied       int // commands that another log group got before their records were durable
-	Buried     int // nodes that were declared dead
-	Overlaps   int // attempts that began on a worker while the context of another one of their task had not ended
+	Blocked    int            // reads of the store for which a loop has waited
+	Evicted    int            // instances
+	Converted  int            // log groups that had records
+	Rebuilt    int            // partitions that were compared after a start
+	ViewRows   int            // that were compared with the states
+	Operations int            // calls of More that returned true
+	Moved      int            // log groups that a living node has handed over
+	Tied       int            // commands that another log group got before their records were durable
+	Buried     int            // nodes that were declared dead
+	Overlaps   int            // attempts that began on a worker while the context of another one of their task had not ended
+	Fates      [FateCount]int // how often accepted work has ended in each way
 	Virtual    time.Duration
 	Neglect    time.Duration // see measureNeglect
 }
@@ -109,7 +111,7 @@ func New(c Config) *World {
 		w.machines = append(w.machines, &machine{world: w, shown: time.Duration(1 + w.newRandom(uint64(n), 1<<39).Int64N(int64(jumpMax)))})
 	}
 	w.watch.init(w)
-	w.permits.world = w
+	w.permits.world, w.evidence = w, newEvidence()
 	return w
 }
 
@@ -171,7 +173,7 @@ func (w *World) run() (result Result) {
 		w.stopClients()
 		evictWorkflows(w.program)
 		result = w.result
-		result.Faults, result.Virtual = w.faults.Done(), w.clock
+		result.Faults, result.Virtual, result.Fates = w.faults.Done(), w.clock, w.watch.account.fates
 		result.CrashPoint = w.faults.Could(fault.Crash)
 	}()
 	w.catch(w.live)
@@ -233,6 +235,7 @@ func (w *World) comeToRest() {
 			hopesEnd = w.clock + w.config.Patience
 		}
 		if w.clock > busy+w.config.Bound || hopesEnd > 0 && w.clock > hopesEnd {
+			w.checkWaits()
 			w.fail(ByLiveness, "something has not ended %v after the last fault: %s", w.config.Bound, w.unfinished())
 		}
 		if rested && w.center != nil { // beats alone change no check
@@ -268,6 +271,7 @@ func (w *World) step() {
 	}
 	e, ok := w.agenda.take(at)
 	if !ok {
+		w.checkWaits()
 		w.fail(ByLiveness, "no event is planned, but the world has not ended: %s", w.unfinished())
 	}
 	w.advance(e.at)
@@ -356,9 +360,7 @@ func (w *World) processFaults(p *process) (died bool) {
 	case w.faults.Happen(fault.Relapse):
 		p.machine.crash(fault.Relapse)
 	case w.upgrades < len(w.config.Upgrades) && w.faults.Happen(fault.Upgrade):
-		w.crashAll(fault.Upgrade)
-		w.program = w.config.Upgrades[w.upgrades]
-		w.upgrades++
+		w.upgrade()
 	default:
 		return false
 	}
