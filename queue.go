@@ -117,14 +117,23 @@ func (q Queue) Status(c *ClientContext, key string) (QueueStatus, error) {
 // SetLimits replaces all limits of a key, or of the whole queue for the empty key: a zero field is no
 // limit. The change is durable when SetLimits returns without an error, and lasts until
 // [Queue.ResetLimits], also across deployments. A lower limit stops nothing that runs. The caller needs
-// the role operate.
+// the role operate. To change only some limits, use [Queue.ChangeLimits].
 func (q Queue) SetLimits(c *ClientContext, key string, limits Limits) error {
 	body, _ := json.Marshal(service.Limits(limits).Patch()) // texts and numbers have a JSON form
 	_, err := q.invoke(c, client.SetQueueLimits, key, body)
 	return err
 }
 
-// ResetLimits undoes [Queue.SetLimits].
+// ChangeLimits overrides the limits that are not zero, as the command holdfast queues set does. All others
+// stay as they are, and follow later deployments unless they were overridden before. See [Queue.SetLimits]
+// for the key, the durability and the role.
+func (q Queue) ChangeLimits(c *ClientContext, key string, limits Limits) error {
+	body, _ := json.Marshal(service.Limits(limits).Shown()) // texts and numbers have a JSON form
+	_, err := q.invoke(c, client.SetQueueLimits, key, body)
+	return err
+}
+
+// ResetLimits undoes [Queue.SetLimits] and [Queue.ChangeLimits].
 func (q Queue) ResetLimits(c *ClientContext, key string) error {
 	_, err := q.invoke(c, client.ResetQueueLimits, key, nil)
 	return err

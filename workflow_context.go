@@ -93,7 +93,8 @@ func (c *WorkflowContext) timer(after time.Duration, at time.Time) *Future[Void]
 
 // Finish waits until all messages that the workflow has sent are handled, and all
 // workflows that it has sent have ended, with or without an error. It does not wait for
-// activities that were sent.
+// activities that were sent. If that work waits for this run, as for its lock or its permit of a
+// queue, Finish may return [ErrWouldDeadlock]; the work then stays pending.
 func (c *WorkflowContext) Finish() error { return received(c.run.Finish()) }
 
 // Patch reports whether the run takes the new way where the code was changed: true for

@@ -226,7 +226,11 @@ func printPermits(to io.Writer, page *answer.PermitPage) {
 		fmt.Fprintln(to, "\nPERMIT\tKEY\tACTIVITY\tSINCE")
 	}
 	for _, p := range page.Permits {
-		fmt.Fprintf(to, "%s\t%s\t%s\t%s\n", printable(p.ID), keyText(p.Key), cmp.Or(p.Activity, "-"), clock(p.Since))
+		stands := ""
+		if p.Stands != "" {
+			stands = "; the run is " + p.Stands
+		}
+		fmt.Fprintf(to, "%s\t%s\t%s\t%s\n", printable(p.ID), keyText(p.Key), cmp.Or(p.Activity, "-"), clock(p.Since)+stands)
 	}
 	if page.Next != "" {
 		fmt.Fprintf(to, "the next permits have --after %s\n", printable(page.Next))

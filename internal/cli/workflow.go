@@ -214,6 +214,9 @@ func (c *commands) printRun(r *history) error {
 	if r.Parked != nil {
 		row("parked", paragraph(r.Parked.Reason))
 	}
+	if len(r.Cause) > 0 {
+		row("cause", printable(r.Cause.String()))
+	}
 	if len(r.PendingSteps) == 0 {
 		for _, promise := range r.Promises {
 			row("promise", fmt.Sprintf("%s of step %d", promise.ID, promise.Step))

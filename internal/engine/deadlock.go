@@ -16,7 +16,7 @@ import (
 // An input that has waited for a second reports its place to the run that waits for its
 // reply. When a run knows the places of all steps that it awaits, it begins a search. The
 // search goes from partition to partition and collects which party waits for which others.
-// Package deadlock evaluates it.
+// Package deadlock evaluates it. A full queue begins searches, too: see deadlock_queue.go.
 //
 // Invariants:
 //
@@ -25,6 +25,7 @@ import (
 type deadlocks struct {
 	p      *Partition
 	places deadlock.Places
+	queues map[msg.Ref]*queueWatch
 }
 
 const (
@@ -41,7 +42,13 @@ func (p *Partition) stepProbe(c *msg.Command) {
 	d := &p.deadlocks
 	switch b := c.Probe; {
 	case b.Search != nil:
-		d.continueSearch(b.Search)
+		d.continueSearch(b.Search, probedRef(b))
+	case b.At.Line != "":
+		d.lookAtQueue(b.At.Ref)
+	case b.Asks > 0:
+		d.answerAsk(b)
+	case b.Finish:
+		d.failFinish(b.Victim, b.Stamp)
 	case b.Victim.Run > 0:
 		d.refuseWait(b.Victim, b.At)
 	case !b.Waiter.IsZero():
@@ -137,7 +144,8 @@ func (d *deadlocks) noteOutcome(b *msg.Probe) {
 	if i == nil || i.workflow() == nil || i.workflow().Run != b.Waiter.Run || !d.places.Put(deadlock.Outcome(&b.Waiter), b.At, p.now) {
 		return
 	}
-	wait, w := d.waitOfRun(i), i.workflow()
+	w := i.workflow()
+	wait, _ := d.waitOfRun(i)
 	if len(wait.For) == 0 {
 		return
 	}
@@ -146,31 +154,44 @@ func (d *deadlocks) noteOutcome(b *msg.Probe) {
 			d.sendProbe(&msg.Probe{To: to.Origin, Waiter: to, At: wait.Party})
 		}
 	}
-	if len(w.Callers)+len(w.Locks) > 0 && !invariant.Mutated(invariant.IgnoreDeadlocks) { // otherwise no party can wait for it
-		d.continueSearch(deadlock.NewSearch(wait))
+	if (len(w.Callers)+len(w.Locks) > 0 || i.runTicket() != nil) && !invariant.Mutated(invariant.IgnoreDeadlocks) { // otherwise no party can wait for it
+		d.continueSearch(deadlock.NewSearch(wait), msg.Ref{})
 	}
 }
 
 // continueSearch adds the waits of this partition to a search, and sends the search to the
 // next partition. If the search is complete and has found a deadlock, it chooses a victim.
-func (d *deadlocks) continueSearch(s *msg.Search) {
+// Loaded is the instance that the command has brought into memory; another one needs another command.
+func (d *deadlocks) continueSearch(s *msg.Search, loaded msg.Ref) {
 	p := d.p
+	isLocal := func(party msg.Party) bool { return p.partitionOf(party.Ref, "") == p.config.Partition }
 	for count := 0; ; count++ {
+		deadlock.Prefer(s, isLocal)
 		next, more := deadlock.NextParty(s)
 		if !more {
 			break
 		}
-		if to := p.partitionOf(next.Ref, ""); to != p.config.Partition || count >= searchBatch {
-			d.sendProbe(&msg.Probe{To: to, Search: s})
+		if !isLocal(next) || count >= searchBatch || next.Ref != loaded && p.instances.get(next.Ref) == nil {
+			d.sendProbe(&msg.Probe{To: p.partitionOf(next.Ref, ""), Search: s})
+			return
+		}
+		if next.Line != "" {
+			d.readQueue(next.Ref, &msg.Blockers{Line: next.Line}, s)
 			return
 		}
 		if !deadlock.AddWait(s, d.waitOf(next)) {
 			return
 		}
 	}
-	if run, at, ok := deadlock.Victim(s.Found); ok {
-		d.sendProbe(&msg.Probe{To: p.partitionOf(at.Ref, ""), Victim: run, At: at})
+	run, at, ok := deadlock.Victim(s.Found)
+	if !ok {
+		return
 	}
+	b := &msg.Probe{To: p.partitionOf(at.Ref, ""), Victim: run, At: at}
+	if own := slices.IndexFunc(s.Found, func(w msg.Wait) bool { return w.Party == run && w.Finishes }); own >= 0 {
+		b.At, b.Finish, b.Stamp = msg.Party{}, true, s.Found[own].Stamp
+	}
+	d.sendProbe(b)
 }
 
 // waitOf returns what a party waits for.
@@ -178,12 +199,16 @@ func (d *deadlocks) waitOf(party msg.Party) msg.Wait {
 	i := d.p.findInstance(party.Ref)
 	switch {
 	case i == nil:
+	case party.Permit > 0:
+		return i.waitOfPermit(party)
 	case party.Run == 0:
 		if in := i.queuedInput(party.Input); in != nil {
 			return d.waitOfInput(in)
 		}
 	case i.workflow() != nil && i.workflow().Run == party.Run:
-		return d.waitOfRun(i)
+		wait, steps := d.waitOfRun(i)
+		d.askPlaces(i, steps)
+		return wait
 	}
 	return msg.Wait{Party: party}
 }
@@ -198,28 +223,31 @@ func (i *instance) queuedInput(id msg.InvocationID) *input {
 	return nil
 }
 
-// waitOfRun returns what the run of a workflow waits for: the places of the steps that its
-// last turn awaits. If a place is unknown, the run counts as able to continue.
-func (d *deadlocks) waitOfRun(i *instance) msg.Wait {
-	w := i.workflow()
-	wait := msg.Wait{Party: msg.Party{Ref: i.ref, Run: w.Run}, Began: w.StartedAt, Stamp: uint64(i.entries())}
-	_, journal := i.field(msg.JournalField)
-	if w.Status != msg.WorkflowRunning || w.Paused || len(w.Begin) > 0 || i.live != nil && !i.live.idle() || journal == nil {
-		return wait
+// waitOfRun returns what the run of a workflow waits for: its queue, or the places of the steps that its
+// last turn awaits. If a place is unknown, the run counts as able to continue. Step 0 is its tail call.
+func (d *deadlocks) waitOfRun(i *instance) (wait msg.Wait, steps []msg.StepNumber) {
+	w, journal := i.workflow(), i.journal()
+	wait = msg.Wait{Party: msg.Party{Ref: i.ref, Run: w.Run}, Began: w.StartedAt, Stamp: uint64(len(journal))}
+	switch {
+	case w.Status != msg.WorkflowRunning || w.Paused:
+	case w.Queued:
+		wait.For = i.awaitedLine()
+	case len(w.Begin) > 0 || i.live != nil && !i.live.idle() || i.owned.asleep || journal == nil:
+	case w.HandedOver():
+		steps = []msg.StepNumber{0}
+	default:
+		last, _ := msg.DecodeEntry(journal[len(journal)-1]) // one of a newer version may have no steps
+		steps, wait.Finishes = last.AwaitsSteps, last.AwaitsFinish
 	}
-	last, err := msg.DecodeEntry(journal.Items[journal.Len()-1])
-	if err != nil {
-		return wait // of a newer version
-	}
-	for _, step := range last.AwaitsSteps {
+	for _, step := range steps {
 		at, known := d.places.At(deadlock.Thing{Run: i.holder(w), Step: step})
 		if !known {
 			wait.For = nil
-			return wait
+			break
 		}
 		wait.For = append(wait.For, at)
 	}
-	return wait
+	return wait, steps
 }
 
 // waitOfInput returns what an input of a queue waits for.
@@ -250,7 +278,11 @@ func (d *deadlocks) refuseWait(run, at msg.Party) {
 	isRun := func(to msg.ReplyTo) bool { return to.Target == run.Ref && to.Run == run.Run }
 	err := msg.Errorf(msg.CodeWouldDeadlock, "deadlock: %s waits at %s for runs that wait for it; it began last", run.Ref, at.Ref)
 	if w := i.workflow(); at.Run > 0 {
-		if w != nil && w.Run == at.Run && slices.ContainsFunc(w.Callers, isRun) {
+		switch {
+		case w == nil || w.Run != at.Run || !slices.ContainsFunc(w.Callers, isRun):
+		case i.isOnlyAwaited():
+			d.withdrawRun(i, err)
+		default:
 			d.refuseCaller(i, slices.IndexFunc(w.Callers, isRun), err)
 		}
 		return
@@ -262,6 +294,22 @@ func (d *deadlocks) refuseWait(run, at msg.Party) {
 		p.processInput(in)
 		p.resumeInputsAt(p.locks.Of(i.ref))
 	}
+}
+
+// failFinish ends a deadlock with an error for a run that waits for the work that it has sent. That work stays.
+func (d *deadlocks) failFinish(run msg.Party, stamp uint64) {
+	p := d.p
+	wait := d.waitOf(run)
+	if !wait.Finishes || wait.Stamp != stamp || len(wait.For) == 0 {
+		return
+	}
+	p.stats.Deadlocks++
+	r := p.record(msg.RecordAccept)
+	r.Instance = run.Ref
+	r.Accepted = &msg.Message{Kind: msg.MessageReply, Target: run.Ref, ReplyTo: msg.ReplyTo{Target: run.Ref, Run: run.Run},
+		Err: msg.Errorf(msg.CodeWouldDeadlock, "deadlock: %s waits in Finish for %s, which waits for it; do not wait for that work", run.Ref, wait.For[0].Ref)}
+	p.commit(r)
+	p.queueAccepted(r)
 }
 
 // endEventWait ends a deadlock in which an event takes part, without an error: the event

@@ -30,7 +30,7 @@ func (n *needs) of(c *msg.Command) {
 			n.outcome(entry, c.Outcome)
 		}
 	case msg.CommandProbe:
-		n.instance(c.Probe.Waiter.Target)
+		n.instance(probedRef(c.Probe))
 	default:
 	}
 }

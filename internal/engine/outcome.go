@@ -35,6 +35,9 @@ func (p *Partition) completeInput(in *input, o *msg.Outcome) {
 	if kept && (o.Offer || o.Delete) {
 		p.queues.returnDeferred(i)
 	}
+	if o.Exempt && i.ref.Kind == msg.QueueKind {
+		p.deadlocks.watchQueue(i.ref)
+	}
 }
 
 // isKept reports whether the changes and messages of a handler are kept. After an error

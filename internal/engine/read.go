@@ -113,6 +113,10 @@ func (p *Partition) stepRead(c *msg.Command) {
 	if p.attempts.Len() > 0 && o.Fault == "" {
 		p.forgetAttempts(c.Turn.Fingerprint())
 	}
+	if own, ok := c.Turn.Waiter.(*queueRead); ok {
+		p.deadlocks.endQueueRead(own, &reply)
+		return
+	}
 	p.out.reply(c.Turn.Waiter, c.Turn.Seen, reply)
 }
 

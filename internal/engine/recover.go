@@ -34,6 +34,7 @@ func (p *Partition) Recover(now msg.Time, epoch msg.Epoch, interrupted []msg.Fin
 	if p.cache != nil {
 		p.builder.startBuilds()
 	}
+	p.deadlocks.watchQueues()
 	p.checks.done = p.stats.Workflows == 0
 	for i := range p.channels.Outboxes {
 		p.deliverOutbox(msg.Partition(i))

@@ -26,7 +26,7 @@ func (i *instance) runTicket() *ticket {
 // needsClaim reports whether the next turn of an instance computes the claim of its run.
 func (i *instance) needsClaim() bool {
 	w := i.workflow()
-	return w != nil && w.AwaitsPermit() && w.Due == 0 && i.runTicket() == nil
+	return w != nil && w.AwaitsPermit() && w.Due == 0 && i.runTicket() == nil && (!w.Paused || !w.GaveWay)
 }
 
 // requestClaim requests the turn that computes the claim from the input of the run.
@@ -50,7 +50,7 @@ func (q permits) askForRun(claim *msg.Claim, turn msg.Fingerprint) {
 		return
 	}
 	// A run that replaces another one is never refused: that would lose both.
-	note := msg.Note{Since: w.StartedAt, Again: w.LineageOrZero().Earlier > 0}
+	note := msg.Note{Since: w.StartedAt, Again: w.LineageOrZero().Earlier > 0 || w.GaveWay}
 	p.tickets.writeTicket(r, i, msg.Ticket{Claim: *claim, Unconfirmed: !note.Again}, note)
 	p.commit(r)
 	q.armRunDeadline(i.runTicket())
@@ -80,7 +80,7 @@ func (in *input) awaitsOwnQueue(w *msg.Workflow, same bool) bool {
 
 // admitRun writes into a record that a run waits no longer.
 func (q permits) admitRun(r *msg.Record, w *msg.Workflow) {
-	w.Queued, w.Sent, w.Deadline, w.CodeVersion = false, false, 0, q.p.config.CodeVersion
+	w.Queued, w.Sent, w.GaveWay, w.Deadline, w.CodeVersion = false, false, false, 0, q.p.config.CodeVersion
 	q.p.sendReceipts(r, w)
 	r.Workflow = w
 }
@@ -109,6 +109,8 @@ func (q permits) answerRun(t *ticket, m *msg.Message, note *msg.Note) {
 		q.refuseRun(note.Err, refused)
 	case m.Handler == msg.PermitRefuse:
 		p.stopRun(i, stop{status: msg.WorkflowFailed, err: note.Err}, refused)
+	case m.Handler == msg.PermitGrant && (i.workflow().Paused || !i.kind.isWorkflow()) && !invariant.Mutated(invariant.GrantToPaused):
+		q.giveWay(t, m)
 	default:
 		r, next := p.recordOf(i), t.Ticket
 		if next.Unconfirmed = false; m.Handler == msg.PermitGrant {
@@ -121,6 +123,16 @@ func (q permits) answerRun(t *ticket, m *msg.Message, note *msg.Note) {
 		p.commit(r)
 	}
 	p.startNext(i)
+}
+
+// giveWay returns the permit of a run that cannot begin, because it is paused or has no code. The run asks again
+// when it can, with its age.
+func (q permits) giveWay(t *ticket, grant *msg.Message) {
+	r := q.p.recordOf(q.i)
+	r.Consumed, r.Workflow = append(r.Consumed, grant.ID), new(*q.i.workflow())
+	r.Workflow.GaveWay = true
+	q.p.tickets.writeRelease(r, t)
+	q.p.commit(r)
 }
 
 // refuseRun deletes a run for which its queue has no room, so that its id and its idempotency keys can be
@@ -236,7 +248,7 @@ func holdsPermit(permits, queue string) bool {
 }
 
 func permitDeadlock(child *instance) *msg.Error {
-	return msg.Errorf(msg.CodeWouldDeadlock, "%s is awaited by a run with a permit of queue %s: give it another queue, or send it", child.ref, child.kind.Queue)
+	return msg.Errorf(msg.CodeWouldDeadlock, "%s is awaited by a run with a permit of queue %s: give it another queue, or do not wait for it", child.ref, child.kind.Queue)
 }
 
 // replyStart replies to a submitted start, after the queue of its run has answered.

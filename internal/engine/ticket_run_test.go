@@ -68,6 +68,24 @@ func TestEveryEndOfARunReleasesItsTicket(t *testing.T) {
 	}
 }
 
+func TestPausedRunReturnsItsPermitAndAsksAgain(t *testing.T) {
+	crashAfterEachRecord(t, func(t *testing.T) *rig { t.Helper(); return newQueueRig(t, true) }, func(t *testing.T, r *rig) {
+		t.Helper()
+		for _, id := range []string{"a", "b", "c"} {
+			r.submitOnce(id, awaitPing)
+		}
+		r.untilAnswered(msg.Request{Operation: msg.OperationPause, Target: flowRef("b")}, "pause")
+		r.signalOnce("a", "go")
+		r.advance(time.Minute)
+		r.wantTickets("c")
+		r.submitOnce("d", awaitPing)
+		r.submitOnce("e", awaitPing) // the queue is full
+		r.untilAnswered(msg.Request{Operation: msg.OperationResume, Target: flowRef("b")}, "resume")
+		r.advance(time.Minute)
+		r.wantTickets("c", "d", "e", "b")
+	})
+}
+
 func TestWaitingRunEndsAtItsDeadline(t *testing.T) {
 	r := newQueueRig(t, true)
 	r.submitFlow("a", awaitPing)

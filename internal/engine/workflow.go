@@ -415,7 +415,7 @@ func (g *group) completeTurn(o *msg.Outcome) {
 		r.Attempts = append(r.Attempts, msg.AttemptCount{Input: g.fingerprint})
 	}
 	journal := msg.Entry{Time: g.now, Deliveries: g.deliveries, Steps: o.Steps, AwaitsSignals: o.AwaitsSignals, AwaitsSteps: o.AwaitsSteps,
-		Unfinished: o.Unfinished}
+		AwaitsFinish: o.AwaitsFinish, Unfinished: o.Unfinished}
 	p.scratch = msg.AppendEntry(p.scratch[:0], &journal)
 	r.Changes = append(r.Changes, msg.Change{Kind: msg.ChangeAppend, Field: msg.JournalField, Value: bytes.Clone(p.scratch)})
 	g.consumeCarried(r)
@@ -427,7 +427,7 @@ func (g *group) completeTurn(o *msg.Outcome) {
 	f := runRecord{r, p, i, w}
 	f.addPermits(o)
 	for n := range o.Sends {
-		f.sendStep(&o.Sends[n], g.traceparent())
+		f.sendStep(&o.Sends[n], g.traceparent(), o.Ended)
 	}
 	if o.Lock != nil {
 		changed = p.lockKeys(r, i, w, o.Lock, cmp.Or(o.Lock.Traceparent, g.traceparent())) || changed

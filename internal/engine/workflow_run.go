@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/base/invariant"
 	"github.com/holdfast-io/holdfast/internal/engine/answers"
 	"github.com/holdfast-io/holdfast/internal/engine/lock"
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -158,8 +159,8 @@ type runRecord struct {
 }
 
 // sendStep writes a message of a workflow into the record. The reply goes to the step that
-// waits for it.
-func (f runRecord) sendStep(out *msg.Outgoing, traceparent string) {
+// waits for it. Last is true in the last turn of the run.
+func (f runRecord) sendStep(out *msg.Outgoing, traceparent string, last bool) {
 	if f.refuseMessage(out) {
 		return
 	}
@@ -174,6 +175,8 @@ func (f runRecord) sendStep(out *msg.Outgoing, traceparent string) {
 		kind = msg.MessageSend
 	}
 	m := messageTo(f.i.ref, out, kind, to, traceparent)
+	// A refusal leaves no run, and the parent of such a child may never read it.
+	m.Sent = out.Kept && (last || f.p.kinds[out.Target.Kind].isQueued()) && !invariant.Mutated(invariant.LoseRefusedChild)
 	f.addLineage(m)
 	lock.SetLock(m, f.i.holder(f.w), f.w, out.Hold)
 	f.p.sendOrRaise(f.Record, m, out)

@@ -725,6 +725,7 @@ type Outgoing struct {
 	Step       StepNumber  // that gets the reply; 0 means none
 	OnConflict ConflictPolicy
 	Hold       bool // processed under the locks of the run, or those of its parent
+	Kept       bool // it starts a child that is not cancelled when the run ends
 	// The deadline in the hash of the step: its nanoseconds since 1970, modulo 2^64. Journals
 	// have this number also for a deadline outside the range of Time.
 	HashedDeadline uint64
@@ -784,6 +785,7 @@ type Outcome struct {
 	Lock          *LockKeys    // keys to lock; may be nil
 	AwaitsSignals []string     // for which the run waits, sorted
 	AwaitsSteps   []StepNumber // results for which the run waits; empty means that other inputs continue it, too
+	AwaitsFinish  bool         // see Entry
 	Begin         []Delivery   // with Tail to itself: inputs of the new run after the first
 	Progress      *Payload     // the last value that the code has set, also in an earlier turn; may be nil
 	Attributes    []Header     // that the code has set, also in an earlier turn; sorted

@@ -1,25 +1,45 @@
 package msg
 
+import "strings"
+
 // This file defines the nouns of the search for deadlocks. The partitions of a node send
 // them to each other. They are not stored and may be lost, because searches are repeated.
 
-// Party is a possible part of a deadlock: a run of a workflow, or an input in the queue of
-// an instance.
+// Party is a possible part of a deadlock: a run of a workflow, an input in the queue of an
+// instance, a line of a queue, or the permit of a run. It has one field beside Ref.
 type Party struct {
-	Ref   Ref          // the workflow, or the instance with the queue
-	Run   Index        // of the workflow; 0 for an input
-	Input InvocationID // of the input
+	Ref    Ref          // the workflow, the instance with the input, or the queue
+	Run    Index        // of the workflow
+	Input  InvocationID // of the input
+	Line   Line         // of the queue
+	Permit Index        // Run in the name of the ticket
 }
 
-// Wait lists the parties for which a party waits. A run continues when one of For has
-// ended, an input when all of them have.
+// AwaitsOne reports whether a party continues when one of the parties in its wait has ended.
+// Otherwise it waits for all of them.
+func (p *Party) AwaitsOne() bool { return p.Run > 0 || p.Line != "" }
+
+// Line names the tickets that wait for one concurrency of a queue: that of a key, or LineTotal.
+type Line string
+
+// LineTotal waits for the total concurrency.
+const LineTotal Line = "t"
+
+// LineOf returns the line of a key.
+func LineOf(key string) Line { return Line("k" + key) }
+
+// Key returns the key of a line, and false for LineTotal.
+func (l Line) Key() (string, bool) { return strings.CutPrefix(string(l), "k") }
+
+// Wait lists the parties for which a party waits.
 type Wait struct {
-	Party Party
-	For   []Party // empty if the party can continue
-	Began Time    // start of a run
-	Stamp uint64  // differs between the waits of a party
-	Sent  bool    // of an input: it has no caller, so it must not be refused
-	Event bool    // of an input: it is an event, which can release its instances and start again
+	Party    Party
+	For      []Party // empty if the party can continue
+	Began    Time    // start of a run
+	Stamp    uint64  // differs between the waits of a party
+	Sent     bool    // it must not be refused: it is a line, or an input without a caller
+	Event    bool    // of an input: it is an event, which can release its instances and start again
+	Finishes bool    // of a run: it waits for work that it has sent, and that wait can fail
 }
 
 // Search collects waits, from partition to partition.
@@ -38,5 +58,62 @@ type Probe struct {
 	Waiter ReplyTo      // a step of a run at To that waits for At
 	Event  InvocationID // an event that is prepared at To and waits at At
 	Victim Party        // a run that waits for At and is refused, to end the deadlock
-	At     Party        // alone: an event at To that releases its instances
+	At     Party        // alone: an event at To that releases its instances, or a line of a queue at To that begins searches
+	Finish bool         // with Victim: To has the victim, whose wait for sent work fails
+	Stamp  uint64       // with Finish: of that wait
+	Asks   uint16       // with Waiter: To has At.Ref, which reports the place; the number of tail calls to follow, plus 1
+}
+
+// QueueBlockers is the read of a queue for searches. Its input is a Blockers without parties, and so is its output
+// with them.
+const QueueBlockers = "blockers"
+
+// Blockers lists the parties for which tickets wait. With a Line these are all parties for which that line waits, or
+// none if it may continue. Without one they are permits of runs: one or more for each line that is full.
+type Blockers struct {
+	Line    Line
+	Parties []Party
+	Cursor  string // without a Line: the end of the previous page; in the output, "" on the last page
+}
+
+// Payload encodes the blockers.
+func (b *Blockers) Payload() Payload {
+	body := AppendStringField(AppendStringField(nil, 1, string(b.Line)), 2, b.Cursor)
+	for n := range b.Parties {
+		p := &b.Parties[n]
+		open, mark := OpenMessage(body, 3, 0)
+		open = AppendStringField(AppendRefField(open, 1, &p.Ref), 2, string(p.Line))
+		body = CloseMessage(AppendUvarintField(open, 3, uint64(p.Permit)), mark)
+	}
+	return Payload{Body: body}
+}
+
+// DecodeBlockers is the inverse of Blockers.Payload. Both run in one process, so it skips no unknown field.
+func DecodeBlockers(body []byte) (b Blockers, err error) {
+	d := NewDecoder("Blockers", body)
+	for d.Next() {
+		switch d.Field() {
+		case 1:
+			b.Line = Line(d.Text())
+		case 2:
+			b.Cursor = d.Text()
+		default:
+			b.Parties = append(b.Parties, d.party())
+		}
+	}
+	return b, d.Err()
+}
+
+func (d *Decoder) party() (p Party) {
+	for s := range d.nested("Party") {
+		switch s.Field() {
+		case 1:
+			p.Ref = s.Ref()
+		case 2:
+			p.Line = Line(s.Text())
+		default:
+			p.Permit = Index(s.Uvarint())
+		}
+	}
+	return p
 }

@@ -110,7 +110,8 @@ type Workflow struct {
 	NextCaller  Fingerprint // of the address to which Next replies; zero if Next is an entity, or was asked to stop
 	Unfinished  bool        // as the last Entry: the next turn is due without an input
 	Queued      bool        // it waits for a permit. Until it has a ticket, its turn only returns Outcome.Claim for the start in Turn.Deliveries
-	Sent        bool        // with Queued: another instance has sent a start, and does not wait for the result
+	Sent        bool        // with Queued: another instance has sent a start, and may not read the result
+	GaveWay     bool        // with Queued: it has returned a permit with which it could not begin, so its next ticket is not refused
 	Permits     string      // the queues whose permits are held by the runs that wait for it, each with a slash behind it
 	Progress    *Payload    // the last value that the run has published; may be nil; replaced and never changed
 	Attributes  []Header    // that the run has set, as JSON, sorted; replaced and never changed
@@ -261,6 +262,16 @@ type Step struct {
 	InputBytes uint64      // of the whole input; 0 if there is none, and in steps of versions that kept no input
 }
 
+// Addressee returns the target and the handler in the name of a step. A key may contain
+// spaces, a handler may not.
+func (s *Step) Addressee() (Ref, string) {
+	last := strings.LastIndexByte(s.Name, ' ')
+	if s.Kind == StepChild || last < 0 {
+		return ParseRef(s.Name), ""
+	}
+	return ParseRef(s.Name[:last]), s.Name[last+1:]
+}
+
 // StepInputMax is the size in bytes up to which a step keeps its input. Most orders and commands
 // fit, and a journal of a thousand steps grows by a megabyte at most.
 const StepInputMax = 1 << 10
@@ -274,6 +285,7 @@ type Entry struct {
 	Steps         []Step
 	AwaitsSignals []string     // signals for which the workflow waits after the turn, sorted; for histories
 	AwaitsSteps   []StepNumber // results for which the run waits after the turn; empty means that other inputs continue it, too
+	AwaitsFinish  bool         // some of AwaitsSteps are sent work. That wait ends with an error that is delivered as the outcome of step 0
 	Cut           Index        // not 0: a restart has cut the turn after Steps; the run that made the entries since the previous cut
 	Unfinished    bool         // the turn was full after Steps; the next entry continues it, at the same place and time
 }

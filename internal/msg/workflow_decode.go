@@ -77,6 +77,8 @@ func (w *Workflow) decodeField(d *Decoder) {
 		w.Progress = new(d.Payload())
 	case 1011:
 		w.Attributes = append(w.Attributes, d.Header())
+	case 1012:
+		w.GaveWay = d.Bool()
 	default:
 		d.Unknown()
 	}
@@ -109,6 +111,8 @@ func (e *Entry) Decode(b []byte) error {
 			e.Unfinished = d.Bool()
 		case 1000:
 			e.AwaitsSignals = append(e.AwaitsSignals, d.Text())
+		case 1001:
+			e.AwaitsFinish = d.Bool()
 		default:
 			d.Unknown()
 		}

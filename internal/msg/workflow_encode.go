@@ -48,7 +48,7 @@ func AppendWorkflow(b []byte, w *Workflow) []byte {
 	for i := range w.Attributes {
 		b = AppendHeaderField(b, 1011, &w.Attributes[i])
 	}
-	return b
+	return AppendBoolField(b, 1012, w.GaveWay)
 }
 
 // AppendWorkflowField appends the state of a workflow as a sub-message.
@@ -72,7 +72,7 @@ func AppendEntry(b []byte, e *Entry) []byte {
 	for _, signal := range e.AwaitsSignals {
 		b = AppendStringElement(b, 1000, signal)
 	}
-	return b
+	return AppendBoolField(b, 1001, e.AwaitsFinish)
 }
 
 func appendDeliveryField(b []byte, field FieldNumber, d *Delivery) []byte {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/api/translate"
+	"github.com/holdfast-io/holdfast/internal/api/translate/pending"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/program/queue"
@@ -164,6 +165,7 @@ func (q *queueRequest) permits() (any, *msg.Error) {
 			break
 		}
 	}
+	pending.AddStandstills(q.r.Context(), q.door, all.Permits)
 	return all, nil
 }
 

@@ -88,6 +88,7 @@ var schemaNotes = map[string]object{
 	"Pending.pending":       described(object{}, "A page of the steps without an outcome"),
 	"Pending.pending_total": described(object{}, "Number of steps without an outcome, on all pages"),
 	"Pending.pending_next":  described(object{}, "The parameter after for the next page"),
+	"Pending.cause":         described(object{}, "The chain of waits to their cause: each link is about the target of the one before it"),
 	"History.journal":       described(object{}, "The entries as they are stored, for ?journal=true"),
 	"Delivery.kind":         {"enum": []string{"start", "outcome", "signal", "cancel", "restart"}},
 	"PendingStep.kind":      {"enum": []string{"activity", "call", "child", "event", "lock", "promise", "send", "signal", "timer"}},

@@ -44,7 +44,7 @@ func answerAboutRun(r *msg.Request, reply *msg.Reply, details Details) (client.R
 	}
 	run := describe(r.Target, reply)
 	run.Queued = details.Queued
-	if details.Pending.PendingTotal == 0 {
+	if details.Pending.PendingTotal == 0 && details.Pending.Cause == nil {
 		return encode(&run)
 	}
 	return encode(&answer.Description[client.PendingStep]{Workflow: run, Pending: details.Pending})

@@ -61,7 +61,9 @@ func stepsOf(ctx context.Context, d Door, target msg.Ref, reply *msg.Reply, befo
 	if len(journal) > 0 && !w.Status.Ended() {
 		page.AwaitsSignals = journal[len(journal)-1].AwaitsSignals
 	}
-	addPending(page, from, pending.Of(ctx, d, target, w, journal, pending.Page{After: msg.StepNumber(from), Limit: limit}))
+	waits := pending.Of(ctx, d, target, w, journal, pending.Page{After: msg.StepNumber(from), Limit: limit})
+	addPending(page, from, waits)
+	page.Cause = pending.Cause(ctx, d, target, pending.Waits{Reply: reply, Queued: page.Queued, Steps: waits.Steps})
 	return page, nil
 }
 
@@ -96,7 +98,7 @@ func recordedSteps(journal []msg.Entry) []recordedStep {
 func (s *recordedStep) detail() stepDetail {
 	shown := stepDetail{Number: s.number, Kind: s.Kind.String(), Name: s.Name, StartedAt: s.started.Std(), Compensation: compensationOf(s.Step)}
 	shown.Input, shown.InputBytes = inputOf(s.Step)
-	if to, handler := pending.Addressee(s.Step); to.Kind != "" && (s.Kind == msg.StepCall || s.Kind == msg.StepSend || s.Kind == msg.StepChild) {
+	if to, handler := s.Addressee(); to.Kind != "" && (s.Kind == msg.StepCall || s.Kind == msg.StepSend || s.Kind == msg.StepChild) {
 		shown.Target, shown.Name = &answer.Target{Kind: to.Kind, Key: to.Key}, handler
 	}
 	if s.outcome != nil {

@@ -74,6 +74,9 @@ const (
 	ForgetStart                // engine: a release does not say that the work has begun
 	RepeatUnderPermit          // engine: an attempt is repeated under the permit of an earlier owner
 	ForgetPermits              // engine: a new owner does not release the permits of ended tasks
+	LoseRefusedChild           // engine: a child that its queue refuses is only an error for its parent
+	GrantToPaused              // engine: a paused run keeps a permit with which it cannot begin
+	IgnorePermitWaits          // engine: the search for deadlocks does not know that a ticket waits for holders
 	ResetOnPolicy              // schedule: a change of the policy sets the times anew
 	JitterInRunID              // schedule: the id of a run has the time at which it starts
 	DeleteStored               // schedule: a stored schedule ends because the code does not have it
@@ -183,6 +186,9 @@ var mutantNames = [MutantCount]string{
 	ForgetStart:         "forget the start of an attempt",
 	RepeatUnderPermit:   "repeat under an old permit",
 	ForgetPermits:       "keep inherited permits",
+	LoseRefusedChild:    "lose a child that its queue refuses",
+	GrantToPaused:       "give a permit to a paused run",
+	IgnorePermitWaits:   "ignore deadlocks over permits",
 	ResetOnPolicy:       "set the times anew for another policy",
 	JitterInRunID:       "name a run by its start",
 	DeleteStored:        "delete a stored schedule that is not in the code",

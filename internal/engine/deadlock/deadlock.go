@@ -1,6 +1,7 @@
-// Package deadlock finds deadlocks between parties: runs of workflows, and inputs that wait
-// in queues. The engine collects their waits from the partitions, without stopping any of
-// them. This package says which wait is needed next, and evaluates the waits.
+// Package deadlock finds deadlocks between parties: runs of workflows, inputs that wait at
+// instances, and the lines and permits of queues. The engine collects their waits from the
+// partitions, without stopping any of them. This package says which wait is needed next, and
+// evaluates the waits.
 //
 // Invariants:
 //
@@ -12,8 +13,9 @@
 //  3. A party whose wait is unknown counts as not blocked. A search that is lost or exceeds
 //     WaitsMax reports nothing.
 //
-// A run waits for any one of several outcomes, and an input for all holders of a lock, so a
-// cycle alone is not a deadlock: see Bracha and Toueg, Distributed deadlock detection, 1987.
+// A run waits for any one of several outcomes, a line for any one permit, and an input for all
+// holders of a lock, so a cycle alone is not a deadlock: see Bracha and Toueg, Distributed
+// deadlock detection, 1987.
 package deadlock
 
 import (
@@ -35,6 +37,11 @@ func NewSearch(w msg.Wait) *msg.Search {
 		s.Found = find(s)
 	}
 	return s
+}
+
+// SearchFrom returns a new search that lacks the wait of its first party.
+func SearchFrom(p msg.Party) *msg.Search {
+	return &msg.Search{Places: map[msg.Party]int{p: missing}, Missing: []msg.Party{p}}
 }
 
 // NextParty returns the party whose wait the search needs next. It reports false if the search
@@ -62,7 +69,22 @@ func AddWait(s *msg.Search, w msg.Wait) bool {
 		s.Found = find(s)
 		return len(s.Found) > 0
 	}
-	return true
+	return len(w.For) > 0 || stuck(s)[0] != nil // one free holder ends the search of a line with hundreds
+}
+
+// Prefer makes a party the next one that is local, if the search lacks one. So a search visits
+// a partition once for many parties.
+func Prefer(s *msg.Search, local func(msg.Party) bool) {
+	if len(s.Found) > 0 || len(s.Missing) == 0 || local(s.Missing[0]) {
+		return
+	}
+	front := 0
+	for n, p := range s.Missing {
+		if local(p) {
+			s.Missing[front], s.Missing[n] = p, s.Missing[front]
+			front++
+		}
+	}
 }
 
 // collect adds a wait, and lists the parties in it whose waits are missing.
@@ -83,7 +105,7 @@ const missing = -1
 // persists reports whether a wait of a deadlock still exists. An input may wait for more
 // parties than before.
 func persists(then, now *msg.Wait) bool {
-	if now.Party != then.Party || now.Stamp != then.Stamp || then.Party.Run > 0 && len(now.For) != len(then.For) {
+	if now.Party != then.Party || now.Stamp != then.Stamp || then.Party.AwaitsOne() && len(now.For) != len(then.For) {
 		return false
 	}
 	return !slices.ContainsFunc(then.For, func(p msg.Party) bool { return !slices.Contains(now.For, p) })
@@ -91,8 +113,9 @@ func persists(then, now *msg.Wait) bool {
 
 // Victim returns the party that has to give up so that a deadlock ends. If inputs wait for an
 // event, the event steps back: at is its input, and run is zero. Otherwise run is the run that
-// began last, and at is the input that fails and gives it the error. A sent message is never
-// chosen, because no run gets its error.
+// began last, and at is the party that fails and gives it the error. A sent message is never
+// refused, because no run gets its error. A run that waits for sent work is chosen only if no other
+// one can be; at is then the run itself.
 func Victim(found []msg.Wait) (run, at msg.Party, ok bool) {
 	inputs := map[msg.Party]*msg.Wait{}
 	for n := range found {
@@ -107,8 +130,12 @@ func Victim(found []msg.Wait) (run, at msg.Party, ok bool) {
 	for n := range found {
 		w := &found[n]
 		place := slices.IndexFunc(w.For, func(p msg.Party) bool { return inputs[p] == nil || !inputs[p].Sent })
-		if w.Party.Run > 0 && place >= 0 && (youngest == nil || compareAge(w, youngest) > 0) {
-			youngest, run, at = w, w.Party, w.For[place]
+		if w.Party.Run == 0 || place < 0 && !w.Finishes || youngest != nil && compareVictims(w, youngest) <= 0 {
+			continue
+		}
+		youngest, run, at = w, w.Party, w.Party
+		if !w.Finishes {
+			at = w.For[place]
 		}
 	}
 	return run, at, youngest != nil
@@ -129,9 +156,15 @@ func eventOf(found []msg.Wait, inputs map[msg.Party]*msg.Wait) (first msg.Party,
 	return first, ok
 }
 
-// compareAge orders runs by the time of their start.
-func compareAge(a, b *msg.Wait) int {
-	return cmp.Or(cmp.Compare(a.Began, b.Began), a.Party.Ref.Compare(b.Party.Ref))
+// compareVictims orders runs by the time of their start. Those that wait for sent work come first.
+func compareVictims(a, b *msg.Wait) int {
+	switch {
+	case a.Finishes == b.Finishes:
+		return cmp.Or(cmp.Compare(a.Began, b.Began), a.Party.Ref.Compare(b.Party.Ref))
+	case a.Finishes:
+		return -1
+	}
+	return 1
 }
 
 // find returns the waits of a deadlock, or nil if the first party of the search is not
@@ -161,12 +194,12 @@ func find(s *msg.Search) []msg.Wait {
 }
 
 // stuck returns, for each wait, the places of the parties that block it, or nil if its party
-// is not blocked for ever.
+// is not blocked for ever. A party whose wait the search will still collect counts as blocked.
 func stuck(s *msg.Search) [][]int {
 	edges := make([][]int, len(s.Waits))
 	for n := range s.Waits {
 		for _, p := range s.Waits[n].For {
-			if place, known := s.Places[p]; known && place != missing {
+			if place, known := s.Places[p]; known {
 				edges[n] = append(edges[n], place)
 			}
 		}
@@ -177,8 +210,8 @@ func stuck(s *msg.Search) [][]int {
 			if all == nil {
 				continue
 			}
-			left := slices.DeleteFunc(all, func(place int) bool { return edges[place] == nil })
-			if edges[n] = left; len(left) == 0 || s.Waits[n].Party.Run > 0 && len(left) < len(s.Waits[n].For) {
+			left := slices.DeleteFunc(all, func(place int) bool { return place != missing && edges[place] == nil })
+			if edges[n] = left; len(left) == 0 || s.Waits[n].Party.AwaitsOne() && len(left) < len(s.Waits[n].For) {
 				edges[n], changed = nil, true
 			}
 		}

@@ -59,6 +59,12 @@ func (p *Places) At(t Thing) (at msg.Party, known bool) {
 	return last.at, known
 }
 
+// IsRecent reports whether the place of a thing was reported within a time.
+func (p *Places) IsRecent(t Thing, now, within msg.Time) bool {
+	last, known := p.find(t)
+	return known && now-last.time < within
+}
+
 func (p *Places) find(t Thing) (last report, known bool) {
 	if last, known = p.now[t]; !known {
 		last, known = p.before[t]

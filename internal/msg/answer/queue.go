@@ -56,6 +56,7 @@ type Permit struct {
 	Holder   Target    `json:"holder"`
 	Activity string    `json:"activity,omitempty"` // absent if the run itself holds the permit
 	Since    time.Time `json:"since"`
+	Stands   string    `json:"stands,omitempty"` // paused, parked or without code: the run takes no step until an operator acts
 }
 
 // QueuePlace describes a ticket that waits. It has the fields of client.Queued.

@@ -20,6 +20,7 @@ type StepPage[Pending any] struct {
 	Before        uint64                `json:"before,omitempty"` // parameter for the page of earlier steps
 	Events        []RunEvent            `json:"events"`           // the last ones between the steps of the page
 	AwaitsSignals []string              `json:"awaits_signals,omitempty"`
+	Cause         Cause                 `json:"cause,omitempty"`        // if the run waits for another instance
 	SignalWaits   []SignalWait          `json:"signal_waits,omitempty"` // the last ones during the steps of the page
 	FailedStep    uint64                `json:"failed_step,omitempty"`  // the probable cause of the run's error
 	Expected      bool                  `json:"expected,omitempty"`     // the run has failed with an error that the app expects

@@ -2,6 +2,7 @@ package answer
 
 import (
 	"encoding/json"
+	"strings"
 	"time"
 )
 
@@ -68,6 +69,27 @@ type Pending[Step any] struct {
 	PendingSteps []Step `json:"pending,omitzero"`
 	PendingTotal int    `json:"pending_total,omitempty"` // on all pages
 	PendingNext  string `json:"pending_next,omitempty"`  // the last step; empty on the last page
+	Cause        Cause  `json:"cause,omitempty"`         // on the first page, if the run waits for another instance
+}
+
+// Cause is a chain of waits, from a run to the reason why it does not continue.
+type Cause []CauseLink
+
+// CauseLink is a part of a sentence about the target of the link before it, such as "waits for a permit of q, held by".
+type CauseLink struct {
+	Text   string  `json:"text"`
+	Target *Target `json:"target,omitempty"` // follows the text
+}
+
+// String returns the chain as a sentence without its subject.
+func (c Cause) String() string {
+	parts := make([]string, len(c))
+	for n, link := range c {
+		if parts[n] = link.Text; link.Target != nil {
+			parts[n] += " " + link.Target.Kind + "/" + link.Target.Key
+		}
+	}
+	return strings.Join(parts, ", which ")
 }
 
 // History describes a run with its journal.

@@ -52,19 +52,20 @@ type handler struct {
 }
 
 var handlers = map[string]handler{
-	msg.QueueAsk:     forInstances((*turn).handleAsk),
-	msg.QueueBegan:   forInstances((*turn).handleBegan),
-	msg.QueueRelease: forInstances((*turn).handleRelease),
-	handlerKeep:      {msg.ModeUpdate, (*turn).handleKeep},
-	handlerWake:      {msg.ModeUpdate, (*turn).handleWake},
-	HandlerSet:       forOperators(msg.ModeUpdate, (*turn).handleSet),
-	HandlerPause:     forOperators(msg.ModeUpdate, (*turn).handlePause),
-	HandlerResume:    forOperators(msg.ModeUpdate, (*turn).handlePause),
-	HandlerRevoke:    forOperators(msg.ModeUpdate, (*turn).handleRevoke),
-	HandlerStatus:    forOperators(msg.ModeRead, (*turn).handleStatus),
-	HandlerKeys:      forOperators(msg.ModeRead, (*turn).handleKeys),
-	HandlerPermits:   forOperators(msg.ModeRead, (*turn).handlePermits),
-	HandlerPlace:     forOperators(msg.ModeRead, (*turn).handlePlace),
+	msg.QueueAsk:      forInstances((*turn).handleAsk),
+	msg.QueueBegan:    forInstances((*turn).handleBegan),
+	msg.QueueRelease:  forInstances((*turn).handleRelease),
+	msg.QueueBlockers: {msg.ModeRead, (*turn).handleBlockers},
+	handlerKeep:       {msg.ModeUpdate, (*turn).handleKeep},
+	handlerWake:       {msg.ModeUpdate, (*turn).handleWake},
+	HandlerSet:        forOperators(msg.ModeUpdate, (*turn).handleSet),
+	HandlerPause:      forOperators(msg.ModeUpdate, (*turn).handlePause),
+	HandlerResume:     forOperators(msg.ModeUpdate, (*turn).handlePause),
+	HandlerRevoke:     forOperators(msg.ModeUpdate, (*turn).handleRevoke),
+	HandlerStatus:     forOperators(msg.ModeRead, (*turn).handleStatus),
+	HandlerKeys:       forOperators(msg.ModeRead, (*turn).handleKeys),
+	HandlerPermits:    forOperators(msg.ModeRead, (*turn).handlePermits),
+	HandlerPlace:      forOperators(msg.ModeRead, (*turn).handlePlace),
 }
 
 func forInstances(handle func(t *turn, id string, n *msg.Note)) handler {

@@ -10,40 +10,37 @@ import (
 // ignores runs that await more.
 const awaitsMax = 64
 
-// awaitedSteps returns the steps of which one has to end before the run continues. It
-// returns none if a timer, an activity or a program outside can also make the run
-// continue.
-func (r *run) awaitedSteps() (steps []msg.StepNumber) {
+// awaitedSteps returns the steps of which one has to end before the run continues, and whether
+// it waits for sent work. It returns none if a timer, an activity or a program outside can also make
+// the run continue.
+func (r *run) awaitedSteps() (steps []msg.StepNumber, finishes bool) {
 	for _, c := range r.coroutines {
 		for _, f := range c.waits {
 			switch {
 			case f.done || f.kind == 0 && f.signal == nil: // another coroutine completes it
 			case f.kind == msg.StepFinish:
-				steps = append(steps, r.unfinished()...)
+				steps, finishes = append(steps, r.unfinished()...), true
 			case f.kind == msg.StepCall || f.kind == msg.StepChild || f.kind == msg.StepEvent || f.kind == msg.StepLock:
 				steps = append(steps, f.step)
 			default:
-				return nil
+				return nil, false
 			}
 			if len(steps) > awaitsMax {
-				return nil
+				return nil, false
 			}
 		}
 	}
 	slices.Sort(steps)
-	return slices.Compact(steps)
+	return slices.Compact(steps), finishes
 }
 
-// unfinished returns the steps of sent messages that are not handled yet, at most
-// awaitsMax+1.
-func (r *run) unfinished() (steps []msg.StepNumber) {
-	if r.sent > awaitsMax {
-		return make([]msg.StepNumber, awaitsMax+1)
-	}
-	for _, step := range sorted(r.open) {
-		if r.open[step].kind == msg.StepSend {
-			steps = append(steps, step)
+// unfinished returns the first sent message that is not handled yet. Finish waits for all of them, so it
+// cannot end before this one.
+func (r *run) unfinished() []msg.StepNumber {
+	for ; r.sent > 0; r.firstSent++ {
+		if f := r.open[r.firstSent]; f != nil && f.kind == msg.StepSend {
+			return []msg.StepNumber{r.firstSent}
 		}
 	}
-	return steps
+	return nil
 }

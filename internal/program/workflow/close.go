@@ -36,6 +36,7 @@ func (x *Context) Child(o msg.Outgoing, policy ParentClose) *Future {
 	if x.isCancelled(r) {
 		return Failed(errCancelled())
 	}
+	o.Kept = policy != CloseCancel
 	f := x.message(msg.StepChild, o)
 	r.emit(func(to *msg.Outcome) {
 		if policy == CloseAbandon {

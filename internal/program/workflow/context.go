@@ -1,6 +1,7 @@
 package workflow
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"encoding/hex"
@@ -195,7 +196,8 @@ func (x *Context) Finish() *msg.Error {
 	}
 	f := &Future{kind: msg.StepFinish}
 	r.finishers = append(r.finishers, f)
-	return x.wait([]*Future{f}, func() bool { return f.done || r.sent == 0 })
+	cancelled := x.wait([]*Future{f}, func() bool { return f.done || r.sent == 0 })
+	return cmp.Or(cancelled, f.err)
 }
 
 // Timer returns a future that is ready at a time.

@@ -71,6 +71,7 @@ type run struct {
 
 	open          map[msg.StepNumber]*Future // steps without an outcome
 	sent          int                        // the number of those that are sent messages
+	firstSent     msg.StepNumber             // none of those is before it
 	finishers     []*Future                  // ready when sent is 0
 	children      map[msg.StepNumber]*child  // that have not ended
 	signals       map[string]*signal
@@ -219,7 +220,7 @@ func (r *run) turn(t *msg.Turn, outcome *msg.Outcome) {
 		outcome.AwaitsSignals = r.awaitedSignals()
 	}
 	if !r.ended {
-		outcome.AwaitsSteps = r.awaitedSteps()
+		outcome.AwaitsSteps, outcome.AwaitsFinish = r.awaitedSteps()
 	}
 }
 
@@ -300,6 +301,9 @@ func (r *run) deliverOne(d *msg.Delivery) {
 		r.caller = d.Name
 		r.spawn(func() { r.conclude(r.definition.Run(x, input)) })
 	case msg.DeliveryOutcome:
+		if d.Step == 0 {
+			r.endFinish(d.Err)
+		}
 		if d.By != nil && r.open[d.Step] != nil {
 			r.open[d.Step].by = d.By
 		}
@@ -364,11 +368,15 @@ func (r *run) completeStep(step msg.StepNumber, payload msg.Payload, err *msg.Er
 	if err != nil {
 		r.logger().Warn("message of a workflow failed", "kind", r.target.Kind, "key", r.target.Key, "step", step, "error", err)
 	}
-	if r.sent > 0 {
-		return
+	if r.sent == 0 {
+		r.endFinish(nil)
 	}
+}
+
+// endFinish ends all waits for sent work. After an error, that work stays pending.
+func (r *run) endFinish(err *msg.Error) {
 	for _, f := range r.finishers {
-		f.complete(msg.Payload{}, nil)
+		f.complete(msg.Payload{}, err)
 	}
 	r.finishers = nil
 }

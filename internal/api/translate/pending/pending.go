@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"strings"
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -122,20 +121,10 @@ func hasOutcome(s *msg.Step, signals map[signal]bool) bool {
 	case msg.StepLocal, msg.StepPatch, msg.StepCancel:
 		return false
 	case msg.StepSend:
-		target, handler := Addressee(s)
+		target, handler := s.Addressee()
 		return target.Kind != "" && !signals[signal{target.Kind, handler}]
 	}
 	return true
-}
-
-// Addressee returns the target and the handler in the name of a step. A key may contain
-// spaces, a handler may not.
-func Addressee(s *msg.Step) (msg.Ref, string) {
-	last := strings.LastIndexByte(s.Name, ' ')
-	if s.Kind == msg.StepChild || last < 0 {
-		return msg.ParseRef(s.Name), ""
-	}
-	return msg.ParseRef(s.Name[:last]), s.Name[last+1:]
 }
 
 // query finds the states of the steps of one run.
@@ -198,7 +187,7 @@ func (q *query) statesAt(target msg.Ref, steps ...msg.StepNumber) []msg.Pending 
 
 // addMessage adds the state of a step that waits for an entity or another workflow.
 func (q *query) addMessage(shown *client.PendingStep, s *step) {
-	target, handler := Addressee(s.Step)
+	target, handler := s.Addressee()
 	shown.Target, shown.Name = &client.Ref{Kind: target.Kind, Key: target.Key}, handler
 	for _, x := range q.statesAt(target, s.number) {
 		addState(shown, &x)

@@ -14,6 +14,9 @@ func (p *probe) Fields(v *codec.Visitor) {
 	v.Fingerprint(4, (*msg.Fingerprint)(&p.Event))
 	v.Sub(5, (*party)(&p.Victim))
 	v.Sub(6, (*party)(&p.At))
+	v.Bool(7, &p.Finish)
+	codec.Number(v, 8, 16, &p.Asks)
+	codec.Number(v, 9, 64, &p.Stamp)
 }
 
 type search msg.Search
@@ -46,6 +49,8 @@ func (p *party) Fields(v *codec.Visitor) {
 	codec.Stored(v, 1, &p.Ref, msg.AppendRefField, (*msg.Decoder).Ref)
 	codec.Number(v, 2, 64, &p.Run)
 	v.Fingerprint(3, (*msg.Fingerprint)(&p.Input))
+	v.Text(4, (*string)(&p.Line))
+	codec.Number(v, 5, 64, &p.Permit)
 }
 
 type wait msg.Wait
@@ -59,4 +64,5 @@ func (w *wait) Fields(v *codec.Visitor) {
 	codec.Number(v, 4, 64, &w.Stamp)
 	v.Bool(5, &w.Sent)
 	v.Bool(6, &w.Event)
+	v.Bool(7, &w.Finishes)
 }

@@ -1,0 +1,208 @@
+package pending
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
+	"github.com/holdfast-io/holdfast/internal/program/queue"
+)
+
+// This file follows the waits of a run from holder to holder, to their cause.
+
+// Bounds of one chain, whose links cost a few requests each.
+const (
+	linksMax     = 8
+	causeSteps   = 20 // of a run that is followed
+	causeHolders = 8  // permits among which a paused or parked holder is looked for
+	causeWaitMax = time.Second
+)
+
+// Waits has the waits of a run.
+type Waits struct {
+	Reply  *msg.Reply // to a Describe request
+	Queued *answer.QueuePlace
+	Steps  []client.PendingStep
+}
+
+// Cause returns the chain of waits that begins at a run, or nil if the run waits for no other instance. Of several
+// waits it follows the one that most likely needs an operator. The chain ends early where a partition does not answer.
+func Cause(ctx context.Context, server Server, target msg.Ref, waits Waits) (chain answer.Cause) {
+	ctx, cancel := limited(ctx)
+	defer cancel()
+	f := follower{ctx, server}
+	for seen := []msg.Ref{target}; len(chain) < linksMax; {
+		link, isRun := f.link(target, &waits)
+		if link.Text == "" || len(chain) == 0 && link.Target == nil {
+			break
+		}
+		if chain = append(chain, link); !isRun {
+			break
+		}
+		target = msg.Ref{Kind: link.Target.Kind, Key: link.Target.Key}
+		if slices.Contains(seen, target) {
+			return append(chain, answer.CauseLink{Text: "closes a cycle"})
+		}
+		seen, waits = append(seen, target), f.waitsOf(target)
+	}
+	return chain
+}
+
+type follower struct {
+	ctx    context.Context
+	server Server
+}
+
+func (f follower) describe(run msg.Ref) *msg.Reply {
+	return new(f.server.Do(f.ctx, &msg.Request{Operation: msg.OperationDescribe, Target: run}))
+}
+
+func (f follower) waitsOf(run msg.Ref) Waits {
+	waits := Waits{Reply: f.describe(run)}
+	if waits.Reply.State == nil || waits.Reply.Workflow == nil {
+		return waits
+	}
+	var journal []msg.Entry
+	if fields := waits.Reply.State.Fields; fields != nil {
+		fields.Items(msg.JournalField, func(_ int, item []byte) bool {
+			entry, err := msg.DecodeEntry(item)
+			journal = append(journal, entry)
+			return err == nil
+		})
+	}
+	waits.Queued = Place(f.ctx, f.server, run, waits.Reply.Ticket)
+	waits.Steps = Of(f.ctx, f.server, run, waits.Reply.Workflow, journal, Page{Limit: causeSteps}).Steps
+	return waits
+}
+
+// AddStandstills sets Stands of the permits of runs. It leaves out those whose runs do not answer within a second.
+func AddStandstills(ctx context.Context, server Server, permits []answer.Permit) {
+	ctx, cancel := limited(ctx)
+	defer cancel()
+	f := follower{ctx, server}
+	for n := range permits {
+		if p := &permits[n]; p.Activity == "" && ctx.Err() == nil {
+			run := msg.Ref{Kind: p.Holder.Kind, Key: p.Holder.Key}
+			p.Stands = f.standstill(run, f.describe(run))
+		}
+	}
+}
+
+// limited returns a context that ends after causeWaitMax. It has no deadline, which a simulation would take for its own time.
+func limited(ctx context.Context) (context.Context, func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	timer := time.AfterFunc(causeWaitMax, cancel)
+	return ctx, func() {
+		timer.Stop()
+		cancel()
+	}
+}
+
+// standstill returns the reason why a run takes no step until an operator acts, or "".
+func (f follower) standstill(run msg.Ref, reply *msg.Reply) string {
+	switch {
+	case reply.Workflow == nil || reply.Workflow.Status.Ended():
+		return ""
+	case !slices.ContainsFunc(f.server.Describe().Kinds, func(k msg.Kind) bool { return k.Name == run.Kind }):
+		return "without code"
+	case len(reply.Parked) > 0:
+		return "parked"
+	case reply.Workflow.Paused:
+		return "paused"
+	}
+	return ""
+}
+
+// link returns the reason why a run waits, and whether its target is a run that the chain continues with.
+func (f follower) link(run msg.Ref, waits *Waits) (link answer.CauseLink, isRun bool) {
+	w := waits.Reply.Workflow
+	switch still := f.standstill(run, waits.Reply); {
+	case w == nil || w.Status.Ended():
+		return link, false
+	case still != "":
+		return answer.CauseLink{Text: "is " + still}, false
+	case w.Scheduled():
+		return answer.CauseLink{Text: "has not reached the time of its start"}, false
+	case waits.Queued != nil:
+		return f.permitLink(waits.Queued)
+	case w.HandedOver():
+		return linkTo("waits for its tail call of", w.Next.Kind, w.Next.Key), true
+	case len(waits.Steps) == 0:
+		return answer.CauseLink{Text: "is running"}, false
+	}
+	return f.stepLink(new(slices.MaxFunc(waits.Steps, func(a, b client.PendingStep) int { return urgency(&a) - urgency(&b) })))
+}
+
+func linkTo(text, kind, key string) answer.CauseLink {
+	return answer.CauseLink{Text: text, Target: &answer.Target{Kind: kind, Key: key}}
+}
+
+// urgency is higher for a step whose wait is less likely to end by itself.
+func urgency(s *client.PendingStep) int {
+	switch {
+	case s.State == "parked" || s.State == "paused":
+		return 4
+	case s.Queued != nil || len(s.Holders) > 0 || s.State == "no_worker":
+		return 3
+	case s.Target != nil:
+		return 2
+	case s.Kind == "timer": // often only the time limit of another wait
+		return 0
+	}
+	return 1
+}
+
+func (f follower) stepLink(s *client.PendingStep) (answer.CauseLink, bool) {
+	text := ""
+	switch {
+	case len(s.Holders) > 0:
+		return linkTo(fmt.Sprintf("waits for the lock of %s/%s, held by", s.Target.Kind, s.Target.Key), s.Holders[0].Workflow, s.Holders[0].ID), true
+	case s.Target != nil && (s.Kind == "child" || s.Name == msg.HandlerRun):
+		return linkTo("waits for", s.Target.Kind, s.Target.Key), true
+	case s.Target != nil && s.State == "parked":
+		return linkTo("waits for the parked entity", s.Target.Kind, s.Target.Key), false
+	case s.Queued != nil:
+		return f.permitLink((*answer.QueuePlace)(s.Queued))
+	case s.State == "no_worker":
+		text = "a worker of pool " + s.Reason
+	case s.Target != nil:
+		text = fmt.Sprintf("%s of %s/%s", cmp.Or(s.Name, s.Kind), s.Target.Kind, s.Target.Key)
+	case s.Kind == "signal" || s.Kind == "activity":
+		text = "the " + s.Kind + " " + s.Name
+	default:
+		text = fmt.Sprintf("its %s in step %d", s.Kind, s.Step)
+	}
+	return answer.CauseLink{Text: "waits for " + text}, false
+}
+
+// permitLink names a holder of the permits for which a ticket waits: one that stands still, or else the oldest.
+func (f follower) permitLink(place *answer.QueuePlace) (answer.CauseLink, bool) {
+	text, request := "waits for a permit of "+place.Queue, queue.Request{Limit: causeHolders}
+	if place.Why == "key_concurrency" {
+		request.Key = &place.Key
+	} else if place.Why != "concurrency" {
+		return answer.CauseLink{Text: text + whyTexts[place.Why]}, false
+	}
+	var page answer.PermitPage
+	if queue.Read(f.ctx, f.server, place.Queue, queue.HandlerPermits, &request, &page) != nil || len(page.Permits) == 0 {
+		return answer.CauseLink{Text: text}, false
+	}
+	holder := slices.MinFunc(page.Permits, func(a, b answer.Permit) int { return a.Since.Compare(b.Since) })
+	if holder.Activity != "" {
+		return linkTo(text+", held by the activity "+holder.Activity+" of", holder.Holder.Kind, holder.Holder.Key), false
+	}
+	AddStandstills(f.ctx, f.server, page.Permits)
+	if n := slices.IndexFunc(page.Permits, func(p answer.Permit) bool { return p.Stands != "" }); n >= 0 {
+		holder = page.Permits[n]
+	}
+	return linkTo(text+", held by", holder.Holder.Kind, holder.Holder.Key), true
+}
+
+// whyTexts has the ends of sentences about a queue that does not wait for a holder.
+var whyTexts = map[string]string{"paused": ", which is paused", "undeclared": ", which no code declares", "rate": ", which is at its rate",
+	"key_rate": ", whose key is at its rate", "debounce": ", whose key is not quiet yet"}

@@ -1,0 +1,233 @@
+package engine
+
+import (
+	"math"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/base/invariant"
+	"github.com/holdfast-io/holdfast/internal/engine/deadlock"
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// This file brings queues into the search for deadlocks: a run waits for a line, the line for permits, and a permit
+// for its run. Runs that wait in a queue may be millions, and outside of memory, so they report no place. Instead a
+// queue begins searches at its permits while it is full, and a search asks for the places that it lacks. See docs/adr/0085.
+
+// queueWatch is the state of the searches that one queue begins.
+type queueWatch struct {
+	timer  *timer
+	pause  msg.Time // before the next page of permits
+	cursor string   // of that page
+	again  bool     // since the first page, a line was full or the queue has changed
+}
+
+// watchQueues watches the queues of workflows after a start.
+func (d *deadlocks) watchQueues() {
+	for n := range d.p.config.Kinds {
+		ref := msg.Ref{Kind: msg.QueueKind, Key: d.p.config.Kinds[n].Queue}
+		if ref.Key != "" && d.p.partitionOf(ref, "") == d.p.config.Partition {
+			d.watchQueue(ref)
+		}
+	}
+}
+
+// watchQueue looks at a queue soon, because it has changed.
+func (d *deadlocks) watchQueue(ref msg.Ref) {
+	w := d.queues[ref]
+	if w == nil {
+		if d.queues == nil {
+			d.queues = map[msg.Ref]*queueWatch{}
+		}
+		w = new(queueWatch)
+		d.queues[ref] = w
+	}
+	w.again = true
+	if w.pause != waitPatience {
+		d.lookAfter(ref, w, waitPatience)
+	}
+}
+
+// lookAfter reads a page of the permits of a queue after a pause, and again at growing intervals. So a lost read
+// ends no watch.
+func (d *deadlocks) lookAfter(ref msg.Ref, w *queueWatch, pause msg.Time) {
+	d.p.timers.Disarm(w.timer)
+	w.pause = pause
+	w.timer = d.p.timers.Arm(d.p.now+pause, func(*Partition) {
+		w.timer, w.again = nil, w.again && w.cursor != ""
+		d.lookAfter(ref, w, min(2*pause, waitPauseMax))
+		d.sendProbe(&msg.Probe{To: d.p.config.Partition, At: msg.Party{Ref: ref, Line: msg.LineTotal}}) // which loads the queue
+	})
+}
+
+// lookAtQueue reads the next page of the permits of a queue that is watched.
+func (d *deadlocks) lookAtQueue(ref msg.Ref) {
+	if w := d.queues[ref]; w != nil {
+		d.readQueue(ref, &msg.Blockers{Cursor: w.cursor}, nil)
+	}
+}
+
+// queueRead is the waiter of a read of msg.QueueBlockers. Its outcome comes back to the partition.
+type queueRead struct {
+	queue  msg.Ref
+	search *msg.Search // that needs the wait of a line; nil: the read is that of a watch
+}
+
+// Answer implements msg.Waiter. It only gets the error of a read that is lost.
+func (*queueRead) Answer(msg.Reply) {}
+
+// readQueue requests a read of a queue, which only the program can decode.
+func (d *deadlocks) readQueue(ref msg.Ref, input *msg.Blockers, s *msg.Search) {
+	p, own := d.p, &queueRead{ref, s}
+	q := request{Request: &msg.Request{Target: ref, Handler: msg.QueueBlockers, Payload: input.Payload()}, p: p, waiter: own}
+	i := p.findInstance(ref)
+	if i == nil || q.handler() == nil {
+		d.endQueueRead(own, &msg.Reply{})
+		return
+	}
+	turn := q.beginRead(i, q.handler())
+	turn.Direct = false
+	p.out.run(turn)
+}
+
+// endQueueRead continues a search with the wait of a line, or begins searches at a page of permits.
+func (d *deadlocks) endQueueRead(own *queueRead, reply *msg.Reply) {
+	b, err := msg.DecodeBlockers(reply.Payload.Body)
+	if reply.Err != nil || err != nil {
+		return
+	}
+	if s := own.search; s != nil {
+		line, _ := deadlock.NextParty(s)
+		if deadlock.AddWait(s, msg.Wait{Party: line, For: b.Parties, Sent: true}) {
+			d.sendProbe(&msg.Probe{To: d.p.config.Partition, Search: s})
+		}
+		return
+	}
+	w := d.queues[own.queue]
+	if w == nil {
+		return
+	}
+	w.cursor, w.again = b.Cursor, w.again || len(b.Parties) > 0
+	switch {
+	case w.cursor != "":
+		d.lookAfter(own.queue, w, waitPatience)
+	case !w.again:
+		d.p.timers.Disarm(w.timer)
+		delete(d.queues, own.queue)
+	}
+	for _, permit := range b.Parties {
+		d.sendProbe(&msg.Probe{To: d.p.partitionOf(permit.Ref, ""), Search: deadlock.SearchFrom(permit)})
+	}
+}
+
+// probedRef returns the instance that a probe looks at first, or a zero Ref.
+func probedRef(b *msg.Probe) msg.Ref {
+	switch {
+	case b.Search != nil:
+		next, _ := deadlock.NextParty(b.Search)
+		return next.Ref
+	case b.Finish:
+		return b.Victim.Ref
+	case b.Asks > 0 || b.Waiter.IsZero() && b.Event.IsZero():
+		return b.At.Ref
+	}
+	return b.Waiter.Target
+}
+
+// awaitedLine returns the line for which a queued run waits. It returns none while the queue may refuse the run,
+// and if a deadline ends the wait.
+func (i *instance) awaitedLine() []msg.Party {
+	t := i.runTicket()
+	if t == nil || t.Unconfirmed || i.workflow().Deadline > 0 || invariant.Mutated(invariant.IgnorePermitWaits) {
+		return nil
+	}
+	return []msg.Party{{Ref: msg.Ref{Namespace: i.ref.Namespace, Kind: msg.QueueKind, Key: t.Queue}, Line: msg.LineOf(t.Key)}}
+}
+
+// waitOfPermit returns the run that has a permit. There is none while the grant or the release is on its way.
+func (i *instance) waitOfPermit(permit msg.Party) msg.Wait {
+	wait := msg.Wait{Party: permit}
+	if t := i.runTicket(); t != nil && t.Granted && t.Name.Run == permit.Permit {
+		wait.For = []msg.Party{{Ref: i.ref, Run: i.workflow().Run}}
+	}
+	return wait
+}
+
+const (
+	// placeAge is the age from which a search asks for a place again: a tail call may have moved it.
+	placeAge = msg.Time(30 * time.Second)
+	// askPausePerEntry keeps the decoding of a long journal at about a thousandth of the time.
+	askPausePerEntry = msg.Time(time.Millisecond)
+)
+
+// askPlaces asks the workflows for whose ends a run waits to report their places, unless those are recent. Each
+// report begins another search. Inputs of entities report by themselves.
+func (d *deadlocks) askPlaces(i *instance, steps []msg.StepNumber) {
+	p, w := d.p, i.workflow()
+	missing := map[msg.StepNumber]bool{}
+	for _, step := range steps {
+		if !d.places.IsRecent(deadlock.Thing{Run: i.holder(w), Step: step}, p.now, placeAge) {
+			missing[step] = true
+		}
+	}
+	asked := deadlock.Thing{Run: i.holder(w), Step: math.MaxUint64}
+	if len(missing) == 0 || d.places.IsRecent(asked, p.now, waitPatience/2+msg.Time(i.entries())*askPausePerEntry) {
+		return
+	}
+	d.places.Put(asked, msg.Party{}, p.now)
+	ask := func(step msg.StepNumber, target msg.Ref) {
+		if p.kinds[target.Kind].isWorkflow() {
+			d.sendProbe(&msg.Probe{To: p.partitionOf(target, ""), Asks: hopsMax, At: msg.Party{Ref: target},
+				Waiter: msg.ReplyTo{Origin: p.config.Partition, Target: i.ref, Run: w.Run, Step: step}})
+		}
+	}
+	if w.HandedOver() {
+		ask(0, w.Next)
+		return
+	}
+	var entry msg.Entry
+	number := msg.StepNumber(0)
+	for _, item := range i.journal() {
+		if entry.Decode(item) != nil {
+			return // of a newer version
+		}
+		for n := range entry.Steps {
+			if number++; missing[number] {
+				target, _ := entry.Steps[n].Addressee()
+				ask(number, target)
+			}
+		}
+	}
+}
+
+// answerAsk reports the place of a run to a step that waits for it, or passes the question on to its tail call.
+func (d *deadlocks) answerAsk(b *msg.Probe) {
+	i := d.p.findInstance(b.At.Ref)
+	if i == nil || i.workflow() == nil {
+		return
+	}
+	w := i.workflow()
+	for _, to := range w.Callers {
+		if repliesTo(&to, msg.Holder{Workflow: b.Waiter.Target, Run: b.Waiter.Run}, b.Waiter.Step) {
+			d.sendProbe(&msg.Probe{To: b.Waiter.Origin, Waiter: b.Waiter, At: msg.Party{Ref: i.ref, Run: w.Run}})
+			return
+		}
+	}
+	if w.HandedOver() && b.Asks > 1 {
+		d.sendProbe(&msg.Probe{To: d.p.partitionOf(w.Next, ""), Asks: b.Asks - 1, At: msg.Party{Ref: w.Next}, Waiter: b.Waiter})
+	}
+}
+
+// isOnlyAwaited reports whether a run waits in its queue for one caller alone, and has no past.
+func (i *instance) isOnlyAwaited() bool {
+	w := i.workflow()
+	return w.AwaitsPermit() && i.runTicket() != nil && len(w.Callers) == 1 && !w.Sent && w.LineageOrZero().Earlier == 0
+}
+
+// withdrawRun refuses such a run, as a full queue does. Otherwise it would begin after its caller has got the error.
+func (d *deadlocks) withdrawRun(i *instance, err *msg.Error) {
+	p := d.p
+	p.stats.Deadlocks++
+	p.queueInbox(i)
+	permits{p, i}.refuseRun(err, func(r *msg.Record) { p.tickets.writeRelease(r, i.runTicket()) })
+	p.startNext(i)
+}

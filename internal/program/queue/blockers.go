@@ -1,0 +1,86 @@
+package queue
+
+import "github.com/holdfast-io/holdfast/internal/msg"
+
+// This file tells the search for deadlocks for which permits tickets wait. Only the permits of runs count: a
+// function that holds one waits for nothing that the search can see.
+
+// Bounds of these reads, which a full queue gets each second.
+const (
+	blockersScanned = 256    // permits that a page looks at
+	blockersMax     = 16     // searches that a page begins
+	lineScanMax     = 10_000 // permits among which those of a line are looked for, in a few milliseconds
+	lineMax         = 512    // permits of a line; a search has no room for more
+)
+
+func (t *turn) handleBlockers() error {
+	b, err := msg.DecodeBlockers(t.Message.Payload.Body)
+	switch {
+	case t.root.Waiting == 0:
+		b.Cursor = ""
+	case b.Line != "":
+		b.Parties = t.blockersOf(b.Line)
+	default:
+		b.Parties, b.Cursor = t.permitsOfFullLines(b.Cursor)
+	}
+	t.outcome.Output = b.Payload()
+	return err
+}
+
+// blockersOf returns the parties of which one has to end before a ticket of a line gets a permit.
+func (t *turn) blockersOf(line msg.Line) (parties []msg.Party) {
+	name, ofKey := line.Key()
+	k, total, count := t.key(name), t.settings.total(), t.root.Running
+	switch limits := t.limitsOf(k); {
+	case ofKey && limits.isBusy(&k.usage):
+		count = k.Running
+	case !total.isBusy(&t.root.usage):
+		return nil
+	case ofKey:
+		return []msg.Party{{Ref: t.Message.Target, Line: msg.LineTotal}}
+	}
+	scanned := 0
+	t.permits.scan("", func(id string, value []byte) bool {
+		var p permit
+		t.decode("permit", value, &p)
+		if p.Activity == "" && (!ofKey || p.Key == name) {
+			parties = append(parties, t.partyOf(id))
+		}
+		scanned++
+		return len(parties) < count && scanned < lineScanMax && count <= lineMax
+	})
+	if len(parties) < count {
+		return nil
+	}
+	return parties
+}
+
+// permitsOfFullLines returns one permit for each line that waits for the permits after a cursor. A line is in a
+// deadlock only if all its permits are, so any of them will do.
+func (t *turn) permitsOfFullLines(after string) (parties []msg.Party, next string) {
+	total, seen, scanned := t.settings.total(), map[string]bool{}, 0
+	ofActivities := false
+	next = t.permits.page(after, func(id string, value []byte) bool {
+		var p permit
+		t.decode("permit", value, &p)
+		if ofActivities = p.Activity != ""; !ofActivities && !seen[p.Key] {
+			k := t.key(p.Key)
+			if limits := t.limitsOf(k); k.Waiting > 0 && limits.isBusy(&k.usage) || after == "" && scanned == 0 && total.isBusy(&t.root.usage) {
+				parties = append(parties, t.partyOf(id))
+			}
+		}
+		seen[p.Key] = true
+		scanned++
+		return !ofActivities && scanned < blockersScanned && len(parties) < blockersMax
+	})
+	if ofActivities {
+		return parties, ""
+	}
+	return parties, next
+}
+
+func (t *turn) partyOf(permit string) msg.Party {
+	holder, name := t.holderOf(permit)
+	holder.Namespace = t.Message.Target.Namespace
+	return msg.Party{Ref: holder, Permit: name.Run}
+}
