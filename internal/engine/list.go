@@ -32,7 +32,7 @@ func (q request) list() {
 	var list listPart
 	if q.Parked {
 		list = q.parkedWorkflows()
-	} else if list = q.present(); p.archive.Len() > 0 && p.kinds[q.Target.Kind].isWorkflow() {
+	} else if list = q.present(); p.archive.Len() > 0 && q.isForWorkflow() {
 		list = mergeParts(list, q.archived(), q.Limit)
 	}
 	reply := msg.Reply{Found: true, Keys: list.Keys, Workflows: list.Workflows, More: list.More}
@@ -72,7 +72,7 @@ func (q request) parkedWorkflows() (l listPart) {
 // present lists the instances in memory and in the store.
 func (q request) present() (l listPart) {
 	scanned, last := 0, q.After
-	workflows := q.p.kinds[q.Target.Kind].isWorkflow()
+	workflows := q.isForWorkflow()
 	rest := q.p.ascend(q.start(), nil, func(i *instance) bool {
 		if i.ref.Kind != q.Target.Kind || i.ref.Namespace != q.Target.Namespace {
 			return false

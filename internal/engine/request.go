@@ -112,6 +112,7 @@ func (q request) call() {
 	if q.isRepeat(id, body) || h != nil && h.Mode == msg.ModeWorkflow && q.refuseNewRun() || !q.admitCall(id, h) {
 		return
 	}
+	q.clearForDelete()
 	in := q.p.externalInput(q.Request, h)
 	in.operation = q.Operation
 	q.p.answers.BeginFlight(&in.flight, id, body, answers.Waiting{Waiter: q.waiter, Request: q.Invocation})
@@ -237,6 +238,7 @@ func (q request) admit(id answers.Identity) bool {
 // refuseAt returns an error if an instance takes no more requests.
 func (q request) refuseAt(i *instance) *msg.Error {
 	switch waiting := i.live.waiting(); {
+	case i.kind == nil && i.live.parked != nil && q.Operation == msg.OperationDelete: // it empties the queue
 	case waiting >= q.p.config.Limits.QueueMax:
 		return msg.Errorf(msg.CodeResourceExhausted,
 			"%d requests wait for %s already; try again later", waiting, q.Target)
@@ -316,7 +318,7 @@ func (q request) listParked() {
 
 // resume starts a parked instance again.
 func (q request) resume() {
-	if q.p.kinds[q.Target.Kind].isWorkflow() {
+	if q.isForWorkflow() {
 		q.resumeWorkflow()
 		return
 	}

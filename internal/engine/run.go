@@ -139,6 +139,9 @@ func (p *Partition) processInput(in *input) (givenUp bool) {
 		p.completeInput(in, &msg.Outcome{Delete: true})
 	case in.operation == msg.OperationExists:
 		p.completeInput(in, &msg.Outcome{Output: msg.Payload{Body: strconv.AppendBool(nil, i.exists)}})
+	case i.kind == nil && i.awaitsDelete():
+		p.giveUpInput(in, msg.CodeNotFound, "its kind has no code, and an operator has deleted the entity")
+		return true
 	case in.handler == nil || in.handler.Mode != msg.ModeUpdate && in.handler.Mode != msg.ModeRead:
 		p.handleFault(in, p.bound.refuseInput(m), true)
 	case i.kind.Strict && !i.exists && !in.handler.Creates, i.kind.Initialised && !i.exists && in.handler.Mode == msg.ModeRead:

@@ -112,6 +112,7 @@ type Findings struct {
 	Total      int // rows that match, before Limit and After
 	Rows       []Row
 	Tallies    []Tally
+	Rules      []KindRule // of Survey.Kind and of retired kinds; only the first partition of a log group has them
 
 	// SubjectOverview.
 	Oldest                            Place // of the inputs that wait; Name is the handler

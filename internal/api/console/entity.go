@@ -35,7 +35,7 @@ func (v *visit) entity(p *page, path []string) (err error) {
 	if err = v.api.get(address+"/_details", e); err != nil {
 		return err
 	}
-	e.Foreign = len(e.Kinds.named(kind).Handlers) == 0
+	e.Foreign = len(e.Kinds.named(kind).Handlers) == 0 && e.Kinds.named(kind).StoredForm == ""
 	e.Handlers = v.handlerForms(p, e.Kinds.named(kind), func(read string) string { return address + "/" + join(read) + "?peek=true" }, "read", "update")
 	return optional(v.api.get(address+"/reminders", e))
 }

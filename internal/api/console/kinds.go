@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"encoding/json"
 	"net/http"
 	"net/url"
@@ -29,7 +30,10 @@ func (k kinds) named(name string) answer.Kind {
 }
 
 // IsWorkflow reports whether a name is that of a workflow.
-func (k kinds) IsWorkflow(name string) bool { return k.named(name).Form == "workflow" }
+func (k kinds) IsWorkflow(name string) bool {
+	kind := k.named(name)
+	return cmp.Or(kind.StoredForm, kind.Form) == "workflow"
+}
 
 // where returns the workflows, or the others.
 func (k kinds) where(workflow bool) kinds {

@@ -204,7 +204,12 @@ func (r *Reader) Timers(ctx context.Context, q msg.Survey) (*answer.TimerPage, *
 // Entities returns a page of the keys of a kind that have a prefix and follow a key.
 func (r *Reader) Entities(ctx context.Context, kind, prefix, after string, limit int, details bool) (*answer.KeyPage, *msg.Error) {
 	q := msg.Survey{Subject: msg.SubjectEntities, Kind: r.storedKind(kind), Prefix: prefix, Limit: limit}
-	if r.kind(q.Kind) == nil || r.isWorkflow(q.Kind) || r.shownKind(q.Kind) != kind {
+	if _, known := r.formOf(q.Kind); !known && msg.ValidName(kind) == nil { // it may be retired
+		if _, err := r.gather(ctx, msg.Survey{Subject: msg.SubjectParked, Kind: kind, Limit: 1}); err != nil {
+			return nil, err
+		}
+	}
+	if form, known := r.formOf(q.Kind); !known || form == msg.FormWorkflow || r.shownKind(q.Kind) != kind {
 		return nil, msg.NotFound("%.100q is not a kind of entities: /v1/kinds lists them", kind)
 	}
 	if q.After.Ref = (msg.Ref{Kind: q.Kind, Key: after}); details {
@@ -223,7 +228,7 @@ func (r *Reader) Entities(ctx context.Context, kind, prefix, after string, limit
 
 func (r *Reader) summaryOf(row *msg.Row) answer.EntitySummary {
 	state, _ := r.state(row) // then it has no fields, and its own page has the error
-	if k := r.kind(row.Ref.Kind); k.Form == msg.FormMachine {
+	if form, _ := r.formOf(row.Ref.Kind); form == msg.FormMachine {
 		var machine struct{ Data json.RawMessage }
 		_ = json.Unmarshal(state, &machine) // likewise
 		state = machine.Data

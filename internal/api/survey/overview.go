@@ -92,6 +92,11 @@ func (r *Reader) Kinds(ctx context.Context) (*answer.Kinds, *msg.Error) {
 		}
 	}
 	delete(kinds, "")
+	for name, k := range kinds {
+		if form, known := r.formOf(name); known && k.Form == "unknown" {
+			k.StoredForm = formNames[form]
+		}
+	}
 	return &answer.Kinds{Coverage: c.coverage, Census: c.described(), Kinds: each(slices.Sorted(maps.Keys(kinds)), func(name *string) answer.Kind { return *kinds[*name] })}, nil
 }
 

@@ -34,13 +34,14 @@ type Reader struct {
 	census *lastCensus
 	// partialCensus is the census of partial Readers, which must not wait for a complete one.
 	partialCensus *lastCensus
-	outage        *outage // nil: the Reader is not partial
-	prompt        bool    // see Prompt
+	retired       *sync.Map // msg.Form by name: the retired kinds that surveys have reported
+	outage        *outage   // nil: the Reader is not partial
+	prompt        bool      // see Prompt
 }
 
 // New returns a Reader.
 func New(c Config) *Reader {
-	return &Reader{config: c, census: newLastCensus(), partialCensus: newLastCensus()}
+	return &Reader{config: c, census: newLastCensus(), partialCensus: newLastCensus(), retired: new(sync.Map)}
 }
 
 // slices yields the findings of one partition, until yield returns false. It advances q.From.
@@ -81,6 +82,7 @@ func (r *Reader) gatherWith(ctx context.Context, q msg.Survey, progress func(*sc
 			defer mutex.Unlock()
 			sum.Partitions = f.Partitions
 			sum.Add(f)
+			r.noteRetired(f.Rules)
 			progress(sum)
 			one.Before = sum.Before
 			return true
@@ -143,9 +145,25 @@ func (r *Reader) kind(name string) *msg.Kind {
 	return nil
 }
 
+func (r *Reader) noteRetired(rules []msg.KindRule) {
+	for _, rule := range rules {
+		r.retired.LoadOrStore(rule.Kind, rule.Form)
+	}
+}
+
+// formOf returns the form of a kind of the program or, after a survey, of a retired one.
+func (r *Reader) formOf(name string) (form msg.Form, known bool) {
+	if k := r.kind(name); k != nil {
+		return k.Form, true
+	}
+	stored, _ := r.retired.Load(name)
+	form, known = stored.(msg.Form)
+	return form, known
+}
+
 func (r *Reader) isWorkflow(name string) bool {
-	k := r.kind(name)
-	return k != nil && k.Form == msg.FormWorkflow
+	form, _ := r.formOf(name)
+	return form == msg.FormWorkflow
 }
 
 // view returns the view of a hidden kind, or nil. A kind of the program hides a view with its name.

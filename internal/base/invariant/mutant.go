@@ -114,6 +114,7 @@ const (
 	WriteBatchEarly            // loop: a batch is written before the log is durable at its index
 	TrimUnpublished            // recovery: the log is trimmed after a publication that has failed
 	RemoveNamedFile            // memory, embedded: a file is deleted while the manifest names it
+	EndOnlyWithCode            // ingress: operators reach only the kinds that the program has
 	MutantCount                // number of mutants
 )
 
@@ -226,6 +227,7 @@ var mutantNames = [MutantCount]string{
 	WriteBatchEarly:     "write a batch before durable",
 	TrimUnpublished:     "trim after a failed publication",
 	RemoveNamedFile:     "delete a file of the manifest",
+	EndOnlyWithCode:     "end work only with its code",
 }
 
 // String returns a short description of the bug.

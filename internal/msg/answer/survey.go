@@ -212,12 +212,13 @@ type Kinds struct {
 
 // Kind describes a kind or a workflow.
 type Kind struct {
-	Name     string    `json:"name"`
-	Form     string    `json:"form"` // entity, machine or workflow; unknown if the program lacks it
-	Doc      string    `json:"doc,omitempty"`
-	Keys     int       `json:"keys"`
-	Bytes    int64     `json:"bytes"` // of the states or journals
-	Handlers []Handler `json:"handlers"`
+	Name       string    `json:"name"`
+	Form       string    `json:"form"`                  // entity, machine or workflow; unknown if the program lacks it
+	StoredForm string    `json:"stored_form,omitempty"` // if the program lacks it: the form that it had
+	Doc        string    `json:"doc,omitempty"`
+	Keys       int       `json:"keys"`
+	Bytes      int64     `json:"bytes"` // of the states or journals
+	Handlers   []Handler `json:"handlers"`
 }
 
 // Handler describes a handler of a kind.

@@ -61,7 +61,7 @@ func (i *Ingress) AdmitForwarded(r *msg.Request) *msg.Error {
 		return nil
 	}
 	served := i.kinds[r.Target.Kind]
-	if served == nil || r.Operation.RunsHandler() && served.handlers[r.Handler] == nil {
+	if served == nil && needsCode(r) || r.Operation.RunsHandler() && served.handlers[r.Handler] == nil {
 		return msg.Errorf(msg.CodeUnavailable,
 			"the node that owns %s has another version of the program, without %s: deploy the version to all nodes", r.Target, r.Handler)
 	}
@@ -83,6 +83,10 @@ func (i *Ingress) checkReady() *msg.Error {
 // workflows has an entity as its target, or the other way round.
 func (i *Ingress) findKind(r *msg.Request) (*served, *msg.Error) {
 	kind, name := i.kinds[r.Target.Kind], r.Target.Kind
+	retired := kind == nil && !r.Operation.RunsHandler()
+	if retired {
+		kind = i.retiredKind(name)
+	}
 	switch workflow := isForWorkflow(r); {
 	case kind == nil && workflow:
 		return nil, msg.NotFound("unknown workflow %q; workflows: %s", name, i.names(true))
@@ -92,6 +96,8 @@ func (i *Ingress) findKind(r *msg.Request) (*served, *msg.Error) {
 		return nil, msg.NotFound("%s is a kind of entities, not a workflow: use /v1/entities/%[1]s", name)
 	case !workflow && kind.kind.Form == msg.FormWorkflow && r.Operation.Scope() != msg.ScopeInstance:
 		return nil, msg.NotFound("%s is a workflow, not a kind of entities: use /v1/workflows/%[1]s", name)
+	case retired && needsCode(r):
+		return nil, msg.NotFound("workflow %s has no code in this program, and %s needs it: deploy the code, or terminate the run", name, r.Operation.Name())
 	}
 	return kind, nil
 }

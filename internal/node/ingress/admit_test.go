@@ -70,7 +70,7 @@ func TestInvalidRequestsAreRefused(t *testing.T) {
 					t.Errorf("%q does not mention %s", err.Message, want)
 				}
 			}
-			if told := p.commands(); len(told) != 0 {
+			if told := p.beyondSearches(); len(told) != 0 {
 				t.Errorf("a partition has received %+v", told)
 			}
 			checkInflight(t, i, 0)
@@ -364,6 +364,7 @@ func TestForwardedRequestsNeedTheSameProgram(t *testing.T) {
 		{"a call", msg.Request{Target: alice, Handler: "deposit"}, ""},
 		{"an unknown handler", msg.Request{Target: alice, Handler: "new"}, msg.CodeUnavailable},
 		{"an unknown kind", msg.Request{Target: msg.Ref{Kind: "new", Key: "1"}, Handler: "deposit"}, msg.CodeUnavailable},
+		{"an end without code", msg.Request{Operation: msg.OperationTerminate, Target: msg.Ref{Kind: "old", Key: "1"}}, ""},
 		{"an unknown operation", msg.Request{Operation: msg.OperationCount}, msg.CodeUnavailable},
 		{"an operation without a target", msg.Request{Operation: msg.OperationDeadLetters}, ""},
 	} {

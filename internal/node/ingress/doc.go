@@ -11,6 +11,7 @@
 //  3. Random numbers and the time enter here and travel with the request.
 //  4. Operations on workflows reach only workflows; operations on entities reach only
 //     entities.
+//  5. A request that needs no code also reaches a kind that only the data has.
 //
 // The package does not know HTTP, except for the paths in the advice of some errors,
 // and does not process requests.

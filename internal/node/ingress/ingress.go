@@ -31,6 +31,7 @@ const BodyBytesMaxDefault = 8 << 20
 type Ingress struct {
 	config  Config
 	kinds   map[string]*served
+	retired sync.Map                 // *served by name; at most the recorded kinds
 	views   map[string]*program.View // by name
 	spaces  map[string]bool          // affinities
 	events  map[string]*program.Event
@@ -194,6 +195,11 @@ func (i *Ingress) Do(ctx context.Context, r *msg.Request) msg.Reply {
 	if v := i.viewOf(r); v != nil {
 		return i.doView(ctx, v, r)
 	}
+	if i.needsSearch(r) {
+		if err := i.awaitSearch(ctx, r.Target.Kind); err != nil {
+			return msg.Reply{Err: err}
+		}
+	}
 	admit := i.admit
 	if r.Hidden {
 		admit = i.admitHidden
@@ -241,6 +247,9 @@ type sent struct {
 // calls abandon: the request continues, and the waiter may get no reply. Fail does not
 // reach these waiters, and Inflight does not count them.
 func (i *Ingress) Send(r *msg.Request, w msg.Waiter) (abandon func()) {
+	if i.needsSearch(r) {
+		return i.sendAfterSearch(r, w)
+	}
 	return i.sendAdmitted(r, w, i.admit(r))
 }
 
@@ -416,6 +425,8 @@ func (i *Ingress) partition(r *msg.Request) msg.Partition {
 	}
 	affinity := ""
 	if k := i.kinds[r.Target.Kind]; k != nil {
+		affinity = k.kind.Affinity
+	} else if k := i.retiredKind(r.Target.Kind); k != nil {
 		affinity = k.kind.Affinity
 	}
 	return msg.PartitionOf(r.Target, affinity, i.config.Partitions)

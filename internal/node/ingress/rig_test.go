@@ -2,6 +2,7 @@ package ingress_test
 
 import (
 	"errors"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -62,6 +63,11 @@ func (p *partitions) commands() []told {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return append([]told(nil), p.told...)
+}
+
+// beyondSearches returns the commands that are no search for a retired kind.
+func (p *partitions) beyondSearches() []told {
+	return slices.DeleteFunc(p.commands(), func(c told) bool { return c.Request.Operation == msg.OperationSurvey })
 }
 
 func (p *partitions) room() error { return p.full }

@@ -79,7 +79,7 @@ func TestInvalidWorkflowRequestsAreRefused(t *testing.T) {
 					t.Errorf("%q does not mention %s", err.Message, want)
 				}
 			}
-			if told := p.commands(); len(told) != 0 {
+			if told := p.beyondSearches(); len(told) != 0 {
 				t.Errorf("a partition has received %+v", told)
 			}
 		})

@@ -56,6 +56,7 @@ func (f *findings) Fields(v *codec.Visitor) {
 	codec.Number(v, 1000, 64, &f.Unfit)
 	v.Bool(1001, &f.Checking)
 	v.Bool(1002, &f.Short)
+	codec.StoredList(v, 1010, &f.Rules, msg.AppendKindRuleField, (*msg.Decoder).KindRule)
 }
 
 type row msg.Row

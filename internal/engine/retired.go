@@ -1,0 +1,51 @@
+package engine
+
+import "github.com/holdfast-io/holdfast/internal/msg"
+
+// This file serves operators at instances of retired kinds: the data has such a kind, and the program does not.
+
+// retiredRules returns the recorded rules of the retired kinds, and of the kind of the survey: the node that asks
+// may have another program.
+func (q request) retiredRules() (list []msg.KindRule) {
+	q.p.rules.Scan(func(name string, rule msg.KindRule) bool {
+		if q.p.kinds[name] == nil || name == q.Survey.Kind {
+			list = append(list, rule)
+		}
+		return true
+	})
+	return list
+}
+
+// isForWorkflow reports whether the target is a workflow, which may be retired.
+func (q request) isForWorkflow() bool {
+	return q.Mode == msg.ModeWorkflow || q.p.kinds[q.Target.Kind].isWorkflow()
+}
+
+// clearForDelete lets a delete reach an entity of a retired kind. It ends the initialiser, and resumes the entity,
+// which then gives up the inputs before the delete.
+func (q request) clearForDelete() {
+	p := q.p
+	if q.Operation != msg.OperationDelete || p.kinds[q.Target.Kind] != nil {
+		return
+	}
+	switch i := p.findInstance(q.Target); {
+	case i == nil:
+	case i.workflow() != nil:
+		if !i.workflow().Status.Ended() {
+			p.terminateRun(i, q.origin(), byOperator, nil)
+		}
+		p.forgetWorkflow(i)
+	case i.live != nil && i.live.parked != nil:
+		p.unpark(i)
+	}
+}
+
+// awaitsDelete reports whether a delete from outside is in the queue of the instance.
+func (i *instance) awaitsDelete() bool {
+	for n := i.live.queue.Len() - 1; n >= 0; n-- {
+		if in := *i.live.queue.At(n); in.external && in.operation == msg.OperationDelete {
+			return true
+		}
+	}
+	return false
+}
