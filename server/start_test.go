@@ -35,6 +35,9 @@ func TestMain(m *testing.M) {
 	if url := os.Getenv(sinkDatabaseVariable); url != "" {
 		os.Exit(serveBenches(os.Getenv(childVariable), url))
 	}
+	if server := os.Getenv(workerVariable); server != "" {
+		os.Exit(workAsChild(server))
+	}
 	if dir := os.Getenv(childVariable); dir != "" {
 		os.Exit(serveAsChild(dir))
 	}

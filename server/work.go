@@ -89,7 +89,7 @@ func (c *WorkConfig) Validate() error {
 //
 // An invalid configuration is [ErrInvalid]. Work also returns an error if the server refuses the worker,
 // or if an activity does not return after its lease has expired. End the process when Work has
-// returned: the server repeats the attempts that ignore their contexts.
+// returned: the server then repeats the attempts that ignore their contexts, under the same numbers.
 func Work(ctx context.Context, c WorkConfig, options ...Option) error {
 	if err := c.Validate(); err != nil {
 		return fmt.Errorf("%w: %w", ErrInvalid, err)
@@ -103,14 +103,6 @@ func Work(ctx context.Context, c WorkConfig, options ...Option) error {
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrInvalid, err)
 	}
-	expired := false
-	defer func() {
-		if expired {
-			go end()
-		} else {
-			end()
-		}
-	}()
 	if traced != nil {
 		code = traced(code)
 	}
@@ -122,17 +114,37 @@ func Work(ctx context.Context, c WorkConfig, options ...Option) error {
 	registry.MustRegister(workerCollector{newNodeCollector(), runner})
 	interfaces, err := c.serveHealth(ctx, runner, registry)
 	if err != nil {
+		end()
 		return err
 	}
-	if err = runner.Run(ctx); err == nil {
+	unfinished, err := runner.Run(ctx)
+	if err == nil {
 		c.Logger.Info("stopped")
 	}
-	if expired = errors.Is(err, pools.ErrLeaseExpired); expired { // the repeat begins soon: wait for no spans and no requests
-		go func() { _ = interfaces.close() }()
+	closed := make(chan error, 1)
+	go func() {
+		err := interfaces.close()
+		end()
+		closed <- err
+	}()
+	var late <-chan time.Time
+	switch {
+	case errors.Is(err, pools.ErrLeaseExpired): // the repeat begins soon: wait for no spans and no requests
+		return err
+	case unfinished:
+		late = time.After(hastyCloseMax)
+	}
+	select {
+	case closeErr := <-closed:
+		return errors.Join(err, closeErr)
+	case <-late:
 		return err
 	}
-	return errors.Join(err, interfaces.close())
 }
+
+// hastyCloseMax bounds the wait for spans and requests while functions still run: half of the second that
+// the server allows for the exit of the process.
+const hastyCloseMax = 500 * time.Millisecond
 
 // workerName returns a name that no other process has, and by which an operator finds this one.
 func workerName() string {

@@ -14,12 +14,14 @@
 //  1. A worker ends the context of an attempt a lease after the last frame of its owner. It exits if
 //     the function has not returned after 1.25 leases.
 //  2. An owner gives up an attempt no sooner than 1.5 leases after the connection to its worker broke.
-//     It waits as long after its own start for the report of an inherited attempt.
+//     It waits as long after its own start for the report of an inherited attempt. A worker that has
+//     announced its exit is given up 2 seconds after the break.
 //  3. A worker keeps an attempt until Taken, which follows its return and its durable outcome. So an
 //     attempt that a report lacks has not begun there.
 //  4. An owner passes on at most one outcome of an attempt, and reports the end of its permit once.
 //  5. A worker runs at most as many functions as it has slots, and at most one suspect. It returns other
 //     tasks, which is no failure. When log groups compete for the slots, they take turns.
+//  6. The end of a worker that drains fails no attempt, and counts towards no quarantine.
 //
 // The package stores nothing: the log has the tasks, and the workers know what runs.
 package pools

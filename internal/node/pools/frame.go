@@ -105,6 +105,7 @@ type Room struct {
 	Slots    uint32
 	Shared   bool // other log groups want slots, too
 	Draining bool // the worker takes no more attempts; the owner sends the frame back after its last task
+	Ending   bool // with Draining: the worker has ended its contexts, and its process exits within exitWait
 }
 
 // Fields implements codec.Noun.
@@ -113,6 +114,7 @@ func (r *Room) Fields(v *codec.Visitor) {
 	codec.Number(v, 2, 32, &r.Slots)
 	v.Bool(3, &r.Shared)
 	v.Bool(4, &r.Draining)
+	v.Bool(5, &r.Ending)
 }
 
 // GroupOf returns the log group that a frame is about.

@@ -206,6 +206,32 @@ func TestWorkerKeepsAnOutcomeUntilItIsDurable(t *testing.T) {
 	}
 }
 
+func TestEndOfADrainingWorkerFailsNoAttempt(t *testing.T) {
+	for name, c := range map[string]struct {
+		stop func(*Worker)
+		want string
+	}{
+		"it announces its exit": {func(w *Worker) { w.Drain(); w.Abort() }, "22s use x ended=true began=true ago=0s"},
+		"it is killed before":   {(*Worker).Drain, "32s use x ended=true began=true ago=0s"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r, suspect := newRig(1, 2), attemptOf("a", "suspect")
+			suspect.Task.Err = &msg.Error{Code: msg.CodeUnavailable, Detail: []byte(lossesPrefix + "4}")}
+			r.submit(0, permitted("x"), suspect)
+			r.pass(time.Second)
+			c.stop(r.worker)
+			r.pass(19 * time.Second) // the functions run, so their attempts stay
+			r.events = nil
+			r.table.Disconnect(r.peer)
+			r.pass(2 * lease)
+			r.expect(t, c.want)
+			if next := r.groups[0].lines[0].waiting.First(); next == nil || next.run != suspect {
+				t.Errorf("got %+v, want the attempt without a permit in its line", next)
+			}
+		})
+	}
+}
+
 func TestLogGroupsTakeTurnsAtAFullWorker(t *testing.T) {
 	r := newRig(3, 1)
 	for group := range 3 {

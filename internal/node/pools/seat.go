@@ -84,12 +84,16 @@ func (g *Group) report(p *Peer, live []remote.Attempt) {
 	g.checkComplete()
 }
 
-// forget ends the attempts of a worker that was given up.
+// forget ends the attempts of a worker that was given up. Those of a worker that was asked to stop run again.
 func (g *Group) forget(p *Peer) {
 	if s := g.seatOf(p); s != nil {
 		g.seats = slices.DeleteFunc(g.seats, func(other *seat) bool { return other == s })
 		for _, token := range slices.Sorted(maps.Keys(s.held)) {
-			if a := s.held[token].drop(); a != nil {
+			switch a := s.held[token].drop(); {
+			case a == nil:
+			case p.draining:
+				a.again(true, 0)
+			default:
 				a.lose(p.Hello.Session)
 			}
 		}

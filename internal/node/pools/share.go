@@ -44,7 +44,7 @@ func (w *Worker) share() {
 		o, room := &w.owners[n], Room{Group: uint16(n), Slots: uint32(w.config.Slots)}
 		switch {
 		case w.draining:
-			room.Slots, room.Draining = 0, true
+			room.Slots, room.Draining, room.Ending = 0, true, w.ending
 		case w.shared:
 			room.Slots, room.Shared = uint32(o.quota), true
 		}

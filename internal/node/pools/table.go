@@ -21,6 +21,10 @@ const LeaseDefault = 10 * time.Second
 // most of its lease to find the next owner.
 func SilenceMax(lease time.Duration) time.Duration { return lease / 3 }
 
+// exitWait is the time from Room.Ending to the end of the process: a second for its functions to return, and
+// another one to exit.
+const exitWait = 2 * time.Second
+
 // Config configures a Table.
 type Config struct {
 	Activities []program.Activity // that run on workers, sorted by name
@@ -96,7 +100,11 @@ type Peer struct {
 	running  int    // attempts of all log groups
 	assigned uint64 // Table.order of its last task
 	draining bool
+	ending   bool // as in Room
 }
+
+// Draining reports whether the worker was asked to stop. Its end is then no failure of its attempts.
+func (p *Peer) Draining() bool { return p.draining }
 
 // Connect notes a connection of a worker, which replaces its last one. Send sends frames on it, in order.
 func (t *Table) Connect(h *remote.Hello, send func(Frame)) (p *Peer, isNew bool) {
@@ -117,7 +125,11 @@ func (t *Table) Disconnect(p *Peer) {
 	if p.send == nil {
 		return
 	}
-	p.send, p.giveUp = nil, t.after(t.patience(), func() { t.forget(p) })
+	wait := t.patience()
+	if p.ending {
+		wait = min(wait, exitWait)
+	}
+	p.send, p.giveUp = nil, t.after(wait, func() { t.forget(p) })
 	for g := range t.Groups {
 		if s := g.seatOf(p); s != nil {
 			s.current, s.room, s.taken = false, Room{}, nil
@@ -136,6 +148,9 @@ func (t *Table) forget(p *Peer) {
 
 // Receive handles a frame of a worker's present connection.
 func (t *Table) Receive(p *Peer, f Frame) {
+	if room, ok := f.(*Room); ok && room.Draining { // also if its log group has just left
+		p.draining, p.ending = true, p.ending || room.Ending
+	}
 	g := t.groups[GroupOf(f, len(t.groups))]
 	if g == nil || p.send == nil {
 		return
@@ -156,7 +171,7 @@ func (t *Table) Receive(p *Peer, f Frame) {
 		if !s.room.Shared {
 			s.wanted = -1 // the worker has only guessed it
 		}
-		if s.room, p.draining = *f, f.Draining; f.Draining {
+		if s.room = *f; f.Draining {
 			s.send(f)
 		}
 	}

@@ -45,6 +45,7 @@ type Worker struct {
 	shared   bool           // log groups compete for the slots
 	turn     int            // the log group that got the last free slot
 	draining bool
+	ending   bool // Abort has followed Drain
 }
 
 // owner is the owner of a log group, as a worker knows it.
@@ -311,8 +312,11 @@ func (w *Worker) Drain() {
 	w.share()
 }
 
-// Abort ends the contexts of all jobs. Their owners assign them again.
+// Abort ends the contexts of all jobs. Their owners assign them again. After Drain, the process must exit
+// within exitWait, or keep its connections.
 func (w *Worker) Abort() {
+	w.ending = w.draining
+	w.share()
 	for _, token := range slices.Sorted(maps.Keys(w.jobs)) {
 		w.stop(w.jobs[token])
 	}

@@ -83,7 +83,7 @@ func (a *alarm) set(l *life, next msg.Time, tick func()) {
 func (w *World) deployWorkers() {
 	for _, k := range slices.Clone(w.fleet.workers) {
 		if k.version != w.upgrades {
-			k.drain()
+			k.drain(drainMax)
 		}
 	}
 	for _, a := range w.program.Describe().Activities {
@@ -149,23 +149,23 @@ func (k *worker) exit(why string) {
 	w.after(w.brief(downMax), nil, func() { w.startWorker(k.pool) })
 }
 
-// drain is SIGTERM.
-func (k *worker) drain() {
+// drain is SIGTERM for a worker with a shutdown timeout.
+func (k *worker) drain(timeout time.Duration) {
 	if k.draining {
 		return
 	}
 	k.world.trace.Line(k.world.clock, "%s drains", k.name)
 	k.draining = true
 	k.step(k.stepped.Drain)
-	k.after(drainMax, func() { k.step(k.stepped.Abort) })
-	k.after(drainMax+leaveAfter, func() { k.exit("its time is over") })
+	k.after(timeout, func() { k.step(k.stepped.Abort) })
+	k.after(timeout+leaveAfter, func() { k.exit("its time is over") })
 }
 
 // disturb makes the faults of workers happen, and reports whether the process has died.
 func (k *worker) disturb() (died bool) {
 	w := k.world
 	if w.faults.Happen(fault.WorkerDrain) {
-		k.drain()
+		k.drain(drainMax >> (4 * w.faults.Details().IntN(3))) // a short timeout leaves functions behind
 	}
 	if w.faults.Happen(fault.WorkerCut) {
 		k.cutOff()

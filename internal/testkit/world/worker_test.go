@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -148,6 +149,39 @@ func TestAttemptsOnWorkersEndAndDoNotOverlap(t *testing.T) {
 
 func TestQuickRestartsAndMovesRepeatNoAttemptOnAWorker(t *testing.T) {
 	wantSome(t, "crashes", quickRestarts.passAtLeast(t, 6).Crashes)
+}
+
+// TestPlannedStopsOfWorkersUseUpNoAttempt drains workers whose functions may outlast the shutdown timeout. The
+// witness of permits checks that no repeat runs beside its predecessor.
+func TestPlannedStopsOfWorkersUseUpNoAttempt(t *testing.T) {
+	stones := holdfast.NewQueue("stones")
+	newProgram := func(int) program.Program {
+		return holdfast.NewApp("mill", stones.Options(holdfast.QueueOptions{Total: holdfast.Limits{Concurrency: 2}}), grind.InQueue(stones, nil),
+			grind.Handle(func(ctx context.Context, _ string) (int, error) { return int(holdfast.AttemptFrom(ctx).Number), nil }, holdfast.Pool("stones")),
+			millOrder.Handle(func(ctx *holdfast.WorkflowContext, _ holdfast.Void) (int, error) {
+				return grind.Call(ctx, ctx.ID(), holdfast.Retry{Attempts: 1})
+			})).Program()
+	}
+	var stops ordeal = func(seed uint64, _ bool) world.Result {
+		w := world.New(withFormat(world.Config{Seed: seed, Program: newProgram(0), NewProgram: newProgram, Memory: true, Calm: 10 * time.Minute,
+			Nodes: []int{0, 0, 3}[seed%3], Rates: fault.Rates{fault.WorkerDrain: 0.03, fault.Executor: 0.4}}))
+		for n := range 4 {
+			w.Go(fmt.Sprint("farmer ", n), func(c *world.Client) {
+				for order := range 6 {
+					id := fmt.Sprint("o", n, order)
+					insist(w, c, "order "+id, func() error {
+						attempt, err := millOrder.Call(holdfast.NewClient(c.Conn()).With(c.Context()), id, holdfast.None)
+						if err == nil && attempt != 1 || strings.Contains(fmt.Sprint(err), "lost with its worker") {
+							w.Fail("order %s: got attempt %d and %v, want attempt 1", id, attempt, err)
+						}
+						return err
+					})
+				}
+			})
+		}
+		return w.Run()
+	}
+	wantSome(t, "drained workers", stops.passAtLeast(t, 6).faults[fault.WorkerDrain])
 }
 
 func TestOnlyTheActivityThatEndsItsWorkersIsQuarantined(t *testing.T) {

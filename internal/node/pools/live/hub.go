@@ -283,7 +283,11 @@ func (h *Hub) disconnected(peer *pools.Peer, conn *session.Conn, err error) {
 }
 
 func (h *Hub) logGivenUp(p *pools.Peer, attempts int) {
-	if attempts > 0 {
+	switch {
+	case attempts == 0:
+	case p.Draining():
+		h.config.Logger.Info("a worker has stopped: other workers repeat its attempts", "worker", p.Hello.Session, "pool", p.Hello.Pool, "attempts", attempts)
+	default:
 		h.config.Logger.Warn("a worker is lost: its attempts have failed", "worker", p.Hello.Session, "pool", p.Hello.Pool, "attempts", attempts)
 	}
 }

@@ -48,6 +48,7 @@ type Runner struct {
 	clock    clock
 	owners   []*session.Conn // by log group; nil: none is reached
 	runs     map[*pools.Job]*msg.TaskRun
+	lease    time.Duration // of the owner that was reached last
 	draining bool
 	drained  chan struct{} // gets a token when the worker is
 }
@@ -149,7 +150,7 @@ func (r *Runner) Reached(k remote.Claim, groups int, to *session.Conn, w *remote
 		if r.owners == nil {
 			r.owners = make([]*session.Conn, groups)
 		}
-		r.owners[k.Group] = to
+		r.owners[k.Group], r.lease = to, w.WorkerLease
 		r.worker.Reached(k, groups, w.WorkerLease)
 	})
 }
@@ -194,7 +195,10 @@ const abortWait = time.Second
 
 // Run works until ctx ends, and then drains. It returns an error if the server refuses the worker, or a
 // function has outlived its lease: then the process must end. Call it once.
-func (r *Runner) Run(ctx context.Context) error {
+//
+// Unfinished reports that functions still run. After a drain the session then outlives Run, so that no
+// attempt is repeated before its function has returned or the process has ended: for at most 1.5 leases.
+func (r *Runner) Run(ctx context.Context) (unfinished bool, err error) {
 	connected, disconnect := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() {
@@ -202,16 +206,29 @@ func (r *Runner) Run(ctx context.Context) error {
 			r.fail(err)
 		}
 	})
-	err := r.work(ctx)
-	if err == nil {
+	if err = r.work(ctx); err == nil {
 		err = r.drain()
 	}
-	r.step(r.worker.Abort)
-	disconnect()
-	running.Wait()
-	r.clock.timer.Stop()
-	_ = r.local.Close(connected) // drain has logged the functions that still run
-	return err
+	var lease time.Duration
+	r.step(func() {
+		r.worker.Abort()
+		unfinished, lease = r.worker.Running() > 0, r.lease
+	})
+	end := func() {
+		disconnect()
+		running.Wait()
+		r.clock.timer.Stop()
+		_ = r.local.Close(connected) // drain has logged the functions that still run
+	}
+	if err != nil || !unfinished {
+		end()
+		return unfinished, err
+	}
+	go func() {
+		defer end()
+		_, _ = r.awaitDrained(lease * 3 / 2) // the caller has been told to end the process
+	}()
+	return true, nil
 }
 
 // checkEvery is how often a worker checks whether it has a server, for its log.

@@ -1,0 +1,118 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"os"
+	"os/exec"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/holdfast-io/holdfast"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
+)
+
+// Goal: a planned stop uses up no attempt, and no repeat runs beside its predecessor. Method: an activity with
+// one attempt in a queue with one permit. The lease is an hour, so nothing here waits for it.
+
+// workerVariable is the environment variable with the server of a child process that is a worker.
+const workerVariable = "HOLDFAST_TEST_WORKER"
+
+// uploads returns an application whose activity calls a function, and returns the name of its process.
+func uploads(process string, upload func(context.Context) error) *holdfast.App {
+	line := holdfast.NewQueue("line")
+	return holdfast.NewApp("uploads", line.Options(holdfast.QueueOptions{Total: holdfast.Limits{Concurrency: 1}}), printPage.InQueue(line, nil),
+		printPage.Handle(func(ctx context.Context, _ string) (string, error) {
+			return fmt.Sprint(process, ", attempt ", holdfast.AttemptFrom(ctx).Number), upload(ctx)
+		}, holdfast.Pool("printers"), holdfast.Retry{Attempts: 1}),
+		printJob.Handle(func(ctx *holdfast.WorkflowContext, text string) (string, error) { return printPage.Call(ctx, text) }),
+		add.Handle(func(*holdfast.UpdateContext[tally], int64) (int64, error) { return 0, nil }),
+		get.Handle(holdfast.NoInput(func(*holdfast.ReadContext[tally]) (int64, error) { return 0, nil })))
+}
+
+func uploadAtOnce(context.Context) error { return nil }
+
+// workAsChild is the command work with a function that never returns.
+func workAsChild(server string) (code int) {
+	app := uploads("child", func(context.Context) error { fmt.Println("uploading"); select {} })
+	return run(context.Background(), app, []string{"uploads", "work", "--pool", "printers", "--server", server, "--shutdown-timeout", "1ms"}, os.Stdout, os.Stderr)
+}
+
+func serveApp(t *testing.T, c Config, app *holdfast.App) *runningServer {
+	c.App, c.WorkerLease = app, time.Hour
+	s := startServer(t, c).waitReady()
+	t.Cleanup(func() { s.ended <- s.end() })
+	return s
+}
+
+// workFor starts a worker with one slot. Stop drains it.
+func workFor(s *runningServer, app *holdfast.App) (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		c := WorkConfig{App: app, Pool: "printers", Slots: 1, Server: s.Addr(), ShutdownTimeout: time.Millisecond, Logger: slog.New(slog.DiscardHandler)}
+		if err := Work(ctx, c); err != nil {
+			s.t.Error(err)
+		}
+	}()
+	stop = func() { cancel(); <-ended }
+	s.t.Cleanup(stop)
+	return stop
+}
+
+func TestAttemptThatOutlastsWorkIsRepeatedWhenItsFunctionReturns(t *testing.T) {
+	p, s := newPress(t), serveApp(t, memoryConfig(t), uploads("server", uploadAtOnce))
+	stop := workFor(s, uploads("w1", func(ctx context.Context) error { p.note("begin"); <-p.release; return ctx.Err() }))
+	p.submit(s, "a")
+	p.await("begin", 1)
+	workFor(s, uploads("w2", func(context.Context) error { p.note("repeat"); return nil }))
+	stop()
+	awaitPool(s, `"state":"draining","slots":1,"running":1`) // the session lasts as long as the function
+	if p.count("repeat") > 0 {
+		t.Error("the repeat runs beside the function")
+	}
+	close(p.release)
+	p.expect(s, "a", "w2, attempt 1")
+}
+
+func TestAttemptThatOutlastsItsTerminatedWorkerIsRepeatedUnderItsNumber(t *testing.T) {
+	for _, polls := range []bool{false, true} {
+		t.Run(fmt.Sprint("polls=", polls), func(t *testing.T) {
+			t.Parallel()
+			p, s := newPress(t), serveApp(t, memoryConfig(t), uploads("server", uploadAtOnce))
+			proxy := httptest.NewServer(&httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
+				if r.Out.URL.Scheme, r.Out.URL.Host = "http", s.Addr(); polls {
+					r.Out.Header.Del("Upgrade")
+				}
+			}, ErrorHandler: func(w http.ResponseWriter, _ *http.Request, _ error) { w.WriteHeader(http.StatusBadGateway) }})
+			defer proxy.Close()
+			ctx, kill := context.WithCancel(t.Context())
+			defer kill()
+			child, output := exec.CommandContext(ctx, os.Args[0]), new(livetest.Buffer)
+			child.Env, child.Stdout, child.Stderr = append(os.Environ(), workerVariable+"="+proxy.URL), output, output
+			if err := child.Start(); err != nil {
+				t.Fatal(err)
+			}
+			p.submit(s, "a")
+			livetest.Eventually(t, "the upload", func() bool { return strings.Contains(output.String(), "uploading") })
+			if _, metrics := s.ask("GET", "/metrics", ""); strings.Contains(metrics, "holdfast_polled_connections 1") != polls {
+				t.Errorf("the worker has the other kind of connection: %s", output)
+			}
+			workFor(s, uploads("w2", uploadAtOnce))
+			if err := child.Process.Signal(syscall.SIGTERM); err != nil {
+				t.Fatal(err)
+			}
+			if err := child.Wait(); err != nil {
+				t.Errorf("got %v, want exit code 0: %s", err, output)
+			}
+			p.expect(s, "a", "w2, attempt 1")
+		})
+	}
+}
