@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"errors"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -166,4 +167,20 @@ func (g *gate) close(ctx context.Context) (inside int64) {
 func (g *gate) stop() {
 	g.phase.Store(int32(phaseStopped))
 	g.cancelWaiting()
+}
+
+// excusing drops the failures that a closed gate causes in the activities of its server. Their attempts run
+// again, as those that outlast the shutdown do.
+type excusing struct {
+	program.Program
+	gate *gate
+}
+
+// Perform implements program.Program.
+func (p excusing) Perform(ctx context.Context, t *msg.TaskRun, heartbeat func(msg.Payload)) *msg.TaskOutcome {
+	o := p.Program.Perform(ctx, t, heartbeat)
+	if o.Err != nil && phase(p.gate.phase.Load()) >= phaseClosing && strings.Contains(o.Err.Message, refusals[phaseClosing].Message) {
+		o.Stopped = true // only the text survives each way in which a function can wrap the refusal
+	}
+	return o
 }

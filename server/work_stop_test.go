@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -114,5 +115,29 @@ func TestAttemptThatOutlastsItsTerminatedWorkerIsRepeatedUnderItsNumber(t *testi
 			}
 			p.expect(s, "a", "w2, attempt 1")
 		})
+	}
+}
+
+func TestRequestThatTheStopOfItsServerRefusesFailsNoAttempt(t *testing.T) {
+	p, config, stopped := newPress(t), Config{DataDir: t.TempDir(), Partitions: 2, Pools: []string{"printers"}}, new(atomic.Bool)
+	app := uploads("server", func(ctx context.Context) error {
+		p.note("begin")
+		for !stopped.Load() {
+			brief, cancel := context.WithTimeout(ctx, 20*time.Millisecond)
+			_, err := add.Call(holdfast.ClientFrom(brief), "a", 1)
+			if cancel(); strings.Contains(fmt.Sprint(err), "shutting down") {
+				p.note("refused")
+				return fmt.Errorf("count the upload: %w", err)
+			}
+		}
+		return nil
+	})
+	s := serveApp(t, config, app)
+	p.submit(s, "a")
+	p.await("begin", 1)
+	s.ended <- s.end()
+	stopped.Store(true)
+	if p.expect(serveApp(t, config, app), "a", "server, attempt 1"); p.count("refused") == 0 {
+		t.Errorf("got %q, want a refused request", p.events)
 	}
 }
