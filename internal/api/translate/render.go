@@ -35,7 +35,7 @@ type Details struct {
 // pending steps it sends further requests to the Door.
 func render(ctx context.Context, d Door, asked *client.Request, r *msg.Request, reply *msg.Reply, journal bool) (client.Reply, *msg.Error) {
 	if err := failure(r.Operation, reply); err != nil {
-		return client.Reply{}, err
+		return client.Reply{}, explainRetry(ctx, d, r, err)
 	}
 	details := Details{Journal: journal, Runs: asked.Operation == client.KeptRuns}
 	switch asked.Operation {

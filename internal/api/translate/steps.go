@@ -202,3 +202,26 @@ func addTask(shown *stepDetail, x *msg.Pending) {
 		shown.Input, shown.InputBytes = valueOf(x.Task.Input), 0
 	}
 }
+
+// explainRetry returns the error of a request. The engine refuses the retry of an attempt that has not begun as
+// that of a running one, so the refusal gets the state that a description of the run shows.
+func explainRetry(ctx context.Context, d Door, r *msg.Request, err *msg.Error) *msg.Error {
+	if r.Operation != msg.OperationRetryStep || err.Code != msg.CodeConflict {
+		return err
+	}
+	run := msg.Holder{Workflow: r.Target, Run: r.Holder.Run}
+	if run.Run == 0 {
+		if w := d.Do(ctx, &msg.Request{Operation: msg.OperationDescribe, Target: r.Target}).Workflow; w != nil {
+			run.Run = w.Run
+		}
+	}
+	for _, x := range d.Do(ctx, &msg.Request{Operation: msg.OperationPending, Target: r.Target, Holder: run, Steps: r.Steps}).Pending {
+		switch x.Obstacle {
+		case msg.ObstacleWorker:
+			return msg.Errorf(msg.CodeConflict, "attempt %d of step %d of %s waits for a worker: look at pool %s", x.Attempt, x.Step, r.Target, x.Reason)
+		case msg.ObstacleQueue:
+			return msg.Errorf(msg.CodeConflict, "attempt %d of step %d of %s is queued behind running attempts: wait for their end, or fail the step", x.Attempt, x.Step, r.Target)
+		}
+	}
+	return err
+}
