@@ -12,7 +12,7 @@ import (
 // pure lists the stepped packages, whose output depends only on their input. The packages
 // in impure are in their directories, but run them.
 var (
-	pure   = []string{"replica", "internal/msg", "internal/base/value", "internal/base/excerpt", "internal/msg/codec", "internal/engine", "internal/engine/partition", "internal/msg/remote", "internal/base/chain", "internal/base/fifo", "internal/frontend/remote/place", "internal/node/pools"}
+	pure   = []string{"replica", "internal/msg", "internal/base/value", "internal/base/excerpt", "internal/msg/codec", "internal/engine", "internal/engine/partition", "internal/msg/remote", "internal/base/chain", "internal/base/fifo", "internal/frontend/remote/place", "internal/node/pools", "internal/node/fair"}
 	impure = []string{"replica/codec", "replica/explore", "replica/lab", "replica/live", "internal/node/driver", "internal/node/share", "internal/frontend/remote/hold", "internal/node/session", "internal/frontend/remote/pool", "internal/frontend/remote/worker", "internal/base/launcher", "internal/cli/runner", "internal/frontend/remote/remotetest", "internal/node/pools/live"}
 )
 
