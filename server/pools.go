@@ -119,6 +119,12 @@ var poolMetrics = []struct {
 	{poolDesc("holdfast_pool_demand", "Attempts of this node that run in a pool or wait for a slot. Scale workers on the sum over all nodes."),
 		func(p *answer.Pool) int { return p.Running + p.Waiting }},
 	{poolDesc("holdfast_pool_waiting_attempts", "Attempts of this node that wait for a slot."), func(p *answer.Pool) int { return p.Waiting }},
+	{poolDesc("holdfast_pool_oldest_seconds", "Time since the oldest attempt of this node that waits for a slot became due, or 0."), func(p *answer.Pool) int {
+		if p.Oldest.IsZero() {
+			return 0
+		}
+		return int(max(time.Since(p.Oldest), 0) / time.Second)
+	}},
 	{poolDesc("holdfast_pool_slots", "Slots of the workers that take attempts from this node."), func(p *answer.Pool) int { return p.Slots }},
 	{poolDesc("holdfast_pool_workers", "Workers that take attempts from this node."), func(p *answer.Pool) (count int) {
 		for _, w := range p.Workers {

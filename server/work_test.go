@@ -155,7 +155,7 @@ func TestAttemptsWaitVisiblyUntilAWorkerComes(t *testing.T) {
 	p := newPress(t)
 	s := p.serve(memoryConfig(t))
 	p.submit(s, "a")
-	awaitPool(s, `{"name":"printers","activities":["page"],"unserved":["page"],"in_server":false,"slots":0,"running":0,"waiting":1,"workers":[]}`)
+	awaitPool(s, `{"name":"printers","activities":["page"],"unserved":["page"],"in_server":false,"slots":0,"running":0,"waiting":1,"workers":[],"oldest":"`)
 	if status, err := printJob.Status(p.client(s), "a"); err != nil || status.Pending[0].State != "no_worker" || status.Pending[0].Reason != "printers" {
 		t.Errorf("got %+v, %v, want a step without a worker", status, err)
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"io"
 	"net/http"
 	"strings"
 	"text/tabwriter"
@@ -19,7 +20,8 @@ func (c *commands) pools() *cobra.Command {
 		Use:   "pools",
 		Short: "Show the pools with their workers and attempts",
 		Long: "Show each pool with its workers, their slots, and the attempts that run or wait for a\n" +
-			"slot. In a cluster, the numbers of other nodes are up to a second old.",
+			"slot. While attempts wait, also show those that have had their slots for longest.\n" +
+			"In a cluster, the numbers of other nodes are up to a second old.",
 		Example: "  holdfast pools\n  holdfast pools --json",
 		Args:    positional(0),
 		RunE:    func(cmd *cobra.Command, _ []string) error { return c.printPools(cmd.Context()) },
@@ -40,13 +42,14 @@ func (c *commands) printPools(ctx context.Context) error {
 	case len(status.Pools) == 0:
 		return c.print([]byte("no pools: no activity has the option Pool"))
 	}
-	var text, workers, notes bytes.Buffer
+	var text, workers, holders, notes bytes.Buffer
 	fmt.Fprintln(&text, "POOL\tWORKERS\tSLOTS\tRUNNING\tWAITING")
 	for _, p := range status.Pools {
 		fmt.Fprintf(&text, "%s\t%d\t%d\t%d\t%d\n", cell(p.Name), len(p.Workers), p.Slots, p.Running, p.Waiting)
 		for _, w := range p.Workers {
 			fmt.Fprintf(&workers, "%s\t%s\t%s\t%d\t%d\t%s\n", cell(w.Name), cell(p.Name), cell(w.State), w.Slots, w.Running, cell(w.Version))
 		}
+		printSlotWaits(&holders, &notes, &p)
 		switch {
 		case p.InServer:
 			fmt.Fprintf(&notes, "%s runs in the server\n", cell(p.Name))
@@ -59,6 +62,9 @@ func (c *commands) printPools(ctx context.Context) error {
 	if workers.Len() > 0 {
 		fmt.Fprintf(&text, "\nWORKER\tPOOL\tSTATE\tSLOTS\tRUNNING\tVERSION\n%s", &workers)
 	}
+	if holders.Len() > 0 {
+		fmt.Fprintf(&text, "\nHOLDER\tSTEP\tACTIVITY\tWORKER\tSINCE\n%s", &holders)
+	}
 	if notes.Len() > 0 {
 		fmt.Fprintf(&text, "\n%s", &notes)
 	}
@@ -67,4 +73,18 @@ func (c *commands) printPools(ctx context.Context) error {
 	_, _ = text.WriteTo(table) // both write to memory
 	_ = table.Flush()
 	return c.print(aligned.Bytes())
+}
+
+// printSlotWaits prints the age of a pool's waiting attempts, and the holders of the slots that they wait for.
+func printSlotWaits(holders, notes io.Writer, p *answer.Pool) {
+	if p.Oldest.IsZero() {
+		return
+	}
+	for _, h := range p.Holders {
+		fmt.Fprintf(holders, "%s\t%d\t%s\t%s\t%s\n", cell(h.Kind+"/"+h.Key), h.Step, cell(h.Activity), cell(h.Worker), clock(h.Since))
+	}
+	fmt.Fprintf(notes, "%s has an attempt that waits since %s\n", cell(p.Name), clock(p.Oldest))
+	if len(p.Stalled) > 0 && len(p.Holders) > 0 {
+		fmt.Fprintf(notes, "%s has ended no attempt of %s for a minute: add slots, or end a holder\n", cell(p.Name), cell(strings.Join(p.Stalled, ", ")))
+	}
 }

@@ -119,6 +119,7 @@ type group struct {
 type activities interface {
 	Submit([]*msg.TaskRun)
 	Interrupt(msg.TaskID)
+	LacksRoom(msg.TaskID) bool
 	Idle() bool
 	Close(context.Context) error
 }
@@ -248,8 +249,8 @@ func (g *group) command(p msg.Partition, c msg.Command) {
 	if c.Kind == msg.CommandRequest && c.Request.Operation == msg.OperationDetails {
 		c.Waiter = &lookup{g.revisions, p, c.Request.Target, c.Waiter}
 	}
-	if g.workers != nil && c.Kind == msg.CommandRequest && c.Request.Operation == msg.OperationPending {
-		c.Waiter = g.workers.Explaining(c.Request, c.Waiter)
+	if c.Kind == msg.CommandRequest && c.Request.Operation == msg.OperationPending {
+		c.Waiter = &explaining{g, c.Request.Target, c.Request.Holder.Run, c.Waiter}
 	}
 	if c.Kind == msg.CommandRequest && c.Turn != nil {
 		g.driver.Read(p, c, func(t *msg.Turn) { g.startTurns([]*msg.Turn{t}) })

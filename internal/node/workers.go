@@ -15,3 +15,24 @@ func (g *group) openWorkers() {
 		g.workers = hub.Open(remote.Claim{Group: g.config.Host.Identity().Group, Epoch: uint64(g.epoch)}, g.now, done, g.heartbeat)
 	}
 }
+
+// explaining is the waiter of a request for pending steps. The engine takes each attempt that it has asked for
+// as running, also one that waits for a worker or for room in this process.
+type explaining struct {
+	group  *group
+	target msg.Ref
+	run    msg.Index
+	caller msg.Waiter
+}
+
+// Answer implements msg.Waiter.
+func (e *explaining) Answer(reply msg.Reply) {
+	e.group.workers.Explain(e.target, e.run, reply.Pending)
+	for n := range reply.Pending {
+		x := &reply.Pending[n]
+		if x.Obstacle == msg.ObstacleRuns && x.Task != nil && e.group.activities.LacksRoom(msg.TaskID{Target: e.target, Name: msg.TaskName{Run: e.run, Step: x.Step}}) {
+			x.Obstacle = msg.ObstacleQueue
+		}
+	}
+	e.caller.Answer(reply)
+}

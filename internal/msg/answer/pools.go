@@ -1,5 +1,7 @@
 package answer
 
+import "time"
+
 // Pools is the answer of GET /v1/pools.
 type Pools struct {
 	Pools []Pool `json:"pools"`
@@ -15,6 +17,24 @@ type Pool struct {
 	Running    int      `json:"running"`
 	Waiting    int      `json:"waiting"` // attempts without a slot
 	Workers    []Worker `json:"workers"`
+
+	Oldest  time.Time    `json:"oldest,omitzero"`   // when the attempt that waits longest became due
+	Stalled []string     `json:"stalled,omitempty"` // activities with waiting attempts, of which none has ended for a minute
+	Holders []SlotHolder `json:"holders,omitempty"` // up to SlotHoldersMax, the oldest first
+}
+
+// SlotHoldersMax bounds Pool.Holders, which each node sends to all others once a second.
+const SlotHoldersMax = 10
+
+// SlotHolder is an attempt that has a slot of a worker.
+type SlotHolder struct {
+	Kind     string    `json:"kind"` // of its run or entity
+	Key      string    `json:"key"`
+	Run      uint64    `json:"run"`
+	Step     uint64    `json:"step"`
+	Activity string    `json:"activity"`
+	Worker   string    `json:"worker"`
+	Since    time.Time `json:"since"` // when its present owner assigned or adopted it
 }
 
 // Worker is a process that runs the activities of a pool.

@@ -103,7 +103,7 @@ func (p *Pool) queue(s *Scope, r *msg.TaskRun) {
 	a.beats.known = r.Task.Detail
 	p.attempts[r.ID()] = a
 	s.attempts++
-	l.waiting.Push(&a.link, a)
+	l.waiting.Push(&a.link, a, r)
 	p.listReady(l)
 }
 
@@ -169,7 +169,7 @@ func (p *Pool) Close(ctx context.Context) error {
 	p.own.interrupt((*attempt).isRead)
 	p.closed = true
 	for _, l := range p.allLines() {
-		for a := range l.waiting.All() {
+		for a := l.waiting.First(); a != nil; a = l.waiting.First() {
 			l.waiting.Remove(&a.link)
 			p.forget(a)
 		}

@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/holdfast-io/holdfast/internal/base/chain"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/node/fair"
 	"github.com/holdfast-io/holdfast/internal/node/marks"
 )
 
@@ -40,7 +40,7 @@ type attempt struct {
 	run   *msg.TaskRun
 
 	// Under the pool's lock. But ctx and cancel do not change once the attempt runs.
-	link        chain.Link[*attempt] // in one list of its line at most
+	link        fair.Link[*attempt] // in one list of its line at most
 	state       state
 	ctx         context.Context
 	cancel      context.CancelFunc

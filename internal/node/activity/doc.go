@@ -7,8 +7,8 @@
 //     one that still waits when Close is called, and one that fails because of
 //     Close or outlasts it. Those have none.
 //  2. At most Config.RunningMax attempts run here at once, and of each activity at
-//     most its own limit. The others wait in order, without a goroutine. Activities
-//     with waiting attempts take turns.
+//     most its own limit. The others wait in the order of package fair, without a
+//     goroutine. Activities with waiting attempts take turns.
 //  3. The context of an attempt ends at its deadline, or when its heartbeats stop.
 //     If it does not return then, it is left behind: its outcome is a retryable
 //     deadline_exceeded, and others get its room. The number of attempts left behind

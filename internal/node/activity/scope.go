@@ -48,6 +48,9 @@ func (s *Scope) Submit(runs []*msg.TaskRun) {
 // Interrupt is Pool.Interrupt.
 func (s *Scope) Interrupt(task msg.TaskID) { s.pool.Interrupt(task) }
 
+// LacksRoom is Pool.LacksRoom.
+func (s *Scope) LacksRoom(task msg.TaskID) bool { return s.pool.LacksRoom(task) }
+
 // Idle reports whether no attempt of the scope waits or runs.
 func (s *Scope) Idle() bool {
 	s.pool.mu.Lock()

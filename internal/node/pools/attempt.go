@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/holdfast-io/holdfast/internal/base/chain"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/node/fair"
 )
 
 const (
@@ -42,7 +42,7 @@ type attempt struct {
 	order uint64
 
 	stage    stage
-	link     chain.Link[*attempt]
+	link     fair.Link[*attempt]
 	at       *holding    // in stageHeld
 	detail   msg.Payload // of the last heartbeat
 	deadline msg.Time    // 0: none
@@ -64,16 +64,15 @@ func (a *attempt) move(to stage) {
 	case stageInherited, stageResting:
 		a.line.aside--
 	}
-	switch a.stage, a.at = to, nil; to {
-	case stageWaiting:
-		if first := a.line.waiting.First(); first != nil && a.order < first.order {
-			a.line.waiting.PushFront(&a.link, a)
-		} else {
-			a.line.waiting.Push(&a.link, a)
-		}
-	case stageInherited, stageResting:
+	switch {
+	case to == stageWaiting && a.stage == stageNone:
+		a.line.waiting.Push(&a.link, a, a.run)
+	case to == stageWaiting:
+		a.line.waiting.Return(&a.link, a, a.run)
+	case to == stageInherited, to == stageResting:
 		a.line.aside++
 	}
+	a.stage, a.at = to, nil
 }
 
 // limit lets the attempt fail at the deadline of its task. Now is the time of the engine.

@@ -22,6 +22,8 @@
 //  5. A worker runs at most as many functions as it has slots, and at most one suspect. It returns other
 //     tasks, which is no failure. When log groups compete for the slots, they take turns.
 //  6. The end of a worker that drains fails no attempt, and counts towards no quarantine.
+//  7. A free slot goes to the highest priority of a queue, and within it the keys take turns. Queues take
+//     turns with each other, and with the attempts that have none.
 //
 // The package stores nothing: the log has the tasks, and the workers know what runs.
 package pools

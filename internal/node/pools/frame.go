@@ -2,6 +2,7 @@ package pools
 
 import (
 	"encoding/binary"
+	"slices"
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -103,9 +104,10 @@ func (p *Progress) Fields(v *codec.Visitor) {
 type Room struct {
 	Group    uint16
 	Slots    uint32
-	Shared   bool // other log groups want slots, too
-	Draining bool // the worker takes no more attempts; the owner sends the frame back after its last task
-	Ending   bool // with Draining: the worker has ended its contexts, and its process exits within exitWait
+	Shared   bool   // other log groups want slots, too
+	Draining bool   // the worker takes no more attempts; the owner sends the frame back after its last task
+	Ending   bool   // with Draining: the worker has ended its contexts, and its process exits within exitWait
+	Ranks    []Rank // of an owner's answer: the highest of each queue among its waiting attempts; nil: none has a permit
 }
 
 // Fields implements codec.Noun.
@@ -115,7 +117,27 @@ func (r *Room) Fields(v *codec.Visitor) {
 	v.Bool(3, &r.Shared)
 	v.Bool(4, &r.Draining)
 	v.Bool(5, &r.Ending)
+	codec.Repeated(v, 6, &r.Ranks)
 }
+
+func (r *Room) equals(o *Room) bool {
+	return r.Group == o.Group && r.Slots == o.Slots && r.Shared == o.Shared && r.Draining == o.Draining && r.Ending == o.Ending && slices.Equal(r.Ranks, o.Ranks)
+}
+
+// Rank is a priority in a queue. The zero value is that of all attempts without a queue.
+type Rank struct {
+	Queue    string
+	Priority int64
+}
+
+// Fields implements codec.Noun.
+func (r *Rank) Fields(v *codec.Visitor) {
+	v.Text(1, &r.Queue)
+	codec.Number(v, 2, 64, &r.Priority)
+}
+
+// precedes reports whether a rank goes before another one. The ranks of different queues have no order.
+func (r Rank) precedes(o Rank) bool { return r.Queue == o.Queue && r.Priority > o.Priority }
 
 // GroupOf returns the log group that a frame is about.
 func GroupOf(f Frame, groups int) uint16 {

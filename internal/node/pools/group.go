@@ -7,10 +7,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfast-io/holdfast/internal/base/chain"
 	"github.com/holdfast-io/holdfast/internal/base/invariant"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
+	"github.com/holdfast-io/holdfast/internal/node/fair"
 	"github.com/holdfast-io/holdfast/internal/program"
 )
 
@@ -36,14 +36,19 @@ type Group struct {
 	overdue  bool                    // it has passed reportWaits times
 	complete bool                    // no worker that has not reported can run an attempt of an earlier owner
 	closed   bool
+	offset   msg.Time // from the time of the table to that of the engine
 }
 
 // line has the attempts of one activity that wait for a slot.
 type line struct {
 	*program.Activity
-	waiting chain.List[*attempt]
+	waiting fair.Line[*attempt]
 	aside   int // attempts that are inherited or rest
 	count   int // of all its attempts
+
+	turn      uint64   // see attempt.turn
+	plainTurn *uint64  // the same, for all lines of the pool
+	moved     msg.Time // when an attempt last ended, or came to an empty line
 }
 
 // count changes the number of the attempts of a line.
@@ -63,8 +68,11 @@ func (t *Table) Open(c GroupConfig) *Group {
 		old.Close()
 	}
 	g := &Group{GroupConfig: c, table: t, byToken: map[uint64]*attempt{}, byTask: map[msg.TaskID]*attempt{}, strays: map[uint64]*holding{}}
+	turns := map[string]*uint64{}
 	for n := range t.config.Activities {
-		g.lines = append(g.lines, line{Activity: &t.config.Activities[n]})
+		a := &t.config.Activities[n]
+		turns[a.Pool] = cmp.Or(turns[a.Pool], new(uint64))
+		g.lines = append(g.lines, line{Activity: a, plainTurn: turns[a.Pool]})
 	}
 	t.groups[c.Group], g.complete = g, invariant.Mutated(invariant.SkipAdoption)
 	g.after(t.patience(), func() { g.waited = true; g.checkComplete() })
@@ -110,6 +118,9 @@ func (g *Group) Submit(r *msg.TaskRun, now msg.Time) {
 	at, _ := slices.BinarySearchFunc(g.lines, r.Task.Activity, func(l line, name string) int { return strings.Compare(l.Name, name) })
 	g.table.order++
 	a := &attempt{group: g, run: r, line: &g.lines[at], place: at, token: Token(r, g.Group, g.Groups), order: g.table.order, detail: r.Task.Detail}
+	if g.offset = now - g.table.now; a.line.waiting.Len()+a.line.aside == 0 {
+		a.line.moved = g.table.now
+	}
 	if a.silent = r.Unwanted; !a.silent {
 		g.byTask[r.ID()].cancel()
 		g.byTask[r.ID()] = a
@@ -140,18 +151,6 @@ func (g *Group) Interrupt(task msg.TaskID) {
 	}
 }
 
-// Explain corrects the pending steps of a run. The engine takes each attempt that it has asked for as
-// running, also one that is at no worker that the node can reach.
-func (g *Group) Explain(of msg.Ref, run msg.Index, steps []msg.Pending) {
-	for n := range steps {
-		x := &steps[n]
-		a := g.byTask[msg.TaskID{Target: of, Name: msg.TaskName{Run: run, Step: x.Step}}]
-		if a != nil && x.Obstacle == msg.ObstacleRuns && x.Task != nil && (a.at == nil || !a.at.seat.current) {
-			x.Obstacle, x.Reason = msg.ObstacleWorker, a.line.Pool
-		}
-	}
-}
-
 // Idle reports whether the group has no attempts.
 func (g *Group) Idle() bool { return len(g.byToken) == 0 }
 
@@ -174,44 +173,4 @@ func (g *Group) checkComplete() {
 		g.strays[token].dismiss()
 	}
 	clear(g.strays)
-}
-
-// dispatch assigns the oldest attempts to the workers with the most room, and asks for more room.
-func (g *Group) dispatch() {
-	for {
-		var next *attempt
-		var to *seat
-		for n := range g.lines {
-			if a := g.lines[n].waiting.First(); a != nil && (next == nil || a.order < next.order) {
-				if s := g.choose(a); s != nil {
-					next, to = a, s
-				}
-			}
-		}
-		if next == nil {
-			break
-		}
-		to.assign(next)
-	}
-	for _, s := range g.seats {
-		s.ask()
-	}
-}
-
-// choose returns the seat with room for an attempt whose worker is the least busy, or nil.
-func (g *Group) choose(a *attempt) (best *seat) {
-	for _, s := range g.seats {
-		if s.running >= int(s.room.Slots) || len(s.held)-s.running >= keptMax || s.roomFor(a.place) <= 0 {
-			continue
-		}
-		if best == nil || s.peer.compare(best.peer) < 0 {
-			best = s
-		}
-	}
-	return best
-}
-
-// compare orders workers by the part of their slots that is in use, and then by their last task.
-func (p *Peer) compare(o *Peer) int {
-	return cmp.Or(cmp.Compare(p.running*int(o.Hello.Slots), o.running*int(p.Hello.Slots)), cmp.Compare(p.assigned, o.assigned))
 }

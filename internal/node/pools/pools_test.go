@@ -33,7 +33,7 @@ type rig struct {
 func newRig(groups, slots int) *rig {
 	r := &rig{now: 1}
 	r.table = New(Config{Lease: lease, LossesMax: 5, GivenUp: func(*Peer, int) {},
-		Activities: []program.Activity{{Name: "a", Pool: "p"}, {Name: "new", Pool: "p"}, {Name: "single", Pool: "p", Concurrency: 1}}})
+		Activities: []program.Activity{{Name: "a", Pool: "p"}, {Name: "b", Pool: "p"}, {Name: "new", Pool: "p"}, {Name: "single", Pool: "p", Concurrency: 1}}})
 	r.worker = NewWorker(WorkerConfig{
 		Slots: slots, Activities: r.table.config.Activities, Send: func(_ uint16, f Frame) { r.up = append(r.up, f) }, Exit: func(error) { r.note("exit") },
 		Start:     func(j *Job) { r.jobs = append(r.jobs, j); r.note("start %s", j.Target.Key) },
@@ -65,7 +65,7 @@ func (r *rig) note(format string, args ...any) {
 }
 
 func (r *rig) connect() {
-	hello := &remote.Hello{Session: "w", Pool: "p", Services: []string{"single", "a"}, Slots: uint32(r.worker.config.Slots)}
+	hello := &remote.Hello{Session: "w", Pool: "p", Services: []string{"single", "a", "b"}, Slots: uint32(r.worker.config.Slots)}
 	r.peer, _ = r.table.Connect(hello, func(f Frame) { r.down = append(r.down, f) })
 	for _, g := range r.groups {
 		r.worker.Reached(g.Claim, len(r.groups), lease)
@@ -286,7 +286,7 @@ func TestConcurrencyCountsOverAllLogGroups(t *testing.T) {
 func FuzzFrames(f *testing.F) {
 	token := Token(permitted("x"), 0, 2)
 	for n, frame := range []Frame{&Task{Token: token + 1, Suspect: true}, &Progress{Token: token, Answered: true, Ended: true, Err: msg.Invalid("x")},
-		&Room{Group: 1, Slots: 9, Shared: true}, &remote.Report{Live: []remote.Attempt{{Token: 7}}}, &remote.Taken{Tokens: []uint64{token}}, &remote.Attempt{Token: token}} {
+		&Room{Group: 1, Slots: 9, Shared: true, Ranks: []Rank{{"q", -1}}}, &remote.Report{Live: []remote.Attempt{{Token: 7}}}, &remote.Taken{Tokens: []uint64{token}}, &remote.Attempt{Token: token}} {
 		f.Add(uint8(n), codec.Append(nil, frame))
 	}
 	f.Fuzz(func(_ *testing.T, kind uint8, body []byte) {

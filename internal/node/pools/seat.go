@@ -27,7 +27,7 @@ type seat struct {
 	byLine  []int  // of running, those of each line; -1: the worker lacks the activity
 	full    []bool // for each line: the worker has returned an attempt because of its Concurrency
 	room    Room
-	wanted  int      // as the worker knows it
+	asked   Room     // as the worker knows it
 	taken   []uint64 // for the next Taken
 }
 
@@ -35,6 +35,7 @@ type seat struct {
 type holding struct {
 	seat    *seat
 	token   uint64
+	since   msg.Time
 	attempt *attempt    // nil: the engine has not asked for it, or it has ended
 	early   []*Progress // of a stray: its last heartbeat and its state
 	ended   bool
@@ -131,9 +132,9 @@ func (s *seat) ask() {
 	if len(s.held)-s.running >= keptMax {
 		wanted = s.running
 	}
-	if wanted = min(wanted, int(s.peer.Hello.Slots)); wanted != s.wanted {
-		s.wanted = wanted
-		s.send(&Room{Group: s.group.Group, Slots: uint32(wanted)})
+	if room := (Room{Group: s.group.Group, Slots: min(uint32(wanted), s.peer.Hello.Slots), Ranks: s.ranks()}); !room.equals(&s.asked) {
+		s.asked = room
+		s.send(new(room))
 	}
 }
 
@@ -148,14 +149,13 @@ func (s *seat) assign(a *attempt) {
 		a.fail(msg.TooLarge("the input of activity "+a.line.Name+" with its heartbeat", size, frameBytesMax), false)
 		return
 	}
-	s.group.table.order++
 	s.peer.assigned = s.group.table.order
 	s.hold(a.token).adopt(a)
 	s.send(t)
 }
 
 func (s *seat) hold(token uint64) *holding {
-	h := &holding{seat: s, token: token}
+	h := &holding{seat: s, token: token, since: s.group.table.now}
 	s.held[token] = h
 	s.running++
 	s.peer.running++
@@ -261,7 +261,9 @@ func (h *holding) returned(later bool) {
 func (h *holding) progress(p *Progress) {
 	a, g := h.attempt, h.seat.group
 	if p.Ended {
-		h.end()
+		if h.end(); a != nil {
+			a.line.moved = g.table.now
+		}
 	}
 	switch {
 	case p.Returned:

@@ -1,9 +1,12 @@
 package pools
 
+import "slices"
+
 // This file divides the slots of a worker among log groups. While some are free, each group may use
 // all of them, which needs no frames. Once a task had to be returned, each group gets a quota, and a slot
 // that becomes free goes to the next group that wants one. Otherwise the group whose attempt has just
-// ended would always be the first to know, and the others would starve.
+// ended would always be the first to know, and the others would starve. A group passes while others have
+// more urgent work.
 
 // compete notes that a log group has found no free slot.
 func (w *Worker) compete(group uint16) {
@@ -11,7 +14,11 @@ func (w *Worker) compete(group uint16) {
 		w.shared = true
 		for n := range w.owners {
 			o := &w.owners[n]
-			o.wanted, o.quota = o.running, o.running // until its owner answers
+			o.wanted, o.quota, o.ranks = o.running, o.running, nil // until its owner answers
+			if o.running > 0 {
+				w.turns++
+				o.turn = w.turns
+			}
 		}
 		w.owners[group].wanted++
 	}
@@ -48,7 +55,7 @@ func (w *Worker) share() {
 		case w.shared:
 			room.Slots, room.Shared = uint32(o.quota), true
 		}
-		if room != o.told {
+		if !room.equals(&o.told) {
 			o.told = room
 			w.send(room.Group, &room)
 		}
@@ -63,12 +70,37 @@ func (w *Worker) divide() (free int) {
 		o.quota = max(o.running, min(o.quota, o.wanted))
 		free -= o.quota
 	}
-	for at, passed := w.turn, 0; free > 0 && passed < len(w.owners); passed++ {
-		at = (at + 1) % len(w.owners)
-		if o := &w.owners[at]; o.quota < o.wanted {
-			o.quota++
-			w.turn, free, passed = at, free-1, -1
+	for ; free > 0; free-- {
+		o := w.nextOwner()
+		if o == nil {
+			break
 		}
+		w.turns++
+		o.quota, o.turn = o.quota+1, w.turns
 	}
 	return free
+}
+
+// nextOwner returns the log group that gets a free slot, or nil if none wants one.
+func (w *Worker) nextOwner() (next *owner) {
+	for n := range w.owners {
+		if o := &w.owners[n]; o.quota < o.wanted && (next == nil || o.turn < next.turn) && !w.isOutranked(o) {
+			next = o
+		}
+	}
+	return next
+}
+
+// isOutranked reports whether each waiting attempt of a log group has a lower priority than one of its queue
+// in a group that wants a slot.
+func (w *Worker) isOutranked(o *owner) bool {
+	for _, own := range o.ranks {
+		precedes := func(r Rank) bool { return r.precedes(own) }
+		if !slices.ContainsFunc(w.owners, func(other owner) bool {
+			return other.quota < other.wanted && slices.ContainsFunc(other.ranks, precedes)
+		}) {
+			return false
+		}
+	}
+	return len(o.ranks) > 0
 }

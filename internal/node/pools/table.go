@@ -169,7 +169,7 @@ func (t *Table) Receive(p *Peer, f Frame) {
 		}
 	case *Room:
 		if !s.room.Shared {
-			s.wanted = -1 // the worker has only guessed it
+			s.asked = Room{Shared: true} // unlike any answer: the worker has only guessed it
 		}
 		if s.room = *f; f.Draining {
 			s.send(f)
@@ -210,7 +210,7 @@ func (t *Table) Status() []answer.Pool {
 			one.Unserved = append(one.Unserved, a.Name)
 		}
 		for g := range t.Groups {
-			one.Waiting += g.lines[n].waiting.Len() + g.lines[n].aside
+			g.addWaits(&g.lines[n], one)
 		}
 	}
 	for _, p := range slices.SortedFunc(slices.Values(t.peers), func(a, b *Peer) int { return strings.Compare(a.Hello.Session, b.Hello.Session) }) {
@@ -221,6 +221,11 @@ func (t *Table) Status() []answer.Pool {
 		one.Workers = append(one.Workers, answer.Worker{Name: h.Session, Version: h.Code, State: p.state(), Slots: int(h.Slots), Running: p.running})
 		if one.Running += p.running; p.state() == answer.StateServing {
 			one.Slots += int(h.Slots)
+		}
+		for g := range t.Groups {
+			if s := g.seatOf(p); s != nil {
+				s.addHolders(one)
+			}
 		}
 	}
 	list := []answer.Pool{}

@@ -43,7 +43,7 @@ type Worker struct {
 	running  int            // jobs that have not ended
 	suspect  *Job           // that has not ended; nil: none
 	shared   bool           // log groups compete for the slots
-	turn     int            // the log group that got the last free slot
+	turns    uint64         // counts the free slots that log groups have got
 	draining bool
 	ending   bool // Abort has followed Drain
 }
@@ -55,9 +55,11 @@ type owner struct {
 	lease   time.Duration
 	expiry  *timers.Timer[*Worker]
 	running int
-	wanted  int  // while slots are shared
-	quota   int  // the same
-	told    Room // last
+	wanted  int    // while slots are shared
+	quota   int    // the same
+	ranks   []Rank // the same
+	turn    uint64 // Worker.turns at its last free slot
+	told    Room   // last
 }
 
 // Job is an attempt at a worker.
@@ -185,7 +187,7 @@ func (w *Worker) Receive(f Frame) {
 		w.accept(f)
 	case *Room:
 		o := &w.owners[GroupOf(f, len(w.owners))]
-		o.wanted, o.drained = int(f.Slots), f.Draining
+		o.wanted, o.ranks, o.drained = int(f.Slots), f.Ranks, f.Draining
 		w.share()
 	case *remote.Attempt:
 		if j := w.jobs[f.Token]; j != nil {

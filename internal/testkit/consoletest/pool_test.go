@@ -18,7 +18,12 @@ var (
 )
 
 func pooled() holdfast.Parts {
-	same := func(_ context.Context, n int) (int, error) { return n, nil }
+	same := func(ctx context.Context, n int) (int, error) {
+		if n < 0 { // it keeps its slot
+			<-ctx.Done()
+		}
+		return n, nil
+	}
 	return holdfast.Parts{render.Handle(same, holdfast.Pool("renderers")), scan.Handle(same, holdfast.Pool("scanners")),
 		document.Handle(func(ctx *holdfast.WorkflowContext, n int) (int, error) { return render.Call(ctx, n) })}
 }
@@ -60,4 +65,18 @@ func TestPoolWithoutAWorkerStandsOutUntilOneComes(t *testing.T) {
 	s.work("renderers")
 	s.until("/ui/workflows/document/d", "It completed")
 	s.open("/ui/").has("All is well").lacks("1 stuck")
+}
+
+func TestFullPoolShowsItsHoldersAndTheAgeOfItsWait(t *testing.T) {
+	t.Parallel()
+	s := serve(t, withPools)
+	s.work("renderers")
+	for _, id := range []string{"a", "b", "c"} {
+		must(document.Submit(s.client, id, -1))
+	}
+	s.until("/ui/pools", "3 running in 3 slots")
+	s.open("/ui/pools").lacks("Holder")
+	must(document.Submit(s.client, "d", 1))
+	s.until("/ui/pools", "1 waiting, the oldest for")
+	s.open("/ui/pools").has("document/b").lacks("document/d")
 }

@@ -74,24 +74,13 @@ func (s *Scope) Interrupt(r *msg.TaskRun) bool {
 	return true
 }
 
-// Explaining returns a waiter for a request for pending steps. See pools.Group.Explain.
-func (s *Scope) Explaining(r *msg.Request, caller msg.Waiter) msg.Waiter {
-	return &explaining{s, r.Target, r.Holder.Run, caller}
-}
-
-type explaining struct {
-	*Scope
-	target msg.Ref
-	run    msg.Index
-	caller msg.Waiter
-}
-
-// Answer implements msg.Waiter.
-func (e *explaining) Answer(reply msg.Reply) {
-	e.hub.lock()
-	e.group.Explain(e.target, e.run, reply.Pending)
-	e.hub.unlock()
-	e.caller.Answer(reply)
+// Explain is pools.Group.Explain.
+func (s *Scope) Explain(of msg.Ref, run msg.Index, steps []msg.Pending) {
+	if s != nil {
+		s.hub.lock()
+		defer s.hub.unlock()
+		s.group.Explain(of, run, steps)
+	}
 }
 
 // Close ends the scope, which calls no callback afterwards. Attempts continue for the next owner.

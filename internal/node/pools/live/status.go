@@ -9,6 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/node/activity"
+	"github.com/holdfast-io/holdfast/internal/node/pools"
 )
 
 // Watch names the pool that runs the activities of HubConfig.InServer.
@@ -88,7 +89,8 @@ func (h *Hub) Status() []answer.Pool {
 
 // add adds the attempts of another node to a pool.
 func add(p, other *answer.Pool) {
-	p.Running, p.Waiting = p.Running+other.Running, p.Waiting+other.Waiting
+	p.Running += other.Running
+	pools.AddWaits(p, other)
 	for _, w := range other.Workers {
 		at, found := slices.BinarySearchFunc(p.Workers, w.Name, func(w answer.Worker, name string) int { return strings.Compare(w.Name, name) })
 		if found {
@@ -114,7 +116,7 @@ func (h *Hub) planWarning() {
 	}
 }
 
-// warn logs the pools that have waiting attempts, and activities without a worker.
+// warn logs the pools that have waiting attempts, and activities that lack a worker or have stalled.
 func (h *Hub) warn() {
 	h.lock()
 	defer h.unlock()
@@ -127,6 +129,10 @@ func (h *Hub) warn() {
 			h.warned = time.Now()
 			h.config.Logger.Warn("attempts wait, and activities have no worker: start one with the command work --pool "+p.Name,
 				"pool", p.Name, "waiting", p.Waiting, "activities", p.Unserved)
+		} else if len(p.Stalled) > 0 {
+			h.warned = time.Now()
+			h.config.Logger.Warn("attempts wait, and none has ended for a minute: holdfast pools lists the holders of the slots",
+				"pool", p.Name, "waiting", p.Waiting, "activities", p.Stalled)
 		}
 		h.planWarning()
 	}

@@ -1,0 +1,71 @@
+package pools
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
+	"github.com/holdfast-io/holdfast/internal/node/fair"
+)
+
+// This file shows operators why attempts wait. It changes nothing.
+
+// stallAfter is the time without the end of an attempt after which a line has stalled. A deployment of workers,
+// or the start of a pool from zero, takes less.
+const stallAfter = time.Minute
+
+// Explain corrects the pending steps of a run. The engine takes each attempt that it has asked for as
+// running, also one that is at no worker that the node can reach.
+func (g *Group) Explain(of msg.Ref, run msg.Index, steps []msg.Pending) {
+	for n := range steps {
+		x := &steps[n]
+		a := g.byTask[msg.TaskID{Target: of, Name: msg.TaskName{Run: run, Step: x.Step}}]
+		if a != nil && x.Obstacle == msg.ObstacleRuns && x.Task != nil && (a.at == nil || !a.at.seat.current) {
+			x.Obstacle, x.Reason = msg.ObstacleWorker, a.line.Pool
+		}
+	}
+}
+
+// addWaits adds the attempts that wait in a line to their pool.
+func (g *Group) addWaits(l *line, to *answer.Pool) {
+	own := answer.Pool{Waiting: l.waiting.Len() + l.aside}
+	plain, permitted := l.waiting.Fronts()
+	for _, a := range []*attempt{plain, permitted} {
+		if a != nil {
+			AddWaits(to, &answer.Pool{Oldest: fair.Since(a.run).Std()})
+		}
+	}
+	if own.Waiting > 0 && g.table.now >= l.moved.Add(stallAfter) {
+		own.Stalled = []string{l.Name}
+	}
+	AddWaits(to, &own)
+}
+
+// addHolders adds the attempts that have had a worker's slots for longest to its pool.
+func (s *seat) addHolders(to *answer.Pool) {
+	var all []answer.SlotHolder
+	for _, token := range slices.Sorted(maps.Keys(s.held)) {
+		if h := s.held[token]; h.attempt != nil && !h.ended {
+			r := h.attempt.run
+			all = append(all, answer.SlotHolder{Kind: r.Target.Kind, Key: r.Target.Key, Run: uint64(r.Task.Run), Step: uint64(r.Task.Step),
+				Activity: r.Task.Activity, Worker: s.peer.Hello.Session, Since: (h.since + s.group.offset).Std()})
+		}
+	}
+	AddWaits(to, &answer.Pool{Holders: all})
+}
+
+// AddWaits adds the waiting attempts and the holders of a part of a pool to the whole.
+func AddWaits(to, part *answer.Pool) {
+	to.Waiting += part.Waiting
+	if !part.Oldest.IsZero() && (to.Oldest.IsZero() || part.Oldest.Before(to.Oldest)) {
+		to.Oldest = part.Oldest
+	}
+	to.Stalled = append(to.Stalled, part.Stalled...)
+	slices.Sort(to.Stalled)
+	to.Stalled = slices.Compact(to.Stalled)
+	to.Holders = append(to.Holders, part.Holders...)
+	slices.SortStableFunc(to.Holders, func(a, b answer.SlotHolder) int { return a.Since.Compare(b.Since) })
+	to.Holders = to.Holders[:min(len(to.Holders), answer.SlotHoldersMax)]
+}
