@@ -78,7 +78,8 @@ func (a Activity[In, Out]) start(ctx Performer, in In, opts []ActivityOption) Fu
 	return Future[Out]{inner: f, output: &a.declaration.Output}
 }
 
-// Send starts the activity when the current turn commits. Its outcome is lost.
+// Send starts the activity when the current turn commits. Its result is lost, and its error becomes a
+// dead letter. It outlives its sender: an operator finds and ends it with holdfast waiting.
 func (a Activity[In, Out]) Send(s Sender, in In, opts ...SendOption) {
 	input, err := a.declaration.EncodeInput(&in)
 	if err := refusal(s, err); err != nil {

@@ -382,7 +382,7 @@ func (s Signal[T]) request(id string, v *T) (client.Request, error) {
 }
 
 // Send signals a run when the current turn commits. A signal may come before the start of
-// its run.
+// its run. It then waits for a week, or --signal-retention, and becomes a dead letter after that.
 func (s Signal[T]) Send(from Sender, id string, v T, opts ...SendOption) {
 	r, err := s.request(id, &v)
 	send(from, r, err, opts)

@@ -25,6 +25,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/keyring"
 	"github.com/holdfast-io/holdfast/internal/base/terminal"
 	"github.com/holdfast-io/holdfast/internal/base/web"
+	"github.com/holdfast-io/holdfast/internal/engine"
 	"github.com/holdfast-io/holdfast/internal/node/shortage"
 	"github.com/holdfast-io/holdfast/internal/program/topic"
 )
@@ -201,6 +202,7 @@ func (l *CommandLine) Register(set *flag.FlagSet) {
 	set.IntVar(&c.Partitions, "partitions", 0, fmt.Sprintf("`number` of partitions, fixed when the data directory is created (default %d)", PartitionsDefault))
 	set.TextVar(&c.AcceptLoss, "accept-loss", host.Loss{}, "start without these lost `frames` at the end of the log, such as 35-60; the error of a refused start names them")
 	set.DurationVar(&c.Retention, "retention", RetentionDefault, "`time` for which idempotency keys and results of sent requests are kept")
+	set.DurationVar(&c.SignalRetention, "signal-retention", 0, fmt.Sprintf("`time` for which a signal waits for the start of its run; then it becomes a dead letter (default %v)", engine.Limits{}.WithDefaults().SignalRetention))
 	set.Func("memory", "`size` of the memory for state, such as 256MiB; the rest is on disk; setting it converts older data (default half of --memory-bytes)", bytesize.Setter(&c.Memory))
 	set.Func("memory-bytes", "`limit` for the memory of the process, such as 4GiB, or off; new work is refused at 60% of it (default the lowest of cgroup, rlimit, GOMEMLIMIT and machine)", c.setMemoryBytes)
 	set.Int64Var(&c.FinishedBytesMax, "finished-bytes", FinishedBytesMaxDefault, "maximum `bytes` of finished workflows and delayed messages in memory; only for older data that --memory has not converted")

@@ -138,6 +138,9 @@ type Config struct {
 	// RetentionMin is the time for which it keeps them even if the disk is full, or if they exceed
 	// FinishedBytesMax; default 10 minutes.
 	RetentionMin time.Duration
+	// SignalRetention is the time for which a signal waits for the start of its run. Then it
+	// becomes a dead letter. The default is 7 days.
+	SignalRetention time.Duration
 
 	// Memory bounds the memory for state, in bytes. State that is not in use is on disk, or in the
 	// database of a cluster. While much more than that cannot leave memory, requests that need
@@ -291,6 +294,7 @@ func (c Config) Validate() error {
 	mistake(c.Console == "" || c.Console == ConsoleFull || c.Console == ConsoleRead || c.Console == ConsoleOff,
 		"Config.Console (--console) is %q: it must be off, read or full", c.Console)
 	mistake(c.Executors >= 0, "Config.Executors (--executors) is %d: it must not be negative", c.Executors)
+	mistake(c.SignalRetention >= 0, "Config.SignalRetention (--signal-retention) is %v: it must not be negative", c.SignalRetention)
 	mistake(c.Retention >= 0 && c.RetentionMin >= 0 && c.ShutdownTimeout >= 0,
 		"Config has a negative time: Retention (--retention) %v, RetentionMin %v, ShutdownTimeout (--shutdown-timeout) %v", c.Retention, c.RetentionMin, c.ShutdownTimeout)
 	return errors.Join(mistakes...)

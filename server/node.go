@@ -84,7 +84,7 @@ func (s *Server) nodeConfig(p program.Program, logger *slog.Logger) node.Config 
 	program.BoundWorkflows(p, s.stores.runsBytes)
 	return node.Config{
 		Program: excusing{withClient{s.wrap(p), s.conn}, s.gate}, Logger: logger, Memory: s.memory, Rows: s.stores.rows, Workers: s.newHub(logger),
-		Limits:    engine.Limits{Retention: s.config.Retention, RetentionMin: s.config.RetentionMin},
+		Limits:    engine.Limits{Retention: s.config.Retention, RetentionMin: s.config.RetentionMin, SignalRetention: s.config.SignalRetention},
 		Executors: s.config.Executors, BodyBytesMax: int(s.config.BodyBytesMax),
 	}
 }

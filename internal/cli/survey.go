@@ -30,11 +30,13 @@ var (
 		"key":    "only those of this `key` or id",
 		"prefix": "only keys that begin with this `text`",
 		"type":   "only these `types`, with commas: reminder, timer, message",
-		"find":   "only those with this `text` in their key, input or error",
-		"since":  "only those from this `time` on: RFC 3339, or a duration before now such as 1h",
-		"until":  "only those up to this `time`",
-		"cause":  "only those with this `cause`, which holdfast overview prints",
-		"order":  "`newest` or oldest first",
+		"for": "only work that waits for these `reasons`, with commas: start, time, permit, retrying, running, queued,\n" +
+			"deferred, locked, event, paused, parked, answered",
+		"find":  "only those with this `text` in their key, input or error",
+		"since": "only those from this `time` on: RFC 3339, or a duration before now such as 1h",
+		"until": "only those up to this `time`",
+		"cause": "only those with this `cause`, which holdfast overview prints",
+		"order": "`newest` or oldest first",
 
 		"attribute": "only runs with this attribute: `NAME=VALUE`, or NAME for any value",
 	}
@@ -280,20 +282,21 @@ func printKinds(w io.Writer, list *answer.Kinds) {
 func (c *commands) bulk() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "bulk",
-		Short: "Act on all runs, dead letters or parked entities that match",
-		Long: "Act on all runs, dead letters or parked entities that match. The command without \"bulk\"\n" +
+		Short: "Act on all runs, dead letters, parked entities or waiting work that match",
+		Long: "Act on all runs, dead letters, parked entities or waiting work that match. The command without \"bulk\"\n" +
 			"and the action lists them first. At least one filter is required; --until 0s selects all.\n" +
 			"The exit code is 1 if the action has failed for one of them.",
 		Example: "  holdfast bulk workflows restart --name order --is failed --since 2h\n  holdfast bulk dead-letters redeliver --kind wallet",
-		Args:    positional(1, "workflows, dead-letters or parked", "ACTION"),
+		Args:    positional(1, "workflows, dead-letters, parked or waiting", "ACTION"),
 		RunE: func(_ *cobra.Command, arguments []string) error {
-			return usagef("%q is not a list: workflows, dead-letters or parked", arguments[0])
+			return usagef("%q is not a list: workflows, dead-letters, parked or waiting", arguments[0])
 		},
 	}
 	cmd.AddCommand(
 		c.bulkList("workflows", runFilters, "pause", "resume", "cancel", "terminate", "restart", "accept"),
 		c.bulkList("dead-letters", stuckFilters, "redeliver", "discard"),
-		c.bulkList("parked", stuckFilters, "resume"))
+		c.bulkList("parked", stuckFilters, "resume"),
+		c.bulkList("waiting", waitingFilters, "end"))
 	return cmd
 }
 

@@ -134,7 +134,7 @@ func TestTextOfUsersDrivesNoTerminal(t *testing.T) {
 	words := strings.NewReplacer("KEY", drivingText, "INPUT", string(input))
 	for _, line := range []string{
 		"call note KEY write INPUT", "send note KEY write INPUT --delay 1h --json", "get note KEY", "details note KEY", "list note", "list note --details",
-		"timers", "workflow start fail KEY INPUT --wait", "workflows", "workflow list fail", "workflow describe fail KEY", "workflow history fail KEY", "overview",
+		"timers", "waiting", "workflow start fail KEY INPUT --wait", "workflows", "workflow list fail", "workflow describe fail KEY", "workflow history fail KEY", "overview",
 	} {
 		arguments := strings.Fields(line)
 		for i := range arguments {

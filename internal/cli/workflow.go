@@ -39,7 +39,7 @@ func (c *commands) workflow() *cobra.Command {
 		c.control(client.Resume, "resumed", "Resume a paused or parked run", ""),
 		c.workflowRestart(), c.workflowRuns(), c.workflowSteps(), c.watch(client.NextOfRun, "a run with its last steps", "NAME", "ID"),
 		c.changeStep("retry", "Begin the next attempt of a pending activity now"),
-		c.changeStep("fail", "End a pending activity with its last error"))
+		c.changeStep("fail", "End a pending activity with its last error; a sent one becomes a dead letter"))
 	cmd.RunE = needsCommand("start, list, describe, history, signal, query, cancel, terminate, pause, resume, restart, runs, steps, watch, retry, fail, check or accept")
 	return cmd
 }

@@ -13,6 +13,7 @@ type Item struct {
 	Sender  Ref
 	Input   Payload // empty if it is large
 	Sent    bool    // of an activity: its outcome has no receiver
+	Exists  bool    // its instance has an entity or a run
 	Pending Pending // without Step, Ahead and Task; with ObstacleStart, Due is the expiry of the signal, or the start of its scheduled run
 }
 

@@ -41,6 +41,8 @@ var actions = map[string]planner{
 	"unpark": parked.action("resume", plan{Command: "Try %s again", done: "Tried %s again", Effect: "If the cause is still there, it stops again, and nothing is lost."}),
 	"skip": parked.action("skip", plan{Command: "Give up the message to %s", done: "Gave up the message to %s", Harmful: true,
 		Effect: "The entity continues with its next message. A caller that waits gets an error, and a message that was sent is kept as a dead letter."}),
+	"end-item": waiting.action("end", plan{Command: "End the work at %s", done: "Ended the work at %s", Harmful: true,
+		Effect: "A message or a sent activity is kept as a dead letter. A running attempt is interrupted, and a caller that waits gets an error."}),
 	"redeliver": letters.action("redeliver", plan{Command: "Send %s again", done: "Sent %s again", Effect: "Each goes to the end of its entity’s queue."}),
 	"discard":   letters.action("discard", plan{Command: "Discard %s", done: "Discarded %s", Harmful: true, Effect: "A discarded message is gone for good."}),
 
@@ -70,13 +72,14 @@ func (p plan) about(subject string, calls ...call) *plan {
 // collection is a list of the HTTP interface.
 type collection struct {
 	path      string
-	segments  int // of a row's target: kind and key, or an id
+	segments  int // of a row's target: kind and key, an id, or all three
 	one, many string
 }
 
 var (
 	runs      = &collection{"workflows", 2, "workflow", "workflows"}
 	parked    = &collection{"parked", 2, "entity or workflow", "entities or workflows"}
+	waiting   = &collection{"waiting", 3, "item", "items"}
 	letters   = &collection{"dead-letters", 1, "message", "messages"}
 	schedules = &collection{"schedules", 2, "schedule", "schedules"}
 )

@@ -82,6 +82,7 @@ var screens = []screen{
 	{"views", "views", "Views", (*visit).views},
 	{"views/*", "view", "", (*visit).view},
 	{"stuck", "stuck", "Stuck", (*visit).stuck},
+	{"waiting", "waiting", "Waiting", (*visit).waiting},
 	{"schedules", "schedules", "Schedules", (*visit).schedules},
 	{"queues", "queues", "Queues", (*visit).queues},
 	{"queues/*", "queue", "", (*visit).queue},

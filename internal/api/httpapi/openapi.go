@@ -179,6 +179,8 @@ func serverPaths() object {
 			object{"202": emptyResponse("The promise is completed")}, promise, parameterRef("IdempotencyKey")), "The error: code, class, message, detail")},
 		"/v1/parked/{kind}/{key}/resume": object{"post": operation("resume", "Retry the input at which an entity is parked", done, kind, keyParameter)},
 		"/v1/parked/{kind}/{key}/skip":   object{"post": operation("skip", "Move the input at which an entity is parked to the dead letters", done, kind, keyParameter, parameterRef("IdempotencyKey"))},
+		"/v1/waiting/{kind}/{key}/{item}/end": object{"post": operation("endItem", "End a waiting message or an activity; it becomes a dead letter, or its caller gets an error", done,
+			kind, keyParameter, object{"name": "item", "in": "path", "required": true, "schema": object{"type": "string", "pattern": `^[1-9][0-9]{0,17}(\.[1-9][0-9]{0,8})?$`}})},
 		"/v1/events/{name}": object{"post": withBody(operation("raise", "Apply an event to every entity that it names, or to none",
 			object{"200": emptyResponse("The event is applied to every entity")}, pathParameter("name"), parameterRef("IdempotencyKey"), parameterRef("RequestTimeout"), parameterRef("Exact")), "The event")},
 		"/v1/events/{name}/send": object{"post": withBody(operation("sendEvent", "Raise an event without waiting",

@@ -19,6 +19,7 @@ func addSurveys(paths object) {
 	paths["/v1/kinds"] = get("kinds", "List the kinds and workflows with their handlers and sizes", "Kinds")
 	paths["/v1/workflows"] = get("runs", "List the runs of all workflows by their start", "RunPage", runFilters, pageFilters)
 	paths["/v1/timers"] = get("timers", "List reminders, timers and delayed messages, the earliest first", "TimerPage", timerFilters)
+	paths["/v1/waiting"] = get("waiting", "List accepted messages and activities that have not taken effect, the oldest first", "WaitingPage", waitingFilters, pageFilters)
 	paths["/v1/parked"] = get("parked", "List parked entities, which process no inputs", "ParkedPage", stuckFilters, pageFilters)
 	paths["/v1/dead-letters"] = get("deadLetters", "List dead letters: messages that are not retried", "DeadLetterPage", stuckFilters, pageFilters)
 
@@ -71,7 +72,7 @@ func filterParameter(name string) object {
 	case "attribute":
 		return described(queryParameter(name, object{"type": "string", "pattern": fmt.Sprintf("^[A-Za-z0-9_.-]{1,%d}(=|$)", msg.NameBytesMax)}),
 			"NAME for the runs that have set an attribute, or NAME=VALUE with its JSON or its text")
-	case "is", "type":
+	case "is", "type", "for":
 		word := "(" + strings.Join(slices.Sorted(maps.Keys(conditionWords(name))), "|") + ")"
 		return queryParameter(name, object{"type": "string", "pattern": "^" + word + "(," + word + ")*$"})
 	}

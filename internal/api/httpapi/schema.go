@@ -27,6 +27,7 @@ var schemaNames = map[reflect.Type]string{
 	reflect.TypeFor[answer.Kinds]():                           "Kinds",
 	reflect.TypeFor[answer.RunPage]():                         "RunPage",
 	reflect.TypeFor[answer.TimerPage]():                       "TimerPage",
+	reflect.TypeFor[answer.WaitingPage]():                     "WaitingPage",
 	reflect.TypeFor[answer.Bulk]():                            "Bulk",
 	reflect.TypeFor[answer.Rows]():                            "Rows",
 	reflect.TypeFor[answer.Tables]():                          "Tables",

@@ -79,6 +79,8 @@ func bulkRequest(r *http.Request, subject msg.Subject, operation msg.Operation) 
 	}
 	if subject == msg.SubjectRuns {
 		request.Mode = msg.ModeWorkflow
+	}
+	if subject == msg.SubjectRuns || subject == msg.SubjectWaiting {
 		translate.SetCaller(&request, callerName(r))
 		translate.SetReason(&request, reasonOf(r.Header.Get(headerReason)))
 	}

@@ -42,6 +42,7 @@ var bulkLists = map[string]bulkList{
 	}},
 	"dead-letters": {msg.SubjectDeadLetters, stuckFilters, map[string]msg.Operation{"redeliver": msg.OperationRedeliver, "discard": msg.OperationDiscard}},
 	"parked":       {msg.SubjectParked, stuckFilters, map[string]msg.Operation{"resume": msg.OperationResume}},
+	"waiting":      {msg.SubjectWaiting, waitingFilters, map[string]msg.Operation{"end": msg.OperationEnd}},
 }
 
 // serveSurvey serves the paths that read across partitions.
@@ -65,8 +66,13 @@ func (h *Handler) serveSurvey(w http.ResponseWriter, r *http.Request, path strin
 		return RouteSurvey, serveList(h, w, r, slices.Concat(stuckFilters, pageFilters), h.survey.Parked)
 	case path == "/v1/dead-letters" && isFiltered(r):
 		return RouteSurvey, serveList(h, w, r, slices.Concat(stuckFilters, pageFilters), h.survey.DeadLetters)
+	case path == "/v1/waiting":
+		return RouteSurvey, h.listWaiting(w, r)
 	case path == "/v1/query":
 		return RouteSurvey, h.serveSQL(w, r)
+	}
+	if rest, ok := strings.CutPrefix(path, "/v1/waiting/"); ok {
+		return RouteOperator, h.endItem(w, r, cutPath(rest))
 	}
 	if rest, ok := strings.CutPrefix(path, "/v1/schedules/"); ok {
 		return RouteOperator, h.serveSchedule(w, r, cutPath(rest))
@@ -247,7 +253,7 @@ func (h *Handler) setFilter(q *msg.Survey, name, value string) (want string, ok 
 	case "order":
 		q.Descending = value == "newest"
 		return "newest or oldest", q.Descending || value == "oldest"
-	case "is", "type":
+	case "is", "type", "for":
 		words := conditionWords(name)
 		for word := range strings.SplitSeq(value, ",") {
 			if q.Conditions |= words[word]; words[word] == 0 {
@@ -258,8 +264,11 @@ func (h *Handler) setFilter(q *msg.Survey, name, value string) (want string, ok 
 	return "", true
 }
 
-// conditionWords returns the words of the parameter is or type, with their conditions.
+// conditionWords returns the words of the parameter is, type or for, with their bits.
 func conditionWords(parameter string) map[string]uint32 {
+	if parameter == "for" {
+		return obstacleWords()
+	}
 	words, first, last := map[string]uint32{}, msg.ConditionReminder, msg.ConditionMessage
 	if parameter == "is" {
 		words[answer.IsActive], words[answer.IsEnded] = survey.Active, survey.Ended

@@ -42,14 +42,25 @@ func (r *Reader) Act(ctx context.Context, q msg.Survey, shared msg.Request) (*an
 		if err == nil {
 			result.Done++
 		} else if result.Failed++; result.Failed <= failuresMax {
-			result.Failures = append(result.Failures, answer.BulkFailure{Kind: row.Ref.Kind, Key: row.Ref.Key, ID: fmt.Sprintf("%x", row.Name), Error: errorOf(err)})
+			result.Failures = append(result.Failures, answer.BulkFailure{Kind: row.Ref.Kind, Key: row.Ref.Key, ID: idOf(row), Error: errorOf(err)})
 		}
 		return nil
 	})
 }
 
+// idOf returns the id of an item or a dead letter as text.
+func idOf(row *msg.Row) string {
+	if row.Detail != nil && row.Item != nil {
+		return row.Name
+	}
+	return fmt.Sprintf("%x", row.Name)
+}
+
 // actOn sends the request for a row. A long action spares a run that has replaced the selected one.
 func (r *Reader) actOn(ctx context.Context, row *msg.Row, subject msg.Subject, shared msg.Request) *msg.Error {
+	if subject == msg.SubjectWaiting {
+		return r.EndItem(ctx, row.Ref, row.Name, shared.Headers)
+	}
 	request := requestFor(row, subject, shared.Operation)
 	request.Headers, request.Steps, request.Restart = shared.Headers, shared.Steps, shared.Restart
 	if subject == msg.SubjectRuns {

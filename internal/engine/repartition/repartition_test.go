@@ -155,6 +155,21 @@ func TestInputThatEndsProcessesKeepsItsAttempts(t *testing.T) {
 	}
 }
 
+func TestAcceptedMessageKeepsItsAge(t *testing.T) {
+	r, ref := newRig(t, 1, 4), note("later")
+	r.withRows()
+	since := r.now
+	r.request(msg.Request{Operation: msg.OperationSubmit, Target: ref, Handler: "add", NotBefore: msg.Never - 1})
+	r.now++
+	r.request(msg.Request{Operation: msg.OperationSubmit, Target: ref, Handler: "add", NotBefore: msg.Never - 1})
+	r.move(7)
+	q := msg.Survey{Subject: msg.SubjectWaiting}.Request()
+	q.Target = ref // for the rig, which finds the partition by it
+	if rows := r.request(*q).reply.Findings.Rows; len(rows) != 2 || rows[0].Time != since || rows[1].Time != since+1 {
+		t.Errorf("got %+v, want two messages with the times of their arrivals", rows)
+	}
+}
+
 func TestEachLogGroupGetsTheRules(t *testing.T) {
 	r := newRig(t, 1, 4)
 	next, err := Run(r.reload(r.partitions, engine.Config{}), Config{Partitions: 4, Groups: 3})

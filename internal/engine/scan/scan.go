@@ -268,6 +268,7 @@ func (s *Scan) waiting(i *Instance) {
 		}
 		if s.Total++; s.wants(&r.Place) {
 			s.work += len(item.Input.Body) / bytesPerWork
+			item.Exists = i.Exists || i.Workflow != nil
 			r.Detail = &msg.Detail{Item: new(*item)}
 			s.keep(&r)
 		}

@@ -139,7 +139,7 @@ func TestAnswersAreOnlyPartialOnRequestAndSaySo(t *testing.T) {
 		s, o := serveOutage(t)
 		o.since = time.Now() // the first read has begun to wait when the log group counts as unavailable
 		o.lost.Store(1)
-		for _, address := range []string{"overview", "kinds", "workflows", "timers", "schedules", "parked?order=newest", "dead-letters?order=newest",
+		for _, address := range []string{"overview", "kinds", "workflows", "timers", "waiting", "schedules", "parked?order=newest", "dead-letters?order=newest",
 			"entities/till?details=true", "workflows/visit/" + keyIn("visit", 0) + "/steps"} {
 			request := must(http.NewRequest(http.MethodGet, s.url+"/v1/"+address, nil))
 			request.Header.Set("Holdfast-Partial", "true")

@@ -57,6 +57,7 @@ func TestPoolWithoutAWorkerStandsOutUntilOneComes(t *testing.T) {
 	s.open("/ui/").has("1 stuck").has("1 pool lacks a worker.").has("Pool renderers has no worker for render").lacks("scanners")
 	s.open("/ui/stuck").has("work --pool renderers").lacks("Nothing is stuck")
 	s.open("/ui/workflows").has("no worker of pool renderers is free")
+	s.open("/ui/waiting").has("for a worker of pool renderers")
 	s.open("/ui/workflows/document/d").has("render, which waits for a worker of pool renderers.").
 		follow("renderers").has("1 attempt waits, and no worker takes render.")
 	s.sql("SELECT why, pool, queue FROM steps WHERE id = 'd'").has(`[["no_worker","renderers",null]]`)

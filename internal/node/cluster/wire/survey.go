@@ -99,6 +99,7 @@ func (i *item) Fields(v *codec.Visitor) {
 	codec.Stored(v, 4, &i.Input, msg.AppendPayloadField, (*msg.Decoder).Payload)
 	v.Bool(5, &i.Sent)
 	v.Sub(6, (*pending)(&i.Pending))
+	v.Bool(7, &i.Exists)
 }
 
 type tally msg.Tally

@@ -1,0 +1,93 @@
+package survey
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
+)
+
+// Waiting returns a page of the accepted messages and the activities.
+func (r *Reader) Waiting(ctx context.Context, q msg.Survey) (*answer.WaitingPage, *msg.Error) {
+	q.Subject = msg.SubjectWaiting
+	p, err := r.page(ctx, q)
+	if err != nil {
+		return nil, err
+	}
+	items := make([]answer.Item, len(p.Rows))
+	err = inParallel(len(items), requestsMax, func(n int) *msg.Error {
+		items[n] = r.itemOf(ctx, &p.Rows[n])
+		return nil
+	})
+	return &answer.WaitingPage{Coverage: r.Coverage(), Waiting: items, Total: p.Total, AsOf: p.asOf, Next: p.next()}, err
+}
+
+func (r *Reader) itemOf(ctx context.Context, row *msg.Row) answer.Item {
+	from, wait := row.Item, &row.Item.Pending
+	item := answer.Item{
+		Kind: row.Ref.Kind, Key: row.Ref.Key, ID: row.Name, Workflow: r.isWorkflow(row.Ref.Kind), Exists: from.Exists, Name: from.Handler,
+		Sender: refText(from.Sender), Input: r.short(from.Input), Since: timeOf(row.Time),
+		For: wait.Obstacle.String(), Due: timeOf(wait.Due), Reason: shorten(wait.Reason, messageBytesMax), Attempt: wait.Attempt,
+	}
+	if item.Type = typeOfItem(from, item.Workflow); from.Handler == msg.HandlerRun && (item.Workflow || item.Type == answer.ItemOutcome) {
+		item.Name = ""
+	}
+	if wait.Obstacle == msg.ObstacleStart && !from.Exists {
+		item.Due, item.Expires = item.Expires, item.Due
+	}
+	for _, h := range wait.Holders {
+		item.Holders = append(item.Holders, answer.Target{Kind: h.Holder.Workflow.Kind, Key: h.Holder.Workflow.Key})
+	}
+	if wait.Err != nil {
+		item.Error = new(errorOf(wait.Err))
+	}
+	if t := wait.Ticket; t != nil {
+		item.Queued = &answer.QueuePlace{Queue: t.Queue, Key: t.Key}
+	}
+	if item.Pool = r.awaitedPool(ctx, row); item.Pool != "" {
+		item.For = msg.ObstacleWorker.String()
+	}
+	return item
+}
+
+// awaitedPool returns the pool for whose worker an attempt waits. For its partition, such an attempt runs.
+func (r *Reader) awaitedPool(ctx context.Context, row *msg.Row) string {
+	if row.Item.Kind != msg.MessageActivityTask || row.Item.Pending.Obstacle != msg.ObstacleRuns {
+		return ""
+	}
+	id, _ := msg.ParseItemID(row.Name) // a partition has made it
+	task := &msg.Row{Place: row.Place, Detail: &msg.Detail{Tasks: []msg.Task{{Run: id.Run, Step: id.Step, Activity: row.Item.Handler}}}}
+	return r.holdupsOf(ctx, task, false)[msg.TaskName(id)].pool
+}
+
+var itemTypes = map[msg.MessageKind]string{
+	msg.MessageCall: answer.ItemCall, msg.MessageDelete: answer.ItemCall, msg.MessageExists: answer.ItemCall, msg.MessageTailCall: answer.ItemCall,
+	msg.MessageSignal: answer.ItemSignal, msg.MessageEventPrepare: answer.ItemEvent, msg.MessageLockRequest: answer.ItemLock,
+	msg.MessageReply: answer.ItemOutcome, msg.MessageActivityOutcome: answer.ItemOutcome, msg.MessageCancel: answer.ItemCancellation,
+	msg.MessageActivityTask: answer.ItemActivity,
+}
+
+func typeOfItem(item *msg.Item, ofWorkflow bool) string {
+	switch known := cmp.Or(itemTypes[item.Kind], answer.ItemMessage); {
+	case item.Sent:
+		return answer.ItemSentActivity
+	case ofWorkflow && item.Handler == msg.HandlerRun && (known == answer.ItemCall || known == answer.ItemMessage):
+		return answer.ItemStart
+	default:
+		return known
+	}
+}
+
+// EndItem ends the item with an id at an instance. The headers name the operator and the reason.
+func (r *Reader) EndItem(ctx context.Context, target msg.Ref, id string, headers []msg.Header) *msg.Error {
+	parsed, ok := msg.ParseItemID(id)
+	if !ok {
+		return msg.Invalid("the id is %.100q: want one from the list of waiting work, such as 17 or 17.1", id)
+	}
+	request := parsed.EndRequest(target)
+	request.Headers = headers
+	defer r.census.stale.Store(true)
+	defer r.partialCensus.stale.Store(true)
+	return r.config.Door.Do(ctx, request).Err
+}
