@@ -62,7 +62,7 @@ func (in *input) mode() msg.Mode {
 	return in.handler.Mode
 }
 
-// since returns the time from which an input has waited. That of an accepted message outlasts a start.
+// since returns the time from which an input has waited. The time of an accepted message outlasts a start.
 func (in *input) since() msg.Time {
 	if in.inbox > 0 && in.target.owned != nil {
 		if a := in.target.owned.inbox.Get(in.inbox); a != nil && a.since > 0 {

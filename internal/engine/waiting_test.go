@@ -86,7 +86,7 @@ func (r *rig) stepOf(op msg.Operation, id string, step msg.StepNumber) msg.Reply
 	return r.call(msg.Request{Operation: op, Target: flowRef(id), Steps: []msg.StepNumber{step}})
 }
 
-func TestOperatorFailsASentActivityWhateverHasBecomeOfItsRun(t *testing.T) {
+func TestOperatorFailsASentActivityAfterTheEndOfItsRun(t *testing.T) {
 	for name, after := range map[string]func(*rig){
 		"ended":   func(*rig) {},
 		"expired": func(r *rig) { r.advance(8 * 24 * time.Hour) },
