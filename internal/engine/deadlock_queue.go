@@ -191,7 +191,8 @@ func (d *deadlocks) askPlaces(i *instance, steps []msg.StepNumber) {
 			return // of a newer version
 		}
 		for n := range entry.Steps {
-			if number++; missing[number] {
+			number++
+			if missing[number] {
 				target, _ := entry.Steps[n].Addressee()
 				ask(number, target)
 			}

@@ -88,7 +88,7 @@ func (b *Blockers) Payload() Payload {
 	return Payload{Body: body}
 }
 
-// DecodeBlockers is the inverse of Blockers.Payload. Both run in one process, so it skips no unknown field.
+// DecodeBlockers is the inverse of Blockers.Payload. Both run in one process, so no field is unknown.
 func DecodeBlockers(body []byte) (b Blockers, err error) {
 	d := NewDecoder("Blockers", body)
 	for d.Next() {

@@ -85,7 +85,8 @@ type CauseLink struct {
 func (c Cause) String() string {
 	parts := make([]string, len(c))
 	for n, link := range c {
-		if parts[n] = link.Text; link.Target != nil {
+		parts[n] = link.Text
+		if link.Target != nil {
 			parts[n] += " " + link.Target.Kind + "/" + link.Target.Key
 		}
 	}

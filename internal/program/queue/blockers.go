@@ -63,7 +63,8 @@ func (t *turn) permitsOfFullLines(after string) (parties []msg.Party, next strin
 	next = t.permits.page(after, func(id string, value []byte) bool {
 		var p permit
 		t.decode("permit", value, &p)
-		if ofActivities = p.Activity != ""; !ofActivities && !seen[p.Key] {
+		ofActivities = p.Activity != ""
+		if !ofActivities && !seen[p.Key] {
 			k := t.key(p.Key)
 			if limits := t.limitsOf(k); k.Waiting > 0 && limits.isBusy(&k.usage) || after == "" && scanned == 0 && total.isBusy(&t.root.usage) {
 				parties = append(parties, t.partyOf(id))

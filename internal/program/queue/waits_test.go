@@ -64,7 +64,8 @@ func play(ctx *holdfast.WorkflowContext, own flow, script []act) (said string, _
 	for _, a := range script {
 		var heard string
 		var err error
-		switch f, id := flowOf(a.Run); a.Do {
+		f, id := flowOf(a.Run)
+		switch a.Do {
 		case "wait":
 			_, err = own.proceed.Receive(ctx).Await(ctx)
 		case "call":
@@ -225,7 +226,7 @@ func TestOneWaitOfEachCycleThroughPermitsFails(t *testing.T) {
 	}{
 		"Finish behind its own permit": {one, map[string][]act{"w/a": {wait, do("send", "w/c"), finish}}, []string{"w/c"}},
 		"Finish of many":               {one, map[string][]act{"w/a": slices.Concat([]act{wait}, sends(70), []act{finish})}, []string{"w/c69"}},
-		"Finish in a child":            {one, map[string][]act{"w/a": {wait, do("call", "f/b", do("send", "f/c", do("call", "w/d")), finish)}}, nil},
+		"Finish in a child":            {one, map[string][]act{"w/a": {wait, do("call", "f/b", do("send", "f/c", do("call", "w/d")), finish)}}, []string{"f/c"}},
 		"two queues":                   {one, map[string][]act{"w/a": {wait, do("call", "v/c")}, "v/b": {wait, do("call", "w/d")}}, nil},
 		"two queues, by key":           {oneOfEachKey, map[string][]act{"w/a": {key, wait, do("call", "v/c", key)}, "v/b": {key, wait, do("call", "w/d", key)}}, nil},
 		"two queues and tail calls": {one, map[string][]act{
@@ -240,9 +241,7 @@ func TestOneWaitOfEachCycleThroughPermitsFails(t *testing.T) {
 					o.hold(run, c.scripts[run]...)
 				}
 				o.proceed(runs...)
-				if said := o.results(append(runs, c.after...)...); name != "Finish in a child" {
-					o.want("refused waits", said, "x")
-				}
+				o.want("refused waits", o.results(append(runs, c.after...)...), "x")
 			})
 		})
 	}

@@ -41,7 +41,8 @@ func Cause(ctx context.Context, server Server, target msg.Ref, waits Waits) (cha
 		if link.Text == "" || len(chain) == 0 && link.Target == nil {
 			break
 		}
-		if chain = append(chain, link); !isRun {
+		chain = append(chain, link)
+		if !isRun {
 			break
 		}
 		target = msg.Ref{Kind: link.Target.Kind, Key: link.Target.Key}
