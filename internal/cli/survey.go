@@ -260,6 +260,11 @@ func printWaits(w io.Writer, o *answer.Overview) {
 		fmt.Fprintln(w)
 		printQueues(w, o.Queues...)
 	}
+	for _, q := range o.Queues {
+		if len(q.Blocked) > 0 {
+			fmt.Fprintf(w, "queue %s has a stuck holder: a ticket %s\n", q.Name, printable(q.Blocked.String()))
+		}
+	}
 	if len(o.UnservedPools) > 0 {
 		fmt.Fprintln(w, "\nPOOL\tWAITING\tNO WORKER FOR")
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/api/survey"
 	"github.com/holdfast-io/holdfast/internal/api/translate"
+	"github.com/holdfast-io/holdfast/internal/api/translate/pending"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/program/connect"
@@ -132,6 +133,9 @@ func (h *Handler) runs(ctx context.Context, q msg.Survey) (*answer.RunPage, *msg
 	return page, err
 }
 
+// blockedAfter is the wait in a queue after which the overview looks for a stuck holder. The search for deadlocks needs less.
+const blockedAfter = time.Minute
+
 func (h *Handler) overview(ctx context.Context, _ msg.Survey) (*answer.Overview, *msg.Error) {
 	o, err := h.survey.Overview(ctx)
 	if err != nil {
@@ -143,6 +147,9 @@ func (h *Handler) overview(ctx context.Context, _ msg.Survey) (*answer.Overview,
 	for _, name := range queue.Declared(h.door.Describe()) {
 		var q answer.Queue // one that does not answer must not hide the troubles that explain it
 		if queue.Read(ctx, h.door, name, queue.HandlerStatus, &queue.Request{}, &q) == nil && q.Waiting > 0 {
+			if o.AsOf.Sub(q.Oldest) > blockedAfter {
+				q.Blocked = pending.Blockage(ctx, h.door, &q)
+			}
 			o.Queues = append(o.Queues, q)
 		}
 	}

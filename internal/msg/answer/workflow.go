@@ -79,6 +79,7 @@ type Cause []CauseLink
 type CauseLink struct {
 	Text   string  `json:"text"`
 	Target *Target `json:"target,omitempty"` // follows the text
+	Stuck  bool    `json:"stuck,omitempty"`  // of the last link: the wait probably needs an operator
 }
 
 // String returns the chain as a sentence without its subject.

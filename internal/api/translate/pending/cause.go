@@ -32,24 +32,48 @@ type Waits struct {
 
 // Cause returns the chain of waits that begins at a run, or nil if the run waits for no other instance. Of several
 // waits it follows the one that most likely needs an operator. The chain ends early where a partition does not answer.
-func Cause(ctx context.Context, server Server, target msg.Ref, waits Waits) (chain answer.Cause) {
+func Cause(ctx context.Context, server Server, target msg.Ref, waits Waits) answer.Cause {
 	ctx, cancel := limited(ctx)
 	defer cancel()
 	f := follower{ctx, server}
-	for seen := []msg.Ref{target}; len(chain) < linksMax; {
-		link, isRun := f.link(target, &waits)
-		if link.Text == "" || len(chain) == 0 && link.Target == nil {
-			break
-		}
+	link, isRun := f.link(target, &waits)
+	if link.Target == nil {
+		return nil
+	}
+	return f.follow(link, isRun, target)
+}
+
+// Blockage returns the chain of waits from the permits of a full queue, or of its busiest key, if the chain ends at a
+// run that stands still, or in a cycle. Otherwise it returns nil.
+func Blockage(ctx context.Context, server Server, q *answer.Queue) answer.Cause {
+	ctx, cancel := limited(ctx)
+	defer cancel()
+	place := answer.QueuePlace{Queue: q.Name, Why: q.Why}
+	var keys queue.KeyPage
+	if q.Why == "" && queue.Read(ctx, server, q.Name, queue.HandlerKeys, &queue.Request{Limit: 1}, &keys) == nil && len(keys.Keys) > 0 {
+		place.Key, place.Why = *keys.Keys[0].Key, keys.Keys[0].Why
+	}
+	f := follower{ctx, server}
+	chain := f.follow(f.permitLink(&place))
+	if len(chain) == 0 || !chain[len(chain)-1].Stuck {
+		return nil
+	}
+	return chain
+}
+
+// follow returns the chain that begins with a link. Seen has the runs before it.
+func (f follower) follow(link answer.CauseLink, isRun bool, seen ...msg.Ref) (chain answer.Cause) {
+	for link.Text != "" && len(chain) < linksMax {
 		chain = append(chain, link)
 		if !isRun {
 			break
 		}
-		target = msg.Ref{Kind: link.Target.Kind, Key: link.Target.Key}
+		target := msg.Ref{Kind: link.Target.Kind, Key: link.Target.Key}
 		if slices.Contains(seen, target) {
-			return append(chain, answer.CauseLink{Text: "closes a cycle"})
+			return append(chain, answer.CauseLink{Text: "closes a cycle", Stuck: true})
 		}
-		seen, waits = append(seen, target), f.waitsOf(target)
+		seen = append(seen, target)
+		link, isRun = f.link(target, new(f.waitsOf(target)))
 	}
 	return chain
 }
@@ -126,7 +150,7 @@ func (f follower) link(run msg.Ref, waits *Waits) (link answer.CauseLink, isRun 
 	case w == nil || w.Status.Ended():
 		return link, false
 	case still != "":
-		return answer.CauseLink{Text: "is " + still}, false
+		return answer.CauseLink{Text: "is " + still, Stuck: true}, false
 	case w.Scheduled():
 		return answer.CauseLink{Text: "has not reached the time of its start"}, false
 	case waits.Queued != nil:
@@ -166,7 +190,7 @@ func (f follower) stepLink(s *client.PendingStep) (answer.CauseLink, bool) {
 	case s.Target != nil && (s.Kind == "child" || s.Name == msg.HandlerRun):
 		return linkTo("waits for", s.Target.Kind, s.Target.Key), true
 	case s.Target != nil && s.State == "parked":
-		return linkTo("waits for the parked entity", s.Target.Kind, s.Target.Key), false
+		return answer.CauseLink{Text: "waits for the parked entity", Target: &answer.Target{Kind: s.Target.Kind, Key: s.Target.Key}, Stuck: true}, false
 	case s.Queued != nil:
 		return f.permitLink((*answer.QueuePlace)(s.Queued))
 	case s.State == "no_worker":
