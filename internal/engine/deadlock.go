@@ -296,7 +296,7 @@ func (d *deadlocks) refuseWait(run, at msg.Party) {
 	}
 }
 
-// failFinish ends a deadlock with an error for a run that waits for the work that it has sent. That work stays.
+// failFinish ends a deadlock with an error for a run that waits for the work that it has sent. The work stays.
 func (d *deadlocks) failFinish(run msg.Party, stamp uint64) {
 	p := d.p
 	wait := d.waitOf(run)

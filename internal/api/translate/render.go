@@ -53,7 +53,8 @@ func render(ctx context.Context, d Door, asked *client.Request, r *msg.Request, 
 			return client.Reply{}, err
 		}
 		if page.After == 0 && (details.Queued != nil || len(details.Pending.PendingSteps) > 0) {
-			details.Pending.Cause = pending.Cause(ctx, d, r.Target, pending.Waits{Reply: reply, Queued: details.Queued, Steps: details.Pending.PendingSteps})
+			own := *reply // the reply of a call must not escape to the heap
+			details.Pending.Cause = pending.Cause(ctx, d, r.Target, pending.Waits{Reply: &own, Queued: details.Queued, Steps: details.Pending.PendingSteps})
 		}
 	}
 	return Answer(r, reply, details)

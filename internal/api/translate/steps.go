@@ -63,7 +63,7 @@ func stepsOf(ctx context.Context, d Door, target msg.Ref, reply *msg.Reply, befo
 	}
 	waits := pending.Of(ctx, d, target, w, journal, pending.Page{After: msg.StepNumber(from), Limit: limit})
 	addPending(page, from, waits)
-	page.Cause = pending.Cause(ctx, d, target, pending.Waits{Reply: reply, Queued: page.Queued, Steps: waits.Steps})
+	page.Cause = pending.Cause(ctx, d, target, pending.Waits{Reply: new(*reply), Queued: page.Queued, Steps: waits.Steps})
 	return page, nil
 }
 
