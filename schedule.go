@@ -95,7 +95,7 @@ func (w Workflow[In, Out]) DeleteSchedule(c *ClientContext, id string) error {
 
 // Backfill starts a run for each past time of a repeating schedule from one time until another, both
 // included, and returns their number. A zero until means now. The runs start oldest first, one at a time unless
-// they may overlap, and also while the schedule is paused. A time whose run is still retained does
+// they may overlap, and also if the schedule is paused already; a later pause holds them. A time whose run is still retained does
 // not run again. The request is durable when Backfill returns without an error.
 //
 // Errors: [ErrNotFound] if there is no such schedule; [ErrInvalidArgument] for more than 100,000 times.
@@ -113,4 +113,12 @@ func (w Workflow[In, Out]) Backfill(c *ClientContext, id string, from, until tim
 		return 0, fmt.Errorf("decode the answer to a backfill of schedule %q: %w", id, err)
 	}
 	return int(done.Times), nil
+}
+
+// DropTimes drops all times of a schedule that are due and have not started, such as the rest of a
+// [Workflow.Backfill]. Runs that have started continue, and so does the schedule.
+//
+// Errors: [ErrNotFound] if there is no such schedule.
+func (w Workflow[In, Out]) DropTimes(c *ClientContext, id string) error {
+	return w.control(c, client.DropTimes, id)
 }

@@ -63,6 +63,7 @@ const (
 	DescribeSchedule Operation = "describe_schedule" // returns {"workflow","id","schedule","next","times",…}
 	DeleteSchedule   Operation = "delete_schedule"   // removes a stored schedule; no body
 	Backfill         Operation = "backfill"          // starts the past times in Body, {"from","until"}; returns {"times":N}
+	DropTimes        Operation = "drop_times"        // drops the times that wait; returns as DescribeSchedule
 )
 
 // Changes reports whether the operation may change something. A repeat of such a request
@@ -70,7 +71,7 @@ const (
 func (o Operation) Changes() bool {
 	switch o {
 	case Call, Submit, Delete, Raise, Start, Signal, Cancel, Terminate, Pause, Resume, Accept, Restart, Resolve, Reject,
-		PutSchedule, DeleteSchedule, Backfill:
+		PutSchedule, DeleteSchedule, Backfill, DropTimes:
 		return true
 	case SetQueueLimits, ResetQueueLimits, Publish:
 		return true

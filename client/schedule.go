@@ -26,6 +26,8 @@ func (to *call) schedule(r Request) error {
 		return err
 	case DeleteSchedule:
 		to.method = http.MethodDelete
+	case DropTimes:
+		to.method, to.path = http.MethodPost, to.path+"/drop"
 	case Backfill:
 		return to.backfill(r)
 	default:
@@ -42,6 +44,9 @@ func (to *call) backfill(r Request) error {
 	query := url.Values{"from": {period.From.UTC().Format(time.RFC3339Nano)}}
 	if !period.Until.IsZero() {
 		query.Set("until", period.Until.UTC().Format(time.RFC3339Nano))
+	}
+	if period.DryRun {
+		query.Set("dry_run", "true")
 	}
 	to.method, to.path = http.MethodPost, to.path+"/backfill"
 	to.setQuery(query)

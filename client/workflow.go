@@ -37,6 +37,7 @@ var workflowCalls = map[Operation]func(to *call, r Request) error{
 	PutSchedule:      (*call).schedule,
 	DescribeSchedule: (*call).schedule,
 	DeleteSchedule:   (*call).schedule,
+	DropTimes:        (*call).schedule,
 	Backfill:         (*call).schedule,
 }
 

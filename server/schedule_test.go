@@ -73,6 +73,9 @@ func TestStoredSchedulesAreTheSameInProcessAndOverHTTP(t *testing.T) {
 			t.Errorf("%s: got %d times, %v, want 3", id, times, err)
 		}
 		livetest.Eventually(t, "the last time has run", func() bool { out, _ := work.Result(c, id+"@2022-12-31T15:00:00Z"); return out == "IN" })
+		if known, unknown := work.DropTimes(c, id), work.DropTimes(c, "other"); known != nil || !errors.Is(unknown, holdfast.ErrNotFound) {
+			t.Errorf("drop the times: got %v, and %v without a schedule", known, unknown)
+		}
 		_, noPeriod := work.Backfill(c, id, time.Time{}, year)
 		_, noSchedule := work.Backfill(c, "other", year, time.Time{})
 		for n, e := range [][2]error{

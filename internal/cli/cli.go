@@ -42,8 +42,9 @@ type Process struct {
 // Run runs the command line and returns the exit code. It adds extra commands to those
 // of this package.
 func Run(ctx context.Context, p Process, extra ...*cobra.Command) (code int) {
+	attended := isTerminal(p.Stdin) && isTerminal(p.Stdout)
 	p.Stdin, p.Stdout, p.Stderr = textfile.NewReader(p.Stdin), terminal.NewWriter(p.Stdout), terminal.NewWriter(p.Stderr)
-	c := &commands{process: p}
+	c := &commands{process: p, attended: attended}
 	defer c.disconnect()
 	root := c.root()
 	for _, command := range extra {
@@ -84,13 +85,14 @@ func (c *commands) isInvalid(err error) bool {
 
 // commands has the state that the commands of one process share.
 type commands struct {
-	keyFile string // --encryption-keys
-	process Process
-	server  string
-	timeout time.Duration
-	json    bool
-	parsed  bool   // cobra has accepted the command line
-	command string // name of the command that has failed
+	keyFile  string // --encryption-keys
+	process  Process
+	server   string
+	timeout  time.Duration
+	json     bool
+	attended bool   // a person can answer questions
+	parsed   bool   // cobra has accepted the command line
+	command  string // name of the command that has failed
 
 	login    login.Login
 	http     *http.Client // with the login

@@ -1,11 +1,15 @@
 package cli
 
 import (
+	"bufio"
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"net/http"
+	"os"
 	"strconv"
 	"strings"
 	"text/tabwriter"
@@ -15,6 +19,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/api/translate"
+	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/program/schedule"
 )
@@ -32,7 +37,7 @@ func (c *commands) schedules() *cobra.Command {
 		Long: "List, store and control the schedules of workflows. A schedule is in the code, or is stored by put.\n" +
 			"Without a command, list both, each with its next time in its zone.",
 		Example: "  holdfast schedules --name bill\n  holdfast schedules show bill acme",
-	}, "list, show, put, delete, backfill, run, pause or resume")
+	}, "list, show, put, delete, backfill, run, pause, resume or drop")
 	for _, list := range append(cmd.Commands(), cmd) {
 		limit := list.Flags().Lookup("limit")
 		limit.DefValue = strconv.Itoa(translate.ListLimitMax) // earlier releases have listed all
@@ -40,7 +45,10 @@ func (c *commands) schedules() *cobra.Command {
 		list.Flags().Lookup("name").Usage = "only schedules of this `workflow`"
 	}
 	cmd.AddCommand(c.showSchedule(), c.putSchedule(), c.deleteSchedule(), c.backfill())
-	for action, short := range map[string]string{"run": "Start a run of a schedule now", "pause": "Let a schedule start no runs", "resume": "End the pause of a schedule"} {
+	for action, short := range map[string]string{
+		"run": "Start a run of a schedule now", "pause": "Let a schedule start no runs", "resume": "End the pause of a schedule",
+		"drop": "Drop the times of a schedule that wait, such as those of a backfill",
+	} {
 		cmd.AddCommand(&cobra.Command{
 			Use: action + " NAME ID", Short: short, Example: "  holdfast schedules " + action + " report nightly",
 			Args: positional(2, "NAME", "ID"),
@@ -197,7 +205,8 @@ func (c *commands) backfill() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "backfill NAME ID --from TIME", Short: "Start the past times of a schedule",
 		Long: "Start the past times of a schedule, oldest first. Unless its runs may overlap, each waits for the one before.\n" +
-			"A time whose run is still retained does not run again.",
+			"A time whose run is still retained does not run again. A later pause holds the remaining times, and drop drops them.\n" +
+			"On a terminal, the command asks before it starts more than 100 runs.",
 		Example: "  holdfast schedules backfill bill acme --from 2026-01-01T00:00:00Z --until 2026-03-31T23:59:59Z\n  holdfast schedules backfill report nightly --from 7d",
 		Args:    positional(2, "NAME", "ID"),
 		RunE: func(cmd *cobra.Command, arguments []string) error {
@@ -205,6 +214,9 @@ func (c *commands) backfill() *cobra.Command {
 				return usagef("--from is missing: want an RFC 3339 time, or a duration before now such as 7d")
 			}
 			path := pathOf("schedules", arguments[0], arguments[1], "backfill") + "?" + filtersOf(cmd, []string{"from", "until"}).Encode()
+			if err := c.confirmBackfill(cmd, path); err != nil {
+				return err
+			}
 			_, err := printTable(c, cmd, httpRequest{method: http.MethodPost, path: path}, func(to io.Writer, done *answer.Backfilled) {
 				fmt.Fprintf(to, "times in the period: %d\n", done.Times)
 			})
@@ -213,7 +225,46 @@ func (c *commands) backfill() *cobra.Command {
 	}
 	cmd.Flags().String("from", "", "first `time` of the period: RFC 3339, or a duration before now such as 7d")
 	cmd.Flags().String("until", "", "last `time` of the period (default now)")
+	cmd.Flags().Bool("yes", false, "do not ask on a terminal")
 	from := cmd.Flags().Lookup("from")
 	from.Value = pastTime{from.Value}
 	return cmd
+}
+
+// unaskedTimesMax is the size of the largest backfill that starts without a question: three months by the day.
+const unaskedTimesMax = 100
+
+// confirmBackfill asks a person at a terminal before a large backfill.
+func (c *commands) confirmBackfill(cmd *cobra.Command, path string) error {
+	if yes, _ := cmd.Flags().GetBool("yes"); yes || c.json || !c.attended {
+		return nil
+	}
+	body, err := c.sendHTTP(cmd.Context(), httpRequest{method: http.MethodPost, path: path + "&dry_run=true", repeatable: true})
+	if refused, ok := errors.AsType[*client.Error](err); ok && refused.Code == msg.CodeInvalidArgument {
+		return nil // an older server cannot count, and the backfill reports any other mistake
+	}
+	var counted answer.Backfilled
+	if err == nil {
+		err = json.Unmarshal(body, &counted)
+	}
+	if err != nil || counted.Times <= unaskedTimesMax {
+		return err
+	}
+	fmt.Fprintf(c.process.Stdout, "The backfill starts %d runs. Continue? [y/N] ", counted.Times)
+	line, _ := bufio.NewReader(c.process.Stdin).ReadString('\n') // no answer means no
+	if line = strings.ToLower(strings.TrimSpace(line)); line != "y" && line != "yes" {
+		return errors.New("the backfill has not started: answer y, or pass --yes")
+	}
+	return nil
+}
+
+// isTerminal reports whether a stream of the process is a terminal. The null device, which cron gives to its jobs, is none.
+func isTerminal(stream any) bool {
+	file, ok := stream.(interface{ Stat() (fs.FileInfo, error) })
+	if !ok {
+		return false
+	}
+	info, err := file.Stat()
+	null, _ := os.Stat(os.DevNull) // nil equals no file
+	return err == nil && info.Mode()&fs.ModeCharDevice != 0 && !os.SameFile(info, null)
 }

@@ -1,8 +1,12 @@
 package cli
 
 import (
+	"bytes"
+	"io/fs"
+	"os"
 	"strings"
 	"testing"
+	"testing/fstest"
 	"time"
 
 	"github.com/holdfast-io/holdfast"
@@ -42,5 +46,54 @@ func TestCommandsStoreAndControlSchedules(t *testing.T) {
 		if got.code != c.code || !strings.Contains(strings.Join(strings.Fields(got.stdout+got.stderr), " "), c.want) {
 			t.Errorf("%s: got %+v, want code %d and %q", c.line, got, c.code, c.want)
 		}
+	}
+}
+
+// fakeTerminal is a buffer that calls itself a character device.
+type fakeTerminal struct{ *bytes.Buffer }
+
+func (fakeTerminal) Stat() (fs.FileInfo, error) {
+	return fstest.MapFS{"tty": {Mode: fs.ModeDevice | fs.ModeCharDevice}}.Stat("tty")
+}
+
+func TestLargeBackfillAsksOnATerminalAndCanBeTakenBack(t *testing.T) {
+	s, stop := serve(t, t.TempDir(), holdfast.NewApp("billing", holdfast.NewWorkflow[int, int]("w").
+		Handle(func(ctx *holdfast.WorkflowContext, _ int) (int, error) { return 0, ctx.Sleep(time.Hour) }).
+		Schedule("c", holdfast.Plan{When: holdfast.Cron("* * 29 2 *"), Overlap: holdfast.WaitOverlap}, 0)))
+	defer stop()
+	const large = "backfill w c --from 2024-01-01T00:00:00Z --until 2025-01-01T00:00:00Z"
+	for _, c := range []struct {
+		line, typed string
+		code        int
+		want        string
+	}{
+		{large, "\n", 1, "starts 1440 runs. Continue? [y/N]"},
+		{"drop w c --json", "", 0, `"overlap":"wait"}`},
+		{large, "y\n", 0, "times in the period: 1440"},
+		{"pause w c", "", 0, "waiting 1439"},
+		{"drop w c", "", 0, "skipped 1439"},
+		{large + " --yes", "", 0, "times in the period: 1440"},
+		{"backfill w c --from 2020-01-01T00:00:00Z --until 2020-02-29T00:09:00Z", "", 0, "times in the period: 10"},
+		{"backfill w c --from 1h --until 2h", "", 1, "not after its end"},
+	} {
+		screen := fakeTerminal{new(bytes.Buffer)}
+		code := Run(t.Context(), Process{
+			Arguments: strings.Fields("schedules " + c.line + " --server " + s.Addr()), Getenv: func(string) string { return "" },
+			Stdin: fakeTerminal{bytes.NewBufferString(c.typed)}, Stdout: screen, Stderr: screen,
+		})
+		if code != c.code || !strings.Contains(screen.String(), c.want) {
+			t.Errorf("%s: got code %d and %q, want %d and %q", c.line, code, screen.String(), c.code, c.want)
+		}
+	}
+	if got := runAt(t, s.Addr(), "", strings.Fields("schedules "+large)...); got.code != 0 || strings.Contains(got.stdout, "Continue") {
+		t.Errorf("in a script: got %+v, want no question", got)
+	}
+	null, err := os.Open(os.DevNull)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer null.Close()
+	if isTerminal(null) {
+		t.Error("the null device counts as a terminal")
 	}
 }

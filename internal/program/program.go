@@ -193,6 +193,7 @@ const (
 	ScheduleRun    = "run"
 	SchedulePause  = "pause"
 	ScheduleResume = "resume"
+	ScheduleDrop   = "drop"
 
 	SchedulePut      = "put"
 	ScheduleDelete   = "delete"

@@ -47,8 +47,10 @@ var actions = map[string]planner{
 	"discard":   letters.action("discard", plan{Command: "Discard %s", done: "Discarded %s", Harmful: true, Effect: "A discarded message is gone for good."}),
 
 	"run-schedule":    schedules.action("run", plan{Command: "Run %s now", done: "Started a run of %s", Effect: "The time of the next run does not change."}),
-	"pause-schedule":  schedules.action("pause", plan{Command: "Pause %s", done: "Paused %s", Effect: "It starts no run until it is resumed. Runs that have started continue."}),
-	"resume-schedule": schedules.action("resume", plan{Command: "Resume %s", done: "Resumed %s", Effect: "It starts runs again, from its next time on."}),
+	"pause-schedule":  schedules.action("pause", plan{Command: "Pause %s", done: "Paused %s", Effect: "It starts no run until it is resumed, also of a backfill. Runs that have started continue."}),
+	"resume-schedule": schedules.action("resume", plan{Command: "Resume %s", done: "Resumed %s", Effect: "It starts the times that wait, and continues with its next time."}),
+	"drop-times": schedules.action("drop", plan{Command: "Drop the waiting times of %s", done: "Dropped the waiting times of %s", Harmful: true,
+		Effect: "Times that are due and have not started, such as those of a backfill, count as skipped. Runs that have started continue."}),
 
 	"pause-queue":  onQueue("pause", plan{Command: "Pause %s", done: "Paused %s", Effect: "It grants no permit until it is resumed. Work that runs continues, and new work waits."}),
 	"resume-queue": onQueue("resume", plan{Command: "Resume %s", done: "Resumed %s", Effect: "It grants permits again, as its limits allow."}),

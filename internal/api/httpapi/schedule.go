@@ -20,6 +20,7 @@ import (
 // scheduleActions has the summaries of the handlers of a schedule that operators call without an input.
 var scheduleActions = map[string]string{
 	program.ScheduleRun: "Start a run of a schedule now", program.SchedulePause: "Let a schedule start no runs", program.ScheduleResume: "End the pause of a schedule",
+	program.ScheduleDrop: "Drop the times of a schedule that wait, such as those of a backfill",
 }
 
 var scheduleFilters = []string{"name", "limit", "after"}
@@ -85,14 +86,17 @@ func (h *Handler) parseSchedule(w http.ResponseWriter, r *http.Request, p *trans
 
 func (h *Handler) parsePeriod(r *http.Request, p *translate.Parsed) *msg.Error {
 	const want = "an RFC 3339 time, or a duration before now such as 72h"
-	values, err := parameters(r, "from", "until")
+	values, err := parameters(r, "from", "until", "dry_run")
 	if err != nil {
 		return err
 	}
 	if !values.Has("from") {
 		return msg.Invalid("?from= is missing: want %s", want)
 	}
-	var period answer.Period
+	period := answer.Period{DryRun: values.Get("dry_run") == "true"}
+	if values.Has("dry_run") && !period.DryRun && values.Get("dry_run") != "false" {
+		return queryError("dry_run", values.Get("dry_run"), "want true or false")
+	}
 	for n, end := range []*time.Time{&period.From, &period.Until} {
 		if name := []string{"from", "until"}[n]; values.Has(name) {
 			at, ok := h.pastTime(values.Get(name))
@@ -159,8 +163,9 @@ func addSchedules(paths object) {
 	}
 	from := filterParameter("since")
 	from["name"], from["required"] = "from", true
+	dryRun := described(queryParameter("dry_run", object{"type": "boolean"}), "Only count the times")
 	paths[path+"/backfill"] = object{"post": serverOperation("schedule.backfill", "Start the past times of a schedule, both ends included",
-		object{"200": jsonResponse("The times wait or have started", reference("Backfilled"))}, slices.Concat(changes, []object{from, filterParameter("until")})...)}
+		object{"200": jsonResponse("The times wait or have started", reference("Backfilled"))}, slices.Concat(changes, []object{from, filterParameter("until"), dryRun})...)}
 }
 
 // planSchema returns the schema of an answer.Plan.

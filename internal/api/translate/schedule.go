@@ -16,7 +16,7 @@ import (
 
 func isAboutSchedule(o client.Operation) bool {
 	switch o {
-	case client.PutSchedule, client.DescribeSchedule, client.DeleteSchedule, client.Backfill:
+	case client.PutSchedule, client.DescribeSchedule, client.DeleteSchedule, client.Backfill, client.DropTimes:
 		return true
 	}
 	return false
@@ -83,6 +83,9 @@ func (s *schedules) exchange(ctx context.Context, p *Parsed, now func() time.Tim
 		return s.backfill(ctx, r, msg.TimeOf(now()))
 	case client.DeleteSchedule:
 		return client.Reply{}, s.delete(ctx, r)
+	case client.DropTimes:
+		r.Handler = program.ScheduleDrop
+		fallthrough
 	case client.Call:
 		if _, err := s.state(ctx, call.Key); err != nil { // the kind may not be served
 			return client.Reply{}, err
@@ -151,6 +154,14 @@ func (s *schedules) backfill(ctx context.Context, r *msg.Request, now msg.Time) 
 	state, err := s.state(ctx, r.Target.Key)
 	if err != nil {
 		return client.Reply{}, err
+	}
+	if period.DryRun {
+		_, id, _ := strings.Cut(r.Target.Key, "/")
+		times, err := state.Count(b, id, now)
+		if err != nil {
+			return client.Reply{}, err
+		}
+		return encode(&answer.Backfilled{Times: times})
 	}
 	b.Phase = state.Phase()
 	r.Handler = program.ScheduleBackfill

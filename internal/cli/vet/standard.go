@@ -46,7 +46,7 @@ var functions = map[string][]entry{
 	"time":    {{clock, "Now Since Until"}, {sleep, "Sleep"}, {timer, "After AfterFunc NewTicker NewTimer Tick"}},
 
 	root: {{client, "ClientFrom Dial NewClient Client.*"},
-		{clientOnly, "Queue.Status Queue.SetLimits Queue.ResetLimits Workflow.PutSchedule Workflow.DeleteSchedule Workflow.Backfill Progress.Get Progress.Watch"},
+		{clientOnly, "Queue.Status Queue.SetLimits Queue.ResetLimits Workflow.PutSchedule Workflow.DeleteSchedule Workflow.Backfill Workflow.DropTimes Progress.Get Progress.Watch"},
 		{clientOnly, "View.Find View.Page View.Count"}},
 	root + "/client": {{client, "HTTP"}},
 }

@@ -31,7 +31,7 @@ type Schedule struct {
 
 	Running   string `json:"running,omitempty"`    // id of the run whose end it awaits
 	Waiting   int64  `json:"waiting,omitempty"`    // times that are due and have not started
-	Skipped   int64  `json:"skipped,omitempty"`    // times that its policies have left out
+	Skipped   int64  `json:"skipped,omitempty"`    // times that its policies or an operator have left out
 	LastError string `json:"last_error,omitempty"` // of the last run whose end it has awaited
 	Problem   string `json:"problem,omitempty"`    // needs an operator
 }
@@ -53,8 +53,9 @@ type Plan struct {
 
 // Period is the times of a backfill. Both ends are included, and a zero Until means now.
 type Period struct {
-	From  time.Time `json:"from"`
-	Until time.Time `json:"until,omitzero"`
+	From   time.Time `json:"from"`
+	Until  time.Time `json:"until,omitzero"`
+	DryRun bool      `json:"dry_run,omitempty"` // only count the times
 }
 
 // Backfilled is the answer to a backfill.

@@ -19,4 +19,6 @@
 //     before msg.ReaderQueues.
 //  7. A time whose call a full queue has refused waits again. A run that has begun is never repeated.
 //  8. The work of a turn is bounded, however many times are due. Only their number may be too low.
+//  9. A pause holds all times that wait. Only a time that is asked for later starts before the resume.
+//  10. A held schedule knows when it looks at the code again, and looks at it in each turn.
 package schedule

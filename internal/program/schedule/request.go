@@ -146,6 +146,37 @@ type Backfill struct {
 	Phase msg.Time
 }
 
+// Count returns the number of times that a backfill of the schedule with an id would start.
+func (s *State) Count(b Backfill, id string, now msg.Time) (int64, *msg.Error) {
+	times, err := s.timesOf(b, id, now)
+	return times.Count, err
+}
+
+// timesOf returns the times of a backfill, whose Count may be 0.
+func (s *State) timesOf(b Backfill, id string, now msg.Time) (span, *msg.Error) {
+	repeat, last := repeatOf(s.Rule), min(b.Until, now)
+	if repeat.IsZero() {
+		return span{}, msg.Invalid("schedule %.100q has only one time: start its run with holdfast schedules run", id)
+	}
+	if s.Due != 0 {
+		b.Phase = s.Phase()
+	}
+	times := span{Rule: s.Rule, First: repeat.Next(max(b.From-1, 0), b.Phase)}
+	exact := true
+	if times.First != 0 {
+		times.Count, exact = count(repeat, times.First, last)
+	}
+	switch {
+	case times.Count > BackfillMax:
+		return span{}, msg.Invalid("the backfill has more than %d times: check its dates, or divide it", BackfillMax)
+	case !exact:
+		return span{}, msg.Invalid("the backfill from %v is too long to count: check its dates, or divide it", times.First.Std().Format(time.DateOnly))
+	case times.Count > 0:
+		times.Last = lastOf(repeat, times.First, last)
+	}
+	return times, nil
+}
+
 // NoWorkflow returns the reason why no run of a workflow starts that is not in the code.
 func NoWorkflow(name string) *msg.Error {
 	return msg.NotFound("the code has no workflow %.100q", name)

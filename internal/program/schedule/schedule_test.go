@@ -269,6 +269,49 @@ func TestPauseHoldsWaitingTimes(t *testing.T) {
 	r.do(program.ScheduleResume, "").end(nil).until("15:00").wants("12:00, 15:00", 0, 0)
 }
 
+func TestPauseHoldsAnEarlierBackfillUntilItIsResumedOrDropped(t *testing.T) {
+	paused := func() *rig {
+		r := newRig(t, hourly(`"overlap":"wait"`)).do(program.ScheduleBackfill, backfillOf("06:00", "08:00"))
+		return r.do(program.SchedulePause, "").wants("06:00", 2, 0)
+	}
+	paused().end(nil).until("12:30").wants("", 2, 0).do(program.ScheduleResume, "").end(nil).wants("07:00, 08:00", 0, 0)
+	paused().do(program.ScheduleDrop, "").end(nil).do(program.ScheduleResume, "").until("11:00").wants("11:00", 0, 2)
+	paused().refuse().until("12:30").wants("report", 3, 0)
+	paused().do(program.ScheduleBackfill, backfillOf("09:00", "10:00")).end(nil).wants("09:00", 3, 0).do(program.SchedulePause, "").end(nil).wants("", 3, 0)
+
+	r := newRig(t, `{"cron":"* * * * *"}`).do(program.ScheduleBackfill, backfillOf("00:00", "04:09")).do(program.SchedulePause, "")
+	if r.until("11:00"); len(r.log) != startsMax || r.shown().Waiting != 250-startsMax {
+		t.Errorf("runs that may overlap: %d have started and %d wait, want only one batch", len(r.log), r.shown().Waiting)
+	}
+}
+
+func TestShortHoldEndsSoonAfterTheCodeIsBack(t *testing.T) {
+	r := newRig(t, `{"every":"1s"}`)
+	r.refusal = NoWorkflow("job")
+	for range 3 { // at 1, 2 and 3 seconds
+		r.now = r.reminders[reminderNext].Due
+		r.do(handlerTick, "")
+	}
+	r.refusal = nil
+	if problem := r.shown().Problem; !strings.Contains(problem, "continues by 2026-11-26T10:30:05Z") {
+		t.Errorf("got the problem %q, want the time of the next try", problem)
+	}
+	if r.until("10:31"); len(r.log) != 1+56 || r.shown().Problem != "" {
+		t.Errorf("got %v and the problem %q, want a report and the runs from second 5 on", r.log, r.shown().Problem)
+	}
+}
+
+func TestRequestEndsAHoldWhoseCauseHasGone(t *testing.T) {
+	for handler, want := range map[string]string{program.ScheduleResume: "14:00", program.ScheduleRun: "14:00, 14:10"} {
+		r := newRig(t, `{"cron":"@hourly"}`)
+		r.refusal = NoWorkflow("job")
+		r.until("14:10").do(program.ScheduleResume, "").wants("report", 0, 0).refusal = nil
+		if s := r.do(handler, "").wants(want, 0, 3).shown(); s.Problem != "" || msg.TimeOf(s.Next) != clock("15:00") {
+			t.Errorf("%s: got %+v, want no problem and the next hour", handler, s)
+		}
+	}
+}
+
 func TestStoredScheduleWaitsForCodeThatCanStartIt(t *testing.T) {
 	held := func(body string) *rig {
 		r := newRig(t, body)

@@ -19,7 +19,7 @@ const (
 	startBytesMax = 256 << 10
 	// The pauses after which a held schedule looks at the code again. A deployment that mends it comes
 	// soon or much later, and a million schedules may be held.
-	heldPauseMin = time.Minute
+	heldPauseMin = time.Second
 	heldPauseMax = time.Hour
 	// The pauses after which a time starts again that a full queue has refused. A refusal costs
 	// several records, and the queue may be full for hours.
@@ -40,7 +40,7 @@ func (t *turn) tick(fired msg.Time) {
 		fired = 0
 	}
 	if t.Stored && !t.Paused && t.isHeld() {
-		t.outcome.Remind = append(t.outcome.Remind, msg.Reminder{Name: reminderNext, Handler: handlerTick, Due: t.retryAt(first), Schedule: repeat})
+		t.outcome.Remind = append(t.outcome.Remind, msg.Reminder{Name: reminderNext, Handler: handlerTick, Due: t.Hold.Retry, Schedule: repeat})
 		return
 	}
 	switch last := t.advance(repeat, first); {
@@ -61,9 +61,10 @@ func (t *turn) advance(repeat msg.Schedule, first msg.Time) (last msg.Time) {
 	return last
 }
 
-// pause first lets the times wait that a held schedule has missed. The next tick would take them for
+// pause holds all waiting times. It first lets those wait that a held schedule has missed. The next tick would take them for
 // times of the pause.
 func (t *turn) pause() {
+	t.holdAsked()
 	missed := t.Held && !t.Paused && t.Due != 0 && t.withJitter(t.Due) <= t.now
 	if t.Paused = true; missed && t.Stored {
 		first, repeat := t.Due, repeatOf(t.Rule)
@@ -123,7 +124,7 @@ func (t *turn) startWaiting() {
 		t.outcome.Remind = append(t.outcome.Remind, msg.Reminder{Name: reminderMore, Handler: handlerMore, Due: due})
 	}
 	if mayStart() && t.isHeld() {
-		remind(t.retryAt(t.oldest().First))
+		remind(t.Hold.Retry)
 		return
 	}
 	if mayStart() && t.Refused != nil && t.now < t.Refused.Retry {
@@ -184,20 +185,31 @@ func (t *turn) obstacle() *msg.Error {
 	return nil
 }
 
-// isHeld reports whether due times have to wait for other code or another input. The first time, it
-// reports that to operators.
+// isHeld reports whether due times have to wait for other code or another input, and then sets the next try: the
+// pause is as long as the hold has lasted. The first time, it reports the hold to operators.
 func (t *turn) isHeld() bool {
 	err := t.obstacle()
-	if err != nil && !t.Held {
+	if err == nil {
+		t.Held, t.Hold = false, nil
+		return false
+	}
+	if !t.Held {
 		t.report("the schedule starts no run: " + err.Message)
 	}
-	t.Held = err != nil
-	return t.Held
+	t.Held, t.Hold = true, cmp.Or(t.Hold, &refusal{Since: t.now})
+	t.Hold.Retry = t.now.Add(min(max(time.Duration(t.now-t.Hold.Since), heldPauseMin), heldPauseMax))
+	return true
 }
 
-// retryAt returns when a schedule looks again that is held since a time.
-func (t *turn) retryAt(since msg.Time) msg.Time {
-	return t.now.Add(min(max(t.now.Std().Sub(since.Std()), heldPauseMin), heldPauseMax))
+// reviewHold processes the due times of a held schedule whose obstacle has gone, and ends a hold that holds no time.
+func (t *turn) reviewHold() {
+	isDue := func() bool { return t.Due != 0 && t.Due <= t.now }
+	if t.Held && t.Stored && !t.Paused && isDue() && t.withJitter(t.Due) <= t.now && t.obstacle() == nil {
+		t.tick(0)
+	}
+	if len(t.Waiting) == 0 && !isDue() {
+		t.Held, t.Hold = false, nil
+	}
 }
 
 // setNext sets the next time, where 0 is none. The reminder repeats, so that the schedule goes on

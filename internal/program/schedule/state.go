@@ -25,6 +25,7 @@ type State struct {
 	// be 0 although there is one: that is the time of the reminder then.
 	Due       msg.Time `json:"due,omitempty"`
 	Held      bool     `json:"held,omitempty"` // the code could not start a run that was due
+	Hold      *refusal `json:"hold,omitempty"` // while Held; release 0.3.0 does not keep it
 	Running   *call    `json:"running,omitempty"`
 	Refused   *refusal `json:"refused,omitempty"`
 	Waiting   []span   `json:"waiting,omitempty"`
@@ -42,10 +43,10 @@ type call struct {
 	Reason reason `json:"reason,omitempty"`
 }
 
-// refusal says that a full queue has refused the last start that has a reply.
+// refusal says that a full queue has refused the last start that has a reply, or that the code could not start a run.
 type refusal struct {
 	Since msg.Time `json:"since"` // the first of the refusals in a row
-	Retry msg.Time `json:"retry"` // no time starts before it
+	Retry msg.Time `json:"retry"` // the next try
 }
 
 // IsStored reports whether a root is that of a stored schedule, without decoding it.
@@ -113,6 +114,9 @@ func (s *State) Show(key string) *answer.Schedule {
 	if s.Refused != nil && s.Running == nil && s.oldest() != nil {
 		shown.Problem = "its queue is full: it tries again at " + s.Refused.Retry.Std().Format(time.RFC3339)
 	}
+	if s.Held && s.Stored && !s.Paused {
+		shown.Problem = s.holdProblem()
+	}
 	if s.Due == 0 || s.Paused {
 		return shown
 	}
@@ -122,4 +126,13 @@ func (s *State) Show(key string) *answer.Schedule {
 		shown.Times = append(shown.Times, t.Std().In(location))
 	}
 	return shown
+}
+
+// holdProblem describes a hold whose cause may have gone.
+func (s *State) holdProblem() string {
+	when := "within an hour"
+	if s.Hold != nil {
+		when = "by " + s.Hold.Retry.Std().Format(time.RFC3339)
+	}
+	return "it is held, because earlier code could not start its runs: it continues " + when + ", or at once after holdfast schedules resume"
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/holdfast-io/holdfast/internal/base/invariant"
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -40,7 +39,7 @@ type Declared struct {
 func Kind() msg.Kind {
 	k := msg.Kind{Name: program.ScheduleKind}
 	for _, name := range []string{
-		msg.HandlerReplied, program.ScheduleBackfill, program.ScheduleDelete, handlerKeep, handlerMore,
+		msg.HandlerReplied, program.ScheduleBackfill, program.ScheduleDelete, program.ScheduleDrop, handlerKeep, handlerMore,
 		program.SchedulePause, program.SchedulePut, program.ScheduleResume, program.ScheduleRun, handlerTick,
 	} {
 		k.Handlers = append(k.Handlers, msg.Handler{Name: name, Mode: msg.ModeUpdate, Steers: !addsWork(name)})
@@ -86,6 +85,7 @@ func Turn(of *msg.Turn, declared *Declared, refuse Refuse) *msg.Outcome {
 		if stores := o.Err == nil && !o.Delete; !stores {
 			return nil
 		}
+		t.reviewHold()
 		t.startWaiting()
 		root, err := answer.Encode(&t.State)
 		if !bytes.Equal(root, of.State.Root.Body) {
@@ -136,6 +136,8 @@ func (t *turn) handle() *msg.Error {
 		return t.backfill()
 	case program.SchedulePause:
 		t.pause()
+	case program.ScheduleDrop:
+		t.dropWaiting()
 	case program.ScheduleResume:
 		if t.Paused = false; t.Missed != 0 {
 			t.admit(span{First: t.Missed, Last: t.Missed, Count: 1})
@@ -164,7 +166,7 @@ func (t *turn) adopt(p *Plan) (changed bool) {
 	if !p.At.IsZero() {
 		due = msg.TimeOf(p.At) // also if it has passed: it names the run
 	}
-	t.Rule, t.Missed, t.Held = rule, 0, false
+	t.Rule, t.Missed, t.Held, t.Hold = rule, 0, false, nil
 	t.setNext(due)
 	return true
 }
@@ -184,9 +186,7 @@ func (t *turn) put() *msg.Error {
 		t.State = State{Stored: true, Running: t.Running}
 	}
 	t.Input, t.InputData = splitInput(input)
-	if changed := t.adopt(plan); !changed && t.Held {
-		t.tick(0)
-	}
+	t.adopt(plan)
 	return nil
 }
 
@@ -214,29 +214,14 @@ func (t *turn) backfill() *msg.Error {
 	if err := json.Unmarshal(t.message.Payload.Body, &b); err != nil {
 		return msg.Invalid("decode the backfill: %v", err)
 	}
-	repeat, last := repeatOf(t.Rule), min(b.Until, t.now)
-	if repeat.IsZero() {
-		return msg.Invalid("schedule %.100q has only one time: start its run with holdfast schedules run", t.id)
-	}
-	if t.Due != 0 {
-		b.Phase = t.Phase()
-	}
-	times := span{Rule: t.Rule, First: repeat.Next(max(b.From-1, 0), b.Phase), Last: last}
-	exact := true
-	if times.First != 0 {
-		times.Count, exact = count(repeat, times.First, last)
-	}
-	if times.Count > BackfillMax {
-		return msg.Invalid("the backfill has more than %d times: check its dates, or divide it", BackfillMax)
-	}
-	if !exact {
-		return msg.Invalid("the backfill from %v is too long to count: check its dates, or divide it", times.First.Std().Format(time.DateOnly))
+	times, err := t.timesOf(b, t.id, t.now)
+	if err != nil {
+		return err
 	}
 	t.outcome.Output.Body, _ = json.Marshal(answer.Backfilled{Times: times.Count}) // a number has a JSON form
 	if times.Count == 0 {
 		return nil
 	}
-	times.Last = lastOf(repeat, times.First, last)
 	return t.ask(times)
 }
 

@@ -24,7 +24,7 @@ type reason string
 const (
 	onTime   reason = ""       // the overlap policy applies
 	caughtUp reason = "missed" // it is never skipped or cancelled
-	asked    reason = "asked"  // by a backfill or an operator: likewise, and it starts during a pause
+	asked    reason = "asked"  // by a backfill or an operator: likewise, and it starts during the present pause
 )
 
 // span is successive times of a rule. It has its own rule, because that of the schedule may change.
@@ -94,4 +94,24 @@ func (s *State) dropOnTime() {
 		}
 		return w.Reason == onTime
 	})
+}
+
+// holdAsked lets the times that were asked for wait like missed ones, also that of a start that may still be refused.
+func (s *State) holdAsked() {
+	for n := range s.Waiting {
+		if w := &s.Waiting[n]; w.Reason == asked {
+			w.Reason = caughtUp
+		}
+	}
+	if s.Running != nil && s.Running.Reason == asked {
+		s.Running.Reason = caughtUp
+	}
+}
+
+// dropWaiting skips all times that wait.
+func (s *State) dropWaiting() {
+	for _, w := range s.Waiting {
+		s.Skipped += w.Count
+	}
+	s.Waiting, s.Refused = nil, nil
 }
