@@ -9,9 +9,16 @@ import (
 	"github.com/holdfast-io/holdfast/holdfasttest"
 )
 
-// TestOperatorEndsWorkWhoseCodeIsGone removes a workflow whose run has a permit, a lock and a caller, and a kind with
-// an affinity. Worlds that deploy before that run has begun, or only at their end, are not counted.
-func TestOperatorEndsWorkWhoseCodeIsGone(t *testing.T) {
+// retiring has the handles of an app whose second version lacks the workflow old and the kind cart.
+type retiring struct {
+	carts         holdfast.Entity[string, int]
+	fill, release holdfast.Update[string, int, int, int]
+	old, next     holdfast.Workflow[int, int]
+	parent        holdfast.Workflow[int, bool]
+	first, second *holdfast.App
+}
+
+func newRetiring() retiring {
 	customers, narrow := holdfast.NewAffinity[string]("customer"), holdfast.NewQueue("narrow")
 	carts, profiles := holdfast.NewEntityIn[int](customers, "cart"), holdfast.NewEntityIn[int](customers, "profile")
 	fill, release := holdfast.NewUpdate[int, int](carts, "fill"), holdfast.NewUpdate[int, int](profiles, "release")
@@ -33,9 +40,16 @@ func TestOperatorEndsWorkWhoseCodeIsGone(t *testing.T) {
 		old.Handle(func(ctx *holdfast.WorkflowContext, _ int) (int, error) {
 			return holdfast.NewPromise[int](ctx).Await(ctx)
 		}).Locks(lockCart))...)
+	return retiring{carts, fill, release, old, next, parent, first, holdfast.NewApp("shop", kept(2)...)}
+}
+
+// TestOperatorEndsWorkWhoseCodeIsGone removes a workflow whose run has a permit, a lock and a caller, and a kind with
+// an affinity. Worlds that deploy before that run has begun, or only at their end, are not counted.
+func TestOperatorEndsWorkWhoseCodeIsGone(t *testing.T) {
+	r := newRetiring()
 	for _, nodes := range []int{1, 3} {
 		checked := 0
-		holdfasttest.Run(t, first, func(w *holdfasttest.World) {
+		holdfasttest.Run(t, r.first, func(w *holdfasttest.World) {
 			w.Do(func(c *holdfast.ClientContext) {
 				c = w.UntilAnswered(c)
 				must := func(what string, err error) {
@@ -43,43 +57,43 @@ func TestOperatorEndsWorkWhoseCodeIsGone(t *testing.T) {
 						w.Fatalf("%s: %v", what, err)
 					}
 				}
-				deployed := func() bool { number, _ := release.Call(c, "other", 0); return number == 2 }
-				if _, _ = fill.Call(c, "ann", 3); deployed() {
+				deployed := func() bool { number, _ := r.release.Call(c, "other", 0); return number == 2 }
+				if _, _ = r.fill.Call(c, "ann", 3); deployed() {
 					return
 				}
-				_, _ = parent.Submit(c, "p", 0)
+				_, _ = r.parent.Submit(c, "p", 0)
 				if w.Sleep(c, time.Minute); deployed() {
-					_, _ = parent.Terminate(c, "p"), old.Terminate(c, "h")
+					_, _ = r.parent.Terminate(c, "p"), r.old.Terminate(c, "h")
 					return
 				}
-				_, _ = next.Submit(c, "n", 0)
+				_, _ = r.next.Submit(c, "n", 0)
 				for polls := 0; !deployed(); polls++ {
 					if polls == 200 {
-						_ = old.Terminate(c, "h")
+						_ = r.old.Terminate(c, "h")
 						return
 					}
 				}
-				must("pause", old.Pause(c, "h"))
-				must("resume", old.Resume(c, "h"))
-				must("cancel", old.Cancel(c, "h"))
-				must("terminate", old.Terminate(c, "h"))
-				if got, err := next.Result(c, "n"); got != 7 {
+				must("pause", r.old.Pause(c, "h"))
+				must("resume", r.old.Resume(c, "h"))
+				must("cancel", r.old.Cancel(c, "h"))
+				must("terminate", r.old.Terminate(c, "h"))
+				if got, err := r.next.Result(c, "n"); got != 7 {
 					w.Fatalf("the next run in the queue: got %d, %v", got, err)
 				}
-				if cancelled, err := parent.Result(c, "p"); !cancelled {
+				if cancelled, err := r.parent.Result(c, "p"); !cancelled {
 					w.Fatalf("the caller has not got the error: %v", err)
 				}
-				if state, _, err := carts.Inspect(c, "ann"); state != 3 {
+				if state, _, err := r.carts.Inspect(c, "ann"); state != 3 {
 					w.Fatalf("the cart: got %d, %v", state, err)
 				}
-				must("delete", carts.Delete(c, "ann"))
-				if exists, err := carts.Exists(c, "ann"); exists || err != nil {
+				must("delete", r.carts.Delete(c, "ann"))
+				if exists, err := r.carts.Exists(c, "ann"); exists || err != nil {
 					w.Fatalf("the deleted cart: got %v, %v", exists, err)
 				}
 				checked++
 			})
 		}, holdfasttest.Seeds(24), holdfasttest.Nodes(nodes), holdfasttest.Faults(holdfasttest.Crash, holdfasttest.LostAnswer),
-			holdfasttest.Upgrades(holdfast.NewApp("shop", kept(2)...)))
+			holdfasttest.Upgrades(r.second))
 		if checked == 0 {
 			t.Errorf("%d nodes: no world has deployed while the run was open", nodes)
 		}

@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"strings"
 	"testing"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/holdfast-io/holdfast"
 
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
@@ -72,15 +74,15 @@ func TestWorkWithoutCodeIsShownAndEnded(t *testing.T) {
 		{"GET", "/v1/workflows/old/z", 404, "old/z does not exist"},
 		{"GET", "/v1/kinds", 200, `"name":"old","form":"unknown","stored_form":"workflow"`},
 		{"GET", "/ui/workflows/old/a", 200, "Cancel"},
-		{"POST", "/v1/workflows/old/a/pause", 204, ""},
-		{"POST", "/v1/workflows/old/a/steps/1/fail", 204, ""},
-		{"POST", "/v1/workflows/old/a/resume", 204, ""},
-		{"POST", "/v1/workflows/old/a/cancel", 204, ""},
+		{"POST", "/v1/workflows/old/a/pause", 202, ""},
+		{"POST", "/v1/workflows/old/a/steps/1/fail", 202, ""},
+		{"POST", "/v1/workflows/old/a/resume", 202, ""},
+		{"POST", "/v1/workflows/old/a/cancel", 202, ""},
 		{"GET", "/v1/parked?kind=old", 200, `"workflow":true`},
 		{"POST", "/v1/workflows/old/a/restart", 404, "has no code in this program, and restart needs it"},
 		{"DELETE", "/v1/entities/old/a", 404, "is a workflow"},
-		{"POST", "/v1/workflows/old/a/terminate", 204, ""},
-		{"POST", "/v1/bulk/workflows/terminate?name=old&is=running&until=2100-01-01T00:00:00Z", 200, `"matched":2,"done":2`},
+		{"POST", "/v1/workflows/old/a/terminate", 202, ""},
+		{"POST", "/v1/bulk/workflows/terminate?name=old&is=active&until=2100-01-01T00:00:00Z", 200, `"matched":2,"done":2`},
 		{"GET", "/v1/workflows/old/c", 200, `"terminated"`},
 		{"POST", "/v1/workflows/old/d", 404, "unknown workflow"},
 		{"POST", "/v1/workflows/never/a/terminate", 404, `unknown workflow \"never\"`},
@@ -102,6 +104,53 @@ func TestWorkWithoutCodeIsShownAndEnded(t *testing.T) {
 		if status, got := s.ask(step.method, step.path, ""); status != step.status || !strings.Contains(got, step.want) {
 			t.Errorf("%s %s: got %d %.600s, want %d %s", step.method, step.path, status, got, step.status, step.want)
 		}
+	}
+	endAll(t, s)
+}
+
+// noCode returns the kind, the count and the beginning of the text of each trouble about data without code.
+func (r *runningServer) noCode() string {
+	r.t.Helper()
+	var o answer.Overview
+	if _, text := r.ask("GET", "/v1/overview", ""); json.Unmarshal([]byte(text), &o) != nil {
+		r.t.Fatalf("got the overview %s", text)
+	}
+	var list []string
+	for _, t := range o.Troubles {
+		if t.Type == answer.TroubleNoCode {
+			name, _, _ := strings.Cut(t.Error.Message, " has no code")
+			list = append(list, fmt.Sprint(name, " ", t.Count))
+		}
+	}
+	return strings.Join(list, ", ")
+}
+
+func TestDataWithoutCodeIsATroubleUntilItIsEndedOrTheCodeIsBack(t *testing.T) {
+	c := Config{DataDir: t.TempDir(), Partitions: 2, ShutdownTimeout: time.Second, App: stocked()}
+	s := startServer(t, c).waitReady()
+	s.expect("POST", "/v1/entities/box/a/fill", "1", 200, "")
+	s.expect("POST", "/v1/entities/box/b/fill", "1", 200, "")
+	s.expect("POST", "/v1/entities/shelf/s/put", "1", 200, "")
+	s.expect("POST", "/v1/workflows/report/r", "1", 202, "")
+	s.expect("PUT", "/v1/schedules/report/mine", `{"every":"1000h","input":1}`, 200, "")
+	const all = "kind box 2, workflow report 1, activity notify 1, field Paid 1, field Place.Floor 1, handler later 1, scheduled workflow report 1"
+	for _, step := range []struct {
+		app  *holdfast.App
+		want string
+	}{{restocked(), all}, {stocked(), ""}, {restocked(), all}} {
+		endAll(t, s)
+		c.App = step.app
+		if s = startServer(t, c).waitReady(); s.noCode() != step.want {
+			t.Errorf("got %q, want %q", s.noCode(), step.want)
+		}
+	}
+	s.shows("/ui/", "7 names in the data", "2 entities", "holdfast bulk workflows terminate --name report")
+	s.expect("POST", "/v1/workflows/report/r/terminate", "", 202, "")
+	for _, path := range []string{"entities/box/a", "entities/box/b", "entities/shelf/s", "schedules/report/mine"} {
+		s.expect("DELETE", "/v1/"+path, "", 204, "")
+	}
+	if got, want := s.noCode(), "activity notify 1"; got != want { // it outlives its sender
+		t.Errorf("after the end of the data: got %q, want %q", got, want)
 	}
 	endAll(t, s)
 }

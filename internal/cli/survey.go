@@ -237,10 +237,11 @@ func printOverview(w io.Writer, o *answer.Overview) {
 	}
 	printWaits(w, o)
 	printConnections(w, o.Connections)
-	if len(o.Troubles) > 0 {
+	failures := printNoCode(w, o.Troubles)
+	if len(failures) > 0 {
 		fmt.Fprintln(w, "\nCAUSE\tTYPE\tCOUNT\tKIND\tHANDLER\tSINCE\tEXAMPLE")
 	}
-	for _, t := range o.Troubles {
+	for _, t := range failures {
 		fmt.Fprintf(w, "%s\t%s\t%d\t%s\t%s\t%s\t%s: %s\n", t.Cause, t.Type, t.Count, t.Kind, t.Handler, clock(t.First), printable(t.Key), cell(t.Error.Message))
 	}
 	if len(o.Expected) > 0 {
@@ -252,6 +253,24 @@ func printOverview(w io.Writer, o *answer.Overview) {
 	if o.Omitted > 0 {
 		fmt.Fprintf(w, "and %d failures with other causes\n", o.Omitted)
 	}
+}
+
+// printNoCode prints the troubles about data without code, whose advice must not be cut, and returns the others.
+func printNoCode(w io.Writer, all []answer.Trouble) (others []answer.Trouble) {
+	header := "\nNO CODE\tCOUNT\tREMEDY\n"
+	for _, t := range all {
+		if t.Type != answer.TroubleNoCode {
+			others = append(others, t)
+			continue
+		}
+		count := fmt.Sprint(t.Count)
+		if t.Sampled {
+			count += " or more"
+		}
+		fmt.Fprintf(w, "%s%s\t%s\t%s\n", header, t.Kind, count, paragraph(t.Error.Message))
+		header = ""
+	}
+	return others
 }
 
 // printWaits prints the queues in which tickets wait, and the pools that lack a worker.

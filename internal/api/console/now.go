@@ -108,7 +108,7 @@ func headline(o answer.Overview, pausedQueues int) (clauses []clause) {
 	if len(o.Connections) > 0 {
 		clauses = append(clauses, clause{Separator: ", ", Type: hasProblem, Count: len(o.Connections)})
 	}
-	for _, troubleType := range []string{answer.TroubleParked, answer.TroubleDeadLetter, answer.TroubleRetrying, answer.TroubleFailed} {
+	for _, troubleType := range []string{answer.TroubleParked, answer.TroubleDeadLetter, answer.TroubleRetrying, answer.TroubleFailed, answer.TroubleNoCode} {
 		c := clause{Separator: ", ", Type: troubleType, Causes: troublesOf(o, troubleType)}
 		for _, t := range c.Causes {
 			c.Count += t.Count

@@ -102,6 +102,7 @@ var symbols = map[string]symbol{
 	hasProblem:               {"stop", "stop", "has a problem"},
 	answer.IsCancelled:       {"soft", "fail", "cancelled"},
 	answer.IsTerminated:      {"soft", "stop", "terminated"},
+	answer.TroubleNoCode:     {"stop", "stop", "has no code"},
 	answer.TroubleDeadLetter: {"stop", "stop", "given up"},
 }
 

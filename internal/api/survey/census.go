@@ -30,6 +30,7 @@ type census struct {
 	asOf, until time.Time // it may be used again before until
 	coverage    answer.Coverage
 	note        answer.Census
+	unknown     []answer.Trouble // see unknownNames
 }
 
 // lastCensus keeps a census for later callers.
@@ -138,7 +139,7 @@ func (r *Reader) replaceCensus(ctx context.Context, last *census) (*census, *msg
 	c := r.newCensus(sum, began)
 	switch {
 	case err == nil:
-		last = c
+		c.unknown, last = r.unknownNames(detached, c), c
 	case i.census != nil: // the next one must not begin at once
 		failed := *i.census
 		failed.until, failed.note.Problem = c.until, err.Message

@@ -41,6 +41,7 @@ func (r *Reader) Overview(ctx context.Context) (*answer.Overview, *msg.Error) {
 	for _, condition := range []msg.Condition{msg.ConditionParked, msg.ConditionDeadLetter, msg.ConditionRetrying, msg.ConditionFailed} {
 		o.Troubles = append(o.Troubles, r.largest(o, c.Tallies, func(t *msg.Tally) bool { return t.Condition == condition && !expected(t) })...)
 	}
+	o.Troubles = append(o.Troubles, r.noCode(c)...)
 	o.Expected = r.largest(o, c.Tallies, expected)
 	return o, nil
 }

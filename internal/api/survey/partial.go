@@ -52,7 +52,9 @@ func (r *Reader) Partial(status func() answer.Cluster) (partial *Reader, stop fu
 			}
 		}
 	})
-	return &Reader{config: r.config, census: r.partialCensus, partialCensus: r.partialCensus, outage: o}, func() { close(stopped); watching.Wait(); ticker.Stop() }
+	partial = new(*r)
+	partial.census, partial.outage, partial.prompt = r.partialCensus, o, false
+	return partial, func() { close(stopped); watching.Wait(); ticker.Stop() }
 }
 
 // note ends the contexts of the log groups that are unavailable.

@@ -35,13 +35,14 @@ type Reader struct {
 	// partialCensus is the census of partial Readers, which must not wait for a complete one.
 	partialCensus *lastCensus
 	retired       *sync.Map // msg.Form by name: the retired kinds that surveys have reported
+	clean         *sync.Map // the msg.Survey of each sample that has no name without code
 	outage        *outage   // nil: the Reader is not partial
 	prompt        bool      // see Prompt
 }
 
 // New returns a Reader.
 func New(c Config) *Reader {
-	return &Reader{config: c, census: newLastCensus(), partialCensus: newLastCensus(), retired: new(sync.Map)}
+	return &Reader{config: c, census: newLastCensus(), partialCensus: newLastCensus(), retired: new(sync.Map), clean: new(sync.Map)}
 }
 
 // slices yields the findings of one partition, until yield returns false. It advances q.From.

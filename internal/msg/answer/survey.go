@@ -183,6 +183,7 @@ const (
 	TroubleDeadLetter = "dead_letter"
 	TroubleRetrying   = "retrying"
 	TroubleFailed     = "failed"
+	TroubleNoCode     = "no_code" // stored data uses a name that the program lacks; it has no Cause, and its times are those of the count
 )
 
 // Trouble is a group of failures with one cause: their type, kind, handler and code are
@@ -201,6 +202,7 @@ type Trouble struct {
 	Waiting  int       `json:"waiting,omitempty"`  // inputs of the parked ones
 	Attempts int       `json:"attempts,omitempty"` // failed attempts of the retrying ones
 	NextTry  time.Time `json:"next_try,omitzero"`  // the earliest
+	Sampled  bool      `json:"sampled,omitempty"`  // Count is that of a sample, and so a lower bound
 }
 
 // Kinds lists the kinds and workflows of a program, and others that have data.

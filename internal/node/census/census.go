@@ -56,11 +56,19 @@ var cures = map[program.Unknown]string{
 	program.UnknownField:     "the field is kept; convert it with Migrate, or remove it with holdfast.Drops(%[1]q)",
 	program.UnknownState:     "declare the new state with holdfast.Alias(%[1]q)",
 	program.UnknownHandler:   "declare the new handler with holdfast.Alias(%[1]q)",
-	program.UnknownKind:      "declare a kind with the name %[1]q again, also if only to delete its data",
-	program.UnknownWorkflow:  "bind a workflow with the name %[1]q until its last run has ended",
+	program.UnknownKind:      "declare a kind with the name %[1]q again, or remove its entities with holdfast list and holdfast delete",
+	program.UnknownWorkflow:  "bind a workflow with the name %[1]q until its last run has ended, or end its runs with holdfast bulk workflows terminate --name %[1]s --is active",
 	program.UnknownActivity:  "bind an activity with the name %[1]q until no run needs it",
 	program.UnknownSchedule:  "the schedule ends when it is next due; declare it again if it is still needed",
 	program.UnknownScheduled: "its stored schedules wait; bind a workflow with the name %[1]q, or remove them with holdfast schedules delete",
+}
+
+// Cure returns what an operator can do about a name without code.
+func Cure(what program.Unknown, name string) string {
+	if !strings.Contains(cures[what], "%") {
+		return cures[what]
+	}
+	return fmt.Sprintf(cures[what], name)
 }
 
 // Census collects findings.
@@ -69,6 +77,7 @@ type Census struct {
 	handlers    map[string]map[string]bool // by kind: names and aliases
 	activities  map[string]bool
 	found       map[place]*Finding
+	uses        int
 }
 
 type place struct {
@@ -100,15 +109,13 @@ func (c *Census) Partition(p *engine.Partition) {
 	sampled := map[string]int{}
 	p.Survey(func(h *engine.Held) {
 		for _, name := range h.Activities {
-			if !c.activities[name] {
-				c.add(program.UnknownActivity, "", name, h.Ref)
-			}
+			c.Activity(h.Ref, name)
 		}
 		if !c.served(h) {
 			return
 		}
 		for _, name := range h.Handlers {
-			c.handler(h.Ref, name)
+			c.Handler(h.Ref, name)
 		}
 		if sampled[h.Ref.Kind]++; h.Exists && sampled[h.Ref.Kind] <= sampleMax {
 			state := p.State(h.Ref)
@@ -119,7 +126,7 @@ func (c *Census) Partition(p *engine.Partition) {
 		switch m.Kind {
 		case msg.MessageCall, msg.MessageSend, msg.MessageTailCall, msg.MessageSignal:
 			if c.handlers[m.Target.Kind] != nil {
-				c.handler(m.Target, m.Handler)
+				c.Handler(m.Target, m.Handler)
 			}
 		}
 	})
@@ -140,7 +147,15 @@ func (c *Census) served(h *engine.Held) bool {
 	return false
 }
 
-func (c *Census) handler(of msg.Ref, name string) {
+// Activity checks the activity of a task of an instance.
+func (c *Census) Activity(of msg.Ref, name string) {
+	if !c.activities[name] {
+		c.add(program.UnknownActivity, "", name, of)
+	}
+}
+
+// Handler checks the handler of a reminder or message of an instance.
+func (c *Census) Handler(of msg.Ref, name string) {
 	if known := c.handlers[of.Kind]; name != "" && known != nil && !known[name] && !strings.HasPrefix(of.Kind, `\`) {
 		c.add(program.UnknownHandler, of.Kind, name, of)
 	}
@@ -166,14 +181,14 @@ func (c *Census) Kind(of msg.Ref) { c.served(&engine.Held{Ref: of, Exists: true}
 func (c *Census) add(what program.Unknown, kind, name string, of msg.Ref) {
 	at := place{what, kind, name}
 	if c.found[at] == nil {
-		cure := cures[what]
-		if strings.Contains(cure, "%") {
-			cure = fmt.Sprintf(cure, name)
-		}
-		c.found[at] = &Finding{What: what, Kind: kind, Name: name, Example: of.String(), Cure: cure}
+		c.found[at] = &Finding{What: what, Kind: kind, Name: name, Example: of.String(), Cure: Cure(what, name)}
 	}
 	c.found[at].Count++
+	c.uses++
 }
+
+// Uses returns the sum of the counts of all findings.
+func (c *Census) Uses() int { return c.uses }
 
 // Findings returns all findings, sorted by What, Kind and Name.
 func (c *Census) Findings() []*Finding {
