@@ -63,7 +63,9 @@ func TestOperatorEndsWorkWhoseCodeIsGone(t *testing.T) {
 				}
 				_, _ = r.parent.Submit(c, "p", 0)
 				if w.Sleep(c, time.Minute); deployed() {
-					_, _ = r.parent.Terminate(c, "p"), r.old.Terminate(c, "h")
+					_ = r.old.Terminate(c, "h") // its start may have been under way
+					w.Sleep(c, time.Minute)
+					_ = r.parent.Terminate(c, "p")
 					return
 				}
 				_, _ = r.next.Submit(c, "n", 0)

@@ -1,6 +1,9 @@
 package engine
 
-import "github.com/holdfast-io/holdfast/internal/msg"
+import (
+	"github.com/holdfast-io/holdfast/internal/engine/answers"
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
 
 // This file serves operators at instances of retired kinds: the data has such a kind, and the program does not.
 
@@ -19,6 +22,27 @@ func (q request) retiredRules() (list []msg.KindRule) {
 // isForWorkflow reports whether the target is a workflow, which may be retired.
 func (q request) isForWorkflow() bool {
 	return q.Mode == msg.ModeWorkflow || q.p.kinds[q.Target.Kind].isWorkflow()
+}
+
+// terminateStart gives up the start at which a retired workflow is parked before it has a run, and replies. It
+// reports false if there is no such start.
+func (q request) terminateStart(id answers.Identity) bool {
+	p, i := q.p, q.p.findInstance(q.Target)
+	if i == nil || i.kind != nil || i.workflow() != nil {
+		return false
+	}
+	p.queueInbox(i)
+	p.startNext(i)
+	if i.live == nil || i.live.culprit == nil || i.live.culprit.message.Handler != msg.HandlerRun {
+		return false
+	}
+	p.unpark(i)
+	record := p.recordOf(i)
+	q.rememberReply(record, id, msg.Fingerprint{})
+	p.giveUpInto(record, p.queues.pop(i), msg.CodeCancelled, "its workflow has no code, and an operator has terminated it")
+	q.reply(record.Index, msg.Reply{Found: true})
+	p.startNext(i)
+	return true
 }
 
 // clearForDelete lets a delete reach an entity of a retired kind. It ends the initialiser, and resumes the entity,

@@ -33,3 +33,19 @@ func TestDeleteOfARetiredEntityMakesDeadLettersOfItsMessages(t *testing.T) {
 		r.sameAfterReplay()
 	}
 }
+
+func TestTerminateGivesUpTheStartOfARetiredWorkflow(t *testing.T) {
+	r := newRig(t, 1, Limits{}, thing(msg.HandlerRun)) // an entity keeps the message in its inbox, like a start under way
+	r.program[msg.HandlerRun], r.holding["a"] = add, true
+	start := r.call(msg.Request{Operation: msg.OperationSubmit, Target: ref("a"), Handler: msg.HandlerRun})
+	r.config.Kinds = nil
+	r.restart(nil)
+	for range 2 { // the client repeats it
+		want(t, r.call(msg.Request{Operation: msg.OperationTerminate, Mode: msg.ModeWorkflow, Target: ref("a"), Identity: session(1, 1)}), "")
+	}
+	want(t, r.call(msg.Request{Operation: msg.OperationResult, Invocation: start.Invocation}), msg.CodeCancelled)
+	if p := r.partitions[0]; p.parked.Len() > 0 || p.deadLetters.Len() != 1 {
+		t.Errorf("got %d parked and %d dead letters, want only one dead letter", p.parked.Len(), p.deadLetters.Len())
+	}
+	r.sameAfterReplay()
+}

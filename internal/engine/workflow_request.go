@@ -200,7 +200,7 @@ func (q request) cancel() {
 // terminate ends the run of a workflow at once.
 func (q request) terminate() {
 	id := q.identityOf(" terminate")
-	if q.isRepeat(id, msg.Fingerprint{}) {
+	if q.isRepeat(id, msg.Fingerprint{}) || q.terminateStart(id) {
 		return
 	}
 	if i := q.runningWorkflow(msg.WorkflowTerminated); i != nil {
