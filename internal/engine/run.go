@@ -92,11 +92,29 @@ func (p *Partition) startNext(i *instance) {
 		}
 	}
 	if i.isWorkflow() {
+		if i.kind == nil && i.hasMessageForOpenRun() {
+			p.parkRun(i, missingBinding("workflow "+i.ref.Kind).Message, false)
+		}
 		p.startNextTurn(i)
 		earlySignals{p, i}.watch()
 		return
 	}
 	p.releaseInstance(i)
+}
+
+// hasMessageForOpenRun reports whether a signal, a start or an update is queued at a run or an initialiser
+// that is not parked. Without its kind it has to wait for the code: startNextTurn would give it up for its unknown handler.
+func (i *instance) hasMessageForOpenRun() bool {
+	if w := i.workflow(); i.live == nil || i.live.parked != nil || w.Status.Ended() || w.HandedOver() {
+		return false
+	}
+	for n := range i.live.queue.Len() {
+		switch (*i.live.queue.At(n)).message.Kind {
+		case msg.MessageCall, msg.MessageSend, msg.MessageTailCall, msg.MessageSignal:
+			return true
+		}
+	}
+	return false
 }
 
 // mayStart reports whether the next input may run.
