@@ -177,6 +177,10 @@ func (f runRecord) sendStep(out *msg.Outgoing, traceparent string, last bool) {
 	m := messageTo(f.i.ref, out, kind, to, traceparent)
 	// A refusal leaves no run, and the parent of such a child may never read it.
 	m.Sent = out.Kept && (last || f.p.kinds[out.Target.Kind].isQueued()) && !invariant.Mutated(invariant.LoseRefusedChild)
+	if k := f.p.kinds[out.Target.Kind]; last && kind == msg.MessageCall && k != nil { // no turn follows that could read an error
+		h := k.handlers[out.Handler]
+		m.Sent = m.Sent || h != nil && h.Mode == msg.ModeUpdate
+	}
 	f.addLineage(m)
 	lock.SetLock(m, f.i.holder(f.w), f.w, out.Hold)
 	f.p.sendOrRaise(f.Record, m, out)
