@@ -21,3 +21,13 @@ func (i *Ingress) findInvocation(ctx context.Context, r *msg.Request) msg.Reply 
 	all := i.sendToAll(r, w, chooseSuccess)
 	return i.wait(ctx, w, r.Invocation, func() { i.abandonAll(all) })
 }
+
+// SendForLetter is Send for a request about a dead letter. It asks all partitions: the letter of an event is at
+// its first key, which may not be in the partition of its id.
+func (i *Ingress) SendForLetter(r *msg.Request, w msg.Waiter) (abandon func()) {
+	if err := i.admit(r); err != nil {
+		return i.sendAdmitted(r, w, err)
+	}
+	all := i.sendToAll(r, w, chooseSuccess)
+	return func() { i.abandonAll(all) }
+}

@@ -112,7 +112,15 @@ func (c *call) enter(p *process, r *msg.Request, w msg.Waiter) (leave func()) {
 	if c.client.frontend || r.Hidden {
 		return p.ingress.SendHidden(r, w)
 	}
+	if isForLetter(r) {
+		return p.ingress.SendForLetter(r, w)
+	}
 	return p.ingress.Send(r, w)
+}
+
+// isForLetter reports whether a request names a dead letter. Its id does not tell which partition replies.
+func isForLetter(r *msg.Request) bool {
+	return r.Operation == msg.OperationRedeliver || r.Operation == msg.OperationDiscard
 }
 
 // anyProcess returns the process of a random machine, or nil if that has none.
@@ -159,7 +167,7 @@ func (c *call) Answer(r msg.Reply) {
 	if w.doomed() || c.ended {
 		return
 	}
-	if r.Err == nil && r.Invocation == c.request.Invocation {
+	if r.Err == nil && r.Invocation == c.request.Invocation && !isForLetter(c.request) {
 		w.watch.replied(r.Invocation, c.sent)
 	}
 	if r.Err == ingress.ErrStopped {
