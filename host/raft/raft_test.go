@@ -306,6 +306,7 @@ func TestNewReplicaMayTakeTheAddressThatAnotherHasLeft(t *testing.T) {
 		r.start(1, 2)
 		leader := r.replicas[r.lead()]
 		r.wantError(leader.Add(r.Context(), 4, addressOf(9)), ErrInvalidChange, "replica 3 has the address 127.0.0.1:9")
+		r.must(leader.Add(r.Context(), 3, addressOf(3))) // repeats the change that is in the log
 		r.must(leader.Add(r.Context(), 4, addressOf(3)))
 	})
 }

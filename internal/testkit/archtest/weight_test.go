@@ -4,6 +4,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -40,7 +41,12 @@ func TestNewProjectStaysSmall(t *testing.T) {
 	t.Run("bytes", func(t *testing.T) {
 		fulltest.Slow(t, "builds a program")
 		program := filepath.Join(project.Dir, "program")
-		goForImage(t, "build", "-trimpath", "-ldflags=-s", "-o", program, main)
+		dockerfile, _ := os.ReadFile(filepath.Join(project.Dir, "Dockerfile"))
+		build := regexp.MustCompile(`go (build .*-o) `).FindSubmatch(dockerfile)
+		if build == nil {
+			t.Fatalf("got no go build in the Dockerfile:\n%s", dockerfile)
+		}
+		goForImage(t, append(strings.Fields(string(build[1])), program, main)...)
 		info, err := os.Stat(program)
 		if err != nil {
 			t.Fatal(err)

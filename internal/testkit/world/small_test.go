@@ -24,8 +24,8 @@ func TestSmallDiskIsEnough(t *testing.T) {
 		} {
 			c.Rates[kind] = 0
 		}
-		if result := run(c, clients, 8*operations); result.Violation != "" {
-			t.Errorf("seed %d: %s", seed, result.Violation)
+		if result := run(c, clients, 8*operations); result.Violation != "" || result.Published == 0 {
+			t.Errorf("seed %d: got %d checkpoints and the violation %q, want some and none", seed, result.Published, result.Violation)
 		}
 	}
 }
