@@ -137,6 +137,7 @@ func TestOverlapPoliciesDecideAboutTimesDuringARun(t *testing.T) {
 	during(skip).wants("11:00", 0, 2).end(nil).until("14:00").wants("14:00", 0, 2)
 	during(wait).wants("11:00", 2, 0).end(nil).wants("12:00", 1, 0).end(msg.Invalid("no")).wants("13:00", 0, 0)
 	during(cancel).wants("11:00, cancel 11:00, cancel 11:00", 1, 1).end(nil).wants("13:00", 0, 1).until("14:00").wants("cancel 13:00", 1, 1)
+	during(cancel).until("18:10").wants("11:00, cancel 11:00, cancel 11:00, cancel 11:00", 1, 6) // at 12:00, 13:00 and 15:00
 }
 
 // refuse lets a full queue refuse the last run that was called.

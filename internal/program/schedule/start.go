@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/binary"
 	"fmt"
+	"math/bits"
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/base/invariant"
@@ -105,7 +106,10 @@ func (t *turn) admit(times span) {
 	case t.Overlap == cancel:
 		t.dropOnTime()
 		if r := t.Running; r != nil && r.Reason == onTime {
-			t.outcome.Sends = append(t.outcome.Sends, msg.Outgoing{Kind: msg.MessageCancel, Target: msg.Ref{Kind: t.workflow, Key: r.ID}})
+			// A paused run keeps each cancellation, and a restarted one needs another: so they come at growing intervals.
+			if r.Overlaps++; bits.OnesCount(r.Overlaps) == 1 {
+				t.outcome.Sends = append(t.outcome.Sends, msg.Outgoing{Kind: msg.MessageCancel, Target: msg.Ref{Kind: t.workflow, Key: r.ID}})
+			}
 		}
 	}
 	if !t.add(times) {

@@ -39,8 +39,9 @@ type State struct {
 
 // call is a run whose end the schedule awaits.
 type call struct {
-	ID     string `json:"id"`
-	Reason reason `json:"reason,omitempty"`
+	ID       string `json:"id"`
+	Reason   reason `json:"reason,omitempty"`
+	Overlaps uint   `json:"overlaps,omitempty"` // times that were due to cancel it; release 0.3.0 does not keep it
 }
 
 // refusal says that a full queue has refused the last start that has a reply, or that the code could not start a run.
