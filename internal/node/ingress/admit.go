@@ -46,8 +46,15 @@ func (i *Ingress) admit(r *msg.Request) *msg.Error {
 	if err := CheckKey(r); err != nil {
 		return err
 	}
+	if r.Operation == msg.OperationDelete && i.kinds[r.Target.Kind] == nil {
+		r.Headers = append(slices.Clip(r.Headers), msg.Header{Name: headerRetired, Value: "true"})
+	}
 	return i.admitHandler(kind, r)
 }
+
+// headerRetired marks a delete whose sender lacks the kind. Such a delete gives up the messages before it. Without
+// the header, an owner that lacks the kind only has an older program, and those messages wait for the newer one.
+const headerRetired = ":retired"
 
 // AdmitForwarded returns an error if this program cannot process a request that another node has
 // admitted, because that node has another version of the program.
@@ -61,7 +68,8 @@ func (i *Ingress) AdmitForwarded(r *msg.Request) *msg.Error {
 		return nil
 	}
 	served := i.kinds[r.Target.Kind]
-	if served == nil && needsCode(r) || r.Operation.RunsHandler() && served.handlers[r.Handler] == nil {
+	needed := needsCode(r) || r.Operation == msg.OperationDelete && msg.HeaderOf(r.Headers, headerRetired) == ""
+	if served == nil && needed || r.Operation.RunsHandler() && served.handlers[r.Handler] == nil {
 		return msg.Errorf(msg.CodeUnavailable,
 			"the node that owns %s has another version of the program, without %s: deploy the version to all nodes", r.Target, r.Handler)
 	}

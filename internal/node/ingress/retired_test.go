@@ -55,3 +55,14 @@ func TestRequestThatIsAbandonedDuringASearchLeavesNoWaiter(t *testing.T) {
 		t.Errorf("got %+v, want the request and its CommandLeave", told)
 	}
 }
+
+func TestOwnerWithoutAKindTakesOnlyTheDeleteOfANodeThatLacksItToo(t *testing.T) {
+	i, request := openIngress(now(basketRule())), &msg.Request{Operation: msg.OperationDelete, Target: basket}
+	if err := i.AdmitForwarded(request); err == nil || err.Code != msg.CodeUnavailable {
+		t.Errorf("got %v for the delete of a newer program, want unavailable", err)
+	}
+	i.Do(t.Context(), request)
+	if err := i.AdmitForwarded(request); err != nil {
+		t.Errorf("got %v for the delete of a retired kind", err)
+	}
+}
