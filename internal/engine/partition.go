@@ -132,7 +132,7 @@ func newPartition(c Config, bound *bindingTable, locks *lock.Table) *Partition {
 	p.channels, p.answers = channel.New(c.Partition, c.Partitions, limits), answers.New(limits)
 	p.attempts, p.deadLetters = attempts.New(limits), deadletter.New(limits)
 	p.inboxes.archive, p.queues.locks, p.deadlocks.p, p.holding.p = p.archive.Table, p.locks, p, p
-	p.tickets = ticketBook{present: &p.present, count: &p.stats.Tickets, rules: &p.rules, channels: p.channels, locks: locks, timers: &p.timers, log: p}
+	p.tickets = ticketBook{present: &p.present, count: &p.stats.Tickets, channels: p.channels, locks: locks, timers: &p.timers, log: p}
 	indexed := views.Config{Partition: c.Partition, Partitions: c.Partitions, Indexes: c.Indexes}
 	if c.Index != nil {
 		indexed.Kinds = c.Kinds

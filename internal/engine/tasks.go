@@ -138,7 +138,7 @@ func (a activity) perform(index msg.Index) {
 	a.p.stats.TasksAsked++
 	run := &msg.TaskRun{Target: a.i.ref, Task: attempt, Inherited: a.inherited}
 	if a.ticket != nil {
-		run.Ticket = new(a.ticket.Ticket)
+		a.ticket.addTo(run)
 	}
 	a.p.out.perform(run, index)
 	a.inherited = false

@@ -4,8 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/tidwall/btree"
-
 	"github.com/holdfast-io/holdfast/internal/base/invariant"
 	"github.com/holdfast-io/holdfast/internal/engine/channel"
 	"github.com/holdfast-io/holdfast/internal/engine/lock"
@@ -29,12 +27,13 @@ import (
 type ticket struct {
 	msg.Ticket
 
-	task  *task     // that wants the permit; nil once the ticket is spent, and for a run
-	inUse bool      // a runner has the attempt, and has not reported its end
-	began msg.Time  // the function began no later than this; 0: it has not begun
-	hold  msg.Time  // of an inherited attempt: the permit is not released earlier
-	endAt msg.Index // of the record that deletes it, while that is written
-	timer *timer    // of the release; of a run: of its deadline
+	task   *task     // that wants the permit; nil once the ticket is spent, and for a run
+	weight int       // of its key, as in the grant. It is not stored: an inherited attempt waits for no slot
+	inUse  bool      // a runner has the attempt, and has not reported its end
+	began  msg.Time  // the function began no later than this; 0: it has not begun
+	hold   msg.Time  // of an inherited attempt: the permit is not released earlier
+	endAt  msg.Index // of the record that deletes it, while that is written
+	timer  *timer    // of the release; of a run: of its deadline
 }
 
 // shown returns a copy of a ticket that waits, or nil. The ticket may be nil.
@@ -99,7 +98,6 @@ func (i *instance) allTickets() []*ticket {
 type ticketBook struct {
 	*present
 	count    *int // of all tickets, also outside of memory
-	rules    *btree.Map[string, msg.KindRule]
 	channels *channel.Table
 	locks    *lock.Table // for the partition of a queue
 	timers   *timers.Set[*Partition]
@@ -176,10 +174,7 @@ func (k *ticketBook) concernsTickets(r *msg.Record) bool {
 // writeTicket writes a new ticket and its message into a record. The record has to be the next one.
 func (k *ticketBook) writeTicket(r *msg.Record, i *instance, t msg.Ticket, note msg.Note) {
 	t.Name = msg.TicketName{Run: k.index + 1, Step: msg.StepNumber(len(r.Tickets))}
-	rule, _ := k.rules.Get(i.ref.Kind) // the application may have lost the kind
-	if note.Affinity = rule.Affinity; i.kind != nil {
-		note.Affinity = i.kind.Affinity
-	}
+	note.Affinity = k.locks.Affinity(i.ref.Kind)
 	note.Key, note.Priority, note.Activity, note.Confirm = t.Key, t.Priority, t.Activity, t.Unconfirmed
 	r.Tickets = append(r.Tickets, t)
 	k.tellQueue(r, &t, msg.QueueAsk, note)

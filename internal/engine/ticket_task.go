@@ -26,6 +26,9 @@ func (t *task) wanted() *ticket {
 	return t.ticket
 }
 
+// addTo gives an attempt its permit.
+func (t *ticket) addTo(run *msg.TaskRun) { run.Ticket, run.Weight = new(t.Ticket), t.weight }
+
 // awaitPermit asks for a permit unless the attempt has a ticket, and waits for it until the deadline.
 func (a activity) awaitPermit() {
 	if a.wanted() == nil {
@@ -41,6 +44,7 @@ func (a activity) awaitPermit() {
 // writeAsk writes the ticket of the present attempt into a record.
 func (a activity) writeAsk(r *msg.Record) {
 	note := msg.Note{Since: a.Asked, Again: a.Attempt > 1 || a.ticket != nil || a.inherited}
+	note.Again = note.Again || len(r.Discarded) > 0 && len(r.DeadLetters) == 0 // a redelivery must not supersede newer work
 	if a.Attempt == 1 {
 		note.Since = max(a.Asked, a.Due)
 	}
@@ -76,7 +80,7 @@ func (q permits) answerAttempt(t *ticket, m *msg.Message, note *msg.Note) {
 		r.Tickets[0].Granted, r.Tickets[0].TellAfter = true, note.TellAfter
 		p.commit(r)
 		p.timers.Disarm(a.timer)
-		a.timer, a.inherited, t.inUse = nil, false, true
+		a.timer, a.inherited, t.inUse, t.weight = nil, false, true, note.Weight
 		a.perform(r.Index)
 	}
 }

@@ -101,6 +101,7 @@ type Note struct {
 	Ago   time.Duration // the work began at least this long before the message was sent
 
 	TellAfter time.Duration // PermitGrant: work that runs this long sends QueueBegan; 0 means never
+	Weight    int           // PermitGrant: of the key; 0 means 1
 	Err       *Error        // PermitRefuse: CodeResourceExhausted or CodeSuperseded
 }
 

@@ -95,7 +95,8 @@ func AppendNote(b []byte, n *Note) []byte {
 	b = AppendBoolField(b, 9, n.Began)
 	b = AppendVarintField(b, 10, int64(n.Ago))
 	b = AppendVarintField(b, 11, int64(n.TellAfter))
-	return AppendErrorField(b, 12, n.Err)
+	b = AppendErrorField(b, 12, n.Err)
+	return AppendVarintField(b, 1000, int64(n.Weight))
 }
 
 // Payload returns the note as the payload of a message.
@@ -132,6 +133,8 @@ func DecodeNote(b []byte) (n Note, err error) {
 			n.TellAfter = time.Duration(d.Varint())
 		case 12:
 			n.Err = d.ErrorValue()
+		case 1000:
+			n.Weight = int(d.Varint())
 		default:
 			d.Unknown()
 		}

@@ -140,6 +140,9 @@ func (w *Workflow) Scheduled() bool { return w.Due > 0 && w.Status == WorkflowRu
 // AwaitsPermit reports whether the run waits in a queue.
 func (w *Workflow) AwaitsPermit() bool { return w.Queued && w.Status == WorkflowRunning }
 
+// AwaitsBeginning reports whether the run waits for its time or in a queue.
+func (w *Workflow) AwaitsBeginning() bool { return w.Scheduled() || w.AwaitsPermit() }
+
 // HandedOver reports whether the function of the run has returned with a tail call of another
 // instance. The run may still wait for the result.
 func (w *Workflow) HandedOver() bool { return w.Next.Kind != "" }
@@ -328,6 +331,7 @@ type Pending struct {
 	Due      Time         // of the timer or the next attempt; 0 means none
 	Task     *Task        // of an activity: only Retry, Deadline, FailedAt and a small Input
 	Ticket   *Ticket      // ObstaclePermit; nil until a run has asked
+	At       Ref          // of a step that waits at another instance, if it has reported its place
 }
 
 // Journal holds the encoded entries of a journal. It implements Fields for an instance
@@ -442,6 +446,7 @@ type TaskRun struct {
 	// Ticket is not nil if the attempt holds a permit; its runner then reports its Use. The runner never begins such an
 	// attempt if it is Inherited: it adopts it, or reports its end without an outcome once no process can run it.
 	Ticket *Ticket
+	Weight int // with Ticket: of its key, in the wait for a slot; 0 means 1
 }
 
 // NeverBegins reports whether an attempt is only requested for a report on its permit.

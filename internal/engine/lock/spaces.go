@@ -18,13 +18,14 @@ type Config struct {
 }
 
 // Spaces maps instances to the keys that are locked for them, and events to the instances
-// that they touch. It never changes.
+// that they touch. It does not change after the start of its partition.
 type Spaces struct {
 	partition  msg.Partition
 	partitions int
 	kinds      map[string]*msg.Kind
 	members    map[string][]string // kinds by space
 	events     map[string]*event
+	retired    map[string]string // affinities of the recorded kinds that the program lacks
 }
 
 // event has the subscribers of an event that the program serves.
@@ -153,11 +154,32 @@ func (s *Spaces) compare(a, b msg.Ref) int {
 	return a.Compare(b)
 }
 
+// Remember notes a recorded kind, so that its instances keep their place if the program lacks it.
+func (s *Spaces) Remember(rule msg.KindRule) {
+	if rule.Affinity == "" || s.kinds[rule.Kind] != nil {
+		return
+	}
+	if s.retired == nil {
+		s.retired = map[string]string{}
+	}
+	s.retired[rule.Kind] = rule.Affinity
+}
+
+// Affinity returns the affinity of a kind, which may be retired.
+func (s *Spaces) Affinity(kind string) string {
+	if k := s.kinds[kind]; k != nil {
+		return k.Affinity
+	}
+	return s.retired[kind]
+}
+
 // Place returns the partition of an instance. The affinity is used only if the kind is
 // unknown.
 func (s *Spaces) Place(ref msg.Ref, affinity string) msg.Partition {
 	if k := s.kinds[ref.Kind]; k != nil {
 		affinity = k.Affinity
+	} else if affinity == "" {
+		affinity = s.retired[ref.Kind]
 	}
 	return msg.PartitionOf(ref, affinity, s.partitions)
 }

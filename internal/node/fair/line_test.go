@@ -9,7 +9,8 @@ import (
 )
 
 // Goal: the invariants of the package. Method: scripts. "a1" adds an attempt of the key a with the age 1, "a1!9"
-// one with a priority, and "_1" one without a permit. "." takes the first, "-a1" removes one, and "<a1" returns one.
+// one with a priority, and "_1" one without a permit. The key w has the weight 3.
+// "." takes the first, "-a1" removes one, and "<a1" returns one.
 
 type item struct {
 	name string
@@ -25,6 +26,9 @@ func newItem(word string) *item {
 	if name[0] != '_' {
 		i.run.Ticket = &msg.Ticket{Claim: msg.Claim{Queue: "q", Key: name[:1], Priority: priority}}
 	}
+	if name[0] == 'w' {
+		i.run.Weight = 3
+	}
 	return i
 }
 
@@ -32,6 +36,7 @@ func TestLineKeepsTheOrderOfQueues(t *testing.T) {
 	for claim, c := range map[string]struct{ script, want string }{
 		"the highest priority is first":         {"a1 a2!-1 b3 a4!9 b5!3", "a4 b5 a1 b3 a2"},
 		"keys take turns":                       {"a1 a2 a3 a4 b5 b6 c7", "a1 b5 c7 a2 b6 a3 a4"},
+		"keys have turns by their weights":      {"a1 a2 a3 w4 w5 w6 w7 w8 w9", "w4 w5 a1 w6 w7 w8 a2 w9 a3"},
 		"a new key waits for one round at most": {"a1 a2 a3 a4 a5 . . b6", "a1 a2 a3 b6 a4 a5"},
 		"a key that comes back saves no turn":   {"a1 a2 a3 b4 . . b5 . . b6", "a1 b4 a2 b5 a3 b6"},
 		"urgent turns cost no others":           {"a1 a2 a3 b4!1 b5!1 b6!1 . . . b7", "b4 b5 b6 a1 b7 a2 a3"},

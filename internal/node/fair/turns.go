@@ -10,8 +10,8 @@ import (
 // This file orders the attempts with permits as a queue orders its tickets: each key has a tag, the lowest tag
 // goes first, and each priority has its own clock.
 
-// round is the virtual time between two turns of a key.
-const round = 1
+// round is the virtual time in which a key has as many turns as its weight. The numbers to 16 divide it.
+const round = 720_720
 
 // turns has the keys that wait, the next one first. The zero value is empty.
 type turns struct {
@@ -31,6 +31,7 @@ type level struct {
 type key struct {
 	rank
 	claim   msg.Claim
+	step    int64 // virtual time between two of its turns
 	level   *level
 	entries ranking
 }
@@ -46,16 +47,17 @@ func (t *turns) first() *entry { return t.order[0].(*key).entries[0].(*entry) }
 
 func (t *turns) add(item any, r *msg.TaskRun) *entry {
 	t.numbers++
-	k := t.keys[r.Ticket.Claim]
+	k, step := t.keys[r.Ticket.Claim], round/int64(max(r.Weight, 1))
 	if k == nil {
-		k = t.addKey(r.Ticket.Claim)
+		k = t.addKey(r.Ticket.Claim, step)
 	}
+	k.step = step                                                           // the newest grant has the present weight
 	e := &entry{rank{tag: int64(r.Task.Asked), number: t.numbers}, item, k} // a retry keeps its age, as in the queue
 	heap.Push(&k.entries, e)
 	return e
 }
 
-func (t *turns) addKey(c msg.Claim) *key {
+func (t *turns) addKey(c msg.Claim, step int64) *key {
 	if t.keys == nil {
 		t.keys, t.levels = map[msg.Claim]*key{}, map[int64]*level{}
 	}
@@ -65,7 +67,7 @@ func (t *turns) addKey(c msg.Claim) *key {
 		t.levels[c.Priority] = l
 	}
 	l.keys++
-	k := &key{rank: rank{priority: c.Priority, tag: l.clock + round, number: t.numbers}, claim: c, level: l}
+	k := &key{rank: rank{priority: c.Priority, tag: l.clock + step, number: t.numbers}, claim: c, level: l}
 	t.keys[c] = k
 	heap.Push(&t.order, k)
 	return k
@@ -76,7 +78,7 @@ func (t *turns) charge(e *entry) {
 	k := e.key
 	t.numbers++
 	k.level.clock = k.tag
-	k.tag, k.number = k.tag+round, t.numbers
+	k.tag, k.number = k.tag+k.step, t.numbers
 	heap.Fix(&t.order, k.at)
 }
 

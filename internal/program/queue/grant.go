@@ -125,7 +125,7 @@ func (t *turn) grant(k *key) {
 	k.Tag += limits.step()
 	t.refresh(k)
 	per := min(cmp.Or(total.Per, limits.Per), cmp.Or(limits.Per, total.Per))
-	t.send(id, w.Affinity, msg.PermitGrant, msg.Note{TellAfter: per / 10})
+	t.send(id, w.Affinity, msg.PermitGrant, msg.Note{TellAfter: per / 10, Weight: limits.Weight})
 }
 
 func (u *usage) take(counts bool) {

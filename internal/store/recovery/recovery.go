@@ -283,11 +283,16 @@ type NewKinds struct {
 }
 
 // CheckKinds compares the kinds of a program with those that the partitions of a log group
-// were made for.
+// were made for. Only the first partition records those, so it tells the others.
 func CheckKinds(group []partition.Recovered, kinds []msg.Kind) (NewKinds, error) {
 	rules, err := group[0].Engine.CheckKinds(kinds)
 	if err != nil {
 		return NewKinds{}, fmt.Errorf("%w: %w", host.ErrIncompatible, err)
+	}
+	for _, rule := range group[0].Engine.Tables().Rules.Values() {
+		for _, p := range group {
+			p.Engine.Tables().Locks.Remember(rule)
+		}
 	}
 	return NewKinds{group[0].ID, rules}, nil
 }
