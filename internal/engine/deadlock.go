@@ -26,6 +26,8 @@ type deadlocks struct {
 	p      *Partition
 	places deadlock.Places
 	queues map[msg.Ref]*queueWatch
+
+	hasQueues bool // a workflow of the program is in a queue
 }
 
 const (
@@ -48,7 +50,7 @@ func (p *Partition) stepProbe(c *msg.Command) {
 	case b.Asks > 0:
 		d.answerAsk(b)
 	case b.Finish:
-		d.failFinish(b.Victim, b.Stamp)
+		d.failFinish(b)
 	case b.Victim.Run > 0:
 		d.refuseWait(b.Victim, b.At)
 	case !b.Waiter.IsZero():
@@ -183,15 +185,22 @@ func (d *deadlocks) continueSearch(s *msg.Search, loaded msg.Ref) {
 			return
 		}
 	}
-	run, at, ok := deadlock.Victim(s.Found)
-	if !ok {
-		return
+	if run, at, ok := deadlock.Victim(s.Found); ok {
+		d.sendProbe(d.victimProbe(s.Found, run, at))
 	}
-	b := &msg.Probe{To: p.partitionOf(at.Ref, ""), Victim: run, At: at}
-	if own := slices.IndexFunc(s.Found, func(w msg.Wait) bool { return w.Party == run && w.Finishes }); own >= 0 {
-		b.At, b.Finish, b.Stamp = msg.Party{}, true, s.Found[own].Stamp
+}
+
+// victimProbe returns the message that ends a deadlock. The run is zero if an event steps back.
+func (d *deadlocks) victimProbe(found []msg.Wait, run, at msg.Party) *msg.Probe {
+	own := slices.IndexFunc(found, func(w msg.Wait) bool { return w.Party == run })
+	switch {
+	case own < 0:
+	case found[own].Finishes:
+		return &msg.Probe{To: d.p.partitionOf(run.Ref, ""), Victim: run, Finish: true, Stamp: found[own].Stamp}
+	case slices.ContainsFunc(found, func(w msg.Wait) bool { return w.Party.Line != "" }): // release 0.3.0 has marked no wait in Finish, so the journal has to tell
+		return &msg.Probe{To: d.p.partitionOf(run.Ref, ""), Victim: run, At: at, Finish: true, Stamp: found[own].Stamp}
 	}
-	d.sendProbe(b)
+	return &msg.Probe{To: d.p.partitionOf(at.Ref, ""), Victim: run, At: at}
 }
 
 // waitOf returns what a party waits for.
@@ -297,10 +306,23 @@ func (d *deadlocks) refuseWait(run, at msg.Party) {
 }
 
 // failFinish ends a deadlock with an error for a run that waits for the work that it has sent. The work stays.
-func (d *deadlocks) failFinish(run msg.Party, stamp uint64) {
-	p := d.p
-	wait := d.waitOf(run)
-	if !wait.Finishes || wait.Stamp != stamp || len(wait.For) == 0 {
+// If the run waits for another step, the probe goes on to the place of that.
+func (d *deadlocks) failFinish(b *msg.Probe) {
+	p, run := d.p, b.Victim
+	i := p.findInstance(run.Ref)
+	if i == nil || i.workflow() == nil || i.workflow().Run != run.Run {
+		return
+	}
+	wait, steps := d.waitOfRun(i)
+	isSent := func(number msg.StepNumber) bool {
+		step := i.stepNumbered(number)
+		return step != nil && step.Kind == msg.StepSend
+	}
+	switch n := slices.Index(wait.For, b.At); {
+	case wait.Stamp != b.Stamp || len(wait.For) == 0, n < 0 && !wait.Finishes:
+		return
+	case n >= 0 && (len(steps) == 0 || !isSent(steps[n])):
+		d.sendProbe(&msg.Probe{To: p.partitionOf(b.At.Ref, ""), Victim: run, At: b.At})
 		return
 	}
 	p.stats.Deadlocks++

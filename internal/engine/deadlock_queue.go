@@ -25,6 +25,7 @@ type queueWatch struct {
 func (d *deadlocks) watchQueues() {
 	for n := range d.p.config.Kinds {
 		ref := msg.Ref{Kind: msg.QueueKind, Key: d.p.config.Kinds[n].Queue}
+		d.hasQueues = d.hasQueues || ref.Key != ""
 		if ref.Key != "" && d.p.partitionOf(ref, "") == d.p.config.Partition {
 			d.watchQueue(ref)
 		}
@@ -175,7 +176,7 @@ func (d *deadlocks) askPlaces(i *instance, steps []msg.StepNumber) {
 	}
 	d.places.Put(asked, msg.Party{}, p.now)
 	ask := func(step msg.StepNumber, target msg.Ref) {
-		if p.kinds[target.Kind].isWorkflow() {
+		if k := p.kinds[target.Kind]; k.isWorkflow() || k == nil && target.Kind != "" { // a retired one may be a workflow
 			d.sendProbe(&msg.Probe{To: p.partitionOf(target, ""), Asks: hopsMax, At: msg.Party{Ref: target},
 				Waiter: msg.ReplyTo{Origin: p.config.Partition, Target: i.ref, Run: w.Run, Step: step}})
 		}

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"cmp"
+	"time"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
@@ -13,10 +14,14 @@ import (
 //  1. While a due signal is in the inbox of a workflow without a header, a timer is armed, or the inbox is not queued yet.
 //  2. A signal expires Limits.SignalRetention after the latest of three times: its arrival, the end of its delay, and
 //     owned.dated. Earlier releases do not write Record.Dated, so their signals get the whole time after an upgrade.
+//  3. An expiry deletes no dead letter. While those take half of their room, the signal stays.
 type earlySignals struct {
 	p *Partition
 	i *instance
 }
+
+// expiryPause is the time after which a signal that has found no room among the dead letters tries again.
+const expiryPause = time.Hour
 
 // isSignal reports whether a message is a signal for the workflow of the instance.
 func (i *instance) isSignal(m *msg.Message) bool {
@@ -75,7 +80,10 @@ func (e earlySignals) fire(p *Partition) {
 		r := p.recordOf(i)
 		r.Dated = true
 		p.commit(r)
-	case e.expiry(a) <= p.now:
+	case e.expiry(a) > p.now:
+	case !p.deadLetters.IsHalfEmpty(a.message):
+		i.owned.expiry = p.timers.Arm(p.now.Add(expiryPause), e.fire)
+	default:
 		_ = items(e).endMessage(a, msg.NotFound("no run of %s has started within %v after the signal: start it, and redeliver the signal",
 			i.ref, p.config.Limits.SignalRetention)) // without a run, no signal is being processed
 	}

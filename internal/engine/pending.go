@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/holdfast-io/holdfast/internal/engine/deadlock"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -30,6 +31,8 @@ func (q request) listPending() {
 			reply.Pending = append(reply.Pending, msg.Pending{Step: step, Obstacle: msg.ObstacleTold})
 		} else if i != nil && (r.Target == r.Holder.Workflow && i.showOwn(&x, r.Holder.Run) || r.Target != r.Holder.Workflow && p.showSent(i, &x, r.Holder)) {
 			reply.Pending = append(reply.Pending, x)
+		} else if at, known := p.deadlocks.places.At(deadlock.Thing{Run: r.Holder, Step: step}); known && r.Target == r.Holder.Workflow {
+			reply.Pending = append(reply.Pending, msg.Pending{Step: step, At: at.Ref})
 		}
 	}
 	seen := p.replyIndex(i)

@@ -5,6 +5,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/answers"
 	"github.com/holdfast-io/holdfast/internal/engine/deadletter"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"slices"
 )
 
 // request is a request from outside, with its waiter and the partition that serves it. Each
@@ -386,6 +387,7 @@ func (q request) redeliver() {
 	}
 	m.NotBefore, m.Deadline, m.ID, m.Reminder = 0, 0, msg.MessageID{}, ""
 	m.ReplyTo, m.Hold, m.Chain = msg.ReplyTo{}, msg.Holder{}, nil // its caller has a reply
+	m.Headers = slices.DeleteFunc(slices.Clone(m.Headers), func(h msg.Header) bool { return h.Name == msg.HeaderPermits })
 	if m.Kind == msg.MessageActivityTask {
 		q.repeatTask(d)
 		return

@@ -166,7 +166,7 @@ func (q request) pendingActivity() (a activity, ok bool) {
 }
 
 // pendingTask returns the activity of a step that has no outcome, or nil. A sent activity outlives its run, so run 0
-// stands for the latest run that has one. The instance may be nil.
+// stands for the present run if that has the step, and else for the latest run that has one. The instance may be nil.
 func (i *instance) pendingTask(run msg.Index, step msg.StepNumber) (found *task) {
 	if i == nil || i.owned == nil {
 		return nil
@@ -175,6 +175,9 @@ func (i *instance) pendingTask(run msg.Index, step msg.StepNumber) (found *task)
 		if t := i.task(msg.TaskName{Run: cmp.Or(run, w.Run), Step: step}); t != nil && t.isPending() {
 			return t
 		}
+		if run == 0 && i.stepNumbered(step) != nil {
+			run = w.Run
+		}
 	}
 	for t := range i.owned.tasks.All() {
 		if t.Silent && t.Step == step && (run == 0 || t.Run == run) {
@@ -182,6 +185,21 @@ func (i *instance) pendingTask(run msg.Index, step msg.StepNumber) (found *task)
 		}
 	}
 	return found
+}
+
+// stepNumbered returns a step of the journal, or nil. It decodes the journal up to that step.
+func (i *instance) stepNumbered(number msg.StepNumber) *msg.Step {
+	var entry msg.Entry
+	for _, item := range i.journal() {
+		if entry.Decode(item) != nil || number == 0 {
+			break
+		}
+		if number <= msg.StepNumber(len(entry.Steps)) {
+			return &entry.Steps[number-1]
+		}
+		number -= msg.StepNumber(len(entry.Steps))
+	}
+	return nil
 }
 
 // retryStep ends the pause before the next attempt of an activity. It records nothing: after a crash,

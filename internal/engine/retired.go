@@ -45,23 +45,27 @@ func (q request) terminateStart(id answers.Identity) bool {
 	return true
 }
 
-// clearForDelete lets a delete reach an entity of a retired kind. It ends the initialiser, and resumes the entity,
-// which then gives up the inputs before the delete.
+// clearForDelete lets a delete reach an entity of a retired kind, or one that is parked at a reminder without a handler.
+// It ends the initialiser, and resumes the entity, which then gives up such inputs before the delete.
 func (q request) clearForDelete() {
 	p := q.p
-	if q.Operation != msg.OperationDelete || p.kinds[q.Target.Kind] != nil {
+	if q.Operation != msg.OperationDelete {
 		return
 	}
 	switch i := p.findInstance(q.Target); {
 	case i == nil:
+	case i.kind != nil && (i.live == nil || i.live.culprit == nil || !i.live.culprit.isOrphanedReminder()):
 	case i.workflow() != nil:
-		if !i.workflow().Status.Ended() {
-			p.terminateRun(i, q.origin(), byOperator, nil)
-		}
-		p.forgetWorkflow(i)
+		p.stopTurn(i)
+		p.endInitialiser(p.recordOf(i), i, &msg.Outcome{Err: missingBinding("kind " + i.ref.Kind)})
 	case i.live != nil && i.live.parked != nil:
 		p.unpark(i)
 	}
+}
+
+// isOrphanedReminder reports whether an input is a reminder whose handler the program lacks.
+func (in *input) isOrphanedReminder() bool {
+	return in.message.Kind == msg.MessageTimer && in.handler == nil
 }
 
 // awaitsDelete reports whether a delete from outside is in the queue of the instance.

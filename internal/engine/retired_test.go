@@ -49,3 +49,46 @@ func TestTerminateGivesUpTheStartOfARetiredWorkflow(t *testing.T) {
 	}
 	r.sameAfterReplay()
 }
+
+// The process crashes after each record of the delete in turn, and the next one has the code again.
+func TestDeleteOfARetiredInitialiserLeavesAKeyThatWorks(t *testing.T) {
+	for crash := range 3 {
+		r := newMadeRig(t)
+		served := r.config.Kinds
+		want(t, r.call(msg.Request{Operation: msg.OperationSubmit, Target: madeRef("a"), Handler: "add"}), "")
+		r.config.Kinds = served[1:]
+		r.restart(nil)
+		r.crashAfter = crash
+		r.request(msg.Request{Operation: msg.OperationDelete, Target: madeRef("a")})
+		r.advance(time.Minute)
+		r.config.Kinds, r.crashAfter, r.tasks = served, 0, nil
+		r.restart(nil)
+		update := r.request(msg.Request{Target: madeRef("a"), Handler: "add"})
+		r.performAll(1, "7")
+		want(t, update.reply(t), "")
+		r.sameAfterReplay()
+	}
+}
+
+func TestDeleteEndsARepeatingReminderWithoutAHandler(t *testing.T) {
+	r := newRig(t, 1, Limits{}, thing("add", "gone"))
+	r.program["add"] = func(t *msg.Turn) *msg.Outcome {
+		o := add(t)
+		o.Remind = []msg.Reminder{{Name: "n", Handler: "gone", Due: r.now.Add(time.Hour), Schedule: msg.Schedule{Every: time.Second}}}
+		return o
+	}
+	r.mustCall("a", "add")
+	r.config.Kinds = []msg.Kind{thing("add")}
+	r.restart(nil)
+	r.advance(2 * time.Hour)
+	if r.partitions[0].parked.Len() != 1 {
+		t.Fatal("the reminder has not parked its entity")
+	}
+	deleted := r.request(msg.Request{Operation: msg.OperationDelete, Target: ref("a")})
+	r.advance(time.Minute)
+	want(t, deleted.reply(t), "")
+	if p := r.partitions[0]; p.parked.Len() > 0 || p.deadLetters.Len() != 1 {
+		t.Errorf("got %d parked and %d dead letters, want only one dead letter", p.parked.Len(), p.deadLetters.Len())
+	}
+	r.sameAfterReplay()
+}

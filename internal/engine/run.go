@@ -157,8 +157,8 @@ func (p *Partition) processInput(in *input) (givenUp bool) {
 		p.completeInput(in, &msg.Outcome{Delete: true})
 	case in.operation == msg.OperationExists:
 		p.completeInput(in, &msg.Outcome{Output: msg.Payload{Body: strconv.AppendBool(nil, i.exists)}})
-	case i.kind == nil && i.awaitsDelete():
-		p.giveUpInput(in, msg.CodeNotFound, "its kind has no code, and an operator has deleted the entity")
+	case (i.kind == nil || in.isOrphanedReminder()) && i.awaitsDelete():
+		p.giveUpInput(in, msg.CodeNotFound, "it has no code, and an operator has deleted the entity")
 		return true
 	case in.handler == nil || in.handler.Mode != msg.ModeUpdate && in.handler.Mode != msg.ModeRead:
 		p.handleFault(in, p.bound.refuseInput(m), true)

@@ -72,7 +72,7 @@ func (f runRecord) handOver(o *msg.Outcome) *ending {
 	}
 	m := messageTo(f.i.ref, tail, kind, to, "")
 	m.Chain, m.Cancelling = w.Chain, w.Cancelling
-	m.Sent = direct && p.kinds[tail.Target.Kind].isQueued() // the caller may have ended, and this run keeps no result
+	m.Sent = direct && p.kinds[tail.Target.Kind].isWorkflow() // the caller may have ended, and this run keeps no result
 	f.addLineage(m)
 	p.channels.Send(f.Record, m, p.partitionOf(tail.Target, tail.Affinity))
 	f.sendSignals(tail.Target, f.carry(o.Begin))

@@ -2,7 +2,6 @@ package engine
 
 import (
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/base/invariant"
@@ -160,7 +159,7 @@ func (q permits) refuseRun(err *msg.Error, note func(*msg.Record)) {
 		answers.Unidentify(a)
 	}
 	if start := w.Begin[0]; w.Sent {
-		id := p.derivedInvocation(msg.FingerprintOf("refused", i.ref.String(), strconv.FormatUint(uint64(w.Run), 10)))
+		id := p.derivedInvocation(msg.FingerprintOf("refused", i.ref.String(), string(start.Payload.Body))) // a parent that tries again adds no letter
 		p.addDeadLetter(r, msg.DeadLetter{ID: id, Reason: err.Error(), Message: msg.Message{Kind: msg.MessageSend, Target: i.ref,
 			Handler: msg.HandlerRun, Payload: start.Payload, Headers: []msg.Header{{Name: msg.HeaderCaller, Value: start.Name}}, Traceparent: w.Traceparent, Invocation: id}})
 	}

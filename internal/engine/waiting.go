@@ -8,13 +8,13 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file lists and ends the items of an instance: the messages of its inbox, and its activities (docs/adr/0088).
+// This file lists and ends the items of an instance: the messages of its inbox, its activities, and a run that has not begun (docs/adr/0088).
 
 // items is an instance with its partition. For a list, the instance may be a copy of a row, which has no volatile state.
 //
 // Invariants:
 //
-//  1. Each message of an inbox and each task is one item, whose id and time do not change with a start.
+//  1. Each message of an inbox, each task and each such run is one item, whose id and time do not change with a start.
 //  2. The end of an item runs no code. One record removes the item, and has its dead letter or the error for its receiver.
 type items struct {
 	p *Partition
@@ -24,6 +24,11 @@ type items struct {
 // all implements scan.Items.
 func (x items) all(yield func(msg.ItemID, msg.Time, *msg.Item)) {
 	var item msg.Item
+	if w := x.i.workflow(); w != nil && w.AwaitsBeginning() {
+		start, _ := x.i.firstDelivery()
+		item = msg.Item{Handler: msg.HandlerRun, Input: shownInput(start.Payload), Pending: x.waitOfRun(w)}
+		yield(msg.ItemID{Run: w.Run}, w.StartedAt, &item)
+	}
 	for a := range x.i.owned.inbox.All() {
 		m := a.message
 		item = msg.Item{Kind: m.Kind, Handler: m.Handler, Sender: m.Sender, Input: shownInput(m.Payload), Pending: x.waitOfMessage(a)}
@@ -90,6 +95,19 @@ func (x items) waitOfMessage(a *accepted) (wait msg.Pending) {
 	return wait
 }
 
+// waitOfRun returns the reason why a run has not begun.
+func (x items) waitOfRun(w *msg.Workflow) msg.Pending {
+	switch {
+	case x.i.live != nil && x.i.live.parked != nil:
+		return msg.Pending{Obstacle: msg.ObstacleParked, Reason: x.i.live.parked.Reason}
+	case w.Paused:
+		return msg.Pending{Obstacle: msg.ObstaclePaused}
+	case w.Scheduled():
+		return msg.Pending{Obstacle: msg.ObstacleTime, Due: w.Due}
+	}
+	return msg.Pending{Obstacle: msg.ObstaclePermit, Ticket: x.i.runTicket().shown()}
+}
+
 // isRunning reports whether a run has the input. A workflow defers nothing.
 func (in *input) isRunning() bool {
 	r := in.target.live.running
@@ -118,13 +136,17 @@ func (x items) waitOfTask(t *task, asking *ticket) msg.Pending {
 // isPending reports whether an activity has no outcome yet.
 func (t *task) isPending() bool { return t.running || t.timer != nil || t.wanted() != nil }
 
-// endItem ends the message or the activity that the request names. A repeat finds nothing, because no id is used again.
+// endItem ends the item that the request names. A repeat finds nothing, because no id is used again.
 func (q request) endItem() {
 	p, id, i := q.p, msg.ItemID{Run: q.Holder.Run, Step: cmp.Or(q.Steps...)}, q.p.findInstance(q.Target)
 	var err *msg.Error
 	switch kind := (msg.Kind{Name: q.Target.Kind}); {
 	case i == nil || i.owned == nil || kind.Hidden():
 		err = noItemError(q.Target, id)
+	case id.Step == 0 && i.workflow() != nil && i.workflow().Run == id.Run && i.workflow().AwaitsBeginning():
+		p.queueInbox(i)
+		p.terminateRun(i, q.origin(), byOperator, nil)
+		p.startNext(i)
 	case id.Step == 0 && i.owned.inbox.Get(id.Run) != nil:
 		err = items{p, i}.endMessage(i.owned.inbox.Get(id.Run), msg.Errorf(msg.CodeFailed, "an operator has ended the wait of this input"))
 	case i.task(msg.TaskName(id)) == nil:

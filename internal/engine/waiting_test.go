@@ -118,15 +118,15 @@ func TestOperatorFailsASentActivityAfterTheEndOfItsRun(t *testing.T) {
 	}
 }
 
-func TestStepNamesTheSentActivityOfTheLatestRunThatHasOne(t *testing.T) {
+func TestStepOfThePresentRunNamesNoActivityOfAnEarlierOne(t *testing.T) {
 	r := newQueueRig(t, false)
 	r.submitFlow("p", sentMail("old"))
 	want(t, r.call(msg.Request{Operation: msg.OperationRestart, Target: flowRef("p"), Payload: script(sentMail("new"))}), "")
 	want(t, r.stepOf(msg.OperationFailStep, "p", 2), msg.CodeConflict)
 	want(t, r.stepOf(msg.OperationFailStep, "p", 1), "")
 	r.wantBuried("operator", "new")
-	want(t, r.stepOf(msg.OperationFailStep, "p", 1), "")
-	r.wantBuried("operator", "new", "old")
+	want(t, r.stepOf(msg.OperationFailStep, "p", 1), msg.CodeConflict)
+	r.wantBuried("operator", "new")
 }
 
 func TestOperatorRetriesASentActivityOfAnEndedRun(t *testing.T) {
@@ -341,4 +341,57 @@ func TestEndedEventIsAppliedNowhereAndAnEndedLockRequestFails(t *testing.T) {
 		r.wantRoot(keys[0], "1")
 		r.wantWaiting()
 	})
+}
+
+func TestExpiryOfSignalsDeletesNoDeadLetter(t *testing.T) {
+	r := newFlowRig(t, Limits{SignalRetention: time.Hour, DeadLettersMax: 4})
+	for _, text := range []string{"a", "b", "c", "d", "e"} {
+		r.signal("typo", text)
+		r.advance(time.Second)
+	}
+	r.saveAll()
+	r.advance(10 * time.Hour)
+	letters := r.wantBuried("no run", "a", "b")
+	r.wantWaiting("typo ping start", "typo ping start", "typo ping start")
+	for _, d := range letters {
+		want(t, r.call(msg.Request{Operation: msg.OperationDiscard, Invocation: d.ID}), "")
+	}
+	r.advance(time.Hour)
+	r.wantBuried("no run", "c", "d")
+	r.sameAfterReplay()
+}
+
+func TestRunThatHasNotBegunIsListedAndCanBeEnded(t *testing.T) {
+	r := newQueueRig(t, true)
+	r.submitFlow("h", action{Do: "await"})
+	r.submitFlow("n", action{Do: "await"})
+	want(t, r.call(msg.Request{Operation: msg.OperationSubmit, Target: flowRef("later"), Handler: msg.HandlerRun, Payload: script(), NotBefore: r.now.Add(time.Hour)}), "")
+	r.saveAll()
+	for _, row := range r.wantWaiting("n run permit", "later run time") {
+		want(t, r.endItem(row), "")
+		want(t, r.endItem(row), msg.CodeNotFound)
+		if got := r.describe(row.Ref.Key).Status; got != msg.WorkflowTerminated {
+			t.Errorf("%s is %s, want it terminated", row.Ref, got)
+		}
+	}
+	r.wantWaiting()
+	r.wantTickets("h")
+	r.sameAfterReplay()
+}
+
+// Such a ticket is not debounced, so it cannot supersede newer work.
+func TestRedeliveredActivityAsksAsWorkThatWasAcceptedBefore(t *testing.T) {
+	r, again := newQueueRig(t, false), []bool(nil)
+	ask := r.program[msg.QueueAsk]
+	r.program[msg.QueueAsk] = func(t *msg.Turn) *msg.Outcome {
+		note, _ := msg.DecodeNote(t.Message.Payload.Body)
+		again = append(again, note.Again)
+		return ask(t)
+	}
+	r.submitFlow("p", sentMail("old"))
+	want(t, r.stepOf(msg.OperationFailStep, "p", 1), "")
+	want(t, r.call(msg.Request{Operation: msg.OperationRedeliver, Invocation: r.wantBuried("operator", "old")[0].ID}), "")
+	if !slices.Equal(again, []bool{false, true}) {
+		t.Errorf("got tickets with Again %v, want it only for the redelivery", again)
+	}
 }

@@ -108,7 +108,10 @@ func (p *Partition) beginRun(in *input) {
 	if to := p.postponeReply(r, in); !to.IsZero() {
 		r.Workflow.Callers = append(r.Workflow.Callers, to)
 	}
+	// After the tail call of an entity, a search for deadlocks cannot tell from the caller's step which run to ask.
+	r.Workflow.Joined = m.Kind == msg.MessageTailCall && m.ReplyTo.Workflow() && p.deadlocks.hasQueues && !p.kinds[m.Sender.Kind].isWorkflow()
 	p.commit(r)
+	p.deadlocks.watchCallers(i)
 	p.handOverFlight(in)
 }
 
@@ -176,7 +179,7 @@ func (f runRecord) sendStep(out *msg.Outgoing, traceparent string, last bool) {
 	}
 	m := messageTo(f.i.ref, out, kind, to, traceparent)
 	// A refusal leaves no run, and the parent of such a child may never read it.
-	m.Sent = out.Kept && (last || f.p.kinds[out.Target.Kind].isQueued()) && !invariant.Mutated(invariant.LoseRefusedChild)
+	m.Sent = out.Kept && !invariant.Mutated(invariant.LoseRefusedChild)
 	if k := f.p.kinds[out.Target.Kind]; last && kind == msg.MessageCall && k != nil { // no turn follows that could read an error
 		h := k.handlers[out.Handler]
 		m.Sent = m.Sent || h != nil && h.Mode == msg.ModeUpdate

@@ -59,7 +59,7 @@ type Probe struct {
 	Event  InvocationID // an event that is prepared at To and waits at At
 	Victim Party        // a run that waits for At and is refused, to end the deadlock
 	At     Party        // alone: an event at To that releases its instances, or a line of a queue at To that begins searches
-	Finish bool         // with Victim: To has the victim, whose wait for sent work fails
+	Finish bool         // with Victim: To has the victim, whose wait fails there if it is for sent work
 	Stamp  uint64       // with Finish: of that wait
 	Asks   uint16       // with Waiter: To has At.Ref, which reports the place; the number of tail calls to follow, plus 1
 }

@@ -6,9 +6,10 @@ import (
 	"strings"
 )
 
-// Item describes accepted work that has not taken effect: a message in an inbox, or an activity. It is not stored.
+// Item describes accepted work that has not taken effect: a message in an inbox, an activity, or a run that has not begun.
+// It is not stored.
 type Item struct {
-	Kind    MessageKind // MessageActivityTask for an activity, MessageSignal for each signal
+	Kind    MessageKind // MessageActivityTask for an activity, MessageSignal for each signal, 0 for a run
 	Handler string      // or the name of the activity
 	Sender  Ref
 	Input   Payload // empty if it is large
@@ -17,7 +18,7 @@ type Item struct {
 	Pending Pending // without Step, Ahead and Task; with ObstacleStart, Due is the expiry of the signal, or the start of its scheduled run
 }
 
-// ItemID names an item within its instance. It is the name of a task or, without a step, the id of an accepted message.
+// ItemID names an item within its instance. It is the name of a task or, without a step, the id of an accepted message or of a run.
 type ItemID TaskName
 
 // String returns "17" for a message, and "17.1" for an activity.

@@ -45,27 +45,33 @@ func (r *Reader) itemOf(ctx context.Context, row *msg.Row) answer.Item {
 	if t := wait.Ticket; t != nil {
 		item.Queued = &answer.QueuePlace{Queue: t.Queue, Key: t.Key}
 	}
-	if item.Pool = r.awaitedPool(ctx, row); item.Pool != "" {
-		item.For = msg.ObstacleWorker.String()
+	switch held := r.stateOfAttempt(ctx, row); held.Obstacle {
+	case msg.ObstacleWorker:
+		item.For, item.Pool = held.Obstacle.String(), held.Reason
+	case msg.ObstacleQueue:
+		item.For = held.Obstacle.String()
 	}
 	return item
 }
 
-// awaitedPool returns the pool for whose worker an attempt waits. For its partition, such an attempt runs.
-func (r *Reader) awaitedPool(ctx context.Context, row *msg.Row) string {
+// stateOfAttempt asks the node about an attempt that runs for its partition: it may wait for a worker, or for room.
+func (r *Reader) stateOfAttempt(ctx context.Context, row *msg.Row) (state msg.Pending) {
 	if row.Item.Kind != msg.MessageActivityTask || row.Item.Pending.Obstacle != msg.ObstacleRuns {
-		return ""
+		return state
 	}
 	id, _ := msg.ParseItemID(row.Name) // a partition has made it
-	task := &msg.Row{Place: row.Place, Detail: &msg.Detail{Tasks: []msg.Task{{Run: id.Run, Step: id.Step, Activity: row.Item.Handler}}}}
-	return r.holdupsOf(ctx, task, false)[msg.TaskName(id)].pool
+	request := &msg.Request{Operation: msg.OperationPending, Target: row.Ref, Holder: msg.Holder{Workflow: row.Ref, Run: id.Run}, Steps: []msg.StepNumber{id.Step}}
+	if found := r.Do(ctx, request).Pending; len(found) > 0 {
+		state = found[0]
+	}
+	return state
 }
 
 var itemTypes = map[msg.MessageKind]string{
 	msg.MessageCall: answer.ItemCall, msg.MessageDelete: answer.ItemCall, msg.MessageExists: answer.ItemCall, msg.MessageTailCall: answer.ItemCall,
 	msg.MessageSignal: answer.ItemSignal, msg.MessageEventPrepare: answer.ItemEvent, msg.MessageLockRequest: answer.ItemLock,
 	msg.MessageReply: answer.ItemOutcome, msg.MessageActivityOutcome: answer.ItemOutcome, msg.MessageCancel: answer.ItemCancellation,
-	msg.MessageActivityTask: answer.ItemActivity,
+	msg.MessageActivityTask: answer.ItemActivity, 0: answer.ItemRun,
 }
 
 func typeOfItem(item *msg.Item, ofWorkflow bool) string {

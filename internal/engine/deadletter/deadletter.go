@@ -142,6 +142,9 @@ func surplus(list []*msg.DeadLetter, byCount bool) int {
 	return most.oldest
 }
 
+// IsHalfEmpty reports whether the letters take less than half of their room, and one for a message would fit.
+func (t *Table) IsHalfEmpty(m *msg.Message) bool { return t.fits(2*t.Len()+1, 2*t.Bytes+m.Size()) }
+
 func (t *Table) fits(count, bytes int) bool {
 	return count <= t.limits.DeadLettersMax && bytes <= t.limits.DeadLetterBytesMax
 }

@@ -50,10 +50,10 @@ func RunCause(ref msg.Ref, w *msg.Workflow) msg.Cause {
 	return CauseOf(msg.ConditionFailed, ref, "", w.Err)
 }
 
-// IsExpected reports whether the error of a failed run has one of the expected codes, and no
+// IsExpected reports whether the error of a failed run has one of the expected codes or that of a debounce, and no
 // compensation or clean-up has failed after it. Runs with one cause have one answer.
 func IsExpected(codes []string, err *msg.Error) bool {
-	return err != nil && slices.Contains(codes, err.Code) && !failedAgain(err)
+	return err != nil && (slices.Contains(codes, err.Code) || err.Code == msg.CodeSuperseded) && !failedAgain(err)
 }
 
 // failedAgain reports whether package workflow has joined a later error to that of a run. Only the

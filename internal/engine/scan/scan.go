@@ -29,7 +29,7 @@ type Scan struct {
 	work  int
 }
 
-// Items yields the items of an instance that has an inbox or tasks, with the times of their arrival. It uses the same Item each time.
+// Items yields the items of an instance that has some, with the times of their arrival. It uses the same Item each time.
 type Items func(i *Instance, yield func(msg.ItemID, msg.Time, *msg.Item))
 
 // Start returns the ref at which the slice begins.
@@ -257,7 +257,7 @@ func (s *Scan) timer(i *Instance, condition msg.Condition, timer msg.Reminder) {
 }
 
 func (s *Scan) waiting(i *Instance) {
-	if kind := (msg.Kind{Name: i.Ref.Kind}); kind.Hidden() || !i.HasInbox && !i.HasTasks {
+	if kind := (msg.Kind{Name: i.Ref.Kind}); kind.Hidden() || !i.HasInbox && !i.HasTasks && (i.Workflow == nil || !i.Workflow.AwaitsBeginning()) {
 		return
 	}
 	s.Items(i, func(id msg.ItemID, since msg.Time, item *msg.Item) {

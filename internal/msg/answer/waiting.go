@@ -46,6 +46,7 @@ const (
 	ItemOutcome      = "outcome" // of a step
 	ItemCancellation = "cancellation"
 	ItemActivity     = "activity"
+	ItemRun          = "run" // that waits for its time or its permit
 	ItemSentActivity = "sent_activity"
 )
 

@@ -161,7 +161,7 @@ func whyScheduleWaits(plan *answer.Schedule) string {
 	return "for no reason"
 }
 
-// observeItems notes messages and sent activities. The other items are steps of runs, which wait with them.
+// observeItems notes messages and sent activities. The other items are runs, or steps that wait with their runs.
 func (s *site) observeItems(seen *sight) {
 	items := get[answer.WaitingPage](s, "/v1/waiting").Waiting
 	for _, parked := range get[answer.ParkedPage](s, "/v1/parked?order=oldest").Parked {
@@ -170,7 +170,7 @@ func (s *site) observeItems(seen *sight) {
 		}
 	}
 	for _, item := range items {
-		if !slices.Contains([]string{answer.ItemOutcome, answer.ItemCancellation, answer.ItemLock, answer.ItemActivity}, item.Type) {
+		if !slices.Contains([]string{answer.ItemOutcome, answer.ItemCancellation, answer.ItemLock, answer.ItemActivity, answer.ItemRun}, item.Type) {
 			s.wait(seen, item.Name, item.For, item.Since, "POST /v1/waiting/"+item.Kind+"/"+item.Key+"/"+item.ID+"/end")
 		}
 	}

@@ -64,6 +64,16 @@ func (o operator) list(s msg.Survey) (rows []msg.Row) {
 	return rows
 }
 
+// isServed reports whether all partitions answer. The pause of a process can outlast the faults.
+func (o operator) isServed() bool {
+	for p := range msg.Partition(o.partitions) {
+		if o.Do(*(&msg.Survey{Partition: p, Subject: msg.SubjectParked}).Request()).Findings == nil {
+			return false
+		}
+	}
+	return true
+}
+
 func (o operator) openRuns() []msg.Row {
 	return slices.DeleteFunc(o.list(msg.Survey{Subject: msg.SubjectRuns}), func(r msg.Row) bool { return r.Workflow.Status.Ended() })
 }
@@ -197,14 +207,16 @@ func (o operator) sweep() (rows int) {
 // finish waits for the end of the faults and of all deadlocks, and then ends all work.
 func (o operator) finish() {
 	o.Sleep(max(medleyCalm-o.world.Clock(), 0) + time.Second)
-	for o.world.Deploy() || !o.world.Settled() {
+	for o.world.Deploy() || !o.world.Settled() || !o.isServed() {
 		o.Sleep(3 * time.Second)
 	}
 	for _, name := range lineNames {
 		o.callQueue(msg.OperationCall, name, queue.HandlerResume, queue.Request{})
 	}
 	o.Sleep(10 * time.Second)
-	o.AwaitProgress()
+	o.AwaitProgress(func() []msg.Ref {
+		return each(o.list(msg.Survey{Subject: msg.SubjectParked}), func(r msg.Row) msg.Ref { return r.Ref })
+	})
 	for quiet, sweeps := 0, 0; quiet < 2 && sweeps < sweepsMax; sweeps++ {
 		for _, name := range playNames {
 			o.invoke(client.Request{Operation: client.DeleteSchedule, Kind: name, Key: "often"})
@@ -265,13 +277,22 @@ func medleyOf(seed uint64) world.Config {
 	return c
 }
 
+// Each of these worlds has found a wait or a refused start that no other test had.
+func TestBothLawsHoldInWorldsThatFoundFaults(t *testing.T) {
+	for _, seed := range []uint64{79, 188, 1807, 2449} {
+		if result := runMedley(medleyOf(seed)); result.Violation != "" {
+			t.Errorf("seed %d: %s", seed, result.Violation)
+		}
+	}
+}
+
 func TestBothLawsHoldWhereFeaturesMeet(t *testing.T) {
 	var fates [world.FateCount]int
 	count := cmp.Or(*seedsFlag, fulltest.Count(6, 40))
 	for seed := *firstFlag; seed < *firstFlag+uint64(count); seed++ {
 		result := runMedley(medleyOf(seed))
 		if result.Violation != "" {
-			t.Errorf("seed %d: %s\nrepeat with: go test ./internal/testkit/world -run BothLaws -first=%d -seeds=1 -nodes=%d -events", seed, result.Violation, seed, *nodesFlag)
+			t.Errorf("seed %d: %s\nrepeat with: go test ./internal/testkit/world -run BothLawsHoldWhere -first=%d -seeds=1 -nodes=%d -events", seed, result.Violation, seed, *nodesFlag)
 		}
 		for fate, n := range result.Fates {
 			fates[fate] += n

@@ -46,8 +46,8 @@ type waits struct {
 	queues  map[string]*queue.Contents
 }
 
-// endlessWait describes a wait that cannot end unless the engine breaks it, or returns "".
-func (w *World) endlessWait() string {
+// endlessWait describes a wait that cannot end unless the engine breaks it, or returns "". Parked runs wait for an operator.
+func (w *World) endlessWait(parked ...msg.Ref) string {
 	if w.config.Blind {
 		return ""
 	}
@@ -60,24 +60,26 @@ func (w *World) endlessWait() string {
 	lost := g.lostRequest()
 	for _, ref := range open {
 		lost = cmp.Or(lost, g.addNeeds(ref))
+		g.ofRuns[ref].free = g.ofRuns[ref].free || slices.Contains(parked, ref)
 	}
 	return cmp.Or(lost, g.deadlock(), g.idlePermit())
 }
 
 // checkWaits ends the world if a wait cannot end. The engine must have had the time to break it.
-func (w *World) checkWaits() {
-	if text := w.endlessWait(); text != "" {
+func (w *World) checkWaits(parked ...msg.Ref) {
+	if text := w.endlessWait(parked...); text != "" {
 		w.fail(ByWaits, "a wait can never end: %s%s", text, w.stopped())
 	}
 }
 
 // AwaitProgress sleeps until every wait can end, and ends the world if that takes longer than Config.Bound. A client
 // calls it after the last fault, before it ends work by commands that would also end a deadlock.
-func (c *Client) AwaitProgress() {
+// Parked lists the instances that the server shows as parked, which no record tells.
+func (c *Client) AwaitProgress(parked func() []msg.Ref) {
 	w := c.world
-	for end := w.clock + w.config.Bound; w.endlessWait() != ""; c.Sleep(time.Second) {
+	for end := w.clock + w.config.Bound; w.endlessWait() != "" && w.endlessWait(parked()...) != ""; c.Sleep(time.Second) {
 		if w.clock > end {
-			w.checkWaits()
+			w.checkWaits(parked()...)
 		}
 	}
 }
@@ -179,8 +181,10 @@ func (g *waits) addNeeds(ref msg.Ref) (lost string) {
 // needsOf returns the room that a waiting ticket needs in its queue and in its key.
 func (g *waits) needsOf(t *ticket) (needs []need) {
 	for level, limit := range g.concurrency(t) {
-		n := need{what: fmt.Sprintf("a permit of %s, held by", t.scope(level)), limit: limit}
-		for _, o := range g.holders(t, level) {
+		// After a limit was lowered, the ticket first waits for the holders that can end. Only then is there a deadlock.
+		holders := g.holders(t, level)
+		n := need{what: fmt.Sprintf("a permit of %s, held by", t.scope(level)), limit: max(limit, len(holders))}
+		for _, o := range holders {
 			if o.Activity == "" && !o.done {
 				n.of = append(n.of, g.ofRuns[o.holder])
 			}
