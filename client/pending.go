@@ -17,7 +17,7 @@ type PendingStep struct {
 	LastError *StepError   `json:"last_error,omitempty"` // of the previous attempt
 	Due       time.Time    `json:"due_at,omitzero"`      // of the timer or the next attempt
 	Promise   string       `json:"promise,omitempty"`    // id for Resolve and Reject
-	Holders   []LockHolder `json:"holders,omitempty"`    // of the lock that delays the step
+	Holders   []LockHolder `json:"holders,omitempty"`    // of the lock that delays the step; with the state no_worker, the oldest holder of a slot
 	Queued    *Queued      `json:"queued,omitempty"`     // of the state permit
 }
 

@@ -16,7 +16,8 @@ import (
 // Goal: attempts that have their permits, and wait for a slot or for room in the server, keep the order of their
 // queue, and all commands say that they wait. Method: one page at a time, behind one that the test holds.
 
-// tenants returns an application whose pages have their first letter as their key. Those of U are urgent.
+// tenants returns an application whose pages have their first letter as their key. Those of U are urgent, and
+// the test gives b the weight 2.
 func (p *press) tenants() *holdfast.App {
 	line := holdfast.NewQueue("line")
 	return holdfast.NewApp("tenants", line.Options(holdfast.QueueOptions{Total: holdfast.Limits{Concurrency: 50}}),
@@ -49,9 +50,10 @@ func TestAttemptsWithPermitsWaitInTheOrderOfTheirQueue(t *testing.T) {
 			if c.inServer == nil {
 				workFor(s, p.tenants())
 			}
+			s.expect("PATCH", "/v1/queues/line/keys/b", `{"weight":2}`, 200, "")
 			p.submit(s, "held")
 			p.await("h", 1)
-			texts := []string{"a1", "a2", "a3", "a4", "a5", "b1", "b2", "U"}
+			texts := []string{"a1", "a2", "a3", "a4", "a5", "b1", "b2", "b3", "b4", "U"}
 			for n, text := range texts {
 				p.submit(s, text)
 				awaitPool(s, fmt.Sprintf(`"waiting":%d`, n+1))
@@ -59,6 +61,7 @@ func TestAttemptsWithPermitsWaitInTheOrderOfTheirQueue(t *testing.T) {
 			if status, err := printJob.Status(p.client(s), "U"); err != nil || status.Pending[0].State != c.state {
 				t.Errorf("got %+v, %v, want the state %s", status, err, c.state)
 			}
+			s.expectWithin("GET", "/v1/waiting?key=U", "", 200, `"for":"`+c.state+`"`)
 			for id, want := range map[string]string{"U": c.refusal, "held": "attempt 1 of step 1 of job/held is running"} {
 				s.expectWithin("POST", "/v1/workflows/job/"+id+"/steps/1/retry", "", 409, want)
 			}
@@ -66,7 +69,7 @@ func TestAttemptsWithPermitsWaitInTheOrderOfTheirQueue(t *testing.T) {
 			for _, text := range texts {
 				p.expect(s, text, "done")
 			}
-			if got, want := strings.Join(p.events, ""), "hUababaaa"; got != want {
+			if got, want := strings.Join(p.events, ""), "hUbabbabaaa"; got != want {
 				t.Errorf("got %s, want %s", got, want)
 			}
 		})
@@ -91,6 +94,7 @@ func TestPoolNamesTheHolderThatWaitsForItsOwnSlot(t *testing.T) {
 		pool.Slots != 1 || pool.Oldest.IsZero() {
 		t.Errorf("got %+v, want the age of the wait, and job/outer in the one slot", pool)
 	}
+	s.expectWithin("GET", "/v1/workflows/job/inner", "", 200, `"cause":[{"text":"waits for a slot of pool printers, held by an activity of","target":{"kind":"job","key":"outer"}}]`)
 	if _, metrics := s.ask("GET", "/metrics", ""); !strings.Contains(metrics, `holdfast_pool_oldest_seconds{pool="printers"}`) {
 		t.Error("the metrics lack the age")
 	}

@@ -57,6 +57,8 @@ func stateOf(s *client.PendingStep) string {
 		add("due at %s", clock(s.Due))
 	case s.Promise != "":
 		add("resolve it with id %s", s.Promise)
+	case s.Kind == "activity" && s.State == "queued":
+		add("attempt %d waits for running attempts to end", s.Attempt)
 	case s.State == "queued" && s.Ahead > 0:
 		add("queued after %d inputs", s.Ahead)
 	case s.State == "parked":
@@ -71,7 +73,11 @@ func stateOf(s *client.PendingStep) string {
 		add("%s", s.State)
 	}
 	for _, h := range s.Holders {
-		add("by %s/%s since %s", h.Workflow, h.ID, clock(h.Since))
+		by := "by"
+		if s.State == "no_worker" {
+			by = "a slot is held by"
+		}
+		add("%s %s/%s since %s", by, h.Workflow, h.ID, clock(h.Since))
 	}
 	if s.LastError != nil {
 		add("last error: %s", errorText(s.LastError.Code, s.LastError.Message))

@@ -24,7 +24,7 @@ func (c *commands) queues() *cobra.Command {
 	listing := summaryCommand(c, "queues", "List the queues", list)
 	listing.Use = "list"
 	cmd.AddCommand(listing, c.showQueue(), c.setQueue(), c.resetQueue(), c.revokePermit(),
-		c.queueAction("pause", "Let a queue grant no permits; running work continues"), c.queueAction("resume", "End the pause of a queue"))
+		c.queueAction("pause", "Let a queue grant no permits; work that has one still begins"), c.queueAction("resume", "End the pause of a queue"))
 	return cmd
 }
 

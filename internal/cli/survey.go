@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -221,7 +222,7 @@ func printOverview(w io.Writer, o *answer.Overview) {
 		fmt.Fprintf(w, "last checkpoint\t%s\n", clock(o.SavedAt))
 	}
 	if x := o.OldestWaiting; x != nil {
-		fmt.Fprintf(w, "oldest\t%s at %s/%s since %s\n", x.Handler, x.Kind, printable(x.Key), clock(x.Since))
+		fmt.Fprintf(w, "oldest\t%s at %s/%s since %s\n", cmp.Or(x.Handler, "input"), x.Kind, printable(x.Key), clock(x.Since))
 	}
 	if o.Unfit > 0 {
 		fmt.Fprintf(w, "unfit runs\t%d do not fit the code: see the causes below\n", o.Unfit)
@@ -273,16 +274,23 @@ func printNoCode(w io.Writer, all []answer.Trouble) (others []answer.Trouble) {
 	return others
 }
 
-// printWaits prints the queues in which tickets wait, and the pools that lack a worker.
+// printWaits prints the queues in which tickets wait, and the pools that are stalled or lack a worker.
 func printWaits(w io.Writer, o *answer.Overview) {
 	if len(o.Queues) > 0 {
 		fmt.Fprintln(w)
 		printQueues(w, o.Queues...)
 	}
 	for _, q := range o.Queues {
-		if len(q.Blocked) > 0 {
-			fmt.Fprintf(w, "queue %s has a stuck holder: a ticket %s\n", q.Name, printable(q.Blocked.String()))
+		if q.Cause.IsStuck() {
+			fmt.Fprintf(w, "queue %s has a stuck holder: a ticket %s\n", q.Name, printable(q.Cause.String()))
+		} else if len(q.Cause) > 0 {
+			fmt.Fprintf(w, "in queue %s, a ticket %s\n", q.Name, printable(q.Cause.String()))
 		}
+	}
+	for _, p := range o.StalledPools {
+		h := p.Holders[0]
+		fmt.Fprintf(w, "pool %s has ended no attempt of %s for a minute, and %d wait: its oldest holder is step %d of %s; see holdfast pools\n",
+			cell(p.Name), cell(strings.Join(p.Stalled, ", ")), p.Waiting, h.Step, cell(h.Kind+"/"+h.Key))
 	}
 	if len(o.UnservedPools) > 0 {
 		fmt.Fprintln(w, "\nPOOL\tWAITING\tNO WORKER FOR")

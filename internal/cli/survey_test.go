@@ -95,3 +95,18 @@ func TestOverviewNamesUnavailableLogGroupsFirstAndFails(t *testing.T) {
 		t.Errorf("got %+v, want log group 3, the entities of the others, and code 1", got)
 	}
 }
+
+func TestOverviewNamesTheHoldersThatKeepWorkWaiting(t *testing.T) {
+	o := answer.Overview{
+		Queues:       []answer.Queue{{Name: "mail", Waiting: 1, Cause: answer.Cause{{Text: "waits for a permit of mail, held by", Target: &answer.Target{Kind: "w", Key: "h"}}, {Text: "is paused", Stuck: true}}}},
+		StalledPools: []answer.Pool{{Name: "printers", Waiting: 2, Stalled: []string{"print"}, Holders: []answer.SlotHolder{{Kind: "job", Key: "outer", Step: 3}}}},
+	}
+	var got strings.Builder
+	printWaits(&got, &o)
+	for _, want := range []string{"queue mail has a stuck holder: a ticket waits for a permit of mail, held by w/h, which is paused",
+		"pool printers has ended no attempt of print for a minute, and 2 wait: its oldest holder is step 3 of job/outer"} {
+		if !strings.Contains(got.String(), want) {
+			t.Errorf("got %s, want %q", &got, want)
+		}
+	}
+}

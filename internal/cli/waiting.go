@@ -16,7 +16,7 @@ import (
 var waitingFilters = []string{"kind", "key", "for", "find", "since", "until"}
 
 var waitingList = operatorList{
-	path: "/v1/waiting", header: "KIND\tKEY\tID\tWORK\tINPUT\tSINCE\tSTATE", empty: "no accepted work waits",
+	path: "/v1/waiting", header: "KIND\tKEY\tID\tWORK\tINPUT\tSINCE\tSTATE", empty: "no message, start or activity waits",
 	filters: append([]string{"order"}, waitingFilters...),
 	rows: func(page []byte) ([]string, string, error) {
 		return decodeRows(page, func(p *answer.WaitingPage) ([]answer.Item, string) { return p.Waiting, p.Next }, itemRow)
@@ -27,13 +27,13 @@ func (c *commands) waiting() *cobra.Command {
 	cmd := c.operatorCommand(waitingList, &cobra.Command{
 		Use:   "waiting",
 		Short: "List or end accepted messages and activities that have not taken effect",
-		Long: "List or end accepted work that has not taken effect: messages and signals in inboxes,\n" +
-			"and activities. Without a command, list it, the oldest first.\n\n" +
+		Long: "List or end accepted work that has not taken effect: messages, signals, activities, and\n" +
+			"runs that have not begun. Without a command, list it, the oldest first.\n\n" +
 			"The command end needs no code of the work. It makes a dead letter of a message or a sent\n" +
-			"activity, and interrupts a running attempt. A caller that waits gets an error.",
+			"activity, terminates a run, and interrupts a running attempt. A caller that waits gets an error.",
 		Example: "  holdfast waiting --for start\n  holdfast waiting end bill acme/typo 17",
 	}, "list or end")
-	cmd.AddCommand(c.operatorAction("end KIND KEY ID", "End a waiting message or an activity", endItem))
+	cmd.AddCommand(c.operatorAction("end KIND KEY ID", "End a waiting message, activity or run", endItem))
 	return cmd
 }
 

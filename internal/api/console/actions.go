@@ -42,7 +42,7 @@ var actions = map[string]planner{
 	"skip": parked.action("skip", plan{Command: "Give up the message to %s", done: "Gave up the message to %s", Harmful: true,
 		Effect: "The entity continues with its next message. A caller that waits gets an error, and a message that was sent is kept as a dead letter."}),
 	"end-item": waiting.action("end", plan{Command: "End the work at %s", done: "Ended the work at %s", Harmful: true,
-		Effect: "A message or a sent activity is kept as a dead letter. A running attempt is interrupted, and a caller that waits gets an error."}),
+		Effect: "A message or a sent activity is kept as a dead letter, and a run is terminated. A running attempt is interrupted, and a caller that waits gets an error."}),
 	"redeliver": letters.action("redeliver", plan{Command: "Send %s again", done: "Sent %s again", Effect: "Each goes to the end of its entity’s queue."}),
 	"discard":   letters.action("discard", plan{Command: "Discard %s", done: "Discarded %s", Harmful: true, Effect: "A discarded message is gone for good."}),
 

@@ -105,6 +105,9 @@ func headline(o answer.Overview, pausedQueues int) (clauses []clause) {
 	if len(o.UnservedPools) > 0 {
 		clauses = append(clauses, clause{Type: isUnserved, Count: len(o.UnservedPools)})
 	}
+	if len(o.StalledPools) > 0 {
+		clauses = append(clauses, clause{Separator: ", ", Type: "stalled", Count: len(o.StalledPools)})
+	}
 	if len(o.Connections) > 0 {
 		clauses = append(clauses, clause{Separator: ", ", Type: hasProblem, Count: len(o.Connections)})
 	}

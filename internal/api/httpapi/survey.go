@@ -133,7 +133,7 @@ func (h *Handler) runs(ctx context.Context, q msg.Survey) (*answer.RunPage, *msg
 	return page, err
 }
 
-// blockedAfter is the wait in a queue after which the overview looks for a stuck holder. The search for deadlocks needs less.
+// blockedAfter is the wait in a queue after which the overview follows it to its cause. The search for deadlocks needs less.
 const blockedAfter = time.Minute
 
 func (h *Handler) overview(ctx context.Context, _ msg.Survey) (*answer.Overview, *msg.Error) {
@@ -148,7 +148,7 @@ func (h *Handler) overview(ctx context.Context, _ msg.Survey) (*answer.Overview,
 		var q answer.Queue // one that does not answer must not hide the troubles that explain it
 		if queue.Read(ctx, h.door, name, queue.HandlerStatus, &queue.Request{}, &q) == nil && q.Waiting > 0 {
 			if o.AsOf.Sub(q.Oldest) > blockedAfter {
-				q.Blocked = pending.Blockage(ctx, h.door, &q)
+				q.Cause = pending.OfQueue(ctx, h.door, &q)
 			}
 			o.Queues = append(o.Queues, q)
 		}
@@ -157,6 +157,9 @@ func (h *Handler) overview(ctx context.Context, _ msg.Survey) (*answer.Overview,
 	for _, p := range pools {
 		if p.Waiting > 0 && len(p.Unserved) > 0 {
 			o.UnservedPools = append(o.UnservedPools, answer.UnservedPool{Name: p.Name, Activities: p.Unserved, Waiting: p.Waiting})
+		}
+		if p.IsStalled() {
+			o.StalledPools = append(o.StalledPools, p)
 		}
 	}
 	if h.connections != nil {

@@ -52,7 +52,7 @@ func render(ctx context.Context, d Door, asked *client.Request, r *msg.Request, 
 		if err != nil {
 			return client.Reply{}, err
 		}
-		if page.After == 0 && (details.Queued != nil || len(details.Pending.PendingSteps) > 0) {
+		if page.After == 0 && (details.Queued != nil || len(details.Pending.PendingSteps) > 0 || reply.Workflow != nil && reply.Workflow.HandedOver()) {
 			own := *reply // the reply of a call must not escape to the heap
 			details.Pending.Cause = pending.Cause(ctx, d, r.Target, pending.Waits{Reply: &own, Queued: details.Queued, Steps: details.Pending.PendingSteps})
 		}

@@ -23,6 +23,9 @@ type Pool struct {
 	Holders []SlotHolder `json:"holders,omitempty"` // up to SlotHoldersMax, the oldest first
 }
 
+// IsStalled reports whether attempts wait behind holders that do not end.
+func (p *Pool) IsStalled() bool { return len(p.Stalled) > 0 && len(p.Holders) > 0 }
+
 // SlotHoldersMax bounds Pool.Holders, which each node sends to all others once a second.
 const SlotHoldersMax = 10
 

@@ -26,7 +26,7 @@ type Queue struct {
 	Why        string    `json:"why,omitempty"`   // as in QueuePlace, for the next ticket
 	Paused     bool      `json:"paused,omitempty"`
 	Removed    bool      `json:"removed,omitempty"` // the code no longer declares the queue
-	Blocked    Cause     `json:"blocked,omitempty"` // in the overview: the waits from a ticket to a holder that is stuck
+	Cause      Cause     `json:"cause,omitempty"`   // in the overview: the waits from a ticket that has waited for a minute
 }
 
 // Queues lists all queues.

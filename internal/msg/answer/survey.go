@@ -109,6 +109,7 @@ type Overview struct {
 
 	Queues        []Queue        `json:"queues,omitempty"` // those of the code in which tickets wait
 	UnservedPools []UnservedPool `json:"unserved_pools,omitempty"`
+	StalledPools  []Pool         `json:"stalled_pools,omitempty"` // those with holders and stalled activities
 	Connections   []Connection   `json:"connections,omitempty"`
 }
 

@@ -82,6 +82,9 @@ type CauseLink struct {
 	Stuck  bool    `json:"stuck,omitempty"`  // of the last link: the wait probably needs an operator
 }
 
+// IsStuck reports whether the chain ends in a cycle, or at work that needs an operator.
+func (c Cause) IsStuck() bool { return len(c) > 0 && c[len(c)-1].Stuck }
+
 // String returns the chain as a sentence without its subject.
 func (c Cause) String() string {
 	parts := make([]string, len(c))

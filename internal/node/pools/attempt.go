@@ -83,6 +83,11 @@ func (a *attempt) limit(now msg.Time) {
 	g, left := a.group, time.Duration(a.run.Task.Deadline-now)
 	a.deadline = g.table.now.Add(left)
 	a.expiry = g.after(left, func() {
+		if a.stage == stageInherited {
+			a.fail(msg.Errorf(msg.CodeDeadlineExceeded, "activity %s timed out: its server had just started, and was waiting for a worker of pool %s that might still run it",
+				a.line.Name, a.line.Pool), true)
+			return
+		}
 		if a.stage != stageHeld {
 			a.fail(msg.Errorf(msg.CodeDeadlineExceeded, "activity %s timed out: pool %s had no free worker before its deadline", a.line.Name, a.line.Pool), true)
 			return

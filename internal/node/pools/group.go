@@ -35,6 +35,7 @@ type Group struct {
 	waited   bool                    // Table.patience has passed since Open
 	overdue  bool                    // it has passed reportWaits times
 	complete bool                    // no worker that has not reported can run an attempt of an earlier owner
+	gathers  bool                    // inherited attempts are getting new permits, and none with a permit begins
 	closed   bool
 	offset   msg.Time // from the time of the table to that of the engine
 }
@@ -154,6 +155,9 @@ func (g *Group) Interrupt(task msg.TaskID) {
 // Idle reports whether the group has no attempts.
 func (g *Group) Idle() bool { return len(g.byToken) == 0 }
 
+// gatherTime lets the new permits of inherited attempts arrive, so that their order decides and not their speed.
+const gatherTime = 500 * time.Millisecond
+
 // reportWaits bounds the wait for a worker that connects and never reports, in units of Table.patience.
 const reportWaits = 4
 
@@ -164,7 +168,17 @@ func (g *Group) checkComplete() {
 		return
 	}
 	g.complete = true
-	for _, a := range slices.SortedFunc(maps.Values(g.byToken), func(a, b *attempt) int { return cmp.Compare(b.order, a.order) }) {
+	all := slices.SortedFunc(maps.Values(g.byToken), func(a, b *attempt) int { return cmp.Compare(a.order, b.order) })
+	for _, a := range all {
+		if a.stage == stageInherited && a.run.Ticket != nil { // each asks for a new permit
+			g.gathers = g.gathers || !a.silent
+			a.unclaimed()
+		}
+	}
+	if g.gathers {
+		g.after(gatherTime, func() { g.gathers = false })
+	}
+	for _, a := range slices.Backward(all) {
 		if a.stage == stageInherited { // each goes to the front of its line
 			a.unclaimed()
 		}

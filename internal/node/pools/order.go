@@ -28,7 +28,7 @@ func (g *Group) dispatch() {
 func (g *Group) next() (next *attempt, to *seat) {
 	for n := range g.lines {
 		a := g.lines[n].waiting.First()
-		if a == nil || next != nil && cmp.Or(cmp.Compare(*a.turn(), *next.turn()), cmp.Compare(a.order, next.order)) > 0 {
+		if a == nil || g.gathers && a.run.Ticket != nil || next != nil && cmp.Or(cmp.Compare(*a.turn(), *next.turn()), cmp.Compare(a.order, next.order)) > 0 {
 			continue
 		}
 		if s := g.choose(a); s != nil && !g.isOutranked(a) {

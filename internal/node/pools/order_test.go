@@ -109,3 +109,18 @@ func TestPoolShowsItsOldestWaitItsStallAndItsHolders(t *testing.T) {
 		t.Errorf("got %+v after the end of an attempt, want no stall", r.table.Status()[0])
 	}
 }
+
+func TestAttemptsThatAskAgainAfterAStartKeepTheirOrder(t *testing.T) {
+	r := newRig(1, 1)
+	r.cut()
+	r.groups[0] = r.open(0, 1)
+	inherited := permitted("old")
+	inherited.Inherited = true
+	r.submit(0, inherited)
+	r.connect()
+	r.pass(lease * 3 / 2)
+	r.arrive(arrival{0, 1, "a", "q", "x", 0}, arrival{0, 1, "a", "q", "U", 9})
+	if r.pass(gatherTime); len(r.jobs) != 1 || r.jobs[0].Target.Key != "U" {
+		t.Errorf("got %+v, want the urgent attempt", r.jobs)
+	}
+}

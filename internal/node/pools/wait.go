@@ -19,13 +19,35 @@ const stallAfter = time.Minute
 // Explain corrects the pending steps of a run. The engine takes each attempt that it has asked for as
 // running, also one that is at no worker that the node can reach.
 func (g *Group) Explain(of msg.Ref, run msg.Index, steps []msg.Pending) {
+	holders := map[*line][]msg.LockHolder{}
 	for n := range steps {
 		x := &steps[n]
 		a := g.byTask[msg.TaskID{Target: of, Name: msg.TaskName{Run: run, Step: x.Step}}]
 		if a != nil && x.Obstacle == msg.ObstacleRuns && x.Task != nil && (a.at == nil || !a.at.seat.current) {
 			x.Obstacle, x.Reason = msg.ObstacleWorker, a.line.Pool
+			if _, known := holders[a.line]; !known {
+				holders[a.line] = g.oldestHolder(a)
+			}
+			if a.stage == stageWaiting {
+				x.Holders = holders[a.line]
+			}
 		}
 	}
+}
+
+// oldestHolder returns the run or entity in the group whose attempt has had a slot of an attempt's pool for longest, or nil.
+func (g *Group) oldestHolder(a *attempt) []msg.LockHolder {
+	var pool answer.Pool
+	for _, s := range g.seats {
+		if s.peer.Hello.Pool == a.line.Pool {
+			s.addHolders(&pool)
+		}
+	}
+	if len(pool.Holders) == 0 {
+		return nil
+	}
+	h := pool.Holders[0]
+	return []msg.LockHolder{{Holder: msg.Holder{Workflow: msg.Ref{Kind: h.Kind, Key: h.Key}, Run: msg.Index(h.Run)}, Since: msg.TimeOf(h.Since)}}
 }
 
 // addWaits adds the attempts that wait in a line to their pool.

@@ -1,6 +1,7 @@
 package queue_test
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/api/translate/pending"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/program"
@@ -47,6 +49,8 @@ var (
 	flows = map[string]flow{"w": newFlow("w"), "v": newFlow("v"), "f": newFlow("f"), "g": newFlow("g")}
 	doors = holdfast.NewEntity[int]("door")
 	knock = holdfast.NewUpdate[holdfast.Void, holdfast.Void](doors, "knock")
+	ring  = holdfast.NewEvent("ring", func(holdfast.Void) []holdfast.Ref { return []holdfast.Ref{doors.Ref("front")} })
+	relay = holdfast.NewUpdate[act, string](doors, "relay")
 
 	wait, finish = act{Do: "wait"}, act{Do: "finish"}
 	one          = holdfast.QueueOptions{Total: holdfast.Limits{Concurrency: 1}}
@@ -78,8 +82,16 @@ func play(ctx *holdfast.WorkflowContext, own flow, script []act) (said string, _
 			f.Start(ctx, id, a.Script, holdfast.OnParentClose(holdfast.AbandonChild))
 		case "keep":
 			f.Start(ctx, id, a.Script, holdfast.OnParentClose(holdfast.WaitForChild))
+		case "sleep":
+			err = ctx.Sleep(time.Hour)
 		case "finish":
 			err = ctx.Finish()
+		case "relay":
+			heard, err = relay.Call(ctx, "back", a)
+		case "try":
+			_, _ = relay.Call(ctx, "back", a)
+		case "raise":
+			err = ring.Raise(ctx, holdfast.None)
 		case "knock":
 			knock.Send(ctx, "front", holdfast.None)
 		}
@@ -104,7 +116,12 @@ func ticketOf(script []act) (t holdfast.Ticket) {
 
 func scripts(options holdfast.QueueOptions) program.Program {
 	parts := holdfast.Parts{q.Options(options), r.Options(options), flows["w"].InQueue(q, ticketOf), flows["v"].InQueue(r, ticketOf),
-		knock.Handle(func(*holdfast.UpdateContext[int], holdfast.Void) (holdfast.Void, error) { return holdfast.None, nil })}
+		knock.Handle(func(*holdfast.UpdateContext[int], holdfast.Void) (holdfast.Void, error) { return holdfast.None, nil }),
+		holdfast.On(doors, ring, func(*holdfast.EventContext[int], holdfast.Void) error { return nil }),
+		relay.Handle(func(ctx *holdfast.UpdateContext[int], a act) (string, error) {
+			f, id := flowOf(a.Run)
+			return f.Tail(ctx, id, a.Script)
+		})}
 	for _, name := range []string{"f", "g", "v", "w"} {
 		f := flows[name]
 		binding := f.Handle(func(ctx *holdfast.WorkflowContext, script []act) (string, error) { return play(ctx, f, script) })
@@ -126,9 +143,14 @@ type operator struct {
 // simulate runs a test in worlds of which every second has crashes and moves, and every third a cluster.
 func simulate(t *testing.T, options holdfast.QueueOptions, test func(o operator)) {
 	t.Helper()
+	simulateProgram(t, func() program.Program { return scripts(options) }, test)
+}
+
+func simulateProgram(t *testing.T, newProgram func() program.Program, test func(o operator)) {
+	t.Helper()
 	for seed := range uint64(fulltest.Count(4, 24)) {
 		c := world.Config{Seed: seed, Memory: true, Nodes: []int{0, 0, 3}[seed%3], Calm: time.Minute, Bound: time.Hour,
-			Program: scripts(options), NewProgram: func(int) program.Program { return scripts(options) }}
+			Program: newProgram(), NewProgram: func(int) program.Program { return newProgram() }}
 		if seed%2 == 1 {
 			all := fault.All()
 			c.Rates[fault.Crash], c.Rates[fault.Move], c.Rates[fault.Evict] = all[fault.Crash], all[fault.Move], all[fault.Evict]
@@ -254,6 +276,31 @@ func sends(count int) (script []act) {
 	return script
 }
 
+func TestCycleThroughTheTailCallOfAnEntityEnds(t *testing.T) {
+	for _, step := range []act{do("relay", "w/c"), do("relay", "f/m", do("call", "w/c"))} {
+		simulate(t, one, func(o operator) {
+			o.start("w/p", step)
+			o.want("refused waits", o.results("w/p"), "x")
+		})
+	}
+}
+
+// unmarked is a program whose journals do not mark a wait in Finish, like those of release 0.3.0.
+type unmarked struct{ program.Program }
+
+func (p unmarked) Turn(ctx context.Context, t *msg.Turn) *msg.Outcome {
+	o := p.Program.Turn(ctx, t)
+	o.AwaitsFinish = false
+	return o
+}
+
+func TestFinishOfAnEarlierReleaseGetsTheErrorOfItsDeadlock(t *testing.T) {
+	simulateProgram(t, func() program.Program { return unmarked{scripts(one)} }, func(o operator) {
+		o.start("w/p", do("send", "w/c"), finish)
+		o.want("refused waits", o.results("w/p", "w/c"), "x")
+	})
+}
+
 func TestRefusedChildOfADeadlockNeverBegins(t *testing.T) {
 	simulate(t, one, func(o operator) {
 		o.hold("w/a", wait, do("call", "v/c"))
@@ -293,9 +340,10 @@ func TestDeadlockOfManyHoldersEnds(t *testing.T) {
 
 func TestRefusedStartThatNoParentReadsIsADeadLetter(t *testing.T) {
 	for name, script := range map[string][]act{
-		"abandoned":               {do("abandon", "w/c")},
-		"awaited only at the end": {do("keep", "w/c")},
-		"after a tail call":       {do("abandon", "f/t", do("tail", "w/c"))},
+		"abandoned":                   {do("abandon", "w/c")},
+		"awaited only at the end":     {do("keep", "w/c")},
+		"after an entity's tail call": {do("try", "w/c")},
+		"after a tail call":           {do("abandon", "f/t", do("tail", "w/c"))},
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, tight, func(o operator) {
@@ -316,11 +364,13 @@ func TestRefusedStartThatNoParentReadsIsADeadLetter(t *testing.T) {
 }
 
 func TestAbandonedChildWhoseIDIsTakenIsADeadLetter(t *testing.T) {
-	simulate(t, one, func(o operator) {
-		o.hold("f/c", wait)
-		o.start("f/p", do("abandon", "f/c", finish))
-		o.await("a dead letter", func() bool { return len(o.letters()) == 1 })
-	})
+	for _, later := range [][]act{nil, {wait}} { // the parent ends in the turn of the start, or in a later one
+		simulate(t, one, func(o operator) {
+			o.hold("f/c", wait)
+			o.start("f/p", append([]act{do("abandon", "f/c", finish)}, later...)...)
+			o.await("a dead letter", func() bool { return len(o.letters()) == 1 })
+		})
+	}
 }
 
 func TestPausedRunGivesWayAndKeepsItsAge(t *testing.T) {
@@ -380,6 +430,81 @@ func TestDescribeFollowsTheWaitsToTheirCause(t *testing.T) {
 		o.proceed("g/l")
 		o.results("f/p")
 	})
+}
+
+// inspector lets package pending send its requests in a world.
+type inspector struct{ operator }
+
+func (inspector) Describe() program.Description { return scripts(one).Describe() }
+
+func (i inspector) Do(_ context.Context, r *msg.Request) msg.Reply { return i.Client.Do(*r) }
+
+func TestQueueIsBlockedOnlyByAHolderThatStandsStill(t *testing.T) {
+	simulate(t, one, func(o operator) {
+		blockage := func() string {
+			if cause := pending.OfQueue(context.Background(), inspector{o}, &answer.Queue{Name: "q", Why: "concurrency"}); cause.IsStuck() {
+				return cause.String()
+			}
+			return ""
+		}
+		o.hold("f/c", wait)
+		o.hold("w/h", wait, do("call", "f/c", wait))
+		o.start("w/n")
+		o.proceed("w/h")
+		o.want("behind a signal", blockage(), "")
+		o.must(func() error { return flows["f"].Pause(o.door, "c") })
+		o.await("the blockage", func() bool {
+			return blockage() == "waits for a permit of q, held by w/h, which waits for f/c, which is paused"
+		})
+	})
+}
+
+func TestCauseFollowsAnEvent(t *testing.T) {
+	simulate(t, one, func(o operator) {
+		o.hold("g/l", wait)
+		o.start("f/p", act{Do: "raise"})
+		const want = "waits for the lock of door/front, held by g/l, which waits for the signal proceed"
+		o.await(want, func() bool { return o.describe("f/p").Cause.String() == want })
+		o.proceed("g/l")
+	})
+}
+
+func TestStartThatTheGuardHasRefusedCanBeRedelivered(t *testing.T) {
+	simulate(t, one, func(o operator) {
+		o.start("w/p", do("keep", "w/c"))
+		o.results("w/p")
+		o.await("the redelivery", func() bool {
+			for _, letter := range o.letters() {
+				o.Do(msg.Request{Operation: msg.OperationRedeliver, Invocation: letter.ID})
+			}
+			return o.describe("w/c").Status == "completed"
+		})
+	})
+}
+
+func TestCauseFollowsTailCalls(t *testing.T) {
+	simulate(t, one, func(o operator) {
+		o.hold("f/last", wait)
+		o.must(func() error { return flows["f"].Pause(o.door, "last") })
+		o.start("w/h", do("call", "f/c", do("tail", "f/last", wait)))
+		o.start("f/first", do("tail", "f/last", wait))
+		for _, c := range [][2]string{{"w/h", "waits for f/c, which is continued by f/last, which is paused"},
+			{"f/first", "waits for its tail call of f/last, which is paused"}, {"f/c", ""}} {
+			o.await(c[1], func() bool { return o.describe(c[0]).Cause.String() == c[1] })
+		}
+		o.must(func() error { return flows["f"].Resume(o.door, "last") })
+	})
+}
+
+func TestWorkThatItsHolderDoesNotAwaitIsNoCause(t *testing.T) {
+	for _, start := range []string{"send", "abandon"} {
+		simulate(t, one, func(o operator) {
+			o.start("w/h", do(start, "w/c"), act{Do: "sleep"})
+			const want = "waits for a permit of q, held by w/h, which waits for its timer in step 2"
+			o.await(want, func() bool { return o.describe("w/c").Cause.String() == want })
+			o.want("a cycle is shown", strings.Contains(o.describe("w/h").Cause.String(), "cycle"), false)
+		})
+	}
 }
 
 func TestChangedLimitLeavesTheOthersToTheCode(t *testing.T) {

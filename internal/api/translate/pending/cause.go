@@ -33,19 +33,51 @@ type Waits struct {
 // Cause returns the chain of waits that begins at a run, or nil if the run waits for no other instance. Of several
 // waits it follows the one that most likely needs an operator. The chain ends early where a partition does not answer.
 func Cause(ctx context.Context, server Server, target msg.Ref, waits Waits) answer.Cause {
+	if w := waits.Reply.Workflow; w == nil || w.Status.Ended() {
+		return nil
+	}
 	ctx, cancel := limited(ctx)
 	defer cancel()
 	f := follower{ctx, server}
-	link, isRun := f.link(target, &waits)
-	if link.Target == nil {
+	certain := waits
+	certain.Steps = certainSteps(&waits)
+	link, isRun := f.link(target, &certain)
+	if link.Target != nil {
+		return f.follow(link, isRun, target)
+	}
+	// A child or call beside a timer is worth following, although it closes no cycle.
+	waits.Steps = slices.DeleteFunc(slices.Clone(waits.Steps), isSent)
+	if link, isRun = f.link(target, &waits); link.Target == nil {
 		return nil
 	}
-	return f.follow(link, isRun, target)
+	return f.follow(link, isRun)
 }
 
-// Blockage returns the chain of waits from the permits of a full queue, or of its busiest key, if the chain ends at a
-// run that stands still, or in a cycle. Otherwise it returns nil.
-func Blockage(ctx context.Context, server Server, q *answer.Queue) answer.Cause {
+func isSent(s client.PendingStep) bool { return s.Kind == "send" }
+
+// certainSteps returns the steps without which a run cannot continue. A run need not await the work that it has started.
+func certainSteps(waits *Waits) []client.PendingStep {
+	var last msg.Entry
+	if state := waits.Reply.State; state != nil && state.Fields != nil {
+		var item []byte
+		state.Fields.Items(msg.JournalField, func(_ int, next []byte) bool { item = next; return true })
+		last, _ = msg.DecodeEntry(item) // one of a newer version awaits no steps
+	}
+	only := func(wanted func(client.PendingStep) bool) []client.PendingStep {
+		return slices.DeleteFunc(slices.Clone(waits.Steps), func(s client.PendingStep) bool { return !wanted(s) })
+	}
+	if len(last.AwaitsSteps) > 0 {
+		return only(func(s client.PendingStep) bool { return slices.Contains(last.AwaitsSteps, msg.StepNumber(s.Step)) })
+	}
+	if own := only(func(s client.PendingStep) bool { return s.Target == nil && s.Kind != "event" }); len(own) > 0 {
+		return own
+	}
+	return only(func(s client.PendingStep) bool { return !isSent(s) }) // it awaits more steps than an entry names
+}
+
+// OfQueue returns the chain of waits from the permits of a full queue, or of its busiest key. It returns nil if the
+// queue waits for no holder.
+func OfQueue(ctx context.Context, server Server, q *answer.Queue) answer.Cause {
 	ctx, cancel := limited(ctx)
 	defer cancel()
 	place := answer.QueuePlace{Queue: q.Name, Why: q.Why}
@@ -55,7 +87,7 @@ func Blockage(ctx context.Context, server Server, q *answer.Queue) answer.Cause 
 	}
 	f := follower{ctx, server}
 	chain := f.follow(f.permitLink(&place))
-	if len(chain) == 0 || !chain[len(chain)-1].Stuck {
+	if len(chain) == 0 || chain[0].Target == nil {
 		return nil
 	}
 	return chain
@@ -101,7 +133,12 @@ func (f follower) waitsOf(run msg.Ref) Waits {
 		})
 	}
 	waits.Queued = Place(f.ctx, f.server, run, waits.Reply.Ticket)
-	waits.Steps = Of(f.ctx, f.server, run, waits.Reply.Workflow, journal, Page{Limit: causeSteps}).Steps
+	page := Page{Limit: causeSteps}
+	if len(journal) > 0 && len(journal[len(journal)-1].AwaitsSteps) > 0 {
+		page.After = journal[len(journal)-1].AwaitsSteps[0] - 1
+	}
+	waits.Steps = Of(f.ctx, f.server, run, waits.Reply.Workflow, journal, page).Steps
+	waits.Steps = certainSteps(&waits)
 	return waits
 }
 
@@ -147,6 +184,8 @@ func (f follower) standstill(run msg.Ref, reply *msg.Reply) string {
 func (f follower) link(run msg.Ref, waits *Waits) (link answer.CauseLink, isRun bool) {
 	w := waits.Reply.Workflow
 	switch still := f.standstill(run, waits.Reply); {
+	case w != nil && w.Status == msg.WorkflowCompleted && w.Next.Kind != "": // the target replies to its caller
+		return linkTo("is continued by", w.Next.Kind, w.Next.Key), true
 	case w == nil || w.Status.Ended():
 		return link, false
 	case still != "":
@@ -185,6 +224,8 @@ func urgency(s *client.PendingStep) int {
 func (f follower) stepLink(s *client.PendingStep) (answer.CauseLink, bool) {
 	text := ""
 	switch {
+	case len(s.Holders) > 0 && s.State == "no_worker":
+		return linkTo("waits for a slot of pool "+s.Reason+", held by an activity of", s.Holders[0].Workflow, s.Holders[0].ID), false
 	case len(s.Holders) > 0:
 		return linkTo(fmt.Sprintf("waits for the lock of %s/%s, held by", s.Target.Kind, s.Target.Key), s.Holders[0].Workflow, s.Holders[0].ID), true
 	case s.Target != nil && (s.Kind == "child" || s.Name == msg.HandlerRun):

@@ -158,6 +158,10 @@ func (q *query) describe(open []step, tasks map[msg.StepNumber]msg.Pending) (lis
 			q.addMessage(&shown, s)
 		case msg.StepLock:
 			q.addLock(&shown, s.number)
+		case msg.StepEvent:
+			if at := tasks[s.number].At; at.Kind != "" {
+				q.addStateAt(&shown, at, s.number)
+			}
 		}
 		list = append(list, shown)
 	}
@@ -188,8 +192,13 @@ func (q *query) statesAt(target msg.Ref, steps ...msg.StepNumber) []msg.Pending 
 // addMessage adds the state of a step that waits for an entity or another workflow.
 func (q *query) addMessage(shown *client.PendingStep, s *step) {
 	target, handler := s.Addressee()
-	shown.Target, shown.Name = &client.Ref{Kind: target.Kind, Key: target.Key}, handler
-	for _, x := range q.statesAt(target, s.number) {
+	shown.Name = handler
+	q.addStateAt(shown, target, s.number)
+}
+
+func (q *query) addStateAt(shown *client.PendingStep, target msg.Ref, number msg.StepNumber) {
+	shown.Target = &client.Ref{Kind: target.Kind, Key: target.Key}
+	for _, x := range q.statesAt(target, number) {
 		addState(shown, &x)
 		shown.Queued = q.place(target, x.Ticket)
 	}

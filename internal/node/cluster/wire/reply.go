@@ -78,6 +78,7 @@ func (p *pending) Fields(v *codec.Visitor) {
 		return msg.AppendTaskField(b, field, *t)
 	}, func(d *msg.Decoder) *msg.Task { return new(d.Task()) })
 	ticketField(v, 10, &p.Ticket)
+	codec.Stored(v, 1000, &p.At, msg.AppendRefField, (*msg.Decoder).Ref)
 }
 
 func ticketField(v *codec.Visitor, field msg.FieldNumber, t **msg.Ticket) {
