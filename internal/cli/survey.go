@@ -274,7 +274,7 @@ func printNoCode(w io.Writer, all []answer.Trouble) (others []answer.Trouble) {
 	return others
 }
 
-// printWaits prints the queues in which tickets wait, and the pools that are stalled or lack a worker.
+// printWaits prints the queues in which tickets wait, the cause of a long wait at a lock, and the pools that are stalled or lack a worker.
 func printWaits(w io.Writer, o *answer.Overview) {
 	if len(o.Queues) > 0 {
 		fmt.Fprintln(w)
@@ -286,6 +286,9 @@ func printWaits(w io.Writer, o *answer.Overview) {
 		} else if len(q.Cause) > 0 {
 			fmt.Fprintf(w, "in queue %s, a ticket %s\n", q.Name, printable(q.Cause.String()))
 		}
+	}
+	if x := o.OldestWaiting; x != nil && len(x.Cause) > 0 {
+		fmt.Fprintf(w, "the oldest input %s\n", printable(x.Cause.String()))
 	}
 	for _, p := range o.StalledPools {
 		h := p.Holders[0]

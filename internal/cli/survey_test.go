@@ -98,12 +98,14 @@ func TestOverviewNamesUnavailableLogGroupsFirstAndFails(t *testing.T) {
 
 func TestOverviewNamesTheHoldersThatKeepWorkWaiting(t *testing.T) {
 	o := answer.Overview{
-		Queues:       []answer.Queue{{Name: "mail", Waiting: 1, Cause: answer.Cause{{Text: "waits for a permit of mail, held by", Target: &answer.Target{Kind: "w", Key: "h"}}, {Text: "is paused", Stuck: true}}}},
-		StalledPools: []answer.Pool{{Name: "printers", Waiting: 2, Stalled: []string{"print"}, Holders: []answer.SlotHolder{{Kind: "job", Key: "outer", Step: 3}}}},
+		Queues:        []answer.Queue{{Name: "mail", Waiting: 1, Cause: answer.Cause{{Text: "waits for a permit of mail, held by", Target: &answer.Target{Kind: "w", Key: "h"}}, {Text: "is paused", Stuck: true}}}},
+		OldestWaiting: &answer.OldestInput{Cause: answer.Cause{{Text: "waits for the lock of door/front, held by", Target: &answer.Target{Kind: "g", Key: "l"}}}},
+		StalledPools:  []answer.Pool{{Name: "printers", Waiting: 2, Stalled: []string{"print"}, Holders: []answer.SlotHolder{{Kind: "job", Key: "outer", Step: 3}}}},
 	}
 	var got strings.Builder
 	printWaits(&got, &o)
 	for _, want := range []string{"queue mail has a stuck holder: a ticket waits for a permit of mail, held by w/h, which is paused",
+		"the oldest input waits for the lock of door/front, held by g/l",
 		"pool printers has ended no attempt of print for a minute, and 2 wait: its oldest holder is step 3 of job/outer"} {
 		if !strings.Contains(got.String(), want) {
 			t.Errorf("got %s, want %q", &got, want)

@@ -133,7 +133,7 @@ func (h *Handler) runs(ctx context.Context, q msg.Survey) (*answer.RunPage, *msg
 	return page, err
 }
 
-// blockedAfter is the wait in a queue after which the overview follows it to its cause. The search for deadlocks needs less.
+// blockedAfter is the wait in a queue or at a lock after which the overview follows it to its cause. The search for deadlocks needs less.
 const blockedAfter = time.Minute
 
 func (h *Handler) overview(ctx context.Context, _ msg.Survey) (*answer.Overview, *msg.Error) {
@@ -152,6 +152,9 @@ func (h *Handler) overview(ctx context.Context, _ msg.Survey) (*answer.Overview,
 			}
 			o.Queues = append(o.Queues, q)
 		}
+	}
+	if x := o.OldestWaiting; x != nil && o.AsOf.Sub(x.Since) > blockedAfter {
+		x.Cause = pending.OfLock(ctx, h.door, msg.Ref{Kind: x.Kind, Key: x.Key})
 	}
 	pools, _ := h.pools.list(ctx) // as for a queue
 	for _, p := range pools {

@@ -176,6 +176,7 @@ type OldestInput struct {
 	Key     string    `json:"key"`
 	Handler string    `json:"handler"`
 	Since   time.Time `json:"since"`
+	Cause   Cause     `json:"cause,omitempty"` // if it has waited for a minute, and its entity is locked
 }
 
 // Types of a Trouble, the worst first.

@@ -459,6 +459,17 @@ func TestQueueIsBlockedOnlyByAHolderThatStandsStill(t *testing.T) {
 	})
 }
 
+func TestLockNamesItsPausedHolder(t *testing.T) {
+	simulate(t, one, func(o operator) {
+		o.hold("g/l", wait)
+		o.must(func() error { return flows["g"].Pause(o.door, "l") })
+		const want = "waits for the lock of door/front, held by g/l, which is paused"
+		o.await(want, func() bool {
+			return pending.OfLock(context.Background(), inspector{o}, msg.Ref{Kind: "door", Key: "front"}).String() == want
+		})
+	})
+}
+
 func TestCauseFollowsAnEvent(t *testing.T) {
 	simulate(t, one, func(o operator) {
 		o.hold("g/l", wait)

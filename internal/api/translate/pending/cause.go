@@ -93,6 +93,22 @@ func OfQueue(ctx context.Context, server Server, q *answer.Queue) answer.Cause {
 	return chain
 }
 
+// OfLock returns the chain of waits from the lock of an entity, or nil if it is not locked.
+func OfLock(ctx context.Context, server Server, entity msg.Ref) answer.Cause {
+	ctx, cancel := limited(ctx)
+	defer cancel()
+	locks := server.Do(ctx, &msg.Request{Operation: msg.OperationDetails, Target: entity}).Locks
+	if len(locks) == 0 {
+		return nil
+	}
+	holder := locks[0].Holders[0].Holder.Workflow
+	return follower{ctx, server}.follow(lockLink(entity.Kind, entity.Key, holder.Kind, holder.Key), true)
+}
+
+func lockLink(kind, key, workflow, id string) answer.CauseLink {
+	return linkTo(fmt.Sprintf("waits for the lock of %s/%s, held by", kind, key), workflow, id)
+}
+
 // follow returns the chain that begins with a link. Seen has the runs before it.
 func (f follower) follow(link answer.CauseLink, isRun bool, seen ...msg.Ref) (chain answer.Cause) {
 	for link.Text != "" && len(chain) < linksMax {
@@ -227,7 +243,7 @@ func (f follower) stepLink(s *client.PendingStep) (answer.CauseLink, bool) {
 	case len(s.Holders) > 0 && s.State == "no_worker":
 		return linkTo("waits for a slot of pool "+s.Reason+", held by an activity of", s.Holders[0].Workflow, s.Holders[0].ID), false
 	case len(s.Holders) > 0:
-		return linkTo(fmt.Sprintf("waits for the lock of %s/%s, held by", s.Target.Kind, s.Target.Key), s.Holders[0].Workflow, s.Holders[0].ID), true
+		return lockLink(s.Target.Kind, s.Target.Key, s.Holders[0].Workflow, s.Holders[0].ID), true
 	case s.Target != nil && (s.Kind == "child" || s.Name == msg.HandlerRun):
 		return linkTo("waits for", s.Target.Kind, s.Target.Key), true
 	case s.Target != nil && s.State == "parked":
