@@ -38,10 +38,7 @@ func (c *commands) waiting() *cobra.Command {
 }
 
 func endItem(arguments []string) (httpRequest, map[string]any) {
-	path := "/v1/waiting"
-	for _, segment := range arguments {
-		path += "/" + url.PathEscape(segment)
-	}
+	path := fmt.Sprintf("/v1/waiting/%s/%s/%s", url.PathEscape(arguments[0]), url.PathEscape(arguments[1]), url.PathEscape(arguments[2]))
 	return httpRequest{method: http.MethodPost, path: path + "/end", advice: "holdfast waiting lists the work with its IDs"},
 		map[string]any{"kind": arguments[0], "key": arguments[1], "id": arguments[2], "ended": true}
 }

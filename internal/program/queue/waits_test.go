@@ -209,12 +209,13 @@ func (o operator) describe(run string) (d answer.Description[client.PendingStep]
 	name, id, _ := strings.Cut(run, "/")
 	o.must(func() error {
 		reply, err := o.Conn().Invoke(o.Context(), client.Request{Operation: client.Describe, Kind: name, Key: id})
-		if e := new(client.Error); errors.As(err, &e) && e.Code == msg.CodeUnavailable {
+		switch e := new(client.Error); {
+		case errors.As(err, &e) && e.Code == msg.CodeUnavailable:
 			return holdfast.ErrUnavailable
-		} else if err != nil {
-			return nil // there is no such run
+		case err == nil:
+			return json.Unmarshal(reply.Body, &d)
 		}
-		return json.Unmarshal(reply.Body, &d)
+		return nil // there is no such run
 	})
 	return d
 }

@@ -157,7 +157,7 @@ func TestPlannedStopsOfWorkersUseUpNoAttempt(t *testing.T) {
 	stones := holdfast.NewQueue("stones")
 	newProgram := func(int) program.Program {
 		return holdfast.NewApp("mill", stones.Options(holdfast.QueueOptions{Total: holdfast.Limits{Concurrency: 2}}), grind.InQueue(stones, nil),
-			grind.Handle(func(ctx context.Context, _ string) (int, error) { return int(holdfast.AttemptFrom(ctx).Number), nil }, holdfast.Pool("stones")),
+			grind.Handle(func(ctx context.Context, _ string) (int, error) { return holdfast.AttemptFrom(ctx).Number, nil }, holdfast.Pool("stones")),
 			millOrder.Handle(func(ctx *holdfast.WorkflowContext, _ holdfast.Void) (int, error) {
 				return grind.Call(ctx, ctx.ID(), holdfast.Retry{Attempts: 1})
 			})).Program()
