@@ -8,9 +8,11 @@ import (
 // Times are those of the machine of .ci/costs, which has two processors.
 const (
 	runSeconds     = 24 * 60 // a run with a warm build cache may take 25 minutes, and estimates err
+	coldSeconds    = 38 * 60 // a run that begins with an empty build cache may take 40 minutes
+	coldFactor     = 2       // in such a run, steps also install their tools and compile other modules
 	coreSeconds    = 13 * 60 // assumed for the core in a plan that is only printed
 	shareSeconds   = 7 * 60  // leaves the edits a third of the time after the core
-	editSecondsMin = 2 * 60  // the edits get this even after a slow core, as with a cold cache
+	editSecondsMin = 2 * 60  // the edits get this even after a slow core
 	variantSeconds = 60      // allowed for compiling the module's own packages with other flags
 	packageSeconds = 4       // allowed for compiling and linking the tests of a package
 )
@@ -57,14 +59,28 @@ func divide(jobs []job) (shares [][]job) {
 	return append(shares, jobs[start:])
 }
 
-// fill returns a share and the edited jobs that fit into the run. Those with the most changed lines come first.
-func fill(share, all []job, elapsed int) []job {
-	limit := max(runSeconds-elapsed, estimate(share)+editSecondsMin)
-	chosen := slices.Clone(share)
-	for _, j := range slices.SortedStableFunc(slices.Values(all), func(a, b job) int { return cmp.Compare(b.edited, a.edited) }) {
-		if j.edited > 0 && !slices.Contains(chosen, j) && estimate(append(chosen, j)) <= limit {
-			chosen = append(chosen, j)
+// remaining returns the estimated seconds that fit into a run after its core.
+func remaining(elapsed int, cold bool) int {
+	if cold {
+		return (coldSeconds - elapsed) / coldFactor
+	}
+	return runSeconds - elapsed
+}
+
+// fill returns the jobs of a share, and then the edited jobs, as far as they fit into some seconds.
+// The edits with the most changed lines come first.
+func fill(share, all []job, seconds int) (chosen []job) {
+	add := func(jobs []job, limit int) {
+		for _, j := range jobs {
+			if !slices.Contains(chosen, j) && estimate(append(chosen, j)) <= limit {
+				chosen = append(chosen, j)
+			}
 		}
 	}
+	edited := slices.DeleteFunc(slices.Clone(all), func(j job) bool { return j.edited == 0 })
+	slices.SortStableFunc(edited, func(a, b job) int { return cmp.Compare(b.edited, a.edited) })
+	add(share, seconds-editSecondsMin)
+	add(edited, max(seconds, editSecondsMin))
+	add(share, seconds)
 	return chosen
 }

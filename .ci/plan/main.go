@@ -1,5 +1,5 @@
-// Plan selects the work of .ci/run that follows the core: one share of the other steps, and as many
-// tests of the edited files as the time allows. It reads .ci/table and .ci/costs, and prints a line
+// Plan selects the work of .ci/run that follows the core: one share of the other steps, and tests
+// of the edited files, as far as the time allows. It reads .ci/table and .ci/costs, and prints a line
 // "run STEP PACKAGES…" or "omit STEP PACKAGES…" for each step.
 //
 // Invariants:
@@ -24,11 +24,12 @@ func main() {
 	edits := flag.String("edits", "", "`file` with lines \"changed-lines path\"")
 	turn := flag.Uint("turn", 0, "selects the share, modulo their number")
 	elapsed := flag.Int("elapsed", coreSeconds, "`seconds` that the core has taken")
+	cold := flag.Bool("cold", false, "the run began with an empty build cache")
 	flag.Parse()
 	var in input
 	err := errors.Join(read(".ci/table", 5, &in.table), read(".ci/costs", 3, &in.costs), read(*packages, 2, &in.packages), read(*edits, 2, &in.edits))
 	if err == nil {
-		err = printPlan(in, int(*turn), *elapsed)
+		err = printPlan(in, int(*turn), remaining(*elapsed, *cold))
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
@@ -141,15 +142,15 @@ func (in input) editedPackages() map[string]int {
 	return lines
 }
 
-func printPlan(in input, turn, elapsed int) error {
+func printPlan(in input, turn, seconds int) error {
 	all, err := in.jobs()
 	if err != nil {
 		return err
 	}
 	shares := divide(all)
 	turn %= len(shares)
-	chosen := fill(shares[turn], all, elapsed)
-	fmt.Printf("share %d of 0 to %d takes about %d s, and with the edits %d s\n", turn, len(shares)-1, estimate(shares[turn]), estimate(chosen))
+	chosen := fill(shares[turn], all, seconds)
+	fmt.Printf("share %d of 0 to %d takes about %d s; the jobs chosen from it and from the edits take %d s\n", turn, len(shares)-1, estimate(shares[turn]), estimate(chosen))
 	isChosen := func(j job) bool { return slices.Contains(chosen, j) }
 	printJobs("run", all, isChosen)
 	printJobs("omit", all, func(j job) bool { return !isChosen(j) })

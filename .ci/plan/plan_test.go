@@ -121,10 +121,23 @@ func TestEachShareFitsIntoARunIfEverythingIsEdited(t *testing.T) {
 		all[i].edited = 1 + i%7
 	}
 	for turn, share := range divide(all) {
-		chosen := fill(share, all, coreSeconds)
-		if got := estimate(chosen); coreSeconds+got > runSeconds || len(chosen) == len(share) {
+		chosen := fill(share, all, remaining(coreSeconds, false))
+		if got := estimate(chosen); coreSeconds+got > runSeconds || len(chosen) <= len(share) || !slices.Equal(chosen[:len(share)], share) {
 			t.Errorf("share %d takes %d s with %d edited jobs, want at most %d s and some jobs: divide the longest of %v",
 				turn, got, len(chosen)-len(share), runSeconds-coreSeconds, share)
+		}
+	}
+}
+
+func TestSlowCoreShortensTheShare(t *testing.T) {
+	share := []job{{step: "a", seconds: 200}, {step: "b", seconds: 200}}
+	for _, c := range []struct {
+		minutes int
+		cold    bool
+		want    int
+	}{{13, false, 2}, {20, false, 1}, {24, false, 0}, {24, true, 2}, {30, true, 1}, {36, true, 0}} {
+		if got := fill(share, share, remaining(60*c.minutes, c.cold)); len(got) != c.want {
+			t.Errorf("after %d minutes, cold %v: got %v, want %d jobs", c.minutes, c.cold, got, c.want)
 		}
 	}
 }
@@ -168,7 +181,7 @@ func TestEditsSelectJobs(t *testing.T) {
 		all, err := in.jobs()
 		check(t, err)
 		var got []string
-		for _, j := range fill(nil, all, c.elapsed) {
+		for _, j := range fill(nil, all, remaining(c.elapsed, false)) {
 			got = append(got, j.step+j.dir)
 		}
 		if strings.Join(got, " ") != c.want {
