@@ -101,12 +101,25 @@ func (s *summary) Paused() (count int) {
 	return count
 }
 
+// blockedQueues returns the number of queues with a stuck holder.
+func blockedQueues(o answer.Overview) (count int) {
+	for _, q := range o.Queues {
+		if q.Cause.IsStuck() {
+			count++
+		}
+	}
+	return count
+}
+
 func headline(o answer.Overview, pausedQueues int) (clauses []clause) {
 	if len(o.UnservedPools) > 0 {
 		clauses = append(clauses, clause{Type: isUnserved, Count: len(o.UnservedPools)})
 	}
 	if len(o.StalledPools) > 0 {
 		clauses = append(clauses, clause{Separator: ", ", Type: "stalled", Count: len(o.StalledPools)})
+	}
+	if blocked := blockedQueues(o); blocked > 0 {
+		clauses = append(clauses, clause{Separator: ", ", Type: "blocked", Count: blocked})
 	}
 	if len(o.Connections) > 0 {
 		clauses = append(clauses, clause{Separator: ", ", Type: hasProblem, Count: len(o.Connections)})
