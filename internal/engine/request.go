@@ -1,11 +1,12 @@
 package engine
 
 import (
+	"slices"
+
 	"github.com/holdfast-io/holdfast/internal/base/invariant"
 	"github.com/holdfast-io/holdfast/internal/engine/answers"
 	"github.com/holdfast-io/holdfast/internal/engine/deadletter"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"slices"
 )
 
 // request is a request from outside, with its waiter and the partition that serves it. Each

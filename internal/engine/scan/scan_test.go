@@ -56,3 +56,9 @@ func TestPagesTogetherAreTheSortedList(t *testing.T) {
 		}
 	}
 }
+
+func TestSupersededRunIsExpectedUnlessItsCleanupFails(t *testing.T) {
+	if !IsExpected(nil, msg.Errorf(msg.CodeSuperseded, "newer work came")) || IsExpected(nil, msg.Errorf(msg.CodeSuperseded, "newer work came; cleanup: failed")) {
+		t.Error("want only the plain error of a debounce to be expected")
+	}
+}

@@ -364,6 +364,16 @@ func TestRefusedStartThatNoParentReadsIsADeadLetter(t *testing.T) {
 	}
 }
 
+func TestRepeatedRefusalOfAStartIsOneDeadLetter(t *testing.T) {
+	simulate(t, tight, func(o operator) {
+		o.hold("w/holder", wait)
+		o.start("w/next")
+		o.start("f/p", do("try", "w/c"), do("try", "w/c"), do("try", "w/c", finish))
+		o.results("f/p")
+		o.await("one letter for each input", func() bool { return len(o.letters()) == 2 })
+	})
+}
+
 func TestAbandonedChildWhoseIDIsTakenIsADeadLetter(t *testing.T) {
 	for _, later := range [][]act{nil, {wait}} { // the parent ends in the turn of the start, or in a later one
 		simulate(t, one, func(o operator) {
