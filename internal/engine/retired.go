@@ -57,6 +57,7 @@ func (q request) clearForDelete() {
 	case i.kind != nil && (i.live == nil || i.live.culprit == nil || !i.live.culprit.isOrphanedReminder()):
 	case i.workflow() != nil:
 		p.stopTurn(i)
+		p.instances.ensureLive(i) // no input may wait for the initialiser any more
 		p.endInitialiser(p.recordOf(i), i, &msg.Outcome{Err: missingBinding("kind " + i.ref.Kind)})
 	case i.live != nil && i.live.parked != nil:
 		p.unpark(i)

@@ -70,6 +70,15 @@ func TestDeleteOfARetiredInitialiserLeavesAKeyThatWorks(t *testing.T) {
 	}
 }
 
+func TestDeleteEndsARetiredInitialiserWhoseCallerIsGone(t *testing.T) {
+	r := newMadeRig(t)
+	r.request(msg.Request{Target: madeRef("a"), Handler: "add"})
+	r.config.Kinds = r.config.Kinds[1:]
+	r.restart(nil)
+	want(t, r.call(msg.Request{Operation: msg.OperationDelete, Target: madeRef("a")}), "")
+	r.sameAfterReplay()
+}
+
 func TestDeleteEndsARepeatingReminderWithoutAHandler(t *testing.T) {
 	r := newRig(t, 1, Limits{}, thing("add", "gone"))
 	r.program["add"] = func(t *msg.Turn) *msg.Outcome {
