@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/program/service"
 	"github.com/holdfast-io/holdfast/internal/program/service/shape"
 	"github.com/holdfast-io/holdfast/internal/program/workflow"
@@ -242,20 +243,25 @@ func HeartbeatDetail[T any](ctx context.Context) (v T, ok bool) {
 // requests in the same order, each is done once, and a start without an id finds its run
 // again. Other requests need their own [IdempotencyKey]. Outside of an activity, and in a
 // [Step] or [Local] one, every request is [ErrUnavailable].
+//
+// A wait without a deadline ends with [ErrWouldDeadlock] if its target waits for this activity. The work continues.
 func ClientFrom(ctx context.Context) *ClientContext {
 	c := &ClientContext{Context: ctx, conn: client.FromContext(ctx)}
 	if a := workflow.AttemptOf(ctx); a != nil && c.conn != nil {
-		c.conn = &attemptConn{Conn: c.conn, id: a.ID(), keys: workflow.KeysOf(ctx)}
+		c.conn = &attemptConn{Conn: c.conn, id: a.ID(), keys: workflow.KeysOf(ctx), attempt: a.TaskRun("").Party(), watcher: program.CallWatcherOf(ctx)}
 	}
 	return c
 }
 
-// attemptConn adds the idempotency keys of an attempt.
+// attemptConn adds the idempotency keys of an attempt, and shows its waits to the search for deadlocks.
 type attemptConn struct {
 	client.Conn
 	id     string
 	number atomic.Uint64
 	keys   *workflow.Keys
+
+	attempt msg.Party
+	watcher program.CallWatcher // may be nil
 }
 
 // addKey gives a request the next key, unless it has one or needs none. Each client of an attempt
@@ -267,7 +273,30 @@ func (c *attemptConn) addKey(r *client.Request) {
 	}
 }
 
-func (c *attemptConn) Invoke(ctx context.Context, r client.Request) (client.Reply, error) {
+func (c *attemptConn) Invoke(ctx context.Context, r client.Request) (reply client.Reply, err error) {
 	c.addKey(&r)
-	return c.Conn.Invoke(ctx, r)
+	if c.watcher == nil {
+		return c.Conn.Invoke(ctx, r)
+	}
+	refusal := c.watcher.WatchCall(ctx, c.attempt, partyOfCall(ctx, &r), func(ctx context.Context) { reply, err = c.Conn.Invoke(ctx, r) })
+	if refusal != nil && errors.Is(err, context.Canceled) {
+		err = &client.Error{Code: refusal.Code, Class: uint8(refusal.Class), Message: refusal.Message, Unknown: r.Operation.Changes()}
+	}
+	return reply, err
+}
+
+// partyOfCall returns the party of a request. It is zero if the request ends by itself, or no search can follow it.
+func partyOfCall(ctx context.Context, r *client.Request) msg.Party {
+	target := msg.Ref{Kind: r.Kind, Key: r.Key}
+	switch _, limited := ctx.Deadline(); {
+	case limited || !r.Deadline.IsZero():
+	case r.Wait && (r.Operation == client.Start || r.Operation == client.Describe):
+		if r.Key == "" {
+			target.Key = client.RunID(r.Kind, r.IdempotencyKey)
+		}
+		return msg.Party{Ref: target, Call: msg.CallOfRun}
+	case r.Operation == client.Call || r.Operation == client.Delete:
+		return msg.Party{Ref: target, Call: r.IdempotencyKey}
+	}
+	return msg.Party{}
 }

@@ -19,6 +19,7 @@ type PendingStep struct {
 	Promise   string       `json:"promise,omitempty"`    // id for Resolve and Reject
 	Holders   []LockHolder `json:"holders,omitempty"`    // of the lock that delays the step; with the state no_worker, the oldest holder of a slot
 	Queued    *Queued      `json:"queued,omitempty"`     // of the state permit
+	Calls     *Ref         `json:"calls,omitempty"`      // entity or run for which the function of an activity waits without a deadline
 }
 
 // StepError is the error of an attempt of a step.

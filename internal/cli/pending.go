@@ -79,6 +79,9 @@ func stateOf(s *client.PendingStep) string {
 		}
 		add("%s %s/%s since %s", by, h.Workflow, h.ID, clock(h.Since))
 	}
+	if s.Calls != nil {
+		add("its function waits for %s/%s", s.Calls.Kind, s.Calls.Key)
+	}
 	if s.LastError != nil {
 		add("last error: %s", errorText(s.LastError.Code, s.LastError.Message))
 	}

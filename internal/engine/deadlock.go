@@ -16,7 +16,8 @@ import (
 // An input that has waited for a second reports its place to the run that waits for its
 // reply. When a run knows the places of all steps that it awaits, it begins a search. The
 // search goes from partition to partition and collects which party waits for which others.
-// Package deadlock evaluates it. A full queue begins searches, too: see deadlock_queue.go.
+// Package deadlock evaluates it. A full queue begins searches, too: see deadlock_queue.go. So does
+// an activity whose function waits: see deadlock_attempt.go.
 //
 // Invariants:
 //
@@ -51,6 +52,8 @@ func (p *Partition) stepProbe(c *msg.Command) {
 		d.answerAsk(b)
 	case b.Finish:
 		d.failFinish(b)
+	case b.Victim.Attempt > 0:
+		d.refuseCalls(b)
 	case b.Victim.Run > 0:
 		d.refuseWait(b.Victim, b.At)
 	case !b.Waiter.IsZero():
@@ -147,7 +150,7 @@ func (d *deadlocks) noteOutcome(b *msg.Probe) {
 		return
 	}
 	w := i.workflow()
-	wait, _ := d.waitOfRun(i)
+	wait, _ := d.waitOfRun(i, false)
 	if len(wait.For) == 0 {
 		return
 	}
@@ -181,7 +184,11 @@ func (d *deadlocks) continueSearch(s *msg.Search, loaded msg.Ref) {
 			d.readQueue(next.Ref, &msg.Blockers{Line: next.Line}, s)
 			return
 		}
-		if !deadlock.AddWait(s, d.waitOf(next)) {
+		if t := d.unlimitedTask(next); t != nil && t.running {
+			d.sendProbe(&msg.Probe{To: p.config.Partition, Runner: next, Search: s})
+			return
+		}
+		if !deadlock.AddWait(s, d.waitOf(next, deadlock.BeganAtAttempt(s))) {
 			return
 		}
 	}
@@ -195,6 +202,8 @@ func (d *deadlocks) victimProbe(found []msg.Wait, run, at msg.Party) *msg.Probe 
 	own := slices.IndexFunc(found, func(w msg.Wait) bool { return w.Party == run })
 	switch {
 	case own < 0:
+	case run.Attempt > 0:
+		return &msg.Probe{To: d.p.partitionOf(run.Ref, ""), Victim: run, At: at, Holds: deadlock.Holds(found, run)}
 	case found[own].Finishes:
 		return &msg.Probe{To: d.p.partitionOf(run.Ref, ""), Victim: run, Finish: true, Stamp: found[own].Stamp}
 	case slices.ContainsFunc(found, func(w msg.Wait) bool { return w.Party.Line != "" }): // release 0.3.0 has marked no wait in Finish, so the journal has to tell
@@ -204,18 +213,22 @@ func (d *deadlocks) victimProbe(found []msg.Wait, run, at msg.Party) *msg.Probe 
 }
 
 // waitOf returns what a party waits for.
-func (d *deadlocks) waitOf(party msg.Party) msg.Wait {
+func (d *deadlocks) waitOf(party msg.Party, withAttempts bool) msg.Wait {
 	i := d.p.findInstance(party.Ref)
 	switch {
 	case i == nil:
 	case party.Permit > 0:
 		return i.waitOfPermit(party)
+	case party.Attempt > 0:
+		return d.waitOfAttempt(party)
+	case party.Call != "":
+		return i.waitOfCall(party)
 	case party.Run == 0:
 		if in := i.queuedInput(party.Input); in != nil {
 			return d.waitOfInput(in)
 		}
 	case i.workflow() != nil && i.workflow().Run == party.Run:
-		wait, steps := d.waitOfRun(i)
+		wait, steps := d.waitOfRun(i, withAttempts)
 		d.askPlaces(i, steps)
 		return wait
 	}
@@ -234,7 +247,7 @@ func (i *instance) queuedInput(id msg.InvocationID) *input {
 
 // waitOfRun returns what the run of a workflow waits for: its queue, or the places of the steps that its
 // last turn awaits. If a place is unknown, the run counts as able to continue. Step 0 is its tail call.
-func (d *deadlocks) waitOfRun(i *instance) (wait msg.Wait, steps []msg.StepNumber) {
+func (d *deadlocks) waitOfRun(i *instance, withAttempts bool) (wait msg.Wait, steps []msg.StepNumber) {
 	w, journal := i.workflow(), i.journal()
 	wait = msg.Wait{Party: msg.Party{Ref: i.ref, Run: w.Run}, Began: w.StartedAt, Stamp: uint64(len(journal))}
 	switch {
@@ -247,6 +260,9 @@ func (d *deadlocks) waitOfRun(i *instance) (wait msg.Wait, steps []msg.StepNumbe
 	default:
 		last, _ := msg.DecodeEntry(journal[len(journal)-1]) // one of a newer version may have no steps
 		steps, wait.Finishes = last.AwaitsSteps, last.AwaitsFinish
+		if withAttempts && len(steps)+len(last.AwaitsSignals) == 0 {
+			wait.For, steps = d.openWork(i)
+		}
 	}
 	for _, step := range steps {
 		at, known := d.places.At(deadlock.Thing{Run: i.holder(w), Step: step})
@@ -313,7 +329,7 @@ func (d *deadlocks) failFinish(b *msg.Probe) {
 	if i == nil || i.workflow() == nil || i.workflow().Run != run.Run {
 		return
 	}
-	wait, steps := d.waitOfRun(i)
+	wait, steps := d.waitOfRun(i, false)
 	isSent := func(number msg.StepNumber) bool {
 		step := i.stepNumbered(number)
 		return step != nil && step.Kind == msg.StepSend

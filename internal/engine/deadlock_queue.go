@@ -126,7 +126,7 @@ func probedRef(b *msg.Probe) msg.Ref {
 	case b.Search != nil:
 		next, _ := deadlock.NextParty(b.Search)
 		return next.Ref
-	case b.Finish:
+	case b.Finish || b.Victim.Attempt > 0:
 		return b.Victim.Ref
 	case b.Asks > 0 || b.Waiter.IsZero() && b.Event.IsZero():
 		return b.At.Ref
@@ -141,13 +141,20 @@ func (i *instance) awaitedLine() []msg.Party {
 	if t == nil || t.Unconfirmed || i.workflow().Deadline > 0 || invariant.Mutated(invariant.IgnorePermitWaits) {
 		return nil
 	}
+	return i.lineOf(t)
+}
+
+func (i *instance) lineOf(t *ticket) []msg.Party {
 	return []msg.Party{{Ref: msg.Ref{Namespace: i.ref.Namespace, Kind: msg.QueueKind, Key: t.Queue}, Line: msg.LineOf(t.Key)}}
 }
 
-// waitOfPermit returns the run that has a permit. There is none while the grant or the release is on its way.
+// waitOfPermit returns the run or attempt that has a permit. There is none while the grant or the release is on its way.
 func (i *instance) waitOfPermit(permit msg.Party) msg.Wait {
 	wait := msg.Wait{Party: permit}
-	if t := i.runTicket(); t != nil && t.Granted && t.Name.Run == permit.Permit {
+	if t := i.ticket(permit.Task).holder(); t != nil {
+		wait.For = []msg.Party{i.attemptOf(t)}
+	}
+	if t := i.runTicket(); t != nil && t.Granted && t.Name.Run == permit.Permit && permit.Task.Run == 0 {
 		wait.For = []msg.Party{{Ref: i.ref, Run: i.workflow().Run}}
 	}
 	return wait

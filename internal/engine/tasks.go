@@ -213,9 +213,13 @@ func (p *Partition) confirmOutcome(t *task) {
 	}
 }
 
-// stepHeartbeat records the detail that an attempt reports for the next one.
+// stepHeartbeat records the detail that an attempt reports for the next one, or searches for a deadlock of its calls.
 func (p *Partition) stepHeartbeat(c *msg.Command) {
-	if a, ok := p.runningTask(c.Task); ok && !a.refuseDetail(c.Task.Output) {
+	switch a, ok := p.runningTask(c.Task); {
+	case !ok:
+	case c.Task.Calls != nil:
+		p.deadlocks.searchFromCalls(a, *c.Task.Calls)
+	case !a.refuseDetail(c.Task.Output):
 		next := a.Task
 		next.Detail = c.Task.Output
 		a.recordTask(next)

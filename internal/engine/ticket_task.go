@@ -26,6 +26,14 @@ func (t *task) wanted() *ticket {
 	return t.ticket
 }
 
+// holder returns the task whose attempt has the permit of a ticket, or nil. The ticket may be nil.
+func (t *ticket) holder() *task {
+	if t == nil || !t.Granted {
+		return nil
+	}
+	return t.task
+}
+
 // addTo gives an attempt its permit.
 func (t *ticket) addTo(run *msg.TaskRun) { run.Ticket, run.Weight = new(t.Ticket), t.weight }
 
@@ -43,7 +51,7 @@ func (a activity) awaitPermit() {
 
 // writeAsk writes the ticket of the present attempt into a record.
 func (a activity) writeAsk(r *msg.Record) {
-	note := msg.Note{Since: a.Asked, Again: a.Attempt > 1 || a.ticket != nil || a.inherited}
+	note := msg.Note{Since: a.Seniority(), Again: a.Attempt > 1 || a.ticket != nil || a.inherited}
 	note.Again = note.Again || len(r.Discarded) > 0 && len(r.DeadLetters) == 0 // a redelivery must not supersede newer work
 	if a.Attempt == 1 {
 		note.Since = max(a.Asked, a.Due)

@@ -6,18 +6,37 @@ import "strings"
 // them to each other. They are not stored and may be lost, because searches are repeated.
 
 // Party is a possible part of a deadlock: a run of a workflow, an input in the queue of an
-// instance, a line of a queue, or the permit of a run. It has one field beside Ref.
+// instance, a line of a queue, a permit, an attempt of an activity, or a request of its function.
+// It has one of Run, Input, Line, Permit, Attempt and Call.
 type Party struct {
 	Ref    Ref          // the workflow, the instance with the input, or the queue
 	Run    Index        // of the workflow
 	Input  InvocationID // of the input
 	Line   Line         // of the queue
 	Permit Index        // Run in the name of the ticket
+
+	Attempt uint32   // its number
+	Task    TaskName // of the attempt; for the permit of an attempt, the name of the ticket
+	Call    string   // CallOfRun, or the idempotency key of a call of an entity
 }
+
+// CallOfRun is the Call of a request that waits for the end of a run.
+const CallOfRun = "run"
+
+// TaskID returns the task of an attempt.
+func (p *Party) TaskID() TaskID { return TaskID{p.Ref, p.Task} }
+
+// Party returns the party of the attempt.
+func (r *TaskRun) Party() Party {
+	return Party{Ref: r.Target, Task: r.Task.Name(), Attempt: r.Task.Attempt}
+}
+
+// Calls has the requests for which the function of an attempt waits. It is empty if one of them may end by itself.
+type Calls []Party
 
 // AwaitsOne reports whether a party continues when one of the parties in its wait has ended.
 // Otherwise it waits for all of them.
-func (p *Party) AwaitsOne() bool { return p.Run > 0 || p.Line != "" }
+func (p *Party) AwaitsOne() bool { return p.Run > 0 || p.Line != "" || p.Attempt > 0 }
 
 // Line names the tickets that wait for one concurrency of a queue: that of a key, or LineTotal.
 type Line string
@@ -57,11 +76,17 @@ type Probe struct {
 	Search *Search      // continues at To
 	Waiter ReplyTo      // a step of a run at To that waits for At
 	Event  InvocationID // an event that is prepared at To and waits at At
-	Victim Party        // a run that waits for At and is refused, to end the deadlock
+	Victim Party        // a run that waits for At, or an attempt, which is refused to end the deadlock
 	At     Party        // alone: an event at To that releases its instances, or a line of a queue at To that begins searches
 	Finish bool         // with Victim: To has the victim, whose wait fails there if it is for sent work
 	Stamp  uint64       // with Finish: of that wait
 	Asks   uint16       // with Waiter: To has At.Ref, which reports the place; the number of tail calls to follow, plus 1
+
+	// A probe with Runner leaves the engine, but not the node. The runner of that attempt adds its wait to Search,
+	// or ends its requests with Err.
+	Runner Party
+	Err    *Error
+	Holds  bool // with a Victim that is an attempt: the deadlock needs its permit or slot
 }
 
 // QueueBlockers is the read of a queue for searches. Its input is a Blockers without parties, and so is its output
@@ -83,7 +108,8 @@ func (b *Blockers) Payload() Payload {
 		p := &b.Parties[n]
 		open, mark := OpenMessage(body, 3, 0)
 		open = AppendStringField(AppendRefField(open, 1, &p.Ref), 2, string(p.Line))
-		body = CloseMessage(AppendUvarintField(open, 3, uint64(p.Permit)), mark)
+		open = AppendUvarintField(AppendUvarintField(open, 3, uint64(p.Permit)), 4, uint64(p.Task.Run))
+		body = CloseMessage(AppendUvarintField(open, 5, uint64(p.Task.Step)), mark)
 	}
 	return Payload{Body: body}
 }
@@ -111,8 +137,12 @@ func (d *Decoder) party() (p Party) {
 			p.Ref = s.Ref()
 		case 2:
 			p.Line = Line(s.Text())
-		default:
+		case 3:
 			p.Permit = Index(s.Uvarint())
+		case 4:
+			p.Task.Run = Index(s.Uvarint())
+		default:
+			p.Task.Step = StepNumber(s.Uvarint())
 		}
 	}
 	return p

@@ -449,6 +449,15 @@ type TaskRun struct {
 	Weight int // with Ticket: of its key, in the wait for a slot; 0 means 1
 }
 
+// Seniority returns the time that orders an attempt in a line. A retry keeps that of its task, except after a
+// deadlock: it would pass the work for which it has given up its place.
+func (t *Task) Seniority() Time {
+	if t.Err != nil && t.Err.Has(CodeWouldDeadlock) {
+		return t.Due
+	}
+	return t.Asked
+}
+
 // NeverBegins reports whether an attempt is only requested for a report on its permit.
 func (r *TaskRun) NeverBegins() bool { return r.Ticket != nil && (r.Inherited || r.Unwanted) }
 
@@ -484,6 +493,7 @@ type TaskOutcome struct {
 	Fault     string        // reason why the attempt did not run; empty if it did
 	Stopped   bool          // with Fault: the server is stopping, and its next start repeats the attempt
 	Pause     time.Duration // before the next attempt, as the error asks; 0 means that the retry policy decides
+	Calls     *Calls        // of a heartbeat that has no detail: the function has waited long, or no longer does
 	Use       *Use          // nil: the attempt has no permit, or its function has not returned
 	Waiter    Waiter        // receives a reply when the outcome is durable, or can never count; may be nil
 }

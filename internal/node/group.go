@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/engine"
 	"github.com/holdfast-io/holdfast/internal/engine/archive"
+	"github.com/holdfast-io/holdfast/internal/engine/deadlock"
 	"github.com/holdfast-io/holdfast/internal/engine/field"
 	"github.com/holdfast-io/holdfast/internal/engine/partition"
 	"github.com/holdfast-io/holdfast/internal/engine/rows"
@@ -120,6 +121,7 @@ type activities interface {
 	Submit([]*msg.TaskRun)
 	Interrupt(msg.TaskID)
 	LacksRoom(msg.TaskID) bool
+	deadlock.Runner
 	Idle() bool
 	Close(context.Context) error
 }
@@ -312,6 +314,11 @@ func (g *group) handleOutput(loop int, o *partition.Output) {
 	for _, r := range o.Interrupts {
 		if !g.workers.Interrupt(r) {
 			g.search.interrupt(g, r)
+		}
+	}
+	for _, b := range o.Probes {
+		if next := deadlock.AskRunners(b, g.workers, g.activities); next != nil {
+			g.driver.Command(next.To, msg.Command{Kind: msg.CommandProbe, Probe: next})
 		}
 	}
 	for i := range o.Departing {

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"github.com/holdfast-io/holdfast/internal/engine/deadlock"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
 )
@@ -34,5 +35,6 @@ func (e *explaining) Answer(reply msg.Reply) {
 			x.Obstacle = msg.ObstacleQueue
 		}
 	}
+	deadlock.ShowCalls(e.target, e.run, reply.Pending, e.group.workers, e.group.activities)
 	e.caller.Answer(reply)
 }

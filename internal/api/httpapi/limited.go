@@ -34,6 +34,9 @@ func (d limitedDoor) Do(ctx context.Context, r *msg.Request) msg.Reply {
 	for i := range reply.Pending { // no other reply shares the list
 		x := &reply.Pending[i]
 		x.Holders = slices.DeleteFunc(slices.Clone(x.Holders), func(h msg.LockHolder) bool { return !caller.Covers(h.Holder.Workflow.Key) })
+		if x.Task != nil && !caller.Covers(x.At.Key) { // the target of its function's call
+			x.At = msg.Ref{}
+		}
 	}
 	return reply
 }

@@ -1,5 +1,5 @@
 // Package deadlock finds deadlocks between parties: runs of workflows, inputs that wait at
-// instances, and the lines and permits of queues. The engine collects their waits from the
+// instances, the lines and permits of queues, and attempts of activities with their calls. The engine collects their waits from the
 // partitions, without stopping any of them. This package says which wait is needed next, and
 // evaluates the waits.
 //
@@ -9,7 +9,7 @@
 //     drops the deadlock if a wait has changed. So all waits existed at one moment, between
 //     the rounds, and parties that wait only for each other stay blocked.
 //  2. All searches that find the same deadlock choose the same victim: an event that steps
-//     back, or else the run that began last, which gets an error.
+//     back, or else an attempt whose calls fail, or else the run that began last, which gets an error.
 //  3. A party whose wait is unknown counts as not blocked. A search that is lost or exceeds
 //     WaitsMax reports nothing.
 //
@@ -115,7 +115,7 @@ func persists(then, now *msg.Wait) bool {
 // event, the event steps back: at is its input, and run is zero. Otherwise run is the run that
 // began last, and at is the party that fails and gives it the error. A sent message is never
 // refused, because no run gets its error. A run that waits for sent work is chosen only if no other
-// one can be; at is then the run itself.
+// one can be; at is then the run itself. In a deadlock through activities, run is an attempt, and at its call.
 func Victim(found []msg.Wait) (run, at msg.Party, ok bool) {
 	inputs := map[msg.Party]*msg.Wait{}
 	for n := range found {
@@ -125,6 +125,9 @@ func Victim(found []msg.Wait) (run, at msg.Party, ok bool) {
 	}
 	if at, ok = eventOf(found, inputs); ok {
 		return run, at, true
+	}
+	if w := callerOf(found); w != nil {
+		return w.Party, w.For[0], true
 	}
 	var youngest *msg.Wait
 	for n := range found {

@@ -97,6 +97,7 @@ type Output struct {
 	Reports    []msg.Reply    // parked entities and dead letters, for operators
 	Tasks      []*msg.TaskRun // activities to run; the records that ask for them are durable
 	Interrupts []*msg.TaskRun // activities to interrupt, after Tasks have begun; they may have ended
+	Probes     []*msg.Probe   // for the runners of attempts, after Tasks
 	Slices     []Slice
 	Published  []host.Checkpoint // checkpoints to publish: complete, and durable at their ends
 	Appended   bool              // the committer has work: new records, or a wait for older ones
@@ -460,6 +461,10 @@ func (l *Loop) releaseEffect(m *member, e *msg.Effect) (held int) {
 	case msg.EffectAck:
 		return l.routeCommand(e.Ack.Source, msg.Command{Kind: msg.CommandAck, Ack: e.Ack})
 	case msg.EffectProbe:
+		if e.Probe.Runner.Attempt > 0 {
+			l.out.Probes = append(l.out.Probes, e.Probe)
+			return 0
+		}
 		return l.routeCommand(e.Probe.To, msg.Command{Kind: msg.CommandProbe, Probe: e.Probe})
 	case msg.EffectReply:
 		return l.releaseReply(m, e)

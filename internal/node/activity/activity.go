@@ -81,6 +81,7 @@ func New(c Config) *Pool {
 		config: c, base: program.WithLogger(context.Background(), c.Logger), empty: make(chan struct{}),
 		lines: map[string]*line{}, others: &line{}, attempts: map[msg.TaskID]*attempt{}, left: map[*attempt]struct{}{},
 	}
+	p.base = program.WithCallWatcher(p.base, p)
 	p.work.L, p.own = &p.mu, p.NewScope(c.Done, c.Heartbeat)
 	for _, a := range c.Program.Describe().Activities {
 		p.lines[a.Name] = &line{limit: a.Concurrency, remote: a.Remote, stats: ActivityStats{Name: a.Name}}

@@ -61,6 +61,7 @@ type attempt struct {
 	mu       sync.Mutex
 	silenced silenced
 	beats    beats
+	calls    *calls // nil: its function has made no request
 }
 
 // beginAttempt gives an attempt that is about to run its context. The caller holds

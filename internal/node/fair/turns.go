@@ -51,8 +51,8 @@ func (t *turns) add(item any, r *msg.TaskRun) *entry {
 	if k == nil {
 		k = t.addKey(r.Ticket.Claim, step)
 	}
-	k.step = step                                                           // the newest grant has the present weight
-	e := &entry{rank{tag: int64(r.Task.Asked), number: t.numbers}, item, k} // a retry keeps its age, as in the queue
+	k.step = step                                                                 // the newest grant has the present weight
+	e := &entry{rank{tag: int64(r.Task.Seniority()), number: t.numbers}, item, k} // a retry keeps its age, as in the queue
 	heap.Push(&k.entries, e)
 	return e
 }

@@ -81,6 +81,10 @@ type Progress struct {
 	Err       *msg.Error
 	Retryable bool
 	Pause     time.Duration
+
+	// With Calling, the frame has only Calls. The owner may send it back with the Err that ends them.
+	Calling bool
+	Calls   []msg.Party
 }
 
 // Fields implements codec.Noun.
@@ -97,6 +101,8 @@ func (p *Progress) Fields(v *codec.Visitor) {
 	codec.Stored(v, 10, &p.Err, codec.Pointer(msg.AppendErrorField), (*msg.Decoder).ErrorValue)
 	v.Bool(11, &p.Retryable)
 	v.Duration(12, &p.Pause)
+	v.Bool(13, &p.Calling)
+	codec.RepeatedAs(v, 14, &p.Calls, codec.Party)
 }
 
 // Room has the number of attempts that a log group may have at a worker. While that number is Shared,
@@ -104,10 +110,11 @@ func (p *Progress) Fields(v *codec.Visitor) {
 type Room struct {
 	Group    uint16
 	Slots    uint32
-	Shared   bool   // other log groups want slots, too
-	Draining bool   // the worker takes no more attempts; the owner sends the frame back after its last task
-	Ending   bool   // with Draining: the worker has ended its contexts, and its process exits within exitWait
-	Ranks    []Rank // of an owner's answer: the highest of each queue among its waiting attempts; nil: none has a permit
+	Shared   bool     // other log groups want slots, too
+	Draining bool     // the worker takes no more attempts; the owner sends the frame back after its last task
+	Ending   bool     // with Draining: the worker has ended its contexts, and its process exits within exitWait
+	Ranks    []Rank   // of an owner's answer: the highest of each queue among its waiting attempts; nil: none has a permit
+	Callers  []Caller // of a worker: its attempts of all log groups that wait in calls; nil: no news
 }
 
 // Fields implements codec.Noun.
@@ -118,6 +125,7 @@ func (r *Room) Fields(v *codec.Visitor) {
 	v.Bool(4, &r.Draining)
 	v.Bool(5, &r.Ending)
 	codec.Repeated(v, 6, &r.Ranks)
+	codec.Repeated(v, 7, &r.Callers)
 }
 
 func (r *Room) equals(o *Room) bool {

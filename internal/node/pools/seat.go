@@ -27,6 +27,7 @@ type seat struct {
 	byLine  []int  // of running, those of each line; -1: the worker lacks the activity
 	full    []bool // for each line: the worker has returned an attempt because of its Concurrency
 	room    Room
+	callers []Caller // as the worker has listed them last
 	asked   Room     // as the worker knows it
 	taken   []uint64 // for the next Taken
 }
@@ -38,6 +39,7 @@ type holding struct {
 	since   msg.Time
 	attempt *attempt    // nil: the engine has not asked for it, or it has ended
 	early   []*Progress // of a stray: its last heartbeat and its state
+	calls   msg.Calls
 	ended   bool
 	unsafe  bool // its outcome is not durable yet
 }
@@ -70,6 +72,9 @@ func (g *Group) report(p *Peer, live []remote.Attempt) {
 	}
 	s.current, s.room = true, Room{}
 	missing := maps.Clone(s.held)
+	for _, token := range slices.Sorted(maps.Keys(s.held)) {
+		s.held[token].calls = nil // the news of their end may be lost
+	}
 	for _, l := range live {
 		delete(missing, l.Token)
 		switch h := s.held[l.Token]; {
@@ -266,6 +271,8 @@ func (h *holding) progress(p *Progress) {
 		}
 	}
 	switch {
+	case p.Calling:
+		h.noteCalls(p.Calls)
 	case p.Returned:
 		h.returned(p.Later)
 	case g.strays[h.token] == h:

@@ -168,6 +168,9 @@ func (t *Table) Receive(p *Peer, f Frame) {
 			h.progress(f)
 		}
 	case *Room:
+		if f.Callers != nil {
+			s.callers = f.Callers
+		}
 		if !s.room.Shared {
 			s.asked = Room{Shared: true} // unlike any answer: the worker has only guessed it
 		}

@@ -29,7 +29,8 @@ type WorkerConfig struct {
 	// Start runs a job, and reports to Done and Heartbeat as an activity.Pool does for an attempt with a
 	// permit. Interrupt ends the context of a job that has started. Only Tick, Receive and Abort call them.
 	Start, Interrupt func(*Job)
-	Exit             func(why error) // the process must end at once
+	Refuse           func(*Job, *msg.Error) // ends the calls of a job; only Receive calls it
+	Exit             func(why error)        // the process must end at once
 }
 
 // Worker has the attempts of a process. Its owner calls Tick at Next.
@@ -44,6 +45,7 @@ type Worker struct {
 	suspect  *Job           // that has not ended; nil: none
 	shared   bool           // log groups compete for the slots
 	turns    uint64         // counts the free slots that log groups have got
+	listing  bool           // listCallers is planned
 	draining bool
 	ending   bool // Abort has followed Drain
 }
@@ -71,6 +73,7 @@ type Job struct {
 	beat     *Progress // the last heartbeat; nil: none
 	state    Progress
 	started  bool
+	calling  bool // its function waits in calls
 	stopped  bool // its context has ended
 }
 
@@ -189,6 +192,10 @@ func (w *Worker) Receive(f Frame) {
 		o := &w.owners[GroupOf(f, len(w.owners))]
 		o.wanted, o.ranks, o.drained = int(f.Slots), f.Ranks, f.Draining
 		w.share()
+	case *Progress:
+		if j := w.jobs[f.Token]; j != nil && j.isCalling() && f.Err != nil {
+			w.config.Refuse(j, f.Err)
+		}
 	case *remote.Attempt:
 		if j := w.jobs[f.Token]; j != nil {
 			w.stop(j)

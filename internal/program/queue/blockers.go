@@ -2,8 +2,8 @@ package queue
 
 import "github.com/holdfast-io/holdfast/internal/msg"
 
-// This file tells the search for deadlocks for which permits tickets wait. Only the permits of runs count: a
-// function that holds one waits for nothing that the search can see.
+// This file tells the search for deadlocks for which permits tickets wait. Searches begin only at the permits of
+// runs: an attempt whose function waits begins its own.
 
 // Bounds of these reads, which a full queue gets each second.
 const (
@@ -43,8 +43,8 @@ func (t *turn) blockersOf(line msg.Line) (parties []msg.Party) {
 	t.permits.scan("", func(id string, value []byte) bool {
 		var p permit
 		t.decode("permit", value, &p)
-		if p.Activity == "" && (!ofKey || p.Key == name) {
-			parties = append(parties, t.partyOf(id))
+		if !ofKey || p.Key == name {
+			parties = append(parties, t.partyOf(id, &p))
 		}
 		scanned++
 		return len(parties) < count && scanned < lineScanMax && count <= lineMax
@@ -67,7 +67,7 @@ func (t *turn) permitsOfFullLines(after string) (parties []msg.Party, next strin
 		if !ofActivities && !seen[p.Key] {
 			k := t.key(p.Key)
 			if limits := t.limitsOf(k); k.Waiting > 0 && limits.isBusy(&k.usage) || after == "" && scanned == 0 && total.isBusy(&t.root.usage) {
-				parties = append(parties, t.partyOf(id))
+				parties = append(parties, t.partyOf(id, &p))
 			}
 		}
 		seen[p.Key] = true
@@ -80,8 +80,11 @@ func (t *turn) permitsOfFullLines(after string) (parties []msg.Party, next strin
 	return parties, next
 }
 
-func (t *turn) partyOf(permit string) msg.Party {
-	holder, name := t.holderOf(permit)
+func (t *turn) partyOf(id string, p *permit) msg.Party {
+	holder, name := t.holderOf(id)
 	holder.Namespace = t.Message.Target.Namespace
+	if p.Activity != "" {
+		return msg.Party{Ref: holder, Permit: name.Run, Task: name}
+	}
 	return msg.Party{Ref: holder, Permit: name.Run}
 }

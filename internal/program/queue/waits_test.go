@@ -149,7 +149,7 @@ func simulate(t *testing.T, options holdfast.QueueOptions, test func(o operator)
 func simulateProgram(t *testing.T, newProgram func() program.Program, test func(o operator)) {
 	t.Helper()
 	for seed := range uint64(fulltest.Count(4, 24)) {
-		c := world.Config{Seed: seed, Memory: true, Nodes: []int{0, 0, 3}[seed%3], Calm: time.Minute, Bound: time.Hour,
+		c := world.Config{Seed: seed, Memory: true, Nodes: []int{0, 0, 3}[seed%3], Calm: time.Minute, Bound: time.Hour, Slots: 1,
 			Program: newProgram(), NewProgram: func(int) program.Program { return newProgram() }}
 		if seed%2 == 1 {
 			all := fault.All()

@@ -86,6 +86,10 @@ func (a *activities) run(r *msg.TaskRun, one *attempt) {
 				Target: r.Target, Name: r.Task.Name(), Attempt: r.Task.Attempt, Output: detail}})
 		})
 	}, func() { a.planOutcome(r, one, outcome) })
+	one.code.reportCalls = func(calls msg.Calls) {
+		g.command(r.Partition, msg.Command{Kind: msg.CommandHeartbeat, Task: &msg.TaskOutcome{
+			Target: r.Target, Name: r.Task.Name(), Attempt: r.Task.Attempt, Calls: &calls}})
+	}
 	one.code.start()
 }
 

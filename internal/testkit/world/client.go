@@ -213,6 +213,9 @@ func (d door) Do(ctx context.Context, r *msg.Request) msg.Reply {
 	if d.client.done {
 		panic(errStopped) // a deferred function of a client that was stopped
 	}
+	if u, ok := ctx.(*until); ok && u.left != nil && *u.left {
+		return msg.Reply{Err: errGone}
+	}
 	w := d.client.world
 	call := &call{world: w, client: d.client, request: r, number: w.result.Requests}
 	w.result.Requests++

@@ -229,6 +229,7 @@ func (g *group) carryOut(i int, out *partition.Output) {
 			g.process.search.interrupt(g, r)
 		}
 	}
+	g.askRunners(out.Probes)
 	for n := range out.Slices {
 		slice := out.Slices[n]
 		g.jobs = append(g.jobs, job{loop: i, slice: &slice})

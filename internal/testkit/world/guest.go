@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program"
 )
 
 // guest runs the code of an activity as a coroutine, so that the world goes on while
@@ -19,6 +20,9 @@ type guest struct {
 	deadline time.Duration // of the attempt, in virtual time; 0: none
 	left     bool          // the attempt was interrupted
 	returned func()        // called when the code has returned
+
+	reportCalls func(msg.Calls)
+	call        *guestCall // in progress; may be nil
 }
 
 // firstGuest is the number of the first guest. Clients have smaller numbers, so that
@@ -29,7 +33,7 @@ func newGuest(in *group, name string, deadline time.Duration, run func(context.C
 	w := in.world
 	w.guests++
 	g := &guest{group: in, deadline: deadline, returned: returned}
-	g.Client = w.newClient(name, firstGuest+w.guests, func(*Client) { run(client.NewContext(in.executors.context, g)) })
+	g.Client = w.newClient(name, firstGuest+w.guests, func(*Client) { run(program.WithCallWatcher(client.NewContext(in.executors.context, g), g)) })
 	g.Stays = true
 	in.guests = append(in.guests, g)
 	return g
@@ -54,6 +58,11 @@ func (g *guest) Invoke(ctx context.Context, r client.Request) (client.Reply, err
 
 // interrupt ends every request that the guest waits for.
 func (g *guest) interrupt() {
+	g.call = nil
+	g.endRequests()
+}
+
+func (g *guest) endRequests() {
 	g.left = true
 	for _, c := range slices.Clone(g.world.calls) {
 		if c.client == g.Client {
@@ -91,8 +100,5 @@ func Sleep(ctx context.Context, d time.Duration) error {
 // repeat the request.
 func Do(ctx context.Context, r *msg.Request) msg.Reply {
 	g := client.FromContext(ctx).(*guest)
-	if g.left {
-		return msg.Reply{Err: errGone}
-	}
 	return door{g.Client}.Do(&until{Context: ctx, world: g.world, deadline: g.deadline, left: &g.left}, new(*r))
 }

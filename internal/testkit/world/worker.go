@@ -114,7 +114,7 @@ func (w *World) startWorker(pool string) {
 	k.executors.init(k.group)
 	k.activities.init(k.group)
 	k.stepped = pools.NewWorker(pools.WorkerConfig{
-		Slots: k.slots(), Activities: k.program.Describe().Activities, Start: k.startJob, Interrupt: k.interruptJob,
+		Slots: k.slots(), Activities: k.program.Describe().Activities, Start: k.startJob, Interrupt: k.interruptJob, Refuse: k.refuseCall,
 		Send: func(group uint16, f pools.Frame) { k.owners[group].link.sendUp(f) },
 		Exit: func(why error) { k.after(0, func() { k.exit(why.Error()) }) },
 	})
@@ -210,6 +210,7 @@ func (k *worker) runJob(j *workerJob) {
 			}
 		})
 	}, func() { k.planEnd(j, outcome) })
+	j.code.reportCalls = func(calls msg.Calls) { k.step(func() { k.stepped.ReportCalls(j.Job, calls) }) }
 	j.code.start()
 }
 

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/base/fifo"
+	"github.com/holdfast-io/holdfast/internal/engine/deadlock"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
 	"github.com/holdfast-io/holdfast/internal/node/pools"
@@ -116,14 +117,17 @@ func (g *group) interruptAtWorkers(r *msg.TaskRun) bool {
 	return true
 }
 
-// explaining returns the waiter for a command, which shows the steps that wait for workers.
+// explaining returns the waiter for a command, which shows the steps that wait for workers or in calls.
 func (g *group) explaining(c *msg.Command) msg.Waiter {
-	if g.workers == nil || c.Kind != msg.CommandRequest || c.Request.Operation != msg.OperationPending {
+	if c.Kind != msg.CommandRequest || c.Request.Operation != msg.OperationPending {
 		return c.Waiter
 	}
 	of, run, caller := c.Request.Target, c.Request.Holder.Run, c.Waiter
 	return &answerFunc{func(r msg.Reply) {
-		g.workers.Explain(of, run, r.Pending)
+		if g.workers != nil {
+			g.workers.Explain(of, run, r.Pending)
+		}
+		deadlock.ShowCalls(of, run, r.Pending, g.runners()...)
 		caller.Answer(r)
 	}}
 }

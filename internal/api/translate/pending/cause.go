@@ -229,7 +229,7 @@ func urgency(s *client.PendingStep) int {
 		return 4
 	case s.Queued != nil || len(s.Holders) > 0 || s.State == "no_worker":
 		return 3
-	case s.Target != nil:
+	case s.Target != nil || s.Calls != nil:
 		return 2
 	case s.Kind == "timer": // often only the time limit of another wait
 		return 0
@@ -248,6 +248,8 @@ func (f follower) stepLink(s *client.PendingStep) (answer.CauseLink, bool) {
 		return linkTo("waits for", s.Target.Kind, s.Target.Key), true
 	case s.Target != nil && s.State == "parked":
 		return answer.CauseLink{Text: "waits for the parked entity", Target: &answer.Target{Kind: s.Target.Kind, Key: s.Target.Key}, Stuck: true}, false
+	case s.Calls != nil:
+		return linkTo("waits in the activity "+s.Name+" for", s.Calls.Kind, s.Calls.Key), true
 	case s.Queued != nil:
 		return f.permitLink((*answer.QueuePlace)(s.Queued))
 	case s.State == "no_worker":

@@ -152,6 +152,9 @@ func (q *query) describe(open []step, tasks map[msg.StepNumber]msg.Pending) (lis
 			}
 			addState(&shown, &x)
 			shown.Queued = q.place(q.run.Workflow, x.Ticket)
+			if x.At.Kind != "" {
+				shown.Calls = &client.Ref{Kind: x.At.Kind, Key: x.At.Key}
+			}
 		case msg.StepPromise:
 			shown.Promise = msg.PromiseID{Target: q.run.Workflow, Run: q.run.Run, Step: s.number}.String()
 		case msg.StepCall, msg.StepSend, msg.StepChild:

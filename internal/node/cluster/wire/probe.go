@@ -12,11 +12,12 @@ func (p *probe) Fields(v *codec.Visitor) {
 	codec.OptionalAs(v, 2, &p.Search, func(s *msg.Search) codec.Noun { return (*search)(s) })
 	codec.Stored(v, 3, &p.Waiter, msg.AppendReplyToField, (*msg.Decoder).ReplyTo)
 	v.Fingerprint(4, (*msg.Fingerprint)(&p.Event))
-	v.Sub(5, (*party)(&p.Victim))
-	v.Sub(6, (*party)(&p.At))
+	v.Sub(5, codec.Party(&p.Victim))
+	v.Sub(6, codec.Party(&p.At))
 	v.Bool(7, &p.Finish)
 	codec.Number(v, 8, 16, &p.Asks)
 	codec.Number(v, 9, 64, &p.Stamp)
+	v.Bool(10, &p.Holds)
 }
 
 type search msg.Search
@@ -24,7 +25,7 @@ type search msg.Search
 // Fields implements codec.Noun. It leaves out Places, which follow from the other fields.
 func (s *search) Fields(v *codec.Visitor) {
 	codec.RepeatedAs(v, 1, &s.Waits, waitNoun)
-	codec.RepeatedAs(v, 2, &s.Missing, partyNoun)
+	codec.RepeatedAs(v, 2, &s.Missing, codec.Party)
 	codec.RepeatedAs(v, 3, &s.Found, waitNoun)
 	codec.Number(v, 4, 32, &s.Checked)
 }
@@ -41,25 +42,13 @@ func placesOf(s *msg.Search) map[msg.Party]int {
 	return places
 }
 
-type party msg.Party
-
-func partyNoun(p *msg.Party) codec.Noun { return (*party)(p) }
-
-func (p *party) Fields(v *codec.Visitor) {
-	codec.Stored(v, 1, &p.Ref, msg.AppendRefField, (*msg.Decoder).Ref)
-	codec.Number(v, 2, 64, &p.Run)
-	v.Fingerprint(3, (*msg.Fingerprint)(&p.Input))
-	v.Text(4, (*string)(&p.Line))
-	codec.Number(v, 5, 64, &p.Permit)
-}
-
 type wait msg.Wait
 
 func waitNoun(w *msg.Wait) codec.Noun { return (*wait)(w) }
 
 func (w *wait) Fields(v *codec.Visitor) {
-	v.Sub(1, (*party)(&w.Party))
-	codec.RepeatedAs(v, 2, &w.For, partyNoun)
+	v.Sub(1, codec.Party(&w.Party))
+	codec.RepeatedAs(v, 2, &w.For, codec.Party)
 	v.Time(3, &w.Began)
 	codec.Number(v, 4, 64, &w.Stamp)
 	v.Bool(5, &w.Sent)

@@ -57,8 +57,9 @@ var _ session.Follower = (*Runner)(nil)
 
 // effect starts or interrupts the attempt of a job.
 type effect struct {
-	start *pools.Job // nil: interrupt
-	run   *msg.TaskRun
+	start   *pools.Job // nil: interrupt
+	refusal *msg.Error // not nil: only its calls end
+	run     *msg.TaskRun
 }
 
 // NewRunner returns a Runner, which does nothing before Run.
@@ -73,7 +74,10 @@ func NewRunner(c RunnerConfig) *Runner {
 		Send: func(group uint16, f pools.Frame) { send(r.owners[group], f) },
 		Start: func(j *pools.Job) {
 			r.runs[j] = j.Run(msg.TimeOf(time.Now()))
-			r.effects = append(r.effects, effect{j, r.runs[j]})
+			r.effects = append(r.effects, effect{start: j, run: r.runs[j]})
+		},
+		Refuse: func(j *pools.Job, err *msg.Error) {
+			r.effects = append(r.effects, effect{run: r.runs[j], refusal: err})
 		},
 		Interrupt: func(j *pools.Job) { r.effects = append(r.effects, effect{run: r.runs[j]}) },
 	})
@@ -113,8 +117,10 @@ func (r *Runner) step(do func()) {
 	for _, e := range r.effects {
 		if j := e.start; j != nil {
 			done := func(_ msg.Partition, o *msg.TaskOutcome) { r.note(func() { r.done(j, o) }) }
-			heartbeat := func(_ msg.Partition, o *msg.TaskOutcome) { r.note(func() { r.worker.Heartbeat(j, o.Output) }) }
+			heartbeat := func(_ msg.Partition, o *msg.TaskOutcome) { r.note(func() { r.heartbeat(j, o) }) }
 			r.local.NewScope(done, heartbeat).Submit([]*msg.TaskRun{e.run})
+		} else if e.refusal != nil {
+			r.local.RefuseCalls(e.run.Party(), e.refusal)
 		} else {
 			r.local.InterruptRun(e.run)
 		}
@@ -135,6 +141,14 @@ func (r *Runner) note(do func()) {
 		case r.drained <- struct{}{}:
 		default:
 		}
+	}
+}
+
+func (r *Runner) heartbeat(j *pools.Job, o *msg.TaskOutcome) {
+	if o.Calls != nil {
+		r.worker.ReportCalls(j, *o.Calls)
+	} else {
+		r.worker.Heartbeat(j, o.Output)
 	}
 }
 

@@ -83,6 +83,25 @@ func (s *Scope) Explain(of msg.Ref, run msg.Index, steps []msg.Pending) {
 	}
 }
 
+// WaitOf implements deadlock.Runner.
+func (s *Scope) WaitOf(attempt msg.Party) []msg.Party {
+	if s == nil {
+		return nil
+	}
+	s.hub.lock()
+	defer s.hub.unlock()
+	return s.group.WaitOf(attempt)
+}
+
+// RefuseCalls implements deadlock.Runner.
+func (s *Scope) RefuseCalls(attempt msg.Party, err *msg.Error) {
+	if s != nil {
+		s.hub.lock()
+		defer s.hub.unlock()
+		s.group.RefuseCalls(attempt, err)
+	}
+}
+
 // Close ends the scope, which calls no callback afterwards. Attempts continue for the next owner.
 func (s *Scope) Close() {
 	if s == nil {
