@@ -31,7 +31,8 @@ type delivery struct {
 
 func describeStandard(h http.Header, d *delivery) {
 	d.readBody()
-	d.id, d.idPlace = h.Get("Webhook-Id"), "webhook-id"
+	d.idPlace = standardPrefix(h) + "id"
+	d.id = h.Get(d.idPlace)
 }
 
 func describeStripe(_ http.Header, d *delivery) {

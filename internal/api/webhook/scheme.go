@@ -27,7 +27,7 @@ type scheme struct {
 }
 
 var schemes = map[string]scheme{
-	"standard": {"webhook-id, webhook-timestamp and webhook-signature with v1", standardKey, standardClaim, describeStandard},
+	"standard": {"webhook-id, webhook-timestamp and webhook-signature with v1, or the same with svix-", standardKey, standardClaim, describeStandard},
 	"github":   {"X-Hub-Signature-256", plainKey, githubClaim, describeGitHub},
 	"stripe":   {"Stripe-Signature with t and v1", plainKey, stripeClaim, describeStripe},
 }
@@ -55,13 +55,23 @@ func standardKey(secret string) ([]byte, error) {
 	return key, nil
 }
 
+// standardPrefix returns the beginning of the names of all three headers, so that the id of a delivery is
+// always the signed one. Svix has its own names.
+func standardPrefix(h http.Header) string {
+	if h.Get("Webhook-Signature") == "" {
+		return "svix-"
+	}
+	return "webhook-"
+}
+
 func standardClaim(h http.Header) claim {
-	id, c := h.Get("Webhook-Id"), claim{time: h.Get("Webhook-Timestamp")}
+	prefix := standardPrefix(h)
+	id, c := h.Get(prefix+"id"), claim{time: h.Get(prefix + "timestamp")}
 	if id == "" || c.time == "" {
 		return claim{}
 	}
 	c.prefix = id + "." + c.time + "."
-	for signature := range strings.FieldsSeq(h.Get("Webhook-Signature")) {
+	for signature := range strings.FieldsSeq(h.Get(prefix + "signature")) {
 		if sum, ok := strings.CutPrefix(signature, "v1,"); ok {
 			c.add(base64.StdEncoding.DecodeString(sum))
 		}

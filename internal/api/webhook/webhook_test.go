@@ -107,6 +107,7 @@ func (r *rig) send(hook, head, body, want string) *msg.Error {
 
 func TestOnlySignedAndRecentDeliveriesAreStored(t *testing.T) {
 	const event, whole = `{"ID":"x","id":"evt_1","type":"paid"}`, `{"specversion":"1.0","id":"1","type":"t"}`
+	svixHead := strings.ReplaceAll(standardHead, "webhook-", "svix-")
 	form, large := "payload="+url.QueryEscape(`{"a":"b +&"}`), strings.Repeat("x", RecordBytesMax)
 	for _, c := range []struct{ scheme, secrets, head, body, outcome, record string }{
 		{"standard", standardSecret, standardHead + "\nce-subject: x\nce_type: x\nContent-Type: text/plain", standardBody, accepted, "msg_p5jXN8AQM9LWM0D4loKWxJek [{content-type text/plain}] " + standardBody},
@@ -116,6 +117,9 @@ func TestOnlySignedAndRecentDeliveriesAreStored(t *testing.T) {
 		{"standard", standardSecret, "webhook-timestamp: 1614265331\n" + standardHead, standardBody, badSignature, ""},
 		{"standard", standardSecret, standardID + standardTime + "webhook-signature: v1,", standardBody, badSignature, ""},
 		{"standard", standardSecret, strings.Replace(standardHead, "v1,", "v2,", 1), standardBody, badSignature, ""},
+		{"standard", standardSecret, svixHead, standardBody, accepted, "msg_p5jXN8AQM9LWM0D4loKWxJek [] " + standardBody},
+		{"standard", standardSecret, "webhook-id: unsigned\n" + svixHead, standardBody, accepted, "msg_p5jXN8AQM9LWM0D4loKWxJek [] " + standardBody},
+		{"standard", standardSecret, "svix-id: other\n" + svixHead, standardBody, badSignature, ""},
 		{"standard", "whsec_YQ", standardHead, standardBody, badSignature, ""},
 		{"github", githubSecret, githubSum + "\nX-GitHub-Delivery: d\nX-GitHub-Event: push", githubBody, accepted, "d [{ce_type push}] " + githubBody},
 		{"github", githubSecret, githubSum[:len(githubSum)-2] + "\nX-GitHub-Delivery: d", githubBody, badSignature, ""},
