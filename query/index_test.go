@@ -157,6 +157,8 @@ func TestViewRefusesWrongBoundsAndMixedVersions(t *testing.T) {
 	} {
 		newIndexed(order).want(t, `SELECT * FROM "view/v" WHERE `+condition, "invalid_argument")
 	}
+	newIndexed(view.Int(1)).want(t, `SELECT key FROM "view/v" WHERE grp >= 17`, "invalid_argument: grp of view v is compared with 17:")
+	newIndexed(view.Text("a")).want(t, `SELECT key FROM "view/v" WHERE grp = 'g' AND ord > 0.1`, "invalid_argument: ord of view v is compared with 0.1:")
 	x := newIndexed(counted(30)...)
 	x.changes = true
 	x.want(t, `SELECT count(*) FROM "view/v"`, "unavailable: view v has just changed")

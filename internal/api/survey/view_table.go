@@ -3,6 +3,7 @@ package survey
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"maps"
 	"math"
 	"regexp"
@@ -132,7 +133,7 @@ func (t *viewTable) span(conditions []Condition) (view.Span, *msg.Error) {
 		case len(text) > 2*view.GroupBytesMax: // as in a search
 			return span, msg.Invalid("a bound for view %s has %d bytes: a group or an order has at most %d", t.name, len(text), view.GroupBytesMax)
 		case c.Column == 0 && !isText:
-			return span, msg.Invalid("grp of view %s is compared with %.40v: want a text", t.name, c.Value)
+			return span, msg.Invalid("grp of view %s is compared with %.40s: want a text", t.name, fmt.Sprint(c.Value))
 		case c.Column == 0:
 			if span = narrow(span, c.Operator, view.SpanOf(text, "", "")); c.Operator == "=" {
 				group = text
@@ -141,7 +142,7 @@ func (t *viewTable) span(conditions []Condition) (view.Span, *msg.Error) {
 		}
 		first, beyond, ok := t.ordersOf(c.Value)
 		if !ok {
-			return span, msg.Invalid("ord of view %s is compared with %.40v: want %s", t.name, c.Value, boundHelp[t.Of])
+			return span, msg.Invalid("ord of view %s is compared with %.40s: want %s", t.name, fmt.Sprint(c.Value), boundHelp[t.Of])
 		}
 		if first != "" {
 			span = narrow(span, c.Operator, view.SpanOf(group, first, beyond))
