@@ -1,6 +1,7 @@
 package views
 
 import (
+	"context"
 	"encoding/base64"
 	"encoding/binary"
 	"hash/crc32"
@@ -53,4 +54,30 @@ func (c cursors) parse(cursor string) (place string, _ *msg.Error) {
 		return "", msg.Invalid("the cursor is of the other direction: keep reverse the same in all pages")
 	}
 	return place, nil
+}
+
+// checkOrder returns an error if the place of a cursor, which may be empty, has another type of order than the view
+// of a page. Such a place is before or after all rows.
+func (v *Views) checkOrder(ctx context.Context, name, after string, page *view.Page) *msg.Error {
+	if after == "" {
+		return nil
+	}
+	o, isKnown := v.remembered(name)
+	if len(page.Rows) > 0 {
+		o.Of = orderTypeAt(page.Rows[0].Place)
+	} else if !isKnown || o.Version != page.Version {
+		var err *msg.Error
+		if o, err = v.lookUp(ctx, name); err != nil {
+			return err
+		}
+	}
+	if of := orderTypeAt(after); of != o.Of {
+		return msg.Invalid("the cursor is of an order by %ss: view %s is now ordered by %ss, so begin at the first page", of, name, o.Of)
+	}
+	return nil
+}
+
+func orderTypeAt(place string) view.OrderType {
+	at, _ := view.ParsePlace(place) // an invalid one has no type
+	return at.Order.Type()
 }

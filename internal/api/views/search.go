@@ -120,6 +120,9 @@ func (v *Views) search(ctx context.Context, s *Search, q view.Query) (view.Page,
 		}
 		switch {
 		case err == nil && (!hasBounds || page.Version == o.Version):
+			if err := v.checkOrder(ctx, s.View, after, &page); err != nil {
+				return view.Page{}, err
+			}
 			return page, nil
 		case err == nil && isFresh:
 			return view.Page{}, msg.Errorf(msg.CodeUnavailable, "view %s has just changed: try again", s.View)
