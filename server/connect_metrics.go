@@ -15,6 +15,7 @@ type connectCollector struct {
 	config               *connect.Config
 	source, sink         steeringMetrics
 	open, letters, taken *prometheus.Desc
+	unlisted             *prometheus.Desc
 }
 
 // steeringMetrics are those that sources and sinks both have.
@@ -35,6 +36,8 @@ func newConnectCollector(g *gate, config *connect.Config) *connectCollector {
 	}
 	return &connectCollector{
 		gate: g, config: config,
+		unlisted: prometheus.NewDesc("holdfast_sources_and_sinks_unanswered", "1 while their list does not answer, so that their metrics are absent, otherwise 0.", nil, nil),
+
 		source:  steering("source", "records", "Offsets that are not read, and open records. Absent while the broker does not answer."),
 		sink:    steering("sink", "events", "Events, or rows of a view, that the broker has not acknowledged."),
 		open:    describe("source", "open_records", "Records that are read, and whose target has not run."),
@@ -45,6 +48,7 @@ func newConnectCollector(g *gate, config *connect.Config) *connectCollector {
 
 // Describe implements prometheus.Collector.
 func (c *connectCollector) Describe(to chan<- *prometheus.Desc) {
+	to <- c.unlisted
 	for _, d := range []*prometheus.Desc{c.source.lag, c.source.paused, c.source.problem, c.open, c.letters, c.taken, c.sink.lag, c.sink.paused, c.sink.problem} {
 		to <- d
 	}
@@ -62,7 +66,8 @@ func (c *connectCollector) Collect(to chan<- prometheus.Metric) {
 		to <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value, name)
 	}
 	one := map[bool]float64{true: 1}
-	all := connect.Operator{Door: c.gate.door, Config: c.config}.Survey(ctx) // past the gate, which would count it
+	all, err := connect.Operator{Door: c.gate.door, Config: c.config}.Survey(ctx) // past the gate, which would count it
+	to <- prometheus.MustNewConstMetric(c.unlisted, prometheus.GaugeValue, one[err != nil])
 	for _, s := range all.Sources {
 		if gauge(c.source.problem, s.Name, one[s.Problem != ""]); s.To == "" {
 			continue

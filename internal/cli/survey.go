@@ -189,6 +189,9 @@ func (c *commands) overview() *cobra.Command {
 		if err == nil && len(o.Unavailable) > 0 {
 			return errors.New("the overview leaves out unavailable log groups: see holdfast cluster status")
 		}
+		if err == nil && len(o.Unanswered) > 0 {
+			return errors.New("the overview leaves out parts that did not answer: ask again later")
+		}
 		if err == nil && o.Census != nil && o.Census.Incomplete {
 			return errors.New("the overview covers only a part, because the first count has not ended: ask again later")
 		}
@@ -204,6 +207,9 @@ func printOverview(w io.Writer, o *answer.Overview) {
 			fmt.Fprintf(w, " since %s", clock(g.Since))
 		}
 		fmt.Fprintln(w)
+	}
+	for _, u := range o.Unanswered {
+		fmt.Fprintf(w, "left out\t%s, %s\n", cell(u.Part), printable(u.Problem))
 	}
 	printCensus(w, o)
 	fmt.Fprintf(w, "app\t%s %s\nholdfast\t%s\nstarted\t%s\ndisk bytes\t%d\nentities\t%d\nwaiting inputs\t%d\n",

@@ -96,6 +96,16 @@ func TestOverviewNamesUnavailableLogGroupsFirstAndFails(t *testing.T) {
 	}
 }
 
+func TestOverviewNamesAPartThatDidNotAnswerAndFails(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		_, _ = w.Write([]byte(`{"unanswered":[{"part":"queue mail","problem":"unavailable: away"}]}`))
+	}))
+	defer server.Close()
+	if got := runAt(t, server.URL, "", "overview"); got.code != 1 || !strings.Contains(got.stdout, "queue mail, unavailable: away") {
+		t.Errorf("got %+v, want the part and code 1", got)
+	}
+}
+
 func TestOverviewNamesTheHoldersThatKeepWorkWaiting(t *testing.T) {
 	o := answer.Overview{
 		Queues:        []answer.Queue{{Name: "mail", Waiting: 1, Cause: answer.Cause{{Text: "waits for a permit of mail, held by", Target: &answer.Target{Kind: "w", Key: "h"}}, {Text: "is paused", Stuck: true}}}},

@@ -16,8 +16,6 @@ import (
 	"github.com/holdfast-io/holdfast/internal/api/translate/pending"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
-	"github.com/holdfast-io/holdfast/internal/program/connect"
-	"github.com/holdfast-io/holdfast/internal/program/queue"
 )
 
 // The parameters of lists across partitions.
@@ -144,30 +142,10 @@ func (h *Handler) overview(ctx context.Context, _ msg.Survey) (*answer.Overview,
 	if o.Version = h.version; h.describeNode != nil {
 		h.describeNode(o)
 	}
-	for _, name := range queue.Declared(h.door.Describe()) {
-		var q answer.Queue // one that does not answer must not hide the troubles that explain it
-		if queue.Read(ctx, h.door, name, queue.HandlerStatus, &queue.Request{}, &q) == nil && q.Waiting > 0 {
-			if o.AsOf.Sub(q.Oldest) > blockedAfter {
-				q.Cause = pending.OfQueue(ctx, h.door, &q)
-			}
-			o.Queues = append(o.Queues, q)
-		}
-	}
 	if x := o.OldestWaiting; x != nil && o.AsOf.Sub(x.Since) > blockedAfter {
 		x.Cause = pending.OfLock(ctx, h.door, msg.Ref{Kind: x.Kind, Key: x.Key})
 	}
-	pools, _ := h.pools.list(ctx) // as for a queue
-	for _, p := range pools {
-		if p.Waiting > 0 && len(p.Unserved) > 0 {
-			o.UnservedPools = append(o.UnservedPools, answer.UnservedPool{Name: p.Name, Activities: p.Unserved, Waiting: p.Waiting})
-		}
-		if p.IsStalled() {
-			o.StalledPools = append(o.StalledPools, p)
-		}
-	}
-	if h.connections != nil {
-		o.Connections = connect.Operator{Door: h.door, Config: h.connections, NoLag: true}.Survey(ctx).Troubled()
-	}
+	h.addParts(ctx, o)
 	return o, nil
 }
 

@@ -111,6 +111,14 @@ type Overview struct {
 	UnservedPools []UnservedPool `json:"unserved_pools,omitempty"`
 	StalledPools  []Pool         `json:"stalled_pools,omitempty"` // those with holders and stalled activities
 	Connections   []Connection   `json:"connections,omitempty"`
+
+	Unanswered []UnansweredPart `json:"unanswered,omitempty"`
+}
+
+// UnansweredPart is a part that an overview leaves out, because it did not answer.
+type UnansweredPart struct {
+	Part    string `json:"part"` // "queue NAME", "pools", or "sources and sinks"
+	Problem string `json:"problem"`
 }
 
 // Census describes the counts of a deployment that is so large that they are taken in the background.

@@ -1,6 +1,7 @@
 package connect
 
 import (
+	"cmp"
 	"context"
 	"sync"
 
@@ -19,22 +20,32 @@ type Count struct {
 	Count int `json:"count"`
 }
 
-// Survey returns the sources and sinks, or none if the directory does not answer. A server that never had one
+// Survey returns the sources and sinks, or the error of the directory. A server that never had one
 // runs no handler for it.
-func (o Operator) Survey(ctx context.Context) (all List) {
-	if !o.IsUsed(ctx) {
-		return all
+func (o Operator) Survey(ctx context.Context) (all List, err *msg.Error) {
+	if used, err := o.used(ctx); !used {
+		return all, err
 	}
+	var sinksErr *msg.Error
 	var sinks sync.WaitGroup // a broker that is away may use up the time of ctx
-	sinks.Go(func() { all.Sinks, _ = o.Sinks(ctx) })
-	all.Sources, _ = o.Sources(ctx)
+	sinks.Go(func() { all.Sinks, sinksErr = o.Sinks(ctx) })
+	all.Sources, err = o.Sources(ctx)
 	sinks.Wait()
-	return all
+	return all, cmp.Or(err, sinksErr)
 }
 
 // IsUsed reports whether the directory answers that the server has had a source or a sink. It runs no handler.
 func (o Operator) IsUsed(ctx context.Context) bool {
-	return o.Door.Do(ctx, &msg.Request{Operation: msg.OperationExists, Hidden: true, Target: directoryRef}).Found
+	used, _ := o.used(ctx)
+	return used
+}
+
+func (o Operator) used(ctx context.Context) (bool, *msg.Error) {
+	reply := o.Door.Do(ctx, &msg.Request{Operation: msg.OperationExists, Hidden: true, Target: directoryRef})
+	if reply.Err != nil && reply.Err.Code == msg.CodeNotFound { // the program has no directory
+		return false, nil
+	}
+	return reply.Found, reply.Err
 }
 
 // Troubled returns those that are paused, or have a problem or dead letters.

@@ -49,6 +49,16 @@ func TestOverviewFollowsLongWaitsToTheirHolder(t *testing.T) {
 	})
 }
 
+func TestPartThatDoesNotAnswerIsNamed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := serveGate(t, func(context.Context) (answer.Pools, *msg.Error) {
+			return answer.Pools{}, msg.Errorf(msg.CodeUnavailable, "no leader")
+		})
+		s.open("/ui/").has("A part of the server did not answer.").has("The pools did not answer").has("no leader")
+		s.open("/ui/stuck").has("Nothing is stuck in the parts that answered")
+	})
+}
+
 func TestStalledPoolIsInTheHeadline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := serveGate(t, func(context.Context) (answer.Pools, *msg.Error) {

@@ -1,0 +1,75 @@
+package httpapi
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/api/translate/pending"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
+	"github.com/holdfast-io/holdfast/internal/program/connect"
+	"github.com/holdfast-io/holdfast/internal/program/queue"
+)
+
+// partTime bounds the wait for the parts of an overview: half of the time for which the console waits.
+const partTime = 10 * time.Second
+
+// addParts adds the queues, pools, sources and sinks to an overview. It names a part that does not answer,
+// which must not hide the troubles that explain it.
+func (h *Handler) addParts(ctx context.Context, o *answer.Overview) {
+	ctx, cancel := context.WithTimeout(ctx, partTime)
+	defer cancel()
+	names := queue.Declared(h.door.Describe())
+	queues, queueErrs := make([]answer.Queue, len(names)), make([]*msg.Error, len(names))
+	var connections connect.List
+	var connectionsErr *msg.Error
+	var asking sync.WaitGroup
+	for n, name := range names {
+		asking.Go(func() { queues[n], queueErrs[n] = h.queueWithCause(ctx, name, o.AsOf) })
+	}
+	if h.connections != nil {
+		asking.Go(func() {
+			connections, connectionsErr = connect.Operator{Door: h.door, Config: h.connections, NoLag: true}.Survey(ctx)
+		})
+	}
+	poolsErr := h.addPools(ctx, o)
+	asking.Wait()
+	note := func(part string, err *msg.Error) {
+		if err != nil {
+			o.Unanswered = append(o.Unanswered, answer.UnansweredPart{Part: part, Problem: err.Error()})
+		}
+	}
+	for n, q := range queues {
+		note("queue "+names[n], queueErrs[n])
+		if q.Waiting > 0 {
+			o.Queues = append(o.Queues, q)
+		}
+	}
+	note("pools", poolsErr)
+	note("sources and sinks", connectionsErr)
+	o.Connections = connections.Troubled()
+}
+
+func (h *Handler) queueWithCause(ctx context.Context, name string, now time.Time) (q answer.Queue, _ *msg.Error) {
+	if err := queue.Read(ctx, h.door, name, queue.HandlerStatus, &queue.Request{}, &q); err != nil {
+		return answer.Queue{}, err
+	}
+	if q.Waiting > 0 && now.Sub(q.Oldest) > blockedAfter {
+		q.Cause = pending.OfQueue(ctx, h.door, &q)
+	}
+	return q, nil
+}
+
+func (h *Handler) addPools(ctx context.Context, o *answer.Overview) *msg.Error {
+	pools, err := h.pools.list(ctx)
+	for _, p := range pools {
+		if p.Waiting > 0 && len(p.Unserved) > 0 {
+			o.UnservedPools = append(o.UnservedPools, answer.UnservedPool{Name: p.Name, Activities: p.Unserved, Waiting: p.Waiting})
+		}
+		if p.IsStalled() {
+			o.StalledPools = append(o.StalledPools, p)
+		}
+	}
+	return err
+}
