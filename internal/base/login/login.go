@@ -21,6 +21,7 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/holdfast-io/holdfast/internal/base/proxied"
 	"github.com/holdfast-io/holdfast/internal/base/textfile"
 )
 
@@ -109,13 +110,14 @@ func (l Login) Client() *http.Client {
 	return l.Wrap(&http.Client{Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: l.TLS, DisableCompression: true}})
 }
 
-// Wrap returns an HTTP client that is like c and sends the token and the reason.
+// Wrap returns an HTTP client that is like c, sends the token and the reason, and follows only
+// redirects that keep the request.
 func (l Login) Wrap(c *http.Client) *http.Client {
-	if l.Token == nil && l.Reason == "" {
-		return c
-	}
 	wrapped := *c
-	wrapped.Transport = &transport{l, c}
+	wrapped.CheckRedirect = proxied.Redirects(c.CheckRedirect)
+	if l.Token != nil || l.Reason != "" {
+		wrapped.Transport = &transport{l, c}
+	}
 	return &wrapped
 }
 

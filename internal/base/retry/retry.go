@@ -57,6 +57,8 @@ type Result struct {
 	Retryable bool // the same request may succeed later
 	Unknown   bool // the attempt may have been processed, or be in progress
 	Refused   bool // the attempt was not processed, and no later one will be
+
+	Pause time.Duration // the least time until the next attempt
 }
 
 // Repeat calls attempt until its result is final, the error cannot pass, or the time is
@@ -80,10 +82,14 @@ func (p *Policy) Repeat(ctx context.Context, attempt func() Result) (known bool)
 		if firstFailure.IsZero() {
 			firstFailure = p.Now()
 		}
-		if _, limited := ctx.Deadline(); !limited && p.Now().Sub(firstFailure) > p.Limit {
+		left := p.Limit - p.Now().Sub(firstFailure)
+		if _, limited := ctx.Deadline(); !limited && left < result.Pause {
+			if left > 0 { // a caller that begins again at once must not shorten the pause to nothing
+				p.Sleep(ctx, left)
+			}
 			return known
 		}
-		if !p.Sleep(ctx, pause/2+p.Jitter(pause/2)) {
+		if !p.Sleep(ctx, result.Pause+pause/2+p.Jitter(pause/2)) {
 			return known
 		}
 	}
