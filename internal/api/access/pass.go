@@ -3,6 +3,8 @@ package access
 import (
 	"net/http"
 	"net/url"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
 // Pass is the login of an upgraded connection, for the requests that arrive on it. The Guard closes
@@ -26,6 +28,21 @@ func (p Pass) Holds() bool {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	return x.readmit() == nil
+}
+
+// Ended returns the error for a request that the Guard has ended in progress, or nil. It is unavailable, as
+// for a closed connection: the request may take effect, and a repeat with a new token gets its result.
+func (p Pass) Ended() *msg.Error {
+	x := p.upgrade
+	if x == nil || !x.revoked.Load() {
+		return nil
+	}
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if x.refused.Retryable() {
+		return x.refused
+	}
+	return msg.Errorf(msg.CodeUnavailable, "the login has ended during the request: %s; repeat the request with a new token", x.refused.Message)
 }
 
 // Allows reports whether the grant covers a request. The audit log gets no line, so a refused

@@ -1,12 +1,15 @@
 package httpapi
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 	"strconv"
 	"strings"
 
+	"github.com/holdfast-io/holdfast/internal/api/access"
 	"github.com/holdfast-io/holdfast/internal/api/translate"
+	"github.com/holdfast-io/holdfast/internal/base/proxied"
 	"github.com/holdfast-io/holdfast/internal/base/web"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
@@ -49,6 +52,9 @@ func writeAnswer(w http.ResponseWriter, status int, result *translate.Result) in
 	case translate.ContentTypeJSON:
 		return writeJSON(w, status, result.Body)
 	}
+	if proxied.IsHTML(result.ContentType) {
+		w.Header().Set(proxied.HeaderAnswer, proxied.Output)
+	}
 	return writeBody(w, status, []string{result.ContentType}, result.Body, nil)
 }
 
@@ -76,6 +82,7 @@ func writeBody(w http.ResponseWriter, status int, contentType []string, body, en
 }
 
 func writeError(w http.ResponseWriter, e *msg.Error) int {
+	e = cmp.Or(access.PassOf(w).Ended(), e)
 	status := e.HTTPStatus()
 	if status == http.StatusTooManyRequests || status == http.StatusServiceUnavailable {
 		w.Header()["Retry-After"] = headerRetryAfter

@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/api/translate"
+	"github.com/holdfast-io/holdfast/internal/base/proxied"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -134,6 +135,7 @@ func (h *Handler) exists(w http.ResponseWriter, r *http.Request, asked client.Re
 	case err != nil:
 		return writeError(w, err)
 	case !result.Found:
+		w.Header().Set(proxied.HeaderAnswer, proxied.Absent)
 		return writeError(w, translate.NeverExisted(msg.Ref{Kind: asked.Kind, Key: asked.Key}))
 	}
 	w.WriteHeader(http.StatusOK)

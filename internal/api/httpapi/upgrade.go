@@ -106,11 +106,14 @@ func (u *Upgrader) upgrade(w http.ResponseWriter, r *http.Request) *msg.Error {
 // serve serves an upgraded connection, and closes it.
 func (u *Upgrader) serve(conn net.Conn, r *http.Request, pass access.Pass, broken <-chan struct{}) {
 	_ = conn.SetDeadline(time.Time{})
+	ended := make(chan struct{})
 	c := &connection{
 		UpgraderConfig: &u.config, conn: duplex.New(conn), upgrade: r, pass: pass, caller: callerName(r),
-		values: context.WithoutCancel(r.Context()), waiting: map[uint64]*request{},
+		values: context.WithoutCancel(r.Context()), waiting: map[uint64]*request{}, ended: ended,
 	}
-	ended := make(chan struct{})
+	if r.Header.Get(clientwire.HeaderParts) != "" {
+		c.parts = make(chan struct{}, clientwire.PartsMax)
+	}
 	var watching sync.WaitGroup
 	watching.Go(func() { c.watch(u.closing, broken, ended) })
 	err := c.conn.Run(clientwire.RequestBytesMax, c.receive)

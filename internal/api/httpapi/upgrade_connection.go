@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/api/access"
@@ -36,6 +37,10 @@ type connection struct {
 	pass    access.Pass
 	caller  string          // name; empty without a login
 	values  context.Context // has the caller, and never ends
+	ended   <-chan struct{} // closed after the reader has ended
+
+	parts      chan struct{} // has an element for each unconfirmed part; nil: the client knows no parts
+	partsMoved atomic.Uint64 // see partsProgress
 
 	// Only the reader uses these.
 	frame   clientwire.Request
@@ -72,6 +77,10 @@ func (c *connection) receive(body []byte) error {
 	}
 	if f.Kind == clientwire.KindLeave {
 		c.leave(f.Number)
+		return nil
+	}
+	if f.Kind == clientwire.KindTaken {
+		c.partTaken()
 		return nil
 	}
 	if reads := c.conn.Reads(); reads != c.reads {
@@ -183,7 +192,7 @@ func (r *request) spawn(values context.Context, serve func(context.Context) (sta
 		defer cancel()
 		defer c.survive()
 		if status, body := serve(ctx); c.take(r) {
-			c.conn.Send((&clientwire.Answer{Kind: clientwire.KindReply, Number: r.number, Status: status, Payload: body}).Append)
+			c.send(clientwire.Answer{Kind: clientwire.KindReply, Number: r.number, Status: status, Payload: body})
 		}
 	}()
 }
@@ -202,7 +211,7 @@ func (c *connection) watch(closing, broken, ended <-chan struct{}) {
 	beat := time.NewTicker(beatEvery)
 	defer beat.Stop()
 	var sent clientwire.Owners
-	var reads, writes duplex.Silence
+	var reads, writes, parts duplex.Silence
 	for {
 		if _, owners := c.Owners(); !slices.Equal(owners.Groups, sent.Groups) &&
 			c.conn.Post((&clientwire.Answer{Kind: clientwire.KindOwners, Owners: owners}).Append) {
@@ -219,7 +228,7 @@ func (c *connection) watch(closing, broken, ended <-chan struct{}) {
 			return
 		case <-beat.C:
 		}
-		if c.conn.Ping(); max(reads.Beat(c.conn.Reads()), writes.Beat(c.conn.Writes())) > silentBeats {
+		if c.conn.Ping(); max(reads.Beat(c.conn.Reads()), writes.Beat(c.conn.Writes()), parts.Beat(c.partsProgress())) > silentBeats {
 			c.conn.Close()
 		}
 	}

@@ -94,7 +94,7 @@ func (r *request) Answer(reply msg.Reply) {
 	a := r.finish()
 	*r = request{}
 	freeRequests.Put(r)
-	if c.conn.Post(a.Append) {
+	if !c.needsParts(&a) && c.conn.Post(a.Append) {
 		c.end()
 		return
 	}
@@ -112,7 +112,7 @@ func (r *request) finish() clientwire.Answer {
 }
 
 func (c *connection) sendLate(a clientwire.Answer) {
-	c.conn.Send(a.Append)
+	c.send(a)
 	c.end()
 }
 
@@ -170,7 +170,7 @@ func (c *connection) prepareExchange(f *clientwire.Request) func(*request) {
 	return func(r *request) {
 		r.spawn(context.Background(), func(ctx context.Context) (int, msg.Payload) {
 			w := &recorder{header: http.Header{}, status: http.StatusOK}
-			if c.Guarded.ServeHTTP(w, inner.WithContext(ctx)); inner.Method == http.MethodHead {
+			if c.Guarded.ServeHTTP(w, inner.WithContext(ctx)); inner.Method == http.MethodHead && w.status == http.StatusOK { // an error keeps its code
 				w.body = nil
 			}
 			return w.status, msg.Payload{ContentType: w.header.Get(headerContentType), Body: w.body}

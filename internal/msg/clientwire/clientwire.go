@@ -24,6 +24,8 @@ const (
 	Path = "/v1/whoami"
 	// HeaderNode has the id of the node that a client expects, if a server has named the address.
 	HeaderNode = "Holdfast-Node"
+	// HeaderParts is in the upgrade of a client that knows KindPart.
+	HeaderParts = "Holdfast-Parts"
 )
 
 // Limits of a connection. A client sends requests beyond them over HTTP.
@@ -42,6 +44,14 @@ const (
 	AnswerBytesMax = 256 << 20
 )
 
+// An answer with a body above BodyBytesMax travels in parts.
+const (
+	// PartBytes is the size of a part.
+	PartBytes = 64 << 10
+	// PartsMax limits the parts without a KindTaken. They delay an answer no more than one body does.
+	PartsMax = BodyBytesMax / PartBytes
+)
+
 // Kind is the type of a frame. The numbers are on the wire; those below 30 are of package cluster/wire.
 type Kind uint8
 
@@ -53,6 +63,8 @@ const (
 	KindExchange Kind = 30 // to the server: Number, Method, Path, Headers, Payload.Body
 	KindDeclined Kind = 31 // to the client: Number, which was not processed and needs HTTP
 	KindOwners   Kind = 32 // to the client: Owners
+	KindPart     Kind = 33 // to the client: Number, Payload.Body; the KindReply has the end of the body
+	KindTaken    Kind = 34 // to the server: a part has arrived
 )
 
 // Request is a frame from a client.
