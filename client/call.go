@@ -249,10 +249,10 @@ func (to *call) decode(status int, text string, reply Reply) (Reply, *Error) {
 		return Reply{}, invalid(fmt.Errorf("the answer has more than %d bytes", answerBytesMax))
 	}
 	if to.operation == Exists {
-		switch status {
-		case http.StatusOK:
+		switch {
+		case status == http.StatusOK:
 			return Reply{Body: []byte("true")}, nil
-		case http.StatusNotFound:
+		case status == http.StatusNotFound && saysAbsent(reply.Body):
 			return Reply{Body: []byte("false")}, nil
 		}
 	}

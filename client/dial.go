@@ -152,7 +152,7 @@ func (p *peer) upgrade(token string) (conn io.ReadWriteCloser, pause time.Durati
 	if proxy, err := p.client.transport.Proxy(request); proxy != nil || err != nil {
 		return nil, pauseLong
 	}
-	request.Header = http.Header{"Connection": {"Upgrade"}, "Upgrade": {clientwire.Protocol}}
+	request.Header = http.Header{"Connection": {"Upgrade"}, "Upgrade": {clientwire.Protocol}, clientwire.HeaderParts: {"true"}}
 	if p.client.login.Token != nil {
 		request.Header.Set("Authorization", "Bearer "+token)
 	}

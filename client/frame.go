@@ -19,6 +19,8 @@ type outgoing struct {
 	call    *call         // nil: it is a plain call, and no attempt has needed HTTP
 	plain   bool          // it fits into the frame of a call
 	does    msg.Operation // of a plain call
+	last    attempted
+	away    int // attempts over HTTP whose answer was that the server is away
 }
 
 // plainCall reports whether a request is valid and fits into the frame of a call.

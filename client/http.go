@@ -3,18 +3,16 @@ package client
 import (
 	"context"
 	"crypto/tls"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/base/login"
+	"github.com/holdfast-io/holdfast/internal/base/proxied"
 	"github.com/holdfast-io/holdfast/internal/base/retry"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/msg/clientwire"
 )
 
@@ -51,6 +49,7 @@ type httpConn struct {
 	retry    retry.Policy
 
 	transport *http.Transport // nil: the user has given a client
+	fresh     *http.Client    // has a new connection for each request; nil as transport is
 	onlyHTTP  bool
 	homes     []*peer // for each of the servers; nil: all requests use HTTP
 }
@@ -68,7 +67,8 @@ var _ Conn = (*httpConn)(nil)
 // request without an idempotency key carries the number of a session. After a lost
 // connection and after temporary errors (unavailable, resource_exhausted), the request
 // is repeated with exponential back-off until its context is done or, if that has no
-// deadline, for the time of [RetryFor].
+// deadline, for the time of [RetryFor]. A proxy can ask for a longer pause with Retry-After.
+// A redirect that would change the request is an error.
 //
 // The connection is also an [io.Closer]; Close closes idle connections.
 func HTTP(address string, options ...HTTPOption) Conn { return newHTTPConn(address, options) }
@@ -83,6 +83,9 @@ func newHTTPConn(address string, options []HTTPOption) *httpConn {
 	if c.http == nil {
 		c.transport = newTransport(c.login.TLS)
 		c.http = &http.Client{Transport: c.transport}
+		single := newTransport(c.login.TLS)
+		single.DisableKeepAlives = true
+		c.fresh = c.login.Wrap(&http.Client{Transport: single})
 	}
 	c.http = c.login.Wrap(c.http)
 	return c
@@ -156,9 +159,9 @@ func (c *httpConn) sessionsOf(r *Request) *Sessions {
 func (c *httpConn) send(ctx context.Context, o *outgoing) (reply Reply, known bool, err error) {
 	var failure *Error
 	known = c.retry.Repeat(ctx, func() (result retry.Result) {
+		o.last = attempted{}
 		if reply, failure = c.attempt(ctx, o); failure != nil {
-			result.Retryable, result.Unknown = failure.Retryable, failure.Unknown
-			result.Refused = failure.Code == msg.CodeUnauthenticated || failure.Code == msg.CodeDenied // says nothing about earlier attempts
+			result = o.last.result(failure)
 		}
 		return result
 	})
@@ -178,7 +181,7 @@ func (c *httpConn) send(ctx context.Context, o *outgoing) (reply Reply, known bo
 func (c *httpConn) attempt(ctx context.Context, o *outgoing) (Reply, *Error) {
 	base, used := c.servers.current()
 	if c.homes == nil {
-		return c.attemptHTTP(ctx, o.overHTTP(), base, used)
+		return c.attemptHTTP(ctx, o, base, used)
 	}
 	token, err := c.login.TokenNow(ctx)
 	if err != nil {
@@ -187,32 +190,34 @@ func (c *httpConn) attempt(ctx context.Context, o *outgoing) (Reply, *Error) {
 	if reply, failure, sent := c.attemptFrame(ctx, o, used, token); sent {
 		return reply, failure
 	}
-	return c.attemptHTTP(login.WithToken(ctx, token), o.overHTTP(), base, used)
+	return c.attemptHTTP(login.WithToken(ctx, token), o, base, used)
 }
 
-// attemptHTTP sends a call once over HTTP.
-func (c *httpConn) attemptHTTP(ctx context.Context, call *call, base string, used uint32) (Reply, *Error) {
+// attemptHTTP makes one attempt over HTTP.
+func (c *httpConn) attemptHTTP(ctx context.Context, o *outgoing, base string, used uint32) (Reply, *Error) {
 	ctx, end := c.watch(ctx, base)
 	defer end()
-	request, err := call.request(ctx, base)
-	if err != nil {
-		return Reply{}, invalid(err)
+	response, body, err := c.fetch(ctx, o, o.overHTTP(), base)
+	if err == nil && o.call.method == http.MethodHead && hidesError(response) {
+		get := *o.call
+		get.method = http.MethodGet
+		response, body, err = c.fetch(ctx, o, &get, base)
 	}
-	response, err := c.http.Do(request)
-	if err != nil {
-		c.servers.useNext(used)
-		return Reply{}, connectionError(err)
+	if failure, ok := err.(*Error); ok { //nolint:errorlint // a wrapped one is of the user's transport or source of tokens
+		return Reply{}, failure
 	}
-	defer response.Body.Close()
-	body, err := io.ReadAll(io.LimitReader(response.Body, answerBytesMax+1))
 	if err != nil {
 		c.servers.useNext(used)
 		return Reply{}, connectionError(err)
 	}
-	if response.StatusCode == http.StatusServiceUnavailable {
-		c.servers.useNext(used) // it is starting or stopping
+	reply, failure := o.decodeHTTP(response, body)
+	if response.StatusCode == http.StatusServiceUnavailable || o.last.byProxy && proxied.IsAway(response.StatusCode) {
+		c.servers.useNext(used) // it is starting, stopping or gone
+		if o.away++; o.away%len(c.servers.urls) != 0 {
+			o.last.pause = 0 // the next address has not asked for it
+		}
 	}
-	return call.decode(response.StatusCode, response.Status, Reply{Body: body, ContentType: response.Header.Get("Content-Type")})
+	return reply, failure
 }
 
 // errorOf returns an error with the properties of its code.
@@ -241,17 +246,8 @@ func connectionError(err error) *Error {
 
 // decodeError returns the error in an answer.
 func decodeError(status int, text string, body []byte) *Error {
-	class := msg.ClassOfStatus(status)
-	var failure answer.Failure
-	if json.Unmarshal(body, &failure) == nil && failure.Error.Code != "" {
-		e := &failure.Error
-		return errorOf(&msg.Error{Code: e.Code, Class: class, Message: e.Message, Detail: e.DetailBytes(), Also: e.Also})
+	if e := serverError(status, body); e != nil {
+		return e
 	}
-	// A proxy has answered.
-	e := &msg.Error{Code: msg.CodeFailed, Class: class, Message: fmt.Sprintf("HTTP %s: %.200s", text, body)}
-	switch status {
-	case http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
-		e.Code = msg.CodeUnavailable
-	}
-	return errorOf(e)
+	return proxyError(&http.Response{StatusCode: status, Status: text}, body)
 }

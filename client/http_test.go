@@ -222,7 +222,12 @@ func TestErrorsHaveTheirCodeAndClass(t *testing.T) {
 
 func TestExistsReadsTheStatus(t *testing.T) {
 	status := 200
-	conn := serve(t, func(w http.ResponseWriter, r *http.Request) { w.WriteHeader(status) })
+	conn := serve(t, func(w http.ResponseWriter, r *http.Request) {
+		if status == http.StatusNotFound {
+			w.Header().Set("Holdfast-Answer", "absent")
+		}
+		w.WriteHeader(status)
+	})
 	for s, want := range map[int]string{200: "true", 404: "false"} {
 		status = s
 		if reply, err := conn.Invoke(context.Background(), Request{Operation: Exists, Kind: "k", Key: "k"}); err != nil || string(reply.Body) != want {

@@ -34,6 +34,8 @@ type link struct {
 	used   atomic.Bool // a request has chosen the link in this beat
 	unused atomic.Bool // none has in the last one
 
+	parts map[uint64][]byte // the beginnings of large answers, by number; only the reader uses it
+
 	mu      sync.Mutex
 	waiting map[uint64]*waiter // by number; the goroutine that removes a waiter ends its wait
 	numbers uint64
@@ -52,7 +54,7 @@ type waiter struct {
 var freeWaiters = sync.Pool{New: func() any { return &waiter{ready: make(chan struct{}, 1)} }}
 
 func newLink(p *peer, conn io.ReadWriteCloser, token string) *link {
-	l := &link{peer: p, token: token, conn: duplex.New(conn), waiting: map[uint64]*waiter{}}
+	l := &link{peer: p, token: token, conn: duplex.New(conn), waiting: map[uint64]*waiter{}, parts: map[uint64][]byte{}}
 	l.owners.Store(new(owners))
 	return l
 }
@@ -164,13 +166,29 @@ func (l *link) receive(body []byte) error {
 		if l.peer.node == "" {
 			l.owners.Store(newOwners(l.peer, &a.Owners, l.owners.Load()))
 		}
+	case clientwire.KindPart:
+		return l.addPart(a.Number, a.Payload.Body)
 	case clientwire.KindReply, clientwire.KindDeclined:
+		if begun := l.parts[a.Number]; begun != nil {
+			a.Payload.Body = append(begun, a.Payload.Body...)
+			delete(l.parts, a.Number)
+		}
 		if w := l.remove(a.Number); w != nil {
 			if w.answer, w.err = a, nil; a.Kind == clientwire.KindDeclined {
 				w.err = errDeclined
 			}
 			w.ready <- struct{}{}
 		}
+	}
+	return nil
+}
+
+// addPart keeps a part of an answer, and confirms it.
+func (l *link) addPart(number uint64, part []byte) error {
+	l.conn.Push((&clientwire.Request{Kind: clientwire.KindTaken}).Append)
+	l.parts[number] = append(l.parts[number], part...)
+	if len(l.parts[number]) > answerBytesMax || len(l.parts) > clientwire.OpenMax {
+		return fmt.Errorf("too many parts: want at most %d answers of %d bytes", clientwire.OpenMax, answerBytesMax)
 	}
 	return nil
 }
@@ -195,6 +213,7 @@ func (l *link) watch(ended <-chan struct{}) {
 			l.mu.Lock()
 			l.silent = errSilent
 			l.mu.Unlock()
+			l.peer.client.transport.CloseIdleConnections() // they took the same way
 			l.conn.Close()
 		case idle == idleBeats:
 			l.retire()

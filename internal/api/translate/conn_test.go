@@ -111,6 +111,7 @@ func TestConnAndHTTPAreEqual(t *testing.T) {
 		{"inspect", client.Request{Operation: client.Inspect, Kind: "account", Key: "alice"}, msg.Reply{Found: true, Version: 17, State: state}},
 		{"inspect nothing", client.Request{Operation: client.Inspect, Kind: "account", Key: "alice"}, msg.Reply{}},
 		{"exists", client.Request{Operation: client.Exists, Kind: "account", Key: "alice"}, msg.Reply{Found: true}},
+		{"HTML", client.Request{Kind: "account", Key: "alice", Handler: "deposit"}, msg.Reply{Payload: msg.Payload{ContentType: "text/html", Body: []byte("<p>")}}},
 		{"does not exist", client.Request{Operation: client.Exists, Kind: "account", Key: "alice"}, msg.Reply{}},
 		{"delete", client.Request{Operation: client.Delete, Kind: "account", Key: "alice"}, msg.Reply{}},
 		{"reminders", client.Request{Operation: client.Reminders, Kind: "account", Key: "alice"}, msg.Reply{Reminders: []msg.Reminder{{Name: "r", Due: 1}}}},

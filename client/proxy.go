@@ -1,0 +1,84 @@
+package client
+
+import (
+	"encoding/json"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/base/proxied"
+	"github.com/holdfast-io/holdfast/internal/base/retry"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
+)
+
+// attempted has the facts about an attempt that its Error lacks.
+type attempted struct {
+	byProxy   bool          // the error is not a server's
+	abandoned bool          // the attempt has left a request without an answer
+	pause     time.Duration // that the proxy has asked for
+}
+
+// result returns the consequences of the attempt's error.
+func (a attempted) result(failure *Error) retry.Result {
+	result := retry.Result{Retryable: failure.Retryable, Unknown: failure.Unknown, Pause: a.pause}
+	// These errors say nothing about earlier requests.
+	if a.byProxy || failure.Retryable || failure.Code == msg.CodeUnauthenticated || failure.Code == msg.CodeDenied {
+		result.Unknown = result.Unknown || a.abandoned
+		result.Refused = !result.Retryable && !result.Unknown
+	}
+	return result
+}
+
+// decodeHTTP returns the reply or the error in an answer of a server or of a proxy.
+func (o *outgoing) decodeHTTP(r *http.Response, body []byte) (Reply, *Error) {
+	if !proxied.IsSuccess(r) && !isAbsent(r) && serverError(r.StatusCode, body) == nil {
+		o.last.byProxy, o.last.pause = true, proxied.RetryAfter(r.Header)
+		return Reply{}, proxyError(r, body)
+	}
+	reply, failure := o.call.decode(r.StatusCode, r.Status, Reply{Body: body, ContentType: r.Header.Get("Content-Type")})
+	if failure != nil {
+		failure.Message += proxied.LostLogin(r)
+	}
+	return reply, failure
+}
+
+func isAbsent(r *http.Response) bool { return r.Header.Get(proxied.HeaderAnswer) == proxied.Absent }
+
+// hidesError reports whether the answer to HEAD lacks a body that may have the error of a server.
+func hidesError(r *http.Response) bool {
+	return r.StatusCode >= http.StatusBadRequest && !isAbsent(r) && strings.HasPrefix(r.Header.Get("Content-Type"), contentTypeJSON)
+}
+
+// saysAbsent reports whether the body of a server's 404 is about the entity, and not about its kind or the
+// path. These errors have one code, but in all releases only the first ends so.
+func saysAbsent(body []byte) bool {
+	e := serverError(http.StatusNotFound, body)
+	return len(body) == 0 || e != nil && strings.HasSuffix(e.Message, " was deleted")
+}
+
+// serverError returns the error in the answer of a server, or nil if the body has none.
+func serverError(status int, body []byte) *Error {
+	var failure answer.Failure
+	if json.Unmarshal(body, &failure) == nil && failure.Error.Code != "" {
+		e := &failure.Error
+		return errorOf(&msg.Error{Code: e.Code, Class: msg.ClassOfStatus(status), Message: e.Message, Detail: e.DetailBytes(), Also: e.Also})
+	}
+	return nil
+}
+
+// proxyError returns the error for an answer that is not a server's.
+func proxyError(r *http.Response, body []byte) *Error {
+	e := &msg.Error{Code: msg.CodeFailed, Class: msg.ClassOfStatus(r.StatusCode), Message: proxied.Describe(r, body)}
+	switch {
+	case proxied.IsAway(r.StatusCode):
+		e.Code, e.Class = msg.CodeUnavailable, msg.ClassUnavailable
+	case r.StatusCode == http.StatusTooManyRequests:
+		e.Code = msg.CodeResourceExhausted
+	}
+	failure := errorOf(e)
+	if r.StatusCode < http.StatusMultipleChoices || r.StatusCode >= http.StatusInternalServerError {
+		failure.Unknown = true // the proxy may have passed the request on
+	}
+	return failure
+}

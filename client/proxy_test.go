@@ -1,0 +1,49 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"sync/atomic"
+	"testing"
+	"time"
+)
+
+func TestErrorOfAProxyLeavesALostResultUnknown(t *testing.T) {
+	for _, c := range []struct {
+		statuses []int
+		unknown  bool
+	}{{[]int{404}, false}, {[]int{429, 403}, false}, {[]int{504, 404}, true}, {[]int{502, 301}, true}, {[]int{500}, true}, {[]int{524}, true}} {
+		var attempts atomic.Int32
+		conn := serve(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(c.statuses[attempts.Add(1)-1]) })
+		_, err := conn.Invoke(t.Context(), Request{Kind: "k", Key: "a", Handler: "h"})
+		dropped := conn.(*httpConn).sessions[0].Take().Number == 1
+		if e, _ := errors.AsType[*Error](err); e == nil || e.Unknown != c.unknown || dropped != c.unknown {
+			t.Errorf("%v: got %#v, and a dropped session: %v", c, e, dropped)
+		}
+	}
+}
+
+func TestRetryAfterOfAProxyAppliesWhenEachAddressWasTried(t *testing.T) {
+	for body, want := range map[string]string{"": "[0s 20s 0s]", `{"error":{"code":"unavailable"}}`: "[0s 0s 0s]"} {
+		var attempts atomic.Int32
+		address := node(t, &attempts, func(w http.ResponseWriter, _ *http.Request) {
+			if attempts.Load() <= 3 {
+				w.Header().Set("Retry-After", "20")
+				w.WriteHeader(http.StatusServiceUnavailable)
+				_, _ = io.WriteString(w, body)
+			}
+		})
+		var pauses []time.Duration
+		conn := newHTTPConn(address+","+address, nil)
+		conn.retry.Sleep = func(_ context.Context, d time.Duration) bool {
+			pauses = append(pauses, d.Truncate(time.Second))
+			return true
+		}
+		if _, err := conn.Invoke(t.Context(), Request{Kind: "k", Key: "a", Handler: "h"}); err != nil || fmt.Sprint(pauses) != want {
+			t.Errorf("%q: got %v after the pauses %v, want %s", body, err, pauses, want)
+		}
+	}
+}
