@@ -10,10 +10,12 @@ import (
 	"net"
 	"net/http"
 	"strings"
+	"time"
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/base/excerpt"
 	"github.com/holdfast-io/holdfast/internal/base/login"
+	"github.com/holdfast-io/holdfast/internal/base/proxied"
 	"github.com/holdfast-io/holdfast/internal/base/retry"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
@@ -34,6 +36,8 @@ type httpRequest struct {
 	repeatable   bool   // two requests have the same effect as one
 	partial      bool   // the answer may leave out unavailable log groups
 	advice       string // for a target that does not exist
+
+	pause time.Duration // that a proxy has asked for in the last attempt
 }
 
 // advisedError is an error with advice for the user.
@@ -54,6 +58,7 @@ func (c *commands) sendHTTP(ctx context.Context, r httpRequest) (body []byte, er
 	var failed *client.Error
 	var result retry.Result
 	servers := strings.Split(c.server, ",")
+	attempts := 0
 	policy.Repeat(ctx, func() retry.Result {
 		body, err = r.attempt(ctx, c.http, strings.TrimSpace(servers[0]))
 		servers = append(servers[1:], servers[0])
@@ -62,6 +67,10 @@ func (c *commands) sendHTTP(ctx context.Context, r httpRequest) (body []byte, er
 		}
 		failed.Unknown = failed.Unknown && !r.repeatable
 		result.Retryable = failed.Retryable && !failed.Unknown
+		result.Pause = 0
+		if attempts++; attempts%len(servers) == 0 { // each address was tried
+			result.Pause = r.pause
+		}
 		return result
 	})
 	switch {
@@ -108,6 +117,7 @@ func (r *httpRequest) open(ctx context.Context, through *http.Client, server str
 		request.Header.Set("Holdfast-Partial", "true")
 	}
 	request.Close = true // on a new connection, a failure to dial proves that nothing was sent
+	r.pause = 0
 	response, err := through.Do(request)
 	if login.IsRejected(err) {
 		return nil, &client.Error{Code: msg.CodeUnauthenticated, Message: excerpt.Of(err.Error())}
@@ -117,23 +127,30 @@ func (r *httpRequest) open(ctx context.Context, through *http.Client, server str
 		dialling := errors.As(err, &operation) && operation.Op == "dial"
 		return nil, &client.Error{Code: msg.CodeUnavailable, Message: excerpt.Of(err.Error()), Retryable: true, Unknown: !dialling}
 	}
-	if response.StatusCode < 200 || response.StatusCode > 299 {
+	if !proxied.IsSuccess(response) {
 		defer response.Body.Close()
-		return nil, failureOf(response)
+		return nil, r.failureOf(response)
 	}
 	return response.Body, nil
 }
 
 // failureOf returns the error in an answer of a server or of a proxy.
-func failureOf(response *http.Response) error {
+func (r *httpRequest) failureOf(response *http.Response) error {
 	var failure answer.Failure
 	body, err := io.ReadAll(io.LimitReader(response.Body, failureBytesMax))
 	if err == nil {
 		err = json.Unmarshal(body, &failure)
 	}
-	failed := &client.Error{Code: failure.Error.Code, Message: failure.Error.Message}
+	failed := &client.Error{Code: failure.Error.Code, Message: failure.Error.Message + proxied.LostLogin(response)}
 	if err != nil || failed.Code == "" {
-		failed = &client.Error{Code: msg.CodeFailed, Message: fmt.Sprintf("HTTP %s: %.200s", response.Status, body)}
+		failed = &client.Error{Code: msg.CodeFailed, Message: proxied.Describe(response, body)}
+		r.pause = proxied.RetryAfter(response.Header)
+		switch {
+		case proxied.IsAway(response.StatusCode):
+			failed.Code = msg.CodeUnavailable
+		case response.StatusCode == http.StatusTooManyRequests:
+			failed.Code = msg.CodeResourceExhausted
+		}
 	}
 	failed.Retryable = failed.Code == msg.CodeUnavailable || failed.Code == msg.CodeResourceExhausted
 	failed.Unknown = failed.Code == msg.CodeUnavailable

@@ -26,6 +26,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/base/excerpt"
 	"github.com/holdfast-io/holdfast/internal/base/login"
+	"github.com/holdfast-io/holdfast/internal/base/proxied"
 	"github.com/holdfast-io/holdfast/internal/base/terminal"
 	"github.com/holdfast-io/holdfast/internal/base/textfile"
 )
@@ -153,6 +154,10 @@ func resultOf(response *http.Response) (string, error) {
 	switch text := strings.TrimSpace(string(body)); {
 	case err != nil:
 		return "", unanswered(err)
+	case proxied.IsAway(response.StatusCode) && !json.Valid(body):
+		return "", unanswered(errors.New(proxied.Describe(response, body)))
+	case proxied.IsPage(response), response.StatusCode/100 == 3:
+		return "", errors.New(proxied.Describe(response, body))
 	case response.StatusCode >= http.StatusMultipleChoices:
 		return "", fmt.Errorf("%s: %s", response.Status, text)
 	case len(body) > resultBytesMax:

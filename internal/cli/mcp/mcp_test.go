@@ -143,3 +143,12 @@ func TestErrorsAreShort(t *testing.T) {
 	expect("kinds", `"`+huge+`":1`, "more bytes")
 	expect("read", till+`,"handler":["`+huge+`"]`, "more bytes")
 }
+
+func TestAnswerOfAProxyIsNoResult(t *testing.T) {
+	for status, want := range map[int]string{200: "a page of HTML", 302: "redirects the request to /login", 504: "the result is unknown"} {
+		_, err := resultOf(&http.Response{StatusCode: status, Header: http.Header{"Content-Type": {"text/html"}, "Location": {"/login"}}, Body: http.NoBody})
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("status %d: got %v, want %q", status, err, want)
+		}
+	}
+}
