@@ -14,6 +14,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/base/proxied"
 	"github.com/holdfast-io/holdfast/internal/msg/codec"
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
 )
@@ -243,13 +244,20 @@ func handshake(ctx context.Context, server string, open func(context.Context, st
 		return &upgraded{c, in, answer}, 0, nil
 	}
 	text, _ := io.ReadAll(io.LimitReader(answer.Body, 500)) // the reason, from a Holdfast server
-	switch text = bytes.TrimSpace(text); answer.StatusCode {
-	case http.StatusForbidden, http.StatusUnauthorized:
+	text = bytes.TrimSpace(text)
+	switch {
+	case proxied.IsPage(answer), answer.StatusCode/100 == 3:
+		err = fmt.Errorf("%s gives no session: %s", server, proxied.Describe(answer, text))
+	case isRefusal(answer):
 		err = fmt.Errorf("%w: %s: %s", ErrRefused, server, text)
 	default:
 		err = fmt.Errorf("%s refuses the session with %s: check that it is a holdfast server of this version: %s", server, answer.Status, text)
 	}
 	return nil, answer.StatusCode, closeWith(c, err)
+}
+
+func isRefusal(r *http.Response) bool {
+	return r.StatusCode == http.StatusForbidden || r.StatusCode == http.StatusUnauthorized
 }
 
 // errUpgradeLost reports that the server got a request without its upgrade, and that polling has failed, too.
@@ -266,7 +274,7 @@ func (c *ClientConfig) upgradeOrPoll(ctx context.Context, server string) (*upgra
 	}
 	u, answered, pollErr := handshake(ctx, server, c.openPolled)
 	switch {
-	case pollErr == nil || answered != 0:
+	case pollErr == nil || answered != 0 || errors.Is(pollErr, ErrRefused):
 		return u, pollErr
 	case status == http.StatusUpgradeRequired:
 		return nil, fmt.Errorf("%s: %w: %w", server, errUpgradeLost, pollErr)
@@ -276,7 +284,7 @@ func (c *ClientConfig) upgradeOrPoll(ctx context.Context, server string) (*upgra
 
 // dial connects to a server and exchanges Hello and Welcome.
 func dial(ctx context.Context, config *ClientConfig, server string, greet func(replica bool) (*remote.Hello, error)) (*Conn, *remote.Welcome, error) {
-	u, err := config.upgradeOrPoll(ctx, server)
+	u, err := config.reach(ctx, server)
 	if err != nil {
 		return nil, nil, err
 	}

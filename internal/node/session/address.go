@@ -42,7 +42,7 @@ const dialMax = 4 * time.Second
 // dialNetwork connects to another process. Nodes that list each other by IP address share the
 // certificate for the name in Server.
 func (c *ClientConfig) dialNetwork(ctx context.Context, address string) (net.Conn, error) {
-	conn, err := (&net.Dialer{Timeout: dialMax}).DialContext(ctx, "tcp", address)
+	conn, err := c.dialTCP(ctx, address)
 	if err != nil || c.serverName == "" {
 		return conn, err
 	}

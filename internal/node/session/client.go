@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"net/http"
+	"net/url"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -91,6 +92,7 @@ type ClientConfig struct {
 
 	prefixes   map[string]string // the paths of the URLs in Server, by host:port
 	serverName string            // the first host in Server with TLS; empty: no TLS
+	proxy      *url.URL          // of one attempt to connect; nil: it is direct
 }
 
 // Client is the client of a session. It repeats requests until they are answered, however

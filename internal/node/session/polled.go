@@ -39,10 +39,8 @@ var _ net.Conn = (*polled)(nil)
 // openPolled opens a polled connection. Its first bytes are the answer to an upgrade. It keeps its
 // token, as an upgraded connection does.
 func (c *ClientConfig) openPolled(ctx context.Context, address string) (net.Conn, error) {
-	p := &polled{url: "http://" + address + c.pathAt(address), header: http.Header{}, sendBytes: pollBytesMax, transport: &http.Transport{
-		DialContext:        func(ctx context.Context, _, _ string) (net.Conn, error) { return c.dialNetwork(ctx, address) }, // has TLS
-		DisableCompression: true, IdleConnTimeout: pollIdle,
-	}}
+	transport, scheme := c.pollTransport(address)
+	p := &polled{url: scheme + "://" + address + c.pathAt(address), header: http.Header{}, sendBytes: pollBytesMax, transport: transport}
 	if err := c.Login.AddTo(ctx, p.header); err != nil {
 		return nil, err
 	}
@@ -90,6 +88,8 @@ func (p *polled) post(ctx context.Context, step string, body []byte) (_ []byte, 
 	switch {
 	case err != nil:
 		err = fmt.Errorf("poll: %w", err)
+	case step == "open" && isRefusal(response) && response.Header.Get("Content-Type") == "application/json":
+		err = fmt.Errorf("%w: %.500s", ErrRefused, bytes.TrimSpace(answer))
 	case response.StatusCode != http.StatusOK:
 		err = fmt.Errorf("poll: %s: %.200s", response.Status, bytes.TrimSpace(answer))
 	case response.Header.Get(pollHeader) != step:
