@@ -27,6 +27,7 @@ type Driver func(Config) (Conn, error)
 type Config struct {
 	Addresses []string    // host:port
 	TLS       *tls.Config // nil: without TLS
+	TLSFirst  bool        // the handshake comes before the greeting of NATS
 	Mechanism string      // Plain, SCRAM256 or SCRAM512; empty without a User
 	User      string
 	// Password reads the secret of User or, without one, a token. It is called for each login, so a
@@ -74,6 +75,7 @@ type Traits struct {
 	Transactions bool   // OpenWriter takes exactlyOnce
 	Administers  bool   // it creates and deletes topics
 	Tombstones   bool   // it has records with a null value, which compaction takes for deletions
+	Keys         bool   // its records have keys of their own, and no subjects
 	HeaderPrefix string // of the attributes of CloudEvents: "ce_" or "ce-"
 }
 
@@ -93,7 +95,7 @@ type Reader interface {
 type Writer interface {
 	// Write returns nil when all replicas have the records. Those with one key stay in order, and so do
 	// those without a key. With exactlyOnce, the records and the mark are one transaction. After an
-	// error, the records may have been written; without a transaction, some of them.
+	// error, the records may have been written; without a transaction, some of them. See also RefusedError.
 	Write(ctx context.Context, records []Record, mark Mark) error
 	Close()
 }
@@ -104,37 +106,57 @@ var (
 	// ErrPositionLost is in the error of a reader that cannot continue without skipping or repeating
 	// records: the id of its topic has changed, or its position is out of range.
 	ErrPositionLost = errors.New("the position is lost")
+	// ErrNoTransactions is in the error of OpenWriter or Write if the broker denies transactions to the user.
+	ErrNoTransactions = errors.New("transactions are denied")
 )
+
+// RefusedError is the error of a write with a record that the target will not take, however often it comes. A
+// transaction has then written nothing. Otherwise the records before it are written, and later ones with other keys may be.
+type RefusedError struct {
+	Index int   // of the first such record
+	Cause error // has the remedy at the target
+}
+
+// Error implements error.
+func (e *RefusedError) Error() string { return e.Cause.Error() }
 
 // Bounds are the offsets of a topic, by partition.
 type Bounds struct {
 	ID    string   // of the cluster and the topic; a topic that is created again has another one
 	First []uint64 // of the oldest record, or End
 	End   []uint64 // behind the last committed record
+
+	Replaces bool // First also passes records that newer ones have replaced
 }
 
 // Position is the place of a reader. It is stored.
 type Position struct {
 	ID   string   // see Bounds; never empty for a reader
 	Next []uint64 // offsets, by partition
+	// Stamps describe the last record that was read in each partition, so that a reader can judge later changes of
+	// the topic. Only the driver knows their meaning. A stamp that is 0 or missing is unknown.
+	Stamps []uint64
 }
 
 // Fields implements codec.Noun.
 func (p *Position) Fields(v *codec.Visitor) {
 	v.Text(1, &p.ID)
 	v.Numbers(2, &p.Next)
+	v.Numbers(1000, &p.Stamps)
 }
 
 // Batch is the result of a Read. The caller may keep it.
 type Batch struct {
 	Records []Record
 	Next    []uint64 // the position behind them, of all partitions
+	Stamps  []uint64 // of that position
 }
 
 // Fields implements codec.Noun.
 func (b *Batch) Fields(v *codec.Visitor) {
 	codec.Repeated(v, 1, &b.Records)
 	v.Numbers(2, &b.Next)
+	v.Numbers(1000, &b.Stamps)
 }
 
 // Record is a record of Kafka, a message of NATS, or the request of a webhook. It is stored.

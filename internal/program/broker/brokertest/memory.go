@@ -20,6 +20,8 @@ type Memory struct {
 	// Fail returns the error of a step, or nil: "bounds", "open", "read", "write" before each record, and
 	// "written" after all. It runs without a lock, so it may take time.
 	Fail func(ctx context.Context, step string) error
+	// Refuse returns the cause of a lasting refusal of a record, or nil.
+	Refuse func(*broker.Record) error
 	// Wait replaces the wait of a reader for a change, for simulations. It may return early.
 	Wait func(ctx context.Context) error
 
@@ -105,7 +107,7 @@ func (m *Memory) Records(name string) []broker.Record {
 
 // Traits implements broker.Conn.
 func (*Memory) Traits() broker.Traits {
-	return broker.Traits{Transactions: true, Administers: true, Tombstones: true, HeaderPrefix: "ce_"}
+	return broker.Traits{Transactions: true, Administers: true, Tombstones: true, Keys: true, HeaderPrefix: "ce_"}
 }
 
 // CreateTopic implements broker.Conn.
@@ -245,6 +247,11 @@ func (w *writer) Write(ctx context.Context, records []broker.Record, mark broker
 	for n := range records {
 		if err := w.fail(ctx, "write"); err != nil {
 			return err
+		}
+		if w.Refuse != nil {
+			if cause := w.Refuse(&records[n]); cause != nil {
+				return &broker.RefusedError{Index: n, Cause: cause}
+			}
 		}
 		if w.epoch > 0 && n < len(records)-1 { // a transaction is seen at once
 			continue
