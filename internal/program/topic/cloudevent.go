@@ -37,6 +37,9 @@ const HeaderPrefix = "ce-"
 // attributesBytesMax bounds the attributes of an event. Common servers refuse larger headers.
 const attributesBytesMax = 8 << 10
 
+// nameCharacters are those of the name of an attribute.
+const nameCharacters = "abcdefghijklmnopqrstuvwxyz0123456789"
+
 // Attribute returns an attribute, or "".
 func (e *Event) Attribute(name string) string {
 	for _, a := range e.Attributes {
@@ -121,7 +124,7 @@ func (e *Event) checkHeaders() error {
 	}
 	size := len(e.ContentType)
 	for _, a := range e.Attributes {
-		if a.Name == "" || a.Name == "data" || a.Name == "datacontenttype" || strings.Trim(a.Name, "abcdefghijklmnopqrstuvwxyz0123456789") != "" || !utf8.ValidString(a.Value) {
+		if a.Name == "" || a.Name == "data" || a.Name == "datacontenttype" || strings.Trim(a.Name, nameCharacters) != "" || !utf8.ValidString(a.Value) {
 			return fmt.Errorf("invalid attribute %.64q: want a free name of lower-case letters and digits, and a value in UTF-8", a.Name)
 		}
 		size += len(HeaderPrefix) + len(a.Name) + len(a.Value)

@@ -157,6 +157,9 @@ type schema struct {
 func (e *Event) input(of schema) []byte {
 	form, value := e.Data()
 	isString, isBytes := of.Type == "string", of.ContentEncoding == "base64"
+	if form == FormBytes && !isString && !isBytes {
+		form, value = e.Unframed()
+	}
 	switch {
 	case len(e.Body) == 0 && (!isString && !isBytes || IsJSON(e.ContentType)):
 		return nil

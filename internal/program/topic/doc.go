@@ -13,12 +13,13 @@
 //     HTTP binding and the JSON format of CloudEvents give them. Rules for new events do not apply to
 //     stored ones.
 //  7. An event that a handler does not apply becomes a dead letter.
-//  8. A sink has one write at a time, and moves only when its broker has acknowledged it, or by a seek.
+//  8. A sink has one write at a time, and moves only when its broker has acknowledged it, or by a seek or a skip.
 //     With transactions, the broker gets each event once in an incarnation.
 //  9. A sink writes only what a turn of the same process has decided. After a restore, no turn does
 //     so before an operator has resumed it.
 //  10. An outlet has a sink for each event that it has relayed. A topic takes the events of an export only while
 //     it has that export's sinks.
+//  11. The record that skips an event sends its dead letter. A redelivery ends with the receiver's acknowledgement, or with a new letter.
 //
 // A topic is one entity, so it does not grow with the number of partitions.
 package topic

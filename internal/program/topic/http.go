@@ -158,6 +158,10 @@ func (p *Program) Perform(ctx context.Context, t *msg.TaskRun, _ func(msg.Payloa
 		p.performWrite(ctx, t, o)
 		return o
 	}
+	if t.Task.Activity == activityAgain {
+		p.performAgain(ctx, t, o)
+		return o
+	}
 	var e Event
 	if err := codec.Decode("Event", t.Task.Input.Body, &e); err != nil {
 		o.Fault = err.Error()
@@ -166,6 +170,9 @@ func (p *Program) Perform(ctx context.Context, t *msg.TaskRun, _ func(msg.Payloa
 	a := Ack{Ticket: e.Ticket, Delivered: true}
 	if err := p.post(ctx, &e); err != nil {
 		a.Delivered, a.Problem = false, strings.ToValidUTF8(fmt.Sprintf("%.300s", err), "?")
+		if answer, ok := errors.AsType[*statusError](err); ok {
+			answer.complete(&a, &e)
+		}
 	}
 	o.Output = payload(&a)
 	return o
@@ -210,9 +217,9 @@ func (p *Program) post(ctx context.Context, e *Event) error {
 		return errors.Unwrap(err) // without the URL, which may have a secret
 	}
 	defer response.Body.Close()
-	_, _ = io.CopyN(io.Discard, response.Body, responseBytesMax) // only the status counts
+	_, _ = io.CopyN(io.Discard, response.Body, responseBytesMax) // only the status and the headers count
 	if response.StatusCode/100 != 2 {
-		return fmt.Errorf("the receiver has answered with status %d, want 2xx", response.StatusCode)
+		return &statusError{response.StatusCode, response.Header}
 	}
 	return nil
 }

@@ -39,6 +39,11 @@ type Event struct {
 	Attributes   []msg.Header // of CloudEvents, without "ce-"; see Complete
 	Form         Form         // may be 0; see Data
 	Literals     []string     // names of the attributes that are numbers or bools in the JSON format
+
+	// Of the record from which a source has made the event, for sinks.
+	Key    []byte       // empty: the subject
+	Others []msg.Header // its headers that are no attributes
+	Null   bool         // its value; an event with attributes has "tombstone" instead
 }
 
 // Fields implements codec.Noun.
@@ -53,6 +58,9 @@ func (e *Event) Fields(v *codec.Visitor) {
 	v.Headers(1000, &e.Attributes) // an older version may do without them
 	codec.Number(v, 1001, 8, &e.Form)
 	v.Texts(1002, &e.Literals)
+	v.Bytes(1003, &e.Key)
+	v.Headers(1004, &e.Others)
+	v.Bool(1005, &e.Null)
 }
 
 // Batch has events that are published together.
@@ -81,6 +89,7 @@ type Position struct {
 	Ticket   string // of the Ack for which the subscription waits
 	Failures uint32 // of the deliveries of that event
 	Problem  string // of the last one
+	Refused  bool   // the receiver does not have that event, and will not take it as it is
 }
 
 // Fields implements codec.Noun.
@@ -95,6 +104,7 @@ func (s *Subscription) Fields(v *codec.Visitor) {
 	codec.Number(v, 12, 32, &s.Failures)
 	v.Text(13, &s.Problem)
 	codec.Optional(v, 14, &s.Sink)
+	v.Bool(1000, &s.Refused)
 }
 
 // Subscriber names a subscription, to set or remove it. One that exists keeps its position.
@@ -131,6 +141,9 @@ type Ack struct {
 	Diverged    bool   // the broker has other events with these numbers
 
 	Busy bool // the Problem is only that the receiver is slow, so it is not logged
+
+	Refused      bool   // the Problem lasts; for a sink it is that of the event Next
+	PauseSeconds uint32 // for which the receiver has asked
 }
 
 // Fields implements codec.Noun.
@@ -142,4 +155,6 @@ func (a *Ack) Fields(v *codec.Visitor) {
 	codec.Number(v, 5, 64, &a.Next)
 	v.Bool(6, &a.Diverged)
 	v.Bool(7, &a.Busy)
+	v.Bool(1000, &a.Refused)
+	codec.Number(v, 1001, 32, &a.PauseSeconds)
 }

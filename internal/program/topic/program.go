@@ -20,9 +20,10 @@ import (
 
 // Names in the log.
 const (
-	Kind          = publish.Kind  // of all topics
-	Activity      = `\topic-post` // delivers an Event to its URL, and returns an Ack
-	ActivityWrite = `\sink-write` // writes the batch of a sink, and returns an Ack
+	Kind          = publish.Kind   // of all topics
+	Activity      = `\topic-post`  // delivers an Event to its URL, and returns an Ack
+	ActivityWrite = `\sink-write`  // writes the batch of a sink, and returns an Ack
+	activityAgain = `\topic-again` // delivers a skipped event; see performAgain
 	ActorKind     = `\kar-actor`
 	ActorHandler  = "event" // gets an Event
 )
@@ -35,6 +36,7 @@ const (
 	HandlerBatch       = "batch"       // Batch
 	HandlerSubscribe   = "subscribe"   // Subscriber
 	HandlerUnsubscribe = "unsubscribe" // Subscriber
+	HandlerSkip        = "skip"        // Subscriber
 	HandlerAck         = "ack"         // Ack
 	HandlerKeyless     = "keyless"     // JSON; see handleKeyless
 	HandlerDescribe    = "describe"    // answer.Topic as JSON; reads
@@ -48,6 +50,7 @@ var handlers = map[string]func(*turn) error{
 	HandlerBatch:       decoding((*turn).handleBatch),
 	HandlerSubscribe:   decoding((*turn).handleSubscribe),
 	HandlerUnsubscribe: decoding((*turn).handleUnsubscribe),
+	HandlerSkip:        decoding((*turn).handleSkip),
 	HandlerAck:         decoding((*turn).handleAck),
 	publish.Handler:    (*turn).handleEmit,
 	HandlerKeyless:     (*turn).handleKeyless,
@@ -59,6 +62,7 @@ var handlers = map[string]func(*turn) error{
 	HandlerSinkPause:  forSink((*turn).pauseSink),
 	HandlerSinkResume: forSink((*turn).resumeSink),
 	HandlerSinkSeek:   forSink((*turn).seekSink),
+	HandlerSinkSkip:   forSink((*turn).skipInSink),
 	HandlerSinkCheck:  forSink(func(*turn, *SinkRequest, *Subscription) {}),
 	HandlerSinkShow:   decoding((*turn).handleSinkShow),
 
@@ -112,7 +116,7 @@ type Program struct {
 	config   Config
 	handlers Handlers
 	writers  broker.Idle[writer]
-	decided  sync.Map // by topic and sink: the ticket of the write that a turn of this program has made, until it begins
+	decided  sync.Map // by topic and sink: the ticket of the write that a turn of this program has made, until it begins; also the tickets of redeliveries
 	writing  sync.Map // the names of the sinks whose write has begun
 }
 
@@ -136,7 +140,7 @@ func (*Program) Describe() program.Description {
 	for _, name := range slices.Sorted(maps.Keys(handlers)) {
 		kind.Handlers = append(kind.Handlers, msg.Handler{Name: name, Mode: modeOf(name), Steers: strings.HasPrefix(name, "sink-") && name != HandlerSinkShow})
 	}
-	return program.Description{App: "topics", Kinds: []msg.Kind{kind}, Activities: []program.Activity{{Name: ActivityWrite, Remote: true}, {Name: Activity, Remote: true}}}
+	return program.Description{App: "topics", Kinds: []msg.Kind{kind}, Activities: []program.Activity{{Name: ActivityWrite, Remote: true}, {Name: activityAgain, Remote: true}, {Name: Activity, Remote: true}}}
 }
 
 // Turn implements program.Program.

@@ -17,6 +17,7 @@ const (
 	HandlerSinkPause  = "sink-pause"
 	HandlerSinkResume = "sink-resume"
 	HandlerSinkSeek   = "sink-seek"
+	HandlerSinkSkip   = "sink-skip"
 	HandlerSinkCheck  = "sink-check" // stores the pause after a restore
 	HandlerSinkShow   = "sink-show"  // SinkStatus; reads
 )
@@ -89,7 +90,7 @@ func (t *turn) setSink(r *SinkRequest, newest uint64) error {
 			t.notify(r.Notice)
 		}
 	}
-	s.Sink.Output, s.Failures, s.Problem = r.Output, 0, ""
+	s.Sink.Output, s.Failures, s.Problem, s.Refused = r.Output, 0, "", false
 	t.continueSink(sinkPrefix+r.Name, &s)
 	return nil
 }
@@ -128,7 +129,7 @@ func (t *turn) seekSink(r *SinkRequest, s *Subscription) {
 func (t *turn) handleSinkShow(r *SinkRequest) error {
 	s, found, err := t.sink(r.Name)
 	if found {
-		t.outcome.Output = payload(&SinkStatus{Sink: *s.Sink, Next: s.Next, Lag: t.root.Next - s.Next, Problem: s.problem()})
+		t.outcome.Output = payload(&SinkStatus{Sink: *s.Sink, Next: s.Next, Lag: t.root.Next - s.Next, Problem: s.problem(), Refused: s.Refused})
 	} else {
 		t.outcome.Err = NoSink(r.Name)
 	}
@@ -181,7 +182,7 @@ func (t *turn) advanceSink(name string, s *Subscription) {
 	w, size := write{Sink: name[len(sinkPrefix):], Output: k.Output, Incarnation: k.Incarnation, First: s.Next}, 0
 	for n := s.Next; n < t.root.Next && len(w.Events) < BatchEventsMax; n++ {
 		encoded := t.event(n)
-		if size > 0 && size+len(encoded) > BatchBytesMax {
+		if size > 0 && (size+len(encoded) > BatchBytesMax || s.Refused && !k.ExactlyOnce) { // each try would copy the neighbours of a refused event
 			break
 		}
 		w.Events, size = append(w.Events, encoded), size+len(encoded)
@@ -198,6 +199,7 @@ func (t *turn) advanceSink(name string, s *Subscription) {
 
 // ackSink takes the result of a write, or the end of a pause between two.
 func (t *turn) ackSink(name string, s *Subscription, a *Ack) {
+	s.Refused = s.Refused && !s.Sink.Writing // a write with an unknown end may have moved the mark
 	s.Sink.Writing, t.outcome.Exempt = false, true
 	switch {
 	case a.Incarnation != s.Sink.Incarnation: // a pause has ended, or the position has moved meanwhile
@@ -205,7 +207,8 @@ func (t *turn) ackSink(name string, s *Subscription, a *Ack) {
 		s.Sink.halt("paused, because the broker has events that this server has lost (its data was set back)", t.Now)
 		t.outcome.Unheard = append(t.outcome.Unheard, fmt.Sprintf("subscription %s: %s", name, s.Sink.Reason))
 	case a.Problem != "":
-		t.fail(name, s, a.Problem)
+		s.Next = max(s.Next, a.Next)
+		t.fail(name, s, a)
 		t.store(name, s)
 		return
 	default:

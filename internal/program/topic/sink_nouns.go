@@ -87,6 +87,7 @@ type SinkStatus struct {
 	Next    uint64 // number of the first event that the broker has not acknowledged
 	Lag     uint64
 	Problem string
+	Refused bool // the Problem is that of one event or row, which can be skipped
 }
 
 // Fields implements codec.Noun.
@@ -95,6 +96,7 @@ func (s *SinkStatus) Fields(v *codec.Visitor) {
 	codec.Number(v, 2, 64, &s.Next)
 	codec.Number(v, 3, 64, &s.Lag)
 	v.Text(4, &s.Problem)
+	v.Bool(1000, &s.Refused)
 }
 
 // write is the input of ActivityWrite.

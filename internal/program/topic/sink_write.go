@@ -36,7 +36,11 @@ func (p *Program) performWrite(ctx context.Context, t *msg.TaskRun, o *msg.TaskO
 		o.Output = payload(&a)
 		return
 	}
-	switch err := p.write(ctx, &w); {
+	refusal, err := p.writeUpToRefusal(ctx, &w)
+	switch {
+	case refusal != nil:
+		a.Next, a.Refused = w.First+uint64(refusal.Index), true
+		a.Problem = strings.ToValidUTF8(fmt.Sprintf("%s refuses event %d: %.500s; or run holdfast sink skip %s", w.Output.To, a.Next, refusal, w.Sink), "?")
 	case err == nil:
 		a.Next = w.First + uint64(len(w.Events))
 	case errors.Is(err, errDiverged):
@@ -49,6 +53,23 @@ func (p *Program) performWrite(ctx context.Context, t *msg.TaskRun, o *msg.TaskO
 	}
 	a.Incarnation = w.Incarnation
 	o.Output = payload(&a)
+}
+
+// writeUpToRefusal returns a refusal only if the broker has the events before it.
+func (p *Program) writeUpToRefusal(ctx context.Context, w *write) (*broker.RefusedError, error) {
+	err := p.write(ctx, w)
+	refusal, ok := errors.AsType[*broker.RefusedError](err)
+	if !ok {
+		return nil, err
+	}
+	if w.Output.ExactlyOnce && refusal.Index > 0 {
+		before := *w
+		before.Events = w.Events[:refusal.Index]
+		if earlier, err := p.writeUpToRefusal(ctx, &before); earlier != nil || err != nil {
+			return earlier, err
+		}
+	}
+	return refusal, nil
 }
 
 func (p *Program) write(ctx context.Context, w *write) (err error) {
@@ -99,7 +120,11 @@ func (to *writer) write(ctx context.Context, w *write, headerPrefix string) erro
 	if w.Output.ExactlyOnce {
 		to.mark = w.mark(len(w.Events))
 	}
-	return to.Write(ctx, records, to.mark)
+	err = to.Write(ctx, records, to.mark)
+	if refusal, ok := errors.AsType[*broker.RefusedError](err); ok {
+		refusal.Index += covered
+	}
+	return err
 }
 
 // mark returns the mark behind the first events of the batch. Its note has their hash, which includes their numbers.
@@ -122,18 +147,28 @@ func (w *write) covered(m broker.Mark) (int, error) {
 func (w *write) record(e *Event, headerPrefix string) broker.Record {
 	id := w.Incarnation + "-" + strconv.FormatUint(e.Number, 10)
 	if w.Output.Raw {
-		return broker.Record{ID: id, Value: e.Body}
+		return broker.Record{ID: id, Value: e.Body, Null: e.isTombstone()}
 	}
 	return e.Record(id, headerPrefix)
+}
+
+func (e *Event) isTombstone() bool {
+	return len(e.Body) == 0 && (e.Null || e.Attribute("tombstone") == "true")
 }
 
 // Record returns an event in the binary mode of Kafka's or NATS's binding; see Event.message for the exception. It uses
 // up the event.
 func (e *Event) Record(id, headerPrefix string) broker.Record {
 	e.completeAs(id)
-	r := broker.Record{ID: id, Key: []byte(e.Attribute("subject")), Value: e.Body}
-	if strings.HasPrefix(MediaType(e.ContentType), typesOfEvents) {
+	r := broker.Record{ID: id, Key: []byte(e.Attribute("subject")), Value: e.Body, Null: e.isTombstone()}
+	if len(e.Key) > 0 {
+		r.Key = e.Key
+	}
+	if r.Null {
+		e.Default("tombstone", "true")
+	} else if strings.HasPrefix(MediaType(e.ContentType), typesOfEvents) {
 		r.Headers, r.Value = []msg.Header{{Name: "content-type", Value: TypeStructured}}, e.Structured()
+		addOthers(&r, e.Others, headerPrefix)
 		return r
 	}
 	r.Headers = e.Attributes
@@ -146,6 +181,7 @@ func (e *Event) Record(id, headerPrefix string) broker.Record {
 	if e.ContentType != "" {
 		r.Headers = append(r.Headers, msg.Header{Name: "content-type", Value: e.ContentType})
 	}
+	addOthers(&r, e.Others, headerPrefix)
 	return r
 }
 

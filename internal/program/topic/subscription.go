@@ -18,9 +18,12 @@ const (
 	deliveryBytes    = 512     // about, for the names and headers of a message
 )
 
+// pauseMax is the longest pause between two tries, unless the receiver asks for more. A lasting refusal gets it at once.
+const pauseMax = 30 * time.Second
+
 // PauseAfter returns the pause after a number of failed deliveries of an event, from 1.
 func PauseAfter(failures uint32) time.Duration {
-	return min(100*time.Millisecond<<min(failures-1, 10), 30*time.Second)
+	return min(100*time.Millisecond<<min(failures-1, 10), pauseMax)
 }
 
 func (p *Position) isBehind() bool { return p.Ticket != "" }
@@ -93,6 +96,9 @@ func (t *turn) handleSubscribe(by *Subscriber) error {
 	case by.From != nil:
 		s.Position = Position{Next: by.From.Number}
 		err = t.advance(name, s)
+	case found && before.URL != "" && before.URL != s.URL && before.Problem != "": // the pause was for the other receiver
+		s.Position = Position{Next: before.Next}
+		err = t.advance(name, s)
 	case found:
 		s.Position = before.Position
 	case s.Oldest:
@@ -137,7 +143,7 @@ func (t *turn) handleAck(a *Ack) error {
 		s.Failures, s.Problem = s.Failures+1, a.Problem
 		t.pause(name, &s, t.Now.Add(PauseAfter(s.Failures)))
 	case a.Problem != "":
-		t.fail(name, &s, a.Problem)
+		t.fail(name, &s, a)
 	case a.Delivered:
 		s.Position = Position{Next: s.Next + 1}
 		fallthrough
@@ -149,10 +155,16 @@ func (t *turn) handleAck(a *Ack) error {
 }
 
 // fail notes a failed delivery, which is tried again after a pause.
-func (t *turn) fail(name string, s *Subscription, problem string) {
-	s.Failures, s.Problem = s.Failures+1, problem
-	t.outcome.Unheard = append(t.outcome.Unheard, fmt.Sprintf("subscription %s, event %d: %s", name, s.Next, problem))
-	t.pause(name, s, t.Now.Add(PauseAfter(s.Failures)))
+func (t *turn) fail(name string, s *Subscription, a *Ack) {
+	if !a.Refused || a.Problem != s.Problem {
+		t.outcome.Unheard = append(t.outcome.Unheard, fmt.Sprintf("subscription %s, event %d: %s", name, s.Next, a.Problem))
+	}
+	s.Failures, s.Problem, s.Refused = s.Failures+1, a.Problem, a.Refused
+	pause := PauseAfter(s.Failures)
+	if a.Refused {
+		pause = pauseMax
+	}
+	t.pause(name, s, t.Now.Add(max(pause, time.Duration(a.PauseSeconds)*time.Second)))
 }
 
 // pause lets a subscription continue in a later turn.
@@ -198,7 +210,7 @@ func (t *turn) deliver(name string, s *Subscription, e *Event) {
 	case s.isHidden():
 		o.Sends = append(o.Sends, msg.Outgoing{Target: s.Target, Handler: s.Handler, Payload: payload(e)})
 	case s.Target.Kind != "" && !t.program.serves(s): // the engine would refuse the whole turn
-		t.fail(name, s, fmt.Sprintf("the program has no handler %s of %s: bind it, or change the subscription", s.Handler, s.Target.Kind))
+		t.fail(name, s, &Ack{Problem: fmt.Sprintf("the program has no handler %s of %s: bind it, or change the subscription", s.Handler, s.Target.Kind)})
 	case s.Target.Kind != "":
 		s.Failures, s.Problem = 0, ""
 		m := t.toHandler(s, e)
@@ -231,6 +243,7 @@ func (t *turn) toEntity(s *Subscription, e *Event, key string) msg.Outgoing {
 type keyless struct {
 	Subscription string          `json:"subscription"`
 	Event        json.RawMessage `json:"event"`
+	Skipped      *skipped        `json:"skipped,omitempty"` // not nil: the event is a dead letter for this reason instead
 }
 
 // handleKeyless makes a dead letter of such an event. After a redelivery it treats the event like one
@@ -239,6 +252,9 @@ func (t *turn) handleKeyless() error {
 	var input keyless
 	if err := json.Unmarshal(t.Message.Payload.Body, &input); err != nil {
 		return err
+	}
+	if input.Skipped != nil {
+		return t.handleSkipped(&input)
 	}
 	e, err := parseStructured(input.Event)
 	if err != nil {
