@@ -38,7 +38,7 @@ type connections struct {
 	memory atomic.Pointer[shortage.Watch] // nil before Run
 	budget atomic.Pointer[node.Budget]    // likewise
 	hooks  map[string]webhook.Hook
-	door   connect.DoorFunc // for the sinks of views; New sets it
+	door   connect.DoorFunc // for the sinks of views, and for Short; New sets it
 }
 
 // registerConnect adds the flags. They refuse no value, because package flag would quote it with a password.
@@ -58,7 +58,10 @@ func (c Config) openConnections() (*connections, error) {
 		return nil, fmt.Errorf("Config.Connect (--connect): %w", err)
 	}
 	all := &connections{Config: connect.Config{Brokers: map[string]broker.Conn{}, Sources: file.Sources, Sinks: file.Sinks, Databases: map[string]viewsink.Database{}}}
-	all.Short = func() bool { return all.memory.Load().Status().Short || all.budget.Load().IsShort() }
+	var others connect.Shortage
+	all.Short = func() bool {
+		return all.memory.Load().Status().Short || all.budget.Load().IsShort() || c.Cluster != "" && others.IsShort(all.door)
+	}
 	if all.Restored, err = c.restoredAt(); err != nil {
 		return nil, err
 	}

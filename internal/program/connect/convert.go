@@ -38,7 +38,7 @@ func (c *converter) convert(r *broker.Record) (e topic.Event, m msg.Outgoing, er
 	case r.Null && c.rule.Tombstones == "":
 		return e, m, errors.New("the value is null: set tombstones to delete, skip or deliver, and redeliver it")
 	case c.rule.Raw:
-		return topic.Event{Body: r.Value}, m, nil
+		return topic.Event{Body: r.Value, Null: r.Null}, m, nil
 	}
 	e, headers, err := topic.EventOf(r, c.source)
 	if err != nil {
@@ -59,8 +59,23 @@ func (c *converter) convert(r *broker.Record) (e topic.Event, m msg.Outgoing, er
 	}
 	if c.to.sort != toTopic {
 		m, err = c.message(r, &e, key, headers)
+	} else {
+		c.keepForSinks(r, &e, headers)
 	}
 	return e, m, err
+}
+
+// keepForSinks adds the parts of a broker's record that are no attributes. The headers of a webhook may have secrets.
+func (c *converter) keepForSinks(r *broker.Record, e *topic.Event, headers []msg.Header) {
+	name, _, _ := strings.Cut(c.rule.From, "/")
+	conn := c.program.config.Brokers[name]
+	if conn == nil {
+		return
+	}
+	e.Others = headers
+	if conn.Traits().Keys && (c.rule.Key == "" || c.rule.Key == keyHex) && string(r.Key) != e.Attribute("subject") {
+		e.Key = r.Key
+	}
 }
 
 // key returns a valid key, or "" if the target needs none.
@@ -88,7 +103,7 @@ func (c *converter) key(r *broker.Record, e *topic.Event) (key string, err error
 
 // keyIn returns the string or the number at a path of the data.
 func keyIn(e *topic.Event, path string) (key string, err error) {
-	form, value := e.Data()
+	form, value := e.Unframed()
 	for name := range strings.SplitSeq(path, ".") {
 		var members map[string]json.RawMessage
 		if form != topic.FormJSON || json.Unmarshal(value, &members) != nil || members[name] == nil {

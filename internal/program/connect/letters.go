@@ -6,6 +6,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/codec"
 	"github.com/holdfast-io/holdfast/internal/program/broker"
+	"github.com/holdfast-io/holdfast/internal/program/topic"
 )
 
 // This file keeps the dead letters of a source.
@@ -15,7 +16,7 @@ const lettersShown = 100
 
 // bury makes a dead letter of a record. The log names the first one of a source that had none.
 func (t *turn) bury(r *broker.Record, why string) {
-	why = msg.Shortened(why, reasonBytesMax)
+	why = msg.Shortened(topic.Reword(why, r.Value), reasonBytesMax)
 	encoded := codec.Append(nil, &letter{Record: *r, Reason: why, Time: t.Now})
 	if t.letters == 0 {
 		t.report("record %s is a dead letter: %s; holdfast source letters %s lists it and later ones", r.ID, why, t.name())

@@ -221,7 +221,7 @@ func (s *Source) addLag(b *broker.Bounds) {
 		}
 		next := s.Partitions[p].Next
 		s.Partitions[p].End, lag = new(end), lag+end-min(next, end)
-		if next < b.First[p] && s.Paused && s.Problem == "" { // no read finds it
+		if next < b.First[p] && !b.Replaces && s.Paused && s.Problem == "" { // no read finds it
 			s.Problem = fmt.Sprintf("the broker has deleted the offsets %d to %d of partition %d, which are not read", next, b.First[p]-1, p)
 		}
 	}

@@ -93,7 +93,7 @@ type Config struct {
 	Sources  map[string]SourceRule  // are set at each start; see CheckSource
 	Sinks    map[string]SinkRule    // likewise; see CheckSink
 	Restored msg.Time               // see topic.Config
-	Short    func() bool            // reports whether the process is short of memory, so that no source reads; may be nil
+	Short    func() bool            // reports whether a node is short of memory, so that no source reads; may be nil
 	Limits   Limits
 
 	EventLogs bool                         // the server has those of Cloudstate

@@ -50,11 +50,11 @@ func (p *Program) read(ctx context.Context, source string, r *read) error {
 		return err
 	}
 	if p.config.Short != nil && p.config.Short() { // the engine refuses only requests from outside
-		return errors.New("the server is short of memory: delete data, or raise its limit")
+		return errors.New("a node is short of memory: delete data, or raise its limit")
 	}
 	name, topic, _ := strings.Cut(r.From, "/")
 	conn := p.config.Brokers[name]
-	r.ID, r.Batch.Next = r.At.ID, r.At.Next
+	r.ID, r.Batch.Next, r.Batch.Stamps = r.At.ID, r.At.Next, r.At.Stamps
 	if r.At.ID == "" || r.Probe {
 		bounds, err := conn.Bounds(ctx, topic, time.Time{})
 		if err == nil && r.At.ID == "" {

@@ -84,9 +84,9 @@ func (t *turn) handleSeek(r *request) (any, *msg.Error) {
 	if b.ID != at.ID && (r.To == Nearest || r.Partition != nil && len(b.End) > 1) {
 		return nil, msg.Errorf(msg.CodeConflict, "the topic is not the one of the position: seek all partitions to oldest, newest or a time")
 	}
-	var next []uint64
+	var next, stamps []uint64
 	if b.ID == at.ID { // the source may have read beyond the bounds since they were made, also in a new partition
-		next = slices.Clone(at.Next)
+		next, stamps = slices.Clone(at.Next), slices.Clone(at.Stamps)
 	}
 	next = append(next, b.First[min(len(next), len(b.First)):]...)
 	for p, end := range b.End {
@@ -96,12 +96,15 @@ func (t *turn) handleSeek(r *request) (any, *msg.Error) {
 		}
 		if r.Partition == nil || int(*r.Partition) == p {
 			next[p] = map[string]uint64{Oldest: b.First[p], Newest: end, Nearest: nearest, "": r.Offset}[r.To]
+			if p < len(stamps) && (r.To != Nearest || nearest == b.First[p]) { // otherwise nearest would hide a truncation
+				stamps[p] = 0
+			}
 		}
 	}
 	t.stopRead()
 	t.Lost, t.Failures, t.Problem = false, 0, ""
 	t.report("an operator has moved the position from %s to %s", msg.Shortened(fmt.Sprint(at.Next), reasonBytesMax), msg.Shortened(fmt.Sprint(next), reasonBytesMax))
-	t.moveTo(broker.Position{ID: b.ID, Next: next})
+	t.moveTo(broker.Position{ID: b.ID, Next: next, Stamps: stamps})
 	return nil, nil
 }
 

@@ -33,6 +33,7 @@ type Sink struct {
 	Copying     bool   `json:"copying,omitempty"` // it has not yet written all rows of its view once
 	Incarnation string `json:"incarnation,omitempty"`
 	Problem     string `json:"problem,omitempty"`
+	Refused     bool   `json:"refused,omitempty"` // the problem is that of one event or row, which can be skipped
 }
 
 // The sorts of a sink's From.

@@ -59,6 +59,11 @@ func (o Operator) ResumeSink(ctx context.Context, name string) *msg.Error {
 	return o.steerSink(ctx, topic.HandlerSinkResume, &topic.SinkRequest{Name: name})
 }
 
+// SkipInSink makes a dead letter of the event or row that the target of a sink refuses.
+func (o Operator) SkipInSink(ctx context.Context, name string) *msg.Error {
+	return o.steerSink(ctx, topic.HandlerSinkSkip, &topic.SinkRequest{Name: name})
+}
+
 // SeekSink moves the position of a sink, which gets a new incarnation.
 func (o Operator) SeekSink(ctx context.Context, name string, to Seek) *msg.Error {
 	r := &topic.SinkRequest{Name: name, Oldest: to.To == Oldest}
@@ -109,7 +114,7 @@ func (o Operator) showSink(ctx context.Context, name, from string) (Sink, *msg.E
 		return Sink{}, msg.Errorf(msg.CodeUnavailable, "%v: deploy one version to all nodes", err)
 	}
 	s := Sink{Name: name, SinkRule: SinkRule{From: from, To: status.To, ExactlyOnce: status.ExactlyOnce, Raw: status.Raw},
-		Paused: status.Paused, Lag: status.Lag, Next: status.Next, Incarnation: status.Incarnation, Problem: status.Problem}
+		Paused: status.Paused, Lag: status.Lag, Next: status.Next, Incarnation: status.Incarnation, Problem: status.Problem, Refused: status.Refused}
 	if status.Newest {
 		s.Start = Newest
 	}

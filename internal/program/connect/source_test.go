@@ -112,6 +112,8 @@ func TestBadRecordIsADeadLetterWithItsBytes(t *testing.T) {
 		"no field for the key": {rule{Key: "data.key"}, good, "no field key"},
 		"key of another type":  {rule{Key: "data.fails"}, saleOf("a", sale{Fails: true}), "want a string or a number"},
 		"bytes":                {rule{}, broker.Record{Key: good.Key, Value: []byte{0, 0xff}, Headers: headers("x", "\xff")}, "invalid_argument"},
+		"Avro in a frame":      {rule{}, broker.Record{Key: good.Key, Value: []byte{0, 0, 0, 0, 7, 2}}, "schema registry (schema 7)"},
+		"text":                 {rule{}, broker.Record{Key: good.Key, Value: []byte("one")}, "the value is no JSON"},
 		"input of a run":       {rule{To: "workflow/ship"}, broker.Record{Value: []byte(`{"n":"one"}`)}, "n"},
 		"error of the handler": {rule{}, saleOf("a", sale{Fails: true}), "no such article"},
 		"tombstone":            {rule{}, broker.Record{Key: good.Key, Null: true}, "the value is null"},

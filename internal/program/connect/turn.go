@@ -215,7 +215,7 @@ func (t *turn) takeBatch(r *read, partitions int) {
 		t.Failures = 0
 	}
 	if len(r.Batch.Records) == 0 || !invariant.Mutated(invariant.KeepPosition) || t.Serial%3 != 0 {
-		t.moveTo(broker.Position{ID: r.ID, Next: r.Batch.Next})
+		t.moveTo(broker.Position{ID: r.ID, Next: r.Batch.Next, Stamps: r.Batch.Stamps})
 	}
 	id := msg.FingerprintOf(r.ID)
 	prefix := fmt.Sprintf("%s-%x", t.name(), id[:4])

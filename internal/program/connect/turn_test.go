@@ -1,6 +1,7 @@
 package connect
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"strings"
@@ -53,6 +54,41 @@ func TestNounsOfSourcesKeepTheirEncoding(t *testing.T) {
 	} {
 		if line := fmt.Sprintf("%T %x\n", n, codec.Append(nil, n)); !strings.Contains(string(golden), line) {
 			t.Errorf("the golden file (error %v) lacks %s", err, line)
+		}
+	}
+}
+
+func TestPositionKeepsItsStampsUnlessASeekMovesIt(t *testing.T) {
+	at := broker.Position{ID: "t", Next: []uint64{5, 5}, Stamps: []uint64{1, 2}}
+	own := field.Map(fieldOwn)
+	own.Put(keyRule, []byte(`{"from":"main/in","to":"topic/out"}`))
+	own.Put(keyPosition, codec.Append(nil, &at))
+	state := msg.Snapshot{Exists: true, Root: payload(&root{Serial: 7, Reading: 7}), Fields: field.ViewOf([]*field.Field{own})}
+	bounds := &broker.Bounds{ID: "t", First: []uint64{0, 6}, End: []uint64{9, 9}}
+	for want, m := range map[string]*msg.Message{
+		"[3 4]": {Handler: handlerBatch, Payload: payload(&read{Serial: 7, At: at, Batch: broker.Batch{Next: at.Next, Stamps: []uint64{3, 4}}})},
+		"[0 2]": {Handler: handlerSeek, Payload: jsonPayload(request{Bounds: bounds, Offset: 3, Partition: new(uint32(0))})},
+		"[1 0]": {Handler: handlerSeek, Payload: jsonPayload(request{Bounds: bounds, To: Nearest})},
+	} {
+		m.Target = sourceRef("s")
+		var next read
+		mustDecode(New(Config{}).Turn(t.Context(), &msg.Turn{State: state, Message: m}).Tasks[0].Input.Body, &next)
+		if got := fmt.Sprint(next.At.Stamps); got != want {
+			t.Errorf("%s: the next read has the stamps %s, want %s", m.Handler, got, want)
+		}
+	}
+}
+
+func TestShortageOfAnyPartitionCounts(t *testing.T) {
+	for short, want := range map[msg.Partition]bool{0: true, 2: true, 3: false} {
+		door := DoorFunc(func(_ context.Context, r *msg.Request) msg.Reply {
+			if r.Survey.Partition == 1 {
+				return msg.Reply{Err: msg.Errorf(msg.CodeUnavailable, "away")}
+			}
+			return msg.Reply{Findings: &msg.Findings{Partitions: 3, Short: r.Survey.Partition == short}}
+		})
+		if got := new(Shortage).IsShort(door); got != want {
+			t.Errorf("partition %d of 3 is short: got %t, want %t", short, got, want)
 		}
 	}
 }
