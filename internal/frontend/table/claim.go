@@ -97,6 +97,10 @@ func (t *table) checkContent(ctx context.Context, tx pgx.Tx, p *position) error 
 // Check implements viewsink.Table.
 func (t *table) Check(ctx context.Context, s viewsink.Source) error {
 	return t.transact(ctx, writeWait, func(ctx context.Context, tx pgx.Tx) error {
+		// Begin takes such a database, in which a sink of an earlier release may run. SQL_ASCII stores any bytes.
+		if encoding := t.conn.PgConn().ParameterStatus("server_encoding"); encoding != "" && encoding != "UTF8" && encoding != "SQL_ASCII" {
+			return fmt.Errorf("%w: the database has the encoding %s, which lacks most characters; use one with UTF8", viewsink.ErrUnfit, encoding)
+		}
 		_, err := t.inspect(ctx, tx, s.Order)
 		return err
 	})

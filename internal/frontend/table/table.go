@@ -3,6 +3,7 @@ package table
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program/broker"
 	"github.com/holdfast-io/holdfast/internal/program/viewsink"
 )
 
@@ -70,7 +72,7 @@ func (t *table) transact(ctx context.Context, wait time.Duration, run func(conte
 		}
 		return run(ctx, tx)
 	})
-	if err != nil {
+	if err != nil && !isRefusal(err) {
 		t.Close()
 	}
 	return err
@@ -121,8 +123,37 @@ func (t *table) own(ctx context.Context, tx pgx.Tx, of msg.Partition) (position,
 	return p, p.Check(t.Claim)
 }
 
-// Write implements viewsink.Target.
-func (t *table) Write(ctx context.Context, b *viewsink.Batch) (reached string, err error) {
+// Write implements viewsink.Target. PostgreSQL does not name a row that it refuses, so Write halves the batch. Each
+// half is a transaction, because a constraint may be deferred.
+func (t *table) Write(ctx context.Context, b *viewsink.Batch) (string, error) {
+	reached, err := t.write(ctx, b)
+	switch {
+	case !isRefusal(err) || len(b.Rows) == 0:
+		return reached, err
+	case len(b.Rows) == 1:
+		return "", &broker.RefusedError{Cause: err}
+	}
+	first, second, half := *b, *b, len(b.Rows)/2
+	first.Rows, first.Last = b.Rows[:half], b.Rows[half-1].Key
+	second.Rows, second.After = b.Rows[half:], first.Last
+	if _, err = t.Write(ctx, &first); err != nil {
+		return "", err
+	}
+	reached, err = t.Write(ctx, &second)
+	if refusal, ok := errors.AsType[*broker.RefusedError](err); ok {
+		refusal.Index += half
+	}
+	return reached, err
+}
+
+// isRefusal reports whether an error comes from the content of a row. The classes are those of bad data, constraints,
+// limits such as that of an index, and the exceptions of triggers.
+func isRefusal(err error) bool {
+	failure, ok := errors.AsType[*pgconn.PgError](err)
+	return ok && slices.ContainsFunc([]string{"22", "23", "54", "P0"}, func(class string) bool { return strings.HasPrefix(failure.Code, class) })
+}
+
+func (t *table) write(ctx context.Context, b *viewsink.Batch) (reached string, err error) {
 	err = t.transact(ctx, writeWait, func(ctx context.Context, tx pgx.Tx) error {
 		p, err := t.own(ctx, tx, b.Partition)
 		if err != nil {

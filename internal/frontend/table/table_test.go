@@ -2,6 +2,8 @@ package table
 
 import (
 	"errors"
+	"fmt"
+	"net/url"
 	"strings"
 	"testing"
 	"time"
@@ -10,6 +12,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/view"
+	"github.com/holdfast-io/holdfast/internal/program/broker"
 	"github.com/holdfast-io/holdfast/internal/program/viewsink"
 	testdb "github.com/holdfast-io/holdfast/internal/testkit/crashtest/database"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
@@ -103,6 +106,8 @@ func TestTableInPostgreSQL(t *testing.T) {
 	t.Run("takes only the next set of its last writer", func(t *testing.T) { rig{t, open, conn}.testOrder() })
 	t.Run("takes each text, number and time", func(t *testing.T) { rig{t, open, conn}.testValues() })
 	t.Run("is refused with other rows or columns", func(t *testing.T) { rig{t, open, conn}.testUnfit() })
+	t.Run("names a refused row, and has those before it", func(t *testing.T) { rig{t, open, conn}.testRefusals() })
+	t.Run("is refused in LATIN1", func(t *testing.T) { rig{t, open, conn}.testEncoding(url) })
 }
 
 func (r rig) testOrder() {
@@ -114,7 +119,7 @@ func (r rig) testOrder() {
 	r.want("", r.write(old, 5, 7, rowOf("a", o, "0")))
 	r.want("written later", r.write(old, 0, 5, rowOf("b", o, "0")))
 	r.want("set back", r.write(old, 8, 9, rowOf("b", o, "0")))
-	r.want("invalid input", r.write(old, 7, 8, rowOf("a", o, ""), rowOf("b", o, "no JSON")))
+	r.want("invalid input", r.write(old, 7, 8, rowOf("b", o, "no JSON"), rowOf("c", o, "")))
 	r.wantRows("a 2, c 1", "grp, value", "seats")
 	r.want("", r.write(old, 7, 8, rowOf("b", o, "3")))
 
@@ -169,4 +174,35 @@ func (r rig) testUnfit() {
 		r.want(want, r.table(name, "second", 2).Begin(r.Context(), texts))
 	}
 	r.wantRows("a 1", "grp, value", "taken")
+}
+
+func (r rig) testRefusals() {
+	o, long := view.Text("o"), ""
+	for n := range 200 { // PostgreSQL cannot compress it
+		long += fmt.Sprintf("%x", msg.FingerprintOf(fmt.Sprint(n)))
+	}
+	for name, change := range map[string]string{
+		"casted":  `ALTER TABLE casted ADD n int GENERATED ALWAYS AS ((value->>'N')::int) STORED`,
+		"checked": `ALTER TABLE checked ADD CHECK (length(value->>'Text') < 9)`,
+		"indexed": `CREATE INDEX ON indexed ((value->>'Text'))`,
+	} {
+		to := r.table(name, name, 1)
+		r.want("", to.Begin(r.Context(), texts))
+		r.execute(change)
+		err := r.write(to, 0, 1, rowOf("a", o, "{}"), rowOf("b", o, "{}"), rowOf("c", o, "{}"), rowOf("d", o, `{"N":3000000000,"Text":"`+long+`"}`), rowOf("e", o, "{}"))
+		if refusal, ok := errors.AsType[*broker.RefusedError](err); !ok || refusal.Index != 3 {
+			r.Fatalf("%s: got %#v, want a refusal of the fourth row", name, err)
+		}
+		r.wantRows("a, b, c", "grp", name)
+	}
+}
+
+func (r rig) testEncoding(address string) {
+	r.execute(`CREATE DATABASE latin ENCODING 'LATIN1' LOCALE 'C' TEMPLATE template0`)
+	u, err := url.Parse(address)
+	r.want("", err)
+	u.Path = "/latin"
+	r.open, err = Open(u.String(), nil)
+	r.want("", err)
+	r.want("the encoding LATIN1", r.table("t", "s", 1).Check(r.Context(), texts))
 }

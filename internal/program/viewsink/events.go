@@ -1,8 +1,10 @@
 package viewsink
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -87,32 +89,59 @@ func (to events) event(sort, row string, set msg.Index, data []byte) topic.Event
 
 // brokerTopic is a topic of a broker.
 type brokerTopic struct {
-	conn       broker.Conn
-	sink, name string
-	writer     broker.Writer // nil before the first write, and after an error
+	Claim
+	conn    broker.Conn
+	name    string
+	fenced  bool                        // it writes in transactions, whose marks have the incarnation
+	confirm func(context.Context) error // returns an error if the feed has moved past the rows that are being written
+	writer  broker.Writer               // nil before the first write, and after an error
 }
 
-func (t *brokerTopic) publish(ctx context.Context, list []topic.Event) (err error) {
-	if t.writer == nil {
-		opened, _, err := t.conn.OpenWriter(ctx, t.sink, t.name, false)
-		if err != nil {
-			return err
-		}
-		t.writer = opened
+// markPrefix tells the mark of a view's sink from that of a topic's sink with the same name.
+const markPrefix = "view "
+
+// open makes the writer. A former owner of the sink can fence the present one, too. But it then finds a later
+// incarnation in the mark, or that its feed has moved.
+func (t *brokerTopic) open(ctx context.Context) error {
+	opened, mark, err := t.conn.OpenWriter(ctx, t.Sink, t.name, t.fenced)
+	if err != nil {
+		return err
 	}
+	t.writer = opened
+	if last, _ := strconv.ParseInt(strings.TrimPrefix(mark.Note, markPrefix), 10, 64); last > t.Incarnation { // 0 for another mark
+		return &AheadError{By: Claim{t.Sink, t.View, last}}
+	}
+	return t.confirm(ctx)
+}
+
+// write writes records, or those before one that the broker refuses.
+func (t *brokerTopic) write(ctx context.Context, records []broker.Record) (err error) {
+	if t.writer == nil {
+		err = t.open(ctx)
+	}
+	if err == nil {
+		err = t.writer.Write(ctx, records, broker.Mark{Note: fmt.Sprint(markPrefix, t.Incarnation)})
+	}
+	if err != nil {
+		t.Close()
+	}
+	if refusal, ok := errors.AsType[*broker.RefusedError](err); ok && t.fenced && refusal.Index > 0 {
+		return cmp.Or(t.write(ctx, records[:refusal.Index]), err)
+	}
+	return err
+}
+
+func (t *brokerTopic) publish(ctx context.Context, list []topic.Event) error {
 	records, traits := make([]broker.Record, len(list)), t.conn.Traits()
 	for n := range list {
 		e, r := &list[n], &records[n]
 		key, isTombstone := e.Attribute("partitionkey"), traits.Tombstones && e.Attribute("type") == typeDeleted
-		*r = e.Record(t.sink+"-"+e.Attribute("id"), traits.HeaderPrefix)
+		*r = e.Record(t.Sink+"-"+e.Attribute("id"), traits.HeaderPrefix)
 		if r.Key = []byte(key); isTombstone {
 			r.Value, r.Null = nil, true
 		}
 	}
-	if err = t.writer.Write(ctx, records, broker.Mark{}); err != nil {
-		t.Close()
-	}
-	return err
+	return t.write(ctx, records)
 }
 
 // Close implements Target.
@@ -133,13 +162,16 @@ type ownTopic struct {
 const requestBytes = 256 << 10
 
 func (t ownTopic) publish(ctx context.Context, list []topic.Event) error {
-	for len(list) > 0 {
+	for all := len(list); len(list) > 0; {
+		first := all - len(list)
 		var body []byte
 		for ; len(list) > 0 && (body == nil || len(body)+len(list[0].Body) < requestBytes); list = list[1:] {
 			body = codec.Append(body, &topic.Batch{Events: list[:1]})
 		}
 		r := msg.Request{Hidden: true, Target: topic.Ref(t.name), Handler: topic.HandlerBatch, Payload: msg.Payload{ContentType: codec.ContentType, Body: body}}
-		if err := t.door.do(ctx, &r).Err; err != nil {
+		if err := t.door.do(ctx, &r).Err; err != nil && err.Code == msg.CodePayloadTooLarge && all-len(list) == first+1 {
+			return &broker.RefusedError{Index: first, Cause: err}
+		} else if err != nil {
 			return err
 		}
 	}

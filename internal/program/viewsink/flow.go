@@ -6,12 +6,14 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/view"
+	"github.com/holdfast-io/holdfast/internal/program/broker"
 )
 
 // This file has the activity, which runs until the state of its sink must change.
@@ -38,6 +40,9 @@ type flow struct {
 	moved   bool        // the round has written a set
 	rounds  int
 	doubts  bool // the target has failed, as it does when it is set back, so the next round compares all positions
+
+	refusals map[msg.Partition]refusal // as they are now; state has those that the sink knows
+	reading  *msg.Request              // for a row of the set that is being written, or nil
 }
 
 // Perform implements program.Program. The sink repeats a failed activity, so that it can show the problem.
@@ -49,12 +54,16 @@ func (p *Program) Perform(ctx context.Context, t *msg.TaskRun, _ func(msg.Payloa
 	}
 	sink, of, _ := strings.Cut(t.Target.Key, "/")
 	f.feed = view.Feed{Name: t.Target.Key, View: of, ID: strconv.FormatInt(f.Incarnation, 10)}
+	f.refusals = map[msg.Partition]refusal{}
+	for _, r := range f.Refused {
+		f.refusals[r.Partition] = r
+	}
 	next, err := f.run(ctx, Claim{sink, of, f.Incarnation})
 	if ctx.Err() != nil { // the server stops, or the task is not needed
 		o.Err, o.Retryable = msg.Errorf(msg.CodeUnavailable, "the sink was interrupted"), true
 		return o
 	}
-	r := result{Serial: f.Serial, Phase: next, Lost: errors.Is(err, ErrLost)}
+	r := result{Serial: f.Serial, Phase: next, Lost: errors.Is(err, ErrLost), Denied: errors.Is(err, broker.ErrNoTransactions), Refused: f.refused()}
 	if err != nil {
 		r.Problem = strings.ToValidUTF8(msg.Shortened(fmt.Sprintf("write to %s: %v", f.To, err), problemBytesMax), "?")
 	}
@@ -79,7 +88,8 @@ func (f *flow) run(ctx context.Context, c Claim) (phase, error) {
 	case f.Databases[name] != nil:
 		f.target = f.Databases[name](rest, c)
 	case f.Brokers[name] != nil:
-		f.target = events{c, &brokerTopic{conn: f.Brokers[name], sink: c.Sink, name: rest}}
+		conn := f.Brokers[name]
+		f.target = events{c, &brokerTopic{Claim: c, conn: conn, name: rest, fenced: conn.Traits().Transactions && !f.Unfenced, confirm: f.confirm}}
 	case name == "topic":
 		f.target = events{c, ownTopic{f.Door, rest}}
 	default:
@@ -105,7 +115,7 @@ func (f *flow) retry(ctx context.Context, work func(context.Context) error) erro
 // isFinal reports whether an error changes the incarnation, or needs an operator.
 func isFinal(err error) bool {
 	_, ahead := errors.AsType[*AheadError](err)
-	return ahead || errors.Is(err, ErrLost) || errors.Is(err, ErrUnfit)
+	return ahead || errors.Is(err, ErrLost) || errors.Is(err, ErrUnfit) || errors.Is(err, broker.ErrNoTransactions)
 }
 
 // fault is the error of a partition, which does not hold up the others.
@@ -141,17 +151,17 @@ func (f *flow) open(ctx context.Context) error {
 	return faultOf(err)
 }
 
-// follow writes the sets of all partitions. It returns nil if the phase or the problem has ended.
+// follow writes the sets of all partitions. It returns nil if the phase or the problem has ended, or other rows are refused.
 func (f *flow) follow(ctx context.Context) error {
 	for pause := pauseMin; ; pause = min(2*pause, pauseMax) {
 		f.moved, f.rounds = false, f.rounds+1
 		switch err := f.retry(ctx, f.round); {
 		case err != nil:
 			return err
-		case f.Phase == phaseCopy:
+		case f.Phase == phaseCopy && len(f.refusals) == 0:
 			return f.retry(ctx, f.target.Complete)
-		case f.Problem != "":
-			return nil
+		case f.Problem != "" || !slices.Equal(f.refused(), f.Refused):
+			return f.retry(ctx, f.advanceAll)
 		case f.moved:
 			pause = pauseMin
 		}
@@ -198,6 +208,8 @@ func (f *flow) step(ctx context.Context, p msg.Partition, isProbed bool) error {
 		}
 	}
 	switch {
+	case errors.Is(err, errWaits):
+		return nil
 	case isIdle && errors.As(err, new(fault)): // no row waits
 		return nil
 	case isIdle || err != nil:
@@ -207,6 +219,24 @@ func (f *flow) step(ctx context.Context, p msg.Partition, isProbed bool) error {
 		_, err = f.advance(ctx, p)
 	}
 	return err
+}
+
+// advanceAll moves the feeds past the written sets, which the next attempt would send to a topic again.
+func (f *flow) advanceAll(ctx context.Context) error {
+	for p := range f.written {
+		if _, err := f.advance(ctx, msg.Partition(p)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// confirm returns an error unless the set that is being written is still the sealed one.
+func (f *flow) confirm(ctx context.Context) error {
+	if f.reading == nil {
+		return nil
+	}
+	return faultOf(f.Door.do(ctx, new(*f.reading)).Err)
 }
 
 // advance moves the feed of a partition past the set that is written, and returns it.
@@ -225,9 +255,18 @@ func (f *flow) advance(ctx context.Context, p msg.Partition) (view.Feed, error) 
 
 // write gives a sealed set to the target. It asks for no stale rows: a view that is being built lacks some, which
 // Complete would remove from the target.
-func (f *flow) write(ctx context.Context, p msg.Partition, feed view.Feed) (err error) {
-	for after := ""; after != End; {
+func (f *flow) write(ctx context.Context, p msg.Partition, feed view.Feed) error {
+	after, err := f.resume(ctx, p, feed)
+	if err != nil {
+		return err
+	}
+	f.reading = (&view.Query{View: feed.View, Span: view.All, Limit: 1, Feed: feed.Name, Open: feed.Open}).Request(p)
+	defer func() { f.reading = nil }()
+	for after != End {
 		q := view.Query{View: feed.View, Span: view.All.After(after, false), Limit: f.PageRows, Feed: feed.Name, Open: feed.Open}
+		if _, isTopic := f.target.(events); isTopic && after < string(f.refusals[p].Place) {
+			q.Limit = 1 // each try would copy the neighbours of a refused row
+		}
 		page, refusal := f.Door.find(ctx, q.Request(p))
 		if refusal != nil {
 			return fault{refusal}
@@ -242,9 +281,10 @@ func (f *flow) write(ctx context.Context, p msg.Partition, feed view.Feed) (err 
 				return err
 			}
 		}
-		if after, err = f.target.Write(ctx, &b); err != nil {
+		if after, err = f.writeBatch(ctx, &b); err != nil {
 			return err
 		}
 	}
+	delete(f.refusals, p)
 	return nil
 }

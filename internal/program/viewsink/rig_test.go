@@ -1,6 +1,8 @@
 package viewsink_test
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -81,6 +83,7 @@ type rig struct {
 	n      int
 
 	database content
+	isStrict bool           // both targets refuse the rows of users whose names begin with "bad"
 	isBroken bool           // the next transaction fails
 	late     []func() error // transactions whose writers have given up
 	refused  int            // of those
@@ -101,6 +104,9 @@ func (r *rig) run(script func(ctx context.Context)) world.Result {
 	r.model, r.random, r.database.rows = map[string]room{}, rand.New(rand.NewPCG(r.config.Seed, 0)), map[string]stored{}
 	_, _ = r.broker.CreateTopic(context.Background(), "seats", 1, 1)
 	r.broker.Fail = func(context.Context, string) error { return r.fault() }
+	r.broker.Refuse = func(record *broker.Record) error {
+		return map[bool]error{true: errBadRow}[r.isStrict && bytes.Contains(record.Value, []byte(`"group":"bad`))]
+	}
 	config := connect.Config{Brokers: map[string]broker.Conn{"main": &r.broker},
 		Databases: map[string]viewsink.Database{"db": func(_ string, c viewsink.Claim) viewsink.Table { return table{r, c} }}}
 	r.config.NewProgram = func(int) program.Program {
@@ -301,6 +307,15 @@ func (t table) Begin(ctx context.Context, s viewsink.Source) error {
 }
 
 func (t table) Write(ctx context.Context, b *viewsink.Batch) (reached string, err error) {
+	b = new(*b) // a late transaction outlives the call
+	b.Rows = slices.Clone(b.Rows)
+	if n := slices.IndexFunc(b.Rows, func(r viewsink.Row) bool { return r.Value != nil && strings.HasPrefix(r.Group, "bad") }); n >= 0 && t.isStrict {
+		if n > 0 {
+			b.Rows, b.Last = b.Rows[:n], b.Rows[n-1].Key
+			_, err = t.Write(ctx, b)
+		}
+		return "", cmp.Or[error](err, &broker.RefusedError{Index: n, Cause: errBadRow})
+	}
 	err = t.transact(ctx, func() error {
 		p := t.database.position(b.Partition)
 		if err := p.Check(t.Claim); err != nil {

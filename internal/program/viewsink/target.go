@@ -17,6 +17,7 @@ type Target interface {
 	// Begin makes the target refuse earlier incarnations. Repeating it changes nothing.
 	Begin(ctx context.Context, s Source) error
 	// Write returns the place up to which the target durably has the set of the batch: Last, or a later one.
+	// With a *broker.RefusedError, it has the rows before that one.
 	Write(ctx context.Context, b *Batch) (reached string, err error)
 	// Complete removes the rows of earlier incarnations.
 	Complete(ctx context.Context) error
@@ -83,7 +84,7 @@ var (
 type AheadError struct{ By Claim }
 
 // Error implements error.
-func (e *AheadError) Error() string { return "sink " + e.By.Sink + " has written later to the table" }
+func (e *AheadError) Error() string { return "sink " + e.By.Sink + " has written later to the target" }
 
 // Positions is the table in which a database has the positions for the other tables of a schema.
 const Positions = "holdfast_sinks"

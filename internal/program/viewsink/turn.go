@@ -1,6 +1,7 @@
 package viewsink
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -27,6 +28,9 @@ type state struct {
 	Reason      string   `json:"reason,omitempty"` // of a pause that no operator has asked for
 	Problem     string   `json:"problem,omitempty"`
 	Failures    uint32   `json:"failures,omitempty"`
+
+	Refused  []refusal `json:"refused,omitempty"`  // by partition
+	Unfenced bool      `json:"unfenced,omitempty"` // the broker has denied transactions to this incarnation
 }
 
 // The state is an entry of a map, which a transfer can change.
@@ -54,6 +58,10 @@ type result struct {
 	Problem string `json:"problem,omitempty"`
 	Lost    bool   `json:"lost,omitempty"`
 	Ahead   int64  `json:"ahead,omitempty"` // the incarnation that has written later
+
+	Refused []refusal `json:"refused,omitempty"`
+	Denied  bool      `json:"denied,omitempty"`  // transactions
+	Skipped string    `json:"skipped,omitempty"` // not empty: the input is no result, but the dead letter of a row with this problem
 }
 
 // turn is a turn of a sink. Before the first one, the state has no phase.
@@ -65,11 +73,14 @@ type turn struct {
 }
 
 var handlers = map[string]func(*turn) error{
-	topic.HandlerSinkSet:    steering((*turn).set),
-	topic.HandlerSinkDelete: steering(func(t *turn, _ *topic.SinkRequest) { t.Phase, t.Paused, t.Failures = phaseClose, false, 0 }),
+	topic.HandlerSinkSet: steering((*turn).set),
+	topic.HandlerSinkDelete: steering(func(t *turn, _ *topic.SinkRequest) {
+		t.Phase, t.Paused, t.Failures, t.Refused = phaseClose, false, 0, nil
+	}),
 	topic.HandlerSinkPause:  steering(func(t *turn, _ *topic.SinkRequest) { t.Paused = true }),
 	topic.HandlerSinkResume: steering((*turn).resume),
 	topic.HandlerSinkSeek:   steering((*turn).seek),
+	topic.HandlerSinkSkip:   steering((*turn).skip),
 	topic.HandlerSinkCheck:  steering(func(*turn, *topic.SinkRequest) {}),
 	topic.HandlerSinkShow:   steering((*turn).show),
 	handlerEnded:            (*turn).handleEnded,
@@ -99,8 +110,9 @@ func (p *Program) Turn(_ context.Context, in *msg.Turn) *msg.Outcome {
 			return cmp.Or(err, fmt.Errorf("no handler %q in this version", in.Message.Handler))
 		}
 		t := &turn{Turn: in, state: stored, restored: p.config.Restored, outcome: o}
+		before := jsonOf(&stored)
 		t.noteRestore(t.restored)
-		if err = handle(t); err == nil && o.Err == nil && in.Message.Handler != topic.HandlerSinkShow && t.state != stored {
+		if err = handle(t); err == nil && o.Err == nil && in.Message.Handler != topic.HandlerSinkShow && !bytes.Equal(jsonOf(&t.state), before) {
 			t.finish()
 		}
 		return err
@@ -152,6 +164,7 @@ func (s *state) exists() bool {
 // renew begins a new incarnation.
 func (s *state) renew(now msg.Time) {
 	s.Incarnation, s.Phase = max(s.Incarnation+1, int64(now)), phaseOpen
+	s.Refused, s.Unfenced = nil, false
 }
 
 // halt pauses a sink whose target may belong to another server now.
@@ -217,6 +230,9 @@ func (t *turn) seek(r *topic.SinkRequest) {
 // show has a lag of 1 until all rows are written. Door.Lag has the number.
 func (t *turn) show(*topic.SinkRequest) {
 	s := topic.SinkStatus{Problem: cmp.Or(t.Reason, t.Problem)}
+	if shown := t.shownRefusal(); shown != nil {
+		s.Problem, s.Refused = shown.Problem, true
+	}
 	if s.To, s.Incarnation, s.Paused = t.To, strconv.FormatInt(t.Incarnation, 10), t.Paused; t.Phase != phaseFollow {
 		s.Lag = 1
 	}
@@ -233,13 +249,18 @@ func (t *turn) report(text string) {
 func (t *turn) handleEnded() error {
 	r := result{Serial: t.Serial}
 	if failure := t.Message.Err; failure != nil { // of the engine
-		r.Problem = failure.Error()
+		r.Problem, r.Refused = failure.Error(), t.Refused
 	} else if err := json.Unmarshal(t.Message.Payload.Body, &r); err != nil {
 		return err
+	}
+	if r.Skipped != "" {
+		t.handleSkipped(r.Skipped)
+		return nil
 	}
 	if r.Serial != t.Serial || t.Phase == "" || t.Paused {
 		return nil
 	}
+	t.noteRefusals(r.Refused)
 	switch t.Serial++; {
 	case r.Ahead != 0:
 		t.Incarnation = max(t.Incarnation, r.Ahead)
@@ -249,11 +270,16 @@ func (t *turn) handleEnded() error {
 		t.report(r.Problem + ": the sink writes all rows again")
 		t.Failures++
 		t.renew(t.Now)
+	case r.Denied && !t.Unfenced:
+		t.report(r.Problem + ": the sink writes without fencing until it is sought to oldest")
+		t.Unfenced = true
 	case r.Problem != "":
 		if r.Problem != t.Problem {
 			t.report(r.Problem)
 		}
 		t.Problem, t.Failures = r.Problem, t.Failures+1
+	case len(r.Refused) > 0:
+		t.Problem, t.Failures = "", 0
 	default:
 		t.Phase, t.Problem, t.Failures = r.Phase, "", 0
 	}
