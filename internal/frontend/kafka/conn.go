@@ -7,6 +7,7 @@
 //  3. A writer with transactions reads its mark after it has fenced the earlier writers, and when no
 //     transaction can change the mark any more.
 //  4. The client retries in silence, so each wait for it has a limit.
+//  5. A reader fails if the epoch of its last record has ended before its position.
 package kafka
 
 import (
@@ -46,7 +47,7 @@ func Open(config broker.Config) (broker.Conn, error) {
 
 // Traits implements broker.Conn.
 func (*conn) Traits() broker.Traits {
-	return broker.Traits{Transactions: true, Administers: true, Tombstones: true, HeaderPrefix: "ce_"}
+	return broker.Traits{Transactions: true, Administers: true, Tombstones: true, Keys: true, HeaderPrefix: "ce_"}
 }
 
 // description is a topic, as fresh metadata has it.
@@ -55,7 +56,8 @@ type description struct {
 	cluster    string
 	topicID    [16]byte // zero before Kafka 2.8
 	partitions int
-	leaders    int // brokers that lead a partition
+	leaders    int  // brokers that lead a partition
+	hasEpochs  bool // the brokers know the epochs of leaders, as they do since Kafka 2.1
 }
 
 func (d description) id() string { return fmt.Sprintf("%s/%x", d.cluster, d.topicID) }
@@ -75,12 +77,12 @@ func (c *conn) describe(ctx context.Context, topic string) (description, error) 
 	if t.ErrorCode == kerr.UnknownTopicOrPartition.Code {
 		return description{}, fmt.Errorf("%w: %q: create it, or correct the name", broker.ErrNoTopic, topic)
 	}
-	leaders := map[int32]bool{}
+	leaders, hasEpochs := map[int32]bool{}, false
 	for _, p := range t.Partitions {
-		leaders[p.Leader] = true
+		leaders[p.Leader], hasEpochs = true, hasEpochs || p.LeaderEpoch >= 0
 	}
 	cluster := *cmp.Or(answer.ClusterID, new(""))
-	return description{topic, cluster, t.TopicID, len(t.Partitions), max(len(leaders), 1)}, kerr.ErrorForCode(t.ErrorCode)
+	return description{topic, cluster, t.TopicID, len(t.Partitions), max(len(leaders), 1), hasEpochs}, kerr.ErrorForCode(t.ErrorCode)
 }
 
 // The times that ListOffsets takes for the ends of a partition.

@@ -62,8 +62,12 @@ func adviseOnRefusal(topic string, refusal *kerr.Error) string {
 		return fmt.Sprintf("the name of the topic is invalid: %q: want at most 249 letters, digits, dots, hyphens and underscores", topic)
 	case kerr.ProducerFenced.Code, kerr.InvalidProducerEpoch.Code:
 		return "the transaction has timed out, or another writer has taken over: give the sinks of different servers different names"
+	case kerr.InvalidRecord.Code:
+		return "the topic does not take the record: " + needsKey + ", and some brokers check a schema"
+	case kerr.InvalidTimestamp.Code:
+		return "the topic refuses the time of the records: compare the clocks of the server and the broker"
 	case kerr.MessageTooLarge.Code, kerr.RecordListTooLarge.Code:
-		return fmt.Sprintf("the records are too large: raise max.message.bytes of the topic %q, or allow DescribeConfigs on it", topic)
+		return fmt.Sprintf("the records are too large: raise max.message.bytes or segment.bytes of the topic %q, or allow DescribeConfigs on it", topic)
 	}
 	return ""
 }

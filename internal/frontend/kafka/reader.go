@@ -24,6 +24,7 @@ type reader struct {
 	topic   description
 	id      string
 	next    []uint64 // behind the records that Read has taken
+	stamps  []uint64 // the epochs of the leaders that have written the last ones, plus 1
 	grown   bool     // next has partitions that Read has not returned
 	checked time.Time
 	monitor *monitor
@@ -31,6 +32,7 @@ type reader struct {
 	client  *client
 	intake  *intake
 	fetched []*kgo.Record // from next on; all are taken before the next poll, so none starves
+	broken  error         // follows fetched
 	heard   time.Time     // of the last answer to a fetch, or later
 }
 
@@ -38,7 +40,7 @@ var _ broker.Reader = (*reader)(nil)
 
 // OpenReader implements broker.Conn.
 func (c *conn) OpenReader(ctx context.Context, source, topic string, from broker.Position) (broker.Reader, error) {
-	r := &reader{conn: c, topic: description{name: topic}, id: from.ID, next: slices.Clone(from.Next)}
+	r := &reader{conn: c, topic: description{name: topic}, id: from.ID, next: slices.Clone(from.Next), stamps: slices.Clone(from.Stamps)}
 	if err := r.check(ctx); err != nil {
 		return nil, err
 	}
@@ -83,11 +85,15 @@ func (r *reader) replaced(id string) error {
 // consume starts a new client at the position. A running one would list the offsets of new partitions: see intake.listed.
 func (r *reader) consume() error {
 	offsets := map[int32]kgo.Offset{}
+	r.stamps = append(r.stamps, make([]uint64, max(len(r.next)-len(r.stamps), 0))...)
 	for p, next := range r.next {
 		if int64(next) < 0 { // the client takes such a number for an end of the partition
 			return fmt.Errorf("%w: partition %d has no offset %d", broker.ErrPositionLost, p, next)
 		}
 		offsets[int32(p)] = kgo.NewOffset().At(int64(next))
+		if r.topic.hasEpochs {
+			offsets[int32(p)] = offsets[int32(p)].WithEpoch(int32(r.stamps[p]) - 1)
+		}
 	}
 	intake := &intake{bounded: r.conn.kgo.OptValue(kgo.WithDecompressor).(kgo.Decompressor)}
 	client, err := newClient(r.conn.config,
@@ -100,7 +106,7 @@ func (r *reader) consume() error {
 	if r.client != nil {
 		r.client.Close()
 	}
-	r.client, r.intake, r.fetched, r.heard = client, intake, nil, time.Now()
+	r.client, r.intake, r.fetched, r.broken, r.heard = client, intake, nil, nil, time.Now()
 	return nil
 }
 
@@ -108,18 +114,19 @@ func (r *reader) consume() error {
 func (r *reader) Read(ctx context.Context, recordsMax, bytesMax int) (broker.Batch, error) {
 	r.monitor.confirm(r.next)
 	for ctx.Err() == nil {
+		if len(r.fetched) == 0 && r.broken != nil {
+			return broker.Batch{}, r.broken
+		}
 		if time.Since(r.checked) >= r.conn.config.CheckEvery {
 			if err := r.check(ctx); err != nil {
 				return broker.Batch{}, err
 			}
 		}
 		if len(r.fetched) == 0 && !r.grown {
-			if err := r.wait(ctx); err != nil {
-				return broker.Batch{}, err
-			}
+			r.broken = r.wait(ctx)
 		}
 		if len(r.fetched) > 0 || r.grown {
-			return r.take(ctx, recordsMax, bytesMax)
+			return r.take(ctx, recordsMax, bytesMax), nil
 		}
 	}
 	return broker.Batch{}, ctx.Err()
@@ -141,18 +148,16 @@ func (r *reader) wait(ctx context.Context) error {
 }
 
 // take makes a batch of the records that have arrived. It does not wait.
-func (r *reader) take(ctx context.Context, recordsMax, bytesMax int) (broker.Batch, error) {
+func (r *reader) take(ctx context.Context, recordsMax, bytesMax int) broker.Batch {
 	records := make([]broker.Record, 0, min(recordsMax, len(r.fetched)))
 	for polls := 0; len(records) < recordsMax && polls < recordsMax; {
-		if len(r.fetched) == 0 {
+		if len(r.fetched) == 0 && r.broken == nil {
 			polls++
 			//nolint:staticcheck // Without a context, the poll returns at once.
-			if err := r.accept(ctx, r.client.kgo.PollFetches(nil)); err != nil {
-				return broker.Batch{}, err
-			}
-			if len(r.fetched) == 0 {
-				break
-			}
+			r.broken = r.accept(ctx, r.client.kgo.PollFetches(nil))
+		}
+		if len(r.fetched) == 0 {
+			break
 		}
 		one := r.fetched[0]
 		if !one.Attrs.IsControl() {
@@ -163,10 +168,10 @@ func (r *reader) take(ctx context.Context, recordsMax, bytesMax int) (broker.Bat
 			records = append(records, record)
 		}
 		r.fetched[0], r.fetched = nil, r.fetched[1:]
-		r.next[one.Partition] = uint64(one.Offset) + 1
+		r.next[one.Partition], r.stamps[one.Partition] = uint64(one.Offset)+1, uint64(max(one.LeaderEpoch+1, 0))
 	}
 	r.grown = false
-	return broker.Batch{Records: records, Next: slices.Clone(r.next)}, nil
+	return broker.Batch{Records: records, Next: slices.Clone(r.next), Stamps: slices.Clone(r.stamps)}
 }
 
 func recordOf(r *kgo.Record) broker.Record {
@@ -181,8 +186,10 @@ func recordOf(r *kgo.Record) broker.Record {
 	return record
 }
 
-// accept keeps the records of a poll, unless the client may have skipped some.
-func (r *reader) accept(ctx context.Context, fetches kgo.Fetches) error {
+// accept keeps the records of a poll, unless the client may have skipped some. It keeps those before a batch that
+// is too large, because the seek behind that batch would lose them.
+func (r *reader) accept(ctx context.Context, fetches kgo.Fetches) (tooLarge error) {
+	var records []*kgo.Record
 	for _, fetch := range fetches {
 		for _, t := range fetch.Topics {
 			if d := r.topic; t.TopicID != d.topicID && t.TopicID != [16]byte{} {
@@ -190,21 +197,24 @@ func (r *reader) accept(ctx context.Context, fetches kgo.Fetches) error {
 				return r.replaced(d.id())
 			}
 			for _, p := range t.Partitions {
-				if err := r.judge(ctx, p); err != nil {
+				if batch, ok := errors.AsType[*kgo.ErrDecompressTooLarge](p.Err); ok {
+					tooLarge = fmt.Errorf("%w: the compressed batch at offset %d has over %d bytes: --partition %d --to %d skips its %d records",
+						broker.ErrPositionLost, batch.Offset, decompressedBytesMax, batch.Partition, batch.NextOffset, batch.NextOffset-batch.Offset)
+				} else if err := r.judge(ctx, p); err != nil {
 					return err
 				}
-				r.fetched = append(r.fetched, p.Records...)
+				records = append(records, p.Records...)
 			}
 		}
 	}
 	if r.intake.listed.Load() {
 		return errors.New("the metadata of the topic was incomplete: try again")
 	}
-	if len(r.fetched) > 0 || r.intake.cost.Load() > heldBytes {
+	if r.fetched = records; len(r.fetched) > 0 || r.intake.cost.Load() > heldBytes {
 		size := r.intake.reset(r.topic.leaders)
 		r.client.kgo.UpdateFetchMaxBytes(size, size)
 	}
-	return nil
+	return tooLarge
 }
 
 // judge returns the error of a partition for users, or nil if the reader can go on.
@@ -217,11 +227,8 @@ func (r *reader) judge(ctx context.Context, p kgo.FetchPartition) error {
 		return nil // the client fetches again, and check finds a leader that stays away
 	}
 	if loss, ok := errors.AsType[*kgo.ErrDataLoss](p.Err); ok {
-		return fmt.Errorf("%w: the broker has cut partition %d back to offset %d, after it was read up to %d",
-			broker.ErrPositionLost, loss.Partition, loss.ResetTo, loss.ConsumedTo)
-	}
-	if errors.Is(p.Err, kgo.ErrMaxDecompress) {
-		return fmt.Errorf("a compressed batch is too large: offset %d of partition %d has over %d bytes: seek behind it", r.next[p.Partition], p.Partition, decompressedBytesMax)
+		return fmt.Errorf("%w: the broker has cut partition %d back to offset %d, after it was read up to %d: --partition %[2]d --to %[5]d reads its new records",
+			broker.ErrPositionLost, loss.Partition, loss.ResetTo, loss.ConsumedTo, min(uint64(loss.ResetTo), r.next[loss.Partition]))
 	}
 	b, err := r.conn.Bounds(ctx, r.topic.name, time.Time{})
 	switch {

@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -24,6 +25,9 @@ func TestRealBroker(t *testing.T) {
 	t.Run("Connections", func(t *testing.T) { connections(t, kafka) })
 	t.Run("MissingACLIsNamed", func(t *testing.T) { newRig(t, kafka.Address, 1).denied(kafka) })
 	t.Run("RestartLosesAndRepeatsNothing", func(t *testing.T) { newRig(t, kafka.Address, 1).restart(kafka) })
+	t.Run("WriterNamesTheRefusedRecord", func(t *testing.T) { refusals(t, kafka.Address) })
+	t.Run("BatchThatIsTooLargeNamesItsEnd", func(t *testing.T) { newRig(t, kafka.Address, 1).oversized() })
+	t.Run("UncleanElectionLosesThePosition", func(t *testing.T) { newRig(t, kafka.Address, 1).unclean(kafka) })
 }
 
 // fair needs the real broker, whose sessions put a partition last when it has had its turn.
@@ -134,7 +138,9 @@ func (x *rig) denied(kafka *kafkatest.Broker) {
 		{write(true), "allow Write on the transactional ids", kadm.NewACLs().TransactionalIDs(sinkPrefix), kadm.OpWrite},
 		{write(true), "allow Read on the groups", kadm.NewACLs().Groups(sinkPrefix), kadm.OpRead},
 	} {
-		x.fails(step.try(), nil, step.advice)
+		err := step.try()
+		x.fails(err, nil, step.advice)
+		x.equal("transactions are denied", errors.Is(err, broker.ErrNoTransactions), strings.HasSuffix(step.advice, "ids") || strings.HasSuffix(step.advice, "groups"))
 		acl := step.resource.ResourcePatternType(kadm.ACLPatternPrefixed).Allow("User:" + kafkatest.Guest).AllowHosts().Operations(step.operation)
 		x.ok(must(x.admin.CreateACLs(x.ctx, acl))[0].Err)
 		livetest.Eventually(x, "the ACL", func() bool { return len(must(x.admin.DescribeACLs(x.ctx, acl))[0].Described) > 0 })

@@ -190,7 +190,7 @@ func (x *rig) large() {
 	x.equal("bytes", len(x.readTo(x.open(), 2)), 2*(limit-96)+1)
 	err := w.Write(x.ctx, []broker.Record{{}, {ID: "e7", Value: value}, {}}, broker.Mark{})
 	x.fails(err, nil, `too large: "e7" has 1500096 bytes, want at most 1500000: raise max.message.bytes`)
-	x.equal("End", x.bounds().End, []uint64{2})
+	x.equal("End, with the record before it", x.bounds().End, []uint64{3})
 }
 
 func (x *rig) vanished() {

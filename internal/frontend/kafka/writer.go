@@ -6,10 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"strconv"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -36,7 +34,7 @@ type writer struct {
 	*client
 	conn  *conn
 	topic string
-	limit int           // bytes of a batch
+	settings
 	name  string        // of the transactional id and the group; empty without transactions
 	open  bool          // a transaction has begun and is not committed
 	grace time.Duration // abortWait; tests wait longer
@@ -49,7 +47,7 @@ func (c *conn) OpenWriter(ctx context.Context, sink, topic string, exactlyOnce b
 	w := &writer{conn: c, topic: topic, grace: abortWait}
 	err = c.repeat(ctx, topic, func(ctx context.Context) (err error) {
 		if _, err = c.describe(ctx, topic); err == nil {
-			w.limit, err = c.limit(ctx, topic)
+			w.settings, err = c.settings(ctx, topic)
 		}
 		return err
 	})
@@ -75,27 +73,14 @@ func (c *conn) OpenWriter(ctx context.Context, sink, topic string, exactlyOnce b
 		}
 		return err
 	})
+	if exactlyOnce && isAny(err, kerr.TransactionalIDAuthorizationFailed, kerr.GroupAuthorizationFailed) {
+		err = fmt.Errorf("%w: %w", broker.ErrNoTransactions, err)
+	}
 	if err != nil {
 		w.Close()
 		return nil, mark, err
 	}
 	return w, mark, nil
-}
-
-// limit returns the largest size of a batch of a topic.
-func (c *conn) limit(ctx context.Context, topic string) (int, error) {
-	all, err := kadm.NewClient(c.kgo).DescribeTopicConfigs(ctx, topic)
-	if err != nil && !errors.Is(err, kerr.TopicAuthorizationFailed) {
-		return 0, err
-	}
-	for _, one := range all {
-		for _, setting := range one.Configs {
-			if limit, err := strconv.Atoi(setting.MaybeValue()); err == nil && setting.Key == "max.message.bytes" {
-				return min(max(limit, limitMin), limitMax), nil
-			}
-		}
-	}
-	return limitDefault, nil
 }
 
 // partitioner places keys as Java's client does, and the records without one in partition 0.
@@ -112,17 +97,34 @@ func partitioner(topic string) func(*kgo.Record, int) int {
 // Write implements broker.Writer.
 func (w *writer) Write(ctx context.Context, records []broker.Record, mark broker.Mark) error {
 	for n := range records { // the client would leave such a record out, and write the later ones
-		if size := records[n].Size() - len(records[n].ID) + framingBytes; size > w.limit {
-			return fmt.Errorf("a record is too large: %q has %d bytes, want at most %d: raise max.message.bytes of the topic %q, and allow DescribeConfigs on it",
-				records[n].ID, size, w.limit, w.topic)
+		cause := w.judge(&records[n])
+		if cause == nil {
+			continue
 		}
+		if w.name == "" {
+			if err := w.Write(ctx, records[:n], mark); err != nil {
+				return err
+			}
+		}
+		return &broker.RefusedError{Index: n, Cause: cause}
 	}
 	if len(records) == 0 {
 		return nil
 	}
+	err := w.within(ctx, func(ctx context.Context) error {
+		return w.write(ctx, mark, func() error { return w.produce(ctx, records) })
+	})
+	if refused, ok := errors.AsType[*batchError](err); ok {
+		return w.writeSingly(ctx, records, mark, refused.failed)
+	}
+	return err
+}
+
+// within runs a step of a write within the patience, and returns an error for users.
+func (w *writer) within(ctx context.Context, step func(context.Context) error) error {
 	limited, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	switch err := w.write(limited, records, mark); {
+	switch err := step(limited); {
 	case err == nil:
 		return nil
 	case limited.Err() != nil:
@@ -134,12 +136,17 @@ func (w *writer) Write(ctx context.Context, records []broker.Record, mark broker
 	}
 }
 
-// produce returns when all records are acknowledged, or at the first failure.
+// produce returns when all records are acknowledged, or at the first failure. After a refusal of records it waits for the
+// others, and returns a *batchError.
 func (w *writer) produce(ctx context.Context, records []broker.Record) error {
 	ctx, end := context.WithCancelCause(ctx)
 	defer end(nil)
 	errAll, waiting := errors.New("all are acknowledged"), len(records)
-	acknowledge := func(_ *kgo.Record, err error) { // the client calls it from one goroutine at a time
+	refused := &batchError{failed: make([]bool, len(records))}
+	acknowledge := func(n int, err error) { // the client calls it from one goroutine at a time
+		if err != nil && isAny(err, kerr.InvalidRecord, kerr.MessageTooLarge, kerr.RecordListTooLarge) {
+			refused.failed[n], refused.cause, err = true, err, nil
+		}
 		if waiting--; err != nil || waiting == 0 {
 			end(cmp.Or(err, errAll))
 		}
@@ -159,19 +166,22 @@ func (w *writer) produce(ctx context.Context, records []broker.Record) error {
 		for i, h := range r.Headers {
 			p.Headers[i] = kgo.RecordHeader{Key: h.Name, Value: []byte(h.Value)}
 		}
-		w.kgo.Produce(context.Background(), p, acknowledge) // Close fails the records that are left
+		w.kgo.Produce(context.Background(), p, func(_ *kgo.Record, err error) { acknowledge(n, err) }) // Close fails the records that are left
 	}
 	_ = w.kgo.Flush(ctx) // it fails only with the context
 	if <-ctx.Done(); !errors.Is(context.Cause(ctx), errAll) {
 		return context.Cause(ctx)
 	}
+	if refused.cause != nil {
+		return refused
+	}
 	return nil
 }
 
 // write produces records, in one transaction with the mark if the writer has a name.
-func (w *writer) write(ctx context.Context, records []broker.Record, mark broker.Mark) error {
+func (w *writer) write(ctx context.Context, mark broker.Mark, produce func() error) error {
 	if w.name == "" {
-		return w.produce(ctx, records)
+		return produce()
 	}
 	_, _, err := w.kgo.ProducerID(ctx) // BeginTransaction would wait for it without a context
 	if err == nil {
@@ -182,7 +192,7 @@ func (w *writer) write(ctx context.Context, records []broker.Record, mark broker
 		err = w.writeMark(ctx, mark)
 	}
 	if err == nil {
-		err = w.produce(ctx, records)
+		err = produce()
 	}
 	if err == nil {
 		err = w.kgo.EndTransaction(ctx, kgo.TryCommit)
@@ -259,6 +269,9 @@ func (w *writer) writeMark(ctx context.Context, mark broker.Mark) error {
 		}
 		if err = kerr.ErrorForCode(answer.Topics[0].Partitions[0].ErrorCode); errors.Is(err, kerr.UnknownTopicOrPartition) {
 			return cmp.Or(w.conn.CheckWritable(ctx, w.topic), err)
+		}
+		if isAny(err, kerr.TopicAuthorizationFailed, kerr.GroupAuthorizationFailed) {
+			return fmt.Errorf("%w: %w", broker.ErrNoTransactions, err)
 		}
 		return err
 	})

@@ -1,4 +1,4 @@
-// Package kafkatest runs a real Kafka for tests: one process, which is broker and controller. Its jars are
+// Package kafkatest runs a real Kafka for tests: one process, which is broker and controller, and on demand more brokers. Its jars are
 // in the directory that HOLDFAST_KAFKA_LIBS names; .ci/kafka/install fetches them.
 //
 // Invariants:
@@ -8,6 +8,7 @@
 package kafkatest
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -16,6 +17,8 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -40,6 +43,8 @@ type Broker struct {
 	LoginAddress  string      // TLS and SASL
 	TLS           *tls.Config // of a client, with its certificate
 
+	id              int32
+	controller      string // its address
 	directory, libs string
 	kill            func() // nil while no process runs
 }
@@ -56,7 +61,18 @@ func Start(t testing.TB) *Broker {
 	case libs == "":
 		t.Skip("it needs Kafka: export HOLDFAST_KAFKA_LIBS=$(.ci/kafka/install DIR)")
 	}
-	b := &Broker{directory: t.TempDir(), libs: libs}
+	return (&Broker{id: 1, libs: libs}).start(t)
+}
+
+// Join starts another broker of the same cluster, with an id from 2. It is no controller.
+func (b *Broker) Join(t testing.TB, id int32) *Broker {
+	t.Helper()
+	return (&Broker{id: id, controller: b.controller, libs: b.libs}).start(t)
+}
+
+func (b *Broker) start(t testing.TB) *Broker {
+	t.Helper()
+	b.directory = t.TempDir()
 	b.configure(t)
 	scram := fmt.Sprintf("=[name=%s,password=%s]", User, Password)
 	format := b.java("kafka.tools.StorageTool", "format", "--cluster-id=SG9sZGZhc3QncyB0ZXN0cw", "--config", "server.properties",
@@ -103,7 +119,7 @@ func (b *Broker) answers(ctx context.Context) bool {
 	}
 	defer client.Close()
 	answer, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, client)
-	return err == nil && len(answer.Brokers) == 1
+	return err == nil && slices.ContainsFunc(answer.Brokers, func(one kmsg.MetadataResponseBroker) bool { return one.NodeID == b.id })
 }
 
 // java returns a command whose flags favour a quick start over speed.
@@ -169,6 +185,12 @@ func (b *Broker) configure(t testing.TB) {
 		defer listener.Close() // not earlier, so that the ports differ
 		*address = listener.Addr().String()
 	}
+	b.controller = cmp.Or(b.controller, controller)
+	settings := fmt.Sprintf(properties, b.Address, b.TLSAddress, b.MutualAddress, b.LoginAddress, b.controller)
+	if b.id > 1 { // the last line with a name counts
+		settings += fmt.Sprintf("process.roles=broker\nnode.id=%d\n", b.id)
+		settings = strings.Replace(settings, ",CONTROLLER://"+b.controller, "", 1)
+	}
 	root, err := authority.New()
 	must(err)
 	b.TLS, err = root.Config(host)
@@ -180,7 +202,7 @@ func (b *Broker) configure(t testing.TB) {
 		return string(pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: data}))
 	}
 	for name, text := range map[string]string{
-		"server.properties": fmt.Sprintf(properties, b.Address, b.TLSAddress, b.MutualAddress, b.LoginAddress, controller),
+		"server.properties": settings,
 		"authority.pem":     encode("CERTIFICATE", root.Certificate),
 		"broker.pem":        encode("PRIVATE KEY", key) + encode("CERTIFICATE", b.TLS.Certificates[0].Certificate[0]),
 	} {

@@ -1,0 +1,99 @@
+package kafka
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/holdfast-io/holdfast/internal/program/broker"
+)
+
+// This file finds the record that a topic does not take.
+
+// settings are those of a topic that decide which records it takes.
+type settings struct {
+	limit     int // bytes of a batch
+	compacted bool
+}
+
+// settings returns those of a topic, or Kafka's defaults if the user may not read them.
+func (c *conn) settings(ctx context.Context, topic string) (settings, error) {
+	all, err := kadm.NewClient(c.kgo).DescribeTopicConfigs(ctx, topic)
+	if err != nil && !errors.Is(err, kerr.TopicAuthorizationFailed) {
+		return settings{}, err
+	}
+	s := settings{limit: limitDefault}
+	for _, one := range all {
+		for _, setting := range one.Configs {
+			if limit, err := strconv.Atoi(setting.MaybeValue()); err == nil && setting.Key == "max.message.bytes" {
+				s.limit = min(max(limit, limitMin), limitMax)
+			} else if setting.Key == "cleanup.policy" {
+				s.compacted = strings.Contains(setting.MaybeValue(), "compact")
+			}
+		}
+	}
+	return s, nil
+}
+
+const needsKey = "a compacted topic needs a key, which is the subject of the event"
+
+// judge returns why the settings of the topic refuse a record, or nil.
+func (w *writer) judge(r *broker.Record) error {
+	switch size := r.Size() - len(r.ID) + framingBytes; {
+	case size > w.limit:
+		return fmt.Errorf("a record is too large: %q has %d bytes, want at most %d: raise max.message.bytes of the topic %q, and allow DescribeConfigs on it",
+			r.ID, size, w.limit, w.topic)
+	case w.compacted && len(r.Key) == 0:
+		return fmt.Errorf("the record has no key: %s, and which raw records lack: change cleanup.policy of the topic %q", needsKey, w.topic)
+	}
+	return nil
+}
+
+func isAny(err error, targets ...error) bool {
+	return slices.ContainsFunc(targets, func(target error) bool { return errors.Is(err, target) })
+}
+
+// batchError says which records have failed. For one bad record, those of its batch fail, and the later ones of its partition.
+type batchError struct {
+	failed []bool
+	cause  error
+}
+
+// Error implements error.
+func (e *batchError) Error() string { return e.cause.Error() }
+
+// writeSingly writes records that have failed together one by one, up to the first that fails alone. A transaction
+// begins again, with all records.
+func (w *writer) writeSingly(ctx context.Context, records []broker.Record, mark broker.Mark, failed []bool) error {
+	produce := func() error {
+		for n := range records {
+			if !failed[n] && w.name == "" {
+				continue
+			}
+			err := w.within(ctx, func(ctx context.Context) error { return w.produce(ctx, records[n:n+1]) })
+			if refused, ok := errors.AsType[*batchError](err); ok {
+				return &broker.RefusedError{Index: n, Cause: explain(w.topic, refused.cause)}
+			}
+			if err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	if w.name == "" {
+		return produce()
+	}
+	return w.within(ctx, func(ctx context.Context) error {
+		if err := w.kgo.EndTransaction(ctx, kgo.TryAbort); err != nil {
+			return err
+		}
+		return w.write(ctx, mark, produce)
+	})
+}
