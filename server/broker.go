@@ -63,14 +63,16 @@ func brokerConfig(text string) (c broker.Config, err error) {
 	if c.TLS, err = brokerTLS(values); err != nil {
 		return c, err
 	}
+	c.TLSFirst = values.Get("tls") == "first"
 	return c, setBrokerLogin(&c, values)
 }
 
 func brokerTLS(values url.Values) (c *tls.Config, err error) {
 	ca, cert, key := values.Get("ca-file"), values.Get("cert-file"), values.Get("key-file")
 	switch on := values.Get("tls"); {
+	case on == "first":
 	case on != "" && on != "true" && (on != "false" || ca+cert+key != ""):
-		return nil, errors.New("tls is invalid: want true, or false without the files of certificates")
+		return nil, errors.New("tls is invalid: want true, first, or false without the files of certificates")
 	case on != "true" && ca+cert+key == "":
 		return nil, nil
 	}

@@ -73,3 +73,9 @@ func TestMistakesInBrokersStopTheStartAndShowNoSecret(t *testing.T) {
 		}
 	}
 }
+
+func TestURLCanAskForTLSBeforeTheGreeting(t *testing.T) {
+	if c, err := brokerConfig("127.0.0.1:1?tls=first"); err != nil || c.TLS == nil || !c.TLSFirst {
+		t.Errorf("got %+v and %v, want TLS first", c, err)
+	}
+}

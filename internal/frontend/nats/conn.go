@@ -90,7 +90,7 @@ func (c *conn) Bounds(ctx context.Context, name string, since time.Time) (b brok
 		if err == nil && !since.IsZero() {
 			s.first, err = l.search(ctx, s, since)
 		}
-		b = broker.Bounds{ID: s.id, First: []uint64{s.first}, End: []uint64{s.end}}
+		b = broker.Bounds{ID: s.id, First: []uint64{s.first}, End: []uint64{s.end}, Replaces: err == nil && s.replaces()}
 		return err
 	})
 	return b, err
@@ -98,7 +98,10 @@ func (c *conn) Bounds(ctx context.Context, name string, since time.Time) (b brok
 
 // CheckWritable implements broker.Conn.
 func (c *conn) CheckWritable(ctx context.Context, subject string) error {
-	return c.ask(ctx, func(ctx context.Context, l *link) error { return l.checkSubject(ctx, subject) })
+	return c.ask(ctx, func(ctx context.Context, l *link) error {
+		_, err := l.checkSubject(ctx, subject)
+		return err
+	})
 }
 
 // CreateTopic implements broker.Conn.

@@ -1,6 +1,7 @@
 package nats
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -44,6 +45,8 @@ type consumer struct {
 	inbox        string
 	messages     chan *client.Msg
 
+	batch int // messages of a pull
+
 	received uint64 // number of messages, which the server counts too
 	least    uint64 // lowest sequence that the next message may have
 	pending  uint64 // messages behind the last one, as the server has estimated them
@@ -62,7 +65,8 @@ func (l *link) newConsumer(ctx context.Context, source, stream string, next uint
 		return nil, fmt.Errorf("create a consumer of stream %s: %w", stream, err)
 	}
 	c := &consumer{link: l, stream: stream, name: made.CachedInfo().Name, inbox: l.conn.NewInbox(), least: next, bytes: pullBytes}
-	c.messages = make(chan *client.Msg, pullMessages+2) // and the status of this pull and of the last
+	c.batch = min(cmp.Or(max(made.CachedInfo().Config.MaxRequestBatch, 0), pullMessages), pullMessages) // the server may have set its limit
+	c.messages = make(chan *client.Msg, pullMessages+2)                                                 // and the status of this pull and of the last
 	_, err = l.conn.ChanSubscribe(c.inbox, c.messages)
 	return c, err
 }
@@ -76,7 +80,7 @@ func (c *consumer) pull() error {
 	if c.isPulling() {
 		return nil
 	}
-	c.wanted, c.room, c.heard = pullMessages, c.bytes, time.Now()
+	c.wanted, c.room, c.heard = c.batch, c.bytes, time.Now()
 	return c.link.conn.PublishRequest(jetstream.DefaultAPIPrefix+"CONSUMER.MSG.NEXT."+c.stream+"."+c.name, c.inbox,
 		fmt.Appendf(nil, `{"batch":%d,"max_bytes":%d,"expires":%d}`, c.wanted, c.room, pullWait))
 }
@@ -133,7 +137,7 @@ func (c *consumer) endPull(status, description string) error {
 		return nil // wanted has shown that
 	case !isFull && status != "408":
 		return fmt.Errorf("the consumer of stream %s has ended: status %s %s", c.stream, status, description)
-	case isFull && c.wanted == pullMessages:
+	case isFull && c.wanted == c.batch:
 		if c.bytes *= 2; c.bytes > pullBytesMax {
 			return fmt.Errorf("stream %s has a message that is too large: over %d bytes, at or behind the sequence %d", c.stream, pullBytesMax, c.least)
 		}
@@ -157,6 +161,7 @@ func (c *consumer) add(records []broker.Record, m *client.Msg) ([]broker.Record,
 	c.least, c.pending = meta.Sequence.Stream+1, meta.NumPending
 	r := broker.Record{Offset: meta.Sequence.Stream, Time: msg.TimeOf(meta.Timestamp), Key: []byte(m.Subject), Value: m.Data}
 	if len(m.Header) > 0 {
+		r.Null = len(m.Data) == 0 && marksDeletion(m.Header)
 		for _, name := range slices.Sorted(maps.Keys(m.Header)) {
 			for _, value := range m.Header[name] {
 				r.Headers = append(r.Headers, msg.Header{Name: name, Value: value})
@@ -164,6 +169,12 @@ func (c *consumer) add(records []broker.Record, m *client.Msg) ([]broker.Record,
 		}
 	}
 	return append(records, r), nil
+}
+
+// marksDeletion reports whether an empty message is the marker of a key-value bucket or of the server, or a sink's tombstone.
+func marksDeletion(h client.Header) bool {
+	operation := h.Get("KV-Operation")
+	return operation == "DEL" || operation == "PURGE" || h.Get(jetstream.MarkerReasonHeader) != "" || h.Get("ce-tombstone") == "true"
 }
 
 // delete frees the consumer early, because a stream may limit their number.

@@ -6,6 +6,7 @@
 //  1. A connection is never repaired, and has one user at a time. A loss is an error of that user, so no
 //     message is sent or received again without the caller's position.
 //  2. A reader passes a gap only if the stream, asked after the gap has arrived, begins before it. The server
-//     skips purged and expired messages in silence.
+//     skips purged and expired messages in silence. A stream that replaces messages may begin behind the gap, unless it
+//     is empty or near a limit.
 //  3. A writer sends a record only after the earlier ones with its key are acknowledged.
 package nats

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program/broker"
 )
 
@@ -21,12 +22,18 @@ type reader struct {
 	told   uint64          // the caller's position; 0: it has none
 	ready  []broker.Record // their gaps are checked
 	next   uint64          // the position behind ready
+	after  msg.Time        // the messages from next on are not older
+	stamp  msg.Time        // likewise for told
 	broken error           // follows ready
 }
 
 // OpenReader implements broker.Conn.
 func (c *conn) OpenReader(ctx context.Context, source, name string, from broker.Position) (broker.Reader, error) {
 	r := &reader{name: name, id: from.ID, checkEvery: c.config.CheckEvery}
+	if len(from.Stamps) > 0 {
+		r.stamp = msg.Time(from.Stamps[0])
+		r.after = r.stamp
+	}
 	err := c.open(ctx, func(ctx context.Context, l *link) error {
 		s, err := l.stream(ctx, name)
 		if err != nil {
@@ -35,7 +42,7 @@ func (c *conn) OpenReader(ctx context.Context, source, name string, from broker.
 		if r.link, r.next = l, s.first; len(from.Next) > 0 {
 			r.told, r.next = from.Next[0], from.Next[0]
 		}
-		if err = s.check(r.id, r.next); err != nil {
+		if err = s.check(r.id, r.next, r.after); err != nil {
 			return err
 		}
 		if r.consumer, err = l.newConsumer(ctx, source, name, r.next); err != nil {
@@ -56,7 +63,7 @@ func (r *reader) check(ctx context.Context, next uint64) error {
 		if err != nil {
 			return err
 		}
-		return s.check(r.id, next)
+		return s.check(r.id, next, r.after)
 	})
 }
 
@@ -78,7 +85,11 @@ func (r *reader) Read(ctx context.Context, recordsMax, bytesMax int) (broker.Bat
 	if r.ready, r.told = r.ready[count:], r.next; len(r.ready) > 0 {
 		r.told = r.ready[0].Offset
 	}
-	return broker.Batch{Records: records, Next: []uint64{r.told}}, nil
+	if count > 0 {
+		r.stamp = records[count-1].Time
+		r.after = max(r.after, r.stamp)
+	}
+	return broker.Batch{Records: records, Next: []uint64{r.told}, Stamps: []uint64{uint64(r.stamp)}}, nil
 }
 
 // fill waits for records, and looks at the stream if none come.
@@ -112,11 +123,15 @@ func (r *reader) accept(ctx context.Context, records []broker.Record) (err error
 
 // look checks the position of an idle reader, and moves it behind deleted messages at the end of the stream.
 func (r *reader) look(ctx context.Context) error {
+	asked := msg.TimeOf(time.Now())
 	s, err := r.link.stream(ctx, r.name)
 	if err != nil || r.consumer.hasMessages() { // these may be the ones that the stream has just dropped
 		return err
 	}
-	if err = s.check(r.id, r.next); err != nil || r.next == s.end {
+	if r.next == s.end {
+		r.after = asked
+	}
+	if err = s.check(r.id, r.next, r.after); err != nil || r.next == s.end {
 		return err
 	}
 	if coming, err := r.link.firstFrom(ctx, r.name, r.next); err != nil || coming != nil || r.consumer.hasMessages() {

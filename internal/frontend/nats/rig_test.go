@@ -26,7 +26,7 @@ type process struct {
 	stop                  func()
 }
 
-// startProcess starts a server with more lines of configuration.
+// startProcess starts a server with more lines of configuration. Those behind "jetstream:" go into that block.
 func startProcess(t testing.TB, options string) *process {
 	fulltest.Slow(t, "needs nats-server")
 	p := &process{t: t, dir: t.TempDir(), address: "127.0.0.1:-1", options: options}
@@ -44,7 +44,8 @@ func (p *process) start() {
 		}
 	}
 	file := filepath.Join(p.dir, "nats.conf")
-	check(p.t, os.WriteFile(file, fmt.Appendf(nil, "listen: %q\njetstream { store_dir: %q }\n%s", p.address, p.dir, p.options), 0o600))
+	options, ofStreams, _ := strings.Cut(p.options, "jetstream:")
+	check(p.t, os.WriteFile(file, fmt.Appendf(nil, "listen: %q\njetstream { store_dir: %q\n%s }\n%s", p.address, p.dir, ofStreams, options), 0o600))
 	command := exec.Command("sh", "-c", `"$0" -c "$1" & exec 2>&-; read line; kill $!; wait`, program, file)
 	input, err := command.StdinPipe()
 	check(p.t, err)

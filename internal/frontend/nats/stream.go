@@ -9,6 +9,7 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program/broker"
 )
 
@@ -18,6 +19,7 @@ import (
 type stream struct {
 	name, id   string
 	first, end uint64 // see broker.Bounds
+	info       *jetstream.StreamInfo
 }
 
 // stream returns a stream that a source can read.
@@ -36,19 +38,34 @@ func (l *link) stream(ctx context.Context, name string) (stream, error) {
 	case info.Config.Retention != jetstream.LimitsPolicy:
 		return stream{}, fmt.Errorf("stream %s has the retention %s: want Limits, under which reading deletes nothing", name, info.Config.Retention)
 	}
-	s := stream{name, info.Created.UTC().Format(time.RFC3339Nano), info.State.FirstSeq, info.State.LastSeq + 1}
+	s := stream{name, info.Created.UTC().Format(time.RFC3339Nano), info.State.FirstSeq, info.State.LastSeq + 1, info}
 	if info.State.Msgs == 0 {
 		s.first = s.end // a new stream says 0
 	}
 	return s, nil
 }
 
-// check returns an error unless a stream still has a position.
-func (s stream) check(id string, next uint64) error {
+// replaces reports whether a new message can delete older ones of its subject.
+func (s stream) replaces() bool {
+	return s.info.Config.MaxMsgsPerSubject > 0 || s.info.Config.AllowRollup
+}
+
+// mayHaveDropped reports whether a limit of the whole stream may have deleted a message that came after a time. The
+// server does not tell, so half of a limit counts as reached. This leaves room for clocks that differ.
+func (s stream) mayHaveDropped(after msg.Time) bool {
+	c, state := &s.info.Config, &s.info.State
+	isNear := func(used, limit int64) bool { return limit > 0 && used >= limit/2 }
+	age := time.Since(max(after, msg.TimeOf(s.info.Created)).Std())
+	return isNear(int64(age), int64(c.MaxAge)) ||
+		c.Discard == jetstream.DiscardOld && (isNear(int64(state.Msgs), c.MaxMsgs) || isNear(int64(state.Bytes), c.MaxBytes))
+}
+
+// check returns an error unless a stream still has a position, whose messages came after a time.
+func (s stream) check(id string, next uint64, after msg.Time) error {
 	switch {
 	case s.id != id:
 		return fmt.Errorf("%w: stream %s was created at %s, and that of the position at %s", broker.ErrPositionLost, s.name, s.id, id)
-	case next < s.first:
+	case next < s.first && (!s.replaces() || s.first == s.end || s.mayHaveDropped(after)):
 		return fmt.Errorf("%w: stream %s has deleted the sequences %d to %d, which are not read", broker.ErrPositionLost, s.name, next, s.first-1)
 	case next > s.end:
 		return fmt.Errorf("%w: stream %s ends with the sequence %d, but %d was read", broker.ErrPositionLost, s.name, s.end-1, next-1)
@@ -103,8 +120,9 @@ func (l *link) search(ctx context.Context, s stream, since time.Time) (found uin
 	return found, nil
 }
 
-// checkSubject returns an error unless a stream stores and acknowledges the messages of a subject.
-func (l *link) checkSubject(ctx context.Context, subject string) error {
+// checkSubject returns an error unless a stream stores and acknowledges the messages of a subject. It returns
+// their largest size, which is not positive without a limit.
+func (l *link) checkSubject(ctx context.Context, subject string) (bytesMax int, _ error) {
 	name, err := l.js.StreamNameBySubject(ctx, subject)
 	var found jetstream.Stream
 	if err == nil {
@@ -112,9 +130,11 @@ func (l *link) checkSubject(ctx context.Context, subject string) error {
 	}
 	switch {
 	case errors.Is(err, jetstream.ErrStreamNotFound), errors.Is(err, jetstream.ErrInvalidSubject):
-		return fmt.Errorf("%w: no stream takes the subject %q; a sink names a subject, not a stream", broker.ErrNoTopic, subject)
-	case err == nil && found.CachedInfo().Config.NoAck:
-		return fmt.Errorf("stream %s acknowledges no messages: turn its no_ack off", name)
+		return 0, fmt.Errorf("%w: no stream takes the subject %q; a sink names a subject, not a stream", broker.ErrNoTopic, subject)
+	case err != nil:
+		return 0, err
+	case found.CachedInfo().Config.NoAck:
+		return 0, fmt.Errorf("stream %s acknowledges no messages: turn its no_ack off", name)
 	}
-	return err
+	return int(found.CachedInfo().Config.MaxMsgSize), nil
 }

@@ -1,6 +1,7 @@
 package nats
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,8 +17,9 @@ import (
 const unacknowledgedMax = 1024
 
 type writer struct {
-	link    *link
-	subject string
+	link     *link
+	subject  string
+	bytesMax int // of a message of the stream, if it is positive
 }
 
 // OpenWriter implements broker.Conn.
@@ -26,9 +28,10 @@ func (c *conn) OpenWriter(ctx context.Context, _, subject string, exactlyOnce bo
 		return nil, broker.Mark{}, errors.New("NATS has no transactions: set the sink without --exactly-once")
 	}
 	w := &writer{subject: subject}
-	err := c.open(ctx, func(ctx context.Context, l *link) error {
+	err := c.open(ctx, func(ctx context.Context, l *link) (err error) {
 		w.link = l
-		return l.checkSubject(ctx, subject)
+		w.bytesMax, err = l.checkSubject(ctx, subject)
+		return err
 	})
 	if err != nil {
 		return nil, broker.Mark{}, err
@@ -50,7 +53,7 @@ func (w *writer) Write(ctx context.Context, records []broker.Record, _ broker.Ma
 			case <-sent[acknowledged].Ok():
 				silence.Reset(answerWait)
 			case err := <-sent[acknowledged].Err():
-				return w.explain(&records[acknowledged], err)
+				return w.explain(records, acknowledged, err)
 			case <-l.alive.Done():
 				return context.Cause(l.alive)
 			}
@@ -63,11 +66,17 @@ func (w *writer) Write(ctx context.Context, records []broker.Record, _ broker.Ma
 		if err := await(max(behind[string(r.Key)], n+1-unacknowledgedMax)); err != nil {
 			return err
 		}
-		future, err := l.js.PublishMsgAsync(w.message(r), jetstream.WithRetryAttempts(0))
+		m := w.message(r)
+		future, err := l.js.PublishMsgAsync(m, jetstream.WithRetryAttempts(0))
 		if err != nil {
-			return w.explain(r, err)
+			return cmp.Or(await(n), w.explain(records, n, err))
 		}
 		sent, behind[string(r.Key)] = append(sent, future), n+1
+		if w.bytesMax > 0 && m.Size() > w.bytesMax { // no later record passes one that the stream may refuse
+			if err := await(n + 1); err != nil {
+				return err
+			}
+		}
 	}
 	return await(len(sent))
 }
@@ -83,14 +92,27 @@ func (w *writer) message(r *broker.Record) *client.Msg {
 	return m
 }
 
-func (w *writer) explain(r *broker.Record, err error) error {
+// The codes with which a stream refuses a message for its size, and for that of its headers.
+const messageTooLarge, headersTooLarge jetstream.ErrorCode = 10054, 10097
+
+// explain returns the error for one of the records.
+func (w *writer) explain(records []broker.Record, n int, err error) error {
+	r := &records[n]
+	refusal, _ := errors.AsType[*jetstream.APIError](err)
+	refused := func(remedy string) error {
+		return &broker.RefusedError{Index: n, Cause: fmt.Errorf("record %.64q has about %d bytes: %s", r.ID, r.Size(), remedy)}
+	}
 	switch {
 	case w.link.alive.Err() != nil:
 		return context.Cause(w.link.alive)
 	case errors.Is(err, jetstream.ErrNoStreamResponse):
 		return fmt.Errorf("%w: no stream answers for the subject %q", broker.ErrNoTopic, w.subject)
 	case errors.Is(err, client.ErrMaxPayload):
-		return fmt.Errorf("record %.64q has about %d bytes: raise max_payload of NATS, which is %d", r.ID, r.Size(), w.link.conn.MaxPayload())
+		return refused(fmt.Sprint("raise max_payload of NATS, which is ", w.link.conn.MaxPayload()))
+	case refusal != nil && refusal.ErrorCode == messageTooLarge:
+		return refused("raise max_msg_size of the stream")
+	case refusal != nil && refusal.ErrorCode == headersTooLarge:
+		return refused("a stream takes at most 64 KiB of headers")
 	}
 	return fmt.Errorf("publish record %.64q to %s: %w", r.ID, w.subject, err)
 }
