@@ -3,6 +3,7 @@ package cli
 import (
 	"fmt"
 	"io"
+	"net/http"
 
 	"github.com/spf13/cobra"
 
@@ -42,7 +43,26 @@ func (c *commands) sink() *cobra.Command {
 	return s.command("List the sinks; set, pause or move one",
 		"A sink writes the events of a topic to a broker, or the rows of a view to a table or a topic.\n"+
 			"Without a command, list the sinks. LAG counts the events or rows that are not written.",
-		"also if it has not written all events", s.setting(set, rule), s.seeking(seek))
+		"also if it has not written all events", s.setting(set, rule), s.seeking(seek), c.sinkSkip())
+}
+
+func (c *commands) sinkSkip() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "skip NAME", Short: "Make a dead letter of the event or row that the target refuses", Args: positional(1, "NAME"),
+		Long: "Make a dead letter of the one event or row that the problem of a sink names. The sink continues behind it.\n" +
+			"holdfast dead-letters lists the letter, and can deliver it again.",
+		Example: "  holdfast sink skip paid\n  holdfast sink skip billing --topic paid",
+	}
+	of := cmd.Flags().String("topic", "", "NAME is the subscription of a URL to the topic with this `name`")
+	cmd.RunE = func(cmd *cobra.Command, arguments []string) error {
+		if *of != "" {
+			_, err := c.sendHTTP(cmd.Context(), httpRequest{method: http.MethodPost, path: pathOf("topics", *of, "subscriptions", arguments[0], "skip")})
+			return c.printDone(err, map[string]any{"name": arguments[0], "skipped": true})
+		}
+		_, err := printTable(c, cmd, httpRequest{method: http.MethodPost, path: pathOf("sinks", arguments[0], "skip")}, printSink)
+		return err
+	}
+	return cmd
 }
 
 func printSink(to io.Writer, s *connect.Sink) {

@@ -53,11 +53,11 @@ var connectRoutes = map[string][]connectRoute{
 		connectRoute{"/*/letters/*", http.MethodDelete, nil, removeLetters(connect.Operator.Discard)},
 		connectRoute{"/*/redeliver", http.MethodPost, nil, removeLetters(connect.Operator.Redeliver)},
 		connectRoute{"/*/discard", http.MethodPost, nil, removeLetters(connect.Operator.Discard)}),
-	"sinks": steering[connect.SinkRule, connect.Sink]{
+	"sinks": append(steering[connect.SinkRule, connect.Sink]{
 		example: `{"from":"topic/paid","to":"main/paid"}`,
 		list:    connect.Operator.Sinks, show: connect.Operator.Sink, set: connect.Operator.SetSink, delete: connect.Operator.DeleteSink,
 		pause: connect.Operator.PauseSink, resume: connect.Operator.ResumeSink, seek: connect.Operator.SeekSink,
-	}.routes("sinks"),
+	}.routes("sinks"), connectRoute{"/*/skip", http.MethodPost, nil, skipInSink}),
 }
 
 func (s steering[Rule, Shown]) routes(member string) []connectRoute {
@@ -119,6 +119,13 @@ func objectIn[T any](body []byte, example string) (value T, _ *msg.Error) {
 		return value, msg.Invalid("invalid body: %v; want an object such as %s", err, example)
 	}
 	return value, nil
+}
+
+func skipInSink(ctx context.Context, c *connectRequest) (any, *msg.Error) {
+	if err := c.operator.SkipInSink(ctx, c.name); err != nil {
+		return nil, err
+	}
+	return c.operator.Sink(ctx, c.name)
 }
 
 func listLetters(ctx context.Context, c *connectRequest) (any, *msg.Error) {

@@ -30,6 +30,8 @@ func addConnections(paths object) {
 	remove := func(operation, summary string, parameters ...object) object {
 		return serverOperation(operation, summary, object{"200": jsonResponse("The number of dead letters", reference("LetterCount"))}, parameters...)
 	}
+	paths["/v1/sinks/{name}/skip"] = object{"post": serverOperation("skipInSink", "Make a dead letter of the event or row that the target refuses",
+		object{"200": jsonResponse("The sink", reference("Sink"))}, name)}
 	paths["/v1/sources/{name}/letters"] = object{"get": serverOperation("sourceLetters", "List the dead letters of a source with their records",
 		object{"200": jsonResponse("A page; with more, its last id is the after of the next", reference("Letters"))}, name, queryParameter("after", number(0, math.MaxUint64)))}
 	paths["/v1/sources/{name}/letters/{id}"] = object{"delete": remove("discardLetter", "Delete a dead letter of a source", name, id)}

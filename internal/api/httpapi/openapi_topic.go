@@ -29,6 +29,8 @@ func addTopics(paths object) {
 	}
 	paths["/v1/topics/{topic}/events"] = object{"get": serverOperation("topicEvents", "Read the events that a topic keeps",
 		object{"200": jsonResponse("A page of CloudEvents; next is the parameter from of the next page", reference("EventPage"))}, name, from)}
+	paths["/v1/topics/{topic}/subscriptions/{name}/skip"] = object{"post": serverOperation("skipInSubscription",
+		"Make a dead letter of the event that a URL does not take", done, name, pathParameter("name"))}
 	paths["/v1/topics/{topic}/subscriptions/{name}"] = object{
 		"put": withBody(serverOperation("subscribe", "Deliver the events of a topic to a handler or a URL", done, name, pathParameter("name"), from),
 			"Either url, or kind and handler; key defaults to the subject of each event", jsonContent(reference("Receiver"))),

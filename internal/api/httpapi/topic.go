@@ -41,6 +41,7 @@ var topicRoutes = []topicRoute{
 	{"/events", http.MethodGet, []string{"from"}, (*topicRequest).read},
 	{"/subscriptions/", http.MethodPut, []string{"from"}, (*topicRequest).subscribe},
 	{"/subscriptions/", http.MethodDelete, nil, (*topicRequest).unsubscribe},
+	{"/subscriptions//skip", http.MethodPost, nil, (*topicRequest).skip},
 }
 
 // serveTopic serves the paths under /v1/topics/.
@@ -196,9 +197,14 @@ func (t *topicRequest) checkReceiver(to *answer.Receiver) *msg.Error {
 	return msg.NotFound("no update %q of kind %q: name an update of an entity, or a message of a machine", to.Handler, to.Kind)
 }
 
-func (t *topicRequest) unsubscribe() ([]byte, *msg.Error) {
+func (t *topicRequest) unsubscribe() ([]byte, *msg.Error) { return t.steer(topic.HandlerUnsubscribe) }
+
+func (t *topicRequest) skip() ([]byte, *msg.Error) { return t.steer(topic.HandlerSkip) }
+
+// steer calls a handler for the subscription in the path.
+func (t *topicRequest) steer(handler string) ([]byte, *msg.Error) {
 	if err := msg.ValidKey(t.path.text(2)); err != nil {
 		return nil, msg.Invalid("invalid name of a subscription: %v", err)
 	}
-	return t.call(topic.HandlerUnsubscribe, &topic.Subscriber{Name: t.path.text(2)})
+	return t.call(handler, &topic.Subscriber{Name: t.path.text(2)})
 }
