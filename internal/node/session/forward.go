@@ -2,6 +2,7 @@ package session
 
 import (
 	"bufio"
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/base64"
@@ -11,6 +12,8 @@ import (
 	"net/http"
 	"net/url"
 	"time"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
 // This file reaches a server through a forward proxy.
@@ -39,6 +42,11 @@ func (c *ClientConfig) reach(ctx context.Context, server string) (*upgraded, err
 		return nil, fmt.Errorf("through the proxy %s: %w; without it: %w", proxy.Host, err, directErr)
 	}
 	return u, nil
+}
+
+// hasCodeOfRefusal reports whether a body is the error of a server that rejects a login. Proxies answer in JSON, too.
+func hasCodeOfRefusal(body []byte) bool {
+	return bytes.Contains(body, []byte(`"code":"`+msg.CodeDenied+`"`)) || bytes.Contains(body, []byte(`"code":"`+msg.CodeUnauthenticated+`"`))
 }
 
 func (c *ClientConfig) scheme() string {

@@ -22,3 +22,17 @@ func TestPageOrRedirectOfAProxyIsNoRefusalOfTheServer(t *testing.T) {
 		proxy.Close()
 	}
 }
+
+func TestOnlyTheErrorOfAServerRefusesAPoll(t *testing.T) {
+	for body, want := range map[string]bool{`{"message":"blocked by policy"}`: false, `{"error":{"code":"unauthenticated"}}`: true} {
+		proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("Content-Type", "application/json")
+			w.WriteHeader(http.StatusForbidden)
+			w.Write([]byte(body))
+		}))
+		if _, err := new(ClientConfig).openPolled(t.Context(), proxy.Listener.Addr().String()); errors.Is(err, ErrRefused) != want {
+			t.Errorf("%s: got %v, want a refusal: %v", body, err, want)
+		}
+		proxy.Close()
+	}
+}

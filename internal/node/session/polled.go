@@ -88,7 +88,7 @@ func (p *polled) post(ctx context.Context, step string, body []byte) (_ []byte, 
 	switch {
 	case err != nil:
 		err = fmt.Errorf("poll: %w", err)
-	case step == "open" && isRefusal(response) && response.Header.Get("Content-Type") == "application/json":
+	case step == "open" && isRefusal(response) && hasCodeOfRefusal(answer):
 		err = fmt.Errorf("%w: %.500s", ErrRefused, bytes.TrimSpace(answer))
 	case response.StatusCode != http.StatusOK:
 		err = fmt.Errorf("poll: %s: %.200s", response.Status, bytes.TrimSpace(answer))
