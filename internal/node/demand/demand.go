@@ -33,6 +33,9 @@ type Key struct {
 // String returns OF/NAME.
 func (k Key) String() string { return k.Of + "/" + k.Name }
 
+// NeedsReports reports whether only proxies see all work of the key. Without an entry, its demand is unknown.
+func (k Key) NeedsReports() bool { return k.Of == OfCloudstate }
+
 // KAR returns the key of a service or an actor type of an application.
 func KAR(app string, isService bool, name string) Key {
 	if isService {
@@ -52,7 +55,7 @@ type Entry struct {
 // Answer is the answer of GET /v1/demand.
 type Answer struct {
 	Demand  []Entry `json:"demand"`            // sorted by key
-	IdleMS  int64   `json:"idle_ms"`           // of each key without an entry
+	IdleMS  int64   `json:"idle_ms"`           // of each key without an entry, unless it needs reports
 	Unknown string  `json:"unknown,omitempty"` // why all counts may be too low
 	State   string  `json:"state"`             // changes when a key gets or loses its work, or Unknown changes
 }

@@ -10,22 +10,22 @@ import (
 	"time"
 )
 
-var cart = Key{OfCloudstate, "cart"}
+var cart, mail = Key{OfCloudstate, "cart"}, Key{OfPool, "mail"}
 
-// entryOf returns the demand of cart, which is unknown if the answer is.
-func entryOf(a Answer) Entry {
-	e := Entry{Key: cart, IdleMS: a.IdleMS}
-	if at := slices.IndexFunc(a.Demand, func(e Entry) bool { return e.Key == cart }); at >= 0 {
+// entryOf returns the demand of a key, which is unknown if the answer is.
+func entryOf(k Key, a Answer) Entry {
+	e := Entry{Key: k, IdleMS: a.IdleMS}
+	if at := slices.IndexFunc(a.Demand, func(e Entry) bool { return e.Key == k }); at >= 0 {
 		e = a.Demand[at]
 	}
 	e.Unknown = e.Unknown || a.Unknown != ""
 	return e
 }
 
-func expect(t *testing.T, m *Meter, after time.Duration, count int, idle time.Duration, unknown bool) {
+func expect(t *testing.T, m *Meter, k Key, after time.Duration, count int, idle time.Duration, unknown bool) {
 	t.Helper()
 	time.Sleep(after)
-	if got, want := entryOf(m.Read(nil)), (Entry{cart, count, idle.Milliseconds(), unknown}); got != want {
+	if got, want := entryOf(k, m.Read(nil)), (Entry{k, count, idle.Milliseconds(), unknown}); got != want {
 		t.Errorf("got %#v, want %#v", got, want)
 	}
 }
@@ -33,17 +33,17 @@ func expect(t *testing.T, m *Meter, after time.Duration, count int, idle time.Du
 func TestIdleTimeBeginsWithTheLastWorkOrTheLastGap(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := NewMeter()
-		expect(t, m, time.Minute, 0, time.Minute, false)
-		m.Add(cart, 2)
-		expect(t, m, time.Minute, 2, 0, false)
-		m.Add(cart, -2)
-		expect(t, m, time.Minute, 0, time.Minute, false)
+		expect(t, m, mail, time.Minute, 0, time.Minute, false)
+		m.Add(mail, 2)
+		expect(t, m, mail, time.Minute, 2, 0, false)
+		m.Add(mail, -2)
+		expect(t, m, mail, time.Minute, 0, time.Minute, false)
 		m.Restart()
-		expect(t, m, time.Second, 0, time.Second, false)
-		if e := entryOf(m.Read(errors.New("not ready"))); !e.Unknown || e.IdleMS != 0 {
+		expect(t, m, mail, time.Second, 0, time.Second, false)
+		if e := entryOf(mail, m.Read(errors.New("not ready"))); !e.Unknown || e.IdleMS != 0 {
 			t.Errorf("got %#v, want an unknown demand", e)
 		}
-		expect(t, m, time.Second, 0, time.Second, false)
+		expect(t, m, mail, time.Second, 0, time.Second, false)
 	})
 }
 
@@ -52,11 +52,11 @@ func TestMeterForgetsIdleKeysButNotTheirTime(t *testing.T) {
 		m, busy := NewMeter(), Key{OfPool, "busy"}
 		time.Sleep(time.Hour)
 		m.Add(busy, 1)
-		m.Add(cart, 0)
+		m.Add(mail, 0)
 		for n := range keysMax {
 			m.Add(KAR("app", true, fmt.Sprint(n)), 0)
 		}
-		expect(t, m, time.Second, 0, time.Second, false)
+		expect(t, m, mail, time.Second, 0, time.Second, false)
 		if list := m.Read(nil).Demand; len(list) > 3 || list[len(list)-1] != (Entry{Key: busy, Count: 1}) {
 			t.Errorf("got %d entries, want few, with the busy one", len(list))
 		}
@@ -67,25 +67,26 @@ func TestReportsOfProxiesAddUpAndSilenceIsUnknown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m, other := NewMeter(), NewMeter()
 		m.Add(cart, 1)
+		expect(t, m, cart, 0, 1, 0, true)
 		m.Report(cart, "a", Report{Count: 2})
 		m.Report(cart, "b", Report{Count: 4})
 		other.Learn("m", m.Share(nil))
-		expect(t, m, 0, 7, 0, false)
-		expect(t, other, 0, 7, 0, false)
+		expect(t, m, cart, 0, 7, 0, false)
+		expect(t, other, cart, 0, 7, 0, false)
 		m.Add(cart, -1)
 		for range 7 { // b has ended
 			time.Sleep(time.Second)
 			m.Report(cart, "a", Report{})
 			other.Learn("m", m.Share(nil))
 		}
-		expect(t, m, 0, 0, 2*time.Second, false)
-		expect(t, other, 0, 0, 2*time.Second, false)
+		expect(t, m, cart, 0, 0, 2*time.Second, false)
+		expect(t, other, cart, 0, 0, 2*time.Second, false)
 		m.Report(cart, "a", Report{Active: true})
-		expect(t, m, time.Second, 0, time.Second, false)
-		expect(t, m, silenceMax, 0, 0, true)
-		expect(t, other, 0, 0, 0, true)
+		expect(t, m, cart, time.Second, 0, time.Second, false)
+		expect(t, m, cart, silenceMax, 0, 0, true)
+		expect(t, other, cart, 0, 0, 0, true)
 		m.Report(cart, "c", Report{})
-		expect(t, m, time.Second, 0, time.Second, false)
+		expect(t, m, cart, time.Second, 0, time.Second, false)
 	})
 }
 
@@ -103,17 +104,17 @@ func TestClusterNeverCallsWorkIdleThatIsOlderThanTheReports(t *testing.T) {
 				case calm:
 					cut = -1
 				case n == 0:
-					nodes[owners[g]].Add(cart, -work[g])
+					nodes[owners[g]].Add(mail, -work[g])
 					owners[g], epochs[g] = random.IntN(3), epochs[g]+1
-					nodes[owners[g]].Add(cart, work[g])
+					nodes[owners[g]].Add(mail, work[g])
 				case n < 4:
 					cut = random.IntN(6)
 				case n < 6 || n < 20 && work[g] > 0:
-					nodes[owners[g]].Add(cart, 1-2*work[g])
+					nodes[owners[g]].Add(mail, 1-2*work[g])
 					work[g] = 1 - work[g]
 				case n == 20:
-					nodes[owners[g]].Add(cart, 1)
-					nodes[owners[g]].Add(cart, -1)
+					nodes[owners[g]].Add(mail, 1)
+					nodes[owners[g]].Add(mail, -1)
 					worked = append(worked, time.Now())
 				}
 				if work[0]+work[1] > 0 {
@@ -122,7 +123,7 @@ func TestClusterNeverCallsWorkIdleThatIsOlderThanTheReports(t *testing.T) {
 				exchange(nodes, owners, epochs, cut)
 				time.Sleep(ReportEvery)
 				for n, m := range nodes {
-					e := entryOf(m.Read(nil))
+					e := entryOf(mail, m.Read(nil))
 					hidden := func(at time.Time) bool {
 						return time.Since(at) > silenceMax && time.Since(at).Milliseconds() < e.IdleMS
 					}

@@ -134,7 +134,7 @@ func (m *Meter) Read(problem error) Answer {
 		a.Unknown, m.since = problem.Error(), now
 	}
 	for k, t := range m.tallies {
-		e := Entry{Key: k, Count: t.own(now) + elsewhere[k], Unknown: !t.heard.IsZero() && now.Sub(t.heard) > silenceMax}
+		e := Entry{Key: k, Count: t.own(now) + elsewhere[k], Unknown: k.NeedsReports() && now.Sub(t.heard) > silenceMax}
 		e.IdleMS = now.Sub(later(later(t.last, t.learnt), m.since)).Milliseconds()
 		a.Demand = append(a.Demand, e)
 		delete(elsewhere, k)

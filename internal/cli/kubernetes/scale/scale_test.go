@@ -299,6 +299,9 @@ func TestSilentProxyKeepsItsFunctionRunning(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, `"holdfast.io/idle":"10s","holdfast.io/demand":"cloudstate/shop.cart"`, "")
 		cart := demand.Key{Of: demand.OfCloudstate, Name: "shop.cart"}
+		w.after(time.Minute, 1) // no proxy has reported
+		w.meter.Add(cart, 0)
+		w.after(time.Minute, 1)
 		w.meter.Report(cart, "proxy", demand.Report{})
 		w.after(time.Minute, 1)
 		for range 10 {

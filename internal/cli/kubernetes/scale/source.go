@@ -108,5 +108,8 @@ func (v view) entry(k demand.Key) demand.Entry {
 	if e, ok := v.entries[k]; ok {
 		return e
 	}
+	if k.NeedsReports() {
+		return demand.Entry{Unknown: true}
+	}
 	return v.others
 }
