@@ -173,6 +173,7 @@ func (h *Hello) Fields(v *codec.Visitor) {
 	codec.Number(v, 1002, 32, &h.Slots)
 	v.Text(1003, &h.Pool)
 	v.Text(1004, &h.Code)
+	v.Bool(1005, &h.Discards)
 }
 
 // Fields implements Noun.
@@ -244,4 +245,5 @@ func (i *Inactive) Fields(v *codec.Visitor) {
 func (e *Eviction) Fields(v *codec.Visitor) {
 	v.Sub(1, &e.Actor)
 	codec.Number(v, 2, 64, &e.Token)
+	v.Bool(3, &e.Stale)
 }

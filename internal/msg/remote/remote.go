@@ -278,6 +278,7 @@ type Hello struct {
 	Slots    uint32    // most attempts of one service that the process takes from a node at once; 0: any number
 	Pool     string    // of a worker, whose Services are activities, and whose Slots count for all of them and all nodes
 	Code     string    // of a worker: the version of its code
+	Discards bool      // the process knows Eviction.Stale
 }
 
 // Attempt names an attempt.
@@ -362,4 +363,5 @@ type Inactive struct {
 type Eviction struct {
 	Actor Target
 	Token uint64 // of the attempt that waits for the move
+	Stale bool   // the actor may have run elsewhere: the instance must neither serve nor store anything
 }

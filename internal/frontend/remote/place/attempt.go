@@ -235,6 +235,7 @@ func (t *Table) assign(a *Attempt, p *Process) {
 	if target := a.Invocation.Target; !target.IsService() {
 		a.actor = t.placeActor(a.group, target, p)
 		a.actor.attempts++
+		t.remember(a.group, target)
 	}
 	t.emit(Effect{Kind: EffectAssign, Process: p, Attempt: a})
 	for _, other := range t.processes {

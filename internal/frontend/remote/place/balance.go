@@ -104,6 +104,7 @@ func (t *Table) balance(a *Attempt, m *placement) {
 
 // Inactive frees an actor that a process has deactivated, or completes its move.
 func (t *Table) Inactive(p *Process, i *remote.Inactive) {
+	delete(p.stale, i.Actor)
 	g := t.GroupOf(i.Token)
 	if g == nil {
 		return

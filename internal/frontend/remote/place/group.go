@@ -16,11 +16,12 @@ type Group struct {
 	remote.Claim
 	reported map[*Process]struct{}
 	placed   map[remote.Target]*placement
-	complete bool // the table waits for no more reports
+	history  map[remote.Target]struct{} // see mayHaveRun
+	complete bool                       // the table waits for no more reports
 }
 
 func newGroup(k remote.Claim) *Group {
-	return &Group{Claim: k, reported: map[*Process]struct{}{}, placed: map[remote.Target]*placement{}}
+	return &Group{Claim: k, reported: map[*Process]struct{}{}, placed: map[remote.Target]*placement{}, history: map[remote.Target]struct{}{}}
 }
 
 // GroupOf returns the log group of a token, or nil if this server does not own it.
@@ -127,7 +128,9 @@ func (t *Table) Report(p *Process, r *remote.Report) (stale *remote.Target) {
 		}
 		g.reported[p] = struct{}{}
 		for _, actor := range r.Actors {
-			if g.placed[actor] == nil {
+			if !t.inCluster && p.Hello.Discards && (g.placed[actor] != nil || g.mayHaveRun(actor)) {
+				p.stale[actor] = &remote.Eviction{Actor: actor, Stale: true}
+			} else if g.placed[actor] == nil {
 				t.placeActor(g, actor, p)
 			}
 		}
@@ -135,6 +138,7 @@ func (t *Table) Report(p *Process, r *remote.Report) (stale *remote.Target) {
 	if p.expired {
 		t.send(p, EffectExpire, &g.Claim)
 	} else {
+		t.evictStale(p)
 		t.resume(p, g, r.Live)
 	}
 	return nil

@@ -18,12 +18,13 @@ type Process struct {
 	Left  string        // why the session has ended; empty: it has not
 
 	connected bool
-	expired   bool              // the process must end
-	dismissed bool              // the process was asked to end
-	balances  bool              // actors may move to and from the process
-	load      map[string]int    // number of actors, by type
-	slots     map[string]slots  // by service
-	unadopted map[uint64]uint32 // by token: attempts that the process has reported, and that were not submitted
+	expired   bool                               // the process must end
+	dismissed bool                               // the process was asked to end
+	balances  bool                               // actors may move to and from the process
+	load      map[string]int                     // number of actors, by type
+	slots     map[string]slots                   // by service
+	unadopted map[uint64]uint32                  // by token: attempts that the process has reported, and that were not submitted
+	stale     map[remote.Target]*remote.Eviction // that the process has not answered
 	gate      *suspects.Gate[*Attempt]
 
 	leaseEnd, gateCheck *timers.Timer[*Table]
@@ -46,7 +47,7 @@ func (t *Table) Find(session string) *Process {
 func (t *Table) Connect(h *remote.Hello) *Process {
 	p := t.Find(h.Session)
 	if p == nil {
-		p = &Process{Hello: h, load: map[string]int{}, slots: map[string]slots{}, unadopted: map[uint64]uint32{}}
+		p = &Process{Hello: h, load: map[string]int{}, slots: map[string]slots{}, unadopted: map[uint64]uint32{}, stale: map[remote.Target]*remote.Eviction{}}
 		t.processes = append(t.processes, p)
 		t.renewGate(p)
 	}

@@ -22,7 +22,17 @@ func (s *Session) handleRequest(r *remote.Request) {
 	for n := range r.Sends {
 		r.Sends[n].Invocation.Target.App = s.app
 	}
+	if r.Kind == remote.RequestChange && s.hasStale(r.Target) {
+		s.Answer(r, &remote.Answer{Result: remote.Failed(409, "the instance of %s is stale: another process may have run the actor", r.Target)})
+		return
+	}
 	s.pool.config.Model.HandleRequest(s, r)
+}
+
+func (s *Session) hasStale(actor remote.Target) bool {
+	s.pool.mu.Lock()
+	defer s.pool.mu.Unlock()
+	return s.process.HasStale(actor)
 }
 
 // ForwardOfAttempt forwards a request that belongs to an attempt to the entity of

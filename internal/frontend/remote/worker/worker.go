@@ -19,7 +19,7 @@ type Application interface {
 	// Actors returns the actors in the process whose attempts had chosen tokens.
 	Actors(chosen func(token uint64) bool) []remote.Target
 	// Evict deactivates an actor, unless an attempt of it is in progress. It must not wait. The
-	// application calls Worker.Inactive in both cases. Evict is called only after Balance.
+	// application calls Worker.Inactive in both cases. Evict is called only after Balance, or for a stale instance.
 	Evict(e remote.Eviction)
 	// Start starts an attempt. It must not wait. The application calls
 	// Worker.Complete when the attempt has ended.
