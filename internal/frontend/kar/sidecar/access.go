@@ -64,7 +64,7 @@ var errPrivate = errors.New("other hosts need TLS and a login: start the sidecar
 
 func need(r *http.Request) access.Need {
 	switch r.URL.EscapedPath() {
-	case base + "/system/health", readyPath:
+	case base + "/system/health", readyPath, StartedPath, AlivePath:
 		return access.Need{Public: true}
 	case "/metrics":
 		return access.Need{Role: access.Call, Subject: access.Metrics}

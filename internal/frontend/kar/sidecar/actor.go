@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/frontend/remote/hold"
@@ -21,7 +22,8 @@ type actor struct {
 	entered int    // attempts that have entered the hold
 	used    time.Time
 
-	activation sync.Mutex // held while the application creates or forgets the instance
+	methods    atomic.Int32 // attempts that have begun to run a method; others wait at the gate, or never start
+	activation sync.Mutex   // held while the application creates or forgets the instance
 	state      hold.Hold
 }
 
@@ -81,17 +83,21 @@ func (s *Sidecar) leaveHold(a *attempt, c *remote.Completion) {
 	}
 }
 
-// deactivate makes the application forget an instance. It is called with
-// actor.activation held.
-func (s *Sidecar) deactivate(a *actor) {
+// deactivate makes the application forget an instance, and reports whether it has answered. An instance that it
+// keeps stays active, or it could become stale. It is called with actor.activation held.
+func (s *Sidecar) deactivate(a *actor) (answered bool) {
 	began := time.Now()
 	stopped := func() bool { return !s.isActive(a) } // the instance has ended with an idle application
 	c := s.callBack(callback{method: http.MethodDelete, path: actorPath(a.target), obsolete: stopped})
 	s.metrics.observe(a.target.Type+":deactivate", time.Since(began))
-	if c != nil && (c.Lost != "" || c.Result.Status >= 400) {
-		s.errorf("the application failed to deactivate %s: status %d %s", a.target, c.Result.Status, c.Lost)
+	kept := c != nil && keepsInstance(&c.Result)
+	if c != nil && (kept || c.Lost != "" || c.Result.Status >= 400) && !lacksInstance(&c.Result, a.target) {
+		s.errorf("the application failed to deactivate %s: status %d %s%.300s", a.target, c.Result.Status, c.Lost, c.Result.Body)
 	}
-	s.setActive(a, false)
+	if !kept {
+		s.setActive(a, false)
+	}
+	return c != nil && c.Lost == ""
 }
 
 // collectActors deactivates actors that no attempt has used since a time.
@@ -115,11 +121,14 @@ func (s *Sidecar) collectActors(ctx context.Context, since time.Time) {
 
 // Evict implements worker.Application.
 func (s *Sidecar) Evict(e remote.Eviction) {
-	if a := s.actorOf(e.Actor); a != nil {
+	switch a := s.actorOf(e.Actor); {
+	case a == nil:
+		s.client.Inactive(remote.Inactive{Actor: e.Actor, Token: e.Token})
+	case e.Stale:
+		s.evictStale(a)
+	default:
 		go s.collectActor(a, true)
-		return
 	}
-	s.client.Inactive(remote.Inactive{Actor: e.Actor, Token: e.Token})
 }
 
 // collectActor deactivates an actor and gives it back to the server, unless an attempt of it is in
@@ -132,6 +141,9 @@ func (s *Sidecar) collectActor(a *actor, evicted bool) {
 	s.mu.Unlock()
 	if idle {
 		s.deactivate(a)
+	}
+	if s.isStale() {
+		return // the next session discards the instance
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

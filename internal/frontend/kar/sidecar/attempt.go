@@ -64,8 +64,9 @@ func (a *attempt) run() {
 		return // the server assigns it again when the session has ended
 	}
 	defer a.s.wake(context.Background())()
-	var c *remote.Completion
+	c := a.s.awaitFit()
 	switch {
+	case c != nil:
 	case a.Invocation.Target.IsService():
 		c = a.runService()
 	case a.Invocation.Kind == remote.InvocationDelete:
@@ -82,6 +83,9 @@ func (a *attempt) run() {
 		a.end(c)
 	}
 	a.s.complete(a, c)
+	if a.actor != nil && c.Unsent && !a.s.client.Dismissed() {
+		a.s.collectActor(a.actor, false) // the next attempt may go to another process
+	}
 }
 
 // end adds the unsent messages to the completion. The attempt sends nothing after that. It is
@@ -285,37 +289,82 @@ func (a *attempt) runDelete() *remote.Completion {
 // application gets a request of the attempt.
 func (a *attempt) begins() { a.enter.Do(func() { a.s.enterHold(a) }) }
 
-// runMethod activates the actor and calls the method.
+// runMethod activates the actor and calls the method, again if the application has lost the instance.
 func (a *attempt) runMethod() *remote.Completion {
-	if refused := a.activate(); refused != nil || a.s.exited() {
-		return refused
+	a.actor.methods.Add(1)
+	defer a.actor.methods.Add(-1)
+	for range 2 {
+		if refused := a.activate(); refused != nil || a.s.exited() {
+			return refused
+		}
+		c := a.callMethod()
+		switch {
+		case c == nil && (!a.s.config.Detached || a.s.isStale() || a.s.isShutDown()):
+			return nil
+		case c != nil && !lacksInstance(&c.Result, a.Invocation.Target):
+			return a.finishMethod(c)
+		}
+		a.s.config.Logger.Warn("the application has lost an instance, which is activated again", "target", a.Invocation.Target.String())
+		a.s.setActive(a.actor, false)
+		a.s.wires.close() // servers in Python close a connection after an exception
 	}
+	return &remote.Completion{Lost: "the application has no instance after an activation"}
+}
+
+func (a *attempt) callMethod() *remote.Completion {
 	i := &a.Invocation
 	began := time.Now()
 	c := a.s.callBack(callback{method: http.MethodPost, path: actorPath(i.Target) + escapePath(i.Path) + "?session=" + a.sessionText(),
-		contentType: kar.ContentType, body: i.Body, headers: a.headers(), begins: a.begins})
+		contentType: kar.ContentType, body: i.Body, headers: a.headers(), begins: a.begins,
+		obsolete: func() bool { return a.s.config.Detached && !a.s.isActive(a.actor) }})
 	a.s.metrics.observe(i.Target.Type+":"+i.Path, time.Since(began))
-	if c != nil && c.Lost == "" {
-		a.convertTailCall(c)
+	return c
+}
+
+// finishMethod returns the completion for the answer to a method. During Drain, a deactivation is a part of it.
+func (a *attempt) finishMethod(c *remote.Completion) *remote.Completion {
+	if c.Lost != "" {
+		return c
+	}
+	a.convertTailCall(c)
+	if !a.s.draining.Load() || a.actor.methods.Load() > 1 || c.Tail != nil && c.Tail.Target == a.actor.target {
+		return c
+	}
+	a.actor.activation.Lock()
+	defer a.actor.activation.Unlock()
+	if !a.s.deactivate(a.actor) {
+		return &remote.Completion{Lost: "the application has ended before the deactivation", Unsent: true}
 	}
 	return c
 }
 
-// activate makes the application create its instance of the actor, if it has none. It
+// activate makes the application create its instance of the actor, if it has none or a stale one. It
 // returns a completion if the application refuses.
 func (a *attempt) activate() *remote.Completion {
 	a.actor.activation.Lock()
 	defer a.actor.activation.Unlock()
-	if a.s.isActive(a.actor) {
-		return nil
+	s, t := a.s, a.Invocation.Target
+	for found := false; !s.isActive(a.actor); found = true {
+		replaces := s.staleOf(t) != nil
+		switch {
+		case s.discard(t):
+		case found && !s.config.Detached:
+			s.leftovers.Delete(t) // its actor was deleted, and its deactivation failed; nothing would restart this process
+		default:
+			return &remote.Completion{Lost: "the application keeps a stale instance: restart it", Unsent: true}
+		}
+		began := time.Now()
+		c := s.callBack(callback{method: http.MethodGet, path: actorPath(t) + "?session=" + a.sessionText(), begins: a.begins})
+		s.metrics.observe(t.Type+":activate", time.Since(began))
+		switch {
+		case c == nil || c.Lost != "" || c.Result.Status >= 400 || c.Result.Failure != "":
+			return c
+		case !replaces && s.mayBeStale(&c.Result):
+			s.markStale(t)
+		default:
+			s.setActive(a.actor, true)
+		}
 	}
-	began := time.Now()
-	c := a.s.callBack(callback{method: http.MethodGet, path: actorPath(a.Invocation.Target) + "?session=" + a.sessionText(), begins: a.begins})
-	a.s.metrics.observe(a.Invocation.Target.Type+":activate", time.Since(began))
-	if c == nil || c.Lost != "" || c.Result.Status >= 400 || c.Result.Failure != "" {
-		return c
-	}
-	a.s.setActive(a.actor, true)
 	return nil
 }
 

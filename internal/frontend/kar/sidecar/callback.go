@@ -11,6 +11,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -66,8 +67,9 @@ type callback struct {
 	headers      []msg.Header
 	contentType  string
 	body         []byte
-	all          bool   // return the headers of the response, too
-	begins       func() // see exchange
+	all          bool          // return the headers of the response, too
+	begins       func()        // see exchange
+	within       time.Duration // 0: no time limit
 
 	obsolete func() bool // reports that a request which was not sent needs no repeat; may be nil
 }
@@ -83,10 +85,12 @@ const (
 const exitGrace = 500 * time.Millisecond
 
 // callBack makes a request to the application. It repeats a request that could not be
-// sent, until the application has ended or the request is obsolete: then it returns nil.
-// A request that was sent and not answered is a lost attempt.
+// sent, until the application or the session has ended or the request is obsolete: then it returns nil.
+// A request that was sent and not answered is a lost attempt, and so is one that has waited for absenceMax.
 func (s *Sidecar) callBack(c callback) *remote.Completion {
-	for pause := refusedFirst; ; pause = min(2*pause, refusedMax) {
+	s.callbacks.Add(1)
+	defer s.callbacks.Add(-1)
+	for began, pause := time.Now(), refusedFirst; !s.isStale(); pause = min(2*pause, refusedMax) {
 		r, err := s.callBackOnce(c)
 		switch {
 		case s.exited():
@@ -102,17 +106,14 @@ func (s *Sidecar) callBack(c callback) *remote.Completion {
 		if s.endsWithin(pause) || c.obsolete != nil && c.obsolete() {
 			return nil
 		}
+		if lost := s.withdrawAfter(began, err); lost != nil {
+			return lost
+		}
 	}
+	return nil
 }
 
-func (s *Sidecar) exited() bool {
-	select {
-	case <-s.config.Exited:
-		return true
-	default:
-		return false
-	}
-}
+func (s *Sidecar) exited() bool { return isClosed(s.config.Exited) }
 
 // endsWithin reports whether the application ends within a time.
 func (s *Sidecar) endsWithin(d time.Duration) bool {
@@ -133,7 +134,13 @@ func notSent(err error) bool {
 }
 
 func (s *Sidecar) callBackOnce(c callback) (*remote.Result, error) {
-	request, err := http.NewRequestWithContext(context.Background(), c.method, s.base+c.path, bytes.NewReader(c.body))
+	ctx := context.Background()
+	if c.within > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, c.within)
+		defer cancel()
+	}
+	request, err := http.NewRequestWithContext(ctx, c.method, s.base+c.path, bytes.NewReader(c.body))
 	if err != nil {
 		failed := remote.Failed(400, "%v", err)
 		return &failed, nil
@@ -147,6 +154,9 @@ func (s *Sidecar) callBackOnce(c callback) (*remote.Result, error) {
 		request.Header.Set("Content-Type", c.contentType)
 	}
 	status, header, body, err := s.exchange(request, c.begins)
+	if s.config.Detached && errors.Is(err, syscall.ECONNREFUSED) {
+		s.noteAbsent()
+	}
 	if err != nil {
 		return nil, err
 	}

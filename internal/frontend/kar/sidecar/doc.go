@@ -19,6 +19,7 @@
 //  6. The sidecar is not ready while requests would be refused or hang: see package readiness.
 //  7. An idle application is stopped only while no attempt has reached it, and the next one gets no method of an
 //     actor before its activation.
+//  8. An instance from before the session gets no method, and its deactivation does not change its actor.
 //
 // Package kar decides what an invocation does to its actor, and package
 // internal/frontend/remote/pool which process attempts it.

@@ -1,6 +1,17 @@
 package sidecar
 
-import "time"
+import (
+	"net"
+	"net/http"
+	"sync/atomic"
+	"time"
+)
+
+// ServeLasting treats the connections of a server as a sidecar does.
+func ServeLasting(server *http.Server, l net.Listener) error {
+	spareLasting(server)
+	return server.Serve(ownListener{l, false, new(atomic.Bool)})
+}
 
 // ForgetRecent does what the sidecar does each second, as if it were a later time.
 func (s *Sidecar) ForgetRecent(now time.Time) { s.forgetRecent(now) }

@@ -26,8 +26,9 @@ const base = "/kar/v1"
 
 // newServer returns the server of the REST interface.
 func (s *Sidecar) newServer() *http.Server {
+	current := func(w http.ResponseWriter, r *http.Request) { s.current.Load().handler.ServeHTTP(w, r) }
 	return web.NewServer(web.Config{
-		Handler: s.guarded(s.routes()), Address: s.listener.Addr(), Hosts: s.config.Hosts, StreamsMax: streamsMax,
+		Handler: s.guarded(http.HandlerFunc(current)), Address: s.listener.Addr(), Hosts: s.config.Hosts, StreamsMax: streamsMax,
 		Refuse: func(w http.ResponseWriter, _ *http.Request, reason error) {
 			web.Error(w, reason.Error(), http.StatusForbidden)
 		},
@@ -56,6 +57,10 @@ func (s *Sidecar) routes() http.Handler {
 	s.systemRoutes(handle)
 	mux.HandleFunc("GET "+readyPath, s.serveReady)
 	mux.Handle("GET /metrics", s.metrics.handler())
+	if s.config.Probes {
+		mux.HandleFunc("GET "+StartedPath, s.serveStarted)
+		mux.HandleFunc("GET "+AlivePath, s.serveAlive)
+	}
 	return mux
 }
 
@@ -246,6 +251,8 @@ func (s *Sidecar) reply(w http.ResponseWriter, result *remote.Result, err error,
 	switch {
 	case errors.Is(err, context.Canceled):
 		return // the caller has left
+	case err != nil && (s.isStale() || endsSession(err)): // after 503, SDKs would repeat it in the next session
+		web.Error(w, prefix+"the session has ended: the request may have taken effect", http.StatusInternalServerError)
 	case err != nil:
 		s.config.Logger.Warn("a request could not be made", "error", err)
 		web.Error(w, "Service Unavailable", http.StatusServiceUnavailable)

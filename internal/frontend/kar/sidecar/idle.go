@@ -22,6 +22,8 @@ const (
 	lastWords = time.Second
 	// drainEvery is how often Dismiss looks for attempts in progress.
 	drainEvery = 5 * time.Millisecond
+	// deactivationsMax bounds the deactivations in progress before a stop. Each may wait for a sync, which they share.
+	deactivationsMax = 32
 )
 
 // rest is the state of a sidecar whose application is stopped while it is idle.
@@ -68,23 +70,49 @@ func (s *Sidecar) awaitListening(ctx context.Context) {
 func (s *Sidecar) Stopping(ctx context.Context) {
 	s.mu.Lock()
 	s.rest.stopping = true
+	s.mu.Unlock()
+	s.deactivateAll(ctx)
+}
+
+// Drain deactivates all actors, until ctx ends, and later each actor after each method. So an application that
+// stores state in deactivations can end at any moment. Without a server, it deactivates none now.
+func (s *Sidecar) Drain(ctx context.Context) {
+	s.draining.Store(true)
+	if now := s.current.Load(); now.client.Ready() == nil {
+		now.deactivateAll(ctx)
+	}
+}
+
+// deactivateAll deactivates the actors that run no method, until ctx ends.
+func (s *Sidecar) deactivateAll(ctx context.Context) {
+	s.mu.Lock()
 	actors := slices.Collect(maps.Values(s.actors))
 	s.mu.Unlock()
-	done := make(chan struct{})
-	go func() { // a callback that hangs ends with the application
-		defer close(done)
-		for _, a := range actors {
-			a.activation.Lock()
-			if ctx.Err() == nil && s.isActive(a) { // its attempts wait at the gate
-				s.deactivate(a)
+	var running sync.WaitGroup
+	for part := range slices.Chunk(actors, len(actors)/deactivationsMax+1) {
+		running.Go(func() { // a callback that hangs ends with the application
+			for _, a := range part {
+				s.deactivateIdle(ctx, a)
 			}
-			a.activation.Unlock()
-		}
+		})
+	}
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		running.Wait()
 	}()
 	select {
 	case <-done:
 	case <-ctx.Done():
-		s.errorf("the idle application has not deactivated its actors in time, and is stopped")
+		s.errorf("the application has not deactivated its actors in time")
+	}
+}
+
+func (s *Sidecar) deactivateIdle(ctx context.Context, a *actor) {
+	a.activation.Lock()
+	defer a.activation.Unlock()
+	if ctx.Err() == nil && s.isActive(a) && a.methods.Load() == 0 {
+		s.deactivate(a)
 	}
 }
 
@@ -116,6 +144,7 @@ func (s *Sidecar) isStopping() bool {
 // Dismiss notes that the process was asked to end, so that no invocation is blamed for its end. It waits until no
 // attempt is in progress, or ctx ends. Later attempts do not start here.
 func (s *Sidecar) Dismiss(ctx context.Context) {
+	s = s.current.Load()
 	s.client.Dismiss()
 	for {
 		s.mu.Lock()

@@ -25,7 +25,7 @@ func (s *Sidecar) Ready() error {
 	if err := s.probe.Check(s.askHealth); err != nil {
 		return fmt.Errorf("the application at %s is not ready: %w", s.config.Application, err)
 	}
-	return nil
+	return s.unfit()
 }
 
 // askHealth asks the application for its health. Not all have the path, so any answer but 503 will do.

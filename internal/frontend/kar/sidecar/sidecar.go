@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/api/access"
@@ -40,30 +41,50 @@ type Config struct {
 	Logger          *slog.Logger
 	Exited          <-chan struct{} // closed when the application has ended; nil: this process does not run it
 	Gate            *idle.Gate      // closes while the application is idle: see Stopping; nil: it always runs
+	Detached        bool            // the application ends and starts without this process, so a new session follows one that has ended
+	Probes          bool            // serve StartedPath and AlivePath
 
 	Login  login.Login   // at the server
 	Local  http.Handler  // see session.ClientConfig
 	Access access.Config // of other hosts to the REST interface
 }
 
+// process has the parts of a Sidecar that outlast a session.
+type process struct {
+	config    Config
+	current   atomic.Pointer[Sidecar] // has the latest session
+	web       *http.Server
+	listener  net.Listener
+	guard     *access.Guard
+	callback  *http.Client // with HTTP/2; nil: use wires
+	wires     wires
+	base      string // of the application
+	probe     readiness.Probe
+	metrics   *metrics
+	shutdown  chan struct{} // closed when the application asks for a shutdown
+	once      sync.Once
+	connected chan struct{} // closed at the first connection of any session
+	connects  sync.Once
+
+	leftovers       sync.Map            // a *staleInstance by remote.Target; at most one for each instance in the application
+	sdk             atomic.Pointer[sdk] // nil: not known yet
+	known           atomic.Bool         // the application has no instance from before this process
+	spoken          atomic.Bool         // see ownListener
+	started, probed atomic.Bool         // StartedPath and AlivePath were asked for
+	draining        atomic.Bool         // see Drain
+}
+
 // Sidecar serves one application. It is safe for concurrent use.
 type Sidecar struct {
-	config   Config
-	name     string
-	client   *worker.Worker
-	web      *http.Server
-	listener net.Listener
-	guard    *access.Guard
-	callback *http.Client // with HTTP/2; nil: use wires
-	wires    wires
-	base     string // of the application
-	probe    readiness.Probe
-	metrics  *metrics
-	shutdown chan struct{} // closed when the application asks for a shutdown
-	stale    chan struct{} // closed when another process has taken over actors
-	once     sync.Once
-	staled   sync.Once
-	rest     rest
+	*process
+	name      string
+	client    *worker.Worker
+	handler   http.Handler
+	stale     chan struct{} // closed when another process may have taken over actors
+	staled    sync.Once
+	rest      rest
+	callbacks atomic.Int64 // in progress
+	withdrawn atomic.Bool  // the session offers nothing, because the application is away
 
 	mu       sync.Mutex
 	attempts map[string]*attempt // in progress, by request
@@ -89,20 +110,32 @@ func New(c Config) (*Sidecar, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Sidecar{
-		config: c, name: "node-" + random(), listener: listener, base: "http://" + c.Application, metrics: newMetrics(),
-		shutdown: make(chan struct{}), stale: make(chan struct{}),
-		attempts: map[string]*attempt{}, actors: map[string]*actor{}, recent: map[string]*recent{}, promised: map[string]*attempt{},
-	}
+	p := &process{config: c, listener: listener, base: "http://" + c.Application, metrics: newMetrics(), shutdown: make(chan struct{}), connected: make(chan struct{})}
+	p.known.Store(!c.Detached)
+	s := p.newSession()
 	if err := s.secure(); err != nil {
 		return nil, err
 	}
-	s.client = worker.New(worker.Config{Server: c.Server, Login: c.Login, Local: c.Local, Application: s, Logger: c.Logger, AwayMax: c.AwayMax})
 	if s.wires.address = c.Application; c.H2C {
 		s.callback = newCallback()
 	}
+	s.listener = ownListener{s.listener, c.Access.Insecure, &p.spoken}
 	s.web = s.newServer()
+	spareLasting(s.web)
 	return s, nil
+}
+
+// newSession returns a Sidecar without actors, which gets all later requests.
+func (p *process) newSession() *Sidecar {
+	s := &Sidecar{
+		process: p, name: "node-" + random(), stale: make(chan struct{}),
+		attempts: map[string]*attempt{}, actors: map[string]*actor{}, recent: map[string]*recent{}, promised: map[string]*attempt{},
+	}
+	c := &p.config
+	s.client = worker.New(worker.Config{Server: c.Server, Login: c.Login, Local: c.Local, Application: s, Logger: c.Logger, AwayMax: c.AwayMax})
+	s.handler = s.routes()
+	p.current.Store(s)
+	return s
 }
 
 // random returns a unique text.
@@ -118,30 +151,52 @@ func (s *Sidecar) Port() int { return s.listener.Addr().(*net.TCPAddr).Port }
 
 // Connected returns a channel that is closed when there has been a connection to the
 // server.
-func (s *Sidecar) Connected() <-chan struct{} { return s.client.Connected() }
+func (s *Sidecar) Connected() <-chan struct{} { return s.connected }
 
 // Failure returns why the last connection to a server broke or was not made, or nil.
-func (s *Sidecar) Failure() error { return s.client.Failure() }
+func (s *Sidecar) Failure() error { return s.current.Load().client.Failure() }
 
 // ErrStale is the error of Run when the application must end because another process
 // does its work.
 var ErrStale = session.ErrExpired
 
 // Run serves until ctx ends, the application asks for a shutdown, or the session
-// fails. It does not end the application.
+// fails for good. It does not end the application.
 func (s *Sidecar) Run(ctx context.Context) error {
+	broken := make(chan error, 1)
+	go func() {
+		if err := s.web.Serve(s.listener); !errors.Is(err, http.ErrServerClosed) {
+			broken <- err
+		}
+	}()
+	err := s.runSession(ctx, broken)
+	for s.config.Detached && endsSession(err) {
+		s.config.Logger.Error("the session has ended: another begins when the application has ended its methods", "error", err)
+		if !s.current.Load().retire(ctx) {
+			break
+		}
+		err = s.newSession().runSession(ctx, broken)
+	}
+	grace, stop := context.WithTimeout(context.Background(), time.Second)
+	defer stop()
+	if s.web.Shutdown(grace) != nil {
+		_ = s.web.Close()
+	}
+	s.wires.close()
+	s.guard.Flush()
+	return err
+}
+
+// runSession returns when the session has ended, also for an error of the port.
+func (s *Sidecar) runSession(ctx context.Context, broken <-chan error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	ended, left := make(chan error, 2), make(chan struct{})
+	ended, left := make(chan error, 1), make(chan struct{})
 	go func() {
 		defer close(left)
 		ended <- s.client.Run(ctx)
 	}()
-	go func() {
-		if err := s.web.Serve(s.listener); !errors.Is(err, http.ErrServerClosed) {
-			ended <- err
-		}
-	}()
+	go s.tend(ctx)
 	go func() {
 		defer s.wake(ctx)() // an application is not idle before it listens
 		s.checkTypes(ctx)   // waits until the application answers
@@ -157,26 +212,22 @@ func (s *Sidecar) Run(ctx context.Context) error {
 	case <-s.stale:
 		err = ErrStale
 	case err = <-ended:
+	case err = <-broken:
 	}
 	cancel() // ends the session
-	grace, stop := context.WithTimeout(context.Background(), time.Second)
-	defer stop()
 	select {
 	case <-left: // without its Goodbye, the actors of the process would wait for its lease
-	case <-grace.Done():
+	case <-time.After(time.Second):
 	}
-	if s.web.Shutdown(grace) != nil {
-		_ = s.web.Close()
-	}
-	s.wires.close()
-	s.guard.Flush()
 	return err
 }
 
 // Hello implements worker.Application.
 func (s *Sidecar) Hello() *remote.Hello {
-	h := &remote.Hello{Session: s.name, App: s.config.App, Types: s.config.Types, Port: uint32(s.Port())}
-	if s.config.Service != "" {
+	h := &remote.Hello{Session: s.name, App: s.config.App, Types: s.config.Types, Port: uint32(s.Port()), Discards: true}
+	if s.withdrawn.Load() {
+		h.Types = nil
+	} else if s.config.Service != "" {
 		h.Services = []string{s.config.Service}
 	}
 	return h
@@ -213,8 +264,8 @@ func (s *Sidecar) Expired(running bool) {
 	}
 }
 
-// Superseded implements worker.Application. It ends the process: the application has
-// no other way to learn that it must stop.
+// Superseded implements worker.Application. It ends the session, and the process unless the
+// application is detached: that has no other way to learn that it must stop.
 func (s *Sidecar) Superseded(request string) {
 	s.config.Logger.Error("another process has taken over actors of this one", "request", request)
 	s.staled.Do(func() { close(s.stale) })

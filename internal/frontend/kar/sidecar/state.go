@@ -77,6 +77,9 @@ func (p *store) all(ctx context.Context) ([]remote.Entry, error) {
 }
 
 func (p *store) change(ctx context.Context, changes ...remote.Change) (counts []uint64, err error) {
+	if muted, err := p.s.fence(p.target); muted || err != nil {
+		return make([]uint64, len(changes)), err
+	}
 	h, err := p.lockHold(ctx)
 	switch {
 	case err != nil:
@@ -143,7 +146,11 @@ func (d direct) State(ctx context.Context) ([]remote.Entry, error) {
 }
 
 func (d direct) change(ctx context.Context, changes ...remote.Change) ([]uint64, error) {
-	a, err := d.request(ctx, &remote.Request{Kind: remote.RequestChange, Changes: changes})
+	r := &remote.Request{Kind: remote.RequestChange, Changes: changes}
+	if placed := d.s.actorOf(d.target); placed != nil {
+		r.Token = placed.token // only the owner of its log group knows whether the instance is stale
+	}
+	a, err := d.request(ctx, r)
 	if err != nil {
 		return nil, err
 	}

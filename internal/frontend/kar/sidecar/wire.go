@@ -105,8 +105,12 @@ func (w *wires) do(r *http.Request, begins func()) (status int, header http.Head
 	if begins != nil {
 		begins()
 	}
+	until, limited := r.Context().Deadline()
+	if limited {
+		_ = c.conn.SetDeadline(until) // the request reports a failure
+	}
 	status, header, body, keep, err := c.do(r)
-	if err != nil || !keep {
+	if err != nil || !keep || limited {
 		_ = c.conn.Close()
 		return status, header, body, err
 	}

@@ -1,0 +1,215 @@
+package sidecar
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/base/retry"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/remote"
+	"github.com/holdfast-io/holdfast/internal/node/session"
+)
+
+// This file serves an application that ends, stays away and returns without its sidecar: see Config.Detached and
+// docs/adr/0091.
+
+// The paths for the probes of the application's container. The kubelet asks for the first one once after each
+// start of that container, and then only for the second.
+const (
+	StartedPath = "/application/started"
+	AlivePath   = "/application/alive"
+)
+
+const (
+	// absenceMax is the time for which an attempt waits for the application: as long as for a silent sidecar.
+	absenceMax = session.LeaseDefault
+	// lookEvery is how often the sidecar looks whether the application has returned, or has ended its stale methods.
+	lookEvery = 100 * time.Millisecond
+	// askTime bounds a request that runs no code of the user.
+	askTime = 2 * time.Second
+)
+
+var (
+	errOutlived = errors.New("the application is older than its sidecar: restart it")
+	errOrphaned = errors.New("kar-sdk has not connected to this sidecar: restart the application")
+)
+
+// endsSession reports whether an error ends a session that another one can follow.
+func endsSession(err error) bool { return errors.Is(err, ErrStale) || errors.Is(err, session.ErrAway) }
+
+func (s *Sidecar) isStale() bool { return isClosed(s.stale) }
+
+func isClosed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
+}
+
+func (s *Sidecar) isShutDown() bool { return isClosed(s.shutdown) }
+
+// retire waits for the callbacks of a session that has ended. Until then their requests must fail, and the next
+// session could not tell them from others. It returns false if the process must end.
+func (s *Sidecar) retire(ctx context.Context) bool {
+	s.staled.Do(func() { close(s.stale) })
+	for s.callbacks.Load() > 0 {
+		if s.endsWithin(lookEvery) || ctx.Err() != nil {
+			return false
+		}
+	}
+	for _, t := range s.Actors(func(uint64) bool { return true }) {
+		s.markStale(t)
+	}
+	return ctx.Err() == nil && !s.client.Dismissed()
+}
+
+// tend announces the first connection, and discards the instances of the last session. Then it offers the
+// application again after each return.
+func (s *Sidecar) tend(ctx context.Context) {
+	select {
+	case <-s.client.Connected(): // a deactivation may read the state
+		s.connects.Do(func() { close(s.connected) })
+	case <-ctx.Done():
+		return
+	}
+	go s.leftovers.Range(func(t, _ any) bool {
+		s.discard(t.(remote.Target))
+		return ctx.Err() == nil
+	})
+	for s.config.Detached && retry.Sleep(ctx, lookEvery) {
+		if s.withdrawn.Load() && s.listens(ctx) && s.unfit() == nil {
+			s.withdrawn.Store(false)
+			s.client.Reintroduce()
+			s.config.Logger.Info("the application is back, and gets invocations again")
+		}
+	}
+}
+
+func (s *Sidecar) listens(ctx context.Context) bool {
+	conn, err := (&net.Dialer{Timeout: askTime}).DialContext(ctx, "tcp", s.config.Application)
+	return err == nil && conn.Close() == nil
+}
+
+// noteAbsent notes that nothing listens at the application's port, so its instances have ended.
+func (s *Sidecar) noteAbsent() {
+	s.known.Store(true)
+	s.leftovers.Clear()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, a := range s.actors {
+		a.active = false
+	}
+}
+
+// sdk is a kind of application.
+type sdk int
+
+const (
+	sdkNone sdk = iota
+	sdkNode     // kar-sdk, which connects once, when it is loaded
+	sdkOther
+)
+
+// identify returns the kind of the application. It fails until the application has listened.
+func (s *Sidecar) identify() (sdk, error) {
+	if kind := s.sdk.Load(); kind != nil {
+		return *kind, nil
+	}
+	r, err := s.callBackOnce(callback{method: http.MethodGet, path: healthPath, all: true, within: askTime})
+	kind := sdkOther
+	switch {
+	case notSent(err):
+		return sdkNone, err
+	case err != nil || string(r.Body) != "Peachy Keen!":
+		kind = sdkNone
+	case slices.ContainsFunc(r.Headers, func(h msg.Header) bool { return h.Name == "Etag" || h.Value == "Express" }):
+		kind = sdkNode
+	}
+	s.sdk.Store(&kind)
+	return kind, nil
+}
+
+// unfit returns why a detached application must get no invocation, or nil.
+func (s *Sidecar) unfit() error {
+	if !s.config.Detached {
+		return nil
+	}
+	kind, err := s.identify()
+	switch {
+	case s.probed.Load() && !s.started.Load():
+		return errOutlived
+	case kind == sdkNode && !s.spoken.Load():
+		return errOrphaned
+	}
+	return err
+}
+
+// awaitFit returns nil when the application can take an attempt, or else the completion of that attempt.
+func (s *Sidecar) awaitFit() *remote.Completion {
+	for began := time.Now(); ; time.Sleep(refusedFirst) {
+		err := s.unfit()
+		if err == nil {
+			return nil
+		}
+		if c := s.withdrawAfter(began, err); c != nil {
+			return c
+		}
+	}
+}
+
+// withdrawAfter returns nil while an attempt should wait for the application. Then it withdraws the offers of the
+// process, and returns a completion that leaves the invocation to the next process.
+func (s *Sidecar) withdrawAfter(began time.Time, why error) *remote.Completion {
+	if !s.config.Detached || time.Since(began) < absenceMax && !s.withdrawn.Load() {
+		return nil
+	}
+	if !s.withdrawn.Swap(true) {
+		s.config.Logger.Error("the application is away: invocations wait for it, or go to other processes", "error", why)
+		s.client.Reintroduce()
+	}
+	return &remote.Completion{Lost: "the application is away: " + why.Error(), Unsent: true}
+}
+
+func (s *Sidecar) serveStarted(w http.ResponseWriter, _ *http.Request) {
+	s.started.Store(true)
+	s.known.Store(true)
+	for _, i := range s.leftovers.Range {
+		i.(*staleInstance).kept.Store(false) // the next discard finds out
+	}
+	writeText(w, http.StatusOK, "OK")
+}
+
+func (s *Sidecar) serveAlive(w http.ResponseWriter, _ *http.Request) {
+	s.probed.Store(true)
+	if err := s.needsRestart(); err != nil {
+		http.Error(w, err.Error(), http.StatusServiceUnavailable)
+		return
+	}
+	writeText(w, http.StatusOK, "OK")
+}
+
+// needsRestart returns why only a restart of the application helps, or nil.
+func (s *Sidecar) needsRestart() error {
+	kind := s.sdk.Load()
+	switch {
+	case !s.started.Load():
+		return errOutlived
+	case kind != nil && *kind == sdkNode && !s.spoken.Load():
+		return errOrphaned
+	case s.isStale() && s.callbacks.Load() > 0:
+		return fmt.Errorf("the application still runs %d methods of an ended session: restart it", s.callbacks.Load())
+	}
+	for _, i := range s.leftovers.Range {
+		if i.(*staleInstance).kept.Load() {
+			return errors.New("the application keeps a stale instance: restart it")
+		}
+	}
+	return nil
+}

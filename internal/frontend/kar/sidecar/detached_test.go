@@ -1,0 +1,105 @@
+package sidecar_test
+
+import (
+	"bufio"
+	"io"
+	"net"
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/frontend/kar/sidecar"
+	"github.com/holdfast-io/holdfast/internal/msg/remote"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
+	"github.com/holdfast-io/holdfast/server"
+)
+
+// The client of a session repeats its requests at the next connection, also after its lease.
+func TestChangeThatHasWaitedForTheServerDoesNotOverwriteNewerState(t *testing.T) {
+	fulltest.Slow(t, "waits for a lease")
+	for _, restarts := range []bool{false, true} {
+		r := newRig(t, server.KARConfig{Lease: time.Second})
+		w, stored := newWire(t, r.address), make(chan int, 2)
+		methods := map[string]method{"add": func(c *call) any { return c.add("n") }}
+		old := r.join(&app{methods: methods, deactivated: func(p *process, _ string) {
+			got, _ := p.try(client, http.MethodPut, "/kar/v1/actor/A/x/state/n", "1")
+			stored <- got.status
+		}}, func(c *sidecar.Config) { c.Server, c.Detached = w.address(), true })
+		want(t, old.invoke("x", "add", "[]"), 200, actorJSON, value(1))
+		want(t, old.ask(http.MethodGet, "/kar/v1/actor/A/x/state/n", ""), 200, "application/json", "1")
+		if w.cut(); restarts {
+			r.restart()
+		}
+		old.side.Evict(remote.Eviction{Actor: remote.Target{App: "app", Type: "A", ID: "x"}})
+		next := r.join(&app{methods: methods})
+		want(t, next.invoke("x", "add", "[]"), 200, actorJSON, value(2))
+		w.mend()
+		<-stored // fails
+		<-stored // is muted
+		want(t, next.invoke("x", "add", "[]"), 200, actorJSON, value(3))
+	}
+}
+
+func TestNextSessionWaitsForTheMethodsOfTheLast(t *testing.T) {
+	fulltest.Slow(t, "waits for a lease")
+	r := newRig(t, server.KARConfig{Lease: time.Second})
+	w, g := newWire(t, r.address), newGate()
+	var ran atomic.Int64
+	methods := map[string]method{"add": func(c *call) any {
+		if ran.Add(1) > 1 {
+			return c.add("n")
+		}
+		g.pass()
+		c.set("n", "100")
+		return c.within("x", "add", "[]", "Pragma: async").status
+	}}
+	old := r.join(&app{methods: methods}, func(c *sidecar.Config) { c.Server, c.Detached, c.Probes = w.address(), true, true })
+	want(t, old.ask(http.MethodGet, sidecar.StartedPath, ""), 200, "text/plain", "OK")
+	want(t, old.invoke("x", "add", "[]", "Pragma: async"), 202, "text/plain", "OK")
+	g.wait(t)
+	w.cut()
+	next := r.join(&app{methods: methods})
+	want(t, next.invoke("x", "add", "[]"), 200, actorJSON, value(2))
+	next.leave()
+	w.mend()
+	livetest.Eventually(t, "the probe fails", func() bool {
+		return strings.Contains(old.ask(http.MethodGet, sidecar.AlivePath, "").body, "ended session")
+	})
+	close(g.open)
+	livetest.Eventually(t, "the instance is discarded", func() bool { return old.app.noted() == "+x, -x" })
+	want(t, old.invoke("x", "add", "[]"), 200, actorJSON, value(3))
+}
+
+func TestOnlyTheApplicationsConnectionWithHTTP2OutlastsTheTimeLimits(t *testing.T) {
+	t.Parallel()
+	const limit = 500 * time.Millisecond
+	listener, web := livetest.Listen(t), &http.Server{Handler: http.NotFoundHandler(), Protocols: onlyH2C(), IdleTimeout: limit, ReadHeaderTimeout: limit}
+	web.Protocols.SetHTTP1(true)
+	defer web.Close()
+	open := func(first string) net.Conn {
+		conn, err := net.Dial("tcp", listener.Addr().String())
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = conn.Close() })
+		_ = conn.SetDeadline(time.Now().Add(patience))
+		_, _ = io.WriteString(conn, first)
+		return conn
+	}
+	const settings, ping = "\x00\x00\x00\x04\x00\x00\x00\x00\x00", "\x00\x00\x08\x06\x00\x00\x00\x00\x00holdfas~"
+	lasting := open("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + settings)
+	go func() { _ = sidecar.ServeLasting(web, listener) }()
+	for range 2 {
+		if _, err := io.ReadAll(open("GET / HTTP/1.1\r\nHost: localhost\r\n\r\n")); err != nil {
+			t.Fatalf("got %v, want the end of an idle connection with HTTP/1.1", err)
+		}
+	}
+	_, _ = io.WriteString(lasting, ping)
+	const goAway = "\x00\x00\x08\x07"
+	if got, err := bufio.NewReader(lasting).ReadString('~'); err != nil || strings.Contains(got, goAway) {
+		t.Errorf("got %q and %v, want the answer to a ping", got, err)
+	}
+}

@@ -1,0 +1,141 @@
+package sidecar
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"github.com/holdfast-io/holdfast/internal/frontend/kar"
+	"github.com/holdfast-io/holdfast/internal/msg/remote"
+)
+
+// This file finds the instances that an application has lost, and those that it should not have (docs/adr/0091).
+// KAR's protocol has no statuses for either, so it reads the texts of the SDKs for JavaScript, Python and Java.
+
+// staleInstance is an instance whose actor may have run elsewhere since its activation.
+type staleInstance struct {
+	removing sync.Mutex  // held by discard
+	muted    atomic.Bool // its deactivation is in progress, and changes nothing
+	kept     atomic.Bool // its deactivation has failed
+}
+
+func (p *process) markStale(t remote.Target) { p.leftovers.LoadOrStore(t, new(staleInstance)) }
+
+// staleOf returns the stale instance of an actor, or nil.
+func (p *process) staleOf(t remote.Target) *staleInstance {
+	value, _ := p.leftovers.Load(t)
+	i, _ := value.(*staleInstance)
+	return i
+}
+
+// discard makes the application forget the stale instance of an actor, and reports whether none is left.
+func (s *Sidecar) discard(t remote.Target) (gone bool) {
+	i := s.staleOf(t)
+	if i == nil {
+		return true
+	}
+	i.removing.Lock()
+	defer i.removing.Unlock()
+	isGone := func() bool { return s.staleOf(t) != i }
+	if isGone() {
+		return true
+	}
+	i.muted.Store(true)
+	defer i.muted.Store(false)
+	c := s.callBack(callback{method: http.MethodDelete, path: actorPath(t), obsolete: isGone})
+	switch {
+	case c == nil || c.Lost != "":
+	case !keepsInstance(&c.Result) && c.Result.Status != http.StatusInternalServerError:
+		s.leftovers.CompareAndDelete(t, i)
+	case !i.kept.Swap(true):
+		s.config.Logger.Error("the deactivation of a stale instance has failed: restart the application", "target", t.String(), "error", fmt.Sprintf("%.300s", c.Result.Body))
+	}
+	return isGone()
+}
+
+// evictStale discards an instance that the server has found stale. An actor with an attempt has not run elsewhere,
+// or else that attempt is superseded.
+func (s *Sidecar) evictStale(a *actor) {
+	s.mu.Lock()
+	if a.running == 0 {
+		a.active = false
+		s.markStale(a.target)
+	}
+	s.mu.Unlock()
+	go func() {
+		a.activation.Lock()
+		gone := s.discard(a.target)
+		a.activation.Unlock()
+		if !gone && !s.config.Detached {
+			s.Superseded("all requests")
+		}
+		s.collectActor(a, true)
+	}()
+}
+
+// fence returns an error if a change of an actor may come from a stale instance. It mutes the changes of a
+// deactivation instead, because SDKs keep an instance whose deactivation fails.
+func (s *Sidecar) fence(t remote.Target) (muted bool, err error) {
+	i := s.staleOf(t)
+	switch {
+	case i != nil && i.muted.Load():
+		return true, nil
+	case i != nil || s.hasUnknownInstance(t):
+		return false, &refusal{remote.Failed(409, "the application has a stale instance of %s: call the actor, or restart the application", t)}
+	}
+	return false, nil
+}
+
+// absentMethod is the name of no method. SDKs name it in their refusal only if they have the instance.
+const absentMethod = "holdfast-has-instance"
+
+// hasUnknownInstance reports whether an SDK has an instance that an earlier sidecar has activated.
+func (s *Sidecar) hasUnknownInstance(t remote.Target) bool {
+	if s.known.Load() || !slices.Contains(s.config.Types, t.Type) || s.actorOf(t) != nil {
+		return false
+	}
+	if kind, _ := s.identify(); kind != sdkNode && kind != sdkOther {
+		return false
+	}
+	r, err := s.callBackOnce(callback{method: http.MethodPost, path: actorPath(t) + "/" + absentMethod, contentType: kar.ContentType, body: []byte("[]"), within: askTime})
+	return err == nil && isText(r, http.StatusNotFound) && bytes.Contains(r.Body, []byte(absentMethod)) && s.actorOf(t) == nil
+}
+
+func isText(r *remote.Result, status uint16) bool {
+	return r.Status == status && strings.HasPrefix(r.ContentType, "text/plain")
+}
+
+// thrown returns the stack of an exception in an answer.
+func thrown(r *remote.Result) (stack string, ok bool) {
+	var e struct{ Stack string }
+	ok = bytes.HasPrefix(r.Body, []byte(`{"error":true`)) && json.Unmarshal(r.Body, &e) == nil
+	return e.Stack, ok
+}
+
+// keepsInstance reports whether an answer is that of an SDK to a deactivation that has thrown an exception.
+func keepsInstance(r *remote.Result) bool {
+	_, threw := thrown(r)
+	return threw || isText(r, http.StatusBadRequest)
+}
+
+// mayBeStale reports whether the answer to an activation may be that for an instance which existed. Many
+// applications without an SDK answer 200 for a new one, too.
+func (s *Sidecar) mayBeStale(r *remote.Result) bool {
+	_, threw := thrown(r)
+	return r.Status == http.StatusOK && !threw && (!s.known.Load() || string(r.Body) == "existing instance")
+}
+
+// lacksInstance reports whether the answer to a method says that it has not run, for want of an instance.
+func lacksInstance(r *remote.Result, t remote.Target) bool {
+	if stack, threw := thrown(r); threw { // Python, before its first instance of the type
+		return strings.Contains(stack, "_actor_instances[") && strings.HasSuffix(stack, "KeyError: '"+t.Type+"'\n")
+	}
+	return r.Status == http.StatusNotFound && slices.ContainsFunc(
+		[]string{"no actor with type " + t.Type, "no actor type " + t.Type + " with id", "Actor instance not found: " + t.Type},
+		func(text string) bool { return bytes.HasPrefix(r.Body, []byte(text)) })
+}
