@@ -33,6 +33,7 @@ type proxyLine struct {
 	function launcher.Config
 	server   runner.Server
 	listen   string
+	drain    time.Duration
 	level    slog.Level
 }
 
@@ -73,6 +74,7 @@ func (l *proxyLine) register(cmd *cobra.Command, getenv func(string) string) {
 	f.DurationVar(&p.PassivateAfter, "passivate-after", proxy.PassivateAfterDefault, "idle time of an entity whose service sets none")
 	f.DurationVar(&p.Idle, "idle", 0, "stop the user function after this time without work, until the next; 0: never")
 	f.DurationVar(&p.AwayMax, "server-away-limit", time.Minute, "end after this time without a server; 0: never")
+	f.DurationVar(&l.drain, "drain", 0, runner.PauseHelp)
 	f.IntVar(&p.QueueMax, "queue", proxy.QueueMaxDefault, "`number` of commands in progress for one entity")
 	f.StringSliceVar(&l.gateway.Hosts, "host", nil, "other `names` than localhost for the public port")
 	f.StringSliceVar(&l.gateway.Origins, "allow-origin", nil, "`origins` of web pages that may call, such as https://shop.example, or *")
@@ -104,6 +106,9 @@ func (l *proxyLine) check() error {
 	}
 	if p := l.proxy; p.CommandTimeout <= 0 || p.PassivateAfter <= 0 || p.QueueMax <= 0 || p.AwayMax < 0 {
 		return usagef("--command-timeout, --passivate-after and --queue must be above 0, and --server-away-limit at least 0")
+	}
+	if l.drain < 0 {
+		return usagef("--drain is %v, want at least 0", l.drain)
 	}
 	if l.proxy.Idle != 0 && l.proxy.Idle < idle.Min {
 		return usagef("--idle is %v, want at least %v, or 0 for never", l.proxy.Idle, idle.Min)
@@ -170,7 +175,7 @@ func (l *proxyLine) serve(ctx context.Context, to runner.Access) (code int, err 
 	}
 	code, err = runner.Run(ctx, runner.Config{Worker: p, Server: to.Address, Logger: logger, Application: l.function, Drain: port.Shutdown, Exited: exited, Ready: func() {
 		logger.Info("proxy is serving", "listen", listener.Addr().String(), "user_function", l.proxy.UserFunction, "server", to.Address)
-	}, Idle: l.proxy.Idle, Gate: l.proxy.Gate, Stopping: p.Release})
+	}, Idle: l.proxy.Idle, Gate: l.proxy.Gate, Stopping: p.Release, Pause: l.drain, Address: l.proxy.UserFunction})
 	if ctx.Err() != nil {
 		code = 0
 	}

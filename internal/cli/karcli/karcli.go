@@ -70,7 +70,8 @@ type settings struct {
 	appPort, runtimePort                 int
 	kubernetes, h2c, sidecarMode, cancel bool
 	busy, missing, collect, retryLimit   time.Duration
-	away, idle                           time.Duration
+	probes                               bool
+	away, idle, drain                    time.Duration
 	subject, kind, id, output            string
 	memoryResident                       bool
 	contentType                          string

@@ -35,11 +35,13 @@ func runFlags(s *settings) {
 	f.BoolVar(&s.h2c, "h2c", false, "call the application with HTTP/2")
 	f.StringVar(&s.hostname, "hostname", "localhost", "`host` of the application")
 	f.BoolVar(&s.cancel, "cancel", false, "cancel calls from outside that have not started when this process ends")
-	f.DurationVar(&s.away, "server_away_limit", time.Minute, "end the application after this time without a server; 0: never")
+	f.DurationVar(&s.away, "server_away_limit", time.Minute, "after this time without a server, end COMMAND, or else begin a new session; 0: never")
+	f.DurationVar(&s.drain, "drain", 0, runner.PauseHelp)
+	f.BoolVar(&s.probes, "app_probes", false, "serve the probes with which Kubernetes restarts an application that has outlived its sidecar")
 	f.DurationVar(&s.idle, "idle", 0, "stop the application after this time without work, and start it for the next; 0: never")
 }
 
-// dismissWait bounds the wait for running methods after SIGTERM, with -kubernetes_mode or -idle. A call that has
+// dismissWait bounds the wait for running methods after SIGTERM, with -kubernetes_mode, -idle or -drain. A call that has
 // arrived during a scale-down usually ends within it; a longer one is repeated by the next process.
 const dismissWait = 2 * time.Second
 
@@ -75,6 +77,10 @@ func run(ctx context.Context, s *settings) int {
 		}
 	}
 	switch {
+	case s.drain < 0:
+		return s.usageError("-drain %v: want a time of at least 0, such as 5s", s.drain)
+	case s.probes && s.set.NArg() > 0:
+		return s.usageError("-app_probes has no effect with a COMMAND, which ends with its sidecar")
 	case s.idle < 0:
 		return s.usageError("-idle %v: want a time above 0, such as 5m", s.idle)
 	case s.idle > 0 && s.set.NArg() == 0:
@@ -102,15 +108,16 @@ func (s *settings) runSidecar(ctx context.Context, to runner.Access) (code int, 
 	if s.own.Data != "" {
 		s.login = login.Login{} // the environment may have that of another server
 	}
-	exited := make(chan struct{})
+	exited, application := make(chan struct{}), net.JoinHostPort(s.hostname, strconv.Itoa(s.appPort))
 	var gate *idle.Gate
 	if s.idle > 0 {
 		gate = idle.NewGate()
 	}
 	side, err := sidecar.New(sidecar.Config{
 		App: s.app, Service: s.service, Types: names(s.actors), Server: to.Address, Listen: net.JoinHostPort(host, strconv.Itoa(s.runtimePort)),
-		Hosts: s.hosts, Application: net.JoinHostPort(s.hostname, strconv.Itoa(s.appPort)), H2C: s.h2c, Cancel: s.cancel, BusyTimeout: max(s.busy, 0), StartWithin: max(s.missing, 0),
+		Hosts: s.hosts, Application: application, H2C: s.h2c, Cancel: s.cancel, BusyTimeout: max(s.busy, 0), StartWithin: max(s.missing, 0),
 		CollectInterval: s.collect, AwayMax: s.away, Logger: s.logger(), Exited: exited, Login: s.login, Local: to.Sidecars, Access: s.access, Gate: gate,
+		Detached: s.set.NArg() == 0, Probes: s.probes,
 	})
 	if err != nil {
 		return 0, fmt.Errorf("listen on port %d (-runtime_port): %w", s.runtimePort, err)
@@ -126,13 +133,15 @@ func (s *settings) runSidecar(ctx context.Context, to runner.Access) (code int, 
 		Exited: func() { close(exited) },
 		Fenced: func(err error) bool { return errors.Is(err, sidecar.ErrStale) },
 		Drain: func(ctx context.Context) {
-			ctx, cancel := context.WithTimeout(ctx, dismissWait)
+			soon, cancel := context.WithTimeout(ctx, dismissWait)
 			defer cancel()
-			if !s.kubernetes && s.idle == 0 {
+			if !s.kubernetes && s.idle == 0 && s.drain == 0 {
 				cancel()
 			}
-			side.Dismiss(ctx)
+			side.Dismiss(soon)
+			side.Drain(ctx)
 		},
+		Pause: s.drain, Address: application, Pausing: side.Drain,
 		Idle: s.idle, Gate: gate, Stopping: side.Stopping, Stopped: side.Stopped,
 	})
 }

@@ -40,6 +40,10 @@ type Config struct {
 	Exited func()                // the application has ended
 	Fenced func(error) bool      // reports whether an error of the worker must end the application at once
 
+	Pause   time.Duration         // for which the worker serves on after the end of the context, before Drain
+	Address string                // of the application, whose end shortens the pause
+	Pausing func(context.Context) // the pause has begun
+
 	Idle     time.Duration         // the application is stopped after this time without work, until the next; 0: never
 	Gate     *idle.Gate            // counts that work; required with Idle
 	Stopping func(context.Context) // the gate has closed, and the application still runs
@@ -150,6 +154,9 @@ func (c *Config) supervise(ctx context.Context, worker *task, child *launcher.Pr
 }
 
 func (c *Config) drain(ctx context.Context) {
+	if c.Pause > 0 {
+		c.pause(ctx)
+	}
 	if c.Drain != nil {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), shutdownWait)
 		defer cancel()
