@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-io/holdfast/internal/cli/kubernetes"
+	"github.com/holdfast-io/holdfast/internal/cli/kubernetes/inject"
 	"github.com/holdfast-io/holdfast/internal/cli/kubernetes/kube"
 )
 
@@ -45,6 +46,11 @@ func (c *commands) kubernetes() *cobra.Command {
 	f.StringVar(&o.Name, "name", "", "`name` of its Service, Secret, Lease and MutatingWebhookConfiguration (required)")
 	f.StringVar(&o.Image, "image", "", "`image` of the sidecars, with this program (required)")
 	f.BoolVar(&o.Insecure, "insecure", false, "give --insecure to the sidecars that open a port without a login")
+	f.IntVar(&o.DrainSeconds, "drain-seconds", 0, "`seconds` for which a deleted pod with a sidecar serves on; above 0 needs Kubernetes 1.30")
+	f.Func("sidecar-resources", "requests and limits of the sidecars, as `JSON` (default: they follow the pod)", func(text string) (err error) {
+		o.Resources, err = inject.ParseResources(text)
+		return err
+	})
 	f.StringSliceVar(&o.Hosts, "host", nil, "other `names` or addresses than NAME.NAMESPACE.svc for the certificate")
 	f.StringVar(&l.api.Server, "api-server", "", "`URL` of Kubernetes' API server (default: that of the pod, with its service account)")
 	f.StringVar(&l.api.TokenFile, "api-token-file", "", "with --api-server: `file` with the token, which may change")

@@ -14,6 +14,8 @@ func TestOperatorNamesMistakesInItsCommandLine(t *testing.T) {
 		"kubernetes run": "--namespace is missing",
 		"kubernetes run --namespace a --name b --image c": "--server is missing",
 		valid:                               "not in a pod: give --api-server",
+		valid + "--drain-seconds -1":        "--drain-seconds is -1",
+		valid + "--sidecar-resources cpu":   "want JSON",
 		valid + "--name Shop":               `--name is "Shop"`,
 		valid + "--host a:1":                `--host is "a:1"`,
 		valid + "--listen 9443":             `--listen is "9443"`,

@@ -28,8 +28,18 @@ shareMachines: false
 nodeSelector: {}
 tolerations: []
 
-# A pod that is to stop serves for this time, until no Service or load balancer sends it requests.
-# More than 0 needs Kubernetes 1.30.
+# As in a Pod, for all pods of the chart. The operator keeps its own service account.
+podAnnotations: {}
+priorityClassName: ""
+serviceAccountName: ""
+# Set a member to null to leave it out: OpenShift chooses both. Without any fsGroup, pods cannot read their Secrets.
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 65532
+  fsGroup: 65532
+
+# A pod that is to stop serves for this time, until no Service or load balancer sends it requests: that of a node,
+# a replica or the operator, and each with a sidecar. More than 0 needs Kubernetes 1.30.
 drainSeconds: 5
 
 # The volume of a single node, and of each replica.
@@ -84,6 +94,7 @@ operator:
   tokenSecret: ""  # with token, which may read metrics; needed with tokensSecret
   caSecret: ""     # with ca.crt, the authority of the certificate; default: those of the image
   url: ""          # such as https://10.0.0.7:9443, if the API server cannot reach the operator's Service
+  sidecarResources: {}  # requests and limits of added containers; default: they follow their pod
   resources:
     requests: {cpu: 50m, memory: 64Mi}
   nodeSelector: {}

@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/base/retry"
 	"github.com/holdfast-io/holdfast/internal/cli/kubernetes/kube"
 )
 
@@ -115,6 +116,7 @@ func (c *certifier) run(ctx context.Context) {
 		if kube.Code(err) != http.StatusConflict { // another pod was first, and a watch reports its change
 			failures.note(err)
 		}
+		retry.Sleep(ctx, kube.RetryAfter(err))
 		select {
 		case <-ctx.Done():
 			return

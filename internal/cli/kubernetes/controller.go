@@ -121,7 +121,7 @@ func (c *controller) tend(ctx context.Context, namespace, name string, changed <
 		} else {
 			again, pause = time.After(pause), min(2*pause, retryMax)
 		}
-		retry.Sleep(ctx, settleTime)
+		retry.Sleep(ctx, max(settleTime, kube.RetryAfter(err)))
 		select {
 		case <-ctx.Done():
 		case <-changed:

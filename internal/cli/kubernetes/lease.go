@@ -28,8 +28,9 @@ const (
 type lease struct {
 	*operator
 	identity string
-	version  string    // of the Lease, when it was last read
-	since    time.Time // when the version was first seen
+	version  string        // of the Lease, when it was last read
+	since    time.Time     // when the version was first seen
+	pause    time.Duration // before the next claim
 }
 
 // lead calls work while this process has the Lease, until the context ends. The context of work
@@ -41,7 +42,7 @@ func (o *operator) lead(ctx context.Context, work func(context.Context)) {
 		if until, held := l.claim(ctx, failures); held {
 			l.hold(ctx, until, failures, work)
 		}
-		if !retry.Sleep(ctx, claimEvery) {
+		if !retry.Sleep(ctx, l.pause) {
 			return
 		}
 	}
@@ -61,7 +62,7 @@ func (l *lease) hold(ctx context.Context, until time.Time, failures *failures, w
 		defer close(ended)
 		work(term)
 	}()
-	for retry.Sleep(term, claimEvery) {
+	for retry.Sleep(term, l.pause) {
 		if until, held := l.claim(term, failures); held {
 			expiry.Reset(time.Until(until))
 		}
@@ -83,6 +84,7 @@ func (l *lease) claim(ctx context.Context, failures *failures) (until time.Time,
 	limited, cancel := context.WithTimeout(ctx, leadTime/2)
 	defer cancel()
 	held, err := l.write(limited, l.identity)
+	l.pause = max(claimEvery, kube.RetryAfter(err))
 	if ctx.Err() == nil {
 		failures.note(err)
 	}

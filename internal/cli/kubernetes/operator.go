@@ -47,6 +47,9 @@ type Config struct {
 	Server    string   // the address of Holdfast, for the sidecars and for the demand
 	Insecure  bool     // passed on to the sidecars
 
+	DrainSeconds int               // see inject.Config
+	Resources    *inject.Resources // see inject.Config
+
 	Client *kube.Client
 	HTTP   *http.Client // with the login for Server
 	Log    *slog.Logger
@@ -72,6 +75,8 @@ func (c Config) Validate() error {
 		return fmt.Errorf(label, "--namespace", c.Namespace)
 	case !dnsLabel.MatchString(c.Name):
 		return fmt.Errorf(label, "--name", c.Name)
+	case c.DrainSeconds < 0:
+		return fmt.Errorf("--drain-seconds is %d, want at least 0", c.DrainSeconds)
 	case strings.ContainsFunc(c.Image, unicode.IsSpace):
 		return fmt.Errorf("--image is %q, want a name without spaces", c.Image)
 	}
@@ -169,7 +174,31 @@ func (o *operator) control(ctx context.Context) {
 }
 
 func (o *operator) sidecars() inject.Config {
-	return inject.Config{Image: o.Image, Server: o.Server, Insecure: o.Insecure, Log: o.Log}
+	return inject.Config{Image: o.Image, Server: o.Server, Insecure: o.Insecure, Log: o.Log, DrainSeconds: o.DrainSeconds, Resources: o.Resources, Limits: o.limits}
+}
+
+// limitsTime leaves most of the ten seconds that the API server gives to the admission of a pod.
+const limitsTime = 3 * time.Second
+
+// limits returns the items of the LimitRanges of a namespace. A cache could lack one that was applied with the pod.
+func (o *operator) limits(ctx context.Context, namespace string) (all []inject.Limit, err error) {
+	if !dnsLabel.MatchString(namespace) {
+		return nil, fmt.Errorf("%.100q is no namespace", namespace)
+	}
+	ctx, cancel := context.WithTimeout(ctx, limitsTime)
+	defer cancel()
+	var list struct {
+		Items []struct {
+			Spec struct{ Limits []inject.Limit }
+		}
+	}
+	if err := o.Client.Get(ctx, "/api/v1/namespaces/"+namespace+"/limitranges", &list); err != nil {
+		return nil, fmt.Errorf("read the LimitRanges: %w", err)
+	}
+	for _, item := range list.Items {
+		all = append(all, item.Spec.Limits...)
+	}
+	return all, nil
 }
 
 // watch reports the events of a collection, except for the failures, which it counts.

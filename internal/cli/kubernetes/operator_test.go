@@ -93,6 +93,8 @@ func TestOperatorOnKubernetes(t *testing.T) {
 			t.Run(name, func(t *testing.T) { t.Parallel(); test(t) })
 		}
 	})
+	t.Run("policies", s.testPolicies)
+	t.Run("pods", s.testPods)
 	t.Run("certificate", s.testCertificate)
 	t.Run("rolling update", func(t *testing.T) { s.testRollingUpdate(t, stop) })
 	if strings.Contains(s.log.String(), "serviceaccount:") || s.asked.other.Load() {
@@ -114,7 +116,7 @@ func (s suite) start(t *testing.T, listener net.Listener, image string) (stop fu
 	ended := make(chan error)
 	go func() {
 		ended <- Run(ctx, Config{Namespace: "default", Name: "holdfast-operator", Hosts: []string{"127.0.0.1"}, Image: image, Server: "127.0.0.1:1",
-			Insecure: true, Client: client, HTTP: &http.Client{Transport: s.asked}, Log: log}, listener)
+			Insecure: true, DrainSeconds: 5, Client: client, HTTP: &http.Client{Transport: s.asked}, Log: log}, listener)
 	}()
 	stop = sync.OnceFunc(func() {
 		cancel()
@@ -227,12 +229,13 @@ func (s suite) runPods(t *testing.T, name string, parts ...string) {
 }
 
 func (s suite) testLife(t *testing.T) {
-	must(t, s.Apply(manifest("cart", "", `storeConfig: {statefulStore: {name: store}, database: carts}, serviceAccountName: cart,
+	must(t, s.Apply(manifest("cart", "", `storeConfig: {statefulStore: {name: store}, database: carts}, serviceAccountName: cart, sidecarResources: {requests: {cpu: 400m}},
 		containers: [{image: "cart:1", env: [{name: DEBUG, value: all}]}]`)))
 	s.await(t, resources+"cart", `"summary":"Waiting"`, "has 1: 1 up to date, 0 ready", `"ignored":["storeConfig"]`, `"app":"shop.cart"`)
-	s.await(t, services+"cart", `"port":80,`, `"targetPort":8013`, `"selector":{"holdfast.io/proxy-of":"cart"}`)
+	s.await(t, services+"cart", `"name":"http2","port":80,"protocol":"TCP","targetPort":8013`,
+		`"name":"metrics","port":9090,"protocol":"TCP","targetPort":8013`, `"selector":{"holdfast.io/proxy-of":"cart"}`)
 	s.await(t, pods+"?labelSelector=holdfast.io/proxy-of=cart,cloudstate.io/stateful-service=cart",
-		`"--app=shop.cart"`, `"--listen=:8013"`, `"name":"PORT","value":"8080"`, `"name":"user-function"`, `"serviceAccountName":"cart"`)
+		`"--app=shop.cart"`, `"--listen=:8013"`, `"cpu":"400m"`, `"name":"PORT","value":"8080"`, `"name":"user-function"`, `"serviceAccountName":"cart"`)
 	s.runPods(t, "cart")
 
 	s.patch(t, resources+"cart/scale", `{"spec":{"replicas":2}}`)

@@ -22,7 +22,7 @@ const (
 var errForeign = errors.New("exists, and does not belong to this StatefulService")
 
 // reconcile makes the children of a StatefulService follow its spec, and returns the status that it has
-// written. The status is empty if the resource is gone, or an object has changed since it was read.
+// written. The status is empty if the resource is gone, an object has changed since it was read, or nothing new is known.
 func (o *operator) reconcile(ctx context.Context, namespace, name string) (status, error) {
 	var s statefulService
 	path := "/apis/" + statefulVersion + "/namespaces/" + namespace + "/statefulservices/" + name
@@ -34,7 +34,8 @@ func (o *operator) reconcile(ctx context.Context, namespace, name string) (statu
 	}
 	c := s.children()
 	err := o.changeChildren(ctx, &s, c)
-	if kube.Code(err) == http.StatusConflict || ctx.Err() != nil {
+	if kube.Code(err) == http.StatusConflict || ctx.Err() != nil || kube.RetryAfter(err) > 0 ||
+		kube.IsPassing(err) && s.Status.ObservedGeneration == s.Metadata.Generation {
 		return status{}, err
 	}
 	now := s.statusOf(c, err)
@@ -54,9 +55,15 @@ func unlessGone(err error) error {
 }
 
 // changeChildren changes nothing unless the spec is valid and each name that it needs is free or its own.
-func (o *operator) changeChildren(ctx context.Context, s *statefulService, c *children) error {
-	err := s.plan(c, o.sidecars())
+func (o *operator) changeChildren(ctx context.Context, s *statefulService, c *children) (err error) {
+	if s.isIdle() {
+		s.limits, err = o.limits(ctx, s.Metadata.Namespace)
+	}
+	err = cmp.Or(err, s.plan(c, o.sidecars()))
 	for _, one := range c.all() {
+		if kube.IsPassing(err) {
+			break
+		}
 		err = cmp.Or(err, o.read(ctx, s, one))
 	}
 	if err != nil {

@@ -2,13 +2,13 @@ package kubernetes
 
 import (
 	"crypto/sha256"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/holdfast-io/holdfast/internal/base/days"
 	"github.com/holdfast-io/holdfast/internal/cli/kubernetes/inject"
@@ -28,6 +28,7 @@ const (
 	annotationDemand = "holdfast.io/demand"
 
 	publicPort        = 80
+	metricsPort       = 9090
 	functionPortName  = "user-port"
 	functionPortFirst = 8080
 	// handoverSeconds is the time for which a pod with a sidecar outlives the start of the first
@@ -38,8 +39,8 @@ const (
 
 // Members of a StatefulService's spec that go to its pods: to all, or to those of the function.
 var (
-	forAllPods   = []string{"serviceAccountName", "imagePullSecrets", "nodeSelector", "tolerations", "priorityClassName"}
-	forFunctions = append([]string{"containers", "volumes", "initContainers", "affinity", "securityContext"}, forAllPods...)
+	forAllPods   = []string{"serviceAccountName", "imagePullSecrets", "nodeSelector", "tolerations", "priorityClassName", "securityContext"}
+	forFunctions = append([]string{"containers", "volumes", "initContainers", "affinity"}, forAllPods...)
 )
 
 // statefulService is Cloudstate's resource.
@@ -47,6 +48,8 @@ type statefulService struct {
 	Metadata kube.Metadata
 	Spec     object
 	Status   status
+
+	limits []inject.Limit // of its namespace, for a separate proxy
 }
 
 func (s *statefulService) isIdle() bool {
@@ -68,7 +71,7 @@ func (s *statefulService) app() string {
 // ignored returns the members of the spec that have no effect.
 func (s *statefulService) ignored() []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.Spec)), func(name string) bool {
-		return slices.Contains(forFunctions, name) || name == "replicas" && (!s.isIdle() || s.replicas() == 1)
+		return slices.Contains(forFunctions, name) || name == "sidecarResources" || name == "replicas" && (!s.isIdle() || s.replicas() == 1)
 	})
 }
 
@@ -120,12 +123,16 @@ func (s *statefulService) plan(c *children, sidecars inject.Config) error {
 	if function["name"] == nil || function["name"] == "" {
 		function["name"] = "user-function"
 	}
-	c.public.shape = serviceShape(object{labelProxy: name}, publicPort, inject.ProxyPort)
+	forProxy, err := s.proxyAnnotations()
+	if err != nil {
+		return err
+	}
+	c.public.shape = serviceShape(object{labelProxy: name}, inject.ProxyPort, servicePort{"http2", publicPort}, servicePort{"metrics", metricsPort})
 	own := object{labelService: name}
 	if !s.isIdle() {
 		setPort(function, inject.ProxyPort) // the webhook gives it to the proxy
 		c.function.shape = deployment{selector: own, labels: object{labelProxy: name}, pod: pod, replicas: s.replicas(),
-			podAnnotations: inject.ForPods(s.Metadata.Annotations)}.shape
+			podAnnotations: forProxy}.shape
 		return nil
 	}
 	text := s.Metadata.Annotations[annotationIdle]
@@ -139,14 +146,30 @@ func (s *statefulService) plan(c *children, sidecars inject.Config) error {
 	setVariable(function, "HOST", "0.0.0.0")
 	c.function.shape = deployment{selector: own, labels: object{labelAlone: "function"}, pod: pod, replicas: 1, scaled: true,
 		annotations: map[string]string{annotationIdle: text, annotationDemand: "cloudstate/" + s.app()}}.shape
-	c.private.shape = serviceShape(object{labelService: name, labelAlone: "function"}, port, port)
-	c.proxy.shape = s.proxy(sidecars, fmt.Sprintf("%s.%s.svc:%d", c.private.name, s.Metadata.Namespace, port), idle).shape
+	c.private.shape = serviceShape(object{labelService: name, labelAlone: "function"}, port, servicePort{"grpc", port})
+	address := fmt.Sprintf("%s.%s.svc:%d", c.private.name, s.Metadata.Namespace, port)
+	c.proxy.shape = s.proxy(sidecars, inject.Proxy{App: s.app(), Function: address, Idle: idle, Annotations: forProxy}).shape
 	return nil
 }
 
-// proxy returns the Deployment of the separate proxy for the function at an address.
-func (s *statefulService) proxy(sidecars inject.Config, function string, idle time.Duration) deployment {
-	proxy, volumes := inject.CloudstateProxy(sidecars, inject.Proxy{App: s.app(), Function: function, Idle: idle, Annotations: s.Metadata.Annotations})
+// proxyAnnotations returns the annotations that configure the proxy.
+func (s *statefulService) proxyAnnotations() (map[string]string, error) {
+	found := inject.ForPods(s.Metadata.Annotations)
+	if resources := s.Spec["sidecarResources"]; resources != nil {
+		text, _ := json.Marshal(resources) // it is decoded JSON
+		found[inject.OwnResources] = string(text)
+	}
+	if text, ok := found[inject.OwnResources]; ok {
+		if _, err := inject.ParseResources(text); err != nil {
+			return nil, fmt.Errorf("the resources of the proxy are %.200s: %w", text, err)
+		}
+	}
+	return found, nil
+}
+
+// proxy returns the Deployment of a separate proxy.
+func (s *statefulService) proxy(sidecars inject.Config, p inject.Proxy) deployment {
+	proxy, volumes := inject.CloudstateProxy(sidecars, p, s.pod(forFunctions), s.limits)
 	pod := s.pod(forAllPods)
 	pod["containers"], pod["volumes"], pod["automountServiceAccountToken"] = []object{proxy}, volumes, false
 	return deployment{selector: object{labelProxy: s.Metadata.Name, labelAlone: "proxy"}, pod: pod, replicas: 1}
@@ -245,13 +268,22 @@ func setOwn[V any](all object, own map[string]V) {
 	}
 }
 
-// serviceShape returns the shape of a Service. Its type and its addresses are left to the user.
-func serviceShape(selector object, port, target int) func(object, bool) {
+type servicePort struct {
+	name   string
+	number int
+}
+
+// serviceShape returns the shape of a Service whose ports have one target. Its type and its addresses are left to the user.
+func serviceShape(selector object, target int, ports ...servicePort) func(object, bool) {
 	return func(o object, _ bool) {
-		spec, wanted := member(o, "spec"), object{"name": "grpc", "port": port, "targetPort": target}
-		if old := objects(spec["ports"]); len(old) > 0 && old[0]["nodePort"] != nil {
-			wanted["nodePort"] = old[0]["nodePort"]
+		spec, wanted := member(o, "spec"), make([]object, len(ports))
+		old := objects(spec["ports"])
+		for i, port := range ports {
+			wanted[i] = object{"name": port.name, "port": port.number, "targetPort": target}
+			if i < len(old) && old[i]["nodePort"] != nil {
+				wanted[i]["nodePort"] = old[i]["nodePort"]
+			}
 		}
-		spec["selector"], spec["ports"] = selector, []object{wanted}
+		spec["selector"], spec["ports"] = selector, wanted
 	}
 }

@@ -11,7 +11,7 @@ import (
 // The values of status.summary.
 const (
 	summaryReady    = "Ready"    // all pods are of the current spec, and ready
-	summaryWaiting  = "Waiting"  // for pods
+	summaryWaiting  = "Waiting"  // for pods, or for the API server
 	summaryStopped  = "Stopped"  // spec.replicas is 0
 	summaryConflict = "Conflict" // another object has the name of a child
 	summaryFailed   = "Failed"   // a child or a pod was refused, or a rollout is stuck
@@ -110,6 +110,8 @@ func (s *statefulService) summary(c *children, err error) (summary, message stri
 	switch {
 	case errors.Is(err, errForeign):
 		return summaryConflict, err.Error()
+	case kube.IsPassing(err):
+		return summaryWaiting, err.Error()
 	case err != nil:
 		return summaryFailed, err.Error()
 	}

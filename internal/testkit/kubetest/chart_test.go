@@ -77,6 +77,9 @@ var variants = []struct {
 			"name: shop-mailers", "name: shop-big-pdfs", "--pool=Big_PDFs", "--server=https://shop:7070", "--slots=2", "--slots=16", "replicas: 0",
 			"--shutdown-timeout=600s", "GracePeriodSeconds: 615", `secretName: "t"`, `holdfast_pool_demand{pool="mailers"}`, "spec:\n  selector:\n    matchLabels: {\"app.kubernetes.io/component\":\"big-pdfs\"",
 		}, []string{"holdfast.io/idle"}},
+	{"own-user", "insecure=true,pools.a.slots=1,podSecurityContext.runAsUser=1000900000,podSecurityContext.fsGroup=7,podAnnotations.a=1,serviceAccountName=own," +
+		"priorityClassName=system-cluster-critical", 2, []string{`"runAsUser":1000900000`, `"a": "1"`, `serviceAccountName: "own"`, "priorityClassName"}, []string{"65532"}},
+	{"no-user", "insecure=true,pools.a.slots=1,podSecurityContext.runAsUser=null,podSecurityContext.fsGroup=null", 2, nil, []string{"runAsUser", `"fsGroup"`}},
 	{"monitored", secure + ",serviceMonitor.enabled=true,serviceMonitor.tokenSecret=t,serviceMonitor.caSecret=a,serviceMonitor.labels.release=prometheus", 1,
 		[]string{
 			"kind: ServiceMonitor", `"release":"prometheus"`, "matchLabels: {app.kubernetes.io/name: holdfast-all,", "scheme: https", `serverName: "shop"`,
@@ -123,6 +126,10 @@ func (s suite) testRefusals(t *testing.T) {
 		{open + "pools.mailers.slot=1", "pools.mailers.slot is unknown"},
 		{open + "pools.a_b.slots=1,pools.a-b.slots=1", "would both be the Deployment shop-a-b"},
 		{open + "pools.mailers.idle=5m", "set operator.enabled=true"},
+		{open + "tlsSecrett=a", "tlsSecrett is unknown"},
+		{open + "storage.clas=a", "storage.clas is unknown"},
+		{open + "workers.slot=1", "workers.slot is unknown"},
+		{open + "podSecurityContext.user=1", "podSecurityContext.user is unknown"},
 		{open + "operator.enable=true", "operator.enable is unknown"},
 		{open + "serviceMonitor.label=a", "serviceMonitor.label is unknown"},
 		{operator + "pools.mailers.idle=300", "pools.mailers.idle is 300"},

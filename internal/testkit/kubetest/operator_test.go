@@ -12,13 +12,14 @@ import (
 )
 
 // operated has the values of a release with the operator, whose pod never runs.
-const operated = secure + ",operator.enabled=true,operator.tokenSecret=t,operator.caSecret=a,workers.tokenSecret=t,pools.Mail.idle=1d5m"
+const operated = secure + ",operator.enabled=true,operator.tokenSecret=t,operator.caSecret=a,workers.tokenSecret=t,pools.Mail.idle=1d5m,operator.sidecarResources.limits.cpu=1"
 
 // The parts run in order, on one release.
 func (s suite) testOperator(t *testing.T) {
 	s.helm(t, "lint", "--strict", s.chart, "--set", operated)
 	checkTexts(t, s.install(t, "system", s.chart, "--set", operated),
-		[]string{"--server=https://shop.system.svc:7070", `holdfast.io/idle: "1d5m"`, `holdfast.io/demand: "pool/Mail"`}, []string{"--insecure"})
+		[]string{"--server=https://shop.system.svc:7070", "--drain-seconds=5", `--sidecar-resources={\"limits`,
+			`holdfast.io/idle: "1d5m"`, `holdfast.io/demand: "pool/Mail"`}, []string{"--insecure"})
 	s.pods(t, "system", 4)
 	t.Run("it has only the rights that it needs", s.testRights)
 	t.Run("only annotated pods need it", s.testDown)
@@ -51,6 +52,7 @@ var rights = map[[5]string]string{
 	{"", "pods", "", "users", ""}:                                                              "",
 	{"", "pods", "exec", "system", "shop-0"}:                                                   "",
 	{"", "serviceaccounts", "token", "system", ""}:                                             "",
+	{"", "limitranges", "", "users", ""}:                                                       "list",
 	{"", "configmaps", "", "users", ""}:                                                        "",
 	{"", "namespaces", "", "", ""}:                                                             "",
 	{"apiextensions.k8s.io", "customresourcedefinitions", "", "", ""}:                          "",

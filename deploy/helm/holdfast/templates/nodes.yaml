@@ -1,3 +1,4 @@
+{{- include "holdfast.checkValues" . }}
 {{- $cluster := .Values.databaseSecret }}
 {{- $secrets := dict "tls" .Values.tlsSecret "tokens" .Values.tokensSecret "encryption" .Values.encryptionSecret "database" $cluster }}
 {{- $replicas := int .Values.replicas }}
@@ -50,6 +51,12 @@ spec:
   template:
     metadata:
       labels: {{ include "holdfast.labels" . }}
+      {{- with $.Values.podAnnotations }}
+      annotations:
+        {{- range $key, $value := . }}
+        {{ quote $key }}: {{ quote $value }}
+        {{- end }}
+      {{- end }}
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -79,12 +86,13 @@ spec:
                 labelSelector: {matchLabels: {{ include "holdfast.labels" $ }} }
             {{- end }}
       {{- end }}
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 65532
-        fsGroup: 65532
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: {type: RuntimeDefault}
+      {{- with $.Values.priorityClassName }}
+      priorityClassName: {{ quote . }}
+      {{- end }}
+      {{- with $.Values.serviceAccountName }}
+      serviceAccountName: {{ quote . }}
+      {{- end }}
+      securityContext: {{ include "holdfast.podSecurityContext" (list $.Values (dict "fsGroupChangePolicy" "OnRootMismatch")) }}
       containers:
         - name: holdfast
           image: {{ quote .Values.image }}

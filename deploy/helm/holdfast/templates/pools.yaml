@@ -49,6 +49,12 @@ spec:
   template:
     metadata:
       labels: {{ $labels }}
+      {{- with $.Values.podAnnotations }}
+      annotations:
+        {{- range $key, $value := . }}
+        {{ quote $key }}: {{ quote $value }}
+        {{- end }}
+      {{- end }}
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -62,11 +68,13 @@ spec:
       {{- with $pool.tolerations }}
       tolerations: {{ toJson . }}
       {{- end }}
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 65532
-        fsGroup: 65532
-        seccompProfile: {type: RuntimeDefault}
+      {{- with $.Values.priorityClassName }}
+      priorityClassName: {{ quote . }}
+      {{- end }}
+      {{- with $.Values.serviceAccountName }}
+      serviceAccountName: {{ quote . }}
+      {{- end }}
+      securityContext: {{ include "holdfast.podSecurityContext" (list $.Values (dict)) }}
       containers:
         - name: worker
           image: {{ quote ($pool.image | default $.Values.image) }}

@@ -43,10 +43,13 @@ const (
 	ownDemand    = ownPrefix + "demand"
 )
 
+// OwnResources is the annotation with the resources of added containers.
+const OwnResources = ownPrefix + "resources"
+
 // ofPods lists the annotations of pods, and ofScaling those of Deployments.
 var (
 	ofPods = []string{karApp, karService, karActors, karAppPort, karRuntimePort, karVerbose, karExtraArgs, karContainer,
-		cloudstateEnabled, cloudstateService, ownNamespace, ownInsecure, ownKARPath}
+		cloudstateEnabled, cloudstateService, ownNamespace, ownInsecure, ownKARPath, OwnResources}
 	ofScaling = []string{ownIdle, ownDemand}
 )
 
@@ -170,6 +173,7 @@ func (f *findings) checkService(a annotations) {
 	f.checkIdle(a)
 	f.checkNamespace(a)
 	f.boolean(a, ownInsecure, false)
+	f.chosenResources(a)
 	for _, name := range []string{ownDemand, ownKARPath} {
 		if a.has(name) {
 			f.refuse(a, name, "it has no effect on a StatefulService: remove it")

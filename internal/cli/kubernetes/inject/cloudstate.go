@@ -2,6 +2,7 @@ package inject
 
 import (
 	"cmp"
+	"encoding/json"
 	"slices"
 	"strconv"
 	"time"
@@ -37,7 +38,7 @@ func CloudstateApp(namespace, name string, of map[string]string) string {
 // ForPods returns those annotations of a StatefulService that the template of its pods needs for the proxy.
 func ForPods(ofService map[string]string) map[string]string {
 	found := map[string]string{cloudstateEnabled: "true"}
-	for _, name := range []string{ownNamespace, ownInsecure} {
+	for _, name := range []string{ownNamespace, ownInsecure, OwnResources} {
 		if value, ok := ofService[name]; ok {
 			found[name] = value
 		}
@@ -53,32 +54,43 @@ type Proxy struct {
 	Annotations map[string]string // of the pod or the StatefulService
 }
 
-// CloudstateProxy returns the container of a proxy at ProxyPort, and the volumes that its pod needs.
-func CloudstateProxy(c Config, p Proxy) (container Object, volumes []Object) {
-	return c.proxy(p, port{Name: functionPortName, ContainerPort: ProxyPort}, 0)
+// CloudstateProxy returns the container of a proxy at ProxyPort, and the volumes that its pod needs. The
+// container fits the same rules as the pod of the function, which has a spec.
+func CloudstateProxy(c Config, proxy Proxy, spec Object, limits []Limit) (container Object, volumes []Object) {
+	p := &pod{findings: new(findings), config: c, limits: func() []Limit { return limits }}
+	p.Annotations = proxy.Annotations
+	text, _ := json.Marshal(spec)        // it is decoded JSON
+	_ = json.Unmarshal(text, &p.podSpec) // the API server names the mistakes of the spec
+	return p.proxy(proxy, port{Name: functionPortName, ContainerPort: ProxyPort}, drainFlag(min(c.DrainSeconds, graceSecondsDefault/2)))
 }
 
-func (c Config) proxy(p Proxy, public port, user int64) (container Object, volumes []Object) {
-	arguments := []string{"cloudstate", "run", "--app=" + p.App, "--listen=:" + strconv.Itoa(public.ContainerPort), "--user-function=" + p.Function}
-	if p.Idle > 0 {
-		arguments = append(arguments, "--idle="+max(p.Idle, idle.Min).String())
-	}
-	mounts := []mount{{Name: clientSecret, MountPath: clientDirectory, ReadOnly: true}}
-	volumes = []Object{optionalSecret(clientSecret, clientSecret)}
-	secure := cmp.Or(p.Annotations[ownInsecure], strconv.FormatBool(c.Insecure)) != "true"
-	if secure {
-		arguments = append(arguments, "--tls-cert="+portDirectory+"/tls.crt", "--tls-key="+portDirectory+"/tls.key", "--tokens="+portDirectory+"/tokens")
-		mounts = append(mounts, mount{Name: portSecret, MountPath: portDirectory, ReadOnly: true})
-		volumes = append(volumes, Object{"name": portSecret, "secret": Object{"secretName": portSecret, "defaultMode": 0o440}})
-	} else {
-		arguments = append(arguments, "--insecure")
-	}
-	container = c.container(proxyName, user, clientDirectory, arguments)
-	if secure {
+// mountPortSecret gives a container the files for its port, and returns their volume.
+func (p *pod) mountPortSecret(container Object) (volume Object) {
+	container["volumeMounts"] = append(container["volumeMounts"].([]mount), mount{Name: portSecret, MountPath: portDirectory, ReadOnly: true})
+	if p.SecurityContext.FSGroup == nil {
 		// Only the group may read tokens. It is the pod's fsGroup, which each container has, or else 0.
 		container["securityContext"].(Object)["runAsGroup"] = 0
 	}
-	container["ports"], container["volumeMounts"] = []port{public}, mounts
+	return Object{"name": portSecret, "secret": Object{"secretName": portSecret, "defaultMode": 0o440}}
+}
+
+func (p *pod) proxy(proxy Proxy, public port, flags []string) (container Object, volumes []Object) {
+	arguments := []string{"cloudstate", "run", "--app=" + proxy.App, "--listen=:" + strconv.Itoa(public.ContainerPort), "--user-function=" + proxy.Function}
+	if proxy.Idle > 0 {
+		arguments = append(arguments, "--idle="+max(proxy.Idle, idle.Min).String())
+	}
+	secure := cmp.Or(proxy.Annotations[ownInsecure], strconv.FormatBool(p.config.Insecure)) != "true"
+	if secure {
+		arguments = append(arguments, "--tls-cert="+portDirectory+"/tls.crt", "--tls-key="+portDirectory+"/tls.key", "--tokens="+portDirectory+"/tokens")
+	} else {
+		arguments = append(arguments, "--insecure")
+	}
+	container = p.container(proxyName, clientDirectory, append(arguments, flags...))
+	container["ports"], container["volumeMounts"] = []port{public}, []mount{{Name: clientSecret, MountPath: clientDirectory, ReadOnly: true}}
+	volumes = []Object{optionalSecret(clientSecret, clientSecret)}
+	if secure {
+		volumes = append(volumes, p.mountPortSecret(container))
+	}
 	container["livenessProbe"] = liveness(httpGet("/healthz", public.ContainerPort, secure))
 	container["readinessProbe"] = Object{"httpGet": httpGet("/readyz", public.ContainerPort, secure), "periodSeconds": 2, "timeoutSeconds": 5}
 	return container, volumes
@@ -88,6 +100,7 @@ func (p *pod) injectCloudstate(a annotations) {
 	p.boolean(a, ownInsecure, false)
 	service := p.serviceName(a)
 	if p.has(proxyName, cloudstateEnabled) {
+		p.followNamespace(proxyName, "--app=")
 		return
 	}
 	function, taken := p.function()
@@ -108,8 +121,8 @@ func (p *pod) injectCloudstate(a annotations) {
 	}
 	p.setVariable(function, "PORT", strconv.Itoa(private))
 	p.defaultVariable(function, "HOST", "127.0.0.1") // on other addresses, callers would get past the proxy's login
-	sidecar, volumes := p.config.proxy(Proxy{App: a.app(p.namespace, service), Function: "127.0.0.1:" + strconv.Itoa(private), Annotations: a},
-		public, p.SecurityContext.RunAsUser)
+	sidecar, volumes := p.proxy(Proxy{App: a.app(p.namespace, service), Function: "127.0.0.1:" + strconv.Itoa(private), Annotations: a},
+		public, p.drain(true))
 	for _, volume := range volumes {
 		p.addVolume(volume)
 	}
@@ -122,6 +135,12 @@ func (p *pod) serviceName(a annotations) string {
 		p.checkLabel(a, cloudstateService)
 	}
 	if name := cmp.Or(a[cloudstateService], p.Labels[cloudstateService]); name != "" {
+		return name
+	}
+	// Knative sets app to the name of the revision. One that the user has set already names stored state.
+	const knative = "serving.knative.dev/"
+	name := cmp.Or(p.Labels[knative+"service"], p.Labels[knative+"configuration"])
+	if name != "" && (p.Labels["app"] == "" || p.Labels["app"] == p.Labels[knative+"revision"]) {
 		return name
 	}
 	for _, label := range []string{"app", "app.kubernetes.io/name"} {
@@ -141,14 +160,29 @@ func (p *pod) function() (function, taken int) {
 			return i, taken
 		}
 	}
-	function = max(0, slices.IndexFunc(p.Containers, func(c container) bool { return c.Name == functionName }))
-	return function, slices.IndexFunc(p.Containers[function].Ports, func(p port) bool { return p.Protocol == "" || p.Protocol == "TCP" })
+	function = slices.IndexFunc(p.Containers, func(c container) bool { return c.Name == functionName })
+	if function < 0 {
+		function = 0
+		for i, c := range p.Containers { // Cloudstate takes the last one
+			if slices.ContainsFunc(c.Ports, isTCP) {
+				function = i
+			}
+		}
+		if len(p.Containers) > 1 {
+			p.warn("container %s is taken for the function: to choose, name the function's port %s", p.Containers[function].Name, functionPortName)
+		}
+	}
+	return function, slices.IndexFunc(p.Containers[function].Ports, isTCP)
 }
 
+func isTCP(p port) bool { return p.Protocol == "" || p.Protocol == "TCP" }
+
 func (p *pod) declares(number int) bool {
-	return slices.ContainsFunc(slices.Concat(p.Containers, p.InitContainers), func(c container) bool {
-		return slices.ContainsFunc(c.Ports, func(p port) bool { return p.ContainerPort == number })
-	})
+	return slices.ContainsFunc(slices.Concat(p.Containers, p.InitContainers), func(c container) bool { return c.declares(number) })
+}
+
+func (c *container) declares(number int) bool {
+	return slices.ContainsFunc(c.Ports, func(p port) bool { return p.ContainerPort == number })
 }
 
 // keepProbes gives the probes of a container the number of a port that has left it. The kubelet looks for
@@ -176,6 +210,7 @@ func (p *pod) moveProbes(index, private, public int) {
 var probeNames = []string{"startupProbe", "livenessProbe", "readinessProbe"}
 
 // probes returns the probes in the order of probeNames.
-func (c *container) probes() []probe {
-	return []probe{c.StartupProbe, c.LivenessProbe, c.ReadinessProbe}
+func (c *container) probes() []*probe {
+	none := new(probe)
+	return []*probe{cmp.Or(c.StartupProbe, none), cmp.Or(c.LivenessProbe, none), cmp.Or(c.ReadinessProbe, none)}
 }

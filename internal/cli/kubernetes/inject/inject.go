@@ -5,16 +5,18 @@
 // Invariants:
 //
 //  1. A pod that has passed the webhook passes it again without a change.
-//  2. A patch only adds, except for the port that the proxy takes from a user function, and its probes.
+//  2. A patch only adds, except for the port that the proxy takes from a user function, its probes, and
+//     the namespace in a copied pod.
 //  3. The name of an application begins with its namespace, unless an annotation says otherwise.
 //  4. A port is open without TLS and a login only if the operator or an annotation asks for that.
 //  5. The text of an annotation reaches its process unchanged, or is refused.
 //
-// The package sends no request, so it reads no Secret: the kubelet mounts them.
+// The package reads no Secret: the kubelet mounts them.
 package inject
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -30,8 +32,13 @@ import (
 type Config struct {
 	Image    string       // its entry point is the command holdfast
 	Server   string       // the address of Holdfast, unless a Secret of the namespace has another
-	Insecure bool         // the ports of proxies need neither TLS nor a login, unless an annotation says so
+	Insecure bool         // the ports of sidecars and proxies need neither TLS nor a login, unless an annotation says so
 	Log      *slog.Logger // default slog.Default()
+
+	DrainSeconds int        // for which a pod serves after its deletion, unless it has its own pause
+	Resources    *Resources // unless an annotation has others; nil: they follow the pod
+
+	Limits func(ctx context.Context, namespace string) ([]Limit, error) // reads LimitRanges; nil: there are none
 }
 
 // reviewBytesMax is room for an object and its old version, each of the 3 MiB that an API server accepts.
@@ -96,16 +103,16 @@ func (c Config) serve(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	w.Header().Set("Content-Type", "application/json")
-	answer := review{APIVersion: reviewVersion, Kind: "AdmissionReview", Response: c.answer(asked.Request)}
+	answer := review{APIVersion: reviewVersion, Kind: "AdmissionReview", Response: c.answer(r.Context(), asked.Request)}
 	_ = json.NewEncoder(w).Encode(answer) // the API server reports a broken connection
 }
 
-func (c Config) answer(r *request) *response {
+func (c Config) answer(ctx context.Context, r *request) *response {
 	answer := &response{UID: r.UID, Allowed: true}
 	if r.Object == nil { // a deletion
 		return answer
 	}
-	found := c.examine(r, r.Object)
+	found := c.examine(ctx, r, r.Object)
 	answer.Warnings = found.warnings
 	switch refusal := found.refusal(); {
 	case refusal == "":
@@ -113,7 +120,7 @@ func (c Config) answer(r *request) *response {
 			answer.PatchType = "JSONPatch"
 			answer.Patch, _ = json.Marshal(found.patch) // it has only texts, numbers and decoded JSON
 		}
-	case r.OldObject != nil && c.examine(r, r.OldObject).refusal() == refusal:
+	case r.OldObject != nil && c.examine(ctx, r, r.OldObject).refusal() == refusal:
 		// An object from before the webhook can still be changed, and lose its finalizers.
 		answer.Warnings = append(answer.Warnings, found.mistakes...)
 	default:
@@ -125,7 +132,7 @@ func (c Config) answer(r *request) *response {
 }
 
 // examine checks an object, and makes the patch for its pod.
-func (c Config) examine(r *request, o *object) *findings {
+func (c Config) examine(ctx context.Context, r *request, o *object) *findings {
 	found, template := new(findings), o
 	for next := o; next != nil; next = cmp.Or(next.Spec.JobTemplate, next.Spec.Template) {
 		template = next
@@ -138,6 +145,16 @@ func (c Config) examine(r *request, o *object) *findings {
 		found.checkOwner(kind, o.Metadata.Annotations, template.Metadata.Annotations)
 	}
 	p := &pod{findings: found, config: c, namespace: r.Namespace, Metadata: template.Metadata, podSpec: template.Spec.podSpec}
+	p.limits = func() []Limit {
+		if c.Limits == nil || template != o { // the patch of a template is not used
+			return nil
+		}
+		limits, err := c.Limits(ctx, r.Namespace)
+		if err != nil {
+			p.warn("the added container may not fit the namespace: %v", err)
+		}
+		return limits
+	}
 	p.inject()
 	return found
 }

@@ -154,7 +154,7 @@ func TestKARGetsASidecar(t *testing.T) {
 		"metadata labels", `{cloudstate.io/stateful-service: cart, kar.ibm.com/app: hello, kar.ibm.com/service: greeter}`,
 		"spec containers * name", `[kar, main]`,
 		"spec containers 0 args", `[kar, run, -app=shop.hello, -kubernetes_mode, -app_port=9080, -runtime_port=3500, -service=greeter, "-actors=A,B",
-			-v=Debug, -h2c, -actor_collector_interval, 1d]`,
+			-v=Debug, -h2c, -actor_collector_interval, 1d, -app_probes]`,
 		"spec containers 0 env * value", `["https://holdfast.system:7070", /var/run/secrets/kar.ibm.com]`,
 		"spec containers 0 ports", `[{name: kar, containerPort: 3500}]`,
 		"spec containers 0 livenessProbe httpGet", `{path: /kar/v1/system/health, port: 3500}`,
@@ -238,7 +238,7 @@ func TestPortIsInsecureOnlyIfAsked(t *testing.T) {
 		annotations string
 		want        bool
 	}{
-		{false, kar, false}, {true, kar, false}, {true, inside, false}, {false, cloudstate, false}, {true, cloudstate, true},
+		{false, kar, false}, {true, kar, true}, {true, inside, true}, {true, kar + `holdfast.io/insecure: "false"`, false}, {false, cloudstate, false}, {true, cloudstate, true},
 		{false, cloudstate + `holdfast.io/insecure: "true"`, true}, {true, cloudstate + `holdfast.io/insecure: "false"`, false},
 	} {
 		open := config
@@ -247,7 +247,7 @@ func TestPortIsInsecureOnlyIfAsked(t *testing.T) {
 			t.Errorf("%+v: got %s", c, spec)
 		}
 	}
-	container, volumes := inject.CloudstateProxy(config, inject.Proxy{App: "shop.cart", Function: "cart:8080", Idle: time.Minute})
+	container, volumes := inject.CloudstateProxy(config, inject.Proxy{App: "shop.cart", Function: "cart:8080", Idle: time.Minute}, nil, nil)
 	expect(t, parse(t, string(encode([]any{container, volumes}))), "0 args 5", "--idle=1m0s", "0 args 8", "--tokens=/var/run/secrets/holdfast.io/proxy/tokens",
 		"0 readinessProbe httpGet", `{path: /readyz, port: 8013, scheme: HTTPS}`, "0 securityContext runAsGroup", "0",
 		"1 * secret", `[{secretName: holdfast-client, optional: true}, {secretName: holdfast-proxy, defaultMode: 288}]`)
@@ -345,6 +345,9 @@ func TestWrongAnnotationIsRefusedWithItsNameAndValue(t *testing.T) {
 		{inside, "kar.ibm.com/actors", "A*", "the shell"},
 		{inside, "holdfast.io/kar-path", "bin/kar", "absolute path"},
 		{kar, "holdfast.io/kar-path", "/bin/kar", "it needs"},
+		{kar, "holdfast.io/resources", `{"limit":{}}`, "want JSON"},
+		{kar, "holdfast.io/resources", `{"limits":{"memory":"1GB"}}`, "want an amount"},
+		{kar, "holdfast.io/resources", `{"limits":{"cpu":1},"requests":{"cpu":2}}`, "above its limit"},
 		{kar, "holdfast.io/namespace", "a.b", "name of a namespace"},
 		{kar, "holdfast.io/idle", "5m", "metadata of a Deployment"},
 		{kar, "cloudstate.io/enabled", "true", "one of the two"},

@@ -38,6 +38,7 @@ func KARApp(namespace string, ofPod map[string]string) string {
 // karLine is the command line of a sidecar, without -app.
 type karLine struct {
 	flags                []string
+	given                []string // the names of the flags in extraArgs
 	appPort, runtimePort int
 	inside               bool // the image runs the sidecar
 	secure               bool // its port has TLS
@@ -45,6 +46,9 @@ type karLine struct {
 
 func (p *pod) injectKAR(a annotations) {
 	line := p.karLine(a)
+	if p.boolean(a, ownInsecure, p.config.Insecure) && !line.secure && !slices.Contains(line.given, "insecure") {
+		line.flags = append(line.flags, "-insecure")
+	}
 	p.addLabel(karApp, a[karApp])
 	p.addLabel(karService, a[karService])
 	p.addVolume(optionalSecret(karVolume, karSecret))
@@ -60,16 +64,30 @@ func (p *pod) injectKAR(a annotations) {
 			p.addMount(i, credentials)
 		}
 	}
-	if line.inside {
+	switch {
+	case line.inside:
 		p.replaceKAR(a, line)
-	} else if !p.has(karSidecar, karApp) {
-		arguments := slices.Concat([]string{"kar", "run", "-app=" + KARApp(p.namespace, a)}, line.flags)
-		sidecar := p.config.container(karSidecar, p.SecurityContext.RunAsUser, karCredentials, arguments)
-		sidecar["ports"] = []port{{Name: karSidecar, ContainerPort: line.runtimePort}}
-		sidecar["volumeMounts"] = []mount{credentials}
-		sidecar["livenessProbe"] = liveness(httpGet("/kar/v1/system/health", line.runtimePort, line.secure))
-		p.addSidecar("0", sidecar)
+	case p.has(karSidecar, karApp):
+		p.followNamespace(karSidecar, "-app=")
+	default:
+		p.addKAR(a, line, credentials)
 	}
+}
+
+func (p *pod) addKAR(a annotations, line karLine, credentials mount) {
+	drain := p.drain(a[karActors]+a[karService] != "")
+	if slices.Contains(line.given, "drain") {
+		drain = nil
+	}
+	arguments := slices.Concat([]string{"kar", "run", "-app=" + KARApp(p.namespace, a)}, line.flags, drain, p.probeApplication(line))
+	sidecar := p.container(karSidecar, karCredentials, arguments)
+	sidecar["ports"] = []port{{Name: karSidecar, ContainerPort: line.runtimePort}}
+	sidecar["volumeMounts"] = []mount{credentials}
+	if strings.Contains(a[karExtraArgs], portDirectory) {
+		p.addVolume(p.mountPortSecret(sidecar))
+	}
+	sidecar["livenessProbe"] = liveness(httpGet("/kar/v1/system/health", line.runtimePort, line.secure))
+	p.addSidecar("0", sidecar)
 }
 
 // replaceKAR puts our binary over the one of each image. The other files of that directory stay.
@@ -93,7 +111,7 @@ func (p *pod) replaceKAR(a annotations, line karLine) {
 	}
 	p.addVolume(Object{"name": karInstaller, "emptyDir": Object{}})
 	if !p.has(karInstaller, karContainer) {
-		installer := p.config.container(karInstaller, p.SecurityContext.RunAsUser, "", []string{"kar", "install", "/copy/kar"})
+		installer := p.container(karInstaller, "", []string{"kar", "install", "/copy/kar"})
 		installer["volumeMounts"] = []mount{{Name: karInstaller, MountPath: "/copy"}}
 		p.insert("/spec/initContainers", len(p.InitContainers), "0", installer)
 	}
@@ -137,12 +155,13 @@ func (f *findings) karLine(a annotations) karLine {
 			}
 		}
 	}
-	line.flags, line.secure = append(line.flags, extra...), f.checkExtra(a, extra)
+	line.flags, line.given = append(line.flags, extra...), f.checkExtra(a, extra)
+	line.secure = slices.Contains(line.given, "tls-cert")
 	return line
 }
 
-// checkExtra checks further flags, and reports whether they give the sidecar's port TLS.
-func (f *findings) checkExtra(a annotations, extra []string) (secure bool) {
+// checkExtra checks further flags, and returns their names.
+func (f *findings) checkExtra(a annotations, extra []string) []string {
 	given, err := karcli.FlagsOfRun(extra)
 	if err != nil {
 		f.refuse(a, karExtraArgs, "%v: want flags of 'holdfast kar run', separated by commas", err)
@@ -157,7 +176,7 @@ func (f *findings) checkExtra(a annotations, extra []string) (secure bool) {
 			f.refuse(a, karExtraArgs, "-idle does not stop a pod: give its Deployment the annotation %s", ownIdle)
 		}
 	}
-	return slices.Contains(given, "tls-cert")
+	return given
 }
 
 // list splits a text at its commas.

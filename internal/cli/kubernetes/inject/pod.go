@@ -15,16 +15,26 @@ type podSpec struct {
 	Containers, InitContainers []container
 	Volumes, ImagePullSecrets  []named
 	RestartPolicy              string
-	SecurityContext            struct{ RunAsUser int64 }
+	SecurityContext            identity
+	Resources                  Resources
+
+	TerminationGracePeriodSeconds *int
 }
 
-type container struct {
-	Name         string
-	Env          []variable
-	Ports        []port
-	VolumeMounts []mount
+// identity is a part of the securityContext of a pod or a container.
+type identity struct{ RunAsUser, RunAsGroup, FSGroup *int64 }
 
-	StartupProbe, LivenessProbe, ReadinessProbe probe
+type container struct {
+	Name            string
+	Env             []variable
+	Ports           []port
+	VolumeMounts    []mount
+	Args            []string
+	Resources       Resources
+	Lifecycle       *lifecycle
+	SecurityContext identity
+
+	StartupProbe, LivenessProbe, ReadinessProbe *probe
 }
 
 type named struct {
@@ -72,6 +82,7 @@ type pod struct {
 	podSpec
 	config    Config
 	namespace string
+	limits    func() []Limit // of the namespace
 }
 
 func (p *pod) inject() {
@@ -87,7 +98,7 @@ func (p *pod) inject() {
 			p.refuse(a, name, "it needs the annotation %s", karApp)
 		case name == ownKARPath && a[karContainer] != "false":
 			p.refuse(a, name, `it needs the annotation %s: "false"`, karContainer)
-		case name == ownInsecure && !forCloudstate, name == ownNamespace && !forCloudstate && !forKAR:
+		case strings.HasPrefix(name, ownPrefix) && !forCloudstate && !forKAR:
 			p.warn("annotation %s has no effect on this pod", name)
 		}
 	}
@@ -196,12 +207,12 @@ func (p *pod) has(name, annotation string) bool {
 // addSidecar adds a container at an index. In a pod that is meant to end, it becomes an init container that
 // keeps running: the kubelet starts the others after its first probe, and ends it after them.
 func (p *pod) addSidecar(index string, sidecar Object) {
-	if p.RestartPolicy != "Never" && p.RestartPolicy != "OnFailure" {
+	if !p.ends() {
 		p.insert("/spec/containers", len(p.Containers), index, sidecar)
 		return
 	}
 	sidecar["restartPolicy"] = "Always"
-	sidecar["startupProbe"] = Object{"httpGet": sidecar["livenessProbe"].(Object)["httpGet"], "periodSeconds": 1, "failureThreshold": startSecondsMax}
+	sidecar["startupProbe"] = startup(sidecar["livenessProbe"].(Object)["httpGet"].(Object))
 	p.insert("/spec/initContainers", len(p.InitContainers), "-", sidecar)
 }
 
@@ -213,22 +224,37 @@ const (
 )
 
 // container returns a container of our image that fits the Pod Security level "restricted". It finds its
-// credentials in a directory. The user is that of the pod, which a policy may demand, or 0 for our own.
-func (c Config) container(name string, user int64, credentials string, arguments []string) Object {
+// credentials in a directory.
+func (p *pod) container(name, credentials string, arguments []string) Object {
 	literals := make([]string, len(arguments))
 	for i, argument := range arguments {
 		literals[i] = literal(argument)
 	}
 	return Object{
-		"name": name, "image": c.Image, "args": literals,
-		"env":       []variable{{"HOLDFAST_SERVER", literal(c.Server)}, {runner.ClientDirectory, credentials}},
-		"resources": Object{"requests": Object{"cpu": "50m", "memory": "64Mi"}},
-		"securityContext": Object{
-			"runAsNonRoot": true, "runAsUser": cmp.Or(user, imageUser), "allowPrivilegeEscalation": false, "readOnlyRootFilesystem": true,
-			"capabilities": Object{"drop": []string{"ALL"}}, "seccompProfile": Object{"type": "RuntimeDefault"},
-		},
+		"name": name, "image": p.config.Image, "args": literals,
+		"env":       []variable{{"HOLDFAST_SERVER", literal(p.config.Server)}, {runner.ClientDirectory, credentials}},
+		"resources": p.resources(), "securityContext": p.securityContext(),
 		"terminationMessagePolicy": "FallbackToLogsOnError",
 	}
+}
+
+// securityContext has the user and the group of the application, which a policy may demand. The user is never root.
+func (p *pod) securityContext() Object {
+	security := Object{
+		"runAsNonRoot": true, "allowPrivilegeEscalation": false, "readOnlyRootFilesystem": true,
+		"capabilities": Object{"drop": []string{"ALL"}}, "seccompProfile": Object{"type": "RuntimeDefault"},
+	}
+	user, group := p.SecurityContext.RunAsUser, p.SecurityContext.RunAsGroup
+	for _, c := range p.Containers {
+		user, group = cmp.Or(user, c.SecurityContext.RunAsUser), cmp.Or(group, c.SecurityContext.RunAsGroup)
+	}
+	if user != nil {
+		security["runAsUser"] = cmp.Or(*user, imageUser)
+	}
+	if group != nil {
+		security["runAsGroup"] = *group
+	}
+	return security
 }
 
 // optionalSecret returns a volume that is empty while the namespace lacks the Secret.
@@ -242,6 +268,10 @@ func httpGet(path string, port int, secure bool) Object {
 		get["scheme"] = "HTTPS"
 	}
 	return get
+}
+
+func startup(get Object) Object {
+	return Object{"httpGet": get, "periodSeconds": 1, "failureThreshold": startSecondsMax}
 }
 
 // liveness returns a probe that restarts a container after a minute without an answer.

@@ -26,6 +26,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"strconv"
 	"strings"
 	"time"
 
@@ -44,6 +45,8 @@ const (
 	pingAfter = 20 * time.Second
 	// errorBytesMax limits the body of a refusal; it lists each invalid field.
 	errorBytesMax = 64 << 10
+	// retryAfterMax bounds the pause that an answer can ask for, so that a wrong header does not stop the operator.
+	retryAfterMax = 5 * time.Minute
 
 	accountDir = "/var/run/secrets/kubernetes.io/serviceaccount/"
 )
@@ -212,6 +215,12 @@ func (c *Client) send(ctx context.Context, method, path, contentType string, bod
 		refusal.Message = fmt.Sprintf("%s %s: %s: %.200q", method, path, response.Status, bytes.TrimSpace(text))
 	}
 	refusal.Code = response.StatusCode
+	after := response.Header.Get("Retry-After")
+	if seconds, err := strconv.ParseUint(after, 10, 32); err == nil {
+		refusal.after = time.Duration(seconds) * time.Second
+	} else if at, err := http.ParseTime(after); err == nil {
+		refusal.after = time.Until(at)
+	}
 	return nil, refusal
 }
 
@@ -220,6 +229,8 @@ type Error struct {
 	Code    int    `json:"code"`   // of HTTP
 	Reason  string `json:"reason"` // such as AlreadyExists
 	Message string `json:"message"`
+
+	after time.Duration // from Retry-After
 }
 
 // Error returns the API server's message, which names the object.
@@ -231,4 +242,20 @@ func Code(err error) int {
 		return refusal.Code
 	}
 	return 0
+}
+
+// RetryAfter returns the pause that a refusal asks for, or 0.
+func RetryAfter(err error) time.Duration {
+	if refusal, ok := errors.AsType[*Error](err); ok {
+		return min(max(refusal.after, 0), retryAfterMax)
+	}
+	return 0
+}
+
+// IsPassing reports whether an error is about the API server or the way to it, and not about an object.
+func IsPassing(err error) bool {
+	_, ofNetwork := errors.AsType[net.Error](err)
+	code := Code(err)
+	return ofNetwork || errors.Is(err, io.ErrUnexpectedEOF) || code >= http.StatusInternalServerError ||
+		code == http.StatusTooManyRequests || code == http.StatusUnauthorized
 }

@@ -102,7 +102,7 @@ func (c *Client) Watch(ctx context.Context, path string, report func(Event)) {
 		if time.Since(began) >= pauseMax {
 			pause = pauseFirst
 		}
-		if !retry.Sleep(ctx, pause/2+rand.N(pause/2)) {
+		if !retry.Sleep(ctx, max(pause/2+rand.N(pause/2), RetryAfter(err))) {
 			return
 		}
 	}

@@ -169,7 +169,7 @@ func (s *scaler) scale(ctx context.Context, t target, replicas int) {
 	s.mu.Lock()
 	if now := s.targets[t.key]; now != nil && err != nil {
 		now.pause = min(max(2*now.pause, pollPause), pauseMax)
-		now.retry = time.Now().Add(now.pause)
+		now.retry = time.Now().Add(max(now.pause, kube.RetryAfter(err)))
 	} else if now != nil {
 		if now.pause = 0; now.version == t.version { // or the watch was first
 			now.replicas, now.version, now.running = replicas, scaled.Metadata.ResourceVersion, time.Now()

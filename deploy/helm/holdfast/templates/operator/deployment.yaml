@@ -1,6 +1,6 @@
 {{- /* After helm upgrade --reuse-values, the defaults of values.yaml may be missing. */}}
 {{- $operator := .Values.operator | default dict }}
-{{- include "holdfast.checkMembers" (list "operator" $operator "enabled image server tokenSecret caSecret url resources nodeSelector tolerations") }}
+{{- include "holdfast.checkMembers" (list "operator" $operator "enabled image server tokenSecret caSecret url sidecarResources resources nodeSelector tolerations") }}
 {{- if $operator.enabled }}
 {{- if and .Values.tokensSecret (not $operator.tokenSecret) }}
 {{- fail "the operator needs a token: set operator.tokenSecret" }}
@@ -38,9 +38,16 @@ spec:
   template:
     metadata:
       labels: {{ $labels }}
+      {{- with $.Values.podAnnotations }}
+      annotations:
+        {{- range $key, $value := . }}
+        {{ quote $key }}: {{ quote $value }}
+        {{- end }}
+      {{- end }}
     spec:
       serviceAccountName: {{ $name }}
       enableServiceLinks: false
+      terminationGracePeriodSeconds: {{ add (int .Values.drainSeconds) 30 }}
       {{- with .Values.imagePullSecrets }}
       imagePullSecrets: {{ toJson . }}
       {{- end }}
@@ -52,11 +59,10 @@ spec:
       {{- end }}
       topologySpreadConstraints:
         - {topologyKey: kubernetes.io/hostname, maxSkew: 1, whenUnsatisfiable: ScheduleAnyway, labelSelector: {matchLabels: {{ $labels }} } }
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 65532
-        fsGroup: 65532
-        seccompProfile: {type: RuntimeDefault}
+      {{- with $.Values.priorityClassName }}
+      priorityClassName: {{ quote . }}
+      {{- end }}
+      securityContext: {{ include "holdfast.podSecurityContext" (list $.Values (dict)) }}
       containers:
         - name: operator
           image: {{ quote $image }}
@@ -79,6 +85,14 @@ spec:
             {{- end }}
             {{- if .Values.insecure }}
             - --insecure
+            {{- end }}
+            {{- with $operator.sidecarResources }}
+            - {{ print "--sidecar-resources=" (toJson .) | quote }}
+            {{- end }}
+            {{- with int .Values.drainSeconds }}
+            - --drain-seconds={{ . }}
+          lifecycle:
+            preStop: {sleep: {seconds: {{ . }} } }
             {{- end }}
           ports:
             - {name: webhook, containerPort: 9443}

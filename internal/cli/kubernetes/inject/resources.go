@@ -1,0 +1,144 @@
+package inject
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+	"regexp"
+	"strconv"
+	"strings"
+)
+
+// This file gives an added container resources that fit the rules which its pod has fitted.
+
+// Quantities has an amount for each resource: a text such as 64Mi, or a number.
+type Quantities map[string]any
+
+// Resources are those of a container.
+type Resources struct {
+	Requests Quantities `json:"requests,omitempty"`
+	Limits   Quantities `json:"limits,omitempty"`
+}
+
+// Limit is an item of a LimitRange.
+type Limit struct {
+	Type                               string
+	Min, Default, MaxLimitRequestRatio Quantities
+}
+
+var (
+	quantity = regexp.MustCompile(`^\+?((?:\d+\.?\d*|\.\d+)(?:[eE][-+]?\d+)?)([numkMGTPE]?|[KMGTPE]i)$`)
+	factors  = map[string]float64{"n": 1e-9, "u": 1e-6, "m": 1e-3, "": 1, "k": 1e3, "M": 1e6, "G": 1e9, "T": 1e12, "P": 1e15, "E": 1e18,
+		"Ki": 1 << 10, "Mi": 1 << 20, "Gi": 1 << 30, "Ti": 1 << 40, "Pi": 1 << 50, "Ei": 1 << 60}
+)
+
+// milli returns the thousandths of a resource, or 0 if it has no valid amount.
+func (q Quantities) milli(name string) float64 {
+	parts := quantity.FindStringSubmatch(fmt.Sprint(q[name]))
+	if parts == nil {
+		return 0
+	}
+	number, _ := strconv.ParseFloat(parts[1], 64) // the API server refuses one that is out of range
+	return math.Round(number * factors[parts[2]] * 1000)
+}
+
+// ParseResources reads resources from JSON.
+func ParseResources(text string) (*Resources, error) {
+	r, decoder := new(Resources), json.NewDecoder(strings.NewReader(text))
+	decoder.DisallowUnknownFields()
+	if decoder.Decode(r) != nil || !json.Valid([]byte(text)) {
+		return nil, errors.New(`want JSON such as {"requests":{"cpu":"100m"},"limits":{"memory":"256Mi"}}`)
+	}
+	for _, amounts := range []Quantities{r.Requests, r.Limits} {
+		for name, amount := range amounts {
+			if !quantity.MatchString(fmt.Sprint(amount)) {
+				return nil, fmt.Errorf("%.100s is %.100q: want an amount such as 100m or 256Mi", name, fmt.Sprint(amount))
+			}
+			if r.Limits[name] != nil && r.Requests.milli(name) > r.Limits.milli(name) {
+				return nil, fmt.Errorf("the request of %.100s is above its limit: raise the limit", name)
+			}
+		}
+	}
+	return r, nil
+}
+
+// need is the use of a resource by an added container, in thousandths.
+type need struct {
+	name           string
+	request, limit float64
+	step           float64 // the least amount
+	unit           string  // of step
+}
+
+// needs has small requests, and the limit of memory that Cloudstate gives its proxy.
+var needs = []need{{"cpu", 50, 500, 1, "m"}, {"memory", 64 << 20 * 1000, 512 << 20 * 1000, 1000, ""}}
+
+// resources returns those of an added container: the chosen ones, or else ones that keep the pod's class of service.
+func (p *pod) resources() *Resources {
+	if chosen := cmp.Or(p.chosenResources(p.Annotations), p.config.Resources); chosen != nil {
+		return chosen
+	}
+	r, named, guaranteed := &Resources{Quantities{}, Quantities{}}, false, true
+	for _, c := range p.Containers {
+		named = named || len(c.Resources.Requests)+len(c.Resources.Limits) > 0
+		for _, n := range needs {
+			limit := c.Resources.Limits.milli(n.name)
+			guaranteed = guaranteed && limit > 0 && cmp.Or(c.Resources.Requests.milli(n.name), limit) == limit
+		}
+	}
+	if !named || len(p.Resources.Requests)+len(p.Resources.Limits) > 0 { // those of a pod are for all its containers
+		return r
+	}
+	rules := p.limits()
+	for _, n := range needs {
+		request, limit := n.fit(p.Containers, rules)
+		if guaranteed {
+			request = limit
+		}
+		if r.Requests[n.name] = n.text(request); limit > 0 {
+			r.Limits[n.name] = n.text(limit)
+		}
+	}
+	return r
+}
+
+func (f *findings) chosenResources(a annotations) *Resources {
+	if !a.has(OwnResources) {
+		return nil
+	}
+	r, err := ParseResources(a[OwnResources])
+	if err != nil {
+		f.refuse(a, OwnResources, "%v", err)
+	}
+	return r
+}
+
+// fit returns a request, and a limit if all containers have one. The limit is at most their largest, which fits each maximum.
+func (n need) fit(containers []container, rules []Limit) (request, limit float64) {
+	least, byDefault, ratio := 0.0, 0.0, math.Inf(1)
+	for _, rule := range rules {
+		if rule.Type == "Container" {
+			least, byDefault = max(least, rule.Min.milli(n.name)), cmp.Or(byDefault, rule.Default.milli(n.name))
+		}
+		ratio = min(ratio, cmp.Or(rule.MaxLimitRequestRatio.milli(n.name)/1000, ratio))
+	}
+	for _, c := range containers {
+		own := cmp.Or(c.Resources.Limits.milli(n.name), byDefault)
+		if own == 0 {
+			return max(n.request, least), 0
+		}
+		limit = max(limit, own)
+	}
+	limit = max(min(limit, max(n.limit, byDefault)), least)
+	return min(max(n.request, least, limit/ratio), limit), limit
+}
+
+func (n need) text(milli float64) string {
+	steps := int64(math.Ceil(milli / n.step))
+	if n.unit == "" && steps%(1<<20) == 0 {
+		return fmt.Sprint(steps>>20, "Mi")
+	}
+	return fmt.Sprint(steps, n.unit)
+}
