@@ -45,11 +45,11 @@ const (
 
 // timeline prepares no statement, because the connection may end at a pooler of transactions.
 func (postgreSQL) timeline(ctx context.Context, conn *pgx.Conn) (timeline int64, err error) {
-	err = conn.QueryRow(ctx, walTimelineSQL, pgx.QueryExecModeExec).Scan(&timeline)
+	err = queryUntimed(ctx, conn.PgConn(), walTimelineSQL, &timeline)
 	if err == nil || isTransient(err) {
 		return timeline, err
 	}
-	if second := conn.QueryRow(ctx, controlTimelineSQL, pgx.QueryExecModeExec).Scan(&timeline); second != nil {
+	if second := queryUntimed(ctx, conn.PgConn(), controlTimelineSQL, &timeline); second != nil {
 		return 0, fmt.Errorf("read the timeline with pg_walfile_name (%s) or from the control file: %w", err.Error(), second)
 	}
 	return timeline, nil

@@ -83,7 +83,7 @@ func checkLimits(ctx context.Context, conn *pgx.Conn, need int) (lowest int, err
 	for n := 0; ; n++ {
 		var name string
 		var allowed, used int
-		switch err := conn.QueryRow(ctx, limitsSQL, pgx.QueryExecModeExec).Scan(&name, &allowed, &used, &lowest); {
+		switch err := queryUntimed(ctx, conn.PgConn(), limitsSQL, &name, &allowed, &used, &lowest); {
 		case hasCode(err, insufficientPrivilege):
 			return 0, nil
 		case err != nil:

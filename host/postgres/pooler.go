@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -25,20 +24,19 @@ var errNoProcess = errors.New("the login has succeeded, but no statement is answ
 // greet is the first statement of each connection. It refuses a standby, and notes the server
 // process. It changes nothing, because the process may serve other clients of a pooler, too.
 func greet(ctx context.Context, conn *pgconn.PgConn) error {
-	results, err := conn.Exec(ctx, `SELECT pg_backend_pid(), current_setting('transaction_read_only')`).ReadAll()
+	var process uint32
+	var readOnly string
+	err := queryUntimed(ctx, conn, `SELECT pg_backend_pid(), current_setting('transaction_read_only')`, &process, &readOnly)
 	switch {
 	case pgconn.Timeout(err):
 		return errNoProcess // pgx would drop the text around a timeout
 	case err != nil:
 		return err
-	case len(results) != 1 || len(results[0].Rows) != 1 || len(results[0].Rows[0]) != 2:
-		return errors.New("malformed answer: want one row")
-	case string(results[0].Rows[0][1]) == "on":
+	case readOnly == "on":
 		return errors.New("the server is a standby, or default_transaction_read_only is on")
 	}
-	process, err := strconv.ParseUint(string(results[0].Rows[0][0]), 10, 32)
-	conn.CustomData()[processKey] = uint32(process)
-	return err
+	conn.CustomData()[processKey] = process
+	return nil
 }
 
 const processKey = "process"
@@ -77,7 +75,7 @@ func (e *endpoint) probePooler(ctx context.Context, first *pgx.Conn, need int) e
 	}
 	for _, conn := range slices.Backward(conns) {
 		var process uint32
-		if err := conn.QueryRow(ctx, `SELECT pg_backend_pid()`, pgx.QueryExecModeExec).Scan(&process); err != nil {
+		if err := queryUntimed(ctx, conn.PgConn(), `SELECT pg_backend_pid()`, &process); err != nil {
 			return err
 		}
 		if process != processOf(conn) {

@@ -2,12 +2,15 @@ package postgres
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgtype"
 )
 
 // settings hold in each session, in the form in which the server shows them. A session that stops
@@ -72,6 +75,9 @@ func (p parameters) arrays() (names, values []string) {
 // configure applies settings to a session, and reads them back in another transaction. They are
 // not parameters of the login, which a pooler refuses or ignores.
 func configure(ctx context.Context, conn *pgx.Conn, all parameters) error {
+	if _, err := conn.Exec(ctx, `SET statement_timeout = 0`); err != nil {
+		return fmt.Errorf("lift statement_timeout: %w", err)
+	}
 	names, values := all.arrays()
 	if _, err := conn.Exec(ctx, setSQL, pgx.QueryExecModeExec, names, values); err != nil {
 		return fmt.Errorf("apply the settings of the session: %w", err)
@@ -92,4 +98,17 @@ func scanReadBack(conn *pgx.Conn, row pgx.Row) error {
 		return fmt.Errorf("the session does not keep %s: %w", *lost, errShared)
 	}
 	return nil
+}
+
+// queryUntimed scans the only row of a query, on a connection that may lack the settings. It lifts
+// statement_timeout for that query alone, because the process may serve other clients of a pooler.
+func queryUntimed(ctx context.Context, conn *pgconn.PgConn, sql string, into ...any) error {
+	results, err := conn.Exec(ctx, `SET LOCAL statement_timeout = 0; `+sql).ReadAll() // one transaction
+	if err != nil {
+		return err
+	}
+	if len(results) != 2 || len(results[1].Rows) != 1 {
+		return errors.New("malformed answer: want one row")
+	}
+	return pgx.ScanRow(pgtype.NewMap(), results[1].FieldDescriptions, results[1].Rows[0], into...)
 }
