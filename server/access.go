@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/api/access"
 	"github.com/holdfast-io/holdfast/internal/api/httpapi"
 	"github.com/holdfast-io/holdfast/internal/base/login"
+	"github.com/holdfast-io/holdfast/internal/base/openfiles"
 	"github.com/holdfast-io/holdfast/internal/base/web"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node/session"
@@ -63,7 +64,7 @@ func (s *Server) openPort(ctx context.Context) (l net.Listener, err error) {
 		err = s.guard.CheckFiles()
 	} else if l, err = listen(ctx, s.config.Listen); err != nil {
 		return nil, explain("", err)
-	} else if l, err = s.guard.Secure(l); err == nil {
+	} else if l, err = s.guard.Secure(openfiles.Guard(l, s.config.Logger)); err == nil {
 		s.address.Store(new(l.Addr().String()))
 	}
 	if err != nil {

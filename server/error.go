@@ -7,6 +7,7 @@ import (
 	"syscall"
 
 	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/base/openfiles"
 )
 
 // Errors of New and Run. They are wrapped with the cause and the remedy: match them with
@@ -63,6 +64,9 @@ func explain(action string, err error) error {
 		return fmt.Errorf("%w: %w; copy the directory; to start without these frames, use --accept-loss %v", ErrCorrupt, err, lost.Loss)
 	}
 	for _, k := range kinds {
+		if errors.Is(err, syscall.EMFILE) {
+			k.advice = openfiles.Advice
+		}
 		if !errors.Is(err, k.cause) {
 			continue
 		}

@@ -10,6 +10,7 @@ import (
 	"runtime/debug"
 
 	"github.com/holdfast-io/holdfast"
+	"github.com/holdfast-io/holdfast/internal/base/openfiles"
 	"github.com/holdfast-io/holdfast/internal/base/web"
 )
 
@@ -79,7 +80,7 @@ func (s *Server) openSite(ctx context.Context) (net.Listener, error) {
 		}
 		return nil, fmt.Errorf("open the site: %w; use another address (--site)", err)
 	}
-	if l, err = s.guard.SecurePublic(l); err != nil {
+	if l, err = s.guard.SecurePublic(openfiles.Guard(l, s.config.Logger)); err != nil {
 		return nil, fmt.Errorf("%w: open the site (--site): %w", ErrInvalid, err)
 	}
 	return l, nil

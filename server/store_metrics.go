@@ -6,6 +6,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/base/openfiles"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/node"
 )
@@ -43,6 +44,8 @@ func (c *nodeCollector) addStore() {
 		c.storeRows = append(c.storeRows, storeRow{prometheus.NewDesc(name, help, nil, nil), kind, value})
 	}
 	c.gauge("holdfast_data_format", "Format of the data. From 3 on, state need not fit into memory.", func(s *node.Stats) float64 { return float64(s.Format) })
+	add(counter, "holdfast_connections_refused_total", "Connections that were closed at once, because the process had too many open files.",
+		func(store) float64 { return float64(openfiles.Refused()) })
 	add(gauge, "holdfast_store_memory_bytes", "Memory for rows and for the cache of their files.", func(s store) float64 { return float64(s.MemoryBytes) })
 	add(gauge, "holdfast_store_memory_limit_bytes", "The value of --memory, or its default.", func(s store) float64 { return float64(s.MemoryLimitBytes) })
 	add(gauge, "holdfast_store_instances_in_memory", "Entities and workflows in memory.", func(s store) float64 { return float64(s.InMemory) })

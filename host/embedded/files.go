@@ -15,11 +15,12 @@ import (
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/base/invariant"
+	"github.com/holdfast-io/holdfast/internal/base/openfiles"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
 // openFilesMax bounds the files that stay open between reads, each with an index of up to 8 KiB.
-// It is half of the lowest common limit of descriptors.
+// They also take at most half of the descriptors that clients leave.
 const openFilesMax = 512
 
 // files implements host.Files. It shares the manifest file with snapshots.
@@ -160,7 +161,7 @@ func (f *files) reader(id host.FileID) (*fileReader, error) {
 	if err == nil && gone == nil && k.reader == nil {
 		r.users.Add(1)
 		k.reader, k.place = r, f.opened.PushFront(k)
-		if f.opened.Len() > openFilesMax {
+		if f.opened.Len() > min(openFilesMax, openfiles.Reserve()/2) {
 			evicted = f.takeReader(f.opened.Back().Value.(*knownFile))
 		}
 	}

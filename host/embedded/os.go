@@ -6,12 +6,14 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"slices"
 	"strings"
 	"syscall"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/base/openfiles"
 )
 
 // osFS is the file system of the machine.
@@ -24,7 +26,7 @@ var (
 )
 
 func (osFS) OpenFile(name string, flag int) (File, error) {
-	f, err := os.OpenFile(name, flag, 0o600)
+	f, err := openfiles.Open(name, flag)
 	if err != nil {
 		return nil, err
 	}
@@ -34,15 +36,14 @@ func (osFS) OpenFile(name string, flag int) (File, error) {
 func (osFS) MkdirAll(name string) error { return os.MkdirAll(name, 0o700) }
 
 func (osFS) ReadDir(name string) ([]string, error) {
-	entries, err := os.ReadDir(name)
+	d, err := openfiles.Open(name, os.O_RDONLY|unix.O_DIRECTORY)
 	if err != nil {
 		return nil, err
 	}
-	names := make([]string, len(entries))
-	for i, entry := range entries {
-		names[i] = entry.Name()
-	}
-	return names, nil
+	defer d.Close()
+	names, err := d.Readdirnames(0)
+	slices.Sort(names)
+	return names, err
 }
 
 func (osFS) Size(name string) (int64, error) {
@@ -80,7 +81,7 @@ func (osFS) Rename(from, to string) error { return os.Rename(from, to) }
 func (osFS) Remove(name string) error { return os.Remove(name) }
 
 func (osFS) SyncDir(name string) error {
-	d, err := os.Open(name)
+	d, err := openfiles.Open(name, os.O_RDONLY)
 	if err != nil {
 		return err
 	}
@@ -91,7 +92,7 @@ func (osFS) SyncDir(name string) error {
 const lockTextBytes = 256
 
 func (osFS) Lock(name string) (io.Closer, error) {
-	f, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE, 0o600)
+	f, err := openfiles.Open(name, os.O_RDWR|os.O_CREATE)
 	if err != nil {
 		return nil, err
 	}
@@ -148,7 +149,7 @@ func describeHolder(text string) string {
 }
 
 func (osFS) Map(name string, bytes int) (Mapping, error) {
-	f, err := os.OpenFile(name, os.O_RDWR, 0)
+	f, err := openfiles.Open(name, os.O_RDWR)
 	if err != nil {
 		return nil, err
 	}

@@ -12,6 +12,7 @@ import (
 	"slices"
 
 	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/base/openfiles"
 	"github.com/holdfast-io/holdfast/replica"
 )
 
@@ -103,7 +104,7 @@ func rename(dir, from, to string) error {
 }
 
 func syncDirectory(dir string) error {
-	file, err := os.Open(dir)
+	file, err := openfiles.Open(dir, os.O_RDONLY)
 	if err != nil {
 		return err
 	}

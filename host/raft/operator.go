@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/base/openfiles"
 	"github.com/holdfast-io/holdfast/internal/base/retry"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/replica"
@@ -141,7 +142,7 @@ func (r *Replica) keepWarning() {
 func (r *Replica) keepWatching() {
 	for retry.Sleep(r.context, answerWaitMax) {
 		for checks := 1; r.view.Load().leading; checks++ {
-			if _, err := r.logStatus(r.context); err == nil || r.Err() != nil {
+			if _, err := r.logStatus(r.context); err == nil || r.Err() != nil || openfiles.Shortage() != nil {
 				break
 			} else if checks == stallChecks {
 				r.end(err)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/base/openfiles"
 	"github.com/holdfast-io/holdfast/internal/base/readiness"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/node/cluster/watch"
@@ -23,6 +24,9 @@ var errBlocked = errors.New("too many handlers have not returned, and no other o
 // stuck returns why requests to the log group hang, or nil. A write that waits for room does not
 // count: reads go on, and new work is refused at once.
 func (g *group) stuck() error {
+	if err := openfiles.Shortage(); err != nil && g.buffer.Writing() > g.config.stuckAfter() {
+		return err
+	}
 	if waited := g.buffer.Writing(); waited > g.config.stuckAfter() && g.config.Host.Log().Room() == nil {
 		return fmt.Errorf("the storage has not confirmed a write for %v", waited.Round(time.Second))
 	}

@@ -4,6 +4,7 @@ import (
 	"sync"
 
 	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/base/openfiles"
 	"github.com/holdfast-io/holdfast/internal/engine/partition"
 	"github.com/holdfast-io/holdfast/internal/store/recovery"
 )
@@ -64,4 +65,13 @@ func (s *saver) run() {
 			s.Write(j.loop, j.slice)
 		}
 	}
+}
+
+// Room returns an error if the disk has no room for new work, or the storage waits for a file. The
+// host reports only the former, because data is deleted early for it.
+func (s *saver) Room() error {
+	if err := openfiles.Shortage(); err != nil {
+		return err
+	}
+	return s.Saver.Room()
 }

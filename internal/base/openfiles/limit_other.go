@@ -1,0 +1,7 @@
+//go:build !unix
+
+package openfiles
+
+import "math"
+
+func limit() int { return math.MaxInt32 }
