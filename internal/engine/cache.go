@@ -77,6 +77,7 @@ type cacheEnv struct {
 type Rows struct {
 	Source rows.Source // nil: all state is in memory, and checkpoints have it
 	Budget rows.Budget // nil: nothing leaves memory
+	IsFull func() bool // reports whether the disk has no room for builds of views; may be nil
 
 	// Tests make these small.
 	RowBytes int // of a field, or of the parts of an instance, above which they get rows of their own; default 16 KiB

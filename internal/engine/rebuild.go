@@ -74,11 +74,14 @@ func (u *builder) armSlice(pause time.Duration) {
 	}
 	u.timer = u.p.timers.Arm(u.p.now.Add(pause), func(*Partition) {
 		u.timer = nil
-		if u.armSlice(loadPause); !u.p.cache.isStalled() && u.p.holding.Len() < heldSlicesMax {
+		if u.armSlice(loadPause); !u.p.cache.isStalled() && u.p.holding.Len() < heldSlicesMax && u.hasRoom() {
 			u.p.holding.Hold(&msg.Command{Kind: msg.CommandRequest, Request: &msg.Request{Operation: msg.OperationRebuild}, Waiter: noWaiter{}}, nil)
 		}
 	})
 }
+
+// hasRoom reports whether the disk takes new work. Its reserve is too small for a build.
+func (u *builder) hasRoom() bool { return u.p.config.Rows.IsFull == nil || !u.p.config.Rows.IsFull() }
 
 // noWaiter drops the replies to the requests that a partition gives to itself.
 type noWaiter struct{}

@@ -24,6 +24,7 @@ type buildLog struct {
 	stop    context.CancelFunc
 	done    chan struct{}
 	begun   map[string]time.Time // by view
+	paused  bool                 // by a full disk, at the last look
 }
 
 // startBuildLog starts the buildLog of a group that runs. It returns nil for a group without rows.
@@ -37,6 +38,7 @@ func startBuildLog(g *group) *buildLog {
 		defer close(b.done)
 		for ctx.Err() == nil {
 			if b.look(ctx); len(b.begun) > 0 {
+				b.notePause()
 				retry.Sleep(ctx, buildsPause)
 				continue
 			}
@@ -47,6 +49,15 @@ func startBuildLog(g *group) *buildLog {
 		}
 	}()
 	return b
+}
+
+// notePause logs when a full disk begins to pause the builds.
+func (b *buildLog) notePause() {
+	c, err := &b.group.config, b.group.saver.Room()
+	if err != nil && !b.paused {
+		c.Logger.Warn("the rebuild of views pauses until there is room", "group", c.Host.Identity().Group, "error", err)
+	}
+	b.paused = err != nil
 }
 
 // close may be called on nil, and twice.

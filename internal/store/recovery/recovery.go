@@ -30,11 +30,12 @@ type Rows struct {
 	Open               rows.Open   // nil: such a host is refused
 	Epoch              msg.Epoch   // see rows.Open
 	Budget             rows.Budget // nil: nothing leaves memory
+	IsFull             func() bool // see engine.Rows
 	RowBytes, PageRows int         // see engine.Rows
 }
 
 func (r *Rows) sizes() engine.Rows {
-	return engine.Rows{Budget: r.Budget, RowBytes: r.RowBytes, PageRows: r.PageRows}
+	return engine.Rows{Budget: r.Budget, IsFull: r.IsFull, RowBytes: r.RowBytes, PageRows: r.PageRows}
 }
 
 // Recovery rebuilds the partitions of a host. Call its methods in this order: Load
