@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/base/openfiles"
+	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
 // Errors of New and Run. They are wrapped with the cause and the remedy: match them with
@@ -42,6 +43,7 @@ var kinds = []struct {
 	{syscall.EADDRINUSE, ErrAddressInUse, "stop the other process, or use another address (--listen)"},
 	{host.ErrInUse, ErrDataInUse, ""}, // the host's error includes the advice, here and below
 	{host.ErrIncompatible, ErrIncompatible, ""},
+	{msg.ErrUnknownField, ErrIncompatible, "upgrade Holdfast, and keep the data"},
 	{host.ErrCorrupt, ErrCorrupt, "run `holdfast log verify` for details; restore the directory from a backup"},
 	{host.ErrPoisoned, ErrPoisoned, "check the disk, then start again"},
 	{syscall.EADDRNOTAVAIL, ErrInvalid, "this machine does not have the address: use another one (--listen)"},

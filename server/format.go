@@ -65,6 +65,11 @@ func (n *replicaNode) postponeConversion(ctx context.Context, h *raft.Host, c *n
 
 // awaitFormats raises the format to that of the program. One with views also waits until a conversion is possible.
 func (n *replicaNode) awaitFormats(ctx context.Context, h *raft.Host, d program.Description) error {
+	err := h.AwaitUpgrade(ctx, olderWait(n.server.config.Logger, n.door.Explain))
+	n.door.Explain(nil)
+	if err != nil {
+		return err
+	}
 	if len(d.Indexes) > 0 {
 		if err := n.awaitFormat(ctx, h, msg.ReaderRows, h.CheckRaise); err != nil {
 			return err

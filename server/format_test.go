@@ -1,6 +1,7 @@
 package server
 
 import (
+	"errors"
 	"log/slog"
 	"net/http"
 	"testing"
@@ -78,4 +79,11 @@ func TestLeaderWithANewerFormatWaitsVisiblyForEachReplica(t *testing.T) {
 func awaitListening(r *runningServer) *runningServer {
 	livetest.Eventually(r.t, "the server listens", func() bool { return r.Addr() != "" })
 	return r
+}
+
+func TestRecordOfANewerVersionCallsForAnUpgradeAndNoReplacement(t *testing.T) {
+	err := new(replicaBackend).explain(errors.Join(host.ErrCorrupt, msg.ErrUnknownField))
+	if !errors.Is(err, ErrIncompatible) || errors.Is(err, ErrCorrupt) {
+		t.Errorf("got %v, want only ErrIncompatible", err)
+	}
 }

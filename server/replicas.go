@@ -135,7 +135,7 @@ func (b *replicaBackend) route(own http.Handler) http.Handler {
 // explain never advises a restore. A replica that continued from a backup would break the promises
 // that it has made to the others since.
 func (*replicaBackend) explain(err error) error {
-	if errors.Is(err, host.ErrCorrupt) {
+	if errors.Is(err, host.ErrCorrupt) && !errors.Is(err, msg.ErrUnknownField) {
 		return fmt.Errorf("%w: %w; but never restore a replica: remove it, and add an empty one under a new ID", ErrCorrupt, err)
 	}
 	return explain("", err)

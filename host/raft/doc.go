@@ -22,6 +22,7 @@
 //  8. The log has the raise to the format of files before any copy has a manifest, and a copy has
 //     that format before it has one. The leader keeps the files of a manifest while a follower
 //     fetches them.
+//  9. A copy has the format of a snapshot before its replica accepts the snapshot.
 //
 // The package does not divide work among the replicas, and does not repair a damaged replica: a
 // new one replaces it, under a new ID.

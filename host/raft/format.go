@@ -116,6 +116,6 @@ func (h *Host) HandOverToOlder(ctx context.Context, reader int) {
 		}
 	}
 	if to != 0 {
-		_ = h.replica.do(h.context, func(m *machine) error { m.log.HandOverTo(to); return nil }) // it fails if the term has ended
+		h.handOver(ctx, to)
 	}
 }

@@ -150,7 +150,8 @@ func (h *Host) acquire() error {
 			done(errProposed)
 			return
 		}
-		m.propose(h.view, m.state.append([]byte{entryAcquire}), func(error) {
+		entry := trailer{Upgraded: h.replica.config.knows > 1}.append(m.state.append([]byte{entryAcquire}))
+		m.propose(h.view, entry, func(error) {
 			if own := h.replica.copy.state(); !own.sameData(m.state) {
 				m.must(differs(own, m.state))
 			}

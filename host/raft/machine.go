@@ -18,6 +18,7 @@ type machine struct {
 	state    state
 	proposed []func(error) // of this node's entries in the current term, oldest first
 	detached bool          // applyRest has run
+	upgraded bool          // see trailer
 }
 
 func (r *Replica) newMachine(c *replica.Context, _ func(struct{})) *machine {
@@ -85,6 +86,7 @@ func (m *machine) acquire(encoded []byte) {
 			host.ErrIncompatible, m.state, leader))
 	}
 	m.state.Epoch++
+	m.upgraded = m.upgraded || trailerOf(encoded).Upgraded
 }
 
 func (m *machine) append(encoded []byte, reader int) error {
@@ -115,7 +117,8 @@ func (m *machine) applyRest() error {
 
 func (m *machine) snapshot() []byte {
 	m.must(m.replica.copy.flush())
-	return m.state.append(nil)
+	data, _ := m.replica.copy.current()
+	return trailer{Reader: uint8(host.ReaderOf(data)), Upgraded: m.upgraded}.append(m.state.append(nil))
 }
 
 // accept reports whether the copy has the frames of a snapshot. If not, the replica fetches them.
@@ -126,14 +129,24 @@ func (m *machine) accept(_ replica.ID, encoded []byte) bool {
 	m.replica.behind.Store(behind)
 	if !behind {
 		m.must(m.replica.copy.flush())
+		m.raiseForSnapshot(int(trailerOf(encoded).Reader))
 	}
 	return !behind
+}
+
+// raiseForSnapshot gives the copy the reader of a snapshot, before the log stores that snapshot.
+func (m *machine) raiseForSnapshot(reader int) {
+	if reader > m.replica.config.knows {
+		m.must(fmt.Errorf("%w: the replicas have format %d, which this one does not know: upgrade its Holdfast", host.ErrIncompatible, reader))
+	}
+	m.must(m.replica.copy.raise(m.replica.context, reader))
 }
 
 func (m *machine) restore(encoded []byte) {
 	var err error
 	m.state, err = decodeState(encoded)
 	m.must(err)
+	m.upgraded = m.upgraded || trailerOf(encoded).Upgraded
 	if own := m.replica.copy.state(); own.Partitions != m.state.Partitions || own.Last <= m.state.Last && !own.sameData(m.state) {
 		m.must(differs(own, m.state))
 	}

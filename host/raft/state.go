@@ -11,7 +11,7 @@ import (
 // The first byte of an entry. The values and the structs below are stored, with their fields in
 // order and big-endian.
 const (
-	entryAcquire = 1 // followed by the state of the leader
+	entryAcquire = 1 // followed by the state of the leader, and a trailer
 	entryAppend  = 2 // followed by a frameHeader and the payload; 3 for a frame of reader 2, and so on
 )
 
@@ -49,6 +49,23 @@ func (s state) append(b []byte) []byte {
 func decodeState(b []byte) (s state, err error) {
 	_, err = binary.Decode(b, binary.BigEndian, &s)
 	return s, err
+}
+
+// trailer follows a state in a snapshot and in an entry. Releases up to 0.3.0 neither write nor read it.
+type trailer struct {
+	Reader   uint8 // of the copy: a snapshot may replace the entry of a raise
+	Upgraded bool  // a release after 0.2.0 has acquired the log
+}
+
+func (t trailer) append(b []byte) []byte {
+	b, _ = binary.Append(b, binary.BigEndian, t) // its size is fixed
+	return b
+}
+
+// trailerOf returns the trailer after a valid state; the zero value if there is none.
+func trailerOf(b []byte) (t trailer) {
+	_, _ = binary.Decode(b[binary.Size(state{}):], binary.BigEndian, &t)
+	return t
 }
 
 // sameData reports whether two states differ at most in their epochs.

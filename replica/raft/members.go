@@ -174,6 +174,9 @@ func (l *Log) HandOverTo(id replica.ID) {
 	}
 }
 
+// IsHandingOver reports whether a hand-over has neither succeeded nor been given up. Proposals are lost meanwhile.
+func (l *Log) IsHandingOver() bool { return l.node.BasicStatus().LeadTransferee != 0 }
+
 // firstSnapshot returns the snapshot of a node without data.
 func (l *Log) firstSnapshot() snapshot {
 	if l.config.Join {
