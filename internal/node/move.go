@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/retry"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node/cluster/member"
+	"github.com/holdfast-io/holdfast/internal/node/cluster/watch"
 	"github.com/holdfast-io/holdfast/internal/node/cluster/wire"
 )
 
@@ -39,6 +40,10 @@ func (n *ClusterNode) openGroup(a member.Action) {
 	if err != nil {
 		n.notOpened(a.Group, err)
 		return
+	}
+	if a.Kind == member.Seize {
+		n.config.Logger.Warn("log group taken from a node that fails to open it: upgrade that node", "group", a.Group, "node", a.From.String())
+		retry.Sleep(n.running, watch.Gone) // its last attempt may have succeeded, and it answers reads until its lease ends
 	}
 	n.notify(func(o Observer) { o.GroupOpened(a.Group, g.epoch, g.recovered) })
 	g.search, g.pooled = n.ledger.search, n.ledger

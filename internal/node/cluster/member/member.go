@@ -33,6 +33,7 @@ const (
 	Take                    // Group, Epoch, From: load it, let its owner yield it, and run it; then call Opened or NotOpened
 	Close                   // Group: stop it, because another node owns it; then call Closed
 	Offer                   // Group, Epoch: tell all nodes that this one has yielded it, because it does not run it
+	Seize                   // Group, Epoch, From: as Open, but wait for watch.Gone after acquiring it
 )
 
 // Action is a task for the node.
@@ -63,6 +64,9 @@ type group struct {
 
 // Member is a node of a cluster. It is not safe for concurrent use.
 type Member struct {
+	// Hears reports whether the frames of a node arrive. If it is nil, no log group is seized.
+	Hears func(host.NodeID) bool
+
 	self   host.NodeID
 	watch  watch.Watch
 	groups []group
@@ -96,6 +100,7 @@ func (m *Member) Observe(now time.Duration, d *host.Directory) (actions []Action
 			actions = append(actions, Action{Kind: Open, Group: number, Epoch: d.Groups[number].Epoch})
 		}
 	}
+	actions = append(actions, m.seize(now, d)...)
 	if move, ok := m.nextMove(now, d); ok && len(dead) == 0 {
 		m.groups[move.Group] = group{state: opening}
 		actions = append(actions, Action{Kind: Take, Group: move.Group, Epoch: d.Groups[move.Group].Epoch, From: move.From})
@@ -111,7 +116,7 @@ func (m *Member) Miss() {
 	m.watch.Miss()
 	for i := range m.needs {
 		n := &m.needs[i]
-		n.free, n.departing, n.faults = 0, 0, 0
+		n.free, n.departing, n.faults, n.streak = 0, 0, 0, streak{}
 	}
 }
 
