@@ -177,6 +177,21 @@ func (c *commands) printCluster(ctx context.Context) error {
 			cmp.Or(g.Owner, "-"), cmp.Or(g.Pinned, "-"), g.Epoch, g.Crashes, g.Entities, g.Activities, g.LagRecords, g.LagMessages)
 	}
 	_ = table.Flush() // writes to memory
+	text.WriteString(unconvertedNote(status))
 	fmt.Fprintf(&text, "\n%s\n", cmp.Or(pendingWork(status), "all log groups are served, and none has to move"))
 	return c.print(text.Bytes())
+}
+
+// unconvertedNote returns a paragraph about the log groups without rows, if there are any.
+func unconvertedNote(status *answer.Cluster) string {
+	var numbers []string
+	for _, g := range status.Groups {
+		if g.Unconverted {
+			numbers = append(numbers, strconv.Itoa(g.Group))
+		}
+	}
+	if len(numbers) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("\nnot converted to format 3: %d of %d log groups (%s); see serve --memory\n", len(numbers), len(status.Groups), strings.Join(numbers, ", "))
 }

@@ -16,3 +16,10 @@ func TestStatusNamesVacantLogGroupsFirst(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestStatusCountsUnconvertedLogGroups(t *testing.T) {
+	got := unconvertedNote(&answer.Cluster{Groups: []answer.ClusterGroup{{}, {Group: 1, Unconverted: true}}})
+	if want := "\nnot converted to format 3: 1 of 2 log groups (1); see serve --memory\n"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

@@ -90,6 +90,7 @@ type group struct {
 	pooled     program.Program // as executors call it
 	saver      *saver
 	store      rows.Store // nil: the partitions take checkpoints
+	postponed  bool       // an older node has kept it from its conversion
 	account    *account   // nil without Config.Rows
 	loads      *loads     // nil without a store
 	partitions []partition.Recovered

@@ -101,6 +101,10 @@ func (g *group) convert(ctx context.Context, epoch msg.Epoch, last msg.FrameNumb
 		}
 	}
 	switch err = recovery.Convert(ctx, conversion); {
+	case errors.Is(err, host.ErrOlderNode) && wants && c.Host.Capabilities().Shared:
+		g.postponed = true
+		logger.Warn("the data was not converted yet: that follows when all nodes know the new format", "error", err)
+		return nil
 	case errors.Is(err, recovery.ErrNotConverted) && ctx.Err() == nil:
 		logger.Warn("the data was not converted, and all state stays in memory: remove the cause, and start again with --memory", "error", err)
 		return nil

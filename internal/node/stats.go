@@ -16,14 +16,15 @@ import (
 
 // Stats holds the counters of a node.
 type Stats struct {
-	Partitions stats.Partition // sum of all partitions
-	Loops      partition.Stats
-	Log        partition.CommitterStats
-	Executors  executor.Stats
-	Activities activity.Stats
-	Inflight   int
-	Recovery   Recovery
-	Format     int // the reader of the data
+	Partitions  stats.Partition // sum of all partitions
+	Loops       partition.Stats
+	Log         partition.CommitterStats
+	Executors   executor.Stats
+	Activities  activity.Stats
+	Inflight    int
+	Recovery    Recovery
+	Format      int // the reader of the data
+	Unconverted int // log groups without rows
 
 	// Of a ClusterNode.
 	Cluster answer.Cluster
@@ -43,6 +44,7 @@ func (s *Stats) add(o Stats) {
 	s.Partitions = s.Partitions.Add(o.Partitions)
 	s.Loops = s.Loops.Add(o.Loops)
 	s.Log = s.Log.Add(o.Log)
+	s.Unconverted += o.Unconverted
 	s.Executors = s.Executors.Add(o.Executors)
 	s.Recovery, s.Format = s.Recovery.add(o.Recovery), max(s.Format, o.Format)
 }
@@ -51,6 +53,9 @@ func (s *Stats) add(o Stats) {
 // reported, stats returns the last report of that loop.
 func (g *group) stats(ctx context.Context) Stats {
 	s := Stats{Executors: g.executors.Stats(), Recovery: g.recovery, Format: host.ReaderOf(g.config.Host)}
+	if g.store == nil {
+		s.Unconverted = 1
+	}
 	s.Loops.Checkpoints, s.Loops.CheckpointFailures = g.published.done.Load(), g.published.failed.Load()
 	g.buffer.With(func(c *partition.Committer) { s.Log = c.Stats() })
 	for i := range g.observed {

@@ -22,7 +22,7 @@ func (n *ClusterNode) shareLoads() {
 			s := g.stats(n.running)
 			f := &wire.Frame{Kind: wire.KindLoad, Group: g.config.Host.Identity().Group, Epoch: g.epoch, Load: &wire.Load{
 				Entities: s.Partitions.Entities, Activities: s.Partitions.Tasks,
-				Records: int(s.Log.Appended - s.Log.Durable), Messages: s.Partitions.OutboxMessages,
+				Records: int(s.Log.Appended - s.Log.Durable), Messages: s.Partitions.OutboxMessages, Unconverted: s.Unconverted > 0,
 			}}
 			n.setLoad(f.Group, f.Load)
 			n.broadcast(f)
@@ -95,7 +95,7 @@ func (n *ClusterNode) Status() answer.Cluster {
 		c.Groups = append(c.Groups, answer.ClusterGroup{
 			Group: number, State: groupState(&g, reachable(g.Owner), !slices.Contains(missing, uint16(number))),
 			Owner: names[g.Owner], Pinned: names[g.Pinned], Epoch: uint64(g.Epoch), Crashes: int(g.Crashes),
-			Entities: l.Entities, Activities: l.Activities, LagRecords: l.Records, LagMessages: l.Messages,
+			Entities: l.Entities, Activities: l.Activities, LagRecords: l.Records, LagMessages: l.Messages, Unconverted: l.Unconverted,
 		})
 		if lost := n.relay.Lost(uint16(number)); lost > 0 {
 			c.Groups[number].Since = lost.Std()

@@ -46,6 +46,8 @@ type ClusterGroup struct {
 	Activities  int       `json:"activities"`   // without an outcome
 	LagRecords  int       `json:"lag_records"`  // that are not durable
 	LagMessages int       `json:"lag_messages"` // without an acknowledgement
+
+	Unconverted bool `json:"unconverted,omitempty"` // its owner reports that all its state is in memory
 }
 
 // ClusterMove is a planned move of a log group.

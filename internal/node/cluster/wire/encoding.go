@@ -72,4 +72,5 @@ func (l *load) Fields(v *codec.Visitor) {
 	codec.Number(v, 2, 64, &l.Activities)
 	codec.Number(v, 3, 64, &l.Records)
 	codec.Number(v, 4, 64, &l.Messages)
+	v.Bool(5, &l.Unconverted)
 }

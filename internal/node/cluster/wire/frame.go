@@ -45,4 +45,6 @@ type Load struct {
 	Activities int // without an outcome
 	Records    int // that are not durable
 	Messages   int // without an acknowledgement
+
+	Unconverted bool // it has no rows; releases up to 0.3.0 do not say so
 }
