@@ -234,11 +234,12 @@ func (s *spares) firstFile(bytes int64) (spare, error) {
 }
 
 // reuseName returns the name under which a trimmed segment of the size is kept as a spare
-// file; ok is false if it is not needed. On a nearly full disk, one spare file is enough.
-func (s *spares) reuseName(bytes int64) (name string, ok bool) {
+// file; ok is false if it is not needed. One spare file is enough on a nearly full disk, and
+// for an idle log.
+func (s *spares) reuseName(bytes int64, idle bool) (name string, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	enough := len(s.ready) >= sparesMax || s.short && len(s.ready) > 0
+	enough := len(s.ready) >= sparesMax || (s.short || idle) && len(s.ready) > 0
 	if s.closed || enough || bytes < s.config.spareBytes(0) {
 		return "", false
 	}

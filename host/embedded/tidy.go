@@ -45,9 +45,9 @@ func (l *log) trimOne() bool {
 	if s == nil {
 		return false
 	}
-	oldest := *s
+	oldest, idle := *s, l.idle
 	l.mu.Unlock()
-	err := l.discard(&oldest)
+	err := l.discard(&oldest, idle)
 	l.mu.Lock()
 	if err != nil {
 		return false // the next Trim tries again
@@ -71,13 +71,13 @@ func (l *log) removable() *segment {
 // discard removes the file of a segment or keeps it as a spare. It syncs the directory
 // in both cases: the file must have lost its old name durably before it is written
 // again, and segments must disappear in order.
-func (l *log) discard(s *segment) error {
+func (l *log) discard(s *segment, idle bool) error {
 	files := l.config.FS
 	bytes, err := files.Size(s.name)
 	if err != nil {
 		return err
 	}
-	name, keep := l.spares.reuseName(bytes)
+	name, keep := l.spares.reuseName(bytes, idle)
 	if !keep {
 		name = s.name + removedSuffix
 	}

@@ -59,6 +59,7 @@ var operations = [...]func(request){
 	msg.OperationRebuild:     request.rebuild,
 	msg.OperationWaiting:     request.survey,
 	msg.OperationEnd:         request.endItem,
+	msg.OperationCompact:     request.refuseCompaction,
 }
 
 // stepRequest calls the method of the requested operation.

@@ -118,3 +118,8 @@ func (p *Partition) pruneCrowded() {
 		p.commit(r)
 	}
 }
+
+// refuseCompaction answers in place of a node that has no files of rows to compact.
+func (q request) refuseCompaction() {
+	q.refuse(msg.Errorf(msg.CodeConflict, "partition %d keeps all state in memory, and has no files to compact: convert the data with serve --memory", q.p.config.Partition))
+}

@@ -182,6 +182,7 @@ const (
 	OperationRebuild                      // do the next slice of a view's build
 	OperationWaiting                      // return a slice of Survey with the subject SubjectWaiting; Reply.Findings
 	OperationEnd                          // end the item of Target whose ItemID is in Holder.Run and Steps
+	OperationCompact                      // compact the log group of the partition in Survey; its node answers, with an answer.Compaction
 	OperationCount                        // number of operations
 )
 

@@ -73,6 +73,7 @@ var operations = [OperationCount]struct {
 	OperationViews:       {"views", ScopeSurvey, 0},
 	OperationWaiting:     {"waiting", ScopeSurvey, 0},
 	OperationEnd:         {"end", ScopeInstance, 0},
+	OperationCompact:     {"compact", ScopeSurvey, 0},
 	OperationRebuild:     {"rebuild", ScopeNone, 0},
 }
 

@@ -37,6 +37,7 @@ func (g *group) stop() {
 	g.unlisten()
 	g.check.close()
 	g.builds.close()
+	g.compactor.cancel()
 	g.revisions.stop()
 	g.raiser.stop()
 	g.stopping.Store(true)
@@ -44,6 +45,7 @@ func (g *group) stop() {
 	g.driver.Stop()
 	late.Stop()
 	g.closeStore()
+	g.compactor.wait()
 	g.account.close()
 	g.loads.close()
 	for i := range g.loops {

@@ -67,6 +67,7 @@ type ClusterNode struct {
 	directory  atomic.Pointer[host.Directory] // of the last beat
 	failed     chan error
 	checking   chan struct{} // see group
+	compacting chan struct{} // see group
 	dead       atomic.Bool   // others have taken over from this node
 	yielding   atomic.Int32  // calls of yieldGroup in progress
 	hurry      chan struct{} // makes the next beat come at once
@@ -100,7 +101,7 @@ type ClusterNode struct {
 func Join(ctx context.Context, c ClusterConfig) (*ClusterNode, error) {
 	n := &ClusterNode{
 		config: c, failed: make(chan error, 1), hurry: make(chan struct{}, 1), groups: map[uint16]*group{}, yields: map[uint16]chan msg.Epoch{},
-		died: make(chan struct{}, 1), checking: make(chan struct{}, 1),
+		died: make(chan struct{}, 1), checking: make(chan struct{}, 1), compacting: make(chan struct{}, 1),
 	}
 	if n.config.Logger == nil {
 		n.config.Logger = slog.Default()

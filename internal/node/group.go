@@ -101,6 +101,8 @@ type group struct {
 	check      *runCheck
 	builds     *buildLog     // nil without a store
 	checking   chan struct{} // has an element while a log group of the node checks runs
+	compactor  *compactor    // nil without a store that compacts
+	compacting chan struct{} // has an element while a log group of the node compacts
 	published  publications
 	observed   []observed // by loop
 	problems   []problems // by loop
@@ -155,6 +157,7 @@ func newGroup(c Config) *group {
 	g := &group{
 		config: c, broken: make(chan struct{}), flushed: make(chan int, c.Loops), stopped: make(chan struct{}), prompt: map[string]bool{},
 		observed: make([]observed, c.Loops), problems: make([]problems, c.Loops), pooled: c.Program, checking: make(chan struct{}, 1),
+		compacting: make(chan struct{}, 1),
 	}
 	if g.raiser = newRaiser(&g.config); c.Rows.Budget != nil {
 		g.account = &account{budget: c.Rows.Budget, partitions: int64(len(c.Host.Identity().Owned()))}
@@ -238,7 +241,7 @@ func (g *group) run(opened func()) {
 		Done: g.turnEnded, Abandon: func(t *msg.Turn) { g.driver.Command(t.Partition, t.GivenUp()) },
 	})
 	g.openWorkers() // before the check, whose commands read g.workers
-	g.builds = startBuildLog(g)
+	g.builds, g.compactor = startBuildLog(g), startCompactor(g)
 	g.check, g.unlisten = startCheck(g), c.Memory.Listen(g.announceShortage)
 	if c.Rows.Budget.IsShort() {
 		g.announceShortage(false)
@@ -254,6 +257,10 @@ func (g *group) command(p msg.Partition, c msg.Command) {
 	}
 	if c.Kind == msg.CommandRequest && c.Request.Operation == msg.OperationPending {
 		c.Waiter = &explaining{g, c.Request.Target, c.Request.Holder.Run, c.Waiter}
+	}
+	if c.Kind == msg.CommandRequest && c.Request.Operation == msg.OperationCompact && g.compactor != nil {
+		g.compactor.request(c.Waiter)
+		return
 	}
 	if c.Kind == msg.CommandRequest && c.Turn != nil {
 		g.driver.Read(p, c, func(t *msg.Turn) { g.startTurns([]*msg.Turn{t}) })

@@ -133,7 +133,7 @@ func (n *ClusterNode) loadGroup(a *member.Action) (*group, error) {
 	}
 	c.CheckpointBytes = cmp.Or(c.CheckpointBytes, groupCheckpointBytes)
 	g := newGroup(c.withDefaults())
-	g.release, g.checking = release, n.checking
+	g.release, g.checking, g.compacting = release, n.checking, n.compacting
 	g.neighbours = &n.neighbours
 	g.fails = func(error) { n.closeRoute(a.Group, g) }
 	var yield func(context.Context) error

@@ -24,6 +24,7 @@ type job struct {
 	trim      bool
 	batch     partition.Batch
 	reasons   partition.Reason
+	done      func(error) // with reasons: gets the result of the publication
 }
 
 // jobsMax is the size of the queue, beside a batch of each partition. Each loop has only a few slices in it at a time.
@@ -57,6 +58,8 @@ func (s *saver) run() {
 			s.Publish(j.loop, *j.published)
 		case j.batch.Batch != nil:
 			s.publisher.Write(j.loop, j.batch)
+		case j.done != nil:
+			s.publisher.Await(j.reasons, j.done)
 		case j.reasons != 0:
 			s.publisher.Request(j.loop, j.reasons)
 		case j.trim:

@@ -166,6 +166,8 @@ func serverPaths() object {
 			object{"200": jsonResponse("The demand, over all nodes", reference("Demand"))},
 			described(queryParameter("after", object{"type": "string"}), "The member state of an earlier answer: wait while it is the same"),
 			queryParameter("wait", durationSchema))},
+		"/v1/compact": object{"post": operation("compact", "Free the room of deleted state, and wait for that",
+			object{"200": jsonResponse("The size of the state on disk, before and after", reference("Compaction"))})},
 		"/v1/replicas": object{"get": operation("replicas", "Return the replicas and their leader",
 			object{"200": jsonResponse("The replicas as this one sees them", reference("Replicas"))})},
 		"/v1/replicas/{replica}/add": object{"post": operation("addReplica", "Add a replica under a new ID", done,

@@ -14,9 +14,8 @@ import (
 const (
 	// choreDelay lets a start end, and lets the publications of a busy store do most of the work.
 	choreDelay = 10 * time.Second
-	// obsoleteBytesMin is the garbage that is worth a manifest, and rekeyBytesMax the most that a new key makes at once.
-	obsoleteBytesMin = 256 << 10
-	rekeyBytesMax    = 64 << 20
+	// rekeyBytesMax is the most garbage that a new key makes at once.
+	rekeyBytesMax = 64 << 20
 
 	sweepSkippedMin = 50_000    // deleted or replaced rows in a chunk of a scan, which take some milliseconds
 	sweepBytesMin   = 256 << 10 // of a range on disk; smaller ones are left to ordinary compactions
@@ -70,7 +69,7 @@ func (s *store) republish() error {
 	s.publishing.Lock()
 	defer s.publishing.Unlock()
 	stats, last := s.count(), s.published
-	if last == nil || stats.ObsoleteBytes == 0 || stats.ObsoleteBytes < obsoleteBytesMin && stats.OldKeyFiles == 0 {
+	if last == nil || stats.ObsoleteBytes == 0 {
 		return nil
 	}
 	next := *last

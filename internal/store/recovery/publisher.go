@@ -45,6 +45,7 @@ type PublisherConfig struct {
 type round struct {
 	reasons partition.Reason
 	flushes []int // loops that wait
+	waiters []func(error)
 }
 
 // logMark is the first frame that a publication needs, with the size of the log until then.
@@ -105,6 +106,15 @@ func (p *Publisher) Request(loop int, why partition.Reason) {
 	}
 }
 
+// Await is Request for a caller that is no loop. It calls done with the result of a round that begins after
+// the call.
+func (p *Publisher) Await(why partition.Reason, done func(error)) {
+	p.next.reasons, p.next.waiters = p.next.reasons|why, append(p.next.waiters, done)
+	if p.round.reasons == 0 {
+		p.beginRound()
+	}
+}
+
 func (p *Publisher) beginRound() {
 	if p.round, p.next = p.next, (round{}); p.round.reasons == 0 || p.awaited < 0 {
 		return
@@ -125,6 +135,9 @@ func (p *Publisher) publish() {
 	}
 	if p.Published != nil {
 		p.Published(err)
+	}
+	for _, done := range p.round.waiters {
+		done(err)
 	}
 	for _, loop := range p.round.flushes {
 		p.Send(loop, partition.Input{Kind: partition.InputPublished, Err: err})
