@@ -20,10 +20,12 @@ const demandEvery = 100 * time.Millisecond
 // Demand returns the demand now. Nil means that there is none.
 type Demand func() (demand.Answer, *msg.Error)
 
-// ServeHTTP serves GET /v1/demand[?after=STATE&wait=30s].
-func (d Demand) ServeHTTP(w http.ResponseWriter, r *http.Request) { d.serve(w, r) }
+// ServeHTTP serves GET /v1/demand[?after=STATE&wait=30s], with WaitMaxDefault.
+func (d Demand) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	(&Handler{demand: d, waitMax: WaitMaxDefault}).serveDemand(w, r)
+}
 
-func (d Demand) serve(w http.ResponseWriter, r *http.Request) int {
+func (h *Handler) serveDemand(w http.ResponseWriter, r *http.Request) int {
 	if !isGet(r) {
 		return refuseMethod(w, r, http.MethodGet, http.MethodHead)
 	}
@@ -31,11 +33,11 @@ func (d Demand) serve(w http.ResponseWriter, r *http.Request) int {
 	if err != nil {
 		return writeError(w, err)
 	}
-	wait, err := (&Handler{waitMax: WaitMaxDefault}).waitOf(values)
+	wait, err := h.waitOf(values)
 	if err != nil {
 		return writeError(w, err)
 	}
-	a, err := d.await(r.Context(), values.Get("after"), time.Now().Add(wait))
+	a, err := h.demand.await(r.Context(), values.Get("after"), time.Now().Add(wait))
 	if err != nil {
 		return writeError(w, err)
 	}

@@ -202,7 +202,7 @@ func (h *Handler) serveOperator(w http.ResponseWriter, r *http.Request, path str
 		return RouteOperator, h.pools.serve(w, r)
 	}
 	if path == DemandPath {
-		return RouteWatch, h.demand.serve(w, r)
+		return RouteWatch, h.serveDemand(w, r)
 	}
 	if path == "/v1/compact" {
 		return RouteOperator, h.serveCompact(w, r)
