@@ -15,7 +15,7 @@ import (
 // handOversMax is the number of failed hand-overs after which an upgraded majority serves.
 const handOversMax = 3
 
-// AwaitUpgrade lets a voter of release 0.2.0 lead in place of this replica. That release cannot read
+// AwaitUpgrade lets a voter of release 0.2.0 lead in place of this replica. Release 0.2.0 cannot read
 // the records of later ones, although both have format 1, and exits if it has to (docs/adr/0096).
 //
 // AwaitUpgrade returns nil if the log has such records already, or if most voters are upgraded and
