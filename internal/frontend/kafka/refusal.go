@@ -69,31 +69,55 @@ type batchError struct {
 // Error implements error.
 func (e *batchError) Error() string { return e.cause.Error() }
 
-// writeSingly writes records that have failed together one by one, up to the first that fails alone. A transaction
-// begins again, with all records.
-func (w *writer) writeSingly(ctx context.Context, records []broker.Record, mark broker.Mark, failed []bool) error {
-	produce := func() error {
-		for n := range records {
-			if !failed[n] && w.name == "" {
-				continue
+// writeSingly writes records that have failed together, without a transaction, one by one up to the first that fails alone.
+func (w *writer) writeSingly(ctx context.Context, records []broker.Record, failed []bool) error {
+	for n := range records {
+		if !failed[n] {
+			continue
+		}
+		err := w.within(ctx, func(ctx context.Context) error { return w.produce(ctx, records[n:n+1]) })
+		if refused, ok := errors.AsType[*batchError](err); ok {
+			return &broker.RefusedError{Index: n, Cause: explain(w.topic, refused.cause)}
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// writeHalving repeats a refused transaction in parts, until it commits or a record fails alone. Each repeat keeps the
+// parts that have passed, and halves the others. A write for each record could outlast the transaction.
+func (w *writer) writeHalving(ctx context.Context, records []broker.Record, mark broker.Mark) error {
+	var passed [][]broker.Record
+	next, size := 0, len(records)
+	produce := func(ctx context.Context) error {
+		for _, part := range passed {
+			if err := w.produce(ctx, part); err != nil {
+				return errors.New(err.Error()) // a refusal here says nothing about the record at next
 			}
-			err := w.within(ctx, func(ctx context.Context) error { return w.produce(ctx, records[n:n+1]) })
-			if refused, ok := errors.AsType[*batchError](err); ok {
-				return &broker.RefusedError{Index: n, Cause: explain(w.topic, refused.cause)}
-			}
-			if err != nil {
+		}
+		for part := range slices.Chunk(records[next:], size) {
+			if err := w.produce(ctx, part); err != nil {
 				return err
 			}
+			passed, next = append(passed, part), next+len(part)
 		}
 		return nil
 	}
-	if w.name == "" {
-		return produce()
-	}
-	return w.within(ctx, func(ctx context.Context) error {
-		if err := w.kgo.EndTransaction(ctx, kgo.TryAbort); err != nil {
+	for {
+		size = (size + 1) / 2
+		err := w.within(ctx, func(ctx context.Context) error {
+			if err := w.kgo.EndTransaction(ctx, kgo.TryAbort); err != nil {
+				return err
+			}
+			return w.write(ctx, mark, func() error { return produce(ctx) })
+		})
+		switch refused, ok := errors.AsType[*batchError](err); {
+		case !ok:
 			return err
+		case len(refused.failed) == 1:
+			return &broker.RefusedError{Index: next, Cause: explain(w.topic, refused.cause)}
 		}
-		return w.write(ctx, mark, produce)
-	})
+	}
 }

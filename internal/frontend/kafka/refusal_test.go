@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -18,7 +19,20 @@ import (
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
-// The checks of this file are parts of TestRealBroker.
+func TestTransactionFindsALateBadRecordWithFewWrites(t *testing.T) {
+	x, cluster := faked(t)
+	writes := cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Observe: true, Count: -1})
+	cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Err: kerr.InvalidRecord, Count: -1, When: func(r kmsg.Request) bool {
+		return strings.Contains(string(r.(*kmsg.ProduceRequest).Topics[0].Partitions[0].Records), "the-bad-one")
+	}})
+	w, _ := x.writer(true)
+	err := w.Write(x.ctx, records(strings.Repeat("a ", 998)+"the-bad-one a"), broker.Mark{Next: 1000})
+	if refusal, ok := errors.AsType[*broker.RefusedError](err); !ok || refusal.Index != 998 || writes.Hits() > 66 { // 1 + 2 + … + 11
+		t.Errorf("got %#v after %d writes, want a refusal of record 998 after at most 66", err, writes.Hits())
+	}
+}
+
+// The other checks of this file are parts of TestRealBroker.
 
 // refusals writes eight good records and a bad one. A blind writer has no right to read the settings of its topic.
 func refusals(t *testing.T, address string) {

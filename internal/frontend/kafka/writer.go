@@ -114,8 +114,10 @@ func (w *writer) Write(ctx context.Context, records []broker.Record, mark broker
 	err := w.within(ctx, func(ctx context.Context) error {
 		return w.write(ctx, mark, func() error { return w.produce(ctx, records) })
 	})
-	if refused, ok := errors.AsType[*batchError](err); ok {
-		return w.writeSingly(ctx, records, mark, refused.failed)
+	if refused, ok := errors.AsType[*batchError](err); ok && w.name == "" {
+		return w.writeSingly(ctx, records, refused.failed)
+	} else if ok {
+		return w.writeHalving(ctx, records, mark)
 	}
 	return err
 }
