@@ -157,7 +157,7 @@ type schema struct {
 func (e *Event) input(of schema) []byte {
 	form, value := e.Data()
 	isString, isBytes := of.Type == "string", of.ContentEncoding == "base64"
-	if form == FormBytes && !isString && !isBytes {
+	if types, _ := of.Type.([]any); form == FormBytes && !isString && !isBytes && !slices.Contains(types, "string") {
 		form, value = e.Unframed()
 	}
 	switch {

@@ -53,7 +53,7 @@ func EventOf(r *broker.Record, source string) (e Event, others []msg.Header, err
 	}
 	if e.Body = r.Value; isText(e.ContentType) {
 		e.Form = FormText
-	} else if isFramed {
+	} else if isFramed && e.ContentType != "" { // the frame would fail the check of JSON
 		e.Form = FormBytes
 	}
 	e.Default("specversion", "1.0")

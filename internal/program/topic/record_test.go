@@ -39,7 +39,13 @@ func TestHandlerGetsTheDataInSpiteOfFlawedMetadata(t *testing.T) {
 			t.Errorf("%q: got %s", c, got)
 		}
 	}
-	e := Event{Body: []byte(frame + item)}
+	e, _, err := EventOf(&broker.Record{ID: "r", Value: []byte(frame + item)}, "/s")
+	if got := e.input(schema{Type: "string"}); err != nil || !bytes.Equal(got, jsonOf(frame+item)) {
+		t.Errorf("got %s and %v for a string, want the text with its frame", got, err)
+	}
+	if got := e.input(schema{Type: []any{"string", "null"}}); got[0] != '"' {
+		t.Errorf("got %s for an optional string, want a string", got)
+	}
 	if got := e.input(schema{ContentEncoding: "base64"}); !bytes.Equal(got, jsonOf(e.Body)) {
 		t.Errorf("got %s for []byte, want the value with its frame", got)
 	}
@@ -58,7 +64,7 @@ func TestFieldsOfRefusalsAndRecordsKeepTheirEncodingAndCanBeSkipped(t *testing.T
 	var got strings.Builder
 	for _, n := range []codec.Noun{
 		&Event{Key: []byte("k"), Others: []msg.Header{{Name: "n", Value: "v"}}, Null: true}, &Ack{Refused: true, PauseSeconds: 2},
-		&Subscription{Position: Position{Refused: true}}, &broker.Position{Stamps: []uint64{0, 3}}, &broker.Batch{Stamps: []uint64{4}},
+		&Subscription{Position: Position{Refused: true}}, &broker.Position{Stamps: []uint64{0, 3}}, &broker.Batch{Stamps: []uint64{4}, Notice: "n"},
 	} {
 		fmt.Fprintf(&got, "%T %x\n", n, codec.Append(nil, n))
 		if err := codec.Decode("Place", codec.Append(nil, n), new(Place)); err != nil {
