@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"strings"
 	"testing"
 	"time"
 
@@ -39,6 +40,22 @@ func TestReplacedMessagesAreNoLossUnlessALimitIsNear(t *testing.T) {
 			}
 			x.wantOffsets(running, 52, "[50 51]")
 			x.wantOffsets(x.reader(1), 52, "[50 51]")
+			if b, err := x.reader(1).Read(x.ctx, 1, 1000); err != nil || !strings.Contains(b.Notice, "the sequences 1 to 49") {
+				t.Errorf("got %+v and %v, want a notice of the gap", b, err)
+			}
+		})
+	}
+}
+
+func TestPurgeIsALossIfNoSubjectIsAtItsLimit(t *testing.T) {
+	for name, c := range map[string]jetstream.StreamConfig{"rollups": {AllowRollup: true}, "a far limit": {MaxMsgsPerSubject: 10}} {
+		t.Run(name, func(t *testing.T) {
+			x := newTrial(t, c, "")
+			x.add(5, "a")
+			check(t, x.stream.Purge(x.ctx))
+			x.add(9, "b")
+			_, err := x.conn.OpenReader(x.ctx, "source", "s", broker.Position{ID: x.bounds(time.Time{}).ID, Next: []uint64{1}})
+			wantError(t, err, "has deleted the sequences 1 to 5")
 		})
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -24,6 +25,8 @@ type reader struct {
 	next   uint64          // the position behind ready
 	after  msg.Time        // the messages from next on are not older
 	stamp  msg.Time        // likewise for told
+	first  uint64          // of the stream, at the last check
+	notice string          // for the next batch
 	broken error           // follows ready
 }
 
@@ -63,6 +66,7 @@ func (r *reader) check(ctx context.Context, next uint64) error {
 		if err != nil {
 			return err
 		}
+		r.first = s.first
 		return s.check(r.id, next, r.after)
 	})
 }
@@ -89,7 +93,17 @@ func (r *reader) Read(ctx context.Context, recordsMax, bytesMax int) (broker.Bat
 		r.stamp = records[count-1].Time
 		r.after = max(r.after, r.stamp)
 	}
-	return broker.Batch{Records: records, Next: []uint64{r.told}, Stamps: []uint64{uint64(r.stamp)}}, nil
+	b := broker.Batch{Records: records, Next: []uint64{r.told}, Stamps: []uint64{uint64(r.stamp)}, Notice: r.notice}
+	r.notice = ""
+	return b, nil
+}
+
+// passGap moves the position from a checked gap to a sequence. A gap at the start of the stream may be from a purge.
+func (r *reader) passGap(to uint64) {
+	if r.next < r.first {
+		r.notice = fmt.Sprintf("stream %s has replaced or purged unread messages among the sequences %d to %d: the source reads on", r.name, r.next, min(r.first, to)-1)
+	}
+	r.next = to
 }
 
 // fill waits for records, and looks at the stream if none come.
@@ -114,7 +128,8 @@ func (r *reader) accept(ctx context.Context, records []broker.Record) (err error
 	}
 	if count < len(records) {
 		if err = r.check(ctx, r.next); err == nil {
-			count, r.next = len(records), records[len(records)-1].Offset+1
+			count = len(records)
+			r.passGap(records[count-1].Offset + 1)
 		}
 	}
 	r.ready = records[:count]
@@ -138,7 +153,8 @@ func (r *reader) look(ctx context.Context) error {
 		return err
 	}
 	if err = r.check(ctx, r.next); err == nil { // or a purge has deleted them meanwhile
-		r.next, r.consumer.least = s.end, s.end
+		r.passGap(s.end)
+		r.consumer.least = s.end
 	}
 	return err
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -45,9 +46,10 @@ func (l *link) stream(ctx context.Context, name string) (stream, error) {
 	return s, nil
 }
 
-// replaces reports whether a new message can delete older ones of its subject.
+// replaces reports whether the stream is a key-value bucket, or has enough messages for a subject to be at its limit.
 func (s stream) replaces() bool {
-	return s.info.Config.MaxMsgsPerSubject > 0 || s.info.Config.AllowRollup
+	limit, state := s.info.Config.MaxMsgsPerSubject, &s.info.State
+	return limit > 0 && (strings.HasPrefix(s.name, "KV_") || state.Msgs+1 >= uint64(limit)+state.NumSubjects)
 }
 
 // mayHaveDropped reports whether a limit of the whole stream may have deleted a message that came after a time. The

@@ -150,6 +150,7 @@ type Batch struct {
 	Records []Record
 	Next    []uint64 // the position behind them, of all partitions
 	Stamps  []uint64 // of that position
+	Notice  string   // for the log; may be empty
 }
 
 // Fields implements codec.Noun.
@@ -157,6 +158,7 @@ func (b *Batch) Fields(v *codec.Visitor) {
 	codec.Repeated(v, 1, &b.Records)
 	v.Numbers(2, &b.Next)
 	v.Numbers(1000, &b.Stamps)
+	v.Text(1001, &b.Notice)
 }
 
 // Record is a record of Kafka, a message of NATS, or the request of a webhook. It is stored.

@@ -208,6 +208,9 @@ func (t *turn) failRead(problem string, lost bool) {
 }
 
 func (t *turn) takeBatch(r *read, partitions int) {
+	if r.Batch.Notice != "" {
+		t.report("%s", r.Batch.Notice)
+	}
 	if partitions > 0 && len(r.Batch.Next) > partitions {
 		t.report("the topic has %d partitions now, not %d: keys that have moved may come out of order", len(r.Batch.Next), partitions)
 	}

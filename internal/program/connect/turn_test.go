@@ -92,3 +92,11 @@ func TestShortageOfAnyPartitionCounts(t *testing.T) {
 		}
 	}
 }
+
+func TestNoticeOfABatchIsLogged(t *testing.T) {
+	m := &msg.Message{Target: sourceRef("s"), Handler: handlerBatch, Payload: payload(&read{Serial: 7, Batch: broker.Batch{Notice: "a gap"}})}
+	state := msg.Snapshot{Exists: true, Root: payload(&root{Serial: 7, Reading: 7}), Fields: field.ViewOf([]*field.Field{field.Map(fieldOwn)})}
+	if o := New(Config{}).Turn(t.Context(), &msg.Turn{State: state, Message: m}); !strings.Contains(fmt.Sprint(o.Unheard), "a gap") {
+		t.Errorf("got %+v, want the notice", o)
+	}
+}
