@@ -157,7 +157,7 @@ func (r rig) formats() {
 func (r rig) relay() {
 	r.create("in", record("a", "1", "ce_subject", "other", "trace", "\xff"), &kgo.Record{Key: []byte("b")}, record("", "2"), record("c", "3"),
 		record("large", strings.Repeat("x", 5000)), record("d", "5"))
-	r.await(`PUT sources/in {"from":"main/in","to":"topic/t","tombstones":"deliver"}`, "")
+	r.await(`PUT sources/in {"from":"main/in","to":"topic/t","tombstones":"deliver","whole":true}`, "")
 	r.await("GET sources/in", `"taken":6`)
 	for _, name := range []string{"once", "often"} {
 		r.create(name)

@@ -35,6 +35,7 @@ func (c *commands) source() *cobra.Command {
 	flags.StringVar(&rule.Start, "start", "", "a new source starts at the `oldest` or the newest record (default: oldest)")
 	flags.StringVar(&rule.Tombstones, "tombstones", "", "`action` for null values: delete, skip or deliver (default: they are dead letters)")
 	flags.BoolVar(&rule.Raw, "raw", false, "give a topic only the value of each record, as KAR does")
+	flags.BoolVar(&rule.Whole, "whole", false, "let the sinks of a topic write the key and all headers of each record")
 	seek := &cobra.Command{
 		Long: "Move the position of a source. Records before it that are not read are skipped, and those after it take\n" +
 			"effect again. The source reads on at once: pause it first to check the new position.",
@@ -61,6 +62,9 @@ func known(n *uint64) string {
 func printSource(to io.Writer, s *connect.Source) {
 	printPairs(to, "source", s.Name, "from", printable(s.From), "to", printable(s.To), "type", printable(s.Type), "key", printable(s.Key), "tombstones", s.Tombstones, "raw", s.Raw,
 		"state", stateText(s.Paused, s.Problem), "lag", known(s.Lag), "open", s.Open, "taken", s.Taken, "dead letters", s.DeadLetters)
+	if s.Whole {
+		printPairs(to, "whole", s.Whole)
+	}
 	if s.Skipped > 0 {
 		printPairs(to, "skipped", s.Skipped)
 	}

@@ -30,6 +30,10 @@ type converter struct {
 
 // convert returns the event for a topic, or the message for another target, or the reason for a dead letter.
 func (c *converter) convert(r *broker.Record) (e topic.Event, m msg.Outgoing, err error) {
+	if conn := c.conn(); r.Null && c.rule.Tombstones == "" && conn != nil && !conn.Traits().Tombstones {
+		r = new(*r)    // a dead letter stays a tombstone, for another rule
+		r.Null = false // the marker of a deletion is also an empty message, which a handler may know
+	}
 	switch {
 	case r.Size() > inputBytesMax:
 		return e, m, fmt.Errorf("the record has %d bytes: want at most %d", r.Size(), inputBytesMax)
@@ -59,21 +63,22 @@ func (c *converter) convert(r *broker.Record) (e topic.Event, m msg.Outgoing, er
 	}
 	if c.to.sort != toTopic {
 		m, err = c.message(r, &e, key, headers)
-	} else {
+	} else if c.rule.Whole {
 		c.keepForSinks(r, &e, headers)
 	}
 	return e, m, err
 }
 
-// keepForSinks adds the parts of a broker's record that are no attributes. The headers of a webhook may have secrets.
-func (c *converter) keepForSinks(r *broker.Record, e *topic.Event, headers []msg.Header) {
+// conn returns the broker of the source, or nil.
+func (c *converter) conn() broker.Conn {
 	name, _, _ := strings.Cut(c.rule.From, "/")
-	conn := c.program.config.Brokers[name]
-	if conn == nil {
-		return
-	}
+	return c.program.config.Brokers[name]
+}
+
+// keepForSinks adds the parts of a broker's record that are no attributes.
+func (c *converter) keepForSinks(r *broker.Record, e *topic.Event, headers []msg.Header) {
 	e.Others = headers
-	if conn.Traits().Keys && (c.rule.Key == "" || c.rule.Key == keyHex) && string(r.Key) != e.Attribute("subject") {
+	if conn := c.conn(); conn != nil && conn.Traits().Keys && (c.rule.Key == "" || c.rule.Key == keyHex) && string(r.Key) != e.Attribute("subject") {
 		e.Key = r.Key
 	}
 }

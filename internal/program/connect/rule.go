@@ -19,6 +19,7 @@ type SourceRule struct {
 	Start      string `json:"start,omitempty"`      // oldest or newest, for a new source; empty: oldest
 	Tombstones string `json:"tombstones,omitempty"` // delete, skip or deliver; empty: they are dead letters
 	Raw        bool   `json:"raw,omitempty"`        // a topic gets only the value, as from KAR
+	Whole      bool   `json:"whole,omitempty"`      // a topic keeps the key and the other headers for its sinks
 	Type       string `json:"type,omitempty"`       // of the events of a log, with commas between several; empty: all
 }
 
@@ -146,6 +147,8 @@ func (r *SourceRule) checkOptions() *msg.Error {
 		return msg.Invalid("tombstones can only delete entities whose key is not in the data: use skip or deliver")
 	case r.Raw && (sort != toTopic || r.Key != ""):
 		return msg.Invalid("raw records go only to a topic, and have no key: leave raw out")
+	case r.Whole && (sort != toTopic || r.Raw || r.isHook() || r.IsLog()):
+		return msg.Invalid("whole records go only from a broker to a topic, and are not raw: leave whole out")
 	case r.Type != "" && !r.IsLog():
 		return msg.Invalid("only the events of a log are chosen by type: leave type out")
 	case r.isHook() && sort == toEntity && (r.Key == "" || r.Key == keyHex):

@@ -1,0 +1,45 @@
+package connect
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program/broker"
+)
+
+type connWith struct {
+	broker.Conn
+	traits broker.Traits
+}
+
+func (c connWith) Traits() broker.Traits { return c.traits }
+
+func TestKeysHeadersAndMarkersAreRelayedOnlyIfTheRuleAsks(t *testing.T) {
+	p := New(Config{Brokers: map[string]broker.Conn{"kafka": connWith{traits: broker.Traits{Keys: true, Tombstones: true}}, "nats": connWith{}}})
+	for rule, want := range map[SourceRule]string{
+		{From: "kafka/in", Key: keyHex, Tombstones: tombstonesDeliver}:              `6b "" true`,
+		{From: "kafka/in", Key: keyHex, Tombstones: tombstonesDeliver, Whole: true}: `k "secret" true`,
+		{From: "kafka/in"}: "the value is null",
+		{From: "nats/in"}:  `k "" false`,
+		{From: "nats/in", Tombstones: tombstonesDeliver}: `k "" true`,
+	} {
+		in := broker.Record{ID: "r", Key: []byte("k"), Null: true, Headers: []msg.Header{{Name: "authorization", Value: "secret"}}}
+		e, _, err := (&converter{p, &rule, target{sort: toTopic}, "/s"}).convert(&in)
+		got := fmt.Sprint(err)
+		if err == nil {
+			out := e.Record("i", "ce_")
+			got = fmt.Sprintf("%s %q %t", out.Key, msg.HeaderOf(out.Headers, "authorization"), out.Null)
+		}
+		if !strings.HasPrefix(got, want) || !in.Null {
+			t.Errorf("%+v: got %s from %+v, want %s and an unchanged record", rule, got, in, want)
+		}
+	}
+}
+
+func TestWebhookCannotRelayItsHeaders(t *testing.T) {
+	if err := (&SourceRule{From: "hook/shop", To: "topic/t", Whole: true}).checkOptions(); err == nil {
+		t.Error("got no error for whole records of a webhook")
+	}
+}
