@@ -97,7 +97,7 @@ func (r rig) consume(name string, count int) (all []*kgo.Record) {
 	client, err := kgo.NewClient(kgo.SeedBrokers(r.kafka), kgo.ConsumeTopics(name), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.DisableClientMetrics())
 	r.ok(err)
 	defer client.Close()
-	ctx, cancel := context.WithTimeout(r.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(r.Context(), 3*time.Minute)
 	defer cancel()
 	for len(all) < count {
 		fetches := client.PollFetches(ctx)
@@ -115,8 +115,9 @@ func record(key, value string, headers ...string) *kgo.Record {
 	return r
 }
 
-func TestServerWithKafka(t *testing.T) {
-	k := kafkatest.Start(t)
+// start starts a server, and a Kafka with some settings.
+func start(t *testing.T, settings ...string) rig {
+	k := kafkatest.Start(t, settings...)
 	r, secret := rig{T: t, kafka: k.Address}, filepath.Join(t.TempDir(), "secret")
 	r.ok(os.WriteFile(secret, []byte(kafkatest.Password), 0o600))
 	c := server.Config{App: boxApp(), DataDir: t.TempDir(), Partitions: 2, Listen: "127.0.0.1:0", Logger: slog.New(slog.DiscardHandler),
@@ -138,9 +139,24 @@ func TestServerWithKafka(t *testing.T) {
 	t.Cleanup(func() { <-ended })
 	r.client, err = kgo.NewClient(kgo.SeedBrokers(k.Address), kgo.DisableClientMetrics(), kgo.MetadataMinAge(50*time.Millisecond), kgo.UnknownTopicRetries(-1))
 	r.ok(err)
-	defer r.client.Close()
+	t.Cleanup(r.client.Close)
+	r.server = s.Addr()
+	return r
+}
+
+func TestViewSinkWritesToABrokerWithoutATransactionLog(t *testing.T) {
+	r := start(t, "transaction.state.log.replication.factor=3")
+	r.create("rows")
+	r.await(`PUT sinks/rows {"from":"view/dear","to":"main/rows"}`, "")
+	if first := r.consume("rows", 1)[0]; first.Attrs.IsTransactional() {
+		t.Errorf("got %+v, want a record without a transaction", first)
+	}
+}
+
+func TestServerWithKafka(t *testing.T) {
+	r := start(t)
 	for name, run := range map[string]func(rig){"HandlerGetsTheData": rig.formats, "SinkKeepsRecordsWholeAndSkipsOne": rig.relay, "ViewSinkIsFenced": rig.views} {
-		t.Run(name, func(t *testing.T) { run(rig{t, s.Addr(), k.Address, r.client}) })
+		t.Run(name, func(t *testing.T) { run(rig{t, r.server, r.kafka, r.client}) })
 	}
 }
 
@@ -201,7 +217,7 @@ func (r rig) views() {
 	conn, err := c.Drivers["kafka"](broker.Config{Addresses: []string{r.kafka}})
 	r.ok(err)
 	defer conn.Close()
-	later, _, err := conn.OpenWriter(r.Context(), "main", "main", true)
+	later, _, err := conn.OpenWriter(r.Context(), "main/main", "main", true)
 	r.ok(err)
 	defer later.Close()
 	r.ok(later.Write(r.Context(), []broker.Record{{Key: []byte("k")}}, broker.Mark{Note: fmt.Sprint("view ", time.Now().UnixNano())}))

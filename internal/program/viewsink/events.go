@@ -93,17 +93,24 @@ type brokerTopic struct {
 	conn    broker.Conn
 	name    string
 	fenced  bool                        // it writes in transactions, whose marks have the incarnation
+	isNew   bool                        // the incarnation has not written all rows yet, so transactions may never have worked
 	confirm func(context.Context) error // returns an error if the feed has moved past the rows that are being written
 	writer  broker.Writer               // nil before the first write, and after an error
 }
 
-// markPrefix tells the mark of a view's sink from that of a topic's sink with the same name.
+// markPrefix comes before the incarnation in a mark.
 const markPrefix = "view "
 
 // open makes the writer. A former owner of the sink can fence the present one, too. But it then finds a later
 // incarnation in the mark, or that its feed has moved.
 func (t *brokerTopic) open(ctx context.Context) error {
-	opened, mark, err := t.conn.OpenWriter(ctx, t.Sink, t.name, t.fenced)
+	name := t.Sink + "/" + t.name
+	opened, mark, err := t.conn.OpenWriter(ctx, name, t.name, t.fenced)
+	if err != nil && t.fenced && t.isNew && !isFinal(err) && t.opensUnfenced(ctx) {
+		if opened, mark, err = t.conn.OpenWriter(ctx, name, t.name, true); err != nil { // the broker may just have come back
+			err = fmt.Errorf("%w, or do not work (check the replication factors of the broker's internal topics): %w", broker.ErrNoTransactions, err)
+		}
+	}
 	if err != nil {
 		return err
 	}
@@ -112,6 +119,15 @@ func (t *brokerTopic) open(ctx context.Context) error {
 		return &AheadError{By: Claim{t.Sink, t.View, last}}
 	}
 	return t.confirm(ctx)
+}
+
+// opensUnfenced reports whether the broker takes a writer without transactions.
+func (t *brokerTopic) opensUnfenced(ctx context.Context) bool {
+	w, _, err := t.conn.OpenWriter(ctx, t.Sink, t.name, false)
+	if err == nil {
+		w.Close()
+	}
+	return err == nil
 }
 
 // write writes records, or those before one that the broker refuses.

@@ -2,12 +2,15 @@ package viewsink
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"slices"
 	"testing"
 
+	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program/broker"
 	"github.com/holdfast-io/holdfast/internal/program/broker/brokertest"
+	"github.com/holdfast-io/holdfast/internal/program/topic"
 )
 
 func TestFormerOwnerWritesNoRowBehindThoseOfThePresentOne(t *testing.T) {
@@ -27,5 +30,54 @@ func TestFormerOwnerWritesNoRowBehindThoseOfThePresentOne(t *testing.T) {
 		if want := []bool{true, true, false, false, false, true}; !slices.Equal(got, want) || len(b.Records("t")) != 3 {
 			t.Errorf("%s: got the successes %v and %d records, want %v and 3", name, got, len(b.Records("t")), want)
 		}
+	}
+}
+
+func TestSinksWithOneNameAndTwoTopicsDoNotFenceEachOther(t *testing.T) {
+	var b brokertest.Memory
+	for n, name := range []string{"later", "earlier"} {
+		_, _ = b.CreateTopic(t.Context(), name, 1, 1) // never fails
+		to := &brokerTopic{Claim: Claim{"s", "v", int64(2 - n)}, conn: &b, name: name, fenced: true, confirm: new(flow).confirm}
+		if err := to.write(t.Context(), make([]broker.Record, 1)); err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+func TestOnlyACopyGivesUpTransactionsAndOnlyIfTheBrokerWorksWithoutThem(t *testing.T) {
+	down := errors.New("no answer")
+	for name, c := range map[string]struct {
+		opens          []error // with, without and with transactions
+		isNew, givesUp bool
+	}{
+		"no transaction log":    {[]error{down, nil, down}, true, true},
+		"it has worked before":  {[]error{down, nil, down}, false, false},
+		"the broker is away":    {[]error{down, down, down}, true, false},
+		"the broker comes back": {[]error{down, nil, nil}, true, false},
+	} {
+		b := &brokertest.Memory{Fail: func(context.Context, string) (err error) {
+			err, c.opens = c.opens[0], c.opens[1:]
+			return err
+		}}
+		to := &brokerTopic{conn: b, fenced: true, isNew: c.isNew, confirm: new(flow).confirm}
+		if err := to.open(t.Context()); errors.Is(err, broker.ErrNoTransactions) != c.givesUp {
+			t.Errorf("%s: got %v, want to give up: %t", name, err, c.givesUp)
+		}
+	}
+}
+
+func TestSinkOfAnEarlierReleaseIsFencedOnlyAfterASeek(t *testing.T) {
+	sink := &turn{Turn: &msg.Turn{Message: new(msg.Message)}, outcome: new(msg.Outcome)}
+	if err := json.Unmarshal([]byte(`{"to":"main/t","incarnation":1,"phase":"follow"}`), &sink.state); err != nil {
+		t.Fatal(err)
+	}
+	r := &topic.SinkRequest{Oldest: true}
+	r.Output.To = sink.To
+	sink.set(r)
+	sink.renew(2)
+	before := sink.Fenced
+	sink.seek(r)
+	if before || !sink.Fenced {
+		t.Errorf("got fencing %t before the seek and %t after it, want false and true", before, sink.Fenced)
 	}
 }

@@ -89,7 +89,7 @@ func (f *flow) run(ctx context.Context, c Claim) (phase, error) {
 		f.target = f.Databases[name](rest, c)
 	case f.Brokers[name] != nil:
 		conn := f.Brokers[name]
-		f.target = events{c, &brokerTopic{Claim: c, conn: conn, name: rest, fenced: conn.Traits().Transactions && !f.Unfenced, confirm: f.confirm}}
+		f.target = events{c, &brokerTopic{Claim: c, conn: conn, name: rest, fenced: conn.Traits().Transactions && f.Fenced, isNew: f.Phase == phaseCopy, confirm: f.confirm}}
 	case name == "topic":
 		f.target = events{c, ownTopic{f.Door, rest}}
 	default:
@@ -99,7 +99,10 @@ func (f *flow) run(ctx context.Context, c Claim) (phase, error) {
 	if f.Phase == phaseOpen {
 		return phaseCopy, f.retry(ctx, f.open)
 	}
-	return phaseFollow, f.follow(ctx)
+	if err := f.follow(ctx); err != nil || len(f.refusals) > 0 {
+		return f.Phase, err
+	}
+	return phaseFollow, nil
 }
 
 // retry repeats work that fails for a short time.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program/connect"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 	"github.com/holdfast-io/holdfast/internal/testkit/world"
 	"github.com/holdfast-io/holdfast/internal/testkit/world/fault"
@@ -79,6 +80,19 @@ func TestRefusedRowRepeatsNoNeighbourAndHoldsUpNoOtherPartition(t *testing.T) {
 		r.check(got == 2 && r.consume()["eve "+other].value > 0, "got %d records and the rows %v, want those of ada and eve once", got, r.consume())
 		r.isStrict = false
 		r.wantCopied("topic")
+		r.wantCopied("table")
+	})
+}
+
+func TestCopyCompletesAfterASkipAndRemovesTheEarlierRow(t *testing.T) {
+	play(t, func(r *rig, ctx context.Context) {
+		r.change("a", "ada", "bad")
+		r.wantCopied("table")
+		r.isStrict = true
+		r.must(r.operator.SeekSink(ctx, "table", connect.Seek{To: connect.Oldest}))
+		r.awaitRefusal("table", "bad")
+		r.must(r.operator.SkipInSink(ctx, "table"))
+		r.model["a"] = room{[]string{"ada"}, r.n}
 		r.wantCopied("table")
 	})
 }

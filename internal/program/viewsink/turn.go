@@ -29,8 +29,8 @@ type state struct {
 	Problem     string   `json:"problem,omitempty"`
 	Failures    uint32   `json:"failures,omitempty"`
 
-	Refused  []refusal `json:"refused,omitempty"`  // by partition
-	Unfenced bool      `json:"unfenced,omitempty"` // the broker has denied transactions to this incarnation
+	Refused []refusal `json:"refused,omitempty"` // by partition
+	Fenced  bool      `json:"fenced,omitempty"`  // it uses transactions if its broker has them; release 0.3.0 does not
 }
 
 // The state is an entry of a map, which a transfer can change.
@@ -164,7 +164,7 @@ func (s *state) exists() bool {
 // renew begins a new incarnation.
 func (s *state) renew(now msg.Time) {
 	s.Incarnation, s.Phase = max(s.Incarnation+1, int64(now)), phaseOpen
-	s.Refused, s.Unfenced = nil, false
+	s.Refused = nil
 }
 
 // halt pauses a sink whose target may belong to another server now.
@@ -198,7 +198,7 @@ func HaltRestored(snapshot *msg.Snapshot, at msg.Time) ([]msg.Change, error) {
 
 func (t *turn) set(r *topic.SinkRequest) {
 	if !t.exists() {
-		if t.state = (state{Incarnation: t.Incarnation, Serial: t.Serial}); !r.Restored {
+		if t.state = (state{Incarnation: t.Incarnation, Serial: t.Serial, Fenced: true}); !r.Restored {
 			t.Since = max(t.Now, t.restored)
 		}
 	}
@@ -223,7 +223,7 @@ func (t *turn) seek(r *topic.SinkRequest) {
 		return
 	}
 	t.report("an operator lets the sink write all rows again")
-	t.Problem, t.Failures = "", 0
+	t.Problem, t.Failures, t.Fenced = "", 0, true
 	t.renew(t.Now)
 }
 
@@ -270,16 +270,14 @@ func (t *turn) handleEnded() error {
 		t.report(r.Problem + ": the sink writes all rows again")
 		t.Failures++
 		t.renew(t.Now)
-	case r.Denied && !t.Unfenced:
+	case r.Denied && t.Fenced:
 		t.report(r.Problem + ": the sink writes without fencing until it is sought to oldest")
-		t.Unfenced = true
+		t.Fenced = false
 	case r.Problem != "":
 		if r.Problem != t.Problem {
 			t.report(r.Problem)
 		}
 		t.Problem, t.Failures = r.Problem, t.Failures+1
-	case len(r.Refused) > 0:
-		t.Problem, t.Failures = "", 0
 	default:
 		t.Phase, t.Problem, t.Failures = r.Phase, "", 0
 	}

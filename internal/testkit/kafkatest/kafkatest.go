@@ -45,13 +45,14 @@ type Broker struct {
 
 	id              int32
 	controller      string // its address
+	settings        []string
 	directory, libs string
 	kill            func() // nil while no process runs
 }
 
 // Start returns a broker that answers, after some seconds. It skips the test in a quick run, with -short,
-// and without the jars. The broker creates no topic by itself.
-func Start(t testing.TB) *Broker {
+// and without the jars. The broker creates no topic by itself. Settings are more lines of its properties.
+func Start(t testing.TB, settings ...string) *Broker {
 	t.Helper()
 	fulltest.Slow(t, "starts Kafka")
 	libs := os.Getenv("HOLDFAST_KAFKA_LIBS")
@@ -61,7 +62,7 @@ func Start(t testing.TB) *Broker {
 	case libs == "":
 		t.Skip("it needs Kafka: export HOLDFAST_KAFKA_LIBS=$(.ci/kafka/install DIR)")
 	}
-	return (&Broker{id: 1, libs: libs}).start(t)
+	return (&Broker{id: 1, libs: libs, settings: settings}).start(t)
 }
 
 // Join starts another broker of the same cluster, with an id from 2. It is no controller.
@@ -191,6 +192,7 @@ func (b *Broker) configure(t testing.TB) {
 		settings += fmt.Sprintf("process.roles=broker\nnode.id=%d\n", b.id)
 		settings = strings.Replace(settings, ",CONTROLLER://"+b.controller, "", 1)
 	}
+	settings += strings.Join(b.settings, "\n")
 	root, err := authority.New()
 	must(err)
 	b.TLS, err = root.Config(host)
