@@ -26,11 +26,11 @@ import (
 	"net"
 	"net/http"
 	"net/url"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/base/login"
+	"github.com/holdfast-io/holdfast/internal/base/proxied"
 	"github.com/holdfast-io/holdfast/internal/base/textfile"
 )
 
@@ -215,12 +215,7 @@ func (c *Client) send(ctx context.Context, method, path, contentType string, bod
 		refusal.Message = fmt.Sprintf("%s %s: %s: %.200q", method, path, response.Status, bytes.TrimSpace(text))
 	}
 	refusal.Code = response.StatusCode
-	after := response.Header.Get("Retry-After")
-	if seconds, err := strconv.ParseUint(after, 10, 32); err == nil {
-		refusal.after = time.Duration(seconds) * time.Second
-	} else if at, err := http.ParseTime(after); err == nil {
-		refusal.after = time.Until(at)
-	}
+	refusal.after = proxied.RetryAfter(response.Header)
 	return nil, refusal
 }
 
