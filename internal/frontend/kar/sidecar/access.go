@@ -49,7 +49,7 @@ func (s *Sidecar) guarded(routes http.Handler) http.Handler {
 	checked := s.guard.Wrap(access.Port{Handler: routes, Need: need})
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
-		case login.IsLoopback(r.RemoteAddr), need(r).Public:
+		case login.IsLoopback(r.RemoteAddr), need(r).Public, s.config.OpenMetrics && r.URL.EscapedPath() == "/metrics":
 			routes.ServeHTTP(w, r)
 		case isPrivate(&s.config.Access):
 			s.guard.Refused(r, http.StatusUnauthorized, errPrivate)

@@ -45,3 +45,19 @@ func TestOtherHostsNeedALoginAndTheApplicationDoesNot(t *testing.T) {
 		}
 	}
 }
+
+func TestOpenMetricsOpenNoOtherRoute(t *testing.T) {
+	for open, metrics := range map[bool]int{false: 401, true: 200} {
+		s, err := New(Config{Listen: ":0", OpenMetrics: open, Logger: slog.New(slog.DiscardHandler)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer s.listener.Close()
+		for path, want := range map[string]int{"/metrics": metrics, base + "/actor/A/x/state": 401} {
+			w := httptest.NewRecorder()
+			if s.web.Handler.ServeHTTP(w, httptest.NewRequest("GET", path, nil)); w.Code != want {
+				t.Errorf("%s with open metrics %t: got %d, want %d", path, open, w.Code, want)
+			}
+		}
+	}
+}

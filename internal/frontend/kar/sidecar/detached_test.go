@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/http"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -102,4 +103,29 @@ func TestOnlyTheApplicationsConnectionWithHTTP2OutlastsTheTimeLimits(t *testing.
 	if got, err := bufio.NewReader(lasting).ReadString('~'); err != nil || strings.Contains(got, goAway) {
 		t.Errorf("got %q and %v, want the answer to a ping", got, err)
 	}
+}
+
+func TestStaleInstanceWithARunningMethodStoresNothing(t *testing.T) {
+	fulltest.Slow(t, "waits for a lease")
+	r := newRig(t, server.KARConfig{Lease: time.Second})
+	w, g := newWire(t, r.address), newGate()
+	add := func(c *call) any { return c.add("n") }
+	old := r.join(&app{
+		methods:     map[string]method{"add": add, "long": func(*call) any { g.pass(); return nil }},
+		deactivated: func(p *process, _ string) { _, _ = p.try(client, http.MethodPut, "/kar/v1/actor/A/x/state/n", "0") },
+	}, func(c *sidecar.Config) { c.Server, c.Detached = w.address(), true })
+	release := sync.OnceFunc(func() { close(g.open) })
+	defer release()
+	want(t, old.invoke("x", "long", "[]", "Pragma: async"), 202, "text/plain", "OK")
+	g.wait(t)
+	w.cut()
+	r.restart()
+	next := r.join(&app{methods: map[string]method{"add": add, "long": add}})
+	want(t, next.invoke("x", "add", "[]"), 200, actorJSON, value(2))
+	next.leave()
+	w.mend()
+	livetest.Eventually(t, "the session ends", func() bool { return strings.Contains(r.log.String(), "another begins") })
+	release()
+	livetest.Eventually(t, "the old state is dropped", func() bool { return strings.Contains(r.log.String(), "a change is dropped") })
+	want(t, old.invoke("x", "add", "[]"), 200, actorJSON, value(3))
 }

@@ -73,7 +73,7 @@ type request struct {
 
 // handle reads the target and the body of a request, and refuses invalid ones.
 func (s *Sidecar) handle(w http.ResponseWriter, r *http.Request, h func(w http.ResponseWriter, r *request)) {
-	q := &request{Request: r, target: remote.Target{App: s.config.App, Type: r.PathValue("type"), ID: r.PathValue("id")}}
+	q := &request{Request: s.markOutsider(r), target: remote.Target{App: s.config.App, Type: r.PathValue("type"), ID: r.PathValue("id")}}
 	for _, name := range []string{"type", "id", "service", "key", "subkey", "reminder", "subscription", "topic"} {
 		if value := r.PathValue(name); strings.Contains(value, "/") {
 			http.NotFound(w, r)

@@ -2,6 +2,7 @@ package sidecar
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -10,6 +11,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/holdfast-io/holdfast/internal/base/login"
 	"github.com/holdfast-io/holdfast/internal/frontend/kar"
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
 )
@@ -58,15 +60,17 @@ func (s *Sidecar) discard(t remote.Target) (gone bool) {
 	return isGone()
 }
 
-// evictStale discards an instance that the server has found stale. An actor with an attempt has not run elsewhere,
-// or else that attempt is superseded.
+// evictStale discards an instance that the server has found stale. A method cannot be stopped, so one that runs ends
+// the session. The server then gets no answer, and goes on refusing the changes of the actor.
 func (s *Sidecar) evictStale(a *actor) {
 	s.mu.Lock()
-	if a.running == 0 {
-		a.active = false
-		s.markStale(a.target)
+	defer s.mu.Unlock()
+	if a.running > 0 {
+		s.Superseded("all requests")
+		return
 	}
-	s.mu.Unlock()
+	a.active = false
+	s.markStale(a.target)
 	go func() {
 		a.activation.Lock()
 		gone := s.discard(a.target)
@@ -78,12 +82,24 @@ func (s *Sidecar) evictStale(a *actor) {
 	}()
 }
 
+// outsider is a key in the context of a request that the application's SDK cannot have sent.
+type outsider struct{}
+
+// markOutsider marks a request from another host than the application's, or with another protocol than that of kar-sdk.
+func (s *Sidecar) markOutsider(r *http.Request) *http.Request {
+	kind := s.sdk.Load()
+	if kind != nil && *kind == sdkNode && r.ProtoMajor == 1 || !login.IsLoopback(r.RemoteAddr) && login.IsLoopback(s.config.Application) {
+		return r.WithContext(context.WithValue(r.Context(), outsider{}, true))
+	}
+	return r
+}
+
 // fence returns an error if a change of an actor may come from a stale instance. It mutes the changes of a
 // deactivation instead, because SDKs keep an instance whose deactivation fails.
-func (s *Sidecar) fence(t remote.Target) (muted bool, err error) {
+func (s *Sidecar) fence(ctx context.Context, t remote.Target) (muted bool, err error) {
 	i := s.staleOf(t)
 	switch {
-	case i != nil && i.muted.Load():
+	case i != nil && i.muted.Load() && ctx.Value(outsider{}) == nil:
 		return true, nil
 	case i != nil || s.hasUnknownInstance(t):
 		return false, &refusal{remote.Failed(409, "the application has a stale instance of %s: call the actor, or restart the application", t)}

@@ -43,6 +43,7 @@ type Config struct {
 	Gate            *idle.Gate      // closes while the application is idle: see Stopping; nil: it always runs
 	Detached        bool            // the application ends and starts without this process, so a new session follows one that has ended
 	Probes          bool            // serve StartedPath and AlivePath
+	OpenMetrics     bool            // other hosts need no login for /metrics
 
 	Login  login.Login   // at the server
 	Local  http.Handler  // see session.ClientConfig

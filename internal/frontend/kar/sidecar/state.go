@@ -77,8 +77,15 @@ func (p *store) all(ctx context.Context) ([]remote.Entry, error) {
 }
 
 func (p *store) change(ctx context.Context, changes ...remote.Change) (counts []uint64, err error) {
-	if muted, err := p.s.fence(p.target); muted || err != nil {
-		return make([]uint64, len(changes)), err
+	switch muted, err := p.s.fence(ctx, p.target); {
+	case err != nil:
+		return nil, err
+	case muted:
+		for _, c := range changes {
+			p.s.config.Logger.Error("a change is dropped during the deactivation of a stale instance: repeat it if it had another sender",
+				"target", p.target.String(), "field", c.Field, "key", c.Key)
+		}
+		return make([]uint64, len(changes)), nil
 	}
 	h, err := p.lockHold(ctx)
 	switch {
