@@ -45,8 +45,8 @@ func (c *commands) kubernetes() *cobra.Command {
 	f.StringVar(&o.Namespace, "namespace", "", "`namespace` of the operator (required)")
 	f.StringVar(&o.Name, "name", "", "`name` of its Service, Secret, Lease and MutatingWebhookConfiguration (required)")
 	f.StringVar(&o.Image, "image", "", "`image` of the sidecars, with this program (required)")
-	f.BoolVar(&o.Insecure, "insecure", false, "give --insecure to the sidecars that open a port without a login")
-	f.IntVar(&o.DrainSeconds, "drain-seconds", 0, "`seconds` for which a deleted pod with a sidecar serves on; above 0 needs Kubernetes 1.30")
+	f.BoolVar(&o.Insecure, "insecure", false, "open the ports of Cloudstate's proxies, and the metrics of KAR's sidecars, without a login")
+	f.IntVar(&o.DrainSeconds, "drain-seconds", 0, "`seconds` for which a deleted pod with a sidecar serves on; above 0 needs Kubernetes 1.30 (environment: HOLDFAST_DRAIN_SECONDS)")
 	f.Func("sidecar-resources", "requests and limits of the sidecars, as `JSON` (default: they follow the pod)", func(text string) (err error) {
 		o.Resources, err = inject.ParseResources(text)
 		return err
@@ -66,6 +66,11 @@ func (c *commands) kubernetes() *cobra.Command {
 func (l *kubernetesLine) complete(cmd *cobra.Command, getenv func(string) string) error {
 	if !cmd.Flags().Changed("server") && getenv("HOLDFAST_SERVER") == "" {
 		l.operator.Server = "" // in a sidecar, the default would be its own pod
+	}
+	if text := getenv("HOLDFAST_DRAIN_SECONDS"); text != "" && !cmd.Flags().Changed("drain-seconds") {
+		if cmd.Flags().Set("drain-seconds", text) != nil {
+			return usagef("HOLDFAST_DRAIN_SECONDS is %q, want a number such as 5", text)
+		}
 	}
 	if err := l.operator.Validate(); err != nil {
 		return usagef("%v", err)

@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/spf13/cobra"
+
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
@@ -30,5 +32,18 @@ func TestOperatorNamesMistakesInItsCommandLine(t *testing.T) {
 	}
 	if got := runAt(t, "", "", strings.Fields(outside+"--listen "+livetest.Listen(t).Addr().String())...); got.code != 1 || !strings.Contains(got.stderr, "--listen") {
 		t.Errorf("at an occupied address: got %+v, want exit code 1 and the flag", got)
+	}
+}
+
+func TestOperatorTakesItsPauseFromTheEnvironment(t *testing.T) {
+	for text, want := range map[string]string{"soon": `HOLDFAST_DRAIN_SECONDS is "soon"`, "-1": "--drain-seconds is -1"} {
+		var l kubernetesLine
+		o, cmd := &l.operator, new(cobra.Command)
+		o.Namespace, o.Name, o.Image, o.Server = "a", "b", "c", "127.0.0.1:1"
+		cmd.Flags().IntVar(&o.DrainSeconds, "drain-seconds", 0, "")
+		environment := map[string]string{"HOLDFAST_DRAIN_SECONDS": text, "HOLDFAST_SERVER": o.Server}
+		if err := l.complete(cmd, func(name string) string { return environment[name] }); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %s", err, want)
+		}
 	}
 }

@@ -233,6 +233,7 @@ func (s suite) testLife(t *testing.T) {
 		containers: [{image: "cart:1", env: [{name: DEBUG, value: all}]}]`)))
 	s.await(t, resources+"cart", `"summary":"Waiting"`, "has 1: 1 up to date, 0 ready", `"ignored":["storeConfig"]`, `"app":"shop.cart"`)
 	s.await(t, services+"cart", `"name":"http2","port":80,"protocol":"TCP","targetPort":8013`,
+		`"name":"grpc","port":8013,"protocol":"TCP","targetPort":8013`,
 		`"name":"metrics","port":9090,"protocol":"TCP","targetPort":8013`, `"selector":{"holdfast.io/proxy-of":"cart"}`)
 	s.await(t, pods+"?labelSelector=holdfast.io/proxy-of=cart,cloudstate.io/stateful-service=cart",
 		`"--app=shop.cart"`, `"--listen=:8013"`, `"cpu":"400m"`, `"name":"PORT","value":"8080"`, `"name":"user-function"`, `"serviceAccountName":"cart"`)

@@ -65,8 +65,10 @@ func (s suite) testPods(t *testing.T) {
 		await(t, func() string { return s.admit("second", manifest) }, parts...)
 	}
 	for _, form := range forms {
-		expect(podManifest(form, "securityContext: {runAsUser: 1000900000}"), `"runAsUser":1000900000,"runAsNonRoot":true`, `!"runAsUser":65532`, "-insecure")
+		expect(podManifest(form, "securityContext: {runAsUser: 1000900000}"), `"runAsUser":1000900000,"runAsNonRoot":true`, `!"runAsUser":65532`)
 	}
+	expect(podManifest(forms[0], ""), "-open_metrics", "!-insecure")
+	expect(podManifest(forms[2], ""), "--insecure")
 	for _, form := range []string{forms[0], forms[2]} {
 		expect(strings.Replace(s.admit("first", podManifest(form, "")), `"namespace":"first",`, "", 1), "app=second.a", "!app=first.a", `"sleep":{"seconds":7}`)
 		expect(podManifest(form, "lifecycle: {preStop: {sleep: {seconds: 8}}}"), "--drain=10s")

@@ -127,7 +127,8 @@ func (s *statefulService) plan(c *children, sidecars inject.Config) error {
 	if err != nil {
 		return err
 	}
-	c.public.shape = serviceShape(object{labelProxy: name}, inject.ProxyPort, servicePort{"http2", publicPort}, servicePort{"metrics", metricsPort})
+	c.public.shape = serviceShape(object{labelProxy: name}, inject.ProxyPort, servicePort{"http2", publicPort}, servicePort{"metrics", metricsPort},
+		servicePort{"grpc", inject.ProxyPort}) // the name in release 0.3.0; a number can have only one
 	own := object{labelService: name}
 	if !s.isIdle() {
 		setPort(function, inject.ProxyPort) // the webhook gives it to the proxy

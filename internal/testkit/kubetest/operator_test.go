@@ -18,8 +18,8 @@ const operated = secure + ",operator.enabled=true,operator.tokenSecret=t,operato
 func (s suite) testOperator(t *testing.T) {
 	s.helm(t, "lint", "--strict", s.chart, "--set", operated)
 	checkTexts(t, s.install(t, "system", s.chart, "--set", operated),
-		[]string{"--server=https://shop.system.svc:7070", "--drain-seconds=5", `--sidecar-resources={\"limits`,
-			`holdfast.io/idle: "1d5m"`, `holdfast.io/demand: "pool/Mail"`}, []string{"--insecure"})
+		[]string{"--server=https://shop.system.svc:7070", `HOLDFAST_DRAIN_SECONDS, value: "5"`, `--sidecar-resources={\"limits`,
+			`holdfast.io/idle: "1d5m"`, `holdfast.io/demand: "pool/Mail"`}, []string{"--insecure", "--drain-seconds"})
 	s.pods(t, "system", 4)
 	t.Run("it has only the rights that it needs", s.testRights)
 	t.Run("only annotated pods need it", s.testDown)

@@ -3,6 +3,7 @@ package inject
 import (
 	"cmp"
 	"encoding/json"
+	"fmt"
 	"slices"
 	"strconv"
 	"time"
@@ -140,7 +141,12 @@ func (p *pod) serviceName(a annotations) string {
 	// Knative sets app to the name of the revision. One that the user has set already names stored state.
 	const knative = "serving.knative.dev/"
 	name := cmp.Or(p.Labels[knative+"service"], p.Labels[knative+"configuration"])
-	if name != "" && (p.Labels["app"] == "" || p.Labels["app"] == p.Labels[knative+"revision"]) {
+	if old := cmp.Or(p.Labels["app"], p.Labels["app.kubernetes.io/name"]); name != "" && (old == "" || old == p.Labels[knative+"revision"]) {
+		if old != "" {
+			advice := fmt.Sprintf("the pod's state has the name %s, but had %s with Holdfast 0.3.0: to keep such state, add the label %s: %[2]s", name, old, cloudstateService)
+			p.warn("%s", advice)
+			p.config.Log.Warn(advice, "namespace", p.namespace) // only Knative's controller gets the warning
+		}
 		return name
 	}
 	for _, label := range []string{"app", "app.kubernetes.io/name"} {
@@ -163,8 +169,8 @@ func (p *pod) function() (function, taken int) {
 	function = slices.IndexFunc(p.Containers, func(c container) bool { return c.Name == functionName })
 	if function < 0 {
 		function = 0
-		for i, c := range p.Containers { // Cloudstate takes the last one
-			if slices.ContainsFunc(c.Ports, isTCP) {
+		for i, c := range p.Containers { // the first if it has a port, or else the last with one
+			if slices.ContainsFunc(c.Ports, isTCP) && !slices.ContainsFunc(p.Containers[0].Ports, isTCP) {
 				function = i
 			}
 		}

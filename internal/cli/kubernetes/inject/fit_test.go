@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"log/slog"
 	"strings"
 	"testing"
 
@@ -21,7 +22,13 @@ func podOf(annotations, spec, container string) string {
 func TestResourcesFollowThePodAndItsLimitRanges(t *testing.T) {
 	const burstable = `requests: {cpu: 1, memory: 1Gi}, limits: {cpu: 2, memory: 2G}`
 	for _, c := range []struct{ annotation, spec, own, limit, want string }{
-		{want: `{}`},
+		{want: `{requests: {cpu: 50m, memory: 64Mi}}`},
+		{own: `limits: {memory: 32Mi}`, want: `{requests: {cpu: 50m, memory: 64Mi}, limits: {memory: 512Mi}}`},
+		{own: `limits: {cpu: 10m, memory: 32Mi}`, want: `{requests: {cpu: 50m, memory: 64Mi}, limits: {cpu: 50m, memory: 64Mi}}`},
+		{own: `limits: {memory: 32Mi}`, limit: `max: {memory: 48Mi}`, want: `{requests: {cpu: 50m, memory: 48Mi}, limits: {memory: 48Mi}}`},
+		{own: `limits: {memory: 32Mi}`, limit: `}, {type: Pod, max: {memory: 132Mi}`, want: `{requests: {cpu: 50m, memory: 64Mi}, limits: {memory: 100Mi}}`},
+		{limit: `default: {cpu: 4, memory: 8Gi}`, want: `{requests: {cpu: 500m, memory: 512Mi}, limits: {cpu: 500m, memory: 512Mi}}`},
+		{limit: `default: {cpu: 4, memory: 1Gi}, defaultRequest: {cpu: 1}`, want: `{requests: {cpu: 50m, memory: 64Mi}, limits: {cpu: 4000m, memory: 1024Mi}}`},
 		{spec: `resources: {limits: {cpu: 2}}, `, own: burstable, want: `{}`},
 		{own: `requests: {cpu: 1}`, want: `{requests: {cpu: 50m, memory: 64Mi}}`},
 		{own: burstable, want: `{requests: {cpu: 50m, memory: 64Mi}, limits: {cpu: 500m, memory: 512Mi}}`},
@@ -42,9 +49,12 @@ func TestResourcesFollowThePodAndItsLimitRanges(t *testing.T) {
 }
 
 func TestAddedContainerHasTheUserOfTheApplication(t *testing.T) {
+	published := config
+	published.Image = "ghcr.io/holdfast-io/holdfast:1"
 	for form, added := range forms {
 		user, group := added+"securityContext runAsUser", added+"securityContext runAsGroup"
-		expect(t, injected(t, config, "shop", podWith(form)), user, "null")
+		expect(t, injected(t, published, "shop", podWith(form)), user, "null")
+		expect(t, injected(t, config, "shop", podWith(form)), user, "65532")
 		expect(t, injected(t, config, "shop", podOf(form, "securityContext: {runAsUser: 0}, ", "")), user, "65532")
 		expect(t, injected(t, config, "shop", podOf(form, "securityContext: {fsGroup: 9}, ", "securityContext: {runAsUser: 7, runAsGroup: 8}")), user, "7", group, "8")
 	}
@@ -104,4 +114,34 @@ func TestSidecarOfKARGetsTheSecretThatItsFlagsName(t *testing.T) {
 	const in = "/var/run/secrets/holdfast.io/proxy/"
 	expect(t, injected(t, config, "shop", podWith(kar+`kar.ibm.com/extraArgs: "-tls-cert=`+in+`tls.crt,-tls-key=`+in+`tls.key,-tokens=`+in+`tokens"`)),
 		"spec containers 0 volumeMounts 1 name", "holdfast-proxy", "spec volumes 1 secret defaultMode", "288", "spec containers 1 livenessProbe httpGet scheme", "HTTPS")
+}
+
+func TestRevisionOfKnativeLearnsHowToKeepItsState(t *testing.T) {
+	var log strings.Builder
+	logging := config
+	logging.Log = slog.New(slog.NewTextHandler(&log, nil))
+	pod := strings.Replace(podWith(cloudstate), "cloudstate.io/stateful-service", "app: cart-2, serving.knative.dev/revision: cart-2, serving.knative.dev/service", 1)
+	const label = "cloudstate.io/stateful-service: cart-2"
+	if a := review(t, logging, "shop", "Pod", parse(t, pod), nil); !strings.Contains(fmt.Sprint(a.Warnings), label) || !strings.Contains(log.String(), label) {
+		t.Errorf("got %q and the log %q, want %s in both", a.Warnings, &log, label)
+	}
+	for label, want := range map[string]string{label: "--app=shop.cart-2", "app.kubernetes.io/name: own": "--app=shop.own"} {
+		expect(t, injected(t, config, "shop", strings.Replace(pod, "app: cart-2", label, 1)), "spec containers 1 args 2", want)
+	}
+}
+
+func TestFirstContainerIsTheFunctionIfItHasAPort(t *testing.T) {
+	for first, want := range map[string]string{"ports: [{containerPort: 8080}]": "--listen=:8080", "": "--listen=:9100"} {
+		expect(t, injected(t, config, "shop", podOf(cloudstate, "", first+"}, {name: b, ports: [{containerPort: 9100}]")), "spec containers 2 args 3", want)
+	}
+}
+
+func TestInsecureOperatorOpensTheMetricsOfKAR(t *testing.T) {
+	open := config
+	open.Insecure = true
+	for form, want := range map[string]bool{kar: true, inside: true, kar + `holdfast.io/insecure: "false"`: false} {
+		if got := string(encode(injected(t, open, "shop", podWith(form)))); strings.Contains(got, "-open_metrics") != want {
+			t.Errorf("got %s, want open metrics: %t", got, want)
+		}
+	}
 }

@@ -32,7 +32,7 @@ import (
 type Config struct {
 	Image    string       // its entry point is the command holdfast
 	Server   string       // the address of Holdfast, unless a Secret of the namespace has another
-	Insecure bool         // the ports of sidecars and proxies need neither TLS nor a login, unless an annotation says so
+	Insecure bool         // the ports of proxies and the metrics of sidecars need neither TLS nor a login, unless an annotation says so
 	Log      *slog.Logger // default slog.Default()
 
 	DrainSeconds int        // for which a pod serves after its deletion, unless it has its own pause

@@ -238,7 +238,8 @@ func TestPortIsInsecureOnlyIfAsked(t *testing.T) {
 		annotations string
 		want        bool
 	}{
-		{false, kar, false}, {true, kar, true}, {true, inside, true}, {true, kar + `holdfast.io/insecure: "false"`, false}, {false, cloudstate, false}, {true, cloudstate, true},
+		{false, kar, false}, {true, kar, false}, {true, inside, false}, {false, kar + `holdfast.io/insecure: "true"`, true},
+		{true, kar + `holdfast.io/insecure: "false"`, false}, {false, cloudstate, false}, {true, cloudstate, true},
 		{false, cloudstate + `holdfast.io/insecure: "true"`, true}, {true, cloudstate + `holdfast.io/insecure: "false"`, false},
 	} {
 		open := config

@@ -46,8 +46,12 @@ type karLine struct {
 
 func (p *pod) injectKAR(a annotations) {
 	line := p.karLine(a)
-	if p.boolean(a, ownInsecure, p.config.Insecure) && !line.secure && !slices.Contains(line.given, "insecure") {
+	switch {
+	case !p.boolean(a, ownInsecure, p.config.Insecure), line.secure, slices.Contains(line.given, "insecure"):
+	case a.has(ownInsecure):
 		line.flags = append(line.flags, "-insecure")
+	default: // the other routes would lend the sidecar's token to each pod
+		line.flags = append(line.flags, "-open_metrics")
 	}
 	p.addLabel(karApp, a[karApp])
 	p.addLabel(karService, a[karService])

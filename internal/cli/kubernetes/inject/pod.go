@@ -221,6 +221,8 @@ const (
 	startSecondsMax = 120
 	// imageUser is the user of our image.
 	imageUser = 65532
+	// imageName is that of our image, without a tag.
+	imageName = "ghcr.io/holdfast-io/holdfast"
 )
 
 // container returns a container of our image that fits the Pod Security level "restricted". It finds its
@@ -250,6 +252,8 @@ func (p *pod) securityContext() Object {
 	}
 	if user != nil {
 		security["runAsUser"] = cmp.Or(*user, imageUser)
+	} else if !strings.HasPrefix(p.config.Image, imageName+":") && !strings.HasPrefix(p.config.Image, imageName+"@") {
+		security["runAsUser"] = imageUser // with runAsNonRoot, the kubelet refuses an image without a numeric USER
 	}
 	if group != nil {
 		security["runAsGroup"] = *group

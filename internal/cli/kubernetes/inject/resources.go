@@ -24,8 +24,8 @@ type Resources struct {
 
 // Limit is an item of a LimitRange.
 type Limit struct {
-	Type                               string
-	Min, Default, MaxLimitRequestRatio Quantities
+	Type                                                    string
+	Min, Max, Default, DefaultRequest, MaxLimitRequestRatio Quantities
 }
 
 var (
@@ -75,28 +75,26 @@ type need struct {
 // needs has small requests, and the limit of memory that Cloudstate gives its proxy.
 var needs = []need{{"cpu", 50, 500, 1, "m"}, {"memory", 64 << 20 * 1000, 512 << 20 * 1000, 1000, ""}}
 
-// resources returns those of an added container: the chosen ones, or else ones that keep the pod's class of service.
+// resources returns those of an added container: the chosen ones, or else ones that fit the pod.
 func (p *pod) resources() *Resources {
 	if chosen := cmp.Or(p.chosenResources(p.Annotations), p.config.Resources); chosen != nil {
 		return chosen
 	}
-	r, named, guaranteed := &Resources{Quantities{}, Quantities{}}, false, true
-	for _, c := range p.Containers {
-		named = named || len(c.Resources.Requests)+len(c.Resources.Limits) > 0
-		for _, n := range needs {
-			limit := c.Resources.Limits.milli(n.name)
-			guaranteed = guaranteed && limit > 0 && cmp.Or(c.Resources.Requests.milli(n.name), limit) == limit
-		}
-	}
-	if !named || len(p.Resources.Requests)+len(p.Resources.Limits) > 0 { // those of a pod are for all its containers
+	r := &Resources{Quantities{}, Quantities{}}
+	if len(p.Resources.Requests)+len(p.Resources.Limits) > 0 { // those of a pod are for all its containers
 		return r
 	}
-	rules := p.limits()
+	rules, guaranteed := p.limits(), true
 	for _, n := range needs {
-		request, limit := n.fit(p.Containers, rules)
-		if guaranteed {
-			request = limit
+		b := n.bounds(rules)
+		for _, c := range p.Containers {
+			own := c.Resources.Limits.milli(n.name)
+			limit := cmp.Or(own, b.limit)
+			guaranteed = guaranteed && limit > 0 && cmp.Or(c.Resources.Requests.milli(n.name), own, b.request, limit) == limit
 		}
+	}
+	for _, n := range needs {
+		request, limit := n.fit(p.Containers, n.bounds(rules), guaranteed)
 		if r.Requests[n.name] = n.text(request); limit > 0 {
 			r.Limits[n.name] = n.text(limit)
 		}
@@ -115,24 +113,44 @@ func (f *findings) chosenResources(a annotations) *Resources {
 	return r
 }
 
-// fit returns a request, and a limit if all containers have one. The limit is at most their largest, which fits each maximum.
-func (n need) fit(containers []container, rules []Limit) (request, limit float64) {
-	least, byDefault, ratio := 0.0, 0.0, math.Inf(1)
+// bounds is what the LimitRanges of a namespace say about a resource.
+type bounds struct {
+	least, most, mostOfPod, ratio float64
+	request, limit                float64 // the defaults, or 0
+}
+
+func (n need) bounds(rules []Limit) bounds {
+	none := math.Inf(1)
+	b := bounds{most: none, mostOfPod: none, ratio: none}
 	for _, rule := range rules {
+		most := cmp.Or(rule.Max.milli(n.name), none)
 		if rule.Type == "Container" {
-			least, byDefault = max(least, rule.Min.milli(n.name)), cmp.Or(byDefault, rule.Default.milli(n.name))
+			b.least, b.most = max(b.least, rule.Min.milli(n.name)), min(b.most, most)
+			b.request, b.limit = cmp.Or(b.request, rule.DefaultRequest.milli(n.name)), cmp.Or(b.limit, rule.Default.milli(n.name))
+		} else {
+			b.mostOfPod = min(b.mostOfPod, most)
 		}
-		ratio = min(ratio, cmp.Or(rule.MaxLimitRequestRatio.milli(n.name)/1000, ratio))
+		b.ratio = min(b.ratio, cmp.Or(rule.MaxLimitRequestRatio.milli(n.name)/1000, none))
 	}
+	return b
+}
+
+// fit returns a request, and a limit if all containers have one. Only a maximum puts them below the request of the need.
+func (n need) fit(containers []container, b bounds, guaranteed bool) (request, limit float64) {
+	request, largest, room := max(n.request, b.least), 0.0, b.mostOfPod
 	for _, c := range containers {
-		own := cmp.Or(c.Resources.Limits.milli(n.name), byDefault)
+		own := cmp.Or(c.Resources.Limits.milli(n.name), b.limit)
 		if own == 0 {
-			return max(n.request, least), 0
+			return min(request, b.most), 0
 		}
-		limit = max(limit, own)
+		largest, room = max(largest, own), room-own
 	}
-	limit = max(min(limit, max(n.limit, byDefault)), least)
-	return min(max(n.request, least, limit/ratio), limit), limit
+	limit = cmp.Or(b.limit, n.limit)
+	if guaranteed { // all of the limit is reserved
+		limit, b.ratio = min(limit, n.limit, largest), 1
+	}
+	limit = min(max(min(limit, room), request), b.most)
+	return min(max(request, limit/b.ratio), limit), limit
 }
 
 func (n need) text(milli float64) string {
