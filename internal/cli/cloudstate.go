@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/api/access"
 	"github.com/holdfast-io/holdfast/internal/base/idle"
 	"github.com/holdfast-io/holdfast/internal/base/launcher"
+	"github.com/holdfast-io/holdfast/internal/base/openfiles"
 	"github.com/holdfast-io/holdfast/internal/base/terminal"
 	"github.com/holdfast-io/holdfast/internal/base/web"
 	"github.com/holdfast-io/holdfast/internal/cli/runner"
@@ -144,7 +145,7 @@ func (l *proxyLine) serve(ctx context.Context, to runner.Access) (code int, err 
 	}
 	guard := access.New(l.access, l.proxy.Logger)
 	defer guard.Flush()
-	if listener, err = guard.Secure(listener); err != nil {
+	if listener, err = guard.Secure(openfiles.Guard(listener, l.proxy.Logger)); err != nil {
 		return 0, usagef("%v", err)
 	}
 	if l.access.HasLogin() {

@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/api/access"
 	"github.com/holdfast-io/holdfast/internal/base/idle"
 	"github.com/holdfast-io/holdfast/internal/base/login"
+	"github.com/holdfast-io/holdfast/internal/base/openfiles"
 	"github.com/holdfast-io/holdfast/internal/base/readiness"
 	"github.com/holdfast-io/holdfast/internal/frontend/remote/worker"
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
@@ -111,7 +112,7 @@ func New(c Config) (*Sidecar, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &process{config: c, listener: listener, base: "http://" + c.Application, metrics: newMetrics(), shutdown: make(chan struct{}), connected: make(chan struct{})}
+	p := &process{config: c, listener: openfiles.Guard(listener, c.Logger), base: "http://" + c.Application, metrics: newMetrics(), shutdown: make(chan struct{}), connected: make(chan struct{})}
 	p.known.Store(!c.Detached)
 	s := p.newSession()
 	if err := s.secure(); err != nil {
