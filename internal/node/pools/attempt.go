@@ -231,5 +231,8 @@ func (a *attempt) task() *Task {
 	if a.run.Ticket != nil {
 		t.TellAfter = a.run.Ticket.TellAfter
 	}
+	if a.line.Concurrency > 0 {
+		t.Rank = a.rank()
+	}
 	return t
 }

@@ -40,8 +40,7 @@ func (c *Caller) Fields(v *codec.Visitor) {
 func (w *Worker) ReportCalls(j *Job, calls msg.Calls) {
 	j.calling = len(calls) > 0
 	w.send(j.group, &Progress{Token: j.Token, Calling: true, Calls: calls})
-	left, limited := w.left[j.Task.Task.Activity]
-	if j.calling && !w.listing && (w.running >= w.config.Slots || limited && left == 0) {
+	if j.calling && !w.listing && (w.running >= w.config.Slots || w.limits[j.Task.Task.Activity].isFull()) {
 		w.listing = true
 		w.timers.Arm(w.now.Add(listPause), (*Worker).listCallers)
 	}

@@ -44,6 +44,7 @@ type Task struct {
 	Within    time.Duration // from now until the deadline, because clocks differ; 0: there is none
 	TellAfter time.Duration // as in msg.Ticket
 	Suspect   bool          // earlier attempts may have ended their workers
+	Rank      Rank          // if its activity has a Concurrency
 }
 
 // Fields implements codec.Noun. The numbers are on the wire between versions, as those of the next nouns.
@@ -64,6 +65,7 @@ func (t *Task) Fields(v *codec.Visitor) {
 	v.Duration(14, &t.Within)
 	v.Duration(15, &t.TellAfter)
 	v.Bool(16, &t.Suspect)
+	v.Sub(17, &t.Rank)
 }
 
 // Progress has news of an attempt. Repeats are harmless.
@@ -115,6 +117,7 @@ type Room struct {
 	Ending   bool     // with Draining: the worker has ended its contexts, and its process exits within exitWait
 	Ranks    []Rank   // of an owner's answer: the highest of each queue among its waiting attempts; nil: none has a permit
 	Callers  []Caller // of a worker: its attempts of all log groups that wait in calls; nil: no news
+	Offer    string   // of a worker: an activity in whose Concurrency it keeps room for the log group
 }
 
 // Fields implements codec.Noun.
@@ -126,6 +129,7 @@ func (r *Room) Fields(v *codec.Visitor) {
 	v.Bool(5, &r.Ending)
 	codec.Repeated(v, 6, &r.Ranks)
 	codec.Repeated(v, 7, &r.Callers)
+	v.Text(8, &r.Offer)
 }
 
 func (r *Room) equals(o *Room) bool {

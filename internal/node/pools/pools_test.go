@@ -279,7 +279,38 @@ func TestConcurrencyCountsOverAllLogGroups(t *testing.T) {
 	r.pass(time.Second)
 	r.finish()
 	r.finish()
-	r.expect(t, "0s start first; 0s start other; 1s start second; 1s start third")
+	r.expect(t, "0s start first; 0s start other; 0s start second; 1s start third")
+}
+
+func TestLogGroupsTakeTurnsAtAConcurrencyUnlessOneIsUrgent(t *testing.T) {
+	for priority, want := range []string{"0s start a1; 0s start b1; 0s start a2; 0s start b2", "0s start a1; 0s start a2; 300ms start b1; 300ms start b2"} {
+		r := newRig(2, 8)
+		for n, key := range []string{"a1", "a2", "b1", "b2"} {
+			run := permitted(key)
+			run.Task.Activity, run.Ticket.Queue, run.Ticket.Priority = "single", "q", int64(-priority*(n/2))
+			r.submit(n/2, run)
+		}
+		for range 3 {
+			if len(r.jobs) == 0 {
+				r.pass(offerTime)
+			}
+			r.finish()
+		}
+		r.events = slices.DeleteFunc(r.events, func(e string) bool { return strings.Contains(e, "use") })
+		r.expect(t, want)
+	}
+}
+
+func TestWaitForAConcurrencyNamesAHolderOfTheSameActivity(t *testing.T) {
+	r, next := newRig(1, 8), attemptOf("single", "next")
+	r.submit(0, attemptOf("a", "unrelated"))
+	r.pass(time.Second)
+	r.submit(0, attemptOf("single", "holder"), next)
+	steps := []msg.Pending{{Step: 1, Obstacle: msg.ObstacleRuns, Task: &next.Task}}
+	r.groups[0].Explain(next.Target, 1, steps)
+	if got := steps[0].Holders; len(got) != 1 || got[0].Holder.Workflow.Key != "holder" {
+		t.Errorf("got %+v, want the holder", got)
+	}
 }
 
 // FuzzFrames gives a frame to both sides while attempts run and wait. Neither may panic.

@@ -30,9 +30,6 @@ func (w *Worker) release(j *Job) {
 	o := &w.owners[j.group]
 	w.running--
 	o.running--
-	if left, limited := w.left[j.Task.Task.Activity]; limited {
-		w.left[j.Task.Task.Activity] = left + 1
-	}
 	if w.suspect == j {
 		w.suspect = nil
 	}
@@ -40,6 +37,7 @@ func (w *Worker) release(j *Job) {
 		o.quota--
 		w.share()
 	}
+	w.releaseConcurrency(j)
 }
 
 // share gives the free slots away, and tells the owners whose room has changed.

@@ -168,6 +168,9 @@ func (t *Table) Receive(p *Peer, f Frame) {
 			h.progress(f)
 		}
 	case *Room:
+		if f.Offer != "" {
+			s.noteOffer(f.Offer)
+		}
 		if f.Callers != nil {
 			s.callers = f.Callers
 		}
@@ -227,7 +230,7 @@ func (t *Table) Status() []answer.Pool {
 		}
 		for g := range t.Groups {
 			if s := g.seatOf(p); s != nil {
-				s.addHolders(one)
+				s.addHolders(one, nil)
 			}
 		}
 	}

@@ -39,8 +39,12 @@ func (g *Group) Explain(of msg.Ref, run msg.Index, steps []msg.Pending) {
 func (g *Group) oldestHolder(a *attempt) []msg.LockHolder {
 	var pool answer.Pool
 	for _, s := range g.seats {
-		if s.peer.Hello.Pool == a.line.Pool {
-			s.addHolders(&pool)
+		switch {
+		case s.byLine[a.place] < 0:
+		case s.roomFor(a.place) == 0: // only an attempt of the same activity makes room
+			s.addHolders(&pool, a.line)
+		default:
+			s.addHolders(&pool, nil)
 		}
 	}
 	if len(pool.Holders) == 0 {
@@ -65,11 +69,11 @@ func (g *Group) addWaits(l *line, to *answer.Pool) {
 	AddWaits(to, &own)
 }
 
-// addHolders adds the attempts that have had a worker's slots for longest to its pool.
-func (s *seat) addHolders(to *answer.Pool) {
+// addHolders adds the attempts that have had a worker's slots for longest to its pool: those of a line, or all if that is nil.
+func (s *seat) addHolders(to *answer.Pool, of *line) {
 	var all []answer.SlotHolder
 	for _, token := range slices.Sorted(maps.Keys(s.held)) {
-		if h := s.held[token]; h.attempt != nil && !h.ended {
+		if h := s.held[token]; h.attempt != nil && !h.ended && (of == nil || h.attempt.line == of) {
 			r := h.attempt.run
 			all = append(all, answer.SlotHolder{Kind: r.Target.Kind, Key: r.Target.Key, Run: uint64(r.Task.Run), Step: uint64(r.Task.Step),
 				Activity: r.Task.Activity, Worker: s.peer.Hello.Session, Since: (h.since + s.group.offset).Std()})

@@ -40,12 +40,12 @@ type Worker struct {
 	timers   timers.Set[*Worker]
 	owners   []owner // by log group
 	jobs     map[uint64]*Job
-	left     map[string]int // how many more jobs an activity with a Concurrency may have
-	running  int            // jobs that have not ended
-	suspect  *Job           // that has not ended; nil: none
-	shared   bool           // log groups compete for the slots
-	turns    uint64         // counts the free slots that log groups have got
-	listing  bool           // listCallers is planned
+	limits   map[string]*concurrency // by activity
+	running  int                     // jobs that have not ended
+	suspect  *Job                    // that has not ended; nil: none
+	shared   bool                    // log groups compete for the slots
+	turns    uint64                  // counts the free slots that log groups have got
+	listing  bool                    // listCallers is planned
 	draining bool
 	ending   bool // Abort has followed Drain
 }
@@ -79,10 +79,10 @@ type Job struct {
 
 // NewWorker returns a worker that has reached no owner.
 func NewWorker(c WorkerConfig) *Worker {
-	w := &Worker{config: c, timers: timers.New[*Worker](), jobs: map[uint64]*Job{}, left: map[string]int{}}
+	w := &Worker{config: c, timers: timers.New[*Worker](), jobs: map[uint64]*Job{}, limits: map[string]*concurrency{}}
 	for _, a := range c.Activities {
 		if a.Concurrency > 0 {
-			w.left[a.Name] = a.Concurrency
+			w.limits[a.Name] = &concurrency{left: a.Concurrency}
 		}
 	}
 	return w
@@ -213,7 +213,6 @@ func (w *Worker) Receive(f Frame) {
 func (w *Worker) accept(t *Task) {
 	group := remote.GroupOf(t.Token, len(w.owners))
 	o := &w.owners[group]
-	left, limited := w.left[t.Task.Activity] // each owner counts only its own attempts
 	switch {
 	case w.jobs[t.Token] != nil:
 		w.sendState(w.jobs[t.Token])
@@ -222,16 +221,13 @@ func (w *Worker) accept(t *Task) {
 		w.compete(group)
 		w.send(group, &Progress{Token: t.Token, Returned: true})
 		return
-	case t.Suspect && w.suspect != nil, limited && left == 0:
+	case t.Suspect && w.suspect != nil, !w.limits[t.Task.Activity].take(applicant{group, t.Rank, w.now}):
 		w.send(group, &Progress{Token: t.Token, Returned: true, Later: true})
 		return
 	}
 	j := &Job{Task: t, group: group, received: w.now, state: Progress{Token: t.Token}}
 	w.jobs[t.Token] = j
 	w.running++
-	if limited {
-		w.left[t.Task.Activity]--
-	}
 	if o.running++; !t.Suspect {
 		w.start(j)
 		return
