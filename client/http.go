@@ -211,6 +211,9 @@ func (c *httpConn) attemptHTTP(ctx context.Context, o *outgoing, base string, us
 		return Reply{}, connectionError(err)
 	}
 	reply, failure := o.decodeHTTP(response, body)
+	if o.last.byProxy && response.StatusCode == http.StatusGatewayTimeout {
+		o.call.shortenWait()
+	}
 	if response.StatusCode == http.StatusServiceUnavailable || o.last.byProxy && proxied.IsAway(response.StatusCode) {
 		c.servers.useNext(used) // it is starting, stopping or gone
 		if o.away++; o.away%len(c.servers.urls) != 0 {

@@ -82,3 +82,10 @@ func proxyError(r *http.Response, body []byte) *Error {
 	}
 	return failure
 }
+
+// shortenWait lets the next attempt of a wait end before any timeout of a proxy. Its answer shows that the server lives.
+func (to *call) shortenWait() {
+	if path, query, found := strings.Cut(to.path, "?"); found {
+		to.path = path + "?" + strings.Replace(query, "wait="+waitMax.String(), "wait=500ms", 1)
+	}
+}

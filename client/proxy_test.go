@@ -47,3 +47,17 @@ func TestRetryAfterOfAProxyAppliesWhenEachAddressWasTried(t *testing.T) {
 		}
 	}
 }
+
+func TestWaitOutlastsTheTimeoutOfAProxy(t *testing.T) {
+	conn := serve(t, func(w http.ResponseWriter, r *http.Request) {
+		if wait, _ := time.ParseDuration(r.FormValue("wait")); wait >= time.Second {
+			w.WriteHeader(http.StatusGatewayTimeout)
+			return
+		}
+		_, _ = io.WriteString(w, `{"status":"completed"}`)
+	})
+	conn.(*httpConn).retry.Limit = time.Second
+	if _, err := conn.Invoke(t.Context(), Request{Operation: Describe, Kind: "w", Key: "a", Wait: true}); err != nil {
+		t.Error(err)
+	}
+}
