@@ -39,6 +39,7 @@ func (n clusterNode) Door() httpapi.Door { return n.ClusterNode.Door() }
 type clusterBackend struct {
 	server *Server
 	joined atomic.Pointer[node.ClusterNode] // nil before the node has joined
+	latest atomic.Pointer[postgres.Cluster] // of the last join, for other goroutines
 
 	partitions, groups int
 	lineage            postgres.Lineage
@@ -56,8 +57,10 @@ func (b *clusterBackend) open(ctx context.Context) (running, *storage, error) {
 	for _, f := range s.config.Frontends {
 		observers = append(observers, f)
 	}
+	config := s.nodeConfig(s.program, s.config.Logger)
+	config.CheckUpgraded = func(ctx context.Context) error { return b.latest.Load().CheckUpgraded(ctx) }
 	n, err := node.Join(ctx, node.ClusterConfig{
-		Config:  s.nodeConfig(s.program, s.config.Logger),
+		Config:  config,
 		Files:   spill.New(os.TempDir(), s.config.FinishedBytesMax, s.config.Logger),
 		Cluster: cluster, Listener: listener, Rejoin: b.join, ConfirmReplies: s.config.ConfirmReplies, Observers: observers, Demand: s.meter,
 		Entered: func(n *node.ClusterNode) {
@@ -113,6 +116,7 @@ func (b *clusterBackend) join(ctx context.Context) (host.Cluster, net.Listener, 
 	if err := cluster.CheckFiles(); err != nil && s.config.Memory > 0 {
 		return nil, nil, errors.Join(fmt.Errorf("%w: Config.Memory (--memory) needs the tables of files: %w", ErrInvalid, err), cluster.Close(), listener.Close())
 	}
+	b.latest.Store(cluster)
 	b.lineage = cluster.Lineage()
 	b.cluster, b.partitions, b.groups = cluster, cluster.Identity().Partitions, cluster.Identity().Groups
 	s.config.Logger.Info("joined the cluster", "node", cluster.Self().String(), "address", address, "listen", listener.Addr().String(),

@@ -85,10 +85,7 @@ func (b *replicaBackend) open(ctx context.Context) (running, *storage, error) {
 	n := &replicaNode{server: s, replica: r, door: leader.New(r, s.program.Describe(), s.config.Logger), failed: make(chan error, 1)}
 	ctx, n.stop = context.WithCancel(context.WithoutCancel(ctx))
 	n.leading.Go(func() { n.failed <- n.keepLeading(ctx) })
-	n.leading.Go(func() { r.AskFormats(ctx, int(s.program.Describe().Reader)) })
-	if s.config.Memory > 0 {
-		n.leading.Go(func() { r.AskFormats(ctx, msg.ReaderRows) })
-	}
+	n.leading.Go(func() { r.AskFormats(ctx, msg.ReaderAnnounced) })
 	b.node.Store(n)
 	s.metrics.registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "holdfast_replica_leader", Help: "ID of the replica that leads; 0 if this one knows none.",
@@ -185,7 +182,7 @@ func (n *replicaNode) serveTerm(ctx context.Context, h *raft.Host) error {
 	defer endFeed()
 	c := n.server.nodeConfig(p, config.Logger)
 	defer func() { n.server.hub.Swap(nil).Close() }()
-	c.Shared = true
+	c.Shared, c.CheckUpgraded = true, func(ctx context.Context) error { return h.CheckRaise(ctx, msg.ReaderAnnounced) }
 	convertible := n.postponeConversion(ctx, h, &c)
 	started, err := n.server.startNode(ctx, fed, c)
 	if err != nil {

@@ -3,10 +3,13 @@ package server
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/holdfast-io/holdfast"
+	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/node"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
 
@@ -44,5 +47,37 @@ func TestAttemptThatWaitsForItsOwnRoomIsRetried(t *testing.T) {
 				t.Error("no call has got would_deadlock")
 			}
 		})
+	}
+}
+
+func TestDeadlockInFinishEndsAfterTheLastUpgrade(t *testing.T) {
+	fulltest.Slow(t, "it waits for three searches")
+	var checks atomic.Int32
+	q, c := holdfast.NewQueue("one"), memoryConfig(t)
+	c.App = holdfast.NewApp("nested", q.Options(holdfast.QueueOptions{Total: holdfast.Limits{Concurrency: 1}}), printJob.InQueue(q, nil),
+		printJob.Handle(func(ctx *holdfast.WorkflowContext, text string) (string, error) {
+			if text == "outer" {
+				printJob.Send(ctx, "inner", "inner")
+			}
+			if errors.Is(ctx.Finish(), holdfast.ErrWouldDeadlock) {
+				return "refused", nil
+			}
+			return text, nil
+		}))
+	s := startServer(t, c, func(s *Server) {
+		s.backend.(*singleBackend).start = func(ctx context.Context, h host.Host, c node.Config) (running, error) {
+			c.CheckUpgraded = func(context.Context) error {
+				if checks.Add(1) < 3 {
+					return host.ErrOlderNode
+				}
+				return nil
+			}
+			return s.startNode(ctx, h, c)
+		}
+	}).waitReady()
+	t.Cleanup(func() { s.ended <- s.end() })
+	newPress(t).expect(s, "outer", "refused")
+	if checks.Load() < 3 {
+		t.Errorf("the error was stored after %d refusals", checks.Load())
 	}
 }

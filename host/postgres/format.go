@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/base/retry"
+	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
 // format is the column cluster.format, as one node knows it. Each release compares it with its own
@@ -72,6 +73,17 @@ func (c *Cluster) raise(ctx context.Context, tx pgx.Tx, reader int) error {
 	return nil
 }
 
+// CheckUpgraded returns host.ErrOlderNode if a member would misread some records of this node, although their format is the same.
+func (c *Cluster) CheckUpgraded(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, c.config.answerTimeout)
+	defer cancel()
+	older, err := c.olderNodes(ctx, c.pool, c.readerKnown())
+	if err != nil || len(older) == 0 {
+		return err
+	}
+	return olderError(older, c.readerKnown())
+}
+
 // querier is a pool or a transaction.
 type querier interface {
 	Query(ctx context.Context, sql string, arguments ...any) (pgx.Rows, error)
@@ -92,7 +104,7 @@ func olderError(older []host.Node, reader int) error {
 	for _, n := range older {
 		names = append(names, fmt.Sprintf("node %v at %s", n.ID, n.Address))
 	}
-	return fmt.Errorf("%w: format %d is unknown to %s: stop each, or upgrade its Holdfast", host.ErrOlderNode, reader, strings.Join(names, ", "))
+	return fmt.Errorf("%w: %s is unknown to %s: stop each, or upgrade its Holdfast", host.ErrOlderNode, msg.ReaderName(reader), strings.Join(names, ", "))
 }
 
 // olderPause is the time between two looks at the nodes for which a start waits.

@@ -50,3 +50,12 @@ func TestStartRemovesAnOlderNodeThatWasKilled(t *testing.T) {
 		t.Errorf("beat of the older node: got %v, want ErrDead", err)
 	}
 }
+
+func TestNodeWithTheSameFormatMayBeOlder(t *testing.T) {
+	w := join(t, newURL(t))
+	must(t, w.cluster.CheckUpgraded(t.Context()))
+	w.run(t, `UPDATE node SET format = 3`)
+	if err := w.cluster.CheckUpgraded(t.Context()); !errors.Is(err, host.ErrOlderNode) || !strings.Contains(err.Error(), "this feature is unknown to node") {
+		t.Errorf("got %v, want ErrOlderNode", err)
+	}
+}

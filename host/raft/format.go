@@ -52,9 +52,9 @@ func (h *Host) CheckRaise(ctx context.Context, reader int) error {
 		switch name := fmt.Sprintf("replica %d at %s", m.ID, withoutKey(m.Address)); {
 		case answers[i].Knows >= reader, isNew && !answered:
 		case answers[i].silent:
-			problems = append(problems, fmt.Sprintf("%s may not know format %d (%s): start or remove it", name, reader, answers[i].Problem))
+			problems = append(problems, fmt.Sprintf("%s may not know %s (%s): start or remove it", name, msg.ReaderName(reader), answers[i].Problem))
 		default:
-			problems = append(problems, fmt.Sprintf("format %d is unknown to %s: upgrade its Holdfast", reader, name))
+			problems = append(problems, fmt.Sprintf("%s is unknown to %s: upgrade its Holdfast", msg.ReaderName(reader), name))
 		}
 	}
 	if len(problems) > 0 {

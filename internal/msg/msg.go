@@ -735,15 +735,6 @@ type Outgoing struct {
 	Refs []Ref // entities of the event
 }
 
-// ReaderQueues is the format that has tickets, time zones, plans, stored schedules, sources and sinks.
-const ReaderQueues = 2
-
-// ReaderRows is the format that keeps state as rows in files, in place of checkpoints.
-const ReaderRows = 3
-
-// ReaderNewest is the newest format that this version reads.
-const ReaderNewest = ReaderRows
-
 // Outcome is the result of a turn.
 type Outcome struct {
 	Run      uint64
@@ -767,6 +758,7 @@ type Outcome struct {
 	Tasks    []Task       // activities to run; the engine sets the fields that it knows
 	Stop     []StepNumber // activities to stop; the steps of an entity count from 1 in each turn
 	Reader   uint8        // the oldest format whose programs understand what the turn stores; 0 means any
+	Novel    bool         // the turn is stored only if all nodes have ReaderAnnounced
 
 	// Replies that are later than the turn of their input.
 	Later   bool // the input gets no reply now: the program stores its ReplyTo and replies in a later turn of any instance

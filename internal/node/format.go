@@ -33,6 +33,8 @@ type raiser struct {
 	raising           sync.Mutex
 	refusal           error
 	refused, reported time.Time
+	older             error // from CheckUpgraded
+	checked           time.Time
 }
 
 func newRaiser(c *Config) *raiser {
@@ -61,8 +63,30 @@ func (r *raiser) raise(ctx context.Context, reader uint8) error {
 	return nil
 }
 
-// lacks reports whether an outcome may need a newer format than the host has.
-func (r *raiser) lacks(o *msg.Outcome) bool { return uint32(o.Reader) > r.reader.Load() }
+// checkUpgraded returns nil if all nodes have msg.ReaderAnnounced. An older node can join later, so no answer lasts.
+func (r *raiser) checkUpgraded() error {
+	r.raising.Lock()
+	defer r.raising.Unlock()
+	if r.config.CheckUpgraded != nil && time.Since(r.checked) >= refusalLasts {
+		r.older = r.config.CheckUpgraded(r.running)
+		r.checked = time.Now()
+	}
+	return r.older
+}
+
+// ifUpgraded calls then if all nodes have msg.ReaderAnnounced. It does not wait.
+func (r *raiser) ifUpgraded(then func()) {
+	r.start(func() {
+		if err := r.checkUpgraded(); err != nil {
+			r.report(fmt.Errorf("end a deadlock in Finish: %w", err))
+			return
+		}
+		then()
+	})
+}
+
+// lacks reports whether an outcome may need a newer format than the host has, or newer nodes.
+func (r *raiser) lacks(o *msg.Outcome) bool { return o.Novel || uint32(o.Reader) > r.reader.Load() }
 
 // hold calls pass with an outcome after the raise, or with a fault in its place. It does not wait:
 // the caller may be a loop.
@@ -71,18 +95,26 @@ func (r *raiser) hold(t *msg.Turn, o *msg.Outcome, pass func(*msg.Outcome)) {
 		pass(o)
 		return
 	}
-	r.starting.Lock()
-	defer r.starting.Unlock()
-	if r.running.Err() != nil {
-		return // the loops take no more outcomes
-	}
-	r.waiting.Go(func() {
-		if err := r.raise(r.running, o.Reader); err != nil {
+	r.start(func() {
+		err := r.raise(r.running, o.Reader)
+		if err == nil && o.Novel {
+			err = r.checkUpgraded()
+		}
+		if err != nil {
 			r.report(err)
 			o = &msg.Outcome{Run: o.Run, Fault: err.Error(), Passing: true}
 		}
 		pass(o)
 	})
+}
+
+// start runs a function in a goroutine, unless the loops take no more commands.
+func (r *raiser) start(f func()) {
+	r.starting.Lock()
+	defer r.starting.Unlock()
+	if r.running.Err() == nil {
+		r.waiting.Go(f)
+	}
 }
 
 // isStored reports whether a partition stores the changes of an outcome.

@@ -37,6 +37,7 @@ func (n novel) Turn(ctx context.Context, t *msg.Turn) *msg.Outcome {
 	if strings.Contains(string(t.Message.Payload.Body), `"write":"novel"`) {
 		o.Reader = 2
 	}
+	o.Novel = strings.Contains(string(t.Message.Payload.Body), `"write":"revised"`)
 	return o
 }
 
@@ -111,6 +112,28 @@ func TestOutcomeWaitsForItsFormatAndARefusalLosesNothing(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestNovelOutcomeIsStoredOnlyWhileAllNodesAreUpgraded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, older := guardedRig(t)
+		r.config.CheckUpgraded = func(ctx context.Context) error { return host.Raise(ctx, r.host, 1) }
+		if err := r.startAs(novel{script: r.script}); err != nil {
+			t.Fatal(err)
+		}
+		defer r.stop()
+		for range 2 {
+			older.Store(true)
+			time.Sleep(2 * time.Second)
+			r.wantCode(r.do("a", order{Write: "revised"}), msg.CodeUnavailable)
+			older.Store(false)
+			time.Sleep(2 * time.Second)
+			r.must(r.do("a", order{Write: "revised"}))
+		}
+		if got := r.look("a"); len(got) != 2 || host.ReaderOf(r.host) != 1 {
+			t.Errorf("got %q and reader %d, want two words and reader 1", got, host.ReaderOf(r.host))
+		}
+	})
 }
 
 // unraisable is a host of a user that predates Capabilities.Format.

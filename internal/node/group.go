@@ -48,6 +48,9 @@ type Config struct {
 	Memory          *shortage.Watch // announces shortages of memory; may be nil
 	Workers         *live.Hub       // runs the activities of pools; nil: the node runs all
 	Now             func() time.Time
+
+	// CheckUpgraded returns host.ErrOlderNode while another node may lack msg.ReaderAnnounced. It is nil on a single server.
+	CheckUpgraded func(context.Context) error
 }
 
 func (c Config) withDefaults() Config {
@@ -325,7 +328,9 @@ func (g *group) handleOutput(loop int, o *partition.Output) {
 		}
 	}
 	for _, b := range o.Probes {
-		if next := deadlock.AskRunners(b, g.workers, g.activities); next != nil {
+		if b.Novel {
+			g.raiser.ifUpgraded(func() { g.driver.Command(b.To, msg.Command{Kind: msg.CommandProbe, Probe: b}) })
+		} else if next := deadlock.AskRunners(b, g.workers, g.activities); next != nil {
 			g.driver.Command(next.To, msg.Command{Kind: msg.CommandProbe, Probe: next})
 		}
 	}

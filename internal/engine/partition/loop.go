@@ -97,7 +97,7 @@ type Output struct {
 	Reports    []msg.Reply    // parked entities and dead letters, for operators
 	Tasks      []*msg.TaskRun // activities to run; the records that ask for them are durable
 	Interrupts []*msg.TaskRun // activities to interrupt, after Tasks have begun; they may have ended
-	Probes     []*msg.Probe   // for the runners of attempts, after Tasks
+	Probes     []*msg.Probe   // for the node or its runners of attempts, after Tasks
 	Slices     []Slice
 	Published  []host.Checkpoint // checkpoints to publish: complete, and durable at their ends
 	Appended   bool              // the committer has work: new records, or a wait for older ones
@@ -461,7 +461,7 @@ func (l *Loop) releaseEffect(m *member, e *msg.Effect) (held int) {
 	case msg.EffectAck:
 		return l.routeCommand(e.Ack.Source, msg.Command{Kind: msg.CommandAck, Ack: e.Ack})
 	case msg.EffectProbe:
-		if e.Probe.Runner.Attempt > 0 {
+		if e.Probe.Runner.Attempt > 0 || e.Probe.Novel {
 			l.out.Probes = append(l.out.Probes, e.Probe)
 			return 0
 		}

@@ -30,7 +30,7 @@ func (t *turn) handleSet(r *request) (any, *msg.Error) {
 	if t.stopRead(); !t.Lost {
 		t.Failures, t.Problem = 0, ""
 	}
-	own.rule = *r.Rule
+	own.rule, t.outcome.Novel = *r.Rule, r.Rule.Whole && !r.Startup // a refusal must not stop a server that starts
 	t.put(fieldOwn, keyRule, jsonPayload(r.Rule).Body)
 	if r.Bounds != nil && own.position.ID == "" {
 		t.moveTo(startOf(r.Bounds, r.Rule.Start == Newest))
