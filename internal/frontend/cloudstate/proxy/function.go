@@ -126,6 +126,7 @@ func (p *Proxy) discover(conn *grpc.ClientConn) (*function, error) {
 	if err != nil {
 		return nil, errors.New(status.Convert(err).Message())
 	}
+	conn.WaitForStateChange(ctx, connectivity.Connecting) // calls pass before the state is Ready, and another state counts as an end
 	f := &function{conn: conn, source: described, replaced: make(chan struct{})}
 	if last := p.latest.Load(); p.gate != nil && proto.Equal(last.source, described) {
 		f.spec = last.spec
@@ -285,6 +286,7 @@ func pauseAfter(attempts int) time.Duration {
 
 // repeat calls try with the user function until its error is not errBroken.
 func (p *Proxy) repeat(ctx context.Context, j *job, try func(*function) error) error {
+	var counted *function // of the last break. Its streams end before its state changes, so a command can meet one crash twice.
 	for {
 		f, err := p.function(ctx, j.startBy)
 		if err == nil {
@@ -296,9 +298,10 @@ func (p *Proxy) repeat(ctx context.Context, j *job, try func(*function) error) e
 		if !errors.Is(err, errBroken) {
 			return err
 		}
-		if f.wasScaledDown(ctx) {
+		if f == counted && !f.isAlive() || f.wasScaledDown(ctx) {
 			continue
 		}
+		counted = f
 		if j.breaks++; j.breaks >= attemptsMax {
 			return &problem{code: codes.Unknown, text: fmt.Sprintf("the command was given up after %d attempts: %v", j.breaks, err)}
 		}
