@@ -1,8 +1,10 @@
 package table
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -15,7 +17,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/viewsink"
 )
 
-// The longest times of a transaction. Complete reads the whole table.
+// The longest times of a transaction. CompleteExcept reads the whole table.
 const (
 	writeWait    = 30 * time.Second
 	completeWait = time.Hour
@@ -127,14 +129,18 @@ func (t *table) own(ctx context.Context, tx pgx.Tx, of msg.Partition) (position,
 // half is a transaction, because a constraint may be deferred.
 func (t *table) Write(ctx context.Context, b *viewsink.Batch) (string, error) {
 	reached, err := t.write(ctx, b)
-	switch {
-	case !isRefusal(err) || len(b.Rows) == 0:
+	if !isRefusal(err) || len(b.Rows) == 0 {
 		return reached, err
-	case len(b.Rows) == 1:
-		return "", &broker.RefusedError{Cause: err}
 	}
-	first, second, half := *b, *b, len(b.Rows)/2
-	first.Rows, first.Last = b.Rows[:half], b.Rows[half-1].Key
+	half, end := viewsink.MoveAround(b.Rows, len(b.Rows)/2)
+	if half == 0 {
+		half = end
+	}
+	if half == len(b.Rows) {
+		return "", t.blame(ctx, b, err)
+	}
+	first, second := *b, *b
+	first.Rows, first.Last = b.Rows[:half], b.Rows[half-1].At()
 	second.Rows, second.After = b.Rows[half:], first.Last
 	if _, err = t.Write(ctx, &first); err != nil {
 		return "", err
@@ -144,6 +150,49 @@ func (t *table) Write(ctx context.Context, b *viewsink.Batch) (string, error) {
 		refusal.Index += half
 	}
 	return reached, err
+}
+
+// blame returns the refusal of a batch that is one row or one move. It tries the rows of a move one by one, the deletions
+// first, and takes them back. Deferred constraints count only if no other one refuses a row.
+func (t *table) blame(ctx context.Context, b *viewsink.Batch, cause error) error {
+	if len(b.Rows) == 1 {
+		return &broker.RefusedError{Cause: withRemedy(cause)}
+	}
+	index, deletions := 0, max(0, slices.IndexFunc(b.Rows, func(r viewsink.Row) bool { return r.Value == nil }))
+	for _, mode := range []string{"DEFERRED", "IMMEDIATE"} {
+		err := t.transact(ctx, writeWait, func(ctx context.Context, tx pgx.Tx) error {
+			p, err := t.own(ctx, tx, b.Partition)
+			if err == nil {
+				_, err = tx.Exec(ctx, `SET CONSTRAINTS ALL `+mode)
+			}
+			for i := 0; err == nil && i < len(b.Rows); i++ {
+				index = (deletions + i) % len(b.Rows)
+				err = t.apply(ctx, tx, b.Rows[index:index+1], p.order)
+			}
+			return cmp.Or(err, errTried)
+		})
+		if isRefusal(err) {
+			return &broker.RefusedError{Index: index, Cause: withRemedy(err)}
+		}
+		if !errors.Is(err, errTried) {
+			return err
+		}
+	}
+	return &broker.RefusedError{Cause: withRemedy(cause)}
+}
+
+// errTried rolls a transaction back.
+var errTried = errors.New("the rows were only tried")
+
+// uniqueViolation is a code of PostgreSQL's errors.
+const uniqueViolation = "23505"
+
+// withRemedy explains a refusal that a correct view can cause: the change of the other row may wait in any partition.
+func withRemedy(cause error) error {
+	if failure, ok := errors.AsType[*pgconn.PgError](cause); ok && failure.Code == uniqueViolation {
+		return fmt.Errorf("%w; another row has this value: if it is outdated, as when two rows swap values, delete that row from the table or make the index non-unique", cause)
+	}
+	return cause
 }
 
 // isRefusal reports whether an error comes from the content of a row. The classes are those of bad data, constraints,
@@ -161,7 +210,7 @@ func (t *table) write(ctx context.Context, b *viewsink.Batch) (reached string, e
 		}
 		before := p.Position
 		rows, err := p.Move(b)
-		if reached = p.Place; err != nil || p.Position == before {
+		if reached = p.Place; err != nil || p.Position == before && len(rows) == 0 {
 			return err
 		}
 		if err := t.apply(ctx, tx, rows, p.order); err != nil {
@@ -181,6 +230,12 @@ func (t *table) apply(ctx context.Context, tx pgx.Tx, rows []viewsink.Row, order
 	var cast string
 	for n := range rows {
 		switch r := &rows[n]; {
+		case r.IsLeftovers():
+			_, err = tx.Exec(ctx, `DELETE FROM `+t.rows()+` WHERE incarnation <> $1 AND (kind, key, entry) = ($2, $3, $4) AND id <> $5::text::uuid`,
+				t.Incarnation, text(r.Kind()), text(r.Ref.Key), text(r.Source), r.ID())
+			if err != nil {
+				return err
+			}
 		case r.Value == nil:
 			deleted = append(deleted, r.ID())
 		case orderTypes[r.Order.Type()] != order:
@@ -204,15 +259,4 @@ func (t *table) apply(ctx context.Context, tx pgx.Tx, rows []viewsink.Row, order
 		ON CONFLICT (id) DO UPDATE SET value = excluded.value, incarnation = excluded.incarnation`,
 		columns[0], columns[1], columns[2], columns[3], columns[4], columns[5], columns[6], t.Incarnation)
 	return err
-}
-
-// Complete implements viewsink.Target.
-func (t *table) Complete(ctx context.Context) error {
-	return t.transact(ctx, completeWait, func(ctx context.Context, tx pgx.Tx) error {
-		_, err := t.own(ctx, tx, 0)
-		if err == nil {
-			_, err = tx.Exec(ctx, `DELETE FROM `+t.rows()+` WHERE incarnation <> $1`, t.Incarnation)
-		}
-		return err
-	})
 }

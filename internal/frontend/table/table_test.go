@@ -126,10 +126,10 @@ func (r rig) testOrder() {
 	r.want("", next.Begin(ctx, texts))
 	r.want("", r.write(next, 0, 3, rowOf("a", o, "4")))
 	r.wantRows("a 4, b 3, c 1", "grp, value", "seats")
-	for _, err := range []error{old.Begin(ctx, texts), r.write(old, 8, 9, rowOf("a", o, "0")), old.Complete(ctx)} {
+	for _, err := range []error{old.Begin(ctx, texts), r.write(old, 8, 9, rowOf("a", o, "0")), old.CompleteExcept(ctx, nil)} {
 		r.want("written later", err)
 	}
-	r.want("", next.Complete(ctx))
+	r.want("", next.CompleteExcept(ctx, nil))
 	r.wantRows("a 4", "grp, value", "seats")
 
 	r.execute(`CREATE TABLE twin (LIKE seats INCLUDING ALL); DROP TABLE seats; ALTER TABLE twin RENAME TO seats`)

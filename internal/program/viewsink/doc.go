@@ -13,6 +13,8 @@
 //  6. An idle sink writes nothing.
 //  7. A refused row holds up only the later rows of its partition.
 //  8. With transactions, a broker gets no set after a later one.
+//  9. A refused change that is left out removes no row from the target. The log has its omission, and sends its dead
+//     letter, before the partition continues. It has the end of an omission before the feed advances.
 //
 // A sink has one activity, so it does not grow with the number of partitions.
 package viewsink

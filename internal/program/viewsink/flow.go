@@ -43,6 +43,9 @@ type flow struct {
 
 	refusals map[msg.Partition]refusal // as they are now; state has those that the sink knows
 	reading  *msg.Request              // for a row of the set that is being written, or nil
+
+	omissions []omission // as they are now
+	letters   []string   // see result
 }
 
 // Perform implements program.Program. The sink repeats a failed activity, so that it can show the problem.
@@ -54,7 +57,7 @@ func (p *Program) Perform(ctx context.Context, t *msg.TaskRun, _ func(msg.Payloa
 	}
 	sink, of, _ := strings.Cut(t.Target.Key, "/")
 	f.feed = view.Feed{Name: t.Target.Key, View: of, ID: strconv.FormatInt(f.Incarnation, 10)}
-	f.refusals = map[msg.Partition]refusal{}
+	f.refusals, f.omissions = map[msg.Partition]refusal{}, slices.Clone(f.Omitted)
 	for _, r := range f.Refused {
 		f.refusals[r.Partition] = r
 	}
@@ -64,6 +67,7 @@ func (p *Program) Perform(ctx context.Context, t *msg.TaskRun, _ func(msg.Payloa
 		return o
 	}
 	r := result{Serial: f.Serial, Phase: next, Lost: errors.Is(err, ErrLost), Denied: errors.Is(err, broker.ErrNoTransactions), Refused: f.refused()}
+	r.Omitted, r.Letters = f.omissions, f.letters
 	if err != nil {
 		r.Problem = strings.ToValidUTF8(msg.Shortened(fmt.Sprintf("write to %s: %v", f.To, err), problemBytesMax), "?")
 	}
@@ -158,12 +162,16 @@ func (f *flow) open(ctx context.Context) error {
 func (f *flow) follow(ctx context.Context) error {
 	for pause := pauseMin; ; pause = min(2*pause, pauseMax) {
 		f.moved, f.rounds = false, f.rounds+1
-		switch err := f.retry(ctx, f.round); {
+		err := f.retry(ctx, f.round)
+		if err == nil && f.mayComplete() {
+			err = f.retry(ctx, f.complete)
+		}
+		switch {
 		case err != nil:
 			return err
 		case f.Phase == phaseCopy && len(f.refusals) == 0:
-			return f.retry(ctx, f.target.Complete)
-		case f.Problem != "" || !slices.Equal(f.refused(), f.Refused):
+			return nil
+		case f.Problem != "" || !slices.Equal(f.refused(), f.Refused) || !slices.EqualFunc(f.omissions, f.Omitted, omission.is):
 			return f.retry(ctx, f.advanceAll)
 		case f.moved:
 			pause = pauseMin
@@ -253,11 +261,11 @@ func (f *flow) advance(ctx context.Context, p msg.Partition) (view.Feed, error) 
 	case len(status.Feeds) == 0 || status.Feeds[0].ID != f.feed.ID:
 		return view.Feed{}, fmt.Errorf("%w, because partition %d has no feed", ErrLost, p)
 	}
+	f.forgetPassed(p, status.Feeds[0])
 	return status.Feeds[0], nil
 }
 
-// write gives a sealed set to the target. It asks for no stale rows: a view that is being built lacks some, which
-// Complete would remove from the target.
+// write gives a sealed set to the target.
 func (f *flow) write(ctx context.Context, p msg.Partition, feed view.Feed) error {
 	after, err := f.resume(ctx, p, feed)
 	if err != nil {
@@ -266,27 +274,17 @@ func (f *flow) write(ctx context.Context, p msg.Partition, feed view.Feed) error
 	f.reading = (&view.Query{View: feed.View, Span: view.All, Limit: 1, Feed: feed.Name, Open: feed.Open}).Request(p)
 	defer func() { f.reading = nil }()
 	for after != End {
-		q := view.Query{View: feed.View, Span: view.All.After(after, false), Limit: f.PageRows, Feed: feed.Name, Open: feed.Open}
-		if _, isTopic := f.target.(events); isTopic && after < string(f.refusals[p].Place) {
-			q.Limit = 1 // each try would copy the neighbours of a refused row
-		}
-		page, refusal := f.Door.find(ctx, q.Request(p))
-		if refusal != nil {
-			return fault{refusal}
-		}
-		b := Batch{Partition: p, Feed: feed, Rows: make([]Row, len(page.Rows)), After: after, Last: End}
-		if page.More {
-			b.Last = page.Last
-		}
-		for n, found := range page.Rows {
-			b.Rows[n] = Row{Key: found.Place, Value: found.Value}
-			if b.Rows[n].Place, err = view.ParsePlace(found.Place); err != nil {
-				return err
-			}
-		}
-		if after, err = f.writeBatch(ctx, &b); err != nil {
+		w, err := f.read(ctx, p, feed, after)
+		if err != nil {
 			return err
 		}
+		if after, err = f.writeWindow(ctx, w); err != nil {
+			return err
+		}
+	}
+	if f.isUnstored(p) { // after a crash, only this set would show that an omission has ended
+		f.refusals[p] = refusal{Partition: p, Open: feed.Open, After: End, Skip: true}
+		return errWaits
 	}
 	delete(f.refusals, p)
 	return nil

@@ -28,7 +28,7 @@ func (p *Position) Check(c Claim) error {
 	return nil
 }
 
-// Move moves the position past a batch, unless it is there, and returns the rows that it has passed. It refuses a
+// Move moves the position past a batch, unless it is there, and returns the rows that the table may lack. It refuses a
 // batch of an older set, and one that would leave a gap.
 func (p *Position) Move(b *Batch) ([]Row, error) {
 	after := p.Place
@@ -41,8 +41,5 @@ func (p *Position) Move(b *Batch) ([]Row, error) {
 		return nil, fmt.Errorf("%w, because the database was set back", ErrLost)
 	}
 	p.Open, p.Place = b.Feed.Open, max(after, b.Last)
-	if first := slices.IndexFunc(b.Rows, func(r Row) bool { return r.Key > after }); first >= 0 {
-		return b.Rows[first:], nil
-	}
-	return nil, nil
+	return slices.DeleteFunc(slices.Clone(b.Rows), func(r Row) bool { return r.Key <= after && !r.isKept }), nil
 }

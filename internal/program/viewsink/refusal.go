@@ -23,6 +23,8 @@ const (
 	refusalRounds = 30
 	// refusalsMax bounds the refusals in the state, each of a few KiB at most. A new attempt finds the others again.
 	refusalsMax = 64
+	// sweep takes the place of the partition in the refusal to delete a row of an earlier incarnation.
+	sweep = ^msg.Partition(0)
 )
 
 // refusal is a row at which the sealed set of a partition waits. Its JSON is stored.
@@ -30,10 +32,11 @@ type refusal struct {
 	Partition msg.Partition `json:"partition"`
 	Open      msg.Index     `json:"open"`  // of the feed
 	After     place         `json:"after"` // the target has the set up to here
-	Place     place         `json:"place"` // the rows between After and this one were skipped, or are in the open set
+	At        place         `json:"at"`    // see Row.At; the rows between After and this place were left out
+	Place     place         `json:"place"`
 	Value     string        `json:"value"` // see digest
 	Problem   string        `json:"problem"`
-	Skip      bool          `json:"skip,omitempty"` // an operator has made it a dead letter
+	Skip      bool          `json:"skip,omitempty"` // the row is to be left out
 }
 
 // place is a Row.Key, which is no UTF-8.
@@ -52,10 +55,6 @@ func (p *place) UnmarshalText(text []byte) error {
 // digest identifies the state of a row. Only a deleted one has an empty value.
 func digest(value []byte) string { return fmt.Sprintf("%x", msg.FingerprintOf(value)) }
 
-func (r *refusal) isOf(row Row) bool {
-	return string(r.Place) == row.Key && r.Value == digest(row.Value)
-}
-
 // errWaits ends the write of a set at a refusal.
 var errWaits = errors.New("the set waits at a refused row")
 
@@ -67,6 +66,9 @@ func (f *flow) refused() []refusal {
 
 // resume returns the place after which a set is to be written, or errWaits.
 func (f *flow) resume(ctx context.Context, p msg.Partition, feed view.Feed) (after string, _ error) {
+	if f.isUnstored(p) {
+		return "", errWaits
+	}
 	r := f.refusals[p]
 	if r.Open != feed.Open {
 		delete(f.refusals, p)
@@ -82,6 +84,9 @@ func (f *flow) resume(ctx context.Context, p msg.Partition, feed view.Feed) (aft
 
 // present returns the digest of the state that a row has in the view.
 func (f *flow) present(ctx context.Context, p msg.Partition, key string) (string, error) {
+	if key >= End {
+		return digest(nil), nil
+	}
 	q := view.Query{View: f.feed.View, Span: view.Span{From: key, Before: key + "\x00"}}
 	page, err := f.Door.find(ctx, q.Request(p))
 	if len(page.Rows) == 0 {
@@ -90,56 +95,91 @@ func (f *flow) present(ctx context.Context, p msg.Partition, key string) (string
 	return digest(page.Rows[0].Value), nil
 }
 
-// writeBatch is Target.Write without the row that an operator has skipped. If the target refuses an outdated row, it
-// leaves that out, too. Each repeat has fewer rows.
-func (f *flow) writeBatch(ctx context.Context, b *Batch) (string, error) {
-	known := f.refusals[b.Partition]
-	b.Rows = slices.DeleteFunc(b.Rows, func(row Row) bool { return row.Key < string(known.Place) || known.Skip && known.isOf(row) })
-	for {
-		reached, err := f.target.Write(ctx, b)
-		refused, isRefused := errors.AsType[*broker.RefusedError](err)
-		if !isRefused && !errors.Is(err, ErrUnfit) {
-			return reached, err
-		}
-		if isRefused && refused.Index > 0 {
-			b.After, b.Rows = b.Rows[refused.Index-1].Key, b.Rows[refused.Index:]
-		}
-		switch rows, failure := f.withoutOutdated(ctx, b, isRefused); {
-		case failure != nil:
-			return "", failure
-		case len(rows) < len(b.Rows):
-			b.Rows = rows
-		case !isRefused:
-			return "", err
-		default:
-			if !known.isOf(rows[0]) {
-				f.refusals[b.Partition] = f.refusalOf(b, refused)
-			}
-			return "", errWaits
-		}
+// isPassed reports whether a row comes before the one at which its set has waited.
+func (f *flow) isPassed(w *window, row Row) bool {
+	r := f.refusals[w.Partition]
+	isSent := f.isToTopic() && row.Move == string(r.At) && row.Value != nil && row.Key < string(r.Place)
+	return isSent || !row.isKept && row.Key < string(r.At)
+}
+
+// handleRefused returns errWaits, or removes a refused row from a window if it is outdated: the open set has its later state.
+func (f *flow) handleRefused(ctx context.Context, w *window, refused *broker.RefusedError) error {
+	row, kept, written := w.Rows[refused.Index], f.keptFor(w, refused.Index), refused.Index
+	if !f.isToTopic() {
+		written, _ = MoveAround(w.Rows, refused.Index)
+	}
+	w.pass(written)
+	r := f.refusalOf(w, row, refused)
+	switch now, err := f.present(ctx, w.Partition, row.Key); {
+	case err != nil:
+		return err
+	case now == r.Value:
+		f.waitOrSkip(r, kept)
+		return errWaits
+	case (len(kept) > 0 || f.Phase == phaseCopy) && f.omit(r, kept, omissionsBytesMax/2): // the later state may be refused, too
+		return errWaits
+	}
+	w.Rows = slices.DeleteFunc(w.Rows, func(other Row) bool { return other.Key == row.Key })
+	return nil
+}
+
+// waitOrSkip notes a refusal, or makes a dead letter of its row if an operator has asked for that.
+func (f *flow) waitOrSkip(r refusal, kept []place) {
+	switch known := f.refusals[r.Partition]; {
+	case known.Place != r.Place || known.Value != r.Value:
+		f.refusals[r.Partition] = r
+	case !known.Skip:
+	case f.omit(r, kept, omissionsBytesMax):
+		f.letters = append(f.letters, r.Problem)
+	default:
+		f.refusals[r.Partition] = r
 	}
 }
 
-// withoutOutdated returns the rows of a batch that the view still has in this state. The open set has the later state of the
-// others. If the target has refused the first row, and that is not outdated, the others do not matter.
-func (f *flow) withoutOutdated(ctx context.Context, b *Batch, isFirstRefused bool) (rows []Row, _ error) {
-	for n, row := range b.Rows {
-		switch now, err := f.present(ctx, b.Partition, row.Key); {
-		case err != nil:
-			return nil, err
-		case now != digest(row.Value):
-		case n == 0 && isFirstRefused:
-			return b.Rows, nil
-		default:
-			rows = append(rows, row)
+// dropOutdated removes the outdated rows among the first n of a window. If there are none, it returns cause.
+func (f *flow) dropOutdated(ctx context.Context, w *window, n int, cause error) error {
+	var current []Row
+	for _, row := range w.Rows[:n] {
+		now, err := f.present(ctx, w.Partition, row.Key)
+		if err != nil {
+			return err
+		}
+		if now == digest(row.Value) {
+			current = append(current, row)
 		}
 	}
-	return rows, nil
+	if len(current) == n {
+		return cause
+	}
+	w.Rows = slices.Replace(w.Rows, 0, n, current...)
+	return nil
 }
 
-// refusalOf describes the refusal of the first row of a batch.
-func (f *flow) refusalOf(b *Batch, cause error) refusal {
-	row := &b.Rows[0]
+// mayComplete reports whether a copy has written all rows, and it is time to try the removal of older ones.
+func (f *flow) mayComplete() bool {
+	_, isRefused := f.refusals[sweep]
+	return f.Phase == phaseCopy && (len(f.refusals) == 0 || len(f.refusals) == 1 && isRefused && f.rounds%refusalRounds == 1)
+}
+
+// complete ends a copy, unless the target refuses a row. It first writes the changes since the copy began, because the copy
+// misses a row that moves to an earlier place.
+func (f *flow) complete(ctx context.Context) error {
+	if err := cmp.Or(f.round(ctx), f.advanceAll(ctx)); err != nil || !f.mayComplete() {
+		return err
+	}
+	err := f.target.CompleteExcept(ctx, f.spared())
+	if undeleted, ok := errors.AsType[*UndeletedError](err); ok {
+		f.waitOrSkip(f.refusalOf(&window{Partition: sweep}, undeleted.Row, err), nil)
+		return nil
+	}
+	if err == nil {
+		delete(f.refusals, sweep)
+	}
+	return err
+}
+
+// refusalOf describes the refusal of a row.
+func (f *flow) refusalOf(w *window, row Row, cause error) refusal {
 	name := fmt.Sprintf("the row of %s %.200q in group %.100q", row.Kind(), row.Ref.Key, row.Group)
 	if row.Source != "" {
 		name += fmt.Sprintf(", entry %.100q", row.Source)
@@ -149,7 +189,7 @@ func (f *flow) refusalOf(b *Batch, cause error) refusal {
 	}
 	sink, _, _ := strings.Cut(f.feed.Name, "/")
 	problem := fmt.Sprintf("%s refuses %s: %.*s; correct its state or the target, or run holdfast sink skip %s", f.To, name, problemBytesMax, cause, sink)
-	return refusal{Partition: b.Partition, Open: b.Feed.Open, After: place(b.After), Place: place(row.Key), Value: digest(row.Value), Problem: strings.ToValidUTF8(problem, "?")}
+	return refusal{Partition: w.Partition, Open: w.Feed.Open, After: place(w.After), At: place(row.At()), Place: place(row.Key), Value: digest(row.Value), Problem: strings.ToValidUTF8(problem, "?")}
 }
 
 // shownRefusal returns the refusal that is the problem of the sink, or nil.
@@ -160,18 +200,21 @@ func (s *state) shownRefusal() *refusal {
 	return nil
 }
 
-// skip sends the dead letter to the sink itself, because only an input can become one.
+// skip lets the next attempt leave the row out, if the view still has it and the target still refuses it.
 func (t *turn) skip(r *topic.SinkRequest) {
 	shown := t.shownRefusal()
 	if shown == nil {
 		t.outcome.Err = topic.NothingToSkip(r.Name)
 		return
 	}
-	shown.Skip = true
-	t.outcome.Sends = []msg.Outgoing{{Target: t.Message.Target, Handler: handlerEnded, Payload: msg.Payload{Body: jsonOf(&result{Skipped: shown.Problem})}}}
+	if len(jsonOf(t.Omitted)) >= omissionsBytesMax {
+		t.outcome.Err = msg.Errorf(msg.CodeConflict, "sink %s has no room for more than %d skipped rows: correct some of them, or change the target and seek the sink to oldest", r.Name, len(t.Omitted))
+		return
+	}
+	shown.Skip, t.outcome.Novel = true, true
 }
 
-// handleSkipped makes that letter. The row is still in the view, so a redelivery, which has no number, copies the view.
+// handleSkipped makes the dead letter of a row. The row is still in the view, so a redelivery, which has no number, copies the view.
 func (t *turn) handleSkipped(problem string) {
 	if t.Message.ID.Number > 0 {
 		t.outcome.Err = msg.Errorf(msg.CodeFailed, "an operator has skipped a row (redeliver writes all rows again): %s", problem)
@@ -184,7 +227,7 @@ func (t *turn) handleSkipped(problem string) {
 // noteRefusals stores the refusals of an attempt, and logs the new ones.
 func (t *turn) noteRefusals(all []refusal) {
 	for _, r := range all {
-		if !slices.Contains(t.Refused, r) {
+		if !r.Skip && !slices.Contains(t.Refused, r) {
 			t.report(r.Problem)
 		}
 	}

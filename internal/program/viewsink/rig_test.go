@@ -236,12 +236,16 @@ func (r *rig) consume() map[string]stored {
 		var data struct {
 			Group, Key string
 			Value      int
+			Kept       []string
 		}
 		switch sequence := e.Attribute("ce_sequence"); {
 		case incarnation < complete || sequence < sequences[id]:
 		case e.Attribute("ce_type") == "holdfast.view.complete":
 			complete = incarnation
-			maps.DeleteFunc(rows, func(_ string, row stored) bool { return row.incarnation < complete })
+			r.check(json.Unmarshal(record.Value, &data) == nil, "got %s, want JSON", record.Value)
+			maps.DeleteFunc(rows, func(key string, row stored) bool {
+				return row.incarnation < complete && !slices.ContainsFunc(data.Kept, func(id string) bool { return keys[id] == key })
+			})
 		case record.Null:
 			sequences[id] = sequence
 			delete(rows, keys[id])
@@ -310,8 +314,8 @@ func (t table) Write(ctx context.Context, b *viewsink.Batch) (reached string, er
 	b = new(*b) // a late transaction outlives the call
 	b.Rows = slices.Clone(b.Rows)
 	if n := slices.IndexFunc(b.Rows, func(r viewsink.Row) bool { return r.Value != nil && strings.HasPrefix(r.Group, "bad") }); n >= 0 && t.isStrict {
-		if n > 0 {
-			b.Rows, b.Last = b.Rows[:n], b.Rows[n-1].Key
+		if start, _ := viewsink.MoveAround(b.Rows, n); start > 0 {
+			b.Rows, b.Last = b.Rows[:start], b.Rows[start-1].At()
 			_, err = t.Write(ctx, b)
 		}
 		return "", cmp.Or[error](err, &broker.RefusedError{Index: n, Cause: errBadRow})
@@ -323,6 +327,9 @@ func (t table) Write(ctx context.Context, b *viewsink.Batch) (reached string, er
 		}
 		rows, err := p.Move(b)
 		for _, row := range rows {
+			if row.IsLeftovers() { // the tests with PostgreSQL cover them
+				continue
+			}
 			value, _ := strconv.Atoi(string(row.Value))
 			key := row.Group + " " + row.Ref.Key
 			t.check(value == 0 || value >= t.database.rows[key].value, "the row %s goes back from %d to %d", key, t.database.rows[key].value, value)
@@ -334,11 +341,13 @@ func (t table) Write(ctx context.Context, b *viewsink.Batch) (reached string, er
 	return reached, err
 }
 
-func (t table) Complete(ctx context.Context) error {
+func (t table) CompleteExcept(ctx context.Context, spared []viewsink.Row) error {
 	return t.transact(ctx, func() error {
 		p := t.database.position(0)
 		err := p.Check(t.Claim)
-		maps.DeleteFunc(t.database.rows, func(_ string, row stored) bool { return err == nil && row.incarnation != t.Incarnation })
+		maps.DeleteFunc(t.database.rows, func(key string, row stored) bool {
+			return err == nil && row.incarnation != t.Incarnation && !slices.ContainsFunc(spared, func(r viewsink.Row) bool { return r.Group+" "+r.Ref.Key == key })
+		})
 		return err
 	})
 }

@@ -1,6 +1,7 @@
 package viewsink
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -17,10 +18,11 @@ type Target interface {
 	// Begin makes the target refuse earlier incarnations. Repeating it changes nothing.
 	Begin(ctx context.Context, s Source) error
 	// Write returns the place up to which the target durably has the set of the batch: Last, or a later one.
-	// With a *broker.RefusedError, it has the rows before that one.
+	// With a *broker.RefusedError, it has the rows before that one. A Table takes a move whole or not at all.
 	Write(ctx context.Context, b *Batch) (reached string, err error)
-	// Complete removes the rows of earlier incarnations.
-	Complete(ctx context.Context) error
+	// CompleteExcept removes the rows of earlier incarnations, but for some. It spares leftovers only if it has no row
+	// with their ID. It may return an *UndeletedError.
+	CompleteExcept(ctx context.Context, spared []Row) error
 	Close()
 }
 
@@ -46,7 +48,7 @@ type Source struct {
 	Partitions int
 }
 
-// Batch is a page of the sealed set of a feed. It has the rows after one place, up to another one.
+// Batch is a page of the sealed set of a feed. It has the rows after one place, up to another one, in the order of Row.At.
 type Batch struct {
 	Partition   msg.Partition
 	Feed        view.Feed
@@ -62,6 +64,38 @@ type Row struct {
 	view.Place
 	Key   string // the place as it is compared
 	Value []byte // nil: the row was deleted
+
+	// Move is the first Key of the row's move, or empty. A move is the rows of one origin in a set that both writes and
+	// deletes some, as a change of group or order does.
+	Move   string
+	isKept bool // the deletion is from an omission, and not from the set
+}
+
+// The prefixes of keys that are no places of the view.
+const (
+	leftoversPrefix = End + "l" // before a place
+	storedPrefix    = End + "s" // before an ID
+)
+
+// StoredRow returns the deletion of a row that only a target has.
+func StoredRow(id string, at view.Place) Row { return Row{Place: at, Key: storedPrefix + id} }
+
+// IsLeftovers reports whether a deletion stands for all rows of earlier incarnations with its kind, key and entry.
+func (r *Row) IsLeftovers() bool { return place(r.Key).isLeftovers() }
+
+// At returns the place in its set at which the row is written.
+func (r *Row) At() string { return cmp.Or(r.Move, r.Key) }
+
+// MoveAround returns the bounds of the move that has the row with an index, or those of that row alone.
+func MoveAround(rows []Row, index int) (start, end int) {
+	start, end = index, index+1
+	for start > 0 && rows[start-1].At() == rows[index].At() {
+		start--
+	}
+	for end < len(rows) && rows[end].At() == rows[index].At() {
+		end++
+	}
+	return start, end
 }
 
 // Kind returns the kind of the row's entity as a search shows it: that of a frontend lacks its backslash.
@@ -69,7 +103,10 @@ func (r *Row) Kind() string { return strings.TrimPrefix(r.Ref.Kind, `\`) }
 
 // ID returns 32 hexadecimal digits that only this row of the view has. A place may be too long for an index.
 func (r *Row) ID() string {
-	sum := sha256.Sum256([]byte(r.Key))
+	if id, ok := strings.CutPrefix(r.Key, storedPrefix); ok {
+		return id
+	}
+	sum := sha256.Sum256([]byte(strings.TrimPrefix(r.Key, leftoversPrefix)))
 	return hex.EncodeToString(sum[:16])
 }
 
@@ -79,6 +116,15 @@ var (
 	// ErrUnfit is in the error for a table with another shape, or with rows that the sink has not written.
 	ErrUnfit = errors.New("the table does not fit")
 )
+
+// UndeletedError says that a target refuses to delete a row of an earlier incarnation.
+type UndeletedError struct {
+	Row   Row // a StoredRow
+	Cause error
+}
+
+// Error implements error.
+func (e *UndeletedError) Error() string { return e.Cause.Error() }
 
 // AheadError says that a target has later writes, of another sink or server or of another attempt.
 type AheadError struct{ By Claim }

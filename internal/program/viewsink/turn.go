@@ -31,6 +31,8 @@ type state struct {
 
 	Refused []refusal `json:"refused,omitempty"` // by partition
 	Fenced  bool      `json:"fenced,omitempty"`  // it uses transactions if its broker has them; release 0.3.0 does not
+
+	Omitted []omission `json:"omitted,omitempty"`
 }
 
 // The state is an entry of a map, which a transfer can change.
@@ -62,6 +64,9 @@ type result struct {
 	Refused []refusal `json:"refused,omitempty"`
 	Denied  bool      `json:"denied,omitempty"`  // transactions
 	Skipped string    `json:"skipped,omitempty"` // not empty: the input is no result, but the dead letter of a row with this problem
+
+	Omitted []omission `json:"omitted,omitempty"`
+	Letters []string   `json:"letters,omitempty"` // the problems of the rows that the attempt has skipped
 }
 
 // turn is a turn of a sink. Before the first one, the state has no phase.
@@ -75,7 +80,7 @@ type turn struct {
 var handlers = map[string]func(*turn) error{
 	topic.HandlerSinkSet: steering((*turn).set),
 	topic.HandlerSinkDelete: steering(func(t *turn, _ *topic.SinkRequest) {
-		t.Phase, t.Paused, t.Failures, t.Refused = phaseClose, false, 0, nil
+		t.Phase, t.Paused, t.Failures, t.Refused, t.Omitted = phaseClose, false, 0, nil, nil
 	}),
 	topic.HandlerSinkPause:  steering(func(t *turn, _ *topic.SinkRequest) { t.Paused = true }),
 	topic.HandlerSinkResume: steering((*turn).resume),
@@ -164,7 +169,7 @@ func (s *state) exists() bool {
 // renew begins a new incarnation.
 func (s *state) renew(now msg.Time) {
 	s.Incarnation, s.Phase = max(s.Incarnation+1, int64(now)), phaseOpen
-	s.Refused = nil
+	s.Refused, s.Omitted = nil, nil
 }
 
 // halt pauses a sink whose target may belong to another server now.
@@ -249,7 +254,7 @@ func (t *turn) report(text string) {
 func (t *turn) handleEnded() error {
 	r := result{Serial: t.Serial}
 	if failure := t.Message.Err; failure != nil { // of the engine
-		r.Problem, r.Refused = failure.Error(), t.Refused
+		r.Problem, r.Refused, r.Omitted = failure.Error(), t.Refused, t.Omitted
 	} else if err := json.Unmarshal(t.Message.Payload.Body, &r); err != nil {
 		return err
 	}
@@ -261,6 +266,7 @@ func (t *turn) handleEnded() error {
 		return nil
 	}
 	t.noteRefusals(r.Refused)
+	t.noteOmissions(&r)
 	switch t.Serial++; {
 	case r.Ahead != 0:
 		t.Incarnation = max(t.Incarnation, r.Ahead)
