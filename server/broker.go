@@ -19,7 +19,7 @@ import (
 // This file reads the URLs of brokers. No error quotes a part of one that may have a password by mistake.
 
 // brokerParameters are the parameters of such a URL.
-var brokerParameters = []string{"tls", "ca-file", "cert-file", "key-file", "sasl", "password-file"}
+var brokerParameters = []string{"tls", "ca-file", "cert-file", "key-file", "sasl", "password-file", "fence"}
 
 // openBroker returns the broker of a URL such as kafka://USER@a:9092,b:9092?sasl=plain&password-file=FILE.
 func (c Config) openBroker(address string) (broker.Conn, error) {
@@ -64,6 +64,9 @@ func brokerConfig(text string) (c broker.Config, err error) {
 		return c, err
 	}
 	c.TLSFirst = values.Get("tls") == "first"
+	if c.Fence = values.Get("fence") == "true"; !c.Fence && values.Has("fence") && values.Get("fence") != "false" {
+		return c, errors.New("fence is invalid: want true or false")
+	}
 	return c, setBrokerLogin(&c, values)
 }
 

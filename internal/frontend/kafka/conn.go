@@ -37,6 +37,9 @@ func Open(config broker.Config) (broker.Conn, error) {
 	if (config.User == "") != (config.Password == nil) {
 		return nil, errors.New("a login needs a user and a password: write USER@HOST:PORT?password-file=FILE")
 	}
+	if config.Fence {
+		return nil, errors.New("fence is only for NATS: leave it out, since Kafka fences with transactions")
+	}
 	config.CheckEvery = cmp.Or(config.CheckEvery, broker.CheckEveryDefault)
 	client, err := newClient(config)
 	if err != nil {

@@ -58,6 +58,8 @@ func adviseOnRefusal(topic string, refusal *kerr.Error) string {
 		return "an ACL is missing: allow Write on the transactional ids with the prefix " + sinkPrefix
 	case kerr.ClusterAuthorizationFailed.Code:
 		return "an ACL is missing: allow Write on the topic, or IdempotentWrite on the cluster"
+	case kerr.CoordinatorNotAvailable.Code:
+		return "no broker coordinates transactions: check the replication factors of " + transactionLog + " and " + offsetLog
 	case kerr.InvalidTopicException.Code:
 		return fmt.Sprintf("the name of the topic is invalid: %q: want at most 249 letters, digits, dots, hyphens and underscores", topic)
 	case kerr.ProducerFenced.Code, kerr.InvalidProducerEpoch.Code:

@@ -25,6 +25,7 @@ type reader struct {
 	id      string
 	next    []uint64 // behind the records that Read has taken
 	stamps  []uint64 // the epochs of the leaders that have written the last ones, plus 1
+	held    []uint64 // partitions that it does not consume
 	grown   bool     // next has partitions that Read has not returned
 	checked time.Time
 	monitor *monitor
@@ -40,7 +41,7 @@ var _ broker.Reader = (*reader)(nil)
 
 // OpenReader implements broker.Conn.
 func (c *conn) OpenReader(ctx context.Context, source, topic string, from broker.Position) (broker.Reader, error) {
-	r := &reader{conn: c, topic: description{name: topic}, id: from.ID, next: slices.Clone(from.Next), stamps: slices.Clone(from.Stamps)}
+	r := &reader{conn: c, topic: description{name: topic}, id: from.ID, next: slices.Clone(from.Next), stamps: slices.Clone(from.Stamps), held: from.Held}
 	if err := r.check(ctx); err != nil {
 		return nil, err
 	}
@@ -94,6 +95,9 @@ func (r *reader) consume() error {
 		if r.topic.hasEpochs {
 			offsets[int32(p)] = offsets[int32(p)].WithEpoch(int32(r.stamps[p]) - 1)
 		}
+	}
+	for _, p := range r.held {
+		delete(offsets, int32(p))
 	}
 	intake := &intake{bounded: r.conn.kgo.OptValue(kgo.WithDecompressor).(kgo.Decompressor)}
 	client, err := newClient(r.conn.config,
@@ -176,11 +180,15 @@ func (r *reader) take(ctx context.Context, recordsMax, bytesMax int) broker.Batc
 
 func recordOf(r *kgo.Record) broker.Record {
 	record := broker.Record{Partition: uint32(r.Partition), Offset: uint64(r.Offset), Key: r.Key, Value: r.Value, Null: r.Value == nil}
+	record.EmptyKey = r.Key != nil && len(r.Key) == 0
 	if r.Timestamp.UnixMilli() > 0 { // -1: the record has no time
 		record.Time = msg.TimeOf(r.Timestamp)
 	}
 	record.Headers = slices.Grow(record.Headers, len(r.Headers))
-	for _, h := range r.Headers {
+	for n, h := range r.Headers {
+		if h.Value == nil {
+			record.NullHeaders = append(record.NullHeaders, uint64(n))
+		}
 		record.Headers = append(record.Headers, msg.Header{Name: h.Key, Value: string(h.Value)})
 	}
 	return record

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -42,18 +43,28 @@ func (c *conn) settings(ctx context.Context, topic string) (settings, error) {
 	return s, nil
 }
 
-const needsKey = "a compacted topic needs a key, which is the subject of the event"
+const needsKey = "a compacted topic needs a key, which is the partitionkey or the subject of the event"
 
 // judge returns why the settings of the topic refuse a record, or nil.
 func (w *writer) judge(r *broker.Record) error {
-	switch size := r.Size() - len(r.ID) + framingBytes; {
+	switch size := sizeAlone(r); {
 	case size > w.limit:
 		return fmt.Errorf("a record is too large: %q has %d bytes, want at most %d: raise max.message.bytes of the topic %q, and allow DescribeConfigs on it",
 			r.ID, size, w.limit, w.topic)
-	case w.compacted && len(r.Key) == 0:
+	case w.compacted && !r.HasKey():
 		return fmt.Errorf("the record has no key: %s, and which raw records lack: change cleanup.policy of the topic %q", needsKey, w.topic)
 	}
 	return nil
+}
+
+// sizeAlone returns the size of a batch with one record, as the client counts it: with the four bytes of its length.
+func sizeAlone(r *broker.Record) int {
+	withLength := func(size int) int { return kbin.VarintLen(int32(size)) + size }
+	size := 3 + withLength(len(r.Key)) + withLength(len(r.Value)) + kbin.VarintLen(int32(len(r.Headers))) // 3: attributes, time and offset
+	for _, h := range r.Headers {
+		size += withLength(len(h.Name)) + withLength(len(h.Value))
+	}
+	return 4 + batchBytes + withLength(size)
 }
 
 func isAny(err error, targets ...error) bool {

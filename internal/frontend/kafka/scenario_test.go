@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program/broker"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
@@ -186,10 +187,14 @@ func (x *rig) large() {
 	x.ok(x.conn.await(x.ctx, x.topic, true))
 	w, _ := x.writer(false)
 	value := bytes.Repeat([]byte("v"), limit)
-	x.ok(w.Write(x.ctx, []broker.Record{{Value: value[:limit-96]}, {Value: value[:limit-96]}}, broker.Mark{}))
-	x.equal("bytes", len(x.readTo(x.open(), 2)), 2*(limit-96)+1)
+	fits := broker.Record{Value: value[:limit-98], Headers: make([]msg.Header, 10)}
+	x.equal("size", sizeAlone(&fits), limit)
+	x.ok(w.Write(x.ctx, []broker.Record{fits, fits}, broker.Mark{}))
+	beyond := &kgo.Record{Value: value[:limit-93], Headers: make([]kgo.RecordHeader, 10)}
+	x.fails(x.plain(kgo.ProducerBatchMaxBytes(2*limit), kgo.ProducerBatchCompression(kgo.NoCompression())).ProduceSync(x.ctx, beyond).FirstErr(), nil, "MESSAGE_TOO_LARGE")
+	x.equal("bytes", len(x.readTo(x.open(), 2)), 2*(limit-98)+1)
 	err := w.Write(x.ctx, []broker.Record{{}, {ID: "e7", Value: value}, {}}, broker.Mark{})
-	x.fails(err, nil, `too large: "e7" has 1500096 bytes, want at most 1500000: raise max.message.bytes`)
+	x.fails(err, nil, `too large: "e7" has 1500078 bytes, want at most 1500000: raise max.message.bytes`)
 	x.equal("End, with the record before it", x.bounds().End, []uint64{3})
 }
 

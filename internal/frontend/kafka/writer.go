@@ -22,8 +22,6 @@ const (
 	limitDefault = 1048588
 	// limitMin and limitMax are sizes of a batch that the client takes.
 	limitMin, limitMax = 512, 64 << 20
-	// framingBytes is at least the difference between a batch with one record, and Record.Size.
-	framingBytes = 64
 	// abortWait is the time that Close has to abort a transaction. Otherwise the next writer aborts it, or
 	// the broker does after the patience.
 	abortWait = time.Second
@@ -67,20 +65,41 @@ func (c *conn) OpenWriter(ctx context.Context, sink, topic string, exactlyOnce b
 	if w.client, err = newClient(c.config, options...); err != nil {
 		return nil, mark, err
 	}
-	err = w.repeat(ctx, topic, func(ctx context.Context) (err error) {
-		if _, _, err = w.kgo.ProducerID(ctx); err == nil && exactlyOnce { // this fences
-			mark, err = w.readMark(ctx)
-		}
-		return err
-	})
-	if exactlyOnce && isAny(err, kerr.TransactionalIDAuthorizationFailed, kerr.GroupAuthorizationFailed) {
-		err = fmt.Errorf("%w: %w", broker.ErrNoTransactions, err)
-	}
+	mark, err = w.start(ctx)
 	if err != nil {
 		w.Close()
 		return nil, mark, err
 	}
 	return w, mark, nil
+}
+
+// The internal topics of the coordinators. A broker creates each when a client first asks for its coordinator.
+const transactionLog, offsetLog = "__transaction_state", "__consumer_offsets"
+
+// start gets the id of the producer. With a name, that fences the earlier writers, and start returns their mark.
+// Only answers of the broker make it report that there are no transactions: a lost connection says nothing.
+func (w *writer) start(ctx context.Context) (mark broker.Mark, _ error) {
+	var awaited string  // the internal topic whose coordinator is not available
+	var since time.Time // of the first such answer
+	err := w.repeat(ctx, w.topic, func(ctx context.Context) (err error) {
+		needed := transactionLog
+		if _, _, err = w.kgo.ProducerID(ctx); err == nil && w.name != "" {
+			needed = offsetLog
+			mark, err = w.readMark(ctx)
+		}
+		if errors.Is(err, kerr.CoordinatorNotAvailable) && awaited != needed {
+			awaited, since = needed, time.Now()
+		}
+		return err
+	})
+	switch {
+	case err == nil || w.name == "":
+	case isAny(err, kerr.TransactionalIDAuthorizationFailed, kerr.GroupAuthorizationFailed):
+		err = fmt.Errorf("%w: %w", broker.ErrNoTransactions, err)
+	case awaited != "" && time.Since(since) > patience/2 && errors.Is(w.conn.CheckWritable(ctx, awaited), broker.ErrNoTopic):
+		err = fmt.Errorf("%w: %s: lower its replication factor to the number of brokers", broker.ErrNoTransactionLog, awaited)
+	}
+	return mark, err
 }
 
 // partitioner places keys as Java's client does, and the records without one in partition 0.
@@ -158,6 +177,8 @@ func (w *writer) produce(ctx context.Context, records []broker.Record) error {
 		r, p := &records[n], &produced[n]
 		if len(r.Key) > 0 {
 			p.Key = r.Key
+		} else if r.EmptyKey {
+			p.Key = []byte{}
 		}
 		if !r.Null {
 			if p.Value = r.Value; p.Value == nil {
@@ -167,6 +188,9 @@ func (w *writer) produce(ctx context.Context, records []broker.Record) error {
 		p.Headers = make([]kgo.RecordHeader, len(r.Headers))
 		for i, h := range r.Headers {
 			p.Headers[i] = kgo.RecordHeader{Key: h.Name, Value: []byte(h.Value)}
+		}
+		for _, i := range r.NullHeaders {
+			p.Headers[i].Value = nil
 		}
 		w.kgo.Produce(context.Background(), p, func(_ *kgo.Record, err error) { acknowledge(n, err) }) // Close fails the records that are left
 	}

@@ -40,7 +40,9 @@ func Open(config broker.Config) (broker.Conn, error) {
 }
 
 // Traits implements broker.Conn.
-func (*conn) Traits() broker.Traits { return broker.Traits{HeaderPrefix: "ce-"} }
+func (c *conn) Traits() broker.Traits {
+	return broker.Traits{Fences: c.config.Fence, HeaderPrefix: "ce-"}
+}
 
 // ask runs a question on a free link.
 func (c *conn) ask(ctx context.Context, question func(context.Context, *link) error) (err error) {

@@ -9,4 +9,5 @@
 //     skips purged and expired messages in silence. A stream that replaces messages may begin behind the gap, unless it
 //     is empty or near a limit.
 //  3. A writer sends a record only after the earlier ones with its key are acknowledged.
+//  4. The stream stores a message of a fenced writer only directly behind the last one of its subject that the writer knows.
 package nats

@@ -75,16 +75,22 @@ func (s stream) check(id string, next uint64, after msg.Time) error {
 	return nil
 }
 
-// stamp is the place of a message.
+// stamp is a message without its data.
 type stamp struct {
 	Sequence uint64    `json:"seq"`
 	Time     time.Time `json:"time"`
+	Headers  []byte    `json:"hdrs"`
 }
 
-// firstFrom returns the first message at or behind a sequence, or nil. It asks the stream's leader; the
-// client's GetMsg may ask a replica that is behind.
+// firstFrom returns the first message at or behind a sequence, or nil.
 func (l *link) firstFrom(ctx context.Context, name string, sequence uint64) (*stamp, error) {
-	reply, err := l.conn.RequestWithContext(ctx, jetstream.DefaultAPIPrefix+"STREAM.MSG.GET."+name, fmt.Appendf(nil, `{"seq":%d,"next_by_subj":">"}`, sequence))
+	return l.find(ctx, name, fmt.Appendf(nil, `{"seq":%d,"next_by_subj":">"}`, sequence))
+}
+
+// find returns the message for a query, or nil. It asks the stream's leader; the
+// client's GetMsg may ask a replica that is behind.
+func (l *link) find(ctx context.Context, name string, query []byte) (*stamp, error) {
+	reply, err := l.conn.RequestWithContext(ctx, jetstream.DefaultAPIPrefix+"STREAM.MSG.GET."+name, query)
 	if err != nil {
 		return nil, err
 	}
@@ -123,8 +129,8 @@ func (l *link) search(ctx context.Context, s stream, since time.Time) (found uin
 }
 
 // checkSubject returns an error unless a stream stores and acknowledges the messages of a subject. It returns
-// their largest size, which is not positive without a limit.
-func (l *link) checkSubject(ctx context.Context, subject string) (bytesMax int, _ error) {
+// the configuration of that stream.
+func (l *link) checkSubject(ctx context.Context, subject string) (*jetstream.StreamConfig, error) {
 	name, err := l.js.StreamNameBySubject(ctx, subject)
 	var found jetstream.Stream
 	if err == nil {
@@ -132,11 +138,11 @@ func (l *link) checkSubject(ctx context.Context, subject string) (bytesMax int, 
 	}
 	switch {
 	case errors.Is(err, jetstream.ErrStreamNotFound), errors.Is(err, jetstream.ErrInvalidSubject):
-		return 0, fmt.Errorf("%w: no stream takes the subject %q; a sink names a subject, not a stream", broker.ErrNoTopic, subject)
+		return nil, fmt.Errorf("%w: no stream takes the subject %q; a sink names a subject, not a stream", broker.ErrNoTopic, subject)
 	case err != nil:
-		return 0, err
+		return nil, err
 	case found.CachedInfo().Config.NoAck:
-		return 0, fmt.Errorf("stream %s acknowledges no messages: turn its no_ack off", name)
+		return nil, fmt.Errorf("stream %s acknowledges no messages: turn its no_ack off", name)
 	}
-	return int(found.CachedInfo().Config.MaxMsgSize), nil
+	return &found.CachedInfo().Config, nil
 }

@@ -23,20 +23,22 @@ type writer struct {
 }
 
 // OpenWriter implements broker.Conn.
-func (c *conn) OpenWriter(ctx context.Context, _, subject string, exactlyOnce bool) (broker.Writer, broker.Mark, error) {
-	if exactlyOnce {
-		return nil, broker.Mark{}, errors.New("NATS has no transactions: set the sink without --exactly-once")
+func (c *conn) OpenWriter(ctx context.Context, sink, subject string, exactlyOnce bool) (opened broker.Writer, mark broker.Mark, err error) {
+	if exactlyOnce && !c.config.Fence {
+		return nil, mark, errors.New("NATS has no transactions: set the sink without --exactly-once")
 	}
-	w := &writer{subject: subject}
-	err := c.open(ctx, func(ctx context.Context, l *link) (err error) {
-		w.link = l
-		w.bytesMax, err = l.checkSubject(ctx, subject)
+	err = c.open(ctx, func(ctx context.Context, l *link) error {
+		config, err := l.checkSubject(ctx, subject)
+		if err != nil {
+			return err
+		}
+		w := &writer{l, subject, int(config.MaxMsgSize)}
+		if opened = w; exactlyOnce {
+			opened, mark, err = w.fence(ctx, sink, config)
+		}
 		return err
 	})
-	if err != nil {
-		return nil, broker.Mark{}, err
-	}
-	return w, broker.Mark{}, nil
+	return opened, mark, err
 }
 
 // Write implements broker.Writer. It sends the records in order, and waits only where a key comes again. A server

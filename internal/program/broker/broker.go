@@ -28,6 +28,7 @@ type Config struct {
 	Addresses []string    // host:port
 	TLS       *tls.Config // nil: without TLS
 	TLSFirst  bool        // the handshake comes before the greeting of NATS
+	Fence     bool        // NATS fences the sinks of views
 	Mechanism string      // Plain, SCRAM256 or SCRAM512; empty without a User
 	User      string
 	// Password reads the secret of User or, without one, a token. It is called for each login, so a
@@ -73,6 +74,7 @@ type Conn interface {
 // Traits are the differences between brokers.
 type Traits struct {
 	Transactions bool   // OpenWriter takes exactlyOnce
+	Fences       bool   // it takes exactlyOnce, too, but only to fence: see Writer
 	Administers  bool   // it creates and deletes topics
 	Tombstones   bool   // it has records with a null value, which compaction takes for deletions
 	Keys         bool   // its records have keys of their own, and no subjects
@@ -96,6 +98,9 @@ type Writer interface {
 	// Write returns nil when all replicas have the records. Those with one key stay in order, and so do
 	// those without a key. With exactlyOnce, the records and the mark are one transaction. After an
 	// error, the records may have been written; without a transaction, some of them. See also RefusedError.
+	//
+	// With Traits.Fences there is no transaction. Each record has the Note of the mark, and is written only if no
+	// other writer has written since this one was opened.
 	Write(ctx context.Context, records []Record, mark Mark) error
 	Close()
 }
@@ -108,6 +113,8 @@ var (
 	ErrPositionLost = errors.New("the position is lost")
 	// ErrNoTransactions is in the error of OpenWriter or Write if the broker denies transactions to the user.
 	ErrNoTransactions = errors.New("transactions are denied")
+	// ErrNoTransactionLog is in the error of OpenWriter if the broker says that it lacks a topic that transactions need.
+	ErrNoTransactionLog = errors.New("the broker does not create an internal topic for transactions")
 )
 
 // RefusedError is the error of a write with a record that the target will not take, however often it comes. A
@@ -136,6 +143,8 @@ type Position struct {
 	// Stamps describe the last record that was read in each partition, so that a reader can judge later changes of
 	// the topic. Only the driver knows their meaning. A stamp that is 0 or missing is unknown.
 	Stamps []uint64
+	// Held has the partitions that a reader leaves out. It never has all.
+	Held []uint64
 }
 
 // Fields implements codec.Noun.
@@ -143,6 +152,7 @@ func (p *Position) Fields(v *codec.Visitor) {
 	v.Text(1, &p.ID)
 	v.Numbers(2, &p.Next)
 	v.Numbers(1000, &p.Stamps)
+	v.Numbers(1001, &p.Held)
 }
 
 // Batch is the result of a Read. The caller may keep it.
@@ -166,11 +176,14 @@ type Record struct {
 	Partition uint32   // a writer ignores it
 	Offset    uint64   // likewise
 	Time      msg.Time // likewise
-	Key       []byte   // empty: none. For NATS a reader sets it to the subject, and a writer only orders by it
+	Key       []byte   // empty: see EmptyKey. For NATS a reader sets it to the subject, and a writer only orders by it
 	Value     []byte
 	Null      bool         // the value is null, not empty
 	Headers   []msg.Header // as the broker has them
 	ID        string       // lets a broker drop a repeat, if it can; of a webhook: the id of its delivery
+
+	EmptyKey    bool     // the key is empty, not null
+	NullHeaders []uint64 // ascending indexes of the headers whose values are null, not empty
 }
 
 // Fields implements codec.Noun.
@@ -183,7 +196,12 @@ func (r *Record) Fields(v *codec.Visitor) {
 	v.Bool(6, &r.Null)
 	v.Headers(7, &r.Headers)
 	v.Text(8, &r.ID)
+	v.Bool(1000, &r.EmptyKey)
+	v.Numbers(1001, &r.NullHeaders)
 }
+
+// HasKey reports whether the key is not null.
+func (r *Record) HasKey() bool { return len(r.Key) > 0 || r.EmptyKey }
 
 // Size returns about the number of bytes of the stored record.
 func (r *Record) Size() int {

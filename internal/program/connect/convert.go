@@ -77,9 +77,9 @@ func (c *converter) conn() broker.Conn {
 
 // keepForSinks adds the parts of a broker's record that are no attributes.
 func (c *converter) keepForSinks(r *broker.Record, e *topic.Event, headers []msg.Header) {
-	e.Others = headers
-	if conn := c.conn(); conn != nil && conn.Traits().Keys && (c.rule.Key == "" || c.rule.Key == keyHex) && string(r.Key) != e.Attribute("subject") {
-		e.Key = r.Key
+	e.KeepOthers(r, headers)
+	if conn := c.conn(); conn != nil && conn.Traits().Keys && (c.rule.Key == "" || c.rule.Key == keyHex) {
+		e.KeepKey(r)
 	}
 }
 
@@ -98,6 +98,8 @@ func (c *converter) key(r *broker.Record, e *topic.Event) (key string, err error
 		key = string(r.Key)
 	}
 	switch {
+	case c.rule.Key == "" && !utf8.ValidString(key):
+		return "", fmt.Errorf("the key %.64q is not UTF-8: set the source with --key hex, and redeliver it", key)
 	case key != "":
 		return key, msg.ValidKey(key)
 	case c.to.sort == toEntity || c.rule.Key == keySubject:

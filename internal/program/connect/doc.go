@@ -10,7 +10,7 @@
 //  3. The records of a partition reach each key in order, except for dead letters.
 //  4. A source does not read while it has too many open records or dead letters, or while records wait.
 //     It never drops a letter to make room.
-//  5. A source whose position is lost reads nothing until a seek.
+//  5. A source whose position is lost reads nothing until a seek. A record that is too large holds only its partition.
 //  6. The id of a webhook's delivery is stored in the record that takes it, and is kept for a week.
 //  7. An idle source writes nothing.
 //  8. The record that takes the events of an entity tells that entity how many. So each event is taken once in an export.

@@ -87,6 +87,7 @@ type read struct {
 	Batch   broker.Batch
 	Problem string
 	Lost    bool
+	Held    []uint64 // of the position behind the batch
 }
 
 // Fields implements codec.Noun.
@@ -100,6 +101,7 @@ func (r *read) Fields(v *codec.Visitor) {
 	v.Sub(7, &r.Batch)
 	v.Text(8, &r.Problem)
 	v.Bool(9, &r.Lost)
+	v.Numbers(1000, &r.Held)
 }
 
 // request is the input of the handlers for operators, in JSON.

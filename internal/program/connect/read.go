@@ -54,7 +54,7 @@ func (p *Program) read(ctx context.Context, source string, r *read) error {
 	}
 	name, topic, _ := strings.Cut(r.From, "/")
 	conn := p.config.Brokers[name]
-	r.ID, r.Batch.Next, r.Batch.Stamps = r.At.ID, r.At.Next, r.At.Stamps
+	r.ID, r.Batch.Next, r.Batch.Stamps, r.Held = r.At.ID, r.At.Next, r.At.Stamps, r.At.Held
 	if r.At.ID == "" || r.Probe {
 		bounds, err := conn.Bounds(ctx, topic, time.Time{})
 		if err == nil && r.At.ID == "" {
@@ -67,20 +67,20 @@ func (p *Program) read(ctx context.Context, source string, r *read) error {
 		return err
 	}
 	if r.Batch, err = open.Read(ctx, p.config.Limits.Batch, batchBytesMax); err == nil {
-		err = checkSizes(r.Batch.Records)
+		err = r.holdAtLargeRecord(source)
 	}
-	if err != nil {
+	if err != nil || len(r.Held) > len(r.At.Held) {
 		open.Close()
 		return err
 	}
-	p.readers.Put(source, reader{open, r.From, broker.Position{ID: r.ID, Next: r.Batch.Next}})
+	p.readers.Put(source, reader{open, r.From, broker.Position{ID: r.ID, Next: r.Batch.Next, Held: r.Held}})
 	return nil
 }
 
 // reader returns the reader that the last read has left at the position, or a new one.
 func (p *Program) reader(ctx context.Context, conn broker.Conn, source, topic string, r *read) (broker.Reader, error) {
 	if idle, ok := p.readers.Take(source); ok {
-		if idle.from == r.From && idle.at.ID == r.At.ID && slices.Equal(idle.at.Next, r.At.Next) {
+		if idle.from == r.From && idle.at.ID == r.At.ID && slices.Equal(idle.at.Next, r.At.Next) && slices.Equal(idle.at.Held, r.At.Held) {
 			return idle.Reader, nil
 		}
 		idle.Close()
@@ -90,11 +90,23 @@ func (p *Program) reader(ctx context.Context, conn broker.Conn, source, topic st
 
 var errTooLarge = errors.New("a record is too large, even for a dead letter")
 
-func checkSizes(records []broker.Record) error {
-	for n := range records {
-		if r := &records[n]; r.Size() > recordBytesMax {
-			return fmt.Errorf("%w: offset %d of partition %d has %d bytes, want at most %d", errTooLarge, r.Offset, r.Partition, r.Size(), recordBytesMax)
-		}
+// holdAtLargeRecord lets a partition wait before a record that the source cannot store. Such a record comes alone.
+// It returns an error if no other partition is left to read.
+func (r *read) holdAtLargeRecord(source string) error {
+	if len(r.Batch.Records) == 0 || r.Batch.Records[0].Size() <= recordBytesMax {
+		return nil
 	}
+	large := &r.Batch.Records[0]
+	if len(r.Held)+1 >= len(r.Batch.Next) {
+		return fmt.Errorf("%w: offset %d of partition %d has %d bytes, want at most %d", errTooLarge, large.Offset, large.Partition, large.Size(), recordBytesMax)
+	}
+	r.Held = append(slices.Clone(r.Held), uint64(large.Partition))
+	r.Batch.Records, r.Batch.Next[large.Partition] = nil, large.Offset
+	r.Batch.Notice = heldProblem(source, uint64(large.Partition), large.Offset)
 	return nil
+}
+
+func heldProblem(source string, partition, offset uint64) string {
+	return fmt.Sprintf("%v: offset %d of partition %d has over %d bytes; that partition continues with holdfast source seek %s --partition %d --to %d",
+		errTooLarge, offset, partition, recordBytesMax, source, partition, offset+1)
 }

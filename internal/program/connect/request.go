@@ -123,6 +123,7 @@ func (t *turn) handleShow(*request) (any, *msg.Error) {
 
 // obstacle returns why a source waits for something else than its broker, or "".
 func (t *turn) obstacle() string {
+	at := &t.own().position
 	switch {
 	case t.hasTooManyLetters():
 		return fmt.Sprintf("the source waits, because it has %d dead letters: redeliver or discard them", t.letters)
@@ -130,6 +131,8 @@ func (t *turn) obstacle() string {
 		return "records wait: " + t.Refusal
 	case t.isStuck():
 		return fmt.Sprintf("records are open for over %v: their targets are parked, locked or defer them; see holdfast parked", stuckAfter)
+	case len(at.Held) > 0:
+		return heldProblem(t.name(), at.Held[0], at.Next[at.Held[0]])
 	}
 	return ""
 }

@@ -107,7 +107,7 @@ func TestBadRecordIsADeadLetterWithItsBytes(t *testing.T) {
 		record broker.Record
 		reason string
 	}{
-		"binary key":           {rule{}, broker.Record{Key: []byte{0xff}, Value: good.Value}, "not UTF-8"},
+		"binary key":           {rule{}, broker.Record{Key: []byte{0xff}, Value: good.Value}, "--key hex"},
 		"no key":               {rule{}, broker.Record{Value: good.Value}, "has no key"},
 		"no field for the key": {rule{Key: "data.key"}, good, "no field key"},
 		"key of another type":  {rule{Key: "data.fails"}, saleOf("a", sale{Fails: true}), "want a string or a number"},
@@ -146,6 +146,28 @@ func TestRecordThatNoLetterHoldsStopsTheSource(t *testing.T) {
 		m.must(m.operator.SeekSource(ctx, "s", connect.Seek{To: "2"}))
 		m.caughtUp()
 		m.wantSales("a", 0, 2)
+	})
+}
+
+func TestSeekPastOneLargeRecordSkipsNoneOfAnotherPartition(t *testing.T) {
+	play(t, connect.Limits{}, func(m *mill, ctx context.Context) {
+		_, _ = m.broker.CreateTopic(ctx, "wide", 3, 1) // never fails
+		for p := range uint32(3) {
+			if p < 2 {
+				m.broker.Append("wide", broker.Record{Partition: p, Value: make([]byte, 5<<20)})
+			}
+			good := saleOf("a", sale{N: int(p)})
+			good.Partition = p
+			m.broker.Append("wide", good)
+		}
+		m.set(rule{From: "main/wide"})
+		for p := range uint32(2) {
+			m.await("one more sale", func(s connect.Source) bool { return s.Taken == uint64(p)+1 })
+			m.awaitProblem(fmt.Sprintf("seek s --partition %d --to 1", p))
+			m.must(m.operator.SeekSource(ctx, "s", connect.Seek{To: "1", Partition: &p}))
+		}
+		m.check(m.caughtUp().Problem == "", "got a problem after the seeks")
+		m.wantSales("a", 2, 0, 1)
 	})
 }
 

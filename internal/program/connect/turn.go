@@ -40,7 +40,7 @@ const (
 	letterBytesMax = 64 << 20
 	batchBytesMax  = 256 << 10
 	inputBytesMax  = topic.BatchBytesMax // a record with a larger input is a dead letter
-	recordBytesMax = 4 << 20             // a larger record stops its source
+	recordBytesMax = 4 << 20             // a larger record stops its partition
 	reasonBytesMax = 500
 )
 
@@ -218,7 +218,7 @@ func (t *turn) takeBatch(r *read, partitions int) {
 		t.Failures = 0
 	}
 	if len(r.Batch.Records) == 0 || !invariant.Mutated(invariant.KeepPosition) || t.Serial%3 != 0 {
-		t.moveTo(broker.Position{ID: r.ID, Next: r.Batch.Next, Stamps: r.Batch.Stamps})
+		t.moveTo(broker.Position{ID: r.ID, Next: r.Batch.Next, Stamps: r.Batch.Stamps, Held: r.Held})
 	}
 	id := msg.FingerprintOf(r.ID)
 	prefix := fmt.Sprintf("%s-%x", t.name(), id[:4])

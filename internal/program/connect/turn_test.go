@@ -49,7 +49,7 @@ func TestNounsOfSourcesKeepTheirEncoding(t *testing.T) {
 	r := broker.Record{Partition: 1, Offset: 2, Time: 3, Key: []byte("k"), Value: []byte("v"), Null: true, Headers: []msg.Header{{Name: "n", Value: "h"}}, ID: "i"}
 	for _, n := range []codec.Noun{
 		&root{1, 2, 3, 4, 5, 6, 7, 8, 0, 9, 10, 11, true, true, true, "p", "r"}, &sent{1, toTopic, 2}, &letter{r, "why", 4},
-		&read{1, "main/in", broker.Position{ID: "t", Next: []uint64{0, 2}}, true, true, "u", broker.Batch{Records: []broker.Record{r}, Next: []uint64{3}}, "p", true},
+		&read{1, "main/in", broker.Position{ID: "t", Next: []uint64{0, 2}}, true, true, "u", broker.Batch{Records: []broker.Record{r}, Next: []uint64{3}}, "p", true, nil},
 		&root{Behind: 1}, &Logged{"x", msg.Ref{Kind: "k", Key: "y"}, "i", 1, 2, 3, []LoggedEvent{{"t", []byte("d"), "p", true}}},
 	} {
 		if line := fmt.Sprintf("%T %x\n", n, codec.Append(nil, n)); !strings.Contains(string(golden), line) {
@@ -98,5 +98,15 @@ func TestNoticeOfABatchIsLogged(t *testing.T) {
 	state := msg.Snapshot{Exists: true, Root: payload(&root{Serial: 7, Reading: 7}), Fields: field.ViewOf([]*field.Field{field.Map(fieldOwn)})}
 	if o := New(Config{}).Turn(t.Context(), &msg.Turn{State: state, Message: m}); !strings.Contains(fmt.Sprint(o.Unheard), "a gap") {
 		t.Errorf("got %+v, want the notice", o)
+	}
+}
+
+func TestRuleWithWholeRecordsIsNovelUnlessAServerStarts(t *testing.T) {
+	for _, c := range []struct{ whole, startup, want bool }{{true, false, true}, {false, false, false}, {true, true, false}} {
+		r := request{Rule: &SourceRule{From: "main/in", To: "topic/out", Whole: c.whole}, Startup: c.startup}
+		m := &msg.Message{Target: sourceRef("s"), Handler: handlerSet, Payload: jsonPayload(r)}
+		if o := New(Config{}).Turn(t.Context(), &msg.Turn{State: msg.Snapshot{Fields: field.ViewOf(nil)}, Message: m}); o.Root == nil || o.Novel != c.want {
+			t.Errorf("%+v: got %+v", c, o)
+		}
 	}
 }

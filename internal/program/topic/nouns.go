@@ -41,9 +41,12 @@ type Event struct {
 	Literals     []string     // names of the attributes that are numbers or bools in the JSON format
 
 	// Of the record from which a source has made the event, for sinks.
-	Key    []byte       // empty: the subject
+	Key    []byte       // empty: see recordKey
 	Others []msg.Header // its headers that are no attributes
 	Null   bool         // its value; an event with attributes has "tombstone" instead
+
+	EmptyKey, NullKey bool     // in place of Key
+	NullOthers        []uint64 // ascending indexes of the Others whose values are null
 }
 
 // Fields implements codec.Noun.
@@ -61,6 +64,9 @@ func (e *Event) Fields(v *codec.Visitor) {
 	v.Bytes(1003, &e.Key)
 	v.Headers(1004, &e.Others)
 	v.Bool(1005, &e.Null)
+	v.Bool(1006, &e.EmptyKey)
+	v.Bool(1007, &e.NullKey)
+	v.Numbers(1008, &e.NullOthers)
 }
 
 // Batch has events that are published together.

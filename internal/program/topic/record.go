@@ -36,7 +36,7 @@ func EventOf(r *broker.Record, source string) (e Event, others []msg.Header, err
 		if len(e.Attributes) > attributesBytesMax/len(HeaderPrefix) { // each Default visits all
 			return e, nil, fmt.Errorf("the record has too many attributes: want at most %d bytes", attributesBytesMax)
 		}
-		if !e.takeHeader(h) {
+		if h.Value == "" || !e.takeHeader(h) {
 			others = append(others, h)
 		}
 	}
@@ -169,10 +169,39 @@ func Reword(reason string, value []byte) string {
 	return before + "as input: the value is no JSON: take []byte or string, and decode it"
 }
 
+// recordKey returns the key that the attributes give a record, as in the partitioning extension of CloudEvents.
+func (e *Event) recordKey() string {
+	return cmp.Or(e.Attribute("partitionkey"), e.Attribute("subject"))
+}
+
+// KeepKey lets sinks write the key of the event's record.
+func (e *Event) KeepKey(r *broker.Record) {
+	if e.EmptyKey = r.EmptyKey; string(r.Key) != e.recordKey() {
+		e.Key, e.NullKey = r.Key, !r.HasKey()
+	}
+}
+
+// KeepOthers lets sinks write the other headers that EventOf has returned for a record.
+func (e *Event) KeepOthers(r *broker.Record, others []msg.Header) {
+	e.Others = others
+	for n, kept := 0, 0; n < len(r.Headers) && kept < len(others); n++ {
+		if r.Headers[n] != others[kept] {
+			continue
+		}
+		if _, isNull := slices.BinarySearch(r.NullHeaders, uint64(n)); isNull {
+			e.NullOthers = append(e.NullOthers, uint64(kept))
+		}
+		kept++
+	}
+}
+
 // addOthers adds the headers that a source has kept. NATS takes only text, and would obey its own headers.
-func addOthers(r *broker.Record, others []msg.Header, headerPrefix string) {
+func (e *Event) addOthers(r *broker.Record, headerPrefix string) {
 	own := r.Headers
-	for _, h := range others {
+	for _, n := range e.NullOthers {
+		r.NullHeaders = append(r.NullHeaders, uint64(len(own))+n)
+	}
+	for _, h := range e.Others {
 		if headerPrefix != kafkaPrefix {
 			if h.Name = url.QueryEscape(h.Name); h.Name == "" || strings.HasPrefix(strings.ToLower(h.Name), "nats-") {
 				h.Name = "record-" + h.Name

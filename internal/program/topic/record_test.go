@@ -53,7 +53,8 @@ func TestHandlerGetsTheDataInSpiteOfFlawedMetadata(t *testing.T) {
 
 func TestKeptHeadersDoNotSteerNATS(t *testing.T) {
 	r := broker.Record{Headers: []msg.Header{{Name: "ce-time", Value: "t"}}}
-	addOthers(&r, []msg.Header{{Name: "Nats-Rollup", Value: "all"}, {Name: "a:b", Value: "\r\n"}, {Name: "ce-time", Value: "x"}}, HeaderPrefix)
+	e := Event{Others: []msg.Header{{Name: "Nats-Rollup", Value: "all"}, {Name: "a:b", Value: "\r\n"}, {Name: "ce-time", Value: "x"}}}
+	e.addOthers(&r, HeaderPrefix)
 	if got, want := fmt.Sprint(r.Headers), "[{ce-time t} {record-Nats-Rollup all} {a%3Ab %0D%0A} {record-ce-time x}]"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
@@ -65,6 +66,7 @@ func TestFieldsOfRefusalsAndRecordsKeepTheirEncodingAndCanBeSkipped(t *testing.T
 	for _, n := range []codec.Noun{
 		&Event{Key: []byte("k"), Others: []msg.Header{{Name: "n", Value: "v"}}, Null: true}, &Ack{Refused: true, PauseSeconds: 2},
 		&Subscription{Position: Position{Refused: true}}, &broker.Position{Stamps: []uint64{0, 3}}, &broker.Batch{Stamps: []uint64{4}, Notice: "n"},
+		&Event{EmptyKey: true, NullKey: true, NullOthers: []uint64{0}}, &broker.Record{EmptyKey: true, NullHeaders: []uint64{0}}, &broker.Position{Held: []uint64{0}},
 	} {
 		fmt.Fprintf(&got, "%T %x\n", n, codec.Append(nil, n))
 		if err := codec.Decode("Place", codec.Append(nil, n), new(Place)); err != nil {

@@ -160,15 +160,15 @@ func (e *Event) isTombstone() bool {
 // up the event.
 func (e *Event) Record(id, headerPrefix string) broker.Record {
 	e.completeAs(id)
-	r := broker.Record{ID: id, Key: []byte(e.Attribute("subject")), Value: e.Body, Null: e.isTombstone()}
-	if len(e.Key) > 0 {
-		r.Key = e.Key
+	r := broker.Record{ID: id, Key: []byte(e.recordKey()), Value: e.Body, Null: e.isTombstone()}
+	if len(e.Key) > 0 || e.EmptyKey || e.NullKey {
+		r.Key, r.EmptyKey = e.Key, e.EmptyKey
 	}
 	if r.Null {
 		e.Default("tombstone", "true")
 	} else if strings.HasPrefix(MediaType(e.ContentType), typesOfEvents) {
 		r.Headers, r.Value = []msg.Header{{Name: "content-type", Value: TypeStructured}}, e.Structured()
-		addOthers(&r, e.Others, headerPrefix)
+		e.addOthers(&r, headerPrefix)
 		return r
 	}
 	r.Headers = e.Attributes
@@ -181,7 +181,7 @@ func (e *Event) Record(id, headerPrefix string) broker.Record {
 	if e.ContentType != "" {
 		r.Headers = append(r.Headers, msg.Header{Name: "content-type", Value: e.ContentType})
 	}
-	addOthers(&r, e.Others, headerPrefix)
+	e.addOthers(&r, headerPrefix)
 	return r
 }
 

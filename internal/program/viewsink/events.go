@@ -104,12 +104,9 @@ const markPrefix = "view "
 // open makes the writer. A former owner of the sink can fence the present one, too. But it then finds a later
 // incarnation in the mark, or that its feed has moved.
 func (t *brokerTopic) open(ctx context.Context) error {
-	name := t.Sink + "/" + t.name
-	opened, mark, err := t.conn.OpenWriter(ctx, name, t.name, t.fenced)
-	if err != nil && t.fenced && t.isNew && !isFinal(err) && t.opensUnfenced(ctx) {
-		if opened, mark, err = t.conn.OpenWriter(ctx, name, t.name, true); err != nil { // the broker may just have come back
-			err = fmt.Errorf("%w, or do not work (check the replication factors of the broker's internal topics): %w", broker.ErrNoTransactions, err)
-		}
+	opened, mark, err := t.conn.OpenWriter(ctx, t.Sink+"/"+t.name, t.name, t.fenced || t.conn.Traits().Fences)
+	if t.isNew && errors.Is(err, broker.ErrNoTransactionLog) {
+		return fmt.Errorf("%w: %w", broker.ErrNoTransactions, err)
 	}
 	if err != nil {
 		return err
@@ -119,15 +116,6 @@ func (t *brokerTopic) open(ctx context.Context) error {
 		return &AheadError{By: Claim{t.Sink, t.View, last}}
 	}
 	return t.confirm(ctx)
-}
-
-// opensUnfenced reports whether the broker takes a writer without transactions.
-func (t *brokerTopic) opensUnfenced(ctx context.Context) bool {
-	w, _, err := t.conn.OpenWriter(ctx, t.Sink, t.name, false)
-	if err == nil {
-		w.Close()
-	}
-	return err == nil
 }
 
 // write writes records, or those before one that the broker refuses.
@@ -151,9 +139,9 @@ func (t *brokerTopic) publish(ctx context.Context, list []topic.Event) error {
 	records, traits := make([]broker.Record, len(list)), t.conn.Traits()
 	for n := range list {
 		e, r := &list[n], &records[n]
-		key, isTombstone := e.Attribute("partitionkey"), traits.Tombstones && e.Attribute("type") == typeDeleted
+		isTombstone := traits.Tombstones && e.Attribute("type") == typeDeleted
 		*r = e.Record(t.Sink+"-"+e.Attribute("id"), traits.HeaderPrefix)
-		if r.Key = []byte(key); isTombstone {
+		if isTombstone {
 			r.Value, r.Null = nil, true
 		}
 	}

@@ -44,21 +44,16 @@ func TestSinksWithOneNameAndTwoTopicsDoNotFenceEachOther(t *testing.T) {
 	}
 }
 
-func TestOnlyACopyGivesUpTransactionsAndOnlyIfTheBrokerWorksWithoutThem(t *testing.T) {
-	down := errors.New("no answer")
+func TestOnlyACopyGivesUpTransactionsAndOnlyIfTheBrokerLacksTheirLog(t *testing.T) {
 	for name, c := range map[string]struct {
-		opens          []error // with, without and with transactions
+		err            error
 		isNew, givesUp bool
 	}{
-		"no transaction log":    {[]error{down, nil, down}, true, true},
-		"it has worked before":  {[]error{down, nil, down}, false, false},
-		"the broker is away":    {[]error{down, down, down}, true, false},
-		"the broker comes back": {[]error{down, nil, nil}, true, false},
+		"no transaction log":   {broker.ErrNoTransactionLog, true, true},
+		"it has worked before": {broker.ErrNoTransactionLog, false, false},
+		"the broker is away":   {errors.New("no answer"), true, false},
 	} {
-		b := &brokertest.Memory{Fail: func(context.Context, string) (err error) {
-			err, c.opens = c.opens[0], c.opens[1:]
-			return err
-		}}
+		b := &brokertest.Memory{Fail: func(context.Context, string) error { return c.err }}
 		to := &brokerTopic{conn: b, fenced: true, isNew: c.isNew, confirm: new(flow).confirm}
 		if err := to.open(t.Context()); errors.Is(err, broker.ErrNoTransactions) != c.givesUp {
 			t.Errorf("%s: got %v, want to give up: %t", name, err, c.givesUp)

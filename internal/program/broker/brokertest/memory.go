@@ -206,6 +206,9 @@ func (r *reader) read(recordsMax, bytesMax int) (b broker.Batch, changed chan st
 	t := r.topics[r.name]
 	b.Next = slices.Concat(r.at.Next, t.first[len(r.at.Next):])
 	for p, records := range t.partitions {
+		if slices.Contains(r.at.Held, uint64(p)) {
+			continue
+		}
 		if b.Next[p] < t.first[p] || b.Next[p] > uint64(len(records)) {
 			return b, nil, fmt.Errorf("%w: partition %d has no offset %d", broker.ErrPositionLost, p, b.Next[p])
 		}
