@@ -61,10 +61,17 @@ func (t *turn) handleSkip(by *Subscriber) error {
 	case s.Problem == "" || s.Next < t.root.First:
 		t.outcome.Err = msg.Errorf(msg.CodeConflict, "subscription %q has no event that has failed: there is nothing to skip", by.Name)
 	default:
-		if t.skip(by.Name, &s); t.outcome.Err == nil {
+		before := s.Position
+		t.skip(by.Name, &s)
+		switch {
+		case t.outcome.Err != nil:
+			return nil
+		case before.isAskedToWait(): // the pause is for the URL, and not for the event
+			s.Ticket = before.Ticket
+		default:
 			err = t.advance(by.Name, &s)
-			t.store(by.Name, &s)
 		}
+		t.store(by.Name, &s)
 	}
 	return err
 }
@@ -105,7 +112,7 @@ func (t *turn) handleSkipped(letter *keyless) error {
 	case t.Message.ID.Number > 0: // see handleKeyless
 		t.outcome.Err = msg.Errorf(msg.CodeFailed, "%s", k.Reason)
 	case s.URL == "" && (s.Sink == nil || s.Sink.Paused):
-		t.outcome.Err = msg.Errorf(msg.CodeConflict, "subscription %q is paused or deleted: let it run, or discard the event", letter.Subscription)
+		t.outcome.Err = msg.Errorf(msg.CodeConflict, "%s; not redelivered, because subscription %q is paused or deleted: let it run, or discard the event", k.Reason, letter.Subscription)
 	default:
 		a := again{Letter: *letter, Ticket: t.newTicket(""), URL: s.URL}
 		if s.Sink != nil {

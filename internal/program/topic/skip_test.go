@@ -149,3 +149,52 @@ func TestURLGetsThePauseThatItAsksFor(t *testing.T) {
 		}
 	}
 }
+
+func TestSkipKeepsThePauseThatAURLAsksFor(t *testing.T) {
+	var s simulation
+	var times []time.Duration
+	receiver := transportFunc(func() *http.Response {
+		if times = append(times, s.world.Clock()); len(times) > 1 {
+			return &http.Response{StatusCode: http.StatusOK}
+		}
+		return &http.Response{StatusCode: http.StatusTooManyRequests, Header: http.Header{"Retry-After": {"120"}}}
+	})
+	s.world = world.New(world.Config{Memory: true, Bound: time.Hour, Program: topic.New(topic.Config{Prefixes: topic.Prefixes{"http://receiver"}, Transport: receiver})})
+	s.world.Go("operator", func(c *world.Client) {
+		s.call(c, topic.HandlerSubscribe, &topic.Subscriber{Name: "url", Subscription: topic.Subscription{URL: "http://receiver"}})
+		s.call(c, topic.HandlerPublish, &topic.Event{})
+		c.Sleep(time.Second)
+		s.call(c, topic.HandlerSkip, &topic.Subscriber{Name: "url"})
+		s.call(c, topic.HandlerPublish, &topic.Event{})
+		c.Sleep(3 * time.Minute)
+	})
+	if r := s.world.Run(); r.Violation != "" || len(times) != 2 || times[1]-times[0] < 2*time.Minute {
+		t.Errorf("got requests at %v and the violation %q, want two requests, two minutes apart", times, r.Violation)
+	}
+}
+
+func TestRedeliveryToAPausedSinkKeepsTheReasonOfTheLetter(t *testing.T) {
+	s := new(skipWorld)
+	s.broker.Refuse = s.refuse
+	_, _ = s.broker.CreateTopic(t.Context(), "out", 1, 1) // never fails
+	s.world = world.New(world.Config{Memory: true, Program: topic.New(topic.Config{Brokers: map[string]broker.Conn{"main": &s.broker}})})
+	s.world.Go("operator", func(c *world.Client) {
+		s.call(c, topic.HandlerPublish, &topic.Event{Body: []byte("2")})
+		for _, handler := range []string{topic.HandlerSinkSet, topic.HandlerSinkSkip, topic.HandlerSinkPause} {
+			s.call(c, handler, &topic.SinkRequest{Name: "out", Output: topic.Output{To: "main/out"}})
+		}
+	})
+	var reason string
+	s.world.Go("redeliverer", func(c *world.Client) {
+		for range 2 {
+			c.Sleep(time.Minute)
+			for _, letter := range c.Do(msg.Request{Operation: msg.OperationDeadLetters, Limit: 10}).DeadLetters {
+				reason = letter.Reason
+				c.Do(msg.Request{Operation: msg.OperationRedeliver, Invocation: letter.ID})
+			}
+		}
+	})
+	if r := s.world.Run(); r.Violation != "" || !strings.Contains(reason, "too large") || !strings.Contains(reason, "is paused") {
+		t.Errorf("got the reason %q and the violation %q, want both the refusal and the pause", reason, r.Violation)
+	}
+}

@@ -28,6 +28,11 @@ func PauseAfter(failures uint32) time.Duration {
 
 func (p *Position) isBehind() bool { return p.Ticket != "" }
 
+// askedPrefix begins the ticket of a pause that the receiver has asked for.
+const askedPrefix = "asked-"
+
+func (p *Position) isAskedToWait() bool { return strings.HasPrefix(p.Ticket, askedPrefix) }
+
 func (s *Subscription) isHidden() bool { return (&msg.Kind{Name: s.Target.Kind}).Hidden() }
 
 func (s *Subscriber) key() string {
@@ -96,7 +101,7 @@ func (t *turn) handleSubscribe(by *Subscriber) error {
 	case by.From != nil:
 		s.Position = Position{Next: by.From.Number}
 		err = t.advance(name, s)
-	case found && before.URL != "" && before.URL != s.URL && before.Problem != "": // the pause was for the other receiver
+	case found && before.URL != "" && before.URL != s.URL && (before.Problem != "" || before.isAskedToWait()): // the pause was for the other receiver
 		s.Position = Position{Next: before.Next}
 		err = t.advance(name, s)
 	case found:
@@ -164,12 +169,21 @@ func (t *turn) fail(name string, s *Subscription, a *Ack) {
 	if a.Refused {
 		pause = pauseMax
 	}
-	t.pause(name, s, t.Now.Add(max(pause, time.Duration(a.PauseSeconds)*time.Second)))
+	s.Ticket = t.newTicket(name)
+	if a.PauseSeconds > 0 {
+		s.Ticket = askedPrefix + s.Ticket
+	}
+	t.wake(s, t.Now.Add(max(pause, time.Duration(a.PauseSeconds)*time.Second)))
 }
 
 // pause lets a subscription continue in a later turn.
 func (t *turn) pause(name string, s *Subscription, until msg.Time) {
 	s.Ticket = t.newTicket(name)
+	t.wake(s, until)
+}
+
+// wake sends the Ack that ends a pause.
+func (t *turn) wake(s *Subscription, until msg.Time) {
 	t.outcome.Sends = append(t.outcome.Sends, msg.Outgoing{Target: t.Message.Target, Handler: HandlerAck, Payload: payload(&Ack{Ticket: s.Ticket}), NotBefore: until})
 }
 
