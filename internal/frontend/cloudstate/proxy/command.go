@@ -22,6 +22,7 @@ type job struct {
 	method  *spec.Method
 	entity  *entity   // between admit and release
 	breaks  int       // attempts of this job without a reply
+	crashes int       // ends of the user function during the command, also in earlier jobs
 	bytes   int       // that admit has counted
 	began   time.Time // set by admit
 	startBy time.Time // end of the wait for the user function

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"net"
 	"strconv"
 	"strings"
@@ -269,51 +268,4 @@ func streamError(err error) error {
 // function have the same code, so only the text tells them apart.
 func isReplyTooLarge(s *status.Status) bool {
 	return s.Code() == codes.ResourceExhausted && strings.Contains(s.Message(), strconv.Itoa(replyBytesMax))
-}
-
-const (
-	// attemptsMax bounds how often a command is sent. It may be the reason why the user function dies.
-	attemptsMax = 5
-	// repeatFirst bounds the first pause before a command is sent again. Each bound is four times
-	// the last. The pauses are random, so that other commands do not die with that one each time.
-	repeatFirst = 10 * time.Millisecond
-)
-
-// pauseAfter returns the pause after a number of attempts, from 1.
-func pauseAfter(attempts int) time.Duration {
-	return rand.N(repeatFirst << (2 * (min(attempts, attemptsMax) - 1)))
-}
-
-// repeat calls try with the user function until its error is not errBroken.
-func (p *Proxy) repeat(ctx context.Context, j *job, try func(*function) error) error {
-	var counted *function // of the last break. Its streams end before its state changes, so a command can meet one crash twice.
-	for {
-		f, err := p.function(ctx, j.startBy)
-		if err == nil {
-			err = j.resolve(f.spec)
-		}
-		if err == nil {
-			err = try(f)
-		}
-		if !errors.Is(err, errBroken) {
-			return err
-		}
-		if f == counted && !f.isAlive() || f.wasScaledDown(ctx) {
-			continue
-		}
-		counted = f
-		if j.breaks++; j.breaks >= attemptsMax {
-			return &problem{code: codes.Unknown, text: fmt.Sprintf("the command was given up after %d attempts: %v", j.breaks, err)}
-		}
-		if j.queued != "" {
-			j.startBy = time.Now().Add(p.patience()).Add(2 * connectMax) // by then the proxy offers nothing
-		}
-		if _, err := p.function(ctx, j.startBy); err != nil {
-			return err
-		}
-		if !retry.Sleep(ctx, pauseAfter(j.breaks)) {
-			return status.FromContextError(ctx.Err()).Err()
-		}
-		j.entity.metrics.count(repeatedCommands, 1)
-	}
 }

@@ -127,14 +127,7 @@ func (p *Proxy) adoptStarted(f *function, began time.Time) {
 
 // wasScaledDown reports whether a stream may have broken because the demand came too late for a scale-down.
 // A command meets that at most once, because it keeps the next connection from being released.
-func (f *function) wasScaledDown(ctx context.Context) bool {
-	if !f.mayEnd {
-		return false
-	}
-	ctx, cancel := context.WithTimeout(ctx, connectMax) // streams end before the state changes
-	defer cancel()
-	return f.conn.WaitForStateChange(ctx, connectivity.Ready)
-}
+func (f *function) wasScaledDown(ctx context.Context) bool { return f.mayEnd && f.ends(ctx) }
 
 // releaseWhenIdle keeps the gate of a user function that others start and stop.
 func (p *Proxy) releaseWhenIdle() {

@@ -83,6 +83,7 @@ type Proxy struct {
 
 	attempts atomic.Int64  // queued commands in progress
 	gone     chan struct{} // closed by FunctionEnded
+	suspect  chan struct{} // full during the turn of a suspect
 
 	mu       sync.Mutex
 	entities map[entityKey]*entity
@@ -96,7 +97,7 @@ func New(c Config) *Proxy {
 	c = c.withDefaults()
 	p := &Proxy{config: c, name: "proxy-" + rand.Text(), metrics: newMetrics(), entities: map[entityKey]*entity{}, absence: errors.New("the proxy is starting")}
 	p.life, p.end = context.WithCancelCause(context.Background())
-	p.gone = make(chan struct{})
+	p.gone, p.suspect = make(chan struct{}), make(chan struct{}, 1)
 	if c.Idle > 0 {
 		p.gate = cmp.Or(c.Gate, idle.NewGate())
 		p.metrics.addStarts(func() bool { return p.latest.Load().isAlive() })

@@ -1,0 +1,110 @@
+package proxy
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"sync"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/connectivity"
+	"google.golang.org/grpc/status"
+
+	"github.com/holdfast-io/holdfast/internal/base/retry"
+)
+
+// This file sends a command again after its stream has broken.
+
+const (
+	// attemptsMax bounds how often a command is sent. It may be the reason why the user function dies.
+	attemptsMax = 5
+	// repeatFirst bounds the first pause before a command is sent again. Each bound is four times
+	// the last. The pauses are random, so that other commands do not die with that one each time.
+	repeatFirst = 10 * time.Millisecond
+	// suspectAfter is the number of crashes that make a command a suspect. One is no sign: a restart meets all commands.
+	suspectAfter = 2
+	// suspectTurnMax bounds the turn of a suspect, which may stream for long, or wait for another one.
+	suspectTurnMax = 10 * time.Second
+)
+
+// pauseAfter returns the pause after a number of attempts, from 1.
+func pauseAfter(attempts int) time.Duration {
+	return rand.N(repeatFirst << (2 * (min(attempts, attemptsMax) - 1)))
+}
+
+// repeat calls try with the user function until its error is not errBroken.
+func (p *Proxy) repeat(ctx context.Context, j *job, try func(*function) error) error {
+	var counted *function // of the last break. A command can meet its crash twice: see ends.
+	for {
+		f, err := p.function(ctx, j.startBy)
+		if err == nil {
+			err = j.resolve(f.spec)
+		}
+		if counted != nil && counted != f {
+			j.crashes, counted = j.crashes+1, nil
+		}
+		if err == nil {
+			err = p.tryApart(ctx, j, f, try)
+		}
+		if errors.Is(err, errUnsent) {
+			continue
+		}
+		if !errors.Is(err, errBroken) {
+			return err
+		}
+		if f == counted && !f.isAlive() || f.wasScaledDown(ctx) {
+			continue
+		}
+		counted = f
+		if j.breaks++; j.breaks >= attemptsMax {
+			return &problem{code: codes.Unknown, text: fmt.Sprintf("the command was given up after %d attempts: %v", j.breaks, err)}
+		}
+		if j.queued != "" {
+			j.startBy = time.Now().Add(p.patience()).Add(2 * connectMax) // by then the proxy offers nothing
+		}
+		if _, err := p.function(ctx, j.startBy); err != nil {
+			return err
+		}
+		if !retry.Sleep(ctx, pauseAfter(j.breaks)) {
+			return status.FromContextError(ctx.Err()).Err()
+		}
+		j.entity.metrics.count(repeatedCommands, 1)
+	}
+}
+
+// errUnsent means that the user function has ended while a command waited for its turn.
+var errUnsent = errors.New("the command was not sent")
+
+// tryApart calls try. Suspects take turns, so that one does not use up the attempts of the others.
+func (p *Proxy) tryApart(ctx context.Context, j *job, f *function, try func(*function) error) error {
+	if j.crashes < suspectAfter {
+		return try(f)
+	}
+	leave := func() {}
+	select {
+	case p.suspect <- struct{}{}:
+		leave = sync.OnceFunc(func() { <-p.suspect })
+	case <-time.After(p.config.CommandTimeout):
+	case <-ctx.Done():
+		return status.FromContextError(ctx.Err()).Err()
+	}
+	defer leave()
+	defer time.AfterFunc(suspectTurnMax, leave).Stop()
+	if !f.isAlive() {
+		return errUnsent
+	}
+	err := try(f)
+	if errors.Is(err, errBroken) {
+		f.ends(ctx) // or the next suspect would be blamed, too
+	}
+	return err
+}
+
+// ends reports whether the connection ends after a stream has broken. Streams end before its state changes.
+func (f *function) ends(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, connectMax)
+	defer cancel()
+	return f.conn.WaitForStateChange(ctx, connectivity.Ready)
+}
