@@ -32,7 +32,8 @@ tolerations: []
 podAnnotations: {}
 priorityClassName: ""
 serviceAccountName: ""
-# Set a member to null to leave it out: OpenShift chooses both. Without any fsGroup, pods cannot read their Secrets.
+# Set a member to null, or in a parent chart to "", to leave it out: OpenShift chooses both.
+# Without any fsGroup, pods cannot read their Secrets.
 podSecurityContext:
   runAsNonRoot: true
   runAsUser: 65532

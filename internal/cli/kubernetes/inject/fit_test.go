@@ -30,6 +30,8 @@ func TestResourcesFollowThePodAndItsLimitRanges(t *testing.T) {
 		{limit: `default: {cpu: 4, memory: 8Gi}`, want: `{requests: {cpu: 500m, memory: 512Mi}, limits: {cpu: 500m, memory: 512Mi}}`},
 		{limit: `default: {cpu: 4, memory: 1Gi}, defaultRequest: {cpu: 1}`, want: `{requests: {cpu: 50m, memory: 64Mi}, limits: {cpu: 4000m, memory: 1024Mi}}`},
 		{spec: `resources: {limits: {cpu: 2}}, `, own: burstable, want: `{}`},
+		{spec: `resources: {requests: {memory: 300Mi}}, `, limit: `default: {memory: 256Mi}`, want: `{requests: {memory: 44Mi}, limits: {memory: 256Mi}}`},
+		{spec: `resources: {limits: {memory: 200Mi}}, `, own: `limits: {memory: 150Mi}`, limit: `maxLimitRequestRatio: {memory: 2}`, want: `{requests: {memory: 50Mi}, limits: {memory: 100Mi}}`},
 		{own: `requests: {cpu: 1}`, want: `{requests: {cpu: 50m, memory: 64Mi}}`},
 		{own: burstable, want: `{requests: {cpu: 50m, memory: 64Mi}, limits: {cpu: 500m, memory: 512Mi}}`},
 		{own: `limits: {cpu: 0.2, memory: 8Gi}`, want: `{requests: {cpu: 200m, memory: 512Mi}, limits: {cpu: 200m, memory: 512Mi}}`},

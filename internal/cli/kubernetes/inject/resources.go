@@ -81,9 +81,6 @@ func (p *pod) resources() *Resources {
 		return chosen
 	}
 	r := &Resources{Quantities{}, Quantities{}}
-	if len(p.Resources.Requests)+len(p.Resources.Limits) > 0 { // those of a pod are for all its containers
-		return r
-	}
 	rules, guaranteed := p.limits(), true
 	for _, n := range needs {
 		b := n.bounds(rules)
@@ -94,7 +91,14 @@ func (p *pod) resources() *Resources {
 		}
 	}
 	for _, n := range needs {
-		request, limit := n.fit(p.Containers, n.bounds(rules), guaranteed)
+		b := n.bounds(rules)
+		request, limit := n.fit(p.Containers, b, guaranteed)
+		if len(p.Resources.Requests)+len(p.Resources.Limits) > 0 { // those of a pod are for all its containers
+			if b == n.bounds(nil) {
+				continue
+			}
+			request, limit = n.share(p, b, request, limit)
+		}
 		if r.Requests[n.name] = n.text(request); limit > 0 {
 			r.Limits[n.name] = n.text(limit)
 		}
@@ -151,6 +155,17 @@ func (n need) fit(containers []container, b bounds, guaranteed bool) (request, l
 	}
 	limit = min(max(min(limit, room), request), b.most)
 	return min(max(request, limit/b.ratio), limit), limit
+}
+
+// share lowers a request and a limit to the room that the resources of their pod leave.
+func (n need) share(p *pod, b bounds, request, limit float64) (float64, float64) {
+	most := cmp.Or(p.Resources.Limits.milli(n.name), math.Inf(1))
+	room := cmp.Or(p.Resources.Requests.milli(n.name), most)
+	for _, c := range p.Containers {
+		room -= cmp.Or(c.Resources.Requests.milli(n.name), c.Resources.Limits.milli(n.name), b.request, b.limit)
+	}
+	request = min(request, max(room, b.least))
+	return request, min(limit, most, math.Floor(max(request/n.step, 1)*b.ratio)*n.step)
 }
 
 func (n need) text(milli float64) string {
