@@ -2,6 +2,8 @@ package table
 
 import (
 	"context"
+	"slices"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -44,19 +46,46 @@ func (t *table) CompleteExcept(ctx context.Context, spared []viewsink.Row) error
 // stale returns the clauses FROM and WHERE for the rows to remove, and their six arguments.
 func (t *table) stale(spared []viewsink.Row) (string, []any) {
 	var ids []string
-	var leftovers [4][]string
 	for _, r := range spared {
 		ids = append(ids, r.ID())
-		if r.IsLeftovers() {
-			for c, value := range [...]string{r.ID(), text(r.Kind()), text(r.Ref.Key), text(r.Source)} {
-				leftovers[c] = append(leftovers[c], value)
-			}
-		}
 	}
+	leftovers := leftoversOf(spared)
 	return `FROM ` + t.rows() + ` WHERE incarnation <> $1 AND id NOT IN (SELECT unnest($2::text[])::uuid) AND (kind, key, entry) NOT IN (
 			SELECT kind, key, entry FROM unnest($3::text[], $4::text[], $5::text[], $6::text[]) AS s (id, kind, key, entry)
 			WHERE NOT EXISTS (SELECT FROM ` + t.rows() + ` AS own WHERE own.id = s.id::uuid))`,
 		[]any{t.Incarnation, ids, leftovers[0], leftovers[1], leftovers[2], leftovers[3]}
+}
+
+// leftoversOf returns the columns id, kind, key and entry of the leftovers among some rows.
+func leftoversOf(rows []viewsink.Row) (columns [4][]string) {
+	for _, r := range rows {
+		if r.IsLeftovers() {
+			for c, value := range [...]string{r.ID(), text(r.Kind()), text(r.Ref.Key), text(r.Source)} {
+				columns[c] = append(columns[c], value)
+			}
+		}
+	}
+	return columns
+}
+
+// removeLeftovers uses one statement, because no index finds these rows.
+func (t *table) removeLeftovers(ctx context.Context, tx pgx.Tx, rows []viewsink.Row) error {
+	columns := leftoversOf(rows)
+	if columns[0] == nil {
+		return nil
+	}
+	_, err := tx.Exec(ctx, `DELETE FROM `+t.rows()+` WHERE incarnation <> $1 AND id <> ALL ($2::text[]::uuid[])
+			AND (kind, key, entry) IN (SELECT * FROM unnest($3::text[], $4::text[], $5::text[]))`,
+		t.Incarnation, columns[0], columns[1], columns[2], columns[3])
+	return err
+}
+
+// waitFor returns the longest time to write a batch. Leftovers make it read the whole table.
+func waitFor(b *viewsink.Batch) time.Duration {
+	if slices.ContainsFunc(b.Rows, func(r viewsink.Row) bool { return r.IsLeftovers() }) {
+		return completeWait
+	}
+	return writeWait
 }
 
 func (t *table) remove(ctx context.Context, from string, arguments ...any) error {

@@ -160,7 +160,7 @@ func (t *table) blame(ctx context.Context, b *viewsink.Batch, cause error) error
 	}
 	index, deletions := 0, max(0, slices.IndexFunc(b.Rows, func(r viewsink.Row) bool { return r.Value == nil }))
 	for _, mode := range []string{"DEFERRED", "IMMEDIATE"} {
-		err := t.transact(ctx, writeWait, func(ctx context.Context, tx pgx.Tx) error {
+		err := t.transact(ctx, waitFor(b), func(ctx context.Context, tx pgx.Tx) error {
 			p, err := t.own(ctx, tx, b.Partition)
 			if err == nil {
 				_, err = tx.Exec(ctx, `SET CONSTRAINTS ALL `+mode)
@@ -203,7 +203,7 @@ func isRefusal(err error) bool {
 }
 
 func (t *table) write(ctx context.Context, b *viewsink.Batch) (reached string, err error) {
-	err = t.transact(ctx, writeWait, func(ctx context.Context, tx pgx.Tx) error {
+	err = t.transact(ctx, waitFor(b), func(ctx context.Context, tx pgx.Tx) error {
 		p, err := t.own(ctx, tx, b.Partition)
 		if err != nil {
 			return err
@@ -225,17 +225,15 @@ func (t *table) write(ctx context.Context, b *viewsink.Batch) (reached string, e
 
 // apply writes and deletes rows. Order is the type of the column.
 func (t *table) apply(ctx context.Context, tx pgx.Tx, rows []viewsink.Row, order string) (err error) {
+	if err := t.removeLeftovers(ctx, tx, rows); err != nil {
+		return err
+	}
 	var deleted []string
 	var columns [7][]string
 	var cast string
 	for n := range rows {
 		switch r := &rows[n]; {
 		case r.IsLeftovers():
-			_, err = tx.Exec(ctx, `DELETE FROM `+t.rows()+` WHERE incarnation <> $1 AND (kind, key, entry) = ($2, $3, $4) AND id <> $5::text::uuid`,
-				t.Incarnation, text(r.Kind()), text(r.Ref.Key), text(r.Source), r.ID())
-			if err != nil {
-				return err
-			}
 		case r.Value == nil:
 			deleted = append(deleted, r.ID())
 		case orderTypes[r.Order.Type()] != order:

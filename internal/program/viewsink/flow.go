@@ -38,6 +38,7 @@ type flow struct {
 	target  Target
 	written []msg.Index // by partition: the Feed.Open of the last set that the target has; 0: none is known
 	moved   bool        // the round has written a set
+	copied  bool        // the attempt has written all rows of a partition
 	rounds  int
 	doubts  bool // the target has failed, as it does when it is set back, so the next round compares all positions
 
@@ -227,6 +228,7 @@ func (f *flow) step(ctx context.Context, p msg.Partition, isProbed bool) error {
 		return err
 	}
 	if f.written[p], f.moved = feed.Open, true; feed.Sealed == 0 { // otherwise the next attempt would send all rows to a topic again
+		f.copied = true
 		_, err = f.advance(ctx, p)
 	}
 	return err

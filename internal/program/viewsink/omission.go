@@ -33,6 +33,10 @@ func (o omission) is(other omission) bool {
 	return o.Place == other.Place && o.Open == other.Open && o.Value == other.Value
 }
 
+func (o omission) keepsLeftoversOf(of origin) bool {
+	return slices.ContainsFunc(o.Kept, place.isLeftovers) && o.Place.origin() == of
+}
+
 // deletion returns the deletion of a kept row.
 func (p place) deletion() Row {
 	at, _ := view.ParsePlace(strings.TrimPrefix(string(p), leftoversPrefix)) // only a StoredRow has no place, and it needs none
@@ -57,7 +61,8 @@ func (f *flow) keptFor(w *window, index int) (kept []place) {
 			kept, size = append(kept, place(other.Key)), size+len(other.Key)
 		}
 	}
-	if f.Phase == phaseCopy && !f.isToTopic() && row.Value != nil && !slices.ContainsFunc(kept, place.isLeftovers) {
+	mayBeLeftover := f.Phase == phaseCopy || slices.ContainsFunc(f.omissions, func(o omission) bool { return o.keepsLeftoversOf(row.origin()) })
+	if mayBeLeftover && !f.isToTopic() && row.Value != nil && !slices.ContainsFunc(kept, place.isLeftovers) {
 		kept = append(kept, place(leftoversPrefix+row.Key))
 	}
 	return kept
@@ -91,10 +96,11 @@ func (f *flow) isUnstored(p msg.Partition) bool {
 	return slices.ContainsFunc(f.omissions, isNew) || slices.ContainsFunc(f.Omitted, hasEnded)
 }
 
+// isOmitted reports whether a row is left out of its set. A copy may read a later state, which the next set has, too.
 func (f *flow) isOmitted(w *window, row Row) bool {
 	return slices.ContainsFunc(f.omissions, func(o omission) bool {
 		return o.Partition == w.Partition && o.Open == w.Feed.Open &&
-			(string(o.Place) == row.Key && o.Value == digest(row.Value) || slices.Contains(o.Kept, place(row.Key)))
+			(string(o.Place) == row.Key && (w.Feed.Sealed == 0 || o.Value == digest(row.Value)) || slices.Contains(o.Kept, place(row.Key)))
 	})
 }
 
@@ -102,10 +108,12 @@ func (w *window) has(p place) bool {
 	return slices.ContainsFunc(w.Rows, func(row Row) bool { return row.Key == string(p) })
 }
 
+func (w *window) mayEnd(o omission) bool { return o.Partition == w.Partition && o.Open < w.Feed.Open }
+
 // endedBy returns the omissions whose rows change again in a window.
 func (f *flow) endedBy(w *window) []omission {
 	return slices.DeleteFunc(slices.Clone(f.omissions), func(o omission) bool {
-		return o.Partition != w.Partition || o.Open >= w.Feed.Open || !w.has(o.Place)
+		return !w.mayEnd(o) || !w.has(o.Place)
 	})
 }
 
@@ -114,7 +122,7 @@ func (f *flow) addKept(ctx context.Context, w *window, ended []omission) error {
 	for _, o := range ended {
 		for _, kept := range o.Kept {
 			isShared := kept.isLeftovers() && slices.ContainsFunc(f.omissions, func(other omission) bool {
-				return other.Place.origin() == kept.origin() && slices.ContainsFunc(other.Kept, place.isLeftovers) && !slices.ContainsFunc(ended, other.is)
+				return other.keepsLeftoversOf(kept.origin()) && !slices.ContainsFunc(ended, other.is)
 			})
 			now, err := f.present(ctx, w.Partition, string(kept))
 			if err != nil {
@@ -128,10 +136,10 @@ func (f *flow) addKept(ctx context.Context, w *window, ended []omission) error {
 	return nil
 }
 
-// forget removes the ended omissions of whose origins a window has no rows left.
+// forget removes the ended omissions of whose rows a window has none left.
 func (f *flow) forget(w *window, ended []omission) {
 	for _, o := range ended {
-		if of := o.Place.origin(); !slices.ContainsFunc(w.Rows, func(row Row) bool { return row.origin() == of }) {
+		if !slices.ContainsFunc(w.Rows, func(row Row) bool { return place(row.Key) == o.Place || slices.Contains(o.Kept, place(row.Key)) }) {
 			f.omissions = slices.DeleteFunc(f.omissions, o.is)
 		}
 	}

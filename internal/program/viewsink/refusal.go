@@ -162,9 +162,14 @@ func (f *flow) mayComplete() bool {
 }
 
 // complete ends a copy, unless the target refuses a row. It first writes the changes since the copy began, because the copy
-// misses a row that moves to an earlier place.
+// misses a row that moves to an earlier place. If earlier attempts have made the copy, the last round has written them.
 func (f *flow) complete(ctx context.Context) error {
-	if err := cmp.Or(f.round(ctx), f.advanceAll(ctx)); err != nil || !f.mayComplete() {
+	if f.copied {
+		if err := f.round(ctx); err != nil {
+			return err
+		}
+	}
+	if err := f.advanceAll(ctx); err != nil || !f.mayComplete() {
 		return err
 	}
 	err := f.target.CompleteExcept(ctx, f.spared())
@@ -208,7 +213,7 @@ func (t *turn) skip(r *topic.SinkRequest) {
 		return
 	}
 	if len(jsonOf(t.Omitted)) >= omissionsBytesMax {
-		t.outcome.Err = msg.Errorf(msg.CodeConflict, "sink %s has no room for more than %d skipped rows: correct some of them, or change the target and seek the sink to oldest", r.Name, len(t.Omitted))
+		t.outcome.Err = msg.Errorf(msg.CodeConflict, "sink %s has no room for more than %d skipped rows: correct the refused row and some of them, or change the target and seek the sink to oldest", r.Name, len(t.Omitted))
 		return
 	}
 	shown.Skip, t.outcome.Novel = true, true

@@ -84,10 +84,14 @@ type rig struct {
 
 	database content
 	isStrict bool           // both targets refuse the rows of users whose names begin with "bad"
+	accepted string         // such a user, whose rows the table takes anyway
 	isBroken bool           // the next transaction fails
 	late     []func() error // transactions whose writers have given up
 	refused  int            // of those
 	broker   brokertest.Memory
+
+	onRequest func(context.Context)         // runs before each request of a sink, unless it is nil
+	onTurn    func(*msg.Turn, *msg.Outcome) // runs after each turn of a sink, unless it is nil
 
 	world    *world.World
 	client   *world.Client
@@ -111,7 +115,7 @@ func (r *rig) run(script func(ctx context.Context)) world.Result {
 		Databases: map[string]viewsink.Database{"db": func(_ string, c viewsink.Claim) viewsink.Table { return table{r, c} }}}
 	r.config.NewProgram = func(int) program.Program {
 		return program.Join(chat().Program(), connect.New(config),
-			viewsink.New(viewsink.Config{Door: world.Do, Sleep: world.Sleep, PageRows: 2, Brokers: config.Brokers, Databases: config.Databases}))
+			watched{r, viewsink.New(viewsink.Config{Door: r.door, Sleep: world.Sleep, PageRows: 2, Brokers: config.Brokers, Databases: config.Databases})})
 	}
 	r.config.Program, r.config.Partitions, r.config.Bound = r.config.NewProgram(0), partitions, time.Hour
 	r.world, r.operator = world.New(r.config), connect.Operator{Door: r, Config: &config}
@@ -130,6 +134,27 @@ func (r *rig) run(script func(ctx context.Context)) world.Result {
 		return nil
 	})
 	return r.world.Run()
+}
+
+func (r *rig) door(ctx context.Context, q *msg.Request) msg.Reply {
+	if r.onRequest != nil {
+		r.onRequest(ctx)
+	}
+	return world.Do(ctx, q)
+}
+
+// watched shows the turns of a program to a rig.
+type watched struct {
+	rig *rig
+	*viewsink.Program
+}
+
+func (w watched) Turn(ctx context.Context, t *msg.Turn) *msg.Outcome {
+	o := w.Program.Turn(ctx, t)
+	if w.rig.onTurn != nil {
+		w.rig.onTurn(t, o)
+	}
+	return o
 }
 
 // Do implements connect.Door. It repeats a request that a fault has cut off.
@@ -313,7 +338,10 @@ func (t table) Begin(ctx context.Context, s viewsink.Source) error {
 func (t table) Write(ctx context.Context, b *viewsink.Batch) (reached string, err error) {
 	b = new(*b) // a late transaction outlives the call
 	b.Rows = slices.Clone(b.Rows)
-	if n := slices.IndexFunc(b.Rows, func(r viewsink.Row) bool { return r.Value != nil && strings.HasPrefix(r.Group, "bad") }); n >= 0 && t.isStrict {
+	isBad := func(r viewsink.Row) bool {
+		return r.Value != nil && strings.HasPrefix(r.Group, "bad") && r.Group != t.accepted
+	}
+	if n := slices.IndexFunc(b.Rows, isBad); n >= 0 && t.isStrict {
 		if start, _ := viewsink.MoveAround(b.Rows, n); start > 0 {
 			b.Rows, b.Last = b.Rows[:start], b.Rows[start-1].At()
 			_, err = t.Write(ctx, b)
@@ -327,11 +355,14 @@ func (t table) Write(ctx context.Context, b *viewsink.Batch) (reached string, er
 		}
 		rows, err := p.Move(b)
 		for _, row := range rows {
-			if row.IsLeftovers() { // the tests with PostgreSQL cover them
+			key := row.Group + " " + row.Ref.Key
+			if row.IsLeftovers() {
+				maps.DeleteFunc(t.database.rows, func(other string, old stored) bool {
+					return old.incarnation != t.Incarnation && other != key && strings.HasSuffix(other, " "+row.Ref.Key)
+				})
 				continue
 			}
 			value, _ := strconv.Atoi(string(row.Value))
-			key := row.Group + " " + row.Ref.Key
 			t.check(value == 0 || value >= t.database.rows[key].value, "the row %s goes back from %d to %d", key, t.database.rows[key].value, value)
 			t.database.rows[key] = stored{value, t.Incarnation}
 		}

@@ -15,7 +15,7 @@ import (
 
 // The bounds of a window, and so of the memory of a sink. A move that spans two windows counts as unrelated changes.
 const (
-	windowRowsMax  = 50_000
+	windowPagesMax = 50
 	windowBytesMax = 16 << 20
 )
 
@@ -34,7 +34,7 @@ func (r *Row) origin() origin { return origin{r.Ref, r.Source} }
 // CompleteExcept would remove from the target.
 func (f *flow) read(ctx context.Context, p msg.Partition, feed view.Feed, after string) (*window, error) {
 	w := &window{Partition: p, Feed: feed, After: after, Last: after}
-	for size := 0; w.Last != End && len(w.Rows) < windowRowsMax && size < windowBytesMax; {
+	for size := 0; w.Last != End && len(w.Rows) < windowPagesMax*cmp.Or(f.PageRows, view.PageRowsMax) && size < windowBytesMax; {
 		q := view.Query{View: feed.View, Span: view.All.After(w.Last, false), Limit: f.PageRows, Feed: feed.Name, Open: feed.Open}
 		page, refusal := f.Door.find(ctx, q.Request(p))
 		if refusal != nil {
@@ -111,7 +111,7 @@ func (f *flow) nextBatch(w *window) *Batch {
 	return &b
 }
 
-// writeWindow returns the place up to which the target has the set, or errWaits.
+// writeWindow returns a place up to which the target has the set, or errWaits.
 func (f *flow) writeWindow(ctx context.Context, w *window) (string, error) {
 	ended := f.endedBy(w)
 	if err := f.addKept(ctx, w, ended); err != nil {
@@ -121,6 +121,9 @@ func (f *flow) writeWindow(ctx context.Context, w *window) (string, error) {
 	w.Rows = slices.DeleteFunc(w.Rows, func(row Row) bool { return f.isPassed(w, row) || f.isOmitted(w, row) })
 	reached, err := f.writeRows(ctx, w)
 	f.forget(w, ended)
+	if slices.ContainsFunc(f.omissions, w.mayEnd) { // a table may have later windows from before a crash
+		reached = w.Last
+	}
 	return reached, err
 }
 
