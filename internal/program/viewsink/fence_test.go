@@ -76,3 +76,13 @@ func TestSinkOfAnEarlierReleaseIsFencedOnlyAfterASeek(t *testing.T) {
 		t.Errorf("got fencing %t before the seek and %t after it, want false and true", before, sink.Fenced)
 	}
 }
+
+func TestSinkOfAnEarlierReleaseWarnsThatItIsNotFenced(t *testing.T) {
+	sink := &turn{state: state{To: "main/t", Phase: phaseFollow}, outcome: new(msg.Outcome)}
+	p := New(Config{Brokers: map[string]broker.Conn{"main": new(brokertest.Memory)}})
+	ended := p.Perform(t.Context(), &msg.TaskRun{Task: msg.Task{Input: msg.Payload{Body: jsonOf(&sink.state)}}}, nil)
+	sink.Turn = &msg.Turn{Message: &msg.Message{Payload: ended.Output}}
+	if err := sink.handleEnded(); err != nil || len(sink.outcome.Unheard) != 1 || !sink.Warned || sink.Problem != "" || sink.Phase != phaseFollow {
+		t.Errorf("got %+v, the log %q and %v, want one warning and no problem", sink.state, sink.outcome.Unheard, err)
+	}
+}

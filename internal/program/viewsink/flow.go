@@ -94,6 +94,9 @@ func (f *flow) run(ctx context.Context, c Claim) (phase, error) {
 		f.target = f.Databases[name](rest, c)
 	case f.Brokers[name] != nil:
 		conn := f.Brokers[name]
+		if conn.Traits().Transactions && !f.Fenced && !f.Warned {
+			return "", fmt.Errorf("%w to a sink that release 0.3.0 has stored", broker.ErrNoTransactions)
+		}
 		f.target = events{c, &brokerTopic{Claim: c, conn: conn, name: rest, fenced: conn.Traits().Transactions && f.Fenced, isNew: f.Phase == phaseCopy, confirm: f.confirm}}
 	case name == "topic":
 		f.target = events{c, ownTopic{f.Door, rest}}

@@ -31,6 +31,7 @@ type state struct {
 
 	Refused []refusal `json:"refused,omitempty"` // by partition
 	Fenced  bool      `json:"fenced,omitempty"`  // it uses transactions if its broker has them; release 0.3.0 does not
+	Warned  bool      `json:"warned,omitempty"`  // the log has said that it is not fenced
 
 	Omitted []omission `json:"omitted,omitempty"`
 }
@@ -276,9 +277,9 @@ func (t *turn) handleEnded() error {
 		t.report(r.Problem + ": the sink writes all rows again")
 		t.Failures++
 		t.renew(t.Now)
-	case r.Denied && t.Fenced:
+	case r.Denied && (t.Fenced || !t.Warned):
 		t.report(r.Problem + ": the sink writes without fencing until it is sought to oldest")
-		t.Fenced = false
+		t.Fenced, t.Warned = false, true
 	case r.Problem != "":
 		if r.Problem != t.Problem {
 			t.report(r.Problem)
