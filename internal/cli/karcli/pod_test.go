@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -157,6 +158,26 @@ func (s *site) counts(method string, want ...int) {
 	}
 }
 
+// countsWithProbes counts once, while the application is restarted on demand.
+func (s *site) countsWithProbes(p *pod, want int) {
+	s.t.Helper()
+	answer := make(chan string, 1)
+	go func() { answer <- s.call("count") }()
+	livetest.Eventually(s.t, "the call returns", func() bool { p.probe(); return len(answer) > 0 })
+	s.expect(<-answer, fmt.Sprintf(`200 {"value":%d}`, want))
+}
+
+// block sends a method that makes the actor wait for a file, and returns the function that creates the file.
+func (s *site) block(method string) (release func()) {
+	file := filepath.Join(s.t.TempDir(), "release")
+	s.expect(send(http.MethodPost, s.front+firstCounter+"/call/"+method, fmt.Sprintf("[%q]", file), "Pragma", "async"), "202")
+	return func() {
+		if err := os.WriteFile(file, nil, 0o600); err != nil {
+			s.t.Fatal(err)
+		}
+	}
+}
+
 func (s *site) tell() { s.t.Helper(); s.expect(s.call("count", "Pragma", "async"), "202") }
 
 func TestContainersEndAndReturnInEveryOrder(t *testing.T) {
@@ -182,7 +203,7 @@ func TestContainersEndAndReturnInEveryOrder(t *testing.T) {
 			}
 			p.probe()
 			n++
-			s.counts("count", n)
+			s.countsWithProbes(p, n)
 		}
 	})
 }
@@ -249,8 +270,54 @@ func TestApplicationThatKeepsAStaleInstanceIsRestarted(t *testing.T) {
 	p.sidecar.signal(syscall.SIGCONT)
 	s.tell()
 	p.sidecar.awaitOutput("deactivation of a stale instance has failed")
+	s.countsWithProbes(p, 6)
+}
+
+func TestMethodThatOutlivesItsSidecarStoresNothing(t *testing.T) {
+	withEachSDK(t, func(s *site) {
+		p := s.pod("-app_probes")
+		p.probe()
+		release := s.block("late")
+		p.application.awaitOutput("waits for the file")
+		p.sidecar.restart()
+		release()
+		livetest.Eventually(s.t, "the method writes, or a reset has ended kar-sdk", func() bool {
+			return strings.Contains(p.application.output.String(), "writes late") || p.application.running.Err() != nil
+		})
+		s.countsWithProbes(p, 1)
+		s.expect(send(http.MethodGet, p.url+"/kar/v1/actor/Counter/2/state/n", ""), "404")
+	})
+}
+
+func TestWithProbesAWriteDuringAStaleDeactivationIsRefused(t *testing.T) {
+	const other = "/kar/v1/actor/Counter/2"
+	s := newSite(t, "node")
+	p := s.pod("-app_probes")
 	p.probe()
-	s.counts("count", 6)
+	release := s.block("linger")
+	s.moveAway(p, func() {})
+	p.sidecar.signal(syscall.SIGCONT)
+	p.application.awaitOutput("waits for the file")
+	s.expect(send(http.MethodPost, s.front+other+"/call/note", "[]"), `200 {"value":"the application has a stale instance`)
+	s.expect(send(http.MethodPost, s.front+other+"/call/lazy", "[]"), `200 {"value":1}`)
+	release()
+	livetest.Eventually(t, "the other actor stores its count", func() bool { return send(http.MethodGet, s.front+other+"/state/n", "") == "200 1" })
+	s.countsWithProbes(p, 5)
+}
+
+func TestProbeFailsForTheApplicationsOwnReasonsAndForThoseOfTheSidecar(t *testing.T) {
+	s := newSite(t, "node")
+	p := s.pod("-app_probes")
+	own := strings.Replace(p.application.health, "127.0.0.1", "", 1)
+	ask := func(path, then string) string { return send(http.MethodGet, p.url+path+"?then="+then, "") }
+	s.expect(ask(sidecar.StartedPath, sidecar.OwnPort), "200")
+	s.expect(ask(sidecar.AlivePath, own), "200 Peachy Keen!")
+	s.expect(ask(sidecar.AlivePath, own+"/absent"), "404")
+	s.expect(ask(sidecar.AlivePath, p.application.health), "400")
+	p.sidecar.restart()
+	s.expect(ask(sidecar.AlivePath, own), "503")
+	p.application.kill()
+	s.expect(ask(sidecar.StartedPath, sidecar.OwnPort), "503")
 }
 
 func TestPodOutlastsALongAbsenceOfTheServer(t *testing.T) {

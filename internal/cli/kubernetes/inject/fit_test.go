@@ -86,12 +86,27 @@ func TestApplicationGetsProbesOrAWarning(t *testing.T) {
 	expect(t, injected(t, config, "shop", podOf(kar, "", "}, {name: b, ports: [{containerPort: 8080}]")),
 		"spec containers * startupProbe httpGet", `[null, null, {path: /application/started, port: 3500}]`,
 		"spec containers 2 livenessProbe httpGet path", "/application/alive")
-	for container, want := range map[string]string{"}, {name: b": "declare the port 8080", "livenessProbe: {exec: {command: [a]}}": "remove its"} {
+	for container, want := range map[string]string{
+		"}, {name: b":                                                                "declare the port 8080",
+		"livenessProbe: {exec: {command: [a]}}":                                      "use httpGet",
+		"startupProbe: {tcpSocket: {port: 9}}":                                       "use httpGet",
+		"livenessProbe: {httpGet: {port: 9, host: a}}":                               "use httpGet",
+		"livenessProbe: {httpGet: {port: 9, httpHeaders: [{name: host, value: a}]}}": "use httpGet",
+	} {
 		a := review(t, config, "shop", "Pod", parse(t, podOf(kar, "", container)), nil)
 		if !strings.Contains(fmt.Sprint(a.Warnings), want) || strings.Contains(string(a.Patch), "app_probes") {
 			t.Errorf("%s: got %q and %s, want a warning and no probes", container, a.Warnings, a.Patch)
 		}
 	}
+}
+
+func TestOwnProbesGoThroughTheSidecar(t *testing.T) {
+	const own = `ports: [{name: web, containerPort: 9443}], startupProbe: {tcpSocket: {port: 8080}, failureThreshold: 9},
+		livenessProbe: {periodSeconds: 7, httpGet: {port: web, scheme: HTTPS, path: "up?a=1", httpHeaders: [{name: A, value: b}]}}`
+	expect(t, injected(t, config, "shop", podOf(kar, "", own)),
+		"spec containers 1 startupProbe", `{failureThreshold: 9, httpGet: {port: 3500, path: "/application/started?then=listens"}}`,
+		"spec containers 1 livenessProbe", `{periodSeconds: 7, httpGet: {port: 3500, httpHeaders: [{name: A, value: b}],
+			path: "/application/alive?then=https%3A%2F%2F%3A9443%2Fup%3Fa%3D1"}}`)
 }
 
 func TestCopiedPodJoinsTheApplicationOfItsNewNamespace(t *testing.T) {

@@ -78,6 +78,10 @@ func apply(to any, path []string, o operation) any {
 	}
 	if members, ok := to.(map[string]any); ok {
 		name := strings.ReplaceAll(path[0], "~1", "/")
+		if len(path) == 1 && o.Op == "remove" {
+			delete(members, name)
+			return members
+		}
 		members[name] = apply(members[name], path[1:], o)
 		return members
 	}

@@ -3,6 +3,7 @@ package inject
 import (
 	"cmp"
 	"fmt"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -60,18 +61,67 @@ func drainFlag(seconds int) []string {
 func (p *pod) probeApplication(line karLine) (flags []string) {
 	const risk = `after a crash of the sidecar, nothing restarts the application: %s, or set ` + karContainer + `: "false"`
 	index := slices.IndexFunc(p.Containers, func(c container) bool { return len(p.Containers) == 1 || c.declares(line.appPort) })
-	switch {
-	case p.ends(): // such a client may shut its sidecar down, and go on
-	case index < 0:
-		p.warn(risk, fmt.Sprintf("declare the port %d in its container", line.appPort))
-	case p.Containers[index].StartupProbe != nil || p.Containers[index].LivenessProbe != nil:
-		p.warn(risk, "remove its startupProbe and livenessProbe")
-	default:
-		p.add(containerPath(index, "startupProbe"), startup(httpGet(sidecar.StartedPath, line.runtimePort, line.secure)))
-		p.add(containerPath(index, "livenessProbe"), Object{"httpGet": httpGet(sidecar.AlivePath, line.runtimePort, line.secure), "periodSeconds": 2, "timeoutSeconds": 5})
-		return []string{"-app_probes"}
+	if p.ends() { // such a client may shut its sidecar down, and go on
+		return nil
 	}
-	return nil
+	if index < 0 {
+		p.warn(risk, fmt.Sprintf("declare the port %d in its container", line.appPort))
+		return nil
+	}
+	c := &p.Containers[index]
+	started, alive := c.chain(sidecar.StartedPath, c.StartupProbe, line), c.chain(sidecar.AlivePath, c.LivenessProbe, line)
+	if started == nil || alive == nil {
+		p.warn(risk, "use httpGet without a host in its startupProbe and livenessProbe")
+		return nil
+	}
+	p.setProbe(containerPath(index, "startupProbe"), c.StartupProbe, startup(started))
+	p.setProbe(containerPath(index, "livenessProbe"), c.LivenessProbe, Object{"httpGet": alive, "periodSeconds": 2, "timeoutSeconds": 5})
+	return []string{"-app_probes"}
+}
+
+// chain returns an httpGet for a path of the sidecar and then for the container's own probe, if it has one.
+// It returns nil if the sidecar cannot pass that probe on.
+func (c *container) chain(path string, own *probe, line karLine) Object {
+	if own == nil {
+		return httpGet(path, line.runtimePort, line.secure)
+	}
+	path += "?" + sidecar.OwnProbe + "="
+	if own.TCPSocket.Host == "" && c.portNumber(own.TCPSocket.Port) == line.appPort {
+		return httpGet(path+sidecar.OwnPort, line.runtimePort, line.secure)
+	}
+	e, number := own.HTTPGet, c.portNumber(own.HTTPGet.Port)
+	to, err := url.Parse(e.Path)
+	namesHost := func(h variable) bool { return strings.EqualFold(h.Name, "Host") || strings.EqualFold(h.Name, "Origin") }
+	if err != nil || to.Opaque != "" || number == 0 || e.Host != "" || slices.ContainsFunc(e.HTTPHeaders, namesHost) {
+		return nil
+	}
+	to.Scheme, to.Host = strings.ToLower(cmp.Or(e.Scheme, "http")), fmt.Sprint(":", number)
+	get := httpGet(path+url.QueryEscape(to.String()), line.runtimePort, line.secure)
+	if len(e.HTTPHeaders) > 0 {
+		get["httpHeaders"] = e.HTTPHeaders
+	}
+	return get
+}
+
+// portNumber returns the number of a probe's port, or 0.
+func (c *container) portNumber(nameOrNumber any) int {
+	if i := slices.IndexFunc(c.Ports, func(p port) bool { return p.Name == nameOrNumber }); i >= 0 {
+		return c.Ports[i].ContainerPort
+	}
+	number, _ := nameOrNumber.(float64)
+	return int(number)
+}
+
+// setProbe keeps the times and thresholds of the container's own probe.
+func (p *pod) setProbe(path string, own *probe, ours Object) {
+	if own == nil {
+		p.add(path, ours)
+		return
+	}
+	if own.TCPSocket.Port != nil {
+		p.patch = append(p.patch, operation{Op: "remove", Path: path + "/tcpSocket"})
+	}
+	p.add(path+"/httpGet", ours["httpGet"])
 }
 
 // followNamespace corrects the application of a sidecar whose pod was copied from another namespace.

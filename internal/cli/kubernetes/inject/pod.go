@@ -61,8 +61,14 @@ type mount struct {
 	ReadOnly  bool   `json:"readOnly,omitempty"`
 }
 
-// probe has the port of a probe, which is a name or a number.
-type probe struct{ HTTPGet, TCPSocket struct{ Port any } }
+type probe struct{ HTTPGet, TCPSocket endpoint }
+
+// endpoint is the target of a probe.
+type endpoint struct {
+	Port               any // a name or a number; nil: the probe is of another kind
+	Scheme, Host, Path string
+	HTTPHeaders        []variable
+}
 
 // Object is a part of a manifest.
 type Object = map[string]any

@@ -321,13 +321,13 @@ func (a *attempt) callMethod() *remote.Completion {
 	return c
 }
 
-// finishMethod returns the completion for the answer to a method. During Drain, a deactivation is a part of it.
+// finishMethod returns the completion for the answer to a method. Before the application's end, a deactivation is a part of it.
 func (a *attempt) finishMethod(c *remote.Completion) *remote.Completion {
 	if c.Lost != "" {
 		return c
 	}
 	a.convertTailCall(c)
-	if !a.s.draining.Load() || a.actor.methods.Load() > 1 || c.Tail != nil && c.Tail.Target == a.actor.target {
+	if !a.s.draining.Load() && !a.s.spoiled.Load() || a.actor.methods.Load() > 1 || c.Tail != nil && c.Tail.Target == a.actor.target {
 		return c
 	}
 	a.actor.activation.Lock()
@@ -351,7 +351,7 @@ func (a *attempt) activate() *remote.Completion {
 		case found && !s.config.Detached:
 			s.leftovers.Delete(t) // its actor was deleted, and its deactivation failed; nothing would restart this process
 		default:
-			return &remote.Completion{Lost: "the application keeps a stale instance: restart it", Unsent: true}
+			return &remote.Completion{Lost: errSpoiled.Error(), Unsent: true}
 		}
 		began := time.Now()
 		c := s.callBack(callback{method: http.MethodGet, path: actorPath(t) + "?session=" + a.sessionText(), begins: a.begins})

@@ -3,7 +3,6 @@ package sidecar
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net"
 	"net/http"
 	"slices"
@@ -18,13 +17,6 @@ import (
 // This file serves an application that ends, stays away and returns without its sidecar: see Config.Detached and
 // docs/adr/0091.
 
-// The paths for the probes of the application's container. The kubelet asks for the first one once after each
-// start of that container, and then only for the second.
-const (
-	StartedPath = "/application/started"
-	AlivePath   = "/application/alive"
-)
-
 const (
 	// absenceMax is the time for which an attempt waits for the application: as long as for a silent sidecar.
 	absenceMax = session.LeaseDefault
@@ -37,6 +29,8 @@ const (
 var (
 	errOutlived = errors.New("the application is older than its sidecar: restart it")
 	errOrphaned = errors.New("kar-sdk has not connected to this sidecar: restart the application")
+	errSpoiled  = errors.New("the application keeps a stale instance: restart it")
+	errFenced   = errors.New("the application may be older than its sidecar: wait for its startup probe, or restart it")
 )
 
 // endsSession reports whether an error ends a session that another one can follow.
@@ -79,10 +73,7 @@ func (s *Sidecar) tend(ctx context.Context) {
 	case <-ctx.Done():
 		return
 	}
-	go s.leftovers.Range(func(t, _ any) bool {
-		s.discard(t.(remote.Target))
-		return ctx.Err() == nil
-	})
+	go s.discardAll(ctx)
 	for s.config.Detached && retry.Sleep(ctx, lookEvery) {
 		if s.withdrawn.Load() && s.listens(ctx) && s.unfit() == nil {
 			s.withdrawn.Store(false)
@@ -147,6 +138,10 @@ func (s *Sidecar) unfit() error {
 		return errOutlived
 	case kind == sdkNode && !s.spoken.Load():
 		return errOrphaned
+	case s.spoiled.Load():
+		return errSpoiled
+	case s.isFenced():
+		return errFenced
 	}
 	return err
 }
@@ -175,41 +170,4 @@ func (s *Sidecar) withdrawAfter(began time.Time, why error) *remote.Completion {
 		s.client.Reintroduce()
 	}
 	return &remote.Completion{Lost: "the application is away: " + why.Error(), Unsent: true}
-}
-
-func (s *Sidecar) serveStarted(w http.ResponseWriter, _ *http.Request) {
-	s.started.Store(true)
-	s.known.Store(true)
-	for _, i := range s.leftovers.Range {
-		i.(*staleInstance).kept.Store(false) // the next discard finds out
-	}
-	writeText(w, http.StatusOK, "OK")
-}
-
-func (s *Sidecar) serveAlive(w http.ResponseWriter, _ *http.Request) {
-	s.probed.Store(true)
-	if err := s.needsRestart(); err != nil {
-		http.Error(w, err.Error(), http.StatusServiceUnavailable)
-		return
-	}
-	writeText(w, http.StatusOK, "OK")
-}
-
-// needsRestart returns why only a restart of the application helps, or nil.
-func (s *Sidecar) needsRestart() error {
-	kind := s.sdk.Load()
-	switch {
-	case !s.started.Load():
-		return errOutlived
-	case kind != nil && *kind == sdkNode && !s.spoken.Load():
-		return errOrphaned
-	case s.isStale() && s.callbacks.Load() > 0:
-		return fmt.Errorf("the application still runs %d methods of an ended session: restart it", s.callbacks.Load())
-	}
-	for _, i := range s.leftovers.Range {
-		if i.(*staleInstance).kept.Load() {
-			return errors.New("the application keeps a stale instance: restart it")
-		}
-	}
-	return nil
 }

@@ -129,3 +129,16 @@ func TestStaleInstanceWithARunningMethodStoresNothing(t *testing.T) {
 	livetest.Eventually(t, "the old state is dropped", func() bool { return strings.Contains(r.log.String(), "a change is dropped") })
 	want(t, old.invoke("x", "add", "[]"), 200, actorJSON, value(3))
 }
+
+func TestRequestOfANewApplicationWaitsForItsStartupProbe(t *testing.T) {
+	t.Parallel()
+	const entry = "/kar/v1/actor/A/x/state/n"
+	p := newRig(t, server.KARConfig{}).join(&app{}, func(c *sidecar.Config) { c.Detached, c.Probes = true, true })
+	stored := later(func() response { return p.ask(http.MethodPut, entry, "1") })
+	if got, err := p.try(&http.Client{Transport: client.Transport, Timeout: 200 * time.Millisecond}, http.MethodPut, entry+"2", "1"); err == nil {
+		t.Errorf("got %v, want no answer before the probe", got)
+	}
+	want(t, p.ask(http.MethodGet, entry, ""), 404, "text/plain", "Not Found")
+	want(t, p.ask(http.MethodGet, sidecar.StartedPath, ""), 200, "text/plain", "OK")
+	want(t, <-stored, 201, "", "")
+}

@@ -20,6 +20,7 @@
 //  7. An idle application is stopped only while no attempt has reached it, and the next one gets no method of an
 //     actor before its activation.
 //  8. An instance from before the session gets no method, and its deactivation does not change its actor.
+//  9. With probes, no change is acknowledged and dropped, and an application from before the sidecar changes and sends nothing.
 //
 // Package kar decides what an invocation does to its actor, and package
 // internal/frontend/remote/pool which process attempts it.

@@ -99,6 +99,11 @@ func (s *Sidecar) handle(w http.ResponseWriter, r *http.Request, h func(w http.R
 	q.body = body
 	if !strings.HasPrefix(r.URL.Path, base+"/system/") {
 		defer s.config.Gate.Keep()() // the application may be the client
+		if !s.passesFence(q.Request) {
+			s.config.Logger.Warn("a request was refused", "path", r.URL.Path, "reason", errFenced)
+			web.Error(w, errFenced.Error(), http.StatusServiceUnavailable)
+			return
+		}
 	}
 	h(w, q)
 }

@@ -47,17 +47,27 @@ func (s *Sidecar) discard(t remote.Target) (gone bool) {
 	if isGone() {
 		return true
 	}
-	i.muted.Store(true)
+	i.muted.Store(!s.config.Probes)
 	defer i.muted.Store(false)
 	c := s.callBack(callback{method: http.MethodDelete, path: actorPath(t), obsolete: isGone})
 	switch {
 	case c == nil || c.Lost != "":
-	case !keepsInstance(&c.Result) && c.Result.Status != http.StatusInternalServerError:
+	case lacksInstance(&c.Result, t), !keepsInstance(&c.Result) && c.Result.Status != http.StatusInternalServerError:
 		s.leftovers.CompareAndDelete(t, i)
 	case !i.kept.Swap(true):
 		s.config.Logger.Error("the deactivation of a stale instance has failed: restart the application", "target", t.String(), "error", fmt.Sprintf("%.300s", c.Result.Body))
+		fallthrough
+	default:
+		s.spoil()
 	}
 	return isGone()
+}
+
+func (s *Sidecar) discardAll(ctx context.Context) {
+	s.leftovers.Range(func(t, _ any) bool {
+		s.discard(t.(remote.Target))
+		return ctx.Err() == nil
+	})
 }
 
 // evictStale discards an instance that the server has found stale. A method cannot be stopped, so one that runs ends
@@ -94,8 +104,8 @@ func (s *Sidecar) markOutsider(r *http.Request) *http.Request {
 	return r
 }
 
-// fence returns an error if a change of an actor may come from a stale instance. It mutes the changes of a
-// deactivation instead, because SDKs keep an instance whose deactivation fails.
+// fence returns an error if a change of an actor may come from a stale instance. SDKs keep an instance whose
+// deactivation fails, so fence mutes the changes of a deactivation unless probes can restart the application.
 func (s *Sidecar) fence(ctx context.Context, t remote.Target) (muted bool, err error) {
 	i := s.staleOf(t)
 	switch {

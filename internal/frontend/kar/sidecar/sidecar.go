@@ -68,12 +68,14 @@ type process struct {
 	connected chan struct{} // closed at the first connection of any session
 	connects  sync.Once
 
-	leftovers       sync.Map            // a *staleInstance by remote.Target; at most one for each instance in the application
-	sdk             atomic.Pointer[sdk] // nil: not known yet
-	known           atomic.Bool         // the application has no instance from before this process
-	spoken          atomic.Bool         // see ownListener
-	started, probed atomic.Bool         // StartedPath and AlivePath were asked for
-	draining        atomic.Bool         // see Drain
+	leftovers       sync.Map                  // a *staleInstance by remote.Target; at most one for each instance in the application
+	sdk             atomic.Pointer[sdk]       // nil: not known yet
+	known           atomic.Bool               // the application has no instance from before this process
+	spoken          atomic.Bool               // see ownListener
+	started, probed atomic.Bool               // StartedPath and AlivePath were asked for
+	fenceEnd        atomic.Pointer[time.Time] // see isFenced; nil: there is no fence
+	spoiled         atomic.Bool               // see spoil
+	draining        atomic.Bool               // see Drain
 }
 
 // Sidecar serves one application. It is safe for concurrent use.
@@ -165,6 +167,9 @@ var ErrStale = session.ErrExpired
 // Run serves until ctx ends, the application asks for a shutdown, or the session
 // fails for good. It does not end the application.
 func (s *Sidecar) Run(ctx context.Context) error {
+	if s.config.Probes && s.listens(ctx) {
+		s.extendFence()
+	}
 	broken := make(chan error, 1)
 	go func() {
 		if err := s.web.Serve(s.listener); !errors.Is(err, http.ErrServerClosed) {

@@ -1,4 +1,5 @@
 """An application of KAR's SDK for Python whose actors remember their count between methods."""
+import asyncio
 import os
 
 import kar
@@ -14,6 +15,17 @@ class Counter(kar.KarActor):
         self.n += 1
         await kar.actor_state_set(self, "n", self.n)
         return self.n
+
+    async def late(self, file):
+        if os.path.exists(file):
+            return
+        print("waits for the file", flush=True)
+        while not os.path.exists(file):
+            await asyncio.sleep(0.01)
+        try:
+            await asyncio.wait_for(kar.actor_state_set(kar.actor_proxy("Counter", "2"), "n", 100), 2)
+        finally:
+            print("writes late", flush=True)
 
 
 uvicorn.run(kar.actor_runtime([Counter]), host="127.0.0.1", port=int(os.environ["KAR_APP_PORT"]), log_level="critical")
