@@ -173,11 +173,10 @@ func (r *rig) join(a *app, with ...options) *process {
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	p.side = s
+	p.side, p.base = s, fmt.Sprintf("http://127.0.0.1:%d", s.Port())
 	ctx, cancel := context.WithCancel(context.Background())
 	p.end = cancel
 	go func() { p.ended <- s.Run(ctx) }()
-	p.base = fmt.Sprintf("http://127.0.0.1:%d", s.Port())
 	select {
 	case <-s.Connected():
 	case <-time.After(patience):
@@ -319,6 +318,21 @@ func (p *process) try(c *http.Client, method, path, body string, headers ...stri
 func (p *process) invoke(id, method, arguments string, headers ...string) response {
 	p.t.Helper()
 	return p.ask(http.MethodPost, "/kar/v1/actor/A/"+id+"/call/"+method, arguments, append(headers, "Content-Type: application/kar+json")...)
+}
+
+// ask makes a request from within a callback, which ends with its process.
+func (c *call) ask(method, path, body string, headers ...string) response {
+	c.t.Helper()
+	r, err := c.try(client, method, path, body, headers...)
+	if err != nil {
+		select {
+		case <-c.exited:
+		default:
+			c.t.Errorf("%s %s: %v", method, path, err)
+		}
+		panic(http.ErrAbortHandler)
+	}
+	return r
 }
 
 // within calls a method from within a callback.

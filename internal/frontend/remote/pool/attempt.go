@@ -111,6 +111,9 @@ func (p *Pool) submit(ctx context.Context, a *attempt) {
 	}
 	if i := &a.Invocation; i.StartBy > 0 && i.IsAwaited() {
 		a.StartBy = now.Add(max(time.Until(i.StartBy.Std()), 0))
+		if t.Task.Attempt > 1 { // a process was there for the attempt before
+			a.StartBy = max(a.StartBy, now.Add(i.StartWithin))
+		}
 	}
 	p.count(a, true)
 	p.table.Submit(&a.Attempt)
