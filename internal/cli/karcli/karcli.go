@@ -71,7 +71,7 @@ type settings struct {
 	kubernetes, h2c, sidecarMode, cancel bool
 	busy, missing, collect, retryLimit   time.Duration
 	probes, openMetrics                  bool
-	away, idle, drain                    time.Duration
+	away, silence, idle, drain           time.Duration
 	subject, kind, id, output            string
 	memoryResident                       bool
 	contentType                          string

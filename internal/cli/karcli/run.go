@@ -38,6 +38,7 @@ func runFlags(s *settings) {
 	f.DurationVar(&s.away, "server_away_limit", time.Minute, "after this time without a server, end COMMAND, or else begin a new session; 0: never")
 	f.DurationVar(&s.drain, "drain", 0, runner.PauseHelp)
 	f.BoolVar(&s.probes, "app_probes", false, "serve the probes with which Kubernetes restarts an application that has outlived its sidecar")
+	f.DurationVar(&s.silence, "app_silence_limit", 2*time.Minute, "with -app_probes: fail the liveness of an application that answers nothing for this time; 0: never")
 	f.BoolVar(&s.openMetrics, "open_metrics", false, "with -kubernetes_mode: other hosts get /metrics without a login")
 	f.DurationVar(&s.idle, "idle", 0, "stop the application after this time without work, and start it for the next; 0: never")
 }
@@ -82,6 +83,8 @@ func run(ctx context.Context, s *settings) int {
 		return s.usageError("-drain %v: want a time of at least 0, such as 5s", s.drain)
 	case s.probes && s.set.NArg() > 0:
 		return s.usageError("-app_probes has no effect with a COMMAND, which ends with its sidecar")
+	case s.silence < 0:
+		return s.usageError("-app_silence_limit %v: want a time of at least 0, such as 2m", s.silence)
 	case s.idle < 0:
 		return s.usageError("-idle %v: want a time above 0, such as 5m", s.idle)
 	case s.idle > 0 && s.set.NArg() == 0:
@@ -118,7 +121,7 @@ func (s *settings) runSidecar(ctx context.Context, to runner.Access) (code int, 
 		App: s.app, Service: s.service, Types: names(s.actors), Server: to.Address, Listen: net.JoinHostPort(host, strconv.Itoa(s.runtimePort)),
 		Hosts: s.hosts, Application: application, H2C: s.h2c, Cancel: s.cancel, BusyTimeout: max(s.busy, 0), StartWithin: max(s.missing, 0),
 		CollectInterval: s.collect, AwayMax: s.away, Logger: s.logger(), Exited: exited, Login: s.login, Local: to.Sidecars, Access: s.access, Gate: gate,
-		Detached: s.set.NArg() == 0, Probes: s.probes, OpenMetrics: s.openMetrics,
+		Detached: s.set.NArg() == 0, Probes: s.probes, SilenceMax: s.silence, OpenMetrics: s.openMetrics,
 	})
 	if err != nil {
 		return 0, fmt.Errorf("listen on port %d (-runtime_port): %w", s.runtimePort, err)

@@ -351,12 +351,18 @@ func (a *attempt) activate() *remote.Completion {
 		case found && !s.config.Detached:
 			s.leftovers.Delete(t) // its actor was deleted, and its deactivation failed; nothing would restart this process
 		default:
+			s.endSpoiled()
 			return &remote.Completion{Lost: errSpoiled.Error(), Unsent: true}
 		}
 		began := time.Now()
 		c := s.callBack(callback{method: http.MethodGet, path: actorPath(t) + "?session=" + a.sessionText(), begins: a.begins})
 		s.metrics.observe(t.Type+":activate", time.Since(began))
 		switch {
+		case c != nil && keepsInstance(&c.Result):
+			s.markStale(t)
+			s.wires.close() // see runMethod
+			s.discard(t)
+			return c
 		case c == nil || c.Lost != "" || c.Result.Status >= 400 || c.Result.Failure != "":
 			return c
 		case !replaces && s.mayBeStale(&c.Result):

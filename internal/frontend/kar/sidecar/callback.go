@@ -98,7 +98,7 @@ func (s *Sidecar) callBack(c callback) *remote.Completion {
 		case err == nil:
 			return &remote.Completion{Result: *r}
 		case !notSent(err):
-			if s.endsWithin(exitGrace) {
+			if s.crashesWithin(exitGrace) {
 				return nil
 			}
 			return &remote.Completion{Lost: "the application broke off the request: " + err.Error(), Unsent: s.client.Dismissed()}
@@ -160,6 +160,7 @@ func (s *Sidecar) callBackOnce(c callback) (*remote.Result, error) {
 	if err != nil {
 		return nil, err
 	}
+	s.silence.Store(0)
 	r := &remote.Result{Status: uint16(status), ContentType: header.Get("Content-Type"), Body: body}
 	if c.all {
 		r.Headers = headersOf(header)

@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/http"
 	"slices"
+	"syscall"
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/base/retry"
@@ -30,11 +31,14 @@ var (
 	errOutlived = errors.New("the application is older than its sidecar: restart it")
 	errOrphaned = errors.New("kar-sdk has not connected to this sidecar: restart the application")
 	errSpoiled  = errors.New("the application keeps a stale instance: restart it")
+	errCrashed  = errors.New("the application has ended during a request")
 	errFenced   = errors.New("the application may be older than its sidecar: wait for its startup probe, or restart it")
 )
 
 // endsSession reports whether an error ends a session that another one can follow.
-func endsSession(err error) bool { return errors.Is(err, ErrStale) || errors.Is(err, session.ErrAway) }
+func endsSession(err error) bool {
+	return errors.Is(err, ErrStale) || errors.Is(err, session.ErrAway) || errors.Is(err, errCrashed)
+}
 
 func (s *Sidecar) isStale() bool { return isClosed(s.stale) }
 
@@ -49,6 +53,24 @@ func isClosed(c <-chan struct{}) bool {
 
 func (s *Sidecar) isShutDown() bool { return isClosed(s.shutdown) }
 
+// crashesWithin reports whether the application or the session ends within a time after a broken request. The session ends
+// with a detached application, so that the server looks for the culprit: it blames each attempt that a session reports as lost.
+func (s *Sidecar) crashesWithin(d time.Duration) bool {
+	if !s.config.Detached || s.client.Dismissed() || s.draining.Load() {
+		return s.endsWithin(d)
+	}
+	for began := time.Now(); !s.isStale() && time.Since(began) < d; {
+		if errors.Is(s.dial(context.Background()), syscall.ECONNREFUSED) {
+			s.crashed.Store(true)
+			s.staled.Do(func() { close(s.stale) })
+			s.noteAbsent()
+		} else if s.endsWithin(max(refusedFirst, time.Since(began)/2)) {
+			return true
+		}
+	}
+	return s.isStale()
+}
+
 // retire waits for the callbacks of a session that has ended. Until then their requests must fail, and the next
 // session could not tell them from others. It returns false if the process must end.
 func (s *Sidecar) retire(ctx context.Context) bool {
@@ -58,14 +80,14 @@ func (s *Sidecar) retire(ctx context.Context) bool {
 			return false
 		}
 	}
-	for _, t := range s.Actors(func(uint64) bool { return true }) {
+	for _, t := range s.Actors(func(uint64) bool { return !s.crashed.Load() }) {
 		s.markStale(t)
 	}
 	return ctx.Err() == nil && !s.client.Dismissed()
 }
 
-// tend announces the first connection, and discards the instances of the last session. Then it offers the
-// application again after each return.
+// tend announces the first connection, and discards the instances of the last session. Then it withdraws a silent
+// application, and offers it again after each return.
 func (s *Sidecar) tend(ctx context.Context) {
 	select {
 	case <-s.client.Connected(): // a deactivation may read the state
@@ -74,8 +96,13 @@ func (s *Sidecar) tend(ctx context.Context) {
 		return
 	}
 	go s.discardAll(ctx)
+	if s.config.Detached && (s.config.Service != "" || len(s.config.Types) > 0) {
+		go s.watchHealth(ctx)
+	}
 	for s.config.Detached && retry.Sleep(ctx, lookEvery) {
-		if s.withdrawn.Load() && s.listens(ctx) && s.unfit() == nil {
+		if err := s.countSilence(); err != nil {
+			s.withdraw(err)
+		} else if s.withdrawn.Load() && s.listens(ctx) && s.unfit() == nil {
 			s.withdrawn.Store(false)
 			s.client.Reintroduce()
 			s.config.Logger.Info("the application is back, and gets invocations again")
@@ -83,9 +110,14 @@ func (s *Sidecar) tend(ctx context.Context) {
 	}
 }
 
-func (s *Sidecar) listens(ctx context.Context) bool {
+func (s *Sidecar) listens(ctx context.Context) bool { return s.dial(ctx) == nil }
+
+func (s *Sidecar) dial(ctx context.Context) error {
 	conn, err := (&net.Dialer{Timeout: askTime}).DialContext(ctx, "tcp", s.config.Application)
-	return err == nil && conn.Close() == nil
+	if err != nil {
+		return err
+	}
+	return conn.Close()
 }
 
 // noteAbsent notes that nothing listens at the application's port, so its instances have ended.
@@ -165,9 +197,13 @@ func (s *Sidecar) withdrawAfter(began time.Time, why error) *remote.Completion {
 	if !s.config.Detached || time.Since(began) < absenceMax && !s.withdrawn.Load() {
 		return nil
 	}
+	s.withdraw(why)
+	return &remote.Completion{Lost: "the application is away: " + why.Error(), Unsent: true}
+}
+
+func (s *Sidecar) withdraw(why error) {
 	if !s.withdrawn.Swap(true) {
 		s.config.Logger.Error("the application is away: invocations wait for it, or go to other processes", "error", why)
 		s.client.Reintroduce()
 	}
-	return &remote.Completion{Lost: "the application is away: " + why.Error(), Unsent: true}
 }

@@ -19,7 +19,7 @@
 //  6. The sidecar is not ready while requests would be refused or hang: see package readiness.
 //  7. An idle application is stopped only while no attempt has reached it, and the next one gets no method of an
 //     actor before its activation.
-//  8. An instance from before the session gets no method, and its deactivation does not change its actor.
+//  8. An instance from before the session, or whose activation has thrown, gets no method, and its deactivation does not change its actor.
 //  9. With probes, no change is acknowledged and dropped, and an application from before the sidecar changes and sends nothing.
 //
 // Package kar decides what an invocation does to its actor, and package

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/holdfast-io/holdfast/internal/base/login"
 	"github.com/holdfast-io/holdfast/internal/frontend/kar"
@@ -19,7 +20,7 @@ import (
 // This file finds the instances that an application has lost, and those that it should not have (docs/adr/0091).
 // KAR's protocol has no statuses for either, so it reads the texts of the SDKs for JavaScript, Python and Java.
 
-// staleInstance is an instance whose actor may have run elsewhere since its activation.
+// staleInstance is an instance whose actor may have run elsewhere since its activation, or whose activation has thrown an exception.
 type staleInstance struct {
 	removing sync.Mutex  // held by discard
 	muted    atomic.Bool // its deactivation is in progress, and changes nothing
@@ -68,6 +69,38 @@ func (s *Sidecar) discardAll(ctx context.Context) {
 		s.discard(t.(remote.Target))
 		return ctx.Err() == nil
 	})
+}
+
+// keptInstances returns the stale instances whose deactivation has failed.
+func (p *process) keptInstances() map[remote.Target]*staleInstance {
+	kept := map[remote.Target]*staleInstance{}
+	for t, value := range p.leftovers.Range {
+		if i := value.(*staleInstance); i.kept.Load() {
+			kept[t.(remote.Target)] = i
+		}
+	}
+	return kept
+}
+
+// forgetLost forgets the kept instances after a restart of the application that no request has noticed.
+func (s *Sidecar) forgetLost() {
+	for t, i := range s.keptInstances() {
+		if r, err := s.callAbsent(t); err != nil || !lacksInstance(r, t) {
+			return
+		}
+		s.leftovers.CompareAndDelete(t, i)
+	}
+}
+
+// endSpoiled ends a process with a command, whose application keeps a stale instance. Idle instances store their state first.
+func (s *Sidecar) endSpoiled() {
+	if s.config.Detached || s.spoiled.Swap(true) {
+		return
+	}
+	go func() {
+		s.collectActors(context.Background(), time.Now())
+		s.staled.Do(func() { close(s.stale) })
+	}()
 }
 
 // evictStale discards an instance that the server has found stale. A method cannot be stopped, so one that runs ends
@@ -120,6 +153,10 @@ func (s *Sidecar) fence(ctx context.Context, t remote.Target) (muted bool, err e
 // absentMethod is the name of no method. SDKs name it in their refusal only if they have the instance.
 const absentMethod = "holdfast-has-instance"
 
+func (s *Sidecar) callAbsent(t remote.Target) (*remote.Result, error) {
+	return s.callBackOnce(callback{method: http.MethodPost, path: actorPath(t) + "/" + absentMethod, contentType: kar.ContentType, body: []byte("[]"), within: askTime})
+}
+
 // hasUnknownInstance reports whether an SDK has an instance that an earlier sidecar has activated.
 func (s *Sidecar) hasUnknownInstance(t remote.Target) bool {
 	if s.known.Load() || !slices.Contains(s.config.Types, t.Type) || s.actorOf(t) != nil {
@@ -128,7 +165,7 @@ func (s *Sidecar) hasUnknownInstance(t remote.Target) bool {
 	if kind, _ := s.identify(); kind != sdkNode && kind != sdkOther {
 		return false
 	}
-	r, err := s.callBackOnce(callback{method: http.MethodPost, path: actorPath(t) + "/" + absentMethod, contentType: kar.ContentType, body: []byte("[]"), within: askTime})
+	r, err := s.callAbsent(t)
 	return err == nil && isText(r, http.StatusNotFound) && bytes.Contains(r.Body, []byte(absentMethod)) && s.actorOf(t) == nil
 }
 
@@ -143,7 +180,7 @@ func thrown(r *remote.Result) (stack string, ok bool) {
 	return e.Stack, ok
 }
 
-// keepsInstance reports whether an answer is that of an SDK to a deactivation that has thrown an exception.
+// keepsInstance reports whether an answer is that of an SDK to an activation or a deactivation that has thrown an exception.
 func keepsInstance(r *remote.Result) bool {
 	_, threw := thrown(r)
 	return threw || isText(r, http.StatusBadRequest)
@@ -152,8 +189,7 @@ func keepsInstance(r *remote.Result) bool {
 // mayBeStale reports whether the answer to an activation may be that for an instance which existed. Many
 // applications without an SDK answer 200 for a new one, too.
 func (s *Sidecar) mayBeStale(r *remote.Result) bool {
-	_, threw := thrown(r)
-	return r.Status == http.StatusOK && !threw && (!s.known.Load() || string(r.Body) == "existing instance")
+	return r.Status == http.StatusOK && (!s.known.Load() || string(r.Body) == "existing instance")
 }
 
 // lacksInstance reports whether the answer to a method says that it has not run, for want of an instance.

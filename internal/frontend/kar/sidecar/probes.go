@@ -73,6 +73,7 @@ func (s *Sidecar) serveStarted(w http.ResponseWriter, r *http.Request) {
 		s.known.Store(true)
 	}
 	s.started.Store(true)
+	s.silence.Store(0)
 	if s.spoiled.Swap(false) {
 		go s.discardAll(context.WithoutCancel(r.Context()))
 	}
@@ -119,5 +120,5 @@ func (s *Sidecar) needsRestart() error {
 	case s.spoiled.Load():
 		return errSpoiled
 	}
-	return nil
+	return s.checkSilence(s.config.SilenceMax)
 }

@@ -38,6 +38,7 @@ type Config struct {
 	StartWithin     time.Duration
 	CollectInterval time.Duration // 0: actors are never deactivated, and so do not move for load
 	AwayMax         time.Duration // bound for the absence of the server; 0: none
+	SilenceMax      time.Duration // without any answer of the application, after which AlivePath fails; 0: none
 	BodyBytesMax    int64         // of a request; 0: worker.RecordBytesMax
 	Logger          *slog.Logger
 	Exited          <-chan struct{} // closed when the application has ended; nil: this process does not run it
@@ -89,6 +90,9 @@ type Sidecar struct {
 	rest      rest
 	callbacks atomic.Int64 // in progress
 	withdrawn atomic.Bool  // the session offers nothing, because the application is away
+	crashed   atomic.Bool  // the session ends because the application has: see crashesWithin
+	asking    atomic.Bool  // the last request for the application's health has no answer
+	silence   atomic.Int64 // nanoseconds since then, or since a later answer to any request
 
 	mu       sync.Mutex
 	attempts map[string]*attempt // in progress, by request
@@ -138,6 +142,9 @@ func (p *process) newSession() *Sidecar {
 	c := &p.config
 	s.client = worker.New(worker.Config{Server: c.Server, Login: c.Login, Local: c.Local, Application: s, Logger: c.Logger, AwayMax: c.AwayMax})
 	s.handler = s.routes()
+	if last := p.current.Load(); last != nil {
+		s.withdrawn.Store(last.crashed.Load()) // suspects that waited here for the application would start together
+	}
 	p.current.Store(s)
 	return s
 }
@@ -217,7 +224,7 @@ func (s *Sidecar) runSession(ctx context.Context, broken <-chan error) error {
 	case <-ctx.Done():
 	case <-s.shutdown:
 	case <-s.stale:
-		err = ErrStale
+		err = s.whyEnded()
 	case err = <-ended:
 	case err = <-broken:
 	}
@@ -227,6 +234,17 @@ func (s *Sidecar) runSession(ctx context.Context, broken <-chan error) error {
 	case <-time.After(time.Second):
 	}
 	return err
+}
+
+// whyEnded returns why the sidecar has ended its session.
+func (s *Sidecar) whyEnded() error {
+	switch {
+	case s.crashed.Load():
+		return errCrashed
+	case s.spoiled.Load() && !s.config.Detached:
+		return errSpoiled
+	}
+	return ErrStale
 }
 
 // Hello implements worker.Application.

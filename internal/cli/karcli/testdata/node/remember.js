@@ -9,7 +9,13 @@ async function awaitFile (file) {
 }
 
 class Counter {
-  async activate () { this.n = await actor.state.get(this, 'n') || 0 }
+  async activate () {
+    this.n = 0
+    const fault = await actor.state.get(this, 'fault')
+    this.stubborn = fault === 'lasting'
+    if (fault) throw new Error('half made')
+    this.n = await actor.state.get(this, 'n') || 0
+  }
 
   async deactivate () {
     if (this.stubborn) throw new Error('not now')
@@ -32,6 +38,8 @@ class Counter {
   linger (file) { this.file = file }
 
   note () { return actor.state.set(actor.proxy('Counter', '1'), 'note', 1).then(() => 'stored', error => error.message) }
+
+  crash () { process.exit(3) }
 
   lazy () { return ++this.n }
 

@@ -9,8 +9,13 @@ import uvicorn
 class Counter(kar.KarActor):
     n = None
 
+    async def activate(self):
+        if "fault" in await kar.actor_state_get_all(self):
+            self.n = 0
+            raise RuntimeError("half made")
+
     async def count(self):
-        if self.n is None:  # the SDK cannot wait in activate
+        if self.n is None:
             self.n = (await kar.actor_state_get_all(self)).get("n", 0)
         self.n += 1
         await kar.actor_state_set(self, "n", self.n)
