@@ -44,6 +44,7 @@ type recordLine struct {
 	Kinds       []kindLine       `json:"kinds,omitempty"`
 	Views       []string         `json:"views,omitempty"`
 	Dated       bool             `json:"dated,omitempty"`
+	Erases      bool             `json:"erases,omitempty"`
 	Epoch       msg.Epoch        `json:"epoch,omitempty"`
 	CodeVersion string           `json:"code_version,omitempty"`
 }
@@ -225,7 +226,7 @@ func lineOf(frame *host.Frame, position msg.Position, r *msg.Record) recordLine 
 		Discarded: each(r.Discarded, msg.InvocationID.String), Attempts: each(r.Attempts, attemptOf),
 		Workflow: workflowOf(r.Workflow), Tasks: each(r.Tasks, taskOf), TasksEnded: each(r.TasksEnded, taskText),
 		Locks: each(r.Locks, lockOf), Prepared: preparedOf(r.Prepared), Decided: invocationText(r.Decided),
-		Pruned: r.Pruned, Kinds: each(r.Kinds, kindOf), Epoch: r.Epoch, CodeVersion: r.CodeVersion, Dated: r.Dated,
+		Pruned: r.Pruned, Kinds: each(r.Kinds, kindOf), Epoch: r.Epoch, CodeVersion: r.CodeVersion, Dated: r.Dated, Erases: r.Erases,
 		Views: each(r.Views, func(s msg.Header) string { return s.Name + "=" + s.Value }),
 	}
 	if r.Accepted != nil {

@@ -141,6 +141,7 @@ func changesReminder(o *msg.Outcome, name string) bool {
 // a record.
 func (p *Partition) writeOutcome(r *msg.Record, in *input, o *msg.Outcome) {
 	in.target.writeChanges(r, o)
+	r.Erases = o.Erases
 	for n := range o.Sends {
 		out := &o.Sends[n]
 		m := messageTo(in.target.ref, out, kindOf(out), msg.ReplyTo{}, in.message.Traceparent)

@@ -89,6 +89,8 @@ func (r *Record) decodeRareField(d *Decoder) {
 		r.Views = append(r.Views, d.Header())
 	case 1001:
 		r.Dated = d.Bool()
+	case 1002:
+		r.Erases = d.Bool()
 	default:
 		d.Unknown()
 	}

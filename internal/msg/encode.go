@@ -78,7 +78,8 @@ func appendRareFields(b []byte, r *Record) []byte {
 	for i := range r.Views {
 		b = AppendHeaderField(b, 40, &r.Views[i])
 	}
-	return AppendBoolField(b, 1001, r.Dated)
+	b = AppendBoolField(b, 1001, r.Dated)
+	return AppendBoolField(b, 1002, r.Erases)
 }
 
 // AppendMessage appends the fields of a message.

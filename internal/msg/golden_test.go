@@ -125,6 +125,7 @@ func goldenWorkflows(account Ref) []goldenRecord {
 		{"views", &Record{Kind: RecordViews, Index: 34, Instance: account, Workflow: &Workflow{Run: 19, Attributes: []Header{{Name: "stage", Value: `"paid"`}}},
 			Views: []Header{{Name: "feed/export", Value: `{"name":"export","open":34}`}, {Name: "declared/carts"}}}},
 		{"dated", &Record{Kind: RecordStep, Index: 35, Time: 5, Instance: account, Dated: true}},
+		{"erases", &Record{Kind: RecordStep, Index: 36, Time: 5, Instance: account, Erases: true}},
 		{"workflow-carried", &Record{Kind: RecordStep, Index: 31, Instance: account,
 			Changes: []Change{{Kind: ChangeCarry, Field: CarriedField, Key: "page", Offset: 200}}}},
 	}

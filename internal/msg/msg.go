@@ -467,6 +467,7 @@ type Record struct {
 	Decided     InvocationID // the event that was committed or aborted at the instance
 	Views       []Header     // settings of views, as JSON; an empty value deletes one
 	Dated       bool         // the retention of the signals in the inbox of the instance begins no earlier than Time
+	Erases      bool         // the data that the record deletes must also leave all files
 }
 
 // AttemptCount is the number of attempts of an input. Count 0 deletes the entry.
@@ -759,6 +760,7 @@ type Outcome struct {
 	Stop     []StepNumber // activities to stop; the steps of an entity count from 1 in each turn
 	Reader   uint8        // the oldest format whose programs understand what the turn stores; 0 means any
 	Novel    bool         // the turn is stored only if all nodes have ReaderAnnounced
+	Erases   bool         // see Record
 
 	// Replies that are later than the turn of their input.
 	Later   bool // the input gets no reply now: the program stores its ReplyTo and replies in a later turn of any instance

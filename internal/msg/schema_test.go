@@ -205,10 +205,12 @@ func TestSchemaReaderRefusesUnknownStatements(t *testing.T) {
 // shown are fields that no decision depends on: a reader may skip them. Without the input of a
 // step it compares hashes alone, which lets no other step pass. A reader that skips dated lets no
 // signal expire. Without gave_way a run asks its queue as a new one does, and without awaits_finish a deadlock stays.
+// Without erases, deleted data stays in files until an ordinary compaction.
 var shown = map[protoreflect.FullName]bool{
 	"holdfast.log.v1.Entry.awaits_signals": true,
 	"holdfast.log.v1.Entry.awaits_finish":  true,
 	"holdfast.log.v1.Record.dated":         true,
+	"holdfast.log.v1.Record.erases":        true,
 	"holdfast.log.v1.Workflow.gave_way":    true,
 	"holdfast.log.v1.Step.input":           true,
 	"holdfast.log.v1.Step.input_bytes":     true,
