@@ -77,7 +77,7 @@ var variants = []struct {
 			"name: shop-mailers", "name: shop-big-pdfs", "--pool=Big_PDFs", "--server=https://shop:7070", "--slots=2", "--slots=16", "replicas: 0",
 			"--shutdown-timeout=600s", "GracePeriodSeconds: 615", `secretName: "t"`, `holdfast_pool_demand{pool="mailers"}`, "spec:\n  selector:\n    matchLabels: {\"app.kubernetes.io/component\":\"big-pdfs\"",
 		}, []string{"holdfast.io/idle"}},
-	{"no-user", "insecure=true,podSecurityContext.runAsUser=,podSecurityContext.fsGroup=null", 1, []string{"runAsNonRoot"}, []string{"runAsUser", "fsGroup"}},
+	{"no-user", "insecure=true,podSecurityContext.runAsUser=,podSecurityContext.fsGroup=null", 1, []string{"runAsNonRoot"}, []string{"runAsUser", `"fsGroup"`}},
 	{"own-user", "insecure=true,pools.a.slots=1,podSecurityContext.runAsUser=1000900000,podSecurityContext.fsGroup=7,podAnnotations.a=1,serviceAccountName=own," +
 		"priorityClassName=system-cluster-critical", 2, []string{`"runAsUser":1000900000`, `"a": "1"`, `serviceAccountName: "own"`, "priorityClassName"}, []string{"65532"}},
 	{"no-user", "insecure=true,pools.a.slots=1,podSecurityContext.runAsUser=null,podSecurityContext.fsGroup=null", 2, nil, []string{"runAsUser", `"fsGroup"`}},
