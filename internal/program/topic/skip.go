@@ -62,13 +62,12 @@ func (t *turn) handleSkip(by *Subscriber) error {
 		t.outcome.Err = msg.Errorf(msg.CodeConflict, "subscription %q has no event that has failed: there is nothing to skip", by.Name)
 	default:
 		before := s.Position
-		t.skip(by.Name, &s)
-		switch {
-		case t.outcome.Err != nil:
-			return nil
-		case before.isAskedToWait(): // the pause is for the URL, and not for the event
+		if t.skip(by.Name, &s); t.outcome.Err != nil {
+			break
+		}
+		if before.isAskedToWait() { // the pause is for the URL, and not for the event
 			s.Ticket = before.Ticket
-		default:
+		} else {
 			err = t.advance(by.Name, &s)
 		}
 		t.store(by.Name, &s)
