@@ -1,7 +1,9 @@
 package holdfast
 
 import (
+	"encoding/json"
 	"fmt"
+	"time"
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/program/service/publish"
@@ -50,6 +52,28 @@ func (p Topic[T]) Submit(c *ClientContext, key string, value T, opts ...CallOpti
 		return received(err)
 	}
 	_, err = c.invoke(r)
+	return err
+}
+
+// Erase removes the events with a key from the topic, of any type, and returns their number. Subscriptions and sinks
+// that are behind pass over them, and their dead letters are discarded. Later events with the key are not affected.
+// It needs the role operate. After an error, call it again.
+func (p Topic[T]) Erase(c *ClientContext, key string, opts ...CallOption) (int, error) {
+	reply, err := c.invoke(withOptions(client.Request{Operation: client.EraseEvents, Kind: p.name, Key: key}, opts))
+	if err != nil {
+		return 0, err
+	}
+	var shown struct{ Erased int }
+	if err := json.Unmarshal(reply.Body, &shown); err != nil {
+		return 0, fmt.Errorf("decode the reply to an erasure in topic %s: %w", p.name, err)
+	}
+	return shown.Erased, nil
+}
+
+// SetMaxAge makes the topic erase each event that it has kept for a time: at least a second, or 0 for no limit.
+// An event stays longer while a subscription or a sink needs it. The setting is durable, and needs the role operate.
+func (p Topic[T]) SetMaxAge(c *ClientContext, age time.Duration) error {
+	_, err := c.invoke(client.Request{Operation: client.SetTopic, Kind: p.name, Body: fmt.Appendf(nil, `{"max_age":%q}`, age)})
 	return err
 }
 

@@ -104,7 +104,7 @@ func (v View[O, V]) Page(c *ClientContext, group string, span Span[O]) (Page[O, 
 	if span.Limit == 0 {
 		span.Limit = findPageFirst
 	}
-	if err := v.query(c, client.Find, group, span, &shown); err != nil {
+	if err := v.query(c, client.Find, group, span, false, &shown); err != nil {
 		return Page[O, V]{}, err
 	}
 	page := Page[O, V]{Rows: make([]Row[O, V], len(shown.Rows)), Next: shown.Next}
@@ -125,14 +125,30 @@ func (v View[O, V]) Page(c *ClientContext, group string, span Span[O]) (Page[O, 
 // Count returns the number of rows that [View.Find] would yield, and has its errors. It reads those rows, so a limit makes it quick.
 func (v View[O, V]) Count(c *ClientContext, group string, span Span[O]) (int, error) {
 	var shown struct{ Count int }
-	err := v.query(c, client.Count, group, span, &shown)
+	err := v.query(c, client.Count, group, span, false, &shown)
 	return shown.Count, err
 }
 
+// Sum returns the sum of the orders of the rows that [View.Find] would yield. The server reads those rows, in
+// constant memory. A sum of integers is exact, and one of floats is rounded only at the end.
+//
+// Errors: those of [View.Find]; [ErrInvalidArgument] if O is no number, or too small for the sum.
+func (v View[O, V]) Sum(c *ClientContext, group string, span Span[O]) (O, error) {
+	var shown struct{ Sum json.RawMessage }
+	var sum, zero O
+	if err := v.query(c, client.Count, group, span, true, &shown); err != nil {
+		return zero, err
+	}
+	if service.DecodeOrder(shown.Sum, &sum) != nil {
+		return zero, ErrInvalidArgument.Withf("the sum %s of view %s overflows %T: use a larger type, or a smaller span", shown.Sum, v.declaration.Name, sum)
+	}
+	return sum, nil
+}
+
 // query makes a request about a span and decodes the JSON of its reply.
-func (v View[O, V]) query(c *ClientContext, op client.Operation, group string, span Span[O], into any) error {
+func (v View[O, V]) query(c *ClientContext, op client.Operation, group string, span Span[O], sum bool, into any) error {
 	name := v.declaration.Name
-	body, err := span.encode()
+	body, err := span.encode(sum)
 	if err != nil {
 		return ErrInvalidArgument.Withf("view %s: %v", name, err)
 	}
@@ -146,7 +162,7 @@ func (v View[O, V]) query(c *ClientContext, op client.Operation, group string, s
 	return nil
 }
 
-func (s *Span[O]) encode() ([]byte, error) {
+func (s *Span[O]) encode(sum bool) ([]byte, error) {
 	if s.Limit < 0 {
 		return nil, fmt.Errorf("the limit is %d: want 0 or more", s.Limit)
 	}
@@ -163,5 +179,5 @@ func (s *Span[O]) encode() ([]byte, error) {
 			return nil, fmt.Errorf("the bound %.40q is no UTF-8: the highest character is \\U0010FFFF", *bounds[n])
 		}
 	}
-	return json.Marshal(client.Search{From: bounds[0], Before: bounds[1], Reverse: s.Reverse, Limit: s.Limit, After: s.After, Stale: s.Stale})
+	return json.Marshal(client.Search{From: bounds[0], Before: bounds[1], Reverse: s.Reverse, Limit: s.Limit, After: s.After, Stale: s.Stale, Sum: sum})
 }

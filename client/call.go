@@ -55,6 +55,9 @@ func translate(r Request) (*call, error) {
 		to.method, to.path, to.body = http.MethodPost, "/v1/query", r.Body
 		return to, nil
 	}
+	if operation == EraseEvents || operation == SetTopic {
+		return to, to.changeTopic(r)
+	}
 	if operation == Publish {
 		return to, to.publish(r)
 	}

@@ -73,7 +73,7 @@ func (o Operation) Changes() bool {
 	case Call, Submit, Delete, Raise, Start, Signal, Cancel, Terminate, Pause, Resume, Accept, Restart, Resolve, Reject,
 		PutSchedule, DeleteSchedule, Backfill, DropTimes:
 		return true
-	case SetQueueLimits, ResetQueueLimits, Publish:
+	case SetQueueLimits, ResetQueueLimits, Publish, EraseEvents, SetTopic:
 		return true
 	}
 	return false

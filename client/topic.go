@@ -2,6 +2,7 @@ package client
 
 import (
 	"encoding/hex"
+	"net/http"
 	"net/url"
 	"time"
 
@@ -38,4 +39,26 @@ func (to *call) publish(r Request) error {
 		to.header.Set("Ce-Subject", url.PathEscape(r.Key))
 	}
 	return to.setBody(r)
+}
+
+// Operations on the topic Kind that need the role operate. Changes are durable when Invoke returns.
+const (
+	EraseEvents Operation = "erase_events" // erases the events whose subject is Key; returns {"erased":N,"dead_letters":N}
+	SetTopic    Operation = "set_topic"    // stores Body, {"max_age":"30d"}; no body
+)
+
+func (to *call) changeTopic(r Request) error {
+	if err := checkSegment("topic", r.Kind); err != nil {
+		return err
+	}
+	path := "/v1/topics/" + url.PathEscape(r.Kind)
+	to.changes = true
+	err := to.setBody(r)
+	if r.Operation == SetTopic {
+		to.method, to.path = http.MethodPut, path+"/settings"
+	} else {
+		to.method, to.path = http.MethodDelete, path+"/events"
+		to.setQuery(url.Values{"subject": {r.Key}})
+	}
+	return err
 }

@@ -15,7 +15,7 @@ import (
 // Operations on views: Kind is the name of the view, Key the group, and Body a [Search] as JSON, or empty.
 const (
 	Find  Operation = "find"  // returns {"rows":[{"group","order","kind","key","entry","value","cursor"}],"next":"…"}
-	Count Operation = "count" // returns {"count":N}
+	Count Operation = "count" // returns {"count":N}, and with Search.Sum {"count":N,"sum":S}
 )
 
 // Search chooses rows of a group. A bound is a number, a time in RFC 3339 or a string, as the view is ordered.
@@ -26,6 +26,7 @@ type Search struct {
 	Limit   int     `json:"limit,omitempty"`   // rows in a page: default 100, at most 1,000; a count ends at it, by default never
 	After   string  `json:"after,omitempty"`   // the cursor of a row, or next of the previous page
 	Stale   bool    `json:"stale,omitempty"`   // answer during a rebuild, too: rows may be old or missing
+	Sum     bool    `json:"sum,omitempty"`     // Count also adds the orders, which must be numbers
 }
 
 // SearchOf returns the Search of a Find or Count request. Request.After and Request.Limit are its defaults.
@@ -59,7 +60,7 @@ func (to *call) search(r Request) error {
 			query.Set(name, *bound)
 		}
 	}
-	for name, isSet := range map[string]bool{"reverse": s.Reverse, "stale": s.Stale, "count": r.Operation == Count} {
+	for name, isSet := range map[string]bool{"reverse": s.Reverse, "stale": s.Stale, "count": r.Operation == Count, "sum": s.Sum && r.Operation == Count} {
 		if isSet {
 			query.Set(name, "true")
 		}

@@ -69,3 +69,21 @@ func TestTurnShowsEventsAndFailsForInvalidOnes(t *testing.T) {
 		}
 	}
 }
+
+func TestEventsAreErasedByKeyAndByAge(t *testing.T) {
+	holdfasttest.Run(t, holdfast.NewApp("shop", ringUp.Handle(ringUpSale)), func(w *holdfasttest.World) {
+		recent := holdfast.NewTopic[int]("recent")
+		w.Do(func(c *holdfast.ClientContext) {
+			c = w.UntilAnswered(c)
+			err := errors.Join(recent.SetMaxAge(c, time.Minute), recent.Submit(c, "", 0), sales.Submit(c, "ada", 1), sales.Submit(c, "bob", 2))
+			erased, eraseErr := sales.Erase(c, "ada")
+			if err := errors.Join(err, eraseErr, sales.Submit(c, "ada", 3)); err != nil || erased != 1 {
+				w.Fatalf("got %d erased events and error %v, want 1", erased, err)
+			}
+		})
+		w.Eventually("only the other events stay", func(s holdfasttest.State) bool {
+			kept := holdfasttest.Published(s, sales)
+			return len(kept) == 2 && kept[0].Value == 2 && kept[1].Value == 3 && len(holdfasttest.Published(s, recent)) == 0
+		})
+	}, holdfasttest.AllFaults(), holdfasttest.Seeds(4))
+}

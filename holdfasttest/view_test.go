@@ -1,7 +1,10 @@
 package holdfasttest_test
 
 import (
+	"errors"
 	"fmt"
+	"math"
+	"strings"
 	"testing"
 
 	"github.com/holdfast-io/holdfast"
@@ -83,4 +86,32 @@ func TestWorldFindsIndexThatHasChangedWithoutItsVersion(t *testing.T) {
 	r := recorded(t, seatingApp(1, func() int { return 1 }), func(w *holdfasttest.World) { seatAda(w, false) },
 		holdfasttest.Upgrades(seatingApp(1, func() int { return 2 })))
 	wants(t, r.failure, "view tables-of differs from the states", "without a new version")
+}
+
+func TestSumIsExactOrAnError(t *testing.T) {
+	debts, owed, named := holdfast.NewEntity[int64]("debt"), holdfast.NewView[int64, int]("owed"), holdfast.NewView[string, int]("named")
+	owe := holdfast.NewUpdate[int64, int](debts, "owe")
+	app := holdfast.NewApp("bank", owe.Handle(func(ctx *holdfast.UpdateContext[int64], n int64) (int, error) { ctx.State = n; return 0, nil }),
+		holdfast.Index(debts, owed, 1, func(_ string, n int64, rows *holdfast.Rows[int64, int]) { rows.Add("acme", n, 0) }),
+		holdfast.Index(debts, named, 1, func(string, int64, *holdfast.Rows[string, int]) {}))
+	holdfasttest.Run(t, app, func(w *holdfasttest.World) {
+		check := func(c *holdfast.ClientContext) {
+			for n, span := range []holdfast.Span[int64]{{}, {Limit: 2}, {Before: new(int64(-5))}, {From: new(int64(0))}} {
+				want := []string{"9223372036854775805 <nil>", "-2 <nil>", "0 <nil>", "overflows int64"}[n]
+				if got := fmt.Sprint(owed.Sum(c, "acme", span)); !strings.Contains(got, want) {
+					w.Fatalf("got %s, want %s", got, want)
+				}
+			}
+			if _, err := named.Sum(c, "acme", holdfast.Span[string]{}); !errors.Is(err, holdfast.ErrInvalidArgument) {
+				w.Fatalf("got error %v for a sum of strings, want a refusal", err)
+			}
+		}
+		w.Do(func(c *holdfast.ClientContext) {
+			for _, n := range []int64{math.MaxInt64, 3, -5} {
+				_, _ = owe.Call(w.UntilAnswered(c), fmt.Sprint(n), n) // the sums show a failure
+			}
+			check(w.UntilAnswered(c))
+		})
+		w.Finally("a check gets the same sums", func(s holdfasttest.State) bool { check(s.ClientContext); return true })
+	}, holdfasttest.Nodes(2), holdfasttest.AllFaults(), holdfasttest.Seeds(3))
 }

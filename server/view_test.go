@@ -118,6 +118,9 @@ func checkSearches(t *testing.T, nodes ...*runningServer) {
 					t.Errorf("%+v: got %v", search, got)
 				}
 			}
+			if sum, err := scoreView.Sum(c, group, holdfast.Span[int64]{}); sum != 125 || err != nil {
+				t.Errorf("got the sum %d and error %v, want 125", sum, err)
+			}
 		}
 		_ = remote.Conn().(io.Closer).Close()
 		s.expect("GET", "/v1/views/scores/"+url.PathEscape(group)+"?count=true&limit=4", "", 200, `{"count":4}`)

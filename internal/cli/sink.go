@@ -56,8 +56,7 @@ func (c *commands) sinkSkip() *cobra.Command {
 	of := cmd.Flags().String("topic", "", "NAME is the subscription of a URL to the topic with this `name`")
 	cmd.RunE = func(cmd *cobra.Command, arguments []string) error {
 		if *of != "" {
-			_, err := c.sendHTTP(cmd.Context(), httpRequest{method: http.MethodPost, path: pathOf("topics", *of, "subscriptions", arguments[0], "skip")})
-			return c.printDone(err, map[string]any{"name": arguments[0], "skipped": true})
+			return c.skipInTopic(cmd, []string{*of, arguments[0]})
 		}
 		_, err := printTable(c, cmd, httpRequest{method: http.MethodPost, path: pathOf("sinks", arguments[0], "skip")}, printSink)
 		return err

@@ -30,7 +30,7 @@ func (c *commands) view() *cobra.Command {
 	}
 	list := summaryCommand(c, "views", "List the views", printViews)
 	list.Use = "list"
-	cmd.AddCommand(list, c.findInView(), c.rebuildView(), c.setView(), c.deleteView(), &cobra.Command{
+	cmd.AddCommand(list, c.findInView(), c.countInView(), c.rebuildView(), c.setView(), c.deleteView(), &cobra.Command{
 		Use: "show NAME", Short: "Print a view with the progress of its rebuild, and its failures", Args: positional(1, "NAME"),
 		RunE: func(cmd *cobra.Command, arguments []string) error {
 			_, err := printTable(c, cmd, viewRequest(arguments[0]), printView)
@@ -154,31 +154,76 @@ func (c *commands) findInView() *cobra.Command {
 		Example: "  holdfast view find rooms-of ada\n  holdfast view find orders-of acme --from 2030-01-01 --reverse --limit 20\n" +
 			"  holdfast view find rooms-of ada --count",
 	}
-	p, flags := new(pages), cmd.Flags()
+	p := new(pages)
 	p.register(cmd)
+	addSpanFlags(cmd)
+	count := cmd.Flags().Bool("count", false, "print the number of rows; with --limit, at most that")
+	cmd.RunE = func(cmd *cobra.Command, arguments []string) error {
+		if *count {
+			return c.printTotal(cmd, arguments)
+		}
+		path, query, err := searchOf(cmd, arguments)
+		if err != nil {
+			return err
+		}
+		return withViewAdvice(c.printPages(cmd, rowList(path, query), p))
+	}
+	return cmd
+}
+
+func (c *commands) countInView() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "count NAME GROUP", Short: "Print the number of rows in a group, and the sum of their orders", Args: positional(2, "NAME", "GROUP"),
+		Example: "  holdfast view count past-due acme\n  holdfast view count past-due acme --from 10000 --sum",
+		RunE:    c.printTotal,
+	}
+	addSpanFlags(cmd)
+	cmd.Flags().Int("limit", 0, "only this `number` of rows, from the first (default: all)")
+	cmd.Flags().Bool("sum", false, "also print the sum of the orders, which must be numbers")
+	return cmd
+}
+
+func addSpanFlags(cmd *cobra.Command) {
+	flags := cmd.Flags()
 	flags.String("from", "", "only rows with this `order` or a higher one")
 	flags.String("before", "", "only rows below this `order`")
 	flags.Bool("reverse", false, "the highest order first; the bounds mean the same")
-	flags.Bool("stale", false, "during a rebuild, print the rows that there are")
-	count := flags.Bool("count", false, "print the number of rows; with --limit, at most that")
-	cmd.RunE = func(cmd *cobra.Command, arguments []string) error {
-		if err := view.CheckGroup(arguments[1]); err != nil {
-			return usagef("%v", err)
-		}
-		query, path := url.Values{}, pathOf("views", arguments[0], arguments[1])
-		for _, name := range []string{"from", "before", "reverse", "stale", "count", "limit", "after"} {
-			if flags.Changed(name) {
-				query.Set(name, flags.Lookup(name).Value.String())
-			}
-		}
-		if !*count {
-			return withViewAdvice(c.printPages(cmd, rowList(path, query), p))
-		}
-		_, err := printTable(c, cmd, httpRequest{method: http.MethodGet, path: path + "?" + query.Encode(), repeatable: true},
-			func(to io.Writer, total *views.Total) { fmt.Fprintln(to, total.Count) })
-		return withViewAdvice(err)
+	flags.Bool("stale", false, "during a rebuild, use the rows that there are")
+}
+
+// searchOf returns the request for the group and the flags of a command.
+func searchOf(cmd *cobra.Command, arguments []string) (path string, query url.Values, err error) {
+	if err := view.CheckGroup(arguments[1]); err != nil {
+		return "", nil, usagef("%v", err)
 	}
-	return cmd
+	return pathOf("views", arguments[0], arguments[1]), changedFlags(cmd, "from", "before", "reverse", "stale", "sum", "limit", "after"), nil
+}
+
+// changedFlags returns those of some flags that the user has set, as parameters.
+func changedFlags(cmd *cobra.Command, names ...string) url.Values {
+	query := url.Values{}
+	for _, name := range names {
+		if cmd.Flags().Changed(name) {
+			query.Set(name, cmd.Flags().Lookup(name).Value.String())
+		}
+	}
+	return query
+}
+
+func (c *commands) printTotal(cmd *cobra.Command, arguments []string) error {
+	path, query, err := searchOf(cmd, arguments)
+	if err != nil {
+		return err
+	}
+	query.Set("count", "true")
+	_, err = printTable(c, cmd, httpRequest{method: http.MethodGet, path: path + "?" + query.Encode(), repeatable: true}, func(to io.Writer, total *views.Total) {
+		if total.Sum == nil {
+			fmt.Fprintln(to, total.Count)
+			return
+		}
+		printPairs(to, "count", total.Count, "sum", string(total.Sum))
+	})
+	return withViewAdvice(err)
 }
 
 // withViewAdvice replaces the hint to start a server if that has answered about a view.

@@ -207,6 +207,7 @@ func TestViewsAndProjectionOfCloudstatesGuideSurviveTheirServer(t *testing.T) {
 		c = serveChat(t, server.Config{DataDir: next()})
 		c.await("view list", `^VIEW.*\nrooms-of .* ready\nusers-in .* ready\n$`)
 		c.expect("view find rooms-of ada --reverse", `^ORDER.*\n40 .*Green.*\n30 .*Chess.*\n$`)
+		c.expect("view count rooms-of ada --sum", `sum +70\n`)
 	}
 	c.store("Rooms", `id: "go" members {user: "ada"}`)
 	c.expect("view find rooms-of ada --count", `^3\n`)

@@ -60,6 +60,9 @@ var actions = map[string]planner{
 
 	"pause-connection":  onConnection("pause", plan{Command: "Pause %s", done: "Paused %s", Effect: "It keeps its position until it is resumed. Records that are on their way still arrive."}),
 	"resume-connection": onConnection("resume", plan{Command: "Resume %s", done: "Resumed %s", Effect: "It continues at its position."}),
+	"erase-events":      eraseEvents,
+	"set-age":           setAge,
+	"skip-event":        skipEvent,
 	"seek":              seek,
 	"skip-refused":      onConnection("skip", plan{Command: "Skip the refused item of %s", done: "Skipped the refused item of %s", Harmful: true, Effect: "It becomes a dead letter, and the sink continues behind it."}),
 	"redeliver-record":  onLetters("redeliver", plan{Command: "Send %s again", done: "Sent %s again", Effect: "The present rule applies. A record that fails again gets a new id."}),

@@ -87,6 +87,8 @@ var screens = []screen{
 	{"queues", "queues", "Queues", (*visit).queues},
 	{"queues/*", "queue", "", (*visit).queue},
 	{"pools", "pools", "Pools", (*visit).pools},
+	{"topics", "topics", "Topics", (*visit).topics},
+	{"topics/*", "topic", "", (*visit).topic},
 	{"sources", "sources", "Sources and sinks", (*visit).sources},
 	{"sources/*", "source", "", (*visit).source},
 	{"sinks/*", "sink", "", (*visit).sink},

@@ -2,8 +2,10 @@ package console
 
 import (
 	"net/http"
+	"time"
 
 	"github.com/holdfast-io/holdfast/internal/api/views"
+	"github.com/holdfast-io/holdfast/internal/msg/view"
 )
 
 func (v *visit) views(p *page, _ []string) error {
@@ -15,10 +17,11 @@ func (v *visit) views(p *page, _ []string) error {
 // shownView is the data of the screen of one view.
 type shownView struct {
 	views.View
-	Page    *views.Rows `json:"page,omitempty"`  // of the group in the address
-	Problem *problem    `json:"error,omitempty"` // of that search
-	Request string      `json:"-"`
-	Kinds   kinds       `json:"-"`
+	Page    *views.Rows  `json:"page,omitempty"`  // of the group in the address
+	Total   *views.Total `json:"total,omitempty"` // of all its pages
+	Problem *problem     `json:"error,omitempty"` // of that search
+	Request string       `json:"-"`
+	Kinds   kinds        `json:"-"`
 }
 
 // view shows a view, and a page of the group in the parameter "group". Rows must not move while the user
@@ -34,8 +37,27 @@ func (v *visit) view(p *page, path []string) (err error) {
 	}
 	shown.Request = pass(v1("views", path[0], p.Query.Get("group")), p.Query, "from", "before", "reverse", "stale", "after")
 	err = v.api.get(set(shown.Request, "limit", rowsPerPage), &shown.Page)
+	if err == nil {
+		shown.Problem = problemOf(v.total(shown)) // the rows stay
+	}
 	if hasStatus(err, http.StatusBadRequest) || hasStatus(err, http.StatusServiceUnavailable) { // the form stays
 		shown.Problem, err = problemOf(err), nil
 	}
 	return err
+}
+
+// totalTimeout limits the count of a group, so that a huge one does not hold back its rows.
+const totalTimeout = 5 * time.Second
+
+// total counts the rows of all pages, and adds their orders if those are numbers.
+func (v *visit) total(shown *shownView) error {
+	address := set(shown.Request, "after", "", "count", true)
+	if len(shown.Indexes) > 0 && shown.Indexes[0].Order == view.TypeNumber {
+		address = set(address, "sum", true)
+	}
+	err := v.api.read(call{method: http.MethodGet, address: address, header: http.Header{"Request-Timeout": {totalTimeout.String()}}}, &shown.Total)
+	if err != nil {
+		return refuse(problemOf(err).Status, "the rows were not counted: %v; use holdfast view count", err)
+	}
+	return nil
 }

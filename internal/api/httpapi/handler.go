@@ -186,6 +186,9 @@ func (h *Handler) serve(w http.ResponseWriter, r *http.Request) (Route, int) {
 	if rest, ok := strings.CutPrefix(path, "/v1/events/"); ok {
 		return RouteEvent, h.serveEvent(w, r, cutPath(rest))
 	}
+	if path == "/v1/topics" {
+		return RouteTopic, h.listTopics(w, r)
+	}
 	if rest, ok := strings.CutPrefix(path, "/v1/topics/"); ok {
 		return RouteTopic, h.serveTopic(w, r, cutPath(rest))
 	}

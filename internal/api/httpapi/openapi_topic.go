@@ -27,8 +27,19 @@ func addTopics(paths object) {
 		"get":    serverOperation("topic", "Describe a topic", object{"200": jsonResponse("The topic and its subscriptions", reference("Topic"))}, name),
 		"delete": serverOperation("deleteTopic", "Delete the events of a topic; its subscriptions stay", done, name),
 	}
-	paths["/v1/topics/{topic}/events"] = object{"get": serverOperation("topicEvents", "Read the events that a topic keeps",
-		object{"200": jsonResponse("A page of CloudEvents; next is the parameter from of the next page", reference("EventPage"))}, name, from)}
+	limit, erased := queryParameter("limit", object{"type": "integer", "minimum": 1, "maximum": topic.BatchEventsMax}), queryParameter("subject", text)
+	erased["required"] = true
+	paths["/v1/topics"] = object{"get": serverOperation("topics", "List the topics",
+		object{"200": jsonResponse("A page of topics; next is the parameter after of the next page", reference("TopicPage"))}, queryParameter("after", object{"type": "string"}), limit)}
+	paths["/v1/topics/{topic}/events"] = object{
+		"get": serverOperation("topicEvents", "Read the events that a topic keeps",
+			object{"200": jsonResponse("A page of CloudEvents; next is the parameter from of the next page", reference("EventPage"))}, name, from, queryParameter("subject", text), limit),
+		"delete": serverOperation("eraseEvents", "Erase the events of a subject, with their dead letters",
+			object{"200": jsonResponse("The erasure is durable", reference("ErasedEvents"))}, name, erased, parameterRef("IdempotencyKey")),
+	}
+	paths["/v1/topics/{topic}/settings"] = object{"put": withBody(serverOperation("setTopic", "Set the largest age of the events of a topic", done, name),
+		"max_age is a duration such as 30d, or 0 for no limit",
+		jsonContent(object{"type": "object", "required": []string{"max_age"}, "additionalProperties": false, "properties": object{"max_age": text}}))}
 	paths["/v1/topics/{topic}/subscriptions/{name}/skip"] = object{"post": serverOperation("skipInSubscription",
 		"Make a dead letter of the event that a URL does not take", done, name, pathParameter("name"))}
 	paths["/v1/topics/{topic}/subscriptions/{name}"] = object{

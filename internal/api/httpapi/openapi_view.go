@@ -26,7 +26,8 @@ func addViews(paths object) {
 				described(queryParameter("limit", object{"type": "integer", "minimum": 1, "maximum": math.MaxInt32, "default": views.LimitDefault}),
 					"A page has at most 1,000 rows; a count has no limit by default"),
 				described(queryParameter("after", object{"type": "string", "format": "row-cursor"}), "The member next of the previous page, or the cursor of a row"),
-				flag("stale", "Answer during a rebuild, too"), flag("count", "Return the number of rows"), parameterRef("RequestTimeout"))...)
+				flag("stale", "Answer during a rebuild, too"), flag("count", "Return the number of rows"),
+				flag("sum", "Return the number of rows and the sum of their orders, which must be numbers"), parameterRef("RequestTimeout"))...)
 	}
 	paths["/v1/views/{view}/{group}"] = object{"get": search("findInView", "Return or count the rows of a group", name, group)}
 	paths["/v1/views/{view}/rebuild"] = object{

@@ -40,6 +40,8 @@ var schemaNames = map[reflect.Type]string{
 	reflect.TypeFor[answer.LockPage]():                        "LockPage",
 	reflect.TypeFor[answer.DeadLetterPage]():                  "DeadLetterPage",
 	reflect.TypeFor[answer.Caller]():                          "Caller",
+	reflect.TypeFor[answer.TopicPage]():                       "TopicPage",
+	reflect.TypeFor[answer.ErasedEvents]():                    "ErasedEvents",
 	reflect.TypeFor[answer.Topic]():                           "Topic",
 	reflect.TypeFor[answer.Queue]():                           "Queue",
 	reflect.TypeFor[answer.Queues]():                          "Queues",

@@ -21,10 +21,11 @@ import (
 // topicRequest is a request below /v1/topics/.
 type topicRequest struct {
 	*Handler
-	w    http.ResponseWriter
-	r    *http.Request
-	path segments
-	from *topic.Place // nil: the request has no ?from=
+	w     http.ResponseWriter
+	r     *http.Request
+	path  segments
+	query url.Values
+	from  *topic.Place // nil: the request has no ?from=
 }
 
 // topicRoute is a method of a path. Its function returns the JSON of the answer, or nothing.
@@ -38,7 +39,9 @@ var topicRoutes = []topicRoute{
 	{"", http.MethodGet, nil, (*topicRequest).describe},
 	{"", http.MethodPost, nil, (*topicRequest).publish},
 	{"", http.MethodDelete, nil, (*topicRequest).delete},
-	{"/events", http.MethodGet, []string{"from"}, (*topicRequest).read},
+	{"/events", http.MethodGet, []string{"from", "subject", "limit"}, (*topicRequest).read},
+	{"/events", http.MethodDelete, []string{"subject"}, (*topicRequest).erase},
+	{"/settings", http.MethodPut, nil, (*topicRequest).set},
 	{"/subscriptions/", http.MethodPut, []string{"from"}, (*topicRequest).subscribe},
 	{"/subscriptions/", http.MethodDelete, nil, (*topicRequest).unsubscribe},
 	{"/subscriptions//skip", http.MethodPost, nil, (*topicRequest).skip},
@@ -69,6 +72,7 @@ func (t *topicRequest) serve(route topicRoute) int {
 	if err != nil {
 		return writeError(t.w, err)
 	}
+	t.query = values
 	if values.Has("from") {
 		number, err := strconv.ParseUint(values.Get("from"), 10, 64)
 		if err != nil {
@@ -79,7 +83,7 @@ func (t *topicRequest) serve(route topicRoute) int {
 	switch body, err := route.serve(t); {
 	case err != nil:
 		return writeError(t.w, err)
-	case route.method == http.MethodGet:
+	case route.method == http.MethodGet, route.below == "/events":
 		return writeJSON(t.w, http.StatusOK, body)
 	}
 	t.w.WriteHeader(http.StatusNoContent)
@@ -126,28 +130,26 @@ func (t *topicRequest) publish() ([]byte, *msg.Error) {
 	return t.call(topic.HandlerBatch, &topic.Batch{Events: events})
 }
 
-func (t *topicRequest) read() ([]byte, *msg.Error) {
-	if t.from == nil {
-		t.from = new(topic.Place)
-	}
-	body, err := t.call(topic.HandlerRead, t.from)
+func (t *topicRequest) erase() ([]byte, *msg.Error) {
+	return t.change(client.Request{Operation: client.EraseEvents, Key: t.query.Get("subject")})
+}
+
+func (t *topicRequest) set() ([]byte, *msg.Error) {
+	body, err := t.readBody(t.w, t.r)
 	if err != nil {
 		return nil, err
 	}
-	var batch topic.Batch
-	if err := codec.Decode("Batch", body, &batch); err != nil {
-		return nil, msg.Errorf(msg.CodeUnavailable, "%v: deploy one version to all nodes", err)
+	return t.change(client.Request{Operation: client.SetTopic, Body: body})
+}
+
+func (t *topicRequest) change(r client.Request) ([]byte, *msg.Error) {
+	r.Kind = t.path.text(0)
+	p := translate.Parsed{Request: r}
+	if err := t.parse(t.r, &p); err != nil {
+		return nil, err
 	}
-	page := answer.EventPage{Events: []json.RawMessage{}, Next: t.from.Number}
-	for _, e := range batch.Events {
-		e.Complete()
-		page.Events, page.Next = append(page.Events, e.Structured()), e.Number+1
-	}
-	text, failure := answer.Encode(page)
-	if failure != nil {
-		return nil, msg.Errorf(msg.CodeFailed, "%v", failure)
-	}
-	return text, nil
+	reply, err := translate.ExchangeTopic(t.r.Context(), t.door, &p, t.now)
+	return reply.Body, err
 }
 
 // receiverBytesMax bounds a receiver, which is stored again with each position.

@@ -15,7 +15,7 @@ import (
 
 // The parameters of a search, and those that may be empty: so may a string in an order.
 var (
-	searchParameters = []string{"from", "before", "reverse", "limit", "after", "stale", "count"}
+	searchParameters = []string{"from", "before", "reverse", "limit", "after", "stale", "count", "sum"}
 	searchTexts      = []string{"from", "before", "after"}
 )
 
@@ -68,17 +68,18 @@ func (h *Handler) search(r *http.Request, s views.Search) (json.RawMessage, *msg
 	reverse, badReverse := boolean(values, "reverse")
 	stale, badStale := boolean(values, "stale")
 	count, badCount := boolean(values, "count")
-	if err := cmp.Or(setPage(&page, values), badReverse, badStale, badCount); err != nil {
+	sum, badSum := boolean(values, "sum")
+	if err := cmp.Or(setPage(&page, values), badReverse, badStale, badCount, badSum); err != nil {
 		return nil, err
 	}
-	s.Reverse, s.Stale, s.After = reverse, stale, page.After
+	s.Reverse, s.Stale, s.Sum, s.After = reverse, stale, sum, page.After
 	s.Limit, _ = strconv.Atoi(values.Get("limit")) // setPage has checked it, but has cut it to a page
 	ctx, cancel, err := h.withRequestTimeout(r)
 	if err != nil {
 		return nil, err
 	}
 	defer cancel()
-	return h.views.Answer(ctx, s, count)
+	return h.views.Answer(ctx, s, count || sum)
 }
 
 // withRequestTimeout returns the context of a request, which ends at the deadline in its header.

@@ -86,6 +86,9 @@ func (c *conn) Invoke(ctx context.Context, r client.Request) (client.Reply, erro
 	if r.Operation == client.Find || r.Operation == client.Count {
 		return c.invokeSearch(ctx, r)
 	}
+	if r.Operation == client.EraseEvents || r.Operation == client.SetTopic {
+		return c.invokeTopic(ctx, r)
+	}
 	if r.Operation == client.SQL {
 		return client.Reply{}, clientError(msg.Invalid("SQL needs the HTTP interface: connect with client.HTTP"), false)
 	}

@@ -40,18 +40,22 @@ type Row struct {
 
 // Total is the answer to a count.
 type Total struct {
-	Count int `json:"count"`
+	Count int             `json:"count"`
+	Sum   json.RawMessage `json:"sum,omitempty"` // of the orders, if it was requested: a number
 }
 
 // Answer returns Rows, or with count a Total, as JSON.
 func (v *Views) Answer(ctx context.Context, s Search, count bool) (json.RawMessage, *msg.Error) {
 	var body any
 	var refusal *msg.Error
-	if count {
+	switch {
+	case count && s.Sum:
+		body, refusal = v.sum(ctx, s)
+	case count:
 		var total Total
 		total.Count, refusal = v.Count(ctx, s)
 		body = total
-	} else {
+	default:
 		body, refusal = v.Find(ctx, s)
 	}
 	if refusal != nil {

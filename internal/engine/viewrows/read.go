@@ -56,11 +56,17 @@ func (r *Reader) compare(a, b string) int {
 // Read returns the page. It may wait for storage, and may be called once.
 func (r *Reader) Read() (page view.Page, err error) {
 	size := 0
+	if r.query.Sum {
+		page.Sum = new(view.Sum)
+	}
 	err = r.merge(func(key string, value []byte) bool {
 		if page.More = r.query.IsFull(page.Count, size); page.More {
 			return false
 		}
 		page.Count, page.Last = page.Count+1, key[len(r.prefix):]
+		if page.Sum != nil && !page.Sum.AddRow(page.Last) {
+			page.Sum = nil
+		}
 		switch {
 		case r.query.Count:
 			return true

@@ -9,4 +9,5 @@
 //  1. The order of places is that of group, order, kind, key, source, and the order in which equal rows were added.
 //  2. A group is never empty. The empty group has a row for each source that could not be indexed.
 //  3. Merge returns no row before which a partition may have another one.
+//  4. The Sum of a page covers exactly the rows of its Count, or is nil.
 package view

@@ -124,11 +124,7 @@ func (o Order) String() string {
 	case TypeTime:
 		return time.Unix(int64(binary.BigEndian.Uint64(b[1:])^signBit), int64(binary.BigEndian.Uint32(b[9:]))).UTC().Format(time.RFC3339Nano)
 	case TypeNumber:
-		bits, rest := binary.BigEndian.Uint64(b[1:]), int64(int16(binary.BigEndian.Uint16(b[9:])^0x8000))
-		if bits&signBit == 0 {
-			bits = ^bits ^ signBit
-		}
-		switch near := math.Float64frombits(bits ^ signBit); {
+		switch near, rest := o.number(); {
 		case near != math.Trunc(near) || near < -signBit || near > 1<<64 || near == 1<<64 && rest == 0:
 			return strconv.FormatFloat(near, 'g', -1, 64)
 		case near < 0:
@@ -138,6 +134,16 @@ func (o Order) String() string {
 		}
 	}
 	return ""
+}
+
+// number returns the parts of an order of TypeNumber.
+func (o Order) number() (near float64, rest int64) {
+	b := []byte(o)
+	bits := binary.BigEndian.Uint64(b[1:])
+	if bits&signBit == 0 {
+		bits = ^bits ^ signBit
+	}
+	return math.Float64frombits(bits ^ signBit), int64(int16(binary.BigEndian.Uint16(b[9:]) ^ 0x8000))
 }
 
 // JSON returns a number, a string, or null.

@@ -21,6 +21,7 @@ type Query struct {
 	Reverse bool
 	Limit   int  // 0 means the most
 	Count   bool // the page has only Count, More and Last
+	Sum     bool // with Count: the page also has Sum
 	Stale   bool // the view may be rebuilding
 
 	// With Feed, the rows are those that the feed has sealed, and Open must be its Feed.Open. A Count without Open adds the open set.
@@ -38,6 +39,7 @@ type Found struct {
 type Page struct {
 	Rows    []Found
 	Count   int
+	Sum     *Sum   // of the orders; nil if one is no number, or a node is too old to add them
 	More    bool   // the span may have rows after Last
 	Last    string // place
 	Version string // of the indexes of the view
@@ -58,7 +60,8 @@ func (q *Query) Request(to msg.Partition) *msg.Request {
 	b = msg.AppendBoolField(b, 6, q.Count)
 	b = msg.AppendBoolField(b, 7, q.Stale)
 	b = msg.AppendStringField(b, 8, q.Feed)
-	return request(to, msg.OperationFind, msg.AppendUvarintField(b, 9, uint64(q.Open)))
+	b = msg.AppendUvarintField(b, 9, uint64(q.Open))
+	return request(to, msg.OperationFind, msg.AppendBoolField(b, 1000, q.Sum))
 }
 
 // DecodeQuery reads the payload of a request.
@@ -84,6 +87,8 @@ func DecodeQuery(b []byte) (q Query, err error) {
 			q.Feed = d.Text()
 		case 9:
 			q.Open = msg.Index(d.Uvarint())
+		case 1000:
+			q.Sum = d.Bool()
 		default:
 			d.Unknown()
 		}
@@ -101,6 +106,9 @@ func (p *Page) Encode() msg.Payload {
 		if b = msg.AppendStringElement(b, 5, r.Place); r.Value != nil {
 			b = msg.AppendBytesElement(b, 6, r.Value)
 		}
+	}
+	if p.Sum != nil {
+		b = msg.AppendStringField(b, 1000, p.Sum.encode())
 	}
 	return msg.Payload{Body: b}
 }
@@ -122,6 +130,8 @@ func DecodePage(b []byte) (p Page, err error) {
 			p.Rows = append(p.Rows, Found{Place: d.Text()})
 		case field == 6 && len(p.Rows) > 0:
 			p.Rows[len(p.Rows)-1].Value = d.View()
+		case field == 1000:
+			p.Sum = decodeSum(d.Text())
 		default:
 			d.Unknown()
 		}

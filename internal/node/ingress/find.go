@@ -53,8 +53,15 @@ func (g *gatherer) countOn(r *msg.Reply) bool {
 	if err != nil {
 		return false // mergePages reports it
 	}
-	if g.counted += page.Count; !page.More || q.Limit > 0 && g.counted >= q.Limit {
-		page.Count = g.counted
+	if g.counted != nil {
+		if page.Version != g.counted.Version && !q.Stale {
+			*r = msg.Reply{Err: msg.Errorf(msg.CodeUnavailable, "view %s has just changed: try again", q.View)}
+			return false
+		}
+		page.AddTotals(g.counted)
+	}
+	g.counted = &page
+	if !page.More || q.Limit > 0 && page.Count >= q.Limit {
 		r.Payload = page.Encode()
 		return false
 	}
@@ -67,7 +74,7 @@ func (g *gatherer) countOn(r *msg.Reply) bool {
 
 // mergePages merges the pages of all partitions. They must be of one version of the view, unless the query is for stale rows.
 func mergePages(q *view.Query, replies []msg.Reply) msg.Reply {
-	pages, count, differs := make([]view.Page, 0, len(replies)), 0, false
+	pages, all, differs := make([]view.Page, 0, len(replies)), view.Page{Sum: new(view.Sum)}, false
 	for p := range replies {
 		refusal := replies[p].Err
 		if refusal != nil && refusal.Code != msg.CodeNotFound {
@@ -78,7 +85,8 @@ func mergePages(q *view.Query, replies []msg.Reply) msg.Reply {
 			return msg.Reply{Err: msg.Errorf(msg.CodeUnavailable, "the page of partition %d cannot be read: %v; deploy the version to all nodes", p, err)}
 		}
 		if refusal == nil {
-			pages, count = append(pages, page), count+page.Count
+			pages = append(pages, page)
+			all.AddTotals(&page)
 		}
 		differs = differs || refusal != nil || page.Version != pages[0].Version
 	}
@@ -89,11 +97,10 @@ func mergePages(q *view.Query, replies []msg.Reply) msg.Reply {
 		return msg.Reply{Err: msg.Errorf(msg.CodeUnavailable,
 			"the partitions have different versions of view %s: finish the deployment, or repeat holdfast view set or delete", q.View)}
 	}
-	all := view.Page{Count: count}
 	if !q.Count {
 		all = view.Merge(q, pages)
 	} else if q.Limit > 0 {
-		all.Count = min(count, q.Limit)
+		all.Count, all.Sum = min(all.Count, q.Limit), nil
 	}
 	all.Version = pages[0].Version
 	return msg.Reply{Found: true, Payload: all.Encode()}

@@ -1,6 +1,7 @@
 package ingress_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -59,6 +60,27 @@ func TestCountGoesOnUntilItsEndOrItsLimit(t *testing.T) {
 		})
 		if err != nil || got.Count != c.want || requests != c.requests {
 			t.Errorf("%+v: got %d and %v after %d requests", c, got.Count, err, requests)
+		}
+	}
+}
+
+func TestSumCoversAllPartsOrIsMissing(t *testing.T) {
+	place := view.Key("g") + view.Key(string(view.Int(7))) + view.Key("kind") + view.Key("key") + view.Key("") + "\x00\x00"
+	for want, change := range map[string]func(*view.Page){
+		"63 <nil>":         func(*view.Page) {},
+		"<nil> <nil>":      func(p *view.Page) { p.Sum = nil }, // an older node
+		"has just changed": func(p *view.Page) { p.Version = "2" },
+	} {
+		page, err := findIn(t, view.Query{Count: true, Sum: true}, func(p msg.Partition, q view.Query) msg.Reply {
+			part := view.Page{Count: 1, Sum: new(view.Sum), More: len(q.From) < 2, Last: q.From}
+			part.Sum.AddRow(place)
+			if p == 1 && len(q.From) == 1 {
+				change(&part)
+			}
+			return msg.Reply{Payload: part.Encode()}
+		})
+		if got := fmt.Sprint(page.Sum, err); !strings.Contains(got, want) {
+			t.Errorf("got %s, want %s", got, want)
 		}
 	}
 }

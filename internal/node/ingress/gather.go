@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/base/invariant"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/view"
 )
 
 // gathering merges the replies of all partitions into one.
@@ -29,7 +30,7 @@ type gatherer struct {
 	keys      []string           // of the previous parts
 	workflows []*msg.Workflow
 	parked    []msg.Parked
-	counted   int // rows of a view
+	counted   *view.Page // the totals of a view so far
 }
 
 var _ msg.Waiter = (*gatherer)(nil)

@@ -20,6 +20,8 @@
 //  10. An outlet has a sink for each event that it has relayed. A topic takes the events of an export only while
 //     it has that export's sinks.
 //  11. The record that skips an event sends its dead letter. A redelivery ends with the receiver's acknowledgement, or with a new letter.
+//  12. An erased event leaves a gap in the numbers. No later turn delivers it, and the other events keep 1, 2 and 8.
+//  13. The largest age yields to 3. A topic that keeps an expired event says for which subscription.
 //
 // A topic is one entity, so it does not grow with the number of partitions.
 package topic

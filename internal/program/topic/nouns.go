@@ -1,6 +1,8 @@
 package topic
 
 import (
+	"time"
+
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/codec"
 )
@@ -15,6 +17,11 @@ type Root struct {
 	Deleted bool   // only the subscriptions are left: they get events that are published later
 	Paced   bool   // a source feeds it, so actors acknowledge some events
 	Export  string // id of the last export of an event log; see Export
+
+	Erasures uint64        // counts them, so that each has a record
+	AgeMax   time.Duration // of an event; 0: any
+	AgeSince msg.Time      // when the topic first had an AgeMax; it replaces a missing Event.Stored
+	Expiry   msg.Time      // of the reminder that erases old events; 0: each turn looks for them
 }
 
 // Fields implements codec.Noun.
@@ -25,6 +32,10 @@ func (r *Root) Fields(v *codec.Visitor) {
 	v.Bool(1000, &r.Deleted)
 	v.Bool(1001, &r.Paced)
 	v.Text(1002, &r.Export)
+	codec.Number(v, 1003, 64, &r.Erasures)
+	codec.Number(v, 1004, 64, &r.AgeMax)
+	v.Time(1005, &r.AgeSince)
+	v.Time(1006, &r.Expiry)
 }
 
 // Event is an event that a topic takes, keeps or delivers.
@@ -39,6 +50,7 @@ type Event struct {
 	Attributes   []msg.Header // of CloudEvents, without "ce-"; see Complete
 	Form         Form         // may be 0; see Data
 	Literals     []string     // names of the attributes that are numbers or bools in the JSON format
+	Stored       msg.Time     // the topic sets it; 0 up to release 0.3.0
 
 	// Of the record from which a source has made the event, for sinks.
 	Key    []byte       // empty: see recordKey
@@ -67,6 +79,7 @@ func (e *Event) Fields(v *codec.Visitor) {
 	v.Bool(1006, &e.EmptyKey)
 	v.Bool(1007, &e.NullKey)
 	v.Numbers(1008, &e.NullOthers)
+	v.Time(1009, &e.Stored)
 }
 
 // Batch has events that are published together.
@@ -96,6 +109,7 @@ type Position struct {
 	Failures uint32 // of the deliveries of that event
 	Problem  string // of the last one
 	Refused  bool   // the receiver does not have that event, and will not take it as it is
+	Erasing  bool   // the delivery with the Ticket may have a copy of an erased event
 }
 
 // Fields implements codec.Noun.
@@ -111,6 +125,7 @@ func (s *Subscription) Fields(v *codec.Visitor) {
 	v.Text(13, &s.Problem)
 	codec.Optional(v, 14, &s.Sink)
 	v.Bool(1000, &s.Refused)
+	v.Bool(1001, &s.Erasing)
 }
 
 // Subscriber names a subscription, to set or remove it. One that exists keeps its position.

@@ -30,17 +30,17 @@ const (
 
 // The handlers, with their input and output.
 const (
-	HandlerCreate      = "create"      // remote.Answer with Found
-	HandlerDelete      = "delete"      // remote.Answer with Found
-	HandlerPublish     = "publish"     // Event
-	HandlerBatch       = "batch"       // Batch
-	HandlerSubscribe   = "subscribe"   // Subscriber
-	HandlerUnsubscribe = "unsubscribe" // Subscriber
-	HandlerSkip        = "skip"        // Subscriber
-	HandlerAck         = "ack"         // Ack
-	HandlerKeyless     = "keyless"     // JSON; see handleKeyless
-	HandlerDescribe    = "describe"    // answer.Topic as JSON; reads
-	HandlerRead        = "read"        // Place: Batch; reads
+	HandlerCreate      = "create"               // remote.Answer with Found
+	HandlerDelete      = "delete"               // remote.Answer with Found
+	HandlerPublish     = "publish"              // Event
+	HandlerBatch       = "batch"                // Batch
+	HandlerSubscribe   = "subscribe"            // Subscriber
+	HandlerUnsubscribe = "unsubscribe"          // Subscriber
+	HandlerSkip        = "skip"                 // Subscriber
+	HandlerAck         = "ack"                  // Ack
+	HandlerKeyless     = publish.HandlerKeyless // JSON; see handleKeyless
+	HandlerDescribe    = "describe"             // answer.Topic as JSON; reads
+	HandlerRead        = "read"                 // Place: Batch; reads
 )
 
 var handlers = map[string]func(*turn) error{
@@ -56,6 +56,10 @@ var handlers = map[string]func(*turn) error{
 	HandlerKeyless:     (*turn).handleKeyless,
 	HandlerDescribe:    (*turn).handleDescribe,
 	HandlerRead:        decoding((*turn).handleRead),
+
+	publish.HandlerErase:  (*turn).handleErase,
+	publish.HandlerAge:    (*turn).handleAge,
+	publish.HandlerExpire: (*turn).handleExpire,
 
 	HandlerSinkSet:    decoding((*turn).handleSinkSet),
 	HandlerSinkDelete: decoding((*turn).handleSinkDelete),
@@ -77,6 +81,11 @@ func modeOf(handler string) msg.Mode {
 		return msg.ModeRead
 	}
 	return msg.ModeUpdate
+}
+
+// steers reports whether operators need a handler also while the disk or a queue is full.
+func steers(handler string) bool {
+	return strings.HasPrefix(handler, "sink-") && handler != HandlerSinkShow || handler == publish.HandlerErase || handler == publish.HandlerAge
 }
 
 func decoding[T any, P interface {
@@ -138,7 +147,7 @@ func (p *Program) serves(s *Subscription) bool {
 func (*Program) Describe() program.Description {
 	kind := msg.Kind{Name: Kind, Prompt: true}
 	for _, name := range slices.Sorted(maps.Keys(handlers)) {
-		kind.Handlers = append(kind.Handlers, msg.Handler{Name: name, Mode: modeOf(name), Steers: strings.HasPrefix(name, "sink-") && name != HandlerSinkShow})
+		kind.Handlers = append(kind.Handlers, msg.Handler{Name: name, Mode: modeOf(name), Steers: steers(name)})
 	}
 	return program.Description{App: "topics", Kinds: []msg.Kind{kind}, Activities: []program.Activity{{Name: ActivityWrite, Remote: true}, {Name: activityAgain, Remote: true}, {Name: Activity, Remote: true}}}
 }

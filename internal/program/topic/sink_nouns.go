@@ -122,5 +122,7 @@ func (w *write) Fields(v *codec.Visitor) {
 // encodedEvent is an Event as the topic keeps it. A turn need not decode it.
 type encodedEvent []byte
 
+func (e encodedEvent) isErased() bool { return len(e) == 0 }
+
 // Fields implements codec.Noun.
 func (e *encodedEvent) Fields(v *codec.Visitor) { v.Bytes(1, (*[]byte)(e)) }

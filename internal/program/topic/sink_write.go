@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -106,23 +107,29 @@ func (p *Program) write(ctx context.Context, w *write) (err error) {
 // write writes the events that the mark does not cover.
 func (to *writer) write(ctx context.Context, w *write, headerPrefix string) error {
 	covered, err := w.covered(to.mark)
-	if err != nil || covered == len(w.Events) {
+	if err != nil {
 		return err
 	}
-	records := make([]broker.Record, len(w.Events)-covered)
-	for n, encoded := range w.Events[covered:] {
+	records, indexes := make([]broker.Record, 0, len(w.Events)), make([]int, 0, len(w.Events))
+	for n, encoded := range w.Events {
+		if n < covered || encoded.isErased() {
+			continue
+		}
 		var e Event
 		if err := codec.Decode("Event", encoded, &e); err != nil {
 			return err
 		}
-		records[n] = w.record(&e, headerPrefix)
+		records, indexes = append(records, w.record(&e, headerPrefix)), append(indexes, n)
+	}
+	if len(records) == 0 {
+		return nil
 	}
 	if w.Output.ExactlyOnce {
 		to.mark = w.mark(len(w.Events))
 	}
 	err = to.Write(ctx, records, to.mark)
 	if refusal, ok := errors.AsType[*broker.RefusedError](err); ok {
-		refusal.Index += covered
+		refusal.Index = indexes[refusal.Index]
 	}
 	return err
 }
@@ -133,12 +140,13 @@ func (w *write) mark(count int) broker.Mark {
 }
 
 // covered returns the number of events that the broker has. Only an earlier batch from the same position can have
-// moved the mark beyond it. Any other mark was written by a server whose later data is lost.
+// moved the mark beyond it. Any other mark was written by a server whose later data is lost. After an erasure
+// among those events, their hash cannot be compared.
 func (w *write) covered(m broker.Mark) (int, error) {
 	if m.Next <= w.First || !strings.HasPrefix(m.Note, w.Incarnation+" ") || invariant.Mutated(invariant.IgnoreMark) {
 		return 0, nil
 	}
-	if count := m.Next - w.First; count <= uint64(len(w.Events)) && w.mark(int(count)) == m {
+	if count := m.Next - w.First; count <= uint64(len(w.Events)) && (w.mark(int(count)) == m || slices.ContainsFunc(w.Events[:count], encodedEvent.isErased)) {
 		return int(count), nil
 	}
 	return 0, errDiverged

@@ -38,3 +38,13 @@ func TestSinkThatIsSetAgainWaitsForTheWriteOfTheDeletedOne(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+// The answer to a write is lost, and one of its events is erased before the topic repeats it.
+func TestMarkCoversABatchWithAnErasedEvent(t *testing.T) {
+	w := write{Incarnation: "i", Events: []encodedEvent{{1}, {2}, {3}}}
+	mark := w.mark(2)
+	w.Events[0] = nil
+	if covered, err := w.covered(mark); covered != 2 || err != nil {
+		t.Errorf("got %d and error %v, want 2", covered, err)
+	}
+}

@@ -79,6 +79,10 @@ func (t *turn) handleSkip(by *Subscriber) error {
 func (t *turn) skip(name string, s *Subscription) {
 	var e Event
 	stored := t.event(s.Next)
+	if stored == nil { // an erased event gets no letter
+		s.Position = Position{Next: s.Next + 1}
+		return
+	}
 	if err := codec.Decode("Event", stored, &e); err != nil {
 		t.outcome.Err = msg.Errorf(msg.CodeFailed, "event %d cannot be read: %v", s.Next, err)
 		return

@@ -137,6 +137,7 @@ func (t *turn) newTicket(name string) string {
 func (t *turn) handleAck(a *Ack) error {
 	_, name, _ := strings.Cut(a.Ticket, " ")
 	s, found, err := t.subscription(name)
+	t.outcome.Erases, s.Erasing = s.Erasing, false
 	switch {
 	case err != nil || !found || s.Ticket != a.Ticket: // it was removed or moved
 		t.root.Deleted = t.root.Deleted || !t.State.Exists
@@ -195,6 +196,10 @@ func (t *turn) advance(name string, s *Subscription) error {
 	}
 	for s.Next, s.Ticket = max(s.Next, t.root.First), ""; s.Next < t.root.Next; s.Next++ {
 		encoded := t.event(s.Next)
+		if encoded == nil {
+			s.Position = Position{Next: s.Next} // the failures were those of the erased event
+			continue
+		}
 		if t.bytes > 0 && t.bytes+len(encoded) > turnBytesMax {
 			t.pause(name, s, 0)
 			return nil

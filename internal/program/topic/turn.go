@@ -1,6 +1,7 @@
 package topic
 
 import (
+	"errors"
 	"fmt"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -33,6 +34,7 @@ type turn struct {
 	fields  msg.Fields // without the changes of the turn
 
 	added         [][]byte            // the events of this turn, encoded
+	erased        map[uint64]bool     // the events that this turn has erased by their subject
 	moved         map[string]Position // of the subscriptions that this turn has changed
 	subscriptions int                 // their number after the turn
 	bytes         int                 // of the events that the turn has added or delivered
@@ -44,8 +46,11 @@ func (t *turn) change(kind msg.ChangeKind, field, key string, value []byte) {
 
 func eventKey(number uint64) string { return fmt.Sprintf("%016x", number) }
 
-// event returns an event that the topic keeps, encoded.
+// event returns an event that the topic keeps, encoded, or nil if it is erased.
 func (t *turn) event(number uint64) []byte {
+	if t.erased[number] {
+		return nil
+	}
 	if first := t.root.Next - uint64(len(t.added)); number >= first {
 		return t.added[number-first]
 	}
@@ -93,7 +98,7 @@ func (t *turn) handleBatch(b *Batch) error {
 		return err
 	}
 	for _, e := range b.Events {
-		e.Topic, e.Number = t.Message.Target.Key, t.root.Next
+		e.Topic, e.Number, e.Stored = t.Message.Target.Key, t.root.Next, t.Now
 		encoded := codec.Append(nil, &e)
 		t.change(msg.ChangePut, fieldEvents, eventKey(e.Number), encoded)
 		t.added, t.bytes = append(t.added, encoded), t.bytes+len(encoded)
@@ -115,11 +120,11 @@ func (t *turn) handleBatch(b *Batch) error {
 
 // finish writes the root into the outcome. It deletes a topic of which nothing is left.
 func (t *turn) finish() error {
-	if t.root.Deleted && t.subscriptions == 0 {
+	if t.root.Deleted && t.subscriptions == 0 && t.root.AgeMax == 0 {
 		t.outcome.Delete, t.outcome.Changes = t.State.Exists, nil
 		return nil
 	}
-	err := t.trim()
+	err := errors.Join(t.expire(), t.trim())
 	t.outcome.Root = new(payload(&t.root))
 	return err
 }
@@ -133,10 +138,17 @@ func (t *turn) trim() error {
 	}
 	_, needed, err := t.slowest()
 	for ; r.First < needed && keepsTooMuch(); r.First++ {
-		r.Bytes -= uint64(len(t.event(r.First)))
-		t.change(msg.ChangeRemove, fieldEvents, eventKey(r.First), nil)
+		t.drop(r.First)
 	}
 	return err
+}
+
+// drop deletes an event, unless it is erased.
+func (t *turn) drop(number uint64) {
+	if encoded := t.event(number); encoded != nil {
+		t.root.Bytes -= uint64(len(encoded))
+		t.change(msg.ChangeRemove, fieldEvents, eventKey(number), nil)
+	}
 }
 
 // slowest returns the subscription that needs the oldest event, and the number of that event. It
@@ -165,6 +177,9 @@ func (t *turn) handleRead(from *Place) error {
 	for n := max(from.Number, t.root.First); n < t.root.Next && len(page.Events) < BatchEventsMax && t.bytes < BatchBytesMax; n++ {
 		var e Event
 		encoded := t.event(n)
+		if encoded == nil {
+			continue
+		}
 		if err := codec.Decode("Event", encoded, &e); err != nil {
 			return err
 		}
@@ -191,6 +206,9 @@ func (t *turn) handleDescribe() error {
 		a.Subscriptions = append(a.Subscriptions, shown)
 		return nil
 	})
+	if err == nil {
+		err = t.describeRemoval(&a)
+	}
 	if err == nil {
 		t.outcome.Output.Body, err = answer.Encode(a)
 	}

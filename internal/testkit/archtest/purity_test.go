@@ -22,7 +22,7 @@ var (
 var pureImports = []string{
 	"bufio", "bytes", "cmp", "container/heap", "container/list", "container/ring", "crypto/sha256",
 	"encoding/base64", "encoding/binary", "encoding/hex", "encoding/json", "errors", "fmt", "hash",
-	"hash/crc32", "hash/fnv", "io", "iter", "maps", "math", "math/bits", "math/rand/v2", "slices", "sort",
+	"hash/crc32", "hash/fnv", "io", "iter", "maps", "math", "math/big", "math/bits", "math/rand/v2", "slices", "sort",
 	"strconv", "strings", "time", "unicode", "unicode/utf8",
 	"crypto/ed25519",                                                                  // its signatures are deterministic
 	modulePath + "/internal/node/marks", modulePath + "/internal/node/marks/suspects", // without the memory of marks

@@ -77,7 +77,7 @@ func TestViewsAndAttributesFindRuns(t *testing.T) {
 	s, escaped := serve(t, query.SQL(), withViews).indexed(52), url.QueryEscape(hostile)
 	s.open("/ui/views").has("1 failure").follow("parcels").isText().has("The view is ready.").has(hostile).follow("parcel/lost").has("It waits")
 	s.open("/ui/views/rooms-of?group=" + escaped).isText().has("The rooms of each user.").has("room/r49 entry " + hostile).lacks("room/r50").
-		follow("Next page").has("room/r51").lacks("room/r49").lacks("Next page")
+		follow("Next page").has("52 rows, whose orders have the sum 1326.").has("room/r51").lacks("room/r49").lacks("Next page")
 	s.open("/ui/views/rooms-of?group=ada&from=3&before=5&reverse=true").lacks("room/r5").lacks("room/r2").follow("room/r4").has("Seats")
 	s.open("/ui/views/rooms-of?group=..").has("No row matches")
 	s.open("/ui/views/rooms-of?group=ada&from=" + escaped).isText().has("is no number").has("Find")

@@ -1,0 +1,118 @@
+package translate
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"strconv"
+	"time"
+	"unicode/utf8"
+
+	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/base/days"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
+	"github.com/holdfast-io/holdfast/internal/program/service/publish"
+)
+
+// lettersAtOnce is the number of dead letters that an erasure requests at once. Each may have megabytes.
+const lettersAtOnce = 32
+
+// ExchangeTopic is Exchange for client.EraseEvents and client.SetTopic.
+func ExchangeTopic(ctx context.Context, d Door, p *Parsed, now func() time.Time) (client.Reply, *msg.Error) {
+	return changeTopic(ctx, func(ctx context.Context, r *msg.Request) msg.Reply { return do(ctx, d, r) }, p, now)
+}
+
+// invokeTopic is Invoke for those operations.
+func (c *conn) invokeTopic(ctx context.Context, r client.Request) (client.Reply, error) {
+	var unknown bool
+	answered, err := changeTopic(ctx, func(ctx context.Context, r *msg.Request) (reply msg.Reply) {
+		reply, unknown = c.send(ctx, r)
+		return reply
+	}, &Parsed{Request: r, Traceparent: client.Traceparent(ctx)}, c.retry.Now)
+	if err != nil {
+		return c.convertReply(ctx, &r, &msg.Request{Target: msg.Ref{Kind: r.Kind, Key: r.Key}}, &msg.Reply{Err: err}, unknown)
+	}
+	return answered, nil
+}
+
+func changeTopic(ctx context.Context, send sender, p *Parsed, now func() time.Time) (client.Reply, *msg.Error) {
+	if err := msg.ValidKey(p.Kind); err != nil {
+		return client.Reply{}, msg.Invalid("invalid name of a topic: %v", err)
+	}
+	call := *p
+	call.Operation, call.Kind, call.Key, call.Body, call.OneWay = client.Call, publish.Kind, p.Kind, nil, false
+	r, err := call.translate(now)
+	if err != nil {
+		return client.Reply{}, err
+	}
+	r.Hidden = true
+	if p.Operation == client.EraseEvents {
+		return eraseEvents(ctx, send, r, p.Key)
+	}
+	age, err := ageIn(p.Body)
+	if err != nil {
+		return client.Reply{}, err
+	}
+	r.Handler, r.Payload.Body = publish.HandlerAge, strconv.AppendInt(nil, int64(age), 10)
+	return client.Reply{}, send(ctx, r).Err
+}
+
+// ageIn returns the largest age in the settings of a topic.
+func ageIn(body []byte) (time.Duration, *msg.Error) {
+	var settings answer.TopicSettings
+	decoder := json.NewDecoder(bytes.NewReader(body))
+	decoder.DisallowUnknownFields()
+	if decoder.Decode(&settings) != nil || settings.MaxAge == "" {
+		return 0, msg.Invalid(`invalid settings of a topic: want JSON such as {"max_age":"30d"}, with "0" for no limit`)
+	}
+	age, err := days.Parse(settings.MaxAge)
+	if err != nil {
+		return 0, msg.Invalid("invalid largest age: %v", err)
+	}
+	if age != 0 && age < time.Second {
+		return 0, msg.Invalid("the largest age is %v: want at least 1s, or 0 for no limit", age)
+	}
+	return age, nil
+}
+
+// eraseEvents erases the events before their dead letters, so that the topic makes no further ones.
+func eraseEvents(ctx context.Context, send sender, r *msg.Request, subject string) (client.Reply, *msg.Error) {
+	if subject == "" || !utf8.ValidString(subject) {
+		return client.Reply{}, msg.Invalid("the subject is %.100q: name that of the events to erase, in UTF-8", subject)
+	}
+	topic := r.Target
+	r.Handler = publish.HandlerErase
+	r.Payload.Body, _ = json.Marshal(publish.Erasure{Subject: subject}) // a text has a JSON form
+	reply := send(ctx, r)
+	if reply.Err != nil {
+		return client.Reply{}, reply.Err
+	}
+	erased, _ := strconv.Atoi(string(reply.Payload.Body)) // the topic has written it
+	letters, err := discardLettersOf(ctx, send, topic, subject)
+	if err != nil {
+		return client.Reply{}, msg.Errorf(err.Code, "the events are erased, but not all their dead letters: %s; repeat the erasure", err.Message)
+	}
+	return encode(&answer.ErasedEvents{Erased: erased, DeadLetters: letters})
+}
+
+// discardLettersOf discards the dead letters that have an event of a subject, and returns their number.
+func discardLettersOf(ctx context.Context, send sender, topic msg.Ref, subject string) (count int, _ *msg.Error) {
+	for after := ""; ; { // each partition bounds its letters
+		page := send(ctx, &msg.Request{Operation: msg.OperationDeadLetters, After: after, Limit: lettersAtOnce})
+		if page.Err != nil || len(page.DeadLetters) == 0 {
+			return count, page.Err
+		}
+		for n := range page.DeadLetters {
+			d := &page.DeadLetters[n]
+			after = d.Place()
+			if publish.SubjectOf(&d.Message, topic) != subject {
+				continue
+			}
+			if err := send(ctx, &msg.Request{Operation: msg.OperationDiscard, Invocation: d.ID}).Err; err != nil && err.Code != msg.CodeNotFound {
+				return count, err
+			}
+			count++
+		}
+	}
+}

@@ -1,0 +1,160 @@
+package cli
+
+import (
+	"bufio"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
+)
+
+// This file has the commands that change a topic.
+
+func (c *commands) publishInTopic() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "publish NAME JSON", Short: "Add an event to a topic", Args: positional(2, "NAME", "JSON"),
+		Example: `  holdfast topic publish paid '{"Cents":500}' --subject ada`,
+	}
+	r := client.Request{Operation: client.Publish}
+	cmd.Flags().StringVar(&r.Key, "subject", "", "`key` of the event")
+	cmd.Flags().StringVar(&r.Handler, "type", "", "`type` of the event (default: the name of the topic)")
+	cmd.Flags().StringVar(&r.IdempotencyKey, "idempotency-key", "", "a repeat with this `key` has no effect")
+	cmd.RunE = func(cmd *cobra.Command, arguments []string) error {
+		body, err := c.input(arguments[1:])
+		if err != nil {
+			return err
+		}
+		r.Kind, r.Handler, r.Body = arguments[0], cmp.Or(r.Handler, arguments[0]), body
+		_, err = c.invoke(cmd.Context(), r)
+		return c.printDone(err, map[string]any{"name": r.Kind, "published": true})
+	}
+	return cmd
+}
+
+func (c *commands) eraseInTopic() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "erase NAME", Short: "Erase the events of a subject, with their dead letters", Args: positional(1, "NAME"),
+		Long: "Erase the events of a subject, with their dead letters. Subscriptions and sinks that are behind pass over them.\n" +
+			"Receivers keep the events that they have.",
+		Example: "  holdfast topic erase paid --subject ada --yes",
+	}
+	subject := cmd.Flags().String("subject", "", "`key` of the events")
+	cmd.Flags().Bool("yes", false, "do not ask; a script needs it")
+	cmd.RunE = func(cmd *cobra.Command, arguments []string) error {
+		if *subject == "" {
+			return usagef("--subject is missing: name the key of the events, or use holdfast topic delete for all")
+		}
+		if err := c.confirmLoss(cmd, fmt.Sprintf("the events of %q in topic %q", *subject, arguments[0])); err != nil {
+			return err
+		}
+		reply, err := c.invoke(cmd.Context(), client.Request{Operation: client.EraseEvents, Kind: arguments[0], Key: *subject})
+		var done answer.ErasedEvents
+		if err == nil {
+			err = json.Unmarshal(reply.Body, &done)
+		}
+		if err == nil && done == (answer.ErasedEvents{}) {
+			err = c.checkTopic(cmd, arguments[0])
+		}
+		switch {
+		case err != nil:
+			return err
+		case c.json:
+			return c.printValue(done)
+		}
+		return c.print(fmt.Appendf(nil, "erased events: %d, dead letters: %d", done.Erased, done.DeadLetters))
+	}
+	return cmd
+}
+
+// confirmLoss returns an error unless the user agrees to remove events, with --yes or at a terminal.
+func (c *commands) confirmLoss(cmd *cobra.Command, events string) error {
+	if yes, _ := cmd.Flags().GetBool("yes"); yes {
+		return nil
+	}
+	if c.json || !c.attended {
+		return usagef("this removes %s for good: pass --yes", events)
+	}
+	fmt.Fprintf(c.process.Stdout, "Remove %s for good? [y/N] ", events)
+	line, _ := bufio.NewReader(c.process.Stdin).ReadString('\n') // no answer means no
+	if line = strings.ToLower(strings.TrimSpace(line)); line != "y" && line != "yes" {
+		return errors.New("nothing was removed: answer y, or pass --yes")
+	}
+	return nil
+}
+
+func (c *commands) deleteTopic() *cobra.Command {
+	cmd := &cobra.Command{Use: "delete NAME", Short: "Delete all events of a topic; its subscriptions and its largest age stay", Args: positional(1, "NAME")}
+	cmd.Flags().Bool("yes", false, "do not ask; a script needs it")
+	cmd.RunE = func(cmd *cobra.Command, arguments []string) error {
+		if err := c.checkTopic(cmd, arguments[0]); err != nil {
+			return err
+		}
+		if err := c.confirmLoss(cmd, fmt.Sprintf("all events of topic %q", arguments[0])); err != nil {
+			return err
+		}
+		_, err := c.sendHTTP(cmd.Context(), httpRequest{method: http.MethodDelete, path: pathOf("topics", arguments[0])})
+		return c.printDone(err, map[string]any{"name": arguments[0], "deleted": true})
+	}
+	return cmd
+}
+
+func (c *commands) setTopic() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "set NAME", Short: "Set the largest age of the events of a topic", Args: positional(1, "NAME"),
+		Long:    "Set the largest age of the events of a topic. Older ones are erased as soon as no subscription needs them.",
+		Example: "  holdfast topic set paid --max-age 30d",
+	}
+	age := cmd.Flags().Duration("max-age", 0, "erase events after this `duration`; 0: no limit")
+	cmd.RunE = func(cmd *cobra.Command, arguments []string) error {
+		if !cmd.Flags().Changed("max-age") {
+			return usagef("--max-age is missing: give a duration such as 30d, or 0 for no limit")
+		}
+		body, _ := json.Marshal(answer.TopicSettings{MaxAge: age.String()}) // a text has a JSON form
+		_, err := c.invoke(cmd.Context(), client.Request{Operation: client.SetTopic, Kind: arguments[0], Body: body})
+		return c.printDone(err, map[string]any{"name": arguments[0], "max_age": age.String()})
+	}
+	return cmd
+}
+
+func (c *commands) subscribe() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "subscribe NAME SUBSCRIPTION", Short: "Deliver the events of a topic to a handler or a URL", Args: positional(2, "NAME", "SUBSCRIPTION"),
+		Long:    "Make a subscription, which starts with the next event, or replace its receiver and keep its position.",
+		Example: "  holdfast topic subscribe sales count --kind counter --handler add\n  holdfast topic subscribe paid mail --url https://hooks.example/shop/paid --from 0",
+	}
+	to, flags := new(answer.Receiver), cmd.Flags()
+	flags.StringVar(&to.URL, "url", "", "post each event to this `URL`")
+	flags.StringVar(&to.Kind, "kind", "", "`kind` of the entities that get the events")
+	flags.StringVar(&to.Handler, "handler", "", "`name` of their update or message")
+	flags.StringVar(&to.Key, "key", "", "`key` of the entity (default: the subject of each event)")
+	flags.Uint64("from", 0, "move the position to this `number`; 0 is the oldest event")
+	cmd.RunE = func(cmd *cobra.Command, arguments []string) error {
+		if (to.URL == "") == (to.Kind == "") || (to.Kind == "") != (to.Handler == "") {
+			return usagef("want one receiver: --url, or --kind with --handler")
+		}
+		body, _ := json.Marshal(to) // texts have a JSON form
+		path := pathOf("topics", arguments[0], "subscriptions", arguments[1]) + "?" + changedFlags(cmd, "from").Encode()
+		if _, err := c.sendHTTP(cmd.Context(), httpRequest{method: http.MethodPut, path: path, body: body, repeatable: !flags.Changed("from")}); err != nil {
+			return err
+		}
+		return c.showTopic(cmd, arguments)
+	}
+	return cmd
+}
+
+func (c *commands) unsubscribe(cmd *cobra.Command, arguments []string) error {
+	_, err := c.sendHTTP(cmd.Context(), httpRequest{method: http.MethodDelete, path: pathOf("topics", arguments[0], "subscriptions", arguments[1])})
+	return c.printDone(err, map[string]any{"name": arguments[1], "deleted": true})
+}
+
+func (c *commands) skipInTopic(cmd *cobra.Command, arguments []string) error {
+	_, err := c.sendHTTP(cmd.Context(), httpRequest{method: http.MethodPost, path: pathOf("topics", arguments[0], "subscriptions", arguments[1], "skip")})
+	return c.printDone(err, map[string]any{"name": arguments[1], "skipped": true})
+}
