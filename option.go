@@ -56,7 +56,7 @@ func Deadline(t time.Time) Option {
 }
 
 // Schedule is the time of a reminder, or of a run of a workflow: [After], [At],
-// [Every], [Cron] or [CronIn]. Workflows also take a [Plan].
+// [Every], [Cron], [CronIn] or [MonthlyIn]. Workflows also take a [Plan].
 type Schedule interface{ schedule() *service.Schedule }
 
 func untyped(when Schedule) *service.Schedule {

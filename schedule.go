@@ -26,10 +26,26 @@ func (z zoned) schedule() *service.Schedule {
 	return &service.Schedule{Repeat: &repeat, Err: err}
 }
 
+// MonthlyIn repeats on a day of each month, from 1 to 31, at a time such as "09:00" in an IANA time zone. A month
+// without that day has its last day instead: day 30 is due on 30 January, 28 February and 30 March.
+// Changes of the clocks and invalid arguments are treated as by [CronIn].
+func MonthlyIn(zone string, day int, at string) Schedule { return monthly{zone, day, at} }
+
+type monthly struct {
+	zone string
+	day  int
+	at   string
+}
+
+func (m monthly) schedule() *service.Schedule {
+	repeat, err := msg.MonthlyIn(m.zone, m.day, m.at)
+	return &service.Schedule{Repeat: &repeat, Err: err}
+}
+
 // Plan is a [Schedule] for the runs of a workflow, with policies. A change of the policies alone
 // moves no time.
 type Plan struct {
-	When    Schedule      // made by After, At, Every, Cron or CronIn
+	When    Schedule      // made by After, At, Every, Cron, CronIn or MonthlyIn
 	Overlap OverlapPolicy // default AllowOverlap
 
 	// CatchUp starts all times that were missed, as during an outage, up to this age. It is at least
@@ -49,7 +65,7 @@ func (p Plan) schedule() *service.Schedule {
 	}
 	switch p.When.(type) {
 	case Plan, *Plan:
-		s.Err = errors.New("its When is a Plan; use After, At, Every, Cron or CronIn")
+		s.Err = errors.New("its When is a Plan; use After, At, Every, Cron, CronIn or MonthlyIn")
 	}
 	s.Overlap, s.CatchUp, s.Jitter = string(p.Overlap), p.CatchUp, p.Jitter
 	return s

@@ -14,6 +14,7 @@ import (
 type simulatedClient interface {
 	Conn() client.Conn
 	Sleep(time.Duration)
+	Pass(time.Duration)
 }
 
 // clientContext is the context of a client, with which World finds the client.
@@ -32,8 +33,9 @@ func clientOf(c *holdfast.ClientContext, method string) simulatedClient {
 	return own.client
 }
 
-// Sleep pauses a client in virtual time.
-func (w *World) Sleep(c *holdfast.ClientContext, d time.Duration) { clientOf(c, "Sleep").Sleep(d) }
+// Sleep pauses a client in virtual time, also for years. Timers fire and faults continue meanwhile.
+// The time does not count against [Patience].
+func (w *World) Sleep(c *holdfast.ClientContext, d time.Duration) { clientOf(c, "Sleep").Pass(d) }
 
 // UntilAnswered returns a client that repeats each request until the server replies:
 //

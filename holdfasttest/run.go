@@ -94,6 +94,7 @@ type options struct {
 	seeds      int
 	nodes      int
 	start      msg.Time
+	patience   time.Duration  // 0: the default
 	workers    map[string]int // by pool
 	rates      fault.Rates
 	everywhere bool
@@ -149,8 +150,8 @@ func CrashEverywhere() Option { return func(o *options) { o.everywhere = true } 
 func InMemory() Option { return func(o *options) { o.memory = true } }
 
 // Nodes runs the app on a cluster of n nodes, with a simulated network and database in place
-// of the disk. Each request goes to any node. Nodes beat three times in a virtual second, so a
-// virtual day takes some seconds.
+// of the disk. Each request goes to any node. The world passes over the time in which
+// the nodes would only beat.
 func Nodes(n int) Option {
 	if n < 1 {
 		panic(fmt.Sprintf("holdfasttest: the cluster has %d nodes, want at least 1", n))
@@ -165,6 +166,18 @@ func StartAt(t time.Time) Option {
 		panic(fmt.Sprintf("holdfasttest: the worlds start at %v, want a time from 1971 to 2199", t))
 	}
 	return func(o *options) { o.start = msg.TimeOf(t) }
+}
+
+// Patience sets how long a world waits, in virtual time; the default is a day. The checks of [World.Eventually]
+// have this time after the clients have ended. The clients have it, and at least a day, after the last [World.Sleep].
+//
+// With this option, the checks of [World.Finally] also wait for the timers that are due within d and do not repeat: sleeps of
+// workflows, reminders, delayed messages and starts, and retries of activities.
+func Patience(d time.Duration) Option {
+	if d <= 0 {
+		panic(fmt.Sprintf("holdfasttest: the patience is %v, want more than 0", d))
+	}
+	return func(o *options) { o.patience = d }
 }
 
 // World is a simulated world.
@@ -190,7 +203,7 @@ func (w *World) Always(name string, holds func(s State) bool) {
 }
 
 // Eventually adds a check that must hold at some time after the last fault. The world
-// waits for it for a day of virtual time.
+// waits for it for a day of virtual time, or for [Patience].
 func (w *World) Eventually(name string, holds func(s State) bool) {
 	w.world.eventually(name, holds)
 }
@@ -215,7 +228,7 @@ func (w *World) Cools(name string, within time.Duration, hot func(s State) bool)
 }
 
 // Finally adds a check that must hold when nothing is pending, and again after a last
-// restart.
+// restart. It waits for timers only with [Patience].
 func (w *World) Finally(name string, holds func(s State) bool) { w.world.finally(name, holds) }
 
 // Now returns the virtual time. It begins with the year 2026, or at [StartAt].
@@ -308,6 +321,8 @@ var cacheBytes = [...]int{math.MaxInt, 1, 4 << 10, 1}
 func (r *runner) config(seed uint64) world.Config {
 	c := world.Config{Seed: seed, Rates: r.options.rates, Memory: r.options.memory, Nodes: r.options.nodes, Start: r.options.start, Workers: r.options.workers}
 	c.Partitions, c.Loops = max(c.Nodes, 1)+int(seed%5), 1+int(seed%3)
+	c.Patience, c.AwaitsTimers, c.Calm = r.options.patience, r.options.patience > 0, max(r.options.patience, world.FaultsMax)
+	c.SkipsLulls = true
 	c.CacheBytes = cacheBytes[seed%uint64(len(cacheBytes))]
 	return c
 }

@@ -91,11 +91,22 @@ func sourceOf(s *answer.Schedule) string {
 	return "code"
 }
 
+// monthlyOf describes a monthly rule, and is empty for any other.
+func monthlyOf(s *answer.Schedule) string {
+	switch {
+	case s.Monthly == 0:
+		return ""
+	case s.Monthly > 28:
+		return fmt.Sprintf("on day %d or the last day at %s", s.Monthly, s.Time)
+	}
+	return fmt.Sprintf("on day %d at %s", s.Monthly, s.Time)
+}
+
 // scheduleFacts returns the names and values of the policies and troubles that a schedule has.
 func scheduleFacts(s *answer.Schedule) (facts [][2]string) {
 	for _, fact := range [][2]string{
-		{"overlap", s.Overlap}, {"catch-up", s.CatchUp}, {"jitter", s.Jitter}, {"running", s.Running},
-		{"waiting", fmt.Sprint(s.Waiting)}, {"skipped", fmt.Sprint(s.Skipped)}, {"last error", s.LastError}, {"problem", s.Problem},
+		{"monthly", monthlyOf(s)}, {"overlap", s.Overlap}, {"catch-up", s.CatchUp}, {"jitter", s.Jitter}, {"running", s.Running},
+		{"waiting", fmt.Sprint(s.Waiting)}, {"skipped", fmt.Sprint(s.Skipped)}, {"last error", s.LastError}, {"problem", s.Problem}, {"note", s.Note},
 	} {
 		if fact[1] != "" && fact[1] != "0" {
 			facts = append(facts, fact)
@@ -147,15 +158,18 @@ func (c *commands) putSchedule() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "put NAME ID [JSON]", Short: "Store a schedule, and print its next times",
 		Long: "Store a schedule of the workflow NAME with the input JSON, and print its next times. It needs one of\n" +
-			"--cron, --every, --at and --after. It replaces the rule, policies and input of a stored schedule\n" +
+			"--cron, --monthly, --every, --at and --after. It replaces the rule, policies and input of a stored schedule\n" +
 			"with this ID; only another rule moves its times.",
 		Example: `  holdfast schedules put bill acme '{"customer":"acme"}' --cron '0 9 * * FRI#2' --zone Europe/Berlin` +
+			"\n  holdfast schedules put report acme --monthly 30 --time 09:00 --zone Europe/Berlin" +
 			"\n  holdfast schedules put sync all --every 10m --overlap skip --jitter 1m",
 		Args: positional(2, "NAME", "ID", "JSON"),
 	}
 	set := cmd.Flags()
 	set.StringVar(&plan.Cron, "cron", "", "repeat by this `expression`: five fields, or a name such as @daily")
-	set.StringVar(&plan.Zone, "zone", "", "IANA time `zone` of --cron (default UTC)")
+	day := set.Int("monthly", 0, "repeat on this `day` of each month, from 1 to 31, or on the last day of a shorter month")
+	set.StringVar(&plan.Time, "time", "", "time of day of --monthly, as `HH:MM` (default 00:00)")
+	set.StringVar(&plan.Zone, "zone", "", "IANA time `zone` of --cron or --monthly (default UTC)")
 	set.StringVar(&plan.At, "at", "", "run once at this `time`, in RFC 3339")
 	set.StringVar(&plan.Overlap, "overlap", "", "`policy` for a time before the end of the last run: allow, skip, wait or cancel (default allow)")
 	set.Duration("every", 0, "repeat with this period")
@@ -169,9 +183,14 @@ func (c *commands) putSchedule() *cobra.Command {
 				*text = set.Lookup(name).Value.String()
 			}
 		}
+		if set.Changed("monthly") {
+			plan.Monthly = day
+		}
 		switch {
-		case plan.Cron+plan.Every+plan.At+plan.After == "":
-			return usagef("the schedule has no rule: want one of --cron, --every, --at and --after")
+		case set.Changed("time") && plan.Time == "":
+			return usagef("--time is empty: want a time of day such as 09:00")
+		case plan.Cron+plan.Every+plan.At+plan.After == "" && plan.Monthly == nil:
+			return usagef("the schedule has no rule: want one of --cron, --monthly, --every, --at and --after")
 		case set.Changed("zone") && plan.Zone == "": // an unset variable of a shell must not mean UTC
 			return usagef("--zone is empty: want an IANA name such as Europe/Berlin")
 		}

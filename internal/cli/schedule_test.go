@@ -34,6 +34,14 @@ func TestCommandsStoreAndControlSchedules(t *testing.T) {
 		{"backfill bill all", 2, "--from is missing"},
 		{"pause bill acme", 0, "cron @yearly paused"},
 		{put + "--every 2d --json", 0, `"schedule":"every 48h0m0s","paused":true`},
+		{put + "--monthly 30 --time 9:00 --zone Europe/Berlin", 0, "monthly on day 30 or the last day at 09:00"},
+		{put + "--monthly 15 --json", 0, `"monthly":15,"time":"00:00"`},
+		{put + "--monthly 0", 1, "want 1 to 31"},
+		{put + "--monthly 32", 1, "want 1 to 31"},
+		{put + "--monthly 1 --time 24:00", 1, "want 00:00 to 23:59"},
+		{put + "--monthly 1 --time=", 2, "--time is empty"},
+		{put + "--monthly 1 --every 1h", 1, "it has 2 rules"},
+		{put + "--every 1h --time 09:00", 1, "only monthly has"},
 		{put, 2, "has no rule"},
 		{put + "--cron @daily --zone=", 2, "--zone is empty"},
 		{put + "--cron @daily --zone Berlin", 1, `do you mean "Europe/Berlin"`},
@@ -46,6 +54,9 @@ func TestCommandsStoreAndControlSchedules(t *testing.T) {
 		if got.code != c.code || !strings.Contains(strings.Join(strings.Fields(got.stdout+got.stderr), " "), c.want) {
 			t.Errorf("%s: got %+v, want code %d and %q", c.line, got, c.code, c.want)
 		}
+	}
+	if got := runAt(t, s.Addr(), "", "schedules", "put", "bill", "m", "{}", "--cron", "0 9 31 * *"); got.code != 0 || !strings.Contains(got.stdout, "day 31 is skipped") {
+		t.Errorf("got %+v, want a note about shorter months", got)
 	}
 }
 

@@ -30,8 +30,9 @@ func (s Schedule) IsZero() bool { return s == Schedule{} }
 // a list of those separated by commas; * and ranges may have a step, as in
 // */15. If neither day field begins with *, a day has to match only one of them.
 //
-// The day of the month may be L, the last one. A day of the week may end with #1 to #5, or #L:
-// only that one of the month. A name such as @daily stands for five fields. See CronIn for zones.
+// The day of the month may be L, the last one, or 29L to 31L: that day, or the last one of a shorter month.
+// A day of the week may end with #1 to #5, or #L: only that one of the month.
+// A name such as @daily stands for five fields. See CronIn for zones.
 func (s Schedule) Validate() error {
 	switch {
 	case s.IsZero():
@@ -112,7 +113,7 @@ func (s Schedule) Reader() uint8 {
 	if !strings.ContainsAny(s.Cron, "=@#Ll") {
 		return 0
 	}
-	if c, _ := parseCron(s.Cron); c.zone == nil && !c.named && c.day&lastDay == 0 && c.ordinals == 0 {
+	if c, _ := parseCron(s.Cron); c.zone == nil && !c.named && !c.countsFromEnd() {
 		return 0 // such as JUL
 	}
 	return ReaderQueues
@@ -218,8 +219,8 @@ func (f *cronField) parse(expression, text string) (set uint64, err error) {
 // parsePart returns the numbers that a part of a list matches, or the problem with the
 // part.
 func (f *cronField) parsePart(part string) (set uint64, problem string) {
-	if f.max == 31 && strings.EqualFold(part, "L") {
-		return lastDay, ""
+	if number, ok := strings.CutSuffix(strings.ToUpper(part), "L"); ok && f.max == 31 {
+		return parseLast(number)
 	}
 	if day, ordinal, ok := strings.Cut(part, "#"); ok && f.max == 7 {
 		return f.parseOrdinal(day, ordinal)
@@ -342,12 +343,15 @@ func (c *cron) nextWall(from time.Time) (time.Time, bool) {
 	return t, false
 }
 
+// countsFromEnd reports whether a field has L or #, which may need the length of the month.
+func (c *cron) countsFromEnd() bool { return c.day&lastDay|c.day>>orLastShift|c.ordinals != 0 }
+
 func (c *cron) matchesDay(t time.Time) bool {
 	day := c.day>>t.Day()&1 == 1
 	weekday := c.weekday>>t.Weekday()&1 == 1
-	if c.day&lastDay != 0 || c.ordinals != 0 {
+	if c.countsFromEnd() {
 		left := time.Date(t.Year(), t.Month()+1, 0, 0, 0, 0, 0, time.UTC).Day() - t.Day()
-		day = day || c.day&lastDay != 0 && left == 0
+		day = day || left == 0 && (c.day&lastDay != 0 || c.day>>(orLastShift+t.Day()) != 0)
 		weekday = weekday || c.ordinals&ordinalBit(int(t.Weekday()), (t.Day()+6)/7) != 0 || c.ordinals&ordinalBit(int(t.Weekday()), 0) != 0 && left < 7
 	}
 	if c.eitherDay {

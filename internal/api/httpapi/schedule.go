@@ -153,7 +153,7 @@ func addSchedules(paths object) {
 	paths["/v1/schedules"] = object{"get": serverOperation("schedules", "List the schedules by workflow and id; the default limit is the largest",
 		object{"200": jsonResponse("A page of schedules", reference("Schedules"))}, append(filterParameters(scheduleFilters), parameterRef("Partial"))...)}
 	put := serverOperation("schedule.put", "Store a schedule, or replace the stored one", shown(), changes...)
-	put["requestBody"] = described(object{"required": true, "content": jsonContent(planSchema())}, "One of cron, every, at and after, with the input of the workflow")
+	put["requestBody"] = described(object{"required": true, "content": jsonContent(planSchema())}, "One of cron, monthly, every, at and after, with the input of the workflow")
 	paths[path] = object{
 		"get": serverOperation("schedule", "Return a schedule with its next times", shown(), one...), "put": put,
 		"delete": serverOperation("schedule.delete", "Delete a stored schedule", object{"204": emptyResponse("The change is durable")}, changes...),
@@ -177,8 +177,10 @@ func planSchema() object {
 		overlap["enum"] = append(overlap["enum"].([]any), name)
 	}
 	return object{"type": "object", "additionalProperties": false, "properties": object{
-		"cron": text("Five fields, or a name such as @daily"), "zone": text("The IANA time zone of cron; default UTC"),
-		"every": text("A Go duration"), "at": text("An RFC 3339 time"), "after": text("A Go duration"), "overlap": overlap,
+		"cron": text("Five fields, or a name such as @daily"), "zone": text("The IANA time zone of cron or monthly; default UTC"),
+		"monthly": described(object{"type": []string{"integer", "null"}, "minimum": 1, "maximum": 31}, "A day of each month; a shorter month has its last day instead"),
+		"time":    text("The time of day of monthly, such as 09:00; default 00:00"),
+		"every":   text("A Go duration"), "at": text("An RFC 3339 time"), "after": text("A Go duration"), "overlap": overlap,
 		"catch_up": text("A Go duration: all missed times up to this age start; by default only the latest"),
 		"jitter":   text("A Go duration: each run starts less than this after its time"),
 		"input":    described(object{}, "The input of each run"),

@@ -29,6 +29,11 @@ type Schedule struct {
 	Jitter  string          `json:"jitter,omitempty"`
 	Input   json.RawMessage `json:"input,omitempty"` // of a stored schedule; not in lists
 
+	// Monthly and Time are those of a Plan with the same times as the rule, if there is one.
+	Monthly int    `json:"monthly,omitempty"`
+	Time    string `json:"time,omitempty"`
+	Note    string `json:"note,omitempty"` // about a rule that may be a mistake
+
 	Running   string `json:"running,omitempty"`    // id of the run whose end it awaits
 	Waiting   int64  `json:"waiting,omitempty"`    // times that are due and have not started
 	Skipped   int64  `json:"skipped,omitempty"`    // times that its policies or an operator have left out
@@ -36,10 +41,12 @@ type Schedule struct {
 	Problem   string `json:"problem,omitempty"`    // needs an operator
 }
 
-// Plan is the body of a request that stores a schedule. It has one of Cron, Every, At and After.
+// Plan is the body of a request that stores a schedule. It has one of Cron, Monthly, Every, At and After.
 // Durations are as in "1h30m".
 type Plan struct {
 	Cron      string          `json:"cron,omitempty"`
+	Monthly   *int            `json:"monthly,omitempty"` // a day of the month; a shorter month has its last day instead
+	Time      string          `json:"time,omitempty"`    // of Monthly, as in "09:00"; default midnight
 	Zone      string          `json:"zone,omitempty"`
 	Every     string          `json:"every,omitempty"`
 	At        string          `json:"at,omitempty"` // RFC 3339

@@ -2,6 +2,7 @@ package schedule
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -66,7 +67,7 @@ func Decode(text []byte, now msg.Time) (*Plan, msg.Payload, *msg.Error) {
 	decoder := json.NewDecoder(bytes.NewReader(text))
 	decoder.DisallowUnknownFields() // otherwise a misspelt zone would mean UTC
 	if err := decoder.Decode(&body); err != nil {
-		return nil, msg.Payload{}, msg.Invalid("the body is no schedule: %s; want an object with input and the texts cron, zone, every, at, after, overlap, catch_up, jitter", bodyProblem(err))
+		return nil, msg.Payload{}, msg.Invalid("the body is no schedule: %s; want an object with input, the number monthly and the texts cron, time, zone, every, at, after, overlap, catch_up, jitter", bodyProblem(err))
 	}
 	input := joinInput(body.Input, body.InputData)
 	if len(input.Body) > InputBytesMax {
@@ -105,11 +106,18 @@ func planOf(body *answer.Plan) (p *Plan, err error) {
 	for _, text := range []string{body.Cron, body.Every, body.At, body.After} {
 		rules += min(len(text), 1)
 	}
+	if body.Monthly != nil {
+		rules++
+	}
 	switch {
+	case body.Monthly != nil && body.At != "":
+		return nil, errors.New("it has both monthly and at: give the time of day as time")
 	case rules != 1:
-		return nil, fmt.Errorf("it has %d rules: want one of cron, every, at and after", rules)
-	case body.Zone != "" && body.Cron == "":
-		return nil, errors.New("only cron has a zone: leave it out")
+		return nil, fmt.Errorf("it has %d rules: want one of cron, monthly, every, at and after", rules)
+	case body.Zone != "" && body.Cron == "" && body.Monthly == nil:
+		return nil, errors.New("only cron and monthly have a zone: leave it out")
+	case body.Time != "" && body.Monthly == nil:
+		return nil, errors.New("only monthly has a time of day: leave it out")
 	case body.Input != nil && body.InputData != nil:
 		return nil, errors.New("it has both input and input_data: leave one out")
 	}
@@ -122,6 +130,9 @@ func planOf(body *answer.Plan) (p *Plan, err error) {
 		return d
 	}
 	switch {
+	case body.Monthly != nil:
+		p.Repeat = new(msg.Schedule)
+		*p.Repeat, err = msg.MonthlyIn(cmp.Or(body.Zone, "UTC"), *body.Monthly, cmp.Or(body.Time, "00:00"))
 	case body.Zone != "":
 		p.Repeat = new(msg.Schedule)
 		*p.Repeat, err = msg.CronIn(body.Zone, body.Cron)

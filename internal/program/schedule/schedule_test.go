@@ -391,7 +391,7 @@ func TestPlainScheduleOfTheCodeKeepsItsFormat(t *testing.T) {
 
 func TestDecodeExplainsMistakes(t *testing.T) {
 	for body, want := range map[string]string{
-		`{}`: "it has 0 rules", `{"cron":"@daily","every":"1h"}`: "it has 2 rules", `{"every":"1h","zone":"UTC"}`: "only cron has a zone",
+		`{}`: "it has 0 rules", `{"cron":"@daily","every":"1h"}`: "it has 2 rules", `{"every":"1h","zone":"UTC"}`: "only cron and monthly have a zone",
 		`{"cron":"@daily","timezone":"UTC"}`: `unknown field "timezone"`, `{"every":60}`: "every is a JSON number", `[]`: "is a JSON array",
 		`{"cron":"@daily","zone":"Berlin"}`: `do you mean "Europe/Berlin"`, `{"cron":"0 0 30 2 *"}`: "never fires", `{"every":"0s"}`: "at least 1ms",
 		`{"every":"1d"}`: `every is "1d": want a duration`, `{"at":"tomorrow"}`: "want an RFC 3339 time", `{"at":"0001-01-01T00:00:00Z"}`: "after 1970",

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
+	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -92,6 +94,15 @@ func (s *State) reader() uint8 {
 	return repeatOf(s.Rule).Reader()
 }
 
+// isNovel reports whether release 0.3.0 would need a rule that it cannot read. It never needs the rule of a
+// schedule of the code: each of its turns first adopts the rule of its own code, or deletes the schedule.
+func (s *State) isNovel() bool {
+	return s.Stored && repeatOf(s.Rule).Novel() || slices.ContainsFunc(s.Waiting, func(w span) bool { return w.First < w.Last && repeatOf(w.Rule).Novel() })
+}
+
+// hasLostTimes reports whether release 0.3.0 has found no next time for a stored schedule, after a rollback.
+func (s *State) hasLostTimes() bool { return s.Stored && s.Due == 0 && repeatOf(s.Rule).Novel() }
+
 // timesShown is the number of next times in an answer: enough to see a weekend or a change of the clocks.
 const timesShown = 5
 
@@ -105,6 +116,13 @@ func (s *State) Show(key string) *answer.Schedule {
 	repeat := repeatOf(s.Rule)
 	if name, rest, found := msg.CutZone(repeat.Cron); found {
 		shown.Zone, shown.Rule = name, "cron "+rest
+	}
+	shown.Monthly, shown.Time = repeat.Monthly()
+	if day := repeat.MissingDay(); day > 0 {
+		shown.Note = fmt.Sprintf("day %d is skipped in shorter months: for their last day, use --monthly %[1]d, MonthlyIn, or %[1]dL in cron", day)
+	}
+	if s.hasLostTimes() {
+		shown.Problem = "an older release could not read its rule, and has stopped it: put it again, and backfill the missed times"
 	}
 	if s.Running != nil {
 		shown.Running = s.Running.ID

@@ -79,7 +79,7 @@ func Turn(of *msg.Turn, declared *Declared, refuse Refuse) *msg.Outcome {
 		if t.State, err = DecodeState(of.State.Root.Body); err != nil {
 			return err
 		}
-		handler := of.Message.Handler
+		handler, wasNovel := of.Message.Handler, t.isNovel()
 		o.Exempt = !addsWork(handler)
 		o.Err = t.run()
 		if stores := o.Err == nil && !o.Delete; !stores {
@@ -90,6 +90,7 @@ func Turn(of *msg.Turn, declared *Declared, refuse Refuse) *msg.Outcome {
 		root, err := answer.Encode(&t.State)
 		if !bytes.Equal(root, of.State.Root.Body) {
 			o.Root, o.Reader = &msg.Payload{Body: root}, t.reader()
+			o.Novel = !wasNovel && t.isNovel()
 		}
 		if handler == program.SchedulePut {
 			o.Output.Body = root
@@ -151,7 +152,7 @@ func (t *turn) handle() *msg.Error {
 // the times anew.
 func (t *turn) adopt(p *Plan) (changed bool) {
 	rule, policy := p.rule(), p.normal()
-	changed = t.Rule != rule || t.Policy != policy && invariant.Mutated(invariant.ResetOnPolicy)
+	changed = t.Rule != rule || t.hasLostTimes() || t.Policy != policy && invariant.Mutated(invariant.ResetOnPolicy)
 	if t.Policy = policy; !changed {
 		return false
 	}

@@ -21,3 +21,11 @@ func TestStoredSchedulesComeInPagesAndInSQL(t *testing.T) {
 	s.open("/ui/schedules?name=visit").has("s-49").lacks("hourly")
 	s.open("/ui/query?sql=" + url.QueryEscape("SELECT zone || '-' || overlap || '-' || sum(stored) FROM schedules WHERE workflow = 'visit'")).has("Asia/Kolkata-skip-50")
 }
+
+func TestSchedulesSayWhetherTheySkipShortMonths(t *testing.T) {
+	s := serve(t)
+	must(0, visits.PutSchedule(s.client, "m", holdfast.MonthlyIn("Europe/Berlin", 30, "09:00"), "front"))
+	s.open("/ui/schedules").has("monthly on day 30 at 09:00 in Europe/Berlin").has("or on the last day").lacks("is skipped")
+	must(0, visits.PutSchedule(s.client, "m", holdfast.Cron("0 9 30 * *"), "front"))
+	s.open("/ui/schedules").has("day 30 is skipped").lacks("monthly on day")
+}

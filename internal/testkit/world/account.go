@@ -20,6 +20,7 @@ type account struct {
 	cancels   map[[2]msg.Ref]msg.Index // by parent and child: the last record that has cancelled the child
 	tasks     map[msg.Ref]map[msg.TaskName]*msg.Task
 	reminders map[msg.Ref]map[string]msg.Time
+	repeats   map[reminderID]bool // the reminder had a schedule when it was last set
 	locks     map[msg.Ref][]msg.LockChange
 	letters   map[msg.InvocationID]*msg.DeadLetter
 	pending   map[msg.InvocationID]msg.Ref // submissions that have no result yet, with their targets
@@ -58,7 +59,7 @@ type request struct {
 func newAccount(w *World) account {
 	return account{world: w, kinds: map[string]msg.KindRule{}, messages: map[place]*input{}, runs: map[msg.Ref]*run{},
 		calls: map[address]*request{}, cancels: map[[2]msg.Ref]msg.Index{}, tasks: map[msg.Ref]map[msg.TaskName]*msg.Task{},
-		reminders: map[msg.Ref]map[string]msg.Time{}, locks: map[msg.Ref][]msg.LockChange{},
+		reminders: map[msg.Ref]map[string]msg.Time{}, repeats: map[reminderID]bool{}, locks: map[msg.Ref][]msg.LockChange{},
 		letters: map[msg.InvocationID]*msg.DeadLetter{}, pending: map[msg.InvocationID]msg.Ref{}}
 }
 
@@ -166,6 +167,7 @@ func (v verdict) foldReminders() {
 		end(name, 0)
 	}
 	for i := range v.Remind {
+		v.repeats[reminderID{v.Instance, v.Remind[i].Name}] = !v.Remind[i].Schedule.IsZero()
 		end(v.Remind[i].Name, v.Remind[i].Due)
 		put(v.reminders, v.Instance, v.Remind[i].Name, v.Remind[i].Due)
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node/ingress"
 	"github.com/holdfast-io/holdfast/internal/testkit/world/fault"
+	"github.com/holdfast-io/holdfast/internal/testkit/world/trace"
 )
 
 // call is a request in progress, with the client that waits for the reply.
@@ -67,7 +68,7 @@ func (w *World) networkTime() time.Duration {
 func (w *World) send(c *call) {
 	w.calls, c.sent = append(w.calls, c), w.clock
 	if w.trace.On() {
-		w.trace.Line(w.clock, "%s: request %d, %s %s %s", c.client.Name, c.number, c.request.Target, c.request.Handler, c.request.Payload.Body)
+		w.trace.Line(w.clock, "%s: request %d, %s %s %s", c.client.Name, c.number, c.request.Target, c.request.Handler, trace.Value(c.request.Payload.Body))
 	}
 	if !c.bare && w.faults.Happen(fault.Repeat) {
 		again := *c.request
@@ -205,7 +206,7 @@ func described(r *msg.Reply) string {
 	if r.Err != nil {
 		return r.Err.Error()
 	}
-	return string(r.Payload.Body)
+	return trace.Value(r.Payload.Body)
 }
 
 // giveUp ends the client's wait with an error, and tells the node.

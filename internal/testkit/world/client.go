@@ -5,7 +5,6 @@ import (
 	"errors"
 	"iter"
 	"math/rand/v2"
-	"slices"
 	"time"
 
 	"github.com/holdfast-io/holdfast/client"
@@ -32,7 +31,7 @@ type Client struct {
 	last     msg.Identity // of its last request
 	ended    func()       // called when the function has returned; may be nil
 	frontend bool         // its requests are for hidden kinds
-	asleep   bool         // in a call of Sleep that is longer than Config.Bound
+	passes   int          // calls of Pass
 }
 
 // Go adds a client. Its function begins with the world, or soon if that has begun.
@@ -99,10 +98,24 @@ func (c *Client) Within(d time.Duration) context.Context {
 	return &until{Context: c.context, world: c.world, deadline: c.world.clockAfter(d)}
 }
 
-// Sleep lets virtual time pass.
+// Sleep pauses a client, as before a retry. Unless it is longer than Config.Bound, the pause counts against that.
 func (c *Client) Sleep(d time.Duration) {
-	c.asleep = d > c.world.config.Bound
-	defer func() { c.asleep = false }()
+	if w := c.world; d > w.config.Bound {
+		w.slept = max(w.slept, w.clockAfter(d))
+	}
+	c.sleep(endless{}, d)
+}
+
+// passesMax bounds the calls of Pass by a client, whose loop may never end: nearly two years by the minute.
+const passesMax = 1_000_000
+
+// Pass lets virtual time pass that counts against no bound. Faults continue meanwhile.
+func (c *Client) Pass(d time.Duration) {
+	w := c.world
+	if c.passes++; c.passes > passesMax {
+		w.fail(ByLiveness, "%s has not ended after %d sleeps: end its loop, or sleep longer%s%s", c.Name, passesMax, w.stopped(), w.nextTimer())
+	}
+	w.passed = max(w.passed, w.clockAfter(d))
 	c.sleep(endless{}, d)
 }
 
@@ -185,11 +198,8 @@ func (w *World) stopClients() {
 	}
 }
 
-// someSleep reports whether a client is in a long call of Sleep, and so does not wait
-// for the node.
-func (w *World) someSleep() bool {
-	return slices.ContainsFunc(w.clients, func(c *Client) bool { return c.asleep })
-}
+// clientsHaveTime reports whether a client goes on, and Config.Calm has not passed.
+func (w *World) clientsHaveTime() bool { return w.clock-w.passed < w.config.Calm && !w.clientsDone() }
 
 func (w *World) clientsDone() bool {
 	for _, c := range w.clients {

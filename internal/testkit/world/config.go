@@ -53,7 +53,7 @@ type Config struct {
 	// without checks of liveness; 0: the world runs until everything has ended.
 	Steps int
 	// Calm is the time at which faults end, if clients have not ended before;
-	// default FaultsMax.
+	// default FaultsMax. It counts from the end of the last call of Client.Pass.
 	Calm time.Duration
 	// Bound is how long everything may take to end after the last fault; default
 	// 15 min.
@@ -61,6 +61,10 @@ type Config struct {
 	// Patience is how long the world waits for the checks of Eventually once
 	// everything has ended; default a day.
 	Patience time.Duration
+	// AwaitsTimers lets the checks of Finally wait for the timers that are due within Patience and do not repeat.
+	AwaitsTimers bool
+	// SkipsLulls lets a cluster pass over the time in which its nodes would only beat.
+	SkipsLulls bool
 	// Operations bounds how often More returns true; 0: no bound.
 	Operations int
 

@@ -155,7 +155,7 @@ func (w *World) checkOwed(r *msg.Record) {
 func (w *World) checkFinally() {
 	for i := range w.ends {
 		if err := w.runCheck(&w.ends[i]); err != nil {
-			w.fail(ByFinally, "not finally: %s: %v", w.ends[i].name, err)
+			w.fail(ByFinally, "not finally: %s: %v%s", w.ends[i].name, err, w.impatience())
 		}
 	}
 }
@@ -171,8 +171,11 @@ func (w *World) idle() bool {
 }
 
 // atRest reports whether no client, request or message is in progress.
-func (w *World) atRest() bool {
-	if !w.clientsDone() || !w.idle() || w.watch.tickets.unreleased() != "" {
+func (w *World) atRest() bool { return w.clientsDone() && w.quiet() }
+
+// quiet reports whether the processes only wait for clients and timers.
+func (w *World) quiet() bool {
+	if !w.idle() || w.watch.tickets.unreleased() != "" {
 		return false
 	}
 	late, kept := w.leftOver()

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"runtime/debug"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -26,6 +27,9 @@ type World struct {
 	clock    time.Duration // since the beginning; never goes back
 	skew     time.Duration // of the clock of a node that is alone, or of the database
 	skewMax  time.Duration
+	slept    time.Duration // when the last long call of Client.Sleep ends
+	passed   time.Duration // when the last call of Client.Pass ends
+	lull     lull
 	drift    float64          // 0.1: the clock of the node goes a tenth too fast
 	cuts     [2]time.Duration // when the network works again, by direction
 	random   *rand.Rand       // for durations without faults
@@ -191,7 +195,8 @@ func (w *World) catch(run func()) {
 		default:
 			w.result.Checker, w.result.Violation = ByInvariant, fmt.Sprintf("%v\n%s", r, debug.Stack())
 		}
-		w.trace.Line(w.clock, "VIOLATION %s", w.result.Violation)
+		w.result.Violation = trace.Text(w.result.Violation)
+		w.trace.Line(w.clock, "VIOLATION %s", strings.SplitN(w.result.Violation, "\n", 2)[0])
 	}()
 	run()
 }
@@ -209,9 +214,7 @@ func (w *World) live() {
 		w.liveWithFaults()
 		return
 	}
-	for w.clock < w.config.Calm && !w.clientsDone() {
-		w.step()
-	}
+	w.runClients()
 	w.endFaults()
 	w.comeToRest()
 	w.checkFinally()
@@ -220,29 +223,56 @@ func (w *World) live() {
 }
 
 // comeToRest runs the world until everything has ended and the checks of Eventually
-// hold. Reminders and messages for a later time count as ended: only the checks of
-// Eventually wait for them.
+// have held. Reminders and messages for a later time count as ended: only the checks of
+// Eventually and Config.AwaitsTimers wait for them.
 func (w *World) comeToRest() {
-	busy, hopesEnd := w.clock, time.Duration(0)
-	for rested := false; ; w.step() {
-		if rested || w.someSleep() {
-			busy = w.clock
-		}
-		if rested = w.atRest(); rested && w.hopesHold() {
-			return
-		}
-		if rested && hopesEnd == 0 {
-			hopesEnd = w.clock + w.config.Patience
-		}
-		if w.clock > busy+w.config.Bound || hopesEnd > 0 && w.clock > hopesEnd {
+	w.awaitRest()
+	end := w.clockAfter(w.config.Patience)
+	for !w.hopesHold() {
+		if w.stir(); w.clock > end && !w.hopesHold() {
 			w.checkWaits()
-			w.fail(ByLiveness, "something has not ended %v after the last fault: %s", w.config.Bound, w.unfinished())
+			w.fail(ByLiveness, "the world has waited for %s: %s%s", trace.Span(w.config.Patience), w.unfinished(), w.impatience())
 		}
-		if rested && w.center != nil { // beats alone change no check
-			events, end := w.result.Events, w.clock+w.config.Bound/2
-			w.stepUntil(func() bool { return w.result.Events > events || w.clock > end })
+		w.awaitRest()
+	}
+	for w.awaitsTimer(end) {
+		w.stir()
+		w.awaitRest()
+	}
+}
+
+// awaitRest runs the world until no client, request or message is in progress.
+func (w *World) awaitRest() {
+	for busy := w.clock; !w.atRest(); {
+		if w.clock > max(busy, w.slept)+w.config.Bound {
+			w.checkWaits()
+			w.fail(ByLiveness, "something has not ended %v after the last fault: %s%s", w.config.Bound, w.unfinished(), w.impatience())
+		}
+		if w.clientsHaveTime() {
+			w.runClients()
+			busy = w.clock
+		} else {
+			w.step()
 		}
 	}
+}
+
+// runClients runs the world while its clients have time.
+func (w *World) runClients() {
+	for w.clientsHaveTime() {
+		w.skipLull()
+		w.step()
+	}
+}
+
+// stir runs a world at rest up to the next event that may change a check. Beats alone change none.
+func (w *World) stir() {
+	events, end := w.result.Events, w.clock+w.config.Bound/2
+	for w.center != nil && w.result.Events == events && w.clock <= end {
+		w.skipLull()
+		w.step()
+	}
+	w.step()
 }
 
 // liveWithFaults runs Config.Steps events, with faults up to the end. Then it starts the
@@ -276,7 +306,7 @@ func (w *World) step() {
 	}
 	w.advance(e.at)
 	if w.result.Events > eventsMax {
-		w.fail(ByLiveness, "the world has not ended after %d events: %s", eventsMax, w.unfinished())
+		w.fail(ByLiveness, "the world has not ended after %d events: %s%s", eventsMax, w.unfinished(), w.nextTimer())
 	}
 	if e.owner == nil {
 		e.do()
@@ -379,6 +409,9 @@ func (w *World) jumpClock() {
 	}
 	if details.IntN(2) == 0 {
 		by = -min(by, 10*time.Second)
+	}
+	if w.clock > FaultsMax { // the jumps of years must not add up to days
+		by = min(by, max(jumpMax-w.skew, 0))
 	}
 	w.skew += by
 	w.skewMax = max(w.skewMax, w.skew)

@@ -3,6 +3,7 @@
 // Invariants:
 //
 //  1. A line depends only on its arguments, so equal worlds have equal traces.
+//  2. A line is text: it is UTF-8, and has no control characters but tabs.
 package trace
 
 import (
@@ -23,11 +24,13 @@ func (t *Writer) Line(at time.Duration, format string, args ...any) {
 	if t.To == nil {
 		return
 	}
-	_, _ = fmt.Fprintf(t.To, "%12.6fs  %s\n", at.Seconds(), fmt.Sprintf(format, args...))
+	_, _ = fmt.Fprintf(t.To, "%s  %s\n", stamp(at), strings.ReplaceAll(Text(fmt.Sprintf(format, args...)), "\n", `\n`))
 }
 
 // On reports whether the trace has a writer.
 func (t *Writer) On() bool { return t.To != nil }
+
+const dueLayout = "2006-01-02 15:04:05.000"
 
 // Record returns a record as one line.
 func Record(r *msg.Record) string {
@@ -46,19 +49,21 @@ func Record(r *msg.Record) string {
 		fmt.Fprintf(&b, ", finishes %v", r.Finished)
 	}
 	for i := range r.Changes {
-		describeChange(&b, &r.Changes[i])
+		if r.Instance.Kind != msg.QueueKind { // its messages tell more than its encoded tickets
+			describeChange(&b, &r.Changes[i])
+		}
 	}
 	for _, m := range r.Outbox {
 		fmt.Fprintf(&b, ", sends %s %s to %s %s", ID(m.ID), m.Handler, m.Target, excerpt(m.Payload.Body))
 		if m.NotBefore > 0 {
-			fmt.Fprintf(&b, " not before %v", m.NotBefore.Std().Format("15:04:05.000"))
+			fmt.Fprintf(&b, " not before %v", m.NotBefore.Std().Format(dueLayout))
 		}
 	}
 	for _, id := range r.Acked {
 		fmt.Fprintf(&b, ", forgets %s", ID(id))
 	}
 	for i := range r.Remind {
-		fmt.Fprintf(&b, ", reminder %s at %v", r.Remind[i].Name, r.Remind[i].Due.Std().Format("15:04:05.000"))
+		fmt.Fprintf(&b, ", reminder %s at %v", r.Remind[i].Name, r.Remind[i].Due.Std().Format(dueLayout))
 	}
 	for _, name := range r.Forget {
 		fmt.Fprintf(&b, ", no reminder %s", name)
@@ -88,7 +93,7 @@ func describeChange(b *strings.Builder, c *msg.Change) {
 	case msg.ChangeClear:
 		fmt.Fprintf(b, ", no %s", c.Field)
 	case msg.ChangePut:
-		fmt.Fprintf(b, ", %s[%s] %s", c.Field, c.Key, excerpt(c.Value))
+		fmt.Fprintf(b, ", %s[%s] %s", strings.TrimPrefix(c.Field, "\x00"), c.Key, excerpt(c.Value))
 	case msg.ChangeAppend:
 		if fmt.Fprintf(b, ", one more in %s", c.Field); c.Field != msg.JournalField {
 			fmt.Fprintf(b, " %s", excerpt(c.Value))
@@ -100,8 +105,8 @@ func describeChange(b *strings.Builder, c *msg.Change) {
 const excerptMax = 80
 
 func excerpt(value []byte) string {
-	if len(value) <= excerptMax {
-		return strings.ToValidUTF8(string(value), "?")
+	if len(value) <= excerptMax || isBinary(value) {
+		return Value(value)
 	}
 	return fmt.Sprintf("%s… (%d bytes)", strings.ToValidUTF8(string(value[:excerptMax]), "?"), len(value))
 }

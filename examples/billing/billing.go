@@ -1,0 +1,157 @@
+package main
+
+import (
+	"context"
+	"time"
+
+	"github.com/holdfast-io/holdfast"
+)
+
+// Terms is the input of subscribe.
+type Terms struct {
+	Tenant string `json:"tenant"`
+	Email  string `json:"email"`
+	Card   string `json:"card"` // a token of the partner
+	Cents  int64  `json:"cents"`
+}
+
+// Sub is the state of a subscription. Its key names the customer.
+type Sub struct {
+	Terms
+	Billed string           `json:"billed"`        // the month of the last invoice
+	Due    map[string]int64 `json:"due,omitempty"` // the cents of the invoices that are past due, by id
+}
+
+// Invoice is the input of a run of bill.
+type Invoice struct {
+	Terms
+	ID       string `json:"id"` // also that of the run, as in ada-2027-01
+	Customer string `json:"customer"`
+}
+
+// Notice tells a customer the status of an invoice.
+type Notice struct {
+	Invoice
+	Status string `json:"status"`
+}
+
+// Partner charges a card once for each Invoice.ID. After an error it is called again.
+type Partner func(ctx context.Context, in Invoice) (accepted bool, err error)
+
+const (
+	statusPaid       = "paid"
+	statusPastDue    = "past-due"
+	statusWrittenOff = "written-off"
+
+	noticesMax = 3                  // about an invoice that is past due
+	grace      = 3 * 24 * time.Hour // after each of them
+)
+
+// The contract of the service.
+var (
+	Subs      = holdfast.NewEntity[Sub]("sub")
+	Subscribe = holdfast.NewUpdate[Terms, holdfast.Void](Subs, "subscribe", holdfast.Doc("Bills now, and on this day of each month."))
+	Cancel    = holdfast.NewUpdate[holdfast.Void, holdfast.Void](Subs, "cancel", holdfast.Doc("Bills no further month."))
+	Renew     = holdfast.NewUpdate[holdfast.Void, holdfast.Void](Subs, "renew")
+	Mark      = holdfast.NewUpdate[Notice, holdfast.Void](Subs, "mark")
+
+	Bill     = holdfast.NewWorkflow[Invoice, string]("bill", holdfast.Doc("Collects an invoice, and returns its status."))
+	Paid     = holdfast.NewSignal[holdfast.Void](Bill, "paid")
+	Customer = holdfast.NewAttribute[string](Bill, "customer")
+	Charge   = holdfast.NewActivity[Invoice, bool]("charge")
+
+	PastDue = holdfast.NewView[int64, string]("past-due", holdfast.Doc("The addresses of a tenant's customers, by the cents that they owe."))
+	Notices = holdfast.NewTopic[Notice]("billing")
+)
+
+func subscribe(ctx *holdfast.UpdateContext[Sub], terms Terms) error {
+	if terms.Tenant == "" || terms.Cents <= 0 {
+		return holdfast.ErrInvalidArgument.Withf("got tenant %q and %d cents, want a tenant and a price", terms.Tenant, terms.Cents)
+	}
+	ctx.State.Terms = terms
+	Renew.Remind(ctx, "month", holdfast.MonthlyIn("UTC", ctx.Now().UTC().Day(), "09:00"), holdfast.None)
+	return renew(ctx)
+}
+
+func cancel(ctx *holdfast.UpdateContext[Sub]) error {
+	ctx.CancelReminder("month")
+	return nil
+}
+
+// renew bills the present month once, also if the customer has signed up before nine, or twice.
+func renew(ctx *holdfast.UpdateContext[Sub]) error {
+	if month := ctx.Now().UTC().Format("2006-01"); month > ctx.State.Billed {
+		ctx.State.Billed = month
+		in := Invoice{ctx.State.Terms, ctx.Key() + "-" + month, ctx.Key()}
+		Bill.Send(ctx, in.ID, in)
+	}
+	return nil
+}
+
+func mark(ctx *holdfast.UpdateContext[Sub], n Notice) error {
+	switch {
+	case n.Status != statusPastDue:
+		delete(ctx.State.Due, n.ID)
+	case ctx.State.Due == nil:
+		ctx.State.Due = map[string]int64{n.ID: n.Cents}
+	default:
+		ctx.State.Due[n.ID] = n.Cents
+	}
+	Notices.Publish(ctx, ctx.Key(), n)
+	return nil
+}
+
+func listPastDue(_ string, s Sub, rows *holdfast.Rows[int64, string]) {
+	var owed int64
+	for _, cents := range s.Due {
+		owed += cents
+	}
+	if owed > 0 {
+		rows.Add(s.Tenant, owed, s.Email)
+	}
+}
+
+func bill(ctx *holdfast.WorkflowContext, in Invoice) (string, error) {
+	Customer.Set(ctx, in.Customer)
+	paid, err := Charge.Call(ctx, in)
+	if err == nil && !paid {
+		paid, err = dun(ctx, in)
+	}
+	if err != nil {
+		return "", err
+	}
+	status := statusWrittenOff
+	if paid {
+		status = statusPaid
+	}
+	_, err = Mark.Call(ctx, in.Customer, Notice{in, status})
+	return status, err
+}
+
+// dun reminds the customer of an invoice, and reports whether a payment has arrived.
+func dun(ctx *holdfast.WorkflowContext, in Invoice) (bool, error) {
+	payment := Paid.Receive(ctx)
+	for range noticesMax {
+		if _, err := Mark.Call(ctx, in.Customer, Notice{in, statusPastDue}); err != nil {
+			return false, err
+		}
+		if first, err := holdfast.Select(ctx, payment, ctx.Timer(grace)); err != nil {
+			return false, err
+		} else if first == payment {
+			_, err = payment.Await(ctx)
+			return true, err
+		}
+	}
+	return false, nil
+}
+
+func app(partner Partner) *holdfast.App {
+	charges := holdfast.NewQueue("partner")
+	return holdfast.NewApp("billing",
+		Subscribe.Handle(holdfast.NoResult(subscribe)), Cancel.Handle(holdfast.Plain(cancel)),
+		Renew.Handle(holdfast.Plain(renew)), Mark.Handle(holdfast.NoResult(mark)),
+		holdfast.Index(Subs, PastDue, 1, listPastDue),
+		Bill.Handle(bill), Charge.Handle(partner),
+		charges.Options(holdfast.QueueOptions{PerKey: holdfast.Limits{Rate: 5, Per: time.Second}}),
+		Charge.InQueue(charges, func(in Invoice) holdfast.Ticket { return holdfast.Ticket{Key: in.Tenant} }))
+}

@@ -1,0 +1,85 @@
+package main
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/holdfast-io/holdfast"
+	"github.com/holdfast-io/holdfast/holdfasttest"
+)
+
+const day = 24 * time.Hour
+
+// start is before nine, on a day that February lacks. The next year is a leap year.
+var start = time.Date(2027, 1, 30, 6, 0, 0, 0, time.UTC)
+
+var service = app(func(_ context.Context, in Invoice) (bool, error) { return in.Card != "expired", nil })
+
+func signUp(w *holdfasttest.World, c *holdfast.ClientContext, customer, card string) {
+	if _, err := Subscribe.Call(c, customer, Terms{"acme", customer + "@example.com", card, 900}); err != nil {
+		w.Fatalf("subscribe %s: %v", customer, err)
+	}
+}
+
+// expectNotices checks the days on which a customer has got notices with a status.
+func expectNotices(w *holdfasttest.World, customer, status, days string) {
+	w.Finally(customer+" is "+status+" on "+days, func(s holdfasttest.State) bool {
+		var got []string
+		for _, e := range holdfasttest.Published(s, Notices) {
+			if e.Key == customer && e.Value.Status == status {
+				got = append(got, e.Time.Format("Jan2"))
+			}
+		}
+		return strings.Join(got, " ") == days
+	})
+}
+
+func expectPastDue(w *holdfasttest.World, c *holdfast.ClientContext, want int) {
+	if got, err := PastDue.Count(c, "acme", holdfast.Span[int64]{}); got != want || err != nil {
+		w.Fatalf("got %d customers past due, %v; want %d", got, err, want)
+	}
+}
+
+// thirteenMonths has Ada, whose card works, and Bob, who pays his first invoice late, never pays the second, and cancels.
+func thirteenMonths(w *holdfasttest.World) {
+	w.Do(func(c *holdfast.ClientContext) {
+		c = w.UntilAnswered(c)
+		signUp(w, c, "ada", "visa")
+		signUp(w, c, "bob", "expired")
+		w.Sleep(c, 4*day)
+		expectPastDue(w, c, 1)
+		if err := Paid.Submit(c, "bob-2027-01", holdfast.None); err != nil {
+			w.Fatalf("pay: %v", err)
+		}
+		w.Sleep(c, day)
+		expectPastDue(w, c, 0)
+		w.Sleep(c, 30*day)
+		expectPastDue(w, c, 1)
+		if _, err := Cancel.Call(c, "bob", holdfast.None); err != nil {
+			w.Fatalf("cancel: %v", err)
+		}
+		w.Sleep(c, start.AddDate(0, 13, 0).Sub(w.Now()))
+		expectPastDue(w, c, 0)
+	})
+	expectNotices(w, "ada", statusPaid, "Jan30 Feb28 Mar30 Apr30 May30 Jun30 Jul30 Aug30 Sep30 Oct30 Nov30 Dec30 Jan30 Feb29")
+	expectNotices(w, "bob", statusPastDue, "Jan30 Feb2 Feb28 Mar3 Mar6")
+	expectNotices(w, "bob", statusPaid, "Feb3")
+	expectNotices(w, "bob", statusWrittenOff, "Mar9")
+}
+
+func TestEachOfThirteenMonthsIsBilledOnce(t *testing.T) {
+	holdfasttest.Run(t, service, thirteenMonths, holdfasttest.StartAt(start), holdfasttest.AllFaults())
+}
+
+func TestClusterBillsTheSameMonths(t *testing.T) {
+	holdfasttest.Run(t, service, thirteenMonths, holdfasttest.StartAt(start), holdfasttest.AllFaults(), holdfasttest.Nodes(3), holdfasttest.Seeds(3))
+}
+
+func TestUnpaidInvoiceIsWrittenOffAfterNineDays(t *testing.T) {
+	holdfasttest.Run(t, service, func(w *holdfasttest.World) {
+		w.Do(func(c *holdfast.ClientContext) { signUp(w, c, "bob", "expired") })
+		expectNotices(w, "bob", statusWrittenOff, "Feb8")
+	}, holdfasttest.StartAt(start), holdfasttest.Patience(10*day))
+}
