@@ -9,14 +9,19 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
+// FailedStep, as the step of a restart, stands for the step at which the run has failed. A run that has
+// failed in its own code keeps all steps. The restart returns [ErrConflict] if the run has not failed or,
+// without Force, if another step that may have taken effect would run again.
+const FailedStep = client.FailedStep
+
 // RestartOptions are the options of [Workflow.RestartWith].
 type RestartOptions struct {
 	// From is the first step that is done again. Steps are numbered from 1, as in the history.
-	// With 0, nothing is kept but the input.
+	// With 0, nothing is kept but the input. See also [FailedStep].
 	From uint64
 
 	// Force allows a restart that keeps a step which a compensation may have undone, or that
-	// repeats a compensation.
+	// repeats a compensation. With FailedStep, it allows only that successful steps run again.
 	Force bool
 
 	// DropSignals leaves out the signals that the run had not received when it started the step From.

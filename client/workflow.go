@@ -181,7 +181,7 @@ func (to *call) restart(r Request) error {
 	to.path, to.changes = to.path+"/restart", true
 	query := runParameters(r)
 	if r.Step > 0 {
-		query.Set("from", fmt.Sprint(r.Step))
+		query.Set("from", stepParameter(r.Step))
 	}
 	for name, set := range map[string]bool{"force": r.Force, "drop_signals": r.DropSignals, "restart_children": r.RestartChildren} {
 		if set {

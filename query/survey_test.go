@@ -43,7 +43,7 @@ func (s *shop) checkRuns() {
 		"find=oak&since=24h":     "h",
 		"find=printer":           "label-1, label-2",
 		"until=24h":              "",
-		"name=other":             "",
+		"name=wallet":            "",
 	} {
 		s.want(s.ids(filter), want)
 	}

@@ -181,8 +181,12 @@ func TestFilteredListsShowNothingOfOtherKinds(t *testing.T) {
 	s.ask("POST", "/v1/workflows/visit/b", "false")
 	for list, kind := range map[string]string{"workflows?name=": "visit", "timers?kind=": "visit", "parked?kind=": "visit", "dead-letters?kind=": "book"} {
 		s.eventually("/v1/"+list+kind, kind)
+		known := map[string]string{"visit": "book", "book": "visit"}[kind]
+		if status, got := s.ask("GET", "/v1/"+list+known, ""); status != 200 || strings.Contains(got, kind) {
+			t.Errorf("%s%s: got %d %s", list, known, status, got)
+		}
 		for _, other := range []string{"a", kind[:3], "z"} {
-			if status, got := s.ask("GET", "/v1/"+list+other, ""); status != 200 || strings.Contains(got, kind) {
+			if status, got := s.ask("GET", "/v1/"+list+other, ""); status != 404 {
 				t.Errorf("%s%s: got %d %s", list, other, status, got)
 			}
 		}

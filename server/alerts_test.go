@@ -35,6 +35,8 @@ const (
 	poolDemand  = `holdfast_pool_demand{pool="packers"}`
 	poolWaiting = `holdfast_pool_waiting_attempts{pool="packers"}`
 	poolWorkers = `holdfast_pool_workers{pool="packers"}`
+	packsFailed = `holdfast_activity_attempts_total{activity="pack",outcome="failed"}`
+	packsDone   = `holdfast_activity_attempts_total{activity="pack",outcome="succeeded"}`
 	sourceLag   = `holdfast_source_lag_records{source="sales"}`
 )
 
@@ -70,6 +72,9 @@ var alertCases = []struct {
 	{"a pool has no worker", courses{poolDemand: "0x9 3x30", poolWaiting: "0x9 3x30"}, "HoldfastPoolUnserved"},
 	{"a pool scales up from zero", courses{poolDemand: "0x9 3x30", poolWaiting: "0x9 3x30", poolWorkers: "0x12 1x27"}, ""},
 	{"a pool runs in the server", courses{poolDemand: "0x9 9x30", poolWaiting: "0x9 3x30"}, ""},
+	{"a partner is down", courses{packsFailed: "0x9 200+200x30", packsDone: "0+50x9 450x30"}, "HoldfastActivityFails"},
+	{"a partner restarts", courses{packsFailed: "0x9 600x30", packsDone: "0x10 200x29"}, ""},
+	{"some cards are declined", courses{packsFailed: "0+10x40", packsDone: "0+50x40"}, ""},
 	{"a ticket grows old", courses{`holdfast_queue_oldest_seconds{queue="carrier"}`: "3000+60x40"}, "HoldfastQueueBehind"},
 	{"a queue is long, but moves", courses{`holdfast_queue_oldest_seconds{queue="carrier"}`: "600x40"}, ""},
 	{"a source has a problem", courses{`holdfast_source_problem{source="sales"}`: "0x9 1x30"}, "HoldfastConnectionProblem"},

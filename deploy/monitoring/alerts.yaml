@@ -75,6 +75,16 @@ groups:
         labels: {severity: page}
         annotations:
           summary: Attempts wait in a pool that has no worker. Start one, or read the log of those that run.
+      - alert: HoldfastActivityFails
+        # More than five attempts, and nine of ten. One alert covers all runs and nodes.
+        expr: >-
+          sum by (job, activity) (increase(holdfast_activity_attempts_total{outcome=~"failed|timed_out"}[10m])) > 5
+          and sum by (job, activity) (increase(holdfast_activity_attempts_total{outcome=~"failed|timed_out"}[10m]))
+          > 0.9 * sum by (job, activity) (increase(holdfast_activity_attempts_total[10m]))
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: Nearly all attempts of an activity fail. The console has the cause, and Try all now for afterwards.
       - alert: HoldfastConnectionProblem
         expr: max by (job, source, sink) (holdfast_source_problem or holdfast_sink_problem) > 0
         for: 5m

@@ -1,10 +1,12 @@
 package cli
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"net/url"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -16,11 +18,38 @@ import (
 // restartFlags are the options of a restart, also of many runs.
 var restartFlags = []string{"from", "force", "drop-signals", "restart-children"}
 
+// stepFlag is the value of --from.
+type stepFlag uint64
+
+// Set implements pflag.Value.
+func (s *stepFlag) Set(text string) error {
+	number, err := strconv.ParseUint(text, 0, 63)
+	if strings.EqualFold(text, "failed") {
+		number = client.FailedStep
+	} else if err != nil {
+		return errors.New("want the number of a step, or failed")
+	}
+	*s = stepFlag(number)
+	return nil
+}
+
+// String implements pflag.Value.
+func (s *stepFlag) String() string {
+	if uint64(*s) == client.FailedStep {
+		return "failed"
+	}
+	return fmt.Sprint(uint64(*s))
+}
+
+// Type implements pflag.Value.
+func (*stepFlag) Type() string { return "step" }
+
 // addRestartFlags adds restartFlags, which set the fields of a request.
 func addRestartFlags(cmd *cobra.Command, r *client.Request) {
 	set := cmd.Flags()
-	set.Uint64Var(&r.Step, "from", 0, "first `step` that a restart does again")
-	set.BoolVar(&r.Force, "force", false, "let a restart keep steps that a compensation may have undone, and repeat compensations")
+	set.Var((*stepFlag)(&r.Step), "from", "first `step` that a restart does again: its number, or failed")
+	set.BoolVar(&r.Force, "force", false, "let a restart keep steps that a compensation may have undone, and repeat compensations;\n"+
+		"with --from failed, let it repeat successful steps")
 	set.BoolVar(&r.DropSignals, "drop-signals", false, "let a restart leave out the signals that were not received before its step")
 	set.BoolVar(&r.RestartChildren, "restart-children", false, "let a restart start failed, cancelled and terminated children anew")
 }
@@ -48,21 +77,32 @@ func (c *commands) workflowRestart() *cobra.Command {
 		Long: "End a run and start another, by default with the same input. The effects of the first run remain.\n\n" +
 			"With --from, the new run keeps the results of the earlier steps, and gets all signals again.\n" +
 			"It is refused if a compensation may have undone one of those steps. holdfast workflow steps\n" +
-			"prints the numbers, and holdfast workflow runs the earlier runs.",
-		Example: "  holdfast workflow restart order 7\n  holdfast workflow restart order 7 --from 3 --drop-signals --reason 'rejected by mistake'",
+			"prints the numbers, and holdfast workflow runs the earlier runs.\n\n" +
+			"--from failed begins at the step at which the run has failed, and is refused if a successful step\n" +
+			"would run again. On a terminal, a restart that repeats such steps asks first.",
+		Example: "  holdfast workflow restart order 7 --from failed\n  holdfast workflow restart order 7 --from 3 --drop-signals --reason 'rejected by mistake'",
 		Args:    positional(2, "NAME", "ID", "INPUT"),
 		RunE: func(cmd *cobra.Command, arguments []string) (err error) {
 			if cmd.Flags().Changed("from") && request.Step == 0 {
 				return usagef("--from is 0: steps are numbered from 1")
 			}
 			request.Kind, request.Key = arguments[0], arguments[1]
-			if request.Body, err = c.input(arguments[2:]); err == nil {
+			path, options := pathOf("workflows", request.Kind, request.Key, "restart"), url.Values{}
+			_ = addRestartParameters(cmd, "restart", options) // it refuses only other actions
+			if request.Body, err = c.input(arguments[2:]); err != nil {
+				return err
+			}
+			if isDryRun(cmd) {
+				return c.printDryRun(cmd, path, options)
+			}
+			if err = c.confirmRepeats(cmd, path, options); err == nil {
 				_, err = c.invoke(cmd.Context(), request)
 			}
 			return c.printDone(err, map[string]any{"name": request.Kind, "id": request.Key, "restarted": true})
 		},
 	}
 	addRestartFlags(cmd, &request)
+	addDryRunFlags(cmd)
 	return cmd
 }
 

@@ -28,7 +28,7 @@ func TestCommandsStoreAndControlSchedules(t *testing.T) {
 		{"--name bill", 0, "T00:00:00+05:30 Asia/Kolkata stored overlap wait, catch-up 72h0m0s bill all every 1000h0m0s"},
 		{"list --limit 1", 0, "--after"},
 		{"--limit 1 --all --json", 0, `"id":"all"`},
-		{"--name other", 0, "there are no schedules"},
+		{"--name other", 1, "unknown workflow"},
 		{"backfill bill acme --from 2020-01-01T00:00:00Z --until 2022-06-01T00:00:00Z", 0, "times in the period: 2"},
 		{"backfill bill all --from 100d --json", 0, `{"times":3}`},
 		{"backfill bill all", 2, "--from is missing"},

@@ -102,11 +102,15 @@ func printSteps(to io.Writer, page *answer.StepPage[client.PendingStep]) {
 		fmt.Fprintf(to, "\nfor earlier steps: --before %d\n", page.Before)
 	}
 	if page.FailedStep > 0 && !page.Earlier {
-		fmt.Fprintf(to, "\nstep %d has failed; to do it again, restart with --from %d\n", page.FailedStep, restartStep(page))
+		fmt.Fprintf(to, "\nstep %d has failed; to do it again, restart with --from %d\n", page.FailedStep, cmp.Or(page.RestartFailed, restartStep(page)))
+	}
+	if page.RestartFailed > 0 {
+		fmt.Fprintf(to, "--from failed begins at step %d, and is refused if a successful step would run again\n", page.RestartFailed)
 	}
 }
 
-// restartStep returns the last step from which a restart does the failed step again without force.
+// restartStep returns the last step from which a restart does the failed step again without force,
+// for servers that do not name it.
 func restartStep(page *answer.StepPage[client.PendingStep]) uint64 {
 	for n := range page.Steps {
 		if s := &page.Steps[n]; s.Number == page.FailedStep && s.Number <= page.RestartMax && s.RestartHazard == "" {

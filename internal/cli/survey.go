@@ -250,6 +250,7 @@ func printOverview(w io.Writer, o *answer.Overview) {
 	}
 	for _, t := range failures {
 		fmt.Fprintf(w, "%s\t%s\t%d\t%s\t%s\t%s\t%s: %s\n", t.Cause, t.Type, t.Count, t.Kind, t.Handler, clock(t.First), printable(t.Key), cell(t.Error.Message))
+		printTexts(w, &t)
 	}
 	if len(o.Expected) > 0 {
 		fmt.Fprintln(w, "\nCAUSE\tEXPECTED\tCOUNT\tWORKFLOW\tSINCE")
@@ -259,6 +260,20 @@ func printOverview(w io.Writer, o *answer.Overview) {
 	}
 	if o.Omitted > 0 {
 		fmt.Fprintf(w, "and %d failures with other causes\n", o.Omitted)
+	}
+}
+
+// textsShown limits the texts below a cause. --json has more.
+const textsShown = 5
+
+func printTexts(w io.Writer, t *answer.Trouble) {
+	rest := t.Count
+	for _, text := range t.Texts[:min(len(t.Texts), textsShown)] {
+		fmt.Fprintf(w, "\t\t\t\t\t\t  %d like %s\n", text.Count, cell(text.Message))
+		rest -= text.Count
+	}
+	if len(t.Texts) > textsShown {
+		fmt.Fprintf(w, "\t\t\t\t\t\t  %d with other texts\n", rest)
 	}
 }
 
@@ -326,15 +341,17 @@ func (c *commands) bulk() *cobra.Command {
 		Short: "Act on all runs, dead letters, parked entities or waiting work that match",
 		Long: "Act on all runs, dead letters, parked entities or waiting work that match. The command without \"bulk\"\n" +
 			"and the action lists them first. At least one filter is required; --until 0s selects all.\n" +
+			"--dry-run changes nothing. On a terminal, a restart that repeats successful steps asks first.\n" +
 			"The exit code is 1 if the action has failed for one of them.",
-		Example: "  holdfast bulk workflows restart --name order --is failed --since 2h\n  holdfast bulk dead-letters redeliver --kind wallet",
-		Args:    positional(1, "workflows, dead-letters, parked or waiting", "ACTION"),
+		Example: "  holdfast bulk workflows restart --name order --is failed --from failed --dry-run\n  holdfast bulk workflows retry --is retrying\n" +
+			"  holdfast bulk dead-letters redeliver --kind wallet",
+		Args: positional(1, "workflows, dead-letters, parked or waiting", "ACTION"),
 		RunE: func(_ *cobra.Command, arguments []string) error {
 			return usagef("%q is not a list: workflows, dead-letters, parked or waiting", arguments[0])
 		},
 	}
 	cmd.AddCommand(
-		c.bulkList("workflows", runFilters, "pause", "resume", "cancel", "terminate", "restart", "accept"),
+		c.bulkList("workflows", runFilters, "pause", "resume", "cancel", "terminate", "restart", "retry", "accept"),
 		c.bulkList("dead-letters", stuckFilters, "redeliver", "discard"),
 		c.bulkList("parked", stuckFilters, "resume"),
 		c.bulkList("waiting", waitingFilters, "end"))
@@ -345,6 +362,7 @@ func (c *commands) bulkList(list string, filters []string, actions ...string) *c
 	names := strings.Join(actions, ", ")
 	cmd := &cobra.Command{Use: list + " ACTION", Short: "Act on the rows of holdfast " + list + ": " + names, Args: positional(1, "ACTION")}
 	addFilters(cmd, filters)
+	addDryRunFlags(cmd)
 	if slices.Contains(actions, "restart") {
 		addRestartFlags(cmd, new(client.Request))
 	}
@@ -368,7 +386,16 @@ func (c *commands) bulkList(list string, filters []string, actions ...string) *c
 
 // actOnAll applies an action to the rows of a list that match filters.
 func (c *commands) actOnAll(cmd *cobra.Command, list, action string, filters url.Values) error {
-	result, err := printTable(c, cmd, httpRequest{method: http.MethodPost, path: "/v1/bulk/" + list + "/" + action + "?" + filters.Encode()}, printBulk)
+	path := pathOf("bulk", list, action)
+	if isDryRun(cmd) {
+		return c.printDryRun(cmd, path, filters)
+	}
+	if action == "restart" {
+		if err := c.confirmRepeats(cmd, path, filters); err != nil {
+			return err
+		}
+	}
+	result, err := printTable(c, cmd, httpRequest{method: http.MethodPost, path: path + "?" + filters.Encode()}, printBulk)
 	if err == nil && result.Failed > 0 {
 		return fmt.Errorf("%s has failed for %d of %d", action, result.Failed, result.Matched)
 	}
@@ -376,7 +403,14 @@ func (c *commands) actOnAll(cmd *cobra.Command, list, action string, filters url
 }
 
 func printBulk(w io.Writer, b *answer.Bulk) {
-	fmt.Fprintf(w, "%d matched, %d done, %d failed\n", b.Matched, b.Done, b.Failed)
+	if b.DryRun {
+		fmt.Fprintf(w, "dry run: %d matched, nothing was changed\n%s\n", b.Matched, b.Repeats)
+	} else {
+		fmt.Fprintf(w, "%d matched, %d done, %d failed\n", b.Matched, b.Done, b.Failed)
+	}
+	if b.Skipped > 0 {
+		fmt.Fprintf(w, "%d skipped: no activity waits for its next attempt\n", b.Skipped)
+	}
 	for _, f := range b.Failures {
 		fmt.Fprintf(w, "%s/%s\t%s\t%s\n", f.Kind, printable(f.Key), f.ID, reason(f.Error.Message))
 	}

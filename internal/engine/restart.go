@@ -51,7 +51,7 @@ func (q request) restart() {
 	known, record := *i.workflow(), p.recordOf(i)
 	runRecord{record, p, i, &known}.cancelChildren(!known.Status.Ended() || !known.NextCaller.IsZero())
 	p.unlockKeys(record, i, &known)
-	lineage := q.lineage(record, i)
+	lineage := q.lineage(record, i, cut.From)
 	for _, entry := range cut.Journal {
 		record.Changes = append(record.Changes, msg.Change{Kind: msg.ChangeAppend, Field: msg.JournalField, Value: entry})
 	}
@@ -74,9 +74,9 @@ func (q request) restart() {
 
 // lineage writes into a record that the present run becomes an earlier one, and returns the lineage
 // of the run after the restart.
-func (q request) lineage(r *msg.Record, i *instance) msg.Lineage {
+func (q request) lineage(r *msg.Record, i *instance, from msg.StepNumber) msg.Lineage {
 	l := i.retireRun(r, msg.Ref{}, q.Headers)
-	l.From, l.Options = cmp.Or(q.Steps...), q.Restart
+	l.From, l.Options = from, q.Restart
 	if q.Restart.Has(msg.RestartChildren) {
 		l.Renewal = fmt.Sprint(i.ref, " ", q.p.index+1)
 	}

@@ -51,7 +51,8 @@ func (c Condition) String() string {
 		"awaiting", "sleeping", "dead_letter", "reminder", "timer", "message"}[c]
 }
 
-// Cause identifies the failures whose texts differ only in ids and numbers. 0 means no failure.
+// Cause identifies the failures whose texts differ only in ids and numbers or, if it is even, those of one
+// workflow, activity and code. 0 means no failure.
 type Cause uint64
 
 // Depth is the amount of detail in the rows of a survey.

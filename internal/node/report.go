@@ -33,6 +33,9 @@ func (p *problems) allow(now msg.Time) (ok, last bool) {
 // logProblems writes parked entities, dead letters and repeated failures to the log. It
 // runs in the goroutine of the loop.
 func (g *group) logProblems(loop int, r *msg.Reply) {
+	if f := r.Failing; len(f) > 0 && f[0].Activity != "" && f[0].Next != 0 && !(&msg.Kind{Name: f[0].Target.Kind}).Hidden() {
+		return // the pool of activities logs one line for all runs
+	}
 	logger := g.config.Logger
 	ok, last := g.problems[loop].allow(g.now())
 	if !ok {

@@ -49,6 +49,7 @@ type plan struct {
 	subject string
 	calls   []call
 	bulk    *collection // the only call acts on all its rows that match a filter
+	repeats bool        // the calls are restarts, whose dry runs the question shows
 	result  bool        // the only call returns a value for the user
 	then    string      // the next page; by default the previous one
 }
@@ -80,6 +81,9 @@ func (v *visit) ask() error {
 	action, err := v.plan()
 	if err != nil {
 		return err
+	}
+	if action.repeats {
+		v.warnOfRepeats(action)
 	}
 	for _, o := range action.Options {
 		v.r.Form.Del(o.Name) // only its checkbox sets it

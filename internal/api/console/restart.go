@@ -3,26 +3,63 @@ package console
 import (
 	"cmp"
 	"fmt"
+	"net/http"
 	"net/url"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
 var (
 	dropSignals     = option{Name: "drop_signals", Label: "Leave out the signals that the run had not received before this step"}
 	restartChildren = option{Name: "restart_children", Label: "Start children anew that have failed or were stopped"}
 	force           = option{Name: "force", Label: "Restart even if a step that is kept was undone, or a compensation runs again"}
+	repeat          = option{Name: "force", Label: "Restart even if steps that may have taken effect run again"}
 )
 
 func restart(v *visit, form url.Values) (*plan, error) {
-	p, err := runs.action("restart", plan{Command: "Restart %s", done: "Restarted %s", Options: []option{restartChildren},
+	p, err := runs.action("restart", plan{Command: "Restart %s", done: "Restarted %s", Options: []option{restartChildren}, repeats: true,
 		Effect: "The present run ends, and another one begins with the same input. It does all steps again, and gets none of the earlier signals."})(v, form)
 	if err == nil && len(p.Subjects) == 1 {
 		p.NewInput, p.calls[0].address = true, pass(p.calls[0].address, form, "run")
 		p.calls[0].body, err = readInput(nil, form)
 	}
 	return p, err
+}
+
+func restartFailed(v *visit, form url.Values) (*plan, error) {
+	p, err := runs.action("restart", plan{Command: "Restart %s from the failed step", done: "Restarted %s", Options: []option{repeat}, repeats: true,
+		Effect: "Each run keeps the results of the steps before its own failure. A run that would repeat a successful step is refused."})(v, form)
+	if err != nil {
+		return nil, err
+	}
+	for i := range p.calls {
+		p.calls[i].address = set(p.calls[i].address, "from", "failed", "run", form.Get("run"))
+	}
+	return p, nil
+}
+
+// warnOfRepeats adds the steps that the restarts of a plan would repeat, if they were forced, to its warning.
+func (v *visit) warnOfRepeats(p *plan) {
+	var sum answer.Repeats
+	for _, c := range p.calls {
+		var dry answer.Bulk
+		err := v.api.read(post(set(c.address, "dry_run", true, "force", true), nil), &dry)
+		if err != nil && !hasStatus(err, http.StatusConflict) { // a refused restart repeats nothing
+			p.Warning = fmt.Sprintf("The steps that would run again were not counted: %v. %s", err, p.Warning)
+			return
+		}
+		sum = sum.Add(dry.Repeats)
+	}
+	switch {
+	case sum == answer.Repeats{}:
+	case slices.Contains(p.Options, repeat):
+		p.Warning = fmt.Sprintf("With the option below, %s.", sum)
+	default:
+		p.Warning, p.Harmful = fmt.Sprintf("%s. %s", sum, p.Warning), true
+	}
 }
 
 // restartFrom refuses nothing itself: the server judges the restart with its options, and a second
@@ -34,8 +71,8 @@ func restartFrom(v *visit, form url.Values) (*plan, error) {
 	var last, at stepPage
 	err := cmp.Or(v.api.get(steps, &last), v.api.get(set(steps, "before", from+1, "limit", 1), &at))
 	p := plan{Command: "Restart %s", done: "Restarted %s", then: ui("workflows", t.kind, t.key), Warning: restartWarning(&last, from),
-		Options: []option{dropSignals, restartChildren},
-		Effect:  "A new run keeps the results of the earlier steps, and does this step and all later ones again. It gets the same signals."}
+		Options: []option{dropSignals, restartChildren}, repeats: true,
+		Effect: "A new run keeps the results of the earlier steps, and does this step and all later ones again. It gets the same signals."}
 	if from > last.RestartSafe {
 		p.Options = append(p.Options, force)
 		if len(at.Steps) > 0 && at.Steps[0].RestartHazard != "" {

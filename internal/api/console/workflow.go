@@ -94,14 +94,6 @@ func (r *run) Later() uint64 {
 	return r.Steps[len(r.Steps)-1].Number + stepsPerPage + 1
 }
 
-// RestartStep returns the failed step, or an earlier one unless a restart from it is safe, or 0.
-func (r *run) RestartStep() uint64 {
-	if r.FailedStep <= r.RestartMax && slices.ContainsFunc(r.Steps, func(s step) bool { return s.Number == r.FailedStep && s.RestartHazard == "" }) {
-		return r.FailedStep
-	}
-	return min(r.FailedStep, r.RestartSafe)
-}
-
 // layOut makes the axis and the rows.
 func (r *run) layOut(now time.Time, even bool) {
 	times := []time.Time{{}}

@@ -9,6 +9,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
+var dryRunParameter = described(queryParameter("dry_run", object{"type": "boolean"}), "Change nothing: count the matches, and the steps that a restart would repeat")
+
 // addSurveys adds the paths that read across partitions.
 func addSurveys(paths object) {
 	get := func(id, summary, schema string, filters ...[]string) object {
@@ -35,7 +37,7 @@ func addSurveys(paths object) {
 	tables["post"], paths["/v1/query"] = query, tables
 
 	for name, list := range bulkLists {
-		filters := filterParameters(list.filters)
+		filters := append(filterParameters(list.filters), dryRunParameter)
 		filters[slices.Index(list.filters, "until")]["required"] = true
 		for action := range list.actions {
 			filters := filters

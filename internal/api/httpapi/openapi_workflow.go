@@ -14,7 +14,8 @@ var reasonParameter = object{"name": headerReason, "in": "header", "schema": obj
 
 // restartOptions describes restartParameters.
 var restartOptions = []object{
-	described(queryParameter("from", object{"type": "integer", "minimum": 1, "format": "int64"}), "Keep the results of the steps before this one"),
+	described(queryParameter("from", object{"anyOf": []object{{"type": "integer", "minimum": 1, "format": "int64"}, {"type": "string", "enum": []string{"failed"}}}}),
+		"Keep the results of the steps before this one, or before the one at which the run has failed"),
 	described(queryParameter("force", object{"type": "boolean"}), "Also keep steps that a compensation may have undone, and repeat compensations"),
 	described(queryParameter("drop_signals", object{"type": "boolean"}), "Leave out the signals that were not received before the step"),
 	described(queryParameter("restart_children", object{"type": "boolean"}), "Start failed, cancelled and terminated children anew"),
@@ -64,7 +65,8 @@ func addWorkflow(paths object, kind *msg.Kind) {
 	paths[one+"/steps"] = object{"parameters": []object{id},
 		"get": operation("_steps", "Return the last steps of a run, with their times and attempts", []object{queryParameter("before", number), earlier, limitParameter, parameterRef("Partial")},
 			object{"200": jsonResponse("A page of steps", reference("StepPage"))})}
-	restart := operation("_restart", "End a run and start another", append([]object{parameterRef("IdempotencyKey"), reasonParameter, run}, restartOptions...), accepted)
+	restart := operation("_restart", "End a run and start another", append([]object{parameterRef("IdempotencyKey"), reasonParameter, run, dryRunParameter}, restartOptions...),
+		object{"200": jsonResponse("The result of a dry run", reference("Bulk")), "202": accepted["202"]})
 	restart["requestBody"] = described(object{"content": jsonContent(object{})}, "Another input; by default the same")
 	paths[one+"/restart"] = object{"parameters": []object{id}, "post": restart}
 	for name, summary := range map[string]string{"retry": "Begin the next attempt of an activity now", "fail": "End an activity with its last error"} {

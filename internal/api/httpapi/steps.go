@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+	"strings"
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/api/translate"
@@ -61,11 +62,23 @@ var restartParameters = []string{"from", "force", "drop_signals", "restart_child
 // setRestart parses restartParameters.
 func setRestart(asked *client.Request, values url.Values) *msg.Error {
 	var errs [4]*msg.Error
-	asked.Step, errs[0] = positive(values, "from")
+	asked.Step, errs[0] = restartStep(values)
 	asked.Force, errs[1] = boolean(values, "force")
 	asked.DropSignals, errs[2] = boolean(values, "drop_signals")
 	asked.RestartChildren, errs[3] = boolean(values, "restart_children")
 	return cmp.Or(errs[:]...)
+}
+
+// restartStep parses the parameter "from".
+func restartStep(values url.Values) (uint64, *msg.Error) {
+	if strings.EqualFold(values.Get("from"), "failed") {
+		return client.FailedStep, nil
+	}
+	step, err := positive(values, "from")
+	if err != nil {
+		return 0, queryError("from", values.Get("from"), "want a number from 1, or failed")
+	}
+	return step, nil
 }
 
 // bulkRequest returns the part of a bulk action's requests that all rows share. It parses the
@@ -87,12 +100,20 @@ func bulkRequest(r *http.Request, subject msg.Subject, operation msg.Operation) 
 	return request, err
 }
 
-// restart serves POST /v1/workflows/{name}/{id}/restart with restartParameters and ?run=.
+// restart serves POST /v1/workflows/{name}/{id}/restart with restartParameters, ?run= and ?dry_run=.
 func (h *Handler) restart(w http.ResponseWriter, r *http.Request, asked client.Request) int {
-	values, badName := parameters(r, append([]string{"run"}, restartParameters...)...)
+	values, badName := parameters(r, append([]string{"run", "dry_run"}, restartParameters...)...)
 	asked.Operation = client.Restart
 	badOption := setRestart(&asked, values)
-	return h.changeRun(w, r, asked, values, cmp.Or(badName, badOption))
+	dry, badDry := boolean(values, "dry_run")
+	run, badRun := positive(values, "run")
+	if mistake := cmp.Or(badName, badOption, badDry, badRun); !dry || mistake != nil || r.Method != http.MethodPost {
+		return h.changeRun(w, r, asked, values, mistake)
+	}
+	request, _ := bulkRequest(r, msg.SubjectRuns, msg.OperationRestart) // its error is badOption
+	request.Holder.Run = msg.Index(run)
+	result, err := translate.DryRestart(r.Context(), h.door, msg.Ref{Kind: asked.Kind, Key: asked.Key}, &request)
+	return writeSurveyed(w, result, err)
 }
 
 // changeStep serves POST /v1/workflows/{name}/{id}/steps/{step}/retry[?run=] and …/fail.

@@ -38,6 +38,7 @@ var bulkLists = map[string]bulkList{
 	"workflows": {msg.SubjectRuns, runFilters, map[string]msg.Operation{
 		"pause": msg.OperationPause, "resume": msg.OperationResume, "cancel": msg.OperationCancel,
 		"terminate": msg.OperationTerminate, "restart": msg.OperationRestart, "accept": msg.OperationAccept,
+		"retry": msg.OperationRetryStep,
 	}},
 	"dead-letters": {msg.SubjectDeadLetters, stuckFilters, map[string]msg.Operation{"redeliver": msg.OperationRedeliver, "discard": msg.OperationDiscard}},
 	"parked":       {msg.SubjectParked, stuckFilters, map[string]msg.Operation{"resume": msg.OperationResume}},
@@ -103,6 +104,9 @@ func serveList[A any](h *Handler, w http.ResponseWriter, r *http.Request, known 
 		return refuseMethod(w, r, http.MethodGet, http.MethodHead)
 	}
 	q, err := h.parseSurvey(r, known)
+	if err == nil {
+		err = h.survey.CheckName(r.Context(), q.Kind, slices.Contains(known, "name"))
+	}
 	if err != nil {
 		return writeError(w, err)
 	}
@@ -180,19 +184,24 @@ func (h *Handler) serveBulk(w http.ResponseWriter, r *http.Request, path segment
 	if r.Method != http.MethodPost {
 		return refuseMethod(w, r, http.MethodPost)
 	}
-	known := list.filters
+	known := append([]string{"dry_run"}, list.filters...)
 	if operation == msg.OperationRestart {
 		known = slices.Concat(known, restartParameters)
 	}
 	q, badFilter := h.parseSurvey(r, known)
 	shared, badOption := bulkRequest(r, list.subject, operation)
-	if err := cmp.Or(badFilter, badOption); err != nil {
+	dry, badDry := boolean(r.URL.Query(), "dry_run")
+	if err := cmp.Or(badFilter, badOption, badDry); err != nil {
 		return writeError(w, err)
 	}
 	if q.Subject = list.subject; q.Until == 0 {
 		return writeError(w, msg.Invalid("?until= is missing: pass the as_of of the list, or 0s for now"))
 	}
-	result, err := h.survey.Act(r.Context(), q, shared)
+	act := h.survey.Act
+	if dry {
+		act = h.survey.DryRun
+	}
+	result, err := act(r.Context(), q, shared)
 	return writeSurveyed(w, result, err)
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"sync"
 
+	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
@@ -19,8 +20,20 @@ const (
 // Act sends a copy of a request for each row of a survey, the oldest first. The action is
 // not atomic: a row that fails does not stop the others, and the end of ctx stops the rest.
 func (r *Reader) Act(ctx context.Context, q msg.Survey, shared msg.Request) (*answer.Bulk, *msg.Error) {
-	if shared.Operation == msg.OperationAccept && q.Kind != "" && !r.isWorkflow(q.Kind) {
-		return nil, msg.NotFound("unknown workflow %.100q: holdfast kinds lists the workflows", q.Kind)
+	defer r.census.stale.Store(true)
+	defer r.partialCensus.stale.Store(true)
+	return r.eachRow(ctx, q, func(row *msg.Row) (answer.Bulk, *msg.Error) {
+		if shared.Operation == msg.OperationRetryStep {
+			return r.retry(ctx, row, q.Cause)
+		}
+		return answer.Bulk{Done: 1}, translate.ExplainRestart(r.actOn(ctx, row, q.Subject, shared))
+	})
+}
+
+// eachRow selects all rows of a survey, then calls a function for each, and returns the sum of the results.
+func (r *Reader) eachRow(ctx context.Context, q msg.Survey, do func(*msg.Row) (answer.Bulk, *msg.Error)) (*answer.Bulk, *msg.Error) {
+	if err := r.CheckName(ctx, q.Kind, q.Subject == msg.SubjectRuns); err != nil {
+		return nil, err
 	}
 	q.Limit, q.Descending = targetsMax, false
 	sum, err := r.gather(ctx, q)
@@ -30,17 +43,15 @@ func (r *Reader) Act(ctx context.Context, q msg.Survey, shared msg.Request) (*an
 	if sum.Total > targetsMax {
 		return nil, msg.Errorf(msg.CodeUnprocessable, "%d match, the limit is %d: divide them by since and until", sum.Total, targetsMax)
 	}
-	defer r.census.stale.Store(true)
-	defer r.partialCensus.stale.Store(true)
 	var mutex sync.Mutex
 	result := &answer.Bulk{Matched: sum.Total, Failures: []answer.BulkFailure{}}
 	return result, inParallel(len(sum.Rows), requestsMax, func(n int) *msg.Error {
 		row := &sum.Rows[n]
-		err := r.actOn(ctx, row, q.Subject, shared)
+		one, err := do(row)
 		mutex.Lock()
 		defer mutex.Unlock()
 		if err == nil {
-			result.Done++
+			result.Done, result.Skipped, result.Repeats = result.Done+one.Done, result.Skipped+one.Skipped, result.Repeats.Add(one.Repeats)
 		} else if result.Failed++; result.Failed <= failuresMax {
 			result.Failures = append(result.Failures, answer.BulkFailure{Kind: row.Ref.Kind, Key: row.Ref.Key, ID: idOf(row), Error: errorOf(err)})
 		}
@@ -64,18 +75,27 @@ func (r *Reader) actOn(ctx context.Context, row *msg.Row, subject msg.Subject, s
 	request := requestFor(row, subject, shared.Operation)
 	request.Headers, request.Steps, request.Restart = shared.Headers, shared.Steps, shared.Restart
 	if subject == msg.SubjectRuns {
-		now, err := r.describe(ctx, msg.Survey{Subject: subject, Depth: msg.DepthHeader}, []msg.Row{*row})
+		now, err := r.reread(ctx, row)
 		if err != nil {
 			return err
 		}
-		if len(now) == 0 || now[0].Time != row.Time {
-			return msg.Errorf(msg.CodeConflict, "the run of %s was replaced or has expired during the action", row.Ref)
-		}
 		if shared.Operation == msg.OperationRestart {
-			request.Holder.Run = now[0].Workflow.Run
+			request.Holder.Run = now.Workflow.Run
 		}
 	}
 	return r.config.Door.Do(ctx, request).Err
+}
+
+// reread returns the present header and tasks of a selected run.
+func (r *Reader) reread(ctx context.Context, row *msg.Row) (*msg.Row, *msg.Error) {
+	now, err := r.describe(ctx, msg.Survey{Subject: msg.SubjectRuns, Depth: msg.DepthHeader}, []msg.Row{*row})
+	if err != nil {
+		return nil, err
+	}
+	if len(now) == 0 || now[0].Time != row.Time {
+		return nil, msg.Errorf(msg.CodeConflict, "the run of %s was replaced or has expired during the action", row.Ref)
+	}
+	return &now[0], nil
 }
 
 func requestFor(row *msg.Row, subject msg.Subject, operation msg.Operation) *msg.Request {

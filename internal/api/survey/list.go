@@ -210,7 +210,7 @@ func (r *Reader) Entities(ctx context.Context, kind, prefix, after string, limit
 		}
 	}
 	if form, known := r.formOf(q.Kind); !known || form == msg.FormWorkflow || r.shownKind(q.Kind) != kind {
-		return nil, msg.NotFound("%.100q is not a kind of entities: /v1/kinds lists them", kind)
+		return nil, msg.NotFound("%.100q is not a kind of entities: %s/v1/kinds lists them", kind, r.suggestion(ctx, kind, false))
 	}
 	if q.After.Ref = (msg.Ref{Kind: q.Kind, Key: after}); details {
 		q.Depth = msg.DepthSummary
@@ -328,7 +328,7 @@ func causeText(c msg.Cause) string {
 // ParseCause returns the cause with a text, and reports whether the text is valid.
 func ParseCause(text string) (msg.Cause, bool) {
 	c, err := strconv.ParseUint(text, 16, 64)
-	return msg.Cause(cmp.Or(c, 2)), err == nil && len(text) == 16 // 0 would match all; causes are odd
+	return msg.Cause(cmp.Or(c, 2)), err == nil && len(text) == 16 // 0 would match all
 }
 
 func refText(ref msg.Ref) string {

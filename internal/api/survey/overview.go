@@ -49,7 +49,7 @@ func (r *Reader) Overview(ctx context.Context) (*answer.Overview, *msg.Error) {
 // largest returns the largest of the selected causes, and counts the others as omitted.
 func (r *Reader) largest(o *answer.Overview, all []msg.Tally, selected func(*msg.Tally) bool) (troubles []answer.Trouble) {
 	tallies := slices.DeleteFunc(slices.Clone(all), func(t msg.Tally) bool { return t.Cause == 0 || !selected(&t) })
-	slices.SortFunc(tallies, func(a, b msg.Tally) int { return cmp.Or(cmp.Compare(b.Count, a.Count), cmp.Compare(a.Cause, b.Cause)) })
+	tallies, texts := joinOutages(tallies)
 	for n, t := range tallies {
 		if n >= troublesMax {
 			o.Omitted += t.Count
@@ -58,7 +58,7 @@ func (r *Reader) largest(o *answer.Overview, all []msg.Tally, selected func(*msg
 		troubles = append(troubles, answer.Trouble{
 			Cause: causeText(t.Cause), Type: t.Condition.String(), Kind: t.Kind, Workflow: t.Condition == msg.ConditionFailed || r.isWorkflow(t.Kind),
 			Handler: t.Handler, Count: t.Count, First: t.First.Std(), Last: t.Last.Std(), Key: t.Key, Error: errorOf(t.Err),
-			Waiting: t.Waiting, Attempts: t.Attempts, NextTry: timeOf(t.Due),
+			Waiting: t.Waiting, Attempts: t.Attempts, NextTry: timeOf(t.Due), Texts: texts[t.Cause],
 		})
 	}
 	return troubles

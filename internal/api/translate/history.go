@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/engine/rewind"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
@@ -150,7 +151,7 @@ func historyOf(target msg.Ref, reply *msg.Reply, details Details) (client.Reply,
 		return client.Reply{}, msg.Errorf(msg.CodePayloadTooLarge,
 			"the history has more than %d bytes: describe the workflow instead", InspectBytesMax)
 	}
-	journal, err := decodeJournal(stored)
+	journal, err := rewind.Decode(stored)
 	if err != nil {
 		return client.Reply{}, err
 	}
@@ -195,16 +196,6 @@ func storedEntries(s *msg.Snapshot) (entries [][]byte, bytes int) {
 		return true
 	})
 	return entries, bytes
-}
-
-func decodeJournal(stored [][]byte) ([]msg.Entry, *msg.Error) {
-	journal := make([]msg.Entry, len(stored))
-	for n, item := range stored {
-		if err := journal[n].Decode(item); err != nil {
-			return nil, msg.Errorf(msg.CodeFailed, "entry %d of the journal: %v", n, err)
-		}
-	}
-	return journal, nil
 }
 
 // outcomesOf returns the outcomes of the steps of a run. Of two outcomes of a step the

@@ -6,6 +6,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/api/translate/pending"
+	"github.com/holdfast-io/holdfast/internal/engine/rewind"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
@@ -34,7 +35,7 @@ func pendingSteps(ctx context.Context, d Door, target msg.Ref, reply *msg.Reply,
 		return steps, nil
 	}
 	stored, _ := storedEntries(reply.State)
-	journal, err := decodeJournal(stored)
+	journal, err := rewind.Decode(stored)
 	if err != nil {
 		return steps, err
 	}

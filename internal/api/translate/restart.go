@@ -1,10 +1,14 @@
 package translate
 
 import (
+	"cmp"
+	"context"
+	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/engine/rewind"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
@@ -23,6 +27,40 @@ func RestartOptions(r *client.Request) (options msg.RestartOptions) {
 		options |= msg.RestartChildren
 	}
 	return options
+}
+
+// ExplainRestart returns an error, which may be nil. It rewords the refusal of msg.FailedStep by an older node.
+func ExplainRestart(err *msg.Error) *msg.Error {
+	if err != nil && err.Code == msg.CodeInvalidArgument && strings.HasPrefix(err.Message, fmt.Sprintf("the run has no step %d:", msg.FailedStep)) {
+		return msg.Invalid("the node of the run cannot find its failed step: upgrade all nodes, or restart from a step's number")
+	}
+	return err
+}
+
+// DryRestart returns the steps that a restart of a run would repeat, or its refusal. It only reads the journal.
+func DryRestart(ctx context.Context, d Door, target msg.Ref, restart *msg.Request) (answer.Bulk, *msg.Error) {
+	reply := d.Do(ctx, &msg.Request{Operation: msg.OperationHistory, Mode: msg.ModeWorkflow, Target: target})
+	w := reply.Workflow
+	switch {
+	case reply.Err != nil || w == nil:
+		return answer.Bulk{}, cmp.Or(reply.Err, NeverBegun(target))
+	case w.Tombstone:
+		return answer.Bulk{}, msg.Errorf(msg.CodeConflict, "the journal of %s does not contain its input", target)
+	case restart.Holder.Run != 0 && restart.Holder.Run != w.Run:
+		return answer.Bulk{}, msg.Errorf(msg.CodeConflict, "run %d of %s was replaced: look at run %d first", restart.Holder.Run, target, w.Run)
+	}
+	stored, _ := storedEntries(reply.State)
+	r, err := repeatsOf(restart, w, stored)
+	return answer.Bulk{Matched: 1, DryRun: true, Failures: []answer.BulkFailure{}, Repeats: answer.Repeats{Activities: r.Activities, Others: r.Others}}, err
+}
+
+func repeatsOf(restart *msg.Request, w *msg.Workflow, stored [][]byte) (rewind.Repeats, *msg.Error) {
+	if len(restart.Steps) > 0 {
+		cut, err := rewind.Before(restart.Steps[0], restart.Restart, w, stored, w.Begin)
+		return cut.Repeats, err
+	}
+	journal, err := rewind.Decode(stored)
+	return rewind.Read(w, journal, w.Begin).Repeats(0, restart.Restart), err
 }
 
 // SetReason adds a caller's reason to a request for a workflow, unless it is empty. It shortens a long one.

@@ -1,10 +1,8 @@
 package translate
 
 import (
-	"cmp"
 	"context"
 	"math"
-	"strings"
 	"time"
 
 	"github.com/holdfast-io/holdfast/client"
@@ -28,19 +26,19 @@ func stepsOf(ctx context.Context, d Door, target msg.Ref, reply *msg.Reply, befo
 		return nil, NeverBegun(target)
 	}
 	stored, _ := storedEntries(reply.State)
-	journal, err := decodeJournal(stored)
+	journal, err := rewind.Decode(stored)
 	if err != nil {
 		return nil, err
 	}
-	all := recordedSteps(journal)
+	all, ledger := recordedSteps(journal), rewind.Read(w, journal, w.Begin)
 	to := int(min(before-1, uint64(len(all))))
 	from := max(to-limit, 0)
 	page := &stepPage{
 		Workflow: describe(target, reply), Total: uint64(len(all)), Steps: each(all[from:to], (*recordedStep).detail),
-		Lineage: lineageOf(w), Earlier: isEarlier(reply), FailedStep: failedStep(all, w),
+		Lineage: lineageOf(w), Earlier: isEarlier(reply), FailedStep: uint64(ledger.Failed()),
 	}
 	if !page.Earlier {
-		addRestarts(page, rewind.Read(w, journal, w.Begin))
+		addRestarts(page, ledger)
 	}
 	page.Expected = w.Status == msg.WorkflowFailed && scan.IsExpected(d.Describe().Expected, w.Err)
 	page.TraceID, _ = w.Trace(target)
@@ -116,26 +114,9 @@ func addRetries(shown *stepDetail, r *msg.Retries) {
 	}
 }
 
-// failedStep returns the last step whose error is in that of its failed run, or else the last of all
-// steps if it has failed. A compensation adds its error at the end of the text, so an earlier place
-// there wins.
-func failedStep(all []recordedStep, w *msg.Workflow) (number uint64) {
-	best := math.MaxInt
-	for i, s := range all {
-		if w.Status != msg.WorkflowFailed || s.outcome == nil || s.outcome.Err == nil {
-			continue
-		}
-		place := strings.Index(w.Err.Code+" "+w.Err.Message, cmp.Or(s.outcome.Err.Message, s.outcome.Err.Code))
-		if place >= 0 && place <= best || number == 0 && i == len(all)-1 {
-			number, best = s.number, place
-		}
-	}
-	return number
-}
-
 // addRestarts adds the steps from which the run can be restarted.
 func addRestarts(page *stepPage, l *rewind.Ledger) {
-	page.RestartMax, page.RestartSafe = uint64(l.Max()), uint64(l.Safe())
+	page.RestartMax, page.RestartSafe, page.RestartFailed = uint64(l.Max()), uint64(l.Safe()), uint64(l.FromFailed(0))
 	for n := range page.Steps {
 		if s := &page.Steps[n]; s.Number <= page.RestartMax {
 			s.RestartHazard = l.Hazard(msg.StepNumber(s.Number), 0)
@@ -207,7 +188,7 @@ func addTask(shown *stepDetail, x *msg.Pending) {
 // that of a running one, so the refusal gets the state that a description of the run shows.
 func explainRetry(ctx context.Context, d Door, r *msg.Request, err *msg.Error) *msg.Error {
 	if r.Operation != msg.OperationRetryStep || err.Code != msg.CodeConflict {
-		return err
+		return ExplainRestart(err)
 	}
 	run := msg.Holder{Workflow: r.Target, Run: r.Holder.Run}
 	if run.Run == 0 {

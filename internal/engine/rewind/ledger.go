@@ -17,21 +17,28 @@ type Ledger struct {
 	closeAt   msg.StepNumber   // the first step of a compensation; 0 means none
 	earlier   msg.Restart      // of the last restart
 	marked    bool
-	concluded bool // all compensations have returned
+	concluded bool   // all compensations have returned
+	failure   string // code and message of the error of a failed run
 
 	firstEffect, lastEffect msg.StepNumber // 0 means none
 	undone                  msg.StepNumber // the earliest effect that may have been undone; 0 means none
 }
 
 type ledgerStep struct {
-	kind          msg.StepKind
-	undo          msg.Undo
-	ended, failed bool
+	kind       msg.StepKind
+	undo       msg.Undo
+	name       string
+	ended      bool
+	err        *msg.Error
+	endedAfter msg.StepNumber // number of steps before its outcome was delivered
 }
 
 // Read returns the ledger of a run. Waiting has the deliveries that are not in the journal yet.
 func Read(w *msg.Workflow, journal []msg.Entry, waiting []msg.Delivery) *Ledger {
 	l := &Ledger{marked: w.Marked, concluded: w.Status.Ended() && w.Status != msg.WorkflowTerminated}
+	if w.Status == msg.WorkflowFailed && w.Err != nil {
+		l.failure = w.Err.Code + " " + w.Err.Message
+	}
 	for e := range journal {
 		l.deliver(journal[e].Deliveries)
 		for n := range journal[e].Steps {
@@ -64,7 +71,7 @@ func earliest(a, b msg.StepNumber) msg.StepNumber {
 
 func (l *Ledger) add(s *msg.Step) {
 	ended := s.Kind == msg.StepLocal || s.Kind == msg.StepSend
-	l.steps = append(l.steps, ledgerStep{kind: s.Kind, undo: s.Undo, ended: ended, failed: s.Err != nil})
+	l.steps = append(l.steps, ledgerStep{kind: s.Kind, undo: s.Undo, ended: ended, name: s.Name, err: s.Err})
 	number := msg.StepNumber(len(l.steps))
 	if s.Undo.From > 0 {
 		l.closeAt = earliest(l.closeAt, number)
@@ -83,8 +90,8 @@ func (l *Ledger) deliver(deliveries []msg.Delivery) {
 		switch d := &deliveries[n]; {
 		case d.Kind == msg.DeliveryOutcome && d.Step > 0 && int(d.Step) <= len(l.steps):
 			s := &l.steps[d.Step-1]
-			s.ended, s.failed = true, d.Err != nil
-			if s.failed && s.kind == msg.StepChild && l.stopping && d.Step <= l.cancelAt {
+			s.ended, s.err, s.endedAfter = true, d.Err, msg.StepNumber(len(l.steps))
+			if s.err != nil && s.kind == msg.StepChild && l.stopping && d.Step <= l.cancelAt {
 				l.cancelled = append(l.cancelled, d.Step)
 			}
 		case d.Kind == msg.DeliveryCancel && !l.stopping:
@@ -156,14 +163,14 @@ func (l *Ledger) succeeded(step msg.StepNumber) (list []msg.Undo, hazard string)
 		partial[l.steps[l.undoing[len(l.undoing)-1]-1].undo] = true
 	}
 	for _, number := range l.undoing {
-		if s := &l.steps[number-1]; number < step || s.failed || !s.ended {
+		if s := &l.steps[number-1]; number < step || s.err != nil || !s.ended {
 			partial[s.undo] = true
 		}
 	}
 	list = slices.Clone(l.earlier.Skipped)
 	for _, number := range l.undoing {
 		switch s := &l.steps[number-1]; {
-		case number < step || s.failed:
+		case number < step || s.err != nil:
 		case !s.ended:
 			return nil, fmt.Sprintf("the compensation in step %d may still be running", number)
 		case partial[s.undo]:

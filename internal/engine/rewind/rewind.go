@@ -9,6 +9,7 @@
 //  3. A cut after a lock is refused: others may have changed the data that the kept steps have read.
 //  4. Without force, no restart keeps a step that a compensation may have undone, and none repeats a
 //     step of a compensation that has not failed. A journal without marks counts as undone.
+//  5. Without force, a restart from msg.FailedStep keeps each step of the run's function that has succeeded or has no result.
 //
 // See docs/adr/0036-restart-from-a-step.md.
 package rewind
@@ -24,18 +25,35 @@ type Cut struct {
 	Journal    [][]byte
 	Begin      []msg.Delivery
 	Cancelling bool // the kept entries have a request to stop
+	From       msg.StepNumber
+	Repeats    Repeats
+}
+
+// Decode decodes the entries of a journal.
+func Decode(stored [][]byte) ([]msg.Entry, *msg.Error) {
+	journal := make([]msg.Entry, len(stored))
+	for n, item := range stored {
+		if err := journal[n].Decode(item); err != nil {
+			return nil, msg.Errorf(msg.CodeFailed, "entry %d of the journal: %v", n, err)
+		}
+	}
+	return journal, nil
 }
 
 // Before cuts the journal of a run before a step. Waiting has the deliveries that have arrived and
 // are not in the journal yet.
 func Before(step msg.StepNumber, options msg.RestartOptions, w *msg.Workflow, stored [][]byte, waiting []msg.Delivery) (Cut, *msg.Error) {
-	journal := make([]msg.Entry, len(stored))
-	for n, item := range stored {
-		if err := journal[n].Decode(item); err != nil {
-			return Cut{}, msg.Errorf(msg.CodeFailed, "entry %d of the journal: %v", n, err)
-		}
+	journal, err := Decode(stored)
+	if err != nil {
+		return Cut{}, err
 	}
 	ledger := Read(w, journal, waiting)
+	if step == msg.FailedStep {
+		if step, err = ledger.resolve(w, options); err != nil {
+			return Cut{}, err
+		}
+		options &^= msg.RestartForce // it has allowed repeats, and nothing else
+	}
 	c := cutter{step: step, drops: options.Has(msg.RestartDropSignals)}
 	for n, entry := range journal {
 		c.deliver(entry.Deliveries, c.steps >= step)
@@ -57,6 +75,7 @@ func Before(step msg.StepNumber, options msg.RestartOptions, w *msg.Workflow, st
 	}
 	restart.Drops = c.dropsAfter(ledger.earlier.Drops)
 	c.Begin = append(c.Begin, msg.Delivery{Kind: msg.DeliveryRestart, Step: step, Restart: restart})
+	c.From, c.Repeats = step, ledger.Repeats(step, options)
 	return c.Cut, nil
 }
 

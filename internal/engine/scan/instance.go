@@ -95,7 +95,7 @@ func (s *Scan) failing(i *Instance) *msg.Task {
 
 // trouble returns the tally of one instance that has failed, is parked, or retries an activity.
 // For other instances it is zero. Cause is computed only if the survey needs it. An archived run
-// has no Err.
+// may have no Err.
 func (s *Scan) trouble(i *Instance) (t msg.Tally) {
 	switch w := i.Workflow; {
 	case w != nil && w.Status == msg.WorkflowFailed:
@@ -115,6 +115,12 @@ func (s *Scan) trouble(i *Instance) (t msg.Tally) {
 	if t.Cause == 0 && (s.Cause != 0 || s.Depth != msg.DepthPlace || s.Subject == msg.SubjectOverview) {
 		s.work += textWork
 		t.Cause = CauseOf(t.Condition, i.Ref, t.Handler, t.Err)
+	}
+	if t.Condition == msg.ConditionFailed {
+		s.addFailedActivity(&t, i)
+	}
+	if s.wantsOutage() {
+		t.Cause = OutageOf(&t)
 	}
 	return t
 }

@@ -51,7 +51,7 @@ func (s *Scan) WantsRuns() bool {
 
 // WantsPlacesOfRuns reports whether the header of an ended run is enough for the survey.
 func (s *Scan) WantsPlacesOfRuns() bool {
-	return s.Subject == msg.SubjectRuns && s.Depth == msg.DepthPlace && s.Find == "" && s.Attribute == ""
+	return s.Subject == msg.SubjectRuns && s.Depth == msg.DepthPlace && s.Find == "" && s.Attribute == "" && !s.wantsOutage()
 }
 
 // Visit examines the next instance in the order of refs. It reports false if the slice ends
@@ -140,10 +140,6 @@ func (s *Scan) count(r *msg.Row) bool {
 func (s *Scan) overview(i *Instance) {
 	trouble := s.trouble(i)
 	if trouble.Cause != 0 {
-		if i.Load != nil && !s.has(&trouble) { // it becomes the example
-			s.load(i)
-			trouble.Err = i.Workflow.Err
-		}
 		s.tally(&trouble)
 	}
 	switch w := i.Workflow; {

@@ -23,6 +23,7 @@ type tallyKey struct {
 	kind      string
 	condition msg.Condition
 	cause     msg.Cause
+	handler   string
 }
 
 // Add adds the findings of a slice.
@@ -83,15 +84,10 @@ func (s *Sum) noteWaiting(p *msg.Place) {
 	}
 }
 
-func (s *Sum) has(t *msg.Tally) bool {
-	_, found := s.tallies[tallyKey{t.Kind, t.Condition, t.Cause}]
-	return found
-}
-
 // tally adds a tally. The example of a cause is the one with the smallest key, so that it seldom
 // changes.
 func (s *Sum) tally(t *msg.Tally) {
-	key := tallyKey{t.Kind, t.Condition, t.Cause}
+	key := tallyKey{t.Kind, t.Condition, t.Cause, t.Handler}
 	n, found := s.tallies[key]
 	switch {
 	case !found && t.Cause != 0 && len(s.Tallies) >= causesMax:

@@ -1,5 +1,7 @@
 package answer
 
+import "fmt"
+
 // Origin is the source of a signal or a request. It has no caller if the server has no logins.
 type Origin struct {
 	Caller string  `json:"caller,omitempty"` // the login
@@ -38,4 +40,30 @@ type KeptRuns struct {
 type Compensation struct {
 	Kind   string `json:"kind"`   // on_failure or cleanup
 	Undoes uint64 `json:"undoes"` // the earliest step that it may undo
+}
+
+// Repeats counts the steps that restarts would do again although they may have taken effect.
+type Repeats struct {
+	Activities int `json:"activities"` // that have succeeded
+	Others     int `json:"others"`     // calls, messages, events, children, and activities whose result is unknown
+}
+
+// Add returns the sum of two counts.
+func (r Repeats) Add(o Repeats) Repeats {
+	return Repeats{r.Activities + o.Activities, r.Others + o.Others}
+}
+
+// String returns a sentence without its full stop.
+func (r Repeats) String() string {
+	count := func(n int, one, many string) string {
+		if n == 1 {
+			return "1 " + one
+		}
+		return fmt.Sprint(n, " ", many)
+	}
+	text := count(r.Activities, "successful activity", "successful activities") + " would run again"
+	if r.Others > 0 {
+		text += ", and " + count(r.Others, "other step", "other steps") + " that may have taken effect"
+	}
+	return text
 }

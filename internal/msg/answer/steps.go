@@ -20,12 +20,13 @@ type StepPage[Pending any] struct {
 	Before        uint64                `json:"before,omitempty"` // parameter for the page of earlier steps
 	Events        []RunEvent            `json:"events"`           // the last ones between the steps of the page
 	AwaitsSignals []string              `json:"awaits_signals,omitempty"`
-	Cause         Cause                 `json:"cause,omitempty"`        // if the run waits for another instance
-	SignalWaits   []SignalWait          `json:"signal_waits,omitempty"` // the last ones during the steps of the page
-	FailedStep    uint64                `json:"failed_step,omitempty"`  // the probable cause of the run's error
-	Expected      bool                  `json:"expected,omitempty"`     // the run has failed with an error that the app expects
-	RestartMax    uint64                `json:"restart_max"`            // the last step from which a restart is possible
-	RestartSafe   uint64                `json:"restart_safe"`           // up to this step, no restart needs force
+	Cause         Cause                 `json:"cause,omitempty"`          // if the run waits for another instance
+	SignalWaits   []SignalWait          `json:"signal_waits,omitempty"`   // the last ones during the steps of the page
+	FailedStep    uint64                `json:"failed_step,omitempty"`    // the probable cause of the run's error
+	Expected      bool                  `json:"expected,omitempty"`       // the run has failed with an error that the app expects
+	RestartMax    uint64                `json:"restart_max"`              // the last step from which a restart is possible
+	RestartSafe   uint64                `json:"restart_safe"`             // up to this step, no restart needs force
+	RestartFailed uint64                `json:"restart_failed,omitempty"` // the step at which a restart from "failed" begins
 }
 
 // Target names an entity or a run.

@@ -197,13 +197,13 @@ const (
 )
 
 // Trouble is a group of failures with one cause: their type, kind, handler and code are
-// equal, and their messages differ only in ids and numbers.
+// equal, and their messages differ only in ids and numbers. The failures of an activity may have any messages.
 type Trouble struct {
 	Cause    string    `json:"cause"` // for the filters of lists and actions
 	Type     string    `json:"type"`
 	Kind     string    `json:"kind"`               // or the name of a workflow
 	Workflow bool      `json:"workflow,omitempty"` // Kind is a workflow
-	Handler  string    `json:"handler,omitempty"`  // of a dead letter, or the activity that is retried
+	Handler  string    `json:"handler,omitempty"`  // of a dead letter, or the activity that is retried or has failed
 	Count    int       `json:"count"`              // of dead letters, or else of entities or runs
 	First    time.Time `json:"first"`
 	Last     time.Time `json:"last"`
@@ -213,6 +213,16 @@ type Trouble struct {
 	Attempts int       `json:"attempts,omitempty"` // failed attempts of the retrying ones
 	NextTry  time.Time `json:"next_try,omitzero"`  // the earliest
 	Sampled  bool      `json:"sampled,omitempty"`  // Count is that of a sample, and so a lower bound
+
+	Texts []TroubleText `json:"texts,omitempty"` // the 20 most frequent ones, if it has several
+}
+
+// TroubleText is the part of a Trouble whose messages differ only in ids and numbers.
+type TroubleText struct {
+	Cause   string `json:"cause"`
+	Count   int    `json:"count"`
+	Key     string `json:"key"`     // of an example
+	Message string `json:"message"` // of that example
 }
 
 // Kinds lists the kinds and workflows of a program, and others that have data.
@@ -300,7 +310,12 @@ type Bulk struct {
 	Matched  int           `json:"matched"`
 	Done     int           `json:"done"`
 	Failed   int           `json:"failed"`
-	Failures []BulkFailure `json:"failures"` // the first 100
+	Failures []BulkFailure `json:"failures"`          // the first 100
+	Skipped  int           `json:"skipped,omitempty"` // runs without an activity to retry
+
+	DryRun  bool      `json:"dry_run,omitempty"` // nothing was done, and Failed counts the restarts that would be refused
+	AsOf    time.Time `json:"as_of,omitzero"`    // of a dry run: the until of an action on these rows
+	Repeats Repeats   `json:"repeats,omitzero"`  // of a dry run; absent if there are none
 }
 
 // BulkFailure is the error of an action on one run, entity or dead letter.

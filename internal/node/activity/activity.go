@@ -57,6 +57,8 @@ type Pool struct {
 	base   context.Context // parent of the attempts' contexts; never ends
 	empty  chan struct{}   // closed when the pool is closed and has nothing to wait for
 
+	outages outages
+
 	mu        sync.Mutex
 	work      sync.Cond
 	lines     map[string]*line // by activity
@@ -81,6 +83,7 @@ func New(c Config) *Pool {
 		config: c, base: program.WithLogger(context.Background(), c.Logger), empty: make(chan struct{}),
 		lines: map[string]*line{}, others: &line{}, attempts: map[msg.TaskID]*attempt{}, left: map[*attempt]struct{}{},
 	}
+	p.outages.last = map[outage]*outageLine{}
 	p.base = program.WithCallWatcher(p.base, p)
 	p.work.L, p.own = &p.mu, p.NewScope(c.Done, c.Heartbeat)
 	for _, a := range c.Program.Describe().Activities {

@@ -85,6 +85,9 @@ func (p *Pool) endAttempt(a *attempt, outcome *msg.TaskOutcome) {
 	outcome.Use = a.endUse()
 	a.cancel()
 	passed := a.passOnOutcome(outcome)
+	if passed {
+		p.logFailure(a.run, outcome)
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if !passed {

@@ -1,0 +1,17 @@
+package client
+
+import (
+	"math"
+	"strconv"
+)
+
+// FailedStep, as the Step of a [Restart], stands for the step at which the run has failed.
+const FailedStep uint64 = math.MaxUint64
+
+// stepParameter returns the parameter "from" of a restart.
+func stepParameter(step uint64) string {
+	if step == FailedStep {
+		return "failed"
+	}
+	return strconv.FormatUint(step, 10)
+}

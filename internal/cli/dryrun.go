@@ -1,0 +1,84 @@
+package cli
+
+import (
+	"bufio"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
+)
+
+// addDryRunFlags adds the flags of isDryRun and confirmRepeats.
+func addDryRunFlags(cmd *cobra.Command) {
+	cmd.Flags().Bool("dry-run", false, "change nothing: count the matches, and the successful activities that would run again")
+	cmd.Flags().Bool("yes", false, "do not ask on a terminal")
+}
+
+func isDryRun(cmd *cobra.Command) bool {
+	dry, _ := cmd.Flags().GetBool("dry-run") // false without the flag
+	return dry
+}
+
+// dryRunOf returns the dry run of an action. A server without dry runs refuses the unknown parameter.
+func dryRunOf(path string, parameters url.Values) httpRequest {
+	values := url.Values{"dry_run": {"true"}}
+	maps.Copy(values, parameters)
+	return httpRequest{method: http.MethodPost, path: path + "?" + values.Encode(), repeatable: true}
+}
+
+func lacksDryRuns(err error) bool {
+	refused, ok := errors.AsType[*client.Error](err)
+	return ok && refused.Code == msg.CodeInvalidArgument && strings.Contains(refused.Message, `unknown parameter "dry_run"`)
+}
+
+// printDryRun prints the dry run of an action. Like the action, it fails if one row would.
+func (c *commands) printDryRun(cmd *cobra.Command, path string, parameters url.Values) error {
+	result, err := printTable(c, cmd, dryRunOf(path, parameters), printBulk)
+	switch {
+	case lacksDryRuns(err):
+		return errors.New("the server has no dry runs, and has done nothing: upgrade it")
+	case err == nil && result.Failed > 0:
+		return fmt.Errorf("the action would fail for %d of %d", result.Failed, result.Matched)
+	}
+	return err
+}
+
+// confirmRepeats asks a person at a terminal before a restart that repeats steps. It sets the parameter "until"
+// of a bulk action, so that the action spares the runs that the question has not counted.
+func (c *commands) confirmRepeats(cmd *cobra.Command, path string, parameters url.Values) error {
+	if yes, _ := cmd.Flags().GetBool("yes"); yes || c.json || !c.attended {
+		return nil
+	}
+	var counted answer.Bulk
+	body, err := c.sendHTTP(cmd.Context(), dryRunOf(path, parameters))
+	if err == nil {
+		err = json.Unmarshal(body, &counted)
+	}
+	if !counted.AsOf.IsZero() {
+		parameters.Set("until", counted.AsOf.Format(time.RFC3339Nano))
+	}
+	switch {
+	case lacksDryRuns(err):
+		fmt.Fprint(c.process.Stdout, "The server cannot count the successful activities that would run again.")
+	case err != nil || counted.Repeats == answer.Repeats{}:
+		return err
+	default:
+		fmt.Fprintf(c.process.Stdout, "%s.", counted.Repeats)
+	}
+	fmt.Fprint(c.process.Stdout, " Continue? [y/N] ")
+	typed, _ := bufio.NewReader(c.process.Stdin).ReadString('\n') // no answer means no
+	if typed = strings.ToLower(strings.TrimSpace(typed)); typed != "y" && typed != "yes" {
+		return errors.New("nothing was restarted: answer y, pass --yes, or keep the successful steps with --from failed")
+	}
+	return nil
+}
