@@ -202,6 +202,7 @@ func (l *CommandLine) Register(set *flag.FlagSet) {
 	set.IntVar(&c.Partitions, "partitions", 0, fmt.Sprintf("`number` of partitions, fixed when the data directory is created (default %d)", PartitionsDefault))
 	set.TextVar(&c.AcceptLoss, "accept-loss", host.Loss{}, "start without these lost `frames` at the end of the log, such as 35-60; the error of a refused start names them")
 	set.DurationVar(&c.Retention, "retention", RetentionDefault, "`time` for which idempotency keys and results of sent requests are kept")
+	set.DurationVar(&c.CompactAfter, "compact-after", 0, "`time` within which a compaction begins to remove erased data from all files (default 1h)")
 	set.DurationVar(&c.SignalRetention, "signal-retention", 0, fmt.Sprintf("`time` for which a signal waits for the start of its run; then it becomes a dead letter (default %v)", engine.Limits{}.WithDefaults().SignalRetention))
 	set.Func("memory", "`size` of the memory for state, such as 256MiB; the rest is on disk; setting it converts older data (default half of --memory-bytes)", bytesize.Setter(&c.Memory))
 	set.Func("memory-bytes", "`limit` for the memory of the process, such as 4GiB, or off; new work is refused at 60% of it (default the lowest of cgroup, rlimit, GOMEMLIMIT and machine)", c.setMemoryBytes)

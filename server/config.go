@@ -141,6 +141,9 @@ type Config struct {
 	// SignalRetention is the time for which a signal waits for the start of its run. Then it
 	// becomes a dead letter. The default is 7 days.
 	SignalRetention time.Duration
+	// CompactAfter is the time within which the server begins to remove erased data from all its files. Such
+	// a compaction rewrites all state, and at most one begins in that time. The default is one hour.
+	CompactAfter time.Duration
 
 	// Memory bounds the memory for state, in bytes. State that is not in use is on disk, or in the
 	// database of a cluster. While much more than that cannot leave memory, requests that need
@@ -295,6 +298,7 @@ func (c Config) Validate() error {
 		"Config.Console (--console) is %q: it must be off, read or full", c.Console)
 	mistake(c.Executors >= 0, "Config.Executors (--executors) is %d: it must not be negative", c.Executors)
 	mistake(c.SignalRetention >= 0, "Config.SignalRetention (--signal-retention) is %v: it must not be negative", c.SignalRetention)
+	mistake(c.CompactAfter >= 0, "Config.CompactAfter (--compact-after) is %v: it must not be negative", c.CompactAfter)
 	mistake(c.Retention >= 0 && c.RetentionMin >= 0 && c.ShutdownTimeout >= 0,
 		"Config has a negative time: Retention (--retention) %v, RetentionMin %v, ShutdownTimeout (--shutdown-timeout) %v", c.Retention, c.RetentionMin, c.ShutdownTimeout)
 	return errors.Join(mistakes...)

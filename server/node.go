@@ -85,7 +85,7 @@ func (s *Server) nodeConfig(p program.Program, logger *slog.Logger) node.Config 
 	return node.Config{
 		Program: excusing{withClient{s.wrap(p), s.conn}, s.gate}, Logger: logger, Memory: s.memory, Rows: s.stores.rows, Workers: s.newHub(logger),
 		Limits:    engine.Limits{Retention: s.config.Retention, RetentionMin: s.config.RetentionMin, SignalRetention: s.config.SignalRetention},
-		Executors: s.config.Executors, BodyBytesMax: int(s.config.BodyBytesMax),
+		Executors: s.config.Executors, BodyBytesMax: int(s.config.BodyBytesMax), CompactAfter: s.config.CompactAfter,
 	}
 }
 

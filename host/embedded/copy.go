@@ -74,7 +74,7 @@ func (l *log) appendSome(frames []host.Frame) (count int, err error) {
 		l.buffer = append(appendFrameHeader(l.buffer, f, saltSum(current.salt)), f.Payload...)
 		number, hash = f.Number, f.Hash()
 	}
-	if count == 0 {
+	if count == 0 || l.mustLeave(&current, &frames[0]) {
 		return 1, l.Append(&frames[0])
 	}
 	l.reserveNext(&current, int64(len(l.buffer)))

@@ -18,6 +18,7 @@
 //  6. After a failed write or sync, nothing more is written.
 //  7. A file of host.Files never changes. It stays while a manifest that a restart may find
 //     names it.
+//  8. After a purge, no file has a byte of the purged frames, also not from an earlier use.
 //
 // The package does not interpret frames and slices, and does not retry writes.
 package embedded

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"sync"
+	"sync/atomic"
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/base/invariant"
@@ -38,6 +39,9 @@ type log struct {
 	tidying    bool           // tidy runs in the background
 	idle       bool           // no frame was appended after the last call of Seal
 	running    sync.WaitGroup // background work; Add is called with mu held
+
+	purgeBefore atomic.Uint64 // of the last call of Purge
+	starting    atomic.Bool   // a spare file is becoming a segment
 }
 
 var _ host.Log = (*log)(nil)
@@ -115,7 +119,7 @@ func (l *log) Append(f *host.Frame) error {
 		l.hash.start(*f) // beside the sync
 	}
 	at := l.offset
-	if l.offset+bytes+itemHeaderBytes <= current.bytes && !invariant.Sometimes(invariant.RollEarly) {
+	if l.offset+bytes+itemHeaderBytes <= current.bytes && !l.mustLeave(&current, f) && !invariant.Sometimes(invariant.RollEarly) {
 		err = l.write(f, &current)
 	} else {
 		at, err = pageBytes, l.rollSegment(f, &current)
@@ -226,6 +230,8 @@ func (l *log) newestEpoch() msg.Epoch {
 // nextSegment starts a segment in a spare file. If there is none, it creates a file of
 // the size.
 func (l *log) nextSegment(header segmentHeader, f *host.Frame, bytes int64) error {
+	l.starting.Store(true)
+	defer l.starting.Store(false)
 	s, err := l.spares.takeFile(bytes)
 	if err != nil {
 		return err
@@ -254,6 +260,9 @@ func (l *log) startSegment(header segmentHeader, f *host.Frame, s spare) error {
 		l.markEnd(&old, &begun)
 	}
 	l.file, l.offset = file, begun.end
+	if l.isPurged(&old) { // it was not full, so the segments need not grow
+		begun.bytes = 0
+	}
 	l.spares.prepare(l.config.spareBytes(begun.bytes))
 	return nil
 }

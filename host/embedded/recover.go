@@ -246,6 +246,7 @@ func writeSegment(config *Config, s spare, buffer *[]byte, header segmentHeader,
 		return nil, segment{}, err
 	}
 	begun := segment{segmentHeader: header, name: segmentName(config.Dir, header.number), size: header.bytes, end: header.complete, last: header.first - 1}
+	begun.floor = min(s.floor, header.first)
 	if f != nil {
 		begun.last = f.Number
 	}

@@ -29,10 +29,11 @@ const (
 // segment is a file of the log.
 type segment struct {
 	segmentHeader
-	name string
-	size int64           // of the file
-	end  int64           // offset after the last item that is read
-	last msg.FrameNumber // first-1 if there is no frame
+	name  string
+	size  int64           // of the file
+	end   int64           // offset after the last item that is read
+	last  msg.FrameNumber // first-1 if there is no frame
+	floor msg.FrameNumber // see purge.go
 
 	resume bookmark // where reading begins; default at the first item
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
 const (
@@ -31,6 +32,7 @@ const (
 type spare struct {
 	name  string
 	bytes int64
+	floor msg.FrameNumber // see purge.go
 }
 
 // spares creates files for future segments in the background. It is safe for concurrent
@@ -74,7 +76,7 @@ func openSpares(config *Config, checkpoints func() int64) (*spares, error) {
 			return nil, err
 		}
 		if bytes >= config.spareBytes(0) && len(s.ready) < sparesMax {
-			s.ready = append(s.ready, spare{name, bytes})
+			s.ready = append(s.ready, spare{name, bytes, 0})
 			continue
 		}
 		if err := config.FS.Remove(name); err != nil {
@@ -314,7 +316,7 @@ func makeSpare(files FS, directory string, number uint64, bytes int64, reserved 
 	if err := files.SyncDir(filepath.Dir(name)); err != nil {
 		return spare{}, err
 	}
-	return spare{name, bytes}, nil
+	return spare{name, bytes, floorOfZeros}, nil
 }
 
 // writeZeros creates a file of zeros and syncs it. It calls reserved after the room is

@@ -78,7 +78,7 @@ func (l *log) discard(s *segment, idle bool) error {
 		return err
 	}
 	name, keep := l.spares.reuseName(bytes, idle)
-	if !keep {
+	if keep = keep && !l.isPurged(s); !keep {
 		name = s.name + removedSuffix
 	}
 	if err := files.Rename(s.name, name); err != nil {
@@ -88,7 +88,7 @@ func (l *log) discard(s *segment, idle bool) error {
 		return err
 	}
 	if keep {
-		l.spares.addFile(spare{name, bytes})
+		l.spares.addFile(spare{name, bytes, s.floor})
 	} else {
 		removeInSteps(files, name)
 		l.spares.retryNow()

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/holdfast-io/holdfast/host"
@@ -31,6 +32,8 @@ type localCopy struct {
 	full   chan struct{} // has a token if flushBytes are pending
 
 	unnamed map[host.FileID]bool // fetched files that no manifest names yet; guarded by takeCopy
+
+	purgeBefore atomic.Uint64 // of the last call of log.Purge
 
 	writing sync.Mutex // held while the log of data is written; taken before mu
 	failure error      // of a write
@@ -279,13 +282,15 @@ type contents struct {
 	Manifest uint64        // changes with the manifest; 0: there is none
 	Held     host.Manifest // only for request.Hold
 	Reader   int           // only for a follower
+
+	PurgeBefore msg.FrameNumber // followers purge the frames below it
 }
 
 // contents reads First before the checkpoints and Last after them, so that a concurrent
 // publication only widens the range.
 func (c *localCopy) contents() (contents, error) {
 	c.mu.Lock()
-	data, found := c.data, contents{First: c.trimmed, Manifest: c.manifests + 1}
+	data, found := c.data, contents{First: c.trimmed, Manifest: c.manifests + 1, PurgeBefore: msg.FrameNumber(c.purgeBefore.Load())}
 	c.mu.Unlock()
 	list, err := data.Snapshots().Current()
 	if errors.Is(err, host.ErrIncompatible) {

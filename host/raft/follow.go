@@ -70,7 +70,9 @@ func (r *Replica) follow(v *view) error {
 		} else {
 			f.needs = 0
 			r.abandonIfOvertaken()
-			err = f.mirror(r.copy)
+			if err = f.mirror(r.copy); err == nil {
+				err = f.purge()
+			}
 		}
 		if err != nil || !retry.Sleep(v.context, followEvery) {
 			return err
@@ -100,6 +102,8 @@ type follower struct {
 	decoder *gob.Decoder
 	needs   msg.FrameNumber // see request.Needs
 	seen    uint64          // last contents.Manifest that was adopted or skipped
+
+	purgeBefore msg.FrameNumber // the highest of the leader
 }
 
 // ask sends a request, and calls take with each piece of the answer but the last.
@@ -116,6 +120,7 @@ func (f *follower) ask(r request, take func(*piece) error) (contents, error) {
 		case p.Failure != "":
 			return contents{}, fmt.Errorf("%w: %s", errRefused, p.Failure)
 		case p.End:
+			f.purgeBefore = max(f.purgeBefore, p.Contents.PurgeBefore)
 			return p.Contents, nil
 		}
 		f.replica.fetched.Add(int64(len(p.Frame.Payload) + len(p.Slice)))

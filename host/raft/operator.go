@@ -57,9 +57,10 @@ type question struct {
 type report struct {
 	Frame   msg.FrameNumber
 	Problem string
-	Refused string // why the change is invalid
-	Knows   int    // the newest format; 0 means 1
-	silent  bool   // there was no answer; not sent
+	Refused string          // why the change is invalid
+	Knows   int             // the newest format; 0 means 1
+	Purged  msg.FrameNumber // see Replica.purged
+	silent  bool            // there was no answer; not sent
 }
 
 // Leader returns the replica that leads, or 0 if this one knows none, and whether it is this one.
@@ -233,7 +234,7 @@ func (r *Replica) answer(conn net.Conn) {
 }
 
 func (m *machine) answer(q question) report {
-	answer := report{Frame: m.state.Last, Knows: m.replica.config.knows}
+	answer := report{Frame: m.state.Last, Knows: m.replica.config.knows, Purged: msg.FrameNumber(m.replica.purged.Load())}
 	if err := m.replica.KeyErr(); err != nil {
 		answer.Problem = err.Error()
 	} else if failure := m.replica.copyFailure.Load(); failure != nil {

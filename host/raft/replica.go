@@ -43,6 +43,7 @@ type Replica struct {
 	behind      atomic.Bool                     // the copy lacks frames that the leader's log does not have any more
 	fetched     atomic.Int64                    // bytes from the copies of leaders
 	lacking     atomic.Int64                    // bytes of the files that are still to be fetched
+	purged      atomic.Uint64                   // no file has a frame below it
 	unfinished  unfinished                      // see suspend
 	copyFailure atomic.Pointer[string]          // why the leader's data is not copied; nil: it is
 	hosting     atomic.Bool                     // Lead runs, or its Host is open

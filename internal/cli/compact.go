@@ -5,26 +5,65 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"slices"
+	"sync"
+	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/holdfast-io/holdfast/internal/base/retry"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
+// compactionStepsEvery is the time between two looks at the progress of a compaction.
+const compactionStepsEvery = 2 * time.Second
+
 func (c *commands) compact() *cobra.Command {
-	return &cobra.Command{
+	var resume bool
+	cmd := &cobra.Command{
 		Use:   "compact",
-		Short: "Free the room of deleted state now",
-		Long: "Rewrite all files of the state without deleted rows, trim the log, and wait for that.\n" +
-			"The server goes on serving. An idle one frees most of this room by itself.",
-		Example: "  holdfast compact\n  holdfast compact --json",
+		Short: "Remove erased and deleted data from all files now",
+		Long: "Rewrite the state, and wait until erased and deleted data has left the files of all nodes and replicas.\n" +
+			"The server goes on serving. The command fails if a replica is down, or a backup still needs the log.",
+		Example: "  holdfast compact\n  holdfast compact --resume\n  holdfast compact --json",
 		Args:    positional(0),
-		RunE:    func(cmd *cobra.Command, _ []string) error { return c.runCompaction(cmd.Context()) },
+		RunE:    func(cmd *cobra.Command, _ []string) error { return c.runCompaction(cmd.Context(), resume) },
+	}
+	cmd.Flags().BoolVar(&resume, "resume", false, "finish the compaction that a replica or a backup has held up, and begin no other")
+	return cmd
+}
+
+// showCompactionSteps prints each new step until ctx ends.
+func (c *commands) showCompactionSteps(ctx context.Context) {
+	var shown []string
+	for !c.json && retry.Sleep(ctx, compactionStepsEvery) {
+		var status answer.CompactionStatus
+		body, err := c.sendHTTP(ctx, httpRequest{method: http.MethodGet, path: "/v1/compact", repeatable: true})
+		if err != nil || json.Unmarshal(body, &status) != nil {
+			continue // the compaction reports its own errors
+		}
+		for _, step := range status.Steps {
+			if !slices.Contains(shown, step) {
+				fmt.Fprintln(c.process.Stderr, step)
+			}
+		}
+		shown = status.Steps
 	}
 }
 
-func (c *commands) runCompaction(ctx context.Context) error {
-	body, err := c.sendHTTP(ctx, httpRequest{method: http.MethodPost, path: "/v1/compact", repeatable: true})
+func (c *commands) runCompaction(ctx context.Context, resume bool) error {
+	request := httpRequest{method: http.MethodPost, path: "/v1/compact", repeatable: true}
+	if resume {
+		request.path += "?resume=true"
+	}
+	ctx, cancel := c.bounded(ctx) // sets the deadline before two goroutines read it
+	defer cancel()
+	ctx, stop := context.WithCancel(ctx)
+	var showing sync.WaitGroup
+	showing.Go(func() { c.showCompactionSteps(ctx) })
+	body, err := c.sendHTTP(ctx, request)
+	stop()
+	showing.Wait()
 	if err != nil {
 		return err
 	}

@@ -8,7 +8,7 @@ import (
 )
 
 func TestCompactPrintsTheSizesBeforeAndAfter(t *testing.T) {
-	for line, want := range map[string]string{"compact": "had 70 bytes, and has 7\n", "compact --json": `"after_bytes":7`} {
+	for line, want := range map[string]string{"compact": "had 70 bytes, and has 7\n", "compact --resume --json": `"after_bytes":7`} {
 		door := &scriptedDoor{answer: func(*msg.Request) msg.Reply {
 			return msg.Reply{Payload: payload(`{"before_bytes":70,"after_bytes":7}`)}
 		}}

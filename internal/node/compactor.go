@@ -2,9 +2,13 @@ package node
 
 import (
 	"context"
+	"errors"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/engine/partition"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
@@ -24,17 +28,27 @@ const (
 
 // compactable is a store whose deleted rows keep their room; see package lsm.
 type compactable interface {
-	Compact(ctx context.Context, all bool, publish func() error) (before, after int64, err error)
+	Compact(ctx context.Context, publish func() error) (before, after int64, err error)
+	Purge(ctx context.Context, publish func() error, progress func(done, total int)) (before, after int64, err error)
 }
 
-// compactor frees the room of deleted state when too few writes follow to do so, and for operators (docs/adr/0095).
+// compaction is a request with msg.OperationCompact.
+type compaction struct {
+	*msg.Survey
+	waiter msg.Waiter
+}
+
+// compactor frees the room of deleted state when too few writes follow to do so (docs/adr/0095), and runs purges.
 // It answers no request after its group has stopped: the relay repeats them, or the ingress fails them.
 type compactor struct {
 	group    *group
 	store    compactable
-	requests chan msg.Waiter
+	requests chan compaction
+	notices  chan compaction
+	step     atomic.Pointer[string] // of an unfinished purge, for operators
 	stop     context.CancelFunc
 	running  sync.WaitGroup
+	purging
 }
 
 // startCompactor returns nil for a group without a compactable store.
@@ -44,8 +58,9 @@ func startCompactor(g *group) *compactor {
 		return nil
 	}
 	ctx, stop := context.WithCancel(context.Background())
-	c := &compactor{group: g, store: store, requests: make(chan msg.Waiter, compactionsMax), stop: stop}
+	c := &compactor{group: g, store: store, requests: make(chan compaction, compactionsMax), notices: make(chan compaction, compactionsMax), stop: stop}
 	c.running.Go(func() { c.run(ctx) })
+	c.running.Go(func() { c.takeNotices(ctx) })
 	return c
 }
 
@@ -63,9 +78,21 @@ func (c *compactor) wait() {
 	}
 }
 
-func (c *compactor) request(w msg.Waiter) {
+func (c *compactor) request(s *msg.Survey, w msg.Waiter) {
+	queue := c.requests
+	switch s.Name {
+	case answer.CompactStatus:
+		status := answer.CompactionStatus{PendingSeconds: c.group.pendingErasure().Seconds()}
+		if step := c.step.Load(); step != nil {
+			status.Steps = []string{*step}
+		}
+		w.Answer(replyWith(status))
+		return
+	case answer.CompactNotice:
+		queue = c.notices
+	}
 	select {
-	case c.requests <- w:
+	case queue <- compaction{new(*s), w}:
 	default:
 		w.Answer(msg.Reply{Err: msg.Errorf(msg.CodeResourceExhausted, "%d requests wait for a compaction: repeat this one later", compactionsMax)})
 	}
@@ -87,6 +114,7 @@ func (c *compactor) run(ctx context.Context) {
 	var seen writes
 	var passed msg.Position // 0 at first, because the last owner may have left garbage
 	ended, pause := time.Now(), passPauseMin
+	duties, rest := time.Tick(c.dutyPause()), time.After(restAfter)
 	for {
 		select {
 		case <-ctx.Done():
@@ -94,7 +122,11 @@ func (c *compactor) run(ctx context.Context) {
 		case first := <-c.requests:
 			c.serve(ctx, first)
 			continue
-		case <-time.After(restAfter):
+		case <-duties:
+			c.doDuty(ctx)
+			continue
+		case <-rest:
+			rest = time.After(restAfter)
 		}
 		now, waited := c.look(), time.Since(ended)
 		due := now == seen && waited >= pause || now.publications == seen.publications && waited >= passPauseMax
@@ -102,7 +134,7 @@ func (c *compactor) run(ctx context.Context) {
 		if !due || now.position == passed {
 			continue
 		}
-		_, took, err := c.pass(ctx, false)
+		took, err := c.pass(ctx)
 		ended, pause = time.Now(), min(max(passPauseFactor*took, passPauseMin), passPauseMax)
 		if err == nil {
 			passed = now.position
@@ -112,41 +144,62 @@ func (c *compactor) run(ctx context.Context) {
 	}
 }
 
-// serve answers all requests that wait with one pass.
-func (c *compactor) serve(ctx context.Context, first msg.Waiter) {
-	waiters := []msg.Waiter{first}
+// serve answers all requests that wait with one purge.
+func (c *compactor) serve(ctx context.Context, first compaction) {
+	requests := []compaction{first}
 	for range len(c.requests) {
-		waiters = append(waiters, <-c.requests)
+		requests = append(requests, <-c.requests)
 	}
-	sizes, _, err := c.pass(ctx, true)
+	var err error
+	anew := slices.ContainsFunc(requests, func(r compaction) bool { return r.Name != answer.CompactResume })
+	if anew || c.group.pendingErasure() > 0 {
+		err = c.purge(ctx, anew)
+	}
 	if ctx.Err() != nil {
 		return
 	}
-	body, _ := answer.Encode(sizes) // numbers have a JSON form
-	reply := msg.Reply{Payload: msg.Payload{Body: body}}
-	if err != nil {
-		reply = msg.Reply{Err: msg.Errorf(msg.CodeUnavailable, "log group %d was not compacted: %v", c.group.config.Host.Identity().Group, err)}
+	reply := replyWith(c.sizes)
+	if group := c.group.config.Host.Identity().Group; err != nil && c.before != 0 && !errors.Is(err, host.ErrFenced) {
+		// A client must not repeat the request by itself, which would rewrite all rows again.
+		reply = msg.Reply{Err: msg.Errorf(msg.CodeConflict,
+			"log group %d is not compacted yet: %v; the server keeps trying, and holdfast compact --resume waits for it", group, err)}
+	} else if err != nil {
+		reply = msg.Reply{Err: msg.Errorf(msg.CodeUnavailable, "log group %d was not compacted: %v", group, err)}
 	}
-	for _, w := range waiters {
-		w.Answer(reply)
+	for _, r := range requests {
+		r.waiter.Answer(reply)
 	}
 }
 
-// pass compacts the store. The log that is kept for the last changes of entities goes too, with all, or if the
-// pass has freed half as much.
-func (c *compactor) pass(ctx context.Context, all bool) (sizes answer.Compaction, took time.Duration, err error) {
+func replyWith(value any) msg.Reply {
+	body, _ := answer.Encode(value) // texts and numbers have a JSON form
+	return msg.Reply{Payload: msg.Payload{Body: body}}
+}
+
+// alone calls work while no other log group of the node rewrites its rows.
+func (c *compactor) alone(ctx context.Context, work func() error) error {
 	select {
 	case c.group.compacting <- struct{}{}:
 		defer func() { <-c.group.compacting }()
+		return work()
 	case <-ctx.Done():
-		return sizes, 0, ctx.Err()
+		return ctx.Err()
 	}
-	began := time.Now()
-	sizes.BeforeBytes, sizes.AfterBytes, err = c.store.Compact(ctx, all, func() error { return c.publish(ctx, partition.ReasonGrowth) })
-	if err == nil && (all || sizes.BeforeBytes-sizes.AfterBytes >= c.group.saver.publisher.KeepBytes/2) {
-		err = c.publish(ctx, partition.ReasonFlush)
-	}
-	return sizes, time.Since(began), err
+}
+
+// pass compacts the ranges with much garbage. The log that is kept for the last changes of entities goes too, if the
+// pass has freed half as much.
+func (c *compactor) pass(ctx context.Context) (took time.Duration, err error) {
+	err = c.alone(ctx, func() error {
+		began := time.Now()
+		before, after, err := c.store.Compact(ctx, func() error { return c.publish(ctx, partition.ReasonGrowth) })
+		if err == nil && before-after >= c.group.saver.publisher.KeepBytes/2 {
+			err = c.publish(ctx, partition.ReasonFlush)
+		}
+		took = time.Since(began)
+		return err
+	})
+	return took, err
 }
 
 // publish waits for a publication of all changes up to now.

@@ -42,6 +42,7 @@ type Config struct {
 	ActivitiesMax   int             // attempts of activities that run at the same time; default 10,000
 	LeaveAfter      time.Duration   // time in which an activity must return after its context has ended; default 1 s
 	StuckAfter      time.Duration   // wait for storage after which the node is not ready; default 5 s
+	CompactAfter    time.Duration   // from an erasure to its purge, and between two such purges; default 1 h
 	CheckpointBytes int64           // largest part of the log between two checkpoints of a partition; default 128 MiB
 	BodyBytesMax    int             // default 8 MiB
 	Shared          bool            // other nodes may have owned the log before, and their marks may be missing
@@ -64,6 +65,9 @@ func (c Config) withDefaults() Config {
 	}
 	if c.CheckpointBytes == 0 {
 		c.CheckpointBytes = 128 << 20
+	}
+	if c.CompactAfter == 0 {
+		c.CompactAfter = time.Hour
 	}
 	if c.Now == nil {
 		c.Now = time.Now
@@ -115,6 +119,10 @@ type group struct {
 	suspects   []suspects.Suspect
 	seized     bool                        // the last owner may have died without leaving marks; if not, only attempts with permits are Inherited
 	recovered  map[msg.Partition]msg.Index // the last record of each partition before this epoch
+
+	duty         *duty                                         // nil without a store
+	erasedInVain sync.Once                                     // warns of an erasure without a store
+	ask          func(context.Context, *msg.Request) msg.Reply // reaches all log groups; nil: there is no other
 
 	broken  chan struct{} // closed when the log has failed
 	failure error         // set before broken is closed
@@ -205,6 +213,9 @@ func (g *group) open(ctx context.Context, yield func(context.Context) error) (er
 	loop.Buffer = g.buffer
 	if g.store != nil {
 		loop.Rows, loop.CheckpointBytes = true, c.publishBytes()
+		if g.duty, err = openDuty(g.store, recovered, g.now()); err != nil {
+			return err
+		}
 	}
 	if keys := c.Program.Describe().Keys; keys != nil {
 		loop.Encrypt = keys.EncryptRecord
@@ -262,7 +273,7 @@ func (g *group) command(p msg.Partition, c msg.Command) {
 		c.Waiter = &explaining{g, c.Request.Target, c.Request.Holder.Run, c.Waiter}
 	}
 	if c.Kind == msg.CommandRequest && c.Request.Operation == msg.OperationCompact && g.compactor != nil {
-		g.compactor.request(c.Waiter)
+		g.compactor.request(c.Request.Survey, c.Waiter)
 		return
 	}
 	if c.Kind == msg.CommandRequest && c.Turn != nil {
@@ -336,6 +347,9 @@ func (g *group) handleOutput(loop int, o *partition.Output) {
 	}
 	for i := range o.Departing {
 		g.neighbours.send(&o.Departing[i])
+	}
+	if o.Erased {
+		g.noteErasure()
 	}
 	if g.store != nil {
 		g.handleRows(loop, o)

@@ -134,7 +134,7 @@ func (n *ClusterNode) loadGroup(a *member.Action) (*group, error) {
 	c.CheckpointBytes = cmp.Or(c.CheckpointBytes, groupCheckpointBytes)
 	g := newGroup(c.withDefaults())
 	g.release, g.checking, g.compacting = release, n.checking, n.compacting
-	g.neighbours = &n.neighbours
+	g.neighbours, g.ask = &n.neighbours, n.ingress.Do
 	g.fails = func(error) { n.closeRoute(a.Group, g) }
 	var yield func(context.Context) error
 	if a.Kind == member.Take {

@@ -129,7 +129,7 @@ func (g *group) openRows(recovered []partition.Recovered) {
 	g.loads = &loads{}
 	g.loads.more.L = &g.loads.mu
 	g.saver.publisher = recovery.NewPublisher(recovery.PublisherConfig{
-		Host: c.Host, Store: g.store, Loops: c.Loops, KeepBytes: keptLogBytes / int64(max(c.Host.Identity().Groups, 1)), Send: g.driver.Tell, Logger: c.Logger,
+		Host: c.Host, Store: g.duty, Loops: c.Loops, KeepBytes: keptLogBytes / int64(max(c.Host.Identity().Groups, 1)), Send: g.driver.Tell, Logger: c.Logger,
 		Published: g.published.count,
 	}, recovered)
 	g.account.open(func(changed bool) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/engine/partition"
@@ -26,6 +27,8 @@ type Stats struct {
 	Format      int // the reader of the data
 	Unconverted int // log groups without rows
 
+	PendingErasure time.Duration // age of the oldest erasure whose data may still be in a file
+
 	// Of a ClusterNode.
 	Cluster answer.Cluster
 	Past    *Stats // sum of the log groups that have left, at their end
@@ -45,6 +48,7 @@ func (s *Stats) add(o Stats) {
 	s.Loops = s.Loops.Add(o.Loops)
 	s.Log = s.Log.Add(o.Log)
 	s.Unconverted += o.Unconverted
+	s.PendingErasure = max(s.PendingErasure, o.PendingErasure)
 	s.Executors = s.Executors.Add(o.Executors)
 	s.Recovery, s.Format = s.Recovery.add(o.Recovery), max(s.Format, o.Format)
 }
@@ -52,7 +56,7 @@ func (s *Stats) add(o Stats) {
 // stats returns the current counters, without those of ingress and activities. If ctx ends or the node is closed before a loop has
 // reported, stats returns the last report of that loop.
 func (g *group) stats(ctx context.Context) Stats {
-	s := Stats{Executors: g.executors.Stats(), Recovery: g.recovery, Format: host.ReaderOf(g.config.Host)}
+	s := Stats{Executors: g.executors.Stats(), Recovery: g.recovery, Format: host.ReaderOf(g.config.Host), PendingErasure: g.pendingErasure()}
 	if g.store == nil {
 		s.Unconverted = 1
 	}

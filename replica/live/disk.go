@@ -191,11 +191,7 @@ func (d *disk) compact() place {
 	keep := d.end()
 	for path, s := range d.stores {
 		if d.written-s.since.offset > limit/4*3 {
-			d.encode(entryClear, path, nil)
-			for _, record := range s.records {
-				d.encode(entryAppend, path, record)
-			}
-			s.since = d.end()
+			d.restate(path, s)
 		}
 		if s.since.frame < keep.frame {
 			keep = s.since

@@ -82,7 +82,7 @@ func (l *loop) batch() (synced bool) {
 		l.arrive(<-l.inbox)
 	}
 	for i := len(l.requests); i > 0; i-- {
-		l.step(replica.Input{Kind: replica.Request, Value: <-l.requests})
+		l.serve(<-l.requests)
 		if l.disk.pendingBytes() > frameBytesMax {
 			break
 		}

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"encoding/json"
 	"net/http"
 
@@ -8,27 +9,57 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
-// serveCompact serves POST /v1/compact. It compacts one log group after the other.
+// serveCompact serves /v1/compact.
 func (h *Handler) serveCompact(w http.ResponseWriter, r *http.Request) int {
-	if r.Method != http.MethodPost {
-		return refuseMethod(w, r, http.MethodPost)
+	if r.Method == http.MethodGet {
+		return h.serveCompactionStatus(w, r)
 	}
+	if r.Method != http.MethodPost {
+		return refuseMethod(w, r, "GET, POST")
+	}
+	query, err := parameters(r, "resume")
+	if err != nil {
+		return writeError(w, err)
+	}
+	name, ok := map[string]string{"": "", "false": "", "true": answer.CompactResume}[query.Get("resume")]
+	if !ok {
+		return writeError(w, msg.Invalid("?resume=%.100s: want true or false", query.Get("resume")))
+	}
+	return sumOfGroups(h, w, r, name, func(total, one *answer.Compaction) {
+		total.BeforeBytes += one.BeforeBytes
+		total.AfterBytes += one.AfterBytes
+	})
+}
+
+func (h *Handler) serveCompactionStatus(w http.ResponseWriter, r *http.Request) int {
 	if _, err := parameters(r); err != nil {
 		return writeError(w, err)
 	}
-	var total answer.Compaction
+	return sumOfGroups(h, w, r, answer.CompactStatus, func(total, one *answer.CompactionStatus) {
+		total.PendingSeconds, total.Steps = max(total.PendingSeconds, one.PendingSeconds), append(total.Steps, one.Steps...)
+	})
+}
+
+// sumOfGroups asks the compactor of one log group after the other, and writes the sum of the answers. It goes on
+// after an unfinished compaction, so that each log group has one to resume.
+func sumOfGroups[T any](h *Handler, w http.ResponseWriter, r *http.Request, name string, add func(total, one *T)) int {
+	var total T
+	var unfinished *msg.Error
 	for group := 0; group < h.groupCount(); group++ { // the count is known once the first request is served
-		first := &msg.Survey{Partition: msg.Partition(group)}
+		first := &msg.Survey{Partition: msg.Partition(group), Name: name}
 		reply := h.door.Do(r.Context(), &msg.Request{Operation: msg.OperationCompact, Survey: first, Wait: true})
-		if reply.Err != nil {
+		if reply.Err != nil && reply.Err.Code != msg.CodeConflict {
 			return writeError(w, reply.Err)
 		}
-		var one answer.Compaction
+		unfinished = cmp.Or(unfinished, reply.Err)
+		var one T
 		_ = json.Unmarshal(reply.Payload.Body, &one) // a node has encoded it
-		total.BeforeBytes += one.BeforeBytes
-		total.AfterBytes += one.AfterBytes
+		add(&total, &one)
 	}
-	text, _ := answer.Encode(total) // numbers have a JSON form
+	if unfinished != nil {
+		return writeError(w, unfinished)
+	}
+	text, _ := answer.Encode(total) // texts and numbers have a JSON form
 	return writeJSON(w, http.StatusOK, text)
 }
 

@@ -59,6 +59,8 @@ const (
 	InputWritten // Partition, Err: its batch
 	InputBatches // each partition makes a batch for a publication; Command.Short: the disk is full
 	InputRelieve // take rows out of memory if the node holds too many
+	InputSettle  // each partition deletes the rows that it would delete later, and then counts in Stats.Settled
+	InputRecord  // append a record, so that the log gets another frame
 	inputKinds
 )
 
@@ -103,6 +105,7 @@ type Output struct {
 	Appended   bool              // the committer has work: new records, or a wait for older ones
 	Flushed    bool              // InputFlush is done
 	Swept      bool              // InputSweep is done
+	Erased     bool              // a new record has Erases
 
 	// Of partitions with rows.
 	Loads   []Load
@@ -131,12 +134,13 @@ func (o *Output) reset() {
 
 // member is a partition that the loop owns.
 type member struct {
-	id      msg.Partition
-	engine  *engine.Partition
-	durable msg.Index // newest durable record
-	due     msg.Time
-	saved   host.Checkpoint // the current checkpoint; zero Frame: none
-	saving  *saving
+	id       msg.Partition
+	engine   *engine.Partition
+	durable  msg.Index // newest durable record
+	due      msg.Time
+	saved    host.Checkpoint // the current checkpoint; zero Frame: none
+	saving   *saving
+	settling settling
 }
 
 // mayShow reports whether a reply may contain the state of the partition up to a
@@ -185,12 +189,14 @@ type Stats struct {
 	HeldTasks                   int
 	Checkpoints                 uint64
 	CheckpointFailures          uint64
-	LargestSlice                int64 // bytes of a checkpoint that were taken at once
+	Settled                     uint64 // see InputSettle
+	LargestSlice                int64  // bytes of a checkpoint that were taken at once
 }
 
 // Add returns the sum of the numbers of two loops.
 func (s Stats) Add(o Stats) Stats {
 	s.Steps += o.Steps
+	s.Settled += o.Settled
 	s.Records += o.Records
 	s.RecordBytes += o.RecordBytes
 	s.Held += o.Held
@@ -226,6 +232,7 @@ type Recovered struct {
 	ID         msg.Partition
 	Engine     *engine.Partition
 	Checkpoint host.Checkpoint // current; zero if there is none
+	Erased     msg.Time        // of the first record with Erases after it; 0: there is none
 }
 
 // New returns a loop that owns some of all partitions. Call Recover before the
@@ -431,7 +438,7 @@ func (l *Loop) appendRecords(m *member, now msg.Time, cause msg.Position) {
 			invariant.Check(false, "record at position %d is not after its cause at %d", l.position, cause)
 		}
 		l.pending.Push(appended{l.position, m, r.Index})
-		l.out.Appended = true
+		l.out.Appended, l.out.Erased = true, l.out.Erased || r.Erases
 		l.stats.Records++
 		l.stats.RecordBytes += uint64(len(l.scratch))
 		l.saver.grown += int64(len(l.scratch))

@@ -49,6 +49,8 @@ var rowControls = [inputKinds]func(*Loop, *Input, msg.Time){
 	InputWritten:    (*Loop).written,
 	InputBatches:    (*Loop).requestBatches,
 	InputRelieve:    (*Loop).relieve,
+	InputSettle:     (*Loop).settle,
+	InputRecord:     func(l *Loop, _ *Input, now msg.Time) { l.recordDeletions(l.owned[0], now) },
 }
 
 // turnWithRows is turn. If a step cannot read the store, it stops the loop.
@@ -104,6 +106,7 @@ func (l *Loop) written(in *Input, _ msg.Time) {
 		l.fail(in.Err)
 	} else if l.poisoned == nil {
 		m.engine.Written()
+		l.continueSettling(m)
 		l.schedule(m)
 	}
 }

@@ -180,7 +180,7 @@ func (k *Mark) detach() []byte {
 	defer k.mu.Unlock()
 	memory := k.memory
 	if k.memory = nil; memory != nil {
-		memory[0] = markNone
+		wipe(memory)
 	}
 	return memory
 }
@@ -293,6 +293,12 @@ func (k *Mark) Clear() {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.memory != nil {
-		k.memory[0] = markNone
+		wipe(k.memory)
 	}
+}
+
+// wipe removes a mark, and then its input, which would stay in the file after its data is erased.
+func wipe(mark []byte) {
+	mark[0] = markNone
+	clear(mark[markInput:markBegan])
 }

@@ -27,9 +27,29 @@ const (
 )
 
 // Compact frees the room of deleted and replaced rows, and returns the bytes of the files before and after.
-// With all, it rewrites each file; otherwise only ranges with much garbage. It may run beside Write and Publish.
+// It rewrites only ranges with much garbage. It may run beside Write and Publish.
 // Publish has to make the writer of the store call Publish, and wait for that.
-func (s *store) Compact(ctx context.Context, all bool, publish func() error) (before, after int64, err error) {
+func (s *store) Compact(ctx context.Context, publish func() error) (before, after int64, err error) {
+	return s.measure(ctx, publish, func(ctx context.Context) error {
+		pieces, err := s.choosePieces(ctx, false)
+		if err != nil {
+			return fmt.Errorf("search for deleted rows: %w", err)
+		}
+		if len(pieces) > 0 && s.db.Metrics().Snapshots.Count > 0 {
+			runtime.GC() // a snapshot keeps its rows until it is collected
+			sleep(ctx, cleanPause, nil)
+		}
+		for _, piece := range pieces {
+			if err := s.rewriteAndPublish(ctx, piece, publish); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// measure publishes, and calls work with a context that ends at Close. It returns the bytes of the files before and after.
+func (s *store) measure(ctx context.Context, publish func() error, work func(context.Context) error) (before, after int64, err error) {
 	if err := s.enterToWrite(); err != nil {
 		return 0, 0, err
 	}
@@ -43,23 +63,17 @@ func (s *store) Compact(ctx context.Context, all bool, publish func() error) (be
 		return 0, 0, err
 	}
 	before = max(before, s.count().FileBytes)
-	pieces, err := s.choosePieces(ctx, all)
-	if err != nil {
-		return 0, 0, fmt.Errorf("search for deleted rows: %w", err)
-	}
-	if len(pieces) > 0 && s.db.Metrics().Snapshots.Count > 0 {
-		runtime.GC() // a snapshot keeps its rows until it is collected
-		sleep(ctx, cleanPause, nil)
-	}
-	for _, piece := range pieces {
-		if err := s.rewrite(ctx, piece); err != nil {
-			return 0, 0, fmt.Errorf("compact rows: %w", err)
-		}
-		if err := publish(); err != nil {
-			return 0, 0, err
-		}
+	if err := work(ctx); err != nil {
+		return 0, 0, err
 	}
 	return before, s.count().FileBytes, nil
+}
+
+func (s *store) rewriteAndPublish(ctx context.Context, piece span, publish func() error) error {
+	if err := s.rewrite(ctx, piece); err != nil {
+		return fmt.Errorf("compact rows: %w", err)
+	}
+	return publish()
 }
 
 // choosePieces returns the ranges to rewrite.

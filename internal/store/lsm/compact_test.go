@@ -12,7 +12,12 @@ import (
 
 func (r *rig) compact(all bool) (after int64) {
 	r.Helper()
-	_, after, err := r.Store.(*store).Compact(r.Context(), all, r.publish)
+	var err error
+	if all {
+		_, after, err = r.Store.(*store).Purge(r.Context(), r.publish, func(int, int) {})
+	} else {
+		_, after, err = r.Store.(*store).Compact(r.Context(), r.publish)
+	}
 	r.must(err)
 	return after
 }
@@ -69,7 +74,7 @@ func TestCompactionThatEndsAtAnyStepLosesNoRow(t *testing.T) {
 				}
 				return ctx.Err()
 			})
-			_, _, err := r.Store.(*store).Compact(ctx, true, r.publish)
+			_, _, err := r.Store.(*store).Purge(ctx, r.publish, func(int, int) {})
 			ended = err == nil
 			r.memory.Crash()
 			r.must(r.shared.Close())

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"runtime"
 	"sync"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -44,7 +45,7 @@ func (v *view) iterate(options *pebble.IterOptions, use func(*pebble.Iterator)) 
 	}
 	defer v.store.users.Done()
 	defer runtime.KeepAlive(v) // its cleanup ends the snapshot
-	it, err := v.from.NewIter(options)
+	it, err := v.newIterator(options)
 	if err != nil {
 		return err
 	}
@@ -171,24 +172,25 @@ func (s *store) Snapshot() rows.Reader {
 // snapshots has the open snapshots of a store. The collector's goroutine only notes that one has ended,
 // because closing it waits for Pebble's lock.
 type snapshots struct {
-	mutex sync.Mutex
-	open  map[*pebble.Snapshot]bool
-	ended []*pebble.Snapshot
+	ending sync.RWMutex // held to end one that is no garbage; it comes before mutex
+	mutex  sync.Mutex
+	open   map[*pebble.Snapshot]time.Time
+	ended  []*pebble.Snapshot
 }
 
 func (s *snapshots) add(snapshot *pebble.Snapshot) {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
 	if s.open == nil {
-		s.open = map[*pebble.Snapshot]bool{}
+		s.open = map[*pebble.Snapshot]time.Time{}
 	}
-	s.open[snapshot] = true
+	s.open[snapshot] = time.Now()
 }
 
 func (s *snapshots) end(snapshot *pebble.Snapshot) {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
-	if s.open[snapshot] {
+	if _, ok := s.open[snapshot]; ok {
 		delete(s.open, snapshot)
 		s.ended = append(s.ended, snapshot)
 	}

@@ -242,6 +242,9 @@ func (r *Recovery) Fold(record []byte) error {
 	if decoded.Index <= one.Checkpoint.Start {
 		return nil
 	}
+	if decoded.Erases && one.Erased == 0 {
+		one.Erased = decoded.Time
+	}
 	if err = one.Engine.Apply(decoded); err != nil && !errors.As(err, new(rows.Failure)) {
 		return fmt.Errorf("%w: %w", host.ErrCorrupt, err)
 	}

@@ -1,0 +1,41 @@
+package partition
+
+import (
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// settling is the progress of InputSettle at a partition.
+type settling uint8
+
+const (
+	settled settling = iota
+	sweepWanted
+	sweepBegun
+)
+
+func (l *Loop) settle(_ *Input, now msg.Time) {
+	for _, m := range l.owned {
+		l.recordDeletions(m, now)
+		m.settling = sweepWanted
+		l.continueSettling(m)
+		l.schedule(m)
+	}
+}
+
+func (l *Loop) continueSettling(m *member) {
+	switch {
+	case m.settling == sweepWanted && m.engine.BeginSweep():
+		m.settling = sweepBegun
+	case m.settling == sweepBegun && !m.engine.IsSweeping():
+		m.settling = settled
+		l.stats.Settled++
+	}
+}
+
+func (l *Loop) recordDeletions(m *member, now msg.Time) {
+	if l.poisoned == nil {
+		l.step.Reset()
+		m.engine.RecordDeletions(now, &l.step)
+		l.finishStep(m, now, 0)
+	}
+}

@@ -1,0 +1,187 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/base/retry"
+	"github.com/holdfast-io/holdfast/internal/engine/partition"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
+)
+
+// A purge is a compaction after which no file has deleted data (docs/adr/0098). It rewrites the rows, and then lets
+// the host remove the old files. The second part may have to wait for a replica or a backup, and is repeated alone.
+
+const (
+	// deliveryWaitMax bounds the wait for empty outboxes, which a busy log group never has.
+	deliveryWaitMax = 2 * time.Second
+	// The pause between two calls of host.Purge doubles within these bounds.
+	purgePauseMin = 10 * time.Millisecond
+	purgePauseMax = time.Second
+	// obstacleWaitMax lets a replica answer again. purgeWaitMax lets it fetch tens of gigabytes.
+	obstacleWaitMax = 5 * time.Second
+	purgeWaitMax    = 10 * time.Minute
+)
+
+// purging is the state of purges that belongs to compactor.run.
+type purging struct {
+	before  msg.FrameNumber // the rows are rewritten, and the frames below it have to go; 0: they are not
+	sizes   answer.Compaction
+	retryAt msg.Time // of a purge that has failed; 0: none has
+	told    msg.Time // dutyState.newest, as the other log groups know it
+}
+
+// dutyPause returns the time between two calls of doDuty.
+func (c *compactor) dutyPause() time.Duration {
+	return min(max(c.group.config.CompactAfter/4, purgePauseMin), restAfter)
+}
+
+// doDuty begins or repeats a purge if one is due.
+func (c *compactor) doDuty(ctx context.Context) {
+	_ = c.tellOthers(ctx) // the purge repeats it, and reports the error
+	s, now, after := c.group.duty.look(), c.group.now(), c.group.config.CompactAfter
+	isDue := s.fresh != 0 && now >= max(s.fresh.Add(-c.dutyPause()), s.began).Add(after)
+	if isDue || c.retryAt != 0 && now >= c.retryAt {
+		_ = c.purge(ctx, isDue) // it logs the error
+	}
+}
+
+// purge finishes the last purge. With anew, or if there is none, it begins another one.
+func (c *compactor) purge(ctx context.Context, anew bool) (err error) {
+	g, began, pause := c.group, time.Now(), passPauseMax
+	if anew || c.before == 0 {
+		err = c.rewriteRows(ctx)
+	}
+	if err == nil {
+		err, pause = c.finish(ctx), passPauseMin
+	}
+	logger := g.config.Logger.With("group", g.config.Host.Identity().Group)
+	if err == nil {
+		c.before, c.retryAt = 0, 0
+		c.step.Store(nil)
+		logger.Info("compacted: erased and deleted data has left all files",
+			"before_bytes", c.sizes.BeforeBytes, "after_bytes", c.sizes.AfterBytes, "took_ms", time.Since(began).Milliseconds())
+	} else if ctx.Err() == nil {
+		c.retryAt = g.now().Add(min(pause, g.config.CompactAfter))
+		c.setStep(err.Error())
+		logger.Warn("erased and deleted data is still in files: trying again later", "error", err)
+	}
+	return err
+}
+
+func (c *compactor) setStep(text string) {
+	c.step.Store(new(fmt.Sprintf("log group %d: %s", c.group.config.Host.Identity().Group, text)))
+}
+
+func (c *compactor) rewriteRows(ctx context.Context) error {
+	g, now := c.group, c.group.now()
+	c.before = 0
+	g.duty.change(func(s *dutyState) { s.oldest, s.fresh, s.began = older(s.oldest, now), 0, now })
+	c.setStep("writing the last changes")
+	c.settle(ctx)
+	return c.alone(ctx, func() (err error) {
+		c.sizes.BeforeBytes, c.sizes.AfterBytes, err = c.store.Purge(ctx,
+			func() error { return c.publish(ctx, partition.ReasonGrowth) },
+			func(done, total int) { c.setStep(fmt.Sprintf("rewriting the state, part %d of %d", done+1, total)) })
+		if err == nil {
+			c.before = g.buffer.Frame() + 1 // each manifest so far needs an earlier frame
+		}
+		return err
+	})
+}
+
+// settle waits until the partitions have deleted the messages that are consumed, and the answers that are expired.
+func (c *compactor) settle(ctx context.Context) {
+	g := c.group
+	delivery, cancel := context.WithTimeout(ctx, deliveryWaitMax)
+	defer cancel()
+	waitUntil(delivery, func() bool { return g.stats(ctx).Partitions.OutboxMessages == 0 })
+	want := g.stats(ctx).Loops.Settled + uint64(len(g.partitions))
+	g.driver.TellAll(partition.Input{Kind: partition.InputSettle})
+	waitUntil(ctx, func() bool { return g.stats(ctx).Loops.Settled >= want })
+}
+
+// finish ends the duty, when the old files are gone and the other log groups have their own.
+func (c *compactor) finish(ctx context.Context) error {
+	if err := c.removeFiles(ctx); err != nil {
+		return err
+	}
+	if err := c.tellOthers(ctx); err != nil {
+		return err
+	}
+	c.group.duty.change(func(s *dutyState) { s.oldest = s.fresh })
+	return c.publish(ctx, partition.ReasonFlush)
+}
+
+// removeFiles moves the log on until the host has purged it.
+func (c *compactor) removeFiles(ctx context.Context) error {
+	began, unhindered := time.Now(), time.Now()
+	for pause := purgePauseMin; ; pause = min(2*pause, purgePauseMax) {
+		c.group.driver.Tell(0, partition.Input{Kind: partition.InputRecord})
+		if err := c.publish(ctx, partition.ReasonFlush); err != nil {
+			return err
+		}
+		err := host.Purge(ctx, c.group.config.Host.Log(), c.before)
+		if errors.Is(err, host.ErrPurging) {
+			unhindered = time.Now()
+		}
+		if err == nil || time.Since(unhindered) > obstacleWaitMax || time.Since(began) > purgeWaitMax {
+			return err
+		}
+		c.setStep(err.Error())
+		retry.Sleep(ctx, pause)
+	}
+}
+
+// tellOthers gives the duty for new erasures to all other log groups, whose files may have messages with the data.
+func (c *compactor) tellOthers(ctx context.Context) error {
+	s, identity := c.group.duty.look(), c.group.config.Host.Identity()
+	if s.newest == c.told || c.group.ask == nil {
+		return nil
+	}
+	var failure error
+	for other := range identity.Groups {
+		if other == int(identity.Group) {
+			continue
+		}
+		notice := &msg.Survey{Partition: msg.Partition(other), Name: answer.CompactNotice, Since: s.oldest, Until: s.newest}
+		if reply := c.group.ask(ctx, &msg.Request{Operation: msg.OperationCompact, Survey: notice, Wait: true}); reply.Err != nil {
+			failure = fmt.Errorf("tell log group %d of an erasure: %w", other, reply.Err)
+		}
+	}
+	if failure == nil {
+		c.told = s.newest
+	}
+	return failure
+}
+
+// takeNotices answers each request of tellOthers when its duty is durable. It has its own goroutine, because two
+// log groups may tell each other.
+func (c *compactor) takeNotices(ctx context.Context) {
+	for {
+		var r compaction
+		select {
+		case r = <-c.notices:
+		case <-ctx.Done():
+			return
+		}
+		s := c.group.duty.change(func(s *dutyState) {
+			if r.Until >= s.began {
+				s.add(max(r.Since, s.began))
+			}
+		})
+		var reply msg.Reply
+		if s.oldest != 0 && !s.durable {
+			if err := c.publish(ctx, partition.ReasonGrowth); err != nil {
+				reply.Err = msg.Errorf(msg.CodeUnavailable, "%v", err)
+			}
+		}
+		if ctx.Err() == nil {
+			r.waiter.Answer(reply)
+		}
+	}
+}
