@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfast-io/holdfast/server"
+	"github.com/holdfast-io/holdfast/internal/base/spelling"
 )
 
 // Defaults and limits of Options.
@@ -59,7 +59,7 @@ func (o *Options) Register(set *flag.FlagSet) {
 		keysDefault, keysDefaultMany, sleepers, keysDefaultMany, ticketsPerKey, deepKeys, backlogPerKey, backlogPerKey*backlogFactor))
 	set.DurationVar(&o.Duration, "duration", durationDefault, "`time` of each measurement")
 	set.StringVar(&o.Data, "data", "", "`directory` on the disk to measure, for temporary data (default the working directory)")
-	set.Func("memory", "`size` of each server's memory for state, such as 64MiB (default that of serve; for large 256MiB)", o.setMemory)
+	set.Func("memory", "`size` of each server's memory for state, such as 64MiB (default that of serve; for large 256MiB)", spelling.SetSize(&o.Memory))
 	set.StringVar(&o.Keep, "keep", "", "`directory` for the data of large, which stays: the next run only repeats the measurements")
 	set.BoolVar(&o.Checkpoints, "checkpoints", false, "for the workloads of all, and sleep: also measure a server that has all state in memory and takes checkpoints")
 	set.StringVar(&o.Cluster, "cluster", "", "`URL` of a PostgreSQL database: measure a cluster, in a temporary schema")
@@ -72,16 +72,6 @@ func (o *Options) Register(set *flag.FlagSet) {
 	set.IntVar(&o.Pairs, "pairs", 0, fmt.Sprintf("`number` of measurements of each version, with --against (default %d)", pairsDefault))
 	set.StringVar(&o.CPUProfile, "cpu-profile", "", "`file` for a CPU profile of the work, or for entities of the recovery, for go tool pprof; without comparisons; large appends the name of each phase")
 	set.StringVar(&o.Allocations, "allocation-profile", "", "`file` for a profile of allocations, for go tool pprof -sample_index=alloc_objects")
-}
-
-// setMemory parses a size as the command serve does.
-func (o *Options) setMemory(text string) error {
-	var serve server.CommandLine
-	set := flag.NewFlagSet("serve", flag.ContinueOnError)
-	serve.Register(set)
-	err := set.Set("memory", text)
-	o.Memory = serve.Config.Memory
-	return err
 }
 
 // Validate returns an error with all invalid options. Run calls it, too.

@@ -12,17 +12,15 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
-	"strconv"
 	"strings"
 	"syscall"
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/host"
-	"github.com/holdfast-io/holdfast/internal/base/bytesize"
-	"github.com/holdfast-io/holdfast/internal/base/days"
 	"github.com/holdfast-io/holdfast/internal/base/excerpt"
 	"github.com/holdfast-io/holdfast/internal/base/heap"
 	"github.com/holdfast-io/holdfast/internal/base/keyring"
+	"github.com/holdfast-io/holdfast/internal/base/spelling"
 	"github.com/holdfast-io/holdfast/internal/base/terminal"
 	"github.com/holdfast-io/holdfast/internal/base/web"
 	"github.com/holdfast-io/holdfast/internal/engine"
@@ -52,7 +50,7 @@ func Main(app *holdfast.App, options ...Option) {
 func run(ctx context.Context, app *holdfast.App, arguments []string, stdout, stderr io.Writer, options ...Option) (code int) {
 	stdout, stderr = terminal.NewWriter(stdout), terminal.NewWriter(stderr)
 	name, command, rest := cutCommand(arguments)
-	switch command {
+	switch spelling.Fold(command) {
 	case "serve":
 		return runServe(ctx, app, name, rest, stdout, stderr, options...)
 	case "work":
@@ -60,7 +58,7 @@ func run(ctx context.Context, app *holdfast.App, arguments []string, stdout, std
 	case "version":
 		fmt.Fprintf(stdout, "%s version %s, holdfast %s, %s\n", app.Name(), app.Program().Describe().CodeVersion, Version(), runtime.Version())
 		return 0
-	case "workflow":
+	case "workflow", "workflows":
 		return runWorkflow(ctx, app, name, rest, stdout, stderr)
 	case "cluster":
 		return runTransfer(ctx, app, name, rest, stdout, stderr)
@@ -68,7 +66,8 @@ func run(ctx context.Context, app *holdfast.App, arguments []string, stdout, std
 		usage(stdout, app, name, options)
 		return 0
 	default:
-		fmt.Fprintf(stderr, "%s: %.100q is not a command; %s help lists commands and flags\n", name, command, name)
+		fmt.Fprintf(stderr, "%s: %.100q is not a command; %s help lists commands and flags%s\n", name, command, name,
+			spelling.Suggest(command, []string{"serve", "work", "version", "workflow", "cluster", "help"}))
 		return 2
 	}
 }
@@ -176,9 +175,9 @@ type CommandLine struct {
 	clusterFile string
 }
 
-// Register adds the flags to a set. Its durations then accept days, as in 7d.
+// Register adds the flags to a set. Its durations and sizes then accept units, as in 7d and 2GiB.
 func (l *CommandLine) Register(set *flag.FlagSet) {
-	defer days.Allow(set)
+	defer spelling.Flags(set)
 	c := &l.Config
 	set.StringVar(&c.DataDir, "data", DataDirDefault, "`directory` for the data; created if it does not exist")
 	set.StringVar(&c.Replicas, "replicas", "", "`addresses` of three or five replicas that keep the data, this one included, such as KEY@a:7071,KEY@b:7071,KEY@c:7071; see holdfast replicas key")
@@ -194,7 +193,7 @@ func (l *CommandLine) Register(set *flag.FlagSet) {
 	set.Var((*web.Hosts)(&c.Hosts), "host", "`name` of the server in its clients' URLs, in addition to localhost; may be repeated")
 	set.Var((*topic.Prefixes)(&c.AllowedURLs), "allow-url", topic.PrefixesHelp)
 	set.BoolFunc("verbose-errors", "send the texts of panics and plain errors to callers over HTTP (default on a loopback address)", func(text string) error {
-		verbose, err := strconv.ParseBool(text)
+		verbose, err := spelling.Bool(text)
 		c.VerboseErrors = &verbose
 		return err
 	})
@@ -204,7 +203,7 @@ func (l *CommandLine) Register(set *flag.FlagSet) {
 	set.DurationVar(&c.Retention, "retention", RetentionDefault, "`time` for which idempotency keys and results of sent requests are kept")
 	set.DurationVar(&c.CompactAfter, "compact-after", 0, "`time` within which a compaction begins to remove erased data from all files (default 1h)")
 	set.DurationVar(&c.SignalRetention, "signal-retention", 0, fmt.Sprintf("`time` for which a signal waits for the start of its run; then it becomes a dead letter (default %v)", engine.Limits{}.WithDefaults().SignalRetention))
-	set.Func("memory", "`size` of the memory for state, such as 256MiB; the rest is on disk; setting it converts older data (default half of --memory-bytes)", bytesize.Setter(&c.Memory))
+	set.Func("memory", "`size` of the memory for state, such as 256MiB; the rest is on disk; setting it converts older data (default half of --memory-bytes)", spelling.SetSize(&c.Memory))
 	set.Func("memory-bytes", "`limit` for the memory of the process, such as 4GiB, or off; new work is refused at 60% of it (default the lowest of cgroup, rlimit, GOMEMLIMIT and machine)", c.setMemoryBytes)
 	set.Int64Var(&c.FinishedBytesMax, "finished-bytes", FinishedBytesMaxDefault, "maximum `bytes` of finished workflows and delayed messages in memory; only for older data that --memory has not converted")
 	set.Int64Var(&c.BackupLogBytesMax, "backup-log-bytes", BackupLogBytesMaxDefault, "maximum `bytes` of the log that are kept for the next backup")
@@ -222,6 +221,7 @@ func (l *CommandLine) Register(set *flag.FlagSet) {
 }
 
 func (l *CommandLine) registerLog(set *flag.FlagSet) {
+	defer spelling.Flags(set)
 	set.StringVar(&l.LogFormat, "log-format", "auto", "`format` of the log: text, json, or auto, which is text on a terminal and json otherwise")
 	set.TextVar(&l.LogLevel, "log-level", slog.LevelInfo, "`level` of the log: debug, info, warn or error")
 }

@@ -6,7 +6,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/holdfast-io/holdfast/internal/base/bytesize"
+	"github.com/holdfast-io/holdfast/internal/base/spelling"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node/shortage"
 )
@@ -70,11 +70,11 @@ func withFlag(e *msg.Error, flag string) *msg.Error {
 
 // setMemoryBytes parses the flag --memory-bytes.
 func (c *Config) setMemoryBytes(text string) error {
-	if text == "off" {
+	if spelling.Fold(text) == "off" {
 		c.MemoryBytesMax = MemoryOff
 		return nil
 	}
-	if bytesize.Setter(&c.MemoryBytesMax)(text) != nil {
+	if spelling.SetSize(&c.MemoryBytesMax)(text) != nil {
 		return errors.New("want a size such as 512MiB or 4GiB, or off")
 	}
 	return nil

@@ -17,6 +17,7 @@ import (
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/internal/api/httpapi"
+	"github.com/holdfast-io/holdfast/internal/base/spelling"
 	"github.com/holdfast-io/holdfast/internal/engine"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
@@ -60,7 +61,7 @@ func checkPool(app *holdfast.App, field, name string) error {
 	case len(names) == 0:
 		return fmt.Errorf("%s (--pool) is %.64q: the application has no pools; give an activity the option holdfast.Pool", field, name)
 	}
-	return fmt.Errorf("%s (--pool) is %.64q: the application has the pools %s", field, name, strings.Join(names, ", "))
+	return fmt.Errorf("%s (--pool) is %.64q: the application has the pools %s%s", field, name, strings.Join(names, ", "), spelling.Suggest(name, names))
 }
 
 // newHub returns the hub of a new node, or nil without pools.

@@ -19,11 +19,11 @@ import (
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/client"
-	"github.com/holdfast-io/holdfast/internal/base/days"
 	"github.com/holdfast-io/holdfast/internal/base/excerpt"
 	"github.com/holdfast-io/holdfast/internal/base/heap"
 	"github.com/holdfast-io/holdfast/internal/base/login"
 	"github.com/holdfast-io/holdfast/internal/base/readiness"
+	"github.com/holdfast-io/holdfast/internal/base/spelling"
 	"github.com/holdfast-io/holdfast/internal/base/web"
 	"github.com/holdfast-io/holdfast/internal/node/pools"
 	"github.com/holdfast-io/holdfast/internal/node/pools/live"
@@ -194,7 +194,7 @@ func (c workerCollector) Collect(to chan<- prometheus.Metric) {
 
 // Register adds the flags of the command work to a set, without those of the login and the log.
 func (c *WorkConfig) Register(set *flag.FlagSet) {
-	defer days.Allow(set)
+	defer spelling.Flags(set)
 	set.StringVar(&c.Server, "server", ListenDefault, "`address` of the server, or of several replicas or nodes with commas (environment: HOLDFAST_SERVER)")
 	set.StringVar(&c.Pool, "pool", "", "`name` of the pool whose activities this process runs")
 	set.IntVar(&c.Slots, "slots", SlotsDefault, "`number` of attempts that run at the same time")

@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/http/httptrace"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -51,9 +53,9 @@ func Run(ctx context.Context, p Process, extra ...*cobra.Command) (code int) {
 		command.GroupID = groupLocal
 		root.AddCommand(local(command))
 	}
-	allowDays(root)
+	prepareFlags(root)
 	root.SetFlagErrorFunc(explainFlag)
-	root.SetArgs(append([]string{}, protectNumbers(root, p.Arguments)...)) // for nil, cobra would read os.Args
+	root.SetArgs(append([]string{}, protectNumbers(root, respell(root, p.Arguments))...)) // for nil, cobra would read os.Args
 	root.SetIn(p.Stdin)
 	root.SetOut(p.Stdout)
 	root.SetErr(p.Stderr)
@@ -62,7 +64,7 @@ func Run(ctx context.Context, p Process, extra ...*cobra.Command) (code int) {
 		return 0
 	}
 	c.command = command.CommandPath()
-	c.report(adviseOnTLS(err))
+	c.report(adviseOnTLS(c.explain(ctx, command, err)))
 	if c.isInvalid(err) {
 		return 2
 	}
@@ -98,6 +100,7 @@ type commands struct {
 	http     *http.Client // with the login
 	conn     client.Conn  // nil before the first request
 	deadline time.Time    // end of the timeout; zero without one
+	answered atomic.Bool  // a request has got an answer
 
 	stopTimeout context.CancelFunc // may be nil
 }
@@ -208,8 +211,9 @@ func (c *commands) connection() client.Conn {
 }
 
 // bounded returns a context that ends with the timeout of the command. The timeout
-// starts with the first call.
+// starts with the first call. Requests with the context set c.answered.
 func (c *commands) bounded(ctx context.Context) (context.Context, context.CancelFunc) {
+	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotFirstResponseByte: func() { c.answered.Store(true) }})
 	if c.timeout <= 0 {
 		return ctx, func() {}
 	}

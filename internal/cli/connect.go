@@ -38,7 +38,7 @@ func (s steering[Shown]) command(short, long, force string, more ...*cobra.Comma
 		}
 	}
 	cmd, list := summaryCommand(s.commands, s.word+"s", short, print), summaryCommand(s.commands, s.word+"s", "List the "+s.word+"s", print)
-	cmd.Use, cmd.Aliases, cmd.Long, list.Use = s.word, []string{s.word + "s"}, long, "list"
+	cmd.Use, cmd.Long, list.Use = s.word, long, "list"
 	cmd.AddCommand(list, s.action("show", "Print a "+s.word+" with its position and its problem", http.MethodGet), s.deletion(force),
 		s.action("pause", "Stop a "+s.word+" at its position", http.MethodPost, "pause"), s.action("resume", "End the pause of a "+s.word, http.MethodPost, "resume"))
 	cmd.AddCommand(more...)

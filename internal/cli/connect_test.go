@@ -116,6 +116,7 @@ func TestOperatorManagesSources(t *testing.T) {
 	c.expect("dead-letters", `source adds has dead letters of its own \(2\): holdfast source letters adds`)
 	c.expect("source letters adds", `\n1 .* a +"\\x1b\[2J\\xff\\r\\n\\x00" .*\n2 .*\(tombstone\)`)
 	c.expect("source letters adds 2", `(?s)offset +2\nkey +a\nvalue +\(tombstone\)`)
+	c.expect("source show Adds", `did you mean adds\?`)
 	c.expect("source letters adds 3", "not_found: source adds has no dead letter 3")
 	if got := runAt(t, c.address, "", "source", "letters", "adds", "1", "--value"); got != (outcome{0, poison, ""}) {
 		t.Errorf("got %+v, want the bytes of the record", got)
@@ -195,6 +196,7 @@ func TestOperatorManagesSinks(t *testing.T) {
 	c.expect("sink set paid --from topic/paid --to main/paid", "not_found: broker main")
 	c.broker.Append("paid", broker.Record{})
 	c.expect("sink set paid --from topic/paid --to main/paid --exactly-once", `exactly once +true\nstate +running`)
+	c.expect("sinks pause payd", `did you mean paid\?`)
 	c.expect("sink pause paid", `state +paused`)
 	publish("a")
 	publish("b")

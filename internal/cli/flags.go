@@ -1,15 +1,17 @@
 package cli
 
 import (
+	"flag"
 	"fmt"
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/holdfast-io/holdfast/internal/base/days"
+	"github.com/holdfast-io/holdfast/internal/base/spelling"
 )
 
 // negative matches a negative number, and a key that begins like one. No flag begins with a digit.
@@ -50,37 +52,56 @@ func takesValue(cmd *cobra.Command, word string) bool {
 	return isFlag && flag != nil && flag.NoOptDefVal == ""
 }
 
-// explainFlag adds advice to the error about a word that may be a key.
-func explainFlag(_ *cobra.Command, err error) error {
-	if strings.HasPrefix(err.Error(), "unknown shorthand flag") {
+// explainFlag adds advice to an error of package pflag.
+func explainFlag(cmd *cobra.Command, err error) error {
+	name, unknown := strings.CutPrefix(err.Error(), "unknown flag: ")
+	switch {
+	case unknown && cmd.HasSubCommands() && cmd.Flags().NArg() > 0: // the flag belongs to a misspelt command
+		return needsCommand(strings.Join(namesBelow(cmd), ", "))(cmd, cmd.Flags().Args())
+	case unknown:
+		var known []string
+		cmd.Flags().VisitAll(func(f *pflag.Flag) { known = append(known, "--"+f.Name) })
+		return fmt.Errorf("%w%s", err, spelling.Suggest(name, known))
+	case strings.HasPrefix(err.Error(), "unknown shorthand flag"):
 		return fmt.Errorf("%w; if it is an argument: write the flags first, and then -- and the arguments", err)
+	}
+	if start, _, ok := strings.Cut(err.Error(), "strconv.ParseBool"); ok { // cobra adds --help after prepareFlags
+		return usagef("%swant true or false", start)
 	}
 	return err
 }
 
-// allowDays lets all durations of a command, and of the commands below it, accept days.
-func allowDays(cmd *cobra.Command) {
-	allow := func(f *pflag.Flag) {
-		if f.Value.Type() == "duration" {
-			f.Value = days.Value{Value: f.Value}
-		} else if (f.Name == "since" || f.Name == "until") && f.Value.Type() == "string" {
-			f.Value = pastTime{f.Value}
+// prepareFlags gives the parsers of package spelling to the flags of a command, and of the commands
+// below it. A string whose usage has the placeholder `time` is a time.
+func prepareFlags(cmd *cobra.Command) {
+	wrap := func(f *pflag.Flag) {
+		if v := spelling.Wrap(&flag.Flag{Name: f.Name, Usage: f.Usage, Value: f.Value}, f.Value.Type()); v != nil {
+			f.Value = v
+			if f.DefValue == "0s" || f.DefValue == "[]" {
+				f.DefValue = "" // the help omits it
+			}
+		} else if f.Value.Type() == "string" && strings.Contains(f.Usage, "`time`") {
+			f.Value = timeText{f.Value}
 		}
 	}
-	cmd.Flags().VisitAll(allow)
-	cmd.PersistentFlags().VisitAll(allow)
+	addStatus(cmd)
+	cmd.Flags().VisitAll(wrap)
+	cmd.PersistentFlags().VisitAll(wrap)
 	for _, below := range cmd.Commands() {
-		allowDays(below)
+		prepareFlags(below)
 	}
 }
 
-// pastTime is a flag with a time, or a duration before now. It gives days to the server as hours.
-type pastTime struct{ pflag.Value }
+// timeText is a flag with a valid time. It stays a text, because "now" is that of the server's clock.
+type timeText struct{ pflag.Value }
 
 // Set implements pflag.Value.
-func (t pastTime) Set(text string) error {
-	if d, err := days.Parse(text); err == nil && strings.Contains(text, "d") {
-		text = d.String()
+func (t timeText) Set(text string) error {
+	if d, err := spelling.Duration(text); err == nil {
+		text = d.String() // servers of earlier releases read no days
+	}
+	if _, err := spelling.Time(text, time.Now(), spelling.Past); err != nil && text != "" { // the command judges an empty one
+		return err
 	}
 	return t.Value.Set(text)
 }

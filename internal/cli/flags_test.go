@@ -9,9 +9,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
-
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -51,24 +48,6 @@ func TestInvalidFlagsAreExplained(t *testing.T) {
 		if got := runCommand(t, always(msg.Reply{}), "", strings.Fields(line)...); got.code != 2 || !strings.Contains(got.stderr, want) {
 			t.Errorf("%s: got %+v, want 2 and %q", line, got, want)
 		}
-	}
-}
-
-func TestEveryDurationAcceptsDays(t *testing.T) {
-	root, count := (&commands{process: Process{Getenv: func(string) string { return "" }}}).root(), 0
-	allowDays(root)
-	for all := []*cobra.Command{root}; len(all) > 0; all = append(all[1:], all[0].Commands()...) {
-		all[0].LocalFlags().VisitAll(func(f *pflag.Flag) {
-			if f.Value.Type() != "duration" && f.Name != "since" && f.Name != "until" {
-				return
-			}
-			if count++; f.Value.Set("7d") != nil || f.Value.String() != "168h0m0s" {
-				t.Errorf("%s --%s: got %s, want 168 hours", all[0].CommandPath(), f.Name, f.Value)
-			}
-		})
-	}
-	if count < 13 {
-		t.Errorf("found %d durations, want at least 13", count)
 	}
 }
 

@@ -84,7 +84,13 @@ func deadLetterRow(d *answer.DeadLetter) string {
 	}, "\t")
 }
 
-func clock(t time.Time) string { return t.UTC().Format(time.RFC3339) }
+// clock returns a time in UTC, or "" for the zero time.
+func clock(t time.Time) string {
+	if t.IsZero() {
+		return ""
+	}
+	return t.UTC().Format(time.RFC3339)
+}
 
 func compact(value json.RawMessage) string {
 	var line bytes.Buffer

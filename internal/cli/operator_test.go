@@ -157,7 +157,7 @@ func TestMissingTargetsAreErrorsWithAHint(t *testing.T) {
 		{"dead-letters discard 7", msg.Reply{}, outcome{1, "", "holdfast: invalid_argument: the invocation id has 1 characters, want 32 hexadecimal digits\n" +
 			"hint: holdfast dead-letters lists the dead letters with their IDs\n"}},
 		{"parked skip account alice", refused, outcome{1, "", "holdfast: unavailable: the server is recovering\n" +
-			"hint: is a server running at ADDRESS? If it is, the result of the request is unknown; holdfast parked lists parked entities\n"}},
+			"hint: the result of the request is unknown; holdfast overview shows the state of the server\n"}},
 	} {
 		door := always(c.reply)
 		got := runCommand(t, door, "", strings.Fields(c.command)...)

@@ -169,6 +169,14 @@ func (c *commands) hint(err error) string {
 		return hintOfServer(err)
 	case strings.Contains(failed.Message, "does not match its journal"):
 		return "the run does not fit the deployed code: holdfast overview counts such runs by cause"
+	case failed.Code == msg.CodeUnavailable && strings.Contains(failed.Message, "is parked"):
+		return "holdfast parked lists the parked entities, and its --help describes their repair"
+	case failed.Code == msg.CodeUnavailable && c.answered.Load() && errors.Is(err, context.DeadlineExceeded):
+		return "use a longer --timeout"
+	case failed.Code == msg.CodeUnavailable && c.answered.Load() && failed.Unknown:
+		return "the result of the request is unknown; holdfast overview shows the state of the server"
+	case failed.Code == msg.CodeUnavailable && c.answered.Load():
+		return "try again later; holdfast overview shows the state of the server"
 	case failed.Code == msg.CodeUnavailable && failed.Unknown && errors.Is(err, context.DeadlineExceeded):
 		return fmt.Sprintf("is a server running at %s? If it is, use a longer --timeout", c.server)
 	case failed.Code == msg.CodeUnavailable && failed.Unknown:

@@ -15,6 +15,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/api/translate"
+	"github.com/holdfast-io/holdfast/internal/base/spelling"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
@@ -83,10 +84,10 @@ func (c *commands) setQueue() *cobra.Command {
 	flags := cmd.Flags()
 	counts := map[string]*int{
 		"concurrency": flags.Int("concurrency", 0, "`number` of running attempts, or unfinished runs"),
-		"rate":        flags.Int("rate", 0, "`number` of starts in every window of --per"),
 		"backlog":     flags.Int("backlog", 0, "`number` of waiting tickets"),
 		"weight":      flags.Int("weight", 0, "`share` of a key; 0 is as 1"),
 	}
+	rate := flags.String("rate", "", "`rate` of starts, such as 5/s or 100/10min, or their number in every window of --per")
 	periods := map[string]*time.Duration{
 		"per":          flags.Duration("per", 0, "length of the window of --rate"),
 		"debounce":     flags.Duration("debounce", 0, "time for which a key must be quiet"),
@@ -104,6 +105,11 @@ func (c *commands) setQueue() *cobra.Command {
 				limits[strings.ReplaceAll(name, "-", "_")] = d.String()
 			}
 		}
+		if flags.Changed("rate") {
+			if err := addRate(limits, *rate); err != nil {
+				return err
+			}
+		}
 		if len(limits) == 0 {
 			return usagef("no limit is given: add one, such as --concurrency 10")
 		}
@@ -111,6 +117,21 @@ func (c *commands) setQueue() *cobra.Command {
 		return c.changeQueue(cmd, &p, arguments[0], http.MethodPatch, body)
 	}
 	return cmd
+}
+
+// addRate adds the value of --rate to the other limits.
+func addRate(limits map[string]any, text string) error {
+	count, per, err := spelling.Rate(text)
+	switch {
+	case err != nil:
+		return usagef("--rate is %.100q: %v", text, err)
+	case per > 0 && limits["per"] != nil:
+		return usagef("--rate %s has a period: leave --per out", text)
+	case per > 0 && count > 0:
+		limits["per"] = per.String()
+	}
+	limits["rate"] = count
+	return nil
 }
 
 func (c *commands) resetQueue() *cobra.Command {
@@ -207,7 +228,7 @@ func printQueues(to io.Writer, list ...answer.Queue) {
 		if a.Removed {
 			state += ", not in the code"
 		}
-		fmt.Fprintf(to, "%s\t%d\t%d\t%s\t%s\t%s\n", name, a.Running, a.Waiting, oldest, state, queueLimitsText(&a.QueueLimits, a.Overridden))
+		fmt.Fprintf(to, "%s\t%d\t%d\t%s\t%s\t%s\n", name, a.Running, a.Waiting, oldest, state, allLimitsText(&a))
 	}
 }
 
@@ -242,6 +263,15 @@ func keyText(key string) string {
 		return `""`
 	}
 	return printable(key)
+}
+
+// allLimitsText returns the limits of a queue in total and for each key.
+func allLimitsText(a *answer.Queue) string {
+	text := queueLimitsText(&a.QueueLimits, a.Overridden)
+	if a.PerKey != nil {
+		text += "; each key: " + queueLimitsText(&a.PerKey.QueueLimits, a.PerKey.Overridden)
+	}
+	return strings.TrimPrefix(text, "none; ")
 }
 
 func queueLimitsText(l *answer.QueueLimits, overridden []string) string {

@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/base/excerpt"
 	"github.com/holdfast-io/holdfast/internal/base/keyring"
+	"github.com/holdfast-io/holdfast/internal/base/spelling"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/store/recovery/replay"
 )
@@ -180,7 +181,7 @@ func (p player) to(word string, stand func(uint64) error) error {
 }
 
 func (p player) toTime(word string) error {
-	t, err := time.Parse(time.RFC3339, word)
+	t, err := spelling.Time(word, time.Now(), spelling.Past)
 	if err != nil {
 		return usagef("%q is not a time such as 2026-11-26T12:00:00Z", word)
 	}

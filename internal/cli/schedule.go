@@ -170,7 +170,7 @@ func (c *commands) putSchedule() *cobra.Command {
 	day := set.Int("monthly", 0, "repeat on this `day` of each month, from 1 to 31, or on the last day of a shorter month")
 	set.StringVar(&plan.Time, "time", "", "time of day of --monthly, as `HH:MM` (default 00:00)")
 	set.StringVar(&plan.Zone, "zone", "", "IANA time `zone` of --cron or --monthly (default UTC)")
-	set.StringVar(&plan.At, "at", "", "run once at this `time`, in RFC 3339")
+	set.StringVar(&plan.At, "at", "", "run once at this `time`, such as 2030-01-31T09:00 (UTC)")
 	set.StringVar(&plan.Overlap, "overlap", "", "`policy` for a time before the end of the last run: allow, skip, wait or cancel (default allow)")
 	set.Duration("every", 0, "repeat with this period")
 	set.Duration("after", 0, "run once after this time")
@@ -230,7 +230,7 @@ func (c *commands) backfill() *cobra.Command {
 		Args:    positional(2, "NAME", "ID"),
 		RunE: func(cmd *cobra.Command, arguments []string) error {
 			if !cmd.Flags().Changed("from") {
-				return usagef("--from is missing: want an RFC 3339 time, or a duration before now such as 7d")
+				return usagef("--from is missing: want a date or time, or a duration before now such as 7d")
 			}
 			path := pathOf("schedules", arguments[0], arguments[1], "backfill") + "?" + filtersOf(cmd, []string{"from", "until"}).Encode()
 			if err := c.confirmBackfill(cmd, path); err != nil {
@@ -242,11 +242,9 @@ func (c *commands) backfill() *cobra.Command {
 			return err
 		},
 	}
-	cmd.Flags().String("from", "", "first `time` of the period: RFC 3339, or a duration before now such as 7d")
+	cmd.Flags().String("from", "", "first `time` of the period: a date or time, or a duration before now such as 7d")
 	cmd.Flags().String("until", "", "last `time` of the period (default now)")
 	cmd.Flags().Bool("yes", false, "do not ask on a terminal")
-	from := cmd.Flags().Lookup("from")
-	from.Value = pastTime{from.Value}
 	return cmd
 }
 

@@ -41,7 +41,7 @@ func (c *commands) source() *cobra.Command {
 			"effect again. The source reads on at once: pause it first to check the new position.",
 		Example: "  holdfast source seek sales --to 2030-01-31T09:00:00Z\n  holdfast source seek sales --to 1200 --partition 3",
 	}
-	seek.Flags().String("to", "", "`position`: oldest, newest, nearest (to the stored one), an offset, or an RFC 3339 time")
+	seek.Flags().String("to", "", "`position`: oldest, newest, nearest (to the stored one), an offset, or a time")
 	seek.Flags().Uint32("partition", 0, "move only the partition with this `number` (default: all)")
 	return s.command("List the sources; set, pause or move one, or handle its dead letters",
 		"A source brings the records of a broker's topic, a webhook or an event log to a topic, entities or workflows.\n"+

@@ -34,7 +34,7 @@ var (
 		"for": "only work that waits for these `reasons`, with commas: start, time, permit, retrying, running, queued,\n" +
 			"deferred, locked, event, paused, parked, answered",
 		"find":  "only those with this `text` in their key, input or error",
-		"since": "only those from this `time` on: RFC 3339, or a duration before now such as 1h",
+		"since": "only those from this `time` on: a date or time, or a duration before now such as 1h",
 		"until": "only those up to this `time`",
 		"cause": "only those with this `cause`, which holdfast overview prints",
 		"order": "`newest` or oldest first",

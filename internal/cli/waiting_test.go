@@ -108,7 +108,7 @@ func TestWaitingWorkKeepsItsAgeAndIsEndedWithoutItsCode(t *testing.T) {
 	for id, text := range map[string]string{after[0].ID: "not_found: nothing waits at bill/acme/typo", "1.x": "invalid_argument: the id is"} {
 		wantTexts(t, runAt(t, s.Addr(), "", "waiting", "end", "bill", "acme/typo", id).stderr, text)
 	}
-	wantTexts(t, runAt(t, s.Addr(), "", "waiting", "--for", "ever").stderr, "want some of answered,deferred")
+	wantTexts(t, runAt(t, s.Addr(), "", "waiting", "--for", "ever").stderr, "--for ever: want one of answered, deferred")
 	wantTexts(t, mustRun(t, s, "bulk", "waiting", "end", "--kind", "box"), "2 matched, 2 done")
 	wantTexts(t, mustRun(t, s, "dead-letters"), "bill acme/typo paid 12", `box a bounce "nobody"`, `box b post "later"`)
 	if left := waitingItems(t, s).Waiting; len(left) != 1 || left[0].Input != "13" {

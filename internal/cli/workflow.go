@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -198,7 +199,9 @@ func (c *commands) printRun(r *history) error {
 	if r.RunCount > 1 {
 		row("runs", fmt.Sprint(r.RunCount))
 	}
-	row("started", clock(r.StartedAt))
+	if !r.StartedAt.IsZero() {
+		row("started", clock(r.StartedAt))
+	}
 	if !r.EndedAt.IsZero() {
 		row("ended", clock(r.EndedAt))
 	}
@@ -262,27 +265,31 @@ func (c *commands) workflowList() *cobra.Command {
 	r := client.Request{Operation: client.ListRuns}
 	var all bool
 	cmd := &cobra.Command{
-		Use:   "list NAME",
+		Use:   "list [NAME]",
 		Short: "List the runs of a workflow",
 		Long: "List the runs of a workflow, in an unspecified order. With --json, each line is a page\n" +
-			"as in the HTTP interface.",
+			"as in the HTTP interface. Without NAME, or with a filter of holdfast workflows, it prints that list.",
 		Example: "  holdfast workflow list transfer --status failed --all",
-		Args:    positional(1, "NAME"),
+		Args:    positional(0, "NAME"),
 		RunE: func(cmd *cobra.Command, arguments []string) error {
 			if r.Limit < 0 {
 				return usagef("--limit is %d, it must not be negative", r.Limit)
 			}
-			if wrong := translate.FilterRuns(new(msg.Request), r.Status); wrong != nil {
-				return usagef("--status: %s", wrong.Message)
+			if len(arguments) == 1 && len(filtersOf(cmd, runList.filters)) == 0 && translate.FilterRuns(new(msg.Request), r.Status) == nil {
+				r.Kind = arguments[0]
+				return c.runs(cmd, r, all)
 			}
-			r.Kind = arguments[0]
-			return c.runs(cmd, r, all)
+			if err := cmp.Or(nameAsFilter(cmd, arguments), statusAsFilter(cmd)); err != nil {
+				return err
+			}
+			return c.printPages(cmd, runList, &pages{after: r.After, limit: cmp.Or(r.Limit, translate.ListLimitDefault), all: all})
 		},
 	}
-	cmd.Flags().StringVar(&r.Status, "status", "", "print only runs with this `status`: running, parked, completed, failed, cancelled or terminated")
+	cmd.Flags().StringVar(&r.Status, "status", "", "print only runs with this `status`: scheduled, running, parked, completed, failed, cancelled or terminated")
 	cmd.Flags().StringVar(&r.After, "after", "", "print the page after this `cursor`, which the previous page has named")
 	cmd.Flags().IntVar(&r.Limit, "limit", 0, "maximum `number` of runs in a page, up to 1000 (default 100)")
 	cmd.Flags().BoolVar(&all, "all", false, "print all pages")
+	addFilters(cmd, runList.filters)
 	complete(cmd, "status", "scheduled", "running", "parked", "completed", "failed", "cancelled", "terminated")
 	return cmd
 }
@@ -324,11 +331,7 @@ func (c *commands) printRuns(table *tabwriter.Writer, runs []answer.Workflow, fi
 		fmt.Fprintln(table, "ID\tSTATUS\tSTARTED\tENDED")
 	}
 	for i := range runs {
-		ended := ""
-		if at := runs[i].EndedAt; !at.IsZero() {
-			ended = clock(at)
-		}
-		fmt.Fprintf(table, "%s\t%s\t%s\t%s\n", printable(runs[i].ID), statusText(&runs[i]), clock(runs[i].StartedAt), ended)
+		fmt.Fprintf(table, "%s\t%s\t%s\t%s\n", printable(runs[i].ID), statusText(&runs[i]), clock(runs[i].StartedAt), clock(runs[i].EndedAt))
 	}
 	return table.Flush()
 }

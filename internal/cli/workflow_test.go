@@ -185,7 +185,7 @@ func TestStartThatWaitsRepeatsItsRequestUntilTheRunEnds(t *testing.T) {
 	door.asked = nil
 	got := runCommand(t, &scriptedDoor{answer: func(*msg.Request) msg.Reply { return msg.Reply{Workflow: runningRun} }}, "",
 		"workflow", "describe", "transfer", "7", "--wait", "--timeout", "50ms")
-	if got.code != 1 || got.stdout != "" || !strings.Contains(got.stderr, "If it is, use a longer --timeout") {
+	if got.code != 1 || got.stdout != "" || !strings.Contains(got.stderr, "use a longer --timeout") {
 		t.Errorf("got %+v, want exit code 1 and a hint", got)
 	}
 }
@@ -315,7 +315,6 @@ func TestErrorsOfWorkflowRequestsHaveExitCode1(t *testing.T) {
 
 func TestInvalidWorkflowCommandLinesHaveExitCode2(t *testing.T) {
 	for command, says := range map[string]string{
-		"workflow":                                        "the command is missing: start, list",
 		"workflow dance":                                  `"dance" is not a command of holdfast workflow`,
 		"workflow start transfer":                         "ID is missing",
 		"workflow start transfer 7 1 2":                   `unexpected argument "2"`,
@@ -323,9 +322,8 @@ func TestInvalidWorkflowCommandLinesHaveExitCode2(t *testing.T) {
 		"workflow start transfer 7 --delay -1s":           "must not be negative",
 		"workflow start transfer 7 --on-conflict dance":   "want one of attach, reject, replace",
 		"workflow start transfer 7 --header x":            "want NAME=VALUE",
-		"workflow list":                                   "NAME is missing",
 		"workflow list transfer --limit -1":               "must not be negative",
-		"workflow list transfer --status odd":             "want one of parked, running, completed",
+		"workflow list transfer --status odd":             "scheduled, running, completed",
 		"workflow describe transfer":                      "ID is missing",
 		"workflow history transfer 7 8":                   `unexpected argument "8"`,
 		"workflow signal transfer 7":                      "SIGNAL is missing",

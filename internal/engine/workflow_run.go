@@ -298,7 +298,7 @@ func (p *Partition) endOf(ref msg.Ref) msg.InvocationID {
 
 // The reasons for which a run is terminated.
 const (
-	byOperator = "by an operator"
+	byOperator = "on request"
 	replaced   = "another run replaces it"
 )
 

@@ -19,6 +19,7 @@ import (
 	"syscall"
 
 	"github.com/holdfast-io/holdfast/internal/base/excerpt"
+	"github.com/holdfast-io/holdfast/internal/base/spelling"
 	"github.com/holdfast-io/holdfast/internal/base/terminal"
 	"github.com/holdfast-io/holdfast/replica"
 	"github.com/holdfast-io/holdfast/replica/explore"
@@ -112,6 +113,7 @@ func newFlags(name string, out io.Writer) *flag.FlagSet {
 
 // parse parses arguments that are all flags.
 func parse(flags *flag.FlagSet, args []string) error {
+	spelling.Flags(flags)
 	if err := flags.Parse(args); err != nil || flags.NArg() == 0 {
 		return err
 	}

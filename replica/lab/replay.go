@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/holdfast-io/holdfast/internal/base/spelling"
 	"github.com/holdfast-io/holdfast/replica"
 	"github.com/holdfast-io/holdfast/replica/recording"
 	"github.com/holdfast-io/holdfast/replica/sim"
@@ -26,6 +27,7 @@ func (x *Lab[In, Out]) replay(args []string, out io.Writer) error {
 	until := flags.String("until", "", fmt.Sprint("print only the first step with this `text`, or after which one of these holds: ", slices.Sorted(maps.Keys(x.predicates))))
 	back := flags.Int("back", 0, "also print this `number` of earlier steps")
 	asJSON := jsonFlag(flags)
+	spelling.Flags(flags)
 	if err := flags.Parse(args); err != nil {
 		return err
 	}

@@ -17,6 +17,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/base/excerpt"
 	"github.com/holdfast-io/holdfast/internal/base/login"
+	"github.com/holdfast-io/holdfast/internal/base/spelling"
 	"github.com/holdfast-io/holdfast/internal/base/terminal"
 	"github.com/holdfast-io/holdfast/internal/base/textfile"
 	"github.com/holdfast-io/holdfast/replica"
@@ -75,6 +76,7 @@ func parseFlags(args []string, output io.Writer, logger *slog.Logger) (config Co
 	flags.StringVar(&record, "record", "", "write a recording to this `file`")
 	printKey := flags.Bool("key", false, "print the key of this node, for --peers, and end")
 	insecure := flags.Bool("insecure", false, "allow addresses beyond loopback without a key")
+	spelling.Flags(flags)
 	if err := flags.Parse(args); err != nil {
 		return config, "", err
 	}

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/api/console/show"
+	"github.com/holdfast-io/holdfast/internal/base/spelling"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
@@ -137,6 +138,12 @@ func setLimits(_ *visit, form url.Values) (*plan, error) {
 		case text == "":
 		case f.Period:
 			limits[f.Name] = text // the server judges it
+		case err != nil && f.Name == "rate":
+			count, per, err := spelling.Rate(text)
+			if err != nil || per == 0 || form.Get("per") != "" {
+				return nil, refuse(http.StatusBadRequest, "rate is %.40q: want a whole number, or a rate such as 5/s with Per left empty", text)
+			}
+			limits["rate"], limits["per"] = count, per.String()
 		case err != nil || n < 0:
 			return nil, refuse(http.StatusBadRequest, "%s is %.40q: want a whole number, or 0 for no limit", f.Name, text)
 		default:

@@ -1,6 +1,9 @@
 package console
 
-import "github.com/holdfast-io/holdfast/internal/msg/answer"
+import (
+	"github.com/holdfast-io/holdfast/internal/base/spelling"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
+)
 
 // agenda is the data of the screen of schedules and timers.
 type agenda struct {
@@ -25,7 +28,7 @@ func (v *visit) schedules(p *page, _ []string) error {
 	a := &agenda{Timers: []timerList{{Type: answer.TimerReminder}, {Type: answer.TimerStep}, {Type: answer.TimerMessage}}}
 	p.Data, p.Live = a, p.Address
 	rows, after := rowsPerGroup, ""
-	if only := p.Query.Get("type"); only != "" {
+	if only := spelling.Fold(p.Query.Get("type")); only != "" {
 		a.Timers, rows, after = []timerList{{Type: only}}, rowsPerPage, p.Query.Get("after")
 	} else if err := v.api.get(pass(set(v1("schedules"), "limit", rowsPerPage), p.Query, "name", "after"), a); err != nil {
 		return err

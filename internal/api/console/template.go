@@ -35,7 +35,7 @@ func (c *Console) functions() template.FuncMap {
 		"age":      func(t time.Time) template.HTML { return show.Age(t, now()) },
 		"clock":    func(t time.Time) template.HTML { return show.Clock(t, now()) },
 		"duration": show.Duration, "number": show.Number, "count": show.Count, "plural": show.Plural, "bytes": show.Bytes,
-		"id": show.ID, "cut": show.Cut, "quote": show.Quote, "rule": show.Rule,
+		"id": show.ID, "cut": show.Cut, "quote": show.Quote, "rule": show.Rule, "ordinal": show.Ordinal,
 		"never": show.IsNever, "version": show.Version, "failure": show.Error, "members": show.Members,
 		"value": show.Value, "brief": show.Brief, "text": show.Text, "numeric": show.IsNumber,
 		"join": join, "ui": ui, "v1": v1, "set": set, "pageOf": pageOf, "link": link, "mark": mark,

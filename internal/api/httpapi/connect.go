@@ -196,5 +196,6 @@ func (h *Handler) serveConnectRoute(w http.ResponseWriter, r *http.Request, rout
 		ctx, cancel = context.WithTimeout(ctx, p.Deadline.Sub(h.now()))
 		defer cancel()
 	}
-	return route.serve(ctx, c)
+	body, err := route.serve(ctx, c)
+	return body, withNearest(err, c.name, func() []string { return connectionNames(ctx, c.operator, path.escaped[0]) })
 }

@@ -4,11 +4,11 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
-	"time"
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/base/proxied"
+	"github.com/holdfast-io/holdfast/internal/base/spelling"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -78,14 +78,14 @@ func (h *Handler) serveDelayed(w http.ResponseWriter, r *http.Request, asked cli
 	if err != nil {
 		return writeError(w, err)
 	}
-	if err = setDelay(&asked, values); err != nil {
+	if err = h.setDelay(&asked, values); err != nil {
 		return writeError(w, err)
 	}
 	return h.serveBody(w, r, http.StatusAccepted, asked)
 }
 
 // setDelay parses ?delay= or ?at=.
-func setDelay(asked *client.Request, values url.Values) *msg.Error {
+func (h *Handler) setDelay(asked *client.Request, values url.Values) *msg.Error {
 	delay, at := values.Get("delay"), values.Get("at")
 	if delay != "" && at != "" {
 		return msg.Invalid("?delay= and ?at= exclude each other")
@@ -98,8 +98,8 @@ func setDelay(asked *client.Request, values url.Values) *msg.Error {
 	}
 	if at != "" {
 		var err error
-		if asked.NotBefore, err = time.Parse(time.RFC3339Nano, at); err != nil {
-			return queryError("at", at, "want an RFC 3339 time, such as 2030-01-31T08:00:00Z")
+		if asked.NotBefore, err = spelling.Time(at, h.now(), spelling.Future); err != nil {
+			return queryError("at", at, "%v", err)
 		}
 	}
 	return nil

@@ -108,7 +108,7 @@ var badRequests = []struct {
 	{"empty delay", sendRoute + "?delay=", "1", nil, "?delay= has no value"},
 	{"two delays", sendRoute + "?delay=1s&delay=2s", "1", nil, "2 times"},
 	{"delay and time", sendRoute + "?delay=1s&at=2030-01-01T00:00:00Z", "1", nil, "exclude each other"},
-	{"invalid time", sendRoute + "?at=tomorrow", "1", nil, "RFC 3339"},
+	{"invalid time", sendRoute + "?at=soon", "1", nil, "want a time"},
 	{"time after the year 2200", sendRoute + "?at=9999-01-01T00:00:00Z", "1", nil, "after the year 2200"},
 	{"misspelt parameter", sendRoute + "?dealy=1s", "1", nil, "takes only delay, at"},
 	{"delay of a call", callRoute + "?delay=1s", "1", nil, "takes only peek"},

@@ -210,7 +210,7 @@ var (
 	// The formats go-duration, cursor, key and promise-id are private to Holdfast:
 	// patterns cannot describe these values.
 	durationSchema = object{"type": "string", "format": "go-duration", "minLength": 1,
-		"description": "A Go duration such as 1h30m, or a number of seconds"}
+		"description": "A duration such as 1h30m or 7d, or a number of seconds"}
 	cursorSchema = object{"type": "string", "format": "cursor"}
 	timeSchema   = object{"type": "string", "format": "date-time"}
 	keyParameter = object{

@@ -5,7 +5,7 @@ import "github.com/holdfast-io/holdfast/internal/program/queue"
 // addQueues adds the paths of queues.
 func addQueues(paths object) {
 	count := func(most int) object { return object{"type": "integer", "minimum": 0, "maximum": most} }
-	period := described(object{"type": "string", "format": "go-duration", "minLength": 1}, "A Go duration such as 1h30m, from a millisecond to a year, or 0")
+	period := described(object{"type": "string", "format": "go-duration", "minLength": 1}, "A duration such as 1h30m or 7d, from a millisecond to a year, or 0")
 	limits := object{"type": "object", "minProperties": 1, "additionalProperties": false, "properties": object{
 		"concurrency": count(queue.CountMax), "rate": count(queue.CountMax), "per": period, "backlog": count(queue.CountMax),
 		"weight": count(queue.WeightMax), "debounce": period, "debounce_max": period,

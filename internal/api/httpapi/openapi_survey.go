@@ -66,7 +66,7 @@ func filterParameter(name string) object {
 	case "order":
 		return queryParameter(name, object{"type": "string", "enum": []string{"newest", "oldest"}})
 	case "since", "until":
-		return described(queryParameter(name, object{"type": "string", "format": "past-time", "minLength": 1}), "An RFC 3339 time, or a Go duration before now")
+		return described(queryParameter(name, object{"type": "string", "format": "past-time", "minLength": 1}), "An RFC 3339 time, a date or time in UTC, or a duration before now")
 	case "cause":
 		return described(queryParameter(name, object{"type": "string", "pattern": "^[0-9a-fA-F]{16}$"}), "A cause from /v1/overview")
 	case "find":

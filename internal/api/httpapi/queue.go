@@ -88,7 +88,8 @@ func (q *queueRequest) serve(route queueRoute, path *segments) (_ any, err *msg.
 		return nil, err
 	}
 	q.input.After, q.input.Limit = page.After, cmp.Or(page.Limit, translate.ListLimitDefault)
-	return route.serve(q)
+	body, err := route.serve(q)
+	return body, withNearest(err, q.name, func() []string { return queue.Declared(q.door.Describe()) })
 }
 
 func (q *queueRequest) read(handler string, into any) *msg.Error {

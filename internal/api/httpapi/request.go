@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/api/translate"
+	"github.com/holdfast-io/holdfast/internal/base/spelling"
 	"github.com/holdfast-io/holdfast/internal/base/web"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
@@ -189,12 +190,9 @@ func deadline(value string, now time.Time) (at time.Time, err *msg.Error) {
 	return now.Add(timeout), nil
 }
 
-// duration parses a Go duration or a number of seconds.
+// duration parses a duration or a number of seconds.
 func duration(text string) (time.Duration, bool) {
-	if seconds, err := strconv.ParseUint(text, 10, 32); err == nil {
-		return time.Duration(seconds) * time.Second, true
-	}
-	d, err := time.ParseDuration(text)
+	d, err := spelling.DurationOrSeconds(text)
 	return d, err == nil
 }
 
@@ -222,7 +220,7 @@ func parametersWithEmpty(r *http.Request, mayBeEmpty, known []string) (url.Value
 			if len(known) == 0 {
 				return nil, msg.Invalid("unknown parameter %.100q: %s takes no parameters", name, r.URL.Path)
 			}
-			return nil, msg.Invalid("unknown parameter %.100q: %s takes only %s", name, r.URL.Path, strings.Join(known, ", "))
+			return nil, msg.Invalid("unknown parameter %.100q: %s takes only %s%s", name, r.URL.Path, strings.Join(known, ", "), spelling.Suggest(name, known))
 		}
 		if len(list) > 1 {
 			return nil, msg.Invalid("the query has ?%.100s= %d times, want one value", name, len(list))
@@ -234,14 +232,14 @@ func parametersWithEmpty(r *http.Request, mayBeEmpty, known []string) (url.Value
 	return values, nil
 }
 
-// boolean parses a truth value, in the spellings of strconv.ParseBool. The default is false.
+// boolean parses a truth value. The default is false.
 func boolean(values url.Values, name string) (bool, *msg.Error) {
 	if !values.Has(name) {
 		return false, nil
 	}
-	value, err := strconv.ParseBool(values.Get(name))
+	value, err := spelling.Bool(values.Get(name))
 	if err != nil {
-		return false, queryError(name, values.Get(name), "want true or false")
+		return false, queryError(name, values.Get(name), "%v", err)
 	}
 	return value, nil
 }

@@ -85,7 +85,7 @@ func (h *Handler) parseSchedule(w http.ResponseWriter, r *http.Request, p *trans
 }
 
 func (h *Handler) parsePeriod(r *http.Request, p *translate.Parsed) *msg.Error {
-	const want = "an RFC 3339 time, or a duration before now such as 72h"
+	const want = "a date or time, or a duration before now such as 72h"
 	values, err := parameters(r, "from", "until", "dry_run")
 	if err != nil {
 		return err
@@ -93,14 +93,14 @@ func (h *Handler) parsePeriod(r *http.Request, p *translate.Parsed) *msg.Error {
 	if !values.Has("from") {
 		return msg.Invalid("?from= is missing: want %s", want)
 	}
-	period := answer.Period{DryRun: values.Get("dry_run") == "true"}
-	if values.Has("dry_run") && !period.DryRun && values.Get("dry_run") != "false" {
-		return queryError("dry_run", values.Get("dry_run"), "want true or false")
+	var period answer.Period
+	if period.DryRun, err = boolean(values, "dry_run"); err != nil {
+		return err
 	}
 	for n, end := range []*time.Time{&period.From, &period.Until} {
 		if name := []string{"from", "until"}[n]; values.Has(name) {
-			at, ok := h.pastTime(values.Get(name))
-			if !ok || at == 1 { // pastTime returns that for all times before 1970
+			at, err := h.pastTime(values.Get(name))
+			if err != nil || at == 1 { // pastTime returns that for all times before 1970
 				return queryError(name, values.Get(name), "want %s, after 1970", want)
 			}
 			*end = at.Std()

@@ -30,7 +30,7 @@ func TestSpellingsOfEarlierReleasesMeanTheSame(t *testing.T) {
 	}
 	add(callRoute+"?peek=", "true", "1", "t", "T", "TRUE", "True")
 	add(callRoute+"?peek=", "false", "0", "f", "F", "FALSE", "False")
-	add(startRoute+"?on_conflict=", "attach", "")
+	add(startRoute+"?on_conflict=", "attach", "", "Attach")
 	add("GET /v1/workflows/transfer", "", "?status=", "?status=&limit=&after=")
 	add("GET /v1/workflows/transfer/7/history?journal=", "false", "", "0", "no")
 	for _, list := range []string{"entities/account", "workflows/transfer", "locks", "parked", "dead-letters"} {

@@ -3,6 +3,7 @@ package httpapi
 import (
 	"cmp"
 	"context"
+	"errors"
 	"maps"
 	"net/http"
 	"net/url"
@@ -14,6 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/api/survey"
 	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/api/translate/pending"
+	"github.com/holdfast-io/holdfast/internal/base/spelling"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
@@ -222,46 +224,48 @@ func (h *Handler) parseSurvey(r *http.Request, known []string) (q msg.Survey, er
 		if !values.Has(name) {
 			continue
 		}
-		if want, ok := h.setFilter(&q, name, values.Get(name)); !ok {
-			return q, queryError(name, values.Get(name), "want %s", want)
+		if err := h.setFilter(&q, name, values.Get(name)); err != nil {
+			return q, queryError(name, values.Get(name), "%v", err)
 		}
 	}
 	q.Limit, err = pageLimit(values)
 	return q, err
 }
 
-// setFilter parses a parameter. It describes the valid values, and reports whether this is one.
-func (h *Handler) setFilter(q *msg.Survey, name, value string) (want string, ok bool) {
-	const times = "an RFC 3339 time, or a duration before now such as 1h"
+// setFilter parses a parameter. An error describes the valid values.
+func (h *Handler) setFilter(q *msg.Survey, name, value string) (err error) {
+	var ok bool
 	switch name {
 	case "since":
-		q.Since, ok = h.pastTime(value)
-		return times, ok
+		q.Since, err = h.pastTime(value)
 	case "until":
-		q.Until, ok = h.pastTime(value)
-		return times, ok
+		q.Until, err = h.pastTime(value)
 	case "cause":
-		q.Cause, ok = survey.ParseCause(value)
-		return "a cause from /v1/overview", ok
+		if q.Cause, ok = survey.ParseCause(value); !ok {
+			return errors.New("want a cause from the overview")
+		}
 	case "attribute":
-		name, _, _ := strings.Cut(value, "=")
 		q.Attribute = value
-		return "NAME or NAME=VALUE, such as carrier=acme", msg.ValidName(name) == nil
+		if name, _, _ := strings.Cut(value, "="); msg.ValidName(name) != nil {
+			return errors.New("want NAME or NAME=VALUE, such as carrier=acme")
+		}
 	case "after":
-		q.After, ok = survey.ParseCursor(value)
-		return "the next of the previous page, unchanged", ok
+		if q.After, ok = survey.ParseCursor(value); !ok {
+			return errors.New("want the next of the previous page, unchanged")
+		}
 	case "order":
+		value, err = spelling.Word(value, "newest", "oldest")
 		q.Descending = value == "newest"
-		return "newest or oldest", q.Descending || value == "oldest"
 	case "is", "type", "for":
 		words := conditionWords(name)
 		for word := range strings.SplitSeq(value, ",") {
-			if q.Conditions |= words[word]; words[word] == 0 {
-				return "some of " + strings.Join(slices.Sorted(maps.Keys(words)), ","), false
+			if word, err = spelling.Word(word, slices.Sorted(maps.Keys(words))...); err != nil {
+				return err
 			}
+			q.Conditions |= words[word]
 		}
 	}
-	return "", true
+	return err
 }
 
 // conditionWords returns the words of the parameter is, type or for, with their bits.
@@ -281,14 +285,10 @@ func conditionWords(parameter string) map[string]uint32 {
 }
 
 // pastTime parses a time, or a duration before now. The result is the nearest msg.Time above 0.
-func (h *Handler) pastTime(text string) (msg.Time, bool) {
-	at, err := time.Parse(time.RFC3339Nano, text)
-	if err != nil {
-		ago, err := time.ParseDuration(text)
-		if err != nil || ago < 0 {
-			return 0, false
-		}
-		at = h.now().Add(-ago)
+func (h *Handler) pastTime(text string) (msg.Time, error) {
+	if d, err := spelling.Duration(text); err == nil {
+		text = d.String() // in a filter, 0 needs no unit
 	}
-	return msg.Time(max(at.Sub(time.Unix(0, 0)), 1)), true // Sub saturates
+	at, err := spelling.Time(text, h.now(), spelling.Past)
+	return msg.Time(max(at.Sub(time.Unix(0, 0)), 1)), err // Sub saturates
 }

@@ -76,7 +76,7 @@ func (h *Handler) start(w http.ResponseWriter, r *http.Request, asked client.Req
 	if err != nil {
 		return writeError(w, err)
 	}
-	if err = setDelay(&asked, values); err != nil {
+	if err = h.setDelay(&asked, values); err != nil {
 		return writeError(w, err)
 	}
 	asked.OnConflict, asked.Wait = values.Get("on_conflict"), wait > 0

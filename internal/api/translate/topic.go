@@ -9,7 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/holdfast-io/holdfast/client"
-	"github.com/holdfast-io/holdfast/internal/base/days"
+	"github.com/holdfast-io/holdfast/internal/base/spelling"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/program/service/publish"
@@ -66,7 +66,7 @@ func ageIn(body []byte) (time.Duration, *msg.Error) {
 	if decoder.Decode(&settings) != nil || settings.MaxAge == "" {
 		return 0, msg.Invalid(`invalid settings of a topic: want JSON such as {"max_age":"30d"}, with "0" for no limit`)
 	}
-	age, err := days.Parse(settings.MaxAge)
+	age, err := spelling.Duration(settings.MaxAge)
 	if err != nil {
 		return 0, msg.Invalid("invalid largest age: %v", err)
 	}

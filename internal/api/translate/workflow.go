@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"strings"
 
+	"github.com/holdfast-io/holdfast/internal/base/spelling"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node/ingress"
 )
@@ -21,7 +22,7 @@ var conflictPolicies = [...]string{
 // ConflictPolicy returns the policy with a name. The default is attach.
 func ConflictPolicy(name string) (msg.ConflictPolicy, *msg.Error) {
 	for policy, known := range conflictPolicies {
-		if name == known {
+		if spelling.Fold(name) == known {
 			return msg.ConflictPolicy(policy), nil
 		}
 	}
@@ -36,7 +37,7 @@ const Parked = "parked"
 
 // FilterRuns restricts a list to the runs with a status, or to parked runs.
 func FilterRuns(r *msg.Request, status string) (err *msg.Error) {
-	if r.Parked = status == Parked; !r.Parked {
+	if r.Parked = spelling.Fold(status) == Parked; !r.Parked {
 		r.Status, err = WorkflowStatus(status)
 	}
 	return err
@@ -46,7 +47,7 @@ func FilterRuns(r *msg.Request, status string) (err *msg.Error) {
 func WorkflowStatus(name string) (msg.WorkflowStatus, *msg.Error) {
 	known := []string{Parked}
 	for status := msg.WorkflowRunning; status <= msg.WorkflowScheduled; status++ {
-		if name == status.String() {
+		if _, err := spelling.Word(name, status.String()); err == nil {
 			return status, nil
 		}
 		known = append(known, status.String())
@@ -54,7 +55,7 @@ func WorkflowStatus(name string) (msg.WorkflowStatus, *msg.Error) {
 	if name == "" {
 		return msg.WorkflowNone, nil
 	}
-	return 0, msg.Invalid("unknown status %.100q, want one of %s", name, strings.Join(known, ", "))
+	return 0, msg.Invalid("unknown status %.100q, want one of %s%s", name, strings.Join(known, ", "), spelling.Suggest(name, known))
 }
 
 // classes lists the names of the classes of errors.

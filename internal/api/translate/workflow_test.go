@@ -30,7 +30,7 @@ func TestConflictPoliciesAndStatusesHaveNames(t *testing.T) {
 			t.Errorf("%q: got %s, %v", name, got, err)
 		}
 	}
-	for _, name := range []string{"none", "Running", "x"} {
+	for _, name := range []string{"none", "runs", "x"} {
 		if _, err := translate.WorkflowStatus(name); err == nil || !strings.Contains(err.Message, "parked, running, completed, failed, cancelled, terminated") {
 			t.Errorf("%q: got %v, want the statuses that exist", name, err)
 		}

@@ -5,8 +5,10 @@ import (
 	"context"
 	"encoding/json"
 	"math"
+	"time"
 
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/base/spelling"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/msg/view"
@@ -171,6 +173,11 @@ func (s *Search) bound(of view.OrderType, name string, text *string) (view.Order
 	}
 	if len(*text) > 2*view.GroupBytesMax { // the bound that follows the longest order is longer than it
 		return "", msg.Invalid("the bound %s has %d bytes: an order has at most %d", name, len(*text), view.GroupBytesMax)
+	}
+	if of == view.TypeTime {
+		if at, err := spelling.Time(*text, time.Now(), spelling.Past); err == nil {
+			return view.Time(at), nil
+		}
 	}
 	order, err := view.ParseOrder(of, *text)
 	if err != nil {

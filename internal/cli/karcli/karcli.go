@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/api/access"
-	"github.com/holdfast-io/holdfast/internal/base/days"
 	"github.com/holdfast-io/holdfast/internal/base/excerpt"
 	"github.com/holdfast-io/holdfast/internal/base/login"
+	"github.com/holdfast-io/holdfast/internal/base/spelling"
 	"github.com/holdfast-io/holdfast/internal/base/terminal"
 	"github.com/holdfast-io/holdfast/internal/base/web"
 	"github.com/holdfast-io/holdfast/internal/cli/runner"
@@ -140,7 +140,7 @@ func (c *command) do(ctx context.Context, p Process, arguments []string) int {
 	if c.flags != nil {
 		c.flags(s)
 	}
-	days.Allow(s.set)
+	spelling.Flags(s.set)
 	err := s.set.Parse(arguments)
 	switch {
 	case errors.Is(err, flag.ErrHelp):

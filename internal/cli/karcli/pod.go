@@ -11,7 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/holdfast-io/holdfast/internal/base/days"
+	"github.com/holdfast-io/holdfast/internal/base/spelling"
 )
 
 // Namespace is the variable whose value, with a dot, goes before the name of -app.
@@ -24,7 +24,7 @@ func FlagsOfRun(arguments []string) (names []string, err error) {
 	s.set.SetOutput(io.Discard)
 	s.globalFlags()
 	runFlags(s)
-	days.Allow(s.set)
+	spelling.Flags(s.set)
 	if err := s.set.Parse(arguments); err != nil {
 		return nil, err
 	}

@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/holdfast-io/holdfast/internal/base/days"
+	"github.com/holdfast-io/holdfast/internal/base/spelling"
 	"github.com/holdfast-io/holdfast/internal/cli/kubernetes/inject"
 	"github.com/holdfast-io/holdfast/internal/cli/kubernetes/kube"
 )
@@ -137,7 +137,7 @@ func (s *statefulService) plan(c *children, sidecars inject.Config) error {
 		return nil
 	}
 	text := s.Metadata.Annotations[annotationIdle]
-	idle, err := days.Parse(text)
+	idle, err := spelling.Duration(text)
 	if err != nil || idle <= 0 {
 		return fmt.Errorf("annotation %s is %.100q: want a duration above 0, such as 30s or 5m", annotationIdle, text)
 	}

@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/holdfast-io/holdfast/internal/base/spelling"
 )
 
 // tool is one request of the HTTP interface.
@@ -51,7 +53,7 @@ var schemas = map[string]object{
 	"kind": text("of the entity"), "key": text("of the entity"), "handler": text("its name"), "queue": text("its name"),
 	"is":        text("active, running, retrying, awaiting, sleeping, paused, parked, completed, failed, cancelled or terminated"),
 	"find":      text("a text in the id, input or error"),
-	"since":     text("a duration before now, such as 1h"),
+	"since":     text("a date or time in UTC, or a duration before now such as 1h"),
 	"cause":     text("from the overview"),
 	"prefix":    text("the beginning of the keys"),
 	"after":     text("the member next of the previous page"),
@@ -97,7 +99,7 @@ func (a arguments) text(name string) (text string) {
 func (a arguments) parameter(name string, waitMax time.Duration) string {
 	text := a.text(name)
 	number, notNumber := strconv.ParseFloat(text, 64)
-	wait, _ := time.ParseDuration(text) // the server explains an invalid one
+	wait, _ := spelling.Duration(text) // the server explains an invalid one
 	switch {
 	case name == "wait" && (wait > waitMax || notNumber == nil && number > waitMax.Seconds()):
 		return waitMax.String()

@@ -14,9 +14,9 @@ import (
 	"syscall"
 
 	"github.com/holdfast-io/holdfast/internal/api/access"
-	"github.com/holdfast-io/holdfast/internal/base/bytesize"
 	"github.com/holdfast-io/holdfast/internal/base/heap"
 	"github.com/holdfast-io/holdfast/internal/base/keyring"
+	"github.com/holdfast-io/holdfast/internal/base/spelling"
 	"github.com/holdfast-io/holdfast/internal/node/shortage"
 	"github.com/holdfast-io/holdfast/internal/program/topic"
 	"github.com/holdfast-io/holdfast/server"
@@ -40,7 +40,7 @@ func (s *Server) Register(set *flag.FlagSet) {
 	set.StringVar(&s.Data, "data", "", "`directory` for a server in this process, which listens at --server")
 	set.Var((*topic.Prefixes)(&s.AllowedURLs), "allow-url", "with --data: "+topic.PrefixesHelp)
 	set.StringVar(&s.EncryptionKeys, "encryption-keys", "", "with --data: "+keyring.FlagHelp)
-	set.Func("memory", "with --data: `size` of the memory for state, such as 256MiB; the rest is on disk; setting it converts older data", bytesize.Setter(&s.Memory))
+	set.Func("memory", "with --data: `size` of the memory for state, such as 256MiB; the rest is on disk; setting it converts older data", spelling.SetSize(&s.Memory))
 }
 
 // Access is the way to a server.

@@ -27,6 +27,14 @@ type Queue struct {
 	Paused     bool      `json:"paused,omitempty"`
 	Removed    bool      `json:"removed,omitempty"` // the code no longer declares the queue
 	Cause      Cause     `json:"cause,omitempty"`   // in the overview: the waits from a ticket that has waited for a minute
+
+	PerKey *KeyLimits `json:"per_key,omitempty"` // of a queue in total whose keys have default limits
+}
+
+// KeyLimits has the default limits of the keys of a queue.
+type KeyLimits struct {
+	QueueLimits
+	Overridden []string `json:"overridden,omitempty"`
 }
 
 // Queues lists all queues.

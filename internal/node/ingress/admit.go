@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/base/invariant"
+	"github.com/holdfast-io/holdfast/internal/base/spelling"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -97,9 +98,9 @@ func (i *Ingress) findKind(r *msg.Request) (*served, *msg.Error) {
 	}
 	switch workflow := isForWorkflow(r); {
 	case kind == nil && workflow:
-		return nil, msg.NotFound("unknown workflow %q; workflows: %s", name, i.names(true))
+		return nil, msg.NotFound("unknown workflow %q; workflows: %s", name, i.names(true, name))
 	case kind == nil:
-		return nil, msg.NotFound("unknown kind %q; kinds: %s", name, i.names(false))
+		return nil, msg.NotFound("unknown kind %q; kinds: %s", name, i.names(false, name))
 	case workflow && kind.kind.Form != msg.FormWorkflow:
 		return nil, msg.NotFound("%s is a kind of entities, not a workflow: use /v1/entities/%[1]s", name)
 	case !workflow && kind.kind.Form == msg.FormWorkflow && r.Operation.Scope() != msg.ScopeInstance:
@@ -116,7 +117,7 @@ func isForWorkflow(r *msg.Request) bool {
 }
 
 // names lists the names of the workflows or of the kinds of entities, for errors.
-func (i *Ingress) names(workflows bool) string {
+func (i *Ingress) names(workflows bool, unknown string) string {
 	var names []string
 	for name, kind := range i.kinds {
 		if workflows == (kind.kind.Form == msg.FormWorkflow) {
@@ -126,7 +127,7 @@ func (i *Ingress) names(workflows bool) string {
 	if !workflows {
 		names = slices.AppendSeq(names, maps.Keys(i.views))
 	}
-	return joinSorted(names)
+	return joinSorted(names) + spelling.Suggest(unknown, names)
 }
 
 func joinSorted(names []string) string {
@@ -212,24 +213,24 @@ func (i *Ingress) checkInput(r *msg.Request) *msg.Error {
 func (s *served) unknownHandler(r *msg.Request) *msg.Error {
 	switch r.Mode {
 	case msg.ModeSignal:
-		return msg.NotFound("workflow %s has no signal %q; signals: %s", r.Target.Kind, r.Handler, s.names(msg.ModeSignal))
+		return msg.NotFound("workflow %s has no signal %q; signals: %s", r.Target.Kind, r.Handler, s.names(msg.ModeSignal, r.Handler))
 	case msg.ModeQuery:
-		return msg.NotFound("workflow %s has no query %q; queries: %s", r.Target.Kind, r.Handler, s.names(msg.ModeQuery))
+		return msg.NotFound("workflow %s has no query %q; queries: %s", r.Target.Kind, r.Handler, s.names(msg.ModeQuery, r.Handler))
 	case msg.ModeWorkflow:
 		return msg.NotFound("workflow %s has no function in this program", r.Target.Kind)
 	}
-	return msg.NotFound("kind %s has no handler %q; handlers: %s", r.Target.Kind, r.Handler, s.names(0))
+	return msg.NotFound("kind %s has no handler %q; handlers: %s", r.Target.Kind, r.Handler, s.names(0, r.Handler))
 }
 
 // names lists the handlers of a mode, or all for mode 0, for errors.
-func (s *served) names(mode msg.Mode) string {
+func (s *served) names(mode msg.Mode, unknown string) string {
 	var names []string
 	for n := range s.kind.Handlers {
 		if h := &s.kind.Handlers[n]; mode == 0 || h.Mode == mode {
 			names = append(names, h.Name)
 		}
 	}
-	return joinSorted(names)
+	return joinSorted(names) + spelling.Suggest(unknown, names)
 }
 
 // errSimulated is an error that only simulations return.

@@ -3,6 +3,7 @@ package ingress
 import (
 	"slices"
 
+	"github.com/holdfast-io/holdfast/internal/base/spelling"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -14,7 +15,7 @@ import (
 func (i *Ingress) admitRaise(r *msg.Request) *msg.Error {
 	event := i.events[r.Handler]
 	if event == nil {
-		return msg.NotFound("unknown event %q; events: %s", r.Handler, i.eventNames())
+		return msg.NotFound("unknown event %q; events: %s", r.Handler, i.eventNames(r.Handler))
 	}
 	if err := i.checkBody(r); err != nil {
 		return err
@@ -49,7 +50,7 @@ func (i *Ingress) checkRefs(r *msg.Request) *msg.Error {
 	}
 	for _, ref := range r.Refs {
 		if i.kinds[ref.Kind] == nil {
-			return msg.NotFound("unknown kind %q; kinds: %s", ref.Kind, i.names(false))
+			return msg.NotFound("unknown kind %q; kinds: %s", ref.Kind, i.names(false, ref.Kind))
 		}
 		if err := msg.ValidKey(ref.Key); err != nil {
 			return asError(err)
@@ -61,16 +62,16 @@ func (i *Ingress) checkRefs(r *msg.Request) *msg.Error {
 // admitRelease returns an error if the target cannot have a lock.
 func (i *Ingress) admitRelease(r *msg.Request) *msg.Error {
 	if i.kinds[r.Target.Kind] == nil && !i.spaces[r.Target.Kind] {
-		return msg.NotFound("unknown kind or affinity %q; kinds: %s", r.Target.Kind, i.names(false))
+		return msg.NotFound("unknown kind or affinity %q; kinds: %s", r.Target.Kind, i.names(false, r.Target.Kind))
 	}
 	return CheckKey(r)
 }
 
 // eventNames lists the names of the events, for errors.
-func (i *Ingress) eventNames() string {
+func (i *Ingress) eventNames(unknown string) string {
 	names := make([]string, 0, len(i.events))
 	for name := range i.events {
 		names = append(names, name)
 	}
-	return joinSorted(names)
+	return joinSorted(names) + spelling.Suggest(unknown, names)
 }

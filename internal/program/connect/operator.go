@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/base/spelling"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program/broker"
 )
@@ -111,6 +112,7 @@ func brokerError(name string, err error) *msg.Error {
 
 // SetSource makes a source or changes its rule. The position of a new one is stored when it returns.
 func (o Operator) SetSource(ctx context.Context, name string, rule SourceRule) (err *msg.Error) {
+	rule.Start, rule.Tombstones = spelling.Fold(rule.Start), spelling.Fold(rule.Tombstones)
 	if err = o.Config.CheckSource(name, &rule); err != nil {
 		return err
 	}
@@ -179,12 +181,12 @@ func (o Operator) SeekSource(ctx context.Context, name string, to Seek) (err *ms
 
 // parseSeek returns a request without bounds. A time becomes the oldest record since then.
 func parseSeek(s Seek) (r *request, since time.Time, _ *msg.Error) {
-	r = &request{To: s.To, Partition: s.Partition}
+	r = &request{To: spelling.Fold(s.To), Partition: s.Partition}
 	if offset, err := strconv.ParseUint(s.To, 10, 63); err == nil {
 		r.To, r.Offset = "", offset
-	} else if since, err = time.Parse(time.RFC3339Nano, s.To); err == nil {
+	} else if since, err = spelling.Time(s.To, time.Now(), spelling.Past); err == nil {
 		r.To = Oldest
-	} else if !slices.Contains([]string{Oldest, Newest, Nearest}, s.To) {
+	} else if !slices.Contains([]string{Oldest, Newest, Nearest}, r.To) {
 		return nil, since, msg.Invalid("to is %.100q: want oldest, newest, nearest, an offset, or a time such as 2030-01-31T09:00:00Z", s.To)
 	}
 	return r, since, nil

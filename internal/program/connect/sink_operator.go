@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/holdfast-io/holdfast/internal/base/spelling"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/codec"
 	"github.com/holdfast-io/holdfast/internal/program/topic"
@@ -16,6 +17,7 @@ import (
 
 // SetSink makes a sink, or changes its rule and keeps its position and its pause.
 func (o Operator) SetSink(ctx context.Context, name string, rule SinkRule) *msg.Error {
+	rule.Start = spelling.Fold(rule.Start)
 	if err := o.Config.CheckSink(name, &rule); err != nil {
 		return err
 	}
@@ -66,6 +68,7 @@ func (o Operator) SkipInSink(ctx context.Context, name string) *msg.Error {
 
 // SeekSink moves the position of a sink, which gets a new incarnation.
 func (o Operator) SeekSink(ctx context.Context, name string, to Seek) *msg.Error {
+	to.To = spelling.Fold(to.To)
 	r := &topic.SinkRequest{Name: name, Oldest: to.To == Oldest}
 	switch number, err := strconv.ParseUint(to.To, 10, 64); {
 	case to.Partition != nil:

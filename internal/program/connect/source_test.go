@@ -320,7 +320,7 @@ func TestMistakesAreRefusedBeforeTheyAreStored(t *testing.T) {
 		m.refused(m.operator.SetSource(ctx, "s", rule{From: "main/other", To: to}), "has a position in main/in")
 		m.refused(m.operator.SeekSource(ctx, "s", connect.Seek{To: "1"}), "want 0 to 0")
 		m.refused(m.operator.SeekSource(ctx, "s", connect.Seek{To: "oldest", Partition: new(uint32(1))}), "no partition 1")
-		m.refused(m.operator.SeekSource(ctx, "s", connect.Seek{To: "yesterday"}), "want oldest")
+		m.refused(m.operator.SeekSource(ctx, "s", connect.Seek{To: "soon"}), "want oldest")
 	})
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/base/spelling"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/msg/codec"
 )
@@ -127,8 +128,8 @@ func (l Limits) With(p *answer.QueueLimits) (_ Limits, err error) {
 		if from == nil || err != nil {
 			return
 		}
-		if *to, err = time.ParseDuration(*from); err != nil {
-			err = fmt.Errorf(`%s is %.40q: want a duration such as "500ms" or "1h30m"`, name, *from)
+		if *to, err = spelling.Duration(*from); err != nil {
+			err = fmt.Errorf("%s is %.40q: %w", name, *from, err)
 		}
 	}
 	count(&l.Concurrency, p.Concurrency)

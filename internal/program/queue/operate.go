@@ -59,6 +59,9 @@ func (t *turn) handleStatus(r *Request) (any, *msg.Error) {
 		return t.describe(s.perKey(), &s.PerKeyOverride, &usage{}), nil
 	}
 	a := t.describe(t.settings.total(), &t.settings.TotalOverride, &t.root.usage)
+	if each := t.settings.perKey().Shown(); each != (answer.QueueLimits{}) {
+		a.PerKey = &answer.KeyLimits{QueueLimits: each, Overridden: t.settings.PerKeyOverride.names()}
+	}
 	if age, _ := t.ages.first(""); age != "" {
 		a.Oldest, a.Why = timeAt(age).Std(), t.totalObstacle()
 	}

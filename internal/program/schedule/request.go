@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/base/spelling"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
@@ -76,7 +77,7 @@ func Decode(text []byte, now msg.Time) (*Plan, msg.Payload, *msg.Error) {
 	if text, _ := splitInput(input); len(text) > 0 && !json.Valid(text) {
 		return nil, input, msg.Invalid("input_data is no JSON: %.40q; mend it, or give its content_type", text)
 	}
-	p, err := planOf(&body)
+	p, err := planOf(&body, now)
 	if err == nil {
 		err = p.Check(now)
 	}
@@ -101,7 +102,7 @@ func Reason(err error) string {
 	return err.Error()
 }
 
-func planOf(body *answer.Plan) (p *Plan, err error) {
+func planOf(body *answer.Plan, now msg.Time) (p *Plan, err error) {
 	rules := 0
 	for _, text := range []string{body.Cron, body.Every, body.At, body.After} {
 		rules += min(len(text), 1)
@@ -121,11 +122,11 @@ func planOf(body *answer.Plan) (p *Plan, err error) {
 	case body.Input != nil && body.InputData != nil:
 		return nil, errors.New("it has both input and input_data: leave one out")
 	}
-	p = &Plan{Policy: Policy{Overlap: body.Overlap}}
+	p = &Plan{Policy: Policy{Overlap: spelling.Fold(body.Overlap)}}
 	duration := func(name, text string) time.Duration {
-		d, invalid := time.ParseDuration(text)
+		d, invalid := spelling.Duration(text)
 		if invalid != nil && text != "" {
-			err = fmt.Errorf("%s is %.100q: want a duration such as 90s or 72h", name, text)
+			err = fmt.Errorf("%s is %.100q: %w", name, text, invalid)
 		}
 		return d
 	}
@@ -137,8 +138,8 @@ func planOf(body *answer.Plan) (p *Plan, err error) {
 		p.Repeat = new(msg.Schedule)
 		*p.Repeat, err = msg.CronIn(body.Zone, body.Cron)
 	case body.At != "":
-		if p.At, err = time.Parse(time.RFC3339Nano, body.At); err != nil {
-			err = fmt.Errorf("at is %.100q: want an RFC 3339 time such as 2030-01-31T09:00:00+01:00", body.At)
+		if p.At, err = spelling.Time(body.At, now.Std(), spelling.Future); err != nil {
+			err = fmt.Errorf("at is %.100q: %w", body.At, err)
 		} else if msg.TimeOf(p.At) <= 0 {
 			err = fmt.Errorf("at is %.100q: want a time after 1970", body.At)
 		}

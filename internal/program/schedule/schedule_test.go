@@ -394,7 +394,7 @@ func TestDecodeExplainsMistakes(t *testing.T) {
 		`{}`: "it has 0 rules", `{"cron":"@daily","every":"1h"}`: "it has 2 rules", `{"every":"1h","zone":"UTC"}`: "only cron and monthly have a zone",
 		`{"cron":"@daily","timezone":"UTC"}`: `unknown field "timezone"`, `{"every":60}`: "every is a JSON number", `[]`: "is a JSON array",
 		`{"cron":"@daily","zone":"Berlin"}`: `do you mean "Europe/Berlin"`, `{"cron":"0 0 30 2 *"}`: "never fires", `{"every":"0s"}`: "at least 1ms",
-		`{"every":"1d"}`: `every is "1d": want a duration`, `{"at":"tomorrow"}`: "want an RFC 3339 time", `{"at":"0001-01-01T00:00:00Z"}`: "after 1970",
+		`{"every":"1x"}`: `every is "1x": want a duration`, `{"at":"soon"}`: "want a time", `{"at":"0001-01-01T00:00:00Z"}`: "after 1970",
 		`{"at":"2200-01-01T00:00:00Z"}`: "a hundred years", `{"after":"-1s"}`: "negative", hourly(`"overlap":"queue"`): "want one of allow, skip",
 		hourly(`"jitter":"-1s"`): "the jitter is -1s", hourly(`"catch_up":"1ms"`): "the catch-up is 1ms",
 		hourly(`"input_data":{"base64":"IA=="}`): "is no JSON", hourly(`"input_data":{"base64":"77u/e30="}`): "is no JSON",

@@ -67,7 +67,7 @@ func TestWorkInAQueueSaysWhyItWaits(t *testing.T) {
 	s.open("/ui/workflows").has(step).has("waits for a permit" + run)
 	s.open("/ui/").has("All is well").has("4 tickets wait in queue carrier: each key is at a limit").has("1 ticket waits in queue imports")
 	s.open("/ui/stuck").has("Nothing is stuck").has("4 tickets wait in queue carrier")
-	s.open("/ui/queues").follow("carrier").has("4 of 4, the busiest first").has("(empty)")
+	s.open("/ui/queues").has("each key: 1 at once, 100 per").follow("carrier").has("4 of 4, the busiest first").has("(empty)")
 	for sql, want := range map[string]string{
 		"SELECT number, queue, queue_key, position, why FROM steps WHERE id = 'a2'":           `[[1,null,null,null,null],[2,"carrier","acme",1,"key_concurrency"]]`,
 		"SELECT key FROM activities WHERE queue_key = 'acme'":                                 `[["a2"]]`,
@@ -89,6 +89,7 @@ func TestEachActionOnAQueueHasItsEffect(t *testing.T) {
 		{whole, "Pause the queue…", "", "/ui/", "1 paused queue holds work back."},
 		{key, "Resume the queue…", "", "/ui/", "All is well"},
 		{whole, "Set limits in total…", "concurrency=50&rate=", whole, "In total50 at once overridden"},
+		{whole, "Set limits in total…", "rate=500/s", whole, "500 per"},
 		{whole, "Reset the total…", "", whole, "In totalno limits"},
 		{whole, "Set limits of each key…", "rate=0&weight=2", whole, "Each key1 at once, no rate overridden, weight 2 overridden"},
 		{whole, "Reset each key…", "", whole, "Each key1 at once, 100 per 1 h"},

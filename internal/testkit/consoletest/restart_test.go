@@ -24,7 +24,7 @@ func TestRestartAfterACompensationNeedsTheOverride(t *testing.T) {
 	}
 	run := s.errand("undo", "It failed").has("pay compensation").has("store-the-parcel clean-up").has("A restart from here is not safe")
 	run.lacks("Restart from here").lacks("Restart from step 2").press("Restart from step 1", "").lacksHTML(`name="force"`).confirm("")
-	s.until(run.address, "Run 2 from step 1 failed")
+	s.until(run.address, "2nd run from step 1 failed")
 	wantCents(0)
 	run = s.open(run.address) // the page above may have read its steps before the end
 	question := run.press("Force it from here", "force=true").has("a compensation may have undone step 1")
@@ -34,7 +34,7 @@ func TestRestartAfterACompensationNeedsTheOverride(t *testing.T) {
 	question.confirm("").has("or force the restart")
 	wantCents(0)
 	run.press("Force it from here", "").confirm("force=true")
-	s.until(run.address, "Run 3 from step 2, by force failed")
+	s.until(run.address, "3rd run from step 2, by force failed")
 	wantCents(-5)
 }
 
@@ -44,13 +44,13 @@ func TestEarlierRunsAreReadableAndSayWhoDidWhat(t *testing.T) {
 	token := must(access.AddToken(file, access.Entry{Name: "olga", Grant: access.Grant{Role: access.Operate}}))
 	s := serve(t, withErrands(1), func(c *server.Config) { c.Access.Tokens = file })
 	s.post("/ui/login", url.Values{"token": {token}})
-	run := s.errand("a", "waits for the signal agree").has("Run1Trace").lacks("Runs of this id")
+	run := s.errand("a", "waits for the signal agree").has("Run1stTrace").lacks("Runs of this id")
 	run.press("Send agree", "handler=agree").confirm("reason=a slip")
 	run = s.until(run.address+"?step=1", "It failed").has("signal agree false by olga a slip")
 	run.press("Restart from here", "").confirm("drop_signals=true&reason=" + url.QueryEscape(hostile))
-	run = s.until(run.address, "waits for the signal agree").has("Run2Trace").has("restarted here by olga " + hostile).lacksHTML("<script>")
-	run.has("Run 2 from step 1, without later signals by olga")
-	run.follow("Run 1").has("This is run 1").has("it was not agreed").has("signal agree false").lacksHTML("formaction").follow("Show the present run").has("Under way")
+	run = s.until(run.address, "waits for the signal agree").has("Run2ndTrace").has("restarted here by olga " + hostile).lacksHTML("<script>")
+	run.has("2nd run from step 1, without later signals by olga")
+	run.follow("1st run").has("This is the 1st run").has("it was not agreed").has("signal agree false").lacksHTML("formaction").follow("Show the present run").has("Under way")
 	run.press("Cancel", "").confirm("reason=too late")
 	s.until(run.address, "It was cancelled").has("asked to stop by olga too late").has("Cancelledby olga too late")
 
@@ -66,7 +66,7 @@ func TestRestartStartsAFailedChildAnewIfAsked(t *testing.T) {
 	parent := s.errand("parent", "errand/child")
 	s.until(child, "waits for the signal agree").press("Send agree", "handler=agree").confirm("")
 	s.until(parent.address, "It failed").press("Restart from step 1", "").confirm("restart_children=true")
-	s.until(child, "Run2Trace")
+	s.until(child, "Run2ndTrace")
 	s.open(parent.address).has("with failed children anew")
 }
 

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/holdfast-io/holdfast/internal/base/days"
+	"github.com/holdfast-io/holdfast/internal/base/spelling"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program/service/form"
 )
@@ -162,7 +162,7 @@ func (f *findings) checkNamespace(a annotations) {
 }
 
 func (f *findings) checkIdle(a annotations) {
-	if idle, err := days.Parse(a[ownIdle]); a.has(ownIdle) && (err != nil || idle <= 0) {
+	if idle, err := spelling.Duration(a[ownIdle]); a.has(ownIdle) && (err != nil || idle <= 0) {
 		f.refuse(a, ownIdle, "want a duration above 0, such as 30s or 5m")
 	}
 }

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfast-io/holdfast/internal/base/days"
 	"github.com/holdfast-io/holdfast/internal/base/idle"
+	"github.com/holdfast-io/holdfast/internal/base/spelling"
 	"github.com/holdfast-io/holdfast/internal/cli/kubernetes/inject"
 	"github.com/holdfast-io/holdfast/internal/cli/kubernetes/kube"
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -54,7 +54,7 @@ func newTarget(d *deployment, now time.Time) *target {
 	m := d.Metadata
 	t := &target{key: m.Key(), path: "/apis/apps/v1/namespaces/" + m.Namespace + "/deployments/" + m.Name,
 		uid: m.UID, version: m.ResourceVersion, replicas: d.Spec.Replicas, running: now}
-	wanted, err := days.Parse(m.Annotations[annotationIdle])
+	wanted, err := spelling.Duration(m.Annotations[annotationIdle])
 	t.idle = max(wanted, idle.Min)
 	if t.keys, t.problem = keysOf(d); err != nil || wanted <= 0 {
 		t.problem = fmt.Sprintf("annotation %s is %.200q: want a duration above 0, such as 5m", annotationIdle, m.Annotations[annotationIdle])

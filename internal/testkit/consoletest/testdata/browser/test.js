@@ -122,8 +122,8 @@ async function override() {
   await page.addInitScript(() => { window.EventSource = class extends EventTarget { close() {} }; });
   await page.reload();
   await inspect(page, 'restarted');
-  await page.getByRole('link', { name: 'Run 1' }).click();
-  await see(page, 'This is run 1');
+  await page.getByRole('link', { name: '1st run' }).click();
+  await see(page, 'This is the 1st run');
   await page.close();
 }
 
