@@ -44,6 +44,7 @@ var (
 	ErrUnavailable       = systemError(msg.CodeUnavailable)       // no server can reply now; retryable
 	ErrSuperseded        = systemError(msg.CodeSuperseded)        // newer work has taken its place in a queue with Debounce
 	ErrWouldDeadlock     = systemError(msg.CodeWouldDeadlock)     // the request would wait for itself
+	ErrErased            = systemError(msg.CodeErased)            // the entity or run was erased; the request does not run again
 )
 
 // ErrAlreadyExists matches the [ErrConflict] of a start whose id is taken, and of a promise

@@ -73,7 +73,7 @@ func (o Operation) Changes() bool {
 	case Call, Submit, Delete, Raise, Start, Signal, Cancel, Terminate, Pause, Resume, Accept, Restart, Resolve, Reject,
 		PutSchedule, DeleteSchedule, Backfill, DropTimes:
 		return true
-	case SetQueueLimits, ResetQueueLimits, Publish, EraseEvents, SetTopic:
+	case SetQueueLimits, ResetQueueLimits, Publish, Erase, EraseEvents, SetTopic:
 		return true
 	}
 	return false
@@ -108,11 +108,12 @@ type Request struct {
 	Refs           []Ref  // Raise: entities of the event; default computed by the server from Body
 	Exact          bool   // refuse a Body with unknown fields instead of ignoring them
 
-	Reason          string // Cancel, Terminate, Restart, Signal, Resolve, Reject: shown in the history, up to 1 KiB
+	Reason          string // Cancel, Terminate, Erase, Restart, Signal, Resolve, Reject: shown in the history, up to 1 KiB
 	Run             uint64 // History: an earlier run, from KeptRuns; Restart: refuse unless this is the present run
 	Force           bool   // Restart: also keep steps that a compensation may have undone, and repeat compensations
 	DropSignals     bool   // Restart: leave out the signals that were not received before Step
 	RestartChildren bool   // Restart: start failed, cancelled and terminated children anew
+	Children        bool   // Erase: also the workflows that the runs have started
 }
 
 // Ref names an entity.

@@ -31,6 +31,7 @@ var workflowCalls = map[Operation]func(to *call, r Request) error{
 	Resolve:   (*call).promise,
 	Reject:    (*call).promise,
 	Raise:     (*call).raise,
+	Erase:     (*call).erase,
 
 	Progress:         (*call).progress,
 	NextProgress:     (*call).nextProgress,

@@ -351,7 +351,7 @@ func (c *commands) bulk() *cobra.Command {
 		},
 	}
 	cmd.AddCommand(
-		c.bulkList("workflows", runFilters, "pause", "resume", "cancel", "terminate", "restart", "retry", "accept"),
+		c.bulkList("workflows", runFilters, "pause", "resume", "cancel", "terminate", "restart", "retry", "accept", "erase"),
 		c.bulkList("dead-letters", stuckFilters, "redeliver", "discard"),
 		c.bulkList("parked", stuckFilters, "resume"),
 		c.bulkList("waiting", waitingFilters, "end"))
@@ -365,6 +365,7 @@ func (c *commands) bulkList(list string, filters []string, actions ...string) *c
 	addDryRunFlags(cmd)
 	if slices.Contains(actions, "restart") {
 		addRestartFlags(cmd, new(client.Request))
+		addEraseFlags(cmd)
 	}
 	cmd.RunE = func(cmd *cobra.Command, arguments []string) error {
 		values := filtersOf(cmd, filters)
@@ -376,7 +377,7 @@ func (c *commands) bulkList(list string, filters []string, actions ...string) *c
 		case !values.Has("until"):
 			values.Set("until", "0s")
 		}
-		if err := addRestartParameters(cmd, arguments[0], values); err != nil {
+		if err := cmp.Or(addRestartParameters(cmd, arguments[0], values), addEraseParameters(cmd, arguments[0], values)); err != nil {
 			return err
 		}
 		return c.actOnAll(cmd, list, arguments[0], values)

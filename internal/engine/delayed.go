@@ -12,10 +12,10 @@ import (
 
 // takesEarly reports whether an accepted message is a start that the instance processes before
 // its time. A start that is older than the header was accepted by a version in which all of them
-// waited in the inbox.
+// waited in the inbox. An erased id drops each message at once.
 func (i *instance) takesEarly(a *accepted) bool {
 	w := i.workflow()
-	return i.isStart(a.message) && (w == nil || w.Due > 0 && a.id > w.Run) && !invariant.Mutated(invariant.HideDelayedStart)
+	return w.IsErased() || i.isStart(a.message) && (w == nil || w.Due > 0 && a.id > w.Run) && !invariant.Mutated(invariant.HideDelayedStart)
 }
 
 // isStart reports whether a message starts a run of the instance.

@@ -58,7 +58,7 @@
 //     is refused, and leaves no record. Reads, deletions, repeats of accepted requests,
 //     operations that stop or continue a run, and all accepted work go on.
 //  18. An input that ends with an error and has no effect has a caller that gets the error, or the
-//     record that consumes it has a dead letter (docs/adr/0055).
+//     record that consumes it has a dead letter (docs/adr/0055), or its target is erased (docs/adr/0097).
 //  19. An attempt or run in a queue begins only after the record of its grant. Each ticket is released
 //     once, and not while a function may use its permit (docs/adr/0062).
 //  20. With rows, no decision depends on what is in memory, and a row that cannot be read is never

@@ -109,7 +109,7 @@ func (p *Partition) expireRun(i *instance) {
 // hasEndedRun reports whether the instance has a run that will expire.
 func (i *instance) hasEndedRun() bool {
 	w := i.workflow()
-	return w != nil && w.Status.Ended() && !w.Tombstone || len(i.earlierRuns()) > 0
+	return w != nil && w.Status.Ended() && !w.Tombstone || w.IsErased() || len(i.earlierRuns()) > 0
 }
 
 // oldestRun returns the header of the oldest run that is kept.

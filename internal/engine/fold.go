@@ -148,7 +148,7 @@ func (f folding) apply() {
 		f.applyChange(&r.Changes[n])
 	}
 	if slices.ContainsFunc(r.Changes, changesState) {
-		if i.version, i.view = r.Index, nil; existed || i.exists {
+		if i.version, i.view = r.Index, nil; existed || i.exists || r.Erases {
 			p.revisions.Add(r, before, i.root)
 		}
 	}

@@ -35,6 +35,9 @@ func (p *Partition) answerRepeat(in *input, known *answers.Entry) {
 	q := p.asRequest(in)
 	var refusal *msg.Error
 	switch sent := in.message.Kind == msg.MessageSend || in.message.Kind == msg.MessageSignal; {
+	case known.IsErased():
+		p.eraseInput(in)
+		return
 	case !answers.HasBody(q.Request, q.body(), known.Body):
 		refusal = answers.OtherBody()
 	case sent:

@@ -46,6 +46,10 @@ func (n *needs) request(q request) {
 	if q.Operation != msg.OperationList {
 		n.instance(q.Target)
 	}
+	if q.Operation == msg.OperationErase {
+		n.erasure(q)
+		return
+	}
 	if q.Operation == msg.OperationTerminate || q.Operation == msg.OperationCancel || q.OnConflict == msg.ConflictReplace {
 		n.stopped(q.Target)
 	}

@@ -60,6 +60,7 @@ var operations = [...]func(request){
 	msg.OperationWaiting:     request.survey,
 	msg.OperationEnd:         request.endItem,
 	msg.OperationCompact:     request.refuseCompaction,
+	msg.OperationErase:       request.erase,
 }
 
 // stepRequest calls the method of the requested operation.

@@ -182,6 +182,8 @@ func (p *Partition) processWithoutRun(i *instance, w *msg.Workflow) bool {
 func (p *Partition) processWithoutTurn(in *input) {
 	m, w := in.message, in.target.workflow()
 	switch mode := in.mode(); {
+	case w.IsErased():
+		p.eraseInput(in)
 	case m.Deadline > 0 && p.now > m.Deadline && (mode == msg.ModeWorkflow || mode == msg.ModeQuery):
 		p.refuseLate(in)
 	case mode == msg.ModeWorkflow:

@@ -47,6 +47,8 @@ func (q request) refuseForWorkflow(h *handler) bool {
 		return false
 	}
 	switch known := i.workflow(); {
+	case known.IsErased():
+		q.reply(i.index, msg.Reply{Err: known.Err})
 	case h.Mode == msg.ModeSignal && known.HandedOver() && (known.Status.Ended() || !i.passesSignals()):
 		q.reply(i.index, msg.Reply{Err: handedOverError(i)})
 	case h.Mode == msg.ModeSignal && known.Status.Ended():
@@ -95,7 +97,7 @@ func (q request) describe() {
 	switch {
 	case i == nil || i.workflow() == nil:
 		q.reply(q.p.index, msg.Reply{})
-	case q.Wait && i.workflow().Tombstone:
+	case q.Wait && i.workflow().Tombstone && !i.workflow().IsErased():
 		q.reply(i.index, msg.Reply{Err: msg.NotFound("%s", conflictError(i, nil).Message)})
 	case q.Wait && !i.workflow().Status.Ended():
 		q.waitFor(q.p.endOf(i.ref))

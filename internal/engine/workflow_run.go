@@ -308,12 +308,13 @@ type stop struct {
 	err      *msg.Error
 	by       *msg.Origin // may be nil
 	replaced bool        // another run of the id follows
+	alone    bool        // its children are not cancelled
 }
 
 // terminateRun ends the run of a workflow at once, and returns the index of the record. If
 // note is not nil, it may add to the record.
 func (p *Partition) terminateRun(i *instance, by *msg.Origin, why string, note func(*msg.Record)) msg.Index {
-	return p.stopRun(i, stop{msg.WorkflowTerminated, msg.Errorf(msg.CodeCancelled, "%s was terminated: %s", i.ref, why), by, why == replaced}, note)
+	return p.stopRun(i, stop{msg.WorkflowTerminated, msg.Errorf(msg.CodeCancelled, "%s was terminated: %s", i.ref, why), by, why == replaced, false}, note)
 }
 
 // stopRun is terminateRun with any status and error.
@@ -321,7 +322,9 @@ func (p *Partition) stopRun(i *instance, s stop, note func(*msg.Record)) msg.Ind
 	p.stopTurn(i)
 	w := *i.workflow()
 	f := runRecord{p.recordOf(i), p, i, &w}
-	f.cancelChildren(s.replaced)
+	if !s.alone {
+		f.cancelChildren(s.replaced)
+	}
 	lineage := w.LineageOrZero()
 	if s.status == msg.WorkflowCancelled {
 		lineage.CancelledBy = s.by

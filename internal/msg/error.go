@@ -42,6 +42,7 @@ const (
 	CodeUnhandled         = "unhandled" // a machine has no reaction to the message
 	CodeWouldDeadlock     = "would_deadlock"
 	CodeSuperseded        = "superseded" // newer work has taken its place in a queue with a debounce
+	CodeErased            = "erased"     // an operator has erased the target of the request
 )
 
 // CodeAlreadyExists is a special case of CodeConflict. The system adds it to Error.Also; old
@@ -76,6 +77,7 @@ var traits = [...]trait{
 	{CodeConflict, ClassConflict, 409, false, false},
 	{CodeWouldDeadlock, ClassConflict, 409, false, false},
 	{CodeSuperseded, ClassConflict, 409, false, false},
+	{CodeErased, ClassConflict, 409, false, false},
 	{CodeCancelled, ClassConflict, 409, false, true},
 	{CodeDenied, ClassDenied, 403, false, false},
 	{CodeUnauthenticated, ClassDenied, 401, false, false},

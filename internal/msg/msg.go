@@ -183,6 +183,7 @@ const (
 	OperationWaiting                      // return a slice of Survey with the subject SubjectWaiting; Reply.Findings
 	OperationEnd                          // end the item of Target whose ItemID is in Holder.Run and Steps
 	OperationCompact                      // compact the log group of the partition in Survey; its node answers, with an answer.Compaction
+	OperationErase                        // do the ErasureStep in Payload at Target; the reply has an ErasureReply
 	OperationCount                        // number of operations
 )
 
@@ -497,8 +498,8 @@ type Answer struct {
 	Body          Fingerprint // of the body of the request
 	Submitted     bool        // OperationResult can read it
 
-	// Target is the target of a request that has an idempotency key or has not ended. The answer
-	// follows it to another partition. Earlier versions did not store it.
+	// Target is the target of a request that has an idempotency key, has not ended, or has an output or error. The
+	// answer follows it to another partition, and is erased with it. Earlier versions stored it less often, or never.
 	Target Ref
 }
 

@@ -74,6 +74,7 @@ var operations = [OperationCount]struct {
 	OperationWaiting:     {"waiting", ScopeSurvey, 0},
 	OperationEnd:         {"end", ScopeInstance, 0},
 	OperationCompact:     {"compact", ScopeSurvey, 0},
+	OperationErase:       {"erase", ScopeInstance, 0}, // each step may be repeated
 	OperationRebuild:     {"rebuild", ScopeNone, 0},
 }
 

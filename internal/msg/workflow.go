@@ -99,7 +99,7 @@ type Workflow struct {
 	Locks       []LockKey   // that the run holds or waits for, in locking order
 	Chain       []Holder    // the runs that hold locks and wait for this run, directly or not
 	Hold        Holder      // the run under whose locks this run was started; may be zero
-	Tombstone   bool        // its retention time has passed; only its id and status are stored
+	Tombstone   bool        // its retention time has passed, or it was erased; only its id and status are stored
 	Traceparent string      // of the message that started it, or of the run that it restarts
 	Joined      bool        // a workflow that has not started it waits for it
 	Marked      bool        // each step of a compensation in the journal has Step.Undo; earlier versions did not set it

@@ -276,6 +276,10 @@ func (g *group) command(p msg.Partition, c msg.Command) {
 		g.compactor.request(c.Request.Survey, c.Waiter)
 		return
 	}
+	if c.Kind == msg.CommandRequest && c.Request.Operation == msg.OperationErase {
+		g.erase(p, c)
+		return
+	}
 	if c.Kind == msg.CommandRequest && c.Turn != nil {
 		g.driver.Read(p, c, func(t *msg.Turn) { g.startTurns([]*msg.Turn{t}) })
 		return

@@ -3,7 +3,9 @@ package access
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"errors"
+	"fmt"
 	"log/slog"
 	"net"
 	"net/http"
@@ -90,11 +92,15 @@ func short(text string) string {
 	return strings.ToValidUTF8(text[:textMax*3/4]+"…"+text[len(text)-textMax/4:], "")
 }
 
-// queryOf returns the query without the text that an operator searches in payloads.
+// queryOf returns the query without the text that an operator searches in payloads. Of an attribute that is
+// erased, it has only a hash.
 func queryOf(r *http.Request) string {
 	values := r.URL.Query()
 	if values.Has("find") {
 		values.Set("find", "omitted")
+	}
+	if name, value, ok := strings.Cut(values.Get("attribute"), "="); ok && strings.HasSuffix(r.URL.Path, "/erase") {
+		values.Set("attribute", fmt.Sprintf("%s=sha256-%x", name, sha256.Sum256([]byte(value))))
 	}
 	return values.Encode()
 }

@@ -30,6 +30,7 @@ var actions = map[string]planner{
 	"retry": runs.action("retry", plan{Command: "Try %s now", done: "Started the attempts of %s",
 		Effect: "Each failing activity begins its next attempt without its pause, and keeps its idempotency key."}),
 	"restart-from": restartFrom,
+	"erase-runs":   eraseRuns,
 	"start":        startRun,
 	"signal":       signal,
 	"resolve":      resolve,
@@ -40,6 +41,7 @@ var actions = map[string]planner{
 
 	"update": update,
 	"delete": deleteEntity,
+	"erase":  eraseEntity,
 	"unlock": unlock,
 	"unpark": parked.action("resume", plan{Command: "Try %s again", done: "Tried %s again", Effect: "If the cause is still there, it stops again, and nothing is lost."}),
 	"skip": parked.action("skip", plan{Command: "Give up the message to %s", done: "Gave up the message to %s", Harmful: true,

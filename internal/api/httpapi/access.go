@@ -59,6 +59,7 @@ var rights = []right{
 	newRight("POST session/*", access.Need{Role: access.Worker}),
 
 	newRight("DELETE entities/{kind}/{key}", needOperate),
+	newRight("POST erase/{kind}/{key}", needOperate),
 	newRight("POST workflows/{kind}/{key}/{action}", needOperate),
 	newRight("POST workflows/{kind}/{key}/steps/*/*", needOperate),
 	newRight("POST schedules/{kind}/*/*", needOperate),

@@ -207,6 +207,9 @@ func (h *Handler) serveOperator(w http.ResponseWriter, r *http.Request, path str
 	if path == DemandPath {
 		return RouteWatch, h.serveDemand(w, r)
 	}
+	if rest, ok := strings.CutPrefix(path, "/v1/erase/"); ok {
+		return RouteOperator, h.serveErase(w, r, cutPath(rest))
+	}
 	if path == "/v1/compact" {
 		return RouteOperator, h.serveCompact(w, r)
 	}

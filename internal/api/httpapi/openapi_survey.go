@@ -36,11 +36,15 @@ func addSurveys(paths object) {
 	})}
 	tables["post"], paths["/v1/query"] = query, tables
 
+	addErasure(paths)
 	for name, list := range bulkLists {
 		filters := append(filterParameters(list.filters), dryRunParameter)
 		filters[slices.Index(list.filters, "until")]["required"] = true
 		for action := range list.actions {
 			filters := filters
+			if action == "erase" {
+				filters = append(slices.Clip(filters), childrenParameter)
+			}
 			if action == "restart" {
 				filters = slices.Concat(filters, restartOptions)
 			}

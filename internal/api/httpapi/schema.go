@@ -34,6 +34,7 @@ var schemaNames = map[reflect.Type]string{
 	reflect.TypeFor[answer.Cluster]():                         "Cluster",
 	reflect.TypeFor[answer.Compaction]():                      "Compaction",
 	reflect.TypeFor[answer.CompactionStatus]():                "CompactionStatus",
+	reflect.TypeFor[answer.Erasure]():                         "Erasure",
 	reflect.TypeFor[answer.Pools]():                           "Pools",
 	reflect.TypeFor[demand.Answer]():                          "Demand",
 	reflect.TypeFor[answer.Replicas]():                        "Replicas",

@@ -40,7 +40,7 @@ var bulkLists = map[string]bulkList{
 	"workflows": {msg.SubjectRuns, runFilters, map[string]msg.Operation{
 		"pause": msg.OperationPause, "resume": msg.OperationResume, "cancel": msg.OperationCancel,
 		"terminate": msg.OperationTerminate, "restart": msg.OperationRestart, "accept": msg.OperationAccept,
-		"retry": msg.OperationRetryStep,
+		"retry": msg.OperationRetryStep, "erase": msg.OperationErase,
 	}},
 	"dead-letters": {msg.SubjectDeadLetters, stuckFilters, map[string]msg.Operation{"redeliver": msg.OperationRedeliver, "discard": msg.OperationDiscard}},
 	"parked":       {msg.SubjectParked, stuckFilters, map[string]msg.Operation{"resume": msg.OperationResume}},
@@ -190,10 +190,13 @@ func (h *Handler) serveBulk(w http.ResponseWriter, r *http.Request, path segment
 	if operation == msg.OperationRestart {
 		known = slices.Concat(known, restartParameters)
 	}
+	if operation == msg.OperationErase {
+		known = append(slices.Clip(known), "children")
+	}
 	q, badFilter := h.parseSurvey(r, known)
 	shared, badOption := bulkRequest(r, list.subject, operation)
 	dry, badDry := boolean(r.URL.Query(), "dry_run")
-	if err := cmp.Or(badFilter, badOption, badDry); err != nil {
+	if err := cmp.Or(badFilter, badOption, badDry, setChildren(r, &shared)); err != nil {
 		return writeError(w, err)
 	}
 	if q.Subject = list.subject; q.Until == 0 {

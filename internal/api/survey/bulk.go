@@ -69,6 +69,9 @@ func idOf(row *msg.Row) string {
 
 // actOn sends the request for a row. A long action spares a run that has replaced the selected one.
 func (r *Reader) actOn(ctx context.Context, row *msg.Row, subject msg.Subject, shared msg.Request) *msg.Error {
+	if shared.Operation == msg.OperationErase {
+		return r.erase(ctx, row, shared)
+	}
 	if subject == msg.SubjectWaiting {
 		return r.EndItem(ctx, row.Ref, row.Name, shared.Headers)
 	}

@@ -80,7 +80,7 @@ func describe(target msg.Ref, reply *msg.Reply) answer.Workflow {
 		run.Parked = &parked
 	}
 	switch {
-	case w.Tombstone: // nothing else is kept
+	case w.Tombstone && !w.IsErased(): // nothing else is kept
 	case w.Status == msg.WorkflowCompleted:
 		run.Result = valueOf(w.Output)
 	case w.Status.Ended():

@@ -65,7 +65,7 @@ func repeatsOf(restart *msg.Request, w *msg.Workflow, stored [][]byte) (rewind.R
 
 // SetReason adds a caller's reason to a request for a workflow, unless it is empty. It shortens a long one.
 func SetReason(r *msg.Request, reason string) {
-	if reason == "" || r.Mode == 0 || r.Mode == msg.ModeQuery {
+	if reason == "" || r.Mode == 0 && r.Operation != msg.OperationErase || r.Mode == msg.ModeQuery {
 		return
 	}
 	if reason = strings.ToValidUTF8(reason, "\uFFFD"); len(reason) > msg.ReasonBytesMax {

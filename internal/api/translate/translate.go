@@ -55,6 +55,7 @@ var operations = map[client.Operation]operation{
 	client.Result:    {msg.OperationResult, 0},
 	client.Next:      {msg.OperationWatch, 0},
 	client.Raise:     {msg.OperationRaise, 0},
+	client.Erase:     {msg.OperationErase, 0},
 
 	client.Start:     {msg.OperationSubmit, msg.ModeWorkflow},
 	client.Signal:    {msg.OperationSubmit, msg.ModeSignal},

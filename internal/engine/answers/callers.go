@@ -78,6 +78,7 @@ func (t *Table) Repeat(r *msg.Request, id Identity, body msg.Fingerprint, w msg.
 	case known.SessionNumber > id.Number && id.Number > 0:
 		return true, 0, errorReply(msg.Errorf(msg.CodeConflict,
 			"request %d of the session is older than its last request %d: start a new session", id.Number, known.SessionNumber))
+	case known.IsErased(): // also for a submission, and for any body
 	case id.Number == 0 && !HasBody(r, body, known.Body):
 		return true, 0, errorReply(OtherBody())
 	case r.Operation == msg.OperationSubmit || r.Operation == msg.OperationRaise && !r.Wait:

@@ -93,10 +93,10 @@ func Unidentify(a *msg.Answer) {
 	}
 }
 
-// trimTarget removes the target of an ended request without an idempotency key. Most answers are
-// of this sort, and the next request of their session replaces them.
+// trimTarget removes the target of an ended request without an idempotency key, unless an erasure
+// has to find its output or error.
 func trimTarget(a *msg.Answer) {
-	if a.Status != msg.StatusPending && a.Idempotency.IsZero() {
+	if a.Status != msg.StatusPending && a.Idempotency.IsZero() && !a.HasData() {
 		a.Target = msg.Ref{}
 	}
 }

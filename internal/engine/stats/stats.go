@@ -19,6 +19,7 @@ type Partition struct {
 	TaskRetries  uint64
 	TaskFaults   uint64 // attempts whose activity is not bound
 	Deadlocks    uint64 // deadlocks that were resolved
+	Erasures     uint64 // entities and ids of workflows
 
 	// Of rows.
 	Hits                uint64 // requests and messages that needed no load
@@ -77,6 +78,7 @@ func (s Partition) Add(o Partition) Partition {
 	s.TaskRetries += o.TaskRetries
 	s.TaskFaults += o.TaskFaults
 	s.Deadlocks += o.Deadlocks
+	s.Erasures += o.Erasures
 	s.Hits += o.Hits
 	s.Loads += o.Loads
 	s.LoadFailures += o.LoadFailures

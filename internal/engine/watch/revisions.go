@@ -36,8 +36,12 @@ type slot struct {
 
 func (t *Revisions) at(number int) *slot { return &t.ring[number%revisionsMax] }
 
-// Add adds the changes of a record, with the roots before and after it.
+// Add adds the changes of a record, with the roots before and after it. A record that erases drops the earlier ones.
 func (t *Revisions) Add(r *msg.Record, before, after msg.Payload) {
+	if r.Erases {
+		t.forget(r.Instance)
+		before = msg.Payload{}
+	}
 	for ; t.next-t.first == revisionsMax || t.bytes > bytesMax; t.first++ {
 		old := t.at(t.first)
 		t.bytes -= old.bytes
@@ -59,6 +63,16 @@ func (t *Revisions) Add(r *msg.Record, before, after msg.Payload) {
 		}
 	}
 	t.next, t.bytes = t.next+1, t.bytes+s.bytes
+}
+
+// forget empties the revisions of an entity.
+func (t *Revisions) forget(target msg.Ref) {
+	for n := t.first; n < t.next; n++ {
+		if s := t.at(n); s.target == target {
+			t.bytes -= s.bytes
+			*s = slot{}
+		}
+	}
 }
 
 // fits counts a value if the revision has room for it, and marks the revision otherwise.

@@ -97,6 +97,8 @@ func (i *Ingress) findKind(r *msg.Request) (*served, *msg.Error) {
 		kind = i.retiredKind(name)
 	}
 	switch workflow := isForWorkflow(r); {
+	case kind == nil && r.Operation == msg.OperationErase:
+		return nil, msg.NotFound("unknown kind or workflow %q; kinds: %s; workflows: %s", name, i.names(false), i.names(true))
 	case kind == nil && workflow:
 		return nil, msg.NotFound("unknown workflow %q; workflows: %s", name, i.names(true, name))
 	case kind == nil:
@@ -104,7 +106,7 @@ func (i *Ingress) findKind(r *msg.Request) (*served, *msg.Error) {
 	case workflow && kind.kind.Form != msg.FormWorkflow:
 		return nil, msg.NotFound("%s is a kind of entities, not a workflow: use /v1/entities/%[1]s", name)
 	case !workflow && kind.kind.Form == msg.FormWorkflow && r.Operation.Scope() != msg.ScopeInstance:
-		return nil, msg.NotFound("%s is a workflow, not a kind of entities: use /v1/workflows/%[1]s", name)
+		return nil, msg.NotFound("%s is a workflow, not a kind of entities: use /v1/workflows/%[1]s or holdfast workflow; holdfast erase deletes its runs", name)
 	case retired && needsCode(r):
 		return nil, msg.NotFound("workflow %s has no code in this program, and %s needs it: deploy the code, or terminate the run", name, r.Operation.Name())
 	}

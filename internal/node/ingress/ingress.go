@@ -436,5 +436,5 @@ func (i *Ingress) partition(r *msg.Request) msg.Partition {
 // kind that the program does not have any more. Its affinity, and so its partition, is
 // unknown.
 func (i *Ingress) hasUnknownPlace(r *msg.Request) bool {
-	return r.Operation.Scope() == msg.ScopeInstance && r.Mode == 0 && i.kinds[r.Target.Kind] == nil
+	return r.Operation.Scope() == msg.ScopeInstance && r.Mode == 0 && i.kinds[r.Target.Kind] == nil && r.Operation != msg.OperationErase
 }

@@ -73,6 +73,7 @@ func TestEachActionHasItsEffect(t *testing.T) {
 		{"/ui/schedules", "Pause…", "", "", "/v1/schedules", `"paused":true`},
 		{"/ui/schedules", "Run now…", "", "", "/ui/schedules", ", completed"},
 		{"/ui/schedules", "Resume", "", "", "/v1/schedules", `"every 1h0m0s","last_run":`},
+		{"/ui/workflows/visit/front", "Erase…", "", "typed=erase&children=true", "/ui/workflows/visit/front", "It was erased"},
 	} {
 		v := s.open(c.page).press(c.button, c.fields).has("Why?").confirm(c.answer)
 		if !strings.Contains(v.html, `class="notice note" id="outcome"`) {

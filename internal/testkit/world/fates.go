@@ -41,6 +41,9 @@ type verdict struct {
 
 // settle counts a fate, or ends the world if there is none.
 func (v verdict) settle(fate Fate, name func() string) {
+	if fate == vanished && v.Erases {
+		fate = Discarded
+	}
 	if v.fates[fate]++; fate == vanished {
 		v.world.fail(ByFates, "accepted work has vanished: %s has had no effect, no caller has read an error, and there is no dead letter", name())
 	}

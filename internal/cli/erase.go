@@ -1,0 +1,87 @@
+package cli
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/url"
+
+	"github.com/spf13/cobra"
+
+	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
+)
+
+func (c *commands) erase() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "erase KIND-OR-WORKFLOW KEY",
+		Short: "Erase an entity or all runs of an id, with recorded answers and dead letters",
+		Long: "Erase an entity or all runs of an id, with waiting work, recorded answers, dead letters and rows of views.\n" +
+			"An open run is terminated first. After a failure, repeat the command. holdfast compact then purges the files.",
+		Example: "  holdfast erase subscription c1 --yes\n  holdfast erase bill c1-2030-01 --children --yes",
+		Args:    positional(2, "KIND-OR-WORKFLOW", "KEY"),
+		RunE: func(cmd *cobra.Command, arguments []string) error {
+			if err := checkErasureConfirmed(cmd); err != nil {
+				return err
+			}
+			children, _ := cmd.Flags().GetBool("children")
+			reply, err := c.invoke(cmd.Context(), client.Request{Operation: client.Erase, Kind: arguments[0], Key: arguments[1], Children: children})
+			if err != nil {
+				return err
+			}
+			return c.printErasure(reply)
+		},
+	}
+	addEraseFlags(cmd)
+	return cmd
+}
+
+// addEraseFlags adds --children, and --yes unless the command has it.
+func addEraseFlags(cmd *cobra.Command) {
+	cmd.Flags().Bool("children", false, "also erase the workflows that a run has started, at any depth")
+	if cmd.Flags().Lookup("yes") == nil {
+		cmd.Flags().Bool("yes", false, "confirm an erasure, which cannot be undone")
+	}
+}
+
+func checkErasureConfirmed(cmd *cobra.Command) error {
+	yes, _ := cmd.Flags().GetBool("yes")
+	dry, _ := cmd.Flags().GetBool("dry-run") // false without the flag
+	if !yes && !dry {
+		return usagef("an erasure cannot be undone: add --yes")
+	}
+	return nil
+}
+
+// addEraseParameters checks the flags of addEraseFlags for a bulk action, and adds their parameter.
+func addEraseParameters(cmd *cobra.Command, action string, values url.Values) error {
+	children, _ := cmd.Flags().GetBool("children") // false without the flag
+	switch {
+	case action != "erase" && children:
+		return usagef("--children is a flag of erase, not of %s", action)
+	case action != "erase":
+		return nil
+	case children:
+		values.Set("children", "true")
+	}
+	return checkErasureConfirmed(cmd)
+}
+
+func (c *commands) printErasure(reply client.Reply) error {
+	if c.json {
+		return c.printBody(reply)
+	}
+	var e answer.Erasure
+	if err := json.Unmarshal(reply.Body, &e); err != nil {
+		return fmt.Errorf("read the server's answer: %w", err)
+	}
+	if e.OlderAnswers {
+		fmt.Fprintln(c.process.Stderr, "an earlier release has recorded answers without their entity: they stay until the server's --retention is over")
+	}
+	switch {
+	case !e.Found:
+		return c.print(fmt.Appendf(nil, "nothing is stored about %s/%s", e.Kind, printable(e.Key)))
+	case e.Children > 0:
+		return c.print(fmt.Appendf(nil, "erased %s/%s with its children: %d", e.Kind, printable(e.Key), e.Children))
+	}
+	return c.print(fmt.Appendf(nil, "erased %s/%s", e.Kind, printable(e.Key)))
+}

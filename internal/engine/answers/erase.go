@@ -1,0 +1,125 @@
+package answers
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// foundMax bounds the answers that one search returns, in about 500 KB.
+const foundMax = 4096
+
+// Search finds the answers that the erasure of a target replaces. No index has them, so it sees all entries.
+// It shares no memory with its table.
+type Search struct {
+	target msg.Ref
+	after  []byte
+	stale  msg.Time // no session repeats a request that was answered before
+	pruned msg.Index
+	rows   int // that were found
+	reply  msg.ErasureReply
+}
+
+// Search begins a search for the keys after one, with the entries in memory.
+func (t *Table) Search(target msg.Ref, after []byte, now msg.Time) *Search {
+	s := &Search{target: target, after: after, stale: now.Add(-t.limits.RetentionMin)}
+	if t.rows != nil {
+		s.pruned = t.rows.pruned
+	}
+	for _, list := range []*List{&t.Ended, &t.Pending} {
+		for a := list.Front(); a != nil; a = list.After(a) {
+			if s.matches(a) {
+				a.keys(func(k Key) bool { s.add(k[:], a); return true })
+			}
+		}
+	}
+	return s
+}
+
+// AddRow adds the next row in the order of the keys, and reports whether the search needs more.
+func (s *Search) AddRow(key, row []byte) (more bool, err error) {
+	a, err := DecodeRow(row)
+	if err != nil {
+		return false, err
+	}
+	if s.matches(a) && s.add(key, a) {
+		s.rows++
+	}
+	return s.rows <= foundMax, nil
+}
+
+// matches reports whether an entry is to be replaced. One without a target may belong to any entity, and
+// matches only if no client can miss it.
+func (s *Search) matches(a *Entry) bool {
+	switch {
+	case a.Target.Kind != "":
+		return a.Target == s.target && !a.isBlank()
+	case !a.HasData() || a.isBlank():
+		return false
+	case !a.Submitted && a.Idempotency.IsZero() && a.Time < s.stale:
+		return true
+	}
+	s.reply.OlderAnswers = s.reply.OlderAnswers || a.Index > s.pruned
+	return false
+}
+
+// isBlank reports whether nothing of the request and its result is left in an entry.
+func (a *Entry) isBlank() bool {
+	return a.Body.IsZero() && (a.IsErased() || a.Payload.ContentType == msg.ErasureContentType)
+}
+
+func (s *Search) add(key []byte, a *Entry) (added bool) {
+	if bytes.Compare(key, s.after) <= 0 {
+		return false
+	}
+	s.reply.Answers = append(s.reply.Answers, msg.AnswerName{
+		Key: bytes.Clone(key), Invocation: bytes.Clone(a.Invocation[:]), SessionNumber: a.SessionNumber, HasData: a.HasData()})
+	return true
+}
+
+// Reply ends the search. Memory is newer than the rows, so its entry stands for a key that both have.
+func (s *Search) Reply() msg.ErasureReply {
+	list := s.reply.Answers
+	slices.SortStableFunc(list, func(a, b msg.AnswerName) int { return bytes.Compare(a.Key, b.Key) })
+	list = slices.CompactFunc(list, func(a, b msg.AnswerName) bool { return bytes.Equal(a.Key, b.Key) })
+	s.reply.Answers, s.reply.More = list[:min(len(list), foundMax)], len(list) > foundMax
+	return s.reply
+}
+
+// KeyOfName returns the key in a name.
+func KeyOfName(name msg.AnswerName) (k Key) {
+	copy(k[:], name.Key)
+	return k
+}
+
+// Erase adds to a record the error that replaces an answer which a search has found, unless another
+// request has taken its key. An expired answer is replaced too, because its row stays until a sweep.
+func (t *Table) Erase(r *msg.Record, target msg.Ref, name msg.AnswerName) {
+	var a msg.Answer
+	k := KeyOfName(name)
+	switch known := t.Lookup(k); {
+	case known == nil && name.HasData:
+		a = answerUnder(k, name.SessionNumber, target)
+	case known == nil || known.isBlank() || !bytes.Equal(known.Invocation[:], name.Invocation):
+		return
+	default:
+		a = known.Answer
+	}
+	a.Status, a.Payload, a.Body, a.Err = msg.StatusFailed, msg.Payload{}, msg.Fingerprint{}, msg.ErasedError(a.Target)
+	r.Answers = append(r.Answers, a)
+}
+
+// answerUnder returns an answer that has only one key.
+func answerUnder(k Key, sessionNumber uint64, target msg.Ref) msg.Answer {
+	a := msg.Answer{Invocation: msg.InvocationID(k[1:]), Target: target}
+	switch k[0] {
+	case ofSession:
+		a.Session, a.SessionNumber = msg.SessionID(k[1:]), sessionNumber
+	case ofIdempotency:
+		a.Idempotency = msg.Fingerprint(k[1:])
+	default:
+		a.Submitted = true
+	}
+	return a
+}

@@ -1,0 +1,338 @@
+package engine
+
+import (
+	"encoding/json"
+	"slices"
+
+	"github.com/holdfast-io/holdfast/internal/engine/answers"
+	"github.com/holdfast-io/holdfast/internal/engine/lock"
+	"github.com/holdfast-io/holdfast/internal/engine/rows"
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// erasure is one step of the erasure of an entity or of the runs of an id (docs/adr/0097).
+//
+// Invariants:
+//
+//  1. After each of its records the instance is valid and can go on, because the next one may never be written.
+//  2. No step runs code of the program or waits for it.
+//  3. The journals, which name the children, and the attributes stay until the last record of msg.ErasureRemove.
+//  4. An input that is erased leaves no dead letter. Its caller gets msg.ErasedError.
+type erasure struct {
+	request
+	step msg.ErasureStep
+}
+
+// erasureBatch bounds the inputs, and the tasks, that one step ends. Their records are small.
+const erasureBatch = 1024
+
+// erasureName is the name under which the result of an erasure is recorded; see identityOf.
+const erasureName = " erase"
+
+// erase does a step of an erasure, unless that has ended.
+func (q request) erase() {
+	e := erasure{request: q}
+	if err := json.Unmarshal(q.Payload.Body, &e.step); err != nil {
+		q.refuse(msg.Invalid("the step of the erasure cannot be read: %v", err))
+		return
+	}
+	if q.isRepeat(q.identityOf(erasureName), msg.Fingerprint{}) {
+		return
+	}
+	switch e.step.Action {
+	case msg.ErasureStop:
+		e.stop()
+	case msg.ErasureFind:
+		e.findAnswers()
+	case msg.ErasureForget:
+		e.forgetAnswers()
+	case msg.ErasureRemove:
+		e.remove()
+	case msg.ErasureEnd:
+		e.end()
+	default:
+		q.refuse(msg.Invalid("unknown step %.100q of an erasure: deploy the version to all nodes", e.step.Action))
+	}
+}
+
+// erasure loads the answers that a step reads.
+func (n *needs) erasure(q request) {
+	var step msg.ErasureStep
+	_ = json.Unmarshal(q.Payload.Body, &step) // the step reports the error
+	for _, name := range step.Answers {
+		n.answer(answers.KeyOfName(name))
+	}
+	n.stopped(q.Target)
+	n.identity(q.Request, erasureName, nil)
+}
+
+func erasureReply(r msg.ErasureReply) msg.Reply {
+	body, _ := json.Marshal(r) // all its types have a JSON form
+	return msg.Reply{Found: true, Payload: msg.Payload{ContentType: msg.ErasureContentType, Body: body}}
+}
+
+// erasingRecord returns a record about an instance whose deletions have to leave all files.
+func (p *Partition) erasingRecord(i *instance) *msg.Record {
+	r := p.recordOf(i)
+	r.Erases = true
+	return r
+}
+
+// namesWorkflow reports whether a kind is a workflow, which may have no code.
+func (p *Partition) namesWorkflow(kind string) bool {
+	rule, _ := p.rules.Get(kind)
+	return p.kinds[kind].isWorkflow() || p.kinds[kind] == nil && rule.Form == msg.FormWorkflow
+}
+
+// stop terminates the run of a workflow, so that it starts no further child. It leaves an entity as it is.
+func (e erasure) stop() {
+	p, reply := e.p, msg.ErasureReply{IsWorkflow: e.p.namesWorkflow(e.Target.Kind)}
+	if reply.IsWorkflow {
+		i := p.instance(e.Target)
+		reply.Found = i.hasData()
+		if i.workflow() == nil && e.step.IsChild {
+			r := p.erasingRecord(i)
+			r.Workflow = e.tombstone(&msg.Workflow{Run: p.index + 1, StartedAt: p.now})
+			p.commit(r)
+		}
+		e.halt(i)
+		e.endInputs(i) // the signals would become dead letters
+		if e.step.Children {
+			reply.Started = e.children(i)
+		}
+		p.startNext(i)
+	}
+	e.reply(p.index, erasureReply(reply))
+}
+
+// hasData reports whether an instance has a state, a run, or stored work.
+func (i *instance) hasData() bool {
+	o := i.owned
+	return i.exists || o != nil && (o.inbox.Len()+o.tasks.Len()+o.reminders.Len() > 0 || o.workflow != nil && !o.workflow.IsErased())
+}
+
+// halt abandons the handler that runs, and ends an open run or an initialiser.
+func (e erasure) halt(i *instance) {
+	p := e.p
+	p.queueInbox(i)
+	p.stopTurn(i)
+	switch w := i.workflow(); {
+	case w == nil || w.Status.Ended():
+	case p.namesWorkflow(i.ref.Kind):
+		p.stopRun(i, stop{status: msg.WorkflowTerminated, err: msg.ErasedError(i.ref), by: e.origin(), alone: e.step.Children}, nil)
+	default:
+		r := p.erasingRecord(i)
+		r.Workflow, r.Changes = &msg.Workflow{}, append(r.Changes, msg.Change{Kind: msg.ChangeClear, Field: msg.JournalField})
+		p.commit(r)
+		i.owned.previous = 0
+	}
+}
+
+// children returns the workflows that the kept runs of an id have started, sent a start to, or handed over to.
+func (e erasure) children(i *instance) (list []msg.Ref) {
+	add := func(w *msg.Workflow, journal [][]byte) {
+		list = append(list, w.Next)
+		for _, item := range journal {
+			entry, _ := msg.DecodeEntry(item) // the steps of a newer version are unknown
+			for _, s := range entry.Steps {
+				if to, handler := s.Addressee(); s.Kind == msg.StepChild || s.Kind == msg.StepSend && handler == msg.HandlerRun {
+					list = append(list, to)
+				}
+			}
+		}
+	}
+	for _, f := range i.earlierRuns() {
+		add(earlierHeader(f), f.Items[1:])
+	}
+	if w := i.workflow(); w != nil {
+		add(w, i.journal())
+	}
+	return slices.DeleteFunc(list, func(child msg.Ref) bool { return !e.p.namesWorkflow(child.Kind) })
+}
+
+// endInputs erases the inputs of an instance at which nothing runs, and reports whether it has reached the last one.
+// Requests for locks and events stay: they belong to other instances, too.
+func (e erasure) endInputs(i *instance) (all bool) {
+	p, room := e.p, erasureBatch
+	p.queues.returnDeferred(i)
+	for n := 0; room > 0 && i.live != nil && n < i.live.queue.Len(); {
+		if lock.Visits((*i.live.queue.At(n)).message) {
+			n++
+			continue
+		}
+		p.eraseInput(p.queues.remove(i, n))
+		room--
+	}
+	for _, a := range i.delayedMessages(room) {
+		p.timers.Disarm(a.timer)
+		a.timer = nil
+		p.eraseInput(p.acceptedInput(a))
+		room--
+	}
+	return room > 0
+}
+
+// delayedMessages returns the first messages of the inbox that are not queued, without events.
+func (i *instance) delayedMessages(limit int) (list []*accepted) {
+	if i.owned == nil {
+		return nil
+	}
+	for a := range i.owned.inbox.All() {
+		if len(list) == limit {
+			break
+		}
+		if a.input == nil && !lock.Visits(a.message) {
+			list = append(list, a)
+		}
+	}
+	return list
+}
+
+// eraseInput consumes an input of an erased instance.
+func (p *Partition) eraseInput(in *input) {
+	r, o := p.recordOf(in.target), &msg.Outcome{Err: msg.ErasedError(in.target.ref)}
+	r.Erases = !in.external // no file has a request from outside
+	p.consumeInput(r, in, o)
+	if in.message.Kind == msg.MessageReply { // its ReplyTo is the step of the instance
+		p.commit(r)
+		return
+	}
+	in.ran = p.earlierAnswer(in) == nil // so its key is remembered
+	in.repeats = true                   // a source would keep a message that has failed
+	p.commitAndReply(r, in, o)
+}
+
+// endTasks ends the activities of an instance, and reports whether it has reached the last one.
+func (e erasure) endTasks(i *instance) (all bool) {
+	if i.owned == nil || i.owned.tasks.Len() == 0 {
+		return true
+	}
+	r := e.p.erasingRecord(i)
+	for t := range i.owned.tasks.All() {
+		if r.TasksEnded = append(r.TasksEnded, t.Name()); len(r.TasksEnded) == erasureBatch {
+			break
+		}
+	}
+	e.p.commit(r)
+	return i.owned.tasks.Len() == 0
+}
+
+// remove ends a batch of the work of the target, and deletes the target if none is left.
+func (e erasure) remove() {
+	if err := e.checkRemoval(); err != nil {
+		e.refuse(err)
+		return
+	}
+	p, i := e.p, e.p.instance(e.Target)
+	reply := msg.ErasureReply{Erasure: msg.Erasure{Found: i.hasData()}}
+	e.halt(i)
+	if reply.More = !e.endInputs(i) || !e.endTasks(i) || i.owesMessages(); !reply.More {
+		r := e.deletion(i)
+		if reply.Found = reply.Found || len(r.Discarded) > 0; reply.Found {
+			p.stats.Erasures++
+		}
+		p.commit(r)
+	}
+	p.startNext(i)
+	p.resumeLockRequest(i)
+	e.reply(p.index, erasureReply(reply))
+}
+
+// workFields has the hidden kinds whose applications notice that their copy of a state is stale, with the stored
+// names of the fields in which callers wait. Only the program of the kind can answer those.
+var workFields = map[string][]string{`\cloudstate-value`: {"q", "p"}, `\cloudstate-eventsourced`: {"q", "p"}}
+
+// checkRemoval returns an error if others depend on the present state of the target.
+func (e erasure) checkRemoval() *msg.Error {
+	if e.p.locks.PreparedAt(e.Target) != nil {
+		return msg.Errorf(msg.CodeUnavailable, "an event is being applied to %s: try again", e.Target)
+	}
+	kind, i := msg.Kind{Name: e.Target.Kind}, e.p.findInstance(e.Target)
+	work, versioned := workFields[kind.Name]
+	switch {
+	case !kind.Hidden() || i == nil:
+	case !versioned && i.hasData():
+		return msg.Errorf(msg.CodeConflict, "the application of %s may hold a copy of its state: delete it there, and then erase it", e.Target.String()[1:])
+	case i.live != nil && !i.live.idle(), i.owned != nil && i.owned.inbox.Len() > 0,
+		slices.ContainsFunc(work, func(name string) bool { return i.fieldNamed(name) != nil }):
+		return msg.Errorf(msg.CodeUnavailable, "%s has commands in progress: try again when they have ended", e.Target.String()[1:])
+	}
+	return nil
+}
+
+// deletion returns the record that deletes the state or the runs of an instance, and its dead letters.
+func (e erasure) deletion(i *instance) *msg.Record {
+	r := e.p.erasingRecord(i)
+	r.Changes = append(r.Changes, msg.Change{Kind: msg.ChangeDelete})
+	if r.Workflow = i.workflow(); r.Workflow != nil && !r.Workflow.IsErased() {
+		r.Workflow = e.tombstone(r.Workflow)
+	}
+	e.p.deadLetters.Scan(func(_ string, d *msg.DeadLetter) bool {
+		if d.Message.Target == i.ref {
+			r.Discarded = append(r.Discarded, d.ID)
+		}
+		return true
+	})
+	return r
+}
+
+// tombstone returns the header that refuses the starts of an erased id until its retention is over.
+func (e erasure) tombstone(w *msg.Workflow) *msg.Workflow {
+	left := &msg.Workflow{Run: w.Run, Status: msg.WorkflowTerminated, StartedAt: w.StartedAt, EndedAt: e.p.now, Err: msg.ErasedError(e.Target), Tombstone: true}
+	left.SetLineage(msg.Lineage{Earlier: w.LineageOrZero().Earlier, TerminatedBy: e.origin()})
+	return left
+}
+
+// findAnswers replies with a page of the recorded answers of the target. The rows are read outside of the loop.
+func (e erasure) findAnswers() {
+	p, search := e.p, e.p.answers.Search(e.Target, e.step.After, e.p.now)
+	if p.cache == nil {
+		e.reply(p.index, erasureReply(search.Reply()))
+		return
+	}
+	stored, table := p.cache.Snapshot(), rows.Keys(p.config.Partition).Table(rows.TableAnswer)
+	read := func() (err error) {
+		defer rows.Catch(&err)
+		return stored.Scan(table+string(e.step.After), rows.End(table), func(key, value []byte) bool {
+			more, err := search.AddRow(key[rows.TableBytes:], value)
+			rows.Must(err)
+			return more
+		})
+	}
+	e.reply(p.index, msg.Reply{Read: func() msg.Reply {
+		if err := read(); err != nil {
+			return msg.Reply{Err: msg.Errorf(msg.CodeUnavailable, "the stored state cannot be read: %v", err)}
+		}
+		return erasureReply(search.Reply())
+	}})
+}
+
+// forgetAnswers replaces answers with the error. A result that arrives later finds no pending answer, and is dropped.
+func (e erasure) forgetAnswers() {
+	p, r := e.p, e.p.record(msg.RecordStep)
+	for _, name := range e.step.Answers {
+		p.answers.Erase(r, e.Target, name)
+	}
+	if r.Erases = true; !isEmpty(r) {
+		p.commit(r)
+	}
+	var reply msg.ErasureReply
+	for n := range r.Answers {
+		a := &r.Answers[n]
+		reply.Found = reply.Found || a.Target == e.Target
+		p.replyWaiting(a.Invocation, r.Index, answers.ReplyOf(a))
+	}
+	e.reply(p.index, erasureReply(reply))
+}
+
+// end records the result of the erasure for its repeats, which must not erase a new entity with the key.
+func (e erasure) end() {
+	p, r := e.p, e.p.record(msg.RecordStep)
+	reply := erasureReply(msg.ErasureReply{Erasure: e.step.Result, Ended: true})
+	a := answerOf(e.Invocation, reply.Payload, nil)
+	a.Target = e.Target
+	if p.answers.Remember(r, a, e.identityOf(erasureName)); !isEmpty(r) {
+		p.commit(r)
+	}
+	e.reply(p.index, reply)
+}

@@ -1,0 +1,73 @@
+package msg
+
+// This file defines the nouns of erasures (docs/adr/0097). Steps and their replies travel as JSON.
+
+// ErasureAction is the type of a step of an erasure.
+type ErasureAction string
+
+// The actions. Each may be repeated.
+const (
+	ErasureStop   ErasureAction = "stop"   // terminate the run of a workflow
+	ErasureFind   ErasureAction = "find"   // list the recorded answers of the target
+	ErasureForget ErasureAction = "forget" // replace recorded answers with an error
+	ErasureRemove ErasureAction = "remove" // delete all else that the target has
+	ErasureEnd    ErasureAction = "end"    // record the result, after which steps with the same Identity do nothing
+)
+
+// ErasureStep is the payload of OperationErase.
+type ErasureStep struct {
+	Action   ErasureAction
+	Children bool         // ErasureStop: list the children, and do not cancel them
+	IsChild  bool         // ErasureStop: a start of the target may be under way
+	After    []byte       // ErasureFind: only answers with a larger key
+	Answers  []AnswerName // ErasureForget
+	Result   Erasure      // ErasureEnd
+}
+
+// ErasureReply is the payload of the reply to OperationErase.
+type ErasureReply struct {
+	Erasure
+	Ended      bool         // the erasure has ended earlier, with this result
+	More       bool         // ErasureFind, ErasureRemove: the step has reached its bound
+	IsWorkflow bool         // ErasureStop
+	Started    []Ref        // ErasureStop: the children; some occur twice
+	Answers    []AnswerName // ErasureFind: in the order of their keys
+}
+
+// ErasureContentType marks an ErasureReply. As a recorded answer it has no data, and later erasures leave it.
+const ErasureContentType = "application/vnd.holdfast.erasure+json"
+
+// Erasure is the result of an erasure.
+type Erasure struct {
+	Found        bool // something was stored
+	Children     int
+	OlderAnswers bool // answers without a target stay in the partitions
+}
+
+// AnswerName names a recorded answer under one of its keys.
+type AnswerName struct {
+	Key           []byte // an answers.Key
+	Invocation    []byte
+	SessionNumber uint64
+	HasData       bool
+}
+
+// ErasedError returns the error of a request whose target, which is zero if it is unknown, was erased.
+// Its text is stored, and Answer.IsErased compares it.
+func ErasedError(target Ref) *Error {
+	if target.Kind == "" {
+		return Errorf(CodeErased, "the answer was erased: the request does not run again")
+	}
+	return Errorf(CodeErased, "%s was erased: the request does not run again", target)
+}
+
+// IsErased reports whether a header, which may be nil, is all that is left of an erased id.
+func (w *Workflow) IsErased() bool { return w != nil && w.Tombstone && w.Err != nil }
+
+// IsErased reports whether an erasure has made the answer. It is false if a handler has passed on the error of another target.
+func (a *Answer) IsErased() bool {
+	return a.Err != nil && a.Err.Code == CodeErased && len(a.Err.Detail) == 0 && a.Err.Message == ErasedError(a.Target).Message
+}
+
+// HasData reports whether the answer has an output or an error.
+func (a *Answer) HasData() bool { return len(a.Payload.Body) > 0 || a.Err != nil }
