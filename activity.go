@@ -194,6 +194,7 @@ func Step[T any](ctx Performer, label string, fn func(ctx context.Context) (T, e
 	if failure != nil {
 		return v, received(failure)
 	}
+	ctx.canPerform().run.NoteResult(nil, &output, payload)
 	err = output.Decode(payload, &v)
 	return v, err
 }

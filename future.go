@@ -41,6 +41,7 @@ func (f *Future[T]) outcome(ctx *WorkflowContext) (v T, err error) {
 	if failure != nil {
 		return v, received(failure)
 	}
+	ctx.run.NoteResult(f.inner, f.output, payload)
 	if err := unlessRecorded(ctx, f.output.DecodeReply(payload, &v)); err != nil {
 		return v, fmt.Errorf("decode an outcome as %v: %w", f.output.Value, err)
 	}

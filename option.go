@@ -135,6 +135,10 @@ func Alias(name string) HandleOption {
 // Drops removes stored fields that the state of an entity or machine does not have any
 // more. Without it such fields are kept through every change, so that a renamed field
 // or older code loses nothing. "Lines.Price" is a field of the structs in Lines.
+//
+// On a handler, signal, event or activity, Drops declares that its input or result has lost these
+// fields on purpose; on a workflow, that any value in its runs has. Without it, the command
+// "workflow check" fails for stored values with such a field, and a run with such an input is parked.
 func Drops(fields ...string) HandleOption {
 	return handleOption(func(to *service.Contract) { to.Drops = append(to.Drops, fields...) })
 }

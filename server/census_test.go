@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -43,7 +42,7 @@ func stocked() *holdfast.App {
 		notify.Handle(func(ctx context.Context, _ int) (int, error) { <-ctx.Done(); return 0, ctx.Err() }),
 		fill.Handle(func(ctx *holdfast.UpdateContext[int], n int) (int, error) { ctx.State = n; return n, nil }),
 		put.Handle(func(ctx *holdfast.UpdateContext[shelfV1], n int) (int, error) {
-			ctx.State.Paid = n
+			ctx.State.Paid, ctx.State.Place.Floor = n, n
 			later.Remind(ctx, "r", holdfast.After(time.Hour), n)
 			notify.Send(ctx, n, holdfast.After(time.Hour))
 			return n, nil
@@ -89,13 +88,13 @@ func TestStoredNamesWithoutCodeAreReported(t *testing.T) {
 			t.Errorf("%v: %d findings, want %d:\n%s", arguments, count, len(want), &stdout)
 		}
 	}
-	states := []string{`kind box has no code`, `field shelf/Paid`, `holdfast.Drops("Place.Floor")`, `machine state door/closed`}
+	all := []string{`kind box has no code`, `field shelf/Paid`, `holdfast.Drops("Place.Floor")`, `machine state door/closed`,
+		`handler shelf/later`, `activity notify`, `schedule report/daily`, `workflow report`}
 	test(stocked(), 0, []string{"--server", s.Addr()})
-	test(restocked(), 1, []string{"--server", s.Addr()}, states...)
+	test(restocked(), 1, []string{"--server", s.Addr()}, all...)
 	if err := s.end(); err != nil {
 		t.Fatal(err)
 	}
-	all := append(slices.Clip(states), `handler shelf/later`, `activity notify`, `schedule report/daily`)
 	test(stocked(), 0, []string{"--data", dir})
 	test(restocked(), 1, []string{"--data", dir}, all...)
 

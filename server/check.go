@@ -3,64 +3,45 @@ package server
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"log/slog"
-	"slices"
+	"strings"
 
+	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/host/embedded"
-	"github.com/holdfast-io/holdfast/internal/engine/scan"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/inventory"
+	"github.com/holdfast-io/holdfast/internal/msg/placement"
 	"github.com/holdfast-io/holdfast/internal/node"
-	"github.com/holdfast-io/holdfast/internal/node/census"
 	"github.com/holdfast-io/holdfast/internal/program"
-	"github.com/holdfast-io/holdfast/internal/program/workflow"
+	"github.com/holdfast-io/holdfast/internal/program/schedule"
+	"github.com/holdfast-io/holdfast/internal/program/service"
+	"github.com/holdfast-io/holdfast/internal/program/topic"
 	"github.com/holdfast-io/holdfast/internal/store/lsm"
+	"github.com/holdfast-io/holdfast/internal/store/recovery"
 )
 
-// finding is a reason why a run could not continue with a program.
-type finding struct {
-	Workflow   string         `json:"workflow"`
-	ID         string         `json:"id"`
-	Step       msg.StepNumber `json:"step,omitempty"`
-	Recorded   string         `json:"recorded,omitempty"`
-	Asked      string         `json:"asked,omitempty"`
-	Line       string         `json:"line,omitempty"`
-	Field      string         `json:"field,omitempty"` // with Old and New: the first difference
-	Old        string         `json:"old,omitempty"`
-	New        string         `json:"new,omitempty"`
-	Acceptable bool           `json:"acceptable,omitempty"`
-	Problem    string         `json:"problem"`
-}
-
-// cause counts findings that the overview would group.
-type cause struct {
-	first finding
-	count int
-}
-
-// check compares a program with the journals of running workflows.
+// check compares a program with stored data. It keeps one page of the inventory at a time.
 type check struct {
+	findings
 	program    program.Program
+	values     *service.Checker
+	handlers   topic.Handlers
 	kinds      map[string]*msg.Kind
 	activities map[string]bool
-	report     func(finding)     // gets each finding at once; may be nil
-	causes     []cause           // in the order of their first findings
-	places     map[msg.Cause]int // in causes
-	findings   int
-	unknown    []*census.Finding // stored names that are not in the program
-	awaited    map[string]bool   // activities in the findings
-	runs       int
+	partitions int                    // known after the first page
+	steps      map[msg.Ref][]msg.Step // of the runs of the page, for the results that wait in their inboxes
+
+	runs, states, inputs int
 }
 
-func newCheck(p program.Program) *check {
-	c := &check{program: p, kinds: map[string]*msg.Kind{}, activities: map[string]bool{}, awaited: map[string]bool{}, places: map[msg.Cause]int{}}
+// newCheck returns the check of a program, which wraps that of an app.
+func newCheck(p program.Program, app *service.Program) *check {
 	d := p.Describe()
-	for n := range d.Kinds {
-		c.kinds[d.Kinds[n].Name] = &d.Kinds[n]
-	}
-	for _, a := range d.Activities {
-		c.activities[a.Name] = true
+	c := &check{findings: newFindings(), program: p, handlers: topic.NewHandlers(d.Kinds), kinds: map[string]*msg.Kind{}, activities: d.EngineActivities()}
+	c.values = service.NewChecker(app, c.addFlaw)
+	for n, k := range d.Kinds {
+		c.kinds[k.Name], c.forms[k.Name] = &d.Kinds[n], k.Form
 	}
 	return c
 }
@@ -68,7 +49,7 @@ func newCheck(p program.Program) *check {
 // checkStoreBytes is the memory for the store of a directory, whose rows a check reads in order.
 const checkStoreBytes = 16 << 20
 
-// checkDirectory checks the runs in a data directory that no server uses.
+// checkDirectory checks a data directory that no server uses.
 func (c *check) checkDirectory(ctx context.Context, dir string) (err error) {
 	identity, found, err := embedded.IdentityOf(dir)
 	if err == nil && !found {
@@ -85,113 +66,134 @@ func (c *check) checkDirectory(ctx context.Context, dir string) (err error) {
 	stores := lsm.New(lsm.Config{Bytes: checkStoreBytes, Stores: 1, Keys: c.program.Describe().Keys})
 	defer func() { err = cmp.Or(err, stores.Close()) }()
 	config := node.Config{Host: h, Program: c.program, Logger: slog.New(slog.DiscardHandler), Rows: node.Rows{Open: stores.Open}}
-	unknown, err := node.Unended(ctx, config, func(t *msg.Turn) { c.checkRun(ctx, t) })
-	if err != nil {
-		return explain("read the data", err)
+	return explain("read the data", node.Inventory(ctx, config, func(read inventory.Read) error { return c.checkPartition(ctx, read) }))
+}
+
+func (c *check) checkPartition(ctx context.Context, read inventory.Read) error {
+	for next := new(inventory.Cursor); next != nil; {
+		page, err := read(*next)
+		if err == nil && next.Part == inventory.PartRules {
+			err = c.checkRules(page)
+		}
+		if err != nil {
+			return err
+		}
+		c.steps = map[msg.Ref][]msg.Step{next.Ref: c.steps[next.Ref]}
+		c.forgetAllBut(next.Ref)
+		for n := range page.Instances {
+			fields := &inventory.Reader{Instance: &page.Instances[n], Read: read}
+			if err := c.checkInstance(ctx, fields.Instance, fields); err != nil || fields.Err != nil {
+				return fmt.Errorf("read %v: %w", fields.Instance.Ref, cmp.Or(fields.Err, err))
+			}
+		}
+		for _, in := range page.Inputs {
+			c.checkInput(in)
+		}
+		next = page.Next
 	}
-	c.addUnknown(unknown)
 	return nil
 }
 
-// addUnknown adds the findings of a census, except those that runs have already.
-func (c *check) addUnknown(unknown []*census.Finding) {
-	c.unknown = slices.DeleteFunc(unknown, func(f *census.Finding) bool {
-		return f.What == program.UnknownWorkflow || f.What == program.UnknownActivity && c.awaited[f.Name]
-	})
+// checkRules returns the error with which a server of the program would refuse the data.
+func (c *check) checkRules(first *inventory.Page) error {
+	c.partitions, c.values.Log = first.Partitions, msg.NewFieldLog(first.Rules)
+	d := c.program.Describe()
+	if err := recovery.CheckApp(c.values.Log, d); err != nil {
+		return err
+	}
+	var rules placement.Rules
+	for _, rule := range first.Rules {
+		rules.Set(rule.Kind, rule)
+		c.forms[rule.Kind] = rule.Form
+	}
+	if _, err := placement.Check(&rules, first.Partitions, d.Kinds); err != nil {
+		return fmt.Errorf("%w: %w", host.ErrIncompatible, err)
+	}
+	return nil
 }
 
-// checkRun executes the journal of a run with the program.
-func (c *check) checkRun(ctx context.Context, t *msg.Turn) {
-	c.runs++
-	kind := c.kinds[t.Message.Target.Kind]
-	if kind == nil || kind.Form != msg.FormWorkflow && !kind.Initialised {
-		c.addFinding(t, "the program does not serve this kind")
+func (c *check) checkInstance(ctx context.Context, i *inventory.Instance, fields msg.Fields) error {
+	state := msg.Snapshot{Exists: true, StateVersion: i.StateVersion, Root: i.Root, Fields: fields}
+	switch {
+	case i.Ref.Kind == program.ScheduleKind:
+		return c.checkSchedule(i.Ref, &state)
+	case i.Ref.Kind == topic.Kind:
+		return c.handlers.Undelivered(fields, func(m msg.Outgoing) {
+			c.checkMessage(service.Value{Of: i.Ref, Subject: "an undelivered event", Payload: m.Payload, Time: msg.AnyTime, Writer: service.ByStranger}, m.Target.Kind, m.Handler)
+		})
+	case i.Workflow != nil:
+		c.checkRun(ctx, i.Ref, i.Workflow, fields)
+	case c.kinds[i.Ref.Kind] == nil:
+		c.states++
+		c.addUnknownKind(i.Ref, i.Ref.Kind)
+	default:
+		c.states++
+		c.values.State(i.Ref, state)
+	}
+	return nil
+}
+
+func (c *check) checkSchedule(of msg.Ref, state *msg.Snapshot) error {
+	c.program.Describe().Unknown(of, state, func(what program.Unknown, name string) { c.addUnknown(of, what, "", name) })
+	s, err := schedule.DecodeState(state.Root.Body)
+	if err == nil && s.Stored {
+		c.inputs++
+		name, _, _ := strings.Cut(of.Key, "/")
+		c.values.Value(service.Value{Of: of, Subject: "the input of the schedule", Slot: msg.InputSlot(name, msg.HandlerRun), Payload: s.Payload(), Time: msg.AnyTime})
+	}
+	return err
+}
+
+// inputSubjects names the inputs of the parts of an inventory.
+var inputSubjects = map[inventory.Part]string{
+	inventory.PartOutbox: "a sent message", inventory.PartInbox: "a waiting message", inventory.PartTask: "a pending input", inventory.PartReminder: "a reminder",
+}
+
+func (c *check) checkInput(in inventory.Input) {
+	m := in.Message
+	v := service.Value{Of: m.Target, Subject: inputSubjects[in.Part], Payload: m.Payload, Time: in.Time}
+	switch {
+	case strings.HasPrefix(m.Target.Kind, `\`) || strings.HasPrefix(m.Handler, `\`):
 		return
+	case in.Part == inventory.PartDeadLetter:
+		v.Subject, v.Writer = "dead letter "+m.Invocation.String(), service.ByStranger
+	case m.IsForeign():
+		v.Writer = service.ByStranger
+	case in.Part == inventory.PartTask || in.Part == inventory.PartReminder:
+		v.Writer = service.ByProgram
 	}
-	o := c.program.Turn(program.WithLogger(ctx, slog.New(slog.DiscardHandler)), t)
-	if o.Fault != "" {
-		c.addFault(t, o)
-		return
-	}
-	c.checkNames(kind, t)
-}
-
-func (c *check) addFinding(t *msg.Turn, problem string) {
-	target := t.Message.Target
-	c.add(finding{Workflow: target.Kind, ID: target.Key, Problem: problem})
-}
-
-// addFault adds the fault of a run. If the program's steps differ from the journal, the
-// finding has the first difference.
-func (c *check) addFault(t *msg.Turn, o *msg.Outcome) {
-	f := finding{Workflow: t.Message.Target.Kind, ID: t.Message.Target.Key, Problem: o.Fault}
-	var m workflow.Mismatch
-	if len(o.Output.Body) > 0 && json.Unmarshal(o.Output.Body, &m) == nil {
-		f.Step, f.Recorded, f.Asked, f.Line = m.Step, m.Recorded, m.Asked, m.Line
-		f.Field, f.Old, f.New, f.Acceptable = m.Field, m.Old, m.New, o.Accept != nil
-	}
-	c.add(f)
-}
-
-// add reports and counts a finding.
-func (c *check) add(f finding) {
-	key := scan.CauseOf(msg.ConditionParked, msg.Ref{Kind: f.Workflow, Key: f.ID}, "", &msg.Error{Message: f.Problem})
-	if _, known := c.places[key]; !known {
-		c.places[key], c.causes = len(c.causes), append(c.causes, cause{first: f})
-	}
-	c.causes[c.places[key]].count++
-	if c.findings++; c.report != nil {
-		c.report(f)
-	}
-}
-
-// checkNames finds pending activities and received signals in a journal that the program
-// does not serve.
-func (c *check) checkNames(kind *msg.Kind, t *msg.Turn) {
-	activities, signals := namesIn(t)
-	for _, name := range activities {
-		if !c.activities[name] {
-			c.awaited[name] = true
-			c.addFinding(t, "the run waits for activity "+name+", which the program does not serve")
+	switch m.Kind {
+	case msg.MessageReply, msg.MessageActivityOutcome:
+		if m.Err == nil && in.Part == inventory.PartInbox {
+			c.checkResult(m.Target, c.steps[m.Target], m.ReplyTo.Step, m.Payload)
 		}
-	}
-	for _, name := range signals {
-		if !slices.ContainsFunc(kind.Handlers, func(h msg.Handler) bool {
-			return h.Mode == msg.ModeSignal && (h.Name == name || slices.Contains(h.Aliases, name))
-		}) {
-			c.addFinding(t, "the run has received signal "+name+", which the program does not serve")
+	case msg.MessageActivityTask:
+		c.checkMessage(v, msg.ActivityKind, m.Handler)
+	case msg.MessageEventPrepare:
+		c.checkMessage(v, "", m.Handler)
+	case msg.MessageTimer:
+		if m.Handler != "" && c.forms[m.Target.Kind] != msg.FormWorkflow && c.steps[m.Target] == nil { // the timer of a run has no input
+			c.checkMessage(v, m.Target.Kind, m.Handler)
 		}
+	case msg.MessageCall, msg.MessageSend, msg.MessageTailCall, msg.MessageSignal:
+		c.checkMessage(v, m.Target.Kind, m.Handler)
 	}
 }
 
-// namesIn returns the activities for which a run waits and the signals that it has
-// received, each once.
-func namesIn(t *msg.Turn) (activities, signals []string) {
-	var waits []string // name of the pending activity of each step, or empty
-	if t.State.Fields == nil {
-		return nil, nil
+// checkMessage checks a value that waits for a handler; see msg.InputSlot.
+func (c *check) checkMessage(v service.Value, kind, handler string) {
+	c.inputs++
+	receiver := strings.TrimPrefix(cmp.Or(kind, "event"), `\`) + " " + handler
+	v.Slot, v.Subject = msg.InputSlot(kind, handler), v.Subject+" for "+receiver
+	switch {
+	case c.values.Value(v):
+	case kind == msg.ActivityKind:
+		c.addUnknown(v.Of, program.UnknownActivity, "", handler)
+	case kind == "":
+		c.add(v.Of, finding{Problem: "event " + handler + " has no code: bind it until it is delivered"})
+	case c.kinds[kind] == nil:
+		c.addUnknownKind(v.Of, kind)
+	default:
+		c.addUnknown(v.Of, program.UnknownHandler, kind, handler)
 	}
-	t.State.Fields.Items(msg.JournalField, func(_ int, item []byte) bool {
-		entry, err := msg.DecodeEntry(item)
-		for _, d := range entry.Deliveries {
-			switch {
-			case d.Kind == msg.DeliverySignal:
-				signals = append(signals, d.Name)
-			case d.Kind == msg.DeliveryOutcome && d.Step > 0 && int(d.Step) <= len(waits):
-				waits[d.Step-1] = ""
-			}
-		}
-		for _, s := range entry.Steps {
-			name := ""
-			if s.Kind == msg.StepActivity {
-				name = s.Name
-			}
-			waits = append(waits, name)
-		}
-		return err == nil
-	})
-	waits = slices.DeleteFunc(waits, func(name string) bool { return name == "" })
-	slices.Sort(waits)
-	slices.Sort(signals)
-	return slices.Compact(waits), slices.Compact(signals)
 }

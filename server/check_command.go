@@ -8,12 +8,12 @@ import (
 	"flag"
 	"fmt"
 	"io"
-	"slices"
+	"strings"
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/internal/base/keyring"
 	"github.com/holdfast-io/holdfast/internal/base/login"
-	"github.com/holdfast-io/holdfast/internal/node/census"
+	"github.com/holdfast-io/holdfast/internal/program/service"
 )
 
 // checkUsage is the usage of the command "workflow check".
@@ -25,18 +25,19 @@ func CheckWorkflows(ctx context.Context, app *holdfast.App, arguments []string, 
 	return runWorkflow(ctx, app, app.Name(), append([]string{"check"}, arguments...), stdout, stderr)
 }
 
-// runWorkflow is the command "workflow check". It executes the journals of all running
-// workflows with this program and prints the runs that could not continue. The exit code
+// runWorkflow is the command "workflow check". It reads all stored values with this
+// program, executes the journals, and prints the problems. The exit code
 // is 0 if there are none and no error has occurred, and otherwise 1.
 func runWorkflow(ctx context.Context, app *holdfast.App, name string, arguments []string, stdout, stderr io.Writer) (code int) {
 	var dir, address string
 	var lines bool
 	set := flag.NewFlagSet(name, flag.ContinueOnError)
 	set.SetOutput(io.Discard)
-	set.StringVar(&dir, "data", "", "the data `directory` with the runs")
-	set.StringVar(&address, "server", "", "`address` of the server with the runs")
+	set.StringVar(&dir, "data", "", "the data `directory` to check")
+	set.StringVar(&address, "server", "", "`address` of the server to check")
 	set.BoolVar(&lines, "json", false, "print JSON, one object on each line")
 	keyFile := set.String("encryption-keys", "", keyring.FlagHelp)
+	renamedFrom := set.String("renamed-from", "", renamedHelp)
 	var credentials login.Flags
 	credentials.Register(set)
 	if printHelp(stdout, set, checkUsage, arguments) {
@@ -50,11 +51,9 @@ func runWorkflow(ctx context.Context, app *holdfast.App, name string, arguments 
 	if err := errors.Join(app.Validate(), err); err != nil {
 		return exitCode(stderr, name, fmt.Errorf("%w: %w", ErrInvalid, err))
 	}
-	p := app.Program()
-	if closer, ok := p.(io.Closer); ok {
-		defer func() { _ = closer.Close() }() // a check writes nothing, so this cannot fail
-	}
-	c := newCheck(withKeys{p, keys})
+	p := app.Program().(*service.Program)
+	defer func() { _ = p.Close() }() // a check writes nothing, so this cannot fail
+	c := newCheck(renamed{withKeys{p, keys}, *renamedFrom}, p)
 	var unwritten error
 	if lines {
 		c.report = func(f finding) { unwritten = cmp.Or(unwritten, json.NewEncoder(stdout).Encode(f)) }
@@ -67,40 +66,45 @@ func runWorkflow(ctx context.Context, app *holdfast.App, name string, arguments 
 	if err != nil {
 		return exitCode(stderr, name, err)
 	}
-	if err := cmp.Or(unwritten, c.print(stdout, lines)); err != nil {
-		return exitCode(stderr, name, err)
+	if !lines {
+		_, unwritten = io.WriteString(stdout, c.summary())
 	}
-	if c.findings > 0 || slices.ContainsFunc(c.unknown, (*census.Finding).Stops) {
-		return 1
+	if unwritten != nil {
+		return exitCode(stderr, name, unwritten)
 	}
-	return 0
+	return min(c.problems, 1)
 }
 
-// print writes an object for each unknown name with --json. Otherwise it writes a line for each cause,
-// and the totals.
-func (c *check) print(to io.Writer, lines bool) (err error) {
+// summary returns a line for each cause, and the totals.
+func (c *check) summary() string {
+	var b strings.Builder
 	for _, same := range c.causes {
-		if lines {
-			break
+		if same.first.Warning {
+			b.WriteString("warning: ")
 		}
-		f, count := same.first, ""
 		if same.count > 1 {
-			count = fmt.Sprintf("%d runs, such as ", same.count)
+			fmt.Fprintf(&b, "%s, such as ", withNoun(same.count, same.first.Of))
 		}
-		_, failed := fmt.Fprintf(to, "%s%s/%s: %s\n", count, f.Workflow, f.ID, f.Problem)
-		err = errors.Join(err, failed)
+		fmt.Fprintf(&b, "%s: %s\n", same.example, same.first.Problem)
 	}
-	for _, f := range c.unknown {
-		if lines {
-			err = errors.Join(err, json.NewEncoder(to).Encode(f))
-			continue
-		}
-		_, failed := fmt.Fprintln(to, f)
-		err = errors.Join(err, failed)
+	if len(c.causes) == causesMax {
+		b.WriteString("further causes are left out: --json lists all\n")
 	}
-	if !lines {
-		_, failed := fmt.Fprintf(to, "%d runs checked, %d problems\n", c.runs, c.findings+len(c.unknown))
-		err = errors.Join(err, failed)
+	fmt.Fprintf(&b, "%s, %s and %s checked, %s", withNoun(c.states, "state"), withNoun(c.inputs, "waiting input"), withNoun(c.runs, "run"), withNoun(c.problems, "problem"))
+	if c.warnings > 0 {
+		b.WriteString(", " + withNoun(c.warnings, "warning"))
 	}
-	return err
+	return b.String() + "\n"
+}
+
+// withNoun returns a number with its noun.
+func withNoun(count int, noun string) string {
+	switch {
+	case count == 1:
+	case noun == "entity":
+		noun = "entities"
+	default:
+		noun += "s"
+	}
+	return fmt.Sprint(count, " ", noun)
 }

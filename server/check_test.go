@@ -121,7 +121,8 @@ func openRuns(t *testing.T, s *runningServer) {
 	livetest.Eventually(t, "the run has the signal and waits for the activity", func() bool {
 		_, plain := s.ask("GET", "/v1/workflows/order/plain/history", "")
 		_, slow := s.ask("GET", "/v1/workflows/order/slow/history", "")
-		return strings.Contains(plain, `"word"`) && strings.Contains(slow, `"inspect"`)
+		_, stock := s.ask("GET", "/v1/waiting?kind=stock", "")
+		return strings.Contains(stock, `"inspect"`) && strings.Contains(plain, `"word"`) && strings.Contains(slow, `"inspect"`)
 	})
 }
 
@@ -131,14 +132,14 @@ func TestCheckReportsTheRunsThatWouldBreak(t *testing.T) {
 	s := startServer(t, Config{DataDir: dir, App: newShop(true).first(), ShutdownTimeout: 200 * time.Millisecond}).waitReady()
 	openRuns(t, s)
 	fits, breaks, mute := newShop(true).first(), newShop(true).second(), newShop(false).first()
-	test := func(entities int, arguments ...string) {
+	test := func(arguments ...string) {
 		t.Helper()
 		if found := checked(t, fits, 0, arguments...); len(found) > 0 {
 			t.Errorf("%v: the same code: got %+v", arguments, found)
 		}
 		found := checked(t, breaks, 1, arguments...)
-		if len(found) != 3+entities {
-			t.Fatalf("%v: found %+v, want %d problems", arguments, found, 3+entities)
+		if len(found) != 5 {
+			t.Fatalf("%v: found %+v, want 5 problems", arguments, found)
 		}
 		i := slices.IndexFunc(found, func(f finding) bool { return f.ID == "plain" })
 		if f := found[max(i, 0)]; f.Workflow != "order" || f.Step != 1 || f.Recorded != "activity charge with another input" ||
@@ -146,7 +147,7 @@ func TestCheckReportsTheRunsThatWouldBreak(t *testing.T) {
 			t.Errorf("%v: found %+v", arguments, f)
 		}
 		text := fmt.Sprint(found)
-		for _, part := range []string{"the run waits for activity inspect, which the program does not serve", "the program does not serve this kind"} {
+		for _, part := range []string{"activity inspect has no code", "workflow gone has no code", "kind stock has no code"} {
 			if !strings.Contains(text, part) {
 				t.Errorf("%v: no finding has %q: %s", arguments, part, text)
 			}
@@ -155,7 +156,7 @@ func TestCheckReportsTheRunsThatWouldBreak(t *testing.T) {
 			t.Errorf("%v: without the signal: found %+v", arguments, found)
 		}
 	}
-	test(0, "--server", s.Addr())
+	test("--server", s.Addr())
 	var stdout, stderr bytes.Buffer
 	if code := run(t.Context(), fits, []string{"shop", "workflow", "check", "--data", dir}, &stdout, &stderr); code != 1 || !strings.Contains(stderr.String(), "the data directory is in use") {
 		t.Errorf("a directory in use: exit code %d, %s", code, &stderr)
@@ -163,9 +164,9 @@ func TestCheckReportsTheRunsThatWouldBreak(t *testing.T) {
 	if err := s.end(); err != nil {
 		t.Logf("Run: %v", err) // never is still running
 	}
-	test(1, "--data", dir)
+	test("--data", dir)
 	if code := run(t.Context(), breaks, []string{"shop", "workflow", "check", "--data", dir}, &stdout, &stderr); code != 1 ||
-		!strings.Contains(stdout.String(), "4 runs checked, 4 problems\n") {
+		!strings.Contains(stdout.String(), "4 runs checked, 5 problems\n") {
 		t.Errorf("exit code %d: %s", code, &stdout)
 	}
 }

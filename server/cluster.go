@@ -107,7 +107,7 @@ func (b *clusterBackend) join(ctx context.Context) (host.Cluster, net.Listener, 
 	cluster, err := postgres.Open(ctx, postgres.Config{
 		URL: s.config.Cluster, Partitions: b.partitions, Groups: b.groups,
 		Address: address, NodeURL: s.nodeURL(address), Version: s.program.Describe().CodeVersion, Logger: s.config.Logger,
-		App: s.program.Describe().App, Kinds: s.program.Describe().Kinds, Lineage: b.lineage, KeyCheck: s.keyCheck(),
+		App: s.program.Describe().App, RenamedFrom: s.config.RenamedFrom, Kinds: s.program.Describe().Kinds, Lineage: b.lineage, KeyCheck: s.keyCheck(),
 		Reader: int(s.program.Describe().Reader), Waits: b.waits,
 	})
 	if err != nil {

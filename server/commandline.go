@@ -200,6 +200,7 @@ func (l *CommandLine) Register(set *flag.FlagSet) {
 	set.StringVar(&c.EncryptionKeys, "encryption-keys", "", keyring.FlagHelp)
 	set.IntVar(&c.Partitions, "partitions", 0, fmt.Sprintf("`number` of partitions, fixed when the data directory is created (default %d)", PartitionsDefault))
 	set.TextVar(&c.AcceptLoss, "accept-loss", host.Loss{}, "start without these lost `frames` at the end of the log, such as 35-60; the error of a refused start names them")
+	set.StringVar(&c.RenamedFrom, "renamed-from", "", renamedHelp)
 	set.DurationVar(&c.Retention, "retention", RetentionDefault, "`time` for which idempotency keys and results of sent requests are kept")
 	set.DurationVar(&c.CompactAfter, "compact-after", 0, "`time` within which a compaction begins to remove erased data from all files (default 1h)")
 	set.DurationVar(&c.SignalRetention, "signal-retention", 0, fmt.Sprintf("`time` for which a signal waits for the start of its run; then it becomes a dead letter (default %v)", engine.Limits{}.WithDefaults().SignalRetention))

@@ -61,6 +61,9 @@ type Config struct {
 	// A start without it returns a *host.LossError with the frames. The field may stay
 	// set, because other losses are still refused.
 	AcceptLoss host.Loss
+	// RenamedFrom allows a start on the data of the application with this name. Without it, data
+	// of another application is ErrIncompatible. The field may stay set.
+	RenamedFrom string
 	// EncryptionKeys is the file of the command "holdfast key". It encrypts all data, and replaces
 	// the keys of a holdfast.EncryptingCodec in App.
 	EncryptionKeys string

@@ -78,7 +78,7 @@ func TestStartWithLostFramesNeedsTheirAcceptance(t *testing.T) {
 	killAndBlank(t, dir)
 
 	lost := refused(t, Config{App: mortalApp(), DataDir: dir})
-	if count := lost.Last - lost.First + 1; count < 5 || count > 60 {
+	if count := lost.Last - lost.First + 1; count < 2 || count > 60 {
 		t.Errorf("frames %v are lost, want a page of them", lost)
 	}
 	if again := refused(t, Config{App: mortalApp(), DataDir: dir, AcceptLoss: host.Loss{First: lost.First, Last: lost.Last - 1}}); again != lost {

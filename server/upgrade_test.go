@@ -155,7 +155,7 @@ func TestCodeThatEndsBeforeItsJournalIsParkedAndEndsWhenAccepted(t *testing.T) {
 	s := startServer(t, Config{DataDir: dir, App: app}).waitReady()
 	s.expect("POST", "/v1/workflows/send/early/signals/approve", "true", 202, "")
 	livetest.Eventually(t, "both runs are parked", func() bool { return s.checkedOverview().Unfit == 2 })
-	s.shows("/v1/workflows/send/early", "step 2 was recorded as that it goes on", "holdfast workflow accept")
+	s.shows("/v1/workflows/send/early", "the run waited before step 2, but the code now ends", "holdfast workflow accept")
 	c := s.Client().With(t.Context())
 	if err := send.Accept(c, "other"); !errors.Is(err, holdfast.ErrConflict) {
 		t.Errorf("the acceptance of a panic: got %v, want a conflict", err)

@@ -135,13 +135,15 @@ func (c *Cluster) forgetUnused(ctx context.Context, tx pgx.Tx) error {
 // checkApp refuses a second application.
 func (c *Cluster) checkApp(ctx context.Context, tx pgx.Tx) error {
 	var other string
-	switch err := tx.QueryRow(ctx, `SELECT app FROM program WHERE app <> $1 AND '' NOT IN (app, $1) LIMIT 1`, c.config.App).Scan(&other); {
+	switch err := tx.QueryRow(ctx, `SELECT app FROM program WHERE app <> $1 AND '' NOT IN (app, $1)
+		AND NOT EXISTS (SELECT FROM program WHERE app IN ($1, $2) AND app <> '') LIMIT 1`, c.config.App, c.config.RenamedFrom).Scan(&other); {
 	case errors.Is(err, pgx.ErrNoRows):
 		return nil
 	case err != nil:
 		return fmt.Errorf("read the programs: %w", err)
 	}
-	return fmt.Errorf("%w: the cluster belongs to application %q, not %q: use another database, or add ?schema=NAME to the address",
+	return fmt.Errorf("%w: the cluster belongs to application %q, not %q: use another database, or add ?schema=NAME to the address; "+
+		"after a rename, start with --renamed-from %[2]s",
 		host.ErrIncompatible, other, c.config.App)
 }
 

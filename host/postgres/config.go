@@ -24,6 +24,8 @@ type Config struct {
 	NodeURL string // of this node, for clients
 	Version string // of its code
 
+	RenamedFrom string // another App whose cluster this node may join
+
 	App     string     // all nodes must have the same, unless it is empty
 	Kinds   []msg.Kind // must keep the form and the affinity with which the cluster knows them
 	Lineage Lineage    // of the last node of this process

@@ -13,14 +13,14 @@ import (
 // workflowCheck returns the command "workflow check". It runs the command of the same
 // name in the application's program, because only that program can execute the journals.
 func (c *commands) workflowCheck() *cobra.Command {
-	var app, dir string
+	var app, dir, renamedFrom string
 	cmd := &cobra.Command{
 		Use:   "check --app PROGRAM",
-		Short: "Report the runs that a new version of a program would break",
-		Long: "Report the runs that a new version of a program would break. The command executes\n" +
-			"the journals of all running workflows again and compares the steps. It reads the\n" +
-			"journals from a server, or from a data directory that no server uses. The exit\n" +
-			"code is 0 if nothing would break.",
+		Short: "Report the stored data that a new version of a program would break or lose",
+		Long: "Report the stored data that a new version of a program would break or lose. The program\n" +
+			"reads all states and waiting inputs, and executes the journals of all open runs. It gets\n" +
+			"them from a server, or from a data directory that no server uses. The exit code is 0 if\n" +
+			"it finds no problem. With --json it lists each affected id.",
 		Example: "  holdfast workflow check --app ./shop-new --server 127.0.0.1:7070\n" +
 			"  holdfast workflow check --app ./shop-new --data copy-of-holdfast-data",
 		Args: positional(0),
@@ -31,6 +31,9 @@ func (c *commands) workflowCheck() *cobra.Command {
 			arguments := []string{"workflow", "check", "--server", c.server}
 			if dir != "" {
 				arguments = []string{"workflow", "check", "--data", dir}
+			}
+			if renamedFrom != "" {
+				arguments = append(arguments, "--renamed-from", renamedFrom)
 			}
 			if c.json {
 				arguments = append(arguments, "--json")
@@ -45,6 +48,7 @@ func (c *commands) workflowCheck() *cobra.Command {
 	}
 	cmd.Flags().StringVar(&app, "app", "", "the new `program` of the application")
 	cmd.Flags().StringVar(&dir, "data", "", "read this data `directory` instead of asking a server")
+	cmd.Flags().StringVar(&renamedFrom, "renamed-from", "", "earlier `name` of the application")
 	return cmd
 }
 

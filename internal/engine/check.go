@@ -15,6 +15,28 @@ type checks struct {
 	from  msg.Ref // the next instance to look at
 	done  bool
 	unfit int // parked runs with Parked.Unfit
+
+	fields *msg.FieldLog // of the log group; may be nil
+}
+
+// SetFieldLog gives the partition the field log of its log group, before it starts.
+func (p *Partition) SetFieldLog(l *msg.FieldLog) { p.checks.fields = l }
+
+// dateInput notes when the input of a run was accepted. Until a type has changed, all times are alike.
+func (c *checks) dateInput(w *msg.Workflow, accepted msg.Time) {
+	if c.fields.HasChanges() {
+		w.InputAt = accepted
+	}
+}
+
+// acceptedAt returns msg.Workflow.InputAt for a start.
+func (in *input) acceptedAt() msg.Time {
+	if in.inbox > 0 && in.target.owned != nil {
+		if a := in.target.owned.inbox.Get(in.inbox); a != nil {
+			return in.message.InputTime(a.since)
+		}
+	}
+	return in.message.InputTime(0)
 }
 
 // checkBatch bounds the instances that one OperationCheck looks at.
@@ -80,7 +102,7 @@ func (i *instance) isUnfit() bool {
 func (q request) beginCheck(i *instance, handler string) {
 	p := q.p
 	t := &msg.Turn{Mode: msg.ModeQuery, Message: &msg.Message{Kind: msg.MessageCall, Target: i.ref, Handler: handler, Headers: q.Headers},
-		State: i.snapshot(), Now: p.now, Attempt: 1, Workflow: i.workflow(), Waiter: q.waiter, Seen: i.index}
+		State: i.snapshot(), Now: p.now, Attempt: 1, Workflow: i.workflow(), FieldLog: p.checks.fields, Waiter: q.waiter, Seen: i.index}
 	if deaths := p.attempts.Of(t.Fingerprint(), p.now); deaths >= checkDeathsMax {
 		q.reply(0, msg.Reply{Found: true, Err: msg.Errorf(msg.CodeQuarantined, "the check of %s ended the process %d times", i.ref, deaths)})
 		return
@@ -113,7 +135,7 @@ func (p *Partition) endCheck(t *msg.Turn, o *msg.Outcome) {
 			p.parkRun(i, o.Fault, true)
 		}
 		if reply.Parked = []msg.Parked{*i.live.parked}; accepts {
-			reply.Err = msg.Errorf(msg.CodeConflict, "only other values and a left-out wait can be accepted: %s", o.Fault)
+			reply.Err = msg.Errorf(msg.CodeConflict, "only changed values of steps and a removed wait can be accepted: %s", o.Fault)
 		}
 	}
 	p.out.reply(t.Waiter, p.index, reply)
@@ -125,8 +147,11 @@ func (i *instance) isAsIn(t *msg.Turn) bool {
 	if i == nil || i.workflow() == nil || i.live != nil && i.live.running != nil && i.live.running.group != nil {
 		return false
 	}
-	w := i.workflow()
-	return !w.Status.Ended() && w.Run == t.Workflow.Run && len(w.Begin) == len(t.Workflow.Begin) && i.entries() == t.State.Fields.Len(msg.JournalField)
+	w, entries := i.workflow(), 0
+	if t.State.Fields != nil { // a run that is parked before its first step has none
+		entries = t.State.Fields.Len(msg.JournalField)
+	}
+	return !w.Status.Ended() && w.Run == t.Workflow.Run && len(w.Begin) == len(t.Workflow.Begin) && i.entries() == entries
 }
 
 // acceptDifferences makes an acceptance the next delivery of a run, and resumes the run if it is parked.

@@ -184,17 +184,6 @@ func (p *Partition) Look(ref msg.Ref) (reply msg.Reply) {
 	return reply
 }
 
-// Unended yields a turn for each workflow that has not ended, and for each entity whose
-// initialiser has not. The turn is a query without a handler: a program runs it to check
-// that it fits the journal. The partition must not be running.
-func (p *Partition) Unended(yield func(*msg.Turn) bool) {
-	p.allInstances(func(i *instance) bool {
-		w := i.workflow()
-		return w == nil || w.Status.Ended() || w.HandedOver() ||
-			yield(&msg.Turn{Mode: msg.ModeQuery, Message: &msg.Message{Target: i.ref}, State: i.snapshot(), Now: p.now, Workflow: w})
-	})
-}
-
 // Held describes the parts of an instance that need code.
 type Held struct {
 	Ref        msg.Ref

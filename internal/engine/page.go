@@ -56,6 +56,8 @@ func (q request) listedPage() *rows.Page {
 	case q.Operation == msg.OperationRebuild && p.indexes.NextBuild() != nil:
 		from, sources := p.indexes.SliceOf(p.indexes.NextBuild())
 		return p.cache.newPage(from, sources, nil)
+	case q.Operation == msg.OperationInventory:
+		return q.inventoryPage()
 	case q.Operation == msg.OperationCheck && !p.checks.done:
 		return p.cache.newPage(p.checks.from, checkRows, p.bound.isEntityKind)
 	case q.Operation == msg.OperationWaiting, q.Operation == msg.OperationSurvey && q.Survey.Subject != msg.SubjectParked && q.Survey.Subject != msg.SubjectDeadLetters:

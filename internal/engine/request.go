@@ -61,6 +61,7 @@ var operations = [...]func(request){
 	msg.OperationEnd:         request.endItem,
 	msg.OperationCompact:     request.refuseCompaction,
 	msg.OperationErase:       request.erase,
+	msg.OperationInventory:   request.listInventory,
 }
 
 // stepRequest calls the method of the requested operation.

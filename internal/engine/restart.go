@@ -62,6 +62,9 @@ func (q request) restart() {
 		Queued: i.kind.isQueued(), Permits: known.Permits,
 	}
 	record.Workflow.SetLineage(lineage)
+	if len(q.Payload.Body) == 0 {
+		p.checks.dateInput(record.Workflow, known.InputTime())
+	}
 	dropped := q.dropSignals(record, i)
 	q.rememberReply(record, id, body)
 	p.commit(record)

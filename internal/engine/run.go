@@ -200,6 +200,7 @@ func (p *Partition) runHandler(in *input) {
 		turn.Input = p.fingerprint(in)
 	}
 	if turn.Mode == msg.ModeQuery {
+		turn.FieldLog = p.checks.fields
 		turn.Workflow, turn.Previous = in.target.owned.workflow, in.target.owned.previous
 	}
 	p.out.run(turn)

@@ -286,7 +286,7 @@ func (g *group) requestRun() {
 	*turn = msg.Turn{
 		Run: g.run.id, Mode: msg.ModeWorkflow, Message: g.shownMessage(), State: i.snapshot(), Now: p.now,
 		Attempt: attempts + i.live.faults + 1, Input: g.fingerprint,
-		Workflow: w, Deliveries: g.deliveries, Previous: i.owned.previous, Senders: g.senders(),
+		Workflow: w, FieldLog: p.checks.fields, Deliveries: g.deliveries, Previous: i.owned.previous, Senders: g.senders(),
 		BytesMax: p.config.Limits.RecordBytesMax, ResultBytesMax: p.resultBytesMax(i),
 	}
 	p.out.run(turn)

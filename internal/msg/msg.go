@@ -184,6 +184,7 @@ const (
 	OperationEnd                          // end the item of Target whose ItemID is in Holder.Run and Steps
 	OperationCompact                      // compact the log group of the partition in Survey; its node answers, with an answer.Compaction
 	OperationErase                        // do the ErasureStep in Payload at Target; the reply has an ErasureReply
+	OperationInventory                    // return a page of the stored values of the partition in Survey; see package inventory
 	OperationCount                        // number of operations
 )
 
@@ -638,6 +639,7 @@ type Turn struct {
 
 	// ModeWorkflow and ModeQuery. The journal is in State.
 	Workflow       *Workflow
+	FieldLog       *FieldLog  // of the log group; may be nil
 	Deliveries     []Delivery // new inputs of the workflow; ModeWorkflow
 	Previous       uint64     // Run of the turn that made the last entry of the journal; 0 means unknown
 	BytesMax       int        // of a value; a turn ends once it has written BatchBytes of it; ModeWorkflow; 0 means no limit

@@ -75,6 +75,7 @@ var operations = [OperationCount]struct {
 	OperationEnd:         {"end", ScopeInstance, 0},
 	OperationCompact:     {"compact", ScopeSurvey, 0},
 	OperationErase:       {"erase", ScopeInstance, 0}, // each step may be repeated
+	OperationInventory:   {"inventory", ScopeSurvey, 0},
 	OperationRebuild:     {"rebuild", ScopeNone, 0},
 }
 

@@ -212,6 +212,7 @@ var shown = map[protoreflect.FullName]bool{
 	"holdfast.log.v1.Record.dated":         true,
 	"holdfast.log.v1.Record.erases":        true,
 	"holdfast.log.v1.Workflow.gave_way":    true,
+	"holdfast.log.v1.Workflow.input_at":    true, // without it, the start of the run counts
 	"holdfast.log.v1.Step.input":           true,
 	"holdfast.log.v1.Step.input_bytes":     true,
 	"holdfast.log.v1.Step.value_hash":      true,

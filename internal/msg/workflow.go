@@ -93,6 +93,7 @@ type Workflow struct {
 	Promises    []StepNumber // open ones; only in answers and in records of older versions
 	CodeVersion string       // of the program at the start of the run
 	StartedAt   Time
+	InputAt     Time // at which the input was accepted, or AnyTime; 0 if StartedAt will do. See InputTime
 	EndedAt     Time
 	Output      Payload
 	Err         *Error

@@ -73,12 +73,22 @@ func (w *Workflow) decodeField(d *Decoder) {
 		w.Permits = d.Text()
 	case 29:
 		w.Sent = d.Bool()
+	default:
+		w.decodeOptional(d)
+	}
+}
+
+// decodeOptional decodes the fields that an earlier release may skip.
+func (w *Workflow) decodeOptional(d *Decoder) {
+	switch d.Field() {
 	case 1010:
 		w.Progress = new(d.Payload())
 	case 1011:
 		w.Attributes = append(w.Attributes, d.Header())
 	case 1012:
 		w.GaveWay = d.Bool()
+	case 1013:
+		w.InputAt = d.Time()
 	default:
 		d.Unknown()
 	}

@@ -48,7 +48,8 @@ func AppendWorkflow(b []byte, w *Workflow) []byte {
 	for i := range w.Attributes {
 		b = AppendHeaderField(b, 1011, &w.Attributes[i])
 	}
-	return AppendBoolField(b, 1012, w.GaveWay)
+	b = AppendBoolField(b, 1012, w.GaveWay)
+	return AppendTimeField(b, 1013, w.InputAt)
 }
 
 // AppendWorkflowField appends the state of a workflow as a sub-message.

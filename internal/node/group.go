@@ -193,7 +193,7 @@ func (g *group) open(ctx context.Context, yield func(context.Context) error) (er
 	if err != nil {
 		return err
 	}
-	kinds, err := recovery.CheckKinds(recovered, c.Program.Describe().Kinds)
+	kinds, err := recovery.CheckProgram(recovered, c.Program.Describe(), g.now())
 	if err != nil {
 		return err
 	}

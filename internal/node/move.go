@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/node/cluster/member"
 	"github.com/holdfast-io/holdfast/internal/node/cluster/watch"
 	"github.com/holdfast-io/holdfast/internal/node/cluster/wire"
+	"github.com/holdfast-io/holdfast/internal/store/recovery"
 )
 
 const (
@@ -67,7 +68,7 @@ func (n *ClusterNode) openGroup(a member.Action) {
 
 // notOpened notes that a log group was not opened.
 func (n *ClusterNode) notOpened(number uint16, err error) {
-	if errors.Is(err, errLacksRows) {
+	if errors.Is(err, errLacksRows) || errors.Is(err, recovery.ErrOtherApp) {
 		select {
 		case n.failed <- err:
 		default: // another log group was first

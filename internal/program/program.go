@@ -110,6 +110,12 @@ type Description struct {
 	// define. It runs no user code. Nil: states have no types.
 	Unknown func(of msg.Ref, s *msg.Snapshot, yield func(what Unknown, name string))
 
+	// Fields returns the fields of the program's types for the field log, sorted by slot. Nil: it is no application.
+	Fields func() []msg.SlotFields
+
+	// RenamedFrom is the name of another application whose data this one may use.
+	RenamedFrom string
+
 	// Index computes rows for Indexes, and for the declared indexes of the program's kinds. Nil: there are none.
 	Index view.Func
 

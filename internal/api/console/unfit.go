@@ -8,14 +8,14 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
-// This file is about runs whose journals do not fit the code. Their reason is a workflow.Mismatch.
+// This file is about runs whose journals do not fit the code. Their reason is a workflow.Mismatch, or a lost field of their input.
 
 // isAcceptable reports whether a run is parked for a difference that an operator can accept.
 func isAcceptable(p *answer.Parked) bool {
-	return p != nil && p.Unfit && !strings.HasSuffix(p.Reason, "with Patch")
+	return p != nil && p.Unfit && strings.HasSuffix(p.Reason, "holdfast workflow accept")
 }
 
-var differingStep = regexp.MustCompile(`does not match its journal: step (\d+) `)
+var differingStep = regexp.MustCompile(`does not match its journal: (?:the run waited before )?step (\d+)`)
 
 // unfitStep returns the first step that does not fit the code, or 0.
 func unfitStep(p *answer.Parked) (number uint64) {

@@ -213,6 +213,9 @@ func (h *Handler) serveOperator(w http.ResponseWriter, r *http.Request, path str
 	if path == "/v1/compact" {
 		return RouteOperator, h.serveCompact(w, r)
 	}
+	if path == "/v1/inventory" {
+		return RouteSurvey, h.serveInventory(w, r)
+	}
 	if path == "/v1/replicas" {
 		return RouteOperator, h.serveReplicas(w, r)
 	}

@@ -175,9 +175,6 @@ func (c *Census) State(of msg.Ref, s *msg.Snapshot) {
 	})
 }
 
-// Kind checks the kind of an entity.
-func (c *Census) Kind(of msg.Ref) { c.served(&engine.Held{Ref: of, Exists: true}) }
-
 func (c *Census) add(what program.Unknown, kind, name string, of msg.Ref) {
 	at := place{what, kind, name}
 	if c.found[at] == nil {

@@ -98,7 +98,7 @@ func (i *Ingress) findKind(r *msg.Request) (*served, *msg.Error) {
 	}
 	switch workflow := isForWorkflow(r); {
 	case kind == nil && r.Operation == msg.OperationErase:
-		return nil, msg.NotFound("unknown kind or workflow %q; kinds: %s; workflows: %s", name, i.names(false), i.names(true))
+		return nil, msg.NotFound("unknown kind or workflow %q; kinds: %s; workflows: %s", name, i.names(false, name), i.names(true, name))
 	case kind == nil && workflow:
 		return nil, msg.NotFound("unknown workflow %q; workflows: %s", name, i.names(true, name))
 	case kind == nil:

@@ -78,7 +78,7 @@ func NewKind(c Contract, name, at string, t reflect.Type, fieldOf FieldOf) *Kind
 		k.members = members.Of(t, fieldOf.Element)
 	}
 	for _, path := range c.Drops {
-		if err := k.members.Drop(path); err != nil {
+		if err := k.members.Drop(path); err != nil && members.Open(t, fieldOf.Element).Drop(path) != nil {
 			k.plan.Problems = append(k.plan.Problems, fmt.Sprintf("%v: Drops(%q): %v", t, path, err))
 		}
 	}

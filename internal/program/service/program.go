@@ -27,6 +27,8 @@ type Program struct {
 	errors         Errors
 	runtime        *workflow.Runtime
 	schedules      map[string]*schedule.Declared // by key; nil: no workflow is served
+	slots          map[msg.Slot]*slot
+	checker        *Checker // nil in a server
 
 	queues                            queue.Program
 	queuedActivities, queuedWorkflows map[string]*InQueue // by name
@@ -48,7 +50,7 @@ func (a *App) Program() *Program {
 	p := &Program{kinds: map[string]*servedKind{}, activities: map[string]*ActivityBinding{}, inputs: map[[2]string]*shape.Input{},
 		activityInputs: map[string]*shape.Input{}, exact: a.Exact, interceptors: a.interceptors, errors: a.Errors}
 	p.runtime = workflow.New(workflow.Config{Logger: program.Logger, InputType: p.inputType, Claim: p.claimOfActivity})
-	p.description = program.Description{App: a.Name, CodeVersion: a.codeVersion(), Keys: a.keys(), Refuse: p.refuse, Unknown: p.unknown}
+	p.description = program.Description{App: a.Name, CodeVersion: a.codeVersion(), Keys: a.keys(), Refuse: p.refuse, Unknown: p.unknown, Fields: p.slotFields}
 	p.addQueues(a)
 	for _, e := range a.expected {
 		p.description.Expected = append(p.description.Expected, e.Codes...)
@@ -66,6 +68,7 @@ func (a *App) Program() *Program {
 		}
 	}
 	p.addIndexes(a)
+	p.addSlots(a)
 	for _, b := range a.events {
 		p.inputs[[2]string{"", b.Event.Name}] = shape.NewInput("event "+b.Event.Name, &b.Event.Shape)
 	}

@@ -46,25 +46,10 @@ func (c *stateCodec) migrateEntry(version int, field string, entry []byte) ([]by
 func (c *stateCodec) load(t *Turn, state any) error {
 	o, stored := c.options, &t.turn.State
 	var err error
-	switch {
-	case !stored.Exists || len(stored.Root.Body) == 0:
-		if o.Initial != nil {
-			o.Initial(t.turn.Message.Target.Key, state)
-		}
-	case int(stored.StateVersion) > o.Version:
-		err = errors.New("newer code has written it: deploy that code, or set EntityOptions.Migrate")
-	case int(stored.StateVersion) == o.Version, o.Migrate == nil && o.MigrateEntry != nil:
-		t.partial, err = c.decode(stored.Root.Body, state)
-	case o.Migrate == nil:
-		err = errors.New("older code has written it: set EntityOptions.Migrate")
-	default:
-		root := stored.Root.Body
-		if c.Codec == nil && o.MigrateEntry == nil {
-			root = entries.Whole(root, stored.Fields)
-		}
-		if err = o.Migrate(int(stored.StateVersion), root, state); err != nil {
-			err = fmt.Errorf("migrate: %w", err)
-		}
+	if stored.Exists && len(stored.Root.Body) > 0 {
+		t.partial, err = c.read(stored, state)
+	} else if o.Initial != nil {
+		o.Initial(t.turn.Message.Target.Key, state)
 	}
 	if err != nil {
 		return errors.New(t.stateFault(err))
@@ -79,6 +64,25 @@ func (c *stateCodec) load(t *Turn, state any) error {
 		return errors.New(t.stateFault(fmt.Errorf("activate: %w", err)))
 	}
 	return nil
+}
+
+// read decodes or migrates a stored root. See decode for partial.
+func (c *stateCodec) read(stored *msg.Snapshot, state any) (partial bool, err error) {
+	o, root := c.options, stored.Root.Body
+	switch {
+	case int(stored.StateVersion) > o.Version:
+		return false, errors.New("newer code has written it: deploy that code, or set EntityOptions.Migrate")
+	case int(stored.StateVersion) == o.Version, o.Migrate == nil && o.MigrateEntry != nil:
+		return c.decode(root, state)
+	case o.Migrate == nil:
+		return false, errors.New("older code has written it: set EntityOptions.Migrate")
+	case c.Codec == nil && o.MigrateEntry == nil:
+		root = entries.Whole(root, stored.Fields)
+	}
+	if err := o.Migrate(int(stored.StateVersion), root, state); err != nil {
+		return false, fmt.Errorf("migrate: %w", err)
+	}
+	return false, nil
 }
 
 // store puts the state after the turn into the outcome. Members of the stored state

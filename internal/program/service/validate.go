@@ -222,9 +222,6 @@ func (v *validation) checkBindings(k *boundKind) {
 
 func (v *validation) checkHandler(d *Handler) {
 	v.checkShapes(d.At, d.word()+" "+d.String(), &d.Input, &d.Output)
-	if len(d.Drops) > 0 {
-		v.mistake(d.At, "%s %v: Drops is an option of entities and machines", d.word(), d)
-	}
 	if d.Creates && d.Kind.Form == msg.FormWorkflow {
 		v.mistake(d.At, "%s %v: Creates is an option of an entity's updates", d.word(), d)
 	}

@@ -75,8 +75,8 @@ func (r *Run) End(output *shape.Shape, out any, err error) (p msg.Payload, failu
 
 // workflow returns the definition of a workflow.
 func (p *Program) workflow(k *servedKind) *workflow.Definition {
-	w := k.workflow()
-	return &workflow.Definition{Name: k.declaration.Name, PanicFails: w.PanicFails,
+	w, name := k.workflow(), k.declaration.Name
+	return &workflow.Definition{Name: name, PanicFails: w.PanicFails, CheckInput: p.inputCheck(name), Drops: p.stepDrops(k.declaration),
 		Run: func(x *workflow.Context, input msg.Payload) (msg.Payload, *msg.Error) {
 			return w.Run(&Run{x, p}, input)
 		}}
@@ -87,6 +87,9 @@ func (p *Program) workflowTurn(ctx context.Context, k *servedKind, t *msg.Turn) 
 		return &msg.Outcome{Run: t.Run, Err: msg.Invalid("%s is a workflow; start it, signal it or query it", k.declaration.Name)}
 	}
 	if t.Mode == msg.ModeWorkflow && t.Workflow.Queued {
+		if err := k.definition.CheckInput(t, t.Deliveries[0].Payload, ""); err != nil { // before it takes a permit
+			return &msg.Outcome{Run: t.Run, Fault: err.Error(), Park: true, Unfit: true}
+		}
 		return p.claimTurn(ctx, t)
 	}
 	return p.runtime.Turn(ctx, k.definition, t)

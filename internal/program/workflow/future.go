@@ -29,6 +29,9 @@ func (f *Future) Outcome() (msg.Payload, *msg.Error) { return f.payload, f.err }
 // Origin returns the sender of a signal, or the client that has completed a promise. It may be nil.
 func (f *Future) Origin() *msg.Origin { return f.by }
 
+// IsLocal reports whether the run itself has made the result. The future may be nil.
+func (f *Future) IsLocal() bool { return f == nil || !f.external() }
+
 // Completed returns a future that has its outcome.
 func Completed(payload msg.Payload, err *msg.Error) *Future {
 	return &Future{done: true, payload: payload, err: err}

@@ -120,7 +120,9 @@ func (c *comparison) values(old, now value.Value) (differ bool) {
 	for d := range value.Differences(old, now) {
 		m := c.mismatch("another input", cmp.Or(d.Field, "the input"))
 		m.Field, m.Old, m.New = cmp.Or(d.Path, "the input"), d.Old, d.New
-		c.run.differ(m)
+		if drops := c.run.definition.Drops; d.New != noValue || drops == nil || !drops(c.to, d.Field) {
+			c.run.differ(m)
+		}
 		differ = true
 	}
 	return differ

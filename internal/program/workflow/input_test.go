@@ -112,7 +112,7 @@ func TestInputsAreComparedByValue(t *testing.T) {
 				}
 				other := same
 				other.Coupon, other.Counts = "X", map[string]int{"a": 0}
-				accept(t, e, i, passing(t, step, other, nil), `Counts["a"] was nothing and is now 0`, "it also differs in Coupon of")
+				accept(t, e, i, passing(t, step, other, nil), `Counts["a"] was missing and is now 0`, "it also differs in Coupon of")
 				other.Cents = 5
 				accept(t, e, i, passing(t, step, other, nil), "Cents was 0 and is now 5")
 				e.Signal(i, "go", "done")
@@ -181,12 +181,12 @@ func TestOtherDifferencesCanBeAccepted(t *testing.T) {
 			x.Send(msg.Outgoing{Target: msg.Ref{Kind: "entity", Key: "e"}, Handler: "do", Identity: msg.Identity{IdempotencyKey: "k"}})
 			in(x, time.Hour)
 			return "early", nil
-		}, "recorded as that it goes on", "early"},
+		}, "but the code now ends", "early"},
 		"a step before the wait": {func(x *workflow.Context, _ string) (string, *msg.Error) {
 			x.Send(msg.Outgoing{Target: msg.Ref{Kind: "entity", Key: "e"}, Handler: "do", Identity: msg.Identity{IdempotencyKey: "k"}})
 			in(x, time.Hour)
 			return get(x, activity(x, "new ")) + get(x, x.Receive("go")), nil
-		}, "recorded as nothing: there it waited", "NEW done"},
+		}, "the run waited before step", "NEW done"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			e, i := recorded(serve(t, func(x *workflow.Context, _ string) (string, *msg.Error) { return waits(x, time.Hour, "k"), nil }))
@@ -222,7 +222,7 @@ func TestTimeOfAnActivityCountsFromTheAcceptance(t *testing.T) {
 			accept(t, e, i, serve(t, func(x *workflow.Context, input string) (string, *msg.Error) {
 				start(x)
 				return wait(x, input)
-			}), "there it waited")
+			}), "without waiting")
 			if want := e.Now.Add(time.Hour); deadline != want {
 				t.Errorf("got the deadline %v, want %v", deadline.Std(), want.Std())
 			}

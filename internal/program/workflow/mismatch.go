@@ -33,28 +33,61 @@ type Mismatch struct {
 }
 
 func (m *Mismatch) Error() string {
-	at := ""
-	if m.Line != "" {
-		at = " at " + m.Line
-	}
-	text := fmt.Sprintf("workflow %v does not match its journal: step %d was recorded as %s, and the code now asks%s for %s",
-		m.Workflow, m.Step, m.Recorded, at, m.Asked)
+	text := fmt.Sprintf("workflow %v does not match its journal: %s", m.Workflow, m.steps())
 	switch {
 	case m.Old != "":
-		text += fmt.Sprintf(": %s was %s and is now %s", m.Field, m.Old, m.New)
+		text += fmt.Sprintf(": %s was %s and is now %s", m.Field, orMissing(m.Old), orMissing(m.New))
 	case m.New != "":
-		text += fmt.Sprintf(" with %s; the journal has only a hash of the recorded input", m.New)
+		text += fmt.Sprintf(", %s; the journal has only a hash of the recorded input", m.New)
 	}
 	if len(m.Others) > 0 {
 		text += "; it also differs in " + strings.Join(m.Others[:min(len(m.Others), othersMax)], "; ")
 	}
 	if more := len(m.Others) - othersMax; more > 0 {
-		text += fmt.Sprintf(", and in %d more ways", more)
+		text += fmt.Sprintf(", and in %d more", more)
 	}
 	if m.Cause == "" {
 		return text + "; deploy the earlier code, or keep the old way with Patch"
 	}
 	return text + "; deploy the earlier code, or accept the difference with: holdfast workflow accept"
+}
+
+// Recorded and Asked of a Mismatch, where the run or the code has no step.
+const (
+	aWait  = "a wait"
+	theEnd = "the end of the run"
+)
+
+// steps compares the journal with the code.
+func (m *Mismatch) steps() string {
+	at := ""
+	if m.Line != "" {
+		at = " at " + m.Line
+	}
+	switch {
+	case m.Recorded == aWait && m.Asked == theEnd:
+		return fmt.Sprintf("the run waited before step %d, but the code now ends%s without waiting", m.Step, at)
+	case m.Recorded == aWait:
+		return fmt.Sprintf("the run waited before step %d, but the code now asks%s for %s without waiting", m.Step, at, m.Asked)
+	case m.Asked == theEnd:
+		return fmt.Sprintf("step %d was recorded as %s, but the code now ends before this step", m.Step, m.Recorded)
+	case m.Asked == aWait:
+		return fmt.Sprintf("step %d was recorded as %s, but the code now waits%s before this step", m.Step, m.Recorded, at)
+	}
+	if with, same := strings.CutPrefix(m.Recorded, m.Asked+" with "); same {
+		return fmt.Sprintf("step %d was recorded as %s, and the code now asks for it%s with %s", m.Step, m.Asked, at, with)
+	}
+	return fmt.Sprintf("step %d was recorded as %s, and the code now asks%s for %s", m.Step, m.Recorded, at, m.Asked)
+}
+
+// noValue is Old or New of a field that an input does not have.
+const noValue = "nothing"
+
+func orMissing(value string) string {
+	if value == noValue {
+		return "missing"
+	}
+	return value
 }
 
 // othersMax bounds the further differences that an error names.
@@ -78,16 +111,16 @@ func (r *run) failMismatch(recorded string, w stepRequest) {
 // missing returns the error of a run that waits or has ended, although the journal has
 // another step.
 func (r *run) missing(step *msg.Step) error {
-	m := &Mismatch{Workflow: r.target, Step: r.steps + 1, Recorded: stepText(step.Kind, step.Name), Asked: "nothing: it has ended"}
+	m := &Mismatch{Workflow: r.target, Step: r.steps + 1, Recorded: stepText(step.Kind, step.Name), Asked: theEnd}
 	if !r.ended {
-		m.Asked, m.Line = "nothing: it waits", strings.Join(r.waiting(), " and ")
+		m.Asked, m.Line = aWait, strings.Join(r.waiting(), " and ")
 	}
 	return m
 }
 
 // endedEarly returns the error of a run that has ended, although its journal goes on.
 func (r *run) endedEarly() *Mismatch {
-	return &Mismatch{Workflow: r.target, Step: r.steps + 1, Recorded: "that it goes on", Asked: "its end"}
+	return &Mismatch{Workflow: r.target, Step: r.steps + 1, Recorded: aWait, Asked: theEnd}
 }
 
 // difference returns the first difference with a cause that is not accepted, or nil.

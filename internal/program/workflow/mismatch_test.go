@@ -44,7 +44,7 @@ func TestMismatchParksTheRunWithStepAndSourceLine(t *testing.T) {
 		}, []string{"workflow w/1 does not match", "step 2 was recorded as activity upper", "the code now asks at", "mismatch_test.go:43", "for activity lower"}},
 		"another input": {func(x *workflow.Context, _ string) (string, *msg.Error) {
 			return get(x, call(x, "other")), nil
-		}, []string{"step 1 was recorded as call entity/e do with another input", "rig_test.go:", "for call entity/e do"}},
+		}, []string{"step 1 was recorded as call entity/e do", "rig_test.go:", "with another input"}},
 		"another kind of step": {func(x *workflow.Context, _ string) (string, *msg.Error) {
 			return get(x, in(x, time.Minute)), nil
 		}, []string{"step 1 was recorded as call entity/e do", "rig_test.go:", "for timer 20"}},
@@ -52,22 +52,22 @@ func TestMismatchParksTheRunWithStepAndSourceLine(t *testing.T) {
 			both := call(x, "in")
 			activity(x, "more")
 			return get(x, both), nil
-		}, []string{"step 2 was recorded as nothing: there it waited", "rig_test.go:", "for activity upper"}},
+		}, []string{"the run waited before step 2", "rig_test.go:", "for activity upper"}},
 		"a wait less": {func(x *workflow.Context, _ string) (string, *msg.Error) {
 			call(x, "in")
 			return get(x, activity(x, "in")), nil
-		}, []string{"step 2 was recorded as nothing: there it waited", "rig_test.go:", "for activity upper"}},
+		}, []string{"the run waited before step 2", "rig_test.go:", "for activity upper"}},
 		"a step less": {func(x *workflow.Context, _ string) (string, *msg.Error) {
 			get(x, call(x, "in"))
 			return get(x, x.Receive("nobody")), nil
-		}, []string{"step 2 was recorded as activity upper", "rig_test.go:", "nothing: it waits"}},
+		}, []string{"step 2 was recorded as activity upper", "rig_test.go:", "the code now waits at"}},
 		"an early end": {func(x *workflow.Context, _ string) (string, *msg.Error) {
 			return get(x, call(x, "in")), nil
-		}, []string{"step 2 was recorded as activity upper", "nothing: it has ended"}},
+		}, []string{"step 2 was recorded as activity upper", "the code now ends before this step"}},
 		"an end before the last delivery": {func(x *workflow.Context, _ string) (string, *msg.Error) {
 			call(x, "in")
 			return "", nil
-		}, []string{"step 2 was recorded as that it goes on", "for its end"}},
+		}, []string{"the run waited before step 2", "the code now ends"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s, e, i := history(t, before)

@@ -31,6 +31,7 @@ type run struct {
 	target     msg.Ref
 	number     msg.Index    // of the run
 	caller     string       // that has started it
+	input      msg.Payload  // empty before its delivery
 	maker      msg.Index    // the run that made the current entry, for ids: number, or an earlier run before a restart
 	base       *slog.Logger // of the turn that has created the run
 	own        *slog.Logger // see logger; nil: not needed yet
@@ -298,7 +299,7 @@ func (r *run) deliverOne(d *msg.Delivery) {
 	case msg.DeliveryStart:
 		x := &Context{run: r}
 		input := d.Payload
-		r.caller = d.Name
+		r.caller, r.input = d.Name, input
 		r.spawn(func() { r.conclude(r.definition.Run(x, input)) })
 	case msg.DeliveryOutcome:
 		if d.Step == 0 {

@@ -1,11 +1,13 @@
 package workflow
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"log/slog"
 	"runtime/debug"
+	"slices"
 	"sync/atomic"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -50,6 +52,13 @@ type Definition struct {
 	// PanicFails makes a panic the outcome of the workflow. By default a panic parks the
 	// workflow, which continues once the code is mended.
 	PanicFails bool
+
+	// CheckInput returns an error if the type of a run's input has lost one of its fields. Missing is a field that the
+	// input of a recorded step has lost, or empty. CheckInput may be nil.
+	CheckInput func(t *msg.Turn, input msg.Payload, missing string) error
+
+	// Drops reports whether the input of a step has lost a field on purpose. It may be nil.
+	Drops func(to Receiver, field string) bool
 }
 
 // Runtime runs workflows. It is safe for concurrent use.
@@ -144,7 +153,22 @@ func (r *run) executeFor(t *msg.Turn) {
 	if r.execute(t.State.Fields, ended); r.failure != nil || !ended || t.Checks() {
 		r.failure = r.mismatch(t.Workflow.Begin)
 	}
+	if !ended && r.definition.CheckInput != nil {
+		r.failure = cmp.Or(r.checkInput(t), r.failure)
+	}
 	r.unfit = r.failure != nil
+}
+
+// checkInput checks the input in the journal, or that with which the run will begin.
+func (r *run) checkInput(t *msg.Turn) error {
+	input, missing := r.input, ""
+	if begin := t.Workflow.Begin; len(begin) > 0 && begin[0].Kind == msg.DeliveryStart {
+		input = begin[0].Payload
+	}
+	if n := slices.IndexFunc(r.differences, func(m *Mismatch) bool { return m.New == noValue }); n >= 0 && r.failure != nil {
+		missing = r.differences[n].Field
+	}
+	return r.definition.CheckInput(t, input, missing)
 }
 
 // takeRun returns the run for a turn, which then owns it, and whether it was in memory.

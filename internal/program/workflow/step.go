@@ -69,7 +69,7 @@ func (r *run) nextStep(w stepRequest) (msg.StepNumber, *msg.Step) {
 			r.noteStep(w.kind, step)
 			return r.steps, step
 		}
-		r.stopAhead(&Mismatch{Step: r.steps + 1, Recorded: "nothing: there it waited", Asked: stepText(w.kind, w.text())})
+		r.stopAhead(&Mismatch{Step: r.steps + 1, Recorded: aWait, Asked: stepText(w.kind, w.text())})
 	}
 	r.steps++
 	o := r.outcome

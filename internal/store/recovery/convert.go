@@ -78,7 +78,7 @@ func Convert(ctx context.Context, c Conversion) (err error) {
 			return err
 		}
 		if len(checkpoints) == 0 { // a program that does not fit the data must not change it
-			if _, err := CheckKinds(round, c.Description.Kinds); err != nil {
+			if _, err := CheckProgram(round, c.Description, 0); err != nil {
 				return err
 			}
 		}

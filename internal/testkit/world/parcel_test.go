@@ -109,7 +109,7 @@ func (l *ledger) parcel(w *world.World, c *world.Client, door *holdfast.ClientCo
 	for pause := 20 * time.Millisecond; s.Status != "completed"; pause = min(2*pause, 10*time.Second) {
 		c.Sleep(pause)
 		insist(func() (err error) { s, err = parcels.run.Status(door, id); return err }, nil)
-		want := [changes]string{otherValue: "Express was false and is now true", endsEarlier: "recorded as that it goes on"}[p.Change]
+		want := [changes]string{otherValue: "Express was false and is now true", endsEarlier: "but the code now ends"}[p.Change]
 		if s.Parked != "" && (want == "" || !strings.Contains(s.Parked, want)) || s.Error != nil {
 			w.Fail("parcel %s with change %d is %s: %s", id, p.Change, s.Status, fmt.Sprint(s.Parked, s.Error))
 			return

@@ -209,7 +209,9 @@ func (p *process) newGroup(found *recovered) *group {
 
 // startLoops lets the loops resume the work of the last opening, and returns their first output.
 func (g *group) startLoops(blamed map[msg.Partition][]msg.Fingerprint) (first []*partition.Output, err error) {
-	kinds, err := recovery.CheckKinds(g.engines, g.process.program.Describe().Kinds)
+	description := g.process.program.Describe()
+	description.App = "app" // a test may name the versions of its app
+	kinds, err := recovery.CheckProgram(g.engines, description, g.now())
 	if err != nil {
 		return nil, err
 	}

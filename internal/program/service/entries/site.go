@@ -107,6 +107,12 @@ func (s *Site) present(stored []byte) (entry []byte, same bool, err error) {
 	return entry, false, nil
 }
 
+// Read returns a stored entry as the present code reads it.
+func (s *Site) Read(stored []byte) (entry []byte, err error) {
+	entry, _, err = s.present(stored)
+	return entry, err
+}
+
 // Whole returns a root that includes the entries of its maps and lists.
 func Whole(root []byte, stored msg.Fields) []byte {
 	if stored == nil || len(stored.Names()) == 0 {

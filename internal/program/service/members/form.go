@@ -55,6 +55,8 @@ type maker struct {
 	stored Stored
 	made   map[reflect.Type]*Form
 	opaque map[reflect.Type]bool // by type: it contains no struct
+	open   bool                  // see Open
+	custom bool                  // with open: a type has its own methods
 }
 
 var customs = []reflect.Type{
@@ -74,7 +76,7 @@ func (m *maker) findOpaque(t reflect.Type) (opaque bool) {
 	}
 	m.opaque[t] = true // a recursive use adds nothing
 	switch {
-	case isCustom(t):
+	case m.isClosed(t):
 		return true
 	case t.Kind() == reflect.Struct:
 		opaque = false
@@ -96,7 +98,7 @@ func hasElement(t reflect.Type) bool {
 }
 
 func (m *maker) form(t reflect.Type) *Form {
-	for t.Kind() == reflect.Pointer && !isCustom(t) {
+	for t.Kind() == reflect.Pointer && !m.isClosed(t) {
 		t = t.Elem()
 	}
 	if f, ok := m.made[t]; ok {

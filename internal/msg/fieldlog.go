@@ -1,0 +1,157 @@
+package msg
+
+import (
+	"cmp"
+	"encoding/json"
+	"slices"
+	"strings"
+)
+
+// This file defines the field log, which tells a field that a program has lost from one that it never had (docs/adr/0099).
+
+// AnyTime is the time of a value that any earlier program may have written.
+const AnyTime Time = 1
+
+// Slot names the values of one declaration, such as the inputs of a handler. The texts are stored.
+type Slot string
+
+// InputSlot returns the slot of the inputs of a handler. An event has no kind, and an activity has ActivityKind.
+func InputSlot(kind, handler string) Slot { return Slot("in " + kind + "/" + handler) }
+
+// OutputSlot is InputSlot for results.
+func OutputSlot(kind, handler string) Slot { return Slot("out " + kind + "/" + handler) }
+
+// StateSlot returns the slot of the states of a kind.
+func StateSlot(kind string) Slot { return Slot("state " + kind) }
+
+// ActivityKind takes the place of the kind in the slots of an activity.
+const ActivityKind = `\activity`
+
+// SlotFields has the paths of the fields of a slot's type, sorted.
+type SlotFields struct {
+	Slot  Slot
+	Paths []string
+}
+
+// fieldChange is an entry of the field log. The first one of a slot has no time, and so covers the data of earlier releases.
+type fieldChange struct {
+	Slot    Slot     `json:"slot"`
+	Time    Time     `json:"time,omitempty"`
+	Added   []string `json:"added,omitempty"`
+	Removed []string `json:"removed,omitempty"`
+}
+
+// fieldRulePrefix begins the name of a rule whose rest is a fieldChange. Earlier releases keep such a rule, and ignore it.
+const fieldRulePrefix = `\fields `
+
+// fieldLogBytesMax bounds the log, which is a part of each checkpoint. It has room for about 10,000 changes.
+const fieldLogBytesMax = 1 << 20
+
+// IsFieldChange reports whether the rule is an entry of the field log, and names no kind.
+func (k *KindRule) IsFieldChange() bool { return strings.HasPrefix(k.Kind, fieldRulePrefix) }
+
+// FieldLog has the fields that the programs of a log group have had, over time. It never changes. Nil is an empty log.
+type FieldLog struct {
+	rules   []KindRule
+	changes map[Slot][]fieldChange // by time
+	bytes   int
+	last    Time
+}
+
+// NewFieldLog returns the log in a kind table.
+func NewFieldLog(rules []KindRule) *FieldLog {
+	l := &FieldLog{rules: rules, changes: map[Slot][]fieldChange{}}
+	var all []fieldChange
+	for _, rule := range rules {
+		var c fieldChange
+		if rule.IsFieldChange() && json.Unmarshal([]byte(rule.Kind[len(fieldRulePrefix):]), &c) == nil {
+			all, l.bytes = append(all, c), l.bytes+len(rule.Kind)
+		}
+	}
+	slices.SortStableFunc(all, func(a, b fieldChange) int { return cmp.Compare(a.Time, b.Time) })
+	for _, c := range all {
+		l.changes[c.Slot], l.last = append(l.changes[c.Slot], c), c.Time
+	}
+	return l
+}
+
+// Rules returns the whole kind table.
+func (l *FieldLog) Rules() []KindRule {
+	if l == nil {
+		return nil
+	}
+	return l.rules
+}
+
+// Has reports whether a program has recorded a slot.
+func (l *FieldLog) Has(s Slot) bool { return l != nil && len(l.changes[s]) > 0 }
+
+// HasChanges reports whether any slot has changed since it was first recorded.
+func (l *FieldLog) HasChanges() bool { return l != nil && l.last > 0 }
+
+// ChangedAfter reports whether a slot has changed after a time.
+func (l *FieldLog) ChangedAfter(s Slot, t Time) bool {
+	return l.HasChanges() && l.Has(s) && l.changes[s][len(l.changes[s])-1].Time > t
+}
+
+// At returns the paths that a slot had at a time, sorted. For AnyTime it returns all that it has ever had.
+func (l *FieldLog) At(s Slot, t Time) (paths []string) {
+	if l == nil {
+		return nil
+	}
+	for _, c := range l.changes[s] {
+		if t == AnyTime {
+			paths = append(paths, c.Added...)
+		} else if c.Time <= t {
+			paths = append(PathsWithout(paths, c.Removed), c.Added...)
+		}
+	}
+	slices.Sort(paths)
+	return slices.Compact(paths)
+}
+
+// Changes returns the rules that record the fields of a program from a time on. Other slots stay as they are.
+func (l *FieldLog) Changes(program []SlotFields, now Time) (rules []KindRule) {
+	bytes := l.bytes
+	for _, f := range program {
+		before := l.At(f.Slot, max(l.last, AnyTime+1))
+		c := fieldChange{Slot: f.Slot, Added: PathsWithout(f.Paths, before), Removed: PathsWithout(before, f.Paths)}
+		if len(c.Added)+len(c.Removed) == 0 {
+			continue
+		}
+		if l.Has(f.Slot) {
+			c.Time = max(now, l.last+1)
+		}
+		text, _ := json.Marshal(c) // texts and numbers have a JSON form
+		if bytes += len(fieldRulePrefix) + len(text); bytes <= fieldLogBytesMax {
+			rules = append(rules, KindRule{Kind: fieldRulePrefix + string(text)})
+		}
+	}
+	return rules
+}
+
+// PathsWithout returns the paths that a sorted list does not have.
+func PathsWithout(paths, sorted []string) (rest []string) {
+	for _, path := range paths {
+		if _, found := slices.BinarySearch(sorted, path); !found {
+			rest = append(rest, path)
+		}
+	}
+	return rest
+}
+
+// InputTime returns the time at which the field log has the type of the run's input.
+func (w *Workflow) InputTime() Time { return cmp.Or(w.InputAt, w.StartedAt) }
+
+// IsForeign reports whether a topic, a source or a frontend has sent the message. They do not check its payload.
+func (m *Message) IsForeign() bool {
+	return strings.HasPrefix(m.Sender.Kind, `\`) && m.Sender.Kind != `\schedule`
+}
+
+// InputTime is Workflow.InputTime for a message. One of the program may have waited at its sender before it arrived.
+func (m *Message) InputTime(arrived Time) Time {
+	if m.Sender.Kind == "" || m.IsForeign() {
+		return arrived
+	}
+	return AnyTime
+}

@@ -1,0 +1,253 @@
+package service
+
+import (
+	"cmp"
+	"fmt"
+	"reflect"
+	"slices"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/program/service/shape"
+	"github.com/holdfast-io/holdfast/internal/program/workflow"
+)
+
+// Flaw is a reason why a program cannot read a stored value without loss.
+type Flaw struct {
+	Field   string // may be empty
+	Problem string
+	Doubt   bool // the data does not show whether anything is lost
+
+	// In place of the above: a name without code.
+	Unknown program.Unknown
+	Name    string
+}
+
+// Checker reads stored values as its program would, and reports their flaws. One goroutine uses both.
+type Checker struct {
+	Log *msg.FieldLog // of the next values; may be nil
+
+	program  *Program
+	report   func(msg.Ref, Flaw)
+	types    map[reflect.Type]*slot // for values without a declaration
+	declared map[*shape.Shape]bool
+}
+
+// NewChecker returns the checker of a program that serves no requests.
+func NewChecker(p *Program, report func(msg.Ref, Flaw)) *Checker {
+	p.checker = &Checker{program: p, report: report, types: map[reflect.Type]*slot{}, declared: map[*shape.Shape]bool{}}
+	for _, s := range p.slots {
+		p.checker.declared[s.shape] = true
+	}
+	return p.checker
+}
+
+// Writer is the origin of a stored value.
+type Writer uint8
+
+// The writers.
+const (
+	ByCaller   Writer = iota // the value had the type of its slot, but may have had more fields
+	ByProgram                // the type had all of its fields
+	ByStranger               // it may never have had the type
+)
+
+// Value is a stored value.
+type Value struct {
+	Of      msg.Ref
+	Subject string // for people, as in "the input of a reminder"
+	Slot    msg.Slot
+	Payload msg.Payload
+	Time    msg.Time // at which it was accepted
+	Writer  Writer
+}
+
+// Value checks a value. It reports false if the program does not have its slot.
+func (c *Checker) Value(v Value) (served bool) {
+	s := c.program.slots[v.Slot]
+	if s != nil {
+		c.read(s, v)
+	}
+	return s != nil
+}
+
+func (c *Checker) read(s *slot, v Value) {
+	reading, err := s.probe().Read(v.Payload)
+	if err != nil {
+		if v.Writer != ByStranger || c.Log.Has(s.name) && !slices.Equal(c.Log.At(s.name, v.Time), s.paths()) {
+			c.report(v.Of, Flaw{Problem: fmt.Sprintf("%s cannot be read as %v: %v; keep the earlier type", v.Subject, s.shape.Value, err)})
+		}
+		return
+	}
+	switch {
+	case len(reading.Unread) == 0 && !reading.Opaque:
+	case c.Log.Has(s.name) && (v.Writer != ByProgram || reading.Opaque):
+		for _, path := range s.lost(reading, s.former(c.Log, v.Time)) {
+			c.reportField(s, v, path, false)
+		}
+	case reading.Opaque:
+		c.report(v.Of, Flaw{Doubt: true, Problem: v.Subject + " has a codec of its own, and the data does not record its earlier fields"})
+	default:
+		for _, e := range reading.Unread {
+			c.reportField(s, v, e.Path, v.Writer == ByStranger || v.Writer == ByCaller && (!e.Renamed || s.name == ""))
+		}
+	}
+}
+
+// reportField reports a field that is not read, unless its declaration or its workflow drops it.
+func (c *Checker) reportField(s *slot, v Value, path string, doubt bool) {
+	k := c.program.kinds[v.Of.Kind]
+	switch {
+	case isDropped(s.drops, path) || k != nil && k.workflow() != nil && isDropped(k.declaration.Drops, path):
+	case doubt:
+		c.report(v.Of, Flaw{Field: path, Doubt: true,
+			Problem: fmt.Sprintf("%s has the field %s, which type %v lacks; the data does not record whether earlier code has read it", v.Subject, path, s.shape.Value)})
+	default:
+		c.report(v.Of, Flaw{Field: path, Problem: v.Subject + " would lose a field: " + s.explain(path)})
+	}
+}
+
+// slotOf returns a slot for the JSON of a type that has no declaration.
+func (c *Checker) slotOf(t reflect.Type, newShape func() shape.Shape) *slot {
+	if c.types[t] == nil {
+		c.types[t] = newSlot("", new(newShape()), nil)
+	}
+	return c.types[t]
+}
+
+// NoteResult shows a result to the checker, if there is one. Only the code of a run knows the types of its
+// local steps and promises. The future of a local step may be nil.
+func (r *Run) NoteResult(f *workflow.Future, of *shape.Shape, result msg.Payload) {
+	c := r.program.checker
+	if c == nil || c.declared[of] && !f.IsLocal() {
+		return
+	}
+	v := Value{Of: r.Target(), Subject: "the result of a promise, or of a step in another app", Payload: result, Time: msg.AnyTime}
+	if f.IsLocal() {
+		v.Subject, v.Writer = "the result of a local step", ByProgram
+	}
+	for name, b := range r.program.activities {
+		if of == &b.Activity.Output {
+			c.read(r.program.slots[msg.OutputSlot(msg.ActivityKind, name)], v)
+			return
+		}
+	}
+	if of.Codec != nil {
+		c.read(newSlot("", of, nil), v)
+		return
+	}
+	c.read(c.slotOf(of.Value, func() shape.Shape { return *of }), v)
+}
+
+// State checks the state of an entity or machine whose kind the program serves. It runs Migrate and MigrateEntry.
+func (c *Checker) State(of msg.Ref, stored msg.Snapshot) {
+	k := c.program.kinds[of.Kind]
+	if k.declaration.plan == nil || len(stored.Root.Body) == 0 {
+		return
+	}
+	if err := c.readState(of, newStateCodec(k.declaration, k.options), stored); err != nil {
+		c.report(of, Flaw{Problem: fmt.Sprintf("the state (version %d) cannot be read by code of version %d: %v", stored.StateVersion, k.version(), err)})
+	}
+}
+
+// ShownState is State for a state as the HTTP interface shows it: with its maps and lists, and without its version.
+// Of a kind with versions or a codec it checks only the states of a machine.
+func (c *Checker) ShownState(of msg.Ref, body []byte) {
+	k := c.program.kinds[of.Kind]
+	shown := msg.Snapshot{Exists: true, StateVersion: uint32(k.version()), Root: msg.Payload{Body: body}}
+	if k.version() == 0 && k.declaration.Codec == nil {
+		c.State(of, shown)
+		return
+	}
+	c.program.unknown(of, &shown, func(what program.Unknown, name string) {
+		if what == program.UnknownState {
+			c.report(of, Flaw{Unknown: what, Name: name})
+		}
+	})
+}
+
+func (c *Checker) readState(of msg.Ref, codec *stateCodec, stored msg.Snapshot) (err error) {
+	defer func() {
+		if p := recover(); p != nil {
+			err = fmt.Errorf("panic: %s", panicText(p))
+		}
+	}()
+	if codec.Form == msg.FormMachine {
+		var stack []string
+		if stack, stored.Root, err = codec.openData(stored.Root.Body); err != nil {
+			return err
+		}
+		for _, name := range slices.DeleteFunc(stack, codec.hasState) {
+			c.report(of, Flaw{Unknown: program.UnknownState, Name: name})
+		}
+	}
+	if _, err := codec.read(&stored, reflect.New(codec.state).Interface()); err != nil {
+		return err
+	}
+	o := codec.options
+	migrated := int(stored.StateVersion) < o.Version && o.Migrate != nil
+	switch {
+	case migrated: // Migrate decides about the fields
+	case codec.Codec != nil:
+		stored.Root.ContentType = codec.Codec.ContentType()
+		c.Value(Value{Of: of, Subject: "the state", Slot: msg.StateSlot(of.Kind), Payload: stored.Root, Time: msg.AnyTime, Writer: ByProgram})
+	default:
+		err = c.readPart(of, codec.Kind, codec.state, stored.Root.Body, "")
+	}
+	if err != nil || stored.Fields == nil || migrated && o.MigrateEntry == nil {
+		return err
+	}
+	for _, name := range stored.Fields.Names() {
+		err = cmp.Or(err, c.readField(of, codec, stored.Fields, name))
+	}
+	return err
+}
+
+// readPart checks the root of a state, or an entry whose paths have a prefix.
+func (c *Checker) readPart(of msg.Ref, k *Kind, t reflect.Type, body []byte, prefix string) error {
+	if string(body) == "null" {
+		return nil
+	}
+	s := c.slotOf(t, func() shape.Shape { return shape.New(t, nil, false, k.fieldOf.Element) })
+	reading, err := s.probe().Read(msg.Payload{Body: body})
+	for _, e := range reading.Unread {
+		c.reportStateField(of, k, prefix+e.Path)
+	}
+	return err
+}
+
+func (c *Checker) reportStateField(of msg.Ref, k *Kind, path string) {
+	if !isDropped(k.Drops, path) {
+		c.report(of, Flaw{Unknown: program.UnknownField, Name: path})
+	}
+}
+
+// readField checks all entries of a stored map or list.
+func (c *Checker) readField(of msg.Ref, codec *stateCodec, stored msg.Fields, name string) (err error) {
+	for n, f := range codec.plan.Fields {
+		if f.Name != name {
+			continue
+		}
+		element, isList, _ := codec.fieldOf.Element(codec.state.Field(f.Index).Type)
+		read := func(place string, entry []byte) bool {
+			if entry, err = codec.sites[n].Read(entry); err == nil {
+				err = c.readPart(of, codec.Kind, element, entry, name+".")
+			}
+			if err != nil {
+				err = fmt.Errorf("entry %.64q of field %s: %w", place, name, err)
+			}
+			return err == nil
+		}
+		switch {
+		case isList != stored.IsList(name):
+			return fmt.Errorf("field %s has changed between Map and List: convert it with Migrate", name)
+		case isList:
+			stored.Items(name, func(index int, item []byte) bool { return read(fmt.Sprint(index), item) })
+		default:
+			stored.Entries(name, read)
+		}
+		return err
+	}
+	c.reportStateField(of, codec.Kind, name)
+	return nil
+}

@@ -1,0 +1,101 @@
+package shape
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program/service/form"
+	"github.com/holdfast-io/holdfast/internal/program/service/members"
+)
+
+// Probe finds the parts of stored values that a type does not read. Its methods do not panic.
+type Probe struct {
+	shape *Shape
+	form  members.OpenForm
+}
+
+// NewProbe returns the probe of a shape.
+func NewProbe(s *Shape) *Probe { return &Probe{s, members.Open(s.Value, members.Stored(s.stored))} }
+
+// Paths returns the paths of the type's fields, with those that its own methods write for the zero value.
+func (p *Probe) Paths() []string {
+	paths := p.form.Paths()
+	if p.form.Custom && p.shape.Codec == nil {
+		p.form.Unknown(p.encode(reflect.New(p.shape.Value).Interface()), func(path string, _ []string) { paths = append(paths, path) })
+	}
+	return paths
+}
+
+// Reading is the result of decoding a value.
+type Reading struct {
+	Unread []members.Extra
+	Opaque bool // the value is no JSON, and its codec writes other bytes for it, so any field may be unread
+}
+
+// Read decodes a value, and compares the result with it.
+func (p *Probe) Read(stored msg.Payload) (r Reading, err error) {
+	decoded, err := p.decode(stored)
+	coded := p.shape.Codec != nil && !IsJSON(stored.ContentType)
+	switch {
+	case err != nil && !coded:
+		return r, errors.New(form.Explain(err, stored.Body, p.shape.Value, p.shape.stored))
+	case err != nil:
+		return r, err
+	case coded && !json.Valid(stored.Body):
+		r.Opaque = byteCounts(p.encode(decoded)) != byteCounts(stored.Body)
+		return r, nil
+	}
+	r.Unread = p.form.Extras(stored.Body)
+	if len(r.Unread) > 0 && (coded || p.form.Custom) {
+		r.Unread = p.ignored(r.Unread, stored, decoded)
+	}
+	return r, nil
+}
+
+// byteCounts is the same for two encodings of a value, in any order of its fields and entries.
+func byteCounts(body []byte) (counts [256]int) {
+	for _, b := range body {
+		counts[b]++
+	}
+	return counts
+}
+
+// ignored returns the members that the type's own code does not write, and whose names make no difference to it.
+func (p *Probe) ignored(extras []members.Extra, stored msg.Payload, decoded any) []members.Extra {
+	var written []members.Extra
+	if again := p.encode(decoded); json.Valid(again) {
+		written = p.form.Extras(again)
+	}
+	return slices.DeleteFunc(extras, func(e members.Extra) bool {
+		if e.Clashes {
+			return false
+		}
+		if slices.ContainsFunc(written, func(w members.Extra) bool { return w.Path == e.Path }) {
+			return true
+		}
+		hidden := slices.Concat(stored.Body[:e.Offset], []byte("?"), stored.Body[e.Offset:])
+		other, err := p.decode(msg.Payload{ContentType: stored.ContentType, Body: hidden})
+		return err != nil || !reflect.DeepEqual(decoded, other)
+	})
+}
+
+func (p *Probe) decode(stored msg.Payload) (pointer any, err error) {
+	defer func() {
+		if cause := recover(); cause != nil {
+			err = fmt.Errorf("decoding it panics: %v", cause)
+		}
+	}()
+	pointer = reflect.New(p.shape.Value).Interface()
+	return pointer, p.shape.Decode(stored, pointer)
+}
+
+// encode returns nil if the value cannot be encoded.
+func (p *Probe) encode(pointer any) []byte {
+	defer func() { _ = recover() }()
+	payload, _ := p.shape.Encode(pointer)
+	return payload.Body
+}

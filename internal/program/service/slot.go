@@ -1,0 +1,159 @@
+package service
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program/service/members"
+	"github.com/holdfast-io/holdfast/internal/program/service/shape"
+	"github.com/holdfast-io/holdfast/internal/program/workflow"
+)
+
+// This file decides which fields of a stored value are lost: the value has them, they are not zero, the type had
+// them when the value was accepted, and the program neither reads nor drops them (docs/adr/0099).
+
+// slot is the type of a msg.Slot in this program.
+type slot struct {
+	name  msg.Slot
+	shape *shape.Shape
+	drops []string
+	probe func() *shape.Probe
+	paths func() []string // sorted
+}
+
+// schemaMark begins a path that stands for the whole type. It changes with the types of the fields.
+const schemaMark = `\`
+
+func newSlot(name msg.Slot, of *shape.Shape, drops []string) *slot {
+	s := &slot{name: name, shape: of, drops: drops, probe: sync.OnceValue(func() *shape.Probe { return shape.NewProbe(of) })}
+	s.paths = sync.OnceValue(func() []string {
+		schema := msg.FingerprintOf(of.Schema())
+		paths := append(s.probe().Paths(), fmt.Sprintf("%s%x", schemaMark, schema[:4]))
+		slices.Sort(paths)
+		return slices.Compact(paths)
+	})
+	return s
+}
+
+// addSlots adds the slots of all declarations that the program serves.
+func (p *Program) addSlots(a *App) {
+	p.slots = map[msg.Slot]*slot{}
+	add := func(name msg.Slot, of *shape.Shape, drops []string) { p.slots[name] = newSlot(name, of, drops) }
+	for kind, k := range p.kinds {
+		d := k.declaration
+		if d.Codec != nil && d.state != nil { // JSON names its fields itself
+			add(msg.StateSlot(kind), new(shape.New(d.state, d.Codec, false, d.fieldOf.Element)), d.Drops)
+		}
+		for _, h := range d.declared() {
+			for _, name := range append([]string{h.Name}, h.Aliases...) {
+				add(msg.InputSlot(kind, name), &h.Input, h.Drops)
+				add(msg.OutputSlot(kind, name), &h.Output, h.Drops)
+			}
+		}
+	}
+	for name, b := range p.activities {
+		add(msg.InputSlot(msg.ActivityKind, name), &b.Activity.Input, b.Activity.Drops)
+		add(msg.OutputSlot(msg.ActivityKind, name), &b.Activity.Output, b.Activity.Drops)
+	}
+	for _, b := range a.events {
+		add(msg.InputSlot("", b.Event.Name), &b.Event.Shape, b.Event.Drops)
+	}
+}
+
+// slotFields is program.Description.Fields.
+func (p *Program) slotFields() (list []msg.SlotFields) {
+	for _, name := range slices.Sorted(maps.Keys(p.slots)) {
+		list = append(list, msg.SlotFields{Slot: name, Paths: p.slots[name].paths()})
+	}
+	return list
+}
+
+// isDropped reports whether a path is one of drops, or below one. As in JSON, case does not count.
+func isDropped(drops []string, path string) bool {
+	return slices.ContainsFunc(drops, func(dropped string) bool { return hasPrefixFold(path+".", dropped+".") })
+}
+
+func hasPrefixFold(text, prefix string) bool {
+	return len(text) >= len(prefix) && strings.EqualFold(text[:len(prefix)], prefix)
+}
+
+// former returns the fields that the type had at a time, and neither has nor drops.
+func (s *slot) former(log *msg.FieldLog, at msg.Time) []string {
+	return slices.DeleteFunc(msg.PathsWithout(log.At(s.name, at), s.paths()), func(path string) bool {
+		return strings.HasPrefix(path, schemaMark) || isDropped(s.drops, path)
+	})
+}
+
+// lost returns the former fields that a reading has left out.
+func (s *slot) lost(r shape.Reading, former []string) (paths []string) {
+	if r.Opaque {
+		return former
+	}
+	for _, e := range r.Unread {
+		if !isDropped(s.drops, e.Path) && slices.ContainsFunc(former, func(path string) bool {
+			prefix, all := strings.CutSuffix(path, members.Wildcard)
+			return strings.EqualFold(path, e.Path) || all && hasPrefixFold(e.Path, prefix)
+		}) {
+			paths = append(paths, e.Path)
+		}
+	}
+	return paths
+}
+
+// lostShownMax bounds the fields that the reason of a parked run names.
+const lostShownMax = 10
+
+// inputCheck returns workflow.Definition.CheckInput. It reads the input only if the type has lost a field since it came.
+func (p *Program) inputCheck(kind string) func(*msg.Turn, msg.Payload, string) error {
+	name := msg.InputSlot(kind, msg.HandlerRun)
+	return func(t *msg.Turn, input msg.Payload, missing string) error {
+		var former []string
+		if accepted := t.Workflow.InputTime(); t.FieldLog.ChangedAfter(name, accepted) {
+			former = p.slots[name].former(t.FieldLog, accepted)
+		}
+		if len(former) == 0 && missing == "" {
+			return nil
+		}
+		s := p.slots[name]
+		reading, _ := s.probe().Read(input) // the run itself reports an input that it cannot decode
+		for _, e := range reading.Unread {
+			if missing != "" && strings.EqualFold(lastName(e.Path), lastName(missing)) { // the run has passed it on, so its type had it
+				former = append(former, e.Path)
+			}
+		}
+		lost := s.lost(reading, former)
+		if len(lost) == 0 {
+			return nil
+		}
+		lost = lost[:min(len(lost), lostShownMax)]
+		return fmt.Errorf("the input of workflow %v has lost a field: %s", t.Message.Target, s.explain(lost...))
+	}
+}
+
+func lastName(path string) string { return path[strings.LastIndexByte(path, '.')+1:] }
+
+// explain describes lost fields, with the remedies.
+func (s *slot) explain(paths ...string) string {
+	quoted := make([]string, len(paths))
+	for n, path := range paths {
+		quoted[n] = strconv.Quote(path)
+	}
+	return fmt.Sprintf("type %v does not read the stored %s; keep the field, or give it up with holdfast.Drops(%s)",
+		s.shape.Value, strings.Join(paths, " and "), strings.Join(quoted, ", "))
+}
+
+// stepDrops returns workflow.Definition.Drops.
+func (p *Program) stepDrops(k *Kind) func(workflow.Receiver, string) bool {
+	return func(to workflow.Receiver, field string) bool {
+		if to.Activity {
+			to.Kind = msg.ActivityKind
+		}
+		s, path := p.slots[msg.InputSlot(to.Kind, to.Name)], strings.TrimPrefix(strings.ReplaceAll(field, "[]", ""), ".")
+		return isDropped(k.Drops, path) || s != nil && isDropped(s.drops, path)
+	}
+}

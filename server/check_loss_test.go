@@ -1,0 +1,258 @@
+package server
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/holdfast-io/holdfast"
+	"github.com/holdfast-io/holdfast/internal/msg/inventory"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
+)
+
+// Goal: a check fails for each stored value that would lose a field, and for no other; a server parks runs with such an
+// input. Method: one app is deployed with two types for all of its values.
+
+type (
+	feeInCents   struct{ Cents int }
+	feeAsAmount  struct{ Amount int }
+	payer[F any] struct {
+		Last F
+		Open holdfast.Map[string, F]
+		Paid holdfast.List[F]
+	}
+)
+
+// manyFees is the number of zero values before one that is not. They fill more than a page.
+const manyFees = inventory.PageBytes / 100
+
+// feeApp keeps a value of type F in each place.
+func feeApp[F any](version int, opts ...holdfast.HandleOption) *holdfast.App {
+	var drops holdfast.HandleOption
+	if len(opts) > 0 {
+		drops = holdfast.Drops("Last.Cents", "Open.Cents", "Paid.Cents")
+	}
+	payers, line := holdfast.NewEntity[payer[F]]("payer", drops), holdfast.NewQueue("line")
+	keep, fail := holdfast.NewUpdate[F, F](payers, "keep", opts...), holdfast.NewUpdate[F, F](payers, "fail", opts...)
+	bill, queued := holdfast.NewWorkflow[F, F]("bill", opts...), holdfast.NewWorkflow[F, F]("queued", opts...)
+	paid, charge := holdfast.NewSignal[F](bill, "paid"), holdfast.NewActivity[F, F]("charge", opts...)
+	options := holdfast.EntityOptions[payer[F]]{Version: version}
+	if version > 0 {
+		options.Migrate = func(int, []byte) (p payer[F], _ error) { return p, nil }
+	}
+	return holdfast.NewApp("fees", payers.Options(options),
+		charge.Handle(func(_ context.Context, f F) (F, error) { return f, nil }),
+		fail.Handle(func(*holdfast.UpdateContext[payer[F]], F) (F, error) { panic("a dead letter") }),
+		keep.Handle(func(ctx *holdfast.UpdateContext[payer[F]], f F) (zero F, _ error) {
+			for n := range manyFees {
+				ctx.State.Open.Put(fmt.Sprint(n), zero)
+				ctx.State.Paid.Append(zero)
+				keep.Remind(ctx, fmt.Sprint(n), holdfast.After(time.Hour), zero)
+			}
+			ctx.State.Last = f
+			ctx.State.Open.Put("last", f)
+			ctx.State.Paid.Append(f)
+			keep.Remind(ctx, "last", holdfast.After(time.Hour), f)
+			charge.Send(ctx, f, holdfast.After(time.Hour))
+			paid.Send(ctx, "early", f)
+			return zero, nil
+		}),
+		line.Options(holdfast.QueueOptions{Total: holdfast.Limits{Concurrency: 1}}), queued.InQueue(line, nil),
+		queued.Handle(func(ctx *holdfast.WorkflowContext, _ F) (F, error) {
+			_, _ = holdfast.Step(ctx, "look up", func(context.Context) (f F, err error) {
+				err = json.Unmarshal([]byte(`{"Cents":1}`), &f)
+				return f, err
+			})
+			return holdfast.NewPromise[F](ctx).Await(ctx)
+		}),
+		bill.Handle(func(ctx *holdfast.WorkflowContext, f F) (F, error) {
+			_, _ = charge.Call(ctx, f)
+			return holdfast.NewPromise[F](ctx).Await(ctx)
+		}))
+}
+
+// does sends requests, each as "METHOD path body", that must succeed.
+func (r *runningServer) does(requests ...string) {
+	r.t.Helper()
+	for _, request := range requests {
+		parts := strings.SplitN(request+" ", " ", 3)
+		if status, text := r.ask(parts[0], "/v1/"+parts[1], strings.TrimSpace(parts[2])); status >= 300 {
+			r.t.Fatalf("%s: %d %s", request, status, text)
+		}
+	}
+}
+
+func (r *runningServer) answerWith(path, part string) (text string) {
+	r.t.Helper()
+	livetest.Eventually(r.t.(*testing.T), path+" has "+part, func() bool {
+		_, text = r.ask("GET", "/v1/"+path, "")
+		return strings.Contains(text, part)
+	})
+	return text
+}
+
+// wantFindings wants the findings that begin with "id: problem", and no others.
+func wantFindings(t *testing.T, found []finding, want ...string) {
+	t.Helper()
+	for _, prefix := range want {
+		before := len(found)
+		if found = slices.DeleteFunc(found, func(f finding) bool { return strings.HasPrefix(f.ID+": "+f.Problem, prefix) }); len(found) == before {
+			t.Errorf("no finding begins with %q", prefix)
+		}
+	}
+	for _, f := range found {
+		if !strings.HasPrefix(f.Problem, "a sent message") { // its outbox has a copy until it is acknowledged
+			t.Errorf("unexpected finding %s: %s", f.ID, f.Problem)
+		}
+	}
+}
+
+func TestCheckFindsALostFieldInEachPlace(t *testing.T) {
+	t.Parallel()
+	c := Config{DataDir: t.TempDir(), App: feeApp[feeInCents](0), Partitions: 2}
+	s := startServer(t, c).waitReady()
+	const fee = ` {"cents":777,"never":"known"}`
+	s.does("POST entities/payer/ann/keep"+fee, "POST entities/payer/bob/keep/send?delay=1h"+fee, "POST entities/payer/cy/fail/send"+fee,
+		"POST workflows/bill/later?delay=1h"+fee, `POST workflows/bill/zero?delay=1h {"Cents":0,"never":1}`, "POST workflows/queued/first {}",
+		"POST workflows/bill/begun"+fee, "POST workflows/bill/begun/signals/paid"+fee)
+	s.answerWith("workflows/queued/first", `"promises"`)
+	s.does("POST workflows/queued/second" + fee)
+	if err := holdfast.NewWorkflow[feeInCents, feeInCents]("bill").PutSchedule(s.Client().With(t.Context()), "daily", holdfast.Every(24*time.Hour), feeInCents{1}); err != nil {
+		t.Fatal(err)
+	}
+	s.answerWith("workflows/bill/begun", `"promises"`)
+	s.answerWith("workflows/bill/begun/history", `"paid"`)
+	s.answerWith("workflows/queued/second", `"queued":`)
+	s.answerWith("dead-letters", `"cy"`)
+	s.answerWith("waiting", `"early"`)
+	inJournalsAndStates := []string{"ann: field payer/Last.Cents", "ann: field payer/Open.Cents", "ann: field payer/Paid.Cents",
+		"begun: the input of the run", "begun: signal paid", "begun: the result of activity charge", "first: the result of a local step"}
+	test := func(arguments ...string) {
+		t.Helper()
+		wantFindings(t, checked(t, feeApp[feeInCents](0), 0, arguments...))
+		wantFindings(t, checked(t, feeApp[feeAsAmount](0, holdfast.Drops("Cents")), 0, arguments...))
+		checked(t, feeApp[struct{ Cents string }](0), 1, arguments...)
+		found := checked(t, feeApp[feeAsAmount](0), 1, arguments...)
+		if slices.ContainsFunc(found, func(f finding) bool { return f.Warning || f.Acceptable || !strings.HasSuffix(f.Field, "ents") }) {
+			t.Errorf("want only problems with Cents: %+v", found)
+		}
+		wantFindings(t, found, append(inJournalsAndStates, "ann: a reminder", "ann: a pending input for activity charge", "bob: a waiting message", "cy: dead letter",
+			"early: a waiting message for bill paid", "later: the input of the run", "second: the input of the run", "daily: the input of the schedule")...)
+	}
+	test("--server", s.Addr())
+
+	routes := http.NewServeMux()
+	routes.Handle("/", httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: s.Addr()}))
+	routes.Handle(inventory.Path, http.NotFoundHandler())
+	older := httptest.NewServer(routes)
+	defer older.Close()
+	wantFindings(t, checked(t, feeApp[feeInCents](0), 0, "--server", older.URL), ": "+olderGaps, "begun: the input of the run has the field never", "begun: signal paid has")
+	wantFindings(t, checked(t, feeApp[feeAsAmount](0), 1, "--server", older.URL), append(inJournalsAndStates, ": "+olderGaps)...)
+
+	endAll(t, s)
+	test("--data", c.DataDir)
+	s = startServer(t, c).waitReady() // the values are in rows
+	test("--server", s.Addr())
+	endAll(t, s)
+}
+
+func TestCheckFailsARollbackBelowAStoredVersion(t *testing.T) {
+	t.Parallel()
+	s := startServer(t, Config{DataDir: t.TempDir(), App: feeApp[feeInCents](2), Partitions: 1}).waitReady()
+	defer endAll(t, s)
+	s.does(`POST entities/payer/ann/keep {}`)
+	checked(t, feeApp[feeAsAmount](3), 0, "--server", s.Addr())
+	var out bytes.Buffer
+	if code := CheckWorkflows(t.Context(), feeApp[feeInCents](0), []string{"--server", s.Addr()}, &out, &out); code != 1 ||
+		!strings.HasPrefix(out.String(), "payer/ann: the state (version 2) cannot be read by code of version 0") || !strings.HasSuffix(out.String(), ", 1 problem\n") {
+		t.Errorf("got exit code %d and %s", code, &out)
+	}
+	for _, query := range []string{"partition=1", "partition=x", "after=!", "after=CGM"} {
+		s.expect("GET", inventory.Path+"?"+query, "", 400, "")
+	}
+}
+
+func TestRunWhoseInputHasLostAFieldIsParkedUntilItIsDropped(t *testing.T) {
+	t.Parallel()
+	c := Config{DataDir: t.TempDir(), App: feeApp[feeInCents](0), Partitions: 2}
+	s := startServer(t, c).waitReady()
+	const fee, lenient, lost = ` {"Cents":777}`, ` {"Amount":5,"never":1}`, "has lost a field"
+	s.does("POST workflows/bill/later?delay=1h"+fee, "POST workflows/queued/later?delay=1h"+fee, "POST workflows/bill/begun"+fee, "POST workflows/bill/lenient"+lenient)
+	s.answerWith("workflows/bill/begun", `"promises"`)
+	s.does(`POST workflows/bill/lenient/terminate`)
+	deploy := func(app *holdfast.App) {
+		endAll(t, s)
+		c.App = app
+		s = startServer(t, c).waitReady()
+	}
+	deploy(feeApp[feeAsAmount](0))
+	s.does("POST workflows/bill/later"+fee, "POST workflows/queued/later"+fee, "POST workflows/bill/stale-caller"+fee) // a repeat ends the delay
+	for _, run := range []string{"bill/later", "queued/later", "bill/begun"} {
+		if text := s.answerWith("workflows/"+run, lost); strings.Contains(text, "accept") {
+			t.Errorf("%s suggests accept: %s", run, text)
+		}
+		s.expect("POST", "/v1/workflows/"+run+"/accept", "", 409, "")
+	}
+	s.shows("/v1/workflows/bill/later/history", `"entries":[]`)
+	s.answerWith("workflows/bill/stale-caller", `"promises"`)
+	s.does("POST workflows/bill/begun/restart")
+	s.answerWith("workflows/bill/begun", lost)
+	wantFindings(t, checked(t, c.App, 1, "--server", s.Addr()), "later: the input", "begun: the input")
+	s.does(`POST workflows/bill/begun/restart {"Amount":0}`)
+	s.answerWith("workflows/bill/begun", `"promises"`)
+
+	deploy(feeApp[feeAsAmount](0, holdfast.Drops("Cents")))
+	s.answerWith("workflows/bill/later", `"promises"`)
+	s.answerWith("workflows/queued/later", `"promises"`)
+
+	deploy(feeApp[feeInCents](0)) // the type did not have Amount when this input came
+	s.does("POST workflows/bill/lenient/restart")
+	s.answerWith("workflows/bill/lenient", `"promises"`)
+	endAll(t, s)
+}
+
+func TestDataOfAnotherAppIsRefusedUnlessItWasRenamed(t *testing.T) {
+	t.Parallel()
+	dir, first, second := t.TempDir(), holdfast.NewApp("saas", tallyApp()), holdfast.NewApp("shop", tallyApp())
+	for n, step := range []struct {
+		config  Config
+		refused bool
+	}{
+		{Config{WithoutApp: true}, false}, {Config{App: first}, false}, {Config{App: second}, true}, {Config{App: second, RenamedFrom: "third"}, true},
+		{Config{WithoutApp: true}, false}, {Config{App: second, RenamedFrom: "saas"}, false}, {Config{App: second}, false}, {Config{App: first}, false},
+	} {
+		step.config.DataDir, step.config.Partitions = dir, 1
+		s := startServer(t, step.config)
+		if !step.refused {
+			endAll(t, s.waitReady())
+			continue
+		}
+		if err := s.wait(); !errors.Is(err, ErrIncompatible) || !strings.Contains(err.Error(), "--renamed-from saas") {
+			t.Fatalf("start %d: got %v, want a refusal with its remedy", n, err)
+		}
+		checked(t, second, 1, "--data", dir)
+		checked(t, second, 0, "--data", dir, "--renamed-from", "saas")
+	}
+}
+
+func TestWrongAppOnDataOfAReleaseDoesNotLockOutTheRightOne(t *testing.T) {
+	t.Parallel()
+	c := Config{DataDir: unpack(t, readGolden(t, "testdata/releases/2a95a3a/directory.txt")), Retention: ages, ShutdownTimeout: time.Second}
+	for _, c.App = range []*holdfast.App{tallyApp(), tallyApp(), depotApp()} {
+		_ = startServer(t, c).waitReady().end() // an activity may still run
+	}
+	c.App = tallyApp()
+	if err := startServer(t, c).wait(); !errors.Is(err, ErrIncompatible) {
+		t.Errorf("got %v, want ErrIncompatible", err)
+	}
+}
