@@ -254,6 +254,16 @@ func TestCompactionKeepsTheLogForABackupAndSaysSo(t *testing.T) {
 	s.compactAll("?resume=true")
 	wantMarkerGone(t, marker, nil, c)
 
+	erased := s.plantMarker()
+	s.says("POST", "/v1/compact", "", 409, "holdfast backup forget")
+	s.secret(wipeSecret, "kept", "") // after the rows were rewritten
+	backUp(t.Context())
+	if status, _ := s.ask("POST", "/v1/compact?resume=true", ""); status != http.StatusOK {
+		backUp(t.Context())
+		s.compactAll("?resume=true")
+	}
+	wantMarkerGone(t, erased, nil, c)
+
 	to.Follow = true
 	ctx, stop := context.WithCancel(t.Context())
 	ended := make(chan struct{})

@@ -261,9 +261,10 @@ func (l *log) startSegment(header segmentHeader, f *host.Frame, s spare) error {
 	}
 	l.file, l.offset = file, begun.end
 	if l.isPurged(&old) { // it was not full, so the segments need not grow
-		begun.bytes = 0
+		l.spares.create(l.config.spareBytes(0), true)
+	} else {
+		l.spares.prepare(l.config.spareBytes(begun.bytes))
 	}
-	l.spares.prepare(l.config.spareBytes(begun.bytes))
 	return nil
 }
 

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"math"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -23,11 +24,12 @@ const floorOfZeros msg.FrameNumber = math.MaxUint64
 
 var _ host.Purger = (*log)(nil)
 
-// Purge implements host.Purger. Append leaves a segment whose floor is too low, and Trim does not keep it as a spare.
+// Purge implements host.Purger. Append leaves a segment whose floor is too low, and Trim keeps it as a spare
+// only on a full disk.
 func (l *log) Purge(_ context.Context, before msg.FrameNumber) error {
 	l.purgeBefore.Store(uint64(before))
 	l.spares.removeBelow(before)
-	l.spares.prepare(l.config.spareBytes(0))
+	l.spares.create(l.config.spareBytes(0), true)
 	l.tidy()
 	if err := l.checkFloors(before); err != nil {
 		return err
@@ -43,7 +45,7 @@ func (l *log) checkFloors(before msg.FrameNumber) error {
 	if l.poison != nil {
 		return l.poison
 	}
-	if err := l.spares.shortage(); err != nil && l.segments[len(l.segments)-1].floor < before {
+	if err := l.spares.obstacle(); err != nil && l.segments[len(l.segments)-1].floor < before {
 		return fmt.Errorf("create the next log segment: %w", withRemedy(err))
 	}
 	// A file goes from the spares through nextSegment to the segments, so the checks have that order.
@@ -69,6 +71,21 @@ func (s *spares) hasFile() bool {
 	return len(s.ready) > 0
 }
 
+// needsOldFile reports whether there is no spare file, and no room for a new one.
+func (s *spares) needsOldFile() bool {
+	return !s.hasFile() && s.checkFree(s.config.spareBytes(0)) != nil
+}
+
+// obstacle is shortage, also for an early file.
+func (s *spares) obstacle() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.ready) > 0 {
+		return nil
+	}
+	return cmp.Or(s.err, s.early)
+}
+
 // mayHave reports whether a spare file may have a frame below a number.
 func (s *spares) mayHave(before msg.FrameNumber) bool {
 	s.mu.Lock()
@@ -76,7 +93,8 @@ func (s *spares) mayHave(before msg.FrameNumber) bool {
 	return s.busy || slices.ContainsFunc(s.ready, func(f spare) bool { return f.floor < before })
 }
 
-// removeBelow replaces one spare file whose floor is below a number, in the background.
+// removeBelow removes one spare file whose floor is below a number, in the background. It overwrites the last
+// one instead, because a full disk may refuse another.
 func (s *spares) removeBelow(before msg.FrameNumber) {
 	s.mu.Lock()
 	at := slices.IndexFunc(s.ready, func(f spare) bool { return f.floor < before })
@@ -86,19 +104,31 @@ func (s *spares) removeBelow(before msg.FrameNumber) {
 	}
 	old := s.ready[at]
 	s.ready, s.busy = slices.Delete(s.ready, at, at+1), true
+	isLast := len(s.ready) == 0
+	s.reserved = isLast
 	s.mu.Unlock()
 	s.config.Background(func() {
-		if s.config.FS.Rename(old.name, old.name+removedSuffix) == nil {
+		switch {
+		case isLast && s.overwrite(old) == nil:
+			s.addFile(spare{old.name, old.bytes, floorOfZeros})
+		case !isLast && s.config.FS.Rename(old.name, old.name+removedSuffix) == nil:
 			removeInSteps(s.config.FS, old.name+removedSuffix)
-		} else {
+		default:
 			s.addFile(old) // the next call tries again
 		}
 		s.mu.Lock()
-		s.busy = false
+		s.busy, s.reserved = false, false
 		s.changed.Broadcast()
 		s.mu.Unlock()
-		s.prepare(s.config.spareBytes(0))
 	})
+}
+
+func (s *spares) overwrite(old spare) error {
+	f, err := s.config.FS.OpenFile(old.name, os.O_RDWR)
+	if err != nil {
+		return err
+	}
+	return errors.Join(fillWithZeros(f, old.bytes), f.Close())
 }
 
 // purge deletes the files that are of no use, also those whose deletion has failed or is still to come.

@@ -49,6 +49,7 @@ type spares struct {
 	busy     bool   // one is being prepared
 	reserved bool   // its room is taken, only the zeros are missing
 	err      error  // of the last attempt
+	early    error  // of an attempt for a purge, which secure repeats
 	tried    time.Time
 	closed   bool
 
@@ -87,7 +88,11 @@ func openSpares(config *Config, checkpoints func() int64) (*spares, error) {
 }
 
 // prepare creates a file of the size in the background, unless there is a spare file.
-func (s *spares) prepare(bytes int64) {
+func (s *spares) prepare(bytes int64) { s.create(bytes, false) }
+
+// create is prepare. The log does not need an early file yet, so a lack of room for it is no shortage, which
+// would refuse work and give backups a gap.
+func (s *spares) create(bytes int64, early bool) {
 	s.mu.Lock()
 	if s.busy || s.closed || len(s.ready) > 0 {
 		s.mu.Unlock()
@@ -97,28 +102,35 @@ func (s *spares) prepare(bytes int64) {
 	number := s.number()
 	s.mu.Unlock()
 	s.config.Background(func() {
-		made, err := s.makeFitting(number, bytes, s.noteReserved)
+		made, err := s.makeFitting(number, bytes, early)
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		if err == nil {
 			s.ready = append(s.ready, made)
 		}
-		s.busy, s.reserved, s.err, s.tried = false, false, err, s.config.Now()
+		s.busy, s.reserved = false, false
+		if early {
+			s.early = err
+		} else {
+			s.early, s.err, s.tried = nil, err, s.config.Now()
+		}
 		s.changed.Broadcast()
 	})
 }
 
 // makeFitting creates a file of the size, or a smaller one if the disk is nearly full.
-func (s *spares) makeFitting(number uint64, bytes int64, reserved func()) (spare, error) {
+func (s *spares) makeFitting(number uint64, bytes int64, early bool) (spare, error) {
 	wanted := bytes
 	for {
 		made, err := spare{}, s.checkFree(bytes)
 		if err == nil {
-			made, err = makeSpare(s.config.FS, s.config.Dir, number, bytes, reserved)
+			made, err = makeSpare(s.config.FS, s.config.Dir, number, bytes, s.noteReserved)
 		}
 		smaller := max(roundUp(bytes/2), s.config.spareBytes(0))
 		if !isNoSpace(err) || smaller >= bytes {
-			s.countShortage(bytes < wanted || err == nil && s.isTight(), err)
+			if !early {
+				s.countShortage(bytes < wanted || err == nil && s.isTight(), err)
+			}
 			return made, err
 		}
 		bytes = smaller
@@ -186,9 +198,13 @@ func (s *spares) secure() {
 	for len(s.ready) == 0 && s.busy && !s.reserved {
 		s.changed.Wait()
 	}
-	secured := len(s.ready) > 0 || s.reserved
+	secured, repeat := len(s.ready) > 0 || s.reserved, s.early != nil && s.err == nil
+	s.early = nil
 	s.mu.Unlock()
-	if !secured {
+	if !secured && repeat {
+		s.prepare(s.config.spareBytes(0))
+		s.secure()
+	} else if !secured {
 		_ = s.room()
 	}
 }
@@ -253,7 +269,7 @@ func (s *spares) addFile(f spare) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.ready = append(s.ready, f)
-	s.err = nil
+	s.err, s.early = nil, nil
 }
 
 // retryNow makes the next attempt due at once, because a file was removed.
@@ -331,6 +347,10 @@ func writeZeros(files FS, name string, bytes int64, reserved func()) (err error)
 		return err
 	}
 	reserved()
+	return fillWithZeros(f, bytes)
+}
+
+func fillWithZeros(f File, bytes int64) error {
 	zeros := make([]byte, min(bytes, writeBytes))
 	for at := int64(0); at < bytes; at += int64(len(zeros)) {
 		if _, err := f.WriteAt(zeros[:min(int64(len(zeros)), bytes-at)], at); err != nil {

@@ -78,7 +78,7 @@ func (l *log) discard(s *segment, idle bool) error {
 		return err
 	}
 	name, keep := l.spares.reuseName(bytes, idle)
-	if keep = keep && !l.isPurged(s); !keep {
+	if keep = keep && (!l.isPurged(s) || l.spares.needsOldFile()); !keep {
 		name = s.name + removedSuffix
 	}
 	if err := files.Rename(s.name, name); err != nil {

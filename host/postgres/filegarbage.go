@@ -196,6 +196,8 @@ func (f *files) awaitSweeper() {
 
 // sweep deletes the files that are old enough. It sends nothing if there are none.
 func (f *files) sweep() error {
+	f.deleting.Lock()
+	defer f.deleting.Unlock()
 	purge, err := f.drop()
 	for c := f.group.cluster; purge && err == nil; {
 		err = f.request(c.fileWork, func(ctx context.Context) error {

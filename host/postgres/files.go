@@ -19,6 +19,8 @@ import (
 type files struct {
 	group *group
 
+	deleting sync.Mutex // held by sweep, so that a purge waits for the sweeper; it comes before turn
+
 	turn sync.Mutex // held by Publish, Hold and the dropping of files; it comes before mu
 	sent int64      // serial of the last manifest that was sent; turn guards it
 

@@ -26,3 +26,27 @@ func (p *Partition) BeginSweep() bool {
 
 // IsSweeping reports whether batches are deleting expired answers.
 func (p *Partition) IsSweeping() bool { return p.cache.sweepFrom != "" }
+
+// LastSent returns the number of the last message to each chosen partition, and 0 for the others.
+func (p *Partition) LastSent(isChosen func(msg.Partition) bool) []msg.Number {
+	last := make([]msg.Number, len(p.channels.Outboxes))
+	for to := range last {
+		if isChosen(msg.Partition(to)) {
+			last[to] = p.channels.Outboxes[to].Next
+		}
+	}
+	return last
+}
+
+// HasUnacknowledged reports whether an outbox has a message up to a result of LastSent.
+func (p *Partition) HasUnacknowledged(last []msg.Number) bool {
+	for to, number := range last {
+		box := &p.channels.Outboxes[to]
+		for n := box.Base + 1; n <= number; n++ {
+			if box.Has(n) {
+				return true
+			}
+		}
+	}
+	return false
+}

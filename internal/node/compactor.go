@@ -59,6 +59,7 @@ func startCompactor(g *group) *compactor {
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	c := &compactor{group: g, store: store, requests: make(chan compaction, compactionsMax), notices: make(chan compaction, compactionsMax), stop: stop}
+	c.told = map[int]msg.Time{}
 	c.running.Go(func() { c.run(ctx) })
 	c.running.Go(func() { c.takeNotices(ctx) })
 	return c
@@ -151,7 +152,7 @@ func (c *compactor) serve(ctx context.Context, first compaction) {
 		requests = append(requests, <-c.requests)
 	}
 	var err error
-	anew := slices.ContainsFunc(requests, func(r compaction) bool { return r.Name != answer.CompactResume })
+	anew := c.group.duty.look().fresh != 0 || slices.ContainsFunc(requests, func(r compaction) bool { return r.Name != answer.CompactResume })
 	if anew || c.group.pendingErasure() > 0 {
 		err = c.purge(ctx, anew)
 	}

@@ -2,8 +2,6 @@ package node
 
 import (
 	"cmp"
-	"encoding/binary"
-	"fmt"
 	"sync"
 	"time"
 
@@ -11,10 +9,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/partition"
 	"github.com/holdfast-io/holdfast/internal/engine/rows"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/store/recovery"
 )
-
-// dutyTable has one row, in the first partition of a log group: the time of the oldest pending erasure.
-const dutyTable = 'x'
 
 // duty is a store that remembers the erasures whose data may still be in files. It is safe for concurrent use.
 //
@@ -24,8 +20,8 @@ const dutyTable = 'x'
 //  2. It stays pending until a purge that began after it has ended.
 type duty struct {
 	rows.Store
-	key     string
-	written msg.Time // in the row; it belongs to the caller of Publish
+	first   msg.Partition
+	written recovery.Duty // in the row; it belongs to the caller of Publish
 
 	mu    sync.Mutex
 	state dutyState
@@ -42,19 +38,20 @@ type dutyState struct {
 
 // openDuty reads the duty that earlier owners have left.
 func openDuty(store rows.Store, recovered []partition.Recovered, now msg.Time) (*duty, error) {
-	d := &duty{Store: store, key: rows.Keys(recovered[0].ID).Table(dutyTable)}
-	value, _, err := store.Get(d.key)
+	row, err := recovery.ReadDuty(store, recovered[0].ID)
 	if err != nil {
-		return nil, fmt.Errorf("read the pending erasures: %w", err)
+		return nil, err
 	}
-	stored, _ := binary.Uvarint(value)
-	d.written = msg.Time(stored)
-	oldest := d.written
+	d := &duty{Store: store, first: recovered[0].ID, written: row, state: dutyState{began: row.Began}}
+	if row.Oldest != 0 {
+		d.state.add(row.Oldest)
+		d.state.newest = row.Newest
+	}
 	for _, r := range recovered {
-		oldest = older(oldest, r.Erased)
-	}
-	if oldest != 0 {
-		d.state = dutyState{oldest: oldest, fresh: oldest, newest: now}
+		if r.Erased != 0 {
+			d.state.add(r.Erased)
+			d.state.newest = max(row.Newest, now)
+		}
 	}
 	return d, nil
 }
@@ -78,19 +75,16 @@ func (s *dutyState) add(erased msg.Time) {
 
 // Publish implements rows.Store.
 func (d *duty) Publish(checkpoints []host.Checkpoint) error {
-	oldest := d.change(func(s *dutyState) { s.durable = s.durable && s.oldest != 0 }).oldest
-	if oldest != d.written {
-		row := rows.Change{Key: d.key}
-		if oldest != 0 {
-			row.Value = binary.AppendUvarint(nil, uint64(oldest))
-		}
-		if err := d.Write([]rows.Change{row}); err != nil {
+	state := d.change(func(s *dutyState) { s.durable = s.durable && s.oldest != 0 })
+	row := recovery.Duty{Oldest: state.oldest, Newest: state.newest, Began: state.began}
+	if row != d.written {
+		if err := row.Write(d.Store, d.first); err != nil {
 			return err
 		}
-		d.written = oldest
+		d.written = row
 	}
 	err := d.Store.Publish(checkpoints)
-	d.change(func(s *dutyState) { s.durable = err == nil && oldest != 0 })
+	d.change(func(s *dutyState) { s.durable = err == nil && row.Oldest != 0 })
 	return err
 }
 

@@ -27,12 +27,16 @@ const (
 	purgeWaitMax    = 10 * time.Minute
 )
 
+var errUnacknowledged = errors.New("messages to other log groups are not acknowledged: look for a node that is down or cut off")
+
 // purging is the state of purges that belongs to compactor.run.
 type purging struct {
 	before  msg.FrameNumber // the rows are rewritten, and the frames below it have to go; 0: they are not
+	removed bool            // those frames are gone
+	late    bool            // the rewritten rows have marked messages
 	sizes   answer.Compaction
-	retryAt msg.Time // of a purge that has failed; 0: none has
-	told    msg.Time // dutyState.newest, as the other log groups know it
+	retryAt msg.Time         // of a purge that has failed; 0: none has
+	told    map[int]msg.Time // dutyState.newest, as each other log group knows it
 }
 
 // dutyPause returns the time between two calls of doDuty.
@@ -54,6 +58,9 @@ func (c *compactor) doDuty(ctx context.Context) {
 func (c *compactor) purge(ctx context.Context, anew bool) (err error) {
 	g, began, pause := c.group, time.Now(), passPauseMax
 	if anew || c.before == 0 {
+		c.begin(ctx)
+		err = c.rewriteRows(ctx)
+	} else if c.late && g.stats(ctx).Loops.Unacknowledged == 0 {
 		err = c.rewriteRows(ctx)
 	}
 	if err == nil {
@@ -77,10 +84,16 @@ func (c *compactor) setStep(text string) {
 	c.step.Store(new(fmt.Sprintf("log group %d: %s", c.group.config.Host.Identity().Group, text)))
 }
 
-func (c *compactor) rewriteRows(ctx context.Context) error {
+// begin takes on all erasures so far. Their data may be in any message that is not acknowledged, so it marks those.
+func (c *compactor) begin(ctx context.Context) {
 	g, now := c.group, c.group.now()
-	c.before = 0
 	g.duty.change(func(s *dutyState) { s.oldest, s.fresh, s.began = older(s.oldest, now), 0, now })
+	g.driver.TellAll(partition.Input{Kind: partition.InputMark})
+}
+
+func (c *compactor) rewriteRows(ctx context.Context) error {
+	g := c.group
+	c.before, c.removed = 0, false
 	c.setStep("writing the last changes")
 	c.settle(ctx)
 	return c.alone(ctx, func() (err error) {
@@ -100,18 +113,26 @@ func (c *compactor) settle(ctx context.Context) {
 	delivery, cancel := context.WithTimeout(ctx, deliveryWaitMax)
 	defer cancel()
 	waitUntil(delivery, func() bool { return g.stats(ctx).Partitions.OutboxMessages == 0 })
-	want := g.stats(ctx).Loops.Settled + uint64(len(g.partitions))
+	loops := g.stats(ctx).Loops // only the first report may precede the marks
+	c.late = loops.Unacknowledged > 0
+	want := loops.Settled + uint64(len(g.partitions))
 	g.driver.TellAll(partition.Input{Kind: partition.InputSettle})
 	waitUntil(ctx, func() bool { return g.stats(ctx).Loops.Settled >= want })
 }
 
 // finish ends the duty, when the old files are gone and the other log groups have their own.
 func (c *compactor) finish(ctx context.Context) error {
-	if err := c.removeFiles(ctx); err != nil {
-		return err
+	if !c.removed {
+		if err := c.removeFiles(ctx); err != nil {
+			return err
+		}
+		c.removed = true
 	}
 	if err := c.tellOthers(ctx); err != nil {
 		return err
+	}
+	if c.late {
+		return errUnacknowledged
 	}
 	c.group.duty.change(func(s *dutyState) { s.oldest = s.fresh })
 	return c.publish(ctx, partition.ReasonFlush)
@@ -140,21 +161,20 @@ func (c *compactor) removeFiles(ctx context.Context) error {
 // tellOthers gives the duty for new erasures to all other log groups, whose files may have messages with the data.
 func (c *compactor) tellOthers(ctx context.Context) error {
 	s, identity := c.group.duty.look(), c.group.config.Host.Identity()
-	if s.newest == c.told || c.group.ask == nil {
+	if c.group.ask == nil {
 		return nil
 	}
 	var failure error
 	for other := range identity.Groups {
-		if other == int(identity.Group) {
+		if other == int(identity.Group) || c.told[other] == s.newest {
 			continue
 		}
 		notice := &msg.Survey{Partition: msg.Partition(other), Name: answer.CompactNotice, Since: s.oldest, Until: s.newest}
 		if reply := c.group.ask(ctx, &msg.Request{Operation: msg.OperationCompact, Survey: notice, Wait: true}); reply.Err != nil {
 			failure = fmt.Errorf("tell log group %d of an erasure: %w", other, reply.Err)
+		} else {
+			c.told[other] = s.newest
 		}
-	}
-	if failure == nil {
-		c.told = s.newest
 	}
 	return failure
 }

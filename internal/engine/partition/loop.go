@@ -61,6 +61,7 @@ const (
 	InputRelieve // take rows out of memory if the node holds too many
 	InputSettle  // each partition deletes the rows that it would delete later, and then counts in Stats.Settled
 	InputRecord  // append a record, so that the log gets another frame
+	InputMark    // mark the messages to other log groups, for Stats.Unacknowledged
 	inputKinds
 )
 
@@ -141,6 +142,7 @@ type member struct {
 	saved    host.Checkpoint // the current checkpoint; zero Frame: none
 	saving   *saving
 	settling settling
+	marked   []msg.Number // see InputMark
 }
 
 // mayShow reports whether a reply may contain the state of the partition up to a
@@ -190,6 +192,7 @@ type Stats struct {
 	Checkpoints                 uint64
 	CheckpointFailures          uint64
 	Settled                     uint64 // see InputSettle
+	Unacknowledged              int    // partitions that still have a message of the last InputMark
 	LargestSlice                int64  // bytes of a checkpoint that were taken at once
 }
 
@@ -197,6 +200,7 @@ type Stats struct {
 func (s Stats) Add(o Stats) Stats {
 	s.Steps += o.Steps
 	s.Settled += o.Settled
+	s.Unacknowledged += o.Unacknowledged
 	s.Records += o.Records
 	s.RecordBytes += o.RecordBytes
 	s.Held += o.Held
@@ -233,6 +237,7 @@ type Recovered struct {
 	Engine     *engine.Partition
 	Checkpoint host.Checkpoint // current; zero if there is none
 	Erased     msg.Time        // of the first record with Erases after it; 0: there is none
+	LastErased msg.Time        // of the last such record
 }
 
 // New returns a loop that owns some of all partitions. Call Recover before the
@@ -634,7 +639,7 @@ func (l *Loop) Idle(now msg.Time) bool {
 func (l *Loop) Stats() Stats {
 	s := l.stats
 	s.Held, s.Pending, s.Inputs = l.answers.Len(), l.pending.Len(), l.commands.Len()
-	s.HeldTasks = l.tasks.Len()
+	s.HeldTasks, s.Unacknowledged = l.tasks.Len(), l.countUnacknowledged()
 	return s
 }
 

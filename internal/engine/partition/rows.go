@@ -49,6 +49,7 @@ var rowControls = [inputKinds]func(*Loop, *Input, msg.Time){
 	InputWritten:    (*Loop).written,
 	InputBatches:    (*Loop).requestBatches,
 	InputRelieve:    (*Loop).relieve,
+	InputMark:       (*Loop).markMessages,
 	InputSettle:     (*Loop).settle,
 	InputRecord:     func(l *Loop, _ *Input, now msg.Time) { l.recordDeletions(l.owned[0], now) },
 }

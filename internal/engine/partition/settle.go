@@ -39,3 +39,23 @@ func (l *Loop) recordDeletions(m *member, now msg.Time) {
 		l.finishStep(m, now, 0)
 	}
 }
+
+func (l *Loop) markMessages(*Input, msg.Time) {
+	if l.config.Foreign == nil {
+		return
+	}
+	for _, m := range l.owned {
+		m.marked = m.engine.LastSent(l.config.Foreign)
+	}
+}
+
+func (l *Loop) countUnacknowledged() (count int) {
+	for _, m := range l.owned {
+		if m.engine.HasUnacknowledged(m.marked) {
+			count++
+		} else {
+			m.marked = nil
+		}
+	}
+	return count
+}

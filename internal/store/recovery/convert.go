@@ -96,6 +96,21 @@ func Convert(ctx context.Context, c Conversion) (err error) {
 		}
 		left = left[len(round):]
 	}
+	return r.publishConverted(store, checkpoints)
+}
+
+// publishConverted also stores the erasures in the log, which no later recovery reads.
+func (r *Recovery) publishConverted(store rows.Store, checkpoints []host.Checkpoint) error {
+	var duty Duty
+	for _, one := range r.list {
+		duty.Add(one.Erased)
+		duty.Newest = max(duty.Newest, one.LastErased)
+	}
+	if duty.Oldest != 0 {
+		if err := duty.Write(store, r.list[0].ID); err != nil {
+			return err
+		}
+	}
 	return store.Publish(checkpoints)
 }
 

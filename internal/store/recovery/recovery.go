@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 
@@ -242,8 +243,8 @@ func (r *Recovery) Fold(record []byte) error {
 	if decoded.Index <= one.Checkpoint.Start {
 		return nil
 	}
-	if decoded.Erases && one.Erased == 0 {
-		one.Erased = decoded.Time
+	if decoded.Erases {
+		one.Erased, one.LastErased = cmp.Or(one.Erased, decoded.Time), decoded.Time
 	}
 	if err = one.Engine.Apply(decoded); err != nil && !errors.As(err, new(rows.Failure)) {
 		return fmt.Errorf("%w: %w", host.ErrCorrupt, err)

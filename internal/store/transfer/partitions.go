@@ -50,6 +50,11 @@ func load(ctx context.Context, c *Config, s *site, progress func(done, all int))
 		}
 		if r.Store() != nil {
 			s.stores = append(s.stores, r.Store())
+			stored, err := recovery.ReadDuty(r.Store(), h.Identity().Owned()[0])
+			if err != nil {
+				return nil, 0, err
+			}
+			s.duty.Add(stored.Oldest)
 		}
 		for _, p := range h.Identity().Owned() {
 			progress(done, len(all))
@@ -69,6 +74,7 @@ func load(ctx context.Context, c *Config, s *site, progress func(done, all int))
 		}
 		for _, p := range list {
 			all[p.ID] = p.Engine
+			s.duty.Add(p.Erased)
 		}
 	}
 	return all, reader, nil

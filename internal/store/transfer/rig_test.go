@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/simdisk"
 	"github.com/holdfast-io/holdfast/internal/engine"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/store/recovery"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/database"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 	"github.com/holdfast-io/holdfast/internal/testkit/world"
@@ -50,6 +51,7 @@ type memorySite struct {
 	name   string
 	entry  host.Transfer
 	member *memory.Member
+	epoch  msg.Epoch // of its logs
 }
 
 func (s *memorySite) Name() string { return s.name }
@@ -58,7 +60,7 @@ func (s *memorySite) Transfer(context.Context) (host.Transfer, error) { return s
 
 func (s *memorySite) Hosts(ctx context.Context) (list []host.Host, err error) {
 	for g := range s.member.Identity().Groups {
-		h, err := s.member.Host(ctx, uint16(g), 0)
+		h, err := s.member.Host(ctx, uint16(g), s.epoch)
 		if err != nil {
 			return nil, err
 		}
@@ -111,7 +113,7 @@ func fill(t testing.TB, s host.Site, partitions, entities int) {
 	}
 	entry := host.Transfer{Stage: host.StageIncoming, ID: "first", Partitions: partitions, Groups: 1}
 	if readerOf(entities) == msg.ReaderRows {
-		must(t, writeRows(t.Context(), &Config{Target: s, Progress: quiet}, entry, all, 0, &Report{Entities: entities}))
+		must(t, writeRows(t.Context(), &Config{Target: s, Progress: quiet}, entry, all, 0, recovery.Duty{}, &Report{Entities: entities}))
 		must(t, s.Finish(t.Context(), entry))
 		return
 	}

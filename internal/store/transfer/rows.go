@@ -27,7 +27,8 @@ type site struct {
 	hosts  []host.Host
 	open   rows.Open
 	stores []rows.Store
-	stop   func() error // closes the stores of open, and returns the reason if they were closed before
+	duty   recovery.Duty // of all log groups; load finds it
+	stop   func() error  // closes the stores of open, and returns the reason if they were closed before
 }
 
 // openSite opens the log groups of a site. A store that fails, and the end of ctx, end all calls to its stores.
@@ -57,7 +58,7 @@ func (s *site) close(err error) error {
 }
 
 // writeRows writes partitions to the target as rows, and verifies them.
-func writeRows(ctx context.Context, c *Config, t host.Transfer, old []*engine.Partition, reader int, r *Report) error {
+func writeRows(ctx context.Context, c *Config, t host.Transfer, old []*engine.Partition, reader int, duty recovery.Duty, r *Report) error {
 	var target *site // nil: a refusal has left the target as it was
 	next, err := repartition.Run(old, repartition.Config{Partitions: t.Partitions, Groups: t.Groups, Kinds: c.Kinds, Progress: c.Progress,
 		Rows: func() (_ *repartition.Target, err error) {
@@ -73,7 +74,7 @@ func writeRows(ctx context.Context, c *Config, t host.Transfer, old []*engine.Pa
 		return fmt.Errorf("place the entities: %w", err)
 	}
 	if r.PlacedAnew, r.Changed = next.Anew, next.Changed; err == nil {
-		err = publish(ctx, target, next.Partitions, reader)
+		err = publish(ctx, target, next.Partitions, reader, duty)
 	}
 	if err = target.close(err); err == nil {
 		r.Bytes, err = verifyRows(ctx, c, r)
@@ -99,8 +100,9 @@ func (s *site) create(c *Config) (t *repartition.Target, err error) {
 	return t, nil
 }
 
-// publish publishes the stores of create, whose state precedes the first frame.
-func publish(ctx context.Context, s *site, all []*engine.Partition, reader int) error {
+// publish publishes the stores of create, whose state precedes the first frame. Each gets the duty, because
+// erased rows may have been copied before their deletions.
+func publish(ctx context.Context, s *site, all []*engine.Partition, reader int, duty recovery.Duty) error {
 	if err := s.stores[len(s.hosts)].Close(); err != nil { // the notes
 		return err
 	}
@@ -110,6 +112,9 @@ func publish(ctx context.Context, s *site, all []*engine.Partition, reader int) 
 			list = append(list, host.Checkpoint{Partition: p, Start: all[p].Index(), End: all[p].Index(), Frame: 1})
 		}
 		if err := host.Raise(ctx, h, max(reader, msg.ReaderRows)); err != nil {
+			return err
+		}
+		if err := duty.Write(s.stores[n], list[0].Partition); err != nil {
 			return err
 		}
 		if err := s.stores[n].Publish(list); err != nil {

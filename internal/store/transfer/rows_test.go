@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/base/keyring"
 	"github.com/holdfast-io/holdfast/internal/base/simdisk"
+	"github.com/holdfast-io/holdfast/internal/engine/partition"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/store/flat"
 	"github.com/holdfast-io/holdfast/internal/store/recovery"
@@ -144,4 +145,34 @@ func TestRowsPassThroughADatabase(t *testing.T) {
 	must(t, run(t, Config{Source: first, Target: cluster, Partitions: 3, Groups: 2}))
 	must(t, run(t, Config{Source: cluster, Target: last}))
 	wantFilled(t, last, rowEntities)
+}
+
+func TestEachNewLogGroupGetsAPendingErasure(t *testing.T) {
+	source := &memorySite{name: "source"}
+	fill(t, source, 2, rowEntities)
+	hosts, err := source.Hosts(t.Context())
+	must(t, err)
+	epoch, last, err := hosts[0].Log().Acquire(t.Context())
+	must(t, err)
+	source.epoch = epoch
+	m, err := host.FilesOf(hosts[0]).Manifest()
+	must(t, err)
+	log := partition.NewCommitter(epoch, last, 1<<20)
+	log.Want(log.Append(0, msg.AppendRecord(nil, &msg.Record{Kind: msg.RecordAck, Index: m.Checkpoints[0].End + 1, Time: 7, Erases: true})), 1)
+	must(t, hosts[0].Log().Append(log.Next(0).Frame))
+	for _, partitions := range []int{2, 3} { // from the log, and then from the row
+		target := &memorySite{name: fmt.Sprint(partitions)}
+		must(t, run(t, Config{Source: source, Target: target, Partitions: partitions}))
+		s, err := openSite(t.Context(), &Config{}, target)
+		must(t, err)
+		_, _, err = load(t.Context(), &Config{}, s, func(int, int) {})
+		must(t, err)
+		for group := range partitions {
+			if got, err := recovery.ReadDuty(s.stores[group], msg.Partition(group)); got != (recovery.Duty{Oldest: 7}) {
+				t.Errorf("log group %d of %d: got %+v and %v, want the erasure", group, partitions, got, err)
+			}
+		}
+		must(t, s.close(nil))
+		source = target
+	}
 }

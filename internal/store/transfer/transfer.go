@@ -143,7 +143,7 @@ func copyFrom(ctx context.Context, c *Config, source *site, r *Report) (t host.T
 	}
 	c.Progress("placing", 0, t.Partitions)
 	if len(source.stores) > 0 { // also if the conversion of a cluster has not ended
-		return t, writeRows(ctx, c, t, old, reader, r)
+		return t, writeRows(ctx, c, t, old, reader, source.duty, r)
 	}
 	next, err := repartition.Run(old, repartition.Config{Partitions: t.Partitions, Groups: t.Groups, Kinds: c.Kinds})
 	if err != nil {
