@@ -32,6 +32,7 @@ type check struct {
 	partitions int                    // known after the first page
 	steps      map[msg.Ref][]msg.Step // of the runs of the page, for the results that wait in their inboxes
 
+	allowPartial         bool
 	runs, states, inputs int
 }
 
@@ -101,6 +102,10 @@ func (c *check) checkRules(first *inventory.Page) error {
 	if err := recovery.CheckApp(c.values.Log, d); err != nil {
 		return err
 	}
+	if c.values.Log.IsFull() {
+		c.values.Log = nil
+		c.addGap("the record of earlier fields is full, so a removed field is only a warning unless it looks renamed")
+	}
 	var rules placement.Rules
 	for _, rule := range first.Rules {
 		rules.Set(rule.Kind, rule)
@@ -110,6 +115,14 @@ func (c *check) checkRules(first *inventory.Page) error {
 		return fmt.Errorf("%w: %w", host.ErrIncompatible, err)
 	}
 	return nil
+}
+
+// addGap reports a part of the data that cannot be checked.
+func (c *check) addGap(gap string) {
+	if !c.allowPartial {
+		gap += "; --allow-partial accepts this"
+	}
+	c.add(msg.Ref{}, finding{Warning: c.allowPartial, Problem: gap})
 }
 
 func (c *check) checkInstance(ctx context.Context, i *inventory.Instance, fields msg.Fields) error {

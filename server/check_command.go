@@ -38,6 +38,7 @@ func runWorkflow(ctx context.Context, app *holdfast.App, name string, arguments 
 	set.BoolVar(&lines, "json", false, "print JSON, one object on each line")
 	keyFile := set.String("encryption-keys", "", keyring.FlagHelp)
 	renamedFrom := set.String("renamed-from", "", renamedHelp)
+	partial := set.Bool("allow-partial", false, "pass although a part of the data cannot be checked, as on a server of release 0.3.0")
 	var credentials login.Flags
 	credentials.Register(set)
 	if printHelp(stdout, set, checkUsage, arguments) {
@@ -54,6 +55,7 @@ func runWorkflow(ctx context.Context, app *holdfast.App, name string, arguments 
 	p := app.Program().(*service.Program)
 	defer func() { _ = p.Close() }() // a check writes nothing, so this cannot fail
 	c := newCheck(renamed{withKeys{p, keys}, *renamedFrom}, p)
+	c.allowPartial = *partial
 	var unwritten error
 	if lines {
 		c.report = func(f finding) { unwritten = cmp.Or(unwritten, json.NewEncoder(stdout).Encode(f)) }

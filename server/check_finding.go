@@ -71,7 +71,7 @@ func newFindings() findings {
 }
 
 func (all *findings) forgetAllBut(kept msg.Ref) {
-	maps.DeleteFunc(all.reported, func(of msg.Ref, _ map[string]bool) bool { return of != kept })
+	maps.DeleteFunc(all.reported, func(of msg.Ref, _ map[string]bool) bool { return of != kept && of.Kind != "" })
 }
 
 func (all *findings) addFlaw(of msg.Ref, f service.Flaw) {

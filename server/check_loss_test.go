@@ -16,7 +16,12 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast"
+	"github.com/holdfast-io/holdfast/internal/api/httpapi"
+	"github.com/holdfast-io/holdfast/internal/engine"
+	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/inventory"
+	"github.com/holdfast-io/holdfast/internal/program/service"
+	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
@@ -156,8 +161,10 @@ func TestCheckFindsALostFieldInEachPlace(t *testing.T) {
 	routes.Handle(inventory.Path, http.NotFoundHandler())
 	older := httptest.NewServer(routes)
 	defer older.Close()
-	wantFindings(t, checked(t, feeApp[feeInCents](0), 0, "--server", older.URL), ": "+olderGaps, "begun: the input of the run has the field never", "begun: signal paid has")
-	wantFindings(t, checked(t, feeApp[feeAsAmount](0), 1, "--server", older.URL), append(inJournalsAndStates, ": "+olderGaps)...)
+	shown := []string{": " + olderGaps, "later: the input", "second: the input", "zero: the input"}
+	checked(t, feeApp[feeInCents](0), 1, "--server", older.URL)
+	wantFindings(t, checked(t, feeApp[feeInCents](0), 0, "--server", older.URL, "--allow-partial"), append(shown, "begun: the input of the run may lose the field never", "begun: signal paid may")...)
+	wantFindings(t, checked(t, feeApp[feeAsAmount](0), 1, "--server", older.URL, "--allow-partial"), append(shown, inJournalsAndStates...)...)
 
 	endAll(t, s)
 	test("--data", c.DataDir)
@@ -197,17 +204,18 @@ func TestRunWhoseInputHasLostAFieldIsParkedUntilItIsDropped(t *testing.T) {
 	}
 	deploy(feeApp[feeAsAmount](0))
 	s.does("POST workflows/bill/later"+fee, "POST workflows/queued/later"+fee, "POST workflows/bill/stale-caller"+fee) // a repeat ends the delay
-	for _, run := range []string{"bill/later", "queued/later", "bill/begun"} {
+	for _, run := range []string{"bill/later", "queued/later", "bill/begun", "bill/stale-caller"} {
 		if text := s.answerWith("workflows/"+run, lost); strings.Contains(text, "accept") {
 			t.Errorf("%s suggests accept: %s", run, text)
 		}
 		s.expect("POST", "/v1/workflows/"+run+"/accept", "", 409, "")
 	}
 	s.shows("/v1/workflows/bill/later/history", `"entries":[]`)
-	s.answerWith("workflows/bill/stale-caller", `"promises"`)
+	s.does(`POST workflows/bill/both {"Cents":7,"Amount":7}`)
+	s.answerWith("workflows/bill/both", `"promises"`)
 	s.does("POST workflows/bill/begun/restart")
 	s.answerWith("workflows/bill/begun", lost)
-	wantFindings(t, checked(t, c.App, 1, "--server", s.Addr()), "later: the input", "begun: the input")
+	wantFindings(t, checked(t, c.App, 1, "--server", s.Addr()), "later: the input", "begun: the input", "stale-caller: the input of the run would", "both: the input of the run may")
 	s.does(`POST workflows/bill/begun/restart {"Amount":0}`)
 	s.answerWith("workflows/bill/begun", `"promises"`)
 
@@ -247,12 +255,136 @@ func TestDataOfAnotherAppIsRefusedUnlessItWasRenamed(t *testing.T) {
 
 func TestWrongAppOnDataOfAReleaseDoesNotLockOutTheRightOne(t *testing.T) {
 	t.Parallel()
-	c := Config{DataDir: unpack(t, readGolden(t, "testdata/releases/2a95a3a/directory.txt")), Retention: ages, ShutdownTimeout: time.Second}
-	for _, c.App = range []*holdfast.App{tallyApp(), tallyApp(), depotApp()} {
-		_ = startServer(t, c).waitReady().end() // an activity may still run
-	}
-	c.App = tallyApp()
+	c := Config{DataDir: unpack(t, readGolden(t, "testdata/releases/2a95a3a/directory.txt")), App: tallyApp(), Retention: ages, ShutdownTimeout: time.Second}
 	if err := startServer(t, c).wait(); !errors.Is(err, ErrIncompatible) {
 		t.Errorf("got %v, want ErrIncompatible", err)
+	}
+	c.App = depotApp()
+	_ = startServer(t, c).waitReady().end() // an activity may still run
+}
+
+// deploy replaces a server by one with another app.
+func (r *runningServer) deploy(t *testing.T, app *holdfast.App) *runningServer {
+	t.Helper()
+	endAll(t, r)
+	return startServer(t, Config{DataDir: r.config.DataDir, App: app}).waitReady()
+}
+
+func TestRollbackOfAnAddedFieldParksNoRunThatIsUnderWay(t *testing.T) {
+	t.Parallel()
+	s := startServer(t, Config{DataDir: t.TempDir(), App: feeApp[feeInCents](0), Partitions: 1}).waitReady().deploy(t, feeApp[struct{ Cents, Note int }](0))
+	s.does(`POST workflows/queued/a {"Note":1}`)
+	s.answerWith("workflows/queued/a", `"promises"`)
+	s = s.deploy(t, feeApp[feeInCents](0))
+	defer endAll(t, s)
+	if unfit := s.checkedOverview().Unfit; unfit != 0 {
+		t.Errorf("got %d unfit runs, want none", unfit)
+	}
+}
+
+// quoteApp has runs that fail after they have got a value of type F.
+func quoteApp[F any](price F, opts ...holdfast.HandleOption) *holdfast.App {
+	order, quote := holdfast.NewWorkflow[bool, F]("order", opts...), holdfast.NewActivity[bool, F]("quote")
+	paid := holdfast.NewSignal[F](order, "paid")
+	return holdfast.NewApp("quotes", quote.Handle(func(context.Context, bool) (F, error) { return price, nil }),
+		order.Handle(func(ctx *holdfast.WorkflowContext, quoted bool) (f F, _ error) {
+			if quoted {
+				f, _ = quote.Call(ctx, true)
+			} else {
+				f, _ = paid.Receive(ctx).Await(ctx)
+				_ = ctx.Sleep(time.Millisecond)
+			}
+			_ = ctx.Sleep(time.Millisecond)
+			return f, errors.New("declined")
+		}))
+}
+
+func TestRestartParksARunWhoseKeptValueHasARenamedField(t *testing.T) {
+	t.Parallel()
+	s := startServer(t, Config{DataDir: t.TempDir(), App: quoteApp(feeInCents{777}), Partitions: 1}).waitReady()
+	both := func(part string) {
+		s.answerWith("workflows/order/result", part)
+		s.answerWith("workflows/order/signal", part)
+	}
+	s.does("POST workflows/order/result true", "POST workflows/order/signal false", `POST workflows/order/signal/signals/paid {"Cents":777}`)
+	both(`"status":"failed"`)
+	s = s.deploy(t, quoteApp(feeAsAmount{777}))
+	s.does("POST workflows/order/result/restart?from=2", "POST workflows/order/signal/restart?from=2")
+	both("has lost a field")
+	s = s.deploy(t, quoteApp(feeAsAmount{777}, holdfast.Drops("Cents")))
+	both(`"status":"failed"`)
+	endAll(t, s)
+}
+
+func TestCheckFindsRoundedNumbersAndCutArrays(t *testing.T) {
+	t.Parallel()
+	s := startServer(t, Config{DataDir: t.TempDir(), App: feeApp[struct{ N [3]int64 }](0), Partitions: 1}).waitReady()
+	defer endAll(t, s)
+	s.does(`POST entities/payer/ann/keep {"N":[123456789,2,3]}`, `POST workflows/bill/later?delay=1h {"n":[123456789,2,3]}`, `POST workflows/bill/small?delay=1h {"N":[1,2,0]}`)
+	s.answerWith("waiting", `"early"`)
+	wantFindings(t, checked(t, feeApp[struct{ N []float64 }](0), 0, "--server", s.Addr()))
+	for _, app := range []*holdfast.App{feeApp[struct{ N [2]int64 }](0), feeApp[struct{ N [3]float32 }](0)} {
+		found := slices.DeleteFunc(checked(t, app, 1, "--server", s.Addr()), func(f finding) bool { return f.Warning })
+		wantFindings(t, found, "ann: the state would lose digits", "later: the input of the run would lose digits", "ann: a ", "early: a waiting")
+	}
+}
+
+func TestCheckFindsTheSameThroughEachReplica(t *testing.T) {
+	fulltest.Slow(t, "waits for an election in real time")
+	t.Parallel()
+	configs := replicaConfigs(t)
+	for i := range configs {
+		configs[i].App = feeApp[feeInCents](0)
+	}
+	servers := startAll(t, configs[:])
+	defer endAll(t, servers...)
+	for _, id := range []string{"a", "b", "c", "d"} {
+		livetest.Eventually(t, "the start", func() bool {
+			status, _ := servers[0].ask("POST", "/v1/workflows/bill/"+id+"?delay=1h", `{"Cents":777}`)
+			return status < 300
+		})
+	}
+	for _, s := range servers {
+		livetest.Eventually(t, "a check that no election interrupts finds all runs", func() bool {
+			var out bytes.Buffer
+			code := CheckWorkflows(t.Context(), feeApp[feeAsAmount](0), []string{"--server", s.Addr()}, &out, &out)
+			return code == 1 && strings.HasSuffix(out.String(), "4 runs checked, 4 problems\n")
+		})
+	}
+}
+
+// checkedPartition returns the findings in a partition.
+func checkedPartition(t *testing.T, app *holdfast.App, p *engine.Partition) (found []finding) {
+	t.Helper()
+	code := app.Program().(*service.Program)
+	defer code.Close()
+	c := newCheck(code, code)
+	c.report = func(f finding) { found = append(found, f) }
+	if err := c.checkPartition(t.Context(), func(from inventory.Cursor) (*inventory.Page, error) { return p.Inventory(from)() }); err != nil {
+		t.Fatal(err)
+	}
+	return found
+}
+
+func TestCheckFindsALostFieldInAnOutbox(t *testing.T) {
+	p := engine.New(engine.Config{Partitions: 2})
+	if err := p.Apply(&msg.Record{Index: 1, Outbox: []*msg.Message{{ID: msg.MessageID{Destination: 1, Number: 1}, Kind: msg.MessageSend,
+		Target: msg.Ref{Kind: "payer", Key: "ann"}, Handler: "keep", Payload: msg.Payload{Body: []byte(`{"Cents":777}`)}}}}); err != nil {
+		t.Fatal(err)
+	}
+	wantFindings(t, checkedPartition(t, feeApp[feeAsAmount](0), p), "ann: a sent message for payer keep would lose a field")
+}
+
+func TestCheckFailsOnAFullFieldLog(t *testing.T) {
+	p := engine.New(engine.Config{Partitions: 1})
+	p.SetFieldLog(msg.NewFieldLog(msg.NewFieldLog(nil).Changes([]msg.SlotFields{{Slot: "a", Paths: []string{strings.Repeat("x", 1<<20)}}}, 0)))
+	if found := checkedPartition(t, tallyApp(), p); len(found) != 1 || found[0].Warning || !strings.Contains(found[0].Problem, "is full") {
+		t.Errorf("got %+v, want one problem", found)
+	}
+}
+
+func TestInventoryIsAudited(t *testing.T) {
+	if !new(httpapi.Handler).Need(httptest.NewRequest("GET", inventory.Path, nil)).Audited {
+		t.Error("a read of all data is not audited")
 	}
 }

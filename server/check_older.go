@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -21,14 +22,14 @@ import (
 // olderStatesMax limits the entities of each kind that are checked, because each needs a request.
 const olderStatesMax = 100
 
-// olderGaps is the warning of each such check.
-var olderGaps = fmt.Sprintf("the server is of release 0.3.0 or earlier, so this check has left out scheduled and queued runs, waiting messages and signals, "+
+// olderGaps is a finding of each such check.
+var olderGaps = fmt.Sprintf("the server is of release 0.3.0 or earlier, so this check has left out waiting messages and signals, "+
 	"reminders, stored schedules, inputs of pending activities, events of topics, dead letters, states with versions or codecs, "+
 	"and all but the first %d states of each kind; check a copy of the data with --data", olderStatesMax)
 
-// checkOlder checks the journals and the first states. It ignores those that go in the meantime.
+// checkOlder checks the open runs and the first states. It ignores those that go in the meantime.
 func (c *check) checkOlder(ctx context.Context, r remote) error {
-	c.add(msg.Ref{}, finding{Warning: true, Problem: olderGaps})
+	c.addGap(olderGaps)
 	var document struct{ Paths map[string]json.RawMessage }
 	err := r.get(ctx, "/openapi.json", &document)
 	for _, path := range slices.Sorted(maps.Keys(document.Paths)) {
@@ -36,7 +37,7 @@ func (c *check) checkOlder(ctx context.Context, r remote) error {
 		switch {
 		case err != nil || name == "" || strings.ContainsAny(name, "/{"):
 		case resource == "workflows":
-			err = c.checkOlderRuns(ctx, r, name)
+			err = cmp.Or(c.checkOlderRuns(ctx, r, name, "scheduled"), c.checkOlderRuns(ctx, r, name, "running"))
 		case resource == "entities":
 			err = c.checkOlderStates(ctx, r, name)
 		}
@@ -65,11 +66,11 @@ func (c *check) checkOlderStates(ctx context.Context, r remote, name string) err
 	return nil
 }
 
-func (c *check) checkOlderRuns(ctx context.Context, r remote, name string) error {
+func (c *check) checkOlderRuns(ctx context.Context, r remote, name, status string) error {
 	c.forms[name] = msg.FormWorkflow
 	for after, more := "", true; more; more = after != "" {
 		var page answer.WorkflowPage
-		if err := r.get(ctx, "/v1/workflows/"+name+"?status=running&after="+url.QueryEscape(after), &page); err != nil {
+		if err := r.get(ctx, "/v1/workflows/"+name+"?status="+status+"&after="+url.QueryEscape(after), &page); err != nil {
 			return err
 		}
 		for _, run := range page.Workflows {
@@ -84,13 +85,20 @@ func (c *check) checkOlderRuns(ctx context.Context, r remote, name string) error
 
 func (c *check) checkOlderRun(ctx context.Context, r remote, of msg.Ref) error {
 	var history answer.History[client.PendingStep]
-	err := r.get(ctx, "/v1/workflows/"+of.Kind+"/"+url.PathEscape(of.Key)+"/history?journal=true", &history)
-	if err != nil || history.Status != msg.WorkflowRunning.String() || history.TailCall != nil {
+	path := "/v1/workflows/" + of.Kind + "/" + url.PathEscape(of.Key)
+	err := r.get(ctx, path+"/history?journal=true", &history)
+	if err != nil || history.Status != "running" && history.Status != "scheduled" || history.TailCall != nil {
 		return err
+	}
+	w := &msg.Workflow{Run: msg.Index(history.Run), Status: msg.WorkflowRunning}
+	if len(history.Journal) == 0 {
+		if w.Begin, err = r.olderStart(ctx, path); err != nil {
+			return err
+		}
 	}
 	c.steps = map[msg.Ref][]msg.Step{}
 	c.forgetAllBut(of)
-	c.checkRun(ctx, of, &msg.Workflow{Run: msg.Index(history.Run), Status: msg.WorkflowRunning}, msg.Journal(history.Journal))
+	c.checkRun(ctx, of, w, msg.Journal(history.Journal))
 	ended := map[msg.StepNumber]bool{}
 	for _, item := range history.Journal {
 		entry, _ := msg.DecodeEntry(item) // checkRun has reported the error
@@ -104,4 +112,18 @@ func (c *check) checkOlderRun(ctx context.Context, r remote, of msg.Ref) error {
 		}
 	}
 	return nil
+}
+
+// olderStart returns the start of a run that has not begun.
+func (r remote) olderStart(ctx context.Context, path string) ([]msg.Delivery, error) {
+	var page struct{ Input json.RawMessage }
+	if err := r.get(ctx, path+"/steps", &page); err != nil || page.Input == nil {
+		return nil, err
+	}
+	input := msg.Payload{Body: page.Input}
+	var data answer.Data
+	if json.Unmarshal(page.Input, &data) == nil && data.ContentType != "" && data.Base64 != nil {
+		input = msg.Payload{ContentType: data.ContentType, Body: data.Base64}
+	}
+	return []msg.Delivery{{Kind: msg.DeliveryStart, Payload: input}}, nil
 }

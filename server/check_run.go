@@ -66,17 +66,8 @@ func (c *check) checkResult(of msg.Ref, steps []msg.Step, number msg.StepNumber,
 	if number == 0 || int(number) > len(steps) {
 		return
 	}
-	step := &steps[number-1]
-	v := service.Value{Of: of, Payload: result, Time: msg.AnyTime}
-	to, handler := step.Addressee()
-	switch step.Kind {
-	case msg.StepActivity:
-		v.Subject, v.Slot, v.Writer = "the result of activity "+step.Name, msg.OutputSlot(msg.ActivityKind, step.Name), service.ByProgram
-	case msg.StepChild:
-		v.Subject, v.Slot = "the result of workflow "+to.Kind, msg.OutputSlot(to.Kind, msg.HandlerRun)
-	case msg.StepCall:
-		v.Subject, v.Slot = "the result of "+to.Kind+" "+handler, msg.OutputSlot(to.Kind, handler)
-	}
+	v := service.ResultOf(&steps[number-1])
+	v.Of, v.Payload, v.Time = of, result, msg.AnyTime
 	if len(result.Body) > 0 { // sent work has none
 		c.values.Value(v)
 	}

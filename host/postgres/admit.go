@@ -132,11 +132,16 @@ func (c *Cluster) forgetUnused(ctx context.Context, tx pgx.Tx) error {
 	return err
 }
 
+// laterNamePrefix begins the version of a row of table program whose rest is a later name of the application.
+// Column app keeps the first name, because release 0.3.0 refuses a cluster with two.
+const laterNamePrefix = `\app `
+
 // checkApp refuses a second application.
 func (c *Cluster) checkApp(ctx context.Context, tx pgx.Tx) error {
 	var other string
 	switch err := tx.QueryRow(ctx, `SELECT app FROM program WHERE app <> $1 AND '' NOT IN (app, $1)
-		AND NOT EXISTS (SELECT FROM program WHERE app IN ($1, $2) AND app <> '') LIMIT 1`, c.config.App, c.config.RenamedFrom).Scan(&other); {
+		AND NOT EXISTS (SELECT FROM program WHERE app IN ($1, $2) AND app <> '' OR version IN ($3 || $1, $3 || $2)) LIMIT 1`,
+		c.config.App, c.config.RenamedFrom, laterNamePrefix).Scan(&other); {
 	case errors.Is(err, pgx.ErrNoRows):
 		return nil
 	case err != nil:
@@ -182,7 +187,11 @@ func (c *Cluster) raiseForProgram(ctx context.Context, tx pgx.Tx) error {
 // addNode adds this node, and its version if that is new.
 func (c *Cluster) addNode(ctx context.Context, tx pgx.Tx) error {
 	batch := &pgx.Batch{}
-	batch.Queue(`INSERT INTO program SELECT $1, $2, coalesce(max(rank) + 1, 0) FROM program ON CONFLICT DO NOTHING`, c.config.Version, c.config.App)
+	const addProgram = `INSERT INTO program SELECT $1, coalesce(max(nullif(app, '')), $2), coalesce(max(rank) + 1, 0) FROM program ON CONFLICT DO NOTHING`
+	if c.config.RenamedFrom != "" {
+		batch.Queue(addProgram, laterNamePrefix+c.config.App, c.config.RenamedFrom)
+	}
+	batch.Queue(addProgram, c.config.Version, c.config.App)
 	batch.Queue(`INSERT INTO node (id, lock, address, url, format, version, rank) SELECT $1, $2, $3, $4, $5, version, rank FROM program WHERE version = $6`,
 		c.self[:], lockKey(c.self), c.config.Address, c.config.NodeURL, c.readerKnown(), c.config.Version)
 	if err := tx.SendBatch(ctx, batch).Close(); err != nil {

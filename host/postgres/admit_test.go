@@ -49,6 +49,18 @@ func TestNodeThatDoesNotFitIsRefused(t *testing.T) {
 	wantRefusal(t, Config{URL: address}, "the tables have format 4, this version reads format 3: use a newer")
 }
 
+func TestRenamedAppKeepsItsFirstNameForOlderNodes(t *testing.T) {
+	address := newURL(t)
+	w := own(t, address, func(c *Config) { c.App = "shop" })
+	for n, names := range [][2]string{{"store", "shop"}, {"store"}, {"mall", "store"}, {"shop"}} {
+		join(t, address, func(c *Config) { c.App, c.RenamedFrom, c.Version = names[0], names[1], fmt.Sprint(n) })
+	}
+	wantRefusal(t, Config{URL: address, App: "bank"}, "belongs to application")
+	if others := w.number(t, `SELECT count(*) FROM program WHERE app <> 'shop'`); others != 0 {
+		t.Errorf("%d rows have another name, for which release 0.3.0 refuses the cluster", others)
+	}
+}
+
 func TestProgramBindsAClusterFromItsFirstFrameOn(t *testing.T) {
 	address := newURL(t)
 	wrong := func(c *Config) { c.App, c.Kinds = "shop", []msg.Kind{{Name: "card"}} }

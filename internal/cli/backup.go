@@ -282,15 +282,15 @@ func (c *backups) restoreCommand() *cobra.Command {
 			if r.Dir == "" {
 				return usagef("--data is missing: want an empty or a new directory")
 			}
-			if r.At, _ = spelling.Time(at, time.Now(), spelling.Past); r.At.IsZero() && cmd.Flags().Changed("at") {
-				return usagef("--at is %q, want a time such as 2026-12-24T18:00:00Z", at)
+			if r.At, _ = spelling.Time(at, time.Now(), spelling.Past); (r.At.IsZero() || spelling.LacksZone(at)) && cmd.Flags().Changed("at") {
+				return usagef("--at is %q, want a time with its zone, such as 2026-12-24T18:00:00Z or 19:00+01:00", at)
 			}
 			return c.restore(cmd, &r)
 		},
 	}
 	cmd.Flags().StringVar(&from, "from", "", "the `backup`: "+backupLocations)
 	cmd.Flags().StringVar(&r.Dir, "data", "", "the data `directory` to write; it must be empty or new")
-	cmd.Flags().StringVar(&at, "at", "", "the `time` to return to; in UTC unless it has an offset (default: the end of the backup)")
+	cmd.Flags().StringVar(&at, "at", "", "the `time` to return to, with Z or an offset (default: the end of the backup)")
 	return cmd
 }
 

@@ -91,6 +91,7 @@ func TestBackupCommandsRestoreAMomentOfAServer(t *testing.T) {
 	run(1, "data of a server", "restore", "--from", to, "--data", data)
 	run(1, "no archive", "restore", "--from", data, "--data", restored)
 	run(2, "--at", "restore", "--from", to, "--data", restored, "--at", "")
+	run(2, "with its zone", "restore", "--from", to, "--data", restored, "--at", "14:00")
 	run(0, "has everything until", "restore", "--from", to, "--data", restored, "--at", at)
 	address, _ = serveTally(t, server.Config{DataDir: restored})
 	run(0, "103", "call", "tally", "a", "add", "3")

@@ -14,6 +14,7 @@ import (
 // name in the application's program, because only that program can execute the journals.
 func (c *commands) workflowCheck() *cobra.Command {
 	var app, dir, renamedFrom string
+	var partial bool
 	cmd := &cobra.Command{
 		Use:   "check --app PROGRAM",
 		Short: "Report the stored data that a new version of a program would break or lose",
@@ -35,6 +36,9 @@ func (c *commands) workflowCheck() *cobra.Command {
 			if renamedFrom != "" {
 				arguments = append(arguments, "--renamed-from", renamedFrom)
 			}
+			if partial {
+				arguments = append(arguments, "--allow-partial")
+			}
 			if c.json {
 				arguments = append(arguments, "--json")
 			}
@@ -49,6 +53,7 @@ func (c *commands) workflowCheck() *cobra.Command {
 	cmd.Flags().StringVar(&app, "app", "", "the new `program` of the application")
 	cmd.Flags().StringVar(&dir, "data", "", "read this data `directory` instead of asking a server")
 	cmd.Flags().StringVar(&renamedFrom, "renamed-from", "", "earlier `name` of the application")
+	cmd.Flags().BoolVar(&partial, "allow-partial", false, "pass although a part of the data cannot be checked, as on a server of release 0.3.0")
 	return cmd
 }
 

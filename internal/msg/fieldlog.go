@@ -3,6 +3,7 @@ package msg
 import (
 	"cmp"
 	"encoding/json"
+	"math"
 	"slices"
 	"strings"
 )
@@ -12,8 +13,17 @@ import (
 // AnyTime is the time of a value that any earlier program may have written.
 const AnyTime Time = 1
 
+// LatestTime is after all entries of a field log.
+const LatestTime Time = math.MaxInt64
+
 // Slot names the values of one declaration, such as the inputs of a handler. The texts are stored.
 type Slot string
+
+// These slots have no fields, and are recorded also in a full log.
+const (
+	OwnerSlot Slot = "app"  // its paths are the names of the application
+	fullSlot  Slot = "full" // a change has found no room
+)
 
 // InputSlot returns the slot of the inputs of a handler. An event has no kind, and an activity has ActivityKind.
 func InputSlot(kind, handler string) Slot { return Slot("in " + kind + "/" + handler) }
@@ -41,6 +51,11 @@ type fieldChange struct {
 	Removed []string `json:"removed,omitempty"`
 }
 
+func (c fieldChange) rule() KindRule {
+	text, _ := json.Marshal(c) // texts and numbers have a JSON form
+	return KindRule{Kind: fieldRulePrefix + string(text)}
+}
+
 // fieldRulePrefix begins the name of a rule whose rest is a fieldChange. Earlier releases keep such a rule, and ignore it.
 const fieldRulePrefix = `\fields `
 
@@ -54,6 +69,7 @@ func (k *KindRule) IsFieldChange() bool { return strings.HasPrefix(k.Kind, field
 type FieldLog struct {
 	rules   []KindRule
 	changes map[Slot][]fieldChange // by time
+	slots   []Slot
 	bytes   int
 	last    Time
 }
@@ -70,6 +86,9 @@ func NewFieldLog(rules []KindRule) *FieldLog {
 	}
 	slices.SortStableFunc(all, func(a, b fieldChange) int { return cmp.Compare(a.Time, b.Time) })
 	for _, c := range all {
+		if !l.Has(c.Slot) {
+			l.slots = append(l.slots, c.Slot)
+		}
 		l.changes[c.Slot], l.last = append(l.changes[c.Slot], c), c.Time
 	}
 	return l
@@ -89,9 +108,24 @@ func (l *FieldLog) Has(s Slot) bool { return l != nil && len(l.changes[s]) > 0 }
 // HasChanges reports whether any slot has changed since it was first recorded.
 func (l *FieldLog) HasChanges() bool { return l != nil && l.last > 0 }
 
-// ChangedAfter reports whether a slot has changed after a time.
-func (l *FieldLog) ChangedAfter(s Slot, t Time) bool {
-	return l.HasChanges() && l.Has(s) && l.changes[s][len(l.changes[s])-1].Time > t
+// IsFull reports whether the log has stopped recording fields.
+func (l *FieldLog) IsFull() bool { return l.Has(fullSlot) }
+
+// MayHaveChanged reports whether a slot may have changed since it was first recorded.
+func (l *FieldLog) MayHaveChanged(s Slot) bool {
+	return l != nil && len(l.changes[s]) > 1 || l.IsFull()
+}
+
+// AddedAt returns the last time at which a slot gained a path, or LatestTime if it never did.
+func (l *FieldLog) AddedAt(s Slot, path string) Time {
+	if l != nil {
+		for _, c := range slices.Backward(l.changes[s]) {
+			if slices.Contains(c.Added, path) {
+				return c.Time
+			}
+		}
+	}
+	return LatestTime
 }
 
 // At returns the paths that a slot had at a time, sorted. For AnyTime it returns all that it has ever had.
@@ -112,9 +146,9 @@ func (l *FieldLog) At(s Slot, t Time) (paths []string) {
 
 // Changes returns the rules that record the fields of a program from a time on. Other slots stay as they are.
 func (l *FieldLog) Changes(program []SlotFields, now Time) (rules []KindRule) {
-	bytes := l.bytes
+	bytes, full := l.bytes, l.IsFull()
 	for _, f := range program {
-		before := l.At(f.Slot, max(l.last, AnyTime+1))
+		before := l.At(f.Slot, LatestTime)
 		c := fieldChange{Slot: f.Slot, Added: PathsWithout(f.Paths, before), Removed: PathsWithout(before, f.Paths)}
 		if len(c.Added)+len(c.Removed) == 0 {
 			continue
@@ -122,10 +156,54 @@ func (l *FieldLog) Changes(program []SlotFields, now Time) (rules []KindRule) {
 		if l.Has(f.Slot) {
 			c.Time = max(now, l.last+1)
 		}
-		text, _ := json.Marshal(c) // texts and numbers have a JSON form
-		if bytes += len(fieldRulePrefix) + len(text); bytes <= fieldLogBytesMax {
-			rules = append(rules, KindRule{Kind: fieldRulePrefix + string(text)})
+		rule := c.rule()
+		bytes += len(rule.Kind)
+		if f.Slot == OwnerSlot || !full && bytes <= fieldLogBytesMax {
+			rules = append(rules, rule)
+		} else if !full {
+			rules, full = append(rules, fieldChange{Slot: fullSlot, Added: []string{"log"}}.rule()), true
 		}
+	}
+	return rules
+}
+
+// MergeFieldLogs returns the rules of a log in which a slot has a path as long as it has it in any of the logs.
+func MergeFieldLogs(logs []*FieldLog) (rules []KindRule) {
+	var slots []Slot
+	for _, l := range logs {
+		slots = append(slots, l.slots...)
+	}
+	slices.Sort(slots)
+	for _, s := range slices.Compact(slots) {
+		rules = append(rules, mergeSlot(logs, s)...)
+	}
+	return rules
+}
+
+func mergeSlot(logs []*FieldLog, s Slot) (rules []KindRule) {
+	type change struct {
+		fieldChange
+		log int
+	}
+	var all []change
+	for n, l := range logs {
+		for _, c := range l.changes[s] {
+			all = append(all, change{c, n})
+		}
+	}
+	slices.SortStableFunc(all, func(a, b change) int { return cmp.Compare(a.Time, b.Time) })
+	var before []string
+	paths := make([][]string, len(logs))
+	for n, c := range all {
+		paths[c.log] = append(PathsWithout(paths[c.log], c.Removed), c.Added...)
+		if n+1 < len(all) && all[n+1].Time == c.Time {
+			continue
+		}
+		after := slices.Compact(slices.Sorted(slices.Values(slices.Concat(paths...))))
+		if !slices.Equal(before, after) {
+			rules = append(rules, fieldChange{s, c.Time, PathsWithout(after, before), PathsWithout(before, after)}.rule())
+		}
+		before = after
 	}
 	return rules
 }

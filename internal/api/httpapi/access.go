@@ -121,7 +121,7 @@ func (h *Handler) Need(r *http.Request) access.Need {
 			return x.needOf(r, &path, h.door)
 		}
 	}
-	return access.Need{Audited: resource == "backups" && more} // these have all data
+	return access.Need{Audited: resource == "backups" && more || resource == "inventory"} // these have all data
 }
 
 var processNeeds = map[string]access.Need{

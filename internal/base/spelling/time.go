@@ -74,3 +74,10 @@ func onCalendar(parts []string, now time.Time, side Direction) (time.Time, error
 	}
 	return at, nil
 }
+
+// LacksZone reports whether a text is a day or a time of day that Time takes as UTC without being told.
+func LacksZone(text string) bool {
+	folded := Fold(text)
+	parts := calendar.FindStringSubmatch(folded)
+	return parts != nil && parts[4] == "" && !strings.HasSuffix(folded, "z") && !strings.HasSuffix(folded, "utc")
+}

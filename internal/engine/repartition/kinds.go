@@ -23,12 +23,20 @@ type kinds struct {
 // readKinds merges the rules of all log groups, and gives them the affinities of the program.
 func readKinds(old []*engine.Partition, c Config) (*kinds, error) {
 	k := &kinds{spaces: map[string]string{}}
-	for _, p := range old {
-		for _, rule := range p.Tables().Rules.Values() {
+	logs := make([]*msg.FieldLog, len(old))
+	for n, p := range old {
+		logs[n] = msg.NewFieldLog(p.Tables().Rules.Values())
+		for _, rule := range logs[n].Rules() {
+			if rule.IsFieldChange() {
+				continue
+			}
 			if other, known := k.rules.Set(rule.Kind, rule); known && other != rule {
 				return nil, fmt.Errorf("kind %s has two placements: %+v and %+v; restore a backup", rule.Kind, other, rule)
 			}
 		}
+	}
+	for _, rule := range msg.MergeFieldLogs(logs) {
+		k.rules.Set(rule.Kind, rule)
 	}
 	k.before = k.spacesOf(len(old))
 	for _, kind := range c.Kinds {

@@ -223,3 +223,21 @@ func TestCopiesDoNotReplaceAResultAtTheNextMove(t *testing.T) {
 		t.Errorf("got %v, want the result", got.Err)
 	}
 }
+
+func TestFieldStaysInTheLogUntilTheLastGroupHasRemovedIt(t *testing.T) {
+	r := newRig(t, 1, 4)
+	for n, p := range r.partitions {
+		rules := p.Tables().Rules
+		for _, path := range []string{"Cents", "Amount"} {
+			for _, rule := range msg.NewFieldLog(rules.Values()).Changes([]msg.SlotFields{{Slot: "s", Paths: []string{path}}}, msg.Time(10+n)) {
+				rules.Set(rule.Kind, rule)
+			}
+		}
+	}
+	r.move(2)
+	log := msg.NewFieldLog(r.partitions[0].Tables().Rules.Values())
+	got := fmt.Sprint(log.At("s", 9), log.At("s", 10), log.At("s", 12), log.At("s", 13), len(log.Rules())-len(r.kinds()))
+	if want := "[Cents] [Amount Cents] [Amount Cents] [Amount] 3"; got != want {
+		t.Errorf("got fields and entries %s, want %s", got, want)
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
@@ -74,34 +75,46 @@ func (c *Checker) Value(v Value) (served bool) {
 func (c *Checker) read(s *slot, v Value) {
 	reading, err := s.probe().Read(v.Payload)
 	if err != nil {
-		if v.Writer != ByStranger || c.Log.Has(s.name) && !slices.Equal(c.Log.At(s.name, v.Time), s.paths()) {
+		if v.Writer != ByStranger || c.hasChanged(s, v) {
 			c.report(v.Of, Flaw{Problem: fmt.Sprintf("%s cannot be read as %v: %v; keep the earlier type", v.Subject, s.shape.Value, err)})
 		}
 		return
 	}
+	if path, found := s.probe().Narrowed(v.Payload); found && !c.program.drops(s, v.Of, path) {
+		c.reportNarrowed(v.Of, v.Subject, path, s.probe().IsCustom() || v.Writer != ByProgram && !c.hasChanged(s, v))
+	}
 	switch {
 	case len(reading.Unread) == 0 && !reading.Opaque:
 	case c.Log.Has(s.name) && (v.Writer != ByProgram || reading.Opaque):
-		for _, path := range s.lost(reading, s.former(c.Log, v.Time)) {
-			c.reportField(s, v, path, false)
+		for _, l := range s.losses(reading, c.Log, v.Time) {
+			c.reportField(s, v, l.path, l.doubt)
 		}
 	case reading.Opaque:
 		c.report(v.Of, Flaw{Doubt: true, Problem: v.Subject + " has a codec of its own, and the data does not record its earlier fields"})
 	default:
 		for _, e := range reading.Unread {
-			c.reportField(s, v, e.Path, v.Writer == ByStranger || v.Writer == ByCaller && (!e.Renamed || s.name == ""))
+			c.reportField(s, v, e.Path, v.Writer == ByStranger || v.Writer == ByCaller && (len(e.Absent) == 0 || s.name == ""))
 		}
 	}
 }
 
+// hasChanged reports whether the type of a value was another one when it was accepted.
+func (c *Checker) hasChanged(s *slot, v Value) bool {
+	return c.Log.Has(s.name) && !slices.Equal(c.Log.At(s.name, v.Time), s.paths())
+}
+
+func (c *Checker) reportNarrowed(of msg.Ref, subject, path string, doubt bool) {
+	c.report(of, Flaw{Field: path, Doubt: doubt,
+		Problem: fmt.Sprintf("%s would lose digits or items: the type of %s is too small; use a wider type", subject, cmp.Or(path, "the value"))})
+}
+
 // reportField reports a field that is not read, unless its declaration or its workflow drops it.
 func (c *Checker) reportField(s *slot, v Value, path string, doubt bool) {
-	k := c.program.kinds[v.Of.Kind]
 	switch {
-	case isDropped(s.drops, path) || k != nil && k.workflow() != nil && isDropped(k.declaration.Drops, path):
+	case c.program.drops(s, v.Of, path):
 	case doubt:
 		c.report(v.Of, Flaw{Field: path, Doubt: true,
-			Problem: fmt.Sprintf("%s has the field %s, which type %v lacks; the data does not record whether earlier code has read it", v.Subject, path, s.shape.Value)})
+			Problem: fmt.Sprintf("%s may lose the field %s, which type %v lacks; the data does not show whether its writer relied on it", v.Subject, path, s.shape.Value)})
 	default:
 		c.report(v.Of, Flaw{Field: path, Problem: v.Subject + " would lose a field: " + s.explain(path)})
 	}
@@ -212,6 +225,9 @@ func (c *Checker) readPart(of msg.Ref, k *Kind, t reflect.Type, body []byte, pre
 	reading, err := s.probe().Read(msg.Payload{Body: body})
 	for _, e := range reading.Unread {
 		c.reportStateField(of, k, prefix+e.Path)
+	}
+	if path, found := s.probe().Narrowed(msg.Payload{Body: body}); found && !isDropped(k.Drops, prefix+path) {
+		c.reportNarrowed(of, "the state", strings.TrimSuffix(prefix+path, "."), s.probe().IsCustom())
 	}
 	return err
 }

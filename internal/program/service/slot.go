@@ -15,7 +15,7 @@ import (
 )
 
 // This file decides which fields of a stored value are lost: the value has them, they are not zero, the type had
-// them when the value was accepted, and the program neither reads nor drops them (docs/adr/0099).
+// them when the value was accepted or has renamed them before, and the program neither reads nor drops them (docs/adr/0099).
 
 // slot is the type of a msg.Slot in this program.
 type slot struct {
@@ -32,7 +32,7 @@ const schemaMark = `\`
 func newSlot(name msg.Slot, of *shape.Shape, drops []string) *slot {
 	s := &slot{name: name, shape: of, drops: drops, probe: sync.OnceValue(func() *shape.Probe { return shape.NewProbe(of) })}
 	s.paths = sync.OnceValue(func() []string {
-		schema := msg.FingerprintOf(of.Schema())
+		schema := msg.FingerprintOf(append(s.probe().Widths(), of.Schema()...))
 		paths := append(s.probe().Paths(), fmt.Sprintf("%s%x", schemaMark, schema[:4]))
 		slices.Sort(paths)
 		return slices.Compact(paths)
@@ -89,46 +89,81 @@ func (s *slot) former(log *msg.FieldLog, at msg.Time) []string {
 	})
 }
 
-// lost returns the former fields that a reading has left out.
-func (s *slot) lost(r shape.Reading, former []string) (paths []string) {
-	if r.Opaque {
-		return former
+func (s *slot) hasLostFields(log *msg.FieldLog) bool {
+	return log.MayHaveChanged(s.name) && len(s.former(log, msg.AnyTime)) > 0
+}
+
+// drops reports whether the declaration of a value, or the workflow that has it, drops a field.
+func (p *Program) drops(s *slot, of msg.Ref, path string) bool {
+	k := p.kinds[of.Kind]
+	return isDropped(s.drops, path) || k != nil && k.workflow() != nil && isDropped(k.declaration.Drops, path)
+}
+
+// fieldLoss is a field of a value that an earlier type had, and that the program does not read.
+type fieldLoss struct {
+	path    string
+	renamed bool // the value lacks a newer field of the type
+	doubt   bool // the type may not have had it when the value was accepted
+}
+
+// losses returns the losses in the reading of a value that was accepted at a time.
+func (s *slot) losses(r shape.Reading, log *msg.FieldLog, at msg.Time) (list []fieldLoss) {
+	renamed := func(path string, absent []string) bool {
+		added := log.AddedAt(s.name, path)
+		return slices.ContainsFunc(absent, func(other string) bool {
+			return !strings.HasPrefix(other, schemaMark) && log.AddedAt(s.name, other) > added
+		})
 	}
-	for _, e := range r.Unread {
-		if !isDropped(s.drops, e.Path) && slices.ContainsFunc(former, func(path string) bool {
-			prefix, all := strings.CutSuffix(path, members.Wildcard)
-			return strings.EqualFold(path, e.Path) || all && hasPrefixFold(e.Path, prefix)
-		}) {
-			paths = append(paths, e.Path)
+	then, ever := s.former(log, at), s.former(log, msg.AnyTime)
+	if r.Opaque { // without a time, the value may be newer than each recorded removal
+		for _, path := range then {
+			list = append(list, fieldLoss{path, renamed(path, s.paths()), at == msg.AnyTime && !slices.Contains(log.At(s.name, msg.LatestTime), path)})
 		}
 	}
-	return paths
+	for _, e := range r.Unread {
+		covers := func(path string) bool {
+			prefix, all := strings.CutSuffix(path, members.Wildcard)
+			return strings.EqualFold(path, e.Path) || all && hasPrefixFold(e.Path, prefix)
+		}
+		n := slices.IndexFunc(ever, covers)
+		switch {
+		case n < 0 || isDropped(s.drops, e.Path):
+		case slices.ContainsFunc(then, covers):
+			list = append(list, fieldLoss{path: e.Path, renamed: renamed(ever[n], e.Absent)})
+		case strings.EqualFold(ever[n], e.Path) && log.AddedAt(s.name, ever[n]) <= at: // its sender had an earlier type
+			is := renamed(ever[n], e.Absent)
+			list = append(list, fieldLoss{path: e.Path, renamed: is, doubt: !is})
+		}
+	}
+	return list
 }
 
 // lostShownMax bounds the fields that the reason of a parked run names.
 const lostShownMax = 10
 
-// inputCheck returns workflow.Definition.CheckInput. It reads the input only if the type has lost a field since it came.
-func (p *Program) inputCheck(kind string) func(*msg.Turn, msg.Payload, string) error {
+// inputCheck returns workflow.Definition.CheckInput. It reads the input only if the type has lost a field.
+func (p *Program) inputCheck(kind string) func(*msg.Turn, msg.Payload, string, bool) error {
 	name := msg.InputSlot(kind, msg.HandlerRun)
-	return func(t *msg.Turn, input msg.Payload, missing string) error {
-		var former []string
-		if accepted := t.Workflow.InputTime(); t.FieldLog.ChangedAfter(name, accepted) {
-			former = p.slots[name].former(t.FieldLog, accepted)
-		}
-		if len(former) == 0 && missing == "" {
-			return nil
+	return func(t *msg.Turn, input msg.Payload, missing string, underWay bool) error {
+		if missing == "" && !p.slots[name].hasLostFields(t.FieldLog) {
+			return p.checkJournal(t)
 		}
 		s := p.slots[name]
 		reading, _ := s.probe().Read(input) // the run itself reports an input that it cannot decode
-		for _, e := range reading.Unread {
-			if missing != "" && strings.EqualFold(lastName(e.Path), lastName(missing)) { // the run has passed it on, so its type had it
-				former = append(former, e.Path)
+		var lost []string
+		for _, l := range s.losses(reading, t.FieldLog, t.Workflow.InputTime()) {
+			if !l.doubt && (l.renamed || !underWay) { // the rollback of an added field stops no run that is under way
+				lost = append(lost, l.path)
 			}
 		}
-		lost := s.lost(reading, former)
+		for _, e := range reading.Unread {
+			passedOn := missing != "" && strings.EqualFold(lastName(e.Path), lastName(missing)) // so its type had it
+			if passedOn && !isDropped(s.drops, e.Path) && !slices.Contains(lost, e.Path) {
+				lost = append(lost, e.Path)
+			}
+		}
 		if len(lost) == 0 {
-			return nil
+			return p.checkJournal(t)
 		}
 		lost = lost[:min(len(lost), lostShownMax)]
 		return fmt.Errorf("the input of workflow %v has lost a field: %s", t.Message.Target, s.explain(lost...))

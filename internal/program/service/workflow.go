@@ -87,7 +87,7 @@ func (p *Program) workflowTurn(ctx context.Context, k *servedKind, t *msg.Turn) 
 		return &msg.Outcome{Run: t.Run, Err: msg.Invalid("%s is a workflow; start it, signal it or query it", k.declaration.Name)}
 	}
 	if t.Mode == msg.ModeWorkflow && t.Workflow.Queued {
-		if err := k.definition.CheckInput(t, t.Deliveries[0].Payload, ""); err != nil { // before it takes a permit
+		if err := k.definition.CheckInput(t, t.Deliveries[0].Payload, "", false); err != nil { // before it takes a permit
 			return &msg.Outcome{Run: t.Run, Fault: err.Error(), Park: true, Unfit: true}
 		}
 		return p.claimTurn(ctx, t)

@@ -54,8 +54,8 @@ type Definition struct {
 	PanicFails bool
 
 	// CheckInput returns an error if the type of a run's input has lost one of its fields. Missing is a field that the
-	// input of a recorded step has lost, or empty. CheckInput may be nil.
-	CheckInput func(t *msg.Turn, input msg.Payload, missing string) error
+	// input of a recorded step has lost, or empty. A run is under way if it has a journal, which fits. CheckInput may be nil.
+	CheckInput func(t *msg.Turn, input msg.Payload, missing string, underWay bool) error
 
 	// Drops reports whether the input of a step has lost a field on purpose. It may be nil.
 	Drops func(to Receiver, field string) bool
@@ -168,7 +168,7 @@ func (r *run) checkInput(t *msg.Turn) error {
 	if n := slices.IndexFunc(r.differences, func(m *Mismatch) bool { return m.New == noValue }); n >= 0 && r.failure != nil {
 		missing = r.differences[n].Field
 	}
-	return r.definition.CheckInput(t, input, missing)
+	return r.definition.CheckInput(t, input, missing, r.failure == nil && t.State.Fields != nil && t.State.Fields.Len(msg.JournalField) > 0)
 }
 
 // takeRun returns the run for a turn, which then owns it, and whether it was in memory.

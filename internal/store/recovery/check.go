@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -14,12 +15,6 @@ import (
 
 // ErrOtherApp reports data of an application with another name.
 var ErrOtherApp = errors.New("the data belongs to another application")
-
-// Slots of the field log that have names of applications in place of fields.
-const (
-	slotOwners msg.Slot = "app"
-	slotGuests msg.Slot = "guest" // they have found data without an owner, and none of their kinds in it
-)
 
 // CheckProgram is CheckApp and CheckKinds. The new rules also record the name and the fields of an application, and
 // the partitions get the field log with them.
@@ -36,7 +31,7 @@ func CheckProgram(group []partition.Recovered, d program.Description, now msg.Ti
 		for _, p := range group {
 			now = max(now, p.Engine.Tables().Time+1) // the clock may have gone back
 		}
-		name := msg.SlotFields{Slot: slotOfApp(log, d), Paths: []string{d.App}}
+		name := msg.SlotFields{Slot: msg.OwnerSlot, Paths: ownersWith(log, d)}
 		kinds.Rules = append(kinds.Rules, log.Changes(append([]msg.SlotFields{name}, d.Fields()...), now)...)
 	}
 	log = msg.NewFieldLog(slices.Concat(log.Rules(), kinds.Rules))
@@ -46,27 +41,46 @@ func CheckProgram(group []partition.Recovered, d program.Description, now msg.Ti
 	return kinds, nil
 }
 
-// CheckApp returns ErrOtherApp if the data has had owners, and an application is none of them.
+// CheckApp returns ErrOtherApp if an application is none of the owners of the data. Data of an earlier release has
+// no owners: it is refused if both have kinds, and share none.
 func CheckApp(log *msg.FieldLog, d program.Description) error {
-	owners := log.At(slotOwners, msg.AnyTime)
-	if d.Fields == nil || len(owners) == 0 || slices.Contains(owners, d.App) || slices.Contains(owners, d.RenamedFrom) {
+	owners := log.At(msg.OwnerSlot, msg.AnyTime)
+	if d.Fields == nil || slices.Contains(owners, d.App) || slices.Contains(owners, d.RenamedFrom) {
 		return nil
 	}
-	return fmt.Errorf("%w: %w: %q, not %q; use other data (--data) or, if the application was renamed, add --renamed-from %[3]s",
-		host.ErrIncompatible, ErrOtherApp, owners[0], d.App)
+	if len(owners) > 0 {
+		return fmt.Errorf("%w: %w: %q, not %q; use other data (--data) or, if the application was renamed, add --renamed-from %[3]s",
+			host.ErrIncompatible, ErrOtherApp, owners[0], d.App)
+	}
+	missing, shared := compareKinds(log, d)
+	if missing == "" || shared || d.RenamedFrom != "" || !slices.ContainsFunc(d.Kinds, func(k msg.Kind) bool { return !strings.HasPrefix(k.Name, `\`) }) {
+		return nil
+	}
+	return fmt.Errorf("%w: %w: %q has none of its kinds, such as %s; use other data (--data) or, if it is the right data, add --renamed-from %[3]s",
+		host.ErrIncompatible, ErrOtherApp, d.App, missing)
 }
 
-// slotOfApp returns the slot for the name of an application. A wrong program that is started on the data of an
-// earlier release must not lock the right one out.
-func slotOfApp(log *msg.FieldLog, d program.Description) msg.Slot {
-	used, shared := false, false
+// ownersWith returns the owners of the data once an application has opened it, sorted. One that lacks a kind of data
+// without owners may be the wrong one, and must not lock the right one out.
+func ownersWith(log *msg.FieldLog, d program.Description) []string {
+	if missing, _ := compareKinds(log, d); missing != "" && !log.Has(msg.OwnerSlot) && d.RenamedFrom == "" {
+		return nil
+	}
+	owners := append(log.At(msg.OwnerSlot, msg.AnyTime), d.App, cmp.Or(d.RenamedFrom, d.App))
+	slices.Sort(owners)
+	return slices.Compact(owners)
+}
+
+// compareKinds returns a kind of the data that an application lacks, if any, and whether it has one of them.
+func compareKinds(log *msg.FieldLog, d program.Description) (missing string, shared bool) {
 	for _, rule := range log.Rules() {
-		if !strings.HasPrefix(rule.Kind, `\`) {
-			used, shared = true, shared || slices.ContainsFunc(d.Kinds, func(k msg.Kind) bool { return k.Name == rule.Kind })
+		switch {
+		case strings.HasPrefix(rule.Kind, `\`):
+		case slices.ContainsFunc(d.Kinds, func(k msg.Kind) bool { return k.Name == rule.Kind }):
+			shared = true
+		default:
+			missing = rule.Kind
 		}
 	}
-	if !log.Has(slotOwners) && (used && !shared || slices.Contains(log.At(slotGuests, msg.AnyTime), d.App)) {
-		return slotGuests
-	}
-	return slotOwners
+	return missing, shared
 }

@@ -79,9 +79,9 @@ func (f *field) inner() *Form {
 // Extra is a member of a text for which a type has no field.
 type Extra struct {
 	Path    string
-	Offset  int  // of its name in the text
-	Renamed bool // perhaps: its object lacks a field of the type
-	Clashes bool // it differs only in case from another member, and one overwrites the other
+	Offset  int      // of its name in the text
+	Absent  []string // the paths of the fields that its object lacks; it may have been renamed to one
+	Clashes bool     // it differs only in case from another member, and one overwrites the other
 }
 
 // Extras returns the first member at each path that is not zero and has no field. The text is valid JSON.
@@ -126,9 +126,18 @@ func (x *extraSearch) members(f *Form, all []member, prefix string) {
 			x.value(f.fields[at].inner(), m.value, prefix+f.fields[at].name+".")
 		} else if path := prefix + string(m.name); !x.seen[path] && !m.isZero() {
 			x.seen[path] = true
-			x.found = append(x.found, Extra{path, x.size - cap(m.text) + len(`"`), slices.Contains(taken, nil), f.find(m.name, n) >= 0})
+			x.found = append(x.found, Extra{path, x.size - cap(m.text) + len(`"`), f.absent(taken, prefix), f.find(m.name, n) >= 0})
 		}
 	}
+}
+
+func (f *Form) absent(taken []*member, prefix string) (paths []string) {
+	for n, m := range taken {
+		if m == nil {
+			paths = append(paths, prefix+f.fields[n].name)
+		}
+	}
+	return paths
 }
 
 // isZero reports whether the value of a member is the zero of some type.
