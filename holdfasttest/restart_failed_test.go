@@ -3,6 +3,7 @@ package holdfasttest_test
 import (
 	"context"
 	"errors"
+	"math"
 	"strings"
 	"testing"
 	"time"
@@ -125,4 +126,53 @@ func TestRestartFromFailedDoesNotRepeatAStepWithoutResult(t *testing.T) {
 		hopeless.Start(ctx, holdfast.None)
 		return "", failsUntil(ctx, ctx.Now().Add(time.Hour))
 	}, func(s saga) { s.wantNoRestartFromFailed("step 1 (activity hopeless) may have taken effect") })
+}
+
+func TestRestartFromFailedDoesNotRepeatAStepWhoseResultHasNoEncoding(t *testing.T) {
+	runSaga(t, func(ctx *holdfast.WorkflowContext, _ int) (string, error) {
+		_, err := holdfast.Step(ctx, "charge", func(context.Context) (float64, error) { return math.NaN(), nil })
+		return "", err
+	}, func(s saga) { s.wantNoRestartFromFailed("charge) may have taken effect") })
+}
+
+func TestRestartFromFailedRepeatsNoStepOfATailTarget(t *testing.T) {
+	runSaga(t, func(ctx *holdfast.WorkflowContext, depth int) (string, error) {
+		if depth == 0 {
+			return restarted.Tail(ctx, "next", 1)
+		}
+		mended := ctx.Now().Add(30 * time.Minute)
+		_ = note("charge")(ctx)
+		return "paid", failsUntil(ctx, mended)
+	}, func(s saga) {
+		s.wantNoRestartFromFailed("/next may start anew")
+		s.must(restarted.RestartFrom(s.c, "next", holdfast.FailedStep))
+		s.restart(holdfast.RestartOptions{From: holdfast.FailedStep, Force: true})
+		s.wantResult("paid")
+		s.wantNotes("charge")
+	})
+}
+
+func TestRefusalsLeadToTheRepairOfACancelledChild(t *testing.T) {
+	runSaga(t, func(ctx *holdfast.WorkflowContext, depth int) (string, error) {
+		if depth > 0 {
+			_ = note("charge")(ctx)
+			return "paid", ctx.Sleep(40 * time.Minute)
+		}
+		mended := ctx.Now().Add(30 * time.Minute)
+		_ = ctx.Sleep(time.Second) // the restart keeps the time before it
+		child := restarted.Start(ctx, "child", 1)
+		if err := errors.Join(ctx.Sleep(10*time.Minute), failsUntil(ctx, mended)); err != nil {
+			return "", err
+		}
+		return child.Await(ctx)
+	}, func(s saga) {
+		s.wantNoRestartFromFailed("let it complete")
+		if err := restarted.RestartFrom(s.c, "child", holdfast.FailedStep); err == nil || !strings.Contains(err.Error(), "restart from step 2,") {
+			s.w.Fatalf("got %v, want the step of the timer", err)
+		}
+		s.must(restarted.RestartFrom(s.c, "child", 2))
+		s.restart(holdfast.RestartOptions{From: holdfast.FailedStep, Force: true})
+		s.wantResult("paid")
+		s.wantNotes("charge")
+	})
 }

@@ -81,7 +81,7 @@ func (r *repairRig) onlyCause() string {
 	}
 	r.want("overview", "", 0, "3 bill mark", "1 like mark beta/u0")
 	r.want("workflows --cause "+o.Troubles[0].Cause, "", 0, "alpha", "beta", "gamma")
-	r.want("bulk workflows cancel --dry-run --cause "+o.Troubles[0].Texts[0].Cause, "", 0, "dry run: 1 matched")
+	r.want("bulk workflows retry --dry-run --cause "+o.Troubles[0].Texts[0].Cause, "", 0, "dry run: 1 matched")
 	return o.Troubles[0].Cause
 }
 

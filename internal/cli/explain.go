@@ -20,7 +20,7 @@ var (
 	parameterInError = regexp.MustCompile(`\?\w+= ?`)
 	// unknownName matches the error of a part of a server that knows no other names. Its groups are
 	// the noun and the name, or else the name of a kind.
-	unknownName = regexp.MustCompile(`^(?:there is |the code has )?no (view|topic|schedule|workflow) "([^"]+)"|^"([^"]+)" is not a kind`)
+	unknownName = regexp.MustCompile(`^(?:there is |the code has )?no (view|workflow) "([^"]+)"|^"([^"]+)" is not a kind`)
 )
 
 // explain puts the error of a command into the terms of the command line, and adds the nearest name to an unknown one.
@@ -68,14 +68,11 @@ func (c *commands) knownNames(ctx context.Context, noun string) (names []string)
 	defer cancel()
 	body, err := c.sendHTTP(ctx, httpRequest{method: http.MethodGet, path: "/v1/" + list, repeatable: true})
 	var members map[string]json.RawMessage
-	var entries []struct{ Name, Workflow, ID string }
+	var entries []struct{ Name string }
 	if err != nil || json.Unmarshal(body, &members) != nil || json.Unmarshal(members[list], &entries) != nil {
 		return nil
 	}
 	for _, e := range entries {
-		if noun == "schedule" {
-			e.Name = e.Workflow + "/" + e.ID
-		}
 		names = append(names, e.Name)
 	}
 	return names

@@ -28,7 +28,12 @@ func TestNounsHaveBothNumbersAndArgumentsStay(t *testing.T) {
 func TestCommandsTakeWhatPeopleType(t *testing.T) {
 	partner, bill := holdfast.NewQueue("partner"), holdfast.NewWorkflow[int, int]("bill")
 	s, stop := serve(t, t.TempDir(), holdfast.NewApp("shop",
-		bill.Handle(func(*holdfast.WorkflowContext, int) (int, error) { return 0, nil }),
+		bill.Handle(func(ctx *holdfast.WorkflowContext, n int) (int, error) {
+			if n == 2 {
+				return 0, ctx.Sleep(time.Hour)
+			}
+			return 0, nil
+		}),
 		partner.Options(holdfast.QueueOptions{PerKey: holdfast.Limits{Rate: 5, Per: time.Second}})))
 	defer stop()
 	for _, c := range [][2]string{
@@ -39,6 +44,9 @@ func TestCommandsTakeWhatPeopleType(t *testing.T) {
 		{"workflow list bill --is Completed,canceled --since 2020-12-01", `ERROR\nbill +done .*\n$`},
 		{"workflow --status running", `ERROR\nbill +later .*\n$`},
 		{"workflow list bill --status sleeping", `ERROR\nbill +later .*\n$`},
+		{"workflow start bill nap 2", "nap"},
+		{"workflows --status scheduled", `ERROR\nbill +later .*\n$`},
+		{"bulk workflows cancel --status scheduled --dry-run", "1 matched"},
 		{"workflows --is completed --until 2020-12-27T19:00", "no run matches"},
 		{"workflows --is completed --until 0", "bill +done"},
 		{"workflows --since 1M", `"--since" flag: want m or min`},
@@ -54,10 +62,16 @@ func TestCommandsTakeWhatPeopleType(t *testing.T) {
 		{"queue", `partner .* open +each key: rate 5 per 1s\n`},
 		{"queue set partner --rate 100/Min", `rate 100 per 1m0s \(overridden: rate\); each key: rate 5`},
 		{"queue set partner --rate 5/s --per 1h", "leave --per out"},
+		{"queue set partner --rate 0.5/s", "rate 1 per 2s"},
+		{"queue set partner --rate 0.3/s", "rate 1 per 3.33"},
+		{"workflow start bill dated 1 --at 2100-01-31 --json", "2100-01-31T00:00:00"},
+		{"workflow start bill x 1 --at 9:00 --delay 1h", "exclude each other"},
+		{"workflow start bill x 1 --at=", `--at is ""`},
 		{"queue set partner --rate fast", "such as 5/s"},
 		{"queue show partnr", `did you mean partner\?\n$`},
 		{"schedule put bill acme 1 --at 2100-01-31 --overlap Skip", "2100-01-31T00:00:00Z"},
 		{"schedule show bill acne", `did you mean bill/acme\?`},
+		{"schedule pause bil acme", `did you mean bill\?\n`},
 		{"schedule put bil acme 1 --every 1w", `did you mean bill\?`},
 	} {
 		if got := runAt(t, s.Addr(), "", strings.Fields(c[0])...); !regexp.MustCompile(c[1]).MatchString(got.stdout + got.stderr) {

@@ -62,8 +62,6 @@ func statusAsFilter(cmd *cobra.Command) error {
 		switch {
 		case err != nil:
 			return usagef("--status: unknown status %.100q, %v", text, err)
-		case word == msg.WorkflowScheduled.String():
-			return usagef("--status scheduled works only in holdfast workflow list NAME, without other filters; --is sleeping includes such runs")
 		case word == msg.WorkflowRunning.String():
 			word = answer.IsActive
 		}

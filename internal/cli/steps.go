@@ -27,14 +27,48 @@ func pathOf(segments ...string) string {
 
 func (c *commands) changeStep(action, short string) *cobra.Command {
 	return &cobra.Command{
-		Use: action + " NAME ID STEP", Short: short, Example: "  holdfast workflow " + action + " order 7 3",
-		Args: positional(3, "NAME", "ID", "STEP"),
-		RunE: func(cmd *cobra.Command, arguments []string) error {
-			name, id, step := arguments[0], arguments[1], arguments[2]
-			_, err := c.sendHTTP(cmd.Context(), httpRequest{method: http.MethodPost, path: pathOf("workflows", name, id, "steps", step, action)})
-			return c.printDone(err, map[string]any{"name": name, "id": id, "step": json.Number(step), action: true})
+		Use: action + " NAME ID [STEP]", Short: short, Example: "  holdfast workflow " + action + " order 7\n  holdfast workflow " + action + " order 7 3",
+		Long: short + ".\nWithout STEP, retry takes all activities that wait for their next attempt, and fail takes the only\n" +
+			"one that has failed before. A sent activity needs its STEP.",
+		Args: positional(2, "NAME", "ID", "STEP"),
+		RunE: func(cmd *cobra.Command, arguments []string) (err error) {
+			name, id, steps := arguments[0], arguments[1], arguments[2:]
+			query := ""
+			if len(steps) == 0 {
+				if steps, query, err = c.chooseSteps(cmd, action, name, id); err != nil {
+					return err
+				}
+			}
+			for _, step := range steps {
+				_, refused := c.sendHTTP(cmd.Context(), httpRequest{method: http.MethodPost, path: pathOf("workflows", name, id, "steps", step, action) + query})
+				err = cmp.Or(err, c.printDone(refused, map[string]any{"name": name, "id": id, "step": json.Number(step), action: true}))
+			}
+			return err
 		},
 	}
+}
+
+// chooseSteps returns the steps for retry or fail without STEP, and the query that names their run.
+func (c *commands) chooseSteps(cmd *cobra.Command, action, name, id string) (steps []string, query string, _ error) {
+	for r := (client.Request{Operation: client.Describe, Kind: name, Key: id}); query == "" || r.After != ""; {
+		_, run, err := c.invokeRun(cmd, r)
+		if err != nil {
+			return nil, "", err
+		}
+		for n := range run.PendingSteps {
+			if s := &run.PendingSteps[n]; s.Kind == "activity" && (s.State == "retrying" || action == "fail" && s.LastError != nil) {
+				steps = append(steps, fmt.Sprint(s.Step))
+			}
+		}
+		query, r.After = cmp.Or(query, fmt.Sprint("?run=", run.Run)), run.PendingNext
+	}
+	switch {
+	case len(steps) == 0:
+		return nil, "", fmt.Errorf("no activity of %s/%s waits for its next attempt: name a STEP, or restart a failed run with --from failed", name, printable(id))
+	case len(steps) > 1 && action == "fail":
+		return nil, "", usagef("%d activities are failing: name one STEP of %s", len(steps), reason(strings.Join(steps, ", ")))
+	}
+	return steps, query, nil
 }
 
 func (c *commands) workflowSteps() *cobra.Command {

@@ -26,7 +26,7 @@ var (
 	filterHelp = map[string]string{
 		"name": "only runs of this `workflow`",
 		"is": "only runs in these `conditions`, with commas: running, retrying, awaiting, sleeping, paused, parked,\n" +
-			"completed, failed, cancelled, terminated; or active, ended",
+			"completed, failed, cancelled, terminated; or active, ended, scheduled",
 		"kind":   "only those of this `kind` or workflow",
 		"key":    "only those of this `key` or id",
 		"prefix": "only keys that begin with this `text`",

@@ -112,9 +112,13 @@ func (c *commands) setTopic() *cobra.Command {
 		Example: "  holdfast topic set paid --max-age 30d",
 	}
 	age := cmd.Flags().Duration("max-age", 0, "erase events after this `duration`; 0: no limit")
+	create := cmd.Flags().Bool("create", false, "create the topic if it does not exist yet")
 	cmd.RunE = func(cmd *cobra.Command, arguments []string) error {
 		if !cmd.Flags().Changed("max-age") {
 			return usagef("--max-age is missing: give a duration such as 30d, or 0 for no limit")
+		}
+		if err := c.checkTopic(cmd, arguments[0]); err != nil && !*create {
+			return &advisedError{err, "for a new topic, pass --create"}
 		}
 		body, _ := json.Marshal(answer.TopicSettings{MaxAge: age.String()}) // a text has a JSON form
 		_, err := c.invoke(cmd.Context(), client.Request{Operation: client.SetTopic, Kind: arguments[0], Body: body})

@@ -14,6 +14,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/api/translate"
+	"github.com/holdfast-io/holdfast/internal/base/spelling"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
@@ -62,6 +63,7 @@ type startFlags struct {
 	wait       bool
 	onConflict string
 	delay      time.Duration
+	at         string
 }
 
 func (f *startFlags) register(cmd *cobra.Command) {
@@ -70,6 +72,7 @@ func (f *startFlags) register(cmd *cobra.Command) {
 	set.BoolVar(&f.wait, "wait", false, "wait until the run has ended, and print its result")
 	set.StringVar(&f.onConflict, "on-conflict", "", "`policy` for an ID that has a run: attach (if the input is the same), reject or replace (default attach)")
 	set.DurationVar(&f.delay, "delay", 0, "start no earlier than after this time")
+	set.StringVar(&f.at, "at", "", "start no earlier than at this `time`, such as 2030-01-31T09:00 (UTC)")
 	complete(cmd, "on-conflict", "attach", "reject", "replace")
 }
 
@@ -98,6 +101,14 @@ func (c *commands) workflowStart() *cobra.Command {
 			}
 			if flags.delay < 0 {
 				return usagef("--delay is %v, it must not be negative", flags.delay)
+			}
+			if cmd.Flags().Changed("at") {
+				if cmd.Flags().Changed("delay") {
+					return usagef("--at and --delay exclude each other")
+				}
+				if r.NotBefore, err = spelling.Time(flags.at, time.Now(), spelling.Future); err != nil {
+					return usagef("--at is %q: %v", flags.at, err)
+				}
 			}
 			if _, wrong := translate.ConflictPolicy(flags.onConflict); wrong != nil {
 				return usagef("--on-conflict: %s", wrong.Message)

@@ -57,6 +57,9 @@ func (v *visit) warnOfRepeats(p *plan) {
 	case sum == answer.Repeats{}:
 	case slices.Contains(p.Options, repeat):
 		p.Warning = fmt.Sprintf("With the option below, %s.", sum)
+		if sum.Others > 0 {
+			p.Warning += " An activity that has panicked runs again also without it."
+		}
 	default:
 		p.Warning, p.Harmful = fmt.Sprintf("%s. %s", sum, p.Warning), true
 	}

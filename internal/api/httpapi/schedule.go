@@ -63,7 +63,7 @@ func (h *Handler) serveSchedule(w http.ResponseWriter, r *http.Request, path seg
 	reply, err := translate.ExchangeSchedule(r.Context(), h.door, &p, h.now)
 	switch {
 	case err != nil:
-		return writeError(w, err)
+		return writeError(w, h.withNearestSchedule(r.Context(), err, p.Kind, p.Key))
 	case p.Operation == client.DeleteSchedule:
 		return writeAnswer(w, http.StatusNoContent, &translate.Result{})
 	}

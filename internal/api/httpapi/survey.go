@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/api/translate/pending"
 	"github.com/holdfast-io/holdfast/internal/base/spelling"
+	"github.com/holdfast-io/holdfast/internal/engine/scan"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
@@ -205,6 +206,8 @@ func (h *Handler) serveBulk(w http.ResponseWriter, r *http.Request, path segment
 	act := h.survey.Act
 	if dry {
 		act = h.survey.DryRun
+	} else if operation == msg.OperationRestart {
+		act = h.survey.Restart
 	}
 	result, err := act(r.Context(), q, shared)
 	return writeSurveyed(w, result, err)
@@ -279,6 +282,7 @@ func conditionWords(parameter string) map[string]uint32 {
 	words, first, last := map[string]uint32{}, msg.ConditionReminder, msg.ConditionMessage
 	if parameter == "is" {
 		words[answer.IsActive], words[answer.IsEnded] = survey.Active, survey.Ended
+		words[msg.WorkflowScheduled.String()] = scan.Scheduled
 		first, last = msg.ConditionRunning, msg.ConditionSleeping
 	}
 	for c := first; c <= last; c++ {

@@ -103,7 +103,10 @@ func (t *topicRequest) call(handler string, input codec.Noun) ([]byte, *msg.Erro
 	return translate.CallHidden(t.r.Context(), t.door, &p, t.now, payload)
 }
 
-func (t *topicRequest) describe() ([]byte, *msg.Error) { return t.call(topic.HandlerDescribe, nil) }
+func (t *topicRequest) describe() ([]byte, *msg.Error) {
+	body, err := t.call(topic.HandlerDescribe, nil)
+	return body, t.withNearestTopic(t.r.Context(), err, t.path.text(0))
+}
 
 func (t *topicRequest) delete() ([]byte, *msg.Error) { return t.call(topic.HandlerDelete, nil) }
 

@@ -54,6 +54,21 @@ func DryRestart(ctx context.Context, d Door, target msg.Ref, restart *msg.Reques
 	return answer.Bulk{Matched: 1, DryRun: true, Failures: []answer.BulkFailure{}, Repeats: answer.Repeats{Activities: r.Activities, Others: r.Others}}, err
 }
 
+// CalleesOfRestart returns the children and the tail call's target that a run calls again after a restart.
+func CalleesOfRestart(ctx context.Context, d Door, target msg.Ref, restart *msg.Request) ([]msg.Ref, *msg.Error) {
+	reply := d.Do(ctx, &msg.Request{Operation: msg.OperationHistory, Mode: msg.ModeWorkflow, Target: target})
+	if reply.Err != nil || reply.Workflow == nil {
+		return nil, reply.Err
+	}
+	stored, _ := storedEntries(reply.State)
+	journal, err := rewind.Decode(stored)
+	ledger, step := rewind.Read(reply.Workflow, journal, reply.Workflow.Begin), cmp.Or(restart.Steps...)
+	if step == msg.FailedStep {
+		step = ledger.FromFailed(restart.Restart)
+	}
+	return ledger.Callees(step), err
+}
+
 func repeatsOf(restart *msg.Request, w *msg.Workflow, stored [][]byte) (rewind.Repeats, *msg.Error) {
 	if len(restart.Steps) > 0 {
 		cut, err := rewind.Before(restart.Steps[0], restart.Restart, w, stored, w.Begin)

@@ -17,7 +17,7 @@ var (
 	term       = regexp.MustCompile(`^([0-9.]+) *(\pL*) *`)
 	capitalM   = regexp.MustCompile(`[0-9. ]M($|\PL)`)
 	clockM     = regexp.MustCompile(`(?i)h *[0-9.]+ *m|m *[0-9.]+ *s`)
-	rateSyntax = regexp.MustCompile(`(?i)^(\d+) *(?:/|per) *(.+)$`)
+	rateSyntax = regexp.MustCompile(`(?i)^(\d+|\d*\.\d+) *(?:/|per) *(.+)$`)
 )
 
 // Duration parses numbers with units, such as 90s, 1d12h or "2 weeks". A day has 24 hours.
@@ -82,6 +82,7 @@ func DurationOrSeconds(text string) (time.Duration, error) {
 }
 
 // Rate parses a count in a period, such as 5/s or "20 per 10min". For a count alone, the period is 0.
+// A fraction changes the period: 0.5/s is 1 in 2s.
 func Rate(text string) (count int, per time.Duration, _ error) {
 	text = strings.TrimSpace(text)
 	if n, err := strconv.ParseInt(text, 0, 0); err == nil {
@@ -96,6 +97,12 @@ func Rate(text string) (count int, per time.Duration, _ error) {
 	}
 	count, badCount := strconv.Atoi(parts[1])
 	per, badPeriod := Duration(parts[2])
+	if exact, _ := strconv.ParseFloat(parts[1], 64); badCount != nil && exact > 0 && exact < math.MaxInt32 {
+		count = max(int(exact), 1)
+		if scaled := math.Round(float64(per) * float64(count) / exact); scaled < math.MaxInt64 {
+			per, badCount = time.Duration(scaled), nil
+		}
+	}
 	if badCount != nil || badPeriod != nil || per <= 0 {
 		return 0, 0, errRate
 	}

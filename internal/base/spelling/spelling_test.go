@@ -58,7 +58,8 @@ func TestRatesHaveACountAndAPeriod(t *testing.T) {
 	check(t, func(text string) (string, error) {
 		count, per, err := Rate(text)
 		return fmt.Sprint(count, per), err
-	}, map[string]string{"5 0s": "5|0x5", "5 1s": "5/s|5/S|5 Per second", "20 10m0s": "20/10min", "want a rate": "|5/|/s|5/0s|5/-1s|5/M|0.5/s|99999999999999999999/s"})
+	}, map[string]string{"5 0s": "5|0x5", "5 1s": "5/s|5/S|5 Per second", "20 10m0s": "20/10min",
+		"1 2s": "0.5/s|.5/s", "2 800ms": "2.5/s", "want a rate": "|5/|/s|5/0s|5/-1s|5/M|0.0/s|0.000001/w|0.5/0s|99999999999999999999/s"})
 }
 
 func TestWordsAreFoldedOrGetASuggestion(t *testing.T) {

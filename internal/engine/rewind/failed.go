@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -75,21 +76,65 @@ func (l *Ledger) FromFailed(options msg.RestartOptions) msg.StepNumber {
 func (l *Ledger) resolve(w *msg.Workflow, options msg.RestartOptions) (msg.StepNumber, *msg.Error) {
 	step := l.FromFailed(options)
 	if step == 0 {
-		return 0, msg.Errorf(msg.CodeConflict, "the run is %s, so it has no failed step: restart from a step's number", w.ShownStatus())
+		return 0, msg.Errorf(msg.CodeConflict, "the run is %s, so it has no failed step: restart from %s", w.ShownStatus(), l.adviseStep(w))
 	}
 	first := l.Repeats(step, options).first
 	if first == 0 || options.Has(msg.RestartForce) {
 		return step, nil
 	}
+	if int(first) > len(l.steps) {
+		return 0, msg.Errorf(msg.CodeConflict, "the tail call of %s may start anew: if that is a workflow, restart it; %s", l.tail, adviseForce(options))
+	}
 	s := &l.steps[first-1]
 	repeat := fmt.Sprintf("step %d (%s %s)", first, s.kind, s.name)
 	switch {
+	case s.kind == msg.StepChild && !s.ended: // the restart would cancel it while it runs, and start it anew
+		return 0, msg.Errorf(msg.CodeConflict, "%s has no result: restart the child if it was stopped, and let it complete; %s", repeat, adviseForce(options))
 	case s.kind == msg.StepChild && s.err != nil:
-		return 0, msg.Errorf(msg.CodeConflict, "%s may start anew: restart the child from its failed step, then force this restart", repeat)
+		return 0, msg.Errorf(msg.CodeConflict, "%s may start anew: restart the child unless it has completed; %s", repeat, adviseForce(options))
 	case s.hasSucceeded():
 		return 0, msg.Errorf(msg.CodeConflict, "%s has succeeded, and would run again: force the restart if that is safe", repeat)
 	}
 	return 0, msg.Errorf(msg.CodeConflict, "%s may have taken effect, and would run again: force the restart if that is safe", repeat)
+}
+
+// adviseForce returns the last step of the repair of a child.
+func adviseForce(options msg.RestartOptions) string {
+	if options.Has(msg.RestartChildren) {
+		return "then force this restart, without restarting children"
+	}
+	return "then force this restart"
+}
+
+// adviseStep names the step at which a run was stopped, unless a restart from there repeats a successful one.
+func (l *Ledger) adviseStep(w *msg.Workflow) string {
+	step := min(l.Safe(), msg.StepNumber(len(l.steps)))
+	if l.stopping {
+		step = min(step, l.cancelAt)
+	}
+	for n := step; n > 0; n-- {
+		if s := &l.steps[n-1]; s.err != nil && s.endedAfter >= step {
+			step = n
+		}
+	}
+	stopped := w.Status == msg.WorkflowCancelled || w.Status == msg.WorkflowTerminated
+	if !stopped || step == 0 || slices.ContainsFunc(l.steps[step-1:], func(s ledgerStep) bool { return s.kind.HasEffect() && s.hasSucceeded() }) {
+		return "a step's number"
+	}
+	return fmt.Sprintf("step %d, at which it was stopped", step)
+}
+
+// Callees returns the ended children that a restart from a step calls again, and the target of the tail call.
+func (l *Ledger) Callees(step msg.StepNumber) (list []msg.Ref) {
+	for n := max(step, 1); n <= msg.StepNumber(len(l.steps)); n++ {
+		if s := &l.steps[n-1]; s.kind == msg.StepChild && s.ended {
+			list = append(list, msg.ParseRef(s.name))
+		}
+	}
+	if l.tail.Kind != "" {
+		list = append(list, l.tail)
+	}
+	return list
 }
 
 // Repeats counts the steps that a restart does not keep although they may have taken effect.
@@ -97,22 +142,30 @@ type Repeats struct {
 	Activities int // that have succeeded, including local steps
 	Others     int // calls, messages, events, children, and activities whose result is unknown
 
-	first msg.StepNumber
+	first msg.StepNumber // that needs force; a panic needs none, because a restart is its usual repair
 }
 
 // Repeats returns the repeats of a restart from a step; 0 stands for the beginning.
 func (l *Ledger) Repeats(step msg.StepNumber, options msg.RestartOptions) (r Repeats) {
 	undoesTwice := step > 0 && l.Hazard(step, options) != ""
+	closing := l.isClosing(step, options) // the failed compensations run again
 	for n := max(step, 1); n <= msg.StepNumber(len(l.steps)); n++ {
-		switch s := &l.steps[n-1]; {
-		case !s.mayHaveEffect(), s.undo.From > 0 && !undoesTwice:
+		s := &l.steps[n-1]
+		switch {
+		case !s.mayHaveEffect() && !s.hasPanicked(), s.undo.From > 0 && !undoesTwice && (!closing || s.err == nil):
 			continue
 		case s.isActivity() && s.hasSucceeded():
 			r.Activities++
 		default:
 			r.Others++
 		}
-		r.first = earliest(r.first, n)
+		if s.mayHaveEffect() {
+			r.first = earliest(r.first, n)
+		}
+	}
+	if l.tail.Kind != "" { // it follows the last step, and no restart keeps it
+		r.Others++
+		r.first = earliest(r.first, msg.StepNumber(len(l.steps)+1))
 	}
 	return r
 }
@@ -122,5 +175,27 @@ func (s *ledgerStep) hasSucceeded() bool { return s.ended && s.err == nil }
 
 // mayHaveEffect reports whether a step may have changed something. A child has steps before its failed one.
 func (s *ledgerStep) mayHaveEffect() bool {
-	return s.kind.HasEffect() && (s.err == nil || s.err.Code == msg.CodeCancelled || s.err.Code == msg.CodeDeadlineExceeded || s.kind == msg.StepChild)
+	switch {
+	case s.err == nil:
+		return s.kind.HasEffect()
+	case s.isActivity():
+		return hidesEffect(s.err) || s.retries != nil && hidesEffect(s.retries.Err)
+	}
+	return s.kind.HasEffect() && (s.err.Code == msg.CodeCancelled || s.err.Code == msg.CodeDeadlineExceeded || s.kind == msg.StepChild)
+}
+
+// hasPanicked reports whether an activity has stopped at an unknown point. The panic of an update changes nothing.
+func (s *ledgerStep) hasPanicked() bool {
+	return s.isActivity() && s.err != nil && s.err.Code == msg.CodePanic
+}
+
+// hidingCodes are the codes of attempts that were given up, or were lost with their process, or whose result was dropped.
+var hidingCodes = []string{msg.CodeCancelled, msg.CodeDeadlineExceeded, msg.CodeUnavailable, msg.CodeQuarantined, msg.CodePayloadTooLarge}
+
+// unencodedPrefix begins the error of an attempt whose result has no encoding. Journals have no code for it.
+const unencodedPrefix = "encode the output, a "
+
+// hidesEffect reports whether an attempt may have done its work despite its error, which may be nil.
+func hidesEffect(err *msg.Error) bool {
+	return err != nil && (slices.ContainsFunc(hidingCodes, err.Has) || strings.HasPrefix(err.Message, unencodedPrefix))
 }

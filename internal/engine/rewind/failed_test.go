@@ -31,3 +31,32 @@ func TestStepThatHasTimedOutIsRepeatedOnlyByForce(t *testing.T) {
 		t.Errorf("got %v, and by force step %d, %v; want a refusal and step 2", refusal, step, err)
 	}
 }
+
+func TestActivityWithAnUnknownEffectCountsAsARepeat(t *testing.T) {
+	activity, call := msg.Step{Kind: msg.StepActivity}, msg.Step{Kind: msg.StepCall}
+	refund := msg.Step{Kind: msg.StepActivity, Undo: msg.Undo{From: 1}}
+	for _, c := range []struct {
+		step         msg.Step
+		code, before string
+		repeats      int
+		refused      bool
+	}{
+		{activity, msg.CodeFailed, msg.CodeFailed, 0, false},
+		{activity, msg.CodeFailed, msg.CodeDeadlineExceeded, 1, true},
+		{activity, msg.CodeUnavailable, "", 1, true},
+		{activity, msg.CodeQuarantined, "", 1, true},
+		{activity, msg.CodePayloadTooLarge, "", 1, true},
+		{activity, msg.CodePanic, msg.CodePanic, 1, false},
+		{call, msg.CodePanic, "", 0, false},
+		{call, msg.CodeQuarantined, "", 0, false},
+		{refund, msg.CodeFailed, "", 0, false},
+		{refund, msg.CodeDeadlineExceeded, "", 1, true},
+	} {
+		w := &msg.Workflow{Status: msg.WorkflowFailed, Err: &msg.Error{Code: c.code}, Marked: true}
+		outcome := msg.Delivery{Kind: msg.DeliveryOutcome, Step: 2, Err: w.Err, Retries: &msg.Retries{Err: &msg.Error{Code: c.before}}}
+		l := Read(w, []msg.Entry{{Steps: []msg.Step{{Kind: msg.StepLocal}, c.step}}}, []msg.Delivery{outcome})
+		if _, err := l.resolve(w, 0); (err != nil) != c.refused || l.Repeats(2, 0).Others != c.repeats {
+			t.Errorf("%+v: got %v and %+v", c, err, l.Repeats(2, 0))
+		}
+	}
+}

@@ -17,8 +17,9 @@ type Ledger struct {
 	closeAt   msg.StepNumber   // the first step of a compensation; 0 means none
 	earlier   msg.Restart      // of the last restart
 	marked    bool
-	concluded bool   // all compensations have returned
-	failure   string // code and message of the error of a failed run
+	concluded bool    // all compensations have returned
+	failure   string  // code and message of the error of a failed run
+	tail      msg.Ref // the target of the run's tail call; may be zero
 
 	firstEffect, lastEffect msg.StepNumber // 0 means none
 	undone                  msg.StepNumber // the earliest effect that may have been undone; 0 means none
@@ -30,12 +31,13 @@ type ledgerStep struct {
 	name       string
 	ended      bool
 	err        *msg.Error
+	retries    *msg.Retries
 	endedAfter msg.StepNumber // number of steps before its outcome was delivered
 }
 
 // Read returns the ledger of a run. Waiting has the deliveries that are not in the journal yet.
 func Read(w *msg.Workflow, journal []msg.Entry, waiting []msg.Delivery) *Ledger {
-	l := &Ledger{marked: w.Marked, concluded: w.Status.Ended() && w.Status != msg.WorkflowTerminated}
+	l := &Ledger{marked: w.Marked, tail: w.Next, concluded: w.Status.Ended() && w.Status != msg.WorkflowTerminated}
 	if w.Status == msg.WorkflowFailed && w.Err != nil {
 		l.failure = w.Err.Code + " " + w.Err.Message
 	}
@@ -71,7 +73,7 @@ func earliest(a, b msg.StepNumber) msg.StepNumber {
 
 func (l *Ledger) add(s *msg.Step) {
 	ended := s.Kind == msg.StepLocal || s.Kind == msg.StepSend
-	l.steps = append(l.steps, ledgerStep{kind: s.Kind, undo: s.Undo, ended: ended, name: s.Name, err: s.Err})
+	l.steps = append(l.steps, ledgerStep{kind: s.Kind, undo: s.Undo, ended: ended, name: s.Name, err: s.Err, retries: s.Retries})
 	number := msg.StepNumber(len(l.steps))
 	if s.Undo.From > 0 {
 		l.closeAt = earliest(l.closeAt, number)
@@ -90,7 +92,7 @@ func (l *Ledger) deliver(deliveries []msg.Delivery) {
 		switch d := &deliveries[n]; {
 		case d.Kind == msg.DeliveryOutcome && d.Step > 0 && int(d.Step) <= len(l.steps):
 			s := &l.steps[d.Step-1]
-			s.ended, s.err, s.endedAfter = true, d.Err, msg.StepNumber(len(l.steps))
+			s.ended, s.err, s.retries, s.endedAfter = true, d.Err, d.Retries, msg.StepNumber(len(l.steps))
 			if s.err != nil && s.kind == msg.StepChild && l.stopping && d.Step <= l.cancelAt {
 				l.cancelled = append(l.cancelled, d.Step)
 			}

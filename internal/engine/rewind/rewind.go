@@ -9,7 +9,8 @@
 //  3. A cut after a lock is refused: others may have changed the data that the kept steps have read.
 //  4. Without force, no restart keeps a step that a compensation may have undone, and none repeats a
 //     step of a compensation that has not failed. A journal without marks counts as undone.
-//  5. Without force, a restart from msg.FailedStep keeps each step of the run's function that has succeeded or has no result.
+//  5. Without force, a restart from msg.FailedStep keeps each step of the run's function that has succeeded or has no result,
+//     and repeats no tail call.
 //
 // See docs/adr/0036-restart-from-a-step.md.
 package rewind

@@ -128,8 +128,14 @@ func (s *Scan) finds(key string, input msg.Payload, err *msg.Error) bool {
 
 // count counts a row if it passes the filters of kind and condition, and reports whether it may
 // belong to the page.
-func (s *Scan) count(r *msg.Row) bool {
-	if s.Kind != "" && r.Ref.Kind != s.Kind || s.Conditions != 0 && s.Conditions&(1<<r.Condition) == 0 {
+func (s *Scan) count(r *msg.Row) bool { return s.countAs(r, 1<<r.Condition) }
+
+// Scheduled is the bit of Survey.Conditions for the runs whose start is delayed. Each also has a condition.
+const Scheduled = 1 << 31
+
+// countAs is count for a row that each of some bits of Survey.Conditions selects.
+func (s *Scan) countAs(r *msg.Row, conditions uint32) bool {
+	if s.Kind != "" && r.Ref.Kind != s.Kind || s.Conditions != 0 && s.Conditions&conditions == 0 {
 		return false
 	}
 	s.Total++
@@ -166,7 +172,11 @@ func (s *Scan) run(i *Instance) {
 	if s.Counted {
 		s.tally(&msg.Tally{Kind: i.Ref.Kind, Condition: r.Condition, Count: 1, First: r.Time})
 	}
-	if !s.matchesOnlyLater(max(trouble.First, i.Workflow.EndedAt)) && s.count(&r) {
+	conditions := uint32(1) << r.Condition
+	if i.Workflow.Scheduled() {
+		conditions |= Scheduled
+	}
+	if !s.matchesOnlyLater(max(trouble.First, i.Workflow.EndedAt)) && s.countAs(&r, conditions) {
 		r.Bytes, r.Detail = i.Bytes, s.detail(i)
 		s.keep(&r)
 	}

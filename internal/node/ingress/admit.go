@@ -132,6 +132,17 @@ func (i *Ingress) names(workflows bool, unknown string) string {
 	return joinSorted(names) + spelling.Suggest(unknown, names)
 }
 
+// withNearestKind adds the nearest kind to the reply about an instance of an unknown kind that no partition has.
+func (i *Ingress) withNearestKind(reply msg.Reply, unknown string) msg.Reply {
+	if reply.Err == nil || reply.Err.Code != msg.CodeNotFound {
+		return reply
+	}
+	if question := spelling.Suggest(unknown, slices.Sorted(maps.Keys(i.kinds))); question != "" {
+		reply.Err = msg.NotFound("%s%s", reply.Err.Message, question)
+	}
+	return reply
+}
+
 func joinSorted(names []string) string {
 	if len(names) == 0 {
 		return "none"

@@ -300,7 +300,8 @@ func (i *Ingress) route(r *msg.Request, w msg.Waiter) []sent {
 		return i.sendToAll(r, w, func(replies []msg.Reply) msg.Reply { return mergePlaces(replies, r.Limit) })
 	}
 	if i.hasUnknownPlace(r) {
-		return i.sendToAll(r, w, chooseSuccess)
+		kind := r.Target.Kind
+		return i.sendToAll(r, w, func(replies []msg.Reply) msg.Reply { return i.withNearestKind(chooseSuccess(replies), kind) })
 	}
 	if isForAllViews(r) {
 		return i.sendToViews(r, w)

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/holdfast-io/holdfast/internal/base/spelling"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -81,21 +82,21 @@ func (c *Config) checkPlace(field, place string) *msg.Error {
 	case c.Databases[name] != nil:
 		return msg.Invalid("%s is %.100q: a database takes only sinks from view/NAME", field, place)
 	case c.Brokers[name] == nil:
-		return msg.Invalid("the server has no broker %.64q: start it with --broker %.64s=URL%s", name, name, others(slices.Sorted(maps.Keys(c.Brokers))))
+		return msg.Invalid("the server has no broker %.64q: start it with --broker %.64s=URL%s", name, name, others(name, slices.Sorted(maps.Keys(c.Brokers))))
 	}
 	return nil
 }
 
-func others(names []string) string {
+func others(unknown string, names []string) string {
 	if len(names) == 0 {
 		return ""
 	}
-	return ", or use " + strings.Join(names, ", ")
+	return ", or use " + strings.Join(names, ", ") + spelling.Suggest(unknown, names)
 }
 
 func (c *Config) checkHook(name string) *msg.Error {
 	if !slices.Contains(c.Hooks, name) {
-		return msg.Invalid("the server has no webhook %.64q: start it with --hook%s", name, others(c.Hooks))
+		return msg.Invalid("the server has no webhook %.64q: start it with --hook%s", name, others(name, c.Hooks))
 	}
 	return nil
 }
@@ -121,7 +122,7 @@ func (c *Config) checkTarget(r *SourceRule) *msg.Error {
 	}
 	mode := map[string]msg.Mode{toEntity: msg.ModeUpdate, toWorkflow: msg.ModeWorkflow}[to.sort]
 	if mode == 0 || to.handler == "" {
-		return msg.Invalid("to is %.100q: want topic/NAME, entity/KIND/UPDATE, machine/KIND/MESSAGE or workflow/NAME", r.To)
+		return msg.Invalid("to is %.100q: want topic/NAME, entity/KIND/UPDATE, machine/KIND/MESSAGE or workflow/NAME%s", r.To, c.suggestTarget(r.To))
 	}
 	fits := func(h msg.Handler) bool {
 		return h.Mode == mode && (h.Name == to.handler || slices.Contains(h.Aliases, to.handler))
@@ -131,7 +132,30 @@ func (c *Config) checkTarget(r *SourceRule) *msg.Error {
 			return nil
 		}
 	}
-	return msg.Invalid("the code has no %.100q: holdfast kinds lists its updates, messages and workflows", r.To)
+	return msg.Invalid("the code has no %.100q: holdfast kinds lists its updates, messages and workflows%s", r.To, c.suggestTarget(r.To))
+}
+
+// suggestTarget is spelling.Suggest for the target of a source.
+func (c *Config) suggestTarget(to string) string {
+	var known []string
+	sort, rest, _ := strings.Cut(to, "/")
+	if rest != "" && spelling.Nearest(sort, []string{toTopic}) != "" {
+		known = append(known, toTopic+"/"+rest)
+	}
+	for _, k := range c.App.Kinds {
+		for _, h := range k.Handlers {
+			switch {
+			case k.Hidden():
+			case h.Mode == msg.ModeWorkflow:
+				known = append(known, toWorkflow+"/"+k.Name)
+			case h.Mode == msg.ModeUpdate && k.Form == msg.FormMachine:
+				known = append(known, toMachine+"/"+k.Name+"/"+h.Name)
+			case h.Mode == msg.ModeUpdate:
+				known = append(known, toEntity+"/"+k.Name+"/"+h.Name)
+			}
+		}
+	}
+	return spelling.Suggest(to, known)
 }
 
 func (r *SourceRule) checkOptions() *msg.Error {

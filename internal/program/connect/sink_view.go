@@ -41,7 +41,7 @@ func (c *Config) checkViewSink(r *SinkRule) *msg.Error {
 		return nil
 	case c.Brokers[name] == nil:
 		names := slices.Concat(slices.Sorted(maps.Keys(c.Databases)), slices.Sorted(maps.Keys(c.Brokers)))
-		return msg.Invalid("to is %.100q: want DATABASE/TABLE, BROKER/TOPIC or topic/NAME; start the server with --broker NAME=URL%s", r.To, others(names))
+		return msg.Invalid("to is %.100q: want DATABASE/TABLE, BROKER/TOPIC or topic/NAME; start the server with --broker NAME=URL%s", r.To, others(name, names))
 	}
 	return c.checkPlace("to", r.To)
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -19,10 +20,12 @@ func TestNounsKeepTheirEncoding(t *testing.T) {
 	s := topic.Subscription{Oldest: true, URL: "u", Target: msg.Ref{Kind: "k", Key: "y"}, Handler: "h", Position: topic.Position{Next: 2, Ticket: "t", Failures: 3, Problem: "p"}}
 	golden, err := os.ReadFile("testdata/nouns.golden")
 	forms, formsErr := os.ReadFile("testdata/forms.golden")
-	golden, err = append(golden, forms...), errors.Join(err, formsErr)
+	removal, removalErr := os.ReadFile("testdata/removal.golden")
+	golden, err = slices.Concat(golden, forms, removal), errors.Join(err, formsErr, removalErr)
 	for _, n := range []codec.Noun{&topic.Root{Next: 4, First: 2, Bytes: 3, Deleted: true}, &topic.Batch{Events: []topic.Event{e}},
 		&topic.Subscriber{Actor: "a", Name: "n", Subscription: s, From: &topic.Place{Number: 5}}, &topic.Ack{Ticket: "t", Delivered: true, Problem: "p"},
-		&topic.Event{Form: topic.FormBytes, Literals: []string{"n"}}} {
+		&topic.Event{Form: topic.FormBytes, Literals: []string{"n"}}, &topic.Event{Stored: 5},
+		&topic.Root{Erasures: 1, AgeMax: 2, AgeSince: 3, Expiry: 4}, &topic.Subscription{Position: topic.Position{Erasing: true}}} {
 		if line := fmt.Sprintf("%T %x\n", n, codec.Append(nil, n)); !strings.Contains(string(golden), line) {
 			t.Errorf("the golden file (error %v) lacks %s", err, line)
 		}

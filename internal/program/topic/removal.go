@@ -52,7 +52,9 @@ func (t *turn) handleErase() error {
 		return err
 	}
 	o, r := t.outcome, &t.root
-	o.Erases, o.Exempt, o.Novel = true, true, true // release 0.3.0 would deliver a gap as an empty event
+	// Release 0.3.0 would deliver a gap as an empty event. A tail call does not ask the nodes again: it would
+	// stall the topic while one is down.
+	o.Erases, o.Exempt, o.Novel = true, true, x.Before == 0
 	r.Erasures, r.Deleted, t.erased = r.Erasures+1, r.Deleted || !t.State.Exists, map[uint64]bool{}
 	x.From, x.Before = max(x.From, r.First), min(cmp.Or(x.Before, r.Next), r.Next)
 	for examined := new(scan); x.From < x.Before && !examined.isFull(); x.From++ {
@@ -83,6 +85,9 @@ func (t *turn) markDeliveries() error {
 		return nil
 	})
 }
+
+// mayHaveErased reports whether a delivery that no subscription waits for may have a copy of an erased event.
+func (r *Root) mayHaveErased() bool { return r.Erasures > 0 || r.AgeMax > 0 }
 
 func (t *turn) handleAge() error {
 	var age time.Duration

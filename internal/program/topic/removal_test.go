@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/codec"
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/program/broker"
 	"github.com/holdfast-io/holdfast/internal/program/service/publish"
@@ -127,4 +128,98 @@ func TestErasureOfABacklogTakesSeveralTurns(t *testing.T) {
 	r.want(`"numbers":[999,1999,2999,3999,4999]}`, "GET topics/t/events?limit=9", "")
 	r.want(`{"erased":5,`, "DELETE topics/t/events?subject=bob", "")
 	r.want(`"bytes":0,`, "GET topics/t", "")
+	r.want("did you mean t?", "GET topics/T", "")
+}
+
+// stepper runs the turns of one topic, and keeps its entries.
+type stepper struct {
+	msg.Fields // the other methods are not called
+	t          *testing.T
+	root       msg.Payload
+	entries    map[string]map[string][]byte
+}
+
+func (s *stepper) Len(field string) int { return len(s.entries[field]) }
+
+func (s *stepper) Entry(field, key string) ([]byte, bool) {
+	value, found := s.entries[field][key]
+	return value, found
+}
+
+func (s *stepper) Entries(field string, visit func(string, []byte) bool) {
+	for key, value := range s.entries[field] {
+		visit(key, value)
+	}
+}
+
+func (s *stepper) turn(handler string, input []byte) *msg.Outcome {
+	in := &msg.Turn{Message: &msg.Message{Target: topic.Ref("t"), Handler: handler, Payload: msg.Payload{Body: input}}}
+	in.State.Exists, in.State.Root, in.State.Fields = true, s.root, s
+	o := topic.New(topic.Config{Prefixes: topic.Prefixes{"http://receiver"}, EventsKept: 3000}).Turn(s.t.Context(), in)
+	if o.Root == nil {
+		s.t.Fatalf("%s: got %+v", handler, o)
+	}
+	s.root = *o.Root
+	for _, c := range o.Changes {
+		if s.entries[c.Field] == nil {
+			s.entries[c.Field] = map[string][]byte{}
+		}
+		s.entries[c.Field][c.Key] = c.Value
+		if c.Kind == msg.ChangeRemove {
+			delete(s.entries[c.Field], c.Key)
+		}
+	}
+	return o
+}
+
+// ticket returns the ticket of the only subscription.
+func (s *stepper) ticket(o *msg.Outcome) string {
+	var stored topic.Subscription
+	if err := codec.Decode("Subscription", o.Changes[0].Value, &stored); err != nil || len(o.Tasks) != 1 {
+		s.t.Fatalf("got %+v, %v; want a delivery", o, err)
+	}
+	return stored.Ticket
+}
+
+func (s *stepper) erase() *msg.Outcome {
+	return s.turn(publish.HandlerErase, []byte(`{"subject":"ada"}`))
+}
+
+func newStepper(t *testing.T, events int) *stepper {
+	s, one := &stepper{t: t, entries: map[string]map[string][]byte{}}, []topic.Event{{Attributes: []msg.Header{{Name: "id", Value: "1"}, {Name: "subject", Value: "ada"}}}}
+	s.turn(topic.HandlerBatch, codec.Append(nil, &topic.Batch{Events: slices.Repeat(one, events)}))
+	return s
+}
+
+func TestOnlyTheFirstTurnOfAnErasureNeedsAllNodes(t *testing.T) {
+	s := newStepper(t, 2001)
+	first := s.erase()
+	if last := s.turn(first.Tail.Handler, first.Tail.Payload.Body); !first.Novel || last.Novel || !last.Erases {
+		t.Errorf("Novel is %v, then %v with Erases %v; want true, false, true", first.Novel, last.Novel, last.Erases)
+	}
+}
+
+func TestEndOfADeliveryErasesAlsoAfterItsSubscriptionHasMoved(t *testing.T) {
+	url := &topic.Subscriber{Name: "a", Subscription: topic.Subscription{Oldest: true, URL: "http://receiver"}}
+	sink := &topic.SinkRequest{Name: "a", Output: topic.Output{To: "main/a"}}
+	for _, c := range []struct {
+		begin, move   string
+		first, second codec.Noun
+	}{
+		{topic.HandlerSubscribe, topic.HandlerUnsubscribe, url, url},
+		{topic.HandlerSubscribe, topic.HandlerSubscribe, url, &topic.Subscriber{Name: "a", Subscription: url.Subscription, From: &topic.Place{Number: 1}}},
+		{topic.HandlerSinkSet, topic.HandlerSinkSeek, sink, sink},
+	} {
+		for _, erased := range []bool{false, true} {
+			s := newStepper(t, 1)
+			ticket := s.ticket(s.turn(c.begin, codec.Append(nil, c.first)))
+			if erased {
+				s.erase()
+			}
+			s.turn(c.move, codec.Append(nil, c.second))
+			if o := s.turn(topic.HandlerAck, codec.Append(nil, &topic.Ack{Ticket: ticket})); o.Erases != erased {
+				t.Errorf("after %s: Erases is %v, want %v", c.move, o.Erases, erased)
+			}
+		}
+	}
 }

@@ -122,7 +122,7 @@ func (t *turn) seekSink(r *SinkRequest, s *Subscription) {
 		to = r.To.Number
 	}
 	t.outcome.Unheard = append(t.outcome.Unheard, fmt.Sprintf("sink %s: an operator has moved the position from %d to %d", r.Name, s.Next, to))
-	s.Position = Position{Next: to, Ticket: s.Ticket}
+	s.Position = Position{Next: to, Ticket: s.Ticket, Erasing: s.Erasing}
 	s.Sink.renew(t.newTicket(""))
 }
 

@@ -107,6 +107,7 @@ func (t *turn) handleSkipped(letter *keyless) error {
 	}
 	switch k := letter.Skipped; {
 	case k.Tried:
+		t.outcome.Erases = t.root.mayHaveErased()
 		k.Tried, t.root.Deleted = false, t.root.Deleted || !t.State.Exists
 		if k.Reason != "" {
 			t.sendLetter(letter)

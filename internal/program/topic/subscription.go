@@ -140,6 +140,7 @@ func (t *turn) handleAck(a *Ack) error {
 	t.outcome.Erases, s.Erasing = s.Erasing, false
 	switch {
 	case err != nil || !found || s.Ticket != a.Ticket: // it was removed or moved
+		t.outcome.Erases = t.root.mayHaveErased()
 		t.root.Deleted = t.root.Deleted || !t.State.Exists
 		return err
 	case s.Sink != nil:
