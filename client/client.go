@@ -73,7 +73,7 @@ func (o Operation) Changes() bool {
 	case Call, Submit, Delete, Raise, Start, Signal, Cancel, Terminate, Pause, Resume, Accept, Restart, Resolve, Reject,
 		PutSchedule, DeleteSchedule, Backfill, DropTimes:
 		return true
-	case SetQueueLimits, ResetQueueLimits, Publish, Erase, EraseEvents, SetTopic:
+	case SetQueueLimits, ResetQueueLimits, Publish, Erase, EraseRuns, EraseEvents, SetTopic:
 		return true
 	}
 	return false
@@ -113,7 +113,7 @@ type Request struct {
 	Force           bool   // Restart: also keep steps that a compensation may have undone, and repeat compensations
 	DropSignals     bool   // Restart: leave out the signals that were not received before Step
 	RestartChildren bool   // Restart: start failed, cancelled and terminated children anew
-	Children        bool   // Erase: also the workflows that the runs have started
+	Children        bool   // Erase, EraseRuns: also the workflows that the runs have started
 }
 
 // Ref names an entity.

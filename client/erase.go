@@ -3,11 +3,25 @@ package client
 import (
 	"net/http"
 	"net/url"
+	"strconv"
 )
 
 // Erase removes all that is stored about the entity or workflow Kind and Key, and returns
-// {"kind","key","found","children","older_answers"}. It needs the role operate.
+// {"kind","key","found","children","spared","older_answers"}. It needs the role operate.
 const Erase Operation = "erase"
+
+// EraseRuns is Erase for each run of the workflow Kind whose attribute Handler has the JSON in Body, and returns
+// {"matched","done","failed","failures","not_begun","spared"}. A repeat selects the runs again.
+const EraseRuns Operation = "erase_runs"
+
+func (to *call) eraseRuns(r Request) error {
+	if err := checkSegment("workflow", r.Kind); err != nil {
+		return err
+	}
+	query := url.Values{"name": {r.Kind}, "attribute": {r.Handler + "=" + string(r.Body)}, "until": {"0s"}, "children": {strconv.FormatBool(r.Children)}}
+	to.method, to.path, to.changes = http.MethodPost, "/v1/bulk/workflows/erase?"+query.Encode(), true
+	return to.setHeaders(r)
+}
 
 func (to *call) erase(r Request) error {
 	if err := checkSegment("kind", r.Kind); err != nil {

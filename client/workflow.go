@@ -32,6 +32,7 @@ var workflowCalls = map[Operation]func(to *call, r Request) error{
 	Reject:    (*call).promise,
 	Raise:     (*call).raise,
 	Erase:     (*call).erase,
+	EraseRuns: (*call).eraseRuns,
 
 	Progress:         (*call).progress,
 	NextProgress:     (*call).nextProgress,

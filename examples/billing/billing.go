@@ -90,6 +90,9 @@ func renew(ctx *holdfast.UpdateContext[Sub]) error {
 
 func mark(ctx *holdfast.UpdateContext[Sub], n Notice) error {
 	switch {
+	case ctx.State.Tenant == "": // the call was under way during Forget
+		ctx.Delete()
+		return nil
 	case n.Status != statusPastDue:
 		delete(ctx.State.Due, n.ID)
 	case ctx.State.Due == nil:
@@ -143,6 +146,24 @@ func dun(ctx *holdfast.WorkflowContext, in Invoice) (bool, error) {
 		}
 	}
 	return false, nil
+}
+
+// Forget erases a customer. It first cancels the reminder, which could start another run, and then
+// erases each part before the one that it writes to. After an error, call it again.
+func Forget(c *holdfast.ClientContext, customer string) error {
+	if _, err := Cancel.Call(c, customer, holdfast.None); err != nil {
+		return err
+	}
+	if erased, err := Customer.Erase(c, customer); err != nil {
+		return err
+	} else if erased.NotBegun > 0 {
+		return holdfast.ErrUnavailable.Withf("%d runs have not named their customer yet: try again", erased.NotBegun)
+	}
+	if err := Subs.Erase(c, customer); err != nil {
+		return err
+	}
+	_, err := Notices.Erase(c, customer)
+	return err
 }
 
 func app(partner Partner) *holdfast.App {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"testing"
 	"time"
@@ -36,9 +37,9 @@ func expectNotices(w *holdfasttest.World, customer, status, days string) {
 	})
 }
 
-func expectPastDue(w *holdfasttest.World, c *holdfast.ClientContext, want int) {
-	if got, err := PastDue.Count(c, "acme", holdfast.Span[int64]{}); got != want || err != nil {
-		w.Fatalf("got %d customers past due, %v; want %d", got, err, want)
+func expectPastDue(w *holdfasttest.World, c *holdfast.ClientContext, want int64) {
+	if got, err := PastDue.Sum(c, "acme", holdfast.Span[int64]{}); got != want || err != nil {
+		w.Fatalf("got %d cents past due, %v; want %d", got, err, want)
 	}
 }
 
@@ -49,14 +50,14 @@ func thirteenMonths(w *holdfasttest.World) {
 		signUp(w, c, "ada", "visa")
 		signUp(w, c, "bob", "expired")
 		w.Sleep(c, 4*day)
-		expectPastDue(w, c, 1)
+		expectPastDue(w, c, 900)
 		if err := Paid.Submit(c, "bob-2027-01", holdfast.None); err != nil {
 			w.Fatalf("pay: %v", err)
 		}
 		w.Sleep(c, day)
 		expectPastDue(w, c, 0)
 		w.Sleep(c, 30*day)
-		expectPastDue(w, c, 1)
+		expectPastDue(w, c, 900)
 		if _, err := Cancel.Call(c, "bob", holdfast.None); err != nil {
 			w.Fatalf("cancel: %v", err)
 		}
@@ -82,4 +83,32 @@ func TestUnpaidInvoiceIsWrittenOffAfterNineDays(t *testing.T) {
 		w.Do(func(c *holdfast.ClientContext) { signUp(w, c, "bob", "expired") })
 		expectNotices(w, "bob", statusWrittenOff, "Feb8")
 	}, holdfasttest.StartAt(start), holdfasttest.Patience(10*day))
+}
+
+func TestCustomerIsErasedDuringDunning(t *testing.T) {
+	world := func(w *holdfasttest.World) {
+		w.Do(func(c *holdfast.ClientContext) {
+			c = w.UntilAnswered(c)
+			signUp(w, c, "bob", "expired")
+			signUp(w, c, "eve", "expired")
+			w.Sleep(c, 4*day)
+			expectPastDue(w, c, 1800)
+			if err := Forget(c, "bob"); err != nil {
+				w.Fatalf("forget: %v", err)
+			}
+			expectPastDue(w, c, 900)
+			if err := Paid.Submit(c, "bob-2027-01", holdfast.None); !errors.Is(err, holdfast.ErrErased) {
+				w.Fatalf("pay: got %v, want ErrErased", err)
+			}
+			w.Sleep(c, 40*day)
+			if exists, err := Subs.Exists(c, "bob"); exists || err != nil {
+				w.Fatalf("got %v, %v; want no subscription", exists, err)
+			}
+		})
+		expectNotices(w, "bob", statusPastDue, "")
+		expectNotices(w, "bob", statusWrittenOff, "")
+		expectNotices(w, "eve", statusWrittenOff, "Feb8 Mar9")
+	}
+	holdfasttest.Run(t, service, world, holdfasttest.StartAt(start), holdfasttest.AllFaults())
+	holdfasttest.Run(t, service, world, holdfasttest.StartAt(start), holdfasttest.AllFaults(), holdfasttest.Nodes(3), holdfasttest.Seeds(3))
 }

@@ -3,6 +3,7 @@ package cli
 import (
 	"encoding/json"
 	"fmt"
+	"io"
 	"net/url"
 
 	"github.com/spf13/cobra"
@@ -74,6 +75,7 @@ func (c *commands) printErasure(reply client.Reply) error {
 	if err := json.Unmarshal(reply.Body, &e); err != nil {
 		return fmt.Errorf("read the server's answer: %w", err)
 	}
+	printSpared(c.process.Stderr, e.Spared)
 	if e.OlderAnswers {
 		fmt.Fprintln(c.process.Stderr, "an earlier release has recorded answers without their entity: they stay until the server's --retention is over")
 	}
@@ -84,4 +86,10 @@ func (c *commands) printErasure(reply client.Reply) error {
 		return c.print(fmt.Appendf(nil, "erased %s/%s with its children: %d", e.Kind, printable(e.Key), e.Children))
 	}
 	return c.print(fmt.Appendf(nil, "erased %s/%s", e.Kind, printable(e.Key)))
+}
+
+func printSpared(w io.Writer, ids []string) {
+	for _, id := range ids {
+		fmt.Fprintf(w, "spared %s: its input is not the one that the parent has sent\n", printable(id))
+	}
 }

@@ -409,6 +409,10 @@ func printBulk(w io.Writer, b *answer.Bulk) {
 	} else {
 		fmt.Fprintf(w, "%d matched, %d done, %d failed\n", b.Matched, b.Done, b.Failed)
 	}
+	if b.NotBegun > 0 {
+		fmt.Fprintf(w, "%d not judged: a run has no attributes before it begins; select it with --find or by its id\n", b.NotBegun)
+	}
+	printSpared(w, b.Spared)
 	if b.Skipped > 0 {
 		fmt.Fprintf(w, "%d skipped: no activity waits for its next attempt\n", b.Skipped)
 	}

@@ -29,14 +29,14 @@ const erasureBatch = 1024
 // erasureName is the name under which the result of an erasure is recorded; see identityOf.
 const erasureName = " erase"
 
-// erase does a step of an erasure, unless that has ended.
+// erase does a step of an erasure, unless that has removed its target.
 func (q request) erase() {
 	e := erasure{request: q}
 	if err := json.Unmarshal(q.Payload.Body, &e.step); err != nil {
 		q.refuse(msg.Invalid("the step of the erasure cannot be read: %v", err))
 		return
 	}
-	if q.isRepeat(q.identityOf(erasureName), msg.Fingerprint{}) {
+	if e.step.Action != msg.ErasureEnd && q.isRepeat(q.identityOf(erasureName), msg.Fingerprint{}) {
 		return
 	}
 	switch e.step.Action {
@@ -45,7 +45,8 @@ func (q request) erase() {
 	case msg.ErasureFind:
 		e.findAnswers()
 	case msg.ErasureForget:
-		e.forgetAnswers()
+		found := e.forgetAnswers(e.step.Answers)
+		e.reply(e.p.index, erasureReply(msg.ErasureReply{Erasure: msg.Erasure{Found: found}}))
 	case msg.ErasureRemove:
 		e.remove()
 	case msg.ErasureEnd:
@@ -84,13 +85,25 @@ func (p *Partition) namesWorkflow(kind string) bool {
 	return p.kinds[kind].isWorkflow() || p.kinds[kind] == nil && rule.Form == msg.FormWorkflow
 }
 
-// stop terminates the run of a workflow, so that it starts no further child. It leaves an entity as it is.
+// stop terminates the run of a workflow, so that it starts no further child. Of an entity, it ends a batch of
+// the inputs, so that none runs whose answer the next search erases.
 func (e erasure) stop() {
 	p, reply := e.p, msg.ErasureReply{IsWorkflow: e.p.namesWorkflow(e.Target.Kind)}
-	if reply.IsWorkflow {
+	if !reply.IsWorkflow {
+		if err := e.checkRemoval(); err != nil {
+			e.refuse(err)
+			return
+		}
 		i := p.instance(e.Target)
 		reply.Found = i.hasData()
-		if i.workflow() == nil && e.step.IsChild {
+		e.halt(i)
+		reply.More = !e.endInputs(i)
+		p.startNext(i)
+		p.resumeLockRequest(i)
+	} else if reply.Unrelated = e.step.Child != nil && p.findInstance(e.Target).isUnrelatedTo(e.step.Child); !reply.Unrelated {
+		i := p.instance(e.Target)
+		reply.Found = i.hasData()
+		if i.workflow() == nil && e.step.Child != nil {
 			r := p.erasingRecord(i)
 			r.Workflow = e.tombstone(&msg.Workflow{Run: p.index + 1, StartedAt: p.now})
 			p.commit(r)
@@ -102,6 +115,7 @@ func (e erasure) stop() {
 		}
 		p.startNext(i)
 	}
+	reply.Index, reply.Partition = p.index, p.config.Partition
 	e.reply(p.index, erasureReply(reply))
 }
 
@@ -126,28 +140,6 @@ func (e erasure) halt(i *instance) {
 		p.commit(r)
 		i.owned.previous = 0
 	}
-}
-
-// children returns the workflows that the kept runs of an id have started, sent a start to, or handed over to.
-func (e erasure) children(i *instance) (list []msg.Ref) {
-	add := func(w *msg.Workflow, journal [][]byte) {
-		list = append(list, w.Next)
-		for _, item := range journal {
-			entry, _ := msg.DecodeEntry(item) // the steps of a newer version are unknown
-			for _, s := range entry.Steps {
-				if to, handler := s.Addressee(); s.Kind == msg.StepChild || s.Kind == msg.StepSend && handler == msg.HandlerRun {
-					list = append(list, to)
-				}
-			}
-		}
-	}
-	for _, f := range i.earlierRuns() {
-		add(earlierHeader(f), f.Items[1:])
-	}
-	if w := i.workflow(); w != nil {
-		add(w, i.journal())
-	}
-	return slices.DeleteFunc(list, func(child msg.Ref) bool { return !e.p.namesWorkflow(child.Kind) })
 }
 
 // endInputs erases the inputs of an instance at which nothing runs, and reports whether it has reached the last one.
@@ -217,6 +209,17 @@ func (e erasure) endTasks(i *instance) (all bool) {
 	return i.owned.tasks.Len() == 0
 }
 
+// endTailCalls erases the answers of an entity's tail calls since its stop, and reports whether it has reached the last one.
+// A result that arrived after the deletion would count as that of a new entity.
+func (e erasure) endTailCalls() (all bool) {
+	if e.p.namesWorkflow(e.Target.Kind) { // it has run no code since its stop
+		return true
+	}
+	names := e.p.answers.PendingOf(e.Target, erasureBatch)
+	e.forgetAnswers(names)
+	return len(names) < erasureBatch
+}
+
 // remove ends a batch of the work of the target, and deletes the target if none is left.
 func (e erasure) remove() {
 	if err := e.checkRemoval(); err != nil {
@@ -226,11 +229,14 @@ func (e erasure) remove() {
 	p, i := e.p, e.p.instance(e.Target)
 	reply := msg.ErasureReply{Erasure: msg.Erasure{Found: i.hasData()}}
 	e.halt(i)
-	if reply.More = !e.endInputs(i) || !e.endTasks(i) || i.owesMessages(); !reply.More {
+	if reply.More = !e.endInputs(i) || !e.endTasks(i) || !e.endTailCalls() || i.owesMessages(); !reply.More {
 		r := e.deletion(i)
 		if reply.Found = reply.Found || len(r.Discarded) > 0; reply.Found {
 			p.stats.Erasures++
 		}
+		e.step.Result.Found = e.step.Result.Found || reply.Found
+		reply = msg.ErasureReply{Erasure: e.step.Result, Removed: true, Index: p.index + 1, Partition: p.config.Partition}
+		e.remember(r, reply)
 		p.commit(r)
 	}
 	p.startNext(i)
@@ -283,9 +289,9 @@ func (e erasure) tombstone(w *msg.Workflow) *msg.Workflow {
 	return left
 }
 
-// findAnswers replies with a page of the recorded answers of the target. The rows are read outside of the loop.
+// findAnswers replies with a page of the recorded answers of the targets. The rows are read outside of the loop.
 func (e erasure) findAnswers() {
-	p, search := e.p, e.p.answers.Search(e.Target, e.step.After, e.p.now)
+	p, search := e.p, e.p.answers.Search(e.step.Targets, e.step.After, e.p.now)
 	if p.cache == nil {
 		e.reply(p.index, erasureReply(search.Reply()))
 		return
@@ -308,31 +314,34 @@ func (e erasure) findAnswers() {
 }
 
 // forgetAnswers replaces answers with the error. A result that arrives later finds no pending answer, and is dropped.
-func (e erasure) forgetAnswers() {
+func (e erasure) forgetAnswers(names []msg.AnswerName) (found bool) {
 	p, r := e.p, e.p.record(msg.RecordStep)
-	for _, name := range e.step.Answers {
-		p.answers.Erase(r, e.Target, name)
+	for _, name := range names {
+		p.answers.Erase(r, name)
 	}
 	if r.Erases = true; !isEmpty(r) {
 		p.commit(r)
 	}
-	var reply msg.ErasureReply
 	for n := range r.Answers {
 		a := &r.Answers[n]
-		reply.Found = reply.Found || a.Target == e.Target
+		found = found || a.Target.Kind != ""
 		p.replyWaiting(a.Invocation, r.Index, answers.ReplyOf(a))
 	}
-	e.reply(p.index, erasureReply(reply))
+	return found
 }
 
-// end records the result of the erasure for its repeats, which must not erase a new entity with the key.
+// end records the result of the erasure for its repeats, which then need no search.
 func (e erasure) end() {
-	p, r := e.p, e.p.record(msg.RecordStep)
-	reply := erasureReply(msg.ErasureReply{Erasure: e.step.Result, Ended: true})
-	a := answerOf(e.Invocation, reply.Payload, nil)
-	a.Target = e.Target
-	if p.answers.Remember(r, a, e.identityOf(erasureName)); !isEmpty(r) {
-		p.commit(r)
+	r, reply := e.p.record(msg.RecordStep), msg.ErasureReply{Erasure: e.step.Result, Ended: true}
+	if e.remember(r, reply); !isEmpty(r) {
+		e.p.commit(r)
 	}
-	e.reply(p.index, reply)
+	e.reply(e.p.index, erasureReply(reply))
+}
+
+// remember adds to a record the reply for later steps with the same identity, which must not erase a new entity with the key.
+func (e erasure) remember(r *msg.Record, reply msg.ErasureReply) {
+	a := answerOf(e.Invocation, erasureReply(reply).Payload, nil)
+	a.Target = e.Target
+	e.p.answers.Remember(r, a, e.identityOf(erasureName))
 }

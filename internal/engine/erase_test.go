@@ -2,6 +2,7 @@ package engine
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"strings"
 	"testing"
@@ -270,4 +271,91 @@ func TestEntityOfAnotherProgramIsErasedOnlyWhenNothingDependsOnIt(t *testing.T) 
 		r.erase(target, "")
 		r.wantSecret(false)
 	}
+}
+
+// watchedDoor calls a function before each step. Its error replaces the step.
+type watchedDoor struct {
+	rigDoor
+	before func(msg.Ref, msg.ErasureAction) *msg.Error
+}
+
+func (d watchedDoor) Do(ctx context.Context, q *msg.Request) msg.Reply {
+	var step msg.ErasureStep
+	if err := json.Unmarshal(q.Payload.Body, &step); err != nil {
+		d.t.Fatal(err)
+	}
+	if err := d.before(q.Target, step.Action); err != nil {
+		return msg.Reply{Err: err}
+	}
+	return d.rigDoor.Do(ctx, q)
+}
+
+func TestInterruptedErasureSparesANewEntityAndItsAnswers(t *testing.T) {
+	for _, identity := range []msg.Identity{{IdempotencyKey: "once"}, session(1, 1)} {
+		r := newErasureRig(t)
+		want(t, r.call(secretRequest(msg.OperationCall, "keep", "old")), "")
+		r.holding["add"] = true
+		passed := r.request(secretRequest(msg.OperationCall, "pass", "tail"))
+		q := msg.Request{Operation: msg.OperationErase, Target: ref("a"), Identity: identity}
+		_, err := translate.EraseTarget(t.Context(), watchedDoor{rigDoor{r}, func(_ msg.Ref, action msg.ErasureAction) *msg.Error {
+			if action == msg.ErasureFind && r.root("a") == "" {
+				return msg.Errorf(msg.CodeCancelled, "crash")
+			}
+			return nil
+		}}, q, false)
+		want(t, msg.Reply{Err: err}, msg.CodeCancelled)
+		r.finishHeld("add")
+		r.holding["add"] = false
+		want(t, passed.reply(t), msg.CodeErased)
+		r.restart(nil)
+		r.mustCall("a", "add")
+		later := r.call(msg.Request{Operation: msg.OperationSubmit, Target: ref("a"), Handler: "add", NotBefore: r.now.Add(time.Minute)})
+		if got, err := translate.EraseTarget(t.Context(), rigDoor{r}, q, false); err != nil || !got.Found {
+			t.Fatalf("got %+v, %v; want the result of the first attempt", got, err)
+		}
+		r.advance(time.Hour)
+		r.wantRoot("a", "2")
+		wantResult(t, r.call(msg.Request{Operation: msg.OperationResult, Invocation: later.Invocation}), "2")
+		r.wantSecret(false)
+	}
+}
+
+func TestErasedRunsShareSearchesAndFailAlone(t *testing.T) {
+	r := newErasureRig(t)
+	var runs []msg.Ref
+	for n := range 20 {
+		id := fmt.Sprint(n)
+		r.submitFlow(id, action{Do: "child", Name: "c" + id, Sub: []action{{Do: "await", Name: secret}}})
+		runs = append(runs, flowRef(id))
+	}
+	searches := 0
+	e := translate.Eraser{Request: msg.Request{Operation: msg.OperationErase}, Children: true}
+	e.Door = watchedDoor{rigDoor{r}, func(target msg.Ref, action msg.ErasureAction) *msg.Error {
+		if action == msg.ErasureFind {
+			searches++
+		} else if action == msg.ErasureRemove && target.Key == "c7" {
+			return msg.Errorf(msg.CodeUnavailable, "down")
+		}
+		return nil
+	}}
+	for n, err := range e.Erase(t.Context(), runs) {
+		if (err != nil) != (n == 7) {
+			t.Errorf("run %d: got %v, want an error only for run 7", n, err)
+		}
+	}
+	if searches > 2*len(r.partitions) {
+		t.Errorf("got %d searches, want at most two for each of %d partitions", searches, len(r.partitions))
+	}
+	r.wantSecret(true)
+	r.erase(runs[7], "")
+	r.wantSecret(false)
+}
+
+// The steps of the rig have no inputs, so only the refusal can save the run.
+func TestRefusedStartHasNoChildToErase(t *testing.T) {
+	r := newErasureRig(t)
+	r.submitFlow("taken", action{Do: "await", Name: secret})
+	r.submitFlow("p", action{Do: "child", Name: "taken"})
+	r.erase(flowRef("p"), "")
+	want(t, r.signal("taken", secret), "")
 }

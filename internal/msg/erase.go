@@ -8,30 +8,49 @@ type ErasureAction string
 // The actions. Each may be repeated.
 const (
 	ErasureStop   ErasureAction = "stop"   // terminate the run of a workflow
-	ErasureFind   ErasureAction = "find"   // list the recorded answers of the target
+	ErasureFind   ErasureAction = "find"   // list the recorded answers of some targets in one partition
 	ErasureForget ErasureAction = "forget" // replace recorded answers with an error
-	ErasureRemove ErasureAction = "remove" // delete all else that the target has
+	ErasureRemove ErasureAction = "remove" // delete all else that the target has, once for each Identity
 	ErasureEnd    ErasureAction = "end"    // record the result, after which steps with the same Identity do nothing
 )
 
 // ErasureStep is the payload of OperationErase.
 type ErasureStep struct {
 	Action   ErasureAction
-	Children bool         // ErasureStop: list the children, and do not cancel them
-	IsChild  bool         // ErasureStop: a start of the target may be under way
-	After    []byte       // ErasureFind: only answers with a larger key
-	Answers  []AnswerName // ErasureForget
-	Result   Erasure      // ErasureEnd
+	Children bool            // ErasureStop: list the children, and do not cancel them
+	Child    *ErasureChild   // ErasureStop: the target is a child, whose start may be under way
+	Targets  []ErasureTarget // ErasureFind
+	After    []byte          // ErasureFind: only answers with a larger key
+	Answers  []AnswerName    // ErasureForget
+	Result   Erasure         // ErasureRemove, ErasureEnd: the result so far
+}
+
+// ErasureChild describes a start that a run has sent. Fingerprints that its journal does not yield are zero.
+type ErasureChild struct {
+	Ref     Ref
+	Input   Fingerprint `json:",omitzero"` // of the bytes of the input
+	Value   Fingerprint `json:",omitzero"` // of its canonical text
+	Outline Fingerprint `json:",omitzero"` // of the outline of a large input
+}
+
+// ErasureTarget selects the answers of an instance up to a record. Later ones belong to a new instance with its key.
+type ErasureTarget struct {
+	Ref  Ref
+	UpTo Index
 }
 
 // ErasureReply is the payload of the reply to OperationErase.
 type ErasureReply struct {
 	Erasure
-	Ended      bool         // the erasure has ended earlier, with this result
-	More       bool         // ErasureFind, ErasureRemove: the step has reached its bound
-	IsWorkflow bool         // ErasureStop
-	Started    []Ref        // ErasureStop: the children; some occur twice
-	Answers    []AnswerName // ErasureFind: in the order of their keys
+	Ended      bool           // the erasure has ended earlier, with this result
+	Removed    bool           // this step, or an earlier one with its Identity, has deleted the target
+	Index      Index          // ErasureStop: of the last record; with Removed: of the deletion
+	Partition  Partition      // with Index
+	Unrelated  bool           // ErasureStop: the run has another input than the child, and stays
+	More       bool           // ErasureFind, ErasureRemove: the step has reached its bound
+	IsWorkflow bool           // ErasureStop
+	Started    []ErasureChild // ErasureStop: the children; some occur twice
+	Answers    []AnswerName   // ErasureFind: in the order of their keys
 }
 
 // ErasureContentType marks an ErasureReply. As a recorded answer it has no data, and later erasures leave it.
@@ -41,7 +60,8 @@ const ErasureContentType = "application/vnd.holdfast.erasure+json"
 type Erasure struct {
 	Found        bool // something was stored
 	Children     int
-	OlderAnswers bool // answers without a target stay in the partitions
+	Spared       []string // ids of children under which a run has another input
+	OlderAnswers bool     // answers without a target stay in the partitions
 }
 
 // AnswerName names a recorded answer under one of its keys.
@@ -50,6 +70,7 @@ type AnswerName struct {
 	Invocation    []byte
 	SessionNumber uint64
 	HasData       bool
+	Target        Ref `json:",omitzero"`
 }
 
 // ErasedError returns the error of a request whose target, which is zero if it is unknown, was erased.

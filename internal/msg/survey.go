@@ -116,8 +116,8 @@ type Findings struct {
 	Rules      []KindRule // of Survey.Kind and of retired kinds; only the first partition of a log group has them
 
 	// SubjectOverview.
-	Oldest                            Place // of the inputs that wait; Name is the handler
-	Waiting                           int
+	Oldest                            Place  // of the inputs that wait; Name is the handler
+	Waiting                           int    // with Survey.Attribute: the runs that have not begun
 	Turns, Reads, Activities, Records uint64 // in the last slice
 	Unfit                             int    // in the last slice: runs that are parked because their journals do not fit the code
 	Checking                          bool   // in the last slice: OperationCheck has not seen all open runs yet

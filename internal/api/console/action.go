@@ -169,6 +169,9 @@ func (o *outcome) add(action *plan, body []byte) error {
 	var bulk answer.Bulk
 	err := json.Unmarshal(body, &bulk)
 	o.Text, o.Done, o.Failed = fmt.Sprintf(action.done, action.bulk.count(bulk.Done)), bulk.Done, bulk.Failed
+	if bulk.NotBegun > 0 {
+		o.Text += fmt.Sprintf(" (%d not judged: a run has no attributes before it begins)", bulk.NotBegun)
+	}
 	for _, f := range bulk.Failures {
 		o.Failures = append(o.Failures, failure{f.Kind + "/" + f.Key, f.Error.Code, f.Error.Message})
 	}

@@ -22,6 +22,9 @@ const (
 func (r *Reader) Act(ctx context.Context, q msg.Survey, shared msg.Request) (*answer.Bulk, *msg.Error) {
 	defer r.census.stale.Store(true)
 	defer r.partialCensus.stale.Store(true)
+	if shared.Operation == msg.OperationErase {
+		return r.erase(ctx, q, shared)
+	}
 	return r.eachRow(ctx, q, func(row *msg.Row) (answer.Bulk, *msg.Error) {
 		if shared.Operation == msg.OperationRetryStep {
 			return r.retry(ctx, row, q.Cause)
@@ -30,33 +33,46 @@ func (r *Reader) Act(ctx context.Context, q msg.Survey, shared msg.Request) (*an
 	})
 }
 
-// eachRow selects all rows of a survey, then calls a function for each, and returns the sum of the results.
-func (r *Reader) eachRow(ctx context.Context, q msg.Survey, do func(*msg.Row) (answer.Bulk, *msg.Error)) (*answer.Bulk, *msg.Error) {
+// selectRows returns all rows of a survey, and the result of an action that has done nothing yet.
+func (r *Reader) selectRows(ctx context.Context, q msg.Survey) ([]msg.Row, *answer.Bulk, *msg.Error) {
 	if err := r.CheckName(ctx, q.Kind, q.Subject == msg.SubjectRuns); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	q.Limit, q.Descending = targetsMax, false
 	sum, err := r.gather(ctx, q)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	if sum.Total > targetsMax {
-		return nil, msg.Errorf(msg.CodeUnprocessable, "%d match, the limit is %d: divide them by since and until", sum.Total, targetsMax)
+		return nil, nil, msg.Errorf(msg.CodeUnprocessable, "%d match, the limit is %d: divide them by since and until", sum.Total, targetsMax)
+	}
+	return sum.Rows, &answer.Bulk{Matched: sum.Total, NotBegun: sum.Waiting, Failures: []answer.BulkFailure{}}, nil
+}
+
+// eachRow selects all rows of a survey, then calls a function for each, and returns the sum of the results.
+func (r *Reader) eachRow(ctx context.Context, q msg.Survey, do func(*msg.Row) (answer.Bulk, *msg.Error)) (*answer.Bulk, *msg.Error) {
+	rows, result, err := r.selectRows(ctx, q)
+	if err != nil {
+		return nil, err
 	}
 	var mutex sync.Mutex
-	result := &answer.Bulk{Matched: sum.Total, Failures: []answer.BulkFailure{}}
-	return result, inParallel(len(sum.Rows), requestsMax, func(n int) *msg.Error {
-		row := &sum.Rows[n]
+	return result, inParallel(len(rows), requestsMax, func(n int) *msg.Error {
+		row := &rows[n]
 		one, err := do(row)
 		mutex.Lock()
 		defer mutex.Unlock()
-		if err == nil {
-			result.Done, result.Skipped, result.Repeats = result.Done+one.Done, result.Skipped+one.Skipped, result.Repeats.Add(one.Repeats)
-		} else if result.Failed++; result.Failed <= failuresMax {
-			result.Failures = append(result.Failures, answer.BulkFailure{Kind: row.Ref.Kind, Key: row.Ref.Key, ID: idOf(row), Error: errorOf(err)})
-		}
+		addResult(result, row, one, err)
 		return nil
 	})
+}
+
+// addResult adds the result or the error of one row.
+func addResult(result *answer.Bulk, row *msg.Row, one answer.Bulk, err *msg.Error) {
+	if err == nil {
+		result.Done, result.Skipped, result.Repeats = result.Done+one.Done, result.Skipped+one.Skipped, result.Repeats.Add(one.Repeats)
+	} else if result.Failed++; result.Failed <= failuresMax {
+		result.Failures = append(result.Failures, answer.BulkFailure{Kind: row.Ref.Kind, Key: row.Ref.Key, ID: idOf(row), Error: errorOf(err)})
+	}
 }
 
 // idOf returns the id of an item or a dead letter as text.
@@ -69,9 +85,6 @@ func idOf(row *msg.Row) string {
 
 // actOn sends the request for a row. A long action spares a run that has replaced the selected one.
 func (r *Reader) actOn(ctx context.Context, row *msg.Row, subject msg.Subject, shared msg.Request) *msg.Error {
-	if shared.Operation == msg.OperationErase {
-		return r.erase(ctx, row, shared)
-	}
 	if subject == msg.SubjectWaiting {
 		return r.EndItem(ctx, row.Ref, row.Name, shared.Headers)
 	}

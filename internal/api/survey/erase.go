@@ -5,16 +5,31 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
 // HeaderChildren marks the request of an action that erases runs with their children.
 const HeaderChildren = ":children"
 
-// erase erases all runs of the id of a row, also one that has replaced the selected one.
-func (r *Reader) erase(ctx context.Context, row *msg.Row, shared msg.Request) *msg.Error {
-	shared.Target = row.Ref
-	_, err := translate.EraseTarget(ctx, r.config.Door, shared, msg.HeaderOf(shared.Headers, HeaderChildren) != "")
-	return err
+// erase is Act for an erasure. It erases all runs of each id, also one that has replaced the selected one.
+func (r *Reader) erase(ctx context.Context, q msg.Survey, shared msg.Request) (*answer.Bulk, *msg.Error) {
+	rows, result, err := r.selectRows(ctx, q)
+	if err != nil {
+		return nil, err
+	}
+	targets := make([]msg.Ref, len(rows))
+	for n := range rows {
+		targets[n] = rows[n].Ref
+	}
+	e := translate.Eraser{Door: r.config.Door, Request: shared, Children: msg.HeaderOf(shared.Headers, HeaderChildren) != ""}
+	e.Parallel = func(count int, do func(int)) {
+		_ = inParallel(count, requestsMax, func(n int) *msg.Error { do(n); return nil }) // no call fails
+	}
+	for n, err := range e.Erase(ctx, targets) {
+		addResult(result, &rows[n], answer.Bulk{Done: 1}, err)
+	}
+	result.Spared = e.Result.Spared
+	return result, nil
 }
 
 // NoteErasure makes the last counts stale, whose causes quote errors.

@@ -92,6 +92,9 @@ func (c *conn) Invoke(ctx context.Context, r client.Request) (client.Reply, erro
 	if r.Operation == client.Erase {
 		return c.invokeErase(ctx, &Parsed{Request: r})
 	}
+	if r.Operation == client.EraseRuns {
+		return c.invokeEraseRuns(ctx, r)
+	}
 	if r.Operation == client.SQL {
 		return client.Reply{}, clientError(msg.Invalid("SQL needs the HTTP interface: connect with client.HTTP"), false)
 	}

@@ -1,21 +1,14 @@
 package translate
 
 import (
+	"cmp"
 	"context"
-	"encoding/json"
 	"slices"
 	"time"
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
-)
-
-const (
-	// forgottenMax bounds the answers that one record replaces.
-	forgottenMax = 256
-	// childrenMax bounds the children of one erasure, whose names are held in memory: about 25 MB.
-	childrenMax = 250_000
 )
 
 // erasableKinds are the hidden kinds that have the entities of applications, without their backslash.
@@ -39,89 +32,12 @@ func EraseTarget(ctx context.Context, d Door, request msg.Request, children bool
 	if slices.Contains(erasableKinds, named.Kind) && !has(named.Kind) && has(`\`+named.Kind) {
 		request.Target.Kind, request.Hidden = `\`+named.Kind, true
 	}
-	e := eraser{door: d, request: request, children: children, seen: map[msg.Ref]bool{}}
-	if e.erase(ctx, request.Target); !request.Identity.IsZero() {
-		e.send(ctx, request.Target, msg.ErasureStep{Action: msg.ErasureEnd, Result: e.result})
+	e := Eraser{Door: d, Request: request, Children: children}
+	if err := e.Erase(ctx, []msg.Ref{request.Target})[0]; err != nil {
+		return nil, err
 	}
-	if e.err != nil {
-		return nil, e.err
-	}
-	return &answer.Erasure{Kind: named.Kind, Key: named.Key, Found: e.result.Found, Children: e.result.Children, OlderAnswers: e.result.OlderAnswers}, nil
-}
-
-// eraser sends the steps of an erasure (docs/adr/0097). It stores nothing: a run is removed after its children and its
-// answers, so a repeat finds all that is left, also by an attribute.
-type eraser struct {
-	door     Door
-	request  msg.Request
-	children bool
-	seen     map[msg.Ref]bool
-	result   msg.Erasure
-	ended    bool
-	err      *msg.Error
-}
-
-// send sends a step. After an error or the end of the erasure, it only returns an empty reply.
-func (e *eraser) send(ctx context.Context, target msg.Ref, step msg.ErasureStep) (r msg.ErasureReply) {
-	if e.err != nil || e.ended {
-		return r
-	}
-	request := e.request
-	if target != request.Target {
-		request.Target, request.Identity = target, msg.Identity{}
-	}
-	body, _ := json.Marshal(step) // all its types have a JSON form
-	request.Payload = msg.Payload{Body: body}
-	switch reply := do(ctx, e.door, &request); {
-	case reply.Err != nil:
-		e.err = reply.Err
-	case reply.Payload.ContentType != msg.ErasureContentType || json.Unmarshal(reply.Payload.Body, &r) != nil:
-		e.err = msg.Errorf(msg.CodeConflict, "the erasure of %s got the answer of another request: use a new session", target)
-	case r.Ended:
-		e.result, e.ended = r.Erasure, true
-	default:
-		e.result.Found, e.result.OlderAnswers = e.result.Found || r.Found, e.result.OlderAnswers || r.OlderAnswers
-	}
-	return r
-}
-
-// erase erases the target of the request, or a child.
-func (e *eraser) erase(ctx context.Context, target msg.Ref) {
-	e.seen[target] = true
-	isChild := target != e.request.Target
-	stopped := e.send(ctx, target, msg.ErasureStep{Action: msg.ErasureStop, Children: e.children, IsChild: isChild})
-	if isChild && stopped.Found {
-		e.result.Children++
-	}
-	for _, child := range stopped.Started {
-		switch {
-		case e.err != nil || e.seen[child]:
-		case len(e.seen) > childrenMax:
-			e.err = msg.Errorf(msg.CodeUnprocessable, "%s has more than %d children: erase some of them first", e.request.Target, childrenMax)
-		default:
-			e.erase(ctx, child)
-		}
-	}
-	if stopped.IsWorkflow {
-		e.forgetAnswers(ctx, target)
-	}
-	for more := true; more; { // each step ends a batch of the waiting work
-		more = e.send(ctx, target, msg.ErasureStep{Action: msg.ErasureRemove}).More
-	}
-	e.forgetAnswers(ctx, target) // a repeated start may have copied the result since
-}
-
-func (e *eraser) forgetAnswers(ctx context.Context, target msg.Ref) {
-	for after := []byte(nil); ; { // each page begins at a larger key
-		page := e.send(ctx, target, msg.ErasureStep{Action: msg.ErasureFind, After: after})
-		for names := range slices.Chunk(page.Answers, forgottenMax) {
-			e.send(ctx, target, msg.ErasureStep{Action: msg.ErasureForget, Answers: names})
-			after = names[len(names)-1].Key
-		}
-		if !page.More {
-			return
-		}
-	}
+	r := e.Result
+	return &answer.Erasure{Kind: named.Kind, Key: named.Key, Found: r.Found, Children: r.Children, Spared: r.Spared, OlderAnswers: r.OlderAnswers}, nil
 }
 
 // repeatingDoor repeats each request as its connection does.
@@ -148,4 +64,48 @@ func (c *conn) invokeErase(ctx context.Context, p *Parsed) (client.Reply, error)
 	session.Done()
 	reply, _ := encode(result) // texts and numbers have a JSON form
 	return reply, nil
+}
+
+// invokeEraseRuns is Invoke for client.EraseRuns. It sends one request at a time, as a simulator requires.
+func (c *conn) invokeEraseRuns(ctx context.Context, r client.Request) (client.Reply, error) {
+	e := Eraser{Door: repeatingDoor{c.door, c}, Request: msg.Request{Operation: msg.OperationErase}, Children: r.Children}
+	SetReason(&e.Request, r.Reason)
+	runs, notBegun, err := findRuns(ctx, e.Door, r.Kind, r.Handler+"="+string(r.Body))
+	if err == nil {
+		err = cmp.Or(e.Erase(ctx, runs)...)
+	}
+	if err != nil {
+		return client.Reply{}, clientError(err, err.Unknown() || err.Retryable())
+	}
+	result := &answer.Bulk{Matched: len(runs), Done: len(runs), Failures: []answer.BulkFailure{}, NotBegun: notBegun, Spared: e.Result.Spared}
+	reply, _ := encode(result) // texts and numbers have a JSON form
+	return reply, nil
+}
+
+// findRuns returns the runs of a workflow with an attribute, and the number of those that have not begun.
+func findRuns(ctx context.Context, d Door, workflow, attribute string) (runs []msg.Ref, notBegun int, _ *msg.Error) {
+	known := slices.ContainsFunc(d.Describe().Kinds, func(k msg.Kind) bool { return k.Name == workflow })
+	q := msg.Survey{Subject: msg.SubjectRuns, Kind: workflow, Attribute: attribute}
+	for partitions := 1; int(q.Partition) < partitions; { // each slice begins at a later instance
+		reply := d.Do(ctx, q.Request())
+		f := reply.Findings
+		if f == nil {
+			return nil, 0, cmp.Or(reply.Err, msg.Errorf(msg.CodeUnavailable, "partition %d cannot be surveyed: deploy the version to all nodes", q.Partition))
+		}
+		for n := range f.Rows {
+			runs = append(runs, f.Rows[n].Ref)
+		}
+		if len(runs) > erasedMax {
+			return nil, 0, msg.Errorf(msg.CodeUnprocessable, "more than %d runs match: divide them with holdfast bulk workflows erase --until", erasedMax)
+		}
+		known = known || slices.ContainsFunc(f.Rules, func(r msg.KindRule) bool { return r.Kind == workflow })
+		partitions, notBegun = f.Partitions, notBegun+f.Waiting
+		if q.From = f.Next; q.From.Kind == "" {
+			q.Partition++
+		}
+	}
+	if !known {
+		return nil, 0, msg.NotFound("unknown workflow %.100q: holdfast kinds lists the workflows", workflow)
+	}
+	return runs, notBegun, nil
 }

@@ -7,13 +7,13 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// foundMax bounds the answers that one search returns, in about 500 KB.
+// foundMax bounds the answers that one search returns, in about 1 MB.
 const foundMax = 4096
 
-// Search finds the answers that the erasure of a target replaces. No index has them, so it sees all entries.
+// Search finds the answers that the erasure of some targets replaces. No index has them, so it sees all entries.
 // It shares no memory with its table.
 type Search struct {
-	target msg.Ref
+	upTo   map[msg.Ref]msg.Index
 	after  []byte
 	stale  msg.Time // no session repeats a request that was answered before
 	pruned msg.Index
@@ -22,8 +22,11 @@ type Search struct {
 }
 
 // Search begins a search for the keys after one, with the entries in memory.
-func (t *Table) Search(target msg.Ref, after []byte, now msg.Time) *Search {
-	s := &Search{target: target, after: after, stale: now.Add(-t.limits.RetentionMin)}
+func (t *Table) Search(targets []msg.ErasureTarget, after []byte, now msg.Time) *Search {
+	s := &Search{upTo: make(map[msg.Ref]msg.Index, len(targets)), after: after, stale: now.Add(-t.limits.RetentionMin)}
+	for _, target := range targets {
+		s.upTo[target.Ref] = target.UpTo
+	}
 	if t.rows != nil {
 		s.pruned = t.rows.pruned
 	}
@@ -54,7 +57,8 @@ func (s *Search) AddRow(key, row []byte) (more bool, err error) {
 func (s *Search) matches(a *Entry) bool {
 	switch {
 	case a.Target.Kind != "":
-		return a.Target == s.target && !a.isBlank()
+		upTo, wanted := s.upTo[a.Target]
+		return wanted && a.Index <= upTo && !a.isBlank()
 	case !a.HasData() || a.isBlank():
 		return false
 	case !a.Submitted && a.Idempotency.IsZero() && a.Time < s.stale:
@@ -73,9 +77,23 @@ func (s *Search) add(key []byte, a *Entry) (added bool) {
 	if bytes.Compare(key, s.after) <= 0 {
 		return false
 	}
-	s.reply.Answers = append(s.reply.Answers, msg.AnswerName{
-		Key: bytes.Clone(key), Invocation: bytes.Clone(a.Invocation[:]), SessionNumber: a.SessionNumber, HasData: a.HasData()})
+	s.reply.Answers = append(s.reply.Answers, a.name(key))
 	return true
+}
+
+func (a *Entry) name(key []byte) msg.AnswerName {
+	return msg.AnswerName{Key: bytes.Clone(key), Invocation: bytes.Clone(a.Invocation[:]), SessionNumber: a.SessionNumber, HasData: a.HasData(), Target: a.Target}
+}
+
+// PendingOf returns the first pending answers of a target that are in memory.
+func (t *Table) PendingOf(target msg.Ref, limit int) (names []msg.AnswerName) {
+	for a := t.Pending.Front(); a != nil && len(names) < limit; a = t.Pending.After(a) {
+		if a.Target == target {
+			key := InvocationKey(a.Invocation)
+			names = append(names, a.name(key[:]))
+		}
+	}
+	return names
 }
 
 // Reply ends the search. Memory is newer than the rows, so its entry stands for a key that both have.
@@ -95,12 +113,12 @@ func KeyOfName(name msg.AnswerName) (k Key) {
 
 // Erase adds to a record the error that replaces an answer which a search has found, unless another
 // request has taken its key. An expired answer is replaced too, because its row stays until a sweep.
-func (t *Table) Erase(r *msg.Record, target msg.Ref, name msg.AnswerName) {
+func (t *Table) Erase(r *msg.Record, name msg.AnswerName) {
 	var a msg.Answer
 	k := KeyOfName(name)
 	switch known := t.Lookup(k); {
 	case known == nil && name.HasData:
-		a = answerUnder(k, name.SessionNumber, target)
+		a = answerUnder(k, name.SessionNumber, name.Target)
 	case known == nil || known.isBlank() || !bytes.Equal(known.Invocation[:], name.Invocation):
 		return
 	default:

@@ -195,7 +195,7 @@ func (s *Scan) findsRun(i *Instance, err *msg.Error) bool {
 	return s.finds(i.Ref.Key, s.input(i), err)
 }
 
-// hasAttribute reports whether a run has the attribute that the survey searches.
+// hasAttribute reports whether a run has the attribute that the survey searches. It counts a run that has not begun.
 func (s *Scan) hasAttribute(i *Instance) bool {
 	s.load(i)
 	name, value, hasValue := strings.Cut(s.Attribute, "=")
@@ -205,6 +205,9 @@ func (s *Scan) hasAttribute(i *Instance) bool {
 			var text *string
 			return !hasValue || a.Value == value || json.Unmarshal([]byte(a.Value), &text) == nil && text != nil && *text == value
 		}
+	}
+	if w := i.Workflow; !w.Tombstone && len(w.Attributes) == 0 && (len(w.Begin) > 0 || len(i.Journal) == 0 || w.Due > 0 || w.Queued) {
+		s.Waiting++
 	}
 	return false
 }

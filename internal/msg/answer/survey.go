@@ -313,6 +313,9 @@ type Bulk struct {
 	Failures []BulkFailure `json:"failures"`          // the first 100
 	Skipped  int           `json:"skipped,omitempty"` // runs without an activity to retry
 
+	NotBegun int      `json:"not_begun,omitempty"` // runs that a filter by attribute could not judge, because they have not begun
+	Spared   []string `json:"spared,omitempty"`    // as in Erasure
+
 	DryRun  bool      `json:"dry_run,omitempty"` // nothing was done, and Failed counts the restarts that would be refused
 	AsOf    time.Time `json:"as_of,omitzero"`    // of a dry run: the until of an action on these rows
 	Repeats Repeats   `json:"repeats,omitzero"`  // of a dry run; absent if there are none

@@ -1,0 +1,202 @@
+package translate
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"slices"
+	"sync"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+const (
+	// forgottenMax bounds the answers that one record replaces.
+	forgottenMax = 256
+	// erasedMax bounds the runs, and the children, of one erasure. Each is held in memory, in some hundred bytes.
+	erasedMax = 250_000
+	// searchBytesMax bounds the names in one search for answers, to some thousand. They are the body of a request.
+	searchBytesMax = 256 << 10
+	// sparedMax bounds the ids in Erasure.Spared, which a person reads.
+	sparedMax = 100
+)
+
+// Eraser sends the steps of one erasure (docs/adr/0097). It stores nothing: a run is removed after its children and its
+// answers, so a repeat finds all that is left, also by an attribute. The targets in a partition share its searches.
+type Eraser struct {
+	Door     Door
+	Request  msg.Request // has an Identity only if its Target is the only one
+	Children bool
+	Parallel func(count int, do func(n int)) // nil: one step at a time
+	Result   msg.Erasure
+
+	mutex   sync.Mutex // for Result, ended, the maps and the errors of the targets
+	ended   bool
+	stopped map[msg.Ref]bool
+	starts  map[msg.ErasureChild]bool
+}
+
+// erased is a target of an erasure, or a child.
+type erased struct {
+	msg.ErasureTarget
+	partition msg.Partition
+	start     *msg.ErasureChild // of a child
+	err       **msg.Error       // shared by a target and its children
+}
+
+// Erase erases targets, and returns the error of each.
+func (e *Eraser) Erase(ctx context.Context, targets []msg.Ref) []*msg.Error {
+	e.stopped, e.starts = map[msg.Ref]bool{}, map[msg.ErasureChild]bool{}
+	errs := make([]*msg.Error, len(targets))
+	next := make([]*erased, len(targets))
+	for n, target := range targets {
+		next[n] = &erased{ErasureTarget: msg.ErasureTarget{Ref: target}, err: &errs[n]}
+	}
+	var generations [][]*erased
+	for len(next) > 0 { // erasedMax bounds the children
+		stopped, children := e.stop(ctx, next)
+		generations, next = append(generations, stopped), children
+	}
+	e.Result.Spared = e.spared()
+	all := slices.Concat(generations...)
+	e.forgetAnswers(ctx, all)
+	for _, list := range slices.Backward(generations) {
+		e.each(len(list), func(n int) { e.remove(ctx, list[n]) })
+	}
+	e.forgetAnswers(ctx, all) // an entity has gone on since, and a repeated start may have copied the result of a run
+	if len(all) > 0 && !e.Request.Identity.IsZero() {
+		e.send(ctx, msg.ErasureStep{Action: msg.ErasureEnd}, all[0])
+	}
+	return errs
+}
+
+func (e *Eraser) each(count int, do func(n int)) {
+	if e.Parallel != nil {
+		e.Parallel(count, do)
+		return
+	}
+	for n := range count {
+		do(n)
+	}
+}
+
+// send sends a step for some instances of one partition. It reports false if all have failed, or the erasure has ended.
+func (e *Eraser) send(ctx context.Context, step msg.ErasureStep, list ...*erased) (r msg.ErasureReply, ok bool) {
+	request := e.Request
+	request.Target = list[0].Ref
+	recorded := request.Target == e.Request.Target && step.Action != msg.ErasureFind && step.Action != msg.ErasureForget
+	e.mutex.Lock()
+	over := e.ended || !slices.ContainsFunc(list, func(x *erased) bool { return *x.err == nil })
+	if recorded {
+		step.Result = e.Result
+	} else {
+		request.Identity = msg.Identity{}
+	}
+	e.mutex.Unlock()
+	if over {
+		return r, false
+	}
+	body, _ := json.Marshal(step) // all its types have a JSON form
+	request.Payload = msg.Payload{Body: body}
+	reply := do(ctx, e.Door, &request)
+	if reply.Err == nil && (reply.Payload.ContentType != msg.ErasureContentType || json.Unmarshal(reply.Payload.Body, &r) != nil) {
+		reply.Err = msg.Errorf(msg.CodeConflict, "the erasure of %s got the answer of another request: use a new session", list[0].Ref)
+	}
+	e.mutex.Lock()
+	defer e.mutex.Unlock()
+	switch {
+	case reply.Err != nil:
+		for _, x := range list {
+			*x.err = cmp.Or(*x.err, reply.Err)
+		}
+	case recorded && (r.Ended || r.Removed):
+		e.Result, e.ended = r.Erasure, r.Ended
+	default:
+		e.Result.Found, e.Result.OlderAnswers = e.Result.Found || r.Found, e.Result.OlderAnswers || r.OlderAnswers
+	}
+	return r, reply.Err == nil && !r.Ended
+}
+
+// stop stops one generation. It returns the instances that are to be removed, and the next generation.
+func (e *Eraser) stop(ctx context.Context, list []*erased) (stopped, children []*erased) {
+	e.each(len(list), func(n int) {
+		x := list[n]
+		r, ok := e.send(ctx, msg.ErasureStep{Action: msg.ErasureStop, Children: e.Children, Child: x.start}, x)
+		for r.More { // each step ends a batch of the inputs of an entity
+			r, ok = e.send(ctx, msg.ErasureStep{Action: msg.ErasureStop}, x)
+		}
+		e.mutex.Lock()
+		defer e.mutex.Unlock()
+		if !ok || e.stopped[x.Ref] {
+			return
+		}
+		if e.stopped[x.Ref] = !r.Unrelated; r.Unrelated {
+			return
+		}
+		x.UpTo, x.partition = r.Index, r.Partition
+		if stopped = append(stopped, x); x.start != nil && r.Found {
+			e.Result.Children++
+		}
+		if len(e.starts)+len(r.Started) > erasedMax {
+			*x.err = msg.Errorf(msg.CodeUnprocessable, "with those of %s, the erasure has more than %d children: erase some of them first", x.Ref, erasedMax)
+			return
+		}
+		for _, start := range r.Started {
+			if !e.starts[start] && !e.stopped[start.Ref] {
+				e.starts[start] = true
+				children = append(children, &erased{ErasureTarget: msg.ErasureTarget{Ref: start.Ref}, start: &start, err: x.err})
+			}
+		}
+	})
+	return stopped, children
+}
+
+// spared returns the first ids whose runs fit no start of a parent.
+func (e *Eraser) spared() []string {
+	ids := e.Result.Spared // of an earlier attempt
+	for ref, stopped := range e.stopped {
+		if !stopped {
+			ids = append(ids, ref.String())
+		}
+	}
+	slices.Sort(ids)
+	return ids[:min(len(ids), sparedMax)]
+}
+
+func (e *Eraser) remove(ctx context.Context, x *erased) {
+	for more := true; more; { // each step ends a batch of the waiting work
+		r, _ := e.send(ctx, msg.ErasureStep{Action: msg.ErasureRemove}, x)
+		more, x.UpTo = r.More, r.Index
+	}
+}
+
+// forgetAnswers replaces the answers of the instances that have not failed.
+func (e *Eraser) forgetAnswers(ctx context.Context, list []*erased) {
+	list = slices.DeleteFunc(slices.Clone(list), func(x *erased) bool { return *x.err != nil })
+	slices.SortStableFunc(list, func(a, b *erased) int { return cmp.Compare(a.partition, b.partition) })
+	var searches [][]*erased
+	first, bytes := 0, 0
+	for n, x := range list {
+		name, _ := json.Marshal(x.ErasureTarget) // texts and numbers have a JSON form
+		if bytes += len(name); n+1 == len(list) || list[n+1].partition != x.partition || bytes >= searchBytesMax {
+			searches, first, bytes = append(searches, list[first:n+1]), n+1, 0
+		}
+	}
+	e.each(len(searches), func(n int) { e.search(ctx, searches[n]) })
+}
+
+// search replaces the answers of some instances in one pass over their partition.
+func (e *Eraser) search(ctx context.Context, list []*erased) {
+	find := msg.ErasureStep{Action: msg.ErasureFind}
+	for _, x := range list {
+		find.Targets = append(find.Targets, x.ErasureTarget)
+	}
+	for more := true; more; { // each page begins at a larger key
+		page, _ := e.send(ctx, find, list...)
+		for names := range slices.Chunk(page.Answers, forgottenMax) {
+			e.send(ctx, msg.ErasureStep{Action: msg.ErasureForget, Answers: names}, list...)
+			find.After = names[len(names)-1].Key
+		}
+		more = page.More
+	}
+}

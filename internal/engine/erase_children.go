@@ -1,0 +1,79 @@
+package engine
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/holdfast-io/holdfast/internal/base/value"
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// children returns the workflows that the kept runs of an id have started, sent a start to, or handed over to.
+func (e erasure) children(i *instance) (list []msg.ErasureChild) {
+	for _, f := range i.earlierRuns() {
+		list = append(list, e.startsOf(earlierHeader(f), f.Items[1:])...)
+	}
+	if w := i.workflow(); w != nil {
+		list = append(list, e.startsOf(w, i.journal())...)
+	}
+	return list
+}
+
+// startsOf returns the starts of one run, without those that were refused.
+func (e erasure) startsOf(w *msg.Workflow, journal [][]byte) []msg.ErasureChild {
+	starts := []msg.ErasureChild{{Ref: w.Next}} // by the number of the step
+	end := func(step msg.StepNumber, err *msg.Error) {
+		if int(step) < len(starts) && refusesStart(err, starts[step].Ref) {
+			starts[step] = msg.ErasureChild{}
+		}
+	}
+	end(0, w.Err)
+	for _, item := range journal {
+		entry, _ := msg.DecodeEntry(item) // the steps of a newer version are unknown
+		for _, d := range entry.Deliveries {
+			if d.Kind == msg.DeliveryOutcome && d.Step > 0 {
+				end(d.Step, d.Err)
+			}
+		}
+		for n := range entry.Steps {
+			starts = append(starts, e.childOf(&entry.Steps[n]))
+		}
+	}
+	return slices.DeleteFunc(starts, func(child msg.ErasureChild) bool { return !e.p.namesWorkflow(child.Ref.Kind) })
+}
+
+// refusesStart reports whether an error is the conflictError of an id. The code is not enough: a child may fail with it.
+func refusesStart(err *msg.Error, id msg.Ref) bool {
+	return err != nil && err.Code == msg.CodeConflict && strings.HasPrefix(err.Message, id.String()+" already exists ")
+}
+
+// childOf returns the start that a step has sent, or zero.
+func (e erasure) childOf(s *msg.Step) msg.ErasureChild {
+	switch to, handler := s.Addressee(); {
+	case s.Kind != msg.StepChild && (s.Kind != msg.StepSend || handler != msg.HandlerRun):
+		return msg.ErasureChild{}
+	case len(s.Input.Body) == 0:
+		return msg.ErasureChild{Ref: to}
+	case s.InputBytes > msg.StepInputMax:
+		return msg.ErasureChild{Ref: to, Outline: msg.FingerprintOf(s.Input.Body)}
+	default:
+		child := instance{kind: e.p.kinds[to.Kind]}
+		return msg.ErasureChild{Ref: to, Input: bodyFingerprint(s.Input), Value: child.valueFingerprint(s.Input)}
+	}
+}
+
+// isUnrelatedTo reports whether an instance, which may be nil, has a run with another input than a start had.
+func (i *instance) isUnrelatedTo(child *msg.ErasureChild) bool {
+	switch {
+	case i == nil || i.workflow() == nil || i.workflow().Tombstone:
+		return false
+	case !child.Input.IsZero():
+		return i.workflow().Input != child.Input && i.lastingInput() != child.Value
+	}
+	input, kept := i.startInput()
+	if !kept || child.Outline.IsZero() || i.kind == nil { // an outline depends on the type
+		return false
+	}
+	v, ok := value.Of(input.Body, i.startType())
+	return ok && msg.FingerprintOf(value.Outline(v, msg.StepInputMax)) != child.Outline
+}
