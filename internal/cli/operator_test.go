@@ -340,7 +340,7 @@ func TestMessagesOfARemovedKindWait(t *testing.T) {
 
 	others := holdfast.NewEntity[oldNote]("other")
 	touch := holdfast.NewUpdate[holdfast.Void, holdfast.Void](others, "touch")
-	s, stop = serve(t, dir, holdfast.NewApp("others", touch.Handle(holdfast.Plain(func(*holdfast.UpdateContext[oldNote]) error { return nil }))))
+	s, stop = serve(t, dir, holdfast.NewApp("notes", touch.Handle(holdfast.Plain(func(*holdfast.UpdateContext[oldNote]) error { return nil }))))
 	waitFor(t, s, 2, "parked", "--json")
 	if table := mustRun(t, s, "parked", "--limit", "1", "--all"); !strings.Contains(table, "\nnote  a    1") || !strings.Contains(table, "\nnote  b  1") {
 		t.Errorf("parked: got %s", table)

@@ -21,7 +21,7 @@ func postApp(events chan<- string) *holdfast.App {
 	mail, bounce := holdfast.NewActivity[string, holdfast.Void]("mail"), holdfast.NewActivity[string, holdfast.Void]("bounce")
 	bill := holdfast.NewWorkflow[string, holdfast.Void]("bill")
 	holdfast.NewSignal[int](bill, "paid")
-	return holdfast.NewApp("post",
+	return holdfast.NewApp("notes",
 		queue.Options(holdfast.QueueOptions{Total: holdfast.Limits{Concurrency: 1}}),
 		mail.Handle(func(ctx context.Context, to string) (holdfast.Void, error) {
 			events <- "began " + to

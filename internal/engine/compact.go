@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"github.com/holdfast-io/holdfast/internal/engine/channel"
 	"github.com/holdfast-io/holdfast/internal/engine/rows"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
@@ -13,10 +14,19 @@ func (p *Partition) RecordDeletions(now msg.Time, out *Output) {
 	p.out = nil
 }
 
+// Remnants has the two places in which a partition keeps data that it no longer needs.
+type Remnants struct {
+	cache    *cache
+	outboxes []channel.Outbox
+}
+
+// Remnants returns the expired answers and the outboxes of the partition.
+func (p *Partition) Remnants() Remnants { return Remnants{p.cache, p.channels.Outboxes} }
+
 // BeginSweep lets the next batches delete the rows of all expired answers. It reports false while a batch is
 // not written.
-func (p *Partition) BeginSweep() bool {
-	c := p.cache
+func (r Remnants) BeginSweep() bool {
+	c := r.cache
 	if c.flying != nil {
 		return false
 	}
@@ -25,23 +35,23 @@ func (p *Partition) BeginSweep() bool {
 }
 
 // IsSweeping reports whether batches are deleting expired answers.
-func (p *Partition) IsSweeping() bool { return p.cache.sweepFrom != "" }
+func (r Remnants) IsSweeping() bool { return r.cache.sweepFrom != "" }
 
 // LastSent returns the number of the last message to each chosen partition, and 0 for the others.
-func (p *Partition) LastSent(isChosen func(msg.Partition) bool) []msg.Number {
-	last := make([]msg.Number, len(p.channels.Outboxes))
+func (r Remnants) LastSent(isChosen func(msg.Partition) bool) []msg.Number {
+	last := make([]msg.Number, len(r.outboxes))
 	for to := range last {
 		if isChosen(msg.Partition(to)) {
-			last[to] = p.channels.Outboxes[to].Next
+			last[to] = r.outboxes[to].Next
 		}
 	}
 	return last
 }
 
 // HasUnacknowledged reports whether an outbox has a message up to a result of LastSent.
-func (p *Partition) HasUnacknowledged(last []msg.Number) bool {
+func (r Remnants) HasUnacknowledged(last []msg.Number) bool {
 	for to, number := range last {
-		box := &p.channels.Outboxes[to]
+		box := &r.outboxes[to]
 		for n := box.Base + 1; n <= number; n++ {
 			if box.Has(n) {
 				return true

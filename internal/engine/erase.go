@@ -73,22 +73,22 @@ func erasureReply(r msg.ErasureReply) msg.Reply {
 }
 
 // erasingRecord returns a record about an instance whose deletions have to leave all files.
-func (p *Partition) erasingRecord(i *instance) *msg.Record {
-	r := p.recordOf(i)
+func (e erasure) erasingRecord(i *instance) *msg.Record {
+	r := e.p.recordOf(i)
 	r.Erases = true
 	return r
 }
 
 // namesWorkflow reports whether a kind is a workflow, which may have no code.
-func (p *Partition) namesWorkflow(kind string) bool {
-	rule, _ := p.rules.Get(kind)
-	return p.kinds[kind].isWorkflow() || p.kinds[kind] == nil && rule.Form == msg.FormWorkflow
+func (e erasure) namesWorkflow(kind string) bool {
+	rule, _ := e.p.rules.Get(kind)
+	return e.p.kinds[kind].isWorkflow() || e.p.kinds[kind] == nil && rule.Form == msg.FormWorkflow
 }
 
 // stop terminates the run of a workflow, so that it starts no further child. Of an entity, it ends a batch of
 // the inputs, so that none runs whose answer the next search erases.
 func (e erasure) stop() {
-	p, reply := e.p, msg.ErasureReply{IsWorkflow: e.p.namesWorkflow(e.Target.Kind)}
+	p, reply := e.p, msg.ErasureReply{IsWorkflow: e.namesWorkflow(e.Target.Kind)}
 	if !reply.IsWorkflow {
 		if err := e.checkRemoval(); err != nil {
 			e.refuse(err)
@@ -104,7 +104,7 @@ func (e erasure) stop() {
 		i := p.instance(e.Target)
 		reply.Found = i.hasData()
 		if i.workflow() == nil && e.step.Child != nil {
-			r := p.erasingRecord(i)
+			r := e.erasingRecord(i)
 			r.Workflow = e.tombstone(&msg.Workflow{Run: p.index + 1, StartedAt: p.now})
 			p.commit(r)
 		}
@@ -132,10 +132,10 @@ func (e erasure) halt(i *instance) {
 	p.stopTurn(i)
 	switch w := i.workflow(); {
 	case w == nil || w.Status.Ended():
-	case p.namesWorkflow(i.ref.Kind):
+	case e.namesWorkflow(i.ref.Kind):
 		p.stopRun(i, stop{status: msg.WorkflowTerminated, err: msg.ErasedError(i.ref), by: e.origin(), alone: e.step.Children}, nil)
 	default:
-		r := p.erasingRecord(i)
+		r := e.erasingRecord(i)
 		r.Workflow, r.Changes = &msg.Workflow{}, append(r.Changes, msg.Change{Kind: msg.ChangeClear, Field: msg.JournalField})
 		p.commit(r)
 		i.owned.previous = 0
@@ -199,7 +199,7 @@ func (e erasure) endTasks(i *instance) (all bool) {
 	if i.owned == nil || i.owned.tasks.Len() == 0 {
 		return true
 	}
-	r := e.p.erasingRecord(i)
+	r := e.erasingRecord(i)
 	for t := range i.owned.tasks.All() {
 		if r.TasksEnded = append(r.TasksEnded, t.Name()); len(r.TasksEnded) == erasureBatch {
 			break
@@ -212,7 +212,7 @@ func (e erasure) endTasks(i *instance) (all bool) {
 // endTailCalls erases the answers of an entity's tail calls since its stop, and reports whether it has reached the last one.
 // A result that arrived after the deletion would count as that of a new entity.
 func (e erasure) endTailCalls() (all bool) {
-	if e.p.namesWorkflow(e.Target.Kind) { // it has run no code since its stop
+	if e.namesWorkflow(e.Target.Kind) { // it has run no code since its stop
 		return true
 	}
 	names := e.p.answers.PendingOf(e.Target, erasureBatch)
@@ -268,7 +268,7 @@ func (e erasure) checkRemoval() *msg.Error {
 
 // deletion returns the record that deletes the state or the runs of an instance, and its dead letters.
 func (e erasure) deletion(i *instance) *msg.Record {
-	r := e.p.erasingRecord(i)
+	r := e.erasingRecord(i)
 	r.Changes = append(r.Changes, msg.Change{Kind: msg.ChangeDelete})
 	if r.Workflow = i.workflow(); r.Workflow != nil && !r.Workflow.IsErased() {
 		r.Workflow = e.tombstone(r.Workflow)

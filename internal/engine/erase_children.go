@@ -39,7 +39,7 @@ func (e erasure) startsOf(w *msg.Workflow, journal [][]byte) []msg.ErasureChild 
 			starts = append(starts, e.childOf(&entry.Steps[n]))
 		}
 	}
-	return slices.DeleteFunc(starts, func(child msg.ErasureChild) bool { return !e.p.namesWorkflow(child.Ref.Kind) })
+	return slices.DeleteFunc(starts, func(child msg.ErasureChild) bool { return !e.namesWorkflow(child.Ref.Kind) })
 }
 
 // refusesStart reports whether an error is the conflictError of an id. The code is not enough: a child may fail with it.

@@ -24,9 +24,9 @@ func (l *Loop) settle(_ *Input, now msg.Time) {
 
 func (l *Loop) continueSettling(m *member) {
 	switch {
-	case m.settling == sweepWanted && m.engine.BeginSweep():
+	case m.settling == sweepWanted && m.engine.Remnants().BeginSweep():
 		m.settling = sweepBegun
-	case m.settling == sweepBegun && !m.engine.IsSweeping():
+	case m.settling == sweepBegun && !m.engine.Remnants().IsSweeping():
 		m.settling = settled
 		l.stats.Settled++
 	}
@@ -45,13 +45,13 @@ func (l *Loop) markMessages(*Input, msg.Time) {
 		return
 	}
 	for _, m := range l.owned {
-		m.marked = m.engine.LastSent(l.config.Foreign)
+		m.marked = m.engine.Remnants().LastSent(l.config.Foreign)
 	}
 }
 
 func (l *Loop) countUnacknowledged() (count int) {
 	for _, m := range l.owned {
-		if m.engine.HasUnacknowledged(m.marked) {
+		if m.engine.Remnants().HasUnacknowledged(m.marked) {
 			count++
 		} else {
 			m.marked = nil

@@ -27,7 +27,7 @@ type kept struct{ Inputs map[string]json.RawMessage }
 
 var (
 	keepers   = holdfast.NewEntity[kept]("keeper")
-	keeperApp = holdfast.NewApp("keeper", keeping[string]("text"), keeping[[]byte]("bytes"), keeping[int]("number"), keeping[json.RawMessage]("json"))
+	keeperApp = holdfast.NewApp("mail", keeping[string]("text"), keeping[[]byte]("bytes"), keeping[int]("number"), keeping[json.RawMessage]("json"))
 )
 
 func keeping[In any](name string) holdfast.Part {

@@ -51,5 +51,5 @@ func TestRunThatFailedInItsCodeIsRestartedThere(t *testing.T) {
 	s := serve(t, withErrands(1))
 	run := s.errand("plain", "It failed")
 	run.press("Restart where it failed", "").confirm("")
-	s.until(run.address, "Run 2 from step 1")
+	s.until(run.address, "2nd run from step 1")
 }

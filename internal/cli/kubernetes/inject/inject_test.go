@@ -341,7 +341,7 @@ func TestWrongAnnotationIsRefusedWithItsNameAndValue(t *testing.T) {
 		{kar, "kar.ibm.com/sidecarContainer", "no", `want "true" or "false"`},
 		{kar, "kar.ibm.com/extraArgs", "-h2", "not defined"},
 		{kar, "kar.ibm.com/extraArgs", "-h2c -cancel", "separated by commas"},
-		{kar, "kar.ibm.com/extraArgs", "-actor_busy_timeout,soon", "not a duration"},
+		{kar, "kar.ibm.com/extraArgs", "-actor_busy_timeout,soon", "want a duration"},
 		{kar, "kar.ibm.com/extraArgs", "-h2c,sh", `"sh" is not a flag`},
 		{kar, "kar.ibm.com/extraArgs", "-h2c,--", `"--" is not a flag`},
 		{kar, "kar.ibm.com/extraArgs", "--app=other", "with the annotation kar.ibm.com/app"},
