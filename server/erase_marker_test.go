@@ -179,6 +179,9 @@ func checkErasure(t *testing.T, schema *database.Schema, configs []Config) {
 	m.write()
 	m.want(nil, dunningStage.PutSchedule(m.c, "p", holdfast.Plan{When: holdfast.Every(markerDelay)}, m.marker))
 	check(true)
+	if _, text := last.ask("POST", "/v1/bulk/workflows/erase?until=0s&attribute=custmer=a", ""); !strings.Contains(text, "did you mean customer") {
+		t.Errorf("got %s, want the nearest attribute", text)
+	}
 	m.want(nil, dunning.Erase(m.c, "queued"), dunningStage.DeleteSchedule(m.c, "p"))
 	livetest.Eventually(t, "the end of the bulk action", func() bool {
 		_, text := last.ask("POST", "/v1/bulk/workflows/erase?until=0s&children=true&attribute=customer="+m.marker, "")
@@ -224,7 +227,7 @@ func TestOnlyOperatorsEraseAndTheAuditLogHasNoValue(t *testing.T) {
 		{operator, "POST /v1/erase/visit/a", `"found":false`},
 		{operator, "POST /v1/erase/vist/a", "unknown kind or workflow"},
 		{operator, "DELETE /v1/entities/visit/a", "holdfast erase"},
-		{operator, bulk, `"matched":0`},
+		{operator, bulk, "unknown attribute"},
 		{operator, "GET /metrics", "holdfast_erasures_total"},
 	} {
 		method, path, _ := strings.Cut(c.request, " ")

@@ -397,6 +397,9 @@ func (c *commands) actOnAll(cmd *cobra.Command, list, action string, filters url
 		}
 	}
 	result, err := printTable(c, cmd, httpRequest{method: http.MethodPost, path: path + "?" + filters.Encode()}, printBulk)
+	if failed, ok := errors.AsType[*client.Error](err); ok && failed.Unknown {
+		fmt.Fprintln(c.process.Stderr, "the action may be done in part: --dry-run counts the rows that still match")
+	}
 	if err == nil && result.Failed > 0 {
 		return fmt.Errorf("%s has failed for %d of %d", action, result.Failed, result.Matched)
 	}

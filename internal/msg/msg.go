@@ -582,6 +582,7 @@ type Kind struct {
 	Queue         string        // whose permits its runs need; empty means none
 	Prompt        bool          // turns are short and never block, so they run on the loop of the partition
 	Progress      []byte        // JSON schema of the progress of runs; nil means that none is declared
+	Attributes    []string      // the names of those that a workflow declares
 	Handlers      []Handler     // sorted by name
 }
 

@@ -108,7 +108,7 @@ func serveList[A any](h *Handler, w http.ResponseWriter, r *http.Request, known 
 	}
 	q, err := h.parseSurvey(r, known)
 	if err == nil {
-		err = h.survey.CheckName(r.Context(), q.Kind, slices.Contains(known, "name"))
+		err = h.survey.CheckNames(r.Context(), q, slices.Contains(known, "name"))
 	}
 	if err != nil {
 		return writeError(w, err)

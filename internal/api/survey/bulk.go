@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"sync"
 
-	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
@@ -29,13 +28,13 @@ func (r *Reader) Act(ctx context.Context, q msg.Survey, shared msg.Request) (*an
 		if shared.Operation == msg.OperationRetryStep {
 			return r.retry(ctx, row, q.Cause)
 		}
-		return answer.Bulk{Done: 1}, translate.ExplainRestart(r.actOn(ctx, row, q.Subject, shared))
+		return answer.Bulk{Done: 1}, r.actOn(ctx, row, q.Subject, shared)
 	})
 }
 
 // selectRows returns all rows of a survey, and the result of an action that has done nothing yet.
 func (r *Reader) selectRows(ctx context.Context, q msg.Survey) ([]msg.Row, *answer.Bulk, *msg.Error) {
-	if err := r.CheckName(ctx, q.Kind, q.Subject == msg.SubjectRuns); err != nil {
+	if err := r.CheckNames(ctx, q, q.Subject == msg.SubjectRuns); err != nil {
 		return nil, nil, err
 	}
 	q.Limit, q.Descending = targetsMax, false

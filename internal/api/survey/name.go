@@ -3,16 +3,39 @@ package survey
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/api/access"
+	"github.com/holdfast-io/holdfast/internal/base/spelling"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
-	"github.com/holdfast-io/holdfast/internal/program/service/form"
 )
 
-// CheckName returns not_found if neither the code nor the data has a kind or workflow, so that a
-// misspelt filter does not look like an empty list. An empty name is no filter.
-func (r *Reader) CheckName(ctx context.Context, name string, onlyWorkflows bool) *msg.Error {
+// CheckNames returns not_found if neither the code nor the data has the kind, workflow or attribute of a survey,
+// so that a misspelt filter does not look like an empty list.
+func (r *Reader) CheckNames(ctx context.Context, q msg.Survey, onlyWorkflows bool) *msg.Error {
+	if err := r.checkKind(ctx, q.Kind, onlyWorkflows); err != nil || q.Attribute == "" {
+		return err
+	}
+	name, _, _ := strings.Cut(q.Attribute, "=")
+	var declared []string
+	for _, k := range r.config.Door.Describe().Kinds {
+		if q.Kind == "" || q.Kind == k.Name {
+			declared = append(declared, k.Attributes...)
+		}
+	}
+	if slices.Contains(declared, name) {
+		return nil
+	}
+	sum, err := r.gather(ctx, msg.Survey{Subject: msg.SubjectRuns, Kind: q.Kind, Attribute: name, Limit: 1})
+	if err != nil || sum.Total > 0 || len(r.Coverage().Unavailable) > 0 {
+		return err
+	}
+	return msg.NotFound("unknown attribute %.100q: neither the code nor a run has it%s", name, spelling.Suggest(name, declared))
+}
+
+// checkKind checks the name of a kind or workflow. An empty one is no filter.
+func (r *Reader) checkKind(ctx context.Context, name string, onlyWorkflows bool) *msg.Error {
 	if name == "" {
 		return nil
 	}
@@ -61,7 +84,7 @@ func (r *Reader) suggestion(ctx context.Context, name string, onlyWorkflows bool
 		known = slices.DeleteFunc(known, func(k string) bool { return !caller.HasWhole(k) })
 	}
 	slices.Sort(known)
-	if near := form.Nearest(name, known); near != "" {
+	if near := spelling.Nearest(name, known); near != "" {
 		return `did you mean "` + near + `"? `
 	}
 	return ""

@@ -166,6 +166,9 @@ func (k *boundKind) describe() msg.Kind {
 	for _, p := range d.declaredProgress() {
 		kind.Progress = p.Value.Schema()
 	}
+	for _, a := range d.declaredAttributes() {
+		kind.Attributes = append(kind.Attributes, a.Name)
+	}
 	for _, h := range handlers {
 		kind.Handlers = append(kind.Handlers, msg.Handler{
 			Name: h.Name, Aliases: h.Aliases, Mode: h.Mode, Creates: h.Creates, Doc: h.Doc,
