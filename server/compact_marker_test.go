@@ -202,6 +202,21 @@ func TestNextOwnerCompactsAnErasureByItself(t *testing.T) {
 	})
 }
 
+func TestResumedCompactionReachesAllLogGroupsJustAfterAnErasure(t *testing.T) {
+	fulltest.Slow(t, "starts a real database")
+	schema, c := newSchema(t, database.ForTest(t))
+	s := startSecrets(t, c)[0]
+	for _, key := range []string{"a", "b", "c", "d"} { // of several log groups
+		marker := rand.Text()
+		s.secret(keepSecret, key, marker)
+		s.secret(wipeSecret, key, "")
+		s.compactAll("?resume=true")
+		s.says("GET", "/v1/compact", "", 200, `{"pending_seconds":0}`)
+		wantMarkerGone(t, marker, schema, c)
+	}
+	endAll(t, s)
+}
+
 func TestCompactionNamesAReplicaThatIsDownAndEndsWhenItReturns(t *testing.T) {
 	fulltest.Slow(t, "waits for a replica in real time")
 	configs := replicaConfigs(t)

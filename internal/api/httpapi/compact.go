@@ -25,39 +25,47 @@ func (h *Handler) serveCompact(w http.ResponseWriter, r *http.Request) int {
 	if !ok {
 		return writeError(w, msg.Invalid("?resume=%.100s: want true or false", query.Get("resume")))
 	}
-	return sumOfGroups(h, w, r, name, func(total, one *answer.Compaction) {
+	add := func(total, one *answer.Compaction) {
 		total.BeforeBytes += one.BeforeBytes
 		total.AfterBytes += one.AfterBytes
-	})
+	}
+	total, err := sumOfGroups(h, r, name, add)
+	if err == nil && name == answer.CompactResume && h.groupCount() > 1 {
+		total, err = sumOfGroups(h, r, name, add) // a later log group may have told an earlier one of an erasure
+	}
+	return writeSum(w, total, err)
 }
 
 func (h *Handler) serveCompactionStatus(w http.ResponseWriter, r *http.Request) int {
 	if _, err := parameters(r); err != nil {
 		return writeError(w, err)
 	}
-	return sumOfGroups(h, w, r, answer.CompactStatus, func(total, one *answer.CompactionStatus) {
+	total, err := sumOfGroups(h, r, answer.CompactStatus, func(total, one *answer.CompactionStatus) {
 		total.PendingSeconds, total.Steps = max(total.PendingSeconds, one.PendingSeconds), append(total.Steps, one.Steps...)
 	})
+	return writeSum(w, total, err)
 }
 
-// sumOfGroups asks the compactor of one log group after the other, and writes the sum of the answers. It goes on
+// sumOfGroups asks the compactor of one log group after the other, and returns the sum of the answers. It goes on
 // after an unfinished compaction, so that each log group has one to resume.
-func sumOfGroups[T any](h *Handler, w http.ResponseWriter, r *http.Request, name string, add func(total, one *T)) int {
-	var total T
-	var unfinished *msg.Error
+func sumOfGroups[T any](h *Handler, r *http.Request, name string, add func(total, one *T)) (total T, unfinished *msg.Error) {
 	for group := 0; group < h.groupCount(); group++ { // the count is known once the first request is served
 		first := &msg.Survey{Partition: msg.Partition(group), Name: name}
 		reply := h.door.Do(r.Context(), &msg.Request{Operation: msg.OperationCompact, Survey: first, Wait: true})
 		if reply.Err != nil && reply.Err.Code != msg.CodeConflict {
-			return writeError(w, reply.Err)
+			return total, reply.Err
 		}
 		unfinished = cmp.Or(unfinished, reply.Err)
 		var one T
 		_ = json.Unmarshal(reply.Payload.Body, &one) // a node has encoded it
 		add(&total, &one)
 	}
-	if unfinished != nil {
-		return writeError(w, unfinished)
+	return total, unfinished
+}
+
+func writeSum(w http.ResponseWriter, total any, err *msg.Error) int {
+	if err != nil {
+		return writeError(w, err)
 	}
 	text, _ := answer.Encode(total) // texts and numbers have a JSON form
 	return writeJSON(w, http.StatusOK, text)

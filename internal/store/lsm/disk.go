@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -29,6 +30,8 @@ type disk struct {
 	pause   func(context.Context) // before a flush creates a file
 	stopped context.Context
 	stop    context.CancelFunc // fails all writing of tables
+
+	replacing atomic.Int32 // calls of replace, whose old files may be in no list below
 
 	mutex    sync.Mutex           // also held while a small file is created or removed, for capture
 	tables   map[string]*table    // the synced ones, by name
@@ -140,6 +143,8 @@ func (d *disk) replace(t *table, next *entry) bool {
 	if t.removed {
 		return false
 	}
+	d.replacing.Add(1)
+	defer d.replacing.Add(-1)
 	d.mutex.Lock()
 	old := t.entry
 	if next != nil {

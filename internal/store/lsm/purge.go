@@ -123,7 +123,7 @@ func (s *store) awaitDropped(ctx context.Context) error {
 			name := s.disk.fileOf(t).name
 			return used[name] || s.disk.table(name) == nil
 		})
-		if err != nil || len(left) == 0 {
+		if err != nil || len(left) == 0 && s.disk.replacing.Load() == 0 {
 			return err
 		}
 	}

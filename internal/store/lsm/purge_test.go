@@ -4,7 +4,10 @@ import (
 	"bytes"
 	"errors"
 	"testing"
+	"testing/synctest"
+	"time"
 
+	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/engine/rows"
 )
 
@@ -39,5 +42,38 @@ func TestPurgeRemovesAKeyFromTheManifestAlsoUnderASnapshot(t *testing.T) {
 		}
 		r.must(r.open())
 		r.check()
+	})
+}
+
+// slowRemoval delays the removal of one file.
+type slowRemoval struct {
+	host.Files
+	id host.FileID
+}
+
+func (f slowRemoval) Remove(id host.FileID) {
+	if id == f.id {
+		time.Sleep(dropWaitMax / 2)
+	}
+	f.Files.Remove(id)
+}
+
+func TestPurgeWaitsForTheRemovalOfATableThatWasNeverPublished(t *testing.T) {
+	inBubble(t, nil, func(r *rig) {
+		const name = "999999.sst"
+		d := r.Store.(*store).disk
+		w, err := d.newWriter(name, false)
+		r.must(err)
+		_, err = w.Write(r.noise(32))
+		r.must(errors.Join(err, w.Sync(), w.Close()))
+		r.files.Files = slowRemoval{r.files.Files, w.entry.ID}
+		removed := make(chan error)
+		go func() { removed <- d.Remove(name) }()
+		synctest.Wait()
+		r.compact(true)
+		if _, err := r.files.Read(w.entry.ID, 0, 1); err == nil {
+			r.Error("the file has outlasted the purge")
+		}
+		r.must(<-removed)
 	})
 }

@@ -172,10 +172,11 @@ func (s *store) Snapshot() rows.Reader {
 // snapshots has the open snapshots of a store. The collector's goroutine only notes that one has ended,
 // because closing it waits for Pebble's lock.
 type snapshots struct {
-	ending sync.RWMutex // held to end one that is no garbage; it comes before mutex
-	mutex  sync.Mutex
-	open   map[*pebble.Snapshot]time.Time
-	ended  []*pebble.Snapshot
+	ending  sync.RWMutex // held to end one that is no garbage; it comes before mutex
+	closing sync.Mutex   // makes closeEnded wait for those that another caller has taken; it comes before mutex
+	mutex   sync.Mutex
+	open    map[*pebble.Snapshot]time.Time
+	ended   []*pebble.Snapshot
 }
 
 func (s *snapshots) add(snapshot *pebble.Snapshot) {
@@ -197,6 +198,8 @@ func (s *snapshots) end(snapshot *pebble.Snapshot) {
 }
 
 func (s *snapshots) closeEnded() {
+	s.closing.Lock()
+	defer s.closing.Unlock()
 	s.mutex.Lock()
 	ended := s.ended
 	s.ended = nil
