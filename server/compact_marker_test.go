@@ -153,7 +153,7 @@ func TestCompactionRemovesDeletedDataFromEveryFile(t *testing.T) {
 		wantIn(".segment", "frame")
 		s.compactAll("")
 		wantIn("rows-")
-		s.secret(keepSecret, marker, marker)
+		s.expect("POST", "/v1/entities/secret/"+marker+"/keep", `"`+marker+`"`, 200, "") // the answer to a session would keep the key
 		s.compactAll("")
 		s.secret(keepSecret, "kept", "")
 		s.expect("POST", "/v1/entities/secret/"+marker+"/keep", `""`, 200, "") // without an identity, its mark has the key
