@@ -156,7 +156,7 @@ func TestEachActionChangesItsRowsAndReportsFailures(t *testing.T) {
 func TestInvalidRequestsAreRefused(t *testing.T) {
 	s := start(t, inMemory(t, 1))
 	for line, want := range map[string]int{
-		"GET /v1/workflows?is=lost": 400, "GET /v1/workflows?since=today": 400, "GET /v1/workflows?after=abcd": 400, "GET /v1/workflows?limit=0": 400,
+		"GET /v1/workflows?is=lost": 400, "GET /v1/workflows?since=soon": 400, "GET /v1/workflows?after=abcd": 400, "GET /v1/workflows?limit=0": 400,
 		"GET /v1/parked?cause=1": 400, "GET /v1/overview?a=b": 400, "GET /v1/entities/order?prefix=a": 404, "POST /v1/kinds": 405,
 		"POST /v1/bulk/workflows/cancel": 400, "POST /v1/bulk/workflows/cancel?until=0s&limit=1": 400, "POST /v1/bulk/workflows/cancel?until=0s&name=": 400,
 		"GET /v1/bulk/workflows/cancel?until=0s": 405, "POST /v1/bulk/parked/cancel?until=0s": 404,

@@ -51,6 +51,10 @@ func (s *Server) serveForwarded(w http.ResponseWriter, r *http.Request) {
 		httpapi.Pools(s.pools).ServeHTTP(w, r)
 		return
 	}
+	if r.URL.Path == targetsPath {
+		s.serveTargets(w, r)
+		return
+	}
 	if !httpapi.IsBackupPath(r.URL.EscapedPath()) {
 		http.NotFound(w, r)
 		return

@@ -62,7 +62,7 @@ func serveLimited(dir string) error {
 		return err
 	}
 	type update = holdfast.UpdateContext[sheet]
-	app := holdfast.NewApp("sheets",
+	app := holdfast.NewApp("tally", // the owner of olderData
 		writeSheet.Handle(func(ctx *update, text string) (holdfast.Void, error) {
 			ctx.State.Text = text
 			return holdfast.None, nil

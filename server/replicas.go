@@ -143,7 +143,7 @@ func (*replicaBackend) handOver(context.Context) {}
 // keepLeading serves one term after the other, until ctx ends or something fails.
 func (n *replicaNode) keepLeading(ctx context.Context) error {
 	for ctx.Err() == nil {
-		h, err := n.replica.Lead(ctx)
+		h, err := n.awaitLead(ctx)
 		if err != nil {
 			return err
 		}

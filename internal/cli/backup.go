@@ -175,8 +175,19 @@ func (c *backups) backUp(cmd *cobra.Command, config backup.Config) error {
 	}
 	if p.Gaps > 0 {
 		c.note(cmd, "warning: the server had trimmed its log, so some earlier moments cannot be restored: see holdfast backup list")
+		c.noteGap(cmd, config.To)
 	}
 	return c.print(cmd, p, "%s has everything until %s: frame %d, %s copied and verified", config.To.Name, stamp(p.Until), p.Frame, size(p.Bytes))
+}
+
+// noteGap prints the last gap of an archive.
+func (c *backups) noteGap(cmd *cobra.Command, l backup.Location) {
+	ctx, cancel := c.bounded(cmd.Context())
+	defer cancel()
+	contents, _ := backup.List(ctx, l, nil) // a follower has no periods, and the backup has succeeded
+	if n := len(contents.Periods); n > 1 {
+		c.note(cmd, "%s lacks %s to %s", l.Name, stamp(contents.Periods[n-2].Until), stamp(contents.Periods[n-1].From))
+	}
 }
 
 func (c *backups) list(verb, short string) *cobra.Command {

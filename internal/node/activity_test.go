@@ -304,8 +304,7 @@ func TestRepeatedFailuresOfAnActivityAreLogged(t *testing.T) {
 	r := newRig(t).with(f)
 	r.begin("w", plan{Activities: []string{"pay"}, Task: msg.Task{Retry: msg.Retry{First: time.Millisecond, Max: time.Millisecond}}})
 	r.until("the activity has failed ten times", func() bool { return len(f.tried("pay")) > 10 })
-	r.logged("level=WARN", "kind=flow", "key=w", "activity=pay", "attempt=5", "the bank is closed", "next=2")
-	r.logged("level=WARN", "activity=pay", "attempt=10")
+	r.logged("level=WARN", "kind=flow", "key=w", "activity=pay", "attempt=1 ", "the bank is closed")
 	if strings.Contains(r.log.String(), "attempt=6") {
 		t.Errorf("the log has a line for each attempt: %s", r.log)
 	}

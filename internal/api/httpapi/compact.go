@@ -2,11 +2,21 @@ package httpapi
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"net/http"
+	"strings"
+	"time"
 
+	"github.com/holdfast-io/holdfast/internal/base/retry"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
+)
+
+// A request resumes the compactions of a cluster for about half a minute, in which a node restarts or its log groups move.
+const (
+	resumePause = time.Second
+	resumesMax  = 30
 )
 
 // serveCompact serves /v1/compact.
@@ -49,9 +59,16 @@ func (h *Handler) serveCompactionStatus(w http.ResponseWriter, r *http.Request) 
 // sumOfGroups asks the compactor of one log group after the other, and returns the sum of the answers. It goes on
 // after an unfinished compaction, so that each log group has one to resume.
 func sumOfGroups[T any](h *Handler, r *http.Request, name string, add func(total, one *T)) (total T, unfinished *msg.Error) {
+	resumes := 0
 	for group := 0; group < h.groupCount(); group++ { // the count is known once the first request is served
-		first := &msg.Survey{Partition: msg.Partition(group), Name: name}
-		reply := h.door.Do(r.Context(), &msg.Request{Operation: msg.OperationCompact, Survey: first, Wait: true})
+		ask := func(name string) msg.Reply {
+			first := &msg.Survey{Partition: msg.Partition(group), Name: name}
+			return h.door.Do(r.Context(), &msg.Request{Operation: msg.OperationCompact, Survey: first, Wait: true})
+		}
+		reply := ask(name)
+		if h.groupCount() > 1 {
+			reply = resumeCompaction(r.Context(), reply, &resumes, ask)
+		}
 		if reply.Err != nil && reply.Err.Code != msg.CodeConflict {
 			return total, reply.Err
 		}
@@ -69,6 +86,15 @@ func writeSum(w http.ResponseWriter, total any, err *msg.Error) int {
 	}
 	text, _ := answer.Encode(total) // texts and numbers have a JSON form
 	return writeJSON(w, http.StatusOK, text)
+}
+
+// resumeCompaction resumes a compaction as long as its reply advises that, and counts the attempts.
+func resumeCompaction(ctx context.Context, reply msg.Reply, resumes *int, ask func(name string) msg.Reply) msg.Reply {
+	for reply.Err != nil && strings.Contains(reply.Err.Message, "--resume") && *resumes < resumesMax && retry.Sleep(ctx, resumePause) {
+		*resumes++
+		reply = ask(answer.CompactResume)
+	}
+	return reply
 }
 
 func (h *Handler) groupCount() int {

@@ -31,7 +31,7 @@ const (
 	// Above it, a base is due when the log has grown by the size of the checkpoints, or of the new files.
 	baseBytesMin = 64 << 20
 	// baseEvery is the time after which changed checkpoints are copied anyway, so that Config.Keep
-	// can remove the log before them.
+	// can remove the log before them. A shorter Config.Keep replaces it.
 	baseEvery = 24 * time.Hour
 	// mergeCount small extents in a row become one, until that has mergeBytes. Otherwise, following
 	// would add 170,000 objects a day.
@@ -47,6 +47,7 @@ type archiver struct {
 	config  Config
 	unlock  func() error
 	claimed bool
+	tidied  msg.Time
 	changed bool         // the catalog has frames that are not saved
 	numbers atomic.Int64 // of objects
 	files   archiveShelf
@@ -292,7 +293,7 @@ func (a *archiver) budget(s *feed.Status) int64 {
 		return math.MaxInt64
 	case s.Needed <= newest.Needed:
 		return 0
-	case time.Duration(s.Time-newest.Ready.Time) >= baseEvery, a.config.baseBytes > 0 && log >= a.config.baseBytes:
+	case time.Duration(s.Time-newest.Ready.Time) >= min(baseEvery, cmp.Or(a.config.Keep, baseEvery)), a.config.baseBytes > 0 && log >= a.config.baseBytes:
 		return math.MaxInt64
 	case log < cmp.Or(a.config.bytesMin, baseBytesMin):
 		return 0
@@ -354,8 +355,11 @@ func (a *archiver) tidy(ctx context.Context, now msg.Time) error {
 	if err := a.listUnfinished(ctx, 0); err != nil {
 		return err
 	}
-	a.small, a.smallCount, a.merged = nil, 0, nil
+	a.small, a.smallCount, a.merged, a.tidied = nil, 0, nil, now
 	if err := a.save(ctx); err != nil {
+		return err
+	}
+	if err := a.cutLog(ctx, now); err != nil { // only a saved claim makes the names of objects unique
 		return err
 	}
 	all, err := a.objects(ctx)

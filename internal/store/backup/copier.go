@@ -41,6 +41,8 @@ type target interface {
 	publish(ctx context.Context, f *fetch) error
 	// commit makes the frames durable. They have all that was acknowledged before a time.
 	commit(ctx context.Context, until msg.Time) error
+	// expire applies Config.Keep, if that is due. No fetch may be in progress.
+	expire(ctx context.Context, now msg.Time) error
 	// pause returns the time between two rounds.
 	pause() time.Duration
 	close() error
@@ -295,8 +297,9 @@ func (c *copier) copyCheckpoints(ctx context.Context, s *feed.Status) error {
 		}
 		if s.Needed >= p.first && budget > 0 && budget >= c.costOf(s) {
 			c.startFetch(ctx, p, s, budget)
+			return nil
 		}
-		return nil
+		return c.target.expire(ctx, s.Time)
 	}
 	select {
 	case <-f.done:

@@ -60,6 +60,7 @@ type Feed struct {
 	shortages uint64          // of the log, at the last trim
 	registry  registry
 	saved     time.Time        // of registry
+	changed   chan struct{}    // closed and replaced by each save
 	holds     map[string]*hold // by target
 }
 
@@ -96,7 +97,9 @@ type Status struct {
 }
 
 // New returns a feed. It serves when a node has acquired the log of Feed.Host.
-func New(c Config) *Feed { return &Feed{config: c, timeline: NewID(), holds: map[string]*hold{}} }
+func New(c Config) *Feed {
+	return &Feed{config: c, timeline: NewID(), changed: make(chan struct{}), holds: map[string]*hold{}}
+}
 
 // NewID returns a random name for a target or a timeline.
 func NewID() string {

@@ -67,7 +67,8 @@ func (f *Feed) load(last msg.FrameNumber) {
 // save writes the registry. A failure is only logged, because a full disk must not prevent a
 // backup. The caller holds the lock.
 func (f *Feed) save() {
-	f.saved = time.Now()
+	close(f.changed)
+	f.saved, f.changed = time.Now(), make(chan struct{})
 	text, _ := json.Marshal(f.registry) // texts and numbers have a JSON form
 	if err := WriteFile(filepath.Join(f.config.Dir, registryName), text); err != nil {
 		f.config.Logger.Warn("the targets of backups were not saved", "error", err)
