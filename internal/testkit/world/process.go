@@ -152,8 +152,15 @@ func (w *World) recover(s storage) (_ *recovered, err error) {
 }
 
 func (w *World) recoveryOf(code program.Program, h host.Host, epoch msg.Epoch) recovery.Config {
-	return recovery.Config{Host: h, Description: code.Describe(), Limits: w.config.Limits, Rows: w.rowsOf(epoch),
+	return recovery.Config{Host: h, Description: underOneName(code), Limits: w.config.Limits, Rows: w.rowsOf(epoch),
 		Archive: &archive.Memory{BytesMax: int(w.config.Seed%4) * retainedBytes}}
+}
+
+// underOneName describes a program for the checks of its data. A test may give each version of its app another name.
+func underOneName(code program.Program) program.Description {
+	d := code.Describe()
+	d.App = "app"
+	return d
 }
 
 // load loads checkpoints and reads the log as a node does, but one partition after the other.
@@ -209,9 +216,7 @@ func (p *process) newGroup(found *recovered) *group {
 
 // startLoops lets the loops resume the work of the last opening, and returns their first output.
 func (g *group) startLoops(blamed map[msg.Partition][]msg.Fingerprint) (first []*partition.Output, err error) {
-	description := g.process.program.Describe()
-	description.App = "app" // a test may name the versions of its app
-	kinds, err := recovery.CheckProgram(g.engines, description, g.now())
+	kinds, err := recovery.CheckProgram(g.engines, underOneName(g.process.program), g.now())
 	if err != nil {
 		return nil, err
 	}
