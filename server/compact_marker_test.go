@@ -153,10 +153,14 @@ func TestCompactionRemovesDeletedDataFromEveryFile(t *testing.T) {
 		wantIn(".segment", "frame")
 		s.compactAll("")
 		wantIn("rows-")
-		s.expect("POST", "/v1/entities/secret/"+marker+"/keep", `"`+marker+`"`, 200, "") // the answer to a session would keep the key
+		keep := "/v1/entities/secret/" + marker + "/keep"
+		if len(configs) > 1 { // a forwarded request gets an identity, whose answer keeps the key for the retention
+			keep = "/v1/entities/secret/plain/keep"
+		}
+		s.expect("POST", keep, `"`+marker+`"`, 200, "")
 		s.compactAll("")
 		s.secret(keepSecret, "kept", "")
-		s.expect("POST", "/v1/entities/secret/"+marker+"/keep", `""`, 200, "") // without an identity, its mark has the key
+		s.expect("POST", keep, `""`, 200, "") // without an identity, its mark has the key
 		s.compactAll("")
 		wantMarkerGone(t, marker, schema, configs...)
 

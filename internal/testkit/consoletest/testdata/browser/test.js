@@ -50,7 +50,7 @@ async function screens() {
   await page.addInitScript(() => { window.EventSource = class extends EventTarget { close() {} }; }); // parts stay while they are checked
   for (const address of ['./', 'workflows', 'workflows/new?name=order', ...[1, 2, 3, 4].map((n) => `workflows/order/o-${n}`), `workflows/visit/${long}`, 'workflows/errand/long',
     'entities/desk', 'entities/till/front?handler=count', 'entities/desk/front', `entities/desk/${long}`, 'stuck', 'schedules',
-    'queues', 'queues/carrier', `queues/carrier?key=${long}`, 'pools', 'sources', 'sources/pays', 'workflows/shipment/h2', 'workflows/import/i2',
+    'queues', 'queues/carrier', `queues/carrier?key=${long}`, 'pools', 'topics', 'sources', 'sources/pays', 'workflows/shipment/h2', 'workflows/import/i2',
     'views', 'views/parcels', `views/rooms-of?group=${encodeURIComponent('<script>alert("x")</script>/?#%.json')}`, 'workflows/parcel/p1',
     'query?sql=SELECT * FROM workflows', 'goto?q=o-']) {
     assert.equal((await page.goto(address)).status(), 200, address);
@@ -82,7 +82,7 @@ async function keyboard() {
   await page.waitForURL('**/order/o-4');
   await page.goto('workflows?find=o-4');
   await see(page, /^Live$/);
-  await keys('j', 'x', 'Tab', 'Tab', 'Enter');
+  await keys('j', 'x', 'Tab', 'Tab', 'Tab', 'Enter');
   await see(page, 'Pause order/o-4?');
   await keys('Escape');
   assert.equal(await focused(), 'Pause…');
