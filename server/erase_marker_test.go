@@ -178,6 +178,15 @@ func checkErasure(t *testing.T, schema *database.Schema, configs []Config) {
 	}
 	m.write()
 	m.want(nil, dunningStage.PutSchedule(m.c, "p", holdfast.Plan{When: holdfast.Every(markerDelay)}, m.marker))
+	for range 2 { // unlike that of a session, the answer of a key is not replaced by the next request
+		r := httptest.NewRequestWithContext(t.Context(), "PUT", "/v1/schedules/stage/p", strings.NewReader(`{"every":"1000h","input":"`+m.marker+`"}`))
+		r.Host = last.Addr()
+		r.Header.Set("Idempotency-Key", "put")
+		w := httptest.NewRecorder()
+		if last.Handler().ServeHTTP(w, r); !strings.Contains(w.Body.String(), `"input":"`+m.marker) {
+			t.Errorf("got %d %s, want the schedule with its input", w.Code, w.Body)
+		}
+	}
 	check(true)
 	if _, text := last.ask("POST", "/v1/bulk/workflows/erase?until=0s&attribute=custmer=a", ""); !strings.Contains(text, "did you mean customer") {
 		t.Errorf("got %s, want the nearest attribute", text)

@@ -129,6 +129,7 @@ func (s *schedules) put(ctx context.Context, r *msg.Request, p *Parsed, now msg.
 	if err != nil {
 		return client.Reply{}, err
 	}
+	state.SetInput(input) // the recorded answer has none
 	return encode(s.show(key, &state))
 }
 

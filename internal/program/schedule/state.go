@@ -66,6 +66,9 @@ func DecodeState(root []byte) (s State, err error) {
 // Payload returns the input of a stored schedule.
 func (s *State) Payload() msg.Payload { return joinInput(s.Input, s.InputData) }
 
+// SetInput replaces the input of a stored schedule.
+func (s *State) SetInput(input msg.Payload) { s.Input, s.InputData = splitInput(input) }
+
 // NoteReminders sets Due by the reminders of the schedule, for a reader of a state without it.
 func (s *State) NoteReminders(list []msg.Reminder) {
 	for n := range list {

@@ -92,8 +92,9 @@ func Turn(of *msg.Turn, declared *Declared, refuse Refuse) *msg.Outcome {
 			o.Root, o.Reader = &msg.Payload{Body: root}, t.reader()
 			o.Novel = !wasNovel && t.isNovel()
 		}
-		if handler == program.SchedulePut {
-			o.Output.Body = root
+		if handler == program.SchedulePut && err == nil {
+			t.SetInput(msg.Payload{}) // the recorded answer outlives the schedule
+			o.Output.Body, err = answer.Encode(&t.State)
 		}
 		return err
 	})
@@ -186,7 +187,7 @@ func (t *turn) put() *msg.Error {
 	if !t.Stored { // one that the code has dropped may be left, with a next time that the state does not have
 		t.State = State{Stored: true, Running: t.Running}
 	}
-	t.Input, t.InputData = splitInput(input)
+	t.SetInput(input)
 	t.adopt(plan)
 	return nil
 }
