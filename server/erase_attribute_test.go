@@ -23,10 +23,10 @@ func TestErasureByAttributeSparesOthersAndCountsRunsThatHaveNotBegun(t *testing.
 	remote := holdfast.Dial("http://" + s.Addr())
 	defer remote.Conn().(interface{ Close() error }).Close()
 	m := marking{c: s.Client().With(t.Context()), fatalf: t.Fatalf}
-	m.want(nil, errorOnly(dunningStage.Call(m.c, "taken", "stranger")), errorOnly(dunning.Call(m.c, "other", "other")),
+	m.want(nil, errorOnly(dunningStage.Call(m.c, "taken", "stranger")), errorOnly(dunning.Call(m.c, "other", `"plain"`)),
 		errorOnly(dunning.Submit(m.c, "later", "later", holdfast.After(markerDelay))))
 	for name, c := range map[string]*holdfast.Client{"inside": s.Client(), "dial": remote, "http": holdfast.NewClient(client.HTTP("http://" + s.Addr()))} {
-		for id, mail := range map[string]string{name: "a+b=<c>&d", name + "-large": strings.Repeat("long", 400)} {
+		for id, mail := range map[string]string{name: "a+b=<c>&d", name + "-plain": "plain", name + "-large": strings.Repeat("long", 400)} {
 			m.want(nil, errorOnly(dunning.Call(m.c, id, mail)))
 			if got, err := dunningOwner.Erase(c.With(t.Context()), mail, holdfast.WithChildren()); err != nil || got != (holdfast.Erased{Runs: 1, NotBegun: 1}) {
 				t.Errorf("%s: got %+v, %v; want one erased run, and one that has not begun", id, got, err)

@@ -202,14 +202,25 @@ func (s *Scan) hasAttribute(i *Instance) bool {
 	for _, a := range i.Workflow.Attributes {
 		if a.Name == name {
 			s.work += textWork
-			var text *string
-			return !hasValue || a.Value == value || json.Unmarshal([]byte(a.Value), &text) == nil && text != nil && *text == value
+			if text, quoted := unquote(a.Value); quoted && hasValue {
+				wanted, _ := unquote(value)
+				return text == wanted
+			}
+			return !hasValue || a.Value == value
 		}
 	}
 	if w := i.Workflow; !w.Tombstone && len(w.Attributes) == 0 && (len(w.Begin) > 0 || len(i.Journal) == 0 || w.Due > 0 || w.Queued) {
 		s.Waiting++
 	}
 	return false
+}
+
+// unquote returns the text in a JSON string, and any other value unchanged.
+func unquote(value string) (text string, quoted bool) {
+	if !strings.HasPrefix(value, `"`) || json.Unmarshal([]byte(value), &text) != nil {
+		return value, false
+	}
+	return text, true
 }
 
 func (s *Scan) entity(i *Instance) {
