@@ -150,6 +150,9 @@ func describeProgress(p backup.Progress) string {
 	if p.Gaps > 0 {
 		text += fmt.Sprintf(", gaps: %d", p.Gaps)
 	}
+	if p.Warning != "" {
+		text += "; warning: " + p.Warning
+	}
 	if p.Problem != "" {
 		text += "; retrying: " + p.Problem
 	}
@@ -172,6 +175,9 @@ func (c *backups) backUp(cmd *cobra.Command, config backup.Config) error {
 	}
 	if err != nil {
 		return fmt.Errorf("back up to %s: %w", config.To.Name, err)
+	}
+	if p.Warning != "" {
+		c.note(cmd, "warning: %s", p.Warning)
 	}
 	if p.Gaps > 0 {
 		c.note(cmd, "warning: the server had trimmed its log, so some earlier moments cannot be restored: see holdfast backup list")

@@ -48,6 +48,7 @@ type archiver struct {
 	unlock  func() error
 	claimed bool
 	tidied  msg.Time
+	warning string       // of the last cutLog
 	changed bool         // the catalog has frames that are not saved
 	numbers atomic.Int64 // of objects
 	files   archiveShelf
@@ -146,7 +147,7 @@ func (a *archiver) newest() base {
 
 func (a *archiver) position() position {
 	s := a.span()
-	p := position{label: a.label, first: s.First, last: s.Last, hash: s.Hash, complete: len(s.Bases) > 0}
+	p := position{label: a.label, first: s.First, last: s.Last, hash: s.Hash, complete: len(s.Bases) > 0, warning: a.warning}
 	for _, c := range a.lists[a.newest().Name] {
 		p.checkpoints = append(p.checkpoints, c.Checkpoint)
 	}

@@ -61,6 +61,7 @@ type Progress struct {
 	BehindSeconds float64         `json:"behind_seconds,omitzero"` // since Until
 	Gaps          int             `json:"gaps"`                    // times that the server had trimmed the next frame
 	Problem       string          `json:"problem,omitempty"`       // why the last attempt failed
+	Warning       string          `json:"warning,omitempty"`       // why expired frames are still in the archive
 }
 
 // Backup copies the data of a server to a target.

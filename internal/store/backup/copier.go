@@ -61,7 +61,8 @@ type position struct {
 	first, last msg.FrameNumber // first is 0 if there is no log
 	hash        host.FrameHash  // of last
 	checkpoints []host.Checkpoint
-	complete    bool // the checkpoints and the log can be restored
+	complete    bool   // the checkpoints and the log can be restored
+	warning     string // see Progress.Warning
 }
 
 // has reports whether the target has the slices of a checkpoint.
@@ -203,6 +204,7 @@ func (c *copier) round(ctx context.Context) error {
 	}
 	p := c.target.position()
 	c.update(func(to *Progress) {
+		to.Warning = p.warning
 		if to.Frame, to.Problem = p.last, ""; p.complete {
 			c.reached, c.until, to.Until = s.Time, asked, s.Time.Std()
 		}

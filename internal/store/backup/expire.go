@@ -25,7 +25,9 @@ func (a *archiver) expire(ctx context.Context, now msg.Time) error {
 }
 
 // cutLog rewrites the first extent without the frames before the first base, once that is older than Config.Keep.
+// A failed rewrite is only a warning: the old extent stays, and the next tidy tries again.
 func (a *archiver) cutLog(ctx context.Context, now msg.Time) error {
+	a.warning = ""
 	if a.config.Keep == 0 || len(a.Spans) == 0 || len(a.Spans[0].Bases) == 0 || len(a.Spans[0].Log) == 0 {
 		return nil
 	}
@@ -45,7 +47,8 @@ func (a *archiver) cutLog(ctx context.Context, now msg.Time) error {
 		e.object, err = a.put(ctx, "frames", content)
 	}
 	if err != nil {
-		return fmt.Errorf("remove the frames before %d: %w", first, err)
+		a.warning = fmt.Sprintf("the expired frames before %d were not removed: %v; if this lasts, begin a new archive", first, err)
+		return ctx.Err()
 	}
 	e.First = first
 	s.First, s.Log[0] = first, e

@@ -3,6 +3,7 @@ package backup
 import (
 	"bytes"
 	"context"
+	"strings"
 	"testing"
 	"time"
 
@@ -18,6 +19,32 @@ func (m *memory) contains(text []byte) bool {
 		}
 	}
 	return false
+}
+
+func TestDamagedFirstExtentStopsNeitherBackupsNorPruning(t *testing.T) {
+	t.Parallel()
+	p := startPublisher(t)
+	store, to := newMemory()
+	p.append(0)
+	p.publish(1)
+	must(p.backUp(Config{To: to}))
+	p.append(1000)
+	p.append(0)
+	p.publish(2)
+	must(p.backUp(Config{To: to, baseBytes: 1}))
+	for name, content := range store.objects {
+		if strings.HasSuffix(name, ".frames") {
+			content[0]++
+		}
+	}
+	p.append(0)
+	livetest.Eventually(t, "a backup that warns", func() bool {
+		got := must(p.backUp(Config{To: to, Keep: time.Nanosecond}))
+		return got.Frame == 4 && got.Warning != ""
+	})
+	if store.contains(sliceOf(fileOf(1).ID, 0)) {
+		t.Error("the archive has the pruned file")
+	}
 }
 
 func TestKeepRemovesOldFilesAndFramesOfAQuietServer(t *testing.T) {

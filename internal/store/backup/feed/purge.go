@@ -27,9 +27,9 @@ func (l *watchedLog) Purge(ctx context.Context, before msg.FrameNumber) error {
 			continue
 		}
 		if f.holds[t.ID] == nil && time.Since(t.Seen) > silentAfter {
-			return fmt.Errorf("the log is kept for the backup %s: run that backup, or holdfast backup forget %[1]s", t.ID)
+			return fmt.Errorf("the log is kept for the backup %s (see holdfast backup status): run that backup, or holdfast backup forget %[1]s", t.ID)
 		}
-		err = fmt.Errorf("%w: the backup %s has to copy the log first", host.ErrPurging, t.ID)
+		err = fmt.Errorf("%w: the backup %s has to copy the log first (see holdfast backup status)", host.ErrPurging, t.ID)
 	}
 	return err
 }
