@@ -45,7 +45,8 @@ RULES = [
     r"^queue \S+: (per|rate|weight|debounce) ",  # limits that contradict each other, or those that apply
     "invalid limits: json: cannot unmarshal number",  # as below
     "invalid (id of a )?schedule|the body is no schedule|the backfill|has only one time|after 1970",
-    "the topic has no event",
+    "the topic has no event|largest age",
+    "cursor of the previous page|partition",  # of the inventory
     r"^\?attribute=\.\.?[=:]",  # no names, as in URLs
     "is no cursor of a view|the cursor is of|^invalid bound|^the (bound|group) .* has \\d+ bytes",  # searches in views
     "invalid name of a (source|sink)|the server has no (broker|webhook)|^(from|to|key) is .*: want",  # rules and seeks
@@ -73,6 +74,7 @@ TOLERATED = {
     "journal": "(?!(true|false)$)(?s:.*)",
     "limit": r"|\+\d+|0*(?!1000$)[1-9]\d{3,}",
     "status": "",
+    "partition": "",
     "on_conflict": "",
 }
 

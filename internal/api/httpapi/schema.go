@@ -151,6 +151,8 @@ func schemaOf(t reflect.Type) object {
 		return object{"type": "string"}
 	case reflect.Bool:
 		return object{"type": "boolean"}
+	case reflect.Float64:
+		return object{"type": "number"}
 	}
 	return object{"type": "integer"}
 }
