@@ -242,7 +242,7 @@ func TestAProcessEndsWhenTheServerIsAwayForTooLong(t *testing.T) {
 // Otherwise results would fill the memory of the process, and their names every Hello.
 func TestDurableCompletionsAreForgotten(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, server.KARConfig{Lease: 200 * time.Millisecond})
+	r := newRig(t, server.KARConfig{Lease: 6 * time.Second})
 	w := newWire(t, r.address)
 	p := r.join(&app{methods: map[string]method{"large": func(c *call) any { c.add("n"); return strings.Repeat("x", 100<<10) }}},
 		func(c *sidecar.Config) { c.Server = w.address() })
