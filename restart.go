@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
-// FailedStep, as the step of a restart, stands for the step at which the run has failed. A run that has
+// FailedStep is the step of a restart that stands for the step at which the run has failed. A run that has
 // failed in its own code keeps all steps. The restart returns [ErrConflict] if the run has not failed or,
 // without Force, if another step that may have taken effect would run again.
 const FailedStep = client.FailedStep

@@ -5,7 +5,7 @@ import (
 	"strconv"
 )
 
-// FailedStep, as the Step of a [Restart], stands for the step at which the run has failed.
+// FailedStep is the Step of a [Restart] that stands for the step at which the run has failed.
 const FailedStep uint64 = math.MaxUint64
 
 // stepParameter returns the parameter "from" of a restart.

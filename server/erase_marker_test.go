@@ -144,7 +144,7 @@ func (m *marking) erase(ids ...string) {
 // checkAnswers fails the test unless each answer about the marked entity and runs has the marker as wanted.
 func (m *marking) checkAnswers(t *testing.T, s *runningServer, wanted bool) {
 	t.Helper()
-	for _, path := range strings.Fields(`entities/patron/p entities/patron/p/_details entities/patron?details=true dead-letters waiting overview
+	for path := range strings.FieldsSeq(`entities/patron/p entities/patron/p/_details entities/patron?details=true dead-letters waiting overview
 		topics/news/events views/mails/all workflows workflows/dunning/done workflows/dunning/done/progress workflows/dunning/failed/runs workflows/dunning/open/history
 		workflows/dunning/open/steps workflows/stage/open workflows/stage/done-sent invocations/` + m.invocation.ID) {
 		has := func() bool { _, text := s.ask("GET", "/v1/"+path, ""); return strings.Contains(text, m.marker) }

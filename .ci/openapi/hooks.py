@@ -46,7 +46,7 @@ RULES = [
     "invalid limits: json: cannot unmarshal number",  # as below
     "invalid (id of a )?schedule|the body is no schedule|the backfill|has only one time|after 1970",
     "the topic has no event|largest age",
-    "cursor of the previous page|partition",  # of the inventory
+    "want the cursor of the previous page|the cursor is invalid|the survey names none",  # of the inventory
     r"^\?attribute=\.\.?[=:]",  # no names, as in URLs
     "is no cursor of a view|the cursor is of|^invalid bound|^the (bound|group) .* has \\d+ bytes",  # searches in views
     "invalid name of a (source|sink)|the server has no (broker|webhook)|^(from|to|key) is .*: want",  # rules and seeks
@@ -67,10 +67,11 @@ def documented_requests_are_accepted(ctx, response, case):
     return positive_data_acceptance(ctx, response, case)
 
 
+SWITCHES = ["peek", "details", "force", "children", "dry_run", "drop_signals", "restart_children", "reverse", "stale", "count", "sum"]
+
 # Values that the schemas do not offer, and that work because a release has accepted them.
 TOLERATED = {
-    "peek": "[01tTfF]|TRUE|True|FALSE|False",
-    "details": "[01tTfF]|TRUE|True|FALSE|False",
+    **dict.fromkeys(SWITCHES, r"(?i)\s*([01tf]|true|false)\s*"),
     "journal": "(?!(true|false)$)(?s:.*)",
     "limit": r"|\+\d+|0*(?!1000$)[1-9]\d{3,}",
     "status": "",

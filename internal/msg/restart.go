@@ -59,7 +59,7 @@ type Undo struct {
 	Cleanup bool
 }
 
-// FailedStep, as the step of a request for a restart, stands for the step at which the run has failed. It is never
+// FailedStep is the step of a restart that stands for the step at which the run has failed. It is never
 // stored. An older node would ignore an option and do all steps again, but refuses a step that the run lacks.
 const FailedStep = ^StepNumber(0)
 

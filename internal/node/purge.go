@@ -58,7 +58,7 @@ func (c *compactor) doDuty(ctx context.Context) {
 func (c *compactor) purge(ctx context.Context, anew bool) (err error) {
 	g, began, pause := c.group, time.Now(), passPauseMax
 	if anew || c.before == 0 {
-		c.begin(ctx)
+		c.begin()
 		err = c.rewriteRows(ctx)
 	} else if c.late && g.stats(ctx).Loops.Unacknowledged == 0 {
 		err = c.rewriteRows(ctx)
@@ -85,7 +85,7 @@ func (c *compactor) setStep(text string) {
 }
 
 // begin takes on all erasures so far. Their data may be in any message that is not acknowledged, so it marks those.
-func (c *compactor) begin(ctx context.Context) {
+func (c *compactor) begin() {
 	g, now := c.group, c.group.now()
 	g.duty.change(func(s *dutyState) { s.oldest, s.fresh, s.began = older(s.oldest, now), 0, now })
 	g.driver.TellAll(partition.Input{Kind: partition.InputMark})
