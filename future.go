@@ -144,6 +144,7 @@ func NewPromise[T any](ctx *WorkflowContext) *Promise[T] {
 	inner, id := ctx.run.Promise(func(value msg.Payload, exact bool) *msg.Error {
 		return shape.NewInput("the promise", &form).Refuse(value, exact || ctx.run.Exact())
 	})
+	ctx.run.NotePromise(id, &form)
 	return &Promise[T]{Future[T]{inner: inner, output: &form}, id}
 }
 

@@ -21,7 +21,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/store/recovery"
 )
 
-// check compares a program with stored data. It keeps one page of the inventory at a time.
+// check compares a program with stored data. It keeps one page of the inventory at a time, and the values in transit.
 type check struct {
 	findings
 	program    program.Program
@@ -29,8 +29,10 @@ type check struct {
 	handlers   topic.Handlers
 	kinds      map[string]*msg.Kind
 	activities map[string]bool
-	partitions int                    // known after the first page
-	steps      map[msg.Ref][]msg.Step // of the runs of the page, for the results that wait in their inboxes
+	partitions int                         // known after the first page
+	journals   map[msg.Ref]*checkedJournal // of the runs of the page, for the results that wait in their inboxes
+	transit    transit
+	rests      []func() error // each checks the instances of a partition
 
 	allowPartial         bool
 	runs, states, inputs int
@@ -40,6 +42,7 @@ type check struct {
 func newCheck(p program.Program, app *service.Program) *check {
 	d := p.Describe()
 	c := &check{findings: newFindings(), program: p, handlers: topic.NewHandlers(d.Kinds), kinds: map[string]*msg.Kind{}, activities: d.EngineActivities()}
+	c.transit = transit{replies: map[msg.Ref][]*msg.Message{}, audiences: map[msg.Ref]audience{}}
 	c.values = service.NewChecker(app, c.addFlaw)
 	for n, k := range d.Kinds {
 		c.kinds[k.Name], c.forms[k.Name] = &d.Kinds[n], k.Form
@@ -67,11 +70,37 @@ func (c *check) checkDirectory(ctx context.Context, dir string) (err error) {
 	stores := lsm.New(lsm.Config{Bytes: checkStoreBytes, Stores: 1, Keys: c.program.Describe().Keys})
 	defer func() { err = cmp.Or(err, stores.Close()) }()
 	config := node.Config{Host: h, Program: c.program, Logger: slog.New(slog.DiscardHandler), Rows: node.Rows{Open: stores.Open}}
-	return explain("read the data", node.Inventory(ctx, config, func(read inventory.Read) error { return c.checkPartition(ctx, read) }))
+	err = node.Inventory(ctx, config, func(read inventory.Read) error { return c.checkPartition(ctx, read) })
+	if err == nil && len(c.rests) != c.partitions {
+		err = fmt.Errorf("the directory has %d of %d partitions: use --server", len(c.rests), c.partitions)
+	}
+	return explain("read the data", err)
 }
 
+// checkPartition checks the outboxes and dead letters of a partition. After the last partition it checks the instances
+// of all, so that a message that is delivered meanwhile is found at its receiver.
 func (c *check) checkPartition(ctx context.Context, read inventory.Read) error {
-	for next := new(inventory.Cursor); next != nil; {
+	if err := c.checkParts(ctx, read, inventory.PartRules, inventory.PartDeadLetter); err != nil {
+		return err
+	}
+	log := c.values.Log
+	c.rests = append(c.rests, func() error {
+		c.values.Log = log
+		return c.checkParts(ctx, read, inventory.PartState, inventory.PartReminder)
+	})
+	if len(c.rests) < c.partitions {
+		return nil
+	}
+	for _, rest := range c.rests {
+		if err := rest(); err != nil {
+			return err
+		}
+	}
+	return c.checkArrivals()
+}
+
+func (c *check) checkParts(ctx context.Context, read inventory.Read, first, last inventory.Part) error {
+	for next := new(inventory.Cursor{Part: first}); next != nil && next.Part <= last; {
 		page, err := read(*next)
 		if err == nil && next.Part == inventory.PartRules {
 			err = c.checkRules(page)
@@ -79,7 +108,7 @@ func (c *check) checkPartition(ctx context.Context, read inventory.Read) error {
 		if err != nil {
 			return err
 		}
-		c.steps = map[msg.Ref][]msg.Step{next.Ref: c.steps[next.Ref]}
+		c.journals = map[msg.Ref]*checkedJournal{next.Ref: c.journals[next.Ref]}
 		c.forgetAllBut(next.Ref)
 		for n := range page.Instances {
 			fields := &inventory.Reader{Instance: &page.Instances[n], Read: read}
@@ -131,9 +160,9 @@ func (c *check) checkInstance(ctx context.Context, i *inventory.Instance, fields
 	case i.Ref.Kind == program.ScheduleKind:
 		return c.checkSchedule(i.Ref, &state)
 	case i.Ref.Kind == topic.Kind:
-		return c.handlers.Undelivered(fields, func(m msg.Outgoing) {
-			c.checkMessage(service.Value{Of: i.Ref, Subject: "an undelivered event", Payload: m.Payload, Time: msg.AnyTime, Writer: service.ByStranger}, m.Target.Kind, m.Handler)
-		})
+		return c.checkTopic(i.Ref, fields)
+	case i.Ref.Kind == msg.SourceKind:
+		return c.checkSource(i.Ref, fields)
 	case i.Workflow != nil:
 		c.checkRun(ctx, i.Ref, i.Workflow, fields)
 	case c.kinds[i.Ref.Kind] == nil:
@@ -166,6 +195,9 @@ func (c *check) checkInput(in inventory.Input) {
 	m := in.Message
 	v := service.Value{Of: m.Target, Subject: inputSubjects[in.Part], Payload: m.Payload, Time: in.Time}
 	switch {
+	case m.Target.Kind == topic.Kind && in.Part != inventory.PartTask, m.Kind == msg.MessageReply && in.Part == inventory.PartOutbox && m.ReplyTo.Workflow():
+		c.hold(in)
+		return
 	case strings.HasPrefix(m.Target.Kind, `\`) || strings.HasPrefix(m.Handler, `\`):
 		return
 	case in.Part == inventory.PartDeadLetter:
@@ -177,15 +209,15 @@ func (c *check) checkInput(in inventory.Input) {
 	}
 	switch m.Kind {
 	case msg.MessageReply, msg.MessageActivityOutcome:
-		if m.Err == nil && in.Part == inventory.PartInbox {
-			c.checkResult(m.Target, c.steps[m.Target], m.ReplyTo.Step, m.Payload)
+		if in.Part == inventory.PartInbox {
+			c.checkReply(m)
 		}
 	case msg.MessageActivityTask:
 		c.checkMessage(v, msg.ActivityKind, m.Handler)
 	case msg.MessageEventPrepare:
 		c.checkMessage(v, "", m.Handler)
 	case msg.MessageTimer:
-		if m.Handler != "" && c.forms[m.Target.Kind] != msg.FormWorkflow && c.steps[m.Target] == nil { // the timer of a run has no input
+		if m.Handler != "" && c.forms[m.Target.Kind] != msg.FormWorkflow && c.journals[m.Target] == nil { // the timer of a run has no input
 			c.checkMessage(v, m.Target.Kind, m.Handler)
 		}
 	case msg.MessageCall, msg.MessageSend, msg.MessageTailCall, msg.MessageSignal:

@@ -15,7 +15,7 @@ import (
 
 // finding is a reason why a program does not fit the data of an instance.
 type finding struct {
-	Of         string         `json:"of,omitempty"` // run, entity, schedule or topic
+	Of         string         `json:"of,omitempty"` // run, entity, schedule, topic or source
 	Workflow   string         `json:"workflow,omitempty"`
 	Entity     string         `json:"entity,omitempty"` // its kind
 	ID         string         `json:"id,omitempty"`
@@ -143,6 +143,9 @@ func (f *finding) setInstance(of msg.Ref, form msg.Form) string {
 	case of.Kind == topic.Kind:
 		f.Of = "topic"
 		return "topic " + of.Key
+	case of.Kind == msg.SourceKind:
+		f.Of = "source"
+		return "source " + of.Key
 	case of.Kind == program.ScheduleKind:
 		f.Of = "schedule"
 		f.Workflow, f.ID, _ = strings.Cut(of.Key, "/")

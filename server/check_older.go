@@ -96,7 +96,7 @@ func (c *check) checkOlderRun(ctx context.Context, r remote, of msg.Ref) error {
 			return err
 		}
 	}
-	c.steps = map[msg.Ref][]msg.Step{}
+	c.journals = map[msg.Ref]*checkedJournal{of: {}}
 	c.forgetAllBut(of)
 	c.checkRun(ctx, of, w, msg.Journal(history.Journal))
 	ended := map[msg.StepNumber]bool{}
@@ -106,7 +106,7 @@ func (c *check) checkOlderRun(ctx context.Context, r remote, of msg.Ref) error {
 			ended[d.Step] = ended[d.Step] || d.Kind == msg.DeliveryOutcome
 		}
 	}
-	for n, step := range c.steps[of] {
+	for n, step := range c.journals[of].steps {
 		if step.Kind == msg.StepActivity && !ended[msg.StepNumber(n+1)] && !c.activities[step.Name] {
 			c.addUnknown(of, program.UnknownActivity, "", step.Name)
 		}

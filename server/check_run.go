@@ -11,6 +11,14 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/workflow"
 )
 
+// checkedJournal has the facts of a run that give its results their types.
+type checkedJournal struct {
+	run     msg.Index
+	steps   []msg.Step
+	untyped []msg.Delivery // results whose types no declaration has
+	notes   *service.Notes // nil unless the program fits the journal
+}
+
 // checkRun reads the values of an open run. If nothing is lost, it executes the journal.
 func (c *check) checkRun(ctx context.Context, of msg.Ref, w *msg.Workflow, fields msg.Fields) {
 	c.runs++
@@ -23,32 +31,39 @@ func (c *check) checkRun(ctx context.Context, of msg.Ref, w *msg.Workflow, field
 		c.add(of, finding{Problem: "OnCreate is creating the entity, but the program has no OnCreate: keep it until it has ended"})
 		return
 	}
-	before, steps := c.losses, []msg.Step{}
+	before, j := c.losses, &checkedJournal{run: w.Run}
 	read := func(item []byte) bool {
 		entry, err := msg.DecodeEntry(item) // the execution reports the error
-		c.checkDeliveries(of, w, steps, entry)
+		c.checkDeliveries(of, w, j, entry)
 		for _, s := range entry.Steps {
-			steps = append(steps, msg.Step{Kind: s.Kind, Name: s.Name})
+			j.steps = append(j.steps, msg.Step{Kind: s.Kind, Name: s.Name})
+			if s.Kind == msg.StepLocal && len(s.Output.Body) > 0 {
+				j.untyped = append(j.untyped, msg.Delivery{Step: msg.StepNumber(len(j.steps)), Payload: s.Output})
+			}
 		}
 		return err == nil
 	}
 	fields.Items(msg.JournalField, func(_ int, item []byte) bool { return read(item) })
 	fields.Entries(msg.CarriedField, func(_ string, item []byte) bool { return read(item) })
-	c.checkDeliveries(of, w, steps, msg.Entry{Deliveries: w.Begin})
-	c.steps[of] = steps
+	c.checkDeliveries(of, w, j, msg.Entry{Deliveries: w.Begin})
+	c.journals[of] = j
 	if c.losses == before { // differences would follow from the loss, and must not be accepted
-		c.execute(ctx, &msg.Turn{Mode: msg.ModeQuery, Message: &msg.Message{Target: of}, State: msg.Snapshot{Fields: fields}, Workflow: w})
+		j.notes = c.execute(ctx, &msg.Turn{Mode: msg.ModeQuery, Message: &msg.Message{Target: of}, State: msg.Snapshot{Fields: fields}, Workflow: w})
+	}
+	c.checkUntyped(of, j)
+	for _, m := range c.transit.replies[of] {
+		c.checkReply(m)
 	}
 }
 
 // checkDeliveries checks the input, the signals and the results in an entry.
-func (c *check) checkDeliveries(of msg.Ref, w *msg.Workflow, steps []msg.Step, entry msg.Entry) {
+func (c *check) checkDeliveries(of msg.Ref, w *msg.Workflow, j *checkedJournal, entry msg.Entry) {
 	for _, d := range entry.Deliveries {
 		switch {
 		case d.Kind == msg.DeliveryStart && c.forms[of.Kind] == msg.FormWorkflow:
 			c.values.Value(service.Value{Of: of, Subject: "the input of the run", Slot: msg.InputSlot(of.Kind, msg.HandlerRun), Payload: d.Payload, Time: w.InputTime()})
 		case d.Kind == msg.DeliveryOutcome && d.Err == nil:
-			c.checkResult(of, steps, d.Step, d.Payload)
+			c.checkResult(of, j, d.Step, d.Payload)
 		case d.Kind == msg.DeliverySignal:
 			v := service.Value{Of: of, Subject: "signal " + d.Name, Slot: msg.InputSlot(of.Kind, d.Name), Payload: d.Payload, Time: max(entry.Time, msg.AnyTime)}
 			if d.By != nil && (&msg.Message{Sender: d.By.Sender}).IsForeign() {
@@ -61,23 +76,51 @@ func (c *check) checkDeliveries(of msg.Ref, w *msg.Workflow, steps []msg.Step, e
 	}
 }
 
-// checkResult checks the result of a step whose receiver the program serves. service.Run.NoteResult checks the others.
-func (c *check) checkResult(of msg.Ref, steps []msg.Step, number msg.StepNumber, result msg.Payload) {
-	if number == 0 || int(number) > len(steps) {
-		return
-	}
-	v := service.ResultOf(&steps[number-1])
-	v.Of, v.Payload, v.Time = of, result, msg.AnyTime
-	if len(result.Body) > 0 { // sent work has none
-		c.values.Value(v)
+// checkReply checks a result that is on its way to a run. No code reads one for a run that has ended.
+func (c *check) checkReply(m *msg.Message) {
+	if j := c.journals[m.Target]; j != nil && m.Err == nil && m.ReplyTo.Run == j.run {
+		c.checkResult(m.Target, j, m.ReplyTo.Step, m.Payload)
+		c.checkUntyped(m.Target, j)
 	}
 }
 
-// execute executes a journal. If the program's steps differ from it, the finding has the first difference.
-func (c *check) execute(ctx context.Context, t *msg.Turn) {
+// checkResult checks the result of a step whose receiver the program serves, and keeps the others for checkUntyped.
+func (c *check) checkResult(of msg.Ref, j *checkedJournal, number msg.StepNumber, result msg.Payload) {
+	if number == 0 || int(number) > len(j.steps) || len(result.Body) == 0 { // sent work has none
+		return
+	}
+	v := service.ResultOf(&j.steps[number-1])
+	v.Of, v.Payload, v.Time = of, result, msg.AnyTime
+	if !c.values.Value(v) {
+		j.untyped = append(j.untyped, msg.Delivery{Step: number, Payload: result})
+	}
+}
+
+// checkUntyped checks the results without a declaration that the code of the run has not awaited.
+func (c *check) checkUntyped(of msg.Ref, j *checkedJournal) {
+	for _, d := range j.untyped {
+		step := &j.steps[d.Step-1]
+		v := service.ResultOf(step)
+		v.Of, v.Payload, v.Time = of, d.Payload, msg.AnyTime
+		switch {
+		case j.notes == nil: // the run has a problem already
+		case c.values.Promised(*j.notes, d.Step, v), j.notes.HasRead(d.Payload):
+		case step.Kind == msg.StepLocal:
+			v.Subject, v.Slot, v.Writer = "the result of a local step", msg.OutputSlot(msg.ActivityKind, step.Name), service.ByProgram
+			c.values.Value(v)
+		case v.Slot != "":
+			c.add(of, finding{Warning: true, Problem: v.Subject + " is not checked: the program does not serve its sender, and the run has not read it"})
+		}
+	}
+	j.untyped = nil
+}
+
+// execute executes a journal. If the program's steps differ from it, the finding has the first difference, and there are no notes.
+func (c *check) execute(ctx context.Context, t *msg.Turn) *service.Notes {
+	c.values.Notes = service.NewNotes()
 	o := c.program.Turn(program.WithLogger(ctx, slog.New(slog.DiscardHandler)), t)
 	if o.Fault == "" {
-		return
+		return new(c.values.Notes)
 	}
 	f := finding{Problem: o.Fault}
 	var m workflow.Mismatch
@@ -86,4 +129,5 @@ func (c *check) execute(ctx context.Context, t *msg.Turn) {
 		f.Field, f.Old, f.New, f.Acceptable = m.Field, m.Old, m.New, o.Accept != nil
 	}
 	c.add(t.Message.Target, f)
+	return nil
 }

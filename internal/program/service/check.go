@@ -26,7 +26,8 @@ type Flaw struct {
 
 // Checker reads stored values as its program would, and reports their flaws. One goroutine uses both.
 type Checker struct {
-	Log *msg.FieldLog // of the next values; may be nil
+	Log   *msg.FieldLog // of the next values; may be nil
+	Notes Notes         // of the journal that is executed
 
 	program  *Program
 	report   func(msg.Ref, Flaw)
@@ -36,7 +37,7 @@ type Checker struct {
 
 // NewChecker returns the checker of a program that serves no requests.
 func NewChecker(p *Program, report func(msg.Ref, Flaw)) *Checker {
-	p.checker = &Checker{program: p, report: report, types: map[reflect.Type]*slot{}, declared: map[*shape.Shape]bool{}}
+	p.checker = &Checker{Notes: NewNotes(), program: p, report: report, types: map[reflect.Type]*slot{}, declared: map[*shape.Shape]bool{}}
 	for _, s := range p.slots {
 		p.checker.declared[s.shape] = true
 	}
@@ -93,7 +94,7 @@ func (c *Checker) read(s *slot, v Value) {
 		c.report(v.Of, Flaw{Doubt: true, Problem: v.Subject + " has a codec of its own, and the data does not record its earlier fields"})
 	default:
 		for _, e := range reading.Unread {
-			c.reportField(s, v, e.Path, v.Writer == ByStranger || v.Writer == ByCaller && (len(e.Absent) == 0 || s.name == ""))
+			c.reportField(s, v, e.Path, v.Writer == ByStranger || v.Writer == ByCaller && len(e.Absent) == 0)
 		}
 	}
 }
@@ -128,6 +129,41 @@ func (c *Checker) slotOf(t reflect.Type, newShape func() shape.Shape) *slot {
 	return c.types[t]
 }
 
+const undeclaredSubject = "the result of a promise, or of a step in another app"
+
+// Notes has the facts that only the execution of a journal shows.
+type Notes struct {
+	promises map[msg.StepNumber]*shape.Shape
+	read     map[msg.Fingerprint]bool
+}
+
+// NewNotes returns the notes for one execution.
+func NewNotes() Notes { return Notes{map[msg.StepNumber]*shape.Shape{}, map[msg.Fingerprint]bool{}} }
+
+// HasRead reports whether Run.NoteResult has checked such a result.
+func (n Notes) HasRead(result msg.Payload) bool { return n.read[msg.FingerprintOf(result.Body)] }
+
+// NotePromise shows the type of a promise to the checker, if there is one.
+func (r *Run) NotePromise(id string, of *shape.Shape) {
+	c := r.program.checker
+	if c == nil {
+		return
+	}
+	if p, err := msg.ParsePromiseID(id); err == nil {
+		c.Notes.promises[p.Step] = of
+	}
+}
+
+// Promised checks the value of a promise. It reports false if the notes lack its type.
+func (c *Checker) Promised(n Notes, step msg.StepNumber, v Value) (known bool) {
+	of := n.promises[step]
+	if of != nil {
+		v.Subject = undeclaredSubject
+		c.readAs(of, v)
+	}
+	return of != nil
+}
+
 // NoteResult shows a result to the checker, if there is one. Only the code of a run knows the types of its
 // local steps and promises. The future of a local step may be nil.
 func (r *Run) NoteResult(f *workflow.Future, of *shape.Shape, result msg.Payload) {
@@ -135,7 +171,8 @@ func (r *Run) NoteResult(f *workflow.Future, of *shape.Shape, result msg.Payload
 	if c == nil || c.declared[of] && !f.IsLocal() {
 		return
 	}
-	v := Value{Of: r.Target(), Subject: "the result of a promise, or of a step in another app", Payload: result, Time: msg.AnyTime}
+	c.Notes.read[msg.FingerprintOf(result.Body)] = true
+	v := Value{Of: r.Target(), Subject: undeclaredSubject, Payload: result, Time: msg.AnyTime}
 	if f.IsLocal() {
 		v.Subject, v.Writer = "the result of a local step", ByProgram
 	}
@@ -145,6 +182,10 @@ func (r *Run) NoteResult(f *workflow.Future, of *shape.Shape, result msg.Payload
 			return
 		}
 	}
+	c.readAs(of, v)
+}
+
+func (c *Checker) readAs(of *shape.Shape, v Value) {
 	if of.Codec != nil {
 		c.read(newSlot("", of, nil), v)
 		return

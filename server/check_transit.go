@@ -1,0 +1,84 @@
+package server
+
+import (
+	"fmt"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/inventory"
+	"github.com/holdfast-io/holdfast/internal/program/connect"
+	"github.com/holdfast-io/holdfast/internal/program/service"
+	"github.com/holdfast-io/holdfast/internal/program/topic"
+)
+
+// This file checks the values whose type only their receiver shows, which may be in another partition.
+
+// transitBytesMax bounds the memory for such values.
+const transitBytesMax = 1 << 30
+
+// transit keeps values until their receivers have been read.
+type transit struct {
+	replies   map[msg.Ref][]*msg.Message // in outboxes, by run
+	events    []inventory.Input          // for topics
+	audiences map[msg.Ref]audience       // of the topics to which handlers subscribe
+	bytes     int
+}
+
+// audience has the handlers that subscribe to a topic.
+type audience struct {
+	subscribers []topic.Subscriber
+	log         *msg.FieldLog
+}
+
+// hold keeps a reply, or an input of a topic.
+func (c *check) hold(in inventory.Input) {
+	t, m := &c.transit, in.Message
+	t.bytes += m.Size()
+	switch {
+	case t.bytes > transitBytesMax:
+		c.addGap("more than 1 GiB of results and events are on their way, and the rest of them is left out")
+	case m.Target.Kind == topic.Kind:
+		t.events = append(t.events, in)
+	default:
+		t.replies[m.Target] = append(t.replies[m.Target], m)
+	}
+}
+
+func (c *check) checkTopic(of msg.Ref, fields msg.Fields) error {
+	subscribers, err := topic.Subscribed(fields)
+	if err != nil || len(subscribers) == 0 {
+		return err
+	}
+	c.transit.audiences[of] = audience{subscribers, c.values.Log}
+	return c.handlers.Undelivered(fields, func(m msg.Outgoing) { c.checkForeign(of, "an undelivered event", m, msg.AnyTime) })
+}
+
+func (c *check) checkSource(of msg.Ref, fields msg.Fields) error {
+	return connect.Undelivered(fields, c.handlers, func(m msg.Outgoing, at msg.Time) {
+		if m.Target.Kind == topic.Kind {
+			c.hold(inventory.Input{Message: &msg.Message{Target: m.Target, Handler: m.Handler, Payload: m.Payload}, Time: at})
+		} else {
+			c.checkForeign(of, "a dead letter or waiting record", m, at)
+		}
+	})
+}
+
+// checkArrivals checks the events that their topics have not stored. It runs after all topics have been read.
+func (c *check) checkArrivals() error {
+	for _, in := range c.transit.events {
+		of := in.Message.Target
+		to, found := c.transit.audiences[of]
+		if !found {
+			continue
+		}
+		c.values.Log = to.log
+		check := func(m msg.Outgoing) { c.checkForeign(of, "an arriving event", m, in.Time) }
+		if err := c.handlers.Arriving(in.Message, to.subscribers, check); err != nil {
+			return fmt.Errorf("read an input of topic %s: %w", of.Key, err)
+		}
+	}
+	return nil
+}
+
+func (c *check) checkForeign(of msg.Ref, subject string, m msg.Outgoing, at msg.Time) {
+	c.checkMessage(service.Value{Of: of, Subject: subject, Payload: m.Payload, Time: at, Writer: service.ByStranger}, m.Target.Kind, m.Handler)
+}
