@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/codec"
 	"github.com/holdfast-io/holdfast/internal/msg/inventory"
 	"github.com/holdfast-io/holdfast/internal/program/broker"
+	"github.com/holdfast-io/holdfast/internal/program/broker/brokertest"
 	"github.com/holdfast-io/holdfast/internal/program/service"
 	"github.com/holdfast-io/holdfast/internal/program/service/publish"
 	"github.com/holdfast-io/holdfast/internal/program/topic"
@@ -140,4 +141,23 @@ func TestCheckFindsALostFieldOnTheWayToAHandler(t *testing.T) {
 			}, want)
 		}
 	}
+}
+
+func refusingFees[F any]() *holdfast.App {
+	pay := holdfast.NewUpdate[F, int](holdfast.NewEntity[int]("till"), "pay")
+	return holdfast.NewApp("tills", pay.Handle(func(*holdfast.UpdateContext[int], F) (int, error) { return 0, holdfast.ErrConflict }))
+}
+
+func TestCheckFindsALostFieldInADeadLetterOfASource(t *testing.T) {
+	t.Parallel()
+	memory := new(brokertest.Memory)
+	memory.Append("fees", broker.Record{Key: []byte("ann"), Value: []byte(`{"Cents":7}`)}, broker.Record{Key: []byte("bob"), Value: []byte(`{"Cents":"x"}`)})
+	s := startServer(t, Config{DataDir: t.TempDir(), App: refusingFees[feeInCents](), Partitions: 2, Brokers: []string{"main=memory://127.0.0.1:1"},
+		Drivers: map[string]broker.Driver{"memory": func(broker.Config) (broker.Conn, error) { return memory, nil }}}).waitReady()
+	defer endAll(t, s)
+	s.does(`PUT sources/in {"from":"main/fees","to":"entity/till/pay"}`)
+	s.answerWith("sources/in", `"dead_letters":2`)
+	checked(t, refusingFees[feeInCents](), 0, "--server", s.Addr())
+	const lost = "in: a dead letter or waiting record for till pay would lose a field"
+	wantFindings(t, checked(t, refusingFees[feeAsAmount](), 1, "--server", s.Addr()), lost)
 }

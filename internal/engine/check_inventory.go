@@ -15,9 +15,9 @@ import (
 // listedBytes is added to the size of each value and instance, so that a page takes a bounded time.
 const listedBytes = 128
 
-// isUnlisted reports whether a kind has no values for an application. Of the hidden kinds, schedules and topics have some.
+// isUnlisted reports whether a kind has no values for an application. Of the hidden kinds, schedules, topics and sources have some.
 func isUnlisted(kind string) bool {
-	return strings.HasPrefix(kind, `\`) && kind != `\schedule` && kind != `\kar-topic`
+	return strings.HasPrefix(kind, `\`) && kind != `\schedule` && kind != `\kar-topic` && kind != msg.SourceKind
 }
 
 // inventoryPage returns the rows that an OperationInventory will list, or nil.
