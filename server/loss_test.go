@@ -47,11 +47,11 @@ func (r *runningServer) addOne(times int) {
 	}
 }
 
-// killAndBlank makes 60 updates, kills the process, and calls blankLastPage.
+// killAndBlank makes 80 updates, kills the process, and calls blankLastPage.
 func killAndBlank(t *testing.T, dir string) {
 	t.Helper()
 	m := startMortal(t, dir)
-	m.addOne(60)
+	m.addOne(80)
 	m.Kill()
 	blankLastPage(t, dir)
 }
@@ -78,7 +78,7 @@ func TestStartWithLostFramesNeedsTheirAcceptance(t *testing.T) {
 	killAndBlank(t, dir)
 
 	lost := refused(t, Config{App: mortalApp(), DataDir: dir})
-	if count := lost.Last - lost.First + 1; count < 2 || count > 60 {
+	if count := lost.Last - lost.First + 1; count < 5 || count > 60 {
 		t.Errorf("frames %v are lost, want a page of them", lost)
 	}
 	if again := refused(t, Config{App: mortalApp(), DataDir: dir, AcceptLoss: host.Loss{First: lost.First, Last: lost.Last - 1}}); again != lost {
@@ -95,7 +95,7 @@ func TestStartWithLostFramesNeedsTheirAcceptance(t *testing.T) {
 	if want := "frames=" + lost.String(); !strings.Contains(log.String(), "level=WARN") || !strings.Contains(log.String(), want) {
 		t.Errorf("the log has no warning with %s: %s", want, &log)
 	}
-	if value == "60" {
+	if value == "80" {
 		t.Errorf("got all updates, although frames %v are lost", lost)
 	}
 
