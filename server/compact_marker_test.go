@@ -270,7 +270,7 @@ func TestCompactionKeepsTheLogForABackupAndSaysSo(t *testing.T) {
 	s.says("POST", "/v1/compact", "", 409, "holdfast backup forget")
 	s.says("GET", "/v1/compact", "", 200, "the log is kept for the backup")
 	backUp(t.Context())
-	s.compactAll("?resume=true")
+	s.compactAll("?resume=True")
 	wantMarkerGone(t, marker, nil, c)
 
 	erased := s.plantMarker()

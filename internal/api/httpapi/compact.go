@@ -31,16 +31,20 @@ func (h *Handler) serveCompact(w http.ResponseWriter, r *http.Request) int {
 	if err != nil {
 		return writeError(w, err)
 	}
-	name, ok := map[string]string{"": "", "false": "", "true": answer.CompactResume}[query.Get("resume")]
-	if !ok {
-		return writeError(w, msg.Invalid("?resume=%.100s: want true or false", query.Get("resume")))
+	resume, err := boolean(query, "resume")
+	if err != nil {
+		return writeError(w, err)
+	}
+	name := ""
+	if resume {
+		name = answer.CompactResume
 	}
 	add := func(total, one *answer.Compaction) {
 		total.BeforeBytes += one.BeforeBytes
 		total.AfterBytes += one.AfterBytes
 	}
 	total, err := sumOfGroups(h, r, name, add)
-	if err == nil && name == answer.CompactResume && h.groupCount() > 1 {
+	if err == nil && resume && h.groupCount() > 1 {
 		total, err = sumOfGroups(h, r, name, add) // a later log group may have told an earlier one of an erasure
 	}
 	return writeSum(w, total, err)
