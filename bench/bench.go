@@ -52,6 +52,12 @@ type bench struct {
 
 func (b *bench) workload(ctx context.Context, w *workload) error {
 	for _, callers := range w.callers(b.options.callers) {
+		if b.options.Instructions {
+			if err := b.countInstructions(ctx, w, callers); err != nil {
+				return err
+			}
+			continue
+		}
 		if w.special != nil {
 			if err := w.special(ctx, b, callers); err != nil {
 				return err

@@ -20,6 +20,7 @@ const (
 	durationDefault = 5 * time.Second
 
 	keysMax        = 100_000_000
+	operationsMax  = 100_000_000 // hours under valgrind
 	concurrencyMax = 65_536
 	durationMax    = time.Hour
 	memoryMin      = 1 << 20 // as for a server
@@ -47,6 +48,9 @@ type Options struct {
 	Pairs       int           // of measurements with Against; 0: 6
 	JSON        bool          // print lines of JSON instead of a table
 
+	Instructions bool // count instructions with valgrind instead of measuring time
+	Operations   int  // in such a count; 0: the default of the workload
+
 	workloads []*workload
 	callers   []int
 }
@@ -70,6 +74,8 @@ func (o *Options) Register(set *flag.FlagSet) {
 	set.StringVar(&o.KARApp, "kar-app", "", "`command` of an application for the workloads of KAR, instead of one in Go; it gets KAR_RUNTIME_PORT and KAR_APP_PORT")
 	set.StringVar(&o.Against, "against", "", "`binary` of another version of holdfast: run both in turn, and print ratios")
 	set.IntVar(&o.Pairs, "pairs", 0, fmt.Sprintf("`number` of measurements of each version, with --against (default %d)", pairsDefault))
+	set.BoolVar(&o.Instructions, "instructions", false, fmt.Sprintf("for the workloads of all: count the instructions of an operation with valgrind, by package and function (by default with %d callers and %d keys)", countedCallers, countedKeys))
+	set.IntVar(&o.Operations, "operations", 0, fmt.Sprintf("`number` of operations, with --instructions (default %d updates, or work that costs as much)", countedUpdates))
 	set.StringVar(&o.CPUProfile, "cpu-profile", "", "`file` for a CPU profile of the work, or for entities of the recovery, for go tool pprof; without comparisons; large appends the name of each phase")
 	set.StringVar(&o.Allocations, "allocation-profile", "", "`file` for a profile of allocations, for go tool pprof -sample_index=alloc_objects")
 }
@@ -87,6 +93,13 @@ func (o *Options) Validate() error {
 	mistakes = append(mistakes, err)
 	o.callers, err = parseConcurrency(o.Concurrency)
 	mistakes = append(mistakes, err)
+	if o.Instructions && o.callers == nil {
+		o.callers = []int{countedCallers}
+	}
+	mistake(!o.Instructions || o.Cluster+o.Against+o.CPUProfile+o.Allocations == "" && o.Replicas == 0 && !o.Checkpoints,
+		"--instructions counts one server of this version: remove --cluster, --replicas, --checkpoints, --against, --cpu-profile and --allocation-profile")
+	mistake(o.Operations >= 0 && o.Operations <= operationsMax, "--operations is %d, want 1 to %d", o.Operations, operationsMax)
+	mistake(o.Operations == 0 || o.Instructions, "--operations needs --instructions")
 	mistake(o.Keys >= 0 && o.Keys <= keysMax, "--keys is %d, want 1 to %d, or 0 for the default", o.Keys, keysMax)
 	mistake(o.Duration > 0 && o.Duration <= durationMax, "--duration is %v, want more than 0 and up to %v", o.Duration, durationMax)
 	mistake(o.Nodes >= 0 && o.Nodes <= partitions && o.Groups >= 0 && o.Groups <= partitions, "--nodes is %d and --groups is %d, want 1 to %d", o.Nodes, o.Groups, partitions)
@@ -100,6 +113,7 @@ func (o *Options) Validate() error {
 	_, _, err = net.SplitHostPort(o.Kafka)
 	mistake(o.Kafka == "" || err == nil && !strings.ContainsAny(o.Kafka, "/@"), "--kafka is no address: want HOST:PORT, such as 127.0.0.1:9092")
 	for _, w := range o.workloads {
+		mistake(!o.Instructions || w.special == nil, "the workload %s has no count of instructions: remove --instructions", w.name)
 		mistake(o.Keep == "" || w.name == workloadLarge, "the workload %s keeps no data: remove --keep", w.name)
 		mistake(!o.Checkpoints || w.special == nil || w.name == "sleep", "the workload %s has no comparison with checkpoints: remove --checkpoints", w.name)
 		mistake(w.name != workloadLarge || o.Keys == 0 || o.Keys >= keysMinLarge, "--keys is %d, want at least %d for the workload large", o.Keys, keysMinLarge)

@@ -40,6 +40,7 @@ type workload struct {
 	name       string
 	newCaller  func(ctx context.Context, e *environment, random *rand.Rand) operation
 	operations uint64 // number of operations in one call; 0: 1
+	weight     int    // an operation costs about as much as this number of updates; 0: 1
 	oneKey     bool
 	chain      bool
 	oneWay     bool // the work continues after the answer
@@ -58,18 +59,18 @@ func workloads() []*workload {
 		{name: "update", newCaller: newUpdateCaller},
 		{name: "hot", newCaller: newUpdateCaller, oneKey: true},
 		{name: "read", newCaller: newReadCaller},
-		{name: "send", newCaller: newSendCaller, oneWay: true},
-		{name: "chain", newCaller: newChainCaller, chain: true, beside: true},
-		{name: "http", newCaller: newHTTPCaller, http: true},
-		{name: "http-send", newCaller: newHTTPSendCaller, http: true, oneWay: true},
+		{name: "send", newCaller: newSendCaller, oneWay: true, weight: 2},
+		{name: "chain", newCaller: newChainCaller, chain: true, beside: true, weight: 8},
+		{name: "http", newCaller: newHTTPCaller, http: true, weight: 8},
+		{name: "http-send", newCaller: newHTTPSendCaller, http: true, oneWay: true, weight: 8},
 		{name: "dial", newCaller: newDialCaller, beside: true},
-		{name: "workflow5", newCaller: newWorkflowCaller(hello, greetedInTurn), beside: true},
-		{name: "local5", newCaller: newWorkflowCaller(helloLocal, greetedInTurn), beside: true},
-		{name: "worker5", newCaller: newWorkerCaller, beside: true},
+		{name: "workflow5", newCaller: newWorkflowCaller(hello, greetedInTurn), beside: true, weight: 10},
+		{name: "local5", newCaller: newWorkflowCaller(helloLocal, greetedInTurn), beside: true, weight: 8},
+		{name: "worker5", newCaller: newWorkerCaller, beside: true, weight: 16},
 		{name: "fanout", newCaller: newWorkflowCaller(spread, greetedAtOnce), operations: fanOut},
 		{name: "pingpong", newCaller: newRallyCaller, operations: rallyHits},
-		{name: "lock2", newCaller: newPairCaller(lockPair), beside: true},
-		{name: "event2", newCaller: newPairCaller(raisePair), beside: true},
+		{name: "lock2", newCaller: newPairCaller(lockPair), beside: true, weight: 16},
+		{name: "event2", newCaller: newPairCaller(raisePair), beside: true, weight: 8},
 		{name: workloadForward, newCaller: newUpdateCaller, beside: true, cluster: true},
 		{name: "move", special: runMoves, cluster: true},
 		{name: "takeover", special: runTakeovers, cluster: true},
@@ -100,6 +101,7 @@ func workloads() []*workload {
 		{name: workloadKARSide, special: runKARSide, hidden: true},
 		{name: workloadKARNull, special: runKARNull, hidden: true},
 		{name: workloadKARApp, special: runKARApp, hidden: true},
+		{name: workloadCounted, special: runCounted, hidden: true},
 		{name: workloadLoad, special: loadEntities, hidden: true},
 		{name: workloadRecover, special: recoverEntities, hidden: true},
 		{name: workloadPhase, special: runPhaseProcess, hidden: true},
