@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/base/idle"
 	"github.com/holdfast-io/holdfast/internal/base/launcher"
+	"github.com/holdfast-io/holdfast/internal/base/ports"
 	"github.com/holdfast-io/holdfast/internal/cli/runner"
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/baseline"
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/gateway"
@@ -60,18 +61,18 @@ func (b *bench) withIdleProxy(ctx context.Context, to runner.Access) error {
 		return err
 	}
 	defer public.Close()
-	free, err := net.Listen("tcp", "127.0.0.1:0")
+	free, err := ports.Reserve() // for the user function
 	if err != nil {
 		return err
 	}
-	_ = free.Close() // the user function takes its port
+	defer free.Release()
 	logger, gate, stopped := warnings(b.stderr), idle.NewGate(), make(chan struct{}, 1)
 	var port *gateway.Gateway
-	p := proxy.New(proxy.Config{Server: to.Address, Local: to.Proxies, UserFunction: free.Addr().String(), Logger: logger, Idle: idleTime, Gate: gate,
+	p := proxy.New(proxy.Config{Server: to.Address, Local: to.Proxies, UserFunction: free.Address(), Logger: logger, Idle: idleTime, Gate: gate,
 		Discovered: func(s *spec.Spec) { port.SetSpec(s) }})
 	port = gateway.New(gateway.Config{Backend: p, Listener: public, Logger: logger, Wake: p.Wake})
 	function := launcher.Config{Command: launcher.Self("bench", "--workload", workloadFunction), Stderr: b.stderr, WholeGroup: true,
-		Environment: []string{ownPort + "=" + strconv.Itoa(free.Addr().(*net.TCPAddr).Port)}}
+		Environment: []string{ownPort + "=" + strconv.Itoa(free.Number())}}
 	ctx, cancel := context.WithCancelCause(ctx)
 	var running sync.WaitGroup
 	defer running.Wait()

@@ -4,11 +4,12 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/holdfast-io/holdfast/internal/base/ports"
 )
 
 // The workloads of KAR measure the cost of a call through a sidecar. The server and the
@@ -38,18 +39,21 @@ type karProcess struct {
 	side, app *child
 	base      string // URL of the REST interface
 	appBase   string
+	appPort   ports.Port
 	web       *http.Client
 }
 
 // startKAR starts a sidecar or a null sidecar, and an application for it.
 func (b *bench) startKAR(ctx context.Context, kind, directory string, callers int) (p *karProcess, err error) {
-	port, err := freePort()
+	reserved, err := ports.Reserve()
 	if err != nil {
 		return nil, err
 	}
-	p = &karProcess{appBase: fmt.Sprintf("http://127.0.0.1:%d", port), web: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: callers, DisableCompression: true}}}
-	appPort := fmt.Sprintf("%s=%d", karAppPort, port)
+	p = &karProcess{appBase: "http://" + reserved.Address(), appPort: reserved, web: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: callers, DisableCompression: true}}}
+	appPort := fmt.Sprintf("%s=%d", karAppPort, reserved.Number())
+	var port int
 	if p.side, port, err = b.startListener(ctx, kind, directory, appPort); err != nil {
+		reserved.Release()
 		return nil, err
 	}
 	p.base = fmt.Sprintf("http://127.0.0.1:%d", port)
@@ -69,15 +73,6 @@ func (b *bench) startKAR(ctx context.Context, kind, directory string, callers in
 	return p, nil
 }
 
-func freePort() (int, error) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		return 0, err
-	}
-	defer l.Close()
-	return l.Addr().(*net.TCPAddr).Port, nil
-}
-
 // waitReady repeats a call until it succeeds.
 func (p *karProcess) waitReady(ctx context.Context) error {
 	for end := time.Now().Add(20 * time.Second); ; {
@@ -92,6 +87,7 @@ func (p *karProcess) waitReady(ctx context.Context) error {
 }
 
 func (p *karProcess) close() {
+	defer p.appPort.Release()
 	p.web.CloseIdleConnections()
 	for _, c := range []*child{p.app, p.side} {
 		if c != nil {

@@ -355,9 +355,7 @@ func TestSessionIsNotUsedAgainAfterAnUnknownResult(t *testing.T) {
 }
 
 func TestRefusedConnectionHasAKnownResult(t *testing.T) {
-	listener := livetest.Listen(t)
-	address := listener.Addr().String()
-	_ = listener.Close()
+	address := livetest.FreeAddress(t)
 	_, err := HTTP(address, RetryFor(30*time.Millisecond)).Invoke(context.Background(), Request{Kind: "k", Key: "k", Handler: "h"})
 	var e *Error
 	if !errors.As(err, &e) || e.Code != "unavailable" || e.Unknown || !e.Retryable {

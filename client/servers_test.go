@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 // node is a server that counts its requests.
@@ -32,9 +33,7 @@ func answers(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, 
 func TestConnectionLeavesANodeThatRefuses(t *testing.T) {
 	var first, second atomic.Int32
 	stopping := node(t, &first, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusServiceUnavailable) })
-	gone := httptest.NewServer(nil)
-	gone.Close()
-	conn := HTTP(strings.Join([]string{gone.URL, stopping, node(t, &second, answers)}, ","))
+	conn := HTTP(strings.Join([]string{"http://" + livetest.FreeAddress(t), stopping, node(t, &second, answers)}, ","))
 	for range 3 {
 		if _, err := conn.Invoke(t.Context(), Request{Kind: "a", Key: "k", Handler: "h"}); err != nil {
 			t.Fatal(err)

@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/host/memory"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/query"
 	"github.com/holdfast-io/holdfast/server"
 )
@@ -96,7 +97,7 @@ func inMemory(t testing.TB, partitions int) server.Config {
 
 func start(t testing.TB, c server.Config, more ...holdfast.Part) *shop {
 	s := &shop{TB: t}
-	c.App, c.Listen, c.Logger = holdfast.NewApp(s.app().Name(), s.app(), holdfast.Parts(more)), "127.0.0.1:0", slog.New(slog.DiscardHandler)
+	c.App, c.Listen, c.Logger = holdfast.NewApp(s.app().Name(), s.app(), holdfast.Parts(more)), livetest.FreeAddress(t), slog.New(slog.DiscardHandler)
 	query.SQL()(&c)
 	var err error
 	if s.Server, err = server.New(c); err != nil {

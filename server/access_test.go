@@ -28,6 +28,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/node/session"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/database"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 // Goal: each caller can do what its role allows and nothing else, and handlers know its name.
@@ -317,7 +318,7 @@ func TestReplicasWithKeysKeepCallersAndEndRevokedSessions(t *testing.T) {
 	for range 3 {
 		dir := t.TempDir()
 		key, err := raft.Key(dir)
-		l, listenErr := net.Listen("tcp", "127.0.0.1:0")
+		l, listenErr := net.Listen("tcp", livetest.FreeAddress(t))
 		if err != nil || listenErr != nil {
 			t.Fatal(err, listenErr)
 		}

@@ -110,7 +110,7 @@ func TestReplicasForwardTheRefusalOfTheirLeader(t *testing.T) {
 	var listeners []net.Listener
 	var peers, addresses []string
 	for range 3 {
-		l, err := listen(t.Context(), "127.0.0.1:0")
+		l, err := listen(t.Context(), livetest.FreeAddress(t))
 		if err != nil {
 			t.Fatal(err)
 		}

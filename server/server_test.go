@@ -61,7 +61,7 @@ func startServer(t testing.TB, c Config, prepare ...func(*Server)) *runningServe
 	if c.App == nil && !c.WithoutApp {
 		c.App = tallyApp()
 	}
-	if c.Listen = "127.0.0.1:0"; c.Logger == nil {
+	if c.Listen = livetest.FreeAddress(t); c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
 	s, err := New(c)

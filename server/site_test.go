@@ -96,7 +96,7 @@ func TestSiteHasTLSAndTheRightsOfCallWithoutALogin(t *testing.T) {
 
 func TestShutdownEndsTheStreamsOfASiteAndClosesItsPort(t *testing.T) {
 	config := memoryConfig(t)
-	Site("127.0.0.1:0", pressSite)(&config)
+	Site(livetest.FreeAddress(t), pressSite)(&config)
 	s := startServer(t, config).waitReady()
 	stream, err := http.Get("http://" + s.SiteAddr() + "/v1/entities/tally/a?watch")
 	if err != nil {

@@ -21,6 +21,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/connect"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/database"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 type sale struct {
@@ -141,7 +142,7 @@ func TestEachReplicaTakesWebhooks(t *testing.T) {
 	var configs []Config
 	var addresses []string
 	for range 3 {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
+		l, err := net.Listen("tcp", livetest.FreeAddress(t))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -7,7 +7,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"net"
 	"os"
 	"os/exec"
@@ -22,6 +21,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/holdfast-io/holdfast/internal/base/launcher"
+	"github.com/holdfast-io/holdfast/internal/base/ports"
 )
 
 // serveVariable names the system whose function serve this program runs.
@@ -41,6 +41,7 @@ type site struct {
 	directory string
 	callers   int       // the largest number
 	addresses [4]string // free ports on loopback; Restate needs four
+	reserved  [4]ports.Port
 	restarted bool
 
 	output     *os.File
@@ -72,17 +73,11 @@ func makeData(below string) (string, error) {
 }
 
 func (s *site) create() (err error) {
-	// The ports lie below those of outgoing connections, which could take one during a restart.
-	const first, count = 20000, 10000
-	for found, port, tries := 0, rand.IntN(count), 0; found < len(s.addresses); tries++ {
-		listener, err := net.Listen("tcp", "127.0.0.1:"+strconv.Itoa(first+(port+tries)%count))
-		if err == nil {
-			s.addresses[found] = listener.Addr().String()
-			found++
-			listener.Close()
-		} else if tries >= count {
-			return fmt.Errorf("find a free port: %w", err)
+	for i := range s.reserved {
+		if s.reserved[i], err = ports.Reserve(); err != nil {
+			return err
 		}
+		s.addresses[i] = s.reserved[i].Address()
 	}
 	if err := os.Mkdir(s.directory, 0o755); err != nil {
 		return err
@@ -172,6 +167,9 @@ func (s *site) remove() error {
 		}
 	}
 	s.kill()
+	for _, p := range s.reserved {
+		p.Release()
+	}
 	s.output.Close()
 	err := os.RemoveAll(s.directory)
 	syscall.Sync() // the next system does not pay for the writes of this one

@@ -5,6 +5,8 @@ import (
 	"net/url"
 	"sync"
 	"testing"
+
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 // proxy stands between a node and the database, and cuts connections.
@@ -26,7 +28,7 @@ func newProxy(tb testing.TB, database string) (p *proxy, address string) {
 		tb.Fatal(err)
 	}
 	p = &proxy{target: u.Host, links: map[net.Conn]struct{}{}}
-	if p.listener, err = net.Listen("tcp", "127.0.0.1:0"); err != nil {
+	if p.listener, err = net.Listen("tcp", livetest.FreeAddress(tb)); err != nil {
 		tb.Fatal(err)
 	}
 	tb.Cleanup(p.close)

@@ -29,7 +29,7 @@ func serveTally(t *testing.T, c server.Config) (address string, stop func()) {
 		ctx.State.Sum += n
 		return ctx.State.Sum, nil
 	}))
-	c.Listen, c.Partitions, c.Logger = "127.0.0.1:0", 2, slog.New(slog.DiscardHandler)
+	c.Listen, c.Partitions, c.Logger = livetest.FreeAddress(t), 2, slog.New(slog.DiscardHandler)
 	s, err := server.New(c)
 	if err != nil {
 		t.Fatal(err)

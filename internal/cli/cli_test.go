@@ -19,6 +19,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/api/httpapi"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -231,9 +232,7 @@ func TestErrorsOfTheServerAreOnStandardError(t *testing.T) {
 }
 
 func TestUnreachableServerIsAnErrorWithAHint(t *testing.T) {
-	server := httptest.NewServer(nil)
-	address := server.Listener.Addr().String()
-	server.Close()
+	address := livetest.FreeAddress(t)
 	got := runAt(t, address, "", "call", "account", "alice", "close", "--timeout", "50ms")
 	if got.code != 1 || !strings.Contains(got.stderr, "hint: is a server running at "+address) {
 		t.Errorf("got %+v, want exit code 1 and a hint", got)

@@ -208,11 +208,10 @@ func TestAnswersOfOtherServersAreErrors(t *testing.T) {
 	if got := runAt(t, proxy.URL, "", "parked"); got.code != 1 || !strings.Contains(got.stderr, "HTTP 403 Forbidden: who are you?") {
 		t.Errorf("a proxy: got %+v", got)
 	}
-	l := livetest.Listen(t)
-	l.Close()
+	address := livetest.FreeAddress(t)
 	for _, command := range []string{"parked", "parked skip a b"} {
-		got := runAt(t, l.Addr().String(), "", append(strings.Fields(command), "--timeout", "250ms")...)
-		if got.code != 1 || !strings.Contains(got.stderr, "hint: is a server running at "+l.Addr().String()) {
+		got := runAt(t, address, "", append(strings.Fields(command), "--timeout", "250ms")...)
+		if got.code != 1 || !strings.Contains(got.stderr, "hint: is a server running at "+address) {
 			t.Errorf("no server: got %+v, want exit code 1 and a hint", got)
 		}
 	}

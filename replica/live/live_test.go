@@ -82,7 +82,7 @@ func (c *cluster) config(self replica.ID, others ...replica.ID) Config {
 }
 
 func (c *cluster) try(config Config) (m member, err error) {
-	config.Listener = must(net.Listen("tcp", "127.0.0.1:0"))
+	config.Listener = livetest.Listen(c.t)
 	c.ports.Store(config.Peers[config.Self], config.Listener.Addr().String())
 	delivered := make(chan string, 1<<14)
 	system := replica.NewSystem(newPuppet, func(p *puppet, f func(*puppet)) { f(p) })

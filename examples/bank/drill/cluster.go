@@ -133,7 +133,7 @@ func (d *clusterDrill) run(ctx context.Context) (err error) {
 	}
 	var addresses []string
 	for _, n := range d.nodes {
-		addresses = append(addresses, n.listen)
+		addresses = append(addresses, n.port.Address())
 	}
 	return d.config.checkEvictions(ctx, addresses...)
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast"
+	"github.com/holdfast-io/holdfast/internal/base/ports"
 	"github.com/holdfast-io/holdfast/internal/base/retry"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/child"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/database"
@@ -68,7 +69,7 @@ func (s *storage) close() (err error) {
 type node struct {
 	number  int
 	command []string
-	listen  string // after the first start, the address of the first
+	port    ports.Port
 	server  *child.Server
 	log     child.Log
 	moves   atomic.Int64 // log groups that it has given to other nodes
@@ -77,7 +78,7 @@ type node struct {
 // start starts a process and waits until it serves.
 func (n *node) start(ctx context.Context) (err error) {
 	n.server, err = child.Start(child.Config{
-		Command:     slices.Concat(n.command, []string{"--listen", n.listen}),
+		Command:     slices.Concat(n.command, []string{"--listen", n.port.Address()}),
 		Environment: []string{serverVariable + "=1"}, Log: &n.log,
 		Message: func(message string) {
 			if message == "log group yielded" {
@@ -91,7 +92,6 @@ func (n *node) start(ctx context.Context) (err error) {
 	if err != nil {
 		return fmt.Errorf("node %d: %w", n.number, err)
 	}
-	n.listen = n.server.Address()
 	return nil
 }
 
@@ -99,12 +99,16 @@ func (n *node) start(ctx context.Context) (err error) {
 func (d *clusterDrill) startAll(ctx context.Context) error {
 	var addresses []string
 	for number := range d.config.nodes {
-		n := &node{number: number + 1, command: d.config.serve("--cluster", d.database.url), listen: "127.0.0.1:0"}
+		port, err := ports.Reserve()
+		if err != nil {
+			return err
+		}
+		n := &node{number: number + 1, command: d.config.serve("--cluster", d.database.url), port: port}
 		d.nodes = append(d.nodes, n)
 		if err := n.start(ctx); err != nil {
 			return err
 		}
-		addresses = append(addresses, n.listen)
+		addresses = append(addresses, n.port.Address())
 	}
 	d.bank = holdfast.Dial(strings.Join(addresses, ","))
 	return nil
@@ -115,6 +119,7 @@ func (d *clusterDrill) killAll() {
 		if n.server != nil && n.server.Running() {
 			n.server.Kill()
 		}
+		n.port.Release()
 	}
 }
 

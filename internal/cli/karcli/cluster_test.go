@@ -31,7 +31,7 @@ func TestClusterDrill(t *testing.T) {
 	var nodes []*supervised
 	var addresses []string
 	for n := range 3 {
-		addresses = append(addresses, fmt.Sprintf("127.0.0.1:%d", livetest.FreePort(t)))
+		addresses = append(addresses, livetest.FreeAddress(t))
 		nodes = append(nodes, d.supervise(fmt.Sprint("node", n), launcher.Config{
 			Command: launcher.Self("serve", ballasttest.Flag, "--cluster", db.URL(), "--listen", addresses[n], "--partitions", "12", "--groups", "6")}))
 	}

@@ -21,7 +21,7 @@ func TestCulpritReachesQuarantineAndOtherCallsComplete(t *testing.T) {
 	fulltest.Slow(t, "kills processes")
 	t.Parallel()
 	d := newDrill(t)
-	d.address = fmt.Sprintf("127.0.0.1:%d", livetest.FreePort(t))
+	d.address = livetest.FreeAddress(t)
 	d.supervise("server", launcher.Config{Command: launcher.Self("serve", "--data", filepath.Join(d.dir, "data"), "--listen", d.address, "--partitions", "2", "--kar-attempts", "8")})
 	c := d.caller()
 	d.startReplicas(1, "Counter", os.Args[0])

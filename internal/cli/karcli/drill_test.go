@@ -104,7 +104,7 @@ func newDrill(t *testing.T) *drill {
 
 func startDrill(t *testing.T, tiny bool, replicas int, types string, command ...string) *drill {
 	d := newDrill(t)
-	d.address = fmt.Sprintf("127.0.0.1:%d", livetest.FreePort(t))
+	d.address = livetest.FreeAddress(t)
 	serve := launcher.Self("serve", "--data", filepath.Join(d.dir, "data"), "--listen", d.address, "--partitions", "8")
 	if d.tiny = tiny; tiny {
 		serve = append(serve, ballasttest.Flag)

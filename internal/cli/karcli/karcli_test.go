@@ -129,7 +129,7 @@ func TestInvalidCommandLinesAreUsageErrors(t *testing.T) {
 
 func TestMissingServerIsAnError(t *testing.T) {
 	fulltest.Drill(t)
-	address := fmt.Sprintf("127.0.0.1:%d", livetest.FreePort(t))
+	address := livetest.FreeAddress(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
 	for _, line := range []string{"run -app a -server_away_limit 1s -- true", "invoke -app a T i m"} {

@@ -89,7 +89,7 @@ func newSite(t *testing.T, sdk string) *site {
 	if _, err := os.Stat(sdks[sdk].file); err != nil {
 		t.Skipf("the SDK for %s is not installed: run %s in internal/cli/karcli", sdk, sdks[sdk].install)
 	}
-	s := &site{t: t, application: strings.Fields(sdks[sdk].command), address: fmt.Sprint("127.0.0.1:", livetest.FreePort(t))}
+	s := &site{t: t, application: strings.Fields(sdks[sdk].command), address: livetest.FreeAddress(t)}
 	s.server = newContainer(t, "http://"+s.address+"/readyz", launcher.Self("serve", "--data", t.TempDir(), "--listen", s.address, "--partitions", "1",
 		"--kar-lease", "1s", "--kar-attempts", "1000"))
 	s.front = s.sidecar().url

@@ -17,6 +17,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/program/broker"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 // process is a real nats-server on loopback.
@@ -29,7 +30,7 @@ type process struct {
 // startProcess starts a server with more lines of configuration. Those behind "jetstream:" go into that block.
 func startProcess(t testing.TB, options string) *process {
 	fulltest.Slow(t, "needs nats-server")
-	p := &process{t: t, dir: t.TempDir(), address: "127.0.0.1:-1", options: options}
+	p := &process{t: t, dir: t.TempDir(), address: livetest.FreeAddress(t), options: options}
 	p.start()
 	return p
 }
@@ -61,9 +62,6 @@ func (p *process) start() {
 			p.t.Fatalf("nats-server has ended:\n%s", log)
 		}
 		log += lines.Text() + "\n"
-		if _, address, ok := strings.Cut(lines.Text(), "client connections on "); ok {
-			p.address = address
-		}
 	}
 	reading.Go(func() {
 		for lines.Scan() {

@@ -25,6 +25,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/codec"
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
 	"github.com/holdfast-io/holdfast/internal/node/session"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 // Goal: each request gets one answer although connections break, and a malformed frame ends
@@ -51,7 +52,7 @@ type host struct {
 func newHost(t *testing.T) *host {
 	h := &host{t: t, welcome: remote.Welcome{Version: session.Version, Lease: session.LeaseDefault, Window: session.Window}}
 	var acceptor session.Acceptor
-	h.web = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	h.web = livetest.NewUnstartedServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if h.replica {
 			w.Header().Set(session.ReplicaHeader, "true")
 		}
@@ -80,6 +81,7 @@ func newHost(t *testing.T) *host {
 		h.ended = append(h.ended, err)
 		h.mu.Unlock()
 	}))
+	h.web.Start()
 	t.Cleanup(func() {
 		h.cut()
 		h.web.Close()

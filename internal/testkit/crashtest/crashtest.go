@@ -89,7 +89,7 @@ func Start(t *testing.T, seed uint64) *Server {
 
 func start(t *testing.T, seed uint64, memory string) *Server {
 	t.Helper()
-	s := &Server{t: t, memory: memory, dir: t.TempDir(), address: "127.0.0.1:0", random: rand.New(rand.NewPCG(seed, 1))}
+	s := &Server{t: t, memory: memory, dir: t.TempDir(), address: livetest.FreeAddress(t), random: rand.New(rand.NewPCG(seed, 1))}
 	input, parent, err := os.Pipe()
 	if err != nil {
 		t.Fatal(err)
@@ -125,9 +125,6 @@ func (s *Server) waitServing() {
 	s.t.Helper()
 	if err := s.process.Wait(s.t.Context()); err != nil {
 		s.t.Fatal(err)
-	}
-	if s.address != s.process.Address() { // the first time; later, clients may be reading it
-		s.address = s.process.Address()
 	}
 }
 

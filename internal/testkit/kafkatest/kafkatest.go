@@ -182,9 +182,7 @@ func (b *Broker) configure(t testing.TB) {
 	}
 	var controller string
 	for _, address := range []*string{&b.Address, &b.TLSAddress, &b.MutualAddress, &b.LoginAddress, &controller} {
-		listener := livetest.Listen(t)
-		defer listener.Close() // not earlier, so that the ports differ
-		*address = listener.Addr().String()
+		*address = livetest.FreeAddress(t)
 	}
 	b.controller = cmp.Or(b.controller, controller)
 	settings := fmt.Sprintf(properties, b.Address, b.TLSAddress, b.MutualAddress, b.LoginAddress, b.controller)

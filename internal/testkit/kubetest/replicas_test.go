@@ -46,7 +46,7 @@ func (s suite) testReplicas(t *testing.T) {
 		if service.Spec.ClusterIP != "None" || !service.Spec.PublishNotReadyAddresses {
 			t.Fatalf("%s has no name in DNS before it is ready: %+v", p.Metadata.Name, service)
 		}
-		g.peers = append(g.peers, p.Spec.Hostname+"."+p.Spec.Subdomain+":7071", fmt.Sprint("127.0.0.1:", livetest.FreePort(t)))
+		g.peers = append(g.peers, p.Spec.Hostname+"."+p.Spec.Subdomain+":7071", livetest.FreeAddress(t))
 	}
 	for i, p := range pods {
 		g.start(i, p)
@@ -94,7 +94,7 @@ func newGroup(t *testing.T, s suite) *group {
 }
 
 func (g *group) start(i int, p pod) {
-	listen := fmt.Sprint("127.0.0.1:", livetest.FreePort(g.t))
+	listen := livetest.FreeAddress(g.t)
 	places := strings.NewReplacer(append([]string{"=:7070", "=" + listen, "=/data/", "=" + filepath.Join(g.directory, p.Metadata.Name) + "/", "=/secrets/", "=" + g.directory + "/"}, g.peers...)...)
 	var arguments []string
 	for _, argument := range p.Spec.Containers[0].Args {

@@ -3,15 +3,20 @@
 //
 // Invariants:
 //
-//  1. The package imports only the standard library, so the tests of any package can import it.
+//  1. The package imports only the standard library and ports, so the tests of any other package can import it.
 package livetest
 
 import (
 	"bytes"
 	"net"
+	"net/http"
+	"net/http/httptest"
+	"strconv"
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/holdfast-io/holdfast/internal/base/ports"
 )
 
 const (
@@ -42,10 +47,10 @@ func Eventually(t testing.TB, what string, holds func() bool) {
 	}
 }
 
-// Listen listens on a free port of 127.0.0.1 until the test ends.
+// Listen listens on a FreeAddress until the test ends. After an earlier Close, the address refuses connections.
 func Listen(t testing.TB) net.Listener {
 	t.Helper()
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	listener, err := net.Listen("tcp", FreeAddress(t))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -53,27 +58,31 @@ func Listen(t testing.TB) net.Listener {
 	return listener
 }
 
-// FreePort returns a port of 127.0.0.1 on which nothing listens. Another process may take it, so
-// prefer Listen.
+// FreePort returns a port of 127.0.0.1 on which nothing listens. It is reserved until the test ends.
 func FreePort(t testing.TB) int {
 	t.Helper()
-	for range portAttempts {
-		listener := Listen(t)
-		port := listener.Addr().(*net.TCPAddr).Port
-		_ = listener.Close()
-		if _, repeated := givenPorts.LoadOrStore(port, true); !repeated {
-			return port
-		}
+	port, err := ports.Reserve()
+	if err != nil {
+		t.Fatal(err)
 	}
-	t.Fatalf("the system has offered %d ports that tests have already", portAttempts)
-	return 0
+	t.Cleanup(port.Release)
+	return port.Number()
 }
 
-// givenPorts has the results of FreePort. The system may offer a port again before a test has used it.
-var givenPorts sync.Map
+// FreeAddress returns 127.0.0.1 with a FreePort.
+func FreeAddress(t testing.TB) string {
+	t.Helper()
+	return "127.0.0.1:" + strconv.Itoa(FreePort(t))
+}
 
-// portAttempts is ample: a process takes a few hundred of some thousand ports.
-const portAttempts = 100
+// NewUnstartedServer is httptest.NewUnstartedServer on a FreeAddress, for a test that uses the address after Close.
+func NewUnstartedServer(t testing.TB, handler http.Handler) *httptest.Server {
+	t.Helper()
+	server := httptest.NewUnstartedServer(handler)
+	_ = server.Listener.Close()
+	server.Listener = Listen(t)
+	return server
+}
 
 // Buffer collects a log or the output of a process. It is safe for concurrent use.
 type Buffer struct {

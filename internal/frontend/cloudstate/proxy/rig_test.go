@@ -244,7 +244,7 @@ func background(t testing.TB, run func(context.Context) error) (stop func()) {
 
 func (r *rig) start() {
 	c := server.Config{WithoutApp: true, Frontends: []server.Frontend{server.Cloudstate(r.config)},
-		DataDir: r.dir, Partitions: 2, Listen: "127.0.0.1:0", Logger: quiet}
+		DataDir: r.dir, Partitions: 2, Listen: livetest.FreeAddress(r.t), Logger: quiet}
 	for _, option := range r.options {
 		option(&c)
 	}

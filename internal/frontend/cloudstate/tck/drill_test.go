@@ -248,7 +248,7 @@ func (d *drill) addBallast() {
 }
 
 func startAll(t *testing.T, flags ...string) (function, server, proxy *process) {
-	function, address := startModel(t), newAddress(t)
+	function, address := startModel(t), livetest.FreeAddress(t)
 	server = startProcess(t, address, append(launcher.Self("serve", "--data", t.TempDir(), "--listen", address, "--partitions", "4"), flags...)...).listening()
 	return function, server, startProxy(t, function.address, "--server", address)
 }
@@ -285,8 +285,8 @@ func TestSideEffectsThatEndTheProxyAreGivenUp(t *testing.T) {
 	fulltest.Drill(t)
 	t.Parallel()
 	const startsMax = 15 // five or six are usual
-	server, path := newAddress(t), "/"+model.Sourced+"/Process"
-	proxy := startProxy(t, newAddress(t), append([]string{"--server", server, "--data", t.TempDir(), "--"}, launcher.Self("model", "fragile")...)...)
+	server, path := livetest.FreeAddress(t), "/"+model.Sourced+"/Process"
+	proxy := startProxy(t, livetest.FreeAddress(t), append([]string{"--server", server, "--data", t.TempDir(), "--"}, launcher.Self("model", "fragile")...)...)
 	effects := each("actions {effect {id: %q}}", model.Route(model.Value, "b", "1"), model.Route(model.Value, "c", "1"))
 	if _, err := (&drill{proxy: dial(t, proxy.address)}).invoke(t.Context(), path, parse(methodOf(path).Input(), `id: "a" `+effects)); err != nil {
 		t.Fatal(err)

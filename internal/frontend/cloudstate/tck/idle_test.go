@@ -32,7 +32,7 @@ func TestIdleFunctionIsStoppedAndStartedForCalls(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			function, link := newAddress(t), filepath.Join(t.TempDir(), "function")
+			function, link := livetest.FreeAddress(t), filepath.Join(t.TempDir(), "function")
 			if err := os.Symlink("/bin/sh", link); err != nil {
 				t.Fatal(err)
 			}

@@ -24,7 +24,7 @@ func TestJavaLibraryRunsEntitiesAndCRDTs(t *testing.T) {
 	shell(t, fmt.Sprintf(`cp -R internal/frontend/cloudstate/tck/testdata/java/. %[1]q && mkdir %[1]q/src/main/proto &&
 		cp internal/frontend/cloudstate/tck/testdata/crdts.proto proto/cloudstate/tck/event_sourced.proto %[1]q/src/main/proto && cd %[1]q &&
 		MAVEN_OPTS="$MAVEN_OPTS %s" mvn --batch-mode --quiet protobuf:compile compiler:compile jar:jar`, project, quickJVM))
-	function := startProcess(t, newAddress(t), append(strings.Fields("java "+quickJVM+" -jar"), project+"/target/function.jar")...).listening()
+	function := startProcess(t, livetest.FreeAddress(t), append(strings.Fields("java "+quickJVM+" -jar"), project+"/target/function.jar")...).listening()
 	t.Run("kit", func(t *testing.T) {
 		newKit(t, function.address).runCases([]testCase{
 			{"discovery", discovery},
@@ -52,7 +52,7 @@ func javaRouting(k *kit) {
 
 func TestJavaScriptLibraryRunsCRDTs(t *testing.T) {
 	needNodePackages(t)
-	function := startProcess(t, newAddress(t), "node", "testdata/node/crdts.js", root, t.TempDir()).listening()
+	function := startProcess(t, livetest.FreeAddress(t), "node", "testdata/node/crdts.js", root, t.TempDir()).listening()
 	runLegacyCases(t, function, legacyCase{"registers in a map fail only their entity", func(s *site) {
 		s.change(s.a, "Values/registers", "ORMap a LWWRegister x", "{a:x}")
 		s.fails(s.b, "Values/registers", "", "check user container logs")
@@ -72,7 +72,7 @@ type site struct {
 }
 
 func runLegacyCases(t *testing.T, function *process, own legacyCase) {
-	address := newAddress(t)
+	address := livetest.FreeAddress(t)
 	s := site{t: t}
 	s.server = startProcess(t, address, launcher.Self("serve", "--data", t.TempDir(), "--listen", address, "--partitions", "2")...).listening()
 	s.a, s.b = startProxy(t, function.address, "--server", address), startProxy(t, function.address, "--server", address)

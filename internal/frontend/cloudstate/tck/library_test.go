@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/launcher"
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/model"
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/wire"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 // Goal: user functions with Cloudstate's published libraries run unchanged. Method: they take
@@ -56,7 +57,7 @@ func TestProxyConformsWithTheGoLibrary(t *testing.T) {
 	needLibraries(t, "go")
 	program := filepath.Join(t.TempDir(), "service")
 	shell(t, "go build -C internal/frontend/cloudstate/tck/testdata/go-support -o "+program+" tool")
-	newKit(t, startProcess(t, newAddress(t), program).listening().address).runCases(cases)
+	newKit(t, startProcess(t, livetest.FreeAddress(t), program).listening().address).runCases(cases)
 }
 
 // TestProxyConformsWithTheJavaScriptLibrary runs the cases that protocol 0.0 and its library
@@ -64,7 +65,7 @@ func TestProxyConformsWithTheGoLibrary(t *testing.T) {
 // can only reply, and their streamed-in actions throw a ReferenceError.
 func TestProxyConformsWithTheJavaScriptLibrary(t *testing.T) {
 	needNodePackages(t)
-	service := startProcess(t, newAddress(t), "node", "testdata/node/model.js", root, t.TempDir())
+	service := startProcess(t, livetest.FreeAddress(t), "node", "testdata/node/model.js", root, t.TempDir())
 	newKit(t, service.listening().address).runCases([]testCase{
 		{"discovery", discovery},
 		{"reflection", reflection},
@@ -110,7 +111,7 @@ func TestCartFollowsItsReadme(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	scratch, address := t.TempDir(), newAddress(t)
+	scratch, address := t.TempDir(), livetest.FreeAddress(t)
 	text := strings.NewReplacer("go build -o holdfast ./cmd/holdfast\n", "", "$PWD", scratch, "./cart", scratch+"/cart",
 		"--data data", "--server 127.0.0.1:0 --data "+scratch+"/data", "node examples", "node "+root+"/examples",
 		"curl -s", "curl -s --noproxy '*'", "127.0.0.1:9000", address).Replace(string(readme))
@@ -124,7 +125,7 @@ func TestCartFollowsItsReadme(t *testing.T) {
 			if proxy != nil {
 				proxy.Kill()
 			}
-			rest = strings.Replace(rest, " -- ", " --listen "+address+" --user-function "+newAddress(t)+" -- ", 1)
+			rest = strings.Replace(rest, " -- ", " --listen "+address+" --user-function "+livetest.FreeAddress(t)+" -- ", 1)
 			proxy = startProcess(t, address, launcher.Self(strings.Fields(rest)...)...).listening()
 		case "$":
 			answers++

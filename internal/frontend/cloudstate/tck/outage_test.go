@@ -39,10 +39,10 @@ func appender(t *testing.T) func(proxy *process) {
 
 // runOutages kills and starts the server, a proxy and its function. Another proxy changes their entity meanwhile.
 func runOutages(t *testing.T, command ...string) {
-	address := newAddress(t)
+	address := livetest.FreeAddress(t)
 	server := startProcess(t, address, launcher.Self("serve", "--data", t.TempDir(), "--listen", address, "--partitions", "1")...).listening()
-	other := startProxy(t, startProcess(t, newAddress(t), command...).listening().address, "--server", address)
-	function := startProcess(t, newAddress(t), command...).listening()
+	other := startProxy(t, startProcess(t, livetest.FreeAddress(t), command...).listening().address, "--server", address)
+	function := startProcess(t, livetest.FreeAddress(t), command...).listening()
 	proxy := startProxy(t, function.address, "--server", server.address)
 	all, add := map[string]*process{"server": server, "proxy": proxy, "function": function}, appender(t)
 	add(proxy)
@@ -65,7 +65,7 @@ func runOutages(t *testing.T, command ...string) {
 
 func TestProxyServesAfterSIGTERMUntilItsFunctionHasEnded(t *testing.T) {
 	fulltest.Slow(t, "stops processes")
-	function := startProcess(t, newAddress(t), launcher.Self("model")...).listening()
+	function := startProcess(t, livetest.FreeAddress(t), launcher.Self("model")...).listening()
 	proxy, add := startProxy(t, function.address, "--server", "127.0.0.1:0", "--data", t.TempDir(), "--drain", "1h"), appender(t)
 	add(proxy)
 	go proxy.Stop(*patience)

@@ -4,12 +4,9 @@ import (
 	"bytes"
 	"context"
 	"flag"
-	"fmt"
 	"log"
-	"math/rand/v2"
 	"net"
 	"os"
-	"runtime"
 	"slices"
 	"testing"
 	"time"
@@ -56,21 +53,6 @@ func exitAtValueEntities(server any, s grpc.ServerStream, info *grpc.StreamServe
 		os.Exit(3)
 	}
 	return handle(server, s)
-}
-
-// newAddress returns an address that stays free while its process restarts. Linux has 16
-// million loopback addresses, so each process gets its own.
-func newAddress(t *testing.T) string {
-	host := "127.0.0.1"
-	if runtime.GOOS == "linux" {
-		host = fmt.Sprintf("127.%d.%d.%d", 2+rand.IntN(250), rand.IntN(256), 1+rand.IntN(250))
-	}
-	listener, err := net.Listen("tcp", host+":0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer listener.Close()
-	return listener.Addr().String()
 }
 
 // process is a program that listens at an address. It can start again after Kill.
@@ -132,11 +114,11 @@ func accepts(address string) bool {
 }
 
 func startModel(t *testing.T) *process {
-	return startProcess(t, newAddress(t), launcher.Self("model")...).listening()
+	return startProcess(t, livetest.FreeAddress(t), launcher.Self("model")...).listening()
 }
 
 func startProxy(t *testing.T, function string, flags ...string) *process {
-	address := newAddress(t)
+	address := livetest.FreeAddress(t)
 	command := launcher.Self("cloudstate", "run", "--listen", address, "--user-function", function)
 	return startProcess(t, address, append(command, flags...)...)
 }

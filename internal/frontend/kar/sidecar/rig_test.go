@@ -47,7 +47,7 @@ type rig struct {
 
 func newRig(t *testing.T, c server.KARConfig, options ...server.Option) *rig {
 	r := &rig{t: t, dir: t.TempDir(), kar: c, options: options, log: &livetest.Buffer{}}
-	r.start("127.0.0.1:0")
+	r.start(livetest.FreeAddress(t))
 	t.Cleanup(func() {
 		r.stop()
 		if t.Failed() {
@@ -155,13 +155,13 @@ type options func(c *sidecar.Config)
 func (r *rig) join(a *app, with ...options) *process {
 	r.t.Helper()
 	p := &process{t: r.t, app: a, exited: make(chan struct{}), ended: make(chan error, 1)}
-	p.web = httptest.NewUnstartedServer(p)
+	p.web = livetest.NewUnstartedServer(r.t, p)
 	p.web.Config.Protocols = new(http.Protocols)
 	p.web.Config.Protocols.SetHTTP1(true)
 	p.web.Config.Protocols.SetUnencryptedHTTP2(true)
 	p.web.Start()
 	u, _ := url.Parse(p.web.URL)
-	c := sidecar.Config{App: "app", Types: []string{"A"}, Server: r.address, Listen: "127.0.0.1:0", Application: u.Host,
+	c := sidecar.Config{App: "app", Types: []string{"A"}, Server: r.address, Listen: livetest.FreeAddress(r.t), Application: u.Host,
 		BusyTimeout: 10 * time.Second, StartWithin: 10 * time.Second, Logger: slog.New(slog.NewTextHandler(r.log, nil)), Exited: p.exited}
 	if a.service != nil {
 		c.Service = "svc"

@@ -20,6 +20,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/ballasttest"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/child"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 var killFor = flag.Duration("kill-for", 0, "least `time` for which the drill of limits kills processes; it has three rounds at least")
@@ -148,8 +149,7 @@ func newDrill(t *testing.T, nodes int, storage ...string) *drill {
 	}
 	var addresses []string
 	for range nodes {
-		m := d.add(append([]string{"serve", ballasttest.Flag, "--partitions", "4", "--worker-lease", workerLease.String(), "--listen", "127.0.0.1:0"}, storage...)...)
-		m.arguments = append(m.arguments, "--listen", m.Address()) // for its successors
+		m := d.add(append([]string{"serve", ballasttest.Flag, "--partitions", "4", "--worker-lease", workerLease.String(), "--listen", livetest.FreeAddress(t)}, storage...)...)
 		d.nodes, addresses = append(d.nodes, m), append(addresses, m.Address())
 	}
 	servers := strings.Join(addresses, ",")

@@ -191,7 +191,7 @@ func (r *trio) replace(b *books, i int, program string) {
 func (u upgrade) testReplicas(t *testing.T) {
 	r := &trio{t: t}
 	for i := range r.nodes {
-		r.addresses[i], r.dirs[i] = fmt.Sprint("127.0.0.1:", livetest.FreePort(t)), t.TempDir()
+		r.addresses[i], r.dirs[i] = livetest.FreeAddress(t), t.TempDir()
 	}
 	for i := range r.nodes {
 		r.start(i, u.old)

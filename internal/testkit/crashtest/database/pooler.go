@@ -2,15 +2,14 @@ package database
 
 import (
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/base/launcher"
+	"github.com/holdfast-io/holdfast/internal/base/ports"
 )
 
 // PoolerForTest starts a PgBouncer before the server that ends with a test, or skips the test if
@@ -24,25 +23,22 @@ func (s *Server) PoolerForTest(t Test, settings ...string) string {
 			t.Skip("PgBouncer is missing: install it")
 		}
 	}
-	const attempts = 5 // another program may take the port
-	for range attempts {
-		var address string
-		if address, err = s.startPooler(t, program, settings); err == nil {
-			return "postgres://holdfast@" + address + "/postgres"
-		}
+	address, err := s.startPooler(t, program, settings)
+	if err != nil {
+		t.Fatal(err)
 	}
-	t.Fatal(err)
-	return ""
+	return "postgres://holdfast@" + address + "/postgres"
 }
 
 func (s *Server) startPooler(t Test, program string, settings []string) (address string, err error) {
-	port, err := freePort()
+	port, err := ports.Reserve()
 	if err != nil {
 		return "", err
 	}
-	ini, users := filepath.Join(s.dir, fmt.Sprint("pgbouncer-", port, ".ini")), filepath.Join(s.dir, "users.txt")
+	t.Cleanup(port.Release)
+	ini, users := filepath.Join(s.dir, fmt.Sprint("pgbouncer-", port.Number(), ".ini")), filepath.Join(s.dir, "users.txt")
 	text := fmt.Sprintf("[databases]\n* = host=127.0.0.1 port=%d\n[pgbouncer]\nlisten_addr = 127.0.0.1\nlisten_port = %d\n"+
-		"unix_socket_dir =\nauth_type = trust\nauth_file = %s\nadmin_users = holdfast\n%s\n", s.port, port, users, strings.Join(settings, "\n"))
+		"unix_socket_dir =\nauth_type = trust\nauth_file = %s\nadmin_users = holdfast\n%s\n", s.port.Number(), port.Number(), users, strings.Join(settings, "\n"))
 	for name, content := range map[string]string{ini: text, users: `"holdfast" ""` + "\n"} {
 		if err := os.WriteFile(name, []byte(content), 0o644); err != nil {
 			return "", err
@@ -63,5 +59,5 @@ func (s *Server) startPooler(t Test, program string, settings []string) (address
 		case <-time.After(5 * time.Millisecond):
 		}
 	}
-	return net.JoinHostPort("127.0.0.1", strconv.Itoa(port)), nil
+	return port.Address(), nil
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"net/url"
 	"os"
 	"os/exec"
@@ -21,6 +20,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/holdfast-io/holdfast/internal/base/launcher"
+	"github.com/holdfast-io/holdfast/internal/base/ports"
 )
 
 // Variable names the directory with the programs of PostgreSQL.
@@ -65,8 +65,7 @@ func programs() (string, error) {
 type Server struct {
 	dir        string // holds the data and the socket
 	programs   string
-	port       int
-	served     bool // on port, which stays the same from then on
+	port       ports.Port
 	settings   []string
 	credential *syscall.Credential // PostgreSQL refuses to run as root
 	process    *launcher.Process
@@ -151,6 +150,9 @@ func create(ctx context.Context, settings []string, program string, arguments ..
 		err = s.run(program, append(arguments, s.data())...)
 	}
 	if err == nil {
+		s.port, err = ports.Reserve()
+	}
+	if err == nil {
 		err = s.Start(ctx)
 	}
 	if err != nil {
@@ -187,18 +189,9 @@ func (s *Server) run(program string, arguments ...string) error {
 	return nil
 }
 
-func freePort() (int, error) {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		return 0, err
-	}
-	defer listener.Close()
-	return listener.Addr().(*net.TCPAddr).Port, nil
-}
-
 // URL returns the address of the server's database.
 func (s *Server) URL() string {
-	u := url.URL{Scheme: "postgres", User: url.User("holdfast"), Host: "127.0.0.1:" + strconv.Itoa(s.port), Path: "/postgres"}
+	u := url.URL{Scheme: "postgres", User: url.User("holdfast"), Host: s.port.Address(), Path: "/postgres"}
 	return u.String()
 }
 
@@ -210,14 +203,7 @@ func (s *Server) Start(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	for {
-		if !s.served {
-			port, err := freePort()
-			if err != nil {
-				return err
-			}
-			s.port = port
-		}
-		command := []string{filepath.Join(s.programs, "postgres"), "-D", s.data(), "-k", s.dir, "-p", strconv.Itoa(s.port), "-h", "127.0.0.1"}
+		command := []string{filepath.Join(s.programs, "postgres"), "-D", s.data(), "-k", s.dir, "-p", strconv.Itoa(s.port.Number()), "-h", "127.0.0.1"}
 		for _, setting := range s.settings {
 			command = append(command, "-c", setting)
 		}
@@ -227,10 +213,9 @@ func (s *Server) Start(ctx context.Context) error {
 		}
 		s.process = process
 		if err = s.waitReady(ctx); err == nil || ctx.Err() != nil {
-			s.served = s.served || err == nil
 			return err
 		}
-		// Another program may have taken the port, or processes of a killed server still end.
+		// Processes of a killed server may still be ending.
 	}
 }
 
@@ -278,5 +263,6 @@ func (s *Server) end(signal syscall.Signal) {
 // Remove stops the server and deletes its data.
 func (s *Server) Remove() error {
 	s.Kill()
+	s.port.Release()
 	return os.RemoveAll(s.dir)
 }

@@ -32,6 +32,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/ballasttest"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/child"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -144,7 +145,7 @@ func (d *drill) start(id int, flags ...string) {
 
 func (d *drill) run(id int, flags ...string) {
 	m := &d.machines[id]
-	command := append([]string{os.Args[0], "serve", "--listen", "127.0.0.1:0", "--partitions", "4"}, flags...)
+	command := append([]string{os.Args[0], "serve", "--listen", livetest.FreeAddress(d.T), "--partitions", "4"}, flags...)
 	p, err := child.Start(child.Config{Command: command, Stdin: m.port, Log: &m.log})
 	d.must(err)
 	d.must(p.Wait(d.ctx))
