@@ -67,7 +67,7 @@ def documented_requests_are_accepted(ctx, response, case):
     return positive_data_acceptance(ctx, response, case)
 
 
-SWITCHES = ["peek", "details", "force", "children", "dry_run", "drop_signals", "restart_children", "reverse", "stale", "count", "sum"]
+SWITCHES = ["peek", "details", "force", "children", "dry_run", "drop_signals", "restart_children", "reverse", "stale", "count", "sum", "resume"]
 
 # Values that the schemas do not offer, and that work because a release has accepted them.
 TOLERATED = {
