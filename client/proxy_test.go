@@ -56,7 +56,6 @@ func TestWaitOutlastsTheTimeoutOfAProxy(t *testing.T) {
 		}
 		_, _ = io.WriteString(w, `{"status":"completed"}`)
 	})
-	conn.(*httpConn).retry.Limit = time.Second
 	if _, err := conn.Invoke(t.Context(), Request{Operation: Describe, Kind: "w", Key: "a", Wait: true}); err != nil {
 		t.Error(err)
 	}

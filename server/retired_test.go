@@ -101,7 +101,9 @@ func TestWorkWithoutCodeIsShownAndEnded(t *testing.T) {
 		{"DELETE", "/v1/entities/never/a", 404, `unknown kind \"never\"`},
 		{"GET", "/v1/entities/never?details=true", 404, "not a kind"},
 	} {
-		if status, got := s.ask(step.method, step.path, ""); status != step.status || !strings.Contains(got, step.want) {
+		if strings.HasPrefix(step.path, "/v1/parked") { // the turn that parks the run follows the answer to cancel
+			s.comesToShow(step.path, step.want)
+		} else if status, got := s.ask(step.method, step.path, ""); status != step.status || !strings.Contains(got, step.want) {
 			t.Errorf("%s %s: got %d %.600s, want %d %s", step.method, step.path, status, got, step.status, step.want)
 		}
 	}
