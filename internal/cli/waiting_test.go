@@ -74,6 +74,7 @@ func TestFailOfASentActivityLetsItsQueueGoOn(t *testing.T) {
 		t.Errorf("got %s, want the end of the first function, and then the next", got)
 	}
 	wantTexts(t, mustRun(t, s, "dead-letters"), `bill p mail "first"`, "an operator has ended activity mail")
+	mustRun(t, s, "workflow", "fail", "bill", "n", "1") // or the shutdown waits its whole time
 }
 
 func TestWaitingWorkKeepsItsAgeAndIsEndedWithoutItsCode(t *testing.T) {
