@@ -44,15 +44,18 @@ type log struct {
 	starting    atomic.Bool   // a spare file is becoming a segment
 }
 
-var _ host.Log = (*log)(nil)
+var (
+	_ host.Log        = (*log)(nil)
+	_ host.HashingLog = (*log)(nil)
+)
 
 // bufferBytes is the largest payload that is copied after its header, so that the frame
 // takes one write. To copy a larger payload takes longer than a second write.
 const bufferBytes = 1 << 20
 
-// hashAside is the smallest payload that is hashed in a goroutine of its own. Hashing it
-// takes 2 µs, several times as long as starting a goroutine.
-const hashAside = 4 << 10
+// hashAside is the smallest payload that is hashed in a goroutine of its own. A smaller one
+// is hashed when its hash is needed, which costs less than waking a thread.
+const hashAside = 32 << 10
 
 // Acquire implements host.Log. The header of the first segment already contains the
 // first epoch; for each later epoch, Acquire writes a seal.
@@ -136,11 +139,14 @@ func (l *log) Append(f *host.Frame) error {
 	if len(f.Payload) <= bufferBytes {
 		copied := *f
 		copied.Payload = l.buffer[len(l.buffer)-len(f.Payload):]
-		l.hash.start(copied) // beside what the caller does next
+		l.hash.start(copied)
 	}
 	l.appended(f.Number, at+bytes)
 	return nil
 }
+
+// AppendedHash implements host.HashingLog.
+func (l *log) AppendedHash(*host.Frame) host.FrameHash { return l.hash.wait() }
 
 // appended makes the durable frames up to a number visible. They end at an offset.
 func (l *log) appended(number msg.FrameNumber, end int64) {
@@ -364,17 +370,22 @@ func (l *log) Confirm(epoch msg.Epoch) error {
 // and the current one has less room left than the smallest segment. The rest is
 // reserved for work in progress. It also returns an error if files lack room; see files.room.
 func (l *log) Room() error {
-	l.mu.Lock()
-	current := l.segments[len(l.segments)-1]
-	l.mu.Unlock()
 	full, err := l.files.room(), l.spares.room()
 	if invariant.Mutated(invariant.IgnoreFullDisk) {
 		return nil
 	}
-	if err == nil || current.bytes-current.end > l.config.spareBytes(0) {
+	if err == nil || l.unused() > l.config.spareBytes(0) {
 		return full
 	}
 	return err
+}
+
+// unused returns the number of bytes that are left in the current segment.
+func (l *log) unused() int64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	current := &l.segments[len(l.segments)-1]
+	return current.bytes - current.end
 }
 
 // bytes returns the size of all segments.
