@@ -4,10 +4,9 @@ import "reflect"
 
 // Decode stores a struct at pointer. If it reports false, it may have stored some
 // fields.
-func (p *Plan) Decode(body []byte, pointer any) (ok bool) {
-	if p == nil {
-		return false
-	}
+func (p *Plan) Decode(body []byte, pointer any) (ok bool) { return p != nil && p.decode(body, pointer) }
+
+func (p *Plan) decode(body []byte, pointer any) (ok bool) {
 	s := scanner{rest: body}
 	v := reflect.ValueOf(pointer).Elem()
 	if !s.skip('{') {

@@ -15,7 +15,6 @@
 package plain
 
 import (
-	"bytes"
 	"encoding"
 	"encoding/json"
 	"reflect"
@@ -112,6 +111,10 @@ func (p *Plan) Encode(pointer any) (body []byte, ok bool) {
 	if p == nil {
 		return nil, false
 	}
+	return p.encode(pointer), true
+}
+
+func (p *Plan) encode(pointer any) []byte {
 	var buffer [encodedMax]byte
 	v := reflect.ValueOf(pointer).Elem()
 	text := append(buffer[:0], '{')
@@ -126,7 +129,20 @@ func (p *Plan) Encode(pointer any) (body []byte, ok bool) {
 		}
 		text = appendValue(append(text, f.lead...), value, f.kind)
 	}
-	return bytes.Clone(append(text, '}')), true
+	return clone(append(text, '}'))
+}
+
+// EncodeInteger returns the text of a number.
+func EncodeInteger(n int64) []byte {
+	var buffer [len("-9223372036854775808")]byte
+	return clone(strconv.AppendInt(buffer[:0], n, 10))
+}
+
+// clone is bytes.Clone without its cost of growing a slice.
+func clone(text []byte) []byte {
+	body := make([]byte, len(text))
+	copy(body, text)
+	return body
 }
 
 func appendValue(text []byte, v reflect.Value, kind reflect.Kind) []byte {

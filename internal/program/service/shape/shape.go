@@ -150,9 +150,9 @@ func Encode(short *plain.Plan, pointer any) ([]byte, error) {
 	}
 	switch v := pointer.(type) {
 	case *int64:
-		return strconv.AppendInt(nil, *v, 10), nil
+		return plain.EncodeInteger(*v), nil
 	case *int:
-		return strconv.AppendInt(nil, int64(*v), 10), nil
+		return plain.EncodeInteger(int64(*v)), nil
 	case *bool:
 		return strconv.AppendBool(nil, *v), nil
 	case *string:
