@@ -103,28 +103,24 @@ func Read(memory []byte) (found []Found) {
 	return found
 }
 
-// requestParts returns the parts of the message, besides its payload, that the fingerprint
-// of an input without identity contains.
-func requestParts(m *msg.Message) [4]string {
-	return [...]string{m.Target.Namespace, m.Target.Kind, m.Target.Key, m.Handler}
-}
-
-// putRequest writes the parts and the payload of a message, each after its length. It
-// returns false if there is not enough room.
+// putRequest writes the parts of a message that the fingerprint of an input without identity
+// contains. It returns false if there is not enough room.
 func putRequest(memory []byte, m *msg.Message) bool {
-	for _, part := range requestParts(m) {
-		if len(memory) < 2+len(part) {
-			return false
-		}
-		binary.LittleEndian.PutUint16(memory, uint16(len(part)))
-		memory = memory[2+copy(memory[2:], part):]
-	}
-	if len(memory) < 2+len(m.Payload.Body) {
+	to := &m.Target
+	if 5*2+len(to.Namespace)+len(to.Kind)+len(to.Key)+len(m.Handler)+len(m.Payload.Body) > len(memory) {
 		return false
 	}
-	binary.LittleEndian.PutUint16(memory, uint16(len(m.Payload.Body)))
-	copy(memory[2:], m.Payload.Body)
+	memory = appendPart(memory[:0], to.Namespace)
+	memory = appendPart(memory, to.Kind)
+	memory = appendPart(memory, to.Key)
+	memory = appendPart(memory, m.Handler)
+	appendPart(memory, m.Payload.Body)
 	return true
+}
+
+// appendPart appends a part of a request after its length.
+func appendPart[T string | []byte](memory []byte, part T) []byte {
+	return append(binary.LittleEndian.AppendUint16(memory, uint16(len(part))), part...)
 }
 
 // readRequest returns the fingerprint of a request that putRequest has written. It accepts
