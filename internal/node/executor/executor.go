@@ -22,6 +22,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"math/bits"
 	"runtime"
 	"sync"
 	"sync/atomic"
@@ -81,6 +82,7 @@ type Pool struct {
 	queue               fifo.Queue[*msg.Turn]
 	idle                int
 	spinning            bool         // one executor looks for work
+	misses              uint8        // sleeps since a spin has found work; it wraps
 	coming              atomic.Int32 // executors that pass on an outcome and look for work next
 	waiting             atomic.Int32 // length of queue, readable without the lock
 	closed              bool
@@ -326,8 +328,15 @@ const spins = 64
 
 // spin lets one executor at a time look for work for a moment, without the lock,
 // which the caller holds. It reports whether there is a reason not to sleep.
+//
+// While callers wait for a sync, no work comes in time. So each spin in vain doubles the
+// number of sleeps before the next.
 func (p *Pool) spin(e *executor) bool {
 	if p.spinning || p.config.NoSpin {
+		return false
+	}
+	p.misses++
+	if bits.OnesCount8(p.misses) != 1 {
 		return false
 	}
 	p.spinning = true
@@ -337,6 +346,9 @@ func (p *Pool) spin(e *executor) bool {
 	}
 	p.mu.Lock()
 	p.spinning = false
+	if p.queue.Len() > 0 {
+		p.misses = 0
+	}
 	return p.queue.Len() > 0 || p.closed || e.off
 }
 
