@@ -68,6 +68,9 @@ func (w written) minus(o written) written {
 	return written{w.frames - o.frames, w.records - o.records, w.bytes - o.bytes}
 }
 
+// AppendedHash implements host.HashingLog.
+func (l *watchedLog) AppendedHash(f *host.Frame) host.FrameHash { return host.AppendedHash(l.Log, f) }
+
 // Append implements host.Log.
 func (l *watchedLog) Append(f *host.Frame) error {
 	l.appending.Store(true)

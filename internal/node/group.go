@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -114,7 +115,7 @@ type group struct {
 	observed   []observed // by loop
 	problems   []problems // by loop
 	recovery   Recovery
-	prompt     map[string]bool     // kinds whose turns run on the loop
+	prompt     []string            // kinds whose turns run on the loop
 	first      []*partition.Output // by loop: its output of before the first turn
 	suspects   []suspects.Suspect
 	seized     bool                        // the last owner may have died without leaving marks; if not, only attempts with permits are Inherited
@@ -166,7 +167,7 @@ func (r Recovery) add(o Recovery) Recovery {
 
 func newGroup(c Config) *group {
 	g := &group{
-		config: c, broken: make(chan struct{}), flushed: make(chan int, c.Loops), stopped: make(chan struct{}), prompt: map[string]bool{},
+		config: c, broken: make(chan struct{}), flushed: make(chan int, c.Loops), stopped: make(chan struct{}),
 		observed: make([]observed, c.Loops), problems: make([]problems, c.Loops), pooled: c.Program, checking: make(chan struct{}, 1),
 		compacting: make(chan struct{}, 1),
 	}
@@ -174,7 +175,9 @@ func newGroup(c Config) *group {
 		g.account = &account{budget: c.Rows.Budget, partitions: int64(len(c.Host.Identity().Owned()))}
 	}
 	for _, k := range c.Program.Describe().Kinds {
-		g.prompt[k.Name] = k.Prompt
+		if k.Prompt {
+			g.prompt = append(g.prompt, k.Name)
+		}
 	}
 	return g
 }
@@ -281,7 +284,7 @@ func (g *group) command(p msg.Partition, c msg.Command) {
 		return
 	}
 	if c.Kind == msg.CommandRequest && c.Turn != nil {
-		g.driver.Read(p, c, func(t *msg.Turn) { g.startTurns([]*msg.Turn{t}) })
+		g.driver.Read(p, &c, func(t *msg.Turn) { g.startTurns([]*msg.Turn{t}) })
 		return
 	}
 	if c.Kind == msg.CommandRequest && c.Request.Operation == msg.OperationViews {
@@ -383,7 +386,7 @@ func (g *group) startTurns(turns []*msg.Turn) {
 	for _, t := range turns {
 		if field.ReadsRows(t.State.Fields) {
 			field.Share(t.State.Fields, new(sync.Mutex))
-		} else if g.prompt[t.Message.Target.Kind] {
+		} else if slices.Contains(g.prompt, t.Message.Target.Kind) {
 			g.runPrompt(t)
 			continue
 		}

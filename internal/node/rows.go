@@ -157,15 +157,18 @@ func (g *group) handleRows(loop int, o *partition.Output) {
 	if o.Failed != nil && !g.stopping.Load() {
 		g.driver.Fail(fmt.Errorf("use the stored state: %w", o.Failed))
 	}
-	direct := o.Answers[:0]
-	for _, a := range o.Answers {
-		if field.ShowsRows(&a.Reply) {
-			g.answerLoaded(a)
-		} else {
-			direct = append(direct, a)
+	direct := 0
+	for n := range o.Answers {
+		if field.ShowsRows(&o.Answers[n].Reply) {
+			g.answerLoaded(o.Answers[n])
+			continue
 		}
+		if direct < n {
+			o.Answers[direct] = o.Answers[n]
+		}
+		direct++
 	}
-	o.Answers = direct
+	o.Answers = o.Answers[:direct]
 }
 
 func (g *group) answerLoaded(a partition.Answer) {

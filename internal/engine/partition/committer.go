@@ -115,9 +115,12 @@ func NewCommitter(epoch msg.Epoch, last host.Frame, payloadMax int) *Committer {
 	return c
 }
 
+// Room returns the number of free bytes in the open buffer. Only Append lowers it.
+func (c *Committer) Room() int { return openBytesMax - len(c.open) }
+
 // Reserve reports whether the open buffer has room for n bytes.
 func (c *Committer) Reserve(n int) bool {
-	return len(c.open)+n <= openBytesMax && (len(c.open) == 0 || !invariant.Sometimes(invariant.FillBuffer))
+	return n <= c.Room() && (len(c.open) == 0 || !invariant.Sometimes(invariant.FillBuffer))
 }
 
 // Append copies a record into the open buffer and returns its position.
@@ -135,7 +138,8 @@ func (c *Committer) Append(now msg.Time, record []byte) msg.Position {
 // Want notes that n answers or activities wait until the position is durable.
 func (c *Committer) Want(position msg.Position, n int) {
 	if position > c.written {
-		c.wanted, c.news = c.wanted+n, true
+		c.news = c.news || c.wanted == 0 || c.wanted < c.flown && c.wanted+n >= c.flown // see pace.wait
+		c.wanted += n
 	}
 }
 

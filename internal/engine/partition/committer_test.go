@@ -215,6 +215,20 @@ func TestFurtherUnwantedRecordsAreNoNews(t *testing.T) {
 	}
 }
 
+func TestOnlyTheFirstAndTheLastExpectedAnswerAreNews(t *testing.T) {
+	const expected = 4
+	c := committer(t, 1<<20, 10)
+	c.Want(1, expected)
+	c.Next(noon)
+	c.Written(noon, time.Millisecond, host.FrameHash{})
+	for n := 1; n < 2*expected; n++ {
+		c.Want(c.Append(noon, nil), 1)
+		if got, want := c.TakeNews(), n == 1 || n == expected; got != want {
+			t.Errorf("answer %d is news: %v, want %v", n, got, want)
+		}
+	}
+}
+
 // committer returns a committer with records of the given sizes.
 func committer(t *testing.T, payloadMax int, records ...int) *Committer {
 	t.Helper()

@@ -2,6 +2,7 @@ package driver
 
 import (
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/engine/partition"
@@ -17,7 +18,8 @@ type Buffer struct {
 	joint     *Joint // nil: the driver writes the frames
 	mu        *sync.Mutex
 	committer *partition.Committer
-	writing   time.Time // when the write in progress began; zero: there is none
+	writing   time.Time    // when the write in progress began; zero: there is none
+	room      atomic.Int64 // of the committer after the last Append; it may have more
 }
 
 var _ partition.Buffer = (*Buffer)(nil)
@@ -60,6 +62,9 @@ func (b *Buffer) Writing() time.Duration {
 
 // Reserve implements partition.Buffer.
 func (b *Buffer) Reserve(n int) bool {
+	if int64(n) <= b.room.Load() {
+		return true
+	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.committer.Reserve(n)
@@ -69,7 +74,9 @@ func (b *Buffer) Reserve(n int) bool {
 func (b *Buffer) Append(now msg.Time, record []byte) msg.Position {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.committer.Append(now, record)
+	position := b.committer.Append(now, record)
+	b.room.Store(int64(b.committer.Room()))
+	return position
 }
 
 // Want implements partition.Buffer.

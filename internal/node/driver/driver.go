@@ -86,40 +86,38 @@ func (d *Driver) Stop() {
 func (d *Driver) stopped() bool { return d.running.Err() != nil }
 
 // Command sends a command to the loop of its partition.
-func (d *Driver) Command(p msg.Partition, c msg.Command) {
-	d.route(partition.Routed{Partition: p, Command: c})
-}
+func (d *Driver) Command(p msg.Partition, c msg.Command) { d.send(p, &c, 0) }
 
-func (d *Driver) route(r partition.Routed) {
-	d.desks[d.owner[r.Partition]].Put(partition.Input{
-		Kind: partition.InputCommand, Partition: r.Partition, Command: r.Command, Cause: r.Cause})
+// send puts a command into the mailbox of its loop.
+func (d *Driver) send(p msg.Partition, c *msg.Command, cause msg.Position) {
+	d.desks[d.owner[p]].Put(&partition.Input{Kind: partition.InputCommand, Partition: p, Command: *c, Cause: cause})
 }
 
 // Drive is Command for a goroutine that would sleep otherwise. It runs an idle
 // loop itself, whose own goroutine sleeps on.
 func (d *Driver) Drive(p msg.Partition, c msg.Command) {
-	d.desks[d.owner[p]].Drive(partition.Input{Kind: partition.InputCommand, Partition: p, Command: c})
+	d.desks[d.owner[p]].Drive(&partition.Input{Kind: partition.InputCommand, Partition: p, Command: c})
 }
 
 // Read is Command for a read of an entity. If the loop is idle, the caller makes the turn
 // itself, and calls start with it in place of Config.Take. It does no other work of the loop.
-func (d *Driver) Read(p msg.Partition, c msg.Command, start func(*msg.Turn)) {
+func (d *Driver) Read(p msg.Partition, c *msg.Command, start func(*msg.Turn)) {
 	var t *msg.Turn
 	d.desks[d.owner[p]].IfIdle(func() {
 		if d.stopped() {
 			return
 		}
-		if t = d.config.Loops[d.owner[p]].Read(p, c, d.config.Now()); t != nil {
+		if t = d.config.Loops[d.owner[p]].Read(p, *c, d.config.Now()); t != nil {
 			start(t)
 		}
 	})
 	if t == nil {
-		d.Command(p, c)
+		d.send(p, c, 0)
 	}
 }
 
 // Tell sends an input to a loop.
-func (d *Driver) Tell(loop int, in partition.Input) { d.desks[loop].Put(in) }
+func (d *Driver) Tell(loop int, in partition.Input) { d.desks[loop].Put(&in) }
 
 // TellAll sends an input to all loops.
 func (d *Driver) TellAll(in partition.Input) {
@@ -134,6 +132,7 @@ func (d *Driver) runLoop(i int) {
 	for !d.stopped() {
 		if ready, wait := desk.Turn(); !ready {
 			desk.Wait(d.running.Done(), timer, wait)
+			desk.Gather()
 		}
 	}
 }
@@ -149,7 +148,7 @@ func (d *Driver) turn(i int) (ready bool, wait time.Duration) {
 		d.config.First[i] = nil
 		d.carryOut(i, first)
 	}
-	now := d.desks[i].Collect(l.Push)
+	now := d.desks[i].Collect(func(in *partition.Input) { l.Push(*in) })
 	if ready, wait = l.Ready(now); ready {
 		d.carryOut(i, l.Turn(now, turnBudget))
 		ready, wait = l.Ready(now)
@@ -161,11 +160,14 @@ func (d *Driver) carryOut(i int, out *partition.Output) {
 	if out.Appended {
 		d.config.Buffer.notify()
 	}
-	for _, r := range out.Routed {
-		d.route(r)
+	for n := range out.Routed {
+		r := &out.Routed[n]
+		d.send(r.Partition, &r.Command, r.Cause)
 	}
+	d.desks[i].Expect(len(out.Answers) + len(out.Tasks))
 	d.config.Take(i, out)
-	for _, a := range out.Answers {
+	for n := range out.Answers {
+		a := &out.Answers[n]
 		a.Waiter.Answer(a.Reply)
 	}
 }
@@ -218,7 +220,7 @@ func Write(b *Buffer, l host.Log, now func() msg.Time, w partition.Work, durable
 	}
 	took := time.Since(begun)
 	durable(w.Frame.First + msg.Position(w.Frame.Count) - 1)
-	hash := w.Frame.Hash()
+	hash := host.AppendedHash(l, w.Frame)
 	b.With(func(c *partition.Committer) { c.Written(now(), took, hash); b.writing = time.Time{} })
 	return nil
 }

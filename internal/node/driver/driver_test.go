@@ -287,3 +287,15 @@ func TestFirstOutputComesBeforeADrivenTurn(t *testing.T) {
 		t.Errorf("the recovered activity was started %d times, want 1", tasks)
 	}
 }
+
+func TestBufferReservesExactlyTheRoomOfItsCommitter(t *testing.T) {
+	c := partition.NewCommitter(1, host.Frame{}, 1<<20)
+	b := driver.NewBuffer(c)
+	add := func() { b.Want(b.Append(1, make([]byte, 100)), 1) }
+	for n, step := range []func(){func() {}, add, add, func() { c.Next(1) }, add} {
+		step()
+		if room := c.Room(); !b.Reserve(room) || b.Reserve(room+1) {
+			t.Errorf("after step %d, the largest reservation is not %d bytes", n, room)
+		}
+	}
+}

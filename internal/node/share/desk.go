@@ -1,7 +1,9 @@
 package share
 
 import (
+	"runtime"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -15,6 +17,8 @@ type Desk[T any] struct {
 
 	now  func() msg.Time
 	turn func() (ready bool, wait time.Duration)
+
+	crowded atomic.Bool // see Expect
 
 	working sync.Mutex // held during a turn
 	at      msg.Time   // the last result of Collect; 0 before the first in a call of Turn or Drive
@@ -30,7 +34,7 @@ func NewDesk[T any](now func() msg.Time, turn func() (ready bool, wait time.Dura
 
 // Collect is Take for the turn function. It returns the time of the turn, which is not before the arrival of
 // any item: an item may say how long ago something happened, and an earlier time would date that too early.
-func (d *Desk[T]) Collect(take func(T)) msg.Time {
+func (d *Desk[T]) Collect(take func(*T)) msg.Time {
 	if d.Take(take) || d.at == 0 {
 		d.at = d.now()
 	}
@@ -46,7 +50,7 @@ func (d *Desk[T]) Exclude(do func()) {
 
 // IfIdle is Exclude if no turn runs and the mailbox is empty. Otherwise it does nothing.
 func (d *Desk[T]) IfIdle(do func()) {
-	if d.filled.Load() || !d.working.TryLock() {
+	if d.length.Load() > 0 || !d.working.TryLock() {
 		return
 	}
 	defer d.working.Unlock()
@@ -64,13 +68,37 @@ func (d *Desk[T]) Turn() (ready bool, wait time.Duration) {
 	return ready, wait
 }
 
+// Expect notes that a turn has woken a number of goroutines, which may soon bring items.
+func (d *Desk[T]) Expect(woken int) {
+	if woken >= crowdMin {
+		d.crowded.Store(true)
+	}
+}
+
+// crowdMin is the number of goroutines whose turns cost more than a yield in vain.
+const crowdMin = 4
+
+// Gather lets expected goroutines bring their items. The desk's own goroutine calls it after Wait: Go runs
+// a woken goroutine before all others that are runnable, so each item would get a turn of its own.
+// Once Gather has yielded in vain, it returns at once until the next Expect.
+func (d *Desk[T]) Gather() {
+	if !d.crowded.Swap(false) {
+		return
+	}
+	before := d.length.Load()
+	runtime.Gosched()
+	if d.length.Load() != before {
+		d.crowded.Store(true)
+	}
+}
+
 // drivenMax bounds the turns that one call of Drive runs: a turn may put an item
 // into its own mailbox.
 const drivenMax = 4
 
 // Drive adds an item and runs turns, unless one is running. It wakes the desk's own
 // goroutine if work is left, or due before that goroutine wakes up by itself.
-func (d *Desk[T]) Drive(item T) {
+func (d *Desk[T]) Drive(item *T) {
 	d.add(item) // without a signal: the item is taken here, or Set is called below
 	if !d.working.TryLock() {
 		d.Set()

@@ -1,6 +1,7 @@
 package share
 
 import (
+	"runtime"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -36,7 +37,7 @@ func (w *worker) turn() (ready bool, wait time.Duration) {
 	w.working = true
 	defer func() { w.working = false }()
 	w.turns++
-	w.desk.Collect(func(i item) { w.waiting = append(w.waiting, i) })
+	w.desk.Collect(func(i *item) { w.waiting = append(w.waiting, *i) })
 	n := min(w.budget, len(w.waiting))
 	w.taken, w.waiting = append(w.taken, w.waiting[:n]...), w.waiting[n:]
 	if w.took != nil {
@@ -53,6 +54,7 @@ func (w *worker) start() {
 			if ready, wait := w.desk.Turn(); !ready && !w.desk.Wait(w.done, timer, wait) {
 				return
 			}
+			w.desk.Gather()
 		}
 	})
 }
@@ -73,9 +75,9 @@ func TestDeskProcessesEachItemOnceInOrder(t *testing.T) {
 		sending.Go(func() {
 			for number := range each {
 				if from%2 == 0 {
-					w.desk.Drive(item{from, number})
+					w.desk.Drive(&item{from, number})
 				} else {
-					w.desk.Put(item{from, number})
+					w.desk.Put(&item{from, number})
 				}
 			}
 		})
@@ -106,7 +108,7 @@ func TestDeskProcessesEachItemOnceInOrder(t *testing.T) {
 
 func TestDriveRunsTheTurnOfAnIdleDesk(t *testing.T) {
 	w := newWorker(10)
-	w.desk.Drive(item{1, 1})
+	w.desk.Drive(&item{1, 1})
 	if len(w.taken) != 1 || len(w.desk.Signal) > 0 {
 		t.Fatalf("%d items were taken and %d signals set, want the item taken and the desk's goroutine asleep", len(w.taken), len(w.desk.Signal))
 	}
@@ -118,17 +120,17 @@ func TestDriveWakesTheDeskForRemainingWork(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorker(1)
 		for n := range drivenMax {
-			w.desk.Put(item{0, n})
+			w.desk.Put(&item{0, n})
 		}
 		<-w.desk.Signal
-		w.desk.Drive(item{0, drivenMax})
+		w.desk.Drive(&item{0, drivenMax})
 		if len(w.taken) != drivenMax || len(w.desk.Signal) == 0 {
 			t.Fatalf("%d of %d items were taken, and the signal for the others is not set", len(w.taken), drivenMax+1)
 		}
 		<-w.desk.Signal
 
-		w.took = func() { w.took = nil; w.desk.Drive(item{0, 3}) } // as another goroutine might
-		w.desk.Drive(item{0, 2})
+		w.took = func() { w.took = nil; w.desk.Drive(&item{0, 3}) } // as another goroutine might
+		w.desk.Drive(&item{0, 2})
 		if len(w.desk.Signal) == 0 {
 			t.Fatal("an item arrived during a turn, and the signal is not set")
 		}
@@ -139,7 +141,7 @@ func TestDriveWakesTheDeskForRemainingWork(t *testing.T) {
 		}
 
 		w.desk.Exclude(func() { w.wait = time.Hour })
-		w.desk.Drive(item{0, 4})
+		w.desk.Drive(&item{0, 4})
 		synctest.Wait()
 		turns := w.turns
 		w.desk.Exclude(func() { w.wait = 0 })
@@ -158,7 +160,7 @@ func TestNoTurnRunsDuringExclude(t *testing.T) {
 		w.start()
 		excluded := false
 		w.desk.Exclude(func() {
-			w.desk.Drive(item{0, 1})
+			w.desk.Drive(&item{0, 1})
 			excluded = len(w.taken) == 0
 		})
 		synctest.Wait()
@@ -173,7 +175,7 @@ func TestIfIdleOvertakesNoItemAndNoTurn(t *testing.T) {
 	w, calls := newWorker(1), 0
 	try := func() { w.desk.IfIdle(func() { calls++ }) }
 	w.took = try
-	w.desk.Put(item{0, 1})
+	w.desk.Put(&item{0, 1})
 	try()
 	if w.desk.Turn(); calls != 0 {
 		t.Fatalf("got %d calls at a busy desk, want none", calls)
@@ -189,13 +191,47 @@ func TestTurnIsNeverEarlierThanItsItems(t *testing.T) {
 	clock := msg.Time(1)
 	desk = NewDesk[msg.Time](func() msg.Time { return clock }, func() (bool, time.Duration) {
 		var arrived msg.Time
-		if now := desk.Collect(func(at msg.Time) { arrived = at }); now < arrived {
+		if now := desk.Collect(func(at *msg.Time) { arrived = *at }); now < arrived {
 			t.Errorf("a turn at %d has an item of %d", now, arrived)
 		}
 		clock++
-		desk.Put(clock)
+		desk.Put(&clock)
 		return true, 0
 	})
-	desk.Drive(clock)
+	desk.Drive(&clock)
 	desk.Turn()
+}
+
+// TestExpectedCallersShareTurns wakes all callers at once, as a sync does. Without Gather, nearly each
+// item has a turn of its own.
+func TestExpectedCallersShareTurns(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	synctest.Test(t, func(t *testing.T) {
+		const rounds = 100
+		w, items := newWorker(1000), 0
+		w.start()
+		for round := range rounds {
+			callers := 32 + round
+			w.desk.Expect(callers)
+			for from := range callers {
+				go w.desk.Put(&item{from, round})
+			}
+			items += callers
+			synctest.Wait()
+		}
+		w.stop()
+		if len(w.taken) != items || w.turns > items/2 {
+			t.Errorf("%d turns took %d of %d items, want all in at most half as many turns", w.turns, len(w.taken), items)
+		}
+	})
+}
+
+func TestDeskStopsYieldingWithoutACrowd(t *testing.T) {
+	desk := newWorker(1).desk
+	desk.Expect(crowdMin)
+	desk.Gather()
+	desk.Expect(1)
+	if desk.crowded.Load() {
+		t.Error("the desk is crowded after a yield in vain and one answer")
+	}
 }

@@ -20,7 +20,7 @@ func TestMailboxYieldsEachItemOnceInOrder(t *testing.T) {
 	for from := range senders {
 		go func() {
 			for number := range each {
-				box.Put(item{from, number})
+				box.Put(&item{from, number})
 			}
 		}()
 	}
@@ -30,7 +30,7 @@ func TestMailboxYieldsEachItemOnceInOrder(t *testing.T) {
 		if !box.Wait(done, timer, time.Minute) {
 			t.Fatal("Wait returned false, and done is open")
 		}
-		box.Take(func(i item) {
+		box.Take(func(i *item) {
 			if i.number != next[i.from] {
 				t.Fatalf("got item %d of %d, want %d", i.number, i.from, next[i.from])
 			}
@@ -42,13 +42,13 @@ func TestMailboxYieldsEachItemOnceInOrder(t *testing.T) {
 
 func TestItemPutDuringTakeIsTakenByTheNextTake(t *testing.T) {
 	box := NewMailbox[int]()
-	box.Put(1)
+	box.Put(new(1))
 	var got []int
 	take := func() {
-		box.Take(func(n int) {
-			got = append(got, n)
-			if n < 3 {
-				box.Put(n + 1)
+		box.Take(func(n *int) {
+			got = append(got, *n)
+			if *n < 3 {
+				box.Put(new(*n + 1))
 			}
 		})
 	}

@@ -231,6 +231,9 @@ func (l *watchedLog) Acquire(ctx context.Context) (msg.Epoch, host.Frame, error)
 	return epoch, last, err
 }
 
+// AppendedHash implements host.HashingLog.
+func (l *watchedLog) AppendedHash(f *host.Frame) host.FrameHash { return host.AppendedHash(l.Log, f) }
+
 // Append implements host.Log.
 func (l *watchedLog) Append(f *host.Frame) error {
 	err := l.Log.Append(f)
