@@ -7,6 +7,7 @@
 //     them between nodes.
 //  2. A Request has no field that a client could not set over HTTP. The decoder refuses the
 //     other fields of nodes.
+//  3. A frame that decodeUsual accepts has the same value for decodeAny.
 //
 // The package has no connections; they are in package duplex.
 package clientwire
@@ -96,16 +97,7 @@ func (r *Request) Fits() bool {
 
 // Append appends the encoding of the frame.
 func (r *Request) Append(b []byte) []byte {
-	b = msg.AppendUvarintField(b, 1, uint64(r.Kind))
-	b = msg.AppendUvarintField(b, 4, r.Number)
-	b, mark := msg.OpenMessage(b, 6, len(r.Payload.Body))
-	b = msg.AppendUvarintField(b, 1, uint64(r.Operation))
-	b = msg.AppendRefField(b, 2, &r.Target)
-	b = msg.AppendStringField(b, 3, r.Handler)
-	b = msg.AppendPayloadField(b, 4, &r.Payload)
-	b = msg.AppendStringField(b, 6, r.Traceparent)
-	b = msg.AppendIdentityField(b, 7, &r.Identity)
-	b = msg.CloseMessageField(b, mark)
+	b = r.appendCall(b)
 	b = msg.AppendStringField(b, 30, r.Method)
 	b = msg.AppendStringField(b, 31, r.Path)
 	for _, h := range r.Headers {
@@ -117,7 +109,13 @@ func (r *Request) Append(b []byte) []byte {
 // Decode sets the request to that of a frame, and keeps no reference to b. Names that are equal to
 // those of the last request share their memory. After msg.ErrUnknownField, Kind and Number are valid.
 func (r *Request) Decode(b []byte) error {
-	kind, handler := r.Target.Kind, r.Handler
+	if r.decodeUsual(b) {
+		return nil
+	}
+	return r.decodeAny(b)
+}
+
+func (r *Request) decodeAny(b []byte) error {
 	*r = Request{}
 	d := msg.NewDecoder("Frame", b)
 	for d.Next() {
@@ -127,7 +125,7 @@ func (r *Request) Decode(b []byte) error {
 		case 4:
 			r.Number = d.Uvarint()
 		case 6:
-			d.Fail(r.decodeCall(d.Sub("Request"), kind, handler))
+			d.Fail(r.decodeCall(d.Sub("Request")))
 		case 30:
 			r.Method = d.Text()
 		case 31:
@@ -145,15 +143,15 @@ func (r *Request) Decode(b []byte) error {
 	return d.Err()
 }
 
-func (r *Request) decodeCall(d msg.Decoder, kind, handler string) error {
+func (r *Request) decodeCall(d msg.Decoder) error {
 	for d.Next() {
 		switch d.Field() {
 		case 1:
 			r.Operation = msg.Operation(d.Uint8())
 		case 2:
-			d.Fail(r.decodeTarget(d.Sub("Ref"), kind))
+			d.Fail(r.decodeTarget(d.Sub("Ref")))
 		case 3:
-			r.Handler = shared(d.View(), handler)
+			r.Handler = d.Text()
 		case 4:
 			r.Payload = d.Payload()
 		case 6:
@@ -167,11 +165,11 @@ func (r *Request) decodeCall(d msg.Decoder, kind, handler string) error {
 	return d.Err()
 }
 
-func (r *Request) decodeTarget(d msg.Decoder, kind string) error {
+func (r *Request) decodeTarget(d msg.Decoder) error {
 	for d.Next() {
 		switch d.Field() {
 		case 2:
-			r.Target.Kind = shared(d.View(), kind)
+			r.Target.Kind = d.Text()
 		case 3:
 			r.Target.Key = d.Text()
 		default:
@@ -209,10 +207,7 @@ type Node struct{ ID, URL string }
 
 // Append appends the encoding of the frame.
 func (a *Answer) Append(b []byte) []byte {
-	b = msg.AppendUvarintField(b, 1, uint64(a.Kind))
-	b = msg.AppendUvarintField(b, 4, a.Number)
-	b, mark := msg.OpenMessage(b, 7, len(a.Payload.Body))
-	b = msg.CloseMessageField(msg.AppendPayloadField(b, 2, &a.Payload), mark)
+	b = a.appendReply(b)
 	b = msg.AppendUvarintField(b, 33, uint64(a.Status))
 	b = msg.AppendUvarintField(b, 34, uint64(a.Owners.Partitions))
 	for _, n := range a.Owners.Groups {
@@ -223,6 +218,13 @@ func (a *Answer) Append(b []byte) []byte {
 
 // Decode sets the answer to that of a frame, and keeps no reference to b.
 func (a *Answer) Decode(b []byte) error {
+	if a.decodeUsual(b) {
+		return nil
+	}
+	return a.decodeAny(b)
+}
+
+func (a *Answer) decodeAny(b []byte) error {
 	*a = Answer{}
 	d := msg.NewDecoder("Frame", b)
 	for d.Next() {
