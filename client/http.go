@@ -121,16 +121,16 @@ func (c *httpConn) Invoke(ctx context.Context, r Request) (Reply, error) {
 	if r.Wait && (r.Operation == Start || r.Operation == Describe) {
 		return c.awaitRun(ctx, r)
 	}
-	return c.invokeOnce(ctx, r)
+	return c.invokeOnce(ctx, &r)
 }
 
 // invokeOnce translates a request and sends it until it has an answer.
-func (c *httpConn) invokeOnce(ctx context.Context, r Request) (reply Reply, err error) {
-	o := outgoing{request: &r, trace: Traceparent(ctx)}
-	o.does, o.plain = plainCall(&r)
+func (c *httpConn) invokeOnce(ctx context.Context, r *Request) (reply Reply, err error) {
+	o := outgoing{request: r, trace: Traceparent(ctx)}
+	o.does, o.plain = plainCall(r)
 	changes := o.does != msg.OperationPeek
 	if !o.plain {
-		if o.call, err = translate(r); err != nil {
+		if o.call, err = translate(*r); err != nil {
 			return Reply{}, invalid(err)
 		}
 		changes = o.call.changes
@@ -139,7 +139,7 @@ func (c *httpConn) invokeOnce(ctx context.Context, r Request) (reply Reply, err 
 		reply, _, err := c.send(ctx, &o)
 		return reply, err
 	}
-	o.session = c.sessionsOf(&r).Take()
+	o.session = c.sessionsOf(r).Take()
 	reply, known, err := c.send(ctx, &o)
 	if known {
 		o.session.Done()

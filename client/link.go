@@ -37,7 +37,7 @@ type link struct {
 	parts map[uint64][]byte // the beginnings of large answers, by number; only the reader uses it
 
 	mu      sync.Mutex
-	waiting map[uint64]*waiter // by number; the goroutine that removes a waiter ends its wait
+	waiting clientwire.Waiting[waiter] // the goroutine that removes a waiter ends its wait
 	numbers uint64
 	retired bool  // it takes no more requests
 	silent  error // errSilent, if that has ended it
@@ -54,7 +54,7 @@ type waiter struct {
 var freeWaiters = sync.Pool{New: func() any { return &waiter{ready: make(chan struct{}, 1)} }}
 
 func newLink(p *peer, conn io.ReadWriteCloser, token string) *link {
-	l := &link{peer: p, token: token, conn: duplex.New(conn), waiting: map[uint64]*waiter{}, parts: map[uint64][]byte{}}
+	l := &link{peer: p, token: token, conn: duplex.New(conn), parts: map[uint64][]byte{}}
 	l.owners.Store(new(owners))
 	return l
 }
@@ -96,11 +96,11 @@ func (l *link) exchange(ctx context.Context, r *clientwire.Request) (clientwire.
 func (l *link) add(w *waiter) uint64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.retired || len(l.waiting) >= clientwire.OpenMax {
+	if l.retired || l.waiting.Len() >= clientwire.OpenMax {
 		return 0
 	}
 	l.numbers++
-	l.waiting[l.numbers] = w
+	l.waiting.Add(l.numbers, w)
 	return l.numbers
 }
 
@@ -108,8 +108,8 @@ func (l *link) add(w *waiter) uint64 {
 func (l *link) remove(number uint64) *waiter {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	w := l.waiting[number]
-	if delete(l.waiting, number); l.retired && len(l.waiting) == 0 {
+	w := l.waiting.Remove(number)
+	if l.retired && l.waiting.Len() == 0 {
 		l.conn.End()
 	}
 	return w
@@ -120,7 +120,7 @@ func (l *link) retire() {
 	l.peer.link.CompareAndSwap(l, nil)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.retired = true; len(l.waiting) == 0 {
+	if l.retired = true; l.waiting.Len() == 0 {
 		l.conn.End()
 	}
 }
@@ -143,8 +143,8 @@ func (l *link) run() {
 	err := l.conn.Run(answerBytesMax+clientwire.HeadBytesMax, l.receive)
 	l.retire()
 	l.mu.Lock()
-	left := l.waiting
-	l.waiting, err = nil, cmp.Or(l.silent, err)
+	left := l.waiting.RemoveAll()
+	err = cmp.Or(l.silent, err)
 	l.mu.Unlock()
 	for _, w := range left {
 		w.err = fmt.Errorf("the connection to %s has ended: %w", l.peer.base, err)

@@ -209,10 +209,10 @@ func (c *httpConn) awaitRun(ctx context.Context, r Request) (Reply, error) {
 	if r.Operation == Start && r.Key == "" {
 		r.Key = RunID(r.Kind, r.IdempotencyKey)
 	}
-	reply, err := c.invokeOnce(ctx, r)
+	reply, err := c.invokeOnce(ctx, &r)
 	for err == nil && isRunning(reply) {
 		retry.Sleep(ctx, retry.PauseFirst) // for a server that answers at once
-		reply, err = c.invokeOnce(ctx, Request{Operation: Describe, Kind: r.Kind, Key: r.Key, Wait: true})
+		reply, err = c.invokeOnce(ctx, &Request{Operation: Describe, Kind: r.Kind, Key: r.Key, Wait: true})
 	}
 	return reply, err
 }

@@ -109,7 +109,7 @@ func (u *Upgrader) serve(conn net.Conn, r *http.Request, pass access.Pass, broke
 	ended := make(chan struct{})
 	c := &connection{
 		UpgraderConfig: &u.config, conn: duplex.New(conn), upgrade: r, pass: pass, caller: callerName(r),
-		values: context.WithoutCancel(r.Context()), waiting: map[uint64]*request{}, ended: ended,
+		values: context.WithoutCancel(r.Context()), ended: ended,
 	}
 	if r.Header.Get(clientwire.HeaderParts) != "" {
 		c.parts = make(chan struct{}, clientwire.PartsMax)

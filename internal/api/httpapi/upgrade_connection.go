@@ -49,9 +49,9 @@ type connection struct {
 	holds   bool      // the pass, after these frames have arrived
 
 	mu       sync.Mutex
-	waiting  map[uint64]*request // by number; the goroutine that removes a request ends it
-	open     int                 // requests that have not ended
+	open     atomic.Int32 // requests that have not ended; it grows only under mu
 	draining bool
+	waiting  clientwire.Waiting[request] // the goroutine that removes a request ends it
 }
 
 // request is a request of a connection that has not ended.
@@ -106,10 +106,10 @@ func (c *connection) receive(body []byte) error {
 // admit starts a request, or declines it if the connection takes no more.
 func (c *connection) admit(r *request, start func(*request)) error {
 	c.mu.Lock()
-	twice, full := c.waiting[r.number] != nil, c.draining || c.open >= clientwire.OpenMax
+	twice, full := c.waiting.Find(r.number) != nil, c.draining || c.open.Load() >= clientwire.OpenMax
 	if !twice && !full {
-		c.waiting[r.number] = r
-		c.open++
+		c.waiting.Add(r.number, r)
+		c.open.Add(1)
 	}
 	c.mu.Unlock()
 	switch {
@@ -133,25 +133,20 @@ func (c *connection) decline(number uint64) {
 func (c *connection) take(r *request) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.waiting[r.number] != r {
+	if c.waiting.Find(r.number) != r {
 		return false
 	}
-	delete(c.waiting, r.number)
+	c.waiting.Remove(r.number)
 	return true
 }
 
 // end gives the place of a request to another one.
-func (c *connection) end() {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.open--
-}
+func (c *connection) end() { c.open.Add(-1) }
 
 // leave ends the wait for a request, unless it has its answer.
 func (c *connection) leave(number uint64) {
 	c.mu.Lock()
-	r := c.waiting[number]
-	delete(c.waiting, number)
+	r := c.waiting.Remove(number)
 	c.mu.Unlock()
 	if r != nil {
 		r.leave()
@@ -161,8 +156,7 @@ func (c *connection) leave(number uint64) {
 // leaveAll ends all waits, after the reader has ended.
 func (c *connection) leaveAll() {
 	c.mu.Lock()
-	left := c.waiting
-	c.waiting = nil
+	left := c.waiting.RemoveAll()
 	c.mu.Unlock()
 	for _, r := range left {
 		r.leave()
@@ -251,8 +245,4 @@ func (c *connection) drain(ended <-chan struct{}, done func() bool) {
 	<-ended
 }
 
-func (c *connection) isIdle() bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.open == 0
-}
+func (c *connection) isIdle() bool { return c.open.Load() == 0 }

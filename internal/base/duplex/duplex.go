@@ -145,10 +145,27 @@ func (c *Conn) Run(bytesMax int, handle func(body []byte) error) error {
 		if err == nil && frameType == typeBody {
 			err = handle(body)
 		}
+		if err == nil {
+			err = handleBuffered(in, bytesMax, handle)
+		}
 		if err != nil {
 			return err
 		}
 	}
+}
+
+// handleBuffered handles the bodies that have arrived whole. It leaves any other frame to readFrame.
+func handleBuffered(in *bufio.Reader, bytesMax int, handle func(body []byte) error) (err error) {
+	rest, _ := in.Peek(in.Buffered())
+	for err == nil && len(rest) >= headBytes && rest[4] == typeBody {
+		size := int64(binary.BigEndian.Uint32(rest)) - 1
+		if size < 0 || size > int64(min(bytesMax, len(rest)-headBytes)) {
+			break
+		}
+		err, rest = handle(rest[headBytes:headBytes+size]), rest[headBytes+size:]
+	}
+	_, _ = in.Discard(in.Buffered() - len(rest))
+	return err
 }
 
 // counting is the reader of a Conn.

@@ -60,10 +60,12 @@ func TestSendersGetNoRoomWhileTheOtherSideDoesNotRead(t *testing.T) {
 
 func TestMalformedHeadEndsTheConnection(t *testing.T) {
 	for _, head := range []string{"\x00\x00\x00\x00\x0d", "\x00\x00\x00\x0c\x0d", "\xff\xff\xff\xff\x0d", "\x00\x00\x00\x01\x01", "GET /"} {
-		near, far := net.Pipe()
-		go func() { _, _ = io.WriteString(far, head) }()
-		if err := New(near).Run(10, nil); err == nil || !strings.Contains(err.Error(), "malformed frame") {
-			t.Errorf("%q: got %v, want a malformed frame", head, err)
+		for _, sent := range []string{head, "\x00\x00\x00\x01\x0d" + head + "eleven byte"} {
+			near, far := net.Pipe()
+			go func() { _, _ = io.WriteString(far, sent) }()
+			if err := New(near).Run(10, func([]byte) error { return nil }); err == nil || !strings.Contains(err.Error(), "malformed frame") {
+				t.Errorf("%q: got %v, want a malformed frame", sent, err)
+			}
 		}
 	}
 }
