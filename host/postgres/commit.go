@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/holdfast-io/holdfast/host"
 )
@@ -16,7 +17,7 @@ var _ host.JointLog = (*group)(nil)
 type frameArrays struct {
 	groups                          []int32
 	numbers, epochs, firsts, counts []int64
-	previous, hashes, payloads      [][]byte
+	previous, hashes, payloads      pgtype.FlatArray[[]byte] // a plain [][]byte is encoded by reflection
 }
 
 // arraysOf returns an error for a frame that no database could make right.
