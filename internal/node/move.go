@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/retry"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node/cluster/member"
+	"github.com/holdfast-io/holdfast/internal/node/cluster/preload"
 	"github.com/holdfast-io/holdfast/internal/node/cluster/watch"
 	"github.com/holdfast-io/holdfast/internal/node/cluster/wire"
 	"github.com/holdfast-io/holdfast/internal/store/recovery"
@@ -133,6 +134,9 @@ func (n *ClusterNode) loadGroup(a *member.Action) (*group, error) {
 		c.Archive, release = files, func() error { return errors.Join(h.Close(), files.Close()) }
 	}
 	c.CheckpointBytes = cmp.Or(c.CheckpointBytes, groupCheckpointBytes)
+	var preloaded preload.Cache
+	defer preloaded.Close()
+	c.Rows.Open = preloaded.Wrap(c.Rows.Open)
 	g := newGroup(c.withDefaults())
 	g.release, g.checking, g.compacting = release, n.checking, n.compacting
 	g.neighbours, g.ask = &n.neighbours, n.ingress.Do
