@@ -13,8 +13,26 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
+// receiver holds the parts of the program that a request names.
+type receiver struct {
+	served  *served      // nil if the program lacks the kind
+	handler *msg.Handler // nil if the kind lacks it, or the operation runs none
+}
+
+// resolve looks up the names of a request.
+func (i *Ingress) resolve(r *msg.Request) receiver {
+	to := receiver{served: i.kinds[r.Target.Kind]}
+	if to.served != nil && r.Operation.RunsHandler() {
+		to.handler = to.served.handlers[r.Handler]
+	}
+	return to
+}
+
 // admit returns an error if a request is invalid or there is no room for its work.
-func (i *Ingress) admit(r *msg.Request) *msg.Error {
+func (i *Ingress) admit(r *msg.Request) *msg.Error { return i.admitTo(i.resolve(r), r) }
+
+// admitTo is admit for a request that is resolved.
+func (i *Ingress) admitTo(to receiver, r *msg.Request) *msg.Error {
 	if err := i.checkReady(); err != nil {
 		return err
 	}
@@ -34,7 +52,7 @@ func (i *Ingress) admit(r *msg.Request) *msg.Error {
 	if i.hasUnknownPlace(r) {
 		return CheckKey(r)
 	}
-	kind, err := i.findKind(r)
+	kind, err := i.findKind(to.served, r)
 	if err != nil {
 		return err
 	}
@@ -47,10 +65,10 @@ func (i *Ingress) admit(r *msg.Request) *msg.Error {
 	if err := CheckKey(r); err != nil {
 		return err
 	}
-	if r.Operation == msg.OperationDelete && i.kinds[r.Target.Kind] == nil {
+	if r.Operation == msg.OperationDelete && to.served == nil {
 		r.Headers = append(slices.Clip(r.Headers), msg.Header{Name: headerRetired, Value: "true"})
 	}
-	return i.admitHandler(kind, r)
+	return i.admitHandler(kind, to.handler, r)
 }
 
 // headerRetired marks a delete whose sender lacks the kind. Such a delete gives up the messages before it. Without
@@ -88,10 +106,10 @@ func (i *Ingress) checkReady() *msg.Error {
 	return msg.Errorf(msg.CodeUnavailable, "the server is recovering: try again later")
 }
 
-// findKind returns the kind of a request's target. It returns an error if an operation on
+// findKind returns the kind of a request's target: kind, or else a retired one. It returns an error if an operation on
 // workflows has an entity as its target, or the other way round.
-func (i *Ingress) findKind(r *msg.Request) (*served, *msg.Error) {
-	kind, name := i.kinds[r.Target.Kind], r.Target.Kind
+func (i *Ingress) findKind(kind *served, r *msg.Request) (*served, *msg.Error) {
+	name := r.Target.Kind
 	retired := kind == nil && !r.Operation.RunsHandler()
 	if retired {
 		kind = i.retiredKind(name)
@@ -179,10 +197,9 @@ func asError(err error) *msg.Error {
 const delayMax = 100 * 365 * 24 * time.Hour
 
 // admitHandler returns an error if the kind cannot process the request.
-func (i *Ingress) admitHandler(kind *served, r *msg.Request) *msg.Error {
+func (i *Ingress) admitHandler(kind *served, h *msg.Handler, r *msg.Request) *msg.Error {
 	writes := r.Operation.NeedsRoom()
 	if r.Operation.RunsHandler() {
-		h := kind.handlers[r.Handler]
 		if h == nil || r.Mode != 0 && h.Mode != r.Mode {
 			return kind.unknownHandler(r)
 		}

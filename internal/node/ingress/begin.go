@@ -22,11 +22,12 @@ type Call struct {
 func (i *Ingress) Begin(c *Call) bool {
 	r := &c.Request
 	i.inflight.Add(1)
-	if !r.Operation.RunsHandler() || i.admit(r) != nil {
+	to := i.resolve(r)
+	if to.handler == nil || i.admitTo(to, r) != nil {
 		i.inflight.Add(-1)
 		return false
 	}
-	p := i.partition(r)
+	p := msg.PartitionOf(r.Target, to.served.kind.Affinity, i.config.Partitions)
 	i.name(p, r)
 	c.sent = sent{p, r.Invocation, c.Waiter}
 	i.config.Command(p, msg.Command{Kind: msg.CommandRequest, Request: r, Waiter: c.Waiter})

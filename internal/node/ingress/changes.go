@@ -1,6 +1,8 @@
 package ingress
 
 import (
+	"slices"
+
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
 )
@@ -14,25 +16,22 @@ func Changes(d program.Description) func(*msg.Request) bool {
 		case msg.OperationSubmit:
 			return r.Mode != msg.ModeWorkflow || r.OnConflict != msg.ConflictAttach
 		case msg.OperationCall:
-			return r.Mode != msg.ModeQuery && !reads[handlerName{r.Target.Kind, r.Handler}]
+			return r.Mode != msg.ModeQuery && !slices.Contains(reads[r.Handler], r.Target.Kind)
 		}
 		return r.Operation.NeedsIdentity()
 	}
 }
 
-type handlerName struct{ kind, handler string }
-
-// readsOf returns the handlers that change nothing.
-func readsOf(d program.Description) map[handlerName]bool {
-	reads := make(map[handlerName]bool)
+// readsOf returns, for each name of a handler, the kinds in which it changes nothing.
+func readsOf(d program.Description) map[string][]string {
+	reads := make(map[string][]string)
 	for i := range d.Kinds {
 		for _, handler := range d.Kinds[i].Handlers {
 			if handler.Mode != msg.ModeRead {
 				continue
 			}
-			reads[handlerName{d.Kinds[i].Name, handler.Name}] = true
-			for _, alias := range handler.Aliases {
-				reads[handlerName{d.Kinds[i].Name, alias}] = true
+			for _, name := range append([]string{handler.Name}, handler.Aliases...) {
+				reads[name] = append(reads[name], d.Kinds[i].Name)
 			}
 		}
 	}

@@ -45,6 +45,8 @@ type Ingress struct {
 	_        [64]byte
 	counter  atomic.Uint64
 	inflight atomic.Int64
+	_        [64]byte
+	lobbies  [lobbyCount]lobby
 }
 
 // served is a kind or a workflow of the program.
@@ -66,7 +68,8 @@ func New(c Config) *Ingress {
 		c.BodyBytesMax = BodyBytesMaxDefault
 	}
 	i := &Ingress{config: c, kinds: map[string]*served{}, spaces: map[string]bool{}, events: map[string]*program.Event{}, broken: make(chan struct{})}
-	i.waiters.New = func() any { return &waiter{ready: make(chan struct{}, 1)} }
+	var made atomic.Uint32
+	i.waiters.New = func() any { return &waiter{bell: make(chan struct{}, 1), lobby: &i.lobbies[made.Add(1)%lobbyCount]} }
 	for _, k := range c.Description.Kinds {
 		if k.Hidden() {
 			continue
@@ -141,6 +144,9 @@ func (i *Ingress) Fail(cause error) {
 	i.Stop()
 	i.failure = msg.Errorf(msg.CodeUnavailable, "%v; the request may have been processed", cause)
 	close(i.broken)
+	for n := range i.lobbies {
+		i.lobbies[n].close()
+	}
 }
 
 // Inflight returns the number of calls to Do and Begin that wait for a reply.
@@ -169,9 +175,14 @@ func (i *Ingress) Describe() program.Description { return i.config.Description }
 
 // waiter waits for one reply.
 type waiter struct {
-	reply msg.Reply
-	ready chan struct{}
-	read  *msg.Turn // memory for reads; nil: there is none yet
+	reply    msg.Reply
+	answered atomic.Bool   // reply is set
+	bell     chan struct{} // has a token if the wait may be over
+	read     *msg.Turn     // memory for reads; nil: there is none yet
+
+	lobby  *lobby
+	place  int  // in lobby.sleepers
+	relies bool // the lobby watches the context
 }
 
 var _ msg.Waiter = (*waiter)(nil)
@@ -179,19 +190,52 @@ var _ msg.Waiter = (*waiter)(nil)
 // Answer implements msg.Waiter. It is called once for each request.
 func (w *waiter) Answer(r msg.Reply) {
 	w.reply = r
-	w.ready <- struct{}{}
+	w.answered.Store(true)
+	w.ring()
+}
+
+func (w *waiter) ring() {
+	select {
+	case w.bell <- struct{}{}:
+	default:
+	}
 }
 
 // Do admits a request and waits for its reply until ctx is done. An admitted request
 // continues after that; the error then says that it may have been processed. A request
 // whose context is already done is not admitted. The deadline of ctx is not that of the
 // request.
-func (i *Ingress) Do(ctx context.Context, r *msg.Request) msg.Reply {
+func (i *Ingress) Do(ctx context.Context, r *msg.Request) (reply msg.Reply) {
+	i.DoInto(ctx, r, &reply)
+	return reply
+}
+
+// DoInto is Do with memory for the reply, which is too large to copy through each layer.
+func (i *Ingress) DoInto(ctx context.Context, r *msg.Request, reply *msg.Reply) {
 	i.inflight.Add(1)
 	defer i.inflight.Add(-1)
 	if ctx.Err() != nil {
-		return msg.Reply{Err: ErrorBefore(ctx)}
+		*reply = msg.Reply{Err: ErrorBefore(ctx)}
+		return
 	}
+	to := i.resolve(r)
+	if to.handler == nil || r.Hidden {
+		*reply = i.doOther(ctx, r)
+		return
+	}
+	if err := i.admitTo(to, r); err != nil {
+		*reply = msg.Reply{Err: err}
+		return
+	}
+	p, w := msg.PartitionOf(r.Target, to.served.kind.Affinity, i.config.Partitions), i.waiters.Get().(*waiter)
+	i.name(p, r)
+	s := sent{p, r.Invocation, w}
+	i.config.Command(p, msg.Command{Kind: msg.CommandRequest, Request: r, Waiter: w, Turn: w.readMemory(to.handler, r)})
+	i.waitInto(ctx, w, s.invocation, func() { i.abandon(&s) }, reply)
+}
+
+// doOther is Do for a request that runs no handler which callers can see.
+func (i *Ingress) doOther(ctx context.Context, r *msg.Request) msg.Reply {
 	if v := i.viewOf(r); v != nil {
 		return i.doView(ctx, v, r)
 	}
@@ -327,7 +371,7 @@ func (i *Ingress) sendToAll(r *msg.Request, w msg.Waiter, merge func([]msg.Reply
 // sendTo sends a request to a partition, with a new invocation id if it has none.
 func (i *Ingress) sendTo(p msg.Partition, r *msg.Request, w msg.Waiter) sent {
 	i.name(p, r)
-	i.config.Command(p, msg.Command{Kind: msg.CommandRequest, Request: r, Waiter: w, Turn: i.readMemory(r, w)})
+	i.config.Command(p, msg.Command{Kind: msg.CommandRequest, Request: r, Waiter: w})
 	return sent{p, r.Invocation, w}
 }
 
@@ -340,34 +384,34 @@ func (i *Ingress) name(p msg.Partition, r *msg.Request) {
 
 // wait waits for a reply until ctx is done or Fail is called. A reply that has arrived
 // is returned in any case. An error names the invocation, if there is one.
-func (i *Ingress) wait(ctx context.Context, w *waiter, invocation msg.InvocationID, abandon func()) msg.Reply {
-	select {
-	case <-w.ready:
-		return i.recycle(w)
-	case <-ctx.Done():
-	case <-i.broken:
+func (i *Ingress) wait(ctx context.Context, w *waiter, invocation msg.InvocationID, abandon func()) (reply msg.Reply) {
+	i.waitInto(ctx, w, invocation, abandon, &reply)
+	return reply
+}
+
+// waitInto is wait with memory for the reply.
+func (i *Ingress) waitInto(ctx context.Context, w *waiter, invocation msg.InvocationID, abandon func(), reply *msg.Reply) {
+	if !w.answered.Load() {
+		w.lobby.sleep(w, ctx.Done())
 	}
-	select {
-	case <-w.ready:
-		return i.recycle(w)
-	default:
-	}
-	select {
-	case <-i.broken:
-		return msg.Reply{Invocation: invocation, Err: i.failure}
+	switch {
+	case w.answered.Load():
+		*reply = w.reply
+		i.recycle(w)
+	case isClosed(i.broken):
+		*reply = msg.Reply{Invocation: invocation, Err: i.failure}
 	default:
 		abandon()
-		return msg.Reply{Invocation: invocation, Err: errorAfter(ctx)}
+		*reply = msg.Reply{Invocation: invocation, Err: errorAfter(ctx)}
 	}
 }
 
-// recycle returns the reply of a waiter, and the waiter to the pool.
-func (i *Ingress) recycle(w *waiter) msg.Reply {
-	reply := w.reply
+// recycle returns a waiter that has had its reply to the pool.
+func (i *Ingress) recycle(w *waiter) {
 	w.freeRead()
 	w.reply = msg.Reply{}
+	w.answered.Store(false)
 	i.waiters.Put(w)
-	return reply
 }
 
 // abandonAll tells the partitions that have not replied to forget the waiter. The waiters

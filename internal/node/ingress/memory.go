@@ -5,26 +5,15 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// readMemory returns memory for the turn of a request, if it reads an entity and Do waits for it.
-func (i *Ingress) readMemory(r *msg.Request, to msg.Waiter) *msg.Turn {
-	w, waits := to.(*waiter)
-	if !waits || !i.isRead(r) {
+// readMemory returns memory for the turn of a request, if it reads an entity.
+func (w *waiter) readMemory(h *msg.Handler, r *msg.Request) *msg.Turn {
+	if h.Mode != msg.ModeRead || r.Operation == msg.OperationSubmit {
 		return nil
 	}
 	if w.read == nil {
 		w.read = msg.NewRead()
 	}
 	return w.read
-}
-
-// isRead reports whether a request runs a read of an entity.
-func (i *Ingress) isRead(r *msg.Request) bool {
-	k := i.kinds[r.Target.Kind]
-	if k == nil || r.Operation != msg.OperationCall && r.Operation != msg.OperationPeek {
-		return false
-	}
-	h := k.handlers[r.Handler]
-	return h != nil && h.Mode == msg.ModeRead
 }
 
 // freeRead ends the use of the turn of a read, when the waiter has its reply.
@@ -35,8 +24,10 @@ func (w *waiter) freeRead() {
 	if w.read == nil || w.read.Waiter == nil {
 		return
 	}
-	*w.read.Message = msg.Message{}
-	*w.read = msg.Turn{Message: w.read.Message}
+	m := w.read.Message
+	*m = msg.Message{}
+	*w.read = msg.Turn{}
+	w.read.Message = m
 	if invariant.Enabled { // a later use finds nil
 		w.read.Message, w.read = nil, nil
 	}
