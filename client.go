@@ -40,7 +40,10 @@ type ClientContext struct {
 	conn client.Conn
 }
 
-func (c *ClientContext) invoke(r client.Request) (client.Reply, error) {
+func (c *ClientContext) invoke(r client.Request) (client.Reply, error) { return c.invokeAt(&r) }
+
+// invokeAt is invoke without a copy of the request.
+func (c *ClientContext) invokeAt(r *client.Request) (client.Reply, error) {
 	if c == nil || c.conn == nil {
 		if c != nil && c.Context != nil && workflow.AttemptOf(c.Context) != nil {
 			return client.Reply{}, ErrUnavailable.Withf("a Step or Local activity has no client: " +
@@ -48,8 +51,8 @@ func (c *ClientContext) invoke(r client.Request) (client.Reply, error) {
 		}
 		return client.Reply{}, ErrUnavailable.Withf("the context has no connection; make it with Client.With")
 	}
-	service.ReportIgnored(c.Context, &r, false)
-	reply, err := c.conn.Invoke(c.Context, r)
+	service.ReportIgnored(c.Context, r, false)
+	reply, err := c.conn.Invoke(c.Context, *r)
 	if err != nil {
 		return reply, arrived(err, c.Err())
 	}
@@ -57,7 +60,7 @@ func (c *ClientContext) invoke(r client.Request) (client.Reply, error) {
 }
 
 func (c *ClientContext) canWait(r client.Request) ([]byte, error) {
-	reply, err := c.invoke(r)
+	reply, err := c.invokeAt(&r)
 	return reply.Body, err
 }
 

@@ -27,8 +27,7 @@ func (u Update[K, S, In, Out]) Handle(fn func(ctx *UpdateContext[S], in In) (Out
 // reply the client repeats the request, and the server runs it once. [Error] lists the
 // errors; if the context ends first, the update may still run.
 func (u Update[K, S, In, Out]) Call(c Caller, key K, in In, opts ...CallOption) (out Out, err error) {
-	err = request(c, u.declaration, client.Call, string(key), &in, &out, opts)
-	return out, err
+	return requestValue[Out](c, u.declaration, client.Call, string(key), in, opts)
 }
 
 // Start makes a call in a workflow and returns at once.
@@ -86,8 +85,7 @@ func (r Read[K, S, In, Out]) Handle(fn func(ctx *ReadContext[S], in In) (Out, er
 // Call runs the read after the updates before it and waits for its result. The state
 // that the result depends on is durable.
 func (r Read[K, S, In, Out]) Call(c Caller, key K, in In, opts ...CallOption) (out Out, err error) {
-	err = request(c, r.declaration, client.Call, string(key), &in, &out, opts)
-	return out, err
+	return requestValue[Out](c, r.declaration, client.Call, string(key), in, opts)
 }
 
 // Start makes a call in a workflow and returns at once.
@@ -98,8 +96,7 @@ func (r Read[K, S, In, Out]) Start(ctx *WorkflowContext, key K, in In, opts ...C
 // Peek runs the read on the last committed state. It waits for no lock, event or
 // update, so the result may be older than that of Call. In a workflow it is Call.
 func (r Read[K, S, In, Out]) Peek(c Caller, key K, in In, opts ...CallOption) (out Out, err error) {
-	err = request(c, r.declaration, client.Peek, string(key), &in, &out, opts)
-	return out, err
+	return requestValue[Out](c, r.declaration, client.Peek, string(key), in, opts)
 }
 
 // Address is a typed destination that can be stored and sent. Its owner can send an

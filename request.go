@@ -34,6 +34,16 @@ func newHandler(k *service.Kind, mode msg.Mode, name, at string, in, out reflect
 	return h.Declare()
 }
 
+// requestValue is request with one allocation for the input and the output.
+func requestValue[Out, In any](c Caller, h *service.Handler, op client.Operation, key string, in In, opts []CallOption) (Out, error) {
+	both := &struct {
+		in  In
+		out Out
+	}{in: in}
+	err := request(c, h, op, key, &both.in, &both.out, opts)
+	return both.out, err
+}
+
 // request makes a request, waits for its reply and decodes it.
 func request(c Caller, h *service.Handler, op client.Operation, key string, input, output any, opts []CallOption) error {
 	r, err := h.Request(key, input)
@@ -44,11 +54,21 @@ func request(c Caller, h *service.Handler, op client.Operation, key string, inpu
 	if len(opts) > 0 {
 		r = withOptions(r, opts)
 	}
-	body, err := c.canWait(r)
+	body, err := waitFor(c, &r)
 	if err != nil {
 		return err
 	}
 	return unlessRecorded(c, h.DecodeReply(body, output))
+}
+
+// waitFor is c.canWait. It spares a client the copies of the request: a pointer that
+// passes an interface would move it to the heap.
+func waitFor(c Caller, r *client.Request) ([]byte, error) {
+	if outside, ok := c.(*ClientContext); ok {
+		reply, err := outside.invokeAt(r)
+		return reply.Body, err
+	}
+	return c.canWait(*r)
 }
 
 // withOptions is apart so that a call without any, which is most, allocates no

@@ -35,6 +35,7 @@ var refusals = [...]*msg.Error{
 // progress.
 type gate struct {
 	description program.Description
+	made        time.Time // a duration since then reads one clock, and time.Now two
 	observe     func(o msg.Operation, e *msg.Error, d time.Duration)
 	shortFlag   func() string      // returns the flag that ends a shortage of memory
 	found       func(query []byte) // gets each view.Query that was answered; may be nil
@@ -53,7 +54,7 @@ type gate struct {
 var _ publicDoor = (*gate)(nil)
 
 func newGate(d program.Description, observe func(msg.Operation, *msg.Error, time.Duration)) *gate {
-	g := &gate{description: d, observe: observe, empty: make(chan struct{}, 1), shortFlag: func() string { return eitherMemoryFlag }}
+	g := &gate{description: d, made: time.Now(), observe: observe, empty: make(chan struct{}, 1), shortFlag: func() string { return eitherMemoryFlag }}
 	g.waiting, g.cancelWaiting = context.WithCancel(context.Background())
 	return g
 }
@@ -78,24 +79,33 @@ func (g *gate) Ready() error {
 // explain sets a more exact reason for Ready than the phase. It counts until open.
 func (g *gate) explain(reason func() error) { g.reason.Store(&reason) }
 
-// Do implements httpapi.Door. It counts the request before it reads the phase, so that
+// Do implements httpapi.Door.
+func (g *gate) Do(ctx context.Context, r *msg.Request) (reply msg.Reply) {
+	g.doInto(ctx, r, &reply)
+	return reply
+}
+
+// doInto is Do with memory for the reply. It counts the request before it reads the phase, so that
 // close waits for every request that was admitted.
-func (g *gate) Do(ctx context.Context, r *msg.Request) msg.Reply {
+func (g *gate) doInto(ctx context.Context, r *msg.Request, reply *msg.Reply) {
 	g.inside.Add(1)
 	defer g.endRequest()
 	if at := phase(g.phase.Load()); at != phaseOpen {
-		return msg.Reply{Err: refusals[at]}
+		*reply = msg.Reply{Err: refusals[at]}
+		return
 	}
-	began := time.Now()
+	began := time.Since(g.made)
 	operation, watches := r.Operation, r.Operation == msg.OperationWatch || r.Operation == msg.OperationProgress && r.Wait
 	body := r.Payload.Body
-	var reply msg.Reply
-	if r.Wait {
-		reply = g.doWaiting(ctx, r)
-	} else {
-		reply = g.door.Do(ctx, r)
+	switch {
+	case r.Wait:
+		*reply = g.doWaiting(ctx, r)
+	case g.ingress != nil:
+		g.ingress.DoInto(ctx, r, reply)
+	default:
+		*reply = g.door.Do(ctx, r)
 	}
-	g.adviseFlag(&reply)
+	g.adviseFlag(reply)
 	failed := reply.Err
 	if operation == msg.OperationFind && failed == nil && g.found != nil {
 		g.found(body)
@@ -104,9 +114,8 @@ func (g *gate) Do(ctx context.Context, r *msg.Request) msg.Reply {
 		failed = nil // it is the error of the invocation, not of this request
 	}
 	if !watches { // it ends with a timeout unless something changes
-		g.observe(operation, failed, time.Since(began))
+		g.observe(operation, failed, time.Since(g.made)-began)
 	}
-	return reply
 }
 
 // adviseFlag adds the flag that ends a shortage of memory to its error.

@@ -1,7 +1,6 @@
 package translate
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"time"
@@ -24,10 +23,10 @@ type Door interface {
 	Describe() program.Description
 }
 
-// ConnConfig configures a connection within the process. Only Door is required; simulators
-// set the others.
+// ConnConfig configures a connection within the process. Only Door is required.
 type ConnConfig struct {
 	Door     Door
+	DoInto   func(context.Context, *msg.Request, *msg.Reply)  // Door.Do without copies of the reply
 	Sessions *client.Sessions                                 // for all requests; default sessionPools new pools
 	Now      func() time.Time                                 // default time.Now
 	Sleep    func(ctx context.Context, d time.Duration) bool  // reports false if ctx ended first; default retry.Sleep
@@ -48,16 +47,18 @@ func NewConnWith(c ConnConfig) client.Conn {
 	}
 	affinities := map[string]string{}
 	for _, k := range c.Door.Describe().Kinds {
-		affinities[k.Name] = k.Affinity
+		if k.Affinity != "" {
+			affinities[k.Name] = k.Affinity
+		}
+	}
+	if c.DoInto == nil {
+		c.DoInto = func(ctx context.Context, r *msg.Request, reply *msg.Reply) { *reply = c.Door.Do(ctx, r) }
 	}
 	to := &conn{
-		door: c.Door, sessions: sessions, affinities: affinities, changes: ingress.Changes(c.Door.Describe()),
+		door: c.Door, doInto: c.DoInto, sessions: sessions, affinities: affinities, changes: ingress.Changes(c.Door.Describe()),
 		retry: retry.Policy{Now: c.Now, Sleep: c.Sleep, Jitter: c.Jitter}.WithDefaults(),
 	}
-	to.views = views.New(func(ctx context.Context, r *msg.Request) msg.Reply {
-		reply, _ := to.repeat(ctx, r)
-		return reply
-	})
+	to.views = views.New(to.ask)
 	return to
 }
 
@@ -69,6 +70,7 @@ const sessionPools = 64
 // conn is safe for concurrent use.
 type conn struct {
 	door       Door
+	doInto     func(context.Context, *msg.Request, *msg.Reply)
 	sessions   [sessionPools]*client.Sessions
 	affinities map[string]string // by kind
 	changes    func(*msg.Request) bool
@@ -98,19 +100,25 @@ func (c *conn) Invoke(ctx context.Context, r client.Request) (client.Reply, erro
 	if r.Operation == client.SQL {
 		return client.Reply{}, clientError(msg.Invalid("SQL needs the HTTP interface: connect with client.HTTP"), false)
 	}
-	request := newRequest()
-	defer freeRequest(request)   // the Door gets copies
-	r.Body = bytes.Clone(r.Body) // the caller may write to it while the request is processed
-	if err := Translate(request, &r, c.retry.Now); err != nil {
+	t := newTrip()
+	defer t.free()
+	r.Body = cloneBody(r.Body) // the caller may write to it while the request is processed
+	if err := Translate(&t.request, &r, c.retry.Now); err != nil {
 		return client.Reply{}, clientError(err, false)
 	}
-	request.Traceparent = client.Traceparent(ctx)
-	if r.Wait && isStart(request) {
-		reply, unknown := c.startAndWait(ctx, request)
-		return c.convertReply(ctx, &r, request, &reply, unknown)
+	t.request.Traceparent = client.Traceparent(ctx)
+	var unknown bool
+	if r.Wait && isStart(&t.request) {
+		t.reply, unknown = c.startAndWait(ctx, &t.request)
+	} else {
+		unknown = c.sendTrip(ctx, t)
 	}
-	reply, unknown := c.send(ctx, request)
-	return c.convertReply(ctx, &r, request, &reply, unknown)
+	if t.reply.Err == nil && (t.request.Operation == msg.OperationCall || t.request.Operation == msg.OperationPeek) {
+		answered := outputOf(&t.reply)
+		answered.Body = cloneBody(answered.Body) // the engine shares it, and the caller may write to it
+		return answered, nil
+	}
+	return c.convertReply(ctx, &r, &t.request, &t.reply, unknown)
 }
 
 // startAndWait starts a workflow and waits until its run has ended.
@@ -129,31 +137,50 @@ func (c *conn) startAndWait(ctx context.Context, start *msg.Request) (reply msg.
 // has an idempotency key or gets a session. send reports whether the result of such a
 // request is unknown.
 func (c *conn) send(ctx context.Context, request *msg.Request) (reply msg.Reply, unknown bool) {
+	t := newTrip()
+	defer t.free()
+	t.request = *request
+	unknown = c.sendTrip(ctx, t)
+	return t.reply, unknown
+}
+
+// sendTrip is send for the request and the reply of a trip.
+func (c *conn) sendTrip(ctx context.Context, t *trip) (unknown bool) {
+	request := &t.request
 	if !c.changes(request) {
-		reply, _ = c.repeat(ctx, request)
-		return reply, false
+		c.repeat(ctx, t)
+		return false
 	}
 	if request.Identity.IdempotencyKey != "" {
-		reply, known := c.repeat(ctx, request)
-		return reply, !known
+		return !c.repeat(ctx, t)
 	}
 	session := c.sessions[msg.PartitionOf(request.Target, c.affinities[request.Target.Kind], sessionPools)].Take()
 	request.Identity.Session, request.Identity.SessionNumber = msg.SessionID(session.ID), session.Number
-	reply, known := c.repeat(ctx, request)
+	known := c.repeat(ctx, t)
 	if known {
 		session.Done()
 	} else {
 		session.Drop()
 	}
-	return reply, !known
+	return !known
+}
+
+// ask is send for a request that is safe to repeat without a session.
+func (c *conn) ask(ctx context.Context, request *msg.Request) msg.Reply {
+	t := newTrip()
+	defer t.free()
+	t.request = *request
+	c.repeat(ctx, t)
+	return t.reply
 }
 
 // repeat sends a request until it has a final reply. It reports whether the result of the
 // request is known.
-func (c *conn) repeat(ctx context.Context, request *msg.Request) (reply msg.Reply, known bool) {
-	known = c.retry.Repeat(ctx, func() retry.Result {
-		reply = doCopy(ctx, c.door, request)
-		switch failed := failure(request.Operation, &reply); {
+func (c *conn) repeat(ctx context.Context, t *trip) (known bool) {
+	return c.retry.Repeat(ctx, func() retry.Result {
+		c.doInto(ctx, t.beginAttempt(), &t.reply)
+		t.endAttempt()
+		switch failed := failure(t.request.Operation, &t.reply); {
 		case failed == nil:
 			return retry.Result{}
 		case ingress.IsUnsent(failed):
@@ -162,7 +189,6 @@ func (c *conn) repeat(ctx context.Context, request *msg.Request) (reply msg.Repl
 			return retry.Result{Retryable: failed.Retryable(), Unknown: failed.Unknown()}
 		}
 	})
-	return reply, known
 }
 
 // failure returns the error of a request. The error in the reply to OperationResult may be
@@ -182,13 +208,13 @@ func clientError(e *msg.Error, unknown bool) *client.Error {
 	}
 }
 
-// convertReply converts a reply for the caller. If ctx is done, the error wraps its error.
+// convertReply converts a reply for the caller, other than the output of a call.
+// If ctx is done, the error wraps its error.
 func (c *conn) convertReply(ctx context.Context, r *client.Request, request *msg.Request, reply *msg.Reply, unknown bool) (client.Reply, error) {
 	answered, err := render(ctx, c.door, r, request, reply, false)
 	if err == nil {
-		switch request.Operation {
-		case msg.OperationCall, msg.OperationPeek, msg.OperationRaise:
-			answered.Body = bytes.Clone(answered.Body) // the engine shares it, and the caller may write to it
+		if request.Operation == msg.OperationRaise {
+			answered.Body = cloneBody(answered.Body) // the engine shares it, and the caller may write to it
 		}
 		return answered, nil
 	}

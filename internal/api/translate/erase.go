@@ -48,8 +48,7 @@ type repeatingDoor struct {
 
 // Do implements Door.
 func (d repeatingDoor) Do(ctx context.Context, r *msg.Request) msg.Reply {
-	reply, _ := d.conn.repeat(ctx, r)
-	return reply
+	return d.conn.ask(ctx, r)
 }
 
 // invokeErase is Invoke for an erasure. All its steps have one number of a session.

@@ -1,35 +1,60 @@
 package translate
 
 import (
-	"context"
 	"sync"
 
 	"github.com/holdfast-io/holdfast/internal/base/invariant"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// freeRequests holds empty requests. The garbage collector bounds it.
-var freeRequests = sync.Pool{New: func() any { return new(msg.Request) }}
-
-// newRequest returns an empty request.
-func newRequest() *msg.Request { return freeRequests.Get().(*msg.Request) }
-
-// freeRequest ends the use of a request. Its body and lists stay valid.
-func freeRequest(r *msg.Request) {
-	if invariant.Enabled {
-		*r = msg.Request{Operation: msg.OperationCount} // a partition that gets it panics
-		return
-	}
-	*r = msg.Request{}
-	freeRequests.Put(r)
+// trip is the memory of one request in the process, from its translation to its reply.
+type trip struct {
+	request msg.Request
+	attempt *msg.Request // the copy that the Door gets; nil if the Door may still have the last one
+	reply   msg.Reply
 }
 
-// doCopy gives a Door a copy of a request, and returns the reply.
-func doCopy(ctx context.Context, d Door, r *msg.Request) (reply msg.Reply) {
-	attempt := newRequest()
-	*attempt = *r
-	if reply = d.Do(ctx, attempt); reply.Err == nil { // after an error it may still be in a queue
-		freeRequest(attempt)
+// freeTrips holds empty trips. The garbage collector bounds it.
+var freeTrips = sync.Pool{New: func() any { return new(trip) }}
+
+// newTrip returns an empty trip.
+func newTrip() *trip { return freeTrips.Get().(*trip) }
+
+// free ends the use of a trip. The bodies and lists of its request and reply stay valid.
+func (t *trip) free() {
+	t.request = msg.Request{}
+	t.reply = msg.Reply{}
+	freeTrips.Put(t)
+}
+
+// beginAttempt returns a copy of the request for the Door.
+func (t *trip) beginAttempt() *msg.Request {
+	if t.attempt == nil {
+		t.attempt = new(msg.Request)
 	}
-	return reply
+	*t.attempt = t.request
+	return t.attempt
+}
+
+// endAttempt ends the use of the copy, when the trip has its reply.
+func (t *trip) endAttempt() {
+	switch {
+	case t.reply.Err != nil:
+		t.attempt = nil // it may still be in a queue
+	case invariant.Enabled:
+		*t.attempt = msg.Request{Operation: msg.OperationCount} // a partition that gets it panics
+		t.attempt = nil
+	default:
+		*t.attempt = msg.Request{}
+	}
+}
+
+// cloneBody is bytes.Clone without the cost of append, which exceeds that of a short copy.
+func cloneBody(body []byte) []byte {
+	if body == nil {
+		return nil
+	}
+	clone := make([]byte, len(body))
+	copy(clone, body)
+	return clone
 }

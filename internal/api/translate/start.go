@@ -41,10 +41,13 @@ func startAndWait(ctx, waiting context.Context, d Door, send sender, start *msg.
 // record and a request. If the reply does not show the end, for any reason, the caller may
 // start the workflow again: the id makes it the same run.
 func startAndWaitOnce(ctx context.Context, d Door, start *msg.Request) msg.Reply {
-	call := *start
-	call.Operation, call.Wait = msg.OperationCall, true
-	reply := doCopy(ctx, d, &call)
-	return msg.Reply{Found: true, Workflow: reply.Workflow}
+	t := newTrip()
+	defer t.free()
+	t.request = *start
+	t.request.Operation, t.request.Wait = msg.OperationCall, true
+	t.reply = d.Do(ctx, t.beginAttempt())
+	t.endAttempt()
+	return msg.Reply{Found: true, Workflow: t.reply.Workflow}
 }
 
 // await sends a request that waits for the end of a run or invocation, or for a change.

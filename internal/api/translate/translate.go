@@ -99,7 +99,10 @@ var operations = map[client.Operation]operation{
 // them. It shares the body. The caller sets the session, the traceparent and the holder of
 // a lock.
 func Translate(request *msg.Request, r *client.Request, now func() time.Time) *msg.Error {
-	known, ok := operations[r.Operation]
+	known, ok := operation{operation: msg.OperationCall}, true
+	if r.Operation != client.Call { // most are, and need no lookup
+		known, ok = operations[r.Operation]
+	}
 	if !ok {
 		return msg.Invalid("unknown operation %.100q", r.Operation)
 	}

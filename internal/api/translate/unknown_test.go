@@ -26,8 +26,11 @@ func failureOf(t *testing.T, err error) *client.Error {
 
 // TestRequestThatWasNotSentHasAKnownResult also checks that its session is used again.
 func TestRequestThatWasNotSentHasAKnownResult(t *testing.T) {
-	p := now(msg.Reply{})
-	door := openIngress(p)
+	var sessions []msg.SessionID // the memory of a request is free after its reply
+	door := openIngress(&partitions{answer: func(_ msg.Partition, c msg.Command) (msg.Reply, bool) {
+		sessions = append(sessions, c.Request.Identity.Session)
+		return msg.Reply{}, true
+	}})
 	conn := translate.NewConn(door)
 	gone, cancel := context.WithCancel(t.Context())
 	cancel()
@@ -41,9 +44,8 @@ func TestRequestThatWasNotSentHasAKnownResult(t *testing.T) {
 	if _, err := conn.Invoke(t.Context(), depositing); err != nil {
 		t.Fatal(err)
 	}
-	all := p.told
-	if len(all) != 2 || all[0].Request.Identity.Session != all[1].Request.Identity.Session {
-		t.Errorf("got commands %+v, want two requests of one session", all)
+	if len(sessions) != 2 || sessions[0].IsZero() || sessions[0] != sessions[1] {
+		t.Errorf("got sessions %x, want two requests of one session", sessions)
 	}
 	door.Stop()
 	_, err = conn.Invoke(t.Context(), depositing)
