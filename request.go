@@ -46,8 +46,8 @@ func requestValue[Out, In any](c Caller, h *service.Handler, op client.Operation
 
 // request makes a request, waits for its reply and decodes it.
 func request(c Caller, h *service.Handler, op client.Operation, key string, input, output any, opts []CallOption) error {
-	r, err := h.Request(key, input)
-	if err := refusal(c, err); err != nil {
+	var r client.Request
+	if err := refusal(c, h.RequestInto(&r, key, input)); err != nil {
 		return err
 	}
 	r.Operation = op

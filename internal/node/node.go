@@ -40,6 +40,9 @@ func Start(ctx context.Context, c Config) (*Node, error) {
 	pool := c.activityConfig(c.Program)
 	_, memory := divide(c.Host.Marks())
 	pool.Marks, pool.Done, pool.Heartbeat = marks.New(memory), n.taskEnded, n.heartbeat
+	if c.Program.Describe().Keys != nil {
+		pool.Marks = marks.NewHashing(memory)
+	}
 	n.pool = activity.New(pool)
 	n.activities = n.pool
 	c.Workers.Watch(n.pool)

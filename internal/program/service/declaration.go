@@ -156,15 +156,20 @@ func (h *Handler) word() string {
 
 // Request returns a request to the handler. The error reports an input that cannot
 // be encoded; the request is then good for its target only, unless that is a *loss.Error.
-func (h *Handler) Request(key string, input any) (client.Request, error) {
+func (h *Handler) Request(key string, input any) (r client.Request, err error) {
+	err = h.RequestInto(&r, key, input)
+	return r, err
+}
+
+// RequestInto is Request with an empty request to fill.
+func (h *Handler) RequestInto(r *client.Request, key string, input any) error {
 	payload, err := h.Input.Encode(input)
 	if err != nil {
 		err = fmt.Errorf("encode the input of %v, a %v: %w", h, h.Input.Value, err)
 	}
-	return client.Request{
-		Kind: h.Kind.Name, Affinity: h.Kind.AffinityName(), Key: key, Handler: h.Name,
-		Body: payload.Body, ContentType: payload.ContentType,
-	}, err
+	r.Kind, r.Affinity, r.Key, r.Handler = h.Kind.Name, h.Kind.AffinityName(), key, h.Name
+	r.Body, r.ContentType = payload.Body, payload.ContentType
+	return err
 }
 
 // DecodeReply stores the body of a reply at output.
