@@ -29,6 +29,27 @@ func (q *Queue[T]) At(i int) *T { return &q.items[q.head+i] }
 // Push adds v at the end.
 func (q *Queue[T]) Push(v T) { q.items = append(q.items, v) }
 
+// Add adds a zero item at the end and returns it. Add, At and Drop pass a large item without a copy.
+func (q *Queue[T]) Add() *T { return Extend(&q.items) }
+
+// Extend makes a list one item longer and returns that item. It is zero if only Clear has shortened the list.
+func Extend[T any](list *[]T) *T {
+	n := len(*list)
+	if n == cap(*list) {
+		*list = slices.Grow(*list, 1)
+	}
+	*list = (*list)[:n+1]
+	return &(*list)[n]
+}
+
+// Clear empties a list, and keeps its memory.
+func Clear[T any](list *[]T) {
+	if len(*list) > 0 {
+		clear(*list)
+		*list = (*list)[:0]
+	}
+}
+
 // emptyMax is the number of places that an empty queue may keep. After a burst, the queue
 // frees its memory.
 const emptyMax = 1024
@@ -77,8 +98,14 @@ func (q *Queue[T]) Prepend(list []T) {
 
 // Pop removes and returns the front. The queue must not be empty.
 func (q *Queue[T]) Pop() T {
-	var zero T
 	v := q.items[q.head]
+	q.Drop()
+	return v
+}
+
+// Drop removes the front. The queue must not be empty.
+func (q *Queue[T]) Drop() {
+	var zero T
 	q.items[q.head] = zero
 	q.head++
 	switch {
@@ -91,7 +118,6 @@ func (q *Queue[T]) Pop() T {
 		clear(q.items[n:])
 		q.items, q.head = q.items[:n], 0
 	}
-	return v
 }
 
 // Emptied returns an empty queue that reuses the memory of q. The caller must not use q

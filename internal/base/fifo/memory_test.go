@@ -31,3 +31,24 @@ func TestQueueKeepsMemoryOnlyForItsItems(t *testing.T) {
 		t.Errorf("the memory has %d items, want %d", kept, q.Len())
 	}
 }
+
+func TestAddReturnsAZeroItemAtTheEnd(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	var q Queue[int]
+	for n := 1; n < 100_000; n++ {
+		switch choice := random.IntN(6); {
+		case choice == 0:
+			q.PushFront(n)
+		case choice < 3 || q.Len() == 0:
+			item := q.Add()
+			if *item != 0 || item != q.At(q.Len()-1) {
+				t.Fatalf("step %d: got item %d, want the last one with 0", n, *item)
+			}
+			*item = n
+		case choice == 3:
+			q.Remove(random.IntN(q.Len()))
+		default:
+			q.Drop()
+		}
+	}
+}
