@@ -623,3 +623,31 @@ func FuzzDecodeRecord(f *testing.F) {
 		}
 	})
 }
+
+func TestRecordNamesTheTargetOfASessionsOutputOnce(t *testing.T) {
+	own := Ref{Kind: "counter", Key: "the key"}
+	for _, c := range []struct {
+		name   string
+		change func(*Answer)
+		keys   int
+	}{
+		{"its instance", func(*Answer) {}, 1},
+		{"no target, as 0.3.0 writes it", func(a *Answer) { a.Target = Ref{} }, 1},
+		{"another instance", func(a *Answer) { a.Target.Kind = "other" }, 2},
+		// Release 0.3.0 must keep these targets.
+		{"pending", func(a *Answer) { a.Status = StatusPending }, 2},
+		{"idempotency key", func(a *Answer) { a.Idempotency = Fingerprint{1} }, 2},
+		{"submitted", func(a *Answer) { a.Submitted = true }, 2},
+		{"failed", func(a *Answer) { a.Status = StatusFailed }, 2},
+	} {
+		want := &Record{Instance: own, Answers: []Answer{{Status: StatusCompleted, Session: SessionID{1}, Payload: Payload{Body: []byte("1")}, Target: own}}}
+		c.change(&want.Answers[0])
+		b := AppendRecord(nil, want)
+		if got, err := DecodeRecord(b); err != nil || !reflect.DeepEqual(got, want) {
+			t.Errorf("%s: got %+v, %v, want %+v", c.name, got, err, want)
+		}
+		if got := bytes.Count(b, []byte(own.Key)); got != c.keys {
+			t.Errorf("%s: the record has the key %d times, want %d", c.name, got, c.keys)
+		}
+	}
+}

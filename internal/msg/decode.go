@@ -1,6 +1,9 @@
 package msg
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 // This file is the inverse of encode.go. Decoded values share no memory with the
 // encoded bytes.
@@ -47,7 +50,7 @@ func (r *Record) decodeField(d *Decoder) {
 	case 13:
 		r.Forget = append(r.Forget, d.Text())
 	case 14:
-		r.Answers = append(r.Answers, d.Answer())
+		r.Answers = append(r.Answers, d.answerOf(r.Instance))
 	case 15:
 		r.Attempts = append(r.Attempts, d.attemptCount())
 	default:
@@ -193,7 +196,10 @@ func (d *Decoder) Reminder() (r Reminder) {
 }
 
 // Answer returns the current field as an answer.
-func (d *Decoder) Answer() (a Answer) {
+func (d *Decoder) Answer() Answer { return d.answerOf(Ref{}) }
+
+// answerOf is the inverse of appendAnswerOf.
+func (d *Decoder) answerOf(instance Ref) (a Answer) {
 	for s := range d.nested("Answer") {
 		switch s.Field() {
 		case 1:
@@ -215,7 +221,7 @@ func (d *Decoder) Answer() (a Answer) {
 		case 9:
 			a.Submitted = s.Bool()
 		case 10:
-			a.Target = s.Ref()
+			a.Target = cmp.Or(s.Ref(), instance)
 		default:
 			s.Unknown()
 		}

@@ -31,7 +31,7 @@ func AppendRecord(b []byte, r *Record) []byte {
 		b = AppendStringElement(b, 13, name)
 	}
 	for i := range r.Answers {
-		b = AppendAnswerField(b, 14, &r.Answers[i])
+		b = appendAnswerOf(b, 14, &r.Answers[i], &r.Instance)
 	}
 	for i := range r.Attempts {
 		b = appendAttemptCountField(b, 15, &r.Attempts[i])
@@ -141,6 +141,21 @@ func AppendReminderField(b []byte, field FieldNumber, r *Reminder) []byte {
 
 // AppendAnswer appends the fields of an answer.
 func AppendAnswer(b []byte, a *Answer) []byte {
+	return AppendRefField(appendUntargeted(b, a), 10, &a.Target)
+}
+
+// appendAnswerOf appends an answer in a record about an instance. An empty target stands for that instance.
+// Release 0.3.0 reads it as no target, so only the output of a session's call has it: 0.3.0 stores none for that.
+func appendAnswerOf(b []byte, field FieldNumber, a *Answer, instance *Ref) []byte {
+	if a.Status != StatusCompleted || a.Submitted || !a.Idempotency.IsZero() || a.Target.Kind == "" || a.Target != *instance {
+		return AppendAnswerField(b, field, a)
+	}
+	b, mark := OpenMessage(b, field, len(a.Payload.Body))
+	return CloseMessage(appendHead(appendUntargeted(b, a), 10, wireBytes, 0), mark)
+}
+
+// appendUntargeted appends the fields of an answer before its target.
+func appendUntargeted(b []byte, a *Answer) []byte {
 	b = AppendFixed16Field(b, 1, a.Invocation)
 	b = AppendUvarintField(b, 2, uint64(a.Status))
 	b = AppendPayloadField(b, 3, &a.Payload)
@@ -149,10 +164,7 @@ func AppendAnswer(b []byte, a *Answer) []byte {
 	b = AppendUvarintField(b, 6, a.SessionNumber)
 	b = AppendFixed16Field(b, 7, a.Idempotency)
 	b = AppendFixed16Field(b, 8, a.Body)
-	if b = AppendBoolField(b, 9, a.Submitted); a.Target == (Ref{}) {
-		return b
-	}
-	return AppendRefField(b, 10, &a.Target)
+	return AppendBoolField(b, 9, a.Submitted)
 }
 
 // AppendAnswerField appends an answer as a sub-message.
@@ -209,8 +221,10 @@ func AppendChangeField(b []byte, field FieldNumber, c *Change) []byte {
 
 // AppendRefField appends a ref as a sub-message, unless it is zero.
 func AppendRefField(b []byte, field FieldNumber, r *Ref) []byte {
-	b, mark := OpenMessage(b, field, 0)
-	return CloseMessageField(appendRef(b, r), mark)
+	if r.isZero() {
+		return b
+	}
+	return AppendRefElement(b, field, r)
 }
 
 // AppendRefElement appends one element of a list of refs.
@@ -218,6 +232,8 @@ func AppendRefElement(b []byte, field FieldNumber, r *Ref) []byte {
 	b, mark := OpenMessage(b, field, 0)
 	return CloseMessage(appendRef(b, r), mark)
 }
+
+func (r *Ref) isZero() bool { return r.Kind == "" && r.Key == "" && r.Namespace == "" }
 
 func appendRef(b []byte, r *Ref) []byte {
 	b = AppendStringField(b, 1, r.Namespace)
@@ -227,10 +243,13 @@ func appendRef(b []byte, r *Ref) []byte {
 
 // AppendPayloadField appends a payload as a sub-message, unless it is zero.
 func AppendPayloadField(b []byte, field FieldNumber, p *Payload) []byte {
+	if len(p.Body) == 0 && p.ContentType == "" {
+		return b
+	}
 	b, mark := OpenMessage(b, field, len(p.Body))
 	b = AppendStringField(b, 1, p.ContentType)
 	b = AppendBytesField(b, 2, p.Body)
-	return CloseMessageField(b, mark)
+	return CloseMessage(b, mark)
 }
 
 // AppendErrorField appends an error as a sub-message, unless it is nil.
@@ -313,8 +332,10 @@ func AppendHeaderField(b []byte, field FieldNumber, h *Header) []byte {
 
 // AppendReplyToField appends the receiver of a reply as a sub-message, unless it is zero.
 func AppendReplyToField(b []byte, field FieldNumber, r *ReplyTo) []byte {
-	b, mark := OpenMessage(b, field, 0)
-	return CloseMessageField(appendReplyTo(b, r), mark)
+	if r.Invocation.IsZero() && r.Target.isZero() && r.Origin == 0 && r.Run == 0 && r.Step == 0 {
+		return b
+	}
+	return appendReplyToElement(b, field, r)
 }
 
 func appendReplyToElement(b []byte, field FieldNumber, r *ReplyTo) []byte {
@@ -332,9 +353,12 @@ func appendReplyTo(b []byte, r *ReplyTo) []byte {
 
 // AppendIdentityField appends an identity as a sub-message, unless it is zero.
 func AppendIdentityField(b []byte, field FieldNumber, i *Identity) []byte {
+	if i.IsZero() && i.SessionNumber == 0 {
+		return b
+	}
 	b, mark := OpenMessage(b, field, 0)
 	b = AppendStringField(b, 1, i.IdempotencyKey)
 	b = AppendFixed16Field(b, 2, i.Session)
 	b = AppendUvarintField(b, 3, i.SessionNumber)
-	return CloseMessageField(b, mark)
+	return CloseMessage(b, mark)
 }

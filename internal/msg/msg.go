@@ -833,20 +833,19 @@ const (
 // Command is an input of a partition. It contains the time and random ids, so that the
 // partition is deterministic.
 type Command struct {
-	Kind    CommandKind
-	Short   bool // the process is short of memory
-	Now     Time
-	Request *Request
-	Waiter  Waiter
-	Message *Message
-	Ack     MessageID
-	Outcome *Outcome
-	Turn    *Turn
-	Run     uint64
-	Task    *TaskOutcome
-	Probe   *Probe
-
+	Kind      CommandKind
+	Short     bool      // the process is short of memory
 	Partition Partition // CommandResend
+	Now       Time
+	Request   *Request
+	Waiter    Waiter
+	Message   *Message
+	Ack       MessageID
+	Outcome   *Outcome
+	Turn      *Turn
+	Run       uint64
+	Task      *TaskOutcome
+	Probe     *Probe
 }
 
 // EffectKind is the type of an effect.

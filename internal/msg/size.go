@@ -41,19 +41,12 @@ func (o *Outcome) Size() int {
 	if o.Root != nil {
 		total += len(o.Root.Body)
 	}
-	for _, list := range [...][]Change{o.Changes, o.Rows} {
-		for n := range list {
-			total += changeBytes + len(list[n].Field) + len(list[n].Key) + len(list[n].Value)
-		}
-	}
+	total += changesSize(o.Changes) + changesSize(o.Rows) + remindersSize(o.Remind) + tasksSize(o.Tasks)
 	for n := range o.Sends {
 		total += o.Sends[n].size()
 	}
 	if o.Tail != nil {
 		total += o.Tail.size()
-	}
-	for n := range o.Remind {
-		total += changeBytes + len(o.Remind[n].Name) + len(o.Remind[n].Handler) + len(o.Remind[n].Payload.Body) + len(o.Remind[n].Traceparent)
 	}
 	for _, name := range o.Forget {
 		total += changeBytes + len(name)
@@ -67,8 +60,26 @@ func (o *Outcome) Size() int {
 	for n := range o.Replies {
 		total += sendBytes + len(o.Replies[n].Payload.Body) + o.Replies[n].Err.Size()
 	}
-	for n := range o.Tasks {
-		total += o.Tasks[n].size()
+	return total
+}
+
+func changesSize(list []Change) (total int) {
+	for n := range list {
+		total += changeBytes + len(list[n].Field) + len(list[n].Key) + len(list[n].Value)
+	}
+	return total
+}
+
+func remindersSize(list []Reminder) (total int) {
+	for n := range list {
+		total += changeBytes + len(list[n].Name) + len(list[n].Handler) + len(list[n].Payload.Body) + len(list[n].Traceparent)
+	}
+	return total
+}
+
+func tasksSize(list []Task) (total int) {
+	for n := range list {
+		total += list[n].size()
 	}
 	return total
 }
@@ -132,8 +143,7 @@ func SizeOf(deliveries []Delivery) (total int) {
 
 // Size returns about how many bytes the values in a record have.
 func (r *Record) Size() int {
-	o := Outcome{Changes: r.Changes, Remind: r.Remind, Tasks: r.Tasks}
-	total := o.Size()
+	total := changesSize(r.Changes) + remindersSize(r.Remind) + tasksSize(r.Tasks)
 	if r.Accepted != nil {
 		total += r.Accepted.Size()
 	}

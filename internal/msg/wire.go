@@ -33,7 +33,7 @@ func AppendUvarintField(b []byte, field FieldNumber, v uint64) []byte {
 	if v == 0 {
 		return b
 	}
-	return appendVarint(appendTag(b, field, wireVarint), v)
+	return appendHead(b, field, wireVarint, v)
 }
 
 // AppendVarintField appends a signed number that is rarely negative; in the
@@ -47,7 +47,7 @@ func AppendBoolField(b []byte, field FieldNumber, v bool) []byte {
 	if !v {
 		return b
 	}
-	return append(appendTag(b, field, wireVarint), 1)
+	return appendHead(b, field, wireVarint, 1)
 }
 
 // AppendTimeField appends a time; in the schema sfixed64, because nanoseconds
@@ -69,7 +69,7 @@ func AppendFixed16Field(b []byte, field FieldNumber, v [16]byte) []byte {
 
 // AppendFixed16Element appends one element of a list of ids.
 func AppendFixed16Element(b []byte, field FieldNumber, v [16]byte) []byte {
-	return append(append(appendTag(b, field, wireBytes), 16), v[:]...)
+	return append(appendHead(b, field, wireBytes, 16), v[:]...)
 }
 
 // AppendBytesField appends bytes; in the schema bytes.
@@ -82,7 +82,7 @@ func AppendBytesField(b []byte, field FieldNumber, v []byte) []byte {
 
 // AppendBytesElement appends one element of a list of bytes.
 func AppendBytesElement(b []byte, field FieldNumber, v []byte) []byte {
-	return append(appendVarint(appendTag(b, field, wireBytes), uint64(len(v))), v...)
+	return append(appendHead(b, field, wireBytes, uint64(len(v))), v...)
 }
 
 // AppendStringField appends a string; in the schema string if it is always valid
@@ -96,7 +96,7 @@ func AppendStringField(b []byte, field FieldNumber, v string) []byte {
 
 // AppendStringElement appends one element of a list of strings.
 func AppendStringElement(b []byte, field FieldNumber, v string) []byte {
-	return append(appendVarint(appendTag(b, field, wireBytes), uint64(len(v))), v...)
+	return append(appendHead(b, field, wireBytes, uint64(len(v))), v...)
 }
 
 // AppendPackedField appends a list of numbers; in the schema repeated uint32 or
@@ -123,19 +123,21 @@ type Mark struct {
 // ends it. Size is an estimate of their length; a wrong one only costs a copy of the
 // sub-message.
 func OpenMessage(b []byte, field FieldNumber, size int) ([]byte, Mark) {
-	m := Mark{start: len(b), width: 1}
-	b = append(appendTag(b, field, wireBytes), 0)
-	for m.width < varintBytes(uint64(size)) {
-		b = append(b, 0)
-		m.width++
+	start := len(b)
+	b = appendHead(b, field, wireBytes, uint64(size))
+	if uint(size) < 0x80 {
+		return b, Mark{start, len(b), 1}
 	}
-	m.content = len(b)
-	return b, m
+	return b, Mark{start, len(b), varintBytes(uint64(size))}
 }
 
 // CloseMessage ends a sub-message and keeps it even if it is empty.
 func CloseMessage(b []byte, m Mark) []byte {
 	size := len(b) - m.content
+	if size < 0x80 && m.width == 1 {
+		b[m.content-1] = byte(size)
+		return b
+	}
 	width := varintBytes(uint64(size))
 	if width != m.width {
 		b = resizeLength(b, m, width)
@@ -161,6 +163,15 @@ func resizeLength(b []byte, m Mark, width int) []byte {
 	content := m.content - m.width + width
 	copy(b[content:content+size], b[m.content:m.content+size])
 	return b[:content+size]
+}
+
+// appendHead appends a tag and the number after it: a value or a length. Most take one byte each.
+func appendHead(b []byte, field FieldNumber, wire, v uint64) []byte {
+	tag := uint64(field)<<3 | wire
+	if tag|v < 0x80 {
+		return append(b, byte(tag), byte(v))
+	}
+	return binary.AppendUvarint(binary.AppendUvarint(b, tag), v)
 }
 
 func appendTag(b []byte, field FieldNumber, wire uint64) []byte {
