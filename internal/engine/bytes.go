@@ -53,7 +53,10 @@ func (p *Partition) resultBytesMax(i *instance) int {
 
 // shortenTexts cuts the text of a fault or a panic.
 func (p *Partition) shortenTexts(o *msg.Outcome) {
-	if o.Fault = msg.Shortened(o.Fault, p.shownBytes()); o.Panicked {
+	if o.Fault != "" {
+		o.Fault = msg.Shortened(o.Fault, p.shownBytes())
+	}
+	if o.Panicked {
 		o.Err = o.Err.Shortened(p.shownBytes())
 	}
 }

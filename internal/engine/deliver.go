@@ -4,7 +4,6 @@ import (
 	"iter"
 
 	"github.com/holdfast-io/holdfast/internal/base/invariant"
-	"github.com/holdfast-io/holdfast/internal/engine/answers"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -61,16 +60,24 @@ func (p *Partition) receiveReply(m *msg.Message) {
 	answer := answerOf(m.ReplyTo.Invocation, m.Payload, m.Err)
 	p.answers.Complete(r, answer)
 	p.commit(r)
-	p.replyWaiting(answer.Invocation, r.Index, answers.ReplyOf(&answer))
+	p.out.answer(p.answers.TakeWaiters(answer.Invocation), r.Index, &answer)
 }
 
 // answerOf returns the answer of an invocation that has ended with an output, or with an
 // error if err is not nil.
-func answerOf(id msg.InvocationID, output msg.Payload, err *msg.Error) msg.Answer {
+func answerOf(id msg.InvocationID, output msg.Payload, err *msg.Error) (a msg.Answer) {
+	setAnswer(&a, id, output, err)
+	return a
+}
+
+// setAnswer is answerOf for an empty answer that is in its place already.
+func setAnswer(a *msg.Answer, id msg.InvocationID, output msg.Payload, err *msg.Error) {
+	a.Invocation = id
 	if err != nil {
-		return msg.Answer{Invocation: id, Status: msg.StatusFailed, Err: err}
+		a.Status, a.Err = msg.StatusFailed, err
+	} else {
+		a.Status, a.Payload = msg.StatusCompleted, output
 	}
-	return msg.Answer{Invocation: id, Status: msg.StatusCompleted, Payload: output}
 }
 
 // replyWaiting replies to all waiters of an invocation.

@@ -65,31 +65,43 @@ func (i *instance) before() change.Before {
 
 // snapshot returns the present state. The snapshot never changes, so a run on another
 // goroutine may use it.
-func (i *instance) snapshot() msg.Snapshot {
-	s := msg.Snapshot{Exists: i.exists, Version: i.version, StateVersion: i.stateVersion, Root: i.root,
-		Machine: i.kind.isMachine()}
+func (i *instance) snapshot() (s msg.Snapshot) {
+	i.setSnapshot(&s)
+	return s
+}
+
+// setSnapshot is snapshot for an empty one that is in its place already.
+func (i *instance) setSnapshot(s *msg.Snapshot) {
+	s.Exists, s.Version, s.StateVersion, s.Machine = i.exists, i.version, i.stateVersion, i.kind.isMachine()
+	s.Root = i.root
+	if len(i.fields) > 0 {
+		s.Fields = i.shownFields()
+	}
+}
+
+// shownFields returns the maps and lists of a snapshot, or nil.
+func (i *instance) shownFields() msg.Fields {
 	present := i.fields[i.viewFields() : len(i.fields)-len(i.earlierRuns())]
 	if len(present) == 0 {
-		return s
+		return nil
 	}
 	if i.isPartial() { // a kept view would keep old rows in the store
-		s.Fields = field.ViewOf(present)
-		return s
+		return field.ViewOf(present)
 	}
 	if i.view == nil {
 		i.view = field.ViewOf(present)
 	}
-	s.Fields = i.view
-	return s
+	return i.view
 }
 
-// snapshotFor is snapshot for a turn. The update of a queue gets the maps themselves: it is Prompt, and keeps
+// snapshotFor sets the state of a turn. The update of a queue gets the maps themselves: it is Prompt, and keeps
 // no pointer to them. After a view, each write would copy its path through a map of a million tickets.
-func (i *instance) snapshotFor(mode msg.Mode) msg.Snapshot {
-	if mode != msg.ModeUpdate || i.ref.Kind != msg.QueueKind || i.isPartial() {
-		return i.snapshot()
+func (i *instance) snapshotFor(t *msg.Turn) {
+	if t.Mode != msg.ModeUpdate || i.ref.Kind != msg.QueueKind || i.isPartial() {
+		i.setSnapshot(&t.State)
+		return
 	}
-	return msg.Snapshot{Exists: i.exists, Version: i.version, Root: i.root, Fields: &field.View{Fields: i.fields}}
+	t.State = msg.Snapshot{Exists: i.exists, Version: i.version, Root: i.root, Fields: &field.View{Fields: i.fields}}
 }
 
 // isPartial reports whether memory lacks entries or items of the instance.

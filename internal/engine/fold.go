@@ -52,12 +52,7 @@ func (p *Partition) fold(r *msg.Record) {
 	}
 	p.channels.Fold(r)
 	p.foldInstances(r)
-	for _, a := range r.Answers {
-		p.answers.Put(a, r.Index, r.Time)
-	}
-	if r.Pruned > 0 {
-		p.answers.Prune(r.Pruned)
-	}
+	p.answers.Fold(r)
 	p.attempts.Fold(r)
 	p.deadLetters.Fold(r)
 	for _, rule := range r.Kinds {

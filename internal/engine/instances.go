@@ -34,9 +34,9 @@ func newInstances() instances {
 
 // get returns the instance of a ref, or nil.
 func (s *instances) get(ref msg.Ref) *instance {
-	if s.recent != nil && s.recent.ref == ref {
-		s.recent.recent = true
-		return s.recent
+	if i := s.recent; i != nil && i.ref.Key == ref.Key && i.ref.Kind == ref.Kind && i.ref.Namespace == ref.Namespace {
+		i.recent = true
+		return i
 	}
 	i := s.byRef[ref]
 	if i != nil {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/holdfast-io/holdfast/internal/base/fifo"
 	"github.com/holdfast-io/holdfast/internal/engine/answers"
 	"github.com/holdfast-io/holdfast/internal/engine/change"
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -55,8 +56,10 @@ func (p *Partition) checkOutcome(i *instance, o *msg.Outcome) *msg.Error {
 			return err
 		}
 	}
-	if err := change.Check(i.ref, i.fieldNamed, o.Changes); err != nil {
-		return err
+	if len(o.Changes) > 0 {
+		if err := change.Check(i.ref, i.fieldNamed, o.Changes); err != nil {
+			return err
+		}
 	}
 	if err := p.checkSize(i, o.Size()); err != nil {
 		return err
@@ -171,7 +174,7 @@ func (i *instance) writeChanges(r *msg.Record, o *msg.Outcome) {
 	case o.Delete:
 	default:
 		if before := i.before(); o.Root != nil && !before.Same(*o.Root, o.Version) {
-			r.Changes = append(r.Changes, before.Root(*o.Root, o.Version))
+			*fifo.Extend(&r.Changes) = before.Root(*o.Root, o.Version)
 		}
 		r.Changes = append(r.Changes, o.Changes...)
 		r.Remind = append(r.Remind, o.Remind...)
@@ -192,7 +195,8 @@ func messageTo(sender msg.Ref, out *msg.Outgoing, kind msg.MessageKind, to msg.R
 // replies later, or leaves the reply to the target of a tail call, the callers still wait.
 func (p *Partition) commitAndReply(r *msg.Record, in *input, o *msg.Outcome) {
 	id := in.message.Invocation
-	answer := answerOf(id, o.Output, o.Err)
+	var answer msg.Answer
+	setAnswer(&answer, id, o.Output, o.Err)
 	waits := o.Err == nil && (o.Tail != nil || o.Later && (wantsReply(in.message) || p.isPending(in)))
 	switch {
 	case waits && o.Tail != nil:
@@ -227,9 +231,9 @@ func (p *Partition) commitAndReply(r *msg.Record, in *input, o *msg.Outcome) {
 		p.answers.MoveWaiters(&in.flight, id)
 	case waits:
 	case in.external:
-		p.replyFlight(in, index, answers.ReplyOf(&answer))
+		p.out.answer(p.answers.TakeFlightWaiters(&in.flight), index, &answer)
 	default:
-		p.replyWaiting(id, index, answers.ReplyOf(&answer))
+		p.out.answer(p.answers.TakeWaiters(id), index, &answer)
 	}
 	if isKept(o) {
 		p.replyLate(o.Replies, index)

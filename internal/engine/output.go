@@ -1,6 +1,10 @@
 package engine
 
-import "github.com/holdfast-io/holdfast/internal/msg"
+import (
+	"github.com/holdfast-io/holdfast/internal/base/fifo"
+	"github.com/holdfast-io/holdfast/internal/engine/answers"
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
 
 // Output collects the results of one step of a partition: the records to append, and the
 // effects to carry out. The zero value is empty.
@@ -19,7 +23,8 @@ type Output struct {
 	Batch *Batch // nil: none
 	Cost  int    // of the changed rows at the next start, in bytes of the log that take as long
 
-	used, spare []*recordBuffer
+	buffers []*recordBuffer
+	used    int // the first buffers; the others are zero
 }
 
 // spareRecordsMax is the number of records that an output keeps for later steps.
@@ -40,60 +45,77 @@ type recordBuffer struct {
 
 // Reset empties the output for another step.
 func (o *Output) Reset() {
-	clear(o.Records)
-	clear(o.Effects)
-	clear(o.Loads)
-	o.Records, o.Effects, o.Loads, o.Batch, o.Cost = o.Records[:0], o.Effects[:0], o.Loads[:0], nil, 0
-	for n, b := range o.used {
-		if *b = (recordBuffer{}); len(o.spare) < spareRecordsMax {
-			o.spare = append(o.spare, b)
-		}
-		o.used[n] = nil
+	fifo.Clear(&o.Records)
+	fifo.Clear(&o.Effects)
+	fifo.Clear(&o.Loads)
+	for _, b := range o.buffers[:o.used] {
+		*b = recordBuffer{}
 	}
-	o.used = o.used[:0]
+	o.Batch, o.Cost, o.used = nil, 0, 0
+	if len(o.buffers) > spareRecordsMax {
+		clear(o.buffers[spareRecordsMax:])
+		o.buffers = o.buffers[:spareRecordsMax]
+	}
 }
 
 // newRecord returns an empty record. The caller adds it to Records.
 func (o *Output) newRecord() *msg.Record {
-	var b *recordBuffer
-	if last := len(o.spare) - 1; last >= 0 {
-		b, o.spare = o.spare[last], o.spare[:last]
-	} else {
-		b = new(recordBuffer)
+	if o.used == len(o.buffers) {
+		o.buffers = append(o.buffers, new(recordBuffer))
 	}
-	o.used = append(o.used, b)
+	b := o.buffers[o.used]
+	o.used++
 	r := &b.record
 	r.Consumed, r.Finished, r.Changes, r.Outbox = b.consumed[:0], b.finished[:0], b.changes[:0], b.outbox[:0]
 	r.Acked, r.Answers, r.Attempts, r.TasksEnded = b.acked[:0], b.answers[:0], b.attempts[:0], b.tasks[:0]
 	return r
 }
 
-func (o *Output) add(e msg.Effect) { o.Effects = append(o.Effects, e) }
+// add adds an effect, which the caller fills: effects are too large to be copied.
+func (o *Output) add(kind msg.EffectKind) *msg.Effect {
+	e := fifo.Extend(&o.Effects)
+	e.Kind = kind
+	return e
+}
 
 // reply sends a reply to a waiter when the record with the index is durable.
 func (o *Output) reply(w msg.Waiter, index msg.Index, r msg.Reply) {
-	o.Effects = append(o.Effects, msg.Effect{Kind: msg.EffectReply, Index: index, Reply: r, Waiter: w})
+	*o.newReply(w, index) = r
+}
+
+// answer replies to waiters with an answer, as reply does.
+func (o *Output) answer(waiters []answers.Waiting, index msg.Index, a *msg.Answer) {
+	for n := range waiters {
+		answers.SetReply(o.newReply(waiters[n].Waiter, index), a)
+	}
+}
+
+func (o *Output) newReply(w msg.Waiter, index msg.Index) *msg.Reply {
+	e := o.add(msg.EffectReply)
+	e.Waiter, e.Index = w, index
+	return &e.Reply
 }
 
 // run starts a run of a handler.
-func (o *Output) run(t *msg.Turn) { o.add(msg.Effect{Kind: msg.EffectRun, Turn: t}) }
+func (o *Output) run(t *msg.Turn) { o.add(msg.EffectRun).Turn = t }
 
 // deliver delivers a message to its destination.
-func (o *Output) deliver(m *msg.Message) { o.add(msg.Effect{Kind: msg.EffectDeliver, Message: m}) }
+func (o *Output) deliver(m *msg.Message) { o.add(msg.EffectDeliver).Message = m }
 
 // acknowledge tells the sender of a message that it is consumed.
-func (o *Output) acknowledge(id msg.MessageID) { o.add(msg.Effect{Kind: msg.EffectAck, Ack: id}) }
+func (o *Output) acknowledge(id msg.MessageID) { o.add(msg.EffectAck).Ack = id }
 
 // perform starts an attempt of an activity when the record with the index is durable.
 func (o *Output) perform(t *msg.TaskRun, index msg.Index) {
-	o.add(msg.Effect{Kind: msg.EffectPerform, Index: index, Task: t})
+	e := o.add(msg.EffectPerform)
+	e.Task, e.Index = t, index
 }
 
 // interrupt stops an attempt of an activity whose outcome no longer counts.
-func (o *Output) interrupt(t *msg.TaskRun) { o.add(msg.Effect{Kind: msg.EffectInterrupt, Task: t}) }
+func (o *Output) interrupt(t *msg.TaskRun) { o.add(msg.EffectInterrupt).Task = t }
 
 // probe sends a message of the search for deadlocks.
-func (o *Output) probe(b *msg.Probe) { o.add(msg.Effect{Kind: msg.EffectProbe, Probe: b}) }
+func (o *Output) probe(b *msg.Probe) { o.add(msg.EffectProbe).Probe = b }
 
 // report sends a report to the operators: something has stopped, or keeps failing.
-func (o *Output) report(r msg.Reply) { o.add(msg.Effect{Kind: msg.EffectReport, Reply: r}) }
+func (o *Output) report(r msg.Reply) { o.add(msg.EffectReport).Reply = r }

@@ -24,6 +24,7 @@ type Partition struct {
 	config Config
 	kinds  map[string]*kind // shared with other partitions
 	bound  *bindingTable
+	called recentHandler
 
 	// Durable: the fold of the records.
 	time        msg.Time // of the latest record
@@ -84,6 +85,23 @@ type kind struct {
 }
 
 type handler = msg.Handler
+
+// recentHandler is the last handler that was found, with its kind. It saves lookups by name.
+type recentHandler struct {
+	kind    *kind
+	handler *handler // nil: there is none
+}
+
+// find returns the handler of a kind with a name or alias, or nil.
+func (r *recentHandler) find(kinds map[string]*kind, kind, name string) *handler {
+	if r.kind == nil || r.kind.Name != kind {
+		r.kind, r.handler = kinds[kind], nil
+	}
+	if r.kind != nil && (r.handler == nil || r.handler.Name != name) {
+		r.handler = r.kind.handlers[name]
+	}
+	return r.handler
+}
 
 func newKind(k msg.Kind) *kind {
 	served := &kind{Kind: k, handlers: map[string]*handler{}}

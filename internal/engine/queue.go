@@ -110,9 +110,9 @@ func (p *Partition) newInput(m *msg.Message) *input {
 	return in
 }
 
-// initialiseInput sets an input to a message that has arrived now.
+// initialiseInput sets an empty input to a message that has arrived now.
 func (p *Partition) initialiseInput(in *input, m *msg.Message) {
-	*in = input{message: m, arrived: p.now, operation: msg.OperationCall}
+	in.message, in.arrived, in.operation = m, p.now, msg.OperationCall
 	switch m.Kind {
 	case msg.MessageDelete:
 		in.operation = msg.OperationDelete
@@ -130,11 +130,12 @@ func (p *Partition) initialiseInput(in *input, m *msg.Message) {
 // externalInput returns an input for a request from outside.
 func (p *Partition) externalInput(r *msg.Request, h *handler) *input {
 	e := p.externals.take()
-	e.message = messageOf(r, h, msg.MessageCall)
-	e.message.ReplyTo = msg.ReplyTo{Origin: p.config.Partition, Invocation: r.Invocation}
-	e.input = input{message: &e.message, target: p.instance(r.Target), handler: h, arrived: p.now, external: true, anonymous: r.Anonymous,
-		memory: e}
-	return &e.input
+	in, m := &e.input, &e.message
+	setMessage(m, r, h, msg.MessageCall)
+	m.ReplyTo.Origin, m.ReplyTo.Invocation = p.config.Partition, r.Invocation
+	in.message, in.target, in.handler, in.memory = m, p.instance(r.Target), h, e
+	in.arrived, in.external, in.anonymous = p.now, true, r.Anonymous
+	return in
 }
 
 // acceptedInput returns an input for a message of an inbox.
@@ -211,7 +212,7 @@ func (p *Partition) fingerprint(in *input) msg.Fingerprint {
 
 // isAnonymous reports whether the fingerprint is made from the content.
 func (in *input) isAnonymous() bool {
-	return in.message.ID.Number == 0 && in.inbox == 0 && (in.anonymous || in.flight.Identity == answers.Identity{}) && in.message.Kind != msg.MessageTimer
+	return in.message.ID.Number == 0 && in.inbox == 0 && (in.anonymous || in.flight.Identity.IsZero()) && in.message.Kind != msg.MessageTimer
 }
 
 // queues changes the queues of all instances, and counts their inputs.

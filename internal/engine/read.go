@@ -56,9 +56,13 @@ func (q request) beginRead(target *instance, h *handler) *msg.Turn {
 	}
 	p.stats.Reads++
 	target.noteUse(p.now)
-	*turn.Message = messageOf(q.Request, h, msg.MessageCall)
-	*turn = msg.Turn{Mode: msg.ModeRead, Message: turn.Message, State: target.snapshot(), Now: p.now, Attempt: 1,
-		Waiter: q.waiter, Seen: p.replyIndex(target), Direct: p.attempts.Len() == 0 && !target.isPartial()} // a count is deleted when the read returns
+	m := turn.Message
+	*m = msg.Message{}
+	*turn = msg.Turn{}
+	setMessage(m, q.Request, h, msg.MessageCall)
+	target.setSnapshot(&turn.State)
+	turn.Mode, turn.Message, turn.Now, turn.Attempt, turn.Waiter = msg.ModeRead, m, p.now, 1, q.waiter
+	turn.Seen, turn.Direct = p.replyIndex(target), p.attempts.Len() == 0 && !target.isPartial() // a count is deleted when the read returns
 	return turn
 }
 
@@ -71,7 +75,7 @@ func (p *Partition) Read(c *msg.Command) *msg.Turn {
 	if target == nil || !target.exists || target.kind == nil || p.attempts.Len() > 0 || p.locks.IsClosed(r.Target) || p.holding.Len() > 0 {
 		return nil
 	}
-	h := target.kind.handlers[r.Handler]
+	h := p.called.find(p.kinds, r.Target.Kind, r.Handler)
 	if h == nil || h.Mode != msg.ModeRead || r.Deadline > 0 && p.now > r.Deadline {
 		return nil
 	}

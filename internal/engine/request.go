@@ -77,10 +77,7 @@ func (q request) refuse(err *msg.Error) { q.reply(0, msg.Reply{Err: err}) }
 
 // handler returns the handler that the request names, or nil if there is none.
 func (q request) handler() *handler {
-	if k := q.p.kinds[q.Target.Kind]; k != nil {
-		return k.handlers[q.Handler]
-	}
-	return nil
+	return q.p.called.find(q.p.kinds, q.Target.Kind, q.Handler)
 }
 
 func notServedError(handler, kind string) *msg.Error {
@@ -180,12 +177,19 @@ func nameOf(h *handler) string {
 }
 
 // messageOf returns the message of a request to its target.
-func messageOf(r *msg.Request, h *handler, kind msg.MessageKind) msg.Message {
-	return msg.Message{
-		Kind: kind, Target: r.Target, Handler: nameOf(h), Payload: r.Payload, Headers: r.Headers,
-		Traceparent: r.Traceparent, Deadline: r.Deadline, NotBefore: r.NotBefore,
-		Identity: r.Identity, Invocation: r.Invocation, OnConflict: r.OnConflict,
-	}
+func messageOf(r *msg.Request, h *handler, kind msg.MessageKind) (m msg.Message) {
+	setMessage(&m, r, h, kind)
+	return m
+}
+
+// setMessage is messageOf for an empty message that is in its place already.
+func setMessage(m *msg.Message, r *msg.Request, h *handler, kind msg.MessageKind) {
+	m.Kind, m.Handler, m.Headers, m.Traceparent = kind, nameOf(h), r.Headers, r.Traceparent
+	m.Deadline, m.NotBefore, m.OnConflict = r.Deadline, r.NotBefore, r.OnConflict
+	m.Target = r.Target
+	m.Payload = r.Payload
+	m.Identity = r.Identity
+	m.Invocation = r.Invocation
 }
 
 // isRepeat reports whether the request repeats an earlier one. If so, the waiter gets the

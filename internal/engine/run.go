@@ -191,11 +191,11 @@ func (p *Partition) runHandler(in *input) {
 		entry, turn = new(run), new(msg.Turn)
 	}
 	in.attempted = true
-	*entry = run{target: in.target, input: in, backlog: in.inbox > 0 || in.message.Kind == msg.MessageTimer}
+	entry.target, entry.input, entry.backlog = in.target, in, in.inbox > 0 || in.message.Kind == msg.MessageTimer
 	p.runs.add(entry)
 	p.stats.Turns++
-	*turn = msg.Turn{Run: entry.id, Mode: in.handler.Mode, Message: p.shownMessage(in), State: in.target.snapshotFor(in.handler.Mode), Now: p.now,
-		Attempt: in.attempts}
+	turn.Run, turn.Mode, turn.Message, turn.Now, turn.Attempt = entry.id, in.handler.Mode, p.shownMessage(in), p.now, in.attempts
+	in.target.snapshotFor(turn)
 	if entry.fields = turn.State.Fields; !in.isAnonymous() {
 		turn.Input = p.fingerprint(in)
 	}
@@ -210,6 +210,9 @@ func (p *Partition) runHandler(in *input) {
 // message visits, and a submitted message has an address for a later reply.
 func (p *Partition) shownMessage(in *input) *msg.Message {
 	m := in.message
+	if in.external {
+		return m
+	}
 	submitted := m.ReplyTo.IsZero() && p.isSubmitted(in)
 	if m.Target == in.target.ref && !submitted {
 		return m

@@ -164,7 +164,7 @@ func (p *Partition) setTarget(in *input, ref msg.Ref) {
 	case m.Kind == msg.MessageEventPrepare:
 		in.handler = p.locks.EventHandler(m.Handler, ref.Kind)
 	case in.target.kind != nil:
-		in.handler = in.target.kind.handlers[m.Handler]
+		in.handler = p.called.find(p.kinds, ref.Kind, m.Handler)
 	}
 }
 

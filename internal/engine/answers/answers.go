@@ -3,6 +3,7 @@ package answers
 import (
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/base/fifo"
 	"github.com/holdfast-io/holdfast/internal/base/invariant"
 	"github.com/holdfast-io/holdfast/internal/engine/limits"
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -34,7 +35,8 @@ type Table struct {
 	Pending       List
 
 	callers
-	rows     *Rows // nil: all entries are in memory, and checkpoints have them
+	recent   *Entry // nil, or the last one that was found in BySession: a request looks for its session three times
+	rows     *Rows  // nil: all entries are in memory, and checkpoints have them
 	limits   *limits.Limits
 	reported int // bytes of ended entries that Growth has reported
 }
@@ -58,13 +60,18 @@ func (t *Table) Bytes() int { return t.Ended.Bytes + t.Pending.Bytes }
 
 // Find returns the entry of an identity, or nil.
 func (t *Table) Find(id Identity) *Entry {
-	if t.rows != nil {
+	if id.Number == 0 {
 		return t.Lookup(KeyOf(id))
 	}
-	if id.Number == 0 {
-		return t.ByIdempotency[id.ID]
+	return t.findSession(id.ID)
+}
+
+// findSession returns the entry of a session, or nil.
+func (t *Table) findSession(id msg.SessionID) *Entry {
+	if a := t.recent; a == nil || a.Session != id || t.IsPruned(a) {
+		t.recent = t.Lookup(keyOf(ofSession, id))
 	}
-	return t.BySession[id.ID]
+	return t.recent
 }
 
 // Invocation returns the entry of a submitted or pending invocation, or nil.
@@ -82,9 +89,22 @@ func (t *Table) superseded(id Identity) bool {
 
 // Put stores an entry in place of those that it supersedes. The result depends only
 // on them, so a replay may put an entry again onto a later checkpoint.
-func (t *Table) Put(a msg.Answer, index msg.Index, at msg.Time) {
-	entry := t.displace(&a)
-	*entry = Entry{Answer: a, Index: index, Time: at, Bytes: answerBytes(&a), batch: entry.batch, stored: entry.stored}
+func (t *Table) Put(a msg.Answer, index msg.Index, at msg.Time) { t.put(&a, index, at) }
+
+// Fold applies the answers that a record puts and prunes.
+func (t *Table) Fold(r *msg.Record) {
+	for n := range r.Answers {
+		t.put(&r.Answers[n], r.Index, r.Time)
+	}
+	if r.Pruned > 0 {
+		t.Prune(r.Pruned)
+	}
+}
+
+func (t *Table) put(a *msg.Answer, index msg.Index, at msg.Time) {
+	entry := t.displace(a)
+	entry.Answer = *a
+	entry.Index, entry.Time, entry.Bytes = index, at, answerBytes(a)
 	if t.link(entry); t.rows == nil {
 		return
 	}
@@ -99,8 +119,8 @@ func (t *Table) Put(a msg.Answer, index msg.Index, at msg.Time) {
 // link adds an entry to its maps and its list.
 func (t *Table) link(entry *Entry) {
 	a := &entry.Answer
-	if !a.Session.IsZero() && t.BySession[a.Session] != entry {
-		t.BySession[a.Session] = entry
+	if !a.Session.IsZero() && entry != t.recent {
+		t.BySession[a.Session], t.recent = entry, entry
 	}
 	if !a.Idempotency.IsZero() {
 		t.ByIdempotency[a.Idempotency] = entry
@@ -114,7 +134,9 @@ func (t *Table) link(entry *Entry) {
 // displace removes the entries that a new one supersedes, and returns memory for it.
 // In the usual case, the next answer of a session, it reuses the last entry.
 func (t *Table) displace(a *msg.Answer) *Entry {
-	if t.rows != nil {
+	if !a.Session.IsZero() {
+		t.findSession(a.Session)
+	} else if t.rows != nil {
 		t.Lookup(KeyOfDisplaced(a))
 	}
 	if len(t.ByInvocation) > 0 {
@@ -130,7 +152,7 @@ func (t *Table) displace(a *msg.Answer) *Entry {
 	if a.Session.IsZero() {
 		return new(Entry)
 	}
-	old := t.BySession[a.Session]
+	old := t.recent // of findSession; nil if it was removed since
 	switch {
 	case old == nil:
 	case old.Submitted || old.Pending():
@@ -163,7 +185,7 @@ func (t *Table) endSession(a *Entry) {
 		t.Remove(a)
 		return
 	}
-	delete(t.BySession, a.Session)
+	t.unlinkSession(a)
 	if t.rows != nil {
 		if t.rows.touch(a); a.stored { // the next answer may be deleted before it is saved
 			t.rows.delete(keyOf(ofSession, a.Session))
@@ -192,13 +214,20 @@ func (t *Table) Remove(a *Entry) {
 func (t *Table) unlink(a *Entry) {
 	t.ListOf(a).remove(a)
 	if t.BySession[a.Session] == a {
-		delete(t.BySession, a.Session)
+		t.unlinkSession(a)
 	}
 	if t.ByIdempotency[a.Idempotency] == a {
 		delete(t.ByIdempotency, a.Idempotency)
 	}
 	if t.ByInvocation[a.Invocation] == a {
 		delete(t.ByInvocation, a.Invocation)
+	}
+}
+
+func (t *Table) unlinkSession(a *Entry) {
+	delete(t.BySession, a.Session)
+	if t.recent == a {
+		t.recent = nil
 	}
 }
 
@@ -261,7 +290,7 @@ func (t *Table) isPrunable(a *Entry, now msg.Time, bytes int, crowded bool) bool
 // request without identity needs none.
 func (t *Table) RefuseWork(id Identity, now msg.Time) *msg.Error {
 	switch {
-	case id == (Identity{}):
+	case id.IsZero():
 	case t.isFull(id, now):
 		return msg.Errorf(msg.CodeResourceExhausted,
 			"answers of the last %s use all of their %d bytes: try again later", t.limits.RetentionMin, t.limits.AnswerBytesMax)
@@ -294,8 +323,10 @@ func (t *Table) isFull(id Identity, now msg.Time) bool {
 // Remember adds to a record the answer to a request that may be repeated. It ignores a
 // request without identity, and one whose session has sent a newer request since.
 func (t *Table) Remember(r *msg.Record, a msg.Answer, id Identity) {
-	if id != (Identity{}) && !t.superseded(id) {
-		r.Answers = append(r.Answers, Identified(a, id))
+	if !id.IsZero() && !t.superseded(id) {
+		added := fifo.Extend(&r.Answers)
+		*added = a
+		identify(added, id)
 	}
 }
 
@@ -332,6 +363,7 @@ func (t *Table) Check(index msg.Index) {
 		}
 		invariant.Check(count == list.Len && bytes == list.Bytes, "a list of %d answers with %d bytes counts %d with %d", count, bytes, list.Len, list.Bytes)
 	}
+	invariant.Check(t.recent == nil || t.BySession[t.recent.Session] == t.recent, "the recent answer is not that of its session")
 	known := t.Ended.Len + t.Pending.Len
 	invariant.Check(len(t.BySession) <= known && len(t.ByIdempotency) <= known && len(t.ByInvocation) <= known,
 		"%d answers are in maps of %d, %d and %d", known, len(t.BySession), len(t.ByIdempotency), len(t.ByInvocation))

@@ -23,7 +23,8 @@ type Flight struct {
 
 // callers is the volatile part of a Table.
 type callers struct {
-	flights  map[Identity]*Flight            // those with an identity
+	flight   *Flight                         // nil, or one with an identity: a partition that keeps up needs no map
+	flights  map[Identity]*Flight            // the others with an identity
 	waiting  map[msg.InvocationID][]Waiting  // by invocations that are in a record
 	attached map[msg.InvocationID]attachment // by requests that repeat others
 }
@@ -48,26 +49,39 @@ func newCallers() callers {
 func (t *Table) BeginFlight(f *Flight, id Identity, body msg.Fingerprint, w Waiting) {
 	f.Identity, f.Body = id, body
 	f.waiting = append(f.first[:0], w)
-	if id != (Identity{}) {
+	switch {
+	case id.IsZero():
+	case t.flight == nil:
+		t.flight = f
+	default:
 		t.flights[id] = f
 	}
 }
 
 // EndFlight ends a flight. Its callers still wait.
 func (t *Table) EndFlight(f *Flight) {
-	if f.Identity != (Identity{}) {
+	if t.flight == f {
+		t.flight = nil
+	} else if !f.Identity.IsZero() {
 		delete(t.flights, f.Identity)
 	}
+}
+
+func (t *Table) findFlight(id Identity) *Flight {
+	if t.flight != nil && t.flight.Identity == id {
+		return t.flight
+	}
+	return t.flights[id]
 }
 
 // Repeat reports whether a request repeats another one. The caller sends the reply to its
 // waiter when the record with the index is durable. A nil reply means that the waiter now
 // waits for the result of the first request.
 func (t *Table) Repeat(r *msg.Request, id Identity, body msg.Fingerprint, w msg.Waiter) (repeated bool, index msg.Index, reply *msg.Reply) {
-	if id == (Identity{}) {
+	if id.IsZero() {
 		return false, 0, nil
 	}
-	if f := t.flights[id]; f != nil {
+	if f := t.findFlight(id); f != nil {
 		return true, 0, errorReply(t.join(f, r, body, w))
 	}
 	known := t.Find(id)
@@ -192,5 +206,8 @@ func (t *Table) detach(list []Waiting) {
 // Callers returns the numbers of flights with an identity, of invocations with waiters,
 // and of repeats that wait.
 func (t *Table) Callers() (flights, waiting, attached int) {
-	return len(t.flights), len(t.waiting), len(t.attached)
+	if t.flight != nil {
+		flights = 1
+	}
+	return flights + len(t.flights), len(t.waiting), len(t.attached)
 }

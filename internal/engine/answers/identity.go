@@ -14,6 +14,9 @@ type Identity struct {
 	Number uint64 // 0 for an idempotency key
 }
 
+// IsZero reports whether there is no identity.
+func (id Identity) IsZero() bool { return id.Number == 0 && id.ID == [16]byte{} }
+
 // IdentityOf returns the identity that a request shares with its repeats. It contains
 // the name of the handler, which must not be an alias.
 func IdentityOf(r *msg.Request, handler string) Identity {
@@ -69,19 +72,30 @@ func fingerprintOf(r *msg.Request, body msg.Payload) msg.Fingerprint {
 }
 
 // ReplyOf returns the reply that contains a remembered answer.
-func ReplyOf(a *msg.Answer) msg.Reply {
-	return msg.Reply{Invocation: a.Invocation, Status: a.Status, Payload: a.Payload, Err: a.Err, Found: true}
+func ReplyOf(a *msg.Answer) (r msg.Reply) {
+	SetReply(&r, a)
+	return r
+}
+
+// SetReply is ReplyOf for an empty reply that is in its place already.
+func SetReply(r *msg.Reply, a *msg.Answer) {
+	r.Invocation, r.Status, r.Err, r.Found = a.Invocation, a.Status, a.Err, true
+	r.Payload = a.Payload
 }
 
 // Identified returns an answer with the identity of its request.
 func Identified(a msg.Answer, id Identity) msg.Answer {
+	identify(&a, id)
+	return a
+}
+
+func identify(a *msg.Answer, id Identity) {
 	if id.Number > 0 {
 		a.Session, a.SessionNumber = id.ID, id.Number
 	} else {
 		a.Idempotency = id.ID
 	}
-	trimTarget(&a)
-	return a
+	trimTarget(a)
 }
 
 // Unidentify makes the answer to a refused request one that only its invocation finds. Its session goes back

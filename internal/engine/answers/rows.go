@@ -1,7 +1,6 @@
 package answers
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -243,7 +242,10 @@ func (r *Rows) uncount(a *Entry) {
 		r.pending--
 		return
 	}
-	n, _ := slices.BinarySearchFunc(r.periods, a.Index, func(p period, index msg.Index) int { return cmp.Compare(p.index, index) })
+	n := len(r.periods)
+	for n > 0 && r.periods[n-1].index >= a.Index { // most replaced entries are of the last period
+		n--
+	}
 	if n < len(r.periods) && !r.isPruned(a) {
 		r.periods[n].count--
 	}

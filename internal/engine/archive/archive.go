@@ -183,10 +183,11 @@ func (c *Cursor) Next() {
 
 // Next returns the end of the earliest retention, or 0.
 func (t *Table) Next() msg.Time {
-	if first, found := t.due.Min(); found {
-		return first.Due
+	if t.due.Len() == 0 {
+		return 0
 	}
-	return 0
+	first, _ := t.due.Min()
+	return first.Due
 }
 
 // Due returns the first run whose retention has ended.

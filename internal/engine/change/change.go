@@ -35,18 +35,16 @@ func (b *Before) Same(root msg.Payload, version uint32) bool {
 
 // Root returns the change that makes root the new root: a patch of the region that differs
 // if that is under half of the root, and the whole root otherwise.
-func (b *Before) Root(root msg.Payload, version uint32) msg.Change {
-	whole := msg.Change{Kind: msg.ChangeRoot, Value: root.Body, ContentType: root.ContentType, StateVersion: version}
-	if !b.Exists || b.Old.ContentType != root.ContentType {
-		return whole
+func (b *Before) Root(root msg.Payload, version uint32) (c msg.Change) {
+	if room := len(root.Body)/2 - patchOverhead; room > 0 && b.Exists && b.Old.ContentType == root.ContentType {
+		if r := difference(b.Old.Body, root.Body); len(r.insert) < room {
+			return msg.Change{
+				Kind: msg.ChangePatch, Value: r.insert, StateVersion: version, Base: b.Index, Offset: r.offset, Remove: r.remove,
+			}
+		}
 	}
-	r := difference(b.Old.Body, root.Body)
-	if len(r.insert)+patchOverhead >= len(root.Body)/2 {
-		return whole
-	}
-	return msg.Change{
-		Kind: msg.ChangePatch, Value: r.insert, StateVersion: version, Base: b.Index, Offset: r.offset, Remove: r.remove,
-	}
+	c.Kind, c.Value, c.ContentType, c.StateVersion = msg.ChangeRoot, root.Body, root.ContentType, version
+	return c
 }
 
 // form is the form of a field after some of the changes.

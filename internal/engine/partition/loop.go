@@ -72,7 +72,7 @@ type Input struct {
 	Command   msg.Command
 	Cause     msg.Position // the records of the command come after it in the log
 	Position  msg.Position
-	Saved     Slice
+	Saved     *Slice
 	Load      *engine.Load
 	Err       error
 }
@@ -116,21 +116,18 @@ type Output struct {
 }
 
 func (o *Output) reset() {
-	clear(o.Turns)
-	clear(o.Routed)
-	clear(o.Departing)
-	clear(o.Answers)
-	clear(o.Reports)
-	clear(o.Tasks)
-	clear(o.Interrupts)
-	clear(o.Slices)
-	clear(o.Loads)
-	clear(o.Batches)
-	*o = Output{
-		Turns: o.Turns[:0], Routed: o.Routed[:0], Departing: o.Departing[:0], Answers: o.Answers[:0], Reports: o.Reports[:0],
-		Tasks: o.Tasks[:0], Interrupts: o.Interrupts[:0], Slices: o.Slices[:0], Published: o.Published[:0],
-		Loads: o.Loads[:0], Batches: o.Batches[:0],
-	}
+	fifo.Clear(&o.Turns)
+	fifo.Clear(&o.Routed)
+	fifo.Clear(&o.Departing)
+	fifo.Clear(&o.Answers)
+	fifo.Clear(&o.Reports)
+	fifo.Clear(&o.Tasks)
+	fifo.Clear(&o.Interrupts)
+	fifo.Clear(&o.Slices)
+	fifo.Clear(&o.Loads)
+	fifo.Clear(&o.Batches)
+	o.Probes, o.Published = nil, o.Published[:0]
+	o.Appended, o.Flushed, o.Swept, o.Erased, o.Publish, o.Failed = false, false, false, false, 0, nil
 }
 
 // member is a partition that the loop owns.
@@ -164,7 +161,7 @@ type Loop struct {
 	members  []*member // by partition; nil: another loop owns it
 	owned    []*member
 	control  fifo.Queue[Input]      // all inputs but commands; never held up
-	commands fifo.Queue[Input]      // wait while the buffer is full
+	commands fifo.Queue[Routed]     // wait while the buffer is full
 	pending  fifo.Queue[appended]   // records that are not durable, by position
 	answers  fifo.Queue[heldAnswer] // by position
 	tasks    fifo.Queue[heldTask]   // by position
@@ -178,8 +175,9 @@ type Loop struct {
 	scratch  []byte
 	spare    []byte // for Config.Encrypt
 	out      Output
-	input    Input // the current command
-	poisoned error // why the log has failed
+	input    Input  // the current one; a local variable would escape, and be allocated
+	command  Routed // likewise
+	poisoned error  // why the log has failed
 	saver    saver
 	stats    Stats
 }
@@ -301,10 +299,17 @@ func (l *Loop) AddKinds(p msg.Partition, now msg.Time, rules []msg.KindRule) *Ou
 // Push queues an input for the next turns.
 func (l *Loop) Push(in Input) {
 	if in.Kind == InputCommand {
-		l.commands.Push(in)
+		l.PushCommand(in.Partition, &in.Command, in.Cause)
 		return
 	}
 	l.control.Push(in)
+}
+
+// PushCommand is Push for an InputCommand. It copies the command.
+func (l *Loop) PushCommand(p msg.Partition, c *msg.Command, cause msg.Position) {
+	r := l.commands.Add()
+	r.Partition, r.Cause = p, cause
+	r.Command = *c
 }
 
 // Read returns the turn of a read without a turn of the loop. It returns nil if work waits, or
@@ -366,8 +371,9 @@ func (l *Loop) turn(now msg.Time, budget int) {
 		control(l, &l.input, now)
 	}
 	for ; budget > 0 && l.commands.Len() > 0 && (l.poisoned != nil || l.config.Buffer.Reserve(stepRoom)); budget-- {
-		l.input = l.commands.Pop() // a local variable would escape, and be allocated
-		l.stepCommand(&l.input, now)
+		l.command = *l.commands.At(0)
+		l.commands.Drop()
+		l.stepCommand(&l.command, now)
 	}
 	l.tick(now)
 }
@@ -384,9 +390,11 @@ var controls = [inputKinds]func(*Loop, *Input, msg.Time){
 	InputNudge:      func(*Loop, *Input, msg.Time) {},
 }
 
-func (l *Loop) stepCommand(in *Input, now msg.Time) {
+func (l *Loop) stepCommand(in *Routed, now msg.Time) {
 	m := l.members[in.Partition]
-	invariant.Check(m != nil, "command for partition %d, which another loop owns", in.Partition)
+	if m == nil {
+		invariant.Check(false, "command for partition %d, which another loop owns", in.Partition)
+	}
 	if l.poisoned != nil {
 		l.refuseCommand(&in.Command)
 		return
@@ -424,7 +432,7 @@ func poisonedError(cause error) *msg.Error {
 func (l *Loop) finishStep(m *member, now msg.Time, cause msg.Position) {
 	if invariant.Mutated(invariant.DeliverBeforeAppend) {
 		l.releaseEffects(m)
-		l.step.Effects = l.step.Effects[:0]
+		fifo.Clear(&l.step.Effects)
 	}
 	l.appendRecords(m, now, cause)
 	if l.releaseEffects(m); l.config.Rows {
@@ -469,15 +477,15 @@ func (l *Loop) releaseEffect(m *member, e *msg.Effect) (held int) {
 		m.releaseTurn(e.Turn)
 		l.out.Turns = append(l.out.Turns, e.Turn)
 	case msg.EffectDeliver:
-		return l.routeCommand(e.Message.ID.Destination, msg.Command{Kind: msg.CommandDeliver, Message: e.Message})
+		return l.routeCommand(e.Message.ID.Destination, &msg.Command{Kind: msg.CommandDeliver, Message: e.Message})
 	case msg.EffectAck:
-		return l.routeCommand(e.Ack.Source, msg.Command{Kind: msg.CommandAck, Ack: e.Ack})
+		return l.routeCommand(e.Ack.Source, &msg.Command{Kind: msg.CommandAck, Ack: e.Ack})
 	case msg.EffectProbe:
 		if e.Probe.Runner.Attempt > 0 || e.Probe.Novel {
 			l.out.Probes = append(l.out.Probes, e.Probe)
 			return 0
 		}
-		return l.routeCommand(e.Probe.To, msg.Command{Kind: msg.CommandProbe, Probe: e.Probe})
+		return l.routeCommand(e.Probe.To, &msg.Command{Kind: msg.CommandProbe, Probe: e.Probe})
 	case msg.EffectReply:
 		return l.releaseReply(m, e)
 	case msg.EffectReport:
@@ -494,10 +502,12 @@ func (l *Loop) releaseEffect(m *member, e *msg.Effect) (held int) {
 // routeCommand sends a command to another partition. Another log group may outlive records
 // of this one, so a command for it is held until they are durable: a message whose record was
 // lost would share its number with a later one. A log group that is tied to this one outlives none.
-func (l *Loop) routeCommand(p msg.Partition, c msg.Command) (held int) {
-	switch routed := (Routed{Partition: p, Command: c, Cause: l.position}); {
-	case l.members[p] != nil:
-		l.commands.Push(Input{Kind: InputCommand, Partition: p, Command: c, Cause: l.position})
+func (l *Loop) routeCommand(p msg.Partition, c *msg.Command) (held int) {
+	if l.members[p] != nil {
+		l.PushCommand(p, c, l.position)
+		return 0
+	}
+	switch routed := (Routed{Partition: p, Command: *c, Cause: l.position}); {
 	case l.config.Foreign == nil || !l.config.Foreign(p):
 		l.out.Routed = append(l.out.Routed, routed)
 	case l.position <= l.durable,
@@ -528,13 +538,16 @@ func (l *Loop) tie(r *Routed) bool {
 // Otherwise it holds the reply for the last record of this loop: that is not
 // before the newest one seen, and travels in the same frame or the next.
 func (l *Loop) releaseReply(m *member, e *msg.Effect) (held int) {
-	answer := Answer{e.Waiter, e.Reply}
+	var answer *Answer
 	if m.mayShow(e.Index) {
-		l.out.Answers = append(l.out.Answers, answer)
-		return 0
+		answer = fifo.Extend(&l.out.Answers)
+	} else {
+		last := l.answers.Add()
+		last.position, answer, held = l.position, &last.answer, 1
 	}
-	l.answers.Push(heldAnswer{l.position, answer})
-	return 1
+	answer.Waiter = e.Waiter
+	answer.Reply = e.Reply
+	return held
 }
 
 // releaseTask releases an activity if the record that asks for it is durable,
@@ -571,7 +584,8 @@ func (l *Loop) releaseDurable(in *Input, _ msg.Time) {
 		p.member.durable = p.index
 	}
 	for l.answers.Len() > 0 && l.answers.At(0).position <= l.durable {
-		l.out.Answers = append(l.out.Answers, l.answers.Pop().answer)
+		*fifo.Extend(&l.out.Answers) = l.answers.At(0).answer
+		l.answers.Drop()
 	}
 	for l.batches.Len() > 0 && l.batches.At(0).position <= l.durable {
 		l.out.Batches = append(l.out.Batches, l.batches.Pop().batch)

@@ -420,7 +420,7 @@ func (b *bench) saveAll() (published []host.Checkpoint) {
 		}
 		var saved []Input
 		for _, s := range b.slices {
-			saved = append(saved, Input{Kind: InputSaved, Saved: s})
+			saved = append(saved, Input{Kind: InputSaved, Saved: new(s)})
 		}
 		b.slices = nil
 		b.turn(saved...)
@@ -509,7 +509,7 @@ func TestCheckpointEndsAtTheFirstFailedSlice(t *testing.T) {
 	b.grow()
 	b.turn()
 	b.slices[0].Err = errDisk
-	if b.turn(Input{Kind: InputSaved, Saved: b.slices[0]}); len(b.slices) > 1 || b.ready() {
+	if b.turn(Input{Kind: InputSaved, Saved: new(b.slices[0])}); len(b.slices) > 1 || b.ready() {
 		t.Fatalf("%d slices were taken, and it is ready for more: %v", len(b.slices), b.ready())
 	}
 }
@@ -521,7 +521,7 @@ func TestFlushEndsWhenACheckpointFails(t *testing.T) {
 	b.turn(Input{Kind: InputFlush})
 	s := b.slices[0]
 	s.Err = errDisk
-	if o := b.turn(Input{Kind: InputSaved, Saved: s}); !o.Flushed {
+	if o := b.turn(Input{Kind: InputSaved, Saved: new(s)}); !o.Flushed {
 		t.Fatal("the flush has not ended")
 	}
 	if b.ready() {
@@ -644,7 +644,7 @@ func TestRequestedCheckpointBeginsAtOnceAndOnlyOnce(t *testing.T) {
 	if len(o.Slices) != 1 || !o.Slices[0].Last {
 		t.Fatalf("got %d slices of a small checkpoint, want one", len(o.Slices))
 	}
-	b.turn(Input{Kind: InputSaved, Saved: o.Slices[0]})
+	b.turn(Input{Kind: InputSaved, Saved: new(o.Slices[0])})
 	if len(b.published) != 1 {
 		t.Fatalf("%d checkpoints are complete, want one", len(b.published))
 	}

@@ -610,7 +610,7 @@ func (w *world) save() {
 	w.jobs = w.jobs[1:]
 	if j.slice != nil {
 		j.slice.Err = w.writeSlice(j.slice)
-		w.tell(j.loop, Input{Kind: InputSaved, Saved: *j.slice})
+		w.tell(j.loop, Input{Kind: InputSaved, Saved: new(*j.slice)})
 		return
 	}
 	w.publish(j)

@@ -45,8 +45,10 @@ func (t *Revisions) Add(r *msg.Record, before, after msg.Payload) {
 	for ; t.next-t.first == revisionsMax || t.bytes > bytesMax; t.first++ {
 		old := t.at(t.first)
 		t.bytes -= old.bytes
-		clear(old.Changes)
-		*old = slot{Revision: msg.Revision{Changes: old.Changes[:0]}}
+		changes := old.Changes
+		clear(changes)
+		*old = slot{}
+		old.Changes = changes[:0]
 	}
 	if len(t.ring) < revisionsMax {
 		t.ring = append(t.ring, slot{})

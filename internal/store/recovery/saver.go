@@ -71,7 +71,7 @@ func (s *Saver) Last(loops []*partition.Loop) {
 // Write writes a slice of a checkpoint and sends the result to its loop.
 func (s *Saver) Write(loop int, slice partition.Slice) {
 	slice.Err = s.write(slice)
-	s.send(loop, partition.Input{Kind: partition.InputSaved, Saved: slice})
+	s.send(loop, partition.Input{Kind: partition.InputSaved, Saved: &slice})
 }
 
 // write appends a slice to its checkpoint. After an error, it refuses the other slices of
