@@ -23,7 +23,7 @@ import (
 //
 // The two may differ in the following, which the commands avoid:
 //
-//  1. A command that waits for a load is passed by outcomes, acknowledgements and timers. Here each command settles.
+//  1. A command that waits for a load is passed by outcomes, timers and the requests of other keys. Here each command settles.
 //  2. Timers of one instant, and the work that a start finds, come in the order of the due rows, after those in
 //     memory. Here each command has an instant of its own, and a start finds no input.
 //  3. Rows prune answers by periods, and keep them regardless of their size. Here none expires.

@@ -36,8 +36,8 @@ var cacheRules = []struct {
 	{"a batch outdates a load", invariant.KeepStaleLoad, "[2]", func(r *rig, d *disk) string {
 		r.apply("a", msg.Outcome{Remind: []msg.Reminder{{Name: "n", Handler: "add", Due: r.now.Add(time.Second)}}})
 		d.late = func(l *Load) bool { return strings.Contains(l.Key(), "slow") }
-		r.ask("slow", "get")
-		behind := r.ask("a", "get")
+		r.request(msg.Request{Target: ref("slow"), Handler: "get", Identity: session(1, 1)})
+		behind := r.request(msg.Request{Target: ref("a"), Handler: "get", Identity: session(1, 2)})
 		r.advance(time.Second)
 		d.late = nil
 		r.drain()
@@ -238,6 +238,20 @@ func TestStallBoundsTheRowsThatAStartHasToRead(t *testing.T) {
 	}
 	wantText(t, "stalled calls", strconv.Itoa(cold-1), r.stats().Stalled)
 	r.partitions[0].stats.Entities -= largeStore
+}
+
+func TestRequestsPassTheLoadsOfOtherKeys(t *testing.T) {
+	r, d := newRowsRig(t, Limits{})
+	r.mustCall("a", "add")
+	d.late = func(l *Load) bool { return strings.Contains(l.Key(), "slow") || l.Key() == "" }
+	list := r.request(msg.Request{Operation: msg.OperationList, Target: ref(""), Limit: 10})
+	one, two := r.ask("slow", "add"), r.ask("slow", "add")
+	wantText(t, "other keys", "[2] [3] [3] [1]", r.ask("a", "add"), r.askOnce("a", "key"), r.ask("a", "get"), r.ask("b", "add"))
+	wantText(t, "during the loads", "[] [] []", list, one, two)
+	d.late = nil
+	r.drain()
+	wantText(t, "after them, and blocking reads", "[a,b] [1] [2] 0", list, one, two, r.stats().BlockingReads)
+	r.sameAsLog()
 }
 
 func TestLeaveDoesNotPassItsHeldRequest(t *testing.T) {

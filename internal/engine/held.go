@@ -3,7 +3,6 @@ package engine
 import (
 	"time"
 
-	"github.com/holdfast-io/holdfast/internal/base/invariant"
 	"github.com/holdfast-io/holdfast/internal/engine/answers"
 	"github.com/holdfast-io/holdfast/internal/engine/held"
 	"github.com/holdfast-io/holdfast/internal/engine/rows"
@@ -14,8 +13,8 @@ import (
 //
 // Invariants:
 //
-//  1. Requests and deliveries are executed in the order of their arrival. While one waits, the rows of later
-//     ones are loaded, too, so all wait for about one load.
+//  1. The requests and deliveries of one instance, session or channel are executed in the order of their arrival.
+//     Others pass them: a held command has had no effect, so it might as well have arrived later (docs/adr/0102).
 //  2. While the store is behind, new work is stalled, and everything else passes it.
 type holding struct {
 	p *Partition
@@ -61,11 +60,8 @@ func (h *holding) isNewWork(c *msg.Command) bool {
 }
 
 func (h *holding) executeOrHold(c *msg.Command) {
-	p, waits := h.p, false
+	p, waits := h.p, h.IsBehind(c)
 	var loads []*Load
-	if h.Len() > 0 && !invariant.Mutated(invariant.OvertakeHeld) {
-		waits = c.Kind == msg.CommandRequest || c.Kind == msg.CommandDeliver || c.Kind == msg.CommandLeave
-	}
 	if n := (needs{p: p}); n.mayMiss(c) {
 		n.of(c)
 		waits, loads = waits || n.page != nil || len(n.loads) > 0, n.loads
@@ -90,7 +86,7 @@ func (p *Partition) IsLoading() bool {
 	return p.cache != nil && (!p.holding.IsEmpty() || p.cache.isWaking())
 }
 
-// roundsMax bounds the times that a command looks for missing rows at the front of the queue. Batches and
+// roundsMax bounds the times that a ready command looks for missing rows. Batches and
 // evictions may take them away again.
 const roundsMax = 3
 
@@ -110,24 +106,24 @@ func (h *holding) resumeHeld() {
 		if err == nil && ready.Rounds < roundsMax && !h.hasRows(ready) {
 			continue
 		}
-		first := h.Pop()
+		h.Pop()
 		if err == nil {
-			h.executeLoaded(&first)
+			h.executeLoaded(ready)
 		} else {
-			h.loadFailed(first.Command, err)
+			h.loadFailed(ready.Command, err)
 		}
-		h.Release(&first)
-		p.cache.endPage()
+		h.Release(ready)
+		if ready.Wide {
+			p.cache.endPage()
+		}
 	}
 }
 
-// hasRows reports whether the first held command has all its rows. Otherwise it loads the others.
+// hasRows reports whether the ready command has all its rows. Otherwise it loads the others.
 func (h *holding) hasRows(c *held.Command) bool {
 	n := needs{p: h.p, loads: c.Loads}
 	n.of(&c.Command)
-	c.Loads = h.p.cache.loadPage(n.page, n.loads)
-	c.Rounds++
-	return c.IsReady()
+	return h.Await(h.p.cache.loadPage(n.page, n.loads))
 }
 
 // executeLoaded executes a command. Its answers come into memory first, because its input may look for them later.
@@ -137,7 +133,9 @@ func (h *holding) executeLoaded(c *held.Command) {
 			h.p.answers.Lookup(answers.Key([]byte(key[rows.TableBytes:])))
 		}
 	}
-	h.p.cache.usePage()
+	if c.Wide { // only these have pages
+		h.p.cache.usePage()
+	}
 	steps[c.Kind](h.p, &c.Command)
 }
 

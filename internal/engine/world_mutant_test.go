@@ -50,6 +50,9 @@ var mutants = []mutant{{
 		}
 	}},
 }, {
+	name: "a call passes a held call of its entity", noticed: "runs after a later one", sort: 4,
+	mutation: mutation{before: overtake},
+}, {
 	name: "a reminder that has fired is set again", noticed: " twice",
 	mutation: mutation{after: func(_ *world, p *Partition) { setAgain(p) }},
 }, {

@@ -93,3 +93,33 @@ func (w *world) serve() {
 		w.step(msg.Partition(n), msg.Command{Kind: msg.CommandTick})
 	}
 }
+
+// noteCall notes the arrival of a call that updates an entity.
+func (w *world) noteCall(c *msg.Command) {
+	if r := c.Request; c.Kind == msg.CommandRequest && r.Operation == msg.OperationCall && r.Handler == "do" {
+		w.calls[r.Target] = append(w.calls[r.Target], r.Invocation)
+	}
+}
+
+// checkOrder checks that the calls of an entity get their first turns in the order of their arrival. A call that was
+// passed must never run: it was refused, lost or a repeat.
+func (w *world) checkOrder(m *msg.Message) {
+	if w.passed[m.Invocation] {
+		w.violate("a call of %s runs after a later one", m.Target)
+	}
+	calls := w.calls[m.Target]
+	if n := slices.Index(calls, m.Invocation); n >= 0 {
+		for _, id := range calls[:n] {
+			w.passed[id] = true
+		}
+		w.calls[m.Target] = calls[n+1:]
+	}
+}
+
+// overtake lets a timer execute a call at once that has to wait for a held command.
+func overtake(_ *world, p *Partition, c *msg.Command) {
+	if call := *c; c.Kind == msg.CommandRequest && call.Request.Handler == "do" && p.holding.IsBehind(c) {
+		p.timers.Arm(atOnce, func(p *Partition) { p.stepRequest(&call) })
+		*c = msg.Command{Kind: msg.CommandTick, Now: c.Now}
+	}
+}

@@ -34,6 +34,8 @@ type world struct {
 	runs    []running
 	held    []heldReply
 	stores  []store
+	calls   map[msg.Ref][]msg.InvocationID // see checkOrder
+	passed  map[msg.InvocationID]bool
 	savers  []saver
 	tasks   []taskAttempt
 	tokens  map[string]string // inputs of activities, by token
@@ -179,6 +181,7 @@ func newWorld(o worldOptions) *world {
 		partitions: make([]*Partition, o.partitions), indexes: make([]msg.Index, o.partitions),
 		savers: make([]saver, o.partitions), stamps: map[string]msg.Index{}, states: map[string]string{}, trace: sha256.New(),
 		stores: make([]store, o.partitions), tokens: map[string]string{}, cut: map[string]bool{},
+		calls: map[msg.Ref][]msg.InvocationID{}, passed: map[msg.InvocationID]bool{},
 	}
 	w.planner.w = w
 	for n := range w.partitions {
@@ -262,6 +265,7 @@ func (w *world) turn() {
 func (w *world) step(to msg.Partition, c msg.Command) {
 	c.Now = w.now - msg.Time(w.duration(time.Millisecond)) // clocks of loops differ
 	p := w.partitions[to]
+	w.noteCall(&c)
 	if f := w.options.mutation.before; f != nil {
 		f(w, p, &c)
 	}
@@ -327,6 +331,7 @@ func (w *world) count(r *msg.Record) {
 func (w *world) effect(p *Partition, e *msg.Effect) {
 	switch e.Kind {
 	case msg.EffectRun:
+		w.checkOrder(e.Turn.Message)
 		e.Turn.Direct = e.Turn.Direct && (e.Turn.Seen <= w.indexes[p.config.Partition] || w.options.mutation.readEarly)
 		w.runs = append(w.runs, running{p.config.Partition, e.Turn, digest(&e.Turn.State), false})
 	case msg.EffectDeliver:

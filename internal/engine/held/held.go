@@ -1,9 +1,10 @@
-// Package held keeps the commands of a partition that wait for its store, and the loads of their rows (docs/adr/0071).
+// Package held keeps the commands of a partition that wait for its store, and the loads of their rows (docs/adr/0102).
 //
 // Invariants:
 //
-//  1. Held commands leave in the order of their arrival, each when all its loads are done. So do stalled
-//     commands among themselves, and those whose loads have failed.
+//  1. A held command is ready exactly when its loads are done, and no earlier one of its instances, its session or
+//     its channel is held. A wide command waits for all earlier ones. Stalled commands leave in the order of their
+//     arrival, and so do those whose loads have failed.
 //  2. Commands that need the same row share one load, until the last of them is released.
 //  3. A fetched load has the present row, unless memory has that: a batch removes the loads of its rows.
 //  4. A load that has failed is not fetched, so it never looks like an absent row.
@@ -12,32 +13,31 @@
 package held
 
 import (
+	"github.com/holdfast-io/holdfast/internal/base/chain"
 	"github.com/holdfast-io/holdfast/internal/base/fifo"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
 // Queue has the commands and loads of one partition. The zero value is empty.
 type Queue struct {
-	held    fifo.Queue[Command]
+	held    chain.List[*Command] // in the order of their arrival
+	ready   fifo.Queue[*Command] // the held ones that wait for nothing
+	last    map[lane]*Command    // the newest held one of each lane
 	stalled fifo.Queue[msg.Command]
 	failed  fifo.Queue[msg.Command] // whose loads have failed; Now is the time of the next attempt
 	fetched map[string]*Load        // by key
 }
 
-// Command is a command that waits for loads.
+// Command is a command that waits for loads, or for other commands.
 type Command struct {
 	msg.Command
-	Loads  []*Load // the caller may append more
-	Rounds int     // times that the caller has looked for missing rows
-	ready  int     // number of loads at the front that are done
-}
+	Loads  []*Load
+	Rounds int  // times that Await was called for it
+	Wide   bool // it is ready only as the oldest held command
 
-// IsReady reports whether all loads of a command are done.
-func (h *Command) IsReady() bool {
-	for h.ready < len(h.Loads) && h.Loads[h.ready].done {
-		h.ready++
-	}
-	return h.ready == len(h.Loads)
+	link      chain.Link[*Command]
+	waits     int        // for loads and commands
+	followers []*Command // the next ones in its lanes
 }
 
 // Err returns the error of the first load that has failed, or nil. The command must be ready.
@@ -56,19 +56,59 @@ func (q *Queue) Len() int { return q.held.Len() }
 // IsEmpty reports whether no command is held or stalled, or waits for another attempt.
 func (q *Queue) IsEmpty() bool { return q.held.Len()+q.stalled.Len()+q.failed.Len() == 0 }
 
-// Hold adds a command that waits for loads, and for the commands before it.
-func (q *Queue) Hold(c *msg.Command, loads []*Load) { q.held.Push(Command{Command: *c, Loads: loads}) }
+// Hold adds a command that waits for loads, and for the commands that it must not pass.
+func (q *Queue) Hold(c *msg.Command, loads []*Load) {
+	h := &Command{Command: *c, Wide: isWide(c)}
+	q.join(h)
+	h.await(loads)
+	if h.waits == 0 {
+		q.ready.Push(h)
+	}
+}
 
-// Ready returns the first held command if its loads are done, or nil.
+// await sets the loads of a command, and counts those that are not done. Its earlier loads are done.
+func (h *Command) await(loads []*Load) {
+	h.Loads = loads
+	for _, l := range loads {
+		if !l.done {
+			l.waiting = append(l.waiting, h)
+			h.waits++
+		}
+	}
+}
+
+func (q *Queue) endWait(h *Command) {
+	h.waits--
+	if h.waits == 0 {
+		q.ready.Push(h)
+	}
+}
+
+// Ready returns the next held command that waits for nothing, or nil.
 func (q *Queue) Ready() *Command {
-	if q.held.Len() == 0 || !q.held.At(0).IsReady() {
+	if q.ready.Len() == 0 {
 		return nil
 	}
-	return q.held.At(0)
+	return *q.ready.At(0)
+}
+
+// Await gives a longer list of loads to the command that Ready has returned, and reports whether it is still ready.
+func (q *Queue) Await(loads []*Load) bool {
+	h := q.Ready()
+	h.Rounds++
+	h.await(loads)
+	if h.waits > 0 {
+		q.ready.Pop()
+	}
+	return h.waits == 0
 }
 
 // Pop removes the command that Ready has returned. The caller executes it, and then calls Release.
-func (q *Queue) Pop() Command { return q.held.Pop() }
+func (q *Queue) Pop() *Command {
+	h := q.ready.Pop()
+	q.leave(h)
+	return h
+}
 
 // Stalled returns the number of stalled commands.
 func (q *Queue) Stalled() int { return q.stalled.Len() }

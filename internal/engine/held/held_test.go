@@ -12,7 +12,7 @@ import (
 // hold adds a command that needs one row of an empty store. Now tells commands apart.
 func hold(q *Queue, now msg.Time, key string) *Load {
 	l, _ := q.Fetch(new(rows.Memory), key, rows.ReadRow)
-	q.Hold(&msg.Command{Now: now}, []*Load{l})
+	q.Hold(&msg.Command{Kind: msg.CommandRequest, Request: new(msg.Request), Now: now}, []*Load{l})
 	return l
 }
 
@@ -26,7 +26,7 @@ func isKnown(q *Queue, key string) bool {
 	return known
 }
 
-func TestCommandsKeepTheirOrder(t *testing.T) {
+func TestCommandsOfOneInstanceKeepTheirOrder(t *testing.T) {
 	var q Queue
 	slow := hold(&q, 1, "slow")
 	finish(&q, hold(&q, 2, "fast"))
@@ -51,7 +51,7 @@ func TestLoadIsSharedUntilItsLastCommandIsReleased(t *testing.T) {
 	}
 	finish(&q, l)
 	for _, want := range []bool{true, false} {
-		q.Release(new(q.Pop()))
+		q.Release(q.Pop())
 		if got := isKnown(&q, "a"); got != want {
 			t.Errorf("with %d commands left, got known %v, want %v", q.Len(), got, want)
 		}

@@ -15,8 +15,9 @@ type Load struct {
 	found bool
 	err   error
 
-	done  bool
-	users int // held commands
+	done    bool
+	users   int        // held commands
+	waiting []*Command // until it is done
 }
 
 // NewLoad returns a load that no other command shares.
@@ -60,6 +61,10 @@ func (q *Queue) Loaded(l *Load) {
 	if l.err != nil {
 		q.forget(l)
 	}
+	for _, h := range l.waiting {
+		q.endWait(h)
+	}
+	l.waiting = nil
 }
 
 // Fetched returns a row. Known is false unless a load has read it.
