@@ -123,7 +123,7 @@ func (s *store) copyTable(t *table, e entry) error {
 		if s.closing.Err() != nil {
 			return errClosed
 		}
-		window, err := s.disk.read(t, first, s.pool.sizes.aheadSlices)
+		window, err := s.disk.read(nil, t, first, s.pool.sizes.aheadSlices)
 		if err != nil {
 			return err
 		}

@@ -23,7 +23,7 @@ const (
 	memtableBytesMin = 64 << 10  // a few hundred rows
 	memtableBytesMax = 16 << 20  // publications come before a larger one is full
 	blockCacheMin    = 1 << 20   // bytes beside the memtables, for a few filters
-	blockBytes       = 8 << 10   // before compression, so that most blocks lie in one slice
+	blockBytes       = 4 << 10   // before compression: half of the blocks lie in one slice; smaller ones need too large an index
 	fileBytesMax     = 8 << 20   // the filter of such a file has about 64 KiB, and is read whole
 	filterBits       = 10        // for each key: one absent key in 100 reads a block
 	readerBytes      = 2 << 10   // about the memory of an open file

@@ -1,6 +1,7 @@
 package lsm
 
 import (
+	"errors"
 	"fmt"
 	"runtime"
 	"sync"
@@ -25,8 +26,28 @@ type view struct {
 	from  pebble.Reader
 }
 
-// Get implements rows.Reader.
-func (s *store) Get(key string) ([]byte, bool, error) { return (&view{s, s.db}).Get(key) }
+// Get implements rows.Reader. Pebble's Get opens no level below the row, but never uses the filters of the last one.
+func (s *store) Get(key string) (value []byte, found bool, err error) {
+	if s.filtersFit.Load() {
+		return (&view{s, s.db}).Get(key)
+	}
+	if err := s.enter(); err != nil {
+		return nil, false, err
+	}
+	defer s.users.Done()
+	value, pinned, err := s.db.Get([]byte(key))
+	if errors.Is(err, pebble.ErrNotFound) {
+		return nil, false, nil
+	}
+	if err == nil {
+		value = append([]byte{}, value...)
+		err = pinned.Close()
+	}
+	if err != nil {
+		return nil, false, fmt.Errorf("read a row: %w", s.explainRead(err))
+	}
+	return value, true, nil
+}
 
 // Scan implements rows.Reader. It may see writes that are made meanwhile.
 func (s *store) Scan(from, before string, yield func(key, value []byte) bool) error {
@@ -50,11 +71,16 @@ func (v *view) iterate(options *pebble.IterOptions, use func(*pebble.Iterator)) 
 		return err
 	}
 	use(it)
-	err = it.Close()
-	if err != nil {
-		if info := pebble.ExtractDataCorruptionInfo(err); info != nil {
-			return v.store.explain(info.Path, info.Details)
-		}
+	if err := it.Close(); err != nil {
+		return v.store.explainRead(err)
+	}
+	return nil
+}
+
+// explainRead names the file if a read has failed because of damage.
+func (s *store) explainRead(err error) error {
+	if info := pebble.ExtractDataCorruptionInfo(err); info != nil {
+		return s.explain(info.Path, info.Details)
 	}
 	return err
 }
@@ -67,7 +93,7 @@ func (s *store) weighFilters() {
 	s.filtersFit.Store(files.FileBytes/filterPart <= int64(s.pool.sizes.filterBytes))
 }
 
-// Get implements rows.Reader. Pebble's own Get would not use the filters of the last level.
+// Get implements rows.Reader.
 func (v *view) Get(key string) (value []byte, found bool, err error) {
 	err = v.iterate(&pebble.IterOptions{UseL6Filters: v.store.filtersFit.Load()}, func(it *pebble.Iterator) {
 		if found = it.SeekPrefixGE([]byte(key)); found {

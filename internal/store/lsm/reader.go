@@ -34,8 +34,27 @@ func (w *window) has(slice int) bool {
 	return w != nil && w.first <= slice && slice < w.first+len(w.parts)
 }
 
-// read returns slices of a table, up to its end.
-func (d *disk) read(t *table, first, count int) (*window, error) {
+// buffer has the slices of one ReadAt. A block or a usual filter fits.
+type buffer [64 << 10]byte
+
+var buffers = sync.Pool{New: func() any { return new(buffer) }}
+
+// readInto is Files.Read, but its slices may lie in a buffer. A wrapper of files that leaves reads alone has UnwrapReads.
+func readInto(files host.Files, into []byte, id host.FileID, first, count int) ([][]byte, error) {
+	switch f := files.(type) {
+	case interface {
+		ReadInto(into []byte, id host.FileID, first, count int) ([][]byte, error)
+	}:
+		return f.ReadInto(into, id, first, count)
+	case interface{ UnwrapReads() host.Files }:
+		return readInto(f.UnwrapReads(), into, id, first, count)
+	default:
+		return files.Read(id, first, count)
+	}
+}
+
+// read returns slices of a table, up to its end. They may lie in the buffer, which may be nil.
+func (d *disk) read(into []byte, t *table, first, count int) (*window, error) {
 	t.reading.RLock()
 	defer t.reading.RUnlock()
 	if t.removed {
@@ -43,7 +62,7 @@ func (d *disk) read(t *table, first, count int) (*window, error) {
 	}
 	e := t.entry
 	count = min(count, e.Slices-first)
-	parts, err := d.files.Read(e.ID, first, count)
+	parts, err := readInto(d.files, into, e.ID, first, count)
 	switch {
 	case errors.Is(err, host.ErrCorrupt):
 		return nil, d.pool.damaged(err)
@@ -62,11 +81,13 @@ func (d *disk) read(t *table, first, count int) (*window, error) {
 
 // ReadAt implements vfs.File.
 func (r *reader) ReadAt(p []byte, offset int64) (n int, err error) {
+	into := buffers.Get().(*buffer)
+	defer buffers.Put(into)
 	end := min(offset+int64(len(p)), r.size)
 	for w := r.ahead.Load(); offset < end; {
 		slice := int(offset / sliceBytes)
 		if !w.has(slice) {
-			if w, err = r.load(slice, int((end-1)/sliceBytes)-slice+1); err != nil {
+			if w, err = r.load(into[:], slice, int((end-1)/sliceBytes)-slice+1); err != nil {
 				return n, err
 			}
 		}
@@ -79,19 +100,24 @@ func (r *reader) ReadAt(p []byte, offset int64) (n int, err error) {
 	return n, nil
 }
 
-// load reads some of the wanted slices, and keeps those that the next reads are likely to want.
-func (r *reader) load(first, count int) (*window, error) {
+// load reads some of the wanted slices, and keeps those that the next reads are likely to want. Only others
+// may lie in the buffer.
+func (r *reader) load(into []byte, first, count int) (*window, error) {
 	const countMax = 128 // 1 MiB: a large value is not in memory twice
 	if r.sequential {
 		count = max(count, r.disk.pool.sizes.aheadSlices)
 	}
-	w, err := r.disk.read(r.table, first, min(count, countMax))
+	isEnd := count == 1 && first == int((r.size-1)/sliceBytes) // Pebble opens a table with three reads of its end
+	if r.sequential || isEnd {
+		into = nil
+	}
+	w, err := r.disk.read(into, r.table, first, min(count, countMax))
 	switch {
 	case err != nil:
 		return nil, err
 	case r.sequential:
 		r.ahead.Store(w)
-	case count == 1 && w.has(int((r.size-1)/sliceBytes)): // Pebble opens a table with three reads of its end
+	case isEnd:
 		r.disk.pool.prefetched.keep(r, w)
 	}
 	return w, nil
@@ -102,7 +128,7 @@ func (r *reader) Prefetch(offset, length int64) error {
 	if offset >= r.size {
 		return nil
 	}
-	w, err := r.disk.read(r.table, int(offset/sliceBytes), int(length/sliceBytes)+2)
+	w, err := r.disk.read(nil, r.table, int(offset/sliceBytes), int(length/sliceBytes)+2)
 	if err == nil {
 		r.disk.pool.prefetched.keep(r, w)
 	}

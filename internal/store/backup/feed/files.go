@@ -170,6 +170,9 @@ type watchedFiles struct {
 	feed *Feed
 }
 
+// UnwrapReads lets a store read into its own buffers.
+func (f watchedFiles) UnwrapReads() host.Files { return f.Files }
+
 // Publish implements host.Files.
 func (f watchedFiles) Publish(m host.Manifest) error {
 	f.feed.notePublication()
