@@ -171,6 +171,9 @@ func (f *watchedFiles) Create(id host.FileID) (host.SnapshotWriter, error) {
 	return &watchedFile{watchedWriter{SnapshotWriter: w, snapshots: f.snapshots}, f}, nil
 }
 
+// UnwrapReads lets a store read into its own buffers.
+func (f *watchedFiles) UnwrapReads() host.Files { return f.Files }
+
 // Publish implements host.Files.
 func (f *watchedFiles) Publish(m host.Manifest) error {
 	if err := f.Files.Publish(m); err != nil {

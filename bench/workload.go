@@ -23,7 +23,7 @@ func (w *workload) callers(numbers []int) []int {
 		return numbers
 	case w.name == workloadCloudstate, w.name == workloadQueued:
 		return []int{1, 64}
-	case w.name == workloadSource, w.name == workloadLarge, w.name == workloadView:
+	case w.name == workloadSource, w.name == workloadLarge, w.name == workloadFinished, w.name == workloadView:
 		return []int{256}
 	case w.name == workloadViewPage, w.name == workloadIdle:
 		return []int{1}
@@ -78,6 +78,7 @@ func workloads() []*workload {
 		{name: "sleep", special: runSleep},
 		{name: "entities", special: runEntities},
 		{name: workloadLarge, special: runLarge},
+		{name: workloadFinished, special: runFinished},
 		{name: "schedules", special: runSchedules},
 		{name: workloadView, special: runView},
 		{name: workloadViewPage, special: runViewPage},

@@ -100,6 +100,9 @@ type watchedFiles struct {
 	of watchedHost
 }
 
+// UnwrapReads lets a store read into its own buffers.
+func (f watchedFiles) UnwrapReads() host.Files { return f.Files }
+
 // Publish implements host.Files.
 func (f watchedFiles) Publish(m host.Manifest) error {
 	err := f.Files.Publish(m)

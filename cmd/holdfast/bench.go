@@ -32,6 +32,8 @@ func benchCommand() *cobra.Command {
 			"first answer after a restart, checks a sample of all state, and idles. \"written\"\n" +
 			"is the bytes written to files of state, as a multiple of the changed bytes.\n" +
 			"The data of --keep is of use for a day: then its workflows end.\n\n" +
+			"The workload finished runs --keys workflows with one activity to their end, and\n" +
+			"prints the memory of the process after each tenth of them.\n\n" +
 			"The workload view measures updates of --keys entities with one view, also while\n" +
 			"it is rebuilt for ten times as many, in turn with updates without a view.\n" +
 			"view-page reads the newest 20 open orders of random customers among --keys runs,\n" +

@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync/atomic"
 
 	"github.com/holdfast-io/holdfast/host"
@@ -96,7 +97,7 @@ func (r *fileReader) readIndex(stored storedFile) error {
 	if size != stored.size || at < 0 {
 		return corrupt(r.name, min(size, stored.size), "the file has %d bytes, want %d", size, stored.size)
 	}
-	b, err := r.bytes(at, size)
+	b, err := r.bytes(nil, at, size)
 	if err != nil {
 		return err
 	}
@@ -107,9 +108,9 @@ func (r *fileReader) readIndex(stored storedFile) error {
 	return nil
 }
 
-// bytes reads the bytes between two offsets into new memory.
-func (r *fileReader) bytes(from, to int64) ([]byte, error) {
-	b := make([]byte, to-from)
+// bytes reads the bytes between two offsets into a buffer, or into new memory if that is too small.
+func (r *fileReader) bytes(into []byte, from, to int64) ([]byte, error) {
+	b := slices.Grow(into[:0], int(to-from))[:to-from]
 	n, err := r.file.ReadAt(b, from)
 	if err != nil && !errors.Is(err, io.EOF) {
 		return nil, err
@@ -129,12 +130,12 @@ func (r *fileReader) offset(number int) int64 {
 }
 
 // read returns slices with one read of the disk.
-func (r *fileReader) read(first, count int) ([][]byte, error) {
-	if slices := len(r.index) / indexEntryBytes; first < 0 || count < 0 || count > slices-first {
-		return nil, corrupt(r.name, r.offset(slices), "the file has %d slices", slices)
+func (r *fileReader) read(into []byte, first, count int) ([][]byte, error) {
+	if total := len(r.index) / indexEntryBytes; first < 0 || count < 0 || count > total-first {
+		return nil, corrupt(r.name, r.offset(total), "the file has %d slices", total)
 	}
 	start := r.offset(first)
-	b, err := r.bytes(start, r.offset(first+count))
+	b, err := r.bytes(into, start, r.offset(first+count))
 	if err != nil {
 		return nil, err
 	}

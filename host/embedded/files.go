@@ -136,10 +136,15 @@ func (f *files) keep(stored storedFile) (bool, error) {
 }
 
 // Read implements host.Files.
-func (f *files) Read(id host.FileID, first, count int) (read [][]byte, err error) {
+func (f *files) Read(id host.FileID, first, count int) ([][]byte, error) {
+	return f.ReadInto(nil, id, first, count)
+}
+
+// ReadInto is Read, but the slices lie in the buffer if they fit.
+func (f *files) ReadInto(into []byte, id host.FileID, first, count int) (read [][]byte, err error) {
 	r, err := f.reader(id)
 	if err == nil {
-		read, err = r.read(first, count)
+		read, err = r.read(into, first, count)
 		r.release()
 	}
 	if err != nil {

@@ -49,7 +49,7 @@ func (v *verifier) file(stored storedFile) error {
 	}
 	defer r.release()
 	for first := 0; first < stored.Slices && err == nil; first += verifySlices {
-		_, err = r.read(first, min(verifySlices, stored.Slices-first))
+		_, err = r.read(nil, first, min(verifySlices, stored.Slices-first))
 	}
 	return err
 }

@@ -69,11 +69,14 @@ func (h *holding) executeOrHold(c *msg.Command) {
 	if len(loads) == 0 && (c.Kind == msg.CommandRequest || c.Kind == msg.CommandDeliver) {
 		p.stats.Hits++
 	}
-	if waits {
+	switch {
+	case !waits:
+		steps[c.Kind](p, c)
+	case c.Kind == msg.CommandOutcome: // it has loads, so its run is known
+		h.HoldOutcome(c, p.runs.get(c.Outcome.Run).target.ref, loads)
+	default:
 		h.Hold(c, loads)
-		return
 	}
-	steps[c.Kind](p, c)
 }
 
 // mayResume reports whether resumeHeld has work.

@@ -35,6 +35,7 @@ type Command struct {
 	Rounds int  // times that Await was called for it
 	Wide   bool // it is ready only as the oldest held command
 
+	of        msg.Ref // the instance of an outcome
 	link      chain.Link[*Command]
 	waits     int        // for loads and commands
 	followers []*Command // the next ones in its lanes
@@ -58,7 +59,15 @@ func (q *Queue) IsEmpty() bool { return q.held.Len()+q.stalled.Len()+q.failed.Le
 
 // Hold adds a command that waits for loads, and for the commands that it must not pass.
 func (q *Queue) Hold(c *msg.Command, loads []*Load) {
-	h := &Command{Command: *c, Wide: isWide(c)}
+	q.hold(&Command{Command: *c, Wide: isWide(c)}, loads)
+}
+
+// HoldOutcome is Hold for the outcome of a turn, which does not name its instance.
+func (q *Queue) HoldOutcome(c *msg.Command, of msg.Ref, loads []*Load) {
+	q.hold(&Command{Command: *c, of: of}, loads)
+}
+
+func (q *Queue) hold(h *Command, loads []*Load) {
 	q.join(h)
 	h.await(loads)
 	if h.waits == 0 {

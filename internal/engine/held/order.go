@@ -35,6 +35,14 @@ func eachLane(c *msg.Command, do func(lane)) {
 	}
 }
 
+// eachLane also names the instance of an outcome.
+func (h *Command) eachLane(do func(lane)) {
+	if h.Kind == msg.CommandOutcome && h.of.Kind != "" {
+		do(lane{instance: h.of})
+	}
+	eachLane(&h.Command, do)
+}
+
 // isWide reports whether a command may concern instances or requests that its lanes do not name.
 func isWide(c *msg.Command) bool {
 	if c.Kind != msg.CommandRequest {
@@ -63,7 +71,7 @@ func (q *Queue) join(h *Command) {
 		h.waits++
 	}
 	q.held.Push(&h.link, h)
-	eachLane(&h.Command, func(l lane) {
+	h.eachLane(func(l lane) {
 		if before := q.last[l]; before != nil && before != h {
 			before.followers = append(before.followers, h)
 			h.waits++
@@ -74,7 +82,7 @@ func (q *Queue) join(h *Command) {
 
 // leave removes a command, and ends the waits for it.
 func (q *Queue) leave(h *Command) {
-	eachLane(&h.Command, func(l lane) {
+	h.eachLane(func(l lane) {
 		if q.last[l] == h {
 			delete(q.last, l)
 		}
