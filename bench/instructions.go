@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strconv"
 	"strings"
 	"sync"
@@ -145,6 +146,7 @@ func runCounted(ctx context.Context, b *bench, callers int) (err error) {
 	if w.operations == 0 {
 		calls += warmUpCalls
 	}
+	runtime.GC() // so that the collections come at the same operations in each count
 	added := e.app.done.Load()
 	if err := callEach(operations, calls); err != nil || !w.oneWay {
 		return err
