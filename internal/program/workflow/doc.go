@@ -29,7 +29,7 @@
 //     it, takes no step until an operator accepts that. It never waits for an input that it ignores.
 //  9. Each step of a compensation, or of a strand that it has started, is marked with the earliest step
 //     that the compensation may undo. Marks are no part of a step's hash.
-//  10. A turn writes a bounded number of bytes. A full turn ends early, and the next one
+//  10. A turn writes a bounded number of bytes and steps. A full turn ends early, and the next one
 //     continues it in a way that user code cannot notice. A result that is too large is an
 //     error of its local step or its run.
 //

@@ -5,9 +5,13 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file bounds the bytes that a turn writes. A turn that is full ends at the next use of the
+// This file bounds the bytes and steps that a turn writes. A turn that is full ends at the next use of the
 // context, and its entry is unfinished. The next turn continues the same coroutine, at the same time
 // and before any other, so user code cannot tell. See docs/adr/0050-batches-are-bounded-by-bytes.md.
+
+// turnStepsMax bounds the steps of a turn. Its partition applies them in one record, and serves no
+// other key meanwhile. Bytes alone would allow 30,000 timers.
+const turnStepsMax = 1024
 
 // load is the part of a turn's outcome that was measured.
 type load struct {
@@ -27,7 +31,7 @@ func (r *run) isFull() bool {
 	added := msg.Outcome{Steps: o.Steps[l.steps:], Sends: o.Sends[l.sends:], Tasks: o.Tasks[l.tasks:]}
 	named := 2 * (len(r.target.Kind) + len(r.target.Key)) // a message names its sender, and the receiver of its reply
 	*l = load{len(o.Steps), len(o.Sends), len(o.Tasks), l.bytes + added.Size() + named*len(added.Sends)}
-	return l.bytes >= msg.BatchBytes(r.bytesMax) && !invariant.Mutated(invariant.NeverEndTurnEarly)
+	return (l.steps >= turnStepsMax || l.bytes >= msg.BatchBytes(r.bytesMax)) && !invariant.Mutated(invariant.NeverEndTurnEarly)
 }
 
 // suspend ends the turn in the current coroutine, and returns in the next turn.

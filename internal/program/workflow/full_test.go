@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program/workflow"
@@ -137,4 +138,35 @@ func TestLocalStepWithTooLargeAResultFails(t *testing.T) {
 	i := e.Start("w", "1", "")
 	e.Run()
 	ended(t, i, "payload_too_large: the result of step render has 1001 bytes, the limit is 1000: store the data elsewhere, and pass a reference")
+}
+
+func TestWideRunStartsItsStepsInSmallTurns(t *testing.T) {
+	const steps, turnSteps = 5000, 1024
+	for name, step := range map[string]func(*workflow.Context){
+		"timers": func(x *workflow.Context) { in(x, time.Hour) },
+		"signals": func(x *workflow.Context) {
+			x.Send(msg.Outgoing{Kind: msg.MessageSignal, Target: x.Target(), Handler: "note"})
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := serve(t, func(x *workflow.Context, _ string) (string, *msg.Error) {
+				for range steps {
+					step(x)
+				}
+				return "done", nil
+			})
+			e := s.engine()
+			e.BytesMax, e.Before = 8<<20, s.runtime.Evict
+			i := e.Start("w", "1", "")
+			for e.Deliver(i, 1); i.Header.Unfinished && i.Parked == ""; {
+				e.Deliver(i, 0)
+			}
+			ended(t, i, "done")
+			for n := range i.Journal {
+				if got, want := len(i.Journal[n:n+1].Steps()), min(turnSteps, steps-n*turnSteps); got != want {
+					t.Errorf("turn %d has %d steps, want %d", n+1, got, want)
+				}
+			}
+		})
+	}
 }
