@@ -446,6 +446,9 @@ func (c *cache) noteTables() {
 	}
 }
 
+// isBatchWaiting reports whether the next batch is full before the last one is written. The cache may be nil.
+func (c *cache) isBatchWaiting() bool { return c != nil && c.flying != nil && c.hasUnsaved(1) }
+
 // isStalled reports whether the store is so far behind that new work has to wait.
 func (c *cache) isStalled() bool {
 	return c.flying != nil && (c.hasUnsaved(stallBatches) || c.cost >= stallCost)

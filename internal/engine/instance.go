@@ -49,6 +49,7 @@ type owned struct {
 	expiry   *timer   // see earlySignals; nil: not armed
 	used     msg.Time // of the last turn that wrote nothing, for the TTL
 	asleep   bool     // the inbox is not queued yet after a start
+	unasked  bool     // no request has waited for endOf since the run began; false: unknown
 	held     int      // bytes of an ended run, as runArchive counts them
 	previous uint64   // the run that made the last entry of the journal; 0: none in this process
 }

@@ -102,8 +102,7 @@ func (a activity) isDeadly() bool {
 
 // fingerprint returns the value under which interrupted attempts are counted.
 func (a activity) fingerprint() msg.Fingerprint {
-	run := msg.TaskRun{Target: a.i.ref, Task: msg.Task{Run: a.Run, Step: a.Step}}
-	return run.Fingerprint()
+	return msg.Point{Target: a.i.ref, Run: a.Run, Number: uint64(a.Step), Task: true}.Fingerprint()
 }
 
 // scheduleAt requests an attempt at a time. If the activity may not run any more by then,
@@ -130,13 +129,13 @@ func (a activity) scheduleAt(due msg.Time) {
 // perform requests an attempt, with a timeout that ends no later than the deadline
 // for all attempts.
 func (a activity) perform(index msg.Index) {
-	attempt := a.Task
-	if left := time.Duration(a.Deadline - a.p.now); a.Deadline > 0 && (attempt.Timeout == 0 || left < attempt.Timeout) {
-		attempt.Timeout = left
+	run := &msg.TaskRun{Target: a.i.ref, Inherited: a.inherited}
+	run.Task = a.Task
+	if left := time.Duration(a.Deadline - a.p.now); a.Deadline > 0 && (a.Timeout == 0 || left < a.Timeout) {
+		run.Task.Timeout = left
 	}
 	a.running = true
 	a.p.stats.TasksAsked++
-	run := &msg.TaskRun{Target: a.i.ref, Task: attempt, Inherited: a.inherited}
 	if a.ticket != nil {
 		a.ticket.addTo(run)
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/holdfast-io/holdfast/internal/base/invariant"
 	"github.com/holdfast-io/holdfast/internal/engine/answers"
@@ -40,8 +41,8 @@ type group struct {
 	bytes       int      // of the deliveries
 	carried     []string // keys of the deliveries that come from msg.CarriedField
 	now         msg.Time
-	fingerprint msg.Fingerprint
-	input       [1]*input // memory for the usual group
+	fingerprint msg.Fingerprint // zero if the partition has counted no attempts
+	input       [1]*input       // memory for the usual group
 }
 
 // groupsMax bounds the free groups that a partition keeps. Few turns end in one step.
@@ -90,6 +91,14 @@ func (p *Partition) startTurn(i *instance) bool {
 	}
 	if w == nil || w.Status.Ended() || w.HandedOver() {
 		return p.processWithoutRun(i, w)
+	}
+	if i.live.queue.Len() == 0 && !i.isDue() {
+		return false
+	}
+	if w.Unfinished && !w.Paused && p.cache.isBatchWaiting() { // it waits for no record, and would soon stall all keys
+		i.live.retryAt = p.now.Add(unfinishedPause)
+		p.startNextAt(i, i.live.retryAt)
+		return false
 	}
 	g, held := p.newGroup(i, w), w.Paused || w.Due > 0 || w.Queued
 	if i.needsClaim() {
@@ -144,6 +153,9 @@ func (p *Partition) startTurn(i *instance) bool {
 	return true
 }
 
+// unfinishedPause is about the time in which the store writes a batch.
+const unfinishedPause = 2 * time.Millisecond
+
 // newGroup returns a group that begins with the deliveries in the header.
 func (p *Partition) newGroup(i *instance, w *msg.Workflow) *group {
 	var g *group
@@ -152,7 +164,7 @@ func (p *Partition) newGroup(i *instance, w *msg.Workflow) *group {
 	} else {
 		g = new(group)
 	}
-	*g = group{p: p, i: i, deliveries: slices.Clip(w.Begin), bytes: msg.SizeOf(w.Begin)}
+	g.p, g.i, g.deliveries, g.bytes = p, i, slices.Clip(w.Begin), msg.SizeOf(w.Begin)
 	g.inputs = g.input[:0]
 	return g
 }
@@ -269,7 +281,10 @@ func (in *input) delivery() msg.Delivery {
 // requestRun requests a run of the turn.
 func (g *group) requestRun() {
 	p, i, w := g.p, g.i, g.i.workflow()
-	g.now, g.fingerprint = p.now, turnFingerprint(i, w)
+	g.now = p.now
+	if p.attempts.Len() > 0 {
+		g.fingerprint = turnFingerprint(i, w)
+	}
 	attempts := p.attempts.Of(g.fingerprint, p.now)
 	switch {
 	case i.kind == nil || i.kind.Form != msg.FormWorkflow && !i.kind.Initialised:
@@ -285,7 +300,7 @@ func (g *group) requestRun() {
 	p.stats.Turns++
 	*turn = msg.Turn{
 		Run: g.run.id, Mode: msg.ModeWorkflow, Message: g.shownMessage(), State: i.snapshot(), Now: p.now,
-		Attempt: attempts + i.live.faults + 1, Input: g.fingerprint,
+		Attempt: attempts + i.live.faults + 1, Entries: uint32(i.entries()),
 		Workflow: w, FieldLog: p.checks.fields, Deliveries: g.deliveries, Previous: i.owned.previous, Senders: g.senders(),
 		BytesMax: p.config.Limits.RecordBytesMax, ResultBytesMax: p.resultBytesMax(i),
 	}
@@ -342,9 +357,7 @@ func (g *group) senders() (list []string) {
 // turnFingerprint returns a value that is the same if the next turn of a run comes again
 // after a crash.
 func turnFingerprint(i *instance, w *msg.Workflow) msg.Fingerprint {
-	var run, entries [20]byte
-	return msg.FingerprintOf([]byte("turn"), []byte(i.ref.Namespace), []byte(i.ref.Kind), []byte(i.ref.Key),
-		strconv.AppendUint(run[:0], uint64(w.Run), 10), strconv.AppendInt(entries[:0], int64(i.entries()), 10))
+	return msg.Point{Target: i.ref, Run: w.Run, Number: uint64(i.entries())}.Fingerprint()
 }
 
 // endTurn processes the outcome of a turn. If the turn has failed, or names something that is not

@@ -100,6 +100,7 @@ func (q request) describe() {
 	case q.Wait && i.workflow().Tombstone && !i.workflow().IsErased():
 		q.reply(i.index, msg.Reply{Err: msg.NotFound("%s", conflictError(i, nil).Message)})
 	case q.Wait && !i.workflow().Status.Ended():
+		i.owned.unasked = false
 		q.waitFor(q.p.endOf(i.ref))
 	default:
 		reply := descriptionOf(i)

@@ -112,6 +112,7 @@ func (p *Partition) beginRun(in *input) {
 	// After the tail call of an entity, a search for deadlocks cannot tell from the caller's step which run to ask.
 	r.Workflow.Joined = m.Kind == msg.MessageTailCall && m.ReplyTo.Workflow() && p.deadlocks.hasQueues && !p.kinds[m.Sender.Kind].isWorkflow()
 	p.commit(r)
+	i.owned.unasked = true
 	p.deadlocks.watchCallers(i)
 	p.handOverFlight(in)
 }
@@ -289,7 +290,9 @@ func (p *Partition) replyEnd(i *instance, end *ending, index msg.Index) {
 		reply.Invocation, reply.Workflow = id, end.workflow
 		p.replyWaiting(id, index, reply)
 	}
-	p.replyWaiting(p.endOf(i.ref), index, msg.Reply{Found: true, Workflow: end.workflow})
+	if !i.owned.unasked { // endOf is a hash
+		p.replyWaiting(p.endOf(i.ref), index, msg.Reply{Found: true, Workflow: end.workflow})
+	}
 }
 
 // endOf returns the invocation that stands for the end of a workflow. Requests that

@@ -415,7 +415,7 @@ func TestTurnThatEndsTheProcessParksItsWorkflow(t *testing.T) {
 	r.startFlow("w", action{Do: "await"})
 	for range 3 {
 		last := r.turns[len(r.turns)-1]
-		r.restart([]msg.Fingerprint{last.Input})
+		r.restart([]msg.Fingerprint{last.Fingerprint()})
 	}
 	reply := r.operate(msg.OperationDescribe, "w")
 	if len(reply.Parked) != 1 || !strings.Contains(reply.Parked[0].Reason, "the process ended") {

@@ -639,6 +639,7 @@ type Turn struct {
 	Input     Fingerprint // identifies the input if it ends the process; see Fingerprint
 
 	// ModeWorkflow and ModeQuery. The journal is in State.
+	Entries        uint32 // in the journal; ModeWorkflow
 	Workflow       *Workflow
 	FieldLog       *FieldLog  // of the log group; may be nil
 	Deliveries     []Delivery // new inputs of the workflow; ModeWorkflow
@@ -671,12 +672,20 @@ type Trial struct {
 }
 
 // Fingerprint identifies the input of a turn if it ends the process. For an input without
-// an identity, it depends on the content, and is computed here to save time.
+// an identity, it depends on the content or the Point, and is computed here to save time.
 func (t *Turn) Fingerprint() Fingerprint {
 	if t.Input != (Fingerprint{}) {
 		return t.Input
 	}
+	if t.Mode == ModeWorkflow {
+		return t.Point().Fingerprint()
+	}
 	return t.Message.ContentFingerprint()
+}
+
+// Point returns the point of a turn of ModeWorkflow.
+func (t *Turn) Point() Point {
+	return Point{Target: t.Message.Target, Run: t.Workflow.Run, Number: uint64(t.Entries)}
 }
 
 // ContentFingerprint returns the fingerprint of the content of a message, without its sender.

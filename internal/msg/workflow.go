@@ -429,7 +429,10 @@ type TaskName struct {
 
 // Compare orders tasks by run, then by step.
 func (n TaskName) Compare(other TaskName) int {
-	return cmp.Or(cmp.Compare(n.Run, other.Run), cmp.Compare(n.Step, other.Step))
+	if n.Run != other.Run {
+		return cmp.Compare(n.Run, other.Run)
+	}
+	return cmp.Compare(n.Step, other.Step)
 }
 
 // Name returns the name of the task.
@@ -478,9 +481,26 @@ func (r *TaskRun) Token() string {
 }
 
 // Fingerprint identifies the task if it ends the process.
-func (r *TaskRun) Fingerprint() Fingerprint {
-	return FingerprintOf("task", r.Target.Namespace, r.Target.Kind, r.Target.Key,
-		strconv.FormatUint(uint64(r.Task.Run), 10), strconv.FormatUint(uint64(r.Task.Step), 10))
+func (r *TaskRun) Fingerprint() Fingerprint { return r.Point().Fingerprint() }
+
+// Point names a task, or a turn of a workflow. It is the same if that comes again after a crash.
+type Point struct {
+	Target Ref
+	Run    Index
+	Number uint64 // the step of a task, or the entries in the journal before a turn
+	Task   bool
+}
+
+// Point returns the point of the task.
+func (r *TaskRun) Point() Point { return Point{r.Target, r.Task.Run, uint64(r.Task.Step), true} }
+
+// Fingerprint returns the hash of the point. Records contain it.
+func (p Point) Fingerprint() Fingerprint {
+	sort := "turn"
+	if p.Task {
+		sort = "task"
+	}
+	return FingerprintOf(sort, p.Target.Namespace, p.Target.Kind, p.Target.Key, strconv.FormatUint(uint64(p.Run), 10), strconv.FormatUint(p.Number, 10))
 }
 
 // TaskOutcome is the result of an attempt of an activity.

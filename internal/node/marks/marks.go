@@ -28,6 +28,8 @@ const (
 	markNone        = 0
 	markFingerprint = 1 // the input is a fingerprint
 	markRequest     = 2 // the input is the request, which Read hashes
+	markTurn        = 3 // the input is the point of a turn, which Read hashes
+	markTask        = 4 // the same for a task
 )
 
 // The offsets of the fields in a mark. In marks of earlier versions, the input extends to
@@ -95,6 +97,8 @@ func Read(memory []byte) (found []Found) {
 			one.Input = msg.Fingerprint(input[:len(msg.Fingerprint{})])
 		case markRequest:
 			one.Input = readRequest(input)
+		case markTurn, markTask:
+			one.Input = readPoint(input, memory[0]).Fingerprint()
 		default:
 			continue
 		}
@@ -237,6 +241,9 @@ func (m *Memory) Close() {
 // SetTurn marks the input of a turn.
 func (k *Mark) SetTurn(t *msg.Turn) {
 	k.write(t.Partition, t.Trial, t.Now, func(to []byte) byte {
+		if t.Mode == msg.ModeWorkflow {
+			return k.putPoint(to, t.Point())
+		}
 		if !k.hashes && t.Input == (msg.Fingerprint{}) && putRequest(to, t.Message) {
 			return markRequest
 		}
@@ -246,7 +253,7 @@ func (k *Mark) SetTurn(t *msg.Turn) {
 
 // SetTask marks an attempt of an activity. All attempts have the same fingerprint.
 func (k *Mark) SetTask(r *msg.TaskRun, began msg.Time) {
-	k.write(r.Partition, r.Trial, began, func(to []byte) byte { return putFingerprint(to, r.Fingerprint()) })
+	k.write(r.Partition, r.Trial, began, func(to []byte) byte { return k.putPoint(to, r.Point()) })
 }
 
 // Append appends the mark of a run to marks that are stored elsewhere.

@@ -88,7 +88,7 @@ func TestReadAcceptsAnyBytes(t *testing.T) {
 			memory[n] = byte(random.Uint32())
 		}
 		for n := 0; n < len(memory); n += Bytes {
-			memory[n] = byte(random.IntN(4))
+			memory[n] = byte(random.IntN(markTask + 2))
 		}
 		Read(memory) // must not panic
 	}

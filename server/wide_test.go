@@ -1,0 +1,86 @@
+package server_test
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/holdfast-io/holdfast"
+	"github.com/holdfast-io/holdfast/server"
+)
+
+// wideSteps is the number of timers or signals of a wide run.
+const wideSteps = 40_000
+
+var (
+	wideRun    = holdfast.NewWorkflow[string, int]("wide")
+	wideSignal = holdfast.NewSignal[int](wideRun, "note")
+	neighbour  = holdfast.NewUpdate[int, int](holdfast.NewEntity[int]("neighbour"), "add")
+)
+
+// BenchmarkStallBesideAWideRun reports the longest update of another key in the partition of a wide run,
+// as the median over the iterations. An idle run shows the stalls of the machine. Use -benchtime 5x.
+func BenchmarkStallBesideAWideRun(b *testing.B) {
+	for _, work := range []string{"idle", "timers", "signals"} {
+		b.Run(work, func(b *testing.B) {
+			var stalls []time.Duration
+			for b.Loop() {
+				stalls = append(stalls, longestStall(b, work))
+			}
+			slices.Sort(stalls)
+			b.ReportMetric(stalls[len(stalls)/2].Seconds()*1000, "stall-ms")
+		})
+	}
+}
+
+func runWide(ctx *holdfast.WorkflowContext, work string) (int, error) {
+	switch work {
+	case "timers":
+		for range wideSteps {
+			ctx.Timer(time.Hour)
+		}
+	case "signals":
+		for n := range wideSteps {
+			wideSignal.Send(ctx, ctx.ID(), n)
+		}
+		for range wideSteps {
+			if _, err := wideSignal.Receive(ctx).Await(ctx); err != nil {
+				return 0, err
+			}
+		}
+	}
+	return 0, ctx.Sleep(500 * time.Millisecond)
+}
+
+// longestStall updates a key of a new server until a wide run has ended.
+func longestStall(b *testing.B, work string) (longest time.Duration) {
+	app := holdfast.NewApp("wide", wideRun.Handle(runWide), neighbour.Handle(func(ctx *holdfast.UpdateContext[int], n int) (int, error) {
+		ctx.State += n
+		return ctx.State, nil
+	}))
+	s, err := server.New(server.Config{App: app, DataDir: b.TempDir(), Listen: "127.0.0.1:0", Partitions: 1, Logger: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		b.Fatal(err)
+	}
+	ctx, stop := context.WithCancel(b.Context())
+	c, stopped, ended := s.Client().With(ctx), make(chan error, 1), make(chan error, 1)
+	go func() { stopped <- s.Run(ctx) }()
+	_, err = neighbour.Call(c, "a", 1) // waits for the start
+	go func() {
+		_, err := wideRun.Call(c, "w", work)
+		ended <- err
+	}()
+	for err == nil && len(ended) == 0 {
+		began := time.Now()
+		_, err = neighbour.Call(c, "a", 1)
+		longest = max(longest, time.Since(began))
+	}
+	stop()
+	if err := errors.Join(err, <-ended, <-stopped); err != nil {
+		b.Fatal(err)
+	}
+	return longest
+}
