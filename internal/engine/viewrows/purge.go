@@ -43,8 +43,9 @@ func (p *purge) collect(source rows.Reader, from string) (changes []rows.Change,
 		case p.of.Kind == "":
 			set(string(key), nil)
 		default:
-			for _, r := range rowsOf(p.of, string(key[len(p.from):]), value) {
-				p.to.write(view.Found{Place: r.Place}, set)
+			for _, r := range p.to.rowsOf(nil, p.of, string(key[len(p.from):]), value) {
+				set(r.Place, nil)
+				p.to.mark(view.Found{Place: r.Place}, set)
 			}
 		}
 		return next == ""

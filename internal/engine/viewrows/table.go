@@ -21,13 +21,21 @@ type Table struct {
 	feeds       []*feed
 	next        changes
 	flying      changes // of the batch that is being written
+
+	lastView, lastPrefix string // of the last call of prefixOf
 }
 
 // changes has the changes of one batch.
 type changes struct {
-	rows   btree.Map[string, []byte] // nil deletes a row
+	rows   btree.Map[string, change]
 	purges Purges
 	bytes  int
+}
+
+// change is the change of one row.
+type change struct {
+	value []byte // nil deletes the row
+	isNew bool   // without this change, there is no such row
 }
 
 type feed struct {
@@ -42,7 +50,7 @@ const (
 )
 
 // rowBytes is the memory of a change beside its key and value.
-const rowBytes = 64
+const rowBytes = 72
 
 // New returns a table whose rows and sets have keys with two prefixes.
 func New(views, sets string) *Table { return &Table{views: views, sets: sets} }
@@ -53,7 +61,12 @@ func (t *Table) Changed() int { return t.next.rows.Len() + len(t.next.purges) }
 // Bytes returns the size of the memory.
 func (t *Table) Bytes() int { return t.next.bytes + t.flying.bytes }
 
-func (t *Table) prefixOf(name string) string { return t.views + view.Key(name) }
+func (t *Table) prefixOf(name string) string {
+	if name != t.lastView || t.lastPrefix == "" {
+		t.lastView, t.lastPrefix = name, t.views+view.Key(name)
+	}
+	return t.lastPrefix
+}
 
 func (t *Table) setOf(feed string, set msg.Index) string {
 	return string(binary.BigEndian.AppendUint64([]byte(t.sets+view.Key(feed)), uint64(set)))
@@ -76,47 +89,69 @@ func (t *Table) targetOf(name string) target {
 	return to
 }
 
-func (to *target) write(r view.Found, set func(string, []byte)) {
-	set(to.rows+r.Place, r.Value)
-	for _, prefix := range to.sets {
-		if r.Value != nil {
-			set(prefix+r.Place, append([]byte{markPresent}, r.Value...))
-		} else if !invariant.Mutated(invariant.ForgetFeedDeletion) {
-			set(prefix+r.Place, []byte{markDeleted})
-		}
-	}
-}
-
-func (t *Table) set(key string, value []byte) {
-	old, found := t.next.rows.Set(key, value)
-	if t.next.bytes += len(value) - len(old); !found {
-		t.next.bytes += rowBytes + len(key)
-	}
-}
-
-// rowsOf panics with a rows.Failure if an entry is damaged.
-func rowsOf(of msg.Ref, source string, entry []byte) []view.Found {
-	list, ok := view.RowsOf(of, source, entry)
+// rowsOf appends the rows of an entry, with whole keys. It panics with a rows.Failure if the entry is damaged.
+func (to *target) rowsOf(list []view.Found, of msg.Ref, source string, entry []byte) []view.Found {
+	list, ok := view.AppendRows(list, to.rows, of, source, entry)
 	if !ok {
 		rows.Must(fmt.Errorf("%w: the rows of %s in a view", host.ErrCorrupt, of))
 	}
 	return list
 }
 
+// mark writes the change of such a row into the sets.
+func (to *target) mark(r view.Found, set func(string, []byte)) {
+	place := r.Place[len(to.rows):]
+	for _, prefix := range to.sets {
+		if r.Value != nil {
+			set(prefix+place, append([]byte{markPresent}, r.Value...))
+		} else if !invariant.Mutated(invariant.ForgetFeedDeletion) {
+			set(prefix+place, []byte{markDeleted})
+		}
+	}
+}
+
+// put stores a change. The first change of a row in a batch decides whether it is new.
+func (c *changes) put(key string, next change) {
+	old, found := c.rows.Set(key, next)
+	if c.bytes += len(next.value) - len(old.value); !found {
+		c.bytes += rowBytes + len(key)
+	} else if old.isNew != next.isNew {
+		c.rows.Set(key, change{next.value, old.isNew})
+	}
+}
+
+func (c *changes) set(key string, value []byte) { c.put(key, change{value: value}) }
+
+// forget removes and returns the change of a row, if it has one.
+func (c *changes) forget(key string) change {
+	old, found := c.rows.Delete(key)
+	if found {
+		c.bytes -= rowBytes + len(key) + len(old.value)
+	}
+	return old
+}
+
 // Replace changes the rows of a source from those of one entry of the hidden map to those of another. Either may be nil.
 func (t *Table) Replace(name string, of msg.Ref, source string, before, after []byte) {
-	to, old, next := t.targetOf(name), rowsOf(of, source, before), rowsOf(of, source, after)
+	var memory [2][4]view.Found // most sources have few rows
+	to, c := t.targetOf(name), &t.next
+	old, next := to.rowsOf(memory[0][:0], of, source, before), to.rowsOf(memory[1][:0], of, source, after)
 	for len(old)+len(next) > 0 {
 		switch {
 		case len(next) == 0 || len(old) > 0 && old[0].Place < next[0].Place:
-			to.write(view.Found{Place: old[0].Place}, t.set)
+			if !c.forget(old[0].Place).isNew {
+				c.set(old[0].Place, nil)
+			}
+			to.mark(view.Found{Place: old[0].Place}, c.set)
 			old = old[1:]
 		case len(old) == 0 || next[0].Place < old[0].Place:
-			to.write(next[0], t.set)
+			c.put(next[0].Place, change{next[0].Value, true})
+			to.mark(next[0], c.set)
 			next = next[1:]
 		default:
 			if !bytes.Equal(old[0].Value, next[0].Value) {
-				to.write(next[0], t.set)
+				c.set(next[0].Place, next[0].Value)
+				to.mark(next[0], c.set)
 			}
 			old, next = old[1:], next[1:]
 		}
@@ -166,16 +201,15 @@ func (t *Table) SetFeed(name string, next *view.Feed, isNew bool) {
 
 func (t *Table) deleteRange(from, before string) {
 	for _, r := range within(&t.next.rows, from, before) {
-		t.next.rows.Delete(r.Place)
-		t.next.bytes -= rowBytes + len(r.Place) + len(r.Value)
+		t.next.forget(r.Place)
 	}
 	t.next.purges = append(t.next.purges, purge{from: from, before: before})
 }
 
-func within(tree *btree.Map[string, []byte], from, before string) (list []view.Found) {
-	tree.Ascend(from, func(key string, value []byte) bool {
+func within(tree *btree.Map[string, change], from, before string) (list []view.Found) {
+	tree.Ascend(from, func(key string, c change) bool {
 		if key < before {
-			list = append(list, view.Found{Place: key, Value: value})
+			list = append(list, view.Found{Place: key, Value: c.value})
 		}
 		return key < before
 	})
@@ -185,7 +219,7 @@ func within(tree *btree.Map[string, []byte], from, before string) (list []view.F
 // Save calls set with each changed row. The caller writes the purges before those, and then calls Written.
 func (t *Table) Save(set func(key string, value []byte)) Purges {
 	t.flying, t.next = t.next, changes{}
-	t.flying.rows.Scan(func(key string, value []byte) bool { set(key, value); return true })
+	t.flying.rows.Scan(func(key string, c change) bool { set(key, c.value); return true })
 	return t.flying.purges
 }
 

@@ -1,6 +1,7 @@
 package view
 
 import (
+	"bytes"
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
@@ -130,8 +131,8 @@ func (x *Index) Failed(source string, err error) msg.Change {
 
 // Failure returns the reason in a change that Failed has made, or "".
 func Failure(c *msg.Change) (reason string) {
-	if r, _, ok := cutRow(c.Value); ok && r.Group == "" {
-		_ = json.Unmarshal(r.Value, &reason) // Failed has encoded it
+	if r, _, ok := cutRow(c.Value); ok && len(r.group) == 0 {
+		_ = json.Unmarshal(r.value, &reason) // Failed has encoded it
 	}
 	return reason
 }
@@ -143,7 +144,10 @@ func appendRow(b []byte, r *Row) []byte {
 	return append(binary.AppendUvarint(b, uint64(len(r.Value))), r.Value...)
 }
 
-func cutRow(b []byte) (r Row, rest []byte, ok bool) {
+// storedRow is a Row in the memory of a change.
+type storedRow struct{ group, order, value []byte }
+
+func cutRow(b []byte) (r storedRow, rest []byte, ok bool) {
 	var parts [3][]byte
 	for n := range parts {
 		size, width := binary.Uvarint(b)
@@ -153,21 +157,29 @@ func cutRow(b []byte) (r Row, rest []byte, ok bool) {
 		end := width + int(size)
 		parts[n], b = b[width:end:end], b[end:]
 	}
-	return Row{string(parts[0]), Order(parts[1]), parts[2]}, b, true
+	return storedRow{parts[0], parts[1], parts[2]}, b, true
 }
 
 // RowsOf returns the rows in the value of a change, in the order of their places. It reports false if the value is damaged.
 func RowsOf(of msg.Ref, source string, value []byte) (list []Found, ok bool) {
-	at := Place{Ref: of, Source: source}
-	for len(value) > 0 {
-		var r Row
-		if r, value, ok = cutRow(value); !ok {
+	return AppendRows(nil, "", of, source, value)
+}
+
+// AppendRows appends the result of RowsOf to a list, with a prefix before each place.
+func AppendRows(list []Found, prefix string, of msg.Ref, source string, value []byte) ([]Found, bool) {
+	var last storedRow
+	var repeat uint16
+	key := append(make([]byte, 0, 128), prefix...)
+	for first := true; len(value) > 0; first = false {
+		r, rest, ok := cutRow(value)
+		if !ok {
 			return nil, false
 		}
-		if at.repeat++; len(list) == 0 || r.Group != at.Group || r.Order != at.Order {
-			at.Group, at.Order, at.repeat = r.Group, r.Order, 0
+		if repeat++; first || !bytes.Equal(r.group, last.group) || !bytes.Equal(r.order, last.order) {
+			repeat = 0
 		}
-		list = append(list, Found{Place: at.key(), Value: r.Value})
+		list = append(list, Found{Place: string(appendPlace(key, &r, &of, source, repeat)), Value: r.value})
+		last, value = r, rest
 	}
 	return list, true
 }

@@ -34,7 +34,7 @@ func number(near float64, rest int64) Order {
 	if near < 0 {
 		bits = ^math.Float64bits(near)
 	}
-	return Order(binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint64([]byte{TypeNumber[0]}, bits), uint16(rest)^0x8000))
+	return Order(binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint64(append(make([]byte, 0, numberBytes), TypeNumber[0]), bits), uint16(rest)^0x8000))
 }
 
 // Int returns the order of an integer.
@@ -72,7 +72,7 @@ func Text(s string) Order { return Order(TypeString[:1]) + Order(s) }
 
 // Time returns the order of a time, without its zone.
 func Time(t time.Time) Order {
-	return Order(binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64([]byte{TypeTime[0]}, uint64(t.Unix())^signBit), uint32(t.Nanosecond())))
+	return Order(binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64(append(make([]byte, 0, timeBytes), TypeTime[0]), uint64(t.Unix())^signBit), uint32(t.Nanosecond())))
 }
 
 // ParseOrder returns the order that a person has written. A time is in RFC 3339, or a date in UTC.

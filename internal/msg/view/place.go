@@ -22,7 +22,7 @@ const textEnd = "\x00\x01"
 // Key returns a text as a part of a key. Keys compare like their texts, and none is the prefix of another.
 func Key(text string) string { return string(appendKey(nil, text)) }
 
-func appendKey(b []byte, text string) []byte {
+func appendKey[T string | []byte](b []byte, text T) []byte {
 	for n := range len(text) {
 		if b = append(b, text[n]); text[n] == 0 {
 			b = append(b, 0xff)
@@ -31,12 +31,11 @@ func appendKey(b []byte, text string) []byte {
 	return append(b, textEnd...)
 }
 
-func (p *Place) key() string {
-	b := make([]byte, 0, 128)
-	for _, text := range [...]string{p.Group, string(p.Order), p.Ref.Kind, p.Ref.Key, p.Source} {
-		b = appendKey(b, text)
-	}
-	return string(append(b, byte(p.repeat>>8), byte(p.repeat)))
+// appendPlace appends the place of a row.
+func appendPlace(b []byte, r *storedRow, of *msg.Ref, source string, repeat uint16) []byte {
+	b = appendKey(appendKey(b, r.group), r.order)
+	b = appendKey(appendKey(appendKey(b, of.Kind), of.Key), source)
+	return append(b, byte(repeat>>8), byte(repeat))
 }
 
 // ParsePlace returns the parts of a place.

@@ -115,3 +115,7 @@ func TestStoredBytesStay(t *testing.T) {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }
+
+func (p *Place) key() string {
+	return string(appendPlace(nil, &storedRow{group: []byte(p.Group), order: []byte(p.Order)}, &p.Ref, p.Source, p.repeat))
+}
