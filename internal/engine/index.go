@@ -57,7 +57,7 @@ func (p *Partition) foldIndexed(r *msg.Record, indexes []*view.Index) {
 		if !strings.HasPrefix(i.ref.Key, x.Prefix) {
 			continue
 		}
-		for _, c := range p.indexer.rowsAfter(x, i, own, before) {
+		for _, c := range p.indexer.rowsAfter(make([]msg.Change, 0, 1), x, i, own, before) {
 			if f := i.fieldNamed(c.Field); f != nil && c.Kind != msg.ChangeClear {
 				p.cache.fillEntry(f, c.Key)
 			}
@@ -71,9 +71,9 @@ func (p *Partition) foldIndexed(r *msg.Record, indexes []*view.Index) {
 	p.cache.resize(i)
 }
 
-// rowsAfter returns the rows of the sources that a record has changed. Before is the earlier header.
-func (d *indexer) rowsAfter(x *view.Index, i *instance, own []msg.Change, before *msg.Workflow) (list []msg.Change) {
-	call := view.Call{Index: x}
+// rowsAfter returns the rows of the sources that a record has changed, in the memory of an empty list. Before is the earlier header.
+func (d *indexer) rowsAfter(list []msg.Change, x *view.Index, i *instance, own []msg.Change, before *msg.Workflow) []msg.Change {
+	var keys []string
 	switch {
 	case i.kind.isWorkflow():
 		if isSameForIndex(before, i.workflow()) {
@@ -86,13 +86,13 @@ func (d *indexer) rowsAfter(x *view.Index, i *instance, own []msg.Change, before
 			if c := &own[n]; c.Field == x.Field && c.Kind == msg.ChangeClear {
 				list = []msg.Change{{Kind: msg.ChangeClear, Field: view.FieldPrefix + x.View}}
 			} else if c.Field == x.Field {
-				call.Keys = append(call.Keys, c.Key)
+				keys = append(keys, c.Key)
 			}
 		}
-		if slices.Sort(call.Keys); call.Keys == nil {
+		if slices.Sort(keys); keys == nil {
 			return list
 		}
-		call.Keys = slices.Compact(call.Keys)
+		keys = slices.Compact(keys)
 	}
 	cleared := len(list)
 	for _, c := range d.supplied {
@@ -103,7 +103,7 @@ func (d *indexer) rowsAfter(x *view.Index, i *instance, own []msg.Change, before
 	if len(list) > cleared {
 		return list
 	}
-	return append(list, d.callIndex(i, &call).Changes...)
+	return append(list, d.callIndex(i, &view.Call{Index: x, Keys: keys}).Changes...)
 }
 
 // isSameForIndex reports whether an index sees no difference between two headers, which may be nil.

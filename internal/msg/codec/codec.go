@@ -315,12 +315,15 @@ func (e *Encoded) Fields(v *Visitor) {
 }
 
 func decodeFields(d *msg.Decoder, n Noun, lenient bool) {
-	v := Visitor{d: d, lenient: lenient}
-	for d.Next() {
-		v.current, v.taken = d.Field(), false
-		n.Fields(&v)
-		if !v.taken && !lenient {
-			d.Unknown()
+	(&Visitor{d: d, lenient: lenient}).decode(n)
+}
+
+func (v *Visitor) decode(n Noun) {
+	for v.d.Next() {
+		v.current, v.taken = v.d.Field(), false
+		n.Fields(v)
+		if !v.taken && !v.lenient {
+			v.d.Unknown()
 		}
 	}
 }

@@ -113,16 +113,22 @@ func (t *turn) grant(k *key) {
 	id, w := string(value), new(ticket)
 	t.read(&t.tickets, id, w)
 	t.withdraw(k, id, w)
-	total, limits := t.settings.total(), t.limitsOf(k)
+	limits := t.limitsOf(k)
+	t.clocks.put(k.Level, []byte(number(max(t.clock(k.Level), k.Tag))))
+	k.Tag += limits.step()
+	t.issuePermit(k, &limits, id, w)
+}
+
+// issuePermit gives a permit to a ticket that is in no map.
+func (t *turn) issuePermit(k *key, limits *Limits, id string, w *ticket) {
+	total := t.settings.total()
 	p := permit{Key: k.name, Activity: w.Activity, Since: t.Now, InTotal: total.Rate > 0, InKey: limits.Rate > 0}
 	if invariant.Mutated(invariant.IgnoreKeyRate) {
 		p.InKey = false
 	}
-	t.permits.put(id, encode(&p))
+	t.permits.put(id, t.coder.Encode(&p))
 	t.root.take(p.InTotal)
 	k.take(p.InKey)
-	t.clocks.put(k.Level, []byte(number(max(t.clock(k.Level), k.Tag))))
-	k.Tag += limits.step()
 	t.refresh(k)
 	per := min(cmp.Or(total.Per, limits.Per), cmp.Or(limits.Per, total.Per))
 	t.send(id, w.Affinity, msg.PermitGrant, msg.Note{TellAfter: per / 10, Weight: limits.Weight})
@@ -160,7 +166,7 @@ func (t *turn) refresh(k *key) {
 	if k.usage == (usage{}) && k.Override.Set == 0 {
 		t.keys.remove(k.prefix)
 	} else {
-		t.keys.put(k.prefix, encode(k))
+		t.keys.put(k.prefix, t.coder.Encode(k))
 	}
 }
 
@@ -201,6 +207,9 @@ func (t *turn) endDebounce(k *key, limits *Limits) (next msg.Time) {
 // rank gives a key its place among the ready keys, or takes it out. A key keeps its tag while its own
 // limits hold it, but saves up for one round at most.
 func (t *turn) rank(k *key, limits *Limits) {
+	if k.Waiting == 0 && k.Level == "" {
+		return
+	}
 	var level, age, ready string
 	if entry, _ := t.order.first(k.prefix); entry != "" {
 		_, age = cutNumber(entry[len(k.prefix):])

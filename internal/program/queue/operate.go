@@ -117,7 +117,7 @@ func Busier(a, b answer.Queue) int {
 
 func (t *turn) handleKeys(r *Request) (any, *msg.Error) {
 	page := KeyPage{QueueKeys: answer.QueueKeys{Name: t.name(), QueueLimits: t.settings.perKey().Shown(),
-		Overridden: t.settings.PerKeyOverride.names(), Count: t.keys.stored.Len(t.keys.name), Keys: []answer.Queue{}}}
+		Overridden: t.settings.PerKeyOverride.names(), Count: t.keys.storedLen(), Keys: []answer.Queue{}}}
 	page.Next = t.keys.page(r.After, func(prefix string, value []byte) bool {
 		k := key{name: nameOf(prefix)}
 		t.decode("key of a queue", value, &k)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
+	"github.com/holdfast-io/holdfast/internal/msg/codec"
 	"github.com/holdfast-io/holdfast/internal/program"
 )
 
@@ -69,10 +70,9 @@ var handlers = map[string]handler{
 }
 
 func forInstances(handle func(t *turn, id string, n *msg.Note)) handler {
-	return handler{msg.ModeUpdate, func(t *turn) error {
-		note, err := msg.DecodeNote(t.Message.Payload.Body)
-		if err == nil {
-			handle(t, TicketID(t.Message.Sender, note.Name), &note)
+	return handler{msg.ModeUpdate, func(t *turn) (err error) {
+		if t.note, err = msg.DecodeNote(t.Message.Payload.Body); err == nil {
+			handle(t, TicketID(t.Message.Sender, t.note.Name), &t.note)
 		}
 		return err
 	}}
@@ -138,7 +138,7 @@ func (p Program) Describe() program.Description {
 	}
 	d := program.Description{App: "queues", Kinds: []msg.Kind{kind}}
 	for _, name := range slices.Sorted(maps.Keys(p.declared)) {
-		limits := msg.Payload{Body: encode(&settings{Options: p.declared[name]})}
+		limits := msg.Payload{Body: codec.Append(nil, &settings{Options: p.declared[name]})}
 		d.Startup = append(d.Startup, msg.Request{Operation: msg.OperationCall, Target: Ref(name), Handler: handlerKeep, Payload: limits})
 		d.Reader = msg.ReaderQueues
 	}
@@ -167,9 +167,7 @@ func (p Program) Turn(_ context.Context, in *msg.Turn) *msg.Outcome {
 		if !known {
 			return fmt.Errorf("no handler %q in this version", in.Message.Handler)
 		}
-		t := &turn{Turn: in, outcome: o, work: workMax, chores: workMax}
-		t.load(&in.State)
-		t.loaded = t.settings
+		t := beginTurn(in, o)
 		var options Options
 		if options, t.declared = p.declared[t.name()]; t.declared {
 			t.declare(options)
@@ -177,10 +175,10 @@ func (p Program) Turn(_ context.Context, in *msg.Turn) *msg.Outcome {
 			t.settings.Undeclared = true
 		}
 		if err := h.run(t); err != nil || o.Err != nil || h.mode == msg.ModeRead {
-			return errors.Join(t.err, err)
+			return errors.Join(t.end(), err)
 		}
 		t.finish()
-		return t.err
+		return t.end()
 	})
 }
 

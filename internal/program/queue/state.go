@@ -1,6 +1,7 @@
 package queue
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"strconv"
@@ -18,11 +19,15 @@ import (
 //	age    the time of a ticket, and its sequence number
 //	tag    the virtual time of a key's next grant: see key.Tag
 
-// state is the state of a queue in one turn.
+// state is the state of a queue in one turn. Later turns, also of other queues, use its memory again.
 type state struct {
 	root     root
 	settings settings
 	err      error // the first entry that could not be decoded
+
+	coder      codec.Coder
+	loaded     settings // before the turn
+	loadedFrom []byte   // its encoding
 
 	config    table // settingsKey: settings
 	keys      table // key: key
@@ -49,20 +54,36 @@ func (s *state) tables() [len(tableNames)]*table {
 
 const settingsKey = "s"
 
+// load begins a turn. The state is new, or unloaded after a turn without an error.
 func (s *state) load(from *msg.Snapshot) {
-	fields := from.Fields
-	if fields == nil {
-		fields = msg.Journal(nil) // has no maps
+	tables := s.tables()
+	if from.Fields != nil {
+		for _, name := range from.Fields.Names() {
+			if i := strings.Index(tableNames, name); i >= 0 && len(name) == 1 {
+				tables[i].name, tables[i].stored = name, from.Fields
+			}
+		}
 	}
-	for i, t := range s.tables() {
-		t.name, t.stored = tableNames[i:i+1], fields
+	if stored, _ := s.config.get(settingsKey); !bytes.Equal(stored, s.loadedFrom) {
+		s.loaded, s.loadedFrom = settings{}, stored
+		s.decode("limits of a queue", stored, &s.loaded)
 	}
+	s.root, s.settings = root{}, s.loaded
 	s.decode("queue", from.Root.Body, &s.root)
-	s.read(&s.config, settingsKey, &s.settings)
+}
+
+// unload drops the maps and the writes of a turn.
+func (s *state) unload() {
+	for _, t := range s.tables() {
+		clear(t.writes)
+		t.stored, t.writes = nil, t.writes[:0]
+	}
 }
 
 func (s *state) decode(name string, value []byte, n codec.Noun) {
-	s.err = cmp.Or(s.err, codec.Decode(name, value, n))
+	if err := s.coder.Decode(name, value, n); s.err == nil {
+		s.err = err
+	}
 }
 
 // read decodes an entry, and reports whether it exists.
@@ -73,8 +94,6 @@ func (s *state) read(t *table, key string, n codec.Noun) bool {
 	}
 	return found
 }
-
-func encode(n codec.Noun) []byte { return codec.Append(nil, n) }
 
 // usage is the part of its limits that a queue or a key uses.
 type usage struct {
@@ -225,7 +244,9 @@ func (p *permit) Fields(v *codec.Visitor) {
 
 // TicketID returns the id of a ticket of an instance, such as "order/17@803.2".
 func TicketID(of msg.Ref, name msg.TicketName) string {
-	return of.Kind + "/" + of.Key + "@" + strconv.FormatUint(uint64(name.Run), 10) + "." + strconv.FormatUint(uint64(name.Step), 10)
+	numbers := strconv.AppendUint(make([]byte, 0, 32), uint64(name.Run), 10)
+	numbers = strconv.AppendUint(append(numbers, '.'), uint64(name.Step), 10)
+	return of.Kind + "/" + of.Key + "@" + string(numbers)
 }
 
 // holderOf is the inverse of TicketID.

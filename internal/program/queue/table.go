@@ -15,9 +15,9 @@ type seeker interface {
 
 // table is a map of a queue, with the changes of the turn.
 type table struct {
-	name   string
-	stored msg.Fields
-	writes []write // sorted by key
+	name   string     // in stored
+	stored msg.Fields // nil: the map was empty before the turn
+	writes []write    // sorted by key
 }
 
 type write struct {
@@ -34,7 +34,21 @@ func (t *table) get(key string) (value []byte, found bool) {
 	if at, written := t.find(key); written {
 		return t.writes[at].value, !t.writes[at].removed
 	}
+	return t.storedEntry(key)
+}
+
+func (t *table) storedEntry(key string) (value []byte, found bool) {
+	if t.stored == nil {
+		return nil, false
+	}
 	return t.stored.Entry(t.name, key)
+}
+
+func (t *table) storedLen() int {
+	if t.stored == nil {
+		return 0
+	}
+	return t.stored.Len(t.name)
 }
 
 func (t *table) put(key string, value []byte) { t.write(write{key: key, value: value}) }
@@ -62,14 +76,14 @@ func (t *table) move(from, to, value string) {
 func (t *table) scan(from string, yield func(string, []byte) bool) {
 	if s, ok := t.stored.(seeker); ok {
 		s.EntriesFrom(t.name, from, yield)
-		return
+	} else if t.stored != nil {
+		t.stored.Entries(t.name, func(key string, value []byte) bool { return key < from || yield(key, value) })
 	}
-	t.stored.Entries(t.name, func(key string, value []byte) bool { return key < from || yield(key, value) })
 }
 
 // seek returns the first entry from a key on. Its key is "" if there is none.
 func (t *table) seek(from string) (key string, value []byte) {
-	if t.stored.Len(t.name) > 0 {
+	if t.stored != nil {
 		var first write
 		t.scan(from, func(key string, value []byte) bool {
 			_, written := t.find(key)
@@ -94,6 +108,9 @@ func (t *table) seek(from string) (key string, value []byte) {
 
 // first is seek for the entries with a prefix.
 func (t *table) first(prefix string) (key string, value []byte) {
+	if t.stored == nil && len(t.writes) == 0 {
+		return "", nil
+	}
 	if key, value = t.seek(prefix); !strings.HasPrefix(key, prefix) {
 		return "", nil
 	}
@@ -105,15 +122,14 @@ func (t *table) has(prefix string) bool {
 	return key != ""
 }
 
-// appendChanges appends the writes that make a difference, so a ticket that is granted at once leaves
-// nothing of its wait in the record.
-func (t *table) appendChanges(changes []msg.Change) []msg.Change {
+// appendChanges appends the writes that make a difference, as changes of the map with a name.
+func (t *table) appendChanges(changes []msg.Change, name string) []msg.Change {
 	for _, w := range t.writes {
-		switch old, found := t.stored.Entry(t.name, w.key); {
+		switch old, found := t.storedEntry(w.key); {
 		case w.removed && found:
-			changes = append(changes, msg.Change{Kind: msg.ChangeRemove, Field: t.name, Key: w.key})
+			changes = append(changes, msg.Change{Kind: msg.ChangeRemove, Field: name, Key: w.key})
 		case !w.removed && (!found || !bytes.Equal(old, w.value)):
-			changes = append(changes, msg.Change{Kind: msg.ChangePut, Field: t.name, Key: w.key, Value: w.value})
+			changes = append(changes, msg.Change{Kind: msg.ChangePut, Field: name, Key: w.key, Value: w.value})
 		}
 	}
 	return changes

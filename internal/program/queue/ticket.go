@@ -21,6 +21,11 @@ func (t *turn) handleAsk(id string, n *msg.Note) {
 	limits := t.limitsOf(k)
 	fresh := !n.Again || invariant.Mutated(invariant.RefuseRetry)
 	debounced := fresh && limits.Debounce > 0
+	if settled := t.work > 0 && t.chores > 0; settled && !debounced && k.Waiting == 0 && t.obstacle(k) == "" {
+		t.root.Sequence++                                                                  // each ticket takes a number
+		t.issuePermit(k, &limits, id, &ticket{Activity: n.Activity, Affinity: n.Affinity}) // no key is ready, so it passes none
+		return
+	}
 	older := slices.IndexFunc(k.Latest, func(l latest) bool { return debounced && l.Work == work })
 	if fresh && older < 0 {
 		if err := t.refusal(k, &limits); err != nil {
@@ -29,7 +34,7 @@ func (t *turn) handleAsk(id string, n *msg.Note) {
 		}
 	}
 	w := &ticket{Key: n.Key, Activity: n.Activity, Affinity: n.Affinity, Level: number(^n.Priority), Age: t.stamp(cmp.Or(n.Since, t.Now))}
-	t.tickets.put(id, encode(w))
+	t.tickets.put(id, t.coder.Encode(w))
 	t.ages.put(w.Age, nil)
 	t.root.Waiting++
 	k.Waiting++
@@ -128,17 +133,19 @@ func (t *turn) handleBegan(id string, n *msg.Note) {
 	if p := new(permit); t.read(&t.permits, id, p) {
 		k := t.key(p.Key)
 		t.countStart(k, p, true, n.Ago)
-		t.permits.put(id, encode(p))
+		t.permits.put(id, t.coder.Encode(p))
 		t.refresh(k)
 	}
 	t.settle()
 }
 
 func (t *turn) handleRelease(id string, n *msg.Note) {
-	if w := new(ticket); !t.free(id, n.Began, n.Ago) && t.read(&t.tickets, id, w) && !invariant.Mutated(invariant.KeepWithdrawn) {
-		k := t.key(w.Key)
-		t.withdraw(k, id, w)
-		t.refresh(k)
+	if !t.free(id, n.Began, n.Ago) {
+		if w := new(ticket); t.read(&t.tickets, id, w) && !invariant.Mutated(invariant.KeepWithdrawn) {
+			k := t.key(w.Key)
+			t.withdraw(k, id, w)
+			t.refresh(k)
+		}
 	}
 	t.settle()
 }

@@ -1,6 +1,7 @@
 package queue
 
 import (
+	"sync"
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -20,9 +21,31 @@ type turn struct {
 	state
 	outcome  *msg.Outcome
 	declared bool     // by this code
-	loaded   settings // before the turn
+	note     msg.Note // the input from an instance
 	work     int      // what is left of workMax; 0 after settle means that it has not finished
 	chores   int      // the same for deletions that no grant waits for
+}
+
+// turns has turns for reuse. Each has over a kilobyte, and a ticket needs two.
+var turns = sync.Pool{New: func() any { return new(turn) }}
+
+// beginTurn returns a turn with the stored state.
+func beginTurn(in *msg.Turn, o *msg.Outcome) *turn {
+	t := turns.Get().(*turn)
+	t.Turn, t.outcome, t.work, t.chores = in, o, workMax, workMax
+	t.load(&in.State)
+	return t
+}
+
+// end ends the use of a turn. It returns the error of the first entry that could not be decoded.
+func (t *turn) end() error {
+	if t.err != nil {
+		return t.err
+	}
+	t.unload()
+	t.Turn, t.outcome = nil, nil
+	turns.Put(t)
+	return nil
 }
 
 func (t *turn) name() string { return t.Message.Target.Key }
@@ -37,7 +60,9 @@ func (t *turn) configure(change func(*settings)) {
 
 // declare sets the limits of a code.
 func (t *turn) declare(o Options) {
-	t.configure(func(s *settings) { s.Options, s.Undeclared = o, false })
+	if t.settings.Undeclared || t.settings.Options != o {
+		t.configure(func(s *settings) { s.Options, s.Undeclared = o, false })
+	}
 }
 
 // handleKeep takes the limits of another node's code, unless this code has its own.
@@ -72,7 +97,7 @@ func (t *turn) finish() {
 		return
 	}
 	if t.settings != t.loaded || !t.State.Exists {
-		t.config.put(settingsKey, encode(&t.settings))
+		t.config.put(settingsKey, t.coder.Encode(&t.settings))
 	}
 	t.setReminder()
 	writes := 0
@@ -80,10 +105,12 @@ func (t *turn) finish() {
 		writes += len(table.writes)
 	}
 	o.Changes = make([]msg.Change, 0, writes)
-	for _, table := range t.tables() {
-		o.Changes = table.appendChanges(o.Changes)
+	for i, table := range t.tables() {
+		if len(table.writes) > 0 {
+			o.Changes = table.appendChanges(o.Changes, tableNames[i:i+1])
+		}
 	}
-	o.Root, o.Reader = &msg.Payload{ContentType: codec.ContentType, Body: encode(&t.root)}, msg.ReaderQueues
+	o.Root, o.Reader = &msg.Payload{ContentType: codec.ContentType, Body: t.coder.Encode(&t.root)}, msg.ReaderQueues
 }
 
 // isUnused reports whether the queue has nothing but the limits of the code.

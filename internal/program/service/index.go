@@ -10,6 +10,7 @@ import (
 	"runtime/debug"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/view"
@@ -85,9 +86,14 @@ func (k *servedKind) withRows(ctx context.Context, t *msg.Turn, o *msg.Outcome) 
 				continue
 			}
 		}
-		r := &indexRun{index: x, inTurn: true}
-		if o.Rows = append(o.Rows, r.run(&call, o.Changes).Changes...); r.failure != nil {
+		r := indexRuns.Get().(*indexRun)
+		r.index, r.inTurn, r.result.Changes = x, true, o.Rows
+		if o.Rows = r.run(&call, o.Changes).Changes; r.failure != nil {
 			return r.failedTurn(ctx, t)
+		}
+		if len(x.Kind.plan.Fields) == 0 { // an index may keep a Map or a List, which points to the run
+			*r = indexRun{}
+			indexRuns.Put(r)
 		}
 	}
 	return o
@@ -117,6 +123,9 @@ type indexRun struct {
 	stored  msg.Turn
 	message msg.Message
 }
+
+// indexRuns has zero runs for turns. Each has over a kilobyte.
+var indexRuns = sync.Pool{New: func() any { return new(indexRun) }}
 
 // run makes the rows of a call. Changes are those of a turn, which the fields of the call's state lack.
 func (r *indexRun) run(c *view.Call, changes []msg.Change) view.Result {
