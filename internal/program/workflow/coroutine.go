@@ -2,7 +2,6 @@ package workflow
 
 import (
 	"fmt"
-	"iter"
 	"runtime"
 	"runtime/debug"
 
@@ -13,8 +12,7 @@ import (
 type coroutine struct {
 	run   *run
 	body  func()
-	next  func() (struct{}, bool) // nil: it has not started
-	yield func(struct{}) bool
+	stack *stack         // nil: it has not started, or is done
 	waits []*Future      // futures that it waits for
 	wait  [1]*Future     // room for the usual one
 	undo  msg.Undo       // the compensation that it runs, or that has started it
@@ -29,17 +27,25 @@ type coroutine struct {
 
 // resume runs the coroutine until it waits or ends.
 func (c *coroutine) resume() {
-	if c.next == nil {
-		c.next, _ = iter.Pull(c.main)
+	if c.done { // it has woken itself before its end
+		return
+	}
+	stacks := &c.run.runtime.stacks
+	if c.stack == nil {
+		c.stack = stacks.take(c)
 	}
 	c.run.current = c
-	_, more := c.next()
+	returned, alive := c.stack.next()
 	c.run.current = nil
-	c.done = !more
+	if returned {
+		stacks.put(c.stack)
+	}
+	if returned || !alive {
+		c.done, c.stack = true, nil
+	}
 }
 
-func (c *coroutine) main(yield func(struct{}) bool) {
-	c.yield = yield
+func (c *coroutine) main() {
 	returned := false
 	defer func() {
 		if !returned {
@@ -63,7 +69,7 @@ func (c *coroutine) broken(panicked any) {
 	default:
 		r.panicked(panicText(panicked), string(debug.Stack()))
 	}
-	c.yield(struct{}{})
+	c.stack.yield(false)
 }
 
 // block waits until the coroutine is resumed. If the run was discarded meanwhile, block
@@ -71,7 +77,7 @@ func (c *coroutine) broken(panicked any) {
 // panic.
 func (c *coroutine) block() {
 	for {
-		c.yield(struct{}{})
+		c.stack.yield(false)
 		if c.run.dead {
 			runtime.Goexit()
 		}
@@ -84,13 +90,15 @@ func (c *coroutine) block() {
 
 // unwind ends the coroutine. It returns when deferred user code has returned.
 func (c *coroutine) unwind() {
-	if c.done || c.next == nil {
+	if c.stack == nil {
 		return
 	}
 	if !c.held {
 		c.resume()
 	}
-	go c.next() // ends this goroutine, too
+	if !c.done {
+		go c.stack.next() // ends this goroutine, too
+	}
 }
 
 // spawn adds a coroutine. It starts when those before it wait.
@@ -150,7 +158,7 @@ func (r *run) forgetDone() {
 
 func (r *run) started() bool {
 	for _, c := range r.coroutines {
-		if c.next != nil && !c.done {
+		if c.stack != nil {
 			return true
 		}
 	}
@@ -183,7 +191,7 @@ func (r *run) stuck() error {
 // waiting returns the source lines where the coroutines wait.
 func (r *run) waiting() (places []string) {
 	for _, c := range r.coroutines {
-		if c.done || c.held || c.next == nil {
+		if c.held || c.stack == nil {
 			continue
 		}
 		c.inspect = true

@@ -65,6 +65,7 @@ type Definition struct {
 type Runtime struct {
 	config Config
 	hot    cache
+	stacks stacks
 	counts counts
 }
 
@@ -108,6 +109,7 @@ func (r *Runtime) Evict() {
 	for _, run := range r.hot.drain() {
 		r.unwind(run)
 	}
+	r.stacks.trim(0)
 }
 
 // Turn runs one turn of a workflow, answers a query, or checks a journal. A check neither uses nor
@@ -118,6 +120,8 @@ func (r *Runtime) Turn(ctx context.Context, d *Definition, t *msg.Turn) *msg.Out
 	defer func() { // also if user code has ended this goroutine
 		if !kept {
 			r.unwind(run)
+			hot, _ := r.hot.size()
+			r.stacks.trim(hot)
 		}
 	}()
 	run.context, run.bytesMax, run.resultBytesMax = ctx, t.BytesMax, t.ResultBytesMax

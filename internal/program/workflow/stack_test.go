@@ -1,0 +1,44 @@
+package workflow
+
+import (
+	"testing"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+func TestRunsShareAStackUntilNoRunIsInMemory(t *testing.T) {
+	r, used := New(Config{}), map[*stack]bool{}
+	d := &Definition{Run: func(x *Context, _ msg.Payload) (msg.Payload, *msg.Error) {
+		if x.Target().Key == "waits" {
+			return msg.Payload{}, x.Await(x.Receive("end"))
+		}
+		used[x.run.current.stack] = true
+		return msg.Payload{}, nil
+	}}
+	turn := func(key string, journal msg.Journal, delivery msg.Delivery) bool {
+		return r.Turn(t.Context(), d, &msg.Turn{Run: 1, Previous: 1, Mode: msg.ModeWorkflow, Message: &msg.Message{Target: msg.Ref{Key: key}},
+			Workflow: &msg.Workflow{Run: 1}, State: msg.Snapshot{Fields: journal}, Deliveries: []msg.Delivery{delivery}}).Ended
+	}
+	for _, key := range []string{"waits", "a", "b", "c"} {
+		turn(key, nil, msg.Delivery{Kind: msg.DeliveryStart})
+	}
+	if len(used) != 1 {
+		t.Errorf("three runs in a row used %d stacks, want 1", len(used))
+	}
+	if !turn("waits", msg.Journal{nil}, msg.Delivery{Kind: msg.DeliverySignal, Name: "end"}) || len(r.stacks.idle) > 0 {
+		t.Errorf("got %d idle stacks and %+v, want none after the last run", len(r.stacks.idle), r.Stats())
+	}
+}
+
+func TestCoroutineThatWakesItselfAndReturnsRunsOnce(t *testing.T) {
+	r, count := &run{runtime: New(Config{})}, 0
+	defer r.runtime.Evict()
+	r.spawn(func() {
+		if count++; count == 1 {
+			r.current.wake()
+		}
+	})
+	if r.proceed(); count != 1 {
+		t.Errorf("it ran %d times, want 1", count)
+	}
+}
