@@ -89,6 +89,9 @@ func (c *cache) noteRecord(r *msg.Record) {
 		c.markChanged(i)
 		i.row.noteParts(r)
 		c.resize(i)
+		if len(r.Remind)+len(r.Tasks)+len(r.Outbox) >= batchRows && i.isContinuing() {
+			c.unsaved = max(c.unsaved, batchBytes) // its rows fill a batch: the run waits for the store, but no other key does
+		}
 	}
 	if r.Accepted != nil {
 		i := c.instances.get(r.Accepted.Target)
@@ -168,7 +171,7 @@ func (c *cache) save() *Batch {
 	if c.sweepFrom != "" {
 		b.sweepFrom, b.isExpired = c.sweepFrom, c.answers.Sweeper()
 	}
-	b.changes = make([]rows.Change, 0, 2*(len(c.changed)+c.answers.Changed())+1)
+	b.changes = make([]rows.Change, 0, c.estimateRows())
 	for _, i := range c.changed {
 		c.saveRows(b, i)
 	}
@@ -177,6 +180,21 @@ func (c *cache) save() *Batch {
 	c.stats.Batches++
 	c.flying, c.next, c.changed, c.unsaved, c.cost, c.asked, c.wanted = b, c.next+1, nil, 0, 0, false, false
 	return b
+}
+
+// estimateRows returns about the number of rows of the next batch.
+func (c *cache) estimateRows() int {
+	count := 2*(len(c.changed)+c.answers.Changed()) + len(c.acked) + 1
+	for _, i := range c.changed {
+		if s := i.row.split; s != nil {
+			count += len(s.changed)
+		}
+	}
+	for to, sent := range c.sent {
+		box := &c.channels.Outboxes[to]
+		count += int(box.Next - min(max(sent, box.Base), box.Next))
+	}
+	return count + count/8 // entries, items and due rows
 }
 
 // spillBytes is the size at which a batch with spill writes its changes.
@@ -229,7 +247,10 @@ func (c *cache) saveRows(b *Batch, i *instance) {
 // saveParts adds the parts of an instance to a batch if they have rows of their own.
 func (c *cache) saveParts(b *Batch, i *instance) {
 	r := i.row
-	if r.partBytes = i.sizeOfParts(); r.split == nil && r.partBytes <= c.RowBytes {
+	if !i.isWidening() {
+		r.partBytes = i.sizeOfParts()
+	}
+	if r.split == nil && r.partBytes <= c.RowBytes {
 		return
 	}
 	prefix := c.keys.Of(rows.TablePart, i.ref)

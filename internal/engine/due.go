@@ -43,6 +43,9 @@ func (c *cache) dueOf(i *instance) (due msg.Time) {
 	if c.locks.Has(i.ref) || i.initialising() {
 		return duePinned
 	}
+	if i.isWidening() {
+		return dueAttempt // no part is earlier
+	}
 	add := func(at msg.Time) { due = earlier(due, max(at, dueAttempt)) }
 	o, w := i.owned, i.workflow()
 	if w == nil && i.exists && i.kind != nil && i.kind.IdleTTL > 0 {

@@ -5,30 +5,27 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// leftover is a timer or an activity of a run that has ended. A run may have any number of
+// leftover is an activity, or all timers, of a run that has ended. A run may have any number of
 // them, and a command must not take long. So the command that ends the run stops the first
 // ones, and ticks stop the others. A timer that fires before that does nothing, because its
 // reminder or task does not exist any more.
 type leftover struct {
-	timer *timer
-	task  *task     // nil: the timer of a reminder
-	i     *instance // of the task
+	reminders ordered.Table[reminderName, *reminder] // at least one, or there is a task
+	task      *task
+	i         *instance // of the task
 }
 
-// leftoverBatch bounds the leftovers that one command stops, in less than a microsecond
+// leftoverBatch bounds the timers and activities that one command stops, in less than a microsecond
 // each.
 const leftoverBatch = 1024
 
 // dropReminders deletes all reminders of an instance.
 func (p *Partition) dropReminders(i *instance) {
 	i.noteDropped()
-	dropped := i.owned.reminders
-	i.owned.reminders = ordered.Table[reminderName, *reminder]{}
-	for r := range dropped.All() {
-		if r.timer != nil {
-			p.leftovers.Push(leftover{timer: r.timer})
-		}
+	if p.out != nil && i.owned.reminders.Len() > 0 { // a replay arms no timers
+		p.leftovers.Push(leftover{reminders: i.owned.reminders})
 	}
+	i.owned.reminders = ordered.Table[reminderName, *reminder]{}
 	p.stopLeftovers()
 }
 
@@ -44,19 +41,25 @@ func (p *Partition) dropTasks(i *instance) {
 		}
 		p.stats.Tasks--
 		if t.timer != nil || t.running || t.ticket != nil || t.waiter != nil {
-			p.leftovers.Push(leftover{timer: t.timer, task: t, i: i})
+			p.leftovers.Push(leftover{task: t, i: i})
 		}
 	}
 	p.stopLeftovers()
 }
 
-// stopLeftovers stops up to leftoverBatch leftovers.
+// stopLeftovers stops up to leftoverBatch timers and activities.
 func (p *Partition) stopLeftovers() {
-	for range min(leftoverBatch, p.leftovers.Len()) {
+	for count := 0; count < leftoverBatch && p.leftovers.Len() > 0; count++ {
+		reminders := &p.leftovers.At(0).reminders
+		if r := reminders.Last(); r != nil {
+			p.timers.Disarm(r.timer)
+			reminders.Remove(reminderName(r.Name))
+		}
+		if reminders.Len() > 0 {
+			continue
+		}
 		if l := p.leftovers.Pop(); l.task != nil {
 			activity{l.task, l.i, p}.stop()
-		} else {
-			p.timers.Disarm(l.timer)
 		}
 	}
 }

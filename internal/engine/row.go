@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"iter"
+	"slices"
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/engine/field"
@@ -62,6 +63,18 @@ func (i *instance) sizeOfParts() (bytes int) {
 	return bytes
 }
 
+// isContinuing reports whether the last turn of a run was full, and the next one is due.
+func (i *instance) isContinuing() bool {
+	w := i.workflow()
+	return w != nil && w.Unfinished && i.isDue()
+}
+
+// isWidening reports whether a run with many parts is continuing. Each of its turns may make a batch,
+// so batches read only its changed parts. The first batch after that reads all.
+func (i *instance) isWidening() bool {
+	return i.isContinuing() && i.row != nil && i.row.split != nil && !i.row.split.all
+}
+
 // noteParts notes the parts of its instance that a record has changed.
 func (r *row) noteParts(record *msg.Record) {
 	if count := len(record.Remind) + len(record.Tasks) + len(record.Tickets); count > 0 {
@@ -90,6 +103,7 @@ func (r *row) noteParts(record *msg.Record) {
 	for _, name := range record.Forget {
 		s.changed = append(s.changed, part{sort: sliceReminder, reminder: name})
 	}
+	s.changed = slices.Grow(s.changed, len(record.Remind))
 	for n := range record.Remind {
 		s.changed = append(s.changed, part{sort: sliceReminder, reminder: record.Remind[n].Name})
 	}
