@@ -64,18 +64,20 @@ const (
 )
 
 // Task returns an activity as a task of the engine.
-func (o *Options) Task(name string, input msg.Payload, now msg.Time) msg.Task {
-	t := msg.Task{Activity: name, Input: input, Timeout: o.Timeout, Heartbeat: o.Heartbeat, Retry: o.retry()}
+func (o *Options) Task(name string, input msg.Payload, now msg.Time) (t msg.Task) {
+	t.Activity, t.Input, t.Timeout, t.Heartbeat, t.Retry = name, input, o.Timeout, o.Heartbeat, o.retry()
 	if o.Within > 0 {
 		t.Deadline = now.Add(o.Within)
 	}
 	return t
 }
 
+// retry returns the policy. The default one is zero, and so takes no bytes in a record.
 func (o *Options) retry() (r msg.Retry) {
-	if o.Retry != nil {
-		r = *o.Retry
+	if o.Retry == nil {
+		return r
 	}
+	r = *o.Retry
 	if r.First == 0 {
 		r.First = retryFirst
 	}
