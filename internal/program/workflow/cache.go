@@ -15,7 +15,7 @@ type cache struct {
 	max, bytesMax int
 	bytes         int
 	recent        chain.List[*run]
-	of            map[msg.Ref]*run
+	of            map[msg.Ref]*run // also those that turns have taken, since most return at once
 }
 
 func (c *cache) init(max, bytesMax int) {
@@ -40,37 +40,59 @@ func (c *cache) takeRun(target msg.Ref) *run {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	r := c.of[target]
-	if r == nil {
+	if r == nil || !r.link.Listed() {
 		return nil
 	}
-	return c.remove(r)
+	c.unlink(r)
+	return r
+}
+
+// forget drops the name of a run that will not return.
+func (c *cache) forget(r *run) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.remove(r)
+}
+
+func (c *cache) unlink(r *run) {
+	if r.link.Listed() {
+		c.recent.Remove(&r.link)
+		c.bytes -= r.kept
+	}
 }
 
 func (c *cache) remove(r *run) *run {
-	c.recent.Remove(&r.link)
-	delete(c.of, r.target)
-	c.bytes -= r.kept
+	c.unlink(r)
+	if r.named {
+		r.named = false
+		delete(c.of, r.target)
+	}
 	return r
 }
 
 // put adds a run, unless the cache has a later state of the same run: a turn that was
-// given up may end late. The caller must unwind the evicted runs.
+// given up may end late. The caller must unwind the evicted runs, and r unless it is kept.
 func (c *cache) put(r *run) (kept bool, evicted []*run) {
 	size := r.bytes()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if known := c.of[r.target]; known != nil {
-		if known.ahead(r) {
+	if !r.named {
+		switch known := c.of[r.target]; {
+		case known == nil:
+		case !known.link.Listed(): // another turn owns it
+			c.remove(known)
+		case known.ahead(r):
 			return false, nil
+		default:
+			evicted = append(evicted, c.remove(known))
 		}
-		evicted = append(evicted, c.remove(known))
+		c.of[r.target], r.named = r, true
 	}
 	if size > c.bytesMax || invariant.Sometimes(invariant.ForgetRun) {
 		return false, evicted
 	}
 	r.kept = size
 	c.bytes += size
-	c.of[r.target] = r
 	c.recent.Push(&r.link, r)
 	for c.recent.Len() > c.max || c.bytes > c.bytesMax {
 		evicted = append(evicted, c.remove(c.recent.First()))

@@ -23,7 +23,7 @@
 //  5. A discarded run makes no requests. Its coroutines end by runtime.Goexit, which
 //     deferred user code cannot stop, on a goroutine that no turn waits for.
 //  6. The number of runs in memory and their estimated size are bounded. A runtime
-//     without runs keeps no goroutine.
+//     without runs keeps no goroutine, except for idle stacks between Bound and Evict.
 //  7. An outcome and its lists belong to the caller of Turn until it has recorded them and
 //     calls Turn again for the run. Their memory then holds the next outcome.
 //  8. Inputs of steps are compared by value. A run whose code differs from its journal, or ends before

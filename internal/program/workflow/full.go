@@ -24,10 +24,12 @@ func (r *run) isFull() bool {
 	if r.replaying {
 		return r.continues && len(r.recorded) == 0
 	}
+	return r.bytesMax != 0 && len(r.outcome.Steps) != r.load.steps && r.addLoad()
+}
+
+// addLoad measures the new steps of the turn, and reports whether they fill it.
+func (r *run) addLoad() bool {
 	o, l := r.outcome, &r.load
-	if r.bytesMax == 0 || len(o.Steps) == l.steps {
-		return false
-	}
 	added := msg.Outcome{Steps: o.Steps[l.steps:], Sends: o.Sends[l.sends:], Tasks: o.Tasks[l.tasks:]}
 	named := 2 * (len(r.target.Kind) + len(r.target.Key)) // a message names its sender, and the receiver of its reply
 	*l = load{len(o.Steps), len(o.Sends), len(o.Tasks), l.bytes + added.Size() + named*len(added.Sends)}

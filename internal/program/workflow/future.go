@@ -9,10 +9,10 @@ import (
 // Future is the result of a step, a coroutine or a signal.
 type Future struct {
 	kind     msg.StepKind // 0: of a coroutine, or a signal
-	step     msg.StepNumber
-	shielded bool // from cancellation
+	shielded bool         // from cancellation
 	done     bool
 	gone     bool // cancelled: there will be no result
+	step     msg.StepNumber
 	payload  msg.Payload
 	err      *msg.Error
 	by       *msg.Origin    // of a signal or a promise; may be nil

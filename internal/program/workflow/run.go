@@ -100,6 +100,7 @@ type run struct {
 	failure   error // parks the run
 	unfit     bool  // the failure is in the execution of the journal
 	stack     string
+	named     bool             // it is in cache.of; under the lock of the cache
 	kept      int              // bytes, while it is in the cache
 	link      chain.Link[*run] // in the cache
 }
@@ -160,7 +161,7 @@ const farAway = time.Minute
 // resumesSoon reports whether the run may continue soon. Runs that wait for nothing but
 // a distant time are executed again for signals and queries.
 func (r *run) resumesSoon() bool {
-	if r.continues {
+	if last := r.open[r.steps]; r.continues || last != nil && last.kind != msg.StepTimer {
 		return true
 	}
 	for _, f := range r.open {
@@ -199,7 +200,9 @@ func (r *run) newOutcome(t *msg.Turn) *msg.Outcome {
 	clear(old.Steps)
 	clear(old.Sends)
 	clear(old.Tasks)
-	*old = msg.Outcome{Run: t.Run, Steps: old.Steps[:0], Sends: old.Sends[:0], Tasks: old.Tasks[:0]}
+	steps, sends, tasks := old.Steps[:0], old.Sends[:0], old.Tasks[:0]
+	*old = msg.Outcome{}
+	old.Run, old.Steps, old.Sends, old.Tasks = t.Run, steps, sends, tasks
 	if invariant.Enabled { // a later use of the old outcome finds a fault
 		old.Run, old.Fault = 0, "the memory of this outcome was used again"
 		r.memory = &msg.Outcome{Run: t.Run}
@@ -227,6 +230,9 @@ func (r *run) turn(t *msg.Turn, outcome *msg.Outcome) {
 
 // awaitedSignals returns the names of the signals that the run waits for, in order.
 func (r *run) awaitedSignals() (names []string) {
+	if len(r.signals) == 0 {
+		return nil
+	}
 	for name, s := range r.signals {
 		if len(s.waiters) > 0 {
 			names = append(names, name)

@@ -67,6 +67,8 @@ type Runtime struct {
 	hot    cache
 	stacks stacks
 	counts counts
+
+	serving atomic.Bool // between Bound and Evict
 }
 
 type counts struct {
@@ -91,8 +93,12 @@ func New(c Config) *Runtime {
 	return r
 }
 
-// Bound lowers Config.HotBytesMax.
-func (r *Runtime) Bound(bytesMax int) { r.hot.bound(bytesMax) }
+// Bound lowers Config.HotBytesMax, for a server. The runtime then keeps idle stacks also without runs,
+// because runs that share a sync end together. The server must call Evict at its end.
+func (r *Runtime) Bound(bytesMax int) {
+	r.hot.bound(bytesMax)
+	r.serving.Store(true)
+}
 
 // Stats returns the numbers of runs.
 func (r *Runtime) Stats() Stats {
@@ -106,6 +112,7 @@ func (r *Runtime) Stats() Stats {
 
 // Evict discards all runs in memory. Later turns execute their journals again.
 func (r *Runtime) Evict() {
+	r.serving.Store(false)
 	for _, run := range r.hot.drain() {
 		r.unwind(run)
 	}
@@ -120,6 +127,8 @@ func (r *Runtime) Turn(ctx context.Context, d *Definition, t *msg.Turn) *msg.Out
 	defer func() { // also if user code has ended this goroutine
 		if !kept {
 			r.unwind(run)
+		}
+		if !kept && !r.serving.Load() {
 			hot, _ := r.hot.size()
 			r.stacks.trim(hot)
 		}
@@ -230,6 +239,7 @@ func (r *Runtime) unwind(run *run) {
 		return
 	}
 	run.dead = true
+	r.hot.forget(run)
 	if !run.started() {
 		return
 	}

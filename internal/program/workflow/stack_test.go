@@ -42,3 +42,21 @@ func TestCoroutineThatWakesItselfAndReturnsRunsOnce(t *testing.T) {
 		t.Errorf("it ran %d times, want 1", count)
 	}
 }
+
+func TestServerKeepsIdleStacksUntilEvict(t *testing.T) {
+	r := New(Config{})
+	d := &Definition{Run: func(*Context, msg.Payload) (msg.Payload, *msg.Error) { return msg.Payload{}, nil }}
+	idleAfterRun := func() int {
+		r.Turn(t.Context(), d, &msg.Turn{Run: 1, Mode: msg.ModeWorkflow, Message: &msg.Message{},
+			Workflow: &msg.Workflow{Run: 1}, Deliveries: []msg.Delivery{{Kind: msg.DeliveryStart}}})
+		return len(r.stacks.idle)
+	}
+	r.Bound(1 << 20)
+	if first, second := idleAfterRun(), idleAfterRun(); first != 1 || second != 1 {
+		t.Errorf("got %d and then %d idle stacks, want 1", first, second)
+	}
+	r.Evict()
+	if left, late := len(r.stacks.idle), idleAfterRun(); left != 0 || late != 0 {
+		t.Errorf("got %d idle stacks after Evict and %d after a late turn, want none", left, late)
+	}
+}
