@@ -40,13 +40,17 @@ func (a Activity[In, Out]) Handle(fn func(ctx context.Context, in In) (Out, erro
 	b := &service.ActivityBinding{Activity: d, At: position(), Unset: fn == nil}
 	setOptions(&b.Options, opts)
 	b.Code = func(ctx context.Context, input msg.Payload) (v workflow.Verdict) {
-		var in In
-		if err := d.Input.Decode(input, &in); err != nil {
+		var both struct { // one allocation
+			in  In
+			out Out
+		}
+		err := d.Input.Decode(input, &both.in)
+		if err != nil {
 			v.Err = d.Input.Misfit("activity "+d.Name, input, err)
 			return v
 		}
-		out, err := fn(ctx, in)
-		return userErrors.Verdict(&d.Output, &out, err)
+		both.out, err = fn(ctx, both.in)
+		return userErrors.Verdict(&d.Output, &both.out, err)
 	}
 	return part{b}
 }

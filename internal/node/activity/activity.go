@@ -57,7 +57,8 @@ type Pool struct {
 	base   context.Context // parent of the attempts' contexts; never ends
 	empty  chan struct{}   // closed when the pool is closed and has nothing to wait for
 
-	outages outages
+	cancelled context.Context // a child of base that has ended
+	outages   outages
 
 	mu        sync.Mutex
 	work      sync.Cond
@@ -85,6 +86,9 @@ func New(c Config) *Pool {
 	}
 	p.outages.last = map[outage]*outageLine{}
 	p.base = program.WithCallWatcher(p.base, p)
+	var cancel context.CancelFunc
+	p.cancelled, cancel = context.WithCancel(p.base)
+	cancel()
 	p.work.L, p.own = &p.mu, p.NewScope(c.Done, c.Heartbeat)
 	for _, a := range c.Program.Describe().Activities {
 		p.lines[a.Name] = &line{limit: a.Concurrency, remote: a.Remote, stats: ActivityStats{Name: a.Name}}
@@ -103,8 +107,8 @@ func (p *Pool) queue(s *Scope, r *msg.TaskRun) {
 	if l == nil {
 		l = p.others
 	}
-	a := &attempt{pool: p, scope: s, line: l, run: r}
-	a.beats.known = r.Task.Detail
+	a := &attempt{pool: p, scope: s, line: l, run: r, known: true}
+	a.ctx.pool = p
 	p.attempts[r.ID()] = a
 	s.attempts++
 	l.waiting.Push(&a.link, a, r)
@@ -146,14 +150,15 @@ func (p *Pool) interrupt(a *attempt) {
 	case stateRunning:
 		a.interrupted = true
 		p.lose(a, "it is not needed any more")
-		a.cancel()
+		a.ctx.cancel()
 	}
 }
 
 // forget removes an attempt from the map, so that Interrupt does not find it. The
 // caller holds the lock.
 func (p *Pool) forget(a *attempt) {
-	if p.attempts[a.run.ID()] == a {
+	if a.known {
+		a.known = false
 		delete(p.attempts, a.run.ID())
 		a.scope.attempts--
 		a.scope.noteEmpty()
@@ -198,7 +203,7 @@ func (p *Pool) Close(ctx context.Context) error {
 func (p *Pool) cancelAll() {
 	for _, a := range p.started() {
 		a.silence(failures)
-		a.cancel()
+		a.ctx.cancel()
 	}
 	timer := time.NewTimer(stopWait)
 	defer timer.Stop()
@@ -213,7 +218,7 @@ func (p *Pool) cancelAll() {
 func (p *Pool) abandonAll() int {
 	for _, a := range p.started() {
 		a.silence(everything)
-		a.cancel()
+		a.ctx.cancel()
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -38,13 +38,13 @@ type attempt struct {
 	scope *Scope
 	line  *line
 	run   *msg.TaskRun
+	ctx   lazyContext
 
-	// Under the pool's lock. But ctx and cancel do not change once the attempt runs.
+	// Under the pool's lock.
 	link        fair.Link[*attempt] // in one list of its line at most
 	state       state
-	ctx         context.Context
-	cancel      context.CancelFunc
-	began       time.Time
+	known       bool        // it is in Pool.attempts
+	began       time.Time   // zero: it has no time limit
 	deadline    time.Time   // zero: none
 	timer       *time.Timer // calls look; nil: the attempt has no deadline and no heartbeat
 	lost        string      // why its context has ended; empty: it has not
@@ -60,17 +60,20 @@ type attempt struct {
 	// for it. The pool's lock is not taken under it.
 	mu       sync.Mutex
 	silenced silenced
-	beats    beats
+	beats    *beats // nil: it has sent no heartbeat
 	calls    *calls // nil: its function has made no request
 }
 
-// beginAttempt gives an attempt that is about to run its context. The caller holds
+// beginAttempt gives an attempt that is about to run its time limits. The caller holds
 // the lock.
 func (p *Pool) beginAttempt(a *attempt) {
 	a.state = stateRunning
 	task := &a.run.Task
 	if task.Attempt > 1 {
 		a.line.stats.Retried++
+	}
+	if task.Timeout == 0 && task.Deadline == 0 && task.Heartbeat == 0 {
+		return
 	}
 	a.began = time.Now()
 	if task.Timeout > 0 {
@@ -82,10 +85,8 @@ func (p *Pool) beginAttempt(a *attempt) {
 			a.deadline = end
 		}
 	}
-	if a.deadline.IsZero() {
-		a.ctx, a.cancel = context.WithCancel(p.base)
-	} else {
-		a.ctx, a.cancel = context.WithDeadline(p.base, a.deadline)
+	if !a.deadline.IsZero() {
+		a.ctx.setDeadline(a.deadline)
 	}
 	if due := a.due(); !due.IsZero() {
 		a.timer = time.AfterFunc(due.Sub(a.began), func() { p.look(a) })
@@ -114,7 +115,7 @@ func (a *attempt) perform() *msg.TaskOutcome {
 	if a.run.Ticket != nil && !a.beginUse() {
 		return &msg.TaskOutcome{Target: a.run.Target, Stopped: true}
 	}
-	return a.pool.config.Program.Perform(a.ctx, a.run, a.heartbeat)
+	return a.pool.config.Program.Perform(&a.ctx, a.run, a.heartbeat)
 }
 
 // mark marks the attempt as running, until unmark gets the result.
@@ -193,7 +194,7 @@ func (p *Pool) checkDue(a *attempt, now time.Time) {
 		p.lose(a, a.overtime()) // the context ends by itself
 	default:
 		p.lose(a, fmt.Sprintf("it sent no heartbeat for %v", a.run.Task.Heartbeat))
-		a.cancel()
+		a.ctx.cancel()
 	}
 }
 
@@ -234,7 +235,7 @@ func (p *Pool) leaveBehind(a *attempt) {
 // reported as deadline_exceeded. Late successes and final failures count.
 func (a *attempt) judge(o *msg.TaskOutcome) *msg.TaskOutcome {
 	why := a.lost
-	if why == "" && errors.Is(a.ctx.Err(), context.DeadlineExceeded) {
+	if why == "" && !a.deadline.IsZero() && errors.Is(a.ctx.Err(), context.DeadlineExceeded) {
 		why = a.overtime()
 	}
 	if why == "" || o.Err == nil || !o.Retryable || o.Err.Code == msg.CodeDeadlineExceeded {
@@ -296,7 +297,7 @@ func (a *attempt) silence(what silenced) {
 
 func (a *attempt) silenceLocked(what silenced) {
 	a.silenced = max(a.silenced, what)
-	if a.silenced == everything && a.beats.timer != nil {
+	if a.silenced == everything && a.beats != nil && a.beats.timer != nil {
 		a.beats.timer.Stop()
 	}
 }

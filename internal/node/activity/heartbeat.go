@@ -35,7 +35,10 @@ func (a *attempt) heartbeat(detail msg.Payload) {
 	}
 	now := time.Now()
 	a.sign.Store(int64(now.Sub(a.began)))
-	b := &a.beats
+	if a.beats == nil {
+		a.beats = &beats{known: a.run.Task.Detail}
+	}
+	b := a.beats
 	b.detail, b.fresh = detail, !samePayload(detail, b.known)
 	if !b.fresh {
 		return
@@ -62,8 +65,8 @@ func (a *attempt) beat() {
 // passOnHeartbeat passes on the last heartbeat if its detail is fresh. The caller
 // holds the attempt's lock.
 func (a *attempt) passOnHeartbeat() {
-	b := &a.beats
-	if !b.fresh {
+	b := a.beats
+	if b == nil || !b.fresh {
 		return
 	}
 	b.fresh, b.passed, b.known = false, time.Now(), b.detail

@@ -83,7 +83,7 @@ func (p *Pool) endAttempt(a *attempt, outcome *msg.TaskOutcome) {
 	}
 	outcome = a.judge(outcome)
 	outcome.Use = a.endUse()
-	a.cancel()
+	a.ctx.cancel()
 	passed := a.passOnOutcome(outcome)
 	if passed {
 		p.logFailure(a.run, outcome)
