@@ -22,6 +22,12 @@ func (i *instance) field(name string) (place int, f *field.Field) {
 
 // fieldNamed returns a field, or nil.
 func (i *instance) fieldNamed(name string) *field.Field {
+	if len(i.fields) == 1 { // as in most workflows
+		if f := i.fields[0]; f.Name == name {
+			return f
+		}
+		return nil
+	}
 	_, f := i.field(name)
 	return f
 }

@@ -315,15 +315,15 @@ func (a activity) endIn(r *msg.Record, err *msg.Error) {
 func (a activity) deliverOutcome(output msg.Payload, err *msg.Error) {
 	p, i := a.p, a.i
 	e := p.externals.take()
-	e.message = msg.Message{
-		Kind: msg.MessageActivityOutcome, Target: i.ref, Handler: cmp.Or(a.Handler, msg.HandlerRun), Payload: output, Err: err, Traceparent: a.Traceparent,
-		ReplyTo: msg.ReplyTo{Target: i.ref, Run: a.Run, Step: a.Step},
-	}
+	m := &e.message
+	m.Kind, m.Target, m.Handler = msg.MessageActivityOutcome, i.ref, cmp.Or(a.Handler, msg.HandlerRun)
+	m.Payload, m.Err, m.Traceparent = output, err, a.Traceparent
+	m.ReplyTo.Target, m.ReplyTo.Run, m.ReplyTo.Step = i.ref, a.Run, a.Step
 	if a.Handler != "" {
-		e.message.Invocation = p.derivedInvocation(a.fingerprint()) // names its dead letter, if it becomes one
+		m.Invocation = p.derivedInvocation(a.fingerprint()) // names its dead letter, if it becomes one
 	}
 	in := &e.input
-	p.initialiseInput(in, &e.message)
+	p.initialiseInput(in, m)
 	in.task, in.memory = a.Name(), e
 	p.enqueue(in)
 	if l := i.live; l != nil && !in.consumed && (l.parked != nil || i.workflow() != nil && i.workflow().Paused) {

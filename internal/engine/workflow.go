@@ -298,12 +298,12 @@ func (g *group) requestRun() {
 	p.runs.add(&g.run)
 	turn := g.turnMemory()
 	p.stats.Turns++
-	*turn = msg.Turn{
-		Run: g.run.id, Mode: msg.ModeWorkflow, Message: g.shownMessage(), State: i.snapshot(), Now: p.now,
-		Attempt: attempts + i.live.faults + 1, Entries: uint32(i.entries()),
-		Workflow: w, FieldLog: p.checks.fields, Deliveries: g.deliveries, Previous: i.owned.previous, Senders: g.senders(),
-		BytesMax: p.config.Limits.RecordBytesMax, ResultBytesMax: p.resultBytesMax(i),
-	}
+	*turn = msg.Turn{}
+	turn.Run, turn.Mode, turn.Message, turn.Now = g.run.id, msg.ModeWorkflow, g.shownMessage(), p.now
+	turn.Attempt, turn.Entries, turn.Previous = attempts+i.live.faults+1, uint32(i.entries()), i.owned.previous
+	turn.Workflow, turn.FieldLog, turn.Deliveries, turn.Senders = w, p.checks.fields, g.deliveries, g.senders()
+	turn.BytesMax, turn.ResultBytesMax = p.config.Limits.RecordBytesMax, p.resultBytesMax(i)
+	i.setSnapshot(&turn.State)
 	p.out.run(turn)
 }
 

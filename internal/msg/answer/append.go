@@ -53,6 +53,7 @@ func (e *Entity) appendTo(b []byte) []byte {
 
 // appendTo omits Attributes, Error, Parked, Queued, Promises and TailCall: Encode uses it for runs without them.
 func (w *Workflow) appendTo(b []byte) []byte {
+	b = slices.Grow(b, len(w.ID)+len(w.Name)+len(w.Progress)+len(w.Result)+200) // enough for the usual members
 	b = AppendString(append(b, `{"id":`...), w.ID)
 	b = AppendString(append(b, `,"name":`...), w.Name)
 	b = AppendString(append(b, `,"status":`...), w.Status)
