@@ -147,7 +147,7 @@ func AppendAnswer(b []byte, a *Answer) []byte {
 // appendAnswerOf appends an answer in a record about an instance. An empty target stands for that instance.
 // Release 0.3.0 reads it as no target, so only the output of a session's call has it: 0.3.0 stores none for that.
 func appendAnswerOf(b []byte, field FieldNumber, a *Answer, instance *Ref) []byte {
-	if a.Status != StatusCompleted || a.Submitted || !a.Idempotency.IsZero() || a.Target.Kind == "" || a.Target != *instance {
+	if a.Status != StatusCompleted || a.Submitted || !a.Idempotency.IsZero() || a.Target.Kind == "" || !a.Target.Is(instance) {
 		return AppendAnswerField(b, field, a)
 	}
 	b, mark := OpenMessage(b, field, len(a.Payload.Body))
@@ -233,6 +233,11 @@ func AppendRefElement(b []byte, field FieldNumber, r *Ref) []byte {
 	return CloseMessage(appendRef(b, r), mark)
 }
 
+// Is reports whether two refs are equal. It copies neither, and tests the key first.
+func (r *Ref) Is(o *Ref) bool {
+	return r.Key == o.Key && r.Kind == o.Kind && (len(r.Namespace)|len(o.Namespace) == 0 || r.Namespace == o.Namespace)
+}
+
 func (r *Ref) isZero() bool { return r.Kind == "" && r.Key == "" && r.Namespace == "" }
 
 func appendRef(b []byte, r *Ref) []byte {
@@ -246,6 +251,10 @@ func AppendPayloadField(b []byte, field FieldNumber, p *Payload) []byte {
 	if len(p.Body) == 0 && p.ContentType == "" {
 		return b
 	}
+	return appendPayloadElement(b, field, p)
+}
+
+func appendPayloadElement(b []byte, field FieldNumber, p *Payload) []byte {
 	b, mark := OpenMessage(b, field, len(p.Body))
 	b = AppendStringField(b, 1, p.ContentType)
 	b = AppendBytesField(b, 2, p.Body)
@@ -257,6 +266,10 @@ func AppendErrorField(b []byte, field FieldNumber, e *Error) []byte {
 	if e == nil {
 		return b
 	}
+	return appendErrorElement(b, field, e)
+}
+
+func appendErrorElement(b []byte, field FieldNumber, e *Error) []byte {
 	b, mark := OpenMessage(b, field, e.Size())
 	b = AppendStringField(b, 1, e.Code)
 	b = AppendUvarintField(b, 2, uint64(e.Class))
@@ -271,6 +284,13 @@ func AppendErrorField(b []byte, field FieldNumber, e *Error) []byte {
 // AppendMessageIDsField appends a list of message ids. Successive ids on one channel
 // share a sub-message, in which a number that is one above the last takes one byte.
 func AppendMessageIDsField(b []byte, field FieldNumber, list []MessageID) []byte {
+	if len(list) == 0 {
+		return b
+	}
+	return appendMessageIDRuns(b, field, list)
+}
+
+func appendMessageIDRuns(b []byte, field FieldNumber, list []MessageID) []byte {
 	for len(list) > 0 {
 		run := channelRun(list)
 		b = appendMessageIDRun(b, field, list[:run])

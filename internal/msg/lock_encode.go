@@ -57,8 +57,10 @@ func appendHolder(b []byte, h *Holder) []byte {
 
 // AppendHolderField appends a holder as a sub-message, unless it is zero.
 func AppendHolderField(b []byte, field FieldNumber, h *Holder) []byte {
-	b, mark := OpenMessage(b, field, 0)
-	return CloseMessageField(appendHolder(b, h), mark)
+	if *h == (Holder{}) {
+		return b
+	}
+	return appendHolderElement(b, field, h)
 }
 
 func appendHolderElement(b []byte, field FieldNumber, h *Holder) []byte {

@@ -9,6 +9,8 @@ import (
 // zero value; functions named …Element never do, because an empty element of a list
 // counts too. Equal nouns have equal bytes: fields are appended in the order of their
 // numbers, zero values are omitted, and lengths are as short as possible.
+//
+// Most fields are zero. So the frequent …Field functions are a test and one call, which the compiler inlines.
 
 // FieldNumber numbers a field of a stored message.
 type FieldNumber uint32
@@ -33,6 +35,11 @@ func AppendUvarintField(b []byte, field FieldNumber, v uint64) []byte {
 	if v == 0 {
 		return b
 	}
+	return appendUvarintElement(b, field, v)
+}
+
+//go:noinline
+func appendUvarintElement(b []byte, field FieldNumber, v uint64) []byte {
 	return appendHead(b, field, wireVarint, v)
 }
 
@@ -47,7 +54,7 @@ func AppendBoolField(b []byte, field FieldNumber, v bool) []byte {
 	if !v {
 		return b
 	}
-	return appendHead(b, field, wireVarint, 1)
+	return appendUvarintElement(b, field, 1)
 }
 
 // AppendTimeField appends a time; in the schema sfixed64, because nanoseconds
@@ -56,6 +63,11 @@ func AppendTimeField(b []byte, field FieldNumber, t Time) []byte {
 	if t == 0 {
 		return b
 	}
+	return appendTimeElement(b, field, t)
+}
+
+//go:noinline
+func appendTimeElement(b []byte, field FieldNumber, t Time) []byte {
 	return binary.LittleEndian.AppendUint64(appendTag(b, field, wireFixed64), uint64(t))
 }
 
@@ -105,6 +117,10 @@ func AppendPackedField[T ~uint16 | ~uint32 | ~uint64 | ~int64](b []byte, field F
 	if len(list) == 0 {
 		return b
 	}
+	return appendPacked(b, field, list)
+}
+
+func appendPacked[T ~uint16 | ~uint32 | ~uint64 | ~int64](b []byte, field FieldNumber, list []T) []byte {
 	b, mark := OpenMessage(b, field, 5*len(list))
 	for _, v := range list {
 		b = appendVarint(b, uint64(v))
@@ -134,10 +150,14 @@ func OpenMessage(b []byte, field FieldNumber, size int) ([]byte, Mark) {
 // CloseMessage ends a sub-message and keeps it even if it is empty.
 func CloseMessage(b []byte, m Mark) []byte {
 	size := len(b) - m.content
-	if size < 0x80 && m.width == 1 {
-		b[m.content-1] = byte(size)
-		return b
+	if size >= 0x80 || m.width > 1 {
+		return closeLong(b, m, size)
 	}
+	b[m.content-1] = byte(size)
+	return b
+}
+
+func closeLong(b []byte, m Mark, size int) []byte {
 	width := varintBytes(uint64(size))
 	if width != m.width {
 		b = resizeLength(b, m, width)
