@@ -108,12 +108,32 @@ func (q *Queue[T]) Drop() {
 	var zero T
 	q.items[q.head] = zero
 	q.head++
+	if q.head == len(q.items) || q.head >= shiftMin {
+		q.shrink()
+	}
+}
+
+// Front returns the first n items. They are valid until the queue changes.
+func (q *Queue[T]) Front(n int) []T { return q.items[q.head:][:n] }
+
+// DropFront removes the first n items.
+func (q *Queue[T]) DropFront(n int) {
+	clear(q.Front(n))
+	q.head += n
+	q.shrink()
+}
+
+// shiftMin is the number of free places before the front that are worth a move of the items.
+const shiftMin = 64
+
+// shrink reuses or frees the places before the front.
+func (q *Queue[T]) shrink() {
 	switch {
 	case q.head == len(q.items) && cap(q.items) > emptyMax:
 		q.items, q.head = nil, 0
 	case q.head == len(q.items):
 		q.items, q.head = q.items[:0], 0
-	case q.head >= 64 && q.head*2 >= len(q.items):
+	case q.head >= shiftMin && q.head*2 >= len(q.items):
 		n := copy(q.items, q.items[q.head:])
 		clear(q.items[n:])
 		q.items, q.head = q.items[:n], 0

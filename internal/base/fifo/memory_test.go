@@ -32,6 +32,29 @@ func TestQueueKeepsMemoryOnlyForItsItems(t *testing.T) {
 	}
 }
 
+func TestDropFrontRemovesTheItemsOfFrontAndLeavesZeros(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	var q Queue[int]
+	added, dropped := 0, 0
+	for range 1000 {
+		for range random.IntN(100) {
+			added++
+			*q.Add() += added
+		}
+		n := random.IntN(q.Len() + 1)
+		for _, item := range q.Front(n) {
+			dropped++
+			if item != dropped {
+				t.Fatalf("got item %d, want %d", item, dropped)
+			}
+		}
+		q.DropFront(n)
+		if q.Len() != added-dropped {
+			t.Fatalf("got %d items, want %d", q.Len(), added-dropped)
+		}
+	}
+}
+
 func TestAddReturnsAZeroItemAtTheEnd(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	var q Queue[int]

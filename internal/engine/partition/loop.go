@@ -160,24 +160,24 @@ type Loop struct {
 	config   Config
 	members  []*member // by partition; nil: another loop owns it
 	owned    []*member
-	control  fifo.Queue[Input]      // all inputs but commands; never held up
-	commands fifo.Queue[Routed]     // wait while the buffer is full
-	pending  fifo.Queue[appended]   // records that are not durable, by position
-	answers  fifo.Queue[heldAnswer] // by position
-	tasks    fifo.Queue[heldTask]   // by position
-	abroad   fifo.Queue[Routed]     // commands for other log groups, held until Cause is durable
-	batches  fifo.Queue[heldBatch]  // by position
-	batched  uint64                 // Stats.RecordBytes at the last batch
-	position msg.Position           // of the last record that this loop appended
+	control  fifo.Queue[Input]        // all inputs but commands; never held up
+	commands fifo.Queue[Routed]       // wait while the buffer is full
+	pending  fifo.Queue[appended]     // records that are not durable, by position
+	answers  fifo.Queue[Answer]       // held until the log is durable
+	awaited  fifo.Queue[msg.Position] // by each of the answers, ascending
+	tasks    fifo.Queue[heldTask]     // by position
+	abroad   fifo.Queue[Routed]       // commands for other log groups, held until Cause is durable
+	batches  fifo.Queue[heldBatch]    // by position
+	batched  uint64                   // Stats.RecordBytes at the last batch
+	position msg.Position             // of the last record that this loop appended
 	durable  msg.Position
 	soonest  msg.Time // earliest time at which a partition is due; 0: none is
 	step     engine.Output
 	scratch  []byte
 	spare    []byte // for Config.Encrypt
 	out      Output
-	input    Input  // the current one; a local variable would escape, and be allocated
-	command  Routed // likewise
-	poisoned error  // why the log has failed
+	input    Input // the current one; a local variable would escape, and be allocated
+	poisoned error // why the log has failed
 	saver    saver
 	stats    Stats
 }
@@ -215,12 +215,6 @@ type appended struct {
 	position msg.Position
 	member   *member
 	index    msg.Index
-}
-
-// heldAnswer is an answer that is held until the log is durable at a position.
-type heldAnswer struct {
-	position msg.Position
-	answer   Answer
 }
 
 // heldTask is an activity that is held until the log is durable at a position.
@@ -371,9 +365,8 @@ func (l *Loop) turn(now msg.Time, budget int) {
 		control(l, &l.input, now)
 	}
 	for ; budget > 0 && l.commands.Len() > 0 && (l.poisoned != nil || l.config.Buffer.Reserve(stepRoom)); budget-- {
-		l.command = *l.commands.At(0)
+		l.stepCommand(l.commands.At(0), now) // after a failure of the store, it stays and is refused
 		l.commands.Drop()
-		l.stepCommand(&l.command, now)
 	}
 	l.tick(now)
 }
@@ -434,28 +427,30 @@ func (l *Loop) finishStep(m *member, now msg.Time, cause msg.Position) {
 		l.releaseEffects(m)
 		fifo.Clear(&l.step.Effects)
 	}
-	l.appendRecords(m, now, cause)
-	if l.releaseEffects(m); l.config.Rows {
+	for _, r := range l.step.Records {
+		l.appendRecord(m, r, now, cause)
+	}
+	l.releaseEffects(m)
+	l.saver.grown += int64(l.step.Cost)
+	if len(l.step.Loads) > 0 || l.step.Batch != nil {
 		l.releaseRows(m)
 	}
 }
 
-func (l *Loop) appendRecords(m *member, now msg.Time, cause msg.Position) {
-	for _, r := range l.step.Records {
-		l.scratch = msg.AppendRecord(l.scratch[:0], r)
-		if l.config.Encrypt != nil {
-			l.scratch, l.spare = l.config.Encrypt(l.spare, uint16(r.Partition), uint64(r.Index), int64(r.Time), l.scratch), l.scratch
-		}
-		l.position = l.config.Buffer.Append(now, l.scratch)
-		if l.position <= cause { // Check alone would allocate its arguments each time
-			invariant.Check(false, "record at position %d is not after its cause at %d", l.position, cause)
-		}
-		l.pending.Push(appended{l.position, m, r.Index})
-		l.out.Appended, l.out.Erased = true, l.out.Erased || r.Erases
-		l.stats.Records++
-		l.stats.RecordBytes += uint64(len(l.scratch))
-		l.saver.grown += int64(len(l.scratch))
+func (l *Loop) appendRecord(m *member, r *msg.Record, now msg.Time, cause msg.Position) {
+	l.scratch = msg.AppendRecord(l.scratch[:0], r)
+	if l.config.Encrypt != nil {
+		l.scratch, l.spare = l.config.Encrypt(l.spare, uint16(r.Partition), uint64(r.Index), int64(r.Time), l.scratch), l.scratch
 	}
+	l.position = l.config.Buffer.Append(now, l.scratch)
+	if l.position <= cause { // Check alone would allocate its arguments each time
+		invariant.Check(false, "record at position %d is not after its cause at %d", l.position, cause)
+	}
+	l.pending.Push(appended{l.position, m, r.Index})
+	l.out.Appended, l.out.Erased = true, l.out.Erased || r.Erases
+	l.stats.Records++
+	l.stats.RecordBytes += uint64(len(l.scratch))
+	l.saver.grown += int64(len(l.scratch))
 }
 
 func (l *Loop) releaseEffects(m *member) {
@@ -542,8 +537,8 @@ func (l *Loop) releaseReply(m *member, e *msg.Effect) (held int) {
 	if m.mayShow(e.Index) {
 		answer = fifo.Extend(&l.out.Answers)
 	} else {
-		last := l.answers.Add()
-		last.position, answer, held = l.position, &last.answer, 1
+		l.awaited.Push(l.position)
+		answer, held = l.answers.Add(), 1
 	}
 	answer.Waiter = e.Waiter
 	answer.Reply = e.Reply
@@ -579,14 +574,18 @@ func (l *Loop) interruptTask(r *msg.TaskRun) {
 func (l *Loop) releaseDurable(in *Input, _ msg.Time) {
 	invariant.Check(in.Position >= l.durable, "durable position %d after %d", in.Position, l.durable)
 	l.durable = in.Position
-	for l.pending.Len() > 0 && l.pending.At(0).position <= l.durable {
-		p := l.pending.Pop()
+	records, answers := 0, 0
+	for ; records < l.pending.Len() && l.pending.At(records).position <= l.durable; records++ {
+		p := l.pending.At(records)
 		p.member.durable = p.index
 	}
-	for l.answers.Len() > 0 && l.answers.At(0).position <= l.durable {
-		*fifo.Extend(&l.out.Answers) = l.answers.At(0).answer
-		l.answers.Drop()
+	l.pending.DropFront(records)
+	for answers < l.awaited.Len() && *l.awaited.At(answers) <= l.durable {
+		answers++
 	}
+	l.out.Answers = append(l.out.Answers, l.answers.Front(answers)...)
+	l.answers.DropFront(answers)
+	l.awaited.DropFront(answers)
 	for l.batches.Len() > 0 && l.batches.At(0).position <= l.durable {
 		l.out.Batches = append(l.out.Batches, l.batches.Pop().batch)
 	}
@@ -606,8 +605,8 @@ func (l *Loop) poison(in *Input, _ msg.Time) {
 	l.poisoned = in.Err
 	l.tasks, l.abroad, l.batches = fifo.Queue[heldTask]{}, fifo.Queue[Routed]{}, fifo.Queue[heldBatch]{}
 	for l.answers.Len() > 0 {
-		held := l.answers.Pop()
-		l.out.Answers = append(l.out.Answers, Answer{held.answer.Waiter, msg.Reply{Err: poisonedError(in.Err)}})
+		l.awaited.Drop()
+		l.out.Answers = append(l.out.Answers, Answer{l.answers.Pop().Waiter, msg.Reply{Err: poisonedError(in.Err)}})
 	}
 }
 

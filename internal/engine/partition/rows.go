@@ -82,7 +82,6 @@ func (l *Loop) releaseRows(m *member) {
 	for _, load := range l.step.Loads {
 		l.out.Loads = append(l.out.Loads, Load{load, m.id})
 	}
-	l.saver.grown += int64(l.step.Cost)
 	b := l.step.Batch
 	if b == nil {
 		return

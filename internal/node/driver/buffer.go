@@ -73,17 +73,17 @@ func (b *Buffer) Reserve(n int) bool {
 // Append implements partition.Buffer.
 func (b *Buffer) Append(now msg.Time, record []byte) msg.Position {
 	b.mu.Lock()
-	defer b.mu.Unlock()
 	position := b.committer.Append(now, record)
 	b.room.Store(int64(b.committer.Room()))
+	b.mu.Unlock()
 	return position
 }
 
 // Want implements partition.Buffer.
 func (b *Buffer) Want(position msg.Position, n int) {
 	b.mu.Lock()
-	defer b.mu.Unlock()
 	b.committer.Want(position, n)
+	b.mu.Unlock()
 }
 
 // Frame implements partition.Buffer.

@@ -90,7 +90,10 @@ func (d *Driver) Command(p msg.Partition, c msg.Command) { d.send(p, &c, 0) }
 
 // send puts a command into the mailbox of its loop.
 func (d *Driver) send(p msg.Partition, c *msg.Command, cause msg.Position) {
-	d.desks[d.owner[p]].Put(&partition.Input{Kind: partition.InputCommand, Partition: p, Command: *c, Cause: cause})
+	d.desks[d.owner[p]].Fill(func(in *partition.Input) {
+		in.Kind, in.Partition, in.Cause = partition.InputCommand, p, cause
+		in.Command = *c
+	})
 }
 
 // Drive is Command for a goroutine that would sleep otherwise. It runs an idle
@@ -148,7 +151,13 @@ func (d *Driver) turn(i int) (ready bool, wait time.Duration) {
 		d.config.First[i] = nil
 		d.carryOut(i, first)
 	}
-	now := d.desks[i].Collect(func(in *partition.Input) { l.Push(*in) })
+	now := d.desks[i].Collect(func(in *partition.Input) {
+		if in.Kind == partition.InputCommand {
+			l.PushCommand(in.Partition, &in.Command, in.Cause)
+		} else {
+			l.Push(*in)
+		}
+	})
 	if ready, wait = l.Ready(now); ready {
 		d.carryOut(i, l.Turn(now, turnBudget))
 		ready, wait = l.Ready(now)

@@ -99,7 +99,7 @@ const drivenMax = 4
 // Drive adds an item and runs turns, unless one is running. It wakes the desk's own
 // goroutine if work is left, or due before that goroutine wakes up by itself.
 func (d *Desk[T]) Drive(item *T) {
-	d.add(item) // without a signal: the item is taken here, or Set is called below
+	d.add(func(place *T) { *place = *item }) // without a signal: the item is taken here, or Set is called below
 	if !d.working.TryLock() {
 		d.Set()
 		return

@@ -3,6 +3,8 @@ package share
 import (
 	"sync"
 	"sync/atomic"
+
+	"github.com/holdfast-io/holdfast/internal/base/fifo"
 )
 
 // Mailbox is a queue from many goroutines to one. It has no bound of its own:
@@ -20,16 +22,19 @@ type Mailbox[T any] struct {
 func NewMailbox[T any]() *Mailbox[T] { return &Mailbox[T]{Signal: NewSignal()} }
 
 // Put adds a copy of an item. It is safe for concurrent use and does not wait for Take.
-func (m *Mailbox[T]) Put(item *T) {
-	if first := m.add(item); first {
+func (m *Mailbox[T]) Put(item *T) { m.Fill(func(place *T) { *place = *item }) }
+
+// Fill is Put without a copy: a function sets a zero item in its place, while the mailbox is locked.
+func (m *Mailbox[T]) Fill(set func(*T)) {
+	if first := m.add(set); first {
 		m.Set()
 	}
 }
 
 // add adds an item, and reports whether the mailbox was empty.
-func (m *Mailbox[T]) add(item *T) (first bool) {
+func (m *Mailbox[T]) add(set func(*T)) (first bool) {
 	m.mu.Lock()
-	m.items = append(m.items, *item)
+	set(fifo.Extend(&m.items))
 	first = m.length.Add(1) == 1
 	m.mu.Unlock()
 	return first
