@@ -82,10 +82,10 @@ const (
 	stallCost = 1 << 20
 )
 
-// noteRecord notes the rows that a record has changed. The answers note their own.
-func (c *cache) noteRecord(r *msg.Record) {
+// noteRecord notes the rows that a record has changed. The answers note their own. Its instance may be nil.
+func (c *cache) noteRecord(r *msg.Record, i *instance) {
 	c.unsaved += 64 + r.Size()
-	if i := c.instances.get(r.Instance); i != nil && i.index > 0 && (i.index == r.Index || i.touched == r.Time) {
+	if i != nil && i.index > 0 && (i.index == r.Index || i.touched == r.Time) {
 		c.markChanged(i)
 		i.row.noteParts(r)
 		c.resize(i)
@@ -105,7 +105,9 @@ func (c *cache) noteRecord(r *msg.Record) {
 	for n := range r.DeadLetters {
 		c.changedLetters = append(c.changedLetters, r.DeadLetters[n].ID)
 	}
-	c.changedLetters, c.settings = append(c.changedLetters, r.Discarded...), append(c.settings, r.Views...)
+	if len(r.Discarded)+len(r.Views) > 0 {
+		c.changedLetters, c.settings = append(c.changedLetters, r.Discarded...), append(c.settings, r.Views...)
+	}
 	for _, id := range r.Acked {
 		if id.Number <= c.sent[id.Destination] {
 			c.acked = append(c.acked, id)

@@ -243,8 +243,11 @@ func (c *cache) usedBytes() int {
 const reportBytes = 4 << 10
 
 // keptBytes returns the bytes that the partition may keep now.
-func (c *cache) keptBytes() int {
-	change := c.usedBytes() - c.reported
+func (c *cache) keptBytes() int { return c.report(c.usedBytes()) }
+
+// report gives the used bytes to the budget, and returns keptBytes.
+func (c *cache) report(used int) int {
+	change := used - c.reported
 	if -reportBytes < change && change < reportBytes {
 		change = 0
 	}
@@ -272,10 +275,18 @@ func (c *cache) tickDue() msg.Time {
 	return c.wakeDue()
 }
 
+// mayWake reports whether an instance outside of memory may have work. Otherwise wakeDue is 0.
+func (c *cache) mayWake() bool { return c.wakeUp != nil || c.reviewFrom != "" || c.nextDue != 0 }
+
+// mayTend reports whether tend may have work without a command. Otherwise tickDue is 0.
+func (c *cache) mayTend() bool { return c.tending || c.mayWake() }
+
 // tend does the work of the cache at the end of a step.
 func (c *cache) tend() {
-	c.wake()
-	if c.evict(evictBatch) {
+	if c.mayWake() {
+		c.wake()
+	}
+	if used := c.usedBytes(); used > c.report(used) && c.evict(evictBatch) {
 		c.tending = true
 	}
 	if c.flying == nil && c.wantsBatch() {

@@ -85,7 +85,7 @@ func (d *deadlocks) readQueue(ref msg.Ref, input *msg.Blockers, s *msg.Search) {
 		d.endQueueRead(own, &msg.Reply{})
 		return
 	}
-	turn := q.beginRead(i, q.handler())
+	turn := q.beginRead(i, q.handler(), nil)
 	turn.Direct = false
 	p.out.run(turn)
 }

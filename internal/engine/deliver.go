@@ -47,7 +47,8 @@ func (p *Partition) receive(m *msg.Message) {
 		p.commit(r)
 		p.queueAccepted(r)
 	default:
-		in := p.newInput(m)
+		in := p.externals.inputFor(m.Kind)
+		p.initialiseInput(in, m)
 		p.aging.Push(&in.aging, in)
 		p.enqueue(in)
 	}

@@ -6,7 +6,7 @@ import (
 )
 
 // external is an input from outside, a request or the outcome of an activity, with its
-// message.
+// message. A delivered input uses only the first part.
 type external struct {
 	input   input
 	message msg.Message
@@ -27,6 +27,16 @@ func (s *externals) take() (e *external) {
 	}
 	e, s.spare[last], s.spare = s.spare[last], nil, s.spare[:last]
 	return e
+}
+
+// inputFor returns an empty input for a delivered message. Only those that usually get a turn of their own are reused.
+func (s *externals) inputFor(kind msg.MessageKind) *input {
+	if kind != msg.MessageCall && kind != msg.MessageSend && kind != msg.MessageTailCall {
+		return new(input)
+	}
+	e := s.take()
+	e.input.memory = e
+	return &e.input
 }
 
 // free ends the use of an input if its first turn has consumed it and was returned. Other inputs

@@ -36,6 +36,19 @@ func TestMemoryOfAnInputIsFreeOnlyIfAReturnedTurnHasConsumedIt(t *testing.T) {
 	}
 }
 
+func TestReturnedTurnFreesADeliveredInputAndNotItsMessage(t *testing.T) {
+	r := newRig(t, 1, Limits{}, thing("pass", "add"))
+	r.program["pass"], r.holding["add"] = tailTo("b", "add"), true
+	r.request(msg.Request{Target: ref("a"), Handler: "pass"})
+	turn := r.turns[1]
+	m := turn.Message
+	r.runs = nil
+	r.step(0, turn.Returned(&msg.Outcome{Run: turn.Run}))
+	if turn.Message != nil || m.Target != ref("b") {
+		t.Errorf("got a turn with %v and a message to %s, want an empty turn and b", turn.Message, m.Target)
+	}
+}
+
 // A node repeats a request with the same invocation. The repeat must not refer to the flight
 // after its input is free.
 func TestTailCallDetachesARepeatWithTheSameInvocation(t *testing.T) {

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-io/holdfast/internal/engine/change"
 	"github.com/holdfast-io/holdfast/internal/engine/field"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
@@ -62,11 +61,6 @@ func (i *instance) clear(name string) {
 		i.noteCleared(f)
 		i.fields = append(i.fields[:place:place], i.fields[place+1:]...)
 	}
-}
-
-// before returns the present root, to compare it with the root after a turn.
-func (i *instance) before() change.Before {
-	return change.Before{Exists: i.exists, Old: i.root, Version: i.stateVersion, Index: i.rootIndex}
 }
 
 // snapshot returns the present state. The snapshot never changes, so a run on another

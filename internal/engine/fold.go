@@ -2,7 +2,6 @@ package engine
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/base/invariant"
@@ -51,7 +50,7 @@ func (p *Partition) fold(r *msg.Record) {
 		p.epoch = r.Epoch
 	}
 	p.channels.Fold(r)
-	p.foldInstances(r)
+	own := p.foldInstances(r)
 	p.answers.Fold(r)
 	p.attempts.Fold(r)
 	p.deadLetters.Fold(r)
@@ -64,14 +63,18 @@ func (p *Partition) fold(r *msg.Record) {
 		}
 	}
 	if p.cache != nil {
-		p.cache.noteRecord(r)
+		if own == nil {
+			own = p.instances.get(r.Instance)
+		}
+		p.cache.noteRecord(r, own)
 	}
 }
 
 // foldInstances applies a record to the instance that it is about, and to the target of the
-// message that it accepts. An instance skips a record that it already contains.
-func (p *Partition) foldInstances(r *msg.Record) {
-	var target, own *instance
+// message that it accepts. An instance skips a record that it already contains. The result is
+// the first instance if the record has changed it, or nil.
+func (p *Partition) foldInstances(r *msg.Record) (own *instance) {
+	var target *instance
 	if r.Accepted != nil {
 		if target = p.instance(r.Accepted.Target); target.index >= r.Index {
 			target = nil
@@ -104,6 +107,7 @@ func (p *Partition) foldInstances(r *msg.Record) {
 	if own != nil {
 		own.index = r.Index
 	}
+	return own
 }
 
 // changesInstance reports whether a record changes the instance that it is about.
@@ -138,11 +142,13 @@ func (f folding) apply() {
 			i.owned.dated = r.Time
 		}
 	}
-	before, existed := i.root, i.exists
+	before, existed, changed := i.root, i.exists, false
 	for n := range r.Changes {
-		f.applyChange(&r.Changes[n])
+		c := &r.Changes[n]
+		f.applyChange(c)
+		changed = changed || c.Field == "" || changesState(*c)
 	}
-	if slices.ContainsFunc(r.Changes, changesState) {
+	if changed {
 		if i.version, i.view = r.Index, nil; existed || i.exists || r.Erases {
 			p.revisions.Add(r, before, i.root)
 		}
@@ -159,7 +165,9 @@ func (f folding) apply() {
 	if r.Workflow != nil {
 		f.replaceHeader(r.Workflow)
 	}
-	f.applyTasks()
+	if len(r.Released)+len(r.TasksEnded)+len(r.Tasks)+len(r.Tickets) > 0 {
+		f.applyTasks()
+	}
 	p.locks.Fold(i.ref, r)
 	if stepping {
 		p.armTTL(i)
@@ -248,7 +256,7 @@ func (f folding) applyChange(c *msg.Change) {
 	switch i := f.i; c.Kind {
 	case msg.ChangeRoot:
 		f.createEntity()
-		i.root = msg.Payload{ContentType: c.ContentType, Body: c.Value}
+		i.root.ContentType, i.root.Body = c.ContentType, c.Value
 		i.rootIndex, i.stateVersion = f.r.Index, c.StateVersion
 	case msg.ChangePatch:
 		f.patchRoot(c)

@@ -35,15 +35,21 @@ func (p *Partition) Loaded(l *Load) {
 // step executes a command now or later, and then does the work of the cache.
 func (h *holding) step(c *msg.Command) {
 	p := h.p
-	if (h.Stalled() > 0 || p.cache.isStalled()) && h.isNewWork(c) {
+	switch n := (needs{p: p}); {
+	case (h.Stalled() > 0 || p.cache.isStalled()) && h.isNewWork(c):
 		h.Stall(c)
-	} else {
+	case h.Len() == 0 && !n.mayMiss(c):
+		h.countHit(c)
+		steps[c.Kind](p, c)
+	default:
 		h.executeOrHold(c)
 	}
 	if p.cache.beginTending() {
 		p.pruneCrowded()
 	}
-	h.resumeHeld()
+	if !h.IsEmpty() {
+		h.resumeHeld()
+	}
 	p.cache.tend()
 }
 
@@ -66,8 +72,8 @@ func (h *holding) executeOrHold(c *msg.Command) {
 		n.of(c)
 		waits, loads = waits || n.page != nil || len(n.loads) > 0, n.loads
 	}
-	if len(loads) == 0 && (c.Kind == msg.CommandRequest || c.Kind == msg.CommandDeliver) {
-		p.stats.Hits++
+	if len(loads) == 0 {
+		h.countHit(c)
 	}
 	switch {
 	case !waits:
@@ -76,6 +82,13 @@ func (h *holding) executeOrHold(c *msg.Command) {
 		h.HoldOutcome(c, p.runs.get(c.Outcome.Run).target.ref, loads)
 	default:
 		h.Hold(c, loads)
+	}
+}
+
+// countHit counts a command that needs no load.
+func (h *holding) countHit(c *msg.Command) {
+	if c.Kind == msg.CommandRequest || c.Kind == msg.CommandDeliver {
+		h.p.stats.Hits++
 	}
 }
 

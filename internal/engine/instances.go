@@ -34,7 +34,7 @@ func newInstances() instances {
 
 // get returns the instance of a ref, or nil.
 func (s *instances) get(ref msg.Ref) *instance {
-	if i := s.recent; i != nil && i.ref.Key == ref.Key && i.ref.Kind == ref.Kind && i.ref.Namespace == ref.Namespace {
+	if i := s.recent; i != nil && i.ref.Is(&ref) {
 		i.recent = true
 		return i
 	}

@@ -153,9 +153,11 @@ func (p *Partition) writeOutcome(r *msg.Record, in *input, o *msg.Outcome) {
 		}
 		p.sendOrRaise(r, m, out)
 	}
-	in.target.stopOwnTasks(r, o.Stop)
-	p.addOwnTasks(r, o.Tasks)
-	p.writeLateReplies(r, in.target.ref, o.Replies)
+	if len(o.Stop)+len(o.Tasks)+len(o.Replies) > 0 {
+		in.target.stopOwnTasks(r, o.Stop)
+		p.addOwnTasks(r, o.Tasks)
+		p.writeLateReplies(r, in.target.ref, o.Replies)
+	}
 }
 
 // kindOf returns the kind of a message for whose result its sender does not wait.
@@ -173,12 +175,22 @@ func (i *instance) writeChanges(r *msg.Record, o *msg.Outcome) {
 		r.Changes = append(r.Changes, msg.Change{Kind: msg.ChangeDelete})
 	case o.Delete:
 	default:
-		if before := i.before(); o.Root != nil && !before.Same(*o.Root, o.Version) {
-			*fifo.Extend(&r.Changes) = before.Root(*o.Root, o.Version)
+		if o.Root != nil {
+			i.writeRoot(r, o.Root, o.Version)
 		}
-		r.Changes = append(r.Changes, o.Changes...)
-		r.Remind = append(r.Remind, o.Remind...)
-		r.Forget = append(r.Forget, o.Forget...)
+		if len(o.Changes)+len(o.Remind)+len(o.Forget) > 0 {
+			r.Changes = append(r.Changes, o.Changes...)
+			r.Remind = append(r.Remind, o.Remind...)
+			r.Forget = append(r.Forget, o.Forget...)
+		}
+	}
+}
+
+// writeRoot writes the root after a turn into a record, if it has changed.
+func (i *instance) writeRoot(r *msg.Record, root *msg.Payload, version uint32) {
+	before := change.Before{Exists: i.exists, Old: &i.root, Version: i.stateVersion, Index: i.rootIndex}
+	if !before.Same(root, version) {
+		before.Root(fifo.Extend(&r.Changes), root, version)
 	}
 }
 
@@ -204,8 +216,8 @@ func (p *Partition) commitAndReply(r *msg.Record, in *input, o *msg.Outcome) {
 	case waits:
 		p.postponeReply(r, in)
 	case in.external:
-		answer.Body, answer.Target = in.flight.Body, in.target.ref
-		p.answers.Remember(r, answer, in.flight.Identity)
+		answer.Target = in.target.ref
+		p.answers.RememberFlight(r, &answer, &in.flight)
 	case in.wantsReceipt() && (o.Keep || in.repeats):
 		p.sendReceipt(r, in.target.ref, &in.message.ReplyTo)
 	case wantsReply(in.message):
@@ -235,7 +247,7 @@ func (p *Partition) commitAndReply(r *msg.Record, in *input, o *msg.Outcome) {
 	default:
 		p.out.answer(p.answers.TakeWaiters(id), index, &answer)
 	}
-	if isKept(o) {
+	if len(o.Replies) > 0 && isKept(o) {
 		p.replyLate(o.Replies, index)
 	}
 }

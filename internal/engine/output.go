@@ -45,8 +45,10 @@ type recordBuffer struct {
 
 // Reset empties the output for another step.
 func (o *Output) Reset() {
-	fifo.Clear(&o.Records)
-	fifo.Clear(&o.Effects)
+	for n := len(o.Effects) - 1; n >= 0; n-- { // most steps have one, for which clear costs more
+		o.Effects[n] = msg.Effect{}
+	}
+	o.Records, o.Effects = o.Records[:0], o.Effects[:0]
 	fifo.Clear(&o.Loads)
 	for _, b := range o.buffers[:o.used] {
 		*b = recordBuffer{}
@@ -54,6 +56,7 @@ func (o *Output) Reset() {
 	o.Batch, o.Cost, o.used = nil, 0, 0
 	if len(o.buffers) > spareRecordsMax {
 		clear(o.buffers[spareRecordsMax:])
+		clear(o.Records[:cap(o.Records)])
 		o.buffers = o.buffers[:spareRecordsMax]
 	}
 }

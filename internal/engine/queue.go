@@ -51,7 +51,7 @@ type input struct {
 	run  run
 	turn msg.Turn
 
-	memory *external // contains the input; nil: its message has memory of its own
+	memory *external // contains the input; nil: its memory is not reused
 }
 
 // mode returns the mode of the input's handler, or 0 if there is none.

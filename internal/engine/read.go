@@ -13,7 +13,7 @@ import (
 
 // read requests a run of a read on the present state. A call waits if the entity is locked;
 // a peek does not.
-func (q request) read() {
+func (q request) read(memory *msg.Turn) {
 	p, h := q.p, q.handler()
 	switch {
 	case h == nil:
@@ -45,12 +45,12 @@ func (q request) read() {
 			return
 		}
 	}
-	p.out.run(q.beginRead(target, h))
+	p.out.run(q.beginRead(target, h, memory))
 }
 
-// beginRead returns the turn of a read.
-func (q request) beginRead(target *instance, h *handler) *msg.Turn {
-	p, turn := q.p, q.memory
+// beginRead returns the turn of a read. It makes one if turn is nil.
+func (q request) beginRead(target *instance, h *handler, turn *msg.Turn) *msg.Turn {
+	p := q.p
 	if turn == nil {
 		turn = msg.NewRead()
 	}
@@ -80,7 +80,7 @@ func (p *Partition) Read(c *msg.Command) *msg.Turn {
 		return nil
 	}
 	p.stats.Hits++
-	return request{r, p, c.Waiter, c.Turn}.beginRead(target, h)
+	return request{r, p, c.Waiter}.beginRead(target, h, c.Turn)
 }
 
 // queueRead adds a read to the queue of its target. A query of a workflow runs between two

@@ -11,21 +11,18 @@ import (
 
 // request is a request from outside, with its waiter and the partition that serves it. Each
 // operation has a method, which replies now or leaves the waiter for a later reply.
+// With a fifth word, the compiler would not keep it in registers.
 type request struct {
 	*msg.Request
 	p      *Partition
 	waiter msg.Waiter
-	memory *msg.Turn // for a read; may be nil
 }
 
-// operations holds the method of each operation.
+// operations holds the method of each operation, except for those that stepRequest names.
 var operations = [...]func(request){
-	msg.OperationCall:        request.call,
 	msg.OperationSubmit:      request.submit,
-	msg.OperationPeek:        request.read,
 	msg.OperationInspect:     request.inspect,
 	msg.OperationExists:      request.exists,
-	msg.OperationDelete:      request.call,
 	msg.OperationReminders:   request.listReminders,
 	msg.OperationList:        request.list,
 	msg.OperationResult:      request.result,
@@ -66,7 +63,14 @@ var operations = [...]func(request){
 
 // stepRequest calls the method of the requested operation.
 func (p *Partition) stepRequest(c *msg.Command) {
-	operations[c.Request.Operation](request{c.Request, p, c.Waiter, c.Turn})
+	switch q := (request{c.Request, p, c.Waiter}); q.Operation {
+	case msg.OperationCall, msg.OperationDelete:
+		q.call(c.Turn)
+	case msg.OperationPeek:
+		q.read(c.Turn)
+	default:
+		operations[q.Operation](q)
+	}
 }
 
 // reply sends a reply, which leaves when the record with the index is durable.
@@ -88,8 +92,8 @@ func notCreatedError(ref msg.Ref) *msg.Error {
 	return msg.NotFound("there is no %s", ref)
 }
 
-// call runs an update, a read or a delete, and replies with its result.
-func (q request) call() {
+// call runs an update, a read or a delete, and replies with its result. The memory is for a read, and may be nil.
+func (q request) call(memory *msg.Turn) {
 	h := q.handler()
 	switch {
 	case h == nil && q.Operation != msg.OperationDelete:
@@ -101,7 +105,7 @@ func (q request) call() {
 	case q.Operation == msg.OperationDelete:
 		h = nil
 	case h.Mode == msg.ModeRead:
-		q.read()
+		q.read(memory)
 		return
 	case h.Mode == msg.ModeQuery:
 		q.queueRead(h)

@@ -234,9 +234,13 @@ func (p *Partition) stepOutcome(c *msg.Command) {
 	}
 	i, first := entry.target, entry.firstInput()
 	p.instances.recent = i // the fold of its record looks for it
-	if p.shortenTexts(c.Outcome); entry.group != nil {
+	p.shortenTexts(c.Outcome)
+	switch {
+	case entry.group != nil:
 		p.endTurn(entry.group, c.Outcome)
-	} else {
+	case entry.fields == nil:
+		p.endRun(entry.input, c.Outcome)
+	default:
 		p.cache.learn(i, entry.fields)
 		p.endRun(entry.input, checkRead(entry.fields, c.Outcome))
 	}

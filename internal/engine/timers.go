@@ -50,7 +50,7 @@ func (p *Partition) NextDue() (due msg.Time) {
 			due = 0
 		}
 	}
-	if p.cache != nil {
+	if p.cache != nil && (p.cache.mayTend() || !p.holding.IsEmpty()) {
 		cacheDue := p.cache.tickDue()
 		if cacheDue == atOnce || p.holding.mayResume() {
 			return atOnce

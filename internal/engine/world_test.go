@@ -414,10 +414,10 @@ func (w *world) execute() {
 	if o.DeadLetter != "" {
 		w.stats.bounced++
 	}
-	before := len(w.log)
+	before, target := len(w.log), r.turn.Message.Target // the step may free the turn
 	w.step(r.partition, r.turn.Returned(o))
 	if r.abandoned && len(w.log) != before {
-		w.violate("the late outcome of run %d of %s wrote %d records", r.turn.Run, r.turn.Message.Target, len(w.log)-before)
+		w.violate("the late outcome of run %d of %s wrote %d records", o.Run, target, len(w.log)-before)
 	}
 }
 

@@ -68,10 +68,15 @@ func (t *Table) Find(id Identity) *Entry {
 
 // findSession returns the entry of a session, or nil.
 func (t *Table) findSession(id msg.SessionID) *Entry {
-	if a := t.recent; a == nil || a.Session != id || t.IsPruned(a) {
-		t.recent = t.Lookup(keyOf(ofSession, id))
+	a := t.recent
+	if a == nil || a.Session != id {
+		a = t.BySession[id]
 	}
-	return t.recent
+	if a == nil || t.IsPruned(a) {
+		a = t.Lookup(keyOf(ofSession, id))
+	}
+	t.recent = a
+	return a
 }
 
 // Invocation returns the entry of a submitted or pending invocation, or nil.
@@ -79,11 +84,11 @@ func (t *Table) Invocation(id msg.InvocationID) *Entry { return t.Lookup(Invocat
 
 // superseded reports whether the session has already sent a newer request, so that
 // its client no longer waits for this one.
-func (t *Table) superseded(id Identity) bool {
+func (t *Table) superseded(id *Identity) bool {
 	if id.Number == 0 {
 		return false
 	}
-	known := t.Find(id)
+	known := t.findSession(id.ID)
 	return known != nil && known.SessionNumber > id.Number
 }
 
@@ -291,7 +296,7 @@ func (t *Table) isPrunable(a *Entry, now msg.Time, bytes int, crowded bool) bool
 func (t *Table) RefuseWork(id Identity, now msg.Time) *msg.Error {
 	switch {
 	case id.IsZero():
-	case t.isFull(id, now):
+	case t.rows == nil && t.isFull(id, now):
 		return msg.Errorf(msg.CodeResourceExhausted,
 			"answers of the last %s use all of their %d bytes: try again later", t.limits.RetentionMin, t.limits.AnswerBytesMax)
 	case t.PendingLen() >= t.limits.SubmissionsMax:
@@ -314,7 +319,7 @@ func (t *Table) RefuseSubmission() *msg.Error {
 // answer of a known session always fits, because it replaces the last one.
 func (t *Table) isFull(id Identity, now msg.Time) bool {
 	oldest := t.Ended.Front()
-	if t.rows != nil || id.Number > 0 && t.BySession[id.ID] != nil {
+	if id.Number > 0 && t.BySession[id.ID] != nil {
 		return false
 	}
 	return t.Ended.Bytes > t.limits.AnswerBytesMax && oldest != nil && time.Duration(now-oldest.Time) <= t.limits.RetentionMin
@@ -322,11 +327,19 @@ func (t *Table) isFull(id Identity, now msg.Time) bool {
 
 // Remember adds to a record the answer to a request that may be repeated. It ignores a
 // request without identity, and one whose session has sent a newer request since.
-func (t *Table) Remember(r *msg.Record, a msg.Answer, id Identity) {
+func (t *Table) Remember(r *msg.Record, a msg.Answer, id Identity) { t.remember(r, &a, &id) }
+
+// RememberFlight is Remember for the request of a flight. It sets the Body of the answer.
+func (t *Table) RememberFlight(r *msg.Record, a *msg.Answer, f *Flight) {
+	a.Body = f.Body
+	t.remember(r, a, &f.Identity)
+}
+
+func (t *Table) remember(r *msg.Record, a *msg.Answer, id *Identity) {
 	if !id.IsZero() && !t.superseded(id) {
 		added := fifo.Extend(&r.Answers)
-		*added = a
-		identify(added, id)
+		*added = *a
+		identify(added, *id)
 	}
 }
 

@@ -47,8 +47,10 @@ func newCallers() callers {
 // BeginFlight starts the flight of a request with its first waiter. Repeats find it until
 // EndFlight.
 func (t *Table) BeginFlight(f *Flight, id Identity, body msg.Fingerprint, w Waiting) {
-	f.Identity, f.Body = id, body
-	f.waiting = append(f.first[:0], w)
+	f.Identity = id
+	f.Body = body
+	f.first[0] = w
+	f.waiting = f.first[:]
 	switch {
 	case id.IsZero():
 	case t.flight == nil:

@@ -186,6 +186,10 @@ func (t *Table) Next() msg.Time {
 	if t.due.Len() == 0 {
 		return 0
 	}
+	return t.firstDue()
+}
+
+func (t *Table) firstDue() msg.Time {
 	first, _ := t.due.Min()
 	return first.Due
 }

@@ -3,7 +3,7 @@
 //
 // Invariants:
 //
-//  1. Applying the change that Root returns to the old root gives the new root.
+//  1. Applying the change that Root sets to the old root gives the new root.
 //  2. Check accepts only changes that can be folded one after another.
 //  3. Growth is the difference between the sizes of the fields after and before the changes.
 package change
@@ -23,28 +23,29 @@ const patchOverhead = 16
 // Before describes the root of an entity before a turn.
 type Before struct {
 	Exists  bool
-	Old     msg.Payload
+	Old     *msg.Payload
 	Version uint32    // of the type of the state
 	Index   msg.Index // of the change that made the root
 }
 
 // Same reports whether the root after a turn equals the root before it.
-func (b *Before) Same(root msg.Payload, version uint32) bool {
+func (b *Before) Same(root *msg.Payload, version uint32) bool {
 	return b.Exists && b.Version == version && b.Old.ContentType == root.ContentType && bytes.Equal(b.Old.Body, root.Body)
 }
 
-// Root returns the change that makes root the new root: a patch of the region that differs
+// Root sets c to the change that makes root the new root: a patch of the region that differs
 // if that is under half of the root, and the whole root otherwise.
-func (b *Before) Root(root msg.Payload, version uint32) (c msg.Change) {
+func (b *Before) Root(c *msg.Change, root *msg.Payload, version uint32) {
 	if room := len(root.Body)/2 - patchOverhead; room > 0 && b.Exists && b.Old.ContentType == root.ContentType {
 		if r := difference(b.Old.Body, root.Body); len(r.insert) < room {
-			return msg.Change{
+			*c = msg.Change{
 				Kind: msg.ChangePatch, Value: r.insert, StateVersion: version, Base: b.Index, Offset: r.offset, Remove: r.remove,
 			}
+			return
 		}
 	}
+	*c = msg.Change{}
 	c.Kind, c.Value, c.ContentType, c.StateVersion = msg.ChangeRoot, root.Body, root.ContentType, version
-	return c
 }
 
 // form is the form of a field after some of the changes.

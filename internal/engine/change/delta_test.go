@@ -46,14 +46,15 @@ func TestPatchGivesTheNextRootInUnderHalfOfItsBytes(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	patches := 0
 	for range 20_000 {
-		before := Before{Exists: true, Old: msg.Payload{Body: randomText(random, 200)}, Index: 7}
+		before := Before{Exists: true, Old: &msg.Payload{Body: randomText(random, 200)}, Index: 7}
 		old, next := before.Old.Body, randomText(random, 200)
 		if random.IntN(2) == 0 { // a change in the middle
 			at := random.IntN(len(old) + 1)
 			end := min(len(old), at+random.IntN(10))
 			next = bytes.Join([][]byte{old[:at], []byte("xyz")[:random.IntN(4)], old[end:]}, nil)
 		}
-		c := before.Root(msg.Payload{Body: next}, 3)
+		var c msg.Change
+		before.Root(&c, &msg.Payload{Body: next}, 3)
 		if c.Kind == msg.ChangeRoot {
 			if !bytes.Equal(c.Value, next) {
 				t.Fatalf("got root %q, want %q", c.Value, next)

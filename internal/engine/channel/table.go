@@ -191,8 +191,10 @@ func (t *Table) WriteAcks(r *msg.Record) {
 			r.Acked = append(r.Acked, id)
 		}
 	}
-	r.Acked = append(r.Acked, t.Acks...)
-	t.Acks = t.Acks[:0]
+	if len(t.Acks) > 0 {
+		r.Acked = append(r.Acked, t.Acks...)
+		t.Acks = t.Acks[:0]
+	}
 }
 
 // NoteGap looks for a gap after a message of source was consumed: NextBlocked returns the

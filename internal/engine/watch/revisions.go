@@ -34,7 +34,7 @@ type slot struct {
 	bytes  int
 }
 
-func (t *Revisions) at(number int) *slot { return &t.ring[number%revisionsMax] }
+func (t *Revisions) at(number int) *slot { return &t.ring[uint(number)%revisionsMax] }
 
 // Add adds the changes of a record, with the roots before and after it. A record that erases drops the earlier ones.
 func (t *Revisions) Add(r *msg.Record, before, after msg.Payload) {
@@ -54,7 +54,8 @@ func (t *Revisions) Add(r *msg.Record, before, after msg.Payload) {
 		t.ring = append(t.ring, slot{})
 	}
 	s := t.at(t.next)
-	s.target, s.Version, s.Time = r.Instance, r.Index, r.Time
+	s.target = r.Instance
+	s.Version, s.Time = r.Index, r.Time
 	if s.fits(len(before.Body) + len(after.Body)) {
 		s.Before, s.After = before, after
 	}
@@ -94,7 +95,8 @@ func (t *Revisions) MarkPartial() { t.at(t.next - 1).Partial = true }
 func (t *Revisions) Explain(record msg.Index, m *msg.Message) {
 	if t.next > t.first {
 		if s := t.at(t.next - 1); s.Version == record {
-			s.Handler, s.Sender = m.Handler, m.Sender
+			s.Handler = m.Handler
+			s.Sender = m.Sender
 		}
 	}
 }
