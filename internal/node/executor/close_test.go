@@ -34,7 +34,31 @@ func TestCloseWaitsForHandlers(t *testing.T) {
 	})
 }
 
-func TestCloseDoesNotWaitForWrittenOffExecutors(t *testing.T) {
+func TestCloseWaitsForAWrittenOffHandlerWithinItsContext(t *testing.T) {
+	const delay = 900 * time.Millisecond
+	for _, limit := range []time.Duration{delay / 2, time.Hour} {
+		synctest.Test(t, func(t *testing.T) {
+			r := newRig(executor.Config{Executors: 1}, nil)
+			r.submit("hold", 1)
+			time.Sleep(writeOffMax + time.Millisecond)
+			r.checkStats(t, executor.Stats{Executors: 1, WrittenOff: 1, Replaced: 1})
+			time.AfterFunc(delay, func() { r.release(1) })
+			ctx, cancel := context.WithTimeout(t.Context(), limit)
+			defer cancel()
+			began := time.Now()
+			err := r.Close(ctx)
+			if took := time.Since(began); took != min(delay, limit) {
+				t.Errorf("limit %v: Close took %v, want %v", limit, took, min(delay, limit))
+			}
+			if inTime := delay < limit; inTime != (err == nil) || inTime != (r.answered(1)[0] == 1) {
+				t.Errorf("limit %v: got %v and %v outcomes", limit, err, r.answered(1))
+			}
+			time.Sleep(delay)
+		})
+	}
+}
+
+func TestCloseLeavesWrittenOffExecutorsAfterASecond(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(executor.Config{Executors: 2}, nil)
 		r.submit("hold", 1)
@@ -44,8 +68,8 @@ func TestCloseDoesNotWaitForWrittenOffExecutors(t *testing.T) {
 		r.checkStats(t, executor.Stats{Executors: 2, WrittenOff: 1, Replaced: 1})
 		began := time.Now()
 		err := r.Close(t.Context())
-		if took := time.Since(began); took > writeOffMax+time.Millisecond {
-			t.Errorf("Close took %v, want at most %v", took, writeOffMax)
+		if took := time.Since(began); took < time.Second || took > time.Second+writeOffMax+time.Millisecond {
+			t.Errorf("Close took %v, want a second and at most %v", took, writeOffMax)
 		}
 		if err == nil || !strings.Contains(err.Error(), "2 unfinished handlers") {
 			t.Errorf("close: got %v, want an error with 2 unfinished handlers", err)

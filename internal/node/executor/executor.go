@@ -22,6 +22,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"maps"
 	"math/bits"
 	"runtime"
 	"sync"
@@ -180,9 +181,13 @@ func (p *Pool) Submit(turns []*msg.Turn) {
 // HasWork reports whether turns wait for an executor.
 func (p *Pool) HasWork() bool { return p.waiting.Load() > 0 }
 
-// Close drops queued turns and waits until running handlers return, are written
-// off, or ctx ends. It returns an error if some have not returned; their goroutines
-// end when they do, and their outcomes are lost. Call it once.
+// writtenOffWait is how long Close waits for written-off handlers. On a busy machine, a quick
+// handler is written off while it waits for a core.
+const writtenOffWait = time.Second
+
+// Close drops queued turns and waits until running handlers return or ctx ends, but for
+// written-off ones only up to writtenOffWait. It returns an error if some have not returned;
+// their goroutines end when they do, and their outcomes are lost. Call it once.
 func (p *Pool) Close(ctx context.Context) error {
 	p.mu.Lock()
 	p.closed = true
@@ -196,6 +201,7 @@ func (p *Pool) Close(ctx context.Context) error {
 	}
 	close(p.stop)
 	<-p.ended
+	p.awaitWrittenOff(ctx)
 	unfinished, leaving := p.cancelHandlers()
 	for _, e := range leaving {
 		<-e.left
@@ -205,6 +211,22 @@ func (p *Pool) Close(ctx context.Context) error {
 		return fmt.Errorf("stop with %d unfinished handlers: their messages run again after the next start, callers have to retry", unfinished)
 	}
 	return nil
+}
+
+// awaitWrittenOff waits until the written-off executors have ended, up to writtenOffWait.
+func (p *Pool) awaitWrittenOff(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, writtenOffWait)
+	defer cancel()
+	p.mu.Lock()
+	written := maps.Clone(p.written)
+	p.mu.Unlock()
+	for e := range written {
+		select {
+		case <-e.left:
+		case <-ctx.Done():
+			return
+		}
+	}
 }
 
 // cancelHandlers cancels the contexts of unfinished handlers, and counts them. It

@@ -175,7 +175,7 @@ func (e *executor) age(now uint32, interval time.Duration) time.Duration {
 }
 
 // writeOff replaces an executor. It ends when its handler returns; the outcome
-// counts. Close does not wait for it.
+// counts.
 func (p *Pool) writeOff(e *executor) {
 	e.off = true
 	delete(p.active, e)
