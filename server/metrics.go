@@ -19,17 +19,13 @@ import (
 // Errors with further codes are counted as "other".
 const errorCodesMax = 100
 
-// latencySeconds are the bounds of latency histograms, from 50 µs, the time of a sync on a
-// fast disk, to 13 s, which is more than most timeouts of callers.
-var latencySeconds = prometheus.ExponentialBuckets(50e-6, 2, 19)
-
 // metrics has the metrics of a server. They are in a separate registry, so that their names
 // cannot conflict with those of the application.
 type metrics struct {
 	registry    *prometheus.Registry
-	requestTime [msg.OperationCount]prometheus.Observer
+	requestTime [msg.OperationCount]latency
 	errors      codeCounter
-	httpTime    [httpapi.RouteCount]prometheus.Observer
+	httpTime    [httpapi.RouteCount]latency
 	http        statusCounter
 	node        *nodeCollector
 	backups     backupCollector
@@ -51,16 +47,10 @@ func newMetrics() *metrics {
 		Name: "holdfast_polled_connections",
 		Help: "Connections of workers, sidecars and Cloudstate's proxies that use plain HTTP, because a proxy drops their upgrade.",
 	}, func() float64 { return float64(m.polled()) }))
-	requestTime := prometheus.NewHistogramVec(prometheus.HistogramOpts{
-		Name:    "holdfast_request_duration_seconds",
-		Help:    "Time from the admission of a request, over HTTP or in process, until its answer.",
-		Buckets: latencySeconds,
-	}, []string{"operation"})
-	httpTime := prometheus.NewHistogramVec(prometheus.HistogramOpts{
-		Name:    "holdfast_http_request_duration_seconds",
-		Help:    "Time from the head of an HTTP request until its answer was written.",
-		Buckets: latencySeconds,
-	}, []string{"route"})
+	requestTime := &latencyCollector{prometheus.NewDesc("holdfast_request_duration_seconds",
+		"Time from the admission of a request, over HTTP or in process, until its answer.", []string{"operation"}, nil), time.Now(), m.requestTime[:]}
+	httpTime := &latencyCollector{prometheus.NewDesc("holdfast_http_request_duration_seconds",
+		"Time from the head of an HTTP request until its answer was written.", []string{"route"}, nil), time.Now(), m.httpTime[:]}
 	m.errors.counters = prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "holdfast_request_errors_total",
 		Help: "Requests, over HTTP or in process, that were answered with an error, by code.",
@@ -70,10 +60,10 @@ func newMetrics() *metrics {
 		Help: "HTTP requests by route and status. 499 means that the client has disconnected.",
 	}, []string{"route", "status"})
 	for operation := range msg.OperationCount {
-		m.requestTime[operation] = requestTime.WithLabelValues(operation.Name())
+		m.requestTime[operation].label = operation.Name()
 	}
 	for route := range httpapi.RouteCount {
-		m.httpTime[route] = httpTime.WithLabelValues(route.String())
+		m.httpTime[route].label = route.String()
 	}
 	m.registry.MustRegister(requestTime, httpTime, m.errors.counters, m.http.counters, m.node)
 	return m
@@ -104,7 +94,7 @@ func metricsHandler(registry *prometheus.Registry) http.Handler {
 
 // request records a request that the gate has admitted.
 func (m *metrics) request(operation msg.Operation, failed *msg.Error, d time.Duration) {
-	m.requestTime[operation].Observe(d.Seconds())
+	m.requestTime[operation].observe(d)
 	if failed != nil {
 		m.errors.add(failed.Code)
 	}
@@ -112,7 +102,7 @@ func (m *metrics) request(operation msg.Operation, failed *msg.Error, d time.Dur
 
 // httpRequest records a request of the HTTP interface.
 func (m *metrics) httpRequest(route httpapi.Route, status int, d time.Duration) {
-	m.httpTime[route].Observe(d.Seconds())
+	m.httpTime[route].observe(d)
 	m.http.add(route, status)
 }
 
