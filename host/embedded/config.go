@@ -61,8 +61,9 @@ type Config struct {
 	// run the work before it returns.
 	Background func(work func())
 
-	copied bool        // see OpenCopy
-	first  *host.Frame // of a new copy; may be nil
+	copied      bool        // see OpenCopy
+	first       *host.Frame // of a new copy; may be nil
+	systemClock bool        // Now is time.Now
 }
 
 // withDefaults returns the configuration with all defaults applied.
@@ -86,7 +87,7 @@ func (c Config) withDefaults() Config {
 		c.Random = rand.Reader
 	}
 	if c.Now == nil {
-		c.Now = time.Now
+		c.Now, c.systemClock = time.Now, true
 	}
 	if c.Background == nil {
 		c.Background = func(work func()) { go work() }
@@ -128,3 +129,11 @@ func (c *Config) startBytes() int64 { return roundUp(c.FirstSegmentBytes + c.Fir
 
 // roundUp rounds a size up to whole pages.
 func roundUp(bytes int64) int64 { return (bytes + pageBytes - 1) / pageBytes * pageBytes }
+
+// since returns the time since a result of Now.
+func (c *Config) since(t time.Time) time.Duration {
+	if c.systemClock {
+		return time.Since(t) // reads one clock, and time.Now two
+	}
+	return c.Now().Sub(t)
+}

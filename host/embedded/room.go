@@ -40,7 +40,7 @@ func (f *files) startBytes() int64 {
 func (f *files) room() error {
 	f.mu.Lock()
 	full, named := f.full, f.current.filesBytes
-	due := f.current.exists() && f.config.Now().Sub(f.checked) >= spareRetry
+	due := f.current.exists() && f.config.since(f.checked) >= spareRetry
 	if due {
 		f.checked = f.config.Now()
 	}
