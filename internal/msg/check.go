@@ -24,10 +24,24 @@ func ValidKey(key string) error {
 		return Invalid("the key is %d bytes long; a key is 1 to %d bytes of UTF-8", len(key), KeyBytesMax)
 	case key == "." || key == "..":
 		return Invalid(`the key is %q; "." and ".." have a meaning of their own in URLs: choose another key`, key)
-	case !utf8.ValidString(key):
+	case !isShortASCII(key) && !utf8.ValidString(key):
 		return Invalid("the key %.64q is not UTF-8; write binary keys as text, for example in hexadecimal", key)
 	}
 	return nil
+}
+
+// shortKeyBytes is the length from which utf8.ValidString gains by reading whole words.
+const shortKeyBytes = 24
+
+func isShortASCII(key string) bool {
+	if len(key) >= shortKeyBytes {
+		return false
+	}
+	var all byte
+	for i := range len(key) {
+		all |= key[i]
+	}
+	return all < utf8.RuneSelf
 }
 
 // ValidName returns an *Error with CodeInvalidArgument if a kind or a handler cannot have
