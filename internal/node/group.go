@@ -4,12 +4,12 @@ import (
 	"context"
 	"log/slog"
 	"runtime"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/base/byname"
 	"github.com/holdfast-io/holdfast/internal/engine"
 	"github.com/holdfast-io/holdfast/internal/engine/archive"
 	"github.com/holdfast-io/holdfast/internal/engine/deadlock"
@@ -20,6 +20,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/node/activity"
 	"github.com/holdfast-io/holdfast/internal/node/driver"
 	"github.com/holdfast-io/holdfast/internal/node/executor"
+	"github.com/holdfast-io/holdfast/internal/node/ingress"
 	"github.com/holdfast-io/holdfast/internal/node/marks"
 	"github.com/holdfast-io/holdfast/internal/node/marks/suspects"
 	"github.com/holdfast-io/holdfast/internal/node/pools/live"
@@ -115,7 +116,7 @@ type group struct {
 	observed   []observed // by loop
 	problems   []problems // by loop
 	recovery   Recovery
-	prompt     []string            // kinds whose turns run on the loop
+	prompt     byname.Table[bool]  // kinds whose turns run on the loop
 	first      []*partition.Output // by loop: its output of before the first turn
 	suspects   []suspects.Suspect
 	seized     bool                        // the last owner may have died without leaving marks; if not, only attempts with permits are Inherited
@@ -176,7 +177,7 @@ func newGroup(c Config) *group {
 	}
 	for _, k := range c.Program.Describe().Kinds {
 		if k.Prompt {
-			g.prompt = append(g.prompt, k.Name)
+			g.prompt.Set(k.Name, true)
 		}
 	}
 	return g
@@ -307,7 +308,7 @@ func (g *group) turnEnded(t *msg.Turn, o *msg.Outcome, late bool) {
 	g.search.turnEnded(t)
 	switch {
 	case t.Direct && o.Fault == "" && !o.Panicked && !late:
-		t.Waiter.Answer(t.Answer(o))
+		ingress.AnswerRead(t, o)
 	case t.Waiter != nil && late:
 	case g.raiser.lacks(o):
 		g.holdOutcome(t, o)
@@ -386,7 +387,7 @@ func (g *group) startTurns(turns []*msg.Turn) {
 	for _, t := range turns {
 		if field.ReadsRows(t.State.Fields) {
 			field.Share(t.State.Fields, new(sync.Mutex))
-		} else if slices.Contains(g.prompt, t.Message.Target.Kind) {
+		} else if g.prompt.Get(t.Message.Target.Kind) {
 			g.runPrompt(t)
 			continue
 		}
@@ -400,7 +401,7 @@ func (g *group) startTurns(turns []*msg.Turn) {
 func (g *group) runPrompt(t *msg.Turn) {
 	o := g.config.Program.Turn(context.Background(), t)
 	if t.Direct && o.Fault == "" && !o.Panicked {
-		t.Waiter.Answer(t.Answer(o))
+		ingress.AnswerRead(t, o)
 		return
 	}
 	if g.raiser.lacks(o) {

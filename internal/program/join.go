@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/holdfast-io/holdfast/internal/base/byname"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/view"
 )
@@ -15,10 +16,10 @@ import (
 type joined struct {
 	first       Program
 	all         []Program
-	kinds       map[string]Program
+	kinds       byname.Table[Program]
 	activities  map[string]Program
-	refusals    map[string]func(*msg.Request) *msg.Error // by kind, and by event after a space
-	indexes     map[string]view.Func                     // by kind
+	refusals    byname.Table[func(*msg.Request) *msg.Error] // by kind, and by event after a space
+	indexes     map[string]view.Func                        // by kind
 	description Description
 }
 
@@ -26,18 +27,19 @@ type joined struct {
 // activity serves it; the first program gets all others, and gives the name and the
 // version. Descriptions must not overlap.
 func Join(first Program, more ...Program) Program {
-	j := &joined{first: first, all: append([]Program{first}, more...), kinds: map[string]Program{}, activities: map[string]Program{},
-		refusals: map[string]func(*msg.Request) *msg.Error{}, indexes: map[string]view.Func{}}
+	j := &joined{first: first, all: append([]Program{first}, more...), activities: map[string]Program{}, indexes: map[string]view.Func{}}
 	j.description = first.Describe()
 	j.description.Kinds = slices.Clone(j.description.Kinds)
 	j.description.Activities = slices.Clone(j.description.Activities)
 	for n, p := range j.all {
 		d := p.Describe()
 		for _, k := range d.Kinds {
-			j.kinds[k.Name], j.refusals[k.Name], j.indexes[k.Name] = p, d.Refuse, d.Index
+			j.kinds.Set(k.Name, p)
+			j.refusals.Set(k.Name, d.Refuse)
+			j.indexes[k.Name] = d.Index
 		}
 		for _, e := range d.Events {
-			j.refusals[" "+e.Name] = d.Refuse
+			j.refusals.Set(" "+e.Name, d.Refuse)
 		}
 		for _, a := range d.Activities {
 			j.activities[a.Name] = p
@@ -75,9 +77,9 @@ func (j *joined) unknown(of msg.Ref, s *msg.Snapshot, yield func(Unknown, string
 
 // refuse is Description.Refuse of the program that serves the request.
 func (j *joined) refuse(r *msg.Request) *msg.Error {
-	refuse := j.refusals[r.Target.Kind]
+	refuse := j.refusals.Get(r.Target.Kind)
 	if r.Operation == msg.OperationRaise {
-		refuse = j.refusals[" "+r.Handler]
+		refuse = j.refusals.Get(" " + r.Handler)
 	}
 	if refuse == nil {
 		return nil
@@ -95,7 +97,7 @@ func (j *joined) index(c *view.Call) view.Result {
 
 // Turn implements Program.
 func (j *joined) Turn(ctx context.Context, t *msg.Turn) *msg.Outcome {
-	if p := j.kinds[t.Message.Target.Kind]; p != nil {
+	if p := j.kinds.Get(t.Message.Target.Kind); p != nil {
 		return p.Turn(ctx, t)
 	}
 	return j.first.Turn(ctx, t)

@@ -21,9 +21,9 @@ type receiver struct {
 
 // resolve looks up the names of a request.
 func (i *Ingress) resolve(r *msg.Request) receiver {
-	to := receiver{served: i.kinds[r.Target.Kind]}
+	to := receiver{served: i.kinds.Get(r.Target.Kind)}
 	if to.served != nil && r.Operation.RunsHandler() {
-		to.handler = to.served.handlers[r.Handler]
+		to.handler = to.served.handlers.Get(r.Handler)
 	}
 	return to
 }
@@ -86,9 +86,9 @@ func (i *Ingress) AdmitForwarded(r *msg.Request) *msg.Error {
 	if r.Target.Kind == "" || kind.Hidden() || i.hasUnknownPlace(r) {
 		return nil
 	}
-	served := i.kinds[r.Target.Kind]
+	served := i.kinds.Get(r.Target.Kind)
 	needed := needsCode(r) || r.Operation == msg.OperationDelete && msg.HeaderOf(r.Headers, headerRetired) == ""
-	if served == nil && needed || r.Operation.RunsHandler() && served.handlers[r.Handler] == nil {
+	if served == nil && needed || r.Operation.RunsHandler() && served.handlers.Get(r.Handler) == nil {
 		return msg.Errorf(msg.CodeUnavailable,
 			"the node that owns %s has another version of the program, without %s: deploy the version to all nodes", r.Target, r.Handler)
 	}
@@ -139,7 +139,7 @@ func isForWorkflow(r *msg.Request) bool {
 // names lists the names of the workflows or of the kinds of entities, for errors.
 func (i *Ingress) names(workflows bool, unknown string) string {
 	var names []string
-	for name, kind := range i.kinds {
+	for name, kind := range i.kinds.All() {
 		if workflows == (kind.kind.Form == msg.FormWorkflow) {
 			names = append(names, name)
 		}
@@ -155,7 +155,7 @@ func (i *Ingress) withNearestKind(reply msg.Reply, unknown string) msg.Reply {
 	if reply.Err == nil || reply.Err.Code != msg.CodeNotFound {
 		return reply
 	}
-	if question := spelling.Suggest(unknown, slices.Sorted(maps.Keys(i.kinds))); question != "" {
+	if question := spelling.Suggest(unknown, slices.Sorted(i.kinds.Names())); question != "" {
 		reply.Err = msg.NotFound("%s%s", reply.Err.Message, question)
 	}
 	return reply

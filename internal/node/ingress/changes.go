@@ -3,6 +3,7 @@ package ingress
 import (
 	"slices"
 
+	"github.com/holdfast-io/holdfast/internal/base/byname"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
 )
@@ -16,22 +17,22 @@ func Changes(d program.Description) func(*msg.Request) bool {
 		case msg.OperationSubmit:
 			return r.Mode != msg.ModeWorkflow || r.OnConflict != msg.ConflictAttach
 		case msg.OperationCall:
-			return r.Mode != msg.ModeQuery && !slices.Contains(reads[r.Handler], r.Target.Kind)
+			return r.Mode != msg.ModeQuery && !slices.Contains(reads.Get(r.Handler), r.Target.Kind)
 		}
 		return r.Operation.NeedsIdentity()
 	}
 }
 
 // readsOf returns, for each name of a handler, the kinds in which it changes nothing.
-func readsOf(d program.Description) map[string][]string {
-	reads := make(map[string][]string)
+func readsOf(d program.Description) *byname.Table[[]string] {
+	reads := new(byname.Table[[]string])
 	for i := range d.Kinds {
 		for _, handler := range d.Kinds[i].Handlers {
 			if handler.Mode != msg.ModeRead {
 				continue
 			}
 			for _, name := range append([]string{handler.Name}, handler.Aliases...) {
-				reads[name] = append(reads[name], d.Kinds[i].Name)
+				reads.Set(name, append(reads.Get(name), d.Kinds[i].Name))
 			}
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/holdfast-io/holdfast/internal/base/byname"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
 )
@@ -30,7 +31,7 @@ const BodyBytesMaxDefault = 8 << 20
 // Ingress admits requests. It is safe for concurrent use.
 type Ingress struct {
 	config  Config
-	kinds   map[string]*served
+	kinds   byname.Table[*served]
 	retired sync.Map                 // *served by name; at most the recorded kinds
 	views   map[string]*program.View // by name
 	spaces  map[string]bool          // affinities
@@ -52,7 +53,7 @@ type Ingress struct {
 // served is a kind or a workflow of the program.
 type served struct {
 	kind     msg.Kind
-	handlers map[string]*msg.Handler
+	handlers byname.Table[*msg.Handler]
 }
 
 // The states of an Ingress.
@@ -67,14 +68,14 @@ func New(c Config) *Ingress {
 	if c.BodyBytesMax == 0 {
 		c.BodyBytesMax = BodyBytesMaxDefault
 	}
-	i := &Ingress{config: c, kinds: map[string]*served{}, spaces: map[string]bool{}, events: map[string]*program.Event{}, broken: make(chan struct{})}
+	i := &Ingress{config: c, spaces: map[string]bool{}, events: map[string]*program.Event{}, broken: make(chan struct{})}
 	var made atomic.Uint32
 	i.waiters.New = func() any { return &waiter{bell: make(chan struct{}, 1), lobby: &i.lobbies[made.Add(1)%lobbyCount]} }
 	for _, k := range c.Description.Kinds {
 		if k.Hidden() {
 			continue
 		}
-		i.kinds[k.Name] = newServed(k)
+		i.kinds.Set(k.Name, newServed(k))
 		i.spaces[k.Affinity] = k.Affinity != ""
 	}
 	i.views, i.changes = map[string]*program.View{}, Changes(c.Description)
@@ -88,12 +89,12 @@ func New(c Config) *Ingress {
 }
 
 func newServed(k msg.Kind) *served {
-	s := &served{kind: k, handlers: map[string]*msg.Handler{}}
+	s := &served{kind: k}
 	for n := range k.Handlers {
 		h := &k.Handlers[n]
-		s.handlers[h.Name] = h
+		s.handlers.Set(h.Name, h)
 		for _, alias := range h.Aliases {
-			s.handlers[alias] = h
+			s.handlers.Set(alias, h)
 		}
 	}
 	return s
@@ -190,6 +191,19 @@ var _ msg.Waiter = (*waiter)(nil)
 // Answer implements msg.Waiter. It is called once for each request.
 func (w *waiter) Answer(r msg.Reply) {
 	w.reply = r
+	w.answered.Store(true)
+	w.ring()
+}
+
+// AnswerRead gives t.Answer(o) to the waiter of a read. For a caller of Do it writes only the fields
+// that are set, because a reply is large.
+func AnswerRead(t *msg.Turn, o *msg.Outcome) {
+	w, ok := t.Waiter.(*waiter)
+	if !ok {
+		t.Waiter.Answer(t.Answer(o))
+		return
+	}
+	w.reply.Invocation, w.reply.Payload, w.reply.Err, w.reply.Found = t.Message.Invocation, o.Output, o.Err, true
 	w.answered.Store(true)
 	w.ring()
 }
@@ -469,7 +483,7 @@ func (i *Ingress) partition(r *msg.Request) msg.Partition {
 		return r.Survey.Partition
 	}
 	affinity := ""
-	if k := i.kinds[r.Target.Kind]; k != nil {
+	if k := i.kinds.Get(r.Target.Kind); k != nil {
 		affinity = k.kind.Affinity
 	} else if k := i.retiredKind(r.Target.Kind); k != nil {
 		affinity = k.kind.Affinity
@@ -481,5 +495,5 @@ func (i *Ingress) partition(r *msg.Request) msg.Partition {
 // kind that the program does not have any more. Its affinity, and so its partition, is
 // unknown.
 func (i *Ingress) hasUnknownPlace(r *msg.Request) bool {
-	return r.Operation.Scope() == msg.ScopeInstance && r.Mode == 0 && i.kinds[r.Target.Kind] == nil && r.Operation != msg.OperationErase
+	return r.Operation.Scope() == msg.ScopeInstance && r.Mode == 0 && i.kinds.Get(r.Target.Kind) == nil && r.Operation != msg.OperationErase
 }

@@ -62,7 +62,6 @@ func isClosed(c <-chan struct{}) bool {
 
 func (l *lobby) enter(w *waiter, done <-chan struct{}) {
 	l.mu.Lock()
-	defer l.mu.Unlock()
 	if done != nil && done != l.watched {
 		l.countWait(done)
 	}
@@ -71,11 +70,11 @@ func (l *lobby) enter(w *waiter, done <-chan struct{}) {
 	if w.relies {
 		l.relying++
 	}
+	l.mu.Unlock()
 }
 
 func (l *lobby) leave(w *waiter) {
 	l.mu.Lock()
-	defer l.mu.Unlock()
 	end := len(l.sleepers) - 1
 	moved := l.sleepers[end]
 	l.sleepers[w.place], moved.place = moved, w.place
@@ -83,6 +82,7 @@ func (l *lobby) leave(w *waiter) {
 	if w.relies {
 		l.relying--
 	}
+	l.mu.Unlock()
 }
 
 // countWait counts a wait with a context that is not watched, and watches it after enough of them.

@@ -49,7 +49,7 @@ func (i *Ingress) checkRefs(r *msg.Request) *msg.Error {
 			r.Handler, len(r.Refs), msg.KeysMax)
 	}
 	for _, ref := range r.Refs {
-		if i.kinds[ref.Kind] == nil {
+		if i.kinds.Get(ref.Kind) == nil {
 			return msg.NotFound("unknown kind %q; kinds: %s", ref.Kind, i.names(false, ref.Kind))
 		}
 		if err := msg.ValidKey(ref.Key); err != nil {
@@ -61,7 +61,7 @@ func (i *Ingress) checkRefs(r *msg.Request) *msg.Error {
 
 // admitRelease returns an error if the target cannot have a lock.
 func (i *Ingress) admitRelease(r *msg.Request) *msg.Error {
-	if i.kinds[r.Target.Kind] == nil && !i.spaces[r.Target.Kind] {
+	if i.kinds.Get(r.Target.Kind) == nil && !i.spaces[r.Target.Kind] {
 		return msg.NotFound("unknown kind or affinity %q; kinds: %s", r.Target.Kind, i.names(false, r.Target.Kind))
 	}
 	return CheckKey(r)

@@ -31,7 +31,7 @@ func (i *Ingress) retiredKind(name string) *served {
 // needsSearch reports whether the target of a request may be of a retired kind that is not found yet.
 // Requests for handlers cause no search: they may be frequent, and fail anyway.
 func (i *Ingress) needsSearch(r *msg.Request) bool {
-	if r.Operation.RunsHandler() || i.kinds[r.Target.Kind] != nil || i.hasUnknownPlace(r) {
+	if r.Operation.RunsHandler() || i.kinds.Get(r.Target.Kind) != nil || i.hasUnknownPlace(r) {
 		return false
 	}
 	switch r.Operation.Scope() {

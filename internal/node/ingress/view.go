@@ -11,7 +11,7 @@ import (
 // viewOf returns the view that a request names, or nil. A kind of the application hides a view
 // with its name.
 func (i *Ingress) viewOf(r *msg.Request) *program.View {
-	if v := i.views[r.Target.Kind]; v != nil && i.kinds[r.Target.Kind] == nil {
+	if v := i.views[r.Target.Kind]; v != nil && i.kinds.Get(r.Target.Kind) == nil {
 		return v
 	}
 	return nil

@@ -124,7 +124,11 @@ func putRequest(memory []byte, m *msg.Message) bool {
 
 // appendPart appends a part of a request after its length.
 func appendPart[T string | []byte](memory []byte, part T) []byte {
-	return append(binary.LittleEndian.AppendUint16(memory, uint16(len(part))), part...)
+	memory = binary.LittleEndian.AppendUint16(memory, uint16(len(part)))
+	if len(part) == 0 { // append would call memmove all the same
+		return memory
+	}
+	return append(memory, part...)
 }
 
 // readRequest returns the fingerprint of a request that putRequest has written. It accepts
@@ -294,10 +298,10 @@ func (k *Mark) Clear() {
 		return
 	}
 	k.mu.Lock()
-	defer k.mu.Unlock()
 	if k.memory != nil {
 		wipe(k.memory)
 	}
+	k.mu.Unlock()
 }
 
 // wipe removes a mark, and then its input, which would stay in the file after its data is erased.

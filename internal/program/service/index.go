@@ -30,10 +30,10 @@ type boundIndex struct {
 
 func (p *Program) addIndexes(a *App) {
 	for _, declared := range a.indexes {
-		if declared.Kind == nil || declared.View == nil || p.kinds[declared.Kind.Name] == nil {
+		if declared.Kind == nil || declared.View == nil || p.kinds.Get(declared.Kind.Name) == nil {
 			continue // Validate reports it
 		}
-		k, x, field := p.kinds[declared.Kind.Name], &boundIndex{Index: declared}, ""
+		k, x, field := p.kinds.Get(declared.Kind.Name), &boundIndex{Index: declared}, ""
 		if x.Run == nil {
 			options := *cmp.Or(k.options, new(Options))
 			options.Activate = nil // it need not be quick or pure
@@ -58,7 +58,7 @@ func (p *Program) addIndexes(a *App) {
 
 // index is program.Description.Index.
 func (p *Program) index(c *view.Call) view.Result {
-	if k := p.kinds[c.Ref.Kind]; k != nil && c.Index.Declaration == nil {
+	if k := p.kinds.Get(c.Ref.Kind); k != nil && c.Index.Declaration == nil {
 		for _, x := range k.indexes {
 			if x.View.Name == c.Index.View {
 				r := &indexRun{index: x}

@@ -32,7 +32,7 @@ func (p *Program) lockKeys(w *Workflow, input msg.Payload) (takes, needs []msg.L
 
 // spaceOf returns the key that a lock on a ref covers, in its space.
 func (p *Program) spaceOf(ref msg.Ref) msg.Ref {
-	if k := p.kinds[ref.Kind]; k != nil && k.declaration.Affinity != nil {
+	if k := p.kinds.Get(ref.Kind); k != nil && k.declaration.Affinity != nil {
 		ref.Kind = k.declaration.Affinity.Name
 	}
 	return ref
@@ -41,7 +41,7 @@ func (p *Program) spaceOf(ref msg.Ref) msg.Ref {
 // underLocks lets a child work under the locks of its parent if it names keys and the
 // parent holds them. Otherwise the child would wait for its parent for ever.
 func (r *Run) underLocks(out *msg.Outgoing) *msg.Error {
-	k := r.program.kinds[out.Target.Kind]
+	k := r.program.kinds.Get(out.Target.Kind)
 	if !r.Locked() || k == nil || k.workflow() == nil {
 		return nil
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/holdfast-io/holdfast/internal/base/byname"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/program/queue"
@@ -17,7 +18,7 @@ import (
 // Program runs the turns of an app.
 type Program struct {
 	description    program.Description
-	kinds          map[string]*servedKind
+	kinds          byname.Table[*servedKind]
 	activities     map[string]*ActivityBinding
 	inputs         map[[2]string]*shape.Input // by kind and handler; of an event the kind is empty
 	activityInputs map[string]*shape.Input
@@ -39,15 +40,15 @@ var _ program.Program = (*Program)(nil)
 // servedKind is a kind that is ready to run.
 type servedKind struct {
 	*boundKind
-	handlers   map[string]*boundHandler // by name and alias
-	events     map[string]*boundHandler // by event
-	definition *workflow.Definition     // of a workflow, or of an initialiser
+	handlers   byname.Table[*boundHandler] // by name and alias
+	events     map[string]*boundHandler    // by event
+	definition *workflow.Definition        // of a workflow, or of an initialiser
 	indexes    []*boundIndex
 }
 
 // Program returns the program of an app that Validate accepts.
 func (a *App) Program() *Program {
-	p := &Program{kinds: map[string]*servedKind{}, activities: map[string]*ActivityBinding{}, inputs: map[[2]string]*shape.Input{},
+	p := &Program{activities: map[string]*ActivityBinding{}, inputs: map[[2]string]*shape.Input{},
 		activityInputs: map[string]*shape.Input{}, exact: a.Exact, interceptors: a.interceptors, errors: a.Errors}
 	p.runtime = workflow.New(workflow.Config{Logger: program.Logger, InputType: p.inputType, Claim: p.claimOfActivity})
 	p.description = program.Description{App: a.Name, CodeVersion: a.codeVersion(), Keys: a.keys(), Refuse: p.refuse, Unknown: p.unknown, Fields: p.slotFields}
@@ -63,7 +64,7 @@ func (a *App) Program() *Program {
 		}
 	}
 	for _, k := range a.kinds() {
-		if k.declaration != nil && p.kinds[k.declaration.Name] == nil {
+		if k.declaration != nil && p.kinds.Get(k.declaration.Name) == nil {
 			p.addKind(k)
 		}
 	}
@@ -95,7 +96,7 @@ func (p *Program) addKind(bound *boundKind) {
 	} else if d.plan != nil { // otherwise no constructor has made the declaration
 		p.addHandlers(k)
 	}
-	p.kinds[d.Name] = k
+	p.kinds.Set(d.Name, k)
 	for _, h := range d.declared() {
 		in := shape.NewInput(h.String(), &h.Input)
 		for _, name := range append([]string{h.Name}, h.Aliases...) {
@@ -136,12 +137,12 @@ func (p *Program) addHandlers(k *servedKind) {
 		return &boundHandler{name: b.Handler.String(), declaration: b.Handler, state: state,
 			activities: p.activities, queued: p.queuedActivities, interceptors: p.interceptors, errors: p.errors, run: b.runner()}
 	}
-	k.handlers, k.events = map[string]*boundHandler{}, map[string]*boundHandler{}
+	k.events = map[string]*boundHandler{}
 	for _, b := range k.bindings {
 		h := ready(b)
 		for _, name := range append([]string{b.Handler.Name}, b.Handler.Aliases...) {
-			if k.handlers[name] == nil {
-				k.handlers[name] = h
+			if k.handlers.Get(name) == nil {
+				k.handlers.Set(name, h)
 			}
 		}
 	}
@@ -194,7 +195,7 @@ func (p *Program) turn(ctx context.Context, t *msg.Turn) *msg.Outcome {
 	if m.Target.Kind == program.ScheduleKind && p.schedules != nil {
 		return schedule.Turn(t, p.schedules[m.Target.Key], p.refuseStart)
 	}
-	k := p.kinds[m.Target.Kind]
+	k := p.kinds.Get(m.Target.Kind)
 	if k == nil && m.Target.Kind == msg.QueueKind {
 		return p.queues.Turn(ctx, t)
 	} else if k == nil {
@@ -206,7 +207,7 @@ func (p *Program) turn(ctx context.Context, t *msg.Turn) *msg.Outcome {
 	case (t.Mode == msg.ModeWorkflow || t.Mode == msg.ModeQuery) && k.initialised():
 		return p.initialise(ctx, k, t)
 	}
-	h := k.handlers[m.Handler]
+	h := k.handlers.Get(m.Handler)
 	if t.Mode == msg.ModeEvent {
 		h = k.events[m.Handler]
 	}

@@ -31,7 +31,7 @@ func (p *Program) unknown(of msg.Ref, s *msg.Snapshot, yield func(what program.U
 	if of.Kind == program.ScheduleKind && p.schedules[of.Key] == nil {
 		p.unknownSchedule(of.Key, s, yield)
 	}
-	k := p.kinds[of.Kind]
+	k := p.kinds.Get(of.Kind)
 	if k == nil || k.declaration.plan == nil || int(s.StateVersion) != k.version() {
 		return // Migrate reads older states
 	}

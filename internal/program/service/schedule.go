@@ -75,7 +75,7 @@ func (p *Program) refuseStart(workflow string, input msg.Payload) *msg.Error {
 }
 
 func (p *Program) servesWorkflow(name string) bool {
-	return p.kinds[name] != nil && p.kinds[name].workflow() != nil
+	return p.kinds.Get(name) != nil && p.kinds.Get(name).workflow() != nil
 }
 
 // unknownSchedule is program.Description.Unknown for a schedule that is not in the code.

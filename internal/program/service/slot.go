@@ -44,7 +44,7 @@ func newSlot(name msg.Slot, of *shape.Shape, drops []string) *slot {
 func (p *Program) addSlots(a *App) {
 	p.slots = map[msg.Slot]*slot{}
 	add := func(name msg.Slot, of *shape.Shape, drops []string) { p.slots[name] = newSlot(name, of, drops) }
-	for kind, k := range p.kinds {
+	for kind, k := range p.kinds.All() {
 		d := k.declaration
 		if d.Codec != nil && d.state != nil { // JSON names its fields itself
 			add(msg.StateSlot(kind), new(shape.New(d.state, d.Codec, false, d.fieldOf.Element)), d.Drops)
@@ -95,7 +95,7 @@ func (s *slot) hasLostFields(log *msg.FieldLog) bool {
 
 // drops reports whether the declaration of a value, or the workflow that has it, drops a field.
 func (p *Program) drops(s *slot, of msg.Ref, path string) bool {
-	k := p.kinds[of.Kind]
+	k := p.kinds.Get(of.Kind)
 	return isDropped(s.drops, path) || k != nil && k.workflow() != nil && isDropped(k.declaration.Drops, path)
 }
 
