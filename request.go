@@ -46,29 +46,49 @@ func requestValue[Out, In any](c Caller, h *service.Handler, op client.Operation
 
 // request makes a request, waits for its reply and decodes it.
 func request(c Caller, h *service.Handler, op client.Operation, key string, input, output any, opts []CallOption) error {
-	var r client.Request
-	if err := refusal(c, h.RequestInto(&r, key, input)); err != nil {
-		return err
+	payload, err := h.EncodeInput(input)
+	if err != nil {
+		if err = refusal(c, err); err != nil {
+			return err
+		}
 	}
-	r.Operation = op
-	if len(opts) > 0 {
-		r = withOptions(r, opts)
-	}
-	body, err := waitFor(c, &r)
+	body, err := waitFor(c, h, op, key, payload, opts)
 	if err != nil {
 		return err
 	}
-	return unlessRecorded(c, h.DecodeReply(body, output))
+	if err := h.DecodeReply(body, output); err != nil {
+		return unlessRecorded(c, err)
+	}
+	return nil
 }
 
 // waitFor is c.canWait. It spares a client the copies of the request: a pointer that
 // passes an interface would move it to the heap.
-func waitFor(c Caller, r *client.Request) ([]byte, error) {
-	if outside, ok := c.(*ClientContext); ok {
-		reply, err := outside.invokeAt(r)
+func waitFor(c Caller, h *service.Handler, op client.Operation, key string, input msg.Payload, opts []CallOption) ([]byte, error) {
+	outside, _ := c.(*ClientContext)
+	if outside != nil && len(opts) == 0 && (op == client.Call || op == client.Peek) {
+		if local, ok := outside.conn.(service.LocalConn); ok {
+			operation := msg.OperationCall
+			if op == client.Peek {
+				operation = msg.OperationPeek
+			}
+			body, err := local.CallHandler(outside.Context, h, operation, key, input)
+			if err != nil {
+				return nil, arrived(err, outside.Err())
+			}
+			return body, nil
+		}
+	}
+	r := client.Request{Operation: op}
+	h.RequestInto(&r, key, input)
+	if len(opts) > 0 {
+		r = withOptions(r, opts)
+	}
+	if outside != nil {
+		reply, err := outside.invokeAt(&r)
 		return reply.Body, err
 	}
-	return c.canWait(*r)
+	return c.canWait(r)
 }
 
 // withOptions is apart so that a call without any, which is most, allocates no

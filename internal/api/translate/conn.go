@@ -154,15 +154,26 @@ func (c *conn) sendTrip(ctx context.Context, t *trip) (unknown bool) {
 	if request.Identity.IdempotencyKey != "" {
 		return !c.repeat(ctx, t)
 	}
-	session := c.sessions[msg.PartitionOf(request.Target, c.affinities[request.Target.Kind], sessionPools)].Take()
-	request.Identity.Session, request.Identity.SessionNumber = msg.SessionID(session.ID), session.Number
+	session := c.takeSession(request)
 	known := c.repeat(ctx, t)
+	endSession(session, known)
+	return !known
+}
+
+// takeSession makes a session the identity of a request.
+func (c *conn) takeSession(r *msg.Request) *client.Session {
+	session := c.sessions[msg.PartitionOf(r.Target, c.affinities[r.Target.Kind], sessionPools)].Take()
+	r.Identity.Session, r.Identity.SessionNumber = msg.SessionID(session.ID), session.Number
+	return session
+}
+
+// endSession frees a session for the next request, if the result of its last one is known.
+func endSession(session *client.Session, known bool) {
 	if known {
 		session.Done()
 	} else {
 		session.Drop()
 	}
-	return !known
 }
 
 // ask is send for a request that is safe to repeat without a session.
@@ -180,15 +191,19 @@ func (c *conn) repeat(ctx context.Context, t *trip) (known bool) {
 	return c.retry.Repeat(ctx, func() retry.Result {
 		c.doInto(ctx, t.beginAttempt(), &t.reply)
 		t.endAttempt()
-		switch failed := failure(t.request.Operation, &t.reply); {
-		case failed == nil:
-			return retry.Result{}
-		case ingress.IsUnsent(failed):
-			return retry.Result{Refused: true}
-		default:
-			return retry.Result{Retryable: failed.Retryable(), Unknown: failed.Unknown()}
-		}
+		return resultOf(failure(t.request.Operation, &t.reply))
 	})
+}
+
+// resultOf classifies the error of an attempt.
+func resultOf(failed *msg.Error) retry.Result {
+	switch {
+	case failed == nil:
+		return retry.Result{}
+	case ingress.IsUnsent(failed):
+		return retry.Result{Refused: true}
+	}
+	return retry.Result{Retryable: failed.Retryable(), Unknown: failed.Unknown()}
 }
 
 // failure returns the error of a request. The error in the reply to OperationResult may be

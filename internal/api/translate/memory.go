@@ -27,6 +27,15 @@ func (t *trip) free() {
 	freeTrips.Put(t)
 }
 
+// freeSent is free after the Door has got the request itself, and has replied without an error.
+func (t *trip) freeSent() {
+	if invariant.Enabled {
+		t.request = msg.Request{Operation: msg.OperationCount} // a partition that gets it panics
+		return
+	}
+	t.free()
+}
+
 // beginAttempt returns a copy of the request for the Door.
 func (t *trip) beginAttempt() *msg.Request {
 	if t.attempt == nil {

@@ -105,8 +105,11 @@ const digitsMax = 18
 func (s *scanner) integer() (number uint64, negative, ok bool) {
 	negative = s.skip('-')
 	count := 0
-	for count < len(s.rest) && count <= digitsMax && '0' <= s.rest[count] && s.rest[count] <= '9' {
-		number = number*10 + uint64(s.rest[count]-'0')
+	for _, c := range s.rest {
+		if c < '0' || c > '9' {
+			break
+		}
+		number = number*10 + uint64(c-'0')
 		count++
 	}
 	if count == 0 || count > digitsMax || count > 1 && s.rest[0] == '0' {

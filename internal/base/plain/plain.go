@@ -66,7 +66,7 @@ func fieldOf(f reflect.StructField) (entry field, ok bool) {
 	}
 	entry = field{name: name, lead: strconv.Quote(name) + ":", kind: f.Type.Kind(), omitEmpty: options == "omitempty"}
 	known := options == "" || entry.omitEmpty
-	return entry, known && isPlainName(name) && isPlain(f.Type)
+	return entry, known && isPlainName(name) && IsScalar(f.Type)
 }
 
 // isPlainName reports whether JSON needs no escapes for a name, and a tag may contain
@@ -80,7 +80,8 @@ func isPlainName(name string) bool {
 	return true
 }
 
-func isPlain(t reflect.Type) bool {
+// IsScalar reports whether a type is a bool, a string or an integer without an encoding of its own.
+func IsScalar(t reflect.Type) bool {
 	switch t.Kind() {
 	case reflect.Bool, reflect.String,
 		reflect.Int, reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64,

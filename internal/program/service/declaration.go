@@ -2,6 +2,7 @@ package service
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"reflect"
 	"slices"
@@ -157,19 +158,34 @@ func (h *Handler) word() string {
 // Request returns a request to the handler. The error reports an input that cannot
 // be encoded; the request is then good for its target only, unless that is a *loss.Error.
 func (h *Handler) Request(key string, input any) (r client.Request, err error) {
-	err = h.RequestInto(&r, key, input)
+	payload, err := h.EncodeInput(input)
+	h.RequestInto(&r, key, payload)
 	return r, err
 }
 
-// RequestInto is Request with an empty request to fill.
-func (h *Handler) RequestInto(r *client.Request, key string, input any) error {
+// EncodeInput returns the payload and the error of Request.
+func (h *Handler) EncodeInput(input any) (msg.Payload, error) {
+	if h.Input.Void {
+		return msg.Payload{}, nil
+	}
 	payload, err := h.Input.Encode(input)
 	if err != nil {
 		err = fmt.Errorf("encode the input of %v, a %v: %w", h, h.Input.Value, err)
 	}
+	return payload, err
+}
+
+// RequestInto fills an empty request to the handler.
+func (h *Handler) RequestInto(r *client.Request, key string, input msg.Payload) {
 	r.Kind, r.Affinity, r.Key, r.Handler = h.Kind.Name, h.Kind.AffinityName(), key, h.Name
-	r.Body, r.ContentType = payload.Body, payload.ContentType
-	return err
+	r.Body, r.ContentType = input.Body, input.ContentType
+}
+
+// LocalConn is a connection to a server in the same process.
+type LocalConn interface {
+	// CallHandler is Invoke for a call or a peek without options. The input is from EncodeInput, and
+	// the output is only for DecodeReply, so bodies of flat types need no checks and no copies.
+	CallHandler(ctx context.Context, h *Handler, operation msg.Operation, key string, input msg.Payload) ([]byte, error)
 }
 
 // DecodeReply stores the body of a reply at output.

@@ -66,7 +66,11 @@ type steps interface {
 var _ steps = (*Turn)(nil)
 
 func (t *Turn) decodeInput() error {
-	return t.handler.declaration.Input.Decode(t.turn.Message.Payload, t.call.Input())
+	input, payload := &t.handler.declaration.Input, &t.turn.Message.Payload
+	if input.Void && input.Flat && len(payload.Body) == 0 {
+		return nil
+	}
+	return input.Decode(*payload, t.call.Input())
 }
 
 func (t *Turn) loadState() error { return t.handler.state.load(t, t.call.State()) }

@@ -46,6 +46,8 @@ type Shape struct {
 	Codec    Codec // nil: JSON
 	Void     bool
 	Reply    bool        // the values are results for callers, which may have other types
+	Flat     bool        // the body is empty or valid JSON of one level; no code of the user sees it, and no value shares it
+	lossless bool        // an integer or a bool: each value comes back from its JSON
 	nullable bool        // null is a valid value of the type
 	plain    *plain.Plan // the fast path for JSON, or nil
 	loss     *loss.Plan  // nil: the type has a codec, or no body
@@ -59,6 +61,8 @@ func New(t reflect.Type, codec Codec, void bool, stored form.Stored) Shape {
 	if codec == nil && !void {
 		s.loss = loss.Of(t)
 	}
+	s.Flat = codec == nil && (void || s.plain != nil || plain.IsScalar(t))
+	s.lossless = s.Flat && plain.IsScalar(t) && t.Kind() != reflect.String
 	return s
 }
 
@@ -95,6 +99,8 @@ func (s *Shape) Encode(pointer any) (p msg.Payload, err error) {
 	switch {
 	case s.Void:
 		return p, nil
+	case s.lossless:
+		p.Body, err = Encode(nil, pointer)
 	case s.Codec == nil && s.Reply:
 		if p.Body, err = Encode(s.plain, pointer); err != nil {
 			return p, s.loss.Explain(pointer, err)
@@ -132,7 +138,7 @@ func (s *Shape) Decode(p msg.Payload, pointer any) error {
 // DecodeReply is Decode for the result of a handler, a workflow or a query. With a *loss.Error,
 // the value at pointer is complete, but it is not the one that was sent.
 func (s *Shape) DecodeReply(p msg.Payload, pointer any) error {
-	if err := s.Decode(p, pointer); err != nil || s.loss == nil || !s.Reply {
+	if err := s.Decode(p, pointer); err != nil || s.lossless || s.loss == nil || !s.Reply {
 		return err
 	}
 	return s.loss.Misread(pointer, p.Body)

@@ -1,0 +1,60 @@
+package translate
+
+import (
+	"context"
+
+	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/base/retry"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/node/ingress"
+	"github.com/holdfast-io/holdfast/internal/program/service"
+)
+
+var _ service.LocalConn = (*conn)(nil)
+
+// CallHandler implements service.LocalConn.
+func (c *conn) CallHandler(ctx context.Context, h *service.Handler, operation msg.Operation, key string, input msg.Payload) ([]byte, error) {
+	var invalid *msg.Error
+	if !h.Input.Flat {
+		if input, invalid = Input(input.ContentType, cloneBody(input.Body)); invalid != nil {
+			return nil, clientError(invalid, false)
+		}
+	}
+	fill := func(r *msg.Request) *msg.Request {
+		r.Operation, r.Target.Kind, r.Target.Key, r.Handler = operation, h.Kind.Name, key, h.Name
+		r.Payload, r.Traceparent = input, client.Traceparent(ctx)
+		return r
+	}
+	t := newTrip()
+	r := fill(&t.request)
+	if invalid = ingress.CheckKey(r); invalid != nil {
+		return nil, clientError(invalid, false)
+	}
+	var session *client.Session
+	if c.changes(r) {
+		session = c.takeSession(r)
+	}
+	identity := r.Identity
+	known := c.retry.Repeat(ctx, func() retry.Result {
+		c.doInto(ctx, r, &t.reply)
+		if t.reply.Err != nil { // the Door may have changed the request, and may keep it
+			r = fill(&msg.Request{Identity: identity})
+		}
+		return resultOf(t.reply.Err)
+	})
+	if session != nil {
+		endSession(session, known)
+	}
+	if t.reply.Err != nil {
+		_, err := c.convertReply(ctx, &client.Request{}, r, &t.reply, session != nil && !known)
+		return nil, err
+	}
+	output := outputOf(&t.reply).Body
+	if r == &t.request { // no attempt has failed
+		t.freeSent()
+	}
+	if !h.Output.Flat {
+		output = cloneBody(output) // the engine shares it
+	}
+	return output, nil
+}
