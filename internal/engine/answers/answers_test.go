@@ -139,3 +139,19 @@ func TestPruneKeepsYoungAndPendingAnswers(t *testing.T) {
 		t.Errorf("got %d answers, want at most %d", table.Ended.Len, 3*young)
 	}
 }
+
+func TestRequestThatArrivesAgainBeforeItsLeaveLeavesTwice(t *testing.T) {
+	table, awaited, request := newTable(limits.Limits{}), keyed("a", ""), keyed("b", "")
+	waiters := []msg.Waiter{&client{"one"}, &client{"two"}}
+	for _, w := range waiters {
+		if err := table.AddWaiter(awaited.Invocation, request, w); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, w := range waiters {
+		table.RemoveWaiter(request.Invocation, w)
+	}
+	if _, waiting, attached := table.Callers(); waiting+attached != 0 {
+		t.Errorf("got %d invocations with waiters and %d attached requests, want none", waiting, attached)
+	}
+}

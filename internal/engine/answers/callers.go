@@ -155,18 +155,26 @@ func (t *Table) MoveWaiters(f *Flight, id msg.InvocationID) {
 func (t *Table) RemoveWaiter(request msg.InvocationID, w msg.Waiter) {
 	id := request
 	if a, ok := t.attached[request]; ok {
-		delete(t.attached, request)
 		if a.flight != nil {
-			a.flight.waiting = without(a.flight.waiting, w)
+			a.flight.waiting = t.leave(a.flight.waiting, request, w)
 			return
 		}
 		id = a.invocation
 	}
-	if rest := without(t.waiting[id], w); len(rest) > 0 {
+	if rest := t.leave(t.waiting[id], request, w); len(rest) > 0 {
 		t.waiting[id] = rest
 	} else {
 		delete(t.waiting, id)
 	}
+}
+
+// leave removes a waiter from a list. Its request stays attached if it has arrived again with another waiter.
+func (t *Table) leave(list []Waiting, request msg.InvocationID, w msg.Waiter) []Waiting {
+	list = without(list, w)
+	if !slices.ContainsFunc(list, func(other Waiting) bool { return other.Request == request }) {
+		delete(t.attached, request)
+	}
+	return list
 }
 
 func without(list []Waiting, w msg.Waiter) []Waiting {
