@@ -1,6 +1,8 @@
 package workflow
 
 import (
+	"slices"
+
 	"github.com/holdfast-io/holdfast/internal/base/invariant"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
@@ -10,13 +12,15 @@ import (
 // and before any other, so user code cannot tell. See docs/adr/0050-batches-are-bounded-by-bytes.md.
 
 // turnStepsMax bounds the steps of a turn. Its partition applies them in one record, and serves no
-// other key meanwhile. Bytes alone would allow 30,000 timers.
+// other key meanwhile. Bytes alone would allow 30,000 timers. A turn with a call or an activity has no
+// such bound: the engine treats those of a run's last turn differently, so a program could tell.
 const turnStepsMax = 1024
 
 // load is the part of a turn's outcome that was measured.
 type load struct {
 	steps, sends, tasks int // the numbers
 	bytes               int
+	calls               bool // it has an activity, or a message with a reply
 }
 
 // isFull reports whether the turn, or the executed entry, takes no further step.
@@ -32,8 +36,9 @@ func (r *run) addLoad() bool {
 	o, l := r.outcome, &r.load
 	added := msg.Outcome{Steps: o.Steps[l.steps:], Sends: o.Sends[l.sends:], Tasks: o.Tasks[l.tasks:]}
 	named := 2 * (len(r.target.Kind) + len(r.target.Key)) // a message names its sender, and the receiver of its reply
-	*l = load{len(o.Steps), len(o.Sends), len(o.Tasks), l.bytes + added.Size() + named*len(added.Sends)}
-	return (l.steps >= turnStepsMax || l.bytes >= msg.BatchBytes(r.bytesMax)) && !invariant.Mutated(invariant.NeverEndTurnEarly)
+	calls := l.calls || len(added.Tasks) > 0 || slices.ContainsFunc(added.Sends, func(o msg.Outgoing) bool { return o.Step != 0 })
+	*l = load{len(o.Steps), len(o.Sends), len(o.Tasks), l.bytes + added.Size() + named*len(added.Sends), calls}
+	return (l.steps >= turnStepsMax && !calls || l.bytes >= msg.BatchBytes(r.bytesMax)) && !invariant.Mutated(invariant.NeverEndTurnEarly)
 }
 
 // suspend ends the turn in the current coroutine, and returns in the next turn.

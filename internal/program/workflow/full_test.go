@@ -170,3 +170,25 @@ func TestWideRunStartsItsStepsInSmallTurns(t *testing.T) {
 		})
 	}
 }
+
+func TestSmallCallsThatNothingAwaitsAreAllInTheLastTurn(t *testing.T) {
+	for name, step := range map[string]func(*workflow.Context){
+		"calls": func(x *workflow.Context) {
+			x.Call(msg.Outgoing{Target: msg.Ref{Kind: "entity", Key: "e"}, Handler: "do"})
+		},
+		"activities": func(x *workflow.Context) { x.Activity("upper", text("in"), &workflow.Options{}) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			e := serve(t, func(x *workflow.Context, _ string) (string, *msg.Error) {
+				for range 2000 {
+					step(x)
+				}
+				return "done", nil
+			}).engine()
+			e.BytesMax = 8 << 20
+			i := e.Start("w", "1", "")
+			e.Deliver(i, 1)
+			ended(t, i, "done")
+		})
+	}
+}
