@@ -17,24 +17,23 @@ func Changes(d program.Description) func(*msg.Request) bool {
 		case msg.OperationSubmit:
 			return r.Mode != msg.ModeWorkflow || r.OnConflict != msg.ConflictAttach
 		case msg.OperationCall:
-			return r.Mode != msg.ModeQuery && !slices.Contains(reads.Get(r.Handler), r.Target.Kind)
+			return r.Mode != msg.ModeQuery && !slices.Contains(reads.Get(r.Target.Kind), r.Handler)
 		}
 		return r.Operation.NeedsIdentity()
 	}
 }
 
-// readsOf returns, for each name of a handler, the kinds in which it changes nothing.
+// readsOf returns, for each kind, the names of the handlers that change nothing.
 func readsOf(d program.Description) *byname.Table[[]string] {
 	reads := new(byname.Table[[]string])
 	for i := range d.Kinds {
+		var names []string
 		for _, handler := range d.Kinds[i].Handlers {
-			if handler.Mode != msg.ModeRead {
-				continue
-			}
-			for _, name := range append([]string{handler.Name}, handler.Aliases...) {
-				reads.Set(name, append(reads.Get(name), d.Kinds[i].Name))
+			if handler.Mode == msg.ModeRead {
+				names = append(append(names, handler.Name), handler.Aliases...)
 			}
 		}
+		reads.Set(d.Kinds[i].Name, names)
 	}
 	return reads
 }
