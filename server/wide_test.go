@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast"
+	"github.com/holdfast-io/holdfast/internal/base/heap"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -24,6 +25,7 @@ var (
 // BenchmarkStallBesideAWideRun reports the longest update of another key in the partition of a wide run,
 // as the median over the iterations. An idle run shows the stalls of the machine. Use -benchtime 5x.
 func BenchmarkStallBesideAWideRun(b *testing.B) {
+	heap.Keep() // as every program that serves
 	for _, work := range []string{"idle", "timers", "signals"} {
 		b.Run(work, func(b *testing.B) {
 			var stalls []time.Duration

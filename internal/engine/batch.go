@@ -90,7 +90,7 @@ func (c *cache) noteRecord(r *msg.Record, i *instance) {
 		i.row.noteParts(r)
 		c.resize(i)
 		if len(r.Remind)+len(r.Tasks)+len(r.Outbox) >= batchRows && i.isContinuing() {
-			c.unsaved = max(c.unsaved, batchBytes) // its rows fill a batch: the run waits for the store, but no other key does
+			c.unsaved = max(c.unsaved, batchBytes) // its rows fill a batch, so the run waits for the store
 		}
 	}
 	if r.Accepted != nil {

@@ -47,7 +47,7 @@ func (p *Partition) receive(m *msg.Message) {
 		p.commit(r)
 		p.queueAccepted(r)
 	default:
-		in := p.externals.inputFor(m.Kind)
+		in := p.externals.inputFor(m.Kind, p.queues.waiting)
 		p.initialiseInput(in, m)
 		p.aging.Push(&in.aging, in)
 		p.enqueue(in)

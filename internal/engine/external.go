@@ -29,9 +29,10 @@ func (s *externals) take() (e *external) {
 	return e
 }
 
-// inputFor returns an empty input for a delivered message. Only those that usually get a turn of their own are reused.
-func (s *externals) inputFor(kind msg.MessageKind) *input {
-	if kind != msg.MessageCall && kind != msg.MessageSend && kind != msg.MessageTailCall {
+// inputFor returns an empty input for a delivered message. Only those that usually get a turn of their own are reused,
+// and only while few others wait: a backlog would hold an unused message for each.
+func (s *externals) inputFor(kind msg.MessageKind, waiting int) *input {
+	if waiting > externalsMax || kind != msg.MessageCall && kind != msg.MessageSend && kind != msg.MessageTailCall {
 		return new(input)
 	}
 	e := s.take()
