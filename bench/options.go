@@ -75,7 +75,7 @@ func (o *Options) Register(set *flag.FlagSet) {
 	set.StringVar(&o.Against, "against", "", "`binary` of another version of holdfast: run both in turn, and print ratios")
 	set.IntVar(&o.Pairs, "pairs", 0, fmt.Sprintf("`number` of measurements of each version, with --against (default %d)", pairsDefault))
 	set.BoolVar(&o.Instructions, "instructions", false, fmt.Sprintf("for the workloads of all: count the instructions of an operation with valgrind, by package and function (by default with %d callers and %d keys)", countedCallers, countedKeys))
-	set.IntVar(&o.Operations, "operations", 0, fmt.Sprintf("`number` of operations, with --instructions (default %d updates, or work that costs as much)", countedUpdates))
+	set.IntVar(&o.Operations, "operations", 0, fmt.Sprintf("`number` of operations in place of --duration, with --instructions; each caller does equally many (default %d updates, or work that costs as much)", countedUpdates))
 	set.StringVar(&o.CPUProfile, "cpu-profile", "", "`file` for a CPU profile of the work, or for entities of the recovery, for go tool pprof; without comparisons; large appends the name of each phase")
 	set.StringVar(&o.Allocations, "allocation-profile", "", "`file` for a profile of allocations, for go tool pprof -sample_index=alloc_objects")
 }
@@ -98,7 +98,8 @@ func (o *Options) Validate() error {
 	}
 	mistake(!o.Instructions || o.Cluster+o.Against+o.CPUProfile+o.Allocations == "" && o.Replicas == 0 && !o.Checkpoints,
 		"--instructions counts one server of this version: remove --cluster, --replicas, --checkpoints, --against, --cpu-profile and --allocation-profile")
-	mistake(o.Operations >= 0 && o.Operations <= operationsMax, "--operations is %d, want 1 to %d", o.Operations, operationsMax)
+	mistake(o.Operations >= 0 && o.Operations <= operationsMax, "--operations is %d, want 1 to %d, or 0 for the default", o.Operations, operationsMax)
+	mistake(!o.Instructions || o.Duration == durationDefault, "--instructions counts a number of operations: use --operations in place of --duration")
 	mistake(o.Operations == 0 || o.Instructions, "--operations needs --instructions")
 	mistake(o.Keys >= 0 && o.Keys <= keysMax, "--keys is %d, want 1 to %d, or 0 for the default", o.Keys, keysMax)
 	mistake(o.Duration > 0 && o.Duration <= durationMax, "--duration is %v, want more than 0 and up to %v", o.Duration, durationMax)
