@@ -45,7 +45,7 @@ type recordBuffer struct {
 
 // Reset empties the output for another step.
 func (o *Output) Reset() {
-	for n := len(o.Effects) - 1; n >= 0; n-- { // most steps have one, for which clear costs more
+	for n := len(o.Effects) - 1; n >= 0; n-- { //nolint:modernize // a forward loop compiles to clear, which costs more for the usual single effect
 		o.Effects[n] = msg.Effect{}
 	}
 	o.Records, o.Effects = o.Records[:0], o.Effects[:0]
