@@ -105,10 +105,18 @@ func submit(c *ClientContext, r client.Request, err error, opts []SendOption) (c
 	if err != nil {
 		return client.Reply{}, refusal(c, err)
 	}
+	if len(opts) > 0 {
+		r = withSendOptions(r, opts)
+	}
+	return c.invoke(r)
+}
+
+// withSendOptions is withOptions for a send.
+func withSendOptions(r client.Request, opts []SendOption) client.Request {
 	for _, o := range opts {
 		o.forSend(&r)
 	}
-	return c.invoke(r)
+	return r
 }
 
 // submitTo submits an input to a handler.
