@@ -1,0 +1,97 @@
+package feed
+
+import (
+	"encoding/json"
+	"strconv"
+	"strings"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/codec"
+)
+
+// The numbers of fields are in the log, and never change.
+
+// tagDigits is the length of a tag: 48 bits tell apart the few entries that ever have one number.
+const tagDigits = 12
+
+// Position is the id of an entry. The zero value is before the first entry.
+type Position struct {
+	Number uint64 // from 1
+	Tag    string
+}
+
+// String returns the position as clients see it.
+func (p Position) String() string {
+	if p.Number == 0 {
+		return "0"
+	}
+	return strconv.FormatUint(p.Number, 10) + "-" + p.Tag
+}
+
+// ParsePosition is the inverse of String.
+func ParsePosition(id string) (Position, *msg.Error) {
+	digits, tag, _ := strings.Cut(id, "-")
+	number, _ := strconv.ParseUint(digits, 10, 63) // String differs after an error
+	p := Position{number, tag}
+	if p.String() != id || number > 0 && (len(tag) != tagDigits || strings.Trim(tag, "0123456789abcdef") != "") {
+		return Position{}, msg.Invalid("malformed id %.64q: want the id of an entry, or %s", id, End)
+	}
+	return p, nil
+}
+
+// root is the root of a key.
+type root struct {
+	Trimmed Position // of the last trimmed entry
+	Last    Position // of the newest entry, kept or not
+	Bytes   uint64   // of the kept values
+	Expiry  msg.Time // of the reminder that trims; 0: there is none
+}
+
+// Fields implements codec.Noun.
+func (r *root) Fields(v *codec.Visitor) {
+	codec.Number(v, 1, 64, &r.Trimmed.Number)
+	v.Text(2, &r.Trimmed.Tag)
+	codec.Number(v, 3, 64, &r.Last.Number)
+	v.Text(4, &r.Last.Tag)
+	codec.Number(v, 5, 64, &r.Bytes)
+	v.Time(6, &r.Expiry)
+}
+
+// row is a kept entry.
+type row struct {
+	Tag    string
+	Stored msg.Time
+	Value  []byte
+}
+
+// Fields implements codec.Noun.
+func (r *row) Fields(v *codec.Visitor) {
+	v.Text(1, &r.Tag)
+	v.Time(2, &r.Stored)
+	v.Bytes(3, &r.Value)
+}
+
+// End is the Query.After that stands for the newest entry.
+const End = "now"
+
+// Query asks for a Page.
+type Query struct {
+	After string `json:"after,omitempty"` // an id or End; empty: before the oldest kept entry
+	Limit int    `json:"limit,omitempty"` // at most PageEntriesMax, which 0 also means
+}
+
+// Page has consecutive entries.
+type Page struct {
+	Entries []Entry   `json:"entries"`
+	After   string    `json:"after"`   // the position before Entries
+	Next    string    `json:"next"`    // the position after them
+	Reset   bool      `json:"reset"`   // the position of the query was not good
+	More    bool      `json:"more"`    // entries follow Next
+	Version msg.Index `json:"version"` // of the entity, to wait for another
+}
+
+// Entry is an entry of a Page.
+type Entry struct {
+	ID    string          `json:"id"`
+	Value json.RawMessage `json:"value"`
+}

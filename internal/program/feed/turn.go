@@ -1,0 +1,157 @@
+package feed
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
+	"github.com/holdfast-io/holdfast/internal/msg/codec"
+	"github.com/holdfast-io/holdfast/internal/program"
+)
+
+const fieldEntries = "l" // row by number
+
+// Bounds of a key, a page and a turn.
+const (
+	ValueBytesMax  = 64 << 10
+	bytesKept      = 64 << 20
+	PageEntriesMax = 100
+	pageBytesMax   = 256 << 10
+	trimEntriesMax = 1000
+)
+
+// turn is the state of one turn of a key.
+type turn struct {
+	*msg.Turn
+	ctx     context.Context
+	feed    *Feed
+	outcome *msg.Outcome
+	root    root
+	fields  msg.Fields // without the changes of the turn
+	added   *row       // the entry at root.Last, if this turn has appended it
+}
+
+func (t *turn) change(kind msg.ChangeKind, field, key string, value []byte) {
+	t.outcome.Changes = append(t.outcome.Changes, msg.Change{Kind: kind, Field: field, Key: key, Value: value})
+}
+
+func entryKey(number uint64) string { return fmt.Sprintf("%016x", number) }
+
+// entry returns a kept entry.
+func (t *turn) entry(number uint64) (*row, error) {
+	if t.added != nil && number == t.root.Last.Number {
+		return t.added, nil
+	}
+	encoded, found := t.fields.Entry(fieldEntries, entryKey(number))
+	if !found {
+		return nil, fmt.Errorf("entry %d is missing", number)
+	}
+	r := new(row)
+	return r, codec.Decode("row", encoded, r)
+}
+
+func (t *turn) handleAppend() error {
+	r := &t.root
+	t.added = &row{Tag: program.NewID(t.ctx)[:tagDigits], Stored: t.Now, Value: t.Message.Payload.Body}
+	r.Last, r.Bytes = Position{r.Last.Number + 1, t.added.Tag}, r.Bytes+uint64(len(t.added.Value))
+	t.change(msg.ChangePut, fieldEntries, entryKey(r.Last.Number), codec.Append(nil, t.added))
+	t.outcome.Output.Body = []byte(`{"id":"` + r.Last.String() + `"}`)
+	return t.finish()
+}
+
+func (t *turn) handleDelete() error {
+	t.outcome.Delete, t.outcome.Exempt = t.State.Exists, true
+	return nil
+}
+
+func (t *turn) handleTrim() error {
+	if !t.State.Exists {
+		return nil
+	}
+	t.root.Expiry, t.outcome.Exempt = 0, true
+	return t.finish()
+}
+
+// finish trims, and writes the root into the outcome.
+func (t *turn) finish() error {
+	err := t.trim()
+	t.outcome.Root = &msg.Payload{ContentType: codec.ContentType, Body: codec.Append(nil, &t.root)}
+	return err
+}
+
+// trim deletes the entries that are too many or too old, and sets the reminder for the next ones.
+func (t *turn) trim() error {
+	r := &t.root
+	for trimmed := 0; r.Trimmed.Number < r.Last.Number; trimmed++ {
+		tooMuch := r.Last.Number-r.Trimmed.Number > t.feed.Keep || r.Bytes > bytesKept
+		if !tooMuch && r.Expiry != 0 {
+			return nil
+		}
+		if trimmed == trimEntriesMax {
+			t.trimAt(t.Now)
+			return nil
+		}
+		oldest, err := t.entry(r.Trimmed.Number + 1)
+		if err != nil {
+			return err
+		}
+		if due := oldest.Stored.Add(t.feed.For); !tooMuch && due > t.Now {
+			t.trimAt(due)
+			return nil
+		}
+		r.Trimmed, r.Bytes = Position{r.Trimmed.Number + 1, oldest.Tag}, r.Bytes-uint64(len(oldest.Value))
+		t.change(msg.ChangeRemove, fieldEntries, entryKey(r.Trimmed.Number), nil)
+	}
+	return nil
+}
+
+func (t *turn) trimAt(due msg.Time) {
+	t.root.Expiry = due
+	t.outcome.Remind = append(t.outcome.Remind, msg.Reminder{Name: handlerTrim, Handler: handlerTrim, Due: due})
+}
+
+// locate returns the position for a Query.After. For one that is not good, it returns that of the last trimmed entry.
+// A malformed id becomes the error of the outcome.
+func (t *turn) locate(after string) (p Position, good bool, err error) {
+	r := &t.root
+	switch after {
+	case "":
+		return r.Trimmed, true, nil
+	case End:
+		return r.Last, true, nil
+	}
+	p, t.outcome.Err = ParsePosition(after)
+	if p.Number <= r.Trimmed.Number || p.Number > r.Last.Number {
+		return r.Trimmed, p == r.Trimmed, nil
+	}
+	kept, err := t.entry(p.Number)
+	if err != nil || kept.Tag != p.Tag {
+		return r.Trimmed, false, err
+	}
+	return p, true, nil
+}
+
+func (t *turn) handleRead(q *Query) error {
+	p, good, err := t.locate(q.After)
+	if err != nil || t.outcome.Err != nil {
+		return err
+	}
+	page := Page{Entries: []Entry{}, After: p.String(), Reset: !good, Version: t.State.Version}
+	limit := min(cmp.Or(q.Limit, PageEntriesMax), PageEntriesMax)
+	for bytes := 0; p.Number < t.root.Last.Number && len(page.Entries) < limit; {
+		next, err := t.entry(p.Number + 1)
+		if err != nil {
+			return err
+		}
+		if bytes += len(next.Value); bytes > pageBytesMax {
+			break
+		}
+		p = Position{p.Number + 1, next.Tag}
+		page.Entries = append(page.Entries, Entry{p.String(), next.Value})
+	}
+	page.Next, page.More = p.String(), p != t.root.Last
+	t.outcome.Output.Body, err = answer.Encode(page)
+	return err
+}
