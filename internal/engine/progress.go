@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/holdfast-io/holdfast/internal/engine/watch"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -52,7 +53,7 @@ func (q request) progress() {
 	reply := progressOf(i)
 	if !q.Wait || reply.Version != q.Version || reply.Found && reply.Workflow.Status.Ended() {
 		q.reply(q.p.replyIndex(i), reply)
-	} else if err := q.p.progressWatchers.Add(q.Target, q.Version, q.waiter); err != nil {
+	} else if err := q.p.progressWatchers.Add(q.Target, q.Version, watch.Watcher{Waiter: q.waiter}); err != nil {
 		q.refuse(err)
 	}
 }
@@ -61,6 +62,6 @@ func (q request) progress() {
 func (p *Partition) replyProgress(r *msg.Record) {
 	reply := progressOf(p.findInstance(r.Instance))
 	for _, w := range p.progressWatchers.Take(r.Instance, reply.Version) {
-		p.out.reply(w, r.Index, reply)
+		p.out.reply(w.Waiter, r.Index, reply)
 	}
 }

@@ -26,9 +26,9 @@ func (i *instance) watchedVersion() msg.Index {
 }
 
 // watchedState returns the reply to a watcher that has seen another version.
-func (i *instance) watchedState() msg.Reply {
-	if i.watchedVersion() == 0 {
-		return msg.Reply{}
+func (i *instance) watchedState(bare bool) msg.Reply {
+	if version := i.watchedVersion(); version == 0 || bare {
+		return msg.Reply{Version: version}
 	}
 	reply := descriptionOf(i)
 	reply.Version, reply.State = i.watchedVersion(), new(i.snapshot())
@@ -39,11 +39,11 @@ func (i *instance) watchedState() msg.Reply {
 func (q request) watch() {
 	switch i := q.p.findInstance(q.Target); {
 	case i.watchedVersion() != q.Version:
-		q.reply(q.p.replyIndex(i), i.watchedState())
+		q.reply(q.p.replyIndex(i), i.watchedState(q.Bare))
 	case !q.Wait:
 		q.reply(q.p.replyIndex(i), msg.Reply{Version: q.Version})
 	default:
-		if err := q.p.watchers.Add(q.Target, q.Version, q.waiter); err != nil {
+		if err := q.p.watchers.Add(q.Target, q.Version, watch.Watcher{Waiter: q.waiter, Bare: q.Bare}); err != nil {
 			q.refuse(err)
 		}
 	}
@@ -53,7 +53,7 @@ func (q request) watch() {
 func (p *Partition) replyWatchers(r *msg.Record) {
 	i := p.findInstance(r.Instance)
 	for _, w := range p.watchers.Take(r.Instance, i.watchedVersion()) {
-		p.out.reply(w, r.Index, i.watchedState())
+		p.out.reply(w.Waiter, r.Index, i.watchedState(w.Bare))
 	}
 }
 

@@ -218,6 +218,7 @@ type Request struct {
 	Exact       bool           // refuse an input with unknown fields
 	Anonymous   bool           // a node has made Identity: a repeat by the caller gets another one
 	Hidden      bool           // a node has chosen Target, whose kind is hidden from callers
+	Bare        bool           // OperationWatch: the reply needs only Version; a node of 0.3.0 adds the state
 }
 
 // Reply is the reply to a request. The operation determines the fields that are set.

@@ -94,6 +94,7 @@ const (
 	KeepPosition               // connect: a source sends a batch without moving its position
 	DropRefused                // connect: a source forgets records that a full target has refused
 	IgnoreMark                 // topic: a sink does not skip the events that its broker has
+	IgnoreTag                  // a feed accepts a position by its number alone
 	MissAsAbsent               // engine: a load that has failed counts as an absent row
 	KeepStaleLoad              // engine: a load counts although its row was saved since
 	EvictUnsaved               // engine: a row leaves memory before its batch is written
@@ -207,6 +208,7 @@ var mutantNames = [MutantCount]string{
 	KeepPosition:        "send a batch and keep the position",
 	DropRefused:         "drop the records that a full target refuses",
 	IgnoreMark:          "write again what a transaction has",
+	IgnoreTag:           "ignore the tag of a position",
 	MissAsAbsent:        "take a failed load for an absent row",
 	KeepStaleLoad:       "use a load that is older than a batch",
 	EvictUnsaved:        "evict a row that is being saved",

@@ -24,11 +24,17 @@ type Watchers struct {
 
 type watched struct {
 	version msg.Index
-	waiters []msg.Waiter
+	waiters []Watcher
+}
+
+// Watcher is a request that waits.
+type Watcher struct {
+	Waiter msg.Waiter
+	Bare   bool // see msg.Request
 }
 
 // Add adds a waiter that has seen the present version of a target.
-func (t *Watchers) Add(target msg.Ref, version msg.Index, w msg.Waiter) *msg.Error {
+func (t *Watchers) Add(target msg.Ref, version msg.Index, w Watcher) *msg.Error {
 	if len(t.targets) >= watchersMax {
 		return msg.Errorf(msg.CodeResourceExhausted, "the partition of %s has %d watchers: try again later", target, watchersMax)
 	}
@@ -38,7 +44,7 @@ func (t *Watchers) Add(target msg.Ref, version msg.Index, w msg.Waiter) *msg.Err
 	if t.byTarget[target] == nil {
 		t.byTarget[target] = &watched{version: version}
 	}
-	t.byTarget[target].waiters, t.targets[w] = append(t.byTarget[target].waiters, w), target
+	t.byTarget[target].waiters, t.targets[w.Waiter] = append(t.byTarget[target].waiters, w), target
 	return nil
 }
 
@@ -50,7 +56,7 @@ func (t *Watchers) Remove(w msg.Waiter) {
 	if target, ok := t.targets[w]; ok {
 		delete(t.targets, w)
 		of := t.byTarget[target]
-		if of.waiters = slices.DeleteFunc(of.waiters, func(other msg.Waiter) bool { return other == w }); len(of.waiters) == 0 {
+		if of.waiters = slices.DeleteFunc(of.waiters, func(other Watcher) bool { return other.Waiter == w }); len(of.waiters) == 0 {
 			delete(t.byTarget, target)
 		}
 	}
@@ -60,14 +66,14 @@ func (t *Watchers) Remove(w msg.Waiter) {
 func (t *Watchers) Has(target msg.Ref) bool { return len(t.byTarget) > 0 && t.byTarget[target] != nil }
 
 // Take removes and returns the watchers of a target if they have seen another version.
-func (t *Watchers) Take(target msg.Ref, version msg.Index) []msg.Waiter {
+func (t *Watchers) Take(target msg.Ref, version msg.Index) []Watcher {
 	of := t.byTarget[target]
 	if of == nil || of.version == version {
 		return nil
 	}
 	delete(t.byTarget, target)
 	for _, w := range of.waiters {
-		delete(t.targets, w)
+		delete(t.targets, w.Waiter)
 	}
 	return of.waiters
 }

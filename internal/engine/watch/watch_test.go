@@ -26,12 +26,12 @@ type waiter struct{ msg.Waiter }
 func TestWatchersLeaveNothingBehind(t *testing.T) {
 	var table Watchers
 	target, stays, leaves := msg.Ref{Kind: "a", Key: "b"}, new(waiter), new(waiter)
-	_, _ = table.Add(target, 7, stays), table.Add(target, 7, leaves)
+	_, _ = table.Add(target, 7, Watcher{stays, true}), table.Add(target, 7, Watcher{leaves, false})
 	table.Remove(leaves)
 	if got := table.Take(target, 7); got != nil {
 		t.Errorf("got %v for the same version", got)
 	}
-	if got := table.Take(target, 0); len(got) != 1 || got[0] != stays || len(table.targets)+len(table.byTarget) > 0 {
+	if got := table.Take(target, 0); len(got) != 1 || got[0] != (Watcher{stays, true}) || len(table.targets)+len(table.byTarget) > 0 {
 		t.Errorf("got %v, and %+v remains", got, table)
 	}
 }

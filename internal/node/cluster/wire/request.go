@@ -34,6 +34,7 @@ func (r *request) Fields(v *codec.Visitor) {
 	v.Bool(24, &r.Anonymous)
 	codec.Number(v, 25, 64, &r.Version)
 	v.Bool(26, &r.Hidden)
+	v.Bool(27, &r.Bare)
 	codec.Number(v, 30, 32, &r.Restart)
 	codec.OptionalAs(v, 40, &r.Survey, func(s *msg.Survey) codec.Noun { return (*survey)(s) })
 }
