@@ -95,3 +95,12 @@ type Entry struct {
 	ID    string          `json:"id"`
 	Value json.RawMessage `json:"value"`
 }
+
+// EndpointRequest names an endpoint, to set or steer it. The handlers check it.
+type EndpointRequest struct {
+	Name      string `json:"name,omitempty"` // empty: "default"
+	URL       string `json:"url,omitempty"`
+	Secret    string `json:"secret,omitempty"`
+	OldSecret string `json:"old_secret,omitempty"`
+	After     string `json:"after,omitempty"` // an id, End, or "0" for all kept entries, which is the default of a replay
+}

@@ -22,7 +22,18 @@ const (
 	HandlerAppend = "append" // a checked value: {"id":…}
 	HandlerRead   = "read"   // Query: Page
 	HandlerDelete = "delete"
-	handlerTrim   = "trim"
+	HandlerErase  = "erase" // deletes, also from all files
+	HandlerShow   = "show"  // answer.FeedKey, as from the program.View of the kind
+
+	// Each of these takes an EndpointRequest. All but the last return an answer.Endpoint.
+	HandlerEndpointSet    = "endpoint-set"
+	HandlerEndpointReplay = "endpoint-replay"
+	HandlerEndpointSkip   = "endpoint-skip"
+	HandlerEndpointPause  = "endpoint-pause"
+	HandlerEndpointResume = "endpoint-resume"
+	HandlerEndpointRemove = "endpoint-remove"
+
+	handlerTrim = "trim"
 )
 
 type handler struct {
@@ -55,6 +66,8 @@ type Feed struct {
 	Name string
 	Keep uint64        // entries of a key; at least 1
 	For  time.Duration // the largest age of an entry; positive
+
+	GiveUpAfter time.Duration // an endpoint that has failed so long is switched off; 0: three days
 }
 
 // Program runs feeds.
