@@ -1,63 +1,12 @@
 package topic
 
-import (
-	"errors"
-	"fmt"
-	"net/netip"
-	"net/url"
-	"slices"
-	"strings"
-)
+import "github.com/holdfast-io/holdfast/internal/program/post"
 
-// Prefixes are the beginnings of the URLs that may receive events. Without this limit, any client
-// could use the server to reach addresses behind a firewall. It is the value of a flag.
-type Prefixes []string
+// Prefixes is post.Prefixes.
+type Prefixes = post.Prefixes
 
-// PrefixesHelp describes the flag.
-const PrefixesHelp = "`prefix` of URLs that may subscribe to topics, such as https://hooks.example/shop/; may be repeated"
+// PrefixesHelp is post.PrefixesHelp.
+const PrefixesHelp = post.PrefixesHelp
 
-// String implements flag.Value.
-func (p *Prefixes) String() string { return strings.Join(*p, " ") }
-
-// Type implements pflag.Value.
-func (*Prefixes) Type() string { return "prefix" }
-
-// Set implements flag.Value. It adds a prefix.
-func (p *Prefixes) Set(prefix string) error {
-	u, err := url.Parse(prefix)
-	if err != nil || u.Hostname() == "" || u.Scheme != "http" && u.Scheme != "https" || u.User != nil || strings.ContainsAny(prefix, "?#*") {
-		return errors.New("want http:// or https://, a host, and maybe a port and a path")
-	}
-	*p = append(*p, prefix)
-	return nil
-}
-
-// IsLoopback reports whether the host of a URL or an address is this machine.
-func IsLoopback(host string) bool {
-	address, err := netip.ParseAddr(host)
-	return strings.EqualFold(host, "localhost") || err == nil && address.Unmap().IsLoopback()
-}
-
-// checkURL returns an error unless a URL may receive events. The error leaves out the path and the
-// password, which may be secrets.
-func (c *Config) checkURL(address string) error {
-	u, err := url.Parse(address)
-	if err != nil {
-		return fmt.Errorf("invalid url: %w", errors.Unwrap(err))
-	}
-	if c.Loopback && IsLoopback(u.Hostname()) || slices.ContainsFunc(c.Prefixes, func(prefix string) bool { return isBelow(u, prefix) }) {
-		return nil
-	}
-	return fmt.Errorf("the server may not post to this url at %s://%s: start it with a prefix of the url in --allow-url", u.Scheme, u.Host)
-}
-
-// isBelow compares whole hosts and whole segments. Receivers differ in how they decode and clean a
-// path, so its rest must have nothing that could lead upwards.
-func isBelow(u *url.URL, prefix string) bool {
-	p, err := url.Parse(prefix)
-	if err != nil || u.Scheme != p.Scheme || !strings.EqualFold(u.Host, p.Host) {
-		return false
-	}
-	directory := strings.TrimSuffix(p.EscapedPath(), "/") + "/"
-	return directory == "/" || strings.HasPrefix(u.EscapedPath()+"/", directory) && !strings.Contains(u.Path, "..") && !strings.Contains(u.Path, "%")
-}
+// IsLoopback is post.IsLoopback.
+func IsLoopback(host string) bool { return post.IsLoopback(host) }

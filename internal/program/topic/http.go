@@ -20,6 +20,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/plain"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/codec"
+	"github.com/holdfast-io/holdfast/internal/program/post"
 )
 
 // This file has the HTTP binding of CloudEvents 1.0.
@@ -139,17 +140,6 @@ func unescape(value string) string {
 	return value
 }
 
-// redacted returns a URL without its password.
-func redacted(address string) string {
-	u, _ := url.Parse(address) // Redacted accepts nil
-	return u.Redacted()
-}
-
-const (
-	postTimeout      = 30 * time.Second
-	responseBytesMax = 64 << 10 // that are read, to use the connection again
-)
-
 // Perform implements program.Program. The topic repeats a failed delivery, so that it can show the
 // problem, and stop when the subscription is gone.
 func (p *Program) Perform(ctx context.Context, t *msg.TaskRun, _ func(msg.Payload)) *msg.TaskOutcome {
@@ -169,13 +159,28 @@ func (p *Program) Perform(ctx context.Context, t *msg.TaskRun, _ func(msg.Payloa
 	}
 	a := Ack{Ticket: e.Ticket, Delivered: true}
 	if err := p.post(ctx, &e); err != nil {
-		a.Delivered, a.Problem = false, strings.ToValidUTF8(fmt.Sprintf("%.300s", err), "?")
-		if answer, ok := errors.AsType[*statusError](err); ok {
-			answer.complete(&a, &e)
-		}
+		a.noteFailure(&e, err)
 	}
 	o.Output = payload(&a)
 	return o
+}
+
+// noteFailure adds the meaning of an error to the Ack of an event.
+func (a *Ack) noteFailure(e *Event, err error) {
+	a.Delivered, a.Problem = false, post.Problem(err)
+	answer, ok := errors.AsType[*post.StatusError](err)
+	switch {
+	case !ok:
+		return
+	case answer.Refused:
+		a.Refused = true
+		a.Problem += fmt.Sprintf("; it refuses event %d: mend it, or run holdfast sink skip %s --topic %q", e.Number, e.Subscription, e.Topic)
+	case answer.Gone:
+		a.Problem += "; it is retired: change or delete the subscription"
+	}
+	if a.PauseSeconds = uint32(answer.Pause / time.Second); a.PauseSeconds > 0 {
+		a.Problem += fmt.Sprintf("; the next try waits for %v", answer.Pause)
+	}
 }
 
 // message returns an event in the binary mode. If its data has the type of an event, receivers would
@@ -195,31 +200,10 @@ func (e *Event) message() (http.Header, []byte) {
 	return header, e.Body
 }
 
-// post sends an event. It follows no redirect, which could turn it into a GET.
+// post sends an event to its URL.
 func (p *Program) post(ctx context.Context, e *Event) error {
-	if err := p.config.checkURL(e.URL); err != nil {
-		return err
-	}
-	ctx, cancel := context.WithTimeout(ctx, postTimeout)
-	defer cancel()
 	e.Complete()
 	header, body := e.message()
-	r, err := http.NewRequestWithContext(ctx, http.MethodPost, e.URL, bytes.NewReader(body))
-	if err != nil {
-		return err
-	}
-	r.Header = header
-	key := msg.FingerprintOf(e.Topic, e.Subscription, eventKey(e.Number), e.Attribute("source"), e.Attribute("id"))
-	r.Header.Set("Idempotency-Key", fmt.Sprintf("%x", key))
-	client := http.Client{Transport: p.config.Transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
-	response, err := client.Do(r)
-	if err != nil {
-		return errors.Unwrap(err) // without the URL, which may have a secret
-	}
-	defer response.Body.Close()
-	_, _ = io.CopyN(io.Discard, response.Body, responseBytesMax) // only the status and the headers count
-	if response.StatusCode/100 != 2 {
-		return &statusError{response.StatusCode, response.Header}
-	}
-	return nil
+	id := msg.FingerprintOf(e.Topic, e.Subscription, eventKey(e.Number), e.Attribute("source"), e.Attribute("id"))
+	return p.sender.Post(ctx, post.Request{URL: e.URL, ID: fmt.Sprintf("%x", id), Header: header, Body: body})
 }

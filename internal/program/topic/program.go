@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/codec"
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/program/broker"
+	"github.com/holdfast-io/holdfast/internal/program/post"
 	"github.com/holdfast-io/holdfast/internal/program/service/publish"
 )
 
@@ -107,7 +108,7 @@ func Ref(name string) msg.Ref { return msg.Ref{Kind: Kind, Key: name} }
 // Config configures a Program. The zero value is valid.
 type Config struct {
 	Kinds      []msg.Kind        // whose handlers may subscribe
-	Prefixes   Prefixes          // of the URLs that may subscribe
+	Prefixes   post.Prefixes     // of the URLs that may subscribe
 	Loopback   bool              // URLs of this machine may also subscribe
 	Transport  http.RoundTripper // nil: http.DefaultTransport
 	EventsKept uint64            // newest events that a topic keeps for later subscriptions; 0: 1,000
@@ -124,6 +125,7 @@ type Config struct {
 type Program struct {
 	config   Config
 	handlers Handlers
+	sender   *post.Sender
 	writers  broker.Idle[writer]
 	decided  sync.Map // by topic and sink: the ticket of the write that a turn of this program has made, until it begins; also the tickets of redeliveries
 	writing  sync.Map // the names of the sinks whose write has begun
@@ -134,7 +136,8 @@ var _ program.Program = (*Program)(nil)
 // New returns a Program.
 func New(c Config) *Program {
 	c.EventsKept, c.EventsMax = cmp.Or(c.EventsKept, 1000), cmp.Or(c.EventsMax, 100_000)
-	return &Program{config: c, handlers: NewHandlers(c.Kinds)}
+	sender := post.New(post.Config{Prefixes: c.Prefixes, Loopback: c.Loopback, Transport: cmp.Or(c.Transport, http.DefaultTransport)})
+	return &Program{config: c, sender: sender, handlers: NewHandlers(c.Kinds)}
 }
 
 // serves reports whether a subscription names a handler of the application.

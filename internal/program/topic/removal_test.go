@@ -97,7 +97,7 @@ func TestReceiversPassOverErasedEventsAndGetExpiredOnes(t *testing.T) {
 		s := new(removalWorld)
 		s.random, s.broker.Fail = rand.New(rand.NewPCG(seed, 0)), s.fail
 		newProgram := func(int) program.Program {
-			return flagged{topic.New(topic.Config{Brokers: map[string]broker.Conn{"main": &s.broker}, Prefixes: topic.Prefixes{"http://receiver"}, Transport: s}), t}
+			return flagged{topic.New(topic.Config{Brokers: map[string]broker.Conn{"main": &s.broker}, Prefixes: []string{"http://receiver"}, Transport: s}), t}
 		}
 		c := world.Config{Seed: seed, Rates: fault.All(), Program: newProgram(0), NewProgram: newProgram, Calm: time.Minute, Patience: time.Hour}
 		if seed%4 == 3 {
@@ -155,7 +155,7 @@ func (s *stepper) Entries(field string, visit func(string, []byte) bool) {
 func (s *stepper) turn(handler string, input []byte) *msg.Outcome {
 	in := &msg.Turn{Message: &msg.Message{Target: topic.Ref("t"), Handler: handler, Payload: msg.Payload{Body: input}}}
 	in.State.Exists, in.State.Root, in.State.Fields = true, s.root, s
-	o := topic.New(topic.Config{Prefixes: topic.Prefixes{"http://receiver"}, EventsKept: 3000}).Turn(s.t.Context(), in)
+	o := topic.New(topic.Config{Prefixes: []string{"http://receiver"}, EventsKept: 3000}).Turn(s.t.Context(), in)
 	if o.Root == nil {
 		s.t.Fatalf("%s: got %+v", handler, o)
 	}

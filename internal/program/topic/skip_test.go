@@ -103,7 +103,7 @@ func TestSkippedEventsAreDeadLettersInEveryWorld(t *testing.T) {
 		s := new(skipWorld)
 		s.random, s.broker.Fail, s.broker.Refuse = rand.New(rand.NewPCG(seed, 0)), s.fail, s.refuse
 		newProgram := func(int) program.Program {
-			return topic.New(topic.Config{Brokers: map[string]broker.Conn{"main": &s.broker}, Prefixes: topic.Prefixes{"http://receiver"}, Transport: s})
+			return topic.New(topic.Config{Brokers: map[string]broker.Conn{"main": &s.broker}, Prefixes: []string{"http://receiver"}, Transport: s})
 		}
 		c := world.Config{Seed: seed, Rates: fault.All(), Program: newProgram(0), NewProgram: newProgram, Calm: time.Minute, Patience: time.Hour}
 		if seed%4 == 3 {
@@ -138,7 +138,7 @@ func TestURLGetsThePauseThatItAsksFor(t *testing.T) {
 			}
 			return &http.Response{StatusCode: c.status, Header: http.Header{"Retry-After": {c.asked}, "Date": {"Tue, 01 Jan 2030 00:00:00 GMT"}}}
 		})
-		s.world = world.New(world.Config{Memory: true, Bound: 2 * time.Hour, Program: topic.New(topic.Config{Prefixes: topic.Prefixes{"http://receiver"}, Transport: receiver})})
+		s.world = world.New(world.Config{Memory: true, Bound: 2 * time.Hour, Program: topic.New(topic.Config{Prefixes: []string{"http://receiver"}, Transport: receiver})})
 		s.world.Go("publisher", func(client *world.Client) {
 			s.call(client, topic.HandlerSubscribe, &topic.Subscriber{Name: "url", Subscription: topic.Subscription{URL: "http://receiver"}})
 			s.call(client, topic.HandlerPublish, &topic.Event{})
@@ -159,7 +159,7 @@ func TestSkipKeepsThePauseThatAURLAsksFor(t *testing.T) {
 		}
 		return &http.Response{StatusCode: http.StatusTooManyRequests, Header: http.Header{"Retry-After": {"120"}}}
 	})
-	s.world = world.New(world.Config{Memory: true, Bound: time.Hour, Program: topic.New(topic.Config{Prefixes: topic.Prefixes{"http://receiver"}, Transport: receiver})})
+	s.world = world.New(world.Config{Memory: true, Bound: time.Hour, Program: topic.New(topic.Config{Prefixes: []string{"http://receiver"}, Transport: receiver})})
 	s.world.Go("operator", func(c *world.Client) {
 		s.call(c, topic.HandlerSubscribe, &topic.Subscriber{Name: "url", Subscription: topic.Subscription{URL: "http://receiver"}})
 		s.call(c, topic.HandlerPublish, &topic.Event{})

@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/codec"
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
+	"github.com/holdfast-io/holdfast/internal/program/post"
 )
 
 const (
@@ -23,7 +24,7 @@ const pauseMax = 30 * time.Second
 
 // PauseAfter returns the pause after a number of failed deliveries of an event, from 1.
 func PauseAfter(failures uint32) time.Duration {
-	return min(100*time.Millisecond<<min(failures-1, 10), pauseMax)
+	return post.PauseAfter(failures, pauseMax)
 }
 
 func (p *Position) isBehind() bool { return p.Ticket != "" }
@@ -83,7 +84,7 @@ func (t *turn) noteMove(name string, to Position) {
 func (t *turn) handleSubscribe(by *Subscriber) error {
 	name, s := by.key(), &by.Subscription
 	if s.URL != "" {
-		if err := t.program.config.checkURL(s.URL); err != nil {
+		if err := t.program.sender.CheckURL(s.URL); err != nil {
 			t.outcome.Err = msg.Invalid("%v", err)
 			return nil
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/msg/codec"
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
+	"github.com/holdfast-io/holdfast/internal/program/post"
 	"github.com/holdfast-io/holdfast/internal/program/service/publish"
 )
 
@@ -201,7 +202,7 @@ func (t *turn) handleDescribe() error {
 			shown.Next = s.Next
 		}
 		if !s.isHidden() {
-			shown.Receiver = answer.Receiver{URL: redacted(s.URL), Kind: s.Target.Kind, Key: s.Target.Key, Handler: s.Handler}
+			shown.Receiver = answer.Receiver{URL: post.Redacted(s.URL), Kind: s.Target.Kind, Key: s.Target.Key, Handler: s.Handler}
 		}
 		a.Subscriptions = append(a.Subscriptions, shown)
 		return nil

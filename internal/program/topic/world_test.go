@@ -82,7 +82,7 @@ func TestWorlds(t *testing.T) {
 		s := new(simulation)
 		newProgram := func(int) program.Program {
 			app := newApp().Program()
-			return program.Join(app, topic.New(topic.Config{Kinds: app.Describe().Kinds, Prefixes: topic.Prefixes{"http://receiver"}, Transport: s, EventsKept: simulatedKept, EventsMax: 5}))
+			return program.Join(app, topic.New(topic.Config{Kinds: app.Describe().Kinds, Prefixes: []string{"http://receiver"}, Transport: s, EventsKept: simulatedKept, EventsMax: 5}))
 		}
 		c := world.Config{Seed: seed, Rates: fault.All(), Program: newProgram(0), NewProgram: newProgram, Calm: time.Minute, Patience: time.Hour}
 		if seed%8 == 7 {

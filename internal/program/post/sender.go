@@ -1,0 +1,107 @@
+package post
+
+import (
+	"bytes"
+	"context"
+	"io"
+	"net"
+	"net/http"
+	"net/netip"
+	"time"
+)
+
+const (
+	postTimeout      = 30 * time.Second
+	connectTimeout   = 10 * time.Second // to resolve and dial, and again for TLS; both may outlast their request
+	responseBytesMax = 64 << 10         // of the headers, and of the body, which is read to use the connection again
+	poolIdleMax      = 256              // connections; each costs a file and two goroutines
+	poolIdleTimeout  = 30 * time.Second
+)
+
+// Config configures a Sender. The zero value allows no URL.
+type Config struct {
+	Prefixes Prefixes // of the URLs that the operator allows
+	Public   bool     // customers choose the URLs: any other is allowed if its addresses are public
+	Loopback bool     // URLs of this machine are allowed; ignored with Public, since customers may come through a proxy
+
+	Transport http.RoundTripper                                                     // for Prefixes and Loopback; nil: a pool of the Sender
+	Resolve   func(ctx context.Context, network, host string) ([]netip.Addr, error) // for Public; nil: the system's
+	Dial      func(ctx context.Context, network, address string) (net.Conn, error)  // nil: the system's
+}
+
+// Sender posts requests. It is safe for concurrent use.
+type Sender struct {
+	config Config
+	public *http.Transport
+}
+
+// New returns a Sender. Its idle connections close by themselves.
+func New(c Config) *Sender {
+	if c.Resolve == nil {
+		c.Resolve = net.DefaultResolver.LookupNetIP
+	}
+	if c.Dial == nil {
+		c.Dial = (&net.Dialer{Timeout: connectTimeout}).DialContext
+	}
+	if c.Transport == nil {
+		allowed := newPool(c.Dial)
+		allowed.Proxy, c.Transport = http.ProxyFromEnvironment, allowed
+	}
+	return &Sender{c, newPool(c.dialPublic)}
+}
+
+// newPool returns a transport without a proxy, and without HTTP/2, whose idle connections have no bound.
+func newPool(dial func(context.Context, string, string) (net.Conn, error)) *http.Transport {
+	return &http.Transport{
+		DialContext: dial, TLSHandshakeTimeout: connectTimeout, DisableCompression: true, MaxResponseHeaderBytes: responseBytesMax,
+		MaxIdleConns: poolIdleMax, MaxIdleConnsPerHost: poolIdleMax, IdleConnTimeout: poolIdleTimeout,
+	}
+}
+
+// Request is one try of a delivery.
+type Request struct {
+	URL    string
+	ID     string      // the same in each try, and without a full stop; for Idempotency-Key and Webhook-Id
+	Header http.Header // Post adds to it; nil: the body is JSON
+	Body   []byte
+
+	Secret, OldSecret string // each signs, unless it is empty
+}
+
+// Post sends a request. An answer other than 2xx is a *StatusError.
+func (s *Sender) Post(ctx context.Context, r Request) error {
+	transport, err := s.transportFor(r.URL)
+	if err != nil {
+		return err
+	}
+	if r.Header == nil {
+		r.Header = http.Header{"Content-Type": {"application/json"}}
+	}
+	r.Header.Set("Idempotency-Key", r.ID)
+	if err := r.sign(time.Now()); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, postTimeout)
+	defer cancel()
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, r.URL, bytes.NewReader(r.Body))
+	if err != nil {
+		return errURL
+	}
+	request.Header = r.Header
+	if user := request.URL.User; user != nil {
+		password, _ := user.Password()
+		request.SetBasicAuth(user.Username(), password)
+	}
+	response, err := transport.RoundTrip(request) // an http.Client would put URLs into its errors
+	if err != nil {
+		return err
+	}
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusSwitchingProtocols { // whose body ignores the timeout
+		_, _ = io.CopyN(io.Discard, response.Body, responseBytesMax) // only the status and the headers count
+	}
+	if response.StatusCode/100 != 2 {
+		return newStatusError(response)
+	}
+	return nil
+}
