@@ -48,6 +48,9 @@ func translate(r Request) (*call, error) {
 	if method := queueMethods[operation]; method != "" {
 		return to, to.queue(r, method)
 	}
+	if route, ok := feedRoutes[operation]; ok {
+		return to, to.feed(r, route[0], route[1])
+	}
 	if operation == Find || operation == Count {
 		return to, to.search(r)
 	}

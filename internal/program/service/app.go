@@ -32,6 +32,7 @@ type App struct {
 	queueOptions []*QueueOptions
 	queued       []*InQueue
 	indexes      []*Index
+	feeds        []*Feed
 }
 
 // AddTo makes the app a part of another one, whose name and version count.
@@ -46,6 +47,7 @@ func (a *App) AddTo(to *App) {
 	addAll(to, a.queueOptions)
 	addAll(to, a.queued)
 	addAll(to, a.indexes)
+	addAll(to, a.feeds)
 	to.Codecs = append(to.Codecs, a.Codecs...)
 	to.NilParts += a.NilParts
 	to.Exact = to.Exact || a.Exact

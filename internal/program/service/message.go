@@ -6,6 +6,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program/feed"
 	"github.com/holdfast-io/holdfast/internal/program/service/publish"
 )
 
@@ -16,6 +17,9 @@ func outgoing(now msg.Time, r client.Request) (out msg.Outgoing, err error) {
 			return out, err
 		}
 		return publish.Message(&r), nil
+	}
+	if r.Operation == client.AppendFeed {
+		return appending(&r)
 	}
 	if r.Operation != client.Raise {
 		err = client.CheckKey(r.Key)
@@ -49,6 +53,9 @@ func outgoing(now msg.Time, r client.Request) (out msg.Outgoing, err error) {
 func requestOf(o *msg.Outgoing) client.Request {
 	if o.Target.Kind == publish.Kind {
 		return publish.Request(o)
+	}
+	if name, ok := strings.CutPrefix(o.Target.Kind, feed.KindPrefix); ok {
+		return client.Request{Operation: client.AppendFeed, Kind: name, Key: o.Target.Key, Body: o.Payload.Body}
 	}
 	r := client.Request{
 		Kind: o.Target.Kind, Affinity: o.Affinity, Key: o.Target.Key, Handler: o.Handler,

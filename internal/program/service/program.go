@@ -8,6 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/byname"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/program/feed"
 	"github.com/holdfast-io/holdfast/internal/program/queue"
 	"github.com/holdfast-io/holdfast/internal/program/schedule"
 	"github.com/holdfast-io/holdfast/internal/program/service/publish"
@@ -28,6 +29,7 @@ type Program struct {
 	errors         Errors
 	runtime        *workflow.Runtime
 	schedules      map[string]*schedule.Declared // by key; nil: no workflow is served
+	feeds          *feed.Program
 	slots          map[msg.Slot]*slot
 	checker        *Checker // nil in a server
 
@@ -69,6 +71,7 @@ func (a *App) Program() *Program {
 		}
 	}
 	p.addIndexes(a)
+	p.addFeeds(a)
 	p.addSlots(a)
 	for _, b := range a.events {
 		p.inputs[[2]string{"", b.Event.Name}] = shape.NewInput("event "+b.Event.Name, &b.Event.Shape)
@@ -187,7 +190,7 @@ func (p *Program) Describe() program.Description { return p.description }
 func (p *Program) Turn(ctx context.Context, t *msg.Turn) *msg.Outcome {
 	o := p.turn(ctx, t)
 	publish.Stamp(ctx, p.description.App, t, o)
-	return o
+	return p.checkAppends(t, o)
 }
 
 func (p *Program) turn(ctx context.Context, t *msg.Turn) *msg.Outcome {
@@ -198,6 +201,8 @@ func (p *Program) turn(ctx context.Context, t *msg.Turn) *msg.Outcome {
 	k := p.kinds.Get(m.Target.Kind)
 	if k == nil && m.Target.Kind == msg.QueueKind {
 		return p.queues.Turn(ctx, t)
+	} else if k == nil && p.feedInput(m.Target.Kind) != nil {
+		return p.feeds.Turn(ctx, t)
 	} else if k == nil {
 		return absent(t, "app "+p.description.App+" serves no kind "+m.Target.Kind)
 	}

@@ -5,11 +5,15 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/program/feed"
 	"github.com/holdfast-io/holdfast/internal/program/service/entries"
 )
 
 // refuse is program.Description.Refuse.
 func (p *Program) refuse(r *msg.Request) *msg.Error {
+	if r.Handler == feed.HandlerAppend && isFeed(r.Target.Kind) {
+		return p.refuseEntry(r)
+	}
 	exact := r.Exact || p.exact
 	answered := (r.Operation == msg.OperationCall || r.Operation == msg.OperationPeek) && r.Mode != msg.ModeWorkflow
 	if answered && !exact && !p.generic {

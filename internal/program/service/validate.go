@@ -25,6 +25,7 @@ func (a *App) Validate() error {
 	v.checkEvents()
 	v.checkQueues()
 	v.checkIndexes()
+	v.checkFeeds()
 	for _, k := range a.kinds() {
 		v.checkKind(k)
 	}
@@ -52,7 +53,7 @@ func (v *validation) checkApp() {
 	if a.NilParts > 0 {
 		v.mistake(a.At, "app %s: %d of its parts are nil", a.Name, a.NilParts)
 	}
-	if len(a.bindings)+len(a.machines)+len(a.activities)+len(a.events) == 0 {
+	if len(a.bindings)+len(a.machines)+len(a.activities)+len(a.events)+len(a.feeds) == 0 {
 		v.mistake(a.At, "app %s serves nothing; add the results of Handle to NewApp", a.Name)
 	}
 	for i, version := range a.versions {

@@ -39,6 +39,9 @@ func (a *App) Warnings() []string {
 			w.add(d.At, "view "+d.Name+": value", d.Value.Value, d.Value.Warnings())
 		}
 	}
+	for _, f := range a.feeds {
+		w.add(f.At, "feed "+f.Name+":", f.Value.Value, f.Value.Warnings())
+	}
 	return w
 }
 

@@ -1,0 +1,174 @@
+package holdfast
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"iter"
+	"time"
+
+	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/base/retry"
+	"github.com/holdfast-io/holdfast/internal/program/feed"
+	"github.com/holdfast-io/holdfast/internal/program/service"
+	"github.com/holdfast-io/holdfast/internal/program/service/shape"
+)
+
+// Feed is a declared feed: a short, durable, ordered log for each key, whose values are a T in JSON. Each reader
+// keeps its own position; see docs/guide/how-to/feeds.md.
+type Feed[T any] struct {
+	name  string
+	value *shape.Shape
+}
+
+// NewFeed declares a feed. [Feed.Options] binds it.
+func NewFeed[T any](name string) Feed[T] { return Feed[T]{name, new(shapeOf[T]())} }
+
+// Name returns the name of the feed.
+func (f Feed[T]) Name() string { return f.name }
+
+// FeedOptions are the options of a feed. The zero value is valid.
+type FeedOptions struct {
+	Keep        int           // the entries that a key keeps: at most 100,000; default 1,000
+	For         time.Duration // the largest age of an entry; default 7 days
+	GiveUpAfter time.Duration // an endpoint that has failed for so long is switched off; default 3 days
+}
+
+// Options returns the part that makes an app serve the feed.
+func (f Feed[T]) Options(o FeedOptions) Part {
+	return part{&service.Feed{Name: f.name, At: position(), Value: f.value, Keep: o.Keep, For: o.For, GiveUpAfter: o.GiveUpAfter}}
+}
+
+// Append adds an entry when the current turn commits, and not at all if it does not. In a workflow it is a step.
+// The entries of one sender keep their order. An invalid key, or a value over 64 KiB, fails the turn. If the app
+// does not bind the feed, a caller gets an error, and an input without one is parked.
+func (f Feed[T]) Append(s Sender, key string, value T) {
+	r, err := f.appending(key, &value)
+	send(s, r, err, nil)
+}
+
+// Submit adds an entry from outside, and returns its id when it is durable.
+func (f Feed[T]) Submit(c *ClientContext, key string, value T, opts ...CallOption) (id string, err error) {
+	r, err := f.appending(key, &value)
+	if err != nil {
+		return "", refusal(c, err)
+	}
+	entry, err := askFeed[feed.Entry](c, withOptions(r, opts))
+	return entry.ID, err
+}
+
+func (f Feed[T]) appending(key string, value *T) (client.Request, error) {
+	if f.value == nil {
+		return client.Request{}, ErrInvalidArgument.Withf("the feed is not declared: make it with NewFeed")
+	}
+	data, err := f.value.Encode(value)
+	if err != nil {
+		err = fmt.Errorf("encode an entry of feed %s, a %v: %w", f.name, f.value.Value, err)
+	}
+	if f.value.Void {
+		data.Body = []byte("{}")
+	}
+	return client.Request{Operation: client.AppendFeed, Kind: f.name, Key: key, Body: data.Body}, err
+}
+
+func askFeed[A any](c *ClientContext, r client.Request) (a A, err error) {
+	reply, err := c.invoke(r)
+	if err == nil {
+		err = json.Unmarshal(reply.Body, &a)
+	}
+	return a, err
+}
+
+// FeedEntry is an entry of a feed, or a reset.
+type FeedEntry[T any] struct {
+	ID    string // the position after it
+	Value T
+	Reset bool // entries were trimmed, deleted or lost: there is no Value, and all kept entries follow
+}
+
+// followPause is the time between two series of attempts of a follower whose server is away.
+const followPause = time.Second
+
+// Follow yields the entries after an id, once and in order, and waits for further ones. With "" it begins at the
+// oldest kept entry, and with "now" at the end. It outlasts restarts of servers and broken connections.
+//
+// An error with an ID stands for one entry that is no T, such as one of another version of the program: the loop
+// may continue. An error without an ID is the last: the context is done, or a server has refused the request.
+func (f Feed[T]) Follow(c *ClientContext, key, after string) iter.Seq2[FeedEntry[T], error] {
+	return func(yield func(FeedEntry[T], error) bool) {
+		// The first request does not wait: a repeat with "now" would miss entries.
+		for r := (client.Request{Operation: client.ReadFeed, Kind: f.name, Key: key, After: after}); ; {
+			page, err := askFeed[feed.Page](c, r)
+			switch failure, ok := errors.AsType[*client.Error](err); {
+			case ok && failure.Retryable && retry.Sleep(c, followPause):
+				continue
+			case err != nil:
+				yield(FeedEntry[T]{}, err)
+				return
+			case page.Reset && !yield(FeedEntry[T]{ID: page.After, Reset: true}, nil):
+				return
+			}
+			for _, e := range page.Entries {
+				if !yield(f.decode(e)) {
+					return
+				}
+			}
+			r.After, r.Wait = page.Next, true
+		}
+	}
+}
+
+func (f Feed[T]) decode(e feed.Entry) (FeedEntry[T], error) {
+	entry := FeedEntry[T]{ID: e.ID}
+	if err := decodeShown(f.value, e.Value, &entry.Value); err != nil {
+		return FeedEntry[T]{ID: e.ID}, fmt.Errorf("decode entry %s of feed %s as %v: %w", e.ID, f.name, f.value.Value, err)
+	}
+	return entry, nil
+}
+
+// Delete removes the entries and the endpoints of a key. Its readers get a reset. It needs the role operate.
+func (f Feed[T]) Delete(c *ClientContext, key string) error {
+	_, err := c.invoke(client.Request{Operation: client.DeleteFeed, Kind: f.name, Key: key})
+	return err
+}
+
+// Erase is Delete that also removes the key's waiting appends, deliveries, recorded answers and dead letters.
+// After an error, call it again.
+func (f Feed[T]) Erase(c *ClientContext, key string) error {
+	_, err := c.invoke(client.Request{Operation: client.Erase, Kind: feed.KindPrefix[1:] + f.name, Key: key})
+	return err
+}
+
+// Endpoint is a URL to which the server posts the entries of a key, signed and in order; see
+// docs/guide/how-to/endpoints.md.
+type Endpoint struct {
+	Name      string // one of up to 16 in its key; empty: "default"
+	URL       string
+	Secret    string // as in Standard Webhooks: "whsec_" and base64
+	OldSecret string // also signs, during a rotation
+	After     string // the id after which it begins; empty: a new one begins at the end, another keeps its position
+}
+
+// SetEndpoint adds an endpoint to a key, or changes one and switches it on.
+func (f Feed[T]) SetEndpoint(c *ClientContext, key string, e Endpoint) error {
+	return f.steer(c, client.SetEndpoint, key, e.Name, map[string]string{"url": e.URL, "secret": e.Secret, "old_secret": e.OldSecret, "after": e.After})
+}
+
+// ReplayEndpoint delivers the entries after an id again, or with "" all kept entries.
+func (f Feed[T]) ReplayEndpoint(c *ClientContext, key, name, after string) error {
+	return f.steer(c, client.ReplayEndpoint, key, name, map[string]string{"after": after})
+}
+
+// RemoveEndpoint removes an endpoint with its secrets.
+func (f Feed[T]) RemoveEndpoint(c *ClientContext, key, name string) error {
+	return f.steer(c, client.RemoveEndpoint, key, name, nil)
+}
+
+func (f Feed[T]) steer(c *ClientContext, operation client.Operation, key, name string, body map[string]string) error {
+	r := client.Request{Operation: operation, Kind: f.name, Key: key, Handler: name}
+	if body != nil {
+		r.Body, _ = json.Marshal(body) // texts have a JSON form
+	}
+	_, err := c.invoke(r)
+	return err
+}

@@ -1,0 +1,115 @@
+package service
+
+import (
+	"cmp"
+	"strings"
+	"time"
+
+	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program/feed"
+	"github.com/holdfast-io/holdfast/internal/program/schedule"
+	"github.com/holdfast-io/holdfast/internal/program/service/shape"
+)
+
+// This file gives the feeds of the code to package feed, which runs their turns. The activity that delivers to
+// endpoints is no part of an app: a server joins it.
+
+// Defaults and bounds of the options of a feed.
+const (
+	feedKeepDefault   = 1000
+	feedKeepMax       = 100_000 // entries; a key is one entity
+	feedForDefault    = 7 * 24 * time.Hour
+	feedGiveUpDefault = 3 * 24 * time.Hour // outlasts a weekend
+)
+
+// Feed is a bound feed.
+type Feed struct {
+	Name, At         string
+	Value            *shape.Shape // nil: no constructor has made the handle
+	Keep             int
+	For, GiveUpAfter time.Duration
+}
+
+// AddTo implements Part.
+func (f *Feed) AddTo(a *App) { a.feeds = appendNew(a.feeds, f) }
+
+func (v *validation) checkFeeds() {
+	first := map[string]string{}
+	for _, f := range v.app.feeds {
+		switch err := msg.ValidName(f.Name); {
+		case err != nil:
+			v.mistake(f.At, "feed %q: %s; declare it with NewFeed", f.Name, messageOf(err))
+			continue
+		case first[f.Name] != "":
+			v.mistake(f.At, "feed %s is bound twice, first at %s", f.Name, first[f.Name])
+		}
+		first[f.Name] = f.At
+		if f.Keep < 0 || f.Keep > feedKeepMax {
+			v.mistake(f.At, "feed %s: Keep is %d; it is at most %d, and 0 is the default", f.Name, f.Keep, feedKeepMax)
+		}
+		if min(f.For, f.GiveUpAfter) < 0 || max(f.For, f.GiveUpAfter) > schedule.DelayMax {
+			v.mistake(f.At, "feed %s: For is %v and GiveUpAfter %v; each is from 0, the default, to a hundred years", f.Name, f.For, f.GiveUpAfter)
+		}
+		v.checkShapes(f.At, "feed "+f.Name, f.Value, &shape.Shape{Void: true})
+	}
+}
+
+func (p *Program) addFeeds(a *App) {
+	var list []feed.Feed
+	for _, f := range a.feeds {
+		list = append(list, feed.Feed{Name: f.Name, Keep: uint64(cmp.Or(f.Keep, feedKeepDefault)), For: cmp.Or(f.For, feedForDefault)})
+		p.inputs[[2]string{feed.KindPrefix + f.Name, feed.HandlerAppend}] = shape.NewInput("feed "+f.Name, f.Value)
+	}
+	p.feeds = feed.New(list)
+	p.description.Kinds = append(p.description.Kinds, p.feeds.Describe().Kinds...)
+}
+
+func isFeed(kind string) bool { return strings.HasPrefix(kind, feed.KindPrefix) }
+
+// feedInput returns the type of the values in the kind of a bound feed, or nil.
+func (p *Program) feedInput(kind string) *shape.Input {
+	return p.inputs[[2]string{kind, feed.HandlerAppend}]
+}
+
+// checkEntry returns an error for a value that no feed takes.
+func checkEntry(value []byte) *msg.Error {
+	if len(value) > feed.ValueBytesMax {
+		return msg.Errorf(msg.CodePayloadTooLarge, "the value has %d bytes: a feed takes at most %d", len(value), feed.ValueBytesMax)
+	}
+	return nil
+}
+
+// refuseEntry is refuse for an append. The handler stores any bytes, so the check is never skipped.
+func (p *Program) refuseEntry(r *msg.Request) *msg.Error {
+	in := p.feedInput(r.Target.Kind)
+	switch {
+	case in == nil:
+		return msg.NotFound("unknown feed %.100q: add the result of its Options to the app", r.Target.Kind[len(feed.KindPrefix):])
+	case len(r.Payload.Body) == 0 || !shape.IsJSON(r.Payload.ContentType):
+		return msg.Invalid("the entry has no value in JSON: send one as application/json")
+	}
+	return cmp.Or(checkEntry(r.Payload.Body), in.Refuse(r.Payload, r.Exact || p.exact))
+}
+
+// appending is outgoing for an append.
+func appending(r *client.Request) (msg.Outgoing, error) {
+	if err := checkEntry(r.Body); err != nil {
+		return msg.Outgoing{}, err
+	}
+	return msg.Outgoing{Target: feed.Ref(r.Kind, r.Key), Handler: feed.HandlerAppend, Payload: msg.Payload{Body: r.Body}}, client.CheckKey(r.Key)
+}
+
+// checkAppends returns the outcome, or a fault if it appends to a feed that is not bound.
+func (p *Program) checkAppends(t *msg.Turn, o *msg.Outcome) *msg.Outcome {
+	for n := range o.Sends {
+		switch kind := o.Sends[n].Target.Kind; {
+		case !isFeed(kind):
+		case p.feedInput(kind) == nil:
+			return &msg.Outcome{Run: t.Run, Fault: "feed " + kind[len(feed.KindPrefix):] + " is not bound: add the result of its Options to the app"}
+		default:
+			o.Novel = true // release 0.3.0 lacks the kind
+		}
+	}
+	return o
+}
