@@ -135,6 +135,9 @@ func (f Feed[T]) Delete(c *ClientContext, key string) error {
 // Erase is Delete that also removes the key's waiting appends, deliveries, recorded answers and dead letters.
 // After an error, call it again.
 func (f Feed[T]) Erase(c *ClientContext, key string) error {
+	if _, err := f.Endpoints(c, key); errors.Is(err, ErrNotFound) {
+		return err // without the feed, the name below may be that of a kind
+	}
 	_, err := c.invoke(client.Request{Operation: client.Erase, Kind: feed.KindPrefix[1:] + f.name, Key: key})
 	return err
 }
@@ -152,6 +155,25 @@ type Endpoint struct {
 // SetEndpoint adds an endpoint to a key, or changes one and switches it on.
 func (f Feed[T]) SetEndpoint(c *ClientContext, key string, e Endpoint) error {
 	return f.steer(c, client.SetEndpoint, key, e.Name, map[string]string{"url": e.URL, "secret": e.Secret, "old_secret": e.OldSecret, "after": e.After})
+}
+
+// EndpointStatus describes an endpoint, without its secrets.
+type EndpointStatus struct {
+	Name         string    `json:"name"`
+	URL          string    `json:"url"`               // only the scheme and the host
+	State        string    `json:"state"`             // active, failing, paused, off or restored
+	After        string    `json:"after"`             // its position
+	Lag          uint64    `json:"lag"`               // the kept entries after the position
+	Missed       uint64    `json:"missed"`            // the entries that were trimmed before their delivery
+	Problem      string    `json:"problem,omitempty"` // of the last attempt
+	FailingSince time.Time `json:"failing_since,omitzero"`
+	NextAttempt  time.Time `json:"next_attempt,omitzero"`
+}
+
+// Endpoints returns the endpoints of a key.
+func (f Feed[T]) Endpoints(c *ClientContext, key string) ([]EndpointStatus, error) {
+	shown, err := askFeed[struct{ Endpoints []EndpointStatus }](c, client.Request{Operation: client.ListEndpoints, Kind: f.name, Key: key})
+	return shown.Endpoints, err
 }
 
 // ReplayEndpoint delivers the entries after an id again, or with "" all kept entries.

@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/program/feed"
 	"github.com/holdfast-io/holdfast/internal/program/queue"
 	"github.com/holdfast-io/holdfast/internal/program/service/publish"
 	"github.com/holdfast-io/holdfast/internal/testkit/world"
@@ -259,6 +260,9 @@ func (s State) UnderWay() (list []client.Request) {
 		}
 		if m.Target.Kind == publish.Kind {
 			r = publish.Request(&msg.Outgoing{Target: m.Target, Payload: m.Payload, Headers: m.Headers})
+		}
+		if name, ok := strings.CutPrefix(r.Kind, feed.KindPrefix); ok && r.Handler == feed.HandlerAppend {
+			r.Operation, r.Kind, r.Handler = client.AppendFeed, name, ""
 		}
 		if m.NotBefore > 0 {
 			r.NotBefore = m.NotBefore.Std()

@@ -91,6 +91,9 @@ func (c *conn) Invoke(ctx context.Context, r client.Request) (client.Reply, erro
 	if r.Operation == client.EraseEvents || r.Operation == client.SetTopic {
 		return c.invokeTopic(ctx, r)
 	}
+	if r.Operation != client.Call && feedHandlers[r.Operation] != "" {
+		return c.invokeFeed(ctx, r)
+	}
 	if r.Operation == client.Erase {
 		return c.invokeErase(ctx, &Parsed{Request: r})
 	}
@@ -234,7 +237,7 @@ func (c *conn) convertReply(ctx context.Context, r *client.Request, request *msg
 		return answered, nil
 	}
 	failed := clientError(err, unknown)
-	if err == ingress.ErrStopped && (request.Operation == msg.OperationWatch || r.Operation == client.NextProgress) {
+	if err == ingress.ErrStopped && (request.Operation == msg.OperationWatch || r.Operation == client.NextProgress || r.Operation == client.ReadFeed) {
 		failed.Retryable = false // a watcher would wait for a restart that never comes
 	}
 	if ctx.Err() != nil && err.Unknown() {

@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
+	"github.com/holdfast-io/holdfast/internal/program/feed"
 )
 
 // erasableKinds are the hidden kinds that have the entities of applications, without their backslash.
@@ -26,10 +28,8 @@ func Erase(ctx context.Context, d Door, p *Parsed, now func() time.Time) (*answe
 // EraseTarget erases the target of a request. After an error, the same call finishes the erasure.
 func EraseTarget(ctx context.Context, d Door, request msg.Request, children bool) (*answer.Erasure, *msg.Error) {
 	named := request.Target
-	has := func(name string) bool {
-		return slices.ContainsFunc(d.Describe().Kinds, func(k msg.Kind) bool { return k.Name == name })
-	}
-	if slices.Contains(erasableKinds, named.Kind) && !has(named.Kind) && has(`\`+named.Kind) {
+	erasable := slices.Contains(erasableKinds, named.Kind) || strings.HasPrefix(`\`+named.Kind, feed.KindPrefix)
+	if erasable && !hasKind(d, named.Kind) && hasKind(d, `\`+named.Kind) {
 		request.Target.Kind, request.Hidden = `\`+named.Kind, true
 	}
 	e := Eraser{Door: d, Request: request, Children: children}

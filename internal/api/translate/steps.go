@@ -3,6 +3,7 @@ package translate
 import (
 	"context"
 	"math"
+	"strings"
 	"time"
 
 	"github.com/holdfast-io/holdfast/client"
@@ -11,6 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/scan"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
+	"github.com/holdfast-io/holdfast/internal/program/feed"
 )
 
 type (
@@ -98,6 +100,9 @@ func (s *recordedStep) detail() stepDetail {
 	shown.Input, shown.InputBytes = inputOf(s.Step)
 	if to, handler := s.Addressee(); to.Kind != "" && (s.Kind == msg.StepCall || s.Kind == msg.StepSend || s.Kind == msg.StepChild) {
 		shown.Target, shown.Name = &answer.Target{Kind: to.Kind, Key: to.Key}, handler
+		if strings.HasPrefix(to.Kind, feed.KindPrefix) {
+			shown.Target.Kind = to.Kind[1:] // as operators write it
+		}
 	}
 	if s.outcome != nil {
 		shown.Outcome = outcomeOf(s.ended, s.outcome.Payload, s.outcome.Err)

@@ -17,10 +17,9 @@ import (
 
 // Defaults and bounds of the options of a feed.
 const (
-	feedKeepDefault   = 1000
-	feedKeepMax       = 100_000 // entries; a key is one entity
-	feedForDefault    = 7 * 24 * time.Hour
-	feedGiveUpDefault = 3 * 24 * time.Hour // outlasts a weekend
+	feedKeepDefault = 1000
+	feedKeepMax     = 100_000 // entries; a key is one entity
+	feedForDefault  = 7 * 24 * time.Hour
 )
 
 // Feed is a bound feed.
@@ -43,6 +42,8 @@ func (v *validation) checkFeeds() {
 			continue
 		case first[f.Name] != "":
 			v.mistake(f.At, "feed %s is bound twice, first at %s", f.Name, first[f.Name])
+		case v.kinds[feed.KindPrefix[1:]+f.Name] != nil:
+			v.mistake(f.At, "feed %s: operators name it feed-%[1]s, which is also a kind; choose another name", f.Name)
 		}
 		first[f.Name] = f.At
 		if f.Keep < 0 || f.Keep > feedKeepMax {
@@ -58,11 +59,12 @@ func (v *validation) checkFeeds() {
 func (p *Program) addFeeds(a *App) {
 	var list []feed.Feed
 	for _, f := range a.feeds {
-		list = append(list, feed.Feed{Name: f.Name, Keep: uint64(cmp.Or(f.Keep, feedKeepDefault)), For: cmp.Or(f.For, feedForDefault)})
+		list = append(list, feed.Feed{Name: f.Name, Keep: uint64(cmp.Or(f.Keep, feedKeepDefault)), For: cmp.Or(f.For, feedForDefault), GiveUpAfter: f.GiveUpAfter})
 		p.inputs[[2]string{feed.KindPrefix + f.Name, feed.HandlerAppend}] = shape.NewInput("feed "+f.Name, f.Value)
 	}
 	p.feeds = feed.New(list)
 	p.description.Kinds = append(p.description.Kinds, p.feeds.Describe().Kinds...)
+	p.description.Views = append(p.description.Views, p.feeds.Describe().Views...)
 }
 
 func isFeed(kind string) bool { return strings.HasPrefix(kind, feed.KindPrefix) }

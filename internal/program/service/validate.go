@@ -25,10 +25,10 @@ func (a *App) Validate() error {
 	v.checkEvents()
 	v.checkQueues()
 	v.checkIndexes()
-	v.checkFeeds()
 	for _, k := range a.kinds() {
 		v.checkKind(k)
 	}
+	v.checkFeeds()
 	return errors.Join(v.mistakes...)
 }
 

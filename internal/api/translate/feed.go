@@ -1,0 +1,73 @@
+package translate
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+
+	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program/feed"
+)
+
+var feedHandlers = map[client.Operation]string{
+	client.AppendFeed: feed.HandlerAppend, client.ReadFeed: feed.HandlerRead, client.DeleteFeed: feed.HandlerDelete,
+	client.ListEndpoints: feed.HandlerShow, client.SetEndpoint: feed.HandlerEndpointSet,
+	client.ReplayEndpoint: feed.HandlerEndpointReplay, client.RemoveEndpoint: feed.HandlerEndpointRemove,
+}
+
+func hasKind(d Door, name string) bool {
+	return slices.ContainsFunc(d.Describe().Kinds, func(k msg.Kind) bool { return k.Name == name })
+}
+
+func unknownFeed(name string) *msg.Error {
+	return msg.NotFound("unknown feed %.100q: add the result of its Options to the app", name)
+}
+
+// setFeed is Translate for an operation on a feed.
+func (c *conn) setFeed(request *msg.Request, r client.Request) *msg.Error {
+	operation := r.Operation
+	r.Operation, r.OneWay = client.Call, false
+	if err := Translate(request, &r, c.retry.Now); err != nil {
+		return err
+	}
+	request.Hidden, request.Target, request.Handler = true, feed.Ref(r.Kind, r.Key), feedHandlers[operation]
+	if !hasKind(c.door, request.Target.Kind) {
+		return unknownFeed(r.Kind)
+	}
+	switch operation {
+	case client.AppendFeed:
+		return c.door.Describe().Refuse(request)
+	case client.ReadFeed:
+		request.Payload.Body, _ = json.Marshal(feed.Query{After: r.After, Limit: max(r.Limit, 0)}) // it has a JSON form
+	case client.SetEndpoint, client.ReplayEndpoint, client.RemoveEndpoint:
+		var e feed.EndpointRequest
+		if len(r.Body) > 0 && json.Unmarshal(r.Body, &e) != nil {
+			return msg.Invalid("invalid endpoint: want a JSON object with some of url, secret, old_secret and after")
+		}
+		e.Name = r.Handler
+		request.Payload.Body, _ = json.Marshal(e) // texts have a JSON form
+	}
+	return nil
+}
+
+// invokeFeed is Invoke for an operation on a feed.
+func (c *conn) invokeFeed(ctx context.Context, r client.Request) (client.Reply, error) {
+	r.Body = cloneBody(r.Body) // the caller may write to it while the request is processed
+	request := &msg.Request{Traceparent: client.Traceparent(ctx)}
+	if err := c.setFeed(request, r); err != nil {
+		return client.Reply{}, clientError(err, false)
+	}
+	reply, unknown := c.send(ctx, request)
+	var page feed.Page
+	if r.Operation == client.ReadFeed && r.Wait && json.Unmarshal(reply.Payload.Body, &page) == nil && len(page.Entries) == 0 && !page.Reset {
+		watch := &msg.Request{Operation: msg.OperationWatch, Target: request.Target, Version: page.Version, Hidden: true, Wait: true, Bare: true}
+		if reply = c.ask(ctx, watch); reply.Err == nil {
+			r.After, r.Wait = page.Next, false
+			return c.invokeFeed(ctx, r)
+		}
+	}
+	answered, err := c.convertReply(ctx, &r, request, &reply, unknown)
+	answered.Body = cloneBody(answered.Body) // the engine shares it
+	return answered, err
+}
