@@ -7,4 +7,10 @@
 //     next entries in order. After any other it has Reset, and begins with the oldest kept entry.
 //  2. An id has a random tag, so it never names another entry after a deletion or a restore.
 //  3. A read stores nothing, and no reader keeps an entry from being trimmed.
+//  4. An endpoint gets each entry after its position, in order and at least once, or counts it as missed, or an operator
+//     skips it. It has one attempt at a time. Each try of an entry has the same webhook-id.
+//  5. An attempt posts only what a turn of the same process has decided. After a restore, no turn does so before
+//     the endpoint is resumed.
+//  6. Secrets and whole URLs are only in the row of their endpoint, and values only in that of their entry.
+//  7. An endpoint that has all entries has no task, and sets no reminder.
 package feed

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/codec"
@@ -41,10 +42,11 @@ func ParsePosition(id string) (Position, *msg.Error) {
 
 // root is the root of a key.
 type root struct {
-	Trimmed Position // of the last trimmed entry
-	Last    Position // of the newest entry, kept or not
-	Bytes   uint64   // of the kept values
-	Expiry  msg.Time // of the reminder that trims; 0: there is none
+	Trimmed Position      // of the last trimmed entry
+	Last    Position      // of the newest entry, kept or not
+	Bytes   uint64        // of the kept values
+	Expiry  msg.Time      // of the reminder that trims; 0: there is none
+	For     time.Duration // of the feed, when that reminder was set
 }
 
 // Fields implements codec.Noun.
@@ -55,6 +57,7 @@ func (r *root) Fields(v *codec.Visitor) {
 	v.Text(4, &r.Last.Tag)
 	codec.Number(v, 5, 64, &r.Bytes)
 	v.Time(6, &r.Expiry)
+	codec.Number(v, 7, 64, &r.For)
 }
 
 // row is a kept entry.

@@ -6,12 +6,13 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"time"
 
-	"github.com/holdfast-io/holdfast/internal/engine/field"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/msg/codec"
 	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/program/post"
 )
 
 // KindPrefix and the name of a feed make its kind.
@@ -33,19 +34,35 @@ const (
 	HandlerEndpointResume = "endpoint-resume"
 	HandlerEndpointRemove = "endpoint-remove"
 
-	handlerTrim = "trim"
+	handlerTrim    = "trim"
+	handlerPosted  = "posted"  // attempt
+	handlerRetry   = "retry"   // name of an endpoint
+	handlerSkipped = "skipped" // attempt
 )
 
 type handler struct {
-	mode msg.Mode
-	run  func(*turn) error
+	mode   msg.Mode
+	steers bool
+	run    func(*turn) error
 }
 
 var handlers = map[string]handler{
-	HandlerAppend: {msg.ModeUpdate, (*turn).handleAppend},
-	HandlerRead:   {msg.ModeRead, decoding((*turn).handleRead)},
-	HandlerDelete: {msg.ModeUpdate, (*turn).handleDelete},
-	handlerTrim:   {msg.ModeUpdate, (*turn).handleTrim},
+	HandlerAppend:  {msg.ModeUpdate, false, (*turn).handleAppend},
+	HandlerRead:    {msg.ModeRead, false, decoding((*turn).handleRead)},
+	HandlerShow:    {msg.ModeRead, false, (*turn).handleShow},
+	HandlerDelete:  {msg.ModeUpdate, true, (*turn).handleDelete},
+	HandlerErase:   {msg.ModeUpdate, true, (*turn).handleErase},
+	handlerTrim:    {msg.ModeUpdate, false, (*turn).handleTrim},
+	handlerPosted:  {msg.ModeUpdate, false, decoding((*turn).handlePosted)},
+	handlerRetry:   {msg.ModeUpdate, false, decoding((*turn).handleRetry)},
+	handlerSkipped: {msg.ModeUpdate, false, decoding((*turn).handleSkipped)},
+
+	HandlerEndpointSet:    steering((*turn).set),
+	HandlerEndpointReplay: steering((*turn).replay),
+	HandlerEndpointSkip:   steering((*turn).skip),
+	HandlerEndpointPause:  steering((*turn).pause),
+	HandlerEndpointResume: steering((*turn).resume),
+	HandlerEndpointRemove: steering((*turn).remove),
 }
 
 func decoding[T any](handle func(*turn, *T) error) func(*turn) error {
@@ -72,14 +89,17 @@ type Feed struct {
 
 // Program runs feeds.
 type Program struct {
-	feeds map[string]*Feed // by kind
+	feeds   map[string]*Feed // by kind
+	config  Config
+	batches sync.Map     // by ticket, from the turn that begins an attempt until its end
+	swept   atomic.Int64 // number of the period of batchLasts in which old batches were last dropped
 }
 
 var _ program.Program = (*Program)(nil)
 
 // New returns a Program.
 func New(feeds []Feed) *Program {
-	p := &Program{feeds: map[string]*Feed{}}
+	p := &Program{feeds: map[string]*Feed{}, config: Config{Sender: post.New(post.Config{})}}
 	for _, f := range feeds {
 		p.feeds[KindPrefix+f.Name] = &f
 	}
@@ -90,11 +110,14 @@ func New(feeds []Feed) *Program {
 func (p *Program) Describe() program.Description {
 	var described []msg.Handler
 	for _, name := range slices.Sorted(maps.Keys(handlers)) {
-		described = append(described, msg.Handler{Name: name, Mode: handlers[name].mode})
+		described = append(described, msg.Handler{Name: name, Mode: handlers[name].mode, Steers: handlers[name].steers})
 	}
-	d := program.Description{App: "feeds"}
+	d := program.Description{App: "feeds", Activities: []program.Activity{
+		{Name: activityPost, Remote: true, Concurrency: attemptsMax}, {Name: activityPostSlow, Remote: true, Concurrency: slowAttemptsMax},
+	}}
 	for _, kind := range slices.Sorted(maps.Keys(p.feeds)) {
 		d.Kinds = append(d.Kinds, msg.Kind{Name: kind, Prompt: true, Handlers: described})
+		d.Views = append(d.Views, program.View{Kind: kind, Show: p.show, Explain: explain})
 	}
 	return d
 }
@@ -106,18 +129,10 @@ func (p *Program) Turn(ctx context.Context, in *msg.Turn) *msg.Outcome {
 		if !known {
 			return fmt.Errorf("no handler %q in this version", in.Message.Handler)
 		}
-		t := &turn{Turn: in, ctx: ctx, feed: p.feeds[in.Message.Target.Kind], outcome: o, fields: in.State.Fields}
-		if t.fields == nil {
-			t.fields = new(field.View)
-		}
-		if err := codec.Decode("root", in.State.Root.Body, &t.root); err != nil {
+		t := &turn{Turn: in, ctx: ctx, feed: p.feeds[in.Message.Target.Kind], outcome: o, program: p}
+		if err := t.open(&in.State, p.config.Restored); err != nil {
 			return err
 		}
 		return h.run(t)
 	})
-}
-
-// Perform implements program.Program.
-func (*Program) Perform(_ context.Context, t *msg.TaskRun, _ func(msg.Payload)) *msg.TaskOutcome {
-	return program.NotServed(t, "no feed")
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/holdfast-io/holdfast/internal/engine/field"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/msg/codec"
@@ -20,6 +21,7 @@ const (
 	PageEntriesMax = 100
 	pageBytesMax   = 256 << 10
 	trimEntriesMax = 1000
+	trimsMax       = 16 // by age, within Feed.For: expired entries gather, so that not each needs a record
 )
 
 // turn is the state of one turn of a key.
@@ -31,6 +33,26 @@ type turn struct {
 	root    root
 	fields  msg.Fields // without the changes of the turn
 	added   *row       // the entry at root.Last, if this turn has appended it
+
+	program   *Program
+	endpoints []*endpoint // finish stores those that have changed
+}
+
+// open reads the state of a key, and halts the endpoints that are older than a restore.
+func (t *turn) open(s *msg.Snapshot, restored msg.Time) (err error) {
+	t.fields = s.Fields
+	if t.fields == nil {
+		t.fields = new(field.View)
+	}
+	t.fields.Entries(fieldEndpoints, func(name string, stored []byte) bool {
+		e := &endpoint{name: name, stored: stored}
+		t.endpoints, err = append(t.endpoints, e), codec.Decode("endpoint", stored, e)
+		if e.Since < restored {
+			e.Halted = cmp.Or(e.Halted, answer.EndpointRestored)
+		}
+		return err == nil
+	})
+	return cmp.Or(err, codec.Decode("root", s.Root.Body, &t.root))
 }
 
 func (t *turn) change(kind msg.ChangeKind, field, key string, value []byte) {
@@ -63,7 +85,21 @@ func (t *turn) handleAppend() error {
 
 func (t *turn) handleDelete() error {
 	t.outcome.Delete, t.outcome.Exempt = t.State.Exists, true
+	for _, e := range t.endpoints {
+		t.program.batches.Delete(e.Ticket)
+	}
 	return nil
+}
+
+// handleErase first creates a key that does not exist: files may have its entries, and only a record erases.
+func (t *turn) handleErase() error {
+	o := t.outcome
+	o.Erases = true
+	if !t.State.Exists && t.Message.Kind != msg.MessageTailCall {
+		o.Exempt, o.Tail = true, &msg.Outgoing{Target: t.Message.Target, Handler: HandlerErase}
+		return t.finish()
+	}
+	return t.handleDelete()
 }
 
 func (t *turn) handleTrim() error {
@@ -74,9 +110,13 @@ func (t *turn) handleTrim() error {
 	return t.finish()
 }
 
-// finish trims, and writes the root into the outcome.
+// finish trims, begins attempts, and writes the state into the outcome.
 func (t *turn) finish() error {
 	err := t.trim()
+	for _, e := range t.endpoints {
+		err = cmp.Or(err, t.advance(e))
+	}
+	t.storeEndpoints()
 	t.outcome.Root = &msg.Payload{ContentType: codec.ContentType, Body: codec.Append(nil, &t.root)}
 	return err
 }
@@ -86,7 +126,7 @@ func (t *turn) trim() error {
 	r := &t.root
 	for trimmed := 0; r.Trimmed.Number < r.Last.Number; trimmed++ {
 		tooMuch := r.Last.Number-r.Trimmed.Number > t.feed.Keep || r.Bytes > bytesKept
-		if !tooMuch && r.Expiry != 0 {
+		if !tooMuch && r.Expiry != 0 && r.For == t.feed.For {
 			return nil
 		}
 		if trimmed == trimEntriesMax {
@@ -98,7 +138,7 @@ func (t *turn) trim() error {
 			return err
 		}
 		if due := oldest.Stored.Add(t.feed.For); !tooMuch && due > t.Now {
-			t.trimAt(due)
+			t.trimAt(due.Add(t.feed.For / trimsMax))
 			return nil
 		}
 		r.Trimmed, r.Bytes = Position{r.Trimmed.Number + 1, oldest.Tag}, r.Bytes-uint64(len(oldest.Value))
@@ -108,7 +148,7 @@ func (t *turn) trim() error {
 }
 
 func (t *turn) trimAt(due msg.Time) {
-	t.root.Expiry = due
+	t.root.Expiry, t.root.For = due, t.feed.For
 	t.outcome.Remind = append(t.outcome.Remind, msg.Reminder{Name: handlerTrim, Handler: handlerTrim, Due: due})
 }
 
@@ -138,20 +178,31 @@ func (t *turn) handleRead(q *Query) error {
 	if err != nil || t.outcome.Err != nil {
 		return err
 	}
-	page := Page{Entries: []Entry{}, After: p.String(), Reset: !good, Version: t.State.Version}
-	limit := min(cmp.Or(q.Limit, PageEntriesMax), PageEntriesMax)
-	for bytes := 0; p.Number < t.root.Last.Number && len(page.Entries) < limit; {
-		next, err := t.entry(p.Number + 1)
+	entries, err := t.entriesAfter(p.Number, min(cmp.Or(q.Limit, PageEntriesMax), PageEntriesMax))
+	if err != nil {
+		return err
+	}
+	page := Page{Entries: entries, After: p.String(), Next: p.String(), Reset: !good, Version: t.State.Version}
+	if len(entries) > 0 {
+		page.Next = entries[len(entries)-1].ID
+	}
+	page.More = p.Number+uint64(len(entries)) < t.root.Last.Number
+	t.outcome.Output.Body, err = answer.Encode(page)
+	return err
+}
+
+// entriesAfter returns the kept entries after a number, up to a limit and pageBytesMax.
+func (t *turn) entriesAfter(number uint64, limit int) ([]Entry, error) {
+	entries := []Entry{}
+	for bytes := 0; number < t.root.Last.Number && len(entries) < limit; number++ {
+		next, err := t.entry(number + 1)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		if bytes += len(next.Value); bytes > pageBytesMax {
 			break
 		}
-		p = Position{p.Number + 1, next.Tag}
-		page.Entries = append(page.Entries, Entry{p.String(), next.Value})
+		entries = append(entries, Entry{Position{number + 1, next.Tag}.String(), next.Value})
 	}
-	page.Next, page.More = p.String(), p != t.root.Last
-	t.outcome.Output.Body, err = answer.Encode(page)
-	return err
+	return entries, nil
 }

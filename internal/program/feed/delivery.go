@@ -1,0 +1,157 @@
+package feed
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
+	"github.com/holdfast-io/holdfast/internal/msg/remote"
+	"github.com/holdfast-io/holdfast/internal/program"
+)
+
+// This file begins the attempts of endpoints, and takes their results.
+
+const (
+	pauseFirst    = time.Second // doubles with each failure
+	pauseMax      = time.Hour   // so a dead endpoint costs about a hundred attempts
+	giveUpDefault = 72 * time.Hour
+)
+
+// attempt is the input of a task, and with the result its output. It is also the dead letter of a skipped entry. Its
+// JSON is stored and shown, so it has no value and no secret.
+type attempt struct {
+	Endpoint string `json:"endpoint"`
+	Ticket   string `json:"ticket,omitempty"`
+	Skipped  string `json:"skipped,omitempty"` // id of the entry
+
+	Delivered uint64        `json:"delivered,omitempty"` // entries
+	Problem   string        `json:"problem,omitempty"`   // of the next one
+	Gone      bool          `json:"gone,omitempty"`
+	Pause     time.Duration `json:"pause,omitempty"` // for which the receiver has asked
+	Slow      bool          `json:"slow,omitempty"`
+}
+
+// advance counts the entries that an endpoint has missed, and begins an attempt if one is due.
+func (t *turn) advance(e *endpoint) error {
+	if e.Ticket != "" { // the attempt may still deliver trimmed entries
+		return nil
+	}
+	if trimmed := t.root.Trimmed.Number; e.Done < trimmed {
+		if !e.Missing {
+			t.report(e, "misses entries from number %d on, which were trimmed: mend it, or raise Keep and For", e.Done+1)
+		}
+		if count := t.program.config.Missed; count != nil {
+			count(t.feed.Name, trimmed-e.Done)
+		}
+		e.Done, e.Missed, e.Missing = trimmed, e.Missed+trimmed-e.Done, true
+	}
+	if e.Halted != "" || e.Due != 0 || e.Done == t.root.Last.Number {
+		return nil
+	}
+	limit := PageEntriesMax
+	if e.Failures > 0 {
+		limit = 1
+	}
+	e.Ticket, e.Steered, e.Moved = program.NewID(t.ctx), false, false
+	return t.begin(e, &attempt{Endpoint: e.name, Ticket: e.Ticket}, e.Done, limit)
+}
+
+func (t *turn) begin(e *endpoint, a *attempt, after uint64, limit int) error {
+	entries, err := t.entriesAfter(after, limit)
+	t.program.hand(a.Ticket, &batch{to: *e, entries: entries, made: t.Now})
+	task := msg.Task{Activity: activityPost, Handler: handlerPosted, Retry: remote.AttemptsRetry, Input: msg.Payload{Body: jsonOf(a)}}
+	if e.Slow {
+		task.Activity = activityPostSlow
+	}
+	t.outcome.Tasks = append(t.outcome.Tasks, task)
+	return err
+}
+
+func (t *turn) report(e *endpoint, format string, arguments ...any) {
+	t.outcome.Unheard = append(t.outcome.Unheard, "endpoint "+e.name+" "+fmt.Sprintf(format, arguments...))
+}
+
+func (t *turn) handlePosted(a *attempt) error {
+	t.outcome.Exempt = true
+	if a.Skipped != "" && a.Delivered == 0 {
+		t.sendLetter(a.Endpoint, a.Skipped, cmp.Or(a.Problem, "the redelivery was interrupted, and the receiver may have the entry"))
+	}
+	e := t.endpoint(a.Endpoint)
+	if e == nil || e.Ticket != a.Ticket {
+		return nil
+	}
+	e.Ticket = ""
+	if a.Delivered > 0 && !e.Moved {
+		e.Done, e.Missing, e.Slow, e.trouble = e.Done+a.Delivered, false, a.Slow, trouble{}
+	}
+	if a.Problem != "" && !e.Steered {
+		t.fail(e, a)
+	}
+	return t.finish()
+}
+
+// fail sets the reminder for the next attempt, or switches an endpoint off.
+func (t *turn) fail(e *endpoint, a *attempt) {
+	e.Slow, e.trouble = a.Slow, trouble{Failures: e.Failures + 1, Failed: e.Done + 1, Problem: a.Problem, Began: cmp.Or(e.Began, t.Now)}
+	end := e.Began.Add(cmp.Or(t.feed.GiveUpAfter, giveUpDefault))
+	if a.Gone || t.Now >= end {
+		e.Halted = answer.EndpointOff
+		t.report(e, "is switched off: %s; mend it, and use holdfast feed endpoint resume", a.Problem)
+		return
+	}
+	if e.Failures == 1 {
+		t.report(e, "has begun to fail: %s", a.Problem)
+	}
+	pause := min(pauseFirst<<min(e.Failures-1, 16), pauseMax)
+	pause -= pause / 1024 * time.Duration(msg.FingerprintOf(a.Ticket)[0]) // up to a quarter, to spread endpoints that fail together
+	e.Due, e.Asked = max(min(t.Now.Add(pause), end), t.Now.Add(a.Pause)), a.Pause > 0
+	t.outcome.Remind = append(t.outcome.Remind, msg.Reminder{Name: handlerRetry + "-" + e.name, Handler: handlerRetry, Due: e.Due, Payload: msg.Payload{Body: jsonOf(e.name)}})
+}
+
+func (t *turn) handleRetry(name *string) error {
+	t.outcome.Exempt = true
+	e := t.endpoint(*name)
+	if e == nil {
+		return nil
+	}
+	e.Due, e.Asked = 0, false
+	return t.finish()
+}
+
+// skip takes any failure for a refusal, as topics do (docs/adr/0092).
+func (t *turn) skip(_ *EndpointRequest, e *endpoint) error {
+	if e.Failed != e.Done+1 || e.Failed <= t.root.Trimmed.Number {
+		t.outcome.Err = msg.Errorf(msg.CodeConflict, "endpoint %q has no entry that has failed: there is nothing to skip", e.name)
+		return nil
+	}
+	failed, err := t.entry(e.Failed)
+	if err == nil {
+		t.sendLetter(e.name, Position{e.Failed, failed.Tag}.String(), e.Problem)
+		e.move(e.Failed)
+	}
+	return err
+}
+
+func (t *turn) sendLetter(name, id, problem string) {
+	letter := msg.Payload{Body: jsonOf(attempt{Endpoint: name, Skipped: id, Problem: problem})}
+	t.outcome.Sends = append(t.outcome.Sends, msg.Outgoing{Target: t.Message.Target, Handler: handlerSkipped, Payload: letter})
+}
+
+// handleSkipped makes the dead letter, or redelivers it: one try, beside the endpoint's order.
+func (t *turn) handleSkipped(a *attempt) error {
+	p, _, err := t.locate(a.Skipped)
+	switch e := t.endpoint(a.Endpoint); {
+	case t.Message.ID.Number > 0: // a dead letter that is delivered again has no number
+	case p == t.root.Trimmed:
+		a.Problem = "not redelivered, because the key does not keep it: discard the letter"
+	case e == nil || e.Halted != "":
+		a.Problem = "not redelivered, because the endpoint is halted or removed: let it run, or discard the letter"
+	default:
+		return t.begin(e, &attempt{Endpoint: e.name, Ticket: program.NewID(t.ctx), Skipped: a.Skipped}, p.Number-1, 1)
+	}
+	t.outcome.Err = msg.Errorf(msg.CodeFailed, "an operator has skipped entry %s for endpoint %s: %s", a.Skipped, a.Endpoint, a.Problem)
+	t.outcome.DeadLetter = t.outcome.Err.Message
+	return err
+}

@@ -1,0 +1,87 @@
+package feed
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program/post"
+)
+
+// The activities, which take and return an attempt. Slow endpoints have their own, so they wait only for each other.
+const (
+	activityPost     = `\feed-post`
+	activityPostSlow = `\feed-post-slow`
+)
+
+const (
+	attemptsMax     = 4096             // at once on a node; each has a connection
+	slowAttemptsMax = 1024             // beside those
+	slowAfter       = 5 * time.Second  // an attempt then begins no further post, and is slow
+	batchLasts      = 10 * time.Minute // at least; see hand
+)
+
+// Config has a server's settings for endpoints.
+type Config struct {
+	Sender   *post.Sender
+	Restored msg.Time                          // as in topic.Config
+	Missed   func(feed string, entries uint64) // counts trimmed entries that an endpoint lacks; may be nil
+}
+
+// Configure comes before the first turn. Without it, no URL is allowed.
+func (p *Program) Configure(c Config) { p.config = c }
+
+// batch is the work of an attempt. An attempt without one posts nothing, and the next turn makes another.
+type batch struct {
+	to      endpoint
+	entries []Entry
+	made    msg.Time
+}
+
+// hand keeps a batch for its attempt. The turn may never be stored, or its key may move to another node, so
+// old batches are dropped.
+func (p *Program) hand(ticket string, b *batch) {
+	p.batches.Store(ticket, b)
+	if period := int64(b.made) / int64(batchLasts); p.swept.Swap(period) >= period {
+		return
+	}
+	for ticket, value := range p.batches.Range {
+		if old := value.(*batch); old.made.Add(batchLasts) < b.made {
+			p.batches.Delete(ticket)
+		}
+	}
+}
+
+// Perform implements program.Program. It posts a batch up to the first failure, or until a turn takes the batch away.
+func (p *Program) Perform(ctx context.Context, t *msg.TaskRun, _ func(msg.Payload)) *msg.TaskOutcome {
+	o := &msg.TaskOutcome{Target: t.Target, Name: t.Task.Name(), Attempt: t.Task.Attempt}
+	var a attempt
+	if err := json.Unmarshal(t.Task.Input.Body, &a); err != nil {
+		o.Fault = err.Error()
+		return o
+	}
+	defer p.batches.Delete(a.Ticket)
+	for began := time.Now(); a.Problem == "" && !a.Slow && ctx.Err() == nil; a.Slow = time.Since(began) > slowAfter {
+		value, _ := p.batches.Load(a.Ticket)
+		b, found := value.(*batch)
+		if !found || a.Delivered == uint64(len(b.entries)) {
+			break
+		}
+		next := b.entries[a.Delivered]
+		id := fmt.Sprintf("%s_%.8x", next.ID, msg.FingerprintOf(t.Target.Kind, t.Target.Key, a.Endpoint))
+		switch err := p.config.Sender.Post(ctx, post.Request{URL: b.to.URL, ID: id, Body: next.Value, Secret: b.to.Secret, OldSecret: b.to.OldSecret}); {
+		case err == nil:
+			a.Delivered++
+		case ctx.Err() == nil: // a server that stops is no failure of the receiver
+			a.Problem = post.Problem(err)
+			if status, ok := errors.AsType[*post.StatusError](err); ok {
+				a.Gone, a.Pause = status.Gone, status.Pause
+			}
+		}
+	}
+	o.Output.Body = jsonOf(a)
+	return o
+}
