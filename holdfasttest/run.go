@@ -247,6 +247,7 @@ func (w *World) Fatalf(format string, args ...any) { w.world.Fail(format, args..
 type State struct {
 	*holdfast.ClientContext
 	state interface {
+		Conn() client.Conn
 		UnderWay() []*msg.Message
 		Entity(kind, key string) msg.Snapshot
 	}
@@ -336,7 +337,7 @@ func (r *runner) run(c world.Config) world.Result {
 	versions := append([]*holdfast.App{r.app}, r.options.upgrades...)
 	queued := len(versions) > 1 && slices.ContainsFunc(versions, func(a *holdfast.App) bool { return queue.IsServed(a.Program().Describe()) })
 	c.NewProgram = func(n int) program.Program {
-		p := program.Join(withFakes(versions[n].Program(), r.options.fakes), topics{})
+		p := program.Join(withFakes(withReceivers(versions[n].Program()), r.options.fakes), topics{})
 		if queued && !queue.IsServed(p.Describe()) {
 			return program.Join(p, queue.New(nil)) // as a server does, for the tickets of other versions
 		}

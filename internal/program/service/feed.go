@@ -12,8 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/service/shape"
 )
 
-// This file gives the feeds of the code to package feed, which runs their turns. The activity that delivers to
-// endpoints is no part of an app: a server joins it.
+// This file gives the feeds of the code to package feed, which runs them.
 
 // Defaults and bounds of the options of a feed.
 const (
@@ -63,9 +62,14 @@ func (p *Program) addFeeds(a *App) {
 		p.inputs[[2]string{feed.KindPrefix + f.Name, feed.HandlerAppend}] = shape.NewInput("feed "+f.Name, f.Value)
 	}
 	p.feeds = feed.New(list)
-	p.description.Kinds = append(p.description.Kinds, p.feeds.Describe().Kinds...)
-	p.description.Views = append(p.description.Views, p.feeds.Describe().Views...)
+	if len(list) > 0 {
+		d, more := &p.description, p.feeds.Describe()
+		d.Kinds, d.Views, d.Activities = append(d.Kinds, more.Kinds...), append(d.Views, more.Views...), append(d.Activities, more.Activities...)
+	}
 }
+
+// Feeds returns the part of the program that runs the feeds. It allows no URL until a server configures it.
+func (p *Program) Feeds() *feed.Program { return p.feeds }
 
 func isFeed(kind string) bool { return strings.HasPrefix(kind, feed.KindPrefix) }
 

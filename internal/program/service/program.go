@@ -231,7 +231,9 @@ func (p *Program) turn(ctx context.Context, t *msg.Turn) *msg.Outcome {
 // Perform implements program.Program.
 func (p *Program) Perform(ctx context.Context, t *msg.TaskRun, heartbeat func(msg.Payload)) *msg.TaskOutcome {
 	b := p.activities[t.Task.Activity]
-	if b == nil {
+	if b == nil && p.feedInput(t.Target.Kind) != nil {
+		return p.feeds.Perform(ctx, t, heartbeat)
+	} else if b == nil {
 		return program.NotServed(t, "nothing in app "+p.description.App)
 	}
 	code := b.Code
