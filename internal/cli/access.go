@@ -122,7 +122,7 @@ func (c *commands) token() *cobra.Command {
 // tokenLine has the flags of the command "token add".
 type tokenLine struct {
 	role, prefix                    string
-	cancels, views                  []string
+	cancels, views, feeds           []string
 	kinds, handlers, topics, events []string
 	metrics, certificate            bool
 	expires                         time.Duration
@@ -159,6 +159,7 @@ func (c *commands) addToken(file *string) *cobra.Command {
 	f.StringArrayVar(&l.cancels, "cancel", nil, "add the limit `WORKFLOW`/cancel, with which the role call cancels its runs")
 	f.StringVar(&l.prefix, "prefix", "", "narrow it to the keys and ids that begin with this `text`")
 	f.StringArrayVar(&l.topics, "topic", nil, "limit it to a topic: `NAME`, NAME/publish or NAME/read")
+	f.StringArrayVar(&l.feeds, "feed", nil, "limit it to a feed: `NAME`, NAME/read or NAME/append; with NAME/endpoints the role call manages endpoints")
 	f.StringArrayVar(&l.events, "event", nil, "limit it to raising the event with this `name`")
 	f.StringArrayVar(&l.views, "view", nil, "limit it to the view with this `name`; --prefix narrows its groups")
 	f.BoolVar(&l.metrics, "metrics", false, "limit it to /metrics and /v1/demand")
@@ -189,6 +190,7 @@ func (l *tokenLine) entry(name string) (access.Entry, error) {
 	add("", whole, "")
 	add("", l.cancels, "/cancel")
 	add(access.TopicPrefix, l.topics, "")
+	add(access.FeedPrefix, l.feeds, "")
 	add(access.EventPrefix, l.events, "")
 	add(access.ViewPrefix, l.views, "")
 	if l.metrics {

@@ -24,6 +24,7 @@ const (
 // Subjects other than kinds. The name of a kind has no colon.
 const (
 	TopicPrefix = "topic:"
+	FeedPrefix  = "feed:"
 	EventPrefix = "event:"
 	ViewPrefix  = "view:"
 	Metrics     = "server:metrics"
@@ -74,6 +75,9 @@ func (g Grant) Validate() error {
 		}
 		if len(parts) > 1 && strings.HasPrefix(limit, ViewPrefix) {
 			return fmt.Errorf("the limit is %q, want the name of a view alone: --prefix limits its groups", limit)
+		}
+		if len(parts) > 1 && strings.HasPrefix(limit, FeedPrefix) && parts[1] != "read" && parts[1] != "append" && parts[1] != "endpoints" {
+			return fmt.Errorf("the limit is %q, want NAME, NAME/read, NAME/append or NAME/endpoints: --prefix limits the keys", limit)
 		}
 		if g.Prefix != "" && (limit == Metrics || strings.HasPrefix(limit, TopicPrefix)) {
 			return fmt.Errorf("%s has no keys, so a prefix cannot limit it: use a second token", limit)

@@ -17,6 +17,8 @@ var (
 	needRun     = access.Need{Role: access.Call, Handler: msg.HandlerRun}
 	needEvent   = access.Need{Role: access.Call, KeysInBody: true} // limitedDoor checks them
 	needOperate = access.Need{Role: access.Operate}
+
+	needEndpoints = access.Need{Role: access.Operate, Handler: "endpoints", Grantable: true} // an endpoint outlives the token that sets it
 )
 
 // rights has the needs of the paths below /v1/. The first match counts. A request without one needs
@@ -43,6 +45,8 @@ var rights = []right{
 	newRight("POST events/{event}/send", needEvent),
 	newRight("POST topics/{topic}", access.Need{Role: access.Call, Handler: "publish"}),
 	newRight("GET topics/{topic}/events", access.Need{Role: access.Call, Handler: "read"}),
+	newRight("POST feeds/{feed}/{key}", access.Need{Role: access.Call, Handler: "append"}),
+	newRight("GET feeds/{feed}/{key}", access.Need{Role: access.Call, Handler: "read"}),
 	newRight("GET views/{view}/{key}", access.Need{Role: access.Call, Named: true}),
 	newRight("GET entities/{kind}?prefix", needCall),
 	newRight("GET entities/{kind}/{key}/reminders", needCall),
@@ -71,6 +75,12 @@ var rights = []right{
 	newRight("POST parked/{kind}/{key}/*", needOperate),
 	newRight("POST waiting/{kind}/{key}/*/end", needOperate),
 	newRight("POST locks/{kind}/{key}/release", needOperate),
+	newRight("GET feeds/{feed}", needOperate),
+	newRight("DELETE feeds/{feed}/{key}", needOperate),
+	newRight("GET feeds/{feed}/{key}/endpoints", needEndpoints),
+	newRight("PUT feeds/{feed}/{key}/endpoints/*", needEndpoints),
+	newRight("DELETE feeds/{feed}/{key}/endpoints/*", needEndpoints),
+	newRight("POST feeds/{feed}/{key}/endpoints/*/*", needEndpoints),
 	newRight("GET views/{view}", needOperate),
 	newRight("POST views/{view}/rebuild", needOperate),
 	newRight("GET workflows?name", needOperate),
@@ -153,6 +163,8 @@ func (x *right) needOf(r *http.Request, path *segments, d Door) access.Need {
 			need.Handler = path.text(i)
 		case "{topic}":
 			need.Subject = access.TopicPrefix + path.text(i)
+		case "{feed}":
+			need.Subject = access.FeedPrefix + path.text(i)
 		case "{view}":
 			need.Subject = access.ViewPrefix + path.text(i)
 		case "{event}":
