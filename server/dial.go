@@ -17,6 +17,7 @@ import (
 type publicDoor interface {
 	httpapi.Door
 	httpapi.CallDoor
+	httpapi.ListenDoor
 }
 
 // newUpgrader returns the Upgrader of the server's own port.

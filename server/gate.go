@@ -138,6 +138,29 @@ func (g *gate) doWaiting(ctx context.Context, r *msg.Request) msg.Reply {
 	return reply
 }
 
+// Listen implements httpapi.ListenDoor.
+func (g *gate) Listen(r *msg.Request, w msg.Waiter) (end func(replied bool)) {
+	g.inside.Add(1)
+	if phase(g.phase.Load()) != phaseOpen || g.ingress == nil {
+		g.endRequest()
+		return nil
+	}
+	abandon := g.ingress.SendHidden(r, w)
+	leave := func(replied bool) {
+		if !replied {
+			abandon()
+			w.Answer(msg.Reply{Err: refusals[phaseClosing]})
+		}
+		g.endRequest()
+	}
+	stop := context.AfterFunc(g.waiting, func() { leave(false) })
+	return func(replied bool) {
+		if stop() {
+			leave(replied)
+		}
+	}
+}
+
 func (g *gate) endRequest() {
 	if g.inside.Add(-1) == 0 && phase(g.phase.Load()) != phaseOpen {
 		select {

@@ -43,6 +43,7 @@ type Config struct {
 // Handler serves the HTTP interface. It is safe for concurrent use.
 type Handler struct {
 	door         Door
+	listens      ListenDoor // may be nil
 	cluster      func() (Cluster, *msg.Error)
 	pools        Pools
 	demand       Demand
@@ -103,6 +104,7 @@ func New(c Config) *Handler {
 	if h.observe == nil {
 		h.observe = func(Route, int, time.Duration) {}
 	}
+	h.listens, _ = c.Door.(ListenDoor)
 	h.survey = survey.New(survey.Config{Door: c.Door, Now: h.now})
 	return h
 }
@@ -140,6 +142,7 @@ const (
 	RouteOpenAPI
 	RouteHook
 	RouteView
+	RouteFeed
 	RouteCount // number of routes
 )
 
@@ -147,7 +150,7 @@ var routeNames = [RouteCount]string{
 	"other", "call", "peek", "submit", "inspect", "exists", "delete", "list",
 	"reminders", "invocation", "start", "describe", "history", "runs", "signal", "query",
 	"control", "promise", "event", "topic", "survey", "watch", "operator", "health", "metrics", "openapi",
-	"hook", "view",
+	"hook", "view", "feed",
 }
 
 func (r Route) String() string { return routeNames[r] }
@@ -194,6 +197,9 @@ func (h *Handler) serve(w http.ResponseWriter, r *http.Request) (Route, int) {
 	}
 	if rest, ok := strings.CutPrefix(path, "/v1/views/"); ok {
 		return RouteView, h.serveView(w, r, cutPath(rest))
+	}
+	if below, ok := strings.CutPrefix(path, "/v1/feeds"); ok && (below == "" || below[0] == '/') {
+		return h.serveFeeds(w, r, below)
 	}
 	return h.serveSurvey(w, r, path)
 }

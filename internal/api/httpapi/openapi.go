@@ -23,6 +23,7 @@ func OpenAPI(d program.Description, version string) []byte {
 	addBackups(paths)
 	addHooks(paths)
 	addTopics(paths)
+	addFeeds(paths)
 	addQueues(paths)
 	addViews(paths)
 	addConnections(paths)

@@ -45,6 +45,8 @@ var schemaNames = map[reflect.Type]string{
 	reflect.TypeFor[answer.TopicPage]():                       "TopicPage",
 	reflect.TypeFor[answer.ErasedEvents]():                    "ErasedEvents",
 	reflect.TypeFor[answer.Topic]():                           "Topic",
+	reflect.TypeFor[answer.FeedKey]():                         "FeedKey",
+	reflect.TypeFor[answer.Endpoint]():                        "Endpoint",
 	reflect.TypeFor[answer.Queue]():                           "Queue",
 	reflect.TypeFor[answer.Queues]():                          "Queues",
 	reflect.TypeFor[answer.QueueKeys]():                       "QueueKeys",

@@ -50,21 +50,33 @@ func (h *Handler) watch(w http.ResponseWriter, r *http.Request, asked client.Req
 		w.WriteHeader(http.StatusNoContent) // otherwise an EventSource would connect again and again
 		return http.StatusNoContent
 	}
-	w.Header().Set("Content-Type", "text/event-stream")
-	w.Header().Set("Cache-Control", "no-store")
-	w.Header().Set("X-Accel-Buffering", "no")
+	beginEvents(w)
 	request.WaitMax, request.Deadline = keepAliveEvery, time.Time{}
 	for ; err == nil; body, last, err = h.next(r.Context(), request) {
-		event := []byte(": unchanged\n\n")
+		event := unchanged
 		if request.Version != seen {
 			seen, event = request.Version, fmt.Appendf(nil, "id: %d\ndata: %s\n\n", request.Version, bytes.Map(withoutLineEnds, body))
 		}
-		if web.Write(w, event) != nil || http.NewResponseController(w).Flush() != nil || last {
+		if !writeEvents(w, event) || last {
 			return http.StatusOK
 		}
 	}
 	_ = web.Write(w, fmt.Appendf(nil, ": %q\n\n", err.Error())) // the client connects again
 	return http.StatusOK
+}
+
+// unchanged is a keep-alive.
+var unchanged = []byte(": unchanged\n\n")
+
+func beginEvents(w http.ResponseWriter) {
+	w.Header().Set("Content-Type", "text/event-stream")
+	w.Header().Set("Cache-Control", "no-store")
+	w.Header().Set("X-Accel-Buffering", "no")
+}
+
+// writeEvents reports whether the client still reads.
+func writeEvents(w http.ResponseWriter, events []byte) bool {
+	return web.Write(w, events) == nil && http.NewResponseController(w).Flush() == nil
 }
 
 // withoutLineEnds keeps JSON within one line of an event.
