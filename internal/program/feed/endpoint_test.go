@@ -1,0 +1,159 @@
+package feed
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// following returns a key whose endpoint is about to get three entries in one attempt.
+func following(t *testing.T, f Feed, status int) *stepper {
+	s := newStepper(t, f)
+	s.add(1, 3)
+	s.do(HandlerEndpointSet, `{"url":"http://a","after":"0"}`)
+	s.status = status
+	return s
+}
+
+func (s *stepper) expect(state, posts string) {
+	s.t.Helper()
+	s.pass(0)
+	s.want("posts", strings.Join(s.posts, " "), posts)
+	s.want("state", s.show().Endpoints[0].State, state)
+	s.posts = nil
+}
+
+func TestSteeringDuringAnAttempt(t *testing.T) {
+	set := [2]string{HandlerEndpointSet, `{"url":"http://b"}`}
+	for _, c := range []struct {
+		status int // of the post during which the steps are made
+		steps  [][2]string
+		posts  string
+	}{
+		{200, nil, "[a1 a2 a3]"},
+		{200, [][2]string{set}, "[a1 b2 b3]"},
+		{410, [][2]string{set}, "[a1 b1 b2 b3]"},
+		{200, [][2]string{{HandlerEndpointReplay, `{}`}}, "[a1 a1 a2 a3]"},
+		{200, [][2]string{{HandlerEndpointReplay, `{"after":"now"}`}, {HandlerAppend, "4"}}, "[a1 a4]"},
+		{200, [][2]string{{HandlerEndpointPause, `{}`}}, "[a1]"},
+		{200, [][2]string{{HandlerEndpointPause, `{}`}, {HandlerEndpointResume, `{}`}}, "[a1 a2 a3]"},
+		{500, [][2]string{{HandlerEndpointRemove, `{}`}}, "[a1]"},
+		{200, [][2]string{{HandlerEndpointRemove, `{}`}, set, {HandlerAppend, "4"}}, "[a1 b4]"},
+		{200, [][2]string{{HandlerErase}}, "[a1]"},
+		{200, [][2]string{{HandlerDelete}, set, {HandlerAppend, "4"}, {HandlerAppend, "5"}}, "[a1 b4 b5]"},
+	} {
+		s, exists := following(t, Feed{}, c.status), false
+		s.during = func() {
+			for _, step := range c.steps {
+				s.do(step[0], step[1])
+			}
+			s.status, exists = 200, s.state.Exists
+		}
+		s.pass(time.Hour)
+		s.want(fmt.Sprint(c.steps), []any{s.posts, s.state.Exists}, []any{c.posts, exists})
+		for range s.program.batches.Range {
+			t.Errorf("%v: a batch is left", c.steps)
+		}
+	}
+}
+
+func TestDeadEndpointBacksOffAndIsSwitchedOff(t *testing.T) {
+	s := following(t, Feed{}, 500)
+	s.pass(giveUpDefault - 1)
+	if tries := len(s.posts); tries < 80 || tries > 110 || len(slices.Compact(s.ids)) != 1 {
+		t.Fatalf("got %d tries with the ids %v, want about a hundred with one", tries, s.ids)
+	}
+	s.posts = nil
+	s.expect("failing", "")
+	s.pass(100 * time.Hour)
+	s.expect("off", "a1")
+	s.want("lines in the log", len(s.logged), 2)
+	s.status = 200
+	s.do(HandlerEndpointResume, "{}")
+	s.expect("active", "a1 a2 a3")
+	following(t, Feed{}, 410).expect("off", "a1")
+}
+
+func TestSkipKeepsRetryAfterAndMakesALetter(t *testing.T) {
+	s := following(t, Feed{Keep: 3}, 429)
+	s.want("early skip", s.do(HandlerEndpointSkip, "{}").Err.Code, msg.CodeConflict)
+	s.retryAfter = "60"
+	s.expect("failing", "a1")
+	letter := s.do(HandlerEndpointSkip, "{}").Sends[0]
+	s.want("second skip", s.do(HandlerEndpointSkip, "{}").Err.Code, msg.CodeConflict)
+	s.want("letter", strings.Contains(s.take(&msg.Message{ID: msg.MessageID{Number: 1}, Handler: letter.Handler, Payload: letter.Payload}).DeadLetter, "429"), true)
+	s.status = 200
+	s.pass(time.Minute - 1)
+	s.expect("failing", "")
+	s.pass(1)
+	s.expect("active", "a2 a3")
+	again := s.do(letter.Handler, string(letter.Payload.Body)).Tasks[0]
+	s.expect("active", "a1")
+	s.want("id", s.ids[3], s.ids[0])
+	s.want("letters after a redelivery without success", len(s.do(again.Handler, string(again.Input.Body)).Sends), 1)
+	s.add(4, 4)
+	s.want("trimmed", strings.Contains(s.do(letter.Handler, string(letter.Payload.Body)).DeadLetter, "does not keep"), true)
+}
+
+func TestOnlyUndeliveredEntriesAreMissed(t *testing.T) {
+	s := following(t, Feed{Keep: 3}, 200)
+	s.add(4, 8)
+	s.expect("active", "a1 a2 a3 a6 a7 a8")
+	s.do(HandlerEndpointPause, "{}")
+	s.add(9, 15)
+	e := s.show().Endpoints[0]
+	s.want("missed, counted, lag, logged", []any{e.Missed, s.missed, e.Lag, len(s.logged)}, []int{6, 6, 3, 2})
+}
+
+func TestRestoredEndpointWaitsForAnOperator(t *testing.T) {
+	for _, transferred := range []bool{false, true} {
+		s := following(t, Feed{}, 200)
+		s.start(Feed{}, s.now+1)
+		if transferred {
+			changes, _ := HaltRestored(&s.state, s.now+1)
+			s.apply(changes)
+			s.start(Feed{}, 0)
+		}
+		s.expect("restored", "")
+		s.do(HandlerEndpointResume, "{}")
+		s.expect("active", "a1 a2 a3")
+	}
+}
+
+func TestSlowEndpointHasItsOwnActivityUntilItIsFast(t *testing.T) {
+	s := following(t, Feed{}, 200)
+	slow := strings.Replace(string(s.tasks[0].Input.Body), "{", `{"delivered":1,"slow":true,`, 1)
+	s.tasks = nil
+	next := s.do(handlerPosted, slow).Tasks[0]
+	s.want("activity", next.Activity, activityPostSlow)
+	s.want("activity", s.do(handlerPosted, strings.Replace(string(next.Input.Body), "{", `{"delivered":1,`, 1)).Tasks[0].Activity, activityPost)
+}
+
+func TestDroppedBatchIsMadeAgain(t *testing.T) {
+	s := following(t, Feed{}, 200)
+	s.now = s.now.Add(2 * batchLasts)
+	s.do(HandlerEndpointSet, `{"name":"other","url":"http://b","after":"0"}`)
+	s.expect("active", "b1 b2 b3 a1 a2 a3")
+	s.want("the endpoints share an id", s.ids[0] == s.ids[3], false)
+}
+
+func TestBadEndpointsAreRefused(t *testing.T) {
+	s := newStepper(t, Feed{})
+	for _, input := range []string{
+		`{}`, `{"url":"http://c/MARK"}`, `{"url":"http://u:MARK%@a"}`, `{"url":"http://a","secret":"MARK"}`, `{"url":"http://a","name":"a/b"}`,
+		`{"url":"http://a","after":"x"}`, `{"url":"http://a","after":"1-000000000000"}`, `{"url":"http://a/` + strings.Repeat("MARK", 1024) + `"}`,
+	} {
+		if err := s.do(HandlerEndpointSet, input).Err; err == nil || strings.Contains(err.Message, "MARK") {
+			t.Errorf("%.80s: got %v, want an error without the secret", input, err)
+		}
+	}
+	s.want("unknown", s.do(HandlerEndpointPause, "{}").Err.Code, msg.CodeNotFound)
+	for n := range endpointsMax + 1 {
+		s.want("refused", s.do(HandlerEndpointSet, fmt.Sprintf(`{"name":"e%d","url":"http://a"}`, n)).Err != nil, n == endpointsMax)
+	}
+	s.want("tasks and reminders", len(s.tasks)+len(s.reminders), 0)
+}
