@@ -114,7 +114,8 @@ type Config struct {
 	Hosts []string
 	// AllowedURLs are the prefixes of the URLs that may subscribe to topics, such as
 	// https://hooks.example/shop/. If there are none, a server on a loopback address allows
-	// loopback addresses, and another server allows no URL.
+	// loopback addresses, and another server allows no URL. Endpoints of feeds may have these
+	// URLs and those with public addresses, on any server.
 	AllowedURLs []string
 	// VerboseErrors sends the texts of panics and plain errors to callers over HTTP.
 	// Otherwise, callers get an id, and the log has the text with this id. The default is

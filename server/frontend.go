@@ -15,6 +15,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/node/session"
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/program/connect"
+	"github.com/holdfast-io/holdfast/internal/program/feed"
+	"github.com/holdfast-io/holdfast/internal/program/post"
 	"github.com/holdfast-io/holdfast/internal/program/queue"
 	"github.com/holdfast-io/holdfast/internal/program/topic"
 )
@@ -118,6 +120,12 @@ func (c Config) withFrontends(p program.Program) program.Program {
 func (c Config) topics(p program.Program) topic.Config {
 	name, _, _ := net.SplitHostPort(cmp.Or(c.Listen, ListenDefault))
 	return topic.Config{Kinds: p.Describe().Kinds, Prefixes: c.AllowedURLs, Loopback: len(c.AllowedURLs) == 0 && topic.IsLoopback(name)}
+}
+
+// configureFeeds has no rule for loopback: customers choose the URLs, and a server behind a proxy listens there.
+func (c Config) configureFeeds(code program.Program) {
+	feeds := code.(interface{ Feeds() *feed.Program }).Feeds()
+	feeds.Configure(feed.Config{Sender: post.New(post.Config{Prefixes: c.AllowedURLs, Public: true}), Restored: c.connections.Restored})
 }
 
 func (s *Server) openFrontends(list []Frontend, d pool.Door, logger *slog.Logger) {

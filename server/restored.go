@@ -2,9 +2,11 @@ package server
 
 import (
 	"path/filepath"
+	"strings"
 
 	"github.com/holdfast-io/holdfast/host/raft"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program/feed"
 	"github.com/holdfast-io/holdfast/internal/program/topic"
 	"github.com/holdfast-io/holdfast/internal/program/viewsink"
 	"github.com/holdfast-io/holdfast/internal/store/backup"
@@ -36,6 +38,9 @@ func haltRestoredSinks(dir string) (func(msg.Ref, *msg.Snapshot) ([]msg.Change, 
 	return func(of msg.Ref, s *msg.Snapshot) ([]msg.Change, error) {
 		if of.Kind == viewsink.Kind {
 			return viewsink.HaltRestored(s, at)
+		}
+		if strings.HasPrefix(of.Kind, feed.KindPrefix) {
+			return feed.HaltRestored(s, at)
 		}
 		return topic.HaltRestored(of, s, at)
 	}, nil

@@ -96,7 +96,9 @@ func (c Config) newProgram() program.Program {
 	if c.App == nil {
 		return c.withFrontends(noProgram{})
 	}
-	return c.withFrontends(c.App.Program())
+	code := c.App.Program()
+	c.configureFeeds(code)
+	return c.withFrontends(code)
 }
 
 // withKeys replaces the encryption keys of a program, unless its own are nil.

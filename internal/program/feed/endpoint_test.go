@@ -43,7 +43,7 @@ func TestSteeringDuringAnAttempt(t *testing.T) {
 		{200, [][2]string{{HandlerEndpointPause, `{}`}, {HandlerEndpointResume, `{}`}}, "[a1 a2 a3]"},
 		{500, [][2]string{{HandlerEndpointRemove, `{}`}}, "[a1]"},
 		{200, [][2]string{{HandlerEndpointRemove, `{}`}, set, {HandlerAppend, "4"}}, "[a1 b4]"},
-		{200, [][2]string{{HandlerErase}}, "[a1]"},
+		{200, [][2]string{{HandlerDelete}}, "[a1]"},
 		{200, [][2]string{{HandlerDelete}, set, {HandlerAppend, "4"}, {HandlerAppend, "5"}}, "[a1 b4 b5]"},
 	} {
 		s, exists := following(t, Feed{}, c.status), false

@@ -190,7 +190,8 @@ func TestExpiredEntriesShareRecords(t *testing.T) {
 		s.pass(time.Minute)
 	}
 	s.pass(2000 * time.Minute)
-	s.want("trims, entries and reminders", []any{s.turns - 1000, s.show().Entries, len(s.reminders)}, []int{trimsMax, 0, 0})
+	trims := s.turns - 1000
+	s.want("trims, entries and reminders", []any{trims, s.show().Entries, len(s.reminders)}, []int{trimsMax, 0, 0})
 }
 
 func TestLoweredOptionsCountFromTheNextWrite(t *testing.T) {
@@ -212,10 +213,4 @@ func TestBytesBoundAKeyAndAPage(t *testing.T) {
 	}
 	s.want("bytes", s.show().Bytes, bytesKept)
 	s.want("page", len(outputOf[Page](s.do(HandlerRead, "{}")).Entries), pageBytesMax/ValueBytesMax)
-}
-
-func TestErasureHasARecordAlsoAfterADeletion(t *testing.T) {
-	s := newStepper(t, Feed{})
-	o := s.take(&msg.Message{Kind: msg.MessageTailCall, Handler: s.do(HandlerErase, "").Tail.Handler})
-	s.want("deletes and erases", o.Delete && o.Erases, true)
 }

@@ -23,8 +23,7 @@ const (
 	HandlerAppend = "append" // a checked value: {"id":…}
 	HandlerRead   = "read"   // Query: Page
 	HandlerDelete = "delete"
-	HandlerErase  = "erase" // deletes, also from all files
-	HandlerShow   = "show"  // answer.FeedKey, as from the program.View of the kind
+	HandlerShow   = "show" // answer.FeedKey, as from the program.View of the kind
 
 	// Each of these takes an EndpointRequest. All but the last return an answer.Endpoint.
 	HandlerEndpointSet    = "endpoint-set"
@@ -51,7 +50,6 @@ var handlers = map[string]handler{
 	HandlerRead:    {msg.ModeRead, false, decoding((*turn).handleRead)},
 	HandlerShow:    {msg.ModeRead, false, (*turn).handleShow},
 	HandlerDelete:  {msg.ModeUpdate, true, (*turn).handleDelete},
-	HandlerErase:   {msg.ModeUpdate, true, (*turn).handleErase},
 	handlerTrim:    {msg.ModeUpdate, false, (*turn).handleTrim},
 	handlerPosted:  {msg.ModeUpdate, false, decoding((*turn).handlePosted)},
 	handlerRetry:   {msg.ModeUpdate, false, decoding((*turn).handleRetry)},

@@ -91,17 +91,6 @@ func (t *turn) handleDelete() error {
 	return nil
 }
 
-// handleErase first creates a key that does not exist: files may have its entries, and only a record erases.
-func (t *turn) handleErase() error {
-	o := t.outcome
-	o.Erases = true
-	if !t.State.Exists && t.Message.Kind != msg.MessageTailCall {
-		o.Exempt, o.Tail = true, &msg.Outgoing{Target: t.Message.Target, Handler: HandlerErase}
-		return t.finish()
-	}
-	return t.handleDelete()
-}
-
 func (t *turn) handleTrim() error {
 	if !t.State.Exists {
 		return nil
