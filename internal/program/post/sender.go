@@ -2,6 +2,7 @@ package post
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"io"
 	"net"
@@ -24,7 +25,7 @@ type Config struct {
 	Public   bool     // customers choose the URLs: any other is allowed if its addresses are public
 	Loopback bool     // URLs of this machine are allowed; ignored with Public, since customers may come through a proxy
 
-	Transport http.RoundTripper                                                     // for Prefixes and Loopback; nil: a pool of the Sender
+	Transport http.RoundTripper                                                     // for Prefixes and Loopback; nil: a pool, or a replaced http.DefaultTransport
 	Resolve   func(ctx context.Context, network, host string) ([]netip.Addr, error) // for Public; nil: the system's
 	Dial      func(ctx context.Context, network, address string) (net.Conn, error)  // nil: the system's
 }
@@ -42,6 +43,9 @@ func New(c Config) *Sender {
 	}
 	if c.Dial == nil {
 		c.Dial = (&net.Dialer{Timeout: connectTimeout}).DialContext
+	}
+	if _, standard := http.DefaultTransport.(*http.Transport); !standard { // the program has replaced it, as for tracing
+		c.Transport = cmp.Or(c.Transport, http.DefaultTransport)
 	}
 	if c.Transport == nil {
 		allowed := newPool(c.Dial)
@@ -96,6 +100,7 @@ func (s *Sender) Post(ctx context.Context, r Request) error {
 	if err != nil {
 		return err
 	}
+	response.Body = cmp.Or[io.ReadCloser](response.Body, http.NoBody) // as http.Client allows
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusSwitchingProtocols { // whose body ignores the timeout
 		_, _ = io.CopyN(io.Discard, response.Body, responseBytesMax) // only the status and the headers count
