@@ -12,7 +12,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/base/textfile"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
+	"github.com/holdfast-io/holdfast/internal/program/topic"
 )
 
 // This file has the commands that change a topic.
@@ -133,8 +135,9 @@ func (c *commands) subscribe() *cobra.Command {
 		Long:    "Make a subscription, which starts with the next event, or replace its receiver and keep its position.",
 		Example: "  holdfast topic subscribe sales count --kind counter --handler add\n  holdfast topic subscribe paid mail --url https://hooks.example/shop/paid --from 0",
 	}
-	to, flags := new(answer.Receiver), cmd.Flags()
+	to, flags := new(topic.Receiver), cmd.Flags()
 	flags.StringVar(&to.URL, "url", "", "post each event to this `URL`")
+	secretFile := flags.String("secret-file", "", "sign the posts with the secret in this `file`; a second line has the old one during a rotation")
 	flags.StringVar(&to.Kind, "kind", "", "`kind` of the entities that get the events")
 	flags.StringVar(&to.Handler, "handler", "", "`name` of their update or message")
 	flags.StringVar(&to.Key, "key", "", "`key` of the entity (default: the subject of each event)")
@@ -142,6 +145,11 @@ func (c *commands) subscribe() *cobra.Command {
 	cmd.RunE = func(cmd *cobra.Command, arguments []string) error {
 		if (to.URL == "") == (to.Kind == "") || (to.Kind == "") != (to.Handler == "") {
 			return usagef("want one receiver: --url, or --kind with --handler")
+		}
+		if flags.Changed("secret-file") {
+			if err := readSigningSecrets(*secretFile, &to.Secrets); err != nil {
+				return err
+			}
 		}
 		body, _ := json.Marshal(to) // texts have a JSON form
 		path := pathOf("topics", arguments[0], "subscriptions", arguments[1]) + "?" + changedFlags(cmd, "from").Encode()
@@ -161,4 +169,23 @@ func (c *commands) unsubscribe(cmd *cobra.Command, arguments []string) error {
 func (c *commands) skipInTopic(cmd *cobra.Command, arguments []string) error {
 	_, err := c.sendHTTP(cmd.Context(), httpRequest{method: http.MethodPost, path: pathOf("topics", arguments[0], "subscriptions", arguments[1], "skip")})
 	return c.printDone(err, map[string]any{"name": arguments[1], "skipped": true})
+}
+
+// signingFileBytesMax is far more than two secrets need.
+const signingFileBytesMax = 4 << 10
+
+func readSigningSecrets(name string, to *topic.Secrets) error {
+	if strings.HasPrefix(name, "whsec_") {
+		return usagef("--secret-file has a secret: want the name of a file")
+	}
+	text, err := textfile.ReadAtMost(name, signingFileBytesMax)
+	if err != nil {
+		return fmt.Errorf("read --secret-file: %w", err)
+	}
+	secrets := strings.Fields(string(text))
+	if len(secrets) == 0 || len(secrets) > 2 {
+		return usagef("--secret-file has %d secrets: want one or two, each on its own line", len(secrets))
+	}
+	to.Secret, to.OldSecret = secrets[0], strings.Join(secrets[1:], "")
+	return nil
 }

@@ -58,3 +58,19 @@ func TestExpiredEventWaitsForItsSink(t *testing.T) {
 		t.Errorf("got the records %v, want the event", got)
 	}
 }
+
+func TestSubscriptionTakesItsSecretsFromAFile(t *testing.T) {
+	t.Parallel()
+	c, file, secret := serveConnected(t), t.TempDir()+"/secret", "whsec_"+strings.Repeat("hush", 8)+"\r\n"
+	const subscribe = "topic subscribe empty a --url http://localhost:1 --secret-file "
+	for text, want := range map[string]string{secret + secret: `a +http://localhost:1 +0 +0 +-`, "hush": "malformed secret", secret + "hush": "malformed secret", "": "has 0 secrets"} {
+		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		c.expect(subscribe+file, want)
+	}
+	c.expect(subscribe+"whsec_hush", "want the name of a file")
+	if audit, err := os.ReadFile(c.audit); !strings.Contains(string(audit), "empty") || strings.Contains(string(audit), "hush") {
+		t.Errorf("got the audit log %s (error %v), want the request without the secret", audit, err)
+	}
+}

@@ -44,7 +44,7 @@ func addTopics(paths object) {
 		"Make a dead letter of the event that a URL does not take", done, name, pathParameter("name"))}
 	paths["/v1/topics/{topic}/subscriptions/{name}"] = object{
 		"put": withBody(serverOperation("subscribe", "Deliver the events of a topic to a handler or a URL", done, name, pathParameter("name"), from),
-			"Either url, or kind and handler; key defaults to the subject of each event", jsonContent(reference("Receiver"))),
+			"Either url, maybe with secret and old_secret to sign by Standard Webhooks, or kind and handler; key defaults to the subject of each event", jsonContent(reference("Receiver"))),
 		"delete": serverOperation("unsubscribe", "Delete a subscription", done, name, pathParameter("name")),
 	}
 }

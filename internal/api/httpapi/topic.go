@@ -13,7 +13,6 @@ import (
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/msg"
-	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/msg/codec"
 	"github.com/holdfast-io/holdfast/internal/program/topic"
 )
@@ -171,7 +170,7 @@ func (t *topicRequest) subscribe() ([]byte, *msg.Error) {
 	if err != nil {
 		return nil, err
 	}
-	var to answer.Receiver
+	var to topic.Receiver
 	decoder := json.NewDecoder(bytes.NewReader(input.Body))
 	decoder.DisallowUnknownFields()
 	if decoder.Decode(&to) != nil || (to.URL == "") == (to.Kind+to.Key+to.Handler == "") {
@@ -180,14 +179,24 @@ func (t *topicRequest) subscribe() ([]byte, *msg.Error) {
 	if err := t.checkReceiver(&to); err != nil {
 		return nil, err
 	}
-	s := topic.Subscription{URL: to.URL, Target: msg.Ref{Kind: to.Kind, Key: to.Key}, Handler: to.Handler}
-	return t.call(topic.HandlerSubscribe, &topic.Subscriber{Name: name, Subscription: s, From: t.from})
+	s := topic.Subscription{URL: to.URL, Target: msg.Ref{Kind: to.Kind, Key: to.Key}, Handler: to.Handler, Secrets: to.Secrets}
+	handler := topic.HandlerSubscribe
+	if s.Secret != "" {
+		handler = topic.HandlerSigned
+	}
+	return t.call(handler, &topic.Subscriber{Name: name, Subscription: s, From: t.from})
 }
 
-func (t *topicRequest) checkReceiver(to *answer.Receiver) *msg.Error {
+func (t *topicRequest) checkReceiver(to *topic.Receiver) *msg.Error {
+	if to.URL == "" && to.Secret != "" {
+		return msg.Invalid("invalid receiver: only a url takes a secret")
+	}
+	if err := to.Check(); err != nil {
+		return msg.Invalid("invalid receiver: %v", err)
+	}
 	if to.URL != "" {
 		if u, err := url.Parse(to.URL); err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
-			return msg.Invalid("invalid url %q: want http://host/path or https://host/path", to.URL)
+			return msg.Invalid("invalid url: want http://host/path or https://host/path")
 		}
 		return nil
 	}

@@ -227,13 +227,16 @@ func TestEscapedTextsOfAReplayFitIntoRecords(t *testing.T) {
 	r.await(`["0","1","2"]`, "entities/inbox/t")
 }
 
-var python = flag.String("python", "", "a Python with the package cloudevents; .ci/cloudevents/run sets it")
+var python = flag.String("python", "", "a Python with the packages cloudevents and standardwebhooks; .ci/cloudevents/run sets it")
 
 func TestOfficialSDKSendsAndReadsEvents(t *testing.T) {
 	if *python == "" {
 		t.Skip("it needs the SDK from PyPI: run .ci/cloudevents/run")
 	}
-	if output, err := exec.CommandContext(t.Context(), *python, "testdata/sdk.py", newRig(t).url).CombinedOutput(); err != nil {
-		t.Errorf("%v:\n%s", err, output)
+	r := newRig(t)
+	for _, script := range []string{"testdata/sdk.py", "testdata/signed.py"} {
+		if output, err := exec.CommandContext(t.Context(), *python, script, r.url).CombinedOutput(); err != nil {
+			t.Errorf("%s: %v:\n%s", script, err, output)
+		}
 	}
 }

@@ -205,5 +205,5 @@ func (p *Program) post(ctx context.Context, e *Event) error {
 	e.Complete()
 	header, body := e.message()
 	id := msg.FingerprintOf(e.Topic, e.Subscription, eventKey(e.Number), e.Attribute("source"), e.Attribute("id"))
-	return p.sender.Post(ctx, post.Request{URL: e.URL, ID: fmt.Sprintf("%x", id), Header: header, Body: body})
+	return p.sender.Post(ctx, post.Request{URL: e.URL, ID: fmt.Sprintf("%x", id), Header: header, Body: body, Secret: e.Secrets.Secret, OldSecret: e.Secrets.OldSecret})
 }

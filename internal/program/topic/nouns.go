@@ -4,7 +4,9 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/msg/codec"
+	"github.com/holdfast-io/holdfast/internal/program/post"
 )
 
 // The numbers of fields are in the log, and never change.
@@ -51,6 +53,7 @@ type Event struct {
 	Form         Form         // may be 0; see Data
 	Literals     []string     // names of the attributes that are numbers or bools in the JSON format
 	Stored       msg.Time     // the topic sets it; 0 up to release 0.3.0
+	Secrets      Secrets      // of a delivery to a URL
 
 	// Of the record from which a source has made the event, for sinks.
 	Key    []byte       // empty: see recordKey
@@ -80,6 +83,23 @@ func (e *Event) Fields(v *codec.Visitor) {
 	v.Bool(1007, &e.NullKey)
 	v.Numbers(1008, &e.NullOthers)
 	v.Time(1009, &e.Stored)
+	v.Text(1010, &e.Secrets.Secret)
+	v.Text(1011, &e.Secrets.OldSecret)
+}
+
+// Secrets sign the deliveries to a URL. No answer has them. Their JSON is stored.
+type Secrets struct {
+	Secret    string `json:"secret,omitempty"`
+	OldSecret string `json:"old_secret,omitempty"`
+}
+
+// Check returns an error if a secret is malformed.
+func (s Secrets) Check() error { return post.CheckSecrets(s.Secret, s.OldSecret) }
+
+// Receiver is the body of the request that sets a subscription.
+type Receiver struct {
+	answer.Receiver
+	Secrets
 }
 
 // Batch has events that are published together.
@@ -98,6 +118,7 @@ type Subscription struct {
 	Target  msg.Ref
 	Handler string // of Target
 	Sink    *Sink  // not nil: a broker gets the events, in batches
+	Secrets
 	Position
 }
 
@@ -126,6 +147,8 @@ func (s *Subscription) Fields(v *codec.Visitor) {
 	codec.Optional(v, 14, &s.Sink)
 	v.Bool(1000, &s.Refused)
 	v.Bool(1001, &s.Erasing)
+	v.Text(1002, &s.Secret)
+	v.Text(1003, &s.OldSecret)
 }
 
 // Subscriber names a subscription, to set or remove it. One that exists keeps its position.

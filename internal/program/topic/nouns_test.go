@@ -21,10 +21,12 @@ func TestNounsKeepTheirEncoding(t *testing.T) {
 	golden, err := os.ReadFile("testdata/nouns.golden")
 	forms, formsErr := os.ReadFile("testdata/forms.golden")
 	removal, removalErr := os.ReadFile("testdata/removal.golden")
-	golden, err = slices.Concat(golden, forms, removal), errors.Join(err, formsErr, removalErr)
+	signed, signedErr := os.ReadFile("testdata/signed.golden")
+	golden, err = slices.Concat(golden, forms, removal, signed), errors.Join(err, formsErr, removalErr, signedErr)
+	secrets := topic.Secrets{Secret: "s", OldSecret: "o"}
 	for _, n := range []codec.Noun{&topic.Root{Next: 4, First: 2, Bytes: 3, Deleted: true}, &topic.Batch{Events: []topic.Event{e}},
 		&topic.Subscriber{Actor: "a", Name: "n", Subscription: s, From: &topic.Place{Number: 5}}, &topic.Ack{Ticket: "t", Delivered: true, Problem: "p"},
-		&topic.Event{Form: topic.FormBytes, Literals: []string{"n"}}, &topic.Event{Stored: 5},
+		&topic.Event{Form: topic.FormBytes, Literals: []string{"n"}}, &topic.Event{Stored: 5}, &topic.Event{Secrets: secrets}, &topic.Subscription{Secrets: secrets},
 		&topic.Root{Erasures: 1, AgeMax: 2, AgeSince: 3, Expiry: 4}, &topic.Subscription{Position: topic.Position{Erasing: true}}} {
 		if line := fmt.Sprintf("%T %x\n", n, codec.Append(nil, n)); !strings.Contains(string(golden), line) {
 			t.Errorf("the golden file (error %v) lacks %s", err, line)

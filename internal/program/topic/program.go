@@ -36,6 +36,7 @@ const (
 	HandlerPublish     = "publish"              // Event
 	HandlerBatch       = "batch"                // Batch
 	HandlerSubscribe   = "subscribe"            // Subscriber
+	HandlerSigned      = "subscribe-signed"     // Subscriber with Secrets, which HandlerSubscribe of release 0.3.0 would drop
 	HandlerUnsubscribe = "unsubscribe"          // Subscriber
 	HandlerSkip        = "skip"                 // Subscriber
 	HandlerAck         = "ack"                  // Ack
@@ -50,6 +51,7 @@ var handlers = map[string]func(*turn) error{
 	HandlerPublish:     decoding(func(t *turn, e *Event) error { return t.handleBatch(&Batch{[]Event{*e}}) }),
 	HandlerBatch:       decoding((*turn).handleBatch),
 	HandlerSubscribe:   decoding((*turn).handleSubscribe),
+	HandlerSigned:      decoding((*turn).handleSubscribe),
 	HandlerUnsubscribe: decoding((*turn).handleUnsubscribe),
 	HandlerSkip:        decoding((*turn).handleSkip),
 	HandlerAck:         decoding((*turn).handleAck),

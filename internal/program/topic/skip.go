@@ -31,6 +31,7 @@ type again struct {
 	To          string  `json:"to,omitempty"` // of a sink, as are the next ones
 	Raw         bool    `json:"raw,omitempty"`
 	Incarnation string  `json:"incarnation,omitempty"`
+	Secrets
 }
 
 // NothingToSkip returns the error for a skip in a sink that is not stopped at one event or row.
@@ -118,7 +119,7 @@ func (t *turn) handleSkipped(letter *keyless) error {
 	case s.URL == "" && (s.Sink == nil || s.Sink.Paused):
 		t.outcome.Err = msg.Errorf(msg.CodeConflict, "%s; not redelivered, because subscription %q is paused or deleted: let it run, or discard the event", k.Reason, letter.Subscription)
 	default:
-		a := again{Letter: *letter, Ticket: t.newTicket(""), URL: s.URL}
+		a := again{Letter: *letter, Ticket: t.newTicket(""), URL: s.URL, Secrets: s.Secrets}
 		if s.Sink != nil {
 			a.To, a.Raw, a.Incarnation = s.Sink.To, s.Sink.Raw, s.Sink.Incarnation
 		}
@@ -154,7 +155,7 @@ func (p *Program) deliverAgain(ctx context.Context, a *again) error {
 		return err
 	}
 	if a.URL != "" {
-		e.URL, e.Subscription = a.URL, a.Letter.Subscription
+		e.URL, e.Subscription, e.Secrets = a.URL, a.Letter.Subscription, a.Secrets
 		return p.post(ctx, &e)
 	}
 	err := p.write(ctx, &write{Sink: a.Ticket, Output: Output{To: a.To, Raw: a.Raw}, Incarnation: a.Incarnation, Events: []encodedEvent{a.Letter.Skipped.Stored}})

@@ -110,6 +110,7 @@ func (t *turn) handleSubscribe(by *Subscriber) error {
 	case s.Oldest:
 		err = t.advance(name, s)
 	}
+	t.outcome.Novel = s.Secret != "" // release 0.3.0 would forget it
 	if t.store(name, s); !found {
 		t.subscriptions++
 	}
@@ -224,7 +225,7 @@ func (t *turn) deliver(name string, s *Subscription, e *Event) {
 	if s.URL != "" || s.isHidden() || s.Target.Kind == "" && t.paces(e) {
 		s.Ticket = t.newTicket(name)
 	}
-	e.Subscription, e.Ticket, e.URL = name, s.Ticket, s.URL
+	e.Subscription, e.Ticket, e.URL, e.Secrets = name, s.Ticket, s.URL, s.Secrets
 	switch o := t.outcome; {
 	case s.URL != "":
 		o.Tasks = append(o.Tasks, msg.Task{Activity: Activity, Handler: HandlerAck, Retry: remote.AttemptsRetry, Input: payload(e)})
