@@ -254,7 +254,7 @@ func (c *commands) printPage(cmd *cobra.Command, l operatorList, p *pages, first
 		var members map[string]json.RawMessage // printed in the order of their names
 		_ = json.Unmarshal(page, &members)     // rows has decoded it
 		return next, c.printValue(members)
-	case first && len(rows) == 0:
+	case first && len(rows) == 0 && next == "":
 		fmt.Fprintln(c.process.Stderr, l.empty)
 		return "", nil
 	case first && l.header != "":

@@ -1,0 +1,128 @@
+package cli
+
+import (
+	"cmp"
+	"crypto/rand"
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
+	"github.com/holdfast-io/holdfast/internal/program/topic"
+)
+
+func (c *commands) endpoint() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "endpoint", Aliases: []string{"endpoints"}, Short: "Post the entries of a key to URLs",
+		Long: "An endpoint is a URL to which the server posts the entries of a key. Without ENDPOINT, its name is default.",
+		RunE: needsCommand("set, list, replay, skip, pause, resume or remove"),
+	}
+	replay := c.steerEndpoint("replay", "Deliver entries again")
+	replay.Flags().String("after", "", "continue after this `id`, or at the end for now (default: at the oldest entry)")
+	remove := endpointCommand("remove", "Remove an endpoint with its secrets", func(cmd *cobra.Command, path string) error {
+		_, err := c.sendHTTP(cmd.Context(), httpRequest{method: http.MethodDelete, path: path})
+		return c.printDone(err, map[string]any{"removed": true})
+	})
+	cmd.AddCommand(c.setEndpoint(), replay, remove, c.steerEndpoint("skip", "Make a dead letter of the entry at which an endpoint fails"),
+		c.steerEndpoint("pause", "Pause the deliveries"), c.steerEndpoint("resume", "Switch an endpoint on, and try it at once"),
+		&cobra.Command{Use: "list NAME KEY", Short: "List the endpoints of a key", Args: positional(2, "NAME", "KEY"), RunE: c.listEndpoints})
+	return cmd
+}
+
+func endpointCommand(verb, short string, run func(cmd *cobra.Command, path string) error) *cobra.Command {
+	return &cobra.Command{
+		Use: verb + " NAME KEY [ENDPOINT]", Short: short, Args: positional(2, "NAME", "KEY", "ENDPOINT"),
+		RunE: func(cmd *cobra.Command, arguments []string) error {
+			return run(cmd, pathOf("feeds", arguments[0], arguments[1], "endpoints", append(arguments, "default")[2]))
+		},
+	}
+}
+
+func (c *commands) steerEndpoint(verb, short string) *cobra.Command {
+	return endpointCommand(verb, short, func(cmd *cobra.Command, path string) error {
+		r := httpRequest{method: http.MethodPost, path: path + "/" + verb}
+		if after, _ := cmd.Flags().GetString("after"); after != "" { // empty without the flag
+			r.body, _ = json.Marshal(map[string]string{"after": after}) // texts have a JSON form
+		} else if cmd.Flags().Changed("after") {
+			return usagef("--after is empty: give an id, or 0 for all kept entries")
+		}
+		_, err := printTable(c, cmd, r, printEndpoint)
+		return err
+	})
+}
+
+func (c *commands) listEndpoints(cmd *cobra.Command, arguments []string) error {
+	r := httpRequest{method: http.MethodGet, path: pathOf("feeds", arguments[0], arguments[1], "endpoints"), repeatable: true}
+	_, err := printTable(c, cmd, r, func(to io.Writer, k *answer.FeedKey) { printEndpoints(to, k.Endpoints...) })
+	return err
+}
+
+func printEndpoint(to io.Writer, e *answer.Endpoint) { printEndpoints(to, *e) }
+
+func printEndpoints(to io.Writer, list ...answer.Endpoint) {
+	fmt.Fprintln(to, "ENDPOINT\tHOST\tSTATE\tAFTER\tLAG\tMISSED\tNEXT ATTEMPT\tPROBLEM")
+	for _, e := range list {
+		fmt.Fprintf(to, "%s\t%s\t%s\t%s\t%d\t%d\t%s\t%s\n", e.Name, printable(e.URL), e.State, e.After, e.Lag, e.Missed, cmp.Or(clock(e.NextAttempt), "-"), cmp.Or(reason(e.Problem), "-"))
+	}
+}
+
+func (c *commands) setEndpoint() *cobra.Command {
+	var address, after string
+	var generate bool
+	cmd := endpointCommand("set", "Add an endpoint, or replace its URL and secrets and switch it on", func(cmd *cobra.Command, path string) error {
+		if address == "" {
+			return usagef("--url is missing: give the URL that gets the entries")
+		}
+		s, err := c.endpointSecrets(cmd, generate)
+		if err != nil {
+			return err
+		}
+		r := httpRequest{method: http.MethodPut, path: path, repeatable: after == ""}
+		r.body, _ = json.Marshal(map[string]string{"url": address, "after": after, "secret": s.Secret, "old_secret": s.OldSecret}) // texts have a JSON form
+		if !generate {
+			_, err = printTable(c, cmd, r, printEndpoint)
+			return err
+		}
+		if _, err = c.sendHTTP(cmd.Context(), r); err != nil || c.json {
+			return c.printDone(err, map[string]any{"secret": s.Secret})
+		}
+		return c.print([]byte(s.Secret))
+	})
+	cmd.Example = "  holdfast feed endpoint set events acme --url https://acme.example/hook --generate-secret > acme.secret"
+	flags := cmd.Flags()
+	flags.StringVar(&address, "url", "", "post each entry to this `URL`")
+	flags.StringVar(&after, "after", "", "continue after this `id`; 0: at the oldest entry (default: at its position, or at the end if it is new)")
+	flags.String("secret-file", "", "sign the posts with the secret in this `file`; a second line has the old one during a rotation")
+	flags.String("secret-env", "", "like --secret-file, from the environment variable with this `name`")
+	flags.BoolVar(&generate, "generate-secret", false, "sign with a new secret, and print only that; a given secret becomes the old one")
+	flags.Bool("unsigned", false, "do not sign the posts")
+	return cmd
+}
+
+// endpointSecrets wants a choice, so that a change of the URL cannot drop the signatures by mistake.
+func (c *commands) endpointSecrets(cmd *cobra.Command, generate bool) (s topic.Secrets, err error) {
+	given := changedFlags(cmd, "secret-file", "secret-env")
+	switch unsigned, _ := cmd.Flags().GetBool("unsigned"); {
+	case len(given) > 1 || unsigned == (generate || len(given) > 0):
+		return s, usagef("want one of --secret-file, --secret-env, --generate-secret and --unsigned")
+	case given.Has("secret-file"):
+		err = readSigningSecrets(given.Get("secret-file"), &s)
+	case given.Has("secret-env"):
+		secrets := strings.Fields(c.process.Getenv(given.Get("secret-env")))
+		if len(secrets) == 0 || len(secrets) > 2 { // the error omits the name, which may be a secret
+			return s, usagef("the variable of --secret-env has %d secrets: name an exported one with one or two", len(secrets))
+		}
+		s.Secret, s.OldSecret = secrets[0], strings.Join(secrets[1:], "")
+	}
+	if generate {
+		var key [32]byte
+		_, _ = rand.Read(key[:]) // never fails
+		s.Secret, s.OldSecret = "whsec_"+base64.StdEncoding.EncodeToString(key[:]), s.Secret
+	}
+	return s, err
+}
