@@ -278,8 +278,12 @@ func TestIdleFeedListenerIsSmallAndLeavesNothing(t *testing.T) {
 		runtime.ReadMemStats(&m)
 		return int(m.HeapAlloc + m.StackInuse)
 	}
-	conns, before := make([]net.Conn, 2000), used()
+	const warm, measured = 500, 2000 // the first stack of a goroutine depends on the others
+	conns, before := make([]net.Conn, warm+measured), 0
 	for i := range conns {
+		if i == warm {
+			before = used()
+		}
 		conn, err := net.Dial("tcp", s.Addr())
 		if err != nil {
 			t.Fatal(err)
@@ -292,7 +296,7 @@ func TestIdleFeedListenerIsSmallAndLeavesNothing(t *testing.T) {
 		}
 		lineStream{bufio.NewReader(response.Body), t}.want("id: 0")
 	}
-	each, most := (used()-before)/len(conns), 30<<10
+	each, most := (used()-before)/measured, 30<<10
 	if info, _ := debug.ReadBuildInfo(); slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"}) {
 		most *= 2 // its frames are larger
 	}

@@ -76,12 +76,12 @@ type feedRequest struct {
 // serveFeeds serves /v1/feeds and the paths below it.
 func (h *Handler) serveFeeds(w http.ResponseWriter, r *http.Request, below string) (Route, int) {
 	f := &feedRequest{Handler: h, w: w, r: r}
+	if strings.Count(below, "/") == 2 && isWatch(r) {
+		return RouteWatch, (&feedStream{feedRequest: f}).serve(below)
+	}
 	route, status := f.route(below)
 	if route == nil {
 		return RouteFeed, status
-	}
-	if route.handler == feed.HandlerRead && isWatch(r) {
-		return RouteWatch, f.stream()
 	}
 	values, err := parameters(r, route.parameters...)
 	if err := cmp.Or(err, setPage(&f.asked.Request, values)); err != nil {

@@ -6,10 +6,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"sync"
 	"time"
 
-	"github.com/holdfast-io/holdfast/internal/api/access"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program/feed"
 )
@@ -93,55 +91,42 @@ func (f *feedRequest) read() (any, *msg.Error) {
 // feedStream is the state of a listener.
 type feedStream struct {
 	*feedRequest
-	placed bool   // the events so far have a position
-	woken  wakeUp // nil: further entries are there
+	status int    // 0 before the answer has begun
+	woken  wakeUp // nil: it does not wait
 	end    func(replied bool)
 }
 
-// stream serves GET …?watch[&after=].
-func (f *feedRequest) stream() int {
-	values, err := parametersWithEmpty(f.r, []string{"watch", "after"}, []string{"watch", "after"})
-	if text := values.Get("watch"); text != "" && text != "true" && text != "1" {
-		err = queryError("watch", text, "want ?watch without a value")
-	}
-	if err != nil {
-		return writeError(f.w, err)
-	}
-	f.asked.After = cmp.Or(f.r.Header.Get("Last-Event-ID"), values.Get("after"))
-	s := &feedStream{feedRequest: f}
-	defer s.endWait(false)
-	events, err := s.fetch()
-	if err != nil && (!err.Retryable() || !isEventSource(f.r)) { // see Handler.watch
-		return writeError(f.w, err)
-	}
-	beginEvents(f.w)
+// serve serves GET …?watch[&after=]. Its own goroutine only waits.
+func (s *feedStream) serve(below string) int {
 	keepAlive := time.NewTicker(keepAliveEvery)
 	defer keepAlive.Stop()
-	for err == nil && (len(events) == 0 || writeEvents(f.w, events)) {
-		events, err = s.next(keepAlive.C)
-	}
-	if err != nil {
-		writeEvents(f.w, fmt.Appendf(nil, ": %q\n", cmp.Or(access.PassOf(f.w).Ended(), err).Error())) // the client connects again
-	}
-	return http.StatusOK
-}
-
-// next waits for events or a keep-alive.
-func (s *feedStream) next(keepAlive <-chan time.Time) ([]byte, *msg.Error) {
-	if s.woken != nil {
+	defer s.endWait(false)
+	for open := aside(func() bool { return s.begin(below) }); open; {
 		select {
-		case <-keepAlive:
-			return unchanged, nil
+		case <-keepAlive.C:
+			open = aside(func() bool { return writeEvents(s.w, unchanged) })
 		case <-s.r.Context().Done():
-			return nil, msg.Errorf(msg.CodeCancelled, "the request has ended")
+			open = false
 		case err := <-s.woken:
 			s.endWait(true)
-			if err != nil {
-				return nil, err
-			}
+			open = aside(func() bool { return s.catchUp(err) })
 		}
 	}
-	return s.fetch()
+	return s.status
+}
+
+// aside calls a function in another goroutine, because deep calls would double the stack that an idle listener
+// keeps. It passes on a panic, which may be that of an application's http.ResponseWriter.
+func aside(f func() bool) (result bool) {
+	done := make(chan any, 1)
+	go func() {
+		defer func() { done <- recover() }()
+		result = f()
+	}()
+	if value := <-done; value != nil {
+		panic(value)
+	}
+	return result
 }
 
 func (s *feedStream) endWait(replied bool) {
@@ -151,28 +136,55 @@ func (s *feedStream) endWait(replied bool) {
 	}
 }
 
-// fetch returns the events of the next page, and begins the wait after the last page. Another goroutine does that,
-// because the deep calls would enlarge the stack that an idle listener keeps.
-func (s *feedStream) fetch() (events []byte, err *msg.Error) {
-	var done sync.WaitGroup
-	done.Go(func() {
+func (s *feedStream) begin(below string) bool {
+	if _, s.status = s.route(below); s.status != 0 {
+		return false
+	}
+	values, err := parametersWithEmpty(s.r, []string{"watch", "after"}, []string{"watch", "after"})
+	if text := values.Get("watch"); text != "" && text != "true" && text != "1" {
+		err = queryError("watch", text, "want ?watch without a value")
+	}
+	s.asked.After = cmp.Or(s.r.Header.Get("Last-Event-ID"), values.Get("after"))
+	return s.catchUp(err)
+}
+
+// catchUp writes all pages and begins the wait, or writes an error. It reports whether the stream continues.
+func (s *feedStream) catchUp(err *msg.Error) bool {
+	for err == nil {
 		var page feed.Page
 		switch page, err = s.nextPage(); {
 		case err != nil:
-			return
-		case page.Reset: // a client must not get this position without the reset
-			events = fmt.Appendf(nil, "event: reset\nid: %s\ndata: {}\n\n", page.After)
-		case !s.placed:
-			events = fmt.Appendf(nil, "id: %s\n\n", page.After)
-		}
-		s.placed = true
-		for _, e := range page.Entries {
-			events = fmt.Appendf(events, "id: %s\ndata: %s\n\n", e.ID, e.Value) // a page is compact JSON, without line ends
-		}
-		if !page.More {
+		case !s.write(s.eventsOf(&page)):
+			return false
+		case !page.More:
 			s.woken, s.end = s.listen(page.Version)
+			return true
 		}
-	})
-	done.Wait()
-	return events, err
+	}
+	if s.status != 0 || err.Retryable() && isEventSource(s.r) { // see Handler.watch
+		s.write(fmt.Appendf(nil, ": %q\n", err.Error()))
+	} else {
+		s.status = writeError(s.w, err)
+	}
+	return false
+}
+
+func (s *feedStream) write(events []byte) bool {
+	if s.status == 0 {
+		s.status = http.StatusOK
+		beginEvents(s.w)
+	}
+	return len(events) == 0 || writeEvents(s.w, events)
+}
+
+func (s *feedStream) eventsOf(page *feed.Page) (events []byte) {
+	if page.Reset { // a client must not get this position without the reset
+		events = fmt.Appendf(nil, "event: reset\nid: %s\ndata: {}\n\n", page.After)
+	} else if s.status == 0 {
+		events = fmt.Appendf(nil, "id: %s\n\n", page.After)
+	}
+	for _, e := range page.Entries {
+		events = fmt.Appendf(events, "id: %s\ndata: %s\n\n", e.ID, e.Value) // a page is compact JSON, without line ends
+	}
+	return events
 }
