@@ -232,7 +232,7 @@ func TestSitePassesAFeedButNotItsEndpoints(t *testing.T) {
 	}
 }
 
-func TestFeedReaderThatDoesNotReadDelaysNobody(t *testing.T) {
+func TestStalledFeedReaderDelaysNoWriter(t *testing.T) {
 	fulltest.Slow(t, "fills the buffers of two connections")
 	s := startServer(t, withLines(memoryConfig(t), 8)).waitReady()
 	defer endAll(t, s)

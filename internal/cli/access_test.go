@@ -51,6 +51,7 @@ func TestTokensOfTheCommandLineLogInAtARunningServer(t *testing.T) {
 	}
 	want(2, "--prefix is empty", "token add bob --role call --prefix=")
 	want(2, "has no keys", "token add bob --role call --prefix a --topic news")
+	want(2, "NAME/append", "token add bob --role call --feed inbox/ada")
 	want(2, "cannot have limits", "token add bob --role worker --prefix a")
 	acme := want(0, "holdfast_", "token add acme --role call --kind order --cancel order --prefix acme/")
 	want(0, `call for order,order/cancel with the prefix "acme/"`, "whoami --token "+acme)
