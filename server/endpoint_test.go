@@ -97,7 +97,7 @@ func TestNothingShowsTheSecretsOfAnEndpoint(t *testing.T) {
 	})
 	for path := range strings.FieldsSeq(`/v1/feeds/customer /v1/waiting /v1/timers /v1/overview /metrics /v1/entities/feed-customer
 		/v1/entities/feed-customer/1 /v1/entities/feed-customer/1/_details /v1/entities/%5Cfeed-customer/1 /v1/entities/%5Cfeed-customer/1/_details
-		/ui/feeds/customer /ui/feeds/customer/1 /ui/entities/feed-customer/1 /ui/dead-letters`) {
+		/ui/feeds/customer /ui/feeds/customer/1 /ui/entities/feed-customer/1 /ui/`) {
 		ask("GET", path, "")
 	}
 	mended.Store(true)

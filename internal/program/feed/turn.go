@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/holdfast-io/holdfast/internal/engine/field"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/msg/codec"
@@ -31,7 +30,7 @@ type turn struct {
 	feed    *Feed
 	outcome *msg.Outcome
 	root    root
-	fields  msg.Fields // without the changes of the turn
+	fields  msg.Fields // without the changes of the turn; nil if the key has no rows
 	added   *row       // the entry at root.Last, if this turn has appended it
 
 	program   *Program
@@ -42,7 +41,7 @@ type turn struct {
 func (t *turn) open(s *msg.Snapshot, restored msg.Time) (err error) {
 	t.fields = s.Fields
 	if t.fields == nil {
-		t.fields = new(field.View)
+		return codec.Decode("root", s.Root.Body, &t.root)
 	}
 	t.fields.Entries(fieldEndpoints, func(name string, stored []byte) bool {
 		e := &endpoint{name: name, stored: stored}
