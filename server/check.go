@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/placement"
 	"github.com/holdfast-io/holdfast/internal/node"
 	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/program/feed"
 	"github.com/holdfast-io/holdfast/internal/program/schedule"
 	"github.com/holdfast-io/holdfast/internal/program/service"
 	"github.com/holdfast-io/holdfast/internal/program/topic"
@@ -163,6 +164,8 @@ func (c *check) checkInstance(ctx context.Context, i *inventory.Instance, fields
 		return c.checkTopic(i.Ref, fields)
 	case i.Ref.Kind == msg.SourceKind:
 		return c.checkSource(i.Ref, fields)
+	case strings.HasPrefix(i.Ref.Kind, feed.KindPrefix):
+		c.program.Describe().Unknown(i.Ref, &state, func(what program.Unknown, name string) { c.addUnknown(i.Ref, what, "", name) })
 	case i.Workflow != nil:
 		c.checkRun(ctx, i.Ref, i.Workflow, fields)
 	case c.kinds[i.Ref.Kind] == nil:

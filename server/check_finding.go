@@ -15,7 +15,7 @@ import (
 
 // finding is a reason why a program does not fit the data of an instance.
 type finding struct {
-	Of         string         `json:"of,omitempty"` // run, entity, schedule, topic or source
+	Of         string         `json:"of,omitempty"` // run, entity, schedule, topic, source or feed
 	Workflow   string         `json:"workflow,omitempty"`
 	Entity     string         `json:"entity,omitempty"` // its kind
 	ID         string         `json:"id,omitempty"`
@@ -150,6 +150,9 @@ func (f *finding) setInstance(of msg.Ref, form msg.Form) string {
 		f.Of = "schedule"
 		f.Workflow, f.ID, _ = strings.Cut(of.Key, "/")
 		return "schedule " + of.Key
+	case f.What == program.UnknownFeed:
+		f.Of = "feed"
+		return "key " + of.Key
 	case form == msg.FormWorkflow:
 		f.Of, f.Workflow = "run", of.Kind
 	default:

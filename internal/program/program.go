@@ -143,6 +143,7 @@ type Unknown string
 const (
 	UnknownKind      Unknown = "kind"
 	UnknownWorkflow  Unknown = "workflow"
+	UnknownFeed      Unknown = "feed"
 	UnknownActivity  Unknown = "activity"
 	UnknownSchedule  Unknown = "schedule"
 	UnknownScheduled Unknown = "scheduled workflow" // of a stored schedule

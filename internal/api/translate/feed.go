@@ -20,10 +20,6 @@ func hasKind(d Door, name string) bool {
 	return slices.ContainsFunc(d.Describe().Kinds, func(k msg.Kind) bool { return k.Name == name })
 }
 
-func unknownFeed(name string) *msg.Error {
-	return msg.NotFound("unknown feed %.100q: add the result of its Options to the app", name)
-}
-
 // setFeed is Translate for an operation on a feed.
 func (c *conn) setFeed(request *msg.Request, r client.Request) *msg.Error {
 	operation := r.Operation
@@ -33,7 +29,7 @@ func (c *conn) setFeed(request *msg.Request, r client.Request) *msg.Error {
 	}
 	request.Hidden, request.Target, request.Handler = true, feed.Ref(r.Kind, r.Key), feedHandlers[operation]
 	if !hasKind(c.door, request.Target.Kind) {
-		return unknownFeed(r.Kind)
+		return msg.NotFound("unknown feed %.100q: add the result of its Options to the app", r.Kind)
 	}
 	switch operation {
 	case client.AppendFeed:

@@ -88,14 +88,10 @@ func checkEntry(value []byte) *msg.Error {
 
 // refuseEntry is refuse for an append. The handler stores any bytes, so the check is never skipped.
 func (p *Program) refuseEntry(r *msg.Request) *msg.Error {
-	in := p.feedInput(r.Target.Kind)
-	switch {
-	case in == nil:
-		return msg.NotFound("unknown feed %.100q: add the result of its Options to the app", r.Target.Kind[len(feed.KindPrefix):])
-	case len(r.Payload.Body) == 0 || !shape.IsJSON(r.Payload.ContentType):
+	if len(r.Payload.Body) == 0 || !shape.IsJSON(r.Payload.ContentType) {
 		return msg.Invalid("the entry has no value in JSON: send one as application/json")
 	}
-	return cmp.Or(checkEntry(r.Payload.Body), in.Refuse(r.Payload, r.Exact || p.exact))
+	return cmp.Or(checkEntry(r.Payload.Body), p.feedInput(r.Target.Kind).Refuse(r.Payload, r.Exact || p.exact))
 }
 
 // appending is outgoing for an append.
@@ -106,13 +102,17 @@ func appending(r *client.Request) (msg.Outgoing, error) {
 	return msg.Outgoing{Target: feed.Ref(r.Kind, r.Key), Handler: feed.HandlerAppend, Payload: msg.Payload{Body: r.Body}}, client.CheckKey(r.Key)
 }
 
+func unboundFeed(t *msg.Turn, kind string) *msg.Outcome {
+	return &msg.Outcome{Run: t.Run, Fault: "feed " + kind[len(feed.KindPrefix):] + " is not bound: add the result of its Options to the app"}
+}
+
 // checkAppends returns the outcome, or a fault if it appends to a feed that is not bound.
 func (p *Program) checkAppends(t *msg.Turn, o *msg.Outcome) *msg.Outcome {
 	for n := range o.Sends {
 		switch kind := o.Sends[n].Target.Kind; {
 		case !isFeed(kind):
 		case p.feedInput(kind) == nil:
-			return &msg.Outcome{Run: t.Run, Fault: "feed " + kind[len(feed.KindPrefix):] + " is not bound: add the result of its Options to the app"}
+			return unboundFeed(t, kind)
 		default:
 			o.Novel = true // release 0.3.0 lacks the kind
 		}

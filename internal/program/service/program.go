@@ -203,6 +203,8 @@ func (p *Program) turn(ctx context.Context, t *msg.Turn) *msg.Outcome {
 		return p.queues.Turn(ctx, t)
 	} else if k == nil && p.feedInput(m.Target.Kind) != nil {
 		return p.feeds.Turn(ctx, t)
+	} else if k == nil && isFeed(m.Target.Kind) {
+		return unboundFeed(t, m.Target.Kind)
 	} else if k == nil {
 		return absent(t, "app "+p.description.App+" serves no kind "+m.Target.Kind)
 	}
@@ -231,7 +233,7 @@ func (p *Program) turn(ctx context.Context, t *msg.Turn) *msg.Outcome {
 // Perform implements program.Program.
 func (p *Program) Perform(ctx context.Context, t *msg.TaskRun, heartbeat func(msg.Payload)) *msg.TaskOutcome {
 	b := p.activities[t.Task.Activity]
-	if b == nil && p.feedInput(t.Target.Kind) != nil {
+	if b == nil && isFeed(t.Target.Kind) {
 		return p.feeds.Perform(ctx, t, heartbeat)
 	} else if b == nil {
 		return program.NotServed(t, "nothing in app "+p.description.App)

@@ -11,7 +11,7 @@ import (
 
 // refuse is program.Description.Refuse.
 func (p *Program) refuse(r *msg.Request) *msg.Error {
-	if r.Handler == feed.HandlerAppend && isFeed(r.Target.Kind) {
+	if r.Handler == feed.HandlerAppend && isFeed(r.Target.Kind) && p.feedInput(r.Target.Kind) != nil {
 		return p.refuseEntry(r)
 	}
 	exact := r.Exact || p.exact
@@ -34,6 +34,9 @@ func (p *Program) refuse(r *msg.Request) *msg.Error {
 func (p *Program) unknown(of msg.Ref, s *msg.Snapshot, yield func(what program.Unknown, name string)) {
 	if of.Kind == program.ScheduleKind && p.schedules[of.Key] == nil {
 		p.unknownSchedule(of.Key, s, yield)
+	}
+	if isFeed(of.Kind) && p.feedInput(of.Kind) == nil {
+		yield(program.UnknownFeed, of.Kind[len(feed.KindPrefix):])
 	}
 	k := p.kinds.Get(of.Kind)
 	if k == nil || k.declaration.plan == nil || int(s.StateVersion) != k.version() {
