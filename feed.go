@@ -40,8 +40,8 @@ func (f Feed[T]) Options(o FeedOptions) Part {
 }
 
 // Append adds an entry when the current turn commits, and not at all if it does not. In a workflow it is a step.
-// The entries of one sender keep their order. An invalid key, or a value over 64 KiB, fails the turn. If the app
-// does not bind the feed, a caller gets an error, and an input without one is parked.
+// The entries of one sender keep their order. An invalid key, a value over 64 KiB, or a feed that the app does not
+// bind fails the turn. A run is parked until its feed is bound.
 func (f Feed[T]) Append(s Sender, key string, value T) {
 	r, err := f.appending(key, &value)
 	send(s, r, err, nil)

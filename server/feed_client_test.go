@@ -64,7 +64,7 @@ func TestFeedIsTheSameOnEachConnection(t *testing.T) {
 	config.AllowedURLs = []string{receiver.URL + "/"}
 	s := startServer(t, config).waitReady()
 	defer endAll(t, s)
-	for key, conn := range map[string]*holdfast.Client{"in process": s.Client(), "dial/ü": s.dialed(t), "http?": s.dialed(t, client.OnlyHTTP())} {
+	for key, conn := range map[string]*holdfast.Client{"in process": s.Client(), "dial/ü": s.dialed(t), "http?": dial(t, "http://"+s.Addr(), client.OnlyHTTP())} {
 		t.Run(key, func(t *testing.T) {
 			c, want := conn.With(newPress(t).client(s)), (&marking{fatalf: t.Fatalf}).want
 			want(holdfast.ErrNotFound, errorOnly(holdfast.NewFeed[int]("none").Submit(c, key, 1)), memos.RemoveEndpoint(c, key, "none"), holdfast.NewFeed[int]("none").Erase(c, key))

@@ -106,13 +106,17 @@ func unboundFeed(t *msg.Turn, kind string) *msg.Outcome {
 	return &msg.Outcome{Run: t.Run, Fault: "feed " + kind[len(feed.KindPrefix):] + " is not bound: add the result of its Options to the app"}
 }
 
-// checkAppends returns the outcome, or a fault if it appends to a feed that is not bound.
+// checkAppends returns the outcome, or a failure if it appends to a feed that is not bound.
 func (p *Program) checkAppends(t *msg.Turn, o *msg.Outcome) *msg.Outcome {
 	for n := range o.Sends {
 		switch kind := o.Sends[n].Target.Kind; {
 		case !isFeed(kind):
 		case p.feedInput(kind) == nil:
-			return unboundFeed(t, kind)
+			failed := unboundFeed(t, kind)
+			if t.Mode != msg.ModeWorkflow { // a caller would wait for the next deployment
+				failed.Fault, failed.Err = "", msg.Invalid("%s", failed.Fault)
+			}
+			return failed
 		default:
 			o.Novel = true // release 0.3.0 lacks the kind
 		}
