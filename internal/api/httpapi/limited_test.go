@@ -63,7 +63,7 @@ func TestEveryPathKeepsToAPrefixOrIsRefused(t *testing.T) {
 		t.Fatal(len(document.Paths), err)
 	}
 	withoutKeys := []string{"/healthz", "/readyz", "/v1/whoami"}
-	namesKey, placeholder := regexp.MustCompile(`^/v1/(promises|(entities|workflows|parked|locks|waiting|erase)/[^/]+)/{`), regexp.MustCompile(`{\w+}`)
+	namesKey, placeholder := regexp.MustCompile(`^/v1/(promises|(entities|workflows|parked|locks|waiting|erase|feeds)/[^/]+)/{`), regexp.MustCompile(`{\w+}`)
 	for path, methods := range document.Paths {
 		delete(methods, "parameters")
 		for method := range methods {
