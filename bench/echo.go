@@ -15,13 +15,15 @@ type echo struct {
 	ended  chan error
 }
 
-func startEcho() (*echo, error) {
+func startEcho() (*echo, error) { return startEchoWith(http.HandlerFunc(serveEcho)) }
+
+func startEchoWith(handler http.Handler) (*echo, error) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return nil, fmt.Errorf("start the echo: %w", err)
 	}
 	e := &echo{
-		server: &http.Server{Handler: http.HandlerFunc(serveEcho)},
+		server: &http.Server{Handler: handler},
 		base:   "http://" + listener.Addr().String(),
 		ended:  make(chan error, 1),
 	}

@@ -21,7 +21,7 @@ func (w *workload) callers(numbers []int) []int {
 		return []int{0}
 	case len(numbers) > 0:
 		return numbers
-	case w.name == workloadCloudstate, w.name == workloadQueued:
+	case w.name == workloadCloudstate, w.name == workloadQueued, w.name == "feed":
 		return []int{1, 64}
 	case w.name == workloadSource, w.name == workloadLarge, w.name == workloadFinished, w.name == workloadView:
 		return []int{256}
@@ -82,6 +82,10 @@ func workloads() []*workload {
 		{name: "schedules", special: runSchedules},
 		{name: workloadView, special: runView},
 		{name: workloadViewPage, special: runViewPage},
+		{name: "feed", special: runFeed},
+		{name: "feed-post", special: runDeliveries},
+		{name: "feed-idle", special: runIdleListeners},
+		{name: workloadListeners, special: runListeners, hidden: true},
 		{name: workloadQueued, special: runQueued},
 		{name: "backlog", special: runBacklog},
 		{name: "saturated", special: runSaturated},

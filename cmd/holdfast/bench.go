@@ -38,6 +38,10 @@ func benchCommand() *cobra.Command {
 			"it is rebuilt for ten times as many, in turn with updates without a view.\n" +
 			"view-page reads the newest 20 open orders of random customers among --keys runs,\n" +
 			"in turn with the same among a hundredth of them.\n\n" +
+			"The workload feed measures appends, alone and up to a listener, in turn with updates.\n" +
+			"feed-post measures deliveries to one endpoint for each caller, in turn with a bare\n" +
+			"HTTP client; the latency of a backlog is that of all its entries. feed-idle measures\n" +
+			"the memory and CPU of --keys idle streams; --duration 40s includes their keep-alives.\n\n" +
 			"The workload idle-cloudstate measures the first call after an idle stop of a user\n" +
 			"function in Go, in turn with that function's own start, up to its first answer.",
 		Args: func(cmd *cobra.Command, arguments []string) error {
