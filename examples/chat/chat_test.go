@@ -42,7 +42,7 @@ func TestEachTabHasEveryMessageOnceAndInOrder(t *testing.T) {
 		t.Fatal(err)
 	}
 	data, api, site, proxy := t.TempDir(), livetest.FreeAddress(t), livetest.FreeAddress(t), livetest.Listen(t)
-	livetest.Nginx(t, proxy, "location / { proxy_pass http://"+site+"; }")
+	livetest.Nginx(t, proxy, "location / { proxy_pass http://"+site+"; proxy_set_header Host $http_host; }")
 	var mu sync.Mutex
 	kill := func() {}
 	defer func() { kill() }()

@@ -67,7 +67,8 @@ await see(bob, ada.said.at(-95));
 await outage(); // at work
 
 await ada.page.route('**/say', async (route) => {
-  await route.fetch();
+  const answer = await route.fetch();
+  assert.ok(answer.ok(), await answer.text());
   await request('POST', `${control}/kill`);
   await route.abort();
 }, { times: 1 });
