@@ -8,8 +8,6 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/client"
-	"github.com/holdfast-io/holdfast/internal/base/retry"
-	"github.com/holdfast-io/holdfast/internal/program/feed"
 	"github.com/holdfast-io/holdfast/internal/program/service"
 	"github.com/holdfast-io/holdfast/internal/program/service/shape"
 )
@@ -53,7 +51,7 @@ func (f Feed[T]) Submit(c *ClientContext, key string, value T, opts ...CallOptio
 	if err != nil {
 		return "", refusal(c, err)
 	}
-	entry, err := askFeed[feed.Entry](c, withOptions(r, opts))
+	entry, err := askFeed[service.FeedEntry](c, withOptions(r, opts))
 	return entry.ID, err
 }
 
@@ -98,9 +96,13 @@ func (f Feed[T]) Follow(c *ClientContext, key, after string) iter.Seq2[FeedEntry
 	return func(yield func(FeedEntry[T], error) bool) {
 		// The first request does not wait: a repeat with "now" would miss entries.
 		for r := (client.Request{Operation: client.ReadFeed, Kind: f.name, Key: key, After: after}); ; {
-			page, err := askFeed[feed.Page](c, r)
+			page, err := askFeed[service.FeedPage](c, r)
 			switch failure, ok := errors.AsType[*client.Error](err); {
-			case ok && failure.Retryable && retry.Sleep(c, followPause):
+			case ok && failure.Retryable && c.Err() == nil:
+				select {
+				case <-c.Done():
+				case <-time.After(followPause):
+				}
 				continue
 			case err != nil:
 				yield(FeedEntry[T]{}, err)
@@ -118,7 +120,7 @@ func (f Feed[T]) Follow(c *ClientContext, key, after string) iter.Seq2[FeedEntry
 	}
 }
 
-func (f Feed[T]) decode(e feed.Entry) (FeedEntry[T], error) {
+func (f Feed[T]) decode(e service.FeedEntry) (FeedEntry[T], error) {
 	entry := FeedEntry[T]{ID: e.ID}
 	if err := decodeShown(f.value, e.Value, &entry.Value); err != nil {
 		return FeedEntry[T]{ID: e.ID}, fmt.Errorf("decode entry %s of feed %s as %v: %w", e.ID, f.name, f.value.Value, err)
@@ -138,7 +140,7 @@ func (f Feed[T]) Erase(c *ClientContext, key string) error {
 	if _, err := f.Endpoints(c, key); errors.Is(err, ErrNotFound) {
 		return err // without the feed, the name below may be that of a kind
 	}
-	_, err := c.invoke(client.Request{Operation: client.Erase, Kind: feed.KindPrefix[1:] + f.name, Key: key})
+	_, err := c.invoke(client.Request{Operation: client.Erase, Kind: "feed-" + f.name, Key: key})
 	return err
 }
 
