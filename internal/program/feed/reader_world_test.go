@@ -71,6 +71,9 @@ func (s *readerWorld) listen(c *world.Client, pause time.Duration) {
 		if page.Reset == (page.After == after) {
 			s.world.Fail("got %+v after %s, want a reset exactly if the position is another", page, after)
 		}
+		if page.Next == "0" && page.Version != 0 {
+			s.world.Fail("got version %d of a deleted key, want 0 as a watcher gets: a listener would never wait", page.Version)
+		}
 		if page.Reset {
 			s.resets++
 		}
@@ -108,7 +111,9 @@ func (s *readerWorld) check(world.State) error {
 }
 
 func runReaderWorld(seed uint64) (*readerWorld, world.Result) {
-	newProgram := func(int) program.Program { return feed.New([]feed.Feed{{Name: "inbox", Keep: 4, For: 1000 * time.Hour}}) }
+	newProgram := func(int) program.Program {
+		return feed.New([]feed.Feed{{Name: "inbox", Keep: 4, For: 1000 * time.Hour}})
+	}
 	c := world.Config{Seed: seed, Rates: fault.All(), Program: newProgram(0), NewProgram: newProgram, Calm: time.Minute}
 	if seed%4 == 3 {
 		c.Nodes = 3

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/holdfast-io/holdfast/internal/base/invariant"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/msg/codec"
@@ -156,7 +157,7 @@ func (t *turn) locate(after string) (p Position, good bool, err error) {
 		return r.Trimmed, p == r.Trimmed, nil
 	}
 	kept, err := t.entry(p.Number)
-	if err != nil || kept.Tag != p.Tag {
+	if err != nil || kept.Tag != p.Tag && !invariant.Mutated(invariant.IgnoreTag) {
 		return r.Trimmed, false, err
 	}
 	return p, true, nil
@@ -171,7 +172,10 @@ func (t *turn) handleRead(q *Query) error {
 	if err != nil {
 		return err
 	}
-	page := Page{Entries: entries, After: p.String(), Next: p.String(), Reset: !good, Version: t.State.Version}
+	page := Page{Entries: entries, After: p.String(), Next: p.String(), Reset: !good}
+	if t.State.Exists { // for a watcher, a deleted key has version 0
+		page.Version = t.State.Version
+	}
 	if len(entries) > 0 {
 		page.Next = entries[len(entries)-1].ID
 	}
