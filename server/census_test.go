@@ -38,7 +38,7 @@ func stocked() *holdfast.App {
 	closed, knock := doors.State("closed"), holdfast.NewMessage[int](doors, "knock")
 	notify := holdfast.NewActivity[int, int]("notify")
 	report := holdfast.NewWorkflow[int, int]("report")
-	return holdfast.NewApp("store",
+	return holdfast.NewApp("store", holdfast.NewFeed[int]("news").Options(holdfast.FeedOptions{}),
 		notify.Handle(func(ctx context.Context, _ int) (int, error) { <-ctx.Done(); return 0, ctx.Err() }),
 		fill.Handle(func(ctx *holdfast.UpdateContext[int], n int) (int, error) { ctx.State = n; return n, nil }),
 		put.Handle(func(ctx *holdfast.UpdateContext[shelfV1], n int) (int, error) {
@@ -68,6 +68,7 @@ func restocked() *holdfast.App {
 func TestStoredNamesWithoutCodeAreReported(t *testing.T) {
 	dir := t.TempDir()
 	s := startServer(t, Config{DataDir: dir, App: stocked(), Partitions: 2, ShutdownTimeout: time.Second}).waitReady()
+	s.expect("POST", "/v1/feeds/news/k", "1", 200, "")
 	s.expect("POST", "/v1/entities/box/b/fill", "1", 200, "")
 	s.expect("POST", "/v1/entities/shelf/s/put", "1", 200, "")
 	s.expect("POST", "/v1/entities/door/d/knock/send", "1", 202, "")
@@ -89,7 +90,7 @@ func TestStoredNamesWithoutCodeAreReported(t *testing.T) {
 		}
 	}
 	all := []string{`kind box has no code`, `field shelf/Paid`, `holdfast.Drops("Place.Floor")`, `machine state door/closed`,
-		`handler shelf/later`, `activity notify`, `schedule report/daily`, `workflow report`}
+		`handler shelf/later`, `activity notify`, `schedule report/daily`, `workflow report`, `feed news has no code: its entries`}
 	test(stocked(), 0, []string{"--server", s.Addr()})
 	test(restocked(), 1, []string{"--server", s.Addr()}, all...)
 	if err := s.end(); err != nil {
@@ -100,7 +101,7 @@ func TestStoredNamesWithoutCodeAreReported(t *testing.T) {
 
 	log := &livetest.Buffer{}
 	s = startServer(t, Config{DataDir: dir, App: restocked()}, func(s *Server) { s.config.Logger = slog.New(slog.NewTextHandler(log, nil)) }).waitReady()
-	for _, name := range []string{"box", "Paid", "Place.Floor", "closed", "later", "notify", "report/daily", "report"} {
+	for _, name := range []string{"news", "box", "Paid", "Place.Floor", "closed", "later", "notify", "report/daily", "report"} {
 		if !strings.Contains(log.String(), fmt.Sprintf("name=%s ", name)) {
 			t.Errorf("the log of the start has no %s:\n%s", name, log.String())
 		}

@@ -4,6 +4,8 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"io"
+	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
@@ -34,6 +36,7 @@ var (
 	patronMoved  = holdfast.NewEvent("moved", func(string) []holdfast.Ref { return []holdfast.Ref{patrons.Ref("p")} })
 	patronMails  = holdfast.NewView[string, string]("mails")
 	patronNews   = holdfast.NewTopic[string]("news")
+	patronInbox  = holdfast.NewFeed[string]("inbox")
 	mailPatron   = holdfast.NewActivity[string, string]("mail")
 	dunning      = holdfast.NewWorkflow[string, string]("dunning") // its id decides what it does
 	dunningStage = holdfast.NewWorkflow[string, string]("stage")
@@ -46,7 +49,7 @@ var (
 const markerDelay = 1000 * time.Hour // never ends in a test
 
 func patronApp() *holdfast.App {
-	return holdfast.NewApp("patrons",
+	return holdfast.NewApp("patrons", patronInbox.Options(holdfast.FeedOptions{}),
 		enrolPatron.Handle(func(ctx *holdfast.UpdateContext[patron], mail string) (string, error) {
 			ctx.State.Mail = mail
 			ctx.State.Aliases.Put(mail, mail)
@@ -54,6 +57,7 @@ func patronApp() *holdfast.App {
 			enrolPatron.Remind(ctx, "again", holdfast.Every(markerDelay), mail)
 			mailPatron.Send(ctx, mail, holdfast.After(markerDelay))
 			patronNews.Publish(ctx, ctx.Key(), mail)
+			patronInbox.Append(ctx, ctx.Key(), mail)
 			return mail, nil
 		}),
 		rejectPatron.Handle(func(_ *holdfast.UpdateContext[patron], mail string) (string, error) { return "", errors.New(mail) }),
@@ -108,6 +112,7 @@ func (m *marking) repeatable() []error {
 		errorOnly(enrolPatron.Call(m.c, "p", m.marker, holdfast.IdempotencyKey("call"))),
 		errorOnly(enrolPatron.Submit(m.c, "p", m.marker, holdfast.IdempotencyKey(m.marker), holdfast.After(markerDelay), holdfast.Header("mail", m.marker))),
 		errorOnly(rejectPatron.Submit(m.c, "p", m.marker, holdfast.IdempotencyKey("dead"))),
+		errorOnly(patronInbox.Submit(m.c, "p", m.marker, holdfast.IdempotencyKey(m.marker))),
 		errorOnly(m.invocation.Await(m.c)),
 		errorOnly(dunning.Call(m.c, "done", m.marker)),
 		errorOnly(dunning.Result(m.c, "done")),
@@ -136,7 +141,7 @@ func (m *marking) erase(ids ...string) {
 	for _, id := range ids {
 		m.want(nil, dunning.Erase(m.c, id, holdfast.WithChildren()))
 	}
-	m.want(nil, patrons.Erase(m.c, "p"), errorOnly(patronNews.Erase(m.c, "p")))
+	m.want(nil, patrons.Erase(m.c, "p"), errorOnly(patronNews.Erase(m.c, "p")), patronInbox.Erase(m.c, "p"))
 	m.want(holdfast.ErrErased, m.repeatable()...)
 	m.want(nil, errorOnly(dunning.Call(m.c, "other", "another customer")))
 }
@@ -145,7 +150,7 @@ func (m *marking) erase(ids ...string) {
 func (m *marking) checkAnswers(t *testing.T, s *runningServer, wanted bool) {
 	t.Helper()
 	for path := range strings.FieldsSeq(`entities/patron/p entities/patron/p/_details entities/patron?details=true dead-letters waiting overview
-		topics/news/events views/mails/all workflows workflows/dunning/done workflows/dunning/done/progress workflows/dunning/failed/runs workflows/dunning/open/history
+		feeds/inbox/p topics/news/events views/mails/all workflows workflows/dunning/done workflows/dunning/done/progress workflows/dunning/failed/runs workflows/dunning/open/history
 		workflows/dunning/open/steps workflows/stage/open workflows/stage/done-sent invocations/` + m.invocation.ID) {
 		has := func() bool { _, text := s.ask("GET", "/v1/"+path, ""); return strings.Contains(text, m.marker) }
 		if wanted {
@@ -156,10 +161,30 @@ func (m *marking) checkAnswers(t *testing.T, s *runningServer, wanted bool) {
 	}
 }
 
+// writeEndpoints puts the marker into URLs and secrets. One endpoint has a dead letter, and one a pending attempt.
+func (m *marking) writeEndpoints(t *testing.T, s *runningServer, url string) {
+	secret := "whsec_" + m.marker + "AAAAAA"
+	for _, name := range []string{"hanging", "refusing"} {
+		m.want(nil, patronInbox.SetEndpoint(m.c, "p", holdfast.Endpoint{Name: name, URL: url + "/" + name + "/" + m.marker, Secret: secret, OldSecret: secret, After: "0"}))
+	}
+	livetest.Eventually(t, "a skipped entry", func() bool {
+		status, _ := s.ask("POST", "/v1/feeds/inbox/p/endpoints/refusing/skip", "")
+		return status == http.StatusOK
+	})
+	s.answerWith("dead-letters", "has skipped entry")
+}
+
 func checkErasure(t *testing.T, schema *database.Schema, configs []Config) {
+	receiver := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if _, _ = io.Copy(io.Discard, r.Body); strings.HasPrefix(r.URL.Path, "/hanging") {
+			<-r.Context().Done()
+		}
+		w.WriteHeader(http.StatusBadRequest)
+	}))
+	t.Cleanup(receiver.Close)
 	var servers []*runningServer
 	for _, c := range configs {
-		c.App = patronApp()
+		c.App, c.AllowedURLs = patronApp(), []string{receiver.URL}
 		servers = append(servers, startServer(t, c))
 	}
 	for _, s := range servers {
@@ -170,6 +195,9 @@ func checkErasure(t *testing.T, schema *database.Schema, configs []Config) {
 	check := func(wanted bool) {
 		for _, s := range servers {
 			m.checkAnswers(t, s, wanted)
+		}
+		if _, text := last.ask("GET", "/v1/dead-letters", ""); strings.Contains(text, "has skipped entry") != wanted {
+			t.Errorf("got the dead letters %s, want that of the endpoint: %v", text, wanted)
 		}
 		first.compactAll("")
 		if places := placesWith(t, m.marker, schema, configs...); (len(places) > 0) != wanted {
@@ -187,6 +215,7 @@ func checkErasure(t *testing.T, schema *database.Schema, configs []Config) {
 			t.Errorf("got %d %s, want the schedule with its input", w.Code, w.Body)
 		}
 	}
+	m.writeEndpoints(t, last, receiver.URL)
 	check(true)
 	if _, text := last.ask("POST", "/v1/bulk/workflows/erase?until=0s&attribute=custmer=a", ""); !strings.Contains(text, "did you mean customer") {
 		t.Errorf("got %s, want the nearest attribute", text)

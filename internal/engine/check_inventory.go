@@ -20,6 +20,11 @@ func isUnlisted(kind string) bool {
 	return strings.HasPrefix(kind, `\`) && kind != `\schedule` && kind != `\kar-topic` && kind != msg.SourceKind
 }
 
+func isFeed(kind string) bool { return strings.HasPrefix(kind, `\feed-`) }
+
+// isUnnamed reports whether not even the keys of a kind are listed. Those of a feed are, but not its values, which have secrets.
+func isUnnamed(kind string) bool { return isUnlisted(kind) && !isFeed(kind) }
+
 // inventoryPage returns the rows that an OperationInventory will list, or nil.
 func (q request) inventoryPage() *rows.Page {
 	var from inventory.Cursor
@@ -29,7 +34,7 @@ func (q request) inventoryPage() *rows.Page {
 	case from.Part == inventory.PartField:
 		return q.p.cache.newPage(from.Ref, 1, isUnlisted)
 	}
-	return q.p.cache.newPage(from.Ref, q.p.cache.PageRows, isUnlisted)
+	return q.p.cache.newPage(from.Ref, q.p.cache.PageRows, isUnnamed)
 }
 
 // listInventory replies with the page at the cursor in the payload.
@@ -75,7 +80,7 @@ func (p *Partition) Inventory(from inventory.Cursor) func() (*inventory.Page, er
 			return false
 		})
 	default:
-		if rest := p.ascend(from.Ref, isUnlisted, func(i *instance) bool { return l.addInstance(p, i, from) }); rest.Kind != "" {
+		if rest := p.ascend(from.Ref, isUnnamed, func(i *instance) bool { return l.addInstance(p, i, from) }); rest.Kind != "" {
 			l.Next = &inventory.Cursor{Part: inventory.PartState, Ref: rest}
 		}
 	}
@@ -172,6 +177,10 @@ func (l *lister) addInstance(p *Partition, i *instance, from inventory.Cursor) b
 func (l *lister) addState(i *instance, at inventory.Cursor) {
 	w := i.workflow()
 	if !l.take(at, len(i.ref.Key)+len(i.root.Body)) || w == nil && !i.exists || w != nil && (w.Status.Ended() || w.HandedOver()) {
+		return
+	}
+	if isFeed(i.ref.Kind) {
+		l.Instances = append(l.Instances, inventory.Instance{Ref: i.ref})
 		return
 	}
 	listed := inventory.Instance{Ref: i.ref, StateVersion: i.stateVersion, Root: i.root, Workflow: w}

@@ -256,7 +256,7 @@ func (e erasure) checkRemoval() *msg.Error {
 	kind, i := msg.Kind{Name: e.Target.Kind}, e.p.findInstance(e.Target)
 	work, versioned := workFields[kind.Name]
 	switch {
-	case !kind.Hidden() || i == nil:
+	case !kind.Hidden() || isFeed(kind.Name) || i == nil:
 	case !versioned && i.hasData():
 		return msg.Errorf(msg.CodeConflict, "the application of %s may hold a copy of its state: delete it there, and then erase it", e.Target.String()[1:])
 	case i.live != nil && !i.live.idle(), i.owned != nil && i.owned.inbox.Len() > 0,

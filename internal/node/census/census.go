@@ -58,6 +58,7 @@ var cures = map[program.Unknown]string{
 	program.UnknownHandler:   "declare the new handler with holdfast.Alias(%[1]q)",
 	program.UnknownKind:      "declare a kind with the name %[1]q again, or remove its entities with holdfast list and holdfast delete",
 	program.UnknownWorkflow:  "bind a workflow with the name %[1]q until its last run has ended, or end its runs with holdfast bulk workflows terminate --name %[1]s --is active",
+	program.UnknownFeed:      "its entries neither expire nor reach endpoints; bind it until holdfast feed delete has removed the keys in holdfast feed list %[1]s",
 	program.UnknownActivity:  "bind an activity with the name %[1]q until no run needs it",
 	program.UnknownSchedule:  "the schedule ends when it is next due; declare it again if it is still needed",
 	program.UnknownScheduled: "its stored schedules wait; bind a workflow with the name %[1]q, or remove them with holdfast schedules delete",
@@ -168,7 +169,7 @@ func (c *Census) State(of msg.Ref, s *msg.Snapshot) {
 	}
 	c.description.Unknown(of, s, func(what program.Unknown, name string) {
 		kind := of.Kind
-		if what == program.UnknownSchedule || what == program.UnknownScheduled {
+		if what == program.UnknownSchedule || what == program.UnknownScheduled || what == program.UnknownFeed {
 			kind = ""
 		}
 		c.add(what, kind, name, of)
