@@ -28,6 +28,7 @@ const (
 	moved  = "moved"  // the event at the desk
 	paid   = "paid"   // the signal of the job
 	act    = "act"    // the activity
+	news   = "news"   // the feed
 	guard  = "guard"  // the workflow that locks the desk until the work is due
 	filler = "filler" // the workflow that competes with the work in the queue
 )
@@ -61,6 +62,7 @@ type handles struct {
 	moved holdfast.Event[void]
 	paid  holdfast.Signal[void]
 	act   holdfast.Activity[void, void]
+	news  holdfast.Feed[int]
 }
 
 // The ledger counts the effects of turns, which have none unless they commit.
@@ -83,6 +85,7 @@ type build struct {
 
 func newApp(w *work, v version, perform func()) *holdfast.App {
 	b := &build{version: v, work: w, perform: perform}
+	b.bindFeed()
 	b.bindDesk()
 	b.bindJob()
 	b.bindActivity()
@@ -124,10 +127,14 @@ func (b *build) panicAs(name string) {
 }
 
 func (b *build) takeEffect(s holdfast.Sender) error {
+	if b.work.code == news {
+		b.news.Append(s, "x", 1)
+	} else {
+		note.Send(s, "x", none)
+	}
 	if b.refusing {
 		return holdfast.ErrDenied
 	}
-	note.Send(s, "x", none)
 	return nil
 }
 

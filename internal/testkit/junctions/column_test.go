@@ -54,31 +54,34 @@ func (Paused) befall(s *site) error {
 // Cancelled is for work whose run is cancelled.
 type Cancelled fate
 
-func (Cancelled) befall(s *site) error {
-	if s.work.turns["cancel"] != nil {
-		return s.command("POST /v1/entities/desk/x/do", `"cancel"`)
+func (Cancelled) befall(s *site) error { return s.steer("cancel", "/cancel", "") }
+
+// steer sends the work's own form of a command, or else a request below the path of its run.
+func (s *site) steer(verb, below, body string) error {
+	switch own := s.work.requests[verb]; {
+	case own != nil:
+		return own(s)
+	case s.work.turns[verb] != nil:
+		return s.command("POST /v1/entities/desk/x/do", `"`+verb+`"`)
 	}
-	return s.command("POST "+s.work.subject+"/cancel", "")
+	return s.command("POST "+s.work.subject+below, body)
 }
 
 // Terminated is for work whose run is terminated.
 type Terminated fate
 
-func (Terminated) befall(s *site) error { return s.command("POST "+s.work.subject+"/terminate", "") }
+func (Terminated) befall(s *site) error { return s.steer("terminate", "/terminate", "") }
 
 // Restarted is for work whose run is restarted from its beginning.
 type Restarted fate
 
-func (Restarted) befall(s *site) error { return s.command("POST "+s.work.subject+"/restart", "") }
+func (Restarted) befall(s *site) error { return s.steer("restart", "/restart", "") }
 
 // Replaced is for work whose run is replaced by one with another input.
 type Replaced fate
 
 func (Replaced) befall(s *site) error {
-	if s.work.turns["replace"] != nil {
-		return s.command("POST /v1/entities/desk/x/do", `"replace"`)
-	}
-	return s.command("POST "+s.work.subject+"?on_conflict=replace", `"`+replacement+`"`)
+	return s.steer("replace", "?on_conflict=replace", `"`+replacement+`"`)
 }
 
 // Parked is for work whose home has code that parks it.

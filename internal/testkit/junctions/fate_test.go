@@ -86,6 +86,7 @@ func (s *site) observe() (seen sight) {
 			seen.open, seen.endings = seen.open+waits("schedule", whyScheduleWaits(&plan)), append(seen.endings, "DELETE "+schedulePath)
 		}
 	}
+	s.observeEndpoints(&seen)
 	s.observeItems(&seen)
 	s.observeRuns(&seen) // last, because the end of a run lets the work behind it begin
 	queue := get[answer.Queue](s, "/v1/queues/q")
@@ -96,7 +97,7 @@ func (s *site) observe() (seen sight) {
 }
 
 func (s *site) effects() int {
-	count := int(s.performed.Load())
+	count := int(s.performed.Load()) + s.appended()
 	if len(get[answer.KeyPage](s, "/v1/entities/ledger").Entities) > 0 {
 		count += get[struct{ State int }](s, "/v1/entities/ledger/x").State
 	}
@@ -166,7 +167,11 @@ func (s *site) observeItems(seen *sight) {
 	items := get[answer.WaitingPage](s, "/v1/waiting").Waiting
 	for _, parked := range get[answer.ParkedPage](s, "/v1/parked?order=oldest").Parked {
 		if len(items) == 0 && !parked.Workflow && parked.Message != nil { // a reminder is no item
-			s.wait(seen, parked.Message.Handler, "parked", parked.Since, "POST /v1/parked/"+parked.Kind+"/"+parked.Key+"/skip")
+			ending := "POST /v1/parked/" + parked.Kind + "/" + parked.Key + "/skip"
+			if strings.HasSuffix(parked.Kind, "feed-"+news) { // a skip would end one try, and leave the endpoint behind
+				ending = "POST /v1/erase/feed-news/" + parked.Key
+			}
+			s.wait(seen, parked.Message.Handler, "parked", parked.Since, ending)
 		}
 	}
 	for _, item := range items {

@@ -44,7 +44,8 @@ type site struct {
 	store          *memory.Store
 	server, worker process
 	handler        atomic.Pointer[http.Handler] // of the last server
-	performed      atomic.Int32                 // effects of the activity
+	performed      atomic.Int32                 // effects of the activity, or of the endpoint
+	refusing       atomic.Bool                  // for the endpoint
 	log            livetest.Buffer
 }
 
@@ -76,6 +77,7 @@ func newSite(t *testing.T, w *work, v version) *site {
 func (s *site) deploy(v version) error {
 	err := errors.Join(s.stop(&s.worker, false), s.stop(&s.server, false))
 	s.version = v
+	s.refusing.Store(v.refusing)
 	s.start(&s.server)
 	if s.work.onWorker && v.removed != act {
 		s.start(&s.worker)
@@ -138,7 +140,7 @@ func (s *site) startServer(life, cut context.Context) func() error {
 		s.t.Fatal(err)
 	}
 	made, err := server.New(server.Config{App: s.app(), Host: data, Listen: server.ListenOff, MemoryBytesMax: server.MemoryOff,
-		ShutdownTimeout: shutdownTimeout, Logger: s.logger()})
+		AllowedURLs: []string{receiverURL}, ShutdownTimeout: shutdownTimeout, Logger: s.logger()})
 	if err != nil {
 		s.t.Fatal(err)
 	}

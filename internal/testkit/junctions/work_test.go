@@ -18,6 +18,8 @@ type work struct {
 	turns map[string]func(*handles, *deskCtx) // in the desk: "begin", and the commands that it has instead of operators
 	plan  string                              // the members of a schedule of the job
 
+	requests map[string]func(*site) error // of operators, in place of those for runs
+
 	lock, queue place // at the lock of the desk, and in the queue
 	backfill    bool  // the times of the plan are past
 	creates     bool  // it waits for the initialiser of the desk
@@ -139,6 +141,9 @@ func (s *site) begin() {
 	}
 	if s.version.refusing {
 		s.must("POST /v1/workflows/filler/backlog", `""`)
+	}
+	if w.subject == endpointPath {
+		s.setEndpoint()
 	}
 	switch {
 	case w.plan != "":
