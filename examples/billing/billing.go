@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/holdfast-io/holdfast"
@@ -101,6 +102,7 @@ func mark(ctx *holdfast.UpdateContext[Sub], n Notice) error {
 		ctx.State.Due[n.ID] = n.Cents
 	}
 	Notices.Publish(ctx, ctx.Key(), n)
+	Inbox.Append(ctx, ctx.Key(), n)
 	return nil
 }
 
@@ -163,7 +165,7 @@ func Forget(c *holdfast.ClientContext, customer string) error {
 		return err
 	}
 	_, err := Notices.Erase(c, customer)
-	return err
+	return errors.Join(err, Inbox.Erase(c, customer))
 }
 
 func app(partner Partner) *holdfast.App {
@@ -172,7 +174,7 @@ func app(partner Partner) *holdfast.App {
 		Subscribe.Handle(holdfast.NoResult(subscribe)), Cancel.Handle(holdfast.Plain(cancel)),
 		Renew.Handle(holdfast.Plain(renew)), Mark.Handle(holdfast.NoResult(mark)),
 		holdfast.Index(Subs, PastDue, 1, listPastDue),
-		Bill.Handle(bill), Charge.Handle(partner),
+		Bill.Handle(bill), Charge.Handle(partner), Inbox.Options(holdfast.FeedOptions{}),
 		charges.Options(holdfast.QueueOptions{PerKey: holdfast.Limits{Rate: 5, Per: time.Second}}),
 		Charge.InQueue(charges, func(in Invoice) holdfast.Ticket { return holdfast.Ticket{Key: in.Tenant} }))
 }

@@ -93,12 +93,23 @@ func TestCustomerIsErasedDuringDunning(t *testing.T) {
 			signUp(w, c, "eve", "expired")
 			w.Sleep(c, 4*day)
 			expectPastDue(w, c, 1800)
+			var notice string
+			for entry := range Inbox.Follow(c, "bob", "") {
+				notice = entry.ID
+				break
+			}
 			if err := Forget(c, "bob"); err != nil {
 				w.Fatalf("forget: %v", err)
 			}
 			expectPastDue(w, c, 900)
 			if err := Paid.Submit(c, "bob-2027-01", holdfast.None); !errors.Is(err, holdfast.ErrErased) {
 				w.Fatalf("pay: got %v, want ErrErased", err)
+			}
+			for entry, err := range Inbox.Follow(c, "bob", notice) {
+				if !entry.Reset {
+					w.Fatalf("got %v, %v; want a reset of the inbox", entry, err)
+				}
+				break
 			}
 			w.Sleep(c, 40*day)
 			if exists, err := Subs.Exists(c, "bob"); exists || err != nil {
