@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/placement"
 	"github.com/holdfast-io/holdfast/internal/node"
 	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/program/connect"
 	"github.com/holdfast-io/holdfast/internal/program/feed"
 	"github.com/holdfast-io/holdfast/internal/program/schedule"
 	"github.com/holdfast-io/holdfast/internal/program/service"
@@ -28,6 +29,7 @@ type check struct {
 	program    program.Program
 	values     *service.Checker
 	handlers   topic.Handlers
+	sources    connect.Config // has those of the code
 	kinds      map[string]*msg.Kind
 	activities map[string]bool
 	partitions int                         // known after the first page
@@ -45,6 +47,7 @@ func newCheck(p program.Program, app *service.Program) *check {
 	c := &check{findings: newFindings(), program: p, handlers: topic.NewHandlers(d.Kinds), kinds: map[string]*msg.Kind{}, activities: d.EngineActivities()}
 	c.transit = transit{replies: map[msg.Ref][]*msg.Message{}, audiences: map[msg.Ref]audience{}}
 	c.values = service.NewChecker(app, c.addFlaw)
+	c.sources.App = d
 	for n, k := range d.Kinds {
 		c.kinds[k.Name], c.forms[k.Name] = &d.Kinds[n], k.Form
 	}

@@ -55,6 +55,9 @@ func runWorkflow(ctx context.Context, app *holdfast.App, name string, arguments 
 	p := app.Program().(*service.Program)
 	defer func() { _ = p.Close() }() // a check writes nothing, so this cannot fail
 	c := newCheck(renamed{withKeys{p, keys}, *renamedFrom}, p)
+	if err := declareSources(&c.sources, p); err != nil {
+		return exitCode(stderr, name, fmt.Errorf("%w: %w", ErrInvalid, err))
+	}
 	c.allowPartial = *partial
 	var unwritten error
 	if lines {

@@ -53,7 +53,16 @@ func (c *check) checkTopic(of msg.Ref, fields msg.Fields) error {
 }
 
 func (c *check) checkSource(of msg.Ref, fields msg.Fields) error {
-	return connect.Undelivered(fields, c.handlers, func(m msg.Outgoing, at msg.Time) {
+	rule, err := connect.StoredRule(fields)
+	if err != nil || rule.To == "" {
+		return err
+	}
+	if declared, found := c.sources.Sources[of.Key]; found {
+		rule = declared
+	} else if mistake := c.sources.CheckRule(&rule); mistake != nil { // --connect may replace the rule
+		c.add(of, finding{Warning: true, Problem: "its records will wait until it is set again or deleted: " + mistake.Message})
+	}
+	return connect.Undelivered(fields, rule, c.handlers, func(m msg.Outgoing, at msg.Time) {
 		if m.Target.Kind == topic.Kind {
 			c.hold(inventory.Input{Message: &msg.Message{Target: m.Target, Handler: m.Handler, Payload: m.Payload}, Time: at})
 		} else {

@@ -59,6 +59,7 @@ func (b *clusterBackend) open(ctx context.Context) (running, *storage, error) {
 	}
 	config := s.nodeConfig(s.program, s.config.Logger)
 	config.CheckUpgraded = func(ctx context.Context) error { return b.latest.Load().CheckUpgraded(ctx) }
+	s.config.connections.upgraded.Store(new(config.CheckUpgraded))
 	n, err := node.Join(ctx, node.ClusterConfig{
 		Config:  config,
 		Files:   spill.New(os.TempDir(), s.config.FinishedBytesMax, s.config.Logger),

@@ -2,6 +2,7 @@ package server
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"errors"
 	"flag"
@@ -19,6 +20,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/node/shortage"
 	"github.com/holdfast-io/holdfast/internal/program/broker"
 	"github.com/holdfast-io/holdfast/internal/program/connect"
+	"github.com/holdfast-io/holdfast/internal/program/service"
 	"github.com/holdfast-io/holdfast/internal/program/viewsink"
 )
 
@@ -39,6 +41,8 @@ type connections struct {
 	budget atomic.Pointer[node.Budget]    // likewise
 	hooks  map[string]webhook.Hook
 	door   connect.DoorFunc // for the sinks of views, and for Short; New sets it
+
+	upgraded atomic.Pointer[func(context.Context) error] // node.Config.CheckUpgraded; is set before a shared node runs turns
 }
 
 // registerConnect adds the flags. They refuse no value, because package flag would quote it with a password.
@@ -47,7 +51,7 @@ func (c *Config) registerConnect(set *flag.FlagSet) {
 		return func(text string) error { *list = append(*list, text); return nil }
 	}
 	set.Func("broker", "`NAME=URL` of a broker for sources and sinks, such as main=kafka://127.0.0.1:9092, or of a PostgreSQL for sinks of views; may be repeated", addTo(&c.Brokers))
-	set.Func("hook", "`NAME=SCHEME:FILE` of a signed webhook: standard, github or stripe, and the file of its secrets; may be repeated", addTo(&c.Hooks))
+	set.Func("hook", "`NAME=SCHEME:FILE` of a signed webhook: standard, github or stripe, and the file of its secrets or env:VARIABLE; may be repeated", addTo(&c.Hooks))
 	set.StringVar(&c.Connect, "connect", "", "`file` with brokers, webhooks, sources and sinks in JSON")
 }
 
@@ -66,8 +70,17 @@ func (c Config) openConnections() (*connections, error) {
 		return nil, err
 	}
 	all.EventLogs = slices.ContainsFunc(c.Frontends, func(f Frontend) bool { _, ok := f.(cloudstateFrontend); return ok })
+	if c.Cluster != "" || c.Replicas != "" {
+		all.CheckUpgraded = func(ctx context.Context) error { return (*all.upgraded.Load())(ctx) }
+	}
+	var declared []*service.Webhook
 	if c.App != nil {
-		all.App = c.App.Program().Describe()
+		app := c.App.Program().(*service.Program)
+		all.App = app.Describe()
+		if err := declareSources(&all.Config, app); err != nil {
+			return nil, err
+		}
+		declared = app.Webhooks
 	}
 	err = eachNamed("broker", c.Brokers, file.Brokers, func(name, address string) error {
 		if slices.Contains(connect.Reserved(), name) {
@@ -82,8 +95,8 @@ func (c Config) openConnections() (*connections, error) {
 		}
 		return err
 	})
-	if err = errors.Join(err, all.openHooks(c.Hooks, file.Hooks)); err == nil {
-		err = errors.Join(all.checkRules(), all.checkFrontends(c.Frontends))
+	if err = errors.Join(err, all.openHooks(c.Hooks, file.Hooks, declared)); err == nil {
+		err = errors.Join(all.checkRules(file), all.checkFrontends(c.Frontends))
 	}
 	if err != nil {
 		all.close()
@@ -92,10 +105,28 @@ func (c Config) openConnections() (*connections, error) {
 	return all, nil
 }
 
-func (c *connections) checkRules() (err error) {
+// declareSources adds the sources of an app to its configuration. A source that is there already stays.
+func declareSources(c *connect.Config, app *service.Program) (err error) {
+	all := map[string]connect.SourceRule{}
+	for _, s := range app.Sources {
+		all[s.Name] = connect.SourceRule{From: s.From, To: s.To(), Key: s.Key, Start: s.Start, Tombstones: s.Tombstones}
+		if mistake := c.CheckRule(new(all[s.Name])); mistake != nil {
+			err = errors.Join(err, fmt.Errorf("%s: source %s: %s", s.At, s.Name, mistake.Message))
+		}
+	}
+	maps.Copy(all, c.Sources)
+	c.Sources = all
+	return err
+}
+
+func (c *connections) checkRules(file connectFile) (err error) {
 	for _, name := range slices.Sorted(maps.Keys(c.Sources)) {
+		origin := "holdfast.Source"
+		if _, found := file.Sources[name]; found {
+			origin = "Config.Connect (--connect)"
+		}
 		if mistake := c.CheckSource(name, new(c.Sources[name])); mistake != nil {
-			err = errors.Join(err, fmt.Errorf("Config.Connect (--connect): source %.64q: %s", name, mistake.Message))
+			err = errors.Join(err, fmt.Errorf("%s: source %.64q: %s", origin, name, mistake.Message))
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.Sinks)) {

@@ -183,6 +183,7 @@ func (n *replicaNode) serveTerm(ctx context.Context, h *raft.Host) error {
 	c := n.server.nodeConfig(p, config.Logger)
 	defer func() { n.server.hub.Swap(nil).Close() }()
 	c.Shared, c.CheckUpgraded = true, func(ctx context.Context) error { return h.CheckRaise(ctx, msg.ReaderAnnounced) }
+	config.connections.upgraded.Store(new(c.CheckUpgraded))
 	convertible := n.postponeConversion(ctx, h, &c)
 	started, err := n.server.startNode(ctx, fed, c)
 	if err != nil {

@@ -2,6 +2,7 @@ package server
 
 import (
 	"errors"
+	"fmt"
 	"maps"
 	"net/http"
 	"net/url"
@@ -12,15 +13,26 @@ import (
 	"github.com/holdfast-io/holdfast/internal/api/httpapi"
 	"github.com/holdfast-io/holdfast/internal/api/webhook"
 	"github.com/holdfast-io/holdfast/internal/program/connect"
+	"github.com/holdfast-io/holdfast/internal/program/service"
 )
 
-// openHooks checks the webhooks of the flags and of the file.
-func (c *connections) openHooks(flags []string, file map[string]string) error {
+// openHooks checks the webhooks of the flags and of the file, and those of the app that they do not replace.
+func (c *connections) openHooks(flags []string, file map[string]string, declared []*service.Webhook) error {
 	c.hooks = map[string]webhook.Hook{}
 	err := eachNamed("hook", flags, file, func(name, value string) (err error) {
 		c.hooks[name], err = webhook.Open(value)
 		return err
 	})
+	for _, w := range declared {
+		if _, replaced := c.hooks[w.Name]; replaced {
+			continue
+		}
+		hook, mistake := webhook.Open(w.Scheme + ":" + w.Secrets)
+		if mistake != nil {
+			err = errors.Join(err, fmt.Errorf("%s: webhook %s: %w", w.At, w.Name, mistake))
+		}
+		c.hooks[w.Name] = hook
+	}
 	c.Hooks = slices.Sorted(maps.Keys(c.hooks))
 	return err
 }

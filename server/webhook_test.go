@@ -42,7 +42,7 @@ func hookFile(t *testing.T, text string) string {
 
 // serveHooks starts a server with the webhook "shop", whose secrets are "old" and "new".
 func serveHooks(t *testing.T, c Config) *runningServer {
-	c.App = holdfast.NewApp("shop", sales.Handle(func(_ *holdfast.WorkflowContext, s sale) (int64, error) { return s.Cents, nil }))
+	c.App = holdfast.NewApp("shop", sales.Handle(func(_ *holdfast.WorkflowContext, s sale) (int64, error) { return s.Cents, nil }), awaitPayment)
 	c.Hooks, c.Partitions = []string{"shop=stripe:" + hookFile(t, "old\r\nnew\r\n")}, 4
 	s := startServer(t, c).waitReady()
 	t.Cleanup(func() { s.ended <- s.end() })
@@ -135,6 +135,7 @@ func checkHooksOfNodes(nodes ...*runningServer) {
 		s.deliver(fmt.Sprint(n), "new", 0, 204)
 	}
 	nodes[0].wantSales(ids...)
+	checkSignalsAwaitTheUpgrade(nodes)
 }
 
 func TestEachReplicaTakesWebhooks(t *testing.T) {

@@ -17,7 +17,7 @@ import (
 	"github.com/holdfast-io/holdfast/server"
 )
 
-func main() { server.Main(app(fakePartner), server.Site("127.0.0.1:8080", routes)) }
+func main() { server.Main(withPayments(app(fakePartner)), server.Site("127.0.0.1:8080", routes)) }
 
 func fakePartner(_ context.Context, in Invoice) (accepted bool, err error) {
 	slog.Info("charging", "tenant", in.Tenant, "cents", in.Cents)

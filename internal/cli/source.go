@@ -30,7 +30,7 @@ func (c *commands) source() *cobra.Command {
 	rule, flags := new(connect.SourceRule), set.Flags()
 	flags.StringVar(&rule.From, "from", "", "`BROKER/TOPIC`, hook/NAME, or events/APP/PERSISTENCE-ID for an event log of Cloudstate")
 	flags.StringVar(&rule.Type, "type", "", "take only the events of a log with this `type`, or with one of several between commas (default: all)")
-	flags.StringVar(&rule.To, "to", "", "`topic/NAME`, entity/KIND/UPDATE, machine/KIND/MESSAGE or workflow/NAME")
+	flags.StringVar(&rule.To, "to", "", "`topic/NAME`, entity/KIND/UPDATE, machine/KIND/MESSAGE, workflow/NAME or signal/WORKFLOW/SIGNAL")
 	flags.StringVar(&rule.Key, "key", "", "key or id of the target: hex, subject or `data.FIELD` (default: the key of the record)")
 	flags.StringVar(&rule.Start, "start", "", "a new source starts at the `oldest` or the newest record (default: oldest)")
 	flags.StringVar(&rule.Tombstones, "tombstones", "", "`action` for null values: delete, skip or deliver (default: they are dead letters)")

@@ -17,6 +17,13 @@ func (p *Partition) sendReceipt(r *msg.Record, sender msg.Ref, to *msg.ReplyTo) 
 	p.sendReply(r, sender, to, &msg.Answer{}, "")
 }
 
+// confirmSignal sends the receipt for an input that a run consumes, if a source has sent it.
+func (in *input) confirmSignal(p *Partition, r *msg.Record) {
+	if in.wantsReceipt() {
+		p.sendReceipt(r, in.target.ref, &in.message.ReplyTo)
+	}
+}
+
 // startsQueuedRun reports whether an input makes or joins a run that waits for its permit. The receipt waits,
 // too, so the bounds of a source also bound its waiting runs.
 func (in *input) startsQueuedRun(r *msg.Record) bool {

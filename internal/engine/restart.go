@@ -101,6 +101,7 @@ func (q request) dropSignals(r *msg.Record, i *instance) []msg.Answer {
 		}
 		in := q.p.queues.remove(i, n)
 		q.p.consumeInput(r, in, &msg.Outcome{})
+		in.confirmSignal(q.p, r)
 		q.p.answers.Complete(r, answerOf(in.message.Invocation, msg.Payload{}, nil))
 	}
 	return r.Answers[first:]

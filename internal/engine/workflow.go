@@ -421,6 +421,7 @@ func (g *group) completeTurn(o *msg.Outcome) {
 		if p.consumeInput(r, in, o); in.mode() == msg.ModeSignal && p.isPending(in) {
 			p.answers.Complete(r, answerOf(in.message.Invocation, msg.Payload{}, nil))
 		}
+		in.confirmSignal(p, r)
 	}
 	signals := r.Answers
 	if len(g.inputs) > 0 && g.inputs[0].isKeyed() {

@@ -16,7 +16,7 @@ func addConnections(paths object) {
 	}
 	start := choice("The first position of a new one; default oldest", connect.Oldest, connect.Newest)
 	addSteering(paths, "source", "Source", object{
-		"from": text("BROKER/TOPIC, hook/NAME or events/APP/PERSISTENCE-ID"), "to": text("topic/NAME, entity/KIND/UPDATE, machine/KIND/MESSAGE or workflow/NAME"),
+		"from": text("BROKER/TOPIC, hook/NAME or events/APP/PERSISTENCE-ID"), "to": text("topic/NAME, entity/KIND/UPDATE, machine/KIND/MESSAGE, workflow/NAME or signal/WORKFLOW/SIGNAL"),
 		"whole": flag("The sinks of a topic write the key and all headers of each record"),
 		"key":   text("hex, subject or data.FIELD; default: the key of the record"), "start": start, "raw": flag("A topic gets only the value"),
 		"tombstones": choice("For null values; by default they are dead letters", "delete", "skip", "deliver"),

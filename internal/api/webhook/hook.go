@@ -23,7 +23,7 @@ type Hook struct {
 	file   string
 }
 
-// Open returns the Hook of a text SCHEME:FILE, if the file is valid now.
+// Open returns the Hook of a text SCHEME:FILE, if the file is valid now. The file env:NAME is a variable of the environment.
 func Open(text string) (Hook, error) {
 	name, file, _ := strings.Cut(strings.TrimSpace(text), ":")
 	s, known := schemes[name]
@@ -37,7 +37,7 @@ func Open(text string) (Hook, error) {
 
 // keys reads the file.
 func (h Hook) keys() (keys [][]byte, err error) {
-	text, err := readRegular(h.file)
+	text, place, err := h.read()
 	if failure, ok := errors.AsType[*fs.PathError](err); ok {
 		err = failure.Err // the name may be the secret
 	}
@@ -50,14 +50,22 @@ func (h Hook) keys() (keys [][]byte, err error) {
 		}
 		key, err := h.scheme.key(line)
 		if err != nil {
-			return nil, fmt.Errorf("line %d of the file of secrets: %w", n+1, err)
+			return nil, fmt.Errorf("line %d of the %s of secrets: %w", n+1, place, err)
 		}
 		keys = append(keys, key)
 	}
 	if len(keys) == 0 || len(keys) > secretsMax {
-		return nil, fmt.Errorf("the file has %d secrets: want one or two, each on its own line", len(keys))
+		return nil, fmt.Errorf("the %s has %d secrets: want one or two, each on its own line", place, len(keys))
 	}
 	return keys, nil
+}
+
+func (h Hook) read() (text []byte, place string, err error) {
+	if name, ok := strings.CutPrefix(h.file, "env:"); ok {
+		return []byte(os.Getenv(name)), "environment variable", nil
+	}
+	text, err = readRegular(h.file)
+	return text, "file", err
 }
 
 func readRegular(name string) ([]byte, error) {

@@ -9,17 +9,17 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/topic"
 )
 
+// StoredRule returns the rule of a source.
+func StoredRule(source msg.Fields) (rule SourceRule, err error) {
+	if text, found := source.Entry(fieldOwn, keyRule); found {
+		err = json.Unmarshal(text, &rule)
+	}
+	return rule, err
+}
+
 // Undelivered yields the messages for the dead letters and the waiting records of a source. It leaves out
-// the records that the source's rule refuses for any program.
-func Undelivered(source msg.Fields, handlers topic.Handlers, yield func(m msg.Outgoing, at msg.Time)) (err error) {
-	var rule SourceRule
-	text, found := source.Entry(fieldOwn, keyRule)
-	if !found {
-		return nil
-	}
-	if err := json.Unmarshal(text, &rule); err != nil {
-		return err
-	}
+// the records that the rule refuses for any program.
+func Undelivered(source msg.Fields, rule SourceRule, handlers topic.Handlers, yield func(m msg.Outgoing, at msg.Time)) (err error) {
 	c := converter{&Program{handlers: handlers}, &rule, rule.target(), "/v1/sources"}
 	send := func(r *broker.Record, at msg.Time) {
 		e, m, refusal := c.convert(r)

@@ -102,7 +102,7 @@ func (c *converter) key(r *broker.Record, e *topic.Event) (key string, err error
 		return "", fmt.Errorf("the key %.64q is not UTF-8: set the source with --key hex, and redeliver it", key)
 	case key != "":
 		return key, msg.ValidKey(key)
-	case c.to.sort == toEntity || c.rule.Key == keySubject:
+	case c.to.sort == toEntity || c.to.sort == toSignal || c.rule.Key == keySubject:
 		return "", errors.New("the record has no key: set key to data.FIELD or subject, and redeliver it")
 	}
 	return "", nil
@@ -159,7 +159,10 @@ func (c *converter) refuse(m *msg.Outgoing) error {
 		return nil
 	}
 	r := msg.Request{Target: m.Target, Handler: m.Handler, Payload: m.Payload}
-	if c.to.sort == toWorkflow {
+	switch c.to.sort {
+	case toSignal:
+		r.Operation, r.Mode = msg.OperationSubmit, msg.ModeSignal
+	case toWorkflow:
 		r.Operation, r.Mode = msg.OperationSubmit, msg.ModeWorkflow
 	}
 	if err := refuse(&r); err != nil {

@@ -3,6 +3,7 @@ package connect
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 
 	"github.com/holdfast-io/holdfast/internal/base/invariant"
@@ -23,10 +24,21 @@ func (t *turn) dispatch(records []broker.Record) {
 		return
 	}
 	rule := &t.own().rule
-	if err := t.program.config.checkTarget(rule); err != nil {
+	if err := t.checkSending(rule); err != nil {
 		t.wait(records, err.Message)
 		return
 	}
+	size := len(records)
+	if rule.target().sort == toSignal {
+		size = 1 // a signal may wait days for its run, and would keep the bytes of its whole batch open
+	}
+	for batch := range slices.Chunk(records, size) {
+		t.send(rule, batch)
+	}
+}
+
+// send sends records, and keeps them together until the last receipt.
+func (t *turn) send(rule *SourceRule, records []broker.Record) {
 	var (
 		c      = converter{t.program, rule, rule.target(), "/v1/sources/" + t.name()}
 		serial = t.nextSerial()
@@ -100,7 +112,7 @@ func (t *turn) handleRetry() error {
 	if t.Retrying = false; t.holdsBack() || t.waiting == 0 || rule.target().sort == toTopic && t.fields.Len(fieldSent) > 0 {
 		return nil
 	}
-	if err := t.program.config.checkTarget(rule); err != nil {
+	if err := t.checkSending(rule); err != nil {
 		t.Refusal = err.Message
 		return nil //nolint:nilerr // the source shows it, and tries again
 	}

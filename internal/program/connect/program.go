@@ -98,6 +98,8 @@ type Config struct {
 
 	EventLogs bool                         // the server has those of Cloudstate
 	Databases map[string]viewsink.Database // by name, which no broker has
+
+	CheckUpgraded func(context.Context) error // see node.Config; nil on a single server
 }
 
 // Limits bound a source. Only tests change the defaults, which zero values stand for.
@@ -112,6 +114,7 @@ type Program struct {
 	config   Config
 	handlers topic.Handlers
 	readers  broker.Idle[reader]
+	upgrade  upgrade
 }
 
 var _ program.Program = (*Program)(nil)
@@ -169,6 +172,8 @@ func (p *Program) Turn(_ context.Context, in *msg.Turn) *msg.Outcome {
 
 // Close implements io.Closer.
 func (p *Program) Close() error {
+	p.upgrade.asking.Lock()
+	defer p.upgrade.asking.Unlock()
 	p.readers.Close()
 	return nil
 }

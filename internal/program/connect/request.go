@@ -26,6 +26,8 @@ func (t *turn) handleSet(r *request) (any, *msg.Error) {
 		return nil, nil
 	case r.Bounds != nil && at.ID != "" && r.Bounds.ID != at.ID && r.Rule.From != own.rule.From:
 		return nil, t.refuseFrom(r)
+	case r.Startup:
+		t.report("the rule of the code or of --connect replaces %s", jsonPayload(own.rule).Body)
 	}
 	if t.stopRead(); !t.Lost {
 		t.Failures, t.Problem = 0, ""
@@ -129,6 +131,8 @@ func (t *turn) obstacle() string {
 		return fmt.Sprintf("the source waits, because it has %d dead letters: redeliver or discard them", t.letters)
 	case t.Refusal != "":
 		return "records wait: " + t.Refusal
+	case t.isStuck() && t.own().rule.target().sort == toSignal:
+		return fmt.Sprintf("signals are open for over %v: their runs have not begun, or are paused or parked; see holdfast waiting", stuckAfter)
 	case t.isStuck():
 		return fmt.Sprintf("records are open for over %v: their targets are parked, locked or defer them; see holdfast parked", stuckAfter)
 	case len(at.Held) > 0:

@@ -15,7 +15,7 @@ import (
 // SourceRule is the definition of a source. Its JSON is stored.
 type SourceRule struct {
 	From       string `json:"from"`                 // BROKER/TOPIC, hook/NAME or events/APP/PERSISTENCE-ID
-	To         string `json:"to"`                   // topic/NAME, entity/KIND/UPDATE, machine/KIND/MESSAGE or workflow/NAME
+	To         string `json:"to"`                   // topic/NAME, entity/KIND/UPDATE, machine/KIND/MESSAGE, workflow/NAME or signal/WORKFLOW/SIGNAL
 	Key        string `json:"key,omitempty"`        // hex, subject or data.FIELD; empty: the key of the record
 	Start      string `json:"start,omitempty"`      // oldest or newest, for a new source; empty: oldest
 	Tombstones string `json:"tombstones,omitempty"` // delete, skip or deliver; empty: they are dead letters
@@ -35,6 +35,7 @@ const (
 	toEntity   = "entity"
 	toMachine  = "machine"
 	toWorkflow = "workflow"
+	toSignal   = "signal"
 
 	keyHex     = "hex"
 	keySubject = "subject"
@@ -52,7 +53,7 @@ func Reserved() []string {
 
 // target is the receiver of a source's records.
 type target struct {
-	sort    string // toTopic, toEntity or toWorkflow
+	sort    string // toTopic, toEntity, toWorkflow or toSignal
 	name    string // of the topic or the kind
 	handler string
 }
@@ -61,6 +62,8 @@ func (r *SourceRule) target() (t target) {
 	switch t.sort, t.name, _ = strings.Cut(r.To, "/"); t.sort {
 	case toEntity, toMachine:
 		t.sort = toEntity
+		t.name, t.handler, _ = strings.Cut(t.name, "/")
+	case toSignal:
 		t.name, t.handler, _ = strings.Cut(t.name, "/")
 	case toWorkflow:
 		t.handler = msg.HandlerRun
@@ -112,7 +115,12 @@ func (c *Config) CheckSource(name string, r *SourceRule) *msg.Error {
 	} else if r.IsLog() {
 		from = c.checkLog(r)
 	}
-	return cmp.Or(from, c.checkTarget(r), r.checkOptions())
+	return cmp.Or(from, c.CheckRule(r))
+}
+
+// CheckRule is the part of CheckSource that depends only on the code.
+func (c *Config) CheckRule(r *SourceRule) *msg.Error {
+	return cmp.Or(c.checkTarget(r), r.checkOptions())
 }
 
 func (c *Config) checkTarget(r *SourceRule) *msg.Error {
@@ -120,9 +128,9 @@ func (c *Config) checkTarget(r *SourceRule) *msg.Error {
 	if to.sort == toTopic && msg.ValidKey(to.name) == nil {
 		return nil
 	}
-	mode := map[string]msg.Mode{toEntity: msg.ModeUpdate, toWorkflow: msg.ModeWorkflow}[to.sort]
+	mode := map[string]msg.Mode{toEntity: msg.ModeUpdate, toWorkflow: msg.ModeWorkflow, toSignal: msg.ModeSignal}[to.sort]
 	if mode == 0 || to.handler == "" {
-		return msg.Invalid("to is %.100q: want topic/NAME, entity/KIND/UPDATE, machine/KIND/MESSAGE or workflow/NAME%s", r.To, c.suggestTarget(r.To))
+		return msg.Invalid("to is %.100q: want topic/NAME, entity/KIND/UPDATE, machine/KIND/MESSAGE, workflow/NAME or signal/WORKFLOW/SIGNAL%s", r.To, c.suggestTarget(r.To))
 	}
 	fits := func(h msg.Handler) bool {
 		return h.Mode == mode && (h.Name == to.handler || slices.Contains(h.Aliases, to.handler))
@@ -132,7 +140,7 @@ func (c *Config) checkTarget(r *SourceRule) *msg.Error {
 			return nil
 		}
 	}
-	return msg.Invalid("the code has no %.100q: holdfast kinds lists its updates, messages and workflows%s", r.To, c.suggestTarget(r.To))
+	return msg.Invalid("the code has no %.100q: holdfast kinds lists its updates, messages, workflows and signals%s", r.To, c.suggestTarget(r.To))
 }
 
 // suggestTarget is spelling.Suggest for the target of a source.
@@ -148,6 +156,8 @@ func (c *Config) suggestTarget(to string) string {
 			case k.Hidden():
 			case h.Mode == msg.ModeWorkflow:
 				known = append(known, toWorkflow+"/"+k.Name)
+			case h.Mode == msg.ModeSignal:
+				known = append(known, toSignal+"/"+k.Name+"/"+h.Name)
 			case h.Mode == msg.ModeUpdate && k.Form == msg.FormMachine:
 				known = append(known, toMachine+"/"+k.Name+"/"+h.Name)
 			case h.Mode == msg.ModeUpdate:
@@ -175,8 +185,8 @@ func (r *SourceRule) checkOptions() *msg.Error {
 		return msg.Invalid("whole records go only from a broker to a topic, and are not raw: leave whole out")
 	case r.Type != "" && !r.IsLog():
 		return msg.Invalid("only the events of a log are chosen by type: leave type out")
-	case r.isHook() && sort == toEntity && (r.Key == "" || r.Key == keyHex):
-		return msg.Invalid("a webhook has no key for an entity: set key to data.FIELD or subject")
+	case r.isHook() && (sort == toEntity || sort == toSignal) && (r.Key == "" || r.Key == keyHex):
+		return msg.Invalid("a webhook has no key for an entity or a signal: set key to data.FIELD or subject")
 	}
 	return nil
 }

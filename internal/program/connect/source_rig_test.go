@@ -41,6 +41,8 @@ var (
 	book     = holdfast.NewUpdate[*sale, holdfast.Void](ledgers, "book")
 	shipping = holdfast.NewQueue("shipping")
 	ship     = holdfast.NewWorkflow[sale, holdfast.Void]("ship")
+	till     = holdfast.NewWorkflow[holdfast.Void, holdfast.Void]("till") // books its signals, and ends at a negative one
+	ring     = holdfast.NewSignal[sale](till, "ring")
 )
 
 // mill is a world with a source "s".
@@ -73,6 +75,7 @@ func (m *mill) app() *holdfast.App {
 			book.Send(ctx, "shipped", &s)
 			return holdfast.Void{}, ctx.Sleep(time.Second)
 		}),
+		till.Handle(runTill),
 		shipping.Options(holdfast.QueueOptions{Total: holdfast.Limits{Concurrency: 1, Backlog: 2}}),
 		ship.InQueue(shipping, func(sale) holdfast.Ticket { return holdfast.Ticket{} }))
 }

@@ -23,12 +23,16 @@ import (
 const simulatedSales = 30
 
 func simulateSource(seed uint64) world.Result {
+	return simulateSourceTo(seed, []string{"entity/ledger/book", "topic/out", "workflow/ship"}[seed%3])
+}
+
+func simulateSourceTo(seed uint64, to string) world.Result {
 	random := rand.New(rand.NewPCG(seed, 0))
 	m := &mill{config: world.Config{Seed: seed, Rates: fault.All(), Calm: time.Minute}, limits: connect.Limits{Batch: 3, Open: 7}}
 	if seed%4 == 3 {
 		m.config.Nodes = 3
 	}
-	rule := connect.SourceRule{From: "main/in", To: []string{"entity/ledger/book", "topic/out", "workflow/ship"}[seed%3]}
+	rule := connect.SourceRule{From: "main/in", To: to}
 	m.rules = map[string]connect.SourceRule{"s": rule}
 	m.broker.Fail = func(ctx context.Context, _ string) error {
 		if random.IntN(8) == 0 {
@@ -40,7 +44,13 @@ func simulateSource(seed uint64) world.Result {
 	return m.run(func() {
 		m.subscribe("missing")
 		m.await("that it exists", func(s connect.Source) bool { return s.From != "" })
+		if to == toTill {
+			m.openTills(keyOf(0), keyOf(1), keyOf(2))
+		}
 		want, poison := m.trade(random, rule)
+		if to == toTill {
+			m.openTills(keyOf(3), keyOf(4)) // their signals are early
+		}
 		m.subscribe("book")
 		m.must(m.operator.ResumeSource(m.client.Context(), "s"))
 		s := m.caughtUp()

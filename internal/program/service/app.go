@@ -29,6 +29,8 @@ type App struct {
 	interceptors []*Interceptor
 	versions     []*Version
 	expected     []*Expected
+	sources      []*SourceRule
+	webhooks     []*Webhook
 	queueOptions []*QueueOptions
 	queued       []*InQueue
 	indexes      []*Index
@@ -44,6 +46,8 @@ func (a *App) AddTo(to *App) {
 	addAll(to, a.options)
 	addAll(to, a.interceptors)
 	addAll(to, a.expected)
+	addAll(to, a.sources)
+	addAll(to, a.webhooks)
 	addAll(to, a.queueOptions)
 	addAll(to, a.queued)
 	addAll(to, a.indexes)

@@ -18,6 +18,9 @@ import (
 
 // Program runs the turns of an app.
 type Program struct {
+	Sources  []*SourceRule // the server runs them
+	Webhooks []*Webhook
+
 	description    program.Description
 	kinds          byname.Table[*servedKind]
 	activities     map[string]*ActivityBinding
@@ -54,6 +57,7 @@ func (a *App) Program() *Program {
 		activityInputs: map[string]*shape.Input{}, exact: a.Exact, interceptors: a.interceptors, errors: a.Errors}
 	p.runtime = workflow.New(workflow.Config{Logger: program.Logger, InputType: p.inputType, Claim: p.claimOfActivity})
 	p.description = program.Description{App: a.Name, CodeVersion: a.codeVersion(), Keys: a.keys(), Refuse: p.refuse, Unknown: p.unknown, Fields: p.slotFields}
+	p.Sources, p.Webhooks = a.sources, a.webhooks
 	p.addQueues(a)
 	for _, e := range a.expected {
 		p.description.Expected = append(p.description.Expected, e.Codes...)

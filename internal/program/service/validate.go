@@ -23,6 +23,7 @@ func (a *App) Validate() error {
 	v.checkApp()
 	v.checkActivities()
 	v.checkEvents()
+	v.checkSources()
 	v.checkQueues()
 	v.checkIndexes()
 	for _, k := range a.kinds() {

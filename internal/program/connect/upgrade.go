@@ -1,0 +1,51 @@
+package connect
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// This file holds back the first signals of a source while a node has release 0.3.0, which sends no receipts for them.
+// With Outcome.Novel, a webhook would refuse deliveries, and a startup request would wait behind a refused batch.
+
+// upgradeWait bounds one question about the versions of the nodes. The retry of the waiting records asks again.
+const upgradeWait = 5 * time.Second
+
+// upgrade caches the result of Config.CheckUpgraded, for which a turn must not wait.
+type upgrade struct {
+	asking sync.Mutex // Program.Close waits for it
+	done   atomic.Bool
+}
+
+// isDone reports whether a check has passed, and otherwise begins one.
+func (u *upgrade) isDone(check func(context.Context) error) bool {
+	if !u.done.Load() && u.asking.TryLock() {
+		go func() {
+			defer u.asking.Unlock()
+			ctx, cancel := context.WithTimeout(context.Background(), upgradeWait)
+			defer cancel()
+			u.done.CompareAndSwap(false, check(ctx) == nil)
+		}()
+	}
+	return u.done.Load()
+}
+
+// checkSending returns the reason why records have to wait, or nil.
+func (t *turn) checkSending(rule *SourceRule) *msg.Error {
+	c := &t.program.config
+	if err := c.checkTarget(rule); err != nil || c.CheckUpgraded == nil || rule.target().sort != toSignal {
+		return err
+	}
+	if _, found := t.fields.Entry(fieldOwn, keyUpgraded); found {
+		return nil
+	}
+	if !t.program.upgrade.isDone(c.CheckUpgraded) {
+		return msg.Errorf(msg.CodeUnavailable, "signals need all nodes to be newer than release 0.3.0: if this lasts, finish the upgrade")
+	}
+	t.put(fieldOwn, keyUpgraded, []byte{1})
+	return nil
+}
