@@ -25,7 +25,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/web"
 	"github.com/holdfast-io/holdfast/internal/engine"
 	"github.com/holdfast-io/holdfast/internal/node/shortage"
-	"github.com/holdfast-io/holdfast/internal/program/topic"
+	"github.com/holdfast-io/holdfast/internal/program/post"
 )
 
 // DataDirDefault is the default data directory of the command serve.
@@ -191,7 +191,7 @@ func (l *CommandLine) Register(set *flag.FlagSet) {
 	set.StringVar(&c.Listen, "listen", ListenDefault, "`address` of the HTTP interface; port 0 selects a free port")
 	c.Access.config().Register(set)
 	set.Var((*web.Hosts)(&c.Hosts), "host", "`name` of the server in its clients' URLs, in addition to localhost; may be repeated")
-	set.Var((*topic.Prefixes)(&c.AllowedURLs), "allow-url", topic.PrefixesHelp)
+	set.Var((*post.Prefixes)(&c.AllowedURLs), "allow-url", post.PrefixesHelp)
 	set.BoolFunc("verbose-errors", "send the texts of panics and plain errors to callers over HTTP (default on a loopback address)", func(text string) error {
 		verbose, err := spelling.Bool(text)
 		c.VerboseErrors = &verbose

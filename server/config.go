@@ -18,7 +18,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/web"
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/program/broker"
-	"github.com/holdfast-io/holdfast/internal/program/topic"
+	"github.com/holdfast-io/holdfast/internal/program/post"
 )
 
 // Defaults of Config.
@@ -287,7 +287,7 @@ func (c Config) Validate() error {
 		}
 	}
 	for _, prefix := range c.AllowedURLs {
-		err := new(topic.Prefixes).Set(prefix)
+		err := new(post.Prefixes).Set(prefix)
 		mistake(err == nil, "Config.AllowedURLs (--allow-url) has %q: %v", prefix, err)
 	}
 	mistake(c.BodyBytesMax >= 0, "Config.BodyBytesMax is %d: it must not be negative", c.BodyBytesMax)

@@ -119,7 +119,7 @@ func (c Config) withFrontends(p program.Program) program.Program {
 // topics returns the configuration of the topics of a program.
 func (c Config) topics(p program.Program) topic.Config {
 	name, _, _ := net.SplitHostPort(cmp.Or(c.Listen, ListenDefault))
-	return topic.Config{Kinds: p.Describe().Kinds, Prefixes: c.AllowedURLs, Loopback: len(c.AllowedURLs) == 0 && topic.IsLoopback(name)}
+	return topic.Config{Kinds: p.Describe().Kinds, Prefixes: c.AllowedURLs, Loopback: len(c.AllowedURLs) == 0 && post.IsLoopback(name)}
 }
 
 // configureFeeds has no rule for loopback: customers choose the URLs, and a server behind a proxy listens there.

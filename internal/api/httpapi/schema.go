@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/node/demand"
 	"github.com/holdfast-io/holdfast/internal/program/connect"
+	"github.com/holdfast-io/holdfast/internal/program/topic"
 )
 
 // schemaNames are the names of schemas in the OpenAPI document, by the structs that
@@ -60,7 +61,7 @@ var schemaNames = map[reflect.Type]string{
 	reflect.TypeFor[connect.Letters]():                        "Letters",
 	reflect.TypeFor[connect.Count]():                          "LetterCount",
 	reflect.TypeFor[client.Queued]():                          "Queued",
-	reflect.TypeFor[answer.Receiver]():                        "Receiver",
+	reflect.TypeFor[topic.Receiver]():                         "Receiver",
 	reflect.TypeFor[answer.EventPage]():                       "EventPage",
 	reflect.TypeFor[answer.Schedules]():                       "Schedules",
 	reflect.TypeFor[answer.Backfilled]():                      "Backfilled",

@@ -33,7 +33,15 @@ func EraseTarget(ctx context.Context, d Door, request msg.Request, children bool
 		request.Target.Kind, request.Hidden = `\`+named.Kind, true
 	}
 	e := Eraser{Door: d, Request: request, Children: children}
-	if err := e.Erase(ctx, []msg.Ref{request.Target})[0]; err != nil {
+	err := e.Erase(ctx, []msg.Ref{request.Target})[0]
+	if err != nil && err.Code == msg.CodeNotFound && !request.Hidden && strings.HasPrefix(`\`+named.Kind, feed.KindPrefix) {
+		request.Target.Kind, request.Hidden = `\`+named.Kind, true // the data may have a feed that the program lacks
+		e = Eraser{Door: d, Request: request}
+		if second := e.Erase(ctx, []msg.Ref{request.Target})[0]; second != nil || e.Result.Found {
+			err = second
+		}
+	}
+	if err != nil {
 		return nil, err
 	}
 	r := e.Result

@@ -18,7 +18,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/keyring"
 	"github.com/holdfast-io/holdfast/internal/base/spelling"
 	"github.com/holdfast-io/holdfast/internal/node/shortage"
-	"github.com/holdfast-io/holdfast/internal/program/topic"
+	"github.com/holdfast-io/holdfast/internal/program/post"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -38,7 +38,7 @@ type Server struct {
 // Register defines the flags for a server in this process.
 func (s *Server) Register(set *flag.FlagSet) {
 	set.StringVar(&s.Data, "data", "", "`directory` for a server in this process, which listens at --server")
-	set.Var((*topic.Prefixes)(&s.AllowedURLs), "allow-url", "with --data: "+topic.PrefixesHelp)
+	set.Var((*post.Prefixes)(&s.AllowedURLs), "allow-url", "with --data: "+post.PrefixesHelp)
 	set.StringVar(&s.EncryptionKeys, "encryption-keys", "", "with --data: "+keyring.FlagHelp)
 	set.Func("memory", "with --data: `size` of the memory for state, such as 256MiB; the rest is on disk; setting it converts older data", spelling.SetSize(&s.Memory))
 }

@@ -47,7 +47,7 @@ func (t *turn) advance(e *endpoint) error {
 		}
 		e.Done, e.Missed, e.Missing = trimmed, e.Missed+trimmed-e.Done, true
 	}
-	if e.Halted != "" || e.Due != 0 || e.Done == t.root.Last.Number {
+	if e.Halted != "" || e.Due > t.Now || e.Done == t.root.Last.Number {
 		return nil
 	}
 	limit := PageEntriesMax
