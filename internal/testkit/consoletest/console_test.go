@@ -239,7 +239,9 @@ func TestInABrowser(t *testing.T) {
 	if !*browser {
 		t.Skip("needs Chromium and Node: -browser runs it, as .ci/run does")
 	}
-	s := serve(t, query.SQL(), withErrands(1), withQueues(t), withPools, withBroker, withViews).troubled().crowded().shortOfWorkers().connected().indexed(3)
+	receiver, allowed := goneReceiver(t)
+	s := serve(t, query.SQL(), withErrands(1), withQueues(t), withPools, withBroker, withViews, allowed).troubled().crowded().shortOfWorkers().connected().indexed(3)
+	s.switchedOff(strings.Repeat("k", 1024), receiver)
 	s.errand("long", "It failed")
 	s.errand("undo", "It failed")
 	s.errand("declined", "It failed")

@@ -46,6 +46,7 @@ type desk struct {
 // app is the shop of the tour, with the troubles that the tour lacks.
 func app() *holdfast.App {
 	return shop.App(
+		notices.Options(holdfast.FeedOptions{}),
 		jammed.Options(holdfast.EntityOptions[int]{Activate: func(*int) error { return errors.New("it is jammed") }}),
 		push.Handle(func(*holdfast.UpdateContext[int], string) (int, error) { return 0, nil }),
 		write.Handle(func(ctx *holdfast.UpdateContext[desk], text string) (int, error) {

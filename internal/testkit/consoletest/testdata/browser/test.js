@@ -50,7 +50,7 @@ async function screens() {
   await page.addInitScript(() => { window.EventSource = class extends EventTarget { close() {} }; }); // parts stay while they are checked
   for (const address of ['./', 'workflows', 'workflows/new?name=order', ...[1, 2, 3, 4].map((n) => `workflows/order/o-${n}`), `workflows/visit/${long}`, 'workflows/errand/long',
     'entities/desk', 'entities/till/front?handler=count', 'entities/desk/front', `entities/desk/${long}`, 'stuck', 'schedules',
-    'queues', 'queues/carrier', `queues/carrier?key=${long}`, 'pools', 'topics', 'sources', 'sources/pays', 'workflows/shipment/h2', 'workflows/import/i2',
+    'queues', 'queues/carrier', `queues/carrier?key=${long}`, 'pools', 'topics', 'feeds', `feeds/notices/${long}`, 'sources', 'sources/pays', 'workflows/shipment/h2', 'workflows/import/i2',
     'views', 'views/parcels', `views/rooms-of?group=${encodeURIComponent('<script>alert("x")</script>/?#%.json')}`, 'workflows/parcel/p1',
     'query?sql=SELECT * FROM workflows', 'goto?q=o-']) {
     assert.equal((await page.goto(address)).status(), 200, address);

@@ -1,0 +1,141 @@
+package cli
+
+import (
+	"bufio"
+	"context"
+	"io"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"regexp"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/holdfast-io/holdfast"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
+	"github.com/holdfast-io/holdfast/server"
+)
+
+// serveFeed serves the feed inbox, which keeps three entries.
+func serveFeed(t *testing.T, allowed ...string) (c *connected, restart func()) {
+	c = &connected{T: t, address: livetest.FreeAddress(t)}
+	config := server.Config{
+		App:     holdfast.NewApp("shop", holdfast.NewFeed[string]("inbox").Options(holdfast.FeedOptions{Keep: 3})),
+		DataDir: t.TempDir(), Partitions: 2, Listen: c.address, Logger: slog.New(slog.DiscardHandler), AllowedURLs: allowed,
+	}
+	stop := func() {}
+	restart = func() {
+		stop()
+		s, err := server.New(config)
+		if err != nil {
+			t.Fatal(err)
+		}
+		ctx, cancel := context.WithCancel(t.Context())
+		ended := make(chan error, 1)
+		go func() { ended <- s.Run(ctx); close(ended) }()
+		stop = func() { cancel(); <-ended }
+		select {
+		case <-s.Ready():
+		case err := <-ended:
+			t.Fatal(err)
+		}
+	}
+	t.Cleanup(func() { stop() })
+	restart()
+	return c, restart
+}
+
+func savedText(t *testing.T, text string) string {
+	name := t.TempDir() + "/saved"
+	if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return name
+}
+
+func TestFollowerPrintsEachEntryOnceAcrossARestart(t *testing.T) {
+	t.Parallel()
+	c, restart := serveFeed(t)
+	c.expect("feeds", "^inbox\n$")
+	c.expect("feed folow", "not a command")
+	c.expect("feed follow inbx ada", "did you mean inbox")
+	c.expect("feed follow inbox ada --after 7", "malformed id")
+	c.expect("feed append inbox ada 1", "invalid_argument")
+	for range 2 {
+		c.expect("feed append inbox ada --idempotency-key k @"+savedText(t, "\xff\xfe\"\x00a\x00\"\x00\r\x00\n\x00"), `^\{"id":"1-\w+"\}\n$`)
+	}
+	out, in := io.Pipe()
+	var following sync.WaitGroup
+	t.Cleanup(func() { out.Close(); following.Wait() })
+	following.Go(func() {
+		defer in.Close()
+		Run(t.Context(), Process{Arguments: strings.Fields("feed follow inbox ada --server " + c.address), Getenv: func(string) string { return "" }, Stdout: in, Stderr: in})
+	})
+	lines := bufio.NewScanner(out)
+	next := func(want string) {
+		t.Helper()
+		if !lines.Scan() || !regexp.MustCompile(want).Match(lines.Bytes()) {
+			t.Fatalf("got the line %q, want %s", lines.Text(), want)
+		}
+	}
+	next(`^\{"id":"1-\w+","value":"a"\}$`)
+	restart()
+	runAt(t, c.address, "\ufeff\"\u009b2J\"\r\n", "feed", "append", "inbox", "ada", "-")
+	next(`"2-\w+","value":"\\u009b2J"`)
+	c.expect(`feed append inbox bob "b"`, "1-")
+	c.expect("feed list inbox --limit 1 --all", `\nada +2 .*\nbob +1 `)
+	c.expect("feed delete inbox ada", "pass --yes")
+	c.expect("feed delete inbox ada --yes --json", `"deleted":true`)
+	next(`"reset":true`)
+	c.expect("erase inbox bob --yes", "feed-inbox")
+	c.expect("erase feed-inbox bob --yes", "erased feed-inbox/bob")
+	c.expect("feed list inbox", "no such keys")
+}
+
+func TestOperatorSteersAnEndpoint(t *testing.T) {
+	t.Parallel()
+	signatures := make(chan int, 100)
+	receiver := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		signatures <- len(strings.Fields(r.Header.Get("Webhook-Signature")))
+		if body, _ := io.ReadAll(r.Body); string(body) == `"bad"` {
+			w.WriteHeader(http.StatusGone)
+		}
+	}))
+	t.Cleanup(receiver.Close)
+	c, restart := serveFeed(t, receiver.URL+"/")
+	const list = "feed endpoint list inbox ada"
+	set, secret := "feed endpoint set inbox ada --url "+receiver.URL+"/hook ", "whsec_"+strings.Repeat("hush", 8)
+	c.expect(set, "want one of")
+	c.expect(set+"--unsigned --generate-secret", "want one of")
+	c.expect(set+"--secret-env UNSET", "has 0 secrets")
+	c.expect(set+"--unsigned", "default .* active")
+	var out strings.Builder
+	env := map[string]string{"HOLDFAST_SERVER": c.address, "S": secret}
+	if Run(t.Context(), Process{Arguments: strings.Fields(set + "--secret-env S --json"), Getenv: func(name string) string { return env[name] }, Stdout: &out, Stderr: &out}) != 0 || strings.Contains(out.String(), "hush") {
+		t.Fatalf("got %s, want success without the secret", &out)
+	}
+	c.expect(`feed append inbox ada "good"`, "1-")
+	c.await(list, `active +1-`)
+	c.expect(set+"--generate-secret --secret-file "+savedText(t, "\ufeff"+secret+"\r\n"), `^whsec_\S{44}\n$`)
+	c.expect(`feed append inbox ada "bad"`, "2-")
+	c.await(list, `off +1-.*410`)
+	if before, during := <-signatures, <-signatures; before != 1 || during != 2 {
+		t.Errorf("got %d signatures, and %d during a rotation, want 1 and 2", before, during)
+	}
+	restart()
+	c.expect(`feed append inbox abe "other"`, "1-")
+	c.expect("feed list inbox --state off", `^KEY.*\nada .*default=off\n$`)
+	c.expect("feed endpoint skip inbox ada", ` 2-`)
+	c.expect("feed endpoint resume inbox ada", "active")
+	c.expect("feed endpoint pause inbox ada default --json", `"state":"paused"`)
+	c.expect("feed endpoint replay inbox ada", `paused +0 +2 `)
+	c.expect("feed endpoint replay inbox ada --after now", `paused +2-\w+ +0 `)
+	for range 4 {
+		c.expect(`feed append inbox ada "late"`, "id")
+	}
+	c.expect(list, `paused +3-\w+ +3 +1 `)
+	c.expect("feed endpoint remove inbox ada", "^$")
+	c.expect("feed endpoint remove inbox ada", "no endpoint")
+}

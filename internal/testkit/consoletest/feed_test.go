@@ -1,0 +1,47 @@
+package consoletest
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"github.com/holdfast-io/holdfast"
+	"github.com/holdfast-io/holdfast/server"
+)
+
+var notices = holdfast.NewFeed[string]("notices")
+
+// goneReceiver returns the URL of a receiver that answers 410, and the option that allows it.
+func goneReceiver(t *testing.T) (string, server.Option) {
+	receiver := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusGone) }))
+	t.Cleanup(receiver.Close)
+	return receiver.URL + "/hush", func(c *server.Config) { c.AllowedURLs = []string{receiver.URL + "/"} }
+}
+
+func (s *site) switchedOff(key, url string) *site {
+	must(0, notices.SetEndpoint(s.client, key, holdfast.Endpoint{URL: url, Secret: "whsec_" + strings.Repeat("hush", 8)}))
+	must(notices.Submit(s.client, key, hostile))
+	s.until("/v1/feeds/notices", `"state":"off"`)
+	return s
+}
+
+func TestOperatorFindsAndSteersAnEndpointThatIsOff(t *testing.T) {
+	t.Parallel()
+	url, allowed := goneReceiver(t)
+	s := serve(t, allowed).switchedOff(hostile, url)
+	key := func() *view { return s.open("/ui/feeds").isText().follow("&lt;script").isText().lacksHTML("hush") }
+	key().has("410").press("Skip the entry…", "").isText().confirm("")
+	key().has("0 entries wait").press("Resume…", "").confirm("")
+	s.open("/ui/feeds/notices?state=off").has("No key matches")
+	key().press("Pause…", "").confirm("")
+	key().press("Replay…", "endpoint=default").confirm("")
+	key().has("1 entry waits").press("Replay…", "endpoint=default&after=now").confirm("")
+	key().has("0 entries wait").press("Remove…", "").confirm("")
+	key().has("The key has none")
+	for range 51 {
+		must(notices.Submit(s.client, "bob", "note"))
+	}
+	s.open("/ui/feeds?key=bob").lacks("51-").follow("Next page").has("51-").lacks("Next page").press("Erase…", "").confirm("typed=bob")
+	s.open("/ui/feeds").lacks("bob")
+}
