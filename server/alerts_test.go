@@ -84,6 +84,8 @@ var alertCases = []struct {
 	{"a sink stands still", courses{`all holdfast_sink_lag_events{sink="paid"}`: "0x9 7x30"}, "HoldfastConnectionBehind"},
 	{"a source works off a burst", courses{"all " + sourceLag: "0x9 9000-100x30"}, ""},
 	{"a record is given up", courses{`holdfast_source_dead_letters{source="sales"}`: "0x9 1x30"}, "HoldfastSourceDeadLetters"},
+	{"an endpoint is switched off", courses{`holdfast_feed_endpoints_switched_off_total{feed="events"}`: "0x9 1x30"}, "HoldfastEndpointGivenUp"},
+	{"an endpoint misses entries", courses{`holdfast_feed_missed_entries_total{feed="events"}`: "0x9 5x30"}, "HoldfastEndpointGivenUp"},
 	{"one message is given up", courses{"holdfast_dead_letters_total": "0x9 1x30"}, "HoldfastDeadLetters"},
 	{"a restart forgets old dead letters", courses{"holdfast_dead_letters_total": "7x9 0x30"}, ""},
 	{"checkpoints keep failing", courses{"holdfast_checkpoint_failures_total": "0x9 1+1x30"}, "HoldfastCheckpointsFail"},
@@ -223,7 +225,7 @@ func scrapeHealthyReplicas(t *testing.T) (scrapes []map[string]string) {
 	t.Helper()
 	pack := holdfast.NewActivity[int, int]("pack").Handle(func(_ context.Context, n int) (int, error) { return n, nil })
 	label := holdfast.NewActivity[int, int]("label")
-	parts := holdfast.Parts{pack, label.InQueue(holdfast.NewQueue("carrier"), nil),
+	parts := holdfast.Parts{pack, label.InQueue(holdfast.NewQueue("carrier"), nil), holdfast.NewFeed[int]("events").Options(holdfast.FeedOptions{}),
 		label.Handle(func(_ context.Context, n int) (int, error) { return n, nil }, holdfast.Pool("packers"))}
 	memory, rules := new(brokertest.Memory), filepath.Join(t.TempDir(), "connect.json")
 	memory.Append("sales", broker.Record{Value: []byte("1")})

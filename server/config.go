@@ -218,6 +218,7 @@ type Config struct {
 	Logger *slog.Logger
 
 	connections *connections // New sets it
+	feeds       feedMetrics  // likewise
 }
 
 // withDefaults returns the configuration with default values in place of zero values.

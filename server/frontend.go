@@ -125,7 +125,7 @@ func (c Config) topics(p program.Program) topic.Config {
 // configureFeeds has no rule for loopback: customers choose the URLs, and a server behind a proxy listens there.
 func (c Config) configureFeeds(code program.Program) {
 	feeds := code.(interface{ Feeds() *feed.Program }).Feeds()
-	feeds.Configure(feed.Config{Sender: post.New(post.Config{Prefixes: c.AllowedURLs, Public: true}), Restored: c.connections.Restored})
+	feeds.Configure(feed.Config{Sender: post.New(post.Config{Prefixes: c.AllowedURLs, Public: true}), Count: c.feeds.count, Restored: c.connections.Restored})
 }
 
 func (s *Server) openFrontends(list []Frontend, d pool.Door, logger *slog.Logger) {

@@ -39,6 +39,7 @@ type gate struct {
 	observe     func(o msg.Operation, e *msg.Error, d time.Duration)
 	shortFlag   func() string      // returns the flag that ends a shortage of memory
 	found       func(query []byte) // gets each view.Query that was answered; may be nil
+	listeners   atomic.Int64       // of feeds
 
 	phase   atomic.Int32
 	door    httpapi.Door                 // set before phaseOpen
@@ -128,6 +129,10 @@ func (g *gate) adviseFlag(reply *msg.Reply) {
 // doWaiting forwards a request that waits for the end of another one. It cancels the wait
 // when the gate closes, because the other request may take hours.
 func (g *gate) doWaiting(ctx context.Context, r *msg.Request) msg.Reply {
+	if r.Bare {
+		g.listeners.Add(1)
+		defer g.listeners.Add(-1)
+	}
 	inner, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(g.waiting, cancel)()
@@ -146,7 +151,9 @@ func (g *gate) Listen(r *msg.Request, w msg.Waiter) (end func(replied bool)) {
 		return nil
 	}
 	abandon := g.ingress.SendHidden(r, w)
+	g.listeners.Add(1)
 	leave := func(replied bool) {
+		g.listeners.Add(-1)
 		if !replied {
 			abandon()
 			w.Answer(msg.Reply{Err: refusals[phaseClosing]})

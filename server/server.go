@@ -65,6 +65,7 @@ func New(c Config) (*Server, error) {
 	if c.connections, err = c.openConnections(); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrInvalid, err)
 	}
+	c.feeds = feedMetrics{}
 	s := &Server{
 		config:  c.withDefaults(),
 		program: c.newProgram(),
@@ -83,6 +84,7 @@ func New(c Config) (*Server, error) {
 	s.poller = session.NewPoller(s.config.Logger)
 	s.gate = newGate(s.program.Describe(), s.metrics.request)
 	s.gate.shortFlag = s.shortFlag
+	c.feeds.register(s.metrics.registry, s.gate)
 	s.metrics.ready, s.metrics.pools.hub, s.metrics.polled = s.gate.Ready, &s.hub, s.poller.Connections
 	s.metrics.registry.MustRegister(newQueueCollector(s.gate), newViewCollector(s.gate), newConnectCollector(s.gate, &c.connections.Config))
 	s.hooks, c.connections.door = s.newHooks(), s.doWhenReady

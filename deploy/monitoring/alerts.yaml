@@ -107,6 +107,14 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: Records of a source have had no effect. Open Sources in the console.
+      - alert: HoldfastEndpointGivenUp
+        expr: >-
+          sum by (job, feed) (increase(holdfast_feed_endpoints_switched_off_total[1h])) > 0
+          or sum by (job, feed) (increase(holdfast_feed_missed_entries_total[1h])) > 0
+        for: 0m
+        labels: {severity: ticket}
+        annotations:
+          summary: An endpoint was switched off, or has missed entries. Open Feeds in the console.
       - alert: HoldfastQueueBehind
         expr: max by (job, queue) (holdfast_queue_oldest_seconds) > 3600
         for: 5m

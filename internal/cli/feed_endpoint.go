@@ -7,7 +7,9 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -68,6 +70,12 @@ func printEndpoints(to io.Writer, list ...answer.Endpoint) {
 	fmt.Fprintln(to, "ENDPOINT\tHOST\tSTATE\tAFTER\tLAG\tMISSED\tNEXT ATTEMPT\tPROBLEM")
 	for _, e := range list {
 		fmt.Fprintf(to, "%s\t%s\t%s\t%s\t%d\t%d\t%s\t%s\n", e.Name, printable(e.URL), e.State, e.After, e.Lag, e.Missed, cmp.Or(clock(e.NextAttempt), "-"), cmp.Or(reason(e.Problem), "-"))
+	}
+}
+
+func printEndpointsOff(to io.Writer, keys map[string]int) {
+	for _, name := range slices.Sorted(maps.Keys(keys)) {
+		fmt.Fprintf(to, "\nkeys with an endpoint that is switched off: %d; see holdfast feed list %s --state off\n", keys[name], name)
 	}
 }
 

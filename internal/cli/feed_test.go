@@ -47,6 +47,14 @@ func serveFeed(t *testing.T, allowed ...string) (c *connected, restart func()) {
 	return c, restart
 }
 
+func (c *connected) awaitMetrics(want string) {
+	c.Helper()
+	livetest.Eventually(c.T, "the metrics match "+want, func() bool {
+		text, _ := (&httpRequest{method: http.MethodGet, path: "/metrics"}).attempt(c.Context(), http.DefaultClient, c.address)
+		return regexp.MustCompile("(?s)" + want).Match(text)
+	})
+}
+
 func savedText(t *testing.T, text string) string {
 	name := t.TempDir() + "/saved"
 	if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
@@ -89,6 +97,7 @@ func TestFollowerPrintsEachEntryOnceAcrossARestart(t *testing.T) {
 	c.expect("feed delete inbox ada", "pass --yes")
 	c.expect("feed delete inbox ada --yes --json", `"deleted":true`)
 	next(`"reset":true`)
+	c.awaitMetrics(`\nholdfast_feed_listeners 1\n`)
 	c.expect("erase inbox bob --yes", "feed-inbox")
 	c.expect("erase feed-inbox bob --yes", "erased feed-inbox/bob")
 	c.expect("feed list inbox", "no such keys")
@@ -124,7 +133,9 @@ func TestOperatorSteersAnEndpoint(t *testing.T) {
 	if before, during := <-signatures, <-signatures; before != 1 || during != 2 {
 		t.Errorf("got %d signatures, and %d during a rotation, want 1 and 2", before, during)
 	}
+	c.awaitMetrics(`feed_appends_total\S+ 2\n.*"inbox",outcome="failed"} 1\n\S+"succeeded"} 1\n.*switched_off_total\S+ 1\n`)
 	restart()
+	c.expect("overview", "switched off: 1; see holdfast feed list inbox")
 	c.expect(`feed append inbox abe "other"`, "1-")
 	c.expect("feed list inbox --state off", `^KEY.*\nada .*default=off\n$`)
 	c.expect("feed endpoint skip inbox ada", ` 2-`)
@@ -136,6 +147,7 @@ func TestOperatorSteersAnEndpoint(t *testing.T) {
 		c.expect(`feed append inbox ada "late"`, "id")
 	}
 	c.expect(list, `paused +3-\w+ +3 +1 `)
+	c.awaitMetrics(`missed_entries_total\S+ 1\n`)
 	c.expect("feed endpoint remove inbox ada", "^$")
 	c.expect("feed endpoint remove inbox ada", "no endpoint")
 }

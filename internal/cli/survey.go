@@ -244,6 +244,7 @@ func printOverview(w io.Writer, o *answer.Overview) {
 	}
 	printWaits(w, o)
 	printConnections(w, o.Connections)
+	printEndpointsOff(w, o.EndpointsOff)
 	failures := printNoCode(w, o.Troubles)
 	if len(failures) > 0 {
 		fmt.Fprintln(w, "\nCAUSE\tTYPE\tCOUNT\tKIND\tHANDLER\tSINCE\tEXAMPLE")

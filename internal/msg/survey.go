@@ -51,6 +51,10 @@ func (c Condition) String() string {
 		"awaiting", "sleeping", "dead_letter", "reminder", "timer", "message"}[c]
 }
 
+// HaltedRoot is the content type of the root of a feed's key with an endpoint that is off. So a survey finds such
+// keys without their fields: they have ConditionPaused in a list, and count in Tally.Waiting of their kind.
+const HaltedRoot = "application/x-protobuf; halted=1"
+
 // Cause identifies the failures whose texts differ only in ids and numbers or, if it is even, those of one
 // workflow, activity and code. 0 means no failure.
 type Cause uint64

@@ -124,6 +124,9 @@ func headline(o answer.Overview, pausedQueues int) (clauses []clause) {
 	if len(o.Connections) > 0 {
 		clauses = append(clauses, clause{Separator: ", ", Type: hasProblem, Count: len(o.Connections)})
 	}
+	if len(o.EndpointsOff) > 0 {
+		clauses = append(clauses, clause{Separator: ", ", Type: answer.EndpointOff, Count: len(o.EndpointsOff)})
+	}
 	for _, troubleType := range []string{answer.TroubleParked, answer.TroubleDeadLetter, answer.TroubleRetrying, answer.TroubleFailed, answer.TroubleNoCode} {
 		c := clause{Separator: ", ", Type: troubleType, Causes: troublesOf(o, troubleType)}
 		for _, t := range c.Causes {

@@ -195,7 +195,11 @@ func (f *feedRequest) listKeys() (any, *msg.Error) {
 	} else if !slices.Contains(endpointStates, state) {
 		return nil, queryError("state", state, "want one of %s", strings.Join(endpointStates, ", "))
 	}
-	stored := f.door.Do(f.r.Context(), &msg.Request{Operation: msg.OperationList, Hidden: true, Target: msg.Ref{Kind: f.asked.Kind}, After: f.asked.After, Limit: searched + 1})
+	list := f.door.Do
+	if state == answer.EndpointOff {
+		list = f.survey.ListHalted
+	}
+	stored := list(f.r.Context(), &msg.Request{Operation: msg.OperationList, Hidden: true, Target: msg.Ref{Kind: f.asked.Kind}, After: f.asked.After, Limit: searched + 1})
 	page := feedKeyPage{Keys: []answer.FeedKey{}}
 	for i, key := range stored.Keys {
 		if i == searched || len(page.Keys) == limit {

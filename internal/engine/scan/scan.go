@@ -151,6 +151,8 @@ func (s *Scan) overview(i *Instance) {
 	switch w := i.Workflow; {
 	case w != nil:
 		s.tally(&msg.Tally{Kind: i.Ref.Kind, Condition: s.condition(i, trouble.Condition), Count: 1, Bytes: i.Bytes, First: w.StartedAt})
+	case i.Exists && i.Root.ContentType == msg.HaltedRoot:
+		s.tally(&msg.Tally{Kind: i.Ref.Kind, Count: 1, Bytes: i.Bytes, Waiting: 1})
 	case i.Exists:
 		s.tally(&msg.Tally{Kind: i.Ref.Kind, Count: 1, Bytes: i.Bytes})
 	}
@@ -237,7 +239,11 @@ func (s *Scan) activities(i *Instance) {
 
 // list adds the row of an instance.
 func (s *Scan) list(i *Instance) {
-	if r := (msg.Row{Place: msg.Place{Ref: i.Ref}, Bytes: i.Bytes}); s.count(&r) {
+	r := msg.Row{Place: msg.Place{Ref: i.Ref}, Bytes: i.Bytes}
+	if i.Root.ContentType == msg.HaltedRoot {
+		r.Condition = msg.ConditionPaused
+	}
+	if s.count(&r) {
 		r.Detail = s.detail(i)
 		s.keep(&r)
 	}

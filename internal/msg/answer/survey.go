@@ -111,6 +111,7 @@ type Overview struct {
 	UnservedPools []UnservedPool `json:"unserved_pools,omitempty"`
 	StalledPools  []Pool         `json:"stalled_pools,omitempty"` // those with holders and stalled activities
 	Connections   []Connection   `json:"connections,omitempty"`
+	EndpointsOff  map[string]int `json:"endpoints_off,omitempty"` // by feed: the keys with an endpoint that is off
 
 	Unanswered []UnansweredPart `json:"unanswered,omitempty"`
 }

@@ -42,9 +42,7 @@ func (t *turn) advance(e *endpoint) error {
 		if !e.Missing {
 			t.report(e, "misses entries from number %d on, which were trimmed: mend it, or raise Keep and For", e.Done+1)
 		}
-		if count := t.program.config.Missed; count != nil {
-			count(t.feed.Name, trimmed-e.Done)
-		}
+		t.count(Missed, trimmed-e.Done)
 		e.Done, e.Missed, e.Missing = trimmed, e.Missed+trimmed-e.Done, true
 	}
 	if e.Halted != "" || e.Due > t.Now || e.Done == t.root.Last.Number {
@@ -74,6 +72,10 @@ func (t *turn) report(e *endpoint, format string, arguments ...any) {
 }
 
 func (t *turn) handlePosted(a *attempt) error {
+	t.count(Delivered, a.Delivered)
+	if a.Problem != "" {
+		t.count(Failed, 1)
+	}
 	t.outcome.Exempt = true
 	if a.Skipped != "" && a.Delivered == 0 {
 		t.sendLetter(a.Endpoint, a.Skipped, cmp.Or(a.Problem, "the redelivery was interrupted, and the receiver may have the entry"))
@@ -98,6 +100,7 @@ func (t *turn) fail(e *endpoint, a *attempt) {
 	end := e.Began.Add(cmp.Or(t.feed.GiveUpAfter, giveUpDefault))
 	if a.Gone || t.Now >= end {
 		e.Halted = answer.EndpointOff
+		t.count(SwitchedOff, 1)
 		t.report(e, "is switched off: %s; mend it, and use holdfast feed endpoint resume", a.Problem)
 		return
 	}

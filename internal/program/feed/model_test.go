@@ -48,7 +48,7 @@ func (s *stepper) start(f Feed, restored msg.Time) {
 	f.Name, f.Keep, f.For = "f", cmp.Or(f.Keep, 5000), cmp.Or(f.For, 1000*time.Hour)
 	s.program = New([]Feed{f})
 	s.program.Configure(Config{Sender: post.New(post.Config{Prefixes: post.Prefixes{"http://a", "http://b"}, Transport: s}), Restored: restored,
-		Missed: func(_ string, entries uint64) { s.missed += entries }})
+		Count: func(_ string, c Counter, n uint64) { s.missed += map[Counter]uint64{Missed: n}[c] }})
 }
 
 func (s *stepper) Entry(field, key string) ([]byte, bool) {

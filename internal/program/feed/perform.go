@@ -27,8 +27,27 @@ const (
 // Config has a server's settings for endpoints.
 type Config struct {
 	Sender   *post.Sender
-	Restored msg.Time                          // as in topic.Config
-	Missed   func(feed string, entries uint64) // counts trimmed entries that an endpoint lacks; may be nil
+	Restored msg.Time                               // as in topic.Config
+	Count    func(feed string, c Counter, n uint64) // may be nil
+}
+
+// Counter names a metric. A turn that is lost and repeated counts twice.
+type Counter int
+
+// The counters.
+const (
+	Appended Counter = iota
+	Delivered
+	Failed
+	Missed
+	SwitchedOff
+	CounterCount
+)
+
+func (t *turn) count(c Counter, n uint64) {
+	if count := t.program.config.Count; count != nil {
+		count(t.feed.Name, c, n)
+	}
 }
 
 // Configure comes before the first turn. Without it, no URL is allowed.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/base/invariant"
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -75,6 +76,7 @@ func (t *turn) entry(number uint64) (*row, error) {
 }
 
 func (t *turn) handleAppend() error {
+	t.count(Appended, 1)
 	r := &t.root
 	t.added = &row{Tag: program.NewID(t.ctx)[:tagDigits], Stored: t.Now, Value: t.Message.Payload.Body}
 	r.Last, r.Bytes = Position{r.Last.Number + 1, t.added.Tag}, r.Bytes+uint64(len(t.added.Value))
@@ -108,6 +110,9 @@ func (t *turn) finish() error {
 	t.storeEndpoints()
 	t.outcome.Novel = !t.State.Exists // release 0.3.0 lacks the kind
 	t.outcome.Root = &msg.Payload{ContentType: codec.ContentType, Body: codec.Append(nil, &t.root)}
+	if slices.ContainsFunc(t.endpoints, func(e *endpoint) bool { return e.Halted == answer.EndpointOff }) {
+		t.outcome.Root.ContentType = msg.HaltedRoot
+	}
 	return err
 }
 

@@ -31,9 +31,12 @@ func TestOperatorFindsAndSteersAnEndpointThatIsOff(t *testing.T) {
 	url, allowed := goneReceiver(t)
 	s := serve(t, allowed).switchedOff(hostile, url)
 	key := func() *view { return s.open("/ui/feeds").isText().follow("&lt;script").isText().lacksHTML("hush") }
+	s.open("/ui/").has("1 feed has endpoints that are switched off")
+	s.open("/ui/stuck").follow("Show the keys").has("default: off")
 	key().has("410").press("Skip the entry…", "").isText().confirm("")
 	key().has("0 entries wait").press("Resume…", "").confirm("")
 	s.open("/ui/feeds/notices?state=off").has("No key matches")
+	s.open("/ui/stuck").lacks("switched off")
 	key().press("Pause…", "").confirm("")
 	key().press("Replay…", "endpoint=default").confirm("")
 	key().has("1 entry waits").press("Replay…", "endpoint=default&after=now").confirm("")
