@@ -21,7 +21,17 @@ const (
 	olderPause = 500 * time.Millisecond
 	// olderLogEvery is the time between two lines in the log about a wait for older nodes.
 	olderLogEvery = 10 * time.Second
+	// formatsAskEvery is the time after which a replica learns the release of a member that is new or has returned.
+	formatsAskEvery = 5 * time.Second
 )
+
+// keepAskingFormats lets a replica know the release of each member before that one is lost.
+func keepAskingFormats(ctx context.Context, r *raft.Replica) {
+	r.AskFormats(ctx, msg.ReaderAnnounced)
+	for retry.Sleep(ctx, formatsAskEvery) {
+		r.AskFormats(ctx, msg.ReaderAnnounced)
+	}
+}
 
 // olderWait returns a function that shows, in the log and to explain, why a program with a newer
 // format does not serve yet.

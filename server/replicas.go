@@ -85,7 +85,7 @@ func (b *replicaBackend) open(ctx context.Context) (running, *storage, error) {
 	n := &replicaNode{server: s, replica: r, door: leader.New(r, s.program.Describe(), s.config.Logger), failed: make(chan error, 1)}
 	ctx, n.stop = context.WithCancel(context.WithoutCancel(ctx))
 	n.leading.Go(func() { n.failed <- n.keepLeading(ctx) })
-	n.leading.Go(func() { r.AskFormats(ctx, msg.ReaderAnnounced) })
+	n.leading.Go(func() { keepAskingFormats(ctx, r) })
 	b.node.Store(n)
 	s.metrics.registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "holdfast_replica_leader", Help: "ID of the replica that leads; 0 if this one knows none.",

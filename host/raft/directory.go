@@ -24,6 +24,9 @@ const (
 	replacedName = "copy.replaced" // the old copy, while the new one gets its name
 	raftName     = "raft"          // the directory of package live
 
+	rosterName    = "ROSTER" // release 0.3.0 ignores it
+	newRosterName = "ROSTER.new"
+
 	// The label has one of these names.
 	labelName     = "REPLICA"
 	newLabelName  = "REPLICA.new"
@@ -55,15 +58,23 @@ func readLabel(name string) (l label, err error) {
 }
 
 func (l label) write(dir string) error {
-	file, err := os.OpenFile(filepath.Join(dir, newLabelName), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	if err := syncDirectory(filepath.Dir(dir)); err != nil {
+		return err
+	}
+	return replaceFile(dir, newLabelName, labelName, fmt.Appendf(nil, labelFormat, l.id, l.first.append(nil)))
+}
+
+// replaceFile writes a file durably, and whole or not at all.
+func replaceFile(dir, temporary, name string, content []byte) error {
+	file, err := os.OpenFile(filepath.Join(dir, temporary), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(file, labelFormat, l.id, l.first.append(nil))
-	if err = errors.Join(err, file.Sync(), file.Close(), syncDirectory(filepath.Dir(dir))); err != nil {
+	_, err = file.Write(content)
+	if err = errors.Join(err, file.Sync(), file.Close()); err != nil {
 		return err
 	}
-	return rename(dir, newLabelName, labelName)
+	return rename(dir, temporary, name)
 }
 
 // findLabel returns the label of a directory; the zero value if it can become that of a replica.
@@ -79,7 +90,7 @@ func findLabel(dir string) (label, error) {
 		return label{}, err
 	}
 	for _, e := range entries {
-		if !slices.Contains([]string{CopyName, raftName, newLabelName, "lost+found"}, e.Name()) {
+		if !slices.Contains([]string{CopyName, raftName, newLabelName, rosterName, newRosterName, "lost+found"}, e.Name()) {
 			return label{}, fmt.Errorf("%w: it is not a replica's directory and contains %q: choose an empty one; "+
 				"to begin with a single server's data, put that into its subdirectory %s on each machine", host.ErrIncompatible, e.Name(), CopyName)
 		}

@@ -45,12 +45,14 @@ func (h *Host) CheckRaise(ctx context.Context, reader int) error {
 		return err
 	}
 	isNew := reader >= msg.ReaderRows && h.replica.copy.state().Last == 0
-	members, answers := h.replica.askAll(ctx)
+	members, answers := h.replica.askExcept(ctx, func(id replica.ID) bool {
+		knows, silent := h.replica.roster.last(id)
+		return silent && reader == msg.ReaderAnnounced && knows >= reader // turns wait for this check; AskFormats notices a return
+	})
 	var problems []string
 	for i, m := range members {
-		_, answered := h.replica.formats.Load(m.ID)
 		switch name := fmt.Sprintf("replica %d at %s", m.ID, withoutKey(m.Address)); {
-		case answers[i].Knows >= reader, isNew && !answered:
+		case answers[i].Knows >= reader, isNew && answers[i].Knows == 0:
 		case answers[i].silent:
 			problems = append(problems, fmt.Sprintf("%s may not know %s (%s): start or remove it", name, msg.ReaderName(reader), answers[i].Problem))
 		default:
@@ -86,6 +88,11 @@ func (r *Replica) HasCheckpoints() bool {
 
 // askAll returns the members and their answers. A silent one knows the format that it has named last.
 func (r *Replica) askAll(ctx context.Context) ([]raft.Progress, []report) {
+	return r.askExcept(ctx, func(replica.ID) bool { return false })
+}
+
+// askExcept is askAll, but takes some members for silent without asking them.
+func (r *Replica) askExcept(ctx context.Context, skips func(replica.ID) bool) ([]raft.Progress, []report) {
 	var members []raft.Progress
 	if known := r.members.Load(); known != nil {
 		members = *known
@@ -94,11 +101,14 @@ func (r *Replica) askAll(ctx context.Context) ([]raft.Progress, []report) {
 	var asking sync.WaitGroup
 	for i, m := range members {
 		asking.Go(func() {
-			if answers[i] = r.ask(ctx, m.ID, question{}); !answers[i].silent {
-				r.formats.Store(m.ID, answers[i].Knows)
-			} else if last, found := r.formats.Load(m.ID); found {
-				answers[i].Knows = last.(int)
+			answers[i].silent = true
+			if !skips(m.ID) {
+				answers[i] = r.ask(ctx, m.ID, question{})
+				if err := r.roster.note(m.ID, answers[i]); err != nil {
+					r.config.Logger.Warn("cannot store the format of a replica: after a restart, it has to answer again", "replica", uint32(m.ID), "error", err)
+				}
 			}
+			answers[i].Knows, _ = r.roster.last(m.ID)
 		})
 	}
 	asking.Wait()

@@ -1,10 +1,14 @@
 package raft
 
 import (
+	"context"
+	"net"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -118,4 +122,59 @@ func TestKindOfAnEntryNamesTheReaderOfItsFrame(t *testing.T) {
 			t.Errorf("reader %d: got kind %d, read as %d; want %d and %d", reader, entry[0], readerOf(entry), reader+1, want)
 		}
 	}
+}
+
+// loseThird lets two replicas hear the format of the third, and restarts them without it.
+func (r *rig) loseThird(knows int) {
+	r.startWith(3, func(c *Config) { c.knows = knows })
+	r.append(1)
+	r.settle()
+	r.replicas[1].AskFormats(r.Context(), knows)
+	r.replicas[2].AskFormats(r.Context(), knows)
+	r.kill(3, 1, 2)
+	r.start(1, 2)
+	r.lead()
+}
+
+func TestLastAnswerOfALostMemberSurvivesRestarts(t *testing.T) {
+	simulate(t, func(r *rig) {
+		r.start(1, 2)
+		r.lead()
+		r.loseThird(msg.ReaderAnnounced)
+		r.must(r.host.CheckRaise(r.Context(), msg.ReaderAnnounced))
+		r.loseThird(msg.ReaderRows) // a rollback
+		r.wantError(r.host.CheckRaise(r.Context(), msg.ReaderAnnounced), host.ErrOlderNode, "replica 3")
+	})
+}
+
+func TestSilentMemberDelaysOnlyOneCheck(t *testing.T) {
+	simulate(t, func(r *rig) {
+		var hangs atomic.Bool
+		hanging := func(c *Config) {
+			dial := c.Dial
+			c.Dial = func(ctx context.Context, network, to string) (net.Conn, error) {
+				if hangs.Load() && to == addressOf(3) {
+					<-ctx.Done()
+					return nil, ctx.Err()
+				}
+				return dial(ctx, network, to)
+			}
+		}
+		r.startWith(1, hanging)
+		r.startWith(2, hanging)
+		r.lead()
+		r.start(3)
+		r.append(1)
+		r.settle()
+		r.must(r.host.CheckRaise(r.Context(), msg.ReaderAnnounced))
+		hangs.Store(true)
+		r.kill(3)
+		began := time.Now() // virtual
+		for range 3 {
+			r.must(r.host.CheckRaise(r.Context(), msg.ReaderAnnounced))
+		}
+		if took := time.Since(began); took > answerWaitMax {
+			r.Errorf("three checks took %v, want at most %v", took, answerWaitMax)
+		}
+	})
 }

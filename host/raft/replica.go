@@ -32,6 +32,7 @@ type Replica struct {
 	config   Config
 	peers    peers
 	label    label
+	roster   *roster
 	copy     *localCopy
 	node     *live.Node[func(*machine)]
 	started  chan struct{} // closed when node is set
@@ -39,7 +40,6 @@ type Replica struct {
 
 	view        atomic.Pointer[view]
 	members     atomic.Pointer[[]raft.Progress] // nil or empty: not known yet
-	formats     sync.Map                        // by the ID of a member: its last report.Knows
 	behind      atomic.Bool                     // the copy lacks frames that the leader's log does not have any more
 	fetched     atomic.Int64                    // bytes from the copies of leaders
 	lacking     atomic.Int64                    // bytes of the files that are still to be fetched
@@ -80,6 +80,7 @@ func newReplica(c Config) *Replica {
 	r := &Replica{config: c.withDefaults(), started: make(chan struct{}), listener: newListener(), copyTaken: make(chan struct{}, 1)}
 	r.context, r.end = context.WithCancelCause(context.Background())
 	r.view.Store(r.newView(raft.Status{}))
+	r.roster = loadRoster(c.Dir)
 	return r
 }
 
