@@ -86,6 +86,7 @@ type build struct {
 func newApp(w *work, v version, perform func()) *holdfast.App {
 	b := &build{version: v, work: w, perform: perform}
 	b.bindFeed()
+	b.bindWebhook()
 	b.bindDesk()
 	b.bindJob()
 	b.bindActivity()

@@ -104,7 +104,7 @@ type Homeless fate
 
 func (Homeless) befall(s *site) error { return s.deploy(version{removed: s.work.home}) }
 
-// SenderGone is for work whose sender is deleted: an entity, a schedule, or a run that returns and is not retained.
+// SenderGone is for work whose sender is deleted: an entity, a schedule, a source, or a run that returns and is not retained.
 type SenderGone fate
 
 func (SenderGone) version() version { return version{forgetful: true} }
@@ -113,6 +113,8 @@ func (SenderGone) befall(s *site) error {
 	switch {
 	case s.work.plan != "":
 		return s.command("DELETE "+schedulePath, "")
+	case s.work.fromSource:
+		return s.command("DELETE "+sourcePath+"?force=true", "")
 	case s.work.last != nil && s.work.code != job: // the boss has returned already
 		return nil
 	case s.work.turns != nil:

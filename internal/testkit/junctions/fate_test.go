@@ -87,6 +87,7 @@ func (s *site) observe() (seen sight) {
 		}
 	}
 	s.observeEndpoints(&seen)
+	s.observeSource(&seen)
 	s.observeItems(&seen)
 	s.observeRuns(&seen) // last, because the end of a run lets the work behind it begin
 	queue := get[answer.Queue](s, "/v1/queues/q")

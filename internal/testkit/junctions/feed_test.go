@@ -3,6 +3,7 @@ package junctions
 import (
 	"fmt"
 	"net/http"
+	"os"
 	"sync"
 	"testing"
 	"time"
@@ -44,6 +45,7 @@ var customers receivers
 
 func TestMain(m *testing.M) {
 	http.DefaultTransport = &customers
+	_ = os.Setenv(secretVariable, secret) // or no server starts
 	m.Run()
 }
 

@@ -24,6 +24,7 @@ type work struct {
 	backfill    bool  // the times of the plan are past
 	creates     bool  // it waits for the initialiser of the desk
 	onWorker    bool
+	fromSource  bool
 }
 
 // place is the place of work in a line. A guard or a filler waits behind it.
@@ -152,6 +153,9 @@ func (s *site) begin() {
 		s.must("POST /v1/entities/desk/x/do", `"begin"`)
 	default:
 		s.must("POST "+bossRun, `""`)
+	}
+	if w.fromSource {
+		s.deliver()
 	}
 	if w.backfill {
 		s.must("POST "+schedulePath+"/backfill?from=24h", "")
