@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"errors"
+	"fmt"
 	"iter"
 	"log/slog"
 	"net/http"
@@ -10,6 +11,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/client"
@@ -134,18 +136,47 @@ func TestAppendWaitsUntilItsFeedIsBound(t *testing.T) {
 	s.answerWith("workflows/memo/a/steps", `{"kind":"feed-memos","key":"ada"}`)
 }
 
-func TestAppendWaitsForTheLastUpgrade(t *testing.T) {
+func TestAppendNeedsNoUpgradeOfOtherNodes(t *testing.T) {
 	fulltest.Slow(t, "starts a real database")
-	var log livetest.Buffer
 	schema, config := newSchema(t, database.ForTest(t))
-	config.App, config.Logger = memoApp(memos.Options(holdfast.FeedOptions{})), slog.New(slog.NewTextHandler(&log, nil))
+	config.App = memoApp(memos.Options(holdfast.FeedOptions{}))
 	s := startServer(t, config).waitReady()
 	defer endAll(t, s)
 	announce(t, schema, msg.ReaderRows) // as release 0.3.0 does
-	s.does("POST entities/pad/a/jot/send 1")
-	livetest.Eventually(t, "the turn is postponed", func() bool { return strings.Contains(log.String(), "this feature is unknown to node") })
-	s.expect("GET", "/v1/entities/pad/a", "", http.StatusNotFound, "")
-	s.expect("POST", "/v1/feeds/memos/bob", "1", http.StatusServiceUnavailable, "")
-	announce(t, schema, msg.ReaderAnnounced)
+	s.does("POST entities/pad/a/jot 1")
 	followMemos(t, newPress(t).client(s), "ada", "")(1, "")
+}
+
+func TestRemoteFollowerContinuesAfterARestartOfItsServer(t *testing.T) {
+	want := (&marking{fatalf: t.Fatalf}).want
+	config := Config{DataDir: t.TempDir(), App: memoApp(memos.Options(holdfast.FeedOptions{})), Partitions: 1}
+	s := startServer(t, config).waitReady()
+	address, seen := s.Addr(), make(chan string, 8)
+	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
+	defer cancel()
+	for _, conn := range []*holdfast.Client{s.dialed(t), dial(t, "http://"+address, client.OnlyHTTP())} {
+		go func() {
+			for e, err := range memos.Follow(conn.With(ctx), "ada", "") {
+				seen <- fmt.Sprint(e.Value, e.Reset, err)
+			}
+		}()
+	}
+	submit := func(n int) { want(nil, errorOnly(memos.Submit(newPress(t).client(s), "ada", n))) }
+	expect := func(n int) {
+		for range 2 {
+			if got := <-seen; got != fmt.Sprint(n, false, nil) {
+				t.Fatalf("got %s, want %d without a reset or an error", got, n)
+			}
+		}
+	}
+	submit(1)
+	expect(1)
+	s = s.deploy(t, config.App) // at another address, so the followers miss the append
+	submit(2)
+	endAll(t, s)
+	s = startServer(t, config, func(s *Server) { s.config.Listen = address }).waitReady()
+	defer endAll(t, s)
+	expect(2)
+	submit(3)
+	expect(3)
 }

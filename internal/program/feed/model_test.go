@@ -91,7 +91,7 @@ func (s *stepper) take(m *msg.Message) *msg.Outcome {
 		clear(s.rows[fieldEndpoints])
 		clear(s.reminders)
 	case o.Root != nil:
-		s.want("Novel", o.Novel, !s.state.Exists)
+		s.want("Novel", o.Novel, false)
 		s.state.Exists, s.state.Root = true, *o.Root
 	}
 	s.apply(o.Changes)

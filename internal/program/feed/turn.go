@@ -108,7 +108,6 @@ func (t *turn) finish() error {
 		err = cmp.Or(err, t.advance(e))
 	}
 	t.storeEndpoints()
-	t.outcome.Novel = !t.State.Exists // release 0.3.0 lacks the kind
 	t.outcome.Root = &msg.Payload{ContentType: codec.ContentType, Body: codec.Append(nil, &t.root)}
 	if slices.ContainsFunc(t.endpoints, func(e *endpoint) bool { return e.Halted == answer.EndpointOff }) {
 		t.outcome.Root.ContentType = msg.HaltedRoot

@@ -117,16 +117,13 @@ func unboundFeed(t *msg.Turn, kind string) *msg.Outcome {
 // checkAppends returns the outcome, or a failure if it appends to a feed that is not bound.
 func (p *Program) checkAppends(t *msg.Turn, o *msg.Outcome) *msg.Outcome {
 	for n := range o.Sends {
-		switch kind := o.Sends[n].Target.Kind; {
-		case !isFeed(kind):
-		case p.feedInput(kind) == nil && p.description.App != "": // the test of one handler has an app without name and feeds
+		// The test of one handler has an app without name and feeds.
+		if kind := o.Sends[n].Target.Kind; isFeed(kind) && p.feedInput(kind) == nil && p.description.App != "" {
 			failed := unboundFeed(t, kind)
 			if t.Mode != msg.ModeWorkflow { // a caller would wait for the next deployment
 				failed.Fault, failed.Err = "", msg.Invalid("%s", failed.Fault)
 			}
 			return failed
-		default:
-			o.Novel = true // release 0.3.0 lacks the kind
 		}
 	}
 	return o

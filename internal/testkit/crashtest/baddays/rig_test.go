@@ -30,6 +30,9 @@ func TestMain(m *testing.M) {
 	if file := os.Getenv(witnessVariable); file != "" {
 		server.Main(limitedApp(file))
 	}
+	if os.Getenv(feedVariable) != "" {
+		server.Main(feedApp())
+	}
 	if os.Getenv(filesVariable) != "" {
 		serveWithFewFiles()
 	}

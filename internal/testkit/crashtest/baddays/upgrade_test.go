@@ -61,6 +61,9 @@ func TestUpgradeSurvivesKillsOfEitherRelease(t *testing.T) {
 			u := upgrade{old: buildBank(t, checkOut(t, release.commit)), ours: ours, readsOurs: release.readsOurs}
 			t.Run("cluster", u.testCluster)
 			t.Run("replicas", u.testReplicas)
+			if u.readsOurs {
+				t.Run("feeds", u.testFeeds)
+			}
 		})
 	}
 }
