@@ -106,7 +106,7 @@ var table = []row{{
 	Restarted(twice + bossTerminated),
 	Replaced(done + bossTerminated),
 	Parked(addParked + later),
-	Removed(addParked + later),
+	Removed(dead(add) + later),
 	Renamed(done),
 	Homeless(addParked + later),
 	SenderGone(done), Stopped(done), Killed(done),
