@@ -19,18 +19,21 @@ const (
 
 // Hook is a scheme with its file of secrets.
 type Hook struct {
-	scheme scheme
-	file   string
+	scheme   scheme
+	file     string
+	variable bool // decided once, so that a removed file does not become a variable
 }
 
-// Open returns the Hook of a text SCHEME:FILE, if the file is valid now. The file env:NAME is a variable of the environment.
+// Open returns the Hook of a text SCHEME:FILE, if the file is valid now. The file env:NAME is a variable of the
+// environment, unless a file has that name.
 func Open(text string) (Hook, error) {
 	name, file, _ := strings.Cut(strings.TrimSpace(text), ":")
 	s, known := schemes[name]
 	if !known || file == "" {
 		return Hook{}, errors.New("invalid value: want standard:FILE, github:FILE or stripe:FILE, with the secret in the file")
 	}
-	h := Hook{s, file}
+	_, missing := os.Lstat(file)
+	h := Hook{s, file, missing != nil && strings.HasPrefix(file, "env:")}
 	_, err := h.keys()
 	return h, err
 }
@@ -61,8 +64,8 @@ func (h Hook) keys() (keys [][]byte, err error) {
 }
 
 func (h Hook) read() (text []byte, place string, err error) {
-	if name, ok := strings.CutPrefix(h.file, "env:"); ok {
-		return []byte(os.Getenv(name)), "environment variable", nil
+	if h.variable {
+		return []byte(os.Getenv(strings.TrimPrefix(h.file, "env:"))), "environment variable", nil
 	}
 	text, err = readRegular(h.file)
 	return text, "file", err

@@ -220,3 +220,21 @@ func TestOpenExplainsMistakesWithoutQuotingThem(t *testing.T) {
 		}
 	}
 }
+
+func TestFileNamedLikeAVariableStaysAFile(t *testing.T) {
+	t.Chdir(t.TempDir())
+	t.Setenv("SHOP", "variable")
+	if err := os.WriteFile("env:SHOP", []byte("file"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	hook, err := Open("github:env:SHOP")
+	if keys, _ := hook.keys(); err != nil || string(keys[0]) != "file" {
+		t.Fatalf("got %q and %v, want the secret of the file", keys, err)
+	}
+	if err := os.Remove("env:SHOP"); err != nil {
+		t.Fatal(err)
+	}
+	if keys, err := hook.keys(); err == nil {
+		t.Errorf("got %q without the file, want an error", keys)
+	}
+}
