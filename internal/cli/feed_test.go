@@ -19,15 +19,18 @@ import (
 )
 
 // serveFeed serves the feed inbox, which keeps three entries.
-func serveFeed(t *testing.T, allowed ...string) (c *connected, restart func()) {
+func serveFeed(t *testing.T, allowed ...string) (c *connected, restart func(...holdfast.Part)) {
 	c = &connected{T: t, address: livetest.FreeAddress(t)}
 	config := server.Config{
 		App:     holdfast.NewApp("shop", holdfast.NewFeed[string]("inbox").Options(holdfast.FeedOptions{Keep: 3})),
 		DataDir: t.TempDir(), Partitions: 2, Listen: c.address, Logger: slog.New(slog.DiscardHandler), AllowedURLs: allowed,
 	}
 	stop := func() {}
-	restart = func() {
+	restart = func(other ...holdfast.Part) {
 		stop()
+		if other != nil {
+			config.App = holdfast.NewApp("shop", other...)
+		}
 		s, err := server.New(config)
 		if err != nil {
 			t.Fatal(err)
@@ -139,6 +142,9 @@ func TestOperatorSteersAnEndpoint(t *testing.T) {
 	c.expect(`feed append inbox abe "other"`, "1-")
 	c.expect("feed list inbox --state off", `^KEY.*\nada .*default=off\n$`)
 	c.expect("feed endpoint skip inbox ada", ` 2-`)
+	c.await("dead-letters --kind feed-inbox", "ada")
+	c.expect("dead-letters --kind feed-inbx", `did you mean "feed-inbox"`)
+	c.expect("bulk dead-letters discard --kind feed-inbox --until 0s --yes --json", `"done":1`)
 	c.expect("feed endpoint resume inbox ada", "active")
 	c.expect("feed endpoint pause inbox ada default --json", `"state":"paused"`)
 	c.expect("feed endpoint replay inbox ada", `paused +0 +2 `)
@@ -150,4 +156,18 @@ func TestOperatorSteersAnEndpoint(t *testing.T) {
 	c.awaitMetrics(`missed_entries_total\S+ 1\n`)
 	c.expect("feed endpoint remove inbox ada", "^$")
 	c.expect("feed endpoint remove inbox ada", "no endpoint")
+}
+
+func TestUnboundFeedIsFoundByNameAndAsksForOptions(t *testing.T) {
+	t.Parallel()
+	receiver := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadGateway) }))
+	t.Cleanup(receiver.Close)
+	c, restart := serveFeed(t, receiver.URL+"/")
+	c.expect("feed endpoint set inbox ada --unsigned --url "+receiver.URL+"/hook", "active")
+	c.expect(`feed append inbox ada "a"`, "1-")
+	restart(holdfast.NewFeed[string]("other").Options(holdfast.FeedOptions{}))
+	for _, command := range []string{"parked", "parked --kind feed-inbox"} {
+		c.await(command, "feed inbox is not bound: add its Options")
+	}
+	c.expect("bulk parked resume --kind feed-inbox --until 0s --yes --json", `"matched":1`)
 }

@@ -225,7 +225,8 @@ func (h *Handler) parseSurvey(r *http.Request, known []string) (q msg.Survey, er
 	if err != nil {
 		return q, err
 	}
-	q = msg.Survey{Kind: values.Get("name") + values.Get("kind"), Key: values.Get("key"), Find: strings.ToLower(values.Get("find")), Descending: true}
+	kind := h.survey.FilterKind(r.Context(), values.Get("kind"))
+	q = msg.Survey{Kind: values.Get("name") + kind, Key: values.Get("key"), Find: strings.ToLower(values.Get("find")), Descending: true}
 	for _, name := range known {
 		if !values.Has(name) {
 			continue

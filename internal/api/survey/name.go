@@ -9,6 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/spelling"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/program/feed"
 )
 
 // CheckNames returns not_found if neither the code nor the data has the kind, workflow or attribute of a survey,
@@ -32,6 +33,18 @@ func (r *Reader) CheckNames(ctx context.Context, q msg.Survey, onlyWorkflows boo
 		return err
 	}
 	return msg.NotFound("unknown attribute %.100q: neither the code nor a run has it%s", name, spelling.Suggest(name, declared))
+}
+
+// FilterKind returns the stored kind that a filter means by a name. The data may have a feed that the program lacks.
+func (r *Reader) FilterKind(ctx context.Context, name string) string {
+	hidden := `\` + name
+	if stored := r.storedKind(name); stored != name || !strings.HasPrefix(hidden, feed.KindPrefix) {
+		return stored
+	}
+	if err := r.checkKind(ctx, name, false); err != nil && err.Code == msg.CodeNotFound && r.checkKind(ctx, hidden, false) == nil {
+		return hidden
+	}
+	return name
 }
 
 // checkKind checks the name of a kind or workflow. An empty one is no filter.

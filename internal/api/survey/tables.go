@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/engine/deadletter"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
@@ -240,7 +241,7 @@ func (r *Reader) entityRows(ctx context.Context, s Selection, y Yield) *msg.Erro
 			return nil
 		}
 		if row.Parked != nil {
-			parked = row.Parked.Reason
+			parked = translate.ParkedReason(row.Parked.Reason)
 		}
 		if q.Depth == msg.DepthAll {
 			text, err := r.state(row)
