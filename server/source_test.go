@@ -103,6 +103,12 @@ func TestDeclaredSourceFollowsDeployments(t *testing.T) {
 		s.deliver("c", "old", 0, 401)
 		s.deliver("c", "other", 0, 204)
 		s.wantPaid("7", 3)
+		s.deliver("late", "other", 0, 204)
+		s.awaitPayments("the run has ended", func(s connect.Source) bool { return s.DeadLetters == 1 })
+		s.answerWith("sources/payments/letters", `"target_key":"7"`)
+		if _, err := s.sources().Discard(t.Context(), "payments", 1); err != nil {
+			t.Fatal(err)
+		}
 	}, hook, paymentsTo(debtPaid, "data.id"))
 
 	deaf := holdfast.NewWorkflow[holdfast.Void, int64]("debt").Handle(func(*holdfast.WorkflowContext, holdfast.Void) (int64, error) { return 0, nil })

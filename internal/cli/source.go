@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"net/http"
@@ -133,7 +134,7 @@ func (c *commands) printLetters(to io.Writer, letters []connect.Letter, first bo
 	}
 	for i := range letters {
 		l := &letters[i]
-		fmt.Fprintf(to, "%d\t%s\t%d\t%d\t%s\t%s\t%s\n", l.ID, clock(l.Time), l.Partition, l.Offset, cell(connect.Text(l.Key)), cell(l.Text()), reason(l.Reason))
+		fmt.Fprintf(to, "%d\t%s\t%d\t%d\t%s\t%s\t%s\n", l.ID, clock(l.Time), l.Partition, l.Offset, cell(cmp.Or(l.TargetKey, connect.Text(l.Key))), cell(l.Text()), reason(l.Reason))
 	}
 }
 
@@ -161,7 +162,7 @@ func (c *commands) printLetter(cmd *cobra.Command, source, idText string, onlyVa
 	}
 	table := tabwriter.NewWriter(c.process.Stdout, 0, 0, 2, ' ', 0)
 	printPairs(table, "id", l.ID, "time", clock(l.Time), "reason", reason(l.Reason), "record", printable(l.RecordID),
-		"partition", l.Partition, "offset", l.Offset, "key", connect.Text(l.Key))
+		"partition", l.Partition, "offset", l.Offset, "key", cmp.Or(printable(l.TargetKey), connect.Text(l.Key)))
 	for _, h := range l.Headers {
 		printPairs(table, "header", printable(h.Name)+": "+connect.Text(h.Value))
 	}

@@ -108,6 +108,16 @@ func (c *converter) key(r *broker.Record, e *topic.Event) (key string, err error
 	return "", nil
 }
 
+// shownKey returns the key that the rule finds in a record, or "" if there is no valid one.
+func (c *converter) shownKey(r *broker.Record) string {
+	if e, _, err := topic.EventOf(r, "/v1/sources"); err == nil {
+		if key, err := c.key(r, &e); err == nil {
+			return key
+		}
+	}
+	return ""
+}
+
 // keyIn returns the string or the number at a path of the data.
 func keyIn(e *topic.Event, path string) (key string, err error) {
 	form, value := e.Unframed()

@@ -48,10 +48,14 @@ func (t *turn) eachLetter(r *request, countMax int, visit func(id uint64, l *let
 
 func (t *turn) handleLetters(r *request) (any, *msg.Error) {
 	page := Letters{Letters: []Letter{}}
+	c := converter{rule: &t.own().rule}
 	page.More = t.eachLetter(r, lettersShown, func(id uint64, l *letter, _ int) {
 		record := &l.Record
 		shown := Letter{ID: id, Time: l.Time.Std(), Reason: l.Reason, Partition: record.Partition, Offset: record.Offset,
 			RecordID: record.ID, Key: record.Key, Value: record.Value, Null: record.Null}
+		if len(record.Key) == 0 {
+			shown.TargetKey = c.shownKey(record)
+		}
 		for _, h := range record.Headers {
 			shown.Headers = append(shown.Headers, LetterHeader{Name: h.Name, Value: []byte(h.Value)})
 		}

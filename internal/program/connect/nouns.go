@@ -163,6 +163,7 @@ type Letter struct {
 	Offset    uint64         `json:"offset"`
 	RecordID  string         `json:"record_id"`
 	Key       []byte         `json:"key_base64,omitempty"`
+	TargetKey string         `json:"target_key,omitempty"` // by the present rule, for a record without a key
 	Value     []byte         `json:"value_base64,omitempty"`
 	Null      bool           `json:"null,omitempty"`
 	Headers   []LetterHeader `json:"headers,omitempty"`
