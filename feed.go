@@ -149,7 +149,7 @@ func (f Feed[T]) Erase(c *ClientContext, key string) error {
 type Endpoint struct {
 	Name      string // one of up to 16 in its key; empty: "default"
 	URL       string
-	Secret    string // as in Standard Webhooks: "whsec_" and base64
+	Secret    string // as in Standard Webhooks: "whsec_" and base64; empty keeps the secrets, and "none" ends signing
 	OldSecret string // also signs, during a rotation
 	After     string // the id after which it begins; empty: a new one begins at the end, another keeps its position
 }
@@ -166,6 +166,7 @@ type EndpointStatus struct {
 	State        string    `json:"state"`             // active, failing, paused, off or restored
 	After        string    `json:"after"`             // its position
 	Lag          uint64    `json:"lag"`               // the kept entries after the position
+	Signed       bool      `json:"signed"`            // it has a secret
 	Missed       uint64    `json:"missed"`            // the entries that were trimmed before their delivery
 	Problem      string    `json:"problem,omitempty"` // of the last attempt
 	FailingSince time.Time `json:"failing_since,omitzero"`

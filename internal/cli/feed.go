@@ -64,11 +64,11 @@ func feedKeyRows(text []byte) ([]string, string, error) {
 		Next string
 	}
 	return decodeRows(text, func(p *page) ([]answer.FeedKey, string) { return p.Keys, p.Next }, func(k *answer.FeedKey) string {
-		endpoints := ""
+		var endpoints []byte
 		for _, e := range k.Endpoints {
-			endpoints += " " + e.Name + "=" + e.State
+			endpoints = fmt.Appendf(endpoints, " %s=%s", e.Name, e.State)
 		}
-		return fmt.Sprintf("%s\t%d\t%d\t%s\t%s", printable(k.Key), k.Entries, k.Bytes, k.Last, cmp.Or(reason(endpoints), "-"))
+		return fmt.Sprintf("%s\t%d\t%d\t%s\t%s", printable(k.Key), k.Entries, k.Bytes, k.Last, cmp.Or(reason(string(endpoints)), "-"))
 	})
 }
 

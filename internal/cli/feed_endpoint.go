@@ -67,9 +67,9 @@ func (c *commands) listEndpoints(cmd *cobra.Command, arguments []string) error {
 func printEndpoint(to io.Writer, e *answer.Endpoint) { printEndpoints(to, *e) }
 
 func printEndpoints(to io.Writer, list ...answer.Endpoint) {
-	fmt.Fprintln(to, "ENDPOINT\tHOST\tSTATE\tAFTER\tLAG\tMISSED\tNEXT ATTEMPT\tPROBLEM")
+	fmt.Fprintln(to, "ENDPOINT\tSIGNED\tHOST\tSTATE\tAFTER\tLAG\tMISSED\tNEXT ATTEMPT\tPROBLEM")
 	for _, e := range list {
-		fmt.Fprintf(to, "%s\t%s\t%s\t%s\t%d\t%d\t%s\t%s\n", e.Name, printable(e.URL), e.State, e.After, e.Lag, e.Missed, cmp.Or(clock(e.NextAttempt), "-"), cmp.Or(reason(e.Problem), "-"))
+		fmt.Fprintf(to, "%s\t%t\t%s\t%s\t%s\t%d\t%d\t%s\t%s\n", e.Name, e.Signed, printable(e.URL), e.State, e.After, e.Lag, e.Missed, cmp.Or(clock(e.NextAttempt), "-"), cmp.Or(reason(e.Problem), "-"))
 	}
 }
 
@@ -118,6 +118,8 @@ func (c *commands) endpointSecrets(cmd *cobra.Command, generate bool) (s topic.S
 	switch unsigned, _ := cmd.Flags().GetBool("unsigned"); {
 	case len(given) > 1 || unsigned == (generate || len(given) > 0):
 		return s, usagef("want one of --secret-file, --secret-env, --generate-secret and --unsigned")
+	case unsigned:
+		s.Secret = "none"
 	case given.Has("secret-file"):
 		err = readSigningSecrets(given.Get("secret-file"), &s)
 	case given.Has("secret-env"):

@@ -122,7 +122,7 @@ func TestOperatorSteersAnEndpoint(t *testing.T) {
 	c.expect(set, "want one of")
 	c.expect(set+"--unsigned --generate-secret", "want one of")
 	c.expect(set+"--secret-env UNSET", "has 0 secrets")
-	c.expect(set+"--unsigned", "default .* active")
+	c.expect(set+"--unsigned", "default +false .* active")
 	var out strings.Builder
 	env := map[string]string{"HOLDFAST_SERVER": c.address, "S": secret}
 	if Run(t.Context(), Process{Arguments: strings.Fields(set + "--secret-env S --json"), Getenv: func(name string) string { return env[name] }, Stdout: &out, Stderr: &out}) != 0 || strings.Contains(out.String(), "hush") {

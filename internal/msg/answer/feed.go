@@ -24,6 +24,7 @@ const (
 type Endpoint struct {
 	Name         string    `json:"name"`
 	URL          string    `json:"url"` // only the scheme and the host
+	Signed       bool      `json:"signed"`
 	State        string    `json:"state"`
 	After        string    `json:"after"`  // its position
 	Lag          uint64    `json:"lag"`    // kept entries after the position

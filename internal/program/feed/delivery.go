@@ -14,9 +14,11 @@ import (
 // This file begins the attempts of endpoints, and takes their results.
 
 const (
-	pauseFirst    = time.Second // doubles with each failure
-	pauseMax      = time.Hour   // so a dead endpoint costs about a hundred attempts
-	giveUpDefault = 72 * time.Hour
+	pauseFirst        = time.Second // doubles with each failure
+	pauseMax          = time.Hour   // so a dead endpoint costs about a hundred attempts
+	giveUpDefault     = 72 * time.Hour
+	lostAfter         = time.Hour   // see abandon
+	lostAfterSteering = time.Minute // longer than an attempt runs
 )
 
 // attempt is the input of a task, and with the result its output. It is also the dead letter of a skipped entry. Its
@@ -33,8 +35,16 @@ type attempt struct {
 	Slow      bool          `json:"slow,omitempty"`
 }
 
+// abandon ends an old attempt that neither waits nor runs. Its result may have been skipped or quarantined.
+func (t *turn) abandon(e *endpoint, age time.Duration) {
+	if e.Ticket != "" && e.Issued.Add(age) <= t.Now && t.program.batches.find(t.Message.Target, &attempt{Endpoint: e.name, Ticket: e.Ticket}) == nil {
+		e.Ticket = ""
+	}
+}
+
 // advance counts the entries that an endpoint has missed, and begins an attempt if one is due.
 func (t *turn) advance(e *endpoint) error {
+	t.abandon(e, lostAfter)
 	if e.Ticket != "" { // the attempt may still deliver trimmed entries
 		return nil
 	}
@@ -45,6 +55,9 @@ func (t *turn) advance(e *endpoint) error {
 		t.count(Missed, trimmed-e.Done)
 		e.Done, e.Missed, e.Missing = trimmed, e.Missed+trimmed-e.Done, true
 	}
+	if e.Done == t.root.Last.Number { // not sooner, or a dead endpoint of a busy key would never be switched off
+		e.forgive()
+	}
 	if e.Halted != "" || e.Due > t.Now || e.Done == t.root.Last.Number {
 		return nil
 	}
@@ -52,14 +65,16 @@ func (t *turn) advance(e *endpoint) error {
 	if e.Failures > 0 {
 		limit = 1
 	}
-	e.Ticket, e.Steered, e.Moved = program.NewID(t.ctx), false, false
+	e.Ticket, e.Issued, e.Steered, e.Moved = program.NewID(t.ctx), t.Now, false, false
 	return t.begin(e, &attempt{Endpoint: e.name, Ticket: e.Ticket}, e.Done, limit)
 }
 
 func (t *turn) begin(e *endpoint, a *attempt, after uint64, limit int) error {
 	entries, err := t.entriesAfter(after, limit)
-	t.program.hand(a.Ticket, &batch{to: *e, entries: entries, made: t.Now})
 	task := msg.Task{Activity: activityPost, Handler: handlerPosted, Retry: remote.AttemptsRetry, Input: msg.Payload{Body: jsonOf(a)}}
+	if !t.program.batches.put(place{t.Message.Target, e.name}, a.Skipped, &batch{ticket: a.Ticket, to: *e, entries: entries, made: t.Now}) {
+		task.Due = t.Now.Add(slowAfter)
+	}
 	if e.Slow {
 		task.Activity = activityPostSlow
 	}
@@ -144,6 +159,9 @@ func (t *turn) sendLetter(name, id, problem string) {
 
 // handleSkipped makes the dead letter, or redelivers it: one try, beside the endpoint's order.
 func (t *turn) handleSkipped(a *attempt) error {
+	if err := t.hideOverdue(); err != nil {
+		return err
+	}
 	p, _, err := t.locate(a.Skipped)
 	switch e := t.endpoint(a.Endpoint); {
 	case t.Message.ID.Number > 0: // a dead letter that is delivered again has no number

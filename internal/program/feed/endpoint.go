@@ -30,11 +30,12 @@ type endpoint struct {
 	Since   msg.Time // Config.Restored is later if the endpoint is from a backup
 	Missed  uint64
 	Missing bool // it has missed an entry since its last delivery
-	Slow    bool // its last attempt was
+	Slow    bool // its last post was
 
-	Ticket  string // of the attempt that has not ended
-	Steered bool   // during that attempt, so its failure does not count
-	Moved   bool   // nor does its progress
+	Ticket  string   // of the attempt that has not ended
+	Issued  msg.Time // of Ticket
+	Steered bool     // during that attempt, so its failure does not count
+	Moved   bool     // nor does its progress
 	trouble
 }
 
@@ -68,6 +69,7 @@ func (e *endpoint) Fields(v *codec.Visitor) {
 	v.Time(16, &e.Began)
 	v.Time(17, &e.Due)
 	v.Bool(18, &e.Asked)
+	v.Time(19, &e.Issued)
 }
 
 func (t *turn) endpoint(name string) *endpoint {
@@ -98,7 +100,8 @@ func steering(steer func(*turn, *EndpointRequest, *endpoint) error) handler {
 			return err
 		}
 		e.Steered = true
-		t.program.batches.Delete(e.Ticket)
+		t.program.batches.stop(place{t.Message.Target, e.name})
+		t.abandon(e, lostAfterSteering)
 		if err := t.finish(); err != nil || t.endpoint(name) == nil {
 			return err
 		}
@@ -109,7 +112,13 @@ func steering(steer func(*turn, *EndpointRequest, *endpoint) error) handler {
 }
 
 func (t *turn) set(r *EndpointRequest, e *endpoint) error {
-	e.URL, e.Secret, e.OldSecret, e.Slow = r.URL, r.Secret, r.OldSecret, e.Slow && e.URL == r.URL
+	e.URL, e.Slow = r.URL, e.Slow && e.URL == r.URL
+	switch {
+	case r.Secret == NoSecret:
+		e.Secret, e.OldSecret = "", r.OldSecret
+	case r.Secret != "" || r.OldSecret != "":
+		e.Secret, e.OldSecret = r.Secret, r.OldSecret
+	}
 	switch err := cmp.Or(msg.ValidName(e.name), t.program.config.Sender.CheckURL(e.URL), post.CheckSecrets(e.Secret, e.OldSecret)); {
 	case len(e.URL)+len(e.Secret)+len(e.OldSecret) > endpointBytesMax:
 		t.outcome.Err = msg.Invalid("the url and the secrets are too long: want at most %d bytes", endpointBytesMax)
@@ -132,9 +141,13 @@ func (t *turn) replay(r *EndpointRequest, e *endpoint) error {
 	return err
 }
 
-// move keeps a pause that the receiver has asked for, and the reason why an endpoint is off.
 func (e *endpoint) move(done uint64) {
 	e.Done, e.Moved, e.Failed = done, true, 0
+	e.forgive()
+}
+
+// forgive keeps a pause that the receiver has asked for, and the reason why an endpoint is off.
+func (e *endpoint) forgive() {
 	if !e.Asked && e.Halted != answer.EndpointOff {
 		e.trouble = trouble{}
 	}

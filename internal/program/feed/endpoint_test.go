@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -55,7 +56,7 @@ func TestSteeringDuringAnAttempt(t *testing.T) {
 		}
 		s.pass(time.Hour)
 		s.want(fmt.Sprint(c.steps), []any{s.posts, s.state.Exists}, []any{c.posts, exists})
-		for range s.program.batches.Range {
+		for range s.program.batches.kept {
 			t.Errorf("%v: a batch is left", c.steps)
 		}
 	}
@@ -156,4 +157,76 @@ func TestBadEndpointsAreRefused(t *testing.T) {
 		s.want("refused", s.do(HandlerEndpointSet, fmt.Sprintf(`{"name":"e%d","url":"http://a"}`, n)).Err != nil, n == endpointsMax)
 	}
 	s.want("tasks and reminders", len(s.tasks)+len(s.reminders), 0)
+}
+
+func TestLostInputsAreOvercome(t *testing.T) {
+	for handler, age := range map[string]time.Duration{HandlerEndpointResume: lostAfterSteering, handlerTrim: lostAfter} {
+		s := following(t, Feed{}, 200)
+		s.program.Perform(t.Context(), &msg.TaskRun{Target: Ref("f", "k"), Task: s.tasks[0]}, nil)
+		s.tasks = nil
+		s.pass(age)
+		s.do(handler, "{}")
+		s.expect("active", "a1 a2 a3 a1 a2 a3")
+		clear(s.reminders)
+		s.pass(2000 * time.Hour)
+		s.add(4, 4)
+		s.want("entries and reminders", []any{s.show().Entries, len(s.reminders)}, []int{1, 1})
+	}
+}
+
+func TestBatchesAreBounded(t *testing.T) {
+	s := following(t, Feed{}, 200)
+	s.pass(0)
+	bytes := s.program.batches.bytes
+	refused := func() int {
+		s.program.Turn(t.Context(), &msg.Turn{Message: &msg.Message{Target: Ref("f", "k"), Handler: HandlerAppend}, State: s.state, Now: s.now})
+		return bytes[false]
+	}
+	first := refused()
+	s.want("bytes", refused(), first)
+	bytes[false] += batchBytesMax
+	s.want("due without room", s.do(HandlerEndpointReplay, "{}").Tasks[0].Due, s.now.Add(slowAfter))
+	s.want("bytes", bytes[false], batchBytesMax)
+	bytes[false], s.turns, s.posts = batchBytesMax/2, 0, nil
+	s.pass(0)
+	s.want("attempts and posts", []any{s.turns, s.posts}, "[4 [a1 a2 a3]]")
+}
+
+func TestOnlyALongPostIsSlow(t *testing.T) {
+	for _, takes := range []time.Duration{slowAfter - 1, slowAfter + 1} {
+		synctest.Test(t, func(t *testing.T) {
+			s := following(t, Feed{}, 200)
+			s.during = func() { time.Sleep(time.Second); s.during = func() { time.Sleep(takes) } }
+			o := s.program.Perform(t.Context(), &msg.TaskRun{Target: Ref("f", "k"), Task: s.tasks[0]}, nil)
+			s.want("slow", s.do(handlerPosted, string(o.Output.Body)).Tasks[0].Activity == activityPostSlow, takes > slowAfter)
+		})
+	}
+}
+
+func TestFailuresExpireWithTheLastEntry(t *testing.T) {
+	s := following(t, Feed{For: time.Hour}, 503)
+	s.pass(2 * giveUpDefault)
+	s.posts = nil
+	s.expect("active", "")
+	s.add(4, 4)
+	s.expect("failing", "a4")
+}
+
+func TestQueuedRedeliveryIsStopped(t *testing.T) {
+	for _, handler := range []string{HandlerEndpointPause, HandlerEndpointRemove, HandlerDelete} {
+		s := following(t, Feed{}, 200)
+		s.expect("active", "a1 a2 a3")
+		s.want("tasks", len(s.do(handlerSkipped, `{"endpoint":"default","skipped":"`+s.show().Last+`"}`).Tasks), 1)
+		s.do(handler, "{}")
+		s.pass(0)
+		s.want(handler, s.posts, "[]")
+	}
+}
+
+func TestSigningEndsOnlyOnRequest(t *testing.T) {
+	s := newStepper(t, Feed{})
+	for _, secret := range []string{"whsec_" + strings.Repeat("hush", 8), "", NoSecret} {
+		s.do(HandlerEndpointSet, `{"url":"http://a","secret":"`+secret+`"}`)
+		s.want("signed", s.show().Endpoints[0].Signed, secret != NoSecret)
+	}
 }

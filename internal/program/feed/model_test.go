@@ -163,7 +163,7 @@ func TestKeyAgreesWithAModel(t *testing.T) {
 			s.pass(time.Duration(random.IntN(50)) * time.Minute)
 		default:
 			id := outputOf[Entry](s.do(HandlerAppend, fmt.Sprint(step))).ID
-			kept, known, stored[id] = append(kept, Entry{id, []byte(fmt.Sprint(step))}), append(known, id), s.now
+			kept, known, stored[id] = append(kept, Entry{id, fmt.Append(nil, step)}), append(known, id), s.now
 		}
 		for len(kept) > int(s.show().Entries) {
 			s.want("the entry may go", len(kept) > keep || stored[kept[0].ID].Add(age) <= s.now, true)
@@ -194,12 +194,15 @@ func TestExpiredEntriesShareRecords(t *testing.T) {
 	s.want("trims, entries and reminders", []any{trims, s.show().Entries, len(s.reminders)}, []int{trimsMax, 0, 0})
 }
 
-func TestLoweredOptionsCountFromTheNextWrite(t *testing.T) {
+func TestLoweredOptionsHideAtOnceAndTrimAtTheNextWrite(t *testing.T) {
 	for _, lowered := range []Feed{{Keep: 1}, {For: time.Minute}} {
 		s := newStepper(t, Feed{})
 		s.add(1, 2500)
 		s.pass(time.Hour)
 		s.start(lowered, 0)
+		page := outputOf[Page](s.do(HandlerRead, `{"after":"0"}`))
+		s.want("entries and reset", []any{len(page.Entries), page.Reset}, []any{lowered.Keep, true})
+		s.want("second reset", outputOf[Page](s.do(HandlerRead, `{"after":"`+page.After+`"}`)).Reset, false)
 		s.want("changes", len(s.do(HandlerAppend, "0").Changes), 1+trimEntriesMax)
 		s.pass(0)
 		s.want("entries", s.show().Entries, 1)

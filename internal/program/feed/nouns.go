@@ -99,6 +99,9 @@ type Entry struct {
 	Value json.RawMessage `json:"value"`
 }
 
+// NoSecret is the EndpointRequest.Secret that ends signing. An empty one keeps the secrets.
+const NoSecret = "none"
+
 // EndpointRequest names an endpoint, to set or steer it. The handlers check it.
 type EndpointRequest struct {
 	Name      string `json:"name,omitempty"` // empty: "default"

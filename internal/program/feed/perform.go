@@ -18,10 +18,9 @@ const (
 )
 
 const (
-	attemptsMax     = 4096             // at once on a node; each has a connection
-	slowAttemptsMax = 1024             // beside those
-	slowAfter       = 5 * time.Second  // an attempt then begins no further post, and is slow
-	batchLasts      = 10 * time.Minute // at least; see hand
+	attemptsMax     = 4096            // at once on a node; each has a connection
+	slowAttemptsMax = 1024            // beside those
+	slowAfter       = 5 * time.Second // an attempt then begins no further post; a post that takes so long is slow
 )
 
 // Config has a server's settings for endpoints.
@@ -53,28 +52,7 @@ func (t *turn) count(c Counter, n uint64) {
 // Configure comes before the first turn. Without it, no URL is allowed.
 func (p *Program) Configure(c Config) { p.config = c }
 
-// batch is the work of an attempt. An attempt without one posts nothing, and the next turn makes another.
-type batch struct {
-	to      endpoint
-	entries []Entry
-	made    msg.Time
-}
-
-// hand keeps a batch for its attempt. The turn may never be stored, or its key may move to another node, so
-// old batches are dropped.
-func (p *Program) hand(ticket string, b *batch) {
-	p.batches.Store(ticket, b)
-	if period := int64(b.made) / int64(batchLasts); p.swept.Swap(period) >= period {
-		return
-	}
-	for ticket, value := range p.batches.Range {
-		if old := value.(*batch); old.made.Add(batchLasts) < b.made {
-			p.batches.Delete(ticket)
-		}
-	}
-}
-
-// Perform implements program.Program. It posts a batch up to the first failure, or until a turn takes the batch away.
+// Perform implements program.Program. It posts a batch up to the first failure, or until a turn stops it.
 func (p *Program) Perform(ctx context.Context, t *msg.TaskRun, _ func(msg.Payload)) *msg.TaskOutcome {
 	o := &msg.TaskOutcome{Target: t.Target, Name: t.Task.Name(), Attempt: t.Task.Attempt}
 	var a attempt
@@ -82,14 +60,13 @@ func (p *Program) Perform(ctx context.Context, t *msg.TaskRun, _ func(msg.Payloa
 		o.Fault = err.Error()
 		return o
 	}
-	defer p.batches.Delete(a.Ticket)
-	for began := time.Now(); a.Problem == "" && !a.Slow && ctx.Err() == nil; a.Slow = time.Since(began) > slowAfter {
-		value, _ := p.batches.Load(a.Ticket)
-		b, found := value.(*batch)
-		if !found || a.Delivered == uint64(len(b.entries)) {
+	b := p.batches.find(t.Target, &a)
+	defer p.batches.end(place{t.Target, a.Endpoint}, a.Skipped, b)
+	for began := time.Now(); b != nil && a.Delivered < uint64(len(b.entries)); {
+		if a.Problem != "" || b.stopped.Load() || ctx.Err() != nil || time.Since(began) > slowAfter {
 			break
 		}
-		next := b.entries[a.Delivered]
+		next, sent := b.entries[a.Delivered], time.Now()
 		id := fmt.Sprintf("%s_%.8x", next.ID, msg.FingerprintOf(t.Target.Kind, t.Target.Key, a.Endpoint))
 		switch err := p.config.Sender.Post(ctx, post.Request{URL: b.to.URL, ID: id, Body: next.Value, Secret: b.to.Secret, OldSecret: b.to.OldSecret}); {
 		case err == nil:
@@ -100,6 +77,7 @@ func (p *Program) Perform(ctx context.Context, t *msg.TaskRun, _ func(msg.Payloa
 				a.Gone, a.Pause = status.Gone, status.Pause
 			}
 		}
+		a.Slow = time.Since(sent) > slowAfter
 	}
 	o.Output.Body = jsonOf(a)
 	return o

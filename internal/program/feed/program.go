@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -89,8 +87,7 @@ type Feed struct {
 type Program struct {
 	feeds   map[string]*Feed // by kind
 	config  Config
-	batches sync.Map     // by ticket, from the turn that begins an attempt until its end
-	swept   atomic.Int64 // number of the period of batchLasts in which old batches were last dropped
+	batches batches
 }
 
 var _ program.Program = (*Program)(nil)
@@ -98,6 +95,7 @@ var _ program.Program = (*Program)(nil)
 // New returns a Program.
 func New(feeds []Feed) *Program {
 	p := &Program{feeds: map[string]*Feed{}, config: Config{Sender: post.New(post.Config{})}}
+	p.batches.kept, p.batches.bytes = map[place]map[string]*batch{}, map[bool]int{}
 	for _, f := range feeds {
 		p.feeds[KindPrefix+f.Name] = &f
 	}

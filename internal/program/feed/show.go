@@ -39,7 +39,7 @@ func (t *turn) handleShow() (err error) {
 }
 
 func (t *turn) showEndpoint(e *endpoint) (answer.Endpoint, error) {
-	a := answer.Endpoint{Name: e.name, State: cmp.Or(e.Halted, answer.EndpointActive), Missed: e.Missed, Failures: e.Failures, Problem: e.Problem, FailingSince: dateOf(e.Began)}
+	a := answer.Endpoint{Name: e.name, Signed: e.Secret != "", State: cmp.Or(e.Halted, answer.EndpointActive), Missed: e.Missed, Failures: e.Failures, Problem: e.Problem, FailingSince: dateOf(e.Began)}
 	if u, err := url.Parse(e.URL); err == nil {
 		a.URL = u.Scheme + "://" + u.Host
 	}

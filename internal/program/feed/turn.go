@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sort"
 
 	"github.com/holdfast-io/holdfast/internal/base/invariant"
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -88,7 +89,7 @@ func (t *turn) handleAppend() error {
 func (t *turn) handleDelete() error {
 	t.outcome.Delete, t.outcome.Exempt = t.State.Exists, true
 	for _, e := range t.endpoints {
-		t.program.batches.Delete(e.Ticket)
+		t.program.batches.stop(place{t.Message.Target, e.name})
 	}
 	return nil
 }
@@ -120,7 +121,7 @@ func (t *turn) trim() error {
 	r := &t.root
 	for trimmed := 0; r.Trimmed.Number < r.Last.Number; trimmed++ {
 		tooMuch := r.Last.Number-r.Trimmed.Number > t.feed.Keep || r.Bytes > bytesKept
-		if !tooMuch && r.Expiry != 0 && r.For == t.feed.For {
+		if !tooMuch && r.Expiry > t.Now && r.For == t.feed.For {
 			return nil
 		}
 		if trimmed == trimEntriesMax {
@@ -167,7 +168,30 @@ func (t *turn) locate(after string) (p Position, good bool, err error) {
 	return p, true, nil
 }
 
+// hideOverdue treats entries beyond lowered options, or after a lost reminder, as trimmed. The turn must not store the root.
+func (t *turn) hideOverdue() (err error) {
+	r := &t.root
+	first, kept := r.Trimmed.Number+1, r.Last.Number-r.Trimmed.Number
+	if kept <= t.feed.Keep && r.Expiry > t.Now && r.For == t.feed.For {
+		return nil
+	}
+	sort.Search(int(kept), func(i int) bool { // the last overdue entry that it tries is the newest
+		number := first + uint64(i)
+		e, failure := t.entry(number)
+		err = cmp.Or(err, failure)
+		if err != nil || r.Last.Number-number < t.feed.Keep && e.Stored.Add(t.feed.For) > t.Now {
+			return true
+		}
+		r.Trimmed = Position{number, e.Tag}
+		return false
+	})
+	return err
+}
+
 func (t *turn) handleRead(q *Query) error {
+	if err := t.hideOverdue(); err != nil {
+		return err
+	}
 	p, good, err := t.locate(q.After)
 	if err != nil || t.outcome.Err != nil {
 		return err

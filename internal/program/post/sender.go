@@ -4,18 +4,22 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptrace"
 	"net/netip"
+	"sync/atomic"
 	"time"
 )
 
 const (
 	postTimeout      = 30 * time.Second
-	connectTimeout   = 10 * time.Second // to resolve and dial, and again for TLS; both may outlast their request
-	responseBytesMax = 64 << 10         // of the headers, and of the body, which is read to use the connection again
-	poolIdleMax      = 256              // connections; each costs a file and two goroutines
+	connectTimeout   = 10 * time.Second       // to resolve and dial, and again for TLS; both may outlast their request
+	bodyTimeout      = 100 * time.Millisecond // a new connection is cheaper than a longer wait
+	responseBytesMax = 64 << 10               // of the headers, and of the body, which is read to use the connection again
+	poolIdleMax      = 256                    // connections; each costs a file and two goroutines
 	poolIdleTimeout  = 30 * time.Second
 )
 
@@ -87,6 +91,8 @@ func (s *Sender) Post(ctx context.Context, r Request) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, postTimeout)
 	defer cancel()
+	var answered atomic.Bool
+	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotFirstResponseByte: func() { answered.Store(true) }})
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, r.URL, bytes.NewReader(r.Body))
 	if err != nil {
 		return errURL
@@ -97,12 +103,16 @@ func (s *Sender) Post(ctx context.Context, r Request) error {
 		request.SetBasicAuth(user.Username(), password)
 	}
 	response, err := transport.RoundTrip(request) // an http.Client would put URLs into its errors
+	if err != nil && answered.Load() {            // err may quote the receiver
+		return cmp.Or(ctx.Err(), fmt.Errorf("the receiver's answer is not valid HTTP, or its headers have exceeded %d bytes", responseBytesMax))
+	}
 	if err != nil {
 		return err
 	}
 	response.Body = cmp.Or[io.ReadCloser](response.Body, http.NoBody) // as http.Client allows
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusSwitchingProtocols { // whose body ignores the timeout
+		defer time.AfterFunc(bodyTimeout, cancel).Stop()
 		_, _ = io.CopyN(io.Discard, response.Body, responseBytesMax) // only the status and the headers count
 	}
 	if response.StatusCode/100 != 2 {

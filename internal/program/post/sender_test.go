@@ -148,7 +148,9 @@ func TestResponseIsBoundedAndNotFollowed(t *testing.T) {
 		{"101 Switch\r\nConnection: Upgrade\r\nUpgrade: x\r\n\r\n", "status 101", 0},
 		{"200 OK\r\nX: " + long, "exceeded", 0},
 		{"200 OK\r\n\r\n" + long, "<nil>", 0},
-		{"200 OK\r\n\r\n", "<nil>", postTimeout},
+		{"200 OK\r\n\r\n", "<nil>", bodyTimeout},
+		{"hush\r\n\r\n", "not valid HTTP", 0},
+		{"200 OK\r\nhush\r\n\r\n", "not valid HTTP", 0},
 		{"200 OK\r\n", "deadline", postTimeout},
 	} {
 		inNetwork(t, func(t *testing.T, n *network) {

@@ -13,11 +13,6 @@ import (
 // askedPauseMax bounds the pause of Retry-After, so that a wrong one does not fill the topic.
 const askedPauseMax = time.Hour
 
-// PauseAfter returns the pause after a number of failed tries, from 1. It doubles up to longest.
-func PauseAfter(failures uint32, longest time.Duration) time.Duration {
-	return min(100*time.Millisecond<<min(failures-1, 30), longest)
-}
-
 // Problem returns the text of an error of Post, short enough to be stored.
 func Problem(err error) string { return strings.ToValidUTF8(fmt.Sprintf("%.300s", err), "?") }
 

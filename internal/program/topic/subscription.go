@@ -10,7 +10,6 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/codec"
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
-	"github.com/holdfast-io/holdfast/internal/program/post"
 )
 
 const (
@@ -24,7 +23,7 @@ const pauseMax = 30 * time.Second
 
 // PauseAfter returns the pause after a number of failed deliveries of an event, from 1.
 func PauseAfter(failures uint32) time.Duration {
-	return post.PauseAfter(failures, pauseMax)
+	return min(100*time.Millisecond<<min(failures-1, 30), pauseMax)
 }
 
 func (p *Position) isBehind() bool { return p.Ticket != "" }
