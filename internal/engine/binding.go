@@ -64,6 +64,8 @@ func (t *bindingTable) checkTarget(out *msg.Outgoing) *msg.Error {
 		return nil
 	case out.Handler == msg.HandlerRun && k == nil:
 		return missingBinding("workflow " + out.Target.Kind)
+	case k == nil && isFeed(out.Target.Kind):
+		return msg.NotFound("feed %s is not bound: add its Options to the app and restart the server", out.Target.Kind[len(feedPrefix):])
 	case k == nil:
 		return missingBinding("kind " + out.Target.Kind)
 	default:

@@ -20,7 +20,9 @@ func isUnlisted(kind string) bool {
 	return strings.HasPrefix(kind, `\`) && kind != `\schedule` && kind != `\kar-topic` && kind != msg.SourceKind
 }
 
-func isFeed(kind string) bool { return strings.HasPrefix(kind, `\feed-`) }
+func isFeed(kind string) bool { return strings.HasPrefix(kind, feedPrefix) }
+
+const feedPrefix = `\feed-`
 
 // isUnnamed reports whether not even the keys of a kind are listed. Those of a feed are, but not its values, which have secrets.
 func isUnnamed(kind string) bool { return isUnlisted(kind) && !isFeed(kind) }

@@ -152,7 +152,7 @@ func (r *Reader) Parked(ctx context.Context, q msg.Survey) (*answer.ParkedPage, 
 	return &answer.ParkedPage{Coverage: r.Coverage(), Total: p.Total, AsOf: p.asOf, Next: p.next(), Parked: each(p.Rows, func(row *msg.Row) answer.ParkedEntity {
 		e := answer.ParkedEntity{
 			Kind: row.Ref.Kind, Key: row.Ref.Key, Workflow: r.isWorkflow(row.Ref.Kind), Cause: causeText(row.Cause), Attempts: int(row.Faults),
-			Parked: answer.Parked{Reason: translate.ParkedReason(row.Parked.Reason), Since: row.Time.Std(), Waiting: row.Waiting, Unfit: row.Parked.Unfit},
+			Parked: answer.Parked{Reason: row.Parked.Reason, Since: row.Time.Std(), Waiting: row.Waiting, Unfit: row.Parked.Unfit},
 		}
 		if row.Handler != "" {
 			e.Message = &answer.StoppedAt{Handler: row.Handler, Sender: refText(row.Sender), Input: r.short(row.Input)}
@@ -315,7 +315,7 @@ func errorOf(e *msg.Error) answer.Error {
 	if e == nil {
 		return answer.Error{Code: msg.CodeFailed, Message: "the retention of the run has ended"}
 	}
-	return answer.Error{Code: e.Code, Message: shorten(translate.ParkedReason(e.Message), messageBytesMax), Also: e.Also}
+	return answer.Error{Code: e.Code, Message: shorten(e.Message, messageBytesMax), Also: e.Also}
 }
 
 func causeText(c msg.Cause) string {

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/engine/deadletter"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
@@ -241,7 +240,7 @@ func (r *Reader) entityRows(ctx context.Context, s Selection, y Yield) *msg.Erro
 			return nil
 		}
 		if row.Parked != nil {
-			parked = translate.ParkedReason(row.Parked.Reason)
+			parked = row.Parked.Reason
 		}
 		if q.Depth == msg.DepthAll {
 			text, err := r.state(row)

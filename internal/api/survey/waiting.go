@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 
-	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
@@ -29,7 +28,7 @@ func (r *Reader) itemOf(ctx context.Context, row *msg.Row) answer.Item {
 	item := answer.Item{
 		Kind: row.Ref.Kind, Key: row.Ref.Key, ID: row.Name, Workflow: r.isWorkflow(row.Ref.Kind), Exists: from.Exists, Name: from.Handler,
 		Sender: refText(from.Sender), Input: r.short(from.Input), Since: timeOf(row.Time),
-		For: wait.Obstacle.String(), Due: timeOf(wait.Due), Reason: shorten(translate.ParkedReason(wait.Reason), messageBytesMax), Attempt: wait.Attempt,
+		For: wait.Obstacle.String(), Due: timeOf(wait.Due), Reason: shorten(wait.Reason, messageBytesMax), Attempt: wait.Attempt,
 	}
 	if item.Type = typeOfItem(from, item.Workflow); from.Handler == msg.HandlerRun && (item.Workflow || item.Type == answer.ItemOutcome) {
 		item.Name = ""

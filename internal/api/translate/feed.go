@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"slices"
-	"strings"
 
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -67,12 +66,4 @@ func (c *conn) invokeFeed(ctx context.Context, r client.Request) (client.Reply, 
 	answered, err := c.convertReply(ctx, &r, request, &reply, unknown)
 	answered.Body = cloneBody(answered.Body) // the engine shares it
 	return answered, err
-}
-
-// ParkedReason returns the engine's reason with the remedy for a feed, which has no Handle.
-func ParkedReason(reason string) string {
-	if rest, ok := strings.CutPrefix(reason, "kind "+feed.KindPrefix); ok {
-		return "feed " + strings.Replace(rest, "its Handle", "its Options", 1)
-	}
-	return reason
 }

@@ -69,7 +69,7 @@ func parkedEntity(p *msg.Parked) answer.ParkedEntity {
 }
 
 func parkedOf(p *msg.Parked) answer.Parked {
-	return answer.Parked{Reason: ParkedReason(p.Reason), Since: p.Since.Std(), Waiting: p.Waiting, Unfit: p.Unfit}
+	return answer.Parked{Reason: p.Reason, Since: p.Since.Std(), Waiting: p.Waiting, Unfit: p.Unfit}
 }
 
 func lockOf(l *msg.Lock) answer.Lock {
