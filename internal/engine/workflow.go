@@ -126,7 +126,8 @@ func (p *Partition) startTurn(i *instance) bool {
 		case i.awaitsEnd(n, w):
 			n++
 			i.live.passed = n
-		case delivered && in.isKeyed() && len(g.inputs) > 0: // the turn may have a signal with its key
+		case delivered && in.isKeyed() && len(g.inputs) > 0, // the turn may have a signal with its key
+			delivered && in.mode() == msg.ModeSignal && g.cancels(): // the signal would complete the wait that the cancellation ends
 			g.requestRun()
 			return true
 		case delivered && p.earlierAnswer(in) != nil:
@@ -151,6 +152,11 @@ func (p *Partition) startTurn(i *instance) bool {
 	}
 	g.requestRun()
 	return true
+}
+
+// cancels reports whether a group has a cancellation.
+func (g *group) cancels() bool {
+	return slices.ContainsFunc(g.deliveries, func(d msg.Delivery) bool { return d.Kind == msg.DeliveryCancel })
 }
 
 // unfinishedPause is about the time in which the store writes a batch.
@@ -477,7 +483,7 @@ func (g *group) completeTurn(o *msg.Outcome) {
 // It is a copy if the turn may still change it, because a header in a record never changes.
 func (g *group) nextHeader(o *msg.Outcome) (next *msg.Workflow, changed bool) {
 	w := g.i.workflow()
-	cancelling := w.Cancelling || slices.ContainsFunc(g.deliveries, func(d msg.Delivery) bool { return d.Kind == msg.DeliveryCancel })
+	cancelling := w.Cancelling || g.cancels()
 	lineage := g.lineageAfter(w)
 	changed = len(w.Begin) > 0 || o.Ended || w.Marked == o.Unmarked || lineage != w.LineageOrZero() || cancelling != w.Cancelling || o.Unfinished != w.Unfinished
 	progress, attributes := progressAfter(w, o), attributesAfter(w, o)
