@@ -231,7 +231,12 @@ func errorOf(e *msg.Error) *Error {
 	}
 }
 
-func invalid(err error) *Error { return errorOf(msg.Invalid("%v", err)) }
+func invalid(err error) *Error {
+	if known, ok := errors.AsType[*msg.Error](err); ok && known.Error() == err.Error() {
+		return errorOf(msg.Invalid("%s", known.Message)) // without a second code
+	}
+	return errorOf(msg.Invalid("%v", err))
+}
 
 // connectionError returns the error of an attempt without an answer. If dialling has
 // failed, the server has not received the request.

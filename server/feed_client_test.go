@@ -72,6 +72,9 @@ func TestFeedIsTheSameOnEachConnection(t *testing.T) {
 			want(holdfast.ErrNotFound, errorOnly(holdfast.NewFeed[int]("none").Submit(c, key, 1)), memos.RemoveEndpoint(c, key, "none"), holdfast.NewFeed[int]("none").Erase(c, key))
 			want(holdfast.ErrInvalidArgument, errorOnly(memoText.Submit(c, key, "a")), errorOnly(memos.Submit(c, "", 1)), memos.SetEndpoint(c, key, holdfast.Endpoint{}))
 			want(holdfast.ErrTooLarge, errorOnly(texts.Submit(c, key, strings.Repeat("x", 64<<10))))
+			if _, err := memos.Submit(c, "..", 1); err == nil || strings.Count(err.Error(), "invalid_argument") != 1 {
+				t.Errorf("got %v, want invalid_argument once", err)
+			}
 			followMemos(t, c, key, "x")(0, "malformed id")
 			first, err := memos.Submit(c, key, 1, holdfast.IdempotencyKey("once"))
 			want(nil, err, errorOnly(memos.Submit(c, key, 1, holdfast.IdempotencyKey("once"))), errorOnly(ticks.Submit(c, key, holdfast.None)))

@@ -210,6 +210,12 @@ func TestFeedTokensAllowExactlyTheirRequestsUntilRevoked(t *testing.T) {
 			}
 		}
 	}
+	s.addLine("c", "x")
+	for _, path := range []string{"feed-lines", "feed-lines/c", "feed-lines/c?watch", "feed-lines/c/reminders", "%5Cfeed-lines", "%5Cfeed-lines/c"} {
+		if got := statusAs(s.Handler(), tokens["call"], "GET /v1/entities/"+path); got != 403 {
+			t.Errorf("%s by call: got %d, want 403", path, got)
+		}
+	}
 	stream := openLines(t, &http.Transport{TLSClientConfig: site.ClientTLS(), DisableKeepAlives: true}, "https://"+s.Addr()+linesPath+"b?watch",
 		http.Header{"Authorization": {"Bearer " + tokens["read"]}}).want("id: 0")
 	site.Revoke("read")

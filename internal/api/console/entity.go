@@ -2,9 +2,11 @@ package console
 
 import (
 	"net/http"
+	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/api/console/show"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
+	"github.com/holdfast-io/holdfast/internal/program/feed"
 )
 
 // entity is the data of the screen of one entity, which need not exist.
@@ -17,6 +19,14 @@ type entity struct {
 	Kinds     kinds             `json:"-"`
 	Target    string            `json:"-"` // of actions
 	Handlers  []handlerForm     `json:"-"`
+}
+
+// Feed returns the name of the feed that has the entity as a key, or "".
+func (e *entity) Feed() string {
+	if name, ok := strings.CutPrefix(e.Kind, feed.KindPrefix[1:]); ok && e.Foreign {
+		return name
+	}
+	return ""
 }
 
 func (v *visit) entity(p *page, path []string) (err error) {

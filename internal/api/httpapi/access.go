@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/node/ingress"
+	"github.com/holdfast-io/holdfast/internal/program/feed"
 )
 
 var (
@@ -153,6 +154,9 @@ func (x *right) needOf(r *http.Request, path *segments, d Door) access.Need {
 		switch pattern {
 		case "{kind}":
 			need.Subject = kindSubject(path.text(i))
+			if name := strings.TrimPrefix(need.Subject, `\`); strings.HasPrefix(name, feed.KindPrefix[1:]) && declares(d, `\`+name, feed.HandlerShow) {
+				need.Role = access.Operate // the state of a feed's key shows its endpoints
+			}
 		case "{key}":
 			need.Key = path.text(i)
 		case "{action}":

@@ -19,6 +19,7 @@ const upgradeWait = 5 * time.Second
 type upgrade struct {
 	asking sync.Mutex // Program.Close waits for it
 	done   atomic.Bool
+	failed atomic.Bool
 }
 
 // isDone reports whether a check has passed, and otherwise begins one.
@@ -29,12 +30,13 @@ func (u *upgrade) isDone(check func(context.Context) error) bool {
 			ctx, cancel := context.WithTimeout(context.Background(), upgradeWait)
 			defer cancel()
 			u.done.CompareAndSwap(false, check(ctx) == nil)
+			u.failed.Store(!u.done.Load())
 		}()
 	}
 	return u.done.Load()
 }
 
-// checkSending returns the reason why records have to wait, or nil.
+// checkSending returns the reason why records have to wait, or nil. It has no text while the first check runs.
 func (t *turn) checkSending(rule *SourceRule) *msg.Error {
 	c := &t.program.config
 	if err := c.checkTarget(rule); err != nil || c.CheckUpgraded == nil || rule.target().sort != toSignal {
@@ -44,8 +46,12 @@ func (t *turn) checkSending(rule *SourceRule) *msg.Error {
 		return nil
 	}
 	if !t.program.upgrade.isDone(c.CheckUpgraded) {
+		if !t.program.upgrade.failed.Load() {
+			return &msg.Error{Code: msg.CodeUnavailable}
+		}
 		return msg.Errorf(msg.CodeUnavailable, "signals need all nodes to be newer than release 0.3.0: if this lasts, finish the upgrade")
 	}
+	t.Refusal = "" // it would stay for as long as a signal is open
 	t.put(fieldOwn, keyUpgraded, []byte{1})
 	return nil
 }

@@ -45,6 +45,17 @@ func TestOperatorFindsAndSteersAnEndpointThatIsOff(t *testing.T) {
 	for range 51 {
 		must(notices.Submit(s.client, "bob", "note"))
 	}
+	s.open("/ui/entities/feed-notices/bob").lacks("another process").follow("a key of the feed notices").has("The key has none")
 	s.open("/ui/feeds?key=bob").lacks("51-").follow("Next page").has("51-").lacks("Next page").press("Erase…", "").confirm("typed=bob")
 	s.open("/ui/feeds").lacks("bob")
+}
+
+func TestTopicPageHidesTheQueryOfAURL(t *testing.T) {
+	t.Parallel()
+	url, allowed := goneReceiver(t)
+	s := serve(t, allowed)
+	r := must(http.NewRequestWithContext(t.Context(), http.MethodPut, s.url+"/v1/topics/t/subscriptions/s", strings.NewReader(`{"url":"`+url+`?token=sesame"}`)))
+	r.Header.Set("Content-Type", "application/json")
+	must(0, must(s.browser.Do(r)).Body.Close())
+	s.open("/ui/topics/t").has("/hush?…").lacksHTML("sesame")
 }
