@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/program/feed"
 	"github.com/holdfast-io/holdfast/internal/program/queue"
 	"github.com/holdfast-io/holdfast/internal/program/service/publish"
 	"github.com/holdfast-io/holdfast/internal/testkit/world"
@@ -246,6 +247,7 @@ func (w *World) Fatalf(format string, args ...any) { w.world.Fail(format, args..
 type State struct {
 	*holdfast.ClientContext
 	state interface {
+		Conn() client.Conn
 		UnderWay() []*msg.Message
 		Entity(kind, key string) msg.Snapshot
 	}
@@ -259,6 +261,9 @@ func (s State) UnderWay() (list []client.Request) {
 		}
 		if m.Target.Kind == publish.Kind {
 			r = publish.Request(&msg.Outgoing{Target: m.Target, Payload: m.Payload, Headers: m.Headers})
+		}
+		if name, ok := strings.CutPrefix(r.Kind, feed.KindPrefix); ok && r.Handler == feed.HandlerAppend {
+			r.Operation, r.Kind, r.Handler = client.AppendFeed, name, ""
 		}
 		if m.NotBefore > 0 {
 			r.NotBefore = m.NotBefore.Std()
@@ -332,7 +337,7 @@ func (r *runner) run(c world.Config) world.Result {
 	versions := append([]*holdfast.App{r.app}, r.options.upgrades...)
 	queued := len(versions) > 1 && slices.ContainsFunc(versions, func(a *holdfast.App) bool { return queue.IsServed(a.Program().Describe()) })
 	c.NewProgram = func(n int) program.Program {
-		p := program.Join(withFakes(versions[n].Program(), r.options.fakes), topics{})
+		p := program.Join(withFakes(withReceivers(versions[n].Program()), r.options.fakes), topics{})
 		if queued && !queue.IsServed(p.Describe()) {
 			return program.Join(p, queue.New(nil)) // as a server does, for the tickets of other versions
 		}

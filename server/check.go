@@ -14,6 +14,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/placement"
 	"github.com/holdfast-io/holdfast/internal/node"
 	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/program/connect"
+	"github.com/holdfast-io/holdfast/internal/program/feed"
 	"github.com/holdfast-io/holdfast/internal/program/schedule"
 	"github.com/holdfast-io/holdfast/internal/program/service"
 	"github.com/holdfast-io/holdfast/internal/program/topic"
@@ -27,6 +29,7 @@ type check struct {
 	program    program.Program
 	values     *service.Checker
 	handlers   topic.Handlers
+	sources    connect.Config // has those of the code
 	kinds      map[string]*msg.Kind
 	activities map[string]bool
 	partitions int                         // known after the first page
@@ -44,6 +47,7 @@ func newCheck(p program.Program, app *service.Program) *check {
 	c := &check{findings: newFindings(), program: p, handlers: topic.NewHandlers(d.Kinds), kinds: map[string]*msg.Kind{}, activities: d.EngineActivities()}
 	c.transit = transit{replies: map[msg.Ref][]*msg.Message{}, audiences: map[msg.Ref]audience{}}
 	c.values = service.NewChecker(app, c.addFlaw)
+	c.sources.App = d
 	for n, k := range d.Kinds {
 		c.kinds[k.Name], c.forms[k.Name] = &d.Kinds[n], k.Form
 	}
@@ -163,6 +167,8 @@ func (c *check) checkInstance(ctx context.Context, i *inventory.Instance, fields
 		return c.checkTopic(i.Ref, fields)
 	case i.Ref.Kind == msg.SourceKind:
 		return c.checkSource(i.Ref, fields)
+	case strings.HasPrefix(i.Ref.Kind, feed.KindPrefix):
+		c.program.Describe().Unknown(i.Ref, &state, func(what program.Unknown, name string) { c.addUnknown(i.Ref, what, "", name) })
 	case i.Workflow != nil:
 		c.checkRun(ctx, i.Ref, i.Workflow, fields)
 	case c.kinds[i.Ref.Kind] == nil:

@@ -18,7 +18,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/web"
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/program/broker"
-	"github.com/holdfast-io/holdfast/internal/program/topic"
+	"github.com/holdfast-io/holdfast/internal/program/post"
 )
 
 // Defaults of Config.
@@ -114,7 +114,8 @@ type Config struct {
 	Hosts []string
 	// AllowedURLs are the prefixes of the URLs that may subscribe to topics, such as
 	// https://hooks.example/shop/. If there are none, a server on a loopback address allows
-	// loopback addresses, and another server allows no URL.
+	// loopback addresses, and another server allows no URL. Endpoints of feeds may have these
+	// URLs and those with public addresses, on any server.
 	AllowedURLs []string
 	// VerboseErrors sends the texts of panics and plain errors to callers over HTTP.
 	// Otherwise, callers get an id, and the log has the text with this id. The default is
@@ -217,6 +218,7 @@ type Config struct {
 	Logger *slog.Logger
 
 	connections *connections // New sets it
+	feeds       feedMetrics  // likewise
 }
 
 // withDefaults returns the configuration with default values in place of zero values.
@@ -286,7 +288,7 @@ func (c Config) Validate() error {
 		}
 	}
 	for _, prefix := range c.AllowedURLs {
-		err := new(topic.Prefixes).Set(prefix)
+		err := new(post.Prefixes).Set(prefix)
 		mistake(err == nil, "Config.AllowedURLs (--allow-url) has %q: %v", prefix, err)
 	}
 	mistake(c.BodyBytesMax >= 0, "Config.BodyBytesMax is %d: it must not be negative", c.BodyBytesMax)

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"net/http"
@@ -30,7 +31,7 @@ func (c *commands) source() *cobra.Command {
 	rule, flags := new(connect.SourceRule), set.Flags()
 	flags.StringVar(&rule.From, "from", "", "`BROKER/TOPIC`, hook/NAME, or events/APP/PERSISTENCE-ID for an event log of Cloudstate")
 	flags.StringVar(&rule.Type, "type", "", "take only the events of a log with this `type`, or with one of several between commas (default: all)")
-	flags.StringVar(&rule.To, "to", "", "`topic/NAME`, entity/KIND/UPDATE, machine/KIND/MESSAGE or workflow/NAME")
+	flags.StringVar(&rule.To, "to", "", "`topic/NAME`, entity/KIND/UPDATE, machine/KIND/MESSAGE, workflow/NAME or signal/WORKFLOW/SIGNAL")
 	flags.StringVar(&rule.Key, "key", "", "key or id of the target: hex, subject or `data.FIELD` (default: the key of the record)")
 	flags.StringVar(&rule.Start, "start", "", "a new source starts at the `oldest` or the newest record (default: oldest)")
 	flags.StringVar(&rule.Tombstones, "tombstones", "", "`action` for null values: delete, skip or deliver (default: they are dead letters)")
@@ -133,7 +134,7 @@ func (c *commands) printLetters(to io.Writer, letters []connect.Letter, first bo
 	}
 	for i := range letters {
 		l := &letters[i]
-		fmt.Fprintf(to, "%d\t%s\t%d\t%d\t%s\t%s\t%s\n", l.ID, clock(l.Time), l.Partition, l.Offset, cell(connect.Text(l.Key)), cell(l.Text()), reason(l.Reason))
+		fmt.Fprintf(to, "%d\t%s\t%d\t%d\t%s\t%s\t%s\n", l.ID, clock(l.Time), l.Partition, l.Offset, cell(cmp.Or(l.TargetKey, connect.Text(l.Key))), cell(l.Text()), reason(l.Reason))
 	}
 }
 
@@ -161,7 +162,7 @@ func (c *commands) printLetter(cmd *cobra.Command, source, idText string, onlyVa
 	}
 	table := tabwriter.NewWriter(c.process.Stdout, 0, 0, 2, ' ', 0)
 	printPairs(table, "id", l.ID, "time", clock(l.Time), "reason", reason(l.Reason), "record", printable(l.RecordID),
-		"partition", l.Partition, "offset", l.Offset, "key", connect.Text(l.Key))
+		"partition", l.Partition, "offset", l.Offset, "key", cmp.Or(printable(l.TargetKey), connect.Text(l.Key)))
 	for _, h := range l.Headers {
 		printPairs(table, "header", printable(h.Name)+": "+connect.Text(h.Value))
 	}

@@ -35,7 +35,7 @@ type page struct {
 
 // Stuck returns the number of causes that stop something until an operator acts.
 func (p *page) Stuck() int {
-	return len(troublesOf(p.Overview, answer.TroubleParked, answer.TroubleDeadLetter)) + len(p.Overview.UnservedPools) + len(p.Overview.Connections)
+	return len(troublesOf(p.Overview, answer.TroubleParked, answer.TroubleDeadLetter)) + len(p.Overview.UnservedPools) + len(p.Overview.Connections) + len(p.Overview.EndpointsOff)
 }
 
 // Unavailable returns the log groups whose data is missing in the page.
@@ -89,6 +89,9 @@ var screens = []screen{
 	{"pools", "pools", "Pools", (*visit).pools},
 	{"topics", "topics", "Topics", (*visit).topics},
 	{"topics/*", "topic", "", (*visit).topic},
+	{"feeds", "feeds", "Feeds", (*visit).feeds},
+	{"feeds/*", "feeds", "Feeds", (*visit).feeds},
+	{"feeds/*/*", "feed", "", (*visit).feed},
 	{"sources", "sources", "Sources and sinks", (*visit).sources},
 	{"sources/*", "source", "", (*visit).source},
 	{"sinks/*", "sink", "", (*visit).sink},

@@ -29,9 +29,12 @@ type App struct {
 	interceptors []*Interceptor
 	versions     []*Version
 	expected     []*Expected
+	sources      []*SourceRule
+	webhooks     []*Webhook
 	queueOptions []*QueueOptions
 	queued       []*InQueue
 	indexes      []*Index
+	feeds        []*Feed
 }
 
 // AddTo makes the app a part of another one, whose name and version count.
@@ -43,9 +46,12 @@ func (a *App) AddTo(to *App) {
 	addAll(to, a.options)
 	addAll(to, a.interceptors)
 	addAll(to, a.expected)
+	addAll(to, a.sources)
+	addAll(to, a.webhooks)
 	addAll(to, a.queueOptions)
 	addAll(to, a.queued)
 	addAll(to, a.indexes)
+	addAll(to, a.feeds)
 	to.Codecs = append(to.Codecs, a.Codecs...)
 	to.NilParts += a.NilParts
 	to.Exact = to.Exact || a.Exact

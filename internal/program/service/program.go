@@ -8,6 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/byname"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/program/feed"
 	"github.com/holdfast-io/holdfast/internal/program/queue"
 	"github.com/holdfast-io/holdfast/internal/program/schedule"
 	"github.com/holdfast-io/holdfast/internal/program/service/publish"
@@ -17,6 +18,9 @@ import (
 
 // Program runs the turns of an app.
 type Program struct {
+	Sources  []*SourceRule // the server runs them
+	Webhooks []*Webhook
+
 	description    program.Description
 	kinds          byname.Table[*servedKind]
 	activities     map[string]*ActivityBinding
@@ -28,6 +32,7 @@ type Program struct {
 	errors         Errors
 	runtime        *workflow.Runtime
 	schedules      map[string]*schedule.Declared // by key; nil: no workflow is served
+	feeds          *feed.Program
 	slots          map[msg.Slot]*slot
 	checker        *Checker // nil in a server
 
@@ -52,6 +57,7 @@ func (a *App) Program() *Program {
 		activityInputs: map[string]*shape.Input{}, exact: a.Exact, interceptors: a.interceptors, errors: a.Errors}
 	p.runtime = workflow.New(workflow.Config{Logger: program.Logger, InputType: p.inputType, Claim: p.claimOfActivity})
 	p.description = program.Description{App: a.Name, CodeVersion: a.codeVersion(), Keys: a.keys(), Refuse: p.refuse, Unknown: p.unknown, Fields: p.slotFields}
+	p.Sources, p.Webhooks = a.sources, a.webhooks
 	p.addQueues(a)
 	for _, e := range a.expected {
 		p.description.Expected = append(p.description.Expected, e.Codes...)
@@ -69,6 +75,7 @@ func (a *App) Program() *Program {
 		}
 	}
 	p.addIndexes(a)
+	p.addFeeds(a)
 	p.addSlots(a)
 	for _, b := range a.events {
 		p.inputs[[2]string{"", b.Event.Name}] = shape.NewInput("event "+b.Event.Name, &b.Event.Shape)
@@ -187,7 +194,7 @@ func (p *Program) Describe() program.Description { return p.description }
 func (p *Program) Turn(ctx context.Context, t *msg.Turn) *msg.Outcome {
 	o := p.turn(ctx, t)
 	publish.Stamp(ctx, p.description.App, t, o)
-	return o
+	return p.checkAppends(t, o)
 }
 
 func (p *Program) turn(ctx context.Context, t *msg.Turn) *msg.Outcome {
@@ -198,6 +205,10 @@ func (p *Program) turn(ctx context.Context, t *msg.Turn) *msg.Outcome {
 	k := p.kinds.Get(m.Target.Kind)
 	if k == nil && m.Target.Kind == msg.QueueKind {
 		return p.queues.Turn(ctx, t)
+	} else if k == nil && p.feedInput(m.Target.Kind) != nil {
+		return p.feeds.Turn(ctx, t)
+	} else if k == nil && isFeed(m.Target.Kind) {
+		return unboundFeed(t, m.Target.Kind)
 	} else if k == nil {
 		return absent(t, "app "+p.description.App+" serves no kind "+m.Target.Kind)
 	}
@@ -226,7 +237,9 @@ func (p *Program) turn(ctx context.Context, t *msg.Turn) *msg.Outcome {
 // Perform implements program.Program.
 func (p *Program) Perform(ctx context.Context, t *msg.TaskRun, heartbeat func(msg.Payload)) *msg.TaskOutcome {
 	b := p.activities[t.Task.Activity]
-	if b == nil {
+	if b == nil && isFeed(t.Target.Kind) {
+		return p.feeds.Perform(ctx, t, heartbeat)
+	} else if b == nil {
 		return program.NotServed(t, "nothing in app "+p.description.App)
 	}
 	code := b.Code

@@ -5,11 +5,15 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/program/feed"
 	"github.com/holdfast-io/holdfast/internal/program/service/entries"
 )
 
 // refuse is program.Description.Refuse.
 func (p *Program) refuse(r *msg.Request) *msg.Error {
+	if r.Handler == feed.HandlerAppend && isFeed(r.Target.Kind) && p.feedInput(r.Target.Kind) != nil {
+		return p.refuseEntry(r)
+	}
 	exact := r.Exact || p.exact
 	answered := (r.Operation == msg.OperationCall || r.Operation == msg.OperationPeek) && r.Mode != msg.ModeWorkflow
 	if answered && !exact && !p.generic {
@@ -30,6 +34,9 @@ func (p *Program) refuse(r *msg.Request) *msg.Error {
 func (p *Program) unknown(of msg.Ref, s *msg.Snapshot, yield func(what program.Unknown, name string)) {
 	if of.Kind == program.ScheduleKind && p.schedules[of.Key] == nil {
 		p.unknownSchedule(of.Key, s, yield)
+	}
+	if isFeed(of.Kind) && p.feedInput(of.Kind) == nil {
+		yield(program.UnknownFeed, of.Kind[len(feed.KindPrefix):])
 	}
 	k := p.kinds.Get(of.Kind)
 	if k == nil || k.declaration.plan == nil || int(s.StateVersion) != k.version() {

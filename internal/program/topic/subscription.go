@@ -23,7 +23,7 @@ const pauseMax = 30 * time.Second
 
 // PauseAfter returns the pause after a number of failed deliveries of an event, from 1.
 func PauseAfter(failures uint32) time.Duration {
-	return min(100*time.Millisecond<<min(failures-1, 10), pauseMax)
+	return min(100*time.Millisecond<<min(failures-1, 30), pauseMax)
 }
 
 func (p *Position) isBehind() bool { return p.Ticket != "" }
@@ -83,7 +83,7 @@ func (t *turn) noteMove(name string, to Position) {
 func (t *turn) handleSubscribe(by *Subscriber) error {
 	name, s := by.key(), &by.Subscription
 	if s.URL != "" {
-		if err := t.program.config.checkURL(s.URL); err != nil {
+		if err := t.program.sender.CheckURL(s.URL); err != nil {
 			t.outcome.Err = msg.Invalid("%v", err)
 			return nil
 		}
@@ -109,6 +109,7 @@ func (t *turn) handleSubscribe(by *Subscriber) error {
 	case s.Oldest:
 		err = t.advance(name, s)
 	}
+	t.outcome.Novel = s.Secret != "" // release 0.3.0 would forget it
 	if t.store(name, s); !found {
 		t.subscriptions++
 	}
@@ -223,7 +224,7 @@ func (t *turn) deliver(name string, s *Subscription, e *Event) {
 	if s.URL != "" || s.isHidden() || s.Target.Kind == "" && t.paces(e) {
 		s.Ticket = t.newTicket(name)
 	}
-	e.Subscription, e.Ticket, e.URL = name, s.Ticket, s.URL
+	e.Subscription, e.Ticket, e.URL, e.Secrets = name, s.Ticket, s.URL, s.Secrets
 	switch o := t.outcome; {
 	case s.URL != "":
 		o.Tasks = append(o.Tasks, msg.Task{Activity: Activity, Handler: HandlerAck, Retry: remote.AttemptsRetry, Input: payload(e)})

@@ -18,10 +18,13 @@ type work struct {
 	turns map[string]func(*handles, *deskCtx) // in the desk: "begin", and the commands that it has instead of operators
 	plan  string                              // the members of a schedule of the job
 
+	requests map[string]func(*site) error // of operators, in place of those for runs
+
 	lock, queue place // at the lock of the desk, and in the queue
 	backfill    bool  // the times of the plan are past
 	creates     bool  // it waits for the initialiser of the desk
 	onWorker    bool
+	fromSource  bool
 }
 
 // place is the place of work in a line. A guard or a filler waits behind it.
@@ -140,6 +143,9 @@ func (s *site) begin() {
 	if s.version.refusing {
 		s.must("POST /v1/workflows/filler/backlog", `""`)
 	}
+	if w.subject == endpointPath {
+		s.setEndpoint()
+	}
 	switch {
 	case w.plan != "":
 		s.must("PUT "+schedulePath, `{"input":"",`+w.plan+`}`)
@@ -147,6 +153,9 @@ func (s *site) begin() {
 		s.must("POST /v1/entities/desk/x/do", `"begin"`)
 	default:
 		s.must("POST "+bossRun, `""`)
+	}
+	if w.fromSource {
+		s.deliver()
 	}
 	if w.backfill {
 		s.must("POST "+schedulePath+"/backfill?from=24h", "")

@@ -1,8 +1,9 @@
-package topic
+package post
 
 import (
 	"errors"
 	"fmt"
+	"net/http"
 	"net/netip"
 	"net/url"
 	"slices"
@@ -14,7 +15,7 @@ import (
 type Prefixes []string
 
 // PrefixesHelp describes the flag.
-const PrefixesHelp = "`prefix` of URLs that may subscribe to topics, such as https://hooks.example/shop/; may be repeated"
+const PrefixesHelp = "`prefix` of URLs that may subscribe to topics, or be endpoints of feeds at private addresses, such as https://hooks.example/shop/; may be repeated"
 
 // String implements flag.Value.
 func (p *Prefixes) String() string { return strings.Join(*p, " ") }
@@ -38,17 +39,35 @@ func IsLoopback(host string) bool {
 	return strings.EqualFold(host, "localhost") || err == nil && address.Unmap().IsLoopback()
 }
 
-// checkURL returns an error unless a URL may receive events. The error leaves out the path and the
-// password, which may be secrets.
-func (c *Config) checkURL(address string) error {
+// errURL replaces the errors of url.Parse, which may quote a password.
+var errURL = errors.New("invalid url: want http:// or https://, a host, and maybe a port, a path and a query")
+
+// CheckURL returns an error if a URL may receive nothing. It does no I/O, so only Post checks the addresses of a name.
+func (s *Sender) CheckURL(address string) error {
+	_, err := s.transportFor(address)
+	return err
+}
+
+func (s *Sender) transportFor(address string) (http.RoundTripper, error) {
 	u, err := url.Parse(address)
-	if err != nil {
-		return fmt.Errorf("invalid url: %w", errors.Unwrap(err))
+	switch c := &s.config; {
+	case err != nil || u.Hostname() == "" || u.Scheme != "http" && u.Scheme != "https":
+		return nil, errURL
+	case c.Loopback && !c.Public && IsLoopback(u.Hostname()), slices.ContainsFunc(c.Prefixes, func(prefix string) bool { return isBelow(u, prefix) }):
+		return c.Transport, nil
+	case !c.Public:
+		return nil, fmt.Errorf("the server may not post to this url at %s://%s: start it with a prefix of the url in --allow-url", u.Scheme, u.Host)
 	}
-	if c.Loopback && IsLoopback(u.Hostname()) || slices.ContainsFunc(c.Prefixes, func(prefix string) bool { return isBelow(u, prefix) }) {
-		return nil
+	if literal, err := netip.ParseAddr(u.Hostname()); err == nil && isSpecial(literal) || IsLoopback(u.Hostname()) {
+		return nil, notPublic(u.Hostname())
 	}
-	return fmt.Errorf("the server may not post to this url at %s://%s: start it with a prefix of the url in --allow-url", u.Scheme, u.Host)
+	return s.public, nil
+}
+
+// Redacted returns a URL without its password.
+func Redacted(address string) string {
+	u, _ := url.Parse(address) // Redacted accepts nil
+	return u.Redacted()
 }
 
 // isBelow compares whole hosts and whole segments. Receivers differ in how they decode and clean a

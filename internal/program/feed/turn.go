@@ -1,0 +1,229 @@
+package feed
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"sort"
+
+	"github.com/holdfast-io/holdfast/internal/base/invariant"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
+	"github.com/holdfast-io/holdfast/internal/msg/codec"
+	"github.com/holdfast-io/holdfast/internal/program"
+)
+
+const fieldEntries = "l" // row by number
+
+// Bounds of a key, a page and a turn.
+const (
+	ValueBytesMax  = 64 << 10
+	bytesKept      = 64 << 20
+	PageEntriesMax = 100
+	pageBytesMax   = 256 << 10
+	trimEntriesMax = 1000
+	trimsMax       = 16 // by age, within Feed.For: expired entries gather, so that not each needs a record
+)
+
+// turn is the state of one turn of a key.
+type turn struct {
+	*msg.Turn
+	ctx     context.Context
+	feed    *Feed
+	outcome *msg.Outcome
+	root    root
+	fields  msg.Fields // without the changes of the turn; nil if the key has no rows
+	added   *row       // the entry at root.Last, if this turn has appended it
+
+	program   *Program
+	endpoints []*endpoint // finish stores those that have changed
+}
+
+// open reads the state of a key, and halts the endpoints that are older than a restore.
+func (t *turn) open(s *msg.Snapshot, restored msg.Time) (err error) {
+	t.fields = s.Fields
+	if t.fields == nil {
+		return codec.Decode("root", s.Root.Body, &t.root)
+	}
+	t.fields.Entries(fieldEndpoints, func(name string, stored []byte) bool {
+		e := &endpoint{name: name, stored: stored}
+		t.endpoints, err = append(t.endpoints, e), codec.Decode("endpoint", stored, e)
+		if e.Since < restored {
+			e.Halted = cmp.Or(e.Halted, answer.EndpointRestored)
+		}
+		return err == nil
+	})
+	return cmp.Or(err, codec.Decode("root", s.Root.Body, &t.root))
+}
+
+func (t *turn) change(kind msg.ChangeKind, field, key string, value []byte) {
+	t.outcome.Changes = append(t.outcome.Changes, msg.Change{Kind: kind, Field: field, Key: key, Value: value})
+}
+
+func entryKey(number uint64) string { return fmt.Sprintf("%016x", number) }
+
+// entry returns a kept entry.
+func (t *turn) entry(number uint64) (*row, error) {
+	if t.added != nil && number == t.root.Last.Number {
+		return t.added, nil
+	}
+	encoded, found := t.fields.Entry(fieldEntries, entryKey(number))
+	if !found {
+		return nil, fmt.Errorf("entry %d is missing", number)
+	}
+	r := new(row)
+	return r, codec.Decode("row", encoded, r)
+}
+
+func (t *turn) handleAppend() error {
+	t.count(Appended, 1)
+	r := &t.root
+	t.added = &row{Tag: program.NewID(t.ctx)[:tagDigits], Stored: t.Now, Value: t.Message.Payload.Body}
+	r.Last, r.Bytes = Position{r.Last.Number + 1, t.added.Tag}, r.Bytes+uint64(len(t.added.Value))
+	t.change(msg.ChangePut, fieldEntries, entryKey(r.Last.Number), codec.Append(nil, t.added))
+	t.outcome.Output.Body = []byte(`{"id":"` + r.Last.String() + `"}`)
+	return t.finish()
+}
+
+func (t *turn) handleDelete() error {
+	t.outcome.Delete, t.outcome.Exempt = t.State.Exists, true
+	for _, e := range t.endpoints {
+		t.program.batches.stop(place{t.Message.Target, e.name})
+	}
+	return nil
+}
+
+func (t *turn) handleTrim() error {
+	if !t.State.Exists {
+		return nil
+	}
+	t.root.Expiry, t.outcome.Exempt = 0, true
+	return t.finish()
+}
+
+// finish trims, begins attempts, and writes the state into the outcome.
+func (t *turn) finish() error {
+	err := t.trim()
+	for _, e := range t.endpoints {
+		err = cmp.Or(err, t.advance(e))
+	}
+	t.storeEndpoints()
+	t.outcome.Root = &msg.Payload{ContentType: codec.ContentType, Body: codec.Append(nil, &t.root)}
+	if slices.ContainsFunc(t.endpoints, func(e *endpoint) bool { return e.Halted == answer.EndpointOff }) {
+		t.outcome.Root.ContentType = msg.HaltedRoot
+	}
+	return err
+}
+
+// trim deletes the entries that are too many or too old, and sets the reminder for the next ones.
+func (t *turn) trim() error {
+	r := &t.root
+	for trimmed := 0; r.Trimmed.Number < r.Last.Number; trimmed++ {
+		tooMuch := r.Last.Number-r.Trimmed.Number > t.feed.Keep || r.Bytes > bytesKept
+		if !tooMuch && r.Expiry > t.Now && r.For == t.feed.For {
+			return nil
+		}
+		if trimmed == trimEntriesMax {
+			t.trimAt(t.Now)
+			return nil
+		}
+		oldest, err := t.entry(r.Trimmed.Number + 1)
+		if err != nil {
+			return err
+		}
+		if due := oldest.Stored.Add(t.feed.For); !tooMuch && due > t.Now {
+			t.trimAt(due.Add(t.feed.For / trimsMax))
+			return nil
+		}
+		r.Trimmed, r.Bytes = Position{r.Trimmed.Number + 1, oldest.Tag}, r.Bytes-uint64(len(oldest.Value))
+		t.change(msg.ChangeRemove, fieldEntries, entryKey(r.Trimmed.Number), nil)
+	}
+	return nil
+}
+
+func (t *turn) trimAt(due msg.Time) {
+	t.root.Expiry, t.root.For = due, t.feed.For
+	t.outcome.Remind = append(t.outcome.Remind, msg.Reminder{Name: handlerTrim, Handler: handlerTrim, Due: due})
+}
+
+// locate returns the position for a Query.After. For one that is not good, it returns that of the last trimmed entry.
+// A malformed id becomes the error of the outcome.
+func (t *turn) locate(after string) (p Position, good bool, err error) {
+	r := &t.root
+	switch after {
+	case "":
+		return r.Trimmed, true, nil
+	case End:
+		return r.Last, true, nil
+	}
+	p, t.outcome.Err = ParsePosition(after)
+	if p.Number <= r.Trimmed.Number || p.Number > r.Last.Number {
+		return r.Trimmed, p == r.Trimmed, nil
+	}
+	kept, err := t.entry(p.Number)
+	if err != nil || kept.Tag != p.Tag && !invariant.Mutated(invariant.IgnoreTag) {
+		return r.Trimmed, false, err
+	}
+	return p, true, nil
+}
+
+// hideOverdue treats entries beyond lowered options, or after a lost reminder, as trimmed. The turn must not store the root.
+func (t *turn) hideOverdue() (err error) {
+	r := &t.root
+	first, kept := r.Trimmed.Number+1, r.Last.Number-r.Trimmed.Number
+	if kept <= t.feed.Keep && r.Expiry > t.Now && r.For == t.feed.For {
+		return nil
+	}
+	sort.Search(int(kept), func(i int) bool { // the last overdue entry that it tries is the newest
+		number := first + uint64(i)
+		e, failure := t.entry(number)
+		err = cmp.Or(err, failure)
+		if err != nil || r.Last.Number-number < t.feed.Keep && e.Stored.Add(t.feed.For) > t.Now {
+			return true
+		}
+		r.Trimmed = Position{number, e.Tag}
+		return false
+	})
+	return err
+}
+
+func (t *turn) handleRead(q *Query) error {
+	if err := t.hideOverdue(); err != nil {
+		return err
+	}
+	p, good, err := t.locate(q.After)
+	if err != nil || t.outcome.Err != nil {
+		return err
+	}
+	entries, err := t.entriesAfter(p.Number, min(cmp.Or(q.Limit, PageEntriesMax), PageEntriesMax))
+	if err != nil {
+		return err
+	}
+	page := Page{Entries: entries, After: p.String(), Next: p.String(), Reset: !good}
+	if t.State.Exists { // for a watcher, a deleted key has version 0
+		page.Version = t.State.Version
+	}
+	if len(entries) > 0 {
+		page.Next = entries[len(entries)-1].ID
+	}
+	page.More = p.Number+uint64(len(entries)) < t.root.Last.Number
+	t.outcome.Output.Body, err = answer.Encode(page)
+	return err
+}
+
+// entriesAfter returns the kept entries after a number, up to a limit and pageBytesMax.
+func (t *turn) entriesAfter(number uint64, limit int) ([]Entry, error) {
+	entries := []Entry{}
+	for bytes := 0; number < t.root.Last.Number && len(entries) < limit; number++ {
+		next, err := t.entry(number + 1)
+		if err != nil {
+			return nil, err
+		}
+		if bytes += len(next.Value); bytes > pageBytesMax {
+			break
+		}
+		entries = append(entries, Entry{Position{number + 1, next.Tag}.String(), next.Value})
+	}
+	return entries, nil
+}
