@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -58,12 +59,16 @@ func (c *commands) listFeedKeys() *cobra.Command {
 	return cmd
 }
 
+// kindCell prints the kind of a feed as commands take it.
+func kindCell(kind string) string { return printable(strings.Replace(kind, `\feed-`, "feed-", 1)) }
+
+type feedPage struct {
+	Keys []answer.FeedKey
+	Next string
+}
+
 func feedKeyRows(text []byte) ([]string, string, error) {
-	type page struct {
-		Keys []answer.FeedKey
-		Next string
-	}
-	return decodeRows(text, func(p *page) ([]answer.FeedKey, string) { return p.Keys, p.Next }, func(k *answer.FeedKey) string {
+	return decodeRows(text, func(p *feedPage) ([]answer.FeedKey, string) { return p.Keys, p.Next }, func(k *answer.FeedKey) string {
 		var endpoints []byte
 		for _, e := range k.Endpoints {
 			endpoints = fmt.Appendf(endpoints, " %s=%s", e.Name, e.State)

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"cmp"
+	"context"
 	"crypto/rand"
 	"encoding/base64"
 	"encoding/json"
@@ -9,6 +10,7 @@ import (
 	"io"
 	"maps"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -31,7 +33,7 @@ func (c *commands) endpoint() *cobra.Command {
 		return c.printDone(err, map[string]any{"removed": true})
 	})
 	cmd.AddCommand(c.setEndpoint(), replay, remove, c.steerEndpoint("skip", "Make a dead letter of the entry at which an endpoint fails"),
-		c.steerEndpoint("pause", "Pause the deliveries"), c.steerEndpoint("resume", "Switch an endpoint on, and try it at once"),
+		c.steerEndpoints("pause", "Pause the deliveries"), c.steerEndpoints("resume", "Switch an endpoint on, and try it at once"),
 		&cobra.Command{Use: "list NAME KEY", Short: "List the endpoints of a key", Args: positional(2, "NAME", "KEY"), RunE: c.listEndpoints})
 	return cmd
 }
@@ -53,9 +55,63 @@ func (c *commands) steerEndpoint(verb, short string) *cobra.Command {
 		} else if cmd.Flags().Changed("after") {
 			return usagef("--after is empty: give an id, or 0 for all kept entries")
 		}
-		_, err := printTable(c, cmd, r, printEndpoint)
+		e, err := printTable(c, cmd, r, printEndpoint)
+		if err == nil && !c.json && verb != "pause" && e.State != answer.EndpointActive && e.State != answer.EndpointFailing {
+			fmt.Fprintf(c.process.Stderr, "the endpoint is %s: it posts nothing until holdfast feed endpoint resume\n", e.State)
+		}
 		return err
 	})
+}
+
+// steerEndpoints is steerEndpoint with --state.
+func (c *commands) steerEndpoints(verb, short string) *cobra.Command {
+	cmd := c.steerEndpoint(verb, short)
+	one, state := cmd.RunE, cmd.Flags().String("state", "", "all endpoints of the feed in this `state`: active, failing, paused, off or restored")
+	cmd.Use, cmd.Args = verb+" NAME [KEY [ENDPOINT]]", positional(1, "NAME", "KEY", "ENDPOINT")
+	cmd.RunE = func(cmd *cobra.Command, arguments []string) error {
+		switch {
+		case (*state == "") == (len(arguments) == 1):
+			return usagef("want either KEY or --state")
+		case *state == "":
+			return one(cmd, arguments)
+		}
+		return c.steerByState(cmd.Context(), verb, arguments[0], *state)
+	}
+	return cmd
+}
+
+func (c *commands) steerByState(ctx context.Context, verb, feed, state string) error {
+	query, done := url.Values{"state": {state}}, 0
+	for {
+		var page feedPage
+		if err := c.getJSON(ctx, pathOf("feeds", feed)+"?"+query.Encode(), &page); err != nil {
+			return err
+		}
+		for _, k := range page.Keys {
+			for _, e := range slices.DeleteFunc(k.Endpoints, func(e answer.Endpoint) bool { return e.State != state }) {
+				r := httpRequest{method: http.MethodPost, path: pathOf("feeds", feed, k.Key, "endpoints", e.Name, verb), repeatable: true}
+				if _, err := c.sendHTTP(ctx, r); err != nil {
+					return &advisedError{err, fmt.Sprintf("stopped at key %q after %d endpoints: repeat the command for the rest", k.Key, done)}
+				}
+				done++
+			}
+		}
+		if !c.json {
+			fmt.Fprintf(c.process.Stderr, "endpoints %sd: %d\n", verb, done)
+		}
+		if page.Next == "" {
+			return c.printDone(nil, map[string]any{"done": done})
+		}
+		query.Set("after", page.Next)
+	}
+}
+
+func (c *commands) getJSON(ctx context.Context, path string, into any) error {
+	body, err := c.sendHTTP(ctx, httpRequest{method: http.MethodGet, path: path, repeatable: true})
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal(body, into)
 }
 
 func (c *commands) listEndpoints(cmd *cobra.Command, arguments []string) error {
@@ -82,7 +138,7 @@ func printEndpointsOff(to io.Writer, keys map[string]int) {
 func (c *commands) setEndpoint() *cobra.Command {
 	var address, after string
 	var generate bool
-	cmd := endpointCommand("set", "Add an endpoint, or replace its URL and secrets and switch it on", func(cmd *cobra.Command, path string) error {
+	cmd := endpointCommand("set", "Add an endpoint, or replace its URL or secrets and switch it on", func(cmd *cobra.Command, path string) error {
 		if address == "" {
 			return usagef("--url is missing: give the URL that gets the entries")
 		}
@@ -96,10 +152,15 @@ func (c *commands) setEndpoint() *cobra.Command {
 			_, err = printTable(c, cmd, r, printEndpoint)
 			return err
 		}
-		if _, err = c.sendHTTP(cmd.Context(), r); err != nil || c.json {
-			return c.printDone(err, map[string]any{"secret": s.Secret})
+		line := []byte(s.Secret)
+		if c.json {
+			line = fmt.Appendf(nil, `{"secret":%q}`, s.Secret)
 		}
-		return c.print([]byte(s.Secret))
+		if err := c.print(line); err != nil { // first, so that the caller has each secret that is set
+			return fmt.Errorf("print the secret: %w; the endpoint is unchanged", err)
+		}
+		_, err = c.sendHTTP(cmd.Context(), r)
+		return err
 	})
 	cmd.Example = "  holdfast feed endpoint set events acme --url https://acme.example/hook --generate-secret > acme.secret"
 	flags := cmd.Flags()
@@ -112,10 +173,18 @@ func (c *commands) setEndpoint() *cobra.Command {
 	return cmd
 }
 
-// endpointSecrets wants a choice, so that a change of the URL cannot drop the signatures by mistake.
+// endpointSecrets wants a choice for a new endpoint, so that none is unsigned by mistake. Others keep their secrets.
 func (c *commands) endpointSecrets(cmd *cobra.Command, generate bool) (s topic.Secrets, err error) {
 	given := changedFlags(cmd, "secret-file", "secret-env")
 	switch unsigned, _ := cmd.Flags().GetBool("unsigned"); {
+	case !unsigned && !generate && len(given) == 0:
+		var k answer.FeedKey
+		argument := cmd.Flags().Arg
+		err = c.getJSON(cmd.Context(), pathOf("feeds", argument(0), argument(1), "endpoints"), &k)
+		if err != nil || slices.ContainsFunc(k.Endpoints, func(e answer.Endpoint) bool { return e.Name == cmp.Or(argument(2), "default") }) {
+			return s, err
+		}
+		fallthrough
 	case len(given) > 1 || unsigned == (generate || len(given) > 0):
 		return s, usagef("want one of --secret-file, --secret-env, --generate-secret and --unsigned")
 	case unsigned:

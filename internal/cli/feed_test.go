@@ -3,6 +3,7 @@ package cli
 import (
 	"bufio"
 	"context"
+	"fmt"
 	"io"
 	"log/slog"
 	"net/http"
@@ -128,6 +129,13 @@ func TestOperatorSteersAnEndpoint(t *testing.T) {
 	if Run(t.Context(), Process{Arguments: strings.Fields(set + "--secret-env S --json"), Getenv: func(name string) string { return env[name] }, Stdout: &out, Stderr: &out}) != 0 || strings.Contains(out.String(), "hush") {
 		t.Fatalf("got %s, want success without the secret", &out)
 	}
+	reader, broken := io.Pipe()
+	reader.Close()
+	if Run(t.Context(), Process{Arguments: strings.Fields(set + "--secret-env S --generate-secret"), Getenv: func(name string) string { return env[name] }, Stdout: broken, Stderr: &out}) == 0 {
+		t.Error("got success without an output for the secret") // a stored one would be a second signature below
+	}
+	c.expect(set, "default +true ")
+	c.expect(set+"other", "want one of")
 	c.expect(`feed append inbox ada "good"`, "1-")
 	c.await(list, `active +1-`)
 	c.expect(set+"--generate-secret --secret-file "+savedText(t, "\ufeff"+secret+"\r\n"), `^whsec_\S{44}\n$`)
@@ -142,7 +150,8 @@ func TestOperatorSteersAnEndpoint(t *testing.T) {
 	c.expect(`feed append inbox abe "other"`, "1-")
 	c.expect("feed list inbox --state off", `^KEY.*\nada .*default=off\n$`)
 	c.expect("feed endpoint skip inbox ada", ` 2-`)
-	c.await("dead-letters --kind feed-inbox", "ada")
+	c.await("dead-letters --kind feed-inbox", " feed-inbox +ada")
+	c.expect("feed endpoint replay inbox ada --after now", "is off: .* endpoint resume")
 	c.expect("dead-letters --kind feed-inbx", `did you mean "feed-inbox"`)
 	c.expect("bulk dead-letters discard --kind feed-inbox --until 0s --yes --json", `"done":1`)
 	c.expect("feed endpoint resume inbox ada", "active")
@@ -170,4 +179,20 @@ func TestUnboundFeedIsFoundByNameAndAsksForOptions(t *testing.T) {
 		c.await(command, "feed inbox is not bound: add its Options")
 	}
 	c.expect("bulk parked resume --kind feed-inbox --until 0s --yes --json", `"matched":1`)
+}
+
+func TestResumeByStateReachesAllPagesAndNoOtherState(t *testing.T) {
+	t.Parallel()
+	c, _ := serveFeed(t, "http://127.0.0.1/") // no entry is posted
+	const set = "feed endpoint set inbox --unsigned --url http://127.0.0.1/ "
+	for i := range 101 {
+		c.expect(fmt.Sprint(set, "k/", i), "active")
+	}
+	c.expect("feed endpoint pause inbox --state active --json", `^\{"done":101\}\n$`)
+	c.expect(set+"k/0 other", "active")
+	c.expect("feed endpoint resume inbox", "either KEY or --state")
+	c.expect("feed endpoint resume inbox k/0 --state paused", "either KEY or --state")
+	c.expect("feed endpoint resume inbox --state pased", "pased")
+	c.expect("feed endpoint resume inbox --state paused", "\nendpoints resumed: 101\n$")
+	c.expect("feed list inbox --state paused", "no such keys")
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/host/embedded"
 	"github.com/holdfast-io/holdfast/internal/base/keyring"
+	"github.com/holdfast-io/holdfast/internal/store/backup"
 	"github.com/holdfast-io/holdfast/internal/store/transfer"
 )
 
@@ -51,7 +52,7 @@ func (c *commands) rewrite() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			report, err := transfer.Run(cmd.Context(), transfer.Config{Source: source, Target: target, Groups: 1, Keys: keys})
+			report, err := transfer.Run(cmd.Context(), transfer.Config{Source: source, Target: backup.Successor{Site: target, From: from}, Groups: 1, Keys: keys})
 			if err = errors.Join(err, target.Close()); err != nil {
 				return err
 			}

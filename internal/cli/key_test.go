@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/host/memory"
+	"github.com/holdfast-io/holdfast/internal/store/backup"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -177,5 +178,23 @@ func TestEncryptedLogIsRecoveredAfterACrash(t *testing.T) {
 	served := false
 	if err := visit("second", func() { served = true }, holdfast.WithCodec(codec)); !served {
 		t.Error(err)
+	}
+}
+
+func TestRewriteKeepsTheMarkOfARestore(t *testing.T) {
+	t.Parallel()
+	for _, mark := range []string{"RESTORED", "FOLLOWER", "NOTES"} {
+		c, from, to, keys := &connected{T: t}, t.TempDir(), t.TempDir(), " --encryption-keys "+t.TempDir()+"/keys"
+		if err := errors.Join(visitVault(t, server.Config{App: vaultApp(), DataDir: from}, "first", func() {}),
+			os.WriteFile(filepath.Join(from, mark), []byte("2020-01-31T09:00:00Z"), 0o600)); err != nil {
+			t.Fatal(err)
+		}
+		c.expect("key add a"+keys, "^$")
+		earliest, _ := backup.RestoredAt(from)
+		c.expect("key rewrite --data "+from+" --to "+to+keys, "the data is in")
+		latest, _ := backup.RestoredAt(from) // differs only for a follower
+		if got, err := backup.RestoredAt(to); err != nil || got < earliest || got > latest {
+			t.Errorf("%s: got the time %v and %v, want %v", mark, got, err, earliest)
+		}
 	}
 }

@@ -75,12 +75,12 @@ func decodeRows[Page, Entry any](text []byte, members func(*Page) ([]Entry, stri
 }
 
 func parkedRow(p *answer.ParkedEntity) string {
-	return fmt.Sprintf("%s\t%s\t%d\t%s\t%s", printable(p.Kind), printable(p.Key), p.Waiting, clock(p.Since), reason(p.Reason))
+	return fmt.Sprintf("%s\t%s\t%d\t%s\t%s", kindCell(p.Kind), printable(p.Key), p.Waiting, clock(p.Since), reason(p.Reason))
 }
 
 func deadLetterRow(d *answer.DeadLetter) string {
 	return strings.Join([]string{
-		printable(d.ID), printable(d.Kind), printable(d.Key), printable(d.Handler), cell(compact(d.Input)), clock(d.Time), reason(d.Reason),
+		printable(d.ID), kindCell(d.Kind), printable(d.Key), printable(d.Handler), cell(compact(d.Input)), clock(d.Time), reason(d.Reason),
 	}, "\t")
 }
 

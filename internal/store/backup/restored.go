@@ -1,11 +1,14 @@
 package backup
 
 import (
+	"context"
 	"fmt"
 	"path/filepath"
 	"strings"
 	"time"
 
+	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/host/embedded"
 	"github.com/holdfast-io/holdfast/internal/base/textfile"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/store/backup/feed"
@@ -17,7 +20,10 @@ const restoredName = "RESTORED"
 
 // markRestored writes the present time, or one after the data if the clock is behind that.
 func markRestored(dir string, until msg.Time) error {
-	at := max(msg.TimeOf(time.Now()), until+1)
+	return writeRestored(dir, max(msg.TimeOf(time.Now()), until+1))
+}
+
+func writeRestored(dir string, at msg.Time) error {
 	return feed.WriteFile(filepath.Join(dir, restoredName), []byte(at.Std().UTC().Format(time.RFC3339Nano)+"\n"))
 }
 
@@ -40,4 +46,22 @@ func RestoredAt(dir string) (msg.Time, error) {
 		return 0, fmt.Errorf("%s has %.64q: want the time of the restore, such as 2030-01-31T09:00:00Z", name, text)
 	}
 	return msg.TimeOf(at), nil
+}
+
+// Successor is the target of a transfer from the directory From. It gets the same RestoredAt.
+type Successor struct {
+	*embedded.Site
+	From string
+}
+
+// Finish implements host.Site. The time is durable before a server can start.
+func (s Successor) Finish(ctx context.Context, t host.Transfer) error {
+	at, err := RestoredAt(s.From)
+	if at != 0 {
+		err = writeRestored(s.Name(), at)
+	}
+	if err != nil {
+		return err
+	}
+	return s.Site.Finish(ctx, t)
 }
