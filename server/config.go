@@ -44,6 +44,8 @@ type Config struct {
 
 	// Frontends serve programs in other processes, in addition to App. See [KAR].
 	Frontends []Frontend
+	// Services runs services written with the Restate SDKs.
+	Services Services
 	// SQL runs the queries of POST /v1/query. The option query.SQL sets it.
 	SQL survey.SQL
 

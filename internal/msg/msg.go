@@ -582,6 +582,7 @@ type Kind struct {
 	Tombstones    bool          // the id of a run cannot be used again after its retention
 	Queue         string        // whose permits its runs need; empty means none
 	Prompt        bool          // turns are short and never block, so they run on the loop of the partition
+	Foreign       bool          // its runs are invocations of services: a start joins a run with any input
 	Progress      []byte        // JSON schema of the progress of runs; nil means that none is declared
 	Attributes    []string      // the names of those that a workflow declares
 	Handlers      []Handler     // sorted by name

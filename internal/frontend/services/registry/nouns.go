@@ -1,0 +1,56 @@
+// Package registry keeps the deployments of services.
+//
+// Invariants:
+//
+//  1. A Table never changes, and a Follower never returns to an older one.
+//  2. No answer and no error contains the headers of a deployment.
+package registry
+
+import (
+	"slices"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
+)
+
+// Table is the root of the registry, as JSON.
+type Table struct {
+	Deployments []*Deployment `json:"deployments"` // oldest first
+}
+
+// Deployment is an address with services.
+type Deployment struct {
+	ID       string                         `json:"id"`
+	URI      string                         `json:"uri"` // without a final slash
+	Headers  map[string]string              `json:"headers,omitempty"`
+	HTTP1    bool                           `json:"http1,omitempty"`
+	Streams  bool                           `json:"streams,omitempty"` // false: the request ends after the replay
+	Protocol int                            `json:"protocol"`
+	SDK      string                         `json:"sdk,omitempty"`
+	Services map[string]map[string]*Handler `json:"services"` // by service and handler
+}
+
+// Handler has the options of a handler, merged with those of its service. Zero means the default.
+type Handler struct {
+	Sort        invoke.Sort    `json:"sort"`
+	Private     bool           `json:"private,omitempty"`
+	Lazy        bool           `json:"lazy,omitempty"`
+	ContentType string         `json:"content_type,omitempty"` // of the output
+	Inactivity  *time.Duration `json:"inactivity,omitempty"`
+	Abort       time.Duration  `json:"abort,omitempty"`
+	RetryFirst  time.Duration  `json:"retry_first,omitempty"`
+	RetryMax    time.Duration  `json:"retry_max,omitempty"`
+	RetryFactor float64        `json:"retry_factor,omitempty"`
+	AttemptsMax uint32         `json:"attempts_max,omitempty"`
+	Kill        bool           `json:"kill,omitempty"` // after AttemptsMax, in place of a pause
+}
+
+// Find looks in the deployment with an id or, without one, in the newest that has the service. Both results may be nil.
+func (t *Table) Find(id, service, handler string) (*Deployment, *Handler) {
+	for _, d := range slices.Backward(t.Deployments) {
+		if handlers, ok := d.Services[service]; ok && (id == "" || id == d.ID) {
+			return d, handlers[handler]
+		}
+	}
+	return nil, nil
+}
