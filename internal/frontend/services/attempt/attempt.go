@@ -3,50 +3,144 @@
 // Invariants:
 //
 //  1. An attempt has at most one batch that its run has not accepted.
-//  2. No goroutine and no watcher of an attempt outlasts Perform.
+//  2. No watcher outlasts Perform. A stream does so only after its last frame, for closeTimeout or until Close.
+//  3. Output and End are in one batch, or in none.
+//  4. Only a failure of the service pauses or ends a run.
 package attempt
 
 import (
+	"cmp"
 	"context"
-	"crypto/ed25519"
-	"io"
-	"net/http"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"math"
+	"strings"
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/frontend/remote/pool"
+	"github.com/holdfast-io/holdfast/internal/frontend/services/fold"
 	"github.com/holdfast-io/holdfast/internal/frontend/services/registry"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/frames"
+	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
 )
 
-// Config configures a Client. The server has applied the defaults.
-type Config struct {
-	Find       func(ctx context.Context, id, service, handler string) (*registry.Deployment, *registry.Handler, *msg.Error)
-	CheckURL   func(address string) error
-	Kinds      []msg.Kind         // of the Go application, without hidden ones
-	Key        ed25519.PrivateKey // nil: requests are not signed
-	Inactivity time.Duration      // 0: the request ends after the replay
-	Abort      time.Duration
+// The retry policy of a handler without one, as users of the SDKs know it.
+const (
+	retryFirstDefault  = 500 * time.Millisecond
+	retryFactorDefault = 2
+	retryMaxDefault    = time.Minute
+	attemptsDefault    = 70
+)
+
+// errorBytesMax bounds the message of a failed attempt, which each retry records.
+const errorBytesMax = 4 << 10
+
+// failure is an error of the service or its registration. All other errors are the server's.
+type failure struct{ report frames.Error }
+
+func (f *failure) Error() string { return f.report.Message }
+
+func failf(format string, args ...any) error {
+	return &failure{frames.Error{Failure: frames.Failure{Message: fmt.Sprintf(format, args...)}, DelayMilliseconds: frames.NoDelay}}
 }
 
-// Client has the connections of a server to its deployments. It is safe for concurrent use.
-type Client struct{}
-
-// New returns a Client. It opens nothing yet.
-func New(c Config) *Client { panic("unbuilt") }
-
-// Send checks the address, signs, and sends a request with the deployment's headers: GET without a body, else POST.
-// It reads only URI, Headers and HTTP1 of the deployment, and follows no redirect.
-func (c *Client) Send(ctx context.Context, d *registry.Deployment, path string, h http.Header, body io.Reader) (*http.Response, error) {
-	panic("unbuilt")
+// attempt is one attempt of an invocation. Only the goroutine of Perform uses it.
+type attempt struct {
+	link
+	client     *Client
+	replay     fold.Replay
+	deployment *registry.Deployment
+	handler    *registry.Handler // empty until it is found
 }
 
-// Perform runs one attempt.
+// Perform runs one attempt. The context ends only if the task is unwanted, or its partition closes.
 func (c *Client) Perform(ctx context.Context, d pool.Door, t *msg.TaskRun) *msg.TaskOutcome {
-	panic("unbuilt")
+	var token [16]byte
+	rand.Read(token[:])
+	a := &attempt{link: link{ctx: ctx, door: d, task: t, cursor: fold.NewCursor(t, token)}, client: c, handler: new(registry.Handler)}
+	defer a.leave()
+	o := &msg.TaskOutcome{Target: t.Target, Name: t.Task.Name(), Attempt: t.Task.Attempt}
+	err := a.begin()
+	if err == nil {
+		o.Output, err = a.exchange()
+	}
+	if f, ok := errors.AsType[*failure](err); ok {
+		err = a.fail(f.report, o)
+	}
+	if err != nil && !errors.Is(err, fold.ErrPaused) {
+		o.Err, o.Retryable = msg.Errorf(msg.CodeUnavailable, "the attempt was interrupted: %v", err), true
+		o.Stopped = ctx.Err() != nil // a shutdown uses up no retry
+	}
+	return o
 }
 
-// Close closes the idle connections.
-func (c *Client) Close() { panic("unbuilt") }
+// begin reads the journal, and finds the handler.
+func (a *attempt) begin() error {
+	if err := a.refresh(); err != nil {
+		return err
+	}
+	if err := a.settle(); err != nil {
+		return err
+	}
+	a.replay = a.cursor.Begin()
+	in := a.replay.Input
+	d, h, err := a.find(a.replay.Deployment, in.Service, in.Handler)
+	if err != nil {
+		return err
+	}
+	a.deployment, a.handler = d, h
+	if h.Sort != in.Sort {
+		return failf("%s/%s was called as %s, but is registered as %s", in.Service, in.Handler, sortNames[in.Sort], sortNames[h.Sort])
+	}
+	return nil
+}
 
-// KeyID returns the name of a key that users give to their SDK.
-func KeyID(key ed25519.PrivateKey) string { panic("unbuilt") }
+var sortNames = map[invoke.Sort]string{invoke.SortService: "a handler without a key", invoke.SortExclusive: "an exclusive handler",
+	invoke.SortShared: "a shared handler", invoke.SortWorkflow: "a workflow"}
+
+func (a *attempt) find(id, service, handler string) (*registry.Deployment, *registry.Handler, error) {
+	switch d, h, err := a.client.config.Find(a.ctx, id, service, handler); {
+	case err == nil:
+		return d, h, nil
+	case err.Code == msg.CodeNotFound:
+		return nil, nil, failf("%s", err.Message)
+	default:
+		return nil, nil, err
+	}
+}
+
+// fail applies the retry policy to a failure. The cursor is settled.
+func (a *attempt) fail(e frames.Error, o *msg.TaskOutcome) error {
+	e.Status, e.Message = cmp.Or(e.Status, 500), strings.ToValidUTF8(msg.Shortened(e.Message, errorBytesMax), "?")
+	shown := &msg.Error{Code: msg.CodeFailed, Class: msg.ClassOf(msg.CodeFailed), Message: e.Message}
+	if e.Command != "" {
+		shown.Message = fmt.Sprintf("step %.80q: %s", e.Command, shown.Message)
+	}
+	if e.Status != 500 {
+		shown.Message = fmt.Sprintf("error %d: %s", e.Status, shown.Message)
+	}
+	last := a.replay.Retries+1 >= cmp.Or(a.handler.AttemptsMax, attemptsDefault)
+	switch {
+	case e.Behavior == frames.BehaviorFail, last && a.handler.Kill && e.Behavior != frames.BehaviorPause:
+		o.Output = a.cursor.Seal(&invoke.Batch{Deployment: a.replay.Deployment, Err: invoke.ErrorOf(&e.Failure), Fatal: true})
+	case e.Behavior == frames.BehaviorPause, last:
+		return a.pause(&invoke.Batch{Deployment: a.replay.Deployment, Err: shown})
+	default:
+		o.Err, o.Retryable, o.Pause = shown, true, retryDelay(a.handler, a.replay.Retries, e.DelayMilliseconds)
+	}
+	return nil
+}
+
+func retryDelay(h *registry.Handler, retries uint32, askedMilliseconds uint64) time.Duration {
+	delay := float64(askedMilliseconds) * float64(time.Millisecond)
+	if askedMilliseconds == frames.NoDelay {
+		growth := math.Pow(cmp.Or(h.RetryFactor, retryFactorDefault), float64(retries))
+		delay = min(float64(cmp.Or(h.RetryFirst, retryFirstDefault))*growth, float64(cmp.Or(h.RetryMax, retryMaxDefault)))
+	}
+	return max(time.Duration(min(delay, float64(forever))), time.Millisecond)
+}
+
+// forever replaces longer times that a service asks for, so that sums do not overflow.
+const forever = 100 * 365 * 24 * time.Hour
