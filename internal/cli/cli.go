@@ -169,7 +169,7 @@ func (c *commands) addCommands(root *cobra.Command) {
 	}
 	add(groupSurvey, "Everything in a server:", append(c.surveyCommands(), c.view(), c.topic(), c.feed())...)
 	add(groupEntities, "Entities of a server:", c.call(), c.send(), c.get(), c.details(), c.watch(client.Next, "an entity", "KIND", "KEY"), c.list(), c.delete(), c.reminders(), c.result())
-	add(groupWorkflow, "Workflows of a server:", c.workflow(), c.promise())
+	add(groupWorkflow, "Workflows of a server:", c.workflow(), c.promise(), c.service())
 	add(groupOperator, "Operating a server:", c.waiting(), c.parked(), c.deadLetters(), c.locks(), c.queues(), c.pools(), c.demand(), c.source(), c.sink(), c.cluster(), c.replicas(), c.erase(), c.compact(), c.whoami())
 	copies := &backups{commands: c}
 	add(groupBackup, "A second copy:", copies.backupCommand(), local(copies.restoreCommand()))

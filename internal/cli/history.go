@@ -47,7 +47,7 @@ func (c *commands) workflowHistory() *cobra.Command {
 				return err
 			}
 			printLineage(c.process.Stdout, &run.Lineage)
-			return writeHistory(c.process.Stdout, run.Entries)
+			return writeHistory(c.process.Stdout, run.Name, run.Entries)
 		},
 	}
 	cmd.Flags().Uint64Var(&request.Run, "run", 0, runUsage)
@@ -56,18 +56,25 @@ func (c *commands) workflowHistory() *cobra.Command {
 
 // writeHistory writes the time of each turn, followed by a line for each delivery and
 // each step.
-func writeHistory(to io.Writer, entries []answer.Entry) error {
+func writeHistory(to io.Writer, workflow string, entries []answer.Entry) error {
 	w := bufio.NewWriter(to)
 	outcomes := outcomesByStep(entries)
 	for i := range entries {
 		e := &entries[i]
 		fmt.Fprintf(w, "\n%s\n", e.Time.UTC().Format("2006-01-02T15:04:05.000Z"))
 		for _, d := range e.Deliveries {
-			text := compact(d.Payload)
+			payload, text := d.Payload, compact(d.Payload)
 			if o := outcomes[d.Step]; o != nil && d.Kind == "outcome" {
-				text = outcomeText(o)
+				payload, text = o.Result, outcomeText(o)
+			}
+			commands := commandLines(workflow, payload)
+			if commands != nil {
+				text = ""
 			}
 			fmt.Fprintf(w, "  < %s%s\n", line(d.Kind, stepName(d.Step), d.Name, text), originText(d.By))
+			for _, command := range commands {
+				fmt.Fprintf(w, "      %s\n", command)
+			}
 		}
 		for _, s := range e.Steps {
 			fmt.Fprintf(w, "  > %s\n", stepLine(&s, e.Time))

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
@@ -163,6 +164,8 @@ func valueOf(b []byte) *valueLine {
 	return &v
 }
 
+func payloadOf(p msg.Payload) *valueLine { return valueOf(translate.InWords(p).Body) }
+
 func refOf(r msg.Ref) *refLine {
 	if r == (msg.Ref{}) {
 		return nil
@@ -229,6 +232,11 @@ func lineOf(frame *host.Frame, position msg.Position, r *msg.Record) recordLine 
 		Pruned: r.Pruned, Kinds: each(r.Kinds, kindOf), Epoch: r.Epoch, CodeVersion: r.CodeVersion, Dated: r.Dated, Erases: r.Erases,
 		Views: each(r.Views, func(s msg.Header) string { return s.Name + "=" + s.Value }),
 	}
+	for n := range line.Changes {
+		if c := &line.Changes[n]; c.Value != nil {
+			c.Value = payloadOf(translate.Redact(r.Instance, msg.Payload{Body: *c.Value}))
+		}
+	}
 	if r.Accepted != nil {
 		accepted := messageOf(r.Accepted)
 		line.Accepted = &accepted
@@ -247,7 +255,7 @@ func each[From, To any](list []From, convert func(From) To) []To {
 func messageOf(m *msg.Message) messageLine {
 	line := messageLine{
 		ID: messageIDText(m.ID), Kind: nameOf(messageKindNames[:], int(m.Kind)),
-		Sender: refOf(m.Sender), Target: refOf(m.Target), Handler: m.Handler, Payload: valueOf(m.Payload.Body),
+		Sender: refOf(m.Sender), Target: refOf(m.Target), Handler: m.Handler, Payload: payloadOf(translate.Redact(m.Target, m.Payload)),
 		Headers: each(m.Headers, headerOf), Traceparent: m.Traceparent, Deadline: timeOf(m.Deadline), NotBefore: timeOf(m.NotBefore),
 		Error: errorOf(m.Err), IdempotencyKey: m.Identity.IdempotencyKey,
 		Session:    sessionText(m.Identity.Session, m.Identity.SessionNumber),
@@ -279,14 +287,14 @@ func reminderOf(r msg.Reminder) reminderLine {
 
 func answerOf(a msg.Answer) answerLine {
 	return answerLine{
-		Invocation: a.Invocation.String(), Status: a.Status.String(), Payload: valueOf(a.Payload.Body), Error: errorOf(a.Err),
+		Invocation: a.Invocation.String(), Status: a.Status.String(), Payload: payloadOf(a.Payload), Error: errorOf(a.Err),
 		Session: sessionText(a.Session, a.SessionNumber), Idempotency: fingerprintText(a.Idempotency),
 		Body: fingerprintText(a.Body), Submitted: a.Submitted,
 	}
 }
 
 func deadLetterOf(l msg.DeadLetter) deadLetterLine {
-	return deadLetterLine{ID: l.ID.String(), Message: messageOf(&l.Message), Reason: l.Reason, Time: timeOf(l.Time), State: valueOf(l.State.Body)}
+	return deadLetterLine{ID: l.ID.String(), Message: messageOf(&l.Message), Reason: l.Reason, Time: timeOf(l.Time), State: payloadOf(translate.Redact(l.Message.Target, l.State))}
 }
 
 func attemptOf(a msg.AttemptCount) attemptLine { return attemptLine{fingerprintText(a.Input), a.Count} }

@@ -102,7 +102,7 @@ func workflowOf(w *msg.Workflow) *workflowLine {
 }
 
 func deliveryOf(d msg.Delivery) deliveryLine {
-	return deliveryLine{d.Kind.String(), d.Step, d.Name, valueOf(d.Payload.Body), errorOf(d.Err)}
+	return deliveryLine{d.Kind.String(), d.Step, d.Name, payloadOf(d.Payload), errorOf(d.Err)}
 }
 
 // entryOf returns the journal entry that a change appends, or nil.

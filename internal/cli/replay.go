@@ -215,6 +215,9 @@ func (p player) show(ref msg.Ref) error {
 	request := &msg.Request{Operation: msg.OperationInspect, Target: ref}
 	if reply.Workflow != nil {
 		request.Operation = msg.OperationHistory
+	} else if reply.State != nil {
+		reply.State = new(*reply.State)
+		reply.State.Root = translate.Redact(ref, reply.State.Root)
 	}
 	answered, failure := translate.Answer(request, &reply, translate.Details{})
 	if failure != nil {

@@ -99,7 +99,7 @@ func stepRows(page *answer.StepPage[client.PendingStep]) (rows []stepRow) {
 		s := &page.Steps[n]
 		name, state := line(targetText(s.Target), s.Name), ""
 		if s.Outcome != nil {
-			state = cell(outcomeText(s.Outcome)) + originText(s.Outcome.By)
+			state = payloadText(page.Name, s.Outcome.Result, outcomeText(s.Outcome)) + originText(s.Outcome.By)
 		} else if s.Pending != nil {
 			state = reason(line("pending", stateOf(s.Pending)))
 		}
@@ -115,7 +115,7 @@ func stepRows(page *answer.StepPage[client.PendingStep]) (rows []stepRow) {
 	}
 	for n := range page.Events {
 		e := &page.Events[n]
-		state := strings.TrimSpace(cell(compact(e.Payload)) + originText(e.By))
+		state := strings.TrimSpace(payloadText(page.Name, e.Payload, compact(e.Payload)) + originText(e.By))
 		rows = append(rows, stepRow{e.After, fmt.Sprintf("\t%s\t%s\t%s\t\t%s", e.Kind, line(e.Name, stepName(e.Step)), clock(e.Time), state)})
 	}
 	slices.SortStableFunc(rows, func(a, b stepRow) int { return cmp.Compare(a.place, b.place) })
@@ -135,7 +135,7 @@ func printSteps(to io.Writer, page *answer.StepPage[client.PendingStep]) {
 	if page.Before > 0 {
 		fmt.Fprintf(to, "\nfor earlier steps: --before %d\n", page.Before)
 	}
-	if page.FailedStep > 0 && !page.Earlier {
+	if page.FailedStep > 0 && !page.Earlier && page.RestartMax > 0 {
 		fmt.Fprintf(to, "\nstep %d has failed; to do it again, restart with --from %d\n", page.FailedStep, cmp.Or(page.RestartFailed, restartStep(page)))
 	}
 	if page.RestartFailed > 0 {

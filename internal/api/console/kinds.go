@@ -35,6 +35,12 @@ func (k kinds) IsWorkflow(name string) bool {
 	return cmp.Or(kind.StoredForm, kind.Form) == "workflow"
 }
 
+// IsForeign reports whether the runs of a workflow are invocations of services. All other workflows list their function.
+func (k kinds) IsForeign(name string) bool {
+	kind := k.named(name)
+	return kind.Form == "workflow" && len(kind.Handlers) == 0
+}
+
 // where returns the workflows, or the others.
 func (k kinds) where(workflow bool) kinds {
 	return slices.DeleteFunc(slices.Clone(k), func(kind answer.Kind) bool { return k.IsWorkflow(kind.Name) != workflow })

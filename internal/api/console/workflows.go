@@ -89,9 +89,9 @@ func (v *visit) start(p *page, _ []string) error {
 	if err != nil {
 		return err
 	}
-	workflows := all.where(true)
+	workflows := slices.DeleteFunc(all.where(true), func(k answer.Kind) bool { return all.IsForeign(k.Name) })
 	if len(workflows) == 0 {
-		return refuse(http.StatusNotFound, "the application has no workflows")
+		return refuse(http.StatusNotFound, "the application has no workflows to start")
 	}
 	kind := workflows.named(cmp.Or(p.Query.Get("name"), workflows[0].Name))
 	run, err := handlerOf(kind, "", "run")

@@ -68,10 +68,17 @@ func addWorkflow(paths object, kind *msg.Kind) {
 	restart := operation("_restart", "End a run and start another", append([]object{parameterRef("IdempotencyKey"), reasonParameter, run, dryRunParameter}, restartOptions...),
 		object{"200": jsonResponse("The result of a dry run", reference("Bulk")), "202": accepted["202"]})
 	restart["requestBody"] = described(object{"content": jsonContent(object{})}, "Another input; by default the same")
+	if kind.Foreign { // a restart has the same input, and begins at the beginning
+		delete(restart, "requestBody")
+		restart["parameters"] = []object{parameterRef("IdempotencyKey"), reasonParameter, run, dryRunParameter}
+	}
 	paths[one+"/restart"] = object{"parameters": []object{id}, "post": restart}
 	for name, summary := range map[string]string{"retry": "Begin the next attempt of an activity now", "fail": "End an activity with its last error"} {
 		paths[one+"/steps/{step}/"+name] = object{"parameters": []object{id, {"name": "step", "in": "path", "required": true, "schema": number}},
 			"post": operation("_"+name, summary, []object{parameterRef("IdempotencyKey"), run}, object{"202": emptyResponse("The request is accepted")})}
+	}
+	if kind.Foreign { // only the port of services starts and signals its runs
+		return
 	}
 	for i := range kind.Handlers {
 		addWorkflowHandler(paths, root, kind, &kind.Handlers[i])

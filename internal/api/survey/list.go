@@ -155,7 +155,7 @@ func (r *Reader) Parked(ctx context.Context, q msg.Survey) (*answer.ParkedPage, 
 			Parked: answer.Parked{Reason: row.Parked.Reason, Since: row.Time.Std(), Waiting: row.Waiting, Unfit: row.Parked.Unfit},
 		}
 		if row.Handler != "" {
-			e.Message = &answer.StoppedAt{Handler: row.Handler, Sender: refText(row.Sender), Input: r.short(row.Input)}
+			e.Message = &answer.StoppedAt{Handler: row.Handler, Sender: refText(row.Sender), Input: r.short(translate.Redact(row.Ref, row.Input))}
 		}
 		return e
 	})}, nil
@@ -171,11 +171,11 @@ func (r *Reader) DeadLetters(ctx context.Context, q msg.Survey) (*answer.DeadLet
 	return &answer.DeadLetterPage{Coverage: r.Coverage(), Total: p.Total, AsOf: p.asOf, Next: p.next(), DeadLetters: each(p.Rows, func(row *msg.Row) answer.DeadLetter {
 		d, m := row.DeadLetter, &row.DeadLetter.Message
 		letter := answer.DeadLetter{
-			ID: d.ID.String(), Kind: row.Ref.Kind, Key: row.Ref.Key, Handler: m.Handler, Input: r.value(m.Payload),
+			ID: d.ID.String(), Kind: row.Ref.Kind, Key: row.Ref.Key, Handler: m.Handler, Input: r.value(translate.Redact(row.Ref, m.Payload)),
 			Reason: deadletter.Reason(d), Time: d.Time.Std(), Sender: refText(m.Sender), Cause: causeText(row.Cause),
 		}
 		if len(d.State.Body) > 0 {
-			letter.State = r.value(d.State)
+			letter.State = r.value(translate.Redact(row.Ref, d.State))
 		}
 		return letter
 	})}, nil

@@ -79,7 +79,7 @@ func (r *Reader) Kinds(ctx context.Context) (*answer.Kinds, *msg.Error) {
 	}
 	kinds := map[string]*answer.Kind{}
 	for _, k := range r.config.Door.Describe().Kinds {
-		if k.Hidden() {
+		if k.Hidden() || k.Foreign {
 			k.Handlers = nil // clients cannot call them
 		}
 		name := r.shownKind(k.Name)

@@ -14,7 +14,7 @@ import (
 )
 
 // erasableKinds are the hidden kinds that have the entities of applications, without their backslash.
-var erasableKinds = []string{"kar-actor", "cloudstate-value", "cloudstate-eventsourced"}
+var erasableKinds = []string{"kar-actor", "cloudstate-value", "cloudstate-eventsourced", "service-object"}
 
 // Erase is Exchange for an Erase request.
 func Erase(ctx context.Context, d Door, p *Parsed, now func() time.Time) (*answer.Erasure, *msg.Error) {

@@ -81,10 +81,10 @@ func lockOf(l *msg.Lock) answer.Lock {
 func deadLetterOf(l *msg.DeadLetter) answer.DeadLetter {
 	shown := answer.DeadLetter{
 		ID: l.ID.String(), Kind: l.Message.Target.Kind, Key: l.Message.Target.Key, Handler: l.Message.Handler,
-		Input: valueOf(l.Message.Payload), Reason: deadletter.Reason(l), Time: l.Time.Std(),
+		Input: valueOf(Redact(l.Message.Target, l.Message.Payload)), Reason: deadletter.Reason(l), Time: l.Time.Std(),
 	}
 	if len(l.State.Body) > 0 {
-		shown.State = valueOf(l.State)
+		shown.State = valueOf(Redact(l.Message.Target, l.State))
 	}
 	return shown
 }

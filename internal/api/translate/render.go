@@ -132,7 +132,7 @@ var jsonNull = []byte("null")
 // valueOf returns a payload as a JSON value. A payload that is not JSON, or too deep for an
 // answer, becomes an answer.Data.
 func valueOf(p msg.Payload) json.RawMessage {
-	output := outputOf(&msg.Reply{Payload: p})
+	output := outputOf(&msg.Reply{Payload: InWords(p)})
 	if output.ContentType == ContentTypeJSON && !plain.IsDeeper(output.Body, plain.ShownLevelsMax) {
 		return output.Body
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/program/feed"
+	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
 )
 
 type (
@@ -39,7 +40,7 @@ func stepsOf(ctx context.Context, d Door, target msg.Ref, reply *msg.Reply, befo
 		Workflow: describe(target, reply), Total: uint64(len(all)), Steps: each(all[from:to], (*recordedStep).detail),
 		Lineage: lineageOf(w), Earlier: isEarlier(reply), FailedStep: uint64(ledger.Failed()),
 	}
-	if !page.Earlier {
+	if !page.Earlier && !isForeign(d, target.Kind) {
 		addRestarts(page, ledger)
 	}
 	page.Expected = w.Status == msg.WorkflowFailed && scan.IsExpected(d.Describe().Expected, w.Err)
@@ -100,7 +101,7 @@ func (s *recordedStep) detail() stepDetail {
 	shown.Input, shown.InputBytes = inputOf(s.Step)
 	if to, handler := s.Addressee(); to.Kind != "" && (s.Kind == msg.StepCall || s.Kind == msg.StepSend || s.Kind == msg.StepChild) {
 		shown.Target, shown.Name = &answer.Target{Kind: to.Kind, Key: to.Key}, handler
-		if strings.HasPrefix(to.Kind, feed.KindPrefix) {
+		if strings.HasPrefix(to.Kind, feed.KindPrefix) || to.Kind == invoke.ObjectKind {
 			shown.Target.Kind = to.Kind[1:] // as operators write it
 		}
 	}

@@ -1,0 +1,140 @@
+package cli
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
+)
+
+// deployment is a deployment in the answers of /deployments.
+type deployment struct {
+	ID, URI  string
+	Services []struct {
+		Name     string
+		Type     string `json:"ty"`
+		Handlers []struct{ Name string }
+	}
+}
+
+func (c *commands) service() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "service", Short: "Register, list and remove services written with the Restate SDKs",
+		Example: "  holdfast service register http://127.0.0.1:9080\n  holdfast service list",
+		RunE:    needsCommand("register, list or remove"),
+	}
+	cmd.AddCommand(c.registerService(), c.listServices(), c.removeService())
+	return cmd
+}
+
+func (c *commands) registerService() *cobra.Command {
+	var force, http1 bool
+	var pairs []string
+	cmd := &cobra.Command{
+		Use: "register URL", Short: "Register the services at an address as a deployment",
+		Long: "Register the services at an address as a deployment. New invocations go to the newest deployment\n" +
+			"of their service. Open ones stay on theirs, so give changed code a new address.",
+		Example: "  holdfast service register http://127.0.0.1:9080", Args: positional(1, "URL"),
+		RunE: func(cmd *cobra.Command, arguments []string) error {
+			headers := map[string]string{}
+			for n, pair := range pairs {
+				name, value, ok := strings.Cut(pair, "=")
+				if !ok || name == "" || strings.ContainsAny(name, ": ") {
+					return usagef("--header number %d is invalid: want NAME=VALUE", n+1) // its text may be a login
+				}
+				headers[name] = value
+			}
+			body, _ := json.Marshal(map[string]any{"uri": arguments[0], "force": force, "use_http_11": http1, "additional_headers": headers}) // texts always encode
+			r := httpRequest{method: http.MethodPost, path: "/deployments", body: body, repeatable: true}
+			_, err := printTable(c, cmd, r, func(to io.Writer, d *deployment) { printDeployments(to, *d) })
+			return adviseOnServices(err)
+		},
+	}
+	cmd.Flags().BoolVar(&force, "force", false, "replace the deployment at this address, also for its open invocations")
+	cmd.Flags().BoolVar(&http1, "http1", false, "use HTTP/1.1, for a service or proxy without HTTP/2")
+	cmd.Flags().StringArrayVar(&pairs, "header", nil, "a header of each request to the deployment, as `NAME=VALUE`; may be repeated")
+	return cmd
+}
+
+func (c *commands) listServices() *cobra.Command {
+	return &cobra.Command{
+		Use: "list", Short: "List the deployments with their services, the oldest first", Example: "  holdfast service list", Args: positional(0),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			r := httpRequest{method: http.MethodGet, path: "/deployments", repeatable: true}
+			_, err := printTable(c, cmd, r, func(to io.Writer, all *struct{ Deployments []deployment }) { printDeployments(to, all.Deployments...) })
+			return adviseOnServices(err)
+		},
+	}
+}
+
+func (c *commands) removeService() *cobra.Command {
+	return &cobra.Command{
+		Use: "remove ID", Short: "Remove a deployment",
+		Long: "Remove a deployment. The attempts of its open invocations then fail, so look for those first:\n" +
+			"holdfast workflows --is active --attribute deployment=ID.",
+		Example: "  holdfast service remove dp_1f3a", Args: positional(1, "ID"),
+		RunE: func(cmd *cobra.Command, arguments []string) error {
+			_, err := c.sendHTTP(cmd.Context(), httpRequest{method: http.MethodDelete, path: "/deployments/" + url.PathEscape(arguments[0]) + "?force=true"})
+			return c.printDone(adviseOnServices(err), map[string]any{"id": arguments[0], "removed": true})
+		},
+	}
+}
+
+// adviseOnServices adds advice to the error for an unknown path or deployment.
+func adviseOnServices(err error) error {
+	if failed, ok := errors.AsType[*client.Error](err); ok && failed.Code == msg.CodeNotFound {
+		return &advisedError{err, "a server has deployments only with --services; holdfast service list shows them"}
+	}
+	return err
+}
+
+func printDeployments(to io.Writer, list ...deployment) {
+	if len(list) == 0 {
+		fmt.Fprintln(to, "no deployments: add one with holdfast service register URL")
+		return
+	}
+	fmt.Fprintln(to, "DEPLOYMENT\tURL\tSERVICE\tTYPE\tHANDLERS")
+	for _, d := range list {
+		if len(d.Services) == 0 {
+			fmt.Fprintf(to, "%s\t%s\t-\t-\t-\n", cell(d.ID), printable(d.URI))
+		}
+		for _, s := range d.Services {
+			names := each(s.Handlers, func(h struct{ Name string }) string { return h.Name })
+			fmt.Fprintf(to, "%s\t%s\t%s\t%s\t%s\n", cell(d.ID), printable(d.URI), printable(s.Name), cell(s.Type), printable(strings.Join(names, " ")))
+		}
+	}
+}
+
+// commandLines returns a line for each command in a payload of a workflow, or nil if it has no commands of a service.
+func commandLines(workflow string, payload json.RawMessage) (lines []string) {
+	var list []struct {
+		Command, Name, Service, Key, Handler, ID, At, Failure string
+		Signal                                                json.Number
+		Value                                                 json.RawMessage
+	}
+	if workflow != invoke.Kind || json.Unmarshal(payload, &list) != nil {
+		return nil
+	}
+	for _, x := range list {
+		if x.Command == "" {
+			return nil
+		}
+		lines = append(lines, line(x.Command, x.Name, x.Service, x.Key, x.Handler, x.ID, x.Signal.String(), x.At, compact(x.Value), x.Failure))
+	}
+	return lines
+}
+
+// payloadText returns the commands in a payload on one line, or else a text.
+func payloadText(workflow string, payload json.RawMessage, text string) string {
+	return cmp.Or(reason(strings.Join(commandLines(workflow, payload), "; ")), cell(text))
+}
