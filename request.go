@@ -17,6 +17,7 @@ type Sender interface {
 	fail(error)
 	newID() string
 	sendActivity(*service.Activity, msg.Payload, client.Request)
+	sendService(service.Invocation) error
 	tail(client.Request)
 }
 

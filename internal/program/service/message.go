@@ -7,6 +7,7 @@ import (
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program/feed"
+	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
 	"github.com/holdfast-io/holdfast/internal/program/service/publish"
 )
 
@@ -60,6 +61,9 @@ func requestOf(o *msg.Outgoing) client.Request {
 	r := client.Request{
 		Kind: o.Target.Kind, Affinity: o.Affinity, Key: o.Target.Key, Handler: o.Handler,
 		Body: o.Payload.Body, ContentType: o.Payload.ContentType, IdempotencyKey: o.Identity.IdempotencyKey,
+	}
+	if o.Payload.ContentType == invoke.ContentInput {
+		r = invocationOf(o)
 	}
 	if o.Kind == msg.MessageEventPrepare {
 		r.Operation = client.Raise

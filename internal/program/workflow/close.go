@@ -26,6 +26,7 @@ const abandoned = "abandon"
 type child struct {
 	target     msg.Ref
 	affinity   string
+	cancel     *msg.Outgoing // replaces the usual cancellation, which could overtake the start
 	policy     ParentClose
 	cancelSent bool // a cancellation was sent
 }
@@ -38,16 +39,21 @@ func (x *Context) Child(o msg.Outgoing, policy ParentClose) *Future {
 	}
 	o.Kept = policy != CloseCancel
 	f := x.message(msg.StepChild, o)
+	r.addChild(&child{target: o.Target, affinity: o.Affinity, policy: policy})
+	return f
+}
+
+// addChild notes the child of the step that was just added.
+func (r *run) addChild(c *child) {
 	r.emit(func(to *msg.Outcome) {
-		if policy == CloseAbandon {
+		if c.policy == CloseAbandon {
 			to.Steps[len(to.Steps)-1].Output.Body = []byte(abandoned)
 		}
 	})
 	if r.children == nil {
 		r.children = map[msg.StepNumber]*child{}
 	}
-	r.children[r.steps] = &child{target: o.Target, affinity: o.Affinity, policy: policy}
-	return f
+	r.children[r.steps] = c
 }
 
 // cancelChild cancels a child, unless it outlives its parent.
@@ -58,7 +64,7 @@ func (r *run) cancelChild(step msg.StepNumber) {
 	}
 	c.cancelSent = true
 	r.emit(func(o *msg.Outcome) {
-		o.Sends = append(o.Sends, msg.Outgoing{Target: c.target, Affinity: c.affinity, Kind: msg.MessageCancel})
+		o.Sends = append(o.Sends, *cmp.Or(c.cancel, &msg.Outgoing{Target: c.target, Affinity: c.affinity, Kind: msg.MessageCancel}))
 	})
 }
 

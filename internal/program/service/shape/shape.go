@@ -46,6 +46,7 @@ type Shape struct {
 	Codec    Codec // nil: JSON
 	Void     bool
 	Reply    bool        // the values are results for callers, which may have other types
+	Optional bool        // an empty reply leaves the zero value, and a void type ignores each reply
 	Flat     bool        // the body is empty or valid JSON of one level; no code of the user sees it, and no value shares it
 	lossless bool        // an integer or a bool: each value comes back from its JSON
 	nullable bool        // null is a valid value of the type
@@ -138,6 +139,9 @@ func (s *Shape) Decode(p msg.Payload, pointer any) error {
 // DecodeReply is Decode for the result of a handler, a workflow or a query. With a *loss.Error,
 // the value at pointer is complete, but it is not the one that was sent.
 func (s *Shape) DecodeReply(p msg.Payload, pointer any) error {
+	if s.Optional && (s.Void || len(p.Body) == 0) {
+		return nil
+	}
 	if err := s.Decode(p, pointer); err != nil || s.lossless || s.loss == nil || !s.Reply {
 		return err
 	}

@@ -1,0 +1,46 @@
+package workflow
+
+import (
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
+)
+
+// Invoke is Child for an invocation of a service. The message is from invoke.Start.
+func (x *Context) Invoke(in *invoke.Input, start msg.Outgoing, policy ParentClose) *Future {
+	r := x.live()
+	if x.isCancelled(r) {
+		return Failed(errCancelled())
+	}
+	c := &child{target: in.ID.Ref(), policy: policy}
+	if start.Target != c.target {
+		c.cancel = new(invoke.Through(start.Target, invoke.ObjectCancel, in.ID))
+	}
+	start.Kept = policy != CloseCancel
+	f := x.addInvocation(msg.StepChild, in, start)
+	r.addChild(c)
+	return f
+}
+
+// SendInvocation is Send for an invocation of a service.
+func (x *Context) SendInvocation(in *invoke.Input, start msg.Outgoing) {
+	r := x.live()
+	start.Kind = msg.MessageSend
+	x.addInvocation(msg.StepSend, in, start).shielded = true
+	r.sent++
+}
+
+// addInvocation adds a step and sends its message. The step names the run, also if the message goes to
+// an object. Its input is the argument, so that later code is compared with it by value.
+func (x *Context) addInvocation(kind msg.StepKind, in *invoke.Input, start msg.Outgoing) *Future {
+	w := stepRequest{kind: kind, name: [3]string{invoke.Kind, in.ID.String()}}
+	if kind == msg.StepSend {
+		w.name[2] = msg.HandlerRun
+	}
+	rest := *in
+	rest.Argument = nil
+	h := hashing(nil).number(uint64(kind)).payload(new(rest.Payload())).number(uint64(start.NotBefore))
+	start.Step, _ = x.run.addStepWith(w, Receiver{Kind: in.Service, Name: in.Handler}, msg.Payload{Body: in.Argument},
+		func(argument msg.Payload) msg.Fingerprint { return h.payload(&argument).sum() })
+	x.run.emit(func(to *msg.Outcome) { to.Sends = append(to.Sends, start) })
+	return x.openStep(kind, start.Step)
+}
