@@ -85,6 +85,9 @@ func (t *bindingTable) refuseInput(m *msg.Message) string {
 // missingBinding returns the error for a name that is not bound. The name begins with its sort,
 // as in "activity pay".
 func missingBinding(name string) *msg.Error {
+	if name == "workflow invocation" || name == "activity invocation-attempt" || name == `kind \service-object` {
+		return msg.NotFound("%s is not bound: restart the server with --services", name)
+	}
 	return msg.NotFound("%s is not bound: add its Handle to the app and restart the server", name)
 }
 

@@ -12,10 +12,10 @@ import (
 
 // takesEarly reports whether an accepted message is a start that the instance processes before
 // its time. A start that is older than the header was accepted by a version in which all of them
-// waited in the inbox. An erased id drops each message at once.
+// waited in the inbox. An erased id drops each message at once, and an invocation joins each start at once.
 func (i *instance) takesEarly(a *accepted) bool {
 	w := i.workflow()
-	return w.IsErased() || i.isStart(a.message) && (w == nil || w.Due > 0 && a.id > w.Run) && !invariant.Mutated(invariant.HideDelayedStart)
+	return w.IsErased() || i.isStart(a.message) && (w == nil || w.Due > 0 && a.id > w.Run || i.kind.Foreign) && !invariant.Mutated(invariant.HideDelayedStart)
 }
 
 // isStart reports whether a message starts a run of the instance.
@@ -31,7 +31,7 @@ func (p *Partition) takeDelayedStart(i *instance) {
 	}
 	var first *accepted
 	w := i.workflow()
-	if w != nil && w.Due == 0 && !w.Status.Ended() {
+	if w != nil && w.Due == 0 && !w.Status.Ended() && !i.kind.isForeign() {
 		return
 	}
 	for a := range i.owned.inbox.All() {
@@ -42,6 +42,9 @@ func (p *Partition) takeDelayedStart(i *instance) {
 	}
 	if first != nil {
 		p.queueDelayed(first)
+	}
+	if first != nil && i.kind.isForeign() { // a start that stayed would run again after the retention
+		p.takeDelayedStart(i)
 	}
 }
 

@@ -246,7 +246,7 @@ func (e erasure) remove() {
 
 // workFields has the hidden kinds whose applications notice that their copy of a state is stale, with the stored
 // names of the fields in which callers wait. Only the program of the kind can answer those.
-var workFields = map[string][]string{`\cloudstate-value`: {"q", "p"}, `\cloudstate-eventsourced`: {"q", "p"}}
+var workFields = map[string][]string{`\cloudstate-value`: {"q", "p"}, `\cloudstate-eventsourced`: {"q", "p"}, `\service-object`: {"queue", "waiters"}}
 
 // checkRemoval returns an error if others depend on the present state of the target.
 func (e erasure) checkRemoval() *msg.Error {

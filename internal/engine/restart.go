@@ -113,6 +113,8 @@ func (q request) beginning(i *instance) (cut rewind.Cut, err *msg.Error) {
 	switch {
 	case !ok:
 		return cut, msg.Errorf(msg.CodeConflict, "the journal of %s does not contain its input", q.Target)
+	case i.kind.isForeign() && len(q.Steps)+len(q.Payload.Body) > 0:
+		return cut, msg.Invalid("%s restarts only from its beginning: give no step and no input", q.Target)
 	case len(q.Steps) > 0:
 		cut, err = rewind.Before(q.Steps[0], q.Restart, i.workflow(), i.journal(), i.undelivered())
 		if err == nil {

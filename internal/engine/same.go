@@ -59,9 +59,9 @@ func (i *instance) lastingInput() msg.Fingerprint {
 	return i.workflow().Input
 }
 
-// wasStartedWith reports whether the start of a workflow had an input.
+// wasStartedWith reports whether the start of a workflow had an input. The id of an invocation stands for its input.
 func (i *instance) wasStartedWith(input msg.Payload) bool {
-	return i.workflow().Input == bodyFingerprint(input) || i.lastingInput() == i.valueFingerprint(input)
+	return i.kind.isForeign() || i.workflow().Input == bodyFingerprint(input) || i.lastingInput() == i.valueFingerprint(input)
 }
 
 // inputDifference describes how an input differs from that of a workflow's start.

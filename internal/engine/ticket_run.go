@@ -197,9 +197,12 @@ func (k *ticketBook) settleRun(r *msg.Record, i *instance) {
 	}
 }
 
-// hasNotBegun reports whether a run waits for its permit and has no steps, so that a cancellation
+// hasNotBegun reports whether a run waits for its permit and has no steps, or is a scheduled invocation, so that a cancellation
 // ends it at once.
-func (i *instance) hasNotBegun() bool { return i.workflow().AwaitsPermit() && i.entries() == 0 }
+func (i *instance) hasNotBegun() bool {
+	w := i.workflow()
+	return w.AwaitsPermit() && i.entries() == 0 || w.Scheduled() && i.kind.isForeign()
+}
 
 // cancelWaiting ends such a run by a message.
 func (p *Partition) cancelWaiting(in *input) {

@@ -20,10 +20,17 @@ import (
 func (p *Partition) startWorkflow(in *input, w *msg.Workflow) {
 	m := in.message
 	same := w != nil && in.target.wasStartedWith(m.Payload)
+	foreign := in.target.kind.isForeign()
+	ofObject := foreign && m.ReplyTo.Entity() // any reply frees the run's place in the queue of the object
 	switch in.repeats = same; {
+	case foreign && w == nil && len(m.Payload.Body) == 0: // it only attaches
+		in.repeats = true
+		p.completeInput(in, &msg.Outcome{Err: notBegunError(m.Target)})
+	case ofObject && w != nil && w.Scheduled(): // the run takes a place when it is due
+		p.completeInput(in, &msg.Outcome{})
 	case in.awaitsOwnQueue(w, same):
 		p.completeInput(in, &msg.Outcome{Err: permitDeadlock(in.target)})
-	case w == nil, w.Status.Ended() && renews(m, w):
+	case w == nil, w.Status.Ended() && !foreign && renews(m, w):
 		p.beginRun(in)
 	case m.OnConflict == msg.ConflictReplace && !same:
 		if !w.Status.Ended() {
@@ -39,7 +46,7 @@ func (p *Partition) startWorkflow(in *input, w *msg.Workflow) {
 		p.completeInput(in, &msg.Outcome{Output: w.Output, Err: w.Err})
 	case in.target.isResultFor(&m.ReplyTo):
 		p.completeInput(in, &msg.Outcome{Err: msg.Errorf(msg.CodeConflict, "the tail calls of %s have led back to it: use another id", m.Target)})
-	case len(w.Callers) >= p.config.Limits.WaitersMax:
+	case len(w.Callers) >= p.config.Limits.WaitersMax && !ofObject:
 		p.completeInput(in, &msg.Outcome{Err: msg.Errorf(msg.CodeResourceExhausted,
 			"%d callers wait for %s already", len(w.Callers), in.target.ref)})
 	default:
@@ -118,7 +125,7 @@ func (p *Partition) beginRun(in *input) {
 }
 
 // joinRun lets the caller of a start wait for the end of the present run. A scheduled run begins at
-// the earliest time that a start has asked for.
+// the earliest time that a start has asked for, but an invocation keeps its time.
 func (p *Partition) joinRun(in *input, w *msg.Workflow) {
 	r := p.recordOf(in.target)
 	p.consumeInput(r, in, &msg.Outcome{})
@@ -128,7 +135,7 @@ func (p *Partition) joinRun(in *input, w *msg.Workflow) {
 		joined.Joined = joined.Joined || in.message.ReplyTo.Workflow()
 		r.Workflow = &joined
 	}
-	if w.Scheduled() && in.message.NotBefore < w.Due {
+	if w.Scheduled() && in.message.NotBefore < w.Due && !in.target.kind.isForeign() {
 		r.Workflow = new(*cmp.Or(r.Workflow, w))
 		p.setDue(r.Workflow, in.message)
 	}
