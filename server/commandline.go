@@ -218,6 +218,7 @@ func (l *CommandLine) Register(set *flag.FlagSet) {
 	})
 	set.DurationVar(&c.WorkerLease, "worker-lease", WorkerLeaseDefault, "`time` without a server after which a worker ends its attempts; they are repeated after 1.5 times that")
 	c.registerConnect(set)
+	c.Services.register(set)
 	l.registerLog(set)
 }
 

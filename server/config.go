@@ -114,7 +114,7 @@ type Config struct {
 	// a web page could reach it through a name of its own. On another address it accepts
 	// all names if Hosts is empty.
 	Hosts []string
-	// AllowedURLs are the prefixes of the URLs that may subscribe to topics, such as
+	// AllowedURLs are the prefixes of the URLs that may subscribe to topics or serve Services, such as
 	// https://hooks.example/shop/. If there are none, a server on a loopback address allows
 	// loopback addresses, and another server allows no URL. Endpoints of feeds may have these
 	// URLs and those with public addresses, on any server.
@@ -219,8 +219,9 @@ type Config struct {
 	// Logger gets messages for operators; default slog.Default().
 	Logger *slog.Logger
 
-	connections *connections // New sets it
-	feeds       feedMetrics  // likewise
+	connections *connections  // New sets it
+	feeds       feedMetrics   // likewise
+	services    *serviceParts // likewise; nil without Services
 }
 
 // withDefaults returns the configuration with default values in place of zero values.
@@ -280,7 +281,7 @@ func (c Config) Validate() error {
 	mistake(c.Groups >= 0 && c.Groups <= partitionsMax, "Config.Groups (--groups) is %d: it must be from 1 to the number of partitions", c.Groups)
 	mistake(c.Partitions >= 0 && c.Partitions <= partitionsMax,
 		"Config.Partitions (--partitions) is %d: it must be from 1 to %d, or 0 for an existing directory", c.Partitions, partitionsMax)
-	mistakes = append(mistakes, c.Access.config().Validate(), c.validatePools(), c.validateSite())
+	mistakes = append(mistakes, c.Access.config().Validate(), c.validatePools(), c.validateSite(), c.Services.validate())
 	if c.Listen != "" && c.Listen != ListenOff {
 		mistake(isAddress(c.Listen), "Config.Listen (--listen) is %q: it must be host:port, such as %s", c.Listen, ListenDefault)
 	}

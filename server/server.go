@@ -52,7 +52,7 @@ type Server struct {
 	ready   chan struct{}
 	ran     atomic.Bool
 
-	siteAddress atomic.Pointer[string]
+	siteAddress, servicesAddress atomic.Pointer[string]
 }
 
 // New returns a server. If the configuration is invalid, New returns an ErrInvalid with all
@@ -65,6 +65,7 @@ func New(c Config) (*Server, error) {
 	if c.connections, err = c.openConnections(); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrInvalid, err)
 	}
+	c = c.withServices()
 	c.feeds = feedMetrics{}
 	s := &Server{
 		config:  c.withDefaults(),
@@ -90,6 +91,10 @@ func New(c Config) (*Server, error) {
 	s.hooks, c.connections.door = s.newHooks(), s.doWhenReady
 	s.conn = translate.NewConnWith(translate.ConnConfig{Door: s.gate, DoInto: s.gate.doInto})
 	s.client = holdfast.NewClient(s.conn)
+	if err := s.initServices(); err != nil {
+		c.connections.close()
+		return nil, fmt.Errorf("%w: %w", ErrInvalid, err)
+	}
 	return s, nil
 }
 
@@ -182,13 +187,17 @@ func (s *Server) Run(ctx context.Context) error {
 	if err != nil {
 		return errors.Join(err, interfaces.close(), closeHost(s.config.Host))
 	}
-	err = s.runNode(ctx, interfaces, site)
+	clients, err := s.serveServices(ctx)
+	if err != nil {
+		return errors.Join(err, site.close(), interfaces.close(), closeHost(s.config.Host))
+	}
+	err = s.runNode(ctx, interfaces, site, clients)
 	s.hub.Swap(nil).Close()
 	if closer, ok := s.program.(io.Closer); ok {
 		err = errors.Join(err, closer.Close())
 	}
 	s.poller.Close()
-	return errors.Join(err, site.close(), interfaces.close())
+	return errors.Join(err, clients.close(), site.close(), interfaces.close())
 }
 
 func listen(ctx context.Context, address string) (net.Listener, error) {
@@ -204,7 +213,7 @@ func closeHost(h host.Host) error {
 }
 
 // runNode opens the data and runs a node until ctx ends or the server fails.
-func (s *Server) runNode(ctx context.Context, interfaces, site *interfaces) error {
+func (s *Server) runNode(ctx context.Context, interfaces, site, clients *interfaces) error {
 	began := time.Now()
 	n, data, err := s.backend.open(ctx)
 	if err != nil {
@@ -226,7 +235,7 @@ func (s *Server) runNode(ctx context.Context, interfaces, site *interfaces) erro
 	if s.config.WithoutApp && len(s.config.Frontends) == 0 {
 		s.config.Logger.Warn("this server has no application: run the program of an application instead, which includes a server")
 	}
-	if err = s.wait(ctx, n, interfaces, site); err != nil {
+	if err = s.wait(ctx, n, interfaces, site, clients); err != nil {
 		s.gate.explain(func() error { return readiness.WithCause("the server has failed and is shutting down", err) })
 	}
 	stopped := s.shutdown(n, data)
@@ -237,7 +246,7 @@ func (s *Server) runNode(ctx context.Context, interfaces, site *interfaces) erro
 }
 
 // wait returns nil when ctx ends, or the error of a node or HTTP server that has failed.
-func (s *Server) wait(ctx context.Context, n running, interfaces, site *interfaces) error {
+func (s *Server) wait(ctx context.Context, n running, interfaces, site, clients *interfaces) error {
 	select {
 	case <-ctx.Done():
 		return nil
@@ -247,6 +256,8 @@ func (s *Server) wait(ctx context.Context, n running, interfaces, site *interfac
 		return explain("serve HTTP", interfaces.err)
 	case <-site.ended:
 		return explain("serve the site", site.err)
+	case <-clients.ended:
+		return explain("serve the clients of services", clients.err)
 	}
 }
 
@@ -273,13 +284,14 @@ func (s *Server) shutdown(n running, data *storage) error {
 	return err
 }
 
-// interfaces is the HTTP server of the HTTP interface and the frontends, or that of the site.
+// interfaces is the HTTP server of the HTTP interface and the frontends, or that of another port.
 type interfaces struct {
 	server *http.Server
 	ended  chan struct{}
 	err    error // result of Serve; set before ended is closed
 
 	upgrader *httpapi.Upgrader // has the connections that have left server; may be nil
+	release  func()            // is called after the last request; may be nil
 }
 
 // httpGrace is the time for writing the last answers. It is also the time for which a
@@ -313,7 +325,7 @@ func (s *Server) webConfig(loopback, upgrades bool) (_ web.Config, upgrader *htt
 		upgrader = s.newUpgrader(handler, door)
 	}
 	return web.Config{
-		Handler:  s.withConsole(s.guarded(handler, upgrader)),
+		Handler:  s.withConsole(s.withDeployments(s.guarded(handler, upgrader), door)),
 		Refuse:   s.refuse(handler),
 		Hosts:    s.config.Hosts,
 		Links:    true,
@@ -346,6 +358,9 @@ func serveWeb(l net.Listener, config web.Config) *interfaces {
 func (w *interfaces) close() error {
 	if w.server == nil {
 		return nil
+	}
+	if w.release != nil {
+		defer w.release()
 	}
 	if w.upgrader != nil {
 		defer w.upgrader.Close()

@@ -1,12 +1,197 @@
 package server
 
-import "time"
+import (
+	"cmp"
+	"context"
+	"crypto/ed25519"
+	"crypto/x509"
+	"encoding/pem"
+	"errors"
+	"flag"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"os"
+	"slices"
+	"sync"
+	"time"
 
-// Services configures services written with the Restate SDKs. The zero value serves none.
+	"github.com/holdfast-io/holdfast/internal/base/spelling"
+	"github.com/holdfast-io/holdfast/internal/base/web"
+	"github.com/holdfast-io/holdfast/internal/frontend/services/attempt"
+	"github.com/holdfast-io/holdfast/internal/frontend/services/port"
+	"github.com/holdfast-io/holdfast/internal/frontend/services/registry"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/program/post"
+	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
+)
+
+// Services configures services written with the Restate SDKs. The zero value serves none. Each replica
+// and node needs the same values. See docs/guide/how-to/other-languages.md.
 type Services struct {
-	Listen     string        // --services: the clients' port
-	Retention  time.Duration // --services-retention; default 24 hours
-	Inactivity time.Duration // --services-inactivity; default 1 minute; negative (the flag's 0): suspend at every wait
-	Abort      time.Duration // --services-abort; default 10 minutes
-	KeyFile    string        // --services-key: Ed25519, PKCS #8 in PEM
+	// Listen is the address of the port for the clients of services. Config.Access and Config.Hosts apply
+	// to it. Port 0 selects a free port, which [Server.ServicesAddr] returns.
+	Listen string
+	// Retention is the time for which ended invocations are kept, with their idempotency keys; default 24 hours.
+	Retention time.Duration
+	// Inactivity is the time after which a silent handler is asked to suspend; default 1 minute. If it is
+	// negative, a handler suspends at every wait.
+	Inactivity time.Duration
+	// Abort is the time after that request at which the attempt fails; default 10 minutes.
+	Abort time.Duration
+	// KeyFile has the private key that signs requests to services: Ed25519, as PKCS #8 in PEM.
+	KeyFile string
+}
+
+func (c *Services) register(set *flag.FlagSet) {
+	set.StringVar(&c.Listen, "services", "", "run services written with the Restate SDKs, and serve their clients at this `address`, such as 127.0.0.1:8080")
+	set.DurationVar(&c.Retention, "services-retention", 0, "`time` for which ended invocations of services are kept (default 24h)")
+	set.Func("services-inactivity", "`time` after which a silent handler of a service is asked to suspend; 0: at every wait (default 1m)", func(text string) error {
+		d, err := spelling.Duration(text)
+		c.Inactivity = cmp.Or(d, -1)
+		return err
+	})
+	set.DurationVar(&c.Abort, "services-abort", 0, "`time` after --services-inactivity at which the attempt of a silent handler fails (default 10m)")
+	set.StringVar(&c.KeyFile, "services-key", "", "`file` with the Ed25519 key, in PEM, that signs requests to services")
+}
+
+func (c Services) withDefaults() Services {
+	c.Retention, c.Inactivity, c.Abort = cmp.Or(c.Retention, RetentionDefault), cmp.Or(c.Inactivity, time.Minute), cmp.Or(c.Abort, 10*time.Minute)
+	return c
+}
+
+func (c Services) validate() error {
+	switch {
+	case c == Services{}:
+	case !isAddress(c.Listen):
+		return fmt.Errorf("Config.Services.Listen (--services) is %q: it must be host:port, such as 127.0.0.1:8080", c.Listen)
+	case c.Retention < 0 || c.Abort < 0:
+		return fmt.Errorf("Config.Services has a negative time: Retention (--services-retention) %v, Abort (--services-abort) %v", c.Retention, c.Abort)
+	}
+	return nil
+}
+
+// readKey returns nil without a KeyFile.
+func (c Services) readKey() (ed25519.PrivateKey, error) {
+	if c.KeyFile == "" {
+		return nil, nil
+	}
+	text, err := os.ReadFile(c.KeyFile)
+	if err != nil {
+		return nil, fmt.Errorf("Config.Services.KeyFile (--services-key): %w", err)
+	}
+	if block, _ := pem.Decode(text); block != nil {
+		parsed, _ := x509.ParsePKCS8PrivateKey(block.Bytes) // nil after an error
+		if key, ok := parsed.(ed25519.PrivateKey); ok {
+			return key, nil
+		}
+	}
+	return nil, fmt.Errorf("%s (--services-key) has no private Ed25519 key: make one with openssl genpkey -algorithm ed25519", c.KeyFile)
+}
+
+// serviceParts has the parts of Config.Services that last as long as the server, also on a replica that does not lead.
+type serviceParts struct {
+	port     port.Config // without a door
+	attempts *attempt.Client
+	keyID    string
+}
+
+// withServices adds the frontend of Config.Services, if that is set. Server.initServices completes its parts.
+func (c Config) withServices() Config {
+	if c.Services.Listen != "" {
+		c.services = &serviceParts{port: port.Config{Retention: c.Services.withDefaults().Retention}}
+		c.Frontends = append(slices.Clip(c.Frontends), newServicesFrontend(c.services))
+	}
+	return c
+}
+
+// initServices makes the parts that need the gate.
+func (s *Server) initServices() error {
+	parts, c, d := s.config.services, s.config.Services.withDefaults(), s.program.Describe()
+	if parts == nil {
+		return nil
+	}
+	kinds := slices.DeleteFunc(slices.Clone(d.Kinds), func(k msg.Kind) bool { return k.Hidden() || k.Foreign })
+	if slices.ContainsFunc(kinds, func(k msg.Kind) bool { return k.Name == invoke.Kind }) ||
+		slices.ContainsFunc(d.Activities, func(a program.Activity) bool { return a.Name == invoke.Activity && !a.Remote }) {
+		return errors.New("Config.Services (--services) needs the names " + invoke.Kind + " and " + invoke.Activity + ": the application must not declare them")
+	}
+	key, err := c.readKey()
+	if key != nil {
+		parts.keyID = attempt.KeyID(key)
+	}
+	follower, urls := registry.NewFollower(s.gate), s.config.topics(s.program)
+	parts.attempts = attempt.New(attempt.Config{
+		Find: follower.Find, CheckURL: post.New(post.Config{Prefixes: urls.Prefixes, Loopback: urls.Loopback}).CheckURL,
+		Kinds: kinds, Key: key, Inactivity: max(c.Inactivity, 0), Abort: c.Abort,
+	})
+	parts.port = port.Config{Registry: follower, Send: parts.attempts.Send, Kinds: kinds, Retention: c.Retention, BodyBytesMax: int(s.config.BodyBytesMax)}
+	return err
+}
+
+func (p *serviceParts) portOn(door publicDoor) port.Config {
+	c := p.port
+	c.Door, c.Ready = door, door.Ready
+	return c
+}
+
+// ServicesAddr returns the address of the port for the clients of [Services], or an empty string unless Run listens there.
+func (s *Server) ServicesAddr() string {
+	if address := s.servicesAddress.Load(); address != nil {
+		return *address
+	}
+	return ""
+}
+
+// serveServices serves the clients' port and follows the registry. Without Config.Services it does nothing.
+func (s *Server) serveServices(ctx context.Context) (*interfaces, error) {
+	c, parts := &s.config, s.config.services
+	if parts == nil {
+		return new(interfaces), nil
+	}
+	l, err := s.openOtherPort(ctx, c.Services.Listen, "the port of services", "--services", s.guard.Secure)
+	if err != nil {
+		return nil, err
+	}
+	s.servicesAddress.Store(new(l.Addr().String()))
+	c.Logger.Info("serving services", "address", s.ServicesAddr(), "key", parts.keyID)
+	clients := serveWeb(l, web.Config{
+		Handler: s.guard.Wrap(port.Clients(parts.portOn(s.publicDoor(web.IsLoopback(l.Addr()))))), Hosts: c.Hosts,
+		Refuse: func(w http.ResponseWriter, r *http.Request, reason error) {
+			s.guard.Refused(r, http.StatusForbidden, reason)
+			refusePlainly(w, r, reason)
+		},
+		ErrorLog: slog.NewLogLogger(c.Logger.Handler(), slog.LevelDebug),
+	})
+	ctx, cancel := context.WithCancel(ctx)
+	var following sync.WaitGroup
+	following.Go(func() {
+		select {
+		case <-s.ready:
+			parts.port.Registry.Run(ctx)
+		case <-ctx.Done():
+		}
+	})
+	clients.release = func() {
+		cancel()
+		following.Wait()
+		parts.attempts.Close()
+	}
+	return clients, nil
+}
+
+// withDeployments adds the paths that administer services to a guarded handler. Each replica serves them itself.
+func (s *Server) withDeployments(others http.Handler, door publicDoor) http.Handler {
+	if s.config.services == nil {
+		return others
+	}
+	admin := s.guard.Wrap(port.Admin(s.config.services.portOn(door)))
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if port.IsAdmin(r.URL.Path) {
+			admin.ServeHTTP(w, r)
+			return
+		}
+		others.ServeHTTP(w, r)
+	})
 }

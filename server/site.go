@@ -57,7 +57,7 @@ func (s *Server) serveSite(ctx context.Context) (*interfaces, error) {
 	if routes == nil {
 		return nil, fmt.Errorf("%w: Config.Site has returned nil: it must return a handler", ErrInvalid)
 	}
-	l, err := s.openSite(ctx)
+	l, err := s.openOtherPort(ctx, c.SiteListen, "the site", "--site", s.guard.SecurePublic)
 	if err != nil {
 		return nil, err
 	}
@@ -69,8 +69,9 @@ func (s *Server) serveSite(ctx context.Context) (*interfaces, error) {
 	}), nil
 }
 
-func (s *Server) openSite(ctx context.Context) (net.Listener, error) {
-	l, err := listen(ctx, s.config.SiteListen)
+// openOtherPort opens a port beside that of the HTTP interface. Errors have its name and its flag.
+func (s *Server) openOtherPort(ctx context.Context, address, name, flag string, secure func(net.Listener) (net.Listener, error)) (net.Listener, error) {
+	l, err := listen(ctx, address)
 	if err != nil {
 		for _, k := range kinds { // explain would advise --listen
 			if errors.Is(err, k.cause) {
@@ -78,10 +79,10 @@ func (s *Server) openSite(ctx context.Context) (net.Listener, error) {
 				break
 			}
 		}
-		return nil, fmt.Errorf("open the site: %w; use another address (--site)", err)
+		return nil, fmt.Errorf("open %s: %w; use another address (%s)", name, err, flag)
 	}
-	if l, err = s.guard.SecurePublic(openfiles.Guard(l, s.config.Logger)); err != nil {
-		return nil, fmt.Errorf("%w: open the site (--site): %w", ErrInvalid, err)
+	if l, err = secure(openfiles.Guard(l, s.config.Logger)); err != nil {
+		return nil, fmt.Errorf("%w: open %s (%s): %w", ErrInvalid, name, flag, err)
 	}
 	return l, nil
 }

@@ -19,7 +19,7 @@ func (c *commands) serve() *cobra.Command {
 		Use:   "serve",
 		Short: "Run a server for applications in other processes",
 		Long: "Run a server for applications in other processes, until SIGINT or SIGTERM: see\n" +
-			"holdfast kar and holdfast cloudstate.\n\n" +
+			"holdfast service, holdfast kar and holdfast cloudstate.\n\n" +
 			"The program of an application in Go includes its server, and has its own command\n" +
 			"serve.",
 		Args: positional(0),

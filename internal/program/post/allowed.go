@@ -15,7 +15,7 @@ import (
 type Prefixes []string
 
 // PrefixesHelp describes the flag.
-const PrefixesHelp = "`prefix` of URLs that may subscribe to topics, or be endpoints of feeds at private addresses, such as https://hooks.example/shop/; may be repeated"
+const PrefixesHelp = "`prefix` of URLs that may subscribe to topics, be deployments of services, or be endpoints of feeds at private addresses, such as https://hooks.example/shop/; may be repeated"
 
 // String implements flag.Value.
 func (p *Prefixes) String() string { return strings.Join(*p, " ") }
