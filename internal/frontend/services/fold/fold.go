@@ -5,73 +5,301 @@
 //  1. A fold depends only on the run's id, its number, and the times and deliveries of its entries.
 //  2. No command takes effect while an earlier change of state has no reply.
 //  3. A Cursor returns only recorded notifications, and none after the batch of another attempt.
+//  4. The numbers of steps and the order of notifications are a stored format: see testdata.
 package fold
 
 import (
-	"errors"
-	"time"
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
 
+	"github.com/holdfast-io/holdfast/internal/base/invariant"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/frames"
 	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
 )
 
-// Kind describes the workflow.
-func Kind(retention time.Duration) msg.Kind { panic("unbuilt") }
+// Fold is the state of a run after some entries. The zero value has none. Only its cursor keeps the
+// protocol's journal, so a fold stays small between turns.
+type Fold struct {
+	run     msg.Index
+	id      invoke.ID
+	target  invoke.Target
+	cursor  *Cursor // nil in turns
+	entries int
 
-// Fold is the state of a run after some entries. The zero value has none.
-type Fold struct{}
+	// The current entry.
+	now msg.Time
+	out *msg.Outcome
 
-// Turn folds the entries of t.State that f lacks, and then t.Deliveries.
-func (f *Fold) Turn(t *msg.Turn) *msg.Outcome { panic("unbuilt") }
+	steps         msg.StepNumber
+	notifications uint32
+	open          map[msg.StepNumber]wait
+	queue         []effect           // of one batch: an attempt seals the next one when this is empty
+	barrier       msg.StepNumber     // the queue and the next task wait for its reply; 0 means none
+	runs          map[uint32]string  // names of the Run commands without a proposal, by completion id
+	awakeables    map[uint32]bool    // that are complete
+	routes        map[string]msg.Ref // by the id of an own callee: its object, or the Go workflow
+	routeBytes    int
 
-// Bytes returns about how much memory the fold keeps.
-func (f *Fold) Bytes() int { panic("unbuilt") }
+	task       msg.StepNumber // the open one, or 0
+	batches    uint32         // that were accepted
+	token      [16]byte       // of the last one
+	seen       uint32         // of the last one
+	batchBytes int            // of the last one, into which the queue points
+	grewIn     uint32         // the attempt of the task that has last stored a frame
+	grewAt     msg.Time
 
-// Query answers each turn that is a check, or has another mode than msg.ModeWorkflow.
-func Query(t *msg.Turn) *msg.Outcome { panic("unbuilt") }
+	deployment, failure string
+	attributes          []msg.Header // nil after a change
 
-// The reasons for which an attempt hangs up.
-var (
-	ErrPaused     = errors.New("the invocation is paused")
-	ErrSuperseded = errors.New("the attempt was superseded") // by a batch, a refusal, or the end of its task or run
-)
-
-// Cursor is the stepped part of one attempt. It has a fold of its own.
-type Cursor struct{}
-
-// NewCursor returns the cursor of an attempt with a random token.
-func NewCursor(t *msg.TaskRun, token [16]byte) *Cursor { panic("unbuilt") }
-
-// Watch returns the request for the next change of the run. The first one does not wait.
-func (c *Cursor) Watch() *msg.Request { panic("unbuilt") }
-
-// Observe folds the new entries in a reply to Watch that has no error. Batches of others count only after Begin.
-func (c *Cursor) Observe(r *msg.Reply) error { panic("unbuilt") }
-
-// Settled reports whether the last batch was accepted, and no change of state lacks its reply.
-func (c *Cursor) Settled() bool { panic("unbuilt") }
-
-// Replay is the beginning of an attempt.
-type Replay struct {
-	Input      *invoke.Input
-	Deployment string // empty before the first accepted batch
-	Seed       uint64
-	Retries    uint32         // failed attempts of the task since a batch had a command or proposal
-	Since      msg.Time       // of that batch, or of the task
-	Journal    []frames.Frame // from Input on
+	begun, suspended, cancelled, ended bool
 }
 
-// Begin returns the replay. The attempt calls it once, when Settled, and reads the state afterwards.
-func (c *Cursor) Begin() Replay { panic("unbuilt") }
+// The estimated memory of a fold, with the longest key, and of an entry of its maps and its queue.
+const (
+	foldBytes = 4 << 10
+	itemBytes = 320
+)
 
-// News returns the notifications since Begin or the last call, with an Ack in place of each result that this attempt
-// has proposed with FlagAck. They count as seen: the attempt must not call it after it has decided to end the request.
-func (c *Cursor) News() []frames.Frame { panic("unbuilt") }
+// Bytes returns about how much memory the fold keeps.
+func (f *Fold) Bytes() int {
+	items := len(f.open) + len(f.queue) + len(f.runs) + len(f.awakeables) + len(f.routes)
+	return foldBytes + itemBytes*items + f.routeBytes + min(len(f.queue), 1)*f.batchBytes
+}
 
-// Check decodes the next frame of the service, which is no Error and no AwaitingOn. It returns an error if the frame
-// breaks the protocol, has a scope, or exceeds a limit of the journal. Such a frame must not be in a batch.
-func (c *Cursor) Check(f frames.Frame) (*frames.Command, error) { panic("unbuilt") }
+// Turn folds the entries of t.State that f lacks, and then t.Deliveries. The fold is useless after a fault.
+func (f *Fold) Turn(t *msg.Turn) *msg.Outcome {
+	f.run = t.Workflow.Run
+	o := &msg.Outcome{Run: t.Run}
+	err := f.catchUp(t.State.Fields)
+	if err == nil {
+		err = f.apply(t.Now, t.Deliveries, o)
+	}
+	if err != nil {
+		return &msg.Outcome{Run: t.Run, Park: true, Fault: fmt.Sprintf("fold entry %d of %v: %v", f.entries+1, t.Message.Target, err)}
+	}
+	for i := range o.Tasks {
+		o.Tasks[i].Traceparent = t.Workflow.Traceparent
+	}
+	if !f.ended && f.task == 0 && len(f.open) == 0 {
+		o.AwaitsSignals = []string{invoke.RunSignal}
+	}
+	o.Attributes = f.shownAttributes()
+	return o
+}
 
-// Seal sets Task, Attempt, Token, Number, First and Seen of the next batch, and encodes it. The cursor must be Settled.
-func (c *Cursor) Seal(b *invoke.Batch) msg.Payload { panic("unbuilt") }
+// catchUp folds the entries that f lacks.
+func (f *Fold) catchUp(fields msg.Fields) (err error) {
+	if fields == nil || fields.Len(msg.JournalField) == f.entries {
+		return nil
+	}
+	var entry msg.Entry
+	var o msg.Outcome
+	if list, ok := fields.(interface{ Item(string, int) []byte }); ok { // Items would pass all earlier entries each time
+		for count := fields.Len(msg.JournalField); err == nil && f.entries < count; {
+			err = f.replay(list.Item(msg.JournalField, f.entries), &entry, &o)
+		}
+		return err
+	}
+	fields.Items(msg.JournalField, func(index int, item []byte) bool {
+		if index == f.entries {
+			err = f.replay(item, &entry, &o)
+		}
+		return err == nil
+	})
+	return err
+}
+
+// replay folds a recorded entry. It uses the memory of e and o.
+func (f *Fold) replay(item []byte, e *msg.Entry, o *msg.Outcome) error {
+	if err := e.Decode(item); err != nil {
+		return err
+	}
+	*o = msg.Outcome{Steps: o.Steps[:0], Sends: o.Sends[:0], Tasks: o.Tasks[:0]}
+	if err := f.apply(e.Time, e.Deliveries, o); err != nil {
+		return err
+	}
+	if !slices.EqualFunc(o.Steps, e.Steps, func(a, b msg.Step) bool { return a.Kind == b.Kind }) {
+		f.entries--
+		return fmt.Errorf("its %d steps differ from the %d of this version: run the version that wrote it", len(e.Steps), len(o.Steps))
+	}
+	return nil
+}
+
+// apply folds one entry, new or recorded, and adds its consequences to o.
+func (f *Fold) apply(now msg.Time, deliveries []msg.Delivery, o *msg.Outcome) error {
+	f.now, f.out = now, o
+	for i := 0; i < len(deliveries) && !f.ended; i++ {
+		if err := f.deliver(&deliveries[i]); err != nil {
+			return fmt.Errorf("read the %v: %w", deliveries[i].Kind, err)
+		}
+		f.drain()
+	}
+	if !f.ended && f.task == 0 && f.barrier == 0 && (!f.suspended || f.notifications > f.seen) {
+		f.task = f.addStep(msg.Step{Kind: msg.StepActivity, Name: invoke.Activity})
+		f.begun, f.suspended, f.grewIn, f.grewAt = true, false, 1, now
+		o.Tasks = append(o.Tasks, msg.Task{Step: f.task, Activity: invoke.Activity})
+	}
+	f.out = nil
+	f.entries++
+	return nil
+}
+
+func (f *Fold) deliver(d *msg.Delivery) error {
+	switch {
+	case d.Kind == msg.DeliveryStart:
+		return f.start(d.Payload)
+	case d.Kind == msg.DeliverySignal && d.Name == invoke.RunBatch:
+		return f.offer(d.Payload)
+	case d.Kind == msg.DeliverySignal:
+		return f.receiveSignal(d.Payload)
+	case d.Kind == msg.DeliveryOutcome && d.Step == f.task && f.task != 0:
+		return f.closeTask(d)
+	case d.Kind == msg.DeliveryOutcome:
+		return f.closeStep(d)
+	case d.Kind == msg.DeliveryCancel:
+		f.cancel(d)
+	}
+	return nil
+}
+
+func (f *Fold) start(input msg.Payload) error {
+	in, err := invoke.DecodeInput(input.Body)
+	if err != nil {
+		return err
+	}
+	f.id, f.target = in.ID, in.Target
+	if f.cursor != nil {
+		f.cursor.start(in)
+	}
+	if in.Sort.Enters() {
+		f.barrier = f.callObject(invoke.ObjectEnter, msg.Payload{Body: strconv.AppendUint(nil, uint64(in.Sort), 10)}, wait{})
+	}
+	return nil
+}
+
+func (f *Fold) cancel(d *msg.Delivery) {
+	switch {
+	case invoke.IsKill(d):
+		f.kill(msg.Errorf(msg.CodeCancelled, "killed"))
+	case !f.begun:
+		f.kill(msg.Errorf(msg.CodeCancelled, "cancelled"))
+	default:
+		f.cancelled = true
+		f.notify(frames.Signal(frames.SignalCancel, "", frames.Result{}), 0)
+	}
+}
+
+func (f *Fold) receiveSignal(p msg.Payload) error {
+	frame, err := onlyFrame(p, frames.TypeSignal)
+	if err != nil {
+		return err
+	}
+	c, err := frames.Decode(frame)
+	if err != nil || f.awakeables[c.Signal] {
+		return err
+	}
+	if c.Signal >= frames.AwakeableFirst {
+		put(&f.awakeables, c.Signal, true)
+	}
+	f.notify(frame, 0)
+	return nil
+}
+
+func (f *Fold) closeTask(d *msg.Delivery) (err error) {
+	if d.Err != nil {
+		f.kill(d.Err)
+	} else if len(d.Payload.Body) > 0 {
+		err = f.offer(d.Payload)
+	}
+	f.task = 0
+	return err
+}
+
+// offer accepts a batch if its attempt has seen all earlier ones, and ignores it otherwise.
+func (f *Fold) offer(p msg.Payload) error {
+	b, err := invoke.DecodeBatch(p.Body)
+	if err != nil {
+		return err
+	}
+	follows := b.Task == msg.TaskName{Run: f.run, Step: f.task} && b.Number == f.batches && (b.First || b.Token == f.token)
+	if !follows && !invariant.Mutated(invariant.AcceptAnyBatch) {
+		return nil
+	}
+	f.batches++
+	f.token, f.seen, f.suspended, f.batchBytes = b.Token, b.Seen, false, len(p.Body)
+	if invariant.Mutated(invariant.SleepThroughNews) {
+		f.seen = f.notifications
+	}
+	if f.deployment == "" {
+		f.deployment, f.attributes = b.Deployment, nil
+	}
+	for _, frame := range b.Frames {
+		if err := f.accept(frame, b); err != nil {
+			return err
+		}
+	}
+	if b.Err != nil {
+		f.failure, f.attributes = cut(cmp.Or(b.Err.Message, b.Err.Code), labelBytesMax), nil
+		f.queue = append(f.queue, effect{Command: &frames.Command{Type: frames.TypeError}, batch: b})
+	}
+	return nil
+}
+
+// accept adds a frame of a batch to the protocol's journal, and its effect to the queue.
+func (f *Fold) accept(frame frames.Frame, b *invoke.Batch) error {
+	if frame.Type == frames.TypeSuspension || frame.Type == frames.TypeEnd { // the Output before an End ends the run
+		f.suspended = frame.Type == frames.TypeSuspension
+		return nil
+	}
+	c, err := frames.Decode(frame)
+	if err != nil {
+		return err
+	}
+	f.grewIn, f.grewAt = b.Attempt, f.now
+	if f.cursor != nil && c.Type.IsCommand() {
+		f.cursor.addCommand(frame, c)
+	}
+	e := effect{Command: c, frame: frame}
+	switch {
+	case c.Type == frames.TypeEagerState, c.Type == frames.TypeEagerStateKeys, c.Type >= frames.TypeCustom:
+		return nil
+	case c.Type == frames.TypeRun:
+		put(&f.runs, c.Completion, cut(c.Name, labelBytesMax))
+		return nil
+	case c.Type == frames.TypeCall, c.Type == frames.TypeSend:
+		if len(b.Sorts) == 0 {
+			return fmt.Errorf("the call of %.64q has no sort", c.Service)
+		}
+		e.sort, b.Sorts = invoke.Sort(b.Sorts[0]), b.Sorts[1:]
+	}
+	f.queue = append(f.queue, e)
+	return nil
+}
+
+// notify adds a notification to the protocol's journal. The completion id counts only for the result of a Run.
+func (f *Fold) notify(frame frames.Frame, completion uint32) {
+	f.notifications++
+	if f.cursor != nil {
+		f.cursor.addNotification(frame, completion)
+	}
+}
+
+// onlyFrame returns the frame of a payload, which must have the type.
+func onlyFrame(p msg.Payload, want frames.Type) (frames.Frame, error) {
+	list, err := frames.Split(p.Body)
+	if err != nil || len(list) != 1 || list[0].Type != want {
+		return frames.Frame{}, fmt.Errorf("%w: want one of type %#04x", frames.ErrMalformed, uint16(want))
+	}
+	return list[0], nil
+}
+
+// put sets an entry of a map that may be nil. A short invocation needs few of its maps.
+func put[K comparable, V any](m *map[K]V, key K, value V) {
+	if *m == nil {
+		*m = map[K]V{}
+	}
+	(*m)[key] = value
+}

@@ -1,0 +1,178 @@
+package fold
+
+import (
+	"strconv"
+	"strings"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/frames"
+	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
+)
+
+// This file makes the steps that send messages.
+
+// goPrefix begins the id of a call to Go. The target follows.
+const goPrefix = "go:"
+
+// callee is the receiver of a call or send.
+type callee struct {
+	id      string
+	ref     msg.Ref      // after which the step is named; the message may go to its object
+	handler string       // of ref
+	kind    msg.StepKind // of a call
+	key     string       // that must be valid
+	routed  bool         // later messages for the id follow this one
+	message msg.Outgoing
+}
+
+// invoke performs a call or send.
+func (f *Fold) invoke(e *effect) {
+	notBefore := timeOf(e.Milliseconds)
+	if notBefore <= f.now {
+		notBefore = 0
+	}
+	var to callee
+	if e.sort >= invoke.SortGoCall {
+		to = goCallee(e, notBefore)
+	} else {
+		to = f.serviceCallee(e, notBefore)
+	}
+	f.notify(frames.InvocationID(e.IDCompletion, to.id), e.IDCompletion)
+	w, waits := waitOf(e.Command), e.Type == frames.TypeCall
+	if err := msg.ValidKey(to.key); err != nil {
+		invalid := msg.Invalid("%s", strings.TrimPrefix(err.Error(), msg.CodeInvalidArgument+": "))
+		f.addFailure(cut(e.Service+" "+e.Handler, labelBytesMax), invalid) // also for a call: its id has used the step's number
+		if waits {
+			f.fail(w, invalid)
+		}
+		return
+	}
+	if to.routed {
+		put(&f.routes, to.id, to.message.Target)
+		f.routeBytes += len(to.id) + len(to.key)
+	}
+	switch {
+	case !waits:
+		f.send(to.ref, to.handler, to.message)
+	case to.kind == msg.StepSend:
+		f.send(to.ref, to.handler, to.message)
+		f.complete(w, frames.Result{HasValue: true})
+	case to.kind == msg.StepChild:
+		w.child = to.ref
+		f.await(msg.StepChild, to.ref.String(), to.message, w)
+	default:
+		f.await(msg.StepCall, stepName(to.ref, to.handler), to.message, w)
+	}
+}
+
+func (f *Fold) serviceCallee(e *effect, notBefore msg.Time) callee {
+	target := invoke.Target{Service: e.Service, Key: e.Key, Handler: e.Handler, Sort: e.sort}
+	if e.sort == invoke.SortService {
+		target.Key = ""
+	}
+	id := invoke.IDOf(target, e.IdempotencyKey, f.runName()+" "+strconv.FormatUint(uint64(f.steps+1), 10))
+	in := invoke.Input{ID: id, Target: target, IdempotencyKey: e.IdempotencyKey, Headers: e.Headers, Argument: e.Value}
+	out, run := invoke.Start(&in, e.Type == frames.TypeCall, notBefore), id.Ref()
+	return callee{id: run.Key, ref: run, handler: msg.HandlerRun, kind: msg.StepChild, key: target.Object().Key, routed: out.Target != run, message: out}
+}
+
+// runName returns a text that differs for each run, also after a restart.
+func (f *Fold) runName() string { return f.id.String() + " " + strconv.FormatUint(uint64(f.run), 10) }
+
+func goCallee(e *effect, notBefore msg.Time) callee {
+	ref := msg.Ref{Kind: e.Service, Key: e.Key}
+	to := callee{id: goPrefix + ref.String(), ref: ref, handler: e.Handler, kind: msg.StepSend, key: e.Key}
+	to.message = msg.Outgoing{Target: ref, Handler: e.Handler, Payload: invoke.Value(e.Value), NotBefore: notBefore,
+		Identity: msg.Identity{IdempotencyKey: e.IdempotencyKey}}
+	switch e.sort {
+	case invoke.SortGoCall:
+		to.kind = msg.StepCall
+	case invoke.SortGoWorkflow: // its key identifies repeats
+		to.kind, to.routed, to.message.Identity = msg.StepChild, true, msg.Identity{}
+	case invoke.SortGoSignal:
+		to.message.Kind = msg.MessageSignal
+	}
+	return to
+}
+
+// signal sends a cancellation, another signal, or the result of an awakeable.
+func (f *Fold) signal(c *frames.Command) {
+	id, ok := invoke.ParseID(c.ID)
+	number := c.Signal
+	if c.Type == frames.TypeCompleteAwakeable {
+		id, number, ok = invoke.ParseAwakeable(c.ID)
+	}
+	switch route, cancels := f.routes[c.ID], c.Signal == frames.SignalCancel; {
+	case ok && cancels:
+		f.send(id.Ref(), invoke.ObjectCancel, f.behindStart(id, invoke.ObjectCancel, invoke.Cancel(id.Ref())))
+	case ok:
+		f.send(id.Ref(), invoke.RunSignal, msg.Outgoing{Target: id.Ref(), Kind: msg.MessageSignal, Handler: invoke.RunSignal,
+			Payload: invoke.Frames(frames.Signal(number, c.SignalName, c.Result))})
+	case cancels && route.Kind != "":
+		f.send(route, invoke.ObjectCancel, invoke.Cancel(route))
+	case cancels:
+		f.addFailure("cancel", msg.Invalid("%.128q is no invocation, and no Go workflow that this one has started", c.ID))
+	default:
+		f.addFailure("signal", msg.Invalid("%.128q is not the id of an invocation or awakeable: pass it unchanged", c.ID))
+	}
+}
+
+// attach asks for the result of an invocation. Its step is no child, so a kill or an erasure does not follow it.
+func (f *Fold) attach(c *frames.Command) {
+	id, ok := invoke.ParseID(c.ID)
+	if c.Service != "" {
+		target := invoke.Target{Service: c.Service, Key: c.Key, Handler: c.Handler}
+		if c.Handler == "" {
+			target.Sort = invoke.SortWorkflow
+		}
+		id, ok = invoke.IDOf(target, c.IdempotencyKey, ""), true
+	}
+	if !ok {
+		f.fail(waitOf(c), msg.NotFound("there is no invocation %.128q", c.ID))
+		return
+	}
+	direct, handler := invoke.Attach(id), invoke.ObjectAttach
+	if c.Type == frames.TypeGetOutput {
+		direct, handler = invoke.Output(id), invoke.ObjectOutput
+	}
+	f.await(msg.StepCall, stepName(direct.Target, direct.Handler), f.behindStart(id, handler, direct), waitOf(c))
+}
+
+// behindStart returns the direct message, unless that could overtake a start that went through an object.
+func (f *Fold) behindStart(id invoke.ID, handler string, direct msg.Outgoing) msg.Outgoing {
+	if object, ok := f.routes[id.String()]; ok {
+		return invoke.Through(object, handler, id)
+	}
+	return direct
+}
+
+func (f *Fold) callObject(handler string, input msg.Payload, w wait) msg.StepNumber {
+	object := f.target.Object()
+	return f.await(msg.StepCall, stepName(object, handler), msg.Outgoing{Target: object, Handler: handler, Payload: input}, w)
+}
+
+// await adds the step of a message with a reply.
+func (f *Fold) await(kind msg.StepKind, name string, out msg.Outgoing, w wait) msg.StepNumber {
+	out.Step = f.addStep(stepOf(kind, name, out.Payload))
+	put(&f.open, out.Step, w)
+	f.out.Sends = append(f.out.Sends, out)
+	return out.Step
+}
+
+// send adds the step of a message without a reply.
+func (f *Fold) send(to msg.Ref, handler string, out msg.Outgoing) {
+	f.addStep(stepOf(msg.StepSend, stepName(to, handler), out.Payload))
+	f.out.Sends = append(f.out.Sends, out)
+}
+
+// stepName is the inverse of msg.Step.Addressee.
+func stepName(to msg.Ref, handler string) string { return to.String() + " " + handler }
+
+// stepOf returns a step with the exact input or none: an erasure compares it.
+func stepOf(kind msg.StepKind, name string, input msg.Payload) msg.Step {
+	s := msg.Step{Kind: kind, Name: name, InputBytes: uint64(len(input.Body))}
+	if len(input.Body) <= msg.StepInputMax {
+		s.Input = input
+	}
+	return s
+}
