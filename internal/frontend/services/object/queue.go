@@ -1,0 +1,142 @@
+package object
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/codec"
+	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
+)
+
+// QueueMax bounds the calls that wait for one key. Each is an open run. Delayed and restarted runs exist
+// already, and get a place beyond it.
+const QueueMax = 10_000
+
+var errGone = msg.Errorf(msg.CodeCancelled, "the run has ended or was restarted")
+
+func placeKey(number msg.StepNumber) string { return fmt.Sprintf("%016x", uint64(number)) }
+
+// start queues and starts the run of a call or send, unless it has a place.
+func (t *turn) start() *msg.Error {
+	m, o := t.Message, t.outcome
+	o.Exempt = false
+	in, err := invoke.DecodeInput(m.Payload.Body)
+	if err != nil {
+		return t.malformed()
+	}
+	run := in.ID.Ref()
+	_, placed := t.stored.Entry(fieldPlaces, run.Key)
+	if !placed {
+		if count := t.stored.Len(fieldQueue); count >= QueueMax {
+			return msg.Errorf(msg.CodeResourceExhausted, "%d invocations wait for object %s already: try again later", count, m.Target.Key)
+		}
+		key := t.addPlace(msg.Outgoing{Target: run, Handler: msg.HandlerRun, Payload: m.Payload, Headers: m.Headers})
+		t.putPlace(key, waiter{id: run.Key, sort: in.Sort})
+	}
+	if m.Handler == invoke.ObjectCall {
+		o.Tail = new(invoke.Attach(in.ID))
+	} else {
+		o.Output.Body = strconv.AppendBool(nil, !placed)
+	}
+	return nil
+}
+
+// addPlace returns the key of a new place for a run, and sends the message whose reply removes it.
+func (t *turn) addPlace(out msg.Outgoing) string {
+	t.root.Last++
+	out.Step = t.root.Last
+	t.outcome.Sends = append(t.outcome.Sends, out)
+	key := placeKey(out.Step)
+	t.change(msg.ChangePut, fieldPlaces, out.Target.Key, []byte(key))
+	return key
+}
+
+func (t *turn) putPlace(key string, w waiter) {
+	t.change(msg.ChangePut, fieldQueue, key, codec.Append(nil, &w))
+}
+
+// enter replies when the sender heads the queue.
+func (t *turn) enter() *msg.Error {
+	id, ok := invoke.ParseID(t.Message.Sender.Key)
+	sort, err := strconv.ParseUint(string(t.Message.Payload.Body), 10, 8)
+	w := waiter{id: t.Message.Sender.Key, sort: invoke.Sort(sort)}
+	if !ok || err != nil || !w.sort.Enters() {
+		return t.malformed()
+	}
+	if t.root.Ended {
+		t.forgetWorkflow()
+	}
+	place, placed := t.stored.Entry(fieldPlaces, w.id)
+	key := string(place)
+	if !placed {
+		key = t.addPlace(invoke.Attach(id))
+	}
+	switch head, _ := t.stored.head(""); head {
+	case key:
+		return nil
+	case "":
+	default:
+		earlier, _ := t.stored.Entry(fieldQueue, key)
+		t.reply(t.stored.waiter(earlier).to, msg.Payload{}, errGone)
+		w.to, t.outcome.Later = t.Message.ReplyTo, true
+	}
+	t.putPlace(key, w)
+	return nil
+}
+
+// leave removes the place and the waiters of a run that has ended, and admits the next run.
+func (t *turn) leave() *msg.Error {
+	step, err := strconv.ParseUint(string(t.Message.Payload.Body), 10, 64)
+	if err != nil {
+		return t.malformed()
+	}
+	if _, joined := t.stored.Entry(fieldJoined, t.Message.Sender.Key); joined && step == stepJoined {
+		t.change(msg.ChangeRemove, fieldJoined, t.Message.Sender.Key, nil)
+		t.failWaiters(t.Message.Sender.Key, errGone)
+	}
+	key := placeKey(msg.StepNumber(step))
+	value, placed := t.stored.Entry(fieldQueue, key)
+	if !placed {
+		return nil
+	}
+	gone := t.stored.waiter(value)
+	t.change(msg.ChangeRemove, fieldQueue, key, nil)
+	t.change(msg.ChangeRemove, fieldPlaces, gone.id, nil)
+	t.reply(gone.to, msg.Payload{}, errGone)
+	t.failWaiters(gone.id, errGone)
+	if head, next := t.stored.head(key); !next.to.IsZero() {
+		t.reply(next.to, msg.Payload{}, nil)
+		t.putPlace(head, waiter{id: next.id, sort: next.sort})
+	}
+	if gone.sort == invoke.SortWorkflow {
+		t.root.Ended = true
+		t.outcome.Remind = []msg.Reminder{{Name: handlerExpire, Handler: handlerExpire, Due: t.Now.Add(t.retention)}}
+	}
+	return nil
+}
+
+// reply answers an earlier input, unless the address is zero.
+func (t *turn) reply(to msg.ReplyTo, payload msg.Payload, err *msg.Error) {
+	if !to.IsZero() {
+		t.outcome.Replies = append(t.outcome.Replies, msg.LateReply{To: to, Payload: payload, Err: err})
+	}
+}
+
+// forward passes a message of invoke.Through to its run.
+func (t *turn) forward() *msg.Error {
+	id, ok := invoke.ParseID(strings.Trim(string(t.Message.Payload.Body), `"`))
+	if !ok {
+		return t.malformed()
+	}
+	switch t.Message.Handler {
+	case invoke.ObjectCancel:
+		t.outcome.Sends = []msg.Outgoing{invoke.Cancel(id.Ref())}
+	case invoke.ObjectAttach:
+		t.outcome.Tail = new(invoke.Attach(id))
+	default:
+		t.outcome.Tail = new(invoke.Output(id))
+	}
+	return nil
+}
