@@ -4,15 +4,23 @@
 //
 //  1. One parser decides about the right that a request needs and about its target.
 //  2. An id is in an answer of success only when its run exists, except for a lookup.
+//  3. The headers of an invocation have no login of this server, and no cookie of its console.
 package port
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
+	"errors"
 	"io"
 	"net/http"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/api/access"
+	"github.com/holdfast-io/holdfast/internal/api/translate"
+	"github.com/holdfast-io/holdfast/internal/base/web"
 	"github.com/holdfast-io/holdfast/internal/frontend/services/registry"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
@@ -29,11 +37,96 @@ type Config struct {
 	BodyBytesMax int
 }
 
-// Clients returns the clients' port, for a guard.
-func Clients(c Config) access.Port { panic("unbuilt") }
+// exchange is a request with its answer. A method that returns an error has written no answer.
+type exchange struct {
+	*Config
+	w http.ResponseWriter
+	r *http.Request
+}
 
-// Admin returns the paths of the main port, for a guard.
-func Admin(c Config) access.Port { panic("unbuilt") }
+// port returns a port whose errors are all written by refuse.
+func (c *Config) port(serve func(exchange) *msg.Error, need func(*http.Request) access.Need, refuse func(http.ResponseWriter, *msg.Error)) access.Port {
+	return access.Port{Need: need, Refuse: refuse, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if err := serve(exchange{c, w, r}); err != nil {
+			refuse(w, cmp.Or(access.PassOf(w).Ended(), err))
+		}
+	})}
+}
 
-// IsAdmin reports whether Admin serves a path.
-func IsAdmin(path string) bool { panic("unbuilt") }
+// do sends a request with the client's name and trace.
+func (x exchange) do(request *msg.Request) msg.Reply {
+	if caller := access.CallerFrom(x.r.Context()); caller != nil {
+		translate.SetCaller(request, caller.Name)
+	}
+	if parent := x.r.Header.Get("Traceparent"); traceparentForm().MatchString(parent) {
+		request.Traceparent = parent
+	}
+	return x.Door.Do(x.r.Context(), request)
+}
+
+var errNoInvocation = msg.NotFound("invocation not found")
+
+// describe returns the run of an invocation, with wait after its end.
+func (x exchange) describe(id invoke.ID, wait bool) (*msg.Workflow, *msg.Error) {
+	reply := x.do(&msg.Request{Operation: msg.OperationDescribe, Mode: msg.ModeWorkflow, Hidden: true, Target: id.Ref(), Wait: wait})
+	if reply.Err == nil && reply.Workflow == nil {
+		return nil, errNoInvocation
+	}
+	return reply.Workflow, reply.Err
+}
+
+// allow returns an error unless the request has one of the methods.
+func (x exchange) allow(methods ...string) *msg.Error {
+	if slices.Contains(methods, x.r.Method) {
+		return nil
+	}
+	x.w.Header().Set("Allow", strings.Join(methods, ", "))
+	return msg.Errorf(msg.CodeMethodNotAllowed, "the method is %.20s, want %s", x.r.Method, strings.Join(methods, " or "))
+}
+
+// body leaves room for the fields around a value in a frame.
+func (x exchange) body() ([]byte, *msg.Error) {
+	body, err := web.ReadBody(x.w, x.r, int64(min(x.BodyBytesMax, invoke.FrameBytesMax-64)))
+	if large := (*web.TooLargeError)(nil); errors.As(err, &large) {
+		return nil, msg.Errorf(msg.CodePayloadTooLarge, "%v", err)
+	} else if err != nil {
+		return nil, msg.Invalid("read the body: %v", err)
+	}
+	return body, nil
+}
+
+func (x exchange) decode(v any) *msg.Error {
+	body, refused := x.body()
+	if refused != nil {
+		return refused
+	}
+	if err := json.Unmarshal(body, v); err != nil {
+		return msg.Invalid("decode the body as a JSON object: %v", err)
+	}
+	return nil
+}
+
+func (x exchange) checkReady() *msg.Error {
+	if x.Ready() != nil {
+		return msg.Errorf(msg.CodeUnavailable, "the server is not ready: see /readyz on its main port")
+	}
+	return nil
+}
+
+func parseID(text string) (invoke.ID, *msg.Error) {
+	id, ok := invoke.ParseID(text)
+	if !ok {
+		return id, msg.Invalid("the invocation id is %.100q, want inv_1 and 32 hexadecimal digits", text)
+	}
+	return id, nil
+}
+
+// members is a JSON object.
+type members = map[string]any
+
+func writeJSON(w http.ResponseWriter, status int, v members) {
+	body, _ := json.Marshal(v) // numbers and strings cannot fail
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(status)
+	_ = web.Write(w, body) // fails if the client has gone
+}

@@ -7,6 +7,7 @@
 package registry
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -26,6 +27,7 @@ type Deployment struct {
 	HTTP1    bool                           `json:"http1,omitempty"`
 	Streams  bool                           `json:"streams,omitempty"` // false: the request ends after the replay
 	Protocol int                            `json:"protocol"`
+	Offered  [2]int                         `json:"offered"` // the lowest and highest protocol of the SDK
 	SDK      string                         `json:"sdk,omitempty"`
 	Services map[string]map[string]*Handler `json:"services"` // by service and handler
 }
@@ -36,6 +38,7 @@ type Handler struct {
 	Private     bool           `json:"private,omitempty"`
 	Lazy        bool           `json:"lazy,omitempty"`
 	ContentType string         `json:"content_type,omitempty"` // of the output
+	TypesEmpty  bool           `json:"types_empty,omitempty"`  // an empty output has ContentType, too
 	Inactivity  *time.Duration `json:"inactivity,omitempty"`
 	Abort       time.Duration  `json:"abort,omitempty"`
 	RetryFirst  time.Duration  `json:"retry_first,omitempty"`
@@ -53,4 +56,26 @@ func (t *Table) Find(id, service, handler string) (*Deployment, *Handler) {
 		}
 	}
 	return nil, nil
+}
+
+// Services returns the names of all services, sorted.
+func (t *Table) Services() []string {
+	names := []string{}
+	for _, d := range t.Deployments {
+		names = slices.AppendSeq(names, maps.Keys(d.Services))
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// HandlerOf returns the name of any handler of a service with a sort, or "". The deployment may be nil.
+func (d *Deployment) HandlerOf(service string, sort invoke.Sort) string {
+	if d != nil {
+		for name, h := range d.Services[service] {
+			if h.Sort == sort {
+				return name
+			}
+		}
+	}
+	return ""
 }

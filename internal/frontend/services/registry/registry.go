@@ -1,31 +1,107 @@
 package registry
 
 import (
-	"context"
+	"encoding/json"
+	"maps"
+	"reflect"
+	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
 )
 
+// TableBytesMax bounds the registry, which each node reads whole after a change. A handler takes about 70 bytes.
+const TableBytesMax = 4 << 20
+
+// The handlers. Their input is a Change, their output a Changed.
+const (
+	HandlerRegister = "register"
+	HandlerRemove   = "remove"
+)
+
+var ref = msg.Ref{Kind: invoke.RegistryKind, Key: "all"}
+
+// Change is a registration, or the removal of ID.
+type Change struct {
+	Deployment *Deployment `json:"deployment,omitempty"`
+	Force      bool        `json:"force,omitempty"`
+	ID         string      `json:"id,omitempty"`
+}
+
+// Changed is the result of a Change.
+type Changed struct {
+	ID      string `json:"id"`
+	Existed bool   `json:"existed"`
+}
+
 // Kind describes the registry.
-func Kind() msg.Kind { panic("unbuilt") }
+func Kind() msg.Kind {
+	return msg.Kind{Name: invoke.RegistryKind, Form: msg.FormEntity, Prompt: true, StateBytesMax: TableBytesMax,
+		Handlers: []msg.Handler{{Name: HandlerRegister, Mode: msg.ModeUpdate}, {Name: HandlerRemove, Mode: msg.ModeUpdate}}}
+}
 
-// Turn runs a handler of the registry.
-func Turn(t *msg.Turn) *msg.Outcome { panic("unbuilt") }
+// Turn runs a handler of the registry. It never deletes the root, because followers need growing versions.
+func Turn(t *msg.Turn) *msg.Outcome {
+	return program.RunOwn(t, func(o *msg.Outcome) error {
+		old, err := tableOf(&t.State)
+		if err != nil {
+			return err
+		}
+		var c Change
+		if err := json.Unmarshal(t.Message.Payload.Body, &c); err != nil {
+			return err
+		}
+		next, changed, refused := old.With(c)
+		if o.Err = refused; refused != nil {
+			return nil
+		}
+		if o.Output = payloadOf(changed); next == old {
+			return nil
+		}
+		o.Root, o.Novel, o.Exempt = new(payloadOf(next)), c.Deployment != nil, c.Deployment == nil
+		if len(o.Root.Body) > TableBytesMax {
+			o.Err = msg.Errorf(msg.CodePayloadTooLarge, "the deployments would have more than %d bytes: remove old ones", TableBytesMax)
+		}
+		return nil
+	})
+}
 
-// Follower has a recent Table. It is safe for concurrent use.
-type Follower struct{}
+// With returns the table after a change. An address keeps its id.
+func (t *Table) With(c Change) (*Table, Changed, *msg.Error) {
+	list := slices.Clone(t.Deployments)
+	if c.Deployment == nil {
+		if at := slices.IndexFunc(list, func(d *Deployment) bool { return d.ID == c.ID }); at >= 0 {
+			return &Table{slices.Delete(list, at, at+1)}, Changed{c.ID, true}, nil
+		}
+		return nil, Changed{}, msg.NotFound("deployment %.100q is not registered: see holdfast service list", c.ID)
+	}
+	d := *c.Deployment
+	at := slices.IndexFunc(list, func(old *Deployment) bool { return old.URI == d.URI })
+	if at < 0 {
+		return &Table{append(list, &d)}, Changed{d.ID, false}, nil
+	}
+	switch old := list[at]; {
+	case c.Force:
+		d.ID = old.ID
+		return &Table{append(slices.Delete(list, at, at+1), &d)}, Changed{d.ID, true}, nil
+	case reflect.DeepEqual(old.Services, d.Services) && maps.Equal(old.Headers, d.Headers) &&
+		old.HTTP1 == d.HTTP1 && old.Streams == d.Streams && old.Protocol == d.Protocol:
+		return t, Changed{old.ID, true}, nil
+	}
+	return nil, Changed{}, msg.Errorf(msg.CodeConflict,
+		"%s is registered with other services or settings: use a new address, or force, which may break its running invocations", d.URI)
+}
 
-// NewFollower returns a Follower. It sends nothing yet.
-func NewFollower(d invoke.Door) *Follower { panic("unbuilt") }
+func tableOf(s *msg.Snapshot) (*Table, error) {
+	t := new(Table)
+	if s == nil || len(s.Root.Body) == 0 {
+		return t, nil
+	}
+	return t, json.Unmarshal(s.Root.Body, t)
+}
 
-// Run watches the registry until ctx ends. It tries again after errors.
-func (f *Follower) Run(ctx context.Context) { panic("unbuilt") }
-
-// Refresh returns a table with all changes that were answered before the call.
-func (f *Follower) Refresh(ctx context.Context) (*Table, *msg.Error) { panic("unbuilt") }
-
-// Find is Table.Find, with one Refresh after a miss. The error is not_found, or that of the door.
-func (f *Follower) Find(ctx context.Context, id, service, handler string) (*Deployment, *Handler, *msg.Error) {
-	panic("unbuilt")
+func payloadOf(v any) msg.Payload {
+	body, _ := json.Marshal(v) // the values of this package have come from JSON
+	return msg.Payload{Body: body}
 }

@@ -1,0 +1,144 @@
+package port
+
+import (
+	"cmp"
+	"maps"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/holdfast-io/holdfast/internal/api/access"
+	"github.com/holdfast-io/holdfast/internal/api/translate"
+	"github.com/holdfast-io/holdfast/internal/base/login"
+	"github.com/holdfast-io/holdfast/internal/frontend/services/registry"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
+)
+
+const healthPath = "/health"
+
+// Admin returns the paths of the main port, for a guard.
+func Admin(c Config) access.Port {
+	need := func(r *http.Request) access.Need { return access.Need{Public: r.URL.Path == healthPath} }
+	return c.port(exchange.serveAdmin, need, func(w http.ResponseWriter, e *msg.Error) {
+		writeJSON(w, e.HTTPStatus(), members{"code": e.Code, "message": e.Message})
+	})
+}
+
+// IsAdmin reports whether Admin serves a path.
+func IsAdmin(path string) bool {
+	resource, _, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/")
+	return path == healthPath || resource == "deployments" || resource == "services" || resource == "invocations"
+}
+
+func (x exchange) serveAdmin() *msg.Error {
+	switch resource, name, _ := strings.Cut(strings.TrimPrefix(x.r.URL.Path, "/"), "/"); {
+	case x.r.URL.Path == healthPath:
+		return cmp.Or(x.allow(http.MethodGet, http.MethodHead), x.checkReady())
+	case resource == "invocations":
+		return x.control(name)
+	case x.r.Method == http.MethodGet:
+		return x.show(resource, name)
+	case resource == "services":
+		return x.allow(http.MethodGet)
+	case name == "":
+		return x.register()
+	default:
+		return x.remove(name)
+	}
+}
+
+// control serves /invocations/ID/ACTION.
+func (x exchange) control(path string) *msg.Error {
+	text, action, _ := strings.Cut(path, "/")
+	operation, ok := map[string]msg.Operation{
+		"cancel": msg.OperationCancel, "kill": msg.OperationTerminate, "pause": msg.OperationPause, "resume": msg.OperationResume,
+	}[action]
+	if !ok {
+		return msg.NotFound("the action is %.100q: want /invocations/ID/cancel, kill, pause or resume", action)
+	}
+	id, err := parseID(text)
+	if err := cmp.Or(x.allow(http.MethodPatch), err); err != nil {
+		return err
+	}
+	if err := x.operate(operation, id); err != nil {
+		return err
+	}
+	if operation == msg.OperationCancel { // a paused run would not see it
+		if err := x.operate(msg.OperationResume, id); err != nil && err.Code != msg.CodeConflict { // unless it has ended
+			return err
+		}
+	}
+	if operation == msg.OperationCancel || operation == msg.OperationPause { // the handler may still run
+		x.w.WriteHeader(http.StatusAccepted)
+	}
+	return nil
+}
+
+func (x exchange) operate(operation msg.Operation, id invoke.ID) *msg.Error {
+	request := &msg.Request{Operation: operation, Mode: msg.ModeWorkflow, Hidden: true, Target: id.Ref()}
+	reason := x.r.Header.Get(login.HeaderReason)
+	decoded, _ := url.PathUnescape(reason) // one that is not percent-encoded stays as it is
+	translate.SetReason(request, cmp.Or(decoded, reason))
+	return x.do(request).Err
+}
+
+// show writes all services or deployments, or the one with a name.
+func (x exchange) show(resource, name string) *msg.Error {
+	t, err := x.Registry.Refresh(x.r.Context())
+	if err != nil {
+		return err
+	}
+	list, key := []members{}, "id"
+	if resource == "services" {
+		key = "name"
+		for _, service := range t.Services() {
+			d, _ := t.Find("", service, "")
+			list = append(list, shownService(d, service))
+		}
+	} else {
+		for _, d := range t.Deployments {
+			list = append(list, shownDeployment(d))
+		}
+	}
+	switch at := slices.IndexFunc(list, func(m members) bool { return m[key] == name }); {
+	case name == "":
+		writeJSON(x.w, http.StatusOK, members{resource: list})
+	case at >= 0:
+		writeJSON(x.w, http.StatusOK, list[at])
+	default:
+		return msg.NotFound("%.100q is not registered: see holdfast service list", name)
+	}
+	return nil
+}
+
+func shownDeployment(d *registry.Deployment) members {
+	services := []members{}
+	for _, name := range slices.Sorted(maps.Keys(d.Services)) {
+		services = append(services, shownService(d, name))
+	}
+	return members{"id": d.ID, "uri": d.URI, "sdk_version": d.SDK, "services": services,
+		"min_protocol_version": d.Offered[0], "max_protocol_version": d.Offered[1]}
+}
+
+func shownService(d *registry.Deployment, service string) members {
+	handlers, sort := []members{}, invoke.SortService
+	for _, name := range slices.Sorted(maps.Keys(d.Services[service])) {
+		h := d.Services[service][name]
+		shown := members{"name": name, "public": !h.Private}
+		if h.Sort != invoke.SortService {
+			shown["ty"] = typeNames[h.Sort].handler
+		}
+		handlers, sort = append(handlers, shown), max(sort, h.Sort)
+	}
+	return members{"name": service, "ty": typeNames[sort].service, "deployment_id": d.ID, "handlers": handlers}
+}
+
+// typeNames has the type of a handler, and that of a service whose highest sort it has.
+var typeNames = [...]struct{ service, handler string }{
+	invoke.SortService:   {"Service", ""},
+	invoke.SortExclusive: {"VirtualObject", "Exclusive"},
+	invoke.SortShared:    {"VirtualObject", "Shared"},
+	invoke.SortWorkflow:  {"Workflow", "Workflow"},
+}

@@ -1,0 +1,126 @@
+package port
+
+import (
+	"context"
+	"crypto/rand"
+	"net/http"
+	"time"
+	"unicode/utf8"
+
+	"github.com/holdfast-io/holdfast/internal/frontend/services/registry"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
+)
+
+// beginTime bounds the wait for a run that an object has started. It outlasts a change of the run's owner.
+const beginTime = 30 * time.Second
+
+// start serves a call or a send.
+func (x exchange) start(to route, t *registry.Table) *msg.Error {
+	_, h := t.Find("", to.Service, to.Handler)
+	switch {
+	case h == nil:
+		return t.Missing("", to.Service, to.Handler)
+	case h.Private:
+		return errPrivate
+	case to.keyed && h.Sort == invoke.SortService:
+		return msg.Invalid("%s has no keys: use /%[1]s/%s", to.Service, to.Handler)
+	case !to.keyed && h.Sort != invoke.SortService:
+		return msg.Invalid("%s needs a key: use /%[1]s/KEY/%s", to.Service, to.Handler)
+	}
+	to.Sort = h.Sort
+	in, err := x.input(to.Target)
+	if err != nil {
+		return err
+	}
+	due, err := dueOf(x.r.URL, to.verb == "send")
+	if err != nil {
+		return err
+	}
+	switch request := invoke.Request(msg.OperationCall, invoke.Start(in, to.verb == "call", due)); {
+	case len(request.Payload.Body) > invoke.FrameBytesMax:
+		return msg.Errorf(msg.CodePayloadTooLarge, "body and headers have %d bytes, want at most %d", len(request.Payload.Body), invoke.FrameBytesMax)
+	case to.verb == "call":
+		return x.call(in.ID, h, request)
+	default:
+		return x.send(in, request)
+	}
+}
+
+func (x exchange) input(to invoke.Target) (in *invoke.Input, err *msg.Error) {
+	if bytesMax := msg.KeyBytesMax - len(to.Service) - 1; len(to.Key) > bytesMax || !utf8.ValidString(to.Key) {
+		return nil, msg.Invalid("the key is %.64q, want at most %d bytes of UTF-8", to.Key, bytesMax)
+	}
+	if len(x.r.Header["Idempotency-Key"]) > 1 {
+		return nil, msg.Invalid("the header Idempotency-Key has several values, want one")
+	}
+	in = &invoke.Input{Target: to, IdempotencyKey: x.r.Header.Get("Idempotency-Key")}
+	in.ID = invoke.IDOf(to, in.IdempotencyKey, rand.Text())
+	if in.Headers, err = headersOf(x.r); err == nil {
+		in.Argument, err = x.body()
+	}
+	return in, err
+}
+
+func (x exchange) call(id invoke.ID, h *registry.Handler, request *msg.Request) *msg.Error {
+	request.Wait = true // a shutdown then does not wait for the result
+	reply := x.do(request)
+	run := &msg.Workflow{Output: reply.Payload, Err: reply.Err}
+	switch e := reply.Err; {
+	case e == nil, e.Has(invoke.CodeTerminal):
+	case e.Has(msg.CodeAlreadyExists):
+		run.Err = msg.Errorf(msg.CodeConflict, "the workflow method was already invoked")
+	case e.Code == msg.CodeUnavailable: // a second request would wait as long again
+		return e
+	default:
+		if run, _ = x.describe(id, false); run == nil || run.Err == nil || run.Err.Code != e.Code {
+			return e
+		}
+	}
+	x.writeResult(id, h, run)
+	return nil
+}
+
+func (x exchange) send(in *invoke.Input, request *msg.Request) *msg.Error {
+	due := request.NotBefore
+	existed, err := x.submit(in, request)
+	if err != nil {
+		return err
+	}
+	answer := members{"invocationId": in.ID.String(), "status": "Accepted"}
+	if existed {
+		answer["status"] = "PreviouslyAccepted"
+	} else if due != 0 {
+		answer["executionTime"] = due.Std().UTC()
+	}
+	x.w.Header().Set(headerID, in.ID.String())
+	writeJSON(x.w, http.StatusAccepted, answer)
+	return nil
+}
+
+// submit returns when the run exists, so that the client can attach to it or cancel it at once.
+func (x exchange) submit(in *invoke.Input, request *msg.Request) (existed bool, err *msg.Error) {
+	if request.Target.Kind == invoke.Kind {
+		request.Operation, request.Mode, request.OnConflict = msg.OperationSubmit, msg.ModeWorkflow, msg.ConflictReject
+		if err = x.do(request).Err; err != nil && err.Has(msg.CodeAlreadyExists) {
+			return true, nil
+		}
+		return false, err
+	}
+	if in.IdempotencyKey != "" { // an object forgets the runs that have ended
+		if _, err := x.describe(in.ID, false); err != errNoInvocation {
+			return true, err
+		}
+	}
+	reply := x.do(request)
+	if reply.Err != nil {
+		return false, reply.Err
+	}
+	ctx, cancel := context.WithTimeout(x.r.Context(), beginTime)
+	defer cancel()
+	watch := &msg.Request{Operation: msg.OperationWatch, Mode: msg.ModeWorkflow, Hidden: true, Target: in.ID.Ref(), Wait: true}
+	if err := x.Door.Do(ctx, watch).Err; err != nil {
+		return false, msg.Errorf(msg.CodeUnavailable, "%s was accepted but has not begun: %s", in.ID, err.Message)
+	}
+	return string(reply.Payload.Body) == "false", nil
+}
