@@ -37,6 +37,7 @@ type Config struct {
 	Key        ed25519.PrivateKey // nil: requests are not signed
 	Inactivity time.Duration      // 0: the request ends after the replay
 	Abort      time.Duration
+	Transport  http.RoundTripper // replaces the connections of the Client; may be nil
 }
 
 // Client has the connections of a server to its deployments. It is safe for concurrent use.
@@ -99,6 +100,9 @@ func (c *Client) Send(ctx context.Context, d *registry.Deployment, path string, 
 	if c.config.Key != nil {
 		r.Header.Set("X-Restate-Signature-Scheme", "v1")
 		r.Header.Set("X-Restate-Jwt-V1", c.sign(path, time.Now()))
+	}
+	if c.config.Transport != nil {
+		return c.config.Transport.RoundTrip(r)
 	}
 	if d.HTTP1 {
 		return c.http1.RoundTrip(r)

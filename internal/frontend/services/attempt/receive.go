@@ -79,8 +79,8 @@ func (x *exchange) accept(f frames.Frame) error {
 		x.backlog.add(entry{Frame: *x.output})
 		e.Body = nil
 	case frames.TypeSuspension:
-		if _, all := x.stream.request.take(nil); !all || x.output != nil {
-			return failf("the service broke the protocol: it suspended before the end of the request, or after its output")
+		if _, all := x.stream.request.take(nil); !all {
+			return failf("the service broke the protocol: it suspended before the end of the request")
 		}
 	case frames.TypeCall, frames.TypeSend:
 		if e.sort, err = x.sortOf(c.Service, c.Handler); err != nil {
