@@ -175,7 +175,7 @@ const stopWait = 100 * time.Millisecond
 // their outcomes are lost. Call it once.
 func (p *Pool) Close(ctx context.Context) error {
 	p.mu.Lock()
-	p.own.interrupt((*attempt).isRead)
+	p.own.interrupt((*attempt).isEndless)
 	p.closed = true
 	for _, l := range p.allLines() {
 		for a := l.waiting.First(); a != nil; a = l.waiting.First() {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
 )
 
 // Scope is the part of a pool that one log group uses. All scopes share the limits of their
@@ -58,14 +59,14 @@ func (s *Scope) Idle() bool {
 	return s.attempts == 0
 }
 
-// Close drops waiting attempts and reads of sources, and lets others run until ctx ends. Then it interrupts them, and
+// Close drops waiting and endless attempts, and lets others run until ctx ends. Then it interrupts them, and
 // returns an error if there were any. Call it once.
 func (s *Scope) Close(ctx context.Context) error {
 	p := s.pool
 	p.mu.Lock()
 	s.closed = true
 	s.noteEmpty()
-	s.interrupt(func(a *attempt) bool { return a.state == stateWaiting || a.isRead() })
+	s.interrupt(func(a *attempt) bool { return a.state == stateWaiting || a.isEndless() })
 	p.mu.Unlock()
 	select {
 	case <-s.empty:
@@ -81,9 +82,11 @@ func (s *Scope) Close(ctx context.Context) error {
 	return fmt.Errorf("stop with %d unfinished activities: the next owner runs them again", left)
 }
 
-// isRead reports whether an attempt is the read of a source. It has no effect, and does not end while its topic
-// is idle, so no Close waits for it.
-func (a *attempt) isRead() bool { return a.run.Target.Kind == msg.SourceKind }
+// isEndless reports whether an attempt is the read of a source, or the stream to a service. Both stay open while
+// they are idle, and the next attempt continues from the log, so no Close waits for them.
+func (a *attempt) isEndless() bool {
+	return a.run.Target.Kind == msg.SourceKind || a.line.remote && a.run.Task.Activity == invoke.Activity
+}
 
 // interrupt interrupts some attempts of the scope. The caller holds the lock.
 func (s *Scope) interrupt(chosen func(*attempt) bool) {

@@ -10,6 +10,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node/activity"
 	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
+	"github.com/holdfast-io/holdfast/internal/program"
 )
 
 func TestScopesShareTheLimitAndCloseAlone(t *testing.T) {
@@ -46,6 +48,20 @@ func TestCloseDoesNotWaitForTheReadOfASource(t *testing.T) {
 		first.Target.Kind, second.Target.Kind = msg.SourceKind, msg.SourceKind
 		moved.Submit([]*msg.TaskRun{first})
 		r.submit(second)
+		began := time.Now()
+		if err := errors.Join(moved.Close(t.Context()), r.Close(t.Context())); err != nil || time.Since(began) != 0 {
+			t.Errorf("close: got %v after %v, want nil at once", err, time.Since(began))
+		}
+		r.want("0s begin 1", "0s begin 2")
+	})
+}
+
+func TestCloseDoesNotWaitForTheStreamToAService(t *testing.T) {
+	inTime(t, func(t *testing.T) {
+		r := newRig(t, activity.Config{}, map[string]function{invoke.Activity: sleep(time.Hour)}, program.Activity{Name: invoke.Activity, Remote: true})
+		moved := r.NewScope(r.done, nil)
+		moved.Submit([]*msg.TaskRun{run(1, invoke.Activity)})
+		r.submit(run(2, invoke.Activity))
 		began := time.Now()
 		if err := errors.Join(moved.Close(t.Context()), r.Close(t.Context())); err != nil || time.Since(began) != 0 {
 			t.Errorf("close: got %v after %v, want nil at once", err, time.Since(began))
