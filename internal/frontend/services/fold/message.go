@@ -2,7 +2,6 @@ package fold
 
 import (
 	"strconv"
-	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/frames"
@@ -39,8 +38,8 @@ func (f *Fold) invoke(e *effect) {
 	}
 	f.notify(frames.InvocationID(e.IDCompletion, to.id), e.IDCompletion)
 	w, waits := waitOf(e.Command), e.Type == frames.TypeCall
-	if err := msg.ValidKey(to.key); err != nil {
-		invalid := msg.Invalid("%s", strings.TrimPrefix(err.Error(), msg.CodeInvalidArgument+": "))
+	if msg.ValidKey(to.key) != nil { // replays repeat the text, so it must not follow that of ValidKey
+		invalid := msg.Invalid(`invalid key %.64q: want 1 to %d bytes, and not "." or ".."`, to.key, msg.KeyBytesMax)
 		f.addFailure(cut(e.Service+" "+e.Handler, labelBytesMax), invalid) // also for a call: its id has used the step's number
 		if waits {
 			f.fail(w, invalid)
