@@ -15,18 +15,18 @@ func (c *commands) newProject() *cobra.Command {
 	project := scaffold.Project{Version: server.Version()}
 	chosen := map[scaffold.Template]*bool{}
 	cmd := &cobra.Command{
-		Use: "new NAME", Short: "Create a small project that runs", Example: "  holdfast new shop --workflow\n  holdfast new cart --cloudstate\n  holdfast new github.com/acme/orders",
+		Use: "new NAME", Short: "Create a small project that runs", Example: "  holdfast new shop --workflow\n  holdfast new greeter --typescript\n  holdfast new cart --cloudstate\n  holdfast new github.com/acme/orders",
 		Args: positional(1, "NAME"),
 		RunE: func(cmd *cobra.Command, arguments []string) error {
 			for template, isChosen := range chosen {
 				if *isChosen && project.Template != "" {
-					return usagef("--workflow, --cloudstate and --kar exclude each other")
+					return usagef("--workflow, --typescript, --python, --cloudstate and --kar exclude each other")
 				} else if *isChosen {
 					project.Template = template
 				}
 			}
 			if !project.IsGo() && project.Module+project.Checkout != "" {
-				return usagef("--%s writes JavaScript: leave out --module and --checkout, which are for Go", project.Template)
+				return usagef("--%s writes no Go: leave out --module and --checkout", project.Template)
 			}
 			project = project.Named(arguments[0])
 			readme, err := project.Write()
@@ -43,6 +43,8 @@ func (c *commands) newProject() *cobra.Command {
 		},
 	}
 	chosen[scaffold.Workflow] = cmd.Flags().Bool("workflow", false, "begin with a workflow instead of an entity")
+	chosen[scaffold.TypeScript] = cmd.Flags().Bool("typescript", false, "begin with a service in TypeScript, written with the Restate SDK")
+	chosen[scaffold.Python] = cmd.Flags().Bool("python", false, "begin with a service in Python, written with the Restate SDK")
 	chosen[scaffold.Cloudstate] = cmd.Flags().Bool("cloudstate", false, "begin with a user function for Cloudstate, in JavaScript")
 	chosen[scaffold.KAR] = cmd.Flags().Bool("kar", false, "begin with an actor for KAR, in JavaScript")
 	cmd.Flags().StringVar(&project.Module, "module", "", "`path` of the module (default: NAME if it is such a path, otherwise example.com/NAME)")
@@ -51,14 +53,20 @@ func (c *commands) newProject() *cobra.Command {
 }
 
 func (c *commands) installDependencies(cmd *cobra.Command, project scaffold.Project) error {
-	line, needs := []string{"go", "mod", "tidy"}, "Go 1.26"
-	if !project.IsGo() {
-		line, needs = []string{"npm", "install", "--no-audit", "--no-fund", "--loglevel=error"}, "Node 20"
+	lines, needs := "npm install --no-audit --no-fund --loglevel=error", "Node 20"
+	switch {
+	case project.IsGo():
+		lines, needs = "go mod tidy", "Go 1.26"
+	case project.Template == scaffold.Python:
+		lines, needs = "python3 -m venv .venv && .venv/bin/pip install --disable-pip-version-check -r requirements.txt", "Python 3.11"
 	}
-	install := exec.CommandContext(cmd.Context(), line[0], line[1:]...)
-	install.Dir, install.Stderr = project.Dir, c.process.Stderr
-	if err := install.Run(); err != nil {
-		return fmt.Errorf("%s is created, without its dependencies: %w; run %s there, with %s or newer", project.Dir, err, strings.Join(line, " "), needs)
+	for line := range strings.SplitSeq(lines, " && ") {
+		words := strings.Fields(line)
+		install := exec.CommandContext(cmd.Context(), words[0], words[1:]...)
+		install.Dir, install.Stderr = project.Dir, c.process.Stderr
+		if err := install.Run(); err != nil {
+			return fmt.Errorf("%s is created, without its dependencies: %w; run %s there, with %s or newer", project.Dir, err, lines, needs)
+		}
 	}
 	return nil
 }

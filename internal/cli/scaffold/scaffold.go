@@ -23,7 +23,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/textfile"
 )
 
-// templates has a directory for each Template, and one for all projects in Go. Go files end with .txt, which the project's lack.
+// templates has a directory for each Template, one for all projects in Go, and one for all services.
+// Go files end with .txt, which the project's lack.
 //
 //go:embed all:templates
 var templates embed.FS
@@ -45,12 +46,14 @@ var (
 // Template is what a project begins with.
 type Template string
 
-// The templates. Those for Cloudstate and KAR are in JavaScript.
+// The templates. Those for Cloudstate and KAR are in JavaScript, and the last two use the Restate SDKs.
 const (
 	Entity     Template = "entity"
 	Workflow   Template = "workflow"
 	Cloudstate Template = "cloudstate"
 	KAR        Template = "kar"
+	TypeScript Template = "typescript"
+	Python     Template = "python"
 )
 
 // Project describes a new project.
@@ -75,8 +78,10 @@ func (p Project) Named(argument string) Project {
 	return p
 }
 
-// IsGo reports whether the project is a Go module, and not a package of npm.
-func (p Project) IsGo() bool { return p.Template != Cloudstate && p.Template != KAR }
+// IsGo reports whether the project is a Go module.
+func (p Project) IsGo() bool {
+	return p.Template == "" || p.Template == Entity || p.Template == Workflow
+}
 
 // Write creates the project without its dependencies. It returns its README, with a note if go.mod names a checkout.
 func (p Project) Write() (readme string, err error) {
@@ -85,10 +90,14 @@ func (p Project) Write() (readme string, err error) {
 		return "", fmt.Errorf("the name is %q: want lower-case letters, digits and dashes, beginning with a letter", name)
 	}
 	files, note := map[string]string{".gitignore": "/node_modules/\n/holdfast-data/\n*.desc\n"}, ""
-	if p.IsGo() {
-		if files, note, err = p.moduleFiles(name); err != nil {
-			return "", err
-		}
+	switch {
+	case p.IsGo():
+		files, note, err = p.moduleFiles(name)
+	case p.Template == TypeScript || p.Template == Python:
+		err = addTemplate(files, "services", name)
+	}
+	if err != nil {
+		return "", err
 	}
 	if err := addTemplate(files, string(cmp.Or(p.Template, Entity)), name); err != nil {
 		return "", err
