@@ -32,6 +32,8 @@ type system struct {
 	name        string
 	peer        bool   // false for the rows that get no headline
 	updatesOnly bool   // it has no workflows, and no calls between entities
+	node        bool   // it runs node/service.js, and is compared with holdfast-node
+	callsOut    bool   // it would use the internet, so it runs only in a network namespace
 	note        string // a caveat that the report repeats
 	chainsMax   int    // if not 0, chain runs with more callers only if --workloads names it
 	modules     []string
@@ -55,9 +57,12 @@ type connection struct {
 	close func()
 	// warmAlone lets one caller do the warm-up, because one operation of each would take many seconds.
 	warmAlone bool
+	// server is the process whose CPU is also reported alone, or 0.
+	server int
 }
 
-var systems = []*system{&holdfastDial, &holdfastHTTP, &restateSystem, &dbosSystem, &temporalSystem, &redisSystem, &redisPipelined, &postgresSystem, &limitSystem}
+var systems = []*system{&holdfastDial, &holdfastHTTP, &restateSystem, &dbosSystem, &temporalSystem, &redisSystem, &redisPipelined, &postgresSystem, &limitSystem,
+	&holdfastNode, &restateNode}
 
 // Bounds of the flags.
 const (
@@ -209,7 +214,12 @@ func run(ctx context.Context, o options) error {
 	if !errors.Is(err, errNoLoopback) {
 		return err
 	}
-	progress("WARNING: %v\nUsing the machine's loopback. Restate will ask api.github.com for its latest release.", err)
+	progress("WARNING: %v\nUsing the machine's loopback.", err)
+	for _, name := range o.systems {
+		if find(name).callsOut {
+			installed[name] = installation{Failure: "it needs a network namespace, or it would ask api.github.com for its latest release"}
+		}
+	}
 	return runRounds(ctx, o, installed)
 }
 
@@ -233,7 +243,7 @@ func runRounds(ctx context.Context, o options, installed map[string]installation
 				continue
 			}
 			progress("round %d of %d: %s", round, o.rounds, name)
-			s := &site{system: find(name), program: installed[name].Program, directory: filepath.Join(data, name), callers: slices.Max(o.callers)}
+			s := &site{system: find(name), program: installed[name].Program, cache: o.cache, directory: filepath.Join(data, name), callers: slices.Max(o.callers)}
 			if err := s.turn(ctx, o, r); ctx.Err() != nil {
 				return context.Cause(ctx)
 			} else if err != nil {

@@ -53,6 +53,7 @@ type sample struct {
 	P50        float64 `json:"p50_ms,omitempty"`
 	P99        float64 `json:"p99_ms,omitempty"`
 	CPU        float64 `json:"cpu_us_per_op,omitempty"`
+	ServerCPU  float64 `json:"server_cpu_us_per_op,omitempty"`
 	Memory     float64 `json:"memory_mib,omitempty"`
 	Restart    float64 `json:"kill_to_answer_ms,omitempty"`
 }
@@ -298,13 +299,13 @@ func (l *load) measure(ctx context.Context, to *connection, duration time.Durati
 		return sample{}, err
 	}
 	all := family()
-	cpu, began := cpuTime(all), time.Now()
+	cpu, serverCPU, began := cpuTime(all), readProcess(to.server).cpu, time.Now()
 	if err := l.run(ctx, to, duration); err != nil {
 		return sample{}, err
 	}
 	elapsed := time.Since(began)
 	all = family()
-	cpu = cpuTime(all) - cpu
+	cpu, serverCPU = cpuTime(all)-cpu, readProcess(to.server).cpu-serverCPU
 	memory, err := memoryBytes(all)
 	if err != nil {
 		return sample{}, err
@@ -318,6 +319,6 @@ func (l *load) measure(ctx context.Context, to *connection, duration time.Durati
 	return sample{
 		Operations: n, Rate: float64(n) / elapsed.Seconds(),
 		P50: milliseconds(latencies[n/2]), P99: milliseconds(latencies[n*99/100]),
-		CPU: cpu.Seconds() * 1e6 / float64(n), Memory: float64(memory) / (1 << 20),
+		CPU: cpu.Seconds() * 1e6 / float64(n), ServerCPU: serverCPU.Seconds() * 1e6 / float64(n), Memory: float64(memory) / (1 << 20),
 	}, l.check(ctx, to, 0)
 }

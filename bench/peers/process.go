@@ -39,6 +39,7 @@ type site struct {
 	system    *system
 	program   string
 	directory string
+	cache     string
 	callers   int       // the largest number
 	addresses [4]string // free ports on loopback; Restate needs four
 	reserved  [4]ports.Port
@@ -259,6 +260,12 @@ func (s *system) prepare(ctx context.Context, cache string) (program, version st
 		short, _, _ := strings.Cut(strings.TrimSpace(string(text)), " sha=") // Redis adds the details of its build
 		versions = append(versions, short)
 	}
+	if s.node {
+		if version, err = installNodeSDK(ctx, cache); err != nil {
+			return "", "", err
+		}
+		versions = append(versions, version)
+	}
 	if build, ok := debug.ReadBuildInfo(); ok {
 		for _, module := range build.Deps {
 			if slices.Contains(s.modules, module.Path) {
@@ -283,6 +290,10 @@ func installOnce(ctx context.Context, directory string, command ...string) error
 		return fmt.Errorf("%s: %w\n%s", strings.Join(command, " "), err, text)
 	}
 	return os.WriteFile(done, nil, 0o644)
+}
+
+func fromNPM(ctx context.Context, directory, name string) error {
+	return installOnce(ctx, directory, "npm", "install", "--ignore-scripts", "--no-audit", "--no-fund", "--no-update-notifier", "--prefix", directory, name)
 }
 
 // fromConda returns the function that installs a package of conda-forge. Without micromamba, it uses the program in PATH.

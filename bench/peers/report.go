@@ -110,6 +110,9 @@ func (r *report) fail(system string, err error) {
 func (r *report) compare() {
 	for _, w := range r.Rows {
 		ours := r.row(holdfastDial.name, w.Workload, w.Callers)
+		if find(w.System).node {
+			ours = r.row(holdfastNode.name, w.Workload, w.Callers)
+		}
 		if ours == nil || ours == w {
 			continue
 		}
@@ -152,6 +155,7 @@ func (r *report) print(out io.Writer, o options) error {
 	} else {
 		r.header(&text, o)
 		r.table(&text)
+		r.nodeTable(&text)
 		r.headlines(&text, o)
 	}
 	if _, err := io.WriteString(out, text.String()); err != nil || len(r.Failures) == 0 {
@@ -175,19 +179,12 @@ func (r *report) header(out *strings.Builder, o options) {
 func (r *report) table(out *strings.Builder) {
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	for i, w := range r.Rows {
-		of := func(figure func(sample) float64) *spread {
-			var values []float64
-			for _, s := range w.Samples {
-				values = append(values, figure(s))
-			}
-			return spreadOf(values)
-		}
-		median := func(figure func(sample) float64) string { return number(of(figure).Median) }
-		columns, figures := "ms to an answer", of(func(s sample) float64 { return s.Restart }).String()
+		median := func(figure func(sample) float64) string { return number(w.of(figure).Median) }
+		columns, figures := "ms to an answer", w.of(func(s sample) float64 { return s.Restart }).String()
 		if w.Workload != "kill" {
 			columns = "per second\tp50 ms\tp99 ms\tCPU µs/op\tMiB"
 			figures = strings.Join([]string{
-				of(func(s sample) float64 { return s.Rate }).String(),
+				w.of(func(s sample) float64 { return s.Rate }).String(),
 				median(func(s sample) float64 { return s.P50 }), median(func(s sample) float64 { return s.P99 }),
 				median(func(s sample) float64 { return s.CPU }), median(func(s sample) float64 { return s.Memory }),
 			}, "\t")
@@ -200,6 +197,40 @@ func (r *report) table(out *strings.Builder) {
 			ratio = w.Ratio.String() + w.Ratio.verdict()
 		}
 		fmt.Fprintf(table, "%s\t%d\t%s\t%s\n", w.System, w.Callers, figures, ratio)
+	}
+	_ = table.Flush() // a Builder has no errors
+}
+
+// of summarizes a figure of the rounds.
+func (w *row) of(figure func(sample) float64) *spread {
+	var values []float64
+	for _, s := range w.Samples {
+		values = append(values, figure(s))
+	}
+	return spreadOf(values)
+}
+
+// nodeTable compares the two servers of the Node service.
+func (r *report) nodeTable(out *strings.Builder) {
+	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	title := "\nThe same Node service, Holdfast / Restate. CPU is that of the server alone: below 1, Holdfast needs less.\n" +
+		"WORK\tcallers\tper second\tratio\tCPU µs/op\tratio\n"
+	for _, theirs := range r.Rows {
+		if theirs.System != restateNode.name || theirs.Ratio == nil || theirs.Workload == "kill" {
+			continue
+		}
+		ours := r.row(holdfastNode.name, theirs.Workload, theirs.Callers)
+		both := func(figure func(sample) float64) string {
+			return number(ours.of(figure).Median) + " / " + number(theirs.of(figure).Median)
+		}
+		var ratios []float64
+		for i, s := range theirs.Samples {
+			ratios = append(ratios, ours.Samples[i].ServerCPU/s.ServerCPU)
+		}
+		fmt.Fprintf(table, "%s%s\t%d\t%s\t%v%s\t%s\t%v\n", title, ours.Workload, ours.Callers,
+			both(func(s sample) float64 { return s.Rate }), theirs.Ratio, theirs.Ratio.verdict(),
+			both(func(s sample) float64 { return s.ServerCPU }), spreadOf(ratios))
+		title = ""
 	}
 	_ = table.Flush() // a Builder has no errors
 }

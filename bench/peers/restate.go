@@ -20,7 +20,7 @@ import (
 const restateVersion = "1.8.1"
 
 var restateSystem = system{
-	name: "restate", peer: true, note: "one node, and the service in a process of its own",
+	name: "restate", peer: true, callsOut: true, note: "one node, and the service in a process of its own",
 	modules: []string{"github.com/restatedev/sdk-go"},
 	install: installRestate, start: startRestate, connect: connectRestate, serve: serveRestate,
 }
@@ -29,8 +29,7 @@ var restateSystem = system{
 func installRestate(ctx context.Context, cache string) (string, error) {
 	name := "@restatedev/restate-server-linux-" + strings.Replace(runtime.GOARCH, "amd64", "x64", 1)
 	directory := filepath.Join(cache, "restate-"+restateVersion)
-	err := installOnce(ctx, directory, "npm", "install", "--ignore-scripts", "--no-audit", "--no-fund", "--no-update-notifier",
-		"--prefix", directory, name+"@"+restateVersion)
+	err := fromNPM(ctx, directory, name+"@"+restateVersion)
 	return filepath.Join(directory, "node_modules", name, "bin", "restate-server"), err
 }
 
@@ -60,12 +59,17 @@ func startRestate(ctx context.Context, s *site) error {
 	if err := os.WriteFile(config, text, 0o644); err != nil {
 		return err
 	}
-	if err := s.startSelf(service); err != nil {
+	if err := s.startService(service); err != nil {
 		return err
 	}
 	if err := s.launch(launcher.Config{Command: []string{s.program, "--no-logo", "--config-file", config}}); err != nil || s.restarted {
 		return err
 	}
+	return s.register(ctx, admin, service)
+}
+
+// register posts the deployment of a service, as soon as both processes answer.
+func (s *site) register(ctx context.Context, admin, service string) error {
 	c := newHTTPClient(s)
 	defer c.CloseIdleConnections()
 	return s.await(ctx, func() error {
