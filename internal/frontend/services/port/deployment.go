@@ -2,7 +2,7 @@ package port
 
 import (
 	"context"
-	"crypto/rand"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
@@ -44,7 +44,9 @@ func (x exchange) register() (err *msg.Error) {
 	if !isAddress(asked.URI) { // the error omits it, because it may have a password
 		return msg.Invalid(`"uri" is invalid: want one such as http://127.0.0.1:9080, without a login or a query; secrets belong in headers`)
 	}
-	d := &registry.Deployment{ID: "dp_1" + strings.ToLower(rand.Text()), URI: strings.TrimRight(asked.URI, "/"), Headers: asked.Headers, HTTP1: asked.HTTP1}
+	d := &registry.Deployment{URI: strings.TrimRight(asked.URI, "/"), Headers: asked.Headers, HTTP1: asked.HTTP1}
+	hash := msg.FingerprintOf(d.URI) // a registration thus undoes a removal, also for invocations that have begun
+	d.ID = "dp_1" + hex.EncodeToString(hash[:])
 	if err := x.discover(d); err != nil {
 		return msg.Invalid("discover the services at %s: %v", d.URI, err)
 	}
@@ -82,7 +84,9 @@ func (x exchange) discover(d *registry.Deployment) error {
 	ctx, cancel := context.WithTimeout(x.r.Context(), DiscoveryTimeMax)
 	defer cancel()
 	response, err := x.Send(ctx, d, "/discover", http.Header{"Accept": {manifestTypes}}, nil)
-	if err != nil {
+	if err != nil && strings.Contains(err.Error(), "HTTP/1.1") { // net/http has no type for it
+		return errors.New(`the service answers with HTTP/1.1: register it with --http1, or "use_http_11"`)
+	} else if err != nil {
 		return err
 	}
 	defer response.Body.Close()
