@@ -116,11 +116,7 @@ const (
 	TrimUnpublished            // recovery: the log is trimmed after a publication that has failed
 	RemoveNamedFile            // memory, embedded: a file is deleted while the manifest names it
 	EndOnlyWithCode            // ingress: operators reach only the kinds that the program has
-
-	AcceptAnyBatch         // services: a run accepts a batch with any task, number and token
-	ForwardAfterOtherBatch // services: an attempt continues after the batch of another one
-	SleepThroughNews       // services: a suspension ignores the notifications that the service has not seen
-	MutantCount            // number of mutants
+	MutantCount                // number of mutants
 )
 
 var mutantNames = [MutantCount]string{
@@ -234,10 +230,6 @@ var mutantNames = [MutantCount]string{
 	TrimUnpublished:     "trim after a failed publication",
 	RemoveNamedFile:     "delete a file of the manifest",
 	EndOnlyWithCode:     "end work only with its code",
-
-	AcceptAnyBatch:         "accept any batch",
-	ForwardAfterOtherBatch: "forward after another attempt's batch",
-	SleepThroughNews:       "stay suspended in spite of news",
 }
 
 // String returns a short description of the bug.

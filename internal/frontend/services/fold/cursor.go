@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/holdfast-io/holdfast/internal/base/invariant"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/frames"
 	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
@@ -74,7 +73,7 @@ func (c *Cursor) observe(r *msg.Reply) error {
 	}
 	// Only these two cause a refusal. No own batch is accepted after another's, so the last token tells.
 	switch overtaken := c.begun && f.batches > c.first && f.token != c.token; {
-	case f.task != c.task.Step, overtaken && !invariant.Mutated(invariant.ForwardAfterOtherBatch):
+	case f.task != c.task.Step, overtaken:
 		return ErrSuperseded
 	case w.Paused:
 		return ErrPaused

@@ -14,7 +14,6 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/holdfast-io/holdfast/internal/base/invariant"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/frames"
 	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
@@ -225,14 +224,11 @@ func (f *Fold) offer(p msg.Payload) error {
 		return err
 	}
 	follows := b.Task == msg.TaskName{Run: f.run, Step: f.task} && b.Number == f.batches && (b.First || b.Token == f.token)
-	if !follows && !invariant.Mutated(invariant.AcceptAnyBatch) {
+	if !follows {
 		return nil
 	}
 	f.batches++
 	f.token, f.seen, f.suspended, f.batchBytes = b.Token, b.Seen, false, len(p.Body)
-	if invariant.Mutated(invariant.SleepThroughNews) {
-		f.seen = f.notifications
-	}
 	if f.deployment == "" {
 		f.deployment, f.attributes = b.Deployment, nil
 	}
