@@ -185,3 +185,10 @@ func TestLoginsReachNeitherServiceNorLog(t *testing.T) {
 		}
 	}
 }
+
+func TestErasedInvocationIsNotReportedAsKilled(t *testing.T) {
+	r := newRig(t)
+	id := r.want("POST /S/wait/send", accepted, "Idempotency-Key: k")
+	r.wantAll("PATCH main/invocations/"+id+"/kill", `^200`, "POST main/v1/erase/invocation/"+id, `^200`, "GET /restate/attach/"+id, `^404`)
+	r.want("POST /S/wait", `^409 .*erased`, "Idempotency-Key: k")
+}

@@ -129,7 +129,7 @@ func (x exchange) writeResult(id invoke.ID, h *registry.Handler, run *msg.Workfl
 	header.Set(headerID, id.String())
 	if run.Err != nil {
 		failure := invoke.FailureOf(run.Err)
-		if run.Status == msg.WorkflowTerminated {
+		if run.Status == msg.WorkflowTerminated && !run.IsErased() {
 			failure.Message = "killed"
 		}
 		writeFailure(x.w, "invocation", failure)
