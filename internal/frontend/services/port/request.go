@@ -78,6 +78,8 @@ func dueOf(u *url.URL, sends bool) (msg.Time, *msg.Error) {
 	text := values[0]
 	if parts := periodForm().FindStringSubmatch(text); parts != nil {
 		text = strings.ToLower(parts[1] + parts[2])
+	} else if strings.Trim(text, "0123456789") == "" {
+		text += "ms" // as the client of the Python SDK sends it
 	}
 	switch delay, err := spelling.Duration(text); {
 	case err != nil || len(values) > 1 || delay < 0 || delay > DelayMax:
