@@ -163,7 +163,7 @@ func TestServiceCommandsRegisterListAndRemove(t *testing.T) {
 	t.Parallel()
 	r := newServiceRig(t, server.Config{DataDir: t.TempDir()})
 	id := r.register()
-	r.run("VIRTUAL_OBJECT", "service", "list")
+	r.run("VirtualObject", "service", "list")
 	r.run(`"id":"`+id, "service", "list", "--json")
 	r.run(`"removed":true`, "service", "remove", id, "--json")
 	r.run("no deployments", "service", "list")
@@ -208,7 +208,7 @@ func TestOperatorsAreOfferedNothingThatInvocationsRefuse(t *testing.T) {
 	r.lacks(r.page("/ui/workflows/invocation/"+id+"?step=1", "Run again"), "restart-from", "restart-failed", "A restart begins", "Signals and queries")
 	r.lacks(r.page("/ui/start", "Start visit"), "invocation")
 	r.lacks(r.page("/openapi.json", "invocation._cancel"), "invocation.run", "invocation.batch")
-	wantBackupOutput(t, r.Addr(), 1, "from a step", "workflow", "restart", "invocation", id, "--from", "1", "--dry-run")
+	wantBackupOutput(t, r.Addr(), 1, "only from its beginning", "workflow", "restart", "invocation", id, "--from", "1", "--dry-run")
 }
 
 func TestEncryptedBackupRestoresDeploymentsInvocationsAndObjects(t *testing.T) {

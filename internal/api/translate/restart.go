@@ -44,8 +44,8 @@ func DryRestart(ctx context.Context, d Door, target msg.Ref, restart *msg.Reques
 	switch {
 	case reply.Err != nil || w == nil:
 		return answer.Bulk{}, cmp.Or(reply.Err, NeverBegun(target))
-	case len(restart.Steps) > 0 && isForeign(d, target.Kind):
-		return answer.Bulk{}, msg.Errorf(msg.CodeConflict, "%s cannot be restarted from a step: restart it from the beginning", target)
+	case len(restart.Steps)+len(restart.Payload.Body) > 0 && isForeign(d, target.Kind):
+		return answer.Bulk{}, msg.Invalid("%s restarts only from its beginning: give no step and no input", target)
 	case w.Tombstone:
 		return answer.Bulk{}, msg.Errorf(msg.CodeConflict, "the journal of %s does not contain its input", target)
 	case restart.Holder.Run != 0 && restart.Holder.Run != w.Run:
