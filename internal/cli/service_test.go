@@ -206,7 +206,7 @@ func TestOperatorsAreOfferedNothingThatInvocationsRefuse(t *testing.T) {
 	r.lacks(r.run("400 "+classified, "workflow", "steps", "invocation", id), "--from")
 	r.lacks(r.run("invocation", "kinds", "--json"), `"batch"`)
 	r.lacks(r.page("/ui/workflows/invocation/"+id+"?step=1", "Run again"), "restart-from", "restart-failed", "A restart begins", "Signals and queries")
-	r.lacks(r.page("/ui/start", "Start visit"), "invocation")
+	r.lacks(r.page("/ui/workflows/new", "Start visit"), "invocation")
 	r.lacks(r.page("/openapi.json", "invocation._cancel"), "invocation.run", "invocation.batch")
 	wantBackupOutput(t, r.Addr(), 1, "only from its beginning", "workflow", "restart", "invocation", id, "--from", "1", "--dry-run")
 }
@@ -220,7 +220,7 @@ func TestEncryptedBackupRestoresDeploymentsInvocationsAndObjects(t *testing.T) {
 	id := r.call("/Desk/visit", classified)
 	r.run("", "backup", "--to", archive)
 	r.stop()
-	r.run("", "restore", "--from", archive, "--data", restored, "--encryption-keys", keys)
+	r.run("", "restore", "--from", archive, "--data", restored)
 
 	r = newServiceRig(t, server.Config{DataDir: restored, EncryptionKeys: keys})
 	r.run(classified, "workflow", "describe", "invocation", id)
@@ -254,6 +254,6 @@ func TestErasedInvocationsAndObjectsLeaveAllFiles(t *testing.T) {
 	if r.run("", "compact"); hasPlainText(t, data) {
 		t.Error("a file has the text after the erasure")
 	}
-	r.call("/Safe/bob/put", "erased")
+	r.call("/Safe/bob/put", `"code":409`) // a repeat does not run
 	r.call("/Safe/ann/put", classified)
 }
