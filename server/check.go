@@ -18,6 +18,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/feed"
 	"github.com/holdfast-io/holdfast/internal/program/schedule"
 	"github.com/holdfast-io/holdfast/internal/program/service"
+	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
 	"github.com/holdfast-io/holdfast/internal/program/topic"
 	"github.com/holdfast-io/holdfast/internal/store/lsm"
 	"github.com/holdfast-io/holdfast/internal/store/recovery"
@@ -169,6 +170,7 @@ func (c *check) checkInstance(ctx context.Context, i *inventory.Instance, fields
 		return c.checkSource(i.Ref, fields)
 	case strings.HasPrefix(i.Ref.Kind, feed.KindPrefix):
 		c.program.Describe().Unknown(i.Ref, &state, func(what program.Unknown, name string) { c.addUnknown(i.Ref, what, "", name) })
+	case c.isOfServices(i.Ref.Kind):
 	case i.Workflow != nil:
 		c.checkRun(ctx, i.Ref, i.Workflow, fields)
 	case c.kinds[i.Ref.Kind] == nil:
@@ -179,6 +181,13 @@ func (c *check) checkInstance(ctx context.Context, i *inventory.Instance, fields
 		c.values.State(i.Ref, state)
 	}
 	return nil
+}
+
+// isOfServices reports whether the code of a kind is in services, and not in the program. Without the registry
+// in the data, the name of invocations is the application's.
+func (c *check) isOfServices(kind string) bool {
+	_, served := c.forms[invoke.RegistryKind]
+	return served && (kind == invoke.Kind || kind == invoke.ObjectKind || kind == invoke.RegistryKind)
 }
 
 func (c *check) checkSchedule(of msg.Ref, state *msg.Snapshot) error {
@@ -204,7 +213,7 @@ func (c *check) checkInput(in inventory.Input) {
 	case m.Target.Kind == topic.Kind && in.Part != inventory.PartTask, m.Kind == msg.MessageReply && in.Part == inventory.PartOutbox && m.ReplyTo.Workflow():
 		c.hold(in)
 		return
-	case strings.HasPrefix(m.Target.Kind, `\`) || strings.HasPrefix(m.Handler, `\`):
+	case strings.HasPrefix(m.Target.Kind, `\`) || strings.HasPrefix(m.Handler, `\`) || c.isOfServices(m.Target.Kind):
 		return
 	case in.Part == inventory.PartDeadLetter:
 		v.Subject, v.Writer = "dead letter "+m.Invocation.String(), service.ByStranger

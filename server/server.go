@@ -356,11 +356,11 @@ func serveWeb(l net.Listener, config web.Config) *interfaces {
 
 // close stops the HTTP server and waits for its goroutine.
 func (w *interfaces) close() error {
-	if w.server == nil {
-		return nil
-	}
 	if w.release != nil {
 		defer w.release()
+	}
+	if w.server == nil {
+		return nil
 	}
 	if w.upgrader != nil {
 		defer w.upgrader.Close()

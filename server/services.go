@@ -31,7 +31,8 @@ import (
 // and node needs the same values. See docs/guide/how-to/other-languages.md.
 type Services struct {
 	// Listen is the address of the port for the clients of services. Config.Access and Config.Hosts apply
-	// to it. Port 0 selects a free port, which [Server.ServicesAddr] returns.
+	// to it. Port 0 selects a free port, which [Server.ServicesAddr] returns. With [ListenOff], only Go code and
+	// other services call them.
 	Listen string
 	// Retention is the time for which ended invocations are kept, with their idempotency keys; default 24 hours.
 	Retention time.Duration
@@ -42,10 +43,13 @@ type Services struct {
 	Abort time.Duration
 	// KeyFile has the private key that signs requests to services: Ed25519, as PKCS #8 in PEM.
 	KeyFile string
+	// Transport replaces the server's own connections to services, for example to present a certificate.
+	// Services that stream need HTTP/2.
+	Transport http.RoundTripper
 }
 
 func (c *Services) register(set *flag.FlagSet) {
-	set.StringVar(&c.Listen, "services", "", "run services written with the Restate SDKs, and serve their clients at this `address`, such as 127.0.0.1:8080")
+	set.StringVar(&c.Listen, "services", "", "run services written with the Restate SDKs, and serve their clients at this `address`, such as 127.0.0.1:8080; off: run them without that port")
 	set.DurationVar(&c.Retention, "services-retention", 0, "`time` for which ended invocations of services are kept (default 24h)")
 	set.Func("services-inactivity", "`time` after which a silent handler of a service is asked to suspend; 0: at every wait (default 1m)", func(text string) error {
 		d, err := spelling.Duration(text)
@@ -64,8 +68,8 @@ func (c Services) withDefaults() Services {
 func (c Services) validate() error {
 	switch {
 	case c == Services{}:
-	case !isAddress(c.Listen):
-		return fmt.Errorf("Config.Services.Listen (--services) is %q: it must be host:port, such as 127.0.0.1:8080", c.Listen)
+	case c.Listen != ListenOff && !isAddress(c.Listen):
+		return fmt.Errorf("Config.Services.Listen (--services) is %q: it must be host:port, such as 127.0.0.1:8080, or off", c.Listen)
 	case c.Retention < 0 || c.Abort < 0:
 		return fmt.Errorf("Config.Services has a negative time: Retention (--services-retention) %v, Abort (--services-abort) %v", c.Retention, c.Abort)
 	}
@@ -95,6 +99,7 @@ type serviceParts struct {
 	port     port.Config // without a door
 	attempts *attempt.Client
 	keyID    string
+	metrics  invocationMetrics
 }
 
 // withServices adds the frontend of Config.Services, if that is set. Server.initServices completes its parts.
@@ -109,6 +114,7 @@ func (c Config) withServices() Config {
 // initServices makes the parts that need the gate.
 func (s *Server) initServices() error {
 	parts, c, d := s.config.services, s.config.Services.withDefaults(), s.program.Describe()
+	metrics := newInvocationMetrics(s.metrics.registry) // the reference lists the metrics of any server
 	if parts == nil {
 		return nil
 	}
@@ -118,13 +124,11 @@ func (s *Server) initServices() error {
 		return errors.New("Config.Services (--services) needs the names " + invoke.Kind + " and " + invoke.Activity + ": the application must not declare them")
 	}
 	key, err := c.readKey()
-	if key != nil {
-		parts.keyID = attempt.KeyID(key)
-	}
+	parts.keyID, parts.metrics = attempt.KeyID(key), metrics
 	follower, urls := registry.NewFollower(s.gate), s.config.topics(s.program)
 	parts.attempts = attempt.New(attempt.Config{
 		Find: follower.Find, CheckURL: post.New(post.Config{Prefixes: urls.Prefixes, Loopback: urls.Loopback}).CheckURL,
-		Kinds: kinds, Key: key, Inactivity: max(c.Inactivity, 0), Abort: c.Abort,
+		Kinds: kinds, Key: key, Inactivity: max(c.Inactivity, 0), Abort: c.Abort, Transport: c.Transport,
 	})
 	parts.port = port.Config{Registry: follower, Send: parts.attempts.Send, Kinds: kinds, Retention: c.Retention, BodyBytesMax: int(s.config.BodyBytesMax)}
 	return err
@@ -150,20 +154,11 @@ func (s *Server) serveServices(ctx context.Context) (*interfaces, error) {
 	if parts == nil {
 		return new(interfaces), nil
 	}
-	l, err := s.openOtherPort(ctx, c.Services.Listen, "the port of services", "--services", s.guard.Secure)
+	clients, err := s.serveClients(ctx)
 	if err != nil {
 		return nil, err
 	}
-	s.servicesAddress.Store(new(l.Addr().String()))
 	c.Logger.Info("serving services", "address", s.ServicesAddr(), "key", parts.keyID)
-	clients := serveWeb(l, web.Config{
-		Handler: s.guard.Wrap(port.Clients(parts.portOn(s.publicDoor(web.IsLoopback(l.Addr()))))), Hosts: c.Hosts,
-		Refuse: func(w http.ResponseWriter, r *http.Request, reason error) {
-			s.guard.Refused(r, http.StatusForbidden, reason)
-			refusePlainly(w, r, reason)
-		},
-		ErrorLog: slog.NewLogLogger(c.Logger.Handler(), slog.LevelDebug),
-	})
 	ctx, cancel := context.WithCancel(ctx)
 	var following sync.WaitGroup
 	following.Go(func() {
@@ -179,6 +174,26 @@ func (s *Server) serveServices(ctx context.Context) (*interfaces, error) {
 		parts.attempts.Close()
 	}
 	return clients, nil
+}
+
+func (s *Server) serveClients(ctx context.Context) (*interfaces, error) {
+	c := &s.config
+	if c.Services.Listen == ListenOff {
+		return new(interfaces), nil
+	}
+	l, err := s.openOtherPort(ctx, c.Services.Listen, "the port of services", "--services", s.guard.Secure)
+	if err != nil {
+		return nil, err
+	}
+	s.servicesAddress.Store(new(l.Addr().String()))
+	return serveWeb(l, web.Config{
+		Handler: s.guard.Wrap(port.Clients(c.services.portOn(s.publicDoor(web.IsLoopback(l.Addr()))))), Hosts: c.Hosts,
+		Refuse: func(w http.ResponseWriter, r *http.Request, reason error) {
+			s.guard.Refused(r, http.StatusForbidden, reason)
+			refusePlainly(w, r, reason)
+		},
+		ErrorLog: slog.NewLogLogger(c.Logger.Handler(), slog.LevelDebug),
+	}), nil
 }
 
 // withDeployments adds the paths that administer services to a guarded handler. Each replica serves them itself.

@@ -49,7 +49,7 @@ func (f *servicesFrontend) Perform(ctx context.Context, t *msg.TaskRun, _ func(m
 
 // Program implements Frontend.
 func (f *servicesFrontend) Program() program.Program {
-	return services.NewProgram(f.parts.port.Retention, f)
+	return countedInvocations{services.NewProgram(f.parts.port.Retention, f), &f.parts.metrics}
 }
 
 // Open implements Frontend.

@@ -9,7 +9,9 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/frontend/services"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
 	"github.com/holdfast-io/holdfast/internal/program/workflow"
 )
 
@@ -29,12 +31,17 @@ func (p *traced) turnOfRun(ctx context.Context, t *msg.Turn) *msg.Outcome {
 	if o.Fault != "" || !root.IsRecording() {
 		return o
 	}
+	name := target.Kind
+	if service, handler := services.HandlerOf(t, o); service != "" {
+		name = service + "/" + handler
+		root.SetName("workflow " + name)
+	}
 	open := p.waits.take(t)
 	open.add(&msg.Entry{Time: t.Now, Deliveries: t.Deliveries, Steps: o.Steps, AwaitsSignals: o.AwaitsSignals}, func(ended wait, d *msg.Delivery) {
 		p.report(ctx, "wait "+ended.name, ended.since, d.Err, subject, atStep(d.Step))
 	})
 	if o.Ended {
-		p.report(ctx, "run "+target.Kind, w.StartedAt, o.Err, subject)
+		p.report(ctx, "run "+name, w.StartedAt, o.Err, subject)
 	} else {
 		p.waits.put(t, open)
 	}
@@ -105,7 +112,7 @@ func (w *waits) add(e *msg.Entry, ended func(wait, *msg.Delivery)) {
 		if open, ok := w.byStep[d.Step]; ok && d.Kind == msg.DeliveryOutcome {
 			ended(open, d)
 			delete(w.byStep, d.Step)
-		} else if d.Kind == msg.DeliverySignal {
+		} else if d.Kind == msg.DeliverySignal && d.Payload.ContentType != invoke.ContentBatch { // no run waits for a batch
 			ended(wait{"signal " + d.Name, cmp.Or(w.signals[d.Name], e.Time)}, d)
 			delete(w.signals, d.Name)
 		}

@@ -20,6 +20,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
 )
 
 // sampleMax is the largest number of states of a kind that are decoded in one partition. It
@@ -66,6 +67,9 @@ var cures = map[program.Unknown]string{
 
 // Cure returns what an operator can do about a name without code.
 func Cure(what program.Unknown, name string) string {
+	if what == program.UnknownWorkflow && name == invoke.Kind || what == program.UnknownActivity && name == invoke.Activity {
+		return "start the server with --services, or end the invocations with holdfast bulk workflows terminate --name invocation --is active"
+	}
 	if !strings.Contains(cures[what], "%") {
 		return cures[what]
 	}

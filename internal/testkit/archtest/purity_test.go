@@ -12,7 +12,7 @@ import (
 // pure lists the stepped packages, whose output depends only on their input. The packages
 // in impure are in their directories, but run them.
 var (
-	pure   = []string{"replica", "internal/msg", "internal/base/value", "internal/base/excerpt", "internal/msg/codec", "internal/engine", "internal/engine/partition", "internal/msg/remote", "internal/base/chain", "internal/base/fifo", "internal/frontend/remote/place", "internal/node/pools", "internal/node/fair"}
+	pure   = []string{"replica", "internal/msg", "internal/base/value", "internal/base/excerpt", "internal/msg/codec", "internal/engine", "internal/engine/partition", "internal/msg/remote", "internal/base/chain", "internal/base/fifo", "internal/frontend/remote/place", "internal/node/pools", "internal/node/fair", "internal/frontend/services/fold"}
 	impure = []string{"replica/codec", "replica/explore", "replica/lab", "replica/live", "internal/node/driver", "internal/node/share", "internal/frontend/remote/hold", "internal/node/session", "internal/frontend/remote/pool", "internal/frontend/remote/worker", "internal/base/launcher", "internal/cli/runner", "internal/frontend/remote/remotetest", "internal/node/pools/live"}
 )
 
@@ -34,6 +34,7 @@ var pureImports = []string{
 	"go.etcd.io/raft/v3", "go.etcd.io/raft/v3/raftpb", "go.etcd.io/raft/v3/tracker", "google.golang.org/protobuf/proto",
 	modulePath + "/internal/base/invariant", modulePath + "/internal/msg", modulePath + "/internal/engine",
 	modulePath + "/internal/program", modulePath + "/internal/engine/partition", modulePath + "/host",
+	modulePath + "/internal/program/service/invoke",
 }
 
 // forbidden has the names that a pure package must not use of the packages in pureImports.

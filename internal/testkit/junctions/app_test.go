@@ -87,6 +87,7 @@ func newApp(w *work, v version, perform func()) *holdfast.App {
 	b := &build{version: v, work: w, perform: perform}
 	b.bindFeed()
 	b.bindWebhook()
+	b.bindCount()
 	b.bindDesk()
 	b.bindJob()
 	b.bindActivity()

@@ -140,7 +140,7 @@ func (s *site) startServer(life, cut context.Context) func() error {
 		s.t.Fatal(err)
 	}
 	made, err := server.New(server.Config{App: s.app(), Host: data, Listen: server.ListenOff, MemoryBytesMax: server.MemoryOff,
-		AllowedURLs: []string{receiverURL}, ShutdownTimeout: shutdownTimeout, Logger: s.logger()})
+		Services: s.services(), AllowedURLs: []string{receiverURL}, ShutdownTimeout: shutdownTimeout, Logger: s.logger()})
 	if err != nil {
 		s.t.Fatal(err)
 	}

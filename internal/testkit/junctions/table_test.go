@@ -11,9 +11,15 @@ var (
 
 	guardWaits = waits(guard, "locked lock")
 
+	invocationCancelled, invocationTerminated = ends(invocation, "cancelled"), ends(invocation, "terminated")
+	invocationPaused, invocationParked        = waits(invocation, "paused"), waits(invocation, "parked")
+	invocationFailed, invocationRetries       = ends(invocation, "terminal"), waits(invocation, "retrying activity")
+	awaitsKey, awaitsChild                    = waits(invocation, "running call"), waits(boss, "running child")
+
 	later = then(done)
 
 	hasEnded = never("the run has ended")
+	noStart  = never("the main port starts no invocation")
 	notBegun = never("the time has no run yet")
 	noRun    = never("the work belongs to an entity, and only runs take this command")
 )
@@ -408,6 +414,84 @@ var table = []row{{
 	Removed(dead("record") + waits(job, "signal") + later),
 	Renamed(done),
 	Homeless(jobParked + waits(paid, "parked") + later),
+	SenderGone(done), Stopped(done), Killed(done),
+}, {
+	calledInvocation,
+	Refused(invocationFailed + ends(boss, "terminal")),
+	Paused(invocationPaused + waits(boss, "paused child") + later),
+	Cancelled(invocationCancelled + bossCancelled),
+	Terminated(invocationTerminated + bossCancelled),
+	Restarted(done + invocationTerminated),
+	Replaced(noStart),
+	Parked(invocationPaused + waits(boss, "paused child") + later),
+	Removed(invocationRetries + awaitsChild + later),
+	Renamed(invocationRetries + awaitsChild + later),
+	Homeless(invocationParked + waits(boss, "parked child") + later),
+	SenderGone(invocationCancelled), Stopped(done), Killed(done),
+}, {
+	childInvocation,
+	Refused(invocationFailed + ends(boss, "terminal")),
+	Paused(done + bossPaused),
+	Cancelled(invocationCancelled + bossCancelled),
+	Terminated(invocationCancelled + bossTerminated),
+	Restarted(done + invocationCancelled + bossTerminated),
+	Replaced(invocationCancelled + bossTerminated),
+	Parked(done + bossParked),
+	Removed(invocationRetries + awaitsChild + later),
+	Renamed(invocationRetries + awaitsChild + later),
+	Homeless(done + bossParked),
+	SenderGone(invocationCancelled), Stopped(done), Killed(done),
+}, {
+	delayedInvocation,
+	Refused(invocationFailed),
+	Paused(invocationPaused + later),
+	Cancelled(invocationCancelled),
+	Terminated(invocationTerminated),
+	Restarted(done + invocationTerminated),
+	Replaced(noStart),
+	Parked(invocationPaused + later),
+	Removed(invocationRetries + later),
+	Renamed(invocationRetries + later),
+	Homeless(invocationParked + later),
+	SenderGone(done), Stopped(done), Killed(done),
+}, {
+	openAttempt,
+	Refused(invocationFailed),
+	Paused(invocationPaused + later),
+	Cancelled(done),
+	Terminated(invocationTerminated),
+	Restarted(done + invocationTerminated),
+	Replaced(noStart),
+	Parked(invocationPaused + later),
+	Removed(invocationRetries + later),
+	Renamed(invocationRetries + later),
+	Homeless(invocationParked + later),
+	SenderGone(done), Stopped(done), Killed(done),
+}, {
+	keyHolder,
+	Refused(invocationFailed + invocationFailed),
+	Paused(invocationPaused + awaitsKey + later),
+	Cancelled(invocationCancelled),
+	Terminated(invocationTerminated),
+	Restarted(done + invocationTerminated),
+	Replaced(noStart),
+	Parked(invocationPaused + awaitsKey + later),
+	Removed(invocationRetries + awaitsKey + later),
+	Renamed(invocationRetries + awaitsKey + later),
+	Homeless(invocationParked + awaitsKey + later),
+	SenderGone(done), Stopped(done), Killed(done),
+}, {
+	keyWaiter,
+	Refused(invocationFailed + invocationFailed),
+	Paused(invocationPaused + later),
+	Cancelled(invocationCancelled),
+	Terminated(invocationTerminated),
+	Restarted(done + invocationTerminated),
+	Replaced(noStart),
+	Parked(invocationPaused + later),
+	Removed(invocationRetries + awaitsKey + later),
+	Renamed(invocationRetries + awaitsKey + later),
+	Homeless(invocationParked + awaitsKey + later),
 	SenderGone(done), Stopped(done), Killed(done),
 }, {
 	schedule,

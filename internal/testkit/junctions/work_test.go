@@ -143,6 +143,9 @@ func (s *site) begin() {
 	if s.version.refusing {
 		s.must("POST /v1/workflows/filler/backlog", `""`)
 	}
+	if w.code == deployment {
+		s.must("POST /deployments", `{"uri":"`+receiverURL+`"}`)
+	}
 	if w.subject == endpointPath {
 		s.setEndpoint()
 	}

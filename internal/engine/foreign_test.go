@@ -1,0 +1,80 @@
+package engine
+
+import (
+	"testing"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// Goal: the id of an invocation has one run, at the time of its first start. Method: scripts in a foreign kind.
+
+func foreignRig(t *testing.T) *rig {
+	kind := flow
+	kind.Foreign, kind.Retention = true, 2*time.Hour
+	r := newRig(t, 4, Limits{WaitersMax: 2}, thing("add", "get", "do", msg.HandlerReplied), kind)
+	r.program["add"], r.program[msg.HandlerReplied], r.program[msg.HandlerRun] = add, add, interpret
+	return r
+}
+
+// attachObject lets the thing "object" attach to run w. Its count grows now, and again with the reply.
+func (r *rig) attachObject() {
+	r.apply("object", msg.Outcome{Sends: []msg.Outgoing{{Target: flowRef("w"), Handler: msg.HandlerRun, Step: 1}}})
+}
+
+func TestStartsJoinAnInvocationWithAnyInputAndTime(t *testing.T) {
+	crashAfterEachRecord(t, foreignRig, func(t *testing.T, r *rig) {
+		want(t, r.call(delayedStart(time.Hour, "x", msg.ConflictAttach)), "")
+		want(t, r.call(delayedStart(0, "y", msg.ConflictAttach)), "")
+		r.advance(time.Hour - time.Second)
+		r.wantStatus("w", "scheduled")
+		r.advance(time.Second)
+		want(t, r.call(delayedStart(9*time.Hour, "y", msg.ConflictAttach)), "")
+		r.advance(time.Second)
+		r.signalOnce("w", "go")
+		r.wantCompleted("w", "1 go")
+		r.advance(3 * time.Hour)
+		r.advance(9 * time.Hour)
+		r.wantRoot("x", "1")
+		r.wantRoot("y", "")
+	})
+}
+
+func TestAttachBeginsNoInvocation(t *testing.T) {
+	r := foreignRig(t)
+	want(t, r.call(msg.Request{Target: flowRef("w"), Handler: msg.HandlerRun}), msg.CodeNotFound)
+	r.apply("x", msg.Outcome{Sends: []msg.Outgoing{{Target: flowRef("w"), Handler: msg.HandlerRun}}})
+	if found, letters := r.operate(msg.OperationDescribe, "w").Found, r.allLetters(); found || len(letters) > 0 {
+		t.Errorf("got a run: %t, and %d dead letters; want neither", found, len(letters))
+	}
+}
+
+func TestObjectWaitsForARunningInvocationOnly(t *testing.T) {
+	r := foreignRig(t)
+	want(t, r.call(delayedStart(time.Hour, "x", msg.ConflictAttach)), "")
+	r.attachObject()
+	r.wantRoot("object", "2")
+	r.advance(time.Hour)
+	for range 3 { // more than WaitersMax
+		r.attachObject()
+	}
+	r.wantRoot("object", "5")
+	want(t, r.signal("w", "go"), "")
+	r.wantRoot("object", "8")
+}
+
+func TestMessageCancelsAScheduledInvocationAtOnce(t *testing.T) {
+	r := foreignRig(t)
+	want(t, r.call(delayedStart(time.Hour, "x", msg.ConflictAttach)), "")
+	r.submitFlow("other", action{Do: "cancel", Name: "w"})
+	r.wantStatus("w", "cancelled")
+}
+
+func TestInvocationRestartsOnlyFromItsBeginning(t *testing.T) {
+	r := foreignRig(t)
+	r.submitFlow("w", action{Do: "call", Name: "x"})
+	want(t, r.stepOf(msg.OperationRestart, "w", 1), msg.CodeInvalid)
+	want(t, r.call(msg.Request{Operation: msg.OperationRestart, Target: flowRef("w"), Payload: script()}), msg.CodeInvalid)
+	want(t, r.operate(msg.OperationRestart, "w"), "")
+	r.wantRoot("x", "2")
+}
