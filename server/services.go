@@ -11,12 +11,12 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
-	"os"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/base/spelling"
+	"github.com/holdfast-io/holdfast/internal/base/textfile"
 	"github.com/holdfast-io/holdfast/internal/base/web"
 	"github.com/holdfast-io/holdfast/internal/frontend/services/attempt"
 	"github.com/holdfast-io/holdfast/internal/frontend/services/port"
@@ -81,7 +81,7 @@ func (c Services) readKey() (ed25519.PrivateKey, error) {
 	if c.KeyFile == "" {
 		return nil, nil
 	}
-	text, err := os.ReadFile(c.KeyFile)
+	text, err := textfile.Read(c.KeyFile)
 	if err != nil {
 		return nil, fmt.Errorf("Config.Services.KeyFile (--services-key): %w", err)
 	}

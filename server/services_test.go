@@ -19,8 +19,8 @@ import (
 
 const countingJob = `{"Then":["tally","a","add"]}`
 
-// deploy registers a deployment whose attempts wait until a channel is closed.
-func (r *runningServer) deploy(open <-chan struct{}) {
+// register registers a deployment whose attempts wait until a channel is closed.
+func (r *runningServer) register(open <-chan struct{}) {
 	service := livetest.NewUnstartedServer(r.t, http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
 		if request.Method == http.MethodPost {
 			select {
@@ -67,7 +67,7 @@ func (r *runningServer) awaitText(path, part string) {
 func TestInvocationsWaitForAStartWithServices(t *testing.T) {
 	config, open := Config{DataDir: t.TempDir(), Partitions: 2, Services: Services{Listen: livetest.FreeAddress(t)}}, make(chan struct{})
 	s := startServer(t, config).waitReady()
-	s.deploy(open)
+	s.register(open)
 	s.invoke("/Keyed/k/do/send", "first")
 	s.invoke("/Keyed/k/do/send", "second")
 	s.awaitText("/metrics", `holdfast_activity_running_attempts{activity="invocation-attempt"} 1`)
@@ -106,7 +106,7 @@ func TestFollowerServesClientsOfServicesAcrossAChangeOfLeader(t *testing.T) {
 		return leader >= 0
 	})
 	one, other := servers[(leader+1)%3], servers[(leader+2)%3]
-	one.deploy(open)
+	one.register(open)
 	other.invoke("/Keyed/k/do/send", "first")
 	endAll(t, servers[leader])
 	close(open)

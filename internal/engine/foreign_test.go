@@ -73,8 +73,8 @@ func TestMessageCancelsAScheduledInvocationAtOnce(t *testing.T) {
 func TestInvocationRestartsOnlyFromItsBeginning(t *testing.T) {
 	r := foreignRig(t)
 	r.submitFlow("w", action{Do: "call", Name: "x"})
-	want(t, r.stepOf(msg.OperationRestart, "w", 1), msg.CodeInvalid)
-	want(t, r.call(msg.Request{Operation: msg.OperationRestart, Target: flowRef("w"), Payload: script()}), msg.CodeInvalid)
+	want(t, r.stepOf(msg.OperationRestart, "w", 1), msg.CodeInvalidArgument)
+	want(t, r.call(msg.Request{Operation: msg.OperationRestart, Target: flowRef("w"), Payload: script()}), msg.CodeInvalidArgument)
 	want(t, r.operate(msg.OperationRestart, "w"), "")
 	r.wantRoot("x", "2")
 }

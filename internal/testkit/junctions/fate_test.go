@@ -3,6 +3,7 @@ package junctions
 import (
 	"cmp"
 	"fmt"
+	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -168,7 +169,7 @@ func (s *site) observeItems(seen *sight) {
 	items := get[answer.WaitingPage](s, "/v1/waiting").Waiting
 	for _, parked := range get[answer.ParkedPage](s, "/v1/parked?order=oldest").Parked {
 		if len(items) == 0 && !parked.Workflow && parked.Message != nil { // a reminder is no item
-			ending := "POST /v1/parked/" + parked.Kind + "/" + parked.Key + "/skip"
+			ending := "POST /v1/parked/" + url.PathEscape(parked.Kind) + "/" + url.PathEscape(parked.Key) + "/skip"
 			if strings.HasSuffix(parked.Kind, "feed-"+news) { // a skip would end one try, and leave the endpoint behind
 				ending = "POST /v1/erase/feed-news/" + parked.Key
 			}

@@ -92,11 +92,20 @@ func (c cell) checkEnd(t *testing.T) {
 		}
 	}
 	ended := s.observe()
+	for range 2 { // without --services, the end of each invocation waits at its object
+		if s.version.removed == invocation && len(ended.endings) > 0 {
+			s.must(ended.endings[0], "")
+			ended = s.observe()
+		}
+	}
 	s.resume = ""
 	s.mend(nil)
 	last := s.observe()
 	if len(ended.endings) > 0 || !slices.Equal((last.settled+last.open).facts(), (ended.settled+ended.open).facts()) {
 		t.Errorf("got\n%sand with the sound code\n%swant no wait and no change", ended.settled+ended.open, last.settled+last.open)
+	}
+	if c.work.subject == keyedRun {
+		s.checkKeyIsFree(last.letters)
 	}
 }
 

@@ -75,6 +75,15 @@ func (s *site) services() server.Services {
 	return server.Services{Listen: server.ListenOff, Transport: deployed{s.version, s.work.subject}}
 }
 
+// checkKeyIsFree runs the subject again. An object whose notice of an end was skipped needs that dead letter first.
+func (s *site) checkKeyIsFree(letters []string) {
+	s.mend(letters)
+	s.must("POST "+keyedRun+"/restart", "")
+	if seen := s.observe(); seen.open != "" {
+		s.t.Errorf("got after a restart\n%swant a free key", seen.open)
+	}
+}
+
 // deployed is the deployment of a version. A broken one fails only for the subject.
 type deployed struct {
 	version

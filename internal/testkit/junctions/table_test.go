@@ -14,7 +14,7 @@ var (
 	invocationCancelled, invocationTerminated = ends(invocation, "cancelled"), ends(invocation, "terminated")
 	invocationPaused, invocationParked        = waits(invocation, "paused"), waits(invocation, "parked")
 	invocationFailed, invocationRetries       = ends(invocation, "terminal"), waits(invocation, "retrying activity")
-	awaitsKey, awaitsChild                    = waits(invocation, "running call"), waits(boss, "running child")
+	awaitsKey, awaitsChild                    = waits(invocation, "call"), waits(boss, "running child")
 
 	later = then(done)
 
@@ -458,7 +458,7 @@ var table = []row{{
 	openAttempt,
 	Refused(invocationFailed),
 	Paused(invocationPaused + later),
-	Cancelled(done),
+	Cancelled(invocationCancelled),
 	Terminated(invocationTerminated),
 	Restarted(done + invocationTerminated),
 	Replaced(noStart),

@@ -18,7 +18,7 @@ import (
 // Job is the input of the handler "do" of the service Plain and of the object Keyed. The result is JSON null.
 type Job struct {
 	Until time.Time // the handler sleeps until then; a cancellation ends it with status 409
-	Busy  bool      // it keeps its attempt open instead
+	Busy  bool      // it keeps its attempt open until then, before the sleep
 	Then  [3]string // kind, key and handler that then get the message 1; may be empty
 }
 
@@ -83,7 +83,7 @@ func (d Deployment) answer(job Job, replay []frames.Frame) (list []frames.Frame)
 		output = m.Bytes(15, m.Number(1, http.StatusForbidden).Text(2, "refused"))
 	case has(frames.TypeSignal):
 		output = m.Bytes(15, m.Number(1, http.StatusConflict).Text(2, "cancelled"))
-	case !job.Busy && !has(frames.TypeSleep.Completion()):
+	case !has(frames.TypeSleep.Completion()):
 		once(frames.TypeSleep, m.Number(1, uint64(max(job.Until.UnixMilli(), 0))).Number(11, 1))
 		return append(list, frames.Frame{Type: frames.TypeSuspension})
 	case job.Then[0] != "":
