@@ -65,7 +65,7 @@ func (e erasure) childOf(s *msg.Step) msg.ErasureChild {
 // isUnrelatedTo reports whether an instance, which may be nil, has a run with another input than a start had.
 func (i *instance) isUnrelatedTo(child *msg.ErasureChild) bool {
 	switch {
-	case i == nil || i.workflow() == nil || i.workflow().Tombstone:
+	case i == nil || i.workflow() == nil || i.workflow().Tombstone || i.kind.isForeign():
 		return false
 	case !child.Input.IsZero():
 		return i.workflow().Input != child.Input && i.lastingInput() != child.Value
