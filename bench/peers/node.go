@@ -11,9 +11,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/internal/base/launcher"
-	"github.com/holdfast-io/holdfast/server"
 )
 
 const nodeSDKVersion = "1.17.2"
@@ -23,7 +21,7 @@ var nodeService []byte
 
 var (
 	holdfastNode = system{name: "holdfast-node", node: true, note: "this checkout with --services",
-		start: startHoldfastNode, connect: connectNode, serve: serveServices}
+		start: startHoldfastNode, connect: connectNode, serve: serveHoldfast}
 	restateNode = system{name: "restate-node", node: true, peer: true, callsOut: true, note: "one node; its ratios are to holdfast-node",
 		install: installRestate, start: startRestate, connect: connectNode}
 )
@@ -53,11 +51,6 @@ func (s *site) startService(address string) error {
 		Environment: []string{"NODE_PATH=" + filepath.Join(nodeSDK(s.cache), "node_modules"), "NODE_ENV=production", "RESTATE_LOGGING=WARN"}})
 }
 
-func serveServices([]string) error {
-	server.Main(holdfast.NewApp("peers"))
-	return nil
-}
-
 func startHoldfastNode(ctx context.Context, s *site) error {
 	front, admin, service := s.addresses[0], s.addresses[1], s.addresses[2]
 	if err := s.startService(service); err != nil {
@@ -73,7 +66,7 @@ func connectNode(_ context.Context, s *site) (*connection, error) {
 	c, base := newHTTPClient(s), "http://"+s.addresses[0]
 	return &connection{
 		add: func(ctx context.Context, key string, n int64) (int64, error) {
-			return post[int64](ctx, c, base+"/counter/"+key+"/add", n)
+			return post[int64](ctx, c, base+"/tally/"+key+"/add", n)
 		},
 		workflow: func(ctx context.Context, _ string, n int64) (int64, error) {
 			return post[int64](ctx, c, base+"/steps/five", n)

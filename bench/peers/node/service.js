@@ -8,7 +8,7 @@ const http2 = require('node:http2')
 const restate = require('@restatedev/restate-sdk')
 
 const counter = restate.object({
-  name: 'counter',
+  name: 'tally', // Holdfast's program has a kind counter
   handlers: {
     async add (ctx, n) {
       const value = (await ctx.get('n') ?? 0) + n
