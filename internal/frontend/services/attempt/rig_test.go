@@ -154,13 +154,18 @@ func (r *rig) start(handler string) msg.Outgoing {
 	return msg.Outgoing{Target: in.ID.Ref()}
 }
 
-func (r *rig) stopped(to msg.Outgoing) (w *msg.Workflow) {
+// stopped waits until a run has ended or is paused.
+func (r *rig) stopped(to msg.Outgoing) *msg.Workflow {
 	r.Helper()
-	livetest.Eventually(r, "the run ends or is paused", func() bool {
-		w = r.do(msg.OperationDescribe, to).Workflow
-		return w != nil && (w.Paused || w.Status > msg.WorkflowRunning)
-	})
-	return w
+	var reply msg.Reply
+	for reply.Err == nil {
+		reply = r.node.Door().Do(r.Context(), &msg.Request{Operation: msg.OperationWatch, Hidden: true, Target: to.Target, Version: reply.Version, Wait: true})
+		if w := reply.Workflow; w != nil && (w.Paused || w.Status.Ended()) {
+			return w
+		}
+	}
+	r.Fatal(reply.Err)
+	return nil
 }
 
 func (r *rig) wantOutput(to msg.Outgoing, want string) {
