@@ -11,7 +11,6 @@ import (
 	"github.com/holdfast-io/holdfast/internal/node/activity"
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
-	"github.com/holdfast-io/holdfast/internal/program"
 )
 
 func TestScopesShareTheLimitAndCloseAlone(t *testing.T) {
