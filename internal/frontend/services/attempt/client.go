@@ -25,7 +25,8 @@ const (
 	headerBytesMax = 64 << 10
 
 	connectTimeout = 10 * time.Second // three lost packets
-	idleTimeout    = 4 * time.Second  // of a connection; Node and Hypercorn close theirs after 5 seconds
+	idleHTTP1      = 4 * time.Second  // of a connection; Node and Hypercorn close theirs after 5 seconds, unannounced
+	idleHTTP2      = 90 * time.Second // as in net/http
 	signatureSkew  = time.Minute      // between our clock and the service's; the SDKs allow none
 )
 
@@ -57,14 +58,14 @@ type slots struct {
 
 // New returns a Client. It opens nothing yet.
 func New(c Config) *Client {
-	client := &Client{config: c, http1: newTransport(true), http2: newTransport(false)}
+	client := &Client{config: c, http1: newTransport(true, idleHTTP1), http2: newTransport(false, idleHTTP2)}
 	if c.Key != nil {
 		client.tokenHeader = base64.RawURLEncoding.EncodeToString(fmt.Appendf(nil, `{"typ":"JWT","alg":"EdDSA","kid":%q}`, KeyID(c.Key)))
 	}
 	return client
 }
 
-func newTransport(http1 bool) *http.Transport {
+func newTransport(http1 bool, idleTimeout time.Duration) *http.Transport {
 	var p http.Protocols
 	p.SetHTTP1(http1)
 	p.SetHTTP2(!http1)
