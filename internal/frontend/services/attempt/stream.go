@@ -145,6 +145,7 @@ func (s *stream) read(ctx context.Context, response *http.Response, contentType 
 		if errors.Is(err, io.EOF) {
 			return errors.New("the service ended its answer before the end of the handler")
 		} else if err != nil {
+			s.discard(body)
 			return fmt.Errorf("read the answer: %w", err)
 		}
 		select {
@@ -159,6 +160,20 @@ func (s *stream) read(ctx context.Context, response *http.Response, contentType 
 		<-s.request.closed.Done() // the transport has sent the end of the request
 	}
 	return nil
+}
+
+// The bounds of discard.
+const (
+	discardBytesMax = 64 << 20         // eight times the largest frame
+	discardTimeout  = 10 * time.Second // enough for those bytes on a slow network
+)
+
+// discard ends the request, and reads the rest of a refused answer. After a reset, Node would count the unsent
+// bytes against the connection, and refuse the streams of other invocations.
+func (s *stream) discard(body io.Reader) {
+	defer time.AfterFunc(discardTimeout, s.cut).Stop()
+	s.request.write(nil, true)
+	_, _ = io.CopyN(io.Discard, body, discardBytesMax) // the attempt has failed already
 }
 
 func isLast(t frames.Type) bool {
