@@ -237,7 +237,7 @@ var cases = []struct {
 		id := u.send("Plain/pausing", `[["large",8400000]]`)
 		u.shows(id, paused)
 		u.shows(id, "bytes")
-		u.call("Plain/run", `[["large",1500000]]`, `[1500000]`)
+		u.call("Plain/dying", `[["large",1500000]]`, `[1500000]`) // it has only three attempts
 	}},
 	{8, "a call of an unknown service stops one invocation", func(u *user) {
 		id := u.send("Plain/pausing", `[["call","Missing/run",[]]]`)
