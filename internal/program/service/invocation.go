@@ -24,7 +24,7 @@ func (r *Run) CallService(i Invocation) (*workflow.Future, error) {
 	if err != nil {
 		return nil, err
 	}
-	in, start, err := i.start(r.Now(), r.NewID(), true)
+	in, start, err := i.start(r.Now(), r.NewInvocationID(), true)
 	if err != nil {
 		return nil, err
 	}
@@ -33,7 +33,7 @@ func (r *Run) CallService(i Invocation) (*workflow.Future, error) {
 
 // SendService starts an invocation that the workflow does not wait for.
 func (r *Run) SendService(i Invocation) error {
-	in, start, err := i.start(r.Now(), r.NewID(), false)
+	in, start, err := i.start(r.Now(), r.NewInvocationID(), false)
 	if err == nil {
 		r.SendInvocation(in, start)
 	}

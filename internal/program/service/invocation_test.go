@@ -133,3 +133,21 @@ func TestArgumentOfAServiceIsComparedByValue(t *testing.T) {
 		}
 	}
 }
+
+func TestIDOfAnInvocationDoesNotDependOnOtherIDs(t *testing.T) {
+	callee := func(ids int) msg.Ref {
+		e := twin(t, false, invoking.Handle(func(ctx *holdfast.WorkflowContext, _ int) (string, error) {
+			for range ids {
+				ctx.NewID()
+			}
+			return holdfast.NewService[int, string]("Greeter", "greet").Call(ctx, 1)
+		}))
+		i := e.Start("invoking", "a", "0")
+		turn := e.Next(i)
+		turn.Deliveries = i.Arrived
+		return e.Program.Turn(t.Context(), turn).Sends[0].Target
+	}
+	if got, want := callee(1), callee(0); got != want {
+		t.Errorf("got %v after a call of NewID, want %v", got, want)
+	}
+}

@@ -67,8 +67,12 @@ func (x *Context) NewID() string {
 
 func (r *run) nextID() msg.Fingerprint {
 	r.ids++
+	return r.idOf(r.ids)
+}
+
+func (r *run) idOf(count uint64) msg.Fingerprint {
 	h := hashing(nil).text(r.target.Namespace).text(r.target.Kind).text(r.target.Key)
-	return h.number(uint64(r.maker)).number(r.ids).sum()
+	return h.number(uint64(r.maker)).number(count).sum()
 }
 
 // Rand returns a source of random numbers, which are the same in every execution.

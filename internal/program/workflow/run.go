@@ -83,6 +83,7 @@ type run struct {
 	compensations []compensation
 	cleanups      []compensation
 	ids           uint64 // the number of ids made by NewID and Rand
+	invoked       uint64 // ids of invocations that the code has made
 	random        *rand.Rand
 	progress      *msg.Payload // the last value that the code has set; may be nil
 
