@@ -164,7 +164,8 @@ func (f *Fold) closeStep(d *msg.Delivery) error {
 	return nil
 }
 
-// isNotEnded reports whether a run has no result yet. The engine answers for a scheduled run.
+// isNotEnded reports whether a run has no result yet. The engine answers for a scheduled run. Journals have
+// its words, so they must match for ever.
 func isNotEnded(err *msg.Error) bool {
 	return err != nil && (err.Code == invoke.ErrNotEnded.Code || err.Code == msg.CodeNotFound && strings.Contains(err.Message, " has not begun"))
 }
