@@ -192,7 +192,7 @@ func TestResumeByStateReachesAllPagesAndNoOtherState(t *testing.T) {
 	c.expect(set+"k/0 other", "active")
 	c.expect("feed endpoint resume inbox", "either KEY or --state")
 	c.expect("feed endpoint resume inbox k/0 --state paused", "either KEY or --state")
-	c.expect("feed endpoint resume inbox --state pased", "pased")
+	c.expect("feed endpoint resume inbox --state asleep", "asleep")
 	c.expect("feed endpoint resume inbox --state paused", "\nendpoints resumed: 101\n$")
 	c.expect("feed list inbox --state paused", "no such keys")
 }
