@@ -8,9 +8,11 @@
 //  1. Commands and reads are linearizable, at any node.
 //  2. A client may repeat its last command at any node. It gets the first result again.
 //  3. A node that stays up replies as soon as it reaches a majority.
+//  4. No command runs twice, also after its client has expired; see Request.Since.
 //
-// Bounds: 65,536 names of clients, which are never forgotten; 4,096 pending commands at a node,
-// of 64 KiB each. The value and the last result of each client have to fit in a message.
+// Bounds: 65,536 names of clients, of which those without Since are never forgotten; 4,096 pending
+// commands at a node, of 64 KiB each. The value and the last result of each client have to fit in
+// a message.
 package object
 
 import (
@@ -38,14 +40,18 @@ type Request[C any] struct {
 	Client  string
 	Number  uint64
 	Command C
+	// Since lets a full object forget the client. The client reads once, and sends the Index of
+	// that reply with all its commands. All nodes must know this field before a client sets it.
+	Since uint64 `json:",omitempty"`
 }
 
-// Reply answers a request. With an Error, this request has not run.
+// Reply answers a request. With an Error other than Expired, this request has not run.
 type Reply[R any] struct {
 	Client string `json:",omitempty"`
 	Number uint64 `json:",omitempty"`
 	Result R
 	Error  string `json:",omitempty"`
+	Index  uint64 `json:",omitempty"` // in the log: of the command, or the last that a read has seen
 }
 
 // Object is one node's copy of a value of type V, with commands C and results R. Package codec
@@ -58,15 +64,19 @@ type Object[V, C, R any] struct {
 	state       state[V, R]
 	pending     map[string]*pending // by client
 	timer       *replica.Timer
+	names       names
 }
 
 type state[V, R any] struct {
 	Value V
 	Last  map[string]Reply[R] // by client
+	Since map[string]uint64   // of the clients that may expire
+	Floor uint64              // index of the last command of the client that has expired last
 }
 
 type pending struct {
 	number uint64
+	since  uint64
 	entry  []byte
 	old    bool // it was pending at the last retry
 }
@@ -76,15 +86,17 @@ type pending struct {
 func New[V, C, R any](c *replica.Context, change, see func(*V, C) R, deliver func(Reply[R])) *Object[V, C, R] {
 	o := &Object[V, C, R]{context: c, change: change, see: see, deliver: deliver, pending: map[string]*pending{}}
 	o.must(codec.Check[state[V, R]]())
+	o.names.limit = clientsMax
 	o.timer = replica.NewTimer(c, func() { o.retry(false) })
 	o.timer.Set(retryPause)
 	o.log = raft.New(c.In("raft"), raft.Config{
 		Apply:    o.apply,
 		Snapshot: func() []byte { return o.encode(o.state) },
-		Restore:  func(b []byte) { o.must(codec.Decode(b, &o.state)) },
+		Restore:  o.restore,
 		Changed:  func(raft.Status) { o.retry(true) },
 	})
 	c.Bound("clients", clientsMax, func() int { return len(o.state.Last) })
+	c.Bound("clients that may expire", clientsMax, o.names.byAge.Len)
 	c.Bound("pending commands", pendingMax, func() int { return len(o.pending) })
 	return o
 }
@@ -105,7 +117,7 @@ func (o *Object[V, C, R]) Ask(r Request[C]) {
 	case len(entry) > commandBytesMax:
 		refuse("the request is too large: want at most 64 KiB")
 	case r.Number == 0:
-		if !o.log.Read(func() { o.deliver(Reply[R]{Client: r.Client, Result: o.see(o.Value(), r.Command)}) }) {
+		if !o.log.Read(func() { o.read(r) }) {
 			refuse("too many reads wait: try again later")
 		}
 	case r.Client == "" || len(r.Client) > nameBytesMax:
@@ -115,9 +127,13 @@ func (o *Object[V, C, R]) Ask(r Request[C]) {
 	case earlier != nil && earlier.number > r.Number:
 		refuse(superseded)
 	default:
-		o.pending[r.Client] = &pending{number: r.Number, entry: entry}
+		o.pending[r.Client] = &pending{number: r.Number, since: r.Since, entry: entry}
 		o.log.Propose(entry)
 	}
+}
+
+func (o *Object[V, C, R]) read(r Request[C]) {
+	o.deliver(Reply[R]{Client: r.Client, Result: o.see(o.Value(), r.Command), Index: o.log.Status().Applied})
 }
 
 const superseded = "the client has used a higher Number: count up"
@@ -134,27 +150,30 @@ func (o *Object[V, C, R]) retry(all bool) {
 	o.timer.Set(retryPause)
 }
 
-func (o *Object[V, C, R]) apply(_ uint64, entry []byte) {
+func (o *Object[V, C, R]) apply(index uint64, entry []byte) {
 	var r Request[C]
 	o.must(codec.Decode(entry, &r))
-	reply := Reply[R]{Client: r.Client, Number: r.Number}
+	reply := Reply[R]{Client: r.Client, Number: r.Number, Index: index}
 	switch last, known := o.state.Last[r.Client]; {
 	case r.Number == 0:
 		o.change(o.Value(), r.Command)
+	case known && r.Since != o.state.Since[r.Client]:
+		reply.Error = "the Client has used another Since: keep the first one, or use a new name"
 	case r.Number == last.Number:
 		reply = last
 	case r.Number < last.Number:
 		reply.Error = superseded
-	case !known && len(o.state.Last) == clientsMax:
+	case r.Since >= index:
+		reply.Error = "Since is in the future: use the Index of a read"
+	case !known && r.Since != 0 && r.Since < o.state.Floor:
+		reply.Error = Expired
+	case !known && !o.makeRoom():
 		reply.Error = "there are too many clients: use the name of an earlier one"
 	default:
-		if o.state.Last == nil {
-			o.state.Last = map[string]Reply[R]{}
-		}
 		reply.Result = o.change(o.Value(), r.Command)
-		o.state.Last[r.Client] = reply
+		o.remember(reply, r.Since)
 	}
-	if p := o.pending[r.Client]; p != nil && p.number == r.Number {
+	if p := o.pending[r.Client]; p != nil && p.number == r.Number && p.since == r.Since {
 		delete(o.pending, r.Client)
 		o.deliver(reply)
 	}

@@ -28,7 +28,7 @@ func TestRepeatedCommandsRunOnceAndReadsSeeThem(t *testing.T) {
 			turn++
 			floors[turn.String()] = done
 			w.Ask(turn%3+1, Request[int]{Client: turn.String()})
-			w.Ask(turn%3+1, Request[int]{"writer", uint64(done + 1), 1})
+			w.Ask(turn%3+1, Request[int]{Client: "writer", Number: uint64(done + 1), Command: 1})
 		})
 		w.OnDeliver = func(_ replica.ID, r Reply[int]) {
 			if r.Error == "" && r.Number > 0 && r.Result != int(r.Number) || r.Result < floors[r.Client] {
@@ -53,7 +53,14 @@ func TestInvalidRequestsGetAnError(t *testing.T) {
 	for i, c := range []struct {
 		request Request[int]
 		want    string
-	}{{Request[int]{"a", 2, 5}, "{a 2 5 }"}, {Request[int]{"a", 1, 5}, "higher Number"}, {Request[int]{"", 1, 5}, "invalid Client"}, {Request[int]{}, "{ 0 5 }"}} {
+	}{
+		{Request[int]{"a", 2, 5, 0}, "{a 2 5  3}"},
+		{Request[int]{"a", 1, 5, 0}, "higher Number"},
+		{Request[int]{"", 1, 5, 0}, "invalid Client"},
+		{Request[int]{"a", 3, 5, 2}, "another Since"},
+		{Request[int]{"b", 1, 5, 7}, "in the future"},
+		{Request[int]{}, "{ 0 5  7}"},
+	} {
 		w.Ask(1, c.request)
 		if err := w.Run(time.Second); err != nil || !strings.Contains(fmt.Sprint(w.History().Delivered[0][i:]), c.want) {
 			t.Fatalf("%v: got %v, %v, want %q", c.request, w.History().Delivered[0], err, c.want)
