@@ -7,17 +7,26 @@ import (
 
 	"github.com/holdfast-io/holdfast/replica"
 	"github.com/holdfast-io/holdfast/replica/object"
+	"github.com/holdfast-io/holdfast/replica/raft"
 )
 
 // sweepPause is the time between two searches for expired locks.
 const sweepPause = 250 * time.Millisecond
 
-type (
-	// Request is a request of a client.
-	Request = object.Request[Command]
-	// Reply is its reply.
-	Reply = object.Reply[Result]
-)
+// Request is an object.Request of a client, or with Member a request of an operator.
+type Request struct {
+	Client  string
+	Number  uint64
+	Command Command
+	Since   uint64
+	Member  *raft.Member // to add, change or remove; an empty one only asks for the Status
+}
+
+// Reply is the reply to a request.
+type Reply struct {
+	object.Reply[Result]
+	Status *raft.Status `json:",omitempty"` // for a request with Member
+}
 
 // Service is one node. Clocks only decide when a lock expires: the expiry itself is a command in
 // the log, so all nodes agree on each holder.
@@ -26,16 +35,28 @@ type Service struct {
 	context *replica.Context
 	timer   *replica.Timer
 	expiry  map[uint64]time.Duration // by the version of a lock
+	deliver func(Reply)
+	member  *raft.Member // a change that is not complete
 }
 
 var system = replica.NewSystem(New, (*Service).Ask)
 
 func New(c *replica.Context, deliver func(Reply)) *Service {
-	s := &Service{context: c, Object: object.New(c.In("table"), (*Table).change, (*Table).read, deliver)}
+	s := &Service{context: c, deliver: deliver}
+	s.Object = object.New(c.In("table"), (*Table).change, (*Table).read, func(r object.Reply[Result]) { deliver(Reply{Reply: r}) })
 	s.timer = replica.NewTimer(c, s.sweep)
 	s.timer.Set(sweepPause)
 	c.Bound("entries", entriesMax, func() int { return len(s.Value().Entries) })
 	return s
+}
+
+// Ask runs a request and delivers its reply.
+func (s *Service) Ask(r Request) {
+	if r.Member != nil {
+		s.askMember(*r.Member)
+	} else {
+		s.Object.Ask(object.Request[Command]{Client: r.Client, Number: r.Number, Command: r.Command, Since: r.Since})
+	}
 }
 
 // sweep makes the leader delete the locks that it has seen unchanged for their Seconds. The
@@ -56,5 +77,6 @@ func (s *Service) sweep() {
 			s.Offer(Command{Do: "delete", Name: name, Version: &e.Version})
 		}
 	}
+	s.repeatChange()
 	s.timer.Set(sweepPause)
 }

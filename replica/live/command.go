@@ -13,6 +13,8 @@ import (
 	"maps"
 	"os"
 	"slices"
+	"strconv"
+	"strings"
 	"unicode/utf8"
 
 	"github.com/holdfast-io/holdfast/internal/base/excerpt"
@@ -72,6 +74,11 @@ func parseFlags(args []string, output io.Writer, logger *slog.Logger) (config Co
 	flags.SetOutput(excerpt.Writer{To: output})
 	id := flags.Uint("id", 1, "`number` of this node in --peers")
 	peers := flags.String("peers", "127.0.0.1:7071,127.0.0.1:7072,127.0.0.1:7073", "`addresses` of all nodes, each as [ID=][KEY@]HOST:PORT")
+	flags.Func("nodes", "`IDs` of the nodes with which the system began, such as 1,2,3 (default those of --peers)", func(list string) (err error) {
+		config.Nodes, err = parseNodes(list)
+		return err
+	})
+	flags.BoolVar(&config.Introductions, "introductions", false, "accept the peers of peers, for members that change; not if nodes may lie")
 	flags.StringVar(&config.Dir, "data", "", "`directory` of this node (default n1 for --id 1)")
 	flags.StringVar(&record, "record", "", "write a recording to this `file`")
 	printKey := flags.Bool("key", false, "print the key of this node, for --peers, and end")
@@ -105,6 +112,19 @@ func parseFlags(args []string, output io.Writer, logger *slog.Logger) (config Co
 		err = nil
 	}
 	return config, record, err
+}
+
+// parseNodes sorts the IDs, so that all nodes have them in one order.
+func parseNodes(list string) (nodes []replica.ID, err error) {
+	for number := range strings.SplitSeq(list, ",") {
+		id, err := strconv.ParseUint(strings.TrimPrefix(number, "n"), 10, 32)
+		if err != nil || id == 0 || slices.Contains(nodes, replica.ID(id)) {
+			return nil, fmt.Errorf("invalid ID %q: want distinct numbers from 1, as in 1,2,3", number)
+		}
+		nodes = append(nodes, replica.ID(id))
+	}
+	slices.Sort(nodes)
+	return nodes, nil
 }
 
 // checkKeys returns an error if a valid address beyond loopback has no key. The first process that

@@ -3,6 +3,7 @@ package live
 import (
 	"bufio"
 	"context"
+	"fmt"
 	"io"
 	"log/slog"
 	"os"
@@ -48,6 +49,21 @@ func TestCommandNeedsKeysBeyondLoopback(t *testing.T) {
 		_, _, err := parseFlags(strings.Fields(c.flags), io.Discard, logger)
 		if warned := strings.Contains(log.String(), "--insecure"); (err != nil) != c.refused || warned != c.warned {
 			t.Errorf("%s: got error %v and warning %t, want refused %t and warning %t", c.flags, err, warned, c.refused, c.warned)
+		}
+	}
+}
+
+func TestCommandTakesTheFirstNodes(t *testing.T) {
+	for flags, want := range map[string]string{
+		"":                               "[] false",
+		"--nodes 3,n1,2 --introductions": "[n1 n2 n3] true",
+		"--nodes 1,1":                    `invalid ID "1"`,
+		"--nodes 0":                      `invalid ID "0"`,
+		"--nodes 1,":                     `invalid ID ""`,
+	} {
+		config, _, err := parseFlags(strings.Fields(flags), io.Discard, slog.Default())
+		if got := fmt.Sprint(config.Nodes, config.Introductions, err); !strings.Contains(got, want) {
+			t.Errorf("%s: got %s, want %s", flags, got, want)
 		}
 	}
 }

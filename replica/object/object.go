@@ -83,6 +83,8 @@ type pending struct {
 
 // New returns an object with the zero value. All nodes call change for each command, and must
 // get the same result, which shares no memory with the value. One node calls see for a read.
+//
+// A node outside Context.Nodes waits until the leader adds it; see Change.
 func New[V, C, R any](c *replica.Context, change, see func(*V, C) R, deliver func(Reply[R])) *Object[V, C, R] {
 	o := &Object[V, C, R]{context: c, change: change, see: see, deliver: deliver, pending: map[string]*pending{}}
 	o.must(codec.Check[state[V, R]]())
@@ -94,6 +96,7 @@ func New[V, C, R any](c *replica.Context, change, see func(*V, C) R, deliver fun
 		Snapshot: func() []byte { return o.encode(o.state) },
 		Restore:  o.restore,
 		Changed:  func(raft.Status) { o.retry(true) },
+		Join:     !slices.Contains(c.Nodes(), c.Self()),
 	})
 	c.Bound("clients", clientsMax, func() int { return len(o.state.Last) })
 	c.Bound("clients that may expire", clientsMax, o.names.byAge.Len)
@@ -106,6 +109,14 @@ func (o *Object[V, C, R]) Value() *V { return &o.state.Value }
 
 // Leader returns the leader that this node knows, or 0.
 func (o *Object[V, C, R]) Leader() replica.ID { return o.log.Leader() }
+
+// Status returns this node's view of the log and its members.
+func (o *Object[V, C, R]) Status() raft.Status { return o.log.Status() }
+
+// Change proposes to add a member, to give it another role, or to remove it, as raft.Log.Change
+// does. Repeat it until Status shows it. The error is raft.ErrNotLeader, or says why the change
+// is invalid.
+func (o *Object[V, C, R]) Change(m raft.Member) error { return o.log.Change(m) }
 
 // Offer proposes a command that has no client and no reply. It may run never, late or twice.
 func (o *Object[V, C, R]) Offer(command C) { o.log.Propose(o.encode(Request[C]{Command: command})) }
@@ -133,7 +144,7 @@ func (o *Object[V, C, R]) Ask(r Request[C]) {
 }
 
 func (o *Object[V, C, R]) read(r Request[C]) {
-	o.deliver(Reply[R]{Client: r.Client, Result: o.see(o.Value(), r.Command), Index: o.log.Status().Applied})
+	o.deliver(Reply[R]{Client: r.Client, Result: o.see(o.Value(), r.Command), Index: o.Status().Applied})
 }
 
 const superseded = "the client has used a higher Number: count up"

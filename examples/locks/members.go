@@ -1,0 +1,87 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"strings"
+
+	"github.com/holdfast-io/holdfast/replica"
+	"github.com/holdfast-io/holdfast/replica/live"
+	"github.com/holdfast-io/holdfast/replica/raft"
+)
+
+// askMember begins a change of the members. Its reply follows when the member has its role.
+func (s *Service) askMember(m raft.Member) {
+	if m == (raft.Member{}) {
+		s.report(nil)
+		return
+	}
+	err := s.checkMember(m)
+	if err == nil {
+		err = s.Change(m)
+	}
+	if err != nil {
+		s.report(err)
+		return
+	}
+	if s.member != nil {
+		s.report(fmt.Errorf("a later request has superseded the change of %v: see Status", s.member.ID))
+	}
+	s.member = &m
+}
+
+// repeatChange proposes the change again, because a proposal may be lost.
+func (s *Service) repeatChange() {
+	if s.member == nil {
+		return
+	}
+	var err error
+	if s.role(s.member.ID) != s.member.Role {
+		if err = s.Change(*s.member); err == nil {
+			return
+		}
+	}
+	s.member = nil
+	s.report(err)
+}
+
+// role returns the present role of a member, and Removed for any other node.
+func (s *Service) role(id replica.ID) raft.Role {
+	for _, p := range s.Status().Members {
+		if p.ID == id {
+			return p.Role
+		}
+	}
+	return raft.Removed
+}
+
+// checkMember refuses a new member without a usable address, which could not be corrected later.
+// Beyond loopback, the first process that answers at an address without a key would take the ID.
+func (s *Service) checkMember(m raft.Member) error {
+	if m.Role != raft.Voter && m.Role != raft.Learner && m.Role != raft.Removed {
+		return fmt.Errorf("invalid Role %q: want voter, learner or removed", m.Role)
+	}
+	if m.Role == raft.Removed || s.role(m.ID) != raft.Removed {
+		return nil
+	}
+	if peers, err := live.ParsePeers(m.Address); err != nil || peers[1] != m.Address {
+		return fmt.Errorf("invalid Address %q: want HOST:PORT or KEY@HOST:PORT", m.Address)
+	}
+	host, _, _ := net.SplitHostPort(m.Address) // fails only with a key
+	if !strings.Contains(m.Address, "@") && host != "localhost" && !net.ParseIP(host).IsLoopback() {
+		return fmt.Errorf("%s is beyond loopback and needs its key: write KEY@HOST:PORT with the result of live --key", m.Address)
+	}
+	return nil
+}
+
+func (s *Service) report(err error) {
+	reply := Reply{Status: new(s.Status())}
+	if errors.Is(err, raft.ErrNotLeader) {
+		err = fmt.Errorf("%w: ask the Leader in Status", err)
+	}
+	if err != nil {
+		reply.Error = err.Error()
+	}
+	s.deliver(reply)
+}
