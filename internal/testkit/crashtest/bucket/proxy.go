@@ -10,6 +10,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/holdfast-io/holdfast/internal/base/web"
 )
 
 // Fault is a kind of failure that a proxy injects.
@@ -29,7 +31,7 @@ const (
 type Proxy struct {
 	server  *Server
 	address string
-	web     http.Server
+	web     *http.Server
 	serving sync.WaitGroup
 
 	mu       sync.Mutex
@@ -59,7 +61,10 @@ func (s *Server) StartProxy() (*Proxy, error) {
 		return nil, err
 	}
 	p := &Proxy{server: s, address: listener.Addr().String(), requests: map[string]int{}, faults: map[Fault]int{}}
-	p.web.Handler = http.HandlerFunc(p.serve)
+	refuse := func(w http.ResponseWriter, _ *http.Request, reason error) {
+		http.Error(w, reason.Error(), http.StatusForbidden)
+	}
+	p.web = web.NewServer(web.Config{Handler: http.HandlerFunc(p.serve), Refuse: refuse, Address: listener.Addr()})
 	p.serving.Go(func() { _ = p.web.Serve(listener) }) // it ends with Close
 	return p, nil
 }
@@ -95,7 +100,7 @@ func (p *Proxy) SetDelay(delay time.Duration) { p.locked(func() { p.settings.del
 // SetDown makes the proxy close the connection of each request, which the server does not get.
 func (p *Proxy) SetDown(down bool) { p.locked(func() { p.settings.down = down }) }
 
-// IgnoreConditions makes a PUT succeed whatever its If-Match and If-None-Match say. Uploads in
+// IgnoreConditions removes If-Match and If-None-Match from each PUT, so that it succeeds. Uploads in
 // signed chunks fail meanwhile.
 func (p *Proxy) IgnoreConditions(ignore bool) {
 	p.locked(func() { p.settings.ignoresConditions = ignore })

@@ -34,12 +34,12 @@ type Server struct {
 	keys      keys
 	endpoint  string // host and port of S3
 	ports     []ports.Port
-	sockets   []string // SeaweedFS creates them in /tmp, whatever its flags say
+	sockets   []string // SeaweedFS creates them in /tmp, and ignores TMPDIR
 	process   *launcher.Process
 	transport *http.Transport
 }
 
-// Start starts a server in a new directory, and returns when its bucket accepts objects. That takes a while,
+// Start starts a server in a new directory, and returns when its bucket accepts objects. A start is slow,
 // so tests should share a server, each with a prefix and a proxy of its own.
 func Start(ctx context.Context) (*Server, error) {
 	program, err := exec.LookPath("weed")
