@@ -1,5 +1,5 @@
 // Package byzantine has components that work although some nodes lie: the broadcasts Bracha and
-// All, and a Log with or without a trusted Counter.
+// All, a Log with or without a trusted Counter, and on it an Object, whose Client trusts no node.
 //
 // Assumes: at most f of the n nodes lie or stay down, where n > 3f, or n > 2f with a Counter. A
 // liar may send anything, but not under the ID of an honest node. The nodes do not change.

@@ -36,6 +36,7 @@ type rig struct {
 	liars   []replica.ID
 	keys    func(replica.ID) Keys // optional
 	plant   func(*Log)            // optional; changes each node at its start
+	slots   int                   // optional; between the checkpoints of an object
 }
 
 var (

@@ -27,6 +27,9 @@ func (x *Lab[In, Out]) exploreWithin(limits explore.Limits) (explore.Result, err
 	if x.Prepare != nil {
 		result.Gaps = append(result.Gaps, "only the simulator has the requests and checks of Prepare")
 	}
+	if x.Guests > 0 {
+		result.Gaps = append(result.Gaps, "only the simulator has the Guests")
+	}
 	return result, err
 }
 

@@ -58,7 +58,7 @@ func (w *World[In, Out]) planFaults() {
 	r, budget, storm := newRandom(w.config.Seed, forFaults, 0), w.config.Faults, w.config.Storm
 	plan := func(kind FaultKind, count int, happen func(Fault, random)) {
 		for i := range count {
-			f := Fault{Kind: kind, Number: i, Node: w.first[r.below(len(w.first))], At: r.anyScale(storm)}
+			f := Fault{Kind: kind, Number: i, Node: w.nodes[r.below(len(w.nodes))].id, At: r.anyScale(storm)}
 			f.For = min(r.anyScale(storm/3), storm-f.At)
 			if details := random(r.next()); w.allow(f) {
 				w.After(f.At, func() { happen(f, details) })

@@ -123,3 +123,15 @@ func BenchmarkSteps(b *testing.B) {
 	}
 	b.ReportMetric(float64(w.Steps())/b.Elapsed().Seconds(), "steps/s")
 }
+
+func TestGuestsCrashButAreNotInTheNodes(t *testing.T) {
+	w := New(replica.NewSystem(func(c *replica.Context, deliver func(int)) int {
+		deliver(len(c.Nodes()))
+		return 0
+	}, func(int, int) {}), Config{Nodes: 2, Guests: 1, Faults: replica.Faults{Crashes: 30}})
+	w.Add()
+	err := w.Run(5 * time.Second)
+	if h := w.History(); err != nil || len(h.Restarts[2]) == 0 || len(h.Restarts[3]) > 0 || h.Delivered[2][0] != 2 {
+		t.Errorf("got %v, the restarts %v and the deliveries %v; want restarts of n3 but not of n4, and two nodes", err, h.Restarts, h.Delivered)
+	}
+}

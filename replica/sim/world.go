@@ -35,6 +35,10 @@ type Config struct {
 
 	// Trace receives all that happens, if it is not nil. See Print.
 	Trace func(Event)
+
+	// Guests is the number of further nodes, such as clients. They have the next IDs and are not
+	// in Context.Nodes. Stops and crashes choose them too, unlike the nodes of World.Add.
+	Guests int
 }
 
 func (c Config) withDefaults() Config {
@@ -90,6 +94,9 @@ func newWorld[In, Out any](system replica.System[In, Out], config Config, allowe
 	w.history.Order = w.order
 	for range w.config.Nodes {
 		w.first = append(w.first, w.Add())
+	}
+	for range w.config.Guests {
+		w.Add()
 	}
 	w.planFaults()
 	return w

@@ -30,6 +30,8 @@ const (
 	period = 50 * time.Millisecond
 	// statesMax ends an exploration within seconds.
 	statesMax = 100_000
+	// noGuests is the reason for not exploring a lab with clients.
+	noGuests = "only the simulator has clients"
 )
 
 // Lab is a lab.Lab of any types.
@@ -65,6 +67,8 @@ func Entries() []Entry {
 		{"vr", "Log: viewstamped replication", logLab(newViewstamped)},
 		{"pbft", "Log that tolerates one liar among four", withFour(logLab(newByzantine))},
 		{"trusted", "Log that tolerates one liar among three, with trusted counters", logLab(newTrusted)},
+		{"pbft-object", "Object on pbft, for clients that trust no node", unexplorable{objectLab(objects{}), noGuests}},
+		{"trusted-object", "Object on trusted, for clients that trust no node", unexplorable{objectLab(objects{trusted: true}), noGuests}},
 	}
 }
 

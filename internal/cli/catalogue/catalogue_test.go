@@ -84,6 +84,8 @@ func TestPlantedBugsAreFound(t *testing.T) {
 		{"too few rounds", floodLab(0), "both"},
 		{"rounds shorter than the delay", slow, "both"},
 		{"two liars among four kings", kingLab(4, 1, 3), "both"},
+		{"a client of pbft that accepts f replies", objectLab(objects{missing: 1}), "Text:1 lie"},
+		{"a client of trusted that accepts f replies", objectLab(objects{trusted: true, missing: 1}), "Text:1 lie"},
 		{"a mute detector", losing(detectorLab(detector.NewHeartbeat)), "believes"},
 		{"a mute leader", losing(electionLab()), "follows"},
 		{"mute gossip", losing(gossipLab()), "lacks"},
