@@ -387,3 +387,25 @@ func TestSuccessorAtAnAddressIsNoMistakeInTheList(t *testing.T) {
 	n1.wantOutage(2, errSuccessor.Error())
 	n1.wantOutage(3, "give all nodes the same list")
 }
+
+// TestRefusalsOfClientsDoNotStopANode has peers that know another key for n1.
+func TestRefusalsOfClientsDoNotStopANode(t *testing.T) {
+	c := &cluster{t: t}
+	refuser := func(id replica.ID) {
+		config := c.config(id, 1)
+		config.Peers[1] = must(Key(t.TempDir())) + "@" + address(1)
+		c.start(config)
+	}
+	config := c.config(1, 2, 3, 4)
+	config.Nodes = []replica.ID{1, 2}
+	n1 := c.start(config)
+	for _, client := range []replica.ID{3, 4} {
+		refuser(client)
+		n1.wantOutage(client, impostor.String())
+	}
+	if err := n1.Err(); err != nil {
+		t.Fatal(err)
+	}
+	refuser(2)
+	n1.wantEnd(ErrReplaced.Error())
+}

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"maps"
 	"net"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -144,15 +145,18 @@ func (n *network) meet(list string) {
 }
 
 // countRefusals stops the node if most of the others know another key for its ID. Fewer
-// might be liars.
+// might be liars. Where members are fixed, the Peers outside Nodes are clients, and all may lie.
 func (n *network) countRefusals() {
-	peers, refusals := n.peers(), 0
-	for _, p := range peers {
-		if p.refuses.Load() {
+	peers, refusals, clients := n.peers(), 0, 0
+	for id, p := range peers {
+		switch {
+		case !n.config.Introductions && n.config.Peers[id] != "" && !slices.Contains(n.config.Nodes, id):
+			clients++
+		case p.refuses.Load():
 			refusals++
 		}
 	}
-	if 2*refusals > max(len(peers), len(n.config.Peers)-1) {
+	if 2*refusals > max(len(peers), len(n.config.Peers)-1)-clients {
 		n.stop(fmt.Errorf("the peers know another key for %v: %w", n.config.Self, ErrReplaced))
 	}
 }
