@@ -2,4 +2,9 @@ const js = require('@eslint/js')
 const globals = require('globals')
 
 // Scripts run in Node, in the console, or in both, as its tests do.
-module.exports = [js.configs.recommended, { languageOptions: { sourceType: 'commonjs', globals: { ...globals.node, ...globals.browser } } }]
+module.exports = [
+  js.configs.recommended,
+  { languageOptions: { sourceType: 'commonjs', globals: { ...globals.node, ...globals.browser } } },
+  // The package.json beside these declares modules.
+  { files: ['examples/chat/testdata/*.js', 'internal/testkit/consoletest/testdata/browser/*.js'], languageOptions: { sourceType: 'module' } },
+]
