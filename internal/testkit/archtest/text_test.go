@@ -24,7 +24,7 @@ var (
 			"internal/base/zone",         // its files are binary, and in the program
 			"internal/cli/karcli/pod.go", // it copies the program
 			// Holdfast or the kernel has written these files, or they are directories to sync.
-			"host/embedded", "host/raft/directory.go", "host/raft/roster.go",
+			"host/embedded", "host/raft/directory.go", "host/raft/roster.go", "internal/base/filecache",
 			"internal/api/access/tokens_unix.go", "internal/store/backup/feed", "internal/store/backup/follower.go",
 			"internal/store/backup/store.go", "internal/node/shortage", "internal/store/recovery", "replica/lab/replay.go",
 		},

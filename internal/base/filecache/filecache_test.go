@@ -1,0 +1,115 @@
+package filecache
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+)
+
+func content(key int64) []byte { return bytes.Repeat([]byte{byte(key)}, 10+int(byte(key))%20) }
+
+func open(t *testing.T, root string, limit int64) *Cache {
+	t.Helper()
+	c, err := Open(root, limit)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(c.Close)
+	return c
+}
+
+func fill(t *testing.T, c *Cache, key int64) {
+	t.Helper()
+	err := c.Fill(key, int64(len(content(key))), func(to io.Writer) error {
+		_, err := to.Write(content(key))
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func has(c *Cache, key int64) bool {
+	got := make([]byte, len(content(key))-1)
+	return c.ReadAt(key, got, 1) && bytes.Equal(got, content(key)[1:])
+}
+
+// The twin is a list of keys, with the last used one at its end.
+func TestCacheKeepsTheLastUsedFilesWithinItsLimit(t *testing.T) {
+	const limit = 100
+	c, random := open(t, t.TempDir(), limit), rand.New(rand.NewPCG(1, 2))
+	var twin []int64
+	size := func() (n int64) {
+		for _, key := range twin {
+			n += int64(len(content(key)))
+		}
+		return n
+	}
+	for step := range 1000 {
+		key := random.Int64N(12) - 6
+		at := slices.Index(twin, key)
+		switch action := random.IntN(5); {
+		case action == 0:
+			c.Remove(key)
+			twin = slices.DeleteFunc(twin, func(k int64) bool { return k == key })
+		case action < 3:
+			if got := has(c, key); got != (at >= 0) {
+				t.Fatalf("step %d: file %d is there: %t, want those of %v", step, key, got, twin)
+			} else if got {
+				twin = append(slices.Delete(twin, at, at+1), key)
+			}
+		default:
+			if fill(t, c, key); at < 0 {
+				twin = append(twin, key)
+			}
+			for size() > limit {
+				twin = twin[1:]
+			}
+		}
+		if files, _ := os.ReadDir(c.dir); c.Used() != size() || len(files) != len(twin)+1 {
+			t.Fatalf("step %d: got %d bytes in %v, want %d in %v and the lock", step, c.Used(), files, size(), twin)
+		}
+	}
+}
+
+func TestCachesShareARootAndTheNextOneKeepsTheCompleteFiles(t *testing.T) {
+	root := t.TempDir()
+	first, second := open(t, root, 100), open(t, root, 100)
+	fill(t, first, -1)
+	fill(t, second, 2)
+	failure := errors.New("cut")
+	if err := first.Fill(3, 5, func(io.Writer) error { return failure }); !errors.Is(err, failure) || has(first, 2) || first.Used() != int64(len(content(-1))) {
+		t.Errorf("got %v and the files %v with %d bytes, want %v and only file -1", err, first.Keys(), first.Used(), failure)
+	}
+	partial, other := first.path(4)+partSuffix, filepath.Join(first.dir, "notes")
+	if err := errors.Join(os.WriteFile(partial, nil, 0o600), os.WriteFile(other, nil, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	first.Close()
+	next := open(t, root, 100)
+	if files, _ := os.ReadDir(next.dir); !has(next, -1) || len(files) != 3 {
+		t.Errorf("got %v, want file -1, the notes and the lock", files)
+	}
+	if err := os.RemoveAll(root); err != nil || has(next, -1) || next.Used() != 0 {
+		t.Errorf("got %v and %d bytes after the directory was removed, want an empty cache", err, next.Used())
+	}
+	if fill(t, next, 5); !has(next, 5) {
+		t.Error("the cache takes no file after its directory was removed")
+	}
+}
+
+func TestTemporaryRefusesADirectoryThatOthersCanUse(t *testing.T) {
+	t.Setenv("TMPDIR", t.TempDir())
+	root, err := Temporary("cache")
+	if err := errors.Join(err, os.Chmod(root, 0o777)); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := Temporary("cache"); err == nil {
+		t.Errorf("got no error for %s with the mode 777", root)
+	}
+}
