@@ -27,6 +27,7 @@ const (
 type retries struct {
 	transport http.RoundTripper
 	answered  atomic.Bool
+	quiet     bool // log no repetition
 }
 
 var _ http.RoundTripper = (*retries)(nil)
@@ -51,7 +52,7 @@ func (r *retries) RoundTrip(request *http.Request) (*http.Response, error) {
 
 // repeat returns the error of the last attempt.
 func (r *retries) repeat(ctx context.Context, operation string, attempt func(context.Context) error) (err error) {
-	policy, warned := retry.Policy{}.WithDefaults(), false
+	policy, warned := retry.Policy{}.WithDefaults(), r.quiet
 	began := time.Now()
 	policy.Repeat(ctx, func() retry.Result {
 		limited, cancel := context.WithTimeout(ctx, attemptMax)

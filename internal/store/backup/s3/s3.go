@@ -1,4 +1,4 @@
-// Package s3 stores the archives of package backup in a bucket of S3, or of a compatible server.
+// Package s3 stores the archives of package backup, and the files of a cluster, in a bucket of S3, or of a compatible server.
 //
 // Invariants:
 //
@@ -7,7 +7,7 @@
 //  3. Each operation is repeated after a fault that may pass. A conditional write is repeated with its
 //     condition, and only the server's answer that the condition is false is host.ErrInUse.
 //
-// The package does not create buckets. Only cmd/holdfast imports it.
+// The package does not create buckets. Only cmd/holdfast and the public package s3 import it.
 package s3
 
 import (
@@ -39,6 +39,17 @@ var _ backup.Store = (*store)(nil)
 // Open returns the store at s3://BUCKET/PREFIX. It takes endpoint, region and keys from the
 // environment variables of AWS; without keys, from ~/.aws/credentials or the machine's role.
 func Open(location string, getenv func(string) string) (backup.Store, error) {
+	s, err := open(location, getenv)
+	if err != nil {
+		return nil, err
+	}
+	return s, nil
+}
+
+// idleMax keeps the connections of a node whose log groups all read at once.
+const idleMax = 256
+
+func open(location string, getenv func(string) string) (*store, error) {
 	bucket, prefix, _ := strings.Cut(strings.TrimPrefix(location, "s3://"), "/")
 	if bucket == "" || strings.ContainsAny(location, "?@") {
 		return nil, errors.New("invalid location: want s3://BUCKET/PREFIX, with endpoint and keys in the environment")
@@ -56,9 +67,11 @@ func Open(location string, getenv func(string) string) (backup.Store, error) {
 		keys = credentials.NewStaticV4(id, getenv("AWS_SECRET_ACCESS_KEY"), getenv("AWS_SESSION_TOKEN"))
 	}
 	s := &store{bucket: bucket, prefix: prefix}
-	if s.retries.transport, err = minio.DefaultTransport(endpoint.Scheme == "https"); err != nil {
+	transport, err := minio.DefaultTransport(endpoint.Scheme == "https")
+	if err != nil {
 		return nil, fmt.Errorf("open %s: %w", location, err)
 	}
+	transport.MaxIdleConnsPerHost, s.retries.transport = idleMax, transport
 	s.client.Client, err = minio.New(endpoint.Host, &minio.Options{
 		Transport: &s.retries, MaxRetries: 2, // the second is for the region that the first answer names
 		Creds: keys, Secure: endpoint.Scheme == "https", Region: cmp.Or(getenv("AWS_REGION"), getenv("AWS_DEFAULT_REGION")),
@@ -129,10 +142,12 @@ func (s *store) put(ctx context.Context, name string, content []byte, options mi
 }
 
 // List implements backup.Store.
-func (s *store) List(ctx context.Context) (list map[string]int64, err error) {
-	err = s.do(ctx, "list", "", func(ctx context.Context) error {
+func (s *store) List(ctx context.Context) (map[string]int64, error) { return s.list(ctx, "") }
+
+func (s *store) list(ctx context.Context, prefix string) (list map[string]int64, err error) {
+	err = s.do(ctx, "list", prefix, func(ctx context.Context) error {
 		list = map[string]int64{}
-		for o := range s.client.ListObjectsIter(ctx, s.bucket, minio.ListObjectsOptions{Prefix: s.prefix}) {
+		for o := range s.client.ListObjectsIter(ctx, s.bucket, minio.ListObjectsOptions{Prefix: s.prefix + prefix}) {
 			if o.Err != nil {
 				return o.Err
 			}

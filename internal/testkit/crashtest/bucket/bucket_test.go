@@ -40,6 +40,15 @@ func TestBucketServesThroughAProxy(t *testing.T) {
 			test(t, p, open(t, s.Address(t.Name()), p.Getenv))
 		})
 	}
+	t.Run("both clients keep the contract of a bucket", func(t *testing.T) {
+		p := s.Proxy(t)
+		library, err := s3.OpenBucket(s.Address("library"), p.Getenv)
+		if err != nil {
+			t.Fatal(err)
+		}
+		testContract(t, library)
+		testContract(t, p.Client("plain"))
+	})
 	left := append([]string{s.dir}, s.sockets...)
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
@@ -58,6 +67,28 @@ func open(t *testing.T, address string, getenv func(string) string) backup.Store
 		t.Fatal(err)
 	}
 	return store
+}
+
+func testContract(t *testing.T, b host.Bucket) {
+	ctx := t.Context()
+	version, err := b.Replace(ctx, "a1", []byte("0123"), "")
+	if err := errors.Join(err, b.Put(ctx, "b1", []byte("b")), b.Put(ctx, "a2", []byte("a")), b.Delete(ctx, "a2"), b.Delete(ctx, "a3")); err != nil {
+		t.Fatal(err)
+	}
+	for offset, want := range []string{"01", "12", "23", "3", "", ""} {
+		if got, err := b.Range(ctx, "a1", int64(offset), 2); string(got) != want || err != nil {
+			t.Errorf("%T: 2 bytes at %d: got %q and %v, want %q", b, offset, got, err, want)
+		}
+	}
+	_, missing := b.Range(ctx, "a2", 0, 1)
+	_, fresh := b.Replace(ctx, "a1", []byte("4"), version)
+	_, stale := b.Replace(ctx, "a1", []byte("5"), version)
+	if !errors.Is(missing, fs.ErrNotExist) || fresh != nil || !errors.Is(stale, host.ErrInUse) {
+		t.Errorf("%T: got %v, %v and %v; want a missing object, a write and a refusal", b, missing, fresh, stale)
+	}
+	if names, err := b.Names(ctx, "a"); fmt.Sprint(names) != "[a1]" || err != nil {
+		t.Errorf("%T: got %v and %v, want a1", b, names, err)
+	}
 }
 
 func testConditions(t *testing.T, p *Proxy, store backup.Store) {

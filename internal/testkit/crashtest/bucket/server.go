@@ -133,10 +133,7 @@ func (s *Server) send(ctx context.Context, method, path string) error {
 	if err != nil {
 		return err
 	}
-	request.Header.Set("X-Amz-Date", time.Now().UTC().Format("20060102T150405Z"))
-	request.Header.Set("X-Amz-Content-Sha256", "UNSIGNED-PAYLOAD")
-	request.Header.Set("Authorization", s.keys.authorization(request, []string{"host", "x-amz-content-sha256", "x-amz-date"}))
-	response, err := s.transport.RoundTrip(request)
+	response, err := s.roundTrip(request)
 	if err != nil {
 		return err
 	}
@@ -146,6 +143,14 @@ func (s *Server) send(ctx context.Context, method, path string) error {
 		return fmt.Errorf("%s %s: %s: %s", method, request.URL, response.Status, text)
 	}
 	return err
+}
+
+// roundTrip signs and sends a request.
+func (s *Server) roundTrip(request *http.Request) (*http.Response, error) {
+	request.Header.Set("X-Amz-Date", time.Now().UTC().Format("20060102T150405Z"))
+	request.Header.Set("X-Amz-Content-Sha256", "UNSIGNED-PAYLOAD")
+	request.Header.Set("Authorization", s.keys.authorization(request, []string{"host", "x-amz-content-sha256", "x-amz-date"}))
+	return s.transport.RoundTrip(request)
 }
 
 // Address returns s3://BUCKET/prefix.
