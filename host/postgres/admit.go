@@ -29,7 +29,7 @@ func (c *Cluster) Lineage() Lineage {
 // admit adds this node to the cluster, unless it does not fit. The tables are locked.
 func (c *Cluster) admit(ctx context.Context, tx pgx.Tx) error {
 	for _, step := range []func(context.Context, pgx.Tx) error{
-		c.checkRights, c.checkLineage, c.checkClock, c.addFileTables,
+		c.checkRights, c.checkLineage, c.checkClock, c.addFileTables, c.admitBucket,
 		c.forgetUnused, c.checkApp, c.checkKeys, c.addKinds, c.addNode, c.raiseForProgram,
 	} {
 		if err := step(ctx, tx); err != nil {

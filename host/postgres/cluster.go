@@ -41,6 +41,8 @@ type Cluster struct {
 	fileReads chan struct{} // has an element for each statement that reads a file
 	fileWork  chan struct{} // has an element for each statement that writes, counts or deletes slices of files
 	noFiles   error         // why the tables of files cannot be used; nil: they can
+	bucket    *bucket       // nil: this node names none
+	inBucket  bool          // the cluster had stored a bucket when this node joined
 	pooled    bool          // the primary is behind a pooler
 	full      atomic.Int32  // appends that wait for space
 
@@ -57,10 +59,15 @@ func Open(ctx context.Context, config Config) (*Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := c.join(ctx); err != nil {
+	if err = c.useBucket(ctx, config.Files); err == nil {
+		err = c.join(ctx)
+	}
+	if err != nil {
+		c.bucket.close()
 		c.pool.Close()
 		return nil, c.advise(err)
 	}
+	c.bucket.tend()
 	return c, nil
 }
 
@@ -186,14 +193,15 @@ func (c *Cluster) identify(ctx context.Context, tx pgx.Tx) error {
 		return c.schemaInUse(fmt.Errorf("table cluster: %w", err))
 	case err != nil:
 		return fmt.Errorf("read the cluster: %w", err)
-	case found > msg.ReaderNewest:
-		return fmt.Errorf("%w: the tables have format %d, this version reads format %d: use a newer Holdfast", host.ErrIncompatible, found, msg.ReaderNewest)
+	case found > msg.ReaderNewest && found != msg.ReaderBucket:
+		return fmt.Errorf("%w: the tables have format %d, this version reads format %d: use a newer Holdfast", host.ErrIncompatible, found, msg.ReaderBucket)
 	case c.config.Partitions != 0 && c.config.Partitions != c.identity.Partitions:
 		return fmt.Errorf("%w: the cluster has %d partitions, not %d: "+otherNumbers, host.ErrIncompatible, c.identity.Partitions, c.config.Partitions)
 	case c.config.Groups != 0 && c.config.Groups != c.identity.Groups:
 		return fmt.Errorf("%w: the cluster has %d log groups, not %d: "+otherNumbers, host.ErrIncompatible, c.identity.Groups, c.config.Groups)
 	}
-	c.format.note(found)
+	c.inBucket = found == msg.ReaderBucket
+	c.format.note(min(found, msg.ReaderNewest)) // a copy of the data needs no bucket
 	return nil
 }
 

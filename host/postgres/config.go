@@ -38,6 +38,8 @@ type Config struct {
 	Reader int
 	Waits  func(reason error)
 
+	Files BucketConfig // the zero value keeps the files in the database
+
 	FrameBytesMax int // largest payload of a frame; default 16 MiB
 	Logger        *slog.Logger
 	Now           func() time.Time // default time.Now
@@ -46,6 +48,8 @@ type Config struct {
 	answerTimeout time.Duration // after which an answer of the database counts as lost
 	writerWait    time.Duration // for which a log group waits for a writer while beats succeed
 	sweepEvery    time.Duration // between two searches for garbage
+	lookEvery     time.Duration // between two looks at the bucket; negative: the test does all regular work
+	bucketTimeout time.Duration // after which a small request to the bucket has failed
 }
 
 const (
@@ -67,5 +71,6 @@ func (c Config) withDefaults() Config {
 	}
 	c.answerTimeout, c.sweepEvery = cmp.Or(c.answerTimeout, 5*time.Second), cmp.Or(c.sweepEvery, garbageAge/4)
 	c.writerWait = cmp.Or(c.writerWait, writerWaitDefault)
+	c.lookEvery, c.bucketTimeout = cmp.Or(c.lookEvery, lookEvery), cmp.Or(c.bucketTimeout, bucketTimeout)
 	return c
 }

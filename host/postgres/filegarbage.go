@@ -101,6 +101,7 @@ func (f *files) noteAcquired() {
 	f.garbage, f.confirmed = newFileGarbage(), 0
 	f.garbage.holds, f.garbage.began = holds, f.group.cluster.config.Now()
 	clear(f.synced)
+	clear(f.objects)
 	f.startSweeper()
 }
 
@@ -257,6 +258,7 @@ func (f *files) drop() (dropped bool, err error) {
 	if err == nil && r.began.Equal(began) {
 		for _, id := range ids {
 			delete(r.removed, id)
+			delete(f.objects, id)
 		}
 		r.aborted, r.cleaned = r.aborted[len(aborted):], earlier
 	}

@@ -24,9 +24,10 @@ type files struct {
 	turn sync.Mutex // held by Publish, Hold and the dropping of files; it comes before mu
 	sent int64      // serial of the last manifest that was sent; turn guards it
 
-	mu        sync.Mutex           // comes after that of the group
-	confirmed int64                // serial of the last manifest that this owner has published
-	synced    map[host.FileID]bool // by this owner, and not removed
+	mu        sync.Mutex              // comes after that of the group
+	confirmed int64                   // serial of the last manifest that this owner has published
+	synced    map[host.FileID]bool    // by this owner, and not removed
+	objects   map[host.FileID]*object // that reads have found
 	garbage   fileGarbage
 	sweeping  bool
 	sweeper   sync.WaitGroup
@@ -35,7 +36,7 @@ type files struct {
 var _ host.Files = (*files)(nil)
 
 func newFiles(g *group) *files {
-	return &files{group: g, synced: map[host.FileID]bool{}, garbage: newFileGarbage()}
+	return &files{group: g, synced: map[host.FileID]bool{}, objects: map[host.FileID]*object{}, garbage: newFileGarbage()}
 }
 
 // Files returns the files of the log group; see host.FilesOf. It returns nil if the role may not create
@@ -96,6 +97,12 @@ func (f *files) Read(id host.FileID, first, count int) (list [][]byte, err error
 	c, stored := f.group.cluster, encodeID(id)
 	for err = f.group.usable(); err == nil && len(list) < count; {
 		end := min(count, len(list)+readAtOnce)
+		if o := f.knownObject(id); o != nil {
+			var more [][]byte
+			more, err = f.readObject(id, o, first+len(list), end-len(list))
+			list = append(list, more...)
+			continue
+		}
 		err = f.request(c.fileReads, func(ctx context.Context) error {
 			var n int
 			var sum int32
@@ -113,7 +120,7 @@ func (f *files) Read(id host.FileID, first, count int) (list [][]byte, err error
 			return err
 		})
 		if err == nil && len(list) < end {
-			err = f.explainMissing(id, first+len(list))
+			err = f.findObject(id, first+len(list))
 		}
 	}
 	if err != nil {

@@ -33,6 +33,9 @@ type fileWriter struct {
 	sums     []int32
 	gathered int // bytes
 
+	uploads bool    // all slices are gathered for the bucket
+	sizes   []int32 // of the object, once it is uploaded
+
 	sent   bool // the database may have a row
 	synced bool
 	err    error // ends the writer
@@ -46,7 +49,7 @@ func (f *files) Create(id host.FileID) (host.SnapshotWriter, error) {
 	var key [8]byte
 	_, _ = rand.Read(key[:]) // never fails
 	epoch, _ := f.claim()
-	return &fileWriter{files: f, id: id, key: int64(binary.BigEndian.Uint64(key[:])), epoch: epoch}, nil
+	return &fileWriter{files: f, id: id, key: int64(binary.BigEndian.Uint64(key[:])), epoch: epoch, uploads: f.group.cluster.bucket.takesFiles()}, nil
 }
 
 // Write implements host.SnapshotWriter.
@@ -59,12 +62,17 @@ func (w *fileWriter) Write(slice []byte) error {
 	case len(slice) == 0:
 		return w.wrap(errors.New("a slice is empty"))
 	}
-	w.sums = append(w.sums, sliceSum(encodeID(w.id), w.stored+len(w.bodies), slice))
-	w.bodies = append(w.bodies, bytes.Clone(slice))
-	if w.gathered += len(slice) + rowBytes; w.gathered >= writtenAtOnce {
-		w.err = w.send(false)
-	}
+	w.err = w.add(bytes.Clone(slice))
 	return w.wrap(w.err)
+}
+
+func (w *fileWriter) add(slice []byte) error {
+	w.sums = append(w.sums, sliceSum(encodeID(w.id), w.stored+len(w.bodies), slice))
+	w.bodies = append(w.bodies, slice)
+	if w.gathered += len(slice) + rowBytes; w.gathered >= writtenAtOnce && !w.uploads {
+		return w.send(false)
+	}
+	return nil
 }
 
 // Sync implements host.SnapshotWriter. A standby that has a later manifest has the file, too.
@@ -74,12 +82,19 @@ func (w *fileWriter) Sync() error {
 	}
 	f := w.files
 	f.revive(w.id)
-	if w.err = w.send(true); w.err != nil {
+	if w.uploads {
+		w.err = w.upload()
+	}
+	if w.err == nil {
+		w.err = w.send(true)
+	}
+	if w.err != nil {
 		return w.wrap(w.err)
 	}
 	epoch, _ := f.claim()
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	delete(f.objects, w.id) // of an earlier copy
 	if w.synced = true; epoch == w.epoch {
 		f.synced[w.id] = true
 	}
@@ -130,10 +145,13 @@ func (w *fileWriter) send(last bool) error {
 	w.sent = true
 	err := f.request(f.group.cluster.fileWork, func(ctx context.Context) error {
 		batch := &pgx.Batch{}
-		if w.stored == 0 {
+		sql, arguments := extendSQL, []any{w.key, w.stored, end, w.sums, w.bodies}
+		if w.sizes != nil {
+			sql, arguments = attachSQL, []any{w.key, end, w.sizes}
+		} else if w.stored == 0 {
 			batch.Queue(beginFileSQL, w.key, w.epoch, int(f.group.number))
 		}
-		batch.Queue(extendSQL, w.key, w.stored, end, w.sums, w.bodies).Exec(func(tag commandTag) error {
+		batch.Queue(sql, arguments...).Exec(func(tag commandTag) error {
 			found = tag.RowsAffected() > 0
 			return nil
 		})

@@ -172,15 +172,23 @@ func (f *files) preparePublication(m host.Manifest, first bool) error {
 	})
 }
 
-const countSQL = `SELECT slices, (SELECT count(*) FROM store_slice s WHERE s.key = f.key) FROM store_file f WHERE grp = $1 AND id = $2`
+const (
+	countSQL = `SELECT slices, (SELECT count(*) FROM store_slice s WHERE s.key = f.key) FROM store_file f WHERE grp = $1 AND id = $2`
+	// countWithObjectsSQL takes the row of an object for all slices: it was written after the bucket had confirmed them.
+	countWithObjectsSQL = `SELECT slices, coalesce((SELECT f.slices FROM store_object o WHERE o.key = f.key AND o.dropped IS NULL),
+		(SELECT count(*) FROM store_slice s WHERE s.key = f.key)) FROM store_file f WHERE grp = $1 AND id = $2`
+)
 
 // checkWhole counts the slices of a file. It is no part of the publication, which would keep a writer
 // from appends for as long as the first manifest of a large log group takes.
 func (f *files) checkWhole(file host.File) error {
-	c := f.group.cluster
+	c, sql := f.group.cluster, countSQL
+	if c.bucket != nil {
+		sql = countWithObjectsSQL
+	}
 	var written, found int
 	err := f.request(c.fileWork, func(ctx context.Context) error {
-		return c.pool.QueryRow(ctx, countSQL, int(f.group.number), encodeID(file.ID)).Scan(&written, &found)
+		return c.pool.QueryRow(ctx, sql, int(f.group.number), encodeID(file.ID)).Scan(&written, &found)
 	})
 	switch {
 	case errors.Is(err, pgx.ErrNoRows), err == nil && written != file.Slices:

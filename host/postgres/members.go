@@ -144,6 +144,9 @@ WHERE owner = $1 AND NOT EXISTS (SELECT FROM node WHERE id = $1)`
 
 // Leave implements host.Cluster.
 func (c *Cluster) Leave(ctx context.Context) error {
+	if c.bucket != nil {
+		c.bucket.left.Store(true)
+	}
 	if err := c.exec(ctx, `UPDATE node SET leaving = true WHERE id = $1`, c.self[:]); err != nil {
 		return fmt.Errorf("leave the cluster: %w", err)
 	}
@@ -179,6 +182,7 @@ func (c *Cluster) Close() error {
 	}
 	err := send(context.Background(), batch)
 	c.hangUp()
+	c.bucket.close()
 	c.pool.Close()
 	if err != nil {
 		return fmt.Errorf("leave the cluster: %w", err) // the other nodes find out by themselves

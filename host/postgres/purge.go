@@ -13,14 +13,14 @@ import (
 var _ host.Purger = (*group)(nil)
 
 // Purge implements host.Purger. It deletes rows without waiting for garbageAge: a node that takes over a log
-// group with files reads nothing before it is the owner.
-func (g *group) Purge(_ context.Context, before msg.FrameNumber) error {
+// group with files reads nothing before it is the owner. Objects stay for BucketConfig.Keep.
+func (g *group) Purge(ctx context.Context, before msg.FrameNumber) error {
 	if g.Oldest() < before {
 		return host.ErrPurging
 	}
 	epoch, _ := g.known()
 	held := g.files.expireGarbage()
-	err := cmp.Or(g.delete(deleteFramesSQL, int64(before)), g.delete(deleteEarlierSQL, epoch+1, []int64{}), g.files.sweep())
+	err := cmp.Or(g.delete(deleteFramesSQL, int64(before)), g.delete(deleteEarlierSQL, epoch+1, []int64{}), g.files.sweep(), g.cluster.bucket.prune(ctx))
 	if err == nil && held {
 		return fmt.Errorf("%w: a copy is reading some", host.ErrPurging)
 	}

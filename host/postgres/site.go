@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"net/url"
 	"slices"
 	"time"
@@ -19,6 +20,9 @@ const otherNumbers = "leave the number out, or change it with cluster export and
 
 // Site is the database of a cluster as the source or the target of a transfer. It is not a node.
 type Site struct {
+	// OpenBucket returns the bucket at the address that the cluster has stored. Hosts needs it if that has files.
+	OpenBucket func(address string) (host.Bucket, error)
+
 	cluster *Cluster
 	groups  []host.Ownership // at the last call of Hosts
 }
@@ -36,6 +40,7 @@ func OpenSite(ctx context.Context, address string) (*Site, error) {
 
 // Close closes the connections.
 func (s *Site) Close() {
+	s.cluster.bucket.close()
 	s.cluster.writers.closeIdle()
 	s.cluster.pool.Close()
 }
@@ -158,6 +163,9 @@ func (s *Site) Hosts(ctx context.Context) (list []host.Host, err error) {
 	if err == nil {
 		err = s.cluster.buryKilled(ctx, d.Nodes)
 	}
+	if err == nil {
+		err = s.useBucket(ctx)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -171,6 +179,32 @@ func (s *Site) Hosts(ctx context.Context) (list []host.Host, err error) {
 		list = append(list, h)
 	}
 	return list, nil
+}
+
+// useBucket lets the hosts read the files in the bucket. They write new ones to the database.
+func (s *Site) useBucket(ctx context.Context) error {
+	c := s.cluster
+	if !c.inBucket || c.bucket != nil {
+		return nil
+	}
+	var address string
+	err := c.pool.QueryRow(ctx, `SELECT address FROM bucket WHERE EXISTS (SELECT FROM store_file JOIN store_object USING (key))`).Scan(&address)
+	switch {
+	case errors.Is(err, pgx.ErrNoRows):
+		return nil
+	case err != nil:
+		return fmt.Errorf("read the address of the bucket: %w", err)
+	case s.OpenBucket == nil:
+		return fmt.Errorf("%w: the files are in %s: pass s3.Files() to server.Main, or use the command holdfast", host.ErrIncompatible, address)
+	}
+	opened, err := s.OpenBucket(address)
+	if err == nil {
+		err = c.useBucket(ctx, BucketConfig{Bucket: opened, Address: address, Keep: math.MaxInt64})
+	}
+	if c.bucket != nil {
+		c.bucket.left.Store(true)
+	}
+	return err
 }
 
 // silenceMin is the time after which a node without a session and without a beat is dead. Its

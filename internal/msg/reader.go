@@ -15,6 +15,10 @@ const ReaderNewest = ReaderRows
 // release 0.3.0. No data has this number, and the next format must be above it (docs/adr/0096).
 const ReaderAnnounced = ReaderNewest + 1
 
+// ReaderBucket is the format of a cluster's tables when its files are in a bucket. Its data has ReaderNewest, and so does an
+// export. The next format must be above it.
+const ReaderBucket = 5
+
 // ReaderName returns the words for a format or for ReaderAnnounced in an error.
 func ReaderName(reader int) string {
 	if reader == ReaderAnnounced {

@@ -9,8 +9,28 @@ type Cluster struct {
 	Partitions int            `json:"partitions"`
 	Nodes      []ClusterNode  `json:"nodes"`
 	Groups     []ClusterGroup `json:"groups"`
-	Moves      []ClusterMove  `json:"moves"` // the first is under way
+	Moves      []ClusterMove  `json:"moves"`           // the first is under way
+	Files      *ClusterFiles  `json:"files,omitempty"` // nil if the node that answers names no bucket
 }
+
+// ClusterFiles is the bucket of a cluster, as one node has seen it within the last seconds.
+type ClusterFiles struct {
+	Address     string `json:"address"`
+	State       string `json:"state"`
+	Problem     string `json:"problem,omitempty"` // why new files go to the database
+	InDatabase  int    `json:"in_database"`       // files that manifests name
+	InBucket    int    `json:"in_bucket"`
+	CacheBytes  int64  `json:"cache_bytes"`
+	CacheMisses int64  `json:"cache_misses"` // reads that went to the bucket since the node has joined
+}
+
+// States of ClusterFiles.
+const (
+	FilesWaiting     = "waiting" // not all nodes name the bucket
+	FilesActive      = "active"
+	FilesUnreachable = StateUnreachable
+	FilesForeign     = "foreign" // another database has the claim
+)
 
 // ClusterNode is a node that has not been declared dead.
 type ClusterNode struct {

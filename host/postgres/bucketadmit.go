@@ -1,0 +1,201 @@
+package postgres
+
+import (
+	"context"
+	"crypto/rand"
+	_ "embed"
+	"errors"
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/msg"
+)
+
+// bucketSQL creates the tables of the bucket. It locks no other table, so running nodes do not notice it.
+//
+//go:embed bucket.sql
+var bucketSQL string
+
+// rowQuerier is a pool or a transaction.
+type rowQuerier interface {
+	QueryRow(ctx context.Context, sql string, arguments ...any) pgx.Row
+}
+
+// readBucket returns the address that the cluster has stored, which is empty before the switch, and the prefix of its objects.
+func readBucket(ctx context.Context, q rowQuerier) (address, prefix string, err error) {
+	var exists bool
+	err = q.QueryRow(ctx, `SELECT to_regclass('bucket_node') IS NOT NULL AND to_regclass('cluster') IS NOT NULL`).Scan(&exists)
+	if err == nil && exists {
+		err = q.QueryRow(ctx, `SELECT coalesce((SELECT address FROM bucket), ''), id || '-' FROM cluster`).Scan(&address, &prefix)
+	}
+	if err != nil {
+		return "", "", fmt.Errorf("read the address of the bucket: %w", err)
+	}
+	return address, prefix, nil
+}
+
+// oldDataSQL finds data that is not in files. A cluster without any data gets files when it opens its log groups.
+const oldDataSQL = `SELECT FROM cluster WHERE format < $1 AND (EXISTS (SELECT FROM frame) OR EXISTS (SELECT FROM checkpoint))`
+
+func refuseOldData(ctx context.Context, tx pgx.Tx) error {
+	found, err := tx.Exec(ctx, oldDataSQL, msg.ReaderRows)
+	if err == nil && found.RowsAffected() > 0 {
+		return fmt.Errorf("%w: --files needs data of format %d: convert it with --memory first", host.ErrIncompatible, msg.ReaderRows)
+	}
+	return err
+}
+
+// admitBucket refuses a node that does not name the bucket of the cluster, and notes which one it names. The tables are locked.
+func (c *Cluster) admitBucket(ctx context.Context, tx pgx.Tx) (err error) {
+	b := c.bucket
+	if b == nil && !c.inBucket {
+		return nil
+	}
+	if !c.inBucket {
+		if err := c.addBucketTables(ctx, tx); err != nil {
+			return err
+		}
+	}
+	stored, prefix, err := readBucket(ctx, tx)
+	switch {
+	case err != nil:
+		return err
+	case c.inBucket && stored == "":
+		return fmt.Errorf("%w: the address of the bucket is missing in the tables: restore the database", host.ErrCorrupt)
+	case c.inBucket && (b == nil || b.Address != stored):
+		return fmt.Errorf("%w: the files of the cluster are in a bucket: start with --files %s", host.ErrIncompatible, stored)
+	}
+	b.prefix = prefix
+	batch := &pgx.Batch{}
+	batch.Queue(`DELETE FROM bucket_node WHERE node NOT IN (SELECT id FROM node)`)
+	batch.Queue(`INSERT INTO bucket_node VALUES ($1, $2)`, c.self[:], b.Address)
+	batch.Queue(`UPDATE bucket SET keep = $1`, b.Keep)
+	return tx.SendBatch(ctx, batch).Close()
+}
+
+func (c *Cluster) addBucketTables(ctx context.Context, tx pgx.Tx) error {
+	if err := errors.Join(c.checkFiles(msg.ReaderRows), refuseOldData(ctx, tx)); err != nil {
+		return err
+	}
+	_, prefix, err := readBucket(ctx, tx)
+	if err != nil || prefix != "" {
+		return err
+	}
+	if _, err := tx.Conn().PgConn().Exec(ctx, bucketSQL).ReadAll(); err != nil {
+		return fmt.Errorf("create the tables of the bucket: %w", err)
+	}
+	return nil
+}
+
+// homeSQL tells a database from a dump of it that was loaded elsewhere.
+const homeSQL = `(SELECT concat_ws('/', system_identifier, d.oid, 'bucket'::regclass::oid) FROM pg_control_system(), pg_database d WHERE datname = current_database())`
+
+// trySwitch stores the address and raises the format, if all nodes name the address. Otherwise it returns the obstacle.
+func (b *bucket) trySwitch(ctx context.Context) (obstacle, err error) {
+	c := b.cluster
+	err = pgx.BeginFunc(ctx, c.pool, func(tx pgx.Tx) error {
+		if err := c.engine.lockTables(ctx, tx); err != nil {
+			return err
+		}
+		rows, _ := tx.Query(ctx, `SELECT address FROM node WHERE id NOT IN (SELECT node FROM bucket_node WHERE address = $1) ORDER BY address`, b.Address)
+		others, err := pgx.CollectRows(rows, pgx.RowTo[string]) // it returns the error of Query
+		if len(others) > 0 {
+			obstacle = fmt.Errorf("not all nodes name this bucket: start those at %s with --files %s", strings.Join(others, ", "), b.Address)
+		}
+		if err != nil || obstacle != nil {
+			return err
+		}
+		if err := refuseOldData(ctx, tx); err != nil {
+			return err
+		}
+		// A node that counts as dead is not in the list, and decides nothing.
+		_, err = tx.Exec(ctx, `WITH raised AS (UPDATE cluster SET format = $1 WHERE format < $1 AND EXISTS (SELECT FROM node WHERE id = $2) RETURNING id)
+			INSERT INTO bucket SELECT $3, $4, `+homeSQL+`, '', $5, now(), 'epoch', 0 FROM raised`, msg.ReaderBucket, c.self[:], b.Address, b.Keep, []byte(rand.Text()))
+		return err
+	})
+	return obstacle, err
+}
+
+// checkTimeout bounds the checks of the bucket at a start.
+const checkTimeout = 30 * time.Second
+
+// check refuses a new process that could not work with the bucket.
+func (b *bucket) check(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+	defer cancel()
+	stored, prefix, err := readBucket(ctx, b.cluster.pool)
+	if err != nil || stored != "" && stored != b.Address { // admitBucket refuses that
+		return err
+	}
+	if b.prefix = prefix; stored == "" {
+		return b.unusable(b.checkConditions(ctx))
+	}
+	samples, err := b.listObjects(ctx, samplesSQL)
+	if err != nil {
+		return err
+	}
+	return b.checkSamples(ctx, samples)
+}
+
+// unusable drops the type of an error, which must not be taken for one of the database.
+func (b *bucket) unusable(err error) error {
+	if err != nil {
+		return fmt.Errorf("use the bucket: %s; check --files, and the AWS_ variables for endpoint, region and keys", err.Error())
+	}
+	return nil
+}
+
+// checkConditions tries each kind of request with an object of its own.
+func (b *bucket) checkConditions(ctx context.Context) (err error) {
+	name := "probe-" + rand.Text()
+	if err := b.Bucket.Put(ctx, name, []byte(name)); err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, b.Bucket.Delete(ctx, name)) }()
+	for _, wrong := range []string{"", strings.Repeat("0", 32)} {
+		_, err := b.Bucket.Replace(ctx, name, []byte(name), wrong)
+		if err == nil {
+			return errors.New("it ignores the conditions of writes: a cluster needs If-Match and If-None-Match")
+		} else if !errors.Is(err, host.ErrInUse) {
+			return err
+		}
+	}
+	if _, err := b.Bucket.Range(ctx, name, 1, 1); err != nil {
+		return err
+	}
+	_, err = b.Bucket.Names(ctx, name)
+	return err
+}
+
+// samplesSQL is fileSamplesSQL for objects.
+const samplesSQL = `SELECT DISTINCT ON (grp, epoch, substr(id, 1, 8)) ` + objectColumns + ` WHERE named ORDER BY grp, epoch, substr(id, 1, 8), key`
+
+// checkSamples reads the first slice of some objects, and checks its key. A single damaged object refuses no start.
+func (b *bucket) checkSamples(ctx context.Context, samples []*object) error {
+	keys := b.cluster.config.KeyCheck
+	var whole atomic.Bool
+	err := eachAtOnce(ctx, samples, func(ctx context.Context, o *object) error {
+		list, err := b.fetchSlices(ctx, o, 0, 1, b.Bucket.Range)
+		if err != nil {
+			if errors.Is(err, host.ErrCorrupt) {
+				return nil
+			}
+			return b.unusable(err)
+		}
+		if whole.Store(true); keys != nil {
+			if err := keys.Slice(list[0]); err != nil {
+				return fmt.Errorf("check the encryption keys: %w", err)
+			}
+		}
+		return nil
+	})
+	if err == nil && len(samples) > 0 && !whole.Load() {
+		return b.unusable(fmt.Errorf("%s lacks the objects of this cluster, such as %s", b.Address, b.name(samples[0].key)))
+	}
+	return err
+}

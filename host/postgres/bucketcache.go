@@ -1,0 +1,117 @@
+package postgres
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"io/fs"
+	"slices"
+
+	"github.com/jackc/pgx/v5"
+)
+
+const (
+	// downloadsMax files are fetched at a time, each in pieces of pieceBytes: 16 MiB of memory, and about 400 MB a second at 30 ms.
+	downloadsMax = 16
+	pieceBytes   = 1 << 20
+	// missesToFollow is the number of reads after which a file displaces others in a full cache. Otherwise, with far more
+	// state than cache, each read of 8 KiB would fetch megabytes.
+	missesToFollow = 64
+)
+
+// fill adds a file to the cache. Without it the node is only slower, so it logs only the first failure of the disk.
+func (b *bucket) fill(key, bytes int64, write func(io.Writer) error) error {
+	err := b.cache.Fill(key, bytes, write)
+	_, ofDisk := errors.AsType[*fs.PathError](err)
+	if !b.warned.Swap(ofDisk) && ofDisk {
+		b.cluster.config.Logger.Warn("a file was not cached: free space, or lower --files-cache-bytes", "error", err)
+	}
+	return err
+}
+
+// download fetches a whole file into the cache. Its slices are checked when they are read.
+func (b *bucket) download(ctx context.Context, o *object) error {
+	return b.fill(o.key, o.bytes(), func(to io.Writer) error {
+		for offset := int64(0); offset < o.bytes(); offset += pieceBytes {
+			data, err := b.readRange(ctx, b.name(o.key), offset, min(pieceBytes, o.bytes()-offset))
+			if err == nil {
+				_, err = to.Write(data)
+			}
+			if err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// follow begins the download of a file that a read has missed, if that is worth it and a turn is free.
+func (b *bucket) follow(o *object) {
+	if o.misses.Add(1) < missesToFollow && b.cache.Used()+o.bytes() > b.CacheBytes {
+		return
+	}
+	select {
+	case b.downloads <- struct{}{}:
+		o.misses.Store(0)
+		b.start(func() {
+			defer func() { <-b.downloads }()
+			_ = b.download(b.ctx, o) // a later read tries again
+		})
+	default:
+	}
+}
+
+// Warm fetches the files of a log group into the cache, the smallest first, up to a part of its limit. It returns when
+// it is done, the bucket fails, or ctx ends. Without Config.Files it does nothing.
+func (c *Cluster) Warm(ctx context.Context, group uint16, part float64) {
+	b := c.bucket
+	if b == nil {
+		return
+	}
+	done := make(chan struct{})
+	ctx, cancel := context.WithCancel(ctx)
+	defer context.AfterFunc(b.ctx, cancel)()
+	defer cancel()
+	warm := func() {
+		defer close(done)
+		_ = b.warm(ctx, group, int64(min(part, 1)*float64(b.CacheBytes))) // the reads that need a file report its errors
+	}
+	if b.start(warm) {
+		<-done
+	}
+}
+
+func (b *bucket) warm(ctx context.Context, group uint16, room int64) error {
+	list, err := b.listObjects(ctx, `SELECT `+objectColumns+` WHERE grp = $1 AND named`, int(group))
+	if err != nil {
+		return err
+	}
+	slices.SortFunc(list, func(x, y *object) int { return cmp.Compare(x.bytes(), y.bytes()) })
+	list = slices.DeleteFunc(list, func(o *object) bool {
+		room -= o.bytes()
+		return room < 0
+	})
+	return eachAtOnce(ctx, list, func(ctx context.Context, o *object) error {
+		select {
+		case b.downloads <- struct{}{}:
+			defer func() { <-b.downloads }()
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+		return b.download(ctx, o)
+	})
+}
+
+// prune removes the files from the cache that were dropped, or belong to another cluster. It may be called on nil.
+func (b *bucket) prune(ctx context.Context) error {
+	if b == nil || b.cache.Used() == 0 {
+		return nil
+	}
+	return b.ask(ctx, func(ctx context.Context) error {
+		rows, _ := b.cluster.pool.Query(ctx, `SELECT key FROM unnest($1::bigint[]) o (key) WHERE NOT `+liveSQL, b.cache.Keys())
+		keys, err := pgx.CollectRows(rows, pgx.RowTo[int64]) // it returns the error of Query
+		b.cache.Remove(keys...)
+		return err
+	})
+}

@@ -1,0 +1,194 @@
+package postgres
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"slices"
+	"sync/atomic"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/base/filecache"
+)
+
+// sumBytes is the length of the checksum before each slice of an object.
+const sumBytes = 4
+
+// object is a file in the bucket.
+type object struct {
+	key    int64
+	id     []byte
+	sizes  []int32 // as in store_object; a file of Pebble has two pairs
+	misses atomic.Int32
+}
+
+const objectColumns = `key, id, sizes FROM store_file JOIN store_object USING (key)`
+
+func scanObject(row pgx.CollectableRow) (*object, error) {
+	o := new(object)
+	return o, row.Scan(&o.key, &o.id, &o.sizes)
+}
+
+func (b *bucket) listObjects(ctx context.Context, sql string, arguments ...any) (list []*object, err error) {
+	err = b.ask(ctx, func(ctx context.Context) error {
+		rows, _ := b.cluster.pool.Query(ctx, sql, arguments...) // CollectRows returns the error
+		list, err = pgx.CollectRows(rows, scanObject)
+		return err
+	})
+	return list, err
+}
+
+func (b *bucket) name(key int64) string { return b.prefix + filecache.Name(key) }
+
+// offset returns the place of a slice, or the size of the object if it has no such slice.
+func (o *object) offset(slice int) (bytes int64) {
+	for pair := range slices.Chunk(o.sizes, 2) {
+		count := min(slice, int(pair[0]))
+		bytes, slice = bytes+int64(count)*int64(pair[len(pair)-1]), slice-count
+	}
+	return bytes
+}
+
+func (o *object) bytes() int64 { return o.offset(1<<31 - 1) }
+
+// cut returns the slices in some bytes of the object, or nil unless all are there with the right checksum.
+func (o *object) cut(data []byte, first, count int) [][]byte {
+	list, begin := make([][]byte, 0, count), o.offset(first)
+	for n := first; n < first+count; n++ {
+		from, to := o.offset(n)-begin+sumBytes, o.offset(n+1)-begin
+		if from >= to || to > int64(len(data)) || int32(binary.BigEndian.Uint32(data[from-sumBytes:])) != sliceSum(o.id, n, data[from:to]) {
+			return nil
+		}
+		list = append(list, data[from:to:to])
+	}
+	return list
+}
+
+// upload writes the object of a file, and a copy into the cache. It returns the column sizes.
+func (b *bucket) upload(ctx context.Context, key int64, sums []int32, bodies [][]byte) (sizes []int32, err error) {
+	total := 0
+	for _, body := range bodies {
+		size := int32(sumBytes + len(body))
+		if len(sizes) == 0 || sizes[len(sizes)-1] != size {
+			sizes = append(sizes, 0, size)
+		}
+		sizes[len(sizes)-2]++
+		total += int(size)
+	}
+	data := make([]byte, 0, total)
+	for n, body := range bodies {
+		data = append(binary.BigEndian.AppendUint32(data, uint32(sums[n])), body...)
+	}
+	if err := b.request(ctx, int64(total), func(ctx context.Context) error { return b.Bucket.Put(ctx, b.name(key), data) }); err != nil {
+		return nil, err
+	}
+	_ = b.fill(key, int64(total), func(to io.Writer) error { // reads ask the bucket then
+		_, err := to.Write(data)
+		return err
+	})
+	return sizes, nil
+}
+
+// isAnswer reports whether an error of the bucket is about one object, and no outage.
+func isAnswer(err error) bool { return errors.Is(err, fs.ErrNotExist) || errors.Is(err, host.ErrInUse) }
+
+// readRange is host.Bucket.Range, as one request.
+func (b *bucket) readRange(ctx context.Context, name string, offset, length int64) (data []byte, err error) {
+	err = b.request(ctx, length, func(ctx context.Context) error {
+		data, err = b.Bucket.Range(ctx, name, offset, length)
+		return err
+	})
+	return data, err
+}
+
+// awaitRange is readRange, but waits while the bucket is away.
+func (b *bucket) awaitRange(ctx context.Context, name string, offset, length int64) ([]byte, error) {
+	for pause := (backoff{}); ; {
+		data, err := b.readRange(ctx, name, offset, length)
+		if err == nil || isAnswer(err) || !pause.wait(ctx) {
+			return data, err
+		}
+	}
+}
+
+// damagedMax is the number of wrong answers after which the object counts as damaged, and not its way to this node.
+const damagedMax = 6
+
+// fetchSlices returns slices from the bucket. The error is host.ErrCorrupt if one is missing or damaged.
+func (b *bucket) fetchSlices(ctx context.Context, o *object, first, count int, read func(context.Context, string, int64, int64) ([]byte, error)) ([][]byte, error) {
+	from, to := o.offset(first), o.offset(first+count)
+	for pause, n := (backoff{}), 1; from < to && n <= damagedMax; n++ {
+		data, err := read(ctx, b.name(o.key), from, to-from)
+		if err != nil && !isAnswer(err) {
+			return nil, err
+		}
+		if list := o.cut(data, first, count); list != nil {
+			return list, nil
+		}
+		if n < damagedMax && !pause.wait(ctx) {
+			return nil, ctx.Err()
+		}
+	}
+	return nil, fmt.Errorf("%w: slices %d to %d of %s/%s are missing or damaged", host.ErrCorrupt, first, first+count-1, b.Address, b.name(o.key))
+}
+
+// read returns slices from the cache, or else from the bucket.
+func (b *bucket) read(ctx context.Context, o *object, first, count int) ([][]byte, error) {
+	from := o.offset(first)
+	data := make([]byte, o.offset(first+count)-from)
+	if b.cache.ReadAt(o.key, data, from) {
+		if list := o.cut(data, first, count); list != nil {
+			return list, nil
+		}
+		b.cache.Remove(o.key)
+	}
+	b.misses.Add(1)
+	b.follow(o)
+	return b.fetchSlices(ctx, o, first, count, b.awaitRange)
+}
+
+// knownObject returns the object of a file if a read has found it, and otherwise nil.
+func (f *files) knownObject(id host.FileID) *object {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.objects[id]
+}
+
+// findObject makes the object of a file known whose slice n is not in the database. If it has none, it returns the reason.
+func (f *files) findObject(id host.FileID, n int) error {
+	b := f.group.cluster.bucket
+	if b == nil {
+		return f.explainMissing(id, n)
+	}
+	var found []*object
+	err := f.request(f.group.cluster.fileReads, func(ctx context.Context) (err error) {
+		found, err = b.listObjects(ctx, `SELECT `+objectColumns+` WHERE grp = $1 AND id = $2`, int(f.group.number), encodeID(id))
+		return err
+	})
+	if err != nil {
+		return err
+	} else if len(found) == 0 {
+		return f.explainMissing(id, n)
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.objects[id] = found[0]
+	return nil
+}
+
+// readObject is Read for a file in the bucket.
+func (f *files) readObject(id host.FileID, o *object, first, count int) ([][]byte, error) {
+	list, err := f.group.cluster.bucket.read(f.group.ctx, o, first, count)
+	if err == nil {
+		return list, nil
+	}
+	if reason := f.explainMissing(id, first); !errors.Is(reason, host.ErrCorrupt) {
+		return nil, reason
+	}
+	return nil, err
+}
