@@ -42,13 +42,17 @@ type clusterBackend struct {
 	latest atomic.Pointer[postgres.Cluster] // of the last join, for other goroutines
 
 	partitions, groups int
+	files              postgres.BucketConfig
 	lineage            postgres.Lineage
 	waits              func(error)  // shows the wait of the first join for older nodes; nil afterwards
 	cluster            host.Cluster // nil: not connected
 }
 
-func (b *clusterBackend) open(ctx context.Context) (running, *storage, error) {
+func (b *clusterBackend) open(ctx context.Context) (_ running, _ *storage, err error) {
 	s := b.server
+	if b.files, err = s.config.Files.open(); err != nil {
+		return nil, nil, err
+	}
 	cluster, listener, err := b.joinFirst(ctx)
 	if err != nil {
 		return nil, nil, explain("join the cluster", err)
@@ -60,10 +64,15 @@ func (b *clusterBackend) open(ctx context.Context) (running, *storage, error) {
 	config := s.nodeConfig(s.program, s.config.Logger)
 	config.CheckUpgraded = func(ctx context.Context) error { return b.latest.Load().CheckUpgraded(ctx) }
 	s.config.connections.upgraded.Store(new(config.CheckUpgraded))
+	var warm func(context.Context, uint16, float64)
+	if b.files.Bucket != nil {
+		warm = func(ctx context.Context, group uint16, part float64) { b.latest.Load().Warm(ctx, group, part) }
+	}
 	n, err := node.Join(ctx, node.ClusterConfig{
 		Config:  config,
 		Files:   spill.New(os.TempDir(), s.config.FinishedBytesMax, s.config.Logger),
 		Cluster: cluster, Listener: listener, Rejoin: b.join, ConfirmReplies: s.config.ConfirmReplies, Observers: observers, Demand: s.meter,
+		Warm: warm,
 		Entered: func(n *node.ClusterNode) {
 			b.joined.Store(n)
 			s.gate.explain(n.Door().Ready)
@@ -79,7 +88,7 @@ func (b *clusterBackend) configure(api *httpapi.Config) {
 	api.Backups = noBackups("a cluster has its data in PostgreSQL: back up the database (docs/guide/how-to/operating-cluster.md)")
 	api.Cluster = func() (httpapi.Cluster, *msg.Error) {
 		if n := b.joined.Load(); n != nil {
-			return n, nil
+			return operatedNode{n, b.latest.Load()}, nil
 		}
 		return nil, refusals[phaseStarting]
 	}
@@ -109,7 +118,7 @@ func (b *clusterBackend) join(ctx context.Context) (host.Cluster, net.Listener, 
 		URL: s.config.Cluster, Partitions: b.partitions, Groups: b.groups,
 		Address: address, NodeURL: s.nodeURL(address), Version: s.program.Describe().CodeVersion, Logger: s.config.Logger,
 		App: s.program.Describe().App, RenamedFrom: s.config.RenamedFrom, Kinds: s.program.Describe().Kinds, Lineage: b.lineage, KeyCheck: s.keyCheck(),
-		Reader: int(s.program.Describe().Reader), Waits: b.waits,
+		Reader: int(s.program.Describe().Reader), Waits: b.waits, Files: b.files,
 	})
 	if err != nil {
 		return nil, nil, errors.Join(err, listener.Close())

@@ -61,7 +61,7 @@ func run(ctx context.Context, app *holdfast.App, arguments []string, stdout, std
 	case "workflow", "workflows":
 		return runWorkflow(ctx, app, name, rest, stdout, stderr)
 	case "cluster":
-		return runTransfer(ctx, app, name, rest, stdout, stderr)
+		return runTransfer(ctx, app, name, rest, stdout, stderr, options...)
 	case "help":
 		usage(stdout, app, name, options)
 		return 0
@@ -219,6 +219,7 @@ func (l *CommandLine) Register(set *flag.FlagSet) {
 	set.DurationVar(&c.WorkerLease, "worker-lease", WorkerLeaseDefault, "`time` without a server after which a worker ends its attempts; they are repeated after 1.5 times that")
 	c.registerConnect(set)
 	c.Services.register(set)
+	c.Files.register(set)
 	l.registerLog(set)
 }
 

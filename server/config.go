@@ -91,6 +91,8 @@ type Config struct {
 	// DatabaseWait is the time for which Run waits for a database that does not run yet; default one
 	// minute. If it is negative, Run does not wait.
 	DatabaseWait time.Duration
+	// Files moves the files of a cluster from the database to a bucket.
+	Files Files
 	// Groups is the number of log groups of a new cluster; default 16. The nodes share them,
 	// so it is also the largest number of nodes with work.
 	Groups int
@@ -281,7 +283,7 @@ func (c Config) Validate() error {
 	mistake(c.Groups >= 0 && c.Groups <= partitionsMax, "Config.Groups (--groups) is %d: it must be from 1 to the number of partitions", c.Groups)
 	mistake(c.Partitions >= 0 && c.Partitions <= partitionsMax,
 		"Config.Partitions (--partitions) is %d: it must be from 1 to %d, or 0 for an existing directory", c.Partitions, partitionsMax)
-	mistakes = append(mistakes, c.Access.config().Validate(), c.validatePools(), c.validateSite(), c.Services.validate())
+	mistakes = append(mistakes, c.Access.config().Validate(), c.validatePools(), c.validateSite(), c.Services.validate(), c.Files.validate(c.Cluster))
 	if c.Listen != "" && c.Listen != ListenOff {
 		mistake(isAddress(c.Listen), "Config.Listen (--listen) is %q: it must be host:port, such as %s", c.Listen, ListenDefault)
 	}

@@ -34,6 +34,7 @@ type Transfer struct {
 	Partitions     int    // of the target; default those of the source
 	Groups         int    // of a new cluster; default 16
 	JSON           bool   // print the result as JSON, and no progress
+	Files          *Files // only its Open counts, which an export from a bucket needs; may be nil
 
 	clusterFile string
 }
@@ -114,6 +115,9 @@ func (t *Transfer) run(ctx context.Context, c transfer.Config) (r transfer.Repor
 		return r, err
 	}
 	defer cluster.Close()
+	if t.Files != nil {
+		cluster.OpenBucket = t.Files.Open
+	}
 	directory, err := embedded.OpenSite(embedded.Config{Dir: dir})
 	if err != nil {
 		return r, explain("", err)
@@ -184,8 +188,12 @@ func (p *progress) clear() {
 }
 
 // runTransfer is the command "cluster" of an application.
-func runTransfer(ctx context.Context, app *holdfast.App, name string, arguments []string, stdout, stderr io.Writer) (code int) {
-	var t Transfer
+func runTransfer(ctx context.Context, app *holdfast.App, name string, arguments []string, stdout, stderr io.Writer, options ...Option) (code int) {
+	var c Config
+	for _, option := range options {
+		option(&c)
+	}
+	t := Transfer{Files: &c.Files}
 	set := flag.NewFlagSet(name, flag.ContinueOnError)
 	set.SetOutput(io.Discard)
 	t.Export = len(arguments) > 0 && arguments[0] == "export"

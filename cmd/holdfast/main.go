@@ -11,16 +11,17 @@ import (
 	"github.com/holdfast-io/holdfast/internal/cli"
 	"github.com/holdfast-io/holdfast/internal/cli/karcli"
 	"github.com/holdfast-io/holdfast/internal/cli/runner"
-	"github.com/holdfast-io/holdfast/internal/store/backup/s3"
+	backups "github.com/holdfast-io/holdfast/internal/store/backup/s3"
 	"github.com/holdfast-io/holdfast/kafka"
 	"github.com/holdfast-io/holdfast/nats"
 	"github.com/holdfast-io/holdfast/query"
+	"github.com/holdfast-io/holdfast/s3"
 	"github.com/holdfast-io/holdfast/server"
 	"github.com/holdfast-io/holdfast/tracing"
 )
 
 // options are the parts of its servers that are large to compile.
-var options = []server.Option{query.SQL(), tracing.OpenTelemetry(), kafka.Brokers(), nats.Brokers()}
+var options = []server.Option{query.SQL(), tracing.OpenTelemetry(), kafka.Brokers(), nats.Brokers(), s3.Files()}
 
 func main() {
 	if arguments, ok := karcli.Arguments(os.Args); ok {
@@ -29,7 +30,7 @@ func main() {
 	os.Exit(cli.Run(context.Background(), cli.Process{
 		Arguments: os.Args[1:],
 		Getenv:    environment(),
-		S3:        s3.Open,
+		S3:        backups.Open,
 		Stdin:     os.Stdin,
 		Stdout:    os.Stdout,
 		Stderr:    os.Stderr,

@@ -38,6 +38,7 @@ func (c *commands) cluster() *cobra.Command {
 		c.clusterChange("unpin", "Let the cluster choose the owner of a log group again", "GROUP"),
 		c.clusterChange("drain", "Move all log groups away from a node, which still forwards requests", "NODE"),
 		c.clusterChange("undrain", "Let a drained node own log groups again", "NODE"),
+		c.clusterFiles(),
 		c.clusterTransfer("import", "Move the data of a directory into a new cluster"),
 		c.clusterTransfer("export", "Move the data of a cluster into a new directory"),
 	)
@@ -177,7 +178,7 @@ func (c *commands) printCluster(ctx context.Context) error {
 			cmp.Or(g.Owner, "-"), cmp.Or(g.Pinned, "-"), g.Epoch, g.Crashes, g.Entities, g.Activities, g.LagRecords, g.LagMessages)
 	}
 	_ = table.Flush() // writes to memory
-	text.WriteString(unconvertedNote(status))
+	text.WriteString(unconvertedNote(status) + filesNote(status.Files))
 	fmt.Fprintf(&text, "\n%s\n", cmp.Or(pendingWork(status), "all log groups are served, and none has to move"))
 	return c.print(text.Bytes())
 }

@@ -14,7 +14,11 @@ import (
 // clusterTransfer returns the command "cluster import" or "cluster export". With --app it runs the
 // command of the same name in the application's program, which has the affinities.
 func (c *commands) clusterTransfer(verb, short string) *cobra.Command {
-	t, app := server.Transfer{Export: verb == "export"}, ""
+	var config server.Config
+	for _, option := range c.process.Options {
+		option(&config)
+	}
+	t, app := server.Transfer{Export: verb == "export", Files: &config.Files}, ""
 	set := flag.NewFlagSet(verb, flag.ContinueOnError)
 	t.Register(set)
 	cmd := &cobra.Command{

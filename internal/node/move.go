@@ -143,7 +143,16 @@ func (n *ClusterNode) loadGroup(a *member.Action) (*group, error) {
 	g.fails = func(error) { n.closeRoute(a.Group, g) }
 	var yield func(context.Context) error
 	if a.Kind == member.Take {
-		yield = func(ctx context.Context) error { return n.askToYield(ctx, a) }
+		yield = func(ctx context.Context) error {
+			n.awaitWarm(ctx, a)
+			err := n.askToYield(ctx, a)
+			if err == nil {
+				n.warm(n.running, a.Group) // the owner has published once more
+			}
+			return err
+		}
+	} else {
+		n.warm(n.running, a.Group)
 	}
 	defer context.AfterFunc(n.running, func() { _ = h.Close() })() // ends a read that waits
 	if err := g.open(n.running, yield); err != nil {

@@ -14,6 +14,7 @@ type Cluster interface {
 	Status() answer.Cluster
 	Pin(ctx context.Context, group int, node string) *msg.Error // without a node: unpin
 	Drain(ctx context.Context, node string, drained bool) *msg.Error
+	ClaimFiles(ctx context.Context) *msg.Error
 }
 
 // noCluster is Config.Cluster of a single server.
@@ -32,6 +33,22 @@ func (h *Handler) serveCluster(w http.ResponseWriter, r *http.Request) int {
 	}
 	text, _ := answer.Encode(cluster.Status()) // texts and numbers have a JSON form
 	return writeJSON(w, http.StatusOK, text)
+}
+
+// claimFiles serves POST /v1/cluster/files/claim.
+func (h *Handler) claimFiles(w http.ResponseWriter, r *http.Request) int {
+	if r.Method != http.MethodPost {
+		return refuseMethod(w, r, http.MethodPost)
+	}
+	cluster, err := h.cluster()
+	if err == nil {
+		err = cluster.ClaimFiles(r.Context())
+	}
+	if err != nil {
+		return writeError(w, err)
+	}
+	w.WriteHeader(http.StatusNoContent)
+	return http.StatusNoContent
 }
 
 // clusterChanges are the changes of a cluster by the first and the last segment of their path.

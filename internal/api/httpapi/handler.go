@@ -231,6 +231,9 @@ func (h *Handler) serveOperator(w http.ResponseWriter, r *http.Request, path str
 	if path == "/v1/cluster" {
 		return RouteOperator, h.serveCluster(w, r)
 	}
+	if path == "/v1/cluster/files/claim" {
+		return RouteOperator, h.claimFiles(w, r)
+	}
 	if rest, ok := strings.CutPrefix(path, "/v1/cluster/"); ok {
 		return RouteOperator, h.changeCluster(w, r, cutPath(rest))
 	}

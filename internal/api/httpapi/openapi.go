@@ -158,6 +158,7 @@ func serverPaths() object {
 			object{"200": jsonResponse("The cluster as this node sees it", reference("Cluster"))})},
 		"/v1/cluster/groups/{group}/move": object{"post": operation("move", "Move a log group to a node, and pin it there", planned,
 			group, object{"name": "node", "in": "query", "required": true, "schema": nameSchema})},
+		"/v1/cluster/files/claim":          object{"post": operation("claimFiles", "Let this database, and no other, write and delete the objects in the bucket", done)},
 		"/v1/cluster/groups/{group}/unpin": object{"post": operation("unpin", "Let the cluster choose the owner of a log group", planned, group)},
 		"/v1/cluster/nodes/{node}/drain":   object{"post": operation("drain", "Move all log groups away from a node", planned, node)},
 		"/v1/cluster/nodes/{node}/undrain": object{"post": operation("undrain", "Let a drained node own log groups again", planned, node)},

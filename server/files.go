@@ -1,0 +1,149 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/host/postgres"
+	"github.com/holdfast-io/holdfast/internal/base/spelling"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
+	"github.com/holdfast-io/holdfast/internal/node"
+)
+
+// Files puts the files of a cluster into a bucket. The database keeps the logs and the lists of files. The zero value
+// keeps the files there, too. See docs/guide/how-to/bucket.md.
+type Files struct {
+	// Address is that of the bucket, such as s3://state/shop. The files move when all nodes have the same. From then
+	// on, a node with another one, or none, is refused with ErrIncompatible.
+	Address string
+	// Keep is the time for which an object outlives its use: at least an hour, without a default. Each moment of the
+	// database within that time is a whole backup, and erased data stays in the bucket for as long.
+	Keep time.Duration
+	// Cache is a directory for copies of the files, which nodes may share; default one among the temporary files.
+	Cache string
+	// CacheBytes limits the copies of this node; default 10 GiB.
+	CacheBytes int64
+	// Open returns the bucket at an address. The option s3.Files sets it.
+	Open func(address string) (host.Bucket, error)
+}
+
+const (
+	// filesKeepMin is far longer than a node takes to notice that it has lost the claim.
+	filesKeepMin = time.Hour
+	// filesCacheMin is the lowest Files.CacheBytes. Smaller numbers are mistakes in the unit.
+	filesCacheMin = 1 << 20
+)
+
+func (f *Files) register(set *flag.FlagSet) {
+	set.StringVar(&f.Address, "files", f.Address, "with --cluster: `address` of a bucket for the files of the state, such as s3://state/shop; the AWS_ variables have endpoint and keys")
+	set.DurationVar(&f.Keep, "files-keep", f.Keep, "with --files: `time` for which objects outlive their use, such as 7d; as long as backups of the database are kept")
+	set.StringVar(&f.Cache, "files-cache", f.Cache, "with --files: `directory` for copies of the files (default below TMPDIR)")
+	set.Func("files-cache-bytes", "with --files: `size` of the copies of this node, such as 100GiB (default 10GiB)", spelling.SetSize(&f.CacheBytes))
+}
+
+func (f *Files) validate(cluster string) error {
+	switch {
+	case f.Address == "" && (f.Keep != 0 || f.Cache != "" || f.CacheBytes != 0):
+		return errors.New("--files-keep, --files-cache or --files-cache-bytes is set without Config.Files.Address (--files)")
+	case f.Address == "":
+		return nil
+	case cluster == "":
+		return errors.New("Config.Files (--files) is set without Config.Cluster (--cluster): other servers keep their files in --data")
+	case f.Open == nil:
+		return errors.New("Config.Files (--files) needs a client: pass s3.Files() to server.Main")
+	case f.Keep == 0:
+		return errors.New("Config.Files.Keep (--files-keep) is missing: set the time for which you keep backups of the database, such as 7d")
+	case f.Keep < filesKeepMin:
+		return fmt.Errorf("Config.Files.Keep (--files-keep) is %v: it must be at least %v", f.Keep, filesKeepMin)
+	case f.CacheBytes != 0 && f.CacheBytes < filesCacheMin:
+		return fmt.Errorf("Config.Files.CacheBytes (--files-cache-bytes) is %d bytes: it must be at least 1MiB", f.CacheBytes)
+	}
+	return nil
+}
+
+// open returns the zero value without an address. It sends no request.
+func (f *Files) open() (c postgres.BucketConfig, err error) {
+	if f.Address == "" {
+		return c, nil
+	}
+	c = postgres.BucketConfig{Address: strings.TrimRight(strings.TrimSpace(f.Address), "/"), Keep: f.Keep, Cache: f.Cache, CacheBytes: f.CacheBytes}
+	if c.Bucket, err = f.Open(c.Address); err != nil {
+		return c, fmt.Errorf("%w: Config.Files.Address (--files): %w", ErrInvalid, err)
+	}
+	return c, nil
+}
+
+// operatedNode is a node of a cluster with its bucket. It implements httpapi.Cluster.
+type operatedNode struct {
+	*node.ClusterNode
+	cluster *postgres.Cluster
+}
+
+// Status implements httpapi.Cluster.
+func (n operatedNode) Status() answer.Cluster {
+	status := n.ClusterNode.Status()
+	status.Files = n.cluster.Files()
+	return status
+}
+
+// ClaimFiles implements httpapi.Cluster.
+func (n operatedNode) ClaimFiles(ctx context.Context) *msg.Error {
+	switch err := n.cluster.ClaimFiles(ctx); {
+	case err == nil:
+		return nil
+	case errors.Is(err, host.ErrIncompatible), errors.Is(err, host.ErrCorrupt):
+		return msg.Errorf(msg.CodeConflict, "claim the bucket: %v", err)
+	default:
+		return msg.Errorf(msg.CodeUnavailable, "claim the bucket: %v", err)
+	}
+}
+
+// filesCollector has the metrics of the bucket. A server without one reports none.
+type filesCollector struct {
+	backend                     backend
+	state, files, cache, misses *prometheus.Desc
+}
+
+func newFilesCollector(b backend) *filesCollector {
+	return &filesCollector{
+		b,
+		prometheus.NewDesc("holdfast_files_state", "1 for the state of the bucket: waiting, active, unreachable or foreign; 0 for the others.", []string{"state"}, nil),
+		prometheus.NewDesc("holdfast_files", "Files of the cluster's state, by place: database or bucket.", []string{"place"}, nil),
+		prometheus.NewDesc("holdfast_files_cache_bytes", "Bytes of this node's copies of files in the bucket.", nil, nil),
+		prometheus.NewDesc("holdfast_files_cache_misses_total", "Reads of files that had to ask the bucket.", nil, nil),
+	}
+}
+
+// Describe implements prometheus.Collector.
+func (c *filesCollector) Describe(to chan<- *prometheus.Desc) {
+	for _, desc := range []*prometheus.Desc{c.state, c.files, c.cache, c.misses} {
+		to <- desc
+	}
+}
+
+// Collect implements prometheus.Collector.
+func (c *filesCollector) Collect(to chan<- prometheus.Metric) {
+	var f *answer.ClusterFiles
+	if b, ok := c.backend.(*clusterBackend); ok && b.latest.Load() != nil {
+		f = b.latest.Load().Files()
+	}
+	if f == nil {
+		return
+	}
+	is := map[string]float64{f.State: 1}
+	for _, state := range []string{answer.FilesWaiting, answer.FilesActive, answer.FilesUnreachable, answer.FilesForeign} {
+		to <- prometheus.MustNewConstMetric(c.state, prometheus.GaugeValue, is[state], state)
+	}
+	to <- prometheus.MustNewConstMetric(c.files, prometheus.GaugeValue, float64(f.InDatabase), "database")
+	to <- prometheus.MustNewConstMetric(c.files, prometheus.GaugeValue, float64(f.InBucket), "bucket")
+	to <- prometheus.MustNewConstMetric(c.cache, prometheus.GaugeValue, float64(f.CacheBytes))
+	to <- prometheus.MustNewConstMetric(c.misses, prometheus.CounterValue, float64(f.CacheMisses))
+}
