@@ -3,7 +3,7 @@
 // New creates an empty server in a directory of its own. The server listens on loopback
 // and ends with the process that started it.
 //
-// PoolerForTest puts PgBouncer before a server.
+// PoolerForTest puts PgBouncer before a server. VolatileForTest starts a server whose power a test can cut.
 //
 // The programs of PostgreSQL are found in the directory that HOLDFAST_POSTGRES names, in
 // PATH, or where packages of Linux distributions and Homebrew install them.
@@ -12,4 +12,5 @@
 //
 //  1. On Linux, a server does not outlive the process that started it.
 //  2. Stop and Kill keep the data, and Start reads it again.
+//  3. After CutPower, a file has only bytes that a sync has reached.
 package database

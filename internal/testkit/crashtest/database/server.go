@@ -70,6 +70,8 @@ type Server struct {
 	credential *syscall.Credential // PostgreSQL refuses to run as root
 	process    *launcher.Process
 	output     output
+
+	environment []string // added for its programs
 }
 
 // output keeps what the server has written.
@@ -181,7 +183,7 @@ func unprivileged() (*syscall.Credential, error) {
 // run runs a program of PostgreSQL to its end.
 func (s *Server) run(program string, arguments ...string) error {
 	command := exec.Command(filepath.Join(s.programs, program), arguments...)
-	command.Dir = s.dir
+	command.Dir, command.Env = s.dir, append(os.Environ(), s.environment...)
 	command.SysProcAttr = &syscall.SysProcAttr{Credential: s.credential}
 	if text, err := command.CombinedOutput(); err != nil {
 		return fmt.Errorf("%s: %w: %s", program, err, text)
@@ -207,7 +209,9 @@ func (s *Server) Start(ctx context.Context) error {
 		for _, setting := range s.settings {
 			command = append(command, "-c", setting)
 		}
-		process, err := launcher.Start(launcher.Config{Command: command, Stdout: &s.output, Stderr: &s.output, OwnGroup: true, Credential: s.credential})
+		process, err := launcher.Start(launcher.Config{
+			Command: command, Environment: s.environment, Stdout: &s.output, Stderr: &s.output, OwnGroup: true, Credential: s.credential,
+		})
 		if err != nil {
 			return err
 		}
