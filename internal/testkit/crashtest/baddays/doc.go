@@ -1,6 +1,6 @@
 // Package baddays consists of tests. They run the nodes of a cluster as processes on a real
 // PostgreSQL, and let inputs, versions and the database misbehave. One drill kills nodes and workers
-// under the limits of queues, also with a single server.
+// under the limits of queues, also with a single server. Another cuts the power of all nodes and the database.
 //
 // Invariants:
 //

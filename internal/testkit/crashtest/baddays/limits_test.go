@@ -23,7 +23,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
-var killFor = flag.Duration("kill-for", 0, "least `time` for which the drill of limits kills processes; it has three rounds at least")
+var killFor = flag.Duration("kill-for", 0, "least `time` for which the drills of limits and of power cuts go on")
 
 const (
 	witnessVariable = "HOLDFAST_TEST_WITNESS" // names the witness's file, and makes the process a node or a worker

@@ -33,6 +33,9 @@ func TestMain(m *testing.M) {
 	if os.Getenv(feedVariable) != "" {
 		server.Main(feedApp())
 	}
+	if os.Getenv(powerVariable) != "" {
+		server.Main(powerApp())
+	}
 	if os.Getenv(filesVariable) != "" {
 		serveWithFewFiles()
 	}
