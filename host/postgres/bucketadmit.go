@@ -75,6 +75,7 @@ func (c *Cluster) admitBucket(ctx context.Context, tx pgx.Tx) (err error) {
 	batch.Queue(`DELETE FROM bucket_node WHERE node NOT IN (SELECT id FROM node)`)
 	batch.Queue(`INSERT INTO bucket_node VALUES ($1, $2)`, c.self[:], b.Address)
 	batch.Queue(`UPDATE bucket SET keep = $1`, b.Keep)
+	batch.Queue(`SELECT ` + homeSQL) // finds a missing right now
 	return tx.SendBatch(ctx, batch).Close()
 }
 
