@@ -63,6 +63,7 @@ func (f *frame) Fields(v *codec.Visitor) {
 	codec.OptionalAs(v, 11, &f.Load, func(l *Load) codec.Noun { return (*load)(l) })
 	v.Bytes(20, &f.Pools)
 	v.Bytes(21, &f.Demand)
+	codec.OptionalAs(v, 22, &f.Balance, func(b *Balance) codec.Noun { return (*balance)(b) })
 }
 
 type load Load
@@ -73,4 +74,16 @@ func (l *load) Fields(v *codec.Visitor) {
 	codec.Number(v, 3, 64, &l.Records)
 	codec.Number(v, 4, 64, &l.Messages)
 	v.Bool(5, &l.Unconverted)
+	codec.Number(v, 6, 64, &l.CPU)
+	v.Time(7, &l.Moved)
+	v.Text(8, &l.Reason)
+}
+
+type balance Balance
+
+func (b *balance) Fields(v *codec.Visitor) {
+	codec.Number(v, 1, 32, &b.Processors)
+	v.Time(2, &b.Placement.Made)
+	v.Bytes(3, &b.Placement.Members)
+	codec.Packed(v, 4, &b.Placement.Owners)
 }

@@ -20,6 +20,7 @@ const (
 	KindLoad                    // Group, Epoch, Load: of a log group at the sender
 	KindPools                   // Pools
 	KindDemand                  // Demand
+	KindBalance                 // Balance
 )
 
 // Frame is a message from one node of a cluster to another.
@@ -37,6 +38,7 @@ type Frame struct {
 	Load      *Load
 	Pools     []byte // the pools of workers at the sender, as JSON of a list of answer.Pool
 	Demand    []byte // the result of demand.Meter.Share at the sender
+	Balance   *Balance
 }
 
 // Load is the work of a log group at one moment.
@@ -47,4 +49,22 @@ type Load struct {
 	Messages   int // without an acknowledgement
 
 	Unconverted bool // it has no rows; releases up to 0.3.0 do not say so
+
+	// Releases up to 0.3.0 send none of these.
+	CPU    int      // its share of its node's CPU, in milliseconds a second
+	Moved  msg.Time // when its owner opened it
+	Reason string   // of that move: a plan.Reason
+}
+
+// Balance is the report of a node that lets log groups follow their load. Releases up to 0.3.0 ignore it.
+type Balance struct {
+	Processors int
+	Placement  Placement // the latest that the node knows
+}
+
+// Placement gives each log group an owner.
+type Placement struct {
+	Made    msg.Time // a later placement replaces an earlier one; 0: there is none
+	Members []byte   // identifies the nodes for which it was made
+	Owners  []uint16 // by log group: an index of those nodes, in the order of the directory
 }
