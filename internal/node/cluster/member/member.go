@@ -1,6 +1,7 @@
 package member
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"time"
@@ -38,11 +39,12 @@ const (
 
 // Action is a task for the node.
 type Action struct {
-	Kind  ActionKind
-	Node  host.Node
-	Group uint16
-	Epoch msg.Epoch   // the last one of the group
-	From  host.NodeID // the owner
+	Kind   ActionKind
+	Node   host.Node
+	Group  uint16
+	Epoch  msg.Epoch   // the last one of the group
+	From   host.NodeID // the owner
+	Reason plan.Reason // of Take
 }
 
 // state is the state of a log group at this node.
@@ -66,12 +68,20 @@ type group struct {
 type Member struct {
 	// Hears reports whether the frames of a node arrive. If it is nil, no log group is seized.
 	Hears func(host.NodeID) bool
+	// Window is the time over which loads are averaged. If it is zero, no log group moves by its load.
+	Window time.Duration
 
 	self   host.NodeID
 	watch  watch.Watch
 	groups []group
 	loads  []wire.Load // by log group
 	needs  []need      // by log group
+
+	placement wire.Placement // the latest that this node knows
+	window    window
+	placed    time.Duration // when this node has last made a placement
+	rest      int           // windows from then to the next
+	helped    bool          // a window since then has needed no moves
 }
 
 // New returns a node without log groups.
@@ -101,9 +111,10 @@ func (m *Member) Observe(now time.Duration, d *host.Directory) (actions []Action
 		}
 	}
 	actions = append(actions, m.seize(now, d)...)
+	m.balance(now, d)
 	if move, ok := m.nextMove(now, d); ok && len(dead) == 0 {
 		m.groups[move.Group] = group{state: opening}
-		actions = append(actions, Action{Kind: Take, Group: move.Group, Epoch: d.Groups[move.Group].Epoch, From: move.From})
+		actions = append(actions, Action{Kind: Take, Group: move.Group, Epoch: d.Groups[move.Group].Epoch, From: move.From, Reason: move.Reason})
 		if invariant.Mutated(invariant.SkipYield) {
 			actions[len(actions)-1].Kind = Open
 		}
@@ -152,18 +163,20 @@ func (m *Member) nextMove(now time.Duration, d *host.Directory) (move plan.Move,
 			return move, false
 		}
 	}
-	if move, ok = plan.Next(d, m.easiest); ok && move.To != m.self {
+	if move, ok = m.next(d); ok && move.To != m.self {
 		move, ok = m.overdueMove(now, d)
 	}
 	connected := slices.ContainsFunc(d.Nodes, func(n host.Node) bool { return n.ID == move.From && n.Connected })
 	return move, ok && connected && m.mayOpen(now, move.Group)
 }
 
-// easiest returns the last of the log groups with the fewest activities, which a move interrupts.
+// easiest returns the last of the log groups with the least CPU, in tenths of a processor, and
+// then with the fewest activities, which a move interrupts.
 func (m *Member) easiest(groups []uint16) uint16 {
 	best := groups[0]
 	for _, number := range groups {
-		if m.loads[number].Activities <= m.loads[best].Activities {
+		a, b := &m.loads[number], &m.loads[best]
+		if cmp.Or(a.CPU/100-b.CPU/100, a.Activities-b.Activities) <= 0 {
 			best = number
 		}
 	}
@@ -171,10 +184,20 @@ func (m *Member) easiest(groups []uint16) uint16 {
 }
 
 // Moves returns the moves that the nodes have to make.
-func (m *Member) Moves(d *host.Directory) []plan.Move { return plan.Moves(*d, m.easiest) }
+func (m *Member) Moves(d *host.Directory) []plan.Move {
+	moves := plan.Moves(*d, m.easiest)
+	placed, ok := m.placedMoves(d)
+	if !ok {
+		return moves
+	}
+	return append(slices.DeleteFunc(moves, func(move plan.Move) bool { return move.Reason == plan.ForCount }), placed...)
+}
 
 // SetLoad notes the load that the owner of a log group has reported.
-func (m *Member) SetLoad(number uint16, l wire.Load) { m.loads[number] = l }
+func (m *Member) SetLoad(number uint16, l wire.Load) {
+	m.loads[number] = l
+	m.window.add(number, l)
+}
 
 // Load returns the last load of a log group.
 func (m *Member) Load(number uint16) wire.Load { return m.loads[number] }

@@ -95,5 +95,5 @@ func (m *Member) overdueMove(now time.Duration, d *host.Directory) (plan.Move, b
 		return plan.Move{}, false
 	}
 	number := list[slices.IndexFunc(d.Nodes, func(n host.Node) bool { return n.ID == m.self })%len(list)]
-	return plan.Move{Group: number, From: d.Groups[number].Owner, To: m.self}, true
+	return plan.Move{Group: number, From: d.Groups[number].Owner, To: m.self, Reason: plan.ForDrain}, true
 }

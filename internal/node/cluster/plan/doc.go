@@ -13,6 +13,8 @@
 //     groups make a share larger than invariant 2 allows.
 //  5. A group goes to an older version than its last owner had only if it is pinned there, or if
 //     no newer node may own groups. Invariant 2 holds among the nodes of one version.
+//  6. Spread moves no pinned group, gives none to a drained node, and does nothing while nodes
+//     leave or differ in their versions. Its owners take the place of invariant 2.
 //
 // The package does not know how a group is taken over.
 package plan

@@ -12,7 +12,20 @@ import (
 type Move struct {
 	Group    uint16
 	From, To host.NodeID
+	Reason   Reason
 }
+
+// Reason says why a log group gets another owner. Operators see it.
+type Reason string
+
+// The reasons of moves.
+const (
+	ForVacancy Reason = "vacant" // no node ran it
+	ForPin     Reason = "pin"
+	ForDrain   Reason = "drain" // its owner is drained or leaves
+	ForCount   Reason = "count"
+	ForLoad    Reason = "load"
+)
 
 // share is a node with the groups that it owns or is about to own.
 type share struct {
@@ -105,19 +118,19 @@ func Next(d *host.Directory, prefer func(groups []uint16) uint16) (Move, bool) {
 	for number, group := range d.Groups {
 		stays := slices.ContainsFunc(staying, func(s *share) bool { return s.id == group.Pinned })
 		if stays && group.Owner != group.Pinned && group.Owner != (host.NodeID{}) {
-			return Move{uint16(number), group.Owner, group.Pinned}, true
+			return Move{uint16(number), group.Owner, group.Pinned, ForPin}, true
 		}
 	}
 	for _, s := range leaving {
 		if least := receiver(staying, s.rank); len(s.groups) > 0 {
-			return Move{prefer(s.groups), s.id, least.id}, true
+			return Move{prefer(s.groups), s.id, least.id, ForDrain}, true
 		}
 	}
 	slices.SortStableFunc(staying, func(a, b *share) int { return compareLoad(b, a) })
 	for _, s := range staying {
 		free := slices.DeleteFunc(slices.Clone(s.groups), func(number uint16) bool { return d.Groups[number].Pinned == s.id })
 		if least := receiver(staying, s.rank); len(s.groups) > len(least.groups)+1 && len(free) > 0 {
-			return Move{prefer(free), s.id, least.id}, true
+			return Move{prefer(free), s.id, least.id, ForCount}, true
 		}
 	}
 	return Move{}, false

@@ -1,0 +1,149 @@
+package member
+
+import (
+	"bytes"
+	"slices"
+	"time"
+
+	"github.com/holdfast-io/holdfast/host"
+	"github.com/holdfast-io/holdfast/internal/node/cluster/plan"
+	"github.com/holdfast-io/holdfast/internal/node/cluster/wire"
+)
+
+// This file lets log groups follow their load (docs/adr/0108). The first node of the directory makes a
+// placement, all nodes pass it on, and each takes the log groups that the placement gives it.
+
+const (
+	// ReportEvery is the time between two reports of a log group's load.
+	ReportEvery = time.Second
+	// Window is the usual time over which loads are averaged.
+	Window = time.Minute
+	// restMin is the number of windows between two placements. It doubles after each one that has not helped,
+	// up to restMax: about a day.
+	restMin, restMax = 5, 1280
+)
+
+// window has the reports since the cluster has last changed, or since the end of the last window.
+type window struct {
+	began      time.Duration
+	members    []byte
+	groups     []host.Ownership
+	cpu        []float64 // by log group: sum of the reports, in processors
+	reports    []int     // by log group
+	barred     bool      // a log group has all its state in memory, for which another node may lack room
+	processors map[host.NodeID]int
+}
+
+// members identifies the nodes of a directory and their will to own log groups.
+func members(d *host.Directory) (b []byte) {
+	for _, n := range d.Nodes {
+		if b = append(b, n.ID[:]...); n.Leaving || n.Drained {
+			b = append(b, 0)
+		}
+	}
+	return b
+}
+
+// Balance returns the report that this node has to send to all others each ReportEvery.
+func (m *Member) Balance(processors int) *wire.Balance {
+	b := &wire.Balance{Processors: processors, Placement: m.placement}
+	m.SetBalance(m.self, b)
+	return b
+}
+
+// SetBalance notes the report of a node.
+func (m *Member) SetBalance(from host.NodeID, b *wire.Balance) {
+	if m.window.processors != nil {
+		m.window.processors[from] = b.Processors
+	}
+	if b.Placement.Made > m.placement.Made {
+		m.placement = b.Placement
+	}
+}
+
+func (w *window) add(number uint16, l wire.Load) {
+	if w.cpu != nil {
+		w.cpu[number] += float64(l.CPU) / 1000
+		w.reports[number]++
+		w.barred = w.barred || l.Unconverted
+	}
+}
+
+// balance follows the windows at the first node, and makes a placement at the end of one if that is worthwhile.
+func (m *Member) balance(now time.Duration, d *host.Directory) {
+	if m.Window == 0 || len(d.Nodes) < 2 || d.Nodes[0].ID != m.self {
+		m.window = window{}
+		return
+	}
+	if w, current := &m.window, members(d); bytes.Equal(w.members, current) && slices.Equal(w.groups, d.Groups) {
+		if now-w.began < m.Window {
+			return
+		}
+		m.place(now, d)
+	}
+	m.window = window{
+		began: now, members: members(d), groups: slices.Clone(d.Groups),
+		cpu: make([]float64, len(d.Groups)), reports: make([]int, len(d.Groups)), processors: map[host.NodeID]int{},
+	}
+}
+
+// place ends a window. It needs a report of each node, and half of those of each log group.
+func (m *Member) place(now time.Duration, d *host.Directory) {
+	w, processors := &m.window, make([]float64, len(d.Nodes))
+	for i, node := range d.Nodes {
+		processors[i] = float64(w.processors[node.ID])
+	}
+	if w.barred || slices.Min(processors) <= 0 || slices.Min(w.reports) < max(1, int(m.Window/ReportEvery/2)) {
+		return
+	}
+	for number := range w.cpu {
+		w.cpu[number] /= float64(w.reports[number])
+	}
+	owners := plan.Spread(d, w.cpu, processors)
+	if owners == nil {
+		m.rest, m.helped = min(m.rest, restMin), true
+		return
+	}
+	if now-m.placed < time.Duration(m.rest)*m.Window {
+		return
+	}
+	if m.rest = max(restMin, min(2*m.rest, restMax)); m.helped {
+		m.rest = restMin
+	}
+	m.placed, m.helped = now, false
+	m.placement = wire.Placement{Made: max(d.Now, m.placement.Made+1), Members: w.members, Owners: owners}
+}
+
+// placedMoves returns the moves that the placement still needs, and reports whether it is in force.
+func (m *Member) placedMoves(d *host.Directory) (moves []plan.Move, ok bool) {
+	p := &m.placement
+	if len(p.Owners) != len(d.Groups) || int(slices.Max(p.Owners)) >= len(d.Nodes) || !bytes.Equal(p.Members, members(d)) {
+		return nil, false
+	}
+	for number, g := range d.Groups {
+		pinned := slices.ContainsFunc(d.Nodes, func(n host.Node) bool { return n.ID == g.Pinned && !n.Drained })
+		if to := d.Nodes[p.Owners[number]].ID; g.Owner != to && g.Owner != (host.NodeID{}) && !pinned {
+			moves = append(moves, plan.Move{Group: uint16(number), From: g.Owner, To: to, Reason: plan.ForLoad})
+		}
+	}
+	return moves, true
+}
+
+// next is plan.Next, with the placement in place of equal counts. Each node makes its part of a placement
+// without waiting for the others.
+func (m *Member) next(d *host.Directory) (plan.Move, bool) {
+	move, ok := plan.Next(d, m.easiest)
+	if ok && move.Reason != plan.ForCount {
+		return move, true
+	}
+	moves, placed := m.placedMoves(d)
+	if !placed {
+		return move, ok
+	}
+	for _, move := range moves {
+		if move.To == m.self {
+			return move, true
+		}
+	}
+	return plan.Move{}, false
+}
