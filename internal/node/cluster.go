@@ -46,6 +46,11 @@ type ClusterConfig struct {
 	// ConfirmReplies makes each reply wait for a beat, so that nothing depends on clocks.
 	ConfirmReplies bool
 
+	// BalanceWindow is the time over which loads are averaged, usually member.Window. Zero: no log group moves by its load.
+	BalanceWindow time.Duration
+	// CPU returns the CPU time that the node has used; default that of the process.
+	CPU func() time.Duration
+
 	// Entered is called when the node is a member, before Join waits for owners. It may be nil.
 	Entered func(*ClusterNode)
 
@@ -111,6 +116,9 @@ func Join(ctx context.Context, c ClusterConfig) (*ClusterNode, error) {
 	}
 	if n.config.Demand == nil {
 		n.config.Demand = demand.NewMeter()
+	}
+	if n.config.CPU == nil {
+		n.config.CPU = processCPU
 	}
 	n.clock.set(msg.TimeOf(time.Now()), time.Now()) // until the first beat
 	n.assemble()

@@ -18,6 +18,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/rows"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node/activity"
+	"github.com/holdfast-io/holdfast/internal/node/cluster/plan"
 	"github.com/holdfast-io/holdfast/internal/node/driver"
 	"github.com/holdfast-io/holdfast/internal/node/executor"
 	"github.com/holdfast-io/holdfast/internal/node/ingress"
@@ -125,6 +126,11 @@ type group struct {
 	duty         *duty                                         // nil without a store
 	erasedInVain sync.Once                                     // warns of an erasure without a store
 	ask          func(context.Context, *msg.Request) msg.Reply // reaches all log groups; nil: there is no other
+
+	// These are set in a cluster.
+	busy   *driver.Busy // time in steps and handlers since the last report
+	moved  msg.Time
+	reason plan.Reason // of that move
 
 	broken  chan struct{} // closed when the log has failed
 	failure error         // set before broken is closed
@@ -240,7 +246,7 @@ func (g *group) run(opened func()) {
 	c := g.config
 	g.driver = driver.New(driver.Config{
 		Partitions: c.Host.Identity().Partitions, Loops: g.loops, Buffer: g.buffer, Log: c.Host.Log(),
-		Now: g.now, First: g.first, Take: g.handleOutput, Failed: g.fail,
+		Now: g.now, First: g.first, Take: g.handleOutput, Failed: g.fail, Busy: g.busy,
 	})
 	handlers, _ := divide(c.Host.Marks())
 	keys, newMarks := c.Program.Describe().Keys, marks.New

@@ -36,7 +36,7 @@ func (n *ClusterNode) enter(ctx context.Context, cluster host.Cluster, listener 
 	n.running, n.stop = context.WithCancel(context.Background())
 	n.mu.Lock()
 	n.config.Cluster, n.member = cluster, member.New(cluster.Self(), cluster.Identity().Groups)
-	n.member.Hears = mesh.Connected
+	n.member.Hears, n.member.Window = mesh.Connected, n.config.BalanceWindow
 	n.mu.Unlock()
 	n.tasks.Go(func() { n.ledger.store(n.running, cluster, n.config.Logger) })
 	n.notify(func(o Observer) { o.Joined(cluster) })

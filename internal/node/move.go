@@ -13,9 +13,11 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/retry"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node/cluster/member"
+	"github.com/holdfast-io/holdfast/internal/node/cluster/plan"
 	"github.com/holdfast-io/holdfast/internal/node/cluster/preload"
 	"github.com/holdfast-io/holdfast/internal/node/cluster/watch"
 	"github.com/holdfast-io/holdfast/internal/node/cluster/wire"
+	"github.com/holdfast-io/holdfast/internal/node/driver"
 	"github.com/holdfast-io/holdfast/internal/store/recovery"
 )
 
@@ -48,7 +50,8 @@ func (n *ClusterNode) openGroup(a member.Action) {
 		retry.Sleep(n.running, watch.Gone) // its last attempt may have succeeded, and it answers reads until its lease ends
 	}
 	n.notify(func(o Observer) { o.GroupOpened(a.Group, g.epoch, g.recovered) })
-	g.search, g.pooled = n.ledger.search, n.ledger
+	g.busy, g.moved, g.reason = new(driver.Busy), n.now(), cmp.Or(a.Reason, plan.ForVacancy)
+	g.search, g.pooled = n.ledger.search, timed{n.ledger, g.busy}
 	g.activities = n.activities.NewScope(g.taskEnded, g.heartbeat)
 	g.search.inherit(g)
 	g.run(func() {
@@ -61,7 +64,7 @@ func (n *ClusterNode) openGroup(a member.Action) {
 	})
 	n.tasks.Go(func() { n.watchGroup(a.Group, g) })
 	r := g.recovery
-	n.config.Logger.Info("log group opened", "group", a.Group, "epoch", uint64(g.epoch), "from", a.From.String(),
+	n.config.Logger.Info("log group opened", "group", a.Group, "epoch", uint64(g.epoch), "from", a.From.String(), "reason", string(g.reason),
 		"took_ms", time.Since(began).Milliseconds(), "entities", r.Entities, "frames", r.Frames, "records", r.Records)
 	n.hurryBeat()
 	n.runStartup(g)
@@ -226,6 +229,10 @@ func (n *ClusterNode) receive(peer host.NodeID, f *wire.Frame) {
 		}
 	case wire.KindLoad:
 		n.setLoad(f.Group, f.Load)
+	case wire.KindBalance:
+		n.mu.Lock()
+		defer n.mu.Unlock()
+		n.member.SetBalance(peer, cmp.Or(f.Balance, &wire.Balance{}))
 	case wire.KindPools:
 		n.config.Workers.Learn(peer, f.Pools)
 	case wire.KindDemand:

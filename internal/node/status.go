@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"runtime"
 	"slices"
 	"time"
 
@@ -9,20 +10,21 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/retry"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
+	"github.com/holdfast-io/holdfast/internal/node/cluster/member"
 	"github.com/holdfast-io/holdfast/internal/node/cluster/wire"
 )
 
-// loadEvery is the time between two reports of a log group's load.
-const loadEvery = time.Second
-
 // shareLoads tells all nodes the loads of the log groups at this one, until it stops.
 func (n *ClusterNode) shareLoads() {
-	for retry.Sleep(n.running, loadEvery) {
-		for _, g := range n.local() {
+	for last := (usage{sinceBoot(), n.config.CPU()}); retry.Sleep(n.running, member.ReportEvery); {
+		groups := n.local()
+		cpu := last.divide(usage{sinceBoot(), n.config.CPU()}, groups)
+		for i, g := range groups {
 			s := g.stats(n.running)
 			f := &wire.Frame{Kind: wire.KindLoad, Group: g.config.Host.Identity().Group, Epoch: g.epoch, Load: &wire.Load{
 				Entities: s.Partitions.Entities, Activities: s.Partitions.Tasks,
 				Records: int(s.Log.Appended - s.Log.Durable), Messages: s.Partitions.OutboxMessages, Unconverted: s.Unconverted > 0,
+				CPU: cpu[i], Moved: g.moved, Reason: string(g.reason),
 			}}
 			n.setLoad(f.Group, f.Load)
 			n.broadcast(f)
@@ -31,7 +33,19 @@ func (n *ClusterNode) shareLoads() {
 			n.broadcast(&wire.Frame{Kind: wire.KindPools, Pools: status})
 		}
 		n.shareDemand()
+		n.shareBalance()
 	}
+}
+
+// shareBalance tells the other nodes the processors of this one, and the placement that it knows.
+func (n *ClusterNode) shareBalance() {
+	if n.config.BalanceWindow == 0 {
+		return
+	}
+	n.mu.Lock()
+	b := n.member.Balance(runtime.GOMAXPROCS(0))
+	n.mu.Unlock()
+	n.broadcast(&wire.Frame{Kind: wire.KindBalance, Balance: b})
 }
 
 // shareDemand tells the other nodes the demand at this one.
@@ -96,13 +110,17 @@ func (n *ClusterNode) Status() answer.Cluster {
 			Group: number, State: groupState(&g, reachable(g.Owner), !slices.Contains(missing, uint16(number))),
 			Owner: names[g.Owner], Pinned: names[g.Pinned], Epoch: uint64(g.Epoch), Crashes: int(g.Crashes),
 			Entities: l.Entities, Activities: l.Activities, LagRecords: l.Records, LagMessages: l.Messages, Unconverted: l.Unconverted,
+			CPUMS: l.CPU, Reason: l.Reason,
 		})
+		if l.Moved != 0 {
+			c.Groups[number].MovedAt = l.Moved.Std()
+		}
 		if lost := n.relay.Lost(uint16(number)); lost > 0 {
 			c.Groups[number].Since = lost.Std()
 		}
 	}
 	for _, move := range n.member.Moves(d) {
-		c.Moves = append(c.Moves, answer.ClusterMove{Group: int(move.Group), From: move.From.String(), To: move.To.String()})
+		c.Moves = append(c.Moves, answer.ClusterMove{Group: int(move.Group), From: move.From.String(), To: move.To.String(), Reason: string(move.Reason)})
 	}
 	return c
 }

@@ -53,7 +53,7 @@ const (
 	StateLoading      = "loading"      // a log group whose owner takes no requests yet
 )
 
-// ClusterGroup is a log group. Its owner reports the last four numbers every second.
+// ClusterGroup is a log group. Its owner reports Entities and the members after it every second.
 type ClusterGroup struct {
 	Group       int       `json:"group"`
 	State       string    `json:"state"`
@@ -66,15 +66,20 @@ type ClusterGroup struct {
 	Activities  int       `json:"activities"`   // without an outcome
 	LagRecords  int       `json:"lag_records"`  // that are not durable
 	LagMessages int       `json:"lag_messages"` // without an acknowledgement
+	CPUMS       int       `json:"cpu_ms"`       // its share of its owner's CPU in a second; 0 at an owner of release 0.3.0
+
+	MovedAt time.Time `json:"moved_at,omitzero"` // when its owner opened it
+	Reason  string    `json:"reason,omitempty"`  // of that move: vacant, pin, drain, count or load
 
 	Unconverted bool `json:"unconverted,omitempty"` // its owner reports that all its state is in memory
 }
 
 // ClusterMove is a planned move of a log group.
 type ClusterMove struct {
-	Group int    `json:"group"`
-	From  string `json:"from"`
-	To    string `json:"to"`
+	Group  int    `json:"group"`
+	From   string `json:"from"`
+	To     string `json:"to"`
+	Reason string `json:"reason,omitempty"` // as in ClusterGroup
 }
 
 // Coverage is a part of the answers that may leave out log groups, if the request allows that.

@@ -22,6 +22,7 @@ type Config struct {
 	First      []*partition.Output                 // by loop: its output of before the first turn
 	Take       func(loop int, o *partition.Output) // carries out an output, except for Routed and Answers
 	Failed     func(error)                         // called once, when the log has failed, before requests get the error
+	Busy       *Busy                               // gets the time of the turns; may be nil
 }
 
 // Driver runs loops and a committer until it is stopped.
@@ -46,7 +47,14 @@ func New(c Config) *Driver {
 	d := &Driver{config: c, owner: make([]int, c.Partitions)}
 	d.running, d.stop = context.WithCancel(context.Background())
 	for i, l := range c.Loops {
-		d.desks = append(d.desks, share.NewDesk[partition.Input](c.Now, func() (bool, time.Duration) { return d.turn(i) }))
+		turn := func() (bool, time.Duration) { return d.turn(i) }
+		if c.Busy != nil {
+			turn = func() (bool, time.Duration) {
+				defer c.Busy.End(c.Busy.Begin())
+				return d.turn(i)
+			}
+		}
+		d.desks = append(d.desks, share.NewDesk[partition.Input](c.Now, turn))
 		for p := range d.owner {
 			if l.Owns(msg.Partition(p)) {
 				d.owner[p] = i
