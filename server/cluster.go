@@ -21,11 +21,34 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/retry"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/node"
+	"github.com/holdfast-io/holdfast/internal/node/cluster/member"
 	"github.com/holdfast-io/holdfast/internal/store/spill"
 )
 
 // ClusterPort is the usual port for connections between nodes.
 const ClusterPort = 7071
+
+// negated is a boolean flag that stores the opposite of its value.
+type negated bool
+
+// IsBoolFlag lets the flag stand without a value.
+func (n *negated) IsBoolFlag() bool { return true }
+
+// Type names the flag's type in the help of the command holdfast.
+func (n *negated) Type() string { return "bool" }
+
+// String implements flag.Value.
+func (n *negated) String() string { return strconv.FormatBool(!bool(*n)) }
+
+// Set implements flag.Value.
+func (n *negated) Set(text string) error {
+	on, err := strconv.ParseBool(text)
+	if err != nil {
+		return errors.New("want true or false")
+	}
+	*n = negated(!on)
+	return nil
+}
 
 // clusterNode is a running node of a cluster.
 type clusterNode struct{ *node.ClusterNode }
@@ -68,11 +91,15 @@ func (b *clusterBackend) open(ctx context.Context) (_ running, _ *storage, err e
 	if b.files.Bucket != nil {
 		warm = func(ctx context.Context, group uint16, part float64) { b.latest.Load().Warm(ctx, group, part) }
 	}
+	window := member.Window
+	if s.config.WithoutBalance {
+		window = 0
+	}
 	n, err := node.Join(ctx, node.ClusterConfig{
 		Config:  config,
 		Files:   spill.New(os.TempDir(), s.config.FinishedBytesMax, s.config.Logger),
 		Cluster: cluster, Listener: listener, Rejoin: b.join, ConfirmReplies: s.config.ConfirmReplies, Observers: observers, Demand: s.meter,
-		Warm: warm,
+		Warm: warm, BalanceWindow: window,
 		Entered: func(n *node.ClusterNode) {
 			b.joined.Store(n)
 			s.gate.explain(n.Door().Ready)

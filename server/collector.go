@@ -3,6 +3,7 @@ package server
 import (
 	"cmp"
 	"context"
+	"strconv"
 	"sync/atomic"
 	"time"
 
@@ -28,6 +29,7 @@ type nodeCollector struct {
 	storeRows  []storeRow
 	syncs      *prometheus.Desc
 	full       *prometheus.Desc
+	groupCPU   *prometheus.Desc
 }
 
 // watched is a node with the function that reports whether its log is full.
@@ -59,6 +61,8 @@ func newNodeCollector() *nodeCollector {
 		stores: new(stores),
 		syncs:  prometheus.NewDesc("holdfast_log_sync_duration_seconds", "Time to write and sync a frame.", nil, nil),
 		full:   prometheus.NewDesc("holdfast_log_full", "1 while new work is refused because the disk is full, otherwise 0.", nil, nil),
+
+		groupCPU: prometheus.NewDesc("holdfast_cluster_group_cpu_seconds", "CPU time that a log group of this node has used in the last second.", []string{"group"}, nil),
 	}
 	c.addTurns()
 	c.addLog()
@@ -234,6 +238,7 @@ func (c *nodeCollector) unwatch() { c.node.Store(nil) }
 func (c *nodeCollector) Describe(to chan<- *prometheus.Desc) {
 	to <- c.syncs
 	to <- c.full
+	to <- c.groupCPU
 	for i := range c.rows {
 		to <- c.rows[i].desc
 	}
@@ -267,6 +272,11 @@ func (c *nodeCollector) Collect(to chan<- prometheus.Metric) {
 		to <- prometheus.MustNewConstMetric(row.desc, row.kind, row.value(store))
 	}
 	c.collectActivities(&s.Activities, to)
+	for i := range s.Cluster.Groups {
+		if g := &s.Cluster.Groups[i]; g.Owner == s.Cluster.Node {
+			to <- prometheus.MustNewConstMetric(c.groupCPU, prometheus.GaugeValue, float64(g.CPUMS)/1e3, strconv.Itoa(g.Group))
+		}
+	}
 	buckets, count := syncBuckets(&totals)
 	full := 0.0
 	if n.room() != nil {

@@ -188,6 +188,7 @@ func (l *CommandLine) Register(set *flag.FlagSet) {
 	set.IntVar(&c.Groups, "groups", 0, "`number` of log groups, fixed when the cluster is created (default 16)")
 	set.StringVar(&c.Advertise, "advertise", "", "`address` at which other nodes or replicas reach this one (default found by itself, port 7071)")
 	set.BoolVar(&c.ConfirmReplies, "confirm-replies", false, "let each reply of a cluster wait for a commit, for virtual machines that may be frozen with their clocks")
+	set.Var((*negated)(&c.WithoutBalance), "balance", "with --cluster: move log groups from busy nodes to others, unless a node has --balance=false")
 	set.StringVar(&c.Listen, "listen", ListenDefault, "`address` of the HTTP interface; port 0 selects a free port")
 	c.Access.config().Register(set)
 	set.Var((*web.Hosts)(&c.Hosts), "host", "`name` of the server in its clients' URLs, in addition to localhost; may be repeated")

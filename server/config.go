@@ -105,6 +105,9 @@ type Config struct {
 	// that the node still owns the data. Otherwise a lease of one second proves it, and a
 	// virtual machine that was frozen with its clocks may answer stale reads for that long.
 	ConfirmReplies bool
+	// WithoutBalance keeps log groups from moving by the CPU that they use, so each node has an
+	// equal number of them. It applies to the whole cluster while one node has it.
+	WithoutBalance bool
 
 	// Listen is the address of the HTTP interface; default 127.0.0.1:7070. Port 0 selects
 	// a free port, which [Server.Addr] returns; [ListenOff] opens none.
@@ -268,6 +271,7 @@ func (c Config) Validate() error {
 		"Config.Cluster (--cluster) is set together with Config.DataDir (--data) or Config.Host: a cluster stores its data in the database")
 	mistake(c.Cluster != "" || c.Groups == 0 && (c.Advertise == "" || c.Replicas != "") && !c.ConfirmReplies,
 		"Config.Groups (--groups), Advertise (--advertise) or ConfirmReplies (--confirm-replies) is set without Config.Cluster (--cluster)")
+	mistake(c.Cluster != "" || !c.WithoutBalance, "Config.WithoutBalance (--balance=false) is set without Config.Cluster (--cluster)")
 	mistake(c.Replicas == "" || c.Cluster == "" && c.Host == nil,
 		"Config.Replicas (--replicas) is set together with Config.Cluster (--cluster) or Config.Host: use one of them")
 	mistake(c.Replicas == "" || c.AcceptLoss == host.Loss{}, "Config.AcceptLoss (--accept-loss) is set for a replica: replace a damaged one instead")

@@ -33,7 +33,7 @@ func (c *commands) cluster() *cobra.Command {
 		RunE:    status,
 	}
 	cmd.AddCommand(
-		&cobra.Command{Use: "status", Short: "Show nodes, log groups, owners, lag and moves", Args: positional(0), RunE: status},
+		&cobra.Command{Use: "status", Short: "Show nodes, log groups, owners, load, lag and moves", Args: positional(0), RunE: status},
 		c.clusterChange("move", "Move a log group to a node, and pin it there while that node lives", "GROUP", "NODE"),
 		c.clusterChange("unpin", "Let the cluster choose the owner of a log group again", "GROUP"),
 		c.clusterChange("drain", "Move all log groups away from a node, which still forwards requests", "NODE"),
@@ -172,10 +172,10 @@ func (c *commands) printCluster(ctx context.Context) error {
 	for _, n := range status.Nodes {
 		fmt.Fprintf(table, "%s\t%s\t%d\t%s\t%s\t%s\n", n.ID, n.State, n.Groups, n.URL, n.Address, cmp.Or(cell(n.Version), "-"))
 	}
-	fmt.Fprintln(table, "\nGROUP\tSTATE\tOWNER\tPINNED\tEPOCH\tCRASHES\tENTITIES\tACTIVITIES\tLAG")
+	fmt.Fprintln(table, "\nGROUP\tSTATE\tOWNER\tPINNED\tEPOCH\tCRASHES\tENTITIES\tACTIVITIES\tCPU_MS\tREASON\tLAG")
 	for _, g := range status.Groups {
-		fmt.Fprintf(table, "%d\t%s\t%s\t%s\t%d\t%d\t%d\t%d\t%d records, %d messages\n", g.Group, g.State,
-			cmp.Or(g.Owner, "-"), cmp.Or(g.Pinned, "-"), g.Epoch, g.Crashes, g.Entities, g.Activities, g.LagRecords, g.LagMessages)
+		fmt.Fprintf(table, "%d\t%s\t%s\t%s\t%d\t%d\t%d\t%d\t%d\t%s\t%d records, %d messages\n", g.Group, g.State,
+			cmp.Or(g.Owner, "-"), cmp.Or(g.Pinned, "-"), g.Epoch, g.Crashes, g.Entities, g.Activities, g.CPUMS, cmp.Or(cell(g.Reason), "-"), g.LagRecords, g.LagMessages)
 	}
 	_ = table.Flush() // writes to memory
 	text.WriteString(unconvertedNote(status) + filesNote(status.Files))
