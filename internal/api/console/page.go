@@ -95,6 +95,7 @@ var screens = []screen{
 	{"sources", "sources", "Sources and sinks", (*visit).sources},
 	{"sources/*", "source", "", (*visit).source},
 	{"sinks/*", "sink", "", (*visit).sink},
+	{"cluster", "cluster", "Cluster", (*visit).cluster},
 	{"query", "query", "Query", (*visit).query},
 	{"goto", "goto", "Go to", (*visit).search},
 }

@@ -149,6 +149,9 @@ func (h *Handler) overview(ctx context.Context, _ msg.Survey) (*answer.Overview,
 	if o.Version = h.version; h.describeNode != nil {
 		h.describeNode(o)
 	}
+	if cluster, err := h.cluster(); err == nil {
+		o.Nodes = len(cluster.Status().Nodes)
+	}
 	if x := o.OldestWaiting; x != nil && o.AsOf.Sub(x.Since) > blockedAfter {
 		x.Cause = pending.OfLock(ctx, h.door, msg.Ref{Kind: x.Kind, Key: x.Key})
 	}

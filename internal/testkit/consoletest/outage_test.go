@@ -27,9 +27,13 @@ type outage struct {
 	httpapi.Cluster
 	lost  atomic.Int32 // the log group without a node, or -1
 	since time.Time
+	shown *answer.Cluster // replaces the status
 }
 
 func (o *outage) Status() answer.Cluster {
+	if o.shown != nil {
+		return *o.shown
+	}
 	c := answer.Cluster{Partitions: 2, Groups: []answer.ClusterGroup{{State: answer.StateServing}, {Group: 1, State: answer.StateServing}}}
 	if lost := o.lost.Load(); lost >= 0 {
 		c.Groups[lost] = answer.ClusterGroup{Group: int(lost), State: answer.StateUnreachable, Owner: "n2", Since: o.since}

@@ -1,0 +1,27 @@
+package consoletest
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
+)
+
+func TestClusterScreenShowsLoadsAndWhyLogGroupsMove(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, o := serveOutage(t)
+		o.shown = &answer.Cluster{
+			Partitions: 2,
+			Nodes:      []answer.ClusterNode{{ID: "n1", State: answer.StateServing, Groups: 2}, {ID: "n2", State: answer.StateServing, URL: "<b>"}},
+			Groups: []answer.ClusterGroup{
+				{State: answer.StateServing, Owner: "n1", CPUMS: 1200, Reason: "load", MovedAt: time.Now().Add(-time.Minute)},
+				{Group: 1, State: answer.StateServing, Owner: "n1", CPUMS: 34},
+			},
+			Moves: []answer.ClusterMove{{Group: 1, From: "n1", To: "n2", Reason: "pin"}},
+		}
+		s.open("/ui/").has("2 nodes").has("log groups and their load")
+		s.open("/ui/cluster").has("1 234 ms of CPU").has("1 200 ms of CPU").has("to relieve a busy node").has("not reported").has("<b>").
+			has("Log group 1 moves from n1 to n2").has("an operator has pinned it")
+	})
+}
