@@ -117,6 +117,7 @@ func (u upgrade) testCluster(t *testing.T) {
 	b.pay(old)
 	ours := join(u.ours)
 	ours.await("GET", "cluster", "", `"moves":[]`)
+	ours.await("GET", "cluster", "", `"reason":"count"`) // so the old node gets reports with the new fields
 	b.pay(ours)
 	b.pay(old)
 	if u.readsOurs {
