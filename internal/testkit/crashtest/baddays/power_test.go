@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -16,6 +18,7 @@ import (
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/internal/base/launcher"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/ballasttest"
+	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/bucket"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/child"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/database"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
@@ -34,6 +37,36 @@ const (
 func TestPowerCutsLoseAndRepeatNothing(t *testing.T) {
 	t.Parallel()
 	newPowerDrill(t, machines{}).run()
+}
+
+// TestPowerCutsLoseNothingWithFilesInABucket leaves the caches as a disk may: files are empty, short, or zeros. The bucket
+// keeps its power.
+func TestPowerCutsLoseNothingWithFilesInABucket(t *testing.T) {
+	t.Parallel()
+	skipUnlessNamed(t)
+	s3Server, damaged := bucket.ForTest(t), 0
+	proxy := s3Server.Proxy(t)
+	proxy.SetDelay(30 * time.Millisecond)
+	d := newPowerDrill(t, machines{
+		environment: proxy.Env(),
+		flags: func(dir string) []string {
+			return []string{"--files", s3Server.Address("power"), "--files-keep", "1h", "--files-cache", dir}
+		},
+		damage: func(dir string) {
+			names, _ := filepath.Glob(filepath.Join(dir, "*", "[0-9a-f]*")) // the pattern is valid
+			for _, name := range names {
+				content, err := os.ReadFile(name)
+				damaged++
+				must(t, errors.Join(err, os.WriteFile(name, [][]byte{nil, content[:len(content)/2], make([]byte, len(content))}[damaged%3], 0o600)))
+			}
+		},
+	})
+	d.run()
+	first := &node{Server: d.nodes[0].Server, t: t}
+	awaitText(t, `"state":"active","in_database":0,"in_bucket":`, func() string { return first.ask(patience, "GET", "cluster", "") })
+	if damaged == 0 {
+		t.Error("no cache had a file at a cut")
+	}
 }
 
 // TestPowerCutWithoutFsyncIsFoundToLoseTicks is the control. After a mere kill it would find no loss.
@@ -70,12 +103,17 @@ type powerDrill struct {
 	takeover               atomic.Bool // a node has found one from before the last cut dead
 }
 
-// newPowerDrill starts the database and the nodes.
-func newPowerDrill(t *testing.T, m machines) *powerDrill {
+func skipUnlessNamed(t *testing.T) {
 	t.Helper()
 	if !fulltest.Named("PowerCut") {
 		t.Skip("it restarts a cluster many times: -run PowerCut runs it")
 	}
+}
+
+// newPowerDrill starts the database and the nodes.
+func newPowerDrill(t *testing.T, m machines) *powerDrill {
+	t.Helper()
+	skipUnlessNamed(t)
 	d := &powerDrill{machines: m, t: t, database: database.VolatileForTest(t)}
 	for range d.nodes {
 		d.addresses, d.peers = append(d.addresses, livetest.FreeAddress(t)), append(d.peers, livetest.FreeAddress(t))

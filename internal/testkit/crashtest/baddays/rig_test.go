@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/launcher"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/child"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/database"
+	"github.com/holdfast-io/holdfast/s3"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -34,7 +35,7 @@ func TestMain(m *testing.M) {
 		server.Main(feedApp())
 	}
 	if os.Getenv(powerVariable) != "" {
-		server.Main(powerApp())
+		server.Main(powerApp(), s3.Files())
 	}
 	if os.Getenv(filesVariable) != "" {
 		serveWithFewFiles()
