@@ -102,3 +102,6 @@ func TestNodeNamesALostLogGroupAndAnswersForTheOthers(t *testing.T) {
 	refuses.Store(false)
 	r.waitShares(clusterGroups)
 }
+
+// ClaimFiles completes httpapi.Cluster. The node of a rig has no bucket.
+func (*clusterMember) ClaimFiles(context.Context) *msg.Error { return msg.NotFound("no bucket") }
