@@ -87,9 +87,11 @@ func (b *clusterBackend) open(ctx context.Context) (_ running, _ *storage, err e
 	config := s.nodeConfig(s.program, s.config.Logger)
 	config.CheckUpgraded = func(ctx context.Context) error { return b.latest.Load().CheckUpgraded(ctx) }
 	s.config.connections.upgraded.Store(new(config.CheckUpgraded))
-	var warm func(context.Context, uint16, float64)
+	var warm func(context.Context, uint16, float64) error
 	if b.files.Bucket != nil {
-		warm = func(ctx context.Context, group uint16, part float64) { b.latest.Load().Warm(ctx, group, part) }
+		warm = func(ctx context.Context, group uint16, part float64) error {
+			return b.latest.Load().Warm(ctx, group, part)
+		}
 	}
 	window := member.Window
 	if s.config.WithoutBalance {

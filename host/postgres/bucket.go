@@ -65,7 +65,7 @@ func (c *Cluster) useBucket(ctx context.Context, config BucketConfig) (err error
 	root := config.Cache
 	config.CacheBytes = cmp.Or(config.CacheBytes, cacheBytesDefault)
 	b := &bucket{BucketConfig: config, cluster: c, downloads: make(chan struct{}, downloadsMax)}
-	b.status = answer.ClusterFiles{Address: config.Address, State: answer.FilesWaiting}
+	b.status = answer.ClusterFiles{Address: config.Address, State: answer.FilesWaiting, KeepMS: config.Keep.Milliseconds()}
 	if root == "" {
 		root, err = filecache.Temporary("holdfast-files")
 	}
@@ -118,6 +118,7 @@ func (b *bucket) tend() {
 		return
 	}
 	b.regularly(every, "the bucket was not checked", b.look)
+	b.regularly(every, "the files were not counted", b.countAndRest)
 	b.regularly(every, "old objects were not deleted", b.collect)
 	b.regularly(every, "files were not moved to the bucket", b.moveFiles)
 	b.regularly(pruneEvery, "old files were not removed from the cache", b.prune)
@@ -163,10 +164,12 @@ func (b *bucket) setState(state string, reason error) {
 	}
 }
 
-// request calls the bucket once, with time for some bytes. A failure makes it unreachable until the next look.
-func (b *bucket) request(ctx context.Context, bytes int64, call func(context.Context) error) error {
-	const perMiB = time.Second
-	limited, cancel := context.WithTimeout(ctx, b.cluster.config.bucketTimeout+time.Duration(bytes>>20)*perMiB)
+// timeFor returns the time that a request may take for some bytes, beyond that for any request.
+func timeFor(bytes int64) time.Duration { return time.Duration(bytes>>20) * time.Second }
+
+// request calls the bucket once. A failure makes it unreachable until the next look.
+func (b *bucket) request(ctx context.Context, more time.Duration, call func(context.Context) error) error {
+	limited, cancel := context.WithTimeout(ctx, b.cluster.config.bucketTimeout+more)
 	defer cancel()
 	err := call(limited)
 	if err != nil && ctx.Err() == nil && !isAnswer(err) {
@@ -200,6 +203,31 @@ func eachAtOnce[T any](ctx context.Context, list []T, work func(context.Context,
 	}
 	all.Wait()
 	return context.Cause(ctx)
+}
+
+// count notes where the named files are, and the time to keep.
+func (b *bucket) count(ctx context.Context) error {
+	var inDatabase, inBucket int
+	var keep time.Duration
+	err := b.ask(ctx, func(ctx context.Context) error {
+		return b.cluster.pool.QueryRow(ctx, `SELECT count(*) FILTER (WHERE o.key IS NULL), count(o.key), coalesce((SELECT keep FROM bucket), $1)
+			FROM store_file LEFT JOIN store_object o USING (key) WHERE named AND slices > 0`, b.Keep).Scan(&inDatabase, &inBucket, &keep)
+	})
+	if err == nil {
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		b.status.InDatabase, b.status.InBucket, b.status.KeepMS = inDatabase, inBucket, keep.Milliseconds()
+	}
+	return err
+}
+
+// countAndRest keeps a node from spending more than about a fiftieth of a connection on counting.
+func (b *bucket) countAndRest(ctx context.Context) error {
+	const rests, restMax = 50, time.Minute
+	began := time.Now()
+	err := b.count(ctx)
+	retry.Sleep(ctx, min(rests*time.Since(began), restMax)-b.cluster.config.lookEvery)
+	return err
 }
 
 var errNoBucket = errors.New("this node was started without --files")

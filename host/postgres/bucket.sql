@@ -1,11 +1,13 @@
 CREATE TABLE bucket_node (                -- the bucket that each node names
-	node    bytea PRIMARY KEY,
-	address text  NOT NULL
+	node    bytea    PRIMARY KEY,
+	address text     NOT NULL,
+	keep    interval NOT NULL
 );
 
 CREATE TABLE bucket (                     -- one row, exactly if cluster.format is 5
 	address text        PRIMARY KEY,
-	keep    interval    NOT NULL,         -- of the node that has joined last
+	keep    interval    NOT NULL,         -- the longest of the nodes; it falls only when none has wanted it for that long
+	wanted  timestamptz NOT NULL,         -- when a node last had that keep
 	home    text        NOT NULL,         -- the ids of server, database and table when this one got the claim
 	token   bytea       NOT NULL,         -- with next: the object of the claim has one of them; empty: it does not exist
 	next    bytea       NOT NULL,

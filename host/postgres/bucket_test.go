@@ -56,6 +56,9 @@ func TestBucket(t *testing.T) {
 		"CopyWithThePresentTokenLosesIt":      bucketRig.freshCopy,
 		"DumpIsForeignWhileTheOriginalIsDown": bucketRig.dump,
 		"ClaimOutlivesALateRenewal":           bucketRig.lateRenewal,
+		"ClaimEndsThatOfAFreshCopy":           bucketRig.claimedCopy,
+		"ShorterKeepWaitsForTheLongerOne":     bucketRig.shorterKeep,
+		"RefusedDeletionHoldsUpNoOther":       bucketRig.refusedDeletion,
 		"SiteReadsIt":                         bucketRig.site,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -86,6 +89,7 @@ func (r bucketRig) node(url string, changes ...func(*Config)) *writer {
 func (r bucketRig) want(w *writer, state string, inDatabase, inBucket int) {
 	r.Helper()
 	_ = w.cluster.bucket.look(r.Context()) // the status has its error
+	must(r, w.cluster.bucket.count(r.Context()))
 	if f := w.cluster.Files(); f.State != state || f.InDatabase != inDatabase || f.InBucket != inBucket {
 		r.Fatalf("got %+v, want %s with %d files in the database and %d in the bucket", f, state, inDatabase, inBucket)
 	}
@@ -106,7 +110,9 @@ func (r bucketRig) objects() []string {
 	r.Helper()
 	names, err := r.store.Names(r.Context(), "")
 	must(r, err)
-	return slices.DeleteFunc(names, func(name string) bool { return strings.HasSuffix(name, "-claim") || strings.HasSuffix(name, "-probe") })
+	return slices.DeleteFunc(names, func(name string) bool {
+		return strings.HasSuffix(name, "-claim") || strings.HasSuffix(name, "-probe") || strings.Contains(name, "-node-")
+	})
 }
 
 func (r bucketRig) wantObjects(count int) {
@@ -121,7 +127,7 @@ func (r bucketRig) collect(w *writer, later time.Duration) {
 	r.Helper()
 	r.clock.ahead.Add(int64(probation))
 	shift := fmt.Sprintf("interval '%d s'", int(max(later, renewEvery).Seconds()))
-	w.run(r, `UPDATE store_object SET dropped = dropped - `+shift+`; UPDATE bucket SET claimed = claimed - `+shift+`, renewed = renewed - `+shift)
+	w.run(r, `UPDATE store_object SET dropped = dropped - `+shift+`; UPDATE bucket SET claimed = claimed - `+shift+`, renewed = renewed - `+shift+`, wanted = wanted - `+shift)
 	must(r, errors.Join(w.files().sweep(), w.cluster.bucket.look(r.Context()), w.cluster.bucket.collect(r.Context())))
 }
 
@@ -181,9 +187,11 @@ func (r bucketRig) switching() {
 	must(r, old.publish(small, large))
 	w := r.node(r.url)
 	other := join(r.T, r.url, r.config, func(c *Config) { c.Files.Address += "/other" })
+	elsewhere := r.node(r.url, func(c *Config) { c.Files.Bucket = r.proxy.Client("elsewhere") })
+	must(r, errors.Join(w.open(), w.acquire()))
 	early := w.file(r.T, 3, 1)
 	must(r, w.publish(small, large, early))
-	for _, obstacle := range []*writer{old, other} {
+	for _, obstacle := range []*writer{old, other, elsewhere} {
 		r.want(w, answer.FilesWaiting, 3, 0)
 		if problem := w.cluster.Files().Problem; strings.Contains(problem, "old:7071") != (obstacle == old) {
 			r.Errorf("got %q, want the nodes that lack the flag", problem)
@@ -208,6 +216,34 @@ func (r bucketRig) switching() {
 	must(r, errors.Join(r.uncached(next, small, large, early), next.publish(large)))
 }
 
+// flawed is a bucket that ignores ranges, refuses all conditions, or keeps one object.
+type flawed struct {
+	host.Bucket
+	ranges, conditions bool
+	kept               string // the end of a name
+}
+
+func (f flawed) Range(ctx context.Context, name string, offset, length int64) ([]byte, error) {
+	if f.ranges {
+		offset = 0
+	}
+	return f.Bucket.Range(ctx, name, offset, length)
+}
+
+func (f flawed) Replace(ctx context.Context, name string, content []byte, version string) (string, error) {
+	if f.conditions {
+		return "", host.ErrInUse
+	}
+	return f.Bucket.Replace(ctx, name, content, version)
+}
+
+func (f flawed) Delete(ctx context.Context, name string) error {
+	if f.kept != "" && strings.HasSuffix(name, f.kept) {
+		return fs.ErrPermission
+	}
+	return f.Bucket.Delete(ctx, name)
+}
+
 func (r bucketRig) refusals() {
 	refused := func(url, want string, change func(*Config)) {
 		r.Helper()
@@ -219,12 +255,15 @@ func (r bucketRig) refusals() {
 	r.proxy.IgnoreConditions(true)
 	refused(r.url, "it ignores the conditions of writes", func(*Config) {})
 	r.proxy.IgnoreConditions(false)
+	refused(r.url, "it ignores the header Range", func(c *Config) { c.Files.Bucket = flawed{Bucket: r.store, ranges: true} })
+	refused(r.url, "it refuses a write with the right If-Match", func(c *Config) { c.Files.Bucket = flawed{Bucket: r.store, conditions: true} })
 	older := newURL(r)
 	own(r.T, older)
 	refused(older, "convert it with --memory first", func(*Config) {})
 	r.wantObjects(0)
 
 	w := r.node(r.url)
+	refused(r.url, "lacks the objects of this cluster", func(c *Config) { c.Files.Bucket = r.proxy.Client("empty") })
 	must(r, w.publish(w.file(r.T, 1, 1)))
 	refused(r.url, "start with --files "+r.address, func(c *Config) { c.Files = BucketConfig{} })
 	refused(r.url, "start with --files "+r.address, func(c *Config) { c.Files.Address += "/other" })
@@ -256,11 +295,16 @@ func (r bucketRig) outage() {
 	livetest.Eventually(r, "reads that wait", func() bool {
 		return cold.cluster.Files().State == answer.FilesUnreachable && closed.cluster.Files().CacheMisses > 0
 	})
+	if err := cold.cluster.Warm(r.Context(), 0, 1); err == nil || cold.cluster.Warm(r.Context(), 0, 0) == nil || w.cluster.Warm(r.Context(), 0, 1) != nil {
+		r.Error("got no error of Warm at a node that lacks the file, or one at the node that has it")
+	}
 	must(r, closed.group().Close())
 	wantError(r.T, "read of a closed host", <-ended, fs.ErrClosed)
+	r.proxy.SetDelay(500 * time.Millisecond) // longer than the first attempt of a read may take
 	r.proxy.SetDown(false)
 	w.cluster.config.bucketTimeout = time.Minute
 	must(r, <-waiting)
+	r.proxy.SetDelay(0)
 	r.want(w, answer.FilesActive, 2, 1)
 	must(r, w.cluster.bucket.moveFiles(r.Context()))
 	r.want(w, answer.FilesActive, 0, 3)
@@ -278,7 +322,7 @@ func (r bucketRig) faults() {
 		_ = w.cluster.bucket.look(r.Context()) // it may meet a fault
 	}
 	r.proxy.SetFaults(0, 0)
-	must(r, errors.Join(w.cluster.bucket.look(r.Context()), w.cluster.bucket.moveFiles(r.Context())))
+	must(r, errors.Join(w.cluster.bucket.look(r.Context()), w.cluster.bucket.count(r.Context()), w.cluster.bucket.moveFiles(r.Context())))
 	r.want(w, answer.FilesActive, 0, len(list))
 	must(r, r.uncached(w, list...))
 }
@@ -297,7 +341,7 @@ func (r bucketRig) damage() {
 		must(r, r.store.Put(r.Context(), name, whole))
 		w.cluster.bucket.tasks.Wait()
 		w.cluster.bucket.cache.Remove(w.cluster.bucket.cache.Keys()...)
-		w.cluster.Warm(r.Context(), 0, 1)
+		must(r, w.cluster.Warm(r.Context(), 0, 1))
 		misses := w.cluster.Files().CacheMisses
 		must(r, errors.Join(os.WriteFile(cached, wrong, 0o600), w.read(file)))
 		if got := w.cluster.Files().CacheMisses; got != misses+1 {
@@ -329,7 +373,7 @@ func (r bucketRig) caching() {
 		b.tasks.Wait()
 		return b.misses.Load() - before
 	}
-	next.cluster.Warm(r.Context(), 0, 0.5)
+	must(r, next.cluster.Warm(r.Context(), 0, 0.5))
 	if got := []int64{misses(small), misses(large), misses(large)}; !slices.Equal(got, []int64{0, 1, 0}) {
 		r.Errorf("got the misses %v, want 0 for the warmed file, and 1 and 0 for one that follows", got)
 	}
@@ -432,7 +476,7 @@ func (r bucketRig) recovery() {
 	for _, name := range r.objects() {
 		var key [1]byte
 		_, err := fmt.Sscanf(name[len(name)-16:], "%02x", &key[0])
-		must(r, errors.Join(err, back.cluster.bucket.noteGarbage(r.Context(), key[0])))
+		must(r, errors.Join(err, back.cluster.bucket.noteDropped(r.Context()), back.cluster.bucket.noteStrays(r.Context(), key[0])))
 	}
 	r.collect(back, keep-10*time.Minute)
 	r.wantObjects(4)
@@ -454,6 +498,44 @@ func (r bucketRig) freshCopy() {
 	r.collect(twin, 2*keep)
 	r.want(twin, answer.FilesForeign, 0, 1)
 	r.want(w, answer.FilesActive, 0, 1)
+}
+
+func (r bucketRig) claimedCopy() {
+	db, w, _ := r.primary()
+	copied := r.standby(db)
+	must(r, copied.Promote())
+	twin := r.node(copied.URL())
+	must(r, twin.cluster.ClaimFiles(r.Context()))
+	r.collect(w, 0)
+	r.want(w, answer.FilesForeign, 0, 1)
+	r.want(twin, answer.FilesActive, 0, 1)
+}
+
+func (r bucketRig) shorterKeep() {
+	long := r.node(r.url, func(c *Config) { c.Files.Keep = 10 * keep })
+	w := r.node(r.url)
+	r.collect(w, 20*keep)
+	r.replace(w, r.replace(w, host.File{}))
+	r.collect(w, 0)
+	must(r, long.cluster.Close())
+	r.collect(w, 9*keep)
+	r.wantObjects(2)
+	for _, want := range []time.Duration{10 * keep, keep} {
+		if r.want(w, answer.FilesActive, 0, 1); w.cluster.Files().KeepMS != want.Milliseconds() {
+			r.Errorf("got %+v, want to keep objects for %v", w.cluster.Files(), want)
+		}
+		r.collect(w, keep)
+	}
+	r.wantObjects(1)
+}
+
+func (r bucketRig) refusedDeletion() {
+	w := r.node(r.url, func(c *Config) { c.Files.Bucket = flawed{Bucket: r.store, kept: "0000000000000001"} })
+	w.run(r, `INSERT INTO store_object SELECT n, NULL, 'epoch'::timestamptz + n * interval '1 s' FROM generate_series(1, 300) n; UPDATE bucket SET claimed = 'epoch'`)
+	wantError(r.T, "deletion", w.cluster.bucket.deleteGarbage(r.Context()), fs.ErrPermission)
+	if left := w.number(r, `SELECT sum(key) FROM store_object`); left != 1 {
+		r.Errorf("got keys with the sum %d, want only 1", left)
+	}
 }
 
 func (r bucketRig) dump() {

@@ -73,8 +73,8 @@ func (c *Cluster) admitBucket(ctx context.Context, tx pgx.Tx) (err error) {
 	b.prefix = prefix
 	batch := &pgx.Batch{}
 	batch.Queue(`DELETE FROM bucket_node WHERE node NOT IN (SELECT id FROM node)`)
-	batch.Queue(`INSERT INTO bucket_node VALUES ($1, $2)`, c.self[:], b.Address)
-	batch.Queue(`UPDATE bucket SET keep = $1`, b.Keep)
+	batch.Queue(`INSERT INTO bucket_node VALUES ($1, $2, $3)`, c.self[:], b.Address, b.Keep)
+	batch.Queue(`UPDATE bucket SET keep = $1, wanted = now() WHERE keep <= $1`, b.Keep)
 	batch.Queue(`SELECT ` + homeSQL) // finds a missing right now
 	return tx.SendBatch(ctx, batch).Close()
 }
@@ -96,30 +96,55 @@ func (c *Cluster) addBucketTables(ctx context.Context, tx pgx.Tx) error {
 // homeSQL tells a database from a dump of it that was loaded elsewhere.
 const homeSQL = `(SELECT concat_ws('/', system_identifier, d.oid, 'bucket'::regclass::oid) FROM pg_control_system(), pg_database d WHERE datname = current_database())`
 
+// longestKeepSQL is the longest time to keep that a node has.
+const longestKeepSQL = `(SELECT max(keep) FROM bucket_node WHERE node IN (SELECT id FROM node))`
+
 // trySwitch stores the address and raises the format, if all nodes name the address. Otherwise it returns the obstacle.
+// Each node leaves a sign in the bucket, because another endpoint may have a bucket of the same name.
 func (b *bucket) trySwitch(ctx context.Context) (obstacle, err error) {
-	c := b.cluster
-	err = pgx.BeginFunc(ctx, c.pool, func(tx pgx.Tx) error {
-		if err := c.engine.lockTables(ctx, tx); err != nil {
-			return err
+	c, prefix := b.cluster, b.prefix+"node-"
+	var signs []string
+	err = b.request(ctx, 0, func(ctx context.Context) (err error) {
+		if err = b.Bucket.Put(ctx, fmt.Sprintf("%s%x", prefix, c.self[:]), []byte(c.config.Address+"\n")); err == nil {
+			signs, err = b.Bucket.Names(ctx, prefix)
 		}
-		rows, _ := tx.Query(ctx, `SELECT address FROM node WHERE id NOT IN (SELECT node FROM bucket_node WHERE address = $1) ORDER BY address`, b.Address)
-		others, err := pgx.CollectRows(rows, pgx.RowTo[string]) // it returns the error of Query
-		if len(others) > 0 {
-			obstacle = fmt.Errorf("not all nodes name this bucket: start those at %s with --files %s", strings.Join(others, ", "), b.Address)
-		}
-		if err != nil || obstacle != nil {
-			return err
-		}
-		if err := refuseOldData(ctx, tx); err != nil {
-			return err
-		}
-		// A node that counts as dead is not in the list, and decides nothing.
-		_, err = tx.Exec(ctx, `WITH raised AS (UPDATE cluster SET format = $1 WHERE format < $1 AND EXISTS (SELECT FROM node WHERE id = $2) RETURNING id)
-			INSERT INTO bucket SELECT $3, $4, `+homeSQL+`, '', $5, now(), 'epoch', 0 FROM raised`, msg.ReaderBucket, c.self[:], b.Address, b.Keep, []byte(rand.Text()))
 		return err
 	})
+	if err != nil {
+		return nil, err
+	}
+	err = b.ask(ctx, func(ctx context.Context) error {
+		return pgx.BeginFunc(ctx, c.pool, func(tx pgx.Tx) error {
+			if err := c.engine.lockTables(ctx, tx); err != nil {
+				return err
+			}
+			rows, _ := tx.Query(ctx, `SELECT address FROM node WHERE id NOT IN (SELECT node FROM bucket_node WHERE address = $1)
+				OR NOT $2 || encode(id, 'hex') = ANY (coalesce($3::text[], '{}')) ORDER BY address`, b.Address, prefix, signs)
+			others, err := pgx.CollectRows(rows, pgx.RowTo[string]) // it returns the error of Query
+			if len(others) > 0 {
+				obstacle = fmt.Errorf("not all nodes use this bucket: start those at %s with --files %s, and the same endpoint", strings.Join(others, ", "), b.Address)
+			}
+			if err != nil || obstacle != nil {
+				return err
+			}
+			return b.storeAddress(ctx, tx)
+		})
+	})
+	if err == nil && obstacle == nil {
+		_ = b.request(ctx, 0, func(ctx context.Context) error { return eachAtOnce(ctx, signs, b.Bucket.Delete) }) // a sign that stays does no harm
+	}
 	return obstacle, err
+}
+
+// storeAddress does nothing at a node that counts as dead, or after the switch. The tables are locked.
+func (b *bucket) storeAddress(ctx context.Context, tx pgx.Tx) error {
+	if err := refuseOldData(ctx, tx); err != nil {
+		return err
+	}
+	_, err := tx.Exec(ctx, `WITH raised AS (UPDATE cluster SET format = $1 WHERE format < $1 AND EXISTS (SELECT FROM node WHERE id = $2) RETURNING id)
+		INSERT INTO bucket SELECT $3, `+longestKeepSQL+`, now(), `+homeSQL+`, '', $4, now(), 'epoch', 0 FROM raised`,
+		msg.ReaderBucket, b.cluster.self[:], b.Address, []byte(rand.Text()))
+	return err
 }
 
 // checkTimeout bounds the checks of the bucket at a start.
@@ -139,8 +164,14 @@ func (b *bucket) check(ctx context.Context) error {
 	samples, err := b.listObjects(ctx, samplesSQL)
 	if err != nil {
 		return err
+	} else if len(samples) > 0 {
+		return b.checkSamples(ctx, samples)
 	}
-	return b.checkSamples(ctx, samples)
+	found, holds, err := b.holdsClaim(ctx)
+	if err == nil && !holds && found.version == "" {
+		err = fmt.Errorf("%s lacks the objects of this cluster, such as %s", b.Address, b.claimName())
+	}
+	return b.unusable(err)
 }
 
 // unusable drops the type of an error, which must not be taken for one of the database.
@@ -166,10 +197,28 @@ func (b *bucket) checkConditions(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	if _, err := b.Bucket.Range(ctx, name, 1, 1); err != nil {
+	if _, err := b.Bucket.Names(ctx, name); err != nil {
 		return err
 	}
-	_, err = b.Bucket.Names(ctx, name)
+	for n := 0; n == 0 || n < damagedMax && err != nil && ctx.Err() == nil; n++ { // an answer may be lost or damaged
+		err = b.checkRightRequests(ctx, name)
+	}
+	return err
+}
+
+// checkRightRequests needs an object whose content is its name.
+func (b *bucket) checkRightRequests(ctx context.Context, name string) error {
+	_, version, err := b.Bucket.Get(ctx, name)
+	if err != nil {
+		return err
+	}
+	if _, err := b.Bucket.Replace(ctx, name, []byte(name), version); err != nil {
+		return fmt.Errorf("it refuses a write with the right If-Match: %w", err)
+	}
+	part, err := b.Bucket.Range(ctx, name, 1, 4)
+	if err == nil && string(part) != name[1:5] {
+		return errors.New("it ignores the header Range")
+	}
 	return err
 }
 
@@ -195,7 +244,7 @@ func (b *bucket) checkSamples(ctx context.Context, samples []*object) error {
 		}
 		return nil
 	})
-	if err == nil && len(samples) > 0 && !whole.Load() {
+	if err == nil && !whole.Load() {
 		return b.unusable(fmt.Errorf("%s lacks the objects of this cluster, such as %s", b.Address, b.name(samples[0].key)))
 	}
 	return err

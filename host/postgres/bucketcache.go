@@ -9,6 +9,9 @@ import (
 	"slices"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/holdfast-io/holdfast/internal/base/filecache"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
 const (
@@ -23,8 +26,7 @@ const (
 // fill adds a file to the cache. Without it the node is only slower, so it logs only the first failure of the disk.
 func (b *bucket) fill(key, bytes int64, write func(io.Writer) error) error {
 	err := b.cache.Fill(key, bytes, write)
-	_, ofDisk := errors.AsType[*fs.PathError](err)
-	if !b.warned.Swap(ofDisk) && ofDisk {
+	if ofDisk := errors.Is(err, filecache.ErrDisk); !b.warned.Swap(ofDisk) && ofDisk {
 		b.cluster.config.Logger.Warn("a file was not cached: free space, or lower --files-cache-bytes", "error", err)
 	}
 	return err
@@ -34,7 +36,7 @@ func (b *bucket) fill(key, bytes int64, write func(io.Writer) error) error {
 func (b *bucket) download(ctx context.Context, o *object) error {
 	return b.fill(o.key, o.bytes(), func(to io.Writer) error {
 		for offset := int64(0); offset < o.bytes(); offset += pieceBytes {
-			data, err := b.readRange(ctx, b.name(o.key), offset, min(pieceBytes, o.bytes()-offset))
+			data, err := b.readRange(ctx, 0, b.name(o.key), offset, min(pieceBytes, o.bytes()-offset))
 			if err == nil {
 				_, err = to.Write(data)
 			}
@@ -48,7 +50,7 @@ func (b *bucket) download(ctx context.Context, o *object) error {
 
 // follow begins the download of a file that a read has missed, if that is worth it and a turn is free.
 func (b *bucket) follow(o *object) {
-	if o.misses.Add(1) < missesToFollow && b.cache.Used()+o.bytes() > b.CacheBytes {
+	if o.misses.Add(1) < missesToFollow && !b.cache.Fits(o.bytes()) {
 		return
 	}
 	select {
@@ -63,28 +65,25 @@ func (b *bucket) follow(o *object) {
 }
 
 // Warm fetches the files of a log group into the cache, the smallest first, up to a part of its limit. It returns when
-// it is done, the bucket fails, or ctx ends. Without Config.Files it does nothing.
-func (c *Cluster) Warm(ctx context.Context, group uint16, part float64) {
+// it is done or ctx ends. An error means that this node could not read the log group now. Without Config.Files it does nothing.
+func (c *Cluster) Warm(ctx context.Context, group uint16, part float64) error {
 	b := c.bucket
 	if b == nil {
-		return
+		return nil
 	}
-	done := make(chan struct{})
+	done := make(chan error, 1)
 	ctx, cancel := context.WithCancel(ctx)
 	defer context.AfterFunc(b.ctx, cancel)()
 	defer cancel()
-	warm := func() {
-		defer close(done)
-		_ = b.warm(ctx, group, int64(min(part, 1)*float64(b.CacheBytes))) // the reads that need a file report its errors
+	if !b.start(func() { done <- b.warm(ctx, group, int64(min(part, 1)*float64(b.CacheBytes))) }) {
+		return fs.ErrClosed
 	}
-	if b.start(warm) {
-		<-done
-	}
+	return <-done
 }
 
 func (b *bucket) warm(ctx context.Context, group uint16, room int64) error {
 	list, err := b.listObjects(ctx, `SELECT `+objectColumns+` WHERE grp = $1 AND named`, int(group))
-	if err != nil {
+	if err != nil || len(list) == 0 {
 		return err
 	}
 	slices.SortFunc(list, func(x, y *object) int { return cmp.Compare(x.bytes(), y.bytes()) })
@@ -92,6 +91,9 @@ func (b *bucket) warm(ctx context.Context, group uint16, room int64) error {
 		room -= o.bytes()
 		return room < 0
 	})
+	if status := b.cluster.Files(); room < 0 && status.State == answer.FilesUnreachable {
+		return errors.New(status.Problem)
+	}
 	return eachAtOnce(ctx, list, func(ctx context.Context, o *object) error {
 		select {
 		case b.downloads <- struct{}{}:
@@ -99,15 +101,19 @@ func (b *bucket) warm(ctx context.Context, group uint16, room int64) error {
 		case <-ctx.Done():
 			return ctx.Err()
 		}
-		return b.download(ctx, o)
+		if err := b.download(ctx, o); !isAnswer(err) && !errors.Is(err, filecache.ErrDisk) { // a read reports a missing object
+			return err
+		}
+		return nil
 	})
 }
 
 // prune removes the files from the cache that were dropped, or belong to another cluster. It may be called on nil.
 func (b *bucket) prune(ctx context.Context) error {
-	if b == nil || b.cache.Used() == 0 {
+	if b == nil {
 		return nil
 	}
+	b.cache.Grow()
 	return b.ask(ctx, func(ctx context.Context) error {
 		rows, _ := b.cluster.pool.Query(ctx, `SELECT key FROM unnest($1::bigint[]) o (key) WHERE NOT `+liveSQL, b.cache.Keys())
 		keys, err := pgx.CollectRows(rows, pgx.RowTo[int64]) // it returns the error of Query

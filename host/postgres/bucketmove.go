@@ -11,8 +11,9 @@ import (
 )
 
 const (
-	// inDatabaseSQL finds the named files that have their slices in the database.
-	inDatabaseSQL = `FROM store_file f WHERE named AND slices > 0 AND NOT EXISTS (SELECT FROM store_object o WHERE o.key = f.key)`
+	// movableSQL finds the named files of the node $1 that have their slices in the database.
+	movableSQL = `SELECT key, id, slices FROM store_file f WHERE named AND slices > 0 AND grp IN (SELECT id FROM log_group WHERE owner = $1)
+	AND NOT EXISTS (SELECT FROM store_object o WHERE o.key = f.key)`
 	// attachSQL gives a file the object that was uploaded for it, in place of its rows. It may run twice, and late.
 	attachSQL = `
 WITH file AS (
@@ -40,7 +41,7 @@ func (b *bucket) moveFiles(ctx context.Context) (failures error) {
 	}
 	var list []storedFile
 	err := b.ask(ctx, func(ctx context.Context) (err error) {
-		rows, _ := c.pool.Query(ctx, `SELECT key, id, slices `+inDatabaseSQL+` AND grp IN (SELECT id FROM log_group WHERE owner = $1)`, c.self[:])
+		rows, _ := c.pool.Query(ctx, movableSQL, c.self[:])
 		list, err = pgx.CollectRows(rows, pgx.RowToStructByPos[storedFile]) // it returns the error of Query
 		return err
 	})

@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -84,7 +85,7 @@ func (b *bucket) upload(ctx context.Context, key int64, sums []int32, bodies [][
 	for n, body := range bodies {
 		data = append(binary.BigEndian.AppendUint32(data, uint32(sums[n])), body...)
 	}
-	if err := b.request(ctx, int64(total), func(ctx context.Context) error { return b.Bucket.Put(ctx, b.name(key), data) }); err != nil {
+	if err := b.request(ctx, timeFor(int64(total)), func(ctx context.Context) error { return b.Bucket.Put(ctx, b.name(key), data) }); err != nil {
 		return nil, err
 	}
 	_ = b.fill(key, int64(total), func(to io.Writer) error { // reads ask the bucket then
@@ -98,18 +99,19 @@ func (b *bucket) upload(ctx context.Context, key int64, sums []int32, bodies [][
 func isAnswer(err error) bool { return errors.Is(err, fs.ErrNotExist) || errors.Is(err, host.ErrInUse) }
 
 // readRange is host.Bucket.Range, as one request.
-func (b *bucket) readRange(ctx context.Context, name string, offset, length int64) (data []byte, err error) {
-	err = b.request(ctx, length, func(ctx context.Context) error {
+func (b *bucket) readRange(ctx context.Context, more time.Duration, name string, offset, length int64) (data []byte, err error) {
+	err = b.request(ctx, more+timeFor(length), func(ctx context.Context) error {
 		data, err = b.Bucket.Range(ctx, name, offset, length)
 		return err
 	})
 	return data, err
 }
 
-// awaitRange is readRange, but waits while the bucket is away.
+// awaitRange is readRange, but waits while the bucket is away. Each attempt gets more time, because it may only be slow.
 func (b *bucket) awaitRange(ctx context.Context, name string, offset, length int64) ([]byte, error) {
-	for pause := (backoff{}); ; {
-		data, err := b.readRange(ctx, name, offset, length)
+	const moreMax = 30 * time.Second
+	for pause, more := (backoff{}), time.Duration(0); ; more = min(2*more+b.cluster.config.bucketTimeout, moreMax) {
+		data, err := b.readRange(ctx, more, name, offset, length)
 		if err == nil || isAnswer(err) || !pause.wait(ctx) {
 			return data, err
 		}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -53,7 +54,8 @@ func filesNote(f *answer.ClusterFiles) string {
 	if f == nil {
 		return ""
 	}
-	text := fmt.Sprintf("\nbucket %s is %s: %d files are there, and %d in the database\n", cell(f.Address), f.State, f.InBucket, f.InDatabase)
+	text := fmt.Sprintf("\nbucket %s is %s: %d files are there, and %d in the database; old ones stay for %v\n",
+		cell(f.Address), f.State, f.InBucket, f.InDatabase, time.Duration(f.KeepMS)*time.Millisecond)
 	if f.Problem != "" {
 		text += f.Problem + "\n"
 	}

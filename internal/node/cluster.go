@@ -40,8 +40,9 @@ type ClusterConfig struct {
 	// node fails then.
 	Rejoin func(context.Context) (host.Cluster, net.Listener, error)
 
-	// Warm fetches the files of a log group into a cache, up to a part of it, and returns when it is done. It may be nil.
-	Warm func(ctx context.Context, group uint16, part float64)
+	// Warm fetches the files of a log group into a cache, up to a part of it, and returns when it is done. An error means
+	// that this node cannot read them now. It may be nil.
+	Warm func(ctx context.Context, group uint16, part float64) error
 
 	// ConfirmReplies makes each reply wait for a beat, so that nothing depends on clocks.
 	ConfirmReplies bool

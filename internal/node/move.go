@@ -147,7 +147,9 @@ func (n *ClusterNode) loadGroup(a *member.Action) (*group, error) {
 	var yield func(context.Context) error
 	if a.Kind == member.Take {
 		yield = func(ctx context.Context) error {
-			n.awaitWarm(ctx, a)
+			if err := n.awaitWarm(ctx, a); err != nil {
+				return err
+			}
 			err := n.askToYield(ctx, a)
 			if err == nil {
 				n.warm(n.running, a.Group) // the owner has published once more

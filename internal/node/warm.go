@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -12,40 +13,42 @@ import (
 const (
 	// warmMax is the time for which a planned move waits for the files of its log group, while the owner still serves.
 	warmMax = 30 * time.Second
-	// warmLeavingMax is that time for an owner that shuts down: it has 15 s for 16 moves.
+	// warmLeavingMax is that time while a node shuts down: it has 15 s for 16 moves, which wait for each other.
 	warmLeavingMax = 500 * time.Millisecond
 )
 
 // warm begins to fetch the files of a log group, which may take the part of the cache that an even share of the log groups has.
-// The channel is closed when that is done.
-func (n *ClusterNode) warm(ctx context.Context, group uint16) <-chan struct{} {
-	done, d := make(chan struct{}), n.Directory()
+// The channel gets the result.
+func (n *ClusterNode) warm(ctx context.Context, group uint16) <-chan error {
+	done, d := make(chan error, 1), n.Directory()
 	if n.config.Warm == nil {
-		close(done)
+		done <- nil
 		return done
 	}
-	n.tasks.Go(func() {
-		defer close(done)
-		n.config.Warm(ctx, group, float64(len(d.Nodes))/float64(len(d.Groups)))
-	})
+	n.tasks.Go(func() { done <- n.config.Warm(ctx, group, float64(len(d.Nodes))/float64(len(d.Groups))) })
 	return done
 }
 
-// awaitWarm fetches the files of a log group that moves here. It returns early if the owner stops to serve it.
-func (n *ClusterNode) awaitWarm(ctx context.Context, a *member.Action) {
+// awaitWarm fetches the files of a log group that moves here. It returns early if the owner stops to serve it. After an error,
+// the log group is better off with an owner that stays.
+func (n *ClusterNode) awaitWarm(ctx context.Context, a *member.Action) error {
 	ctx, cancel := context.WithTimeout(ctx, warmMax)
 	defer cancel()
 	began, done := time.Now(), n.warm(ctx, a.Group)
+	stays := false
 	waitUntil(ctx, func() bool {
-		select {
-		case <-done:
-			return true
-		default:
-		}
 		d := n.Directory()
-		g, stays := d.Groups[a.Group], func(owner host.Node) bool {
-			return owner.ID == a.From && owner.Connected && (!owner.Leaving || time.Since(began) < warmLeavingMax)
-		}
-		return g.Owner != a.From || g.Epoch != a.Epoch || !slices.ContainsFunc(d.Nodes, stays) || slices.Contains(n.relay.Missing(), a.Group)
+		g, at := d.Groups[a.Group], slices.IndexFunc(d.Nodes, func(owner host.Node) bool { return owner.ID == a.From && owner.Connected })
+		serves := at >= 0 && g.Owner == a.From && g.Epoch == a.Epoch && !slices.Contains(n.relay.Missing(), a.Group)
+		stays = serves && !d.Nodes[at].Leaving
+		hurried := time.Since(began) > warmLeavingMax && slices.ContainsFunc(d.Nodes, func(node host.Node) bool { return node.Leaving })
+		return len(done) > 0 || !serves || hurried
 	})
+	if len(done) == 0 || !stays || ctx.Err() != nil {
+		return nil
+	}
+	if err := <-done; err != nil {
+		return fmt.Errorf("fetch the files of log group %d: %w", a.Group, err)
+	}
+	return nil
 }

@@ -15,6 +15,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
@@ -31,17 +32,21 @@ const (
 	partSuffix   = ".part"
 )
 
+// ErrDisk reports that the directory has not taken a file.
+var ErrDisk = errors.New("the cache cannot be written")
+
 // Cache is safe for concurrent use.
 type Cache struct {
-	dir   string
-	lock  *os.File
-	limit int64
+	dir  string
+	lock *os.File
+	most int64 // the limit of Open
 
 	mu      sync.Mutex
 	entries map[int64]*list.Element
 	order   list.List // of entry, the last used one first
 	filling map[int64]bool
 	used    int64
+	limit   int64 // below most after the disk was full
 }
 
 type entry struct{ key, bytes int64 }
@@ -49,7 +54,7 @@ type entry struct{ key, bytes int64 }
 // Open returns a cache in the first subdirectory of root that no other one uses. It creates both.
 func Open(root string, limit int64) (*Cache, error) {
 	for n := range processesMax {
-		c := &Cache{dir: filepath.Join(root, strconv.Itoa(n)), limit: limit, entries: map[int64]*list.Element{}, filling: map[int64]bool{}}
+		c := &Cache{dir: filepath.Join(root, strconv.Itoa(n)), most: limit, limit: limit, entries: map[int64]*list.Element{}, filling: map[int64]bool{}}
 		err := c.open()
 		if err == nil {
 			return c, nil
@@ -108,6 +113,21 @@ func (c *Cache) Used() int64 {
 	return c.used
 }
 
+// Fits reports whether a file would displace no other.
+func (c *Cache) Fits(bytes int64) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.used+bytes <= c.limit
+}
+
+// Grow takes back a part of the room that a full disk has cost.
+func (c *Cache) Grow() {
+	const steps = 64
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.limit = min(c.limit+c.most/steps+1, c.most)
+}
+
 // Keys returns the keys of the complete files.
 func (c *Cache) Keys() []int64 {
 	c.mu.Lock()
@@ -157,6 +177,7 @@ func (c *Cache) evict(e *list.Element) {
 }
 
 // Fill adds a file whose bytes write produces. It does nothing if the file is there, is being added, or cannot fit.
+// When the disk is full, the cache gives a fifth of its bytes back, and stays that small until Grow.
 func (c *Cache) Fill(key, bytes int64, write func(io.Writer) error) error {
 	if !c.reserve(key, bytes) {
 		return nil
@@ -164,25 +185,34 @@ func (c *Cache) Fill(key, bytes int64, write func(io.Writer) error) error {
 	err := c.write(c.path(key), write)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if delete(c.filling, key); err != nil {
-		c.used -= bytes
-		return err
+	if delete(c.filling, key); err == nil {
+		c.entries[key] = c.order.PushFront(entry{key, bytes})
+		return nil
 	}
-	c.entries[key] = c.order.PushFront(entry{key, bytes})
-	return nil
+	c.used -= bytes
+	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
+		c.limit = c.used / 5 * 4
+		c.makeRoom(0)
+	}
+	_, ofFile := errors.AsType[*fs.PathError](err)
+	if _, ofRename := errors.AsType[*os.LinkError](err); ofFile || ofRename {
+		return fmt.Errorf("%w: %w", ErrDisk, err)
+	}
+	return err
+}
+
+func (c *Cache) makeRoom(bytes int64) bool {
+	for c.used+bytes > c.limit && c.order.Len() > 0 {
+		c.evict(c.order.Back())
+	}
+	return c.used+bytes <= c.limit
 }
 
 func (c *Cache) reserve(key, bytes int64) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.entries[key] != nil || c.filling[key] || bytes > c.limit {
+	if c.entries[key] != nil || c.filling[key] || bytes > c.limit || !c.makeRoom(bytes) {
 		return false
-	}
-	for c.used+bytes > c.limit {
-		if c.order.Len() == 0 {
-			return false
-		}
-		c.evict(c.order.Back())
 	}
 	c.filling[key], c.used = true, c.used+bytes
 	return true

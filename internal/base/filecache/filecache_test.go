@@ -4,10 +4,12 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"io/fs"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
+	"syscall"
 	"testing"
 )
 
@@ -100,6 +102,23 @@ func TestCachesShareARootAndTheNextOneKeepsTheCompleteFiles(t *testing.T) {
 	}
 	if fill(t, next, 5); !has(next, 5) {
 		t.Error("the cache takes no file after its directory was removed")
+	}
+}
+
+func TestCacheGivesWayOnAFullDiskAndGrowsAgain(t *testing.T) {
+	c := open(t, t.TempDir(), 1000)
+	for key := range int64(10) {
+		fill(t, c, 20*key)
+	}
+	err := c.Fill(1, 11, func(io.Writer) error { return &fs.PathError{Op: "write", Err: syscall.ENOSPC} })
+	if !errors.Is(err, ErrDisk) || c.Used() != 80 || c.Fits(1) || has(c, 0) || !has(c, 180) {
+		t.Errorf("got %v and the files %v, want ErrDisk, and no room beside the last eight", err, c.Keys())
+	}
+	for range 100 {
+		c.Grow()
+	}
+	if !c.Fits(920) || c.Fits(921) {
+		t.Errorf("got the limit %d, want 1000 again", c.limit)
 	}
 }
 

@@ -18,6 +18,7 @@ type ClusterFiles struct {
 	Address     string `json:"address"`
 	State       string `json:"state"`
 	Problem     string `json:"problem,omitempty"` // why new files go to the database
+	KeepMS      int64  `json:"keep_ms"`           // the value of --files-keep that counts
 	InDatabase  int    `json:"in_database"`       // files that manifests name
 	InBucket    int    `json:"in_bucket"`
 	CacheBytes  int64  `json:"cache_bytes"`
