@@ -184,7 +184,7 @@ func lowerBound(cpu []float64, nodes int) float64 {
 }
 
 // overflows reports whether no placement stays within a limit. A log group that can share its node with at most n-1
-// others takes 1/n of a node, so these parts must not exceed the nodes. That also holds for the busiest log groups alone.
+// others takes 1/n of a node, so these parts must not exceed the nodes. The same holds for the busiest log groups alone.
 func overflows(cpu []float64, nodes int, limit float64) bool {
 	for rest := slices.Sorted(slices.Values(cpu)); len(rest) > nodes; rest = rest[1:] {
 		parts := 0.0
