@@ -136,8 +136,10 @@ func (p *Partition) giveUpInput(in *input, code, reason string) {
 
 // giveUpInto is giveUpInput with a record that the caller has begun.
 func (p *Partition) giveUpInto(r *msg.Record, in *input, code, reason string) {
-	err := msg.Errorf(code, "%s of %s was given up after %d attempts: %s",
-		in.message.Handler, in.message.Target, in.attempts, reason)
+	err := msg.Errorf(code, "%s of %s was given up: %s", in.message.Handler, in.message.Target, reason)
+	if in.attempts > 0 {
+		err = msg.Errorf(code, "%s of %s was given up after %d attempts: %s", in.message.Handler, in.message.Target, in.attempts, reason)
+	}
 	if in.external && in.isAnonymous() {
 		in.recorded = false // the count stays, and refuses the next request with this content
 	}

@@ -63,7 +63,7 @@ func TestSignalThatNoRunTakesIsADeadLetterOfItsSource(t *testing.T) {
 		m.client.Sleep(7 * 24 * time.Hour)
 		m.check(m.caughtUp().DeadLetters == 4, "got %+v, want four letters", m.letters())
 		for n, l := range m.letters() {
-			want := []string{"has no key", "till/ring", "has ended", "no run of"}[n]
+			want := []string{"has no key", "till/ring", "given up: the workflow has ended", "no run of"}[n]
 			m.check(strings.Contains(l.Reason, want), "got the reason %q, want %q", l.Reason, want)
 		}
 		m.openTills("absent")
