@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 	"unicode"
@@ -44,7 +45,7 @@ func (c *converter) convert(r *broker.Record) (e topic.Event, m msg.Outgoing, er
 	case c.rule.Raw:
 		return topic.Event{Body: r.Value, Null: r.Null}, m, nil
 	}
-	e, headers, err := topic.EventOf(r, c.source)
+	e, headers, err := topic.EventOf(c.withJSON(r), c.source)
 	if err != nil {
 		return e, m, err
 	}
@@ -67,6 +68,17 @@ func (c *converter) convert(r *broker.Record) (e topic.Event, m msg.Outgoing, er
 		c.keepForSinks(r, &e, headers)
 	}
 	return e, m, err
+}
+
+// withJSON gives the JSON of a webhook that content type, if the rule takes its key from it. No scheme signs the
+// content type, and senders leave it at the default of their library.
+func (c *converter) withJSON(r *broker.Record) *broker.Record {
+	if !c.rule.isHook() || !strings.HasPrefix(c.rule.Key, keyData) || topic.IsJSON(msg.HeaderOf(r.Headers, "content-type")) || !json.Valid(r.Value) {
+		return r
+	}
+	r = new(*r)
+	r.Headers = append(slices.Clone(r.Headers), msg.Header{Name: "content-type", Value: "application/json"}) // the last one counts
+	return r
 }
 
 // conn returns the broker of the source, or nil.
@@ -110,7 +122,7 @@ func (c *converter) key(r *broker.Record, e *topic.Event) (key string, err error
 
 // shownKey returns the key that the rule finds in a record, or "" if there is no valid one.
 func (c *converter) shownKey(r *broker.Record) string {
-	if e, _, err := topic.EventOf(r, "/v1/sources"); err == nil {
+	if e, _, err := topic.EventOf(c.withJSON(r), "/v1/sources"); err == nil {
 		if key, err := c.key(r, &e); err == nil {
 			return key
 		}
@@ -121,9 +133,12 @@ func (c *converter) shownKey(r *broker.Record) string {
 // keyIn returns the string or the number at a path of the data.
 func keyIn(e *topic.Event, path string) (key string, err error) {
 	form, value := e.Unframed()
+	if form != topic.FormJSON {
+		return "", fmt.Errorf("the key needs the field %s: want JSON with a content type of JSON, got other data or the type %.64q", path, e.ContentType)
+	}
 	for name := range strings.SplitSeq(path, ".") {
 		var members map[string]json.RawMessage
-		if form != topic.FormJSON || json.Unmarshal(value, &members) != nil || members[name] == nil {
+		if json.Unmarshal(value, &members) != nil || members[name] == nil {
 			return "", fmt.Errorf("the data has no field %s for the key", path)
 		}
 		value = members[name]

@@ -43,3 +43,24 @@ func TestWebhookCannotRelayItsHeaders(t *testing.T) {
 		t.Error("got no error for whole records of a webhook")
 	}
 }
+
+func TestKeyInTheDataOfAWebhookNeedsNoContentType(t *testing.T) {
+	for _, c := range []struct{ from, media, value, want string }{
+		{"hook/shop", "text/plain", `{"id":"a"}`, "a application/json"},
+		{"hook/shop", "application/x-www-form-urlencoded", `{"id":"a"}`, "a application/json"},
+		{"hook/shop", "application/vnd.shop+json", `{"id":"a"}`, "a application/vnd.shop+json"},
+		{"hook/shop", "text/plain", `{}`, "has no field id"},
+		{"hook/shop", "text/plain", `id=a`, "want JSON"},
+		{"kafka/in", "text/plain", `{"id":"a"}`, `the type "text/plain"`},
+	} {
+		in := broker.Record{ID: "r", Value: []byte(c.value), Headers: []msg.Header{{Name: "content-type", Value: c.media}}}
+		e, _, err := (&converter{New(Config{}), &SourceRule{From: c.from, Key: "data.id"}, target{sort: toTopic}, "/s"}).convert(&in)
+		got := fmt.Sprint(err)
+		if err == nil {
+			got = e.Attribute("subject") + " " + e.ContentType
+		}
+		if !strings.Contains(got, c.want) || len(in.Headers) != 1 {
+			t.Errorf("%+v: got %s from %+v, want an unchanged record", c, got, in)
+		}
+	}
+}
