@@ -38,6 +38,8 @@ type check struct {
 	transit    transit
 	rests      []func() error // each checks the instances of a partition
 
+	sourceRules map[string]connect.SourceRule // as they are stored
+
 	allowPartial         bool
 	runs, states, inputs int
 }
@@ -48,7 +50,7 @@ func newCheck(p program.Program, app *service.Program) *check {
 	c := &check{findings: newFindings(), program: p, handlers: topic.NewHandlers(d.Kinds), kinds: map[string]*msg.Kind{}, activities: d.EngineActivities()}
 	c.transit = transit{replies: map[msg.Ref][]*msg.Message{}, audiences: map[msg.Ref]audience{}}
 	c.values = service.NewChecker(app, c.addFlaw)
-	c.sources.App = d
+	c.sources.App, c.sourceRules = d, map[string]connect.SourceRule{}
 	for n, k := range d.Kinds {
 		c.kinds[k.Name], c.forms[k.Name] = &d.Kinds[n], k.Form
 	}
@@ -101,6 +103,7 @@ func (c *check) checkPartition(ctx context.Context, read inventory.Read) error {
 			return err
 		}
 	}
+	c.checkTwins()
 	return c.checkArrivals()
 }
 

@@ -57,6 +57,7 @@ func (c *check) checkSource(of msg.Ref, fields msg.Fields) error {
 	if err != nil || rule.To == "" {
 		return err
 	}
+	c.sourceRules[of.Key] = rule
 	if declared, found := c.sources.Sources[of.Key]; found {
 		rule = declared
 	} else if mistake := c.sources.CheckRule(&rule); mistake != nil { // --connect may replace the rule

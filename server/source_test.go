@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"log/slog"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -139,5 +140,33 @@ func TestMistakesInDeclaredSourcesStopTheStartAndShowNoSecret(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hush") {
 			t.Errorf("got %v, want %q", err, want)
 		}
+	}
+}
+
+func TestRenamedSourceIsReportedUntilOneIsDeleted(t *testing.T) {
+	t.Setenv("SHOP_SECRET", "old")
+	const problem = "sources payments and renamed have the same origin, target and key"
+	appWith := func(name string) *holdfast.App {
+		return holdfast.NewApp("shop", awaitPayment, holdfast.Webhook("shop", "stripe", "env:SHOP_SECRET"),
+			holdfast.Source(name, holdfast.SourceRule{From: "hook/shop", To: debtPaid, Key: "data.order"}))
+	}
+	var log livetest.Buffer
+	c := Config{DataDir: t.TempDir(), Partitions: 4, App: appWith("payments"), Logger: slog.New(slog.NewTextHandler(&log, nil))}
+	endAll(t, startServer(t, c).waitReady())
+	wantFindings(t, checked(t, c.App, 0, "--data", c.DataDir))
+	c.App = appWith("renamed")
+	wantFindings(t, checked(t, c.App, 1, "--data", c.DataDir), "payments: "+problem)
+
+	s := startServer(t, c).waitReady()
+	defer endAll(t, s)
+	livetest.Eventually(t, "the line in the log", func() bool { return strings.Contains(log.String(), problem) })
+	for _, path := range []string{"overview", "sources", "sources/payments", "sources/renamed"} {
+		s.answerWith(path, problem)
+	}
+	wantFindings(t, checked(t, holdfast.NewApp("shop", awaitPayment), 0, "--server", s.Addr()), "payments: "+problem)
+	s.does("DELETE sources/payments")
+	wantFindings(t, checked(t, c.App, 0, "--server", s.Addr()))
+	if text := s.answerWith("sources", "renamed"); strings.Contains(text, problem) {
+		t.Errorf("got %s, want no problem", text)
 	}
 }

@@ -193,7 +193,20 @@ func parseSeek(s Seek) (r *request, since time.Time, _ *msg.Error) {
 }
 
 // Source returns a source, with its lag if its broker answers soon.
-func (o Operator) Source(ctx context.Context, name string) (s Source, err *msg.Error) {
+func (o Operator) Source(ctx context.Context, name string) (Source, *msg.Error) {
+	s, err := o.sourceAlone(ctx, name)
+	if err != nil {
+		return s, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, lagWait)
+	defer cancel()
+	rules, _ := o.storedRules(ctx, s.From) // another source that does not answer must not hide this one
+	s.noteTwins(o.Config.FindTwins(rules))
+	return s, nil
+}
+
+// sourceAlone is Source without the search for twins.
+func (o Operator) sourceAlone(ctx context.Context, name string) (s Source, err *msg.Error) {
 	if err = o.call(ctx, name, handlerShow, &request{}, &s); err != nil {
 		return s, err
 	}
@@ -239,12 +252,20 @@ func (o Operator) Sources(ctx context.Context) ([]Source, *msg.Error) {
 	for n, name := range names {
 		group.Go(func() {
 			var err *msg.Error
-			if list[n], err = o.Source(ctx, name); err != nil {
+			if list[n], err = o.sourceAlone(ctx, name); err != nil {
 				list[n] = Source{Name: name, SourceRule: SourceRule{From: all[name]}, Problem: err.Message}
 			}
 		})
 	}
 	group.Wait()
+	rules := map[string]SourceRule{}
+	for n := range list {
+		rules[names[n]] = list[n].SourceRule
+	}
+	twins := o.Config.FindTwins(rules)
+	for n := range list {
+		list[n].noteTwins(twins)
+	}
 	return list, err
 }
 
