@@ -148,7 +148,11 @@ func (e *endpoint) move(done uint64) {
 
 // forgive keeps a pause that the receiver has asked for, and the reason why an endpoint is off.
 func (e *endpoint) forgive() {
-	if !e.Asked && e.Halted != answer.EndpointOff {
+	switch {
+	case e.Halted == answer.EndpointOff:
+	case e.Asked:
+		e.Problem = "the receiver has asked for a pause with Retry-After: wait, or resume the endpoint"
+	default:
 		e.trouble = trouble{}
 	}
 }

@@ -87,6 +87,7 @@ func TestSkipKeepsRetryAfterAndMakesALetter(t *testing.T) {
 	letter := s.do(HandlerEndpointSkip, "{}").Sends[0]
 	s.want("second skip", s.do(HandlerEndpointSkip, "{}").Err.Code, msg.CodeConflict)
 	s.want("letter", strings.Contains(s.take(&msg.Message{ID: msg.MessageID{Number: 1}, Handler: letter.Handler, Payload: letter.Payload}).DeadLetter, "429"), true)
+	s.want("the problem is the pause", strings.Contains(s.show().Endpoints[0].Problem, "Retry-After"), true)
 	s.status = 200
 	s.pass(time.Minute - 1)
 	s.expect("failing", "")
@@ -171,6 +172,19 @@ func TestLostInputsAreOvercome(t *testing.T) {
 		s.pass(2000 * time.Hour)
 		s.add(4, 4)
 		s.want("entries and reminders", []any{s.show().Entries, len(s.reminders)}, []int{1, 1})
+	}
+}
+
+func TestLostRetryIsOvercome(t *testing.T) {
+	for handler, posts := range map[string]string{HandlerEndpointResume: "a1 a2 a3", HandlerAppend: "a1 a2 a3 a{}"} {
+		s := following(t, Feed{}, 500)
+		s.expect("failing", "a1")
+		clear(s.reminders)
+		s.status = 200
+		s.pass(time.Minute)
+		s.expect("failing", "")
+		s.do(handler, "{}")
+		s.expect("active", posts)
 	}
 }
 

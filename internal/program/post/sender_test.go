@@ -186,3 +186,11 @@ func TestSignatureIsThatOfTheSpecification(t *testing.T) {
 		t.Errorf("got %v, %v", r.Header, err)
 	}
 }
+
+func TestProblemExplainsAMissingAnswer(t *testing.T) {
+	for err, want := range map[error]string{io.EOF: "closed the connection", io.ErrUnexpectedEOF: "closed the connection", context.DeadlineExceeded: "not answered in time"} {
+		if got := Problem(err); !strings.Contains(got, want) {
+			t.Errorf("%v: got %q, want %q", err, got, want)
+		}
+	}
+}

@@ -1,7 +1,10 @@
 package post
 
 import (
+	"context"
+	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"strconv"
 	"strings"
@@ -14,7 +17,15 @@ import (
 const askedPauseMax = time.Hour
 
 // Problem returns the text of an error of Post, short enough to be stored.
-func Problem(err error) string { return strings.ToValidUTF8(fmt.Sprintf("%.300s", err), "?") }
+func Problem(err error) string {
+	switch {
+	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
+		err = fmt.Errorf("the receiver has closed the connection without an answer: %w", err)
+	case errors.Is(err, context.DeadlineExceeded):
+		err = fmt.Errorf("the receiver has not answered in time: %w", err)
+	}
+	return strings.ToValidUTF8(fmt.Sprintf("%.300s", err), "?")
+}
 
 // StatusError is an answer other than 2xx.
 type StatusError struct {
