@@ -103,7 +103,9 @@ func TestNothingShowsTheSecretsOfAnEndpoint(t *testing.T) {
 	mended.Store(true)
 	s.ask("POST", "/v1/dead-letters/"+letter[1]+"/redeliver", "")
 	livetest.Eventually(t, "a signed redelivery", redelivered.Load)
-	livetest.Eventually(t, "the failure in the log", func() bool { return strings.Contains(shown.String(), "has begun to fail") })
+	livetest.Eventually(t, "the failure in the log", func() bool {
+		return strings.Contains(shown.String(), `feed endpoint list" feed=customer key=0 reason="endpoint default has begun to fail`)
+	})
 	if lines := regexp.MustCompile(`.*(MARK|TUFSS01B|4d41524b).*`).FindAllString(shown.String(), 5); lines != nil { // also in base64 and hex
 		t.Errorf("a secret is in %.400q", lines)
 	}
@@ -146,4 +148,18 @@ func TestIdleEndpointsLeaveMemory(t *testing.T) {
 	before := heap()
 	grow(first, all)
 	livetest.Eventually(t, "a heap that does not grow with the tenants", func() bool { return heap()-before < bytesMax*(all-first) })
+}
+
+func TestParkedKeyOfAFeedIsSteeredByItsShownKind(t *testing.T) {
+	s, _ := startWithReceiver(t, Config{}, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusInternalServerError) })
+	s.addTenants(0, 1, s.config.AllowedURLs[0])
+	s.answerWith("feeds/customer/0/endpoints", "status 500")
+	s.ended <- s.end()
+	s = startServer(t, Config{DataDir: s.config.DataDir, App: holdfast.NewApp("shop", awaitPayment)}).waitReady()
+	defer endAll(t, s)
+	for _, action := range []string{"resume", "skip"} {
+		s.answerWith("parked", "feed customer is not bound")
+		s.does("POST parked/feed-customer/0/" + action)
+	}
+	s.answerWith("dead-letters", "skipped by an operator")
 }

@@ -72,6 +72,8 @@ func (g *group) logProblems(loop int, r *msg.Reply) {
 		logger.Warn("a source needs attention: see holdfast source show", "source", u.Target.Key, "reason", u.Reason)
 	} else if u != nil && strings.HasPrefix(u.Handler, "index of view ") {
 		logger.Warn("a view needs attention: see holdfast view show", "view", strings.TrimPrefix(u.Handler, "index of view "), "kind", u.Target.Kind, "key", u.Target.Key, "reason", u.Reason)
+	} else if u != nil && strings.HasPrefix(u.Target.Kind, `\feed-`) && strings.HasPrefix(u.Reason, "endpoint ") {
+		logger.Warn("an endpoint needs attention: see holdfast feed endpoint list", "feed", strings.TrimPrefix(u.Target.Kind, `\feed-`), "key", u.Target.Key, "reason", u.Reason)
 	} else if u != nil {
 		logger.Warn("input failed and no caller waits for its result", "kind", u.Target.Kind, "key", u.Target.Key, "handler", u.Handler, "reason", u.Reason)
 	}

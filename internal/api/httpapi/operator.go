@@ -23,6 +23,7 @@ func (h *Handler) serveParked(w http.ResponseWriter, r *http.Request, path segme
 	if r.Method != http.MethodPost {
 		return refuseMethod(w, r, http.MethodPost)
 	}
+	asked.Kind = h.survey.FilterKind(r.Context(), asked.Kind)
 	return h.serveHeader(w, r, http.StatusNoContent, asked)
 }
 
