@@ -88,7 +88,8 @@ type FeedEntry[T any] struct {
 const followPause = time.Second
 
 // Follow yields the entries after an id, once and in order, and waits for further ones. With "" it begins at the
-// oldest kept entry, and with "now" at the end. It outlasts restarts of servers and broken connections.
+// oldest kept entry, and with "now" at the end. It outlasts restarts of servers and broken connections. After
+// its first answer, it also outlasts a server that lacks the feed.
 //
 // An error with an ID stands for one entry that is no T, such as one of another version of the program: the loop
 // may continue. An error without an ID is the last: the context is done, or a server has refused the request.
@@ -98,7 +99,7 @@ func (f Feed[T]) Follow(c *ClientContext, key, after string) iter.Seq2[FeedEntry
 		for r := (client.Request{Operation: client.ReadFeed, Kind: f.name, Key: key, After: after}); ; {
 			page, err := askFeed[service.FeedPage](c, r)
 			switch failure, ok := errors.AsType[*client.Error](err); {
-			case ok && failure.Retryable && c.Err() == nil:
+			case ok && (failure.Retryable || r.Wait && errors.Is(err, ErrNotFound)) && c.Err() == nil:
 				select {
 				case <-c.Done():
 				case <-time.After(followPause):

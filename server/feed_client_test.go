@@ -183,3 +183,30 @@ func TestRemoteFollowerContinuesAfterARestartOfItsServer(t *testing.T) {
 	submit(3)
 	expect(3)
 }
+
+// forgetfulConn answers its second request as a node that lacks the feed.
+type forgetfulConn struct {
+	client.Conn
+	requests int
+}
+
+func (c *forgetfulConn) Invoke(ctx context.Context, r client.Request) (client.Reply, error) {
+	if c.requests++; c.requests == 2 {
+		r.Kind = "none"
+	}
+	return c.Conn.Invoke(ctx, r)
+}
+
+func TestFollowerOutlastsANodeWithoutItsFeed(t *testing.T) {
+	want := (&marking{fatalf: t.Fatalf}).want
+	config := memoryConfig(t)
+	config.App = memoApp(memos.Options(holdfast.FeedOptions{}))
+	s := startServer(t, config).waitReady()
+	defer endAll(t, s)
+	next := followMemos(t, holdfast.NewClient(&forgetfulConn{Conn: s.conn}).With(t.Context()), "ada", "")
+	for n := 1; n <= 2; n++ {
+		want(nil, errorOnly(memos.Submit(newPress(t).client(s), "ada", n)))
+		next(n, "")
+	}
+	followMemos(t, holdfast.NewClient(&forgetfulConn{s.conn, 1}).With(t.Context()), "ada", "")(0, "unknown feed")
+}
