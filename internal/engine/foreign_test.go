@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -77,4 +78,55 @@ func TestInvocationRestartsOnlyFromItsBeginning(t *testing.T) {
 	want(t, r.call(msg.Request{Operation: msg.OperationRestart, Target: flowRef("w"), Payload: script()}), msg.CodeInvalidArgument)
 	want(t, r.operate(msg.OperationRestart, "w"), "")
 	r.wantRoot("x", "2")
+}
+
+func TestCancellationEndsOnlyTheNextPauseOfAnInvocation(t *testing.T) {
+	failed := msg.TaskOutcome{Err: msg.Errorf(msg.CodeUnavailable, "busy"), Retryable: true, Pause: time.Hour}
+	for name, events := range map[string][]string{
+		"in the pause": {"fail", "cancel"}, "in the attempt": {"cancel", "fail"}, "before a crash": {"fail", "cancel", "crash"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := foreignRig(t)
+			r.program[msg.HandlerRun] = func(t *msg.Turn) *msg.Outcome { // as the fold, it leaves a cancellation to the attempt
+				if t.Entries > 0 {
+					return &msg.Outcome{Run: t.Run}
+				}
+				return interpret(t)
+			}
+			r.submitFlow("w", action{Do: "activity", Name: "attempt"})
+			for _, event := range events {
+				switch event {
+				case "fail":
+					r.performed("attempt", failed)
+				case "cancel":
+					want(t, r.operate(msg.OperationCancel, "w"), "")
+				default:
+					r.tasks = nil
+					r.restart(nil)
+				}
+			}
+			r.advance(time.Second)
+			r.performed("attempt", failed)
+			if r.advance(time.Minute); r.isRequested("attempt") {
+				t.Error("the attempt after the cancellation was followed by no pause")
+			}
+			r.sameAfterReplay()
+		})
+	}
+}
+
+func TestDetachRemovesOnlyTheCallerThatItNames(t *testing.T) {
+	r := foreignRig(t)
+	for _, caller := range []string{"a", "b"} {
+		r.submitFlow(caller, action{Do: "child", Name: "w", Sub: []action{{Do: "await"}}})
+	}
+	for _, words := range []string{"", "a", "a 0 w", fmt.Sprint("a ", r.describe("a").Run, " w")} {
+		for _, callee := range []string{"w", "absent"} {
+			r.apply("x", msg.Outcome{Sends: []msg.Outgoing{{Target: flowRef(callee), Kind: msg.MessageCancel, Payload: body("detach " + words)}}})
+		}
+	}
+	if w := r.describe("w"); len(w.Callers) != 1 || w.Callers[0].Target.Key != "b" || w.Cancelling || len(r.allLetters()) > 0 {
+		t.Errorf("got %+v and %d dead letters, want only the caller b", w, len(r.allLetters()))
+	}
+	r.sameAfterReplay()
 }

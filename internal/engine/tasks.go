@@ -23,6 +23,7 @@ type task struct {
 	waiter    msg.Waiter // of the outcome
 	running   bool       // an attempt was requested and has no outcome
 	inherited bool       // see msg.TaskRun; until an attempt is requested
+	hastened  bool       // a cancellation has come during the attempt, which may miss it; no pause follows
 	faults    uint32     // number of attempts in a row that found no bound activity
 }
 
@@ -239,7 +240,9 @@ func (a activity) pauseAfter(o *msg.TaskOutcome) (pause time.Duration, again boo
 	if o.Err == nil || !o.Retryable || retry.Excludes(o.Err) || retry.Attempts > 0 && a.Attempt >= retry.Attempts {
 		return 0, false
 	}
-	pause = cmp.Or(max(o.Pause, 0), retry.Pause(a.Attempt))
+	if !a.hastened {
+		pause = cmp.Or(max(o.Pause, 0), retry.Pause(a.Attempt))
+	}
 	return pause, a.Deadline == 0 || a.p.now.Add(pause) < a.Deadline
 }
 

@@ -202,6 +202,8 @@ func (p *Partition) processWithoutTurn(in *input) {
 	switch mode := in.mode(); {
 	case w.IsErased():
 		p.eraseInput(in)
+	case in.isDetach():
+		p.detachCaller(in, w)
 	case m.Deadline > 0 && p.now > m.Deadline && (mode == msg.ModeWorkflow || mode == msg.ModeQuery):
 		p.refuseLate(in)
 	case mode == msg.ModeWorkflow:
@@ -463,6 +465,7 @@ func (g *group) completeTurn(o *msg.Outcome) {
 	}
 	p.addTasks(r, w.Run, f.withoutRefused(o.Tasks))
 	var end *ending
+	var hastened *task
 	if o.Ended {
 		end = f.finishRun(o)
 	} else {
@@ -470,8 +473,15 @@ func (g *group) completeTurn(o *msg.Outcome) {
 			r.TasksEnded = append(r.TasksEnded, msg.TaskName{Run: w.Run, Step: step})
 		}
 		r.Remind, r.Forget = append(r.Remind, o.Remind...), append(r.Forget, o.Forget...)
+		if i.kind.isForeign() && g.cancels() {
+			hastened = i.hastenAttempt(r, p.now)
+		}
 	}
 	p.commit(r)
+	if hastened != nil {
+		p.timers.Disarm(hastened.timer)
+		activity{hastened, i, p}.scheduleAt(atOnce)
+	}
 	i.owned.previous = g.run.id
 	for n := range signals {
 		p.replyWaiting(signals[n].Invocation, r.Index, answers.ReplyOf(&signals[n]))

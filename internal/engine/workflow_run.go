@@ -390,7 +390,8 @@ func (f runRecord) cancelChildren(superseded bool) {
 	if journal == nil {
 		return
 	}
-	var children []msg.Ref // by step; zero: the step has ended, or is no child
+	var children []msg.Ref     // by step; zero: the step has ended, or is no child
+	attaches := map[int]bool{} // the places of invocations that the run only waits for
 	for _, item := range journal.Items {
 		entry, err := msg.DecodeEntry(item)
 		if err != nil {
@@ -405,12 +406,20 @@ func (f runRecord) cancelChildren(superseded bool) {
 			child := msg.Ref{}
 			if s := &entry.Steps[n]; s.Kind == msg.StepChild && string(s.Output.Body) != childAbandoned {
 				child = msg.ParseRef(s.Name)
+			} else if s.Kind == msg.StepCall && f.i.kind.isForeign() {
+				if to, handler := s.Addressee(); to.Kind == f.i.ref.Kind && handler == msg.HandlerRun {
+					child, attaches[len(children)] = to, true
+				}
 			}
 			children = append(children, child)
 		}
 	}
-	for _, child := range children {
-		if child.Kind != "" {
+	for n, child := range children {
+		switch {
+		case child.Kind == "":
+		case attaches[n]:
+			f.sendDetach(child)
+		default:
 			f.sendCancel(child, msg.Payload{}, headers...)
 		}
 	}
