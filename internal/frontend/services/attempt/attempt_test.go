@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -233,5 +234,44 @@ func TestSendChecksTheAddressAndSignsThePathWithoutItsPrefix(t *testing.T) {
 	}
 	if got := base58([]byte("\x00\x00\x28\x7f\xb4\xcd")); got != "11233QC4" {
 		t.Errorf("base58: got %s, want 11233QC4", got)
+	}
+}
+
+func TestEndedHandlerIsNoCallerOfAnotherInvocation(t *testing.T) {
+	var callee atomic.Value
+	finish := make(chan struct{})
+	r := newRig(t, registry.Handler{}, func(p peer) {
+		if p.number > 1 {
+			p.send(frame(frames.TypeAttach, frames.Message{}.Text(1, callee.Load().(string)).Number(11, 1)))
+		}
+		if p.number == 2 {
+			select {
+			case <-finish:
+				p.send(output("1"), end)
+			case <-p.request.Context().Done():
+			}
+			return
+		}
+		p.hang()
+	})
+	held := r.start("script")
+	callee.Store(held.Target.Key)
+	livetest.Eventually(t, "the callee has begun", func() bool { return r.requests.Load() == 1 })
+	wantCallers := func(count int) {
+		t.Helper()
+		livetest.Eventually(t, fmt.Sprint(count, " handlers wait beside the submission"), func() bool {
+			return len(r.do(msg.OperationDescribe, held).Workflow.Callers) == 1+count
+		})
+	}
+	r.start("script")
+	wantCallers(1)
+	killed := r.start("script")
+	wantCallers(2)
+	close(finish)
+	wantCallers(1)
+	r.do(msg.OperationTerminate, killed)
+	wantCallers(0)
+	if w := r.do(msg.OperationDescribe, held).Workflow; w.Cancelling || w.Status.Ended() {
+		t.Errorf("got %+v, want a callee that runs on", w)
 	}
 }

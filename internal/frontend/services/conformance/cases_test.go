@@ -3,6 +3,8 @@ package conformance
 import (
 	"strings"
 	"time"
+
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 const paused = `"paused":true`
@@ -249,6 +251,10 @@ var cases = []struct {
 	{9, "a handler calls Go", func(u *user) {
 		u.call("Plain/run", `[["send","total/$/add",1],["call","total/$/add",2],["try",[["call","total/$/add",-1]]]]`, `[3,409]`)
 		u.call("Plain/run", `[["send","approval/$/approved",4],["call","approval/$/run",0]]`, `[4]`)
+	}},
+	{9, "a delayed send to Go runs once, unless it is cancelled", func(u *user) {
+		u.call("Plain/run", `[["try",[["send","total/$/add",1,3600000],["cancel"],["attach"]]],["send","total/$/add",2,500]]`, `[409]`)
+		livetest.Eventually(u, "only the second send has run", func() bool { return u.post("Plain/run", `[["call","total/$/add",0]]`).body == "[2]" })
 	}},
 	{9, "Go calls handlers", func(u *user) {
 		u.has(u.admin("POST", "v1/workflows/tour/$?wait=1m", `[["echo",1]]`), 200, `"result":[[1],[1],[1]]`)

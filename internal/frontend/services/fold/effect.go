@@ -27,9 +27,19 @@ type wait struct {
 	command    frames.Type
 	completion uint32
 	child      msg.Ref // of a StepChild
+	subject    subject // if later commands may share the step
 }
 
 func waitOf(c *frames.Command) wait { return wait{command: c.Type, completion: c.Completion} }
+
+// waitFor is waitOf for a command whose step later ones share.
+func (f *Fold) waitFor(c *frames.Command, name [16]byte) wait {
+	w := waitOf(c)
+	if f.revised {
+		w.subject = subject{c.Type, name}
+	}
+	return w
+}
 
 func isWrite(t frames.Type) bool { return t >= frames.TypeSetState && t <= frames.TypeClearAllState }
 
@@ -62,7 +72,11 @@ func (f *Fold) perform(e *effect) {
 	switch e.Type {
 	case frames.TypeProposal:
 		f.recordRun(e.Command)
-	case frames.TypeGetState, frames.TypeGetStateKeys, frames.TypeGetPromise, frames.TypePeekPromise:
+	case frames.TypeGetPromise:
+		if w := f.waitFor(e.Command, msg.FingerprintOf(e.Key)); !f.join(w) {
+			f.callObject(invoke.ObjectAsk, invoke.Frames(e.frame), w)
+		}
+	case frames.TypeGetState, frames.TypeGetStateKeys, frames.TypePeekPromise:
 		f.callObject(invoke.ObjectAsk, invoke.Frames(e.frame), waitOf(e.Command))
 	case frames.TypeCompletePromise:
 		f.barrier = f.callObject(invoke.ObjectAsk, invoke.Frames(e.frame), waitOf(e.Command))
@@ -114,6 +128,7 @@ func timeOf(milliseconds uint64) msg.Time {
 // finish ends the run with the handler's result. Its callees continue.
 func (f *Fold) finish(r frames.Result) {
 	f.ended, f.out.Ended = true, true
+	f.detach()
 	if r.Failure == nil {
 		f.out.Output = invoke.Value(r.Value)
 		return
@@ -127,6 +142,7 @@ func (f *Fold) finish(r frames.Result) {
 // kill ends the run without its handler, and does to its callees what a termination does.
 func (f *Fold) kill(err *msg.Error) {
 	f.ended, f.out.Ended, f.out.Err = true, true, err
+	f.detach()
 	for step := range f.steps {
 		if child := f.open[step+1].child; child.Kind != "" {
 			f.out.Sends = append(f.out.Sends, msg.Outgoing{Target: child, Kind: msg.MessageCancel})
@@ -141,6 +157,7 @@ func (f *Fold) closeStep(d *msg.Delivery) error {
 		return nil
 	}
 	delete(f.open, d.Step)
+	delete(f.subjects, w.subject)
 	if d.Step == f.barrier {
 		f.barrier = 0
 	}
@@ -148,6 +165,8 @@ func (f *Fold) closeStep(d *msg.Delivery) error {
 	case d.Err != nil && (w == wait{} || isLazyRead(w.command)): // the protocol has no failure for these
 		f.kill(d.Err)
 	case w == wait{}:
+	case len(f.joined[d.Step]) > 0:
+		return f.closeShared(w, d)
 	case w.command == frames.TypeSleep, w.command == frames.TypeGetOutput && isNotEnded(d.Err):
 		f.complete(w, frames.Result{})
 	case d.Err != nil:

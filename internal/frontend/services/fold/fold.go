@@ -41,6 +41,10 @@ type Fold struct {
 	awakeables    map[uint32]bool    // that are complete
 	routes        map[string]msg.Ref // by the id of an own callee: its object, or the Go workflow
 	routeBytes    int
+	subjects      map[subject]msg.StepNumber  // the open steps that later commands share
+	joined        map[msg.StepNumber][]uint32 // the completion ids of those commands
+	joinedCount   int
+	relayed       *invoke.Input // of a delayed send to Go, until the end of its first entry
 
 	task       msg.StepNumber // the open one, or 0
 	batches    uint32         // that were accepted
@@ -53,6 +57,8 @@ type Fold struct {
 	deployment, failure string
 	attributes          []msg.Header // nil after a change
 
+	revised bool // of the last batch
+
 	begun, suspended, cancelled, ended bool
 }
 
@@ -64,8 +70,8 @@ const (
 
 // Bytes returns about how much memory the fold keeps.
 func (f *Fold) Bytes() int {
-	items := len(f.open) + len(f.queue) + len(f.runs) + len(f.awakeables) + len(f.routes)
-	return foldBytes + itemBytes*items + f.routeBytes + min(len(f.queue), 1)*f.batchBytes
+	items := len(f.open) + len(f.queue) + len(f.runs) + len(f.awakeables) + len(f.routes) + len(f.subjects)
+	return foldBytes + itemBytes*items + 8*f.joinedCount + f.routeBytes + min(len(f.queue), 1)*f.batchBytes
 }
 
 // Turn folds the entries of t.State that f lacks, and then t.Deliveries. The fold is useless after a fault.
@@ -136,6 +142,9 @@ func (f *Fold) apply(now msg.Time, deliveries []msg.Delivery, o *msg.Outcome) er
 		}
 		f.drain()
 	}
+	if !f.ended && f.relayed != nil {
+		f.relay()
+	}
 	if !f.ended && f.task == 0 && f.barrier == 0 && (!f.suspended || f.notifications > f.seen) {
 		f.task = f.addStep(msg.Step{Kind: msg.StepActivity, Name: invoke.Activity})
 		f.begun, f.suspended, f.grewIn, f.grewAt = true, false, 1, now
@@ -150,6 +159,8 @@ func (f *Fold) deliver(d *msg.Delivery) error {
 	switch {
 	case d.Kind == msg.DeliveryStart:
 		return f.start(d.Payload)
+	case f.target.Sort.IsGo():
+		f.deliverToRelay(d)
 	case d.Kind == msg.DeliverySignal && d.Name == invoke.RunBatch:
 		return f.offer(d.Payload)
 	case d.Kind == msg.DeliverySignal:
@@ -172,6 +183,9 @@ func (f *Fold) start(input msg.Payload) error {
 	f.id, f.target = in.ID, in.Target
 	if f.cursor != nil {
 		f.cursor.start(in)
+	}
+	if in.Sort.IsGo() {
+		f.relayed = in
 	}
 	if in.Sort.Enters() {
 		f.barrier = f.callObject(invoke.ObjectEnter, msg.Payload{Body: strconv.AppendUint(nil, uint64(in.Sort), 10)}, wait{})
@@ -228,6 +242,7 @@ func (f *Fold) offer(p msg.Payload) error {
 		return nil
 	}
 	f.batches++
+	f.revised = b.Revised
 	f.token, f.seen, f.suspended, f.batchBytes = b.Token, b.Seen, false, len(p.Body)
 	if f.deployment == "" {
 		f.deployment, f.attributes = b.Deployment, nil

@@ -97,7 +97,7 @@ func TestEndWithoutTheHandlerKillsOnlyOpenCalls(t *testing.T) {
 			callee, _ := r.made("child child send call call call").Steps[1].Addressee()
 			o := r.turn(reply(3, "")).turn(deliveries...).last
 			equal(t, o.Ended && o.Err != nil, true)
-			equal(t, o.Sends, []msg.Outgoing{{Target: callee, Kind: msg.MessageCancel}})
+			equal(t, o.Sends, []msg.Outgoing{invoke.Detach(own, 7, other), {Target: callee, Kind: msg.MessageCancel}})
 		})
 	}
 }

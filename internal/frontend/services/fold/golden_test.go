@@ -44,9 +44,16 @@ func folded(t *testing.T, journal msg.Journal) string {
 	return fmt.Sprintf("%sseed %d\n", &text, c.Begin().Seed)
 }
 
-// The file has a run with everyCommand. It is never written again: open runs depend on it.
+// The files are never written again: open runs depend on them. The first has a run with everyCommand, the
+// second one with shared waits and sends to Go, and the third the invocation of a delayed send to Go.
 func TestStoredJournalKeepsItsMeaning(t *testing.T) {
-	golden, err := os.ReadFile("testdata/journal.txt")
+	for _, name := range []string{"journal", "revised", "relay"} {
+		t.Run(name, func(t *testing.T) { checkStoredJournal(t, "testdata/"+name+".txt") })
+	}
+}
+
+func checkStoredJournal(t *testing.T, file string) {
+	golden, err := os.ReadFile(file)
 	equal(t, err, nil)
 	var journal msg.Journal
 	for line := range strings.SplitSeq(string(golden), "\n") {

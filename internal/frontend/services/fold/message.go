@@ -10,8 +10,12 @@ import (
 
 // This file makes the steps that send messages.
 
-// goPrefix begins the id of a call to Go. The target follows.
-const goPrefix = "go:"
+// The beginnings of the ids of calls to Go. The target follows. They differ, because an SDK cancels the id of each
+// call with its caller, and that of a signal or query must not cancel the workflow.
+const (
+	goPrefix        = "go:"
+	goMessagePrefix = "go-message:"
+)
 
 // callee is the receiver of a call or send.
 type callee struct {
@@ -31,13 +35,18 @@ func (f *Fold) invoke(e *effect) {
 		notBefore = 0
 	}
 	var to callee
-	if e.sort >= invoke.SortGoCall {
-		to = goCallee(e, notBefore)
+	w, waits := waitOf(e.Command), e.Type == frames.TypeCall
+	if e.sort.IsGo() && (notBefore == 0 || !f.revised) {
+		if to = goCallee(e, notBefore); f.revised && to.kind != msg.StepChild {
+			to.id = goMessagePrefix + to.ref.String()
+		}
 	} else {
 		to = f.serviceCallee(e, notBefore)
+		if id, _ := invoke.ParseID(to.id); e.IdempotencyKey != "" && e.sort != invoke.SortWorkflow {
+			w = f.waitFor(e.Command, id)
+		}
 	}
 	f.notify(frames.InvocationID(e.IDCompletion, to.id), e.IDCompletion)
-	w, waits := waitOf(e.Command), e.Type == frames.TypeCall
 	if msg.ValidKey(to.key) != nil { // replays repeat the text, so it must not follow that of ValidKey
 		invalid := msg.Invalid(`invalid key %.64q: want 1 to %d bytes, and not "." or ".."`, to.key, msg.KeyBytesMax)
 		f.addFailure(cut(e.Service+" "+e.Handler, labelBytesMax), invalid) // also for a call: its id has used the step's number
@@ -53,14 +62,23 @@ func (f *Fold) invoke(e *effect) {
 	switch {
 	case !waits:
 		f.send(to.ref, to.handler, to.message)
-	case to.kind == msg.StepSend:
-		f.send(to.ref, to.handler, to.message)
+	case f.join(w):
+	case f.call(to, w) == 0:
 		f.complete(w, frames.Result{HasValue: true})
-	case to.kind == msg.StepChild:
+	}
+}
+
+// call adds the step of a call, and returns its number, or 0 if the handler has no reply.
+func (f *Fold) call(to callee, w wait) msg.StepNumber {
+	switch to.kind {
+	case msg.StepSend:
+		f.send(to.ref, to.handler, to.message)
+		return 0
+	case msg.StepChild:
 		w.child = to.ref
-		f.await(msg.StepChild, to.ref.String(), to.message, w)
+		return f.await(msg.StepChild, to.ref.String(), to.message, w)
 	default:
-		f.await(msg.StepCall, stepName(to.ref, to.handler), to.message, w)
+		return f.await(msg.StepCall, stepName(to.ref, to.handler), to.message, w)
 	}
 }
 
@@ -72,7 +90,11 @@ func (f *Fold) serviceCallee(e *effect, notBefore msg.Time) callee {
 	id := invoke.IDOf(target, e.IdempotencyKey, f.runName()+" "+strconv.FormatUint(uint64(f.steps+1), 10))
 	in := invoke.Input{ID: id, Target: target, IdempotencyKey: e.IdempotencyKey, Headers: e.Headers, Argument: e.Value}
 	out, run := invoke.Start(&in, e.Type == frames.TypeCall, notBefore), id.Ref()
-	return callee{id: run.Key, ref: run, handler: msg.HandlerRun, kind: msg.StepChild, key: target.Object().Key, routed: out.Target != run, message: out}
+	key := e.Key
+	if !e.sort.IsGo() {
+		key = target.Object().Key
+	}
+	return callee{id: run.Key, ref: run, handler: msg.HandlerRun, kind: msg.StepChild, key: key, routed: out.Target != run, message: out}
 }
 
 // runName returns a text that differs for each run, also after a restart.
@@ -130,11 +152,17 @@ func (f *Fold) attach(c *frames.Command) {
 		f.fail(waitOf(c), msg.NotFound("there is no invocation %.128q", c.ID))
 		return
 	}
-	direct, handler := invoke.Attach(id), invoke.ObjectAttach
 	if c.Type == frames.TypeGetOutput {
-		direct, handler = invoke.Output(id), invoke.ObjectOutput
+		f.await(msg.StepCall, stepName(id.Ref(), invoke.RunOutput), f.behindStart(id, invoke.ObjectOutput, invoke.Output(id)), waitOf(c))
+		return
 	}
-	f.await(msg.StepCall, stepName(direct.Target, direct.Handler), f.behindStart(id, handler, direct), waitOf(c))
+	f.awaitResult(id, f.waitFor(c, id))
+}
+
+func (f *Fold) awaitResult(id invoke.ID, w wait) {
+	if !f.join(w) {
+		f.await(msg.StepCall, stepName(id.Ref(), msg.HandlerRun), f.behindStart(id, invoke.ObjectAttach, invoke.Attach(id)), w)
+	}
 }
 
 // behindStart returns the direct message, unless that could overtake a start that went through an object.
@@ -154,6 +182,9 @@ func (f *Fold) callObject(handler string, input msg.Payload, w wait) msg.StepNum
 func (f *Fold) await(kind msg.StepKind, name string, out msg.Outgoing, w wait) msg.StepNumber {
 	out.Step = f.addStep(stepOf(kind, name, out.Payload))
 	put(&f.open, out.Step, w)
+	if w.subject != (subject{}) {
+		put(&f.subjects, w.subject, out.Step)
+	}
 	f.out.Sends = append(f.out.Sends, out)
 	return out.Step
 }

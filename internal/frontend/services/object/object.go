@@ -48,6 +48,7 @@ var handlers = []handler{
 	{invoke.ObjectAttach, msg.ModeUpdate, (*turn).forward},
 	{invoke.ObjectCall, msg.ModeUpdate, (*turn).start},
 	{invoke.ObjectCancel, msg.ModeUpdate, (*turn).forward},
+	{invoke.ObjectDetach, msg.ModeUpdate, (*turn).detach},
 	{invoke.ObjectEnter, msg.ModeUpdate, (*turn).enter},
 	{handlerExpire, msg.ModeUpdate, (*turn).expire},
 	{invoke.ObjectOutput, msg.ModeUpdate, (*turn).forward},

@@ -221,7 +221,7 @@ func TestLargePromiseIsAnsweredInSeveralTurns(t *testing.T) {
 func TestMalformedInputDoesNotParkTheObject(t *testing.T) {
 	r := newRig(t)
 	r.turn(1, "enter", exclusive)
-	for _, handler := range []string{replied, "ask", "attach", "call", "cancel", "enter", "output", "send", "write"} {
+	for _, handler := range []string{replied, "ask", "attach", "call", "cancel", "detach", "enter", "output", "send", "write"} {
 		r.expect(1, handler, "\xff", msg.CodeInvalidArgument)
 	}
 }
@@ -245,5 +245,13 @@ func TestStoredFormAndViewStayTheSame(t *testing.T) {
 	d := msg.Details{Revisions: []msg.Revision{{Changes: waits.Changes}, {Changes: writes.Changes}}}
 	if err := View().Explain(msg.Ref{}, nil, &d); err != nil || len(d.Revisions) != 1 || d.Revisions[0].Changes[0].Key != "k" {
 		t.Errorf("got %+v and %v, want the change of k", d, err)
+	}
+}
+
+func TestDetachReachesItsCalleeUnchanged(t *testing.T) {
+	want := invoke.Detach(idOf(1), 7, idOf(2))
+	got := newRig(t).turn(1, invoke.ObjectDetach, string(want.Payload.Body)).Sends[0]
+	if got.Target != want.Target || got.Kind != want.Kind || string(got.Payload.Body) != string(want.Payload.Body) {
+		t.Errorf("got %+v, want %+v", got, want)
 	}
 }

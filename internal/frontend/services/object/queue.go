@@ -140,3 +140,14 @@ func (t *turn) forward() *msg.Error {
 	}
 	return nil
 }
+
+// detach passes a message of invoke.Detach to its run, behind the call or the attach that it ends.
+func (t *turn) detach() *msg.Error {
+	words := string(t.Message.Payload.Body)
+	id, ok := invoke.ParseID(words[strings.LastIndexByte(words, ' ')+1:])
+	if !ok {
+		return t.malformed()
+	}
+	t.outcome.Sends = []msg.Outgoing{{Target: id.Ref(), Kind: msg.MessageCancel, Payload: t.Message.Payload}}
+	return nil
+}

@@ -13,6 +13,7 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"encoding/json"
+	"fmt"
 	"strconv"
 	"strings"
 
@@ -44,6 +45,7 @@ const (
 	ObjectAsk    = "ask"    // Frames with one lazy read or command of a promise; Frames with its notification
 	ObjectCancel = "cancel" // an id as a JSON string; sends Cancel
 	ObjectAttach = "attach" // an id as a JSON string; a tail call of Attach
+	ObjectDetach = "detach" // the payload of Detach; sends that message
 	ObjectOutput = "output" // an id as a JSON string; a tail call of Output
 	ObjectState  = "state"  // read: no input; the fields StartState and StartPartial of a frames.Message
 )
@@ -86,6 +88,9 @@ const (
 	SortGoSignal                   // a signal
 	SortGoMessage                  // a message of a machine
 )
+
+// IsGo reports whether the handler is one of a Go kind.
+func (s Sort) IsGo() bool { return s >= SortGoCall }
 
 // Enters reports whether a run needs the head of its object's queue, and may change the state.
 func (s Sort) Enters() bool { return s == SortExclusive || s == SortWorkflow }
@@ -157,6 +162,11 @@ func Start(in *Input, wait bool, notBefore msg.Time) msg.Outgoing {
 
 // Attach returns the message whose reply is the result of a run. It never begins one.
 func Attach(id ID) msg.Outgoing { return msg.Outgoing{Target: id.Ref(), Handler: msg.HandlerRun} }
+
+// Detach returns the message that ends the waits of a caller's run for a callee, which continues. The engine reads its words.
+func Detach(caller ID, run msg.Index, callee ID) msg.Outgoing {
+	return msg.Outgoing{Target: callee.Ref(), Kind: msg.MessageCancel, Payload: Value(fmt.Appendf(nil, "detach %v %d %v", caller, run, callee))}
+}
 
 // Output is Attach without the wait.
 func Output(id ID) msg.Outgoing { return msg.Outgoing{Target: id.Ref(), Handler: RunOutput} }

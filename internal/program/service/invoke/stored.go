@@ -66,7 +66,7 @@ func DecodeInput(body []byte) (*Input, error) {
 		case 4:
 			in.Handler = d.Text()
 		case 5:
-			in.Sort = Sort(d.Enum(uint8(SortWorkflow)))
+			in.Sort = Sort(d.Enum(uint8(SortGoMessage)))
 		case 6:
 			in.IdempotencyKey = d.Text()
 		case 7:
@@ -93,6 +93,7 @@ type Batch struct {
 	Frames     []frames.Frame
 	Err        *msg.Error // the attempt gives up after Frames: it pauses the run, or with Fatal ends it
 	Fatal      bool
+	Revised    bool // the fold shares waits and relays delayed sends to Go; older journals have batches without it
 }
 
 // Payload encodes the batch.
@@ -110,7 +111,8 @@ func (x *Batch) Payload() msg.Payload {
 	if x.Err != nil {
 		b = msg.AppendErrorField(b, 11, x.Err)
 	}
-	return msg.Payload{ContentType: ContentBatch, Body: msg.AppendBoolField(b, 12, x.Fatal)}
+	b = msg.AppendBoolField(b, 12, x.Fatal)
+	return msg.Payload{ContentType: ContentBatch, Body: msg.AppendBoolField(b, 13, x.Revised)}
 }
 
 // DecodeBatch is the inverse of Batch.Payload. The frames point into the body.
@@ -145,6 +147,8 @@ func DecodeBatch(body []byte) (*Batch, error) {
 			x.Err = d.ErrorValue()
 		case 12:
 			x.Fatal = d.Bool()
+		case 13:
+			x.Revised = d.Bool()
 		default:
 			d.Unknown()
 		}
