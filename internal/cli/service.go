@@ -19,8 +19,9 @@ import (
 
 // deployment is a deployment in the answers of /deployments.
 type deployment struct {
-	ID, URI  string
-	Services []struct {
+	ID, URI    string
+	Superseded []string // names of services, after a registration
+	Services   []struct {
 		Name     string
 		Type     string `json:"ty"`
 		Handlers []struct{ Name string }
@@ -56,7 +57,12 @@ func (c *commands) registerService() *cobra.Command {
 			}
 			body, _ := json.Marshal(map[string]any{"uri": arguments[0], "force": force, "use_http_11": http1, "additional_headers": headers}) // texts always encode
 			r := httpRequest{method: http.MethodPost, path: "/deployments", body: body, repeatable: true}
-			_, err := printTable(c, cmd, r, func(to io.Writer, d *deployment) { printDeployments(to, *d) })
+			_, err := printTable(c, cmd, r, func(to io.Writer, d *deployment) {
+				printDeployments(to, *d)
+				if len(d.Superseded) > 0 {
+					fmt.Fprintf(to, "a newer deployment still serves %s: to return to this one, add --force\n", printable(strings.Join(d.Superseded, ", ")))
+				}
+			})
 			return adviseOnServices(err)
 		},
 	}

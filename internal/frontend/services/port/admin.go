@@ -62,6 +62,9 @@ func (x exchange) control(path string) *msg.Error {
 	if err := cmp.Or(x.allow(http.MethodPatch), err); err != nil {
 		return err
 	}
+	if asked := x.r.URL.Query().Get("deployment"); asked != "" && !strings.EqualFold(asked, "keep") {
+		return msg.Invalid("an invocation cannot move to the deployment %.100q: register its old address again, or restart it", asked)
+	}
 	if err := x.operate(operation, id); err != nil {
 		return err
 	}

@@ -58,9 +58,26 @@ func (x exchange) register() (err *msg.Error) {
 	if changed.Existed {
 		d.ID, status = changed.ID, http.StatusOK
 	}
+	shown := shownDeployment(d)
+	if changed.Existed && !asked.Force {
+		t, err := x.Registry.Refresh(x.r.Context())
+		if err != nil {
+			return err
+		}
+		shown["superseded"] = supersededServices(d, t)
+	}
 	x.w.Header().Set("Location", "deployments/"+d.ID)
-	writeJSON(x.w, status, shownDeployment(d))
+	writeJSON(x.w, status, shown)
 	return nil
+}
+
+// supersededServices returns the services of a deployment whose new invocations go to another one.
+func supersededServices(d *registry.Deployment, t *registry.Table) []string {
+	return slices.DeleteFunc(t.Services(), func(name string) bool {
+		_, has := d.Services[name]
+		newest, _ := t.Find("", name, "")
+		return !has || newest.ID == d.ID
+	})
 }
 
 func isAddress(text string) bool {

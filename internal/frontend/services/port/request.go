@@ -66,6 +66,11 @@ func withoutConsole(lines []string) string {
 // dueOf returns the end of ?delay, or 0. Other parameters are for the handler.
 func dueOf(u *url.URL, sends bool) (msg.Time, *msg.Error) {
 	query, malformed := url.ParseQuery(u.RawQuery)
+	for name := range query {
+		if sends && name != "delay" && strings.HasPrefix(strings.ToLower(name), "delay") {
+			return 0, msg.Invalid("the parameter %.100q delays nothing: use one such as delay=10s", name)
+		}
+	}
 	values := query["delay"]
 	switch {
 	case malformed != nil:

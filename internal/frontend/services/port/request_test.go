@@ -68,3 +68,25 @@ func TestOldTableNeitherWidensNorNarrowsALimit(t *testing.T) {
 		}
 	}
 }
+
+// openRunDoor has one run, which ends when a request waits for it. It refuses calls, which the run would store.
+type openRunDoor struct{}
+
+func (openRunDoor) Do(_ context.Context, r *msg.Request) msg.Reply {
+	switch {
+	case r.Operation != msg.OperationDescribe:
+		return msg.Reply{Err: msg.Errorf(msg.CodeResourceExhausted, "too many callers")}
+	case r.Wait:
+		return msg.Reply{Workflow: &msg.Workflow{Status: msg.WorkflowCompleted, Output: msg.Payload{Body: []byte("1")}}}
+	}
+	return msg.Reply{Workflow: &msg.Workflow{Status: msg.WorkflowRunning}}
+}
+
+func TestRepeatedCallIsNoStoredCaller(t *testing.T) {
+	w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, "/Mail/ann/read", nil)
+	r.Header.Set("Idempotency-Key", "k")
+	Clients(Config{Door: openRunDoor{}, Registry: registry.NewFollower(registryDoor{})}).Handler.ServeHTTP(w, r)
+	if w.Code != 200 || w.Body.String() != "1" {
+		t.Errorf("got %d %s, want the result", w.Code, w.Body)
+	}
+}

@@ -41,7 +41,7 @@ func (x exchange) start(to route, t *registry.Table) *msg.Error {
 	case len(request.Payload.Body) > invoke.FrameBytesMax:
 		return msg.Errorf(msg.CodePayloadTooLarge, "body and headers have %d bytes, want at most %d", len(request.Payload.Body), invoke.FrameBytesMax)
 	case to.verb == "call":
-		return x.call(in.ID, h, request)
+		return x.call(in, h, request)
 	default:
 		return x.send(in, request)
 	}
@@ -62,7 +62,15 @@ func (x exchange) input(to invoke.Target) (in *invoke.Input, err *msg.Error) {
 	return in, err
 }
 
-func (x exchange) call(id invoke.ID, h *registry.Handler, request *msg.Request) *msg.Error {
+func (x exchange) call(in *invoke.Input, h *registry.Handler, request *msg.Request) *msg.Error {
+	id := in.ID
+	if x.repeatsOpenRun(in) { // the run would store a second call as a caller, also after the client has gone
+		run, err := x.describe(id, true)
+		if err == nil {
+			x.writeResult(id, h, run)
+		}
+		return err
+	}
 	request.Wait = true // a shutdown then does not wait for the result
 	reply := x.do(request)
 	run := &msg.Workflow{Output: reply.Payload, Err: reply.Err}
@@ -79,6 +87,15 @@ func (x exchange) call(id invoke.ID, h *registry.Handler, request *msg.Request) 
 	}
 	x.writeResult(id, h, run)
 	return nil
+}
+
+// repeatsOpenRun reports whether a call would join a run that has not ended. After an error, the call finds out.
+func (x exchange) repeatsOpenRun(in *invoke.Input) bool {
+	if in.IdempotencyKey == "" || in.Sort == invoke.SortWorkflow {
+		return false
+	}
+	run, err := x.describe(in.ID, false)
+	return err == nil && !run.Status.Ended()
 }
 
 func (x exchange) send(in *invoke.Input, request *msg.Request) *msg.Error {
