@@ -121,6 +121,7 @@ func TestRolesAndLimitsAllowExactlyTheirRequests(t *testing.T) {
 		return "POST /v1/promises/" + msg.PromiseID{Target: msg.Ref{Kind: kind, Key: "a"}, Run: 1, Step: 1}.String() + "/resolve"
 	}
 	for line, allowed := range map[string]string{
+		"POST /v1/cluster/files/claim":                   "",
 		"POST /v1/entities/book/a/sign":                  "call keeper kind handler",
 		"POST /v1/entities/b%6Fok/a%2Fb/sign/send":       "call keeper kind handler",
 		"POST /v1/entities/book/a%2Fsign/send":           "call keeper kind",

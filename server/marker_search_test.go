@@ -22,6 +22,10 @@ import (
 func placesWith(t *testing.T, marker string, schema *database.Schema, configs ...Config) (places []string) {
 	t.Helper()
 	for _, c := range configs {
+		if c.Files.Address != "" {
+			named, cached, _ := objectsWith(t, marker, schema, c.Files)
+			places = append(append(places, named...), cached...)
+		}
 		if c.DataDir == "" {
 			continue
 		}
