@@ -38,6 +38,8 @@ const (
 	packsFailed = `holdfast_activity_attempts_total{activity="pack",outcome="failed"}`
 	packsDone   = `holdfast_activity_attempts_total{activity="pack",outcome="succeeded"}`
 	sourceLag   = `holdfast_source_lag_records{source="sales"}`
+
+	bucketUnreachable = `holdfast_files_state{state="unreachable"}`
 )
 
 // alertCases last 40 minutes.
@@ -57,6 +59,10 @@ var alertCases = []struct {
 	{"memory has a peak", courses{"holdfast_memory_used_bytes": "40x9 55x5 40x25", "holdfast_memory_limit_bytes": "100x40"}, ""},
 	{"memory has no limit", courses{"holdfast_memory_limit_bytes": "0x40"}, ""},
 	{"a file is damaged", courses{"holdfast_store_damaged": "0x9 1x30"}, "HoldfastStoreDamaged"},
+	{"a node loses the bucket", courses{bucketUnreachable: "0x9 1x30"}, "HoldfastBucketUnreachable"},
+	{"the bucket restarts", courses{"all " + bucketUnreachable: "0x9 1 0x29"}, ""},
+	{"another database has the claim", courses{`all holdfast_files_state{state="foreign"}`: "0x9 1x30"}, "HoldfastBucketForeign"},
+	{"nodes get the bucket one by one", courses{`holdfast_files_state{state="waiting"}`: "1x40"}, ""},
 	{"writes of rows keep waiting", courses{"holdfast_store_write_wait_seconds_total": "0x9 50+50x30"}, "HoldfastStoreBehind"},
 	{"a store works off a burst", courses{"holdfast_store_stalled_commands": "0x9 500x5 0x25"}, ""},
 	{"requests keep failing", courses{`holdfast_request_errors_total{code="unavailable"}`: "_x9 1+1x30"}, "HoldfastUnavailable"},
@@ -138,6 +144,11 @@ func TestAlertsAndDashboardWorkInPrometheus(t *testing.T) {
 		t.Skip("promtool is not installed; Debian has it in the package prometheus")
 	}
 	scrapes := scrapeHealthyReplicas(t)
+	for _, scrape := range scrapes { // only a cluster has these; the tests of package s3 check them there
+		for state, value := range map[string]string{"waiting": "0", "active": "1", "unreachable": "0", "foreign": "0"} {
+			scrape[`holdfast_files_state{state="`+state+`"}`] = value
+		}
+	}
 	path, rules := monitoringFile(t, "alerts.yaml")
 	var groups []any
 	for _, c := range alertCases {

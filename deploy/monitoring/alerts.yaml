@@ -48,6 +48,18 @@ groups:
         labels: {severity: page}
         annotations:
           summary: A node does not reach its database. Read /readyz and the log of the node.
+      - alert: HoldfastBucketUnreachable
+        expr: holdfast_files_state{state="unreachable"} > 0
+        for: 2m
+        labels: {severity: page}
+        annotations:
+          summary: A node does not reach the bucket, so reads outside its cache wait. holdfast cluster files has the error.
+      - alert: HoldfastBucketForeign
+        expr: max by (job) (holdfast_files_state{state="foreign"}) > 0
+        for: 2m
+        labels: {severity: page}
+        annotations:
+          summary: Another database has the claim to the bucket. If this one is to keep the files, run holdfast cluster files claim.
       - alert: HoldfastNoLeader
         expr: max by (job) (holdfast_replica_leader) == 0
         for: 2m
