@@ -49,6 +49,15 @@ func (c *commands) printFiles(ctx context.Context) error {
 	return c.print([]byte(filesNote(status.Files)[1:]))
 }
 
+// printFailingBucket prints nothing unless the bucket of a cluster is unreachable or foreign.
+func (c *commands) printFailingBucket(ctx context.Context) error {
+	status, err := c.clusterStatus(ctx)
+	if err != nil || status.Files == nil || status.Files.State != answer.FilesUnreachable && status.Files.State != answer.FilesForeign {
+		return err
+	}
+	return c.print([]byte(filesNote(status.Files)))
+}
+
 // filesNote returns a paragraph about the bucket, if there is one.
 func filesNote(f *answer.ClusterFiles) string {
 	if f == nil {
@@ -57,7 +66,7 @@ func filesNote(f *answer.ClusterFiles) string {
 	text := fmt.Sprintf("\nbucket %s is %s: %d files are there, and %d in the database; old ones stay for %v\n",
 		cell(f.Address), f.State, f.InBucket, f.InDatabase, time.Duration(f.KeepMS)*time.Millisecond)
 	if f.Problem != "" {
-		text += f.Problem + "\n"
+		text += printable(f.Problem) + "\n"
 	}
 	return text
 }

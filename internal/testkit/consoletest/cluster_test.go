@@ -25,3 +25,20 @@ func TestClusterScreenShowsLoadsAndWhyLogGroupsMove(t *testing.T) {
 			has("Log group 1 moves from n1 to n2").has("an operator has pinned it")
 	})
 }
+
+func TestConsoleShowsTheBucketAndNamesOneThatFails(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, o := serveOutage(t)
+		shown := o.Status()
+		shown.Nodes, o.shown = []answer.ClusterNode{{ID: "n1"}}, &shown
+		s.open("/ui/cluster").lacks("Bucket")
+		for state, headline := range map[string]string{
+			answer.FilesWaiting: "All is well", answer.FilesActive: "All is well",
+			answer.FilesUnreachable: "is unreachable", answer.FilesForeign: "belongs to another database",
+		} {
+			shown.Files = &answer.ClusterFiles{Address: "s3://state/shop", State: state, Problem: "a <b> reason", InBucket: 1200, InDatabase: 1, CacheMisses: 7}
+			s.open("/ui/").has(headline)
+			s.open("/ui/cluster").has(state).has("s3://state/shop").has("a <b> reason").has("1 200 files").has("1 file").has("7 missed")
+		}
+	})
+}

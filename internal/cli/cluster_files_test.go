@@ -1,0 +1,86 @@
+package cli
+
+import (
+	"context"
+	"encoding/json"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/holdfast-io/holdfast/internal/api/httpapi"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
+)
+
+// bucketed is a cluster of which only the bucket works.
+type bucketed struct {
+	httpapi.Cluster
+	refusal *msg.Error // of each claim
+
+	mu    sync.Mutex
+	files *answer.ClusterFiles
+}
+
+func (b *bucketed) Status() answer.Cluster {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return answer.Cluster{Partitions: 1, Nodes: []answer.ClusterNode{{ID: "n1"}}, Groups: []answer.ClusterGroup{{State: answer.StateServing}}, Files: b.files}
+}
+
+func (b *bucketed) ClaimFiles(context.Context) *msg.Error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.refusal == nil {
+		b.files = &answer.ClusterFiles{Address: b.files.Address, State: answer.FilesActive, InBucket: 9}
+	}
+	return b.refusal
+}
+
+func foreignFiles() *answer.ClusterFiles {
+	return &answer.ClusterFiles{Address: "s3://state/shop", State: answer.FilesForeign, Problem: "another \x1b[2Jdatabase", InBucket: 7, InDatabase: 2}
+}
+
+func TestClusterFilesShowsAndClaimsTheBucket(t *testing.T) {
+	const foreign = "bucket s3://state/shop is foreign: 7 files are there, and 2 in the database\n"
+	for _, c := range []struct {
+		line    string
+		cluster *bucketed
+		code    int
+		want    string
+	}{
+		{"files", &bucketed{files: foreignFiles()}, 0, foreign},
+		{"status", &bucketed{files: foreignFiles()}, 0, foreign},
+		{"files --json", &bucketed{files: foreignFiles()}, 0, `"in_database":2,"in_bucket":7`},
+		{"files claim", &bucketed{files: foreignFiles()}, 0, "is active: 9 files"},
+		{"files claim --json", &bucketed{files: foreignFiles()}, 0, `{"address":"s3://state/shop","state":"active",`},
+		{"files claim", &bucketed{files: foreignFiles(), refusal: msg.Errorf(msg.CodeConflict, "an object is missing")}, 1, "an object is missing"},
+		{"files", &bucketed{}, 1, "start the nodes with --files"},
+		{"files clam", &bucketed{files: foreignFiles()}, 2, "clam"},
+	} {
+		server := httptest.NewServer(httpapi.New(httpapi.Config{Door: always(msg.Reply{}), Cluster: func() (httpapi.Cluster, *msg.Error) { return c.cluster, nil }}))
+		got := runAt(t, strings.TrimPrefix(server.URL, "http://"), "", strings.Fields("cluster "+c.line)...)
+		if server.Close(); got.code != c.code || !strings.Contains(got.stdout+got.stderr, c.want) || strings.Contains(got.stdout, "\x1b") {
+			t.Errorf("%s: got %+v, want the code %d with %q, and no control character", c.line, got, c.code, c.want)
+		}
+	}
+	if got := runCommand(t, always(msg.Reply{}), "", "cluster", "files", "claim"); got.code != 1 || !strings.Contains(got.stderr, "--cluster") {
+		t.Errorf("at a single server: got %+v, want an error that names --cluster", got)
+	}
+}
+
+func TestOverviewNamesOnlyABucketThatFails(t *testing.T) {
+	for state, named := range map[string]bool{answer.FilesWaiting: false, answer.FilesActive: false, answer.FilesUnreachable: true, answer.FilesForeign: true} {
+		cluster := &bucketed{files: &answer.ClusterFiles{Address: "s3://state/shop", State: state}}
+		routes := http.NewServeMux()
+		routes.Handle("/", httpapi.New(httpapi.Config{Door: always(msg.Reply{}), Cluster: func() (httpapi.Cluster, *msg.Error) { return cluster, nil }}))
+		routes.HandleFunc("/v1/overview", func(w http.ResponseWriter, _ *http.Request) { _ = json.NewEncoder(w).Encode(answer.Overview{Nodes: 1}) })
+		server := httptest.NewServer(routes)
+		address := strings.TrimPrefix(server.URL, "http://")
+		text, data := runAt(t, address, "", "overview"), runAt(t, address, "", "overview", "--json")
+		if server.Close(); text.code != 0 || strings.Contains(text.stdout, "bucket s3://state/shop is "+state) != named || !json.Valid([]byte(data.stdout)) {
+			t.Errorf("%s: got %+v and %+v, want the bucket in the text: %v, and one value of JSON", state, text, data, named)
+		}
+	}
+}
