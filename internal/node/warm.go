@@ -39,7 +39,7 @@ func (n *ClusterNode) awaitWarm(ctx context.Context, a *member.Action) error {
 	waitUntil(ctx, func() bool {
 		d := n.Directory()
 		g, at := d.Groups[a.Group], slices.IndexFunc(d.Nodes, func(owner host.Node) bool { return owner.ID == a.From && owner.Connected })
-		serves := at >= 0 && g.Owner == a.From && g.Epoch == a.Epoch && !slices.Contains(n.relay.Missing(), a.Group)
+		serves := at >= 0 && g.Owner == a.From && g.Epoch == a.Epoch && n.relay.Lost(a.Group) == 0 // a new node has no route yet
 		stays = serves && !d.Nodes[at].Leaving
 		hurried := time.Since(began) > warmLeavingMax && slices.ContainsFunc(d.Nodes, func(node host.Node) bool { return node.Leaving })
 		return len(done) > 0 || !serves || hurried
