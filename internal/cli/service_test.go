@@ -174,6 +174,15 @@ func TestServiceCommandsRegisterListAndRemove(t *testing.T) {
 	wantBackupOutput(t, plain, 1, "--services", "service", "list")
 }
 
+func TestRegisteringAnOldAddressSaysThatItGetsNoInvocations(t *testing.T) {
+	t.Parallel()
+	r := newServiceRig(t, server.Config{DataDir: t.TempDir()})
+	r.register()
+	old := regexp.MustCompile(`http://\S+`).FindString(r.run("http://", "service", "list"))
+	r.register()
+	r.run("to return to this one, add --force", "service", "register", old, "--http1", "--header", "X-Login="+headerValue)
+}
+
 func TestOperatorsSeeInvocationsAndObjectsInWords(t *testing.T) {
 	t.Parallel()
 	data := t.TempDir()
