@@ -41,7 +41,7 @@ func (in *input) isDetach() bool {
 }
 
 // detachCaller removes an ended run from the callers of an invocation, which may have no header.
-func (p *Partition) detachCaller(in *input, w *msg.Workflow) {
+func (in *input) detachCaller(p *Partition, w *msg.Workflow) {
 	words := strings.Fields(string(in.message.Payload.Body))
 	isGone := func(to msg.ReplyTo) bool {
 		return to.Target.Kind == in.target.ref.Kind && to.Target.Key == words[1] && strconv.FormatUint(uint64(to.Run), 10) == words[2]

@@ -203,7 +203,7 @@ func (p *Partition) processWithoutTurn(in *input) {
 	case w.IsErased():
 		p.eraseInput(in)
 	case in.isDetach():
-		p.detachCaller(in, w)
+		in.detachCaller(p, w)
 	case m.Deadline > 0 && p.now > m.Deadline && (mode == msg.ModeWorkflow || mode == msg.ModeQuery):
 		p.refuseLate(in)
 	case mode == msg.ModeWorkflow:
