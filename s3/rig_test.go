@@ -265,7 +265,7 @@ func (n *node) awaitState(state string) (files *answer.ClusterFiles) {
 	n.r.Helper()
 	n.r.await("the bucket is "+state, func() bool {
 		files = get[answer.Cluster](n, "/v1/cluster").Files
-		return files.State == state
+		return files.State == state && (files.Problem == "") == (state == answer.FilesActive) // a new node waits without a problem
 	})
 	return files
 }

@@ -89,9 +89,8 @@ func TestSingleServerHasNoClaimAndNoMetricsOfABucket(t *testing.T) {
 // awaitMetrics waits for a state of the bucket, and checks its metrics.
 func (n *node) awaitMetrics(state string) {
 	n.r.Helper()
-	files := n.awaitState(state)
-	if (files.Problem == "") != (state == answer.FilesActive) || files.Address != n.r.address {
-		n.r.Errorf("got %+v, want %s, and a problem unless it is active", files, n.r.address)
+	if files := n.awaitState(state); files.Address != n.r.address {
+		n.r.Errorf("got %+v, want %s", files, n.r.address)
 	}
 	n.r.await("the metrics have the state", func() bool {
 		text := n.expect("GET", "/metrics", "", "", http.StatusOK, "")
