@@ -48,6 +48,17 @@ storage:
   size: 10Gi
   class: ""
 
+# A bucket for the files of a cluster. Once they have moved, the address cannot change or be left out.
+files:
+  address: ""             # such as s3://state/shop; the program needs s3.Files()
+  keep: ""                # such as 7d: as long as you keep backups of the database; needed with address
+  cacheSize: 10Gi         # of each node's volume for copies of the files, which ends with its pod
+  cacheClass: ""          # its storage class; default: an emptyDir
+  endpoint: ""            # such as https://s3.example.com; default: that of AWS
+  region: ""
+  keysSecret: ""          # with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY
+  serviceAccountName: ""  # in place of keys: an account with a role for the bucket. Only the nodes get it
+
 # The memory for state, such as 256MiB; the rest is on disk. Give the pod half as much again, and at least 128Mi more.
 # Setting it converts older data, which older versions then refuse. Empty: half of the pod's limit, or of its machine.
 memory: ""

@@ -22,6 +22,9 @@ import (
 // secure has the values of a server with TLS and tokens.
 const secure = "tlsSecret=tls,tokensSecret=tokens"
 
+// bucket has the values of a cluster with its files in a bucket.
+const bucket = secure + ",databaseSecret=d,files.address=s3://state/shop,files.keep=7d"
+
 // suite has what the tests share.
 type suite struct {
 	*kubetest.Cluster
@@ -69,7 +72,15 @@ var variants = []struct {
 		[]string{
 			"kind: Deployment", "--cluster-file=/secrets/database/url", "mountPath: /secrets/database", "preStop: {sleep: {seconds: 20 ", "GracePeriodSeconds: 65",
 			`imagePullSecrets: [{"name":"pull"}]`, `"mountPath":"/ca"`, `"secretName":"e"`, "publishNotReadyAddresses: true", "PodDisruptionBudget", "preferredDuring",
-		}, []string{"requiredDuring", "$("}}, // others can see an argument with a variable
+		}, []string{"requiredDuring", "$(", "files", "AWS_"}}, // others can see an argument with a variable
+	{"bucket", bucket + ",files.keysSecret=keys,files.endpoint=https://s3.example.com,files.region=north,env[0].name=A,env[0].value=b", 1,
+		[]string{
+			"--files=s3://state/shop", "--files-keep=7d", "--files-cache=/cache", "mountPath: /cache", "--files-cache-bytes=9216MiB", "sizeLimit: 10Gi",
+			`{"name":"AWS_ENDPOINT_URL_S3","value":"https://s3.example.com"}`, `{"name":"AWS_REGION","value":"north"}`, `"name":"A"`,
+			`{"key":"AWS_ACCESS_KEY_ID","name":"keys"}`, `{"key":"AWS_SECRET_ACCESS_KEY","name":"keys"}`,
+		}, []string{"ephemeral", "$("}},
+	{"bucket-role", bucket + ",files.serviceAccountName=default,serviceAccountName=other,files.cacheSize=1Ti,files.cacheClass=fast", 1,
+		[]string{`serviceAccountName: "default"`, "--files-cache-bytes=943718MiB", `storageClassName: "fast"`, "storage: 1Ti"}, []string{"sizeLimit", "AWS_", "other"}},
 	{"five", "insecure=true,replicas=5,shareMachines=true,env[0].name=A,env[0].value=b", 5,
 		[]string{"5=shop-4.shop-all:7071", "PodDisruptionBudget", "preferredDuring", `"name":"A"`}, []string{"requiredDuring"}},
 	{"pools", secure + ",workers.tokenSecret=t,workers.caSecret=a,pools.mailers.replicas=0,pools.mailers.shutdownSeconds=600,pools.Big_PDFs.replicas=null,pools.Big_PDFs.slots=2", 2,
@@ -129,6 +140,14 @@ func (s suite) testRefusals(t *testing.T) {
 		{open + "pools.mailers.idle=5m", "set operator.enabled=true"},
 		{open + "tlsSecrett=a", "tlsSecrett is unknown"},
 		{open + "storage.clas=a", "storage.clas is unknown"},
+		{open + "files.adress=s3://a", "files.adress is unknown"},
+		{open + "files.keysSecret=keys", "files.keysSecret is set without files.address"},
+		{bucket + ",databaseSecret=", "only a cluster keeps files"},
+		{bucket + ",files.address=state/shop", "files.address is invalid"},
+		{bucket + ",files.keep=", "files.keep is missing"},
+		{bucket + ",files.keep=7", "files.keep is 7"},
+		{bucket + ",files.cacheSize=10GB", "files.cacheSize is 10GB"},
+		{bucket + ",files.endpoint=s3.example.com", "files.endpoint is invalid"},
 		{"insecure=no", `insecure is "no"`},
 		{open + "drainSeconds=5s", "drainSeconds is 5s"},
 		{open + "pools.a.resources.limit.cpu=1", "pools.a.resources.limit is unknown"},

@@ -47,7 +47,7 @@
 {{- include "holdfast.checkMembers" (list "values" (omit .Values "global" "enabled") (print
   "image imagePullSecrets tlsSecret tokensSecret encryptionSecret databaseSecret insecure nodes replicas trustFirstKeys replicaIDs "
   "shareMachines nodeSelector tolerations podAnnotations priorityClassName serviceAccountName podSecurityContext drainSeconds "
-  "storage memory resources args env volumes volumeMounts pools workers operator serviceMonitor")) }}
+  "storage files memory resources args env volumes volumeMounts pools workers operator serviceMonitor")) }}
 {{- include "holdfast.checkMembers" (list "storage" .Values.storage "size class") }}
 {{- include "holdfast.checkResources" (list "operator.sidecarResources" (.Values.operator).sidecarResources "requests limits") }}
 {{- include "holdfast.checkMembers" (list "workers" .Values.workers

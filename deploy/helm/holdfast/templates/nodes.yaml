@@ -1,6 +1,7 @@
 {{- include "holdfast.checkValues" . }}
 {{- $cluster := .Values.databaseSecret }}
 {{- $secrets := dict "tls" .Values.tlsSecret "tokens" .Values.tokensSecret "encryption" .Values.encryptionSecret "database" $cluster }}
+{{- $files := .Values.files | default dict }}
 {{- $replicas := int .Values.replicas }}
 {{- $drain := int .Values.drainSeconds }}
 {{- $scheme := ternary "HTTP" "HTTPS" (empty .Values.tlsSecret) }}
@@ -11,6 +12,7 @@
 {{- fail "several nodes need PostgreSQL: set databaseSecret, or replicas=3 in place of nodes" }}
 {{- end }}
 {{- include "holdfast.checkReplicas" . }}
+{{- include "holdfast.checkFiles" . }}
 {{- if and $drain (semverCompare "<1.30.0-0" .Capabilities.KubeVersion.Version) }}
 {{- fail "the pause before a stop needs Kubernetes 1.30: set drainSeconds=0" }}
 {{- end }}
@@ -89,7 +91,7 @@ spec:
       {{- with $.Values.priorityClassName }}
       priorityClassName: {{ quote . }}
       {{- end }}
-      {{- with $.Values.serviceAccountName }}
+      {{- with $files.serviceAccountName | default $.Values.serviceAccountName }}
       serviceAccountName: {{ quote . }}
       {{- end }}
       securityContext: {{ include "holdfast.podSecurityContext" (list $.Values (dict "fsGroupChangePolicy" "OnRootMismatch")) }}
@@ -114,6 +116,12 @@ spec:
             {{- if .Values.encryptionSecret }}
             - --encryption-keys=/secrets/encryption/keys
             {{- end }}
+            {{- if $files.address }}
+            - {{ printf "--files=%s" $files.address | quote }}
+            - --files-keep={{ $files.keep }}
+            - --files-cache=/cache
+            - --files-cache-bytes={{ include "holdfast.cacheBytes" $files }}
+            {{- end }}
             {{- with .Values.memory }}
             - {{ printf "--memory=%v" . | quote }}
             {{- end }}
@@ -123,7 +131,7 @@ spec:
             {{- range .Values.args }}
             - {{ quote . }}
             {{- end }}
-          {{- $env := .Values.env | default list }}
+          {{- $env := concat (include "holdfast.filesEnv" $files | fromYamlArray) (.Values.env | default list) }}
           {{- if $replicas }}
           {{- $env = prepend $env (fromYaml "{name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}") }}
           {{- end }}
@@ -155,6 +163,8 @@ spec:
             - {name: tmp, mountPath: /tmp}
             {{- if not $cluster }}
             - {name: data, mountPath: /data}
+            {{- else if $files.address }}
+            - {name: files-cache, mountPath: /cache}
             {{- end }}
             {{- range $name, $secret := $secrets }}{{ if $secret }}
             - {name: {{ $name }}, mountPath: /secrets/{{ $name }}, readOnly: true}
@@ -164,6 +174,17 @@ spec:
             {{- end }}
       volumes:
         - {name: tmp, emptyDir: {}}
+        {{- if $files.cacheClass }}
+        - name: files-cache
+          ephemeral:
+            volumeClaimTemplate:
+              spec:
+                accessModes: [ReadWriteOnce]
+                storageClassName: {{ quote $files.cacheClass }}
+                resources: {requests: {storage: {{ include "holdfast.cacheSize" $files }} } }
+        {{- else if $files.address }}
+        - {name: files-cache, emptyDir: {sizeLimit: {{ include "holdfast.cacheSize" $files }} } }
+        {{- end }}
         {{- range $name, $secret := $secrets }}{{ if $secret }}
         - name: {{ $name }}
           secret: {secretName: {{ quote $secret }}, defaultMode: 0440}
