@@ -73,7 +73,7 @@ func (c *Cluster) useBucket(ctx context.Context, config BucketConfig) (err error
 		b.cache, err = filecache.Open(root, config.CacheBytes)
 	}
 	if err != nil {
-		return fmt.Errorf("open the cache of files (--files-cache): %w", err)
+		return fmt.Errorf("open the cache of files: %s; name another directory with --files-cache", err.Error()) // no error of the data
 	}
 	b.ctx, b.cancel = context.WithCancel(context.Background())
 	if c.bucket = b; c.config.Lineage != (Lineage{}) {

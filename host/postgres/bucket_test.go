@@ -350,6 +350,8 @@ func (r bucketRig) damage() {
 		w.cluster.bucket.tasks.Wait()
 		must(r, r.store.Put(r.Context(), name, wrong))
 		wantError(r.T, "read of a damaged object", r.uncached(w, file), host.ErrCorrupt)
+		w.cluster.bucket.tasks.Wait()
+		wantError(r.T, "Warm with a damaged object", w.cluster.Warm(r.Context(), 0, 1), host.ErrCorrupt)
 	}
 	wantError(r.T, "claim with a short object", w.cluster.ClaimFiles(r.Context()), host.ErrCorrupt)
 	must(r, r.store.Delete(r.Context(), name))
@@ -357,6 +359,13 @@ func (r bucketRig) damage() {
 		r.Errorf("read of a missing object: got %v, want ErrCorrupt with its name", err)
 	}
 	wantError(r.T, "claim with a missing object", w.cluster.ClaimFiles(r.Context()), host.ErrCorrupt)
+	w.cluster.bucket.tasks.Wait()
+	wantError(r.T, "Warm with a missing object", w.cluster.Warm(r.Context(), 0, 1), host.ErrCorrupt)
+
+	must(r, errors.Join(r.store.Put(r.Context(), name, whole), r.store.Put(r.Context(), w.cluster.bucket.claimName(), []byte("<html>Back soon</html>"))))
+	r.want(w, answer.FilesUnreachable, 0, 1)
+	must(r, errors.Join(w.cluster.ClaimFiles(r.Context()), r.uncached(w, file)))
+	r.want(w, answer.FilesActive, 0, 1)
 }
 
 func (r bucketRig) caching() {

@@ -143,7 +143,7 @@ func (b *bucket) storeAddress(ctx context.Context, tx pgx.Tx) error {
 	}
 	_, err := tx.Exec(ctx, `WITH raised AS (UPDATE cluster SET format = $1 WHERE format < $1 AND EXISTS (SELECT FROM node WHERE id = $2) RETURNING id)
 		INSERT INTO bucket SELECT $3, `+longestKeepSQL+`, now(), `+homeSQL+`, '', $4, now(), 'epoch', 0 FROM raised`,
-		msg.ReaderBucket, b.cluster.self[:], b.Address, []byte(rand.Text()))
+		msg.ReaderBucket, b.cluster.self[:], b.Address, newToken())
 	return err
 }
 
@@ -230,7 +230,7 @@ func (b *bucket) checkSamples(ctx context.Context, samples []*object) error {
 	keys := b.cluster.config.KeyCheck
 	var whole atomic.Bool
 	err := eachAtOnce(ctx, samples, func(ctx context.Context, o *object) error {
-		list, err := b.fetchSlices(ctx, o, 0, 1, b.Bucket.Range)
+		list, _, err := b.fetchSlices(ctx, o, 0, 1, b.Bucket.Range)
 		if err != nil {
 			if errors.Is(err, host.ErrCorrupt) {
 				return nil

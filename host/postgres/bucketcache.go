@@ -15,9 +15,8 @@ import (
 )
 
 const (
-	// downloadsMax files are fetched at a time, each in pieces of pieceBytes: 16 MiB of memory, and about 400 MB a second at 30 ms.
+	// downloadsMax files are fetched at a time, each in pieces of readAtOnce: 16 MiB of memory, and about 400 MB a second at 30 ms.
 	downloadsMax = 16
-	pieceBytes   = 1 << 20
 	// missesToFollow is the number of reads after which a file displaces others in a full cache. Otherwise, with far more
 	// state than cache, each read of 8 KiB would fetch megabytes.
 	missesToFollow = 64
@@ -32,11 +31,13 @@ func (b *bucket) fill(key, bytes int64, write func(io.Writer) error) error {
 	return err
 }
 
-// download fetches a whole file into the cache. Its slices are checked when they are read.
+// download fetches a whole file into the cache. The error is host.ErrCorrupt if the object is missing or damaged.
 func (b *bucket) download(ctx context.Context, o *object) error {
 	return b.fill(o.key, o.bytes(), func(to io.Writer) error {
-		for offset := int64(0); offset < o.bytes(); offset += pieceBytes {
-			data, err := b.readRange(ctx, 0, b.name(o.key), offset, min(pieceBytes, o.bytes()-offset))
+		for first := 0; first < o.slices(); first += readAtOnce {
+			_, data, err := b.fetchSlices(ctx, o, first, min(readAtOnce, o.slices()-first), func(ctx context.Context, name string, offset, length int64) ([]byte, error) {
+				return b.readRange(ctx, 0, name, offset, length)
+			})
 			if err == nil {
 				_, err = to.Write(data)
 			}
@@ -101,7 +102,7 @@ func (b *bucket) warm(ctx context.Context, group uint16, room int64) error {
 		case <-ctx.Done():
 			return ctx.Err()
 		}
-		if err := b.download(ctx, o); !isAnswer(err) && !errors.Is(err, filecache.ErrDisk) { // a read reports a missing object
+		if err := b.download(ctx, o); !errors.Is(err, filecache.ErrDisk) {
 			return err
 		}
 		return nil

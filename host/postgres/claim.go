@@ -25,6 +25,13 @@ const (
 	probation = 2 * renewEvery
 )
 
+// tokenBytes is the length of a token. Another answer is not that of the bucket, or of another database.
+const tokenBytes = 26
+
+func newToken() []byte { return []byte(rand.Text()[:tokenBytes]) }
+
+var errNoToken = errors.New("is no token")
+
 var errForeign = errors.New("another database has the claim to the bucket: if this one replaces it, run holdfast cluster files claim")
 
 // claim is the object of the claim. Its fields are empty if it does not exist.
@@ -38,7 +45,9 @@ func (b *bucket) claimName() string { return b.prefix + "claim" }
 func (b *bucket) readClaim(ctx context.Context) (found claim, err error) {
 	err = b.request(ctx, 0, func(ctx context.Context) error {
 		token, version, err := b.Bucket.Get(ctx, b.claimName())
-		found = claim{append([]byte{}, token...), version}
+		if found = (claim{append([]byte{}, token...), version}); err == nil && len(token) != tokenBytes {
+			return fmt.Errorf("%s/%s %w: check proxies before the bucket, or claim again", b.Address, b.claimName(), errNoToken)
+		}
 		return err
 	})
 	if errors.Is(err, fs.ErrNotExist) {
@@ -121,7 +130,7 @@ const renewSQL = `UPDATE bucket SET token = $1, next = CASE WHEN next = $1 THEN 
 func (b *bucket) renew(ctx context.Context, old claim, within time.Duration) (round int64, renewed bool, err error) {
 	var next []byte
 	err = b.ask(ctx, func(ctx context.Context) error {
-		return b.cluster.pool.QueryRow(ctx, renewSQL, old.token, []byte(rand.Text()), within).Scan(&next, &round)
+		return b.cluster.pool.QueryRow(ctx, renewSQL, old.token, newToken(), within).Scan(&next, &round)
 	})
 	if err == nil {
 		err = b.request(ctx, 0, func(ctx context.Context) error {
@@ -148,7 +157,7 @@ func (c *Cluster) ClaimFiles(ctx context.Context) error {
 	} else if !switched {
 		return fmt.Errorf("%w: the cluster has no bucket yet: start all nodes with --files", host.ErrIncompatible)
 	}
-	if _, err := b.readClaim(ctx); err != nil { // checkNamed would wait for the bucket
+	if _, err := b.readClaim(ctx); err != nil && !errors.Is(err, errNoToken) { // checkNamed would wait for the bucket
 		return err
 	}
 	// The other database may delete during the first check.
@@ -166,10 +175,10 @@ func (c *Cluster) ClaimFiles(ctx context.Context) error {
 // takeClaim also replaces a token that this database has, because its original may have it, too.
 func (b *bucket) takeClaim(ctx context.Context) error {
 	found, holds, err := b.holdsClaim(ctx)
-	if err != nil {
+	if err != nil && !errors.Is(err, errNoToken) {
 		return err
 	}
-	next := []byte(rand.Text())
+	next := newToken()
 	if !holds {
 		found.token = next
 	}
@@ -189,7 +198,7 @@ func (b *bucket) checkNamed(ctx context.Context) error {
 	return eachAtOnce(ctx, named, func(ctx context.Context, o *object) error {
 		last, err := b.awaitRange(ctx, b.name(o.key), o.bytes()-1, 1)
 		if isAnswer(err) || err == nil && len(last) == 0 {
-			return fmt.Errorf("%w: object %s/%s is missing or too short: restore a later moment of the database", host.ErrCorrupt, b.Address, b.name(o.key))
+			return fmt.Errorf("%w: object %s/%s is missing or too short: put it back, or restore a moment that does not need it", host.ErrCorrupt, b.Address, b.name(o.key))
 		}
 		return err
 	})

@@ -55,7 +55,14 @@ func (o *object) offset(slice int) (bytes int64) {
 	return bytes
 }
 
-func (o *object) bytes() int64 { return o.offset(1<<31 - 1) }
+func (o *object) slices() (count int) {
+	for pair := range slices.Chunk(o.sizes, 2) {
+		count += int(pair[0])
+	}
+	return count
+}
+
+func (o *object) bytes() int64 { return o.offset(o.slices()) }
 
 // cut returns the slices in some bytes of the object, or nil unless all are there with the right checksum.
 func (o *object) cut(data []byte, first, count int) [][]byte {
@@ -121,22 +128,21 @@ func (b *bucket) awaitRange(ctx context.Context, name string, offset, length int
 // damagedMax is the number of wrong answers after which the object counts as damaged, and not its way to this node.
 const damagedMax = 6
 
-// fetchSlices returns slices from the bucket. The error is host.ErrCorrupt if one is missing or damaged.
-func (b *bucket) fetchSlices(ctx context.Context, o *object, first, count int, read func(context.Context, string, int64, int64) ([]byte, error)) ([][]byte, error) {
+// fetchSlices returns slices from the bucket, and their part of the object. The error is host.ErrCorrupt if one is missing or damaged.
+func (b *bucket) fetchSlices(ctx context.Context, o *object, first, count int, read func(context.Context, string, int64, int64) ([]byte, error)) (list [][]byte, data []byte, err error) {
 	from, to := o.offset(first), o.offset(first+count)
 	for pause, n := (backoff{}), 1; from < to && n <= damagedMax; n++ {
-		data, err := read(ctx, b.name(o.key), from, to-from)
-		if err != nil && !isAnswer(err) {
-			return nil, err
+		if data, err = read(ctx, b.name(o.key), from, to-from); err != nil && !isAnswer(err) {
+			return nil, nil, err
 		}
-		if list := o.cut(data, first, count); list != nil {
-			return list, nil
+		if list = o.cut(data, first, count); list != nil {
+			return list, data, nil
 		}
 		if n < damagedMax && !pause.wait(ctx) {
-			return nil, ctx.Err()
+			return nil, nil, ctx.Err()
 		}
 	}
-	return nil, fmt.Errorf("%w: slices %d to %d of %s/%s are missing or damaged", host.ErrCorrupt, first, first+count-1, b.Address, b.name(o.key))
+	return nil, nil, fmt.Errorf("%w: slices %d to %d of %s/%s are missing or damaged", host.ErrCorrupt, first, first+count-1, b.Address, b.name(o.key))
 }
 
 // read returns slices from the cache, or else from the bucket.
@@ -151,7 +157,8 @@ func (b *bucket) read(ctx context.Context, o *object, first, count int) ([][]byt
 	}
 	b.misses.Add(1)
 	b.follow(o)
-	return b.fetchSlices(ctx, o, first, count, b.awaitRange)
+	list, _, err := b.fetchSlices(ctx, o, first, count, b.awaitRange)
+	return list, err
 }
 
 // knownObject returns the object of a file if a read has found it, and otherwise nil.

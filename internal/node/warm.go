@@ -48,7 +48,7 @@ func (n *ClusterNode) awaitWarm(ctx context.Context, a *member.Action) error {
 		return nil
 	}
 	if err := <-done; err != nil {
-		return fmt.Errorf("fetch the files of log group %d: %w", a.Group, err)
+		return fmt.Errorf("log group %d stays at node %v, which serves it: fetch its files: %w", a.Group, a.From, err)
 	}
 	return nil
 }

@@ -1,12 +1,15 @@
 package s3
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"net/http"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -44,10 +47,42 @@ func (r *retries) RoundTrip(request *http.Request) (*http.Response, error) {
 		request.Body = io.NopCloser(bytes.NewReader(content))
 	}
 	response, err := r.transport.RoundTrip(request)
-	if err == nil {
-		r.answered.Store(true)
+	if err != nil {
+		return nil, err
 	}
-	return response, err
+	r.answered.Store(true)
+	if err := checkOrigin(request, response); err != nil {
+		return nil, errors.Join(err, response.Body.Close())
+	}
+	return response, nil
+}
+
+// checkOrigin refuses an answer that a proxy has made up, such as a page about maintenance. The library would take it for
+// a missing object, for a part of one, or for a stored one.
+func checkOrigin(request *http.Request, response *http.Response) error {
+	const errorBytesMax = 4 << 10
+	genuine := true
+	switch asked := request.Header.Get("Range"); {
+	case response.StatusCode == http.StatusNotFound:
+		body := bufio.NewReaderSize(response.Body, errorBytesMax)
+		start, _ := body.Peek(errorBytesMax) // a shorter body is an error for it
+		genuine = bytes.Contains(start, []byte("<Code>"))
+		response.Body = struct {
+			io.Reader
+			io.Closer
+		}{body, response.Body}
+	case response.StatusCode >= http.StatusMultipleChoices:
+	case request.Method == http.MethodPut:
+		genuine = response.Header.Get("ETag") != ""
+	case asked != "":
+		first, _, _ := strings.Cut(strings.TrimPrefix(asked, "bytes="), "-")
+		isWhole := asked == fmt.Sprint("bytes=0-", response.ContentLength-1) // a server may send that without Content-Range
+		genuine = isWhole || strings.HasPrefix(response.Header.Get("Content-Range"), "bytes "+first+"-")
+	}
+	if !genuine {
+		return fmt.Errorf("the answer %q is not that of S3: check the endpoint, and proxies before it", response.Status)
+	}
+	return nil
 }
 
 // repeat returns the error of the last attempt.
