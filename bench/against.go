@@ -46,6 +46,9 @@ func (o *Options) inherited() (arguments []string) {
 	if o.Memory != 0 { // its flag is a function, which has no value
 		arguments = append(arguments, "--memory="+strconv.FormatInt(o.Memory, 10))
 	}
+	if o.FilesCacheBytes != 0 {
+		arguments = append(arguments, "--files-cache-bytes="+strconv.FormatInt(o.FilesCacheBytes, 10))
+	}
 	return arguments
 }
 

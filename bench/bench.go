@@ -33,12 +33,14 @@ func Run(ctx context.Context, options Options, stdout, stderr io.Writer) (err er
 		return err
 	}
 	defer func() { err = errors.Join(err, b.profiles.close()) }()
-	for _, w := range options.workloads {
-		if err := b.workload(ctx, w); err != nil {
-			return fmt.Errorf("%s: %w", w.name, err)
+	return b.withBucket(ctx, func() error {
+		for _, w := range options.workloads {
+			if err := b.workload(ctx, w); err != nil {
+				return fmt.Errorf("%s: %w", w.name, err)
+			}
 		}
-	}
-	return nil
+		return nil
+	})
 }
 
 // bench is one run of the command.
@@ -48,6 +50,7 @@ type bench struct {
 	progress       *progress
 	profiles       *profiles
 	table          table
+	bucket         *bucketAccess // nil without --files
 }
 
 func (b *bench) workload(ctx context.Context, w *workload) error {

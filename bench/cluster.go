@@ -15,6 +15,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/database"
 	"github.com/holdfast-io/holdfast/server"
@@ -30,6 +31,8 @@ type cluster struct {
 	app           *application
 	keys, callers int
 	schema        *database.Schema
+	bucket        *bucketAccess // nil: the files are in the database
+	textBytes     int           // of each entity of update; 0: they are counters
 	nodes         []*environment
 	commits       histogram
 	failure       error // of reading metrics
@@ -46,6 +49,44 @@ func (b *bench) newCluster(ctx context.Context, keys, chains, callers int) (*clu
 	return &cluster{config: b.nodeConfig(schema.URL), app: newApplication(chains, partitions), keys: keys, callers: callers, schema: schema}, nil
 }
 
+// newClusterWith is newCluster with a place for the files, and entities of a size.
+func (b *bench) newClusterWith(ctx context.Context, place string, keys, textBytes, callers int) (*cluster, error) {
+	c, err := b.newCluster(ctx, keys, 0, callers)
+	if err != nil {
+		return nil, err
+	}
+	if c.textBytes = textBytes; place == inBucket {
+		c.bucket = b.bucket
+	}
+	return c, nil
+}
+
+// update gives an entity a new text, or adds to a counter.
+func (c *cluster) update(client *holdfast.ClientContext, key string) (err error) {
+	if c.textBytes == 0 {
+		_, err = add.Call(client, key, 1)
+	} else {
+		_, err = put.Call(client, key, letters(0, rand.Uint64(), c.textBytes))
+	}
+	return err
+}
+
+// startFilled starts nodes, and creates the entities.
+func (c *cluster) startFilled(ctx context.Context, nodes int) error {
+	if err := c.start(ctx, nodes); err != nil {
+		return err
+	}
+	client, keys := c.nodes[0].typed.With(ctx), c.nodes[0].keys
+	return fill(ctx, len(keys), func(i int) error { return c.update(client, keys[i]) })
+}
+
+// stopLast shuts the newest node down.
+func (c *cluster) stopLast() error {
+	last := c.nodes[len(c.nodes)-1]
+	c.nodes = c.nodes[:len(c.nodes)-1]
+	return last.close()
+}
+
 // nodeConfig returns the configuration of a node. It logs no warnings, because workloads cause
 // them on purpose.
 func (b *bench) nodeConfig(address string) server.Config {
@@ -56,15 +97,23 @@ func (b *bench) nodeConfig(address string) server.Config {
 // start starts nodes, and waits until they have their log groups.
 func (c *cluster) start(ctx context.Context, count int) error {
 	for range count {
-		e := newEnvironment(c.app, c.keys, c.callers)
-		e.log = c
-		if err := e.start(ctx, c.config); err != nil {
+		if err := c.join(ctx); err != nil {
 			return err
 		}
-		c.nodes = append(c.nodes, e)
 	}
-	_, err := c.waitForMoves(ctx, count)
+	_, err := c.waitForMoves(ctx, len(c.nodes))
 	return err
+}
+
+// join starts a node.
+func (c *cluster) join(ctx context.Context) error {
+	e, config := newEnvironment(c.app, c.keys, c.callers), c.config
+	e.log, config.Files = c, c.bucket.files()
+	if err := e.start(ctx, config); err != nil {
+		return err
+	}
+	c.nodes = append(c.nodes, e)
+	return nil
 }
 
 // close stops the nodes and removes the schema.
@@ -113,8 +162,8 @@ const (
 	movesMax    = 5 * time.Minute // bounds the wait for all moves
 )
 
-// waitForMoves waits until a number of nodes serve all log groups and none has to move. It
-// returns the status of the first node.
+// waitForMoves waits until a number of nodes serve all log groups, none has to move, and a bucket
+// is in use. It returns the status of the first node.
 func (c *cluster) waitForMoves(ctx context.Context, nodes int) (status answer.Cluster, err error) {
 	ctx, cancel := context.WithTimeout(ctx, movesMax)
 	defer cancel()
@@ -124,6 +173,7 @@ func (c *cluster) waitForMoves(ctx context.Context, nodes int) (status answer.Cl
 			err = json.Unmarshal(body, &status)
 		}
 		waits := slices.ContainsFunc(status.Groups, func(g answer.ClusterGroup) bool { return g.State != answer.StateServing })
+		waits = waits || status.Files != nil && status.Files.State != answer.FilesActive
 		if err == nil && len(status.Nodes) == nodes && len(status.Moves) == 0 && !waits {
 			return status, nil
 		}

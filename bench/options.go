@@ -48,6 +48,9 @@ type Options struct {
 	Pairs       int           // of measurements with Against; 0: 6
 	JSON        bool          // print lines of JSON instead of a table
 
+	Files           bool  // also measure a cluster with its files in a bucket, which the run starts
+	FilesCacheBytes int64 // of each node, for copies of such files; 0: the default of servers
+
 	Instructions bool // count instructions with valgrind instead of measuring time
 	Operations   int  // in such a count; 0: the default of the workload
 
@@ -58,18 +61,20 @@ type Options struct {
 // Register defines the flags, except for that of JSON, which all commands of holdfast have.
 func (o *Options) Register(set *flag.FlagSet) {
 	set.StringVar(&o.Workload, "workload", "update", "`LIST` of "+strings.Join(workloadNames(), ", ")+"; all has all except sleep, entities, large, finished, schedules, and those of views, feeds, queues, Kafka, KAR, Cloudstate and clusters")
-	set.StringVar(&o.Concurrency, "concurrency", "", fmt.Sprintf("`LIST` of numbers of callers (default 1,64,256; for fanout and pingpong 1,%d; for sleep, entities, feed-post, backlog and saturated 64; for cloudstate, feed and queued1 1,64; for large, finished, view and the sends beside source 256; for view-page 1)", fanOutMany))
+	set.StringVar(&o.Concurrency, "concurrency", "", fmt.Sprintf("`LIST` of numbers of callers (default 1,64,256; for fanout and pingpong 1,%d; for sleep, entities, feed-post, backlog and saturated 64; for cloudstate, feed and queued1 1,64; for large, finished, view, wal-* and the sends beside source 256; for view-page 1)", fanOutMany))
 	set.IntVar(&o.Keys, "keys", 0, fmt.Sprintf("`number` of entities (default %d, for the workloads entities, large and schedules %d); for sleep the number of workflows (default %d); for finished and view-page that of runs (default %d); for backlog the keys, with %d tickets each (default %d); source-memory has backlogs of %d and %d records for each entity",
 		keysDefault, keysDefaultMany, sleepers, keysDefaultMany, ticketsPerKey, deepKeys, backlogPerKey, backlogPerKey*backlogFactor))
 	set.DurationVar(&o.Duration, "duration", durationDefault, "`time` of each measurement")
 	set.StringVar(&o.Data, "data", "", "`directory` on the disk to measure, for temporary data (default the working directory)")
-	set.Func("memory", "`size` of each server's memory for state, such as 64MiB (default that of serve; for large 256MiB, for finished 128MiB)", spelling.SetSize(&o.Memory))
+	set.Func("memory", "`size` of each server's memory for state, such as 64MiB (default that of serve; for large 256MiB, for finished 128MiB, for wal-wide 32MiB, for other wal-* 8MiB)", spelling.SetSize(&o.Memory))
 	set.StringVar(&o.Keep, "keep", "", "`directory` for the data of large, which stays: the next run only repeats the measurements")
 	set.BoolVar(&o.Checkpoints, "checkpoints", false, "for the workloads of all, and sleep: also measure a server that has all state in memory and takes checkpoints")
 	set.StringVar(&o.Cluster, "cluster", "", "`URL` of a PostgreSQL database: measure a cluster, in a temporary schema")
 	set.IntVar(&o.Replicas, "replicas", 0, "measure this `number` of replicas, 3 or 5, all in this process and on one disk; callers use the leader")
 	set.IntVar(&o.Nodes, "nodes", 0, "`number` of nodes of the cluster, all in this process; callers use the first (default 1)")
-	set.IntVar(&o.Groups, "groups", 0, "`number` of log groups of the cluster (default 16)")
+	set.IntVar(&o.Groups, "groups", 0, "`number` of log groups of the cluster (default 16, for wal-* 1)")
+	set.BoolVar(&o.Files, "files", false, fmt.Sprintf("for move, takeover and wal-*: compare files in the database with files in a bucket that takes %v; it starts SeaweedFS, whose program weed must be in PATH", bucketDelay))
+	set.Func("files-cache-bytes", "with --files: `size` of each node's copies of files (default that of serve)", spelling.SetSize(&o.FilesCacheBytes))
 	set.StringVar(&o.Kafka, "kafka", "", "`HOST:PORT` of a Kafka without TLS and login, for source, source-memory, sink and sink-once, which use temporary topics")
 	set.StringVar(&o.KARApp, "kar-app", "", "`command` of an application for the workloads of KAR, instead of one in Go; it gets KAR_RUNTIME_PORT and KAR_APP_PORT")
 	set.StringVar(&o.Against, "against", "", "`binary` of another version of holdfast: run both in turn, and print ratios")
@@ -108,6 +113,7 @@ func (o *Options) Validate() error {
 	mistake(o.Cluster != "" || o.Nodes+o.Groups == 0, "--nodes and --groups need --cluster")
 	mistake(o.Memory == 0 || o.Memory >= memoryMin, "--memory is %d bytes, want at least 1MiB", o.Memory)
 	mistake(!o.Checkpoints || o.Cluster == "" && o.Replicas == 0, "--checkpoints measures a data directory: remove --cluster and --replicas")
+	mistake(o.FilesCacheBytes == 0 || o.Files && o.FilesCacheBytes >= memoryMin, "--files-cache-bytes is %d bytes, want at least 1MiB, and --files", o.FilesCacheBytes)
 	mistake(o.Pairs >= 0 && o.Pairs <= pairsMax, "--pairs is %d, want 1 to %d", o.Pairs, pairsMax)
 	mistake(o.Pairs == 0 || o.Against != "", "--pairs needs --against")
 	mistake(o.Against == "" || o.CPUProfile+o.Allocations+o.Keep == "", "the versions of --against cannot share files: remove --cpu-profile, --allocation-profile and --keep")
@@ -118,6 +124,7 @@ func (o *Options) Validate() error {
 		mistake(o.Keep == "" || w.name == workloadLarge, "the workload %s keeps no data: remove --keep", w.name)
 		mistake(!o.Checkpoints || w.special == nil || w.name == "sleep", "the workload %s has no comparison with checkpoints: remove --checkpoints", w.name)
 		mistake(w.name != workloadLarge || o.Keys == 0 || o.Keys >= keysMinLarge, "--keys is %d, want at least %d for the workload large", o.Keys, keysMinLarge)
+		mistake(!o.Files || w.files, "the workload %s has no comparison with a bucket: remove --files", w.name)
 		mistake(o.Kafka != "" || !w.kafka, "the workload %s needs --kafka", w.name)
 		mistake(o.Cluster != "" || !w.cluster, "the workload %s needs --cluster", w.name)
 		mistake(o.Replicas == 0 || w.special == nil, "the workload %s does not measure replicas: remove --replicas", w.name)

@@ -23,7 +23,7 @@ func (w *workload) callers(numbers []int) []int {
 		return numbers
 	case w.name == workloadCloudstate, w.name == workloadQueued, w.name == "feed":
 		return []int{1, 64}
-	case w.name == workloadSource, w.name == workloadLarge, w.name == workloadFinished, w.name == workloadView:
+	case w.name == workloadSource, w.name == workloadLarge, w.name == workloadFinished, w.name == workloadView, w.wal:
 		return []int{256}
 	case w.name == workloadViewPage, w.name == workloadIdle:
 		return []int{1}
@@ -48,6 +48,8 @@ type workload struct {
 	http       bool
 	cluster    bool // it needs one
 	kafka      bool // likewise
+	files      bool // it can compare with a bucket
+	wal        bool // it measures the WAL
 	hidden     bool
 
 	special func(ctx context.Context, b *bench, callers int) error // runs the workload in place of bench.line; may be nil
@@ -72,8 +74,12 @@ func workloads() []*workload {
 		{name: "lock2", newCaller: newPairCaller(lockPair), beside: true, weight: 16},
 		{name: "event2", newCaller: newPairCaller(raisePair), beside: true, weight: 8},
 		{name: workloadForward, newCaller: newUpdateCaller, beside: true, cluster: true},
-		{name: "move", special: runMoves, cluster: true},
-		{name: "takeover", special: runTakeovers, cluster: true},
+		{name: "move", special: runMoves, cluster: true, files: true},
+		{name: "takeover", special: runTakeovers, cluster: true, files: true},
+		walWorkload("wal-hot", walLoad{keys: 1000, memory: 8 << 20}),
+		walWorkload("wal-cold", walLoad{keys: 100_000, textBytes: textBytes, memory: 8 << 20}),
+		walWorkload("wal-wide", walLoad{keys: 25_000, textBytes: textBytes + 9*entityBytes, memory: 32 << 20}),
+		walWorkload("wal-workflow5", walLoad{workflows: true, memory: 8 << 20}),
 		{name: workloadNode, special: runNode, cluster: true, hidden: true},
 		{name: "sleep", special: runSleep},
 		{name: "entities", special: runEntities},

@@ -32,6 +32,11 @@ func benchCommand() *cobra.Command {
 			"first answer after a restart, checks a sample of all state, and idles. \"written\"\n" +
 			"is the bytes written to files of state, as a multiple of the changed bytes.\n" +
 			"The data of --keep is of use for a day: then its workflows end.\n\n" +
+			"The workloads wal-* measure the bytes that a cluster writes for an operation, to the\n" +
+			"WAL of a database server without other users, and to files: wal-hot updates 1,000\n" +
+			"counters, wal-cold 100,000 entities of 200 bytes, and wal-wide 25,000 of 2,000 bytes.\n" +
+			"With --files, move and takeover have entities of 200 bytes, and a new owner whose\n" +
+			"cache is empty. The objects of the bucket are below TMPDIR until the run ends.\n\n" +
 			"The workload finished runs --keys workflows with one activity to their end, and\n" +
 			"prints the memory of the process after each tenth of them.\n\n" +
 			"The workload view measures updates of --keys entities with one view, also while\n" +
