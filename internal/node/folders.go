@@ -3,6 +3,7 @@ package node
 import (
 	"errors"
 	"sync"
+	"sync/atomic"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/store/recovery"
@@ -15,7 +16,7 @@ type folders struct {
 	workers    []*folder
 	ended      sync.WaitGroup
 	failed     chan error // one error for each folder that has failed
-	readsAhead bool       // the store is far away, so the rows of a batch are read in parallel first
+	readsAhead bool       // the store is far away, so rows are read in parallel before the fold needs them
 }
 
 // folder is a goroutine with its input.
@@ -33,6 +34,9 @@ type batch struct {
 const (
 	batchBytes   = 256 << 10 // large, so that sending it to a folder takes little time in all
 	batchesAhead = 8         // queue of a folder: 2 MiB
+	// recordsAhead is the distance of the reads from the fold. Package preload must still have their slices
+	// then, or the fold may read them again, one after the other.
+	recordsAhead = 64
 )
 
 func newFolders(into *recovery.Recovery, count int, readsAhead bool) *folders {
@@ -94,32 +98,60 @@ func (f *folders) close() error {
 func (f *folders) run(w *folder) {
 	defer f.ended.Done()
 	for b := range w.batches {
-		if f.readsAhead {
-			f.readAhead(b)
-		}
-		begin := 0
-		for _, end := range b.ends {
-			if err := f.into.Fold(b.bytes[begin:end]); err != nil {
-				f.failed <- err
-				return
-			}
-			begin = end
+		if err := f.fold(b); err != nil {
+			f.failed <- err
+			return
 		}
 	}
 }
 
-func (f *folders) readAhead(b batch) {
-	var wait sync.WaitGroup
-	for first := range min(loadersMax, len(b.ends)) {
-		wait.Go(func() {
-			for n := first; n < len(b.ends); n += loadersMax {
-				begin := 0
-				if n > 0 {
-					begin = b.ends[n-1]
-				}
-				f.into.ReadAhead(b.bytes[begin:b.ends[n]])
+func (f *folders) fold(b batch) error {
+	var ready []chan struct{}
+	if f.readsAhead {
+		var stop func()
+		ready, stop = b.readAhead(f.into.ReadAhead)
+		defer stop()
+	}
+	for n := range b.ends {
+		if f.readsAhead {
+			<-ready[n%len(ready)]
+		}
+		if err := f.into.Fold(b.record(n)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (b batch) record(n int) []byte {
+	if n == 0 {
+		return b.bytes[:b.ends[0]]
+	}
+	return b.bytes[b.ends[n-1]:b.ends[n]]
+}
+
+// readAhead calls read for the records, in parallel. The caller receives from the channels in turn, once for each
+// record, which is then read. No read begins more than recordsAhead records before that. Stop waits for the reads in progress.
+func (b batch) readAhead(read func(record []byte)) (ready []chan struct{}, stop func()) {
+	var readers sync.WaitGroup
+	var stopped atomic.Bool
+	ready = make([]chan struct{}, min(recordsAhead, len(b.ends)))
+	for first := range ready {
+		ready[first] = make(chan struct{})
+		readers.Go(func() {
+			defer close(ready[first])
+			for n := first; n < len(b.ends) && !stopped.Load(); n += recordsAhead {
+				read(b.record(n))
+				ready[first] <- struct{}{}
 			}
 		})
 	}
-	wait.Wait()
+	return ready, func() {
+		stopped.Store(true)
+		for _, one := range ready {
+			for range one {
+			}
+		}
+		readers.Wait()
+	}
 }

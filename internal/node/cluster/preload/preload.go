@@ -1,11 +1,12 @@
 // Package preload shortens the pause in which a node opens a log group. The store reads its newest
 // files slice by slice, and each read is a round trip to the database. Those files are small, so this
-// package reads each of them whole, and all at once.
+// package reads each of them whole, and all at once. It also keeps the latest reads of other files: the fold
+// repeats those that were made ahead of it, and a small block cache has dropped them by then.
 //
 // Invariants:
 //
 //  1. A read returns the slices that the host has returned, or asks the host. So each error is the host's.
-//  2. A Cache holds at most bytesMax, and nothing after Close.
+//  2. A Cache holds at most bytesMax of whole files, twice recentBytes of other reads, and nothing after Close.
 package preload
 
 import (
@@ -31,6 +32,7 @@ const (
 // for concurrent use.
 type Cache struct {
 	files  atomic.Pointer[contents]
+	recent atomic.Pointer[recent]
 	closed atomic.Bool
 }
 
@@ -44,6 +46,7 @@ func (c *Cache) Wrap(open rows.Open) rows.Open {
 	}
 	return func(files host.Files, m host.Manifest, epoch msg.Epoch) (rows.Store, error) {
 		if !c.closed.Load() {
+			c.recent.Store(new(recent))
 			c.files.Store(new(beginReads(files, m.Files)))
 		}
 		return open(cached{files, c}, m, epoch)
@@ -54,6 +57,7 @@ func (c *Cache) Wrap(open rows.Open) rows.Open {
 func (c *Cache) Close() {
 	c.closed.Store(true)
 	c.files.Store(nil)
+	c.recent.Store(nil)
 }
 
 func beginReads(files host.Files, list []host.File) contents {
@@ -79,15 +83,19 @@ type cached struct {
 func (c cached) Read(id host.FileID, first, count int) ([][]byte, error) {
 	all := c.cache.files.Load()
 	if all == nil || (*all)[id] == nil {
-		return c.Files.Read(id, first, count)
+		return c.cache.recent.Load().read(c.Files, span{id, first, count})
 	}
 	whole, err := (*all)[id]()
 	if err != nil || count < 1 || first+count > len(whole) {
 		return c.Files.Read(id, first, count)
 	}
-	list := make([][]byte, count)
+	return clone(whole[first : first+count]), nil
+}
+
+func clone(original [][]byte) [][]byte {
+	list := make([][]byte, len(original))
 	for i := range list {
-		list[i] = bytes.Clone(whole[first+i])
+		list[i] = bytes.Clone(original[i])
 	}
-	return list, nil
+	return list
 }

@@ -47,11 +47,27 @@ func TestSmallFilesAreReadOnceUntilClose(t *testing.T) {
 		check(small, 2)
 		check(small, 2)
 		check(large, 3)
+		check(large, 3)
+		check(large, 3)
 		check(damaged, 4)
 		if _, err := files.Read(small, 2, 2); !errors.Is(err, host.ErrCorrupt) {
 			t.Errorf("got %v beyond the end, want the error of the host", err)
 		}
 		cache.Close()
 		check(small, 6)
+		check(large, 7)
+		check(large, 8)
 	})
+}
+
+func TestOnlyTheLatestReadsAreKept(t *testing.T) {
+	var r recent
+	for n, bytes := range []int{recentBytes / 2, recentBytes / 2, recentBytes, 1, recentBytes + 1} {
+		r.add(span{first: n}, [][]byte{make([]byte, bytes)})
+	}
+	for n, want := range []bool{false, false, true, true, false} {
+		if got := r.find(span{first: n}) != nil; got != want {
+			t.Errorf("read %d is kept: got %v, want %v", n, got, want)
+		}
+	}
 }
