@@ -264,7 +264,7 @@ func untilSignal(ctx context.Context, run func(context.Context) error) error {
 }
 
 func newLogger(to io.Writer, format string, level slog.Level) (*slog.Logger, error) {
-	options := &slog.HandlerOptions{Level: level}
+	options := &slog.HandlerOptions{Level: level, ReplaceAttr: withoutReceivedText}
 	switch {
 	case format == "text", format == "auto" && terminal.Is(to):
 		return slog.New(slog.NewTextHandler(to, options)), nil
@@ -272,4 +272,13 @@ func newLogger(to io.Writer, format string, level slog.Level) (*slog.Logger, err
 		return slog.New(slog.NewJSONHandler(to, options)), nil
 	}
 	return nil, fmt.Errorf("%w: the log format is %q, want text, json or auto", ErrInvalid, format)
+}
+
+// withoutReceivedText shortens a message of net/http that quotes a receiver, which may repeat the secret path of its URL.
+func withoutReceivedText(_ []string, a slog.Attr) slog.Attr {
+	const unsolicited = "Unsolicited response received on idle HTTP channel"
+	if a.Key == slog.MessageKey && strings.HasPrefix(a.Value.String(), unsolicited) {
+		a.Value = slog.StringValue(unsolicited)
+	}
+	return a
 }
