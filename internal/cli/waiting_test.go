@@ -4,6 +4,9 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"regexp"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -114,5 +117,21 @@ func TestWaitingWorkKeepsItsAgeAndIsEndedWithoutItsCode(t *testing.T) {
 	wantTexts(t, mustRun(t, s, "dead-letters"), "bill acme/typo paid 12", `box a bounce "nobody"`, `box b post "later"`)
 	if left := waitingItems(t, s).Waiting; len(left) != 1 || left[0].Input != "13" {
 		t.Errorf("got %+v, want only the second signal", left)
+	}
+}
+
+func TestBulkEndKeepsTheOrderOfTheSignalsOfARun(t *testing.T) {
+	t.Parallel()
+	s, stop := serve(t, t.TempDir(), postApp(nil))
+	defer stop()
+	var want []string
+	for n := 100; n < 140; n++ {
+		want = append(want, "paid "+strconv.Itoa(n))
+		mustRun(t, s, "workflow", "signal", "bill", "late", "paid", strconv.Itoa(n))
+	}
+	wantTexts(t, mustRun(t, s, "bulk", "waiting", "end", "--for", "start"), "40 matched, 40 done")
+	letters := strings.Join(strings.Fields(mustRun(t, s, "dead-letters")), " ")
+	if got := regexp.MustCompile(`paid 1\d\d`).FindAllString(letters, -1); !slices.Equal(got, want) {
+		t.Errorf("got the letters %v, want %v", got, want)
 	}
 }

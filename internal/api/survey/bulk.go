@@ -1,8 +1,10 @@
 package survey
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -55,14 +57,34 @@ func (r *Reader) eachRow(ctx context.Context, q msg.Survey, do func(*msg.Row) (a
 		return nil, err
 	}
 	var mutex sync.Mutex
-	return result, inParallel(len(rows), requestsMax, func(n int) *msg.Error {
-		row := &rows[n]
-		one, err := do(row)
-		mutex.Lock()
-		defer mutex.Unlock()
-		addResult(result, row, one, err)
+	lanes := lanesOf(rows)
+	return result, inParallel(len(lanes), requestsMax, func(n int) *msg.Error {
+		for _, row := range lanes[n] {
+			one, err := do(row)
+			mutex.Lock()
+			addResult(result, row, one, err)
+			mutex.Unlock()
+		}
 		return nil
 	})
+}
+
+// lanesOf groups rows by their instance, in their order. The rows of one are acted on in turn: ended signals and redelivered
+// letters would otherwise overtake each other.
+func lanesOf(rows []msg.Row) (lanes [][]*msg.Row) {
+	places := map[msg.Ref]int{}
+	for n := range rows {
+		at, known := places[rows[n].Ref]
+		if !known {
+			at = len(lanes)
+			places[rows[n].Ref], lanes = at, append(lanes, nil)
+		}
+		lanes[at] = append(lanes[at], &rows[n])
+	}
+	for _, lane := range lanes { // ids of one moment are sorted as text, with 10 before 9
+		slices.SortStableFunc(lane, func(a, b *msg.Row) int { return cmp.Or(cmp.Compare(a.Time, b.Time), len(a.Name)-len(b.Name)) })
+	}
+	return lanes
 }
 
 // addResult adds the result or the error of one row.
