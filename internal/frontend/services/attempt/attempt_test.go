@@ -275,3 +275,18 @@ func TestEndedHandlerIsNoCallerOfAnotherInvocation(t *testing.T) {
 		t.Errorf("got %+v, want a callee that runs on", w)
 	}
 }
+
+func TestAwakeableWithAMalformedIDBecomesADeadLetter(t *testing.T) {
+	resolve := frame(frames.TypeCompleteAwakeable, frames.Message{}.Text(1, "junk"))
+	r := newRig(t, registry.Handler{}, func(p peer) { p.send(resolve, output("1"), end) })
+	sender := r.start("script")
+	r.wantOutput(sender, "1")
+	var letters []msg.DeadLetter
+	livetest.Eventually(t, "there is a dead letter", func() bool {
+		letters = r.node.Door().Do(t.Context(), &msg.Request{Operation: msg.OperationDeadLetters}).DeadLetters
+		return len(letters) > 0
+	})
+	if d := letters[0]; !strings.Contains(d.Reason, sender.Target.Key+`, "junk" is not`) || string(d.Message.Payload.Body) != string(frames.Append(nil, resolve)) {
+		t.Errorf("got %+v, want the command, its sender and the cause", d)
+	}
+}

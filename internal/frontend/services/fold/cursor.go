@@ -113,10 +113,10 @@ func (c *Cursor) News() []frames.Frame {
 	return news
 }
 
-// Seal sets Task, Attempt, Token, Number, First, Seen and Revised of the next batch, and encodes it. The cursor must be Settled.
+// Seal sets Task, Attempt, Token, Number, First, Seen, Revised and Guarded of the next batch, and encodes it. The cursor must be Settled.
 func (c *Cursor) Seal(b *invoke.Batch) msg.Payload {
 	b.Task, b.Attempt, b.Token, b.Number, b.First, b.Seen = c.task, c.attempt, c.token, c.next, c.next == c.first, c.seen
-	b.Revised = true
+	b.Revised, b.Guarded = true, true
 	c.next++
 	return b.Payload()
 }

@@ -26,8 +26,9 @@ type effect struct {
 type wait struct {
 	command    frames.Type
 	completion uint32
-	child      msg.Ref // of a StepChild
-	subject    subject // if later commands may share the step
+	child      msg.Ref  // of a StepChild
+	claim      [16]byte // of a call: the claimKey of its id
+	subject    subject  // if later commands may share the step
 }
 
 func waitOf(c *frames.Command) wait { return wait{command: c.Type, completion: c.Completion} }
@@ -85,7 +86,7 @@ func (f *Fold) perform(e *effect) {
 	case frames.TypeCall, frames.TypeSend:
 		f.invoke(e)
 	case frames.TypeSendSignal, frames.TypeCompleteAwakeable:
-		f.signal(e.Command)
+		f.signal(e)
 	case frames.TypeAttach, frames.TypeGetOutput:
 		f.attach(e.Command)
 	case frames.TypeOutput:
@@ -158,6 +159,7 @@ func (f *Fold) closeStep(d *msg.Delivery) error {
 	}
 	delete(f.open, d.Step)
 	delete(f.subjects, w.subject)
+	f.countCall(w, -1)
 	if d.Step == f.barrier {
 		f.barrier = 0
 	}

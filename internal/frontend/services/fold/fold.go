@@ -41,6 +41,7 @@ type Fold struct {
 	awakeables    map[uint32]bool    // that are complete
 	routes        map[string]msg.Ref // by the id of an own callee: its object, or the Go workflow
 	routeBytes    int
+	claims        map[[16]byte]claim          // by claimKey, for each id that a call or send has got
 	subjects      map[subject]msg.StepNumber  // the open steps that later commands share
 	joined        map[msg.StepNumber][]uint32 // the completion ids of those commands
 	joinedCount   int
@@ -57,21 +58,22 @@ type Fold struct {
 	deployment, failure string
 	attributes          []msg.Header // nil after a change
 
-	revised bool // of the last batch
+	revised, guarded bool // of the last batch
 
 	begun, suspended, cancelled, ended bool
 }
 
 // The estimated memory of a fold, with the longest key, and of an entry of its maps and its queue.
 const (
-	foldBytes = 4 << 10
-	itemBytes = 320
+	foldBytes  = 4 << 10
+	itemBytes  = 320
+	claimBytes = 64
 )
 
 // Bytes returns about how much memory the fold keeps.
 func (f *Fold) Bytes() int {
 	items := len(f.open) + len(f.queue) + len(f.runs) + len(f.awakeables) + len(f.routes) + len(f.subjects)
-	return foldBytes + itemBytes*items + 8*f.joinedCount + f.routeBytes + min(len(f.queue), 1)*f.batchBytes
+	return foldBytes + itemBytes*items + claimBytes*len(f.claims) + 8*f.joinedCount + f.routeBytes + min(len(f.queue), 1)*f.batchBytes
 }
 
 // Turn folds the entries of t.State that f lacks, and then t.Deliveries. The fold is useless after a fault.
@@ -242,7 +244,7 @@ func (f *Fold) offer(p msg.Payload) error {
 		return nil
 	}
 	f.batches++
-	f.revised = b.Revised
+	f.revised, f.guarded = b.Revised, b.Guarded
 	f.token, f.seen, f.suspended, f.batchBytes = b.Token, b.Seen, false, len(p.Body)
 	if f.deployment == "" {
 		f.deployment, f.attributes = b.Deployment, nil

@@ -117,12 +117,11 @@ func TestMessagesForACalleeFollowItsStart(t *testing.T) {
 	equal(t, r.last.Sends[3], invoke.Cancel(delayed))
 }
 
-func TestBadKeysAndIDsSendNothing(t *testing.T) {
+func TestCallsAndAttachesWithBadKeysAndIDsFail(t *testing.T) {
 	r := entered(t)
 	a := r.begin().to(invoke.SortGoCall, invoke.SortExclusive)
-	r.turn(a.batch(call(1, ""), call(3, strings.Repeat("k", msg.KeyBytesMax)), command(frames.TypeAttach, 5, "x"),
-		sendSignal("go:T/k", 1), sendSignal("x", 17), command(frames.TypeCompleteAwakeable, 0, other.String())))
-	equal(t, r.made("local local local local local").Sends, nil)
+	r.turn(a.batch(call(1, ""), call(3, strings.Repeat("k", msg.KeyBytesMax)), command(frames.TypeAttach, 5, "x")))
+	equal(t, r.made("local local").Sends, nil)
 	var statuses []uint32
 	for _, f := range r.begin().Journal {
 		if f.Type == frames.TypeCall.Completion() || f.Type == frames.TypeAttach.Completion() {

@@ -45,9 +45,10 @@ func folded(t *testing.T, journal msg.Journal) string {
 }
 
 // The files are never written again: open runs depend on them. The first has a run with everyCommand, the
-// second one with shared waits and sends to Go, and the third the invocation of a delayed send to Go.
+// second one with shared waits and sends to Go, the third the invocation of a delayed send to Go, and the fourth
+// cancellations of finished calls and a command without a receiver.
 func TestStoredJournalKeepsItsMeaning(t *testing.T) {
-	for _, name := range []string{"journal", "revised", "relay"} {
+	for _, name := range []string{"journal", "revised", "relay", "guarded"} {
 		t.Run(name, func(t *testing.T) { checkStoredJournal(t, "testdata/"+name+".txt") })
 	}
 }

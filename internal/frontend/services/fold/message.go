@@ -47,11 +47,15 @@ func (f *Fold) invoke(e *effect) {
 		}
 	}
 	f.notify(frames.InvocationID(e.IDCompletion, to.id), e.IDCompletion)
+	w.claim = claimKey(to.id)
+	put(&f.claims, w.claim, f.claims[w.claim])
 	if msg.ValidKey(to.key) != nil { // replays repeat the text, so it must not follow that of ValidKey
 		invalid := msg.Invalid(`invalid key %.64q: want 1 to %d bytes, and not "." or ".."`, to.key, msg.KeyBytesMax)
 		f.addFailure(cut(e.Service+" "+e.Handler, labelBytesMax), invalid) // also for a call: its id has used the step's number
 		if waits {
 			f.fail(w, invalid)
+		} else {
+			f.refuse(e.frame, invalid)
 		}
 		return
 	}
@@ -61,6 +65,7 @@ func (f *Fold) invoke(e *effect) {
 	}
 	switch {
 	case !waits:
+		f.claims[w.claim] = claim{sent: true}
 		f.send(to.ref, to.handler, to.message)
 	case f.join(w):
 	case f.call(to, w) == 0:
@@ -117,13 +122,16 @@ func goCallee(e *effect, notBefore msg.Time) callee {
 }
 
 // signal sends a cancellation, another signal, or the result of an awakeable.
-func (f *Fold) signal(c *frames.Command) {
+func (f *Fold) signal(e *effect) {
+	c := e.Command
+	held, isOwn := f.claims[claimKey(c.ID)]
 	id, ok := invoke.ParseID(c.ID)
 	number := c.Signal
 	if c.Type == frames.TypeCompleteAwakeable {
 		id, number, ok = invoke.ParseAwakeable(c.ID)
 	}
 	switch route, cancels := f.routes[c.ID], c.Signal == frames.SignalCancel; {
+	case cancels && f.guarded && isOwn && held == claim{}:
 	case ok && cancels:
 		f.send(id.Ref(), invoke.ObjectCancel, f.behindStart(id, invoke.ObjectCancel, invoke.Cancel(id.Ref())))
 	case ok:
@@ -132,9 +140,24 @@ func (f *Fold) signal(c *frames.Command) {
 	case cancels && route.Kind != "":
 		f.send(route, invoke.ObjectCancel, invoke.Cancel(route))
 	case cancels:
-		f.addFailure("cancel", msg.Invalid("%.128q is no invocation, and no Go workflow that this one has started", c.ID))
+		invalid := msg.Invalid("%.128q is no invocation, and no Go workflow that this one has started", c.ID)
+		f.addFailure("cancel", invalid)
+		if !isOwn { // an SDK also cancels its calls of Go entities
+			f.refuse(e.frame, invalid)
+		}
 	default:
-		f.addFailure("signal", msg.Invalid("%.128q is not the id of an invocation or awakeable: pass it unchanged", c.ID))
+		invalid := msg.Invalid("%.128q is not the id of an invocation or awakeable: pass it unchanged", c.ID)
+		f.addFailure("signal", invalid)
+		f.refuse(e.frame, invalid)
+	}
+}
+
+// refuse makes a dead letter of a command whose error the protocol cannot give to the handler. Only a receiver
+// can fail a message, so the run's own object does.
+func (f *Fold) refuse(command frames.Frame, err *msg.Error) {
+	if f.guarded {
+		f.out.Sends = append(f.out.Sends, msg.Outgoing{Target: f.target.Object(), Handler: invoke.ObjectRefuse, Payload: invoke.Frames(command),
+			Headers: []msg.Header{{Name: msg.HeaderReason, Value: "in " + f.id.String() + ", " + err.Message}}})
 	}
 }
 
@@ -182,6 +205,7 @@ func (f *Fold) callObject(handler string, input msg.Payload, w wait) msg.StepNum
 func (f *Fold) await(kind msg.StepKind, name string, out msg.Outgoing, w wait) msg.StepNumber {
 	out.Step = f.addStep(stepOf(kind, name, out.Payload))
 	put(&f.open, out.Step, w)
+	f.countCall(w, 1)
 	if w.subject != (subject{}) {
 		put(&f.subjects, w.subject, out.Step)
 	}

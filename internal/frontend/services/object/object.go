@@ -52,6 +52,7 @@ var handlers = []handler{
 	{invoke.ObjectEnter, msg.ModeUpdate, (*turn).enter},
 	{handlerExpire, msg.ModeUpdate, (*turn).expire},
 	{invoke.ObjectOutput, msg.ModeUpdate, (*turn).forward},
+	{invoke.ObjectRefuse, msg.ModeUpdate, (*turn).refuse},
 	{invoke.ObjectSend, msg.ModeUpdate, (*turn).start},
 	{invoke.ObjectState, msg.ModeRead, (*turn).readEagerly},
 	{handlerWake, msg.ModeUpdate, (*turn).wake},
@@ -126,6 +127,11 @@ func (t *turn) keeps(field string) bool {
 		}
 	}
 	return count > 0
+}
+
+// refuse fails, so that its message becomes a dead letter.
+func (t *turn) refuse() *msg.Error {
+	return msg.Invalid("the command has no receiver: %s", msg.HeaderOf(t.Message.Headers, msg.HeaderReason))
 }
 
 // malformed returns the error for an input that no part of the front end sends.

@@ -47,6 +47,7 @@ const (
 	ObjectAttach = "attach" // an id as a JSON string; a tail call of Attach
 	ObjectDetach = "detach" // the payload of Detach; sends that message
 	ObjectOutput = "output" // an id as a JSON string; a tail call of Output
+	ObjectRefuse = "refuse" // Frames with one command that has no receiver; fails with msg.HeaderReason, for a dead letter
 	ObjectState  = "state"  // read: no input; the fields StartState and StartPartial of a frames.Message
 )
 

@@ -94,6 +94,7 @@ type Batch struct {
 	Err        *msg.Error // the attempt gives up after Frames: it pauses the run, or with Fatal ends it
 	Fatal      bool
 	Revised    bool // the fold shares waits and relays delayed sends to Go; older journals have batches without it
+	Guarded    bool // the fold ignores cancellations of finished calls, and makes dead letters of commands without a receiver; likewise
 }
 
 // Payload encodes the batch.
@@ -112,7 +113,8 @@ func (x *Batch) Payload() msg.Payload {
 		b = msg.AppendErrorField(b, 11, x.Err)
 	}
 	b = msg.AppendBoolField(b, 12, x.Fatal)
-	return msg.Payload{ContentType: ContentBatch, Body: msg.AppendBoolField(b, 13, x.Revised)}
+	b = msg.AppendBoolField(b, 13, x.Revised)
+	return msg.Payload{ContentType: ContentBatch, Body: msg.AppendBoolField(b, 14, x.Guarded)}
 }
 
 // DecodeBatch is the inverse of Batch.Payload. The frames point into the body.
@@ -149,6 +151,8 @@ func DecodeBatch(body []byte) (*Batch, error) {
 			x.Fatal = d.Bool()
 		case 13:
 			x.Revised = d.Bool()
+		case 14:
+			x.Guarded = d.Bool()
 		default:
 			d.Unknown()
 		}
