@@ -201,6 +201,10 @@ func TestStatsCountTurnsRecordsAndRequests(t *testing.T) {
 	}
 	r.settled()
 	s := r.Stats(context.Background())
+	r.until("the records of acknowledgements are durable", func() bool {
+		s = r.Stats(context.Background())
+		return s.Log.Durable == s.Log.Appended
+	})
 	if p := s.Partitions; p.Entities != 40 || p.Turns != 40 || p.Reads != 20 || p.OutboxMessages != 0 {
 		t.Errorf("got %+v, want 40 entities, 40 turns, 20 reads and no messages", p)
 	}
