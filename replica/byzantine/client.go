@@ -60,10 +60,10 @@ func NewClient[C, R any](c *replica.Context, keys Keys, f int, deliver func(R)) 
 func (c *Client[C, R]) Waiting() bool { return len(c.command.Body) > 0 }
 
 // Ask stores a command, and repeats it until it has a result. It does nothing and reports false
-// while a command waits, or above CommandBytesMax.
+// while a command waits, or above CommandBytesMax or CommandDepthMax.
 func (c *Client[C, R]) Ask(command C) bool {
 	body := mustEncode(c.context, command)
-	if c.Waiting() || len(body) > CommandBytesMax {
+	if c.Waiting() || len(body) > CommandBytesMax || codec.DecodeShallow(body, new(C), CommandDepthMax) != nil {
 		return false
 	}
 	c.command = Command{Client: c.context.Self(), Number: c.command.Number + 1, Body: body}

@@ -14,6 +14,8 @@ const (
 	ClientsMax = pendingMax
 	// CommandBytesMax bounds an encoded command. It leaves 4 KiB of an entry for the signature.
 	CommandBytesMax = 60 << 10
+	// CommandDepthMax bounds the levels of a command. It leaves 900 of the codec's for the value or result around it.
+	CommandDepthMax = 100
 )
 
 // ObjectMessage is a message between a Client and an Object, with one of its fields. It is
@@ -96,7 +98,10 @@ type submission struct {
 
 // NewObject returns an object with the zero value. All nodes call change for each command, also
 // again after a restart, and must get the same result. It must accept any command, because its
-// client may lie. The clients must have the same path as the object.
+// client may lie. It must keep the value and the result encodable: if commands can nest them beyond
+// the codec's 1,000 levels, or grow them beyond a message, all nodes stop for good.
+//
+// The clients must have the same path as the object.
 func NewObject[V, C, R any](c *replica.Context, config ObjectConfig, change func(value *V, client replica.ID, command C) R) *Object[V, C, R] {
 	o := &Object[V, C, R]{context: c, keys: config.Keys, change: change, proposed: map[replica.ID]submission{}, waiting: map[replica.ID]Command{}}
 	must(c, codec.Check[V](), codec.Check[C](), codec.Check[R]())
@@ -151,7 +156,7 @@ func (o *Object[V, C, R]) receive(from replica.ID, m ObjectMessage) {
 		return
 	}
 	if _, valid := o.open(c); !valid || c.Client != from {
-		o.context.Accuse(from, "its command has a wrong signature, size or type")
+		o.context.Accuse(from, "its command has a wrong signature, size, depth or type")
 		return
 	}
 	o.waiting[from] = c
@@ -161,7 +166,8 @@ func (o *Object[V, C, R]) receive(from replica.ID, m ObjectMessage) {
 // open returns the body of a command, and whether it is valid. All honest nodes agree on that.
 func (o *Object[V, C, R]) open(c Command) (body C, valid bool) {
 	_, listed := o.proposed[c.Client]
-	valid = listed && len(c.Body) <= CommandBytesMax && o.keys.Verify(c.Client, c.Digest(), c.Signature) && codec.Decode(c.Body, &body) == nil
+	valid = listed && len(c.Body) <= CommandBytesMax && o.keys.Verify(c.Client, c.Digest(), c.Signature) &&
+		codec.DecodeShallow(c.Body, &body, CommandDepthMax) == nil
 	return body, valid
 }
 

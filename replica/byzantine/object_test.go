@@ -78,6 +78,48 @@ func TestObjectServesOneCommandOfEachListedClient(t *testing.T) {
 	}
 }
 
+// chain has one level for each list.
+type chain []chain
+
+func newChain(levels int) (c chain) {
+	for range levels - 1 {
+		c = chain{c}
+	}
+	return c
+}
+
+func TestDeepCommandStopsNoNode(t *testing.T) {
+	type result struct{ Command chain }
+	const liar = 6
+	w := sim.New(replica.NewSystem(func(c *replica.Context, deliver func(int)) func(int) {
+		keys := SimulatedKeys(c.Self())
+		switch c.Self() {
+		case liar:
+			link := replica.NewLink(c, func(replica.ID, ObjectMessage) {})
+			return func(levels int) {
+				command := Command{Client: liar, Number: 1, Body: mustEncode(c, newChain(levels))}
+				command.Signature = keys.Sign(command.Digest())
+				link.Broadcast(ObjectMessage{Command: &command})
+			}
+		case 5:
+			client := NewClient[chain](c, keys, 1, func(r result) { deliver(len(r.Command)) })
+			return func(levels int) {
+				if !client.Ask(newChain(levels)) {
+					deliver(refused)
+				}
+			}
+		}
+		NewObject(c, ObjectConfig{Keys: keys, Clients: []replica.ID{5, liar}}, func(_ *int, _ replica.ID, c chain) result { return result{c} })
+		return nil
+	}, func(ask func(int), levels int) { ask(levels) }), sim.Config{Nodes: 4, Guests: 2})
+	w.Ask(liar, 1000)
+	w.Ask(5, CommandDepthMax+1)
+	w.Ask(5, CommandDepthMax)
+	if err := w.Run(3 * time.Second); err != nil || !slices.Equal(w.History().Delivered[4], []int{refused, 1}) {
+		t.Fatalf("got %v, %v, want a refusal and a result", w.History().Delivered[4], err)
+	}
+}
+
 func TestClientContinuesAfterARestartAndGetsItsResultFromSnapshots(t *testing.T) {
 	r := four
 	r.slots = 1

@@ -11,14 +11,18 @@ import (
 
 // Decode replaces a value with that of the bytes. It copies them, so a small part of a message does not
 // keep the whole one in memory.
-func Decode[T any](b []byte, value *T) error {
+func Decode[T any](b []byte, value *T) error { return DecodeShallow(b, value, depthMax) }
+
+// DecodeShallow is Decode for a value with at most depth levels, so that it can become a part of others.
+// Each struct, list, map and pointer adds a level to its parts. No value has more than 1,000.
+func DecodeShallow[T any](b []byte, value *T, depth int) error {
 	p, err := planOf(reflect.TypeFor[T]())
 	if err != nil {
 		return err
 	}
 	v, d := reflect.ValueOf(value).Elem(), decoder{rest: b}
 	v.SetZero()
-	d.decode(p, v, 0)
+	d.decode(p, v, depthMax-min(max(depth, 0), depthMax))
 	if !d.require(len(d.rest) == 0, "bytes follow the value") {
 		return fmt.Errorf("decode %v: %w", v.Type(), d.err)
 	}

@@ -78,6 +78,10 @@ func parseFlags(args []string, output io.Writer, logger *slog.Logger) (config Co
 		config.Nodes, err = parseNodes(list)
 		return err
 	})
+	flags.Func("clients", "`IDs` of the peers that are only clients, whose messages are limited", func(list string) (err error) {
+		config.Clients, err = parseNodes(list)
+		return err
+	})
 	flags.BoolVar(&config.Introductions, "introductions", false, "accept the peers of peers, for members that change; not if nodes may lie")
 	flags.StringVar(&config.Dir, "data", "", "`directory` of this node (default n1 for --id 1)")
 	flags.StringVar(&record, "record", "", "write a recording to this `file`")

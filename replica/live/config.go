@@ -28,8 +28,11 @@ type Config struct {
 	// KEY@HOST:PORT, with the result of Key. Without a key, the first node that answers
 	// there under the ID keeps it. Context.Reach takes the same forms.
 	Peers map[replica.ID]string
-	// Nodes is the result of Context.Nodes; default the IDs of Peers.
+	// Nodes is the result of Context.Nodes; default the IDs of Peers without Clients.
 	Nodes []replica.ID
+	// Clients has the Peers that never become members, and may lie. Four messages of each may wait
+	// for this node. A message above 128 KiB ends its connection.
+	Clients []replica.ID
 	// Introductions makes the node accept the peers of its peers. A system whose members
 	// change needs it: a node that was down may not know the new leader. Leave it off if
 	// nodes may lie.
@@ -73,6 +76,14 @@ func (c Config) Validate() error {
 	if slices.Contains(ids, 0) {
 		mistakes = append(mistakes, errors.New("Peers has the ID 0: IDs begin at 1"))
 	}
+	for _, id := range c.Clients {
+		if c.Peers[id] == "" || slices.Contains(c.Nodes, id) {
+			mistakes = append(mistakes, fmt.Errorf("Clients has %v: it must be one of the Peers, and none of the Nodes", id))
+		}
+	}
+	if len(c.Clients) > 0 && c.Introductions {
+		mistakes = append(mistakes, errors.New("Clients could introduce other peers: turn Introductions off"))
+	}
 	if c.Dir == "" {
 		mistakes = append(mistakes, errors.New("Dir is empty: set it to the node's directory"))
 	}
@@ -82,7 +93,7 @@ func (c Config) Validate() error {
 func (c Config) withDefaults() Config {
 	c.silence = cmp.Or(c.silence, silenceMax)
 	if c.Nodes == nil {
-		c.Nodes = slices.Sorted(maps.Keys(c.Peers))
+		c.Nodes = slices.DeleteFunc(slices.Sorted(maps.Keys(c.Peers)), c.isClient)
 	}
 	if c.Dial == nil {
 		c.Dial = new(net.Dialer).DialContext
@@ -96,6 +107,8 @@ func (c Config) withDefaults() Config {
 	c.Logger = c.Logger.With("node", c.Self)
 	return c
 }
+
+func (c Config) isClient(id replica.ID) bool { return slices.Contains(c.Clients, id) }
 
 // ParsePeers parses a list of addresses such as "a:7071,b:7071,4=d:7071". An address without
 // a number has the ID after that of the previous one; the first has 1.

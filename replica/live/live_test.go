@@ -409,3 +409,64 @@ func TestRefusalsOfClientsDoNotStopANode(t *testing.T) {
 	refuser(2)
 	n1.wantEnd(ErrReplaced.Error())
 }
+
+// n3 lies outside Nodes too, as a member that joins does.
+func TestOnlyClientsCannotSendLargeMessages(t *testing.T) {
+	c := &cluster{t: t}
+	config := c.config(1, 2, 3)
+	config.Nodes, config.Clients = []replica.ID{1}, []replica.ID{2}
+	n1, n2, n3 := c.start(config), c.start(c.config(2, 1)), c.start(c.config(3, 1))
+	large := strings.Repeat("x", clientBytesMax)
+	n2.wantOutage(1, "<nil>")
+	n2.send(1, large)
+	livetest.Eventually(t, "a small message of the client", func() bool {
+		n2.send(1, "small")
+		return len(n1.delivered) > 0
+	})
+	n1.want("n2: small")
+	n3.wantOutage(1, "<nil>")
+	n3.send(1, large)
+	livetest.Eventually(t, "the large message of n3", func() bool { return len(n1.delivered) > 0 && <-n1.delivered == "n3: "+large[:20] })
+}
+
+func TestFewMessagesOfAClientWait(t *testing.T) {
+	c := &cluster{t: t}
+	config := c.config(1, 2)
+	config.Clients = []replica.ID{2}
+	n1, n2 := c.start(config), c.start(c.config(2, 1))
+	n2.wantOutage(1, "<nil>")
+	stalled, resume := context.WithCancel(t.Context())
+	defer resume()
+	entered := newSignal()
+	n1.do(func(*puppet) { entered.raise(); <-stalled.Done() })
+	<-entered
+	const sent = 100
+	n2.do(func(p *puppet) {
+		for i := range sent {
+			p.link.Send(1, fmt.Sprint(i))
+		}
+	})
+	network := &n1.loop.network
+	livetest.Eventually(t, "a full inbox", func() bool { return network.peers()[2].inboxBytes.Load() > queueBytesMax })
+	if waiting := len(network.inbox); waiting > clientMessagesMax {
+		t.Errorf("%d messages wait, want at most %d", waiting, clientMessagesMax)
+	}
+	resume()
+	for i := range sent {
+		n1.want(fmt.Sprint("n2: ", i))
+	}
+}
+
+func TestClientsAreFixedPeersOutsideNodes(t *testing.T) {
+	config := (&cluster{t: t}).config(1, 2)
+	config.Clients = []replica.ID{2}
+	if nodes := config.withDefaults().Nodes; len(nodes) != 1 || config.Validate() != nil {
+		t.Errorf("got the nodes %v and %v, want only n1", nodes, config.Validate())
+	}
+	config.Nodes, config.Clients, config.Introductions = []replica.ID{1, 2}, []replica.ID{2, 3}, true
+	for _, want := range []string{"Clients has n2", "Clients has n3", "Introductions off"} {
+		if err := config.Validate(); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+}

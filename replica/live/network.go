@@ -52,7 +52,7 @@ type arrival struct {
 
 // release frees the room of a message that has left the inbox.
 func (a arrival) release() {
-	a.from.inboxBytes.Add(-int64(a.bytes()))
+	a.from.inboxBytes.Add(-a.from.room(a.message))
 	a.from.inboxRoom.raise()
 }
 
@@ -90,7 +90,7 @@ func (n *network) reach(id replica.ID, address string) error {
 		n.known.Store(&peers)
 		return nil
 	}
-	p := &peer{network: n, id: id, endpoint: endpoint, seen: newSignal(), inboxRoom: newSignal(), hangUp: func() {}}
+	p := &peer{network: n, id: id, endpoint: endpoint, client: n.config.isClient(id), seen: newSignal(), inboxRoom: newSignal(), hangUp: func() {}}
 	p.ctx, p.cancel = context.WithCancel(n.ctx)
 	peers[id] = p
 	n.known.Store(&peers)
@@ -280,21 +280,24 @@ func (n *network) hasReplaced(id replica.ID) bool {
 // queue fills, and the sender loses messages.
 func (n *network) receive(ctx context.Context, p *peer, c *tls.Conn, in *inlet) error {
 	defer n.consumer.notify()
-	r := bufio.NewReaderSize(c, readBufferBytes)
+	r, bodyBytesMax := bufio.NewReaderSize(c, readBufferBytes), uint64(MessageBytesMax)
+	if p.client {
+		bodyBytesMax = clientBytesMax
+	}
 	for ctx.Err() == nil {
 		if p.inboxBytes.Load() > queueBytesMax {
 			n.consumer.notify()
 			p.inboxRoom.wait(ctx)
 			continue
 		}
-		m, err := readMessage(r)
+		m, err := readMessage(r, bodyBytesMax)
 		switch {
 		case err != nil:
 			return err
 		case m.kind == introduction && n.config.Introductions:
 			n.meet(string(m.body))
 		case m.kind == forComponent:
-			p.inboxBytes.Add(int64(m.bytes()))
+			p.inboxBytes.Add(p.room(m))
 			select {
 			case n.inbox <- arrival{p, m}:
 				in.queued(len(n.inbox) == 1 && m.bytes() <= readBufferBytes)

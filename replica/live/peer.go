@@ -19,6 +19,8 @@ const (
 	// queueBytesMax bounds the messages that wait for one peer, and those from it that wait for
 	// the node. It is a quarter of a second at 1 Gbit/s. The last message may exceed it.
 	queueBytesMax = 32 << 20
+	// clientMessagesMax bounds the messages of a client that wait for the node: a command and its repeats.
+	clientMessagesMax = 4
 	// absentBytesMax bounds the messages for a peer that is not connected. They bridge a start.
 	absentBytesMax = 256 << 10
 
@@ -42,6 +44,7 @@ type peer struct {
 	network  *network
 	id       replica.ID
 	endpoint string
+	client   bool            // one of Config.Clients
 	ctx      context.Context // ends both connections
 	cancel   context.CancelFunc
 
@@ -57,6 +60,14 @@ type peer struct {
 	outlet *outlet
 	err    error              // of the last connection
 	hangUp context.CancelFunc // ends the connection that the peer has dialed
+}
+
+// room returns the part of queueBytesMax that a message of the peer takes in the inbox.
+func (p *peer) room(m message) int64 {
+	if p.client {
+		return queueBytesMax/clientMessagesMax + 1
+	}
+	return int64(m.bytes())
 }
 
 // send queues a message until flush, and reports whether there was room.

@@ -20,6 +20,8 @@ const (
 	// MessageBytesMax is the size of the largest encoded message. A node that sends a larger
 	// one stops; package transfer moves larger state.
 	MessageBytesMax = 64 << 20
+	// clientBytesMax is that size for Config.Clients: twice a command of package byzantine.
+	clientBytesMax = 128 << 10
 	// pathBytesMax is far above the length of any path that a person can read.
 	pathBytesMax = 64 << 10
 )
@@ -77,7 +79,7 @@ func (m message) append(b []byte) []byte {
 	return appendField(appendField(binary.AppendUvarint(append(b, m.kind), m.cause), m.path), m.body)
 }
 
-func readMessage(r *bufio.Reader) (m message, err error) {
+func readMessage(r *bufio.Reader, bodyBytesMax uint64) (m message, err error) {
 	if m.kind, err = r.ReadByte(); err != nil {
 		return m, err
 	}
@@ -89,7 +91,7 @@ func readMessage(r *bufio.Reader) (m message, err error) {
 		return m, err
 	}
 	m.path = string(path)
-	m.body, err = readField(r, MessageBytesMax)
+	m.body, err = readField(r, bodyBytesMax)
 	return m, err
 }
 

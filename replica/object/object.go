@@ -45,7 +45,8 @@ type Request[C any] struct {
 	Since uint64 `json:",omitempty"`
 }
 
-// Reply answers a request. With an Error other than Expired, this request has not run.
+// Reply answers a request. With an Error, this request has not run, with two exceptions. After Expired
+// it may have run. After a Since in the future it may run yet: a second copy in the log has a higher index.
 type Reply[R any] struct {
 	Client string `json:",omitempty"`
 	Number uint64 `json:",omitempty"`
@@ -175,7 +176,7 @@ func (o *Object[V, C, R]) apply(index uint64, entry []byte) {
 	case r.Number < last.Number:
 		reply.Error = superseded
 	case r.Since >= index:
-		reply.Error = "Since is in the future: use the Index of a read"
+		reply.Error = "Since is in the future: the command may still run; use the Index of a read, and a new Client"
 	case !known && r.Since != 0 && r.Since < o.state.Floor:
 		reply.Error = Expired
 	case !known && !o.makeRoom():
