@@ -230,7 +230,7 @@ func (n *ClusterNode) receive(peer host.NodeID, f *wire.Frame) {
 			delete(n.yields, f.Group)
 		}
 	case wire.KindLoad:
-		n.setLoad(f.Group, f.Load)
+		n.setLoad(f)
 	case wire.KindBalance:
 		n.mu.Lock()
 		defer n.mu.Unlock()

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"runtime"
 	"slices"
@@ -26,7 +27,7 @@ func (n *ClusterNode) shareLoads() {
 				Records: int(s.Log.Appended - s.Log.Durable), Messages: s.Partitions.OutboxMessages, Unconverted: s.Unconverted > 0,
 				CPU: cpu[i], Moved: g.moved, Reason: string(g.reason),
 			}}
-			n.setLoad(f.Group, f.Load)
+			n.setLoad(f)
 			n.broadcast(f)
 		}
 		if status := n.config.Workers.Share(); status != nil {
@@ -73,13 +74,10 @@ func (n *ClusterNode) broadcast(f *wire.Frame) {
 	}
 }
 
-func (n *ClusterNode) setLoad(number uint16, l *wire.Load) {
-	if l == nil {
-		l = &wire.Load{}
-	}
+func (n *ClusterNode) setLoad(f *wire.Frame) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.member.SetLoad(number, *l)
+	n.member.SetLoad(f.Group, f.Epoch, *cmp.Or(f.Load, &wire.Load{}))
 }
 
 // Status describes the cluster. It needs neither the database nor other nodes.
@@ -105,7 +103,7 @@ func (n *ClusterNode) Status() answer.Cluster {
 		})
 	}
 	for number, g := range d.Groups {
-		l := n.member.Load(uint16(number))
+		l := n.member.Load(uint16(number), g.Epoch)
 		c.Groups = append(c.Groups, answer.ClusterGroup{
 			Group: number, State: groupState(&g, reachable(g.Owner), !slices.Contains(missing, uint16(number))),
 			Owner: names[g.Owner], Pinned: names[g.Pinned], Epoch: uint64(g.Epoch), Crashes: int(g.Crashes),

@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/host"
 	"github.com/holdfast-io/holdfast/internal/node/cluster/member"
+	"github.com/holdfast-io/holdfast/internal/node/cluster/plan"
 )
 
 const (
@@ -30,20 +31,25 @@ func (n *ClusterNode) warm(ctx context.Context, group uint16) <-chan error {
 }
 
 // awaitWarm fetches the files of a log group that moves here. It returns early if the owner stops to serve it. After an error,
-// the log group is better off with an owner that stays.
+// the log group is better off with an owner that stays. The error is host.ErrFenced if a pin or a drain has overridden the move.
 func (n *ClusterNode) awaitWarm(ctx context.Context, a *member.Action) error {
 	ctx, cancel := context.WithTimeout(ctx, warmMax)
 	defer cancel()
 	began, done := time.Now(), n.warm(ctx, a.Group)
-	stays := false
+	move := plan.Move{Group: a.Group, From: a.From, To: n.config.Cluster.Self(), Reason: a.Reason}
+	stays, overridden := false, false
 	waitUntil(ctx, func() bool {
 		d := n.Directory()
 		g, at := d.Groups[a.Group], slices.IndexFunc(d.Nodes, func(owner host.Node) bool { return owner.ID == a.From && owner.Connected })
 		serves := at >= 0 && g.Owner == a.From && g.Epoch == a.Epoch && n.relay.Lost(a.Group) == 0 // a new node has no route yet
 		stays = serves && !d.Nodes[at].Leaving
 		hurried := time.Since(began) > warmLeavingMax && slices.ContainsFunc(d.Nodes, func(node host.Node) bool { return node.Leaving })
-		return len(done) > 0 || !serves || hurried
+		overridden = plan.Overridden(&d, move)
+		return len(done) > 0 || !serves || hurried || overridden
 	})
+	if overridden {
+		return fmt.Errorf("a pin or a drain keeps log group %d from this node: %w", a.Group, host.ErrFenced)
+	}
 	if len(done) == 0 || !stays || ctx.Err() != nil {
 		return nil
 	}

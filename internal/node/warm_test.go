@@ -101,3 +101,49 @@ func TestMoveDoesNotWaitForTheFilesOfAnOwnerThatEnds(t *testing.T) {
 		})
 	}
 }
+
+func TestDrainOfTheReceiverEndsAMoveThatWaitsForFiles(t *testing.T) {
+	t.Parallel()
+	testOverride(t, func(_, cold *clusterMember) {
+		if err := cold.Drain(t.Context(), cold.Status().Node, true); err != nil {
+			t.Fatal(err)
+		}
+	})
+}
+
+func TestPinToTheOwnerEndsAMoveThatWaitsForFiles(t *testing.T) {
+	t.Parallel()
+	testOverride(t, func(owner, cold *clusterMember) {
+		for group := range clusterGroups {
+			if err := cold.Pin(t.Context(), group, owner.Status().Node); err != nil {
+				t.Fatal(err)
+			}
+		}
+	})
+}
+
+// testOverride wants that each fetch is canceled after a change, and that no log group has moved.
+func testOverride(t *testing.T, change func(owner, cold *clusterMember)) {
+	r := newClusterRig(t)
+	owner := r.join()
+	r.waitShares(clusterGroups)
+	var fetching atomic.Int32
+	cold := r.join(func(c *node.ClusterConfig) {
+		c.Warm = func(ctx context.Context, _ uint16, _ float64) error {
+			fetching.Add(1)
+			defer fetching.Add(-1)
+			<-ctx.Done()
+			return ctx.Err()
+		}
+	})
+	livetest.Eventually(t, "the node fetches files", func() bool { return fetching.Load() > 0 })
+	before := cold.Directory().Groups
+	change(owner, cold)
+	livetest.Eventually(t, "the end of the fetch", func() bool { return fetching.Load() == 0 })
+	r.do(cold, "a", order{})
+	for number, g := range cold.Directory().Groups {
+		if g.Epoch != before[number].Epoch {
+			t.Errorf("log group %d has moved", number)
+		}
+	}
+}

@@ -21,6 +21,8 @@ const (
 	// restMin is the number of windows between two placements. It doubles after each one that has not helped,
 	// up to restMax: about a day.
 	restMin, restMax = 5, 1280
+	// movingMax is the time after which the unfinished moves of a placement expire: the usual pause before the next.
+	movingMax = restMin * Window
 )
 
 // window has the reports since the cluster has last changed, or since the end of the last window.
@@ -69,8 +71,21 @@ func (w *window) add(number uint16, l wire.Load) {
 	}
 }
 
+// discard ends a placement if a later directory has other members. An empty placement replaces it at all
+// nodes, so none passes it on again. The next one needs no rest.
+func (m *Member) discard(d *host.Directory) {
+	p := &m.placement
+	if len(p.Owners) > 0 && d.Now > p.Made && !bytes.Equal(p.Members, members(d)) {
+		*p = wire.Placement{Made: p.Made + 1}
+	}
+	if len(p.Owners) == 0 {
+		m.rest = 0
+	}
+}
+
 // balance follows the windows at the first node, and makes a placement at the end of one if that is worthwhile.
 func (m *Member) balance(now time.Duration, d *host.Directory) {
+	m.discard(d)
 	if m.Window == 0 || len(d.Nodes) < 2 || d.Nodes[0].ID != m.self {
 		m.window = window{}
 		return
@@ -120,6 +135,9 @@ func (m *Member) placedMoves(d *host.Directory) (moves []plan.Move, ok bool) {
 	if len(p.Owners) != len(d.Groups) || int(slices.Max(p.Owners)) >= len(d.Nodes) || !bytes.Equal(p.Members, members(d)) {
 		return nil, false
 	}
+	if time.Duration(d.Now-p.Made) > movingMax {
+		return nil, true
+	}
 	for number, g := range d.Groups {
 		pinned := slices.ContainsFunc(d.Nodes, func(n host.Node) bool { return n.ID == g.Pinned && !n.Drained })
 		if to := d.Nodes[p.Owners[number]].ID; g.Owner != to && g.Owner != (host.NodeID{}) && !pinned {
@@ -130,7 +148,7 @@ func (m *Member) placedMoves(d *host.Directory) (moves []plan.Move, ok bool) {
 }
 
 // next is plan.Next, with the placement in place of equal counts. Each node makes its part of a placement
-// without waiting for the others.
+// without waiting for the others, and gives up a move after a fault.
 func (m *Member) next(d *host.Directory) (plan.Move, bool) {
 	move, ok := plan.Next(d, m.easiest)
 	if ok && move.Reason != plan.ForCount {
@@ -138,12 +156,27 @@ func (m *Member) next(d *host.Directory) (plan.Move, bool) {
 	}
 	moves, placed := m.placedMoves(d)
 	if !placed {
-		return move, ok
+		return move, ok && !m.countsUnserved(d, move)
 	}
 	for _, move := range moves {
-		if move.To == m.self {
+		if move.To == m.self && m.givenUp[move.Group] != m.placement.Made {
 			return move, true
 		}
 	}
 	return plan.Move{}, false
+}
+
+// countsUnserved reports whether a move for equal counts is needed only because of log groups that their owner
+// does not run. One that no node can open passes from node to node, and would push others back and forth.
+func (m *Member) countsUnserved(d *host.Directory, move plan.Move) bool {
+	surplus := 0
+	for number, g := range d.Groups {
+		switch {
+		case g.Owner == move.To:
+			surplus--
+		case g.Owner == move.From && m.needs[number].offered == 0:
+			surplus++
+		}
+	}
+	return surplus <= 1
 }

@@ -2,6 +2,7 @@ package member_test
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"math"
 	"math/rand/v2"
@@ -39,6 +40,8 @@ type fleet struct {
 	cpu      []float64       // by log group: processors that its keys need
 	overhead map[int]float64 // by node: processors for other work, which its log groups get the blame for
 	noise    float64         // largest relative error of a report
+
+	refuses func(member.Action) error // the result of a move, if it is set and returns an error
 }
 
 func newFleet(t *testing.T, seed uint64, nodes int, cpu []float64) *fleet {
@@ -125,7 +128,7 @@ func (f *fleet) report() {
 			}
 			f.later(func() {
 				for number, l := range loads {
-					to.SetLoad(number, l)
+					to.SetLoad(number, 1, l)
 				}
 				if balance != nil {
 					to.SetBalance(from, balance)
@@ -142,6 +145,13 @@ func (f *fleet) carryOut(i int, a member.Action) {
 			m.Failed(a.Group, f.now()) // its directory was old, and storage refuses that epoch
 		}
 		return
+	}
+	if f.refuses != nil {
+		if err := f.refuses(a); err != nil {
+			m.NotOpened(a.Group, f.now(), err)
+			m.Served(a.Group, a.Epoch) // as after a node has stood in
+			return
+		}
 	}
 	from := f.members[f.owner(int(a.Group))]
 	if f.random.IntN(10) == 0 || !from.Yield(a.Group, a.Epoch) {
@@ -302,7 +312,7 @@ func TestLoadMovesNothingUnlessAllNodesMayBalance(t *testing.T) {
 		},
 		"a log group has all its state in memory": func(f *fleet) {
 			for second := range 600 {
-				f.due[second] = append(f.due[second], func() { f.members[0].SetLoad(1, wire.Load{Unconverted: true}) })
+				f.due[second] = append(f.due[second], func() { f.members[0].SetLoad(1, 1, wire.Load{Unconverted: true}) })
 			}
 		},
 	} {
@@ -383,5 +393,91 @@ func TestMovesThatDoNotHelpBecomeRare(t *testing.T) {
 	}
 	if hours > 1 {
 		t.Errorf("log groups have moved in %d of the last 6 hours, want at most 1", hours)
+	}
+}
+
+func TestMoveByLoadIsGivenUpAfterAFault(t *testing.T) {
+	f, attempts := lopsided(t), map[uint16]int{}
+	f.refuses = func(a member.Action) error {
+		attempts[a.Group]++
+		return errors.New("cannot load")
+	}
+	f.run(5)
+	for number, count := range attempts {
+		if count > 1 {
+			t.Errorf("log group %d has %d attempts in one placement, want 1", number, count)
+		}
+	}
+	if f.refuses = nil; len(attempts) == 0 || len(f.run(5)) == 0 {
+		t.Errorf("got the attempts %v, want some, and moves by the next placement", attempts)
+	}
+}
+
+func TestUnfinishedMovesExpire(t *testing.T) {
+	f := lopsided(t)
+	f.refuses = func(member.Action) error { return host.ErrFenced }
+	f.run(2)
+	if d := f.snapshot(); len(f.members[1].Moves(&d)) == 0 {
+		t.Fatal("no move is planned")
+	}
+	f.cpu = slices.Repeat([]float64{0.1}, len(f.cpu))
+	f.run(5)
+	if f.refuses = nil; len(f.run(5)) > 0 {
+		t.Errorf("got the moves %v five minutes after the end of the load, want none", f.moves)
+	}
+}
+
+func TestLoadCountsSoonAfterAChangeOfTheNodes(t *testing.T) {
+	f := newFleet(t, 1, 3, slices.Repeat([]float64{0.6}, 16))
+	f.overhead = map[int]float64{0: 4}
+	f.run(3 * 60) // the moves do not help, so the rest grows
+	f.overhead[0] = 6
+	f.join()
+	if moves := f.run(4); !slices.ContainsFunc(moves, func(m plan.Move) bool { return m.Reason == plan.ForLoad }) {
+		t.Errorf("got the moves %v, want some for the load", moves)
+	}
+}
+
+func TestPlacementDoesNotReturnWithItsMembers(t *testing.T) {
+	f := lopsided(t)
+	if len(f.run(2)) == 0 {
+		t.Fatal("no placement was made")
+	}
+	old := f.members[0].Balance(processors)
+	f.cpu = slices.Repeat([]float64{0.1}, len(f.cpu))
+	f.d.Nodes[2].Drained = true
+	f.run(1)
+	f.d.Nodes[2].Drained = false
+	for _, m := range f.members {
+		m.SetBalance(f.d.Nodes[0].ID, old)
+	}
+	if moves := f.run(2); len(moves) == 0 || slices.ContainsFunc(moves, func(m plan.Move) bool { return m.Reason != plan.ForCount }) {
+		t.Errorf("got the moves %v, want only some for equal counts", moves)
+	}
+}
+
+func TestLogGroupThatNoNodeCanOpenPushesNoOtherAway(t *testing.T) {
+	self, other := host.NodeID{1}, host.NodeID{2}
+	d := &host.Directory{
+		Nodes:  []host.Node{{ID: self, Connected: true}, {ID: other, Connected: true}},
+		Groups: []host.Ownership{{Epoch: 1, Owner: self}, {Epoch: 1, Owner: other}, {Epoch: 8, Owner: other}, {Epoch: 1, Owner: other}},
+	}
+	m := member.New(self, len(d.Groups))
+	m.Opened(0, 1)
+	m.Offered(2, 7)
+	if actions := m.Observe(time.Hour, d); len(actions) > 0 {
+		t.Fatalf("got %v, want no action while log group 2 does not run", actions)
+	}
+	m.Served(2, 8)
+	if actions := m.Observe(time.Hour, d); len(actions) != 1 || actions[0].Reason != plan.ForCount {
+		t.Errorf("got %v, want a move for equal counts", actions)
+	}
+}
+
+func TestLoadHasNoReasonOfAnotherEpoch(t *testing.T) {
+	m, l := member.New(host.NodeID{1}, 1), wire.Load{Entities: 5, Moved: 9, Reason: "pin"}
+	m.SetLoad(0, 3, l)
+	if same, next := m.Load(0, 3), m.Load(0, 4); same != l || next != (wire.Load{Entities: 5}) {
+		t.Errorf("got %+v for the epoch of the report and %+v for the next, want a move only in the first", same, next)
 	}
 }

@@ -11,8 +11,8 @@
 //  3. A log group that was yielded and has no new owner after YieldMax is opened again.
 //  4. No log group stays without a node that runs it, or at a node that leaves, beside a node that can
 //     open it. An owner that does not run it yields it to all, and after Overdue they all try.
-//  5. Log groups move by their load only while all nodes report that they take part. Pins, drains and
-//     any change of the nodes override a placement.
+//  5. Log groups move by their load only while all nodes report that they take part. Pins override a
+//     placement, and any change of the nodes ends it for good. Each of its moves ends in at most one fault.
 //
 // The package is passive: the caller beats, opens and closes, and reports the results.
 package member

@@ -62,6 +62,7 @@ type group struct {
 	state state
 	epoch msg.Epoch     // running, closing, yielded; opening: the last one, if this node was its owner
 	since time.Duration // yielded, and away after a failure
+	made  msg.Time      // opening for its load: of the placement
 }
 
 // Member is a node of a cluster. It is not safe for concurrent use.
@@ -75,9 +76,11 @@ type Member struct {
 	watch  watch.Watch
 	groups []group
 	loads  []wire.Load // by log group
+	epochs []msg.Epoch // of those loads
 	needs  []need      // by log group
 
 	placement wire.Placement // the latest that this node knows
+	givenUp   []msg.Time     // by log group: of the last placement whose move to this node has ended in a fault
 	window    window
 	placed    time.Duration // when this node has last made a placement
 	rest      int           // windows from then to the next
@@ -86,7 +89,10 @@ type Member struct {
 
 // New returns a node without log groups.
 func New(self host.NodeID, groups int) *Member {
-	return &Member{self: self, groups: make([]group, groups), loads: make([]wire.Load, groups), needs: make([]need, groups)}
+	return &Member{
+		self: self, groups: make([]group, groups), loads: make([]wire.Load, groups), needs: make([]need, groups),
+		epochs: make([]msg.Epoch, groups), givenUp: make([]msg.Time, groups),
+	}
 }
 
 // Observe takes the directory that a beat has returned and a monotonic time. It returns the
@@ -114,6 +120,9 @@ func (m *Member) Observe(now time.Duration, d *host.Directory) (actions []Action
 	m.balance(now, d)
 	if move, ok := m.nextMove(now, d); ok && len(dead) == 0 {
 		m.groups[move.Group] = group{state: opening}
+		if move.Reason == plan.ForLoad {
+			m.groups[move.Group].made = m.placement.Made
+		}
 		actions = append(actions, Action{Kind: Take, Group: move.Group, Epoch: d.Groups[move.Group].Epoch, From: move.From, Reason: move.Reason})
 		if invariant.Mutated(invariant.SkipYield) {
 			actions[len(actions)-1].Kind = Open
@@ -194,13 +203,19 @@ func (m *Member) Moves(d *host.Directory) []plan.Move {
 }
 
 // SetLoad notes the load that the owner of a log group has reported.
-func (m *Member) SetLoad(number uint16, l wire.Load) {
-	m.loads[number] = l
+func (m *Member) SetLoad(number uint16, epoch msg.Epoch, l wire.Load) {
+	m.loads[number], m.epochs[number] = l, epoch
 	m.window.add(number, l)
 }
 
-// Load returns the last load of a log group.
-func (m *Member) Load(number uint16) wire.Load { return m.loads[number] }
+// Load returns the last load of a log group. It has the time and the reason of a move only if that has begun the given epoch.
+func (m *Member) Load(number uint16, epoch msg.Epoch) wire.Load {
+	l := m.loads[number]
+	if m.epochs[number] != epoch {
+		l.Moved, l.Reason = 0, ""
+	}
+	return l
+}
 
 // Opened notes that this node runs a log group with an epoch.
 func (m *Member) Opened(number uint16, epoch msg.Epoch) {
@@ -216,8 +231,10 @@ func (m *Member) Failed(number uint16, now time.Duration) {
 // NotOpened is Failed for an opening that has ended with an error. It reports whether that is a fault;
 // if not, another node was faster.
 func (m *Member) NotOpened(number uint16, now time.Duration, err error) (fault bool) {
+	made := m.groups[number].made
 	m.Failed(number, now)
 	if fault = !errors.Is(err, host.ErrFenced); fault {
+		m.givenUp[number] = max(m.givenUp[number], made)
 		m.needs[number].faults = min(m.needs[number].faults+1, faultsMax)
 	}
 	return fault

@@ -192,8 +192,8 @@ func TestEachGroupSoonHasOneOwner(t *testing.T) {
 func TestGroupsWithoutActivitiesMoveFirst(t *testing.T) {
 	a, b := host.NodeID{1}, host.NodeID{2}
 	m := member.New(b, 3)
-	m.SetLoad(0, wire.Load{Activities: 1})
-	m.SetLoad(2, wire.Load{Activities: 1})
+	m.SetLoad(0, 1, wire.Load{Activities: 1})
+	m.SetLoad(2, 1, wire.Load{Activities: 1})
 	got := m.Observe(1, &host.Directory{Nodes: []host.Node{{ID: a, Connected: true}, {ID: b}}, Groups: []host.Ownership{{Owner: a}, {Owner: a}, {Owner: a}}})
 	if len(got) != 1 || got[0].Kind != member.Take || got[0].Group != 1 {
 		t.Errorf("got %+v, want to take log group 1", got)

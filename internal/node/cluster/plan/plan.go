@@ -99,6 +99,19 @@ func Suits(d *host.Directory, id host.NodeID, group uint16) bool {
 	return slices.ContainsFunc(staying, func(s *share) bool { return s.id == id && s.rank >= leastRank(staying, d.Groups[group].Rank) })
 }
 
+// Overridden reports whether a pin or a drain forbids a move for counts or load that has begun.
+func Overridden(d *host.Directory, move Move) bool {
+	if move.Reason != ForCount && move.Reason != ForLoad {
+		return false
+	}
+	staying, _ := shares(d)
+	stays := func(id host.NodeID) bool {
+		return slices.ContainsFunc(staying, func(s *share) bool { return s.id == id })
+	}
+	pinned := d.Groups[move.Group].Pinned
+	return !stays(move.To) || pinned != move.To && stays(pinned)
+}
+
 // Departing returns the groups of the nodes that give all of theirs away.
 func Departing(d *host.Directory) (groups []uint16) {
 	_, others := shares(d)
