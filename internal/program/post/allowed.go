@@ -53,6 +53,8 @@ func (s *Sender) transportFor(address string) (http.RoundTripper, error) {
 	switch c := &s.config; {
 	case err != nil || u.Hostname() == "" || u.Scheme != "http" && u.Scheme != "https":
 		return nil, errURL
+	case strings.Contains(u.RawQuery, " "):
+		return nil, errors.New("the query of the url has a space: remove it, or write %20")
 	case c.Loopback && !c.Public && IsLoopback(u.Hostname()), slices.ContainsFunc(c.Prefixes, func(prefix string) bool { return isBelow(u, prefix) }):
 		return c.Transport, nil
 	case !c.Public:

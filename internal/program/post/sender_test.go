@@ -169,6 +169,7 @@ func TestBadURLOrSecretIsRefusedAndNotShown(t *testing.T) {
 	inNetwork(t, func(t *testing.T, n *network) {
 		for i, err := range []error{
 			n.post("http://ada:hush/@hooks.example"), n.post("ftp://hooks.example/hush"), n.post("http://:80/hush"), n.post("http://LocalHost/hush"),
+			n.post("http://hooks.example?hush "),
 			CheckSecrets(good[6:], ""), CheckSecrets("", good), CheckSecrets(good, good+"!"), CheckSecrets(good+strings.Repeat("hush", 14), ""),
 			n.Post(t.Context(), Request{URL: "http://hooks.example", Secret: "whsec_hush"}),
 		} {
