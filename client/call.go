@@ -243,9 +243,10 @@ func (to *call) headerNow() http.Header {
 		return to.header
 	}
 	// A duration does not depend on the clocks of client and server.
-	left := max(time.Until(to.deadline), time.Millisecond)
+	// A nanosecond means that the deadline has passed.
+	left := max(time.Until(to.deadline).Round(time.Microsecond), time.Nanosecond)
 	header := to.header.Clone() // the transport may still read that of the previous attempt
-	header.Set("Request-Timeout", left.Round(time.Microsecond).String())
+	header.Set("Request-Timeout", left.String())
 	return header
 }
 

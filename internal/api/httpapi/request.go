@@ -187,6 +187,9 @@ func deadline(value string, now time.Time) (at time.Time, err *msg.Error) {
 	if !ok || timeout <= 0 {
 		return at, msg.Invalid("%s is %.100q, want a duration above zero such as 500ms, or seconds", headerRequestTimeout, value)
 	}
+	if timeout < time.Microsecond { // the client's deadline has passed, also for a partition whose clock is behind
+		timeout = -time.Hour
+	}
 	return now.Add(timeout), nil
 }
 
