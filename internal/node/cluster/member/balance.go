@@ -21,6 +21,8 @@ const (
 	// restMin is the number of windows between two placements. It doubles after each one that has not helped,
 	// up to restMax: about a day.
 	restMin, restMax = 5, 1280
+	// spreading is the age at which a placement begins its moves. A node that lacks it would undo them for equal counts.
+	spreading = 3 * ReportEvery
 	// movingMax is the time after which the unfinished moves of a placement expire: the usual pause before the next.
 	movingMax = restMin * Window
 )
@@ -157,6 +159,9 @@ func (m *Member) next(d *host.Directory) (plan.Move, bool) {
 	moves, placed := m.placedMoves(d)
 	if !placed {
 		return move, ok && !m.countsUnserved(d, move)
+	}
+	if time.Duration(d.Now-m.placement.Made) < spreading {
+		return plan.Move{}, false
 	}
 	for _, move := range moves {
 		if move.To == m.self && m.givenUp[move.Group] != m.placement.Made {

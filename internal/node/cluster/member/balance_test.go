@@ -481,3 +481,21 @@ func TestLoadHasNoReasonOfAnotherEpoch(t *testing.T) {
 		t.Errorf("got %+v for the epoch of the report and %+v for the next, want a move only in the first", same, next)
 	}
 }
+
+func TestPlacementSpreadsBeforeItsMovesBegin(t *testing.T) {
+	self, other := host.NodeID{1}, host.NodeID{2}
+	f := newFleet(t, 1, 2, []float64{4, 0.1, 3.9, 0.1})
+	f.refuses = func(member.Action) error { return host.ErrFenced }
+	f.run(2)
+	b, d := f.members[0].Balance(processors), f.snapshot()
+	m := member.New(other, len(d.Groups))
+	m.Opened(1, 1)
+	m.Opened(3, 1)
+	m.SetBalance(self, b)
+	for _, age := range []time.Duration{member.ReportEvery, time.Minute} {
+		d.Now = b.Placement.Made + msg.Time(age)
+		if actions := m.Observe(time.Hour, &d); (len(actions) > 0) != (age == time.Minute) {
+			t.Errorf("got %v at the age of %v, want a move only after a minute", actions, age)
+		}
+	}
+}
