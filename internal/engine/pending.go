@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"github.com/holdfast-io/holdfast/internal/engine/deadlock"
+	"github.com/holdfast-io/holdfast/internal/engine/scan"
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
@@ -13,9 +14,6 @@ import (
 // lookMax bounds the inputs of a queue that are examined for one step, in a few nanoseconds
 // each. Steps further behind are not shown.
 const lookMax = 10_000
-
-// inputBytesShown keeps a reply about 1,000 activities at 4 MB.
-const inputBytesShown = 4 << 10
 
 // listPending replies with the pending steps of a run that wait at an instance. At the
 // run's own instance these are activities, timers and replies, at others the messages that the run
@@ -67,7 +65,7 @@ func (i *instance) showOwn(x *msg.Pending, run msg.Index) bool {
 		return false
 	}
 	x.Task = &msg.Task{Retry: t.Retry, Deadline: t.Deadline, FailedAt: t.FailedAt}
-	if len(t.Input.Body) <= inputBytesShown {
+	if len(t.Input.Body) <= scan.InputBytesShown {
 		x.Task.Input = t.Input
 	}
 	switch x.Attempt, x.Err = t.Attempt, t.Err; {

@@ -16,7 +16,7 @@ func (q request) survey() {
 		return
 	}
 	if s.Items = itemsOf(p); s.WantsDeadLetters() {
-		p.deadLetters.Ascend(s.Name, s.DeadLetter)
+		p.deadLetters.Ascend(max(s.Name, s.From.Key), s.DeadLetter)
 	}
 	if s.Subject == msg.SubjectParked {
 		from, shown := msg.Parked{Target: s.Start()}, new(scan.Instance)

@@ -26,12 +26,12 @@ func (x items) all(yield func(msg.ItemID, msg.Time, *msg.Item)) {
 	var item msg.Item
 	if w := x.i.workflow(); w != nil && w.AwaitsBeginning() {
 		start, _ := x.i.firstDelivery()
-		item = msg.Item{Handler: msg.HandlerRun, Input: shownInput(start.Payload), Pending: x.waitOfRun(w)}
+		item = msg.Item{Handler: msg.HandlerRun, Input: start.Payload, Pending: x.waitOfRun(w)}
 		yield(msg.ItemID{Run: w.Run}, w.StartedAt, &item)
 	}
 	for a := range x.i.owned.inbox.All() {
 		m := a.message
-		item = msg.Item{Kind: m.Kind, Handler: m.Handler, Sender: m.Sender, Input: shownInput(m.Payload), Pending: x.waitOfMessage(a)}
+		item = msg.Item{Kind: m.Kind, Handler: m.Handler, Sender: m.Sender, Input: m.Payload, Pending: x.waitOfMessage(a)}
 		if x.i.isSignal(m) {
 			item.Kind = msg.MessageSignal
 		}
@@ -44,7 +44,7 @@ func (x items) all(yield func(msg.ItemID, msg.Time, *msg.Item)) {
 		}
 	}
 	for t := range x.i.owned.tasks.All() {
-		item = msg.Item{Kind: msg.MessageActivityTask, Handler: t.Activity, Input: shownInput(t.Input), Sent: t.Silent, Pending: x.waitOfTask(t, asking[t.Name()])}
+		item = msg.Item{Kind: msg.MessageActivityTask, Handler: t.Activity, Input: t.Input, Sent: t.Silent, Pending: x.waitOfTask(t, asking[t.Name()])}
 		yield(msg.ItemID(t.Name()), t.Asked, &item)
 	}
 }
@@ -54,14 +54,6 @@ func itemsOf(p *Partition) scan.Items {
 	return func(shown *scan.Instance, yield func(msg.ItemID, msg.Time, *msg.Item)) {
 		items{p, shown.Parts.(parts).instance}.all(yield)
 	}
-}
-
-// shownInput returns a payload, or nothing if it is too large for a list.
-func shownInput(input msg.Payload) msg.Payload {
-	if len(input.Body) > inputBytesShown {
-		return msg.Payload{}
-	}
-	return input
 }
 
 // waitOfMessage returns the reason why an accepted message has not taken effect.

@@ -395,3 +395,31 @@ func TestRedeliveredActivityAsksAsWorkThatWasAcceptedBefore(t *testing.T) {
 		t.Errorf("got tickets with Again %v, want it only for the redelivery", again)
 	}
 }
+
+func TestFindSearchesWholeInputsInBoundedSlices(t *testing.T) {
+	const count = 3
+	r, text := newErasureRig(t), strings.Repeat("x", 200<<10)+"Needle"
+	for n := range count {
+		r.submitFlow(fmt.Sprint(n), action{Do: "await", Name: text})
+		want(t, r.call(msg.Request{Operation: msg.OperationSubmit, Target: ref("a"), Handler: "fail", Payload: body(text)}), "")
+		want(t, r.call(msg.Request{Operation: msg.OperationSubmit, Target: ref(fmt.Sprint(n)), Handler: "add", Payload: body(text), NotBefore: r.now.Add(time.Hour)}), "")
+	}
+	for _, subject := range []msg.Subject{msg.SubjectRuns, msg.SubjectWaiting, msg.SubjectDeadLetters} {
+		found := 0
+		for n := range r.partitions {
+			q := msg.Survey{Subject: subject, Partition: msg.Partition(n), Find: "needle", Limit: 10}
+			for more := true; more; more = q.From.Kind != "" {
+				a := &caller{}
+				r.step(q.Partition, msg.Command{Kind: msg.CommandRequest, Request: q.Request(), Waiter: a})
+				f := a.reply(t).Findings
+				if len(f.Rows) > 1 || subject == msg.SubjectWaiting && len(f.Rows) == 1 && len(f.Rows[0].Item.Input.Body) > 0 {
+					t.Errorf("subject %d: got %d rows in a slice, want at most one, and no large input of an item", subject, len(f.Rows))
+				}
+				found, q.From = found+len(f.Rows), f.Next
+			}
+		}
+		if found != count {
+			t.Errorf("subject %d: got %d rows, want %d", subject, found, count)
+		}
+	}
+}

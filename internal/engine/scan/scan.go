@@ -16,8 +16,8 @@ const (
 	bytesPerWork = 512  // so that a slice has about 1 MiB
 )
 
-// FindBytesMax is the length of the beginning of a text in which Survey.Find is searched.
-const FindBytesMax = 1024
+// InputBytesShown is the size of the largest input in a list. It keeps a reply about 1,000 activities at 4 MB.
+const InputBytesShown = 4 << 10
 
 // Scan computes one slice of a survey.
 type Scan struct {
@@ -119,11 +119,10 @@ func (s *Scan) matches(r *msg.Row) bool {
 // finds reports whether a key, an input or an error has the text that the survey searches.
 func (s *Scan) finds(key string, input msg.Payload, err *msg.Error) bool {
 	has := func(text string) bool {
-		text = text[:min(len(text), FindBytesMax)]
 		s.work += len(text) / 64
 		return strings.Contains(strings.ToLower(text), s.Find)
 	}
-	return s.Find == "" || has(key) || has(string(input.Body[:min(len(input.Body), FindBytesMax)])) || err != nil && (has(err.Code) || has(err.Message))
+	return s.Find == "" || has(key) || has(string(input.Body)) || err != nil && (has(err.Code) || has(err.Message))
 }
 
 // count counts a row if it passes the filters of kind and condition, and reports whether it may
@@ -293,6 +292,9 @@ func (s *Scan) waiting(i *Instance) {
 			return
 		}
 		if s.Total++; s.wants(&r.Place) {
+			if len(item.Input.Body) > InputBytesShown {
+				item.Input = msg.Payload{}
+			}
 			s.work += len(item.Input.Body) / bytesPerWork
 			item.Exists = i.Exists || i.Workflow != nil
 			r.Detail = &msg.Detail{Item: new(*item)}
@@ -319,16 +321,20 @@ func (s *Scan) parked(i *Instance) {
 	}
 }
 
-// WantsDeadLetters reports whether the slice examines the dead letters. One slice does for all:
-// a partition has at most Limits.DeadLettersMax.
+// WantsDeadLetters reports whether the slice examines the dead letters. Without a text to find, one slice does
+// for all: a partition has at most Limits.DeadLettersMax.
 func (s *Scan) WantsDeadLetters() bool {
 	return s.Subject == msg.SubjectDeadLetters || s.Subject == msg.SubjectOverview && s.From.Kind == ""
 }
 
-// DeadLetter examines the next dead letter in the order of ids, from Name on. It reports whether
-// the survey wants more.
+// DeadLetter examines the next dead letter in the order of ids, from Name or From.Key on. It reports whether
+// the slice wants more.
 func (s *Scan) DeadLetter(id string, d *msg.DeadLetter) bool {
 	if s.Name != "" && id != s.Name {
+		return false
+	}
+	if s.Subject == msg.SubjectDeadLetters && s.Find != "" && s.work >= sliceWork {
+		s.Next = msg.Ref{Kind: "dead-letter", Key: id}
 		return false
 	}
 	s.work += textWork
