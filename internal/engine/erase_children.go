@@ -49,10 +49,14 @@ func refusesStart(err *msg.Error, id msg.Ref) bool {
 
 // childOf returns the start that a step has sent, or zero.
 func (e erasure) childOf(s *msg.Step) msg.ErasureChild {
-	switch to, handler := s.Addressee(); {
+	to, handler := s.Addressee()
+	ofInvocation := e.p.kinds[e.Target.Kind].isForeign()
+	switch {
 	case s.Kind != msg.StepChild && (s.Kind != msg.StepSend || handler != msg.HandlerRun):
 		return msg.ErasureChild{}
-	case len(s.Input.Body) == 0:
+	case len(s.Input.Body) == 0 && s.InputBytes > 0 && ofInvocation: // its Hash is that of the input
+		return msg.ErasureChild{Ref: to, Input: s.Hash, Value: s.Hash}
+	case len(s.Input.Body) == 0 && (s.InputBytes > 0 || !ofInvocation && !e.p.kinds[to.Kind].isForeign()): // the input is unknown
 		return msg.ErasureChild{Ref: to}
 	case s.InputBytes > msg.StepInputMax:
 		return msg.ErasureChild{Ref: to, Outline: msg.FingerprintOf(s.Input.Body)}
@@ -65,15 +69,65 @@ func (e erasure) childOf(s *msg.Step) msg.ErasureChild {
 // isUnrelatedTo reports whether an instance, which may be nil, has a run with another input than a start had.
 func (i *instance) isUnrelatedTo(child *msg.ErasureChild) bool {
 	switch {
-	case i == nil || i.workflow() == nil || i.workflow().Tombstone || i.kind.isForeign():
+	case i == nil || i.workflow() == nil || i.workflow().Tombstone:
 		return false
-	case !child.Input.IsZero():
-		return i.workflow().Input != child.Input && i.lastingInput() != child.Value
+	case !child.Input.IsZero() && i.workflow().Input == child.Input:
+		return false
 	}
 	input, kept := i.startInput()
-	if !kept || child.Outline.IsZero() || i.kind == nil { // an outline depends on the type
+	switch {
+	case i.kind.isForeign() || input.ContentType == invocationContentType:
+		return !kept || !startsInvocation(child, input)
+	case !child.Input.IsZero():
+		return i.lastingInput() != child.Value
+	case !kept || child.Outline.IsZero() || i.kind == nil: // an outline depends on the type
 		return false
 	}
 	v, ok := value.Of(input.Body, i.startType())
-	return ok && msg.FingerprintOf(value.Outline(v, msg.StepInputMax)) != child.Outline
+	return ok && outlineFingerprint(v) != child.Outline
+}
+
+func outlineFingerprint(v value.Value) msg.Fingerprint {
+	return msg.FingerprintOf(value.Outline(v, msg.StepInputMax))
+}
+
+// The parts of the stored form of invoke.Input that an erasure reads.
+const (
+	invocationContentType    = "application/x-holdfast-input"
+	invocationID             = 1
+	invocationSort           = 5
+	invocationIdempotencyKey = 6
+	invocationArgument       = 8
+	invocationSortWorkflow   = 4
+)
+
+// startsInvocation reports whether a start fits the input of an invocation, although their bytes differ. Either only
+// the parent can have made the id, or the start has the argument, which is all that a step of a Go workflow keeps.
+func startsInvocation(child *msg.ErasureChild, input msg.Payload) bool {
+	var argument msg.Payload
+	shared, d := false, msg.NewDecoder("Input", input.Body)
+	for d.Next() {
+		switch d.Field() {
+		case invocationID:
+			d.Fixed16()
+		case invocationSort:
+			shared = d.Uvarint() == invocationSortWorkflow || shared
+		case invocationIdempotencyKey:
+			shared = len(d.View()) > 0 || shared
+		case invocationArgument:
+			argument.Body = d.View()
+		default:
+			d.View()
+		}
+	}
+	switch {
+	case d.Err() != nil:
+		return false
+	case !shared:
+		return true
+	case child.Outline.IsZero():
+		return bodyFingerprint(argument) == child.Input
+	}
+	v, ok := value.Of(argument.Body, nil)
+	return ok && outlineFingerprint(v) == child.Outline
 }

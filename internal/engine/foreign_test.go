@@ -2,10 +2,13 @@ package engine
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/base/value"
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
 )
 
 // Goal: the id of an invocation has one run, at the time of its first start. Method: scripts in a foreign kind.
@@ -129,4 +132,48 @@ func TestDetachRemovesOnlyTheCallerThatItNames(t *testing.T) {
 		t.Errorf("got %+v and %d dead letters, want only the caller b", w, len(r.allLetters()))
 	}
 	r.sameAfterReplay()
+}
+
+// The step of a Go workflow has the argument of an invocation, or its outline, or nothing.
+func TestErasedWorkflowTakesOnlyTheInvocationsThatItHasStarted(t *testing.T) {
+	large := strings.Repeat("x", 2*msg.StepInputMax)
+	workflow, keyed := invoke.Input{Target: invoke.Target{Sort: invoke.SortWorkflow}}, invoke.Input{IdempotencyKey: "k"}
+	for name, c := range map[string]struct {
+		in           invoke.Input
+		sent, stored string
+		spared       bool
+	}{
+		"same argument":         {workflow, `"ann"`, `"ann"`, false},
+		"no argument":           {workflow, "", "", false},
+		"same outline":          {workflow, `["ann","` + large + `"]`, `["ann","` + large + `"]`, false},
+		"unknown, unique id":    {invoke.Input{}, large, large, false},
+		"other argument":        {workflow, `"ann"`, `"bob"`, true},
+		"other idempotent call": {keyed, `"ann"`, `"bob"`, true},
+		"only one argument":     {workflow, "", `"bob"`, true},
+		"other outline":         {workflow, `["ann","` + large + `"]`, `["bob","` + large + `"]`, true},
+		"unknown, shared id":    {workflow, large, "", true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c.in.ID, c.in.Headers, c.in.Argument = invoke.ID{1}, []msg.Header{{Name: "a", Value: "b"}}, []byte(c.stored)
+			child := c.in.ID.Ref()
+			step := msg.Step{Kind: msg.StepSend, Name: child.String() + " run", InputBytes: uint64(len(c.sent))}
+			if len(c.sent) <= msg.StepInputMax {
+				step.Input = body(c.sent)
+			} else if v, ok := value.Of([]byte(c.sent), nil); ok {
+				step.Input.Body = value.Outline(v, msg.StepInputMax)
+			}
+			kind := flow
+			kind.Name, kind.Foreign = invoke.Kind, true
+			r := newRig(t, 4, Limits{}, flow, kind)
+			r.program[msg.HandlerRun] = func(t *msg.Turn) *msg.Outcome { return &msg.Outcome{Run: t.Run, Steps: []msg.Step{step}, Ended: true} }
+			want(t, r.call(msg.Request{Operation: msg.OperationSubmit, Target: child, Handler: msg.HandlerRun, Payload: c.in.Payload(), NotBefore: r.now.Add(time.Hour)}), "")
+			want(t, r.call(msg.Request{Operation: msg.OperationTerminate, Target: child}), "") // as by an interrupted erasure
+			r.submitFlow("p")
+			result := r.erase(flowRef("p"), "")
+			erased := r.call(msg.Request{Operation: msg.OperationDescribe, Target: child}).Workflow
+			if stays := erased != nil && !erased.IsErased(); stays != c.spared || (len(result.Spared) == 1) != c.spared {
+				t.Errorf("got %+v, and the run stays: %t; want it spared: %t", result, stays, c.spared)
+			}
+		})
+	}
 }

@@ -222,11 +222,13 @@ func (f *Fold) send(to msg.Ref, handler string, out msg.Outgoing) {
 // stepName is the inverse of msg.Step.Addressee.
 func stepName(to msg.Ref, handler string) string { return to.String() + " " + handler }
 
-// stepOf returns a step with the exact input or none: an erasure compares it.
+// stepOf returns a step with the exact input or none. A large start has its fingerprint instead: an erasure compares it.
 func stepOf(kind msg.StepKind, name string, input msg.Payload) msg.Step {
 	s := msg.Step{Kind: kind, Name: name, InputBytes: uint64(len(input.Body))}
 	if len(input.Body) <= msg.StepInputMax {
 		s.Input = input
+	} else if _, handler := s.Addressee(); kind == msg.StepChild || handler == msg.HandlerRun {
+		s.Hash = msg.FingerprintOf([]byte(input.ContentType), input.Body)
 	}
 	return s
 }

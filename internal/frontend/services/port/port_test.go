@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/holdfast-io/holdfast/internal/api/access"
 	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
@@ -194,4 +195,29 @@ func TestErasedInvocationIsNotReportedAsKilled(t *testing.T) {
 	id := r.want("POST /S/wait/send", accepted, "Idempotency-Key: k")
 	r.wantAll("PATCH main/invocations/"+id+"/kill", `^200`, "POST main/v1/erase/invocation/"+id, `^200`, "GET /restate/attach/"+id, `^404`)
 	r.want("POST /S/wait", `^409 .*erased`, "Idempotency-Key: k")
+}
+
+func TestRepeatedSendOfAnErasedInvocationIsRefused(t *testing.T) {
+	r := newRig(t)
+	for _, send := range []string{"POST /S/wait/send", "POST /O/k/wait/send"} {
+		r.want("POST main/v1/erase/invocation/"+r.want(send, accepted, "Idempotency-Key: k"), `^200`)
+		r.want(send, `^409 .*erased`, "Idempotency-Key: k")
+	}
+}
+
+func TestErasureSparesAWorkflowThatAnotherCallerHasStarted(t *testing.T) {
+	r := newRig(t)
+	for key, taken := range map[string]bool{"1": true, "2": false, "2001": true, "2002": false} {
+		result, output := `"children":1}`, `^404`
+		if taken {
+			r.want("POST /W/"+key+"/hi 7", `^200`)
+			result, output = `"children":0,"spared":\["invocation/inv_`, `^200`
+		}
+		id := r.want("POST /O/"+key+"/send", `^200 .*X-Restate-Id:\[(\w+)`)
+		for !strings.HasPrefix(r.want("GET /restate/workflow/W/"+key+"/attach", `^\d+`), "200") && !t.Failed() {
+			time.Sleep(10 * time.Millisecond) // the start is under way
+		}
+		r.want("POST main/v1/erase/invocation/"+id+"?children=true", `^200 .*`+result)
+		r.want("GET /restate/workflow/W/"+key+"/output", output)
+	}
 }

@@ -25,6 +25,7 @@ const manifest = `{"minProtocolVersion":5,"maxProtocolVersion":7,"services":[
 	{"name":"W","ty":"WORKFLOW","handlers":[{"name":"hi"},{"name":"run","ty":"SHARED"}]}]}`
 
 // serveScript is a service. Its handlers return their path and key, except for echo, fail and wait.
+// With a number as its key, send also starts the workflow of that key, with so many bytes.
 func serveScript(w http.ResponseWriter, r *http.Request) {
 	switch r.URL.Path {
 	case "/discover":
@@ -51,6 +52,11 @@ func serveScript(w http.ResponseWriter, r *http.Request) {
 	case "fail":
 		status, _ := strconv.Atoi(key)
 		result.Failure = &frames.Failure{Status: uint32(status), Message: "no"}
+	case "send":
+		if size, err := strconv.Atoi(key); err == nil {
+			start := frames.Message{}.Text(1, "W").Text(2, "hi").Text(3, strings.Repeat("1", size)).Text(6, key).Number(10, 1)
+			w.Write(frames.Append(nil, frames.Frame{Type: frames.TypeSend, Body: start}))
+		}
 	case "wait":
 		if len(journal) < 3 {
 			w.Write(frames.Append(nil, frames.Frame{Type: frames.TypeSuspension}))

@@ -125,7 +125,9 @@ func (x exchange) submit(in *invoke.Input, request *msg.Request) (existed bool, 
 		return false, err
 	}
 	if in.IdempotencyKey != "" { // an object forgets the runs that have ended
-		if _, err := x.describe(in.ID, false); err != errNoInvocation {
+		if run, err := x.describe(in.ID, false); run.IsErased() {
+			return false, run.Err
+		} else if err != errNoInvocation {
 			return true, err
 		}
 	}

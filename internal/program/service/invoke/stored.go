@@ -38,7 +38,7 @@ type Input struct {
 	Argument       []byte
 }
 
-// Payload encodes the input.
+// Payload encodes the input. An erasure in the engine reads its sort, idempotency key and argument.
 func (in *Input) Payload() msg.Payload {
 	b := msg.AppendFixed16Field(nil, 1, in.ID)
 	b = msg.AppendStringField(b, 2, in.Service)
