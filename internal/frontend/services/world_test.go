@@ -267,14 +267,15 @@ func (w *world) run(until msg.Time) {
 func (w *world) state(r msg.Ref) msg.Snapshot { return w.parts[partitionOf(r)].State(r) }
 
 func (w *world) checkLists() {
-	var all string
+	var lists []byte
 	for _, key := range []string{"a", "b"} {
 		if s := w.state(invoke.Target{Service: "List", Key: key}.Object()); s.Exists {
 			check(slices.Equal(s.Fields.Names(), []string{"state"}), "list %s is stuck with the maps %v", key, s.Fields.Names())
 			list, _ := s.Fields.Entry("state", ".")
-			all += string(list)
+			lists = append(lists, list...)
 		}
 	}
+	all := string(lists)
 	for _, tag := range w.tags {
 		check(strings.Count(all, tag+"=") == 1, "want %s once in %s", tag, all)
 		if fan, ok := strings.CutSuffix(tag, ".2"); ok {

@@ -64,7 +64,7 @@ func (f *Fold) closeShared(w wait, d *msg.Delivery) error {
 func resultOf(command frames.Type, d *msg.Delivery) (frames.Result, error) {
 	switch {
 	case d.Err != nil:
-		return frames.Result{Failure: invoke.FailureOf(d.Err)}, nil
+		return frames.Result{Failure: invoke.FailureOf(d.Err)}, nil //nolint:nilerr // the failure is the result
 	case command != frames.TypeGetPromise:
 		return frames.Result{HasValue: true, Value: d.Payload.Body}, nil
 	}

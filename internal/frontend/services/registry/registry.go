@@ -54,7 +54,7 @@ func Turn(t *msg.Turn) *msg.Outcome {
 		}
 		next, changed, refused := old.With(c)
 		if o.Err = refused; refused != nil {
-			return nil
+			return nil //nolint:nilerr // the outcome has the refusal
 		}
 		if o.Output = payloadOf(changed); next == old {
 			return nil
