@@ -39,11 +39,11 @@ func (b *bucketed) ClaimFiles(context.Context) *msg.Error {
 }
 
 func foreignFiles() *answer.ClusterFiles {
-	return &answer.ClusterFiles{Address: "s3://state/shop", State: answer.FilesForeign, Problem: "another \x1b[2Jdatabase", InBucket: 7, InDatabase: 2}
+	return &answer.ClusterFiles{Address: "s3://state/shop", State: answer.FilesForeign, Problem: "another \x1b[2Jdatabase", InBucket: 7, InDatabase: 2, KeepMS: 3_600_000}
 }
 
 func TestClusterFilesShowsAndClaimsTheBucket(t *testing.T) {
-	const foreign = "bucket s3://state/shop is foreign: 7 files are there, and 2 in the database\n"
+	const foreign = "bucket s3://state/shop is foreign: 7 files are there, and 2 in the database; old ones stay for 1h0m0s\n"
 	for _, c := range []struct {
 		line    string
 		cluster *bucketed
