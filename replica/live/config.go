@@ -78,11 +78,11 @@ func (c Config) Validate() error {
 	}
 	for _, id := range c.Clients {
 		if c.Peers[id] == "" || slices.Contains(c.Nodes, id) {
-			mistakes = append(mistakes, fmt.Errorf("Clients has %v: it must be one of the Peers, and none of the Nodes", id))
+			mistakes = append(mistakes, fmt.Errorf("Config.Clients has %v: it must be one of the Peers, and none of the Nodes", id))
 		}
 	}
 	if len(c.Clients) > 0 && c.Introductions {
-		mistakes = append(mistakes, errors.New("Clients could introduce other peers: turn Introductions off"))
+		mistakes = append(mistakes, errors.New("Config.Clients could introduce other peers: turn Introductions off"))
 	}
 	if c.Dir == "" {
 		mistakes = append(mistakes, errors.New("Dir is empty: set it to the node's directory"))
