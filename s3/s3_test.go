@@ -123,7 +123,7 @@ func (r *rig) states() {
 	})
 
 	object := r.namedObjects()[0]
-	r.must(r.objects.Put(r.Context(), object[:strings.LastIndex(object, "-")]+"-claim", []byte("of another database")))
+	r.must(r.objects.Put(r.Context(), object[:strings.LastIndex(object, "-")]+"-claim", []byte(rand.Text())))
 	n.awaitMetrics(answer.FilesForeign)
 	n.write(2, "text")
 	n.expect("POST", claimPath, "", "", http.StatusNoContent, "")

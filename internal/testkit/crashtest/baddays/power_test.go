@@ -63,7 +63,7 @@ func TestPowerCutsLoseNothingWithFilesInABucket(t *testing.T) {
 	})
 	d.run()
 	first := &node{Server: d.nodes[0].Server, t: t}
-	awaitText(t, `"state":"active","in_database":0,"in_bucket":`, func() string { return first.ask(patience, "GET", "cluster", "") })
+	awaitText(t, `"state":"active","keep_ms":3600000,"in_database":0,"in_bucket":`, func() string { return first.ask(patience, "GET", "cluster", "") })
 	if damaged == 0 {
 		t.Error("no cache had a file at a cut")
 	}
