@@ -1,11 +1,13 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"math"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/holdfast-io/holdfast/host"
@@ -128,34 +130,35 @@ func (g *group) unlessConverted(f *recovery.Follower) (*recovery.Follower, error
 
 // load loads the checkpoints in parallel.
 func (g *group) load(r *recovery.Recovery) error {
-	partitions := g.config.Host.Identity().Owned()
-	next := make(chan msg.Partition, len(partitions))
-	for _, p := range partitions {
+	var saved []msg.Partition
+	for _, p := range g.config.Host.Identity().Owned() {
 		if c := r.Checkpoint(p); c.Frame > 0 {
 			g.recovery.Checkpoints++
 			g.recovery.CheckpointMiB += int(c.Bytes >> 20)
-			next <- p
+			saved = append(saved, p)
 		}
 	}
-	close(next)
-	errs := make(chan error, len(partitions))
-	var wait sync.WaitGroup
-	loaders := g.config.Loops
+	errs := make([]error, len(saved))
+	g.readPartitions(len(saved), func(n int) { errs[n] = r.Load(saved[n]) })
+	return cmp.Or(errs...)
+}
+
+// readPartitions calls read with each number below count, in parallel, and waits for the calls.
+func (g *group) readPartitions(count int, read func(n int)) {
+	readers := g.config.Loops
 	if g.store != nil { // they mostly wait
-		loaders = loadersMax
+		readers = loadersMax
 	}
-	for range min(loaders, len(partitions)) {
+	var next atomic.Int64
+	var wait sync.WaitGroup
+	for range min(readers, count) {
 		wait.Go(func() {
-			for p := range next {
-				if err := r.Load(p); err != nil {
-					errs <- err
-				}
+			for n := int(next.Add(1)) - 1; n < count; n = int(next.Add(1)) - 1 {
+				read(n)
 			}
 		})
 	}
 	wait.Wait()
-	close(errs)
-	return <-errs
 }
 
 // startLoops starts the recovered partitions and returns the first output of each loop.

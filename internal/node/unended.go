@@ -14,10 +14,16 @@ const censusRows = 8
 
 // logCensus writes to the log which stored data has no code in the program.
 func (g *group) logCensus(recovered []partition.Recovered) {
-	defer rows.Catch(new(error)) // the store reports damage
-	all := census.New(g.config.Program.Describe())
-	for _, r := range recovered {
-		r.Engine.Sample(censusRows, func() { all.Partition(r.Engine) })
+	description, parts := g.config.Program.Describe(), make([]*census.Census, len(recovered))
+	g.readPartitions(len(recovered), func(n int) {
+		defer rows.Catch(new(error)) // the store reports damage
+		parts[n] = census.New(description)
+		p := recovered[n].Engine
+		p.Sample(censusRows, func() { parts[n].Partition(p) })
+	})
+	all := census.New(description)
+	for _, part := range parts {
+		all.Merge(part)
 	}
 	findings := all.Findings()
 	if more := len(findings) - censusLinesMax; more > 0 {

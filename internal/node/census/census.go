@@ -189,6 +189,18 @@ func (c *Census) add(what program.Unknown, kind, name string, of msg.Ref) {
 	c.uses++
 }
 
+// Merge adds the findings of another census. A finding that both have keeps its example.
+func (c *Census) Merge(other *Census) {
+	for at, f := range other.found {
+		if c.found[at] == nil {
+			c.found[at] = new(*f)
+		} else {
+			c.found[at].Count += f.Count
+		}
+	}
+	c.uses += other.uses
+}
+
 // Uses returns the sum of the counts of all findings.
 func (c *Census) Uses() int { return c.uses }
 

@@ -2,6 +2,7 @@ package census_test
 
 import (
 	"fmt"
+	"reflect"
 	"strings"
 	"testing"
 
@@ -38,6 +39,19 @@ func TestCensusDecodesOnlySomeStatesOfAKind(t *testing.T) {
 	found := c.Findings()
 	if looks != 1000 || len(found) != 1 || found[0].Count != 1000 || found[0].Stops() || !strings.Contains(found[0].String(), `holdfast.Drops("Paid")`) {
 		t.Errorf("%d states were decoded, found %v", looks, found)
+	}
+}
+
+func TestMergedCensusesEqualOneOfAllPartitions(t *testing.T) {
+	whole, merged := census.New(program.Description{}), census.New(program.Description{})
+	for _, p := range []*engine.Partition{partitionOf(t, "account", 1), partitionOf(t, "cart", 1), partitionOf(t, "account", 5)} {
+		part := census.New(program.Description{})
+		part.Partition(p)
+		whole.Partition(p)
+		merged.Merge(part)
+	}
+	if got, want := merged.Findings(), whole.Findings(); len(want) != 2 || !reflect.DeepEqual(got, want) || merged.Uses() != 7 {
+		t.Errorf("got %v with %d uses, want %v with 7", got, merged.Uses(), want)
 	}
 }
 
