@@ -297,5 +297,5 @@ func (n *node) wantNote(key string, want note) {
 // compact leaves the state only in files.
 func (n *node) compact() {
 	n.r.Helper()
-	n.expect("POST", "/v1/compact", "", "", http.StatusOK, "")
+	n.expect("POST", "/v1/compact", "", "", http.StatusOK, `"bucket_keep_ms":`)
 }

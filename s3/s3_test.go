@@ -131,6 +131,7 @@ func (r *rig) states() {
 
 	r.proxy.SetDown(true)
 	n.awaitMetrics(answer.FilesUnreachable)
+	n.expect("GET", "/v1/overview", "", "", http.StatusOK, `"state":"unreachable"`)
 	n.expect("GET", "/readyz", "", "", http.StatusOK, "")
 	n.wantNotes(2, "text")
 	if status, text := n.ask(r.Context(), "POST", claimPath, "", ""); status != http.StatusServiceUnavailable {

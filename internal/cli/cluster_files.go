@@ -49,15 +49,6 @@ func (c *commands) printFiles(ctx context.Context) error {
 	return c.print([]byte(filesNote(status.Files)[1:]))
 }
 
-// printFailingBucket prints nothing unless the bucket of a cluster is unreachable or foreign.
-func (c *commands) printFailingBucket(ctx context.Context) error {
-	status, err := c.clusterStatus(ctx)
-	if err != nil || status.Files == nil || status.Files.State != answer.FilesUnreachable && status.Files.State != answer.FilesForeign {
-		return err
-	}
-	return c.print([]byte(filesNote(status.Files)))
-}
-
 // filesNote returns a paragraph about the bucket, if there is one.
 func filesNote(f *answer.ClusterFiles) string {
 	if f == nil {

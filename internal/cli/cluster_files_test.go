@@ -72,15 +72,21 @@ func TestClusterFilesShowsAndClaimsTheBucket(t *testing.T) {
 
 func TestOverviewNamesOnlyABucketThatFails(t *testing.T) {
 	for state, named := range map[string]bool{answer.FilesWaiting: false, answer.FilesActive: false, answer.FilesUnreachable: true, answer.FilesForeign: true} {
-		cluster := &bucketed{files: &answer.ClusterFiles{Address: "s3://state/shop", State: state}}
-		routes := http.NewServeMux()
-		routes.Handle("/", httpapi.New(httpapi.Config{Door: always(msg.Reply{}), Cluster: func() (httpapi.Cluster, *msg.Error) { return cluster, nil }}))
-		routes.HandleFunc("/v1/overview", func(w http.ResponseWriter, _ *http.Request) { _ = json.NewEncoder(w).Encode(answer.Overview{Nodes: 1}) })
-		server := httptest.NewServer(routes)
+		overview := answer.Overview{Nodes: 1, Files: &answer.ClusterFiles{Address: "s3://state/shop", State: state}}
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _ = json.NewEncoder(w).Encode(overview) }))
 		address := strings.TrimPrefix(server.URL, "http://")
 		text, data := runAt(t, address, "", "overview"), runAt(t, address, "", "overview", "--json")
 		if server.Close(); text.code != 0 || strings.Contains(text.stdout, "bucket s3://state/shop is "+state) != named || !json.Valid([]byte(data.stdout)) {
 			t.Errorf("%s: got %+v and %+v, want the bucket in the text: %v, and one value of JSON", state, text, data, named)
 		}
+	}
+}
+
+func TestCompactSaysHowLongTheBucketKeepsErasedData(t *testing.T) {
+	cluster := &bucketed{files: &answer.ClusterFiles{KeepMS: 7_200_000}}
+	server := httptest.NewServer(httpapi.New(httpapi.Config{Door: always(msg.Reply{}), Cluster: func() (httpapi.Cluster, *msg.Error) { return cluster, nil }}))
+	defer server.Close()
+	if got := runAt(t, strings.TrimPrefix(server.URL, "http://"), "", "compact"); got.code != 0 || !strings.Contains(got.stdout, "with erased data, for 2h0m0s") {
+		t.Errorf("got %+v, want the time for which the bucket keeps old files", got)
 	}
 }

@@ -74,5 +74,9 @@ func (c *commands) runCompaction(ctx context.Context, resume bool) error {
 	if c.json {
 		return c.printValue(sizes)
 	}
-	return c.print(fmt.Appendf(nil, "compacted: the state on disk had %d bytes, and has %d", sizes.BeforeBytes, sizes.AfterBytes))
+	text := fmt.Appendf(nil, "compacted: the state on disk had %d bytes, and has %d", sizes.BeforeBytes, sizes.AfterBytes)
+	if sizes.BucketKeepMS > 0 {
+		text = fmt.Appendf(text, "\nthe bucket keeps the old files, with erased data, for %v (--files-keep)", time.Duration(sizes.BucketKeepMS)*time.Millisecond)
+	}
+	return c.print(text)
 }

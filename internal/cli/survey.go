@@ -186,8 +186,8 @@ func (c *commands) overview() *cobra.Command {
 	}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		o, err := printTable(c, cmd, httpRequest{method: http.MethodGet, path: "/v1/overview", repeatable: true, partial: true}, printOverview)
-		if err == nil && !c.json && o.Nodes > 0 {
-			err = c.printFailingBucket(cmd.Context())
+		if err == nil && !c.json && o.Files.IsFailing() {
+			err = c.print([]byte(filesNote(o.Files)))
 		}
 		if err == nil && len(o.Unavailable) > 0 {
 			return errors.New("the overview leaves out unavailable log groups: see holdfast cluster status")

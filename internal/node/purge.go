@@ -70,8 +70,11 @@ func (c *compactor) purge(ctx context.Context, anew bool) (err error) {
 	if err == nil {
 		c.before, c.retryAt = 0, 0
 		c.step.Store(nil)
-		logger.Info("compacted: erased and deleted data has left all files",
-			"before_bytes", c.sizes.BeforeBytes, "after_bytes", c.sizes.AfterBytes, "took_ms", time.Since(began).Milliseconds())
+		done := "compacted: erased and deleted data has left all files"
+		if g.config.KeepsOldFiles {
+			done = "compacted: erased and deleted data leaves the bucket after --files-keep"
+		}
+		logger.Info(done, "before_bytes", c.sizes.BeforeBytes, "after_bytes", c.sizes.AfterBytes, "took_ms", time.Since(began).Milliseconds())
 	} else if ctx.Err() == nil {
 		c.retryAt = g.now().Add(min(pause, g.config.CompactAfter))
 		c.setStep(err.Error())

@@ -11,19 +11,6 @@ func (v *visit) cluster(p *page, _ []string) error {
 	return v.api.get(v1("cluster"), status)
 }
 
-// failingBucket returns the bucket of a cluster if it is unreachable or foreign, and otherwise nil.
-func (v *visit) failingBucket(o *answer.Overview) (*answer.ClusterFiles, error) {
-	if o.Nodes == 0 {
-		return nil, nil
-	}
-	var status answer.Cluster
-	err := v.api.get(v1("cluster"), &status)
-	if f := status.Files; f != nil && (f.State == answer.FilesUnreachable || f.State == answer.FilesForeign) {
-		return f, err
-	}
-	return nil, err
-}
-
 // CPU returns the sum of CPUMS of a node's log groups.
 func (c *clusterPage) CPU(node string) (sum int) {
 	for i := range c.Groups {

@@ -31,8 +31,6 @@ type summary struct {
 	Rate       int              `json:"-"`
 	Spark      string           `json:"-"` // SVG path of the last rates
 	Disk       disk             `json:"-"`
-
-	Bucket *answer.ClusterFiles `json:"-"` // nil unless it needs an operator
 }
 
 // clause is a part of the headline: all troubles of one type.
@@ -63,9 +61,6 @@ func (v *visit) now(p *page, _ []string) (err error) {
 	s.Rate, s.Spark = v.rates.draw()
 	s.Disk = v.rates.lastDisk()
 	p.Data, p.Live = s, p.Address
-	if s.Bucket, err = v.failingBucket(&s.Overview); err != nil {
-		return err
-	}
 	s.Acceptable, err = v.acceptableCauses(s.Overview, s.Needs)
 	return err
 }

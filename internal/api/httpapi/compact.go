@@ -47,6 +47,9 @@ func (h *Handler) serveCompact(w http.ResponseWriter, r *http.Request) int {
 	if err == nil && resume && h.groupCount() > 1 {
 		total, err = sumOfGroups(h, r, name, add) // a later log group may have told an earlier one of an erasure
 	}
+	if cluster, err := h.cluster(); err == nil {
+		total.BucketKeepMS = cmp.Or(cluster.Status().Files, new(answer.ClusterFiles)).KeepMS
+	}
 	return writeSum(w, total, err)
 }
 

@@ -150,7 +150,8 @@ func (h *Handler) overview(ctx context.Context, _ msg.Survey) (*answer.Overview,
 		h.describeNode(o)
 	}
 	if cluster, err := h.cluster(); err == nil {
-		o.Nodes = len(cluster.Status().Nodes)
+		status := cluster.Status()
+		o.Nodes, o.Files = len(status.Nodes), status.Files
 	}
 	if x := o.OldestWaiting; x != nil && o.AsOf.Sub(x.Since) > blockedAfter {
 		x.Cause = pending.OfLock(ctx, h.door, msg.Ref{Kind: x.Kind, Key: x.Key})

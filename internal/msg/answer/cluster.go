@@ -25,6 +25,11 @@ type ClusterFiles struct {
 	CacheMisses int64  `json:"cache_misses"` // reads that went to the bucket since the node has joined
 }
 
+// IsFailing reports whether the bucket needs an operator. It may be called on nil.
+func (f *ClusterFiles) IsFailing() bool {
+	return f != nil && (f.State == FilesUnreachable || f.State == FilesForeign)
+}
+
 // States of ClusterFiles.
 const (
 	FilesWaiting     = "waiting" // not all nodes name the bucket

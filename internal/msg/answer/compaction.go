@@ -4,6 +4,8 @@ package answer
 type Compaction struct {
 	BeforeBytes int64 `json:"before_bytes"`
 	AfterBytes  int64 `json:"after_bytes"`
+	// BucketKeepMS is the time for which the bucket of a cluster keeps the old files; 0 without a bucket.
+	BucketKeepMS int64 `json:"bucket_keep_ms,omitempty"`
 }
 
 // CompactionStatus is the answer of GET /v1/compact.

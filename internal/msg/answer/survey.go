@@ -95,6 +95,8 @@ type Overview struct {
 	Store  *Store  `json:"store,omitempty"`  // of that node; nil if it has no rows
 	Census *Census `json:"census,omitempty"`
 
+	Files *ClusterFiles `json:"files,omitempty"` // nil without a bucket
+
 	Nodes         int          `json:"nodes,omitempty"` // of a cluster
 	Partitions    int          `json:"partitions"`
 	Counters      Counters     `json:"counters"`
