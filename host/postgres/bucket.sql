@@ -7,7 +7,7 @@ CREATE TABLE bucket_node (                -- the bucket that each node names
 CREATE TABLE bucket (                     -- one row, exactly if cluster.format is 5
 	address text        PRIMARY KEY,
 	keep    interval    NOT NULL,         -- the longest of the nodes; it falls only when none has wanted it for that long
-	wanted  timestamptz NOT NULL,         -- when a node last had that keep
+	wanted  timestamptz NOT NULL,         -- when a node last had that keep, or began with a shorter one
 	home    text        NOT NULL,         -- the ids of server, database and table when this one got the claim
 	token   bytea       NOT NULL,         -- with next: the object of the claim has one of them; empty: it does not exist
 	next    bytea       NOT NULL,

@@ -59,6 +59,8 @@ func TestBucket(t *testing.T) {
 		"ClaimEndsThatOfAFreshCopy":           bucketRig.claimedCopy,
 		"ShorterKeepWaitsForTheLongerOne":     bucketRig.shorterKeep,
 		"RefusedDeletionHoldsUpNoOther":       bucketRig.refusedDeletion,
+		"StopGivesAShorterKeepNoHeadStart":    bucketRig.shorterKeepAfterStop,
+		"LateNodeWritesNoFirstClaim":          bucketRig.lateNode,
 		"SiteReadsIt":                         bucketRig.site,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -239,6 +241,9 @@ func (f flawed) Replace(ctx context.Context, name string, content []byte, versio
 
 func (f flawed) Delete(ctx context.Context, name string) error {
 	if f.kept != "" && strings.HasSuffix(name, f.kept) {
+		if _, limited := ctx.Deadline(); !limited {
+			return errors.New("a deletion without an answer would hold up all others")
+		}
 		return fs.ErrPermission
 	}
 	return f.Bucket.Delete(ctx, name)
@@ -536,6 +541,34 @@ func (r bucketRig) shorterKeep() {
 		r.collect(w, keep)
 	}
 	r.wantObjects(1)
+}
+
+func (r bucketRig) shorterKeepAfterStop() {
+	long := r.node(r.url, func(c *Config) { c.Files.Keep = 10 * keep })
+	long.run(r, `UPDATE bucket SET wanted = 'epoch', claimed = 'epoch'`)
+	must(r, long.cluster.Close())
+	w := r.node(r.url)
+	r.collect(w, 9*keep)
+	if r.want(w, answer.FilesActive, 0, 0); w.cluster.Files().KeepMS != (10 * keep).Milliseconds() {
+		r.Errorf("got %+v, want to keep objects for %v", w.cluster.Files(), 10*keep)
+	}
+}
+
+// lateNode lets nodes join between the switch and the first claim.
+func (r bucketRig) lateNode() {
+	first := join(r.T, r.url, withRows, r.config)
+	obstacle, err := first.cluster.bucket.trySwitch(r.Context())
+	must(r, errors.Join(obstacle, err))
+	elsewhere := r.proxy.Client("late")
+	r.want(r.node(r.url, func(c *Config) { c.Files.Bucket = elsewhere }), answer.FilesWaiting, 0, 0)
+	if names, err := elsewhere.Names(r.Context(), ""); err != nil || len(names) > 0 {
+		r.Errorf("got %v and %v, want no object in the wrong bucket", names, err)
+	}
+	must(r, first.cluster.Close())
+	w := r.node(r.url)
+	must(r, w.cluster.ClaimFiles(r.Context()))
+	r.collect(w, 0)
+	r.want(w, answer.FilesActive, 0, 0)
 }
 
 func (r bucketRig) refusedDeletion() {

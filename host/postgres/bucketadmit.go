@@ -72,9 +72,10 @@ func (c *Cluster) admitBucket(ctx context.Context, tx pgx.Tx) (err error) {
 	}
 	b.prefix = prefix
 	batch := &pgx.Batch{}
+	// A shorter time than that of the last nodes waits from now on, however long they have been stopped.
+	batch.Queue(`UPDATE bucket SET keep = greatest(keep, $1), wanted = now() WHERE keep <= $1 OR $1 < (SELECT max(keep) FROM bucket_node)`, b.Keep)
 	batch.Queue(`DELETE FROM bucket_node WHERE node NOT IN (SELECT id FROM node)`)
 	batch.Queue(`INSERT INTO bucket_node VALUES ($1, $2, $3)`, c.self[:], b.Address, b.Keep)
-	batch.Queue(`UPDATE bucket SET keep = $1, wanted = now() WHERE keep <= $1`, b.Keep)
 	batch.Queue(`SELECT ` + homeSQL) // finds a missing right now
 	return tx.SendBatch(ctx, batch).Close()
 }

@@ -84,6 +84,9 @@ func (b *bucket) noteStrays(ctx context.Context, first byte) error {
 const expiredSQL = `SELECT key FROM store_object o WHERE dropped <= (SELECT now() - keep FROM bucket WHERE claimed <= now() - keep) AND NOT ` + liveSQL + `
 ORDER BY dropped LIMIT $1`
 
+// deletionTimeouts is the time for one deletion, in units of the time for a request. Nobody waits for it.
+const deletionTimeouts = 3
+
 // deleteGarbage ends with the claim, and after a batch of which the bucket has deleted nothing.
 func (b *bucket) deleteGarbage(ctx context.Context) (failure error) {
 	for {
@@ -100,7 +103,9 @@ func (b *bucket) deleteGarbage(ctx context.Context) (failure error) {
 			return err
 		}
 		var mu sync.Mutex
-		_ = eachAtOnce(ctx, keys, func(ctx context.Context, key int64) error { // the end of ctx also fails the statement below
+		_ = eachAtOnce(ctx, keys, func(ctx context.Context, key int64) error { // the next batch reports the end of ctx
+			ctx, cancel := context.WithTimeout(ctx, deletionTimeouts*b.cluster.config.bucketTimeout)
+			defer cancel()
 			err := b.Bucket.Delete(ctx, b.name(key))
 			mu.Lock()
 			defer mu.Unlock()
@@ -109,7 +114,7 @@ func (b *bucket) deleteGarbage(ctx context.Context) (failure error) {
 			}
 			return nil
 		})
-		if err := b.cluster.exec(ctx, `DELETE FROM store_object WHERE key = ANY ($1)`, deleted); err != nil || len(deleted) == 0 {
+		if err := b.cluster.exec(b.ctx, `DELETE FROM store_object WHERE key = ANY ($1)`, deleted); err != nil || len(deleted) == 0 {
 			return cmp.Or(err, failure)
 		}
 	}

@@ -32,6 +32,8 @@ func newToken() []byte { return []byte(rand.Text()[:tokenBytes]) }
 
 var errNoToken = errors.New("is no token")
 
+var errNoClaim = errors.New("the bucket has no claim yet: if this lasts, check the endpoint, and run holdfast cluster files claim")
+
 var errForeign = errors.New("another database has the claim to the bucket: if this one replaces it, run holdfast cluster files claim")
 
 // claim is the object of the claim. Its fields are empty if it does not exist.
@@ -97,6 +99,9 @@ func (b *bucket) look(ctx context.Context) error {
 		return err
 	case !holds:
 		b.setState(answer.FilesForeign, errForeign)
+		return nil
+	case found.version == "" && b.cluster.inBucket: // only the nodes of the switch are known to share an endpoint
+		b.setState(answer.FilesWaiting, errNoClaim)
 		return nil
 	case found.version == "":
 		if _, _, err = b.renew(ctx, found, 0); err == nil { // another node may have been first
