@@ -14,8 +14,10 @@ import (
 const (
 	// warmMax is the time for which a planned move waits for the files of its log group, while the owner still serves.
 	warmMax = 30 * time.Second
-	// warmLeavingMax is that time while a node shuts down: it has 15 s for 16 moves, which wait for each other.
+	// warmLeavingMax is that time while the owner shuts down: it has 15 s for 16 moves, which wait for each other.
 	warmLeavingMax = 500 * time.Millisecond
+	// warmBesideLeavingMax is that time while another node shuts down. A fetch from a bucket that is away has failed by then.
+	warmBesideLeavingMax = 4 * time.Second
 )
 
 // warm begins to fetch the files of a log group, which may take the part of the cache that an even share of the log groups has.
@@ -31,7 +33,7 @@ func (n *ClusterNode) warm(ctx context.Context, group uint16) <-chan error {
 }
 
 // awaitWarm fetches the files of a log group that moves here. It returns early if the owner stops to serve it. After an error,
-// the log group is better off with an owner that stays. The error is host.ErrFenced if a pin or a drain has overridden the move.
+// the log group is better off with an owner that stays. The error is host.ErrFenced if the move is overridden.
 func (n *ClusterNode) awaitWarm(ctx context.Context, a *member.Action) error {
 	ctx, cancel := context.WithTimeout(ctx, warmMax)
 	defer cancel()
@@ -43,12 +45,16 @@ func (n *ClusterNode) awaitWarm(ctx context.Context, a *member.Action) error {
 		g, at := d.Groups[a.Group], slices.IndexFunc(d.Nodes, func(owner host.Node) bool { return owner.ID == a.From && owner.Connected })
 		serves := at >= 0 && g.Owner == a.From && g.Epoch == a.Epoch && n.relay.Lost(a.Group) == 0 // a new node has no route yet
 		stays = serves && !d.Nodes[at].Leaving
-		hurried := time.Since(began) > warmLeavingMax && slices.ContainsFunc(d.Nodes, func(node host.Node) bool { return node.Leaving })
-		overridden = plan.Overridden(&d, move)
+		limit := warmLeavingMax
+		if stays {
+			limit = warmBesideLeavingMax
+		}
+		hurried := time.Since(began) > limit && slices.ContainsFunc(d.Nodes, func(node host.Node) bool { return node.Leaving })
+		overridden = n.leaving.Load() || plan.Overridden(&d, move)
 		return len(done) > 0 || !serves || hurried || overridden
 	})
 	if overridden {
-		return fmt.Errorf("a pin or a drain keeps log group %d from this node: %w", a.Group, host.ErrFenced)
+		return fmt.Errorf("a pin, a drain or a shutdown keeps log group %d from this node: %w", a.Group, host.ErrFenced)
 	}
 	if len(done) == 0 || !stays || ctx.Err() != nil {
 		return nil

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/base/retry"
 	"github.com/holdfast-io/holdfast/internal/node"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
@@ -109,6 +110,44 @@ func TestDrainOfTheReceiverEndsAMoveThatWaitsForFiles(t *testing.T) {
 			t.Fatal(err)
 		}
 	})
+}
+
+// The fetches fail later than a node that shuts down can wait.
+func TestShutdownOfAnotherNodeTakesNoLogGroupFromAnOwnerThatStays(t *testing.T) {
+	t.Parallel()
+	for name, leaver := range map[string]int{"receiver": 0, "bystander": 1} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r := newClusterRig(t)
+			owner := r.join()
+			r.waitShares(clusterGroups)
+			var begun, ended [2]atomic.Int32
+			var cold [2]*clusterMember
+			for n := range cold {
+				cold[n] = r.join(func(c *node.ClusterConfig) {
+					c.Warm = func(ctx context.Context, _ uint16, _ float64) error {
+						begun[n].Add(1)
+						defer ended[n].Add(1)
+						retry.Sleep(ctx, time.Second)
+						return errCrashed
+					}
+				})
+			}
+			if err := cold[0].Pin(t.Context(), 0, cold[0].Status().Node); err != nil {
+				t.Fatal(err)
+			}
+			livetest.Eventually(t, "the pin is known", func() bool { return cold[0].Status().Groups[0].Pinned != "" })
+			before := begun[0].Load()
+			livetest.Eventually(t, "the node fetches files", func() bool { return begun[0].Load() > before })
+			if err := cold[leaver].HandOver(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			livetest.Eventually(t, "the end of the fetch", func() bool { return ended[0].Load() > before })
+			if r.do(owner, "a", order{}); len(owner.Groups()) != clusterGroups {
+				t.Errorf("the owner has kept the log groups %v, want all", owner.Groups())
+			}
+		})
+	}
 }
 
 func TestPinToTheOwnerEndsAMoveThatWaitsForFiles(t *testing.T) {

@@ -99,17 +99,15 @@ func Suits(d *host.Directory, id host.NodeID, group uint16) bool {
 	return slices.ContainsFunc(staying, func(s *share) bool { return s.id == id && s.rank >= leastRank(staying, d.Groups[group].Rank) })
 }
 
-// Overridden reports whether a pin or a drain forbids a move for counts or load that has begun.
+// Overridden reports whether a pin, a drain or the shutdown of the receiver forbids a move that has begun. A move for a drain
+// ignores pins: its receiver may stand in for a node that cannot open the log group.
 func Overridden(d *host.Directory, move Move) bool {
-	if move.Reason != ForCount && move.Reason != ForLoad {
-		return false
-	}
 	staying, _ := shares(d)
 	stays := func(id host.NodeID) bool {
 		return slices.ContainsFunc(staying, func(s *share) bool { return s.id == id })
 	}
 	pinned := d.Groups[move.Group].Pinned
-	return !stays(move.To) || pinned != move.To && stays(pinned)
+	return !stays(move.To) || move.Reason != ForDrain && pinned != move.To && stays(pinned)
 }
 
 // Departing returns the groups of the nodes that give all of theirs away.
