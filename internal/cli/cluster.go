@@ -52,7 +52,8 @@ func (c *commands) clusterChange(verb, short string, names ...string) *cobra.Com
 		cmd.Use += " " + name
 	}
 	cmd.RunE = func(cmd *cobra.Command, arguments []string) error {
-		if _, err := strconv.ParseUint(arguments[0], 10, 16); err != nil && names[0] == "GROUP" {
+		group, err := strconv.ParseUint(arguments[0], 10, 16)
+		if err != nil && names[0] == "GROUP" {
 			return usagef("GROUP is %q, want the number of a log group", arguments[0])
 		}
 		status, err := c.clusterStatus(cmd.Context())
@@ -71,7 +72,10 @@ func (c *commands) clusterChange(verb, short string, names ...string) *cobra.Com
 		if _, err := c.sendHTTP(cmd.Context(), r); err != nil {
 			return err
 		}
-		if err := c.waitForMoves(cmd.Context()); err != nil {
+		if verb != "move" {
+			node = ""
+		}
+		if err := c.waitForMoves(cmd.Context(), int(group), node); err != nil {
 			return err
 		}
 		return c.printCluster(cmd.Context())
@@ -104,9 +108,9 @@ func (c *commands) clusterStatus(ctx context.Context) (*answer.Cluster, error) {
 // statusEvery is the time between two requests of a command that waits for moves.
 const statusEvery = 100 * time.Millisecond
 
-// waitForMoves waits until all log groups are served and none has to move. It writes the
-// progress to standard error.
-func (c *commands) waitForMoves(ctx context.Context) error {
+// waitForMoves waits until all log groups are served and none has to move, and until a log group has
+// an owner, unless that is empty. It writes the progress to standard error.
+func (c *commands) waitForMoves(ctx context.Context, group int, owner string) error {
 	ctx, cancel := c.bounded(ctx)
 	defer cancel()
 	for shown := ""; ; {
@@ -115,6 +119,12 @@ func (c *commands) waitForMoves(ctx context.Context) error {
 			return err
 		}
 		pending := pendingWork(status)
+		if pending == "" && owner != "" && status.Groups[group].Owner != owner { // the node that answers may not know the pin yet
+			pending = fmt.Sprintf("log group %d is at node %s", group, status.Groups[group].Owner)
+			if !slices.ContainsFunc(status.Nodes, func(n answer.ClusterNode) bool { return n.ID == owner }) {
+				return fmt.Errorf("%s, because node %s has ended: choose another one", pending, cell(owner))
+			}
+		}
 		if pending == "" {
 			return nil
 		}
@@ -123,7 +133,7 @@ func (c *commands) waitForMoves(ctx context.Context) error {
 			fmt.Fprintln(c.process.Stderr, pending)
 		}
 		if !retry.Sleep(ctx, statusEvery) {
-			return fmt.Errorf("%s: %w", pending, ctx.Err())
+			return fmt.Errorf("%s (a node that cannot open a log group logs the reason): %w", pending, ctx.Err())
 		}
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"encoding/json"
 	"log/slog"
+	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 
@@ -77,6 +79,16 @@ func TestOperatorMovesLogGroupsAndDrainsNodes(t *testing.T) {
 	wantAtFirst(2, "unpin", "0")
 	if got := runAt(t, "127.0.0.1:1,"+b, "", "cluster", "status"); !strings.Contains(got.stdout, a) || !strings.Contains(got.stdout, "all log groups are served") {
 		t.Errorf("status from the second address: got %+v", got)
+	}
+}
+
+func TestMoveFailsIfTheNodeEndsBeforeItHasTheLogGroup(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		_ = json.NewEncoder(w).Encode(answer.Cluster{Groups: []answer.ClusterGroup{{State: answer.StateServing, Owner: "n1"}}})
+	}))
+	defer server.Close()
+	if got := runAt(t, strings.TrimPrefix(server.URL, "http://"), "", "cluster", "move", "0", "n2"); got.code != 1 || !strings.Contains(got.stderr, "is at node n1") {
+		t.Errorf("got %+v, want an error that names the owner", got)
 	}
 }
 
