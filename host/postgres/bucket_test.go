@@ -274,6 +274,11 @@ func (r bucketRig) refusals() {
 	refused(r.url, "start with --files "+r.address, func(c *Config) { c.Files.Address += "/other" })
 	refused(r.url, "check the encryption keys", func(c *Config) { c.KeyCheck = lacksKey("1-") })
 	refused(r.url, "lacks the objects of this cluster", func(c *Config) { c.Files.Bucket = r.proxy.Client("empty") })
+	ended, cancel := context.WithTimeout(r.Context(), 0)
+	defer cancel()
+	if err := w.cluster.bucket.checkSamples(ended, make([]*object, 1)); err == nil || errors.Is(err, context.DeadlineExceeded) {
+		r.Errorf("got %v after the time for the check, want an error that is not taken for one of the database", err)
+	}
 	r.proxy.SetDown(true)
 	refused(r.url, "use the bucket", func(*Config) {})
 	join(r.T, r.url, r.config, func(c *Config) { c.Lineage = w.cluster.Lineage() })

@@ -245,7 +245,9 @@ func (b *bucket) checkSamples(ctx context.Context, samples []*object) error {
 		}
 		return nil
 	})
-	if err == nil && !whole.Load() {
+	if errors.Is(err, context.DeadlineExceeded) {
+		return b.unusable(fmt.Errorf("it has not answered within %v", checkTimeout))
+	} else if err == nil && !whole.Load() {
 		return b.unusable(fmt.Errorf("%s lacks the objects of this cluster, such as %s", b.Address, b.name(samples[0].key)))
 	}
 	return err
