@@ -62,6 +62,11 @@ func (s *Service) checkMember(m raft.Member) error {
 	if m.Role != raft.Voter && m.Role != raft.Learner && m.Role != raft.Removed {
 		return fmt.Errorf("invalid Role %q: want voter, learner or removed", m.Role)
 	}
+	for _, p := range s.Status().Members {
+		if p.ID == m.ID && p.Address != "" && m.Address != "" && p.Address != m.Address {
+			return fmt.Errorf("%v has the Address %s: remove it, and add the node under a new ID", m.ID, p.Address)
+		}
+	}
 	if m.Role == raft.Removed || s.role(m.ID) != raft.Removed {
 		return nil
 	}

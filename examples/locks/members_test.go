@@ -132,6 +132,7 @@ func TestChangesOfMembersAreChecked(t *testing.T) {
 		{leader, raft.Member{ID: 4, Role: raft.Learner, Address: strings.Repeat("0", 64) + "@[::2]:1"}, "4 members. \n"},
 		{leader, raft.Member{ID: 4, Role: raft.Voter}, "4 members. \n"},
 		{leader, raft.Member{ID: 5, Role: raft.Voter, Address: "[::1]:1"}, ""}, // n5 never starts
+		{leader, raft.Member{ID: 5, Role: raft.Voter, Address: "[::1]:2"}, "has the Address [::1]:1"},
 		{leader, raft.Member{ID: 5, Role: raft.Removed}, "superseded the change of n5: see Status\n4 members. \n"},
 		{leader, raft.Member{ID: 5, Role: raft.Voter, Address: "localhost:1"}, "not a new ID"},
 		{leader, raft.Member{ID: leader, Role: raft.Removed}, "3 members. \n"},
@@ -141,5 +142,10 @@ func TestChangesOfMembersAreChecked(t *testing.T) {
 		if err := w.Run(time.Second); err != nil || !strings.Contains(got, step.want) || (got == "") != (step.want == "") {
 			t.Fatalf("%+v: got %q, %v, want %q", step.member, got, err, step.want)
 		}
+	}
+	w.OnDeliver = func(_ replica.ID, r Reply) { got = r.Error }
+	w.Ask(leader, Request{})
+	if err := w.Run(time.Second); err != nil || !strings.Contains(got, "was removed") {
+		t.Errorf("a read at a removed node: got %q, %v, want an error", got, err)
 	}
 }

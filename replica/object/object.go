@@ -16,6 +16,7 @@
 package object
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -116,8 +117,27 @@ func (o *Object[V, C, R]) Status() raft.Status { return o.log.Status() }
 
 // Change proposes to add a member, to give it another role, or to remove it, as raft.Log.Change
 // does. Repeat it until Status shows it. The error is raft.ErrNotLeader, or says why the change
-// is invalid.
-func (o *Object[V, C, R]) Change(m raft.Member) error { return o.log.Change(m) }
+// is invalid. A voter stays one if the others would have no majority that runs, because no later
+// change could mend that.
+func (o *Object[V, C, R]) Change(m raft.Member) error {
+	status := o.Status()
+	others, active, resigns := 0, 0, false
+	for _, p := range status.Members {
+		switch {
+		case p.Role != raft.Voter:
+		case p.ID == m.ID:
+			resigns = m.Role == raft.Removed || m.Role == raft.Learner
+		case p.Active:
+			others, active = others+1, active+1
+		default:
+			others++
+		}
+	}
+	if status.Leading && resigns && others > 0 && active <= others/2 {
+		return fmt.Errorf("without %v, %d of %d voters would run: start or add another one first", m.ID, active, others)
+	}
+	return o.log.Change(m)
+}
 
 // Offer proposes a command that has no client and no reply. It may run never, late or twice.
 func (o *Object[V, C, R]) Offer(command C) { o.log.Propose(o.encode(Request[C]{Command: command})) }
@@ -128,6 +148,8 @@ func (o *Object[V, C, R]) Ask(r Request[C]) {
 	switch entry, earlier := o.encode(r), o.pending[r.Client]; {
 	case len(entry) > commandBytesMax:
 		refuse("the request is too large: want at most 64 KiB")
+	case o.Leader() == 0 && o.Status().Role == raft.Removed:
+		refuse("this node was removed: ask another one")
 	case r.Number == 0:
 		if !o.log.Read(func() { o.read(r) }) {
 			refuse("too many reads wait: try again later")

@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 	"github.com/holdfast-io/holdfast/replica"
+	"github.com/holdfast-io/holdfast/replica/raft"
 	"github.com/holdfast-io/holdfast/replica/sim"
 )
 
@@ -64,6 +65,26 @@ func TestInvalidRequestsGetAnError(t *testing.T) {
 		w.Ask(1, c.request)
 		if err := w.Run(time.Second); err != nil || !strings.Contains(fmt.Sprint(w.History().Delivered[0][i:]), c.want) {
 			t.Fatalf("%v: got %v, %v, want %q", c.request, w.History().Delivered[0], err, c.want)
+		}
+	}
+}
+
+func TestRemovalKeepsAMajorityThatRuns(t *testing.T) {
+	w := sim.New(counters, sim.Config{})
+	run := func() {
+		if err := w.Run(5 * time.Second); err != nil {
+			t.Fatal(err)
+		}
+	}
+	run()
+	id := w.Root(1).(*counter).Leader()
+	lost, other := id%3+1, (id+1)%3+1
+	w.Crash(lost)
+	run()
+	leader := w.Root(id).(*counter)
+	for _, m := range []raft.Member{{ID: other, Role: raft.Removed}, {ID: other, Role: raft.Learner}, {ID: id, Role: raft.Removed}} {
+		if err := leader.Change(m); err == nil || !strings.Contains(err.Error(), "1 of 2 voters would run") {
+			t.Errorf("%+v: got %v, want a refusal", m, err)
 		}
 	}
 }
