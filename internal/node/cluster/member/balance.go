@@ -51,6 +51,11 @@ func members(d *host.Directory) (b []byte) {
 // Balance returns the report that this node has to send to all others each ReportEvery.
 func (m *Member) Balance(processors int) *wire.Balance {
 	b := &wire.Balance{Processors: processors, Placement: m.placement}
+	for number, made := range m.givenUp {
+		if made != 0 && made == m.placement.Made {
+			b.GivenUp = append(b.GivenUp, uint16(number))
+		}
+	}
 	m.SetBalance(m.self, b)
 	return b
 }
@@ -62,6 +67,11 @@ func (m *Member) SetBalance(from host.NodeID, b *wire.Balance) {
 	}
 	if b.Placement.Made > m.placement.Made {
 		m.placement = b.Placement
+	}
+	for _, number := range b.GivenUp {
+		if int(number) < len(m.givenUp) {
+			m.givenUp[number] = max(m.givenUp[number], b.Placement.Made)
+		}
 	}
 }
 
@@ -142,7 +152,7 @@ func (m *Member) placedMoves(d *host.Directory) (moves []plan.Move, ok bool) {
 	}
 	for number, g := range d.Groups {
 		pinned := slices.ContainsFunc(d.Nodes, func(n host.Node) bool { return n.ID == g.Pinned && !n.Drained })
-		if to := d.Nodes[p.Owners[number]].ID; g.Owner != to && g.Owner != (host.NodeID{}) && !pinned {
+		if to := d.Nodes[p.Owners[number]].ID; g.Owner != to && g.Owner != (host.NodeID{}) && !pinned && m.givenUp[number] != p.Made {
 			moves = append(moves, plan.Move{Group: uint16(number), From: g.Owner, To: to, Reason: plan.ForLoad})
 		}
 	}
@@ -164,7 +174,7 @@ func (m *Member) next(d *host.Directory) (plan.Move, bool) {
 		return plan.Move{}, false
 	}
 	for _, move := range moves {
-		if move.To == m.self && m.givenUp[move.Group] != m.placement.Made {
+		if move.To == m.self {
 			return move, true
 		}
 	}

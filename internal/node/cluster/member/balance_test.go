@@ -402,7 +402,13 @@ func TestMoveByLoadIsGivenUpAfterAFault(t *testing.T) {
 		attempts[a.Group]++
 		return errors.New("cannot load")
 	}
-	f.run(5)
+	f.run(3)
+	for n, m := range f.members {
+		if d := f.snapshot(); len(attempts) == 0 || len(m.Moves(&d)) > 0 {
+			t.Errorf("node %d lists the moves %v after the attempts %v, want attempts and no move", n, m.Moves(&d), attempts)
+		}
+	}
+	f.run(2)
 	for number, count := range attempts {
 		if count > 1 {
 			t.Errorf("log group %d has %d attempts in one placement, want 1", number, count)

@@ -80,7 +80,7 @@ type Member struct {
 	needs  []need      // by log group
 
 	placement wire.Placement // the latest that this node knows
-	givenUp   []msg.Time     // by log group: of the last placement whose move to this node has ended in a fault
+	givenUp   []msg.Time     // by log group: of the last placement whose move has ended in a fault
 	window    window
 	placed    time.Duration // when this node has last made a placement
 	rest      int           // windows from then to the next

@@ -86,4 +86,5 @@ func (b *balance) Fields(v *codec.Visitor) {
 	v.Time(2, &b.Placement.Made)
 	v.Bytes(3, &b.Placement.Members)
 	codec.Packed(v, 4, &b.Placement.Owners)
+	codec.Packed(v, 5, &b.GivenUp)
 }

@@ -60,6 +60,7 @@ type Load struct {
 type Balance struct {
 	Processors int
 	Placement  Placement // the latest that the node knows
+	GivenUp    []uint16  // the log groups whose moves for that placement have failed
 }
 
 // Placement gives each log group an owner.
