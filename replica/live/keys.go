@@ -164,7 +164,8 @@ func (k *keyring) bind(id replica.ID, key string) error {
 	if known := k.known[id]; known == key {
 		return nil
 	} else if known != "" {
-		return fmt.Errorf("%v has the key %s, want %s: a node that has lost its data needs a new ID", id, key, known)
+		return fmt.Errorf("%v has the key %s, want %s: a node that has lost its data needs a new ID; "+
+			"if the wanted key was only mistyped, stop this node, and correct it in its address and in %s", id, key, known, k.name)
 	}
 	for other, known := range k.known {
 		if known == key {

@@ -273,6 +273,26 @@ func TestKeyInAnAddressKeepsImpostorsOut(t *testing.T) {
 	n2.want("n1: secret")
 }
 
+func TestMistypedKeyIsCorrectedInTheFileThatTheErrorNames(t *testing.T) {
+	c := &cluster{t: t}
+	first, second := c.config(1, 2), c.config(2, 1)
+	wrong, right := must(Key(t.TempDir())), must(Key(second.Dir))
+	first.Peers[2] = wrong + "@" + address(2)
+	must(0, c.start(first).Close())
+	c.ports.Clear()
+	first.Peers[2], first.Log = right+"@"+address(2), c.config(1).Log
+	name := filepath.Join(first.Dir, peersName)
+	if _, err := c.try(first); !strings.Contains(fmt.Sprint(err), name) {
+		t.Fatalf("got %v, want an error that names %s", err, name)
+	}
+	must(0, os.WriteFile(name, []byte(strings.Replace(string(must(os.ReadFile(name))), wrong, right, 1)), 0o600))
+	c.ports.Clear()
+	first.Log = c.config(1).Log
+	n1 := c.start(first)
+	c.start(second).send(1, "hello")
+	n1.want("n2: hello")
+}
+
 func TestIncomingConnectionDoesNotBindAnID(t *testing.T) {
 	c := &cluster{t: t}
 	elsewhere := c.config(2, 1, 3)

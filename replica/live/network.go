@@ -157,7 +157,7 @@ func (n *network) countRefusals() {
 		}
 	}
 	if 2*refusals > max(len(peers), len(n.config.Peers)-1)-clients {
-		n.stop(fmt.Errorf("the peers know another key for %v: %w", n.config.Self, ErrReplaced))
+		n.stop(fmt.Errorf("the peers know another key for %v: unless they have a mistyped one, or this is the wrong directory, %w", n.config.Self, ErrReplaced))
 	}
 }
 
