@@ -84,7 +84,7 @@ func (b *bucket) noteStrays(ctx context.Context, first byte) error {
 const expiredSQL = `SELECT key FROM store_object o WHERE dropped <= (SELECT now() - keep FROM bucket WHERE claimed <= now() - keep) AND NOT ` + liveSQL + `
 ORDER BY dropped LIMIT $1`
 
-// deletionTimeouts is the time for one deletion, in units of the time for a request. Nobody waits for it.
+// deletionTimeouts is the time for one deletion, in units of bucketTimeout. It delays no publication.
 const deletionTimeouts = 3
 
 // deleteGarbage ends with the claim, and after a batch of which the bucket has deleted nothing.
