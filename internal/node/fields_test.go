@@ -31,7 +31,14 @@ type ailing struct {
 	before func() error
 }
 
-func (a ailing) Snapshot() rows.Reader { return ailingSnapshot{a.Store.Snapshot(), a.before} }
+// snapshotting lets the partitions of a start take snapshots of a flat store, which is made for one goroutine.
+var snapshotting sync.Mutex
+
+func (a ailing) Snapshot() rows.Reader {
+	snapshotting.Lock()
+	defer snapshotting.Unlock()
+	return ailingSnapshot{a.Store.Snapshot(), a.before}
+}
 
 type ailingSnapshot struct {
 	rows.Reader
