@@ -38,7 +38,9 @@ func runOrder(t *testing.T, steps []string) {
 	old := own(t, address, patient)
 	next := join(t, database, patient)
 	// The cancel request of a broken connection must not end the append: it may come too late.
-	next.onInsert(t, `LOOP BEGIN PERFORM pg_advisory_xact_lock(1); EXIT; EXCEPTION WHEN query_canceled THEN END; END LOOP`)
+	// It arrives as two signals, and the second may interrupt the handler of the first.
+	const ignoringCancels = `LOOP BEGIN %s; EXIT; EXCEPTION WHEN query_canceled THEN END; END LOOP`
+	next.onInsert(t, fmt.Sprintf(ignoringCancels, fmt.Sprintf(ignoringCancels, `PERFORM pg_advisory_xact_lock(1)`)))
 	holder, err := next.cluster.connect(t.Context())
 	must(t, err)
 	defer holder.hangUp()
