@@ -34,6 +34,7 @@ func (g *group) close(ctx, work context.Context) error {
 
 // stop ends the loops and the committer.
 func (g *group) stop() {
+	<-g.started // a node of a cluster may yield the log group just before that
 	g.unlisten()
 	g.check.close()
 	g.builds.close()

@@ -136,6 +136,7 @@ type group struct {
 	broken  chan struct{} // closed when the log has failed
 	failure error         // set before broken is closed
 	flushed chan int      // receives each loop that has taken its last checkpoints
+	started chan struct{} // closed when the loops run
 	stopped chan struct{} // closed when the loops have ended
 }
 
@@ -177,7 +178,7 @@ func newGroup(c Config) *group {
 	g := &group{
 		config: c, broken: make(chan struct{}), flushed: make(chan int, c.Loops), stopped: make(chan struct{}),
 		observed: make([]observed, c.Loops), problems: make([]problems, c.Loops), pooled: c.Program, checking: make(chan struct{}, 1),
-		compacting: make(chan struct{}, 1),
+		compacting: make(chan struct{}, 1), started: make(chan struct{}),
 	}
 	if g.raiser = newRaiser(&g.config); c.Rows.Budget != nil {
 		g.account = &account{budget: c.Rows.Budget, partitions: int64(len(c.Host.Identity().Owned()))}
@@ -273,6 +274,7 @@ func (g *group) run(opened func()) {
 	}
 	opened()
 	g.driver.Start()
+	close(g.started)
 }
 
 // command sends a command to a partition of the group.
