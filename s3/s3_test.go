@@ -115,6 +115,7 @@ func (r *rig) states() {
 	r.refused("start with --files "+r.address, r.withFiles("--files", r.address+"-other")...)
 
 	n.compact()
+	r.await("the log says that the bucket keeps erased data", func() bool { return strings.Contains(n.log.String(), "leaves the bucket after --files-keep") })
 	r.awaitMoved()
 	r.await("the metrics count the files", func() bool {
 		text := n.expect("GET", "/metrics", "", "", http.StatusOK, "holdfast_files_cache_misses_total ")
