@@ -212,10 +212,15 @@ func (r *run) awaitLateChildren() {
 	if !r.takesMark(&lateChildMark, r.facts) {
 		return
 	}
+	r.haltStrands()
+	r.awaitChildren(&Context{run: r, shielded: true})
+}
+
+// haltStrands lets no other coroutine start a further step.
+func (r *run) haltStrands() {
 	for _, c := range r.coroutines {
 		c.halts = c != r.current
 	}
-	r.awaitChildren(&Context{run: r, shielded: true})
 }
 
 // finish ends the run.

@@ -283,17 +283,7 @@ func (r *run) awaitHeld() {
 		return
 	}
 	x := &Context{run: r, shielded: true}
-	for _, step := range sorted(r.open) {
-		f := r.open[step]
-		if f == nil || r.children[step] != nil && r.children[step].policy == CloseAbandon {
-			continue
-		}
-		switch f.kind {
-		case msg.StepCall, msg.StepEvent, msg.StepChild, msg.StepActivity:
-			f.shielded = true
-			_ = x.Await(f) // the result does not matter
-		}
-	}
+	x.awaitUnfinished()
 	r.stopAtCut()
 	if !r.facts && !r.replaying && !r.held.marked {
 		return // an earlier release ends the run here, and would park one that goes on
@@ -301,5 +291,28 @@ func (r *run) awaitHeld() {
 	r.held.closed = true
 	for _, f := range slices.Concat(r.held.brief, r.held.calls, r.held.long) {
 		_ = x.Await(f) // the result does not matter
+	}
+	if len(r.unfinishedSteps()) == 0 {
+		return
+	}
+	r.stopAtCut()
+	if r.takesMark(&lateStepMark, r.facts) {
+		r.haltStrands()
+		x.awaitUnfinished()
+	}
+}
+
+// lateStepMark is the place in a journal where the run has stopped its strands, to wait for the activities and
+// children that these have started during its last wait.
+var lateStepMark = stepRequest{kind: msg.StepPatch, name: [3]string{"await late steps"}, hash: msg.FingerprintOf("late steps")}
+
+// awaitUnfinished waits for the steps with an effect that are open now.
+func (x *Context) awaitUnfinished() {
+	r := x.run
+	for _, step := range r.unfinishedSteps() {
+		if f := r.open[step]; f != nil {
+			f.shielded = true
+			_ = x.Await(f) // the result does not matter
+		}
 	}
 }
