@@ -747,7 +747,7 @@ type Outgoing struct {
 	Step       StepNumber  // that gets the reply; 0 means none
 	OnConflict ConflictPolicy
 	Hold       bool // processed under the locks of the run, or those of its parent
-	Kept       bool // the run may end without its outcome: it starts a child that is not cancelled then, or is an unawaited call
+	Kept       bool // it starts a child that is not cancelled when the run ends
 	Reads      bool // it is a call that changes nothing
 	// The deadline in the hash of the step: its nanoseconds since 1970, modulo 2^64. Journals
 	// have this number also for a deadline outside the range of Time.

@@ -38,28 +38,60 @@ func (r *run) recordInputs() {
 	if r.replaying || r.draws == nil || !r.draws.exposure.fresh {
 		return
 	}
+	if r.held == nil && r.hasUpdates() { // under locks a run awaits all its calls
+		r.postponeOutcome()
+		return
+	}
 	isLate := func(d msg.Draw) bool { return d.Step == r.steps && !d.Seed.IsZero() }
 	late := slices.DeleteFunc(slices.Clone(r.outcome.Draws), func(d msg.Draw) bool { return !isLate(d) })
 	r.outcome.Draws = slices.DeleteFunc(r.outcome.Draws, isLate)
-	r.keepUnawaited()
 	r.suspend()
 	r.outcome.Draws = append(r.outcome.Draws, late...)
 }
 
-// keepUnawaited lets the failure of each call of the turn that no code awaits become a dead letter, as in the last
-// turn of a run: the rest of this turn may end the run. Under locks a run awaits all its calls.
-func (r *run) keepUnawaited() {
-	o := r.outcome
-	first := r.steps + 1 - msg.StepNumber(len(o.Steps))
-	for n := range o.Sends {
-		out := &o.Sends[n]
-		f := r.open[out.Step]
-		if r.held != nil || f == nil || out.Step < first || len(f.waiters) > 0 {
-			continue
-		}
-		if step := &o.Steps[out.Step-first]; step.Kind == msg.StepCall && !step.IsRead() && out.Kind == 0 {
-			out.Kept = true
-		}
+// hasUpdates reports whether the turn has a call that may change its target.
+func (r *run) hasUpdates() bool {
+	return slices.ContainsFunc(r.outcome.Steps, func(s msg.Step) bool { return s.Kind == msg.StepCall && !s.IsRead() })
+}
+
+// postponeOutcome ends the turn as if it had been full at the code's first use of the context, and gives all later
+// requests to the next turn. That one may end the run, and the failure of an update becomes a dead letter only if
+// the update belongs to the run's last turn.
+func (r *run) postponeOutcome() {
+	first, opening := r.outcome, r.load.opening
+	rest := *first
+	*first = msg.Outcome{Run: rest.Run, PromiseTags: rest.PromiseTags}
+	first.Steps, rest.Steps = divide(rest.Steps, opening.steps)
+	first.Draws, rest.Draws = divide(rest.Draws, opening.draws)
+	first.Sends, rest.Sends = divide(rest.Sends, opening.sends)
+	first.Tasks, rest.Tasks = divide(rest.Tasks, opening.tasks)
+	first.Stop, rest.Stop = divide(rest.Stop, opening.stops)
+	first.Remind, rest.Remind = divide(rest.Remind, opening.reminders)
+	first.Forget, rest.Forget = divide(rest.Forget, opening.forgotten)
+	first.Promises, rest.Promises = divide(rest.Promises, opening.promises)
+	r.suspend()
+	rest.Run = r.outcome.Run
+	*r.outcome = rest
+}
+
+// divide returns the first items of a list, and a copy of the others.
+func divide[T any](list []T, n int) (first, rest []T) {
+	n = min(n, len(list))
+	return list[:n], slices.Clone(list[n:])
+}
+
+// opening has the lengths of an outcome's lists at the code's first use of the context in a turn. The items before
+// that follow from the turn's inputs, so an execution of the journal does not request them again.
+type opening struct {
+	noted                                 bool
+	steps, draws, sends, tasks            int
+	stops, reminders, forgotten, promises int
+}
+
+func openingOf(o *msg.Outcome) opening {
+	return opening{
+		noted: true, steps: len(o.Steps), draws: len(o.Draws), sends: len(o.Sends), tasks: len(o.Tasks),
+		stops: len(o.Stop), reminders: len(o.Remind), forgotten: len(o.Forget), promises: len(o.Promises),
 	}
 }
 

@@ -151,3 +151,36 @@ func TestLocalStepDoesNotWaitIfNoIDCanChange(t *testing.T) {
 		}
 	}
 }
+
+func TestUpdateBeforeALocalStepIsMadeOnceInTheLastTurn(t *testing.T) {
+	for _, evicts := range []bool{false, true} {
+		s := &syncing{}
+		s.served = serve(t, func(x *workflow.Context, _ string) (string, *msg.Error) {
+			receivers["a Select"](x)
+			started := call(x, x.NewID())
+			id := x.NewID()
+			s.note(x, id)
+			return list(get(x, started), id), nil
+		})
+		e, i := s.signalled("ann")
+		var calls []string
+		e.Entity = func(m *msg.Outgoing) (msg.Payload, *msg.Error) {
+			calls = append(calls, string(m.Payload.Body))
+			return m.Payload, nil
+		}
+		e.Deliver(i, 1)
+		if evicts {
+			s.runtime.Evict()
+		}
+		if next := s.Turn(t.Context(), e.Next(i)); len(next.Sends) != 1 {
+			t.Errorf("evicted %v: the turn of the local step has %d calls, want the one before it", evicts, len(next.Sends))
+		}
+		seen := list(s.events...) // that turn is lost
+		s.events = nil
+		e.Run()
+		if len(calls) != 1 || len(s.events) != 2 || list(s.events...) != seen {
+			t.Fatalf("evicted %v: got the calls %v and %v, want one call and %s again", evicts, calls, s.events, seen)
+		}
+		ended(t, i, list(calls[0], s.events[1]))
+	}
+}

@@ -21,12 +21,17 @@ type load struct {
 	steps, sends, tasks int // the numbers
 	bytes               int
 	calls               bool // it has an activity, or a message with a reply
+
+	opening opening
 }
 
 // isFull reports whether the turn, or the executed entry, takes no further step.
 func (r *run) isFull() bool {
 	if r.replaying {
 		return r.continues && len(r.recorded) == 0
+	}
+	if !r.load.opening.noted {
+		r.load.opening = openingOf(r.outcome)
 	}
 	return r.bytesMax != 0 && len(r.outcome.Steps) != r.load.steps && r.addLoad()
 }
@@ -37,7 +42,7 @@ func (r *run) addLoad() bool {
 	added := msg.Outcome{Steps: o.Steps[l.steps:], Sends: o.Sends[l.sends:], Tasks: o.Tasks[l.tasks:]}
 	named := 2 * (len(r.target.Kind) + len(r.target.Key)) // a message names its sender, and the receiver of its reply
 	calls := l.calls || len(added.Tasks) > 0 || slices.ContainsFunc(added.Sends, func(o msg.Outgoing) bool { return o.Step != 0 })
-	*l = load{len(o.Steps), len(o.Sends), len(o.Tasks), l.bytes + added.Size() + named*len(added.Sends), calls}
+	*l = load{len(o.Steps), len(o.Sends), len(o.Tasks), l.bytes + added.Size() + named*len(added.Sends), calls, l.opening}
 	return (l.steps >= turnStepsMax && !calls || l.bytes >= msg.BatchBytes(r.bytesMax)) && !invariant.Mutated(invariant.NeverEndTurnEarly)
 }
 

@@ -11,6 +11,7 @@ import (
 )
 
 // Goal: the failure of an update that no code awaits is kept, although a local step after NewID divides the last turn.
+// An update whose error the run reads leaves no dead letter.
 
 func TestUnawaitedCallBeforeALocalStepLeavesADeadLetter(t *testing.T) {
 	kind := holdfast.NewEntity[int]("till")
@@ -18,7 +19,7 @@ func TestUnawaitedCallBeforeALocalStepLeavesADeadLetter(t *testing.T) {
 	read := holdfast.NewRead[void, void](kind, "read")
 	w := holdfast.NewWorkflow[string, string]("w")
 	refusal := errors.New("refused")
-	for name, want := range map[string]int{"update": 1, "read": 0, "awaited": 0} {
+	for name, want := range map[string]int{"update": 1, "read": 0, "awaited": 0, "awaited later": 0} {
 		p := newPlant(t, 0,
 			update.Handle(func(*holdfast.UpdateContext[int], void) (void, error) { return none, refusal }),
 			read.Handle(func(*holdfast.ReadContext[int], void) (void, error) { return none, refusal }),
@@ -29,6 +30,13 @@ func TestUnawaitedCallBeforeALocalStepLeavesADeadLetter(t *testing.T) {
 						update.Start(ctx, "a", none)
 					case "read":
 						read.Start(ctx, "a", none)
+					case "awaited later":
+						started := update.Start(ctx, "a", none)
+						if err := ctx.Sleep(time.Second); err != nil {
+							return "", err
+						}
+						_, err := started.Await(ctx)
+						return "", err
 					default:
 						_, err := update.Call(ctx, "a", none)
 						return "", err
