@@ -48,7 +48,8 @@ func (*stepFlag) Type() string { return "step" }
 func addRestartFlags(cmd *cobra.Command, r *client.Request) {
 	set := cmd.Flags()
 	set.Var((*stepFlag)(&r.Step), "from", "first `step` that a restart runs again: its number, or failed")
-	set.BoolVar(&r.Force, "force", false, "let a restart keep steps that a compensation may have undone, and repeat compensations;\n"+
+	set.BoolVar(&r.Force, "force", false, "let a restart keep steps that a compensation may have undone, repeat compensations,\n"+
+		"and take a parent's keys from the run's open children;\n"+
 		"with --from failed, let it repeat successful steps")
 	set.BoolVar(&r.DropSignals, "drop-signals", false, "on a restart, drop the signals that were not received before its first step")
 	set.BoolVar(&r.RestartChildren, "restart-children", false, "on a restart, start failed, cancelled and terminated children again")
