@@ -58,8 +58,8 @@ func newCounterDesk(affinity string) counterDesk {
 	return d
 }
 
-// noteBytes are sizes for which a journal has the whole input, and only its outline.
-var noteBytes = []int{0, 5000}
+// noteBytes are sizes for which a journal has the whole input: in any step, in early steps, and never.
+var noteBytes = []int{0, 2000, 5000}
 
 func (d counterDesk) begin(t *testing.T, dir string) {
 	t.Helper()

@@ -56,7 +56,7 @@ func (e erasure) childOf(s *msg.Step) msg.ErasureChild {
 		return msg.ErasureChild{Ref: to, Input: s.Hash, Value: s.Hash}
 	case len(s.Input.Body) == 0 && (s.InputBytes > 0 || !ofInvocation && !e.p.kinds[to.Kind].isForeign()): // the input is unknown
 		return msg.ErasureChild{Ref: to}
-	case s.InputBytes > msg.StepInputMax:
+	case s.InputBytes > uint64(len(s.Input.Body)):
 		return msg.ErasureChild{Ref: to, Outline: msg.FingerprintOf(s.Input.Body)}
 	default:
 		child := instance{kind: e.p.kinds[to.Kind]}

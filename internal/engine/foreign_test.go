@@ -137,6 +137,7 @@ func TestDetachRemovesOnlyTheCallerThatItNames(t *testing.T) {
 // The step of a Go workflow has the argument of an invocation, or its outline, or nothing.
 func TestErasedWorkflowTakesOnlyTheInvocationsThatItHasStarted(t *testing.T) {
 	large := strings.Repeat("x", 2*msg.StepInputMax)
+	whole := large[:msg.StepInputMax] // with more, it is as large as only early steps keep it
 	own := msg.StarterOf(flowRef("p"))
 	workflow, keyed := invoke.Input{Target: invoke.Target{Sort: invoke.SortWorkflow}}, invoke.Input{IdempotencyKey: "k"}
 	for name, c := range map[string]struct {
@@ -156,13 +157,15 @@ func TestErasedWorkflowTakesOnlyTheInvocationsThatItHasStarted(t *testing.T) {
 		"other idempotent call": {keyed, `"ann"`, `"bob"`, own, true},
 		"only one argument":     {workflow, "", `"bob"`, own, true},
 		"other outline":         {workflow, `["ann","` + large + `"]`, `["bob","` + large + `"]`, own, true},
+		"same whole input":      {workflow, `["ann","` + whole + `"]`, `["ann","` + whole + `"]`, own, false},
+		"other whole input":     {workflow, `["ann","` + whole + `"]`, `["bob","` + whole + `"]`, own, true},
 		"unknown, shared id":    {workflow, large, large, own, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c.in.ID, c.in.Headers, c.in.Argument = invoke.ID{1}, []msg.Header{{Name: "a", Value: "b"}}, []byte(c.stored)
 			child := c.in.ID.Ref()
 			step := msg.Step{Kind: msg.StepSend, Name: child.String() + " run", InputBytes: uint64(len(c.sent))}
-			if len(c.sent) <= msg.StepInputMax {
+			if len(c.sent) < len(large) {
 				step.Input = body(c.sent)
 			} else if v, ok := value.Of([]byte(c.sent), nil); ok {
 				step.Input.Body = value.Outline(v, msg.StepInputMax)

@@ -179,7 +179,7 @@ func historyOf(target msg.Ref, reply *msg.Reply, details Details) (client.Reply,
 
 // inputOf returns what a step has kept of its input, and the size of the input if that is not all.
 func inputOf(s *msg.Step) (json.RawMessage, uint64) {
-	if s.InputBytes > msg.StepInputMax {
+	if s.InputBytes > uint64(len(s.Input.Body)) {
 		return valueOrNil(s.Input), s.InputBytes
 	}
 	return valueOrNil(s.Input), 0

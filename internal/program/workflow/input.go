@@ -54,10 +54,24 @@ func (r *run) addStepWith(w stepRequest, to Receiver, input msg.Payload, hash ha
 	return number, step
 }
 
+// A JSON input that is somewhat larger than msg.StepInputMax is kept whole, too: its outline costs more than all else in
+// its step, and its bytes are in the same record already. See docs/adr/0155-early-steps-keep-larger-inputs.md.
+const (
+	wholeInputMax = 4 << 10 // bytes; an order with some dozens of lines
+	wholeStepsMax = 64      // × 3 KiB: a journal grows by 192 KiB at most, so long runs cost what they did
+)
+
+// keepsWhole reports whether the newest step keeps all of its input. An erasure by an earlier release
+// would take a larger one for an outline.
+func (r *run) keepsWhole(input msg.Payload) bool {
+	size := len(input.Body)
+	return size <= msg.StepInputMax || size <= wholeInputMax && r.steps <= wholeStepsMax && r.facts && input.ContentType == ""
+}
+
 // keepInput sets the input and the hash of a new step.
 func (r *run) keepInput(step *msg.Step, to Receiver, input msg.Payload, hash hasher) {
 	step.Hash, step.InputBytes = hash(input), uint64(len(input.Body))
-	if len(input.Body) <= msg.StepInputMax {
+	if r.keepsWhole(input) {
 		step.Input = input
 	} else if input.ContentType == "" {
 		if outline, canonical, ok := value.Summary(withoutAffinities(input.Body), r.runtime.inputType(to).Type(), msg.StepInputMax); ok {
@@ -102,7 +116,7 @@ func (c *comparison) inputs(input msg.Payload, hash hasher) {
 		c.hashes(input, now, hash)
 	case whole:
 		c.values(old, now)
-	case step.InputBytes <= msg.StepInputMax:
+	case step.InputBytes <= uint64(len(step.Input.Body)):
 		c.values(old, now)
 		c.options()
 	default:

@@ -103,7 +103,8 @@ func accept(t *testing.T, e *workflowtest.Engine, i *workflowtest.Instance, next
 
 func TestInputsAreComparedByValue(t *testing.T) {
 	for step := range steps {
-		for size, note := range map[string]string{"small": "", "large": strings.Repeat("n", 5000), "just small": strings.Repeat("n", 970)} {
+		for size, note := range map[string]string{"small": "", "large": strings.Repeat("n", 5000), "just small": strings.Repeat("n", 970),
+			"medium": strings.Repeat("n", 2000), "just medium": strings.Repeat("n", 4040)} {
 			t.Run(step+", "+size, func(t *testing.T) {
 				e, i := recorded(passing(t, step, order{Item: "tea", Note: note, Counts: map[string]int{}}, nil))
 				same := newOrder{Item: "tea", Note: note, Counts: map[string]int{}}
@@ -119,6 +120,37 @@ func TestInputsAreComparedByValue(t *testing.T) {
 				e.Run()
 				ended(t, i, "done")
 			})
+		}
+	}
+}
+
+func TestOnlyEarlyStepsOfTheNewFormatKeepMediumInputsWhole(t *testing.T) {
+	input := `"` + strings.Repeat("n", 2000) + `"`
+	sending := func(key string) *served {
+		return serve(t, func(x *workflow.Context, _ string) (string, *msg.Error) {
+			for range 65 {
+				x.Send(msg.Outgoing{Target: msg.Ref{Kind: "entity", Key: "e"}, Handler: "do", Payload: text(input), Identity: msg.Identity{IdempotencyKey: key}})
+			}
+			return get(x, x.Receive("go")), nil
+		})
+	}
+	for seedless, wholeSteps := range map[bool]int{false: 64, true: 0} {
+		e := sending("k").engine()
+		e.Seedless = seedless
+		i := e.Start("w", "1", "")
+		e.Run()
+		entry, err := msg.DecodeEntry(i.Journal[0])
+		if err != nil || len(entry.Steps) != 65 {
+			t.Fatalf("got %d steps, %v", len(entry.Steps), err)
+		}
+		for n, step := range entry.Steps {
+			if whole := string(step.Input.Body) == input; whole != (n < wholeSteps) || step.ValueHash.IsZero() != whole {
+				t.Errorf("seedless %v, step %d: got the input %.40s and the value hash %x", seedless, n+1, step.Input.Body, step.ValueHash)
+			}
+		}
+		e.Program = sending("other")
+		if o := e.Query(i, msg.HandlerAccept, ""); !strings.Contains(o.Fault, "or other option") || strings.Contains(o.Fault, "also differs") {
+			t.Errorf("seedless %v: got %q, want only a difference in an option", seedless, o.Fault)
 		}
 	}
 }

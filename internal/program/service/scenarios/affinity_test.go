@@ -75,7 +75,7 @@ func postAfter(t *testing.T, before, after []holdfast.Part) msg.Reply {
 
 func TestRunThatHasPassedAnAddressContinuesWithAnotherAffinity(t *testing.T) {
 	for _, change := range affinityChanges {
-		for _, size := range [][2]int{{0, 1}, {5000, 1}, {0, 200}} {
+		for _, size := range [][2]int{{0, 1}, {2000, 1}, {5000, 1}, {0, 200}} {
 			t.Run(fmt.Sprint(change, size), func(t *testing.T) {
 				before := counterOf(change[0], size[0], size[1], "k")
 				if got := postAfter(t, before, counterOf(change[1], size[0], size[1], "k")); string(got.Workflow.Output.Body) != "7" {
