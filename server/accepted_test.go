@@ -83,6 +83,29 @@ func TestOverviewShowsMissedEntries(t *testing.T) {
 	}
 }
 
+func TestOverviewShowsFailingAndPausedEndpoints(t *testing.T) {
+	var works atomic.Bool
+	s, url := startWithReceiver(t, Config{}, func(w http.ResponseWriter, _ *http.Request) {
+		if !works.Load() {
+			w.WriteHeader(http.StatusInternalServerError)
+		}
+	})
+	s.addTenants(0, 3, url)
+	s.answerWith("overview", `"endpoints_failing":{"customer":3}`)
+	s.says("POST", "/v1/feeds/customer/1/endpoints/default/pause", "", 200, "paused")
+	s.answerWith("overview", `"endpoints_failing":{"customer":2},"endpoints_paused":{"customer":1}`)
+	s.says("GET", "/ui/stuck", "", 200, "has 2 failing endpoints")
+	s.says("GET", "/ui/", "", 200, "has 1 paused endpoint")
+	works.Store(true)
+	for key := range 3 {
+		s.says("POST", fmt.Sprint("/v1/feeds/customer/", key, "/endpoints/default/resume"), "", 200, "active")
+	}
+	livetest.Eventually(t, "the overview has no endpoints", func() bool {
+		_, overview := s.ask("GET", "/v1/overview", "")
+		return !strings.Contains(overview, "endpoints_")
+	})
+}
+
 func TestEachFailedMessageStaysADeadLetter(t *testing.T) {
 	fulltest.Slow(t, "sends thousands of messages")
 	const count = 3000

@@ -149,6 +149,12 @@ func printEndpointsRestored(to io.Writer, endpoints map[string]int) {
 	}
 }
 
+func printEndpointsIn(to io.Writer, state string, endpoints map[string]int) {
+	for _, name := range slices.Sorted(maps.Keys(endpoints)) {
+		fmt.Fprintf(to, "\nendpoints that are %s: %d; see holdfast feed list %s --state %[1]s\n", state, endpoints[name], name)
+	}
+}
+
 func printEntriesMissed(to io.Writer, entries map[string]int) {
 	for _, name := range slices.Sorted(maps.Keys(entries)) {
 		fmt.Fprintf(to, "\nentries that endpoints have missed: %d; see holdfast feed list %s --state missed\n", entries[name], name)

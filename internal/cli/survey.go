@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-io/holdfast/client"
+	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
@@ -227,6 +228,9 @@ func printOverview(w io.Writer, o *answer.Overview) {
 	printCensus(w, o)
 	fmt.Fprintf(w, "app\t%s %s\nholdfast\t%s\nstarted\t%s\ndisk bytes\t%d\nentities\t%d\nwaiting inputs\t%d\n",
 		o.App, o.CodeVersion, o.Version, clock(o.StartedAt), o.DiskBytes, o.Entities, o.Waiting)
+	if o.WaitingInternal > 0 {
+		fmt.Fprintf(w, "of those, internal\t%d, at feeds, topics or other parts of the server; holdfast waiting does not list them\n", o.WaitingInternal)
+	}
 	if o.MemoryLimitBytes > 0 {
 		fmt.Fprintf(w, "memory bytes\t%d of %d\n", o.MemoryBytes, o.MemoryLimitBytes)
 	}
@@ -241,7 +245,7 @@ func printOverview(w io.Writer, o *answer.Overview) {
 		fmt.Fprintf(w, "last checkpoint\t%s\n", clock(o.SavedAt))
 	}
 	if x := o.OldestWaiting; x != nil {
-		fmt.Fprintf(w, "oldest\t%s at %s/%s since %s\n", cmp.Or(x.Handler, "input"), x.Kind, printable(x.Key), clock(x.Since))
+		fmt.Fprintf(w, "oldest\t%s at %s/%s since %s\n", cmp.Or(x.Handler, "input"), msg.ShownKind(x.Kind), printable(x.Key), clock(x.Since))
 	}
 	if o.Unfit > 0 {
 		fmt.Fprintf(w, "unfit runs\t%d do not fit the code: see the causes below\n", o.Unfit)
@@ -259,13 +263,15 @@ func printOverview(w io.Writer, o *answer.Overview) {
 	printConnections(w, o.Connections)
 	printEndpointsOff(w, o.EndpointsOff)
 	printEndpointsRestored(w, o.EndpointsRestored)
+	printEndpointsIn(w, answer.EndpointFailing, o.EndpointsFailing)
+	printEndpointsIn(w, answer.EndpointPaused, o.EndpointsPaused)
 	printEntriesMissed(w, o.EntriesMissed)
 	failures := printNoCode(w, o.Troubles)
 	if len(failures) > 0 {
 		fmt.Fprintln(w, "\nCAUSE\tTYPE\tCOUNT\tKIND\tHANDLER\tSINCE\tEXAMPLE")
 	}
 	for _, t := range failures {
-		fmt.Fprintf(w, "%s\t%s\t%d\t%s\t%s\t%s\t%s: %s\n", t.Cause, t.Type, t.Count, t.Kind, t.Handler, clock(t.First), printable(t.Key), cell(t.Error.Message))
+		fmt.Fprintf(w, "%s\t%s\t%d\t%s\t%s\t%s\t%s: %s\n", t.Cause, t.Type, t.Count, msg.ShownKind(t.Kind), t.Handler, clock(t.First), printable(t.Key), cell(t.Error.Message))
 		printTexts(w, &t)
 	}
 	if len(o.Expected) > 0 {

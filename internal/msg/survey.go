@@ -2,7 +2,6 @@ package msg
 
 import (
 	"cmp"
-	"strconv"
 	"strings"
 )
 
@@ -50,45 +49,6 @@ const (
 func (c Condition) String() string {
 	return [...]string{"", "running", "completed", "failed", "cancelled", "terminated", "parked", "paused", "retrying",
 		"awaiting", "sleeping", "dead_letter", "reminder", "timer", "message"}[c]
-}
-
-// HaltedRoot is the content type of the root of a feed's key with an endpoint that is off. So a survey finds such
-// keys without their fields: they have ConditionPaused in a list, and count in Tally.Waiting of their kind.
-const HaltedRoot = "application/x-protobuf; halted=1"
-
-// restoredMark and a number end the content type of the root of a feed's key with endpoints that a restore has halted.
-const restoredMark = "; restored="
-
-// WithRestored adds a number of restored endpoints, which may be 0, to the content type of a root.
-func WithRestored(contentType string, endpoints int) string {
-	if endpoints == 0 {
-		return contentType
-	}
-	return contentType + restoredMark + strconv.Itoa(endpoints)
-}
-
-// missedMark and a number end the content type of the root of a feed's key whose endpoints have missed entries.
-const missedMark = "; missed="
-
-// WithMissed adds a number of missed entries, which may be 0, to a result of WithRestored.
-func WithMissed(contentType string, entries uint64) string {
-	if entries == 0 {
-		return contentType
-	}
-	return contentType + missedMark + strconv.FormatUint(entries, 10)
-}
-
-// Halted returns what the content type of a root says about the endpoints of a feed's key.
-func Halted(contentType string) (off bool, restored, missed int) {
-	contentType, count, marked := strings.Cut(contentType, missedMark)
-	if marked {
-		missed, _ = strconv.Atoi(count) // 0 unless WithMissed has written it
-	}
-	contentType, count, marked = strings.Cut(contentType, restoredMark)
-	if marked {
-		restored, _ = strconv.Atoi(count) // 0 unless WithRestored has written it
-	}
-	return contentType == HaltedRoot, restored, missed
 }
 
 // Cause identifies the failures whose texts differ only in ids and numbers or, if it is even, those of one
@@ -164,6 +124,7 @@ type Findings struct {
 	// SubjectOverview.
 	Oldest                            Place  // of the inputs that wait; Name is the handler
 	Waiting                           int    // with Survey.Attribute: the runs in doubt that are open or have the value
+	WaitingHidden                     int    // those of Waiting that are at hidden kinds
 	Turns, Reads, Activities, Records uint64 // in the last slice
 	Unfit                             int    // in the last slice: runs that are parked because their journals do not fit the code
 	Checking                          bool   // in the last slice: OperationCheck has not seen all open runs yet
@@ -222,6 +183,8 @@ type Tally struct {
 	First, Last Time
 	Restored    int // of a feed: the endpoints that a restore has halted
 	Missed      int // of a feed: the entries that its endpoints have missed since their last resume
+	Failing     int // of a feed: the endpoints that fail, and are retried
+	Paused      int // of a feed: the endpoints that an operator has paused
 
 	// With a Cause.
 	Key, Handler string // of an example

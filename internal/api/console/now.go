@@ -130,6 +130,12 @@ func headline(o answer.Overview, pausedQueues int) (clauses []clause) {
 	if len(o.EndpointsRestored) > 0 {
 		clauses = append(clauses, clause{Separator: ", ", Type: answer.EndpointRestored, Count: len(o.EndpointsRestored)})
 	}
+	if len(o.EndpointsFailing) > 0 {
+		clauses = append(clauses, clause{Separator: ", ", Type: "endpoints_failing", Count: len(o.EndpointsFailing)})
+	}
+	if len(o.EndpointsPaused) > 0 {
+		clauses = append(clauses, clause{Separator: ", ", Type: "endpoints_paused", Count: len(o.EndpointsPaused)})
+	}
 	if len(o.EntriesMissed) > 0 {
 		clauses = append(clauses, clause{Separator: ", ", Type: answer.EndpointMissed, Count: len(o.EntriesMissed)})
 	}

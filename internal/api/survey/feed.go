@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/program/feed"
 )
 
@@ -18,24 +19,28 @@ func endpointsOff(tallies []msg.Tally) map[string]int {
 	return keys
 }
 
-func endpointsRestored(tallies []msg.Tally) map[string]int {
-	endpoints := map[string]int{}
+// byFeed returns a count of each feed for which it is not 0.
+func byFeed(tallies []msg.Tally, count func(*msg.Tally) int) map[string]int {
+	counts := map[string]int{}
 	for _, t := range tallies {
-		if name, ok := strings.CutPrefix(t.Kind, feed.KindPrefix); ok && t.Restored > 0 {
-			endpoints[name] = t.Restored
+		if name, ok := strings.CutPrefix(t.Kind, feed.KindPrefix); ok && count(&t) > 0 {
+			counts[name] = count(&t)
 		}
 	}
-	return endpoints
+	return counts
 }
 
-func entriesMissed(tallies []msg.Tally) map[string]int {
-	entries := map[string]int{}
-	for _, t := range tallies {
-		if name, ok := strings.CutPrefix(t.Kind, feed.KindPrefix); ok && t.Missed > 0 {
-			entries[name] = t.Missed
-		}
-	}
-	return entries
+func endpointsRestored(tallies []msg.Tally) map[string]int {
+	return byFeed(tallies, func(t *msg.Tally) int { return t.Restored })
+}
+
+// addEndpoints adds the endpoints that do not deliver, and the missed entries.
+func addEndpoints(o *answer.Overview, tallies []msg.Tally) {
+	o.EndpointsOff = endpointsOff(tallies)
+	o.EndpointsRestored = endpointsRestored(tallies)
+	o.EndpointsFailing = byFeed(tallies, func(t *msg.Tally) int { return t.Failing })
+	o.EndpointsPaused = byFeed(tallies, func(t *msg.Tally) int { return t.Paused })
+	o.EntriesMissed = byFeed(tallies, func(t *msg.Tally) int { return t.Missed })
 }
 
 // CountRestored returns the number of a feed's endpoints that a restore has halted. It loads no key.
@@ -44,7 +49,7 @@ func (r *Reader) CountRestored(ctx context.Context, name string) (int, *msg.Erro
 	return endpointsRestored(sum.Tallies)[name], err
 }
 
-// ListHalted answers a request of msg.OperationList with the keys that have a msg.HaltedRoot.
+// ListHalted answers a request of msg.OperationList with the keys that have an endpoint that is off.
 func (r *Reader) ListHalted(ctx context.Context, list *msg.Request) msg.Reply {
 	after := msg.Place{Ref: msg.Ref{Kind: list.Target.Kind, Key: list.After}}
 	sum, err := r.gather(ctx, msg.Survey{Subject: msg.SubjectEntities, Kind: after.Ref.Kind, Conditions: 1 << msg.ConditionPaused, After: after, Limit: list.Limit})

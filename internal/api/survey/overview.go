@@ -25,9 +25,9 @@ func (r *Reader) Overview(ctx context.Context) (*answer.Overview, *msg.Error) {
 		App: d.App, CodeVersion: d.CodeVersion, AsOf: c.asOf.UTC(), Waiting: c.Waiting, Workflows: runCounts(c.Tallies),
 		Counters: answer.Counters{Turns: c.Turns, Reads: c.Reads, Activities: c.Activities, Records: c.Records},
 		Troubles: []answer.Trouble{}, Omitted: c.omitted, Coverage: c.coverage, Partitions: c.Partitions, Unfit: c.Unfit, Checking: c.Checking,
-		MemoryShort: c.Short, Census: c.described(), EndpointsOff: endpointsOff(c.Tallies), EndpointsRestored: endpointsRestored(c.Tallies),
-		EntriesMissed: entriesMissed(c.Tallies),
+		MemoryShort: c.Short, Census: c.described(), WaitingInternal: c.WaitingHidden,
 	}
+	addEndpoints(o, c.Tallies)
 	if c.Oldest.Time > 0 {
 		o.OldestWaiting = &answer.OldestInput{Kind: c.Oldest.Ref.Kind, Key: c.Oldest.Ref.Key, Handler: c.Oldest.Name, Since: c.Oldest.Time.Std()}
 	}

@@ -154,14 +154,17 @@ func (s *Scan) overview(i *Instance) {
 	case w != nil:
 		s.tally(&msg.Tally{Kind: i.Ref.Kind, Condition: s.condition(i, trouble.Condition), Count: 1, Bytes: i.Bytes, First: w.StartedAt})
 	case i.Exists:
-		off, restored, missed := msg.Halted(i.Root.ContentType)
-		t := msg.Tally{Kind: i.Ref.Kind, Count: 1, Bytes: i.Bytes, Restored: restored, Missed: missed}
-		if off {
+		marks := msg.EndpointMarksOf(i.Root.ContentType)
+		t := msg.Tally{Kind: i.Ref.Kind, Count: 1, Bytes: i.Bytes, Restored: marks.Restored, Missed: marks.Missed, Failing: marks.Failing, Paused: marks.Paused}
+		if marks.Off {
 			t.Waiting = 1
 		}
 		s.tally(&t)
 	}
 	s.Waiting += i.Waiting
+	if i.Waiting > 0 && (&msg.Kind{Name: i.Ref.Kind}).Hidden() {
+		s.WaitingHidden += i.Waiting
+	}
 	if i.Workflow == nil || !i.Workflow.Paused && !i.Workflow.Scheduled() {
 		s.noteWaiting(&i.First)
 	}
@@ -228,7 +231,7 @@ func (s *Scan) activities(i *Instance) {
 // list adds the row of an instance.
 func (s *Scan) list(i *Instance) {
 	r := msg.Row{Place: msg.Place{Ref: i.Ref}, Bytes: i.Bytes}
-	if off, _, _ := msg.Halted(i.Root.ContentType); off {
+	if msg.EndpointMarksOf(i.Root.ContentType).Off {
 		r.Condition = msg.ConditionPaused
 	}
 	if s.count(&r) {

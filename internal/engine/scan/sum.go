@@ -32,6 +32,7 @@ func (s *Sum) Add(f *msg.Findings) {
 	s.Examined += f.Examined
 	s.Total += f.Total
 	s.Waiting += f.Waiting
+	s.WaitingHidden += f.WaitingHidden
 	s.Turns += f.Turns
 	s.Reads += f.Reads
 	s.Activities += f.Activities
@@ -114,6 +115,8 @@ func (s *Sum) tally(t *msg.Tally) {
 	sum.Attempts += t.Attempts
 	sum.Restored += t.Restored
 	sum.Missed += t.Missed
+	sum.Failing += t.Failing
+	sum.Paused += t.Paused
 	sum.First, sum.Last = min(sum.First, t.First), max(sum.Last, t.Last)
 	if t.Due > 0 && (sum.Due == 0 || t.Due < sum.Due) {
 		sum.Due = t.Due

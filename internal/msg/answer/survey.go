@@ -121,7 +121,11 @@ type Overview struct {
 	EndpointsOff  map[string]int `json:"endpoints_off,omitempty"` // by feed: the keys with an endpoint that is off
 
 	EndpointsRestored map[string]int `json:"endpoints_restored,omitempty"` // by feed: the endpoints that a restore has halted
+	EndpointsFailing  map[string]int `json:"endpoints_failing,omitempty"`  // by feed: the endpoints that fail, and are retried
+	EndpointsPaused   map[string]int `json:"endpoints_paused,omitempty"`   // by feed: the endpoints that an operator has paused
 	EntriesMissed     map[string]int `json:"entries_missed,omitempty"`     // by feed: the entries that endpoints have missed since their last resume
+
+	WaitingInternal int `json:"waiting_internal,omitempty"` // those of Waiting at the server's own entities, which no list of waiting work has
 
 	Unanswered []UnansweredPart `json:"unanswered,omitempty"`
 	Warnings   []string         `json:"warnings,omitempty"` // about the command line of the node that answers

@@ -11,7 +11,7 @@ import (
 
 // surveyed returns the missed entries that an overview would count.
 func (s *stepper) surveyed() int {
-	_, _, missed := msg.Halted(s.state.Root.ContentType)
+	missed := msg.EndpointMarksOf(s.state.Root.ContentType).Missed
 	return missed
 }
 
@@ -58,7 +58,8 @@ func TestMissedEntriesShowUntilAnOperatorResumes(t *testing.T) {
 	s := following(t, Feed{Keep: 3}, 410)
 	s.expect("off", "a1")
 	s.add(4, 8)
-	off, _, missed := msg.Halted(s.state.Root.ContentType)
+	marks := msg.EndpointMarksOf(s.state.Root.ContentType)
+	off, missed := marks.Off, marks.Missed
 	s.want("off and missed", []any{off, missed}, "[true 5]")
 	s.status = 200
 	s.do(HandlerEndpointSet, `{"url":"http://a"}`)

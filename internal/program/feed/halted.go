@@ -3,26 +3,38 @@ package feed
 import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
-	"github.com/holdfast-io/holdfast/internal/msg/codec"
 )
 
-// This file shows surveys the endpoints that wait for an operator.
+// This file shows surveys the endpoints that do not deliver.
 
-// rootType returns the content type of the root, which tells a survey about the halted endpoints and the
-// missed entries.
+// rootType returns the content type of the root, which tells a survey about the endpoints that do not deliver, and
+// the missed entries.
 func (t *turn) rootType() string {
-	contentType, restored := codec.ContentType, 0
-	var missed uint64
+	var marks msg.EndpointMarks
 	for _, e := range t.endpoints {
-		missed += e.Missed - e.Acknowledged
-		switch e.Halted {
+		marks.Missed += int(e.Missed - e.Acknowledged)
+		switch e.state() {
 		case answer.EndpointOff:
-			contentType = msg.HaltedRoot
+			marks.Off = true
 		case answer.EndpointRestored:
-			restored++
+			marks.Restored++
+		case answer.EndpointFailing:
+			marks.Failing++
+		case answer.EndpointPaused:
+			marks.Paused++
 		}
 	}
-	return msg.WithMissed(msg.WithRestored(contentType, restored), missed)
+	return marks.ContentType()
+}
+
+func (e *endpoint) state() string {
+	switch {
+	case e.Halted != "":
+		return e.Halted
+	case e.Failures > 0:
+		return answer.EndpointFailing
+	}
+	return answer.EndpointActive
 }
 
 // NoteRestore returns the request that makes a key store which of its endpoints a restore has halted. Until its

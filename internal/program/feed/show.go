@@ -1,7 +1,6 @@
 package feed
 
 import (
-	"cmp"
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -39,11 +38,11 @@ func (t *turn) handleShow() (err error) {
 }
 
 func (t *turn) showEndpoint(e *endpoint) (answer.Endpoint, error) {
-	a := answer.Endpoint{Name: e.name, Signed: e.Secret != "", State: cmp.Or(e.Halted, answer.EndpointActive), Missed: e.Missed, Failures: e.Failures, Problem: e.Problem, FailingSince: dateOf(e.Began)}
+	a := answer.Endpoint{Name: e.name, Signed: e.Secret != "", State: e.state(), Missed: e.Missed, Failures: e.Failures, Problem: e.Problem, FailingSince: dateOf(e.Began)}
 	a.NewlyMissed = e.Missed - e.Acknowledged
 	a.URL = post.Redacted(e.URL)
-	if e.Halted == "" && e.Failures > 0 {
-		a.State, a.NextAttempt = answer.EndpointFailing, dateOf(e.Due)
+	if a.State == answer.EndpointFailing {
+		a.NextAttempt = dateOf(e.Due)
 	}
 	after := t.root.Trimmed
 	if e.Done > after.Number {

@@ -63,6 +63,7 @@ func (f *findings) Fields(v *codec.Visitor) {
 	v.Bool(1091, &f.ListsDoubts)
 	v.Bool(1200, &f.FromIndex)
 	codec.Number(v, 1201, 64, &f.Untallied)
+	codec.Number(v, 1300, 64, &f.WaitingHidden)
 }
 
 type doubt msg.Doubt
@@ -137,4 +138,6 @@ func (t *tally) Fields(v *codec.Visitor) {
 	v.Time(13, &t.Due)
 	codec.Number(v, 1090, 64, &t.Restored)
 	codec.Number(v, 1170, 64, &t.Missed)
+	codec.Number(v, 1300, 64, &t.Failing)
+	codec.Number(v, 1301, 64, &t.Paused)
 }
