@@ -84,6 +84,9 @@ func (c Config) openConnections() (*connections, error) {
 		}
 		declared = app.Webhooks
 	}
+	if c.Services.Listen != "" {
+		all.App.Services = new(serviceDirectory)
+	}
 	err = eachNamed("broker", c.Brokers, file.Brokers, func(name, address string) error {
 		if slices.Contains(connect.Reserved(), name) {
 			return errors.New("rules use this word: choose another name")

@@ -102,6 +102,7 @@ func New(c Config) (*Server, error) {
 		c.connections.close()
 		return nil, fmt.Errorf("%w: %w", ErrInvalid, err)
 	}
+	s.initTargets()
 	return s, nil
 }
 

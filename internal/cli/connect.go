@@ -148,10 +148,14 @@ func printPairs(to io.Writer, pairs ...any) {
 
 // printConnections prints the sources and sinks of an overview.
 func printConnections(to io.Writer, list []answer.Connection) {
-	if len(list) > 0 {
-		fmt.Fprintln(to, "\nSOURCE OR SINK\tDEAD LETTERS\tSTATE")
-	}
-	for _, c := range list {
-		fmt.Fprintf(to, "%s %s\t%d\t%s\n", c.Type, c.Name, c.DeadLetters, stateText(c.Paused, c.Problem))
+	for n, c := range list {
+		switch {
+		case n > 0 && list[n-1].IsTarget() == c.IsTarget():
+		case c.IsTarget():
+			fmt.Fprintln(to, "\nSCHEDULE OR SUBSCRIPTION\tDEAD LETTERS\tSTATE")
+		default:
+			fmt.Fprintln(to, "\nSOURCE OR SINK\tDEAD LETTERS\tSTATE")
+		}
+		fmt.Fprintf(to, "%s %s\t%d\t%s\n", c.Type, printable(c.Name), c.DeadLetters, stateText(c.Paused, c.Problem))
 	}
 }

@@ -73,7 +73,7 @@ func scheduleRow(s *answer.Schedule) string {
 	if len(s.Times) > 0 {
 		next = s.Times[0].Format(time.RFC3339)
 	}
-	return strings.Join([]string{s.Workflow, printable(s.ID), cell(s.Rule), next, printable(s.LastRun), cmp.Or(s.Zone, "UTC"), sourceOf(s), reason(strings.Join(notes, ", "))}, "\t")
+	return strings.Join([]string{printable(s.Workflow), printable(s.ID), cell(s.Rule), next, printable(s.LastRun), cmp.Or(s.Zone, "UTC"), sourceOf(s), reason(strings.Join(notes, ", "))}, "\t")
 }
 
 // nextOf describes a schedule without a next time.
@@ -134,7 +134,7 @@ func (c *commands) printSchedule(cmd *cobra.Command, r client.Request) error {
 	}
 	table := tabwriter.NewWriter(c.process.Stdout, 0, 0, 2, ' ', 0)
 	for _, fact := range append([][2]string{
-		{"schedule", s.Workflow + "/" + printable(s.ID)}, {"from", sourceOf(&s)}, {"rule", s.Rule}, {"zone", cmp.Or(s.Zone, "UTC")},
+		{"schedule", printable(s.Workflow + "/" + s.ID)}, {"from", sourceOf(&s)}, {"rule", s.Rule}, {"zone", cmp.Or(s.Zone, "UTC")},
 		{"input", cell(compact(s.Input))}, {"next", cmp.Or(strings.Join(times, "\n"), nextOf(&s))}, {"last run", s.LastRun},
 	}, scheduleFacts(&s)...) {
 		if fact[1] != "" {
@@ -159,10 +159,11 @@ func (c *commands) putSchedule() *cobra.Command {
 		Use: "put NAME ID [JSON]", Short: "Store a schedule, and print its next times",
 		Long: "Store a schedule of the workflow NAME with the input JSON, and print its next times. It needs one of\n" +
 			"--cron, --monthly, --every, --at and --after. It replaces the rule, policies and input of a stored schedule\n" +
-			"with this ID; its times change only if the rule does.",
+			"with this ID; its times change only if the rule does. NAME may also be a handler: service/SERVICE[/KEY]/HANDLER.",
 		Example: `  holdfast schedules put bill acme '{"customer":"acme"}' --cron '0 9 * * FRI#2' --zone Europe/Berlin` +
 			"\n  holdfast schedules put report acme --monthly 30 --time 09:00 --zone Europe/Berlin" +
-			"\n  holdfast schedules put sync all --every 10m --overlap skip --jitter 1m",
+			"\n  holdfast schedules put sync all --every 10m --overlap skip --jitter 1m" +
+			"\n  holdfast schedules put service/Report/acme/run nightly --cron @daily",
 		Args: positional(2, "NAME", "ID", "JSON"),
 	}
 	set := cmd.Flags()

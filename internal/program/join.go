@@ -44,6 +44,9 @@ func Join(first Program, more ...Program) Program {
 		for _, a := range d.Activities {
 			j.activities[a.Name] = p
 		}
+		if d.Services != nil {
+			j.description.Services = d.Services
+		}
 		if n > 0 {
 			j.description.Reader = max(j.description.Reader, d.Reader)
 			j.description.Kinds = append(j.description.Kinds, d.Kinds...)

@@ -22,6 +22,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/keyring"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/view"
+	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
 )
 
 // Program serves kinds and activities. A program that keeps state in memory between
@@ -122,6 +123,9 @@ type Description struct {
 	// Index computes rows for Indexes, and for the declared indexes of the program's kinds. Nil: there are none.
 	Index view.Func
 
+	// Services has the handlers of services in other languages. Nil: the server runs none.
+	Services invoke.Directory
+
 	// Startup lists requests for every start. They run one after the other, before
 	// others are admitted, and may address hidden kinds.
 	Startup []msg.Request
@@ -194,7 +198,7 @@ type Activity struct {
 	Remote bool
 }
 
-// ScheduleKind is the hidden kind of schedules. A key is the workflow, a slash and the schedule's id.
+// ScheduleKind is the hidden kind of schedules. A key is the workflow, a slash and the schedule's id: see schedule.Key.
 // Description.Startup has a request for each schedule of the code.
 const ScheduleKind = `\schedule`
 

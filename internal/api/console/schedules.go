@@ -3,6 +3,7 @@ package console
 import (
 	"github.com/holdfast-io/holdfast/internal/base/spelling"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
+	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
 )
 
 // agenda is the data of the screen of schedules and timers.
@@ -15,6 +16,14 @@ type agenda struct {
 type schedule struct {
 	answer.Schedule
 	Last *answer.Workflow `json:"last,omitempty"` // nil if it is not kept any more
+}
+
+// Runs returns the workflow of the schedule's runs.
+func (s schedule) Runs() string {
+	if invoke.IsAddress(s.Workflow) {
+		return invoke.Kind
+	}
+	return s.Workflow
 }
 
 type timerList struct {
@@ -38,7 +47,7 @@ func (v *visit) schedules(p *page, _ []string) error {
 		if s.LastRun == "" {
 			continue
 		}
-		if err := v.api.get(set(v1("workflows", s.Workflow, s.LastRun, "steps"), "limit", 1), &s.Last); v.api.ifAvailable(err) != nil {
+		if err := v.api.get(set(v1("workflows", s.Runs(), s.LastRun, "steps"), "limit", 1), &s.Last); v.api.ifAvailable(err) != nil {
 			return err
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/program/connect"
+	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
 	"github.com/holdfast-io/holdfast/internal/program/topic"
 )
 
@@ -55,6 +56,9 @@ func (h *Handler) withNearestTopic(ctx context.Context, err *msg.Error, name str
 // withNearestSchedule adds the nearest workflow to an unknown one, or else the nearest of its schedules.
 // The caller may have no right to those of other workflows.
 func (h *Handler) withNearestSchedule(ctx context.Context, err *msg.Error, workflow, id string) *msg.Error {
+	if invoke.IsAddress(workflow) {
+		return err
+	}
 	var workflows []string
 	for _, k := range h.door.Describe().Kinds {
 		if k.Form == msg.FormWorkflow && !k.Hidden() {

@@ -33,6 +33,11 @@ func (h *Handler) addParts(ctx context.Context, o *answer.Overview) {
 			connections, connectionsErr = connect.Operator{Door: h.door, Config: h.connections, NoLag: true}.Survey(ctx)
 		})
 	}
+	var schedules []answer.Connection
+	var schedulesErr *msg.Error
+	if h.door.Describe().Services != nil {
+		asking.Go(func() { schedules, schedulesErr = h.survey.SchedulesWithoutHandler(ctx) })
+	}
 	poolsErr := h.addPools(ctx, o)
 	asking.Wait()
 	note := func(part string, err *msg.Error) {
@@ -48,7 +53,8 @@ func (h *Handler) addParts(ctx context.Context, o *answer.Overview) {
 	}
 	note("pools", poolsErr)
 	note("sources and sinks", connectionsErr)
-	o.Connections = connections.Troubled()
+	note("schedules", schedulesErr)
+	o.Connections = append(connections.Troubled(), schedules...)
 }
 
 func (h *Handler) queueWithCause(ctx context.Context, name string, now time.Time) (q answer.Queue, _ *msg.Error) {

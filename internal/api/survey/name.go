@@ -9,6 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/spelling"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/program/schedule"
 )
 
 // CheckNames returns not_found if neither the code nor the data has the kind, workflow or attribute of a survey,
@@ -70,7 +71,7 @@ func (r *Reader) hasData(ctx context.Context, name string) (bool, *msg.Error) {
 	for _, q := range []msg.Survey{
 		{Subject: msg.SubjectOverview, Kind: name},
 		{Subject: msg.SubjectTimers, Kind: name, Limit: 1},
-		{Subject: msg.SubjectEntities, Kind: program.ScheduleKind, Prefix: name + "/", Limit: 1},
+		{Subject: msg.SubjectEntities, Kind: program.ScheduleKind, Prefix: schedule.Key(name, ""), Limit: 1},
 	} {
 		sum, err := r.gather(ctx, q)
 		if err != nil {

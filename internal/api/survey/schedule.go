@@ -7,6 +7,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/program/schedule"
 )
 
 // Schedules returns a page of the schedules, by workflow and id. Of q it uses Limit, After, Kind
@@ -14,7 +15,7 @@ import (
 func (r *Reader) Schedules(ctx context.Context, q msg.Survey) (*answer.Schedules, *msg.Error) {
 	keys := msg.Survey{Subject: msg.SubjectEntities, Kind: program.ScheduleKind, Limit: q.Limit}
 	if keys.After.Ref = (msg.Ref{Kind: keys.Kind, Key: q.After.Ref.Key}); q.Kind != "" {
-		if keys.Prefix = q.Kind + "/"; q.Key != "" {
+		if keys.Prefix = schedule.Key(q.Kind, ""); q.Key != "" {
 			keys.Key = keys.Prefix + q.Key
 		}
 	}

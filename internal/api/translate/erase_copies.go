@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/engine/scan"
 	"github.com/holdfast-io/holdfast/internal/msg"
@@ -100,7 +99,7 @@ func (e *Eraser) eraseInSchedule(ctx context.Context, of msg.Ref, run string) *m
 }
 
 func leftSchedule(of msg.Ref, why string) answer.Left {
-	workflow, id, _ := strings.Cut(of.Key, "/")
+	workflow, id := schedule.SplitKey(of.Key)
 	return answer.Left{Type: answer.LeftSchedule, Kind: workflow, Key: id, Remedy: why + ": holdfast schedules delete removes it"}
 }
 

@@ -72,6 +72,7 @@ func (e *Eraser) Erase(ctx context.Context, targets []msg.Ref) []*msg.Error {
 	all := slices.Concat(generations...)
 	e.eraseInSources(ctx, all)
 	e.eraseInSchedules(ctx, named)
+	e.leaveSchedulesOfObjects(ctx, named)
 	e.leaveSinks(ctx, all)
 	e.forgetAnswers(ctx, all)
 	for _, list := range slices.Backward(generations) {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/holdfast-io/holdfast/client"
@@ -12,6 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/program/schedule"
+	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
 )
 
 func isAboutSchedule(o client.Operation) bool {
@@ -67,8 +67,12 @@ func (s *schedules) exchange(ctx context.Context, p *Parsed, now func() time.Tim
 		return client.Reply{}, msg.Invalid("invalid id of a schedule: %s", schedule.Reason(err))
 	}
 	call := *p
-	call.Operation, call.Kind, call.Key = client.Call, program.ScheduleKind, p.Kind+"/"+p.Key
-	if msg.ValidName(p.Kind) != nil { // a slash would make it the key of another workflow's schedule
+	call.Operation, call.Kind, call.Key = client.Call, program.ScheduleKind, schedule.Key(p.Kind, p.Key)
+	if invoke.IsAddress(p.Kind) {
+		if _, err := invoke.ParseAddress(p.Kind); err != nil {
+			return client.Reply{}, err
+		}
+	} else if msg.ValidName(p.Kind) != nil { // a slash would make it the key of another workflow's schedule
 		return client.Reply{}, schedule.NoWorkflow(p.Kind)
 	}
 	r, err := call.translate(now)
@@ -112,6 +116,9 @@ func (s *schedules) put(ctx context.Context, r *msg.Request, p *Parsed, now msg.
 	}
 	if err == nil {
 		_, err = Input(input.ContentType, input.Body) // input_data may have JSON, too
+	}
+	if err == nil && invoke.IsAddress(p.Kind) {
+		_, err = invoke.FindLatest(ctx, s.code.Services, p.Kind)
 	}
 	if err == nil {
 		err = s.refuse(p.Kind, input, p.Exact)
@@ -157,7 +164,7 @@ func (s *schedules) backfill(ctx context.Context, r *msg.Request, now msg.Time) 
 		return client.Reply{}, err
 	}
 	if period.DryRun {
-		_, id, _ := strings.Cut(r.Target.Key, "/")
+		_, id := schedule.SplitKey(r.Target.Key)
 		times, err := state.Count(b, id, now)
 		if err != nil {
 			return client.Reply{}, err
@@ -219,7 +226,7 @@ func (s *schedules) show(key string, state *schedule.State) *answer.Schedule {
 	if len(input.Body) > 0 {
 		shown.Input = valueOf(input)
 	}
-	workflow, _, _ := strings.Cut(key, "/")
+	workflow, _ := schedule.SplitKey(key)
 	if err := s.refuse(workflow, input, false); err != nil {
 		shown.Problem = "it starts no run: " + err.Message
 	} else if s.declares(key) {
@@ -230,6 +237,10 @@ func (s *schedules) show(key string, state *schedule.State) *answer.Schedule {
 
 // refuse returns why the code cannot start a workflow with an input, or nil.
 func (s *schedules) refuse(workflow string, input msg.Payload, exact bool) *msg.Error {
+	if invoke.IsAddress(workflow) {
+		_, err := schedule.FindCallee(s.code.Services, workflow, input)
+		return err
+	}
 	if !s.hasKind(workflow, msg.FormWorkflow) || !s.hasKind(program.ScheduleKind, msg.FormEntity) {
 		return schedule.NoWorkflow(workflow)
 	}

@@ -202,7 +202,7 @@ func (c *Check) isOfServices(kind string) bool {
 func (c *Check) checkSchedule(of msg.Ref, state *msg.Snapshot) error {
 	c.program.Describe().Unknown(of, state, func(what program.Unknown, name string) { c.addUnknown(of, what, "", name) })
 	s, err := schedule.DecodeState(state.Root.Body)
-	if err == nil && s.Stored {
+	if err == nil && s.Stored && !schedule.IsOfService(of.Key) {
 		c.inputs++
 		name, _, _ := strings.Cut(of.Key, "/")
 		c.values.Value(service.Value{Of: of, Subject: "the input of the schedule", Slot: msg.InputSlot(name, msg.HandlerRun), Payload: s.Payload(), Time: msg.AnyTime})

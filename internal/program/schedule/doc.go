@@ -1,4 +1,4 @@
-// Package schedule starts runs of workflows by the clock.
+// Package schedule starts runs of workflows, and invocations of services, by the clock.
 //
 // Each schedule is an entity of the hidden kind program.ScheduleKind, with a reminder for its next
 // time. A schedule of the code has a turn at every start of a server, which copies its rule and

@@ -20,7 +20,7 @@ func OfRun(run msg.Ref) (schedule msg.Ref, ok bool) {
 
 // Ref returns the entity of a schedule.
 func Ref(workflow, id string) msg.Ref {
-	return msg.Ref{Kind: program.ScheduleKind, Key: workflow + "/" + id}
+	return msg.Ref{Kind: program.ScheduleKind, Key: Key(workflow, id)}
 }
 
 // Quotes reports whether the state has the error of a run, or may get it.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
 )
 
 const (
@@ -151,8 +152,11 @@ func CheckID(workflow, id string) error {
 	if id == "" {
 		return errors.New("the id is empty")
 	}
-	if err := msg.ValidKey(workflow + "/" + id); err != nil {
+	if err := msg.ValidKey(Key(workflow, id)); err != nil {
 		return err
+	}
+	if a, err := invoke.ParseAddress(workflow); err == nil {
+		id = a.Service + "/" + id // it may become the key of a service's workflow
 	}
 	return msg.ValidKey(runID(id, 1)) // the longest
 }

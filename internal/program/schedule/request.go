@@ -196,5 +196,6 @@ func NoWorkflow(name string) *msg.Error {
 
 // NoSchedule returns the error for a key without a schedule.
 func NoSchedule(key string) *msg.Error {
-	return msg.UnknownName("schedule", key, "holdfast schedules lists them")
+	workflow, id := SplitKey(key)
+	return msg.UnknownName("schedule", workflow+"/"+id, "holdfast schedules lists them")
 }

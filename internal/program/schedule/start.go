@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/invariant"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
 )
 
 // This file decides which times run, and starts them.
@@ -108,7 +109,7 @@ func (t *turn) admit(times span) {
 		if r := t.Running; r != nil && r.Reason == onTime {
 			// A paused run keeps each cancellation, and a restarted one needs another: so they come at growing intervals.
 			if r.Overlaps++; bits.OnesCount(r.Overlaps) == 1 {
-				t.outcome.Sends = append(t.outcome.Sends, msg.Outgoing{Kind: msg.MessageCancel, Target: msg.Ref{Kind: t.workflow, Key: r.ID}})
+				t.outcome.Sends = append(t.outcome.Sends, t.cancellation(r))
 			}
 		}
 	}
@@ -149,10 +150,14 @@ func (t *turn) start(due msg.Time, why reason) {
 	if why == onTime && invariant.Mutated(invariant.JitterInRunID) {
 		due = t.withJitter(due)
 	}
-	t.LastRun = runID(t.id, due)
-	out := msg.Outgoing{Target: msg.Ref{Kind: t.workflow, Key: t.LastRun}, Handler: msg.HandlerRun, Payload: t.input()}
+	run := &call{ID: runID(t.id, due)}
+	out := msg.Outgoing{Target: msg.Ref{Kind: t.workflow, Key: run.ID}, Handler: msg.HandlerRun, Payload: t.input()}
+	if t.callee != nil {
+		out, run = t.invocation(run.ID, due)
+	}
+	t.LastRun, run.Reason = run.shownID(), why
 	if t.Overlap != "" {
-		t.Running, out.Step = &call{ID: t.LastRun, Reason: why}, hash(t.LastRun)
+		t.Running, out.Step = run, hash(run.ID)
 	} else {
 		t.Refused = nil // no reply will clear it
 	}
@@ -197,11 +202,15 @@ func (t *turn) isHeld() bool {
 		t.Held, t.Hold = false, nil
 		return false
 	}
-	if !t.Held {
+	if !t.Held && err != invoke.ErrNotRead {
 		t.report("the schedule starts no run: " + err.Message)
 	}
 	t.Held, t.Hold = true, cmp.Or(t.Hold, &refusal{Since: t.now})
-	t.Hold.Retry = t.now.Add(min(max(time.Duration(t.now-t.Hold.Since), heldPauseMin), heldPauseMax))
+	pause := min(max(time.Duration(t.now-t.Hold.Since), heldPauseMin), heldPauseMax)
+	if t.callee != nil {
+		pause = min(pause, serviceHeldPauseMax)
+	}
+	t.Hold.Retry = t.now.Add(pause)
 	return true
 }
 

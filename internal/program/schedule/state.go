@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/base/zone"
@@ -45,7 +44,13 @@ type call struct {
 	Reason   reason `json:"reason,omitempty"`
 	Overlaps uint   `json:"overlaps,omitempty"` // times that were due to cancel it; release 0.3.0 does not keep it
 	Erased   bool   `json:"erased,omitempty"`   // its reply, which may be on its way, must leave no text
+
+	Invocation string `json:"invocation,omitempty"` // its id, if the run is one; ID is then its idempotency key
+	Queued     bool   `json:"queued,omitempty"`     // the invocation was started through its object
 }
+
+// shownID returns the id under which operators find the run.
+func (c *call) shownID() string { return cmp.Or(c.Invocation, c.ID) }
 
 // refusal says that a full queue has refused the last start that has a reply, or that the code could not start a run.
 type refusal struct {
@@ -116,7 +121,7 @@ func (s *State) Show(key string) *answer.Schedule {
 		Rule: s.Rule, Paused: s.Paused, LastRun: s.LastRun, Stored: s.Stored, Overlap: s.Overlap,
 		CatchUp: durationText(s.CatchUp), Jitter: durationText(s.Jitter), Skipped: s.Skipped, LastError: s.LastError,
 	}
-	shown.Workflow, shown.ID, _ = strings.Cut(key, "/")
+	shown.Workflow, shown.ID = SplitKey(key)
 	repeat := repeatOf(s.Rule)
 	if name, rest, found := msg.CutZone(repeat.Cron); found {
 		shown.Zone, shown.Rule = name, "cron "+rest
@@ -129,7 +134,7 @@ func (s *State) Show(key string) *answer.Schedule {
 		shown.Problem = "an older release could not read its rule, and has stopped it: put it again, and backfill the missed times"
 	}
 	if s.Running != nil {
-		shown.Running = s.Running.ID
+		shown.Running = s.Running.shownID()
 	}
 	for _, w := range s.Waiting {
 		shown.Waiting += w.Count

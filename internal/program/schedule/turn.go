@@ -5,12 +5,12 @@ import (
 	"encoding/json"
 	"fmt"
 	"strconv"
-	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/base/invariant"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/program"
+	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
 )
 
 // Handlers that operators do not call, and the reminders. The names are stored.
@@ -69,14 +69,20 @@ type turn struct {
 	workflow, id string
 	declared     *Declared // nil: the code does not have the id
 	refuse       Refuse
+	callee       *invoke.Callee // nil unless it IsOfService; refuse sets it
 	outcome      *msg.Outcome
 }
 
 // Turn runs a turn of a schedule. Declared is nil if the code does not have its id.
 func Turn(of *msg.Turn, declared *Declared, refuse Refuse) *msg.Outcome {
+	t := &turn{declared: declared, refuse: refuse}
+	return t.serve(of)
+}
+
+func (t *turn) serve(of *msg.Turn) *msg.Outcome {
 	return program.RunOwn(of, func(o *msg.Outcome) (err error) {
-		t := &turn{now: of.Now, message: of.Message, declared: declared, refuse: refuse, outcome: o}
-		t.workflow, t.id, _ = strings.Cut(of.Message.Target.Key, "/")
+		t.now, t.message, t.outcome = of.Now, of.Message, o
+		t.workflow, t.id = SplitKey(of.Message.Target.Key)
 		if t.State, err = DecodeState(of.State.Root.Body); err != nil {
 			return err
 		}
@@ -185,7 +191,7 @@ func (t *turn) put() *msg.Error {
 	if err != nil {
 		return err
 	}
-	if err := t.refuse(t.workflow, input); err != nil {
+	if err := t.refuse(t.workflow, input); err != nil && t.callee == nil { // the request has seen newer deployments than this node may have
 		return err
 	}
 	if !t.Stored { // one that the code has dropped may be left, with a next time that the state does not have
@@ -233,7 +239,7 @@ func (t *turn) backfill() *msg.Error {
 
 // ask lets the times wait that an operator has asked for.
 func (t *turn) ask(times span) *msg.Error {
-	if err := t.obstacle(); err != nil {
+	if err := t.obstacle(); err != nil && err != invoke.ErrNotRead {
 		return msg.Invalid("schedule %s of workflow %s: %s", t.id, t.workflow, err.Message)
 	}
 	if times.Reason = asked; !t.add(times) {
@@ -253,13 +259,15 @@ func (t *turn) noteEnd() {
 	}
 	if t.Running.Erased && err != nil {
 		t.LastError = erasedError(t.Running.ID)
+	} else if err != nil && t.callee != nil {
+		t.LastError = invocationError(t.Running, err)
 	} else if t.LastError = ""; err != nil {
 		t.LastError = t.Running.ID + ": " + msg.Shortened(err.Error(), errorBytesMax)
 		if err.Code == msg.CodeConflict { // there may be no run that shows it
 			t.report(t.LastError)
 		}
 	}
-	if t.message.Sender.Kind == msg.QueueKind { // the code would not tell: a run may fail with it
+	if from := t.message.Sender.Kind; from == msg.QueueKind || from == invoke.ObjectKind && err != nil && err.Code == msg.CodeResourceExhausted { // the code would not tell: a run may fail with it
 		t.noteRefusal(t.Running)
 	} else {
 		t.Refused = nil

@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/feed"
 	"github.com/holdfast-io/holdfast/internal/program/queue"
 	"github.com/holdfast-io/holdfast/internal/program/schedule"
+	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
 	"github.com/holdfast-io/holdfast/internal/program/service/publish"
 	"github.com/holdfast-io/holdfast/internal/program/service/shape"
 	"github.com/holdfast-io/holdfast/internal/program/workflow"
@@ -32,6 +33,7 @@ type Program struct {
 	errors         Errors
 	runtime        *workflow.Runtime
 	schedules      map[string]*schedule.Declared // by key; nil: no workflow is served
+	services       invoke.Directory              // may be nil
 	feeds          *feed.Program
 	slots          map[msg.Slot]*slot
 	checker        *Checker // nil in a server
@@ -209,7 +211,7 @@ func (p *Program) Turn(ctx context.Context, t *msg.Turn) *msg.Outcome {
 func (p *Program) turn(ctx context.Context, t *msg.Turn) *msg.Outcome {
 	m := t.Message
 	if m.Target.Kind == program.ScheduleKind && p.schedules != nil {
-		return schedule.Turn(t, p.schedules[m.Target.Key], p.refuseStart)
+		return p.scheduleTurn(t)
 	}
 	k := p.kinds.Get(m.Target.Kind)
 	if k == nil && m.Target.Kind == msg.QueueKind {

@@ -9,6 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/program"
 	"github.com/holdfast-io/holdfast/internal/program/schedule"
+	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
 	"github.com/holdfast-io/holdfast/internal/program/service/loss"
 )
 
@@ -66,6 +67,17 @@ func (p *Program) addSchedules(workflow string, list []*RunSchedule) {
 	}
 }
 
+// UseServices lets schedules start the handlers of services. It must precede the first turn.
+func (p *Program) UseServices(d invoke.Directory) { p.services = d }
+
+func (p *Program) scheduleTurn(t *msg.Turn) *msg.Outcome {
+	key := t.Message.Target.Key
+	if schedule.IsOfService(key) {
+		return schedule.ServiceTurn(t, p.services)
+	}
+	return schedule.Turn(t, p.schedules[key], p.refuseStart)
+}
+
 // refuseStart returns why the code cannot start a workflow with an input, or nil.
 func (p *Program) refuseStart(workflow string, input msg.Payload) *msg.Error {
 	if !p.servesWorkflow(workflow) {
@@ -81,6 +93,7 @@ func (p *Program) servesWorkflow(name string) bool {
 // unknownSchedule is program.Description.Unknown for a schedule that is not in the code.
 func (p *Program) unknownSchedule(key string, s *msg.Snapshot, yield func(program.Unknown, string)) {
 	switch workflow, _, _ := strings.Cut(key, "/"); {
+	case schedule.IsOfService(key): // its code is in a deployment
 	case !schedule.IsStored(s.Root.Body):
 		yield(program.UnknownSchedule, key)
 	case !p.servesWorkflow(workflow):

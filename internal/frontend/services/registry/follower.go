@@ -17,8 +17,9 @@ const (
 
 // Follower has a recent Table. It is safe for concurrent use.
 type Follower struct {
-	door  invoke.Door
-	known atomic.Pointer[versioned]
+	door    invoke.Door
+	known   atomic.Pointer[versioned]
+	hasRead atomic.Bool // the table is not just the first, empty one
 }
 
 type versioned struct {
@@ -38,7 +39,7 @@ func (f *Follower) Run(ctx context.Context) {
 	for ctx.Err() == nil {
 		before := f.Table()
 		watch, cancel := context.WithTimeout(ctx, watchTime)
-		after, err := f.read(watch, true)
+		after, err := f.read(watch, f.hasRead.Load())
 		if err != nil || after == before {
 			select {
 			case <-watch.Done():
@@ -67,6 +68,7 @@ func (f *Follower) read(ctx context.Context, wait bool) (*Table, *msg.Error) {
 	for known := f.known.Load(); known.version < reply.Version; known = f.known.Load() {
 		f.known.CompareAndSwap(known, &versioned{table, reply.Version})
 	}
+	f.hasRead.Store(true)
 	return f.Table(), nil
 }
 
