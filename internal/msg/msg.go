@@ -185,6 +185,8 @@ const (
 	OperationCompact                      // compact the log group of the partition in Survey; its node answers, with an answer.Compaction
 	OperationErase                        // do the ErasureStep in Payload at Target; the reply has an ErasureReply
 	OperationInventory                    // return a page of the stored values of the partition in Survey; see package inventory
+	OperationAsk                          // send the request Handler to a run, once for its idempotency key; reply with its answer, and with Wait after it has one
+	OperationAnswer                       // as OperationAsk for a request that was sent before
 	OperationCount                        // number of operations
 )
 
@@ -600,6 +602,7 @@ type Handler struct {
 	Aliases []string
 	Mode    Mode
 	Creates bool
+	Replies bool // with ModeSignal: it is a request, to which the run replies
 	Steers  bool // a start, or an operator who reduces work, needs its calls: waiting work does not refuse them
 	Doc     string
 	Input   []byte      // JSON schema; nil means no input

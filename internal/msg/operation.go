@@ -76,6 +76,8 @@ var operations = [OperationCount]struct {
 	OperationCompact:     {"compact", ScopeSurvey, 0},
 	OperationErase:       {"erase", ScopeInstance, 0}, // each step may be repeated
 	OperationInventory:   {"inventory", ScopeSurvey, 0},
+	OperationAsk:         {"ask", ScopeWorkflow, runsHandler | needsIdentity},
+	OperationAnswer:      {"answer", ScopeWorkflow, 0},
 	OperationRebuild:     {"rebuild", ScopeNone, 0},
 }
 
