@@ -3,6 +3,8 @@ package history
 import (
 	"fmt"
 	"slices"
+
+	"github.com/holdfast-io/holdfast/internal/testkit/model/script"
 )
 
 // This file has the laws about the values that workflow code sees.
@@ -18,6 +20,22 @@ func (j *judge) counts(value *Record) bool {
 	}) != nil
 }
 
+// inherits reports whether a statement may have got the value of another one because deployments have both added and
+// removed a call. If the number of calls between two steps stays the same, the server cannot tell.
+func (j *judge) inherits(value *Record) bool {
+	changes := func(how string) bool {
+		return slices.ContainsFunc(value.run.All(), func(n *script.Node) bool {
+			return j.places[n].run == value.run && n.Op == value.Node.Op && n.Has(how)
+		})
+	}
+	if !value.is(Drew, "id", "rand") || !changes("added") || !changes("removed") {
+		return false
+	}
+	return j.first(func(r *Record) bool {
+		return r.Kind == Drew && r.run == value.run && r.Node != value.Node && r.Value == value.Value && r.Execution < value.Execution
+	}) != nil
+}
+
 func (j *judge) valuesStay() string {
 	firsts := map[sameness]*Record{}
 	for i := range j.Records {
@@ -27,7 +45,7 @@ func (j *judge) valuesStay() string {
 		case r.Execution == 0 || first != nil && first.Value == r.Value && first.Error == r.Error:
 		case first == nil && (r.Kind != Drew || !r.Node.Has("added") || j.counts(r)):
 			firsts[r.sameness()] = r
-		case first != nil && j.counts(r):
+		case first != nil && j.counts(r) && !j.inherits(r):
 			return fmt.Sprintf("first: %v\nlater: %v", first, r)
 		}
 	}
@@ -41,7 +59,7 @@ func (j *judge) idsAreUnique() string {
 		if r.Kind != Attempted && (!r.is(Drew, "id") || !j.counts(r)) {
 			continue
 		}
-		if owner := owners[r.Value]; owner != nil && owner.Node != r.Node && owner.life == r.life {
+		if owner := owners[r.Value]; owner != nil && owner.Node != r.Node && owner.life == r.life && !j.inherits(r) {
 			return fmt.Sprintf("%v\n%v", owner, r)
 		}
 		owners[r.Value] = r
