@@ -36,6 +36,7 @@ var modes = []mode{
 func TestTypeScriptPassesEachCase(t *testing.T) { runModes(t, typeScript, modes, 10) }
 func TestPythonPassesEachCase(t *testing.T)     { runModes(t, python, modes, 10) }
 func TestJavaPassesFourGroups(t *testing.T)     { runModes(t, java, modes[:4], 4) }
+func TestGoPassesEachCase(t *testing.T)         { runModes(t, golang, modes[:2], 10) }
 
 func runModes(t *testing.T, language string, modes []mode, groups int) {
 	install(t, language)

@@ -16,7 +16,7 @@ import (
 
 var sdks = flag.Bool("sdks", false, "download the Restate SDKs, and run the tests that need them")
 
-const typeScript, python, java = "TypeScript", "Python", "Java"
+const typeScript, python, java, golang = "TypeScript", "Python", "Java", "Go"
 
 func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && os.Args[1] == "serve" {
