@@ -327,6 +327,9 @@ func (s *Server) webConfig(loopback, upgrades bool) (_ web.Config, upgrader *htt
 		Metrics: s.metrics.handler(), Observe: s.metrics.httpRequest, BodyBytesMax: s.config.BodyBytesMax, Pools: s.pools,
 		Demand: s.demand, Connections: &s.config.connections.Config,
 	}
+	if parts := s.config.services; parts != nil {
+		api.Resume = parts.portOn(door).Resume
+	}
 	s.backend.configure(&api)
 	handler := httpapi.New(api)
 	if upgrades {

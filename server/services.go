@@ -12,6 +12,7 @@ import (
 	"log/slog"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -41,6 +42,11 @@ type Services struct {
 	Inactivity time.Duration
 	// Abort is the time after that request at which the attempt fails; default 10 minutes.
 	Abort time.Duration
+	// Retry is the default retry policy.
+	Retry ServicesRetry
+	// Origins lists the origins of web pages that may call the port at Listen, with commas between them, such as
+	// "https://shop.example,http://localhost:3000". By default, pages of other origins are refused.
+	Origins string
 	// KeyFile has the private key that signs requests to services: Ed25519, as PKCS #8 in PEM.
 	KeyFile string
 	// Transport replaces the server's own connections to services, for example to present a certificate.
@@ -57,6 +63,11 @@ func (c *Services) register(set *flag.FlagSet) {
 		return err
 	})
 	set.DurationVar(&c.Abort, "services-abort", 0, "`time` after --services-inactivity at which the attempt of a silent handler fails (default 10m)")
+	set.Func("services-retry", "default retry `policy` of services (default initial-interval=500ms,factor=2,max-interval=1m,max-attempts=70,on-max-attempts=pause)", c.Retry.set)
+	set.Func("services-allow-origin", "`origins` of web pages that may call the port of --services, such as https://shop.example; with commas, or repeated", func(text string) error {
+		c.Origins = strings.Trim(c.Origins+","+text, ",")
+		return nil
+	})
 	set.StringVar(&c.KeyFile, "services-key", "", "`file` with the Ed25519 key, in PEM, that signs requests to services")
 }
 
@@ -72,8 +83,13 @@ func (c Services) validate() error {
 		return fmt.Errorf("Config.Services.Listen (--services) is %q: it must be host:port, such as 127.0.0.1:8080, or off", c.Listen)
 	case c.Retention < 0 || c.Abort < 0:
 		return fmt.Errorf("Config.Services has a negative time: Retention (--services-retention) %v, Abort (--services-abort) %v", c.Retention, c.Abort)
+	case c.Origins != "" && c.Listen == ListenOff:
+		return errors.New("Config.Services.Origins (--services-allow-origin) needs a port: give --services an address")
 	}
-	return nil
+	if _, err := web.ParseOrigins(c.Origins); err != nil {
+		return fmt.Errorf("Config.Services.Origins (--services-allow-origin): %w", err)
+	}
+	return c.Retry.validate()
 }
 
 // readKey returns nil without a KeyFile.
@@ -128,7 +144,7 @@ func (s *Server) initServices() error {
 	follower, urls := registry.NewFollower(s.gate), s.config.topics(s.program)
 	parts.attempts = attempt.New(attempt.Config{
 		Find: follower.Find, CheckURL: post.New(post.Config{Prefixes: urls.Prefixes, Loopback: urls.Loopback}).CheckURL,
-		Kinds: kinds, Key: key, Inactivity: max(c.Inactivity, 0), Abort: c.Abort, Transport: c.Transport,
+		Kinds: kinds, Key: key, Inactivity: max(c.Inactivity, 0), Abort: c.Abort, Retry: c.Retry.policy(), Transport: c.Transport,
 	})
 	parts.port = port.Config{Registry: follower, Send: parts.attempts.Send, Kinds: kinds, Retention: c.Retention, BodyBytesMax: int(s.config.BodyBytesMax)}
 	return err
@@ -186,8 +202,9 @@ func (s *Server) serveClients(ctx context.Context) (*interfaces, error) {
 		return nil, err
 	}
 	s.servicesAddress.Store(new(l.Addr().String()))
+	origins, _ := web.ParseOrigins(c.Services.Origins) // validate has checked them
 	return serveWeb(l, web.Config{
-		Handler: s.guard.Wrap(port.Clients(c.services.portOn(s.publicDoor(web.IsLoopback(l.Addr()))))), Hosts: c.Hosts,
+		Handler: s.guard.Wrap(port.Clients(c.services.portOn(s.publicDoor(web.IsLoopback(l.Addr()))))), Hosts: c.Hosts, Origins: origins,
 		Refuse: func(w http.ResponseWriter, r *http.Request, reason error) {
 			s.guard.Refused(r, http.StatusForbidden, reason)
 			refusePlainly(w, r, reason)

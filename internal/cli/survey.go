@@ -259,6 +259,7 @@ func printOverview(w io.Writer, o *answer.Overview) {
 	for _, count := range o.Workflows {
 		fmt.Fprintf(w, "%s\t%s\t%d\t%s\n", count.Name, count.Condition, count.Count, clock(count.Oldest))
 	}
+	printInvocations(w, o.Invocations)
 	printWaits(w, o)
 	printConnections(w, o.Connections)
 	printEndpointsOff(w, o.EndpointsOff)
@@ -271,7 +272,7 @@ func printOverview(w io.Writer, o *answer.Overview) {
 		fmt.Fprintln(w, "\nCAUSE\tTYPE\tCOUNT\tKIND\tHANDLER\tSINCE\tEXAMPLE")
 	}
 	for _, t := range failures {
-		fmt.Fprintf(w, "%s\t%s\t%d\t%s\t%s\t%s\t%s: %s\n", t.Cause, t.Type, t.Count, msg.ShownKind(t.Kind), t.Handler, clock(t.First), printable(t.Key), cell(t.Error.Message))
+		fmt.Fprintf(w, "%s\t%s\t%d\t%s\t%s\t%s\t%s: %s\n", t.Cause, t.Type, t.Count, msg.ShownKind(t.Kind), t.Handler, clock(t.First), exampleOf(&t), cell(t.Error.Message))
 		printTexts(w, &t)
 	}
 	if len(o.Expected) > 0 {
@@ -388,6 +389,7 @@ func (c *commands) bulkList(list string, filters []string, actions ...string) *c
 	if slices.Contains(actions, "restart") {
 		addRestartFlags(cmd, new(client.Request))
 		addEraseFlags(cmd)
+		addDeploymentFlag(cmd)
 	}
 	cmd.RunE = func(cmd *cobra.Command, arguments []string) error {
 		values := filtersOf(cmd, filters)
@@ -399,7 +401,8 @@ func (c *commands) bulkList(list string, filters []string, actions ...string) *c
 		case !values.Has("until"):
 			values.Set("until", "0s")
 		}
-		if err := cmp.Or(addRestartParameters(cmd, arguments[0], values), addEraseParameters(cmd, arguments[0], values)); err != nil {
+		if err := cmp.Or(addRestartParameters(cmd, arguments[0], values), addEraseParameters(cmd, arguments[0], values),
+			addDeploymentParameter(cmd, arguments[0], values)); err != nil {
 			return err
 		}
 		return c.actOnAll(cmd, list, arguments[0], values)

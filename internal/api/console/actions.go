@@ -25,6 +25,7 @@ var actions = checkingForms(map[string]planner{
 		Effect: "A terminated run ends at once. Its code is not asked, and nothing is undone."}),
 	"accept": runs.action("accept", plan{Command: "Accept the differences of %s", done: "Accepted the differences of %s",
 		Effect: "The recorded steps stand, with their old inputs and their results, and nothing is done again. The run continues with the present code."}),
+	"resume-latest":  resumeOnLatest,
 	"restart":        restart,
 	"restart-failed": restartFailed,
 	"retry": runs.action("retry", plan{Command: "Try %s now", done: "Started the attempts of %s",

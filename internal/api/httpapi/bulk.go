@@ -12,7 +12,7 @@ func bulkRoutes() []route {
 	ofLetters := bulkList{"dead-letters", "kind", msg.SubjectDeadLetters, stuckFilters}
 	return []route{
 		ofRuns.route("pause", msg.OperationPause),
-		ofRuns.route("resume", msg.OperationResume),
+		ofRuns.route("resume", msg.OperationResume, deploymentParameter),
 		ofRuns.route("cancel", msg.OperationCancel),
 		ofRuns.route("terminate", msg.OperationTerminate),
 		ofRuns.route("restart", msg.OperationRestart, restartParameters()...),
@@ -52,6 +52,12 @@ func (c *call) actOnAll(subject msg.Subject, operation msg.Operation) (any, *msg
 	}
 	if q.Subject = subject; q.Until == 0 {
 		return nil, msg.Invalid("?until= is missing: pass the as_of of the list, or 0s for now")
+	}
+	if c.values.Has("deployment") { // only the route that resumes runs takes it
+		if c.resume == nil {
+			return nil, errNoDeployments
+		}
+		return c.survey.ResumeOn(c.r.Context(), q, shared, c.resume, c.values.Get("deployment"), dry)
 	}
 	act := c.survey.Act
 	if dry {

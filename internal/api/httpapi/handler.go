@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/api/survey"
+	"github.com/holdfast-io/holdfast/internal/api/translate"
 	"github.com/holdfast-io/holdfast/internal/api/views"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
@@ -29,6 +30,7 @@ type Config struct {
 	DescribeNode func(*answer.Overview)                         // sets the members about the process
 	Backups      Backups                                        // default: the paths do not exist
 	Hooks        Hooks                                          // default: there are none
+	Resume       translate.Resumer                              // default: there are no services
 	Metrics      http.Handler                                   // serves /metrics; default: the path does not exist
 	Observe      func(route Route, status int, d time.Duration) // called after each request
 	BodyBytesMax int64                                          // limit of a request's body; default BodyBytesMaxDefault
@@ -52,6 +54,7 @@ type Handler struct {
 	describeNode func(*answer.Overview)
 	backups      Backups
 	hooks        Hooks
+	resume       translate.Resumer
 	metrics      http.Handler
 	observe      func(route Route, status int, d time.Duration)
 	bodyBytesMax int64
@@ -76,6 +79,7 @@ func New(c Config) *Handler {
 		describeNode: c.DescribeNode,
 		backups:      c.Backups,
 		hooks:        c.Hooks,
+		resume:       c.Resume,
 		metrics:      c.Metrics,
 		observe:      c.Observe,
 		bodyBytesMax: c.BodyBytesMax,

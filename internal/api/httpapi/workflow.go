@@ -36,7 +36,7 @@ func workflowRoutes() []route {
 		control(client.Cancel, "Ask a run to stop"),
 		control(client.Terminate, "End a run at once"),
 		control(client.Pause, "Pause a run until it is resumed"),
-		control(client.Resume, "Resume a paused or parked run"),
+		resumeRoute(),
 		control(client.Accept, "Let a run continue whose recorded steps differ from the code in their values"),
 	})
 }

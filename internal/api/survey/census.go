@@ -30,7 +30,8 @@ type census struct {
 	asOf, until time.Time // it may be used again before until
 	coverage    answer.Coverage
 	note        answer.Census
-	unknown     []answer.Trouble // see unknownNames
+	unknown     []answer.Trouble                  // see unknownNames
+	invocations *atomic.Pointer[namedInvocations] // set by the first overview
 }
 
 // lastCensus keeps a census for later callers.
@@ -157,6 +158,7 @@ func (r *Reader) newCensus(sum *scan.Sum, began time.Time) *census {
 	rest := min(max(censusRest*r.config.Now().Sub(began), least), censusRest*least) // a census may also wait for a node
 	c := &census{Findings: sum.Findings, omitted: sum.Omitted, asOf: began, until: began.Add(rest), coverage: r.Coverage()}
 	c.Tallies = slices.Clone(c.Tallies)
+	c.invocations = new(atomic.Pointer[namedInvocations])
 	return c
 }
 

@@ -44,6 +44,7 @@ func (r *Reader) Overview(ctx context.Context) (*answer.Overview, *msg.Error) {
 	}
 	o.Troubles = append(o.Troubles, r.noCode(c)...)
 	o.Expected = r.largest(o, c.Tallies, expected)
+	r.addInvocations(ctx, c, o)
 	return o, nil
 }
 

@@ -59,6 +59,9 @@ func InWords(p msg.Payload) msg.Payload {
 			if b.Err != nil {
 				list = append(list, shownCommand{Command: "give up", Failure: b.Err.Message})
 			}
+			if b.Moves {
+				list = append(list, shownCommand{Command: "move to deployment", ID: b.Deployment})
+			}
 			shown = list
 		}
 	case invoke.ContentFrames:

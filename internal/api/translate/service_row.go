@@ -11,15 +11,7 @@ import (
 
 // HandlerOf returns the path by which clients call the handler of an invocation. It is empty for other runs.
 func HandlerOf(row *msg.Row) string {
-	if !isInvocation(row) {
-		return ""
-	}
-	w := row.Workflow
-	to := invoke.Target{Service: textOf(w, invoke.AttributeService), Key: textOf(w, invoke.AttributeKey), Handler: textOf(w, invoke.AttributeHandler)}
-	if to.Service == "" && row.Input.ContentType == invoke.ContentInput { // it has not begun
-		in, _ := invoke.DecodeInput(row.Input.Body) // a list may have only the beginning, which has the target
-		to = in.Target
-	}
+	to := InvokedBy(row)
 	switch {
 	case to.Service == "" || to.Handler == "":
 		return ""
@@ -27,6 +19,20 @@ func HandlerOf(row *msg.Row) string {
 		return to.Service + "/" + to.Handler
 	}
 	return to.Service + "/" + to.Key + "/" + to.Handler
+}
+
+// InvokedBy returns the service, the key and the handler of an invocation. They are empty for other runs.
+func InvokedBy(row *msg.Row) invoke.Target {
+	if !isInvocation(row) {
+		return invoke.Target{}
+	}
+	w := row.Workflow
+	to := invoke.Target{Service: textOf(w, invoke.AttributeService), Key: textOf(w, invoke.AttributeKey), Handler: textOf(w, invoke.AttributeHandler)}
+	if to.Service == "" && row.Input.ContentType == invoke.ContentInput { // it has not begun
+		in, _ := invoke.DecodeInput(row.Input.Body) // a list may have only the beginning, which has the target
+		to = in.Target
+	}
+	return to
 }
 
 // CauseOfPause returns the error for which an attempt has last paused an invocation, or nil unless it is paused.

@@ -11,8 +11,8 @@
 //     for two minutes.
 //  2. A server on a loopback address answers only requests for localhost, for a
 //     loopback address and for the names in its configuration.
-//  3. Handlers get no requests from web pages of another origin, except links if GET
-//     changes nothing.
+//  3. Handlers get no requests from web pages of another origin, except from those in
+//     the configuration, and links if GET changes nothing.
 //
 // The package knows neither routes nor formats: Config.Refuse writes the answers to
 // refused requests.

@@ -36,6 +36,8 @@ type Config struct {
 	Hosts []string
 	// Links allows links from web pages of other origins. GET must change nothing.
 	Links bool
+	// Origins are the other origins whose web pages may send requests, from ParseOrigins.
+	Origins []string
 	// StreamsMax limits the requests in progress on one HTTP/2 connection; default 1000.
 	StreamsMax int
 	ErrorLog   *log.Logger
@@ -65,7 +67,7 @@ func NewServer(c Config) *http.Server {
 
 // NewHandler returns the handler of NewServer, for a server of the user's own.
 func NewHandler(c Config) http.Handler {
-	return &guard{hosts: newHosts(c.Address, c.Hosts), links: c.Links, refuse: c.Refuse, next: c.Handler}
+	return &guard{hosts: newHosts(c.Address, c.Hosts), links: c.Links, origins: c.Origins, refuse: c.Refuse, next: c.Handler}
 }
 
 // Prefix returns the path that http.StripPrefix has removed from a request, or "".
@@ -82,16 +84,22 @@ func Prefix(r *http.Request) string {
 
 // guard refuses requests before they reach the handler.
 type guard struct {
-	hosts  *hosts
-	links  bool
-	refuse func(w http.ResponseWriter, r *http.Request, reason error)
-	next   http.Handler
+	hosts   *hosts
+	links   bool
+	origins []string
+	refuse  func(w http.ResponseWriter, r *http.Request, reason error)
+	next    http.Handler
 }
 
 // ServeHTTP implements http.Handler.
 func (g *guard) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	err := g.hosts.check(r.Host)
-	if err == nil {
+	allowed := err == nil && allowOrigin(w.Header(), r, g.origins)
+	if allowed && isPreflight(r) {
+		answerPreflight(w, r)
+		return
+	}
+	if err == nil && !allowed {
 		err = checkOrigin(r, g.links)
 	}
 	if err != nil {

@@ -92,6 +92,8 @@ type Overview struct {
 	WriteMicroseconds uint64    `json:"write_us"`          // that they took together
 	SavedAt           time.Time `json:"saved_at,omitzero"` // of its last checkpoint or publication; zero without one since its start
 
+	Invocations *Invocations `json:"invocations,omitempty"` // of services, if any is open
+
 	Format int     `json:"format,omitempty"` // of the data; 0 if that node has none
 	Store  *Store  `json:"store,omitempty"`  // of that node; nil if it has no rows
 	Census *Census `json:"census,omitempty"`
@@ -224,6 +226,7 @@ type Trouble struct {
 	First    time.Time `json:"first"`
 	Last     time.Time `json:"last"`
 	Key      string    `json:"key"`                // of an example
+	Invoked  string    `json:"invoked,omitempty"`  // by that example, if it is an invocation: as Run.Handler
 	Error    Error     `json:"error"`              // of an example
 	Waiting  int       `json:"waiting,omitempty"`  // inputs of the parked ones
 	Attempts int       `json:"attempts,omitempty"` // failed attempts of the retrying ones

@@ -15,9 +15,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"math"
 	"strings"
-	"time"
 
 	"github.com/holdfast-io/holdfast/internal/frontend/remote/pool"
 	"github.com/holdfast-io/holdfast/internal/frontend/services/fold"
@@ -25,14 +23,6 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/frames"
 	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
-)
-
-// The retry policy of a handler without one, as users of the SDKs know it.
-const (
-	retryFirstDefault  = 500 * time.Millisecond
-	retryFactorDefault = 2
-	retryMaxDefault    = time.Minute
-	attemptsDefault    = 70
 )
 
 // errorBytesMax bounds the message of a failed attempt, which each retry records.
@@ -54,6 +44,7 @@ type attempt struct {
 	replay     fold.Replay
 	deployment *registry.Deployment
 	handler    *registry.Handler // empty until it is found
+	protocol   int
 	tally      tally
 }
 
@@ -105,6 +96,9 @@ func (a *attempt) begin() error {
 		return err
 	}
 	a.deployment, a.handler = d, h
+	if a.protocol = a.replay.Protocol; !d.Offers(a.protocol) {
+		a.protocol = d.Protocol
+	}
 	a.cursor.Retain(h.RetentionOf(in))
 	if h.Sort != in.Sort {
 		return failf("%s/%s was called as %s, but is registered as %s", in.Service, in.Handler, sortNames[in.Sort], sortNames[h.Sort])
@@ -141,26 +135,17 @@ func (a *attempt) fail(e frames.Error, o *msg.TaskOutcome) error {
 	if !counts {
 		a.tally.StepRetries++
 	}
-	last := counts && retries+1 >= cmp.Or(a.handler.AttemptsMax, attemptsDefault)
+	policy := a.client.config.Retry.of(a.handler)
+	last := counts && retries+1 >= policy.AttemptsMax
 	switch {
-	case e.Behavior == frames.BehaviorFail, last && a.handler.Kill && e.Behavior != frames.BehaviorPause:
+	case a.cursor.MissesCancellation() && e.Behavior != frames.BehaviorFail: // a paused handler would never get it
+		o.Err, o.Retryable, o.Pause = shown, true, policy.delay(0, 0)
+	case e.Behavior == frames.BehaviorFail, last && policy.Kill && e.Behavior != frames.BehaviorPause:
 		o.Output = a.cursor.Seal(&invoke.Batch{Err: invoke.ErrorOf(&e.Failure).MarkQuotes(e.Message), Fatal: true})
 	case e.Behavior == frames.BehaviorPause, last:
 		return a.pause(&invoke.Batch{Err: shown})
 	default:
-		o.Err, o.Retryable, o.Pause = shown, true, retryDelay(a.handler, retries, e.DelayMilliseconds)
+		o.Err, o.Retryable, o.Pause = shown, true, policy.delay(retries, e.DelayMilliseconds)
 	}
 	return nil
 }
-
-func retryDelay(h *registry.Handler, retries uint32, askedMilliseconds uint64) time.Duration {
-	delay := float64(askedMilliseconds) * float64(time.Millisecond)
-	if askedMilliseconds == frames.NoDelay {
-		growth := math.Pow(cmp.Or(h.RetryFactor, retryFactorDefault), float64(retries))
-		delay = min(float64(cmp.Or(h.RetryFirst, retryFirstDefault))*growth, float64(cmp.Or(h.RetryMax, retryMaxDefault)))
-	}
-	return max(time.Duration(min(delay, float64(forever))), time.Millisecond)
-}
-
-// forever replaces longer times that a service asks for, so that sums do not overflow.
-const forever = 100 * 365 * 24 * time.Hour

@@ -205,7 +205,7 @@ func TestRetryDelayFollowsTheServiceOrThePolicy(t *testing.T) {
 		want    time.Duration
 	}{{0, frames.NoDelay, time.Second / 2}, {3, frames.NoDelay, 4 * time.Second}, {1 << 30, frames.NoDelay, time.Minute},
 		{3, 0, time.Millisecond}, {0, 120_000, 2 * time.Minute}, {0, 1 << 63, forever}} {
-		if got := retryDelay(new(registry.Handler), c.retries, c.asked); got != c.want {
+		if got := (Policy{}).of(new(registry.Handler)).delay(c.retries, c.asked); got != c.want {
 			t.Errorf("%+v: got %v", c, got)
 		}
 	}

@@ -40,6 +40,7 @@ type Config struct {
 	Key        ed25519.PrivateKey // nil: requests are not signed
 	Inactivity time.Duration      // 0: the request ends after the replay
 	Abort      time.Duration
+	Retry      Policy
 	Transport  http.RoundTripper // replaces the connections of the Client; may be nil
 }
 

@@ -14,7 +14,7 @@ import (
 // The reasons for which an attempt hangs up.
 var (
 	ErrPaused     = errors.New("the invocation is paused")
-	ErrSuperseded = errors.New("the attempt was superseded") // by a batch, a refusal, or the end of its task or run
+	ErrSuperseded = errors.New("the attempt was superseded") // by a batch, a refusal, a move, or the end of its task or run
 )
 
 // Cursor is the stepped part of one attempt. It has a fold of its own.
@@ -34,6 +34,7 @@ type Cursor struct {
 	seen   uint32         // notifications that the service has got
 	first  uint32         // the number of the attempt's first batch
 	next   uint32         // the number of its next one
+	moves  uint32         // of the run before Begin
 
 	// The journal with the frames that have passed Check.
 	completions    map[uint32]use
@@ -76,7 +77,7 @@ func (c *Cursor) observe(r *msg.Reply) error {
 	}
 	// Only these two cause a refusal. No own batch is accepted after another's, so the last token tells.
 	switch overtaken := c.begun && f.batches > c.first && f.token != c.token; {
-	case f.task != c.task.Step, overtaken:
+	case f.task != c.task.Step, overtaken, c.begun && f.moves != c.moves:
 		return ErrSuperseded
 	case w.Paused:
 		return ErrPaused
@@ -94,6 +95,7 @@ type Replay struct {
 	Input      *invoke.Input
 	StartID    []byte // for the frame Start
 	Deployment string // empty before the first accepted batch
+	Protocol   int    // that the run keeps after a move, or 0
 	Seed       uint64
 	Retries    uint32         // failed attempts of the task since a batch had a command or proposal
 	Since      msg.Time       // of that batch, or of the task
@@ -104,9 +106,10 @@ type Replay struct {
 func (c *Cursor) Begin() Replay {
 	f := &c.fold
 	c.begun, c.first, c.next = true, f.batches, f.batches
+	c.moves = f.moves
 	seed := msg.FingerprintOf("seed", f.runName())
 	return Replay{Input: c.input, StartID: append(f.id[:], f.nonce...), Deployment: f.deployment, Seed: binary.BigEndian.Uint64(seed[:]),
-		Retries: c.attempt - min(f.grewIn, c.attempt), Since: f.grewAt, Journal: c.News()}
+		Protocol: f.protocol, Retries: c.attempt - min(f.grewIn, c.attempt), Since: f.grewAt, Journal: c.News()}
 }
 
 // News returns the notifications since Begin or the last call, with an Ack in place of each result that this attempt
@@ -116,6 +119,9 @@ func (c *Cursor) News() []frames.Frame {
 	c.unsent, c.seen = nil, c.fold.notifications
 	return news
 }
+
+// MissesCancellation reports whether the run has a cancellation that the service has not got.
+func (c *Cursor) MissesCancellation() bool { return c.fold.cancellation > c.seen }
 
 // Retain sets the retention that the handler asks for. The run keeps the first one that a batch has.
 func (c *Cursor) Retain(retention time.Duration) { c.retention = retention }

@@ -63,7 +63,10 @@ type Fold struct {
 
 	deployment, failure string
 	retention           time.Duration // that the handler has asked for, or 0
-	attributes          []msg.Header  // nil after a change
+	protocol            int           // that the run keeps after a move, or 0
+	moves               uint32
+	cancellation        uint32       // the number of notifications up to the last cancellation
+	attributes          []msg.Header // nil after a change
 
 	revised, guarded bool // of the last batch
 
@@ -216,6 +219,7 @@ func (f *Fold) cancel(d *msg.Delivery) {
 	default:
 		f.cancelled = true
 		f.notify(frames.Signal(frames.SignalCancel, "", frames.Result{}), 0)
+		f.cancellation = f.notifications
 	}
 }
 
@@ -253,6 +257,10 @@ func (f *Fold) offer(p msg.Payload) error {
 	b, err := invoke.DecodeBatch(p.Body)
 	if err != nil {
 		return err
+	}
+	if b.Moves {
+		f.move(b)
+		return nil
 	}
 	follows := b.Task == msg.TaskName{Run: f.run, Step: f.task} && b.Number == f.batches && (b.First || b.Token == f.token)
 	if !follows {

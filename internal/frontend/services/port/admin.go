@@ -87,17 +87,18 @@ func (x exchange) control(path string) *msg.Error {
 	if err := cmp.Or(x.allow(http.MethodPatch), err, x.checkQuery("deployment"), x.checkNoBody()); err != nil {
 		return err
 	}
-	if asked := x.r.URL.Query().Get("deployment"); asked != "" && !strings.EqualFold(asked, "keep") {
-		return msg.Invalid("an invocation cannot move to the deployment %.100q: register its old address again; a restart would run all its steps again", asked)
+	deployment := x.r.URL.Query().Get("deployment")
+	if operation == msg.OperationResume {
+		return x.Resume(x.r.Context(), *x.signed(x.request(operation, id)), deployment, false)
 	}
-	if err := x.operate(operation, id); err != nil {
+	if deployment != "" && !strings.EqualFold(deployment, deploymentKeep) {
+		return msg.Invalid("%s cannot move an invocation to the deployment %.100q: use resume", action, deployment)
+	}
+	if err := x.do(x.request(operation, id)).Err; err != nil {
 		return err
 	}
-	if operation == msg.OperationResume {
-		return x.retryNow(id)
-	}
 	if operation == msg.OperationCancel { // a repeat does not resume a paused run
-		if err := x.operate(msg.OperationResume, id); err != nil && err.Code != msg.CodeConflict { // unless it has ended
+		if err := x.do(x.request(msg.OperationResume, id)).Err; err != nil && err.Code != msg.CodeConflict { // unless it has ended
 			return err
 		}
 	}
@@ -107,48 +108,13 @@ func (x exchange) control(path string) *msg.Error {
 	return nil
 }
 
-func (x exchange) operate(operation msg.Operation, id invoke.ID) *msg.Error {
+// request returns an operation on an invocation, with the reason of the operator.
+func (x exchange) request(operation msg.Operation, id invoke.ID) *msg.Request {
 	request := &msg.Request{Operation: operation, Mode: msg.ModeWorkflow, Hidden: true, Target: id.Ref()}
 	reason := x.r.Header.Get(login.HeaderReason)
 	decoded, _ := url.PathUnescape(reason) // one that is not percent-encoded stays as it is
 	translate.SetReason(request, cmp.Or(decoded, reason))
-	return x.do(request).Err
-}
-
-// retryNow ends the wait of an invocation for its next attempt, if there is one.
-func (x exchange) retryNow(id invoke.ID) *msg.Error {
-	request := &msg.Request{Operation: msg.OperationDescribe, Mode: msg.ModeWorkflow, Hidden: true, Target: id.Ref()}
-	reply := x.do(request)
-	if reply.Err != nil || reply.State == nil || reply.State.Fields == nil {
-		return reply.Err
-	}
-	step := lastAttempt(reply.State.Fields)
-	if step == 0 {
-		return nil
-	}
-	err := x.do(&msg.Request{Operation: msg.OperationRetryStep, Mode: msg.ModeWorkflow, Hidden: true, Target: id.Ref(), Steps: []msg.StepNumber{step}}).Err
-	if err != nil && err.Code == msg.CodeConflict { // the attempt runs, or has ended
-		return nil
-	}
-	return err
-}
-
-// lastAttempt returns the step of the last activity in a journal, or 0.
-func lastAttempt(fields msg.Fields) (last msg.StepNumber) {
-	var entry msg.Entry
-	var step msg.StepNumber
-	fields.Items(msg.JournalField, func(_ int, item []byte) bool {
-		if entry.Decode(item) != nil {
-			return false // the run is parked
-		}
-		for i := range entry.Steps {
-			if step++; entry.Steps[i].Kind == msg.StepActivity {
-				last = step
-			}
-		}
-		return true
-	})
-	return last
+	return request
 }
 
 // show writes all services or deployments, or the one with a name.

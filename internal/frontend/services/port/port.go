@@ -56,13 +56,18 @@ func (c *Config) port(serve func(exchange) *msg.Error, need func(*http.Request) 
 
 // do sends a request with the client's name and trace.
 func (x exchange) do(request *msg.Request) msg.Reply {
+	return x.Door.Do(x.r.Context(), x.signed(request))
+}
+
+// signed adds the client's name and trace to a request.
+func (x exchange) signed(request *msg.Request) *msg.Request {
 	if caller := access.CallerFrom(x.r.Context()); caller != nil {
 		translate.SetCaller(request, caller.Name)
 	}
 	if parent := x.r.Header.Get("Traceparent"); traceparentForm().MatchString(parent) {
 		request.Traceparent = tracecontext.Join(parent, strings.Join(x.r.Header["Tracestate"], ","))
 	}
-	return x.Door.Do(x.r.Context(), request)
+	return request
 }
 
 var errNoInvocation = msg.NotFound("invocation not found")

@@ -1,6 +1,7 @@
 package port
 
 import (
+	"bytes"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -53,7 +54,7 @@ func checkArgument(in *invoke.Input, h *registry.Handler) *msg.Error {
 	switch {
 	case len(in.Argument) == 0 && h.NeedsInput:
 		return msg.Invalid("%s/%s needs an input: send it as the body", in.Service, in.Handler)
-	case len(in.Argument) > 0 && h.TakesJSON && !json.Valid(in.Argument):
+	case len(in.Argument) > 0 && h.TakesJSON && !json.Valid(bytes.TrimPrefix(in.Argument, []byte("\uFEFF"))): // most SDKs skip a byte order mark
 		return msg.Invalid("the body is not JSON: send JSON, or declare another content type for %s/%s", in.Service, in.Handler)
 	}
 	return nil

@@ -134,7 +134,10 @@ func (h *declared) handler(s *declared) *Handler {
 
 func (h *declared) contract(s *declared) Contract {
 	mediaType, _, _ := strings.Cut(h.Input.ContentType, ";")
-	c := Contract{NeedsInput: h.Input.Required, TakesJSON: mediaType == "application/json"}
+	c := Contract{NeedsInput: h.Input.Required, TakesJSON: mediaType == "application/json", KillBy: ByServer}
+	if cmp.Or(h.RetryPolicyOnMaxAttempts, s.RetryPolicyOnMaxAttempts) != "" {
+		c.KillBy = ByHandler
+	}
 	if sortOf(s.Ty, h.Ty) == invoke.SortWorkflow {
 		c.Retention = durationOf(h.WorkflowCompletionRetention)
 		return c

@@ -50,12 +50,25 @@ type Handler struct {
 	Contract
 }
 
-// Contract has the options of a handler for its input and its retention.
+// Contract has the options of a handler for its input, its retention and its last attempt.
 type Contract struct {
 	NeedsInput       bool          `json:"needs_input,omitempty"`
 	TakesJSON        bool          `json:"takes_json,omitempty"`
 	Retention        time.Duration `json:"retention,omitempty"`         // of a workflow, or an invocation with an idempotency key
 	JournalRetention time.Duration `json:"journal_retention,omitempty"` // of other invocations
+
+	KillBy string `json:"kill_by,omitempty"` // who decides on Handler.Kill; if an earlier release has stored it, empty: the handler
+}
+
+// The values of Contract.KillBy.
+const (
+	ByHandler = "handler"
+	ByServer  = "server"
+)
+
+// Offers reports whether a deployment can be called with a version of the protocol.
+func (d *Deployment) Offers(protocol int) bool {
+	return protocol >= max(d.Offered[0], protocolFirst) && protocol <= d.Protocol
 }
 
 // retentionMin leaves a client the time to see an invocation that its object has started. No workflow starts that way.

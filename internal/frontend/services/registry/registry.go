@@ -100,6 +100,9 @@ func (d *Deployment) hasServicesOf(other *Deployment) bool {
 		if !d.Complete || !other.Complete {
 			known.Contract = stored.Contract
 		}
+		if stored.KillBy == "" || known.KillBy == "" {
+			known.KillBy = stored.KillBy
+		}
 		return reflect.DeepEqual(stored, &known)
 	}
 	return maps.EqualFunc(d.Services, other.Services, func(a, b map[string]*Handler) bool { return maps.EqualFunc(a, b, same) })

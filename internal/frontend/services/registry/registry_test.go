@@ -95,9 +95,10 @@ func TestOptionsOfAHandlerWinOverThoseOfItsService(t *testing.T) {
 		{"name":"b","ty":"SHARED","output":{"setContentTypeIfEmpty":true},"ingressPrivate":false,"inactivityTimeout":0,"abortTimeout":4,"retryPolicyMaxAttempts":0,
 		"retryPolicyOnMaxAttempts":"PAUSE","retryPolicyInitialInterval":0,"retryPolicyMaxInterval":5,"retryPolicyExponentiationFactor":1.5}]}`)), time.Second)
 	const want = `{"id":"","uri":"","streams":true,"protocol":7,"offered":[5,9],"services":{"S":{` +
-		`"a":{"sort":2,"private":true,"lazy":true,"content_type":"application/json","inactivity":2000000,"attempts_max":3,"kill":true,"journal_retention":1000000000},` +
+		`"a":{"sort":2,"private":true,"lazy":true,"content_type":"application/json","inactivity":2000000,"attempts_max":3,"kill":true,` +
+		`"journal_retention":1000000000,"kill_by":"handler"},` +
 		`"b":{"sort":3,"lazy":true,"types_empty":true,"inactivity":0,"abort":4000000,"retry_first":1000000,"retry_max":5000000,"retry_factor":1.5,"attempts_max":1,` +
-		`"journal_retention":1000000000}}},"complete":true}`
+		`"journal_retention":1000000000,"kill_by":"handler"}}},"complete":true}`
 	if got := string(payloadOf(d).Body); err != nil || got != want {
 		t.Errorf("%v\n got %s\nwant %s", err, got, want)
 	}
@@ -136,5 +137,10 @@ func TestDeploymentOfAnEarlierReleaseIsRegisteredAgainWithoutAChange(t *testing.
 		if next, _, err := table.With(Change{Deployment: &d}); (err != nil) != old.Complete || err == nil && next != table {
 			t.Errorf("with a stored contract %t: got %v, %v", old.Complete, next, err)
 		}
+	}
+	handler.Contract = d.Services["S"]["a"].Contract
+	handler.KillBy = ""
+	if _, _, err := (&Table{Deployments: []*Deployment{&old}}).With(Change{Deployment: &d}); err != nil {
+		t.Errorf("with a contract that lacks KillBy: %v", err)
 	}
 }

@@ -102,6 +102,9 @@ type Batch struct {
 	Guarded    bool // the fold ignores cancellations of finished calls, and makes dead letters of commands without a receiver; likewise
 
 	Retention time.Duration // that the handler asks for; 0 means none, or that an earlier batch has it
+
+	Moves    bool // it is from Move, and no attempt has made it
+	Protocol int  // with Moves
 }
 
 // Payload encodes the batch.
@@ -122,7 +125,9 @@ func (x *Batch) Payload() msg.Payload {
 	b = msg.AppendBoolField(b, 12, x.Fatal)
 	b = msg.AppendBoolField(b, 13, x.Revised)
 	b = msg.AppendBoolField(b, 14, x.Guarded)
-	return msg.Payload{ContentType: ContentBatch, Body: msg.AppendUvarintField(b, 1210, uint64(x.Retention))}
+	b = msg.AppendUvarintField(b, 1210, uint64(x.Retention))
+	b = msg.AppendBoolField(b, 1360, x.Moves)
+	return msg.Payload{ContentType: ContentBatch, Body: msg.AppendUvarintField(b, 1361, uint64(x.Protocol))}
 }
 
 // DecodeBatch is the inverse of Batch.Payload. The frames point into the body.
@@ -163,6 +168,10 @@ func DecodeBatch(body []byte) (*Batch, error) {
 			x.Guarded = d.Bool()
 		case 1210:
 			x.Retention = time.Duration(d.Uvarint())
+		case 1360:
+			x.Moves = d.Bool()
+		case 1361:
+			x.Protocol = int(d.Uint32())
 		default:
 			d.Unknown()
 		}

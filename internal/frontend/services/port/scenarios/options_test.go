@@ -28,6 +28,7 @@ func TestSendThatTheHandlerCannotReadIsRefused(t *testing.T) {
 		"POST /X/k/strict/send n=1", `^400 .*not JSON`,
 		"POST /X/k/strict/send?delay=1h", `^400 .*needs an input`,
 		`POST /X/k/strict/send {"n":1}`, accepted,
+		"POST /X/k/strict/send \uFEFF1", accepted,
 		"POST /X/k/bytes/send n=1", accepted,
 		"POST /X/k/bytes/send", accepted,
 	)

@@ -118,7 +118,7 @@ func TestDeploymentsAreRegisteredShownAndRemoved(t *testing.T) {
 		"GET main/services/W", `"name":"run","public":true,"ty":"Shared"`,
 		"PATCH main/invocations/"+absent+"/kill", `^404`,
 		"GET main/invocations/"+absent+"/kill", `^405`,
-		"PATCH main/invocations/"+absent+"/resume?deployment=latest", `^400 .*cannot move`,
+		"PATCH main/invocations/"+absent+"/resume?deployment=latest", `^404`,
 		"DELETE "+own, `^400`,
 		"GET "+own, `^200`,
 		"DELETE "+own+"?force=true", `^202`,

@@ -26,15 +26,19 @@ const manifest = `{"minProtocolVersion":5,"maxProtocolVersion":7,"services":[
 	{"name":"X","ty":"WORKFLOW","handlers":[{"name":"wait","workflowCompletionRetention":0},
 		{"name":"strict","ty":"SHARED","input":{"required":true,"contentType":"application/json"}},
 		{"name":"bytes","ty":"SHARED","input":{"contentType":"*/*"}},{"name":"shaky","ty":"SHARED"},
-		{"name":"broken","ty":"SHARED","retryPolicyMaxAttempts":1}]},
+		{"name":"buggy","ty":"SHARED","retryPolicyMaxAttempts":1},{"name":"broken","ty":"SHARED","retryPolicyMaxAttempts":1}]},
 	{"name":"W","ty":"WORKFLOW","handlers":[{"name":"hi"},{"name":"run","ty":"SHARED"}]}]}`
 
 // seen has the id in the last frame Start, by the address of the service and the invocation.
 var seen sync.Map
 
-// serveScript is a service. Its handlers return their path and key, except for broken, echo, fail, shaky and wait.
+// serveScript is a service. Its handlers return their path and key, except for broken, buggy, echo, fail, shaky and wait.
 // With a number as its key, send also starts the workflow of that key, with so many bytes.
 func serveScript(w http.ResponseWriter, r *http.Request) {
+	if variant, ok := variants[strings.TrimSuffix(r.URL.Path, "/discover")]; ok {
+		io.WriteString(w, "{"+variant+"}")
+		return
+	}
 	switch r.URL.Path {
 	case "/discover":
 		io.WriteString(w, manifest)
@@ -68,6 +72,13 @@ func serveScript(w http.ResponseWriter, r *http.Request) {
 	case "broken":
 		w.WriteHeader(http.StatusBadGateway)
 		return
+	case "buggy": // it fails behind its first command, except at /fixed
+		if !strings.HasPrefix(r.URL.Path, "/fixed/") {
+			w.Write(frames.Append(nil, frames.Frame{Type: frames.TypeRun, Body: frames.Message{}.Number(11, 1)},
+				frames.Frame{Type: frames.TypeError, Body: frames.Message{}.Number(1, 500).Text(2, "a bug")}))
+			return
+		}
+		result.Value = fmt.Appendf(result.Value, " %s with %d frames", r.Header.Get("Content-Type"), len(journal))
 	case "shaky": // it asks for an hour's delay after its first attempt
 		if _, repeated := seen.LoadOrStore(r.Host+r.Header.Get("X-Restate-Invocation-Id"), ""); !repeated {
 			w.Write(frames.Append(nil, frames.Frame{Type: frames.TypeError, Body: frames.Message{}.Number(1, 500).Text(2, "shaken").Number(8, 3_600_000)}))
@@ -99,15 +110,18 @@ type rig struct {
 	dir, token, service, deployment string
 }
 
-func newRig(t *testing.T) rig {
+func newRig(t *testing.T) rig { return newRigWith(t, server.Services{}) }
+
+func newRigWith(t *testing.T, services server.Services) rig {
 	t.Parallel()
+	services.Listen = "127.0.0.1:0"
 	service := livetest.NewUnstartedServer(t, http.HandlerFunc(serveScript))
 	service.Start()
 	t.Cleanup(service.Close)
 	r := rig{t: t, dir: t.TempDir(), service: service.URL}.as("root", access.Grant{Role: access.Operate})
 	var err error
 	r.server, err = server.New(server.Config{WithoutApp: true, DataDir: filepath.Join(r.dir, "data"), Listen: "127.0.0.1:0",
-		Services: server.Services{Listen: "127.0.0.1:0"}, Access: server.Access{Tokens: filepath.Join(r.dir, "tokens")},
+		Services: services, Access: server.Access{Tokens: filepath.Join(r.dir, "tokens")},
 		AllowedURLs: []string{service.URL}, VerboseErrors: new(false), BodyBytesMax: 4096, Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		t.Fatal(err)

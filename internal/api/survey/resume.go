@@ -1,0 +1,31 @@
+package survey
+
+import (
+	"context"
+
+	"github.com/holdfast-io/holdfast/internal/api/translate"
+	"github.com/holdfast-io/holdfast/internal/msg"
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
+)
+
+// ResumeOn is Act, or with dry DryRun, for invocations that resume on a deployment.
+func (r *Reader) ResumeOn(ctx context.Context, q msg.Survey, shared msg.Request, resume translate.Resumer, deployment string, dry bool) (*answer.Bulk, *msg.Error) {
+	done := answer.Bulk{}
+	if !dry {
+		done.Done = 1
+		defer r.census.stale.Store(true)
+		defer r.partialCensus.stale.Store(true)
+	}
+	result, err := r.eachRow(ctx, q, func(row *msg.Row) (answer.Bulk, *msg.Error) {
+		if _, err := r.reread(ctx, row); err != nil {
+			return answer.Bulk{}, err
+		}
+		request := shared
+		request.Target = row.Ref
+		return done, resume(ctx, request, deployment, dry)
+	})
+	if err == nil && dry {
+		result.DryRun, result.AsOf = true, timeOf(min(q.Until, msg.TimeOf(r.config.Now())))
+	}
+	return result, err
+}
