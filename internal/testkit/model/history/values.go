@@ -107,6 +107,9 @@ func (j *judge) restartKeepsValues() string {
 			continue
 		}
 		steps := j.all(func(r *Record) bool { return r.Kind == Began && r.run == before.run && r.life == before.life })
+		if !slices.ContainsFunc(steps, func(step *Record) bool { return step.Node.Op != "go" && !j.hasSucceeded(step) }) {
+			continue // a strand is no step, so the restart may begin anywhere
+		}
 		failed := slices.IndexFunc(steps, func(step *Record) bool { return !j.hasSucceeded(step) })
 		if failed >= 0 && before.index < steps[failed].index {
 			return fmt.Sprintf("before the restart: %v\nafter it: %v", before, again)
