@@ -82,6 +82,23 @@ func TestSidecarServesThroughThePauseOfItsApplication(t *testing.T) {
 	}
 }
 
+func TestSidecarOutwaitsTheGracePeriodOfItsApplication(t *testing.T) {
+	const actors = kar + "kar.ibm.com/actors: A"
+	for _, c := range []struct{ form, spec, want string }{
+		{actors, "", "-stop_timeout=35s"},
+		{actors, "terminationGracePeriodSeconds: 600, ", "-stop_timeout=605s"},
+		{actors + `, kar.ibm.com/extraArgs: "-stop_timeout=1m"`, "", "-stop_timeout=1m"},
+		{kar, "", ""},
+	} {
+		got := string(encode(injected(t, config, "shop", podOf(c.form, c.spec, ""))))
+		_, got, _ = strings.Cut(got, `"args"`)
+		got, _, _ = strings.Cut(got, "]")
+		if !strings.Contains(got, c.want) || strings.Count(got, "-stop_timeout") != min(len(c.want), 1) {
+			t.Errorf("%+v: got %s", c, got)
+		}
+	}
+}
+
 func TestApplicationGetsProbesOrAWarning(t *testing.T) {
 	expect(t, injected(t, config, "shop", podOf(kar, "", "}, {name: b, ports: [{containerPort: 8080}]")),
 		"spec containers * startupProbe httpGet", `[null, null, {path: /application/started, port: 3500}]`,

@@ -158,7 +158,7 @@ func TestKARGetsASidecar(t *testing.T) {
 		"metadata labels", `{cloudstate.io/stateful-service: cart, kar.ibm.com/app: hello, kar.ibm.com/service: greeter}`,
 		"spec containers * name", `[kar, main]`,
 		"spec containers 0 args", `[kar, run, -app=shop.hello, -kubernetes_mode, -app_port=9080, -runtime_port=3500, -service=greeter, "-actors=A,B",
-			-v=Debug, -h2c, -actor_collector_interval, 1d, -app_probes]`,
+			-v=Debug, -h2c, -actor_collector_interval, 1d, -stop_timeout=35s, -app_probes]`,
 		"spec containers 0 env * value", `["https://holdfast.system:7070", /var/run/secrets/kar.ibm.com]`,
 		"spec containers 0 ports", `[{name: kar, containerPort: 3500}]`,
 		"spec containers 0 livenessProbe httpGet", `{path: /kar/v1/system/health, port: 3500}`,

@@ -79,11 +79,16 @@ func (p *pod) injectKAR(a annotations) {
 }
 
 func (p *pod) addKAR(a annotations, line karLine, credentials mount) {
-	drain := p.drain(a[karActors]+a[karService] != "")
+	serves := a[karActors]+a[karService] != ""
+	drain := p.drain(serves)
 	if slices.Contains(line.given, "drain") {
 		drain = nil
 	}
-	arguments := slices.Concat([]string{"kar", "run", "-app=" + KARApp(p.namespace, a)}, line.flags, drain, p.probeApplication(line))
+	var stopTime []string
+	if serves && !slices.Contains(line.given, "stop_timeout") {
+		stopTime = []string{p.stopTimeFlag()}
+	}
+	arguments := slices.Concat([]string{"kar", "run", "-app=" + KARApp(p.namespace, a)}, line.flags, drain, stopTime, p.probeApplication(line))
 	sidecar := p.container(karSidecar, karCredentials, arguments)
 	sidecar["ports"] = []port{{Name: karSidecar, ContainerPort: line.runtimePort}}
 	sidecar["volumeMounts"] = []mount{credentials}

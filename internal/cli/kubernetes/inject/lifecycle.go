@@ -17,6 +17,8 @@ const (
 	graceSecondsDefault = 30
 	// finishSeconds is the time for the calls in progress at the end of a pause.
 	finishSeconds = 2
+	// lateKillSeconds exceeds the two seconds that the kubelet adds to the grace period after a long preStop hook.
+	lateKillSeconds = 5
 )
 
 type lifecycle struct {
@@ -29,7 +31,7 @@ func (p *pod) ends() bool { return p.RestartPolicy == "Never" || p.RestartPolicy
 // drain returns the flag with which a sidecar serves through the pauses of the other containers, if there are any.
 // If they serve calls, it gives a pause to those without one. The kubelet orders the stop of a pod that ends.
 func (p *pod) drain(serves bool) (flags []string) {
-	most, seconds := *cmp.Or(p.TerminationGracePeriodSeconds, new(graceSecondsDefault))-finishSeconds, 0
+	most, seconds := p.graceSeconds()-finishSeconds, 0
 	if p.ends() {
 		return nil
 	}
@@ -48,6 +50,15 @@ func (p *pod) drain(serves bool) (flags []string) {
 		}
 	}
 	return drainFlag(min(seconds, most))
+}
+
+// stopTimeFlag makes KAR's sidecar keep its running methods until the kubelet has killed the application.
+func (p *pod) stopTimeFlag() string {
+	return fmt.Sprintf("-stop_timeout=%ds", max(p.graceSeconds(), 0)+lateKillSeconds)
+}
+
+func (p *pod) graceSeconds() int {
+	return *cmp.Or(p.TerminationGracePeriodSeconds, new(graceSecondsDefault))
 }
 
 func drainFlag(seconds int) []string {
